@@ -4,7 +4,8 @@ import "testing"
 
 func benchRecord(b *testing.B) (*Record, []byte) {
 	b.Helper()
-	r := &Record{Entity: 17, ID: rid(1), Territory: 17, Root: rid(2), Schema: 9, Entered: 4, Stamp: Stamp{Rev: 40, HLC: NewHLC(1700000000000), Node: 4, Seq: 7, Actor: "ann"}}
+	stamp := Stamp{Rev: 40, HLC: NewHLC(1700000000000), Node: 4, Seq: 7, Actor: "ann"}
+	r := &Record{Entity: 17, ID: rid(1), Territory: 17, Root: rid(2), Schema: 9, Entered: 4, Stamp: stamp}
 	for f := FieldID(16); f < 41; f++ {
 		r.Cells = append(r.Cells, Cell{Field: f, Value: TextValue("a value of some length"), Stamp: r.Stamp})
 	}

@@ -15,9 +15,10 @@ import (
 // a transition op.
 func sampleMutation(timeline uint64) *Mutation {
 	version := Version{Timeline: uint32(timeline), Node: 12, Rev: 1204, Seq: 4000}
+	account := []Input{textInput(16, "Häusler & Söhne"), {19, ChoicesValue("new", "vip")}}
 	return &Mutation{Timeline: timeline, Node: 12, Incarnation: 3, Seq: 4001, Prev: ChainHash{1, 2, 3, 15: 16}, HLC: NewHLC(1_760_000_000_123) + 7,
 		Actor: "u-anna", Schema: 40, KnownRev: 5, UTCOffset: 60, Intent: "opportunity.update", Ops: []Op{
-			{Kind: OpCreate, Entity: 16, Record: rid(1), BaseVersion: Version{Timeline: uint32(timeline)}, Cells: []Input{textInput(16, "Häusler & Söhne"), {19, ChoicesValue("new", "vip")}}},
+			{Kind: OpCreate, Entity: 16, Record: rid(1), BaseVersion: Version{Timeline: uint32(timeline)}, Cells: account},
 			{Kind: OpPatch, Entity: 16, Record: rid(2), BaseVersion: version, Cells: []Input{{18, PhoneValue("+351 21 000 000")}, {21, Value{}}}},
 			{Kind: OpDelete, Entity: 17, Record: rid(3), BaseVersion: Version{Timeline: uint32(timeline), Rev: 1 << 40}},
 			{Kind: OpTransition, Entity: 19, Record: rid(4), BaseVersion: version, Cells: []Input{{17, ChoiceValue("draft")}, {17, ChoiceValue("open")}}}},

@@ -149,7 +149,12 @@ func History(current *Record, past []*Record) []Step {
 		h.steps = append(h.steps, Step{Kind: StepCreated, Stamp: h.createdAt.Stamp})
 	}
 	slices.SortFunc(h.steps, func(a, b Step) int {
-		return cmp.Or(cmp.Compare(b.Stamp.HLC, a.Stamp.HLC), compareStampsNewestFirst(a.Stamp, b.Stamp), cmp.Compare(b.Kind, a.Kind), cmp.Compare(a.Field, b.Field))
+		return cmp.Or(
+			cmp.Compare(b.Stamp.HLC, a.Stamp.HLC),
+			compareStampsNewestFirst(a.Stamp, b.Stamp),
+			cmp.Compare(b.Kind, a.Kind),
+			cmp.Compare(a.Field, b.Field),
+		)
 	})
 	return h.steps
 }

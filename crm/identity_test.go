@@ -6,7 +6,8 @@ import (
 )
 
 func TestField_EqualityKey(t *testing.T) {
-	unique, ignoring, email, plain := &Field{Kind: Text, Unique: true}, &Field{Kind: Text, Unique: true, IgnoreCase: true}, &Field{Kind: Email}, &Field{Kind: Text}
+	unique, ignoring := &Field{Kind: Text, Unique: true}, &Field{Kind: Text, Unique: true, IgnoreCase: true}
+	email, plain := &Field{Kind: Email}, &Field{Kind: Text}
 	for _, c := range []struct {
 		field *Field
 		a, b  string

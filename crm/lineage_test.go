@@ -52,7 +52,8 @@ func TestRequest_MutationNarrowsVersions(t *testing.T) {
 		{"Unspecified", Version{0, 3, 0, 50, 7, ""}, Version{30, 3, 0, 0, 7, ""}},
 		{"NoNode", Version{30, 0, 0, 200, 7, "-16.7"}, Version{30, 0, 0, 200, 0, ""}},
 	} {
-		req := Request{Actor: "ann", Intent: "x", Ops: []Op{{Kind: OpPatch, Entity: 16, Record: rid(1), BaseVersion: c.seen, Cells: []Input{textInput(16, "a")}}}}
+		op := Op{Kind: OpPatch, Entity: 16, Record: rid(1), BaseVersion: c.seen, Cells: []Input{textInput(16, "a")}}
+		req := Request{Actor: "ann", Intent: "x", Ops: []Op{op}}
 		m := req.Mutation(3, twiceRestored)
 		if got := m.Ops[0].BaseVersion; got != c.want || m.Timeline != 30 || m.Node != 3 {
 			t.Errorf("%s: %+v, want %+v", c.name, got, c.want)
@@ -169,14 +170,18 @@ func TestLineage_SharedHistory(t *testing.T) {
 				seen := Version{Rev: Rev(rapid.IntRange(0, len(writer.decisions)).Draw(t, "seen"))}
 				got := int(reader.Clamp(seen, writer.Timeline).Rev)
 				if got > sharedPrefix(reader, writer) {
-					t.Fatalf("%+v: rev %d of timeline %d counts up to %d, they share %d", reader.Lineage, seen.Rev, writer.Timeline, got, sharedPrefix(reader, writer))
+					t.Fatalf("%+v: rev %d of timeline %d counts up to %d, they share %d",
+						reader.Lineage, seen.Rev, writer.Timeline, got, sharedPrefix(reader, writer))
 				}
 				_, known := reader.lastSharedRev(writer.Timeline)
 				if known && got < min(sharedPrefix(reader, writer), int(seen.Rev)) {
-					t.Fatalf("%+v: rev %d of timeline %d counts up to %d, they share %d", reader.Lineage, seen.Rev, writer.Timeline, got, sharedPrefix(reader, writer))
+					t.Fatalf("%+v: rev %d of timeline %d counts up to %d, they share %d",
+						reader.Lineage, seen.Rev, writer.Timeline, got, sharedPrefix(reader, writer))
 				}
 				if unspecified := int(reader.Clamp(seen, 0).Rev); unspecified > sharedPrefix(reader, writer) && len(reader.Forks) > 0 {
-					t.Fatalf("%+v: rev %d of timeline %d, passed as unspecified, is clamped to %d, but the timelines share %d revisions", reader.Lineage, seen.Rev, writer.Timeline, unspecified, sharedPrefix(reader, writer))
+					t.Fatalf("%+v: rev %d of timeline %d, passed as unspecified, is clamped to %d, "+
+						"but the timelines share %d revisions",
+						reader.Lineage, seen.Rev, writer.Timeline, unspecified, sharedPrefix(reader, writer))
 				}
 			}
 		}

@@ -7,11 +7,18 @@ import (
 
 // A custom entity is renamed if a system entity now has its name.
 func TestSchemaOf_RenamesShadowedEntities(t *testing.T) {
-	crane := &Entity{ID: 1025, Name: "crane", Label: "Crane", Home: HomeRoot, Parent: "at", Title: []string{"at"}, Fields: []*Field{{ID: 16, Name: "at", Kind: Link, Target: "site"}}}
+	crane := &Entity{
+		ID: 1025, Name: "crane", Label: "Crane", Home: HomeRoot, Parent: "at", Title: []string{"at"},
+		Fields: []*Field{{ID: 16, Name: "at", Kind: Link, Target: "site"}},
+	}
 	if s := schemaOfRecords(t, crane); s.Entity("crane").Field("at").Target != "site" {
 		t.Error("a link to the system entity was renamed")
 	}
-	s := schemaOfRecords(t, crane, &Entity{ID: 1024, Name: "site", Label: "Building site", Home: HomeRoot, Title: []string{"name"}, Fields: []*Field{{ID: 16, Name: "name", Kind: Text}}})
+	buildingSite := &Entity{
+		ID: 1024, Name: "site", Label: "Building site", Home: HomeRoot, Title: []string{"name"},
+		Fields: []*Field{{ID: 16, Name: "name", Kind: Text}},
+	}
+	s := schemaOfRecords(t, crane, buildingSite)
 	if s.Entity("site").ID != EntitySite || s.Entity("site_own").ID != 1024 || s.Entity("crane").Field("at").Target != "site_own" {
 		t.Errorf("got site id %d and site_own %v, want the custom entity and its links renamed", s.Entity("site").ID, s.Entity("site_own"))
 	}

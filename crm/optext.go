@@ -109,7 +109,10 @@ func parseOp(s *Schema, opJSON OpJSON) (Op, error) {
 		}
 	}
 	if op.Kind == 0 {
-		return Op{}, &Error{Code: CodeInvalid, Item: "op", Message: fmt.Sprintf("unknown op %q: use one of create, patch, delete, restore, set-add, set-remove, counter-add, transition, fill, merge", Clip(opJSON.Op))}
+		message := fmt.Sprintf("unknown op %q: "+
+			"use one of create, patch, delete, restore, set-add, set-remove, counter-add, transition, fill, merge",
+			Clip(opJSON.Op))
+		return Op{}, &Error{Code: CodeInvalid, Item: "op", Message: message}
 	}
 	if opJSON.ETag != "" {
 		if op.BaseVersion, err = ParseVersion(opJSON.ETag); err != nil {

@@ -209,7 +209,8 @@ func (f *Field) parseDecimal(s string) (Value, error) {
 			intPart = num[:i]
 		}
 		groups := strings.Split(strings.TrimLeft(intPart, "+-"), ",")
-		if i < 0 && len(groups) == 2 || strings.Contains(num[max(i, 0):], ",") && i >= 0 || slices.ContainsFunc(groups[1:], func(g string) bool { return len(g) != 3 }) {
+		mayBeDecimalComma := i < 0 && len(groups) == 2 || i >= 0 && strings.Contains(num[i:], ",")
+		if mayBeDecimalComma || slices.ContainsFunc(groups[1:], func(g string) bool { return len(g) != 3 }) {
 			return Value{}, f.invalid("%q: write the number with a decimal point and without thousands separators, as 1265.50", Clip(s))
 		}
 		num = strings.ReplaceAll(num, ",", "")

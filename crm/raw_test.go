@@ -37,7 +37,13 @@ func genRecord() *rapid.Generator[*Record] {
 	return rapid.Custom(func(t *rapid.T) *Record {
 		var stamps []Stamp
 		for i := range rapid.IntRange(1, 3).Draw(t, "stamps") {
-			stamps = append(stamps, Stamp{Rev: Rev(rapid.Uint64Range(0, 1<<40).Draw(t, "rev")), HLC: HLC(rapid.Uint64().Draw(t, "hlc")), Node: 3, Seq: Seq(i), Actor: rapid.SampledFrom([]string{"", "ann", "bo"}).Draw(t, "actor")})
+			stamps = append(stamps, Stamp{
+				Rev:   Rev(rapid.Uint64Range(0, 1<<40).Draw(t, "rev")),
+				HLC:   HLC(rapid.Uint64().Draw(t, "hlc")),
+				Node:  3,
+				Seq:   Seq(i),
+				Actor: rapid.SampledFrom([]string{"", "ann", "bo"}).Draw(t, "actor"),
+			})
 		}
 		stamp := func() Stamp { return rapid.SampledFrom(stamps).Draw(t, "stamp") }
 		r := &Record{Entity: 17, ID: rid(1), Territory: 20, Schema: 4, Entered: 9, Stamp: stamp(), Deleted: rapid.Bool().Draw(t, "deleted")}

@@ -174,44 +174,55 @@ var optionLabels = map[string]string{"move": "Transition", "parked": "Held for r
 func systemEntities() []*Entity {
 	return append([]*Entity{
 		logoEntity(),
-		{ID: EntityEntity, Name: "entity", Label: "Object", Plural: "Objects", Home: HomeShared, Scope: ScopeCompany, System: true, Title: []string{"name"}, Fields: []*Field{
-			field(MetaNumber, "number", "Number", Integer).with(unique), field(MetaName, "name", "Name", Text).with(unique),
-			field(MetaDefinition, "definition", "Definition", Text).with(required)}},
-		{ID: EntityField, Name: "field", Label: "Field", Plural: "Fields", Home: HomeShared, Scope: ScopeCompany, System: true, Title: []string{"name"}, Fields: []*Field{
-			field(MetaNumber, "number", "Number", Integer).with(required), field(MetaName, "name", "Name", Text).with(required),
-			field(MetaDefinition, "definition", "Definition", Text).with(required),
-			field(MetaEntity, "entity", "Object", Integer).with(required).with(indexed)}},
-		{ID: EntityTerritory, Name: "territory", Label: "Territory", Plural: "Territories", Home: HomeShared, Scope: ScopeCompany, System: true, Title: []string{"name"}, Fields: []*Field{
-			field(TerritoryCode, "code", "Code", Text).with(unique).with(ignoreCase).with(searchable), field(TerritoryName, "name", "Name", Text).with(required).with(searchable),
-			field(TerritoryNumber, "number", "Number", Integer).with(autoNumbered)}},
-		{ID: EntitySite, Name: "site", Label: "Site", Plural: "Sites", Home: HomeShared, Scope: ScopeCompany, System: true, Title: []string{"name"}, Fields: append([]*Field{
-			field(SiteName, "name", "Name", Text).with(unique).with(ignoreCase).with(searchable), field(SiteCity, "city", "City", Text).with(searchable),
-			field(SiteTerritories, "territories", "Territories", Choices), field(SiteHome, "home_territory", "Default territory", Text),
-			field(SiteCountry, "country", "Country", Text), field(SiteLanguage, "language", "Language", Text),
-			field(SiteLeaseHours, "lease_hours", "Offline time limit (hours)", Integer),
-			field(SiteFileCacheMB, "file_cache_mb", "File cache (MB)", Integer),
-			field(SiteFileRateKbps, "file_rate_kbps", "File transfer limit (kbit/s)", Integer),
-			field(SiteTimeZone, "time_zone", "Time zone", Text).with(maxBytes(64))}, siteSignInFields()...)},
-		{ID: EntityNode, Name: "node", Label: "Node", Plural: "Nodes", Home: HomeShared, Scope: ScopeCompany, System: true, Title: []string{"number"}, Fields: append([]*Field{
-			field(NodeNumber, "number", "Number", Integer).with(autoNumbered), field(NodeSite, "site", "Site", Text).with(required).with(indexed),
-			field(NodeRole, "role", "Role", Choice).with(required).with(options("master", "replica")),
-			field(NodeSyncAddr, "sync_address", "Sync address", Text), field(NodeHTTPAddr, "http_address", "HTTP address", Text),
-			field(NodeStatus, "status", "Status", Choice).with(options("active", "removed")), field(NodeCity, "city", "City", Text),
-			field(NodeRaftAddr, "raft_address", "Raft address", Text),
-			field(NodeSuffrage, "suffrage", "Voting status", Choice).with(options("voter", "nonvoter")),
-			field(NodeAuditHead, "audit_head", "Audit log tree head", Text),
-			field(NodeLease, "lease", "Lease", Text),
-			field(NodeProtocol, "protocol", "Protocol", Integer)}, append(serviceFields(), rolloutFields()...)...)},
+		{ID: EntityEntity, Name: "entity", Label: "Object", Plural: "Objects",
+			Home: HomeShared, Scope: ScopeCompany, System: true, Title: []string{"name"}, Fields: []*Field{
+				field(MetaNumber, "number", "Number", Integer).with(unique), field(MetaName, "name", "Name", Text).with(unique),
+				field(MetaDefinition, "definition", "Definition", Text).with(required)}},
+		{ID: EntityField, Name: "field", Label: "Field", Plural: "Fields",
+			Home: HomeShared, Scope: ScopeCompany, System: true, Title: []string{"name"}, Fields: []*Field{
+				field(MetaNumber, "number", "Number", Integer).with(required), field(MetaName, "name", "Name", Text).with(required),
+				field(MetaDefinition, "definition", "Definition", Text).with(required),
+				field(MetaEntity, "entity", "Object", Integer).with(required).with(indexed)}},
+		{ID: EntityTerritory, Name: "territory", Label: "Territory", Plural: "Territories",
+			Home: HomeShared, Scope: ScopeCompany, System: true, Title: []string{"name"}, Fields: []*Field{
+				field(TerritoryCode, "code", "Code", Text).with(unique).with(ignoreCase).with(searchable),
+				field(TerritoryName, "name", "Name", Text).with(required).with(searchable),
+				field(TerritoryNumber, "number", "Number", Integer).with(autoNumbered)}},
+		{ID: EntitySite, Name: "site", Label: "Site", Plural: "Sites",
+			Home: HomeShared, Scope: ScopeCompany, System: true, Title: []string{"name"}, Fields: append([]*Field{
+				field(SiteName, "name", "Name", Text).with(unique).with(ignoreCase).with(searchable),
+				field(SiteCity, "city", "City", Text).with(searchable),
+				field(SiteTerritories, "territories", "Territories", Choices), field(SiteHome, "home_territory", "Default territory", Text),
+				field(SiteCountry, "country", "Country", Text), field(SiteLanguage, "language", "Language", Text),
+				field(SiteLeaseHours, "lease_hours", "Offline time limit (hours)", Integer),
+				field(SiteFileCacheMB, "file_cache_mb", "File cache (MB)", Integer),
+				field(SiteFileRateKbps, "file_rate_kbps", "File transfer limit (kbit/s)", Integer),
+				field(SiteTimeZone, "time_zone", "Time zone", Text).with(maxBytes(64))}, siteSignInFields()...)},
+		{ID: EntityNode, Name: "node", Label: "Node", Plural: "Nodes",
+			Home: HomeShared, Scope: ScopeCompany, System: true, Title: []string{"number"}, Fields: append([]*Field{
+				field(NodeNumber, "number", "Number", Integer).with(autoNumbered), field(NodeSite, "site", "Site", Text).with(required).with(indexed),
+				field(NodeRole, "role", "Role", Choice).with(required).with(options("master", "replica")),
+				field(NodeSyncAddr, "sync_address", "Sync address", Text), field(NodeHTTPAddr, "http_address", "HTTP address", Text),
+				field(NodeStatus, "status", "Status", Choice).with(options("active", "removed")), field(NodeCity, "city", "City", Text),
+				field(NodeRaftAddr, "raft_address", "Raft address", Text),
+				field(NodeSuffrage, "suffrage", "Voting status", Choice).with(options("voter", "nonvoter")),
+				field(NodeAuditHead, "audit_head", "Audit log tree head", Text),
+				field(NodeLease, "lease", "Lease", Text),
+				field(NodeProtocol, "protocol", "Protocol", Integer)}, append(serviceFields(), rolloutFields()...)...)},
 		reviewEntity(),
-		{ID: EntityPurge, Name: "purge", Label: "Purge", Plural: "Purges", Home: HomeHeadOffice, Scope: ScopeSite, System: true, Title: []string{"territory"}, Fields: []*Field{
-			field(PurgeSite, "site", "Site", Text).with(required).with(indexed), field(PurgeNode, "node", "Node", Integer).with(required),
-			field(PurgeTerritory, "territory", "Territory", Text).with(required), field(PurgeRev, "left_rev", "Removed at revision", Integer).with(required),
-			field(PurgeCount, "count", "Records purged", Integer), field(PurgeRemaining, "left", "Records remaining", Integer)}},
-		{ID: EntityJoinToken, Name: "join_token", Label: "Join token", Plural: "Join tokens", Home: HomeHeadOffice, Scope: ScopeCompany, System: true, Title: []string{"token"}, Fields: []*Field{
-			field(JoinTokenID, "token", "Token", Text).with(unique), field(JoinTokenHash, "hash", "Hash", Text).with(required),
-			field(JoinTokenSite, "site", "Site", Text).with(required), field(JoinTokenRole, "role", "Role", Choice).with(required).with(options("master", "replica")),
-			field(JoinTokenUntil, "until", "Valid until", Instant).with(required),
-			field(JoinTokenStatus, "status", "Status", Choice).with(options("open", "used", "revoked")), field(JoinTokenNode, "node", "Node", Integer)}},
+		{ID: EntityPurge, Name: "purge", Label: "Purge", Plural: "Purges",
+			Home: HomeHeadOffice, Scope: ScopeSite, System: true, Title: []string{"territory"}, Fields: []*Field{
+				field(PurgeSite, "site", "Site", Text).with(required).with(indexed), field(PurgeNode, "node", "Node", Integer).with(required),
+				field(PurgeTerritory, "territory", "Territory", Text).with(required),
+				field(PurgeRev, "left_rev", "Removed at revision", Integer).with(required),
+				field(PurgeCount, "count", "Records purged", Integer), field(PurgeRemaining, "left", "Records remaining", Integer)}},
+		{ID: EntityJoinToken, Name: "join_token", Label: "Join token", Plural: "Join tokens",
+			Home: HomeHeadOffice, Scope: ScopeCompany, System: true, Title: []string{"token"}, Fields: []*Field{
+				field(JoinTokenID, "token", "Token", Text).with(unique), field(JoinTokenHash, "hash", "Hash", Text).with(required),
+				field(JoinTokenSite, "site", "Site", Text).with(required),
+				field(JoinTokenRole, "role", "Role", Choice).with(required).with(options("master", "replica")),
+				field(JoinTokenUntil, "until", "Valid until", Instant).with(required),
+				field(JoinTokenStatus, "status", "Status", Choice).with(options("open", "used", "revoked")), field(JoinTokenNode, "node", "Node", Integer)}},
 		pluginEntity(), phoneLineEntity(), modelEntity(),
 		ruleEntity(), mergeEntity(), permissionEntity(), credentialEntity(), serviceAccountEntity(), breakGlassEntity(),
 		jobQueueEntity(), queuedJobEntity(), webhookEntity(), mirrorEntity(), campaignClaimEntity(), consentRequestEntity(),
@@ -231,19 +242,22 @@ func ruleEntity() *Entity {
 }
 
 func mergeEntity() *Entity {
-	return &Entity{ID: EntityMerge, Name: "merge", Label: "Merge", Plural: "Merges", Home: HomeRoot, Scope: ScopeTerritory, System: true, Title: []string{"title"}, Fields: []*Field{
-		field(MergeEntity, "of", "Object", Text).with(required), field(MergeRecord, "record", "Record", Text).with(required).with(indexed),
-		field(MergeInto, "into", "Merged into", Text).with(required).with(indexed), field(MergeTitle, "title", "Title", Text),
-		field(MergeStatus, "status", "Status", Choice).with(required).with(options(StatusMerged, StatusUndone)),
-		field(MergeTerritory, "territory_number", "Territory number", Integer), field(MergeMovedLinks, "moved", "Records moved by the merge", Text),
-		field(MergeKeys, "keys", "Merged keys", Choices).with(indexed)}}
+	return &Entity{ID: EntityMerge, Name: "merge", Label: "Merge", Plural: "Merges",
+		Home: HomeRoot, Scope: ScopeTerritory, System: true, Title: []string{"title"}, Fields: []*Field{
+			field(MergeEntity, "of", "Object", Text).with(required), field(MergeRecord, "record", "Record", Text).with(required).with(indexed),
+			field(MergeInto, "into", "Merged into", Text).with(required).with(indexed), field(MergeTitle, "title", "Title", Text),
+			field(MergeStatus, "status", "Status", Choice).with(required).with(options(StatusMerged, StatusUndone)),
+			field(MergeTerritory, "territory_number", "Territory number", Integer), field(MergeMovedLinks, "moved", "Records moved by the merge", Text),
+			field(MergeKeys, "keys", "Merged keys", Choices).with(indexed)}}
 }
 
 func reviewEntity() *Entity {
-	return &Entity{ID: EntityReview, Name: "review", Label: "Review item", Plural: "Review items", Home: HomeRoot, Scope: ScopeTerritory, System: true, Title: []string{"message"},
+	kinds := options("conflict", KindCollision, "parked", "rejected", "duplicate", KindAlert, KindNotice)
+	return &Entity{ID: EntityReview, Name: "review", Label: "Review item", Plural: "Review items",
+		Home: HomeRoot, Scope: ScopeTerritory, System: true, Title: []string{"message"},
 		Indexes: []Index{{ID: 1, Fields: []string{"status", "created_at"}}},
 		Fields: []*Field{
-			field(ReviewKind, "kind", "Kind", Choice).with(required).with(options("conflict", KindCollision, "parked", "rejected", "duplicate", KindAlert, KindNotice)),
+			field(ReviewKind, "kind", "Kind", Choice).with(required).with(kinds),
 			field(ReviewStatus, "status", "Status", Choice).with(required).with(options("open", "resolved", "dismissed")),
 			field(ReviewEntity, "entity", "Object", Text), field(ReviewRecord, "record", "Record", Text).with(indexed),
 			field(ReviewField, "field", "Field", Text), field(ReviewCode, "code", "Code", Text),

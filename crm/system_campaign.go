@@ -11,5 +11,7 @@ const (
 )
 
 func campaignClaimEntity() *Entity {
-	return queueEntity(EntityCampaignClaim, "campaign_claim", "Campaign claim", nil, field(ClaimMember, "member", "Member", Text), field(ClaimKey, "key", "Key", Text))
+	return queueEntity(EntityCampaignClaim, "campaign_claim", "Campaign claim", nil,
+		field(ClaimMember, "member", "Member", Text),
+		field(ClaimKey, "key", "Key", Text))
 }

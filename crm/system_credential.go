@@ -38,10 +38,12 @@ func CredentialCopyID(original RecordID, t TerritoryID) RecordID {
 
 func credentialEntity() *Entity {
 	setImmutable := func(f *Field) { f.Immutable = true }
-	return &Entity{ID: EntityCredential, Name: "credential", Label: "Credential", Plural: "Credentials", Home: HomeHeadOffice, Scope: ScopeSite, System: true, Secret: true,
+	kinds := options("password", "totp", "recovery", "passkey", "identity", "invitation")
+	return &Entity{ID: EntityCredential, Name: "credential", Label: "Credential", Plural: "Credentials",
+		Home: HomeHeadOffice, Scope: ScopeSite, System: true, Secret: true,
 		Delete: DeleteWins, Title: []string{"kind"}, Fields: []*Field{
 			field(CredentialUser, "user", "User", Text).with(required).with(setImmutable).with(indexed),
-			field(CredentialKind, "kind", "Kind", Choice).with(required).with(setImmutable).with(options("password", "totp", "recovery", "passkey", "identity", "invitation")),
+			field(CredentialKind, "kind", "Kind", Choice).with(required).with(setImmutable).with(kinds),
 			field(CredentialEncryptedSecret, "encrypted_secret", "Secret", Encrypted).with(setImmutable),
 			field(CredentialOriginal, "original", "Record", Text).with(func(f *Field) { f.ReadOnly = true }),
 			field(CredentialName, "name", "Name", Text).with(setImmutable).with(maxBytes(100)),

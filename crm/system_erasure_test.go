@@ -6,8 +6,14 @@ import (
 )
 
 func TestKeysToDestroy_SkipsUnencryptedEntities(t *testing.T) {
-	s, err := NewSchema(1, append(testEntities(), &Entity{ID: 30, Name: "person", Label: "Person", Plural: "Persons", Home: HomeHeadOffice, Title: []string{"name"}, Fields: []*Field{
-		{ID: 16, Name: "name", Label: "Name", Kind: Text}, {ID: 17, Name: "number", Label: "Number", Kind: Encrypted}}})...)
+	personEntity := &Entity{
+		ID: 30, Name: "person", Label: "Person", Plural: "Persons", Home: HomeHeadOffice, Title: []string{"name"},
+		Fields: []*Field{
+			{ID: 16, Name: "name", Label: "Name", Kind: Text},
+			{ID: 17, Name: "number", Label: "Number", Kind: Encrypted},
+		},
+	}
+	s, err := NewSchema(1, append(testEntities(), personEntity)...)
 	if err != nil {
 		t.Fatal(err)
 	}

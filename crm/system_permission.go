@@ -30,12 +30,17 @@ func permissionEntity() *Entity {
 	level := func(id FieldID, name, label string) *Field {
 		return field(id, name, label, Choice).with(options("none", "own", "team", "territory", "all"))
 	}
-	return &Entity{ID: EntityPermission, Name: "permission", Label: "Permission", Plural: "Permissions", Home: HomeShared, Scope: ScopeCompany, System: true, Title: []string{"role", "entity"},
+	return &Entity{ID: EntityPermission, Name: "permission", Label: "Permission", Plural: "Permissions",
+		Home: HomeShared, Scope: ScopeCompany, System: true, Title: []string{"role", "entity"},
 		Fields: []*Field{
-			field(PermissionRole, "role", "Role", Text).with(required).with(indexed).with(maxBytes(64)), field(PermissionEntity, "entity", "Object", Text).with(required).with(maxBytes(64)),
-			level(PermissionRead, "read", "Read"), level(PermissionCreate, "create", "Create"), level(PermissionEdit, "edit", "Edit"), level(PermissionDelete, "delete", "Delete"),
+			field(PermissionRole, "role", "Role", Text).with(required).with(indexed).with(maxBytes(64)),
+			field(PermissionEntity, "entity", "Object", Text).with(required).with(maxBytes(64)),
+			level(PermissionRead, "read", "Read"), level(PermissionCreate, "create", "Create"),
+			level(PermissionEdit, "edit", "Edit"), level(PermissionDelete, "delete", "Delete"),
 			level(PermissionExport, "export", "Export"), level(PermissionReveal, "reveal", "Reveal"),
-			field(PermissionHidden, "hidden", "Hidden fields", Choices), field(PermissionReadOnly, "fixed", "Read-only fields", Choices), field(PermissionVisibleFields, "only", "Visible fields", Choices),
+			field(PermissionHidden, "hidden", "Hidden fields", Choices),
+			field(PermissionReadOnly, "fixed", "Read-only fields", Choices),
+			field(PermissionVisibleFields, "only", "Visible fields", Choices),
 			field(PermissionRequireMFA, "require_mfa", "Require 2FA", Bool), level(PermissionImport, "import", "Import")}}
 }
 

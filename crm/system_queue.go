@@ -72,7 +72,8 @@ func queueEntity(id EntityID, name, label string, indexes []Index, fields ...*Fi
 }
 
 func jobQueueEntity() *Entity {
-	return queueEntity(EntityJobQueue, "job_queue", "Job queue", nil, field(QueueNode, "node", "Node", Integer), field(QueueTimeline, "timeline", "Timeline", Integer),
+	return queueEntity(EntityJobQueue, "job_queue", "Job queue", nil,
+		field(QueueNode, "node", "Node", Integer), field(QueueTimeline, "timeline", "Timeline", Integer),
 		field(QueueLastJob, "last_job", "Last job number", Integer), field(QueueCrashes, "crashes", "Crashes", Text))
 }
 

@@ -16,12 +16,15 @@ const (
 )
 
 func serviceAccountEntity() *Entity {
-	return &Entity{ID: EntityServiceAccount, Name: "service_account", Label: "Service account", Plural: "Service accounts", Home: HomeShared, Scope: ScopeCompany, System: true, Title: []string{"name"},
+	return &Entity{ID: EntityServiceAccount, Name: "service_account", Label: "Service account", Plural: "Service accounts",
+		Home: HomeShared, Scope: ScopeCompany, System: true, Title: []string{"name"},
 		Fields: []*Field{
 			field(ServiceAccountName, "name", "Name", Text).with(unique).with(ignoreCase).with(maxBytes(64)),
 			field(ServiceAccountRoles, "roles", "Roles", Choices).with(required), field(ServiceAccountSite, "site", "Site", Text).with(indexed),
 			field(ServiceAccountAddresses, "addresses", "Addresses", Choices), field(ServiceAccountUntil, "until", "Expires", Instant).with(required),
 			field(ServiceAccountIdleDays, "idle_days", "Inactivity limit (days)", Integer), field(ServiceAccountActive, "active", "Active", Bool),
-			field(ServiceAccountStarted, "started", "Started", Instant), field(ServiceAccountKeyHash, "token_hash", "API key hash", Text).with(required).with(indexed),
-			field(ServiceAccountOldKeyHash, "old_token_hash", "Previous API key hash", Text).with(indexed), field(ServiceAccountOldKeyUntil, "old_until", "Previous API key expires", Instant)}}
+			field(ServiceAccountStarted, "started", "Started", Instant),
+			field(ServiceAccountKeyHash, "token_hash", "API key hash", Text).with(required).with(indexed),
+			field(ServiceAccountOldKeyHash, "old_token_hash", "Previous API key hash", Text).with(indexed),
+			field(ServiceAccountOldKeyUntil, "old_until", "Previous API key expires", Instant)}}
 }

@@ -32,7 +32,10 @@ const (
 	File      Kind = 15 // bytes of a file, of any content
 )
 
-var kindNames = [...]string{"null", "text", "integer", "decimal", "bool", "date", "instant", "choice", "choices", "link", "email", "phone", "url", "address", "encrypted", "file"}
+var kindNames = [...]string{
+	"null", "text", "integer", "decimal", "bool", "date", "instant", "choice", "choices", "link",
+	"email", "phone", "url", "address", "encrypted", "file",
+}
 
 // String returns the kind's name as the schema and the API spell it.
 func (k Kind) String() string {

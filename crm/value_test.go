@@ -18,7 +18,10 @@ func genValue(k Kind) *rapid.Generator[Value] {
 		case Integer:
 			return IntegerValue(rapid.Int64().Draw(t, "n"))
 		case Decimal:
-			return DecimalValue(rapid.Int64().Draw(t, "n"), rapid.Uint8Range(0, MaxScale).Draw(t, "scale"), rapid.SampledFrom([]string{"", "EUR", "USD"}).Draw(t, "currency"))
+			n := rapid.Int64().Draw(t, "n")
+			scale := rapid.Uint8Range(0, MaxScale).Draw(t, "scale")
+			currency := rapid.SampledFrom([]string{"", "EUR", "USD"}).Draw(t, "currency")
+			return DecimalValue(n, scale, currency)
 		case Bool:
 			return BoolValue(rapid.Bool().Draw(t, "b"))
 		case Date:
@@ -71,7 +74,10 @@ func TestKey_OrdersLikeCompare(t *testing.T) {
 }
 
 func TestKey_NullFirstAndDecimalsByNumber(t *testing.T) {
-	vals := []Value{{}, DecimalValue(-1500, 3, ""), DecimalValue(-1, 0, ""), DecimalValue(0, 2, ""), DecimalValue(15, 1, ""), DecimalValue(1501, 3, ""), DecimalValue(1<<62, 0, "")}
+	vals := []Value{
+		{}, DecimalValue(-1500, 3, ""), DecimalValue(-1, 0, ""), DecimalValue(0, 2, ""),
+		DecimalValue(15, 1, ""), DecimalValue(1501, 3, ""), DecimalValue(1<<62, 0, ""),
+	}
 	for i := range vals[1:] {
 		if bytes.Compare(AppendKey(nil, vals[i]), AppendKey(nil, vals[i+1])) >= 0 {
 			t.Errorf("key of %v is not below that of %v", vals[i], vals[i+1])
@@ -106,9 +112,11 @@ func TestField_ParseText(t *testing.T) {
 		in, want string
 		code     Code
 	}{
-		{money, "1265.50", "1265.50", ""}, {money, "1,265.50", "1265.50", ""}, {money, "$ 12.5", "12.5 USD", ""}, {money, "12.50 €", "12.50 EUR", ""}, {money, "EUR 3", "3 EUR", ""},
+		{money, "1265.50", "1265.50", ""}, {money, "1,265.50", "1265.50", ""},
+		{money, "$ 12.5", "12.5 USD", ""}, {money, "12.50 €", "12.50 EUR", ""}, {money, "EUR 3", "3 EUR", ""},
 		{money, "-0.05 GBP", "-0.05 GBP", ""}, {money, "1,265", "", CodeInvalid}, {money, "12.", "", CodeInvalid}, {money, "1.0000000001", "", CodeInvalid},
-		{money, "1e3", "", CodeInvalid}, {money, "abc", "", CodeInvalid}, {money, "99999999999999999999", "", CodeInvalid}, {money, "1,26,500", "", CodeInvalid},
+		{money, "1e3", "", CodeInvalid}, {money, "abc", "", CodeInvalid},
+		{money, "99999999999999999999", "", CodeInvalid}, {money, "1,26,500", "", CodeInvalid},
 		{&Field{Name: "rate", Kind: Decimal}, "5 EUR", "", CodeInvalid},
 		{&Field{Name: "n", Kind: Integer}, "-7", "-7", ""}, {&Field{Name: "n", Kind: Integer}, "7.0", "", CodeInvalid},
 		{&Field{Name: "d", Kind: Date}, "1996-07-04 00:00:00.000", "1996-07-04", ""}, {&Field{Name: "d", Kind: Date}, "04/07/1996", "", CodeInvalid},

@@ -107,7 +107,9 @@ func ParseVersion(s string) (Version, error) {
 	if ok && v.String() == s {
 		return v, nil
 	}
-	return Version{}, &Error{Code: CodeInvalid, Item: "token", Message: fmt.Sprintf("%q is not a record version such as 1z141z3-1204; fetch the record again and use its current version", Clip(s))}
+	message := fmt.Sprintf("%q is not a record version such as 1z141z3-1204; "+
+		"fetch the record again and use its current version", Clip(s))
+	return Version{}, &Error{Code: CodeInvalid, Item: "token", Message: message}
 }
 
 func parseVersion(s string) (Version, bool) {

@@ -162,8 +162,17 @@ func TestOf(t *testing.T) {
 	fx := newFixture(t)
 	fx.addUser("leaver", fields{"active": false, "roles": []string{"admin"}})
 	fx.addUser("novice", fields{})
-	for user, wantFullAccess := range map[string]bool{"admin": true, "backup script": true, "admin@example.com": true, "ADMIN@Example.com": true, "novice@example.com": false,
-		"nobody@example.com": false, "sales@example.com": false, "manager@example.com": false, "leaver@example.com": false} {
+	for user, wantFullAccess := range map[string]bool{
+		"admin":               true,
+		"backup script":       true,
+		"admin@example.com":   true,
+		"ADMIN@Example.com":   true,
+		"novice@example.com":  false,
+		"nobody@example.com":  false,
+		"sales@example.com":   false,
+		"manager@example.com": false,
+		"leaver@example.com":  false,
+	} {
 		fx.withScope(user, func(_ *store.Tx, s *access.Scope) error {
 			if (s == nil) != wantFullAccess {
 				t.Errorf("%s: full access: %v, want %v", user, s == nil, wantFullAccess)
@@ -242,7 +251,8 @@ func TestScope_May(t *testing.T) {
 func TestAuthorize(t *testing.T) {
 	fx := newFixture(t)
 	fx.assertAccepted(fx.editAs("sales", "create", "account", "mine", fields{"name": "Mine", "territory": "lisbon"}))
-	fx.assertAccepted(fx.editAs("cluster", "create", "account", "theirs", fields{"name": "Theirs", "territory": "lisbon", "owner": link("rival"), "credit_limit": "500 EUR"}))
+	theirs := fields{"name": "Theirs", "territory": "lisbon", "owner": link("rival"), "credit_limit": "500 EUR"}
+	fx.assertAccepted(fx.editAs("cluster", "create", "account", "theirs", theirs))
 	fx.assertAccepted(fx.editAs("cluster", "create", "account", "far", fields{"name": "Far", "territory": "oslo"}))
 	fx.assertAccepted(fx.editAs("sales", "patch", "account", "mine", fields{"rating": "hot"}))
 	fx.assertAccepted(fx.editAs("mate", "patch", "account", "mine", fields{"rating": "warm"}))
@@ -266,9 +276,12 @@ func TestAuthorize(t *testing.T) {
 
 	// An edit cannot use permissions that it grants itself, and merging a record needs permission to delete
 	// it.
-	fx.assertRefused(fx.decide("sales@example.com", 0, fx.op("patch", "user", "sales", fields{"roles": []string{"admin"}}), fx.op("delete", "account", "theirs", nil)), "rejected forbidden", "edit records of user")
+	promote := fx.op("patch", "user", "sales", fields{"roles": []string{"admin"}})
+	remove := fx.op("delete", "account", "theirs", nil)
+	fx.assertRefused(fx.decide("sales@example.com", 0, promote, remove), "rejected forbidden", "edit records of user")
 	version := crm.Version{Rev: crm.Pending}
-	fx.assertRefused(fx.decide("sales@example.com", 0, crm.MergeOp(catalog.Account, recordID("theirs"), recordID("mine"), version)), "rejected forbidden", "delete")
+	merge := crm.MergeOp(catalog.Account, recordID("theirs"), recordID("mine"), version)
+	fx.assertRefused(fx.decide("sales@example.com", 0, merge), "rejected forbidden", "delete")
 }
 
 // An edit that a branch accepted under older permissions is parked for review.
@@ -278,8 +291,14 @@ func TestAuthorize_ParksEditUnderOldPermissions(t *testing.T) {
 	var schemaVersion crm.Rev
 	fx.withScope("sales@example.com", func(tx *store.Tx, _ *access.Scope) error { schemaVersion = tx.Schema().Version; return nil })
 	edit := fx.op("patch", "account", "mine", fields{"rating": "hot"})
-	fx.assertAccepted(fx.decide("admin@example.com", 0, crm.Op{Kind: crm.OpPatch, Entity: crm.EntityPermission, Record: catalog.PermissionID("sales", "account"), BaseVersion: crm.Version{Rev: crm.Pending},
-		Cells: []crm.Input{{Field: crm.PermissionEdit, Value: crm.ChoiceValue("none")}}}))
+	revoke := crm.Op{
+		Kind:        crm.OpPatch,
+		Entity:      crm.EntityPermission,
+		Record:      catalog.PermissionID("sales", "account"),
+		BaseVersion: crm.Version{Rev: crm.Pending},
+		Cells:       []crm.Input{{Field: crm.PermissionEdit, Value: crm.ChoiceValue("none")}},
+	}
+	fx.assertAccepted(fx.decide("admin@example.com", 0, revoke))
 	fx.env.AtMaster = false
 	fx.assertRefused(fx.decide("sales@example.com", schemaVersion, edit), "parked forbidden", "edit records of account")
 	fx.assertRefused(fx.decide("sales@example.com", 0, edit), "rejected forbidden", "edit records of account")
@@ -339,7 +358,9 @@ func TestShare(t *testing.T) {
 		})
 	}
 	assertAccess("sales", "")
-	fx.assertRefused(fx.editAs("sales", "create", "share", "mine", fields{"entity": "account", "record": link("far"), "user": link("sales")}), "rejected forbidden", "share what your role lets you edit")
+	withSelf := fields{"entity": "account", "record": link("far"), "user": link("sales")}
+	got := fx.editAs("sales", "create", "share", "mine", withSelf)
+	fx.assertRefused(got, "rejected forbidden", "share what your role lets you edit")
 	fx.assertAccepted(fx.editAs("rival", "create", "share", "one", fields{"entity": "account", "record": link("far"), "user": link("sales")}))
 	assertAccess("sales", "read far, read order, ")
 	assertAccess("mate", "")
@@ -397,7 +418,14 @@ func BenchmarkScope_Show(b *testing.B) {
 	for i := range ids {
 		name := fmt.Sprint("contact ", i)
 		ids[i] = recordID(name)
-		fx.assertAccepted(fx.editAs("mate", "create", "contact", name, fields{"last_name": name, "first_name": "Ana", "title": "Buyer", "phone": "+351 21 000 0001", "email": fmt.Sprint("a", i, "@example.com"), "description": "Likes boats"}))
+		fx.assertAccepted(fx.editAs("mate", "create", "contact", name, fields{
+			"last_name":   name,
+			"first_name":  "Ana",
+			"title":       "Buyer",
+			"phone":       "+351 21 000 0001",
+			"email":       fmt.Sprint("a", i, "@example.com"),
+			"description": "Likes boats",
+		}))
 	}
 	for _, user := range []string{"sales", "shipping"} {
 		b.Run(user, func(b *testing.B) {

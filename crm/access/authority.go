@@ -80,7 +80,8 @@ func LimitOf(v crm.View, n crm.NodeID) (TerritoryLimit, error) {
 	case err != nil || isMaster(node):
 		return nil, err
 	case node == nil || node.Value(crm.NodeStatus).Str() == "removed":
-		return nil, &crm.Error{Code: crm.CodeForbidden, Item: fmt.Sprint("node ", n), Message: "this was set up at a node that is no longer in the cluster; review it and create it again"}
+		const message = "this was set up at a node that is no longer in the cluster; review it and create it again"
+		return nil, &crm.Error{Code: crm.CodeForbidden, Item: fmt.Sprint("node ", n), Message: message}
 	}
 	return (&Scope{view: v, site: node.Value(crm.NodeSite).Str()}).heldTerritories()
 }

@@ -23,7 +23,11 @@ func MayDisclose(d *decide.Draft, r *crm.Record) (bool, error) {
 // total, need no permission. If the branch allowed the edit under older permissions, the masters park it
 // instead of rejecting it.
 func Authorize(d *decide.Draft) error {
-	for _, check := range []func(*decide.Draft) error{checkPermissions, checkLeases, checkFileSettings, checkSiteRemoval, checkSignInSites, checkServiceAccounts, checkBreakGlass, checkBranchLimits} {
+	checks := []func(*decide.Draft) error{
+		checkPermissions, checkLeases, checkFileSettings, checkSiteRemoval,
+		checkSignInSites, checkServiceAccounts, checkBreakGlass, checkBranchLimits,
+	}
+	for _, check := range checks {
 		if err := check(d); err != nil {
 			return err
 		}
@@ -92,7 +96,9 @@ func (s *Scope) authorize(d *decide.Draft, op *crm.Op) error {
 // checkOp checks whether the actor may perform op, which is one of ops. If not, it returns the record that
 // caused the denial and the error to show; otherwise denied is nil. newRecord looks up the records that the
 // edit creates. If newRecord is nil, their owner and territory are not checked.
-func (s *Scope) checkOp(op *crm.Op, ops []crm.Op, newRecord func(crm.EntityID, crm.RecordID) (*crm.Record, error)) (r *crm.Record, denied *crm.Error, err error) {
+func (s *Scope) checkOp(
+	op *crm.Op, ops []crm.Op, newRecord func(crm.EntityID, crm.RecordID) (*crm.Record, error),
+) (r *crm.Record, denied *crm.Error, err error) {
 	if r, err = s.targetRecord(op); err != nil || s.changesOwnProfile(op, r) {
 		return nil, nil, err
 	}
@@ -132,7 +138,8 @@ func (s *Scope) checkOp(op *crm.Op, ops []crm.Op, newRecord func(crm.EntityID, c
 	}
 	for _, c := range op.Cells {
 		if slices.Contains(s.grants[e.ID].denied[a], c.Field) {
-			return r, &crm.Error{Code: crm.CodeForbidden, Item: e.FieldByID(c.Field).Name, Message: "your role does not let you set this field; ask an administrator"}, nil
+			const message = "your role does not let you set this field; ask an administrator"
+			return r, &crm.Error{Code: crm.CodeForbidden, Item: e.FieldByID(c.Field).Name, Message: message}, nil
 		}
 	}
 	survivorID := op.MergeSurvivorID()
@@ -161,7 +168,9 @@ func (s *Scope) checkMergedFields(d *decide.Draft, op *crm.Op) (*crm.Record, *cr
 		if c == nil || c.Stamp.Derived() || c.Value.Equal(before.Value(f)) {
 			continue
 		}
-		denied := &crm.Error{Code: crm.CodeForbidden, Item: e.Name, Message: "the other record has a value that your role does not let you set; ask an administrator to merge them"}
+		const message = "the other record has a value that your role does not let you set; " +
+			"ask an administrator to merge them"
+		denied := &crm.Error{Code: crm.CodeForbidden, Item: e.Name, Message: message}
 		if visibleField := s.schema.EntityByID(e.ID).FieldByID(f); visibleField != nil {
 			denied.Item = visibleField.Name
 		}
@@ -223,7 +232,9 @@ func (s *Scope) denialError(e *crm.Entity, r *crm.Record, a Action) *crm.Error {
 	if e.IsSettings() && !e.System {
 		return s.settingDenial(e, a)
 	}
-	return &crm.Error{Code: crm.CodeForbidden, Item: e.Name, Message: fmt.Sprintf("your role does not let you %s %s; ask an administrator", a, describeDenied(e, s.grants[e.ID].levels[a]))}
+	what := describeDenied(e, s.grants[e.ID].levels[a])
+	message := fmt.Sprintf("your role does not let you %s %s; ask an administrator", a, what)
+	return &crm.Error{Code: crm.CodeForbidden, Item: e.Name, Message: message}
 }
 
 // describeDenied names the denied records for an error message, given the actor's access level.
@@ -256,18 +267,29 @@ func checkPermissions(d *decide.Draft) error {
 		if i := slices.IndexFunc(d.Schema().Permissions, func(r *crm.Record) bool {
 			return r.ID != after.ID && r.Value(crm.PermissionRole).Str() == role && r.Value(crm.PermissionEntity).Str() == name
 		}); i >= 0 {
-			return d.Refuse(&crm.Error{Code: crm.CodeExists, Item: "permission", Message: fmt.Sprintf("role %s already has a permission for %s; edit that one", role, name)})
+			message := fmt.Sprintf("role %s already has a permission for %s; edit that one", role, name)
+			return d.Refuse(&crm.Error{Code: crm.CodeExists, Item: "permission", Message: message})
 		}
 		e := d.NextSchema().Entity(name)
-		fields := slices.Concat(after.Value(crm.PermissionHidden).Set(), after.Value(crm.PermissionReadOnly).Set(), after.Value(crm.PermissionVisibleFields).Set())
+		fields := slices.Concat(
+			after.Value(crm.PermissionHidden).Set(),
+			after.Value(crm.PermissionReadOnly).Set(),
+			after.Value(crm.PermissionVisibleFields).Set(),
+		)
 		if (e == nil || e.Secret) && (name != crm.EveryEntity || len(fields) > 0) {
-			return d.Refuse(&crm.Error{Code: crm.CodeUnknownEntity, Item: name, Message: "a permission must name an existing entity, or * for all other entities; a permission for * cannot list fields"})
+			const message = "a permission must name an existing entity, or * for all other entities; " +
+				"a permission for * cannot list fields"
+			return d.Refuse(&crm.Error{Code: crm.CodeUnknownEntity, Item: name, Message: message})
 		}
 		if name == attachmentEntity {
-			return d.Refuse(&crm.Error{Code: crm.CodeInvalid, Item: name, Message: "files inherit the permissions of their record; grant a permission on the record's entity instead"})
+			const message = "files inherit the permissions of their record; " +
+				"grant a permission on the record's entity instead"
+			return d.Refuse(&crm.Error{Code: crm.CodeInvalid, Item: name, Message: message})
 		}
 		if e != nil && (slices.Contains(publicSystemEntities, e.ID) || referenceSpecs[name] != nil && len(fields) > 0) {
-			return d.Refuse(&crm.Error{Code: crm.CodeInvalid, Item: name, Message: "these records cannot be restricted this way: their visibility follows the records that they refer to"})
+			const message = "these records cannot be restricted this way: " +
+				"their visibility follows the records that they refer to"
+			return d.Refuse(&crm.Error{Code: crm.CodeInvalid, Item: name, Message: message})
 		}
 		for _, f := range fields {
 			if e.Field(f) == nil || e.Field(f).ID < crm.FirstField {

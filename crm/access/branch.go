@@ -24,7 +24,8 @@ func checkBranchLimits(d *decide.Draft) error {
 		case e == nil:
 		case e.ID == crm.EntityBreakGlass:
 			approved := after.Value(crm.BreakGlassApprovedBy)
-			needsMaster = !approved.IsNull() && (before == nil || !before.Value(crm.BreakGlassApprovedBy).Equal(approved)) && rolesHaveFullAccess(d, after.Value(crm.BreakGlassRole).Str())
+			approves := !approved.IsNull() && (before == nil || !before.Value(crm.BreakGlassApprovedBy).Equal(approved))
+			needsMaster = approves && rolesHaveFullAccess(d, after.Value(crm.BreakGlassRole).Str())
 		}
 		if needsMaster {
 			return d.Refuse(&crm.Error{Code: crm.CodeForbidden, Item: d.Schema().EntityByID(after.Entity).Name,

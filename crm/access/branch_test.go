@@ -16,7 +16,8 @@ func TestAuthorize_BranchCannotEscalatePrivileges(t *testing.T) {
 	}
 	until := time.UnixMilli(int64(fx.seq+60) * 1000).UTC().Format(time.RFC3339)
 	for name, role := range map[string]string{"e1": "admin", "e2": "manager"} {
-		fx.assertAccepted(fx.editAs("sales", "create", "break_glass", name, fields{"user": "sales@example.com", "role": role, "reason": "Nobody is here", "until": until}))
+		request := fields{"user": "sales@example.com", "role": role, "reason": "Nobody is here", "until": until}
+		fx.assertAccepted(fx.editAs("sales", "create", "break_glass", name, request))
 	}
 	fx.env.AtMaster, fx.env.Site = false, "lisbon"
 	for _, c := range []struct {

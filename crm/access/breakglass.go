@@ -63,11 +63,13 @@ func checkBreakGlassRequest(d *decide.Draft, r *crm.Record) error {
 	m, role, offline := d.Mutation(), r.Value(crm.BreakGlassRole).Str(), r.Value(crm.BreakGlassOffline).Bool()
 	switch {
 	case !RoleExists(d.Schema(), role):
-		return d.Refuse(&crm.Error{Code: crm.CodeInvalid, Item: "role", Message: fmt.Sprintf("there is no role %q; `tradepost role list` lists the roles", role)})
+		message := fmt.Sprintf("there is no role %q; `tradepost role list` lists the roles", role)
+		return d.Refuse(&crm.Error{Code: crm.CodeInvalid, Item: "role", Message: message})
 	case NeedsAuthorization(m.Actor) && !sameActor(m.Actor, r.Value(crm.BreakGlassUser).Str()):
 		return forbid(d, "user", "you can request break-glass access only for yourself")
 	case r.Value(crm.BreakGlassUntil).Time().After(max(m.HLC, d.Now()).Time().Add(crm.MaxBreakGlass)):
-		return d.Refuse(&crm.Error{Code: crm.CodeInvalid, Item: "until", Message: fmt.Sprintf("break-glass access lasts %d minutes at most", int(crm.MaxBreakGlass.Minutes()))})
+		message := fmt.Sprintf("break-glass access lasts %d minutes at most", int(crm.MaxBreakGlass.Minutes()))
+		return d.Refuse(&crm.Error{Code: crm.CodeInvalid, Item: "until", Message: message})
 	case !r.Value(crm.BreakGlassApprovedBy).IsNull():
 		return forbid(d, "approved_by", "another user must approve the request")
 	case offline && d.AtMaster():
@@ -90,7 +92,9 @@ func checkBreakGlassChange(d *decide.Draft, before, after *crm.Record) error {
 		return nil
 	case crm.BreakGlassGranted(before):
 		return forbid(d, "approved_by", "the request was already granted; make a new request if more access is needed")
-	case after.Value(crm.BreakGlassApprovedBy).Str() != actor || sameActor(actor, after.Value(crm.BreakGlassUser).Str()) || sameActor(actor, after.Value(crm.FieldCreatedBy).Str()):
+	case after.Value(crm.BreakGlassApprovedBy).Str() != actor,
+		sameActor(actor, after.Value(crm.BreakGlassUser).Str()),
+		sameActor(actor, after.Value(crm.FieldCreatedBy).Str()):
 		return forbid(d, "approved_by", "another user must approve the request")
 	}
 	approver, err := Of(d.Before(), actor) // excludes break-glass roles, or two users could keep approving each other

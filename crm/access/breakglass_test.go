@@ -54,17 +54,21 @@ func TestAt_BreakGlass(t *testing.T) {
 	}
 	before := until.Add(-time.Second)
 	assertActive(before, false)
-	fx.assertRefused(fx.editAs("service", "patch", "break_glass", "help", fields{"approved_by": "service@example.com"}), "rejected forbidden", "another user must approve")
+	selfApproval := fx.editAs("service", "patch", "break_glass", "help", fields{"approved_by": "service@example.com"})
+	fx.assertRefused(selfApproval, "rejected forbidden", "another user must approve")
 	fx.assertRefused(fx.editAs("sales", "patch", "break_glass", "help", fields{"approved_by": "sales@example.com"}), "rejected not_found", "")
 	fx.assertAccepted(fx.editAs("manager", "patch", "break_glass", "help", fields{"approved_by": "manager@example.com"}))
 	assertActive(before, true)
 	assertActive(until, false)
-	fx.assertRefused(fx.editAs("service", "patch", "break_glass", "help", fields{"until": until.Add(time.Minute).Format(time.RFC3339)}), "rejected forbidden", "make a new request")
+	later := until.Add(time.Minute).Format(time.RFC3339)
+	extension := fx.editAs("service", "patch", "break_glass", "help", fields{"until": later})
+	fx.assertRefused(extension, "rejected forbidden", "make a new request")
 	until = until.Add(time.Minute) // a new request
 	if got := request("service", "crown", fields{"role": "admin"}); got != "accepted" {
 		t.Fatal(got)
 	}
-	fx.assertRefused(fx.editAs("manager", "patch", "break_glass", "crown", fields{"approved_by": "manager@example.com"}), "rejected forbidden", "only a user with full access")
+	byManager := fx.editAs("manager", "patch", "break_glass", "crown", fields{"approved_by": "manager@example.com"})
+	fx.assertRefused(byManager, "rejected forbidden", "only a user with full access")
 	fx.assertAccepted(fx.editAs("admin", "patch", "break_glass", "crown", fields{"approved_by": "admin@example.com"}))
 	fx.env.AtMaster = false
 	if got := request("billing", "unapproved", fields{"unapproved": true, "role": "admin"}); !strings.Contains(got, "full access always needs approval") {
@@ -82,7 +86,8 @@ func TestAuthorize_BreakGlassCannotGrow(t *testing.T) {
 		return time.UnixMilli(int64(fx.seq) * 1000).Add(d).UTC().Format(time.RFC3339)
 	}
 	request := func(user, name, role string) {
-		fx.assertAccepted(fx.editAs(user, "create", "break_glass", name, fields{"user": "service@example.com", "role": role, "reason": "Outage", "until": in(30 * time.Minute)}))
+		values := fields{"user": "service@example.com", "role": role, "reason": "Outage", "until": in(30 * time.Minute)}
+		fx.assertAccepted(fx.editAs(user, "create", "break_glass", name, values))
 	}
 	approval := func(user string) fields { return fields{"approved_by": user + "@example.com"} }
 	for _, name := range []string{"pending", "active", "ended", "withdrawn"} {
@@ -93,7 +98,8 @@ func TestAuthorize_BreakGlassCannotGrow(t *testing.T) {
 	for _, name := range []string{"ended", "ended", "withdrawn"} {
 		fx.assertAccepted(fx.editAs("service", "patch", "break_glass", name, fields{"until": in(0)}))
 	}
-	fx.assertAccepted(fx.editAs("sales", "create", "break_glass", "friend", fields{"user": "sales@example.com", "role": "manager", "reason": "Outage", "until": in(time.Hour)}))
+	salesRequest := fields{"user": "sales@example.com", "role": "manager", "reason": "Outage", "until": in(time.Hour)}
+	fx.assertAccepted(fx.editAs("sales", "create", "break_glass", "friend", salesRequest))
 	request("cluster", "operator", "manager")
 	for _, fx.env.AtMaster = range []bool{true, false} {
 		fx.env.Site = "lisbon"

@@ -34,22 +34,28 @@ func TestOf_FormerUserHasNoAccess(t *testing.T) {
 // A second op in the creating edit cannot set a field that the role may not set.
 func TestAuthorize_SecondOp(t *testing.T) {
 	fx := newFixture(t)
-	fx.assertRefused(fx.decide("sales@example.com", 0, fx.op("create", "account", "rich", fields{"name": "Rich", "territory": "lisbon"}), fx.op("patch", "account", "rich", fields{"credit_limit": "9000 EUR"})),
-		"rejected forbidden", "credit_limit")
-	fx.assertAccepted(fx.editAs("admin", "create", "permission", "hr", fields{"role": "hr", "entity": "user", "read": "all", "create": "all", "edit": "all", "delete": "all"}))
+	createAccount := fx.op("create", "account", "rich", fields{"name": "Rich", "territory": "lisbon"})
+	setLimit := fx.op("patch", "account", "rich", fields{"credit_limit": "9000 EUR"})
+	fx.assertRefused(fx.decide("sales@example.com", 0, createAccount, setLimit), "rejected forbidden", "credit_limit")
+	permission := fields{"role": "hr", "entity": "user", "read": "all", "create": "all", "edit": "all", "delete": "all"}
+	fx.assertAccepted(fx.editAs("admin", "create", "permission", "hr", permission))
 	fx.addUser("hr", fields{"roles": []string{"hr"}})
 	fx.assertRefused(fx.editAs("hr", "patch", "user", "admin", fields{"signed_out": "2020-01-01T00:00:00Z"}), "rejected forbidden", "set this field")
 	fx.assertAccepted(fx.editAs("hr", "patch", "user", "hr", fields{"signed_out": "2020-01-01T00:00:00Z"}))
 	newcomer := fields{"name": "mole", "email": "mole@example.com"}
-	fx.assertRefused(fx.decide("hr@example.com", 0, fx.op("create", "user", "mole", newcomer), fx.op("set-add", "user", "mole", fields{"roles": []string{"admin"}})), "rejected forbidden", "")
+	createUser := fx.op("create", "user", "mole", newcomer)
+	promote := fx.op("set-add", "user", "mole", fields{"roles": []string{"admin"}})
+	fx.assertRefused(fx.decide("hr@example.com", 0, createUser, promote), "rejected forbidden", "")
 }
 
 // Merging users is forbidden, because it would transfer roles.
 func TestAuthorize_MergedUsers(t *testing.T) {
 	fx := newFixture(t)
-	fx.assertAccepted(fx.editAs("admin", "create", "permission", "hr", fields{"role": "hr", "entity": "user", "read": "all", "create": "all", "edit": "all", "delete": "all"}))
+	permission := fields{"role": "hr", "entity": "user", "read": "all", "create": "all", "edit": "all", "delete": "all"}
+	fx.assertAccepted(fx.editAs("admin", "create", "permission", "hr", permission))
 	fx.addUser("hr", fields{"roles": []string{"hr"}})
-	fx.assertRefused(fx.decide("hr@example.com", 0, crm.MergeOp(catalog.User, recordID("admin"), recordID("hr"), crm.Version{Rev: crm.Pending})), "rejected forbidden", "merge users")
+	merge := crm.MergeOp(catalog.User, recordID("admin"), recordID("hr"), crm.Version{Rev: crm.Pending})
+	fx.assertRefused(fx.decide("hr@example.com", 0, merge), "rejected forbidden", "merge users")
 }
 
 // A user cannot attach records to a hidden account, because an order would disclose the account's credit.
@@ -106,7 +112,13 @@ func TestScope_PrivateRecords(t *testing.T) {
 	for user, want := range map[string]string{"sales": "private public favorite mass part", "curious": "public"} {
 		fx.withScope(user+"@example.com", func(tx *store.Tx, s *access.Scope) error {
 			var got []string
-			for _, c := range [][2]string{{"saved_view", "private"}, {"saved_view", "public"}, {"favorite", "favorite"}, {"mass_update", "mass"}, {"mass_update_part", "part"}} {
+			for _, c := range [][2]string{
+				{"saved_view", "private"},
+				{"saved_view", "public"},
+				{"favorite", "favorite"},
+				{"mass_update", "mass"},
+				{"mass_update_part", "part"},
+			} {
 				r, err := tx.Record(tx.Schema().Entity(c[0]).ID, recordID(c[1]))
 				if err != nil {
 					return err
@@ -134,7 +146,9 @@ func TestShare_WithOneself(t *testing.T) {
 	fx.assertAccepted(fx.editAs("sales", "create", "share", "us", fields{"entity": "account", "record": link("far"), "team": "north", "edit": true}))
 	fx.assertAccepted(fx.editAs("mate", "create", "share", "back", fields{"entity": "account", "record": link("far"), "user": link("sales")}))
 	fx.assertAccepted(fx.editAs("cluster", "patch", "account", "far", fields{"owner": link("rival")}))
-	fx.assertRefused(fx.editAs("mate", "create", "share", "back again", fields{"entity": "account", "record": link("far"), "user": link("sales")}), "rejected forbidden", "your role lets you edit")
+	withSales := fields{"entity": "account", "record": link("far"), "user": link("sales")}
+	got := fx.editAs("mate", "create", "share", "back again", withSales)
+	fx.assertRefused(got, "rejected forbidden", "your role lets you edit")
 	fx.assertAccepted(fx.editAs("cluster", "delete", "share", "back", nil))
 	fx.assertRefused(fx.editAs("sales", "patch", "account", "far", fields{"rating": "hot"}), "rejected not_found", "")
 	fx.assertAccepted(fx.editAs("mate", "patch", "account", "far", fields{"rating": "hot"}))
@@ -143,9 +157,11 @@ func TestShare_WithOneself(t *testing.T) {
 // A merge cannot set a field that the author may not edit.
 func TestAuthorize_MergeCannotSetReadOnlyFields(t *testing.T) {
 	fx := newFixture(t)
-	fx.assertAccepted(fx.editAs("cluster", "create", "account", "rich", fields{"name": "Rich", "territory": "lisbon", "owner": link("sales"), "credit_limit": "9000 EUR"}))
+	rich := fields{"name": "Rich", "territory": "lisbon", "owner": link("sales"), "credit_limit": "9000 EUR"}
+	fx.assertAccepted(fx.editAs("cluster", "create", "account", "rich", rich))
 	fx.assertAccepted(fx.editAs("sales", "create", "account", "mine", fields{"name": "Mine", "territory": "lisbon"}))
 	version := crm.Version{Rev: crm.Pending}
-	fx.assertRefused(fx.decide("sales@example.com", 0, crm.MergeOp(catalog.Account, recordID("rich"), recordID("mine"), version)), "rejected forbidden", "credit_limit: the other record has")
+	got := fx.decide("sales@example.com", 0, crm.MergeOp(catalog.Account, recordID("rich"), recordID("mine"), version))
+	fx.assertRefused(got, "rejected forbidden", "credit_limit: the other record has")
 	fx.assertAccepted(fx.decide("sales@example.com", 0, crm.MergeOp(catalog.Account, recordID("mine"), recordID("rich"), version)))
 }

@@ -13,7 +13,9 @@ type Reason struct {
 	Allowed bool     `json:"allowed"`
 	Level   string   `json:"level"` // access level of the deciding permission
 	Roles   []string `json:"roles"` // the actor's roles that grant that level or a wider one
-	Basis   string   `json:"basis"` // what grants access: all, territory, own, team or shared; beyond: the record is outside the access level; none: no permission
+	// Basis is what grants access: all, territory, own, team or shared. It is beyond if the record is outside the
+	// access level, and none if there is no permission.
+	Basis string `json:"basis"`
 }
 
 // An Explanation describes an actor's access to one record.

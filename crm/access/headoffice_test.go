@@ -57,7 +57,8 @@ func TestPlacement_BranchUserCannotMoveARecordToHeadOffice(t *testing.T) {
 func TestPlacement_CoversARecordThatTheSameEditDeletes(t *testing.T) {
 	fx := newFixture(t)
 	createAndDelete := func(territory string) crm.Outcome {
-		return fx.decide("manager@example.com", 0, fx.op("create", "account", territory, fields{"name": "New", "territory": territory}), fx.op("delete", "account", territory, nil))
+		create := fx.op("create", "account", territory, fields{"name": "New", "territory": territory})
+		return fx.decide("manager@example.com", 0, create, fx.op("delete", "account", territory, nil))
 	}
 	fx.assertRefused(createAndDelete("shared"), "rejected forbidden", "into or out of the shared territory")
 	fx.assertRefused(createAndDelete("oslo"), "rejected forbidden", "")

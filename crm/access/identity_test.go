@@ -52,7 +52,8 @@ func TestReusedID_GivesNoAccessThroughShare(t *testing.T) {
 	fx := newFixture(t)
 	fx.create("account", "theirs", fields{"name": "Theirs", "owner": link("rival")})
 	fx.assertAccepted(fx.editAs("mate", "create", "opportunity", "theirs", fields{"name": "Decoy"}))
-	fx.assertAccepted(fx.editAs("mate", "create", "share", "share", fields{"entity": "opportunity", "record": link("theirs"), "user": link("sales"), "edit": true}))
+	share := fields{"entity": "opportunity", "record": link("theirs"), "user": link("sales"), "edit": true}
+	fx.assertAccepted(fx.editAs("mate", "create", "share", "share", share))
 
 	fx.assertRefused(fx.editAs("sales", "patch", "account", "theirs", fields{"name": "Mine"}), "rejected forbidden", "edit")
 }
@@ -75,7 +76,8 @@ func TestReusedID_OfUserOrCustomer(t *testing.T) {
 func TestReusedID_OfRootIsRefused(t *testing.T) {
 	fx := newFixture(t)
 	fx.create("account", "theirs", fields{"name": "Theirs", "territory": "oslo"})
-	fx.assertRefused(fx.editAs("sales", "create", "lead", "theirs", fields{"last_name": "Decoy", "company": "Decoy"}), "rejected already_exists", "already exists")
+	got := fx.editAs("sales", "create", "lead", "theirs", fields{"last_name": "Decoy", "company": "Decoy"})
+	fx.assertRefused(got, "rejected already_exists", "already exists")
 }
 
 func TestReusedID_RecordMovesWithItsAccount(t *testing.T) {
@@ -156,7 +158,9 @@ func TestCustomer_MergeKeepsPortalAccessWithinAccount(t *testing.T) {
 		source, survivor := "source for "+account, "survivor at "+account
 		fx.create("contact", source, fields{"last_name": "Ana", "account": link("acme"), "email": "ana@acme.example", "portal": true})
 		fx.create("contact", survivor, fields{"last_name": "Ana", "account": link(account)})
-		fx.assertAccepted(fx.decide("cluster", 0, crm.MergeOp(fx.stored("contact", source).Entity, recordID(source), recordID(survivor), crm.Version{Rev: crm.Pending})))
+		entity := fx.stored("contact", source).Entity
+		merge := crm.MergeOp(entity, recordID(source), recordID(survivor), crm.Version{Rev: crm.Pending})
+		fx.assertAccepted(fx.decide("cluster", 0, merge))
 		portal := fx.op("patch", "contact", survivor, fields{"portal": true}).Cells[0].Field
 		if got := fx.stored("contact", survivor).Value(portal).Bool(); got != want {
 			t.Errorf("%s has portal access: %v, want %v", survivor, got, want)

@@ -18,7 +18,9 @@ func checkLeases(d *decide.Draft) error {
 	for _, after := range d.Changes() {
 		hours := after.Value(crm.SiteLeaseHours)
 		if after.Entity == crm.EntitySite && !hours.IsNull() && (hours.Int() < MinLeaseHours || hours.Int() > MaxLeaseHours) {
-			return d.Refuse(&crm.Error{Code: crm.CodeInvalid, Item: "lease_hours", Message: fmt.Sprintf("the offline lease must be %d to %d hours (%d days)", MinLeaseHours, MaxLeaseHours, MaxLeaseHours/24)})
+			message := fmt.Sprintf("the offline lease must be %d to %d hours (%d days)",
+				MinLeaseHours, MaxLeaseHours, MaxLeaseHours/24)
+			return d.Refuse(&crm.Error{Code: crm.CodeInvalid, Item: "lease_hours", Message: message})
 		}
 	}
 	return nil

@@ -116,7 +116,9 @@ func checkBranchReferences(d *decide.Draft) error {
 		}
 		// A share of a missing record would take effect if another site later created that ID, as an import can.
 		if target != nil && !d.Writable(target) || target == nil && e.Name == "share" && !r.Deleted {
-			return d.Refuse(&crm.Error{Code: crm.CodeTerritory, Item: e.Name, Message: "its record is not in the territories of the site where the edit was made; head office can apply the edit"})
+			const message = "its record is not in the territories of the site where the edit was made; " +
+				"head office can apply the edit"
+			return d.Refuse(&crm.Error{Code: crm.CodeTerritory, Item: e.Name, Message: message})
 		}
 	}
 	return nil

@@ -78,18 +78,21 @@ func TestLink_BranchCannotReachOtherTerritory(t *testing.T) {
 	}
 	fx.assertAccepted(fx.decide("cluster", 0, merge("merged", "lisbon")))
 	fx.atLisbon()
+	optedOut := fields{"last_name": "X", "company": "X", "converted_contact": link("oslo contact"), "do_not_call": true}
 	for name, op := range map[string]crm.Op{
 		"shipped quantity": fx.op("create", "shipment_line", "new", fields{"shipment": link("shipment"), "order_line": link("oslo line"), "quantity": "1"}),
 		"payment":          fx.op("create", "payment", "new", fields{"invoice": link("oslo invoice"), "amount": "1.00 EUR", "payment_date": "2026-11-20"}),
 		"inherited terms":  fx.op("create", "invoice", "new", fields{"account": link("lisbon"), "order": link("oslo order"), "invoice_date": "2026-11-20"}),
-		"opt-out":          fx.op("create", "lead", "new", fields{"last_name": "X", "company": "X", "converted_contact": link("oslo contact"), "do_not_call": true}),
+		"opt-out":          fx.op("create", "lead", "new", optedOut),
 		"share":            fx.op("create", "share", "new", fields{"entity": "account", "record": link("oslo"), "user": link("sales")}),
 		"file":             fx.op("create", "file", "new", fields{"entity": "account", "record": link("oslo"), "name": "a.pdf", "size": 1}),
 		"unique value":     fx.op("create", "account", "new", fields{"name": "X", "external_id": "oslo"}),
 		"second merge":     merge("merged", "oslo"),
 	} {
 		dec := fx.try(crm.Mutation{Ops: []crm.Op{op}})
-		if message := dec.Outcome.Message; dec.Outcome.Kind != crm.Rejected || strings.Contains(message, "Secret") || name == "unique value" && strings.Contains(message, link("oslo")) {
+		message := dec.Outcome.Message
+		leaksID := name == "unique value" && strings.Contains(message, link("oslo"))
+		if dec.Outcome.Kind != crm.Rejected || strings.Contains(message, "Secret") || leaksID {
 			t.Errorf("%s: %v %q, want a rejection that does not describe the record", name, dec.Outcome.Kind, message)
 		}
 	}
@@ -107,14 +110,27 @@ func TestLink_BranchCannotTestValuesOfOtherTerritory(t *testing.T) {
 	}); err != nil {
 		t.Fatal(err)
 	}
-	closing := crm.Op{Kind: crm.OpPatch, Entity: item.Entity, Record: item.ID, BaseVersion: crm.Version{Rev: crm.Pending}, Cells: []crm.Input{{Field: crm.ReviewStatus, Value: crm.ChoiceValue("dismissed")}}}
+	closing := crm.Op{
+		Kind:        crm.OpPatch,
+		Entity:      item.Entity,
+		Record:      item.ID,
+		BaseVersion: crm.Version{Rev: crm.Pending},
+		Cells:       []crm.Input{{Field: crm.ReviewStatus, Value: crm.ChoiceValue("dismissed")}},
+	}
 	fx.assertAccepted(fx.decide("cluster", 0, closing))
 	fx.atLisbon()
 	outcomes := func(guess string) [2]crm.Outcome {
 		op := fx.op("patch", "account", "oslo", fields{"name": guess})
+		rename := fx.op("patch", "account", "lisbon", fields{"name": "X"})
+		equalsGuess := crm.Guard{
+			Kind:   crm.GuardEquals,
+			Entity: op.Entity,
+			Record: op.Record,
+			Field:  op.Cells[0].Field,
+			Value:  op.Cells[0].Value,
+		}
 		return [2]crm.Outcome{
-			fx.try(crm.Mutation{Ops: []crm.Op{fx.op("patch", "account", "lisbon", fields{"name": "X"})},
-				Guards: []crm.Guard{{Kind: crm.GuardEquals, Entity: op.Entity, Record: op.Record, Field: op.Cells[0].Field, Value: op.Cells[0].Value}}}).Outcome,
+			fx.try(crm.Mutation{Ops: []crm.Op{rename}, Guards: []crm.Guard{equalsGuess}}).Outcome,
 			fx.try(crm.Mutation{Ops: []crm.Op{op, closing}, Guards: []crm.Guard{{Kind: crm.GuardExists, Entity: item.Entity, Record: item.ID}}}).Outcome,
 		}
 	}

@@ -13,10 +13,12 @@ import (
 // Lists share cached records between users, so one user's list must not affect what another sees.
 func TestList_CachedRecordsFollowEachScope(t *testing.T) {
 	fx := newFixture(t)
-	fx.assertAccepted(fx.editAs("admin", "create", "permission", "clerk", fields{"role": "clerk", "entity": "account", "read": "own", "hidden": []string{"credit_limit"}}))
+	permission := fields{"role": "clerk", "entity": "account", "read": "own", "hidden": []string{"credit_limit"}}
+	fx.assertAccepted(fx.editAs("admin", "create", "permission", "clerk", permission))
 	fx.addUser("clerk", fields{"roles": []string{"clerk"}})
 	for _, owner := range []string{"clerk", "rival"} {
-		fx.assertAccepted(fx.editAs("cluster", "create", "account", "of "+owner, fields{"name": "Acme", "territory": "lisbon", "owner": link(owner), "credit_limit": "500 EUR"}))
+		account := fields{"name": "Acme", "territory": "lisbon", "owner": link(owner), "credit_limit": "500 EUR"}
+		fx.assertAccepted(fx.editAs("cluster", "create", "account", "of "+owner, account))
 	}
 	check := func(user string, wantRecords int, wantLimit bool) error {
 		return fx.db.View(func(tx *store.Tx) error {

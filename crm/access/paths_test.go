@@ -21,7 +21,8 @@ func TestPaths_RespectScopesAtEveryStep(t *testing.T) {
 	for i := range 8 { // every combination of owners of a parent, its child and the child's order
 		parent, child := fmt.Sprint("parent ", i), fmt.Sprint("child ", i)
 		fx.assertAccepted(fx.editAs("cluster", "create", "account", parent, fields{"name": parent, "territory": "lisbon", "owner": link(owners[i&1])}))
-		fx.assertAccepted(fx.editAs("cluster", "create", "account", child, fields{"name": child, "territory": "lisbon", "parent": link(parent), "owner": link(owners[i>>1&1])}))
+		values := fields{"name": child, "territory": "lisbon", "parent": link(parent), "owner": link(owners[i>>1&1])}
+		fx.assertAccepted(fx.editAs("cluster", "create", "account", child, values))
 		fx.assertAccepted(fx.editAs("cluster", "create", "order", "of "+child, fields{"account": link(child), "owner": link(owners[i>>2]),
 			"order_date": "2026-11-12", "required_date": fmt.Sprint("2026-11-", 12+i%3)}))
 	}

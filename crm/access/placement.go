@@ -40,7 +40,9 @@ func (s *Scope) checkPlacement(d *decide.Draft, op *crm.Op) (*crm.Record, *crm.E
 	if ok, err := s.mayPlace(e, after); ok || err != nil {
 		return nil, nil, err
 	}
-	return after, &crm.Error{Code: crm.CodeForbidden, Item: e.Name, Message: "your role does not let you put a record in a territory that your site does not hold; choose one of your site's territories, or ask an administrator"}, nil
+	const message = "your role does not let you put a record in a territory that your site does not hold; " +
+		"choose one of your site's territories, or ask an administrator"
+	return after, &crm.Error{Code: crm.CodeForbidden, Item: e.Name, Message: message}, nil
 }
 
 // checkMergePlacement is checkPlacement for a merge, which moves values and children to the survivor's territory.
@@ -80,7 +82,9 @@ func choseTerritory(e *crm.Entity, r *crm.Record) bool {
 }
 
 func sharingDenial(e *crm.Entity) *crm.Error {
-	return &crm.Error{Code: crm.CodeForbidden, Item: e.Name, Message: "your role does not let you move a record into or out of the shared territory, which every branch receives; ask an administrator"}
+	const message = "your role does not let you move a record into or out of the shared territory, " +
+		"which every branch receives; ask an administrator"
+	return &crm.Error{Code: crm.CodeForbidden, Item: e.Name, Message: message}
 }
 
 // mayPlace reports whether the actor may put r in its territory.

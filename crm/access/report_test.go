@@ -43,7 +43,8 @@ func runReport(c *store.Columns, rd *store.Reader, entity, group, measure string
 // as from the columns in c.
 func compareIndexedReports(c *store.Columns, rd *store.Reader) error {
 	for day := 10; day < 20; day++ {
-		def, err := report.Parse(rd.Schema(), rd.Schema().Entity("order"), "account,account.name", "count", fmt.Sprintf(`order_date == date("2026-11-%d")`, day), "", 0)
+		onDay := fmt.Sprintf(`order_date == date("2026-11-%d")`, day)
+		def, err := report.Parse(rd.Schema(), rd.Schema().Entity("order"), "account,account.name", "count", onDay, "", 0)
 		if err != nil {
 			return err
 		}
@@ -73,7 +74,9 @@ func TestColumns_RespectScopes(t *testing.T) {
 	owners := []string{"of-own", "of-team", "of-territory", "mate", "rival"}
 	for i := range 33 {
 		name := fmt.Sprint("account ", i)
-		fx.assertAccepted(fx.editAs("cluster", "create", "account", name, fields{"name": name, "territory": []string{"lisbon", "oslo"}[i%2], "owner": link(owners[i%len(owners)])}))
+		territory := []string{"lisbon", "oslo"}[i%2]
+		account := fields{"name": name, "territory": territory, "owner": link(owners[i%len(owners)])}
+		fx.assertAccepted(fx.editAs("cluster", "create", "account", name, account))
 		fx.assertAccepted(fx.editAs("cluster", "create", "order", "of "+name, fields{"account": link(name), "order_date": fmt.Sprint("2026-11-", 10+i/3)}))
 	}
 	columns := store.NewColumns(0)
@@ -139,7 +142,9 @@ func BenchmarkColumns(b *testing.B) {
 	for n := 0; n < 20_000; n += 200 {
 		var ops []crm.Op
 		for i := n; i < n+200; i++ {
-			ops = append(ops, fx.op("create", "account", fmt.Sprint("account ", i), fields{"name": fmt.Sprint("account ", i), "territory": "lisbon", "owner": link([]string{"of-own", "mate", "rival"}[i%3])}))
+			name, owner := fmt.Sprint("account ", i), []string{"of-own", "mate", "rival"}[i%3]
+			account := fields{"name": name, "territory": "lisbon", "owner": link(owner)}
+			ops = append(ops, fx.op("create", "account", name, account))
 		}
 		fx.assertAccepted(fx.decide("cluster", 0, ops...))
 	}

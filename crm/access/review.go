@@ -13,7 +13,9 @@ func (s *Scope) checkResolution(item *crm.Record, op *crm.Op, ops []crm.Op) (*cr
 	if ok, err := s.mayResolve(item); ok || err != nil || appliesRemedy(s.view.Schema(), item, op, ops) {
 		return nil, err
 	}
-	return &crm.Error{Code: crm.CodeForbidden, Item: "review", Message: "your role does not let you edit the records of this review item, so you cannot close it; ask a user who can edit them"}, nil
+	const message = "your role does not let you edit the records of this review item, so you cannot close it; " +
+		"ask a user who can edit them"
+	return &crm.Error{Code: crm.CodeForbidden, Item: "review", Message: message}, nil
 }
 
 // mayResolve reports whether the actor may close a review item with any resolution.
@@ -87,6 +89,7 @@ func appliesRemedy(schema *crm.Schema, item *crm.Record, closing *crm.Op, ops []
 	}
 	return slices.ContainsFunc(remedies, func(remedy crm.Remedy) bool {
 		e, id, err := schema.ParseSubject(remedy.Entity + ":" + remedy.Record)
-		return err == nil && remedy.Action == result.Value(crm.ReviewResolution).Str() && slices.ContainsFunc(ops, func(op crm.Op) bool { return op.Ref() == e.Ref(id) })
+		chosen := err == nil && remedy.Action == result.Value(crm.ReviewResolution).Str()
+		return chosen && slices.ContainsFunc(ops, func(op crm.Op) bool { return op.Ref() == e.Ref(id) })
 	})
 }

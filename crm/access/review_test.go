@@ -13,8 +13,10 @@ func TestClosingAReviewItemNeedsEdit(t *testing.T) {
 	fx := newFixture(t)
 	fx.assertAccepted(fx.editAs("sales", "create", "account", "acme", fields{"name": "Acme"}))
 	fx.assertAccepted(fx.editAs("sales", "create", "order", "order", fields{"account": link("acme"), "order_date": "2026-11-20"}))
-	fx.assertAccepted(fx.editAs("sales", "create", "order_line", "line", fields{"order": link("order"), "line_number": 1, "quantity": "1", "unit_price": "100 EUR"}))
-	fx.assertAccepted(fx.editAs("billing", "create", "invoice", "invoice", fields{"account": link("acme"), "invoice_date": "2026-11-20", "owner": link("sales")}))
+	line := fields{"order": link("order"), "line_number": 1, "quantity": "1", "unit_price": "100 EUR"}
+	fx.assertAccepted(fx.editAs("sales", "create", "order_line", "line", line))
+	invoice := fields{"account": link("acme"), "invoice_date": "2026-11-20", "owner": link("sales")}
+	fx.assertAccepted(fx.editAs("billing", "create", "invoice", "invoice", invoice))
 	fx.assertAccepted(fx.editAs("billing", "create", "payment", "payment", fields{"account": link("acme"), "payment_date": "2026-11-20", "amount": "1 EUR"}))
 	for _, c := range []struct {
 		kind, entity, record, field, author string
@@ -31,8 +33,15 @@ func TestClosingAReviewItemNeedsEdit(t *testing.T) {
 		{"notice", "account", "acme", "", "auditor", nil, []string{"auditor"}},
 	} {
 		item := &crm.Record{Entity: crm.EntityReview, ID: recordID("item"), Territory: crm.FirstTerritory}
-		for f, v := range map[crm.FieldID]crm.Value{crm.ReviewKind: crm.ChoiceValue(c.kind), crm.ReviewStatus: crm.ChoiceValue("open"), crm.ReviewEntity: crm.TextValue(c.entity),
-			crm.ReviewRecord: crm.TextValue(link(c.record)), crm.ReviewField: crm.TextValue(c.field), crm.ReviewActor: crm.TextValue(c.author + "@example.com"), crm.ReviewRelated: crm.ChoicesValue(c.related...)} {
+		for f, v := range map[crm.FieldID]crm.Value{
+			crm.ReviewKind:    crm.ChoiceValue(c.kind),
+			crm.ReviewStatus:  crm.ChoiceValue("open"),
+			crm.ReviewEntity:  crm.TextValue(c.entity),
+			crm.ReviewRecord:  crm.TextValue(link(c.record)),
+			crm.ReviewField:   crm.TextValue(c.field),
+			crm.ReviewActor:   crm.TextValue(c.author + "@example.com"),
+			crm.ReviewRelated: crm.ChoicesValue(c.related...),
+		} {
 			if !v.IsNull() {
 				item.SetCell(crm.Cell{Field: f, Value: v, Elems: crm.ElemStamps(v, crm.Stamp{})})
 			}
@@ -42,7 +51,13 @@ func TestClosingAReviewItemNeedsEdit(t *testing.T) {
 			if err := fx.db.Update(func(tx *store.Tx) error { return tx.Put(item) }); err != nil {
 				t.Fatal(err)
 			}
-			closing := crm.Op{Kind: crm.OpPatch, Entity: item.Entity, Record: item.ID, BaseVersion: crm.Version{Rev: crm.Pending}, Cells: []crm.Input{{Field: crm.ReviewStatus, Value: crm.ChoiceValue("dismissed")}}}
+			closing := crm.Op{
+				Kind:        crm.OpPatch,
+				Entity:      item.Entity,
+				Record:      item.ID,
+				BaseVersion: crm.Version{Rev: crm.Pending},
+				Cells:       []crm.Input{{Field: crm.ReviewStatus, Value: crm.ChoiceValue("dismissed")}},
+			}
 			var precheck error
 			fx.withScope(user+"@example.com", func(_ *store.Tx, s *access.Scope) error { precheck = s.PrecheckOps([]crm.Op{closing}); return nil })
 			if out := fx.decide(user+"@example.com", 0, closing); precheck == nil {

@@ -38,7 +38,10 @@ const (
 var (
 	levelNames   = []string{"none", "own", "team", "territory", "all"}
 	actionNames  = []string{"read", "create", "edit", "delete", "export", "reveal", "import"}
-	actionFields = [numActions]crm.FieldID{crm.PermissionRead, crm.PermissionCreate, crm.PermissionEdit, crm.PermissionDelete, crm.PermissionExport, crm.PermissionReveal, crm.PermissionImport}
+	actionFields = [numActions]crm.FieldID{
+		crm.PermissionRead, crm.PermissionCreate, crm.PermissionEdit, crm.PermissionDelete,
+		crm.PermissionExport, crm.PermissionReveal, crm.PermissionImport,
+	}
 )
 
 // String returns the level's name as stored in a permission.
@@ -70,7 +73,13 @@ func ChangesPrivileges(s *crm.Schema, ops []crm.Op) bool {
 		}
 		return slices.ContainsFunc(op.Cells, func(c crm.Input) bool {
 			f := e.FieldByID(c.Field)
-			return f != nil && (e.Name == "user" && slices.Contains(identityFields, f.Name) || e.ID == crm.EntityBreakGlass && (f.ID == crm.BreakGlassApprovedBy || f.ID == crm.BreakGlassOffline))
+			if f == nil {
+				return false
+			}
+			setsIdentity := e.Name == "user" && slices.Contains(identityFields, f.Name)
+			grantsBreakGlass := e.ID == crm.EntityBreakGlass &&
+				(f.ID == crm.BreakGlassApprovedBy || f.ID == crm.BreakGlassOffline)
+			return setsIdentity || grantsBreakGlass
 		})
 	})
 }
@@ -111,7 +120,11 @@ type permission struct {
 }
 
 func permissionOf(r *crm.Record) permission {
-	p := permission{hidden: r.Value(crm.PermissionHidden).Set(), readOnly: r.Value(crm.PermissionReadOnly).Set(), visibleFields: r.Value(crm.PermissionVisibleFields).Set()}
+	p := permission{
+		hidden:        r.Value(crm.PermissionHidden).Set(),
+		readOnly:      r.Value(crm.PermissionReadOnly).Set(),
+		visibleFields: r.Value(crm.PermissionVisibleFields).Set(),
+	}
 	for a, f := range actionFields {
 		p.levels[a] = Level(max(slices.Index(levelNames, r.Value(f).Str()), 0))
 	}
@@ -132,7 +145,8 @@ func (p permission) denies(a Action, e *crm.Entity, f *crm.Field) bool {
 	if f.Internal { // a node sets it in the name of any user
 		return a != Create && a != Edit
 	}
-	return slices.Contains(p.hidden, f.Name) || len(p.visibleFields) > 0 && !slices.Contains(p.visibleFields, f.Name) || (a == Create || a == Edit) && slices.Contains(p.readOnly, f.Name)
+	hidden := slices.Contains(p.hidden, f.Name) || len(p.visibleFields) > 0 && !slices.Contains(p.visibleFields, f.Name)
+	return hidden || (a == Create || a == Edit) && slices.Contains(p.readOnly, f.Name)
 }
 
 // A roles value holds the combined permissions of a set of roles, compiled for one schema.
@@ -211,7 +225,8 @@ func compileRoles(s *crm.Schema, names []string, action Action) *roles {
 	hideAuthors := slices.Equal(names, []string{Customer}) // employee names are hidden from customers
 	out.schema = s.Filter(func(e *crm.Entity, f *crm.Field) bool {
 		g := out.grants[e.ID]
-		return g.levels[Read] != None && (f == nil || !slices.Contains(g.denied[Read], f.ID) && !(hideAuthors && (f.ID == crm.FieldCreatedBy || f.ID == crm.FieldUpdatedBy)))
+		hiddenAuthor := hideAuthors && f != nil && (f.ID == crm.FieldCreatedBy || f.ID == crm.FieldUpdatedBy)
+		return g.levels[Read] != None && (f == nil || !slices.Contains(g.denied[Read], f.ID) && !hiddenAuthor)
 	})
 	return out
 }

@@ -224,7 +224,14 @@ func (s *Scope) DependsOn(r *crm.Record) bool {
 func (s *Scope) VisibilityDependsOn(e, changedEntityID crm.EntityID) bool {
 	schema := s.view.Schema()
 	changedEntity := schema.EntityByID(changedEntityID)
-	if s.grants[e].referenceSpec != nil || s.grants[e].inherited || changedEntity == nil || changedEntityID == crm.EntityPermission || changedEntityID == crm.EntitySite || changedEntityID == crm.EntityTerritory || changedEntity.Name == "user" || changedEntity.Name == "share" {
+	if s.grants[e].referenceSpec != nil || s.grants[e].inherited || changedEntity == nil {
+		return true
+	}
+	switch changedEntityID {
+	case crm.EntityPermission, crm.EntitySite, crm.EntityTerritory:
+		return true
+	}
+	if changedEntity.Name == "user" || changedEntity.Name == "share" {
 		return true
 	}
 	def := schema.EntityByID(e)

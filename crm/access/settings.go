@@ -65,7 +65,9 @@ func (s *Scope) settingDenial(e *crm.Entity, a Action) *crm.Error {
 	if l == Territory && isSiteBound(e) {
 		what = fmt.Sprintf("this %s, because its site must be your own site, %q", e.Name, s.site)
 	}
-	return &crm.Error{Code: crm.CodeForbidden, Item: e.Name, Message: fmt.Sprintf("your role does not let you %s %s; ask an administrator to make this change at head office", a, what)}
+	message := fmt.Sprintf("your role does not let you %s %s; ask an administrator to make this change at head office",
+		a, what)
+	return &crm.Error{Code: crm.CodeForbidden, Item: e.Name, Message: message}
 }
 
 // checkSettingAttachments refuses a change to a file that is attached to a setting, unless the author's node may

@@ -96,7 +96,8 @@ func TestSiteSettings_OwnSiteOnly(t *testing.T) {
 			fx.addLetterheads()
 			// Neither owning a setting nor having it shared extends access to it.
 			fx.assertAccepted(fx.editAs("cluster", "patch", "letterhead", "oslo", fields{"owner": link("manager")}))
-			fx.assertAccepted(fx.editAs("cluster", "create", "share", "share", fields{"entity": "letterhead", "record": link("default"), "user": link("manager"), "edit": true}))
+			share := fields{"entity": "letterhead", "record": link("default"), "user": link("manager"), "edit": true}
+			fx.assertAccepted(fx.editAs("cluster", "create", "share", "share", share))
 			if c.atBranch {
 				fx.moveToLisbon()
 			}
@@ -126,7 +127,8 @@ func TestSiteSettings_OwnSiteOnly(t *testing.T) {
 func TestWildcard_ReadsSettingsButCannotChangeThem(t *testing.T) {
 	fx := newFixture(t)
 	fx.addLetterheads()
-	fx.assertAccepted(fx.editAs("admin", "create", "permission", "wide", fields{"role": "wide", "entity": "*", "read": "all", "create": "all", "edit": "all", "delete": "all"}))
+	wildcard := fields{"role": "wide", "entity": "*", "read": "all", "create": "all", "edit": "all", "delete": "all"}
+	fx.assertAccepted(fx.editAs("admin", "create", "permission", "wide", wildcard))
 	fx.addUser("wide", fields{"roles": []string{"wide"}})
 	rule := fields{"name": "Tidy", "entity": "activity", "months": 1, "action": "delete"}
 	for _, user := range []string{"wide", "manager"} {
@@ -181,7 +183,8 @@ func TestAuthorize_UnheldTerritory(t *testing.T) {
 	fx := newFixture(t)
 	const refusal = "territory that your site does not hold"
 	fx.assertRefused(fx.editAs("sales", "create", "account", "abroad", fields{"name": "Abroad", "territory": "oslo"}), "rejected forbidden", refusal)
-	fx.assertRefused(fx.editAs("sales", "create", "lead", "lead", fields{"last_name": "Berg", "company": "Berg", "territory": "oslo"}), "rejected forbidden", refusal)
+	lead := fields{"last_name": "Berg", "company": "Berg", "territory": "oslo"}
+	fx.assertRefused(fx.editAs("sales", "create", "lead", "lead", lead), "rejected forbidden", refusal)
 	fx.assertAccepted(fx.editAs("sales", "create", "account", "mine", fields{"name": "Mine", "territory": "lisbon"}))
 	fx.assertRefused(fx.editAs("sales", "patch", "account", "mine", fields{"territory": "oslo"}), "rejected forbidden", refusal)
 
@@ -203,8 +206,11 @@ func TestOptOut_DoesNothingElse(t *testing.T) {
 	fx := newFixture(t)
 	blocked := &crm.Field{ID: crm.FirstCustomField, Name: "blocked_from", Label: "Blocked from", Kind: crm.Date, Policy: crm.Strictest}
 	fx.assertAccepted(fx.decide("cluster", 0, crm.MetadataOps(&crm.Entity{ID: catalog.Lead, Fields: []*crm.Field{blocked}})[1]))
-	fx.assertAccepted(fx.editAs("cluster", "create", "lead", "near", fields{"last_name": "Reis", "company": "Reis", "territory": "lisbon", "owner": link("sales")}))
-	fx.assertAccepted(fx.editAs("cluster", "create", "lead", "far", fields{"last_name": "Berg", "company": "Berg", "territory": "oslo", "owner": link("rival"), "blocked_from": "2026-01-01"}))
+	near := fields{"last_name": "Reis", "company": "Reis", "territory": "lisbon", "owner": link("sales")}
+	far := fields{"last_name": "Berg", "company": "Berg", "territory": "oslo", "owner": link("rival")}
+	far["blocked_from"] = "2026-01-01"
+	fx.assertAccepted(fx.editAs("cluster", "create", "lead", "near", near))
+	fx.assertAccepted(fx.editAs("cluster", "create", "lead", "far", far))
 	fx.assertAccepted(fx.merge("cluster", catalog.Lead, "near", "far"))
 	postpone, optOut := fields{"blocked_from": "2200-01-01"}, fields{"do_not_call": true}
 	fx.assertRefused(fx.editAs("sales", "patch", "lead", "near", postpone), "rejected not_found", "")

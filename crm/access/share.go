@@ -34,8 +34,13 @@ func (s *Scope) isShared(a Action, r Row) (bool, error) {
 // loadShares loads the records shared with the actor, once.
 func (s *Scope) loadShares() error {
 	e := s.view.Schema().Entity("share")
-	if s.shares != nil || e == nil || e.Field("user") == nil || e.Field("team") == nil || e.Field("entity") == nil || e.Field("record") == nil || e.Field("edit") == nil {
+	if s.shares != nil || e == nil {
 		return nil
+	}
+	for _, name := range []string{"user", "team", "entity", "record", "edit"} {
+		if e.Field(name) == nil {
+			return nil
+		}
 	}
 	found := map[crm.RecordRef]bool{}
 	for name, grantee := range map[string]crm.Value{"user": crm.LinkValue(s.user), "team": crm.ChoiceValue(s.team)} {

@@ -42,7 +42,8 @@ func checkSiteNames(d *decide.Draft, f *crm.Field, before, after *crm.Record) er
 		return nil
 	}
 	if !d.AtMaster() {
-		return d.Refuse(&crm.Error{Code: crm.CodeForbidden, Item: f.Name, Message: "only head office decides where users may sign in; run the command against a master"})
+		const message = "only head office decides where users may sign in; run the command against a master"
+		return d.Refuse(&crm.Error{Code: crm.CodeForbidden, Item: f.Name, Message: message})
 	}
 	for _, name := range names {
 		site, err := crm.SiteByName(d.Before(), name)

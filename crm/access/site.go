@@ -35,7 +35,8 @@ func checkSiteRemoval(d *decide.Draft) error {
 			return err
 		}
 		if len(uses) > 0 {
-			return d.Refuse(&crm.Error{Code: crm.CodeGuard, Item: name.Str(), Message: "the site is still in use; first remove or reassign " + strings.Join(uses, ", ")})
+			message := "the site is still in use; first remove or reassign " + strings.Join(uses, ", ")
+			return d.Refuse(&crm.Error{Code: crm.CodeGuard, Item: name.Str(), Message: message})
 		}
 	}
 	return nil

@@ -30,8 +30,13 @@ func checkUserChanges(d *decide.Draft) error {
 			return err
 		}
 		if !allowed {
-			return d.Refuse(&crm.Error{Code: crm.CodeForbidden, Item: d.Schema().EntityByID(after.Entity).Name,
-				Message: "this change cannot be made at a branch, which can only manage the users of its own site whose roles are limited to that site, and cannot grant access; ask head office, or run the command against a master"})
+			return d.Refuse(&crm.Error{
+				Code: crm.CodeForbidden,
+				Item: d.Schema().EntityByID(after.Entity).Name,
+				Message: "this change cannot be made at a branch, " +
+					"which can only manage the users of its own site whose roles are limited to that site, " +
+					"and cannot grant access; ask head office, or run the command against a master",
+			})
 		}
 	}
 	return nil
@@ -119,7 +124,8 @@ func (u userEntity) checkApprover(d *decide.Draft) error {
 			continue
 		}
 		approver := after.Value(crm.BreakGlassApprovedBy)
-		if approver.IsNull() || before != nil && before.Value(crm.BreakGlassApprovedBy).Equal(approver) || !ReachesBeyondSite(d.Schema(), after.Value(crm.BreakGlassRole).Str()) {
+		approves := !approver.IsNull() && (before == nil || !before.Value(crm.BreakGlassApprovedBy).Equal(approver))
+		if !approves || !ReachesBeyondSite(d.Schema(), after.Value(crm.BreakGlassRole).Str()) {
 			continue
 		}
 		user, err := d.Lookup(u.Entity, u.Field("email"), crm.EmailValue(d.Mutation().Actor))
@@ -127,8 +133,9 @@ func (u userEntity) checkApprover(d *decide.Draft) error {
 			return err
 		}
 		if user != nil && crm.GenerationOf(user).SetAtBranch {
-			return d.Refuse(&crm.Error{Code: crm.CodeForbidden, Item: "approved_by",
-				Message: "you cannot approve a role that reaches beyond one site, because one of your sign-in methods was set at a branch; ask an administrator to approve it"})
+			const message = "you cannot approve a role that reaches beyond one site, " +
+				"because one of your sign-in methods was set at a branch; ask an administrator to approve it"
+			return d.Refuse(&crm.Error{Code: crm.CodeForbidden, Item: "approved_by", Message: message})
 		}
 	}
 	return nil

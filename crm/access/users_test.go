@@ -27,7 +27,9 @@ func TestAuthorize_BranchChangesOnlyItsOwnUsers(t *testing.T) {
 			}
 			want(false, actor, "a password for "+user, fx.op("create", "credential", "c-"+user+actor, fields{"user": link(user), "kind": "password"}))
 		}
-		want(false, "admin", "a merge into "+user, crm.MergeOp(fx.op("delete", "user", user, nil).Entity, recordID("rival"), recordID(user), crm.Version{Rev: crm.Pending}))
+		userEntity := fx.op("delete", "user", user, nil).Entity
+		merge := crm.MergeOp(userEntity, recordID("rival"), recordID(user), crm.Version{Rev: crm.Pending})
+		want(false, "admin", "a merge into "+user, merge)
 		want(false, "admin", "the deactivation of "+user, fx.op("patch", "user", user, fields{"active": false}))
 		want(false, "admin", "the deletion of "+user, fx.op("delete", "user", user, nil))
 	}
@@ -46,7 +48,8 @@ func TestAuthorize_BranchChangesOnlyItsOwnUsers(t *testing.T) {
 func TestAuthorize_BranchCredentialsCannotApproveCompanyWideAccess(t *testing.T) {
 	fx := newFixture(t)
 	until := time.UnixMilli(int64(fx.seq+60) * 1000).UTC().Format(time.RFC3339)
-	fx.assertAccepted(fx.editAs("sales", "create", "break_glass", "e", fields{"user": "sales@example.com", "role": "auditor", "reason": "Nobody is here", "until": until}))
+	request := fields{"user": "sales@example.com", "role": "auditor", "reason": "Nobody is here", "until": until}
+	fx.assertAccepted(fx.editAs("sales", "create", "break_glass", "e", request))
 	fx.env.AtMaster, fx.env.Site = false, "lisbon"
 	fx.assertAccepted(fx.decide("admin", 0, fx.op("create", "credential", "c", fields{"user": link("manager"), "kind": "password"})))
 	fx.env.AtMaster = true

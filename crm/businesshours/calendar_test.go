@@ -35,7 +35,8 @@ func TestAdd(t *testing.T) {
 		{officeHours, "", berlin, "2026-03-28T10:00:00Z", 2 * time.Hour, "2026-03-30T07:00:00Z"}, // spans the start of daylight saving time
 		{"Sun 00:00-24:00", "", berlin, "2026-03-28T00:00:00Z", 23 * time.Hour, "2026-03-29T22:00:00Z"},
 		{"Sun 00:00-24:00", "", berlin, "2026-10-24T00:00:00Z", 25 * time.Hour, "2026-10-25T23:00:00Z"},
-		{"Sun 02:15-02:45", "", berlin, "2026-03-28T00:00:00Z", 30 * time.Minute, "2026-04-05T00:45:00Z"}, // on March 29, this interval falls in the hour that daylight saving time skips
+		// On March 29, this interval falls in the hour that daylight saving time skips.
+		{"Sun 02:15-02:45", "", berlin, "2026-03-28T00:00:00Z", 30 * time.Minute, "2026-04-05T00:45:00Z"},
 		{"Fri-Mon 10:00-11:00", "", "", "2026-12-19T12:00:00Z", 2 * time.Hour, "2026-12-21T11:00:00Z"},
 		{"Mon-Fri 22:00-06:00", "", "", "2026-12-19T05:00:00Z", 2 * time.Hour, "2026-12-21T23:00:00Z"}, // Friday's night shift ends on Saturday
 		{"Mon-Fri 22:00-06:00", "", "", "2026-12-21T01:00:00Z", 3 * time.Hour, "2026-12-22T01:00:00Z"}, // none starts on Sunday

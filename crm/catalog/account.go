@@ -5,12 +5,16 @@ import "github.com/tradepost-crm/tradepost/crm"
 // account is the root record of a customer. Its territory field determines the territory of all of that
 // customer's records.
 func account() *crm.Entity {
-	return &crm.Entity{ID: Account, Name: "account", Label: "Account", Plural: "Accounts", Home: crm.HomeRoot, Scope: crm.ScopeTerritory, Title: []string{"name"},
+	return &crm.Entity{ID: Account, Name: "account", Label: "Account", Plural: "Accounts",
+		Home: crm.HomeRoot, Scope: crm.ScopeTerritory,
+		Title:   []string{"name"},
 		Indexes: []crm.Index{{ID: 1, Fields: []string{"territory", "name"}}, {ID: 2, Fields: []string{"owner", "name"}}},
 		Fields: []*crm.Field{
 			externalID("AccountId", "CustomerID", "customerNumber", "Company ID", "Legacy ID"),
 			owner("Account owner", "Company owner", "salesRepEmployeeNumber", "Sales rep"),
-			text(18, "name", "Name", required, indexed, searchable, maxBytes(255), alias("AccountName", "Account", "Company", "Company name", "Customer name", "Customer", "Organization", "Organisation", "Organization name", "Entreprise", "Nom", "Empresa", "Firma", "src_name")),
+			text(18, "name", "Name", required, indexed, searchable, maxBytes(255),
+				alias("AccountName", "Account", "Company", "Company name", "Customer name", "Customer", "Organization",
+					"Organisation", "Organization name", "Entreprise", "Nom", "Empresa", "Firma", "src_name")),
 			text(19, "account_number", "Account number", indexed, searchable, maxBytes(80), alias("Account no", "Customer no", "Client number")),
 			text(20, "legal_name", "Legal name", searchable, maxBytes(255), policy(crm.Review), alias("Registered name", "Company legal name")),
 			choice(21, "type", "Type", indexed, alias("AccountType", "Company type", "Customer type")),
@@ -18,7 +22,9 @@ func account() *crm.Entity {
 			money(23, "annual_revenue", "Annual revenue", alias("Revenue", "annualRecurringRevenue", "Turnover")),
 			integer(24, "number_of_employees", "Employees", alias("Employee count", "Headcount")),
 			choice(25, "rating", "Rating", options("hot", "warm", "cold"), alias("AccountRating")),
-			phone(26, "phone", "Phone", indexed, searchable, alias("Phone number", "Telephone", "Main phone", "Company phone", "Telefon", "Teléfono", "Telefone", "الهاتف")),
+			phone(26, "phone", "Phone", indexed, searchable,
+				alias("Phone number", "Telephone", "Main phone", "Company phone",
+					"Telefon", "Teléfono", "Telefone", "الهاتف")),
 			phone(27, "fax", "Fax", alias("Fax number")),
 			webAddress(28, "website", "Website", searchable, alias("Website URL", "Web", "domainName", "Domain", "Company domain name", "HomePage", "URL")),
 			email(29, "email", "Email", indexed, searchable, alias("Email address", "Company email", "البريد")),

@@ -5,10 +5,17 @@ import "github.com/tradepost-crm/tradepost/crm"
 // activity is a logged interaction or a task, such as a call, an email or a meeting. Activities are
 // normally append-only, except that tasks are marked as completed.
 func activity() *crm.Entity {
-	return &crm.Entity{ID: Activity, Name: "activity", Label: "Activity", Plural: "Activities", Home: crm.HomeRoot, Scope: crm.ScopeTerritory, Parent: "account",
+	return &crm.Entity{ID: Activity, Name: "activity", Label: "Activity", Plural: "Activities",
+		Home: crm.HomeRoot, Scope: crm.ScopeTerritory, Parent: "account",
 		Title: []string{"subject"},
-		Indexes: []crm.Index{{ID: 1, Fields: []string{"account", "at"}}, {ID: 2, Fields: []string{"owner", "done", "due_date"}}, {ID: 3, Fields: []string{"queue", "done", "due_date"}},
-			{ID: 4, Fields: []string{"done", "due_date"}}, {ID: 5, Fields: []string{"done", "remind_at"}}, {ID: 6, Fields: []string{"kind", "done", "due_date", "at"}}},
+		Indexes: []crm.Index{
+			{ID: 1, Fields: []string{"account", "at"}},
+			{ID: 2, Fields: []string{"owner", "done", "due_date"}},
+			{ID: 3, Fields: []string{"queue", "done", "due_date"}},
+			{ID: 4, Fields: []string{"done", "due_date"}},
+			{ID: 5, Fields: []string{"done", "remind_at"}},
+			{ID: 6, Fields: []string{"kind", "done", "due_date", "at"}},
+		},
 		Fields: []*crm.Field{
 			externalID("ActivityId", "TaskId", "EventId", "Legacy ID"),
 			owner("Activity owner", "Sales rep"),
@@ -36,7 +43,8 @@ func activity() *crm.Entity {
 			text(34, "copies", "Cc", maxBytes(4000), alias("Cc address")),
 			text(35, "message_id", "Message ID", indexed, maxBytes(255), alias("MessageIdentifier")),
 			phone(36, "number", "Phone number", alias("Called number", "Fax number")),
-			choice(37, "result", "Outcome", options("reached", "no_answer", "busy", "left_message", "failed"), alias("CallDisposition", "Call result", "Call outcome")),
+			choice(37, "result", "Outcome", options("reached", "no_answer", "busy", "left_message", "failed"),
+				alias("CallDisposition", "Call result", "Call outcome")),
 			text(38, "location", "Location", maxBytes(1000), alias("Place", "Meeting location", "Venue")),
 			instant(39, "ends_at", "End time", alias("EndDateTime")),
 			text(40, "tracking_number", "Tracking number", maxBytes(120), alias("Registered no")),

@@ -6,7 +6,9 @@ import "github.com/tradepost-crm/tradepost/crm"
 // allocated quantity, and package derive maintains the other quantities. Every site can see all
 // allocations.
 func allocation() *crm.Entity {
-	return &crm.Entity{ID: Allocation, Name: "allocation", Label: "Allocation", Plural: "Allocations", Home: crm.HomeShared, Scope: crm.ScopeCompany, Title: []string{"site"},
+	return &crm.Entity{ID: Allocation, Name: "allocation", Label: "Allocation", Plural: "Allocations",
+		Home: crm.HomeShared, Scope: crm.ScopeCompany,
+		Title:   []string{"site"},
 		Indexes: []crm.Index{{ID: 1, Fields: []string{"site", "free"}}},
 		Fields: []*crm.Field{
 			externalID("ProductItemId", "Legacy ID"),
@@ -26,7 +28,9 @@ func allocation() *crm.Entity {
 // account is shared by all of the site's accounts that have no limit of their own. An account's limit is
 // stored in that account's territory.
 func creditLimit() *crm.Entity {
-	return &crm.Entity{ID: CreditLimit, Name: "credit_limit", Label: "Credit limit", Plural: "Credit limits", Home: crm.HomeRoot, Scope: crm.ScopeCompany, Parent: "account", Title: []string{"site"},
+	return &crm.Entity{ID: CreditLimit, Name: "credit_limit", Label: "Credit limit", Plural: "Credit limits",
+		Home: crm.HomeRoot, Scope: crm.ScopeCompany, Parent: "account",
+		Title: []string{"site"},
 		Fields: []*crm.Field{
 			externalID("Legacy ID"),
 			owner("Credit limit owner"),

@@ -10,7 +10,9 @@ const (
 
 // campaign is a marketing effort to which leads and opportunities are attributed. Package app/campaign sends its email.
 func campaign() *crm.Entity {
-	return &crm.Entity{ID: Campaign, Name: "campaign", Label: "Campaign", Plural: "Campaigns", Home: crm.HomeShared, Scope: crm.ScopeTerritory, Title: []string{"name"},
+	return &crm.Entity{ID: Campaign, Name: "campaign", Label: "Campaign", Plural: "Campaigns",
+		Home: crm.HomeShared, Scope: crm.ScopeTerritory,
+		Title: []string{"name"},
 		Fields: []*crm.Field{
 			externalID("CampaignId"),
 			owner("Campaign owner"),
@@ -38,7 +40,8 @@ func campaign() *crm.Entity {
 
 // campaignMember is one recipient of a campaign. Like a consent, it is stored in the territory of its contact or lead.
 func campaignMember() *crm.Entity {
-	return &crm.Entity{ID: CampaignMember, Name: "campaign_member", Label: "Campaign member", Plural: "Campaign members", Home: crm.HomeRoot, Scope: crm.ScopeTerritory, Parent: "contact",
+	return &crm.Entity{ID: CampaignMember, Name: "campaign_member", Label: "Campaign member", Plural: "Campaign members",
+		Home: crm.HomeRoot, Scope: crm.ScopeTerritory, Parent: "contact",
 		Title: []string{"email"}, Indexes: []crm.Index{{ID: 1, Fields: []string{"campaign", "status", "retry_at"}}},
 		Fields: []*crm.Field{
 			externalID("CampaignMemberId"),
@@ -48,7 +51,8 @@ func campaignMember() *crm.Entity {
 			link(20, "lead", "Lead", "lead", immutable, alias("LeadId")),
 			email(21, "email", "Email"),
 			choice(22, "status", "Status", options("pending", "sent", "failed", "skipped", "unknown")),
-			choice(23, "skip_reason", "Skip reason", options("excluded", "no_email", "opted_out", "suppressed", "no_consent", "duplicate", "unavailable", "cancelled")),
+			choice(23, "skip_reason", "Skip reason", options("excluded", "no_email", "opted_out", "suppressed",
+				"no_consent", "duplicate", "unavailable", "cancelled")),
 			text(24, "last_error", "Last error", maxBytes(500)),
 			integer(25, "attempts", "Failed attempts"),
 			instant(26, "retry_at", "Next attempt"),

@@ -4,7 +4,9 @@ import "github.com/tradepost-crm/tradepost/crm"
 
 // supportCase is a customer's question or complaint.
 func supportCase() *crm.Entity {
-	return &crm.Entity{ID: Case, Name: "case", Label: "Case", Plural: "Cases", Home: crm.HomeRoot, Scope: crm.ScopeTerritory, Parent: "account", Title: []string{"number", "subject"},
+	return &crm.Entity{ID: Case, Name: "case", Label: "Case", Plural: "Cases",
+		Home: crm.HomeRoot, Scope: crm.ScopeTerritory, Parent: "account",
+		Title: []string{"number", "subject"},
 		Indexes: []crm.Index{{ID: 1, Fields: []string{"account", "status", "created_at"}}, {ID: 2, Fields: []string{"status", "priority"}},
 			{ID: 3, Fields: []string{"owner", "status"}}, {ID: 4, Fields: []string{"queue", "status"}}},
 		Fields: []*crm.Field{

@@ -29,7 +29,9 @@ func deliveryStates(f *crm.Field) {
 // messageTemplate is the text of an email or letter, with merge fields. Templates with the same name are translations.
 // Names ignore case, accents and spacing, as index keys do, and fit in one.
 func messageTemplate() *crm.Entity {
-	return &crm.Entity{ID: MessageTemplate, Name: "message_template", Label: "Template", Plural: "Templates", Home: crm.HomeShared, Scope: crm.ScopeTerritory, Title: []string{"name", "language"},
+	return &crm.Entity{ID: MessageTemplate, Name: "message_template", Label: "Template", Plural: "Templates",
+		Home: crm.HomeShared, Scope: crm.ScopeTerritory,
+		Title: []string{"name", "language"},
 		Fields: []*crm.Field{
 			externalID("EmailTemplateId", "Legacy ID"),
 			owner("Template owner"),
@@ -44,7 +46,9 @@ func messageTemplate() *crm.Entity {
 
 // suppression is an address that gets no campaigns and no automatic replies.
 func suppression() *crm.Entity {
-	return &crm.Entity{ID: Suppression, Name: "suppression", Label: "Suppressed address", Plural: "Suppressed addresses", Home: crm.HomeHeadOffice, Scope: crm.ScopeCompany, Title: []string{"email"},
+	return &crm.Entity{ID: Suppression, Name: "suppression", Label: "Suppressed address", Plural: "Suppressed addresses",
+		Home: crm.HomeHeadOffice, Scope: crm.ScopeCompany,
+		Title: []string{"email"},
 		Fields: []*crm.Field{
 			externalID(),
 			owner(),

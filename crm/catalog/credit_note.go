@@ -4,7 +4,9 @@ import "github.com/tradepost-crm/tradepost/crm"
 
 // creditNote reverses all or part of an invoice. Its amounts are positive.
 func creditNote() *crm.Entity {
-	return &crm.Entity{ID: CreditNote, Name: "credit_note", Label: "Credit note", Plural: "Credit notes", Home: crm.HomeRoot, Scope: crm.ScopeTerritory, Parent: "invoice", Title: []string{"number"},
+	return &crm.Entity{ID: CreditNote, Name: "credit_note", Label: "Credit note", Plural: "Credit notes",
+		Home: crm.HomeRoot, Scope: crm.ScopeTerritory, Parent: "invoice",
+		Title:   []string{"number"},
 		Indexes: []crm.Index{{ID: 1, Fields: []string{"invoice", "credit_date"}}},
 		Fields: documentFields(
 			externalID("CreditNoteId", "Legacy ID"),

@@ -40,8 +40,10 @@ var builtinDashboards = []struct {
 		{"Overdue opportunities", "opportunity", "", "count", OpenOpportunities, "close_date:past", "", "number", 1},
 		{"Opportunities by stage", "opportunity", "stage", "count, sum(amount) as amount", OpenOpportunities, "", "", "funnel", 2},
 		{"Won by month", "opportunity", "close_date:month", "sum(amount) as amount, count", WonOpportunities, "close_date:last_12_months", "", "bars", 2},
-		{"Forecast by month", "opportunity", "close_date:month", "sum(amount*probability*0.01) as forecast", OpenOpportunities, "close_date:next_12_months", "", "bars", 2},
-		{"Won by industry", "opportunity", "account.industry", "sum(amount) as amount, count", WonOpportunities, "close_date:last_12_months", "-amount", "bars", 2}}},
+		{"Forecast by month", "opportunity", "close_date:month", "sum(amount*probability*0.01) as forecast",
+			OpenOpportunities, "close_date:next_12_months", "", "bars", 2},
+		{"Won by industry", "opportunity", "account.industry", "sum(amount) as amount, count",
+			WonOpportunities, "close_date:last_12_months", "-amount", "bars", 2}}},
 	{"Service", []builtinReport{
 		{"Open cases", "case", "", "count", openCases, "", "", "number", 1},
 		{"Overdue cases", "case", "", "count", openCases, "resolve_by:past", "", "number", 1},
@@ -100,7 +102,8 @@ func DashboardRequests(actor string) []crm.Request {
 		add(Dashboard, dashboardID, textInput(18, d.name), crm.Input{Field: 19, Value: crm.BoolValue(true)})
 		for i, r := range d.reports {
 			id := dashboardID.Derive("report " + strings.ToLower(r.name))
-			add(SavedReport, id, textInput(18, r.name), textInput(19, r.entity), textInput(20, r.group), textInput(21, r.measure), textInput(22, r.filter), textInput(23, r.period), textInput(24, r.sort),
+			add(SavedReport, id, textInput(18, r.name), textInput(19, r.entity), textInput(20, r.group),
+				textInput(21, r.measure), textInput(22, r.filter), textInput(23, r.period), textInput(24, r.sort),
 				crm.Input{Field: 28, Value: crm.ChoiceValue(r.chart)}, crm.Input{Field: 29, Value: crm.BoolValue(true)})
 			add(DashboardCard, id.Derive("card"), crm.Input{Field: 18, Value: crm.LinkValue(dashboardID)}, crm.Input{Field: 19, Value: crm.LinkValue(id)},
 				crm.Input{Field: 20, Value: crm.DecimalValue(int64(i+1), 0, "")}, crm.Input{Field: 21, Value: crm.IntegerValue(r.width)})

@@ -29,14 +29,16 @@ func documentFields(specific ...*crm.Field) []*crm.Field {
 // documentLine defines the entity for a document's line items, which are deleted and restored with the
 // document. parentLinkOpts apply to the field that links to the document.
 func documentLine(id crm.EntityID, docName, label string, parentLinkOpts ...fieldOption) *crm.Entity {
-	return &crm.Entity{ID: id, Name: docName + "_line", Label: label + " line", Plural: label + " lines", Home: crm.HomeRoot, Scope: crm.ScopeTerritory, Parent: docName, Owned: true,
+	return &crm.Entity{ID: id, Name: docName + "_line", Label: label + " line", Plural: label + " lines",
+		Home: crm.HomeRoot, Scope: crm.ScopeTerritory, Parent: docName, Owned: true,
 		Title:   []string{"line_number", "description"},
 		Indexes: []crm.Index{{ID: 1, Fields: []string{docName, "line_number"}}},
 		Fields: []*crm.Field{
 			externalID(label+"ItemId", label+" line ID", "Line ID", label+"DetailID"),
 			owner("Line owner"),
 			link(18, docName, label, docName, append([]fieldOption{required, immutable}, parentLinkOpts...)...),
-			link(19, "product", "Product", "product", alias("ProductId", "Product2Id", "ProductCode", "Product name", "Product2.Name", "SKU", "Item", "Article")),
+			link(19, "product", "Product", "product",
+				alias("ProductId", "Product2Id", "ProductCode", "Product name", "Product2.Name", "SKU", "Item", "Article")),
 			integer(20, "line_number", "Line", alias("orderLineNumber", "Line no", "Position", "OrderItemNumber")),
 			decimal(21, "quantity", "Quantity", required, alias("Qty", "quantityOrdered", "product_qty")),
 			money(22, "unit_price", "Unit price", alias("priceEach", "Price", "Sales price", "product_unit_price")),

@@ -6,8 +6,10 @@ import "github.com/tradepost-crm/tradepost/crm"
 // its content. Package access makes it visible to users who can see the record, and package derive
 // keeps it in the record's territory.
 func file() *crm.Entity {
-	return &crm.Entity{ID: File, Name: "file", Label: "File", Plural: "Files", Home: crm.HomeRoot, Scope: crm.ScopeTerritory, Parent: "account", Title: []string{"name"},
-		Blob: &crm.BlobFields{Hash: 24, Size: 23, OnDemand: true},
+	return &crm.Entity{ID: File, Name: "file", Label: "File", Plural: "Files",
+		Home: crm.HomeRoot, Scope: crm.ScopeTerritory, Parent: "account",
+		Title: []string{"name"},
+		Blob:  &crm.BlobFields{Hash: 24, Size: 23, OnDemand: true},
 		Fields: []*crm.Field{
 			externalID(),
 			owner(),

@@ -93,7 +93,8 @@ var partSuffixes = []struct {
 	suffix string
 	part   AddressPart
 }{
-	{"streetaddress", Street}, {"addressline1", Street}, {"addressline2", Street}, {"addressline", Street}, {"street", Street}, {"line1", Street}, {"line2", Street},
+	{"streetaddress", Street}, {"addressline1", Street}, {"addressline2", Street}, {"addressline", Street},
+	{"street", Street}, {"line1", Street}, {"line2", Street},
 	{"city", City}, {"town", City}, {"locality", City}, {"ville", City}, {"ort", City},
 	{"stateregion", State}, {"stateprovince", State}, {"state", State}, {"province", State}, {"region", State}, {"county", State},
 	{"postalcode", PostalCode}, {"zipcode", PostalCode}, {"postcode", PostalCode}, {"zip", PostalCode}, {"plz", PostalCode},

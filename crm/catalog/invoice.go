@@ -5,7 +5,9 @@ import "github.com/tradepost-crm/tradepost/crm"
 // invoice is a bill to a customer. Package derive computes its balance from its payments and credit notes,
 // if any.
 func invoice() *crm.Entity {
-	return &crm.Entity{ID: Invoice, Name: "invoice", Label: "Invoice", Plural: "Invoices", Home: crm.HomeRoot, Scope: crm.ScopeTerritory, Parent: "account", Title: []string{"number"},
+	return &crm.Entity{ID: Invoice, Name: "invoice", Label: "Invoice", Plural: "Invoices",
+		Home: crm.HomeRoot, Scope: crm.ScopeTerritory, Parent: "account",
+		Title:   []string{"number"},
 		Indexes: []crm.Index{{ID: 1, Fields: []string{"account", "invoice_date"}}, {ID: 2, Fields: []string{"payment_status", "due_date"}}},
 		Fields: documentFields(
 			externalID("InvoiceId", "Legacy ID"),

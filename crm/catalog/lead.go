@@ -4,8 +4,14 @@ import "github.com/tradepost-crm/tradepost/crm"
 
 // lead is a prospective customer. It has no account, so it has its own territory field.
 func lead() *crm.Entity {
-	return &crm.Entity{ID: Lead, Name: "lead", Label: "Lead", Plural: "Leads", Home: crm.HomeRoot, Scope: crm.ScopeTerritory, Title: []string{"first_name", "last_name", "company"},
-		Indexes: []crm.Index{{ID: 1, Fields: []string{"status", "created_at"}}, {ID: 2, Fields: []string{"owner", "status"}}, {ID: 3, Fields: []string{"last_name", "first_name"}}},
+	return &crm.Entity{ID: Lead, Name: "lead", Label: "Lead", Plural: "Leads",
+		Home: crm.HomeRoot, Scope: crm.ScopeTerritory,
+		Title: []string{"first_name", "last_name", "company"},
+		Indexes: []crm.Index{
+			{ID: 1, Fields: []string{"status", "created_at"}},
+			{ID: 2, Fields: []string{"owner", "status"}},
+			{ID: 3, Fields: []string{"last_name", "first_name"}},
+		},
 		Fields: []*crm.Field{
 			externalID("LeadId", "Legacy ID"),
 			owner("Lead owner", "Contact owner", "Sales rep"),

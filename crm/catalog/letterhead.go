@@ -8,7 +8,9 @@ const LetterheadLogo crm.FieldID = 89
 // letterhead holds the seller details that are legally required on an invoice, and the company's fiscal
 // year. A site's letterhead takes precedence over the default one, which has no site.
 func letterhead() *crm.Entity {
-	return &crm.Entity{ID: Letterhead, Name: "letterhead", Label: "Letterhead", Plural: "Letterheads", Home: crm.HomeShared, Scope: crm.ScopeSite, Title: []string{"name"},
+	return &crm.Entity{ID: Letterhead, Name: "letterhead", Label: "Letterhead", Plural: "Letterheads",
+		Home: crm.HomeShared, Scope: crm.ScopeSite,
+		Title: []string{"name"},
 		Fields: []*crm.Field{
 			externalID("Legacy ID"),
 			owner("Letterhead owner"),

@@ -5,7 +5,9 @@ import "github.com/tradepost-crm/tradepost/crm"
 // message is a message between a customer and the company about a case. Internal notes are activities,
 // which customers cannot see.
 func message() *crm.Entity {
-	return &crm.Entity{ID: Message, Name: "message", Label: "Message", Plural: "Messages", Home: crm.HomeRoot, Scope: crm.ScopeTerritory, Parent: "case", Owned: true, Title: []string{"body"},
+	return &crm.Entity{ID: Message, Name: "message", Label: "Message", Plural: "Messages",
+		Home: crm.HomeRoot, Scope: crm.ScopeTerritory, Parent: "case", Owned: true,
+		Title: []string{"body"},
 		Fields: []*crm.Field{
 			externalID("CaseCommentId", "Comment ID", "Legacy ID"),
 			owner("Message owner"),

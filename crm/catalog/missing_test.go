@@ -25,7 +25,9 @@ func TestMissing(t *testing.T) {
 		}
 		ops = append(ops, crm.MetadataOps(e)...)
 	}
-	ops = append(ops, crm.MetadataOps(&crm.Entity{ID: 500, Name: "payment", Label: "Own payment", Title: []string{"note"}, Fields: []*crm.Field{{ID: 16, Name: "note", Label: "Note", Kind: crm.Text}}})...)
+	ownFields := []*crm.Field{{ID: 16, Name: "note", Label: "Note", Kind: crm.Text}}
+	ownPayment := &crm.Entity{ID: 500, Name: "payment", Label: "Own payment", Title: []string{"note"}, Fields: ownFields}
+	ops = append(ops, crm.MetadataOps(ownPayment)...)
 	schema := func() *crm.Schema {
 		t.Helper()
 		s, err := crm.SchemaOf(metadataRecords(ops))
@@ -79,7 +81,9 @@ func TestMissing_IDAlreadyInUse(t *testing.T) {
 			e.Indexes = slices.DeleteFunc(e.Indexes, func(x crm.Index) bool { return slices.Contains(x.Fields, "queue") })
 			ops = append(ops, crm.MetadataOps(e)...)
 		}
-		ops = append(ops, crm.MetadataOps(&crm.Entity{ID: usedID, Name: "boat", Label: "Boat", Title: []string{"name"}, Fields: []*crm.Field{{ID: 16, Name: "name", Label: "Name", Kind: crm.Text}}})...)
+		boatFields := []*crm.Field{{ID: 16, Name: "name", Label: "Name", Kind: crm.Text}}
+		boat := &crm.Entity{ID: usedID, Name: "boat", Label: "Boat", Title: []string{"name"}, Fields: boatFields}
+		ops = append(ops, crm.MetadataOps(boat)...)
 		s, err := crm.SchemaOf(metadataRecords(ops))
 		if err != nil {
 			t.Fatal(err)
@@ -96,7 +100,9 @@ func TestMissing_IDAlreadyInUse(t *testing.T) {
 			t.Errorf("entity ID %d in use: got %d requests after the upgrade, want 0", usedID, len(remaining))
 		}
 		if s.EntityByID(usedID).Name != "boat" || (s.Entity("payment") == nil) != (usedID == Invoice) {
-			t.Errorf("entity ID %d in use: got entity %s and payment entity %v, want boat, and payment unless invoice was skipped", usedID, s.EntityByID(usedID).Name, s.Entity("payment"))
+			t.Errorf("entity ID %d in use: got entity %s and payment entity %v, "+
+				"want boat, and payment unless invoice was skipped",
+				usedID, s.EntityByID(usedID).Name, s.Entity("payment"))
 		}
 	}
 }

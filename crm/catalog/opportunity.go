@@ -4,7 +4,8 @@ import "github.com/tradepost-crm/tradepost/crm"
 
 // opportunity is a potential sale.
 func opportunity() *crm.Entity {
-	return &crm.Entity{ID: Opportunity, Name: "opportunity", Label: "Opportunity", Plural: "Opportunities", Home: crm.HomeRoot, Scope: crm.ScopeTerritory, Parent: "account",
+	return &crm.Entity{ID: Opportunity, Name: "opportunity", Label: "Opportunity", Plural: "Opportunities",
+		Home: crm.HomeRoot, Scope: crm.ScopeTerritory, Parent: "account",
 		Title: []string{"name"},
 		Indexes: []crm.Index{{ID: 1, Fields: []string{"account", "close_date"}}, {ID: 2, Fields: []string{"stage", "owner"}},
 			{ID: 3, Fields: []string{"owner", "close_date"}}},
@@ -12,7 +13,8 @@ func opportunity() *crm.Entity {
 			externalID("OpportunityId", "Deal ID", "Legacy ID"),
 			owner("Opportunity owner", "Deal owner", "hubspot_owner_id", "Sales agent", "Sales rep"),
 			text(18, "name", "Name", required, searchable, maxBytes(255), alias("OpportunityName", "Deal name", "Deal", "Opportunity")),
-			link(19, "account", "Account", "account", alias("AccountId", "AccountName", "Company", "Company name", "Associated company", "Customer", "Organization")),
+			link(19, "account", "Account", "account", alias("AccountId", "AccountName",
+				"Company", "Company name", "Associated company", "Customer", "Organization")),
 			link(20, "contact", "Contact", "contact", alias("ContactId", "Contact.Name", "pointOfContact", "Primary contact")),
 			link(21, "product", "Product", "product", alias("ProductId", "Product name")),
 			money(22, "amount", "Amount", alias("Deal amount", "Value", "close_value", "Deal value")),

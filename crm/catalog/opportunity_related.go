@@ -4,14 +4,17 @@ import "github.com/tradepost-crm/tradepost/crm"
 
 // contactRole is the role that a contact plays in an opportunity.
 func contactRole() *crm.Entity {
-	return &crm.Entity{ID: ContactRole, Name: "contact_role", Label: "Contact role", Plural: "Contact roles", Home: crm.HomeRoot, Scope: crm.ScopeTerritory, Parent: "opportunity", Owned: true,
+	return &crm.Entity{ID: ContactRole, Name: "contact_role", Label: "Contact role", Plural: "Contact roles",
+		Home: crm.HomeRoot, Scope: crm.ScopeTerritory, Parent: "opportunity", Owned: true,
 		Title: []string{"role"},
 		Fields: []*crm.Field{
 			externalID("OpportunityContactRoleId", "Legacy ID"),
 			owner("Contact role owner"),
 			link(18, "opportunity", "Opportunity", "opportunity", required, immutable, alias("OpportunityId", "Opportunity.Name", "Deal", "Deal name")),
 			link(19, "contact", "Contact", "contact", required, alias("ContactId", "Contact.Name", "Person")),
-			choice(20, "role", "Role", indexed, options("decision_maker", "economic_buyer", "influencer", "evaluator", "user", "blocker", "other"), alias("Contact role", "Buying role")),
+			choice(20, "role", "Role", indexed,
+				options("decision_maker", "economic_buyer", "influencer", "evaluator", "user", "blocker", "other"),
+				alias("Contact role", "Buying role")),
 			yesNo(21, "primary", "Primary", alias("IsPrimary")),
 			text(22, "description", "Description", alias("Notes", "Comments")),
 		}}
@@ -19,7 +22,8 @@ func contactRole() *crm.Entity {
 
 // competitor is a company that competes for an opportunity.
 func competitor() *crm.Entity {
-	return &crm.Entity{ID: Competitor, Name: "competitor", Label: "Competitor", Plural: "Competitors", Home: crm.HomeRoot, Scope: crm.ScopeTerritory, Parent: "opportunity", Owned: true,
+	return &crm.Entity{ID: Competitor, Name: "competitor", Label: "Competitor", Plural: "Competitors",
+		Home: crm.HomeRoot, Scope: crm.ScopeTerritory, Parent: "opportunity", Owned: true,
 		Title: []string{"name"},
 		Fields: []*crm.Field{
 			externalID("OpportunityCompetitorId", "Legacy ID"),
@@ -36,7 +40,9 @@ func competitor() *crm.Entity {
 // feedback is a customer's survey response: a CSAT score from 1 to 5 or an NPS score from 0 to 10. It may
 // refer to a case or an order.
 func feedback() *crm.Entity {
-	return &crm.Entity{ID: Feedback, Name: "feedback", Label: "Feedback", Plural: "Feedback", Home: crm.HomeRoot, Scope: crm.ScopeTerritory, Parent: "account", Title: []string{"kind", "score"},
+	return &crm.Entity{ID: Feedback, Name: "feedback", Label: "Feedback", Plural: "Feedback",
+		Home: crm.HomeRoot, Scope: crm.ScopeTerritory, Parent: "account",
+		Title:   []string{"kind", "score"},
 		Indexes: []crm.Index{{ID: 1, Fields: []string{"account", "given_at"}}, {ID: 2, Fields: []string{"kind", "given_at"}}},
 		Fields: []*crm.Field{
 			externalID("FeedbackId", "SurveyResponseId", "Legacy ID"),

@@ -6,14 +6,17 @@ import "github.com/tradepost-crm/tradepost/crm"
 // package invariant. The order uses the allocations of the site that created it, and needs approval if
 // they are insufficient.
 func order() *crm.Entity {
-	return &crm.Entity{ID: Order, Name: "order", Label: "Order", Plural: "Orders", Home: crm.HomeRoot, Scope: crm.ScopeTerritory, Parent: "account", Title: []string{"number"},
+	return &crm.Entity{ID: Order, Name: "order", Label: "Order", Plural: "Orders",
+		Home: crm.HomeRoot, Scope: crm.ScopeTerritory, Parent: "account",
+		Title: []string{"number"},
 		Indexes: []crm.Index{{ID: 1, Fields: []string{"account", "order_date"}}, {ID: 2, Fields: []string{"status", "order_date"}},
 			{ID: 3, Fields: []string{"owner", "order_date"}}},
 		Fields: documentFields(
 			externalID("OrderId", "Legacy ID"),
 			owner("Order owner", "Employee", "EmployeeID", "Sales rep"),
 			text(18, "number", "Number", series("ORD"), maxBytes(80), alias("OrderNumber", "Order no", "Order #")),
-			link(19, "account", "Account", "account", required, alias("AccountId", "AccountName", "Customer", "CustomerID", "customerNumber", "Customer name", "Company", "Company name")),
+			link(19, "account", "Account", "account", required, alias("AccountId", "AccountName",
+				"Customer", "CustomerID", "customerNumber", "Customer name", "Company", "Company name")),
 			link(20, "contact", "Contact", "contact", alias("ContactId", "Contact.Name", "BillToContactId", "Ordered by")),
 			choice(21, "status", "Status", required, defaultValue("draft"), orderStatus, alias("OrderStatus", "State of order")),
 			date(22, "order_date", "Order date", required, indexed, alias("EffectiveDate", "Date", "Ordered at")),

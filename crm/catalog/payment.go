@@ -7,7 +7,9 @@ import "github.com/tradepost-crm/tradepost/crm"
 // the invoice. A payment is kept when its invoice is deleted, because deleting an invoice does not undo the
 // transfer of money.
 func payment() *crm.Entity {
-	return &crm.Entity{ID: Payment, Name: "payment", Label: "Payment", Plural: "Payments", Home: crm.HomeRoot, Scope: crm.ScopeTerritory, Parent: "account", Title: []string{"number"},
+	return &crm.Entity{ID: Payment, Name: "payment", Label: "Payment", Plural: "Payments",
+		Home: crm.HomeRoot, Scope: crm.ScopeTerritory, Parent: "account",
+		Title:   []string{"number"},
 		Indexes: []crm.Index{{ID: 1, Fields: []string{"invoice", "payment_date"}}, {ID: 2, Fields: []string{"account", "payment_date"}}},
 		Fields: []*crm.Field{
 			externalID("PaymentId", "Transaction ID", "Legacy ID"),
@@ -21,6 +23,7 @@ func payment() *crm.Entity {
 			text(24, "description", "Description", alias("Notes", "Comments", "Remarks")),
 			encrypted(25, "bank_account", "Bank account", indexed, maxBytes(42), iban, alias("IBAN", "Payer account")),
 			encrypted(26, "card_tail", "Last 4 digits", maxBytes(4), alias("Last four")),
-			link(73, "account", "Account", "account", alias("AccountId", "AccountName", "Customer", "CustomerID", "customerNumber", "Customer name", "Company", "Company name")),
+			link(73, "account", "Account", "account", alias("AccountId", "AccountName",
+				"Customer", "CustomerID", "customerNumber", "Customer name", "Company", "Company name")),
 		}}
 }

@@ -36,7 +36,8 @@ func stage() *crm.Entity {
 // transaction as the stage change, so created_at and created_by record when and by whom the stage was
 // changed, even offline. An import can add the history from another system.
 func stageChange() *crm.Entity {
-	return &crm.Entity{ID: StageChange, Name: "stage_change", Label: "Stage change", Plural: "Stage changes", Home: crm.HomeRoot, Scope: crm.ScopeTerritory, Parent: "opportunity", Owned: true,
+	return &crm.Entity{ID: StageChange, Name: "stage_change", Label: "Stage change", Plural: "Stage changes",
+		Home: crm.HomeRoot, Scope: crm.ScopeTerritory, Parent: "opportunity", Owned: true,
 		Title:   []string{"from_stage", "to_stage"},
 		Indexes: []crm.Index{{ID: 1, Fields: []string{"opportunity", "created_at"}}},
 		Fields: []*crm.Field{
@@ -90,8 +91,13 @@ func PipelineRequest(actor string) crm.Request {
 	ops := []crm.Op{{Kind: crm.OpCreate, Entity: Pipeline, Record: id, Cells: []crm.Input{{Field: 18, Value: crm.TextValue("Sales")}}}}
 	for i, s := range salesStages {
 		ops = append(ops, crm.Op{Kind: crm.OpCreate, Entity: Stage, Record: s.id, Cells: []crm.Input{
-			{Field: 18, Value: crm.LinkValue(id)}, {Field: 19, Value: crm.TextValue(s.name)}, {Field: 20, Value: crm.IntegerValue(int64(i + 1))},
-			{Field: 21, Value: crm.DecimalValue(s.percent, 0, "")}, {Field: 22, Value: crm.ChoiceValue(s.category)}, {Field: 23, Value: crm.ChoiceValue(s.result)}}})
+			{Field: 18, Value: crm.LinkValue(id)},
+			{Field: 19, Value: crm.TextValue(s.name)},
+			{Field: 20, Value: crm.IntegerValue(int64(i + 1))},
+			{Field: 21, Value: crm.DecimalValue(s.percent, 0, "")},
+			{Field: 22, Value: crm.ChoiceValue(s.category)},
+			{Field: 23, Value: crm.ChoiceValue(s.result)},
+		}})
 	}
 	return crm.Request{Actor: actor, Intent: "catalog.records", Ops: ops}
 }

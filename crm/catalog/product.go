@@ -17,7 +17,9 @@ func priceBook() *crm.Entity {
 // price is a product's price in one price book and currency from a given date. A price without a book
 // applies when the customer's book has no entry.
 func price() *crm.Entity {
-	return &crm.Entity{ID: Price, Name: "price", Label: "Price", Plural: "Prices", Home: crm.HomeShared, Scope: crm.ScopeTerritory, Parent: "product", Owned: true, Title: []string{"book", "price"},
+	return &crm.Entity{ID: Price, Name: "price", Label: "Price", Plural: "Prices",
+		Home: crm.HomeShared, Scope: crm.ScopeTerritory, Parent: "product", Owned: true,
+		Title:   []string{"book", "price"},
 		Indexes: []crm.Index{{ID: 1, Fields: []string{"book", "product", "valid_from"}}},
 		Fields: []*crm.Field{
 			externalID("PricebookEntryId", "Legacy ID"),
@@ -33,7 +35,9 @@ func price() *crm.Entity {
 
 // product is an item for sale. Products are replicated to every site.
 func product() *crm.Entity {
-	return &crm.Entity{ID: Product, Name: "product", Label: "Product", Plural: "Products", Home: crm.HomeShared, Scope: crm.ScopeTerritory, Title: []string{"name"},
+	return &crm.Entity{ID: Product, Name: "product", Label: "Product", Plural: "Products",
+		Home: crm.HomeShared, Scope: crm.ScopeTerritory,
+		Title:   []string{"name"},
 		Indexes: []crm.Index{{ID: 1, Fields: []string{"family", "name"}}},
 		Fields: []*crm.Field{
 			externalID("ProductId", "Product2Id", "Legacy ID"),

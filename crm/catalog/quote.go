@@ -8,7 +8,9 @@ import (
 
 // quote is an offer to a customer.
 func quote() *crm.Entity {
-	return &crm.Entity{ID: Quote, Name: "quote", Label: "Quote", Plural: "Quotes", Home: crm.HomeRoot, Scope: crm.ScopeTerritory, Parent: "account", Title: []string{"number"},
+	return &crm.Entity{ID: Quote, Name: "quote", Label: "Quote", Plural: "Quotes",
+		Home: crm.HomeRoot, Scope: crm.ScopeTerritory, Parent: "account",
+		Title:   []string{"number"},
 		Indexes: []crm.Index{{ID: 1, Fields: []string{"account", "quote_date"}}, {ID: 2, Fields: []string{"status", "quote_date"}}},
 		Fields: documentFields(
 			externalID("QuoteId", "Legacy ID"),

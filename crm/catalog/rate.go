@@ -5,7 +5,9 @@ import "github.com/tradepost-crm/tradepost/crm"
 // exchangeRate is the value of one unit of a base currency in another currency from a given date. The base
 // defaults to the organization's corporate currency.
 func exchangeRate() *crm.Entity {
-	return &crm.Entity{ID: ExchangeRate, Name: "exchange_rate", Label: "Exchange rate", Plural: "Exchange rates", Home: crm.HomeShared, Scope: crm.ScopeCompany, Title: []string{"base", "currency", "valid_from"},
+	return &crm.Entity{ID: ExchangeRate, Name: "exchange_rate", Label: "Exchange rate", Plural: "Exchange rates",
+		Home: crm.HomeShared, Scope: crm.ScopeCompany,
+		Title:   []string{"base", "currency", "valid_from"},
 		Indexes: []crm.Index{{ID: 1, Fields: []string{"currency", "valid_from"}}, {ID: 2, Fields: []string{"base", "currency", "valid_from"}}},
 		Fields: []*crm.Field{
 			externalID("DatedConversionRateId", "Legacy ID"),

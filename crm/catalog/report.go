@@ -5,7 +5,9 @@ import "github.com/tradepost-crm/tradepost/crm"
 // savedReport is a report definition. It is private to its creator unless it is shared. Its text fields
 // use the syntax of package report.
 func savedReport() *crm.Entity {
-	return &crm.Entity{ID: SavedReport, Name: "saved_report", Label: "Report", Plural: "Reports", Home: crm.HomeShared, Scope: crm.ScopeTerritory, Title: []string{"name"},
+	return &crm.Entity{ID: SavedReport, Name: "saved_report", Label: "Report", Plural: "Reports",
+		Home: crm.HomeShared, Scope: crm.ScopeTerritory,
+		Title:   []string{"name"},
 		Indexes: []crm.Index{{ID: 1, Fields: []string{"entity", "name"}}},
 		Fields: []*crm.Field{
 			externalID("Report ID"),
@@ -30,7 +32,9 @@ func savedReport() *crm.Entity {
 
 // dashboard is a page of reports.
 func dashboard() *crm.Entity {
-	return &crm.Entity{ID: Dashboard, Name: "dashboard", Label: "Dashboard", Plural: "Dashboards", Home: crm.HomeShared, Scope: crm.ScopeTerritory, Title: []string{"name"},
+	return &crm.Entity{ID: Dashboard, Name: "dashboard", Label: "Dashboard", Plural: "Dashboards",
+		Home: crm.HomeShared, Scope: crm.ScopeTerritory,
+		Title: []string{"name"},
 		Fields: []*crm.Field{
 			externalID("Dashboard ID"),
 			owner("Dashboard owner"),
@@ -42,7 +46,8 @@ func dashboard() *crm.Entity {
 
 // dashboardCard positions a report on a dashboard, which is four columns wide.
 func dashboardCard() *crm.Entity {
-	return &crm.Entity{ID: DashboardCard, Name: "dashboard_card", Label: "Dashboard widget", Plural: "Dashboard widgets", Home: crm.HomeShared, Scope: crm.ScopeTerritory, Parent: "dashboard", Owned: true,
+	return &crm.Entity{ID: DashboardCard, Name: "dashboard_card", Label: "Dashboard widget", Plural: "Dashboard widgets",
+		Home: crm.HomeShared, Scope: crm.ScopeTerritory, Parent: "dashboard", Owned: true,
 		Title: []string{"report"},
 		Fields: []*crm.Field{
 			externalID(),
@@ -56,7 +61,8 @@ func dashboardCard() *crm.Entity {
 
 // reportSchedule makes one node email a report or a dashboard daily, weekly or monthly.
 func reportSchedule() *crm.Entity {
-	return &crm.Entity{ID: ReportSchedule, Name: "report_schedule", Label: "Scheduled report", Plural: "Scheduled reports", Home: crm.HomeShared, Scope: crm.ScopeTerritory,
+	return &crm.Entity{ID: ReportSchedule, Name: "report_schedule", Label: "Scheduled report", Plural: "Scheduled reports",
+		Home: crm.HomeShared, Scope: crm.ScopeTerritory,
 		Title: []string{"report", "dashboard"},
 		Fields: []*crm.Field{
 			externalID(),

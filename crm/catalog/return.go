@@ -4,7 +4,9 @@ import "github.com/tradepost-crm/tradepost/crm"
 
 // returnOrder is a customer return. The receiving site can resell the goods.
 func returnOrder() *crm.Entity {
-	return &crm.Entity{ID: ReturnOrder, Name: "return_order", Label: "Return", Plural: "Returns", Home: crm.HomeRoot, Scope: crm.ScopeTerritory, Parent: "order", Owned: true, Title: []string{"number"},
+	return &crm.Entity{ID: ReturnOrder, Name: "return_order", Label: "Return", Plural: "Returns",
+		Home: crm.HomeRoot, Scope: crm.ScopeTerritory, Parent: "order", Owned: true,
+		Title:   []string{"number"},
 		Indexes: []crm.Index{{ID: 1, Fields: []string{"order", "return_date"}}},
 		Fields: []*crm.Field{
 			externalID("ReturnOrderId", "RMA", "Legacy ID"),
@@ -29,7 +31,8 @@ func returnStatus(f *crm.Field) {
 }
 
 func returnOrderLine() *crm.Entity {
-	return &crm.Entity{ID: ReturnOrderLine, Name: "return_order_line", Label: "Return line", Plural: "Return lines", Home: crm.HomeRoot, Scope: crm.ScopeTerritory, Parent: "return_order", Owned: true,
+	return &crm.Entity{ID: ReturnOrderLine, Name: "return_order_line", Label: "Return line", Plural: "Return lines",
+		Home: crm.HomeRoot, Scope: crm.ScopeTerritory, Parent: "return_order", Owned: true,
 		Title: []string{"description"},
 		Fields: []*crm.Field{
 			externalID("ReturnOrderLineItemId", "Line ID"),

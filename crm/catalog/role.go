@@ -52,7 +52,7 @@ var builtinRoles = []struct{ name, permissions string }{
 		user,product territory none none none none none
 		account territory none none none none none -annual_revenue,credit_limit,payment_terms,rating,description
 		contact territory none none none none none -description,lead_source
-		order territory none none none none none -subtotal,discount,discount_amount,tax_amount,tax_included,freight,freight_tax_rate,total,currency,price_book,payment_terms,credit_limit,credit_used,shortfall
+		order territory none none none none none -` + orderFinancialFields + `
 		order_line territory none none none none none -unit_price,discount,tax_code,tax_rate,amount,invoiced
 		shipment,shipment_line territory territory territory own territory none
 		return_order,return_order_line territory territory territory none none none`},
@@ -67,10 +67,10 @@ var builtinRoles = []struct{ name, permissions string }{
 	// Portal customers. "own" means records that refer to the customer, and "team" means records of their
 	// account. They see only the fields listed here, so a new field is hidden by default.
 	{"customer", `
-		contact own none own none none none +account,salutation,first_name,middle_name,last_name,suffix,title,email,phone,mobile_phone,home_phone,fax,mailing_address,do_not_call,has_opted_out_of_email,locale =account,email
+		contact own none own none none none +` + customerContactFields + ` =account,email
 		account team none none none none none +name,legal_name,vat_number,tax_exemption,account_number,phone,website,billing_address,shipping_address
-		order team none none none none none +number,account,contact,status,order_date,required_date,shipped_date,ship_name,shipping_address,billing_address,purchase_order,payment_terms,shipment_status,` + customerTotalFields + `
-		invoice team none none none none none +number,account,contact,order,status,invoice_date,due_date,shipping_address,billing_address,purchase_order,payment_terms,paid,credited,balance,payment_status,` + customerTotalFields + `
+		order team none none none none none +` + customerOrderFields + `
+		invoice team none none none none none +` + customerInvoiceFields + `
 		credit_note team none none none none none +number,invoice,status,credit_date,` + customerTotalFields + `
 		payment team none none none none none +number,account,invoice,payment_date,amount,method
 		order_line team none none none none none +order,shipped,` + customerLineFields + `
@@ -87,8 +87,18 @@ var builtinRoles = []struct{ name, permissions string }{
 // importingRoles may import the records that their lines in builtinRoles let them create.
 var importingRoles = []string{"admin", "manager", "sales", "service", "billing"}
 
-// Fields of a document and of a line item that customers can see.
+// orderFinancialFields are the fields of an order that the shipping role cannot see.
+const orderFinancialFields = "subtotal,discount,discount_amount,tax_amount,tax_included,freight,freight_tax_rate," +
+	"total,currency,price_book,payment_terms,credit_limit,credit_used,shortfall"
+
+// Fields that customers can see.
 const (
+	customerContactFields = "account,salutation,first_name,middle_name,last_name,suffix,title," +
+		"email,phone,mobile_phone,home_phone,fax,mailing_address,do_not_call,has_opted_out_of_email,locale"
+	customerOrderFields = "number,account,contact,status,order_date,required_date,shipped_date,ship_name," +
+		"shipping_address,billing_address,purchase_order,payment_terms,shipment_status," + customerTotalFields
+	customerInvoiceFields = "number,account,contact,order,status,invoice_date,due_date,shipping_address," +
+		"billing_address,purchase_order,payment_terms,paid,credited,balance,payment_status," + customerTotalFields
 	customerTotalFields = "currency,subtotal,discount,discount_amount,tax_amount,tax_included,freight,freight_tax_rate,total"
 	customerLineFields  = "product,line_number,quantity,unit_price,discount,description,tax_code,tax_rate,amount"
 )
@@ -136,7 +146,11 @@ func PermissionID(role, entity string) crm.RecordID {
 func permissionOp(role, entity string, words []string) crm.Op {
 	op := crm.Op{Kind: crm.OpCreate, Entity: crm.EntityPermission, Record: PermissionID(role, entity), Cells: []crm.Input{
 		{Field: crm.PermissionRole, Value: crm.TextValue(role)}, {Field: crm.PermissionEntity, Value: crm.TextValue(entity)}}}
-	for i, f := range []crm.FieldID{crm.PermissionRead, crm.PermissionCreate, crm.PermissionEdit, crm.PermissionDelete, crm.PermissionExport, crm.PermissionReveal} {
+	actionFields := []crm.FieldID{
+		crm.PermissionRead, crm.PermissionCreate, crm.PermissionEdit,
+		crm.PermissionDelete, crm.PermissionExport, crm.PermissionReveal,
+	}
+	for i, f := range actionFields {
 		op.Cells = append(op.Cells, crm.Input{Field: f, Value: crm.ChoiceValue(words[i])})
 	}
 	op.Cells = append(op.Cells, crm.Input{Field: crm.PermissionImport, Value: crm.ChoiceValue(importLevel(role, entity, words[1]))})

@@ -4,7 +4,9 @@ import "github.com/tradepost-crm/tradepost/crm"
 
 // calendar defines business hours. Head office can set up one for each site.
 func calendar() *crm.Entity {
-	return &crm.Entity{ID: Calendar, Name: "calendar", Label: "Calendar", Plural: "Calendars", Home: crm.HomeShared, Scope: crm.ScopeCompany, Title: []string{"name"},
+	return &crm.Entity{ID: Calendar, Name: "calendar", Label: "Calendar", Plural: "Calendars",
+		Home: crm.HomeShared, Scope: crm.ScopeCompany,
+		Title: []string{"name"},
 		Fields: []*crm.Field{
 			externalID("BusinessHoursId", "Legacy ID"),
 			owner("Calendar owner"),
@@ -47,7 +49,9 @@ func queue() *crm.Entity {
 
 // article is a knowledge base article.
 func article() *crm.Entity {
-	return &crm.Entity{ID: Article, Name: "article", Label: "Article", Plural: "Articles", Home: crm.HomeShared, Scope: crm.ScopeTerritory, Title: []string{"title"},
+	return &crm.Entity{ID: Article, Name: "article", Label: "Article", Plural: "Articles",
+		Home: crm.HomeShared, Scope: crm.ScopeTerritory,
+		Title:   []string{"title"},
 		Indexes: []crm.Index{{ID: 1, Fields: []string{"status", "title"}}},
 		Fields: []*crm.Field{
 			externalID("KnowledgeArticleId", "ArticleNumber", "Legacy ID"),
@@ -64,7 +68,9 @@ func article() *crm.Entity {
 
 // savedReply is a text that agents can insert into a reply to a case.
 func savedReply() *crm.Entity {
-	return &crm.Entity{ID: SavedReply, Name: "saved_reply", Label: "Saved reply", Plural: "Saved replies", Home: crm.HomeShared, Scope: crm.ScopeTerritory, Title: []string{"name"},
+	return &crm.Entity{ID: SavedReply, Name: "saved_reply", Label: "Saved reply", Plural: "Saved replies",
+		Home: crm.HomeShared, Scope: crm.ScopeTerritory,
+		Title: []string{"name"},
 		Fields: []*crm.Field{
 			externalID("QuickTextId", "Legacy ID"),
 			owner("Reply owner"),

@@ -4,7 +4,8 @@ import "github.com/tradepost-crm/tradepost/crm"
 
 // shipment is a delivery of goods for an order. An order can have several.
 func shipment() *crm.Entity {
-	return &crm.Entity{ID: Shipment, Name: "shipment", Label: "Shipment", Plural: "Shipments", Home: crm.HomeRoot, Scope: crm.ScopeTerritory, Parent: "order", Owned: true,
+	return &crm.Entity{ID: Shipment, Name: "shipment", Label: "Shipment", Plural: "Shipments",
+		Home: crm.HomeRoot, Scope: crm.ScopeTerritory, Parent: "order", Owned: true,
 		Title:   []string{"carrier", "tracking_number"},
 		Indexes: []crm.Index{{ID: 1, Fields: []string{"order", "shipped_date"}}, {ID: 2, Fields: []string{"status", "shipped_date"}}},
 		Fields: []*crm.Field{
@@ -35,7 +36,8 @@ func shipmentStatus(f *crm.Field) {
 
 // shipmentLine is the shipped quantity of one order line.
 func shipmentLine() *crm.Entity {
-	return &crm.Entity{ID: ShipmentLine, Name: "shipment_line", Label: "Shipment line", Plural: "Shipment lines", Home: crm.HomeRoot, Scope: crm.ScopeTerritory, Parent: "shipment", Owned: true,
+	return &crm.Entity{ID: ShipmentLine, Name: "shipment_line", Label: "Shipment line", Plural: "Shipment lines",
+		Home: crm.HomeRoot, Scope: crm.ScopeTerritory, Parent: "shipment", Owned: true,
 		Title: []string{"line_number", "description"},
 		Fields: []*crm.Field{
 			externalID("ShipmentItemId", "DeliveryItemId", "Line ID"),

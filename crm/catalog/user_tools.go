@@ -4,7 +4,9 @@ import "github.com/tradepost-crm/tradepost/crm"
 
 // savedView is a saved list view. It is private to its creator unless it is shared.
 func savedView() *crm.Entity {
-	return &crm.Entity{ID: SavedView, Name: "saved_view", Label: "Saved view", Plural: "Saved views", Home: crm.HomeShared, Scope: crm.ScopeTerritory, Title: []string{"name"},
+	return &crm.Entity{ID: SavedView, Name: "saved_view", Label: "Saved view", Plural: "Saved views",
+		Home: crm.HomeShared, Scope: crm.ScopeTerritory,
+		Title:   []string{"name"},
 		Indexes: []crm.Index{{ID: 1, Fields: []string{"entity", "name"}}},
 		Fields: []*crm.Field{
 			externalID("List view ID"),
@@ -39,7 +41,10 @@ func bookmark(id crm.EntityID, name, label, plural string) *crm.Entity {
 
 // notificationState holds the keys of the notifications that a user has read.
 func notificationState() *crm.Entity {
-	return &crm.Entity{ID: NotificationState, Name: "notification_state", Label: "Notification state", Plural: "Notification states", Home: crm.HomeShared, Scope: crm.ScopeTerritory, Title: []string{"user"},
+	return &crm.Entity{ID: NotificationState, Name: "notification_state",
+		Label: "Notification state", Plural: "Notification states",
+		Home: crm.HomeShared, Scope: crm.ScopeTerritory,
+		Title: []string{"user"},
 		Fields: []*crm.Field{
 			externalID(),
 			owner(),
@@ -51,7 +56,9 @@ func notificationState() *crm.Entity {
 // massUpdate is one change applied to all records that match a filter. It runs in batches of one mutation
 // each, and a massUpdatePart lists the records of each batch.
 func massUpdate() *crm.Entity {
-	return &crm.Entity{ID: MassUpdate, Name: "mass_update", Label: "Mass update", Plural: "Mass updates", Home: crm.HomeRoot, Scope: crm.ScopeTerritory, Title: []string{"name"},
+	return &crm.Entity{ID: MassUpdate, Name: "mass_update", Label: "Mass update", Plural: "Mass updates",
+		Home: crm.HomeRoot, Scope: crm.ScopeTerritory,
+		Title: []string{"name"},
 		Fields: []*crm.Field{
 			externalID(),
 			owner(),
@@ -65,7 +72,9 @@ func massUpdate() *crm.Entity {
 }
 
 func massUpdatePart() *crm.Entity {
-	return &crm.Entity{ID: MassUpdatePart, Name: "mass_update_part", Label: "Mass update batch", Plural: "Mass update batches", Home: crm.HomeRoot, Scope: crm.ScopeTerritory, Parent: "mass_update", Owned: true,
+	return &crm.Entity{ID: MassUpdatePart, Name: "mass_update_part",
+		Label: "Mass update batch", Plural: "Mass update batches",
+		Home: crm.HomeRoot, Scope: crm.ScopeTerritory, Parent: "mass_update", Owned: true,
 		Title: []string{"mass_update"},
 		Fields: []*crm.Field{
 			externalID(),
@@ -79,7 +88,10 @@ func massUpdatePart() *crm.Entity {
 // duplicateDismissal marks two similar records as not duplicates. It is replicated to every branch, so it
 // holds only IDs and no customer data.
 func duplicateDismissal() *crm.Entity {
-	return &crm.Entity{ID: DuplicateDismissal, Name: "dismissed_duplicate", Label: "Dismissed duplicate", Plural: "Dismissed duplicates", Home: crm.HomeShared, Scope: crm.ScopeTerritory, Title: []string{"entity"},
+	return &crm.Entity{ID: DuplicateDismissal, Name: "dismissed_duplicate",
+		Label: "Dismissed duplicate", Plural: "Dismissed duplicates",
+		Home: crm.HomeShared, Scope: crm.ScopeTerritory,
+		Title: []string{"entity"},
 		Fields: []*crm.Field{
 			externalID(),
 			owner(),

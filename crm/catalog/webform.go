@@ -4,7 +4,9 @@ import "github.com/tradepost-crm/tradepost/crm"
 
 // webForm is a public form that creates leads or cases. Every node serves it.
 func webForm() *crm.Entity {
-	return &crm.Entity{ID: WebForm, Name: "web_form", Label: "Web form", Plural: "Web forms", Home: crm.HomeShared, Scope: crm.ScopeCompany, Title: []string{"title"},
+	return &crm.Entity{ID: WebForm, Name: "web_form", Label: "Web form", Plural: "Web forms",
+		Home: crm.HomeShared, Scope: crm.ScopeCompany,
+		Title: []string{"title"},
 		Fields: []*crm.Field{
 			externalID(),
 			owner(),

@@ -12,8 +12,14 @@ func TestDecide_NodeNotices(t *testing.T) {
 	a := rid(1)
 	wantOutcome(t, view.decide(t, 1, 1, create(16, a, txt(16, "Acme"), txt(17, "south"))), crm.Accepted, "")
 	notify := func(id int, node int64, kind string) crm.Decision {
-		return view.decideIn(t, 2, Env{HLC: 2, Home: north}, create(crm.EntityReview, rid(id), crm.Input{Field: crm.ReviewKind, Value: crm.ChoiceValue(kind)}, crm.Input{Field: crm.ReviewStatus, Value: crm.ChoiceValue("open")},
-			txt(crm.ReviewEntity, "account"), txt(crm.ReviewRecord, a.String()), txt(crm.ReviewMessage, "somebody has looked at it"), crm.Input{Field: crm.ReviewNode, Value: crm.IntegerValue(node)}))
+		op := create(crm.EntityReview, rid(id),
+			crm.Input{Field: crm.ReviewKind, Value: crm.ChoiceValue(kind)},
+			crm.Input{Field: crm.ReviewStatus, Value: crm.ChoiceValue("open")},
+			txt(crm.ReviewEntity, "account"),
+			txt(crm.ReviewRecord, a.String()),
+			txt(crm.ReviewMessage, "somebody has looked at it"),
+			crm.Input{Field: crm.ReviewNode, Value: crm.IntegerValue(node)})
+		return view.decideIn(t, 2, Env{HLC: 2, Home: north}, op)
 	}
 	wantOutcome(t, notify(2, 2, crm.KindNotice), crm.Accepted, "")
 	if n := view.records[rid(2)]; n.Territory != south || n.Root != a {

@@ -21,7 +21,8 @@ func (d *decider) checkAuditHead(i int, e *crm.Entity, r *crm.Record, op *crm.Op
 		if newSize > oldSize {
 			continue
 		}
-		msg := fmt.Sprintf("audit log of node %d (%s) was modified or deleted: it reported %d entries earlier and now reports %d that do not match. Run `tradepost audit verify` on that node",
+		msg := fmt.Sprintf("audit log of node %d (%s) was modified or deleted: it reported %d entries earlier "+
+			"and now reports %d that do not match. Run `tradepost audit verify` on that node",
 			r.Value(crm.NodeNumber).Int(), r.Value(crm.NodeSite).Str(), oldSize, newSize)
 		d.completeReview(d.newFieldReview("conflict", i, e, r, e.FieldByID(crm.NodeAuditHead), op), crm.CodeTampered, msg,
 			conflictSide(nil, c.Value, d.stamp), conflictSide(nil, old.Value, old.Stamp))

@@ -30,8 +30,11 @@ func grantBreakGlass(d *decider) {
 		d.setField(item, crm.ReviewRecord, crm.TextValue(r.ID.String()))
 		d.setField(item, crm.ReviewActor, crm.TextValue(text(crm.BreakGlassUser)))
 		d.setField(item, crm.ReviewCode, crm.TextValue(string(crm.CodeBreakGlass)))
-		d.setField(item, crm.ReviewMessage, crm.TextValue(fmt.Sprintf("%s has the role %s at %s until %s, %s: %s. Review the activity afterward: tradepost audit query --actor %[1]s",
-			text(crm.BreakGlassUser), text(crm.BreakGlassRole), validAt, r.Value(crm.BreakGlassUntil).Time().Format("2006-01-02 15:04 UTC"), approval, text(crm.BreakGlassReason))))
+		until := r.Value(crm.BreakGlassUntil).Time().Format("2006-01-02 15:04 UTC")
+		message := fmt.Sprintf("%s has the role %s at %s until %s, %s: %s. "+
+			"Review the activity afterward: tradepost audit query --actor %[1]s",
+			text(crm.BreakGlassUser), text(crm.BreakGlassRole), validAt, until, approval, text(crm.BreakGlassReason))
+		d.setField(item, crm.ReviewMessage, crm.TextValue(message))
 	}
 }
 

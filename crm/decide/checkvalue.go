@@ -60,7 +60,10 @@ func (d *decider) checkUnique(r *crm.Record, f *crm.Field, v crm.Value) error {
 func (d *decider) rejectDuplicateKey(entityID crm.EntityID, f *crm.Field, v crm.Value, holderID crm.RecordID) error {
 	e := d.Schema().EntityByID(entityID)
 	if f.Series != "" && !d.env.AtMaster && d.env.Rev != crm.Pending { // a branch may reuse numbers after a rollback
-		return reject(crm.CodeDuplicateKey, f.Name, "%q was already issued for another %s; if this one is a different document, apply it with an empty number to get a new one, and replace any copy that was sent", crm.Clip(v.String()), e.Name)
+		return reject(crm.CodeDuplicateKey, f.Name,
+			"%q was already issued for another %s; if this one is a different document, "+
+				"apply it with an empty number to get a new one, and replace any copy that was sent",
+			crm.Clip(v.String()), e.Name)
 	}
 	if d.env.Business != nil {
 		r, err := d.record(entityID, holderID)
@@ -70,7 +73,9 @@ func (d *decider) rejectDuplicateKey(entityID crm.EntityID, f *crm.Field, v crm.
 		if visible, err := d.env.Business.MayDisclose(&Draft{d}, r); err != nil {
 			return err
 		} else if !visible || d.checkWritable(e, r.Territory) != nil {
-			return reject(crm.CodeDuplicateKey, f.Name, "%q is already used by another %s record that you do not have access to; ask an administrator", crm.Clip(v.String()), e.Name)
+			return reject(crm.CodeDuplicateKey, f.Name,
+				"%q is already used by another %s record that you do not have access to; ask an administrator",
+				crm.Clip(v.String()), e.Name)
 		}
 	}
 	return reject(crm.CodeDuplicateKey, f.Name, "%q is taken by %s %s", crm.Clip(v.String()), e.Name, holderID)

@@ -16,7 +16,8 @@ func (d *decider) checkCredentialOp(e *crm.Entity, op *crm.Op) error {
 	switch {
 	case r == nil:
 	case crm.IsCredentialCopy(r):
-		return reject(crm.CodeForbidden, e.Name, "a user's sign-in methods can be changed, and a recovery code can be used, only at the user's own site or at a master")
+		return reject(crm.CodeForbidden, e.Name, "a user's sign-in methods can be changed, "+
+			"and a recovery code can be used, only at the user's own site or at a master")
 	case op.Kind != crm.OpDelete && !d.env.AtMaster:
 		return reject(crm.CodeForbidden, e.Name, "a sign-in method cannot be edited, and a removed one cannot be restored; add a new one")
 	}

@@ -76,9 +76,15 @@ func (x *structureCheck) cycleThrough(r *crm.Record, linkOf func(*crm.Record) *c
 func (x *structureCheck) newCycle(cycle []*crm.Record, linkOf func(*crm.Record) *crm.Field) Collision {
 	r := cycle[0]
 	e, f := x.Schema().EntityByID(r.Entity), linkOf(r)
-	c := Collision{Invariant: invariantCycle, Subject: r, Related: cycle[1:min(len(cycle), maxRelated)],
-		Refusal: fmt.Sprintf("the %s field would form a cycle, in which a record is its own ancestor; choose another record, or first clear the link that leads back", f.Label),
-		Message: fmt.Sprintf("Edits at different sites formed a cycle: the %s field of %s leads back to that record. Clear one of the links", f.Label, e.TitleOf(r))}
+	c := Collision{
+		Invariant: invariantCycle,
+		Subject:   r,
+		Related:   cycle[1:min(len(cycle), maxRelated)],
+		Refusal: fmt.Sprintf("the %s field would form a cycle, in which a record is its own ancestor; "+
+			"choose another record, or first clear the link that leads back", f.Label),
+		Message: fmt.Sprintf("Edits at different sites formed a cycle: the %s field of %s leads back to that record. "+
+			"Clear one of the links", f.Label, e.TitleOf(r)),
+	}
 	if (e.ID >= crm.FirstCustomEntity || f.ID >= crm.FirstCustomField) && f.Name != e.Parent {
 		c.Refusal += ". If the field is not a hierarchy, an administrator can set allow_cycles on it"
 	}

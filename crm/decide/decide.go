@@ -225,8 +225,20 @@ func (d *decider) decision() crm.Decision {
 func (d *decider) rejectedDecision(rej *rejection) (crm.Decision, error) {
 	leaseLost := rej.reason.Code == crm.CodeGuard && len(d.m.Guards) > 0 && d.m.Guards[0].Entity == crm.EntityQueuedJob // the job's next holder makes the edit
 	inbound := strings.HasPrefix(d.m.Intent, crm.IntentInboundPrefix)
-	if d.env.AtMaster && (leaseLost || inbound || d.m.Intent == crm.IntentLoad || len(d.m.Ops) > 0 && (d.m.Ops[0].Entity.BelongsToQueue() || d.m.Ops[0].Entity == crm.EntityPlugin || d.m.Ops[0].Entity == crm.EntityModel)) { // the caller gets the error, and there is no user data to review
-		return crm.Decision{Outcome: crm.Outcome{Node: d.m.Node, Seq: d.m.Seq, Rev: d.env.Rev, Kind: crm.Rejected, Code: rej.reason.Code, Message: rej.Error()}}, nil
+	isInternal := func(e crm.EntityID) bool {
+		return e.BelongsToQueue() || e == crm.EntityPlugin || e == crm.EntityModel
+	}
+	editsInternal := len(d.m.Ops) > 0 && isInternal(d.m.Ops[0].Entity)
+	if d.env.AtMaster && (leaseLost || inbound || d.m.Intent == crm.IntentLoad || editsInternal) {
+		// The caller gets the error, and there is no user data to review.
+		return crm.Decision{Outcome: crm.Outcome{
+			Node:    d.m.Node,
+			Seq:     d.m.Seq,
+			Rev:     d.env.Rev,
+			Kind:    crm.Rejected,
+			Code:    rej.reason.Code,
+			Message: rej.Error(),
+		}}, nil
 	}
 	kind, outcome := "rejected", crm.Rejected
 	if rej.shouldPark() {
@@ -411,7 +423,9 @@ func (d *decider) createdConcurrently(r *crm.Record, op *crm.Op) bool {
 func (d *decider) parkCreateInUnheldTerritory(i int, e *crm.Entity, op *crm.Op) {
 	n := d.newReview("parked", i, nil)
 	d.setSubject(n, op)
-	d.completeReview(n, crm.CodeTerritory, fmt.Sprintf("%s was also created in a territory that your site does not hold; your values need review by head office", e.TitleOf(op.Draft())), crm.Value{}, crm.Value{})
+	message := fmt.Sprintf("%s was also created in a territory that your site does not hold; "+
+		"your values need review by head office", e.TitleOf(op.Draft()))
+	d.completeReview(n, crm.CodeTerritory, message, crm.Value{}, crm.Value{})
 	parkedOp := *op
 	parkedOp.BaseVersion = crm.Version{Timeline: uint32(d.m.Timeline)}
 	d.setField(n, crm.ReviewOps, opsValue(d.Schema(), []crm.Op{parkedOp}))
@@ -437,7 +451,9 @@ func (d *decider) rejectMissing(e *crm.Entity, id crm.RecordID) error {
 		return err
 	}
 	if ok {
-		return &rejection{reason: crm.Error{Code: crm.CodeDependsOn, Item: e.Name, Message: "the creation of this " + e.Label + " was rejected; resolve that first"}, dependsOn: rejectionItemID}
+		message := "the creation of this " + e.Label + " was rejected; resolve that first"
+		reason := crm.Error{Code: crm.CodeDependsOn, Item: e.Name, Message: message}
+		return &rejection{reason: reason, dependsOn: rejectionItemID}
 	}
 	return reject(crm.CodeNotFound, e.Name, "no record %s", id)
 }

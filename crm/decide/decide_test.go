@@ -37,7 +37,9 @@ func newMemView(tb testing.TB) *memView {
 	view := &memView{schema: s, records: map[crm.RecordID]*crm.Record{}, refused: map[crm.RecordRef]crm.RecordID{}, lastSeq: map[crm.NodeID]crm.Seq{}}
 	for i, code := range []string{"north", "south"} {
 		view.records[rid(0xf0+i)] = &crm.Record{Entity: crm.EntityTerritory, ID: rid(0xf0 + i), Territory: crm.Shared, Cells: []crm.Cell{
-			{Field: crm.TerritoryCode, Value: crm.TextValue(code)}, {Field: crm.TerritoryNumber, Value: crm.IntegerValue(int64(crm.FirstTerritory) + int64(i))}}}
+			{Field: crm.TerritoryCode, Value: crm.TextValue(code)},
+			{Field: crm.TerritoryNumber, Value: crm.IntegerValue(int64(crm.FirstTerritory) + int64(i))},
+		}}
 	}
 	return view
 }
@@ -134,8 +136,17 @@ func (view *memView) decideIn(tb testing.TB, node crm.NodeID, env Env, ops ...cr
 	view.lastSeq[node]++
 	view.rev++
 	env.Rev = view.rev
-	m := &crm.Mutation{Node: node, Incarnation: 1, Seq: view.lastSeq[node], HLC: env.HLC, Actor: cmp.Or(view.actor, fmt.Sprintf("user%d", node)), Intent: view.intent, Ops: ops,
-		KnownRev: view.known, Guards: view.guards}
+	m := &crm.Mutation{
+		Node:        node,
+		Incarnation: 1,
+		Seq:         view.lastSeq[node],
+		HLC:         env.HLC,
+		Actor:       cmp.Or(view.actor, fmt.Sprintf("user%d", node)),
+		Intent:      view.intent,
+		Ops:         ops,
+		KnownRev:    view.known,
+		Guards:      view.guards,
+	}
 	decodedMutation, err := crm.DecodeMutation(crm.AppendMutation(nil, m))
 	if err != nil {
 		tb.Fatal(err)
@@ -281,8 +292,12 @@ func TestDecide_Sets(t *testing.T) {
 	view := newMemView(t)
 	a := rid(1)
 	view.decide(t, 1, 1, create(16, a, txt(16, "x"), crm.Input{Field: 19, Value: crm.ChoicesValue("red", "blue")}))
-	view.decide(t, 1, 2, crm.Op{Kind: crm.OpSetAdd, Entity: 16, Record: a, BaseVersion: crm.Version{Rev: 1}, Cells: []crm.Input{{Field: 19, Value: crm.ChoicesValue("red", "green")}}})
-	view.decide(t, 2, 3, crm.Op{Kind: crm.OpSetRemove, Entity: 16, Record: a, BaseVersion: crm.Version{Rev: 1}, Cells: []crm.Input{{Field: 19, Value: crm.ChoicesValue("red", "blue")}}})
+	setOp := func(kind crm.OpKind, elements ...string) crm.Op {
+		cells := []crm.Input{{Field: 19, Value: crm.ChoicesValue(elements...)}}
+		return crm.Op{Kind: kind, Entity: 16, Record: a, BaseVersion: crm.Version{Rev: 1}, Cells: cells}
+	}
+	view.decide(t, 1, 2, setOp(crm.OpSetAdd, "red", "green"))
+	view.decide(t, 2, 3, setOp(crm.OpSetRemove, "red", "blue"))
 	if got := view.records[a].Value(19).Set(); !slices.Equal(got, []string{"green", "red"}) {
 		t.Fatalf("got set %v, want [green red]: a removal must affect only elements that its author saw", got)
 	}
@@ -301,7 +316,8 @@ func TestDecide_Counter(t *testing.T) {
 	a := rid(1)
 	view.decide(t, 1, 1, create(16, a, txt(16, "x"), crm.Input{Field: 20, Value: crm.IntegerValue(5)}))
 	add := func(n int64) crm.Op {
-		return crm.Op{Kind: crm.OpCounterAdd, Entity: 16, Record: a, BaseVersion: crm.Version{Rev: 1}, Cells: []crm.Input{{Field: 20, Value: crm.IntegerValue(n)}}}
+		cells := []crm.Input{{Field: 20, Value: crm.IntegerValue(n)}}
+		return crm.Op{Kind: crm.OpCounterAdd, Entity: 16, Record: a, BaseVersion: crm.Version{Rev: 1}, Cells: cells}
 	}
 	view.decide(t, 1, 2, add(3))
 	view.decide(t, 2, 2, add(-10))
@@ -315,9 +331,11 @@ func TestDecide_Counter(t *testing.T) {
 func TestDecide_Transition(t *testing.T) {
 	view := newMemView(t)
 	a, o := rid(1), rid(2)
-	view.decide(t, 1, 1, create(16, a, txt(16, "x")), create(19, o, crm.Input{Field: 16, Value: crm.LinkValue(a)}, crm.Input{Field: 17, Value: crm.ChoiceValue("open")}))
+	openOrder := create(19, o, link(16, a), crm.Input{Field: 17, Value: crm.ChoiceValue("open")})
+	view.decide(t, 1, 1, create(16, a, txt(16, "x")), openOrder)
 	move := func(from, to string) crm.Op {
-		return crm.Op{Kind: crm.OpTransition, Entity: 19, Record: o, BaseVersion: crm.Version{Rev: 1}, Cells: []crm.Input{{Field: 17, Value: crm.ChoiceValue(from)}, {Field: 17, Value: crm.ChoiceValue(to)}}}
+		cells := []crm.Input{{Field: 17, Value: crm.ChoiceValue(from)}, {Field: 17, Value: crm.ChoiceValue(to)}}
+		return crm.Op{Kind: crm.OpTransition, Entity: 19, Record: o, BaseVersion: crm.Version{Rev: 1}, Cells: cells}
 	}
 	wantOutcome(t, view.decide(t, 2, 2, move("open", "cancelled")), crm.Accepted, "")
 	wantOutcome(t, view.decide(t, 1, 3, move("open", "shipped")), crm.Parked, crm.CodeTransition)
@@ -365,8 +383,12 @@ func TestDecide_RejectionsAreAtomic(t *testing.T) {
 		{"LostByARestore", crm.CodeNotFound, Env{Lineage: twiceRestored}, []crm.Op{patch(16, rid(77), 500, txt(16, "x"))}},
 		{"LinkToMissingRecord", crm.CodeNotFound, Env{}, []crm.Op{create(19, rid(9), crm.Input{Field: 16, Value: crm.LinkValue(rid(77))})}},
 		{"UniqueValueTaken", crm.CodeDuplicateKey, Env{}, []crm.Op{create(16, rid(9), txt(16, "b"), txt(22, "code-1"))}},
-		{"UniqueValueTwiceInOneMutation", crm.CodeDuplicateKey, Env{}, []crm.Op{create(16, rid(8), txt(16, "b"), txt(22, "n")), create(16, rid(9), txt(16, "b"), txt(22, "n"))}},
-		{"TerritoryNotHeldBySite", crm.CodeTerritory, Env{Writable: func(t crm.TerritoryID) bool { return t == south }}, []crm.Op{patch(16, a, 1, txt(16, "x"))}},
+		{"UniqueValueTwiceInOneMutation", crm.CodeDuplicateKey, Env{}, []crm.Op{
+			create(16, rid(8), txt(16, "b"), txt(22, "n")),
+			create(16, rid(9), txt(16, "b"), txt(22, "n")),
+		}},
+		{"TerritoryNotHeldBySite", crm.CodeTerritory, Env{Writable: func(t crm.TerritoryID) bool { return t == south }},
+			[]crm.Op{patch(16, a, 1, txt(16, "x"))}},
 		{"SystemRecordFromReplica", crm.CodeForbidden, Env{}, []crm.Op{create(crm.EntitySite, rid(9), txt(crm.SiteName, "lisbon"))}},
 		{"NoOps", crm.CodeInvalid, Env{}, nil},
 		{"SecondOpFails", crm.CodeNotFound, Env{}, []crm.Op{patch(16, a, 1, txt(16, "first")), patch(16, rid(77), 0, txt(16, "x"))}},
@@ -481,7 +503,8 @@ func TestDecide_AccountMovesWithItsTree(t *testing.T) {
 	view := newMemView(t)
 	a, o, l := rid(1), rid(2), rid(3)
 	view.decide(t, 1, 1, create(16, a, txt(16, "x"), txt(17, "north")))
-	view.decide(t, 1, 2, create(19, o, crm.Input{Field: 16, Value: crm.LinkValue(a)}), create(20, l, crm.Input{Field: 16, Value: crm.LinkValue(o)}), create(17, rid(4), txt(16, "Ann"), crm.Input{Field: 17, Value: crm.LinkValue(a)}))
+	contact := create(17, rid(4), txt(16, "Ann"), link(17, a))
+	view.decide(t, 1, 2, create(19, o, link(16, a)), create(20, l, link(16, o)), contact)
 	d := view.decide(t, 1, 3, patch(16, a, 2, txt(17, "south")))
 	wantOutcome(t, d, crm.Accepted, "")
 	for _, id := range []crm.RecordID{a, o, l, rid(4)} {
@@ -508,10 +531,14 @@ func TestDecide_Guards(t *testing.T) {
 		g  crm.Guard
 		ok bool
 	}{
-		{crm.Guard{Kind: crm.GuardExists, Entity: 16, Record: a, Field: 0, Value: crm.Value{}}, true}, {crm.Guard{Kind: crm.GuardAbsent, Entity: 16, Record: a, Field: 0, Value: crm.Value{}}, false},
-		{crm.Guard{Kind: crm.GuardEquals, Entity: 16, Record: a, Field: 16, Value: crm.TextValue("x")}, true}, {crm.Guard{Kind: crm.GuardEquals, Entity: 16, Record: a, Field: 16, Value: crm.TextValue("y")}, false},
-		{crm.Guard{Kind: crm.GuardAtLeast, Entity: 16, Record: a, Field: 20, Value: crm.IntegerValue(5)}, true}, {crm.Guard{Kind: crm.GuardAtLeast, Entity: 16, Record: a, Field: 20, Value: crm.IntegerValue(6)}, false},
-		{crm.Guard{Kind: crm.GuardAtMost, Entity: 16, Record: a, Field: 20, Value: crm.IntegerValue(5)}, true}, {crm.Guard{Kind: crm.GuardAtMost, Entity: 16, Record: a, Field: 20, Value: crm.DecimalValue(9, 0, "")}, false},
+		{crm.Guard{Kind: crm.GuardExists, Entity: 16, Record: a, Field: 0, Value: crm.Value{}}, true},
+		{crm.Guard{Kind: crm.GuardAbsent, Entity: 16, Record: a, Field: 0, Value: crm.Value{}}, false},
+		{crm.Guard{Kind: crm.GuardEquals, Entity: 16, Record: a, Field: 16, Value: crm.TextValue("x")}, true},
+		{crm.Guard{Kind: crm.GuardEquals, Entity: 16, Record: a, Field: 16, Value: crm.TextValue("y")}, false},
+		{crm.Guard{Kind: crm.GuardAtLeast, Entity: 16, Record: a, Field: 20, Value: crm.IntegerValue(5)}, true},
+		{crm.Guard{Kind: crm.GuardAtLeast, Entity: 16, Record: a, Field: 20, Value: crm.IntegerValue(6)}, false},
+		{crm.Guard{Kind: crm.GuardAtMost, Entity: 16, Record: a, Field: 20, Value: crm.IntegerValue(5)}, true},
+		{crm.Guard{Kind: crm.GuardAtMost, Entity: 16, Record: a, Field: 20, Value: crm.DecimalValue(9, 0, "")}, false},
 	} {
 		m := &crm.Mutation{Node: 1, Seq: 9, Ops: []crm.Op{patch(16, a, 1, txt(16, "z"))}, Guards: []crm.Guard{c.g}}
 		d, err := Decide(view, m, Env{Rev: 9, HLC: 9, Home: north})
@@ -566,7 +593,9 @@ func TestDecide_NothingIsLost(t *testing.T) {
 func TestDecide_OptimisticResultMatchesMasters(t *testing.T) {
 	view := newMemView(t)
 	a := rid(1)
-	m := &crm.Mutation{Node: 7, Seq: 1, HLC: crm.NewHLC(time.Date(2026, 11, 21, 9, 0, 0, 0, time.UTC).UnixMilli()), Actor: "ann", Ops: []crm.Op{create(16, a, txt(16, "Acme"), crm.Input{Field: 19, Value: crm.ChoicesValue("x")})}}
+	now := time.Date(2026, 11, 21, 9, 0, 0, 0, time.UTC)
+	op := create(16, a, txt(16, "Acme"), crm.Input{Field: 19, Value: crm.ChoicesValue("x")})
+	m := &crm.Mutation{Node: 7, Seq: 1, HLC: crm.NewHLC(now.UnixMilli()), Actor: "ann", Ops: []crm.Op{op}}
 	optimistic, err := Decide(view, m, Env{Rev: crm.Pending, HLC: m.HLC, Home: north})
 	if err != nil {
 		t.Fatal(err)
@@ -594,7 +623,10 @@ func TestDecide_RejectsInvalidSchema(t *testing.T) {
 	wantOutcome(t, view.decideIn(t, 1, admin, crm.MetadataOps(e)...), crm.Accepted, "")
 	e.Fields[1].Target = "nothing"
 	e.ID, e.Name = 41, "trip"
-	for _, ops := range [][]crm.Op{crm.MetadataOps(e), {{Kind: crm.OpDelete, Entity: crm.EntityEntity, Record: crm.MetadataID(40, 0), BaseVersion: crm.Version{Rev: 9}}}} {
+	for _, ops := range [][]crm.Op{
+		crm.MetadataOps(e),
+		{{Kind: crm.OpDelete, Entity: crm.EntityEntity, Record: crm.MetadataID(40, 0), BaseVersion: crm.Version{Rev: 9}}},
+	} {
 		if got := cloneView(t, view).decideIn(t, 1, admin, ops...).Outcome; got.Kind != crm.Rejected || got.Code != crm.CodeInvalid {
 			t.Errorf("invalid metadata: got %v %v, want rejected invalid", got.Kind, got.Code)
 		}

@@ -195,8 +195,10 @@ func (x *structureCheck) newDeletedParent(chain []*crm.Record) (Collision, error
 	e := x.Schema().EntityByID(subject.Entity)
 	label := strings.ToLower(e.Label)
 	c := Collision{Invariant: invariantDeletedParent, Subject: subject,
-		Refusal:  fmt.Sprintf("the %s that this record belongs to is deleted; restore the %s first", label, label),
-		Message:  fmt.Sprintf("%s %s was deleted, and at the same time related records were added or changed at another site. Restore the %s if they still need it", e.Label, e.TitleOf(subject), label),
+		Refusal: fmt.Sprintf("the %s that this record belongs to is deleted; restore the %s first", label, label),
+		Message: fmt.Sprintf("%s %s was deleted, and at the same time related records were added or changed "+
+			"at another site. Restore the %s if they still need it",
+			e.Label, e.TitleOf(subject), label),
 		Remedies: []Remedy{{Action: "restore", Record: subject, Ops: restoreOps(x.decider, chain)}}}
 	for item, err := range crm.ReviewsAbout(x.View, subject.Ref()) {
 		if err != nil {

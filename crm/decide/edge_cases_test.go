@@ -24,7 +24,8 @@ func TestDecide_RestoreLeavesTheAccountWhereItWas(t *testing.T) {
 	a, o := rid(1), rid(2)
 	view.decide(t, 1, 1, create(16, a, txt(16, "x")), create(19, o, crm.Input{Field: 16, Value: crm.LinkValue(a)}))
 	view.decide(t, 1, 2, crm.Op{Kind: crm.OpDelete, Entity: 16, Record: a, BaseVersion: crm.Version{Rev: 1}})
-	wantOutcome(t, view.decideIn(t, 2, Env{HLC: 3, Home: south}, crm.Op{Kind: crm.OpRestore, Entity: 16, Record: a, BaseVersion: crm.Version{Rev: 2}}), crm.Accepted, "")
+	restore := crm.Op{Kind: crm.OpRestore, Entity: 16, Record: a, BaseVersion: crm.Version{Rev: 2}}
+	wantOutcome(t, view.decideIn(t, 2, Env{HLC: 3, Home: south}, restore), crm.Accepted, "")
 	if got := view.records[a].Territory; got != north {
 		t.Fatalf("the account came back in territory %d, its order is in %d", got, view.records[o].Territory)
 	}
@@ -37,7 +38,8 @@ func TestDecide_RejectsRestoreIntoUnheldTerritory(t *testing.T) {
 	view.decide(t, 1, 2, crm.Op{Kind: crm.OpDelete, Entity: 17, Record: c, BaseVersion: crm.Version{Rev: 1}})
 	view.decide(t, 1, 3, patch(16, a, 1, txt(17, "south")))
 	env := Env{HLC: 4, Home: north, Writable: func(id crm.TerritoryID) bool { return id == north }}
-	wantOutcome(t, view.decideIn(t, 2, env, crm.Op{Kind: crm.OpRestore, Entity: 17, Record: c, BaseVersion: crm.Version{Rev: 2}}), crm.Rejected, crm.CodeTerritory)
+	restore := crm.Op{Kind: crm.OpRestore, Entity: 17, Record: c, BaseVersion: crm.Version{Rev: 2}}
+	wantOutcome(t, view.decideIn(t, 2, env, restore), crm.Rejected, crm.CodeTerritory)
 }
 
 func TestDecide_RestoreChecksChildUniqueness(t *testing.T) {
@@ -48,11 +50,12 @@ func TestDecide_RestoreChecksChildUniqueness(t *testing.T) {
 		t.Fatal(err)
 	}
 	a, o, p := rid(1), rid(2), rid(5)
-	view.decide(t, 1, 1, create(16, a, txt(16, "x")), create(19, o, crm.Input{Field: 16, Value: crm.LinkValue(a)}), create(19, p, crm.Input{Field: 16, Value: crm.LinkValue(a)}),
-		create(20, rid(3), crm.Input{Field: 16, Value: crm.LinkValue(o)}, txt(18, "K")))
+	view.decide(t, 1, 1, create(16, a, txt(16, "x")), create(19, o, link(16, a)), create(19, p, link(16, a)),
+		create(20, rid(3), link(16, o), txt(18, "K")))
 	view.decide(t, 1, 2, crm.Op{Kind: crm.OpDelete, Entity: 19, Record: o, BaseVersion: crm.Version{Rev: 1}})
 	wantOutcome(t, view.decide(t, 1, 3, create(20, rid(4), crm.Input{Field: 16, Value: crm.LinkValue(p)}, txt(18, "K"))), crm.Accepted, "")
-	wantOutcome(t, view.decide(t, 1, 4, crm.Op{Kind: crm.OpRestore, Entity: 19, Record: o, BaseVersion: crm.Version{Rev: 2}}), crm.Rejected, crm.CodeDuplicateKey)
+	restore := crm.Op{Kind: crm.OpRestore, Entity: 19, Record: o, BaseVersion: crm.Version{Rev: 2}}
+	wantOutcome(t, view.decide(t, 1, 4, restore), crm.Rejected, crm.CodeDuplicateKey)
 }
 
 func TestDecide_WithoutItsAccountARecordHasNoRoot(t *testing.T) {
@@ -69,7 +72,10 @@ func TestDecide_WithoutItsAccountARecordHasNoRoot(t *testing.T) {
 func TestDecide_ReviewItemMovesWithItsRecord(t *testing.T) {
 	view := newMemView(t)
 	a, a2, c := rid(1), rid(2), rid(3)
-	view.decide(t, 1, 1, create(16, a, txt(16, "x"), txt(17, "north")), create(16, a2, txt(16, "y"), txt(17, "south")), create(17, c, txt(16, "Ann"), crm.Input{Field: 17, Value: crm.LinkValue(a)}))
+	view.decide(t, 1, 1,
+		create(16, a, txt(16, "x"), txt(17, "north")),
+		create(16, a2, txt(16, "y"), txt(17, "south")),
+		create(17, c, txt(16, "Ann"), link(17, a)))
 	view.decide(t, 1, 5, patch(17, c, 1, txt(16, "Anna")))
 	wantOutcome(t, view.decide(t, 2, 3, patch(17, c, 1, txt(16, "Anne"), crm.Input{Field: 17, Value: crm.LinkValue(a2)})), crm.Merged, "")
 	n := view.reviews("conflict")
@@ -78,9 +84,21 @@ func TestDecide_ReviewItemMovesWithItsRecord(t *testing.T) {
 	}
 }
 
+// placeEntity returns an entity whose parent is a record of the same entity.
+func placeEntity() *crm.Entity {
+	return &crm.Entity{
+		ID:     30,
+		Name:   "place",
+		Label:  "Place",
+		Plural: "Places",
+		Home:   crm.HomeRoot,
+		Parent: "inside",
+		Fields: []*crm.Field{{ID: 16, Name: "inside", Label: "Inside", Kind: crm.Link, Target: "place"}},
+	}
+}
+
 func TestDecide_ParentCycleIsMovedOnce(t *testing.T) {
-	schema, err := crm.NewSchema(1, append(testEntities(), &crm.Entity{ID: 30, Name: "place", Label: "Place", Plural: "Places", Home: crm.HomeRoot, Parent: "inside", Fields: []*crm.Field{
-		{ID: 16, Name: "inside", Label: "Inside", Kind: crm.Link, Target: "place"}}})...)
+	schema, err := crm.NewSchema(1, append(testEntities(), placeEntity())...)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -104,12 +122,20 @@ func TestDecide_ProtectsReviewItemsAndPurgeReceipts(t *testing.T) {
 	view.decide(t, 2, 2, patch(16, a, 1, txt(16, "z")))
 	n := view.reviews("conflict")[0]
 	seen := view.rev
+	forgedItem := create(crm.EntityReview, rid(9),
+		crm.Input{Field: crm.ReviewKind, Value: crm.ChoiceValue("rejected")},
+		crm.Input{Field: crm.ReviewStatus, Value: crm.ChoiceValue("open")})
+	purgeReceipt := func(id crm.RecordID, node int64) crm.Op {
+		return create(crm.EntityPurge, id,
+			txt(crm.PurgeSite, "oslo"), crm.Input{Field: crm.PurgeNode, Value: crm.IntegerValue(node)},
+			txt(crm.PurgeTerritory, "north"), crm.Input{Field: crm.PurgeRev, Value: crm.IntegerValue(3)})
+	}
 	for name, op := range map[string]crm.Op{
-		"forge a review item":     create(crm.EntityReview, rid(9), crm.Input{Field: crm.ReviewKind, Value: crm.ChoiceValue("rejected")}, crm.Input{Field: crm.ReviewStatus, Value: crm.ChoiceValue("open")}),
+		"forge a review item":     forgedItem,
 		"delete a review item":    {Kind: crm.OpDelete, Entity: crm.EntityReview, Record: n.ID, BaseVersion: crm.Version{Rev: seen}},
 		"change the losing value": patch(crm.EntityReview, n.ID, seen, txt(crm.ReviewLost, "{}")),
 		"change the actor":        patch(crm.EntityReview, n.ID, seen, txt(crm.ReviewActor, "boss")),
-		"forge a purge receipt":   create(crm.EntityPurge, rid(8), txt(crm.PurgeSite, "oslo"), crm.Input{Field: crm.PurgeNode, Value: crm.IntegerValue(7)}, txt(crm.PurgeTerritory, "north"), crm.Input{Field: crm.PurgeRev, Value: crm.IntegerValue(3)}),
+		"forge a purge receipt":   purgeReceipt(rid(8), 7),
 		"delete a purge receipt":  {Kind: crm.OpDelete, Entity: crm.EntityPurge, Record: rid(7), BaseVersion: crm.Version{Rev: seen}},
 		"edit a purge receipt":    patch(crm.EntityPurge, rid(7), seen, crm.Input{Field: crm.PurgeCount, Value: crm.IntegerValue(1)}),
 	} {
@@ -119,14 +145,17 @@ func TestDecide_ProtectsReviewItemsAndPurgeReceipts(t *testing.T) {
 			t.Errorf("%s: %v %q", name, d.Outcome.Kind, d.Outcome.Code)
 		}
 	}
-	wantOutcome(t, view.decide(t, 2, 9, patch(crm.EntityReview, n.ID, view.rev, crm.Input{Field: crm.ReviewStatus, Value: crm.ChoiceValue("resolved")}, txt(crm.ReviewResolution, "keep_current"))), crm.Accepted, "")
-	wantOutcome(t, view.decide(t, 2, 9, create(crm.EntityPurge, rid(10), txt(crm.PurgeSite, "oslo"), crm.Input{Field: crm.PurgeNode, Value: crm.IntegerValue(2)}, txt(crm.PurgeTerritory, "north"), crm.Input{Field: crm.PurgeRev, Value: crm.IntegerValue(3)})), crm.Accepted, "")
+	resolved := crm.Input{Field: crm.ReviewStatus, Value: crm.ChoiceValue("resolved")}
+	keepCurrent := patch(crm.EntityReview, n.ID, view.rev, resolved, txt(crm.ReviewResolution, "keep_current"))
+	wantOutcome(t, view.decide(t, 2, 9, keepCurrent), crm.Accepted, "")
+	wantOutcome(t, view.decide(t, 2, 9, purgeReceipt(rid(10), 2)), crm.Accepted, "")
 }
 
 func TestDecide_KeepsOverwrittenTransition(t *testing.T) {
 	view := newMemView(t)
 	a, o := rid(1), rid(2)
-	view.decide(t, 1, 1, create(16, a, txt(16, "x")), create(19, o, crm.Input{Field: 16, Value: crm.LinkValue(a)}, crm.Input{Field: 17, Value: crm.ChoiceValue("draft")}))
+	draftOrder := create(19, o, link(16, a), crm.Input{Field: 17, Value: crm.ChoiceValue("draft")})
+	view.decide(t, 1, 1, create(16, a, txt(16, "x")), draftOrder)
 	view.decide(t, 2, 2, patch(19, o, 1, crm.Input{Field: 17, Value: crm.ChoiceValue("open")}))
 	wantOutcome(t, view.decide(t, 1, 1, patch(19, o, 1, crm.Input{Field: 17, Value: crm.ChoiceValue("cancelled")})), crm.Merged, "")
 	if got := view.records[o].Value(17).Str(); got != "cancelled" {
@@ -138,14 +167,13 @@ func TestDecide_KeepsOverwrittenTransition(t *testing.T) {
 }
 
 func TestDecide_MovesAllDescendants(t *testing.T) {
-	schema, err := crm.NewSchema(1, append(testEntities(), &crm.Entity{ID: 30, Name: "place", Label: "Place", Plural: "Places", Home: crm.HomeRoot, Parent: "inside", Fields: []*crm.Field{
-		{ID: 16, Name: "inside", Label: "Inside", Kind: crm.Link, Target: "place"}}})...)
+	schema, err := crm.NewSchema(1, append(testEntities(), placeEntity())...)
 	if err != nil {
 		t.Fatal(err)
 	}
 	view := newMemView(t)
 	view.schema = schema
-	view.decide(t, 1, 1, create(30, rid(2)), create(30, rid(3), crm.Input{Field: 16, Value: crm.LinkValue(rid(2))}), create(30, rid(4), crm.Input{Field: 16, Value: crm.LinkValue(rid(3))}))
+	view.decide(t, 1, 1, create(30, rid(2)), create(30, rid(3), link(16, rid(2))), create(30, rid(4), link(16, rid(3))))
 	view.decideIn(t, 1, Env{HLC: 2, Home: south}, create(30, rid(5)))
 	view.decide(t, 1, 3, patch(30, rid(2), 1, crm.Input{Field: 16, Value: crm.LinkValue(rid(5))}))
 	for _, id := range []crm.RecordID{rid(2), rid(3), rid(4)} {
@@ -172,7 +200,8 @@ func TestDecide_ReviewItemStoresVersions(t *testing.T) {
 	view.decide(t, 1, 1, create(16, rid(1), txt(16, "x")))
 	view.decide(t, 1, 2, crm.Op{Kind: crm.OpDelete, Entity: 16, Record: rid(1), BaseVersion: crm.Version{Rev: 1}})
 	wantOutcome(t, view.decide(t, 2, 3, patch(16, rid(1), 1, txt(16, "y"))), crm.Parked, crm.CodeDeleted)
-	if got := view.reviews("parked")[0].Value(crm.ReviewOps).Str(); !strings.Contains(got, `"op":"restore","entity":"account","record":"`+rid(1).String()+`","etag":"0.0"}`) {
+	want := `"op":"restore","entity":"account","record":"` + rid(1).String() + `","etag":"0.0"}`
+	if got := view.reviews("parked")[0].Value(crm.ReviewOps).Str(); !strings.Contains(got, want) {
 		t.Errorf("without a timeline: %s", got)
 	}
 }

@@ -14,15 +14,18 @@ func (d *decider) checkErasureOp(e *crm.Entity, op *crm.Op) error {
 	isFixed := func(c crm.Input) bool {
 		return !slices.Contains([]crm.FieldID{crm.ErasureFindings, crm.ErasureDue, crm.ErasureSearching, crm.ErasureSearchedAt}, c.Field)
 	}
-	switch expectedAck := crm.ErasureAckRequest(d.m.Node, []crm.RecordID{op.Record}); {
+	expectedAck := crm.ErasureAckRequest(d.m.Node, []crm.RecordID{op.Record})
+	isOwnAck := func(c crm.Input) bool { return isAck(c) && c.Value.Equal(expectedAck.Ops[0].Cells[0].Value) }
+	switch {
 	case op.Kind == crm.OpCreate && d.env.AtMaster && !slices.ContainsFunc(op.Cells, isAck):
 		return nil
 	case op.Kind == crm.OpPatch && byCluster(d) && !slices.ContainsFunc(op.Cells, isFixed):
 		return nil
-	case op.Kind == crm.OpSetAdd && d.m.Actor == expectedAck.Actor && len(op.Cells) == 1 && isAck(op.Cells[0]) && op.Cells[0].Value.Equal(expectedAck.Ops[0].Cells[0].Value):
+	case op.Kind == crm.OpSetAdd && d.m.Actor == expectedAck.Actor && len(op.Cells) == 1 && isOwnAck(op.Cells[0]):
 		return nil
 	}
-	return reject(crm.CodeForbidden, e.Name, "an erasure is evidence and cannot be edited: an authorized user creates it at a master, and each node adds only its own acknowledgment")
+	return reject(crm.CodeForbidden, e.Name, "an erasure is evidence and cannot be edited: "+
+		"an authorized user creates it at a master, and each node adds only its own acknowledgment")
 }
 
 // byCluster reports whether the masters themselves made the mutation.

@@ -14,7 +14,8 @@ func (view *memView) erasureOp(id crm.RecordID, field crm.FieldID, contacts ...c
 	for _, c := range contacts {
 		all = append(all, crm.SubjectRef(view.schema.Entity("contact"), c))
 	}
-	return create(crm.EntityErasure, id, crm.Input{Field: field, Value: crm.ChoicesValue(all...)}, crm.Input{Field: crm.ErasureRequestedAt, Value: crm.InstantMillis(1)})
+	requestedAt := crm.Input{Field: crm.ErasureRequestedAt, Value: crm.InstantMillis(1)}
+	return create(crm.EntityErasure, id, crm.Input{Field: field, Value: crm.ChoicesValue(all...)}, requestedAt)
 }
 
 // dump returns the encoding of all records.
@@ -34,7 +35,8 @@ func TestErase_LeavesNoPersonalData(t *testing.T) {
 	account, anna, duplicate, unlinked := rid(1), rid(2), rid(3), rid(4)
 	wantOutcome(t, view.decideIn(t, 1, atMaster(10), create(16, account, txt(16, "Acme")), create(17, anna, txt(16, "Anna Xylander"), link(17, account)),
 		create(17, duplicate, txt(16, "A. Xylander"), link(17, account)), create(17, unlinked, txt(16, "Otto Xylander"))), crm.Accepted, "")
-	wantOutcome(t, view.decideIn(t, 1, atMaster(20), patch(16, account, 1, link(24, anna)), crm.MergeOp(17, duplicate, anna, crm.Version{Rev: 1})), crm.Accepted, "")
+	mergeOp := crm.MergeOp(17, duplicate, anna, crm.Version{Rev: 1})
+	wantOutcome(t, view.decideIn(t, 1, atMaster(20), patch(16, account, 1, link(24, anna)), mergeOp), crm.Accepted, "")
 	wantOutcome(t, view.decideIn(t, 2, atMaster(30), patch(17, anna, 1, txt(16, "Ann Xylander"))), crm.Accepted, "")
 	wantOutcome(t, view.decideIn(t, 3, atMaster(25), patch(17, anna, 1, txt(16, "Anne Xylander"))), crm.Merged, "")
 
@@ -51,8 +53,13 @@ func TestErase_LeavesNoPersonalData(t *testing.T) {
 	}
 
 	t.Run("ConcurrentEditsAreDropped", func(t *testing.T) { // edits concurrent with the erasure are dropped; other records still change
-		wantOutcome(t, view.decideIn(t, 4, Env{HLC: 50, Home: north}, patch(17, anna, 4, txt(16, "Anna Xylander")), patch(17, duplicate, 1, txt(16, "A. Xylander")),
-			patch(17, unlinked, 1, txt(16, "Otto Xylander")), patch(16, account, 4, txt(16, "Acme Ltd"))), crm.Merged, crm.CodeErased)
+		edits := []crm.Op{
+			patch(17, anna, 4, txt(16, "Anna Xylander")),
+			patch(17, duplicate, 1, txt(16, "A. Xylander")),
+			patch(17, unlinked, 1, txt(16, "Otto Xylander")),
+			patch(16, account, 4, txt(16, "Acme Ltd")),
+		}
+		wantOutcome(t, view.decideIn(t, 4, Env{HLC: 50, Home: north}, edits...), crm.Merged, crm.CodeErased)
 		if view.records[account].Value(16).Str() != "Acme Ltd" {
 			t.Error("the edit of another record was not applied")
 		}
@@ -64,12 +71,14 @@ func TestErase_LeavesNoPersonalData(t *testing.T) {
 	})
 	t.Run("EditsAfterSeenErasureAreRejected", func(t *testing.T) {
 		wantOutcome(t, view.decideIn(t, 1, atMaster(60), patch(17, anna, view.rev, txt(16, "Somebody else"))), crm.Rejected, crm.CodeErased)
-		wantOutcome(t, view.decideIn(t, 1, atMaster(61), crm.Op{Kind: crm.OpRestore, Entity: 17, Record: duplicate, BaseVersion: crm.Version{Rev: view.rev}}), crm.Rejected, crm.CodeErased)
+		restore := crm.Op{Kind: crm.OpRestore, Entity: 17, Record: duplicate, BaseVersion: crm.Version{Rev: view.rev}}
+		wantOutcome(t, view.decideIn(t, 1, atMaster(61), restore), crm.Rejected, crm.CodeErased)
 	})
 	t.Run("NodeAcknowledgesOnlyForItself", func(t *testing.T) {
 		site := Env{HLC: 70, Home: north}
 		ack := func(n string) crm.Op {
-			return crm.Op{Kind: crm.OpSetAdd, Entity: crm.EntityErasure, Record: rid(9), Cells: []crm.Input{{Field: crm.ErasureAcknowledged, Value: crm.ChoicesValue(n)}}}
+			cells := []crm.Input{{Field: crm.ErasureAcknowledged, Value: crm.ChoicesValue(n)}}
+			return crm.Op{Kind: crm.OpSetAdd, Entity: crm.EntityErasure, Record: rid(9), Cells: cells}
 		}
 		wantOutcome(t, view.decideIn(t, 4, site, ack("4")), crm.Rejected, crm.CodeForbidden) // a user cannot acknowledge for the node
 		view.actor = "node-4"
@@ -81,8 +90,13 @@ func TestErase_LeavesNoPersonalData(t *testing.T) {
 		createOp := view.erasureOp(rid(7), crm.ErasureRecords, anna)
 		wantOutcome(t, view.decideIn(t, 4, Env{HLC: 80, Home: north}, createOp), crm.Rejected, crm.CodeForbidden)
 		createOp.Cells = append(createOp.Cells, crm.Input{Field: crm.ErasureAcknowledged, Value: crm.ChoicesValue("4")})
-		for _, op := range []crm.Op{createOp, patch(crm.EntityErasure, rid(9), view.rev, crm.Input{Field: crm.ErasureRecords, Value: crm.Value{}}), {Kind: crm.OpDelete, Entity: crm.EntityErasure, Record: rid(9), BaseVersion: crm.Version{Rev: view.rev}},
-			{Kind: crm.OpSetAdd, Entity: crm.EntityErasure, Record: rid(9), Cells: []crm.Input{{Field: crm.ErasureAcknowledged, Value: crm.ChoicesValue("5")}}}} {
+		ack := crm.Input{Field: crm.ErasureAcknowledged, Value: crm.ChoicesValue("5")}
+		for _, op := range []crm.Op{
+			createOp,
+			patch(crm.EntityErasure, rid(9), view.rev, crm.Input{Field: crm.ErasureRecords, Value: crm.Value{}}),
+			{Kind: crm.OpDelete, Entity: crm.EntityErasure, Record: rid(9), BaseVersion: crm.Version{Rev: view.rev}},
+			{Kind: crm.OpSetAdd, Entity: crm.EntityErasure, Record: rid(9), Cells: []crm.Input{ack}},
+		} {
 			wantOutcome(t, view.decideIn(t, 1, atMaster(80), op), crm.Rejected, crm.CodeForbidden)
 		}
 	})

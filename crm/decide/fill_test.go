@@ -24,7 +24,8 @@ func (noopBusiness) Derives(*Draft, *crm.Record, *crm.Field) (bool, error) { ret
 
 func (view *memView) fill(tb testing.TB, node crm.NodeID, id crm.RecordID, cells ...crm.Input) crm.Decision {
 	tb.Helper()
-	return view.decideIn(tb, node, Env{HLC: crm.NewHLC(1000), Home: north, Business: noopBusiness{}}, crm.Op{Kind: crm.OpFill, Entity: 16, Record: id, Cells: cells})
+	env := Env{HLC: crm.NewHLC(1000), Home: north, Business: noopBusiness{}}
+	return view.decideIn(tb, node, env, crm.Op{Kind: crm.OpFill, Entity: 16, Record: id, Cells: cells})
 }
 
 func TestFill(t *testing.T) {
@@ -33,7 +34,9 @@ func TestFill(t *testing.T) {
 	if got := view.records[id].Value(23).Str(); got != "warm" {
 		t.Errorf("default of a record created by a fill: got %q, want warm", got)
 	}
-	wantOutcome(t, view.fill(t, 3, id, txt(16, "Acme"), crm.Input{Field: 18, Value: crm.PhoneValue("+351 21 1")}, crm.Input{Field: 19, Value: crm.ChoicesValue("offline")}), crm.Accepted, "")
+	phone := crm.Input{Field: 18, Value: crm.PhoneValue("+351 21 1")}
+	tags := crm.Input{Field: 19, Value: crm.ChoicesValue("offline")}
+	wantOutcome(t, view.fill(t, 3, id, txt(16, "Acme"), phone, tags), crm.Accepted, "")
 	r := view.records[id]
 	if got := r.Value(18).Str() + fmt.Sprint(r.Value(19).Set()); got != "+351 21 1[new offline]" {
 		t.Errorf("after the second fill: got %q", got)
@@ -65,6 +68,7 @@ func TestFill_NeedsBusiness(t *testing.T) {
 func TestFill_ParksOnDeletedRecord(t *testing.T) {
 	view := newMemView(t)
 	wantOutcome(t, view.fill(t, 2, rid(1), txt(16, "Acme")), crm.Accepted, "")
-	wantOutcome(t, view.decide(t, 3, 2000, crm.Op{Kind: crm.OpDelete, Entity: 16, Record: rid(1), BaseVersion: crm.Version{Rev: crm.Pending}}), crm.Accepted, "")
+	deletion := crm.Op{Kind: crm.OpDelete, Entity: 16, Record: rid(1), BaseVersion: crm.Version{Rev: crm.Pending}}
+	wantOutcome(t, view.decide(t, 3, 2000, deletion), crm.Accepted, "")
 	wantOutcome(t, view.fill(t, 4, rid(1), txt(16, "Acme")), crm.Parked, crm.CodeDeleted)
 }

@@ -131,7 +131,8 @@ func (sm *sim) decide(raw []byte, view screen) {
 	after, kept := sm.masters.values(), sm.masters.losingValues(sm.tb)
 	for v := range before {
 		if !after[v] && !view.history[v] && !kept[v] {
-			sm.Fatalf("%q was overwritten silently by edit %d of node %d, whose author had seen %v as %+v, in %+v", v, m.Seq, m.Node, view.history, m.Ops[0].BaseVersion, sm.masters.lineage)
+			sm.Fatalf("%q was overwritten silently by edit %d of node %d, whose author had seen %v as %+v, in %+v",
+				v, m.Seq, m.Node, view.history, m.Ops[0].BaseVersion, sm.masters.lineage)
 		}
 	}
 	for _, c := range m.Ops[0].Cells {

@@ -51,10 +51,21 @@ func newOp(kind crm.OpKind, cells ...crm.Input) crm.Op { return crm.Op{Kind: kin
 func newTrackedRecord(t *testing.T) *trackedRecord {
 	t.Helper()
 	tracked := &trackedRecord{memView: newMemView(t), id: rid(1)}
-	wantOutcome(t, tracked.apply(t, 1, 10, newOp(crm.OpCreate, txt(16, "Acme"), crm.Input{Field: 19, Value: crm.ChoicesValue("old", "vip")}, crm.Input{Field: 20, Value: crm.IntegerValue(5)})), crm.Accepted, "")
-	wantOutcome(t, tracked.apply(t, 2, 40, newOp(crm.OpPatch, txt(16, "Acme Lda"), crm.Input{Field: 18, Value: crm.PhoneValue("112")}), newOp(crm.OpSetAdd, crm.Input{Field: 19, Value: crm.ChoicesValue("new")}),
-		newOp(crm.OpSetRemove, crm.Input{Field: 19, Value: crm.ChoicesValue("old")}), newOp(crm.OpCounterAdd, crm.Input{Field: 20, Value: crm.IntegerValue(3)})), crm.Accepted, "")
-	wantOutcome(t, tracked.apply(t, 3, 30, newOp(crm.OpPatch, crm.Input{Field: 18, Value: crm.PhoneValue("113")}), newOp(crm.OpCounterAdd, crm.Input{Field: 20, Value: crm.IntegerValue(10)})), crm.Accepted, "")
+	tags := crm.Input{Field: 19, Value: crm.ChoicesValue("old", "vip")}
+	first := newOp(crm.OpCreate, txt(16, "Acme"), tags, crm.Input{Field: 20, Value: crm.IntegerValue(5)})
+	wantOutcome(t, tracked.apply(t, 1, 10, first), crm.Accepted, "")
+	second := []crm.Op{
+		newOp(crm.OpPatch, txt(16, "Acme Lda"), crm.Input{Field: 18, Value: crm.PhoneValue("112")}),
+		newOp(crm.OpSetAdd, crm.Input{Field: 19, Value: crm.ChoicesValue("new")}),
+		newOp(crm.OpSetRemove, crm.Input{Field: 19, Value: crm.ChoicesValue("old")}),
+		newOp(crm.OpCounterAdd, crm.Input{Field: 20, Value: crm.IntegerValue(3)}),
+	}
+	wantOutcome(t, tracked.apply(t, 2, 40, second...), crm.Accepted, "")
+	third := []crm.Op{
+		newOp(crm.OpPatch, crm.Input{Field: 18, Value: crm.PhoneValue("113")}),
+		newOp(crm.OpCounterAdd, crm.Input{Field: 20, Value: crm.IntegerValue(10)}),
+	}
+	wantOutcome(t, tracked.apply(t, 3, 30, third...), crm.Accepted, "")
 	return tracked
 }
 
@@ -62,7 +73,8 @@ func newTrackedRecord(t *testing.T) *trackedRecord {
 func TestHistory_OrderedByEditTime(t *testing.T) {
 	tracked := newTrackedRecord(t)
 	want := []string{
-		`40 user2 changed name "Acme" "Acme Lda"`, `40 user2 changed phone "" "112"`, `40 user2 changed tags "old;vip" "new;vip"`, `40 user2 changed points "5" "8"`,
+		`40 user2 changed name "Acme" "Acme Lda"`, `40 user2 changed phone "" "112"`,
+		`40 user2 changed tags "old;vip" "new;vip"`, `40 user2 changed points "5" "8"`,
 		`30 user3 changed phone "112" "113"`, `30 user3 changed points "8" "18"`, `10 user1 created`,
 	}
 	if got := tracked.historyLines(); !slices.Equal(got, want) {
@@ -117,7 +129,8 @@ func TestUndo_LeavesWhatOthersHaveChanged(t *testing.T) {
 func TestUndo_WholeRecords(t *testing.T) {
 	tracked := newTrackedRecord(t)
 	e := tracked.schema.EntityByID(16)
-	if ops, skipped := tracked.records[tracked.id].Undo(e, tracked.past, nil, 1, 1); len(ops) != 0 || len(skipped) != 1 || skipped[0].BlockedBy.Actor != "user2" {
+	r := tracked.records[tracked.id]
+	if ops, skipped := r.Undo(e, tracked.past, nil, 1, 1); len(ops) != 0 || len(skipped) != 1 || skipped[0].BlockedBy.Actor != "user2" {
 		t.Errorf("undoing the creation of an edited record: got ops %v, skipped %+v", ops, skipped)
 	}
 	wantOutcome(t, tracked.apply(t, 1, 50, newOp(crm.OpDelete)), crm.Accepted, "")

@@ -62,7 +62,8 @@ func checkChildIDs(d *decider) error {
 			continue
 		}
 		if e := d.Schema().EntityByID(r.Entity); e != nil && e.Parent != "" {
-			return reject(crm.CodeInvalid, e.Name, "record %s has the same ID as the record that it would belong to; replace it with one that has another ID", r.ID)
+			return reject(crm.CodeInvalid, e.Name, "record %s has the same ID as the record that it would belong to; "+
+				"replace it with one that has another ID", r.ID)
 		}
 	}
 	return nil

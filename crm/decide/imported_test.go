@@ -23,7 +23,9 @@ func TestCreate_ConcurrentImports(t *testing.T) {
 	if got := view.records[rid(1)].Value(16).Str(); got != "Acme" || len(view.reviews("conflict")) != 1 {
 		t.Errorf("the name is %q, with %d review items", got, len(view.reviews("conflict")))
 	}
-	wantOutcome(t, view.decideIn(t, 2, env, withBaseRev(create(16, rid(1), txt(16, "Acme")), 4)), crm.Rejected, crm.CodeExists) // the author knew that the record exists
+	// The author knew that the record exists.
+	createAgain := withBaseRev(create(16, rid(1), txt(16, "Acme")), 4)
+	wantOutcome(t, view.decideIn(t, 2, env, createAgain), crm.Rejected, crm.CodeExists)
 
 	env.Writable, env.Home = func(t crm.TerritoryID) bool { return t == south }, south // a site that does not hold the first record
 	wantOutcome(t, view.decideIn(t, 3, env, withBaseRev(secondImport, 1), withBaseRev(create(16, rid(3), txt(16, "Tar")), 1)), crm.Parked, crm.CodeTerritory)
@@ -46,7 +48,9 @@ func TestCreate_AnImportedKeyIsTaken(t *testing.T) {
 			wantOutcome(t, view.decideIn(t, 1, env, create(16, rid(1), txt(16, "By hand"), txt(22, "K-1"), txt(17, c.territory))), crm.Accepted, "")
 			e := view.schema.EntityByID(16)
 			id := crm.KeyedID(e, e.FieldByID(22), crm.TextValue("K-1"))
-			d := view.decideIn(t, 2, env, create(16, id, txt(16, "Row 1"), txt(22, "K-1"), crm.Input{Field: 18, Value: crm.PhoneValue("+351 21 1")}), create(16, rid(2), txt(16, "Row 2"), txt(22, "K-2")), create(19, rid(4), link(16, id)))
+			row1 := create(16, id, txt(16, "Row 1"), txt(22, "K-1"), crm.Input{Field: 18, Value: crm.PhoneValue("+351 21 1")})
+			row2 := create(16, rid(2), txt(16, "Row 2"), txt(22, "K-2"))
+			d := view.decideIn(t, 2, env, row1, row2, create(19, rid(4), link(16, id)))
 			if d.Outcome.Kind == crm.Rejected || view.records[rid(2)] == nil || len(view.reviews("duplicate")) != 1 {
 				t.Fatalf("%v %s, %d review items", d.Outcome.Kind, d.Outcome.Message, len(view.reviews("duplicate")))
 			}

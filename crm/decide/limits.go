@@ -54,5 +54,6 @@ func (d *decider) checkReviewBytes() error {
 	if d.reviewBytes <= crm.MaxReviewBytes {
 		return nil
 	}
-	return reject(crm.CodeTooLarge, fmt.Sprintf("edit %d", d.m.Seq), "it conflicts with too many other edits; reload the records and split it into smaller edits")
+	return reject(crm.CodeTooLarge, fmt.Sprintf("edit %d", d.m.Seq),
+		"it conflicts with too many other edits; reload the records and split it into smaller edits")
 }

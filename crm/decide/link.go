@@ -136,5 +136,7 @@ func rejectUnheldLink(d *decider, l Link, target *crm.Record) error {
 	if known != crm.Pending && target.ID == l.ID && target.Entered <= known && site != nil && site.Stamp.Rev <= known {
 		return d.rejectMissing(l.Target, l.ID)
 	}
-	return reject(crm.CodeTerritory, l.Field.Name, "the site does not hold the territory of the linked %s; head office can apply the edit", strings.ToLower(l.Target.Label))
+	return reject(crm.CodeTerritory, l.Field.Name,
+		"the site does not hold the territory of the linked %s; head office can apply the edit",
+		strings.ToLower(l.Target.Label))
 }

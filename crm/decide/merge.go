@@ -148,8 +148,9 @@ func (d *decider) resolveConcurrent(i int, e *crm.Entity, r *crm.Record, f *crm.
 		return err
 	}
 	if f.ConflictPolicy() == crm.Review && !isMonotonic(e, f) {
-		d.completeReview(d.newFieldReview("parked", i, e, r, f, op), crm.CodeConflict, fmt.Sprintf("%s of %s was changed by someone else; your change needs review", f.Label, e.TitleOf(r)),
-			conflictSide(f, cur.Value, cur.Stamp), conflictSide(f, v, d.stamp))
+		item := d.newFieldReview("parked", i, e, r, f, op)
+		message := fmt.Sprintf("%s of %s was changed by someone else; your change needs review", f.Label, e.TitleOf(r))
+		d.completeReview(item, crm.CodeConflict, message, conflictSide(f, cur.Value, cur.Stamp), conflictSide(f, v, d.stamp))
 		return nil
 	}
 	kept, lost := cur.Stamp, d.stamp
@@ -167,8 +168,9 @@ func (d *decider) resolveConcurrent(i int, e *crm.Entity, r *crm.Record, f *crm.
 		d.put(r, f.ID, v)
 	}
 	n := d.newFieldReview("conflict", i, e, r, f, op)
-	d.completeReview(n, crm.CodeConflict, fmt.Sprintf("Two people changed the %s field of %s without seeing each other's edit; the %s was kept", f.Label, e.TitleOf(r), winner),
-		conflictSide(f, keptValue, kept), conflictSide(f, lostValue, lost))
+	message := fmt.Sprintf("Two people changed the %s field of %s without seeing each other's edit; the %s was kept",
+		f.Label, e.TitleOf(r), winner)
+	d.completeReview(n, crm.CodeConflict, message, conflictSide(f, keptValue, kept), conflictSide(f, lostValue, lost))
 	d.setField(n, crm.ReviewActor, crm.TextValue(lost.Actor))
 	d.setField(n, crm.ReviewNode, crm.IntegerValue(int64(lost.Node)))
 	d.setField(n, crm.ReviewSeq, crm.IntegerValue(int64(lost.Seq)))
@@ -182,8 +184,9 @@ func (d *decider) keepExisting(i int, e *crm.Entity, r *crm.Record, f *crm.Field
 	if sawValue(d, &cur, op) {
 		return
 	}
-	d.completeReview(d.newFieldReview("conflict", i, e, r, f, op), crm.CodeConflict, fmt.Sprintf("%s of %s was already filled in by someone else; the first value was kept", f.Label, e.TitleOf(r)),
-		conflictSide(f, cur.Value, cur.Stamp), conflictSide(f, v, d.stamp))
+	item := d.newFieldReview("conflict", i, e, r, f, op)
+	message := fmt.Sprintf("%s of %s was already filled in by someone else; the first value was kept", f.Label, e.TitleOf(r))
+	d.completeReview(item, crm.CodeConflict, message, conflictSide(f, cur.Value, cur.Stamp), conflictSide(f, v, d.stamp))
 	d.raiseOutcome(crm.Merged, "", "")
 }
 

@@ -13,7 +13,8 @@ func reportMergeConflicts(d *decider, e *crm.Entity, source, before, survivor *c
 	i := len(d.m.Ops) - 1 // a merge is the last op
 	for _, f := range e.Fields {
 		theirs, ours := source.Cell(f.ID), before.Cell(f.ID)
-		if theirs == nil || ours == nil || theirs.Value.Equal(ours.Value) || f.ReadOnly || f.Immutable || f.Kind == crm.Choices || f.ConflictPolicy() == crm.Counter {
+		differs := theirs != nil && ours != nil && !theirs.Value.Equal(ours.Value)
+		if !differs || f.ReadOnly || f.Immutable || f.Kind == crm.Choices || f.ConflictPolicy() == crm.Counter {
 			continue
 		}
 		sawTheirs, err := nodeHadValue(d, source, theirs.Stamp)
@@ -33,7 +34,9 @@ func reportMergeConflicts(d *decider, e *crm.Entity, source, before, survivor *c
 			continue
 		}
 		item := d.newFieldReview("conflict", i, e, survivor, f, &crm.Op{Entity: e.ID, Record: survivor.ID})
-		d.completeReview(item, crm.CodeConflict, fmt.Sprintf("A record was merged into %s by someone who had not seen a change to the %s field; check that the right value was kept", e.TitleOf(survivor), f.Label),
+		message := fmt.Sprintf("A record was merged into %s by someone who had not seen a change to the %s field; "+
+			"check that the right value was kept", e.TitleOf(survivor), f.Label)
+		d.completeReview(item, crm.CodeConflict, message,
 			conflictSide(f, kept.Value, kept.Stamp), conflictSide(f, lost.Value, lost.Stamp))
 		d.setField(item, crm.ReviewActor, crm.TextValue(lost.Stamp.Actor))
 		d.setField(item, crm.ReviewNode, crm.IntegerValue(int64(lost.Stamp.Node)))

@@ -12,7 +12,8 @@ func TestDecide_UniqueValuesAreExact(t *testing.T) {
 	wantOutcome(t, view.decide(t, 1, 10, create(16, rid(3), txt(16, "C"), txt(22, "bär"))), crm.Accepted, "")
 	view.schema.EntityByID(16).FieldByID(22).IgnoreCase = true
 	wantOutcome(t, view.decide(t, 1, 10, create(16, rid(4), txt(16, "D"), txt(22, "BÄR"))), crm.Rejected, crm.CodeDuplicateKey)
-	wantOutcome(t, view.decide(t, 1, 10, create(16, rid(5), txt(16, "E"), txt(22, "x")), create(16, rid(6), txt(16, "F"), txt(22, "X"))), crm.Rejected, crm.CodeDuplicateKey)
+	lower, upper := create(16, rid(5), txt(16, "E"), txt(22, "x")), create(16, rid(6), txt(16, "F"), txt(22, "X"))
+	wantOutcome(t, view.decide(t, 1, 10, lower, upper), crm.Rejected, crm.CodeDuplicateKey)
 }
 
 func TestMerge_KeysLeadToTheSurvivor(t *testing.T) {
@@ -52,8 +53,10 @@ func TestCreate_AnImportedKeyWasMerged(t *testing.T) {
 			view.decideIn(t, 1, env, create(16, rid(2), txt(16, "Acme"), txt(22, "b")))
 			view.decideIn(t, 1, env, create(16, merged, txt(16, "Acme"), txt(22, "a")))
 			wantOutcome(t, view.decideIn(t, 1, env, crm.MergeOp(16, merged, rid(2), crm.Version{})), crm.Accepted, "")
-			view.decideIn(t, 2, env, withBaseRev(create(16, imported, txt(22, "a"), txt(16, "Acme"), crm.Input{Field: 18, Value: crm.PhoneValue("+351 21 1")}), 1))
-			if r := view.records[rid(2)]; !view.records[imported].Deleted || r.Value(22).Str() != "b" || r.Value(18).IsNull() || len(view.reviews("conflict")) > 0 {
+			phone := crm.Input{Field: 18, Value: crm.PhoneValue("+351 21 1")}
+			view.decideIn(t, 2, env, withBaseRev(create(16, imported, txt(22, "a"), txt(16, "Acme"), phone), 1))
+			r, conflicts := view.records[rid(2)], view.reviews("conflict")
+			if !view.records[imported].Deleted || r.Value(22).Str() != "b" || r.Value(18).IsNull() || len(conflicts) > 0 {
 				t.Errorf("want one record with its own key and the imported phone number, and no conflict:\n%s", view.snapshot(1, 2))
 			}
 		})

@@ -103,8 +103,10 @@ func (d *decider) handleConcurrentMerge(i int, e *crm.Entity, survivor *crm.Reco
 	if other.Deleted {
 		return rejectDeletedSurvivor(e, other)
 	}
-	d.parkMergeConflict(i, e, survivor, []crm.Op{crm.MergeOp(e.ID, survivor.ID, other.ID, crm.Version{Timeline: uint32(d.m.Timeline)})},
-		"You merged a record into "+e.TitleOf(other)+", but someone else had already merged it into "+e.TitleOf(survivor)+". Merge these two as well if they are duplicates")
+	remedy := crm.MergeOp(e.ID, survivor.ID, other.ID, crm.Version{Timeline: uint32(d.m.Timeline)})
+	message := "You merged a record into " + e.TitleOf(other) + ", but someone else had already merged it into " +
+		e.TitleOf(survivor) + ". Merge these two as well if they are duplicates"
+	d.parkMergeConflict(i, e, survivor, []crm.Op{remedy}, message)
 	return nil
 }
 

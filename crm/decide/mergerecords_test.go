@@ -25,8 +25,19 @@ func link(f crm.FieldID, id crm.RecordID) crm.Input {
 func twoAccounts(t *testing.T) *memView {
 	view := newMemView(t)
 	for _, ops := range [][]crm.Op{
-		{create(16, rid(1), txt(16, "Acme"), crm.Input{Field: 18, Value: crm.PhoneValue("+351 21 111 111")}, crm.Input{Field: 19, Value: crm.ChoicesValue("vip")}, crm.Input{Field: 20, Value: crm.IntegerValue(5)})},
-		{create(16, rid(2), txt(16, "ACME Ltd"), crm.Input{Field: 18, Value: crm.PhoneValue("+351 21 222 222")}, txt(22, "c2"), crm.Input{Field: 19, Value: crm.ChoicesValue("late", "vip")}, crm.Input{Field: 20, Value: crm.IntegerValue(7)})},
+		{create(16, rid(1),
+			txt(16, "Acme"),
+			crm.Input{Field: 18, Value: crm.PhoneValue("+351 21 111 111")},
+			crm.Input{Field: 19, Value: crm.ChoicesValue("vip")},
+			crm.Input{Field: 20, Value: crm.IntegerValue(5)},
+		)},
+		{create(16, rid(2),
+			txt(16, "ACME Ltd"),
+			crm.Input{Field: 18, Value: crm.PhoneValue("+351 21 222 222")},
+			txt(22, "c2"),
+			crm.Input{Field: 19, Value: crm.ChoicesValue("late", "vip")},
+			crm.Input{Field: 20, Value: crm.IntegerValue(7)},
+		)},
 		{create(17, rid(3), txt(16, "Rui"), link(17, rid(2)))},
 		{create(19, rid(4), link(16, rid(2))), create(20, rid(5), link(16, rid(4)))},
 		{patch(16, rid(1), 9, link(24, rid(3)))},
@@ -165,7 +176,9 @@ func TestMerge_UndoNeedsTheSurvivorRestored(t *testing.T) {
 func TestMerge_AuthorChooses(t *testing.T) {
 	view := twoAccounts(t)
 	phone := view.records[rid(2)].Value(18)
-	wantOutcome(t, view.decideIn(t, 1, envAt(100), patch(16, rid(1), view.rev, crm.Input{Field: 18, Value: phone}), crm.MergeOp(16, rid(2), rid(1), crm.Version{Rev: view.rev})), crm.Accepted, "")
+	choice := patch(16, rid(1), view.rev, crm.Input{Field: 18, Value: phone})
+	mergeOp := crm.MergeOp(16, rid(2), rid(1), crm.Version{Rev: view.rev})
+	wantOutcome(t, view.decideIn(t, 1, envAt(100), choice, mergeOp), crm.Accepted, "")
 	if got := view.records[rid(1)].Value(18); !got.Equal(phone) {
 		t.Errorf("the phone is %q", got)
 	}
@@ -179,7 +192,10 @@ func TestMerge_AuthorChooses(t *testing.T) {
 func TestMerge_ExplicitValuesWin(t *testing.T) {
 	view := twoAccounts(t)
 	before := view.snapshot(1, 2)
-	choice := patch(16, rid(1), view.rev, crm.Input{Field: 19, Value: crm.ChoicesValue("vip")}, crm.Input{Field: 20, Value: crm.IntegerValue(7)}, crm.Input{Field: 22, Value: crm.Value{}})
+	choice := patch(16, rid(1), view.rev,
+		crm.Input{Field: 19, Value: crm.ChoicesValue("vip")},
+		crm.Input{Field: 20, Value: crm.IntegerValue(7)},
+		crm.Input{Field: 22, Value: crm.Value{}})
 	wantOutcome(t, view.decideIn(t, 1, envAt(100), choice, crm.MergeOp(16, rid(2), rid(1), crm.Version{Rev: view.rev})), crm.Accepted, "")
 	survivor := view.records[rid(1)]
 	for f, want := range map[crm.FieldID]string{19: "vip", 20: "7", 22: ""} {
@@ -257,7 +273,8 @@ func TestMerge_Refused(t *testing.T) {
 	view := twoAccounts(t)
 	wantOutcome(t, view.merge(t, 1, 1, 1), crm.Rejected, crm.CodeInvalid)
 	wantOutcome(t, view.merge(t, 1, 1, 99), crm.Rejected, crm.CodeNotFound)
-	wantOutcome(t, view.decideIn(t, 1, envAt(10), crm.MergeOp(16, rid(2), rid(1), crm.Version{}), patch(16, rid(1), view.rev, txt(22, "x"))), crm.Rejected, crm.CodeInvalid)
+	mergeThenPatch := []crm.Op{crm.MergeOp(16, rid(2), rid(1), crm.Version{}), patch(16, rid(1), view.rev, txt(22, "x"))}
+	wantOutcome(t, view.decideIn(t, 1, envAt(10), mergeThenPatch...), crm.Rejected, crm.CodeInvalid)
 	env := envAt(10)
 	env.Writable = func(t crm.TerritoryID) bool { return t == south }
 	wantOutcome(t, view.decideIn(t, 1, env, crm.MergeOp(16, rid(2), rid(1), crm.Version{})), crm.Rejected, crm.CodeTerritory)
@@ -300,7 +317,8 @@ func TestMatch_MergesConcurrentDuplicates(t *testing.T) {
 			wantOutcome(t, view.decideIn(t, 1, envAt(10), create(16, rid(1), txt(16, "Acme"))), crm.Accepted, "")
 			env := envAt(11)
 			env.Matcher = nameMatcher{c.certain}
-			d := view.decideIn(t, c.node, env, withBaseRev(create(16, rid(2), txt(16, "acme"), txt(22, "c2")), c.knownRev), create(19, rid(4), link(16, rid(2))))
+			duplicate := withBaseRev(create(16, rid(2), txt(16, "acme"), txt(22, "c2")), c.knownRev)
+			d := view.decideIn(t, c.node, env, duplicate, create(19, rid(4), link(16, rid(2))))
 			if d.Outcome.Kind == crm.Rejected || view.records[rid(2)].Deleted != c.merged {
 				t.Fatalf("%v %s; merged: %v", d.Outcome.Kind, d.Outcome.Message, view.records[rid(2)].Deleted)
 			}
@@ -440,7 +458,9 @@ func TestMerge_UndoThatMovesItsMergeRecord(t *testing.T) {
 	view := newMemView(t)
 	wantOutcome(t, view.decideIn(t, 1, envAt(10), create(16, rid(1), txt(16, "North"), txt(17, "north"))), crm.Accepted, "")
 	wantOutcome(t, view.decideIn(t, 1, envAt(10), create(16, rid(2), txt(16, "South"), txt(17, "south"))), crm.Accepted, "")
-	wantOutcome(t, view.decideIn(t, 1, envAt(100), patch(16, rid(1), view.rev, txt(17, "south")), crm.MergeOp(16, rid(2), rid(1), crm.Version{Rev: view.rev})), crm.Accepted, "")
+	moveSouth := patch(16, rid(1), view.rev, txt(17, "south"))
+	mergeOp := crm.MergeOp(16, rid(2), rid(1), crm.Version{Rev: view.rev})
+	wantOutcome(t, view.decideIn(t, 1, envAt(100), moveSouth, mergeOp), crm.Accepted, "")
 	wantOutcome(t, view.unmerge(t, 2), crm.Accepted, "")
 
 	merge := view.records[crm.MergeID(16, rid(2))]
@@ -464,10 +484,12 @@ func (a fixedMatcher) Match(t *Draft, r *crm.Record, _ func(*crm.Record) bool) (
 func TestMatch_SuggestsMergeThatFailed(t *testing.T) {
 	view := newMemView(t)
 	wantOutcome(t, view.decideIn(t, 1, envAt(5), create(16, rid(9), txt(16, "First"))), crm.Accepted, "")
-	wantOutcome(t, view.decideIn(t, 1, envAt(10), create(16, rid(1), txt(16, "Acme"), crm.Input{Field: 20, Value: crm.IntegerValue(1 << 62)})), crm.Accepted, "")
+	manyPoints := crm.Input{Field: 20, Value: crm.IntegerValue(1 << 62)}
+	wantOutcome(t, view.decideIn(t, 1, envAt(10), create(16, rid(1), txt(16, "Acme"), manyPoints)), crm.Accepted, "")
 	env := envAt(11)
 	env.Matcher = fixedMatcher{rid(1)}
-	d := view.decideIn(t, 2, env, withBaseRev(create(16, rid(2), txt(16, "Acme"), crm.Input{Field: 20, Value: crm.IntegerValue(1 << 62)}), 1), create(19, rid(4), link(16, rid(2))))
+	duplicate := withBaseRev(create(16, rid(2), txt(16, "Acme"), manyPoints), 1)
+	d := view.decideIn(t, 2, env, duplicate, create(19, rid(4), link(16, rid(2))))
 	if d.Outcome.Kind == crm.Rejected || view.records[rid(2)] == nil || view.records[rid(2)].Deleted || view.records[rid(4)] == nil {
 		t.Fatalf("%v: %s", d.Outcome.Kind, d.Outcome.Message)
 	}

@@ -192,8 +192,10 @@ func explainMove(d *decider, item *crm.Record, root crm.RecordID) error {
 	if !item.Root.IsZero() {
 		who = "head office or a site that holds " + moved
 	}
-	d.setField(item, crm.ReviewMessage, crm.TextValue(fmt.Sprintf("%s %s was not saved, because %s is not in the territories of the site where the edit was made; %s can apply the edit",
-		e.Label, cmp.Or(crm.Clip(e.TitleOf(known)), op.Record.String()), moved, who)))
+	title := cmp.Or(crm.Clip(e.TitleOf(known)), op.Record.String())
+	message := fmt.Sprintf("%s %s was not saved, because %s is not in the territories of the site where the edit was made; "+
+		"%s can apply the edit", e.Label, title, moved, who)
+	d.setField(item, crm.ReviewMessage, crm.TextValue(message))
 	return nil
 }
 

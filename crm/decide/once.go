@@ -89,10 +89,11 @@ func repeatsResolution(d *decider) (bool, error) {
 	if !slices.ContainsFunc(m.Guards, func(g crm.Guard) bool { return g.Entity == crm.EntityReview }) {
 		return false, nil
 	}
+	isClosedStatus := func(c crm.Input) bool { return c.Field == crm.ReviewStatus && c.Value.Str() != "open" }
 	closes := false
 	for i := range m.Ops {
 		op := &m.Ops[i]
-		closes = closes || op.Entity == crm.EntityReview && slices.ContainsFunc(op.Cells, func(c crm.Input) bool { return c.Field == crm.ReviewStatus && c.Value.Str() != "open" })
+		closes = closes || op.Entity == crm.EntityReview && slices.ContainsFunc(op.Cells, isClosedStatus)
 		if ok, err := isInEffect(d, op, m.Ops[i+1:]); !ok || err != nil {
 			return false, err
 		}

@@ -48,7 +48,8 @@ func (d *decider) checkSystemRecordOp(e *crm.Entity, op *crm.Op) error {
 // addresses, audit log head, protocol version, or response to a drain or restart.
 func (d *decider) isSelfReport(op *crm.Op) (bool, error) {
 	isOtherField := func(c crm.Input) bool {
-		return c.Field != crm.NodeSyncAddr && c.Field != crm.NodeHTTPAddr && c.Field != crm.NodeAuditHead && c.Field != crm.NodeProtocol && !isDrainOrRestartField(c.Field)
+		isAddress := c.Field == crm.NodeSyncAddr || c.Field == crm.NodeHTTPAddr
+		return !isAddress && c.Field != crm.NodeAuditHead && c.Field != crm.NodeProtocol && !isDrainOrRestartField(c.Field)
 	}
 	if op.Kind != crm.OpPatch || slices.ContainsFunc(op.Cells, isOtherField) {
 		return false, nil

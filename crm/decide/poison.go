@@ -12,5 +12,6 @@ const PoisonMessage = "the edit was rejected because it crashed the masters; mak
 // DecidePoison replaces [Decide] for a mutation that crashed a master. It always rejects the mutation, and
 // creates a review item with the edit's ops in the author's home territory.
 func DecidePoison(v crm.View, m *crm.Mutation, env Env) (crm.Decision, error) {
-	return newDecider(v, m, env).rejectedDecision(&rejection{reason: crm.Error{Code: crm.CodePoison, Item: fmt.Sprintf("edit %d of node %d", m.Seq, m.Node), Message: PoisonMessage}})
+	reason := crm.Error{Code: crm.CodePoison, Item: fmt.Sprintf("edit %d of node %d", m.Seq, m.Node), Message: PoisonMessage}
+	return newDecider(v, m, env).rejectedDecision(&rejection{reason: reason})
 }

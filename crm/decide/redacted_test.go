@@ -19,16 +19,19 @@ func TestDecideRedacted(t *testing.T) {
 		t.Fatal(err)
 	}
 	o := d.Outcome
-	if o.Node != redacted.Node || o.Seq != redacted.Seq || o.Rev != 2 || o.Kind != crm.Rejected || o.Code != crm.CodeRedacted || !strings.Contains(o.Message, "make the edit again") {
+	rejected := o.Kind == crm.Rejected && o.Code == crm.CodeRedacted && strings.Contains(o.Message, "make the edit again")
+	if o.Node != redacted.Node || o.Seq != redacted.Seq || o.Rev != 2 || !rejected {
 		t.Errorf("outcome %+v", o)
 	}
 	if len(d.Refused) != 0 || len(d.Writes) != 1 {
 		t.Fatalf("got writes %v and refusals %v, want one write and no refusals", d.Writes, d.Refused)
 	}
 	n := d.Writes[0]
-	if n.Entity != crm.EntityReview || n.Territory != south || n.Value(crm.ReviewKind).Str() != "rejected" || n.Value(crm.ReviewStatus).Str() != "open" ||
-		n.Value(crm.ReviewCode).Str() != string(crm.CodeRedacted) || n.Value(crm.ReviewNode).Int() != int64(redacted.Node) || n.Value(crm.ReviewSeq).Int() != int64(redacted.Seq) ||
-		n.Stamp != (crm.Stamp{Rev: 2, HLC: 9, Node: redacted.Node, Seq: redacted.Seq}) {
+	openRejection := n.Value(crm.ReviewKind).Str() == "rejected" && n.Value(crm.ReviewStatus).Str() == "open" &&
+		n.Value(crm.ReviewCode).Str() == string(crm.CodeRedacted)
+	namesEdit := n.Value(crm.ReviewNode).Int() == int64(redacted.Node) && n.Value(crm.ReviewSeq).Int() == int64(redacted.Seq)
+	wantStamp := crm.Stamp{Rev: 2, HLC: 9, Node: redacted.Node, Seq: redacted.Seq}
+	if n.Entity != crm.EntityReview || n.Territory != south || !openRejection || !namesEdit || n.Stamp != wantStamp {
 		t.Errorf("review item %+v", n)
 	}
 	if _, err := crm.DecodeRecord(n.Entity, n.ID, crm.AppendRecord(nil, n)); err != nil {

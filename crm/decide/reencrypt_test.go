@@ -10,8 +10,15 @@ import (
 // conflict between two users.
 func TestReencrypt(t *testing.T) {
 	view := newMemView(t)
-	s, err := crm.NewSchema(1, append(testEntities(), &crm.Entity{ID: 30, Name: "person", Label: "Person", Plural: "Persons", Home: crm.HomeHeadOffice, Delete: crm.EditWins, Title: []string{"name"}, Fields: []*crm.Field{
-		{ID: 16, Name: "name", Label: "Name", Kind: crm.Text}, {ID: 17, Name: "number", Label: "Number", Kind: crm.Encrypted}}})...)
+	person := &crm.Entity{
+		ID: 30, Name: "person", Label: "Person", Plural: "Persons",
+		Home: crm.HomeHeadOffice, Delete: crm.EditWins, Title: []string{"name"},
+		Fields: []*crm.Field{
+			{ID: 16, Name: "name", Label: "Name", Kind: crm.Text},
+			{ID: 17, Name: "number", Label: "Number", Kind: crm.Encrypted},
+		},
+	}
+	s, err := crm.NewSchema(1, append(testEntities(), person)...)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -36,14 +43,16 @@ func TestReencrypt(t *testing.T) {
 	if r := view.records[id]; r.Entered != view.rev || r.Cell(17).Stamp.Rev != baseRev {
 		t.Errorf("want an updated Entered and an unchanged stamp, got: %+v", r)
 	}
-	wantOutcome(t, view.decideIn(t, 3, atMaster(20), patch(30, id, baseRev, encrypted("2 old key"))), crm.Accepted, "") // made before the re-encryption, synced after it
+	// This edit was made before the re-encryption, and synced after it.
+	wantOutcome(t, view.decideIn(t, 3, atMaster(20), patch(30, id, baseRev, encrypted("2 old key"))), crm.Accepted, "")
 	assertCiphertext("2 old key")
 	wantOutcome(t, reencrypt(40, baseRev, "1 newest key"), crm.Accepted, "")
 	assertCiphertext("2 old key")
 	wantOutcome(t, reencrypt(50, view.rev, "2 new key"), crm.Accepted, "")
 	wantOutcome(t, view.decideIn(t, 4, atMaster(15), patch(30, id, baseRev, encrypted("3"))), crm.Merged, "") // a conflict between two users
 	assertCiphertext("2 new key")
-	wantOutcome(t, view.decideIn(t, 2, atMaster(60), crm.Op{Kind: crm.OpDelete, Entity: 30, Record: id, BaseVersion: crm.Version{Rev: view.rev}}), crm.Accepted, "")
+	deletion := crm.Op{Kind: crm.OpDelete, Entity: 30, Record: id, BaseVersion: crm.Version{Rev: view.rev}}
+	wantOutcome(t, view.decideIn(t, 2, atMaster(60), deletion), crm.Accepted, "")
 	wantOutcome(t, reencrypt(70, baseRev, "1"), crm.Accepted, "")
 	if !view.records[id].Deleted {
 		t.Error("re-encryption restored a deleted record")

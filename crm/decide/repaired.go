@@ -40,7 +40,11 @@ func changesStructure(e *crm.Entity, before, r *crm.Record) bool {
 // closeItemsAbout closes the repaired items that name r, except those that the decision has already written.
 func (x *structureCheck) closeItemsAbout(e *crm.Entity, r *crm.Record) error {
 	reviews := x.Schema().EntityByID(crm.EntityReview)
-	for _, key := range []crm.Input{{Field: crm.ReviewRecord, Value: crm.TextValue(r.ID.String())}, {Field: crm.ReviewRelated, Value: crm.ChoicesValue(crm.SubjectRef(e, r.ID))}} {
+	keys := []crm.Input{
+		{Field: crm.ReviewRecord, Value: crm.TextValue(r.ID.String())},
+		{Field: crm.ReviewRelated, Value: crm.ChoicesValue(crm.SubjectRef(e, r.ID))},
+	}
+	for _, key := range keys {
 		for item, err := range x.Having(reviews, reviews.FieldByID(key.Field), key.Value) {
 			repaired := false
 			if err == nil && x.working[item.Ref()] == nil && item.Value(crm.ReviewStatus).Str() == "open" {

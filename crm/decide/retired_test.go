@@ -51,15 +51,19 @@ func TestOutdated(t *testing.T) {
 		check    func(*crm.Record) bool
 		wantText string // expected in the review item's ops or resolution
 	}{
-		{"an option is gone", func(e *crm.Entity) { fieldByName(e, "rating").Options = []crm.Option{{Value: "warm"}} }, account(name, crm.Input{Field: 23, Value: crm.ChoiceValue("hot")}),
+		{"an option is gone", func(e *crm.Entity) { fieldByName(e, "rating").Options = []crm.Option{{Value: "warm"}} },
+			account(name, crm.Input{Field: 23, Value: crm.ChoiceValue("hot")}),
 			crm.CodeInvalid, crm.Parked, func(r *crm.Record) bool { return r.Value(23).Str() == "warm" }, `{"rating":"hot"}`},
-		{"a member of a set is gone", func(e *crm.Entity) { fieldByName(e, "tags").Options = []crm.Option{{Value: "vip"}} }, account(name, crm.Input{Field: 19, Value: crm.ChoicesValue("vip", "old")}),
+		{"a member of a set is gone", func(e *crm.Entity) { fieldByName(e, "tags").Options = []crm.Option{{Value: "vip"}} },
+			account(name, crm.Input{Field: 19, Value: crm.ChoicesValue("vip", "old")}),
 			crm.CodeInvalid, crm.Parked, func(r *crm.Record) bool { return r.Value(19).String() == "vip" }, `"op":"set-add"`},
-		{"a field is read-only", func(e *crm.Entity) { fieldByName(e, "phone").ReadOnly = true }, account(name, crm.Input{Field: 18, Value: crm.PhoneValue("+351 21 000")}),
+		{"a field is read-only", func(e *crm.Entity) { fieldByName(e, "phone").ReadOnly = true },
+			account(name, crm.Input{Field: 18, Value: crm.PhoneValue("+351 21 000")}),
 			crm.CodeReadOnly, crm.Parked, func(r *crm.Record) bool { return r.Value(18).IsNull() }, `{"phone":"+351 21 000"}`},
 		{"a field is required", func(e *crm.Entity) { fieldByName(e, "phone").Required = true }, account(name),
 			crm.CodeRequired, crm.Accepted, func(r *crm.Record) bool { return r.Value(18).IsNull() }, ""},
-		{"a field is retired", func(e *crm.Entity) { fieldByName(e, "phone").Retired = true }, account(name, crm.Input{Field: 18, Value: crm.PhoneValue("+351 21 000")}),
+		{"a field is retired", func(e *crm.Entity) { fieldByName(e, "phone").Retired = true },
+			account(name, crm.Input{Field: 18, Value: crm.PhoneValue("+351 21 000")}),
 			crm.CodeRetired, crm.Merged, func(r *crm.Record) bool { return r.Value(18).Str() == "+351 21 000" }, "keep_current"},
 		{"the entity is retired", func(e *crm.Entity) { e.Retired = true }, account(name),
 			crm.CodeRetired, crm.Merged, func(r *crm.Record) bool { return !r.Deleted }, "keep_current"},
@@ -95,8 +99,11 @@ func TestOutdated(t *testing.T) {
 // TestLeaveStage moves a record out of a stage that is no longer an option.
 func TestLeaveStage(t *testing.T) {
 	view := newMemView(t)
-	view.decide(t, 1, crm.NewHLC(1), crm.Op{Kind: crm.OpCreate, Entity: 16, Record: rid(1), Cells: []crm.Input{{Field: 16, Value: crm.TextValue("Acme")}}},
-		crm.Op{Kind: crm.OpCreate, Entity: 19, Record: rid(2), Cells: []crm.Input{{Field: 16, Value: crm.LinkValue(rid(1))}, {Field: 17, Value: crm.ChoiceValue("draft")}}})
+	accountCells := []crm.Input{{Field: 16, Value: crm.TextValue("Acme")}}
+	orderCells := []crm.Input{{Field: 16, Value: crm.LinkValue(rid(1))}, {Field: 17, Value: crm.ChoiceValue("draft")}}
+	view.decide(t, 1, crm.NewHLC(1),
+		crm.Op{Kind: crm.OpCreate, Entity: 16, Record: rid(1), Cells: accountCells},
+		crm.Op{Kind: crm.OpCreate, Entity: 19, Record: rid(2), Cells: orderCells})
 	list := testEntities()
 	f := fieldByName(list[2], "status")
 	f.Options, f.Moves = f.Options[1:], f.Moves[1:]
@@ -104,7 +111,8 @@ func TestLeaveStage(t *testing.T) {
 	if view.schema, err = crm.NewSchema(2, list...); err != nil {
 		t.Fatal(err)
 	}
-	move := crm.Op{Kind: crm.OpPatch, Entity: 19, Record: rid(2), BaseVersion: crm.Version{Rev: view.rev}, Cells: []crm.Input{{Field: 17, Value: crm.ChoiceValue("shipped")}}}
+	shipped := []crm.Input{{Field: 17, Value: crm.ChoiceValue("shipped")}}
+	move := crm.Op{Kind: crm.OpPatch, Entity: 19, Record: rid(2), BaseVersion: crm.Version{Rev: view.rev}, Cells: shipped}
 	if d := view.decideWithSchema(t, 2, move); d.Outcome.Kind != crm.Accepted {
 		t.Errorf("got %+v, want accepted", d.Outcome)
 	}
@@ -114,7 +122,10 @@ func TestOutdated_DoesNotExcuseAnInvalidSystemRecord(t *testing.T) {
 	view := newMemView(t)
 	view.redefine(t, func(*crm.Entity) {})
 	for code, extra := range map[crm.Code][]crm.Input{crm.CodeRequired: nil, crm.CodeInvalid: {txt(crm.PurgeSite, "oslo"), txt(crm.PurgeCount, "many")}} {
-		cells := append(extra, crm.Input{Field: crm.PurgeNode, Value: crm.IntegerValue(2)}, txt(crm.PurgeTerritory, "north"), crm.Input{Field: crm.PurgeRev, Value: crm.IntegerValue(1)})
+		cells := append(extra,
+			crm.Input{Field: crm.PurgeNode, Value: crm.IntegerValue(2)},
+			txt(crm.PurgeTerritory, "north"),
+			crm.Input{Field: crm.PurgeRev, Value: crm.IntegerValue(1)})
 		wantOutcome(t, view.decideWithSchema(t, view.schema.Version-1, create(crm.EntityPurge, rid(1), cells...)), crm.Rejected, code)
 	}
 }

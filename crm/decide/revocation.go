@@ -153,9 +153,12 @@ func (c *signInChange) checkSeen(d *decider, g crm.Generation, level revocation)
 		if seen.Sessions() == g.Sessions() || level == reset && (d.env.AtMaster || seen.Admin == g.Admin) {
 			continue
 		}
-		return &rejection{record: c.after, reason: crm.Error{Code: crm.CodeCredentialRevoked, Item: c.value(c.after, "email").Str(),
-			Message: fmt.Sprintf("a new sign-in method (%s) was discarded because a concurrent sign-out, reset or password change revoked it; if the user did not add it, someone else had access to the account",
-				credential.Value(crm.CredentialKind).Str())}}
+		email := c.value(c.after, "email").Str()
+		message := fmt.Sprintf("a new sign-in method (%s) was discarded "+
+			"because a concurrent sign-out, reset or password change revoked it; "+
+			"if the user did not add it, someone else had access to the account",
+			credential.Value(crm.CredentialKind).Str())
+		return &rejection{record: c.after, reason: crm.Error{Code: crm.CodeCredentialRevoked, Item: email, Message: message}}
 	}
 	return nil
 }
@@ -221,8 +224,10 @@ func (c *signInChange) voidCredentials(d *decider, level revocation, reason stri
 		slices.Sort(kinds)
 		item := d.newReview(crm.KindAlert, 0, c.after)
 		d.setSubject(item, &crm.Op{Entity: c.e.ID, Record: c.after.ID})
-		d.completeReview(item, crm.CodeCredentialRevoked, fmt.Sprintf("Sign-in methods of %s were removed (%s): %s. If the user cannot sign in, run: tradepost user invite %[1]s",
-			c.value(c.after, "email").Str(), strings.Join(slices.Compact(kinds), ", "), reason), crm.Value{}, crm.Value{})
+		message := fmt.Sprintf("Sign-in methods of %s were removed (%s): %s. "+
+			"If the user cannot sign in, run: tradepost user invite %[1]s",
+			c.value(c.after, "email").Str(), strings.Join(slices.Compact(kinds), ", "), reason)
+		d.completeReview(item, crm.CodeCredentialRevoked, message, crm.Value{}, crm.Value{})
 	}
 	return nil
 }

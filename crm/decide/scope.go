@@ -33,9 +33,11 @@ func (d *decider) checkScope(e *crm.Entity, r *crm.Record) error {
 	switch {
 	case d.env.AtMaster || hasOwnRules(e):
 	case e.Scope == crm.ScopeCompany:
-		return reject(crm.CodeForbidden, e.Name, "company settings cannot be changed at a branch: make this change at head office, or run the command against a master")
+		return reject(crm.CodeForbidden, e.Name, "company settings cannot be changed at a branch: "+
+			"make this change at head office, or run the command against a master")
 	case e.Scope == crm.ScopeSite && r != nil && !r.Merged() && !e.BelongsToSite(r.Value, d.env.Site):
-		return reject(crm.CodeForbidden, e.Name, "this branch can change only the settings whose site is %q: make other changes at head office, or run the command against a master", d.env.Site)
+		return reject(crm.CodeForbidden, e.Name, "this branch can change only the settings whose site is %q: "+
+			"make other changes at head office, or run the command against a master", d.env.Site)
 	}
 	return nil
 }
@@ -82,7 +84,9 @@ func (d *decider) checkForeignLinks(e *crm.Entity, before, after *crm.Record) er
 	}
 	for _, f := range e.Fields {
 		if f.Kind == crm.Link && !before.Value(f.ID).Equal(after.Value(f.ID)) {
-			return reject(crm.CodeForbidden, f.Target, "the edit would change records in a territory that this site does not hold: make it at head office, or run the command against a master")
+			return reject(crm.CodeForbidden, f.Target,
+				"the edit would change records in a territory that this site does not hold: "+
+					"make it at head office, or run the command against a master")
 		}
 	}
 	return nil

@@ -14,12 +14,16 @@ func (d *decider) checkSizes() error {
 	}
 	for _, r := range d.written {
 		if size := encodedSize(r); size > crm.MaxEncodedRecord {
-			return reject(crm.CodeTooLarge, r.ID.String(), "the record would take %d bytes including its authors' names; the limit is %d: remove elements from its sets", size, crm.MaxEncodedRecord)
+			return reject(crm.CodeTooLarge, r.ID.String(),
+				"the record would take %d bytes including its authors' names; the limit is %d: remove elements from its sets",
+				size, crm.MaxEncodedRecord)
 		}
 	}
 	for _, n := range d.reviews {
 		if size := encodedSize(n) + reviewOverhead; size > crm.MaxEncodedRecord {
-			return reject(crm.CodeTooLarge, d.m.Intent, "it conflicts with another edit, and the review item would take %d bytes; the limit is %d", size, crm.MaxEncodedRecord)
+			return reject(crm.CodeTooLarge, d.m.Intent,
+				"it conflicts with another edit, and the review item would take %d bytes; the limit is %d",
+				size, crm.MaxEncodedRecord)
 		}
 	}
 	return nil

@@ -30,9 +30,19 @@ func structureView(t *testing.T) *memView {
 	if err != nil {
 		t.Fatal(err)
 	}
-	wantOutcome(t, view.decide(t, 9, 1, create(16, acme, txt(16, "Acme"), txt(21, "Acme Ltd"), points(100)), create(16, twin, txt(16, "Acme"), txt(21, "Acme Ltd")),
-		create(17, rui, txt(16, "Rui"), link(17, acme)), create(19, order, link(16, acme)), create(20, line, link(16, order)), create(20, removedLine, link(16, order)),
-		create(serial, lineSerial, link(16, line)), create(place, placeA), create(place, placeB, link(16, placeA)), create(place, placeC)), crm.Accepted, "")
+	ops := []crm.Op{
+		create(16, acme, txt(16, "Acme"), txt(21, "Acme Ltd"), points(100)),
+		create(16, twin, txt(16, "Acme"), txt(21, "Acme Ltd")),
+		create(17, rui, txt(16, "Rui"), link(17, acme)),
+		create(19, order, link(16, acme)),
+		create(20, line, link(16, order)),
+		create(20, removedLine, link(16, order)),
+		create(serial, lineSerial, link(16, line)),
+		create(place, placeA),
+		create(place, placeB, link(16, placeA)),
+		create(place, placeC),
+	}
+	wantOutcome(t, view.decide(t, 9, 1, ops...), crm.Accepted, "")
 	wantOutcome(t, view.decide(t, 9, 2, seenOp(crm.OpDelete, 20, removedLine)), crm.Accepted, "")
 	view.known = view.rev
 	return view
@@ -100,7 +110,8 @@ func TestStructure_ConcurrentEditsGetOneItem(t *testing.T) {
 	}{
 		{"NewOwnedChild", deleteOrder, create(20, added, link(16, order)), []crm.RecordID{order, added}, []crm.RecordID{order, line, added}},
 		{"NewGrandchild", deleteOrder, create(serial, added, link(16, line)), []crm.RecordID{order, added}, []crm.RecordID{order, line, added}},
-		{"EditedGrandchild", deleteOrder, seenOp(crm.OpPatch, serial, lineSerial, txt(17, "x")), []crm.RecordID{order, lineSerial}, []crm.RecordID{order, line, lineSerial}},
+		{"EditedGrandchild", deleteOrder, seenOp(crm.OpPatch, serial, lineSerial, txt(17, "x")),
+			[]crm.RecordID{order, lineSerial}, []crm.RecordID{order, line, lineSerial}},
 		{"RestoredChild", deleteOrder, seenOp(crm.OpRestore, 20, removedLine), []crm.RecordID{order, removedLine}, []crm.RecordID{order, removedLine}},
 		{"NewChild", deleteAcme, create(17, added, txt(16, "Eva"), link(17, acme)), []crm.RecordID{acme, added}, []crm.RecordID{acme, added}},
 		{"EditedChild", deleteAcme, seenOp(crm.OpPatch, 17, rui, txt(16, "Rui Reis")), []crm.RecordID{acme, rui}, []crm.RecordID{acme}},
@@ -114,7 +125,8 @@ func TestStructure_ConcurrentEditsGetOneItem(t *testing.T) {
 		{"MergeAndClearedSource", seenMerge(16, twin, acme), seenOp(crm.OpPatch, 16, twin, crm.Input{Field: 21}), []crm.RecordID{acme}, nil},
 		{"MergeAndFilledSource", seenMerge(16, twin, acme), seenOp(crm.OpPatch, 16, twin, txt(22, "c1")), nil, nil},
 		{"MergeAndNewChild", seenMerge(16, acme, twin), create(17, added, txt(16, "Eva"), link(17, acme)), nil, nil},
-		{"Cycle", seenOp(crm.OpPatch, place, placeA, link(16, placeC)), seenOp(crm.OpPatch, place, placeC, link(16, placeB)), []crm.RecordID{placeA, placeB, placeC}, []crm.RecordID{placeA}},
+		{"Cycle", seenOp(crm.OpPatch, place, placeA, link(16, placeC)), seenOp(crm.OpPatch, place, placeC, link(16, placeB)),
+			[]crm.RecordID{placeA, placeB, placeC}, []crm.RecordID{placeA}},
 		{"CycleByMerge", seenMerge(place, placeA, placeC), seenOp(crm.OpPatch, place, placeC, link(16, placeB)), []crm.RecordID{placeB, placeC}, nil},
 		{"AllowedCycle", seenOp(crm.OpPatch, place, placeA, link(17, placeC)), seenOp(crm.OpPatch, place, placeC, link(17, placeA)), nil, nil},
 	} {
@@ -263,7 +275,8 @@ func TestMerge_UnseenEditOfSurvivor(t *testing.T) {
 			view.decide(t, 1, 10, ops[0])
 			view.decide(t, 2, 20, ops[1])
 			items := view.openItems()
-			if got := view.records[acme].Value(22).Str(); got != "edited" || len(items) != 1 || !strings.Contains(items[0].Value(crm.ReviewLost).Str(), "from source") {
+			got := view.records[acme].Value(22).Str()
+			if got != "edited" || len(items) != 1 || !strings.Contains(items[0].Value(crm.ReviewLost).Str(), "from source") {
 				t.Errorf("the code is %q, with the items %v; want the edit, and the source's value in one item", got, items)
 			}
 		})
@@ -309,7 +322,12 @@ func TestUndo_TakesEffectOnce(t *testing.T) {
 
 func TestUndo_AnotherEditOrFieldStillApplies(t *testing.T) {
 	view := structureView(t)
-	for i, op := range []crm.Op{seenOp(crm.OpPatch, 16, acme, txt(16, "Old")), seenOp(crm.OpCounterAdd, 16, acme, points(-30)), seenOp(crm.OpCounterAdd, 16, acme, points(-1))} {
+	undos := []crm.Op{
+		seenOp(crm.OpPatch, 16, acme, txt(16, "Old")),
+		seenOp(crm.OpCounterAdd, 16, acme, points(-30)),
+		seenOp(crm.OpCounterAdd, 16, acme, points(-1)),
+	}
+	for i, op := range undos {
 		op.Undoes = crm.EditID{Node: 9, Seq: crm.Seq(2 + i/2)}
 		view.decide(t, 1, 10, op)
 	}
@@ -328,8 +346,11 @@ func TestDecide_ItemResolvedAtTwoNodes(t *testing.T) {
 			item := view.decide(t, 9, 3, create(16, added)).Writes[0].ID
 			view.guards = []crm.Guard{{Kind: crm.GuardEquals, Entity: crm.EntityReview, Record: item, Field: crm.ReviewStatus, Value: crm.ChoiceValue("open")}}
 			resolve := func(node crm.NodeID, resolution, value string) crm.Decision {
-				return view.decide(t, node, 10, create(16, added, txt(16, value)), seenOp(crm.OpCounterAdd, 16, acme, points(1)),
-					patch(crm.EntityReview, item, 3, crm.Input{Field: crm.ReviewStatus, Value: crm.ChoiceValue("resolved")}, txt(crm.ReviewResolution, resolution)))
+				resolved := crm.Input{Field: crm.ReviewStatus, Value: crm.ChoiceValue("resolved")}
+				return view.decide(t, node, 10,
+					create(16, added, txt(16, value)),
+					seenOp(crm.OpCounterAdd, 16, acme, points(1)),
+					patch(crm.EntityReview, item, 3, resolved, txt(crm.ReviewResolution, resolution)))
 			}
 			wantOutcome(t, resolve(1, "apply", "x"), crm.Accepted, "")
 			if got, n := resolve(2, c.resolution, c.value).Outcome.Kind, view.records[acme].Value(20).Int(); got != c.want || n != 101 {

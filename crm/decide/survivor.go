@@ -116,8 +116,11 @@ func (d *decider) redirectOpToSurvivor(i int, e *crm.Entity, op *crm.Op) (bool, 
 	}
 	switch otherID := op.MergeSurvivorID(); {
 	case op.Kind == crm.OpDelete:
-		d.parkMergeConflict(i, e, survivor, []crm.Op{{Kind: crm.OpDelete, Entity: e.ID, Record: survivor.ID, BaseVersion: crm.Version{Timeline: uint32(d.m.Timeline)}}},
-			e.TitleOf(survivor)+" was not deleted: the record that you deleted had been merged into it. Delete it too if you still want to")
+		base := crm.Version{Timeline: uint32(d.m.Timeline)}
+		remedy := crm.Op{Kind: crm.OpDelete, Entity: e.ID, Record: survivor.ID, BaseVersion: base}
+		message := e.TitleOf(survivor) + " was not deleted: the record that you deleted had been merged into it. " +
+			"Delete it too if you still want to"
+		d.parkMergeConflict(i, e, survivor, []crm.Op{remedy}, message)
 		return true, nil
 	case !otherID.IsZero():
 		return true, d.handleConcurrentMerge(i, e, survivor, otherID)

@@ -277,7 +277,10 @@ func (d *decider) moveTree(e *crm.Entity, r *crm.Record, visited map[crm.RecordR
 
 // cascade recursively deletes the records that r owns, or restores them if deleted is false. It lists them
 // with children, and skips those for which include returns false.
-func (d *decider) cascade(e *crm.Entity, r *crm.Record, children func(crm.Child, crm.RecordID) iter.Seq2[*crm.Record, error], include func(*crm.Record) bool, deleted bool) error {
+func (d *decider) cascade(
+	e *crm.Entity, r *crm.Record, children func(crm.Child, crm.RecordID) iter.Seq2[*crm.Record, error],
+	include func(*crm.Record) bool, deleted bool,
+) error {
 	for _, c := range d.Schema().OwnedChildren(e) {
 		for child, err := range children(c, r.ID) {
 			if err != nil {

@@ -155,7 +155,8 @@ func isCertain(a, b features) bool {
 			return false
 		}
 	}
-	return !a.isPerson || strings.Contains(a.name, " ") && slices.ContainsFunc(a.emails, func(s string) bool { return slices.Contains(b.emails, s) && EmailContainsName(s, a.name) })
+	isCommonPersonalEmail := func(s string) bool { return slices.Contains(b.emails, s) && EmailContainsName(s, a.name) }
+	return !a.isPerson || strings.Contains(a.name, " ") && slices.ContainsFunc(a.emails, isCommonPersonalEmail)
 }
 
 // EmailContainsName reports whether an email address contains a word of the person's name.

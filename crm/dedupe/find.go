@@ -105,5 +105,7 @@ func isLookupField(e *crm.Entity, f *crm.Field) bool {
 	if !f.Indexed && !f.Unique || f.Kind == crm.Encrypted {
 		return false
 	}
-	return f.Kind == crm.Email || f.Kind == crm.Phone && f.Name != "fax" || slices.Contains(registrationNumberFields, f.Name) || len(e.Title) == 1 && e.Title[0] == f.Name
+	isContactDetail := f.Kind == crm.Email || f.Kind == crm.Phone && f.Name != "fax"
+	isTitle := len(e.Title) == 1 && e.Title[0] == f.Name
+	return isContactDetail || slices.Contains(registrationNumberFields, f.Name) || isTitle
 }

@@ -34,7 +34,14 @@ func TestNormalize(t *testing.T) {
 	for _, c := range []struct {
 		a, b string
 		want bool
-	}{{"muller", "mueller", true}, {"reisz", "riesz", true}, {"meier", "mayer", false}, {"costa", "costa", true}, {"ana", "ann", false}, {"porto", "lisboa", false}} {
+	}{
+		{"muller", "mueller", true},
+		{"reisz", "riesz", true},
+		{"meier", "mayer", false},
+		{"costa", "costa", true},
+		{"ana", "ann", false},
+		{"porto", "lisboa", false},
+	} {
 		if got := withinOneEdit(c.a, c.b); got != c.want {
 			t.Errorf("withinOneEdit(%q, %q) = %v", c.a, c.b, got)
 		}
@@ -108,9 +115,13 @@ func TestCompare(t *testing.T) {
 		{"account", []string{"name", "Acme Ltd"}, []string{"name", "ACME"}, true, false},
 		{"account", []string{"name", "Acme Ltd", "email", "info@port.example"}, []string{"name", "Harbour", "email", "info@port.example"}, false, false},
 		{"contact", []string{"last_name", "Reis"}, []string{"last_name", "Reis"}, false, false},
-		{"contact", []string{"last_name", "Reis", "email", "r@x.example"}, []string{"last_name", "Reis", "first_name", "Ana", "email", "r@x.example"}, true, false},
+		{"contact",
+			[]string{"last_name", "Reis", "email", "r@x.example"},
+			[]string{"last_name", "Reis", "first_name", "Ana", "email", "r@x.example"}, true, false},
 		{"contact", []string{"last_name", "Reis", "phone", "+351 21 000 01 00"}, []string{"last_name", "Reis", "mobile_phone", "+351210000100"}, true, false},
-		{"contact", []string{"last_name", "Reis", "email", "r@x.example", "birthdate", "1990-01-01"}, []string{"last_name", "Reis", "email", "r@x.example", "birthdate", "1960-01-01"}, false, false},
+		{"contact",
+			[]string{"last_name", "Reis", "email", "r@x.example", "birthdate", "1990-01-01"},
+			[]string{"last_name", "Reis", "email", "r@x.example", "birthdate", "1960-01-01"}, false, false},
 		{"contact", []string{"last_name", "Reis", "email", "r@x.example"}, []string{"last_name", "Pinto", "email", "r@x.example"}, false, false},
 	} {
 		sim := Compare(b.schema.Entity(c.entity), b.add(t, c.entity, c.a...), b.add(t, c.entity, c.b...))
@@ -132,18 +143,29 @@ func TestCompare_AmbiguousPairsAreNotCertain(t *testing.T) {
 		a, b         []string
 		certain      bool
 	}{
-		{"sister companies at one switchboard", "account", []string{"name", "Muller GmbH", "phone", "+49 30 1234567"}, []string{"name", "Muller GmbH & Co. KG", "phone", "+49 30 1234567"}, false},
-		{"two shops of a chain", "account", []string{"name", "Subs", "email", "info@subs.example", "billing_address", "Main St 1, Dublin, 1"}, []string{"name", "Subs", "email", "info@subs.example", "billing_address", "Quay 9, Cork, 2"}, false},
-		{"two shops with different phone numbers", "account", []string{"name", "Subs", "email", "info@subs.example", "phone", "+353 1 000 0001"}, []string{"name", "Subs", "email", "info@subs.example", "phone", "+353 1 000 0002"}, false},
+		{"sister companies at one switchboard", "account",
+			[]string{"name", "Muller GmbH", "phone", "+49 30 1234567"},
+			[]string{"name", "Muller GmbH & Co. KG", "phone", "+49 30 1234567"}, false},
+		{"two shops of a chain", "account",
+			[]string{"name", "Subs", "email", "info@subs.example", "billing_address", "Main St 1, Dublin, 1"},
+			[]string{"name", "Subs", "email", "info@subs.example", "billing_address", "Quay 9, Cork, 2"}, false},
+		{"two shops with different phone numbers", "account",
+			[]string{"name", "Subs", "email", "info@subs.example", "phone", "+353 1 000 0001"},
+			[]string{"name", "Subs", "email", "info@subs.example", "phone", "+353 1 000 0002"}, false},
 		{"namesakes in a large company", "contact", switchboard, switchboard, false},
-		{"namesakes with a shared company email", "contact", append(slices.Clone(switchboard), "email", "info@bank.example"), append(slices.Clone(switchboard), "email", "info@bank.example"), false},
+		{"namesakes with a shared company email", "contact",
+			append(slices.Clone(switchboard), "email", "info@bank.example"),
+			append(slices.Clone(switchboard), "email", "info@bank.example"), false},
 		{"a couple", "contact", []string{"last_name", "Reis", "email", "reis@x.example"}, []string{"last_name", "Reis", "email", "reis@x.example"}, false},
 		{"father and son", "contact", anaWith(), anaWith("suffix", "Jr."), false},
 		{"people at different companies", "contact", anaWith("account", crm.RecordID{1}.String()), anaWith("account", crm.RecordID{2}.String()), false},
 		{"one person", "contact", anaWith("phone", "+351 21 000 01 00"), anaWith("title", "Buyer"), true},
-		{"one company", "account", []string{"name", "Costa e Filhos, Lda.", "phone", "+351 21 000 01 00"}, []string{"name", "Costa & Filhos Lda", "phone", "21 000 01 00"}, true},
+		{"one company", "account",
+			[]string{"name", "Costa e Filhos, Lda.", "phone", "+351 21 000 01 00"},
+			[]string{"name", "Costa & Filhos Lda", "phone", "21 000 01 00"}, true},
 	} {
-		if sim := Compare(b.schema.Entity(c.entity), b.add(t, c.entity, c.a...), b.add(t, c.entity, c.b...)); sim.Certain != c.certain || sim.Score < MinLikelyScore {
+		sim := Compare(b.schema.Entity(c.entity), b.add(t, c.entity, c.a...), b.add(t, c.entity, c.b...))
+		if sim.Certain != c.certain || sim.Score < MinLikelyScore {
 			t.Errorf("%s: %+v, want certain %v", c.name, sim, c.certain)
 		}
 	}
@@ -180,7 +202,8 @@ func TestScan_FindsEachPairOnce(t *testing.T) {
 	b := newMemIndex(t)
 	e := b.schema.Entity("contact")
 	for i := range 120 {
-		words := []string{"last_name", fmt.Sprintf("Reis%x", (i%50+7)*7919*104729), "email", "info@all.example"} // too many records share this email for Scan to group by it
+		// Too many records share this email for Scan to group by it.
+		words := []string{"last_name", fmt.Sprintf("Reis%x", (i%50+7)*7919*104729), "email", "info@all.example"}
 		if i%7 == 0 {
 			words = append(words, "phone", fmt.Sprintf("+351 21 000 %04d", i%49))
 		}

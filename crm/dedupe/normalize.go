@@ -117,7 +117,8 @@ func NormalizeAddress(a crm.PostalAddress) string {
 	if locality == "" {
 		locality = NormalizeIdentifier(a.City)
 	}
-	street := NormalizeName(strings.NewReplacer("strasse", "str", "straße", "str", "street", "st", "avenue", "ave", "road", "rd").Replace(strings.ToLower(a.Street)))
+	abbreviations := strings.NewReplacer("strasse", "str", "straße", "str", "street", "st", "avenue", "ave", "road", "rd")
+	street := NormalizeName(abbreviations.Replace(strings.ToLower(a.Street)))
 	if street == "" || locality == "" && !strings.ContainsAny(a.Street, ",\n") {
 		return ""
 	}

@@ -139,7 +139,8 @@ func (e entity) assignAccount(d *decide.Draft, was, r *crm.Record) error {
 // inheritedAccountIsStale reports whether the record's account was derived rather than entered, and one of
 // its relatedLinks has changed.
 func (e entity) inheritedAccountIsStale(was, now *crm.Record) bool {
-	return was != nil && now.Cell(e.Field(e.Parent).ID).Stamp.Derived() && slices.ContainsFunc(relatedLinks, func(name string) bool { return e.link(was, name) != e.link(now, name) })
+	changed := func(name string) bool { return e.link(was, name) != e.link(now, name) }
+	return was != nil && now.Cell(e.Field(e.Parent).ID).Stamp.Derived() && slices.ContainsFunc(relatedLinks, changed)
 }
 
 // inheritAccount gives r the account of other, a record of the entity related. If other is an unconverted
@@ -185,7 +186,9 @@ func (e entity) moveLeadRecordsToAccount(d *decide.Draft, lead *crm.Record) erro
 		records = append(records, r)
 	}
 	if len(records) > crm.MaxMovedRecords {
-		return reject(d, e, lead, &crm.Error{Code: crm.CodeTooLarge, Message: fmt.Sprintf("cannot move more than %d activities to the account; delete unneeded activities first", crm.MaxMovedRecords)})
+		message := fmt.Sprintf("cannot move more than %d activities to the account; delete unneeded activities first",
+			crm.MaxMovedRecords)
+		return reject(d, e, lead, &crm.Error{Code: crm.CodeTooLarge, Message: message})
 	}
 	for _, r := range records {
 		related := entityOf(d, r)

@@ -37,9 +37,13 @@ func (fx *fixture) createTerritories(codes ...string) {
 // A user who logs a call with a contact does not have to enter the account.
 func TestBusiness_ActivityInheritsAccount(t *testing.T) {
 	fx := newFixture(t)
-	fx.mustAccept(fx.do("create contact/ana last_name=Silva account=acme", "create case/c subject=Broken contact=ana", "create order/o account=acme order_date=2026-01-05"))
+	fx.mustAccept(fx.do("create contact/ana last_name=Silva account=acme",
+		"create case/c subject=Broken contact=ana",
+		"create order/o account=acme order_date=2026-01-05"))
 	fx.want("case/c", "account="+idOf("account/acme").String())
-	fx.mustAccept(fx.do("create activity/1 at=2026-01-05T10:00:00Z contact=ana", "create activity/2 at=2026-01-05T11:00:00Z case=c", "create activity/3 at=2026-01-05T12:00:00Z",
+	fx.mustAccept(fx.do("create activity/1 at=2026-01-05T10:00:00Z contact=ana",
+		"create activity/2 at=2026-01-05T11:00:00Z case=c",
+		"create activity/3 at=2026-01-05T12:00:00Z",
 		"create feedback/1 given_at=2026-01-05T12:00:00Z order=o score=4"))
 	for _, name := range []string{"activity/1", "activity/2", "feedback/1"} {
 		fx.want(name, "account="+idOf("account/acme").String())
@@ -65,7 +69,9 @@ func TestBusiness_RecordsFollowContactWithoutAccount(t *testing.T) {
 	fx.createTerritories("home", "north")
 	fx.mustAccept(fx.do("create account/best name=Best territory=north", "create contact/ana last_name=Silva account=best"))
 	fx.mustAccept(fx.do("edit contact/ana account="))
-	fx.mustAccept(fx.do("create case/c subject=Broken", "create activity/1 at=2026-01-05T10:00:00Z case=c", "create activity/2 at=2026-01-05T10:00:00Z contact=ana",
+	fx.mustAccept(fx.do("create case/c subject=Broken",
+		"create activity/1 at=2026-01-05T10:00:00Z case=c",
+		"create activity/2 at=2026-01-05T10:00:00Z contact=ana",
 		"create activity/entered at=2026-01-05T10:00:00Z contact=ana account=best"))
 	north, _ := fx.territoryAndRoot("account/best", "account")
 	for _, step := range []struct {

@@ -429,7 +429,11 @@ func updateBalance(d *decide.Draft, item *recomputeItem) error {
 	if r == nil || err != nil {
 		return err
 	}
-	b := BalanceInput{Currency: currencyCode(item.e.value(r, "currency").Str()), Total: item.e.value(r, "total"), Void: item.e.value(r, "status").Str() == "void"}
+	b := BalanceInput{
+		Currency: currencyCode(item.e.value(r, "currency").Str()),
+		Total:    item.e.value(r, "total"),
+		Void:     item.e.value(r, "status").Str() == "void",
+	}
 	payment, creditNote := item.e.entityNamed(d, "payment"), item.e.entityNamed(d, "credit_note")
 	for p, err := range item.e.children(d, r.ID, "payment") {
 		if err != nil {

@@ -79,7 +79,8 @@ func (fx *fixture) op(text string) crm.Op {
 	words := strings.Fields(text)
 	entity, _, _ := strings.Cut(words[1], "/")
 	e := fx.schema.Entity(entity)
-	op := crm.Op{Kind: map[string]crm.OpKind{"create": crm.OpCreate, "edit": crm.OpPatch, "delete": crm.OpDelete, "restore": crm.OpRestore}[words[0]], Entity: e.ID, Record: fx.id(words[1])}
+	kinds := map[string]crm.OpKind{"create": crm.OpCreate, "edit": crm.OpPatch, "delete": crm.OpDelete, "restore": crm.OpRestore}
+	op := crm.Op{Kind: kinds[words[0]], Entity: e.ID, Record: fx.id(words[1])}
 	for _, w := range words[2:] {
 		name, s, _ := strings.Cut(w, "=")
 		f := e.Field(name)
@@ -131,7 +132,15 @@ func (fx *fixture) decide(node crm.NodeID, seen crm.Rev, ops ...crm.Op) (out crm
 		if err != nil {
 			return err
 		}
-		dec, err := decide.Decide(tx, m, decide.Env{Rev: rev + 1, HLC: crm.NewHLC(int64(fx.seq) * 1000), Site: cmp.Or(fx.site, "hq"), Home: crm.FirstTerritory, AtMaster: fx.site == "", Business: fx.rules, Writable: fx.writable})
+		dec, err := decide.Decide(tx, m, decide.Env{
+			Rev:      rev + 1,
+			HLC:      crm.NewHLC(int64(fx.seq) * 1000),
+			Site:     cmp.Or(fx.site, "hq"),
+			Home:     crm.FirstTerritory,
+			AtMaster: fx.site == "",
+			Business: fx.rules,
+			Writable: fx.writable,
+		})
 		if err != nil {
 			return err
 		}
@@ -194,7 +203,9 @@ func (fx *fixture) want(name string, fields ...string) {
 
 func TestBusiness_TotalsTrackLines(t *testing.T) {
 	fx := newFixture(t)
-	fx.mustAccept(fx.do("create order/o account=acme order_date=2026-01-05 freight=5_EUR", "create order_line/1 order=o quantity=2 unit_price=10_EUR tax_rate=20", "create order_line/2 order=o quantity=1 unit_price=3.33_EUR discount=10"))
+	fx.mustAccept(fx.do("create order/o account=acme order_date=2026-01-05 freight=5_EUR",
+		"create order_line/1 order=o quantity=2 unit_price=10_EUR tax_rate=20",
+		"create order_line/2 order=o quantity=1 unit_price=3.33_EUR discount=10"))
 	fx.want("order_line/2", "amount=3.00_EUR")
 	fx.want("order/o", "subtotal=23.00_EUR", "tax_amount=4.00_EUR", "total=32.00_EUR")
 	fx.mustAccept(fx.do("create order_line/3 order=o quantity=1 unit_price=7_EUR"))
@@ -216,8 +227,11 @@ func TestBusiness_TotalsTrackLines(t *testing.T) {
 
 func TestBusiness_MovingLineUpdatesBothDocuments(t *testing.T) {
 	fx := newFixture(t)
-	fx.mustAccept(fx.do("create order/a account=acme order_date=2026-01-05", "create order_line/1 order=a quantity=1 unit_price=1_EUR", "create order_line/2 order=a quantity=1 unit_price=2_EUR",
-		"create order/b account=acme order_date=2026-01-05", "create order_line/3 order=b quantity=1 unit_price=4_EUR"))
+	fx.mustAccept(fx.do("create order/a account=acme order_date=2026-01-05",
+		"create order_line/1 order=a quantity=1 unit_price=1_EUR",
+		"create order_line/2 order=a quantity=1 unit_price=2_EUR",
+		"create order/b account=acme order_date=2026-01-05",
+		"create order_line/3 order=b quantity=1 unit_price=4_EUR"))
 	fx.mustAccept(fx.do("edit order_line/2 order=b"))
 	fx.want("order/a", "total=1.00_EUR")
 	fx.want("order/b", "total=6.00_EUR")
@@ -254,11 +268,13 @@ func TestBusiness_LinesWithoutPricesLeaveTheTotal(t *testing.T) {
 
 func TestBusiness_InvoiceBalance(t *testing.T) {
 	fx := newFixture(t)
-	fx.mustAccept(fx.do("create invoice/i account=acme invoice_date=2026-01-05 status=issued", "create invoice_line/1 invoice=i quantity=4 unit_price=25_EUR tax_rate=20"))
+	fx.mustAccept(fx.do("create invoice/i account=acme invoice_date=2026-01-05 status=issued",
+		"create invoice_line/1 invoice=i quantity=4 unit_price=25_EUR tax_rate=20"))
 	fx.want("invoice/i", "total=120.00_EUR", "balance=120.00_EUR", "payment_status=open", "paid=0.00_EUR")
 	fx.mustAccept(fx.do("create payment/p invoice=i payment_date=2026-01-07 amount=50_EUR"))
 	fx.want("invoice/i", "balance=70.00_EUR", "payment_status=partly_paid", "paid=50.00_EUR")
-	fx.mustAccept(fx.do("create credit_note/c invoice=i credit_date=2026-01-08", "create credit_note_line/1 credit_note=c quantity=1 unit_price=25_EUR tax_rate=20"))
+	fx.mustAccept(fx.do("create credit_note/c invoice=i credit_date=2026-01-08",
+		"create credit_note_line/1 credit_note=c quantity=1 unit_price=25_EUR tax_rate=20"))
 	fx.want("credit_note/c", "total=30.00_EUR")
 	fx.want("invoice/i", "balance=70.00_EUR")
 	fx.mustAccept(fx.do("edit credit_note/c status=issued"))
@@ -373,7 +389,8 @@ func TestBusiness_RejectsInvalidDocuments(t *testing.T) {
 func TestBusiness_AllowsFixingInvalidDocument(t *testing.T) {
 	fx := newFixture(t)
 	fx.rules = nil
-	fx.mustAccept(fx.do("create order/o account=acme order_date=2026-01-05 total=9_EUR", "create order_line/1 order=o quantity=1 unit_price=1_EUR", "create order_line/2 order=o quantity=1 unit_price=2_EUR",
+	fx.mustAccept(fx.do("create order/o account=acme order_date=2026-01-05 total=9_EUR",
+		"create order_line/1 order=o quantity=1 unit_price=1_EUR", "create order_line/2 order=o quantity=1 unit_price=2_EUR",
 		"create order_line/3 order=o quantity=1 unit_price=3_USD", "create order_line/4 order=o quantity=1 unit_price=4_USD"))
 	fx.rules = derive.Business{}
 	fx.mustAccept(fx.do("edit order_line/1 quantity=2"))

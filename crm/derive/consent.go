@@ -27,7 +27,9 @@ func updateConsents(d *decide.Draft) error {
 			continue
 		}
 		if was != nil && (now.Deleted && !was.Deleted || isReinstated(e, was, now)) {
-			return d.Refuse(&crm.Error{Code: crm.CodeForbidden, Item: e.Name, Message: "a consent is legal evidence and cannot be deleted or reinstated: withdraw it, and add a new one if the person consents again"})
+			const message = "a consent is legal evidence and cannot be deleted or reinstated: " +
+				"withdraw it, and add a new one if the person consents again"
+			return d.Refuse(&crm.Error{Code: crm.CodeForbidden, Item: e.Name, Message: message})
 		}
 		for _, name := range subjectLinks {
 			for _, r := range []*crm.Record{was, now} {

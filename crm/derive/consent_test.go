@@ -10,7 +10,8 @@ import (
 func TestBusiness_ConsentSummary(t *testing.T) {
 	fx := newFixture(t)
 	fx.mustAccept(fx.do("create contact/ana last_name=Silva account=acme", "create lead/bob last_name=Bobo",
-		"create consent/1 contact=ana purpose=newsletter given=2026-01-05T10:00:00Z", "create consent/2 contact=ana purpose=newsletter channel=phone given=2026-01-05T10:00:00Z",
+		"create consent/1 contact=ana purpose=newsletter given=2026-01-05T10:00:00Z",
+		"create consent/2 contact=ana purpose=newsletter channel=phone given=2026-01-05T10:00:00Z",
 		"create consent/3 lead=bob purpose=offers given=2026-01-05T10:00:00Z"))
 	fx.want("contact/ana", "consents=newsletter:email_newsletter:phone")
 	fx.want("lead/bob", "consents=offers:email")

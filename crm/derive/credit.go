@@ -31,7 +31,9 @@ func (x *quotaTracker) creditUsageOf(order *crm.Record) creditUsage {
 // releaseCredit releases any credit that the order no longer needs.
 func (x *quotaTracker) releaseCredit(change *orderChange) error {
 	previous, retained := x.creditUsageOf(change.was), crm.Value{}
-	sameLimit := !previous.limitID.IsZero() && x.order.link(change.was, "account") == x.order.link(change.now, "account") && x.siteOf(change.was) == x.siteOf(change.now)
+	sameLimit := !previous.limitID.IsZero() &&
+		x.order.link(change.was, "account") == x.order.link(change.now, "account") &&
+		x.siteOf(change.was) == x.siteOf(change.now)
 	if previous.limitID.IsZero() && x.inventoryPhase(change.now) == "" {
 		return nil
 	}
@@ -83,7 +85,10 @@ func (x *quotaTracker) owed(change *orderChange, limit *crm.Record) (crm.Value, 
 	if x.inventoryPhase(change.now) == "" || sum.IsNull() {
 		return crm.Value{}, nil
 	}
-	if invoice := x.order.entityNamed(x.Draft, "invoice"); invoice.compatibleField("paid") != nil && invoice.Field("order") != nil && invoice.Field("order").Kind == crm.Link && (change.was != nil || change.billingChanged) {
+	invoice := x.order.entityNamed(x.Draft, "invoice")
+	tracksPayments := invoice.compatibleField("paid") != nil &&
+		invoice.Field("order") != nil && invoice.Field("order").Kind == crm.Link
+	if tracksPayments && (change.was != nil || change.billingChanged) {
 		unpaid, replaced := times(sum, 0), false
 		for r, err := range x.Children(crm.Child{Entity: invoice.Entity, Field: invoice.Field("order")}, change.id) {
 			if err != nil {

@@ -22,7 +22,8 @@ func commonCurrency(currency string, amounts ...crm.Value) (string, error) {
 		case currency == "":
 			currency = c
 		default:
-			return "", &crm.Error{Code: crm.CodeInvalid, Item: "currency", Message: "amounts are in both " + currency + " and " + c + "; a document must use one currency"}
+			message := "amounts are in both " + currency + " and " + c + "; a document must use one currency"
+			return "", &crm.Error{Code: crm.CodeInvalid, Item: "currency", Message: message}
 		}
 	}
 	return currency, nil

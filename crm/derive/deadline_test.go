@@ -10,7 +10,8 @@ func TestBusiness_CalendarMovesOpenDeadlines(t *testing.T) {
 	fx := newSLAFixture(t)
 	fx.createTerritories("home", "north")
 	fx.setClock(15.5)
-	fx.mustAccept(fx.do("create account/far name=Far territory=north", "create case/open subject=1 account=far", "create case/answered subject=2 responded_at=1970-01-01T15:30:00Z",
+	fx.mustAccept(fx.do("create account/far name=Far territory=north",
+		"create case/open subject=1 account=far", "create case/answered subject=2 responded_at=1970-01-01T15:30:00Z",
 		"create case/pending subject=3 status=pending", "create case/closed subject=4 status=closed"))
 	const respondBy, resolveBy = "respond_by=1970-01-02T08:30:00.000Z", "resolve_by=1970-01-05T15:30:00.000Z"
 	fx.want("case/open", respondBy, resolveBy)

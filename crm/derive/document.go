@@ -194,7 +194,8 @@ func (calc *calculator) taxes(t *Totals, discountFactor number, included bool) *
 			divisor.Add(divisor, big.NewInt(r.n))
 		}
 		if divisor.Sign() <= 0 {
-			calc.err = cmp.Or(calc.err, error(&crm.Error{Code: crm.CodeInvalid, Item: "tax_rate", Message: fmt.Sprintf("a price cannot include a tax rate of %v%%", r.value())}))
+			message := fmt.Sprintf("a price cannot include a tax rate of %v%%", r.value())
+			calc.err = cmp.Or(calc.err, error(&crm.Error{Code: crm.CodeInvalid, Item: "tax_rate", Message: message}))
 			continue
 		}
 		taxable := calc.taxBases[r]

@@ -84,7 +84,10 @@ func TestDocument_Totals(t *testing.T) {
 		for _, x := range got.Taxes {
 			taxes = append(taxes, x.Rate.String()+": "+x.Amount.String())
 		}
-		gotValues := []string{joinValues(got.Amounts), got.Subtotal.String(), got.Discount.String(), got.Tax.String(), got.Total.String(), strings.Join(taxes, ", ")}
+		gotValues := []string{
+			joinValues(got.Amounts), got.Subtotal.String(), got.Discount.String(),
+			got.Tax.String(), got.Total.String(), strings.Join(taxes, ", "),
+		}
 		if want := []string{c.amounts, c.subtotal, c.discount, c.tax, c.total, c.taxes}; !slices.Equal(gotValues, want) {
 			t.Errorf("%s:\n got %q\nwant %q", name, gotValues, want)
 		}
@@ -101,6 +104,7 @@ func joinValues(values []crm.Value) string {
 
 func TestDocument_RejectsInvalidAmounts(t *testing.T) {
 	large := crm.DecimalValue(math.MaxInt64, 0, "EUR")
+	oneCentTooMuch := []Line{{Price: crm.DecimalValue(math.MaxInt64, 2, "EUR")}, {Price: parseDecimal(t, "0.01 EUR")}}
 	for name, c := range map[string]struct {
 		doc  Document
 		want string
@@ -109,7 +113,7 @@ func TestDocument_RejectsInvalidAmounts(t *testing.T) {
 		"line currency differs from header": {Document{Currency: "EUR", Lines: lines(t, "1 1_USD")}, "one currency"},
 		"freight currency differs":          {Document{Freight: parseDecimal(t, "1 USD"), Lines: lines(t, "1 1_EUR")}, "one currency"},
 		"line amount overflows":             {Document{Lines: []Line{{Price: large}}}, "too large"},
-		"sum overflows":                     {Document{Lines: []Line{{Price: crm.DecimalValue(math.MaxInt64, 2, "EUR")}, {Price: parseDecimal(t, "0.01 EUR")}}}, "too large"},
+		"sum overflows":                     {Document{Lines: oneCentTooMuch}, "too large"},
 		"included tax rate of -100%":        {Document{TaxIncluded: true, Lines: lines(t, "1 1_EUR - -100")}, "cannot include"},
 	} {
 		if _, err := c.doc.Totals(); crm.CodeOf(err) != crm.CodeInvalid || !strings.Contains(err.Error(), c.want) {
@@ -128,10 +132,16 @@ func TestDocument_PartsAddUp(t *testing.T) {
 		}
 		return crm.DecimalValue(r.Int64N(2*limit)-limit, uint8(r.IntN(int(scale)+1)), "")
 	}
+	taxRates := []crm.Value{{}, parseDecimal(t, "20"), parseDecimal(t, "5.5"), parseDecimal(t, "20.0")}
 	for range 5000 {
-		d := Document{Currency: []string{"EUR", "JPY", "TND", "CLF", ""}[r.IntN(5)], Discount: value(100, 4), TaxIncluded: r.IntN(2) == 0, Freight: value(1e6, 4)}
+		d := Document{
+			Currency:    []string{"EUR", "JPY", "TND", "CLF", ""}[r.IntN(5)],
+			Discount:    value(100, 4),
+			TaxIncluded: r.IntN(2) == 0,
+			Freight:     value(1e6, 4),
+		}
 		for range r.IntN(12) {
-			d.Lines = append(d.Lines, Line{value(1e4, 6), value(1e7, 9), value(100, 4), []crm.Value{{}, parseDecimal(t, "20"), parseDecimal(t, "5.5"), parseDecimal(t, "20.0")}[r.IntN(4)]})
+			d.Lines = append(d.Lines, Line{value(1e4, 6), value(1e7, 9), value(100, 4), taxRates[r.IntN(4)]})
 		}
 		got, err := d.Totals()
 		if err != nil {

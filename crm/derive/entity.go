@@ -41,15 +41,21 @@ func (e entity) isChildOf(name string) bool {
 }
 
 // requiredKinds gives the kind that Derive requires of each field. Unlisted fields must be numeric.
-var requiredKinds = map[string]crm.Kind{"currency": crm.Text, "tax_included": crm.Bool, "status": crm.Choice, "payment_status": crm.Choice,
+var requiredKinds = map[string]crm.Kind{
+	"currency": crm.Text, "tax_included": crm.Bool, "status": crm.Choice, "payment_status": crm.Choice,
 	"pipeline": crm.Choice, "stage": crm.Choice, "forecast_category": crm.Choice, "result": crm.Choice,
 	"name": crm.Text, "from_stage": crm.Choice, "to_stage": crm.Choice,
 	"kind": crm.Choice, "sentiment": crm.Choice, "converted_at": crm.Instant,
 	"book": crm.Choice, "base": crm.Text, "valid_from": crm.Date, "valid_until": crm.Date,
-	"priority": crm.Choice, "service_level": crm.Choice, "code": crm.Text, "hours": crm.Text, "holidays": crm.Text, "clock_changes": crm.Text, "time_zone": crm.Text,
-	"closed_at": crm.Instant, "responded_at": crm.Instant, "respond_by": crm.Instant, "resolve_by": crm.Instant, "paused_at": crm.Instant, "direction": crm.Choice, "from": crm.Choice,
-	"site": crm.Text, "approval": crm.Choice, "shortfall": crm.Text, "approval_reason": crm.Text, "condition": crm.Choice, "order_date": crm.Date, "shipped_date": crm.Date, "shipment_status": crm.Choice, "invoice_status": crm.Choice,
-	"escalated": crm.Bool, "done": crm.Bool, "repeat": crm.Choice, "due_date": crm.Date, "repeat_from": crm.Date, "repeat_until": crm.Date, "original_due_date": crm.Date, "at": crm.Instant}
+	"priority": crm.Choice, "service_level": crm.Choice, "code": crm.Text,
+	"hours": crm.Text, "holidays": crm.Text, "clock_changes": crm.Text, "time_zone": crm.Text,
+	"closed_at": crm.Instant, "responded_at": crm.Instant, "respond_by": crm.Instant, "resolve_by": crm.Instant,
+	"paused_at": crm.Instant, "direction": crm.Choice, "from": crm.Choice,
+	"site": crm.Text, "approval": crm.Choice, "shortfall": crm.Text, "approval_reason": crm.Text, "condition": crm.Choice,
+	"order_date": crm.Date, "shipped_date": crm.Date, "shipment_status": crm.Choice, "invoice_status": crm.Choice,
+	"escalated": crm.Bool, "done": crm.Bool, "repeat": crm.Choice, "due_date": crm.Date,
+	"repeat_from": crm.Date, "repeat_until": crm.Date, "original_due_date": crm.Date, "at": crm.Instant,
+}
 
 func (e entity) compatibleField(name string) *crm.Field {
 	if e.Entity == nil {
@@ -182,7 +188,8 @@ func reject(d *decide.Draft, e entity, r *crm.Record, err error) error {
 }
 
 func tooManyError(e entity, n int, parts string) *crm.Error {
-	return &crm.Error{Code: crm.CodeTooLarge, Item: e.Name, Message: fmt.Sprintf("the document would have %d %s, but the maximum is %d: create another document", n, parts, MaxLines)}
+	message := fmt.Sprintf("the document would have %d %s, but the maximum is %d: create another document", n, parts, MaxLines)
+	return &crm.Error{Code: crm.CodeTooLarge, Item: e.Name, Message: message}
 }
 
 // checkRequired returns an error for the first required field that is empty in r, or nil. Decide checks

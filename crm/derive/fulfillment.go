@@ -96,9 +96,13 @@ func (f fulfillmentKind) affectedLines(d *decide.Draft, line entity) (lines reco
 	if docLine.Entity == nil {
 		return lines, nil
 	}
+	lineChanged := func(was, now *crm.Record) bool {
+		return docLine.fieldsChanged(was, now, []string{"quantity"}) ||
+			docLine.link(was, "order_line") != docLine.link(now, "order_line")
+	}
 	for was, now := range d.Changes() {
 		switch {
-		case now.Entity == docLine.ID && (docLine.fieldsChanged(was, now, []string{"quantity"}) || docLine.link(was, "order_line") != docLine.link(now, "order_line")):
+		case now.Entity == docLine.ID && lineChanged(was, now):
 			lines.add(docLine.link(now, "order_line"), line, 0)
 			if was != nil {
 				lines.add(docLine.link(was, "order_line"), line, 0)

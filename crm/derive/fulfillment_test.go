@@ -13,7 +13,8 @@ import (
 func TestFulfillment_TracksOrderProgress(t *testing.T) {
 	fx := newInventoryFixture(t)
 	fx.mustAccept(fx.doAtSite("lisbon", orderOps("a", "confirmed", "brass=6", "rope=2")...))
-	fx.mustAccept(fx.doAtSite("lisbon", "create shipment/1 order=a status=ready shipped_date=2026-01-05", "create shipment_line/1 shipment=1 order_line=a1 quantity=4"))
+	fx.mustAccept(fx.doAtSite("lisbon", "create shipment/1 order=a status=ready shipped_date=2026-01-05",
+		"create shipment_line/1 shipment=1 order_line=a1 quantity=4"))
 	fx.want("order/a", "shipment_status=", "status=confirmed")
 	fx.want("order_line/a1", "shipped=0")
 	fx.mustAccept(fx.doAtSite("lisbon", "edit shipment/1 status=in_transit"))
@@ -21,7 +22,9 @@ func TestFulfillment_TracksOrderProgress(t *testing.T) {
 	fx.want("order/a", "shipment_status=partly", "status=confirmed", "shipped_date=")
 	fx.want("allocation/brass", "reserved=2", "shipped=4", "free=4")
 
-	fx.mustAccept(fx.doAtSite("lisbon", "create shipment/2 order=a status=in_transit shipped_date=2026-01-09", "create shipment_line/2 shipment=2 order_line=a1 quantity=2", "create shipment_line/3 shipment=2 order_line=a2 quantity=2"))
+	fx.mustAccept(fx.doAtSite("lisbon", "create shipment/2 order=a status=in_transit shipped_date=2026-01-09",
+		"create shipment_line/2 shipment=2 order_line=a1 quantity=2",
+		"create shipment_line/3 shipment=2 order_line=a2 quantity=2"))
 	fx.want("order/a", "shipment_status=all", "status=shipped", "shipped_date=2026-01-09")
 	fx.want("allocation/brass", "reserved=0", "shipped=6", "free=4")
 	fx.mustAccept(fx.doAtSite("lisbon", "edit shipment/2 status=failed"))
@@ -31,7 +34,9 @@ func TestFulfillment_TracksOrderProgress(t *testing.T) {
 	fx.want("order/a", "shipment_status=")
 	fx.want("allocation/brass", "reserved=6", "shipped=0")
 
-	fx.doAtSite("lisbon", "create invoice/i account=acme order=a invoice_date=2026-01-09", "create invoice_line/1 invoice=i order_line=a1 quantity=7") // a collision, but applied
+	// This is a collision, but it is applied.
+	fx.doAtSite("lisbon", "create invoice/i account=acme order=a invoice_date=2026-01-09",
+		"create invoice_line/1 invoice=i order_line=a1 quantity=7")
 	fx.want("order_line/a1", "invoiced=7")
 	fx.want("order/a", "invoice_status=too_much")
 	fx.mustAccept(fx.do("edit invoice_line/1 quantity=6"))
@@ -42,7 +47,9 @@ func TestFulfillment_TracksOrderProgress(t *testing.T) {
 
 func TestFulfillment_MovingLineUpdatesOrder(t *testing.T) {
 	fx := newFixture(t)
-	fx.mustAccept(fx.do("create order/a account=acme order_date=2026-01-05", "create order_line/1 order=a quantity=3 shipped=3", "create order_line/2 order=a quantity=1", "create order/b account=acme order_date=2026-01-05"))
+	fx.mustAccept(fx.do("create order/a account=acme order_date=2026-01-05",
+		"create order_line/1 order=a quantity=3 shipped=3", "create order_line/2 order=a quantity=1",
+		"create order/b account=acme order_date=2026-01-05"))
 	fx.want("order/a", "shipment_status=partly")
 	fx.mustAccept(fx.do("edit order_line/2 order=b"))
 	fx.want("order/a", "shipment_status=all")
@@ -51,7 +58,8 @@ func TestFulfillment_MovingLineUpdatesOrder(t *testing.T) {
 // An imported shipped quantity is kept until a shipment line refers to the order line.
 func TestFulfillment_KeepsEnteredQuantity(t *testing.T) {
 	fx := newFixture(t)
-	fx.mustAccept(fx.do("create order/a account=acme order_date=2026-01-05 status=shipped shipped_date=2026-01-07", "create order_line/1 order=a quantity=3", "create shipment/1 order=a status=in_transit carrier=CTT"))
+	fx.mustAccept(fx.do("create order/a account=acme order_date=2026-01-05 status=shipped shipped_date=2026-01-07",
+		"create order_line/1 order=a quantity=3", "create shipment/1 order=a status=in_transit carrier=CTT"))
 	fx.want("order/a", "status=shipped", "shipped_date=2026-01-07", "shipment_status=")
 	fx.mustAccept(fx.do("edit order_line/1 shipped=2"))
 	fx.want("order_line/1", "shipped=2")
@@ -66,7 +74,8 @@ func TestFulfillment_KeepsEnteredQuantity(t *testing.T) {
 func TestFulfillment_UnapprovedOrderCannotShip(t *testing.T) {
 	fx := newInventoryFixture(t)
 	fx.mustAccept(fx.doAtSite("lisbon", orderOps("a", "confirmed", "brass=12")...))
-	fx.wantRejected(fx.do("create shipment/1 order=a status=in_transit", "create shipment_line/1 shipment=1 order_line=a1 quantity=12"), crm.CodeApproval, "cannot be shipped")
+	out := fx.do("create shipment/1 order=a status=in_transit", "create shipment_line/1 shipment=1 order_line=a1 quantity=12")
+	fx.wantRejected(out, crm.CodeApproval, "cannot be shipped")
 }
 
 // documentStatuses lists the possible statuses of the documents that fulfill order lines.
@@ -84,17 +93,24 @@ func (sim *simulation) fulfill(*rapid.T) {
 		if doc == "invoice" {
 			ops[0] += " account=acme invoice_date=1970-01-01"
 		}
-		sim.doAtRandomSite(append(ops, fmt.Sprintf("create %s/%s %s=%s order_line=%s quantity=%s", line, sim.newAlias(line), doc, name, parent, sim.quantity()))...)
+		createLine := fmt.Sprintf("create %s/%s %s=%s order_line=%s quantity=%s",
+			line, sim.newAlias(line), doc, name, parent, sim.quantity())
+		sim.doAtRandomSite(append(ops, createLine)...)
 	case "status":
 		sim.doAtRandomSite("edit " + sim.pick(doc) + " status=" + sim.oneOf(documentStatuses[doc]...))
 	case "line":
-		sim.doAtRandomSite("edit " + sim.pick(line) + " " + sim.oneOf("quantity="+sim.quantity(), "order_line="+strings.TrimPrefix(sim.pick("order_line"), "order_line/")))
+		target := sim.pick(line)
+		change := sim.oneOf("quantity="+sim.quantity(), "order_line="+strings.TrimPrefix(sim.pick("order_line"), "order_line/"))
+		sim.doAtRandomSite("edit " + target + " " + change)
 	}
 }
 
 // checkFulfillment compares the quantities and statuses of orders with the actual shipments and invoices.
 func (chk *checker) checkFulfillment() {
-	for _, f := range []struct{ doc, sum, status, activeStatuses string }{{"shipment", "shipped", "shipment_status", "in_transit delivered"}, {"invoice", "invoiced", "invoice_status", "draft issued"}} {
+	for _, f := range []struct{ doc, sum, status, activeStatuses string }{
+		{"shipment", "shipped", "shipment_status", "in_transit delivered"},
+		{"invoice", "invoiced", "invoice_status", "draft issued"},
+	} {
 		sums := map[crm.RecordID]crm.Value{}
 		chk.forEach(f.doc+"_line", func(l *crm.Record) {
 			parent, line := chk.get(f.doc, chk.value(l, f.doc).Link()), chk.value(l, "order_line").Link()

@@ -25,7 +25,8 @@ func (e entity) keepImportedTotals(d *decide.Draft, r *crm.Record, line entity, 
 		}
 		if order > 0 || wasComplete {
 			name := strings.TrimSpace(strings.ReplaceAll(e.Name, "_", " ") + " " + e.TitleOf(r))
-			return d.Hold(r, name+" is issued, and this line does not fit in its imported total; correct the line, or undo the import of the document and correct its total")
+			return d.Hold(r, name+" is issued, and this line does not fit in its imported total; "+
+				"correct the line, or undo the import of the document and correct its total")
 		}
 	}
 	for i, v := range []crm.Value{t.Subtotal, t.Discount, t.Tax} {

@@ -28,7 +28,8 @@ func applyMessages(d *decide.Draft) error {
 			continue
 		}
 		switch {
-		case from == "company" && (!d.IsImport() || d.SetByOp(now, e.FieldByID(crm.FieldCreatedAt))): // an imported message without created_at has no known time
+		// An imported message without created_at has no known time.
+		case from == "company" && (!d.IsImport() || d.SetByOp(now, e.FieldByID(crm.FieldCreatedAt))):
 			caseEntity.recordResponse(d, c, now.Value(crm.FieldCreatedAt))
 		case from == "customer" && caseState(caseEntity.value(c, "status").Str()) == "waits":
 			caseEntity.setIfValid(d, c, "status", crm.ChoiceValue("assigned"))

@@ -43,33 +43,48 @@ func TestBusiness_OptOutsAndConsentsFollowThePerson(t *testing.T) {
 	}{
 		{"merged record opted out", "edit contact/a do_not_call=true; edit contact/b do_not_call=false", []string{"merge contact/a b"}, "do_not_call=true"},
 		{"survivor opted out", "edit contact/a do_not_call=false; edit contact/b do_not_call=true", []string{"merge contact/a b"}, "do_not_call=true"},
-		{"merge picks the merged record's false", "edit contact/a do_not_call=false; edit contact/b do_not_call=true", []string{"edit contact/b do_not_call=false; merge contact/a b"}, "do_not_call=true"},
-		{"merge picks the survivor's false", "edit contact/a do_not_call=true", []string{"edit contact/b do_not_call=false; merge contact/a b"}, "do_not_call=true"},
+		{"merge picks the merged record's false", "edit contact/a do_not_call=false; edit contact/b do_not_call=true",
+			[]string{"edit contact/b do_not_call=false; merge contact/a b"}, "do_not_call=true"},
+		{"merge picks the survivor's false", "edit contact/a do_not_call=true",
+			[]string{"edit contact/b do_not_call=false; merge contact/a b"}, "do_not_call=true"},
 		{"opt-out and merge", "edit contact/b do_not_call=false", []string{"edit contact/a do_not_call=true", "merge contact/a b"}, "do_not_call=true"},
-		{"survivor's opt-out cleared", "edit contact/a do_not_call=true; edit contact/b do_not_call=true", []string{"edit contact/b do_not_call=false", "merge contact/a b"}, "do_not_call=true"},
-		{"merged record's opt-out cleared", "edit contact/a do_not_call=true; edit contact/b do_not_call=true", []string{"edit contact/a do_not_call=false", "merge contact/a b"}, "do_not_call=true"},
+		{"survivor's opt-out cleared", "edit contact/a do_not_call=true; edit contact/b do_not_call=true",
+			[]string{"edit contact/b do_not_call=false", "merge contact/a b"}, "do_not_call=true"},
+		{"merged record's opt-out cleared", "edit contact/a do_not_call=true; edit contact/b do_not_call=true",
+			[]string{"edit contact/a do_not_call=false", "merge contact/a b"}, "do_not_call=true"},
 		{"only opt-out cleared", "edit contact/a do_not_call=true", []string{"edit contact/a do_not_call=false", "merge contact/a b"}, "do_not_call=false"},
 		{"concurrent edits", "edit contact/b title=CEO", []string{"edit contact/b do_not_call=true", "edit contact/b do_not_call=false"}, "do_not_call=true"},
-		{"opt-out repeated and cleared", "edit contact/b do_not_call=true", []string{"edit contact/b do_not_call=true", "edit contact/b do_not_call="}, "do_not_call=true"},
+		{"opt-out repeated and cleared", "edit contact/b do_not_call=true",
+			[]string{"edit contact/b do_not_call=true", "edit contact/b do_not_call="}, "do_not_call=true"},
 		{"opt-out cleared by a user who saw it", "edit contact/b do_not_call=true", []string{"edit contact/b do_not_call=false"}, "do_not_call=false"},
 		{"concurrent fills", "edit contact/b title=CEO", []string{"fill contact/b do_not_call=true", "fill contact/b do_not_call=false"}, "do_not_call=true"},
-		{"conversion", "edit lead/l has_opted_out_of_email=true; edit contact/b has_opted_out_of_email=false", []string{convert}, "has_opted_out_of_email=true"},
+		{"conversion", "edit lead/l has_opted_out_of_email=true; edit contact/b has_opted_out_of_email=false",
+			[]string{convert}, "has_opted_out_of_email=true"},
 		{"conversion into a contact who opted out", "edit lead/l do_not_call=false; edit contact/b do_not_call=true", []string{convert}, "do_not_call=true"},
 		{"opt-out and conversion", "edit contact/b do_not_call=false", []string{"edit lead/l do_not_call=true", convert}, "do_not_call=true"},
 		{"conversion and an edit of the contact", "edit lead/l do_not_call=true", []string{"edit contact/b do_not_call=false", convert}, "do_not_call=true"},
-		{"opt-out, conversion and merge", "edit contact/b do_not_call=false", []string{"edit lead/l do_not_call=true", "fill lead/l converted_contact=a", "merge contact/a b"}, "do_not_call=true"},
+		{"opt-out, conversion and merge", "edit contact/b do_not_call=false",
+			[]string{"edit lead/l do_not_call=true", "fill lead/l converted_contact=a", "merge contact/a b"}, "do_not_call=true"},
 
 		{"consent of a lead", "create consent/1 lead=l purpose=news given=" + january, []string{convert}, "consents=news:email"},
-		{"consent and conversion", "edit contact/b title=CEO", []string{"create consent/1 lead=l purpose=news given=" + january, convert}, "consents=news:email"},
+		{"consent and conversion", "edit contact/b title=CEO",
+			[]string{"create consent/1 lead=l purpose=news given=" + january, convert}, "consents=news:email"},
 		{"withdrawal and conversion", "create consent/1 lead=l purpose=news given=" + january + "; create consent/2 contact=b purpose=news given=" + january,
 			[]string{"edit consent/1 withdrawn=" + february, convert}, "consents="},
 		{"withdrawal and merge", "create consent/1 contact=a purpose=News given=" + january + "; create consent/2 contact=b purpose=news given=" + january,
 			[]string{"edit consent/1 withdrawn=" + february, "merge contact/a b"}, "consents="},
-		{"consent given after the withdrawal", "create consent/1 contact=a purpose=news given=" + january + " withdrawn=" + january + "; create consent/2 contact=b purpose=news given=" + february,
+		{"consent given after the withdrawal",
+			"create consent/1 contact=a purpose=news given=" + january + " withdrawn=" + january +
+				"; create consent/2 contact=b purpose=news given=" + february,
 			[]string{"merge contact/a b"}, "consents=news:email"},
-		{"withdrawal for any channel", "create consent/1 contact=a purpose=news channel=any given=" + january + " withdrawn=" + february + "; create consent/2 contact=b purpose=news given=" + january +
-			"; create consent/3 contact=b purpose=offers given=" + january, []string{"merge contact/a b"}, "consents=offers:email"},
-		{"withdrawal for one channel", "create consent/1 contact=a purpose=news given=" + january + " withdrawn=" + february + "; create consent/2 contact=b purpose=news channel=any given=" + january,
+		{"withdrawal for any channel",
+			"create consent/1 contact=a purpose=news channel=any given=" + january + " withdrawn=" + february +
+				"; create consent/2 contact=b purpose=news given=" + january +
+				"; create consent/3 contact=b purpose=offers given=" + january,
+			[]string{"merge contact/a b"}, "consents=offers:email"},
+		{"withdrawal for one channel",
+			"create consent/1 contact=a purpose=news given=" + january + " withdrawn=" + february +
+				"; create consent/2 contact=b purpose=news channel=any given=" + january,
 			[]string{"merge contact/a b"}, "consents=news:phone_news:post_news:sms"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
@@ -105,7 +120,8 @@ func TestBusiness_EarlierWithdrawalWins(t *testing.T) {
 func TestBusiness_UnmergeSeparatesOptOutsAndConsents(t *testing.T) {
 	fx := newFixture(t)
 	fx.mustAccept(fx.do("create contact/a last_name=A do_not_call=true", "create contact/b last_name=B do_not_call=false",
-		"create consent/1 contact=a purpose=news given=2026-01-01T00:00:00Z withdrawn=2026-02-01T00:00:00Z", "create consent/2 contact=a purpose=offers given=2026-01-01T00:00:00Z",
+		"create consent/1 contact=a purpose=news given=2026-01-01T00:00:00Z withdrawn=2026-02-01T00:00:00Z",
+		"create consent/2 contact=a purpose=offers given=2026-01-01T00:00:00Z",
 		"create consent/3 contact=b purpose=news given=2026-01-01T00:00:00Z"))
 	seen := fx.headRev()
 	fx.merge("contact", "a", "b")
@@ -118,7 +134,8 @@ func TestBusiness_UnmergeSeparatesOptOutsAndConsents(t *testing.T) {
 
 func TestBusiness_ConsentLeavesTheContactWithItsUnmergedLead(t *testing.T) {
 	fx := newFixture(t)
-	fx.mustAccept(fx.do("create lead/a last_name=A", "create lead/b last_name=B", "create contact/c last_name=B account=acme", "create consent/1 lead=a purpose=news given=2026-01-01T00:00:00Z"))
+	fx.mustAccept(fx.do("create lead/a last_name=A", "create lead/b last_name=B", "create contact/c last_name=B account=acme",
+		"create consent/1 lead=a purpose=news given=2026-01-01T00:00:00Z"))
 	fx.merge("lead", "a", "b")
 	fx.mustAccept(fx.do("edit lead/b converted_account=acme converted_contact=c"))
 	fx.want("contact/c", "consents=news:email")

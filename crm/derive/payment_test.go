@@ -49,7 +49,11 @@ func TestPayment_HasTheAccountOfItsInvoice(t *testing.T) {
 	fx.wantPaymentOn("p", "bolt")
 	fx.wantRejected(fx.do("create payment/q payment_date=2026-01-07 amount=1_EUR"), crm.CodeRequired, "an account or an invoice")
 	fx.wantRejected(fx.do("create payment/q invoice=missing payment_date=2026-01-07 amount=1_EUR"), crm.CodeNotFound, "no record")
-	for _, op := range []string{"create payment/q account=acme invoice=b payment_date=2026-01-07 amount=1_EUR", "edit payment/p invoice=i", "edit payment/p account=acme"} {
+	for _, op := range []string{
+		"create payment/q account=acme invoice=b payment_date=2026-01-07 amount=1_EUR",
+		"edit payment/p invoice=i",
+		"edit payment/p account=acme",
+	} {
 		fx.wantRejected(fx.do(op), crm.CodeInvariant, "same account")
 	}
 	fx.mustAccept(fx.do("edit account/bolt territory=north"))
@@ -65,7 +69,8 @@ func TestPayment_HasTheAccountOfItsInvoice(t *testing.T) {
 
 func TestPayment_AllocatedOfflineToAnInvoiceThatMoved(t *testing.T) {
 	fx := newPaymentFixture(t)
-	fx.mustAccept(fx.do("create invoice/draft account=acme invoice_date=2026-01-05 total=100_EUR", "create payment/p account=acme invoice=draft payment_date=2026-01-07 amount=40_EUR"))
+	fx.mustAccept(fx.do("create invoice/draft account=acme invoice_date=2026-01-05 total=100_EUR",
+		"create payment/p account=acme invoice=draft payment_date=2026-01-07 amount=40_EUR"))
 	fx.wantRejected(fx.do("edit invoice/draft account=bolt"), crm.CodeInvariant, "same account")
 	if out := fx.doAtSite("lisbon", "edit invoice/draft account=bolt"); out.Kind != crm.Merged || out.Code != crm.CodeInvariant {
 		t.Errorf("got %v %s, want a collision", out.Kind, out.Code)

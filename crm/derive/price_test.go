@@ -13,8 +13,12 @@ import (
 func TestFillPrices(t *testing.T) {
 	fx := newFixture(t)
 	fx.mustAccept(fx.do("create price_book/dealers name=Dealers", "create price_book/schools name=Schools"))
-	fx.mustAccept(fx.do("create product/net code=NET name=Net unit_price=9_EUR", "create price/1 product=net price=10_EUR valid_from=2026-01-01", "create price/2 product=net price=11_EUR valid_from=2026-06-01",
-		"create price/3 product=net price=12_USD", "create price/4 product=net book=Dealers price=8_EUR valid_until=2026-12-31", "create price/5 product=net book=Dealers price=7_EUR min_quantity=100",
+	fx.mustAccept(fx.do("create product/net code=NET name=Net unit_price=9_EUR",
+		"create price/1 product=net price=10_EUR valid_from=2026-01-01",
+		"create price/2 product=net price=11_EUR valid_from=2026-06-01",
+		"create price/3 product=net price=12_USD",
+		"create price/4 product=net book=Dealers price=8_EUR valid_until=2026-12-31",
+		"create price/5 product=net book=Dealers price=7_EUR min_quantity=100",
 		"create account/dealer name=Dealer price_book=dealers currency=EUR", "create order/there account=dealer order_date=2026-03-01"))
 	fx.mustAccept(fx.do("create exchange_rate/1 base=EUR currency=JPY valid_from=2025-01-01 rate=160.5"))
 	order := func(fields string) string { return "create order/o currency=EUR " + fields }

@@ -129,7 +129,8 @@ func (x *quotaTracker) collectChanges() error {
 		case "order":
 			err = x.collectOrder(was, now)
 		case "order_line":
-			if e.fieldsChanged(was, now, []string{"quantity", "shipped"}) || e.link(was, "product") != e.link(now, "product") || e.parent(was) != e.parent(now) {
+			quantitiesChanged := e.fieldsChanged(was, now, []string{"quantity", "shipped"})
+			if quantitiesChanged || e.link(was, "product") != e.link(now, "product") || e.parent(was) != e.parent(now) {
 				change := x.orderChange(e.parent(now))
 				change.lines = append(change.lines, &lineDemand{line: now})
 				if was != nil {
@@ -337,7 +338,9 @@ func (x *quotaTracker) updateAvailable() error {
 		available := e.available(now)
 		x.Set(now, e.Field("free").ID, available)
 		if available.Int() < 0 && was != nil && !slices.Contains(x.transferredQuotas, now.ID) && crm.Compare(e.capacity(now), e.capacity(was)) < 0 {
-			return x.Refuse(&crm.Error{Code: crm.CodeGuard, Item: e.Name, Message: fmt.Sprintf("%s has reserved or used %v more than the new amount; cancel orders first, or reduce the amount by less", e.value(now, "site"), times(available, -1))})
+			message := fmt.Sprintf("%s has reserved or used %v more than the new amount; "+
+				"cancel orders first, or reduce the amount by less", e.value(now, "site"), times(available, -1))
+			return x.Refuse(&crm.Error{Code: crm.CodeGuard, Item: e.Name, Message: message})
 		}
 	}
 	return nil

@@ -30,7 +30,9 @@ func TestEscrow_Invariants(t *testing.T) {
 	base := newInventoryFixture(t)
 	base.mustAccept(base.do("create product/old code=OLD name=Sextant", "create account/bolt name=Bolt"))
 	base.mustAccept(base.do("create allocation/porto site=porto product=brass granted=5", "create allocation/old site=lisbon product=old granted=3",
-		"create credit_limit/acme site=lisbon account=acme granted=100_EUR", "create credit_limit/all site=lisbon granted=50_EUR", "create credit_limit/porto site=porto granted=80_EUR"))
+		"create credit_limit/acme site=lisbon account=acme granted=100_EUR",
+		"create credit_limit/all site=lisbon granted=50_EUR",
+		"create credit_limit/porto site=porto granted=80_EUR"))
 	if err := base.db.Close(); err != nil {
 		t.Fatal(err)
 	}
@@ -105,9 +107,11 @@ func (sim *simulation) status() string {
 
 func (sim *simulation) createOrder(*rapid.T) {
 	name, currency := sim.newAlias("order"), sim.oneOf("EUR", "EUR", "EUR", "USD")
-	ops := []string{fmt.Sprintf("create order/%s account=%s order_date=%s status=%s", name, sim.oneOf("acme", "bolt"), sim.oneOf("1970-01-01", "1970-01-03", "1969-12-31"), sim.status())}
+	account, date := sim.oneOf("acme", "bolt"), sim.oneOf("1970-01-01", "1970-01-03", "1969-12-31")
+	ops := []string{fmt.Sprintf("create order/%s account=%s order_date=%s status=%s", name, account, date, sim.status())}
 	for range rapid.IntRange(0, 2).Draw(sim.rapid, "lines") {
-		ops = append(ops, fmt.Sprintf("create order_line/%s order=%s product=%s quantity=%s unit_price=%s_%s", sim.newAlias("order_line"), name, sim.product(), sim.quantity(), sim.oneOf("1", "10"), currency))
+		ops = append(ops, fmt.Sprintf("create order_line/%s order=%s product=%s quantity=%s unit_price=%s_%s",
+			sim.newAlias("order_line"), name, sim.product(), sim.quantity(), sim.oneOf("1", "10"), currency))
 	}
 	sim.doAtRandomSite(ops...)
 }
@@ -145,7 +149,10 @@ func (sim *simulation) editOrder(*rapid.T) {
 }
 
 func (sim *simulation) deleteOrRestore(*rapid.T) {
-	sim.doAtRandomSite(sim.oneOf("delete", "restore") + " " + sim.pick(sim.oneOf("order", "order_line", "invoice", "payment", "return_order", "return_order_line", "shipment", "shipment_line", "invoice_line")))
+	verb := sim.oneOf("delete", "restore")
+	entity := sim.oneOf("order", "order_line", "invoice", "payment", "return_order", "return_order_line",
+		"shipment", "shipment_line", "invoice_line")
+	sim.doAtRandomSite(verb + " " + sim.pick(entity))
 }
 
 func (sim *simulation) editQuota(*rapid.T) {
@@ -162,11 +169,16 @@ func (sim *simulation) editQuota(*rapid.T) {
 
 func (sim *simulation) createInvoiceOrPayment(*rapid.T) {
 	if sim.oneOf("invoice", "payment") == "payment" {
-		sim.doAtRandomSite(fmt.Sprintf("create payment/%s invoice=%s payment_date=1970-01-01 amount=%s", sim.newAlias("payment"), strings.TrimPrefix(sim.pick("invoice"), "invoice/"), sim.oneOf("5_EUR", "40_EUR")))
+		name := sim.newAlias("payment")
+		invoice := strings.TrimPrefix(sim.pick("invoice"), "invoice/")
+		amount := sim.oneOf("5_EUR", "40_EUR")
+		sim.doAtRandomSite(fmt.Sprintf("create payment/%s invoice=%s payment_date=1970-01-01 amount=%s", name, invoice, amount))
 		return
 	}
 	order := strings.TrimPrefix(sim.pick("order"), "order/")
-	sim.doAtRandomSite(fmt.Sprintf("create invoice/%s account=acme order=%s invoice_date=1970-01-01 status=issued total=50_EUR", sim.newAlias("invoice"), order))
+	op := fmt.Sprintf("create invoice/%s account=acme order=%s invoice_date=1970-01-01 status=issued total=50_EUR",
+		sim.newAlias("invoice"), order)
+	sim.doAtRandomSite(op)
 }
 
 func (sim *simulation) editReturn(*rapid.T) {
@@ -176,7 +188,8 @@ func (sim *simulation) editReturn(*rapid.T) {
 		sim.doAtRandomSite("create return_order/" + sim.newAlias("return_order") + " order=" + order)
 	case "line":
 		to := strings.TrimPrefix(sim.pick("return_order"), "return_order/")
-		sim.doAtRandomSite(fmt.Sprintf("create return_order_line/%s return_order=%s product=%s quantity=%s condition=%s", sim.newAlias("return_order_line"), to, sim.product(), sim.quantity(), sim.oneOf("good", "damaged")))
+		sim.doAtRandomSite(fmt.Sprintf("create return_order_line/%s return_order=%s product=%s quantity=%s condition=%s",
+			sim.newAlias("return_order_line"), to, sim.product(), sim.quantity(), sim.oneOf("good", "damaged")))
 	case "receive":
 		sim.doAtRandomSite("edit " + sim.pick("return_order") + " status=received")
 	case "edit":
@@ -274,7 +287,8 @@ func (chk *checker) addOrderLine(l *crm.Record) {
 	if l.Deleted || order.Deleted {
 		return
 	}
-	id, status, product := derive.AllocationID(chk.value(order, "site").Str(), chk.value(l, "product").Link()), chk.value(order, "status").Str(), chk.value(l, "product").Link()
+	status, product := chk.value(order, "status").Str(), chk.value(l, "product").Link()
+	id := derive.AllocationID(chk.value(order, "site").Str(), product)
 	chk.add(id.String()+" held", chk.value(l, "held"))
 	out, quantity := chk.value(l, "shipped"), chk.value(l, "quantity")
 	if (status == "shipped" || status == "invoiced") && crm.Compare(out, quantity) < 0 {
@@ -284,7 +298,8 @@ func (chk *checker) addOrderLine(l *crm.Record) {
 		chk.add(order.ID.String()+product.String(), out)
 	}
 	a := chk.get("allocation", id)
-	if a != nil && !a.Deleted && status == "confirmed" && quantity.Int() > 0 && crm.Compare(chk.value(l, "held"), quantity) < 0 && chk.value(order, "approval").IsNull() {
+	needsStock := a != nil && !a.Deleted && status == "confirmed" && quantity.Int() > 0
+	if needsStock && crm.Compare(chk.value(l, "held"), quantity) < 0 && chk.value(order, "approval").IsNull() {
 		chk.rapid.Errorf("an order has a shortfall but no approval status")
 	}
 }

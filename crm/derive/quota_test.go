@@ -17,7 +17,8 @@ import (
 // "brass" and 4 of "rope".
 func newInventoryFixture(t testing.TB) *fixture {
 	fx := newFixture(t)
-	fx.mustAccept(fx.do("create site/lisbon name=lisbon", "create site/porto name=porto", "create product/brass code=BRASS name=Sextant", "create product/rope code=ROPE name=Rope"))
+	fx.mustAccept(fx.do("create site/lisbon name=lisbon", "create site/porto name=porto",
+		"create product/brass code=BRASS name=Sextant", "create product/rope code=ROPE name=Rope"))
 	fx.mustAccept(fx.do("create allocation/brass site=lisbon product=brass granted=10", "create allocation/rope site=lisbon product=rope granted=4"))
 	return fx
 }
@@ -82,8 +83,10 @@ func TestEscrow_OrderReservesInventory(t *testing.T) {
 // reassigns it.
 func TestEscrow_OrderUsesItsOwnSite(t *testing.T) {
 	fx := newInventoryFixture(t)
-	fx.mustAccept(fx.do("create allocation/porto site=porto product=brass granted=5", "create credit_limit/lisbon site=lisbon granted=100_EUR", "create credit_limit/porto site=porto granted=100_EUR"))
-	fx.mustAccept(fx.doAtSite("lisbon", "create order/a account=acme order_date=1970-01-01 status=confirmed", "create order_line/1 order=a product=brass quantity=4 unit_price=10_EUR"))
+	fx.mustAccept(fx.do("create allocation/porto site=porto product=brass granted=5",
+		"create credit_limit/lisbon site=lisbon granted=100_EUR", "create credit_limit/porto site=porto granted=100_EUR"))
+	fx.mustAccept(fx.doAtSite("lisbon", "create order/a account=acme order_date=1970-01-01 status=confirmed",
+		"create order_line/1 order=a product=brass quantity=4 unit_price=10_EUR"))
 	fx.mustAccept(fx.doAtSite("porto", "edit order_line/1 quantity=5", "edit order/a site=porto"))
 	fx.want("order/a", "site=lisbon")
 	fx.want("allocation/brass", "reserved=5")
@@ -200,7 +203,9 @@ func TestEscrow_Returns(t *testing.T) {
 	fx := newInventoryFixture(t)
 	fx.mustAccept(fx.do("create allocation/porto site=porto product=brass granted=0"))
 	fx.mustAccept(fx.doAtSite("lisbon", orderOps("a", "confirmed", "brass=10")...))
-	fx.mustAccept(fx.doAtSite("lisbon", "create return_order/r order=a", "create return_order_line/1 return_order=r product=brass quantity=3", "create return_order_line/2 return_order=r product=brass quantity=1 condition=damaged"))
+	fx.mustAccept(fx.doAtSite("lisbon", "create return_order/r order=a",
+		"create return_order_line/1 return_order=r product=brass quantity=3",
+		"create return_order_line/2 return_order=r product=brass quantity=1 condition=damaged"))
 	fx.wantRejected(fx.do("edit return_order/r status=received"), crm.CodeInvariant, "would be returned than was shipped")
 	fx.mustAccept(fx.doAtSite("lisbon", "edit order/a status=shipped"))
 	fx.mustAccept(fx.doAtSite("porto", "edit return_order/r status=received"))
@@ -270,7 +275,8 @@ func TestEscrow_Merged(t *testing.T) {
 	fx := newInventoryFixture(t)
 	fx.mustAccept(fx.do("create product/old code=OLD name=Sextant", "create account/twin name=Acme"))
 	fx.mustAccept(fx.do("create allocation/old site=lisbon product=old granted=5", "create credit_limit/twin site=lisbon account=twin granted=100_EUR"))
-	fx.mustAccept(fx.doAtSite("lisbon", "create order/a account=twin order_date=1970-01-01 status=confirmed total=80_EUR", "create order_line/1 order=a product=old quantity=5"))
+	fx.mustAccept(fx.doAtSite("lisbon", "create order/a account=twin order_date=1970-01-01 status=confirmed total=80_EUR",
+		"create order_line/1 order=a product=old quantity=5"))
 	fx.merge("product", "old", "brass")
 	fx.want("allocation/brass", "granted=15", "reserved=5", "free=10")
 	fx.want("allocation/old", "granted=0", "reserved=0")
@@ -314,10 +320,12 @@ func TestEscrow_OrderForMergedProduct(t *testing.T) {
 // Imported orders that predate the allocation do not use it.
 func TestEscrow_HistoricalOrdersReserveNothing(t *testing.T) {
 	fx := newInventoryFixture(t)
-	fx.mustAccept(fx.doAtSite("lisbon", "create order/a account=acme order_date=1969-12-31 status=shipped", "create order_line/1 order=a product=brass quantity=99"))
+	fx.mustAccept(fx.doAtSite("lisbon", "create order/a account=acme order_date=1969-12-31 status=shipped",
+		"create order_line/1 order=a product=brass quantity=99"))
 	fx.want("order/a", "approval=")
 	fx.want("allocation/brass", "free=10")
-	fx.mustAccept(fx.doAtSite("lisbon", "create order/b account=acme order_date=1969-12-31 status=confirmed", "create order_line/2 order=b product=brass quantity=99"))
+	fx.mustAccept(fx.doAtSite("lisbon", "create order/b account=acme order_date=1969-12-31 status=confirmed",
+		"create order_line/2 order=b product=brass quantity=99"))
 	fx.want("order/b", "approval=waiting")
 }
 
@@ -325,7 +333,8 @@ func TestEscrow_HistoricalOrdersReserveNothing(t *testing.T) {
 func TestEscrow_ShippedAfterTheGrant(t *testing.T) {
 	fx := newInventoryFixture(t)
 	fx.mustAccept(fx.do("create product/tar code=TAR name=Tar"))
-	fx.mustAccept(fx.doAtSite("lisbon", "create order/b account=acme order_date=1969-12-31 status=confirmed", "create order_line/2 order=b product=tar quantity=6"))
+	fx.mustAccept(fx.doAtSite("lisbon", "create order/b account=acme order_date=1969-12-31 status=confirmed",
+		"create order_line/2 order=b product=tar quantity=6"))
 	fx.mustAccept(fx.do("create allocation/tar site=lisbon product=tar granted=10"))
 	fx.mustAccept(fx.doAtSite("lisbon", "edit order/b status=shipped"))
 	fx.want("allocation/tar", "shipped=6", "free=4")

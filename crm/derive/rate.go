@@ -40,13 +40,16 @@ func validateRates(d *decide.Draft) error {
 		case missing != nil:
 			return d.Refuse(missing)
 		case !money.IsCurrency(e.value(now, "base").Str()) || !money.IsCurrency(e.value(now, "currency").Str()):
-			return fail(crm.CodeInvalid, "invalid currency pair %v and %v: use three-letter upper-case codes, such as USD", e.value(now, "base"), e.value(now, "currency"))
+			return fail(crm.CodeInvalid, "invalid currency pair %v and %v: use three-letter upper-case codes, such as USD",
+				e.value(now, "base"), e.value(now, "currency"))
 		case x.Base == x.Currency:
 			return fail(crm.CodeInvalid, "1 %s is always 1 %s; choose two different currencies", x.Base, x.Currency)
 		case rateID(x) != now.ID:
 			return fail(crm.CodeInvalid, "the ID of a rate is derived from its currencies and date: it must be %s", rateID(x))
 		case !x.Valid():
-			return fail(crm.CodeInvalid, "invalid rate %v: enter the amount of %s per 1 %s as a positive number with at most 9 digits", x.Rate, x.Currency, x.Base)
+			return fail(crm.CodeInvalid,
+				"invalid rate %v: enter the amount of %s per 1 %s as a positive number with at most 9 digits",
+				x.Rate, x.Currency, x.Base)
 		}
 	}
 	return nil

@@ -94,8 +94,11 @@ func (x *quotaTracker) releaseLine(change *orderChange, demand *lineDemand) erro
 	}
 	previous := x.allocationUsageOf(order, was)
 	held := crm.Value{}
-	if !previous.allocationID.IsZero() && (previous.allocationID == AllocationID(x.siteOf(change.now), x.line.link(demand.line, "product")) || x.line.redirectedByMerge(was, demand.line, "product")) {
-		held = x.line.value(was, "held")
+	if !previous.allocationID.IsZero() {
+		currentID := AllocationID(x.siteOf(change.now), x.line.link(demand.line, "product"))
+		if previous.allocationID == currentID || x.line.redirectedByMerge(was, demand.line, "product") {
+			held = x.line.value(was, "held")
+		}
 	}
 	demand.required = x.requiredQuantity(change.now, demand.line, held)
 	if shipped := x.line.value(demand.line, "shipped"); was == nil || crm.Compare(x.line.value(was, "shipped"), shipped) < 0 {

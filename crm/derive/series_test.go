@@ -11,10 +11,12 @@ func TestBusiness_SeriesCountsFromItsFirstDate(t *testing.T) {
 		steps        []string // an edit of the open occurrence before it is completed, then ">" and a field of the next
 	}{
 		{"month end", "repeat=monthly due_date=2037-01-31", []string{">due_date=2037-02-28", ">due_date=2037-03-31", ">due_date=2037-04-30"}},
-		{"leap day", "repeat=yearly due_date=2036-02-29", []string{">due_date=2037-02-28", ">due_date=2038-02-28", ">due_date=2039-02-28", ">due_date=2040-02-29"}},
+		{"leap day", "repeat=yearly due_date=2036-02-29",
+			[]string{">due_date=2037-02-28", ">due_date=2038-02-28", ">due_date=2039-02-28", ">due_date=2040-02-29"}},
 		{"weekdays", "repeat=workdays due_date=2037-01-01", []string{">due_date=2037-01-02", ">due_date=2037-01-05"}},
 		{"postponed", "repeat=monthly due_date=2037-01-31", []string{"due_date=2037-02-03>due_date=2037-02-28", "due_date=2037-04-02>due_date=2037-04-30"}},
-		{"brought forward", "repeat=weekly due_date=2037-01-05", []string{"due_date=2037-01-02>due_date=2037-01-12", "due_date=2037-01-09>due_date=2037-01-19"}},
+		{"brought forward", "repeat=weekly due_date=2037-01-05",
+			[]string{"due_date=2037-01-02>due_date=2037-01-12", "due_date=2037-01-09>due_date=2037-01-19"}},
 		{"brought forward by a whole period", "repeat=monthly due_date=2038-01-31", []string{"due_date=2037-01-15>due_date=2037-02-15"}},
 		{"new frequency", "repeat=monthly due_date=2037-01-31", []string{">due_date=2037-02-28", "repeat=weekly>due_date=2037-03-07"}},
 		{"new first date", "repeat=monthly due_date=2037-01-31", []string{"repeat_from=2037-03-15>due_date=2037-03-15", ">due_date=2037-04-15"}},
@@ -46,7 +48,8 @@ func TestBusiness_SeriesCountsFromItsFirstDate(t *testing.T) {
 // At 20:00 UTC on January 9, it is already January 10 in Sydney.
 func TestBusiness_LateTaskSkipsDaysThatEndedForItsOwner(t *testing.T) {
 	fx := newFixture(t)
-	fx.mustAccept(fx.do("create user/ana name=Ana email=ana@example.com clock_changes=+11:00", "create activity/t kind=task owner=ana at=1970-01-01T10:00:00Z due_date=1970-01-02 repeat=daily"))
+	fx.mustAccept(fx.do("create user/ana name=Ana email=ana@example.com clock_changes=+11:00",
+		"create activity/t kind=task owner=ana at=1970-01-01T10:00:00Z due_date=1970-01-02 repeat=daily"))
 	fx.setClock(8*24 + 20)
 	fx.mustAccept(fx.do("edit activity/t done=true"))
 	fx.wantRows("activity", []string{"due_date"}, "1970-01-02", "1970-01-10")
@@ -54,7 +57,8 @@ func TestBusiness_LateTaskSkipsDaysThatEndedForItsOwner(t *testing.T) {
 
 func TestBusiness_LateTaskUsesTheAuthorsDateIfItsOwnerHasNoZone(t *testing.T) {
 	fx := newFixture(t)
-	fx.mustAccept(fx.do("create user/ana name=Ana email=ana@example.com", "create activity/t kind=task owner=ana at=1970-01-01T10:00:00Z due_date=1970-01-02 repeat=daily"))
+	fx.mustAccept(fx.do("create user/ana name=Ana email=ana@example.com",
+		"create activity/t kind=task owner=ana at=1970-01-01T10:00:00Z due_date=1970-01-02 repeat=daily"))
 	fx.setClock(8*24 + 20)
 	fx.utcOffset = 11 * 60
 	fx.mustAccept(fx.do("edit activity/t done=true"))

@@ -31,7 +31,7 @@ func updateSLAs(d *decide.Draft) error {
 			err = e.validateSLA(d, now)
 		case e.name() == "activity" && (was == nil || textValue(e, was, "delivery") != textValue(e, now, "delivery")):
 			err = e.recordFirstResponse(d, now)
-		case e.name() == "case" && (e.fieldsChanged(was, now, []string{"status", "priority", "escalated"}, slaFields) || e.link(was, "account") != e.link(now, "account")):
+		case e.name() == "case" && e.slaInputsChanged(was, now):
 			err = e.updateCaseSLA(d, was, now)
 		}
 		if err != nil {
@@ -44,10 +44,17 @@ func updateSLAs(d *decide.Draft) error {
 // maxSLAMinutes is one full year. A larger target was probably entered in the wrong unit.
 const maxSLAMinutes = 366 * 24 * 60
 
+// slaInputsChanged reports whether an edit of a case changed a field that its deadlines or escalation depend on.
+func (e entity) slaInputsChanged(was, now *crm.Record) bool {
+	return e.fieldsChanged(was, now, []string{"status", "priority", "escalated"}, slaFields) ||
+		e.link(was, "account") != e.link(now, "account")
+}
+
 func (e entity) validateSLA(d *decide.Draft, r *crm.Record) error {
 	for _, name := range []string{"respond_minutes", "resolve_minutes"} {
 		if n := e.value(r, name).Int(); n < 0 || n > maxSLAMinutes {
-			return reject(d, e, r, &crm.Error{Code: crm.CodeInvalid, Item: name, Message: fmt.Sprintf("invalid SLA target of %d minutes: it must be between 0 and %d (one year)", n, maxSLAMinutes)})
+			message := fmt.Sprintf("invalid SLA target of %d minutes: it must be between 0 and %d (one year)", n, maxSLAMinutes)
+			return reject(d, e, r, &crm.Error{Code: crm.CodeInvalid, Item: name, Message: message})
 		}
 	}
 	return nil

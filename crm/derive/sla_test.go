@@ -51,7 +51,8 @@ func TestBusiness_MostSpecificSLAWins(t *testing.T) {
 	fx.mustAccept(fx.do("create account/best name=Best service_level=gold"))
 	fx.mustAccept(fx.do("edit service_level/gold code=Premium", "edit service_level/standard code=Basic")) // a rename changes nothing
 	fx.setClock(10)
-	fx.mustAccept(fx.do("create case/1 subject=1 account=acme", "create case/2 subject=2 account=acme priority=urgent", "create case/3 subject=3 account=best", "create case/4 subject=4 account=best priority=urgent",
+	fx.mustAccept(fx.do("create case/1 subject=1 account=acme", "create case/2 subject=2 account=acme priority=urgent",
+		"create case/3 subject=3 account=best", "create case/4 subject=4 account=best priority=urgent",
 		"create case/5 subject=5"))
 	for name, deadline := range map[string]string{"1": "11:00", "2": "10:30", "3": "10:20", "4": "10:10", "5": "11:00"} {
 		fx.want("case/"+name, "respond_by=1970-01-01T"+deadline+":00.000Z")
@@ -84,12 +85,16 @@ func TestBusiness_ATaskRepeats(t *testing.T) {
 // A reminder keeps its local time across the start of daylight saving time.
 func TestBusiness_ATaskKeepsItsTimeOfDay(t *testing.T) {
 	fx := newFixture(t)
-	fx.mustAccept(fx.do("create user/ana name=Ana email=ana@example.com clock_changes=+01:00_1970-03-29T01:00Z+02:00", "create user/bob name=Bob email=bob@example.com clock_changes=CET"))
+	fx.mustAccept(fx.do("create user/ana name=Ana email=ana@example.com clock_changes=+01:00_1970-03-29T01:00Z+02:00",
+		"create user/bob name=Bob email=bob@example.com clock_changes=CET"))
+	const schedule = " at=1970-03-27T08:00:00Z due_date=1970-03-27 remind_at=1970-03-27T08:00:00Z repeat=weekly"
 	for _, user := range []string{"ana", "bob"} {
-		fx.mustAccept(fx.do("create activity/" + user + " kind=task subject=" + user + " owner=" + user + " at=1970-03-27T08:00:00Z due_date=1970-03-27 remind_at=1970-03-27T08:00:00Z repeat=weekly"))
+		fx.mustAccept(fx.do("create activity/" + user + " kind=task subject=" + user + " owner=" + user + schedule))
 		fx.mustAccept(fx.do("edit activity/" + user + " done=true"))
 	}
-	fx.wantRows("activity", []string{"subject", "remind_at"}, "ana 1970-03-27T08:00:00.000Z", "ana 1970-04-03T07:00:00.000Z", "bob 1970-03-27T08:00:00.000Z", "bob 1970-04-03T08:00:00.000Z")
+	fx.wantRows("activity", []string{"subject", "remind_at"},
+		"ana 1970-03-27T08:00:00.000Z", "ana 1970-04-03T07:00:00.000Z",
+		"bob 1970-03-27T08:00:00.000Z", "bob 1970-04-03T08:00:00.000Z")
 }
 
 func TestBusiness_MovedCaseUsesNewAccountSLA(t *testing.T) {
@@ -117,7 +122,8 @@ func TestBusiness_PausedTimeIsNeverNegative(t *testing.T) {
 func TestBusiness_RejectsOutOfRangeSLATarget(t *testing.T) {
 	fx := newSLAFixture(t)
 	for _, minutes := range []string{"-1", "527041", "9223372036854775807"} {
-		if out := fx.do("edit service_level/standard resolve_minutes=" + minutes); out.Kind != crm.Rejected || !strings.Contains(out.Message, "resolve_minutes") {
+		out := fx.do("edit service_level/standard resolve_minutes=" + minutes)
+		if out.Kind != crm.Rejected || !strings.Contains(out.Message, "resolve_minutes") {
 			t.Errorf("%s minutes: got %v %s, want a rejection that names resolve_minutes", minutes, out.Kind, out.Message)
 		}
 	}

@@ -77,7 +77,8 @@ func TestBusiness_StageSetsProbability(t *testing.T) {
 	fx.mustAccept(fx.do("edit opportunity/o probability=65", "edit opportunity/o stage=Closed_Lost"))
 	fx.want("opportunity/o", "probability=0", "forecast_category=Omitted")
 
-	fx.mustAccept(fx.do("create pipeline/renewals name=Renewals", "create stage/1 pipeline=renewals name=Prospecting probability=80 forecast_category=Forecast"))
+	fx.mustAccept(fx.do("create pipeline/renewals name=Renewals",
+		"create stage/1 pipeline=renewals name=Prospecting probability=80 forecast_category=Forecast"))
 	fx.mustAccept(fx.do("create opportunity/r name=Renewal account=acme pipeline=renewals"))
 	fx.want("opportunity/r", "probability=80", "forecast_category=Forecast")
 	fx.mustAccept(fx.do("edit opportunity/r pipeline=Sales"))
@@ -98,7 +99,8 @@ func TestBusiness_OpportunityAmountSumsLines(t *testing.T) {
 func TestBusiness_ClassifiesFeedback(t *testing.T) {
 	fx := newFixture(t)
 	for i, c := range []struct{ answer, want string }{
-		{"kind=nps score=10", "promoter"}, {"kind=nps score=9", "promoter"}, {"kind=nps score=8", "passive"}, {"kind=nps score=6", "detractor"}, {"kind=nps score=0", "detractor"},
+		{"kind=nps score=10", "promoter"}, {"kind=nps score=9", "promoter"}, {"kind=nps score=8", "passive"},
+		{"kind=nps score=6", "detractor"}, {"kind=nps score=0", "detractor"},
 		{"score=5", "satisfied"}, {"score=3", "neutral"}, {"score=2", "dissatisfied"}, {"kind=review score=2", ""}, {"kind=nps", ""},
 	} {
 		name := fmt.Sprint("feedback/", i)

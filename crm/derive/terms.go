@@ -117,7 +117,9 @@ const (
 	termsLead     = `(?:payment )?(?:is )?(?:due |payable )?(?:within |in |on |upon |at |by )?(?:the )?`
 	termsNet      = `(?:net |netto |neto |n (?:/ )?)`
 	termsUnit     = `(?:calendar )?(?:days?|d|jours?|dias?|dni|tage) `
-	termsPeriod   = `(?:` + termsNet + `(?P<days>\d{1,3}) (?:` + termsUnit + `)?|(?P<days>\d{1,3}) (?:` + termsUnit + termsNet + `?|` + termsNet + `)|(?P<weeks>\d{1,2}) weeks? )`
+	termsNetFirst = termsNet + `(?P<days>\d{1,3}) (?:` + termsUnit + `)?`
+	termsNetLast  = `(?P<days>\d{1,3}) (?:` + termsUnit + termsNet + `?|` + termsNet + `)`
+	termsPeriod   = `(?:` + termsNetFirst + `|` + termsNetLast + `|(?P<weeks>\d{1,2}) weeks? )`
 	termsMonthEnd = `(?P<eom>eom |end of (?:the )?month |month end )`
 )
 

@@ -267,7 +267,8 @@ func (inv *invariant) collision(subject record, breaches []breach) decide.Collis
 	out.Refusal = fmt.Sprintf(cmp.Or(inv.refusal, inv.message), subject.name())
 	for _, b := range breaches {
 		for _, r := range slices.Concat([]record{b.record}, b.others) {
-			if len(out.Related) < maxListed && r.Ref() != subject.Ref() && !slices.ContainsFunc(out.Related, func(o *crm.Record) bool { return o.Ref() == r.Ref() }) {
+			isSame := func(o *crm.Record) bool { return o.Ref() == r.Ref() }
+			if len(out.Related) < maxListed && r.Ref() != subject.Ref() && !slices.ContainsFunc(out.Related, isSame) {
 				out.Related = append(out.Related, r.Record)
 			}
 		}

@@ -77,7 +77,8 @@ func TestCheck_Online(t *testing.T) {
 		{"issue a draft of a deleted account", edits{draft("i"), "delete account/acme"}, issue, true},
 		{"merge an invoiced account", edits{invoiced, ship("s", 4), pay("p", 5), other}, "merge account/acme other", false},
 		{"credit a negative amount", edits{invoiced}, credit("c", -5), true},
-		{"issue a negative credit note", edits{invoiced, "create credit_note/c invoice=i credit_date=2026-01-07 total=-500_EUR"}, "edit credit_note/c status=issued", true},
+		{"issue a negative credit note", edits{invoiced, "create credit_note/c invoice=i credit_date=2026-01-07 total=-500_EUR"},
+			"edit credit_note/c status=issued", true},
 		{"credit a negative invoice", edits{negative}, "create credit_note/c invoice=i status=issued credit_date=2026-01-07 total=-50_EUR", false},
 		{"refund too much", edits{invoiced, pay("p", 40)}, pay("q", -41), true},
 		{"delete a refunded payment", edits{invoiced, pay("p", 40), pay("q", -40)}, "delete payment/p", true},
@@ -87,7 +88,8 @@ func TestCheck_Online(t *testing.T) {
 		{"move a shipped order", edits{other, ship("s", 4)}, move, true},
 		{"move an order with a void invoice", edits{other, invoiced, void}, move, false},
 		{"ship a moved order", edits{other, move}, ship("s", 4), false},
-		{"create a shipped order", nil, "create order/n account=acme order_date=2026-01-05 status=confirmed; create shipment/n order=n status=in_transit", false},
+		{"create a shipped order", nil, "create order/n account=acme order_date=2026-01-05 status=confirmed; " +
+			"create shipment/n order=n status=in_transit", false},
 		{"invoice again after a full credit", edits{invoiced, credit("c", 10), reprice}, bill("j", 10), false},
 		{"void the credit note of a replaced invoice", edits{invoiced, credit("c", 10), bill("j", 10)}, "edit credit_note/c status=void", true},
 		{"return too much", edits{ship("s", 4)}, receive("r", 5), true},
@@ -151,7 +153,8 @@ func TestCheck_OfflineEditsMeet(t *testing.T) {
 		{"delete account and payment", nil, "delete account/acme", deposit("p", 5), "deleted_parent", "restore account/acme", true},
 		{"two refunds", edits{invoiced, pay("p", 40)}, pay("q", -40), pay("r", -30), "refund_within_paid", "delete payment/r", true},
 		{"one deposit twice", nil, deposit("p", 30) + " reference=T1", deposit("q", 30) + " reference=T1", "recorded_once", "delete payment/p", false},
-		{"one transfer, allocated once", edits{invoiced}, pay("p", 30) + " reference=T1", deposit("q", 30) + " reference=T1", "recorded_once", "delete payment/q", false},
+		{"one transfer, allocated once", edits{invoiced}, pay("p", 30) + " reference=T1", deposit("q", 30) + " reference=T1",
+			"recorded_once", "delete payment/q", false},
 		{"two deposits", nil, deposit("p", 30) + " reference=T1", deposit("q", 30) + " reference=T2", "", "", false},
 		{"two deposits without a reference", nil, deposit("p", 30), nextDay(deposit("q", 30)), "", "", false},
 		{"one deposit twice, without a reference", nil, deposit("p", 30), deposit("q", 30), "recorded_once", "delete payment/p", false},
@@ -261,7 +264,8 @@ func TestCompleteRemedy_VoidUnlinksPayments(t *testing.T) {
 			fx.meet(tc.meet...)
 			fx.must(tc.later...)
 			fx.accept(fx.commit(fx.remedy(fx.onlyItem(), "void invoice/i")))
-			if fx.value("invoice/i", "status") != "void" || fx.value("payment/p", "invoice") != "" || fx.value("payment/p", "account") == "" || fx.items() != nil {
+			onAccount := fx.value("payment/p", "invoice") == "" && fx.value("payment/p", "account") != ""
+			if fx.value("invoice/i", "status") != "void" || !onAccount || fx.items() != nil {
 				fx.Error("want a void invoice, a payment on account and no open item")
 			}
 		})

@@ -53,7 +53,8 @@ func newCluster(t *testing.T) *cluster {
 // sale is the start of every case: a confirmed order of 10 × 10 EUR and 5 × 20 EUR.
 const sale = `create account/acme name=Acme; create product/bolt name=Bolt code=CASE-1
 	create order/o account=acme order_date=2026-01-05 status=confirmed
-	create order_line/1 order=o line_number=1 product=bolt quantity=10 unit_price=10_EUR; create order_line/2 order=o line_number=2 quantity=5 unit_price=20_EUR`
+	create order_line/1 order=o line_number=1 product=bolt quantity=10 unit_price=10_EUR; ` +
+	`create order_line/2 order=o line_number=2 quantity=5 unit_price=20_EUR`
 
 func (c *cluster) run(t *testing.T, name string, test func(*fixture)) {
 	t.Run(name, func(t *testing.T) {
@@ -274,7 +275,8 @@ func (fx *fixture) remedy(item *crm.Record, want string) *crm.Mutation {
 		fx.Fatal(err)
 	}
 	fx.view(func(tx *store.Tx) error { ops, err = invariant.CompleteRemedy(tx, action, ops); return err })
-	m.Ops = append(ops, crm.Op{Kind: crm.OpPatch, Entity: crm.EntityReview, Record: item.ID, Cells: []crm.Input{{Field: crm.ReviewStatus, Value: crm.ChoiceValue("resolved")}}})
+	resolved := []crm.Input{{Field: crm.ReviewStatus, Value: crm.ChoiceValue("resolved")}}
+	m.Ops = append(ops, crm.Op{Kind: crm.OpPatch, Entity: crm.EntityReview, Record: item.ID, Cells: resolved})
 	for j := range m.Ops {
 		m.Ops[j].BaseVersion.Rev = m.KnownRev
 	}

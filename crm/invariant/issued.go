@@ -97,9 +97,15 @@ func (c *checker) checkIssued(was, now record) error {
 		switch meanwhile := slices.ContainsFunc(doc.stamps("status"), func(s crm.Stamp) bool { return !c.Saw(s) }); {
 		case !c.alters(doc, was, now):
 		case meanwhile && doc.hasStatus("void"):
-			return c.Hold(doc.Record, "An edit of "+doc.name()+" was not applied, because another site had voided the document in the meantime. If the edit is still needed, create a new document")
+			message := "An edit of " + doc.name() + " was not applied, " +
+				"because another site had voided the document in the meantime. " +
+				"If the edit is still needed, create a new document"
+			return c.Hold(doc.Record, message)
 		case meanwhile:
-			return c.Hold(doc.Record, "An edit of "+doc.name()+" was not applied, because another site had issued the document in the meantime. Dismiss this item to keep it as issued, or void or credit it and issue a new one with the edit", reversals(doc)...)
+			message := "An edit of " + doc.name() + " was not applied, " +
+				"because another site had issued the document in the meantime. " +
+				"Dismiss this item to keep it as issued, or void or credit it and issue a new one with the edit"
+			return c.Hold(doc.Record, message, reversals(doc)...)
 		case doc.hasStatus("void"):
 			return c.Hold(doc.Record, doc.name()+" is void, so it cannot be changed or deleted; create a new one")
 		default:

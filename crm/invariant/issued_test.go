@@ -12,16 +12,20 @@ import (
 
 func TestIssued_RefusesEveryChange(t *testing.T) {
 	newCluster(t).run(t, "invoice", func(fx *fixture) {
-		fx.must(draft("i")+"; create invoice_line/old invoice=i quantity=1 unit_price=1_EUR", "delete invoice_line/old", issue, credit("c", 1), "create account/other name=Other",
+		fx.must(draft("i")+"; create invoice_line/old invoice=i quantity=1 unit_price=1_EUR",
+			"delete invoice_line/old", issue, credit("c", 1), "create account/other name=Other",
 			"create invoice/d account=acme invoice_date=2026-01-06 description=Note; create invoice_line/d invoice=d quantity=1 unit_price=1_EUR",
 			"create invoice/v account=acme invoice_date=2026-01-06 status=void")
 		for _, edit := range []string{
-			"edit invoice/i invoice_date=2020-01-01", "edit invoice/i account=other", "edit invoice/i description=Late", "edit invoice/i total=1_EUR", "edit invoice/i balance=0_EUR",
+			"edit invoice/i invoice_date=2020-01-01", "edit invoice/i account=other", "edit invoice/i description=Late",
+			"edit invoice/i total=1_EUR", "edit invoice/i balance=0_EUR",
 			"edit invoice_line/i unit_price=6_EUR", "edit invoice_line/i amount=6_EUR", "edit invoice_line/i description=Other",
 			"create invoice_line/new invoice=i quantity=1 unit_price=1_EUR", "delete invoice_line/i", "restore invoice_line/old", "delete invoice/i",
 			"merge invoice/d i", "merge invoice/i d", "merge invoice_line/i d", "edit invoice/i status=void description=Gone",
-			"edit credit_note/c reason=Other", "edit credit_note_line/c quantity=2", "delete credit_note/c", "edit invoice/v description=Late", "delete invoice/v",
-			"as invoice_line.import; create invoice_line/new invoice=i quantity=1 unit_price=1_EUR", "as import.undo; delete invoice/i", "as person.clean; edit invoice/i description=Late",
+			"edit credit_note/c reason=Other", "edit credit_note_line/c quantity=2", "delete credit_note/c",
+			"edit invoice/v description=Late", "delete invoice/v",
+			"as invoice_line.import; create invoice_line/new invoice=i quantity=1 unit_price=1_EUR",
+			"as import.undo; delete invoice/i", "as person.clean; edit invoice/i description=Late",
 		} {
 			fx.expect(crm.CodeIssued, edit)
 		}
@@ -33,9 +37,11 @@ func TestIssued_RefusesEveryChange(t *testing.T) {
 
 func TestIssued_AllowsWhatIsNotContent(t *testing.T) {
 	newCluster(t).run(t, "invoice", func(fx *fixture) {
-		fx.must(bill("i", 10), ship("s", 2), "create account/other name=Other; create product/nut name=Nut code=CASE-2; create user/u name=Una email=una@example.com; create territory/t code=north name=North")
+		fx.must(bill("i", 10), ship("s", 2), "create account/other name=Other; create product/nut name=Nut code=CASE-2; "+
+			"create user/u name=Una email=una@example.com; create territory/t code=north name=North")
 		for _, edit := range []string{
-			"edit invoice/i owner=u external_id=X1", "edit invoice/i invoice_date=2026-01-06", "edit invoice/i paid=5_EUR", pay("p", 10), credit("c", 1), "edit credit_note/c status=void",
+			"edit invoice/i owner=u external_id=X1", "edit invoice/i invoice_date=2026-01-06", "edit invoice/i paid=5_EUR",
+			pay("p", 10), credit("c", 1), "edit credit_note/c status=void",
 			"edit account/acme territory=north", "merge account/acme other", "restore account/acme", "merge product/bolt nut",
 		} {
 			fx.expect("", edit)
@@ -104,7 +110,8 @@ func TestIssued_Import(t *testing.T) {
 		fx.expect(crm.CodeIssued, priced("c", "999_EUR"))
 	})
 	c.run(t, "undo", func(fx *fixture) {
-		fx.must(header, lines+line("a"), "as import.undo; delete invoice_line/a", "as import.undo; delete invoice/i", "restore invoice/i", "restore invoice_line/a")
+		fx.must(header, lines+line("a"), "as import.undo; delete invoice_line/a", "as import.undo; delete invoice/i",
+			"restore invoice/i", "restore invoice_line/a")
 	})
 	c.run(t, "at two branches", func(fx *fixture) {
 		for _, out := range slices.Concat(fx.meet(header, header), fx.meet(lines+line("a")+";"+line("b"), lines+line("a")+";"+line("b"))) {
@@ -126,7 +133,8 @@ func TestIssued_MeetsAnEditOfTheDraft(t *testing.T) {
 			if out := fx.meet(issue, edit)[1]; out.Kind != crm.Parked || out.Applied() || fx.value("invoice/i", "total") != "100.00 EUR" {
 				fx.Errorf("the edit is %v %s", out.Kind, out.Code)
 			}
-			if got := fx.onlyItem().Value(crm.ReviewMessage).Str(); !strings.HasPrefix(got, "An edit of invoice") || !strings.Contains(got, "another site had issued") {
+			got := fx.onlyItem().Value(crm.ReviewMessage).Str()
+			if !strings.HasPrefix(got, "An edit of invoice") || !strings.Contains(got, "another site had issued") {
 				fx.Errorf("the message is %q", got)
 			}
 			fx.accept(fx.commit(fx.remedy(fx.onlyItem(), "void invoice/i")))
@@ -157,7 +165,8 @@ func TestLocked_CoversTheCatalog(t *testing.T) {
 	for _, name := range []string{"invoice", "invoice_line", "credit_note", "credit_note_line"} {
 		e := s.Entity(name)
 		for _, f := range e.Fields {
-			if locked, err := invariant.Locked(find, s, &crm.Record{Entity: e.ID, Cells: issued.Cells}, f); err != nil || locked == slices.Contains(internal, f.Name) {
+			locked, err := invariant.Locked(find, s, &crm.Record{Entity: e.ID, Cells: issued.Cells}, f)
+			if err != nil || locked == slices.Contains(internal, f.Name) {
 				t.Errorf("%s.%s: locked is %v, error %v", name, f.Name, locked, err)
 			}
 		}

@@ -117,7 +117,8 @@ func reversals(docs ...record) (out []decide.Remedy) {
 func deletedAfterFulfillment(s *state, order record) (out []breach) {
 	add := func(deleted record, docs []record) {
 		for _, doc := range docs {
-			out = append(out, breach{record: doc, detail: deleted.ID.String(), others: []record{deleted}, remedies: append(deleted.remedy("restore", crm.OpRestore), reversals(doc)...)})
+			remedies := append(deleted.remedy("restore", crm.OpRestore), reversals(doc)...)
+			out = append(out, breach{record: doc, detail: deleted.ID.String(), others: []record{deleted}, remedies: remedies})
 		}
 	}
 	deletedWithOrder := func(r record) bool { return order.Deleted && r.DeletedWith(order.Record) }
@@ -125,7 +126,10 @@ func deletedAfterFulfillment(s *state, order record) (out []breach) {
 		owned := func(entity string) []record {
 			return slices.Concat(s.children(order, entity), filter(s.deleted(order, entity), deletedWithOrder))
 		}
-		add(order, slices.Concat(filter(owned("shipment"), hasShipped), filter(owned("return_order"), isReceived), filter(s.children(order, "invoice"), isNotVoid)))
+		shipped := filter(owned("shipment"), hasShipped)
+		returned := filter(owned("return_order"), isReceived)
+		invoiced := filter(s.children(order, "invoice"), isNotVoid)
+		add(order, slices.Concat(shipped, returned, invoiced))
 	}
 	for _, line := range s.deleted(order, "order_line") {
 		deleted := line
@@ -186,7 +190,8 @@ func fulfilledBeyondOrder(s *state, order record) (out []breach) {
 			}
 			if over != nil {
 				docs := s.documentsOf(line, kind.entity, kind.counts)
-				out = append(out, breach{record: line, detail: kind.field, excess: over, others: docs, remedies: append(reversals(docs...), line.setRemedy("increase", "quantity", needed)...)})
+				remedies := append(reversals(docs...), line.setRemedy("increase", "quantity", needed)...)
+				out = append(out, breach{record: line, detail: kind.field, excess: over, others: docs, remedies: remedies})
 			}
 		}
 	}
@@ -267,8 +272,13 @@ func repricedAfterFulfillment(s *state, order record) (out []breach) {
 			if !l.value("product").IsNull() {
 				out = append(out, differences(line, l, shipment, []string{"product"})...)
 			}
-			out = append(out, breach{record: shipment, detail: line.ID.String() + line.value("unit_price").String() + line.value("discount").String(), others: []record{line},
-				sides: [2][]crm.Stamp{line.stamps("unit_price", "discount"), shipment.stamps("created_at")}, remedies: reversals(shipment)})
+			out = append(out, breach{
+				record:   shipment,
+				detail:   line.ID.String() + line.value("unit_price").String() + line.value("discount").String(),
+				others:   []record{line},
+				sides:    [2][]crm.Stamp{line.stamps("unit_price", "discount"), shipment.stamps("created_at")},
+				remedies: reversals(shipment),
+			})
 		}
 	}
 	return out

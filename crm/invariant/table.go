@@ -69,10 +69,12 @@ var table = []invariant{
 		refusal: "%s cannot have issued invoices, credit notes or payments while it is deleted; keep or restore it, or merge it into another account",
 		message: "One site deleted %s while another recorded an invoice, credit note or payment for it"},
 	{name: "fulfilled_order_kept", subjects: orders, find: deletedAfterFulfillment, ofDeleted: true,
-		refusal: "%s or one of its lines cannot be both deleted and shipped or invoiced; keep or restore it, or first cancel its shipments and void its invoices",
+		refusal: "%s or one of its lines cannot be both deleted and shipped or invoiced; " +
+			"keep or restore it, or first cancel its shipments and void its invoices",
 		message: "One site deleted %s or one of its lines while another shipped or invoiced it"},
 	{name: "canceled_order_unfulfilled", subjects: orders, find: canceledAfterFulfillment,
-		refusal: "%s cannot be both canceled and shipped or invoiced; to cancel the remainder, reduce its lines to the shipped quantities, or first recall its shipments and void or credit its invoices",
+		refusal: "%s cannot be both canceled and shipped or invoiced; to cancel the remainder, " +
+			"reduce its lines to the shipped quantities, or first recall its shipments and void or credit its invoices",
 		message: "One site canceled %s while another shipped or invoiced it"},
 	{name: "fulfilled_within_order", subjects: orders, find: fulfilledBeyondOrder,
 		refusal: "more of %s would be shipped or invoiced than is ordered; correct the quantity, or first recall a shipment or void an invoice",
@@ -84,7 +86,8 @@ var table = []invariant{
 		refusal: "%s cannot have payments or credit notes while it is deleted; keep or restore it, or first remove its payments and void its credit notes",
 		message: "One site deleted %s while another recorded a payment or credit note for it"},
 	{name: "void_invoice_unsettled", subjects: invoices, find: voidWithSettlements,
-		refusal: "%s cannot have payments or credit notes while it is void; use an issued invoice, or before you void one, refund or remove its payments and void its credit notes",
+		refusal: "%s cannot have payments or credit notes while it is void; " +
+			"use an issued invoice, or before you void one, refund or remove its payments and void its credit notes",
 		message: "One site voided %s while another recorded a payment or credit note for it"},
 	{name: "credit_within_invoice", subjects: invoices, find: creditedBeyondInvoice,
 		refusal: "more of %s would be credited than was invoiced; reduce the credit note, or void an earlier one",
@@ -106,12 +109,15 @@ var table = []invariant{
 		refusal: "%s keeps the products that were shipped and the prices that were invoiced; add a line for the remainder, or first void or credit the invoice",
 		message: "One site changed the products or prices of %s while another shipped or invoiced it"},
 	{name: "fulfilled_for_order_account", subjects: orders, find: movedAfterFulfillment, byEdits: true,
-		refusal: "%s is shipped or invoiced, so it cannot move to another account; first recall its shipments and void or fully credit its invoices, or merge the accounts",
+		refusal: "%s is shipped or invoiced, so it cannot move to another account; " +
+			"first recall its shipments and void or fully credit its invoices, or merge the accounts",
 		message: "One site moved %s to another account while another site shipped or invoiced it"},
 	{name: "payment_within_invoice", subjects: invoices, find: overpaid, byEdits: true, onlyAfter: []string{"invoice", "payment", "credit_note"},
 		coveredBy: []string{"void_invoice_unsettled", "credit_within_invoice", "refund_within_paid"},
-		message:   "Payments or credit notes from two sites add up to more than the total of %s. Refund the difference, or reverse a payment or credit note that was recorded in error"},
-	{name: "recorded_once", subjects: []string{"account", "order", "invoice"}, find: recordedTwice, byEdits: true, onlyAfter: []string{"shipment", "invoice", "payment", "credit_note"},
+		message: "Payments or credit notes from two sites add up to more than the total of %s. " +
+			"Refund the difference, or reverse a payment or credit note that was recorded in error"},
+	{name: "recorded_once", subjects: []string{"account", "order", "invoice"}, find: recordedTwice, byEdits: true,
+		onlyAfter: []string{"shipment", "invoice", "payment", "credit_note"},
 		coveredBy: []string{"fulfilled_within_order", "credit_within_invoice", "refund_within_paid", "payment_within_invoice"},
 		message:   "Two sites each recorded the same shipment, invoice, credit note or payment for %s. Dismiss this item if both are correct"},
 	{name: "issued_as_seen", subjects: billingDocuments, find: issuedContent, byEdits: true, onlyAfter: billingDocuments,

@@ -133,7 +133,9 @@ func (e *Edit) Ops(v Records, recovered map[crm.RecordRef]bool) (out []crm.Op, e
 			op.Cells = slices.DeleteFunc(slices.Clone(op.Cells), func(in crm.Input) bool {
 				return c.wrote(in.Field) && e.precedes(c.source, c.source.Cell(in.Field))
 			})
-			if c.Action == Create && (op.Kind == crm.OpCreate || !hadCells && e.precedes(c.source, &crm.Cell{Stamp: c.Stamp})) || hadCells && len(op.Cells) == 0 {
+			coveredByCreate := c.Action == Create &&
+				(op.Kind == crm.OpCreate || !hadCells && e.precedes(c.source, &crm.Cell{Stamp: c.Stamp}))
+			if coveredByCreate || hadCells && len(op.Cells) == 0 {
 				continue
 			}
 		}

@@ -226,7 +226,8 @@ func (p *planner) compare(s *saved) (*Change, error) {
 			continue
 		}
 		// If the last edit of a counter or set was resent and the result differs, an earlier edit was lost.
-		lacksPart := (f.ConflictPolicy() == crm.Counter || f.Kind == crm.Choices) && cur != nil && cur.Stamp.Node == cell.Stamp.Node && cur.Stamp.Seq == cell.Stamp.Seq
+		sameLastEdit := cur != nil && cur.Stamp.Node == cell.Stamp.Node && cur.Stamp.Seq == cell.Stamp.Seq
+		lacksPart := (f.ConflictPolicy() == crm.Counter || f.Kind == crm.Choices) && sameLastEdit
 		if p.willResend(cell.Stamp) && !lacksPart || slices.ContainsFunc(history, func(r *crm.Record) bool {
 			return r.Cell(f.ID) != nil && r.Cell(f.ID).Stamp.Rev > s.Fork && r.Value(f.ID).Equal(cell.Value)
 		}) {
@@ -272,7 +273,10 @@ func (p *planner) creation(c *Change) (*Change, error) {
 	c.Action, c.Title, c.rejection = Create, s.e.TitleOf(s.Record), item
 	for _, cell := range s.Cells {
 		f := s.e.FieldByID(cell.Field)
-		if f == nil || cell.Value.IsNull() || f.ReadOnly && !f.Historical && !f.Internal || cell.Stamp.Derived() && derive.IsOutput(s.e, f) && !slices.Contains(eventFields, f.Name) {
+		if f == nil || cell.Value.IsNull() || f.ReadOnly && !f.Historical && !f.Internal {
+			continue
+		}
+		if cell.Stamp.Derived() && derive.IsOutput(s.e, f) && !slices.Contains(eventFields, f.Name) {
 			continue
 		}
 		c.Fields = append(c.Fields, Value{Field: f, Saved: cell.Value})

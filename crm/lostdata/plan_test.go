@@ -22,7 +22,11 @@ func TestSortByLinks_BreaksCycles(t *testing.T) {
 			source: &saved{Record: &crm.Record{Entity: e.ID, ID: id}, e: e}}}}
 	}
 	var got []string
-	for _, item := range sortByLinks(schema, []*Item{create(contact, crm.RecordID{2}, parent, crm.RecordID{1}), create(account, crm.RecordID{1}, primary, crm.RecordID{2})}) {
+	items := []*Item{
+		create(contact, crm.RecordID{2}, parent, crm.RecordID{1}),
+		create(account, crm.RecordID{1}, primary, crm.RecordID{2}),
+	}
+	for _, item := range sortByLinks(schema, items) {
 		c := item.Changes[0]
 		got = append(got, fmt.Sprintf("%s %s with %d links", c.Action, c.Entity, len(c.Fields)))
 	}

@@ -213,7 +213,11 @@ func (x Export) WriteCSV(w io.Writer) error {
 	for _, record := range x.Records {
 		for i, list := range [][]ExportedField{record.Fields, record.PreviousValues} {
 			for _, f := range list {
-				rows = append(rows, []string{record.Kind, escapeFormula(record.Title), record.CreatedAt.Format(time.DateOnly), escapeFormula(record.Source), escapeFormula(f.Label), escapeFormula(f.Value), []string{"", "yes"}[i], record.Entity + ":" + record.ID})
+				since, earlier := record.CreatedAt.Format(time.DateOnly), []string{"", "yes"}[i]
+				rows = append(rows, []string{
+					record.Kind, escapeFormula(record.Title), since, escapeFormula(record.Source),
+					escapeFormula(f.Label), escapeFormula(f.Value), earlier, record.Entity + ":" + record.ID,
+				})
 			}
 		}
 	}
@@ -233,7 +237,9 @@ func (x Export) WriteAccessLog(w io.Writer) error {
 	out := csv.NewWriter(w)
 	rows := [][]string{{"seen by", "what", "times", "first", "last", "at"}}
 	for _, access := range x.AccessedBy {
-		rows = append(rows, []string{escapeFormula(access.Actor), escapeFormula(access.Action), strconv.Itoa(access.Count), access.First.Format(time.RFC3339), access.Last.Format(time.RFC3339), x.Node})
+		actor, action := escapeFormula(access.Actor), escapeFormula(access.Action)
+		first, last := access.First.Format(time.RFC3339), access.Last.Format(time.RFC3339)
+		rows = append(rows, []string{actor, action, strconv.Itoa(access.Count), first, last, x.Node})
 	}
 	return out.WriteAll(rows)
 }

@@ -53,7 +53,14 @@ func (tm *testMaster) commit(req crm.Request) {
 		if err != nil {
 			return err
 		}
-		dec, err := decide.Decide(tx, m, decide.Env{Rev: rev + 1, HLC: m.HLC, Home: crm.FirstTerritory, AtMaster: true, Business: rule.Business{}, Lineage: crm.Lineage{Timeline: 1}})
+		dec, err := decide.Decide(tx, m, decide.Env{
+			Rev:      rev + 1,
+			HLC:      m.HLC,
+			Home:     crm.FirstTerritory,
+			AtMaster: true,
+			Business: rule.Business{},
+			Lineage:  crm.Lineage{Timeline: 1},
+		})
 		if err != nil {
 			return err
 		}

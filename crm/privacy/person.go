@@ -34,7 +34,8 @@ func Find(r Records, text string) ([]*crm.Record, error) {
 		found := rec.ID == id && (namedEntity < 0 || e.Name == personEntities[namedEntity]) || name != "" && dedupe.NameOf(e, rec) == name
 		for _, f := range e.Fields {
 			v := rec.Value(f.ID)
-			found = found || f.Kind == crm.Email && v.Str() != "" && dedupe.NormalizeEmail(v.Str()) == email || f.Kind == crm.Phone && isPhone && phone.SameNumber(crm.SplitPhone(v.Str()))
+			found = found || f.Kind == crm.Email && v.Str() != "" && dedupe.NormalizeEmail(v.Str()) == email
+			found = found || f.Kind == crm.Phone && isPhone && phone.SameNumber(crm.SplitPhone(v.Str()))
 		}
 		former, err := everyIdentifier(r, Row{e, rec})
 		if failed = cmp.Or(failed, err); found || slices.ContainsFunc(former, isWanted) {

@@ -24,11 +24,19 @@ func TestErase_APrivateCustomerAndTheirInvoice(t *testing.T) {
 		"payment/1 invoice=1 payment_date=2026-01-06 amount=10~EUR",
 		"invoice/2 account=best contact=anna invoice_date=2026-01-05 status=issued total=10~EUR", "payment/2 invoice=2 payment_date=2026-01-06 amount=10~EUR")
 	for id, text := range map[string]string{"payment/1": "HER-SEALED-ACCOUNT", "payment/2": "ITS-SEALED-ACCOUNT"} {
-		tm.commit(crm.Request{Actor: "ana", Intent: "test", Ops: []crm.Op{{Kind: crm.OpPatch, Entity: catalog.Payment, Record: idOf(id), Cells: []crm.Input{{Field: 25, Value: crm.EncryptedValue([]byte(text))}}}}})
+		cells := []crm.Input{{Field: 25, Value: crm.EncryptedValue([]byte(text))}}
+		op := crm.Op{Kind: crm.OpPatch, Entity: catalog.Payment, Record: idOf(id), Cells: cells}
+		tm.commit(crm.Request{Actor: "ana", Intent: "test", Ops: []crm.Op{op}})
 	}
 	_, outcomes := tm.erase("a@xylander.example")
-	for record, want := range map[string]privacy.Outcome{"account Anna Xylander": privacy.NameRetained, "contact Anna Xylander": privacy.NameRetained, "invoice ": privacy.Kept, "order ": privacy.Cleaned,
-		"activity Anna calls": privacy.Erased, "contact Otto Best": privacy.Cleaned} {
+	for record, want := range map[string]privacy.Outcome{
+		"account Anna Xylander": privacy.NameRetained,
+		"contact Anna Xylander": privacy.NameRetained,
+		"invoice ":              privacy.Kept,
+		"order ":                privacy.Cleaned,
+		"activity Anna calls":   privacy.Erased,
+		"contact Otto Best":     privacy.Cleaned,
+	} {
 		if outcomes[record] != want {
 			t.Errorf("%s: got outcome %q, want %q", record, outcomes[record], want)
 		}
@@ -92,7 +100,8 @@ func TestErase_InBatches(t *testing.T) {
 // reported as a possible duplicate.
 func TestAbout_SeparatesCertainFromPossibleDuplicates(t *testing.T) {
 	tm := newTestMaster(t)
-	tm.create("contact/anna first_name=Anna last_name=Xylander email=a@x.example", "lead/anna first_name=Anna last_name=Xylander email=a@x.example converted_contact=anna",
+	tm.create("contact/anna first_name=Anna last_name=Xylander email=a@x.example",
+		"lead/anna first_name=Anna last_name=Xylander email=a@x.example converted_contact=anna",
 		"contact/other first_name=Anna last_name=Xylander email=other@y.example")
 	tm.view(func(v privacy.Records) {
 		found, err := privacy.Find(v, "a@x.example")
@@ -100,7 +109,8 @@ func TestAbout_SeparatesCertainFromPossibleDuplicates(t *testing.T) {
 		p, err := privacy.Identify(v, found[0])
 		tm.must(err)
 		if len(found) != 2 || len(p.Records) != 2 || len(p.PossibleDuplicates) != 1 || p.PossibleDuplicates[0].ID != idOf("contact/other") {
-			t.Errorf("got %d matches, items %+v and possible duplicates %+v; want 2 matches, 2 items and contact/other", len(found), p.Records, p.PossibleDuplicates)
+			t.Errorf("got %d matches, items %+v and possible duplicates %+v; want 2 matches, 2 items and contact/other",
+				len(found), p.Records, p.PossibleDuplicates)
 		}
 	})
 }
@@ -110,8 +120,14 @@ func TestErase_CleansReviewQueue(t *testing.T) {
 	tm := newTestMaster(t)
 	tm.create("contact/anna first_name=Anna last_name=Xylander", "account/acme name=Acme description=Ask~us")
 	for _, description := range []string{"Ask Anna Xylander", "Ask nobody"} { // concurrent edits from the same base version
-		tm.commit(crm.Request{Actor: "bo", Intent: "test", Ops: []crm.Op{{Kind: crm.OpPatch, Entity: catalog.Account, Record: idOf("account/acme"), BaseVersion: crm.Version{Timeline: 1},
-			Cells: []crm.Input{{Field: 33, Value: crm.TextValue(description)}}}}})
+		op := crm.Op{
+			Kind:        crm.OpPatch,
+			Entity:      catalog.Account,
+			Record:      idOf("account/acme"),
+			BaseVersion: crm.Version{Timeline: 1},
+			Cells:       []crm.Input{{Field: 33, Value: crm.TextValue(description)}},
+		}
+		tm.commit(crm.Request{Actor: "bo", Intent: "test", Ops: []crm.Op{op}})
 	}
 	if got := tm.entitiesContaining("Anna Xylander"); !slices.Contains(got, "review") {
 		t.Fatalf("the name is in %v, want it in the review queue", got)
@@ -124,8 +140,10 @@ func TestErase_CleansReviewQueue(t *testing.T) {
 
 func TestRetention(t *testing.T) {
 	tm := newTestMaster(t)
-	tm.create("contact/anna first_name=Anna last_name=Xylander", "account/acme name=Acme", "lead/old last_name=Xylander status=dead", "lead/live last_name=Xylander status=new",
-		"case/old subject=Xylander~asks contact=anna status=closed closed_at=2026-03-02T12:00:00Z", "invoice/1 account=acme contact=anna invoice_date=2026-01-05 total=10~EUR",
+	tm.create("contact/anna first_name=Anna last_name=Xylander", "account/acme name=Acme",
+		"lead/old last_name=Xylander status=dead", "lead/live last_name=Xylander status=new",
+		"case/old subject=Xylander~asks contact=anna status=closed closed_at=2026-03-02T12:00:00Z",
+		"invoice/1 account=acme contact=anna invoice_date=2026-01-05 total=10~EUR",
 		"invoice_line/1 invoice=1 quantity=1 unit_price=10~EUR")
 	tm.now = tm.now.AddDate(6, 0, 0)
 	due := map[string]int{}

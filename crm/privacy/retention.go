@@ -73,14 +73,22 @@ func RuleOf(s *crm.Schema, e *crm.Entity, rec *crm.Record, rates *money.Converte
 		}
 		return crm.Value{}
 	}
-	r = Rule{Name: value("name").Str(), Record: rec, Months: int(value("months").Int()), Action: Action(value("action").Str()), Active: value("active").Bool(), Reason: value("reason").Str()}
+	r = Rule{
+		Name:   value("name").Str(),
+		Record: rec,
+		Months: int(value("months").Int()),
+		Action: Action(value("action").Str()),
+		Active: value("active").Bool(),
+		Reason: value("reason").Str(),
+	}
 	if r.Entity = s.Entity(value("entity").Str()); r.Entity == nil || r.Entity.System {
 		r.Entity = nil
 		return r, &crm.Error{Code: crm.CodeUnknownEntity, Op: "read retention rule", Item: r.Name, Message: "the rule refers to an unknown entity"}
 	}
 	if from := value("counted_from").Str(); from != "" && from != "updated_at" {
 		if r.From = r.Entity.Field(from); r.From == nil || r.From.Kind != crm.Date && r.From.Kind != crm.Instant {
-			return r, &crm.Error{Code: crm.CodeUnknownField, Op: "read retention rule", Item: r.Name, Message: "counted_from must be a date or time field of " + r.Entity.Name + ", or updated_at"}
+			message := "counted_from must be a date or time field of " + r.Entity.Name + ", or updated_at"
+			return r, &crm.Error{Code: crm.CodeUnknownField, Op: "read retention rule", Item: r.Name, Message: message}
 		}
 	}
 	if r.Months < 1 {
@@ -91,7 +99,8 @@ func RuleOf(s *crm.Schema, e *crm.Entity, rec *crm.Record, rates *money.Converte
 	r.Where, err = query.ParseWith(s, r.Entity, value("condition").Str(), opts)
 	for _, p := range r.Where.Paths() {
 		if !p.IsSimple() { // a record that this node lacks must not cause an erasure
-			return r, &crm.Error{Code: crm.CodeInvalid, Op: "read retention rule", Item: r.Name, Message: "a retention rule cannot use " + p.String() + "; use fields of the record or of a directly linked record"}
+			message := "a retention rule cannot use " + p.String() + "; use fields of the record or of a directly linked record"
+			return r, &crm.Error{Code: crm.CodeInvalid, Op: "read retention rule", Item: r.Name, Message: message}
 		}
 	}
 	return r, err
@@ -246,6 +255,10 @@ func (d ExpiredRecords) Request(now time.Time, id crm.RecordID) crm.Request {
 	for _, rec := range d.Records {
 		subjects = append(subjects, crm.SubjectRef(d.Rule.Entity, rec.ID))
 	}
-	return crm.Request{Actor: "cluster", Intent: "retention", Ops: []crm.Op{{Kind: crm.OpCreate, Entity: crm.EntityErasure, Record: id, Cells: []crm.Input{
-		{Field: field, Value: crm.ChoicesValue(subjects...)}, {Field: crm.ErasureReason, Value: crm.TextValue("retention rule: " + d.Rule.Name)}, {Field: crm.ErasureRequestedAt, Value: crm.InstantValue(now)}}}}}
+	op := crm.Op{Kind: crm.OpCreate, Entity: crm.EntityErasure, Record: id, Cells: []crm.Input{
+		{Field: field, Value: crm.ChoicesValue(subjects...)},
+		{Field: crm.ErasureReason, Value: crm.TextValue("retention rule: " + d.Rule.Name)},
+		{Field: crm.ErasureRequestedAt, Value: crm.InstantValue(now)},
+	}}
+	return crm.Request{Actor: "cluster", Intent: "retention", Ops: []crm.Op{op}}
 }

@@ -50,7 +50,8 @@ type Options struct {
 // ParseWith is like Parse, with options.
 func ParseWith(schema *crm.Schema, e *crm.Entity, text string, opts Options) (*Expr, error) {
 	if len(text) > MaxLength {
-		return nil, &crm.Error{Code: crm.CodeTooLarge, Op: parseFilterOp, Item: "1:1", Message: fmt.Sprintf("the filter is %d bytes long; the limit is %d", len(text), MaxLength)}
+		message := fmt.Sprintf("the filter is %d bytes long; the limit is %d", len(text), MaxLength)
+		return nil, &crm.Error{Code: crm.CodeTooLarge, Op: parseFilterOp, Item: "1:1", Message: message}
 	}
 	if strings.TrimSpace(text) == "" {
 		return nil, nil
@@ -59,8 +60,19 @@ func ParseWith(schema *crm.Schema, e *crm.Entity, text string, opts Options) (*E
 	if at >= 0 {
 		return nil, ErrorAt(parseFilterOp, text, at, message)
 	}
-	p := parser{schema: schema, entity: e, src: text, tokens: tokens, paths: map[string]*Path{}, find: opts.Find, zone: opts.Zone, international: opts.International, segments: opts.Segments, anyChoice: opts.AnyChoice}
-	p.rates = opts.Rates
+	p := parser{
+		schema:        schema,
+		entity:        e,
+		src:           text,
+		tokens:        tokens,
+		paths:         map[string]*Path{},
+		find:          opts.Find,
+		zone:          opts.Zone,
+		international: opts.International,
+		segments:      opts.Segments,
+		anyChoice:     opts.AnyChoice,
+		rates:         opts.Rates,
+	}
 	return p.parse()
 }
 
@@ -113,7 +125,8 @@ func (p *parser) parse() (*Expr, error) {
 	}
 	x := p.exprOf(root)
 	if len(x.text) > MaxLength {
-		return nil, &crm.Error{Code: crm.CodeTooLarge, Op: parseFilterOp, Item: "1:1", Message: fmt.Sprintf("the filter is %d bytes long in canonical form; the limit is %d", len(x.text), MaxLength)}
+		message := fmt.Sprintf("the filter is %d bytes long in canonical form; the limit is %d", len(x.text), MaxLength)
+		return nil, &crm.Error{Code: crm.CodeTooLarge, Op: parseFilterOp, Item: "1:1", Message: message}
 	}
 	return x, nil
 }
@@ -330,7 +343,10 @@ func (p *parser) listElement() (RawLiteral, error) {
 }
 
 // reservedWords lists the reserved words of the Common Expression Language (CEL).
-var reservedWords = []string{"as", "break", "const", "continue", "else", "for", "function", "if", "import", "in", "let", "loop", "namespace", "package", "return", "var", "void", "while"}
+var reservedWords = []string{
+	"as", "break", "const", "continue", "else", "for", "function", "if", "import",
+	"in", "let", "loop", "namespace", "package", "return", "var", "void", "while",
+}
 
 // Reserved reports whether name is a reserved word, which a filter cannot use as a field name.
 func Reserved(name string) bool {

@@ -193,7 +193,8 @@ func resolvePart(p *Path, names []string, at int) (*Path, *parseError) {
 	case p.Field.Kind != crm.Address || len(rest) > 1:
 		return nil, &parseError{crm.CodeInvalid, strings.Join(names[:at], ".") + " has no parts", at}
 	case !slices.Contains(AddressParts, rest[0]):
-		return nil, &parseError{crm.CodeUnknownField, "an address has no part " + rest[0] + "; valid parts are " + strings.Join(AddressParts, ", ") + Suggest(rest[0], AddressParts), at}
+		message := "an address has no part " + rest[0] + "; valid parts are " + strings.Join(AddressParts, ", ")
+		return nil, &parseError{crm.CodeUnknownField, message + Suggest(rest[0], AddressParts), at}
 	default:
 		p.Part = rest[0]
 		return p, nil

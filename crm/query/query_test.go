@@ -79,7 +79,8 @@ func TestMatch(t *testing.T) {
 		{`stage in ["open", "won"]`, true}, {`stage in []`, false}, {`!(stage in ["open"])`, true},
 		{`name == "hausler renewal"`, true}, {`name.startsWith("HÄUS")`, true}, {`name.endsWith("wal")`, true}, {`name.contains("x")`, false},
 		{`name > "hausler"`, true}, {`name < "i"`, true}, {`site == null`, true}, {`site != "example.com"`, true}, {`has(site)`, false}, {`!has(site)`, true},
-		{`amount >= 1500.5 && amount <= 1500.50`, true}, {`amount > 1500.499999999`, true}, {`amount == "1500.5 EUR"`, true}, {`amount == "1500.5 USD"`, false}, {`amount < "9999 USD"`, false},
+		{`amount >= 1500.5 && amount <= 1500.50`, true}, {`amount > 1500.499999999`, true},
+		{`amount == "1500.5 EUR"`, true}, {`amount == "1500.5 USD"`, false}, {`amount < "9999 USD"`, false},
 		{`discount == 0.15`, true}, {`discount == 0.150000000`, true}, {`0.2 > discount`, true}, {`discount < -0.2`, false},
 		{`pieces == -3`, true}, {`pieces < 0`, true}, {`pieces in [1, -3]`, true},
 		{`close_date == date("2026-01-31")`, true}, {`close_date > date("2026-01-31")`, false}, {`close_date in [date("2026-01-31")]`, true},
@@ -87,7 +88,8 @@ func TestMatch(t *testing.T) {
 		{`done`, true}, {`!done`, false}, {`done == false`, false}, {`!!done`, true},
 		{`"RED" in tags`, true}, {`"green" in tags`, false}, {`!("green" in tags)`, true}, {`tags == null`, false},
 		{`phone == "00351211234567"`, true}, {`phone.contains("123 4")`, true}, {`email == "ana@example.com"`, true},
-		{`account.name.contains("acme")`, true}, {`account.billing_address.city == "lodz"`, true}, {`account.employees > 0`, false}, {`account.employees != 5`, true},
+		{`account.name.contains("acme")`, true}, {`account.billing_address.city == "lodz"`, true},
+		{`account.employees > 0`, false}, {`account.employees != 5`, true},
 		{`account == "01000000-0000-0000-0000-000000000000"`, true}, {`about == null`, true}, {`name == ''`, false}, {`name != ""`, true},
 		{`stage == "lost" || stage == "won" && done`, true}, {`(stage == "lost" || stage == "won") && !done`, false}, {`!(done && stage == "lost")`, true},
 		{`address.city == null`, true}, {`id == "X"`, true},
@@ -266,7 +268,10 @@ func TestSortAndFields(t *testing.T) {
 		t.Errorf("ParseFields = %v, %v; want stage, name", fields, err)
 	}
 	for text, want := range map[string]string{
-		"-close_date,nmae": `1:13: deal has no field "nmae"; did you mean "name"?`, "tags": "cannot be sorted", "name,-name": "listed twice", "name,,stage": `1:6: deal has no field ""`,
+		"-close_date,nmae": `1:13: deal has no field "nmae"; did you mean "name"?`,
+		"tags":             "cannot be sorted",
+		"name,-name":       "listed twice",
+		"name,,stage":      `1:6: deal has no field ""`,
 	} {
 		if _, err := ParseSort(deal, text); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("sort %s: %v, want %s", text, err, want)
@@ -342,7 +347,9 @@ func FuzzParse(f *testing.F) {
 	for _, s := range []string{
 		`stage == "won" && amount >= 1000 && account.name.contains("acme") && !(stage in ["open","lost"])`,
 		`"red" in tags || !done && close_date < date("2026-01-31") || seen_at >= timestamp("2026-01-31T10:00:00.5+02:00")`,
-		`!(!has(account.billing_address.city) || amount != "5.00 EUR")`, `phone == '+351 "x"' || email.endsWith('\u00e9') || discount > -0.10`, `((((`, `a.b.c(`, `!!!!`,
+		`!(!has(account.billing_address.city) || amount != "5.00 EUR")`,
+		`phone == '+351 "x"' || email.endsWith('\u00e9') || discount > -0.10`,
+		`((((`, `a.b.c(`, `!!!!`,
 	} {
 		f.Add(s, uint64(1))
 	}
@@ -397,7 +404,9 @@ func withinBound(b Bound, v crm.Value) bool {
 	for _, key := range keys {
 		for _, w := range b.Values {
 			bound := string(crm.AppendKey(nil, w))
-			if c := strings.Compare(key, bound); c == 0 && b.Op != Lt && b.Op != Gt || c < 0 && (b.Op == Lt || b.Op == Le) || c > 0 && (b.Op == Gt || b.Op == Ge) {
+			c := strings.Compare(key, bound)
+			inclusive, isUpper, isLower := b.Op != Lt && b.Op != Gt, b.Op == Lt || b.Op == Le, b.Op == Gt || b.Op == Ge
+			if c == 0 && inclusive || c < 0 && isUpper || c > 0 && isLower {
 				return true
 			}
 		}

@@ -40,16 +40,32 @@ func benchTables(b *testing.B, schema *crm.Schema, defs ...*Report) *Tables {
 		ts.Put(e, benchID(e, n), func(f crm.FieldID) crm.Value { return values[entity.FieldByID(f).Name] })
 	}
 	for n := range benchOrders {
-		put(orderID, n, map[string]crm.Value{"account": crm.LinkValue(benchID(accountID, r.IntN(benchAccounts))), "order_date": crm.DateDays(19000 + r.Int64N(1095)),
-			"region": crm.ChoiceValue(fmt.Sprint("region ", r.IntN(12))), "status": crm.ChoiceValue(statuses[r.IntN(5)]), "freight": crm.DecimalValue(r.Int64N(10_000), 2, "EUR")})
+		put(orderID, n, map[string]crm.Value{
+			"account":    crm.LinkValue(benchID(accountID, r.IntN(benchAccounts))),
+			"order_date": crm.DateDays(19000 + r.Int64N(1095)),
+			"region":     crm.ChoiceValue(fmt.Sprint("region ", r.IntN(12))),
+			"status":     crm.ChoiceValue(statuses[r.IntN(5)]),
+			"freight":    crm.DecimalValue(r.Int64N(10_000), 2, "EUR"),
+		})
 	}
+	rateCurrencies := append([]string{"USD", "GBP", "CHF", "NOK", "SEK", "PLN", "CZK"}, strings.Fields(otherCurrencies)...)
 	for n := range benchRates {
-		put(rateID, n, map[string]crm.Value{"base": crm.TextValue("EUR"), "currency": crm.TextValue(append([]string{"USD", "GBP", "CHF", "NOK", "SEK", "PLN", "CZK"}, strings.Fields(otherCurrencies)...)[n%30]),
-			"valid_from": crm.DateDays(18000 + int64(n)/30), "rate": crm.DecimalValue(10_000+r.Int64N(200_000), 4, "")})
+		put(rateID, n, map[string]crm.Value{
+			"base":       crm.TextValue("EUR"),
+			"currency":   crm.TextValue(rateCurrencies[n%30]),
+			"valid_from": crm.DateDays(18000 + int64(n)/30),
+			"rate":       crm.DecimalValue(10_000+r.Int64N(200_000), 4, ""),
+		})
 	}
 	for n := range benchLines {
-		put(lineID, n, map[string]crm.Value{"order": crm.LinkValue(benchID(orderID, n/3)), "quantity": crm.IntegerValue(1 + r.Int64N(20)),
-			"unit_price": crm.DecimalValue(r.Int64N(100_000), 2, "EUR"), "price": crm.DecimalValue(r.Int64N(100_000), 2, ""), "discount": crm.DecimalValue(r.Int64N(30), 2, ""), "cost": crm.DecimalValue(r.Int64N(100_000), 2, currencies[n%10])})
+		put(lineID, n, map[string]crm.Value{
+			"order":      crm.LinkValue(benchID(orderID, n/3)),
+			"quantity":   crm.IntegerValue(1 + r.Int64N(20)),
+			"unit_price": crm.DecimalValue(r.Int64N(100_000), 2, "EUR"),
+			"price":      crm.DecimalValue(r.Int64N(100_000), 2, ""),
+			"discount":   crm.DecimalValue(r.Int64N(30), 2, ""),
+			"cost":       crm.DecimalValue(r.Int64N(100_000), 2, currencies[n%10]),
+		})
 	}
 	return ts
 }
@@ -62,7 +78,8 @@ func BenchmarkRun(b *testing.B) {
 		{"revenue-plain", "line", "order.order_date:month,order.region", "count,sum(price)", sold, ""},
 		{"revenue-discounted", "line", "order.order_date:month,order.region", "count,sum(quantity*unit_price*(1-discount))", sold, ""},
 		{"headers", "order", "order_date:month,region", "count,sum(freight)", `status in ["shipped", "invoiced"]`, ""},
-		{"one-month", "line", "order.region", "count,sum(unit_price)", sold + ` && order.order_date >= date("2023-05-01") && order.order_date < date("2023-06-01")`, ""},
+		{"one-month", "line", "order.region", "count,sum(unit_price)",
+			sold + ` && order.order_date >= date("2023-05-01") && order.order_date < date("2023-06-01")`, ""},
 		{"pipeline", "order", "status,region", "count,sum(freight)", "", ""},
 		{"by-account", "order", "account", "max(order_date),count,sum(freight)", `status in ["shipped", "invoiced"]`, ""},
 	}

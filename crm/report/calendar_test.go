@@ -22,7 +22,10 @@ func mustZone(t *testing.T, name string) *time.Location {
 // and around midnight, by half an hour and by a whole day.
 func TestDayStarts(t *testing.T) {
 	first, n := day("2009-01-01").Int(), 33*365
-	for _, name := range []string{"UTC", "Europe/Berlin", "Asia/Kathmandu", "Australia/Lord_Howe", "America/Santiago", "America/Havana", "Africa/Cairo", "Pacific/Apia"} {
+	for _, name := range []string{
+		"UTC", "Europe/Berlin", "Asia/Kathmandu", "Australia/Lord_Howe",
+		"America/Santiago", "America/Havana", "Africa/Cairo", "Pacific/Apia",
+	} {
 		c := Calendar{Zone: mustZone(t, name)}
 		starts, sparse := c.dayStarts(first, n), localDays{c, map[int64]dayStarts{}}
 		for _, start := range starts[1 : n-2] {
@@ -91,7 +94,8 @@ func TestRun_GroupsTextLikeFilters(t *testing.T) {
 			t.Errorf("the filter for %s selects %s records, want %s", row[0], got, row[1])
 		}
 	}
-	if got, want := ds.run(t, ds.parse(t, "order", path, "", "paid", "", 0)).text(), []string{"BERLIN 2", "Bern 1", "Zürich 1", "- 4"}; !slices.Equal(got, want) {
+	paid := ds.run(t, ds.parse(t, "order", path, "", "paid", "", 0))
+	if got, want := paid.text(), []string{"BERLIN 2", "Bern 1", "Zürich 1", "- 4"}; !slices.Equal(got, want) {
 		t.Errorf("paid orders: got %q, want %q", got, want)
 	}
 }

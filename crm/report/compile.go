@@ -189,7 +189,9 @@ func (r *Report) checkAggregates() error {
 		collecting += oneIf(a.Fn.collects())
 	}
 	if len(r.aggregates) > maxAggregates || collecting > maxCollecting {
-		return invalid("measure", "a report can compute at most %d different aggregates, of which %d can be distinct counts, medians or percentiles; split the report", maxAggregates, maxCollecting)
+		return invalid("measure", "a report can compute at most %d different aggregates, "+
+			"of which %d can be distinct counts, medians or percentiles; split the report",
+			maxAggregates, maxCollecting)
 	}
 	return nil
 }

@@ -39,7 +39,8 @@ func (r *Report) Convert(schema *crm.Schema, currency, date string) error {
 	}
 	if currency == OwnCurrency {
 		if currency = money.CompanyCurrency(schema); currency == "" {
-			return fail("currency", `the organization has no base currency; specify a currency, or set one with: tradepost schema field edit exchange_rate base --default EUR`)
+			return fail("currency", `the organization has no base currency; specify a currency, or set one with: `+
+				`tradepost schema field edit exchange_rate base --default EUR`)
 		}
 	}
 	if !money.IsCurrency(currency) {

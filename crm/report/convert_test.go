@@ -15,7 +15,12 @@ func datasetWithRates(t *testing.T) *dataset {
 	ds := newDataset(t)
 	for i, r := range []string{"USD 2026-01-05 1.25", "USD 2026-01-02 1.6", "GBP 2026-01-02 0.8"} {
 		f := strings.Fields(r)
-		ds.put(rateID, i, map[string]crm.Value{"base": crm.TextValue("EUR"), "currency": crm.TextValue(f[0]), "valid_from": day(f[1]), "rate": plainDecimal(f[2])})
+		ds.put(rateID, i, map[string]crm.Value{
+			"base":       crm.TextValue("EUR"),
+			"currency":   crm.TextValue(f[0]),
+			"valid_from": day(f[1]),
+			"rate":       plainDecimal(f[2]),
+		})
 	}
 	for i, o := range []string{"2026-01-02 north 100.00 EUR", "2026-01-04 north 100.00 USD", "2026-01-05 south 100.01 USD", "2026-02-01 south 10 GBP",
 		"2026-01-01 south 5.00 USD", "2025-12-01 south 6.00 USD", "2026-02-01 south 7.00 AUD", "2026-02-01 south 8.00 ", "2026-02-01 north"} {

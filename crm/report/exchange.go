@@ -188,8 +188,15 @@ type termConverter struct {
 func (c *conversion) convertTerm(x *term) *term {
 	digits := int(money.MinorDigits(c.Currency))
 	scale := max(x.scale, digits)
-	return &term{scale: scale, v: make([]int64, blockSize), wide: make([]bool, blockSize),
-		converter: &termConverter{conversion: c, term: x, digits: digits, scale: scale, termMultiplier: scaleFactor(scale - x.scale), minorMultiplier: scaleFactor(scale - digits)}}
+	converter := &termConverter{
+		conversion:      c,
+		term:            x,
+		digits:          digits,
+		scale:           scale,
+		termMultiplier:  scaleFactor(scale - x.scale),
+		minorMultiplier: scaleFactor(scale - digits),
+	}
+	return &term{scale: scale, v: make([]int64, blockSize), wide: make([]bool, blockSize), converter: converter}
 }
 
 // evalBlock evaluates the rows of a block into v and wide.

@@ -41,7 +41,8 @@ func testSchema(tb testing.TB) *crm.Schema {
 			field(19, "discount", crm.Decimal), field(20, "note", crm.Text), field(21, "weight", crm.Decimal),
 			field(22, "tags", crm.Choices), field(23, "cost", crm.Decimal, asMoney), field(24, "price", crm.Decimal)}},
 		&crm.Entity{ID: rateID, Name: "exchange_rate", Label: "Rate", Home: crm.HomeShared, Title: []string{"base"}, Fields: []*crm.Field{
-			field(16, "base", crm.Text, func(f *crm.Field) { f.Default = "EUR" }), field(17, "currency", crm.Text), field(18, "valid_from", crm.Date), field(19, "rate", crm.Decimal)}})
+			field(16, "base", crm.Text, func(f *crm.Field) { f.Default = "EUR" }), field(17, "currency", crm.Text),
+			field(18, "valid_from", crm.Date), field(19, "rate", crm.Decimal)}})
 	if err != nil {
 		tb.Fatal(err)
 	}
@@ -191,8 +192,12 @@ func (g generator) line() map[string]crm.Value {
 
 // rate returns a random exchange rate from EUR to USD or JPY.
 func (g generator) rate() map[string]crm.Value {
-	return map[string]crm.Value{"base": crm.TextValue("EUR"), "currency": crm.TextValue(g.word("USD", "USD", "JPY")), "valid_from": crm.DateDays(int64(g.IntN(800)) - 150),
-		"rate": crm.DecimalValue(1+g.Int64N(99_999), uint8(g.IntN(7)), "")}
+	return map[string]crm.Value{
+		"base":       crm.TextValue("EUR"),
+		"currency":   crm.TextValue(g.word("USD", "USD", "JPY")),
+		"valid_from": crm.DateDays(int64(g.IntN(800)) - 150),
+		"rate":       crm.DecimalValue(1+g.Int64N(99_999), uint8(g.IntN(7)), ""),
+	}
 }
 
 // randomDataset returns 12 accounts, 50 orders, 200 lines and exchange rates for some days.

@@ -214,7 +214,8 @@ func (a *exprParser) interval(g *Group) error {
 	case cycle == Hour || cycle == Weekday || cycle == MonthOfYear:
 		g.Cycle = cycle
 	default:
-		return a.errorf(at, "a date can be grouped by day, week, month, quarter, year, fiscal_quarter, fiscal_year, hour, weekday or month_of_year, not %q", word)
+		return a.errorf(at, "a date can be grouped by day, week, month, quarter, year, fiscal_quarter, fiscal_year, "+
+			"hour, weekday or month_of_year, not %q", word)
 	}
 	return nil
 }

@@ -47,8 +47,12 @@ func (d *dim) identifiesUpTo() int {
 // isPersonal reports whether a value of the dim can name a person or company however many records repeat it,
 // as the delivery address of a customer's orders does.
 func (d *dim) isPersonal() bool {
+	if d.col.kind != dictEncoded {
+		return false
+	}
 	p := d.col.path
-	return d.col.kind == dictEncoded && (p.Kind() == crm.Email || p.Kind() == crm.Phone || slices.Contains(p.Entity.Title, p.Field.Name) || d.cardinality > maxCategories)
+	isContactDetail := p.Kind() == crm.Email || p.Kind() == crm.Phone
+	return isContactDetail || slices.Contains(p.Entity.Title, p.Field.Name) || d.cardinality > maxCategories
 }
 
 // add adds the rows of a block, like [accumulator.add].

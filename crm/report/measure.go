@@ -140,7 +140,9 @@ func (c *compiler) measure(s *scanner, p part, alias string) (Measure, error) {
 }
 
 func (a *exprParser) notAMeasure(at int, text string) error {
-	return a.errorf(at, "%q is not a measure; use %s, or one of these inside overall, share, running, previous, change or retention", text, strings.Join(fnNames, ", "))
+	return a.errorf(at, "%q is not a measure; "+
+		"use %s, or one of these inside overall, share, running, previous, change or retention",
+		text, strings.Join(fnNames, ", "))
 }
 
 // call parses an aggregate or a window, after its name.

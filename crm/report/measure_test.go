@@ -13,23 +13,29 @@ import (
 
 // randomFormulas returns a random report over lines, with computed groups, formulas and windows.
 func randomFormulas(g generator) Spec {
-	groups := []string{g.word("note", "order.region", "order.account.name", "order.placed_at:hour", "order.placed_at:weekday", "order.order_date:weekday", "quantity:20",
-		"(today-order.placed_at):30", "(quantity/3):5", "quantity/7", "first(order.order_date, order.account):quarter", "order.placed_at:month_of_year") + " as a"}
+	firstGroup := g.word("note", "order.region", "order.account.name", "order.placed_at:hour", "order.placed_at:weekday",
+		"order.order_date:weekday", "quantity:20", "(today-order.placed_at):30", "(quantity/3):5", "quantity/7",
+		"first(order.order_date, order.account):quarter", "order.placed_at:month_of_year")
+	groups := []string{firstGroup + " as a"}
 	windows := []string{"%s", "%s", "share(%s)", "share(%s, a)", "overall(%s, a)", "running(%s)"}
 	if g.chance(70) {
 		bucket := g.word("week", "month", "quarter", "fiscal_quarter", "fiscal_year")
 		groups, windows = append(groups, "order.order_date:"+bucket), append(windows, "previous(%s)", "change(%s)", "previous(%s, 2)")
 		if g.chance(40) {
-			groups[1], windows = "since_first(order.order_date, "+g.word("order.account", "order.account.name")+"):"+bucket, append(windows, "retention(%s)", "retention(%s)")
+			groups[1] = "since_first(order.order_date, " + g.word("order.account", "order.account.name") + "):" + bucket
+			windows = append(windows, "retention(%s)", "retention(%s)")
 		}
 		g.Shuffle(2, func(i, j int) { groups[i], groups[j] = groups[j], groups[i] })
 	}
 	var measures []string
 	for i := range 1 + g.IntN(2) {
-		m := g.word("count(quantity?)", "count_distinct(note?)", "count_distinct(order.account?)", "count_distinct(weight?)", "count_distinct(order.placed_at:week?)",
-			"median(unit_price?)", "percentile(weight*price, 12.5?)", "percentile(quantity, 100?)", "percentile(cost, 0?)", "sum(cost?)", "sum(cost?)/count_distinct(order)",
-			"percent(count(where order.paid)/count)", "avg(cost/quantity?)", "min(price/(weight*discount)?)", "avg(cost/unit_price)", "sum(unit_price?)/sum(cost)",
-			"sum(quantity?)-2*max(quantity)", "today-max(order.placed_at?)", `median(date("1971-01-01")-order.order_date?)`, "avg((now-order.placed_at)/3600?)")
+		m := g.word("count(quantity?)", "count_distinct(note?)", "count_distinct(order.account?)",
+			"count_distinct(weight?)", "count_distinct(order.placed_at:week?)",
+			"median(unit_price?)", "percentile(weight*price, 12.5?)", "percentile(quantity, 100?)", "percentile(cost, 0?)",
+			"sum(cost?)", "sum(cost?)/count_distinct(order)", "percent(count(where order.paid)/count)",
+			"avg(cost/quantity?)", "min(price/(weight*discount)?)", "avg(cost/unit_price)", "sum(unit_price?)/sum(cost)",
+			"sum(quantity?)-2*max(quantity)", "today-max(order.placed_at?)",
+			`median(date("1971-01-01")-order.order_date?)`, "avg((now-order.placed_at)/3600?)")
 		window := g.word(windows...)
 		if window == "running(%s)" && (strings.HasPrefix(m, "median") || strings.HasPrefix(m, "percentile")) {
 			window = "%s"
@@ -88,27 +94,74 @@ func monthlyOrders(t *testing.T) (*dataset, func(Spec) (*Report, error)) {
 func TestWindowsHavingAndTop(t *testing.T) {
 	ds, compile := monthlyOrders(t)
 	const month, cohorts = "order_date:month", "first(order_date, number):month, since_first(order_date, number):month"
-	for spec, want := range map[Spec]string{
-		{Groups: month, Measures: "count, previous(count), change(count)", Filter: `order_date >= date("2025-01-01")`}:                                         "2025-01 3 - -; 2025-02 1 3 -66.666667; 2025-04 3 0 -; 2025-05 1 3 -66.666667; - 8 - -",
-		{Groups: month, Measures: "count, previous(count), previous(sum(freight), 12), running(count), share(count)", Period: "order_date:this_month"}:         "2025-05 1 3 5 1 100; - - 1 - - - 100",
-		{Groups: "region", Measures: "sum(freight), previous(sum(freight)), change(sum(freight))", Period: "order_date:this_month"}:                            "north 90 60 50; south - 8 -100; - - 90 68 32.352941",
-		{Measures: "change(sum(freight), 12)", Period: "order_date:this_month"}:                                                                                "1700; - 1700",
-		{Groups: "order_date:year," + month, Measures: "running(count_distinct(number))"}:                                                                      "2024 2024-05 1; 2025 2025-01 3; 2025 2025-02 3; 2025 2025-04 4; 2025 2025-05 4; - - -",
-		{Groups: "number", Measures: "sum(freight), running(sum(freight))", Sort: "-sum( freight )", Limit: 3}:                                                 "b 190 190; a 15 205; c 15 220; - - 230 -",
-		{Groups: cohorts, Measures: "retention(count_distinct(number))", Period: "order_date:this_quarter"}:                                                    "2025-01 3 100; 2025-01 4 50; 2025-04 0 100; - - -",
-		{Groups: "region, number", Measures: "count", Top: 2}:                                                                                                  "north b 4; north a 2; south c 2; - - 9",
-		{Groups: "region, number", Measures: "count", Top: 1, Sort: "count", Having: "count > 1"}:                                                              "north a 2; south c 2; - - 8",
-		{Groups: "number", Measures: "median(freight), share(count) as part", Having: `median( freight ) < "7.75 EUR" && part > 20.123`}:                       "a 7.50 22.222222; c 7.50 22.222222; - - 7.50 44.444444",
-		{Groups: "number, region", Measures: "today - max(order_date) as days", Having: `days > 30 && region in ["south", "count"] || number.startsWith("A")`}: "a north 130; c south 34; - - 34",
-		{Groups: month, Having: `order_date:month == date("2025-04-01")`}:                                                                                      "2025-04 3; - 3",
+	for _, c := range []struct {
+		spec Spec
+		want string
+	}{
+		{
+			Spec{Groups: month, Measures: "count, previous(count), change(count)", Filter: `order_date >= date("2025-01-01")`},
+			"2025-01 3 - -; 2025-02 1 3 -66.666667; 2025-04 3 0 -; 2025-05 1 3 -66.666667; - 8 - -",
+		},
+		{
+			Spec{
+				Groups:   month,
+				Measures: "count, previous(count), previous(sum(freight), 12), running(count), share(count)",
+				Period:   "order_date:this_month",
+			},
+			"2025-05 1 3 5 1 100; - - 1 - - - 100",
+		},
+		{
+			Spec{
+				Groups:   "region",
+				Measures: "sum(freight), previous(sum(freight)), change(sum(freight))",
+				Period:   "order_date:this_month",
+			},
+			"north 90 60 50; south - 8 -100; - - 90 68 32.352941",
+		},
+		{Spec{Measures: "change(sum(freight), 12)", Period: "order_date:this_month"}, "1700; - 1700"},
+		{
+			Spec{Groups: "order_date:year," + month, Measures: "running(count_distinct(number))"},
+			"2024 2024-05 1; 2025 2025-01 3; 2025 2025-02 3; 2025 2025-04 4; 2025 2025-05 4; - - -",
+		},
+		{
+			Spec{Groups: "number", Measures: "sum(freight), running(sum(freight))", Sort: "-sum( freight )", Limit: 3},
+			"b 190 190; a 15 205; c 15 220; - - 230 -",
+		},
+		{
+			Spec{Groups: cohorts, Measures: "retention(count_distinct(number))", Period: "order_date:this_quarter"},
+			"2025-01 3 100; 2025-01 4 50; 2025-04 0 100; - - -",
+		},
+		{Spec{Groups: "region, number", Measures: "count", Top: 2}, "north b 4; north a 2; south c 2; - - 9"},
+		{
+			Spec{Groups: "region, number", Measures: "count", Top: 1, Sort: "count", Having: "count > 1"},
+			"north a 2; south c 2; - - 8",
+		},
+		{
+			Spec{
+				Groups:   "number",
+				Measures: "median(freight), share(count) as part",
+				Having:   `median( freight ) < "7.75 EUR" && part > 20.123`,
+			},
+			"a 7.50 22.222222; c 7.50 22.222222; - - 7.50 44.444444",
+		},
+		{
+			Spec{
+				Groups:   "number, region",
+				Measures: "today - max(order_date) as days",
+				Having:   `days > 30 && region in ["south", "count"] || number.startsWith("A")`,
+			},
+			"a north 130; c south 34; - - 34",
+		},
+		{Spec{Groups: month, Having: `order_date:month == date("2025-04-01")`}, "2025-04 3; - 3"},
 	} {
-		def, err := compile(spec)
+		def, err := compile(c.spec)
 		if err != nil {
-			t.Fatalf("%+v: %v", spec, err)
+			t.Fatalf("%+v: %v", c.spec, err)
 		}
-		got := strings.TrimPrefix(strings.NewReplacer(".00", "", " EUR", "").Replace(strings.Join(ds.run(t, def).text(), "; ")), "EUR ")
-		if got != want {
-			t.Errorf("%+v:\n got %s\nwant %s", spec, got, want)
+		rows := strings.Join(ds.run(t, def).text(), "; ")
+		got := strings.TrimPrefix(strings.NewReplacer(".00", "", " EUR", "").Replace(rows), "EUR ")
+		if got != c.want {
+			t.Errorf("%+v:\n got %s\nwant %s", c.spec, got, c.want)
 		}
 	}
 }
@@ -121,7 +174,8 @@ func TestHavingErrors(t *testing.T) {
 		`account.name == "x"`:  `unknown column "name"`,
 		"n >":                  `parse having: 1:4: `,
 	} {
-		if _, err := compile(Spec{Groups: "account", Measures: "count as n", Having: having}); err == nil || !strings.Contains(err.Error(), want) || strings.Contains(err.Error(), "column_") {
+		_, err := compile(Spec{Groups: "account", Measures: "count as n", Having: having})
+		if err == nil || !strings.Contains(err.Error(), want) || strings.Contains(err.Error(), "column_") {
 			t.Errorf("%s: %v, want %s", having, err, want)
 		}
 	}

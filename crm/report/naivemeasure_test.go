@@ -235,7 +235,8 @@ func (m *naiveModel) baseRecords(w *Window, row int) (records []naiveRecord, ok 
 	case want[axis].IsNull():
 		return nil, false
 	case w.Fn == Running:
-		candidates = slices.DeleteFunc(slices.Clone(m.groups), func(g *naiveGroup) bool { return g.keys[axis].IsNull() || g.keys[axis].Int() > want[axis].Int() })
+		isNullOrLater := func(g *naiveGroup) bool { return g.keys[axis].IsNull() || g.keys[axis].Int() > want[axis].Int() }
+		candidates = slices.DeleteFunc(slices.Clone(m.groups), isNullOrLater)
 		compared = func(i int) bool { return i != axis }
 	case w.Fn == Retention:
 		want[axis] = crm.IntegerValue(0)

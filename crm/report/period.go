@@ -19,9 +19,11 @@ type span struct {
 }
 
 var spans = []span{
-	{"today", Day, 0, 1}, {"yesterday", Day, -1, 0}, {"this_week", Week, 0, 1}, {"last_week", Week, -1, 0}, {"this_month", Month, 0, 1}, {"last_month", Month, -1, 0},
+	{"today", Day, 0, 1}, {"yesterday", Day, -1, 0},
+	{"this_week", Week, 0, 1}, {"last_week", Week, -1, 0}, {"this_month", Month, 0, 1}, {"last_month", Month, -1, 0},
 	{"this_quarter", Quarter, 0, 1}, {"last_quarter", Quarter, -1, 0}, {"this_year", Year, 0, 1}, {"last_year", Year, -1, 0},
-	{"this_fiscal_quarter", FiscalQuarter, 0, 1}, {"last_fiscal_quarter", FiscalQuarter, -1, 0}, {"this_fiscal_year", FiscalYear, 0, 1}, {"last_fiscal_year", FiscalYear, -1, 0},
+	{"this_fiscal_quarter", FiscalQuarter, 0, 1}, {"last_fiscal_quarter", FiscalQuarter, -1, 0},
+	{"this_fiscal_year", FiscalYear, 0, 1}, {"last_fiscal_year", FiscalYear, -1, 0},
 	{"last_7_days", Day, -6, 1}, {"last_30_days", Day, -29, 1}, {"last_90_days", Day, -89, 1}, {"last_12_months", Month, -11, 1},
 	{"next_7_days", Day, 0, 8}, {"next_30_days", Day, 0, 31}, {"next_90_days", Day, 0, 91}, {"next_12_months", Month, 0, 12},
 }
@@ -61,7 +63,8 @@ func parsePeriod(schema *crm.Schema, e *crm.Entity, text string, c Calendar, now
 		for _, s := range spans {
 			validNames = append(validNames, s.name)
 		}
-		return period{}, query.ErrorAt(op, text, min(len(path)+1, len(text)), "the period must be one of "+strings.Join(validNames, ", ")+query.Suggest(name, validNames))
+		message := "the period must be one of " + strings.Join(validNames, ", ") + query.Suggest(name, validNames)
+		return period{}, query.ErrorAt(op, text, min(len(path)+1, len(text)), message)
 	}
 	return period{p, spans[i], c, now}, nil
 }

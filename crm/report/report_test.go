@@ -34,10 +34,13 @@ func plainDecimal(s string) crm.Value {
 
 func smallDataset(t *testing.T) *dataset {
 	ds := newDataset(t)
-	ds.put(accountID, 1, map[string]crm.Value{"name": crm.TextValue("Acme"), "billing_address": crm.AddressValue(crm.PostalAddress{City: "Porto", Country: "PT"})})
+	porto := crm.AddressValue(crm.PostalAddress{City: "Porto", Country: "PT"})
+	ds.put(accountID, 1, map[string]crm.Value{"name": crm.TextValue("Acme"), "billing_address": porto})
 	ds.put(accountID, 2, map[string]crm.Value{"name": crm.TextValue("Bolt")})
-	ds.put(orderID, 1, map[string]crm.Value{"account": crm.LinkValue(id(1)), "order_date": day("2024-12-31"), "status": crm.ChoiceValue("shipped"), "freight": eur("0.10")})
-	ds.put(orderID, 2, map[string]crm.Value{"account": crm.LinkValue(id(2)), "order_date": day("2025-01-01"), "status": crm.ChoiceValue("open"), "freight": eur("0.20")})
+	ds.put(orderID, 1, map[string]crm.Value{"account": crm.LinkValue(id(1)), "order_date": day("2024-12-31"),
+		"status": crm.ChoiceValue("shipped"), "freight": eur("0.10")})
+	ds.put(orderID, 2, map[string]crm.Value{"account": crm.LinkValue(id(2)), "order_date": day("2025-01-01"),
+		"status": crm.ChoiceValue("open"), "freight": eur("0.20")})
 	ds.put(orderID, 3, map[string]crm.Value{"account": crm.LinkValue(id(9)), "order_date": day("2023-01-01"), "status": crm.ChoiceValue("shipped"),
 		"freight": crm.DecimalValue(5, 0, "USD"), "placed_at": crm.InstantMillis(-1)})
 	ds.put(orderID, 4, map[string]crm.Value{"status": crm.ChoiceValue("shipped"), "placed_at": crm.InstantMillis(0)})
@@ -207,7 +210,9 @@ func TestExact(t *testing.T) {
 	if got := ds.run(t, ds.parse(t, "line", "", "sum(1-quantity/100*2)", "", "", 0)).text()[0]; got != "2.94" {
 		t.Errorf("division by 100: got %s, want 2.94", got)
 	}
-	for text, want := range map[string]string{"1265793.0395": "1265793.04", "0.125": "0.12", "0.135": "0.14", "-0.125": "-0.12", "-0.135": "-0.14", "1.5": "1.5"} {
+	for text, want := range map[string]string{
+		"1265793.0395": "1265793.04", "0.125": "0.12", "0.135": "0.14", "-0.125": "-0.12", "-0.135": "-0.14", "1.5": "1.5",
+	} {
 		if got := Round(plainDecimal(text), 2).Number(); got != want {
 			t.Errorf("%s rounds to %s, want %s", text, got, want)
 		}
@@ -217,7 +222,11 @@ func TestExact(t *testing.T) {
 func TestOverflow(t *testing.T) {
 	ds := newDataset(t)
 	for n := range 3 {
-		ds.put(lineID, n, map[string]crm.Value{"quantity": crm.IntegerValue(math.MaxInt64), "order": crm.LinkValue(id(1)), "weight": crm.DecimalValue(math.MaxInt64, 0, "")})
+		ds.put(lineID, n, map[string]crm.Value{
+			"quantity": crm.IntegerValue(math.MaxInt64),
+			"order":    crm.LinkValue(id(1)),
+			"weight":   crm.DecimalValue(math.MaxInt64, 0, ""),
+		})
 	}
 	ds.put(lineID, 3, map[string]crm.Value{"quantity": crm.IntegerValue(math.MinInt64), "weight": plainDecimal("0.000000001")})
 	ds.put(lineID, 4, map[string]crm.Value{"quantity": crm.IntegerValue(-math.MaxInt64)})
@@ -246,7 +255,10 @@ func TestOverflow(t *testing.T) {
 }
 
 func TestArithmetic(t *testing.T) {
-	edges := []int64{0, 1, -1, 2, -2, 1 << 31, -1 << 31, 1<<31 - 1, 3037000500, -3037000500, 1 << 32, math.MaxInt64, math.MinInt64, math.MaxInt64 / 2, math.MinInt64 / 2}
+	edges := []int64{
+		0, 1, -1, 2, -2, 1 << 31, -1 << 31, 1<<31 - 1, 3037000500, -3037000500, 1 << 32,
+		math.MaxInt64, math.MinInt64, math.MaxInt64 / 2, math.MinInt64 / 2,
+	}
 	for _, a := range edges {
 		for _, b := range edges {
 			product := new(big.Int).Mul(big.NewInt(a), big.NewInt(b))
@@ -278,17 +290,34 @@ func TestBucketStart(t *testing.T) {
 // randomReport returns a random report over lines or orders.
 func randomReport(t *testing.T, ds *dataset, g generator) *Report {
 	entity := g.word("line", "line", "order")
-	groups := []string{"order", "order.region", "order.order_date:month", "order.order_date:week", "order.account", "note", "quantity", "weight", "unit_price", "order.paid",
-		"order.placed_at:quarter", "order.placed_at", "order.freight", "order.order_date", "order.about", "order.placed_at:week", "order.order_date:fiscal_quarter"}
-	measures := []string{"count as n", "sum(quantity)", "sum(quantity*unit_price)", "sum(quantity*unit_price*(1-discount))", "avg(unit_price-cost)", "min(weight*weight-discount)",
-		"max(cost)", "count(weight*price)", "sum(order.freight)", "avg(price+0.5)", "max(order.order_date)", "min(order.placed_at)", "sum(quantity*2-1)", "avg(quantity)"}
-	leaves := []string{`order.region == "north"`, `order.status in ["shipped", "invoiced"]`, `order.order_date >= date("1970-02-01")`, `quantity > 3`, `quantity != 3`, `quantity in [1, 2, 3]`,
-		`unit_price > 10`, `unit_price <= "20 EUR"`, `discount < 0.5`, `weight == null`, `has(order.account)`, `note == "x"`, `"red" in tags`, `order.number.contains("2")`, `order.paid`, `!order.paid`,
-		`order == "` + id(3).String() + `"`, `order in ["` + id(4).String() + `", "` + id(99).String() + `"]`, `order != null`, `order.placed_at < timestamp("1970-01-20T10:00:00Z")`}
+	groups := []string{
+		"order", "order.region", "order.order_date:month", "order.order_date:week", "order.account",
+		"note", "quantity", "weight", "unit_price", "order.paid", "order.placed_at:quarter", "order.placed_at",
+		"order.freight", "order.order_date", "order.about", "order.placed_at:week", "order.order_date:fiscal_quarter",
+	}
+	measures := []string{
+		"count as n", "sum(quantity)", "sum(quantity*unit_price)", "sum(quantity*unit_price*(1-discount))",
+		"avg(unit_price-cost)", "min(weight*weight-discount)", "max(cost)", "count(weight*price)", "sum(order.freight)",
+		"avg(price+0.5)", "max(order.order_date)", "min(order.placed_at)", "sum(quantity*2-1)", "avg(quantity)",
+	}
+	leaves := []string{
+		`order.region == "north"`, `order.status in ["shipped", "invoiced"]`, `order.order_date >= date("1970-02-01")`,
+		`quantity > 3`, `quantity != 3`, `quantity in [1, 2, 3]`,
+		`unit_price > 10`, `unit_price <= "20 EUR"`, `discount < 0.5`, `weight == null`, `has(order.account)`,
+		`note == "x"`, `"red" in tags`, `order.number.contains("2")`, `order.paid`, `!order.paid`,
+		`order == "` + id(3).String() + `"`, `order in ["` + id(4).String() + `", "` + id(99).String() + `"]`,
+		`order != null`, `order.placed_at < timestamp("1970-01-20T10:00:00Z")`,
+	}
 	if entity == "order" {
-		groups = []string{"region", "order_date:year", "account.name", "account.billing_address.city", "account.tier", "account.parent", "freight", "status", "placed_at:day", "id", "placed_at:fiscal_year"}
+		groups = []string{
+			"region", "order_date:year", "account.name", "account.billing_address.city", "account.tier", "account.parent",
+			"freight", "status", "placed_at:day", "id", "placed_at:fiscal_year",
+		}
 		measures = []string{"count as n", "sum(freight)", "max(order_date)", "avg(freight*0.19)", "min(freight)"}
-		leaves = []string{`paid`, `account.name == "acme"`, `account.billing_address.country == "PT"`, `freight > 5`, `status != "open"`, `account.tier == null`, `created_at == null`, `number > "2"`}
+		leaves = []string{
+			`paid`, `account.name == "acme"`, `account.billing_address.country == "PT"`, `freight > 5`,
+			`status != "open"`, `account.tier == null`, `created_at == null`, `number > "2"`,
+		}
 	}
 	var chosenGroups, chosenMeasures []string
 	for range g.IntN(4) {
@@ -307,7 +336,11 @@ func randomReport(t *testing.T, ds *dataset, g generator) *Report {
 		where += g.word("", "", "!") + "(" + leaves[g.IntN(len(leaves))] + ")"
 	}
 	def := ds.parse(t, entity, strings.Join(slices.Compact(chosenGroups), ","), strings.Join(slices.Compact(chosenMeasures), ","), where, "", 0)
-	def.Calendar = Calendar{mustZone(t, g.word("UTC", "Asia/Kolkata", "America/St_Johns", "Pacific/Auckland")), time.Weekday(g.IntN(7)), time.Month(1 + g.IntN(12))}
+	def.Calendar = Calendar{
+		Zone:            mustZone(t, g.word("UTC", "Asia/Kolkata", "America/St_Johns", "Pacific/Auckland")),
+		FirstWeekday:    time.Weekday(g.IntN(7)),
+		FiscalYearStart: time.Month(1 + g.IntN(12)),
+	}
 	if g.chance(50) {
 		date := map[string]string{"order": g.word("", "placed_at"), "line": "order.order_date"}[entity]
 		if err := def.Convert(ds.schema, g.word("EUR", "USD"), date); err != nil {
@@ -332,7 +365,9 @@ func compareWithNaive(t *testing.T, ds *dataset, def *Report, res *Result, err e
 		unrated -= u.Records
 	}
 	if res.MixedCurrencies != mixed || unrated != 0 || !same {
-		t.Fatalf("groups %v, measures %v, where %s: unrated count is off by %d; got %d mixed, want %d\n got %s\nwant %s", def.Groups, def.Measures, def.Where, unrated, res.MixedCurrencies, mixed, strings.Join(got, "\n     "), strings.Join(want, "\n     "))
+		gotRows, wantRows := strings.Join(got, "\n     "), strings.Join(want, "\n     ")
+		t.Fatalf("groups %v, measures %v, where %s: unrated count is off by %d; got %d mixed, want %d\n got %s\nwant %s",
+			def.Groups, def.Measures, def.Where, unrated, res.MixedCurrencies, mixed, gotRows, wantRows)
 	}
 }
 
@@ -417,10 +452,19 @@ func TestSparseGroups(t *testing.T) {
 	g := generator{rand.New(rand.NewPCG(3, 3))}
 	ds := newDataset(t)
 	for n := range 300 {
-		ds.put(orderID, n, map[string]crm.Value{"number": crm.TextValue(strconv.Itoa(n % 250)), "region": crm.ChoiceValue(g.word("a", "b")), "freight": g.decimal("EUR", "USD"), "status": crm.ChoiceValue("open")})
+		ds.put(orderID, n, map[string]crm.Value{
+			"number":  crm.TextValue(strconv.Itoa(n % 250)),
+			"region":  crm.ChoiceValue(g.word("a", "b")),
+			"freight": g.decimal("EUR", "USD"),
+			"status":  crm.ChoiceValue("open"),
+		})
 	}
 	for n := range 3000 {
-		ds.put(lineID, n, map[string]crm.Value{"order": crm.LinkValue(id(g.IntN(310))), "note": crm.TextValue(strconv.Itoa(g.IntN(2000))), "quantity": crm.IntegerValue(g.Int64N(9) << g.IntN(40))})
+		ds.put(lineID, n, map[string]crm.Value{
+			"order":    crm.LinkValue(id(g.IntN(310))),
+			"note":     crm.TextValue(strconv.Itoa(g.IntN(2000))),
+			"quantity": crm.IntegerValue(g.Int64N(9) << g.IntN(40)),
+		})
 	}
 	def := ds.parse(t, "line", "note,order.number,quantity", "count as n,sum(order.freight),max(quantity)", `order.region == "a" && quantity > 0`, "", 0)
 	ts := NewTables(ds.schema)
@@ -484,7 +528,12 @@ func TestNorthwind(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		ds.put(lineID, n, map[string]crm.Value{"order": crm.LinkValue(id(num)), "quantity": crm.IntegerValue(q), "price": plainDecimal(row["UnitPrice"]), "discount": plainDecimal(row["Discount"])})
+		ds.put(lineID, n, map[string]crm.Value{
+			"order":    crm.LinkValue(id(num)),
+			"quantity": crm.IntegerValue(q),
+			"price":    plainDecimal(row["UnitPrice"]),
+			"discount": plainDecimal(row["Discount"]),
+		})
 	}
 	years := map[string]int{}
 	for _, row := range readCSV(t, northwind+"orders.csv") {
@@ -534,7 +583,11 @@ func FuzzParseMeasures(f *testing.F) {
 		ds.put(orderID, n, g.order())
 		ds.put(lineID, n, g.line())
 	}
-	for _, s := range []string{"count", "sum(quantity*unit_price*(1-discount)) as revenue, avg(cost)", "min(-(weight+1.5)*-2)", "max(order.order_date)", "sum(0-cost)", "count(price*price*price*price*price)", "sum((", `share(median(cost/weight where note == "x"), note)`, "running(count_distinct(order))/count", "sum(1 as x"} {
+	for _, s := range []string{
+		"count", "sum(quantity*unit_price*(1-discount)) as revenue, avg(cost)", "min(-(weight+1.5)*-2)",
+		"max(order.order_date)", "sum(0-cost)", "count(price*price*price*price*price)", "sum((",
+		`share(median(cost/weight where note == "x"), note)`, "running(count_distinct(order))/count", "sum(1 as x",
+	} {
 		f.Add(s, "order.region, note")
 	}
 	f.Fuzz(func(t *testing.T, measures, groups string) {

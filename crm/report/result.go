@@ -63,7 +63,13 @@ func (r *Report) columns() []Column {
 
 // result turns the accumulated slots into rows.
 func (r *run) result() (*Result, error) {
-	out := &Result{Columns: r.def.columns(), Scanned: r.primary.liveCount, MixedCurrencies: r.mixedCurrencyCount, Unsplit: r.defaultCurrency != 0, Unrated: r.unrated()}
+	out := &Result{
+		Columns:         r.def.columns(),
+		Scanned:         r.primary.liveCount,
+		MixedCurrencies: r.mixedCurrencyCount,
+		Unsplit:         r.defaultCurrency != 0,
+		Unrated:         r.unrated(),
+	}
 	slots := r.usedSlots()
 	if len(slots) == 0 && len(r.def.Groups) == 0 {
 		r.grow(1)

@@ -145,7 +145,9 @@ func (c *compiledRule) parkIfRevalued(d *decide.Draft, violation error, usedRate
 
 // costError returns the error for a record on which the rule exceeds its cost limit.
 func (c *compiledRule) costError(d *decide.Draft, r *crm.Record) error {
-	return d.Violation(c.Rule, r, &crm.Error{Code: crm.CodeRule, Item: c.errorItem(), Message: fmt.Sprintf("the rule %q cannot be evaluated: %s. An administrator can simplify or deactivate it", c.Name, ErrCostLimit.Message)})
+	message := fmt.Sprintf("the rule %q cannot be evaluated: %s. An administrator can simplify or deactivate it",
+		c.Name, ErrCostLimit.Message)
+	return d.Violation(c.Rule, r, &crm.Error{Code: crm.CodeRule, Item: c.errorItem(), Message: message})
 }
 
 // A recordLookup returns the target of a link, or nil if there is none.

@@ -61,7 +61,13 @@ func (fx *fixture) decide(ops ...crm.Op) (out crm.Outcome) {
 		if err != nil {
 			return err
 		}
-		dec, err := decide.Decide(tx, m, decide.Env{Rev: rev + 1, HLC: crm.NewHLC(int64(fx.seq) * 1000), Home: crm.FirstTerritory, AtMaster: true, Business: Business{}})
+		dec, err := decide.Decide(tx, m, decide.Env{
+			Rev:      rev + 1,
+			HLC:      crm.NewHLC(int64(fx.seq) * 1000),
+			Home:     crm.FirstTerritory,
+			AtMaster: true,
+			Business: Business{},
+		})
 		out = dec.Outcome
 		for _, r := range dec.Writes {
 			if err == nil {
@@ -168,7 +174,9 @@ func TestBusiness_EnforcesConstraints(t *testing.T) {
 	fx.wantAccepted(fx.patch("deal", "old", fields{"amount": "1 EUR"}))
 
 	// If one record violates a rule, the whole mutation is rejected.
-	fx.wantFailure(fx.decide(fx.op("create", "deal", "b", fields{"name": "B"}), fx.op("create", "deal", "c", fields{"name": "C", "stage": "won"})), "rejected rule", "amount")
+	validOp := fx.op("create", "deal", "b", fields{"name": "B"})
+	violatingOp := fx.op("create", "deal", "c", fields{"name": "C", "stage": "won"})
+	fx.wantFailure(fx.decide(validOp, violatingOp), "rejected rule", "amount")
 	fx.wantAccepted(fx.create("deal", "b", fields{"name": "B"}))
 	fx.wantAccepted(fx.decide(fx.op("delete", "deal", "old", nil)))
 
@@ -213,8 +221,11 @@ func TestBusiness_ParksEditOlderThanRule(t *testing.T) {
 			if err != nil {
 				return err
 			}
-			got := strings.TrimSuffix(fmt.Sprintln(r.Value(crm.ReviewKind), r.Value(crm.ReviewRule), r.Value(crm.ReviewRuleVersion), r.Value(crm.ReviewAuthorSchema), r.Value(crm.ReviewRecord)), "\n")
-			if want := fmt.Sprint("parked paid ", newVersion, " ", oldVersion, " ", recordID("a")); got != want || !strings.Contains(r.Value(crm.ReviewOps).Str(), "won") {
+			line := fmt.Sprintln(r.Value(crm.ReviewKind), r.Value(crm.ReviewRule), r.Value(crm.ReviewRuleVersion),
+				r.Value(crm.ReviewAuthorSchema), r.Value(crm.ReviewRecord))
+			got := strings.TrimSuffix(line, "\n")
+			want := fmt.Sprint("parked paid ", newVersion, " ", oldVersion, " ", recordID("a"))
+			if got != want || !strings.Contains(r.Value(crm.ReviewOps).Str(), "won") {
 				t.Errorf("got review item %s, want %s; ops %s", got, want, r.Value(crm.ReviewOps))
 			}
 		}
@@ -278,7 +289,8 @@ func TestBusiness_ComputedFieldsAndTotals(t *testing.T) {
 	}
 	fx.wantFailure(rule("a", "order", "total", `freight`), "rejected invalid", "total is already derived from other records")
 	fx.wantAccepted(rule("a", "order_line", "unit_price", `quantity >= 10 ? 9 : 10`))
-	fx.wantFailure(rule("b", "order", "discount", `total > 500 ? 0.1 : 0`), "rejected invalid", "discount would depend on itself through other computed fields or totals")
+	circular := rule("b", "order", "discount", `total > 500 ? 0.1 : 0`)
+	fx.wantFailure(circular, "rejected invalid", "discount would depend on itself through other computed fields or totals")
 	fx.wantAccepted(rule("b", "order", "description", `total > 50 ? "large" : "small"`))
 	fx.wantAccepted(fx.create("account", "acme", fields{"name": "Acme"}))
 	fx.wantAccepted(fx.decide(fx.op("create", "order", "o", fields{"account": recordID("acme").String(), "order_date": "2026-01-05", "currency": "EUR"}),
@@ -324,7 +336,10 @@ func TestBusiness_ComputedFieldsReadDerivedFields(t *testing.T) {
 // A default rule takes precedence over the field's default value.
 func TestBusiness_DefaultRuleOverridesFieldDefault(t *testing.T) {
 	fx := newFixture(t, catalog.Entities()...)
-	fx.wantAccepted(fx.create("rule", "a", fields{"name": "a", "entity": "case", "kind": "default", "field": "priority", "expression": `origin == "Phone" ? "urgent" : "low"`}))
+	fx.wantAccepted(fx.create("rule", "a", fields{
+		"name": "a", "entity": "case", "kind": "default", "field": "priority",
+		"expression": `origin == "Phone" ? "urgent" : "low"`,
+	}))
 	fx.wantAccepted(fx.create("case", "a", fields{"subject": "A", "origin": "Phone"}))
 	fx.want("case", "a", "priority", "urgent")
 	fx.wantAccepted(fx.create("case", "b", fields{"subject": "B", "priority": "normal"}))
@@ -340,13 +355,15 @@ func TestBusiness_EnforcesCostLimits(t *testing.T) {
 	}
 	longExpr := strings.Repeat(`tags.all(t, size(t) > 0) && `, 100) + "done"
 	fx.wantAccepted(fx.rule("long", "validation", "tags", `tags.all(t, `+strings.Repeat(`t != name && `, 100)+`t != reason)`, ""))
-	fx.wantFailure(fx.create("deal", "a", fields{"name": "A", "tags": tags}), "rejected rule", "the rule \"long\" cannot be evaluated: the expression takes too long on this record")
+	const tooSlow = "the rule \"long\" cannot be evaluated: the expression takes too long on this record"
+	fx.wantFailure(fx.create("deal", "a", fields{"name": "A", "tags": tags}), "rejected rule", tooSlow)
 	fx.wantAccepted(fx.create("deal", "a", fields{"name": "A", "tags": tags[:3]}))
 	fx.wantAccepted(fx.patch("rule", "long", fields{"expression": longExpr, "active": false}))
 	for i := range 8 {
 		fx.wantAccepted(fx.rule(fmt.Sprint("big", i), "validation", "", "pieces in ["+strings.Repeat("1, ", 1340)+"1] || done || true", ""))
 	}
-	fx.wantFailure(fx.rule("big", "validation", "", "pieces in ["+strings.Repeat("1, ", 1340)+"1]", ""), "rejected too_large", "the maximum is 100 rules and 32768 bytes")
+	overLimit := fx.rule("big", "validation", "", "pieces in ["+strings.Repeat("1, ", 1340)+"1]", "")
+	fx.wantFailure(overLimit, "rejected too_large", "the maximum is 100 rules and 32768 bytes")
 	fx.wantAccepted(fx.rule("text", "computed", "reason", strings.Repeat(`name + `, 30)+`""`, ""))
 	fx.wantAccepted(fx.create("deal", "b", fields{"name": strings.Repeat("x", 10_000)}))
 	fx.want("deal", "b", "reason", "")
@@ -361,14 +378,19 @@ func BenchmarkBusiness_TenRules(b *testing.B) {
 			for i, r := range [][3]string{
 				{"validation", "amount", `amount == null || amount >= 0`}, {"validation", "close_date", `stage != "Closed Won" || close_date != null`},
 				{"required", "lost_reason", `stage == "Closed Lost"`}, {"move", "stage", `was.stage != "Closed Lost" || stage == "Qualification"`},
-				{"validation", "probability", `probability == null || probability >= 0 && probability <= 100`}, {"computed", "next_step", `stage == "Prospecting" ? "call" : "write"`},
+				{"validation", "probability", `probability == null || probability >= 0 && probability <= 100`},
+				{"computed", "next_step", `stage == "Prospecting" ? "call" : "write"`},
 				{"required", "amount", `stage in ["Closed Won", "Negotiation"]`},
 				{"validation", "close_date", `engage_date == null || close_date == null || close_date >= engage_date`},
 				{"default", "type", `"New"`}, {"validation", "name", `size(name) >= 3`},
 			}[:rules] {
-				fx.wantAccepted(fx.create("rule", fmt.Sprint("r", i), fields{"name": fmt.Sprint(i), "entity": "opportunity", "kind": r[0], "field": r[1], "expression": r[2]}))
+				rule := fields{"name": fmt.Sprint(i), "entity": "opportunity", "kind": r[0], "field": r[1], "expression": r[2]}
+				fx.wantAccepted(fx.create("rule", fmt.Sprint("r", i), rule))
 			}
-			op := fx.op("create", "opportunity", "o", fields{"name": "Renewal", "stage": "Qualification", "amount": "500 EUR", "close_date": "2026-05-01", "engage_date": "2026-01-01", "probability": "20"})
+			op := fx.op("create", "opportunity", "o", fields{
+				"name": "Renewal", "stage": "Qualification", "amount": "500 EUR",
+				"close_date": "2026-05-01", "engage_date": "2026-01-01", "probability": "20",
+			})
 			m := &crm.Mutation{Node: 1, Seq: 1 << 20, Actor: "ana", Schema: fx.schema().Version, Ops: []crm.Op{op}}
 			fx.read(func(tx *store.Tx) error {
 				for b.Loop() {

@@ -24,7 +24,8 @@ func invalid(item, format string, args ...any) error {
 func compileRule(s *crm.Schema, r *crm.Rule) (*compiledRule, error) {
 	c := &compiledRule{Rule: r, entity: s.Entity(r.Entity)}
 	if c.entity == nil || c.entity.System {
-		return nil, &crm.Error{Code: crm.CodeUnknownEntity, Item: r.Entity, Message: "a rule must apply to an existing non-system entity" + query.Suggest(r.Entity, s.EntityNames())}
+		message := "a rule must apply to an existing non-system entity" + query.Suggest(r.Entity, s.EntityNames())
+		return nil, &crm.Error{Code: crm.CodeUnknownEntity, Item: r.Entity, Message: message}
 	}
 	if err := c.findField(); err != nil {
 		return nil, err
@@ -74,7 +75,8 @@ func (c *compiledRule) findField() error {
 		names = append(names, f.Name)
 	}
 	if c.field = c.entity.Field(name); c.field == nil || c.field.ID < crm.FirstField {
-		return &crm.Error{Code: crm.CodeUnknownField, Item: "field", Message: fmt.Sprintf("%s has no editable field %q%s", c.entity.Name, name, query.Suggest(name, names))}
+		message := fmt.Sprintf("%s has no editable field %q%s", c.entity.Name, name, query.Suggest(name, names))
+		return &crm.Error{Code: crm.CodeUnknownField, Item: "field", Message: message}
 	}
 	return nil
 }
@@ -103,7 +105,8 @@ func (c *compiledRule) checkAssignment() error {
 	for _, s := range c.expr.slots {
 		switch {
 		case s.path != nil && s.path.Link != nil:
-			return invalid("expression", "%s belongs to another record, whose changes would not update this field: a computed field can only read its own record", s.path)
+			return invalid("expression", "%s belongs to another record, whose changes would not update this field: "+
+				"a computed field can only read its own record", s.path)
 		case s.path != nil && !s.readsPrevious && s.path.Field == f:
 			return invalid("expression", "%s would depend on itself", f.Name)
 		}
@@ -150,7 +153,8 @@ func checkSavedRules(d *decide.Draft) error {
 		case isSaved:
 			return d.Refuse(ruleError(r, err))
 		default:
-			return d.Refuse(&crm.Error{Code: crm.CodeInvalid, Item: redefinedName, Message: fmt.Sprintf("this change would break the rule %q: edit or deactivate the rule first", r.Name), Err: err})
+			message := fmt.Sprintf("this change would break the rule %q: edit or deactivate the rule first", r.Name)
+			return d.Refuse(&crm.Error{Code: crm.CodeInvalid, Item: redefinedName, Message: message, Err: err})
 		}
 	}
 	return checkRuleSets(d, active)
@@ -181,8 +185,9 @@ func checkRuleSets(d *decide.Draft, active map[string][]*compiledRule) error {
 			total += len(c.Expression)
 		}
 		if len(rules) > MaxRules || total > MaxTotalBytes {
-			return d.Refuse(&crm.Error{Code: crm.CodeTooLarge, Item: e.Name,
-				Message: fmt.Sprintf("the entity would have %d active rules totaling %d bytes; the maximum is %d rules and %d bytes", len(rules), total, MaxRules, MaxTotalBytes)})
+			message := fmt.Sprintf("the entity would have %d active rules totaling %d bytes; "+
+				"the maximum is %d rules and %d bytes", len(rules), total, MaxRules, MaxTotalBytes)
+			return d.Refuse(&crm.Error{Code: crm.CodeTooLarge, Item: e.Name, Message: message})
 		}
 		computed := slices.DeleteFunc(rules, func(c *compiledRule) bool { return c.Kind != crm.RuleComputed })
 		for i, c := range computed {

@@ -28,11 +28,24 @@ func TestDocs_Examples(t *testing.T) {
 		}
 		return out
 	}
-	now := values(opportunity, map[string]crm.Value{"name": crm.TextValue("Renewal"), "stage": crm.ChoiceValue("Closed Won"), "amount": crm.DecimalValue(150050, 2, "EUR"),
-		"close_date": crm.DateValue(time.Date(2026, 3, 31, 0, 0, 0, 0, time.UTC)), "probability": crm.DecimalValue(20, 0, ""), "account": crm.LinkValue(acmeID)})
+	now := values(opportunity, map[string]crm.Value{
+		"name":        crm.TextValue("Renewal"),
+		"stage":       crm.ChoiceValue("Closed Won"),
+		"amount":      crm.DecimalValue(150050, 2, "EUR"),
+		"close_date":  crm.DateValue(time.Date(2026, 3, 31, 0, 0, 0, 0, time.UTC)),
+		"probability": crm.DecimalValue(20, 0, ""),
+		"account":     crm.LinkValue(acmeID),
+	})
 	was := values(opportunity, map[string]crm.Value{"stage": crm.ChoiceValue("Prospecting"), "amount": crm.DecimalValue(1000, 0, "EUR")})
-	acme := record(account.ID, acmeID, values(account, map[string]crm.Value{"name": crm.TextValue("Acme"), "billing_address": crm.AddressValue(crm.PostalAddress{City: "Łódź"})}))
-	records := Records{Now: record(opportunity.ID, otherID, now), Was: record(opportunity.ID, otherID, was), Linked: func(crm.EntityID, crm.RecordID) (*crm.Record, error) { return acme, nil }}
+	acme := record(account.ID, acmeID, values(account, map[string]crm.Value{
+		"name":            crm.TextValue("Acme"),
+		"billing_address": crm.AddressValue(crm.PostalAddress{City: "Łódź"}),
+	}))
+	records := Records{
+		Now:    record(opportunity.ID, otherID, now),
+		Was:    record(opportunity.ID, otherID, was),
+		Linked: func(crm.EntityID, crm.RecordID) (*crm.Record, error) { return acme, nil },
+	}
 
 	rows := regexp.MustCompile("(?m)^\\| `(.+)` \\| `(.+)` \\|$").FindAllStringSubmatch(string(page), -1)
 	if len(rows) < 15 {

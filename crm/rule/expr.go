@@ -42,14 +42,17 @@ func CompileCondition(schema *crm.Schema, e *crm.Entity, text string) (*Expr, er
 func compileCondition(b *binder) (*Expr, error) {
 	x, err := compile(b, (*binder).bindCondition)
 	if err == nil && !x.resultType.IsExactType(cel.BoolType) {
-		return nil, query.ErrorAt(parseExpressionOp, b.text, 0, fmt.Sprintf("the expression returns a %s, but a condition must be true or false, such as amount > 0", x.resultType))
+		message := fmt.Sprintf("the expression returns a %s, but a condition must be true or false, such as amount > 0",
+			x.resultType)
+		return nil, query.ErrorAt(parseExpressionOp, b.text, 0, message)
 	}
 	return x, err
 }
 
 func compile(r *binder, bind func(*binder, ast.Expr) error) (*Expr, error) {
 	if len(r.text) > MaxLength {
-		return nil, &crm.Error{Code: crm.CodeTooLarge, Op: parseExpressionOp, Item: "1:1", Message: fmt.Sprintf("the expression has %d bytes; the maximum is %d", len(r.text), MaxLength)}
+		message := fmt.Sprintf("the expression has %d bytes; the maximum is %d", len(r.text), MaxLength)
+		return nil, &crm.Error{Code: crm.CodeTooLarge, Op: parseExpressionOp, Item: "1:1", Message: message}
 	}
 	lang, err := celEnv()
 	if err != nil {
@@ -120,7 +123,11 @@ type Records struct {
 
 // ErrCostLimit is returned when an expression takes more than MaxCost steps in a loop, reads more than
 // MaxReadBytes, or joins too much text.
-var ErrCostLimit = &crm.Error{Code: crm.CodeTooLarge, Op: "evaluate", Message: "the expression takes too long on this record because it has long text or list values"}
+var ErrCostLimit = &crm.Error{
+	Code:    crm.CodeTooLarge,
+	Op:      "evaluate",
+	Message: "the expression takes too long on this record because it has long text or list values",
+}
 
 // Value evaluates the expression and returns Null if the result is undefined. The error is ErrCostLimit, comes
 // from r, or has crm.CodeRule if the result depends on a missing exchange rate.

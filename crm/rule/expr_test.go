@@ -67,7 +67,8 @@ func sampleRecords() Records {
 	now := record(101, otherID, values)
 	values[18], values[19], values[34] = crm.ChoiceValue("open"), crm.DecimalValue(100, 0, "EUR"), crm.TextValue("Ab")
 	was := record(101, otherID, values)
-	account := record(100, acmeID, map[crm.FieldID]crm.Value{16: crm.TextValue("ACME Ltd"), 17: crm.AddressValue(crm.PostalAddress{City: "Łódź", Country: "Poland"})})
+	address := crm.AddressValue(crm.PostalAddress{City: "Łódź", Country: "Poland"})
+	account := record(100, acmeID, map[crm.FieldID]crm.Value{16: crm.TextValue("ACME Ltd"), 17: address})
 	return Records{Now: now, Was: was, Linked: func(_ crm.EntityID, id crm.RecordID) (*crm.Record, error) {
 		if id == acmeID {
 			return account, nil

@@ -14,12 +14,23 @@ func TestCompile_Hostile(t *testing.T) {
 	schema, deal := testSchema(t)
 	half := MaxLength / 2
 	for name, text := range map[string]string{
-		"parentheses": strings.Repeat("(", half) + strings.Repeat(")", half), "open": strings.Repeat("(", MaxLength), "not": strings.Repeat("!", MaxLength-4) + "done",
-		"minus": strings.Repeat("-", MaxLength-6) + "amount", "lists": strings.Repeat("[", half) + strings.Repeat("]", half), "ternary": strings.Repeat("done?1:", MaxLength/8) + "2",
-		"sum": strings.Repeat("1+", half-1) + "1", "or": strings.Repeat("done||", MaxLength/6-1) + "done", "points": "name" + strings.Repeat(".a", half-2),
-		"calls": strings.Repeat("size(", MaxLength/6) + "name" + strings.Repeat(")", 600), "quotes": strings.Repeat(`"`, MaxLength), "text": `name == "` + strings.Repeat("x", MaxLength-20) + `"`,
-		"loops": strings.Repeat("tags.all(a,", MaxLength/12) + "done" + strings.Repeat(")", 300), "maps": strings.Repeat("{1:", half/2) + "1" + strings.Repeat("}", half/2),
-		"members": strings.Repeat("1 in[", MaxLength/6) + strings.Repeat("]", 600), "garbage": strings.Repeat("a ? b ( [ \x00 ", 300), "long": strings.Repeat("x", 1<<20),
+		"parentheses": strings.Repeat("(", half) + strings.Repeat(")", half),
+		"open":        strings.Repeat("(", MaxLength),
+		"not":         strings.Repeat("!", MaxLength-4) + "done",
+		"minus":       strings.Repeat("-", MaxLength-6) + "amount",
+		"lists":       strings.Repeat("[", half) + strings.Repeat("]", half),
+		"ternary":     strings.Repeat("done?1:", MaxLength/8) + "2",
+		"sum":         strings.Repeat("1+", half-1) + "1",
+		"or":          strings.Repeat("done||", MaxLength/6-1) + "done",
+		"points":      "name" + strings.Repeat(".a", half-2),
+		"calls":       strings.Repeat("size(", MaxLength/6) + "name" + strings.Repeat(")", 600),
+		"quotes":      strings.Repeat(`"`, MaxLength),
+		"text":        `name == "` + strings.Repeat("x", MaxLength-20) + `"`,
+		"loops":       strings.Repeat("tags.all(a,", MaxLength/12) + "done" + strings.Repeat(")", 300),
+		"maps":        strings.Repeat("{1:", half/2) + "1" + strings.Repeat("}", half/2),
+		"members":     strings.Repeat("1 in[", MaxLength/6) + strings.Repeat("]", 600),
+		"garbage":     strings.Repeat("a ? b ( [ \x00 ", 300),
+		"long":        strings.Repeat("x", 1<<20),
 	} {
 		start := time.Now()
 		x, err := Compile(schema, deal, text)
@@ -42,9 +53,12 @@ func TestExpr_LongRecords(t *testing.T) {
 	longText := strings.Repeat("Ää", crm.MaxText/4)
 	r := record(deal.ID, otherID, map[crm.FieldID]crm.Value{16: crm.TextValue(longText), 24: crm.ChoicesValue(tags...), 33: crm.TextValue(longText[2:])})
 	for text, want := range map[string]error{
-		`tags.all(t, !name.contains(t))`: ErrCostLimit, `tags.all(t, name != "x")`: ErrCostLimit, `[name].exists(t, ` + strings.Repeat("t == reason || ", 250) + `false)`: ErrCostLimit,
-		strings.Repeat("name == reason || ", 200) + "done": ErrCostLimit, strings.Repeat("tags != was.tags || ", 200) + "done": ErrCostLimit,
-		`tags.exists(t, t == "tag1000")`: nil, `name.contains(reason) && size(name) > 10`: nil,
+		`tags.all(t, !name.contains(t))`:                                        ErrCostLimit,
+		`tags.all(t, name != "x")`:                                              ErrCostLimit,
+		`[name].exists(t, ` + strings.Repeat("t == reason || ", 250) + `false)`: ErrCostLimit,
+		strings.Repeat("name == reason || ", 200) + "done":                      ErrCostLimit,
+		strings.Repeat("tags != was.tags || ", 200) + "done":                    ErrCostLimit,
+		`tags.exists(t, t == "tag1000")`:                                        nil, `name.contains(reason) && size(name) > 10`: nil,
 	} {
 		x, err := Compile(schema, deal, text)
 		if err != nil {

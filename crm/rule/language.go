@@ -31,8 +31,14 @@ var celEnv = sync.OnceValues(func() (*cel.Env, error) {
 		operators.In, operators.NotStrictlyFalse} {
 		subset.IncludeFunctions = append(subset.IncludeFunctions, &env.Function{Name: name})
 	}
-	options := []cel.EnvOption{cel.StdLib(cel.StdLibSubset(subset)), cel.Macros(hasMacro),
-		cel.ParserRecursionLimit(maxDepth), cel.ParserExpressionSizeLimit(MaxLength), cel.ExpressionNodeLimit(maxNodes), cel.ExpressionNestingDepthLimit(maxDepth)}
+	options := []cel.EnvOption{
+		cel.StdLib(cel.StdLibSubset(subset)),
+		cel.Macros(hasMacro),
+		cel.ParserRecursionLimit(maxDepth),
+		cel.ParserExpressionSizeLimit(MaxLength),
+		cel.ExpressionNodeLimit(maxNodes),
+		cel.ExpressionNestingDepthLimit(maxDepth),
+	}
 	return cel.NewCustomEnv(append(options, functions()...)...)
 })
 
@@ -46,14 +52,24 @@ var functionNames = []string{"has", "date", "timestamp", "size", "round", "conta
 
 func functions() []cel.EnvOption {
 	var out []cel.EnvOption
+	comparisons := []signature{
+		binarySignature(textType, cel.BoolType),
+		binarySignature(numberType, cel.BoolType),
+		binarySignature(dateType, cel.BoolType),
+		binarySignature(timeType, cel.BoolType),
+	}
 	for _, name := range []string{operators.Less, operators.LessEquals, operators.Greater, operators.GreaterEquals} {
 		op := filterOps[name][0]
-		out = append(out, declareBinary(name, func(v, w ref.Val) ref.Val {
-			return compare(v, w, op)
-		}, binarySignature(textType, cel.BoolType), binarySignature(numberType, cel.BoolType), binarySignature(dateType, cel.BoolType), binarySignature(timeType, cel.BoolType)))
+		out = append(out, declareBinary(name, func(v, w ref.Val) ref.Val { return compare(v, w, op) }, comparisons...))
 	}
-	for name, holds := range map[string]func(s, part string) bool{"contains": strings.Contains, "startsWith": strings.HasPrefix, "endsWith": strings.HasSuffix} {
-		out = append(out, cel.Function(name, cel.MemberOverload(name, []*cel.Type{textType, textType}, cel.BoolType), cel.SingletonBinaryBinding(func(v, w ref.Val) ref.Val {
+	textMethods := map[string]func(s, part string) bool{
+		"contains":   strings.Contains,
+		"startsWith": strings.HasPrefix,
+		"endsWith":   strings.HasSuffix,
+	}
+	for name, holds := range textMethods {
+		overload := cel.MemberOverload(name, []*cel.Type{textType, textType}, cel.BoolType)
+		out = append(out, cel.Function(name, overload, cel.SingletonBinaryBinding(func(v, w ref.Val) ref.Val {
 			part := crm.FoldText(fromCEL(w).Str())
 			return types.Bool(part != "" && holds(crm.FoldText(fromCEL(v).Str()), part))
 		})))

@@ -47,7 +47,8 @@ func multiply(v, w crm.Value) crm.Value {
 		return crm.Value{}
 	}
 	n := big.NewInt(v.Int())
-	return numberValue(n.Mul(n, big.NewInt(w.Int())), int(v.Scale())+int(w.Scale()), v.Currency()+w.Currency(), v.Kind() == crm.Integer && w.Kind() == crm.Integer)
+	scale, bothIntegers := int(v.Scale())+int(w.Scale()), v.Kind() == crm.Integer && w.Kind() == crm.Integer
+	return numberValue(n.Mul(n, big.NewInt(w.Int())), scale, v.Currency()+w.Currency(), bothIntegers)
 }
 
 // divide returns v / w rounded to crm.MaxScale decimal places. Dividing two amounts in the same currency

@@ -95,7 +95,8 @@ func sortByDependency(rules []*compiledRule) (out []*compiledRule, circular *com
 // dependsOnTotals reports whether the rule reads a total, directly or through one of the rules in before.
 func (c *compiledRule) dependsOnTotals(before []*compiledRule) bool {
 	return slices.ContainsFunc(c.expr.ownFields(), func(f crm.FieldID) bool {
-		return derive.IsOutput(c.entity, c.entity.FieldByID(f)) || slices.ContainsFunc(before, func(o *compiledRule) bool { return o.afterTotals && o.field.ID == f })
+		computesFromTotals := func(o *compiledRule) bool { return o.afterTotals && o.field.ID == f }
+		return derive.IsOutput(c.entity, c.entity.FieldByID(f)) || slices.ContainsFunc(before, computesFromTotals)
 	})
 }
 

@@ -42,7 +42,8 @@ var (
 func (c *Conversion) Ops(schema *crm.Schema) ([]crm.Op, []RecordRef, error) {
 	lead, account, contact, opportunity := schema.Entity("lead"), schema.Entity("account"), schema.Entity("contact"), schema.Entity("opportunity")
 	if lead == nil || account == nil || contact == nil || opportunity == nil || lead.Field("converted_account") == nil {
-		return nil, nil, &crm.Error{Code: crm.CodeUnavailable, Op: "lead.convert", Message: "the cluster does not support lead conversion yet; upgrade all masters"}
+		const message = "the cluster does not support lead conversion yet; upgrade all masters"
+		return nil, nil, &crm.Error{Code: crm.CodeUnavailable, Op: "lead.convert", Message: message}
 	}
 	targets := []RecordRef{{account, c.id(account, c.Account)}, {contact, c.id(contact, c.Contact)}}
 	accountLink := crm.LinkValue(targets[0].ID)

@@ -42,14 +42,37 @@ type conversionSpec struct {
 }
 
 var conversionSpecs = map[string]conversionSpec{
-	"order": {sourceName: "quote", verb: "quote.order", participle: "ordered", blockedStatuses: []string{"closed_lost", "closed_dead"},
-		dateField: "order_date", initialStatus: "confirmed"},
-	"shipment": {sourceName: "order", verb: "order.ship", participle: "shipped", blockedStatuses: []string{"draft", "open", "on_hold", "cancelled", "shipped", "delivered", "invoiced"},
-		sourceLineField: "order_line", dateField: "shipped_date", initialStatus: "in_transit", inactiveStatuses: []string{"cancelled"}, skipFields: []string{"freight", "owner"}},
-	"invoice": {sourceName: "order", verb: "order.invoice", participle: "invoiced", blockedStatuses: []string{"draft", "open", "on_hold", "cancelled", "invoiced"},
-		sourceLineField: "order_line", dateField: "invoice_date", initialStatus: "issued", inactiveStatuses: []string{"void"}},
-	"credit_note": {sourceName: "invoice", verb: "invoice.credit", participle: "credited", blockedStatuses: []string{"draft", "void"},
-		sourceLineField: "invoice_line", dateField: "credit_date", initialStatus: "issued", inactiveStatuses: []string{"void"}},
+	"order": {
+		sourceName: "quote", verb: "quote.order", participle: "ordered",
+		blockedStatuses: []string{"closed_lost", "closed_dead"},
+		dateField:       "order_date",
+		initialStatus:   "confirmed",
+	},
+	"shipment": {
+		sourceName: "order", verb: "order.ship", participle: "shipped",
+		blockedStatuses:  []string{"draft", "open", "on_hold", "cancelled", "shipped", "delivered", "invoiced"},
+		sourceLineField:  "order_line",
+		dateField:        "shipped_date",
+		initialStatus:    "in_transit",
+		inactiveStatuses: []string{"cancelled"},
+		skipFields:       []string{"freight", "owner"},
+	},
+	"invoice": {
+		sourceName: "order", verb: "order.invoice", participle: "invoiced",
+		blockedStatuses:  []string{"draft", "open", "on_hold", "cancelled", "invoiced"},
+		sourceLineField:  "order_line",
+		dateField:        "invoice_date",
+		initialStatus:    "issued",
+		inactiveStatuses: []string{"void"},
+	},
+	"credit_note": {
+		sourceName: "invoice", verb: "invoice.credit", participle: "credited",
+		blockedStatuses:  []string{"draft", "void"},
+		sourceLineField:  "invoice_line",
+		dateField:        "credit_date",
+		initialStatus:    "issued",
+		inactiveStatuses: []string{"void"},
+	},
 }
 
 var (
@@ -89,7 +112,9 @@ func (f *DocumentConversion) Edit(v crm.View) (Edit, error) {
 	c := &converter{DocumentConversion: f, conversionSpec: conversionSpecs[f.Target], view: v}
 	s := v.Schema()
 	c.source, c.sourceLine, c.target, c.targetLine = s.Entity(c.sourceName), s.Entity(c.sourceName+"_line"), s.Entity(f.Target), s.Entity(f.Target+"_line")
-	if c.source == nil || c.sourceLine == nil || c.target == nil || c.targetLine == nil || c.target.Field(c.sourceName) == nil || c.sourceLineField != "" && c.targetLine.Field(c.sourceLineField) == nil {
+	lacksEntity := c.source == nil || c.sourceLine == nil || c.target == nil || c.targetLine == nil
+	if lacksEntity || c.target.Field(c.sourceName) == nil ||
+		c.sourceLineField != "" && c.targetLine.Field(c.sourceLineField) == nil {
 		return Edit{}, &crm.Error{Code: crm.CodeUnavailable, Op: c.verb, Message: "the cluster does not support this conversion yet; upgrade all masters"}
 	}
 	c.id = f.From.ID.Derive(f.Target)

@@ -54,8 +54,15 @@ func (fx *fixture) decide(ops []crm.Op) {
 	fx.Helper()
 	fx.seq++
 	err := fx.db.Update(func(tx *store.Tx) error {
-		dec, err := decide.Decide(tx, &crm.Mutation{Node: 1, Seq: fx.seq, Actor: "ana", Intent: "test", Ops: ops},
-			decide.Env{Rev: crm.Rev(fx.seq), HLC: crm.NewHLC(int64(fx.seq) * 1000), Site: "hq", Home: crm.FirstTerritory, AtMaster: true, Business: derive.Business{}})
+		env := decide.Env{
+			Rev:      crm.Rev(fx.seq),
+			HLC:      crm.NewHLC(int64(fx.seq) * 1000),
+			Site:     "hq",
+			Home:     crm.FirstTerritory,
+			AtMaster: true,
+			Business: derive.Business{},
+		}
+		dec, err := decide.Decide(tx, &crm.Mutation{Node: 1, Seq: fx.seq, Actor: "ana", Intent: "test", Ops: ops}, env)
 		if err == nil && dec.Outcome.Kind != crm.Accepted {
 			fx.Fatalf("%v %s: %s", dec.Outcome.Kind, dec.Outcome.Code, dec.Outcome.Message)
 		}
@@ -212,7 +219,8 @@ func TestDocumentConversion_QuoteConvertsOnce(t *testing.T) {
 	fx.create("quote_line/2", "quote=q", "line_number=2", "description=With love", "quantity=0")
 	fx.must(fx.convert("quote/q", "order/o", sales.DocumentConversion{}))
 	fx.want("quote/q", "status=closed_accepted", "total=21.61 EUR")
-	fx.want("order/o", "status=confirmed", "order_date=2026-03-01", "total=21.61 EUR", "payment_terms=30 days", "description=By sea", "quote="+fx.id("quote/q").String())
+	fx.want("order/o", "status=confirmed", "order_date=2026-03-01", "total=21.61 EUR", "payment_terms=30 days",
+		"description=By sea", "quote="+fx.id("quote/q").String())
 	if got := fx.lines("order/o"); got != "1=3 2=0" {
 		t.Errorf("got order lines %s, want 1=3 2=0", got)
 	}
@@ -252,8 +260,13 @@ func TestDocumentConversion_SplitsLargeOrder(t *testing.T) {
 	fx.view(func(tx *store.Tx) { e = tx.Schema().Entity("quote_line") })
 	for i := range 700 {
 		op := crm.Op{Kind: crm.OpFill, Entity: e.ID, Record: fx.id(fmt.Sprint("quote_line/", i))}
-		for name, v := range map[string]crm.Value{"quote": crm.LinkValue(fx.id("quote/q")), "line_number": crm.IntegerValue(int64(i)), "description": crm.TextValue(strings.Repeat("net ", 10)),
-			"quantity": crm.DecimalValue(1, 0, ""), "unit_price": crm.DecimalValue(1, 0, "EUR")} {
+		for name, v := range map[string]crm.Value{
+			"quote":       crm.LinkValue(fx.id("quote/q")),
+			"line_number": crm.IntegerValue(int64(i)),
+			"description": crm.TextValue(strings.Repeat("net ", 10)),
+			"quantity":    crm.DecimalValue(1, 0, ""),
+			"unit_price":  crm.DecimalValue(1, 0, "EUR"),
+		} {
 			op.Cells = append(op.Cells, crm.Input{Field: e.Field(name).ID, Value: v})
 		}
 		lines = append(lines, op)
@@ -308,7 +321,8 @@ func TestDocumentConversion_DetectsRetries(t *testing.T) {
 	fx.wantError(fx.convert("order/o", "shipment/b", ana, "1=2.0"), crm.CodeExists, "change a field such as")
 	fx.want("order_line/1", "shipped=2")
 	fx.must(fx.convert("order/o", "shipment/b", sales.DocumentConversion{Requester: "rui"}, "1=2"))
-	fx.must(fx.convert("order/o", "shipment/c", sales.DocumentConversion{Requester: "ana", Overrides: []crm.Input{{Field: 29, Value: crm.TextValue("The second box")}}}, "1=2"))
+	secondBox := []crm.Input{{Field: 29, Value: crm.TextValue("The second box")}}
+	fx.must(fx.convert("order/o", "shipment/c", sales.DocumentConversion{Requester: "ana", Overrides: secondBox}, "1=2"))
 	fx.want("order_line/1", "shipped=6")
 
 	// A double click: the second request arrives before the first is decided.
@@ -329,7 +343,8 @@ func TestDocumentConversion_DetectsRetries(t *testing.T) {
 	fx.must(fx.convert("order/o", "shipment/e", ana, "1=4"))
 	fx.want("order_line/1", "shipped=10", "invoiced=6")
 	fx.must(fx.convert("order/o", "invoice/b", ana, "1=3"))
-	fx.wantError(fx.convert("order/o", "invoice/c", ana, "1=3"), crm.CodeExists, "you already invoiced") // the error reports a repeated request, not an insufficient remaining quantity
+	// The error reports a repeated request, not an insufficient remaining quantity.
+	fx.wantError(fx.convert("order/o", "invoice/c", ana, "1=3"), crm.CodeExists, "you already invoiced")
 	fx.edit("invoice/b", "status=void")
 	fx.must(fx.convert("order/o", "invoice/c", ana, "1=3"))
 }
@@ -430,8 +445,11 @@ func TestDocumentConversion_PartsAddUpToTotal(t *testing.T) {
 			"freight_tax_rate=23", "discount="+decimal(t, "discount", 0, 90, 0), fmt.Sprint("tax_included=", rapid.Bool().Draw(t, "included")))
 		lines := rapid.IntRange(1, 4).Draw(t, "lines")
 		for i := 1; i <= lines; i++ {
-			fx.create(nameOf("order_line", i), fmt.Sprintf("order=%d.0", n), fmt.Sprint("line_number=", i), "quantity="+decimal(t, "quantity", 3, 99, 1), "unit_price="+decimal(t, "price", 1, 99999, 3)+currency,
-				"discount="+decimal(t, "discount", 0, 999, 1), "tax_rate="+rapid.SampledFrom([]string{"0", "6", "23", "7.7"}).Draw(t, "tax"))
+			fx.create(nameOf("order_line", i), fmt.Sprintf("order=%d.0", n), fmt.Sprint("line_number=", i),
+				"quantity="+decimal(t, "quantity", 3, 99, 1),
+				"unit_price="+decimal(t, "price", 1, 99999, 3)+currency,
+				"discount="+decimal(t, "discount", 0, 999, 1),
+				"tax_rate="+rapid.SampledFrom([]string{"0", "6", "23", "7.7"}).Draw(t, "tax"))
 		}
 		// convertInParts converts a fraction of some lines, and then the remainder.
 		convertInParts := func(from, to string) {

@@ -33,7 +33,9 @@ func (c *converter) adjustRounding(ops []crm.Op) ([]crm.Op, error) {
 			return ops, nil
 		}
 	}
-	cents, maxDiff := int64(0), int64((len(c.earlierDocs)+2)*(c.lineCount+1)) // maxDiff bounds the rounding error: half a cent per line amount, tax and discount
+	// maxDiff bounds the rounding error: half a cent per line amount, tax and discount.
+	maxDiff := int64((len(c.earlierDocs) + 2) * (c.lineCount + 1))
+	cents := int64(0)
 	for range maxRoundingAttempts {
 		adjusted := c.withRoundingLine(ops, crm.DecimalValue(cents, money.MinorDigits(total.Currency()), total.Currency()))
 		computed, err := derive.TotalOf(c.view.Schema(), adjusted)
@@ -53,7 +55,10 @@ func (c *converter) adjustRounding(ops []crm.Op) ([]crm.Op, error) {
 // freight or none.
 func (c *converter) sameTerms(r *crm.Record) bool {
 	freight := fieldValue(c.target, r, "freight")
-	return c.sameFields(c.target, r, c.source, c.From, "discount", "tax_included", "freight_tax_rate") && (freight.IsNull() || freight.Equal(fieldValue(c.source, c.From, "freight")))
+	if !c.sameFields(c.target, r, c.source, c.From, "discount", "tax_included", "freight_tax_rate") {
+		return false
+	}
+	return freight.IsNull() || freight.Equal(fieldValue(c.source, c.From, "freight"))
 }
 
 // samePrices reports whether a document's lines have the same prices as their source lines.

@@ -51,7 +51,9 @@ func (c *converter) selectLines() error {
 			unmatched = slices.Delete(unmatched, i, i+1)
 		}
 		all := crm.Compare(sel.quantity, fieldValue(c.sourceLine, l, "quantity")) == 0
-		if sel.quantity.Int() != 0 && !all && c.Target != "shipment" && fieldValue(c.sourceLine, l, "unit_price").IsNull() && !fieldValue(c.sourceLine, l, "amount").IsNull() {
+		partial := sel.quantity.Int() != 0 && !all
+		has := func(name string) bool { return !fieldValue(c.sourceLine, l, name).IsNull() }
+		if partial && c.Target != "shipment" && !has("unit_price") && has("amount") {
 			return c.reject(crm.CodeInvalid, "line %v has an amount but no unit price: select its full quantity", number(l))
 		}
 		rest := minus(fieldValue(c.sourceLine, l, "quantity"), plus(sel.converted, sel.quantity))
@@ -129,7 +131,8 @@ func (c *converter) newSelection(l *crm.Record) (selection, error) {
 // quantity and appear on invoices but not on shipments.
 func (c *converter) remaining(sel selection) crm.Value {
 	all := fieldValue(c.sourceLine, sel.line, "quantity")
-	if shipped := fieldValue(c.sourceLine, sel.line, "shipped"); c.ShippedOnly && (!shipped.IsNull() || fieldValue(c.source, c.From, "status").Str() == "confirmed") {
+	shipped := fieldValue(c.sourceLine, sel.line, "shipped")
+	if c.ShippedOnly && (!shipped.IsNull() || fieldValue(c.source, c.From, "status").Str() == "confirmed") {
 		all = shipped
 	}
 	remaining := minus(all, sel.converted)

@@ -12,7 +12,9 @@ func (c *converter) split(e Edit) (Edit, error) {
 	case size <= crm.MaxOpsBytes && len(e.Ops) < crm.MaxOps: // leaves room for WinOpportunity
 		return e, nil
 	case c.sourceLineField != "":
-		return e, c.reject(crm.CodeTooLarge, "%d lines are too many for one %s: select about %d at a time", len(c.selections), c.Target, max(1, min(crm.MaxOpsBytes*len(c.selections)/size, crm.MaxOps-1)*9/10))
+		maxLines := min(crm.MaxOpsBytes*len(c.selections)/size, crm.MaxOps-1)
+		return e, c.reject(crm.CodeTooLarge, "%d lines are too many for one %s: select about %d at a time",
+			len(c.selections), c.Target, max(1, maxLines*9/10))
 	}
 	createOps, acceptOp := e.Ops[:len(e.Ops)-1], e.Ops[len(e.Ops)-1]
 	header := inputs{}

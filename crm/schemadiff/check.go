@@ -69,7 +69,9 @@ func checkReferences(s *crm.Schema) error {
 			case !namePattern.MatchString(j.Name) || query.Reserved(j.Name):
 				return invalid(e.Name, "%.60q is not a valid name for a join; start with a letter, and use lower-case letters, digits and _", j.Name)
 			case taken[name] || l.From.Entity.Field(j.Name) != nil:
-				return invalid(e.Name, "%s would have two fields or joins named %s; give the join another name, as in other_name=%s.%s", j.Entity, j.Name, j.Entity, j.Field)
+				return invalid(e.Name,
+					"%s would have two fields or joins named %s; give the join another name, as in other_name=%s.%s",
+					j.Entity, j.Name, j.Entity, j.Field)
 			case l.From.Field.Retired:
 				return invalid(e.Name, "the table is joined to %s.%s, which must not be retired; change the join first", j.Entity, j.Field)
 			}
@@ -178,7 +180,9 @@ func checkField(s *crm.Schema, old, f *crm.Field) error {
 	case f.Label == "" || len(f.Label) > maxLabelBytes:
 		return invalid("", "label must be 1 to %d bytes long", maxLabelBytes)
 	case old != nil && old.Kind != f.Kind:
-		return invalid("", "the kind cannot be changed from %s because records store such values; add a field of kind %s under another name, copy the values with an export and an import, and retire this one", old.Kind, f.Kind)
+		return invalid("", "the kind cannot be changed from %s because records store such values; "+
+			"add a field of kind %s under another name, copy the values with an export and an import, and retire this one",
+			old.Kind, f.Kind)
 	case old != nil && old.Target != f.Target:
 		return invalid("", "the target cannot be changed from %s because records link to it; add another field and retire this one", old.Target)
 	case old != nil && old.Money && !f.Money:

@@ -68,7 +68,8 @@ func (p *planner) addFieldPreconditions(e *crm.Entity, before, after *crm.Field)
 
 func (p *planner) addEntityPreconditions(before, after *crm.Entity) {
 	if before.Home != after.Home || before.Parent != after.Parent || before.Owned != after.Owned {
-		p.plan.Preconditions = append(p.plan.Preconditions, Precondition{before, nil, "home, parent and owned can be changed only while the entity has no records"})
+		const reason = "home, parent and owned can be changed only while the entity has no records"
+		p.plan.Preconditions = append(p.plan.Preconditions, Precondition{before, nil, reason})
 	}
 }
 
@@ -76,7 +77,9 @@ func (p *planner) addEntityPreconditions(before, after *crm.Entity) {
 func changeOf(entity, field string, before, after Members) Change {
 	c := Change{Entity: entity, Field: field, Action: "change"}
 	diff := diffMembers(before, after)
-	c.NeedsReindex = string(diff["kind"]) == `"link"` || slices.ContainsFunc([]string{"unique", "indexed", "search"}, func(name string) bool { return string(diff[name]) == "true" })
+	enabled := func(name string) bool { return string(diff[name]) == "true" }
+	gainsIndex := slices.ContainsFunc([]string{"unique", "indexed", "search"}, enabled)
+	c.NeedsReindex = string(diff["kind"]) == `"link"` || gainsIndex
 	switch {
 	case len(before) == 0:
 		c.Action = "add"

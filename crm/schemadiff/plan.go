@@ -13,7 +13,9 @@ type Plan struct {
 	Schema        *crm.Schema // the entities and fields after the last step
 	Changes       []Change
 	Preconditions []Precondition
-	Steps         [][]crm.Op // each step is one mutation, unless a single entity is too large for one; the schema is valid after each step; the ops have no BaseVersion
+	// Each step is one mutation, unless a single entity is too large for one. The schema is valid after each step.
+	// The ops have no BaseVersion.
+	Steps [][]crm.Op
 }
 
 // A Change is a human-readable description of what happens to one entity or field.

@@ -103,7 +103,10 @@ func TestPlan(t *testing.T) {
 	if m.ID < crm.FirstCustomEntity || v.ID < crm.FirstCustomEntity || m.ID == v.ID {
 		t.Errorf("got entity IDs %d and %d, want distinct custom IDs", m.ID, v.ID)
 	}
-	if m.Label != "Machine" || m.Plural != "Machines" || m.Parent != "account" || v.Parent != "machine" || !slices.Equal(m.Title, []string{"serial"}) || !slices.Equal(v.Title, []string{"number"}) {
+	labelsOK := m.Label == "Machine" && m.Plural == "Machines"
+	parentsOK := m.Parent == "account" && v.Parent == "machine"
+	titlesOK := slices.Equal(m.Title, []string{"serial"}) && slices.Equal(v.Title, []string{"number"})
+	if !labelsOK || !parentsOK || !titlesOK {
 		t.Errorf("wrong default label, parent or title: machine is %+v, visit is %+v", m, v)
 	}
 	if f := m.Field("status"); f.ConflictPolicy() != crm.Transition || !f.Indexed || f.Options[0].Label != "Running" || f.Options[1].Label != "Thrown away" {
@@ -230,7 +233,8 @@ func TestChange(t *testing.T) {
 		{`{"name":"machine","fields":[{"name":"size","retired":true}]}`, "retire", "", ""},
 		{`{"name":"machine","fields":[{"name":"size","retired":false}]}`, "restore", "", ""},
 		{`{"name":"machine","fields":[{"name":"size","unique":true,"default":null}]}`, "change", "unique: true", "cannot be unique"},
-		{`{"name":"machine","fields":[{"name":"status","options":["running","scrapped","sold"]}]}`, "change", "options: running | scrapped → running | scrapped | sold", ""},
+		{`{"name":"machine","fields":[{"name":"status","options":["running","scrapped","sold"]}]}`,
+			"change", "options: running | scrapped → running | scrapped | sold", ""},
 	} {
 		p, err := New(s, parseSpec(t, `{"entities":[`+tt.spec+`]}`))
 		if err != nil || len(p.Changes) != 1 {
@@ -241,7 +245,8 @@ func TestChange(t *testing.T) {
 		if c.Action != tt.action || !strings.Contains(strings.Join(c.Details, ", "), tt.detail) {
 			t.Errorf("%s: got %+v, want action %s and detail %q", tt.spec, c, tt.action, tt.detail)
 		}
-		if tt.precondition != "" && (len(p.Preconditions) != 1 || !strings.Contains(p.Preconditions[0].Reason, tt.precondition)) || tt.precondition == "" && p.Preconditions != nil {
+		hasPrecondition := len(p.Preconditions) == 1 && strings.Contains(p.Preconditions[0].Reason, tt.precondition)
+		if tt.precondition != "" && !hasPrecondition || tt.precondition == "" && p.Preconditions != nil {
 			t.Errorf("%s: got preconditions %+v", tt.spec, p.Preconditions)
 		}
 		s = schemaAfter(t, s, p)

@@ -43,7 +43,12 @@ func TestMine_MatchesExhaustiveSearch(t *testing.T) {
 				}
 			}
 		}
-		got, err := Mine(t.Context(), baskets, Thresholds{Support: float64(support) / 100, Confidence: float64(confidence) / 100, Lift: float64(lift), Items: items})
+		got, err := Mine(t.Context(), baskets, Thresholds{
+			Support:    float64(support) / 100,
+			Confidence: float64(confidence) / 100,
+			Lift:       float64(lift),
+			Items:      items,
+		})
 		if err != nil || len(got) != len(want) {
 			t.Fatalf("support %d%%: %d rules, want %d; error %v", support, len(got), len(want), err)
 		}

@@ -39,7 +39,10 @@ func TestFitRecoversParametersAndBeatsBaseline(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for _, p := range [][2]float64{{m.Purchases.R, 0.8}, {m.Purchases.Alpha, 16}, {m.Purchases.A, 0.8}, {m.Purchases.B, 3}, {m.Spend.P, 6}, {m.Spend.Q, 4}, {m.Spend.Gamma, 15}} {
+	for _, p := range [][2]float64{
+		{m.Purchases.R, 0.8}, {m.Purchases.Alpha, 16}, {m.Purchases.A, 0.8}, {m.Purchases.B, 3},
+		{m.Spend.P, 6}, {m.Spend.Q, 4}, {m.Spend.Gamma, 15},
+	} {
 		if !(math.Abs(p[0]/p[1]-1) < 0.2) {
 			t.Errorf("got %v, want about %v", p[0], p[1])
 		}

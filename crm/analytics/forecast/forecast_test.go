@@ -36,13 +36,20 @@ func simulate(m Model, n int, seed uint64) []float64 {
 	return y
 }
 
-var forms = []Model{{Alpha: 0.3}, {Alpha: 0.5, Beta: 0.2, Phi: 0.9}, {Alpha: 0.2, Gamma: 0.6, Season: 7}, {Alpha: 0.4, Beta: 0.1, Gamma: 0.2, Phi: 0.9, Season: 7}}
+var forms = []Model{
+	{Alpha: 0.3},
+	{Alpha: 0.5, Beta: 0.2, Phi: 0.9},
+	{Alpha: 0.2, Gamma: 0.6, Season: 7},
+	{Alpha: 0.4, Beta: 0.1, Gamma: 0.2, Phi: 0.9, Season: 7},
+}
 
 func TestFit_RecoversTheModel(t *testing.T) {
 	for _, want := range forms {
 		got, err := Fit(t.Context(), simulate(want, 700, 1), 7)
 		must(t, err)
-		if got.Season != want.Season || max(math.Abs(got.Alpha-want.Alpha), math.Abs(got.Beta-want.Beta), math.Abs(got.Gamma-want.Gamma), math.Abs(got.Phi-want.Phi)) > 0.1 {
+		maxError := max(math.Abs(got.Alpha-want.Alpha), math.Abs(got.Beta-want.Beta),
+			math.Abs(got.Gamma-want.Gamma), math.Abs(got.Phi-want.Phi))
+		if got.Season != want.Season || maxError > 0.1 {
 			t.Errorf("got %+v, want %+v", got, want)
 		}
 	}

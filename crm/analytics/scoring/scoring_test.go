@@ -36,7 +36,9 @@ func categories(n int, value func(row int) string) (c Column) {
 // sample returns one record a day. Its log-odds are the first column minus 1, plus 1.5 for a referral.
 func sample(n int) Data {
 	r := rand.New(rand.NewPCG(1, 2))
-	d := Data{Columns: []Column{numbers(n, func(int) float64 { return r.NormFloat64() }), categories(n, func(row int) string { return []string{"Web", "Referral"}[row%2] })}}
+	signal := numbers(n, func(int) float64 { return r.NormFloat64() })
+	source := categories(n, func(row int) string { return []string{"Web", "Referral"}[row%2] })
+	d := Data{Columns: []Column{signal, source}}
 	for row := range n {
 		d.Outcomes = append(d.Outcomes, r.Float64() < logistic(d.Columns[0].Numbers[row]-1+1.5*float64(row%2)))
 		d.Days, d.Rows = append(d.Days, int32(row)), append(d.Rows, row)

@@ -44,7 +44,12 @@ func threeTypes(revenues [3]float64) Population {
 	p := Population{AsOf: 400, Fields: []Field{{Name: "industry"}, {Name: "constant"}, {Name: "missing"}, {Name: "name"}}}
 	for i := range 90 {
 		f, kind := p.Fields, i%3
-		p.Customers = append(p.Customers, purchase.Customer{Account: uint32(i), Last: []int32{395, 350, 10}[kind] - int32(i%4), Orders: []int32{30, 5, 1}[kind], Revenue: revenues[kind] + float64(i)})
+		p.Customers = append(p.Customers, purchase.Customer{
+			Account: uint32(i),
+			Last:    []int32{395, 350, 10}[kind] - int32(i%4),
+			Orders:  []int32{30, 5, 1}[kind],
+			Revenue: revenues[kind] + float64(i),
+		})
 		f[0].Categories = append(f[0].Categories, []string{"Retail", "Energy", ""}[kind])
 		f[1].Numbers, f[2].Numbers = append(f[1].Numbers, 0.1), append(f[2].Numbers, math.NaN())
 		f[3].Categories = append(f[3].Categories, strings.Repeat("x", i))

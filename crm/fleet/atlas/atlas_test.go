@@ -86,7 +86,8 @@ func TestEstimateError(t *testing.T) {
 	got := Accuracy{len(percents), quantile(percents, 0.5), quantile(percents, 0.9), quantile(millis, 0.5)}
 	t.Logf("%d cities, %d pairs; %+v; without detour factors: median %.1f %%", len(m.cities), len(m.millis), got, quantile(linePercents, 0.5))
 	format := func(a Accuracy) string {
-		return fmt.Sprintf("Accuracy{Pairs: %d, MedianPercent: %.1f, P90Percent: %.1f, MedianMillis: %.1f}", a.Pairs, a.MedianPercent, a.P90Percent, a.MedianMillis)
+		return fmt.Sprintf("Accuracy{Pairs: %d, MedianPercent: %.1f, P90Percent: %.1f, MedianMillis: %.1f}",
+			a.Pairs, a.MedianPercent, a.P90Percent, a.MedianMillis)
 	}
 	if format(got) != format(EstimateError) {
 		t.Errorf("EstimateError is out of date, want %s", format(got))

@@ -74,7 +74,8 @@ func readCities() (out []city) {
 	}
 	spelling := strings.NewReplacer("saint", "st", ".", "", " ", "", "-", "")
 	order := func(a, b city) int {
-		return cmp.Or(cmp.Compare(a.country, b.country), cmp.Compare(a.region, b.region), cmp.Compare(spelling.Replace(crm.FoldText(a.name)), spelling.Replace(crm.FoldText(b.name))))
+		nameA, nameB := spelling.Replace(crm.FoldText(a.name)), spelling.Replace(crm.FoldText(b.name))
+		return cmp.Or(cmp.Compare(a.country, b.country), cmp.Compare(a.region, b.region), cmp.Compare(nameA, nameB))
 	}
 	slices.SortStableFunc(out, func(a, b city) int { return cmp.Or(order(a, b), b.population-a.population) })
 	return slices.CompactFunc(out, func(a, b city) bool { return order(a, b) == 0 })

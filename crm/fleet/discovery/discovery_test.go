@@ -106,8 +106,16 @@ func TestCheckChange(t *testing.T) {
 }
 
 func TestChange_RejectsInvalidInput(t *testing.T) {
-	invalidChanges := []Change{{}, {Services: map[Role]Service{"mail": {}}}, {Services: map[Role]Service{Platform: {State: "up"}}}, {Services: map[Role]Service{Platform: {ShiftingIn, 101}}}}
-	for _, url := range []string{"lisbon:8400", "http://lisbon", "http://notlocalhost", "https://a@b", "https://a/b", "https://a?b", "https://", "javascript:alert(1)"} {
+	invalidChanges := []Change{
+		{},
+		{Services: map[Role]Service{"mail": {}}},
+		{Services: map[Role]Service{Platform: {State: "up"}}},
+		{Services: map[Role]Service{Platform: {ShiftingIn, 101}}},
+	}
+	for _, url := range []string{
+		"lisbon:8400", "http://lisbon", "http://notlocalhost",
+		"https://a@b", "https://a/b", "https://a?b", "https://", "javascript:alert(1)",
+	} {
 		invalidChanges = append(invalidChanges, Change{URL: &url})
 	}
 	for i, c := range invalidChanges {

@@ -98,7 +98,8 @@ func (f Fleet) CheckChange(n Node, c Change) error {
 				(role != Application || f.admitsUsersOf(other, n.Site)) // service accounts can use every node
 		}
 		if n.Serves(role) && (drains || c.Services[role].State == Off) && !slices.ContainsFunc(f.Nodes, canReplace) {
-			return guardError(n, "no other node could serve its %s clients: it needs that role, their territories and a URL, and must let their users sign in; "+
+			return guardError(n, "no other node could serve its %s clients: "+
+				"it needs that role, their territories and a URL, and must let their users sign in; "+
 				"use `tradepost node set NODE --url` or `tradepost site update SITE --signin-for`, or pass --force", role)
 		}
 	}

@@ -64,7 +64,8 @@ func NodeOf(rec *crm.Record) Node {
 		n.Drain = commandOf(rec, crm.NodeDrain, crm.NodeDrainedRev)
 		if rec.Value(crm.NodeDrainedRev).Int() == -int64(n.Drain.Rev) {
 			n.Drain.Acknowledged = true
-			n.Drain.Refusal = fmt.Sprintf("the node was resumed at the branch and accepts edits; run `tradepost node resume %d` on a master before draining it again", n.Node)
+			n.Drain.Refusal = fmt.Sprintf("the node was resumed at the branch and accepts edits; "+
+				"run `tradepost node resume %d` on a master before draining it again", n.Node)
 		}
 	}
 	if !rec.Value(crm.NodeRestart).IsNull() {

@@ -30,8 +30,16 @@ const (
 func newAscent(x *relaxation, fixed []slotState, p multipliers, factor float64) *ascent {
 	m := x.m
 	totalCost, sites := m.siteCost(slices.Repeat(layout{true}, len(fixed)))
-	return &ascent{relaxation: x, budgetScale: max(1e-9, totalCost/float64(sites)), fixed: fixed, best: p, bound: math.Inf(-1), openRate: make([]float64, len(fixed)), stepFactor: factor,
-		direction: multipliers{make([]float64, len(m.requests)), make([]float64, len(m.coverages)), 0}}
+	return &ascent{
+		relaxation:  x,
+		budgetScale: max(1e-9, totalCost/float64(sites)),
+		fixed:       fixed,
+		best:        p,
+		bound:       math.Inf(-1),
+		openRate:    make([]float64, len(fixed)),
+		stepFactor:  factor,
+		direction:   multipliers{make([]float64, len(m.requests)), make([]float64, len(m.coverages)), 0},
+	}
 }
 
 // run takes at most n steps and reports whether the bound has reached limit. It passes each relaxed layout

@@ -59,10 +59,12 @@ func TestSolve_NamesConflictingConstraints(t *testing.T) {
 		change func(*Problem)
 		want   []string
 	}{
-		{"budget conflicts with latency limit", func(p *Problem) { p.Budget, p.Roles[0].LimitMillis = 100, 5 }, []string{"application within 5 ms", "a budget of 100"}},
+		{"budget conflicts with latency limit", func(p *Problem) { p.Budget, p.Roles[0].LimitMillis = 100, 5 },
+			[]string{"application within 5 ms", "a budget of 100"}},
 		{"residency conflicts with forbidden sites", func(p *Problem) { p.Sites[0].Never, p.Sites[1].Never = []string{"*"}, []string{"application"} },
 			[]string{"never * at lisbon", "never application at madrid", "data of lisbon only in eu"}},
-		{"site count conflicts with role minimum", func(p *Problem) { p.Count, p.Roles[0].MinSites = 1, 2 }, []string{"application at 2 or more sites", "1 sites"}},
+		{"site count conflicts with role minimum", func(p *Problem) { p.Count, p.Roles[0].MinSites = 1, 2 },
+			[]string{"application at 2 or more sites", "1 sites"}},
 		{"no measured link", func(p *Problem) { p.RTT[1] = []float64{math.NaN(), math.NaN(), math.NaN()} }, []string{"no site can serve"}},
 		{"no worth", func(p *Problem) { p.Worth = 0 }, []string{"worth: "}},
 		{"negative round trip", func(p *Problem) { p.RTT[1][0] = -3 }, []string{"client madrid", "-3 ms"}},
@@ -90,7 +92,8 @@ func TestSolve_NamesConflictingConstraintsAmongManySites(t *testing.T) {
 	}
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute) // it takes milliseconds
 	defer cancel()
-	if _, err := Solve(ctx, p); err == nil || !strings.HasPrefix(err.Error(), "discovery at 3 or more sites: no plan can satisfy this constraint together with: a budget of 150;") {
+	const want = "discovery at 3 or more sites: no plan can satisfy this constraint together with: a budget of 150;"
+	if _, err := Solve(ctx, p); err == nil || !strings.HasPrefix(err.Error(), want) {
 		t.Error(err)
 	}
 }

@@ -68,10 +68,12 @@ func (p *Problem) check() error {
 		return newError("problem", "worth and budget must be non-negative amounts")
 	}
 	if p.Worth == 0 {
-		return newError("worth", "must be positive, or latency would be ignored: set the monthly value of saving 1 ms for one request per second, such as 0.6, or 0.0001 for the cheapest plan")
+		return newError("worth", "must be positive, or latency would be ignored: "+
+			"set the monthly value of saving 1 ms for one request per second, such as 0.6, or 0.0001 for the cheapest plan")
 	}
 	if p.Budget > 0 && p.sunkRent() > p.Budget*(1+1e-12) {
-		return newError("budget", "the budget is %g, but the sites that every plan keeps cost %g: raise it, or let the plan move the masters", p.Budget, p.sunkRent())
+		return newError("budget", "the budget is %g, but the sites that every plan keeps cost %g: "+
+			"raise it, or let the plan move the masters", p.Budget, p.sunkRent())
 	}
 	if len(p.RTT) != len(p.Clients) {
 		return newError("rtt", "has %d rows for %d clients", len(p.RTT), len(p.Clients))
@@ -103,7 +105,8 @@ func (p *Problem) check() error {
 }
 
 func (p *Problem) checkSite(s Site) error {
-	if !isValidAmount(s.Rent) || slices.ContainsFunc(s.Price, func(v float64) bool { return !isValidAmount(v) }) || s.Price != nil && len(s.Price) != len(p.Roles) {
+	hasInvalidPrice := slices.ContainsFunc(s.Price, func(v float64) bool { return !isValidAmount(v) })
+	if !isValidAmount(s.Rent) || hasInvalidPrice || s.Price != nil && len(s.Price) != len(p.Roles) {
 		return newError("site "+s.Name, "the hosting cost (rent) and the price of each of the %d services must be non-negative amounts", len(p.Roles))
 	}
 	for _, name := range slices.Concat(s.Must, s.Never) {

@@ -25,7 +25,8 @@ func TestSearch_AgreesWithBruteForce(t *testing.T) {
 		}
 		s := solve(t.Context(), m)
 		if s.value != want && math.Abs(s.value-want) > 1e-6*want {
-			t.Fatalf("seed %d: found %v, best is %v (%d sites, %d roles, count %d, budget %v, %d covering constraints)", seed, s.value, want, m.sites, m.roles, m.requiredSites, m.budget, len(m.coverages))
+			t.Fatalf("seed %d: found %v, best is %v (%d sites, %d roles, count %d, budget %v, %d covering constraints)",
+				seed, s.value, want, m.sites, m.roles, m.requiredSites, m.budget, len(m.coverages))
 		}
 		if s.bound > want+1e-6*want {
 			t.Fatalf("seed %d: the bound %v is above the best layout, %v", seed, s.bound, want)

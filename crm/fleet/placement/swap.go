@@ -17,8 +17,16 @@ type swapper struct {
 }
 
 func newSwapper(m *model) *swapper {
-	s := &swapper{m: m, cost: make([][]float64, len(m.requests)), byRole: make([][]int, m.roles), penalty: 1,
-		nearestSite: make([]int, len(m.requests)), bestCost: make([]float64, len(m.requests)), secondCost: make([]float64, len(m.requests)), closingCost: make([]float64, m.sites)}
+	s := &swapper{
+		m:           m,
+		cost:        make([][]float64, len(m.requests)),
+		byRole:      make([][]int, m.roles),
+		penalty:     1,
+		nearestSite: make([]int, len(m.requests)),
+		bestCost:    make([]float64, len(m.requests)),
+		secondCost:  make([]float64, len(m.requests)),
+		closingCost: make([]float64, m.sites),
+	}
 	for k, c := range m.requests {
 		row := make([]float64, m.sites)
 		for j := range row {

@@ -25,7 +25,13 @@ func worldProblem(t testing.TB, sites, clients int) *Problem {
 	if err != nil {
 		t.Fatal(err)
 	}
-	p := &Problem{Worth: 0.4, Roles: []Role{{Name: "application", TargetMillis: 60}, {Name: "sdk"}, {Name: "async", MinSites: 2}, {Name: "discovery", MinSites: 3}, {Name: "help"}}}
+	p := &Problem{Worth: 0.4, Roles: []Role{
+		{Name: "application", TargetMillis: 60},
+		{Name: "sdk"},
+		{Name: "async", MinSites: 2},
+		{Name: "discovery", MinSites: 3},
+		{Name: "help"},
+	}}
 	for j := range sites {
 		p.Sites = append(p.Sites, Site{Name: rows[j+1][1], Rent: float64(60 + j*37%90), Price: []float64{20, 15, 15, 2, 1}})
 	}

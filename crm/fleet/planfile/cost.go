@@ -41,7 +41,9 @@ func (spec *Spec) solve(ctx context.Context, problem *placement.Problem, m *wan.
 			return nil, err
 		}
 		if narrowed.Budget <= 0 || err != nil {
-			return nil, fmt.Errorf("%d masters: no plan was found that satisfies this constraint together with: a budget of %g; master-only sites and roles for head office cost %g of it", len(p.Masters), spec.Budget, reserved)
+			return nil, fmt.Errorf("%d masters: no plan was found that satisfies this constraint together with: "+
+				"a budget of %g; master-only sites and roles for head office cost %g of it",
+				len(p.Masters), spec.Budget, reserved)
 		}
 	}
 }

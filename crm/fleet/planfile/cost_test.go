@@ -52,7 +52,8 @@ roles: [{name: platform}]
 sites: [{name: Amsterdam, rent: 100, price: {platform: 25}}, {name: Tokyo, rent: 20}]
 clients: [{name: Tokyo, demand: {platform: 1}}]`)
 		spec.Budget = budget
-		if err := spec.Adopt(Cluster{Leader: 1, Nodes: []Node{{Node: 1, Site: "hq", City: "Amsterdam", Master: true, Voter: true, Roles: []string{"platform"}}}}); err != nil {
+		hq := Node{Node: 1, Site: "hq", City: "Amsterdam", Master: true, Voter: true, Roles: []string{"platform"}}
+		if err := spec.Adopt(Cluster{Leader: 1, Nodes: []Node{hq}}); err != nil {
 			t.Fatal(err)
 		}
 		if got := planSummary(t, spec); !strings.Contains(got, want) {
@@ -62,7 +63,12 @@ clients: [{name: Tokyo, demand: {platform: 1}}]`)
 }
 
 func TestMake_TriesCheaperMastersToFitBudget(t *testing.T) {
-	for budget, want := range map[float64]string{0: "[Amsterdam London Paris] 1100", 700: "[Amsterdam London Madrid] 700", 300: "[Amsterdam Chicago Madrid] 300", 299: "a budget of 299"} {
+	for budget, want := range map[float64]string{
+		0:   "[Amsterdam London Paris] 1100",
+		700: "[Amsterdam London Madrid] 700",
+		300: "[Amsterdam Chicago Madrid] 300",
+		299: "a budget of 299",
+	} {
 		spec := mustReadSpec(t, `
 worth: 1
 masters: 3

@@ -15,19 +15,22 @@ import (
 // A Reason explains why the plan includes or excludes a site, and what would reverse that. Amounts are
 // monthly.
 type Reason struct {
-	Site             string   `json:"site"`
-	Selected         bool     `json:"selected"`
-	Master           bool     `json:"master"`
-	Pinned           bool     `json:"pinned"`
-	Rent             float64  `json:"rent"`
-	Serves           []string `json:"serves"`                  // clients that the site serves in the best plan that includes it
-	Margin           *float64 `json:"margin"`                  // extra cost, including latency, of the best plan with the opposite choice; null if none was found
-	AlternativeSites []string `json:"sites"`                   // the sites of that alternative plan
-	Infeasible       string   `json:"infeasible,omitempty"`    // why no alternative was found
-	BreakEvenRent    *float64 `json:"break_even_rent"`         // rent at which the choice flips, within 0.01; null if none was found
-	DemandFactor     float64  `json:"demand_factor,omitempty"` // multiplier of the demand of the clients in Serves at which the choice flips, within 2%; absent if none from 1/64 to 64 was found
-	Gap              float64  `json:"gap"`                     // the larger optimality gap of the two plans
-	Unfinished       bool     `json:"unfinished,omitempty"`    // the search timed out, so a null or absent value may just not have been found yet
+	Site     string   `json:"site"`
+	Selected bool     `json:"selected"`
+	Master   bool     `json:"master"`
+	Pinned   bool     `json:"pinned"`
+	Rent     float64  `json:"rent"`
+	Serves   []string `json:"serves"` // clients that the site serves in the best plan that includes it
+	// Margin is the extra cost, including latency, of the best plan with the opposite choice; null if none was found.
+	Margin           *float64 `json:"margin"`
+	AlternativeSites []string `json:"sites"`                // the sites of that alternative plan
+	Infeasible       string   `json:"infeasible,omitempty"` // why no alternative was found
+	BreakEvenRent    *float64 `json:"break_even_rent"`      // rent at which the choice flips, within 0.01; null if none was found
+	// DemandFactor is the multiplier of the demand of the clients in Serves at which the choice flips, within 2%;
+	// absent if none from 1/64 to 64 was found.
+	DemandFactor float64 `json:"demand_factor,omitempty"`
+	Gap          float64 `json:"gap"`                  // the larger optimality gap of the two plans
+	Unfinished   bool    `json:"unfinished,omitempty"` // the search timed out, so a null or absent value may just not have been found yet
 }
 
 // Explain returns the Reason for spec.Sites[site], which may be incomplete if ctx ends. Each value comes
@@ -42,7 +45,16 @@ func Explain(ctx context.Context, spec *Spec, m *wan.Matrix, site int) (Reason, 
 	}
 	s := spec.Sites[site]
 	q := whatIf{spec, m, site, plan.Fleet().HasNode(s.Name)}
-	reason := Reason{Site: s.Name, Selected: q.selected, Master: slices.Contains(plan.Masters, s.Name), Pinned: len(s.Must) > 0, Rent: s.Rent, Gap: plan.Gap, Serves: q.servedClients(plan), Unfinished: halfCtx.Err() != nil}
+	reason := Reason{
+		Site:       s.Name,
+		Selected:   q.selected,
+		Master:     slices.Contains(plan.Masters, s.Name),
+		Pinned:     len(s.Must) > 0,
+		Rent:       s.Rent,
+		Gap:        plan.Gap,
+		Serves:     q.servedClients(plan),
+		Unfinished: halfCtx.Err() != nil,
+	}
 	altPlan, err := q.alternative(ctx)
 	if err != nil {
 		reason.Infeasible, reason.Unfinished = err.Error(), reason.Unfinished || errors.Is(err, placement.ErrUndecided)
@@ -146,7 +158,8 @@ func (q whatIf) breakEvenRent(ctx context.Context, plan, altPlan *Plan) *float64
 	if q.selected {
 		direction, farthest = 1, rent+altPlan.totalCost()+1
 	}
-	if equalCostRent := rent + direction*(altPlan.Value-plan.Value); flips(equalCostRent+direction*0.005) && !flips(equalCostRent-direction*0.005) && ctx.Err() == nil {
+	equalCostRent := rent + direction*(altPlan.Value-plan.Value)
+	if flips(equalCostRent+direction*0.005) && !flips(equalCostRent-direction*0.005) && ctx.Err() == nil {
 		return &equalCostRent
 	}
 	if breakEven, ok := bisect(ctx, rent, farthest, 0.001, flips); ok {

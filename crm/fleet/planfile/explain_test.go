@@ -37,7 +37,8 @@ func TestExplain_AgreesWithMake(t *testing.T) {
 			if rent := *reason.BreakEvenRent; !includesSite(spec, j, rent-0.01, 1, nil) || includesSite(spec, j, rent+0.01, 1, nil) {
 				t.Errorf("the choice for %s does not flip at a rent of %v", s.Name, rent)
 			}
-			if !includesSite(spec, j, s.Rent, reason.DemandFactor*1.02, reason.Serves) || includesSite(spec, j, s.Rent, reason.DemandFactor/1.02, reason.Serves) {
+			above, below := reason.DemandFactor*1.02, reason.DemandFactor/1.02
+			if !includesSite(spec, j, s.Rent, above, reason.Serves) || includesSite(spec, j, s.Rent, below, reason.Serves) {
 				t.Errorf("the choice for %s does not flip at %v times the demand", s.Name, reason.DemandFactor)
 			}
 		}

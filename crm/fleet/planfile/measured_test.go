@@ -26,7 +26,12 @@ clients: [{name: Paris, demand: {application: 1}}, {name: Tokyo, demand: {applic
 func TestUseDemand_ReplacesAddsAndLeavesOut(t *testing.T) {
 	spec := threeCitySpec(t, "")
 	requests := map[string]float64{"application": 5, "platform": 2}
-	notes, err := spec.UseDemand([]wan.Demand{{Location: "paris", Requests: requests, Edits: 3}, {Location: "Madrid", Requests: requests}, {Location: "Atlantis", Requests: requests}}, wan.World())
+	demand := []wan.Demand{
+		{Location: "paris", Requests: requests, Edits: 3},
+		{Location: "Madrid", Requests: requests},
+		{Location: "Atlantis", Requests: requests},
+	}
+	notes, err := spec.UseDemand(demand, wan.World())
 	if err != nil || len(notes) != 1 || !strings.Contains(notes[0], "Atlantis") {
 		t.Fatalf("got notes %q and error %v, want one note about Atlantis", notes, err)
 	}

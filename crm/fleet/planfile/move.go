@@ -91,7 +91,8 @@ func (spec *Spec) addMove(p *Plan, problem *placement.Problem, before, best *pla
 func (m *Move) noteViolations() {
 	for _, site := range m.To.SiteNames() {
 		if violations := m.Residency.Violations(m.To, site); len(violations) > 0 {
-			m.Notes = append(m.Notes, fmt.Sprintf("%s keeps the records of %s, which must not be stored in zone %s. Plan without its node, or revoke the territories from its site if it is a replica.",
+			m.Notes = append(m.Notes, fmt.Sprintf("%s keeps the records of %s, which must not be stored in zone %s. "+
+				"Plan without its node, or revoke the territories from its site if it is a replica.",
 				site, strings.Join(violations, ", "), m.Residency.Zone[site]))
 		}
 	}
@@ -192,7 +193,8 @@ func (spec *Spec) addRoutes(m *Move, problem *placement.Problem, before, best *p
 	}
 	m.grantTerritories(spec.cluster.Offices, servedOffices)
 	if len(unknownClients) > 0 {
-		m.Notes = append(m.Notes, fmt.Sprintf("The cluster has no site with territories for %s: these clients stay on the masters, regardless of the prediction. "+
+		m.Notes = append(m.Notes, fmt.Sprintf("The cluster has no site with territories for %s: "+
+			"these clients stay on the masters, regardless of the prediction. "+
 			"Create the sites with `tradepost site add` and plan again.", strings.Join(placement.Union(unknownClients), ", ")))
 	}
 }
@@ -256,7 +258,13 @@ func (spec *Spec) residency() placement.Residency {
 // nil.
 func (p *Plan) Reverse(c Cluster, now time.Time) (*Plan, error) {
 	previous := p.Move
-	m := &Move{Cluster: c.ID, Serial: c.Serial, Hosts: updateHosts(previous.Hosts, c.NodesByHost(previous.Hosts)), From: c.Fleet(previous.Hosts), Residency: previous.Residency}
+	m := &Move{
+		Cluster:   c.ID,
+		Serial:    c.Serial,
+		Hosts:     updateHosts(previous.Hosts, c.NodesByHost(previous.Hosts)),
+		From:      c.Fleet(previous.Hosts),
+		Residency: previous.Residency,
+	}
 	m.To = previous.rollbackTarget(m.From)
 	for _, r := range previous.Routes {
 		if r.Before != "" {
@@ -264,8 +272,19 @@ func (p *Plan) Reverse(c Cluster, now time.Time) (*Plan, error) {
 			m.Routes = append(m.Routes, r)
 		}
 	}
-	out := &Plan{FormatVersion: formatVersion, CreatedAt: now.UTC().Truncate(time.Second), SpecDigest: p.SpecDigest, MeasuredFraction: p.MeasuredFraction, Matrix: p.Matrix, Currency: p.Currency,
-		Masters: m.To.Masters, Leader: m.To.Leader, Cost: p.Cost.reverse(), Move: m, Steps: placement.Steps(m.From, m.To)}
+	out := &Plan{
+		FormatVersion:    formatVersion,
+		CreatedAt:        now.UTC().Truncate(time.Second),
+		SpecDigest:       p.SpecDigest,
+		MeasuredFraction: p.MeasuredFraction,
+		Matrix:           p.Matrix,
+		Currency:         p.Currency,
+		Masters:          m.To.Masters,
+		Leader:           m.To.Leader,
+		Cost:             p.Cost.reverse(),
+		Move:             m,
+		Steps:            placement.Steps(m.From, m.To),
+	}
 	for _, s := range p.Sites {
 		s.Now, s.Next, s.RequestsPerSecond = m.From.Sites[s.Name], append([]string{}, m.To.Sites[s.Name]...), 0
 		for _, r := range m.Routes {

@@ -94,8 +94,18 @@ func (spec *Spec) draftPlan(problem *placement.Problem, best *placement.Plan, m 
 	if err != nil {
 		return nil, err
 	}
-	p := &Plan{FormatVersion: formatVersion, CreatedAt: now.UTC().Truncate(time.Second), SpecDigest: spec.Digest, MeasuredFraction: measuredFraction(problem), Currency: spec.Currency,
-		Value: best.Value, Bound: best.Bound, Gap: best.Gap(), Cost: Change{After: best.Cost}, solution: best}
+	p := &Plan{
+		FormatVersion:    formatVersion,
+		CreatedAt:        now.UTC().Truncate(time.Second),
+		SpecDigest:       spec.Digest,
+		MeasuredFraction: measuredFraction(problem),
+		Currency:         spec.Currency,
+		Value:            best.Value,
+		Bound:            best.Bound,
+		Gap:              best.Gap(),
+		Cost:             Change{After: best.Cost},
+		solution:         best,
+	}
 	if len(from.Sites) > 0 {
 		p.Cost.Before = new(before.Cost + spec.mastersRent(before, from.Masters))
 	}
@@ -193,7 +203,8 @@ func (spec *Spec) chooseVoters(m *wan.Matrix, best *placement.Plan) (placement.Q
 	if err != nil {
 		return placement.Quorum{}, err
 	}
-	rtt, edits, allowed, eligible := make([][]float64, len(siteIndexes)), make([]float64, len(siteIndexes)), make([]bool, len(siteIndexes)), make([]bool, len(siteIndexes))
+	rtt, edits := make([][]float64, len(siteIndexes)), make([]float64, len(siteIndexes))
+	allowed, eligible := make([]bool, len(siteIndexes)), make([]bool, len(siteIndexes))
 	eligibleCount := 0
 	for j, index := range siteIndexes {
 		rtt[j] = rttRow(m, index, siteIndexes)
@@ -204,7 +215,9 @@ func (spec *Spec) chooseVoters(m *wan.Matrix, best *placement.Plan) (placement.Q
 	}
 	if eligibleCount < spec.Masters {
 		if n := len(slices.DeleteFunc(slices.Clone(allowed), func(eligible bool) bool { return !eligible })); n < spec.Masters && n < len(allowed) {
-			return placement.Quorum{}, fmt.Errorf("%d masters: no plan can satisfy this constraint together with: the clients' zones (a master stores all data) and the sites with master: never; only %d sites can host one", spec.Masters, n)
+			return placement.Quorum{}, fmt.Errorf("%d masters: no plan can satisfy this constraint together with: "+
+				"the clients' zones (a master stores all data) and the sites with master: never; only %d sites can host one",
+				spec.Masters, n)
 		}
 		eligible = allowed
 	}
@@ -221,7 +234,13 @@ func (spec *Spec) roleLatencies(before, after *placement.Plan) []RoleLatency {
 	var out []RoleLatency
 	for r, role := range spec.Roles {
 		a := after.Latency(r)
-		s := RoleLatency{Name: role.Name, Mean: Change{After: a.Mean}, P50: Change{After: a.P50}, P95: Change{After: a.P95}, Within: Change{After: 100 * a.Within}}
+		s := RoleLatency{
+			Name:   role.Name,
+			Mean:   Change{After: a.Mean},
+			P50:    Change{After: a.P50},
+			P95:    Change{After: a.P95},
+			Within: Change{After: 100 * a.Within},
+		}
 		if before != nil && before.Serves(r) {
 			b := before.Latency(r)
 			b.Within *= 100

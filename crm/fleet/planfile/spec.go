@@ -96,8 +96,10 @@ func Read(r io.Reader) (*Spec, error) {
 
 func (spec *Spec) check() error {
 	seen := map[string]bool{}
-	for i, name := range slices.Concat(names(spec.Sites, func(s Site) string { return "site " + s.Name }), names(spec.Clients, func(c Client) string { return "client " + c.Name }),
-		names(spec.Roles, func(r Role) string { return "role " + r.Name })) {
+	siteNames := names(spec.Sites, func(s Site) string { return "site " + s.Name })
+	clientNames := names(spec.Clients, func(c Client) string { return "client " + c.Name })
+	roleNames := names(spec.Roles, func(r Role) string { return "role " + r.Name })
+	for i, name := range slices.Concat(siteNames, clientNames, roleNames) {
 		if strings.HasSuffix(name, " ") {
 			return fmt.Errorf("%sneeds a name (entry %d)", name, i+1)
 		}
@@ -177,7 +179,9 @@ func (spec *Spec) Problem(m *wan.Matrix) (*placement.Problem, error) {
 
 // Cities returns the locations of the sites and clients, sorted and without duplicates.
 func (spec *Spec) Cities() []string {
-	return placement.Union(names(spec.Sites, func(s Site) string { return cmp.Or(s.City, s.Name) }), names(spec.Clients, func(c Client) string { return cmp.Or(c.City, c.Name) }))
+	siteCities := names(spec.Sites, func(s Site) string { return cmp.Or(s.City, s.Name) })
+	clientCities := names(spec.Clients, func(c Client) string { return cmp.Or(c.City, c.Name) })
+	return placement.Union(siteCities, clientCities)
 }
 
 // siteIndexes returns each site's index in m.

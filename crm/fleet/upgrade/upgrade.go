@@ -102,8 +102,13 @@ func (s Status) CheckFinalize() error {
 // needed. It returns an error with code guard_failed once the upgrade is finalized.
 func (s Status) RollbackOrder() ([]Node, error) {
 	if s.Phase() == Finalized {
-		return nil, &crm.Error{Code: crm.CodeGuard, Op: "roll back upgrade", Item: fmt.Sprintf("version %d", s.Active),
-			Message: "the upgrade is finalized: you can install any binary that supports this version node by node, but an older one requires a backup from before the upgrade"}
+		return nil, &crm.Error{
+			Code: crm.CodeGuard,
+			Op:   "roll back upgrade",
+			Item: fmt.Sprintf("version %d", s.Active),
+			Message: "the upgrade is finalized: you can install any binary that supports this version node by node, " +
+				"but an older one requires a backup from before the upgrade",
+		}
 	}
 	masters := slices.DeleteFunc(slices.Clone(s.Nodes), func(n Node) bool { return !n.Master || n.MaxProtocol == s.Active })
 	rank := map[bool]int{true: 1}

@@ -26,7 +26,8 @@ func TestStatus(t *testing.T) {
 		rollbackOrder, err := s.RollbackOrder()
 		ordered := slices.EqualFunc(rollbackOrder, x.rollbackOrder, func(n Node, id crm.NodeID) bool { return n.Node == id })
 		if s.Phase() != x.phase || (s.CheckFinalize() == nil) != x.canFinalize || !ordered || (err == nil) != (x.rollbackOrder != nil) {
-			t.Errorf("master versions %v: got phase %s, finalize error %v, rollback order %v, rollback error %v", x.maxVersions, s.Phase(), s.CheckFinalize(), rollbackOrder, err)
+			t.Errorf("master versions %v: got phase %s, finalize error %v, rollback order %v, rollback error %v",
+				x.maxVersions, s.Phase(), s.CheckFinalize(), rollbackOrder, err)
 		}
 	}
 }

@@ -66,7 +66,8 @@ func (b Basis) Changes(latest *Matrix) (out []string) {
 			continue
 		}
 		if current, ok := latest.Cell(i, j); ok && current.Source != Estimated && differSignificantly(previous.Millis, current.Millis) {
-			out = append(out, fmt.Sprintf("the round trip from %s to %s was %.0f ms and is now %.0f ms", previous.From, previous.To, previous.Millis, current.Millis))
+			out = append(out, fmt.Sprintf("the round trip from %s to %s was %.0f ms and is now %.0f ms",
+				previous.From, previous.To, previous.Millis, current.Millis))
 		}
 	}
 	return out
@@ -92,12 +93,14 @@ func (m *Matrix) Warnings() (out []string) {
 	pairs := len(m.Sites) * (len(m.Sites) - 1) / 2
 	if len(missing) > 0 {
 		c, _ := m.Cell(missing[0][0], missing[0][1])
-		out = append(out, fmt.Sprintf("no round trip is known for %d of %d pairs, such as %s and %s; plans do not use those links", len(missing), pairs, c.From, c.To))
+		out = append(out, fmt.Sprintf("no round trip is known for %d of %d pairs, such as %s and %s; "+
+			"plans do not use those links", len(missing), pairs, c.From, c.To))
 	}
 	if len(asymmetric) > 0 {
 		i, j := asymmetric[0][0], asymmetric[0][1]
 		c, _ := m.Cell(i, j)
-		out = append(out, fmt.Sprintf("the two directions disagree for %d of %d pairs, such as %s to %s with %.0f ms and back with %.0f ms; each direction is used as measured",
+		out = append(out, fmt.Sprintf("the two directions disagree for %d of %d pairs, "+
+			"such as %s to %s with %.0f ms and back with %.0f ms; each direction is used as measured",
 			len(asymmetric), pairs, c.From, c.To, c.Millis, millis(m.rtt[j][i])))
 	}
 	return out

@@ -46,7 +46,8 @@ func Summarize(rtts []time.Duration) Stats {
 	quantile := func(percent int) float64 {
 		return millis(max(time.Microsecond, sorted[max(0, (percent*len(sorted)+99)/100-1)]))
 	}
-	return Stats{Samples: len(rtts), Min: quantile(0), P50: quantile(50), P95: quantile(95), Jitter: millis(totalVariation / time.Duration(max(1, len(rtts)-1)))}
+	jitter := millis(totalVariation / time.Duration(max(1, len(rtts)-1)))
+	return Stats{Samples: len(rtts), Min: quantile(0), P50: quantile(50), P95: quantile(95), Jitter: jitter}
 }
 
 // Valid reports whether s could be a result of [Summarize] for round-trip times of up to 10 minutes.

@@ -55,7 +55,13 @@ func TestMatrix_RegionAndSpread(t *testing.T) {
 	}
 	spread := m.Spread(8)
 	continents := map[string]bool{}
-	continent := map[string]string{"AU": "Oceania", "JP": "Asia", "SG": "Asia", "IN": "Asia", "HK": "Asia", "AE": "Asia", "BR": "South America", "AR": "South America", "ZA": "Africa", "NG": "Africa", "KE": "Africa", "US": "North America", "MX": "North America", "CA": "North America"}
+	continent := map[string]string{
+		"AU": "Oceania",
+		"JP": "Asia", "SG": "Asia", "IN": "Asia", "HK": "Asia", "AE": "Asia",
+		"BR": "South America", "AR": "South America",
+		"ZA": "Africa", "NG": "Africa", "KE": "Africa",
+		"US": "North America", "MX": "North America", "CA": "North America",
+	}
 	for _, name := range spread {
 		s, err := m.Find(name)
 		if err != nil {

@@ -134,7 +134,8 @@ func (t Table) Subset(names ...string) (Table, error) {
 		return Table{}, err
 	}
 	t.Locations = m.names(indexes(len(m.Sites)))
-	t.Cells = slices.DeleteFunc(slices.Clone(t.Cells), func(c Cell) bool { return !slices.Contains(t.Locations, c.From) || !slices.Contains(t.Locations, c.To) })
+	isExcluded := func(c Cell) bool { return !slices.Contains(t.Locations, c.From) || !slices.Contains(t.Locations, c.To) }
+	t.Cells = slices.DeleteFunc(slices.Clone(t.Cells), isExcluded)
 	return t, nil
 }
 

@@ -12,7 +12,8 @@ var worldCities = [][2]string{
 	{"Amsterdam", "Amsterdam"}, {"London", "London"}, {"Frankfurt", "Frankfurt"}, {"Paris", "Paris"}, {"Madrid", "Madrid"}, {"Warsaw", "Warsaw"},
 	{"Istanbul", "Istanbul"}, {"Moscow", "Moscow"}, {"Dubai", "Dubai"}, {"Pune", "Pune"}, {"Singapore", "Singapore"}, {"HongKong", "Hong Kong"},
 	{"Tokyo", "Tokyo"}, {"Sydney", "Sydney"}, {"Johannesburg", "Johannesburg"}, {"Lagos", "Lagos"}, {"Nairobi", "Nairobi"}, {"SaoPaulo", "São Paulo"},
-	{"BuenosAires", "Buenos Aires"}, {"Mexico", "Mexico City"}, {"LosAngeles", "Los Angeles"}, {"Chicago", "Chicago"}, {"NewYork", "New York"}, {"Toronto", "Toronto"},
+	{"BuenosAires", "Buenos Aires"}, {"Mexico", "Mexico City"}, {"LosAngeles", "Los Angeles"},
+	{"Chicago", "Chicago"}, {"NewYork", "New York"}, {"Toronto", "Toronto"},
 }
 
 // World returns the sample WAN for simulations: 24 cities on all inhabited continents, between which all
