@@ -30,7 +30,8 @@ func (p *Proof) AddConsistencyProofs(dir string, reported []Head) error {
 	}
 	i := segmentFor(segmentStarts, min(c.Size, reported[0].Size))
 	if i < 0 {
-		return &crm.Error{Code: crm.CodeNotFound, Op: "prove audit entry", Item: reported[0].String(), Message: "the segment that contains this reported tree head was deleted"}
+		const message = "the segment that contains this reported tree head was deleted"
+		return &crm.Error{Code: crm.CodeNotFound, Op: "prove audit entry", Item: reported[0].String(), Message: message}
 	}
 	p.Consistency, err = treeProofs(c.Size, reported, func(indexes []int64) ([]tlog.Hash, error) {
 		return p.subtreeHashes(dir, segmentStarts[i:], max(c.Size, reported[len(reported)-1].Size), indexes)
@@ -112,14 +113,17 @@ func (p *Proof) checkConsistency(c Head, reported []Head) error {
 	for _, h := range relevantHeads(c.Size, reported) {
 		tree, ok := p.Consistency[h.Size]
 		if !ok {
-			return &crm.Error{Code: crm.CodeInvalid, Op: "co-sign audit proof", Item: h.String(), Message: "the proof has no consistency proof for this reported tree head; regenerate it with `tradepost audit prove --published`"}
+			const message = "the proof has no consistency proof for this reported tree head; " +
+				"regenerate it with `tradepost audit prove --published`"
+			return &crm.Error{Code: crm.CodeInvalid, Op: "co-sign audit proof", Item: h.String(), Message: message}
 		}
 		older, newer := c, h
 		if older.Size > newer.Size {
 			older, newer = newer, older
 		}
 		if err := tlog.CheckTree(tree, newer.Size, newer.Root, older.Size, older.Root); err != nil {
-			return &crm.Error{Code: crm.CodeTampered, Op: "compare audit log", Item: h.String(), Message: "the node reported this tree head, but it is inconsistent with the signed log", Err: err}
+			const message = "the node reported this tree head, but it is inconsistent with the signed log"
+			return &crm.Error{Code: crm.CodeTampered, Op: "compare audit log", Item: h.String(), Message: message, Err: err}
 		}
 	}
 	return nil
@@ -134,7 +138,8 @@ func (p *Proof) Cosign(verifiers note.Verifiers, reported []Head, signer note.Si
 		return err
 	}
 	if slices.Contains(c.Signers, signer.Name()) {
-		return &crm.Error{Code: crm.CodeInvalid, Op: "co-sign audit proof", Item: signer.Name(), Message: "this node has already signed the proof; co-sign it on a node at another site"}
+		const message = "this node has already signed the proof; co-sign it on a node at another site"
+		return &crm.Error{Code: crm.CodeInvalid, Op: "co-sign audit proof", Item: signer.Name(), Message: message}
 	}
 	if err := p.checkConsistency(c.Head, reported); err != nil {
 		return err

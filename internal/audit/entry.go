@@ -118,7 +118,18 @@ func ParseLine(line []byte) (Entry, error) {
 	if err := json.Unmarshal(line, &in); err != nil {
 		return Entry{}, fmt.Errorf("read audit entry: %w", err)
 	}
-	e := Entry{Time: in.Time, Actor: in.Actor, Kind: in.Kind, Action: in.Action, Route: in.Route, Entity: in.Entity, Rows: in.Rows, Request: in.Request, Outcome: in.Outcome, Reason: in.Reason}
+	e := Entry{
+		Time:    in.Time,
+		Actor:   in.Actor,
+		Kind:    in.Kind,
+		Action:  in.Action,
+		Route:   in.Route,
+		Entity:  in.Entity,
+		Rows:    in.Rows,
+		Request: in.Request,
+		Outcome: in.Outcome,
+		Reason:  in.Reason,
+	}
 	for _, text := range in.Records {
 		colon := strings.LastIndexByte(text, ':')
 		if colon < 0 {

@@ -15,7 +15,9 @@ func unavailableError(err error) error {
 	if platform.IsDiskFull(err) {
 		code = crm.CodeDiskFull
 	}
-	return &crm.Error{Code: code, Op: "write audit log", Message: "the request could not be audited, so no data was returned or changed; free disk space on this node or check its logs", Err: err}
+	const message = "the request could not be audited, so no data was returned or changed; " +
+		"free disk space on this node or check its logs"
+	return &crm.Error{Code: code, Op: "write audit log", Message: message, Err: err}
 }
 
 func corruptError(path, reason string) error {

@@ -87,7 +87,9 @@ func Open(cfg Config) (*Log, error) {
 		if quarantineErr != nil {
 			return nil, errors.Join(err, quarantineErr)
 		}
-		cmp.Or(cfg.Logger, slog.Default()).Error("audit log is corrupt; quarantined it and started a new one: see docs/administration/audit.md", "path", movedTo, "error", err)
+		logger := cmp.Or(cfg.Logger, slog.Default())
+		logger.Error("audit log is corrupt; quarantined it and started a new one: see docs/administration/audit.md",
+			"path", movedTo, "error", err)
 		if l, truncated, err = open(cfg); err != nil {
 			return nil, err
 		}

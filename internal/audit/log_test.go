@@ -204,7 +204,8 @@ func TestLog_ManyWriters(t *testing.T) {
 	writers.Wait()
 	must(t, l.Close())
 	for w := range 8 {
-		if got := readAll(t, cfg.Dir, Query{Actor: fmt.Sprint(w)}); len(got) != 100 || !slices.IsSortedFunc(got, func(a, b Entry) int { return a.Time.Compare(b.Time) }) {
+		got := readAll(t, cfg.Dir, Query{Actor: fmt.Sprint(w)})
+		if len(got) != 100 || !slices.IsSortedFunc(got, func(a, b Entry) int { return a.Time.Compare(b.Time) }) {
 			t.Errorf("writer %d: got %d entries, want 100 in order", w, len(got))
 		}
 	}

@@ -16,12 +16,14 @@ import (
 
 // A Proof is an inclusion proof: it shows that an entry was in a log when the node signed a checkpoint.
 type Proof struct {
-	Line         string // the entry's JSON line
-	Number       int64  // the entry's number
-	Path         tlog.RecordProof
-	Consistency  map[int64]tlog.TreeProof // consistency proofs for the tree heads that the node reported to the masters, keyed by tree size; see AddConsistencyProofs
-	Checkpoint   []byte                   // the signed note
-	Certificates []byte                   // PEM certificates of all signers, so that a verifier needs only the cluster CA
+	Line   string // the entry's JSON line
+	Number int64  // the entry's number
+	Path   tlog.RecordProof
+	// Consistency holds the consistency proofs for the tree heads that the node reported to the masters, keyed by
+	// tree size. See AddConsistencyProofs.
+	Consistency  map[int64]tlog.TreeProof
+	Checkpoint   []byte // the signed note
+	Certificates []byte // PEM certificates of all signers, so that a verifier needs only the cluster CA
 }
 
 // Prove builds the inclusion proof for an entry of the log in dir, against the first checkpoint that
@@ -141,7 +143,8 @@ func (p *Proof) Text() []byte {
 // ParseProof parses the output of [Proof.Text]. It does not verify the proof; see [Proof.Check].
 func ParseProof(text []byte) (*Proof, error) {
 	invalid := func(err error) (*Proof, error) {
-		return nil, &crm.Error{Code: crm.CodeInvalid, Op: "read audit proof", Message: "the file was not written by `tradepost audit prove`, or was modified", Err: err}
+		const message = "the file was not written by `tradepost audit prove`, or was modified"
+		return nil, &crm.Error{Code: crm.CodeInvalid, Op: "read audit proof", Message: message, Err: err}
 	}
 	parts := strings.SplitN(string(text), "\n\n", 4)
 	if len(parts) != 4 {

@@ -24,8 +24,13 @@ func TestLog_Last(t *testing.T) {
 	if segmentStarts, err := listSegments(l.cfg.Dir); err != nil || len(segmentStarts) < 5 {
 		t.Fatalf("got %d segments, %v; want at least 5", len(segmentStarts), err)
 	}
-	for name, q := range map[string]Query{"all": {}, "one actor": {Actor: "user3@example.com"}, "lists in a time range": {Action: "list", From: start.Add(10 * time.Minute), To: start.Add(30 * time.Minute)},
-		"no match": {Actor: "none"}, "many": {Filter: func(e *Entry) bool { return len(e.Records) > 20 }}} {
+	for name, q := range map[string]Query{
+		"all":                   {},
+		"one actor":             {Actor: "user3@example.com"},
+		"lists in a time range": {Action: "list", From: start.Add(10 * time.Minute), To: start.Add(30 * time.Minute)},
+		"no match":              {Actor: "none"},
+		"many":                  {Filter: func(e *Entry) bool { return len(e.Records) > 20 }},
+	} {
 		var want, got []int64
 		for e, err := range l.Read(q) {
 			must(t, err)

@@ -40,7 +40,8 @@ func (l *Log) expire() error {
 	if expiredCount == 0 {
 		return nil
 	}
-	e := Entry{Time: l.cfg.Now(), Action: actionExpired, Rows: int(segmentStarts[expiredCount]), Reason: fmt.Sprintf("the log is limited to %d MB: its oldest entries were deleted", l.cfg.MaxBytes>>20)}
+	reason := fmt.Sprintf("the log is limited to %d MB: its oldest entries were deleted", l.cfg.MaxBytes>>20)
+	e := Entry{Time: l.cfg.Now(), Action: actionExpired, Rows: int(segmentStarts[expiredCount]), Reason: reason}
 	if _, err := l.append(&e); err != nil {
 		return err
 	}

@@ -92,7 +92,9 @@ func Verify(dir string, known VerifyOptions) (VerifyResult, error) {
 	v.Head = v.tree.head()
 	if len(v.heads) > 0 && v.Finding == nil {
 		last := v.heads[len(v.heads)-1]
-		v.setFinding(v.Size, last.Size, Truncated, "the log had %d entries when its tree head was %s; the first %d are intact", last.Size, last.origin, v.verifiedSize)
+		v.setFinding(v.Size, last.Size, Truncated,
+			"the log had %d entries when its tree head was %s; the first %d are intact",
+			last.Size, last.origin, v.verifiedSize)
 	}
 	return v.VerifyResult, nil
 }

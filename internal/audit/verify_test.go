@@ -95,7 +95,9 @@ func TestVerify_Finds(t *testing.T) {
 			must(t, err)
 			f := v.Finding
 			inRange := f != nil && f.Kind == Changed && f.Entry <= test.entry && test.entry < f.End
-			if truncated := f != nil && f.Kind == Truncated && f.End == 100; !inRange && !truncated { // the position of the missing entries cannot be determined
+			// The position of the missing entries cannot be determined.
+			truncated := f != nil && f.Kind == Truncated && f.End == 100
+			if !inRange && !truncated {
 				t.Errorf("got %+v", f)
 			}
 		})

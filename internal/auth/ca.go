@@ -153,7 +153,9 @@ func verifiedCSRKey(csrDER []byte) (*ecdsa.PublicKey, error) {
 		return nil, newError(CodeNotPermitted, "the certificate request is not for an ECDSA P-256 key: generate a new one on the node")
 	}
 	if err := request.CheckSignature(); err != nil {
-		return nil, wrapError(CodeNotPermitted, err, "the certificate request was modified in transit or its sender does not have the key: generate a new one on the node")
+		return nil, wrapError(CodeNotPermitted, err,
+			"the certificate request was modified in transit or its sender does not have the key: "+
+				"generate a new one on the node")
 	}
 	return public, nil
 }
@@ -258,7 +260,8 @@ func caFileError(path string, err error) error {
 	case CodeOf(err) == CodeFileExposed:
 		return err
 	case errors.Is(err, fs.ErrNotExist):
-		return wrapError(CodeCAMissing, err, "%s is missing: create the cluster, join it with a join token, or restore your saved copy of the file; data backups do not include keys", path)
+		return wrapError(CodeCAMissing, err, "%s is missing: create the cluster, join it with a join token, "+
+			"or restore your saved copy of the file; data backups do not include keys", path)
 	}
 	return wrapError(CodeCAInvalid, err, "%s is not usable as the cluster's CA: restore your saved copy; data backups do not include keys", path)
 }
@@ -291,9 +294,13 @@ func caCluster(cert *x509.Certificate) string {
 func checkCAValidAt(cert *x509.Certificate, at time.Time) error {
 	switch {
 	case at.After(cert.NotAfter):
-		return newError(CodeCAExpired, "the CA of cluster %s expired on %s: check this machine's clock; if it is correct, the cluster needs a new CA", caCluster(cert), formatTime(cert.NotAfter))
+		return newError(CodeCAExpired,
+			"the CA of cluster %s expired on %s: check this machine's clock; if it is correct, the cluster needs a new CA",
+			caCluster(cert), formatTime(cert.NotAfter))
 	case at.Before(cert.NotBefore):
-		return newError(CodeCertNotYetValid, "the CA of cluster %s is not valid until %s: check this machine's clock, which shows %s", caCluster(cert), formatTime(cert.NotBefore), formatTime(at))
+		return newError(CodeCertNotYetValid,
+			"the CA of cluster %s is not valid until %s: check this machine's clock, which shows %s",
+			caCluster(cert), formatTime(cert.NotBefore), formatTime(at))
 	}
 	return nil
 }

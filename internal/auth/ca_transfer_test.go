@@ -24,7 +24,11 @@ func TestRestoreCA(t *testing.T) {
 	if err != nil || got.Cluster != "c1" || !got.key.Equal(ca.key) {
 		t.Fatalf("restored %+v, %v", got, err)
 	}
-	for name, pair := range map[string][2][]byte{"OtherKey": {other.Cert.Raw, key}, "CorruptKey": {ca.Cert.Raw, key[1:]}, "CorruptCert": {ca.Cert.Raw[1:], key}} {
+	for name, pair := range map[string][2][]byte{
+		"OtherKey":    {other.Cert.Raw, key},
+		"CorruptKey":  {ca.Cert.Raw, key[1:]},
+		"CorruptCert": {ca.Cert.Raw[1:], key},
+	} {
 		if _, err := RestoreCA(pair[0], pair[1]); CodeOf(err) != CodeCAInvalid {
 			t.Errorf("%s: %v", name, err)
 		}

@@ -48,7 +48,8 @@ func ParseLeaseID(text string, node crm.NodeID) (LeaseID, error) {
 		return LeaseID{}, &crm.Error{Code: crm.CodeInvalid, Item: "lease_id", Message: err.Error()}
 	}
 	if binary.BigEndian.Uint16(b[:]) != uint16(node) {
-		return LeaseID{}, &crm.Error{Code: crm.CodeInvalid, Item: "lease_id", Message: fmt.Sprintf("this is not a lease of node %d: check which branch is calling", node)}
+		message := fmt.Sprintf("this is not a lease of node %d: check which branch is calling", node)
+		return LeaseID{}, &crm.Error{Code: crm.CodeInvalid, Item: "lease_id", Message: message}
 	}
 	return LeaseID{node, time.Unix(int64(binary.BigEndian.Uint32(b[2:])), 0).UTC()}, nil
 }
@@ -105,7 +106,8 @@ func (ca *CA) ExtensionCode(id LeaseID, days int, now time.Time) (code string, u
 	case age < -clockSkew:
 		return invalid("lease_id", "the lease would date from %s, which is in the future: ask the branch to read the ID again", formatTime(id.SignedAt))
 	case left < 1:
-		return invalid("lease_id", "the lease dates from %s and cannot be extended beyond %d days: the branch must reconnect", formatTime(id.SignedAt), MaxOfflineDays)
+		return invalid("lease_id", "the lease dates from %s and cannot be extended beyond %d days: the branch must reconnect",
+			formatTime(id.SignedAt), MaxOfflineDays)
 	case days > left:
 		return invalid("days", "a lease cannot be extended beyond %d days in total: request at most %d", MaxOfflineDays, left)
 	}
@@ -127,7 +129,9 @@ func (l Lease) VerifyExtension(node crm.NodeID, code string) (time.Duration, err
 			return time.Duration(n) * day, nil
 		}
 	}
-	return 0, &crm.Error{Code: CodeExtensionInvalid, Item: "code", Message: fmt.Sprintf("the code was not issued for this branch's current lease: ask head office for a code for lease ID %s", id)}
+	message := fmt.Sprintf("the code was not issued for this branch's current lease: "+
+		"ask head office for a code for lease ID %s", id)
+	return 0, &crm.Error{Code: CodeExtensionInvalid, Item: "code", Message: message}
 }
 
 // Extend applies an extension code. The error has [CodeExtensionInvalid], or [CodeExtensionUsed] if the

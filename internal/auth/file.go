@@ -70,7 +70,9 @@ func readSecret(path string) ([]byte, error) {
 	}
 	if mode := info.Mode().Perm(); runtime.GOOS != "windows" && mode&0o077 != 0 {
 		return nil, newError(CodeFileExposed,
-			"%s has mode %04o, so other users on this machine can access the secret in it: rotate the secret if they are not trusted, then run chmod 600 on the file", path, mode)
+			"%s has mode %04o, so other users on this machine can access the secret in it: "+
+				"rotate the secret if they are not trusted, then run chmod 600 on the file",
+			path, mode)
 	}
 	return readBounded(f)
 }

@@ -111,14 +111,17 @@ func (j JoinString) Encode() (string, error) {
 // [CodeJoinStringInvalid].
 func ParseJoinString(text string) (JoinString, error) {
 	if len(text) > maxJoinLength {
-		return JoinString{}, newError(CodeJoinStringUnrecognized, "this is not a join token (too long): paste only the text that starts with %s%d.", joinScheme, joinVersion)
+		return JoinString{}, newError(CodeJoinStringUnrecognized,
+			"this is not a join token (too long): paste only the text that starts with %s%d.", joinScheme, joinVersion)
 	}
 	version, payload, err := unwrapJoin(strings.Join(strings.Fields(text), ""))
 	if err != nil {
 		return JoinString{}, err
 	}
 	if version != joinVersion {
-		return JoinString{}, newError(CodeJoinStringNewer, "this join token has version %d, and this release reads version %d: install the release that the masters run", version, joinVersion)
+		return JoinString{}, newError(CodeJoinStringNewer,
+			"this join token has version %d, and this release reads version %d: install the release that the masters run",
+			version, joinVersion)
 	}
 	j, ok := parseJoinPayload(payload)
 	if !ok {

@@ -137,7 +137,11 @@ func TestParseJoinString_Errors(t *testing.T) {
 }
 
 func TestJoinString_EncodeRefuses(t *testing.T) {
-	for _, endpoint := range []string{"", "hq", "hq:", ":7400", "hq:0", "hq:65536", "hq:http", "h q:80", "hé:80", "hq:80\n", "a:b:80", stringOfLength(253) + ":80"} {
+	invalidEndpoints := []string{
+		"", "hq", "hq:", ":7400", "hq:0", "hq:65536", "hq:http", "h q:80", "hé:80", "hq:80\n", "a:b:80",
+		stringOfLength(253) + ":80",
+	}
+	for _, endpoint := range invalidEndpoints {
 		j := sampleJoin()
 		j.Endpoints[1] = endpoint
 		if _, err := j.Encode(); CodeOf(err) != CodeJoinStringInvalid {

@@ -63,7 +63,15 @@ const leaseVersion = 1
 
 // SignLease returns the lease as text, signed by n.
 func (n *NodeCert) SignLease(l Lease) (string, error) {
-	line, err := json.Marshal(leaseJSON{leaseVersion, n.Identity.Cluster, l.Number, l.SignedAt.UTC().Truncate(time.Second), l.HoursBySite, l.Anchors, n.CurrentCert().Raw})
+	line, err := json.Marshal(leaseJSON{
+		Version:     leaseVersion,
+		Cluster:     n.Identity.Cluster,
+		Number:      l.Number,
+		From:        l.SignedAt.UTC().Truncate(time.Second),
+		Hours:       l.HoursBySite,
+		Anchors:     l.Anchors,
+		Certificate: n.CurrentCert().Raw,
+	})
 	if err != nil {
 		return "", err
 	}
@@ -145,7 +153,9 @@ func (t *LeaseTimer) Advance(now, masterTime time.Time) {
 // a lease, or losing the lease file would unlock it. Renew ends any extension. See Advance for now and masterTime.
 func (t *LeaseTimer) Renew(l Lease, site string, now, masterTime time.Time) error {
 	if l.Number <= t.Number {
-		return newError(CodeLeaseReplayed, "the lease of %s is not newer than this node's lease of %s: an old record was replayed", formatTime(l.SignedAt), formatTime(t.SignedAt))
+		return newError(CodeLeaseReplayed,
+			"the lease of %s is not newer than this node's lease of %s: an old record was replayed",
+			formatTime(l.SignedAt), formatTime(t.SignedAt))
 	}
 	next := LeaseTimer{Lease: l, Age: max(0, now.Sub(l.SignedAt)), UpdatedAt: now}
 	next.Advance(now, masterTime)

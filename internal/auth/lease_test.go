@@ -17,7 +17,8 @@ func mustLease(tb testing.TB, n *NodeCert, l Lease) string {
 
 func TestLease_RoundTrip(t *testing.T) {
 	ca := mustCA(t, cluster)
-	text := mustLease(t, mustNodeCert(t, ca, RoleMaster, 1), Lease{Number: 7, SignedAt: epoch, HoursBySite: map[string]int{"lisbon": 72, "porto": 1, "ship": 9999}})
+	hoursBySite := map[string]int{"lisbon": 72, "porto": 1, "ship": 9999}
+	text := mustLease(t, mustNodeCert(t, ca, RoleMaster, 1), Lease{Number: 7, SignedAt: epoch, HoursBySite: hoursBySite})
 	l, err := ReadLease(text, ca.Cert)
 	if err != nil || !l.SignedAt.Equal(epoch.Truncate(time.Second)) || l.Signer.Node != 1 || l.Number != 7 {
 		t.Fatalf("got %+v, %v", l, err)
@@ -67,7 +68,12 @@ func TestLeaseTimer_Degrades(t *testing.T) {
 	for _, step := range []struct {
 		after time.Duration
 		want  LeaseState
-	}{{0, LeaseOpen}, {22 * day, LeaseOpen}, {23 * day, LeaseExpiring}, {30*day - time.Second, LeaseExpiring}, {30 * day, LeaseReadOnly}, {60*day - time.Second, LeaseReadOnly}, {60 * day, LeaseLocked}, {9000 * time.Hour, LeaseLocked}} {
+	}{
+		{0, LeaseOpen}, {22 * day, LeaseOpen},
+		{23 * day, LeaseExpiring}, {30*day - time.Second, LeaseExpiring},
+		{30 * day, LeaseReadOnly}, {60*day - time.Second, LeaseReadOnly},
+		{60 * day, LeaseLocked}, {9000 * time.Hour, LeaseLocked},
+	} {
 		timer.Advance(epoch.Add(step.after), time.Time{})
 		if got, remaining := timer.State("lisbon"); got != step.want || remaining != 30*day-step.after {
 			t.Errorf("after %s the node is %s and has %s left, want %s", step.after, got, remaining, step.want)
@@ -112,7 +118,8 @@ func TestLeaseTimer_RejectsOldLeases(t *testing.T) {
 		number int64
 		code   string
 	}{"same number": {5, CodeLeaseReplayed}, "lower number": {4, CodeLeaseReplayed}, "expired": {6, CodeLeaseExpired}} {
-		if err := timer.Renew(Lease{Number: c.number, SignedAt: epoch.Add(time.Hour)}, "lisbon", later, later); CodeOf(err) != c.code || timer.Age != time.Hour {
+		err := timer.Renew(Lease{Number: c.number, SignedAt: epoch.Add(time.Hour)}, "lisbon", later, later)
+		if CodeOf(err) != c.code || timer.Age != time.Hour {
 			t.Errorf("%s: %v, want %s", name, err, c.code)
 		}
 	}

@@ -130,7 +130,9 @@ func readNodeCert(dir string) (*NodeCert, error) {
 	}
 	n, err := NewNodeCert(cert.Raw, key)
 	if CodeOf(err) == CodeCertKeyMismatch {
-		return nil, newError(CodeCertKeyMismatch, "%s does not match %s: restore both from the same backup, or join the node again with a new join token", keyPath, certPath)
+		return nil, newError(CodeCertKeyMismatch,
+			"%s does not match %s: restore both from the same backup, or join the node again with a new join token",
+			keyPath, certPath)
 	}
 	if err != nil {
 		return nil, nodeFileError(certPath, err)
@@ -143,7 +145,8 @@ func nodeFileError(path string, err error) error {
 	case CodeOf(err) == CodeFileExposed:
 		return err
 	case errors.Is(err, fs.ErrNotExist):
-		return wrapError(CodeCertMissing, err, "%s is missing: join the cluster with a join token, or restore your saved copy of the file; snapshots do not include keys", path)
+		return wrapError(CodeCertMissing, err, "%s is missing: join the cluster with a join token, "+
+			"or restore your saved copy of the file; snapshots do not include keys", path)
 	}
 	return wrapError(CodeCertInvalid, err, "%s is not usable: restore your saved copy, or join the node again with a new join token", path)
 }
@@ -152,16 +155,22 @@ func nodeFileError(path string, err error) error {
 // subject names the certificate in errors: a file or a peer.
 func verifyChain(subject string, leaf, ca *x509.Certificate, at time.Time, use x509.ExtKeyUsage) error {
 	if err := leaf.CheckSignatureFrom(ca); err != nil {
-		return wrapError(CodeCertWrongCA, err, "%s was not signed by the CA of cluster %s: join the node to this cluster with a join token from one of its masters", subject, caCluster(ca))
+		return wrapError(CodeCertWrongCA, err, "%s was not signed by the CA of cluster %s: "+
+			"join the node to this cluster with a join token from one of its masters",
+			subject, caCluster(ca))
 	}
 	if err := checkCAValidAt(ca, at); err != nil {
 		return err
 	}
 	switch {
 	case at.After(leaf.NotAfter):
-		return newError(CodeCertExpired, "%s expired on %s: join the node again with a new join token; if it should be valid, check the clock, which shows %s", subject, formatTime(leaf.NotAfter), formatTime(at))
+		return newError(CodeCertExpired, "%s expired on %s: join the node again with a new join token; "+
+			"if it should be valid, check the clock, which shows %s",
+			subject, formatTime(leaf.NotAfter), formatTime(at))
 	case at.Before(leaf.NotBefore):
-		return newError(CodeCertNotYetValid, "%s is not valid until %s: check this machine's clock, which shows %s, and the clock of the master that signed it", subject, formatTime(leaf.NotBefore), formatTime(at))
+		return newError(CodeCertNotYetValid, "%s is not valid until %s: "+
+			"check this machine's clock, which shows %s, and the clock of the master that signed it",
+			subject, formatTime(leaf.NotBefore), formatTime(at))
 	}
 	roots := x509.NewCertPool()
 	roots.AddCert(ca)

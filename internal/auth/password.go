@@ -161,7 +161,8 @@ var argonBase64 = base64.RawStdEncoding.Strict()
 func hashPassword(password string, memory, time uint32) string {
 	h := argonHash{memory: memory, time: time, salt: make([]byte, argonSaltSize)}
 	rand.Read(h.salt) // never fails
-	return fmt.Sprintf("$argon2id$v=%d$m=%d,t=%d,p=%d$%s$%s", argon2.Version, memory, time, argonLanes, argonBase64.EncodeToString(h.salt), argonBase64.EncodeToString(h.deriveKey(password)))
+	salt, key := argonBase64.EncodeToString(h.salt), argonBase64.EncodeToString(h.deriveKey(password))
+	return fmt.Sprintf("$argon2id$v=%d$m=%d,t=%d,p=%d$%s$%s", argon2.Version, memory, time, argonLanes, salt, key)
 }
 
 func (h argonHash) deriveKey(password string) []byte {
@@ -181,7 +182,9 @@ func parseHash(text string) (h argonHash, err error) {
 	if err == nil {
 		h.key, err = argonBase64.DecodeString(key)
 	}
-	if err != nil || n != 4 || version != argon2.Version || lanes != argonLanes || h.memory > 4*argonMemory || h.time > 4*argonTime || h.time == 0 || len(h.salt) < 8 || len(h.key) != argonKeySize {
+	badCost := lanes != argonLanes || h.memory > 4*argonMemory || h.time > 4*argonTime || h.time == 0
+	badLength := len(h.salt) < 8 || len(h.key) != argonKeySize
+	if err != nil || n != 4 || version != argon2.Version || badCost || badLength {
 		return h, wrapError(CodeCredentialInvalid, err, "the stored password hash has an unsupported format: set a new password")
 	}
 	return h, nil
@@ -220,7 +223,9 @@ func ValidateNewPassword(password string, userDetails ...string) error {
 	folded := strings.ToLower(norm.NFC.String(password))
 	switch n := utf8.RuneCountInString(folded); {
 	case n < MinPasswordLength:
-		return newError(CodePasswordWeak, "the password has %d characters: use at least %d; three or four unrelated words are easy to remember", n, MinPasswordLength)
+		return newError(CodePasswordWeak,
+			"the password has %d characters: use at least %d; three or four unrelated words are easy to remember",
+			n, MinPasswordLength)
 	case n > MaxPasswordLength:
 		return newError(CodePasswordWeak, "the password has %d characters: use at most %d", n, MaxPasswordLength)
 	}

@@ -99,7 +99,15 @@ func TestSessions_BadFile(t *testing.T) {
 	dir := t.TempDir()
 	s := mustSessions(t, dir)
 	for i := range maxSessions {
-		addSession(s.bySecretHash, Session{User: strings.Repeat("u", 36), Actor: strings.Repeat("a", 100), UserAgent: sanitizeUserAgent(strings.Repeat("a", 2*maxUserAgentBytes)), Method: "password+code", Address: fmt.Sprint(i), CreatedAt: epoch, LastSeenAt: epoch})
+		addSession(s.bySecretHash, Session{
+			User:       strings.Repeat("u", 36),
+			Actor:      strings.Repeat("a", 100),
+			UserAgent:  sanitizeUserAgent(strings.Repeat("a", 2*maxUserAgentBytes)),
+			Method:     "password+code",
+			Address:    fmt.Sprint(i),
+			CreatedAt:  epoch,
+			LastSeenAt: epoch,
+		})
 	}
 	if err := s.save(s.bySecretHash, epoch); err != nil {
 		t.Fatal(err)

@@ -46,7 +46,8 @@ func TestStatement(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for name, b := range map[string][]byte{"changed": bytes.Replace(statement, []byte("all"), []byte("nil"), 1), "truncated": statement[:40], "forged": forged} {
+	changed := bytes.Replace(statement, []byte("all"), []byte("nil"), 1)
+	for name, b := range map[string][]byte{"changed": changed, "truncated": statement[:40], "forged": forged} {
 		if _, _, err := OpenStatement(b, ca.Cert); err == nil {
 			t.Errorf("%s: the statement was accepted", name)
 		}

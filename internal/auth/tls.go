@@ -118,7 +118,8 @@ func PinnedCA(state tls.ConnectionState, pin [sha256.Size]byte) (*x509.Certifica
 	ca := state.PeerCertificates[len(state.PeerCertificates)-1]
 	got := Pin(ca)
 	if subtle.ConstantTimeCompare(got[:], pin[:]) != 1 {
-		return nil, newError(CodePinMismatch, "the server's CA does not match the join token: check the address and that the connection is not intercepted, then get a new join token")
+		return nil, newError(CodePinMismatch, "the server's CA does not match the join token: "+
+			"check the address and that the connection is not intercepted, then get a new join token")
 	}
 	if err := checkCA(ca); err != nil {
 		return nil, wrapError(CodeCAInvalid, err, "the server's CA certificate is not usable: get a new join token from a master")
@@ -169,7 +170,9 @@ func admitNode(state tls.ConnectionState, ca *x509.Certificate) (Identity, error
 
 func admitAnonymous(state tls.ConnectionState) error {
 	if state.NegotiatedProtocol != ALPNJoin {
-		return newError(CodeProtocol, "a client without a certificate requested protocol %q but may only use %s: join that node with a join token", state.NegotiatedProtocol, ALPNJoin)
+		return newError(CodeProtocol,
+			"a client without a certificate requested protocol %q but may only use %s: join that node with a join token",
+			state.NegotiatedProtocol, ALPNJoin)
 	}
 	return nil
 }

@@ -182,7 +182,13 @@ func (t *Tokens) Find(header string) (TokenEntry, error) {
 func (t *Tokens) save(entries []TokenEntry) error {
 	file := tokensJSON{Version: tokensVersion, Tokens: []tokenJSON{}}
 	for _, e := range entries {
-		file.Tokens = append(file.Tokens, tokenJSON{Name: e.Name, Actor: e.Actor, Hash: hex.EncodeToString(e.hash[:]), Created: e.Created, Generation: e.Generation})
+		file.Tokens = append(file.Tokens, tokenJSON{
+			Name:       e.Name,
+			Actor:      e.Actor,
+			Hash:       hex.EncodeToString(e.hash[:]),
+			Created:    e.Created,
+			Generation: e.Generation,
+		})
 	}
 	data, err := json.MarshalIndent(file, "", "  ")
 	if err != nil {
@@ -201,7 +207,8 @@ func (t *Tokens) save(entries []TokenEntry) error {
 func checkEntry(entries []TokenEntry, entry TokenEntry) error {
 	for _, text := range []string{entry.Name, entry.Actor} {
 		if !validNameOrActor(text) {
-			return newError(CodeTokenInvalid, "%.200q is not a valid token name or actor: use 1 to 100 bytes of printable text without spaces at the ends", text)
+			return newError(CodeTokenInvalid, "%.200q is not a valid token name or actor: "+
+				"use 1 to 100 bytes of printable text without spaces at the ends", text)
 		}
 	}
 	for i := range entries {

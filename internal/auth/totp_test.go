@@ -8,7 +8,11 @@ import (
 
 // The RFC's test vectors have eight digits; a six-digit code is the last six.
 func TestTOTP_RFC6238(t *testing.T) {
-	for at, want := range map[int64]string{59: "94287082", 1111111109: "07081804", 1111111111: "14050471", 1234567890: "89005924", 2000000000: "69279037", 20000000000: "65353130"} {
+	vectors := map[int64]string{
+		59: "94287082", 1111111109: "07081804", 1111111111: "14050471",
+		1234567890: "89005924", 2000000000: "69279037", 20000000000: "65353130",
+	}
+	for at, want := range vectors {
 		if got := TOTP(totpBase32.EncodeToString([]byte("12345678901234567890"))).Code(time.Unix(at, 0)); got != want[2:] {
 			t.Errorf("at %d: got %s, want %s", at, got, want[2:])
 		}

@@ -33,7 +33,8 @@ func LoadUsageLog(dir string) (*UsageLog, error) {
 		err = json.Unmarshal(data, &u.lastUsed)
 	}
 	if err != nil {
-		return nil, wrapError(CodeTokensFileInvalid, err, "%s is not usable: remove it; service accounts activated longer ago than their idle limit are then rejected until reactivated", u.path)
+		return nil, wrapError(CodeTokensFileInvalid, err, "%s is not usable: remove it; "+
+			"service accounts activated longer ago than their idle limit are then rejected until reactivated", u.path)
 	}
 	return u, nil
 }

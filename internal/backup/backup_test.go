@@ -142,7 +142,12 @@ func testTargetLifecycle(t *testing.T, settings Settings) {
 	_, err = restarted.Schedule(ctx)
 	must(t, err)
 	metrics := restarted.cfg.Metrics
-	for gauge, want := range map[*prometheus.GaugeVec]int64{metrics.lastBackupTime: third.CreatedAt.Unix(), metrics.lastRev: 3, metrics.lastDrillTime: 1234, metrics.recoverableWindow: int64(third.CreatedAt.UTC().Sub(second.CreatedAt).Seconds())} {
+	for gauge, want := range map[*prometheus.GaugeVec]int64{
+		metrics.lastBackupTime:    third.CreatedAt.Unix(),
+		metrics.lastRev:           3,
+		metrics.lastDrillTime:     1234,
+		metrics.recoverableWindow: int64(third.CreatedAt.UTC().Sub(second.CreatedAt).Seconds()),
+	} {
 		if got := int64(testutil.ToFloat64(gauge)); got != want {
 			t.Errorf("a gauge is %d after a restart, want %d", got, want)
 		}

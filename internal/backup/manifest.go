@@ -43,7 +43,8 @@ type Inventory struct {
 // unreadable). If the backup is missing, it has crm.CodeNotFound, and if it is in another format, crm.CodeFormat.
 func (inv Inventory) Find(name string) (backupset.Manifest, error) {
 	fail := func(code crm.Code, item, reason string) (backupset.Manifest, error) {
-		return backupset.Manifest{}, &crm.Error{Code: code, Op: "find backup", Item: item, Message: reason + "; `tradepost backup list` shows the available backups"}
+		message := reason + "; `tradepost backup list` shows the available backups"
+		return backupset.Manifest{}, &crm.Error{Code: code, Op: "find backup", Item: item, Message: message}
 	}
 	if i := slices.IndexFunc(inv.Backups, func(m backupset.Manifest) bool { return m.Name == name }); i >= 0 {
 		return inv.Backups[i], nil
@@ -63,7 +64,8 @@ func (inv Inventory) Find(name string) (backupset.Manifest, error) {
 		return fail(crm.CodeInvalid, "", "the target holds backups of several clusters")
 	}
 	if len(withoutCompetingTimelines(inv.Backups, best.Timeline)) < len(inv.Backups) {
-		return fail(crm.CodeInvalid, "", "the target holds concurrent backups from several timelines; choose the timeline that `tradepost status` shows on the replicas")
+		return fail(crm.CodeInvalid, "", "the target holds concurrent backups from several timelines; "+
+			"choose the timeline that `tradepost status` shows on the replicas")
 	}
 	if len(inv.Unreadable) > 0 && slices.Max(inv.Unreadable) > best.Name {
 		return fail(crm.CodeCorrupt, slices.Max(inv.Unreadable), "the newest backup is corrupt or was written by a newer version of tradepost")
@@ -104,6 +106,8 @@ const clockSkew = 5 * time.Minute
 // forCluster returns a cluster's backups, except those from competing timelines or dated in the future.
 // Counting those could delay the next backup or cause valid backups to be pruned.
 func (inv Inventory) forCluster(cluster string, timeline uint64, now time.Time) []backupset.Manifest {
-	list := slices.DeleteFunc(slices.Clone(inv.Backups), func(m backupset.Manifest) bool { return m.Cluster != cluster || m.CreatedAt.After(now.Add(clockSkew)) })
+	list := slices.DeleteFunc(slices.Clone(inv.Backups), func(m backupset.Manifest) bool {
+		return m.Cluster != cluster || m.CreatedAt.After(now.Add(clockSkew))
+	})
 	return withoutCompetingTimelines(list, timeline)
 }

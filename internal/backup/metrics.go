@@ -19,13 +19,16 @@ type Metrics struct {
 // NewMetrics registers the metrics.
 func NewMetrics(reg prometheus.Registerer) *Metrics {
 	m := &Metrics{
-		lastBackupTime:    meter.Gauges("backup_last_success_timestamp_seconds", "When the newest backup in the target was taken, in Unix seconds; 0 if none is known.", "target"),
+		lastBackupTime: meter.Gauges("backup_last_success_timestamp_seconds",
+			"When the newest backup in the target was taken, in Unix seconds; 0 if none is known.", "target"),
 		lastRev:           meter.Gauges("backup_archived_index", "Revision of the newest backup in the target.", "target"),
 		recoverableWindow: meter.Gauges("backup_recoverable_window_seconds", "Time from the oldest backup in the target to the newest.", "target"),
-		lastDrillTime:     meter.Gauges("backup_drill_last_success_timestamp_seconds", "When a backup in the target last passed a restore drill, in Unix seconds; 0 if never.", "target"),
-		interval:          meter.Gauges("backup_interval_seconds", "Time between two scheduled backups.", "target"),
-		missingFiles:      meter.Gauges("backup_missing_files", "Files that the newest backup lacks, because no master had their content.", "target"),
-		failures:          meter.Counters("backup_failures_total", "Failed attempts to list, create or prune backups, or to notify the branches of a new backup.", "target"),
+		lastDrillTime: meter.Gauges("backup_drill_last_success_timestamp_seconds",
+			"When a backup in the target last passed a restore drill, in Unix seconds; 0 if never.", "target"),
+		interval:     meter.Gauges("backup_interval_seconds", "Time between two scheduled backups.", "target"),
+		missingFiles: meter.Gauges("backup_missing_files", "Files that the newest backup lacks, because no master had their content.", "target"),
+		failures: meter.Counters("backup_failures_total",
+			"Failed attempts to list, create or prune backups, or to notify the branches of a new backup.", "target"),
 	}
 	reg.MustRegister(m.lastBackupTime, m.lastRev, m.recoverableWindow, m.lastDrillTime, m.interval, m.missingFiles, m.failures)
 	return m

@@ -120,7 +120,14 @@ func (s *Scheduler) Schedule(ctx context.Context) (backupset.Schedule, error) {
 		return backupset.Schedule{}, err
 	}
 	settings, now, timeline := s.cfg.Settings, s.cfg.Now(), s.cfg.Timeline()
-	out := backupset.Schedule{Target: s.target.name, EverySeconds: settings.Every.Seconds(), Keep: settings.Keep, Recipients: settings.Recipients, Next: now, Drill: inv.Drills[s.cfg.Cluster]}
+	out := backupset.Schedule{
+		Target:       s.target.name,
+		EverySeconds: settings.Every.Seconds(),
+		Keep:         settings.Keep,
+		Recipients:   settings.Recipients,
+		Next:         now,
+		Drill:        inv.Drills[s.cfg.Cluster],
+	}
 	if backups := inv.forCluster(s.cfg.Cluster, timeline, now); len(backups) > 0 {
 		out.Backups, out.Last, out.Oldest = len(backups), backups[0], backups[len(backups)-1].CreatedAt
 		if out.Last.Timeline == timeline { // after a restore, a backup is due immediately
@@ -185,7 +192,12 @@ func (s *Scheduler) snapshotAndUpload(ctx context.Context) (snap Snapshot, m bac
 	if snap, err = s.cfg.TakeSnapshot(ctx, dir); err != nil {
 		return snap, m, err
 	}
-	m = backupset.Manifest{Name: backupName(s.cfg.Cluster, s.cfg.Now(), s.cfg.Node), Position: snap.Position, Node: s.cfg.Node, Recipients: s.cfg.Settings.Recipients}
+	m = backupset.Manifest{
+		Name:       backupName(s.cfg.Cluster, s.cfg.Now(), s.cfg.Node),
+		Position:   snap.Position,
+		Node:       s.cfg.Node,
+		Recipients: s.cfg.Settings.Recipients,
+	}
 	period := s.cfg.Now().UnixNano() / int64(s.cfg.Settings.Every)
 	files := fileWriter{open: s.cfg.OpenFile, recipients: recipients, workDir: s.cfg.WorkDir, period: period}
 	if err := files.save(ctx, s.target, &m, snap.Files); err != nil {

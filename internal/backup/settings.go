@@ -12,11 +12,15 @@ import (
 
 // Settings configure a master's backup target, recipients and schedule.
 type Settings struct {
-	Target          string              `yaml:"target"`           // where masters store backups: a directory, or s3://bucket/prefix?endpoint=https://host&region=name; empty disables backups
-	CredentialsFile string              `yaml:"credentials_file"` // S3 credentials in the format of ~/.aws/credentials; if empty, the AWS_ environment variables are used
-	Recipients      []string            `yaml:"recipients"`       // public keys in age format (age1…); any matching private key decrypts a backup
-	Every           time.Duration       `yaml:"every"`            // interval between backups, counted from midnight UTC; at least 1m
-	Keep            backupset.Retention `yaml:"keep"`             // retention policy
+	// where masters store backups: a directory, or s3://bucket/prefix?endpoint=https://host&region=name;
+	// empty disables backups
+	Target string `yaml:"target"`
+	// S3 credentials in the format of ~/.aws/credentials; if empty, the AWS_ environment variables are used
+	CredentialsFile string `yaml:"credentials_file"`
+
+	Recipients []string            `yaml:"recipients"` // public keys in age format (age1…); any matching private key decrypts a backup
+	Every      time.Duration       `yaml:"every"`      // interval between backups, counted from midnight UTC; at least 1m
+	Keep       backupset.Retention `yaml:"keep"`       // retention policy
 }
 
 // DefaultSettings returns the defaults, which need only a target and recipients.

@@ -82,7 +82,9 @@ func (t *Target) wrapError(op string, err error) error {
 	if err == nil {
 		return nil
 	}
-	return &crm.Error{Code: CodeTarget, Op: op, Item: t.name, Message: strings.TrimSuffix(err.Error(), ".") + "; check that the target exists, has free space and is accessible to this user"}
+	message := strings.TrimSuffix(err.Error(), ".") +
+		"; check that the target exists, has free space and is accessible to this user"
+	return &crm.Error{Code: CodeTarget, Op: op, Item: t.name, Message: message}
 }
 
 func corruptError(m backupset.Manifest, reason any) error {

@@ -89,12 +89,15 @@ var validName = regexp.MustCompile(`^[A-Za-z0-9][A-Za-z0-9._-]{0,62}$`)
 // current. It normalizes the address with [BaseURL] and makes the token file's path absolute.
 func Add(path string, c Context) error {
 	if !validName.MatchString(c.Name) {
-		return &crm.Error{Code: crm.CodeInvalid, Item: c.Name, Message: "a context name has 1 to 63 letters, digits, dots, hyphens or underscores, and starts with a letter or digit"}
+		const message = "a context name has 1 to 63 letters, digits, dots, hyphens or underscores, " +
+			"and starts with a letter or digit"
+		return &crm.Error{Code: crm.CodeInvalid, Item: c.Name, Message: message}
 	}
 	c.Addr = BaseURL(c.Addr)
 	u, err := url.Parse(c.Addr)
 	if err != nil || u.Hostname() == "" || u.User != nil || u.Scheme != "http" && u.Scheme != "https" {
-		return &crm.Error{Code: crm.CodeInvalid, Item: c.Name, Message: "the address must be an HTTP or HTTPS URL without credentials, such as https://crm.example.com"}
+		const message = "the address must be an HTTP or HTTPS URL without credentials, such as https://crm.example.com"
+		return &crm.Error{Code: crm.CodeInvalid, Item: c.Name, Message: message}
 	}
 	if c.TokenFile != "" {
 		if c.TokenFile, err = filepath.Abs(c.TokenFile); err != nil {

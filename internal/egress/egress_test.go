@@ -62,7 +62,8 @@ func TestClient(t *testing.T) {
 	}
 
 	publicOnly := Client(nil)
-	for _, url := range []string{site.URL, strings.Replace(site.URL, "127.0.0.1", "localhost", 1), "http://2130706433/", "http://169.254.169.254/latest/meta-data/"} {
+	localhostURL := strings.Replace(site.URL, "127.0.0.1", "localhost", 1)
+	for _, url := range []string{site.URL, localhostURL, "http://2130706433/", "http://169.254.169.254/latest/meta-data/"} {
 		if err := get(publicOnly, url); err == nil || strings.HasPrefix(url, "http://1") && crm.CodeOf(err) != CodeRefused {
 			t.Errorf("%s: %v", url, err)
 		}

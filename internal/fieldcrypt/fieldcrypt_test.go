@@ -73,7 +73,9 @@ func TestEncrypt_BindsValueToPlace(t *testing.T) {
 			t.Fatalf("decrypted %q although byte %d was changed", text, i)
 		}
 	}
-	if a, b := mustEncrypt(t, r, locationOf(1, iberia), "1"), mustEncrypt(t, r, locationOf(1, iberia), strings.Repeat("1", 30)); len(a.Encrypted()) != len(b.Encrypted()) {
+	shorter := mustEncrypt(t, r, locationOf(1, iberia), "1")
+	longer := mustEncrypt(t, r, locationOf(1, iberia), strings.Repeat("1", 30))
+	if len(shorter.Encrypted()) != len(longer.Encrypted()) {
 		t.Error("the ciphertext reveals the length of a short text")
 	}
 	if _, err := r.Encrypt(rand.Reader, noon.Add(-time.Hour), locationOf(1, iberia), true, "x"); crm.CodeOf(err) != CodeNoKeys {
@@ -172,7 +174,13 @@ func TestJoin_NeverRestoresDestroyedKeys(t *testing.T) {
 	v := mustEncrypt(t, old, locationOf(1, iberia), "x")
 	punctured := old.Puncture(refOf(1))
 	rotated := withNewRoot(t, punctured, noon)
-	for name, r := range map[string]*Ring{"own copy": punctured.Join(old), "other's copy": old.Join(punctured), "escrow": old.ReinstateDropped(rotated).Join(rotated), "branch": rotated.Restrict(7, []crm.TerritoryID{iberia}), "unrelated ring": withNewRoot(t, nil, noon).Join(punctured).Join(old)} {
+	for name, r := range map[string]*Ring{
+		"own copy":       punctured.Join(old),
+		"other's copy":   old.Join(punctured),
+		"escrow":         old.ReinstateDropped(rotated).Join(rotated),
+		"branch":         rotated.Restrict(7, []crm.TerritoryID{iberia}),
+		"unrelated ring": withNewRoot(t, nil, noon).Join(punctured).Join(old),
+	} {
 		if text, code := tryDecrypt(r, v); code != CodeKeyDestroyed {
 			t.Errorf("%s: decrypted %q, %s", name, text, code)
 		}
@@ -207,7 +215,12 @@ func TestDrop_UndoneOnlyByEscrow(t *testing.T) {
 func TestSearch_IgnoresFormatting(t *testing.T) {
 	r := withNewRoot(t, nil, noon)
 	r2 := withNewRoot(t, r, noon.Add(time.Second))
-	values := []crm.Value{mustEncrypt(t, r, locationOf(1, iberia), "12-34.5 ab"), mustEncrypt(t, r, locationOf(2, nordic), "12345AB"), mustEncrypt(t, r, locationOf(3, iberia), "12345AC"), {}}
+	values := []crm.Value{
+		mustEncrypt(t, r, locationOf(1, iberia), "12-34.5 ab"),
+		mustEncrypt(t, r, locationOf(2, nordic), "12345AB"),
+		mustEncrypt(t, r, locationOf(3, iberia), "12345AC"),
+		{},
+	}
 	late, err := r2.Encrypt(rand.Reader, noon.Add(time.Minute), locationOf(4, iberia), true, "12345ab")
 	if err != nil {
 		t.Fatal(err)
@@ -301,7 +314,12 @@ func TestDiskKey(t *testing.T) {
 	}
 	older := full.Drop(root)
 	older.roots[0].diskSeed = nil // as dropped by a master on an older release
-	for name, r := range map[string]*Ring{"the branch": replicaRing, "a master without the root": withNewRoot(t, dropped, noon), "a master joined with an older release's ring": full.Join(older), "an older release's ring joined with a master's": older.Join(full)} {
+	for name, r := range map[string]*Ring{
+		"the branch":                replicaRing,
+		"a master without the root": withNewRoot(t, dropped, noon),
+		"a master joined with an older release's ring":   full.Join(older),
+		"an older release's ring joined with a master's": older.Join(full),
+	} {
 		if got, ok := r.DiskKey(7, root, 1); !ok || got != want {
 			t.Errorf("%s: wrong disk key (found: %v)", name, ok)
 		}

@@ -27,9 +27,11 @@ func (id RootID) String() string { return fmt.Sprintf("%08x", uint32(id)) }
 // A Root is a root key: one generation of encryption keys. Values are encrypted under the newest active
 // root.
 type Root struct {
-	ID              RootID
-	ActiveFrom      int64             // activation time in Unix milliseconds; all masters have the root by then
-	StateVersion    uint32            // incremented each time the root is dropped or reinstated, so an odd value means dropped; Join keeps the root with the higher value
+	ID         RootID
+	ActiveFrom int64 // activation time in Unix milliseconds; all masters have the root by then
+	// StateVersion is incremented each time the root is dropped or reinstated, so an odd value means dropped.
+	// Join keeps the root with the higher value.
+	StateVersion    uint32
 	OnlyTerritories []crm.TerritoryID // the territories that use this root; nil means all
 	Exported        bool              // a key export contains the root; masters only
 	Orphaned        bool              // the masters do not have the root, so it only decrypts; replicas only, see Ring.Adopt
@@ -151,7 +153,14 @@ func (r *Ring) AddRoot(rand io.Reader, from time.Time, only ...crm.TerritoryID) 
 	if _, err := io.ReadFull(rand, b[:]); err != nil {
 		return r, fmt.Errorf("new root: %w", err)
 	}
-	root := &Root{ID: RootID(max(1, binary.BigEndian.Uint32(b[:]))), ActiveFrom: from.UnixMilli(), OnlyTerritories: only, seed: b[4 : 4+keySize], keyCache: &sync.Map{}, tree: tree{{key: [keySize]byte(b[4+keySize:])}}}
+	root := &Root{
+		ID:              RootID(max(1, binary.BigEndian.Uint32(b[:]))),
+		ActiveFrom:      from.UnixMilli(),
+		OnlyTerritories: only,
+		seed:            b[4 : 4+keySize],
+		keyCache:        &sync.Map{},
+		tree:            tree{{key: [keySize]byte(b[4+keySize:])}},
+	}
 	root.diskSeed = deriveDiskSeed(root.seed)
 	return r.Join(&Ring{roots: []*Root{root}, master: true}), nil
 }
@@ -160,7 +169,13 @@ func (r *Ring) AddRoot(rand io.Reader, from time.Time, only ...crm.TerritoryID) 
 func (r *Ring) Drop(id RootID) *Ring {
 	return r.mapRoots(func(root *Root) *Root {
 		if root.ID == id && !root.Dropped() {
-			return &Root{ID: root.ID, ActiveFrom: root.ActiveFrom, StateVersion: root.StateVersion + 1, diskSeed: root.diskSeed, OnlyTerritories: root.OnlyTerritories}
+			return &Root{
+				ID:              root.ID,
+				ActiveFrom:      root.ActiveFrom,
+				StateVersion:    root.StateVersion + 1,
+				diskSeed:        root.diskSeed,
+				OnlyTerritories: root.OnlyTerritories,
+			}
 		}
 		return root
 	})
@@ -385,7 +400,18 @@ type rootJSON struct {
 func (r *Ring) Encode() []byte {
 	out := ringJSON{Format: ringFormat}
 	for _, root := range r.Roots() {
-		j := rootJSON{ID: root.ID, From: root.ActiveFrom, StateVersion: root.StateVersion, Only: root.OnlyTerritories, Exported: root.Exported, Orphaned: root.Orphaned, Seed: root.seed, Tree: root.tree.encode(), DiskSeed: root.diskSeed, Territories: map[crm.TerritoryID][]byte{}}
+		j := rootJSON{
+			ID:           root.ID,
+			From:         root.ActiveFrom,
+			StateVersion: root.StateVersion,
+			Only:         root.OnlyTerritories,
+			Exported:     root.Exported,
+			Orphaned:     root.Orphaned,
+			Seed:         root.seed,
+			Tree:         root.tree.encode(),
+			DiskSeed:     root.diskSeed,
+			Territories:  map[crm.TerritoryID][]byte{},
+		}
 		for t, k := range root.territoryKeys {
 			j.Territories[t] = k[:]
 		}
@@ -411,14 +437,29 @@ func Decode(b []byte) (*Ring, error) {
 		return nil, fmt.Errorf("%w: %w", errCorruptRing, err)
 	}
 	if in.Format != ringFormat {
-		return nil, &crm.Error{Code: crm.CodeFormat, Op: "read keyring", Message: fmt.Sprintf("unsupported format %d; upgrade tradepost on this node", in.Format)}
+		message := fmt.Sprintf("unsupported format %d; upgrade tradepost on this node", in.Format)
+		return nil, &crm.Error{Code: crm.CodeFormat, Op: "read keyring", Message: message}
 	}
 	out := &Ring{destroyed: map[leaf]bool{}}
 	for _, j := range in.Roots {
-		root := &Root{ID: j.ID, ActiveFrom: j.From, StateVersion: j.StateVersion, OnlyTerritories: j.Only, Exported: j.Exported, Orphaned: j.Orphaned, seed: j.Seed, diskSeed: j.DiskSeed, keyCache: &sync.Map{}, territoryKeys: map[crm.TerritoryID][keySize]byte{}}
+		root := &Root{
+			ID:              j.ID,
+			ActiveFrom:      j.From,
+			StateVersion:    j.StateVersion,
+			OnlyTerritories: j.Only,
+			Exported:        j.Exported,
+			Orphaned:        j.Orphaned,
+			seed:            j.Seed,
+			diskSeed:        j.DiskSeed,
+			keyCache:        &sync.Map{},
+			territoryKeys:   map[crm.TerritoryID][keySize]byte{},
+		}
 		t, ok := decodeTree(j.Tree)
 		root.tree = t
-		if !ok || j.ID == 0 || out.Root(j.ID) != nil || len(j.Seed) != 0 && len(j.Seed) != keySize || len(j.DiskSeed) != 0 && len(j.DiskSeed) != keySize || root.Dropped() && len(j.Seed)+len(j.Tree)+len(j.Territories) > 0 {
+		badSeed := len(j.Seed) != 0 && len(j.Seed) != keySize
+		badDiskSeed := len(j.DiskSeed) != 0 && len(j.DiskSeed) != keySize
+		hasKeys := len(j.Seed)+len(j.Tree)+len(j.Territories) > 0
+		if !ok || j.ID == 0 || out.Root(j.ID) != nil || badSeed || badDiskSeed || root.Dropped() && hasKeys {
 			return nil, errCorruptRing
 		}
 		if len(j.DiskSeed) == 0 && len(j.Seed) > 0 { // written by a release without disk encryption

@@ -70,7 +70,8 @@ const (
 func ParseEnvelope(v crm.Value) (Envelope, error) {
 	b := v.Encrypted()
 	if len(b) < headerSize+nonceSize+tagSize+blockSize || b[0] != envelopeVersion {
-		return Envelope{}, &crm.Error{Code: CodeDecryptionFailed, Op: "decrypt value", Message: "the value is corrupt or was written by a newer version of tradepost"}
+		const message = "the value is corrupt or was written by a newer version of tradepost"
+		return Envelope{}, &crm.Error{Code: CodeDecryptionFailed, Op: "decrypt value", Message: message}
 	}
 	return Envelope{Root: RootID(binary.BigEndian.Uint32(b[1:])), Territory: crm.TerritoryID(binary.BigEndian.Uint32(b[5:])), Record: crm.RecordID(b[9:25]),
 		BlindIndex: BlindIndex(binary.BigEndian.Uint16(b[25:])), header: b[:headerSize], body: b[headerSize:]}, nil
@@ -134,7 +135,8 @@ func (r *Ring) Decrypt(e crm.EntityID, f crm.FieldID, v crm.Value) (string, erro
 			return string(plaintext[2 : 2+n]), nil
 		}
 	}
-	return "", &crm.Error{Code: CodeDecryptionFailed, Op: "decrypt value", Item: s.Record.String(), Message: "the value was modified or copied from another field; enter it again"}
+	const message = "the value was modified or copied from another field; enter it again"
+	return "", &crm.Error{Code: CodeDecryptionFailed, Op: "decrypt value", Item: s.Record.String(), Message: message}
 }
 
 // associatedData returns the additional data that a value is authenticated with.
@@ -145,14 +147,17 @@ func associatedData(header []byte, loc Location) []byte {
 
 func noKeysError(op string, t crm.TerritoryID) error {
 	return &crm.Error{Code: CodeNoKeys, Op: op + " value", Item: fmt.Sprintf("territory %d", t),
-		Message: "this node does not have the keys for encrypted fields; it fetches them from upstream once it is online. Until then, all other fields can be read and saved"}
+		Message: "this node does not have the keys for encrypted fields; " +
+			"it fetches them from upstream once it is online. Until then, all other fields can be read and saved"}
 }
 
 // aead returns the cipher for a record's values.
 func (root *Root) aead(territoryKey [keySize]byte, ref crm.RecordRef) (cipher.AEAD, error) {
 	recordKey, ok := root.tree.key(leafOf(ref))
 	if !ok {
-		return nil, &crm.Error{Code: CodeKeyDestroyed, Op: "derive key", Item: ref.ID.String(), Message: "the record was erased and its keys were destroyed: its encrypted fields can no longer be read or written"}
+		const message = "the record was erased and its keys were destroyed: " +
+			"its encrypted fields can no longer be read or written"
+		return nil, &crm.Error{Code: CodeKeyDestroyed, Op: "derive key", Item: ref.ID.String(), Message: message}
 	}
 	h := hmac.New(sha256.New, territoryKey[:])
 	h.Write(recordKey[:])

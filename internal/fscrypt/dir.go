@@ -69,10 +69,13 @@ func Find(dir string, writeFileAtomic AtomicWriteFunc) (*Dir, error) {
 		err = json.Unmarshal(b, &d.metadata)
 	}
 	if err == nil && d.metadata.Format != metadataFormat {
-		return nil, &crm.Error{Code: crm.CodeFormat, Op: "unlock encrypted directory", Item: path, Message: fmt.Sprintf("unsupported format %d; upgrade tradepost on this node", d.metadata.Format)}
+		message := fmt.Sprintf("unsupported format %d; upgrade tradepost on this node", d.metadata.Format)
+		return nil, &crm.Error{Code: crm.CodeFormat, Op: "unlock encrypted directory", Item: path, Message: message}
 	}
 	if err != nil || len(d.metadata.KernelKeyID) != len(identifier{}) {
-		return nil, &crm.Error{Code: crm.CodeCorrupt, Op: "unlock encrypted directory", Item: path, Message: "the data cannot be decrypted without this file: restore your saved copy, or remove the node and join a new one", Err: err}
+		const message = "the data cannot be decrypted without this file: " +
+			"restore your saved copy, or remove the node and join a new one"
+		return nil, &crm.Error{Code: crm.CodeCorrupt, Op: "unlock encrypted directory", Item: path, Message: message, Err: err}
 	}
 	return d, nil
 }
@@ -100,7 +103,8 @@ func Create(dir string, writeFileAtomic AtomicWriteFunc) (*Staging, error) {
 	err = errors.Join(err, staging.Discard())
 	if isUnsupported(err) {
 		return nil, &crm.Error{Code: CodeUnsupported, Op: "create encrypted directory", Item: dir, Err: err,
-			Message: "encryption is not enabled on this file system. For ext4: stop all processes that use it, unmount it, run tune2fs -O encrypt DEVICE as root, and mount it again; findmnt -T shows the DEVICE"}
+			Message: "encryption is not enabled on this file system. For ext4: stop all processes that use it, " +
+				"unmount it, run tune2fs -O encrypt DEVICE as root, and mount it again; findmnt -T shows the DEVICE"}
 	}
 	return nil, fmt.Errorf("create encrypted directory in %s: %w", dir, err)
 }
@@ -213,7 +217,8 @@ func CheckOwner(dir string) error {
 		return fmt.Errorf("check owner of node directory: %w", err)
 	}
 	if uid, _ := platform.Owner(info); uid != os.Geteuid() {
-		return &crm.Error{Code: crm.CodeForbidden, Item: dir, Message: fmt.Sprintf("run this as the user that owns the node's directory, with sudo -u '#%d'", uid)}
+		message := fmt.Sprintf("run this as the user that owns the node's directory, with sudo -u '#%d'", uid)
+		return &crm.Error{Code: crm.CodeForbidden, Item: dir, Message: message}
 	}
 	return nil
 }
@@ -269,5 +274,7 @@ func CheckUnlocked(dir string) error {
 	if unlocked, err := d.IsUnlocked(); unlocked || err != nil {
 		return err
 	}
-	return &crm.Error{Code: CodeLocked, Op: "open node", Item: dir, Message: "the node's encrypted data directory is locked; run `tradepost node encryption unlock --dir DIR` to fetch its key from the masters"}
+	const message = "the node's encrypted data directory is locked; " +
+		"run `tradepost node encryption unlock --dir DIR` to fetch its key from the masters"
+	return &crm.Error{Code: CodeLocked, Op: "open node", Item: dir, Message: message}
 }

@@ -31,7 +31,8 @@ func ParseKeyID(text string) (KeyID, error) {
 	r, err := strconv.ParseUint(root, 10, 32)
 	g, err2 := strconv.ParseUint(generation, 10, 32)
 	if err != nil || err2 != nil || r == 0 || g == 0 {
-		return KeyID{}, &crm.Error{Code: crm.CodeInvalid, Op: "parse key ID", Item: text, Message: "enter the two numbers that the replica displays, such as 3735928559-1"}
+		const message = "enter the two numbers that the replica displays, such as 3735928559-1"
+		return KeyID{}, &crm.Error{Code: crm.CodeInvalid, Op: "parse key ID", Item: text, Message: message}
 	}
 	return KeyID{uint32(r), uint32(g)}, nil
 }

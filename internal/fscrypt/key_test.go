@@ -34,7 +34,9 @@ func TestKey(t *testing.T) {
 			if i%7 < 5 {
 				wrong := []byte(text)
 				wrong[i], wrong[i+1] = wrong[i+1], wrong[i]
-				if _, err := ParseKey(string(wrong)); !bytes.Equal(wrong, []byte(text)) && (crm.CodeOf(err) != CodeInvalidKey || !strings.Contains(err.Error(), group)) {
+				_, err := ParseKey(string(wrong))
+				changed := !bytes.Equal(wrong, []byte(text))
+				if changed && (crm.CodeOf(err) != CodeInvalidKey || !strings.Contains(err.Error(), group)) {
 					t.Fatalf("%s for %s: %v", wrong, text, err)
 				}
 			}

@@ -46,7 +46,14 @@ func (g Grant) Token(ctx context.Context, allowed []netip.Prefix) (token *oauth2
 	case g.RefreshToken != "":
 		token, err = config.TokenSource(ctx, &oauth2.Token{RefreshToken: g.RefreshToken}).Token()
 	default:
-		token, err = (&clientcredentials.Config{ClientID: g.ClientID, ClientSecret: g.ClientSecret, TokenURL: g.TokenURL, Scopes: g.Scopes, AuthStyle: oauth2.AuthStyleInParams}).Token(ctx)
+		credentials := &clientcredentials.Config{
+			ClientID:     g.ClientID,
+			ClientSecret: g.ClientSecret,
+			TokenURL:     g.TokenURL,
+			Scopes:       g.Scopes,
+			AuthStyle:    oauth2.AuthStyleInParams,
+		}
+		token, err = credentials.Token(ctx)
 	}
 	// Any user can name a URL, so the error must not show what an internal server answered.
 	if refused, ok := errors.AsType[*oauth2.RetrieveError](err); ok {

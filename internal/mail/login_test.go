@@ -34,12 +34,25 @@ func TestSend_OAuthAndDKIM(t *testing.T) {
 	der, _ := x509.MarshalPKCS8PrivateKey(private)
 	tlsConfig, roots := newTestTLSConfig(t)
 	sink := smtpsink.New(t, tlsConfig, false, func(user, secret string) bool { return user == "post" && secret == "Bearer access" })
-	s := &Sender{AllowedNetworks: loopback, RootCAs: roots, Settings: Settings{Server: sink.Addr, From: "crm@example.com", User: "post", PasswordFile: password(t, "wrong"),
-		OAuth: OAuthSettings{TokenURL: provider.URL, ClientID: "id", RefreshTokenFile: password(t, "refresh")},
-		DKIM:  DKIMSettings{Selector: "crm", KeyFile: password(t, string(pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: der})))}}}
-	msg := Message{To: []string{"Ján <jan@acme.test>"}, Cc: []string{"eva@acme.test"}, ReplyTo: "ana@example.com", Subject: strings.Repeat("Žltá faktúra ", 12), Text: ".\na  b \n\n", HTML: "<p>é</p>",
+	keyPEM := pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: der})
+	s := &Sender{AllowedNetworks: loopback, RootCAs: roots, Settings: Settings{
+		Server:       sink.Addr,
+		From:         "crm@example.com",
+		User:         "post",
+		PasswordFile: password(t, "wrong"),
+		OAuth:        OAuthSettings{TokenURL: provider.URL, ClientID: "id", RefreshTokenFile: password(t, "refresh")},
+		DKIM:         DKIMSettings{Selector: "crm", KeyFile: password(t, string(keyPEM))},
+	}}
+	msg := Message{
+		To:          []string{"Ján <jan@acme.test>"},
+		Cc:          []string{"eva@acme.test"},
+		ReplyTo:     "ana@example.com",
+		Subject:     strings.Repeat("Žltá faktúra ", 12),
+		Text:        ".\na  b \n\n",
+		HTML:        "<p>é</p>",
 		Unsubscribe: "https://example.com/unsubscribe/x",
-		Attachments: []Attachment{{Name: "a\r\nX-Injected: 1", Type: "text/plain\r\nX-Injected: 1", Data: []byte("x")}}}
+		Attachments: []Attachment{{Name: "a\r\nX-Injected: 1", Type: "text/plain\r\nX-Injected: 1", Data: []byte("x")}},
+	}
 	if err := s.Send(t.Context(), msg); crm.CodeOf(err) != CodeUnavailable || strings.Contains(err.Error(), "internal page") {
 		t.Errorf("wrong client secret: got %v", err)
 	}

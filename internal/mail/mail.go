@@ -141,7 +141,8 @@ func (c *Conn) Send(msg Message) error {
 		return nil
 	}
 	if sendErr, ok := errors.AsType[*gomail.SendError](err); ok && !sendErr.IsTemp() && sendErr.ErrorCode() >= 500 {
-		return &crm.Error{Code: CodeRefused, Op: "send mail", Item: strings.Join(msg.To, ", "), Message: "the mail server rejected the email: " + oneLine(err), Err: err}
+		reason := "the mail server rejected the email: " + oneLine(err)
+		return &crm.Error{Code: CodeRefused, Op: "send mail", Item: strings.Join(msg.To, ", "), Message: reason, Err: err}
 	}
 	return c.sender.unavailable(err)
 }
@@ -235,7 +236,13 @@ func (s *Sender) connect(ctx context.Context, read *atomic.Int64) (*gomail.Clien
 		}
 		return conn, nil
 	}
-	options := []gomail.Option{gomail.WithDialContextFunc(dial), gomail.WithTimeout(messageTimeout), gomail.WithTLSConfig(tlsConfig), gomail.WithTLSPolicy(gomail.TLSMandatory), gomail.WithoutNoop()}
+	options := []gomail.Option{
+		gomail.WithDialContextFunc(dial),
+		gomail.WithTimeout(messageTimeout),
+		gomail.WithTLSConfig(tlsConfig),
+		gomail.WithTLSPolicy(gomail.TLSMandatory),
+		gomail.WithoutNoop(),
+	}
 	switch {
 	case s.Plain:
 		options = append(options, gomail.WithTLSPolicy(gomail.NoTLS))
@@ -248,7 +255,8 @@ func (s *Sender) connect(ctx context.Context, read *atomic.Int64) (*gomail.Clien
 	case login.AccessToken != "":
 		options = append(options, gomail.WithSMTPAuth(gomail.SMTPAuthXOAUTH2), gomail.WithUsername(login.User), gomail.WithPassword(login.AccessToken))
 	case login.User != "":
-		options = append(options, gomail.WithOpportunisticSMTPAuth(gomail.SMTPAuthPlain, gomail.SMTPAuthLogin), gomail.WithUsername(login.User), gomail.WithPassword(login.Password))
+		mechanisms := gomail.WithOpportunisticSMTPAuth(gomail.SMTPAuthPlain, gomail.SMTPAuthLogin)
+		options = append(options, mechanisms, gomail.WithUsername(login.User), gomail.WithPassword(login.Password))
 	}
 	client, err := gomail.NewClient(host, options...)
 	if err != nil {

@@ -42,13 +42,21 @@ func password(t *testing.T, text string) string {
 func TestSend(t *testing.T) {
 	tlsConfig, roots := newTestTLSConfig(t)
 	sink := smtpsink.New(t, tlsConfig, false, func(user, password string) bool { return user == "post" && password == "s3cret" })
-	s := &Sender{Settings: Settings{Server: sink.Addr, From: "Acme <service@example.com>", User: "post", PasswordFile: password(t, "s3cret")}, AllowedNetworks: loopback, RootCAs: roots}
-	msg := Message{To: []string{"ana@bücher.example"}, Subject: "Žltá faktúra\r\nBcc: eve@example.com", Text: "Dobrý deň,\n\n.\nBye", Attachments: []Attachment{{Name: "faktúra.pdf", Type: "application/pdf", Data: []byte("%PDF")}}}
+	passwordFile := password(t, "s3cret")
+	settings := Settings{Server: sink.Addr, From: "Acme <service@example.com>", User: "post", PasswordFile: passwordFile}
+	s := &Sender{Settings: settings, AllowedNetworks: loopback, RootCAs: roots}
+	msg := Message{
+		To:          []string{"ana@bücher.example"},
+		Subject:     "Žltá faktúra\r\nBcc: eve@example.com",
+		Text:        "Dobrý deň,\n\n.\nBye",
+		Attachments: []Attachment{{Name: "faktúra.pdf", Type: "application/pdf", Data: []byte("%PDF")}},
+	}
 	if err := s.Send(t.Context(), msg); err != nil {
 		t.Fatal(err)
 	}
 	got := sink.Next(t)
-	if got.From != "service@example.com" || got.To != "ana@xn--bcher-kva.example" || !got.TLS || !strings.HasPrefix(got.Subject, "Žltá faktúra") || got.Text != msg.Text {
+	envelopeOK := got.From == "service@example.com" && got.To == "ana@xn--bcher-kva.example"
+	if !envelopeOK || !got.TLS || !strings.HasPrefix(got.Subject, "Žltá faktúra") || got.Text != msg.Text {
 		t.Errorf("got %+v", got)
 	}
 	if got.Header.Get("Bcc") != "" || got.Header.Get("Message-Id") == "" || got.Header.Get("Auto-Submitted") != "auto-generated" {
@@ -58,7 +66,13 @@ func TestSend(t *testing.T) {
 		t.Errorf("files %v", got.Files)
 	}
 
-	for to, code := range map[string]crm.Code{"nobody@example.com": CodeRefused, "later@example.com": CodeUnavailable, "no address": crm.CodeInvalid, "a@example.com, b@example.com": crm.CodeInvalid, "a@example.com\r\nRCPT TO:<eve@example.com>": crm.CodeInvalid} {
+	for to, code := range map[string]crm.Code{
+		"nobody@example.com":                         CodeRefused,
+		"later@example.com":                          CodeUnavailable,
+		"no address":                                 crm.CodeInvalid,
+		"a@example.com, b@example.com":               crm.CodeInvalid,
+		"a@example.com\r\nRCPT TO:<eve@example.com>": crm.CodeInvalid,
+	} {
 		if err := s.Send(t.Context(), Message{To: []string{to}, Subject: "x", Text: "x"}); crm.CodeOf(err) != code {
 			t.Errorf("to %q: %v", to, err)
 		}
@@ -90,7 +104,8 @@ func TestSend_ImplicitTLS(t *testing.T) {
 	tlsConfig, roots := newTestTLSConfig(t)
 	sink := smtpsink.New(t, tlsConfig, true, func(user, password string) bool { return user == "post" && password == "s3cret" })
 	port := netip.MustParseAddrPort(sink.Addr).Port()
-	s := &Sender{Settings: Settings{Server: sink.Addr, From: "service@example.com", User: "post", PasswordFile: password(t, "s3cret")}, AllowedNetworks: loopback, RootCAs: roots, implicitTLSPort: int(port)}
+	settings := Settings{Server: sink.Addr, From: "service@example.com", User: "post", PasswordFile: password(t, "s3cret")}
+	s := &Sender{Settings: settings, AllowedNetworks: loopback, RootCAs: roots, implicitTLSPort: int(port)}
 	if err := s.Send(t.Context(), Message{To: []string{"ana@example.com"}, Subject: "x", Text: "x"}); err != nil {
 		t.Fatal(err)
 	}
@@ -138,7 +153,11 @@ func TestCompose(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			if seen[msg.Text] || !strings.Contains(msg.Subject, cmp.Or(map[Kind]string{Report: data.Report}[kind], data.Company)) || strings.Contains(msg.Subject, "\n") || strings.Contains(msg.Text, data.Name) == (kind == Consent) || !strings.Contains(msg.Text, "\n"+data.Link+"\n") {
+			wantInSubject := cmp.Or(map[Kind]string{Report: data.Report}[kind], data.Company)
+			subjectOK := strings.Contains(msg.Subject, wantInSubject) && !strings.Contains(msg.Subject, "\n")
+			hasName, wantName := strings.Contains(msg.Text, data.Name), kind != Consent
+			hasLink := strings.Contains(msg.Text, "\n"+data.Link+"\n")
+			if seen[msg.Text] || !subjectOK || hasName != wantName || !hasLink {
 				t.Errorf("%s in %s: %q %q", kind, language, msg.Subject, msg.Text)
 			}
 			seen[msg.Text] = true

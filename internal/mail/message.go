@@ -69,7 +69,8 @@ func (msg Message) build() (*gomail.Msg, error) {
 		if !IsToken(strings.ReplaceAll(mediaType, " ", "")) || strings.HasPrefix(mediaType, "message/") { // RFC 2046 forbids base64 for these
 			mediaType = ""
 		}
-		if err := m.AttachReader(f.Name, bytes.NewReader(f.Data), gomail.WithFileContentType(gomail.ContentType(cmp.Or(mediaType, "application/octet-stream")))); err != nil {
+		contentType := gomail.ContentType(cmp.Or(mediaType, "application/octet-stream"))
+		if err := m.AttachReader(f.Name, bytes.NewReader(f.Data), gomail.WithFileContentType(contentType)); err != nil {
 			return nil, err
 		}
 	}

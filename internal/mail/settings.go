@@ -20,7 +20,10 @@ type Settings struct {
 	Plain        bool          `yaml:"plain"`         // disables TLS; allowed only for a server on the same machine
 	OAuth        OAuthSettings `yaml:"oauth"`         // authentication with XOAUTH2 instead of a password
 	DKIM         DKIMSettings  `yaml:"dkim"`          // signing of email from the domain of the sender address
-	FaxGateway   string        `yaml:"fax_gateway"`   // address of an email-to-fax gateway, such as {number}@fax.example.com; the number has its country code and no plus sign
+
+	// address of an email-to-fax gateway, such as {number}@fax.example.com;
+	// the number has its country code and no plus sign
+	FaxGateway string `yaml:"fax_gateway"`
 }
 
 // OAuthSettings configure XOAUTH2 for an SMTP server.

@@ -54,7 +54,9 @@ func ParseQuery(text, region string) (e164 string, complete bool) {
 	}
 	// Where numbers vary in length, the last digits of one number are often another valid number that
 	// lacks only the trunk prefix.
-	if n := parse(p, region); n != nil && (p.HasPlus() || len(crm.PhoneDigits(p.Number)) >= len(crm.PhoneDigits(phonenumbers.Format(n, phonenumbers.NATIONAL)))) {
+	digitCount := func(number string) int { return len(crm.PhoneDigits(number)) }
+	n := parse(p, region)
+	if n != nil && (p.HasPlus() || digitCount(p.Number) >= digitCount(phonenumbers.Format(n, phonenumbers.NATIONAL))) {
 		return phonenumbers.Format(n, phonenumbers.E164), true
 	}
 	code := phonenumbers.GetCountryCodeForRegion(region)

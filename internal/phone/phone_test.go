@@ -78,7 +78,12 @@ func TestNormalize(t *testing.T) {
 }
 
 func TestParseQuery_Incomplete(t *testing.T) {
-	for _, c := range []struct{ text, region, want string }{{"7946 0199", "DE", "+4979460199"}, {"020 794", "GB", "+4420794"}, {"020 794", "", ""}, {"acme", "GB", ""}} {
+	for _, c := range []struct{ text, region, want string }{
+		{"7946 0199", "DE", "+4979460199"},
+		{"020 794", "GB", "+4420794"},
+		{"020 794", "", ""},
+		{"acme", "GB", ""},
+	} {
 		if got, complete := ParseQuery(c.text, c.region); got != c.want || complete {
 			t.Errorf("ParseQuery(%q, %q) = %q, %v, want %q, false", c.text, c.region, got, complete, c.want)
 		}
@@ -88,7 +93,8 @@ func TestParseQuery_Incomplete(t *testing.T) {
 func TestRegion(t *testing.T) {
 	for want, names := range map[string]string{
 		"DE": "DE|de|DEU|Germany|Deutschland|Allemagne|Nemecko", "US": "USA|U.S.A.|United States|Estados Unidos", "GB": "UK|GB|United Kingdom|England",
-		"SE": "Sverige", "NO": "Norway|Norge", "JP": "日本", "CN": "中国", "CH": "Schweiz|Suisse", "AT": "Osterreich", "TR": "Türkiye|Turkey", "RU": "Russia|Россия",
+		"SE": "Sverige", "NO": "Norway|Norge", "JP": "日本", "CN": "中国", "CH": "Schweiz|Suisse",
+		"AT": "Osterreich", "TR": "Türkiye|Turkey", "RU": "Russia|Россия",
 		"TT": "Trinidad and Tobago", "KR": "South Korea|대한민국", "": "|Atlantis|ZZ|?",
 	} {
 		for name := range strings.SplitSeq(names, "|") {

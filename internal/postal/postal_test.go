@@ -57,7 +57,12 @@ func TestLines_AgreeWithOpenCage(t *testing.T) {
 		}
 		total++
 		get := func(name string) string { s, _ := c.Components[name].(string); return s }
-		a := crm.PostalAddress{Street: get("road"), City: cmp.Or(get("city"), get("town"), get("village")), State: cmp.Or(get("state_code"), get("state")), PostalCode: get("postcode")}
+		a := crm.PostalAddress{
+			Street:     get("road"),
+			City:       cmp.Or(get("city"), get("town"), get("village")),
+			State:      cmp.Or(get("state_code"), get("state")),
+			PostalCode: get("postcode"),
+		}
 		got := strings.Join(Lines(a, get("country_code")), "\n")
 		for _, part := range []string{a.Street, a.City, a.PostalCode} {
 			if !strings.Contains(got, strings.TrimSpace(part)) {

@@ -17,7 +17,9 @@ const maxBrowserRTTs = 200
 
 func parseRTTs(millis []float64) (out []time.Duration, err error) {
 	if len(millis) > wan.EchoesPerProbe || slices.ContainsFunc(millis, func(ms float64) bool { return !(ms > 0 && ms <= 60_000) }) {
-		return nil, &crm.Error{Code: crm.CodeInvalid, Item: "rtt_ms", Message: fmt.Sprintf("must have at most %d round-trip times, each greater than 0 and at most 60000 ms", wan.EchoesPerProbe)}
+		message := fmt.Sprintf("must have at most %d round-trip times, each greater than 0 and at most 60000 ms",
+			wan.EchoesPerProbe)
+		return nil, &crm.Error{Code: crm.CodeInvalid, Item: "rtt_ms", Message: message}
 	}
 	for _, ms := range millis {
 		out = append(out, time.Duration(ms*float64(time.Millisecond)))
@@ -45,7 +47,8 @@ func (p *Prober) RecordBrowserRTTs(ctx context.Context, site, address string, mi
 		key, now := linkKey{from, p.cfg.Node, wan.Browser}, p.cfg.Now()
 		previous := s.findLink(key)
 		firstThisHour := previous == nil || previous.Probed.Before(now.Truncate(time.Hour))
-		if l := s.recordProbe(key, len(p.browserRTTs[from]), p.browserRTTs[from], now); firstThisHour { // once per hour, so that browser samples do not evict probes from the history
+		l := s.recordProbe(key, len(p.browserRTTs[from]), p.browserRTTs[from], now)
+		if firstThisHour { // once per hour, so that browser samples do not evict probes from the history
 			s.addHistory(p.cfg.Node, *l)
 		}
 	})
@@ -61,12 +64,14 @@ func (p *Prober) RecordAdminRTTs(ctx context.Context, from string, measurements 
 		return err
 	}
 	if !wan.ValidLocation(from) {
-		return &crm.Error{Code: crm.CodeInvalid, Op: op, Item: "from", Message: fmt.Sprintf("must be a site or city name of at most %d bytes", wan.MaxLocationLength)}
+		message := fmt.Sprintf("must be a site or city name of at most %d bytes", wan.MaxLocationLength)
+		return &crm.Error{Code: crm.CodeInvalid, Op: op, Item: "from", Message: message}
 	}
 	rtts := map[uint32][]time.Duration{}
 	for _, t := range measurements {
 		if _, ok := dir.Nodes[t.Node]; !ok {
-			return &crm.Error{Code: crm.CodeInvalid, Op: op, Item: "node", Message: fmt.Sprintf("node %d not found; run `tradepost node list` to list the nodes", t.Node)}
+			message := fmt.Sprintf("node %d not found; run `tradepost node list` to list the nodes", t.Node)
+			return &crm.Error{Code: crm.CodeInvalid, Op: op, Item: "node", Message: message}
 		}
 		if rtts[t.Node], err = parseRTTs(t.Millis); err != nil {
 			return err

@@ -150,8 +150,12 @@ func (p *Prober) Demand() []wan.Demand {
 		for _, c := range r.Counts {
 			at := resolver.Locate(cmp.Or(c.Location, p.peer(r.Node).Location))
 			d := byLocation[at]
-			byLocation[at] = wan.Demand{Location: at, Seconds: seconds, Edits: d.Edits + float64(c.Edits)/seconds, Requests: map[string]float64{
-				roleApplication: d.Requests[roleApplication] + float64(c.Application)/seconds, rolePlatform: d.Requests[rolePlatform] + float64(c.Platform)/seconds}}
+			requests := map[string]float64{
+				roleApplication: d.Requests[roleApplication] + float64(c.Application)/seconds,
+				rolePlatform:    d.Requests[rolePlatform] + float64(c.Platform)/seconds,
+			}
+			edits := d.Edits + float64(c.Edits)/seconds
+			byLocation[at] = wan.Demand{Location: at, Seconds: seconds, Edits: edits, Requests: requests}
 		}
 	}
 	return slices.SortedFunc(maps.Values(byLocation), func(req, b wan.Demand) int { return cmp.Compare(req.Location, b.Location) })

@@ -73,7 +73,8 @@ func (p *Prober) exchange(ctx context.Context, addr string, fetch bool) error {
 			}
 			return p.receive(r, 0, trustAll)
 		}
-		reply, err := roundTrip(messageHeader{Fetch: fetch}, slices.DeleteFunc(p.reports(), func(r report) bool { return !r.FromDownstream && r.Node != p.cfg.Node }))
+		fromUplink := func(r report) bool { return !r.FromDownstream && r.Node != p.cfg.Node }
+		reply, err := roundTrip(messageHeader{Fetch: fetch}, slices.DeleteFunc(p.reports(), fromUplink))
 		if err == nil && fetch && !reply.Complete {
 			return errMastersUnreachable
 		}
@@ -189,7 +190,9 @@ func (p *Prober) acceptReport(line []byte, from uint32, level trustLevel, toLoca
 		return
 	}
 	p.updateState(func(s *state) {
-		if author, ok := s.Directory.Nodes[r.Node]; ok && (level == trustAll || r.Node == from || level == trustDownstream && s.Directory.Nodes[from].mayServe(author)) {
+		author, ok := s.Directory.Nodes[r.Node]
+		sender := s.Directory.Nodes[from]
+		if ok && (level == trustAll || r.Node == from || level == trustDownstream && sender.mayServe(author)) {
 			r.FromDownstream = level != trustAll
 			s.mergeReport(r.sanitized(s.Directory, toLocalTime))
 		}
@@ -200,7 +203,8 @@ func (p *Prober) acceptReport(line []byte, from uint32, level trustLevel, toLoca
 // clock.
 func (r report) sanitized(dir Directory, toLocalTime func(time.Time) time.Time) report {
 	r.At, r.Since = toLocalTime(r.At), toLocalTime(r.Since)
-	r.Counts = slices.Clone(slices.DeleteFunc(r.Counts[:min(len(r.Counts), maxLocations)], func(c requestCount) bool { return c.Location != "" && !wan.ValidLocation(c.Location) }))
+	hasInvalidLocation := func(c requestCount) bool { return c.Location != "" && !wan.ValidLocation(c.Location) }
+	r.Counts = slices.Clone(slices.DeleteFunc(r.Counts[:min(len(r.Counts), maxLocations)], hasInvalidLocation))
 	reported, seen, browsers := r.Links, map[linkKey]bool{}, 0
 	r.Links = nil
 	for _, l := range reported {

@@ -26,8 +26,14 @@ func TestTable_TwoBranchesAreEstimatedUntilTheyAreMeasured(t *testing.T) {
 			must(t, err)
 			lis, err := host.Listen("2")
 			must(t, err)
-			g, err := gossip.Open(gossip.Config{Meta: gossip.Meta{Node: node, Role: "replica", Site: "site"}, Key: make([]byte, gossip.KeySize), Label: "test", Logger: f[node].cfg.Logger,
-				Transport: gossip.NewPacketTransport(packets, lis, host.Dial, fmt.Sprintf("n%d:2", node)), Seeds: func(context.Context) []string { return []string{"n1:2"} }})
+			g, err := gossip.Open(gossip.Config{
+				Meta:      gossip.Meta{Node: node, Role: "replica", Site: "site"},
+				Key:       make([]byte, gossip.KeySize),
+				Label:     "test",
+				Logger:    f[node].cfg.Logger,
+				Transport: gossip.NewPacketTransport(packets, lis, host.Dial, fmt.Sprintf("n%d:2", node)),
+				Seeds:     func(context.Context) []string { return []string{"n1:2"} },
+			})
 			must(t, err)
 			f[node].cfg.Gossip = g
 			running.Go(func() { _ = g.Run(ctx) })

@@ -29,7 +29,8 @@ func (imported *rttImport) parse() error {
 		return nil
 	}
 	if strings.Count(imported.CSV, ",") > maxImportCells {
-		return &crm.Error{Code: crm.CodeInvalid, Op: "import round trips", Message: "the file has more than 100,000 values; remove the sites that you do not need"}
+		const message = "the file has more than 100,000 values; remove the sites that you do not need"
+		return &crm.Error{Code: crm.CodeInvalid, Op: "import round trips", Message: message}
 	}
 	m, err := wan.ParseMatrix(strings.NewReader(imported.CSV), "import")
 	if err != nil {

@@ -18,10 +18,11 @@ type metrics struct {
 func (p *Prober) registerMetrics() error {
 	requests := meter.Counters("wan_demand_requests_total", "Client requests that count as demand for placement plans.", "role")
 	m := &metrics{
-		jitter:      meter.Gauges("wan_jitter_seconds", "Mean difference between consecutive round trips of the last answered probe.", "peer_site", "proto"),
-		loss:        meter.Gauges("wan_loss_ratio", "Fraction of echoes lost in the last probe.", "peer_site", "proto"),
-		age:         meter.Gauges("wan_probe_age_seconds", "Time since a probe was last answered.", "peer_site", "proto"),
-		throughput:  meter.Gauges("wan_throughput_bytes_per_second", "Download rate of the last sample from the peer. Absent until an admin requests one.", "peer_site"),
+		jitter: meter.Gauges("wan_jitter_seconds", "Mean difference between consecutive round trips of the last answered probe.", "peer_site", "proto"),
+		loss:   meter.Gauges("wan_loss_ratio", "Fraction of echoes lost in the last probe.", "peer_site", "proto"),
+		age:    meter.Gauges("wan_probe_age_seconds", "Time since a probe was last answered.", "peer_site", "proto"),
+		throughput: meter.Gauges("wan_throughput_bytes_per_second",
+			"Download rate of the last sample from the peer. Absent until an admin requests one.", "peer_site"),
 		application: requests.WithLabelValues(roleApplication), platform: requests.WithLabelValues(rolePlatform),
 	}
 	p.metrics = m

@@ -64,12 +64,19 @@ func withFleetOn(t *testing.T, cfg simnet.Config, fn func(*testing.T, fleet)) {
 		f := fleet{}
 		for node, peer := range testDirectory.Nodes {
 			host := network.Host(peer.Location, fmt.Sprint(node))
-			p, err := Open(Config{Settings: Settings{Networks: map[string][]string{"Porto": {"10.0.0.0/8"}, "Faro": {"10.2.0.0/16"}}}, Node: node, Dial: host.Dial,
-				LoadDirectory: func(context.Context) (Directory, error) { return testDirectory, nil },
-				Uplinks:       func(context.Context) []string { return []string{testUplinks[node]} },
-				StateFile:     filepath.Join(t.TempDir(), "wan"), WriteFileAtomic: func(path string, b []byte) error { return os.WriteFile(path, b, 0o600) },
-				Now:      func() time.Time { return time.Now().Add(time.Duration(node) * 30 * day) },
-				Registry: prometheus.NewRegistry(), RTTHistogram: meter.Histograms("wan_rtt_seconds", "", "peer_site", "proto"), Logger: slog.New(slog.DiscardHandler)})
+			p, err := Open(Config{
+				Settings:        Settings{Networks: map[string][]string{"Porto": {"10.0.0.0/8"}, "Faro": {"10.2.0.0/16"}}},
+				Node:            node,
+				Dial:            host.Dial,
+				LoadDirectory:   func(context.Context) (Directory, error) { return testDirectory, nil },
+				Uplinks:         func(context.Context) []string { return []string{testUplinks[node]} },
+				StateFile:       filepath.Join(t.TempDir(), "wan"),
+				WriteFileAtomic: func(path string, b []byte) error { return os.WriteFile(path, b, 0o600) },
+				Now:             func() time.Time { return time.Now().Add(time.Duration(node) * 30 * day) },
+				Registry:        prometheus.NewRegistry(),
+				RTTHistogram:    meter.Histograms("wan_rtt_seconds", "", "peer_site", "proto"),
+				Logger:          slog.New(slog.DiscardHandler),
+			})
 			must(t, err)
 			lis, err := host.Listen("1")
 			must(t, err)
@@ -128,7 +135,8 @@ func TestReports_ReplicaMayReportOnlyItsOwnLinks(t *testing.T) {
 	withFleet(t, func(t *testing.T, f fleet) {
 		attacker := f[lagos]
 		link := func(from string, to uint32, source wan.Source, ms float64) wan.Link {
-			return wan.Link{From: from, ToNode: to, Source: source, Probes: 1, Measured: attacker.cfg.Now(), Stats: wan.Stats{Samples: 1, Min: ms, P50: ms, P95: ms}}
+			stats := wan.Stats{Samples: 1, Min: ms, P50: ms, P95: ms}
+			return wan.Link{From: from, ToNode: to, Source: source, Probes: 1, Measured: attacker.cfg.Now(), Stats: stats}
 		}
 		attacker.state.Directory.Nodes = map[uint32]Peer{lagos: {Master: true}}
 		attacker.state.Import = rttImport{Serial: 1, CSV: "from,to,rtt_ms\nOslo,Paris,1\n"}
@@ -147,7 +155,13 @@ func TestReports_RelayIsLimitedToDownstreamNodesAndMaxLocations(t *testing.T) {
 		attacker := f[tokyo]
 		fakeLinks := func(node uint32) (out []wan.Link) {
 			for i := range maxLocations {
-				out = append(out, wan.Link{From: fmt.Sprint(node, "x", i), ToNode: node, Source: wan.Browser, Measured: attacker.cfg.Now(), Stats: wan.Summarize([]time.Duration{time.Second})})
+				out = append(out, wan.Link{
+					From:     fmt.Sprint(node, "x", i),
+					ToNode:   node,
+					Source:   wan.Browser,
+					Measured: attacker.cfg.Now(),
+					Stats:    wan.Summarize([]time.Duration{time.Second}),
+				})
 			}
 			return out
 		}

@@ -90,10 +90,11 @@ type Config struct {
 	Settings
 	Node          uint32
 	LoadDirectory func(ctx context.Context) (Directory, error)
-	Uplinks       func(ctx context.Context) []string                       // sync addresses of the upstream node, or of the other masters
-	Dial          func(ctx context.Context, addr string) (net.Conn, error) // opens an authenticated connection to a node's [Prober.Serve], which fails if it stalls
-	Gossip        Gossip                                                   // nil: no UDP echoes and no estimates
-	Busy          func() bool                                              // reports whether sync needs the link, which postpones scheduled rounds
+	Uplinks       func(ctx context.Context) []string // sync addresses of the upstream node, or of the other masters
+	// Dial opens an authenticated connection to a node's [Prober.Serve], which fails if it stalls.
+	Dial   func(ctx context.Context, addr string) (net.Conn, error)
+	Gossip Gossip      // nil: no UDP echoes and no estimates
+	Busy   func() bool // reports whether sync needs the link, which postpones scheduled rounds
 
 	StateFile       string                            // path of the persisted state
 	WriteFileAtomic func(path string, b []byte) error // writes the file atomically

@@ -25,7 +25,11 @@ func (s *state) links(self uint32) (out []wan.Link) {
 		}
 	}
 	slices.SortFunc(out, func(a, b wan.Link) int {
-		return cmp.Or(cmp.Compare(a.From, b.From), cmp.Compare(a.FromNode, b.FromNode), cmp.Compare(a.To, b.To), cmp.Compare(a.ToNode, b.ToNode), cmp.Compare(a.Source, b.Source))
+		return cmp.Or(
+			cmp.Compare(a.From, b.From), cmp.Compare(a.FromNode, b.FromNode),
+			cmp.Compare(a.To, b.To), cmp.Compare(a.ToNode, b.ToNode),
+			cmp.Compare(a.Source, b.Source),
+		)
 	})
 	return out
 }
@@ -105,7 +109,9 @@ func (p *Prober) estimates(dir Directory, now time.Time) (out []wan.Cell) {
 	for i, a := range nodes {
 		for _, b := range nodes[:i] {
 			if d, ok := p.cfg.Gossip.EstimateRTT(a, b); ok {
-				out = append(out, wan.Cell{From: dir.Nodes[a].Location, To: dir.Nodes[b].Location, Millis: float64(d.Microseconds()) / 1000, Source: wan.Estimated, At: now})
+				from, to := dir.Nodes[a].Location, dir.Nodes[b].Location
+				millis := float64(d.Microseconds()) / 1000
+				out = append(out, wan.Cell{From: from, To: to, Millis: millis, Source: wan.Estimated, At: now})
 			}
 		}
 	}

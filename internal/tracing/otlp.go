@@ -58,7 +58,8 @@ func (t *Tracer) nextBatch(ctx context.Context) (batch []span) {
 
 func (t *Tracer) export(ctx context.Context, batch []span) {
 	for _, s := range batch {
-		t.cfg.Logger.LogAttrs(ctx, slog.LevelDebug, "span ended", slices.Concat([]slog.Attr{slog.String("span", s.name), slog.Duration("duration", s.end.Sub(s.start))}, s.logAttrs(), s.attrs)...)
+		summary := []slog.Attr{slog.String("span", s.name), slog.Duration("duration", s.end.Sub(s.start))}
+		t.cfg.Logger.LogAttrs(ctx, slog.LevelDebug, "span ended", slices.Concat(summary, s.logAttrs(), s.attrs)...)
 	}
 	rejected, err := t.post(ctx, batch)
 	if err != nil {

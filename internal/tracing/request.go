@@ -40,7 +40,8 @@ func (t *Tracer) Begin(ctx context.Context, name, traceparent string) (context.C
 		binary.BigEndian.PutUint64(caller.trace[8:], rand.Uint64())
 		caller.sampled = t.shouldSample(caller.trace)
 	}
-	r := &Request{t: t, span: span{spanContext: spanContext{caller.trace, newSpanID(), caller.sampled}, parent: caller.id, name: name, start: t.cfg.Now(), server: true}}
+	child := spanContext{caller.trace, newSpanID(), caller.sampled}
+	r := &Request{t: t, span: span{spanContext: child, parent: caller.id, name: name, start: t.cfg.Now(), server: true}}
 	return context.WithValue(ctx, requestKey{}, r), r
 }
 

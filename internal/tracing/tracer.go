@@ -53,8 +53,14 @@ const maxQueue = 4096
 // New returns a Tracer, which sends nothing before [Tracer.Run].
 func New(cfg Config) *Tracer {
 	sum := sha256.Sum256([]byte(cfg.Cluster))
-	return &Tracer{cfg: cfg, clusterHash: [16]byte(sum[:]), queue: make(chan span, maxQueue),
-		spanCounts: meter.InitSeries(meter.Counters("trace_spans_total", "Spans exported, or dropped because the collector did not accept them; absent when tracing is disabled.", "result"), "exported", "dropped")}
+	spanCounts := meter.Counters("trace_spans_total",
+		"Spans exported, or dropped because the collector did not accept them; absent when tracing is disabled.", "result")
+	return &Tracer{
+		cfg:         cfg,
+		clusterHash: [16]byte(sum[:]),
+		queue:       make(chan span, maxQueue),
+		spanCounts:  meter.InitSeries(spanCounts, "exported", "dropped"),
+	}
 }
 
 // Metrics returns the counters of exported and dropped spans. t must not be nil.
@@ -145,7 +151,14 @@ func (t *Tracer) ReportStep(name string, e Edit, start time.Time, attrs ...slog.
 	}
 	saveSpan := t.saveSpanContext(e)
 	if saveSpan.sampled {
-		t.report(span{spanContext: spanContext{saveSpan.trace, newSpanID(), true}, parent: saveSpan.id, name: name, start: start, end: t.cfg.Now(), attrs: e.attributes(attrs)})
+		t.report(span{
+			spanContext: spanContext{saveSpan.trace, newSpanID(), true},
+			parent:      saveSpan.id,
+			name:        name,
+			start:       start,
+			end:         t.cfg.Now(),
+			attrs:       e.attributes(attrs),
+		})
 	}
 	return saveSpan.traceIDIfSampled()
 }

@@ -72,7 +72,9 @@ func TestRequest_StaysInItsCallersTrace(t *testing.T) {
 	id := r.End(false, false)
 	got := tr.nextBatch(canceledContext())
 	save, request := got[0], got[1]
-	if id != callerTraceparent[3:35] || request.parent != 0xaa || save.traceID() != edit || save.parent != 0 || request.links[0] != save.spanContext || save.links[0] != request.spanContext {
+	continuesCaller := id == callerTraceparent[3:35] && request.parent == 0xaa
+	saveIsRoot := save.traceID() == edit && save.parent == 0
+	if !continuesCaller || !saveIsRoot || request.links[0] != save.spanContext || save.links[0] != request.spanContext {
 		t.Errorf("wrong trace, parent or links in spans %+v", got)
 	}
 	var log bytes.Buffer
@@ -83,7 +85,15 @@ func TestRequest_StaysInItsCallersTrace(t *testing.T) {
 }
 
 func TestTraceparent_Malformed(t *testing.T) {
-	for _, text := range []string{"", callerTraceparent[:54], callerTraceparent + "0", strings.ToUpper(callerTraceparent), "ff" + callerTraceparent[2:], strings.Replace(callerTraceparent, "aa", "00", 1), "00-" + strings.Repeat("0", 32) + callerTraceparent[35:]} {
+	for _, text := range []string{
+		"",
+		callerTraceparent[:54],
+		callerTraceparent + "0",
+		strings.ToUpper(callerTraceparent),
+		"ff" + callerTraceparent[2:],
+		strings.Replace(callerTraceparent, "aa", "00", 1),
+		"00-" + strings.Repeat("0", 32) + callerTraceparent[35:],
+	} {
 		if c, ok := parseTraceparent(text); ok || c != (spanContext{}) {
 			t.Errorf("%q was accepted", text)
 		}
@@ -111,7 +121,14 @@ func TestExport_CountsDroppedSpans(t *testing.T) {
 		}))
 		defer collector.Close()
 		var log bytes.Buffer
-		tr := New(Config{Endpoint: collector.URL + "/", Authorization: "Bearer x", Client: collector.Client(), Sample: 1, Now: time.Now, Logger: slog.New(slog.NewTextHandler(&log, nil))})
+		tr := New(Config{
+			Endpoint:      collector.URL + "/",
+			Authorization: "Bearer x",
+			Client:        collector.Client(),
+			Sample:        1,
+			Now:           time.Now,
+			Logger:        slog.New(slog.NewTextHandler(&log, nil)),
+		})
 		for seq := range crm.Seq(c.spans) {
 			tr.ReportStep("push", Edit{4, seq}, time.Now())
 		}

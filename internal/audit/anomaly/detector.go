@@ -148,7 +148,13 @@ func (d *Detector) Usages(now time.Time) []Usage {
 	var out []Usage
 	for name, a := range d.actors {
 		if a.hour == now.Unix()/3600 && (a.viewed.n+a.exported.n > 0 || a.exported.reportedAction != Allow) {
-			out = append(out, Usage{Actor: name, Viewed: a.viewed.n, Exported: a.exported.n, AnomalyThreshold: a.viewed.threshold, Action: max(a.viewed.reportedAction, a.exported.reportedAction)})
+			out = append(out, Usage{
+				Actor:            name,
+				Viewed:           a.viewed.n,
+				Exported:         a.exported.n,
+				AnomalyThreshold: a.viewed.threshold,
+				Action:           max(a.viewed.reportedAction, a.exported.reportedAction),
+			})
 		}
 	}
 	slices.SortFunc(out, func(a, b Usage) int {

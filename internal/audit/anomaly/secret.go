@@ -17,14 +17,23 @@ type secretDetector struct {
 var secretDetectors = []secretDetector{
 	{name: "a private key", markers: []string{"PRIVATE KEY-----"}, pattern: regexp.MustCompile(`-----BEGIN (?:[A-Z0-9]+ )*PRIVATE KEY-----`)},
 	{name: "an AWS access key", markers: []string{"AKIA", "ASIA"}, pattern: regexp.MustCompile(`\b(?:AKIA|ASIA)[0-9A-Z]{16}\b`)},
-	{name: "a GitHub token", markers: []string{"ghp_", "gho_", "ghu_", "ghs_", "ghr_", "github_pat_"}, pattern: regexp.MustCompile(`\b(?:gh[pousr]_[0-9A-Za-z]{36}|github_pat_[0-9A-Za-z_]{40})`)},
+	{
+		name:    "a GitHub token",
+		markers: []string{"ghp_", "gho_", "ghu_", "ghs_", "ghr_", "github_pat_"},
+		pattern: regexp.MustCompile(`\b(?:gh[pousr]_[0-9A-Za-z]{36}|github_pat_[0-9A-Za-z_]{40})`),
+	},
 	{name: "a GitLab token", markers: []string{"glpat-"}, pattern: regexp.MustCompile(`\bglpat-[0-9A-Za-z_-]{20}`)},
 	{name: "a Slack token", markers: []string{"xox"}, pattern: regexp.MustCompile(`\bxox[abeoprs]-[0-9A-Za-z-]{20}`)},
 	{name: "a Google API key", markers: []string{"AIza"}, pattern: regexp.MustCompile(`\bAIza[0-9A-Za-z_-]{35}`)},
 	{name: "a Stripe key", markers: []string{"k_live_"}, pattern: regexp.MustCompile(`\b[rs]k_live_[0-9A-Za-z]{20}`)},
 	{name: "a Tradepost token", markers: []string{"tp_"}, pattern: regexp.MustCompile(`\btp_[0-9A-Za-z_-]{43}`)},
 	{name: "a signed token (JWT)", markers: []string{"eyJ"}, pattern: regexp.MustCompile(`\beyJ[0-9A-Za-z_-]{10,}\.eyJ[0-9A-Za-z_-]{10,}\.[0-9A-Za-z_-]{20}`)},
-	{name: "a password", markers: []string{":", "="}, pattern: regexp.MustCompile(`(?i)\b(?:password|passwort|passwd|pwd|senha|contraseña|mot de passe)\s?[:=]\s?(\S{6,})`), validate: hasLettersAndDigits},
+	{
+		name:     "a password",
+		markers:  []string{":", "="},
+		pattern:  regexp.MustCompile(`(?i)\b(?:password|passwort|passwd|pwd|senha|contraseña|mot de passe)\s?[:=]\s?(\S{6,})`),
+		validate: hasLettersAndDigits,
+	},
 	{name: "a card number", pattern: regexp.MustCompile(`\b[3-6]\d{3}(?:[ -]?\d{4}[ -]?\d{4}[ -]?\d{4}|[ -]?\d{6}[ -]?\d{5})\b`), validate: isCardNumber},
 }
 
@@ -90,7 +99,9 @@ func isCardNumber(text string) bool {
 	issuerPrefix := d[0]*1000 + d[1]*100 + d[2]*10 + d[3]
 	switch {
 	case len(d) == 15 && (issuerPrefix/100 == 34 || issuerPrefix/100 == 37): // American Express
-	case len(d) == 16 && (d[0] == 4 || issuerPrefix >= 5100 && issuerPrefix < 5600 || issuerPrefix == 6011 || issuerPrefix/100 == 65): // Visa, Mastercard, Discover
+	case len(d) == 16 && d[0] == 4: // Visa
+	case len(d) == 16 && issuerPrefix >= 5100 && issuerPrefix < 5600: // Mastercard
+	case len(d) == 16 && (issuerPrefix == 6011 || issuerPrefix/100 == 65): // Discover
 	default:
 		return false
 	}

@@ -40,9 +40,15 @@ func TestSecrets(t *testing.T) {
 // Real CRM data contains almost no secrets, so this test measures false positives.
 func TestSecrets_InRealData(t *testing.T) {
 	lines, found := 0, map[string][]string{}
-	for _, dir := range []string{"northwind", "classicmodels", "maven-crm", "crm-vendor-samples", "vcard", "ical", "cfpb-complaints", "names", "address", "phone", "email"} {
+	dataSets := []string{
+		"northwind", "classicmodels", "maven-crm", "crm-vendor-samples", "vcard", "ical", "cfpb-complaints",
+		"names", "address", "phone", "email",
+	}
+	for _, dir := range dataSets {
 		err := filepath.WalkDir(filepath.Join("../../../../shared/data", dir), func(path string, d fs.DirEntry, err error) error {
-			if err != nil || d.IsDir() || filepath.Ext(path) == ".zst" || filepath.Ext(path) == ".gz" || filepath.Ext(path) == ".zip" || filepath.Ext(path) == ".xlsx" {
+			ext := filepath.Ext(path)
+			compressed := ext == ".zst" || ext == ".gz" || ext == ".zip" || ext == ".xlsx"
+			if err != nil || d.IsDir() || compressed {
 				return nil // the data set may be missing
 			}
 			f, err := os.Open(path)

@@ -22,8 +22,11 @@ import (
 
 // Settings locate a bucket.
 type Settings struct {
-	Bucket          string `yaml:"bucket" json:"bucket"`                     // where masters store file content: s3://bucket/prefix?endpoint=https://host&region=name; empty: in each master's data directory
-	CredentialsFile string `yaml:"credentials_file" json:"credentials_file"` // S3 credentials in the format of ~/.aws/credentials; if empty, the AWS_ environment variables are used
+	// where masters store file content: s3://bucket/prefix?endpoint=https://host&region=name;
+	// empty: in each master's data directory
+	Bucket string `yaml:"bucket" json:"bucket"`
+	// S3 credentials in the format of ~/.aws/credentials; if empty, the AWS_ environment variables are used
+	CredentialsFile string `yaml:"credentials_file" json:"credentials_file"`
 }
 
 // A Store is a [blob.Store] with one object per blob. It also takes over the blobs that a master stored in its

@@ -63,8 +63,10 @@ func Open(cfg Config) (*Keeper, error) {
 		ring, err = fieldcrypt.Decode(plaintext)
 	}
 	if err != nil {
-		return nil, &crm.Error{Code: cmp.Or(codeOf(err), crm.CodeCorrupt), Op: "open keyring", Item: cfg.Path,
-			Message: "cannot read the field encryption keys; restore the saved " + KeyFile + ", or move this file away so that the keys are fetched from another master", Err: err}
+		const message = "cannot read the field encryption keys; restore the saved " + KeyFile +
+			", or move this file away so that the keys are fetched from another master"
+		code := cmp.Or(codeOf(err), crm.CodeCorrupt)
+		return nil, &crm.Error{Code: code, Op: "open keyring", Item: cfg.Path, Message: message, Err: err}
 	}
 	k.setRing(ring)
 	return k, nil
@@ -156,7 +158,8 @@ func (k *Keeper) FileKey(id uint32) (uint32, [32]byte, error) {
 	if id == 0 || fieldcrypt.RootID(id) == k.ephemeralID {
 		return uint32(k.ephemeralID), k.ephemeralKey, nil
 	}
-	return 0, [32]byte{}, &crm.Error{Code: fieldcrypt.CodeNoKeys, Op: "open job file", Message: "this node does not have the file's key: wait until the node is online, or upload the file again"}
+	const message = "this node does not have the file's key: wait until the node is online, or upload the file again"
+	return 0, [32]byte{}, &crm.Error{Code: fieldcrypt.CodeNoKeys, Op: "open job file", Message: message}
 }
 
 // CheckCanEncrypt returns an error with code keys_missing if there is no active root.

@@ -42,7 +42,8 @@ func LoadWrapper(dir, credentialsDir string, writeFileAtomic func(path string, c
 	text, err := os.ReadFile(path)
 	if errors.Is(err, fs.ErrNotExist) && writeFileAtomic == nil {
 		return nil, &crm.Error{Code: fieldcrypt.CodeNoKeys, Op: op, Item: path,
-			Message: "the file is missing, so the keyring cannot be read; set CREDENTIALS_DIRECTORY to the directory that contains it or, if it is lost, move the keyring file away"}
+			Message: "the file is missing, so the keyring cannot be read; " +
+				"set CREDENTIALS_DIRECTORY to the directory that contains it or, if it is lost, move the keyring file away"}
 	}
 	if errors.Is(err, fs.ErrNotExist) {
 		key := make(fileKey, 32)
@@ -54,7 +55,8 @@ func LoadWrapper(dir, credentialsDir string, writeFileAtomic func(path string, c
 	}
 	key, err := hex.DecodeString(strings.TrimSpace(string(text)))
 	if err != nil || len(key) != 32 {
-		return nil, &crm.Error{Code: crm.CodeInvalid, Op: op, Item: path, Message: "must contain 64 hexadecimal digits, as from `openssl rand -hex 32`; restore your saved copy"}
+		const message = "must contain 64 hexadecimal digits, as from `openssl rand -hex 32`; restore your saved copy"
+		return nil, &crm.Error{Code: crm.CodeInvalid, Op: op, Item: path, Message: message}
 	}
 	return fileKey(key), nil
 }

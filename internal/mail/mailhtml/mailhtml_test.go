@@ -73,15 +73,23 @@ func TestSanitizeKeepsRichText(t *testing.T) {
 
 func TestForDisplay(t *testing.T) {
 	for source, want := range map[string]Display{
-		`<p>Yes</p><p>Ann wrote:</p><blockquote>OK?</blockquote>`:                     {HTML: `<p>Yes</p>`, Quoted: `<p>Ann wrote:</p><blockquote>OK?</blockquote>`},
-		`<div>Yes<hr>From: Ann<br>Sent: today<br>Subject: x</div>`:                    {HTML: `<div>Yes</div>`, Quoted: `<div><hr>From: Ann<br>Sent: today<br>Subject: x</div>`},
-		`Hi<blockquote>OK?</blockquote>Yes`:                                           {HTML: `Hi<blockquote>OK?</blockquote>Yes`},
-		`<blockquote>OK?</blockquote>`:                                                {HTML: `<blockquote>OK?</blockquote>`},
-		"<pre>Yes\n&gt; OK?</pre>":                                                    {HTML: "<pre>Yes\n&gt; OK?</pre>"},
-		`</div><b>x`:                                                                  {HTML: `<b>x</b>`},
+		`<p>Yes</p><p>Ann wrote:</p><blockquote>OK?</blockquote>`: {
+			HTML:   `<p>Yes</p>`,
+			Quoted: `<p>Ann wrote:</p><blockquote>OK?</blockquote>`,
+		},
+		`<div>Yes<hr>From: Ann<br>Sent: today<br>Subject: x</div>`: {
+			HTML:   `<div>Yes</div>`,
+			Quoted: `<div><hr>From: Ann<br>Sent: today<br>Subject: x</div>`,
+		},
+		`Hi<blockquote>OK?</blockquote>Yes`: {HTML: `Hi<blockquote>OK?</blockquote>Yes`},
+		`<blockquote>OK?</blockquote>`:      {HTML: `<blockquote>OK?</blockquote>`},
+		"<pre>Yes\n&gt; OK?</pre>":          {HTML: "<pre>Yes\n&gt; OK?</pre>"},
+		`</div><b>x`:                        {HTML: `<b>x</b>`},
 		`<img src="https://a.example/l" alt="Logo"><img src="//a.example/p" width=1>`: {HTML: `Logo`, BlockedImages: 2},
 		`<img src="data:image/png;base64,AAAA">`:                                      {HTML: `<img src="data:image/png;base64,AAAA">`},
-		`<a href="https://a.example">x</a>`:                                           {HTML: `<a href="https://a.example" rel="noreferrer noopener" target="_blank">x</a>`},
+		`<a href="https://a.example">x</a>`: {
+			HTML: `<a href="https://a.example" rel="noreferrer noopener" target="_blank">x</a>`,
+		},
 	} {
 		if got := ForDisplay(source); got != want {
 			t.Errorf("%s:\n got %+v\nwant %+v", source, got, want)

@@ -57,13 +57,15 @@ const (
 
 var (
 	// Some servers report a bad address when they mean something else.
-	otherCause       = regexp.MustCompile(`(?i)sender (address|verif|rejected|unknown|domain)|mail from\b|end of data|b(la|lo)cklist|spam|quota|too many|\b5\.7\.\d`)
+	otherCause = regexp.MustCompile(`(?i)sender (address|verif|rejected|unknown|domain)|mail from\b|end of data|` +
+		`b(la|lo)cklist|spam|quota|too many|\b5\.7\.\d`)
 	unknownRecipient = regexp.MustCompile(`(?i)(user|recipient|mailbox|address|account|domain name|host) (is |was )?(unknown|not found|disabled)|` +
 		`(unknown|no such|invalid) (user|recipient|mailbox)|does(n't| not) exist|no mailbox here`)
 	failureNotice = regexp.MustCompile(`(?i)undeliver|returned mail|failure notice|non remis|unzustellbar|no se puede entregar|nedoruč|` +
 		`deliver\w* (\w+ )?(fail|error|problem|status)|mail (system )?(error|fail)|did not reach|(n't|not|unable to|failed to) (\w+ ){0,3}deliver|` +
 		`permanent (error|failure)|user unknown|unknown user|\b55[0-4][ -]+\D`)
-	delayNotice  = regexp.MustCompile(`(?i)warning (message )?only|only a (temporary failure|warning)|will (be )?retr|attempts will continue|not yet been delivered|has been delayed`)
+	delayNotice = regexp.MustCompile(`(?i)warning (message )?only|only a (temporary failure|warning)|will (be )?retr|` +
+		`attempts will continue|not yet been delivered|has been delayed`)
 	statusCode   = regexp.MustCompile(`(?:^|[^\d.])([245]\.[0-7]\.\d{1,3})(?:$|[^\d.]|\.\s|\.$)`)
 	statusBlock  = regexp.MustCompile(`(?im)^(final|original)-recipient ?:`)
 	returnedCopy = regexp.MustCompile(`(?im)^[> ]*(received|return-path|dkim-signature|message-id):`)
@@ -126,8 +128,9 @@ func statusRecipients(status string) []BouncedRecipient {
 		// Some servers omit the blank line between recipients.
 		for i := range max(len(h["Final-Recipient"]), len(h["Original-Recipient"])) {
 			field := func(name string) string { return first(h[name][min(i, len(h[name])):]) }
+			recipient := withoutType(cmp.Or(field("Final-Recipient"), field("Original-Recipient")))
 			r := BouncedRecipient{
-				Address:    cleanLine(strings.Trim(decodeWords(withoutType(cmp.Or(field("Final-Recipient"), field("Original-Recipient")))), "<> "), maxAddressBytes),
+				Address:    cleanLine(strings.Trim(decodeWords(recipient), "<> "), maxAddressBytes),
 				Action:     keyword(field("Action")),
 				Status:     findStatus(field("Status")),
 				Diagnostic: cleanLine(withoutType(field("Diagnostic-Code")), maxDiagnosticBytes),
