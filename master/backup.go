@@ -163,7 +163,10 @@ func (m *Master) validateBackup(b BackupInfo) error {
 		case b.Cluster != m.id.Cluster:
 			return b.wrongClusterError("announce backup", m.id.Cluster)
 		case b.Timeline != timeline || b.Rev > head:
-			return &crm.Error{Code: crm.CodeInvalid, Op: "announce backup", Item: fmt.Sprintf("rev %d", b.Rev), Message: "the backup does not match this master's data: it was taken before a restore or from masters with a different history"}
+			const message = "the backup does not match this master's data: " +
+				"it was taken before a restore or from masters with a different history"
+			item := fmt.Sprintf("rev %d", b.Rev)
+			return &crm.Error{Code: crm.CodeInvalid, Op: "announce backup", Item: item, Message: message}
 		}
 		return nil
 	})
@@ -176,7 +179,12 @@ func (f *FSM) applyBackup(e BackupEntry) (ApplyResult, error) {
 		return ApplyResult{}, err
 	}
 	if e.Timeline != timeline || e.Rev > f.rev {
-		return ApplyResult{Err: &crm.Error{Code: crm.CodeInvalid, Op: "announce backup", Item: fmt.Sprintf("rev %d", e.Rev), Message: "the backup does not match the cluster's current data"}}, nil
+		return ApplyResult{Err: &crm.Error{
+			Code:    crm.CodeInvalid,
+			Op:      "announce backup",
+			Item:    fmt.Sprintf("rev %d", e.Rev),
+			Message: "the backup does not match the cluster's current data",
+		}}, nil
 	}
 	last, err := syncserver.ReadBackupCoverage(f.tx)
 	if err != nil || e.Rev < last.Rev || e.Rev == last.Rev && e.TakenMillis <= last.TakenMillis {

@@ -44,7 +44,8 @@ func (b BackupInfo) entry() (BackupEntry, error) {
 	e := BackupEntry{Timeline: b.Timeline, Rev: b.Rev, RaftIndex: b.RaftIndex, TakenMillis: b.CreatedAt.UnixMilli(), Size: uint64(b.Size)}
 	sum, err := hex.DecodeString(b.SHA256)
 	if err != nil || len(sum) != len(e.Sum) || b.Rev == 0 || b.Rev >= crm.Pending || b.Size <= 0 || e.TakenMillis < 0 || e.TakenMillis > maxMillis {
-		return e, &crm.Error{Code: crm.CodeInvalid, Op: "announce backup", Message: "invalid backup description; use the output of `tradepost operator snapshot inspect`"}
+		const message = "invalid backup description; use the output of `tradepost operator snapshot inspect`"
+		return e, &crm.Error{Code: crm.CodeInvalid, Op: "announce backup", Message: message}
 	}
 	copy(e.Sum[:], sum)
 	return e, nil
@@ -52,11 +53,13 @@ func (b BackupInfo) entry() (BackupEntry, error) {
 
 // wrongClusterError returns the error for a backup of another cluster.
 func (b BackupInfo) wrongClusterError(op, cluster string) error {
-	return &crm.Error{Code: syncserver.CodeWrongCluster, Op: op, Item: b.Cluster, Message: fmt.Sprintf("the backup belongs to cluster %s, not %s; use a backup of this cluster", b.Cluster, cluster)}
+	message := fmt.Sprintf("the backup belongs to cluster %s, not %s; use a backup of this cluster", b.Cluster, cluster)
+	return &crm.Error{Code: syncserver.CodeWrongCluster, Op: op, Item: b.Cluster, Message: message}
 }
 
 func corruptBackupError(path, format string, args ...any) error {
-	return &crm.Error{Code: crm.CodeCorrupt, Op: "read snapshot", Item: path, Message: fmt.Sprintf(format, args...) + "; use another copy of the file or an earlier backup"}
+	message := fmt.Sprintf(format, args...) + "; use another copy of the file or an earlier backup"
+	return &crm.Error{Code: crm.CodeCorrupt, Op: "read snapshot", Item: path, Message: message}
 }
 
 // ReadBackup reads the trailer of a backup file without verifying the database. The error has code corrupt
@@ -90,10 +93,13 @@ func ReadBackup(path string) (b BackupInfo, err error) {
 		return b, corruptBackupError(path, "cannot parse the trailer: %v", err)
 	}
 	if b.Format < backupFormat {
-		return b, &crm.Error{Code: crm.CodeFormat, Op: "read snapshot", Item: path, Message: fmt.Sprintf("format version %d is not supported (want %d); restore it with the build that wrote it", b.Format, backupFormat)}
+		message := fmt.Sprintf("format version %d is not supported (want %d); restore it with the build that wrote it",
+			b.Format, backupFormat)
+		return b, &crm.Error{Code: crm.CodeFormat, Op: "read snapshot", Item: path, Message: message}
 	}
 	if b.Format > backupFormat {
-		return b, &crm.Error{Code: crm.CodeFormat, Op: "read snapshot", Item: path, Message: fmt.Sprintf("format %d was written by a newer version of tradepost; upgrade this binary", b.Format)}
+		message := fmt.Sprintf("format %d was written by a newer version of tradepost; upgrade this binary", b.Format)
+		return b, &crm.Error{Code: crm.CodeFormat, Op: "read snapshot", Item: path, Message: message}
 	}
 	if got, want := size-int64(footerSize)-n, b.Size+b.contentSize(); got != want || min(b.Size, b.contentSize()) < 0 {
 		return b, corruptBackupError(path, "the database and the files are %d bytes, expected %d", got, want)
@@ -121,7 +127,9 @@ func VerifyBackup(ctx context.Context, path string) (BackupInfo, error) {
 		return b, err
 	}
 	if b.ClusterVersion > syncproto.MaxVersion {
-		return b, &crm.Error{Code: syncproto.CodeVersion, Op: "read snapshot", Item: path, Message: fmt.Sprintf("the backup has cluster version %d, but this binary supports only up to %d; upgrade it", b.ClusterVersion, syncproto.MaxVersion)}
+		message := fmt.Sprintf("the backup has cluster version %d, but this binary supports only up to %d; upgrade it",
+			b.ClusterVersion, syncproto.MaxVersion)
+		return b, &crm.Error{Code: syncproto.CodeVersion, Op: "read snapshot", Item: path, Message: message}
 	}
 	if err := b.verifyChecksum(ctx, path); err != nil {
 		return b, err
@@ -165,7 +173,9 @@ func (b BackupInfo) verifyDatabase(ctx context.Context, path string, tx *store.T
 	}
 	got.Size, got.SHA256, got.CreatedAt, got.FileCount = b.Size, b.SHA256, b.CreatedAt, b.FileCount
 	if got != b {
-		return corruptBackupError(path, "the database has revision %d, timeline %d and state hash %s, but the trailer has %d, %d and %s", got.Rev, got.Timeline, got.StateHash, b.Rev, b.Timeline, b.StateHash)
+		return corruptBackupError(path,
+			"the database has revision %d, timeline %d and state hash %s, but the trailer has %d, %d and %s",
+			got.Rev, got.Timeline, got.StateHash, b.Rev, b.Timeline, b.StateHash)
 	}
 	return nil
 }

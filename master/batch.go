@@ -46,7 +46,8 @@ func (c *committer) fillBatch(b *batch, first *commitRequest) {
 		}
 		raw := c.encode(b, req)
 		if limit := crm.EditLimit(b.schema, req.request.Intent, req.request.Ops); len(raw) > limit {
-			req.fail(&crm.Error{Code: crm.CodeTooLarge, Op: req.request.Intent, Message: fmt.Sprintf("the edit is %d bytes and the limit is %d; split it into smaller edits", len(raw), limit)})
+			message := fmt.Sprintf("the edit is %d bytes and the limit is %d; split it into smaller edits", len(raw), limit)
+			req.fail(&crm.Error{Code: crm.CodeTooLarge, Op: req.request.Intent, Message: message})
 			continue
 		}
 		if _, err := crm.DecodeMutation(raw); err != nil {

@@ -310,11 +310,14 @@ func TestRead_Levels(t *testing.T) {
 		r.commit(leader, createAccount(id, "own", "north"))
 		readAt(crm.Consistency{Level: crm.Bounded, MaxStale: time.Millisecond})
 
-		_, err := m.Read(t.Context(), crm.Consistency{Level: crm.Session, Session: crm.SessionToken{Timeline: f.Timeline, Rev: rev + 1000}}, func(*store.Reader) error { return nil })
+		readNothing := func(*store.Reader) error { return nil }
+		futureRev := crm.SessionToken{Timeline: f.Timeline, Rev: rev + 1000}
+		_, err := m.Read(t.Context(), crm.Consistency{Level: crm.Session, Session: futureRev}, readNothing)
 		wantCode(t, err, crm.CodeStale)
-		_, err = m.Read(t.Context(), crm.Consistency{Level: crm.Session, Session: crm.SessionToken{Timeline: f.Timeline + 1}}, func(*store.Reader) error { return nil })
+		otherTimeline := crm.SessionToken{Timeline: f.Timeline + 1}
+		_, err = m.Read(t.Context(), crm.Consistency{Level: crm.Session, Session: otherTimeline}, readNothing)
 		wantCode(t, err, crm.CodeStale)
-		_, err = m.Read(t.Context(), crm.Consistency{Level: "guess"}, func(*store.Reader) error { return nil })
+		_, err = m.Read(t.Context(), crm.Consistency{Level: "guess"}, readNothing)
 		wantCode(t, err, crm.CodeInvalid)
 	})
 }
@@ -371,7 +374,10 @@ func TestReports_AndTrim(t *testing.T) {
 		if err != nil || len(list) != 3 {
 			t.Fatalf("%d members, %v", len(list), err)
 		}
-		if w := list[1]; !w.Session || w.Cursor != b.cursor || w.Site != "warsaw" || w.RTT < 5*time.Millisecond || w.LastSeen.IsZero() || list[0].Raft != "voter" || !list[0].Leader {
+		warsaw := list[1]
+		connected := warsaw.Session && warsaw.RTT >= 5*time.Millisecond && !warsaw.LastSeen.IsZero()
+		masterLeads := list[0].Raft == "voter" && list[0].Leader
+		if !connected || warsaw.Cursor != b.cursor || warsaw.Site != "warsaw" || !masterLeads {
 			t.Errorf("unexpected members: %+v", list)
 		}
 

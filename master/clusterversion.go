@@ -25,8 +25,10 @@ func (f *FSM) checkSupported(clusterVersion uint64) error {
 	if clusterVersion <= uint64(f.cfg.MaxVersion) {
 		return nil
 	}
-	return &crm.Error{Code: syncproto.CodeVersion, Op: "decide", Item: f.data.Path(), Message: fmt.Sprintf(
-		"the cluster version is %d, but this master supports only up to %d; a cluster cannot be downgraded, so upgrade this binary", clusterVersion, f.cfg.MaxVersion)}
+	message := fmt.Sprintf("the cluster version is %d, but this master supports only up to %d; "+
+		"a cluster cannot be downgraded, so upgrade this binary",
+		clusterVersion, f.cfg.MaxVersion)
+	return &crm.Error{Code: syncproto.CodeVersion, Op: "decide", Item: f.data.Path(), Message: message}
 }
 
 // clusterVersion returns the active cluster version.

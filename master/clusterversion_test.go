@@ -19,7 +19,17 @@ const currentVersion, nextVersion = syncproto.MaxVersion, syncproto.MaxVersion +
 func (c *writer) mutationOnTimeline(timeline uint64, ops ...crm.Op) []byte {
 	c.seq++
 	c.hlc++
-	raw := crm.AppendMutation(nil, &crm.Mutation{Timeline: timeline, Node: c.node, Incarnation: c.incarnation, Seq: c.seq, Prev: c.prevHash, HLC: c.hlc, Actor: "ana", Intent: "test", Ops: ops})
+	raw := crm.AppendMutation(nil, &crm.Mutation{
+		Timeline:    timeline,
+		Node:        c.node,
+		Incarnation: c.incarnation,
+		Seq:         c.seq,
+		Prev:        c.prevHash,
+		HLC:         c.hlc,
+		Actor:       "ana",
+		Intent:      "test",
+		Ops:         ops,
+	})
 	c.prevHash = crm.Chain(c.prevHash, raw)
 	return raw
 }
@@ -65,7 +75,8 @@ func TestCommitter_SetsTimeline(t *testing.T) {
 		var timeline uint64
 		r.read(m, func(tx *store.Tx) (err error) { timeline, err = tx.Timeline(); return err })
 		write := func() *crm.Mutation {
-			in := &commitRequest{result: make(chan commitResult, 1), request: crm.Request{Actor: "boss", Intent: "test", Ops: []crm.Op{createAccount(newID(), "acme", "north")}}}
+			request := crm.Request{Actor: "boss", Intent: "test", Ops: []crm.Op{createAccount(newID(), "acme", "north")}}
+			in := &commitRequest{result: make(chan commitResult, 1), request: request}
 			b := gatherBatch(t, a, in)
 			a.submit(t.Context(), b)
 			wantCode(t, (<-in.result).err, "")
@@ -177,7 +188,10 @@ func TestClusterVersion_WaitsForEveryMaster(t *testing.T) {
 // Missing built-in entities and fields are added exactly once.
 func TestBuiltins_AddsMissingEntities(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		parcel := &crm.Entity{ID: 40, Name: "parcel", Label: "Parcel", Plural: "Parcels", Home: crm.HomeShared, Title: []string{"name"}, Fields: []*crm.Field{{ID: 16, Name: "name", Label: "Name", Kind: crm.Text}}}
+		parcel := &crm.Entity{
+			ID: 40, Name: "parcel", Label: "Parcel", Plural: "Parcels", Home: crm.HomeShared, Title: []string{"name"},
+			Fields: []*crm.Field{{ID: 16, Name: "name", Label: "Name", Kind: crm.Text}},
+		}
 		builtins := func(s *crm.Schema) []crm.Request {
 			if s.EntityByID(parcel.ID) != nil {
 				return nil

@@ -134,7 +134,15 @@ func (m *Master) Try(_ context.Context, req crm.Request) (dec crm.Decision, err 
 		if mut.Ops, err = derive.FillPrices(tx, mut.Intent, mut.Ops, mut.UTCOffset.Date(now.Time())); err != nil {
 			return err
 		}
-		dec, err = decide.Decide(tx, mut, decide.Env{Rev: head + 1, HLC: now, Site: m.id.Site, Home: crm.HeadOffice, AtMaster: true, Lineage: lineage, Business: rule.Business{}})
+		dec, err = decide.Decide(tx, mut, decide.Env{
+			Rev:      head + 1,
+			HLC:      now,
+			Site:     m.id.Site,
+			Home:     crm.HeadOffice,
+			AtMaster: true,
+			Lineage:  lineage,
+			Business: rule.Business{},
+		})
 		if err != nil {
 			return err
 		}
@@ -178,7 +186,8 @@ func (c *committer) commit(ctx context.Context, req crm.Request) (crm.Receipt, e
 	case result := <-pending.result:
 		return c.finish(ctx, pending, result)
 	default:
-		return pending.receipt, &crm.Error{Code: crm.CodeTimeout, Op: req.Intent, Message: "the edit was submitted and its outcome is not known yet", Err: cause}
+		const message = "the edit was submitted and its outcome is not known yet"
+		return pending.receipt, &crm.Error{Code: crm.CodeTimeout, Op: req.Intent, Message: message, Err: cause}
 	}
 }
 
@@ -192,7 +201,8 @@ func (c *committer) finish(ctx context.Context, pending *commitRequest, result c
 	}
 	pending.receipt.Outcome = &result.outcome
 	if err := c.awaitReadable(ctx, result.outcome.Rev); err != nil && result.outcome.Applied() {
-		return pending.receipt, &crm.Error{Code: crm.CodeTimeout, Op: pending.request.Intent, Message: "the edit is saved but not yet readable on this master; do not retry it", Err: err}
+		const message = "the edit is saved but not yet readable on this master; do not retry it"
+		return pending.receipt, &crm.Error{Code: crm.CodeTimeout, Op: pending.request.Intent, Message: message, Err: err}
 	}
 	return pending.receipt, nil
 }
@@ -252,7 +262,14 @@ func (c *committer) ensureAdmitted(ctx context.Context) error {
 	}
 	ctx, cancel := context.WithTimeout(ctx, leaderTimeout)
 	defer cancel()
-	h := &syncproto.Hello{ProtoMin: syncproto.MinVersion, ProtoMax: c.m.cfg.Protocol, Cluster: c.m.id.Cluster, Node: c.m.node, NextSeq: 1, Sent: c.m.nowMillis()}
+	h := &syncproto.Hello{
+		ProtoMin: syncproto.MinVersion,
+		ProtoMax: c.m.cfg.Protocol,
+		Cluster:  c.m.id.Cluster,
+		Node:     c.m.node,
+		NextSeq:  1,
+		Sent:     c.m.nowMillis(),
+	}
 	var f syncproto.Frame
 	err := c.m.retry(ctx, func() (err error) {
 		f, err = upstream{c.m}.Handshake(ctx, h)
@@ -360,7 +377,8 @@ func (c *committer) sendOutcomes(ctx context.Context, b *batch, r syncserver.Rep
 	outcomes, err := c.outcomes(ctx, b, r)
 	for i, pending := range b.requests {
 		if err != nil {
-			pending.fail(&crm.Error{Code: crm.CodeTimeout, Op: "edit", Message: "the edit is committed, but this master does not have its outcome yet", Err: err})
+			const message = "the edit is committed, but this master does not have its outcome yet"
+			pending.fail(&crm.Error{Code: crm.CodeTimeout, Op: "edit", Message: message, Err: err})
 			continue
 		}
 		pending.result <- commitResult{outcome: outcomes[i]}

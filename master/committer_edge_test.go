@@ -27,7 +27,8 @@ func TestCommitter_RejectsUndecodableRequest(t *testing.T) {
 			t.Fatal(err)
 		}
 		newRequest := func(intent string) *commitRequest {
-			return &commitRequest{result: make(chan commitResult, 1), request: crm.Request{Actor: "boss", Intent: intent, Ops: []crm.Op{createAccount(newID(), "acme", "north")}}}
+			request := crm.Request{Actor: "boss", Intent: intent, Ops: []crm.Op{createAccount(newID(), "acme", "north")}}
+			return &commitRequest{result: make(chan commitResult, 1), request: request}
 		}
 		good, bad, late := newRequest("test"), newRequest("\xff"), newRequest("test")
 		a.queue <- bad
@@ -52,7 +53,8 @@ func TestCommitter_NeverReusesSequenceNumbers(t *testing.T) {
 			t.Fatal(err)
 		}
 		newRequest := func() *commitRequest {
-			return &commitRequest{result: make(chan commitResult, 1), request: crm.Request{Actor: "boss", Intent: "test", Ops: []crm.Op{createAccount(newID(), "acme", "north")}}}
+			request := crm.Request{Actor: "boss", Intent: "test", Ops: []crm.Op{createAccount(newID(), "acme", "north")}}
+			return &commitRequest{result: make(chan commitResult, 1), request: request}
 		}
 		partlyApplied, next := newRequest(), newRequest()
 		b := gatherBatch(t, a, partlyApplied)

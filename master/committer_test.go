@@ -80,10 +80,17 @@ func TestCommitter_CanceledCallerGetsError(t *testing.T) {
 // numberedOrders defines an entity with a number series and returns a function that builds create ops for
 // it.
 func numberedOrders(r *testCluster, m *testMaster) func(number, code string) crm.Op {
-	r.commit(m, crm.MetadataOps(&crm.Entity{ID: 18, Name: "order", Label: "Order", Plural: "Orders", Home: crm.HomeHeadOffice, Title: []string{"number"}, Fields: []*crm.Field{
-		{ID: 16, Name: "number", Label: "Number", Kind: crm.Text, Series: "ORD", Unique: true}, {ID: 17, Name: "code", Label: "Code", Kind: crm.Text, Unique: true}}})...)
+	order := &crm.Entity{
+		ID: 18, Name: "order", Label: "Order", Plural: "Orders", Home: crm.HomeHeadOffice, Title: []string{"number"},
+		Fields: []*crm.Field{
+			{ID: 16, Name: "number", Label: "Number", Kind: crm.Text, Series: "ORD", Unique: true},
+			{ID: 17, Name: "code", Label: "Code", Kind: crm.Text, Unique: true},
+		},
+	}
+	r.commit(m, crm.MetadataOps(order)...)
 	return func(number, code string) crm.Op {
-		return crm.Op{Kind: crm.OpCreate, Entity: 18, Record: newID(), Cells: []crm.Input{{Field: 16, Value: crm.TextValue(number)}, {Field: 17, Value: crm.TextValue(code)}}}
+		cells := []crm.Input{{Field: 16, Value: crm.TextValue(number)}, {Field: 17, Value: crm.TextValue(code)}}
+		return crm.Op{Kind: crm.OpCreate, Entity: 18, Record: newID(), Cells: cells}
 	}
 }
 
@@ -176,7 +183,9 @@ func TestCommitter_ManyCallers(t *testing.T) {
 	}
 	running.Wait()
 	took := time.Since(start)
-	t.Logf("%d edits of %d callers in %v, %.0f/s; log from %s to %s", callers*editsPerCaller, callers, took, callers*editsPerCaller/took.Seconds(), first, m.raftNode.stats()["last_log_index"])
+	lastIndex := m.raftNode.stats()["last_log_index"]
+	t.Logf("%d edits of %d callers in %v, %.0f/s; log from %s to %s",
+		callers*editsPerCaller, callers, took, callers*editsPerCaller/took.Seconds(), first, lastIndex)
 	if n := failed.Load(); n != 0 {
 		t.Errorf("%d commits failed", n)
 	}
@@ -202,7 +211,8 @@ func realMaster(t *testing.T) *Master {
 	}
 	d := &net.Dialer{}
 	m, err := Open(Config{Dir: t.TempDir(), Node: r.sign(auth.Identity{Cluster: "c1", Role: auth.RoleMaster, Site: "hq", Node: 1}), CA: ca,
-		Listen: func(kind string) (net.Listener, error) { return ports[kind], nil }, Dial: func(ctx context.Context, a string) (net.Conn, error) { return d.DialContext(ctx, "tcp", a) },
+		Listen:      func(kind string) (net.Listener, error) { return ports[kind], nil },
+		Dial:        func(ctx context.Context, a string) (net.Conn, error) { return d.DialContext(ctx, "tcp", a) },
 		SyncAddress: ports[ListenSync].Addr().String(), RaftAddress: ports[ListenRaft].Addr().String()})
 	if err != nil {
 		t.Fatal(err)
@@ -224,7 +234,8 @@ func TestOpen_RejectsInvalidConfig(t *testing.T) {
 		}
 		r := &testCluster{t: t, ca: ca}
 		good := Config{Dir: t.TempDir(), Node: r.sign(auth.Identity{Cluster: "c1", Role: auth.RoleMaster, Site: "hq", Node: 1}), CA: ca,
-			Listen: func(string) (net.Listener, error) { return nil, errors.New("no port") }, Dial: func(context.Context, string) (net.Conn, error) { return nil, errors.New("no route") },
+			Listen:      func(string) (net.Listener, error) { return nil, errors.New("no port") },
+			Dial:        func(context.Context, string) (net.Conn, error) { return nil, errors.New("no route") },
 			SyncAddress: "m1:1", RaftAddress: "m1:2"}
 		for name, edit := range map[string]func(*Config){
 			"Dir": func(c *Config) { c.Dir = "" }, "CA": func(c *Config) { c.CA = nil }, "Listen": func(c *Config) { c.Listen = nil },

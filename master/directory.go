@@ -68,7 +68,12 @@ func readDirectory(tx *store.Tx) (directory, error) {
 }
 
 func newMember(r *crm.Record, s site) *member {
-	m := &member{site: r.Value(crm.NodeSite).Str(), removed: r.Value(crm.NodeStatus).Str() == "removed", master: r.Value(crm.NodeRole).Str() == "master", home: s.home}
+	m := &member{
+		site:    r.Value(crm.NodeSite).Str(),
+		removed: r.Value(crm.NodeStatus).Str() == "removed",
+		master:  r.Value(crm.NodeRole).Str() == "master",
+		home:    s.home,
+	}
 	if m.home == 0 && len(s.granted) > 0 && !m.master { // a grant to head office must not send its new records to a branch
 		m.home = s.granted[0]
 	}

@@ -106,7 +106,8 @@ func (r *dryRunner) nextEntry(s syncserver.Submission, receivedMillis int64) (pa
 	}
 	err = errors.Join(err, r.crashMarkers.clearInFlight())
 	if err != nil {
-		return part, rest, &crm.Error{Code: crm.CodeUnavailable, Op: "dry-run edits", Message: "the dry run failed on this master; nothing was changed", Err: err}
+		const message = "the dry run failed on this master; nothing was changed"
+		return part, rest, &crm.Error{Code: crm.CodeUnavailable, Op: "dry-run edits", Message: message, Err: err}
 	}
 	part, rest = s, s
 	if mark == 0 {
@@ -118,13 +119,19 @@ func (r *dryRunner) nextEntry(s syncserver.Submission, receivedMillis int64) (pa
 	return part, rest, nil
 }
 
-var errDryRunTimeout = &crm.Error{Code: crm.CodeUnavailable, Op: "dry-run edits", Message: "this master is stopping because an edit timed out; nothing was changed"}
+var errDryRunTimeout = &crm.Error{
+	Code:    crm.CodeUnavailable,
+	Op:      "dry-run edits",
+	Message: "this master is stopping because an edit timed out; nothing was changed",
+}
 
 // checkUnmarked rejects mutations that arrive with a poison prefix, which only the leader may add.
 func checkUnmarked(s syncserver.Submission) error {
 	for i, raw := range s.Mutations {
 		if len(raw) > 0 && raw[0] >= opaqueMark {
-			return &crm.Error{Code: crm.CodeForbidden, Op: "push", Item: fmt.Sprintf("edit %d of node %d", s.FirstSeq+crm.Seq(i), s.Node), Message: "only the leader may mark an edit as poison"}
+			const message = "only the leader may mark an edit as poison"
+			item := fmt.Sprintf("edit %d of node %d", s.FirstSeq+crm.Seq(i), s.Node)
+			return &crm.Error{Code: crm.CodeForbidden, Op: "push", Item: item, Message: message}
 		}
 	}
 	return nil
@@ -206,7 +213,8 @@ func (r *dryRunner) dryRunMutation(run *dryRun, raw []byte) (mark byte, err erro
 // including panics and store errors, because only the evaluation of the logged entry counts.
 func (r *dryRunner) evaluate(run *dryRun, m *mutation, env decide.Env, apply func(crm.View, *crm.Mutation, decide.Env) (crm.Decision, error)) {
 	timer := time.AfterFunc(r.timeout, func() {
-		r.fatal(&crm.Error{Code: crm.CodePoison, Op: "dry-run edits", Item: m.errorItem(), Message: fmt.Sprintf("the edit timed out after %v and is blocking all other edits", r.timeout)})
+		message := fmt.Sprintf("the edit timed out after %v and is blocking all other edits", r.timeout)
+		r.fatal(&crm.Error{Code: crm.CodePoison, Op: "dry-run edits", Item: m.errorItem(), Message: message})
 	})
 	defer func() {
 		r.timedOut = !timer.Stop()

@@ -251,7 +251,8 @@ func (c *crashingLeader) reviews(t *testing.T) (out []*crm.Record) {
 func TestDryRun_ToleratesOneCrash(t *testing.T) {
 	c := newCrashingLeader(t, 2)
 	w := firstWriter()
-	c.remaining = syncserver.Submission{Node: 1, Incarnation: 1, FirstSeq: 1, Mutations: [][]byte{w.mutation(territoryOp("a")), w.mutation(territoryOp("b")), w.mutation(territoryOp("c"))}}
+	mutations := [][]byte{w.mutation(territoryOp("a")), w.mutation(territoryOp("b")), w.mutation(territoryOp("c"))}
+	c.remaining = syncserver.Submission{Node: 1, Incarnation: 1, FirstSeq: 1, Mutations: mutations}
 	if c.runProcess() {
 		t.Fatal("the first run survived, want a crash")
 	}
@@ -386,7 +387,13 @@ func TestCrashMarkers_SurviveRestart(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer s.close()
-	for seq, want := range map[crm.Seq]uint8{2 * maxCrashMarkers: 1, 2*maxCrashMarkers - 1: 0, maxCrashMarkers + 2: 1, maxCrashMarkers: 0, maxCrashMarkers - 1: 0} {
+	for seq, want := range map[crm.Seq]uint8{
+		2 * maxCrashMarkers:   1,
+		2*maxCrashMarkers - 1: 0,
+		maxCrashMarkers + 2:   1,
+		maxCrashMarkers:       0,
+		maxCrashMarkers - 1:   0,
+	} {
 		if got := s.crashes(crashMarker{node: 7, seq: seq}); got != want {
 			t.Errorf("edit %d has %d crashes, want %d", seq, got, want)
 		}
@@ -418,8 +425,12 @@ func BenchmarkSubmission(b *testing.B) {
 			for b.Loop() {
 				s := syncserver.Submission{Node: 1, Incarnation: 1, FirstSeq: w.seq + 1}
 				for range 64 {
-					s.Mutations = append(s.Mutations, w.mutation(createOp(crm.EntityJoinToken, map[crm.FieldID]crm.Value{
-						crm.JoinTokenID: crm.TextValue(fmt.Sprint("t", w.seq)), crm.JoinTokenSite: crm.TextValue("hq"), crm.JoinTokenRole: crm.ChoiceValue("replica")})))
+					createToken := createOp(crm.EntityJoinToken, map[crm.FieldID]crm.Value{
+						crm.JoinTokenID:   crm.TextValue(fmt.Sprint("t", w.seq)),
+						crm.JoinTokenSite: crm.TextValue("hq"),
+						crm.JoinTokenRole: crm.ChoiceValue("replica"),
+					})
+					s.Mutations = append(s.Mutations, w.mutation(createToken))
 				}
 				if withDryRun {
 					if s, _, err = r.nextEntry(s, 1_700_000_000_000); err != nil {

@@ -32,7 +32,11 @@ var sampleEntries = []struct {
 	{"thaw", ThawEntry{Node: 9, AtMillis: 1_700_000_000_000, Actor: "ana"}},
 	{"policy", PolicyEntry{LastContact: 1e9, MaxTrailing: 250, Stabilization: 1e10, DeadAfter: 6e10, MinQuorum: 3}},
 	{"backup", BackupEntry{Timeline: 1 << 63, Rev: 4096, RaftIndex: 5000, TakenMillis: 1_700_000_000_000, Size: 1 << 20, Sum: [32]byte{0: 0xaa, 31: 0xbb}}},
-	{"timeline", TimelineEntry{Timeline: 1 << 63, Cluster: "c1", Node: 1, ReceivedMillis: 5, Site: "hq", City: "Lisboa", Country: "PT", Raft: "m1:7400", Sync: "m1:7401", HTTP: "m1:80"}},
+	{"timeline", TimelineEntry{
+		Timeline: 1 << 63, Cluster: "c1", Node: 1, ReceivedMillis: 5,
+		Site: "hq", City: "Lisboa", Country: "PT",
+		Raft: "m1:7400", Sync: "m1:7401", HTTP: "m1:80",
+	}},
 }
 
 func mustEncode(tb testing.TB, e Entry) []byte {

@@ -128,7 +128,8 @@ func (f *FSM) pushOne(n *store.NodeState, e PushEntry, raw []byte) (MutationResu
 	case err != nil:
 		return MutationResult{}, refusalResult(crm.CodeInvalid, "push", e.Node, err.Error()), nil
 	case m.Node != e.Node || m.Seq == 0:
-		return MutationResult{}, refusalResult(crm.CodeInvalid, "push", e.Node, fmt.Sprintf("the node pushed an invalid edit (seq %d, node %d)", m.Seq, m.Node)), nil
+		message := fmt.Sprintf("the node pushed an invalid edit (seq %d, node %d)", m.Seq, m.Node)
+		return MutationResult{}, refusalResult(crm.CodeInvalid, "push", e.Node, message), nil
 	}
 	result, err := f.checkAndDecide(n, e, m, sender)
 	return result, ApplyResult{}, err
@@ -244,11 +245,13 @@ func (f *FSM) safeDecide(m *mutation, env decide.Env) (dec crm.Decision, err err
 		if panicValue == nil {
 			return
 		}
-		f.cfg.Logger.Error("decision panicked; edit rejected and stored for diagnosis", "node", m.Node, "seq", m.Seq, "panic", panicValue, "stack", string(debug.Stack()))
+		f.cfg.Logger.Error("decision panicked; edit rejected and stored for diagnosis",
+			"node", m.Node, "seq", m.Seq, "panic", panicValue, "stack", string(debug.Stack()))
 		if f.cfg.Observe.Panicked != nil {
 			f.cfg.Observe.Panicked(m.Node, m.Seq, panicValue)
 		}
-		dec = rejectionDecision(f.tx.Schema(), m.Mutation, env, crm.CodeInternal, "the edit could not be processed because of an internal error; its content is kept at head office")
+		const message = "the edit could not be processed because of an internal error; its content is kept at head office"
+		dec = rejectionDecision(f.tx.Schema(), m.Mutation, env, crm.CodeInternal, message)
 		err = f.tx.SetMeta(poisonKey(m.Node, m.Seq), m.raw)
 	}()
 	switch {
@@ -290,7 +293,8 @@ func rejectionDecision(schema *crm.Schema, m *crm.Mutation, env decide.Env, code
 		crm.ReviewNode: crm.IntegerValue(int64(m.Node)), crm.ReviewSeq: crm.IntegerValue(int64(m.Seq)),
 		crm.ReviewActor: crm.TextValue(m.Actor), crm.ReviewIntent: crm.TextValue(m.Intent),
 	})
-	dec := crm.Decision{Writes: []*crm.Record{reviewItem}, Outcome: crm.Outcome{Node: m.Node, Seq: m.Seq, Rev: env.Rev, Kind: crm.Rejected, Code: code, Message: message}}
+	outcome := crm.Outcome{Node: m.Node, Seq: m.Seq, Rev: env.Rev, Kind: crm.Rejected, Code: code, Message: message}
+	dec := crm.Decision{Writes: []*crm.Record{reviewItem}, Outcome: outcome}
 	for _, op := range m.Ops {
 		if op.Kind.MayCreate() {
 			dec.Refused = append(dec.Refused, crm.Refusal{Record: op.Ref(), ReviewItem: reviewItem.ID})

@@ -45,7 +45,14 @@ type faultOptions struct {
 // newFaultGroup bootstraps three voters and creates three workers, each with its own node ID and record.
 func newFaultGroup(t *testing.T, o faultOptions) *faultGroup {
 	t.Helper()
-	w := &faultGroup{rng: rand.New(rand.NewPCG(o.seed, 9)), disks: map[int]*faultDisk{}, injectors: map[int]*faultInjector{}, handledFailures: map[int]int{}, releaseStallFuncs: map[int]func(){}, live: map[int]*raftNode{}}
+	w := &faultGroup{
+		rng:               rand.New(rand.NewPCG(o.seed, 9)),
+		disks:             map[int]*faultDisk{},
+		injectors:         map[int]*faultInjector{},
+		handledFailures:   map[int]int{},
+		releaseStallFuncs: map[int]func(){},
+		live:              map[int]*raftNode{},
+	}
 	w.raftGroup = newRaftGroup(t, 3, func(n int, c *raftNodeConfig) {
 		if w.disks[n] == nil {
 			w.disks[n], w.injectors[n] = newFaultDisk(), newFaultInjector()

@@ -160,7 +160,8 @@ func TestIssue612_AFollowerIsNeverWedged(t *testing.T) {
 		w := newFaultGroup(t, faultOptions{})
 		leader := w.leader()
 		n := leader.n%3 + 1
-		if _, err := leader.transport.AppendEntriesPipeline(serverID(crm.NodeID(n)), raft.ServerAddress(raftAddress(n))); err != raft.ErrPipelineReplicationNotSupported {
+		peerID, peerAddr := serverID(crm.NodeID(n)), raft.ServerAddress(raftAddress(n))
+		if _, err := leader.transport.AppendEntriesPipeline(peerID, peerAddr); err != raft.ErrPipelineReplicationNotSupported {
 			t.Errorf("AppendEntriesPipeline: got %v, want ErrPipelineReplicationNotSupported", err)
 		}
 		stop := w.startWorkers(20 * time.Millisecond)

@@ -138,7 +138,8 @@ var registerModel = porcupine.Model{
 func (h *history) linearizable(timeout time.Duration) porcupine.CheckResult {
 	var ops []porcupine.Operation
 	for _, v := range h.ops {
-		op := porcupine.Operation{ClientId: v.client, Call: v.call, Return: v.ret, Output: v.value, Input: registerInput{v.record, v.level == levelWrite, v.value}}
+		input := registerInput{v.record, v.level == levelWrite, v.value}
+		op := porcupine.Operation{ClientId: v.client, Call: v.call, Return: v.ret, Output: v.value, Input: input}
 		if v.outcomeUnknown {
 			op.Return = math.MaxInt64
 		}
@@ -248,7 +249,12 @@ const (
 )
 
 func newFaultCluster(t *testing.T, seed uint64) *faultCluster {
-	r := &faultCluster{rng: rand.New(rand.NewPCG(seed, 17)), disks: map[int]*faultDisk{}, injectors: map[int]*faultInjector{}, releaseStallFuncs: map[int]func(){}}
+	r := &faultCluster{
+		rng:               rand.New(rand.NewPCG(seed, 17)),
+		disks:             map[int]*faultDisk{},
+		injectors:         map[int]*faultInjector{},
+		releaseStallFuncs: map[int]func(){},
+	}
 	r.testCluster = newTestCluster(t, 3, func(n int, c *Config) {
 		if r.disks[n] == nil {
 			r.disks[n], r.injectors[n] = newFaultDisk(), newFaultInjector()
@@ -364,7 +370,8 @@ func (c *client) runRandomOp() {
 func (c *client) write(ctx context.Context, m *Master, v clientOp) {
 	c.writes++
 	v.level, v.value = levelWrite, fmt.Sprintf("%d by %d", c.writes, c.n)
-	got, err := m.Commit(ctx, crm.Request{Actor: "client", Intent: "test", Ops: []crm.Op{patch(entityAccount, c.r.records[v.record], accountName, crm.TextValue(v.value))}})
+	rename := patch(entityAccount, c.r.records[v.record], accountName, crm.TextValue(v.value))
+	got, err := m.Commit(ctx, crm.Request{Actor: "client", Intent: "test", Ops: []crm.Op{rename}})
 	v.ret, v.endedAt = c.h.tick.Add(1), time.Now()
 	switch code := crm.CodeOf(err); {
 	case err == nil && got.Outcome.Kind == crm.Accepted:

@@ -158,7 +158,8 @@ func TestMembers_ADeadVoterIsReplacedUnderLoad(t *testing.T) {
 		if got := voters(); !slices.Equal(got, want) {
 			t.Errorf("voters %v, want %v", got, want)
 		}
-		if _, err := dead.Commit(t.Context(), crm.Request{Actor: "clerk", Intent: "test", Ops: []crm.Op{createAccount(newID(), "from the dead", "north")}}); err == nil {
+		ops := []crm.Op{createAccount(newID(), "from the dead", "north")}
+		if _, err := dead.Commit(t.Context(), crm.Request{Actor: "clerk", Intent: "test", Ops: ops}); err == nil {
 			t.Error("a removed master committed an edit")
 		}
 		load.check(rest[0], rest[1], replacement)

@@ -243,8 +243,14 @@ func TestGuardedLog_LeaderDoesNotReplicateCorruption(t *testing.T) {
 func TestGuardedLog_RejectsCorruptEntryFromLeader(t *testing.T) {
 	for _, onLeader := range []bool{true, false} {
 		var fatal []error
-		log := &guardedLog{Store: raftlog.MemoryStore{InmemStore: raft.NewInmemStore()}, cfg: raftNodeConfig{}.withDefaults(), watch: &watchdog{timeout: time.Minute},
-			applied: func() position { return position{} }, isLeader: func() bool { return onLeader }, fatal: func(err error) { fatal = append(fatal, err) }}
+		log := &guardedLog{
+			Store:    raftlog.MemoryStore{InmemStore: raft.NewInmemStore()},
+			cfg:      raftNodeConfig{}.withDefaults(),
+			watch:    &watchdog{timeout: time.Minute},
+			applied:  func() position { return position{} },
+			isLeader: func() bool { return onLeader },
+			fatal:    func(err error) { fatal = append(fatal, err) },
+		}
 		good, bad := mustEncode(t, TrimEntry{1}), mustEncode(t, TrimEntry{2})
 		bad[1] ^= 4
 		if err := log.StoreLogs([]*raft.Log{{Index: 1, Data: good}, {Index: 2, Data: bad}}); err == nil {

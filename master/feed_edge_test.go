@@ -10,7 +10,14 @@ import (
 
 // sink returns a branch that applies batches from a stubFeed.
 func (b *branch) sink() *branch {
-	s := &branch{r: b.r, cert: b.cert, timeline: b.timeline, base: map[store.RecordKey]*crm.Record{}, fullTerritories: map[crm.TerritoryID]bool{}, digests: map[crm.TerritoryID][16]byte{}}
+	s := &branch{
+		r:               b.r,
+		cert:            b.cert,
+		timeline:        b.timeline,
+		base:            map[store.RecordKey]*crm.Record{},
+		fullTerritories: map[crm.TerritoryID]bool{},
+		digests:         map[crm.TerritoryID][16]byte{},
+	}
 	s.conn = syncproto.NewConn(discard{})
 	return s
 }

@@ -248,7 +248,8 @@ type stubFeed struct {
 func newStubFeed(r *testCluster, b *branch, h *syncproto.Hello) stubFeed {
 	m := r.masters[0].Master
 	h.Node = crm.NodeID(b.cert.Identity.Node)
-	return stubFeed{syncserver.NewFeed(m.server.MembershipCache(), b.cert.Identity.Site, h, &syncproto.Welcome{Proto: syncproto.MaxVersion, Timeline: b.timeline}), m}
+	welcome := &syncproto.Welcome{Proto: syncproto.MaxVersion, Timeline: b.timeline}
+	return stubFeed{syncserver.NewFeed(m.server.MembershipCache(), b.cert.Identity.Site, h, welcome), m}
 }
 
 // nextBatch reads the next batch as a session would send it.
@@ -286,8 +287,7 @@ func TestFeed_CatchUpInPartsIsAnExactPrefix(t *testing.T) {
 				notes = append(notes, n)
 			}
 		}
-		sink := &branch{r: r, cert: b.cert, timeline: b.timeline, base: map[store.RecordKey]*crm.Record{}, fullTerritories: map[crm.TerritoryID]bool{}, digests: map[crm.TerritoryID][16]byte{}}
-		sink.conn = syncproto.NewConn(discard{})
+		sink := b.sink()
 		// Between parts, both sent and unsent records are changed, deleted and moved, one revision each.
 		version := crm.Version{Rev: crm.Pending - 1}
 		editsBetweenParts := []func(){
@@ -324,7 +324,8 @@ func TestFeed_CatchUpInPartsIsAnExactPrefix(t *testing.T) {
 				r.commit(m, crm.Op{Kind: crm.OpDelete, Entity: entityNote, Record: notes[10], BaseVersion: version})
 				r.setGrants(m, "warsaw", "north", "south")
 				r.awaitHead(m)
-				f = newStubFeed(r, b, &syncproto.Hello{Timeline: b.timeline, NextSeq: 1, Staged: syncproto.Checkpoint{Since: 1, AsOf: batch.To, Upto: batch.Upto}})
+				staged := syncproto.Checkpoint{Since: 1, AsOf: batch.To, Upto: batch.Upto}
+				f = newStubFeed(r, b, &syncproto.Hello{Timeline: b.timeline, NextSeq: 1, Staged: staged})
 			}
 		}
 		if parts < len(editsBetweenParts) {

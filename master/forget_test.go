@@ -44,7 +44,9 @@ func TestRaftNode_ForgetErasesOldEntries(t *testing.T) {
 		w.converge(1, 2, 3)
 		offline := w.nodes[w.leader().n%3+1]
 		w.kill(offline)
-		w.mustPropose(c.push(c.mutation(crm.Op{Kind: crm.OpPatch, Entity: crm.EntityTerritory, Record: create.Record, Cells: []crm.Input{{Field: crm.TerritoryName, Value: crm.TextValue("Y")}}})))
+		cells := []crm.Input{{Field: crm.TerritoryName, Value: crm.TextValue("Y")}}
+		rename := crm.Op{Kind: crm.OpPatch, Entity: crm.EntityTerritory, Record: create.Record, Cells: cells}
+		w.mustPropose(c.push(c.mutation(rename)))
 		rev := w.leader().evaluated()
 		for n, l := range w.nodes {
 			if l == offline {

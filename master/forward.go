@@ -25,7 +25,8 @@ func (l *raftNode) forward(ctx context.Context, addr string, e Entry) error {
 func (l *raftNode) logForwarded(ctx context.Context, e Entry) error {
 	_, isBackup := e.(BackupEntry)
 	if s, isState := e.(StateEntry); !isBackup && (!isState || s.RaftIndex != 0 || len(s.Votes) > 0) {
-		return &crm.Error{Code: crm.CodeForbidden, Op: "log entry", Item: fmt.Sprintf("%T", e), Message: "only backup announcements and checkpoints can be forwarded"}
+		const message = "only backup announcements and checkpoints can be forwarded"
+		return &crm.Error{Code: crm.CodeForbidden, Op: "log entry", Item: fmt.Sprintf("%T", e), Message: message}
 	}
 	_, _, err := l.propose(ctx, e)
 	return err

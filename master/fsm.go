@@ -149,7 +149,13 @@ func OpenFSM(cfg FSMConfig) (*FSM, error) {
 
 // loadFSM is like OpenFSM for a database that is already open.
 func loadFSM(cfg FSMConfig, data *store.DB) (*FSM, error) {
-	f := &FSM{cfg: cfg.withDefaults(), data: data, decide: decide.Decide, newCheckpoints: make(chan checkpoint, 4), state: published{changed: make(chan struct{})}}
+	f := &FSM{
+		cfg:            cfg.withDefaults(),
+		data:           data,
+		decide:         decide.Decide,
+		newCheckpoints: make(chan checkpoint, 4),
+		state:          published{changed: make(chan struct{})},
+	}
 	return f, f.load()
 }
 
@@ -353,7 +359,8 @@ func (f *FSM) wait(ctx context.Context, what string, ok func(published) bool) er
 		select {
 		case <-p.changed:
 		case <-ctx.Done():
-			return &crm.Error{Code: crm.CodeStale, Op: "wait for " + what, Message: fmt.Sprintf("this master is at rev %d, raft index %d", p.rev, p.at.index), Err: ctx.Err()}
+			message := fmt.Sprintf("this master is at rev %d, raft index %d", p.rev, p.at.index)
+			return &crm.Error{Code: crm.CodeStale, Op: "wait for " + what, Message: message, Err: ctx.Err()}
 		}
 	}
 }

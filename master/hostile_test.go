@@ -230,7 +230,8 @@ func TestFlood_OfHellos(t *testing.T) {
 		}
 		limit := allowed + 1 + int(time.Since(start)/time.Second)
 		if welcomed > limit || m.rejectionCount(crm.CodeUnavailable) != tries-welcomed {
-			t.Errorf("%d of %d Hellos were accepted, want at most %d; %d rejections were counted", welcomed, tries, limit, m.rejectionCount(crm.CodeUnavailable))
+			t.Errorf("%d of %d Hellos were accepted, want at most %d; %d rejections were counted",
+				welcomed, tries, limit, m.rejectionCount(crm.CodeUnavailable))
 		}
 		if logged := m.raftNode.fsm.Applied() - index; logged > 8 {
 			t.Errorf("the flood added %d log entries, want at most 8", logged)
@@ -346,7 +347,9 @@ func TestPush_RejectsOversizedActorNames(t *testing.T) {
 		b.connect(m)
 		b.push(1, b.mutation(createAccount(id, "Fjord AS", "north")))
 		for i := range oversizedEdits {
-			b.push(crm.Seq(i+2), b.mutationOf(strings.Repeat(string(rune('a'+i)), 60<<10), patch(entityAccount, id, accountPhone, crm.PhoneValue(fmt.Sprint("+351 21 000 00", i)))))
+			longActor := strings.Repeat(string(rune('a'+i)), 60<<10)
+			setPhone := patch(entityAccount, id, accountPhone, crm.PhoneValue(fmt.Sprint("+351 21 000 00", i)))
+			b.push(crm.Seq(i+2), b.mutationOf(longActor, setPhone))
 		}
 		b.push(oversizedEdits+2, b.mutation(patch(entityAccount, id, accountName, crm.TextValue("Fjord ASA"))))
 		for b.decidedSeq < oversizedEdits+2 {

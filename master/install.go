@@ -106,7 +106,9 @@ func (i *installer) Restore(r io.ReadCloser) error {
 	if err := writeInstallMarker(i.snaps.dir, at); err != nil {
 		return fmt.Errorf("install snapshot: %w", err)
 	}
-	if err := i.log.SetUint64([]byte(keyErasedRev), 0); err != nil { // the snapshot includes the leader's free pages, which may hold erased data, so the next compactAndScrub must run again
+	// The snapshot includes the leader's free pages, which may hold erased data, so the next compactAndScrub must
+	// run again.
+	if err := i.log.SetUint64([]byte(keyErasedRev), 0); err != nil {
 		return fmt.Errorf("install snapshot: %w", err)
 	}
 	i.log.snapshotJustInstalled.Store(true)
@@ -124,7 +126,9 @@ func checkLog(log raftlog.Store, at position) error {
 	}
 	switch {
 	case term < at.term:
-		return fmt.Errorf("%w: the raft log is at term %d but the database is at term %d: this master's Raft election state is lost", raftlog.ErrCorrupt, term, at.term)
+		return fmt.Errorf("%w: the raft log is at term %d but the database is at term %d: "+
+			"this master's Raft election state is lost",
+			raftlog.ErrCorrupt, term, at.term)
 	case last == 0:
 		return nil
 	case first > at.index+1:

@@ -209,7 +209,10 @@ func (m *Master) checkToken(tok *crm.Record, req *syncproto.Join, repeated bool)
 	case m.now().After(expiresAt):
 		return refuse(CodeJoinExpired, fmt.Sprintf("the token expired at %s; create a new one with `tradepost token create`", expiresAt.Format(time.RFC3339)))
 	case tok.Value(crm.JoinTokenRole).Str() != string(role):
-		return refuse(CodeJoinRole, fmt.Sprintf("the token is for role %s, but the node requested role %s; join with the token's role, or create another token", tok.Value(crm.JoinTokenRole).Str(), truncateInput(req.Role)))
+		message := fmt.Sprintf("the token is for role %s, but the node requested role %s; "+
+			"join with the token's role, or create another token",
+			tok.Value(crm.JoinTokenRole).Str(), truncateInput(req.Role))
+		return refuse(CodeJoinRole, message)
 	case role == auth.RoleMaster && len(m.cfg.CAKey) == 0:
 		return refuse(crm.CodeForbidden, "this master does not have the cluster's CA key; join through another master")
 	case role == auth.RoleMaster && (req.Raft == "" || req.Sync == ""):
@@ -231,7 +234,8 @@ func secretMatches(tok *crm.Record, req *syncproto.Join) bool {
 // the same ID, and the second join fails because the record exists.
 func (m *Master) newNodeRecordID(r *syncserver.Membership, role auth.Role, site string) (crm.RecordID, error) {
 	if _, ok := r.Sites[site]; !ok {
-		return crm.RecordID{}, &crm.Error{Code: crm.CodeNotFound, Op: "join", Item: site, Message: "the site no longer exists; create it again, or create a token for another site"}
+		const message = "the site no longer exists; create it again, or create a token for another site"
+		return crm.RecordID{}, &crm.Error{Code: crm.CodeNotFound, Op: "join", Item: site, Message: message}
 	}
 	if role == auth.RoleMaster {
 		return m.newRecordID(), nil
@@ -281,7 +285,9 @@ func (plan joinPlan) checkOutcome(o crm.Outcome) error {
 	case o.Kind != crm.Rejected:
 		return nil
 	case o.Code == crm.CodeGuard:
-		return &crm.Error{Code: CodeJoinUsed, Op: "join", Message: "the token was used or revoked while this node was joining; create a new one with `tradepost token create`"}
+		const message = "the token was used or revoked while this node was joining; " +
+			"create a new one with `tradepost token create`"
+		return &crm.Error{Code: CodeJoinUsed, Op: "join", Message: message}
 	case o.Code == crm.CodeExists:
 		return &crm.Error{Code: CodeSiteTaken, Op: "join", Item: plan.site, Message: "another replica joined this site at the same time"}
 	}
@@ -362,7 +368,8 @@ func (m *Master) CreateToken(ctx context.Context, actor, site string, role auth.
 		return joinString, err
 	}
 	if ttl <= 0 {
-		return joinString, &crm.Error{Code: crm.CodeInvalid, Op: "create token", Item: "ttl", Message: fmt.Sprintf("must be a positive duration such as 1h, got %s", ttl)}
+		message := fmt.Sprintf("must be a positive duration such as 1h, got %s", ttl)
+		return joinString, &crm.Error{Code: crm.CodeInvalid, Op: "create token", Item: "ttl", Message: message}
 	}
 	m.randMu.Lock()
 	joinString.Token, err = auth.NewJoinToken(m.cfg.Rand)
@@ -393,11 +400,15 @@ func checkCanJoin(r *syncserver.Membership, site string, role auth.Role) error {
 
 func (m *Master) tokenRequest(actor, site string, role auth.Role, t auth.JoinToken, ttl time.Duration) crm.Request {
 	hash := t.Hash()
-	return crm.Request{Actor: actor, Intent: "token.create", Ops: []crm.Op{{Kind: crm.OpCreate, Entity: crm.EntityJoinToken, Record: m.newRecordID(), Cells: []crm.Input{
-		{Field: crm.JoinTokenID, Value: crm.TextValue(t.ID)}, {Field: crm.JoinTokenHash, Value: crm.TextValue(hex.EncodeToString(hash[:]))},
-		{Field: crm.JoinTokenSite, Value: crm.TextValue(site)}, {Field: crm.JoinTokenRole, Value: crm.ChoiceValue(string(role))},
-		{Field: crm.JoinTokenUntil, Value: crm.InstantValue(m.now().Add(ttl))}, {Field: crm.JoinTokenStatus, Value: crm.ChoiceValue("open")},
-	}}}}
+	op := crm.Op{Kind: crm.OpCreate, Entity: crm.EntityJoinToken, Record: m.newRecordID(), Cells: []crm.Input{
+		{Field: crm.JoinTokenID, Value: crm.TextValue(t.ID)},
+		{Field: crm.JoinTokenHash, Value: crm.TextValue(hex.EncodeToString(hash[:]))},
+		{Field: crm.JoinTokenSite, Value: crm.TextValue(site)},
+		{Field: crm.JoinTokenRole, Value: crm.ChoiceValue(string(role))},
+		{Field: crm.JoinTokenUntil, Value: crm.InstantValue(m.now().Add(ttl))},
+		{Field: crm.JoinTokenStatus, Value: crm.ChoiceValue("open")},
+	}}
+	return crm.Request{Actor: actor, Intent: "token.create", Ops: []crm.Op{op}}
 }
 
 func truncateInput(s string) string {

@@ -50,8 +50,14 @@ func (m *Master) reconcileLease(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	_, err = m.Commit(ctx, crm.Request{Actor: "cluster", Intent: "lease.sign", Ops: []crm.Op{{Kind: crm.OpPatch, Entity: crm.EntityNode, Record: s.Info.Record, BaseVersion: s.Info.RecordVersion,
-		Cells: []crm.Input{{Field: crm.NodeLease, Value: crm.TextValue(signedLease)}}}}})
+	op := crm.Op{
+		Kind:        crm.OpPatch,
+		Entity:      crm.EntityNode,
+		Record:      s.Info.Record,
+		BaseVersion: s.Info.RecordVersion,
+		Cells:       []crm.Input{{Field: crm.NodeLease, Value: crm.TextValue(signedLease)}},
+	}
+	_, err = m.Commit(ctx, crm.Request{Actor: "cluster", Intent: "lease.sign", Ops: []crm.Op{op}})
 	if err == nil {
 		m.signedLease = next
 	}

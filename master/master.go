@@ -209,8 +209,16 @@ func (m *Master) sessionConfig() syncserver.Config {
 			id, _, self := m.raftNode.leader()
 			return nodeOf(id), self
 		},
-		LeaderChanged: m.raftNode.leaderChanged, HeadAge: m.staleness, OnProgress: m.receiveReport, OnCorruption: func(err error) { m.checkCorruption(err) }, Now: m.cfg.Now, Jitter: m.jitter, Logger: m.log,
-		KeyFingerprint: m.cfg.KeyFingerprint, OnPanic: m.fatal, Observe: m.cfg.Metrics.sessionObserver(),
+		LeaderChanged:  m.raftNode.leaderChanged,
+		HeadAge:        m.staleness,
+		OnProgress:     m.receiveReport,
+		OnCorruption:   func(err error) { m.checkCorruption(err) },
+		Now:            m.cfg.Now,
+		Jitter:         m.jitter,
+		Logger:         m.log,
+		KeyFingerprint: m.cfg.KeyFingerprint,
+		OnPanic:        m.fatal,
+		Observe:        m.cfg.Metrics.sessionObserver(),
 	}
 }
 

@@ -56,10 +56,19 @@ func BenchmarkImportedContacts(b *testing.B) {
 					var ops []crm.Op
 					for range 100 {
 						n++
-						op := crm.Op{Kind: crm.OpCreate, Entity: catalog.Contact, BaseVersion: crm.Version{Timeline: 7, Rev: 1}, Record: crm.RecordID{6: 0x70, 8: 0x80}}
+						op := crm.Op{
+							Kind:        crm.OpCreate,
+							Entity:      catalog.Contact,
+							BaseVersion: crm.Version{Timeline: 7, Rev: 1},
+							Record:      crm.RecordID{6: 0x70, 8: 0x80},
+						}
 						binary.BigEndian.PutUint32(op.Record[12:], uint32(n))
-						op.Cells = []crm.Input{{Field: e["first_name"], Value: crm.TextValue(fmt.Sprint("Ana", n%977))}, {Field: e["last_name"], Value: crm.TextValue(fmt.Sprint("Reis", n%7919))},
-							{Field: e["email"], Value: crm.EmailValue(fmt.Sprintf("ana%d@x.example", n))}, {Field: e["phone"], Value: crm.PhoneValue(phones[name](n))}}
+						op.Cells = []crm.Input{
+							{Field: e["first_name"], Value: crm.TextValue(fmt.Sprint("Ana", n%977))},
+							{Field: e["last_name"], Value: crm.TextValue(fmt.Sprint("Reis", n%7919))},
+							{Field: e["email"], Value: crm.EmailValue(fmt.Sprintf("ana%d@x.example", n))},
+							{Field: e["phone"], Value: crm.PhoneValue(phones[name](n))},
+						}
 						ops = append(ops, op)
 					}
 					apply(w.push(w.mutation(ops...)))

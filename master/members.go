@@ -303,7 +303,9 @@ func (m *Master) checkRemovable(n crm.NodeID) (syncserver.NodeInfo, error) {
 		return syncserver.NodeInfo{}, err
 	}
 	if isSoleVoter(servers, s.Membership, n) {
-		return syncserver.NodeInfo{}, &crm.Error{Code: crm.CodeForbidden, Op: "remove node", Item: item, Message: "the node is the only voter; first join another master and wait until it is a voter, or promote a non-voting master"}
+		const message = "the node is the only voter; " +
+			"first join another master and wait until it is a voter, or promote a non-voting master"
+		return syncserver.NodeInfo{}, &crm.Error{Code: crm.CodeForbidden, Op: "remove node", Item: item, Message: message}
 	}
 	return s.Info, nil
 }
@@ -330,7 +332,10 @@ func (m *Master) awaitRemoval(ctx context.Context, n crm.NodeID) error {
 		return !slices.ContainsFunc(peers, func(p Peer) bool { return p.ID == string(serverID(n)) })
 	})
 	if err != nil {
-		return &crm.Error{Code: crm.CodeTimeout, Op: "remove node", Item: fmt.Sprintf("node %d", n), Message: "the node is marked as removed and will leave the Raft configuration once a quorum of masters is available", Err: err}
+		const message = "the node is marked as removed " +
+			"and will leave the Raft configuration once a quorum of masters is available"
+		item := fmt.Sprintf("node %d", n)
+		return &crm.Error{Code: crm.CodeTimeout, Op: "remove node", Item: item, Message: message, Err: err}
 	}
 	return nil
 }

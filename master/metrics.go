@@ -65,36 +65,51 @@ func NewMetrics(reg prometheus.Registerer) *Metrics {
 		clusterVersion:       meter.Gauge("cluster_version", "Active cluster version."),
 		auditInconsistencies: meter.Counter("audit_inconsistencies_total", "Audit log heads that are inconsistent with an earlier head from the same node."),
 		batchSize:            meter.Histograms("store_write_batch_size", "Mutations evaluated in one batch.", "db"),
-		lagSeconds:           meter.Gauge("replication_lag_seconds", "Time since this node was last known to be caught up with the leader; +Inf if never since the process started."),
-		lagEntries:           meter.Gauge("replication_lag_entries", "Revisions by which this node lags the leader."),
-		appliedIndex:         meter.Gauge("replication_applied_index", "Last revision committed on this node."),
-		sessions:             meter.Gauge("replication_sessions", "Replicas connected to this master."),
-		peerLag:              meter.Gauges("replication_peer_lag_entries", "Revisions by which a site's replica lags this master, according to its last report to any master or relay.", "peer_site"),
-		peerAge:              meter.Gauges("replication_peer_age_seconds", "Time since any master last had contact with a site's replica, directly or through a relay; +Inf if never.", "peer_site"),
-		peerFrozen:           meter.Gauges("node_frozen", "1 while a site's replica is frozen because its history forked.", "peer_site"),
-		leaseRemaining:       meter.Gauges("site_lease_seconds", "Time until a site's replica becomes read-only, estimated from its last contact and ignoring extension codes; negative afterward.", "peer_site"),
-		leaseTerm:            meter.Gauges("site_lease_term_seconds", "Length of the offline lease that a site's replica last received.", "peer_site"),
-		syncBytes:            meter.Counters("replication_bytes_total", "Compressed bytes transferred in sync sessions, excluding TLS overhead.", "peer_site", "dir"),
-		itemsSent:            meter.Counters("replication_items_total", "Records sent to replicas.", "kind"),
-		refused:              meter.InitSeries(meter.Counters("replication_refused_total", "Rejected replica connections and frames, by error code.", "reason"), refusalReasons...),
-		ackDuration:          meter.Histograms("write_ack_duration_seconds", "Time from a write request to its acknowledgment.", "level"),
-		rtt:                  meter.Histograms("wan_rtt_seconds", "Round-trip time to other sites.", "peer_site", "proto"),
-		handshakes:           attempts.MustCurryWith(prometheus.Labels{"method": "sync"}),
-		repairs:              meter.Counters("replication_repairs_total", "Repair requests from replicas that were answered, and territories that were refused in them.", "result"),
-		joins:                attempts.MustCurryWith(prometheus.Labels{"method": "join"}),
-		conflicts:            meter.Counters("conflicts_total", "Conflicting edits, by entity and resolution.", "entity", "rule"),
-		openReviews:          meter.Gauge("review_items_open", "Open items in the review queue."),
-		stateHashMismatches:  meter.Counter("state_hash_mismatch_total", "State comparisons that found a mismatch, between masters or between a replica and the masters."),
-		frozen:               meter.Counter("nodes_frozen_total", "Nodes frozen because their history forked."),
-		panicked:             meter.Counter("decisions_panicked_total", "Edits rejected because evaluating them panicked or crashed a master."),
-		verifiedLogRanges:    meter.Counter("raft_log_verified_total", "Raft log ranges that were read back and matched the leader's checksum."),
-		quarantines:          meter.Counter("quarantines_total", "Times this master quarantined itself because its files were corrupt or diverged."),
-		backupTimestamp:      meter.Gauge("backup_timestamp_seconds", "Unix time of the last announced backup; 0 if there is none."),
+		lagSeconds: meter.Gauge("replication_lag_seconds",
+			"Time since this node was last known to be caught up with the leader; +Inf if never since the process started."),
+		lagEntries:   meter.Gauge("replication_lag_entries", "Revisions by which this node lags the leader."),
+		appliedIndex: meter.Gauge("replication_applied_index", "Last revision committed on this node."),
+		sessions:     meter.Gauge("replication_sessions", "Replicas connected to this master."),
+		peerLag: meter.Gauges("replication_peer_lag_entries",
+			"Revisions by which a site's replica lags this master, according to its last report to any master or relay.",
+			"peer_site"),
+		peerAge: meter.Gauges("replication_peer_age_seconds",
+			"Time since any master last had contact with a site's replica, directly or through a relay; +Inf if never.",
+			"peer_site"),
+		peerFrozen: meter.Gauges("node_frozen", "1 while a site's replica is frozen because its history forked.", "peer_site"),
+		leaseRemaining: meter.Gauges("site_lease_seconds",
+			"Time until a site's replica becomes read-only, "+
+				"estimated from its last contact and ignoring extension codes; negative afterward.",
+			"peer_site"),
+		leaseTerm: meter.Gauges("site_lease_term_seconds", "Length of the offline lease that a site's replica last received.", "peer_site"),
+		syncBytes: meter.Counters("replication_bytes_total",
+			"Compressed bytes transferred in sync sessions, excluding TLS overhead.", "peer_site", "dir"),
+		itemsSent: meter.Counters("replication_items_total", "Records sent to replicas.", "kind"),
+		refused: meter.InitSeries(
+			meter.Counters("replication_refused_total", "Rejected replica connections and frames, by error code.", "reason"),
+			refusalReasons...),
+		ackDuration: meter.Histograms("write_ack_duration_seconds", "Time from a write request to its acknowledgment.", "level"),
+		rtt:         meter.Histograms("wan_rtt_seconds", "Round-trip time to other sites.", "peer_site", "proto"),
+		handshakes:  attempts.MustCurryWith(prometheus.Labels{"method": "sync"}),
+		repairs: meter.Counters("replication_repairs_total",
+			"Repair requests from replicas that were answered, and territories that were refused in them.", "result"),
+		joins:       attempts.MustCurryWith(prometheus.Labels{"method": "join"}),
+		conflicts:   meter.Counters("conflicts_total", "Conflicting edits, by entity and resolution.", "entity", "rule"),
+		openReviews: meter.Gauge("review_items_open", "Open items in the review queue."),
+		stateHashMismatches: meter.Counter("state_hash_mismatch_total",
+			"State comparisons that found a mismatch, between masters or between a replica and the masters."),
+		frozen:            meter.Counter("nodes_frozen_total", "Nodes frozen because their history forked."),
+		panicked:          meter.Counter("decisions_panicked_total", "Edits rejected because evaluating them panicked or crashed a master."),
+		verifiedLogRanges: meter.Counter("raft_log_verified_total", "Raft log ranges that were read back and matched the leader's checksum."),
+		quarantines:       meter.Counter("quarantines_total", "Times this master quarantined itself because its files were corrupt or diverged."),
+		backupTimestamp:   meter.Gauge("backup_timestamp_seconds", "Unix time of the last announced backup; 0 if there is none."),
 	}
-	m.scrape = meter.NewScrape(attempts, m.raft.collector(), m.fsyncDuration, m.timeline, m.protocol, m.clusterVersion, m.auditInconsistencies, m.isLeader, m.hasLeader, m.term, m.leaderChanges, m.proposeDuration, m.applyDuration, m.appendDuration, m.commitDuration, m.batchSize,
+	m.scrape = meter.NewScrape(attempts, m.raft.collector(), m.fsyncDuration, m.timeline, m.protocol, m.clusterVersion,
+		m.auditInconsistencies, m.isLeader, m.hasLeader, m.term, m.leaderChanges,
+		m.proposeDuration, m.applyDuration, m.appendDuration, m.commitDuration, m.batchSize,
 		m.lagSeconds, m.lagEntries, m.appliedIndex, m.sessions, m.peerLag, m.syncBytes, m.itemsSent, m.refused, m.ackDuration, m.rtt,
-		m.conflicts, m.openReviews, m.stateHashMismatches, m.frozen, m.panicked, m.backupTimestamp, m.repairs, m.verifiedLogRanges, m.quarantines, m.peerAge, m.peerFrozen,
-		m.leaseRemaining, m.leaseTerm)
+		m.conflicts, m.openReviews, m.stateHashMismatches, m.frozen, m.panicked, m.backupTimestamp, m.repairs,
+		m.verifiedLogRanges, m.quarantines, m.peerAge, m.peerFrozen, m.leaseRemaining, m.leaseTerm)
 	if reg != nil {
 		reg.MustRegister(m.scrape)
 	}
@@ -103,8 +118,11 @@ func NewMetrics(reg prometheus.Registerer) *Metrics {
 
 // refusalReasons are the error codes whose counters are initialized to zero, so that alerts catch the
 // first occurrence.
-var refusalReasons = []string{string(crm.CodeForbidden), string(crm.CodeRemoved), string(crm.CodeFenced), string(crm.CodeFrozen), string(syncserver.CodeClonedNode), string(crm.CodeTimeout),
-	string(crm.CodeUnavailable), string(syncproto.CodeFrame), string(syncproto.CodeVersion)}
+var refusalReasons = []string{
+	string(crm.CodeForbidden), string(crm.CodeRemoved), string(crm.CodeFenced), string(crm.CodeFrozen),
+	string(syncserver.CodeClonedNode), string(crm.CodeTimeout), string(crm.CodeUnavailable),
+	string(syncproto.CodeFrame), string(syncproto.CodeVersion),
+}
 
 // observer returns the hooks for the Raft node.
 func (m *Metrics) observer() observer {

@@ -26,7 +26,13 @@ func (m *Master) updateOwnNodeRecord(ctx context.Context) error {
 	for _, c := range []struct {
 		field              crm.FieldID
 		oldValue, newValue string
-	}{{crm.NodeSyncAddr, n.SyncAddr, m.cfg.SyncAddress}, {crm.NodeHTTPAddr, n.HTTPAddr, m.cfg.HTTPAddress}, {crm.NodeCity, n.City, m.cfg.City}, {crm.NodeRaftAddr, n.RaftAddr, m.cfg.RaftAddress}, {crm.NodeAuditHead, n.AuditHead, auditHead}} {
+	}{
+		{crm.NodeSyncAddr, n.SyncAddr, m.cfg.SyncAddress},
+		{crm.NodeHTTPAddr, n.HTTPAddr, m.cfg.HTTPAddress},
+		{crm.NodeCity, n.City, m.cfg.City},
+		{crm.NodeRaftAddr, n.RaftAddr, m.cfg.RaftAddress},
+		{crm.NodeAuditHead, n.AuditHead, auditHead},
+	} {
 		if c.oldValue != c.newValue {
 			cells = append(cells, crm.Input{Field: c.field, Value: crm.TextValue(c.newValue)})
 		}
@@ -40,7 +46,8 @@ func (m *Master) updateOwnNodeRecord(ctx context.Context) error {
 	m.log.Info("updating this master's node record", "fields", len(cells))
 	ctx, cancel := context.WithTimeout(ctx, memberTimeout)
 	defer cancel()
-	_, err := m.Commit(ctx, crm.Request{Actor: "cluster", Intent: "node.announce", Ops: []crm.Op{{Kind: crm.OpPatch, Entity: crm.EntityNode, Record: n.Record, BaseVersion: n.RecordVersion, Cells: cells}}})
+	op := crm.Op{Kind: crm.OpPatch, Entity: crm.EntityNode, Record: n.Record, BaseVersion: n.RecordVersion, Cells: cells}
+	_, err := m.Commit(ctx, crm.Request{Actor: "cluster", Intent: "node.announce", Ops: []crm.Op{op}})
 	return err
 }
 

@@ -39,7 +39,8 @@ func (r *testCluster) raftAs(m *testMaster) *raft.NetworkTransport {
 	if err != nil {
 		r.t.Fatal(err)
 	}
-	cfg := raftNodeConfig{Address: "nowhere:7400", Dial: host.Dial, ClientTLS: auth.ClientTLS(m.cert, r.ca.Cert, time.Now, auth.ExpectMaster, auth.ALPNRaft)}.withDefaults()
+	clientTLS := auth.ClientTLS(m.cert, r.ca.Cert, time.Now, auth.ExpectMaster, auth.ALPNRaft)
+	cfg := raftNodeConfig{Address: "nowhere:7400", Dial: host.Dial, ClientTLS: clientTLS}.withDefaults()
 	s := newStream(cfg, lis, nil)
 	r.t.Cleanup(s.closeAll)
 	trans := raft.NewNetworkTransportWithConfig(&raft.NetworkTransportConfig{Stream: s, MaxPool: 1, Timeout: time.Second, Logger: newRaftLogger(cfg.Logger)})
@@ -54,8 +55,14 @@ func TestPeerFilter_RejectsRemovedMaster(t *testing.T) {
 		removed, leader := r.follower(), r.leader()
 		stale, term := r.raftAs(removed), leader.raftNode.raft.CurrentTerm()
 		sendHeartbeat := func(to *testMaster, term uint64) error {
-			return stale.AppendEntries(serverID(to.node), raft.ServerAddress(to.cfg.RaftAddress), &raft.AppendEntriesRequest{
-				RPCHeader: raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax, ID: []byte(serverID(removed.node)), Addr: []byte("nowhere:7400")}, Term: term}, &raft.AppendEntriesResponse{})
+			header := raft.RPCHeader{
+				ProtocolVersion: raft.ProtocolVersionMax,
+				ID:              []byte(serverID(removed.node)),
+				Addr:            []byte("nowhere:7400"),
+			}
+			request := &raft.AppendEntriesRequest{RPCHeader: header, Term: term}
+			addr := raft.ServerAddress(to.cfg.RaftAddress)
+			return stale.AppendEntries(serverID(to.node), addr, request, &raft.AppendEntriesResponse{})
 		}
 		if err := sendHeartbeat(leader, 0); err != nil {
 			t.Fatalf("before it was removed: %v", err)

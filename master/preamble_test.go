@@ -30,7 +30,10 @@ func TestReadPreamble_ChecksTimeline(t *testing.T) {
 			from, to := net.Pipe()
 			defer to.Close()
 			timeline := func(n uint64, empty bool) *stream {
-				return &stream{streamHooks: &streamHooks{timeline: func() (uint64, bool) { return n, empty }, isAbandoned: func(t uint64) bool { return t == 5 }}}
+				return &stream{streamHooks: &streamHooks{
+					timeline:    func() (uint64, bool) { return n, empty },
+					isAbandoned: func(t uint64) bool { return t == 5 },
+				}}
 			}
 			go func() {
 				_, _ = from.Write(timeline(c.theirs, false).preamble(c.purpose))

@@ -73,7 +73,8 @@ func (l *raftNode) wrapError(op string, err error) error {
 }
 
 func unknownOutcomeError(op string, err error) error {
-	return &crm.Error{Code: crm.CodeTimeout, Op: op, Message: "the outcome is unknown; the request may still be committed", Err: errors.Join(errUnknownOutcome, err)}
+	const message = "the outcome is unknown; the request may still be committed"
+	return &crm.Error{Code: crm.CodeTimeout, Op: op, Message: message, Err: errors.Join(errUnknownOutcome, err)}
 }
 
 // propose appends e to the Raft log and returns the results and the Raft index. A push has one result per

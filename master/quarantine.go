@@ -75,7 +75,8 @@ func (l *raftNode) withAdvice(err error) error {
 }
 
 func (l *raftNode) quarantineAdvice() string {
-	return fmt.Sprintf("keep %s for diagnosis, run `tradepost operator raft remove-peer %s` on another master, and join a new master with an empty data directory; if there is no other master, restore a backup",
+	return fmt.Sprintf("keep %s for diagnosis, run `tradepost operator raft remove-peer %s` on another master, "+
+		"and join a new master with an empty data directory; if there is no other master, restore a backup",
 		l.cfg.Dir, l.cfg.ID)
 }
 
@@ -145,5 +146,6 @@ func (l *raftNode) checkQuarantine() error {
 		return err
 	}
 	at, reason, _ := strings.Cut(strings.TrimSpace(string(b)), "\n")
-	return &crm.Error{Code: CodeQuarantined, Op: "start master", Item: l.cfg.Dir, Message: fmt.Sprintf("this master was quarantined at %s: %s; %s", at, reason, l.quarantineAdvice())}
+	message := fmt.Sprintf("this master was quarantined at %s: %s; %s", at, reason, l.quarantineAdvice())
+	return &crm.Error{Code: CodeQuarantined, Op: "start master", Item: l.cfg.Dir, Message: message}
 }

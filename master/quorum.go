@@ -17,8 +17,11 @@ import (
 func (m *Master) CheckQuorumWithoutSelf(ctx context.Context) error {
 	voters, healthy, err := m.healthyVoters(ctx)
 	if quorum := len(voters)/2 + 1; err == nil && slices.Contains(voters, m.node) && len(healthy) < quorum {
-		return &crm.Error{Code: crm.CodeGuard, Message: fmt.Sprintf("the quorum would be lost: it needs %d of %d voters, and only %d others are healthy and caught up; "+
-			"restore the other voters, or pass --force to continue and let edits queue until the quorum returns", quorum, len(voters), len(healthy))}
+		message := fmt.Sprintf("the quorum would be lost: "+
+			"it needs %d of %d voters, and only %d others are healthy and caught up; "+
+			"restore the other voters, or pass --force to continue and let edits queue until the quorum returns",
+			quorum, len(voters), len(healthy))
+		return &crm.Error{Code: crm.CodeGuard, Message: message}
 	}
 	return err
 }

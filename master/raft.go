@@ -228,8 +228,15 @@ func openRaftNode(cfg raftNodeConfig) (*raftNode, error) {
 	if err := cfg.validate(); err != nil {
 		return nil, err
 	}
-	l := &raftNode{cfg: cfg, closing: make(chan struct{}), leaderChangedCh: make(chan struct{}), opened: make(chan struct{}), leaderEvents: make(chan raft.Observation, 16),
-		committedEdits: make(chan uint64, 1), membershipSem: semaphore.NewWeighted(allPermits)}
+	l := &raftNode{
+		cfg:             cfg,
+		closing:         make(chan struct{}),
+		leaderChangedCh: make(chan struct{}),
+		opened:          make(chan struct{}),
+		leaderEvents:    make(chan raft.Observation, 16),
+		committedEdits:  make(chan uint64, 1),
+		membershipSem:   semaphore.NewWeighted(allPermits),
+	}
 	if err := l.open(); err != nil {
 		return nil, errors.Join(fmt.Errorf("open Raft node: %w", l.withAdvice(err)), l.close())
 	}
@@ -246,7 +253,16 @@ func (l *raftNode) open() error {
 	}
 	l.watch = &watchdog{timeout: l.cfg.DiskStallTimeout, fatal: l.fatal}
 	var err error
-	if l.data, err = store.Open(filepath.Join(l.cfg.Dir, "master.db"), store.Options{Site: l.cfg.Site, Logger: l.cfg.Logger, WriteAheadLog: true, GrowBytes: l.cfg.GrowBytes, CheckpointBytes: l.cfg.CheckpointBytes, NoSync: l.cfg.LogKind == raftlog.Memory, OnCommit: l.cfg.Observe.StoreCommit}); err != nil {
+	l.data, err = store.Open(filepath.Join(l.cfg.Dir, "master.db"), store.Options{
+		Site:            l.cfg.Site,
+		Logger:          l.cfg.Logger,
+		WriteAheadLog:   true,
+		GrowBytes:       l.cfg.GrowBytes,
+		CheckpointBytes: l.cfg.CheckpointBytes,
+		NoSync:          l.cfg.LogKind == raftlog.Memory,
+		OnCommit:        l.cfg.Observe.StoreCommit,
+	})
+	if err != nil {
 		return err
 	}
 	if l.fsm, err = newFSM(l.cfg, l.data, l.watch, l.fatal); err != nil {
@@ -291,7 +307,17 @@ func (l *raftNode) startRaft() error {
 	if err != nil {
 		return fmt.Errorf("listen for masters at %s: %w", l.cfg.Address, err)
 	}
-	l.stream = newStream(l.cfg, lis, &streamHooks{recordVote: l.recordVote, serveSeed: l.serveSeed, logForwarded: l.logForwarded, timeline: l.timeline, isAbandoned: l.isAbandoned, authorizePeer: l.authorizePeer, verifyPeer: l.verifyPeer, runOperation: l.cfg.RunOperation, serveJobs: l.cfg.ServeJobs})
+	l.stream = newStream(l.cfg, lis, &streamHooks{
+		recordVote:    l.recordVote,
+		serveSeed:     l.serveSeed,
+		logForwarded:  l.logForwarded,
+		timeline:      l.timeline,
+		isAbandoned:   l.isAbandoned,
+		authorizePeer: l.authorizePeer,
+		verifyPeer:    l.verifyPeer,
+		runOperation:  l.cfg.RunOperation,
+		serveJobs:     l.cfg.ServeJobs,
+	})
 	config := l.cfg.raftConfig()
 	config.Logger = newRaftLoggerQuietOnClose(l.cfg.Logger, l.closing)
 	l.transport = newTransport(&raft.NetworkTransportConfig{
@@ -299,7 +325,14 @@ func (l *raftNode) startRaft() error {
 	}, l.stream.resumable.DropSuspended)
 	l.transport.onResponse = l.cfg.Observe.AppendResponse
 	l.log = raftlog.NewVerified(l.log, l.isCheckpoint, l.cfg.Observe.verified, l.fatal)
-	log := &guardedLog{Store: l.log, cfg: l.cfg, watch: l.watch, applied: func() position { return l.fsm.published().at }, isLeader: l.transport.isLeader, fatal: l.fatal}
+	log := &guardedLog{
+		Store:    l.log,
+		cfg:      l.cfg,
+		watch:    l.watch,
+		applied:  func() position { return l.fsm.published().at },
+		isLeader: l.transport.isLeader,
+		fatal:    l.fatal,
+	}
 	cache, err := raft.NewLogCache(64, log) // few, because an entry of an import has hundreds of KiB
 	if err != nil {
 		return err

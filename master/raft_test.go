@@ -227,7 +227,16 @@ type writer struct {
 func (c *writer) mutation(ops ...crm.Op) []byte {
 	c.seq++
 	c.hlc++
-	raw := crm.AppendMutation(nil, &crm.Mutation{Node: c.node, Incarnation: c.incarnation, Seq: c.seq, Prev: c.prevHash, HLC: c.hlc, Actor: "ana", Intent: "test", Ops: ops})
+	raw := crm.AppendMutation(nil, &crm.Mutation{
+		Node:        c.node,
+		Incarnation: c.incarnation,
+		Seq:         c.seq,
+		Prev:        c.prevHash,
+		HLC:         c.hlc,
+		Actor:       "ana",
+		Intent:      "test",
+		Ops:         ops,
+	})
 	c.prevHash = crm.Chain(c.prevHash, raw)
 	return raw
 }
@@ -253,7 +262,11 @@ func createOp(e crm.EntityID, values map[crm.FieldID]crm.Value) crm.Op {
 }
 
 func replicaOp(site string) crm.Op {
-	return createOp(crm.EntityNode, map[crm.FieldID]crm.Value{crm.NodeSite: crm.TextValue(site), crm.NodeRole: crm.ChoiceValue("replica"), crm.NodeStatus: crm.ChoiceValue("active")})
+	return createOp(crm.EntityNode, map[crm.FieldID]crm.Value{
+		crm.NodeSite:   crm.TextValue(site),
+		crm.NodeRole:   crm.ChoiceValue("replica"),
+		crm.NodeStatus: crm.ChoiceValue("active"),
+	})
 }
 
 func (w *raftGroup) mustCreateTerritories(c *writer, n int, prefix string) {

@@ -19,9 +19,11 @@ func (m *Master) checkRaftAddress() error {
 	if addr == "" || addr == m.cfg.RaftAddress {
 		return nil
 	}
-	return &crm.Error{Code: crm.CodeInvalid, Op: "open master", Item: "raft address", Message: fmt.Sprintf(
-		"the cluster knows this master at %s, not %s; start it with --raft %[1]s (or --advertise-raft %[1]s if it listens on another address). "+
-			"To change the address, run `tradepost operator raft remove-peer %[3]s` and join again with a new data directory", addr, m.cfg.RaftAddress, serverID(m.node))}
+	message := fmt.Sprintf("the cluster knows this master at %s, not %s; "+
+		"start it with --raft %[1]s (or --advertise-raft %[1]s if it listens on another address). "+
+		"To change the address, run `tradepost operator raft remove-peer %[3]s` and join again with a new data directory",
+		addr, m.cfg.RaftAddress, serverID(m.node))
+	return &crm.Error{Code: crm.CodeInvalid, Op: "open master", Item: "raft address", Message: message}
 }
 
 // knownRaftAddress returns the address that a leader dials to reach self. That is joinedAddr until self is in

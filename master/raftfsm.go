@@ -37,7 +37,14 @@ func newFSM(cfg raftNodeConfig, data *store.DB, watch *watchdog, fatal func(erro
 	o := cfg.Observe
 	core, err := loadFSM(FSMConfig{MaxVersion: cfg.Protocol, Now: cfg.Now, Logger: cfg.Logger, Fatal: fatal, Watch: watch.watch,
 		Observe: FSMObserver{Commit: o.Commit, Outcome: o.Outcome, Frozen: o.Frozen, Panicked: o.Panicked, Diverged: o.Diverged}}, data)
-	return &fsm{FSM: core, commitEvery: cfg.CommitEvery, observe: o, entriesPending: make(chan struct{}, 1), readerWaiting: make(chan struct{}, 1), writerWaiting: make(chan struct{}, 1)}, err
+	return &fsm{
+		FSM:            core,
+		commitEvery:    cfg.CommitEvery,
+		observe:        o,
+		entriesPending: make(chan struct{}, 1),
+		readerWaiting:  make(chan struct{}, 1),
+		writerWaiting:  make(chan struct{}, 1),
+	}, err
 }
 
 // servers is the Raft configuration and the index of the entry that set it.

@@ -23,13 +23,15 @@ type raftMetrics struct {
 
 func newRaftMetrics() *raftMetrics {
 	r := &raftMetrics{
-		rpcDuration:      meter.Histograms("raft_append_rpc_duration_seconds", "Time from sending entries to a follower to its response, including the round trip and its fsync.", "peer"),
+		rpcDuration: meter.Histograms("raft_append_rpc_duration_seconds",
+			"Time from sending entries to a follower to its response, including the round trip and its fsync.", "peer"),
 		snapshotDuration: meter.Histograms("raft_snapshot_duration_seconds", "Time to take, send or receive a snapshot.", "op"),
 		peerLag:          meter.Gauges("raft_peer_lag_entries", "Log entries that a follower has not acknowledged. Reported by the leader only.", "peer"),
-		leaderContactAge: meter.Gauge("raft_leader_last_contact_seconds", "Time since this master's last contact with a leader; 0 on the leader, +Inf if never since the process started."),
-		snapshotAge:      meter.Gauge("raft_snapshot_age_seconds", "Time since the last snapshot was taken or received, or since the process started."),
-		logEntries:       meter.Gauge("raft_log_entries", "Number of entries in the Raft log."),
-		lastSnapshot:     time.Now(),
+		leaderContactAge: meter.Gauge("raft_leader_last_contact_seconds",
+			"Time since this master's last contact with a leader; 0 on the leader, +Inf if never since the process started."),
+		snapshotAge:  meter.Gauge("raft_snapshot_age_seconds", "Time since the last snapshot was taken or received, or since the process started."),
+		logEntries:   meter.Gauge("raft_log_entries", "Number of entries in the Raft log."),
+		lastSnapshot: time.Now(),
 	}
 	r.snapshotDuration.WithLabelValues("take")
 	return r

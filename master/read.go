@@ -49,7 +49,8 @@ func (m *Master) awaitConsistency(ctx context.Context, consistency crm.Consisten
 		return nil
 	case crm.Session, crm.Bounded, crm.Leader:
 	default:
-		return &crm.Error{Code: crm.CodeInvalid, Op: "read", Item: "level", Message: fmt.Sprintf("%q is not one of local, session, bounded, leader", consistency.Level)}
+		message := fmt.Sprintf("%q is not one of local, session, bounded, leader", consistency.Level)
+		return &crm.Error{Code: crm.CodeInvalid, Op: "read", Item: "level", Message: message}
 	}
 	if _, hasDeadline := ctx.Deadline(); !hasDeadline {
 		var cancel context.CancelFunc
@@ -77,7 +78,8 @@ func (m *Master) awaitSession(ctx context.Context, at crm.SessionToken) error {
 			return false, err
 		}
 		if at.Timeline != 0 && at.Timeline != timeline {
-			return false, &crm.Error{Code: crm.CodeStale, Op: "read", Item: "session", Message: "the cluster was restored from a backup after this session began; start a new session"}
+			const message = "the cluster was restored from a backup after this session began; start a new session"
+			return false, &crm.Error{Code: crm.CodeStale, Op: "read", Item: "session", Message: message}
 		}
 		rev, err := tx.Rev()
 		if err != nil || rev < at.Rev || at.Seq == 0 {

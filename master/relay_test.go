@@ -147,7 +147,8 @@ func TestRelay_ActsOnlyForAuthorizedNodes(t *testing.T) {
 		r.awaitRev(m, rev)
 		wantHandshake("a relay with the territory", true)
 
-		sub := syncserver.Submission{Node: other, Incarnation: madrid.incarnation, FirstSeq: 1, Mutations: [][]byte{madrid.mutation(createAccount(newID(), "Sierra", "south"))}}
+		mutations := [][]byte{madrid.mutation(createAccount(newID(), "Sierra", "south"))}
+		sub := syncserver.Submission{Node: other, Incarnation: madrid.incarnation, FirstSeq: 1, Mutations: mutations}
 		if reply, err := link.Submit(t.Context(), sub); err != nil || reply.LastSeq != 1 {
 			t.Errorf("Submit for madrid = %+v, %v; want last seq 1", reply, err)
 		}
@@ -204,7 +205,12 @@ func TestRelay_RemovalDoesNotRemoveItsBranches(t *testing.T) {
 		}
 		r.kill(other)
 		r.evict(other)
-		edit := syncserver.Submission{Node: crm.NodeID(madrid.cert.Identity.Node), Incarnation: madrid.incarnation, FirstSeq: 1, Mutations: [][]byte{madrid.mutation(createAccount(newID(), "Sierra", "south"))}}
+		edit := syncserver.Submission{
+			Node:        crm.NodeID(madrid.cert.Identity.Node),
+			Incarnation: madrid.incarnation,
+			FirstSeq:    1,
+			Mutations:   [][]byte{madrid.mutation(createAccount(newID(), "Sierra", "south"))},
+		}
 		for what, link := range links {
 			f, err := link.Handshake(t.Context(), madrid.hello())
 			if _, ok := f.(*syncproto.Busy); !ok && err == nil {

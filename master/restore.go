@@ -136,8 +136,9 @@ func (o Restoration) checkNode(tx *store.Tx) error {
 		return nil
 	}
 	slices.Sort(masters)
-	return &crm.Error{Code: crm.CodeForbidden, Op: "restore", Item: fmt.Sprintf("node %d", o.Node),
-		Message: fmt.Sprintf("the node is not a master in this database, because it joined later or was already removed; restore in the data directory of one of these masters: %v", masters)}
+	message := fmt.Sprintf("the node is not a master in this database, because it joined later or was already removed; "+
+		"restore in the data directory of one of these masters: %v", masters)
+	return &crm.Error{Code: crm.CodeForbidden, Op: "restore", Item: fmt.Sprintf("node %d", o.Node), Message: message}
 }
 
 // forkLineage returns the lineage with a new random timeline. It retries with another random value if the new

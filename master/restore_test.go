@@ -40,7 +40,18 @@ func TestRestoration_RejectsNodeMissingFromBackup(t *testing.T) {
 		t.Fatal(err)
 	}
 	restore := func(n crm.NodeID) error {
-		_, err := Restoration{From: from, Size: size, Dir: t.TempDir(), Node: n, RaftAddress: "m9:7400", LogStore: "bbolt", Now: time.Now(), Rand: rand.Reader, BackupTakenAt: time.Now()}.Run(t.Context())
+		restoration := Restoration{
+			From:          from,
+			Size:          size,
+			Dir:           t.TempDir(),
+			Node:          n,
+			RaftAddress:   "m9:7400",
+			LogStore:      "bbolt",
+			Now:           time.Now(),
+			Rand:          rand.Reader,
+			BackupTakenAt: time.Now(),
+		}
+		_, err := restoration.Run(t.Context())
 		return err
 	}
 	err = restore(9)
@@ -61,7 +72,8 @@ func TestRestoration_ClearedAuditHeadReachesReplicas(t *testing.T) {
 	setCells(old, map[crm.FieldID]crm.Value{crm.NodeSite: crm.TextValue("hq"), crm.NodeAuditHead: crm.TextValue("9:x")})
 	restored := Restoration{Node: 1, Now: time.Now()}.updateSelf(old, fork+1)[0]
 	delta, _ := syncproto.Delta(restored, fork)
-	if got := syncproto.MergePartial(old, delta); !got.Value(crm.NodeAuditHead).IsNull() || !bytes.Equal(crm.AppendRecord(nil, got), crm.AppendRecord(nil, restored)) {
+	got := syncproto.MergePartial(old, delta)
+	if !got.Value(crm.NodeAuditHead).IsNull() || !bytes.Equal(crm.AppendRecord(nil, got), crm.AppendRecord(nil, restored)) {
 		t.Errorf("the replica has %+v, want %+v", got.Cells, restored.Cells)
 	}
 }
@@ -76,7 +88,12 @@ func TestRestoration_SkipsDocumentNumbers(t *testing.T) {
 	now := time.Now()
 	err = db.Update(func(tx *store.Tx) error {
 		restore := func() error { return Restoration{Node: 1, BackupTakenAt: now, Now: now}.skipNumbers(tx) }
-		err := errors.Join(putNumbers(tx, map[string]int64{"ORD": 7, "INV": 3}), restore(), putNumbers(tx, map[string]int64{"ORD": minSkippedNumbers + 9}), restore())
+		err := errors.Join(
+			putNumbers(tx, map[string]int64{"ORD": 7, "INV": 3}),
+			restore(),
+			putNumbers(tx, map[string]int64{"ORD": minSkippedNumbers + 9}),
+			restore(),
+		)
 		for series, want := range map[string]int64{"ORD": 2*minSkippedNumbers + 9, "INV": 2*minSkippedNumbers + 3, "NEW": 2 * minSkippedNumbers} {
 			if got, err := lastNumber(tx, &crm.Entity{ID: 18}, &crm.Field{Series: series}); got != want || err != nil {
 				t.Errorf("last number of %s is %d, %v; want %d", series, got, err, want)

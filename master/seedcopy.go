@@ -138,8 +138,10 @@ func (l *raftNode) checkSeedRequest(c *trackedConn, request []byte) error {
 	servers, _, err := l.servers()
 	for _, s := range servers {
 		if nodeOf(s.ID) == c.peer && s.Suffrage == raft.Voter {
-			return &crm.Error{Code: CodeQuarantined, Op: "fetch records", Message: fmt.Sprintf(
-				"node %d is already a voter but has no data, so entries that it acknowledged are lost; remove it with `tradepost operator raft remove-peer %s` and join a new master with an empty data directory", c.peer, s.ID)}
+			message := fmt.Sprintf("node %d is already a voter but has no data, so entries that it acknowledged are lost; "+
+				"remove it with `tradepost operator raft remove-peer %s` and join a new master with an empty data directory",
+				c.peer, s.ID)
+			return &crm.Error{Code: CodeQuarantined, Op: "fetch records", Message: message}
 		}
 	}
 	return err

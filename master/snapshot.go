@@ -112,7 +112,9 @@ func (s *snapshots) observeDuration(op string, start time.Time) {
 
 // Create starts a snapshot. If the sink is written to, it is an incoming snapshot. Otherwise it is a
 // snapshot of the local state.
-func (s *snapshots) Create(version raft.SnapshotVersion, index, term uint64, conf raft.Configuration, confIndex uint64, _ raft.Transport) (raft.SnapshotSink, error) {
+func (s *snapshots) Create(
+	version raft.SnapshotVersion, index, term uint64, conf raft.Configuration, confIndex uint64, _ raft.Transport,
+) (raft.SnapshotSink, error) {
 	meta := localSnapshotMeta(position{index, term}, servers{confIndex, conf}, 0)
 	meta.Version = version
 	return &snapshotSink{store: s, meta: *meta, start: time.Now()}, nil

@@ -61,7 +61,9 @@ func hashState(tx *store.Tx, rev crm.Rev) (sum StateHash, err error) {
 		if err != nil {
 			return sum, err
 		}
-		fmt.Fprintf(h, "%d %d %d %x %d %d %d %d %q\n", n.Node, n.Incarnation, n.LastSeq, n.LastHash, n.LastHLC, n.Cursor, n.MinPendingSeenRev, n.LastContactMillis, n.FrozenReason)
+		fmt.Fprintf(h, "%d %d %d %x %d %d %d %d %q\n",
+			n.Node, n.Incarnation, n.LastSeq, n.LastHash, n.LastHLC,
+			n.Cursor, n.MinPendingSeenRev, n.LastContactMillis, n.FrozenReason)
 	}
 	if err := hashClusterMeta(h, tx); err != nil {
 		return sum, err

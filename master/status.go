@@ -40,7 +40,13 @@ func (m *Master) Status() Status {
 	leader, _, self := m.raftNode.leader()
 	s.Leader, s.IsLeader = nodeOf(leader), self
 	stats := m.raftNode.stats()
-	s.Raft = api.RaftStatus{State: stats["state"], Term: stats["term"], Last: stats["last_log_index"], Applied: stats["applied_index"], LastContact: stats["last_contact"]}
+	s.Raft = api.RaftStatus{
+		State:       stats["state"],
+		Term:        stats["term"],
+		Last:        stats["last_log_index"],
+		Applied:     stats["applied_index"],
+		LastContact: stats["last_contact"],
+	}
 	if err := m.Ready(); err != nil {
 		s.LastError = err.Error()
 	}
@@ -73,7 +79,9 @@ func (m *Master) Status() Status {
 // unavailable or no_leader that explains what it is waiting for.
 func (m *Master) Ready() error {
 	if m.raftNode.head() == 0 {
-		return &crm.Error{Code: crm.CodeUnavailable, Op: "serve", Message: "this master has no data yet and is waiting for the other masters or for `tradepost init`; if all masters were lost, stop it and run `tradepost backup restore`"}
+		const message = "this master has no data yet and is waiting for the other masters or for `tradepost init`; " +
+			"if all masters were lost, stop it and run `tradepost backup restore`"
+		return &crm.Error{Code: crm.CodeUnavailable, Op: "serve", Message: message}
 	}
 	if id, _, _ := m.raftNode.leader(); id == "" {
 		return syncserver.NoLeaderError("serve")

@@ -62,7 +62,8 @@ func (m *Master) setSuffrage(ctx context.Context, op, actor string, n crm.NodeID
 	})
 	if err != nil {
 		return &crm.Error{Code: crm.CodeTimeout, Op: op, Item: fmt.Sprintf("node %d", n),
-			Message: "the node will become a " + suffrage + " automatically as soon as that is safe; run `tradepost operator autopilot state` to see what is blocking it"}
+			Message: "the node will become a " + suffrage + " automatically as soon as that is safe; " +
+				"run `tradepost operator autopilot state` to see what is blocking it"}
 	}
 	return nil
 }
@@ -86,8 +87,9 @@ func (m *Master) activeMaster(ctx context.Context, op string, n crm.NodeID) (syn
 
 // setChoice commits a new value for a choice field of a node record.
 func (m *Master) setChoice(ctx context.Context, verb, actor string, n syncserver.NodeInfo, f crm.FieldID, value string) error {
-	_, err := m.Commit(ctx, crm.Request{Actor: actor, Intent: "node." + verb, Ops: []crm.Op{{Kind: crm.OpPatch, Entity: crm.EntityNode, Record: n.Record, BaseVersion: n.RecordVersion,
-		Cells: []crm.Input{{Field: f, Value: crm.ChoiceValue(value)}}}}})
+	cells := []crm.Input{{Field: f, Value: crm.ChoiceValue(value)}}
+	op := crm.Op{Kind: crm.OpPatch, Entity: crm.EntityNode, Record: n.Record, BaseVersion: n.RecordVersion, Cells: cells}
+	_, err := m.Commit(ctx, crm.Request{Actor: actor, Intent: "node." + verb, Ops: []crm.Op{op}})
 	return err
 }
 

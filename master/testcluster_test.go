@@ -38,13 +38,15 @@ const (
 )
 
 func testCatalog() []crm.Request {
-	account := &crm.Entity{ID: entityAccount, Name: "account", Label: "Account", Plural: "Accounts", Home: crm.HomeRoot, Title: []string{"name"}, Fields: []*crm.Field{
-		{ID: accountName, Name: "name", Label: "Name", Kind: crm.Text, Required: true},
-		{ID: accountTerritory, Name: "territory", Label: "Territory", Kind: crm.Text},
-		{ID: accountPhone, Name: "phone", Label: "Phone", Kind: crm.Phone}}}
-	note := &crm.Entity{ID: entityNote, Name: "note", Label: "Note", Plural: "Notes", Home: crm.HomeRoot, Parent: "account", Owned: true, Title: []string{"text"}, Fields: []*crm.Field{
-		{ID: noteText, Name: "text", Label: "Text", Kind: crm.Text},
-		{ID: noteAccount, Name: "account", Label: "Account", Kind: crm.Link, Target: "account", Required: true}}}
+	account := &crm.Entity{ID: entityAccount, Name: "account", Label: "Account", Plural: "Accounts",
+		Home: crm.HomeRoot, Title: []string{"name"}, Fields: []*crm.Field{
+			{ID: accountName, Name: "name", Label: "Name", Kind: crm.Text, Required: true},
+			{ID: accountTerritory, Name: "territory", Label: "Territory", Kind: crm.Text},
+			{ID: accountPhone, Name: "phone", Label: "Phone", Kind: crm.Phone}}}
+	note := &crm.Entity{ID: entityNote, Name: "note", Label: "Note", Plural: "Notes",
+		Home: crm.HomeRoot, Parent: "account", Owned: true, Title: []string{"text"}, Fields: []*crm.Field{
+			{ID: noteText, Name: "text", Label: "Text", Kind: crm.Text},
+			{ID: noteAccount, Name: "account", Label: "Account", Kind: crm.Link, Target: "account", Required: true}}}
 	var out []crm.Request
 	for _, e := range []*crm.Entity{account, note} {
 		out = append(out, crm.Request{Actor: "cluster", Intent: "entity.define", Ops: crm.MetadataOps(e)})
@@ -400,14 +402,33 @@ func (r *testCluster) branch(site, city string) *branch {
 	if err != nil {
 		r.t.Fatal(err)
 	}
-	b := &branch{r: r, host: r.net.Host(city, site), cert: cert, nextSeq: 1, base: map[store.RecordKey]*crm.Record{}, fullTerritories: map[crm.TerritoryID]bool{}, digests: map[crm.TerritoryID][16]byte{}}
+	b := &branch{
+		r:               r,
+		host:            r.net.Host(city, site),
+		cert:            cert,
+		nextSeq:         1,
+		base:            map[store.RecordKey]*crm.Record{},
+		fullTerritories: map[crm.TerritoryID]bool{},
+		digests:         map[crm.TerritoryID][16]byte{},
+	}
 	r.t.Cleanup(b.disconnect)
 	return b
 }
 
 func (b *branch) hello() *syncproto.Hello {
-	return &syncproto.Hello{ProtoMin: syncproto.MinVersion, ProtoMax: syncproto.MaxVersion, Cluster: "c1", Node: crm.NodeID(b.cert.Identity.Node), Incarnation: b.incarnation,
-		NextSeq: b.nextSeq, Chain: b.chain, Timeline: b.timeline, Cursor: b.cursor, Bootstrap: b.cursor == 0, Sent: time.Now().UnixMilli()}
+	return &syncproto.Hello{
+		ProtoMin:    syncproto.MinVersion,
+		ProtoMax:    syncproto.MaxVersion,
+		Cluster:     "c1",
+		Node:        crm.NodeID(b.cert.Identity.Node),
+		Incarnation: b.incarnation,
+		NextSeq:     b.nextSeq,
+		Chain:       b.chain,
+		Timeline:    b.timeline,
+		Cursor:      b.cursor,
+		Bootstrap:   b.cursor == 0,
+		Sent:        time.Now().UnixMilli(),
+	}
 }
 
 // dial opens a connection, sends h and returns the response.
@@ -574,7 +595,16 @@ func (b *branch) put(it syncproto.Item) {
 func (b *branch) mutation(ops ...crm.Op) []byte { return b.mutationOf("clerk", ops...) }
 
 func (b *branch) mutationOf(actor string, ops ...crm.Op) []byte {
-	m := &crm.Mutation{Node: crm.NodeID(b.cert.Identity.Node), Incarnation: b.incarnation, Seq: b.nextSeq, Prev: b.chain, HLC: crm.NewHLC(time.Now().UnixMilli()), Actor: actor, Intent: "test", Ops: ops}
+	m := &crm.Mutation{
+		Node:        crm.NodeID(b.cert.Identity.Node),
+		Incarnation: b.incarnation,
+		Seq:         b.nextSeq,
+		Prev:        b.chain,
+		HLC:         crm.NewHLC(time.Now().UnixMilli()),
+		Actor:       actor,
+		Intent:      "test",
+		Ops:         ops,
+	}
 	raw := crm.AppendMutation(nil, m)
 	b.nextSeq++
 	b.chain = crm.Chain(b.chain, raw)

@@ -73,7 +73,12 @@ type streamHooks struct {
 // only Raft connections.
 func newStream(cfg raftNodeConfig, lis net.Listener, c *streamHooks) *stream {
 	if c == nil {
-		c = &streamHooks{timeline: func() (uint64, bool) { return 0, true }, isAbandoned: func(uint64) bool { return false }, authorizePeer: func(crm.NodeID) error { return nil }, verifyPeer: func(string, crm.NodeID) error { return nil }}
+		c = &streamHooks{
+			timeline:      func() (uint64, bool) { return 0, true },
+			isAbandoned:   func(uint64) bool { return false },
+			authorizePeer: func(crm.NodeID) error { return nil },
+			verifyPeer:    func(string, crm.NodeID) error { return nil },
+		}
 	}
 	s := &stream{addr: cfg.Address, lis: lis, dial: cfg.Dial, serverTLS: cfg.ServerTLS, clientTLS: cfg.ClientTLS, logger: cfg.Logger, streamHooks: c,
 		resumable: peer.Server{Pooled: true}, accepted: make(chan net.Conn), conns: map[*trackedConn]struct{}{}}
@@ -348,7 +353,9 @@ func (s *stream) readPreamble(c *trackedConn) (purpose byte, err error) {
 	ours, empty := s.streamHooks.timeline()
 	timelinesDiffer := ours != theirs && !empty && purpose != connSeed
 	if timelinesDiffer && (purpose != connAskRemoved || !s.streamHooks.isAbandoned(theirs)) {
-		return 0, fmt.Errorf("the other master is on timeline %d and this one is on %d (0 means never restored); stop the master whose timeline was abandoned by a restore", theirs, ours)
+		return 0, fmt.Errorf("the other master is on timeline %d and this one is on %d (0 means never restored); "+
+			"stop the master whose timeline was abandoned by a restore",
+			theirs, ours)
 	}
 	return purpose, nil
 }

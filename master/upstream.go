@@ -28,7 +28,9 @@ func (l leaderHandler) Handshake(ctx context.Context, h *syncproto.Hello) (syncp
 	case lock <- struct{}{}:
 		defer func() { <-lock }()
 	case <-ctx.Done():
-		return nil, &crm.Error{Code: crm.CodeUnavailable, Op: "handshake", Item: fmt.Sprintf("node %d", h.Node), Message: "another handshake from this node is still in progress; nothing was changed", Err: ctx.Err()}
+		const message = "another handshake from this node is still in progress; nothing was changed"
+		item := fmt.Sprintf("node %d", h.Node)
+		return nil, &crm.Error{Code: crm.CodeUnavailable, Op: "handshake", Item: item, Message: message, Err: ctx.Err()}
 	}
 	if err := l.m.raftNode.awaitReadIndex(ctx); err != nil {
 		return nil, err
@@ -241,7 +243,8 @@ func (ls *links) to(n crm.NodeID) *syncserver.Link {
 	defer ls.mu.Unlock()
 	link := ls.byNode[n]
 	if link == nil {
-		link = &syncserver.Link{Name: string(serverID(n)), Logger: ls.m.log, Dial: func(ctx context.Context) (*syncproto.Conn, error) { return ls.m.dialMaster(ctx, n) }}
+		dial := func(ctx context.Context) (*syncproto.Conn, error) { return ls.m.dialMaster(ctx, n) }
+		link = &syncserver.Link{Name: string(serverID(n)), Logger: ls.m.log, Dial: dial}
 		ls.byNode[n] = link
 		if ls.closed {
 			link.Close()

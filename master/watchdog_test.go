@@ -39,7 +39,14 @@ func TestWatchdog_EndsAProcessWhoseDiskStalls(t *testing.T) {
 			return len(fatal)
 		}
 		disk := stuckDisk{raftlog.MemoryStore{InmemStore: raft.NewInmemStore()}, make(chan struct{})}
-		log := &guardedLog{Store: disk, watch: w, cfg: raftNodeConfig{}.withDefaults(), applied: func() position { return position{} }, isLeader: func() bool { return false }, fatal: w.fatal}
+		log := &guardedLog{
+			Store:    disk,
+			watch:    w,
+			cfg:      raftNodeConfig{}.withDefaults(),
+			applied:  func() position { return position{} },
+			isLeader: func() bool { return false },
+			fatal:    w.fatal,
+		}
 		var writing sync.WaitGroup
 		writing.Go(func() {
 			if err := log.StoreLog(&raft.Log{Index: 1, Type: raft.LogNoop}); err != nil {

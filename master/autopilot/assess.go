@@ -35,14 +35,28 @@ func Assess(ctx context.Context, r pilot.Raft, p api.AutopilotPolicy, contacts m
 		return api.AutopilotState{}, fmt.Errorf("assess the masters: %w", err)
 	}
 	leader := contacts[state.Leader]
-	s := api.AutopilotState{Healthy: state.Healthy, FailureTolerance: state.FailureTolerance, Leader: leader.Node, ContactLimit: api.Duration(in.contactLimit()), Policy: p}
+	s := api.AutopilotState{
+		Healthy:          state.Healthy,
+		FailureTolerance: state.FailureTolerance,
+		Leader:           leader.Node,
+		ContactLimit:     api.Duration(in.contactLimit()),
+		Policy:           p,
+	}
 	for id, c := range contacts {
 		serverState, ok := state.Servers[id]
 		if !ok {
 			continue
 		}
-		server := api.AutopilotServer{Node: c.Node, Site: c.Site, Voter: serverState.HasVotingRights(), Healthy: serverState.Health.Healthy, Reachable: c.Reachable,
-			LastContact: api.Duration(c.LastContact), RoundTrip: api.Duration(c.RoundTrip), Trailing: leader.Index - min(leader.Index, c.Index)}
+		server := api.AutopilotServer{
+			Node:        c.Node,
+			Site:        c.Site,
+			Voter:       serverState.HasVotingRights(),
+			Healthy:     serverState.Health.Healthy,
+			Reachable:   c.Reachable,
+			LastContact: api.Duration(c.LastContact),
+			RoundTrip:   api.Duration(c.RoundTrip),
+			Trailing:    leader.Index - min(leader.Index, c.Index),
+		}
 		switch {
 		case server.Healthy:
 		case !c.Reachable:
