@@ -137,8 +137,14 @@ func (r *Replica) ownNode() (self serving.NodeInfo, err error) {
 }
 
 func (r *Replica) commitAnnouncement(ctx context.Context, self serving.NodeInfo, f crm.FieldID, v crm.Value) error {
-	receipt, err := r.Commit(ctx, crm.Request{Actor: "cluster", Intent: "node.announce", Ops: []crm.Op{{Kind: crm.OpPatch, Entity: crm.EntityNode, Record: self.Record,
-		BaseVersion: self.RecordVersion, Cells: []crm.Input{{Field: f, Value: v}}}}})
+	op := crm.Op{
+		Kind:        crm.OpPatch,
+		Entity:      crm.EntityNode,
+		Record:      self.Record,
+		BaseVersion: self.RecordVersion,
+		Cells:       []crm.Input{{Field: f, Value: v}},
+	}
+	receipt, err := r.Commit(ctx, crm.Request{Actor: "cluster", Intent: "node.announce", Ops: []crm.Op{op}})
 	if err != nil {
 		return err
 	}

@@ -41,11 +41,13 @@ func TestStatus_CountsPendingAnnouncements(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		m := newScriptedMaster(t)
 		for n := range replicaNode { // the masters number the nodes in order
-			m.edit(create(crm.EntityNode, fmt.Sprint("node ", n+1), text(crm.NodeSite, lisbon), crm.Input{Field: crm.NodeRole, Value: crm.ChoiceValue("replica")}))
+			role := crm.Input{Field: crm.NodeRole, Value: crm.ChoiceValue("replica")}
+			m.edit(create(crm.EntityNode, fmt.Sprint("node ", n+1), text(crm.NodeSite, lisbon), role))
 		}
 		b := start(t, m, t.TempDir())
 		b.stop()
-		if err := b.commitAnnouncement(t.Context(), serving.NodeInfo{Record: id(fmt.Sprint("node ", replicaNode))}, crm.NodeSyncAddr, crm.TextValue("lisbon:7400")); err != nil {
+		self := serving.NodeInfo{Record: id(fmt.Sprint("node ", replicaNode))}
+		if err := b.commitAnnouncement(t.Context(), self, crm.NodeSyncAddr, crm.TextValue("lisbon:7400")); err != nil {
 			t.Fatal(err)
 		}
 		b.commit(account("first"))

@@ -157,7 +157,8 @@ func TestBarrier_JournalCommitFails(t *testing.T) {
 func TestBarrier_BatchOnFullDisk(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		m := newScriptedMaster(t)
-		m.edit(account("one", text(accTerritory, "north"), text(accDescription, "old")), account("two", text(accTerritory, "north"), text(accDescription, "old")))
+		inNorth, oldDescription := text(accTerritory, "north"), text(accDescription, "old")
+		m.edit(account("one", inNorth, oldDescription), account("two", inNorth, oldDescription))
 		var full atomic.Bool
 		b := start(t, m, t.TempDir(), diskFullFor("journal.db", &full))
 		m.set(func() { m.busyReplies = 1 << 20 })

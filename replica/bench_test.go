@@ -22,7 +22,12 @@ func benchReplica(b *testing.B, sync bool) *Replica {
 	b.Helper()
 	m := newScriptedMaster(b)
 	m.edit(account("acme", text(accTerritory, "north")))
-	r, err := Open(Config{Dir: b.TempDir(), ID: ID{Cluster: "acme", Site: lisbon, Node: replicaNode}, Dial: m.dial, Masters: func() []string { return []string{"master:1"} }})
+	r, err := Open(Config{
+		Dir:     b.TempDir(),
+		ID:      ID{Cluster: "acme", Site: lisbon, Node: replicaNode},
+		Dial:    m.dial,
+		Masters: func() []string { return []string{"master:1"} },
+	})
 	if err != nil {
 		b.Fatal(err)
 	}

@@ -91,7 +91,22 @@ func (c *change) applySteps() error {
 		return badBatch("revision range (%d, %d] does not continue from cursor %d", c.batch.From, c.batch.To, p.rev)
 	}
 	c.hasEarlierParts = p.hasStaged()
-	for _, step := range []func(position) error{c.collectPostForkRecords, c.saveCopies, c.dropFullTerritories, c.dropBuckets, c.applyItems, c.trimTombstones, c.dropRevoked, c.checkMergeSurvivors, c.saveDownstream, c.savePosition, c.verifyDigests, c.resolveRepairs, c.saveLosses} {
+	steps := []func(position) error{
+		c.collectPostForkRecords,
+		c.saveCopies,
+		c.dropFullTerritories,
+		c.dropBuckets,
+		c.applyItems,
+		c.trimTombstones,
+		c.dropRevoked,
+		c.checkMergeSurvivors,
+		c.saveDownstream,
+		c.savePosition,
+		c.verifyDigests,
+		c.resolveRepairs,
+		c.saveLosses,
+	}
+	for _, step := range steps {
 		if err := step(p); err != nil {
 			return err
 		}

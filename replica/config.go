@@ -29,9 +29,11 @@ type Config struct {
 	Dir string // holds journal.db and base.db; must exist
 	ID  ID
 
-	TLS     *tls.Config                                              // client TLS configuration; nil disables TLS, for tests
-	Dial    func(ctx context.Context, addr string) (net.Conn, error) // opens a transport to host:port
-	Masters func() []string                                          // host:port of the masters to try, nearest first; addresses learned from a master are tried after these
+	TLS  *tls.Config                                              // client TLS configuration; nil disables TLS, for tests
+	Dial func(ctx context.Context, addr string) (net.Conn, error) // opens a transport to host:port
+	// Masters returns the host:port of the masters to try, nearest first. Addresses learned from a master are tried
+	// after these.
+	Masters func() []string
 
 	Protocol uint16 // newest protocol version to offer; default syncproto.MaxVersion, which only tests exceed
 

@@ -212,7 +212,8 @@ func (r *Replica) VerifyUpstream(id auth.Identity, addr string) error {
 		return nil
 	})
 	if err == nil && !trusted {
-		err = &crm.Error{Code: crm.CodeForbidden, Op: "connect", Item: addr, Message: fmt.Sprintf("peer %s is neither a master nor a relay that is allowed to serve this node", id)}
+		message := fmt.Sprintf("peer %s is neither a master nor a relay that is allowed to serve this node", id)
+		err = &crm.Error{Code: crm.CodeForbidden, Op: "connect", Item: addr, Message: message}
 	}
 	return err
 }

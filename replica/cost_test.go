@@ -13,10 +13,13 @@ import (
 
 // logCall returns a request that creates a typical activity for the account.
 func logCall(account string) crm.Request {
-	return crm.Request{Actor: "bea", Intent: "activity.create", Ops: []crm.Op{{Kind: crm.OpCreate, Entity: catalog.Activity, Record: crm.NewRecordID(time.Now(), rand.Reader), Cells: []crm.Input{
+	record := crm.NewRecordID(time.Now(), rand.Reader)
+	op := crm.Op{Kind: crm.OpCreate, Entity: catalog.Activity, Record: record, Cells: []crm.Input{
 		{Field: 18, Value: crm.ChoiceValue("call")}, text(19, "quarterly renewal pricing question"),
 		text(20, "customer asked for renewal pricing and a delivery date, follow up on site visit next week, legal review still waiting"),
-		{Field: 21, Value: crm.InstantMillis(1_769_853_600_000)}, {Field: 22, Value: crm.LinkValue(id(account))}}}}}
+		{Field: 21, Value: crm.InstantMillis(1_769_853_600_000)}, {Field: 22, Value: crm.LinkValue(id(account))},
+	}}
+	return crm.Request{Actor: "bea", Intent: "activity.create", Ops: []crm.Op{op}}
 }
 
 // BenchmarkCommitActivity measures the CPU time of a typical edit, including checkpoints.
@@ -66,7 +69,8 @@ func TestCost_OfAnEdit(t *testing.T) {
 	last := commits[len(commits)-1]
 	t.Logf("%d syncs, %d log bytes, %.0f allocations", syncs, last.LogBytes, allocs)
 	if syncs != 100 || len(commits) != 100 || last.Pages != 0 || last.LogBytes > 3000 || allocs > 450 {
-		t.Errorf("100 edits took %d syncs and %d commits, each with %d pages, %d log bytes and %.0f allocations", syncs, len(commits), last.Pages, last.LogBytes, allocs)
+		t.Errorf("100 edits took %d syncs and %d commits, each with %d pages, %d log bytes and %.0f allocations",
+			syncs, len(commits), last.Pages, last.LogBytes, allocs)
 	}
 }
 

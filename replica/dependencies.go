@@ -32,7 +32,12 @@ type trackingView struct {
 }
 
 func newTrackingView(rd *store.Reader) *trackingView {
-	return &trackingView{Reader: rd, records: map[store.RecordKey]*crm.Record{}, ownedRecords: map[store.RecordKey]*crm.Record{}, deps: map[store.RecordKey]bool{}}
+	return &trackingView{
+		Reader:       rd,
+		records:      map[store.RecordKey]*crm.Record{},
+		ownedRecords: map[store.RecordKey]*crm.Record{},
+		deps:         map[store.RecordKey]bool{},
+	}
 }
 
 // reset clears the view for the next decision.

@@ -47,7 +47,8 @@ func (r *Replica) handleDivergence(d *divergence) error {
 	}
 	r.cfg.Metrics.resync.WithLabelValues(reason).Inc()
 	r.disconnectDownstream("this relay's base differs from the masters'")
-	r.cfg.Logger.Error("ALARM: the base differs from the masters; fetching the differing records again", "territories", newTerritories, "cause", d.cause, "cursor", r.position().rev)
+	r.cfg.Logger.Error("ALARM: the base differs from the masters; fetching the differing records again",
+		"territories", newTerritories, "cause", d.cause, "cursor", r.position().rev)
 	return nil
 }
 
@@ -65,8 +66,13 @@ func (r *Replica) handleFailedRepair(d *divergence) error {
 		}
 		return list
 	})
-	e := &crm.Error{Code: CodeDiverged, Op: "repair", Item: fmt.Sprintf("territories %v", d.territories()), Err: d,
-		Message: fmt.Sprintf("the refetched records still do not match the digests of master %s, so they were discarded and this node stays at revision %d; run `tradepost node check` at that master, whose data may be wrong; if it finds nothing, stop this node, move its base.db away and restart it", addr, r.position().rev)}
+	item := fmt.Sprintf("territories %v", d.territories())
+	message := fmt.Sprintf("the refetched records still do not match the digests of master %s, "+
+		"so they were discarded and this node stays at revision %d; "+
+		"run `tradepost node check` at that master, whose data may be wrong; "+
+		"if it finds nothing, stop this node, move its base.db away and restart it",
+		addr, r.position().rev)
+	e := &crm.Error{Code: CodeDiverged, Op: "repair", Item: item, Message: message, Err: d}
 	if !alreadyReported {
 		r.cfg.Metrics.repairFailures.Inc()
 		r.cfg.Logger.Error("ALARM: repair failed", "territories", d.territories(), "master", addr, "cause", d.cause, "advice", e.Message)
@@ -150,7 +156,8 @@ func (r *Replica) reportDiscardedCorruptRecords(db string, list []store.RecordKe
 	}
 	r.cfg.Metrics.corruption.WithLabelValues(db).Add(float64(len(list)))
 	r.updateLink(func(l *link) { l.discardedCorruptRecords += len(list) })
-	r.cfg.Logger.Error("ALARM: damaged records were replaced or dropped", "file", db, "records", len(list), "first", list[0], "cause", cause, "advice", "check the disk")
+	r.cfg.Logger.Error("ALARM: damaged records were replaced or dropped",
+		"file", db, "records", len(list), "first", list[0], "cause", cause, "advice", "check the disk")
 }
 
 // markBaseCorrupt marks the base as corrupt when the corruption is not confined to one territory. Only a
@@ -164,7 +171,9 @@ func (r *Replica) markBaseCorrupt(cause string) {
 		return
 	}
 	r.cfg.Metrics.resync.WithLabelValues("corrupt").Inc()
-	r.cfg.Logger.Error("ALARM: base.db is corrupt; it will be fetched again once a master is reachable, and local edits are safe in the journal", "cause", cause, "file", r.base.Path())
+	r.cfg.Logger.Error("ALARM: base.db is corrupt; "+
+		"it will be fetched again once a master is reachable, and local edits are safe in the journal",
+		"cause", cause, "file", r.base.Path())
 	r.stateChanged.fire()
 	notify(r.repairNeeded)
 }
@@ -187,8 +196,10 @@ func (r *Replica) markJournalCorrupt(cause string) {
 	if alreadyMarked {
 		return
 	}
-	r.cfg.Logger.Error("ALARM: the journal is damaged; this node no longer accepts edits", "cause", cause, "file", r.journal.Path(),
-		"advice", "copy the data directory; readable entries are recovered automatically; if recovery does not finish, restore the journal from a backup or rejoin the node on another disk")
+	const advice = "copy the data directory; readable entries are recovered automatically; " +
+		"if recovery does not finish, restore the journal from a backup or rejoin the node on another disk"
+	r.cfg.Logger.Error("ALARM: the journal is damaged; this node no longer accepts edits",
+		"cause", cause, "file", r.journal.Path(), "advice", advice)
 	r.stateChanged.fire()
 	notify(r.compactionNeeded)
 }
@@ -213,7 +224,9 @@ func (r *Replica) journalErr() error {
 		return nil
 	}
 	return &crm.Error{Code: crm.CodeCorrupt, Op: "save", Item: r.journal.Path(),
-		Message: "this node does not accept edits because its journal is damaged (" + r.journalCorruptionCause + "); reads still work and readable edits are still pushed; restore the journal from a backup or rejoin the node on another disk"}
+		Message: "this node does not accept edits because its journal is damaged (" + r.journalCorruptionCause + "); " +
+			"reads still work and readable edits are still pushed; " +
+			"restore the journal from a backup or rejoin the node on another disk"}
 }
 
 // resetBase replaces the base with an empty one, which forces a bootstrap.

@@ -50,7 +50,9 @@ func TestStage_StoresMoveOutsSeparately(t *testing.T) {
 		t.Fatalf("got staged items %+v, want %+v", got, want)
 	}
 	for i := range got {
-		if string(got[i].Body) != string(want[i].Body) || got[i].Kind != want[i].Kind || got[i].Partial != want[i].Partial || got[i].Rev != want[i].Rev || got[i].Territory != want[i].Territory || got[i].ID != id {
+		g, w := got[i], want[i]
+		sameContent := string(g.Body) == string(w.Body) && g.Kind == w.Kind && g.Partial == w.Partial
+		if !sameContent || g.Rev != w.Rev || g.Territory != w.Territory || g.ID != id {
 			t.Errorf("item %d is %+v, want %+v", i, got[i], want[i])
 		}
 	}
@@ -63,7 +65,10 @@ func TestDownstream_BecameRelayBypassesCache(t *testing.T) {
 	putNode := func(rev crm.Rev, sync string) func(*store.Tx) error {
 		return func(tx *store.Tx) error {
 			stamp := crm.Stamp{Rev: rev}
-			cells := []crm.Cell{{Field: crm.NodeNumber, Value: crm.IntegerValue(int64(replicaNode)), Stamp: stamp}, {Field: crm.NodeSyncAddr, Value: crm.TextValue(sync), Stamp: stamp}}
+			cells := []crm.Cell{
+				{Field: crm.NodeNumber, Value: crm.IntegerValue(int64(replicaNode)), Stamp: stamp},
+				{Field: crm.NodeSyncAddr, Value: crm.TextValue(sync), Stamp: stamp},
+			}
 			slices.SortFunc(cells, func(a, b crm.Cell) int { return cmp.Compare(a.Field, b.Field) })
 			return tx.Put(&crm.Record{Entity: crm.EntityNode, ID: crm.RecordID{1, 15: 1}, Territory: crm.Shared, Entered: 2, Stamp: stamp, Cells: cells})
 		}

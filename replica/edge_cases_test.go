@@ -76,7 +76,8 @@ func TestPull_BoundsAPartInBytes(t *testing.T) {
 		p := &pull{r: b.Replica}
 		peakBytes := 0
 		for i := range 64 {
-			it := syncproto.Item{Kind: syncproto.ItemRecord, Entity: catalog.Account, ID: crm.RecordID{15: byte(i)}, Body: bytes.Repeat([]byte{1}, syncproto.MaxBody)}
+			body := bytes.Repeat([]byte{1}, syncproto.MaxBody)
+			it := syncproto.Item{Kind: syncproto.ItemRecord, Entity: catalog.Account, ID: crm.RecordID{15: byte(i)}, Body: body}
 			err := p.handleBatch(&syncproto.Batch{Timeline: at.timeline, From: at.rev, To: at.rev + 100,
 				Upto: syncproto.EndOfRev(at.rev + crm.Rev(i)), Items: []syncproto.Item{it}})
 			b.want(err, nil)

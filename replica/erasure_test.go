@@ -22,7 +22,9 @@ func eraseContacts(m *scriptedMaster, name string, contacts ...string) (acknowle
 	for _, c := range contacts {
 		subjectRefs = append(subjectRefs, "contact:"+id(c).String())
 	}
-	m.edit(create(crm.EntityErasure, name, crm.Input{Field: crm.ErasureRecords, Value: crm.ChoicesValue(subjectRefs...)}, crm.Input{Field: crm.ErasureRequestedAt, Value: crm.InstantMillis(1)}))
+	subjects := crm.Input{Field: crm.ErasureRecords, Value: crm.ChoicesValue(subjectRefs...)}
+	requestedAt := crm.Input{Field: crm.ErasureRequestedAt, Value: crm.InstantMillis(1)}
+	m.edit(create(crm.EntityErasure, name, subjects, requestedAt))
 	return func() (done bool) {
 		m.view(func(tx *store.Tx) {
 			rec, err := tx.Record(crm.EntityErasure, id(name))
@@ -38,7 +40,8 @@ func TestErasure_RemovesAllPersonalData(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		m := newScriptedMaster(t)
 		for i := range int(replicaNode) {
-			m.edit(create(crm.EntityNode, fmt.Sprint("node ", i), text(crm.NodeSite, lisbon), crm.Input{Field: crm.NodeRole, Value: crm.ChoiceValue("replica")}))
+			role := crm.Input{Field: crm.NodeRole, Value: crm.ChoiceValue("replica")}
+			m.edit(create(crm.EntityNode, fmt.Sprint("node ", i), text(crm.NodeSite, lisbon), role))
 		}
 		m.edit(account("acme", text(accTerritory, "north")))
 		m.edit(create(catalog.Contact, "anna", text(contactLast, "CANARY-maiden"), crm.Input{Field: 18, Value: crm.LinkValue(id("acme"))}))
@@ -80,7 +83,8 @@ func TestErasure_AcknowledgedWithoutHoldingRecord(t *testing.T) {
 		m := newScriptedMaster(t)
 		before := eraseContacts(m, "before", "nobody")
 		for i := range int(replicaNode) {
-			m.edit(create(crm.EntityNode, fmt.Sprint("node ", i), text(crm.NodeSite, lisbon), crm.Input{Field: crm.NodeRole, Value: crm.ChoiceValue("replica")}))
+			role := crm.Input{Field: crm.NodeRole, Value: crm.ChoiceValue("replica")}
+			m.edit(create(crm.EntityNode, fmt.Sprint("node ", i), text(crm.NodeSite, lisbon), role))
 		}
 		purged := false // whether data outside the records, such as keys, was purged
 		start(t, m, t.TempDir(), func(c *Config) { c.Purge = func(context.Context) error { purged = true; return nil } })

@@ -182,8 +182,9 @@ func (r *Replica) compareHistory(j *store.JournalTx, id *store.Identity, h *sync
 		r.forkSeq = w.LastSeq
 		return nil, errRetryHandshake
 	}
-	return nil, &crm.Error{Code: crm.CodeFrozen, Op: "connect", Item: fmt.Sprintf("node %d", id.Node),
-		Message: fmt.Sprintf("edit %d on this disk differs from the masters' edit with that number because the disk was rolled back or copied; an admin must choose which history to keep", w.LastSeq)}
+	message := fmt.Sprintf("edit %d on this disk differs from the masters' edit with that number "+
+		"because the disk was rolled back or copied; an admin must choose which history to keep", w.LastSeq)
+	return nil, &crm.Error{Code: crm.CodeFrozen, Op: "connect", Item: fmt.Sprintf("node %d", id.Node), Message: message}
 }
 
 // chainAt returns the chain hash after the local mutation seq, and whether it is known.

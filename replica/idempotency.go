@@ -43,7 +43,8 @@ func (r *Replica) awaitDurable(ctx context.Context) error {
 	if errors.Is(err, errNothingToWrite) {
 		return nil
 	}
-	return &crm.Error{Code: crm.CodeUnsynced, Op: "replay edit", Message: "the disk has not confirmed the first attempt; retry with the same idempotency key", Err: err}
+	const message = "the disk has not confirmed the first attempt; retry with the same idempotency key"
+	return &crm.Error{Code: crm.CodeUnsynced, Op: "replay edit", Message: message, Err: err}
 }
 
 // checkIdempotencyKey refuses a request whose idempotency key was already used by an earlier edit.

@@ -8,7 +8,9 @@ import (
 )
 
 func (b *branch) commitKeyed(name string) error {
-	_, err := b.Commit(b.t.Context(), crm.Request{Actor: "bea", Intent: "test", Ops: []crm.Op{account(name, text(accTerritory, "north"))}, Key: &crm.RequestKey{ID: crm.KeyID{1}}})
+	ops := []crm.Op{account(name, text(accTerritory, "north"))}
+	key := &crm.RequestKey{ID: crm.KeyID{1}}
+	_, err := b.Commit(b.t.Context(), crm.Request{Actor: "bea", Intent: "test", Ops: ops, Key: key})
 	return err
 }
 

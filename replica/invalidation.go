@@ -43,7 +43,13 @@ type invalidation struct {
 }
 
 func newInvalidation(j *store.JournalTx) *invalidation {
-	return &invalidation{j: j, invalid: map[crm.Seq]bool{}, recordsToDrop: map[store.RecordKey]bool{}, firstChange: map[store.RecordKey]crm.Seq{}, firstRead: map[store.RecordKey]crm.Seq{}}
+	return &invalidation{
+		j:             j,
+		invalid:       map[crm.Seq]bool{},
+		recordsToDrop: map[store.RecordKey]bool{},
+		firstChange:   map[store.RecordKey]crm.Seq{},
+		firstRead:     map[store.RecordKey]crm.Seq{},
+	}
 }
 
 // followInitialKeys invalidates the mutations affected by changes that did not come from pending

@@ -177,8 +177,18 @@ func (f modelFiles) open(t *testing.T, rt rapid.TB) *model {
 		t.Fatal(err)
 	}
 	x := &model{TB: rt, dir: dir, now: time.Now()}
-	x.m = &scriptedMaster{tb: t, db: db, timeline: 1, masterNode: 1, seq: f.seq, clockCorrection: 300, states: map[crm.NodeID]*store.NodeState{replicaNode: {Node: replicaNode}},
-		site: map[crm.NodeID]string{replicaNode: lisbon}, changed: make(chan struct{}), now: x.tick}
+	x.m = &scriptedMaster{
+		tb:              t,
+		db:              db,
+		timeline:        1,
+		masterNode:      1,
+		seq:             f.seq,
+		clockCorrection: 300,
+		states:          map[crm.NodeID]*store.NodeState{replicaNode: {Node: replicaNode}},
+		site:            map[crm.NodeID]string{replicaNode: lisbon},
+		changed:         make(chan struct{}),
+		now:             x.tick,
+	}
 	x.feed = &scriptedFeed{m: x.m, node: replicaNode, cursor: f.head, sentRev: f.head, started: true}
 	x.reopen()
 	return x
@@ -384,11 +394,26 @@ func (x *model) crash(t *rapid.T) {
 }
 
 // The names of the model's records.
-var modelNames = []string{"account 0", "account 1", "account 2", "contact 0", "contact 1", "contact 2", "order 0", "order 1", "order 2", "line 0", "line 1", "line 2", "opportunity 0", "opportunity 1"}
+var modelNames = []string{
+	"account 0", "account 1", "account 2", "contact 0", "contact 1", "contact 2",
+	"order 0", "order 1", "order 2", "line 0", "line 1", "line 2", "opportunity 0", "opportunity 1",
+}
 
 var (
-	modelEntity      = map[string]crm.EntityID{"account": catalog.Account, "contact": catalog.Contact, "order": catalog.Order, "line": catalog.OrderLine, "opportunity": catalog.Opportunity}
-	modelTextField   = map[crm.EntityID]crm.FieldID{catalog.Account: accDescription, catalog.Contact: 37, catalog.Order: 31, catalog.OrderLine: 24, catalog.Opportunity: 31}
+	modelEntity = map[string]crm.EntityID{
+		"account":     catalog.Account,
+		"contact":     catalog.Contact,
+		"order":       catalog.Order,
+		"line":        catalog.OrderLine,
+		"opportunity": catalog.Opportunity,
+	}
+	modelTextField = map[crm.EntityID]crm.FieldID{
+		catalog.Account:     accDescription,
+		catalog.Contact:     37,
+		catalog.Order:       31,
+		catalog.OrderLine:   24,
+		catalog.Opportunity: 31,
+	}
 	modelParentField = map[crm.EntityID]crm.FieldID{catalog.Contact: 18, catalog.Order: 19, catalog.Opportunity: 19}
 )
 
@@ -412,7 +437,10 @@ func makeOp(name, inAccount, inOrder string, cells ...crm.Input) crm.Op {
 	case catalog.Opportunity:
 		return create(e, name, append(cells, text(18, name), crm.Input{Field: 19, Value: crm.LinkValue(id(inAccount))})...)
 	default:
-		return create(e, name, append(cells, crm.Input{Field: 18, Value: crm.LinkValue(id(inOrder))}, crm.Input{Field: 21, Value: crm.DecimalValue(1, 0, "")}, crm.Input{Field: 22, Value: crm.DecimalValue(5, 0, "EUR")})...)
+		order := crm.Input{Field: 18, Value: crm.LinkValue(id(inOrder))}
+		quantity := crm.Input{Field: 21, Value: crm.DecimalValue(1, 0, "")}
+		price := crm.Input{Field: 22, Value: crm.DecimalValue(5, 0, "EUR")}
+		return create(e, name, append(cells, order, quantity, price)...)
 	}
 }
 
@@ -433,7 +461,10 @@ func (x *model) op(t *rapid.T, name string) crm.Op {
 	value := crm.Input{Field: modelTextField[e], Value: crm.TextValue(fmt.Sprint("text ", index.Draw(t, "text")))}
 	key := crm.Input{Field: modelUniqueField, Value: crm.TextValue(fmt.Sprint("key ", index.Draw(t, "key")))}
 	op := crm.Op{Kind: crm.OpPatch, Entity: e, Record: id(name)}
-	switch rapid.SampledFrom([]string{"create", "text", "text", "key", "move", "territory", "delete", "restore", "status", "points", "amount", "merge"}).Draw(t, "op") {
+	opNames := []string{
+		"create", "text", "text", "key", "move", "territory", "delete", "restore", "status", "points", "amount", "merge",
+	}
+	switch rapid.SampledFrom(opNames).Draw(t, "op") {
 	case "create":
 		cells := []crm.Input{value}
 		if rapid.Bool().Draw(t, "keyed") {
@@ -494,7 +525,8 @@ func (x *model) guards(t *rapid.T) []crm.Guard {
 		return nil
 	}
 	name := rapid.SampledFrom(modelNames).Draw(t, "guard")
-	g := crm.Guard{Entity: entityOf(name), Record: id(name), Kind: rapid.SampledFrom([]crm.GuardKind{crm.GuardExists, crm.GuardAbsent, crm.GuardEquals, crm.GuardAtMost}).Draw(t, "condition")}
+	kinds := []crm.GuardKind{crm.GuardExists, crm.GuardAbsent, crm.GuardEquals, crm.GuardAtMost}
+	g := crm.Guard{Entity: entityOf(name), Record: id(name), Kind: rapid.SampledFrom(kinds).Draw(t, "condition")}
 	switch g.Kind {
 	case crm.GuardEquals:
 		g.Field, g.Value = modelTextField[g.Entity], crm.TextValue(fmt.Sprint("text ", rapid.IntRange(0, 2).Draw(t, "equals")))
@@ -530,9 +562,13 @@ func TestMemberships(t *testing.T) {
 		{"deleted", original, rec("acme", "acme", "k", true), allSubjects},
 		{"restored", rec("acme", "acme", "k", true), original, allSubjects},
 		{"unchanged", original, original, nil},
-		{"moved", original, rec("globex", "globex", "k", false), []crm.RecordID{underRootID(id("acme")), underRootID(id("globex")), childrenID(id("acme")), childrenID(id("globex"))}},
+		{"moved", original, rec("globex", "globex", "k", false), []crm.RecordID{
+			underRootID(id("acme")), underRootID(id("globex")), childrenID(id("acme")), childrenID(id("globex")),
+		}},
 		{"unique value changed", original, rec("acme", "acme", "l", false), []crm.RecordID{key("k"), key("l")}},
-		{"moved while deleted", rec("acme", "acme", "k", true), rec("globex", "globex", "k", true), []crm.RecordID{childrenID(id("acme")), childrenID(id("globex"))}},
+		{"moved while deleted", rec("acme", "acme", "k", true), rec("globex", "globex", "k", true), []crm.RecordID{
+			childrenID(id("acme")), childrenID(id("globex")),
+		}},
 	} {
 		if got := affectedSubjects(contact, c.old, c.now); !slices.Equal(got, c.want) {
 			t.Errorf("%s: %v, want %v", c.name, got, c.want)

@@ -60,7 +60,8 @@ func TestIssuer_OldOrEmptyDiskReusesNoNumber(t *testing.T) {
 					dir = copyFiles(t, b.dir)
 				}
 				b.want(b.issueOrder("deleted"), "ORD-LISBON-000002")
-				b.commit(crm.Op{Kind: crm.OpDelete, Entity: catalog.Order, Record: id("deleted"), BaseVersion: crm.Version{Timeline: 1, Node: replicaNode, Seq: b.Status().Seq}})
+				issuedVersion := crm.Version{Timeline: 1, Node: replicaNode, Seq: b.Status().Seq}
+				b.commit(crm.Op{Kind: crm.OpDelete, Entity: catalog.Order, Record: id("deleted"), BaseVersion: issuedVersion})
 				synctest.Wait()
 				m.disconnect()
 				b.want(b.issueOrder("unsynced"), "ORD-LISBON-000003")

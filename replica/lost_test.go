@@ -22,7 +22,8 @@ func TestLoss_UsesCLIRecordID(t *testing.T) {
 	m := newScriptedMaster(t)
 	m.view(func(tx *store.Tx) {
 		stamp := crm.Stamp{Rev: 9, Node: 1, Actor: "ana"}
-		old := &crm.Record{Entity: catalog.Account, ID: crm.RecordID{1, 15: 2}, Stamp: stamp, Cells: []crm.Cell{{Field: accName, Value: crm.TextValue("Fjord"), Stamp: stamp}}}
+		cells := []crm.Cell{{Field: accName, Value: crm.TextValue("Fjord"), Stamp: stamp}}
+		old := &crm.Record{Entity: catalog.Account, ID: crm.RecordID{1, 15: 2}, Stamp: stamp, Cells: cells}
 		l := &lossReport{Fork: 5}
 		l.recordLoss(tx.Schema(), old, nil, func(crm.Stamp) bool { return false })
 		if len(l.Losses) != 1 {

@@ -64,16 +64,24 @@ func newScriptedMaster(tb testing.TB) *scriptedMaster {
 		tb.Fatal(err)
 	}
 	tb.Cleanup(func() { _ = db.Close() })
-	m := &scriptedMaster{tb: tb, db: db, timeline: 1, masterNode: 1, states: map[crm.NodeID]*store.NodeState{}, site: map[crm.NodeID]string{replicaNode: lisbon},
-		changed: make(chan struct{}), now: time.Now}
+	m := &scriptedMaster{
+		tb:         tb,
+		db:         db,
+		timeline:   1,
+		masterNode: 1,
+		states:     map[crm.NodeID]*store.NodeState{},
+		site:       map[crm.NodeID]string{replicaNode: lisbon},
+		changed:    make(chan struct{}),
+		now:        time.Now,
+	}
 	if err := db.Update(func(tx *store.Tx) error { return tx.SetTimeline(m.timeline) }); err != nil {
 		tb.Fatal(err)
 	}
 	for _, req := range append(catalog.Requests("setup"), catalog.PipelineRequest("setup")) {
 		m.edit(req.Ops...)
 	}
-	m.edit(create(crm.EntityTerritory, "territory north", crm.Input{Field: crm.TerritoryCode, Value: crm.TextValue("north")}, crm.Input{Field: crm.TerritoryName, Value: crm.TextValue("North")}))
-	m.edit(create(crm.EntityTerritory, "territory south", crm.Input{Field: crm.TerritoryCode, Value: crm.TextValue("south")}, crm.Input{Field: crm.TerritoryName, Value: crm.TextValue("South")}))
+	m.edit(create(crm.EntityTerritory, "territory north", text(crm.TerritoryCode, "north"), text(crm.TerritoryName, "North")))
+	m.edit(create(crm.EntityTerritory, "territory south", text(crm.TerritoryCode, "south"), text(crm.TerritoryName, "South")))
 	m.edit(create(crm.EntitySite, "site lisbon", crm.Input{Field: crm.SiteName, Value: crm.TextValue(lisbon)},
 		crm.Input{Field: crm.SiteTerritories, Value: crm.ChoicesValue("north", "south")}, crm.Input{Field: crm.SiteHome, Value: crm.TextValue("north")}))
 	return m
@@ -304,8 +312,20 @@ func (m *scriptedMaster) welcome(h *syncproto.Hello) *syncproto.Welcome {
 		s.Incarnation++
 	}
 	now := m.now().UnixMilli()
-	w := &syncproto.Welcome{Proto: syncproto.MaxVersion, Timeline: m.timeline, Incarnation: s.Incarnation, LastSeq: s.LastSeq, LastHash: s.LastHash, Head: m.head(),
-		BackupRev: m.backupRev, HelloSent: h.Sent, Received: now, Sent: now, IsLeader: true, Masters: []string{"master:1"}}
+	w := &syncproto.Welcome{
+		Proto:       syncproto.MaxVersion,
+		Timeline:    m.timeline,
+		Incarnation: s.Incarnation,
+		LastSeq:     s.LastSeq,
+		LastHash:    s.LastHash,
+		Head:        m.head(),
+		BackupRev:   m.backupRev,
+		HelloSent:   h.Sent,
+		Received:    now,
+		Sent:        now,
+		IsLeader:    true,
+		Masters:     []string{"master:1"},
+	}
 	var l crm.Lineage
 	m.view(func(tx *store.Tx) { l, _ = tx.Lineage() })
 	for _, f := range l.Forks {

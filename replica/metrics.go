@@ -53,13 +53,15 @@ type Metrics struct {
 // already has collectors with these names.
 func NewMetrics(reg prometheus.Registerer) *Metrics {
 	m := &Metrics{
-		outboxDepth:         meter.Gauge("outbox_depth", "Number of pending mutations."),
-		outboxBytes:         meter.Gauge("outbox_bytes", "Size of the pending mutations in bytes."),
-		outboxAge:           meter.Gauge("outbox_oldest_age_seconds", "Age of the oldest pending mutation."),
-		pushedEdits:         meter.Counter("outbox_shipped_total", "Mutations that a master has appended to its log."),
-		rejectedEdits:       meter.Counters("outbox_rejected_total", "Mutations a master rejected.", "reason"),
-		pushTime:            meter.Histograms("outbox_ship_duration_seconds", "Time from the local acknowledgment to the master's log, by whether the node stayed online in between.", "wan"),
-		lagSeconds:          meter.Gauge("replication_lag_seconds", "Time since the base was last known to be up to date; +Inf if it has not been since this process started."),
+		outboxDepth:   meter.Gauge("outbox_depth", "Number of pending mutations."),
+		outboxBytes:   meter.Gauge("outbox_bytes", "Size of the pending mutations in bytes."),
+		outboxAge:     meter.Gauge("outbox_oldest_age_seconds", "Age of the oldest pending mutation."),
+		pushedEdits:   meter.Counter("outbox_shipped_total", "Mutations that a master has appended to its log."),
+		rejectedEdits: meter.Counters("outbox_rejected_total", "Mutations a master rejected.", "reason"),
+		pushTime: meter.Histograms("outbox_ship_duration_seconds",
+			"Time from the local acknowledgment to the master's log, by whether the node stayed online in between.", "wan"),
+		lagSeconds: meter.Gauge("replication_lag_seconds",
+			"Time since the base was last known to be up to date; +Inf if it has not been since this process started."),
 		lagRevisions:        meter.Gauge("replication_lag_entries", "Revisions between the cursor and the master's head."),
 		appliedRev:          meter.Gauge("replication_applied_index", "Last applied revision (the cursor)."),
 		sessionBytes:        meter.Counters("replication_bytes_total", "Compressed bytes of sessions, without TLS.", "dir"),
@@ -83,15 +85,21 @@ func NewMetrics(reg prometheus.Registerer) *Metrics {
 		repairedRecords:     meter.Counter("state_repaired_records_total", "Records that repairs changed, added or removed."),
 		repairFailures:      meter.Counter("state_repair_failures_total", "Times that a territory still differed from the masters' after repairs."),
 		corruption:          meter.InitSeries(meter.Counters("store_damage_total", "Corruption found by scrubs, reads and writes.", "db"), dbLabels...),
-		failedSyncs:         meter.InitSeries(meter.Counters("store_sync_failures_total", "Writes that are visible in a file but whose fsync failed.", "db"), dbLabels...),
-		unsynced:            meter.Gauges("store_sync_failed", "1 while a file rejects writes because an earlier fsync failed.", "db"),
-		clockOffset:         meter.Gauge("clock_offset_seconds", "How far the master's clock is ahead of this node's, as last measured."),
-		switchingTimeline:   meter.Gauge("replication_timeline_switch", "1 while the base is switching to a restored timeline and reads still return the old one."),
-		blocked:             meter.Gauges("replication_blocked", "1 while the masters reject this node until an operator acts, by reason.", "reason"),
+		failedSyncs: meter.InitSeries(
+			meter.Counters("store_sync_failures_total", "Writes that are visible in a file but whose fsync failed.", "db"),
+			dbLabels...),
+		unsynced:    meter.Gauges("store_sync_failed", "1 while a file rejects writes because an earlier fsync failed.", "db"),
+		clockOffset: meter.Gauge("clock_offset_seconds", "How far the master's clock is ahead of this node's, as last measured."),
+		switchingTimeline: meter.Gauge("replication_timeline_switch",
+			"1 while the base is switching to a restored timeline and reads still return the old one."),
+		blocked: meter.Gauges("replication_blocked", "1 while the masters reject this node until an operator acts, by reason.", "reason"),
 
-		upstreamRTT:      meter.Gauges("upstream_rtt_seconds", "Smoothed round-trip time to each upstream candidate; NaN if the last probe failed.", "address"),
-		upstreamUsed:     meter.Gauges("upstream_in_use", "1 for the current upstream, 0 for the other candidates.", "address"),
-		upstreamChanges:  meter.InitSeries(meter.Counters("upstream_changes_total", "Sessions that ended, by reason: another node was nearer, or the session was lost.", "reason"), "nearer", "lost"),
+		upstreamRTT:  meter.Gauges("upstream_rtt_seconds", "Smoothed round-trip time to each upstream candidate; NaN if the last probe failed.", "address"),
+		upstreamUsed: meter.Gauges("upstream_in_use", "1 for the current upstream, 0 for the other candidates.", "address"),
+		upstreamChanges: meter.InitSeries(
+			meter.Counters("upstream_changes_total",
+				"Sessions that ended, by reason: another node was nearer, or the session was lost.", "reason"),
+			"nearer", "lost"),
 		relaySessions:    meter.Gauge("relay_sessions", "Nodes that this relay serves."),
 		relayUnavailable: meter.Gauge("relay_unavailable", "1 if this relay cannot serve: it has no data, no upstream, or a base under repair."),
 		relayBytes:       meter.Counters("relay_bytes_total", "Compressed bytes of the sessions that this relay serves, without TLS.", "peer_site", "dir"),
@@ -108,10 +116,13 @@ func NewMetrics(reg prometheus.Registerer) *Metrics {
 	rtt := meter.Histograms("wan_rtt_seconds", "Round-trip times to other sites.", "peer_site", "proto")
 	m.rttBySite, m.mastersRTT = rtt, rtt.WithLabelValues("masters", "sync")
 	m.scrape = meter.NewScrape(rtt, m.outboxDepth, m.outboxBytes, m.outboxAge, m.pushedEdits, m.rejectedEdits, m.pushTime, m.lagSeconds, m.lagRevisions,
-		m.appliedRev, m.sessionBytes, m.resync, m.rejectedFrames, m.ackTime, m.visibilityDelay, m.digestMismatches, m.lostEdits, m.verifiedRev, m.commitTime, m.batchSize, m.clockOffset,
-		m.divergedTerritories, m.divergedAge, m.divergedSeconds, m.repairedTerritories, m.repairedBuckets, m.repairedRecords, m.repairFailures, m.corruption, m.failedSyncs, m.unsynced,
-		m.upstreamRTT, m.upstreamUsed, m.upstreamChanges, m.relaySessions, m.relayUnavailable, m.relayBytes, m.relayItems, m.relayHandshakes, m.switchingTimeline, m.blocked,
-		m.fsyncTime, m.timeline, m.protocol)
+		m.appliedRev, m.sessionBytes, m.resync, m.rejectedFrames, m.ackTime, m.visibilityDelay,
+		m.digestMismatches, m.lostEdits, m.verifiedRev, m.commitTime, m.batchSize, m.clockOffset,
+		m.divergedTerritories, m.divergedAge, m.divergedSeconds,
+		m.repairedTerritories, m.repairedBuckets, m.repairedRecords, m.repairFailures,
+		m.corruption, m.failedSyncs, m.unsynced, m.upstreamRTT, m.upstreamUsed, m.upstreamChanges,
+		m.relaySessions, m.relayUnavailable, m.relayBytes, m.relayItems, m.relayHandshakes,
+		m.switchingTimeline, m.blocked, m.fsyncTime, m.timeline, m.protocol)
 	if reg != nil {
 		reg.MustRegister(m.scrape)
 	}

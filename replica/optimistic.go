@@ -15,7 +15,9 @@ import (
 //
 // The keys in changed are in the order of appendChangeKeys: each record, followed by its subjects.
 // matchCache holds the results of matchesOverlay since the base changed.
-func (f *rebaser) invalidatedKeys(confirmed [][]store.RecordKey, changed []store.RecordKey, matchCache map[store.RecordKey]bool) (out []store.RecordKey, err error) {
+func (f *rebaser) invalidatedKeys(
+	confirmed [][]store.RecordKey, changed []store.RecordKey, matchCache map[store.RecordKey]bool,
+) (out []store.RecordKey, err error) {
 	timestampEntities := rule.TimestampDependencies(f.view.Schema())
 	matchesOverlay := func(k store.RecordKey) bool {
 		matches, ok := matchCache[k]

@@ -55,7 +55,8 @@ func (r *Replica) Await(ctx context.Context, seq crm.Seq) (crm.Outcome, error) {
 		select {
 		case <-stateChanged:
 		case <-ctx.Done():
-			return o, &crm.Error{Code: crm.CodeTimeout, Op: "wait for the commit", Message: "the edit is saved locally, but the masters have not committed it yet", Err: ctx.Err()}
+			const message = "the edit is saved locally, but the masters have not committed it yet"
+			return o, &crm.Error{Code: crm.CodeTimeout, Op: "wait for the commit", Message: message, Err: ctx.Err()}
 		}
 	}
 }

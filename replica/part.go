@@ -65,7 +65,8 @@ func (c *change) stageItems() error {
 	for it := range latestItems(c.items) {
 		var err error
 		k := store.RecordKey{Entity: it.Entity, ID: it.ID}
-		if c.batch.From == 0 && it.Kind == syncproto.ItemRecord && !it.Partial && it.Territory == 0 && loader.Accepts(k, it.Body) && !c.tx.HasStaged(stagedKey(it)) {
+		bootstrapRecord := c.batch.From == 0 && it.Kind == syncproto.ItemRecord && !it.Partial
+		if bootstrapRecord && it.Territory == 0 && loader.Accepts(k, it.Body) && !c.tx.HasStaged(stagedKey(it)) {
 			err = loader.Add(k, it.Body)
 		} else {
 			err = stageItem(c.tx, it)

@@ -134,7 +134,10 @@ func TestBootstrap_KeepsTheLatestStateOfEachRecord(t *testing.T) {
 		edit(crm.OpPatch, "bulk 4", text(accName, "after the load"))
 		b.want(p.handleBatch(edit(crm.OpDelete, "bulk 5")), nil)
 		b.want(b.Ready(), nil)
-		for name, want := range map[string]string{"bulk 0": "second", "bulk 1": "-", "bulk 2": "bulk 2", "bulk 3": "-", "bulk 4": "after the load", "bulk 5": "-"} {
+		wantNames := map[string]string{
+			"bulk 0": "second", "bulk 1": "-", "bulk 2": "bulk 2", "bulk 3": "-", "bulk 4": "after the load", "bulk 5": "-",
+		}
+		for name, want := range wantNames {
 			b.want(b.field(name, accName), want)
 		}
 		b.wantSameAs(m)

@@ -71,7 +71,8 @@ func (p *pull) accept(b *syncproto.Batch) error {
 	if b.To < pos.targetRev {
 		// This upstream is behind the one that sent the staged parts. Resuming could miss changes between their
 		// two revisions.
-		return &crm.Error{Code: crm.CodeStale, Op: "resume catch-up", Message: fmt.Sprintf("the upstream is at revision %d, behind the staged revision %d", b.To, pos.targetRev)}
+		message := fmt.Sprintf("the upstream is at revision %d, behind the staged revision %d", b.To, pos.targetRev)
+		return &crm.Error{Code: crm.CodeStale, Op: "resume catch-up", Message: message}
 	}
 	if err := p.r.checkResumable(b); err != nil {
 		return err

@@ -115,7 +115,8 @@ func (s *scenario) patch() {
 	case 1:
 		op = crm.Op{Kind: crm.OpDelete, Entity: catalog.Account, Record: id(name), BaseVersion: seen}
 	case 2:
-		op = crm.Op{Kind: crm.OpSetAdd, Entity: catalog.Account, Record: id(name), BaseVersion: seen, Cells: []crm.Input{{Field: accTags, Value: crm.ChoicesValue(strconv.Itoa(s.rnd.IntN(5)))}}}
+		tags := []crm.Input{{Field: accTags, Value: crm.ChoicesValue(strconv.Itoa(s.rnd.IntN(5)))}}
+		op = crm.Op{Kind: crm.OpSetAdd, Entity: catalog.Account, Record: id(name), BaseVersion: seen, Cells: tags}
 	}
 	if _, err := s.b.Commit(s.t.Context(), crm.Request{Actor: "bea", Ops: []crm.Op{op}}); err != nil {
 		s.wantCode(err, crm.CodeDeleted, crm.CodeTerritory)

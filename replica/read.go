@@ -81,7 +81,8 @@ func (r *Replica) awaitConsistency(ctx context.Context, consistency crm.Consiste
 	case crm.Leader:
 		err = r.awaitLeader(ctx)
 	default:
-		return &crm.Error{Code: crm.CodeInvalid, Op: "read", Item: string(consistency.Level), Message: "unknown consistency level; use local, session, bounded or leader"}
+		const message = "unknown consistency level; use local, session, bounded or leader"
+		return &crm.Error{Code: crm.CodeInvalid, Op: "read", Item: string(consistency.Level), Message: message}
 	}
 	if errors.Is(err, context.DeadlineExceeded) {
 		return staleError(string(consistency.Level)+": not reached in time", err)

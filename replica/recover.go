@@ -106,8 +106,12 @@ func (r *Replica) reconcile() error {
 		p, err = readPosition(tx)
 		return err
 	})
-	if err != nil || p.rev == served.rev && p.decidedSeq == served.decidedSeq && p.isSwitching() == served.isSwitching() && !r.isOverlayStale() && !r.barrier.isJournalBehind() {
+	if err != nil {
 		return err
+	}
+	samePosition := p.rev == served.rev && p.decidedSeq == served.decidedSeq && p.isSwitching() == served.isSwitching()
+	if samePosition && !r.isOverlayStale() && !r.barrier.isJournalBehind() {
+		return nil
 	}
 	_, err = r.rebase(nil)
 	if err := r.tolerateCorruption(err); err != nil {
@@ -158,8 +162,10 @@ func (r *Replica) loadIdentity(j *store.JournalTx, p position) (store.Identity, 
 		id = store.Identity{Cluster: r.cfg.ID.Cluster, Site: r.cfg.ID.Site, Node: r.cfg.ID.Node, NextSeq: 1}
 	}
 	if id.Cluster != r.cfg.ID.Cluster || id.Node != r.cfg.ID.Node {
-		return id, &crm.Error{Code: crm.CodeFormat, Op: "read journal", Item: r.journal.Path(),
-			Message: fmt.Sprintf("the journal belongs to node %d of cluster %q, not to node %d of %q; use this node's data directory", id.Node, id.Cluster, r.cfg.ID.Node, r.cfg.ID.Cluster)}
+		message := fmt.Sprintf("the journal belongs to node %d of cluster %q, not to node %d of %q; "+
+			"use this node's data directory",
+			id.Node, id.Cluster, r.cfg.ID.Node, r.cfg.ID.Cluster)
+		return id, &crm.Error{Code: crm.CodeFormat, Op: "read journal", Item: r.journal.Path(), Message: message}
 	}
 	id.Site = r.cfg.ID.Site
 	if id.NextSeq <= p.decidedSeq {

@@ -78,11 +78,26 @@ func (r *Replica) openRelay() (err error) {
 		return fmt.Errorf("listen for replicas at %s: %w", l.cfg.Address, err)
 	}
 	l.server = serving.New(serving.Config{
-		Cluster: r.cfg.ID.Cluster, DB: r.base, Protocol: r.cfg.Protocol, Relay: r.cfg.ID.Node, PartSize: l.cfg.PartSize, Upstream: forwarder{l}, Ready: l.ready, HeadAge: l.headAge,
-		Head: func() crm.Rev { return r.position().rev }, Changed: r.stateChanged.wait,
-		Leader: func() (crm.NodeID, bool) { return 0, false }, LeaderChanged: l.linkChanged.wait, KeyFingerprint: l.cfg.KeyFingerprint,
-		OnReadWaiting: l.forwardReadWaiting,
-		OnProgress:    l.recordProgress, OnCorruption: func(err error) { _ = r.handleCorruption(err) }, Now: r.cfg.Now, Jitter: r.randomDelay, Logger: r.cfg.Logger, Observe: r.cfg.Metrics.relayObserver(),
+		Cluster:        r.cfg.ID.Cluster,
+		DB:             r.base,
+		Protocol:       r.cfg.Protocol,
+		Relay:          r.cfg.ID.Node,
+		PartSize:       l.cfg.PartSize,
+		Upstream:       forwarder{l},
+		Ready:          l.ready,
+		HeadAge:        l.headAge,
+		Head:           func() crm.Rev { return r.position().rev },
+		Changed:        r.stateChanged.wait,
+		Leader:         func() (crm.NodeID, bool) { return 0, false },
+		LeaderChanged:  l.linkChanged.wait,
+		KeyFingerprint: l.cfg.KeyFingerprint,
+		OnReadWaiting:  l.forwardReadWaiting,
+		OnProgress:     l.recordProgress,
+		OnCorruption:   func(err error) { _ = r.handleCorruption(err) },
+		Now:            r.cfg.Now,
+		Jitter:         r.randomDelay,
+		Logger:         r.cfg.Logger,
+		Observe:        r.cfg.Metrics.relayObserver(),
 	})
 	r.relay = l
 	return nil

@@ -39,4 +39,5 @@ func (r *Replica) isRemoved() bool {
 }
 
 var errRemoved = &crm.Error{Code: crm.CodeRemoved, Op: "serve",
-	Message: "this node was removed from the cluster and does not accept edits; unsent edits remain in its outbox; rejoin it with a new join token and a new data directory"}
+	Message: "this node was removed from the cluster and does not accept edits; unsent edits remain in its outbox; " +
+		"rejoin it with a new join token and a new data directory"}

@@ -231,7 +231,9 @@ func (s seqMapper) remap(m *crm.Mutation, prev crm.ChainHash) {
 
 // publishRenumbering logs a renumbering and records the mapping for callers that wait on an old Seq.
 func (r *Replica) publishRenumbering(n *renumbering) {
-	r.cfg.Logger.Error("this disk was rolled back: its new edits were renumbered", "local_seq", n.oldLastSeq, "masters_seq", n.mastersLastSeq, "renumbered", len(n.newSeqs), "assumed_sent", n.alreadySent)
+	r.cfg.Logger.Error("this disk was rolled back: its new edits were renumbered",
+		"local_seq", n.oldLastSeq, "masters_seq", n.mastersLastSeq,
+		"renumbered", len(n.newSeqs), "assumed_sent", n.alreadySent)
 	r.cfg.Metrics.resync.WithLabelValues("rollback").Inc()
 	r.mu.Lock()
 	defer r.mu.Unlock()

@@ -213,7 +213,9 @@ func (r *Replica) reportRepaired(c *change) error {
 		r.cfg.Metrics.repairedBuckets.Add(float64(n))
 		r.cfg.Metrics.repairedRecords.Add(float64(records))
 		r.cfg.Metrics.divergedSeconds.Add(took.Seconds())
-		r.cfg.Logger.Warn("territory repaired", "territory", repair.territory, "buckets", n, "records", records, "full_resend", slices.Contains(c.fullTerritories, repair.territory), "duration", took, "rev", c.batch.To)
+		fullResend := slices.Contains(c.fullTerritories, repair.territory)
+		r.cfg.Logger.Warn("territory repaired", "territory", repair.territory, "buckets", n, "records", records,
+			"full_resend", fullResend, "duration", took, "rev", c.batch.To)
 	}
 	return r.loadPendingRepairs()
 }

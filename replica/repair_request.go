@@ -46,7 +46,8 @@ func (q repairTracker) resume(staged syncproto.Checkpoint) repairTracker {
 func (p *pull) nextRepair() (*syncproto.Repair, error) {
 	pos, q := p.r.position(), &p.repairs
 	if cause := p.r.baseCorruption(); cause != "" && pos.rev > 0 {
-		return nil, &crm.Error{Code: crm.CodeCorrupt, Op: "continue", Item: p.r.base.Path(), Message: "base.db is corrupt (" + cause + ") and will be fetched again"}
+		message := "base.db is corrupt (" + cause + ") and will be fetched again"
+		return nil, &crm.Error{Code: crm.CodeCorrupt, Op: "continue", Item: p.r.base.Path(), Message: message}
 	}
 	wants := q.bucketsToRequest(p.r.currentRepairs())
 	if len(wants) == 0 || pos.rev == 0 || pos.isSwitching() || maps.Equal(wants, q.requested) {
@@ -55,7 +56,8 @@ func (p *pull) nextRepair() (*syncproto.Repair, error) {
 	p.discardPart()
 	if len(wants) > syncproto.MaxTerritoryRepairs {
 		p.r.cfg.Logger.Error("ALARM: the base differs from the masters in too many territories; fetching it again", "territories", len(wants))
-		return nil, errors.Join(&divergence{buckets: wants, cause: "too many territories differ to repair them individually; fetching the base again"}, p.r.resetBase())
+		const cause = "too many territories differ to repair them individually; fetching the base again"
+		return nil, errors.Join(&divergence{buckets: wants, cause: cause}, p.r.resetBase())
 	}
 	if err := p.r.discardStaged(); err != nil {
 		return nil, err

@@ -98,8 +98,16 @@ func Open(c Config) (*Replica, error) {
 		return nil, fmt.Errorf("open replica: %w", err)
 	}
 	c = c.withDefaults()
-	r := &Replica{cfg: c, clock: &syncproto.Clock{Now: c.Now}, commits: newCommitQueue(),
-		sendNeeded: make(chan struct{}, 1), probeNow: make(chan []string, 1), repairNeeded: make(chan struct{}, 1), compactionNeeded: make(chan struct{}, 1), renumberedSeqs: map[crm.Seq]crm.Seq{}}
+	r := &Replica{
+		cfg:              c,
+		clock:            &syncproto.Clock{Now: c.Now},
+		commits:          newCommitQueue(),
+		sendNeeded:       make(chan struct{}, 1),
+		probeNow:         make(chan []string, 1),
+		repairNeeded:     make(chan struct{}, 1),
+		compactionNeeded: make(chan struct{}, 1),
+		renumberedSeqs:   map[crm.Seq]crm.Seq{},
+	}
 	if err := r.open(); err != nil {
 		return nil, fmt.Errorf("open replica: %w", err)
 	}
@@ -139,7 +147,8 @@ func (r *Replica) checkJournalExists() error {
 		return nil
 	}
 	return &crm.Error{Code: crm.CodeCorrupt, Op: "open", Item: journal,
-		Message: "base.db exists but the journal is missing; restore the journal, which may hold unsent edits; if it is permanently lost, move base.db away and restart"}
+		Message: "base.db exists but the journal is missing; restore the journal, which may hold unsent edits; " +
+			"if it is permanently lost, move base.db away and restart"}
 }
 
 func (r *Replica) openFiles() (err error) {

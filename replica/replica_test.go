@@ -337,7 +337,8 @@ func TestCommit_RefusesWhatTheMasterWould(t *testing.T) {
 		order := create(catalog.Order, "order", crm.Input{Field: 19, Value: crm.LinkValue(id("acme"))},
 			crm.Input{Field: 21, Value: crm.ChoiceValue("shipped")}, crm.Input{Field: 22, Value: crm.DateDays(20_000)})
 		b.commit(order)
-		move := crm.Op{Kind: crm.OpTransition, Entity: catalog.Order, Record: id("order"), BaseVersion: crm.Version{Timeline: 1, Node: replicaNode, Seq: before + 1},
+		orderVersion := crm.Version{Timeline: 1, Node: replicaNode, Seq: before + 1}
+		move := crm.Op{Kind: crm.OpTransition, Entity: catalog.Order, Record: id("order"), BaseVersion: orderVersion,
 			Cells: []crm.Input{{Field: 21, Value: crm.ChoiceValue("shipped")}, {Field: 21, Value: crm.ChoiceValue("draft")}}}
 		b.wantRefused(crm.CodeTransition, move)
 		b.wantConsistent()
@@ -368,7 +369,8 @@ func TestSeries_GaplessAfterRefusals(t *testing.T) {
 }
 
 func orderOp(name, account string, cells ...crm.Input) crm.Op {
-	return create(catalog.Order, name, append([]crm.Input{{Field: 19, Value: crm.LinkValue(id(account))}, {Field: 22, Value: crm.DateDays(20_000)}}, cells...)...)
+	accountAndDate := []crm.Input{{Field: 19, Value: crm.LinkValue(id(account))}, {Field: 22, Value: crm.DateDays(20_000)}}
+	return create(catalog.Order, name, append(accountAndDate, cells...)...)
 }
 
 func TestCommit_GroupsShareOneTransaction(t *testing.T) {
@@ -458,7 +460,9 @@ func TestCommit_DiskFullAcknowledgesNothing(t *testing.T) {
 		}
 		last := b.Status().Seq
 		for i := range 2000 {
-			_, err = b.Commit(t.Context(), crm.Request{Actor: "bea", Ops: []crm.Op{account("full "+strconv.Itoa(i), text(accTerritory, "north"), text(accDescription, strings.Repeat("x", 30_000)))}})
+			longDescription := text(accDescription, strings.Repeat("x", 30_000))
+			op := account("full "+strconv.Itoa(i), text(accTerritory, "north"), longDescription)
+			_, err = b.Commit(t.Context(), crm.Request{Actor: "bea", Ops: []crm.Op{op}})
 			if err != nil {
 				break
 			}
@@ -765,7 +769,13 @@ func TestBootstrap_StagesPartialCatalog(t *testing.T) {
 		}()
 		createAccounts(m, 50)
 		def := strings.Replace(e.Value(crm.MetaDefinition).Str(), `"label":"Name"`, `"label":"Company"`, 1)
-		m.edit(crm.Op{Kind: crm.OpPatch, Entity: crm.EntityField, Record: e.ID, BaseVersion: crm.Version{Rev: m.head()}, Cells: []crm.Input{text(crm.MetaDefinition, def)}})
+		m.edit(crm.Op{
+			Kind:        crm.OpPatch,
+			Entity:      crm.EntityField,
+			Record:      e.ID,
+			BaseVersion: crm.Version{Rev: m.head()},
+			Cells:       []crm.Input{text(crm.MetaDefinition, def)},
+		})
 		m.partItems = 15
 		b := open(t, m, t.TempDir())
 		b.cfg.PartItems = 15
@@ -921,7 +931,9 @@ func TestPurge_LostGrantLeavesNoByte(t *testing.T) {
 					t.Error(err)
 					return
 				}
-				receipts = append(receipts, rec.Value(crm.PurgeRev).Int(), rec.Value(crm.PurgeCount).Int(), rec.Value(crm.PurgeRemaining).Int(), rec.Value(crm.PurgeNode).Int())
+				for _, f := range []crm.FieldID{crm.PurgeRev, crm.PurgeCount, crm.PurgeRemaining, crm.PurgeNode} {
+					receipts = append(receipts, rec.Value(f).Int())
+				}
 				b.want(rec.Value(crm.PurgeTerritory).Str(), "south")
 			}
 		})

@@ -232,7 +232,9 @@ func (l *Loss) fillFrom(e *crm.Entity, rec *crm.Record, seq crm.Seq) {
 func (s *salvager) report() {
 	log := s.r.cfg.Logger
 	for _, edit := range s.abandoned {
-		log.Error("ALARM: an edit is damaged; unless a master already has it, it will be rejected with code redacted and must be entered again", "edit", edit.seq, "changes", edit.changes)
+		log.Error("ALARM: an edit is damaged; "+
+			"unless a master already has it, it will be rejected with code redacted and must be entered again",
+			"edit", edit.seq, "changes", edit.changes)
 	}
 	if len(s.recovered)+len(s.dropped) > 0 {
 		log.Warn("journal entries were damaged", "recovered_edits", s.recovered, "dropped_decided_edits", s.dropped)

@@ -140,7 +140,9 @@ func TestSeen_OwnValueCopiedByAPendingMerge(t *testing.T) {
 				m.edit(account("acme", text(accTerritory, "north")), account("twin", text(accTerritory, "north")))
 				b := start(t, m, t.TempDir())
 				m.set(func() { m.holdFeed = c.oldPage })
-				b.commit(patch(catalog.Account, "twin", b.version("twin"), text(accDescription, "first")), patch(catalog.Account, "acme", b.version("acme"), c.survivor))
+				editTwin := patch(catalog.Account, "twin", b.version("twin"), text(accDescription, "first"))
+				editSurvivor := patch(catalog.Account, "acme", b.version("acme"), c.survivor)
+				b.commit(editTwin, editSurvivor)
 				page := b.version("acme")
 				if synctest.Wait(); c.backedUp {
 					m.set(func() { m.backupRev = m.head() })

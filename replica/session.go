@@ -46,9 +46,22 @@ type session struct {
 }
 
 func newSession(state *SessionState, conn *syncproto.Conn, transport net.Conn, addr string) *session {
-	return &session{r: state.r, state: state, conn: conn, transport: transport, addr: addr, readWaiting: make(chan struct{}, 1),
-		batches: make(chan *syncproto.Batch, 4), pushReplies: make(chan syncproto.Frame, 4*maxInFlightPushes), heartbeats: make(chan *syncproto.Heartbeat, 4),
-		asks: make(chan *syncproto.Ask, 64), repairs: make(chan *syncproto.Repair, 1), headNeeded: make(chan struct{}, 1), closeReason: make(chan error, 1), ended: make(chan struct{})}
+	return &session{
+		r:           state.r,
+		state:       state,
+		conn:        conn,
+		transport:   transport,
+		addr:        addr,
+		readWaiting: make(chan struct{}, 1),
+		batches:     make(chan *syncproto.Batch, 4),
+		pushReplies: make(chan syncproto.Frame, 4*maxInFlightPushes),
+		heartbeats:  make(chan *syncproto.Heartbeat, 4),
+		asks:        make(chan *syncproto.Ask, 64),
+		repairs:     make(chan *syncproto.Repair, 1),
+		headNeeded:  make(chan struct{}, 1),
+		closeReason: make(chan error, 1),
+		ended:       make(chan struct{}),
+	}
 }
 
 // run runs the session. After all its goroutines have ended, it returns the reason why the session ended.

@@ -39,7 +39,9 @@ func (r *Replica) StartSession(h *syncproto.Hello, f syncproto.Frame, sentAt tim
 		return nil, r.handleRefusal(f)
 	}
 	if w.Proto < h.ProtoMin || w.Proto > h.ProtoMax {
-		return nil, &crm.Error{Code: syncproto.CodeVersion, Op: "connect", Message: fmt.Sprintf("the master uses protocol version %d, but this node supports %d to %d", w.Proto, h.ProtoMin, h.ProtoMax)}
+		message := fmt.Sprintf("the master uses protocol version %d, but this node supports %d to %d",
+			w.Proto, h.ProtoMin, h.ProtoMax)
+		return nil, &crm.Error{Code: syncproto.CodeVersion, Op: "connect", Message: message}
 	}
 	if err := r.countRejectedFrame(validateWelcome(h, w)); err != nil {
 		return nil, err

@@ -35,8 +35,15 @@ type slicedRebase struct {
 }
 
 func (c *change) newSlicedRebase() *slicedRebase {
-	return &slicedRebase{size: max(1, c.r.cfg.SliceSize/stepsPerSlice), changed: c.changedKeys, decidedSeq: c.batch.DecidedSeq, rev: c.batch.To, reapplyAll: c.reapplyAll,
-		matches: map[store.RecordKey]bool{}, reapplied: map[crm.Seq]bool{}}
+	return &slicedRebase{
+		size:       max(1, c.r.cfg.SliceSize/stepsPerSlice),
+		changed:    c.changedKeys,
+		decidedSeq: c.batch.DecidedSeq,
+		rev:        c.batch.To,
+		reapplyAll: c.reapplyAll,
+		matches:    map[store.RecordKey]bool{},
+		reapplied:  map[crm.Seq]bool{},
+	}
 }
 
 // step runs the next step and reports whether it was the last. If its transaction does not commit, only a

@@ -142,7 +142,8 @@ func (r *Replica) checkResumable(b *syncproto.Batch) error {
 	if r.position().rev == 0 {
 		discard = r.resetBase
 	}
-	return errors.Join(&crm.Error{Code: crm.CodeStale, Op: "resume catch-up", Message: "the upstream does not know what changed since the interruption; restarting the catch-up"}, discard())
+	const message = "the upstream does not know what changed since the interruption; restarting the catch-up"
+	return errors.Join(&crm.Error{Code: crm.CodeStale, Op: "resume catch-up", Message: message}, discard())
 }
 
 // discardStaged discards the staged items of a catch-up that cannot be resumed.

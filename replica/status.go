@@ -54,10 +54,14 @@ type Status struct {
 	RepairedTerritories     int               `json:"repaired,omitempty"`         // territories repaired since Open
 	RepairedRecords         int               `json:"repaired_records,omitempty"` // records changed by those repairs
 	DiscardedCorruptRecords int               `json:"overwritten,omitempty"`      // corrupt records replaced or dropped without a repair since Open
-	AbandonedEdits          int               `json:"abandoned,omitempty"`        // corrupt local edits discarded since Open that no master had confirmed receiving
-	Corruption              string            `json:"damage,omitempty"`           // describes corruption of the journal or of the whole base; empty if there is none
-	StagedRev               crm.Rev           `json:"staged,omitempty"`           // revision that the current catch-up or bootstrap has reached
-	TargetRev               crm.Rev           `json:"target,omitempty"`           // revision at which that catch-up or bootstrap ends
+
+	// corrupt local edits discarded since Open that no master had confirmed receiving
+	AbandonedEdits int `json:"abandoned,omitempty"`
+	// describes corruption of the journal or of the whole base; empty if there is none
+	Corruption string `json:"damage,omitempty"`
+
+	StagedRev crm.Rev `json:"staged,omitempty"` // revision that the current catch-up or bootstrap has reached
+	TargetRev crm.Rev `json:"target,omitempty"` // revision at which that catch-up or bootstrap ends
 }
 
 // Status returns the current state of the node.
@@ -67,9 +71,34 @@ func (r *Replica) Status() Status {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	l, p := &r.link, r.pos
-	s := Status{Site: r.cfg.ID.Site, Node: r.cfg.ID.Node, Ready: ready, Connected: l.state != nil, Master: l.addr, Candidates: l.selector.Upstreams(), UpstreamChanges: l.upstreamSwitches, Relay: relay, RTT: l.rtt, ClockOffset: l.clockOffset,
-		Protocol: l.protocolVersion, Timeline: p.timeline, Cursor: p.rev, SwitchingTimeline: p.isSwitching(), Revision: max(l.head, p.rev), AsOf: l.asOf, Seq: p.lastSeq, CommittedSeq: p.decidedSeq,
-		VerifiedRev: l.verifiedRev, RepairedTerritories: l.repairedTerritories, RepairedRecords: l.repairedRecords, DiscardedCorruptRecords: l.discardedCorruptRecords, AbandonedEdits: l.abandonedEdits, Corruption: cmp.Or(r.journalCorruptionCause, r.baseCorruptionCause), StagedRev: p.stagedRev, TargetRev: p.targetRev}
+	s := Status{
+		Site:                    r.cfg.ID.Site,
+		Node:                    r.cfg.ID.Node,
+		Ready:                   ready,
+		Connected:               l.state != nil,
+		Master:                  l.addr,
+		Candidates:              l.selector.Upstreams(),
+		UpstreamChanges:         l.upstreamSwitches,
+		Relay:                   relay,
+		RTT:                     l.rtt,
+		ClockOffset:             l.clockOffset,
+		Protocol:                l.protocolVersion,
+		Timeline:                p.timeline,
+		Cursor:                  p.rev,
+		SwitchingTimeline:       p.isSwitching(),
+		Revision:                max(l.head, p.rev),
+		AsOf:                    l.asOf,
+		Seq:                     p.lastSeq,
+		CommittedSeq:            p.decidedSeq,
+		VerifiedRev:             l.verifiedRev,
+		RepairedTerritories:     l.repairedTerritories,
+		RepairedRecords:         l.repairedRecords,
+		DiscardedCorruptRecords: l.discardedCorruptRecords,
+		AbandonedEdits:          l.abandonedEdits,
+		Corruption:              cmp.Or(r.journalCorruptionCause, r.baseCorruptionCause),
+		StagedRev:               p.stagedRev,
+		TargetRev:               p.targetRev,
+	}
 	for _, repair := range r.pendingRepairs {
 		s.Diverged = append(s.Diverged, repair.territory)
 		s.DivergedBuckets += repair.buckets.Len()

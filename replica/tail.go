@@ -37,7 +37,12 @@ func advanceRetentionMarks(marks []retentionMark, now, retention int64, decided,
 		}
 		remaining = append(remaining, m)
 	}
-	if n := len(remaining); n == 0 && decided > 0 || n > 0 && remaining[n-1].seq < decided && now-remaining[n-1].decidedByMillis >= retention/maxRetentionMarks {
+	needsMark := decided > 0
+	if n := len(remaining); n > 0 {
+		last := remaining[n-1]
+		needsMark = last.seq < decided && now-last.decidedByMillis >= retention/maxRetentionMarks
+	}
+	if needsMark {
 		remaining = append(remaining, retentionMark{now, decided})
 	}
 	return remaining, expired

@@ -94,8 +94,9 @@ func (r *Replica) leaveTimeline(from uint64, next crm.Lineage) error {
 			abandoned = append(abandoned, binary.BigEndian.Uint64(b))
 		}
 		if slices.Contains(abandoned, next.Timeline) {
-			return &crm.Error{Code: CodeLeft, Op: "connect", Item: fmt.Sprint(next.Timeline),
-				Message: fmt.Sprintf("this master is on timeline %d, which this node left after a restore; stop the master and rejoin it to the restored cluster", next.Timeline)}
+			message := fmt.Sprintf("this master is on timeline %d, which this node left after a restore; "+
+				"stop the master and rejoin it to the restored cluster", next.Timeline)
+			return &crm.Error{Code: CodeLeft, Op: "connect", Item: fmt.Sprint(next.Timeline), Message: message}
 		}
 		for _, t := range append(ancestors(next), from) {
 			if t != 0 && !slices.Contains(abandoned, t) {
@@ -164,7 +165,8 @@ func (r *Replica) startTimelineSwitch(h *syncproto.Hello, w *syncproto.Welcome, 
 	if err != nil {
 		return err
 	}
-	log.Error("the masters were restored from a backup; fetching the differences and keeping local edits", "fork", common, "cursor", h.Cursor, "immediate", !p.isSwitching())
+	log.Error("the masters were restored from a backup; fetching the differences and keeping local edits",
+		"fork", common, "cursor", h.Cursor, "immediate", !p.isSwitching())
 	r.updateLink(func(l *link) { l.heads, l.head = nil, 0 })
 	r.updatePosition(func(q *position) { p.lastSeq = q.lastSeq; *q = p })
 	r.disconnectDownstream("this relay is switching to the restored masters' timeline")

@@ -21,7 +21,8 @@ func validateWelcome(h *syncproto.Hello, w *syncproto.Welcome) error {
 	case w.Timeline == h.Timeline && w.Head < h.Cursor:
 		return badWelcome("the master is at revision %d, behind this node's cursor %d", w.Head, h.Cursor)
 	case len(w.ChainHistory) > int(min(w.LastSeq, h.NextSeq-1, syncproto.MaxChainHistory)):
-		return badWelcome("the Welcome has too many chain hashes: %d, for %d edits at the masters and %d at this node", len(w.ChainHistory), w.LastSeq, h.NextSeq-1)
+		return badWelcome("the Welcome has too many chain hashes: %d, for %d edits at the masters and %d at this node",
+			len(w.ChainHistory), w.LastSeq, h.NextSeq-1)
 	case w.Incarnation == 0:
 		return badWelcome("the Welcome has no incarnation for this node")
 	}
