@@ -26,7 +26,9 @@ func (n *Node) loadAccessHistory(ctx context.Context) error {
 			n.log().Warn("failed to load access history from the audit log", "error", err)
 			break
 		}
-		if export := entry.Kind == app.KindExport; entry.Outcome == "" && (export || strings.Contains(entry.Route, " /")) { // count only successful exports and HTTP requests; edits have separate entries
+		// Count only successful exports and HTTP requests. Edits have separate entries.
+		export := entry.Kind == app.KindExport
+		if entry.Outcome == "" && (export || strings.Contains(entry.Route, " /")) {
 			history.Observe(anomaly.Access{Actor: entry.Actor, At: entry.Time, Export: export, Records: entry.Records})
 		}
 	}

@@ -31,7 +31,9 @@ import (
 )
 
 func (n *Node) appConfig() app.Config {
-	c := app.Config{Node: n.backend(), Self: n.id.Node, Site: n.id.Site, Master: n.master != nil, Validators: slices.Concat(records.Validators(), reports.Validators(), appfleet.Validators(), []app.Validator{webform.Validate}),
+	validators := slices.Concat(
+		records.Validators(), reports.Validators(), appfleet.Validators(), []app.Validator{webform.Validate})
+	c := app.Config{Node: n.backend(), Self: n.id.Node, Site: n.id.Site, Master: n.master != nil, Validators: validators,
 		Blobs: n.blobs, MaxFileBytes: int64(n.settings.FileMB) << 20, Hook: n.plugins.BeforeWrite, Keys: n.keys,
 		Audit: n.audit, Anomalies: n.anomalyDetector, Mail: n.mailConfig(), Logger: n.env.Logger, Now: n.env.Now,
 		Rand: n.env.Rand, Background: n.background, TempDir: n.settings.Dir}
@@ -51,12 +53,36 @@ func (n *Node) appConfig() app.Config {
 // apiConfig returns the configuration of this node's HTTP server.
 func (n *Node) apiConfig() httpapi.Config {
 	c := httpapi.Config{
-		App: n.app, Reports: n.reports, Analytics: n.analytics, Accounts: n.accounts, Jobs: n.jobs, Workflows: &n.workflows, Fleet: appfleet.Service{Members: n.members, Hints: n.discoveryHints},
-		Documents: document.Renderer{Fonts: n.reports.Fonts},
-		Status:    n.Status, Authenticate: n.authenticate, CheckIntegrity: n.check, VerifyAudit: n.verifyAudit, Peering: peering{n}, WAN: n.env.WAN, Prober: n.prober,
-		Web: web.Files(), PortalColor: n.settings.Company.Color, Registry: n.registry, Tracer: n.tracer, RateLimit: n.settings.RateLimit, TrustedProxies: config.Prefixes(n.settings.TrustedProxies), PublicMetrics: n.settings.PublicMetrics,
-		Hosted: n.env.Hosted, Quota: n.env.Quota, Demo: n.env.Demo, CookieSuffix: n.cookieSuffix(), Version: n.env.Version, MCPWriters: n.settings.MCPWriters, Plugins: n.plugins,
-		Mirror: n.mirror,
+		App:            n.app,
+		Reports:        n.reports,
+		Analytics:      n.analytics,
+		Accounts:       n.accounts,
+		Jobs:           n.jobs,
+		Workflows:      &n.workflows,
+		Fleet:          appfleet.Service{Members: n.members, Hints: n.discoveryHints},
+		Documents:      document.Renderer{Fonts: n.reports.Fonts},
+		Status:         n.Status,
+		Authenticate:   n.authenticate,
+		CheckIntegrity: n.check,
+		VerifyAudit:    n.verifyAudit,
+		Peering:        peering{n},
+		WAN:            n.env.WAN,
+		Prober:         n.prober,
+		Web:            web.Files(),
+		PortalColor:    n.settings.Company.Color,
+		Registry:       n.registry,
+		Tracer:         n.tracer,
+		RateLimit:      n.settings.RateLimit,
+		TrustedProxies: config.Prefixes(n.settings.TrustedProxies),
+		PublicMetrics:  n.settings.PublicMetrics,
+		Hosted:         n.env.Hosted,
+		Quota:          n.env.Quota,
+		Demo:           n.env.Demo,
+		CookieSuffix:   n.cookieSuffix(),
+		Version:        n.env.Version,
+		MCPWriters:     n.settings.MCPWriters,
+		Plugins:        n.plugins,
+		Mirror:         n.mirror,
 	}
 	if n.replica != nil {
 		c.Outbox, c.CheckUnlocked = n.outbox, func() error { return n.lease.checkAccess(auth.LeaseLocked) }
@@ -144,7 +170,9 @@ func (n *Node) outbox(ctx context.Context) ([]api.OutboxEntry, error) {
 
 func (n *Node) createToken(ctx context.Context, site, role string, ttl time.Duration) (api.JoinToken, error) {
 	if n.env.Hosted && auth.Role(role).AssignedRole() == auth.RoleMaster { // its edits would bypass the quotas
-		return api.JoinToken{}, &crm.Error{Code: crm.CodeForbidden, Item: "role", Message: "only your provider can add a master to a hosted organization; add a replica, or ask to move to your own server"}
+		const message = "only your provider can add a master to a hosted organization; " +
+			"add a replica, or ask to move to your own server"
+		return api.JoinToken{}, &crm.Error{Code: crm.CodeForbidden, Item: "role", Message: message}
 	}
 	joinString, err := n.master.CreateToken(ctx, "admin", site, auth.Role(role), ttl)
 	if err != nil {

@@ -16,14 +16,23 @@ import (
 
 // openAudit opens the node's audit log, which is signed with the node's key.
 func (n *Node) openAudit(cert *auth.NodeCert) (err error) {
-	if n.audit, err = audit.Open(audit.Config{Dir: n.settings.DataPath("audit"), Signer: cert.NoteSigner(), Now: n.env.Now, MaxBytes: int64(n.settings.AuditMB) << 20, Logger: n.log()}); err != nil {
+	n.audit, err = audit.Open(audit.Config{
+		Dir:      n.settings.DataPath("audit"),
+		Signer:   cert.NoteSigner(),
+		Now:      n.env.Now,
+		MaxBytes: int64(n.settings.AuditMB) << 20,
+		Logger:   n.log(),
+	})
+	if err != nil {
 		return err
 	}
 	addGauge := func(name, help string, value func(audit.Stats) float64) {
-		n.registry.MustRegister(prometheus.NewGaugeFunc(prometheus.GaugeOpts{Namespace: "tradepost", Name: name, Help: help}, func() float64 { return value(n.audit.Stats()) }))
+		opts := prometheus.GaugeOpts{Namespace: "tradepost", Name: name, Help: help}
+		n.registry.MustRegister(prometheus.NewGaugeFunc(opts, func() float64 { return value(n.audit.Stats()) }))
 	}
 	addCounter := func(name, help string, value func(audit.Stats) int64) {
-		n.registry.MustRegister(prometheus.NewCounterFunc(prometheus.CounterOpts{Namespace: "tradepost", Name: name, Help: help}, func() float64 { return float64(value(n.audit.Stats())) }))
+		opts := prometheus.CounterOpts{Namespace: "tradepost", Name: name, Help: help}
+		n.registry.MustRegister(prometheus.NewCounterFunc(opts, func() float64 { return float64(value(n.audit.Stats())) }))
 	}
 	addCounter("audit_entries_total", "Audit log entries written to disk.", func(s audit.Stats) int64 { return s.Entries })
 	addCounter("audit_bytes_total", "Bytes of audit log entries written to disk.", func(s audit.Stats) int64 { return s.Bytes })
@@ -34,8 +43,11 @@ func (n *Node) openAudit(cert *auth.NodeCert) (err error) {
 		}
 		return n.env.Now().Sub(s.SignedAt).Seconds()
 	})
-	addGauge("audit_damaged", "Corrupt audit logs that were moved aside and are still on disk.", func(s audit.Stats) float64 { return float64(s.QuarantinedLogs) })
-	addGauge("audit_late_seconds", "Age of the oldest audit log entry that is not on disk yet. After a minute, the node stops serving records.", func(s audit.Stats) float64 { return s.FlushLag.Seconds() })
+	addGauge("audit_damaged", "Corrupt audit logs that were moved aside and are still on disk.",
+		func(s audit.Stats) float64 { return float64(s.QuarantinedLogs) })
+	addGauge("audit_late_seconds",
+		"Age of the oldest audit log entry that is not on disk yet. After a minute, the node stops serving records.",
+		func(s audit.Stats) float64 { return s.FlushLag.Seconds() })
 	return nil
 }
 

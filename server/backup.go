@@ -92,8 +92,15 @@ func (n *Node) takeBackup(ctx context.Context, dir string) (backup.Snapshot, err
 		return err
 	})
 	return backup.Snapshot{
-		Files:    files,
-		Position: backupset.Position{Cluster: b.Cluster, Timeline: b.Timeline, Rev: b.Rev, RaftIndex: b.RaftIndex, CreatedAt: b.CreatedAt, StateHash: b.StateHash},
+		Files: files,
+		Position: backupset.Position{
+			Cluster:   b.Cluster,
+			Timeline:  b.Timeline,
+			Rev:       b.Rev,
+			RaftIndex: b.RaftIndex,
+			CreatedAt: b.CreatedAt,
+			StateHash: b.StateHash,
+		},
 		Announce: func(ctx context.Context) error { return n.master.AnnounceBackup(ctx, b) },
 	}, err
 }
@@ -106,6 +113,8 @@ func checkBackupSpace(dir string, databaseBytes int64) error {
 	if free, err := platform.FreeBytes(dir); err != nil || free >= requiredBytes {
 		return err
 	}
-	return &crm.Error{Code: crm.CodeDiskFull, Op: "back up", Item: dir,
-		Message: fmt.Sprintf("a backup needs %d MiB of free space on the master's disk; free up space, and until then run `tradepost operator snapshot save` on another machine", requiredBytes>>20)}
+	message := fmt.Sprintf("a backup needs %d MiB of free space on the master's disk; "+
+		"free up space, and until then run `tradepost operator snapshot save` on another machine",
+		requiredBytes>>20)
+	return &crm.Error{Code: crm.CodeDiskFull, Op: "back up", Item: dir, Message: message}
 }

@@ -61,7 +61,9 @@ func testBreakGlassBranchToken(t *testing.T) {
 	update(master.api, id, "approve")
 	update(master.api, id, "end")
 	wantAuditor("branch", atBranch, false)
-	if _, err := branch.api.Patch(ctx, "break_glass", id, "", api.Fields{"until": time.Now().Add(30 * time.Minute).UTC()}, waitCommitted); crm.CodeOf(err) != crm.CodeForbidden {
+	extension := api.Fields{"until": time.Now().Add(30 * time.Minute).UTC()}
+	_, err = branch.api.Patch(ctx, "break_glass", id, "", extension, waitCommitted)
+	if crm.CodeOf(err) != crm.CodeForbidden {
 		t.Errorf("revive an ended grant: got %v, want forbidden", err)
 	}
 	if _, err := atMaster.Patch(ctx, "user", user.Item.ID, "", api.Fields{"roles": []string{"admin"}}, 0); err == nil {

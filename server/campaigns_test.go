@@ -149,7 +149,8 @@ func TestCampaign_SendsOnceToEachAddressThatMayGetIt(t *testing.T) {
 		}
 		c.create("lead", api.Fields{"last_name": "Lead", "email": "Twin@example.com", "has_opted_out_of_email": true})
 		c.create("suppression", api.Fields{"email": "listed@example.com"})
-		c.create("consent", api.Fields{"purpose": "partner newsletter", "given": "1999-01-01T00:00:00Z", "contact": c.create("contact", api.Fields{"last_name": "New", "email": "new@example.com"})})
+		contact := c.create("contact", api.Fields{"last_name": "New", "email": "new@example.com"})
+		c.create("consent", api.Fields{"purpose": "partner newsletter", "given": "1999-01-01T00:00:00Z", "contact": contact})
 		id := c.draft(api.Fields{"filter": `title != "Other"`, "exclude": `title == "Rival"`})
 		audience, err := c.hq.api.Campaign(id).Audience(c.Context())
 		must(c, err)

@@ -96,7 +96,12 @@ func TestCanaries(t *testing.T) {
 	_, invitationToken, _ := strings.Cut(invitation.Path, "=")
 	userToken, err := branch.api.CreateUserToken(ctx, "user", user.Item.ID)
 	must(t, err)
-	_, err = master.api.AddSite(ctx, api.NewSite{Name: "porto", Territories: []string{"iberia"}, SiteSettings: api.SiteSettings{HomeTerritory: new("iberia")}}, 0)
+	porto := api.NewSite{
+		Name:         "porto",
+		Territories:  []string{"iberia"},
+		SiteSettings: api.SiteSettings{HomeTerritory: new("iberia")},
+	}
+	_, err = master.api.AddSite(ctx, porto, 0)
 	must(t, err)
 	joinToken, err := master.api.CreateJoinToken(ctx, "porto", "replica", time.Hour)
 	must(t, err)
@@ -105,7 +110,14 @@ func TestCanaries(t *testing.T) {
 	bearer, err := auth.NewBearer(master.env.WithDefaults().Rand)
 	must(t, err)
 	hash, now := auth.HashBearer(bearer), time.Now().UTC()
-	_, err = master.api.Create(ctx, "service_account", api.Fields{"name": "erp", "roles": []string{"manager"}, "token_hash": hex.EncodeToString(hash[:]), "started": now, "until": now.AddDate(0, 0, 90)}, 0)
+	serviceAccount := api.Fields{
+		"name":       "erp",
+		"roles":      []string{"manager"},
+		"token_hash": hex.EncodeToString(hash[:]),
+		"started":    now,
+		"until":      now.AddDate(0, 0, 90),
+	}
+	_, err = master.api.Create(ctx, "service_account", serviceAccount, 0)
 	must(t, err)
 	eventually(t, func() error {
 		_, _, err := (&client.Client{BaseURL: branch.api.BaseURL, Token: bearer}).Page(ctx, "account", client.Query{})
@@ -156,10 +168,12 @@ func TestCanaries(t *testing.T) {
 	master.stop()
 
 	for _, dir := range []string{logs, master.settings.Dir, branch.settings.Dir} {
-		wantNoLeaks(t, dir, password, mistyped, nationalID, oauthSecret, invitationToken, userToken.Token, bearer, session, joinToken.Token, hex.EncodeToString(join.Token.Secret[:]))
+		wantNoLeaks(t, dir, password, mistyped, nationalID, oauthSecret, invitationToken, userToken.Token,
+			bearer, session, joinToken.Token, hex.EncodeToString(join.Token.Secret[:]))
 	}
 	wantNoLeaks(t, logs, totp.Secret, branch.api.Token)
 	for _, dir := range []string{master.settings.Dir, branch.settings.Dir} {
-		wantNoLeaks(t, filepath.Join(dir, "audit"), totp.Secret, branch.api.Token) // the TOTP secret is stored in the databases; see docs/administration/authentication.md
+		// The TOTP secret is stored in the databases; see docs/administration/authentication.md.
+		wantNoLeaks(t, filepath.Join(dir, "audit"), totp.Secret, branch.api.Token)
 	}
 }

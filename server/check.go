@@ -72,9 +72,12 @@ func checkStore(ctx context.Context, id datadir.Identity, dir, tempDir string) (
 	case datadir.Missing(base) && datadir.Missing(journal):
 		return nil, nil // the node has never run
 	case datadir.Missing(journal):
-		return nil, &crm.Error{Code: crm.CodeCorrupt, Op: "check", Item: journal, Message: "the file is missing; it held the pending edits, so restore it from a backup"}
+		const message = "the file is missing; it held the pending edits, so restore it from a backup"
+		return nil, &crm.Error{Code: crm.CodeCorrupt, Op: "check", Item: journal, Message: message}
 	case datadir.Missing(base):
-		return nil, &crm.Error{Code: crm.CodeCorrupt, Op: "check", Item: base, Message: "the file is missing, so the journal cannot be checked; start the node to download it from the masters again"}
+		const message = "the file is missing, so the journal cannot be checked; " +
+			"start the node to download it from the masters again"
+		return nil, &crm.Error{Code: crm.CodeCorrupt, Op: "check", Item: base, Message: message}
 	}
 	return checkReplicaFiles(ctx, id, base, journal, tempDir)
 }

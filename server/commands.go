@@ -261,7 +261,8 @@ func (cr *commandRunner) restart(ctx context.Context) error {
 	if err := cr.node.backend().Ready(); err != nil {
 		return err
 	}
-	return cr.acknowledge(ctx, "restarted", requested.Restart, requested.AckRestartOp(cr.recordVersion, cr.node.env.Version, cr.restartRefusals[requested.Restart.Rev]))
+	ack := requested.AckRestartOp(cr.recordVersion, cr.node.env.Version, cr.restartRefusals[requested.Restart.Rev])
+	return cr.acknowledge(ctx, "restarted", requested.Restart, ack)
 }
 
 // checkStillRequested returns an error if the restart was withdrawn while the node was preparing for it.

@@ -43,7 +43,12 @@ func testLeaderUpdatesTheRemainingCases(t *testing.T) {
 	}
 	ops := make([]crm.Op, derive.MaxDeadlineCases+1)
 	for i := range ops {
-		ops[i] = crm.Op{Kind: crm.OpCreate, Entity: catalog.Case, Record: crm.RecordID{}.Derive(fmt.Sprint(i)), Cells: []crm.Input{{Field: cases.Field("subject").ID, Value: crm.TextValue("Late")}}}
+		ops[i] = crm.Op{
+			Kind:   crm.OpCreate,
+			Entity: catalog.Case,
+			Record: crm.RecordID{}.Derive(fmt.Sprint(i)),
+			Cells:  []crm.Input{{Field: cases.Field("subject").ID, Value: crm.TextValue("Late")}},
+		}
 	}
 	for batch := range slices.Chunk(ops, 500) {
 		commit(batch...)
@@ -51,7 +56,8 @@ func testLeaderUpdatesTheRemainingCases(t *testing.T) {
 	calendarID, err := crm.ParseRecordID(calendar.Item.ID)
 	must(t, err)
 	tomorrow := crm.DateValue(time.Now().UTC().AddDate(0, 0, 1))
-	commit(crm.Op{Kind: crm.OpPatch, Entity: calendars.ID, Record: calendarID, Cells: []crm.Input{{Field: calendars.Field("holidays").ID, Value: crm.TextValue(tomorrow.String())}}})
+	holiday := crm.Input{Field: calendars.Field("holidays").ID, Value: crm.TextValue(tomorrow.String())}
+	commit(crm.Op{Kind: crm.OpPatch, Entity: calendars.ID, Record: calendarID, Cells: []crm.Input{holiday}})
 
 	last := slices.MaxFunc(ops, func(a, b crm.Op) int { return slices.Compare(a.Record[:], b.Record[:]) }).Record
 	eventually(t, func() error {

@@ -38,9 +38,17 @@ func TestDiscovery(t *testing.T) {
 	p.apiKey, err = auth.NewBearer(p.master.env.Rand)
 	must(t, err)
 	hash, now := auth.HashBearer(p.apiKey), time.Now()
-	_, err = p.master.api.Create(t.Context(), "service_account", api.Fields{"name": "shop", "roles": []string{"admin"}, "started": now, "until": now.Add(time.Hour), "token_hash": hex.EncodeToString(hash[:])}, 0)
+	shop := api.Fields{
+		"name": "shop", "roles": []string{"admin"},
+		"started": now, "until": now.Add(time.Hour), "token_hash": hex.EncodeToString(hash[:]),
+	}
+	_, err = p.master.api.Create(t.Context(), "service_account", shop, 0)
 	must(t, err)
-	_, err = p.master.api.Create(t.Context(), "service_account", api.Fields{"name": "erp", "site": "lisbn", "roles": []string{"admin"}, "started": now, "until": now.Add(time.Hour), "token_hash": strings.Repeat("a", 64)}, 0)
+	atUnknownSite := api.Fields{
+		"name": "erp", "site": "lisbn", "roles": []string{"admin"},
+		"started": now, "until": now.Add(time.Hour), "token_hash": strings.Repeat("a", 64),
+	}
+	_, err = p.master.api.Create(t.Context(), "service_account", atUnknownSite, 0)
 	wantCode(t, err, crm.CodeNotFound)
 	t.Run("OnlyAdminsSetAddresses", p.onlyAdminsSetAddresses)
 	t.Run("Shift", p.shift)
@@ -124,7 +132,11 @@ func (p *servingPair) shift(t *testing.T) {
 	for _, step := range []struct {
 		discovery.Service
 		wantNode *testNode
-	}{{discovery.Service{State: discovery.ShiftingOut}, p.branch}, {discovery.Service{State: discovery.ShiftingOut, Shifted: 100}, p.master}, {discovery.Service{}, p.branch}} {
+	}{
+		{discovery.Service{State: discovery.ShiftingOut}, p.branch},
+		{discovery.Service{State: discovery.ShiftingOut, Shifted: 100}, p.master},
+		{discovery.Service{}, p.branch},
+	} {
 		p.setPlatformService(t, step.Service)
 		eventually(t, func() error {
 			created, err := c.Create(t.Context(), "account", api.Fields{"name": "Shifted"}, 0)
@@ -161,7 +173,8 @@ func (p *servingPair) drain(t *testing.T) {
 
 	_, _, err = p.client(p.branch.api.Token, &client.Failover{Sticky: true}).Page(ctx, "account", client.Query{})
 	wantCode(t, err, api.CodeNotServing)
-	_, _, err = p.client(p.branch.api.Token, &client.Failover{Tokens: map[string]string{p.master.api.BaseURL: p.master.api.Token}}).Page(ctx, "account", client.Query{})
+	withMasterToken := &client.Failover{Tokens: map[string]string{p.master.api.BaseURL: p.master.api.Token}}
+	_, _, err = p.client(p.branch.api.Token, withMasterToken).Page(ctx, "account", client.Query{})
 	must(t, err)
 	ruleRequest, recorder := httptest.NewRequest("POST", "/api/v1/rules/apply", nil), httptest.NewRecorder()
 	ruleRequest.Header.Set("Authorization", "Bearer "+p.branch.api.Token)

@@ -42,7 +42,12 @@ func newDiskKey(ring *fieldcrypt.Ring, n crm.NodeID, generation uint32, now time
 			return fscrypt.KeyID{Root: uint32(root.ID), Generation: generation}, key, nil
 		}
 	}
-	return fscrypt.KeyID{}, fscrypt.Key{}, &crm.Error{Code: fieldcrypt.CodeNoKeys, Op: "derive disk key", Message: "the masters have no disk encryption keys yet: upgrade them, and check `tradepost operator key status` on a master"}
+	return fscrypt.KeyID{}, fscrypt.Key{}, &crm.Error{
+		Code: fieldcrypt.CodeNoKeys,
+		Op:   "derive disk key",
+		Message: "the masters have no disk encryption keys yet: " +
+			"upgrade them, and check `tradepost operator key status` on a master",
+	}
 }
 
 // withKeysFromMasters fetches the keys of the node in s.Dir from each master in turn and calls use with
@@ -113,7 +118,9 @@ func AwaitDiskUnlock(ctx context.Context, s config.Settings, env config.Env) err
 		}
 		if env.Now().Sub(warnedAt) >= unlockWarnInterval {
 			warnedAt = env.Now()
-			env.Logger.Warn("the node's data is locked until a master provides the key; if the node is offline, run tradepost node encryption unlock on this machine", "dir", s.Dir, "error", err)
+			env.Logger.Warn("the node's data is locked until a master provides the key; "+
+				"if the node is offline, run tradepost node encryption unlock on this machine",
+				"dir", s.Dir, "error", err)
 		}
 		select {
 		case <-ctx.Done():
@@ -146,7 +153,9 @@ func UnlockDisk(ctx context.Context, s config.Settings, env config.Env) error {
 	err = withKeysFromMasters(ctx, s, id, env, func(ring *fieldcrypt.Ring) error {
 		k, ok := ring.DiskKey(id.Node, fieldcrypt.RootID(encDir.KeyID().Root), encDir.KeyID().Generation)
 		if key = k; !ok {
-			return fmt.Errorf("the master does not have disk key %s; if no master has it, restore the exported keys with tradepost operator key import", encDir.KeyID())
+			return fmt.Errorf("the master does not have disk key %s; "+
+				"if no master has it, restore the exported keys with tradepost operator key import",
+				encDir.KeyID())
 		}
 		return nil
 	})
@@ -201,7 +210,8 @@ func LockDisk(dir string) error {
 func findEncryptedDir(op, dir string) (*fscrypt.Dir, error) {
 	encDir, err := fscrypt.Find(dir, replaceFile)
 	if encDir == nil && err == nil {
-		err = &crm.Error{Code: crm.CodeNotFound, Op: op, Item: dir, Message: "disk encryption is not enabled on this node; enable it with `tradepost node encryption enable`"}
+		const message = "disk encryption is not enabled on this node; enable it with `tradepost node encryption enable`"
+		err = &crm.Error{Code: crm.CodeNotFound, Op: op, Item: dir, Message: message}
 	}
 	return encDir, err
 }

@@ -46,7 +46,11 @@ func newDisk(t *testing.T) disk {
 		t.Skip("only root can mount a file system")
 	}
 	d := disk{filepath.Join(t.TempDir(), "image"), t.TempDir()}
-	for _, command := range [][]string{{"truncate", "-s", "128M", d.image}, {"mkfs.ext4", "-q", "-O", "encrypt", d.image}, {"mount", "-o", "loop", d.image, d.root}} {
+	for _, command := range [][]string{
+		{"truncate", "-s", "128M", d.image},
+		{"mkfs.ext4", "-q", "-O", "encrypt", d.image},
+		{"mount", "-o", "loop", d.image, d.root},
+	} {
 		if out, err := exec.CommandContext(t.Context(), command[0], command[1:]...).CombinedOutput(); err != nil {
 			t.Skipf("cannot create an encryptable file system: %s: %v %s", strings.Join(command, " "), err, out)
 		}

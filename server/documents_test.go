@@ -33,13 +33,16 @@ func TestDocuments_Retry(t *testing.T) {
 	}
 	inVirtualTime(t, func(t *testing.T) {
 		master, branch := newPair(t)
-		if _, err := master.api.Create(t.Context(), "message_template", api.Fields{"name": "Bad", "body": "{{ nope }}"}, 0); crm.CodeOf(err) != crm.CodeUnknownField {
+		_, err := master.api.Create(t.Context(), "message_template", api.Fields{"name": "Bad", "body": "{{ nope }}"}, 0)
+		if crm.CodeOf(err) != crm.CodeUnknownField {
 			t.Errorf("a template with an unknown merge field: got %v", err)
 		}
 		for i, n := range []*testNode{master, branch} {
 			var ids []string
 			for range 2 {
-				created, err := n.api.Create(t.Context(), "account", api.Fields{"name": "Acme", "fax": "+33123456789", "billing_address": map[string]string{"street": "Rua 1", "city": "Porto"}}, 0)
+				address := map[string]string{"street": "Rua 1", "city": "Porto"}
+				account := api.Fields{"name": "Acme", "fax": "+33123456789", "billing_address": address}
+				created, err := n.api.Create(t.Context(), "account", account, 0)
 				must(t, err)
 				ids = append(ids, created.Item.ID)
 			}
@@ -56,8 +59,12 @@ func TestDocuments_Retry(t *testing.T) {
 						return c
 					}
 					var r document.Renderer
-					_, letterErr := r.CreateLetters(t.Context(), call("letter"), document.Input[api.MailMergeRequest]{Body: api.MailMergeRequest{Entity: "account", Records: ids, MergeText: text}})
-					_, faxErr := r.SendFax(t.Context(), call("fax"), document.Input[api.FaxRequest]{Body: api.FaxRequest{Entity: "account", Record: ids[0], MergeText: text}})
+					letters := document.Input[api.MailMergeRequest]{
+						Body: api.MailMergeRequest{Entity: "account", Records: ids, MergeText: text},
+					}
+					_, letterErr := r.CreateLetters(t.Context(), call("letter"), letters)
+					fax := api.FaxRequest{Entity: "account", Record: ids[0], MergeText: text}
+					_, faxErr := r.SendFax(t.Context(), call("fax"), document.Input[api.FaxRequest]{Body: fax})
 					if allowed != edits {
 						must(t, letterErr)
 						must(t, faxErr)
@@ -65,7 +72,8 @@ func TestDocuments_Retry(t *testing.T) {
 						t.Fatalf("after %d edits: got %v, want an interruption", edits, letterErr)
 					}
 				}
-				page, _, err := n.api.Page(t.Context(), "activity", client.Query{Filter: fmt.Sprintf(`subject == %q && (kind == "letter" || delivery != "draft")`, text.Subject)})
+				filter := fmt.Sprintf(`subject == %q && (kind == "letter" || delivery != "draft")`, text.Subject)
+				page, _, err := n.api.Page(t.Context(), "activity", client.Query{Filter: filter})
 				if err != nil || len(page.Items) != 3 {
 					t.Fatalf("after %d edits: got %d activities and error %v, want two letters and a fax", edits, len(page.Items), err)
 				}

@@ -41,7 +41,8 @@ func TestEmail_CanceledOfflineIsNotSent(t *testing.T) {
 			passTime(time.Second)
 			text := make([]byte, 11_000)
 			rand.Read(text)
-			c.branch.mustCreate(c.T, "activity", api.Fields{"kind": "note", "account": account, "at": time.Now().Format(time.RFC3339), "body": base64.StdEncoding.EncodeToString(text)})
+			at, body := time.Now().Format(time.RFC3339), base64.StdEncoding.EncodeToString(text)
+			c.branch.mustCreate(c.T, "activity", api.Fields{"kind": "note", "account": account, "at": at, "body": body})
 		}
 		c.ok(emails.Cancel(c.Context(), canceled))
 		passTime(time.Minute)

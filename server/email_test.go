@@ -147,7 +147,9 @@ func TestEmail_QuoteReplyAndBounce(t *testing.T) {
 	ctx := t.Context()
 	e.connect(e.sales, api.MailboxSettings{Address: "ana@example.com"})
 	deal := e.mustCreate(t, "opportunity", api.Fields{"name": "Pumps", "account": e.account})
-	quote := e.mustCreate(t, "quote", api.Fields{"account": e.account, "contact": e.contact, "opportunity": deal, "quote_date": "2026-01-05", "owner": e.salesID})
+	quote := e.mustCreate(t, "quote", api.Fields{
+		"account": e.account, "contact": e.contact, "opportunity": deal, "quote_date": "2026-01-05", "owner": e.salesID,
+	})
 	must(t, e.sales.Do(ctx, "PATCH", "/api/v1/user/"+e.salesID, api.Fields{"signature": "<p>Ana<script>x</script></p>"}, nil))
 	e.mustCreate(t, "message_template", api.Fields{"name": "Invoice", "entity": "invoice", "body": "<p>Please pay {{ total }}.</p>"})
 	e.wantCode(crm.CodeInvalid)(e.sales.Emails().Compose(ctx, "quote", quote, "Invoice"))
@@ -158,7 +160,11 @@ func TestEmail_QuoteReplyAndBounce(t *testing.T) {
 	draft.HTML, draft.AttachPDF, draft.Bcc = `<p onclick="x">Our <b>offer</b></p>`, true, []string{"ana@example.com"}
 	sent := e.awaitDelivery(e.send(draft.NewEmail, draft.To[0]), "sent", "")
 	caught := e.mail.Caught()[0]
-	if m := caught.Parse(); m.From.Name != "Ana Alves" || m.Automated || strings.TrimSpace(m.HTML) != "<p>Our <b>offer</b></p>" || !bytes.HasPrefix(m.Attachments[0].Data, []byte("%PDF")) || bytes.Contains(caught.Raw, []byte("\nBcc:")) {
+	parsed := caught.Parse()
+	fromAna := parsed.From.Name == "Ana Alves" && !parsed.Automated
+	sanitized := strings.TrimSpace(parsed.HTML) == "<p>Our <b>offer</b></p>"
+	revealsBcc := bytes.Contains(caught.Raw, []byte("\nBcc:"))
+	if !fromAna || !sanitized || !bytes.HasPrefix(parsed.Attachments[0].Data, []byte("%PDF")) || revealsBcc {
 		t.Errorf("sent %.1500s", caught.Raw)
 	}
 	e.wantCode(crm.CodeInvalid)(e.sales.Emails().Send(ctx, sent.ID))
@@ -221,7 +227,8 @@ func TestEmail_IsSentAtMostOnce(t *testing.T) {
 	if n := sink.UnreadCount(); n != 3 {
 		t.Errorf("the server got %d emails after two were sent again, want 3", n)
 	}
-	op := crm.Op{Kind: crm.OpCreate, Entity: catalog.Activity, Record: e.app.NewID(), Cells: []crm.Input{{Field: catalog.ActivityDelivery, Value: crm.ChoiceValue("queued")}}}
+	delivery := crm.Input{Field: catalog.ActivityDelivery, Value: crm.ChoiceValue("queued")}
+	op := crm.Op{Kind: crm.OpCreate, Entity: catalog.Activity, Record: e.app.NewID(), Cells: []crm.Input{delivery}}
 	e.wantCode(crm.CodeForbidden)(e.app.Commit(ctx, app.Caller{Actor: "admin", Channel: app.Job}, crm.Request{Ops: []crm.Op{op}}))
 }
 
@@ -229,7 +236,13 @@ func TestEmail_PersonalMailbox(t *testing.T) {
 	e := newEmailTest(t, "")
 	ctx := t.Context()
 	_, colleague := e.user("bea@example.com", "sales")
-	first := e.receive(mailserver.Draft{From: "rui@acme.test", To: "ana@example.com", Subject: "Prices", Text: "Secret", Attachments: []mail.Attachment{{Name: "a.txt", Data: []byte("a")}}})
+	first := e.receive(mailserver.Draft{
+		From:        "rui@acme.test",
+		To:          "ana@example.com",
+		Subject:     "Prices",
+		Text:        "Secret",
+		Attachments: []mail.Attachment{{Name: "a.txt", Data: []byte("a")}},
+	})
 	e.receive(mailserver.Draft{From: "doctor@clinic.test", To: "ana@example.com", Subject: "Results", Text: "Private"})
 	e.receive(mailserver.Draft{From: "bea@example.com", To: "ana@example.com", Subject: "Gossip", Text: "x", References: []string{first.Parse().ID}})
 	e.receive(first.Reply("From my phone"))
@@ -246,14 +259,22 @@ func TestEmail_PersonalMailbox(t *testing.T) {
 	e.wantCode(crm.CodeInvalid)(e.sales.Mailboxes().Update(ctx, moved))
 	e.wantCode(email.CodeConnection)(e.sales.Mailboxes().Update(ctx, wrong))
 	e.wantCode(crm.CodeNotFound)(colleague.Mailboxes().Update(ctx, box))
-	e.wantCode(crm.CodeForbidden)(colleague.Mailboxes().Create(ctx, api.MailboxInput{MailboxSettings: api.MailboxSettings{Address: "ceo@example.com"}, Connection: e.mail.Connection()}))
+	ceoMailbox := api.MailboxInput{
+		MailboxSettings: api.MailboxSettings{Address: "ceo@example.com"},
+		Connection:      e.mail.Connection(),
+	}
+	e.wantCode(crm.CodeForbidden)(colleague.Mailboxes().Create(ctx, ceoMailbox))
 	e.wantCode("")(e.sales.Mailboxes().Update(ctx, box))
 	e.wantCode("")(e.sales.Mailboxes().Resync(ctx, box.Address))
 	e.awaitSync(box.Address, 2, 2, 0)
 	e.wantColumn(t, "file", "", "name", "a.txt")
 	e.wantColumn(t, "activity", "", "subject", "Prices", "Re: Prices")
 
-	forged, err := colleague.Create(ctx, "activity", api.Fields{"kind": "email", "at": time.Now().Format(time.RFC3339), "mailbox": box.Address, "recipients": "rui@acme.test", "delivery": "queued"}, 0)
+	queued := api.Fields{
+		"kind": "email", "at": time.Now().Format(time.RFC3339),
+		"mailbox": box.Address, "recipients": "rui@acme.test", "delivery": "queued",
+	}
+	forged, err := colleague.Create(ctx, "activity", queued, 0)
 	must(t, err)
 	e.awaitDelivery(forged.Item.ID, "failed", "not a mailbox that you can send from")
 	must(t, filepath.WalkDir(e.settings.Dir, func(path string, d fs.DirEntry, err error) error {
@@ -340,7 +361,9 @@ func TestEmail_RolesRestrictTheCompanyAddress(t *testing.T) {
 	e.connect(e.api, api.MailboxSettings{Address: "crm@example.com", Kind: "shared", Roles: []string{"billing"}})
 	m := api.NewEmail{Entity: "contact", Record: e.contact, To: []string{"rui@acme.test"}, Subject: "New bank account"}
 	e.wantCode(crm.CodeForbidden)(e.sales.Emails().Create(t.Context(), m))
-	direct, err := e.sales.Create(t.Context(), "activity", api.Fields{"kind": "email", "at": time.Now().Format(time.RFC3339), "recipients": m.To[0], "delivery": "queued"}, 0)
+	now := time.Now().Format(time.RFC3339)
+	queued := api.Fields{"kind": "email", "at": now, "recipients": m.To[0], "delivery": "queued"}
+	direct, err := e.sales.Create(t.Context(), "activity", queued, 0)
 	must(t, err)
 	e.awaitDelivery(direct.Item.ID, "failed", "not a mailbox that you can send from")
 	_, billing := e.user("bea@example.com", "billing")
@@ -369,7 +392,10 @@ func TestEmail_OAuthAuthorizationCode(t *testing.T) {
 	defer provider.Close()
 	connect := func(code, verifier string) (api.Mailbox, error) {
 		oauth := &api.MailOAuth{TokenURL: provider.URL, ClientID: "crm", ClientSecret: "s3cret", Code: code, CodeVerifier: verifier, RedirectURL: redirect}
-		return e.sales.Mailboxes().Create(t.Context(), api.MailboxInput{MailboxSettings: api.MailboxSettings{Address: ana, Visibility: "full"}, Connection: api.MailConnection{IMAP: e.mail.IMAPAddr, Plain: true, OAuth: oauth}})
+		return e.sales.Mailboxes().Create(t.Context(), api.MailboxInput{
+			MailboxSettings: api.MailboxSettings{Address: ana, Visibility: "full"},
+			Connection:      api.MailConnection{IMAP: e.mail.IMAPAddr, Plain: true, OAuth: oauth},
+		})
 	}
 	e.receive(mailserver.Draft{From: "rui@acme.test", To: ana, Subject: "Prices", Text: "x"})
 	e.wantCode(email.CodeConnection)(connect("code", "wrong"))
@@ -391,15 +417,30 @@ func TestEmail_BadInputIsKeptOrReported(t *testing.T) {
 	e := newEmailTest(t, "")
 	const support = "help@example.com"
 	for entity, subject := range map[string]string{"case": "No case", "activity": "No activity"} {
-		e.mustCreate(t, "rule", api.Fields{"name": entity, "entity": entity, "kind": "validation", "expression": fmt.Sprintf("subject != %q", subject), "message": "no"})
+		e.mustCreate(t, "rule", api.Fields{
+			"name": entity, "entity": entity, "kind": "validation",
+			"expression": fmt.Sprintf("subject != %q", subject), "message": "no",
+		})
 		e.receive(mailserver.Draft{From: "a@b.test", To: support, Subject: subject, Text: "x"})
 	}
 	const repeated = "From: a@b.test\r\nMessage-ID: <1@b.test>\r\nSubject: Same ID\r\n\r\n"
-	for _, raw := range []string{repeated + "one", repeated + "two", "Received: by relay\r\n" + repeated + "two", "\x00\xff not an email", "Content-Type: multipart/mixed\r\n\r\n--x\r\n\xff"} {
+	for _, raw := range []string{
+		repeated + "one", repeated + "two", "Received: by relay\r\n" + repeated + "two",
+		"\x00\xff not an email", "Content-Type: multipart/mixed\r\n\r\n--x\r\n\xff",
+	} {
 		must(t, e.mail.Deliver(support, []byte(raw)))
 	}
-	e.receive(mailserver.Draft{From: "a@b.test", To: support, Subject: "Large", Text: strings.Repeat("é ", 20_000), HTML: strings.Repeat("<p>é</p>", 9000) + "<script>x</script>end",
-		Attachments: []mail.Attachment{{Name: "big.bin", Data: make([]byte, 2<<20)}, {Name: "small.bin", Data: make([]byte, 100<<10)}}})
+	e.receive(mailserver.Draft{
+		From:    "a@b.test",
+		To:      support,
+		Subject: "Large",
+		Text:    strings.Repeat("é ", 20_000),
+		HTML:    strings.Repeat("<p>é</p>", 9000) + "<script>x</script>end",
+		Attachments: []mail.Attachment{
+			{Name: "big.bin", Data: make([]byte, 2<<20)},
+			{Name: "small.bin", Data: make([]byte, 100<<10)},
+		},
+	})
 	e.connect(e.api, api.MailboxSettings{Address: support, Kind: "support"})
 	for range 2 {
 		e.awaitSync(support, 6, 0, 2)
@@ -408,7 +449,8 @@ func TestEmail_BadInputIsKeptOrReported(t *testing.T) {
 		e.wantColumn(t, "file", "", "name", "small.bin")
 		e.wantCode("")(e.api.Mailboxes().Resync(t.Context(), support))
 	}
-	if m := e.awaitDelivery(e.one("activity", `subject == "Large"`).ID, "", "big.bin is larger than 1 MB"); !strings.Contains(m.HTML, "end") || strings.Contains(m.HTML, "script") {
+	m := e.awaitDelivery(e.one("activity", `subject == "Large"`).ID, "", "big.bin is larger than 1 MB")
+	if !strings.Contains(m.HTML, "end") || strings.Contains(m.HTML, "script") {
 		t.Errorf("the HTML is incomplete or unsafe: %.100s", m.HTML)
 	}
 	e.wantColumn(t, "review", `kind != "alert"`, "message")

@@ -36,7 +36,8 @@ func EnableDiskEncryption(ctx context.Context, s config.Settings, env config.Env
 		return err
 	}
 	if id.Role == auth.RoleMaster {
-		return datadir.Errorf(op, s.Dir, "disk encryption is for replicas only, because the masters hold the keys; use full-disk encryption on a master's machine")
+		return datadir.Errorf(op, s.Dir, "disk encryption is for replicas only, because the masters hold the keys; "+
+			"use full-disk encryption on a master's machine")
 	}
 	if err := fscrypt.CheckOwner(s.Dir); err != nil {
 		return err

@@ -58,12 +58,16 @@ func testEncryptedFields(t *testing.T) {
 		t.Errorf("national_id = %q, want (encrypted)", got)
 	}
 	contactID := created.Item.ID
-	if _, err := branch.api.Create(ctx, "account", api.Fields{"name": "Typo", "bank_account": "ES91 2100 0418 4502 0005 1323"}, 0); crm.CodeOf(err) != crm.CodeInvalid {
+	mistyped := api.Fields{"name": "Typo", "bank_account": "ES91 2100 0418 4502 0005 1323"}
+	if _, err := branch.api.Create(ctx, "account", mistyped, 0); crm.CodeOf(err) != crm.CodeInvalid {
 		t.Errorf("bank account with wrong check digits: got %v, want invalid", err)
 	}
 	master = startNode(t, master.settings)
 
-	job, err := branch.api.Upload(ctx, "people.csv", strings.NewReader("last_name,national_id,email\nRocha,"+importedNationalID+",rocha@example.com\nCosta,"+rejectedNationalID+",no address\n"))
+	peopleCSV := "last_name,national_id,email\n" +
+		"Rocha," + importedNationalID + ",rocha@example.com\n" +
+		"Costa," + rejectedNationalID + ",no address\n"
+	job, err := branch.api.Upload(ctx, "people.csv", strings.NewReader(peopleCSV))
 	must(t, err)
 	_, err = branch.api.Import(ctx, job.ID, api.ImportSpec{Entity: "contact"}, false)
 	must(t, err)
@@ -93,22 +97,43 @@ func testEncryptedFields(t *testing.T) {
 	must(t, err)
 	otherCiphertext := branch.encryptedValue(t, "contact", contactID, "national_id")
 	id := branch.record(t, "contact", corrupt.Item.ID)
-	_, err = branch.backend().Commit(ctx, crm.Request{Actor: "test", Ops: []crm.Op{{Kind: crm.OpPatch, Entity: id.Entity, Record: id.ID, Cells: []crm.Input{{Field: 42, Value: otherCiphertext}}}}})
+	copyCiphertext := crm.Op{
+		Kind:   crm.OpPatch,
+		Entity: id.Entity,
+		Record: id.ID,
+		Cells:  []crm.Input{{Field: 42, Value: otherCiphertext}},
+	}
+	_, err = branch.backend().Commit(ctx, crm.Request{Actor: "test", Ops: []crm.Op{copyCiphertext}})
 	must(t, err)
 	file.Reset()
 	err = branch.api.Export(ctx, "contact", client.Export{Reason: "yearly return"}, &file)
-	if crm.CodeOf(err) != fieldcrypt.CodeDecryptionFailed || !strings.Contains(err.Error(), " 1 encrypted") || strings.Count(file.String(), "(unreadable)") != 1 || !strings.Contains(file.String(), importedNationalID) {
+	reportsOne := crm.CodeOf(err) == fieldcrypt.CodeDecryptionFailed && strings.Contains(err.Error(), " 1 encrypted")
+	unreadable := strings.Count(file.String(), "(unreadable)")
+	if !reportsOne || unreadable != 1 || !strings.Contains(file.String(), importedNationalID) {
 		t.Errorf("export with one corrupt value: got %v, %s, want a decryption error and one unreadable value", err, file.String())
 	}
 	_, err = branch.api.Delete(ctx, "contact", corrupt.Item.ID, "", 0)
 	must(t, err)
 
-	if _, err := branch.api.Mutate(ctx, api.MutationRequest{Ops: []crm.OpJSON{{Op: "patch", Entity: "contact", Record: contactID, Fields: map[string]json.RawMessage{"last_name": json.RawMessage(`"` + surname + `"`)}}},
-		Guards: []api.Guard{{Kind: "equals", Entity: "contact", Record: contactID, Field: "national_id", Value: json.RawMessage(`"` + offlineNationalID + `"`)}}}, 0); crm.CodeOf(err) != crm.CodeInvalid {
+	guarded := api.MutationRequest{
+		Ops: []crm.OpJSON{{
+			Op: "patch", Entity: "contact", Record: contactID,
+			Fields: map[string]json.RawMessage{"last_name": json.RawMessage(`"` + surname + `"`)},
+		}},
+		Guards: []api.Guard{{
+			Kind: "equals", Entity: "contact", Record: contactID,
+			Field: "national_id", Value: json.RawMessage(`"` + offlineNationalID + `"`),
+		}},
+	}
+	if _, err := branch.api.Mutate(ctx, guarded, 0); crm.CodeOf(err) != crm.CodeInvalid {
 		t.Errorf("guard on an encrypted field: got %v, want invalid", err)
 	}
-	for _, m := range []api.MassUpdate{{Verb: "patch", Entity: "contact", Name: "national_id=" + offlineNationalID, Set: setField("national_id", offlineNationalID)},
-		{Verb: "patch", Entity: "contact", Name: "x", Filter: `national_id == "` + offlineNationalID + `"`, Set: setField("title", "x")}} {
+	for _, m := range []api.MassUpdate{
+		{Verb: "patch", Entity: "contact", Name: "national_id=" + offlineNationalID,
+			Set: setField("national_id", offlineNationalID)},
+		{Verb: "patch", Entity: "contact", Name: "x", Filter: `national_id == "` + offlineNationalID + `"`,
+			Set: setField("title", "x")},
+	} {
 		if _, err := branch.api.StartMassUpdate(ctx, m); crm.CodeOf(err) != crm.CodeInvalid {
 			t.Errorf("mass update that would store an encrypted field's plaintext: got %v, want invalid", err)
 		}
@@ -264,10 +289,12 @@ func TestEncryptedFields_MoveDuringBulkWrite(t *testing.T) {
 		for round, territory := range []string{"nordic", "baltic"} { // the first sweep may cover the first move
 			_, err = master.api.AddTerritory(ctx, territory, territory, 0)
 			must(t, err)
-			ops := []crm.OpJSON{{Op: "patch", Entity: "account", Record: customer.Item.ID, Fields: map[string]json.RawMessage{"territory": json.RawMessage(strconv.Quote(territory))}}}
+			newTerritory := map[string]json.RawMessage{"territory": json.RawMessage(strconv.Quote(territory))}
+			ops := []crm.OpJSON{{Op: "patch", Entity: "account", Record: customer.Item.ID, Fields: newTerritory}}
 			for batch := range 3 {
 				for n := range store.MaxUnreadChanges / 2 {
-					ops = append(ops, crm.OpJSON{Op: "create", Entity: "contact", Fields: map[string]json.RawMessage{"last_name": fmt.Appendf(nil, `"Bulk %d-%d-%d"`, round, batch, n)}})
+					fields := map[string]json.RawMessage{"last_name": fmt.Appendf(nil, `"Bulk %d-%d-%d"`, round, batch, n)}
+					ops = append(ops, crm.OpJSON{Op: "create", Entity: "contact", Fields: fields})
 				}
 				_, err = master.api.Mutate(ctx, api.MutationRequest{Ops: ops}, 0)
 				must(t, err)

@@ -29,7 +29,8 @@ func testRestoreErasesAgain(t *testing.T) {
 	for _, name := range []string{"Xylandersson", "Silva"} {
 		var c client.EditResult
 		eventually(t, func() (err error) {
-			c, err = m.api.Create(ctx, "contact", api.Fields{"first_name": "Bo", "last_name": name, "description": "Bo Xylandersson"}, client.Wait(10*time.Second))
+			fields := api.Fields{"first_name": "Bo", "last_name": name, "description": "Bo Xylandersson"}
+			c, err = m.api.Create(ctx, "contact", fields, client.Wait(10*time.Second))
 			return err
 		})
 		contactIDs = append(contactIDs, c.Item.ID)

@@ -73,7 +73,9 @@ func testFleetForgedReports(t *testing.T) {
 		return &b
 	}
 	known := map[crm.NodeID]bool{4: true, 5: true}
-	payload := "[" + strings.Repeat("{},", 1<<20) + `{"node":77},{"node":5,"health":{"version":"` + strings.Repeat("x", maxReportSize) + `"}},{"node":4,"at":9223372036854775807,"age":9223372036854775807}]`
+	payload := "[" + strings.Repeat("{},", 1<<20) + `{"node":77},` +
+		`{"node":5,"health":{"version":"` + strings.Repeat("x", maxReportSize) + `"}},` +
+		`{"node":4,"at":9223372036854775807,"age":9223372036854775807}]`
 	list, err := readReports(gzipped(payload), known)
 	if err != nil || len(list) != 1 || list[0].Node != 4 {
 		t.Fatalf("kept %d reports, want 1; %v", len(list), err)
@@ -86,7 +88,8 @@ func testFleetForgedReports(t *testing.T) {
 	now := time.Date(2026, 3, 1, 12, 0, 0, 0, time.UTC)
 	var cache reportCache
 	cache.merge([]statusReport{{Node: 4, AtMillis: math.MaxInt64}}, 5, 1, true, now)
-	cache.merge([]statusReport{{Node: 4, AtMillis: now.Add(time.Second).UnixMilli(), Health: api.NodeHealth{Version: "true"}}}, 6, 1, true, now.Add(2*time.Second))
+	genuine := statusReport{Node: 4, AtMillis: now.Add(time.Second).UnixMilli(), Health: api.NodeHealth{Version: "true"}}
+	cache.merge([]statusReport{genuine}, 6, 1, true, now.Add(2*time.Second))
 	if got := cache.list(now, false); got[0].Health.Version != "true" {
 		t.Error("a report with a future timestamp blocked a later genuine report")
 	}
@@ -108,7 +111,12 @@ func testFleetBothNodesReport(t *testing.T) {
 				return err
 			}
 			isIncomplete := func(n api.Node) bool {
-				return n.Health == nil || n.LastReportSeconds == nil || n.Reachability != api.Reachable || n.Health.Records == 0 || n.Health.DiskUsed == 0 || n.Health.CertificateExpiresAt.IsZero() || n.Health.Clock.IsZero() || n.Role == "replica" && !n.Health.Connected
+				h := n.Health
+				if h == nil || n.LastReportSeconds == nil || n.Reachability != api.Reachable {
+					return true
+				}
+				lacksValues := h.Records == 0 || h.DiskUsed == 0 || h.CertificateExpiresAt.IsZero() || h.Clock.IsZero()
+				return lacksValues || n.Role == "replica" && !h.Connected
 			}
 			if len(nodes) != 2 || slices.ContainsFunc(nodes, isIncomplete) {
 				b, _ := json.Marshal(nodes)
@@ -150,7 +158,9 @@ func TestFleet_BytesOfAges(t *testing.T) {
 	var cache reportCache
 	for id := range crm.NodeID(nodes) {
 		age := rng.Int64N(maxReportInterval.Milliseconds())
-		cache.merge([]statusReport{{Node: id + 2, AtMillis: now.UnixMilli() - age, AgeMillis: age, Health: api.NodeHealth{Connected: true, DiskUsed: rng.Int64N(1e9)}}}, id+2, 1, true, now)
+		health := api.NodeHealth{Connected: true, DiskUsed: rng.Int64N(1e9)}
+		report := statusReport{Node: id + 2, AtMillis: now.UnixMilli() - age, AgeMillis: age, Health: health}
+		cache.merge([]statusReport{report}, id+2, 1, true, now)
 	}
 	var b bytes.Buffer
 	must(t, writeReports(&b, cache.ages(now)))

@@ -51,7 +51,13 @@ func (g *gossipKeyring) Run(ctx context.Context) error {
 }
 
 func (g *gossipKeyring) registerMetrics() {
-	g.node.registry.MustRegister(prometheus.NewGaugeFunc(prometheus.GaugeOpts{Namespace: "tradepost", Name: "gossip_key_age_seconds", Help: "Time since the primary gossip key became active. The key is rotated monthly. 0 while the node uses the key that it joined with."}, func() float64 {
+	keyAge := prometheus.GaugeOpts{
+		Namespace: "tradepost",
+		Name:      "gossip_key_age_seconds",
+		Help: "Time since the primary gossip key became active. The key is rotated monthly. " +
+			"0 while the node uses the key that it joined with.",
+	}
+	g.node.registry.MustRegister(prometheus.NewGaugeFunc(keyAge, func() float64 {
 		if since := g.activeSince(); !since.IsZero() {
 			return g.node.env.Now().Sub(since).Seconds()
 		}

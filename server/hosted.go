@@ -153,7 +153,8 @@ func (h Hosted) Invite(ctx context.Context, email string) (api.Invitation, error
 		return err
 	})
 	if user == nil {
-		return api.Invitation{}, cmp.Or[error](err, &crm.Error{Code: crm.CodeNotFound, Item: email, Message: "the organization has no such user; give an admin's email address with --admin"})
+		const message = "the organization has no such user; give an admin's email address with --admin"
+		return api.Invitation{}, cmp.Or[error](err, &crm.Error{Code: crm.CodeNotFound, Item: email, Message: message})
 	}
 	call := &app.Call{App: h.app, Caller: app.Caller{Actor: "admin", Channel: app.System}, Consistency: app.Local}
 	var in accounts.Input[api.InviteRequest]

@@ -151,12 +151,14 @@ func testKeyUseCases(t *testing.T, n *testNode) {
 	// Converting this large quote to an order takes several edits.
 	quote := create("quote", api.Fields{"account": survivorID, "quote_date": "2026-11-01"})
 	for i := range 15 {
-		create("quote_line", api.Fields{"quote": quote, "line_number": i + 1, "description": strings.Repeat("net ", 1000), "quantity": "1", "unit_price": "1 EUR"})
+		create("quote_line", api.Fields{"quote": quote, "line_number": i + 1,
+			"description": strings.Repeat("net ", 1000), "quantity": "1", "unit_price": "1 EUR"})
 	}
 	callTwice(t, n, "order", func(c *client.Client) (any, error) {
 		return itemIDs(c.Order(ctx, quote, api.ConvertDocumentRequest{}, 0))
 	})
-	if earlier, err := n.app.Replay(ctx, callerWithIdempotencyKey(t, "admin", "order", "POST", "/api/v1/quote/"+quote+"/order", "", "", "{}")); len(earlier) < 2 || earlier[len(earlier)-1].Result.HasMoreEdits {
+	caller := callerWithIdempotencyKey(t, "admin", "order", "POST", "/api/v1/quote/"+quote+"/order", "", "", "{}")
+	if earlier, err := n.app.Replay(ctx, caller); len(earlier) < 2 || earlier[len(earlier)-1].Result.HasMoreEdits {
 		t.Errorf("replay of the order: got %d edits, %v, want a complete sequence of at least 2", len(earlier), err)
 	}
 }
@@ -187,7 +189,9 @@ func createAccount(t *testing.T, n *testNode, c app.Caller, more bool, fields ma
 
 func testKeyScope(t *testing.T, n *testNode) {
 	for _, actor := range []string{"one", "other"} {
-		if receipt, err := createAccount(t, n, callerWithIdempotencyKey(t, actor, "shared"), false, map[string]string{"name": "Scoped"}); err != nil || receipt.Replayed {
+		caller := callerWithIdempotencyKey(t, actor, "shared")
+		receipt, err := createAccount(t, n, caller, false, map[string]string{"name": "Scoped"})
+		if err != nil || receipt.Replayed {
 			t.Errorf("actor %s: got %+v, %v, want a new edit", actor, receipt, err)
 		}
 	}

@@ -348,7 +348,9 @@ func TestImport_Online(t *testing.T) {
 	t.Run("FailedRowCreatesNoLink", func(t *testing.T) {
 		spec := api.ImportSpec{Entity: "contact", Map: []string{"firm=account.external_id", "firm=account.name"}, CreateLinks: []string{"account"}}
 		rows := "external_id,last_name,firm,reports_to\nR0,,M0,\nR1,Dahl,M1,nobody\nR2,,M2,\nR3,Lund,M2,\n"
-		wantJob(t, master.jobs, importCSV(t, master.jobs, spec, rows), api.JobDone, api.JobCounts{Created: 1, Failed: 3, Linked: 1}, "2 required", "3 not_found", "4 required")
+		job := importCSV(t, master.jobs, spec, rows)
+		wantCounts := api.JobCounts{Created: 1, Failed: 3, Linked: 1}
+		wantJob(t, master.jobs, job, api.JobDone, wantCounts, "2 required", "3 not_found", "4 required")
 		wantNames(t, "M", map[string]string{"M2": "M2"})
 	})
 	t.Run("RejectedRowCreatesNoLink", func(t *testing.T) {
@@ -358,7 +360,12 @@ func TestImport_Online(t *testing.T) {
 			occupyKeyAtMaster(t, master, branch, prefix+"1")
 			rows := strings.ReplaceAll("external_id,name,group\n#0,Ash,#8\n#1,Elm,#9\n#2,Fir #,#9\n", "#", prefix)
 			wantJob(t, j, importCSV(t, j, spec, rows), api.JobDone, api.JobCounts{Created: 1, Failed: 2, Linked: 1}, "2 already_exists", "3 already_exists")
-			wantNames(t, prefix, map[string]string{prefix + "0": "Held " + prefix + "0", prefix + "1": "Held " + prefix + "1", prefix + "2": "Fir " + prefix, prefix + "9": prefix + "9"})
+			wantNames(t, prefix, map[string]string{
+				prefix + "0": "Held " + prefix + "0",
+				prefix + "1": "Held " + prefix + "1",
+				prefix + "2": "Fir " + prefix,
+				prefix + "9": prefix + "9",
+			})
 		}
 	})
 	t.Run("LaterParentOfRetriedRow", func(t *testing.T) {
@@ -371,8 +378,11 @@ func TestImport_Online(t *testing.T) {
 		addSalesUser(t, master, branch, "ana@example.com")
 		wantJob(t, branch.jobs, importCSV(t, branch.jobs, accountImport, "external_id,name\nN,Not hers\n"), api.JobDone, api.JobCounts{Created: 1})
 		for _, node := range []*testNode{branch, master} {
-			rows := strings.ReplaceAll("external_id,name,territory,credit_limit\nN#0,Nut,iberia,\nN,Hers,iberia,\nN#1,Neem,iberia,5 EUR\nN#2,Nyssa,iberia,\n", "#", node.id.Site)
-			wantJob(t, node.jobs, importAs(t, node.jobs, "ana@example.com", accountImport, rows), api.JobDone, api.JobCounts{Created: 2, Failed: 2}, "3 forbidden", "4 forbidden")
+			const template = "external_id,name,territory,credit_limit\n" +
+				"N#0,Nut,iberia,\nN,Hers,iberia,\nN#1,Neem,iberia,5 EUR\nN#2,Nyssa,iberia,\n"
+			rows := strings.ReplaceAll(template, "#", node.id.Site)
+			job := importAs(t, node.jobs, "ana@example.com", accountImport, rows)
+			wantJob(t, node.jobs, job, api.JobDone, api.JobCounts{Created: 2, Failed: 2}, "3 forbidden", "4 forbidden")
 		}
 		wantNames(t, "N", map[string]string{"N": "Not hers", "Nlisbon0": "Nut", "Nlisbon2": "Nyssa", "Nhq0": "Nut", "Nhq2": "Nyssa"})
 	})
@@ -407,11 +417,14 @@ func TestImport_Online(t *testing.T) {
 		importCSV(t, branch.jobs, accountImport, "external_id,name\nJ0,Juniper\nJ1,Jarrah\n")
 		page, _, err := branch.api.Page(t.Context(), "account", client.Query{Filter: `external_id.startsWith("J")`, Sort: "external_id"})
 		must(t, err)
-		job := importCSV(t, branch.jobs, api.ImportSpec{Entity: "account", Key: "id"}, fmt.Sprintf("id,external_id\n%s,J2\n%s,J3\n", page.Items[0].ID, page.Items[1].ID))
+		rows := fmt.Sprintf("id,external_id\n%s,J2\n%s,J3\n", page.Items[0].ID, page.Items[1].ID)
+		job := importCSV(t, branch.jobs, api.ImportSpec{Entity: "account", Key: "id"}, rows)
 		createAtHQ(t, master, "J0")
 		_, err = branch.jobs.Undo(t.Context(), job.ID, app.Caller{Actor: "test"})
 		must(t, err)
-		if job = awaitJob(t, branch.jobs, job.ID); job.State != api.JobUndone || *job.Undo != (api.ImportUndoResult{Restored: 1, Skipped: 1}) || len(job.Skipped) != 1 {
+		job = awaitJob(t, branch.jobs, job.ID)
+		want := api.ImportUndoResult{Restored: 1, Skipped: 1}
+		if job.State != api.JobUndone || *job.Undo != want || len(job.Skipped) != 1 {
 			t.Errorf("undo: got state %s, result %+v, skipped %+v, want 1 restored and 1 skipped", job.State, *job.Undo, job.Skipped)
 		}
 		wantNames(t, "J", map[string]string{"J0": "Held J0", "J1": "Jarrah", "J2": "Juniper"})

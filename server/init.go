@@ -38,8 +38,16 @@ func Init(_ context.Context, o InitOptions, env config.Env) (datadir.Identity, e
 	if err := datadir.Prepare(op, dir); err != nil {
 		return datadir.Identity{}, err
 	}
-	id := datadir.Identity{Cluster: o.Cluster, Role: auth.RoleMaster, Site: o.Site, Node: 1, Bootstrap: true, City: o.Settings.City, Country: o.Settings.Country,
-		Network: datadir.NetworkOf(o.Settings)}
+	id := datadir.Identity{
+		Cluster:   o.Cluster,
+		Role:      auth.RoleMaster,
+		Site:      o.Site,
+		Node:      1,
+		Bootstrap: true,
+		City:      o.Settings.City,
+		Country:   o.Settings.Country,
+		Network:   datadir.NetworkOf(o.Settings),
+	}
 	if err := writeInitialFiles(dir, id, env); err != nil {
 		return datadir.Identity{}, fmt.Errorf("%s: %w", op, err)
 	}

@@ -137,7 +137,16 @@ func sendJoin(ctx context.Context, addr string, cfg *tls.Config, req *syncproto.
 
 func writeJoinedNodeFiles(s config.Settings, role auth.Role, resp *syncproto.Joined, nodeCert *auth.NodeCert, env config.Env) (datadir.Identity, error) {
 	dir := s.Dir
-	id := datadir.Identity{Cluster: resp.Cluster, Role: role, Site: resp.Site, Node: resp.Node, Masters: resp.Masters, City: s.City, Country: s.Country, Network: datadir.NetworkOf(s)}
+	id := datadir.Identity{
+		Cluster: resp.Cluster,
+		Role:    role,
+		Site:    resp.Site,
+		Node:    resp.Node,
+		Masters: resp.Masters,
+		City:    s.City,
+		Country: s.Country,
+		Network: datadir.NetworkOf(s),
+	}
 	for _, p := range resp.RaftPeers {
 		id.RaftPeers = append(id.RaftPeers, p.Address)
 	}

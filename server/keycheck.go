@@ -127,11 +127,13 @@ func encryptionFindings(r fieldcrypt.Report) (out []api.Finding) {
 		out = append(out, api.Finding{Kind: kind, Item: key, Message: "the key is missing; stop a master and run `tradepost operator key import`"})
 	}
 	if r.Corrupt > 0 {
-		out = append(out, api.Finding{Kind: kind, Item: r.FirstCorrupt, Message: fmt.Sprintf("the encrypted value is corrupt (%d in total); enter it again", r.Corrupt)})
+		message := fmt.Sprintf("the encrypted value is corrupt (%d in total); enter it again", r.Corrupt)
+		out = append(out, api.Finding{Kind: kind, Item: r.FirstCorrupt, Message: message})
 	}
 	if r.Orphaned > 0 {
 		out = append(out, api.Finding{Kind: kind, Item: fmt.Sprintf("encrypted values: %d", r.Orphaned),
-			Message: "the masters lack their key, which this node has only in memory; do not restart this node, and run `tradepost operator key import` on a master"})
+			Message: "the masters lack their key, which this node has only in memory; " +
+				"do not restart this node, and run `tradepost operator key import` on a master"})
 	}
 	return out
 }

@@ -251,7 +251,8 @@ func (k *keySync) keysLost(ctx context.Context) (bool, error) {
 	}
 	report, err := privacy.VerifyEncrypted(ctx, n.master.Read, nil)
 	if k.lost = len(lineage.Forks) > 0 || report.Unreadable() > 0; k.lost {
-		n.log().Error("the field encryption keys are missing, so encrypted fields cannot be read or written; stop this master and run `tradepost operator key import`")
+		n.log().Error("the field encryption keys are missing, so encrypted fields cannot be read or written; " +
+			"stop this master and run `tradepost operator key import`")
 	}
 	return k.lost, err
 }
@@ -263,7 +264,9 @@ func (n *Node) otherMasterAddrs(ctx context.Context) (out []string) {
 			if err != nil {
 				return err
 			}
-			isOtherMaster := rec.Value(crm.NodeRole).Str() == string(auth.RoleMaster) && rec.Value(crm.NodeStatus).Str() != "removed" && crm.NodeID(rec.Value(crm.NodeNumber).Int()) != n.id.Node
+			isCurrentMaster := rec.Value(crm.NodeRole).Str() == string(auth.RoleMaster) &&
+				rec.Value(crm.NodeStatus).Str() != "removed"
+			isOtherMaster := isCurrentMaster && crm.NodeID(rec.Value(crm.NodeNumber).Int()) != n.id.Node
 			if addr := rec.Value(crm.NodeSyncAddr).Str(); isOtherMaster && addr != "" {
 				out = append(out, addr)
 			}
@@ -380,7 +383,8 @@ func ImportKeys(dir string, exported *fieldcrypt.Ring) error {
 }
 
 func openMasterKeys(dir, name string, now func() time.Time) (*keyring.Keeper, error) {
-	c := keyring.Config{Path: filepath.Join(dir, name), Now: now, WriteFileAtomic: func(path string, b []byte) error { return atomicfile.Write(path, b, 0o600) }}
+	writePrivate := func(path string, b []byte) error { return atomicfile.Write(path, b, 0o600) }
+	c := keyring.Config{Path: filepath.Join(dir, name), Now: now, WriteFileAtomic: writePrivate}
 	var err error
 	if c.Wrapper, err = keyring.LoadWrapper(dir, os.Getenv("CREDENTIALS_DIRECTORY"), c.WriteFileAtomic); err != nil {
 		return nil, err

@@ -71,8 +71,20 @@ type leaseFile struct {
 }
 
 func (n *Node) openLease(ca *x509.Certificate) error {
-	l := &lease{path: n.settings.DataPath("lease.json"), node: n.id.Node, site: n.id.Site, ca: ca, replica: n.replica, auditLog: n.audit, now: n.env.Now, log: n.log(), lastLeaseByMaster: map[crm.NodeID]string{},
-		rejectedLeases: meter.InitSeries(meter.Counters("leases_refused_total", "Leases that this node rejected as forged, replayed or expired.", "code"), auth.CodeLeaseInvalid, auth.CodeLeaseReplayed, auth.CodeLeaseExpired)}
+	rejected := meter.Counters("leases_refused_total",
+		"Leases that this node rejected as forged, replayed or expired.", "code")
+	l := &lease{
+		path:              n.settings.DataPath("lease.json"),
+		node:              n.id.Node,
+		site:              n.id.Site,
+		ca:                ca,
+		replica:           n.replica,
+		auditLog:          n.audit,
+		now:               n.env.Now,
+		log:               n.log(),
+		lastLeaseByMaster: map[crm.NodeID]string{},
+		rejectedLeases:    meter.InitSeries(rejected, auth.CodeLeaseInvalid, auth.CodeLeaseReplayed, auth.CodeLeaseExpired),
+	}
 	if err := l.load(); err != nil {
 		return err
 	}
@@ -294,7 +306,8 @@ func (l *lease) Extend(code string, record func(auth.LeaseID, time.Time) error) 
 		return err
 	}
 	if err := l.save(extended, code); err != nil {
-		return &crm.Error{Code: crm.CodeUnavailable, Op: "extend lease", Item: "lease.json", Message: "the extension could not be saved: check the node's disk and enter the code again", Err: err}
+		return &crm.Error{Code: crm.CodeUnavailable, Op: "extend lease", Item: "lease.json",
+			Message: "the extension could not be saved: check the node's disk and enter the code again", Err: err}
 	}
 	l.timer, l.extensionCode = extended, code
 	return nil
@@ -306,7 +319,13 @@ func (l *lease) Status() *api.LeaseStatus {
 	if !s.hasLease {
 		return nil
 	}
-	return &api.LeaseStatus{ID: s.id.String(), State: s.String(), RemainingSeconds: s.remaining.Seconds(), ReadRemainingSeconds: (s.remaining + s.term).Seconds(), Warning: s.warning()}
+	return &api.LeaseStatus{
+		ID:                   s.id.String(),
+		State:                s.String(),
+		RemainingSeconds:     s.remaining.Seconds(),
+		ReadRemainingSeconds: (s.remaining + s.term).Seconds(),
+		Warning:              s.warning(),
+	}
 }
 
 // warning explains every state except auth.LeaseOpen.
@@ -354,9 +373,14 @@ func (l *lease) checkAccess(deniedState auth.LeaseState) error {
 	}
 	reason := fmt.Sprintf("this branch has had no contact with head office for over %s", formatPeriod(s.age))
 	if s.LeaseState == auth.LeaseLocked {
-		return &crm.Error{Code: crm.CodeLeaseLocked, Item: l.site, Message: reason + " and cannot verify your permissions: records are hidden until it is back online or an extension code is entered, and no saved changes are lost"}
+		message := reason + " and cannot verify your permissions: " +
+			"records are hidden until it is back online or an extension code is entered, and no saved changes are lost"
+		return &crm.Error{Code: crm.CodeLeaseLocked, Item: l.site, Message: message}
 	}
-	return &crm.Error{Code: crm.CodeLeaseExpired, Item: l.site, Message: reason + " and cannot verify your permissions: records are read-only until it is back online or an extension code is entered; changes saved earlier are kept and will be synced"}
+	message := reason + " and cannot verify your permissions: " +
+		"records are read-only until it is back online or an extension code is entered; " +
+		"changes saved earlier are kept and will be synced"
+	return &crm.Error{Code: crm.CodeLeaseExpired, Item: l.site, Message: message}
 }
 
 // formatPeriod formats d in days, hours or minutes, rounded down.

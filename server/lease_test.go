@@ -38,8 +38,9 @@ func testLease(t *testing.T) {
 	wantRejected := func(text, code string) {
 		t.Helper()
 		before := len(rejectedLeases(t, replica.settings.Dir, code))
-		_, err := master.master.Commit(t.Context(), crm.Request{Actor: "mallory", Intent: "test", Ops: []crm.Op{{Kind: crm.OpPatch, Entity: crm.EntityNode, Record: masterNode.Record,
-			Cells: []crm.Input{{Field: crm.NodeLease, Value: crm.TextValue(text)}}}}})
+		cells := []crm.Input{{Field: crm.NodeLease, Value: crm.TextValue(text)}}
+		setLease := crm.Op{Kind: crm.OpPatch, Entity: crm.EntityNode, Record: masterNode.Record, Cells: cells}
+		_, err := master.master.Commit(t.Context(), crm.Request{Actor: "mallory", Intent: "test", Ops: []crm.Op{setLease}})
 		must(t, err)
 		eventually(t, func() error {
 			must(t, checkOpen(replica.lease))
@@ -148,8 +149,12 @@ func testLeaseExpired(t *testing.T) {
 	request(operator, "POST", "/api/v1/undo", `{}`, 503, "lease_expired")
 	request(ana, "POST", "/api/v1/credentials", `{"kind":"password","password":"ladder quartz violin"}`, 503, "lease_expired")
 	request(ana, "GET", account, "", 200, "Globex")
-	_, err = lisbon.API().Commit(ctx, crm.Request{Actor: app.ClusterActor, Intent: "review.create", Ops: []crm.Op{{Kind: crm.OpCreate, Entity: crm.EntityReview, Record: crm.RecordID{7}, Cells: []crm.Input{
-		{Field: crm.ReviewKind, Value: crm.ChoiceValue(crm.KindAlert)}, {Field: crm.ReviewStatus, Value: crm.ChoiceValue("open")}, {Field: crm.ReviewNode, Value: crm.IntegerValue(int64(lisbon.id.Node))}}}}})
+	alert := crm.Op{Kind: crm.OpCreate, Entity: crm.EntityReview, Record: crm.RecordID{7}, Cells: []crm.Input{
+		{Field: crm.ReviewKind, Value: crm.ChoiceValue(crm.KindAlert)},
+		{Field: crm.ReviewStatus, Value: crm.ChoiceValue("open")},
+		{Field: crm.ReviewNode, Value: crm.IntegerValue(int64(lisbon.id.Node))},
+	}}
+	_, err = lisbon.API().Commit(ctx, crm.Request{Actor: app.ClusterActor, Intent: "review.create", Ops: []crm.Op{alert}})
 	must(t, err)
 
 	ageLease(30 * 24 * time.Hour)

@@ -65,7 +65,8 @@ func (r *testNode) awaitKeyHealth(t *testing.T, unreadable, orphaned int) {
 	eventually(t, func() error {
 		s, err := r.Status(t.Context())
 		if err == nil && (s.UnreadableValues != unreadable || s.OrphanedValues != orphaned) {
-			err = fmt.Errorf("the %s has %d unreadable and %d orphaned values, want %d and %d", r.id.Role, s.UnreadableValues, s.OrphanedValues, unreadable, orphaned)
+			err = fmt.Errorf("the %s has %d unreadable and %d orphaned values, want %d and %d",
+				r.id.Role, s.UnreadableValues, s.OrphanedValues, unreadable, orphaned)
 		}
 		return err
 	})

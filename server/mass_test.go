@@ -76,7 +76,8 @@ func wantMassUpdate(t *testing.T, job api.Job, state api.JobState, counts api.Jo
 	}
 	slices.Sort(got)
 	if job.State != state || job.Counts != counts || !slices.Equal(got, wantSkipped) {
-		t.Errorf("job is %s with %+v, skipped %+v, error %+v; want %s with %+v, skipped %q", job.State, job.Counts, job.Skipped, job.Error, state, counts, wantSkipped)
+		t.Errorf("job is %s with %+v, skipped %+v, error %+v; want %s with %+v, skipped %q",
+			job.State, job.Counts, job.Skipped, job.Error, state, counts, wantSkipped)
 	}
 }
 
@@ -146,7 +147,8 @@ func testMassPatchAndUndo(t *testing.T, master, branch *testNode) {
 
 	// Only the masters know that the external_id "taken" is in use.
 	createAtHQ(t, master, "taken")
-	m := api.MassUpdate{Verb: api.MassPatch, Entity: "account", Records: []api.MassRecord{{ID: ids[0]}, {ID: ids[0]}, {ID: crm.RecordID{1}.String()}}, Set: setField("external_id", "taken")}
+	selection := []api.MassRecord{{ID: ids[0]}, {ID: ids[0]}, {ID: crm.RecordID{1}.String()}}
+	m := api.MassUpdate{Verb: api.MassPatch, Entity: "account", Records: selection, Set: setField("external_id", "taken")}
 	wantMassUpdate(t, runMassUpdate(t, branch.api, m), api.JobDone, api.JobCounts{Failed: 2}, " not_found", "A000 duplicate_key")
 }
 
@@ -176,7 +178,8 @@ func testMassBadRequests(t *testing.T, branch *testNode) {
 		{api.MassUpdate{Verb: api.MassDelete, Entity: "account", Name: strings.Repeat("n", 5000)}, crm.CodeTooLarge},
 		{api.MassUpdate{Verb: api.MassDelete, Entity: "acount"}, crm.CodeUnknownEntity},
 		{api.MassUpdate{Verb: api.MassDelete, Entity: "account", Set: setField("name", "x")}, crm.CodeInvalid},
-		{api.MassUpdate{Verb: api.MassDelete, Entity: "account", Filter: `name == "x"`, Records: []api.MassRecord{{ID: crm.RecordID{1}.String()}}}, crm.CodeInvalid},
+		{api.MassUpdate{Verb: api.MassDelete, Entity: "account", Filter: `name == "x"`,
+			Records: []api.MassRecord{{ID: crm.RecordID{1}.String()}}}, crm.CodeInvalid},
 		{api.MassUpdate{Verb: api.MassPatch, Entity: "account"}, crm.CodeInvalid},
 		{api.MassUpdate{Verb: api.MassPatch, Entity: "account", Set: setField("nmae", "x")}, crm.CodeUnknownField},
 		{api.MassUpdate{Verb: api.MassPatch, Entity: "account", Set: setField("created_by", "x")}, crm.CodeReadOnly},
@@ -198,7 +201,8 @@ func testMassBadRequests(t *testing.T, branch *testNode) {
 		t.Errorf("bad requests created %d jobs", after-before)
 	}
 	// An empty list of records matches nothing, unlike a missing filter.
-	job, err := branch.jobs.StartMass(t.Context(), callerWithoutRecentSignIn, api.MassUpdate{Verb: api.MassDelete, Entity: "account", Records: []api.MassRecord{}})
+	deleteNone := api.MassUpdate{Verb: api.MassDelete, Entity: "account", Records: []api.MassRecord{}}
+	job, err := branch.jobs.StartMass(t.Context(), callerWithoutRecentSignIn, deleteNone)
 	if err != nil || job.Mass.Matched != 0 {
 		t.Errorf("empty selection: got %+v, %v, want no matches", job.Mass, err)
 	}
@@ -207,7 +211,8 @@ func testMassBadRequests(t *testing.T, branch *testNode) {
 // A sales user sees all accounts of the territory, and may delete only their own.
 func testMassAsSalesUser(t *testing.T, master, branch *testNode) {
 	ctx := t.Context()
-	user, err := master.api.Create(ctx, "user", api.Fields{"name": "Ana", "email": "ana@example.com", "roles": []string{"sales"}, "site": "lisbon"}, waitCommitted)
+	userFields := api.Fields{"name": "Ana", "email": "ana@example.com", "roles": []string{"sales"}, "site": "lisbon"}
+	user, err := master.api.Create(ctx, "user", userFields, waitCommitted)
 	must(t, err)
 	ids := importOldAccounts(t, branch, "S", 3) // waiting for this import's outcome also ensures that the user has replicated
 	token, err := branch.api.CreateUserToken(ctx, "user", user.Item.ID)

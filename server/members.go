@@ -122,7 +122,14 @@ func (n *Node) gossipMembers() []gossip.Member {
 func (n *Node) membersFromMaster(ctx context.Context) (out []appfleet.Member, err error) {
 	list, err := n.master.Members(ctx)
 	for _, m := range list {
-		out = append(out, appfleet.Member{Node: m.Node, RTT: m.RTT, LastSeen: m.LastSeen, FrozenReason: m.Frozen, FrozenSince: m.FrozenSince, ThawPendingSince: m.Thawed})
+		out = append(out, appfleet.Member{
+			Node:             m.Node,
+			RTT:              m.RTT,
+			LastSeen:         m.LastSeen,
+			FrozenReason:     m.Frozen,
+			FrozenSince:      m.FrozenSince,
+			ThawPendingSince: m.Thawed,
+		})
 	}
 	return out, err
 }

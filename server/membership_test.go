@@ -35,8 +35,9 @@ func testMembershipNoRecordEdits(t *testing.T) {
 		wantRefused("tradepost territory grant")(n.api.Patch(ctx, "site", site, "", api.Fields{"territories": []string{"headoffice"}}, 0))
 		wantRefused("tradepost site remove")(n.api.Delete(ctx, "site", site, "", 0))
 		wantRefused("tradepost token create")(n.api.Create(ctx, "join_token", api.Fields{"token": "t"}, 0))
-		wantRefused("tradepost node")(n.api.Mutate(ctx, api.MutationRequest{Intent: "node.announce",
-			Ops: []crm.OpJSON{{Op: "patch", Entity: "node", Record: replica, Fields: map[string]json.RawMessage{"http_address": json.RawMessage(`"thief:80"`)}}}}, 0))
+		forgedAddress := map[string]json.RawMessage{"http_address": json.RawMessage(`"thief:80"`)}
+		announce := []crm.OpJSON{{Op: "patch", Entity: "node", Record: replica, Fields: forgedAddress}}
+		wantRefused("tradepost node")(n.api.Mutate(ctx, api.MutationRequest{Intent: "node.announce", Ops: announce}, 0))
 		wantRefused("tradepost node remove")(n.api.Patch(ctx, "node", replica, "", api.Fields{"status": "removed"}, 0))
 	}
 

@@ -30,11 +30,19 @@ func (m nodeMetrics) register() {
 		m.storeGauge("store_free_pages", "Pages that can be reused.", func(s store.Stats) float64 { return float64(s.FreePages) }),
 		m.storeGauge("store_freelist_bytes", "Size of the freelist.", func(s store.Stats) float64 { return float64(s.Freelist) }),
 		m.storeGauge("store_open_read_tx", "Open read transactions.", func(s store.Stats) float64 { return float64(s.OpenReads) }),
-		m.storeGauge("store_oldest_read_tx_seconds", "Lower bound on the age of the oldest open read transaction, which prevents freed pages from being reused.", func(s store.Stats) float64 { return s.OldestRead.Seconds() }),
-		meter.NewFuncCollector("cert_expiry_timestamp_seconds", "Expiry of the node, cluster CA and web certificates, as Unix time.", m.reportCertificateExpiry, "kind"),
-		meter.NewFuncCollector("field_key_age_seconds", "Time since the current field encryption key became active. Absent if the node has no key.", m.reportFieldKeyAge),
+		m.storeGauge("store_oldest_read_tx_seconds",
+			"Lower bound on the age of the oldest open read transaction, which prevents freed pages from being reused.",
+			func(s store.Stats) float64 { return s.OldestRead.Seconds() }),
+		meter.NewFuncCollector("cert_expiry_timestamp_seconds",
+			"Expiry of the node, cluster CA and web certificates, as Unix time.",
+			m.reportCertificateExpiry, "kind"),
+		meter.NewFuncCollector("field_key_age_seconds",
+			"Time since the current field encryption key became active. Absent if the node has no key.",
+			m.reportFieldKeyAge),
 		m.recordGauge("break_glass_active", "Break-glass access grants that are currently active.", m.countBreakGlassGrants),
-		m.recordGauge("service_accounts", "Service accounts by the state of their API key: active, stopped (disabled) or ended (expired).", m.countServiceAccounts, "state"),
+		m.recordGauge("service_accounts",
+			"Service accounts by the state of their API key: active, stopped (disabled) or ended (expired).",
+			m.countServiceAccounts, "state"),
 		m.recordGauge("records", "Live records of the main built-in entities on this node.", countRecords, "entity"),
 	)
 	m.registerSync()
@@ -49,9 +57,12 @@ func (m nodeMetrics) register() {
 		n.registry.MustRegister(g.Metrics())
 	}
 	if !n.env.NoHTTP {
+		countSessions := func() float64 { return float64(len(n.authenticator.Sessions(crm.RecordID{}))) }
 		n.registry.MustRegister(n.jobs.Metrics(),
-			m.recordGauge("audit_unshipped_entries", "Audit log entries added since the last tree head that this node announced to the cluster.", m.countUnannouncedAuditEntries),
-			meter.GaugeFunc("sessions_active", "Active user sessions on this node.", func() float64 { return float64(len(n.authenticator.Sessions(crm.RecordID{}))) }))
+			m.recordGauge("audit_unshipped_entries",
+				"Audit log entries added since the last tree head that this node announced to the cluster.",
+				m.countUnannouncedAuditEntries),
+			meter.GaugeFunc("sessions_active", "Active user sessions on this node.", countSessions))
 	}
 }
 

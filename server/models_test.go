@@ -16,7 +16,11 @@ import (
 	"github.com/tradepost-crm/tradepost/store"
 )
 
-var dealModel = api.ModelDefinition{Name: "deals", Kind: "score", Settings: map[string]string{"entity": "opportunity", "fields": "lead_source,amount,type,stage,probability"}}
+var dealModel = api.ModelDefinition{
+	Name:     "deals",
+	Kind:     "score",
+	Settings: map[string]string{"entity": "opportunity", "fields": "lead_source,amount,type,stage,probability"},
+}
 
 // importClosedDeals adds 96 deals to a territory that the branch does not hold. Referrals and small deals are won more
 // often. One account has 12 of the deals, with a type of its own.
@@ -32,8 +36,10 @@ func importClosedDeals(t *testing.T, hq *testNode) {
 		if i/2%4 <= 2*(i%2) {
 			stage = "Closed Won"
 		}
-		rows += fmt.Sprintf("Fjordkraft deal,Fjordkraft %d,nordics,%s,%s,%d EUR,%s,%s\n", max(i, 11), dealType, []string{"Web", "Referral"}[i%2], 1000+i/2%4*1000,
-			time.Now().AddDate(0, 0, i-100).Format(time.DateOnly), stage)
+		source, amount := []string{"Web", "Referral"}[i%2], 1000+i/2%4*1000
+		closeDate := time.Now().AddDate(0, 0, i-100).Format(time.DateOnly)
+		rows += fmt.Sprintf("Fjordkraft deal,Fjordkraft %d,nordics,%s,%s,%d EUR,%s,%s\n",
+			max(i, 11), dealType, source, amount, closeDate, stage)
 	}
 	spec := api.ImportSpec{Entity: "opportunity", CreateLinks: []string{"account"}, KeyFrom: []string{"close_date"}}
 	wantJob(t, hq.jobs, awaitJob(t, hq.jobs, importCSV(t, hq.jobs, spec, rows).ID), api.JobDone, api.JobCounts{Created: 96, Linked: 85})
@@ -164,11 +170,15 @@ func TestModels_RefitAndKeepTheLastGoodParameters(t *testing.T) {
 		}
 		testModelPermissions(t, hq)
 
-		if m := hq.saveModel(t, api.ModelDefinition{Name: "deals", Kind: "score", Settings: map[string]string{"entity": "lead"}}); m.Parameters != "" || len(m.History) != 1 {
+		leadModel := api.ModelDefinition{Name: "deals", Kind: "score", Settings: map[string]string{"entity": "lead"}}
+		if m := hq.saveModel(t, leadModel); m.Parameters != "" || len(m.History) != 1 {
 			t.Errorf("after a change of the settings: %+v", m)
 		}
-		for _, bad := range [][2]string{{"fields", "account"}, {"fields", "account.name"}, {"fields", "contact.email"}, {"date", "amount"}, {"outcome", "amount >"},
-			{"as_of", "soon"}, {"currency", "euro"}, {"entity", "account"}, {"color", "red"}} {
+		badSettings := [][2]string{
+			{"fields", "account"}, {"fields", "account.name"}, {"fields", "contact.email"}, {"date", "amount"},
+			{"outcome", "amount >"}, {"as_of", "soon"}, {"currency", "euro"}, {"entity", "account"}, {"color", "red"},
+		}
+		for _, bad := range badSettings {
 			_, err := models.Save(ctx, api.ModelDefinition{Name: "bad", Kind: "score", Settings: map[string]string{"entity": "opportunity", bad[0]: bad[1]}})
 			wantCode(t, err, crm.CodeInvalid)
 		}
@@ -180,7 +190,8 @@ func TestModels_RefitAndKeepTheLastGoodParameters(t *testing.T) {
 
 func testModelPermissions(t *testing.T, hq *testNode) {
 	ctx := t.Context()
-	open := hq.mustCreate(t, "opportunity", api.Fields{"name": "Open", "account": hq.mustCreate(t, "account", api.Fields{"name": "Oslo", "territory": "nordics"})})
+	oslo := hq.mustCreate(t, "account", api.Fields{"name": "Oslo", "territory": "nordics"})
+	open := hq.mustCreate(t, "opportunity", api.Fields{"name": "Open", "account": oslo})
 	dealScores(t, hq.api, open, 1)
 
 	_, manager := hq.userWithRole(t, "manager")

@@ -25,7 +25,8 @@ func testCheckNoNewerData(t *testing.T) {
 	contents, err := os.ReadFile(backup)
 	must(t, err)
 	must(t, os.WriteFile(atBackupRev.Path("master.db"), contents, 0o600))
-	db, err := store.Open(atBackupRev.Path("master.db"), store.Options{ReadOnly: true}) // make sure that it opens, because CheckNoNewerData accepts any file that it cannot open
+	// Make sure that it opens, because CheckNoNewerData accepts any file that it cannot open.
+	db, err := store.Open(atBackupRev.Path("master.db"), store.Options{ReadOnly: true})
 	must(t, err)
 	must(t, db.Close())
 	must(t, recovery.CheckNoNewerData(atBackupRev, backup))
@@ -40,7 +41,10 @@ func testCheckNoNewerData(t *testing.T) {
 	must(t, m.Master().AnnounceBackup(t.Context(), laterBackup))
 	m.stop()
 	err = recovery.CheckNoNewerData(s, backup)
-	if crm.CodeOf(err) != recovery.CodeNewerData || !strings.Contains(err.Error(), "`tradepost operator raft recover` to keep them") || !strings.Contains(err.Error(), fmt.Sprintf("ends at rev %d, as", laterBackup.Rev)) {
+	recoverAdvice := "`tradepost operator raft recover` to keep them"
+	restoreAdvice := fmt.Sprintf("ends at rev %d, as", laterBackup.Rev)
+	if crm.CodeOf(err) != recovery.CodeNewerData ||
+		!strings.Contains(err.Error(), recoverAdvice) || !strings.Contains(err.Error(), restoreAdvice) {
 		t.Errorf("newer records: got %v, want newer_data with advice to recover or restore the later backup", err)
 	}
 	must(t, os.WriteFile(s.Path("quarantined"), nil, 0o600))
@@ -50,7 +54,8 @@ func testCheckNoNewerData(t *testing.T) {
 	must(t, os.Remove(s.Path("quarantined")))
 	_, err = recovery.Restore(t.Context(), s, backup, testEnv)
 	must(t, err)
-	if err := recovery.CheckNoNewerData(s, backup); crm.CodeOf(err) != recovery.CodeNewerData || !strings.Contains(err.Error(), "start it with `tradepost serve`") {
+	err = recovery.CheckNoNewerData(s, backup)
+	if crm.CodeOf(err) != recovery.CodeNewerData || !strings.Contains(err.Error(), "start it with `tradepost serve`") {
 		t.Errorf("already restored from this backup: got %v, want newer_data with advice to start the node", err)
 	}
 }

@@ -235,7 +235,8 @@ func (n *Node) open() error {
 	}
 	if n.master != nil {
 		n.workflows.App = n.app
-		n.queue = queue.NewRunner(n.app, n.master, &n.workflows, webhook.Sender{App: n.app, Transport: egress.Transport(config.Prefixes(n.settings.EgressAllow))})
+		webhooks := webhook.Sender{App: n.app, Transport: egress.Transport(config.Prefixes(n.settings.EgressAllow))}
+		n.queue = queue.NewRunner(n.app, n.master, &n.workflows, webhooks)
 		n.queue.MaxRunning = n.env.Quota.Jobs
 		n.queue.AddTasks(n.reports.MailTask(), privacy.RetentionTask(), privacy.ErasureTask(), webform.ConsentTask(),
 			privacy.ReencryptTask(n.app, n.id.Site), sales.DeadlinesTask(), email.SendTask(n.master.LastEditTime), campaign.Task(), n.analytics.FitTask())
@@ -251,12 +252,19 @@ func (n *Node) open() error {
 		return err
 	}
 	if n.listener, err = n.env.ListenHTTP(n.settings.Listen.HTTP); err != nil {
-		return &crm.Error{Code: crm.CodeUnavailable, Op: "listen", Item: n.settings.Listen.HTTP, Message: "cannot listen on the HTTP address; choose another with --http", Err: err}
+		return &crm.Error{Code: crm.CodeUnavailable, Op: "listen", Item: n.settings.Listen.HTTP, Err: err,
+			Message: "cannot listen on the HTTP address; choose another with --http"}
 	}
 	if n.listener, err = WithWebTLS(n.listener, n.settings, n.log()); err != nil {
 		return err
 	}
-	n.accounts = accounts.New(accounts.Service{App: n.app, Authenticator: n.authenticator, Portal: n.portal, Tokens: n.tokens, ServiceAccountUses: n.serviceAccountUses})
+	n.accounts = accounts.New(accounts.Service{
+		App:                n.app,
+		Authenticator:      n.authenticator,
+		Portal:             n.portal,
+		Tokens:             n.tokens,
+		ServiceAccountUses: n.serviceAccountUses,
+	})
 	if n.master != nil {
 		n.accounts.Setup = &accounts.Setup{App: n.app, Authenticator: n.authenticator, Site: n.id.Site}
 	}

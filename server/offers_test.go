@@ -274,7 +274,8 @@ func testRecoveryLosesNothing(t *testing.T) {
 	}
 	d.patch(d.hq, "invoice", long, api.Fields{"status": "issued"})
 	content := bytes.Repeat([]byte("contract "), 12_000)
-	_, err = d.hq.api.Attach(ctx, "account", nova, client.FileInfo{Name: "contract.txt", Size: int64(len(content)), ModifiedAt: time.Now()}, bytes.NewReader(content))
+	contract := client.FileInfo{Name: "contract.txt", Size: int64(len(content)), ModifiedAt: time.Now()}
+	_, err = d.hq.api.Attach(ctx, "account", nova, contract, bytes.NewReader(content))
 	must(t, err)
 	d.converge(d.lisbon, d.porto)
 
@@ -302,7 +303,8 @@ func testRecoveryLosesNothing(t *testing.T) {
 	d.patch(d.lisbon, "account", old, api.Fields{"phone": "+351 21 000 0005"}) // replaces a lost value
 	offlineOrder, err := d.lisbon.api.Create(ctx, "order", api.Fields{"account": nova, "order_date": "2000-01-01"}, 0)
 	must(t, err)
-	_, err = d.lisbon.api.Create(ctx, "order_line", api.Fields{"order": offlineOrder.Item.ID, "quantity": 1, "unit_price": "5.00 EUR", "description": "Sample"}, 0)
+	orderLine := api.Fields{"order": offlineOrder.Item.ID, "quantity": 1, "unit_price": "5.00 EUR", "description": "Sample"}
+	_, err = d.lisbon.api.Create(ctx, "order_line", orderLine, 0)
 	must(t, err)
 	d.patch(d.lisbon, "order", offlineOrder.Item.ID, api.Fields{"status": "confirmed"})
 	_, err = d.lisbon.api.Invoice(ctx, offlineOrder.Item.ID, api.ConvertDocumentRequest{}, 0)
@@ -315,7 +317,9 @@ func testRecoveryLosesNothing(t *testing.T) {
 	d.lisbon = startNode(t, d.lisbon.settings)
 	list := d.list(d.lisbon, d.porto)
 	missing := len(differences(d.values(d.hq), want))
-	if text, err := json.Marshal(list); err != nil || missing == 0 || bytes.Contains(text, []byte(`"encrypted":"`)) || bytes.Contains(text, []byte(offlineNationalID)) {
+	text, err := json.Marshal(list)
+	leaked := bytes.Contains(text, []byte(`"encrypted":"`)) || bytes.Contains(text, []byte(offlineNationalID))
+	if err != nil || missing == 0 || leaked {
 		t.Fatalf("%d values are missing before the confirmation; the list must redact encrypted values: %.2000s, %v", missing, text, err)
 	}
 	result := d.confirm(api.RecoveryRequest{List: list.ID})
@@ -340,7 +344,8 @@ func testRecoveryLosesNothing(t *testing.T) {
 	if err != nil || !bytes.Contains(log, []byte("recovery.confirm")) {
 		t.Errorf("the audit log lacks the recovery: %v", err)
 	}
-	t.Logf("%d values before the restore, %d wrong after it; recovered %d records and %d rejected edits; %d lost", len(want), missing, result.Records, result.Edits, lost)
+	t.Logf("%d values before the restore, %d wrong after it; recovered %d records and %d rejected edits; %d lost",
+		len(want), missing, result.Records, result.Edits, lost)
 }
 
 func TestRecovery_KeepsNewerValues(t *testing.T) { inVirtualTime(t, testRecoveryKeepsNewerValues) }
@@ -357,7 +362,12 @@ func testRecoveryKeepsNewerValues(t *testing.T) {
 	check := func(name, description string) {
 		t.Helper()
 		values := d.values(d.hq)
-		if got := [3]string{values["account "+account+" name"], values["account "+account+" description"], values["account "+other+" name"]}; got != [3]string{name, description} {
+		got := [3]string{
+			values["account "+account+" name"],
+			values["account "+account+" description"],
+			values["account "+other+" name"],
+		}
+		if got != [3]string{name, description} {
 			t.Fatalf("got %q, want %q, %q and no other account", got, name, description)
 		}
 	}
@@ -514,7 +524,8 @@ func testRecoveryRefusesForgedOffers(t *testing.T) {
 		must(t, offerSender{d.lisbon.Node}.send(ctx, []lostdata.Copy{c}))
 		list, before := d.list(), rev()
 		for _, item := range list.Items {
-			if _, err := d.hq.api.ConfirmRecovery(ctx, api.RecoveryRequest{Items: []string{item.ID}, Overwrite: true}); err != nil && crm.CodeOf(err) != crm.CodeForbidden {
+			_, err := d.hq.api.ConfirmRecovery(ctx, api.RecoveryRequest{Items: []string{item.ID}, Overwrite: true})
+			if err != nil && crm.CodeOf(err) != crm.CodeForbidden {
 				t.Error(err)
 			}
 		}
@@ -537,7 +548,8 @@ func testRecoveryRefusesForgedOffers(t *testing.T) {
 		"setting":                         forge("queue", newID(), crm.Shared, "name", "Forged"),
 		"erased record":                   forge("contact", erased, iberia, "last_name", surname),
 		"erased record not in the backup": forge("contact", erasedNew, iberia, "last_name", surname, "account", own),
-		"activity of an erased person":    forge("activity", newID(), iberia, "subject", surname, "kind", "call", "at", "2000-01-01T00:00:00Z", "account", own, "contact", erased),
+		"activity of an erased person": forge("activity", newID(), iberia,
+			"subject", surname, "kind", "call", "at", "2000-01-01T00:00:00Z", "account", own, "contact", erased),
 	} {
 		if attempt(c) {
 			t.Errorf("%s: the forged copy was recovered", name)

@@ -71,7 +71,9 @@ func (o operator) RotateGossipKey() error {
 	return o.n.gossipKeys.keys.Update(func(r *fieldcrypt.Ring) (*fieldcrypt.Ring, error) {
 		for _, root := range r.Roots() {
 			if wait := time.UnixMilli(root.ActiveFrom).Sub(now); wait > 0 {
-				return r, &crm.Error{Code: crm.CodeGuard, Op: op, Message: "a rotation is already in progress; the new key becomes the primary in " + wait.Round(time.Second).String()}
+				remaining := wait.Round(time.Second).String()
+				return r, &crm.Error{Code: crm.CodeGuard, Op: op,
+					Message: "a rotation is already in progress; the new key becomes the primary in " + remaining}
 			}
 		}
 		return r.AddRoot(o.n.env.Rand, now.Add(gossipKeyActivationDelay))

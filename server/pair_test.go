@@ -106,7 +106,12 @@ func newPair(t *testing.T) (master, replica *testNode) {
 		_, err := master.api.AddTerritory(ctx, "iberia", "Iberia", 0)
 		return err
 	})
-	_, err = master.api.AddSite(ctx, api.NewSite{Name: "lisbon", Territories: []string{"iberia"}, SiteSettings: api.SiteSettings{HomeTerritory: new("iberia")}}, 0)
+	lisbon := api.NewSite{
+		Name:         "lisbon",
+		Territories:  []string{"iberia"},
+		SiteSettings: api.SiteSettings{HomeTerritory: new("iberia")},
+	}
+	_, err = master.api.AddSite(ctx, lisbon, 0)
 	must(t, err)
 	token, err := master.api.CreateJoinToken(ctx, "lisbon", "replica", time.Hour)
 	must(t, err)
@@ -135,8 +140,10 @@ func TestPair(t *testing.T) {
 	t.Parallel()
 	master, replica := newPair(t)
 	t.Run("Metrics", func(t *testing.T) {
-		lintMetrics(t, master, "tradepost_raft_is_leader", "tradepost_raft_commit_duration_seconds", "tradepost_replication_sessions", "tradepost_review_items_open", "tradepost_store_size_bytes")
-		lintMetrics(t, replica, "tradepost_outbox_depth", "tradepost_outbox_oldest_age_seconds", "tradepost_replication_lag_seconds", "tradepost_replication_lag_entries",
+		lintMetrics(t, master, "tradepost_raft_is_leader", "tradepost_raft_commit_duration_seconds",
+			"tradepost_replication_sessions", "tradepost_review_items_open", "tradepost_store_size_bytes")
+		lintMetrics(t, replica, "tradepost_outbox_depth", "tradepost_outbox_oldest_age_seconds",
+			"tradepost_replication_lag_seconds", "tradepost_replication_lag_entries",
 			"tradepost_write_visible_seconds", "tradepost_wan_rtt_seconds", "tradepost_state_hash_mismatch_total")
 	})
 	t.Run("Status", func(t *testing.T) { testStatus(t, master, replica) })
@@ -216,7 +223,8 @@ func lintMetrics(t *testing.T, n *testNode, names ...string) {
 			t.Errorf("%s: %s lacks the prefix tradepost_", n.id.Role, name)
 		}
 	}
-	names = append(names, "tradepost_build_info", "tradepost_http_request_duration_seconds", "tradepost_query_duration_seconds", "tradepost_write_ack_duration_seconds",
+	names = append(names, "tradepost_build_info", "tradepost_http_request_duration_seconds",
+		"tradepost_query_duration_seconds", "tradepost_write_ack_duration_seconds",
 		"tradepost_store_commit_duration_seconds", "tradepost_replication_applied_index")
 	for _, name := range names {
 		if !slices.Contains(exported, name) {
@@ -232,7 +240,8 @@ func testStatus(t *testing.T, master, replica *testNode) {
 	if m.Role != "master" || m.ReplicaStatus != nil || !m.Ready || !m.IsLeader || m.Store.Bytes == 0 || m.Version != "v1-test" {
 		t.Errorf("unexpected master status: %+v", m)
 	}
-	if r.Role != "replica" || r.MasterStatus != nil || !r.Ready || r.Seq == 0 || r.CommittedSeq == 0 || r.Site != "lisbon" || r.Cluster != m.Cluster || r.Cursor == 0 {
+	identified := r.Role == "replica" && r.Site == "lisbon" && r.Cluster == m.Cluster
+	if !identified || r.MasterStatus != nil || !r.Ready || r.Seq == 0 || r.CommittedSeq == 0 || r.Cursor == 0 {
 		t.Errorf("unexpected replica status: %+v", r)
 	}
 }
@@ -242,14 +251,20 @@ func testStatus(t *testing.T, master, replica *testNode) {
 func testNodes(t *testing.T, replica *testNode) {
 	list, err := replica.api.Nodes(t.Context())
 	must(t, err)
-	if len(list) != 2 || list[0].Self || list[0].LastSeenSeconds == nil || *list[0].LastSeenSeconds > 60 || list[0].Since != nil || !list[1].Self || list[1].RTTMillis != 0 || list[1].LastSeenSeconds != nil {
+	if len(list) != 2 ||
+		list[0].Self || list[0].LastSeenSeconds == nil || *list[0].LastSeenSeconds > 60 || list[0].Since != nil ||
+		!list[1].Self || list[1].RTTMillis != 0 || list[1].LastSeenSeconds != nil {
 		t.Errorf("got nodes %+v, want the recently seen master and the replica itself", list)
 	}
 }
 
 // testUnauthorized checks that an authentication error says what is wrong with the token.
 func testUnauthorized(t *testing.T, n *testNode) {
-	for token, want := range map[string]string{"": auth.CodeTokenMissing, "nonsense": auth.CodeTokenMalformed, "tp_" + strings.Repeat("A", 43): auth.CodeTokenUnknown} {
+	for token, want := range map[string]string{
+		"":                              auth.CodeTokenMissing,
+		"nonsense":                      auth.CodeTokenMalformed,
+		"tp_" + strings.Repeat("A", 43): auth.CodeTokenUnknown,
+	} {
 		api := &client.Client{BaseURL: n.api.BaseURL, Token: token}
 		_, err := api.Nodes(t.Context())
 		e, ok := errors.AsType[*crm.Error](err)
@@ -270,7 +285,9 @@ func testCheckDir(t *testing.T, master, replica string) {
 	// The site name in node.json determines which territories the node may hold. A check of the store alone
 	// would miss a mismatch.
 	other := cloneDir(t, replica)
-	must(t, datadir.WriteIdentity(other, datadir.Identity{Cluster: mustIdentity(t, replica).Cluster, Role: auth.RoleReplica, Site: "hq", Node: mustIdentity(t, replica).Node}))
+	id := mustIdentity(t, replica)
+	wrongSite := datadir.Identity{Cluster: id.Cluster, Role: auth.RoleReplica, Site: "hq", Node: id.Node}
+	must(t, datadir.WriteIdentity(other, wrongSite))
 	found, err := CheckDir(t.Context(), other, t.TempDir())
 	if err != nil || !slices.ContainsFunc(found, func(f api.Finding) bool { return f.Kind == "base/live" && f.Item == "iberia" }) {
 		t.Errorf("territory not granted to the site: got %v, %v, want a base/live finding for iberia", found, err)
@@ -311,7 +328,9 @@ func testWrongFiles(t *testing.T, master, replica config.Settings) {
 		"IdentityWithoutRole": {replica, func(dir string) error {
 			return os.WriteFile(filepath.Join(dir, "node.json"), []byte(`{"format":2,"cluster":"c","site":"s","node":1}`), 0o600)
 		}, crm.CodeCorrupt, "neither master nor replica"},
-		"IdentityTruncated": {replica, func(dir string) error { return os.Truncate(filepath.Join(dir, "node.json"), 10) }, crm.CodeCorrupt, "restore it from your saved copy"},
+		"IdentityTruncated": {replica, func(dir string) error {
+			return os.Truncate(filepath.Join(dir, "node.json"), 10)
+		}, crm.CodeCorrupt, "restore it from your saved copy"},
 		"FormatZero": {replica, func(dir string) error {
 			return os.WriteFile(filepath.Join(dir, "node.json"), []byte(`{"format":0}`), 0o600)
 		}, crm.CodeCorrupt, "format 0 does not exist"},

@@ -38,12 +38,18 @@ func (p peering) RotateCertificate(ctx context.Context) error {
 	if err == nil || p.n.master != nil || crm.CodeOf(err) == crm.CodeRemoved {
 		return err
 	}
+	expiry := p.n.cert.ExpiresAt().Format(time.DateOnly)
 	return &crm.Error{Code: crm.CodeUnavailable, Op: "rotate certificate", Err: err,
-		Message: "no master signed a new certificate; the current one is valid until " + p.n.cert.ExpiresAt().Format(time.DateOnly) + ": check the network and the clock with `tradepost doctor`, then try again"}
+		Message: "no master signed a new certificate; the current one is valid until " + expiry +
+			": check the network and the clock with `tradepost doctor`, then try again"}
 }
 
 func (p peering) Gossip() api.GossipStatus {
-	g := api.GossipStatus{Enabled: p.n.gossipKeys.joinKey != nil, Members: []api.GossipMember{}, Keys: describeGossipKeys(p.n.gossipKeys.keys.Ring(), p.n.env.Now())}
+	g := api.GossipStatus{
+		Enabled: p.n.gossipKeys.joinKey != nil,
+		Members: []api.GossipMember{},
+		Keys:    describeGossipKeys(p.n.gossipKeys.keys.Ring(), p.n.env.Now()),
+	}
 	for _, m := range p.n.gossipMembers() {
 		member := api.GossipMember{Node: crm.NodeID(m.Node), Site: m.Site, Role: m.Role, State: m.State.String(), Since: m.Since.UTC()}
 		if m.RTTKnown {

@@ -78,7 +78,12 @@ func TestPhone_LogsEachCallOnceAtAnOfflineBranch(t *testing.T) {
 		_, err := master.api.AddSite(ctx, api.NewSite{Name: "porto", Territories: []string{"iberia"}}, 0)
 		must(t, err)
 		addLine := func(site string) api.PhoneLine {
-			line, err := master.api.Phone().SaveLine(ctx, api.PhoneLine{Name: site, Site: site, Agents: []string{"ana@example.com", "rui@example.com", "shipping@example.com"}, PhoneSettings: api.PhoneSettings{Provider: "generic"}})
+			line, err := master.api.Phone().SaveLine(ctx, api.PhoneLine{
+				Name:          site,
+				Site:          site,
+				Agents:        []string{"ana@example.com", "rui@example.com", "shipping@example.com"},
+				PhoneSettings: api.PhoneSettings{Provider: "generic"},
+			})
 			must(t, err)
 			return line
 		}
@@ -158,8 +163,11 @@ func TestPhone_LogsEachCallOnceAtAnOfflineBranch(t *testing.T) {
 		master.awaitRecords(t, "activity", 6)
 		master.awaitRecords(t, "review", 1)
 		master.wantColumn(t, "review", "", "code", "unauthorized", "keys_missing")
-		master.wantColumn(t, "activity", fmt.Sprintf(`contact == %q && owner == %q && result == "reached" && duration_seconds == 125 && duration_minutes == 3`, contact, anaID), "body", "Wants a quote")
-		master.wantColumn(t, "activity", fmt.Sprintf(`account == %q && contact == null && owner == %q`, account, ruiID), "subject", "Incoming call", "Missed call")
+		contactCalls := fmt.Sprintf(`contact == %q && owner == %q && result == "reached" && `+
+			`duration_seconds == 125 && duration_minutes == 3`, contact, anaID)
+		master.wantColumn(t, "activity", contactCalls, "body", "Wants a quote")
+		accountCalls := fmt.Sprintf(`account == %q && contact == null && owner == %q`, account, ruiID)
+		master.wantColumn(t, "activity", accountCalls, "subject", "Incoming call", "Missed call")
 		master.wantColumn(t, "activity", `kind == "task" && done == false`, "number", switchboard)
 		wantNoLeaks(t, branch.settings.Dir, line.Secret)
 		must(t, master.api.Phone().RemoveLine(ctx, line.Name))
@@ -183,7 +191,11 @@ func TestPhone_DialsThroughTheProvider(t *testing.T) {
 	defer provider.Close()
 	_, agent := w.userAtSite(t, "sales", w.id.Site)
 	_, other := w.userAtSite(t, "service", w.id.Site)
-	line, err := w.api.Phone().SaveLine(ctx, api.PhoneLine{Name: "sales", Agents: []string{"sales@example.com"}, PhoneSettings: api.PhoneSettings{Provider: "generic", DialURL: provider.URL}})
+	line, err := w.api.Phone().SaveLine(ctx, api.PhoneLine{
+		Name:          "sales",
+		Agents:        []string{"sales@example.com"},
+		PhoneSettings: api.PhoneSettings{Provider: "generic", DialURL: provider.URL},
+	})
 	must(t, err)
 	w.mustCreate(t, "contact", api.Fields{"last_name": "Costa", "phone": "030 901820", "do_not_call": true})
 	wantError := func(cl *client.Client, number string, code crm.Code) {
@@ -215,7 +227,11 @@ func TestPhone_ConcurrentEventsAtSeveralMasters(t *testing.T) {
 		nodes := newMasterTrio(t).nodes
 		nodes[0].userAtSite(t, "sales", nodes[0].id.Site)
 		eventually(t, nodes[0].keys.CheckCanEncrypt)
-		line, err := nodes[0].api.Phone().SaveLine(t.Context(), api.PhoneLine{Name: "sales", Agents: []string{"sales@example.com"}, PhoneSettings: api.PhoneSettings{Provider: "generic"}})
+		line, err := nodes[0].api.Phone().SaveLine(t.Context(), api.PhoneLine{
+			Name:          "sales",
+			Agents:        []string{"sales@example.com"},
+			PhoneSettings: api.PhoneSettings{Provider: "generic"},
+		})
 		must(t, err)
 		var wg sync.WaitGroup
 		passTime(10 * time.Second)
@@ -242,7 +258,12 @@ func TestPhone_CallAtAMasterReachesTheBranch(t *testing.T) {
 		eventually(t, master.keys.CheckCanEncrypt)
 		ana := addSalesUser(t, master, branch, "ana@example.com")
 		master.mustPatch(t, "user", ana, api.Fields{"time_zone": "Pacific/Honolulu"})
-		line, err := master.api.Phone().SaveLine(t.Context(), api.PhoneLine{Name: "sales", Site: "lisbon", Agents: []string{"ana@example.com"}, PhoneSettings: api.PhoneSettings{Provider: "generic"}})
+		line, err := master.api.Phone().SaveLine(t.Context(), api.PhoneLine{
+			Name:          "sales",
+			Site:          "lisbon",
+			Agents:        []string{"ana@example.com"},
+			PhoneSettings: api.PhoneSettings{Provider: "generic"},
+		})
 		must(t, err)
 		master.postCallEvent(t, line, time.Now(), api.CallEvent{CallID: "1", Status: api.CallNoAnswer, Agent: "reception"}, http.StatusOK)
 		catchUp(t, branch)

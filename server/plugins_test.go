@@ -222,7 +222,10 @@ func TestPlugin_IsLimitedToTheUsersPermissions(t *testing.T) {
 		eventually(t, master.keys.CheckCanEncrypt)
 		_, service := master.userWithRole(t, "service")
 		owner, sales := master.userWithRole(t, "sales")
-		master.mustCreate(t, "account", api.Fields{"id": hookedAccount, "name": "N", "territory": "iberia", "owner": owner, "payment_terms": "T", "legal_name": "L", "tax_id": "X"})
+		master.mustCreate(t, "account", api.Fields{
+			"id": hookedAccount, "name": "N", "territory": "iberia", "owner": owner,
+			"payment_terms": "T", "legal_name": "L", "tax_id": "X",
+		})
 		for _, query := range []string{"", `{"entity":"account","field":"name","value":"N"}`} {
 			must(t, installPlugin(t, master.api, accountPlugin, wasmtest.Echo(query)))
 			for cl, want := range map[*client.Client]string{sales: `'name':'N','payment_terms':'T'}`, service: `'name':'N'}`} {
@@ -353,8 +356,15 @@ func init() {
 		eventually(t, n.app.Ready)
 		_, err = n.api.Plugins().Install(t.Context(), bytes.NewReader(pkg), false)
 		must(t, err)
-		for input, want := range map[string]string{"loop": "time limit", "allocate": "memory limit", "panic": "panic: no luck", "exit": "exit_code", "file": "open /"} {
-			if _, err := n.api.Create(t.Context(), "account", api.Fields{"name": "Bad", "eu_vat_number": input}, 0); err == nil || !strings.Contains(err.Error(), want) {
+		for input, want := range map[string]string{
+			"loop":     "time limit",
+			"allocate": "memory limit",
+			"panic":    "panic: no luck",
+			"exit":     "exit_code",
+			"file":     "open /",
+		} {
+			_, err := n.api.Create(t.Context(), "account", api.Fields{"name": "Bad", "eu_vat_number": input}, 0)
+			if err == nil || !strings.Contains(err.Error(), want) {
 				t.Errorf("%s, interpreter %t: got %v, want %q", input, interpret, err, want)
 			}
 			n.mustCreate(t, "account", api.Fields{"name": "Good", "eu_vat_number": "good"})

@@ -45,7 +45,9 @@ func TestReferenceTable_JoinsByValueAndIsReplaced(t *testing.T) {
 		for _, code := range []string{"01234", "1234", "sw1a", ""} {
 			c.create("contact", api.Fields{"last_name": "X", "account": c.create("account", accountInArea(code))})
 		}
-		r, err := c.importAreas(c.hq, "ZIP;Median income;Type;County\n01234;1000,5;city;007\nSW1A;N/A;city;008\n99999;5;rural;009\n99999;5;rural;009\n", api.ReferenceOptions{Join: areaJoin})
+		const areas = "ZIP;Median income;Type;County\n" +
+			"01234;1000,5;city;007\nSW1A;N/A;city;008\n99999;5;rural;009\n99999;5;rural;009\n"
+		r, err := c.importAreas(c.hq, areas, api.ReferenceOptions{Join: areaJoin})
 		must(c, err)
 		c.want(r, "{{area zip [{median_income decimal} {type text} {county text}] 3 [{{account billing_address.postal_code area} {<nil>} 5 2 2 [1234]}]} 3 0 0 1 [99999] []}")
 		c.wantReport(c.hq.api, api.ReportQuery{Entity: "contact", Group: "account.area.county"}, `[[null 2] ["007" 1] ["008" 1]]`)
@@ -71,7 +73,13 @@ func TestReferenceTable_JoinsByValueAndIsReplaced(t *testing.T) {
 		c.hq.stop()
 		c.ok(c.branch.api.Create(c.Context(), "account", accountInArea("99999"), 0))
 		wantCount(c.T, c.branch, "account", `area.type == "rural"`, 2)
-		c.wantReport(c.branch.api, api.ReportQuery{Entity: "account", Group: "area.type", Measure: "sum(area.median_income)", Filter: "has(area)"}, `[["city" "2000.0"] ["rural" "12.0"]]`)
+		incomeByType := api.ReportQuery{
+			Entity:  "account",
+			Group:   "area.type",
+			Measure: "sum(area.median_income)",
+			Filter:  "has(area)",
+		}
+		c.wantReport(c.branch.api, incomeByType, `[["city" "2000.0"] ["rural" "12.0"]]`)
 	})
 }
 
@@ -94,7 +102,8 @@ func TestReferenceTable_RefusesBadInput(t *testing.T) {
 			c.wantFailure(bad.want)(c.importAreas(c.hq, bad.file, api.ReferenceOptions{Join: bad.join}))
 		}
 		c.wantFailure("master")(c.importAreas(c.branch, good, api.ReferenceOptions{Join: areaJoin}))
-		c.wantFailure("not a reference table")(c.hq.api.Analytics().ImportReferenceTable(c.Context(), "product", strings.NewReader(good), api.ReferenceOptions{Join: areaJoin}))
+		importTable, options := c.hq.api.Analytics().ImportReferenceTable, api.ReferenceOptions{Join: areaJoin}
+		c.wantFailure("not a reference table")(importTable(c.Context(), "product", strings.NewReader(good), options))
 		tables, _, err := c.hq.api.Analytics().ReferenceTables(c.Context())
 		must(c, err)
 		c.want(tables, "[]")
@@ -103,7 +112,8 @@ func TestReferenceTable_RefusesBadInput(t *testing.T) {
 		c.wantFailure("line 3")(c.importAreas(c.hq, "zip,n\n1,9\n2,many\n", api.ReferenceOptions{}))
 		wantCount(c.T, c.hq, "area", "n == 2", 1)
 		for _, text := range []string{"area.n > 1", "exists(order)", `segment("a")`, "has(parent.parent.name)"} {
-			c.wantFailure("a rule cannot use")(c.hq.api.Create(c.Context(), "rule", api.Fields{"name": "r", "entity": "account", "kind": "validation", "expression": text, "message": "No"}, 0))
+			rule := api.Fields{"name": "r", "entity": "account", "kind": "validation", "expression": text, "message": "No"}
+			c.wantFailure("a rule cannot use")(c.hq.api.Create(c.Context(), "rule", rule, 0))
 		}
 	})
 }
@@ -198,7 +208,12 @@ func TestReferenceTable_FeedsScoresAndSegments(t *testing.T) {
 		must(c, err)
 		c.want(strings.Contains(fmt.Sprint(segments.Segments), "area.income"), "true")
 
-		c.saveModel("large", "score", map[string]string{"entity": "order", "outcome": "total > 908 || total < 23", "date": "order_date", "fields": "account.area.income"})
+		c.saveModel("large", "score", map[string]string{
+			"entity":  "order",
+			"outcome": "total > 908 || total < 23",
+			"date":    "order_date",
+			"fields":  "account.area.income",
+		})
 		m, err := c.hq.api.Analytics().Models().Await(c.Context(), "large")
 		must(c, err)
 		if b := m.Fit.Backtest; (b.Model > b.Baseline) != b.HigherIsBetter {

@@ -242,7 +242,8 @@ func writeReleaseSample(t *testing.T, dir string) {
 	r.Account = branch.mustCreate(t, "account", api.Fields{"name": "Zenith Brothers"})
 	r.Contact = branch.enterNationalID(t, sampleNationalID)
 	branch.mustPatch(t, "account", r.Account, api.Fields{"name": "Zenith Ltd", "dock": "North"})
-	_, err = branch.api.Attach(ctx, "account", r.Account, client.FileInfo{Name: "terms.txt", Size: int64(len(sampleAttachment)), ModifiedAt: time.Now()}, strings.NewReader(sampleAttachment))
+	terms := client.FileInfo{Name: "terms.txt", Size: int64(len(sampleAttachment)), ModifiedAt: time.Now()}
+	_, err = branch.api.Attach(ctx, "account", r.Account, terms, strings.NewReader(sampleAttachment))
 	must(t, err)
 	awaitVerifiedSync(t, branch)
 

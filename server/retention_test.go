@@ -21,7 +21,8 @@ func testRetentionErasesAndAudits(t *testing.T) {
 		contact, err = m.api.Create(t.Context(), "contact", api.Fields{"last_name": "Silva"}, wait)
 		return err
 	})
-	_, err := m.api.Create(t.Context(), "retention_rule", api.Fields{"name": "old contacts", "entity": "contact", "months": 1, "action": "delete", "active": true}, wait)
+	rule := api.Fields{"name": "old contacts", "entity": "contact", "months": 1, "action": "delete", "active": true}
+	_, err := m.api.Create(t.Context(), "retention_rule", rule, wait)
 	must(t, err)
 
 	m.stop()

@@ -29,7 +29,13 @@ func testRevocation(t *testing.T) {
 	must(t, err)
 	hash := auth.HashBearer(bearer)
 	now := time.Now().UTC()
-	erp, err := master.api.Create(ctx, "service_account", api.Fields{"name": "erp", "roles": []string{"manager"}, "token_hash": hex.EncodeToString(hash[:]), "started": now, "until": now.AddDate(0, 0, 90)}, 0)
+	erp, err := master.api.Create(ctx, "service_account", api.Fields{
+		"name":       "erp",
+		"roles":      []string{"manager"},
+		"token_hash": hex.EncodeToString(hash[:]),
+		"started":    now,
+		"until":      now.AddDate(0, 0, 90),
+	}, 0)
 	must(t, err)
 
 	for name, c := range map[string]struct {

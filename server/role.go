@@ -45,10 +45,28 @@ func (n *Node) openMaster(cert *auth.NodeCert) error {
 
 		Dir: n.settings.Dir, Node: cert, CA: ca, CAKey: key, City: n.settings.City, Country: n.settings.Country,
 		Listen: func(kind string) (net.Listener, error) { return n.env.Listen(listen[kind]) }, Dial: n.env.Dial,
-		SyncAddress: config.Advertised(n.settings.Advertise.Sync, n.settings.Listen.Sync), RaftAddress: config.Advertised(n.settings.Advertise.Raft, n.settings.Listen.Raft),
+
+		SyncAddress: config.Advertised(n.settings.Advertise.Sync, n.settings.Listen.Sync),
+		RaftAddress: config.Advertised(n.settings.Advertise.Raft, n.settings.Listen.Raft),
 		HTTPAddress: config.Advertised(n.settings.Advertise.HTTP, n.settings.Listen.HTTP),
-		Preset:      n.settings.RaftTiming, LogStore: n.settings.RaftLog, Protocol: n.env.Protocol, Gossip: g, AuditHead: n.auditHeadFunc(),
-		MissingBuiltins: catalog.UpgradeRequests, SendKeys: n.keySync.serve, KeyFingerprint: n.keySync.fingerprint, ServeFleet: n.servePeer, ServeJobs: n.serveJobs, Now: n.env.Now, Rand: n.env.Rand, Logger: n.env.Logger, Metrics: master.NewMetrics(n.registry), Tracer: n.tracer, Fatal: n.env.Fatal,
+		Preset:      n.settings.RaftTiming,
+		LogStore:    n.settings.RaftLog,
+		Protocol:    n.env.Protocol,
+		Gossip:      g,
+
+		AuditHead:       n.auditHeadFunc(),
+		MissingBuiltins: catalog.UpgradeRequests,
+		SendKeys:        n.keySync.serve,
+		KeyFingerprint:  n.keySync.fingerprint,
+		ServeFleet:      n.servePeer,
+		ServeJobs:       n.serveJobs,
+
+		Now:     n.env.Now,
+		Rand:    n.env.Rand,
+		Logger:  n.env.Logger,
+		Metrics: master.NewMetrics(n.registry),
+		Tracer:  n.tracer,
+		Fatal:   n.env.Fatal,
 	})
 	if err == nil {
 		n.registerAutopilotMetrics()
@@ -118,9 +136,21 @@ func (n *Node) openReplica(cert *auth.NodeCert, ca *x509.Certificate) error {
 		}
 	}
 	n.replica, err = replica.Open(replica.Config{
-		Dir: n.settings.DataPath(), ID: replica.ID{Cluster: n.id.Cluster, Site: n.id.Site, Node: n.id.Node},
-		TLS: auth.ClientTLS(cert, ca, n.env.Now, nil, auth.ALPNSync), Dial: n.env.Dial, Masters: n.masterAddrs, Protocol: n.env.Protocol, Relay: n.relayConfig(cert, ca), BackoffMax: n.env.MaxBackoff,
-		Now: n.env.Now, Rand: n.env.Rand, Logger: n.env.Logger, Metrics: replica.NewMetrics(n.registry), Tracer: n.tracer, Purge: n.purgeOutsideStore, AuditHead: n.auditHeadFunc(),
+		Dir:        n.settings.DataPath(),
+		ID:         replica.ID{Cluster: n.id.Cluster, Site: n.id.Site, Node: n.id.Node},
+		TLS:        auth.ClientTLS(cert, ca, n.env.Now, nil, auth.ALPNSync),
+		Dial:       n.env.Dial,
+		Masters:    n.masterAddrs,
+		Protocol:   n.env.Protocol,
+		Relay:      n.relayConfig(cert, ca),
+		BackoffMax: n.env.MaxBackoff,
+		Now:        n.env.Now,
+		Rand:       n.env.Rand,
+		Logger:     n.env.Logger,
+		Metrics:    replica.NewMetrics(n.registry),
+		Tracer:     n.tracer,
+		Purge:      n.purgeOutsideStore,
+		AuditHead:  n.auditHeadFunc(),
 	})
 	return err
 }
@@ -187,8 +217,19 @@ func (n *Node) gossipConfig() (*gossip.Config, error) {
 	}
 	n.gossipKeys.joinKey = key
 	c := &gossip.Config{
-		Key: gossipKeys(n.gossipKeys.keys.Ring(), key, n.env.Now())[0], Label: n.id.Cluster, Preset: gossip.WAN, Logger: n.env.Logger, Bind: n.settings.Listen.Gossip, Advertise: n.settings.Advertise.Gossip, SkipProbeWait: !n.env.WaitForGossipTimers,
-		Meta:  gossip.Meta{Node: uint32(n.id.Node), Role: string(n.id.Role), Site: n.id.Site, HTTPAddr: config.Advertised(n.settings.Advertise.HTTP, n.settings.Listen.HTTP)},
+		Key:           gossipKeys(n.gossipKeys.keys.Ring(), key, n.env.Now())[0],
+		Label:         n.id.Cluster,
+		Preset:        gossip.WAN,
+		Logger:        n.env.Logger,
+		Bind:          n.settings.Listen.Gossip,
+		Advertise:     n.settings.Advertise.Gossip,
+		SkipProbeWait: !n.env.WaitForGossipTimers,
+		Meta: gossip.Meta{
+			Node:     uint32(n.id.Node),
+			Role:     string(n.id.Role),
+			Site:     n.id.Site,
+			HTTPAddr: config.Advertised(n.settings.Advertise.HTTP, n.settings.Listen.HTTP),
+		},
 		Seeds: func(context.Context) []string { return n.gossipSeeds() },
 	}
 	if n.servesReplicas() {

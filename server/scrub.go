@@ -85,7 +85,9 @@ func (s *scrubber) stepInterval(stepsPerRound int) time.Duration {
 		stepsPerRound = int(size / (scrubEntriesPerStep * estimatedEntryBytes))
 	}
 	stepsPerRound = max(stepsPerRound, 1)
-	return max(s.roundDuration/time.Duration(stepsPerRound), time.Duration(float64(size)/float64(stepsPerRound)/float64(s.maxBytesPerSecond)*float64(time.Second)))
+	bytesPerStep := float64(size) / float64(stepsPerRound)
+	minPause := time.Duration(bytesPerStep / float64(s.maxBytesPerSecond) * float64(time.Second))
+	return max(s.roundDuration/time.Duration(stepsPerRound), minPause)
 }
 
 // wait sleeps for pause, and then until the store is no longer busy, for at most maxScrubDelay. It returns

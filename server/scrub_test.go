@@ -24,9 +24,14 @@ type scrubFixture struct {
 
 func newScrubFixture(t *testing.T, size int64) *scrubFixture {
 	f := &scrubFixture{commits: func(time.Time) uint64 { return 7 }}
-	f.scrubber = scrubber{fileName: "base", roundDuration: 10 * time.Hour, maxBytesPerSecond: 1 << 20, positionFile: filepath.Join(t.TempDir(), "base.scrub"), log: slog.New(slog.DiscardHandler),
-		roundEndGauge: prometheus.NewGauge(prometheus.GaugeOpts{Name: "test"}),
-		stats:         func() store.Stats { return store.Stats{Bytes: size, Commits: f.commits(time.Now())} },
+	f.scrubber = scrubber{
+		fileName:          "base",
+		roundDuration:     10 * time.Hour,
+		maxBytesPerSecond: 1 << 20,
+		positionFile:      filepath.Join(t.TempDir(), "base.scrub"),
+		log:               slog.New(slog.DiscardHandler),
+		roundEndGauge:     prometheus.NewGauge(prometheus.GaugeOpts{Name: "test"}),
+		stats:             func() store.Stats { return store.Stats{Bytes: size, Commits: f.commits(time.Now())} },
 		step: func(_ context.Context, from []byte, _ int) ([]byte, int, error) {
 			position := byte(0)
 			if len(from) > 0 {

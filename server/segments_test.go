@@ -27,7 +27,11 @@ func orderDate(daysAgo int) string {
 func (c *segmentTest) addCustomers() {
 	ids, orders := []string{}, "account,order_date,total,status\n"
 	for i := range 60 {
-		fields := api.Fields{"name": fmt.Sprint("C", i), "annual_revenue": fmt.Sprint(1000*(i%3+1), " EUR"), "billing_address": api.Fields{"country": []string{"PT", "ES", "FR"}[i%3]}}
+		fields := api.Fields{
+			"name":            fmt.Sprint("C", i),
+			"annual_revenue":  fmt.Sprint(1000*(i%3+1), " EUR"),
+			"billing_address": api.Fields{"country": []string{"PT", "ES", "FR"}[i%3]},
+		}
 		if i < 3 {
 			fields["territory"] = "iberia"
 		}
@@ -37,7 +41,12 @@ func (c *segmentTest) addCustomers() {
 		}
 	}
 	c.regular, c.stopped, c.once, c.elsewhere = ids[0], ids[1], ids[2], ids[3]
-	for _, rest := range []string{orderDate(1) + ",-2 EUR,invoiced", orderDate(1) + ",9 USD,draft", orderDate(1) + ",9 EUR,cancelled", orderDate(-9) + ",9 EUR,open"} {
+	for _, rest := range []string{
+		orderDate(1) + ",-2 EUR,invoiced",
+		orderDate(1) + ",9 USD,draft",
+		orderDate(1) + ",9 EUR,cancelled",
+		orderDate(-9) + ",9 EUR,open",
+	} {
 		orders += c.once + "," + rest + "\n"
 	}
 	importCSV(c.T, c.hq.jobs, api.ImportSpec{Entity: "order"}, orders)

@@ -19,7 +19,14 @@ func (n *Node) openSignIn() error {
 	if err != nil {
 		return err
 	}
-	c := identity.Config{Node: n.app.TrustedNode(app.SignIn), Sessions: sessions, Passwords: n.env.Passwords, Domain: n.settings.SignIn.Domain, Registry: n.registry, Now: n.env.Now}
+	c := identity.Config{
+		Node:      n.app.TrustedNode(app.SignIn),
+		Sessions:  sessions,
+		Passwords: n.env.Passwords,
+		Domain:    n.settings.SignIn.Domain,
+		Registry:  n.registry,
+		Now:       n.env.Now,
+	}
 	if c.Keys = n.keys; n.id.Role != auth.RoleMaster {
 		c.Branch = n.id.Site
 	}
@@ -29,14 +36,28 @@ func (n *Node) openSignIn() error {
 		if err != nil {
 			return err
 		}
-		c.Providers = append(c.Providers, &identity.Provider{Name: p.Name, Label: cmp.Or(p.Label, p.Name), Issuer: p.Issuer, ClientID: p.ClientID, ClientSecret: secret, HTTP: httpClient})
+		c.Providers = append(c.Providers, &identity.Provider{
+			Name:         p.Name,
+			Label:        cmp.Or(p.Label, p.Name),
+			Issuer:       p.Issuer,
+			ClientID:     p.ClientID,
+			ClientSecret: secret,
+			HTTP:         httpClient,
+		})
 	}
 	n.authenticator = identity.New(c)
 	customerSessions, err := auth.LoadSessions(n.settings.DataPath("portal"), n.settings.SignIn.IdleTimeout, n.settings.SignIn.MaxAge)
 	if err != nil {
 		return err
 	}
-	n.portal = identity.NewPortal(identity.PortalConfig{Node: c.Node, Sessions: customerSessions, Passwords: n.env.Passwords, Keys: &auth.CustomerKeys{Dir: n.settings.DataPath("portal", "customers")}, Registry: n.registry, Now: n.env.Now})
+	n.portal = identity.NewPortal(identity.PortalConfig{
+		Node:      c.Node,
+		Sessions:  customerSessions,
+		Passwords: n.env.Passwords,
+		Keys:      &auth.CustomerKeys{Dir: n.settings.DataPath("portal", "customers")},
+		Registry:  n.registry,
+		Now:       n.env.Now,
+	})
 	return nil
 }
 
@@ -47,7 +68,9 @@ func (n *Node) checkTokenSite(t auth.TokenEntry) error {
 	}
 	err := n.authenticator.CheckTokenSite(context.Background(), t.Actor)
 	if crm.CodeOf(err) == crm.CodeForbidden {
-		return &auth.Error{Code: auth.CodeTokenUnknown, Msg: "this token's user may no longer sign in at this site: ask an administrator for a token for the user's own site or for a master"}
+		return &auth.Error{Code: auth.CodeTokenUnknown,
+			Msg: "this token's user may no longer sign in at this site: " +
+				"ask an administrator for a token for the user's own site or for a master"}
 	}
 	return err
 }
@@ -61,7 +84,9 @@ func (n *Node) checkNotRevoked(t auth.TokenEntry) error {
 	}
 	generation, err := n.authenticator.TokenGeneration(context.Background(), t.Actor)
 	if err == nil && generation != "" && t.Generation != generation {
-		err = &auth.Error{Code: auth.CodeTokenUnknown, Msg: "this token was revoked when its user set a password or was signed out everywhere, or belongs to a previous user with the same email address: ask an administrator for a new one"}
+		err = &auth.Error{Code: auth.CodeTokenUnknown,
+			Msg: "this token was revoked when its user set a password or was signed out everywhere, " +
+				"or belongs to a previous user with the same email address: ask an administrator for a new one"}
 	}
 	return err
 }

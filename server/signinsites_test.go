@@ -259,7 +259,8 @@ func TestTOTP_OfflineRestart(t *testing.T) {
 		eventually(t, lisbon.backend().Ready)
 
 		browser := newSiteBrowser(t, lisbon, "ana@example.com")
-		if text := browser.signIn(http.StatusServiceUnavailable, nextCode(key)); !strings.Contains(text, "keys_missing") || !strings.Contains(text, "recovery code if this is your own site") {
+		text := browser.signIn(http.StatusServiceUnavailable, nextCode(key))
+		if !strings.Contains(text, "keys_missing") || !strings.Contains(text, "recovery code if this is your own site") {
 			t.Errorf("got %s, want keys_missing with a hint", text)
 		}
 		browser.signIn(http.StatusCreated, recoveryCodes[0])

@@ -50,7 +50,8 @@ func (n *Node) announceBackup(ctx context.Context, info api.BackupInfo) error {
 func SaveBackup(ctx context.Context, path string, write func(io.Writer) error) (b master.BackupInfo, err error) {
 	const op = "save snapshot"
 	if _, err := os.Lstat(path); !errors.Is(err, fs.ErrNotExist) {
-		return b, &crm.Error{Code: crm.CodeExists, Op: op, Item: path, Message: "the file already exists and will not be overwritten; choose another name", Err: err}
+		return b, &crm.Error{Code: crm.CodeExists, Op: op, Item: path, Err: err,
+			Message: "the file already exists and will not be overwritten; choose another name"}
 	}
 	f, err := os.CreateTemp(filepath.Dir(path), ".backup-*")
 	if err != nil {

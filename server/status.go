@@ -49,20 +49,50 @@ func (n *Node) Status(ctx context.Context) (api.Status, error) {
 func fillMasterStatus(s *api.Status, m master.Status) {
 	s.Timeline, s.Revision, s.AsOf, s.Seq = m.Timeline, m.Revision, m.AsOf, m.Seq
 	st := m.Store
-	s.MasterStatus = &api.MasterStatus{Leader: m.Leader, IsLeader: m.IsLeader, ClusterVersion: m.ClusterVersion, Sessions: m.Sessions, Frozen: m.Frozen, Backup: m.Backup, BackupAt: m.BackupAt, Raft: m.Raft, Store: api.StoreStatus{
-		Bytes: st.Bytes, FreePages: st.FreePages, OpenReads: st.OpenReads, Commits: st.Commits,
-		LastCommitMillis: milliseconds(st.LastCommit), MaxCommitMillis: milliseconds(st.MaxCommit),
-		MeanCommitMillis: milliseconds(st.TotalCommit / time.Duration(max(st.Commits, 1))),
-	}}
+	s.MasterStatus = &api.MasterStatus{
+		Leader:         m.Leader,
+		IsLeader:       m.IsLeader,
+		ClusterVersion: m.ClusterVersion,
+		Sessions:       m.Sessions,
+		Frozen:         m.Frozen,
+		Backup:         m.Backup,
+		BackupAt:       m.BackupAt,
+		Raft:           m.Raft,
+		Store: api.StoreStatus{
+			Bytes: st.Bytes, FreePages: st.FreePages, OpenReads: st.OpenReads, Commits: st.Commits,
+			LastCommitMillis: milliseconds(st.LastCommit), MaxCommitMillis: milliseconds(st.MaxCommit),
+			MeanCommitMillis: milliseconds(st.TotalCommit / time.Duration(max(st.Commits, 1))),
+		},
+	}
 }
 
 func fillReplicaStatus(s *api.Status, r replica.Status) {
 	s.Timeline, s.Revision, s.AsOf, s.Seq = r.Timeline, r.Revision, r.AsOf, r.Seq
 	s.ReplicaStatus = &api.ReplicaStatus{
-		Connected: r.Connected, Master: r.Master, LastError: r.LastError, Code: r.Code, RTTMillis: milliseconds(r.RTT), OffsetMillis: milliseconds(r.ClockOffset),
-		Cursor: r.Cursor, Protocol: r.Protocol, CommittedSeq: r.CommittedSeq, Outbox: api.OutboxStatus(r.Outbox), Verified: r.VerifiedRev, Diverged: r.Diverged, DivergedSince: r.DivergedSince, DivergedBuckets: r.DivergedBuckets, RepairStuck: r.RepairStuck,
-		Repaired: r.RepairedTerritories, RepairedRecords: r.RepairedRecords, DiscardedCorruptRecords: r.DiscardedCorruptRecords, Abandoned: r.AbandonedEdits, Corruption: r.Corruption, SwitchingTimeline: r.SwitchingTimeline, Staged: r.StagedRev, Target: r.TargetRev,
-		UpstreamChanges: r.UpstreamChanges,
+		Connected:               r.Connected,
+		Master:                  r.Master,
+		LastError:               r.LastError,
+		Code:                    r.Code,
+		RTTMillis:               milliseconds(r.RTT),
+		OffsetMillis:            milliseconds(r.ClockOffset),
+		Cursor:                  r.Cursor,
+		Protocol:                r.Protocol,
+		CommittedSeq:            r.CommittedSeq,
+		Outbox:                  api.OutboxStatus(r.Outbox),
+		Verified:                r.VerifiedRev,
+		Diverged:                r.Diverged,
+		DivergedSince:           r.DivergedSince,
+		DivergedBuckets:         r.DivergedBuckets,
+		RepairStuck:             r.RepairStuck,
+		Repaired:                r.RepairedTerritories,
+		RepairedRecords:         r.RepairedRecords,
+		DiscardedCorruptRecords: r.DiscardedCorruptRecords,
+		Abandoned:               r.AbandonedEdits,
+		Corruption:              r.Corruption,
+		SwitchingTimeline:       r.SwitchingTimeline,
+		Staged:                  r.StagedRev,
+		Target:                  r.TargetRev,
+		UpstreamChanges:         r.UpstreamChanges,
 	}
 	for _, c := range r.Candidates {
 		s.Candidates = append(s.Candidates, api.CandidateStatus{Address: c.Address, RTTMillis: milliseconds(c.RTT), InUse: c.InUse, Down: c.Down})

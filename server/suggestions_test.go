@@ -16,7 +16,9 @@ func importBaskets(t *testing.T, hq *testNode) map[string]string {
 	must(t, err)
 	products := map[string]string{}
 	for i, name := range []string{"paper", "toner", "basic", "pro"} {
-		products[name] = hq.mustCreate(t, "product", api.Fields{"code": name, "name": name, "family": fmt.Sprint("Family ", i/2), "unit_price": fmt.Sprint(i+1, " EUR")})
+		family, price := fmt.Sprint("Family ", i/2), fmt.Sprint(i+1, " EUR")
+		fields := api.Fields{"code": name, "name": name, "family": family, "unit_price": price}
+		products[name] = hq.mustCreate(t, "product", fields)
 	}
 	rows := "Key,Customer,Date,State,product.code,quantity\n"
 	for customer := range 8 {
@@ -35,7 +37,8 @@ func TestAssociationRules(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T) {
 		hq, _ := newPair(t)
 		importBaskets(t, hq)
-		got, _, err := hq.api.Analytics().Rules(t.Context(), api.AssociationQuery{Support: "0.25", Confidence: "1", Filter: `order.status == "open" || quantity > 0`})
+		q := api.AssociationQuery{Support: "0.25", Confidence: "1", Filter: `order.status == "open" || quantity > 0`}
+		got, _, err := hq.api.Analytics().Rules(t.Context(), q)
 		if err != nil || got.Orders != 32 || got.Total != 2 || got.Items[0].Orders != 8 || got.Items[0].Lift != 4 {
 			t.Fatalf("got %+v, %v", got, err)
 		}

@@ -61,7 +61,8 @@ func TestSwap_ResumesAfterAnyStep(t *testing.T) {
 	info, err := master.VerifyBackup(t.Context(), backup)
 	must(t, err)
 	must(t, os.WriteFile(s.Path("incoming.db"), []byte("half a copy"), 0o600))
-	swap, err := recovery.StageFiles(t.Context(), s, mustIdentity(t, s.Dir), master.Restoration{From: backup, Size: info.Size, BackupTakenAt: info.CreatedAt}, testEnv.WithDefaults())
+	restoration := master.Restoration{From: backup, Size: info.Size, BackupTakenAt: info.CreatedAt}
+	swap, err := recovery.StageFiles(t.Context(), s, mustIdentity(t, s.Dir), restoration, testEnv.WithDefaults())
 	must(t, err)
 	for name, resume := range map[string]func(config.Settings) (datadir.Restored, error){
 		"promote": func(s config.Settings) (datadir.Restored, error) { return recovery.Promote(t.Context(), s, testEnv) },
@@ -123,7 +124,8 @@ func testSwapInterruptedBeforeCommit(t *testing.T) {
 	original := readLineage(t, s.Path("master.db"))
 	info, err := master.VerifyBackup(t.Context(), backup)
 	must(t, err)
-	_, err = recovery.StageFiles(t.Context(), s, mustIdentity(t, s.Dir), master.Restoration{From: backup, Size: info.Size, BackupTakenAt: info.CreatedAt}, testEnv.WithDefaults())
+	restoration := master.Restoration{From: backup, Size: info.Size, BackupTakenAt: info.CreatedAt}
+	_, err = recovery.StageFiles(t.Context(), s, mustIdentity(t, s.Dir), restoration, testEnv.WithDefaults())
 	must(t, err)
 	m := startNode(t, s)
 	eventually(t, func() error {

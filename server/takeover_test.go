@@ -209,7 +209,8 @@ func TestTakeover_Import(t *testing.T) {
 
 		m.start(0)
 		for _, n := range m.nodes {
-			wantJob(t, n.jobs, awaitJob(t, n.jobs, job.ID), api.JobDone, api.JobCounts{Created: rows - 2, Failed: 2}, "2 invalid", fmt.Sprint(rows+1, " invalid"))
+			got, want := awaitJob(t, n.jobs, job.ID), api.JobCounts{Created: rows - 2, Failed: 2}
+			wantJob(t, n.jobs, got, api.JobDone, want, "2 invalid", fmt.Sprint(rows+1, " invalid"))
 			eventually(t, func() error { // the holder first waits for a majority to know that the job is done
 				if hasJobData(t, n, "T2000,T2000,old") {
 					return fmt.Errorf("node %d still has the upload", n.id.Node)
@@ -249,7 +250,12 @@ func TestTakeover_MassUpdate(t *testing.T) {
 			leader, i := m.nodes[m.leader()], (m.leader()+1)%3
 			catchUp(t, m.nodes[i])
 			cursor, parts, reviews := newFeedReader(t, leader.api).cursor, leader.countRecords(t, "mass_update_part"), leader.countRecords(t, "review")
-			job, err := m.nodes[i].jobs.StartMass(t.Context(), app.Caller{Actor: "test"}, api.MassUpdate{Verb: api.MassPatch, Entity: "account", Filter: `name.startsWith("T")`, Set: setField("description", fmt.Sprint(round))})
+			job, err := m.nodes[i].jobs.StartMass(t.Context(), app.Caller{Actor: "test"}, api.MassUpdate{
+				Verb:   api.MassPatch,
+				Entity: "account",
+				Filter: `name.startsWith("T")`,
+				Set:    setField("description", fmt.Sprint(round)),
+			})
 			must(t, err)
 			m.nodes[i].awaitRecords(t, "mass_update_part", parts)
 			fault.begin(i)

@@ -112,7 +112,11 @@ func TestTasks_LeaveABranchItsOwnReports(t *testing.T) {
 		master, branch := newPair(t)
 		master.setMailServer(t, sink.Addr, "crm@example.com")
 		report := branch.mustCreate(t, "saved_report", api.Fields{"name": "Accounts", "entity": "account", "measure": "count"})
-		_, err := branch.api.Create(t.Context(), "report_schedule", api.Fields{"report": report, "every": "day", "hour": 1, "to": "ana@example.com", "format": "csv", "node": branch.id.Node}, client.Wait(10*time.Second))
+		schedule := api.Fields{
+			"report": report, "every": "day", "hour": 1,
+			"to": "ana@example.com", "format": "csv", "node": branch.id.Node,
+		}
+		_, err := branch.api.Create(t.Context(), "report_schedule", schedule, client.Wait(10*time.Second))
 		must(t, err)
 		master.stop()
 		branch.stop()

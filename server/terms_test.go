@@ -22,7 +22,8 @@ func TestPaymentTerms_OfAnOfflineInvoiceHold(t *testing.T) {
 		catchUp(t, branch)
 		master.stop()
 		waitConnected(t, branch, false)
-		_, err = branch.api.Create(ctx, "invoice", api.Fields{"account": account.Item.ID, "invoice_date": "2026-01-01", "status": "issued", "total": "10 EUR"}, 0)
+		issued := api.Fields{"account": account.Item.ID, "invoice_date": "2026-01-01", "status": "issued", "total": "10 EUR"}
+		_, err = branch.api.Create(ctx, "invoice", issued, 0)
 		must(t, err)
 		branch.stop()
 

@@ -21,7 +21,11 @@ func (n *testNode) submitForm(t *testing.T, form string, host int, body string, 
 	t.Helper()
 	r, err := http.NewRequestWithContext(t.Context(), "POST", n.api.BaseURL+"/forms/"+form, strings.NewReader(body))
 	must(t, err)
-	r.Header = http.Header{"Content-Type": {"application/x-www-form-urlencoded"}, "Sec-Fetch-Site": {"cross-site"}, "X-Forwarded-For": {fmt.Sprint("203.0.113.", host)}}
+	r.Header = http.Header{
+		"Content-Type":    {"application/x-www-form-urlencoded"},
+		"Sec-Fetch-Site":  {"cross-site"},
+		"X-Forwarded-For": {fmt.Sprint("203.0.113.", host)},
+	}
 	resp, err := http.DefaultClient.Do(r)
 	must(t, err)
 	defer resp.Body.Close()
@@ -44,8 +48,12 @@ func TestWebForm(t *testing.T) {
 
 func testFormsOffline(t *testing.T, master, branch *testNode) *testNode {
 	owner, queue := addSalesUser(t, master, branch, "ana@example.com"), master.mustCreate(t, "queue", api.Fields{"name": "Support"})
-	master.mustCreate(t, "web_form", api.Fields{"name": "sales", "title": "Sales", "form_fields": "first_name, last_name, phone, description", "assignee": owner,
-		"lead_territory": "iberia", "campaign": master.mustCreate(t, "campaign", api.Fields{"name": "Fair"}), "consent_purpose": "news", "consent_text": "Send me news."})
+	fair := master.mustCreate(t, "campaign", api.Fields{"name": "Fair"})
+	master.mustCreate(t, "web_form", api.Fields{
+		"name": "sales", "title": "Sales", "form_fields": "first_name, last_name, phone, description",
+		"assignee": owner, "lead_territory": "iberia", "campaign": fair,
+		"consent_purpose": "news", "consent_text": "Send me news.",
+	})
 	master.mustCreate(t, "web_form", api.Fields{"name": "help", "title": "Help", "creates": "case", "form_fields": "last_name,subject", "queue": queue})
 	master.applyWorkflow(t, `{name: rate, entity: lead, trigger: {type: created}, steps: [{type: update, set: {title: Seen}}]}`)
 	catchUp(t, branch)
@@ -54,7 +62,8 @@ func testFormsOffline(t *testing.T, master, branch *testNode) *testNode {
 	must(t, err)
 	consent := "&_consent=" + regexp.MustCompile(`"_consent" value="(\w+)"`).FindStringSubmatch(embed.HTML)[1]
 	withdrew := branch.mustCreate(t, "contact", api.Fields{"last_name": "Costa", "email": "costa@example.com"})
-	branch.mustCreate(t, "consent", api.Fields{"contact": withdrew, "purpose": "news", "given": time.Now().Add(-2 * time.Hour), "withdrawn": time.Now().Add(-time.Hour)})
+	given, withdrawn := time.Now().Add(-2*time.Hour), time.Now().Add(-time.Hour)
+	branch.mustCreate(t, "consent", api.Fields{"contact": withdrew, "purpose": "news", "given": given, "withdrawn": withdrawn})
 	branch.mustCreate(t, "contact", api.Fields{"last_name": "Dias", "email": "dias@example.com", "has_opted_out_of_email": true})
 
 	var wg sync.WaitGroup
@@ -105,7 +114,8 @@ func testFormBadInput(t *testing.T, n *testNode) {
 			t.Errorf("the page lacks %s: %s", want, page)
 		}
 	}
-	for _, bad := range []string{"_consent=outdated", "first_name=a%0D%0ABcc:b", "first_name=%FF", "first_name=%", "description=" + strings.Repeat("a", 20_000)} {
+	tooLong := "description=" + strings.Repeat("a", 20_000)
+	for _, bad := range []string{"_consent=outdated", "first_name=a%0D%0ABcc:b", "first_name=%FF", "first_name=%", tooLong} {
 		n.submitForm(t, "sales", 4, valid+"&"+bad, 400)
 	}
 	n.submitForm(t, "sales", 4, valid+"&description="+strings.Repeat("a", 140_000), 413)
@@ -144,7 +154,9 @@ func testFormAuthor(t *testing.T, master, branch *testNode) {
 	_, err := master.api.AddTerritory(ctx, "nordics", "Nordics", 0)
 	must(t, err)
 	for _, role := range []string{"sales", "service"} {
-		master.mustCreate(t, "permission", api.Fields{"id": catalog.PermissionID(role, "web_form").String(), "role": role, "entity": "web_form", "read": "all", "create": "all"})
+		id := catalog.PermissionID(role, "web_form").String()
+		permission := api.Fields{"id": id, "role": role, "entity": "web_form", "read": "all", "create": "all"}
+		master.mustCreate(t, "permission", permission)
 	}
 	_, service := master.userWithRole(t, "service")
 	_, sales := master.userWithRole(t, "sales")

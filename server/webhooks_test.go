@@ -271,7 +271,8 @@ func TestWebhook_RefusesBadInputAndOtherCallers(t *testing.T) {
 		for _, text := range []string{"A https://a.example *.*", "a http://a.example *.*", "a https://u:p@a.example *.*", "a ftp://10.0.0.1 *.*",
 			"a https://a.example lead", "a https://a.example lead.won", "a https://a.example node.*"} {
 			words := strings.Fields(text)
-			if _, err := master.api.Webhooks().Create(t.Context(), api.NewWebhook{Name: words[0], URL: words[1], Events: words[2:]}); crm.CodeOf(err) != crm.CodeInvalid {
+			bad := api.NewWebhook{Name: words[0], URL: words[1], Events: words[2:]}
+			if _, err := master.api.Webhooks().Create(t.Context(), bad); crm.CodeOf(err) != crm.CodeInvalid {
 				t.Errorf("%s: got %v, want invalid", text, err)
 			}
 		}

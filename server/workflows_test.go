@@ -68,7 +68,8 @@ func TestWorkflow_OfflineEditsFireOnceInTheirOwnState(t *testing.T) {
 		master, branch := newPair(t)
 		const note = `steps: [{type: create, entity: activity, set: {subject: "%s {{ last_name }}"}}]`
 		master.applyWorkflow(t, `{name: hot, entity: lead, trigger: {type: matches, condition: rating == "hot"}, `+fmt.Sprintf(note, "Hot")+"}")
-		master.applyWorkflow(t, `{name: cooled, entity: lead, trigger: {type: changed, fields: [rating], condition: was.rating == "hot"}, `+fmt.Sprintf(note, "Cooled")+"}")
+		const cooledTrigger = `trigger: {type: changed, fields: [rating], condition: was.rating == "hot"}, `
+		master.applyWorkflow(t, `{name: cooled, entity: lead, `+cooledTrigger+fmt.Sprintf(note, "Cooled")+"}")
 		master.applyWorkflow(t, `{name: any, entity: lead, trigger: {type: created, imports: true}, steps: [{type: wait, duration: 1d}]}`)
 		master.stop()
 		importCSV(t, branch.jobs, api.ImportSpec{Entity: "lead"}, "last_name,rating\nImported,hot\n")
@@ -167,7 +168,8 @@ func TestWorkflow_ButtonAndApprovalAtAnOfflineBranch(t *testing.T) {
 		jobs, err := master.api.JobQueue().List(ctx, client.JobQuery{State: api.QueuedCanceled})
 		must(t, err)
 		forged := queue.Values{crm.RequestWorkflow: crm.TextValue(jobs.Items[0].Group), crm.RequestRecord: crm.TextValue(foreign)}
-		_, err = branch.app.Commit(ctx, app.Caller{Actor: "operator"}, crm.Request{Intent: "forged", Ops: []crm.Op{forged.Op(crm.OpCreate, crm.EntityWorkflowRequest, branch.app.NewID())}})
+		forgedOp := forged.Op(crm.OpCreate, crm.EntityWorkflowRequest, branch.app.NewID())
+		_, err = branch.app.Commit(ctx, app.Caller{Actor: "operator"}, crm.Request{Intent: "forged", Ops: []crm.Op{forgedOp}})
 		must(t, err)
 		eventually(t, func() error {
 			if page, err := master.api.WorkflowRuns().List(ctx, "ask", "stopped", ""); len(page.Items) != 2 {
@@ -207,9 +209,11 @@ func TestWorkflow_LoopsAreStopped(t *testing.T) {
 func TestWorkflow_FailedStepChangesNothingAndCanBeRetried(t *testing.T) {
 	w := newWebhookTest(t)
 	const text = `{name: copy, entity: contact, trigger: {type: created}, steps: [{type: wait, duration: 1h},
-		{type: update, set: {department: Copied, email: "{{ title }}"}}, {type: branch, condition: department == "Copied", then: [{type: webhook, webhook: sync}]}]}`
+		{type: update, set: {department: Copied, email: "{{ title }}"}}, ` +
+		`{type: branch, condition: department == "Copied", then: [{type: webhook, webhook: sync}]}]}`
 	w.applyWorkflow(t, text)
-	deleted, invalid := w.mustCreate(t, "contact", api.Fields{"last_name": "Gone"}), w.mustCreate(t, "contact", api.Fields{"last_name": "Bad", "title": "Private"})
+	deleted := w.mustCreate(t, "contact", api.Fields{"last_name": "Gone"})
+	invalid := w.mustCreate(t, "contact", api.Fields{"last_name": "Bad", "title": "Private"})
 	dry, err := w.api.Workflows().DryRun(t.Context(), api.WorkflowDryRun{WorkflowSource: api.WorkflowSource{YAML: text}, Record: deleted})
 	if must(t, err); len(dry.Steps) != 4 || dry.Steps[3].Path != "3.then.1" || dry.Steps[3].Error != "" {
 		t.Errorf("got the dry run %+v, want a branch that sees the update", dry)
@@ -369,7 +373,8 @@ func TestWorkflow_FiresOnDerivedChangesAndExpiresApprovals(t *testing.T) {
 	w := newWebhookTest(t)
 	w.mustCreate(t, "user", api.Fields{"name": "Max", "email": "max@example.com", "roles": []string{"manager"}})
 	w.applyWorkflow(t, `{name: large, entity: order, trigger: {type: matches, condition: total > 100}, steps: [{type: approval, to: [max@example.com], subject: "{{ account }}", duration: 2h}, {type: wait, duration: 1s}]}`)
-	order := w.mustCreate(t, "order", api.Fields{"account": w.mustCreate(t, "account", api.Fields{"name": "Borealis"}), "order_date": "2026-01-01", "currency": "EUR"})
+	account := w.mustCreate(t, "account", api.Fields{"name": "Borealis"})
+	order := w.mustCreate(t, "order", api.Fields{"account": account, "order_date": "2026-01-01", "currency": "EUR"})
 	for range 3 {
 		w.mustCreate(t, "order_line", api.Fields{"order": order, "quantity": "1", "unit_price": "60 EUR"})
 	}
@@ -392,7 +397,8 @@ func TestWorkflow_ApprovalFollowsTheRecordAndTheRoles(t *testing.T) {
 		master.mustPatch(t, "account", account, api.Fields{"territory": "iberia"})
 		awaitRuns(t, branch.api, "contact", old, "ask approval")
 		eventually(t, func() error {
-			if page, _, err := branch.api.Page(t.Context(), "activity", client.Query{Filter: fmt.Sprintf("owner == %q && done != true", user)}); len(page.Items) != 1 {
+			openTasks := client.Query{Filter: fmt.Sprintf("owner == %q && done != true", user)}
+			if page, _, err := branch.api.Page(t.Context(), "activity", openTasks); len(page.Items) != 1 {
 				return fmt.Errorf("the new approver has %d tasks, %v", len(page.Items), err)
 			}
 			return nil

@@ -104,7 +104,10 @@ const maxDepth = 4
 
 // allowedValues lists the values of each enumerated setting, by key.
 var allowedValues = map[string][]string{
-	"raft_timing": {"single-region", "multi-region"}, "raft_log": {"wal", "bbolt"}, "log_level": {"debug", "info", "warn", "error"}, "log_format": {"text", "json"},
+	"raft_timing": {"single-region", "multi-region"},
+	"raft_log":    {"wal", "bbolt"},
+	"log_level":   {"debug", "info", "warn", "error"},
+	"log_format":  {"text", "json"},
 }
 
 func schemaOf(key string, v reflect.Value, descriptions map[string]string) map[string]any {
@@ -175,7 +178,9 @@ func (s *Settings) checkGossip() error {
 	if reachable {
 		return nil
 	}
-	return Invalid("advertise.gossip", "other nodes cannot gossip with %q: specify the IP address and port at which they can reach this node", Advertised(s.Advertise.Gossip, s.Listen.Gossip))
+	return Invalid("advertise.gossip",
+		"other nodes cannot gossip with %q: specify the IP address and port at which they can reach this node",
+		Advertised(s.Advertise.Gossip, s.Listen.Gossip))
 }
 
 // Schema returns the JSON Schema (draft 2020-12) of a settings file: keys, types, allowed values and
@@ -197,7 +202,9 @@ func (s *Settings) CheckRaftLog() error {
 	for kind, name := range raftLogFiles {
 		path := s.Path("raft", name)
 		if _, err := os.Stat(path); err == nil && kind != s.RaftLog {
-			return Invalid("raft_log", "set to %q, but %s is a %s log and the type cannot be changed: pass --raft-log %s, or remove the master and join it again", s.RaftLog, path, kind, kind)
+			return Invalid("raft_log", "set to %q, but %s is a %s log and the type cannot be changed: "+
+				"pass --raft-log %s, or remove the master and join it again",
+				s.RaftLog, path, kind, kind)
 		}
 	}
 	return nil

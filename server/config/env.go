@@ -16,21 +16,27 @@ import (
 
 // Env holds a node's external dependencies. Zero fields select the real clock, network and so on.
 type Env struct {
-	Now                 func() time.Time
-	Rand                io.Reader
-	Dial                func(ctx context.Context, addr string) (net.Conn, error) // connects to other nodes
-	Listen              func(addr string) (net.Listener, error)                  // accepts connections from other nodes
-	ListenPacket        func(addr string) (net.PacketConn, error)                // for gossip; nil means real UDP and TCP
-	ListenHTTP          func(addr string) (net.Listener, error)                  // for the HTTP API; nil means real TCP
-	WaitForGossipTimers bool                                                     // wait for gossip's timers on shutdown; a synctest bubble must end with none pending
-	NoHTTP              bool                                                     // disables HTTP, because a node in virtual time has no real port
-	WAN                 *httpapi.WAN                                             // controls the simulated WAN; nil in production
-	Demo                *httpapi.Demo                                            // sign-in links and the web app's WAN switch for `tradepost dev`; nil in production
-	MaxBackoff          time.Duration                                            // longest wait before a replica reconnects; 0: the default of package replica
-	Version             string                                                   // build version, reported in metrics
-	Protocol            uint16                                                   // the newest protocol version to support; 0 means syncproto.MaxVersion, and only tests set a higher one
-	Logger              *slog.Logger
-	Fatal               func(error) // called on a broken invariant or a stalled disk; must exit the process, unless the node is hosted
+	Now          func() time.Time
+	Rand         io.Reader
+	Dial         func(ctx context.Context, addr string) (net.Conn, error) // connects to other nodes
+	Listen       func(addr string) (net.Listener, error)                  // accepts connections from other nodes
+	ListenPacket func(addr string) (net.PacketConn, error)                // for gossip; nil means real UDP and TCP
+	ListenHTTP   func(addr string) (net.Listener, error)                  // for the HTTP API; nil means real TCP
+
+	WaitForGossipTimers bool // wait for gossip's timers on shutdown; a synctest bubble must end with none pending
+	NoHTTP              bool // disables HTTP, because a node in virtual time has no real port
+
+	WAN        *httpapi.WAN  // controls the simulated WAN; nil in production
+	Demo       *httpapi.Demo // sign-in links and the web app's WAN switch for `tradepost dev`; nil in production
+	MaxBackoff time.Duration // longest wait before a replica reconnects; 0: the default of package replica
+	Version    string        // build version, reported in metrics
+
+	// Protocol is the newest protocol version to support. 0 means syncproto.MaxVersion, and only tests set a
+	// higher one.
+	Protocol uint16
+
+	Logger *slog.Logger
+	Fatal  func(error) // called on a broken invariant or a stalled disk; must exit the process, unless the node is hosted
 
 	// Restartable returns an error if the binary would fail to start now. If Restartable is nil, nothing
 	// restarts the process, and Run never returns ErrRestart.
@@ -55,7 +61,8 @@ func (e Env) WithDefaults() Env {
 	}
 	if e.Dial == nil {
 		// On a slow link, the packets of a connect or a keepalive wait behind many seconds of other data.
-		d := &net.Dialer{Timeout: 30 * time.Second, KeepAliveConfig: net.KeepAliveConfig{Enable: true, Idle: 15 * time.Second, Interval: 5 * time.Second, Count: 9}}
+		keepAlive := net.KeepAliveConfig{Enable: true, Idle: 15 * time.Second, Interval: 5 * time.Second, Count: 9}
+		d := &net.Dialer{Timeout: 30 * time.Second, KeepAliveConfig: keepAlive}
 		e.Dial = func(ctx context.Context, addr string) (net.Conn, error) { return d.DialContext(ctx, "tcp", addr) }
 	}
 	if e.Listen == nil {

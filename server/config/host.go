@@ -11,11 +11,13 @@ import (
 // Host configures a process that serves many organizations.
 type Host struct {
 	IdleTimeout time.Duration `yaml:"idle_timeout"` // a host closes an organization after this time without requests; at least 30s
-	MaxOpen     int           `yaml:"max_open"`     // number of open organizations above which a host closes the least recently used; those with replicas, other masters or running jobs do not count
-	Quota       api.OrgQuota  `yaml:"quota"`        // quota of new organizations
-	Peers       []string      `yaml:"peers"`        // private addresses or networks of the other hosts, which hosted masters may connect to
-	SignUp      bool          `yaml:"sign_up"`      // lets anyone with a verified email address create an organization at a host
-	Mail        mail.Settings `yaml:"mail"`         // the provider's mail server, for sign-up and for organizations that have none
+	// number of open organizations above which a host closes the least recently used; those with replicas, other
+	// masters or running jobs do not count
+	MaxOpen int           `yaml:"max_open"`
+	Quota   api.OrgQuota  `yaml:"quota"`   // quota of new organizations
+	Peers   []string      `yaml:"peers"`   // private addresses or networks of the other hosts, which hosted masters may connect to
+	SignUp  bool          `yaml:"sign_up"` // lets anyone with a verified email address create an organization at a host
+	Mail    mail.Settings `yaml:"mail"`    // the provider's mail server, for sign-up and for organizations that have none
 }
 
 // MinIdleTimeout gives every background task of a node time to find the work that the last request caused.

@@ -32,35 +32,48 @@ var serviceAccountName = regexp.MustCompile(`^[a-z0-9-]+$`)
 // Settings is the configuration of a node. The YAML file uses the same keys (see configs/ for samples). In
 // order of precedence, values come from flags, environment variables, the file and the defaults.
 type Settings struct {
-	Dir            string         `yaml:"dir"`             // data directory
-	Listen         Addresses      `yaml:"listen"`          // addresses to listen on
-	Advertise      Addresses      `yaml:"advertise"`       // addresses that other nodes connect to; empty: same as Listen
-	Masters        []string       `yaml:"masters"`         // sync addresses of masters and relays to try, in addition to those learned when joining
-	Relay          bool           `yaml:"relay"`           // makes a replica serve other replicas at its sync address
-	RaftTiming     string         `yaml:"raft_timing"`     // the Raft timing of a master: `single-region` or `multi-region`
-	RaftLog        string         `yaml:"raft_log"`        // the Raft log store of a master: `wal` or `bbolt`
-	City           string         `yaml:"city"`            // location shown with the node
-	Country        string         `yaml:"country"`         // ISO 3166 code of the city's country
-	LogLevel       string         `yaml:"log_level"`       // minimum log level: `debug`, `info`, `warn` or `error`
-	LogFormat      string         `yaml:"log_format"`      // log format: `text` or `json`
-	PublicMetrics  bool           `yaml:"public_metrics"`  // serve /metrics without a token
-	Traces         Traces         `yaml:"traces"`          // OpenTelemetry trace export
-	WebCert        string         `yaml:"web_cert"`        // PEM certificate file for HTTPS; the certificate and key are reloaded when they change
-	WebKey         string         `yaml:"web_key"`         // PEM private key file for the certificate
-	BehindProxy    bool           `yaml:"behind_proxy"`    // allows plain HTTP on a non-loopback address, because a reverse proxy terminates TLS
-	TrustedProxies []string       `yaml:"trusted_proxies"` // addresses or networks of remote proxies that are trusted to report the client address
-	EgressAllow    []string       `yaml:"egress_allow"`    // private networks that the node may connect to for URLs in settings and records, such as 10.2.0.0/16
-	AuditMB        int            `yaml:"audit_mb"`        // size limit of the audit log in MB, above which the oldest entries are deleted; 0 means no limit
-	ReadQuota      anomaly.Policy `yaml:"read_quota"`      // number of distinct records that a user may read per hour
-	RateLimit      int            `yaml:"rate_limit"`      // records that one user, service account or address may scan per second, averaged over a minute; 0 means no limit
-	MCPWriters     []string       `yaml:"mcp_writers"`     // names of the service accounts that may create and update records through MCP at this node; all others can only read
-	FileMB         int            `yaml:"file_mb"`         // maximum size in MB of an attachment uploaded at this node
-	PDFFonts       []string       `yaml:"pdf_fonts"`       // TrueType or OpenType files for scripts that the built-in font of PDF files lacks, in order of preference; by default, the installed fonts
-	Scrub          Scrub          `yaml:"scrub"`           // background verification of the node's files
-	WAN            probe.Settings `yaml:"wan"`             // WAN probes to other nodes, and client locations
-	SignIn         SignIn         `yaml:"sign_in"`         // user authentication and sessions
-	Company        Company        `yaml:"company"`         // the company that owns the cluster
-	WebAddress     string         `yaml:"web_address"`     // public URL of this node, such as https://lisbon.example.com; optional, for links in the emails that it sends
+	Dir            string    `yaml:"dir"`             // data directory
+	Listen         Addresses `yaml:"listen"`          // addresses to listen on
+	Advertise      Addresses `yaml:"advertise"`       // addresses that other nodes connect to; empty: same as Listen
+	Masters        []string  `yaml:"masters"`         // sync addresses of masters and relays to try, in addition to those learned when joining
+	Relay          bool      `yaml:"relay"`           // makes a replica serve other replicas at its sync address
+	RaftTiming     string    `yaml:"raft_timing"`     // the Raft timing of a master: `single-region` or `multi-region`
+	RaftLog        string    `yaml:"raft_log"`        // the Raft log store of a master: `wal` or `bbolt`
+	City           string    `yaml:"city"`            // location shown with the node
+	Country        string    `yaml:"country"`         // ISO 3166 code of the city's country
+	LogLevel       string    `yaml:"log_level"`       // minimum log level: `debug`, `info`, `warn` or `error`
+	LogFormat      string    `yaml:"log_format"`      // log format: `text` or `json`
+	PublicMetrics  bool      `yaml:"public_metrics"`  // serve /metrics without a token
+	Traces         Traces    `yaml:"traces"`          // OpenTelemetry trace export
+	WebCert        string    `yaml:"web_cert"`        // PEM certificate file for HTTPS; the certificate and key are reloaded when they change
+	WebKey         string    `yaml:"web_key"`         // PEM private key file for the certificate
+	BehindProxy    bool      `yaml:"behind_proxy"`    // allows plain HTTP on a non-loopback address, because a reverse proxy terminates TLS
+	TrustedProxies []string  `yaml:"trusted_proxies"` // addresses or networks of remote proxies that are trusted to report the client address
+
+	// private networks that the node may connect to for URLs in settings and records, such as 10.2.0.0/16
+	EgressAllow []string `yaml:"egress_allow"`
+	// size limit of the audit log in MB, above which the oldest entries are deleted; 0 means no limit
+	AuditMB int `yaml:"audit_mb"`
+	// number of distinct records that a user may read per hour
+	ReadQuota anomaly.Policy `yaml:"read_quota"`
+	// records that one user, service account or address may scan per second, averaged over a minute; 0 means no limit
+	RateLimit int `yaml:"rate_limit"`
+	// names of the service accounts that may create and update records through MCP at this node; all others can
+	// only read
+	MCPWriters []string `yaml:"mcp_writers"`
+	// maximum size in MB of an attachment uploaded at this node
+	FileMB int `yaml:"file_mb"`
+	// TrueType or OpenType files for scripts that the built-in font of PDF files lacks, in order of preference; by
+	// default, the installed fonts
+	PDFFonts []string `yaml:"pdf_fonts"`
+
+	Scrub   Scrub          `yaml:"scrub"`   // background verification of the node's files
+	WAN     probe.Settings `yaml:"wan"`     // WAN probes to other nodes, and client locations
+	SignIn  SignIn         `yaml:"sign_in"` // user authentication and sessions
+	Company Company        `yaml:"company"` // the company that owns the cluster
+
+	// public URL of this node, such as https://lisbon.example.com; optional, for links in the emails that it sends
+	WebAddress string `yaml:"web_address"`
 
 	Files  s3blob.Settings `yaml:"files"`  // masters only: a bucket for file content
 	Backup backup.Settings `yaml:"backup"` // masters only: backup destination, encryption recipients and schedule
@@ -85,11 +98,26 @@ type Addresses struct {
 // Default returns the settings that apply where no file, environment variable or flag says otherwise.
 func Default() Settings {
 	return Settings{
-		Dir: "tradepost-data", RaftTiming: "single-region", RaftLog: "wal", LogLevel: "info", LogFormat: "text", Backup: backup.DefaultSettings(), Traces: Traces{Sample: 0.01},
-		Listen: Addresses{Sync: "127.0.0.1:7400", Raft: "127.0.0.1:7401", HTTP: "127.0.0.1:8400"},
-		Scrub:  Scrub{Every: 24 * time.Hour, MBPerSecond: 4}, AuditMB: 4096, RateLimit: 50_000, FileMB: 100, ReadQuota: anomaly.DefaultPolicy(),
-		SignIn: SignIn{IdleTimeout: 30 * time.Minute, MaxAge: 12 * time.Hour}, WAN: probe.Settings{Every: probe.DefaultEvery},
-		Host: Host{IdleTimeout: 5 * time.Minute, MaxOpen: 100, Quota: api.OrgQuota{Users: 100, StorageMB: 10240, RequestsPerSecond: 100, Jobs: 32}},
+		Dir:        "tradepost-data",
+		RaftTiming: "single-region",
+		RaftLog:    "wal",
+		LogLevel:   "info",
+		LogFormat:  "text",
+		Backup:     backup.DefaultSettings(),
+		Traces:     Traces{Sample: 0.01},
+		Listen:     Addresses{Sync: "127.0.0.1:7400", Raft: "127.0.0.1:7401", HTTP: "127.0.0.1:8400"},
+		Scrub:      Scrub{Every: 24 * time.Hour, MBPerSecond: 4},
+		AuditMB:    4096,
+		RateLimit:  50_000,
+		FileMB:     100,
+		ReadQuota:  anomaly.DefaultPolicy(),
+		SignIn:     SignIn{IdleTimeout: 30 * time.Minute, MaxAge: 12 * time.Hour},
+		WAN:        probe.Settings{Every: probe.DefaultEvery},
+		Host: Host{
+			IdleTimeout: 5 * time.Minute,
+			MaxOpen:     100,
+			Quota:       api.OrgQuota{Users: 100, StorageMB: 10240, RequestsPerSecond: 100, Jobs: 32},
+		},
 	}
 }
 

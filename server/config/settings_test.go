@@ -50,13 +50,26 @@ func TestSettings_BadInput(t *testing.T) {
 		})
 	}
 	for item, edit := range map[string]func(*Settings){
-		"dir": func(s *Settings) { s.Dir = "" }, "raft_timing": func(s *Settings) { s.RaftTiming = "moon" }, "raft_log": func(s *Settings) { s.RaftLog = "tape" },
-		"log_level": func(s *Settings) { s.LogLevel = "loud" }, "log_format": func(s *Settings) { s.LogFormat = "xml" },
-		"listen.http": func(s *Settings) { s.Listen.HTTP = "nowhere" }, "advertise.raft": func(s *Settings) { s.Advertise.Raft = "a:b:c" },
-		"listen.sync": func(s *Settings) { s.Listen.Sync = "127.0.0.1:99999" }, "listen.raft": func(s *Settings) { s.Listen.Raft = "127.0.0.1:-1" },
-		"mcp_writers":     func(s *Settings) { s.MCPWriters = []string{"*"} },
-		"trusted_proxies": func(s *Settings) { s.TrustedProxies = []string{"proxy.example"} }, "egress_allow": func(s *Settings) { s.EgressAllow = []string{"lan"} }, "rate_limit": func(s *Settings) { s.RateLimit = 5 }, "company.color": func(s *Settings) { s.Company.Color = "red;}" }, "web_address": func(s *Settings) { s.WebAddress = "lisbon.example.com" }, "host.mail: server": func(s *Settings) { s.WebAddress, s.Host.Mail.Server = "http://a", "mail" },
-		"audit_mb": func(s *Settings) { s.AuditMB = 5 }, "file_mb": func(s *Settings) { s.FileMB = 5000 }, "scrub.every": func(s *Settings) { s.Scrub.Every = time.Second }, "scrub.mb_per_second": func(s *Settings) { s.Scrub.MBPerSecond = 0 },
+		"dir":                 func(s *Settings) { s.Dir = "" },
+		"raft_timing":         func(s *Settings) { s.RaftTiming = "moon" },
+		"raft_log":            func(s *Settings) { s.RaftLog = "tape" },
+		"log_level":           func(s *Settings) { s.LogLevel = "loud" },
+		"log_format":          func(s *Settings) { s.LogFormat = "xml" },
+		"listen.http":         func(s *Settings) { s.Listen.HTTP = "nowhere" },
+		"advertise.raft":      func(s *Settings) { s.Advertise.Raft = "a:b:c" },
+		"listen.sync":         func(s *Settings) { s.Listen.Sync = "127.0.0.1:99999" },
+		"listen.raft":         func(s *Settings) { s.Listen.Raft = "127.0.0.1:-1" },
+		"mcp_writers":         func(s *Settings) { s.MCPWriters = []string{"*"} },
+		"trusted_proxies":     func(s *Settings) { s.TrustedProxies = []string{"proxy.example"} },
+		"egress_allow":        func(s *Settings) { s.EgressAllow = []string{"lan"} },
+		"rate_limit":          func(s *Settings) { s.RateLimit = 5 },
+		"company.color":       func(s *Settings) { s.Company.Color = "red;}" },
+		"web_address":         func(s *Settings) { s.WebAddress = "lisbon.example.com" },
+		"host.mail: server":   func(s *Settings) { s.WebAddress, s.Host.Mail.Server = "http://a", "mail" },
+		"audit_mb":            func(s *Settings) { s.AuditMB = 5 },
+		"file_mb":             func(s *Settings) { s.FileMB = 5000 },
+		"scrub.every":         func(s *Settings) { s.Scrub.Every = time.Second },
+		"scrub.mb_per_second": func(s *Settings) { s.Scrub.MBPerSecond = 0 },
 	} {
 		s := Default()
 		edit(&s)
@@ -82,7 +95,10 @@ func TestSettings_Precedence(t *testing.T) {
 }
 
 func TestTraces_Refused(t *testing.T) {
-	for _, bad := range []Traces{{Sample: 10}, {Sample: -1}, {Sample: math.NaN()}, {Endpoint: "collector:4318"}, {Endpoint: "grpc://collector:4317"}, {Endpoint: "https://ana:secret@collector"}} {
+	for _, bad := range []Traces{
+		{Sample: 10}, {Sample: -1}, {Sample: math.NaN()},
+		{Endpoint: "collector:4318"}, {Endpoint: "grpc://collector:4317"}, {Endpoint: "https://ana:secret@collector"},
+	} {
 		s := Default()
 		s.Traces = bad
 		if err := s.Validate(); err == nil || !strings.Contains(err.Error(), "traces.") || strings.Contains(err.Error(), "secret") {

@@ -146,7 +146,9 @@ func ReadIdentity(dir string) (Identity, error) {
 		if err := checkNotMoved(op, dir); err != nil {
 			return Identity{}, err
 		}
-		return Identity{}, Errorf(op, dir, "no node in this directory; create one with `tradepost init` (first master) or `tradepost join`; to recover a lost node, restore its identity files first (docs/operations/backup.md)")
+		return Identity{}, Errorf(op, dir, "no node in this directory; "+
+			"create one with `tradepost init` (first master) or `tradepost join`; "+
+			"to recover a lost node, restore its identity files first (docs/operations/backup.md)")
 	}
 	if err != nil {
 		return Identity{}, Errorf(op, path, "%v", err)
@@ -155,14 +157,16 @@ func ReadIdentity(dir string) (Identity, error) {
 	err = json.Unmarshal(b, &id)
 	switch {
 	case err == nil && id.Format > directoryFormat:
-		return Identity{}, &crm.Error{Code: crm.CodeFormat, Op: op, Item: path, Message: fmt.Sprintf("format %d was written by a newer version of tradepost; upgrade this binary", id.Format)}
+		message := fmt.Sprintf("format %d was written by a newer version of tradepost; upgrade this binary", id.Format)
+		return Identity{}, &crm.Error{Code: crm.CodeFormat, Op: op, Item: path, Message: message}
 	case err == nil && id.Format > 0 && id.Format < directoryFormat:
 		return Identity{}, &crm.Error{Code: crm.CodeFormat, Op: op, Item: dir, Message: fmt.Sprintf(olderFormat, id.Format, directoryFormat)}
 	case err == nil:
 		err = id.validate()
 	}
 	if err != nil {
-		return Identity{}, &crm.Error{Code: crm.CodeCorrupt, Op: op, Item: path, Message: fmt.Sprintf("the file is corrupt (%v); restore it from your saved copy", err)}
+		message := fmt.Sprintf("the file is corrupt (%v); restore it from your saved copy", err)
+		return Identity{}, &crm.Error{Code: crm.CodeCorrupt, Op: op, Item: path, Message: message}
 	}
 	return id, nil
 }
@@ -185,7 +189,10 @@ func (id Identity) CheckCertificate(cert auth.Identity) error {
 	if cert == want {
 		return nil
 	}
-	return &crm.Error{Code: crm.CodeInvalid, Op: "open node", Item: "node.crt", Message: fmt.Sprintf("the certificate is for %s, but node.json is for %s: the directory mixes files of two nodes; restore the saved identity files of one node", cert, want)}
+	message := fmt.Sprintf("the certificate is for %s, but node.json is for %s: "+
+		"the directory mixes files of two nodes; restore the saved identity files of one node",
+		cert, want)
+	return &crm.Error{Code: crm.CodeInvalid, Op: "open node", Item: "node.crt", Message: message}
 }
 
 // NewAdminToken creates a node's first bearer token and writes it to admin.token for the local CLI.

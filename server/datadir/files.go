@@ -72,7 +72,10 @@ func Lock(op, dir string) (release func(), err error) {
 		return nil, Errorf(op, dir, "%v", err)
 	}
 	if err := platform.TryLock(d); err != nil {
-		return nil, errors.Join(&crm.Error{Code: crm.CodeLocked, Op: op, Item: dir, Message: "another process is using the directory to start, restore, promote or move a node, or to run a host; wait for it to finish, or stop it", Err: err}, d.Close())
+		const message = "another process is using the directory to start, restore, promote or move a node, " +
+			"or to run a host; wait for it to finish, or stop it"
+		locked := &crm.Error{Code: crm.CodeLocked, Op: op, Item: dir, Message: message, Err: err}
+		return nil, errors.Join(locked, d.Close())
 	}
 	return func() { d.Close() }, nil
 }
@@ -83,7 +86,8 @@ func WrapDiskFull(op, path string, err error) error {
 	if !platform.IsDiskFull(err) {
 		return err
 	}
-	return &crm.Error{Code: crm.CodeDiskFull, Op: op, Item: path, Message: "not enough disk space for the file; it was discarded, and no backup was recorded", Err: err}
+	const message = "not enough disk space for the file; it was discarded, and no backup was recorded"
+	return &crm.Error{Code: crm.CodeDiskFull, Op: op, Item: path, Message: message, Err: err}
 }
 
 // RemoveIfExists removes a file. A missing file is not an error.

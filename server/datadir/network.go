@@ -19,7 +19,14 @@ type Network struct {
 
 // NetworkOf returns the network settings of s, which are saved in node.json.
 func NetworkOf(s config.Settings) Network {
-	return Network{Listen: s.Listen, Advertise: s.Advertise, Relay: s.Relay, WebCert: absolute(s.WebCert), WebKey: absolute(s.WebKey), BehindProxy: s.BehindProxy}
+	return Network{
+		Listen:      s.Listen,
+		Advertise:   s.Advertise,
+		Relay:       s.Relay,
+		WebCert:     absolute(s.WebCert),
+		WebKey:      absolute(s.WebKey),
+		BehindProxy: s.BehindProxy,
+	}
 }
 
 func absolute(path string) string {

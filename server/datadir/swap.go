@@ -71,7 +71,8 @@ func (sw *Swap) Steps(s config.Settings) (steps []func() error) {
 		return errors.Join(os.MkdirAll(s.Path(sw.PreviousDir), 0o700), ChownToDirOwner(s, sw.PreviousDir))
 	})
 	segments := store.LogPaths("master.db")
-	for _, name := range []string{"quarantined", "incoming.db", segments[0], segments[1]} { // the restored files have no equivalent of these, so they are only moved aside
+	// The restored files have no equivalent of these, so they are only moved aside.
+	for _, name := range []string{"quarantined", "incoming.db", segments[0], segments[1]} {
 		if PathExists(s.Path(name)) {
 			addRename(s.Path(name), s.Path(sw.PreviousDir, name))
 		}
@@ -131,7 +132,9 @@ func FinishSwap(s config.Settings) (*Swap, error) {
 			return nil, fmt.Errorf("move the restored files in %s into place: %w; repeat the command to continue", s.Dir, err)
 		}
 	}
-	if sw.PreviousDir = s.Path(sw.PreviousDir); os.Remove(sw.PreviousDir) == nil { // the removal succeeds only if the directory is empty, meaning that there were no previous files
+	sw.PreviousDir = s.Path(sw.PreviousDir)
+	// The removal succeeds only if the directory is empty, meaning that there were no previous files.
+	if os.Remove(sw.PreviousDir) == nil {
 		sw.PreviousDir = ""
 	}
 	return sw, nil
@@ -156,7 +159,9 @@ func Acquire(s config.Settings, env config.Env) (id Identity, release func(), er
 	}
 	if sw != nil {
 		id.Bootstrap = false
-		env.Logger.Warn("finished an interrupted restore or promotion; this is now the only master", "timeline", sw.Timeline, "previous_timeline", sw.Parent, "rev", sw.Rev, "removed", sw.Removed, "old_files", sw.PreviousDir)
+		env.Logger.Warn("finished an interrupted restore or promotion; this is now the only master",
+			"timeline", sw.Timeline, "previous_timeline", sw.Parent, "rev", sw.Rev,
+			"removed", sw.Removed, "old_files", sw.PreviousDir)
 	}
 	return id, release, nil
 }

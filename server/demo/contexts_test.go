@@ -59,7 +59,9 @@ func TestRegister_KeepsOtherContexts(t *testing.T) {
 	noError(t, err)
 	second, err := registerContexts(path, demoContexts(t, "127.0.0.2"), "sydney")
 	noError(t, err)
-	if file := loadContexts(t, path); first.prefix != "demo-" || second.prefix != "demo2-" || first.changedCurrent || file.Current != "sydney" || len(file.Contexts) != 5 {
+	file := loadContexts(t, path)
+	keptCurrent := !first.changedCurrent && file.Current == "sydney"
+	if first.prefix != "demo-" || second.prefix != "demo2-" || !keptCurrent || len(file.Contexts) != 5 {
 		t.Errorf("got prefixes %q and %q and file %+v, want demo-, demo2- and 5 contexts with sydney still current", first.prefix, second.prefix, file)
 	}
 	noError(t, first.remove())

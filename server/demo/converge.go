@@ -114,7 +114,8 @@ func (c *Cluster) views(ctx context.Context) ([]View, error) {
 			return nil, fmt.Errorf("%s has not switched to the timeline of %s since the restore", m.Name, leader.Name)
 		}
 		if v.Rev != views[0].Rev || v.PendingEdits > 0 {
-			return nil, fmt.Errorf("%s is at revision %d with %d pending edits; the leader %s is at revision %d", m.Name, v.Rev, v.PendingEdits, leader.Name, views[0].Rev)
+			return nil, fmt.Errorf("%s is at revision %d with %d pending edits; the leader %s is at revision %d",
+				m.Name, v.Rev, v.PendingEdits, leader.Name, views[0].Rev)
 		}
 	}
 	return views, nil
@@ -213,7 +214,8 @@ func compareViews(views []View) error {
 		}
 		return &crm.Error{
 			Code: crm.CodeCorrupt, Op: "compare nodes", Item: v.Member.Name,
-			Message: fmt.Sprintf("territory %d has %d records (hash %x), but %d records (hash %x) at %s", t, got.Records, got.Hash[:4], want.Records, want.Hash[:4], views[0].Member.Name),
+			Message: fmt.Sprintf("territory %d has %d records (hash %x), but %d records (hash %x) at %s",
+				t, got.Records, got.Hash[:4], want.Records, want.Hash[:4], views[0].Member.Name),
 		}
 	}
 	for _, v := range views[1:] {

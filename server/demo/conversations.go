@@ -56,18 +56,28 @@ func (w *conversationWriter) writeSales(ctx context.Context) {
 	w.send(75*time.Hour-time.Minute, lost.Bounce(former))
 
 	thread := w.c.newID().String()
-	offer := w.sendFromDeal(ctx, 50*time.Hour, thread, mailserver.Draft{To: w.customer.String(), Subject: "Delivery schedule",
-		Text: "Hello " + w.firstName + ",\n\nThank you for your time today. We can deliver everything at once, or in three monthly shipments at the same price. Which do you prefer?" + signature})
-	reply := offer.Reply("Hello Olivia,\n\nThree shipments would be best, as we are short of space. I have attached the split. Can you deliver before 10 a.m.?\n\n" + w.firstName)
-	reply.Attachments = []mail.Attachment{{Name: "shipments.csv", Type: "text/csv", Data: []byte("Shipment,Share,Location\n1,50%,Main warehouse\n2,30%,Main warehouse\n3,20%,Workshop\n")}}
-	confirmation := w.sendFromDeal(ctx, 3*time.Hour, thread, w.send(27*time.Hour, reply).Reply("Yes, our carrier can be there by 9 a.m. I will add that to the quote."+signature))
+	offer := w.sendFromDeal(ctx, 50*time.Hour, thread, mailserver.Draft{
+		To:      w.customer.String(),
+		Subject: "Delivery schedule",
+		Text: "Hello " + w.firstName + ",\n\nThank you for your time today. We can deliver everything at once, " +
+			"or in three monthly shipments at the same price. Which do you prefer?" + signature,
+	})
+	reply := offer.Reply("Hello Olivia,\n\nThree shipments would be best, as we are short of space. " +
+		"I have attached the split. Can you deliver before 10 a.m.?\n\n" + w.firstName)
+	const shipments = "Shipment,Share,Location\n1,50%,Main warehouse\n2,30%,Main warehouse\n3,20%,Workshop\n"
+	reply.Attachments = []mail.Attachment{{Name: "shipments.csv", Type: "text/csv", Data: []byte(shipments)}}
+	received := w.send(27*time.Hour, reply)
+	answer := received.Reply("Yes, our carrier can be there by 9 a.m. I will add that to the quote." + signature)
+	confirmation := w.sendFromDeal(ctx, 3*time.Hour, thread, answer)
 	w.send(3*time.Hour-time.Minute, confirmation.OutOfOffice(w.customer.String()))
 }
 
 func (w *conversationWriter) writeSupport() {
 	request := w.send(30*time.Hour, mailserver.Draft{From: w.customer.String(), To: supportName + " <" + supportAddress + ">", Subject: "Packing slip missing",
 		Text: "Hello,\n\nOur last delivery came without a packing slip, and we cannot book it in. Could you send a copy?\n\n" + w.firstName})
-	answer := w.send(29*time.Hour, request.Reply("We are sorry about that. How many packages did you receive? That will help us find the shipment.\n\n"+supportName))
+	const apology = "We are sorry about that. How many packages did you receive? " +
+		"That will help us find the shipment.\n\n"
+	answer := w.send(29*time.Hour, request.Reply(apology+supportName))
 	w.send(28*time.Hour, answer.Reply("Four packages on one pallet. Thank you for the quick answer."))
 }
 

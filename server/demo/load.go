@@ -171,7 +171,9 @@ func WriteStats(w io.Writer, stats []LoadStats) {
 		if siteStats.Predicted != (planfile.Change{}) {
 			predicted = formatMillis(siteStats.Predicted.After)
 		}
-		fmt.Fprintf(w, lineFormat, siteStats.Site, siteStats.ServedBy, siteStats.Requests, len(siteStats.Failures), siteStats.Edits, siteStats.Lost, formatMillis(siteStats.InitialMedianMillis), predicted, formatMillis(siteStats.RecentMedianMillis))
+		initial, recent := formatMillis(siteStats.InitialMedianMillis), formatMillis(siteStats.RecentMedianMillis)
+		fmt.Fprintf(w, lineFormat, siteStats.Site, siteStats.ServedBy, siteStats.Requests, len(siteStats.Failures),
+			siteStats.Edits, siteStats.Lost, initial, predicted, recent)
 		if len(siteStats.Failures) > 0 {
 			fmt.Fprintf(w, "  first failure: %v\n", siteStats.Failures[0])
 		}

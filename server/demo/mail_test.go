@@ -45,7 +45,13 @@ func TestMail_SamplesReachTheBranchAndMailWorksAfterRestart(t *testing.T) {
 	}
 
 	noError(t, c.Masters()[0].Crash())
-	email, err := cl.Emails().Create(ctx, api.NewEmail{Entity: "opportunity", Record: deal, To: []string{"bounce@example.com"}, Subject: "Hello", Text: "Hello"})
+	email, err := cl.Emails().Create(ctx, api.NewEmail{
+		Entity:  "opportunity",
+		Record:  deal,
+		To:      []string{"bounce@example.com"},
+		Subject: "Hello",
+		Text:    "Hello",
+	})
 	noError(t, err)
 	noError(t, c.Masters()[0].Start())
 	noError(t, c.await(ctx, "the bounce", func() error {

@@ -25,7 +25,14 @@ func TestProbes_MeasureTheSimulatedWAN(t *testing.T) {
 		}
 		const bandwidth = 250_000
 		ctx := t.Context()
-		c, err := New(ctx, Options{Cities: []string{"Tokyo"}, Dir: t.TempDir(), Virtual: true, Bandwidth: bandwidth, ProbeInterval: probe.DefaultEvery}, config.Env{Logger: slog.New(slog.DiscardHandler)})
+		options := Options{
+			Cities:        []string{"Tokyo"},
+			Dir:           t.TempDir(),
+			Virtual:       true,
+			Bandwidth:     bandwidth,
+			ProbeInterval: probe.DefaultEvery,
+		}
+		c, err := New(ctx, options, config.Env{Logger: slog.New(slog.DiscardHandler)})
 		check(err)
 		defer func() { check(c.Close()) }()
 		workstation := c.NewWorkstation(c.Branches()[0])

@@ -44,7 +44,9 @@ func (c *Cluster) Promote(ctx context.Context, m *Member) (datadir.Restored, err
 	})
 }
 
-func (c *Cluster) recoverMaster(ctx context.Context, m *Member, recoverFiles func(config.Settings, config.Env) (datadir.Restored, error)) (datadir.Restored, error) {
+func (c *Cluster) recoverMaster(
+	ctx context.Context, m *Member, recoverFiles func(config.Settings, config.Env) (datadir.Restored, error),
+) (datadir.Restored, error) {
 	m.mu.Lock()
 	s, h := m.settings, m.host
 	m.mu.Unlock()

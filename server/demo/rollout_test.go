@@ -216,7 +216,8 @@ func TestApply_UnderLoad(t *testing.T) {
 		fx.wantRejected(competing, rollout.CodeStale, "Madrid has no node instead of a replica")
 		for _, t := range fx.finish() {
 			if len(t.Failures) > 0 || math.Abs(t.RecentMedianMillis-t.Predicted.After) > 10 { // virtual time makes latency deterministic
-				fx.Errorf("%s: %d requests failed and reads take %.1f ms, want no failures and about %.1f ms", t.Site, len(t.Failures), t.RecentMedianMillis, t.Predicted.After)
+				fx.Errorf("%s: %d requests failed and reads take %.1f ms, want no failures and about %.1f ms",
+					t.Site, len(t.Failures), t.RecentMedianMillis, t.Predicted.After)
 			}
 		}
 		if missingIDs := fx.c.missingAccounts(fx.shortContext(), []crm.RecordID{fx.c.newID()}); len(missingIDs) != 1 {
@@ -270,7 +271,8 @@ func TestApply_CutSiteIsRolledBack(t *testing.T) {
 		fx.awaitState("rolling back", isPaused("may have unsent edits"))
 		fx.must(fx.c.Heal(""))
 		s := fx.awaitState("healed", isDone)
-		if differences := s.Cluster("", 0).Fleet(plan.Move.Hosts).Differences(plan.Move.From); len(differences) > 0 || s.History[0].State != api.RolloutRolledBack {
+		differences := s.Cluster("", 0).Fleet(plan.Move.Hosts).Differences(plan.Move.From)
+		if len(differences) > 0 || s.History[0].State != api.RolloutRolledBack {
 			fx.Errorf("after the rollback: got differences %v and history %+v, want no differences and a rolled-back rollout", differences, s.History)
 		}
 		fx.finish()

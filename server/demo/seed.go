@@ -48,7 +48,9 @@ func (c *Cluster) seed(ctx context.Context, locations []wan.Site) error {
 // setCurrency sets the organization's currency, to which dashboards convert amounts.
 func (c *Cluster) setCurrency(ctx context.Context, currency string) error {
 	var spec schemadiff.Spec
-	if err := json.Unmarshal(fmt.Appendf(nil, `{"entities": [{"name": "exchange_rate", "fields": [{"name": "base", "default": %q}]}]}`, currency), &spec); err != nil {
+	specJSON := fmt.Appendf(nil,
+		`{"entities": [{"name": "exchange_rate", "fields": [{"name": "base", "default": %q}]}]}`, currency)
+	if err := json.Unmarshal(specJSON, &spec); err != nil {
 		return err
 	}
 	leader, err := c.Leader(ctx)

@@ -40,7 +40,8 @@ func Story(ctx context.Context, c *Cluster, w io.Writer) error {
 	case err != nil:
 		return fmt.Errorf("story: %w", err)
 	case len(failed) > 0:
-		return &crm.Error{Code: crm.CodeInternal, Op: "story", Message: fmt.Sprintf("%d of the checks failed; first failure: %s", len(failed), failed[0].Description)}
+		message := fmt.Sprintf("%d of the checks failed; first failure: %s", len(failed), failed[0].Description)
+		return &crm.Error{Code: crm.CodeInternal, Op: "story", Message: message}
 	}
 	fmt.Fprintln(w, "\nAll checks passed: no acknowledged edit was lost, every conflict was flagged for review, and all nodes agree.")
 	return nil
@@ -65,7 +66,10 @@ func RunStory(ctx context.Context, c *Cluster, report func(CheckResult)) ([]Chec
 	}
 	s := &story{c: c, report: report, offlineBranch: branches[0], secondBranch: branches[1], thirdBranch: branches[2], workstations: map[string]*Workstation{}}
 	defer s.close()
-	steps := []func(context.Context) error{s.prepare, s.measureReads, s.goOffline, s.makeEdits, s.queryOffline, s.crashAndRestart, s.killLeader, s.reconnect, s.verify}
+	steps := []func(context.Context) error{
+		s.prepare, s.measureReads, s.goOffline, s.makeEdits, s.queryOffline,
+		s.crashAndRestart, s.killLeader, s.reconnect, s.verify,
+	}
 	for i, step := range steps {
 		s.step = i
 		if err := s.runStep(ctx, step); err != nil {
@@ -190,10 +194,13 @@ func (s *story) goOffline(ctx context.Context) error {
 	shortCtx, cancel := context.WithTimeout(ctx, 3*time.Second)
 	defer cancel()
 	_, _, err = conn.Get(shortCtx, "account", s.sharedAccount, client.ReadOptions{Consistency: crm.Consistency{Level: crm.Leader}})
-	s.addRow(err != nil, s.offlineBranch.Name+" goes offline and cannot reach the masters", describeResult(err, "no response from the masters"), "no response from the masters")
+	const want = "no response from the masters"
+	got := describeResult(err, want)
+	s.addRow(err != nil, s.offlineBranch.Name+" goes offline and cannot reach the masters", got, want)
 	start := time.Now()
 	_, _, err = conn.Get(ctx, "account", s.sharedAccount, client.ReadOptions{})
-	s.addRow(err == nil, s.offlineBranch.Name+" can still read a record", describeResult(err, "")+formatDuration(time.Since(start)), "served from the local disk")
+	got = describeResult(err, "") + formatDuration(time.Since(start))
+	s.addRow(err == nil, s.offlineBranch.Name+" can still read a record", got, "served from the local disk")
 	return nil
 }
 
@@ -265,7 +272,8 @@ func (s *story) killLeader(ctx context.Context) (err error) {
 	}
 	start = time.Now()
 	_, err = conn.Patch(ctx, "account", s.sharedAccount, "", api.Fields{"industry": "Optics"}, client.Wait(30*time.Second))
-	s.addRow(err == nil, s.secondBranch.Name+" commits an edit through the new leader", describeResult(err, "")+"after "+formatDuration(time.Since(start)), "committed")
+	got := describeResult(err, "") + "after " + formatDuration(time.Since(start))
+	s.addRow(err == nil, s.secondBranch.Name+" commits an edit through the new leader", got, "committed")
 	return nil
 }
 

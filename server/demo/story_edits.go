@@ -66,7 +66,8 @@ func (s *story) makeConflictingEdits(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if _, err := headOfficeClient.Patch(ctx, "account", s.sharedAccount, "", api.Fields{"phone": phoneHeadOffice, "description": descriptionHeadOffice}, waitForCommit); err != nil {
+	fields := api.Fields{"phone": phoneHeadOffice, "description": descriptionHeadOffice}
+	if _, err := headOfficeClient.Patch(ctx, "account", s.sharedAccount, "", fields, waitForCommit); err != nil {
 		return err
 	}
 	if _, err := headOfficeClient.Patch(ctx, "opportunity", s.opportunity, "", api.Fields{"stage": stageHeadOffice}, waitForCommit); err != nil {
@@ -77,7 +78,9 @@ func (s *story) makeConflictingEdits(ctx context.Context) error {
 		return err
 	}
 	got, err := second.Patch(ctx, "account", s.deletedAccount, "", api.Fields{"description": "Wants to order again"}, waitForCommit)
-	s.addRow(err == nil && got.Saved == "committed", "head office and "+s.secondBranch.Name+" edit the same records", "committed", "committed while "+s.offlineBranch.Name+" is offline")
+	committed := err == nil && got.Saved == "committed"
+	want := "committed while " + s.offlineBranch.Name + " is offline"
+	s.addRow(committed, "head office and "+s.secondBranch.Name+" edit the same records", "committed", want)
 	return err
 }
 
@@ -138,7 +141,8 @@ func (w *offlineWriter) create(ctx context.Context, entity string, fields api.Fi
 
 func (w *offlineWriter) createNote(ctx context.Context, account string) {
 	w.s.offlineTotals.notes++
-	w.create(ctx, "activity", api.Fields{"kind": "note", "subject": fmt.Sprintf("%s call %d", uniqueSearchTerm, w.s.offlineTotals.notes), "at": noteInstant, "account": account})
+	subject := fmt.Sprintf("%s call %d", uniqueSearchTerm, w.s.offlineTotals.notes)
+	w.create(ctx, "activity", api.Fields{"kind": "note", "subject": subject, "at": noteInstant, "account": account})
 }
 
 // createOrder creates an order and its lines in one mutation.
@@ -152,7 +156,11 @@ func (w *offlineWriter) createOrder(ctx context.Context, account string, lines i
 	}}}
 	for i := range lines {
 		ops = append(ops, crm.OpJSON{Op: "create", Entity: "order_line", Record: w.s.c.newID().String(), Fields: map[string]json.RawMessage{
-			"order": mustJSON(order), "product": mustJSON(w.s.product), "line_number": mustJSON(i + 1), "quantity": mustJSON(i + 2), "unit_price": mustJSON(euros(priceCents)),
+			"order":       mustJSON(order),
+			"product":     mustJSON(w.s.product),
+			"line_number": mustJSON(i + 1),
+			"quantity":    mustJSON(i + 2),
+			"unit_price":  mustJSON(euros(priceCents)),
 		}})
 		w.s.offlineTotals.lines++
 		w.s.offlineTotals.cents += int64(i+2) * priceCents
@@ -187,8 +195,9 @@ func (s *story) checkQueries(ctx context.Context, phase string) error {
 		return err
 	}
 	totals := s.offlineTotals
-	s.addRow(len(page.Items) == totals.notes, s.offlineBranch.Name+" lists its notes "+phase, fmt.Sprintf("%d (%d edits pending)", len(page.Items), f.Pending), fmt.Sprint(totals.notes))
-	s.addRow(len(hits) == totals.notes, s.offlineBranch.Name+" searches its notes "+phase, fmt.Sprint(len(hits)), fmt.Sprint(totals.notes))
+	listed, wantNotes := fmt.Sprintf("%d (%d edits pending)", len(page.Items), f.Pending), fmt.Sprint(totals.notes)
+	s.addRow(len(page.Items) == totals.notes, s.offlineBranch.Name+" lists its notes "+phase, listed, wantNotes)
+	s.addRow(len(hits) == totals.notes, s.offlineBranch.Name+" searches its notes "+phase, fmt.Sprint(len(hits)), wantNotes)
 	got := reportValue(report, "lines") + " lines, " + reportValue(report, "revenue") + " EUR"
 	want := fmt.Sprintf("%d lines, %s EUR", totals.lines, crm.DecimalValue(totals.cents, 2, "").String())
 	s.addRow(got == want, s.offlineBranch.Name+" reports its revenue "+phase, got, want)

@@ -86,8 +86,10 @@ func (s *story) compareReads(ctx context.Context, b, leader *Member, remote []ti
 		return err
 	}
 	for i, request := range s.readRequests() {
-		s.addRow(local[i] < remote[i], fmt.Sprintf("%s %s", b.Name, request.description), "p50 "+formatDuration(local[i]),
-			fmt.Sprintf("under %s (at the leader, RTT %s)", formatDuration(remote[i]), formatDuration(s.c.net.Matrix().RTT(b.Location.Name, leader.Location.Name))))
+		rtt := s.c.net.Matrix().RTT(b.Location.Name, leader.Location.Name)
+		got := "p50 " + formatDuration(local[i])
+		want := fmt.Sprintf("under %s (at the leader, RTT %s)", formatDuration(remote[i]), formatDuration(rtt))
+		s.addRow(local[i] < remote[i], fmt.Sprintf("%s %s", b.Name, request.description), got, want)
 	}
 	return nil
 }
@@ -138,7 +140,9 @@ func (s *story) checkPropagation(ctx context.Context, leader *Member) error {
 	m := s.c.net.Matrix()
 	budget := m.RTT(s.secondBranch.Location.Name, leader.Location.Name) + m.RTT(leader.Location.Name, s.thirdBranch.Location.Name) + 20*time.Millisecond
 	p50 := median(latencies)
-	s.addRow(p50 <= budget, fmt.Sprintf("an edit at %s appears at %s", s.secondBranch.Name, s.thirdBranch.Name), "p50 "+formatDuration(p50), "at most "+formatDuration(budget)+" (both RTTs + 20 ms)")
+	description := fmt.Sprintf("an edit at %s appears at %s", s.secondBranch.Name, s.thirdBranch.Name)
+	want := "at most " + formatDuration(budget) + " (both RTTs + 20 ms)"
+	s.addRow(p50 <= budget, description, "p50 "+formatDuration(p50), want)
 	return s.awaitSync(ctx)
 }
 

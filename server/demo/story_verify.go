@@ -18,7 +18,9 @@ func (s *story) verify(ctx context.Context) error {
 		return err
 	}
 	s.addRow(true, "all outboxes are empty", "after "+formatDuration(time.Since(start)), "no pending edits at any node")
-	for _, check := range []func(context.Context) error{s.checkNodesAgree, s.checkOutcomes, s.checkFields, s.checkReviews, s.restoreLosingValue, s.checkNodesAgree} {
+	for _, check := range []func(context.Context) error{
+		s.checkNodesAgree, s.checkOutcomes, s.checkFields, s.checkReviews, s.restoreLosingValue, s.checkNodesAgree,
+	} {
 		if err := check(ctx); err != nil {
 			return err
 		}
@@ -35,7 +37,9 @@ func (s *story) checkNodesAgree(ctx context.Context) error {
 			running++
 		}
 	}
-	s.addRow(err == nil && running == len(s.c.Members()), "all nodes have identical data for their territories", fmt.Sprintf("%d nodes%s", running, describeResult(err, "")), fmt.Sprintf("%d nodes", len(s.c.Members())))
+	total := len(s.c.Members())
+	got, want := fmt.Sprintf("%d nodes%s", running, describeResult(err, "")), fmt.Sprintf("%d nodes", total)
+	s.addRow(err == nil && running == total, "all nodes have identical data for their territories", got, want)
 	return nil
 }
 

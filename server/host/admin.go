@@ -62,7 +62,9 @@ func ownRoutes(h *Host) http.Handler {
 	mux.Handle("GET /metrics", metrics)
 	mux.HandleFunc("GET /healthz", func(w http.ResponseWriter, _ *http.Request) { io.WriteString(w, "ok\n") })
 	mux.HandleFunc("/", func(w http.ResponseWriter, r *http.Request) {
-		sendError(w, r, &crm.Error{Code: crm.CodeNotFound, Message: fmt.Sprintf("this server hosts organizations; use your organization's address, %s://NAME.%s", h.base.Scheme, h.base.Host)})
+		message := fmt.Sprintf("this server hosts organizations; use your organization's address, %s://NAME.%s",
+			h.base.Scheme, h.base.Host)
+		sendError(w, r, &crm.Error{Code: crm.CodeNotFound, Message: message})
 	})
 	if h.settings.Host.SignUp {
 		addSignUpRoutes(mux, h)
@@ -188,7 +190,9 @@ func awaitVoter(ctx context.Context, h *Host, name string) error {
 	for voter := false; err == nil && !voter; {
 		select {
 		case <-ctx.Done():
-			return &crm.Error{Code: crm.CodeTimeout, Item: name, Message: "the master was added, but has not caught up yet; check that the hosts can reach each other's Raft ports, and host.peers"}
+			const message = "the master was added, but has not caught up yet; " +
+				"check that the hosts can reach each other's Raft ports, and host.peers"
+			return &crm.Error{Code: crm.CodeTimeout, Item: name, Message: message}
 		case <-time.After(100 * time.Millisecond):
 			err = o.use(ctx, func(in *instance) { voter = in.node.IsVoter(ctx) })
 		}
@@ -206,7 +210,9 @@ func edit(o *org, r *http.Request) (any, error) {
 		return nil, err
 	}
 	if change.StorageMB != nil && changed.farAboveQuota() {
-		return nil, app.Invalid("storage_mb", "the organization uses %d MiB, so this quota would suspend it; set a quota of at least that size", (changed.Usage.StorageBytes+1<<20-1)>>20)
+		usedMiB := (changed.Usage.StorageBytes + 1<<20 - 1) >> 20
+		return nil, app.Invalid("storage_mb",
+			"the organization uses %d MiB, so this quota would suspend it; set a quota of at least that size", usedMiB)
 	}
 	if err := o.save(func(r *record) { *r = changed }); err != nil {
 		return nil, err
@@ -258,13 +264,16 @@ func resume(o *org, _ *http.Request) (any, error) {
 		}
 	}
 	if o.status().farAboveQuota() {
-		return nil, &crm.Error{Code: api.CodeOrgQuota, Item: o.name, Message: "the organization uses twice its storage quota; raise it with `tradepost org edit --storage-mb`"}
+		const message = "the organization uses twice its storage quota; raise it with `tradepost org edit --storage-mb`"
+		return nil, &crm.Error{Code: api.CodeOrgQuota, Item: o.name, Message: message}
 	}
 	if err := o.save(func(r *record) { r.State, r.Reason = api.OrgActive, "" }); err != nil {
 		return nil, err
 	}
 	if err := o.open(); err != nil {
-		return nil, &crm.Error{Code: api.CodeOrgState, Item: o.name, Message: "the organization cannot be opened: " + err.Error() + "; see \"Repair an organization\" in docs/operations/hosting.md"}
+		message := "the organization cannot be opened: " + err.Error() +
+			"; see \"Repair an organization\" in docs/operations/hosting.md"
+		return nil, &crm.Error{Code: api.CodeOrgState, Item: o.name, Message: message}
 	}
 	return nil, nil
 }

@@ -115,7 +115,12 @@ func join(ctx context.Context, o *org, s config.Settings, token string) error {
 	}
 	id, err := server.Join(ctx, s, auth.RoleMaster, token, nodeEnv(o))
 	if crm.CodeOf(err) == egress.CodeRefused {
-		return &crm.Error{Code: egress.CodeRefused, Op: "join", Item: strings.Join(parsed.Endpoints, ", "), Message: "not a public address; list all hosts in host.peers at every host"}
+		return &crm.Error{
+			Code:    egress.CodeRefused,
+			Op:      "join",
+			Item:    strings.Join(parsed.Endpoints, ", "),
+			Message: "not a public address; list all hosts in host.peers at every host",
+		}
 	}
 	o.update(func(s *status) { s.Usage.Masters, s.OtherHosts = len(id.RaftPeers)+1, true })
 	return err

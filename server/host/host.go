@@ -73,7 +73,13 @@ func Open(s config.Settings, env config.Env) (*Host, error) {
 	}
 	unlock, err := datadir.Lock("start host", s.Dir)
 	if err != nil {
-		return nil, &crm.Error{Code: crm.CodeOf(err), Op: "start host", Item: s.Dir, Message: "cannot lock the directory; stop the other host that uses it", Err: errors.Unwrap(err)}
+		return nil, &crm.Error{
+			Code:    crm.CodeOf(err),
+			Op:      "start host",
+			Item:    s.Dir,
+			Message: "cannot lock the directory; stop the other host that uses it",
+			Err:     errors.Unwrap(err),
+		}
 	}
 	env.Passwords = cmp.Or(env.Passwords, auth.NewPasswords(max(auth.DefaultConcurrentHashes, runtime.GOMAXPROCS(0)/2)))
 	h := &Host{settings: s, env: env.WithDefaults(), unlock: unlock, opening: make(chan struct{}, 2*runtime.GOMAXPROCS(0)),
@@ -117,9 +123,14 @@ func (h *Host) listen() (err error) {
 		addr   *string
 		listen func(string) (net.Listener, error)
 		into   *net.Listener
-	}{{"--http", &s.Listen.HTTP, h.env.ListenHTTP, &h.web}, {"--sync", &s.Listen.Sync, h.env.Listen, &h.sync}, {"--raft", &s.Listen.Raft, h.env.Listen, &h.raft}} {
+	}{
+		{"--http", &s.Listen.HTTP, h.env.ListenHTTP, &h.web},
+		{"--sync", &s.Listen.Sync, h.env.Listen, &h.sync},
+		{"--raft", &s.Listen.Raft, h.env.Listen, &h.raft},
+	} {
 		if *port.into, err = port.listen(*port.addr); err != nil {
-			return &crm.Error{Code: crm.CodeUnavailable, Op: "listen", Item: *port.addr, Message: "cannot listen on the address; choose another with " + port.flag, Err: err}
+			message := "cannot listen on the address; choose another with " + port.flag
+			return &crm.Error{Code: crm.CodeUnavailable, Op: "listen", Item: *port.addr, Message: message, Err: err}
 		}
 		if strings.HasSuffix(*port.addr, ":0") {
 			*port.addr = (*port.into).Addr().String()

@@ -116,7 +116,8 @@ func TestIdle_ClosesAndReopens(t *testing.T) {
 	if must(addAccount(t, other)); h.org("acme").Open {
 		t.Error("max_open is exceeded")
 	}
-	if !h.advance(retryDelay, "acme").Open || h.advance(time.Minute, "acme").Open || h.advance(23*time.Hour, "acme").Open || !h.advance(time.Hour, "acme").Open {
+	openAfter := func(d time.Duration) bool { return h.advance(d, "acme").Open }
+	if !openAfter(retryDelay) || openAfter(time.Minute) || openAfter(23*time.Hour) || !openAfter(time.Hour) {
 		t.Error("it must open briefly after an eviction, and then once a day")
 	}
 }
@@ -156,7 +157,8 @@ func TestIdle_BacksUpOnlyAfterChanges(t *testing.T) {
 	h.skew.Store(int64(time.Until(time.Now().Truncate(time.Hour).Add(70 * time.Minute)))) // far from the next hourly backup
 	c := h.add("acme")
 	must(addAccount(t, c))
-	if resp, metrics := send("GET", c.BaseURL+"/metrics", "", "Authorization", "Bearer "+c.Token); resp.StatusCode != http.StatusOK || strings.Contains(metrics, target) {
+	resp, metrics := send("GET", c.BaseURL+"/metrics", "", "Authorization", "Bearer "+c.Token)
+	if resp.StatusCode != http.StatusOK || strings.Contains(metrics, target) {
 		t.Errorf("the organization's metrics are unavailable (%s), or name the provider's backup target", resp.Status)
 	}
 	o := must(h.host.find("acme"))
@@ -165,7 +167,9 @@ func TestIdle_BacksUpOnlyAfterChanges(t *testing.T) {
 		h.advance(max(closedFor, time.Second), "acme")
 		return closedFor > 12*time.Hour
 	})
-	if entries := must(os.ReadDir(target)); !o.status().Usage.BackedUp || len(entries) != 1 || len(must(os.ReadDir(filepath.Join(target, "acme."+must(datadir.ReadIdentity(o.nodeDir())).Cluster)))) == 0 {
+	entries := must(os.ReadDir(target))
+	backupDir := func() string { return filepath.Join(target, "acme."+must(datadir.ReadIdentity(o.nodeDir())).Cluster) }
+	if !o.status().Usage.BackedUp || len(entries) != 1 || len(must(os.ReadDir(backupDir()))) == 0 {
 		t.Errorf("the target has %v", entries)
 	}
 }

@@ -52,7 +52,8 @@ func runStore(ctx context.Context, n *server.Node) error { return n.Master().Run
 
 // start opens and runs o's node. It waits until the node is ready, unless that depends on other masters.
 func start(o *org, run func(context.Context, *server.Node) error) (*instance, error) {
-	in := &instance{ports: map[string]*port{master.ListenSync: newPort(o.host.sync), master.ListenRaft: newPort(o.host.raft)}, lastBusy: o.host.env.Now(), done: make(chan error, 1)}
+	ports := map[string]*port{master.ListenSync: newPort(o.host.sync), master.ListenRaft: newPort(o.host.raft)}
+	in := &instance{ports: ports, lastBusy: o.host.env.Now(), done: make(chan error, 1)}
 	if err := in.open(o); err != nil {
 		return nil, err
 	}
@@ -83,7 +84,8 @@ func (in *instance) open(o *org) (err error) {
 	defer func() {
 		<-o.host.opening
 		if p := recover(); p != nil { // bbolt and Raft panic on some corrupt files
-			err = &crm.Error{Code: crm.CodeCorrupt, Item: o.nodeDir(), Message: fmt.Sprintf("cannot open the node (%v); restore a backup, and restart the host", p)}
+			message := fmt.Sprintf("cannot open the node (%v); restore a backup, and restart the host", p)
+			err = &crm.Error{Code: crm.CodeCorrupt, Item: o.nodeDir(), Message: message}
 		}
 	}()
 	s, err := nodeSettings(o)
@@ -165,7 +167,8 @@ func nodeSettings(o *org) (config.Settings, error) {
 	}
 	s.Dir, s.WebAddress, s.Host = o.nodeDir(), o.url(), config.Default().Host
 	s.Host.Mail = shared.Host.Mail
-	s.Advertise.HTTP = net.JoinHostPort(o.name+"."+o.host.base.Hostname(), cmp.Or(o.host.base.Port(), map[string]string{"http": "80", "https": "443"}[o.host.base.Scheme]))
+	defaultPort := map[string]string{"http": "80", "https": "443"}[o.host.base.Scheme]
+	s.Advertise.HTTP = net.JoinHostPort(o.name+"."+o.host.base.Hostname(), cmp.Or(o.host.base.Port(), defaultPort))
 	s.WebCert, s.WebKey, s.BehindProxy = "", "", true
 	if s.RaftLog = "wal"; s.CheckRaftLog() != nil { // a node that has moved in keeps its type of log
 		s.RaftLog = "bbolt"

@@ -46,7 +46,8 @@ func TestIsolation_EveryRoute(t *testing.T) {
 		{"Cookie", cookie.Name + "=" + cookie.Value + "; " + ownCookie.Name + "=" + cookie.Value},
 	}
 	for _, c := range credentials {
-		if resp, body := send("GET", other.BaseURL+map[string]string{"Cookie": "/api/v1/session", "Authorization": "/api/v1/account"}[c[0]], "", c...); resp.StatusCode != http.StatusOK {
+		path := map[string]string{"Cookie": "/api/v1/session", "Authorization": "/api/v1/account"}[c[0]]
+		if resp, body := send("GET", other.BaseURL+path, "", c...); resp.StatusCode != http.StatusOK {
 			t.Fatalf("%s is not valid at its own organization: %s", c[0], body)
 		}
 	}
@@ -87,7 +88,9 @@ func TestIsolation_EveryRoute(t *testing.T) {
 		t.Error("routes are missing")
 	}
 	wantCode(t, own.Do(ctx, "GET", "/api/v1/status/profile?kind=heap", nil, nil), crm.CodeForbidden)
-	if _, body := send("GET", own.BaseURL+"/metrics", "", "Authorization", "Bearer "+own.Token); strings.Contains(body, "globex") || strings.Contains(body, "go_goroutines") || strings.Contains(body, "disk_free") || !strings.Contains(body, "build_info") {
+	_, metrics := send("GET", own.BaseURL+"/metrics", "", "Authorization", "Bearer "+own.Token)
+	describesHost := strings.Contains(metrics, "go_goroutines") || strings.Contains(metrics, "disk_free")
+	if strings.Contains(metrics, "globex") || describesHost || !strings.Contains(metrics, "build_info") {
 		t.Error("an organization's metrics are missing, or describe the shared process")
 	}
 }
@@ -98,7 +101,8 @@ func TestIsolation_Nodes(t *testing.T) {
 	own, foreign := must(auth.ParseJoinString(branchToken(t, h.add("acme")))), must(auth.ParseJoinString(branchToken(t, h.add("globex"))))
 	wantCode(t, errOf(h.client("acme").CreateJoinToken(t.Context(), headOffice, "master", time.Hour)), crm.CodeForbidden)
 	foreign.CAPin = own.CAPin
-	if _, err := server.Join(t.Context(), newSettings(t), auth.RoleReplica, must(foreign.Encode()), quiet); err == nil || crm.CodeOf(err) == crm.CodeUnavailable {
+	_, err := server.Join(t.Context(), newSettings(t), auth.RoleReplica, must(foreign.Encode()), quiet)
+	if err == nil || crm.CodeOf(err) == crm.CodeUnavailable {
 		t.Errorf("another organization's join token: %v", err)
 	}
 	must(server.Join(t.Context(), newSettings(t), auth.RoleReplica, must(own.Encode()), quiet))
@@ -167,9 +171,13 @@ func TestHostNames(t *testing.T) {
 	t.Parallel()
 	h := newHost(t)
 	c := h.add("acme")
-	for host, want := range map[string]int{"acme.localhost": 200, "ACME.localhost.:80": 200, "acme": 404, "acme.localhost.example.com": 404, "x.acme.localhost": 404,
-		"acmelocalhost": 404, "...localhost": 404, "localhost": 404, "127.0.0.1": 404} {
-		if resp, _ := send("GET", c.BaseURL+"/api/v1/account", "", "Host", host, "X-Forwarded-Host", "acme.localhost", "Authorization", "Bearer "+c.Token); resp.StatusCode != want {
+	for host, want := range map[string]int{
+		"acme.localhost": 200, "ACME.localhost.:80": 200,
+		"acme": 404, "acme.localhost.example.com": 404, "x.acme.localhost": 404,
+		"acmelocalhost": 404, "...localhost": 404, "localhost": 404, "127.0.0.1": 404,
+	} {
+		headers := []string{"Host", host, "X-Forwarded-Host", "acme.localhost", "Authorization", "Bearer " + c.Token}
+		if resp, _ := send("GET", c.BaseURL+"/api/v1/account", "", headers...); resp.StatusCode != want {
 			t.Errorf("Host %s: %s, want %d", host, resp.Status, want)
 		}
 	}
@@ -291,7 +299,8 @@ func TestQuotas(t *testing.T) {
 	for i := 0; i < 16 && err == nil; i++ {
 		content := make([]byte, 1<<19)
 		rand.Read(content)
-		_, err = c.Attach(ctx, "account", account, client.FileInfo{ModifiedAt: time.Now(), Name: fmt.Sprint(i, ".bin"), Size: 1 << 19}, bytes.NewReader(content))
+		info := client.FileInfo{ModifiedAt: time.Now(), Name: fmt.Sprint(i, ".bin"), Size: 1 << 19}
+		_, err = c.Attach(ctx, "account", account, info, bytes.NewReader(content))
 	}
 	wantCode(t, err, api.CodeOrgQuota)
 	must(h.Edit(ctx, "acme", api.OrgChange{StorageMB: new(int(h.advance(0, "acme").Usage.StorageBytes >> 20))}))

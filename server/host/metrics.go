@@ -30,7 +30,9 @@ func newMetrics(h *Host) *metrics {
 			}
 		}, labels...))
 	}
-	perOrg("org_state", "1 for the current state of an organization.", func(o api.Org, report meter.ReportFunc) { report(1, o.Name, string(o.State)) }, "org", "state")
+	perOrg("org_state", "1 for the current state of an organization.", func(o api.Org, report meter.ReportFunc) {
+		report(1, o.Name, string(o.State))
+	}, "org", "state")
 	perOrg("org_open", "1 if an organization is in memory.", func(o api.Org, report meter.ReportFunc) { report(meter.BoolValue(o.Open), o.Name) }, "org")
 	perOrg("org_usage", "What an organization uses of a resource.", func(o api.Org, report meter.ReportFunc) {
 		report(float64(o.Usage.Users), o.Name, "users")
@@ -43,7 +45,9 @@ func newMetrics(h *Host) *metrics {
 		report(float64(o.Quota.Jobs), o.Name, "jobs")
 		report(float64(o.Quota.RequestsPerSecond), o.Name, "requests_per_second")
 	}, "org", "resource")
-	perOrg("org_backup_age_seconds", "Age of an active organization's last backup, or of the organization if it has none. Absent if that backup has every edit.", func(o api.Org, report meter.ReportFunc) {
+	const backupAgeHelp = "Age of an active organization's last backup, or of the organization if it has none. " +
+		"Absent if that backup has every edit."
+	perOrg("org_backup_age_seconds", backupAgeHelp, func(o api.Org, report meter.ReportFunc) {
 		if o.State == api.OrgActive && !o.Usage.BackedUp {
 			report(h.env.Now().Sub(cmp.Or(o.Usage.BackupAt, o.CreatedAt)).Seconds(), o.Name)
 		}

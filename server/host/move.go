@@ -75,7 +75,9 @@ func requireOnlyMaster(n server.Hosted) error {
 	if n.Masters() == 1 {
 		return nil
 	}
-	return &crm.Error{Code: api.CodeOrgState, Message: "the organization has other masters; remove them with `tradepost operator raft remove-peer`, and add new ones after the move"}
+	const message = "the organization has other masters; " +
+		"remove them with `tradepost operator raft remove-peer`, and add new ones after the move"
+	return &crm.Error{Code: api.CodeOrgState, Message: message}
 }
 
 func beginMove(o *org, r *http.Request) (any, error) {

@@ -47,7 +47,9 @@ func seed(t *testing.T, h *testHost, c *client.Client) (verify func(*client.Clie
 		check(t, errors.Join(c.Download(ctx, must(c.Files(ctx, "account", account.ID))[0].ID, &file), c.Status(ctx, &status)))
 		history := string(must(json.Marshal(must(c.History(ctx, "account", account.ID)))))
 		resp, _ := send("POST", c.BaseURL+"/api/v1/session", fmt.Sprintf(`{"email": "ana@example.com", "password": %q}`, password))
-		if findings := must(c.Check(ctx)); file.String() != "terms" || !strings.Contains(history, "Before") || resp.StatusCode != http.StatusCreated || !status.FieldEncryption || len(findings) > 0 {
+		findings := must(c.Check(ctx))
+		keptData := file.String() == "terms" && strings.Contains(history, "Before")
+		if !keptData || resp.StatusCode != http.StatusCreated || !status.FieldEncryption || len(findings) > 0 {
 			t.Errorf("file %q, history %s, sign-in %s, keys %t, findings %v", &file, history, resp.Status, status.FieldEncryption, findings)
 		}
 	}
@@ -105,7 +107,9 @@ func TestMove_OutAndBackUnderLoad(t *testing.T) {
 		if verify(to); b.Repaired > 0 {
 			t.Error("the branch needed a repair")
 		}
-		t.Logf("found all acknowledged edits: %d of the branch, %d of the host, %d of the own master; digests equal at revision %d", count(branch), count(hosted), count(onPremises), b.Verified)
+		t.Logf("found all acknowledged edits: %d of the branch, %d of the host, %d of the own master; "+
+			"digests equal at revision %d",
+			count(branch), count(hosted), count(onPremises), b.Verified)
 	}
 	var stop func()
 	underLoad(hosted, onPremises, func() {
@@ -173,7 +177,9 @@ func TestMoveIn_IgnoresTheOldAddressAndPreallocatedSpace(t *testing.T) {
 	must(transfer.Out(ctx, h.Orgs, "acme", own))
 	c, stop := startNode(t, own)
 	const size = 2 << 20
-	must(c.Attach(ctx, "account", account, client.FileInfo{ModifiedAt: time.Now(), Name: "a.bin", Size: size}, bytes.NewReader(must(io.ReadAll(io.LimitReader(rand.Reader, size))))))
+	fileInfo := client.FileInfo{ModifiedAt: time.Now(), Name: "a.bin", Size: size}
+	content := must(io.ReadAll(io.LimitReader(rand.Reader, size)))
+	must(c.Attach(ctx, "account", account, fileInfo, bytes.NewReader(content)))
 	await(t, "the master to record its address", func() bool {
 		_, nodes := send("GET", c.BaseURL+"/api/v1/node", "", "Authorization", "Bearer "+c.Token)
 		return strings.Contains(nodes, own.Listen.Sync)
@@ -244,7 +250,12 @@ func TestMove_ResumesAfterEveryStep(t *testing.T) {
 func TestMoveIn_RefusesBadArchives(t *testing.T) {
 	t.Parallel()
 	h := newHost(t)
-	for _, entry := range []tar.Header{{Name: "../../escaped"}, {Name: h.settings.Path("tmp", "escaped")}, {Name: "raft", Typeflag: tar.TypeSymlink, Linkname: "/"}, {Name: "node.json"}} {
+	for _, entry := range []tar.Header{
+		{Name: "../../escaped"},
+		{Name: h.settings.Path("tmp", "escaped")},
+		{Name: "raft", Typeflag: tar.TypeSymlink, Linkname: "/"},
+		{Name: "node.json"},
+	} {
 		var b bytes.Buffer
 		compressed := gzip.NewWriter(&b)
 		w := tar.NewWriter(compressed)

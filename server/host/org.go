@@ -132,7 +132,8 @@ func (s status) refusal(now time.Time) error {
 	case s.State == api.OrgSuspended:
 		return &crm.Error{Code: api.CodeOrgSuspended, Message: "this organization is suspended; contact your provider"}
 	case s.State == api.OrgMoved:
-		return &crm.Error{Code: api.CodeOrgMoved, Message: "this organization has moved to " + cmp.Or(s.Move.URL, "another server; ask your administrator for the new address")}
+		destination := cmp.Or(s.Move.URL, "another server; ask your administrator for the new address")
+		return &crm.Error{Code: api.CodeOrgMoved, Message: "this organization has moved to " + destination}
 	case s.State == api.OrgMoving:
 		return &crm.Error{Code: crm.CodeUnavailable, Message: "this organization is moving to another server; try again later"}
 	case s.State != api.OrgActive || s.retired || s.retryAt.After(now):
@@ -192,7 +193,8 @@ func (o *org) load() error {
 		return &crm.Error{Code: crm.CodeFormat, Item: path, Message: "the file was written by a newer version of tradepost; upgrade this binary"}
 	}
 	if err != nil || r.Quota.Validate() != nil || !slices.Contains([]api.OrgState{api.OrgActive, api.OrgSuspended, api.OrgMoving, api.OrgMoved}, r.State) {
-		return &crm.Error{Code: crm.CodeCorrupt, Item: path, Message: "the file is missing or corrupt; see \"Repair an organization\" in docs/operations/hosting.md", Err: err}
+		const message = "the file is missing or corrupt; see \"Repair an organization\" in docs/operations/hosting.md"
+		return &crm.Error{Code: crm.CodeCorrupt, Item: path, Message: message, Err: err}
 	}
 	if _, err := datadir.ReadIdentity(o.nodeDir()); crm.CodeOf(err) == crm.CodeFormat {
 		return err // without a record, the organization is never opened, so none of its files change

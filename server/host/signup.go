@@ -50,7 +50,8 @@ func addSignUpRoutes(mux *http.ServeMux, h *Host) {
 	s := &signUp{host: h, pending: map[string]signUpForm{}, byAddress: auth.Throttle{Burst: 5, Every: 10 * time.Minute},
 		byEmail: auth.Throttle{Burst: 3, Every: time.Hour}, overall: auth.Throttle{Burst: 100, Every: 30 * time.Second}}
 	for path, serve := range map[string]func(*http.Request) page{"/signup": s.form, "/signup/{token}": s.verify} {
-		handler := http.NewCrossOriginProtection().Handler(http.MaxBytesHandler(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { serve(r).send(w) }), maxBody))
+		sendPage := http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { serve(r).send(w) })
+		handler := http.NewCrossOriginProtection().Handler(http.MaxBytesHandler(sendPage, maxBody))
 		mux.Handle("GET "+path, handler)
 		mux.Handle("POST "+path, handler)
 	}
@@ -91,8 +92,11 @@ func (s *signUp) sendLink(r *http.Request, f signUpForm) error {
 	s.pending[token] = f
 	s.mu.Unlock()
 	// The email repeats no free text from the form, so that it cannot carry spam.
-	return s.send(r.Context(), mail.Message{To: []string{f.Email}, Subject: "Verify your email address for " + h.base.Hostname(),
-		Text: fmt.Sprintf("Open this link to create the organization %q:\n\n%s/signup/%s\n\nThe link expires in one hour. If you did not sign up, ignore this email.\n", f.Name, h.base, token)})
+	subject := "Verify your email address for " + h.base.Hostname()
+	text := fmt.Sprintf("Open this link to create the organization %q:\n\n%s/signup/%s\n\n"+
+		"The link expires in one hour. If you did not sign up, ignore this email.\n",
+		f.Name, h.base, token)
+	return s.send(r.Context(), mail.Message{To: []string{f.Email}, Subject: subject, Text: text})
 }
 
 func (s *signUp) send(ctx context.Context, msg mail.Message) error {
@@ -111,7 +115,10 @@ func (s *signUp) verify(r *http.Request) page {
 	f := s.pending[token]
 	s.mu.Unlock()
 	if s.host.env.Now().After(f.expiresAt) {
-		p.Err = &crm.Error{Code: crm.CodeNotFound, Message: "this link has expired or was already used. If you have created the organization, use the link in our second email. Otherwise, sign up again at " + s.host.base.String() + "/signup"}
+		message := "this link has expired or was already used. " +
+			"If you have created the organization, use the link in our second email. " +
+			"Otherwise, sign up again at " + s.host.base.String() + "/signup"
+		p.Err = &crm.Error{Code: crm.CodeNotFound, Message: message}
 		return p
 	}
 	if r.Method != http.MethodPost {

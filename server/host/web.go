@@ -93,7 +93,9 @@ func (o *org) awaitTurn(ctx context.Context) error {
 		return nil
 	}
 	waitAtMost(ctx, o.refusals, maxRefusalDelay)
-	return &crm.Error{Code: api.CodeRateLimited, Message: fmt.Sprintf("your organization exceeds its quota of requests per second (%.0f); try again in a few seconds", o.limiter.Limit())}
+	message := fmt.Sprintf("your organization exceeds its quota of requests per second (%.0f); try again in a few seconds",
+		o.limiter.Limit())
+	return &crm.Error{Code: api.CodeRateLimited, Message: message}
 }
 
 // waitAtMost waits for a token. If none is available within timeout, it waits for that long and returns false.

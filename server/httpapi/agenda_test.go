@@ -42,7 +42,8 @@ func TestAgenda(t *testing.T) {
 		days        int
 		want        []string
 	}{
-		{"ana@example.com", "", 0, []string{"task 2026-11-01T09 Some day", "late task 2026-11-20 Send papers", "late reminder 2026-11-21T20 Call back", "late respond 2026-11-21T21 C-2 Burst",
+		{"ana@example.com", "", 0, []string{"task 2026-11-01T09 Some day", "late task 2026-11-20 Send papers",
+			"late reminder 2026-11-21T20 Call back", "late respond 2026-11-21T21 C-2 Burst",
 			"resolve 2026-11-21T22 C-2 Burst", "task 2026-11-21 Call back"}},
 		{"", "Support", 0, []string{"respond 2026-11-23T11 C-1 Torn", "task 2026-11-23 Sort letters"}},
 		{"", support, 14, []string{"respond 2026-11-23T11 C-1 Torn", "task 2026-11-23 Sort letters", "resolve 2026-12-04T17 C-1 Torn"}},
@@ -101,7 +102,10 @@ func TestAgenda_ScansOnlyOpenTasks(t *testing.T) {
 		op := crm.Op{Kind: crm.OpCreate, Entity: e.ID, Record: crm.NewRecordID(noon, rand.Reader)}
 		fields := map[string]string{"kind": "email", "at": "2026-01-01T00:00:00Z"}
 		if i%3 > 0 { // two thirds are tasks, and a few of those are open
-			fields = map[string]string{"kind": "task", "at": "2026-01-01T00:00:00Z", "due_date": "2026-10-01", "remind_at": "2026-10-01T00:00:00Z", "done": "true"}
+			fields = map[string]string{
+				"kind": "task", "at": "2026-01-01T00:00:00Z",
+				"due_date": "2026-10-01", "remind_at": "2026-10-01T00:00:00Z", "done": "true",
+			}
 		}
 		switch i % 600 {
 		case 1:

@@ -8,7 +8,10 @@ import (
 func (s *Server) referenceRoutes() []route {
 	tables := reference.New(s.cfg.Analytics.Columns)
 	return []route{
-		newRoute("GET /api/v1/analytics/reference-tables", "list_reference_tables", staff, app.AuditRead, handleCall(tables.List), "List the reference tables and their match rates", scansEntity),
-		newRoute("PUT /api/v1/analytics/reference-tables/{name}", "import_reference_table", admins, app.AuditAction, handleCall(tables.Import), "Create or replace a reference table from a CSV or XLSX file, at a master", noDeadline, parsesUpload),
+		newRoute("GET /api/v1/analytics/reference-tables", "list_reference_tables", staff, app.AuditRead,
+			handleCall(tables.List), "List the reference tables and their match rates", scansEntity),
+		newRoute("PUT /api/v1/analytics/reference-tables/{name}", "import_reference_table", admins, app.AuditAction,
+			handleCall(tables.Import), "Create or replace a reference table from a CSV or XLSX file, at a master",
+			noDeadline, parsesUpload),
 	}
 }

@@ -123,8 +123,15 @@ func TestForecast_UsesCompletePeriodsOfVisibleOrders(t *testing.T) {
 		t.Errorf("at the end of October: %+v", october)
 	}
 	s.add("order", `{"account":%q,"order_date":"2026-10-02","status":"open","total":"5 USD"}`, s.acme)
-	s.wantErrors(map[string]string{"forecast": "several currencies", "forecast?as_of=2024-01-01": "no orders after 2020-03-01", "forecast?as_of=2027-01-01": "out of range",
-		"forecast?period=hour": "not a period", "forecast?horizon=25": "1 to 24", "forecast?measure=x": "not a measure", "forecast?model=x&period=day": "its own settings"})
+	s.wantErrors(map[string]string{
+		"forecast":                    "several currencies",
+		"forecast?as_of=2024-01-01":   "no orders after 2020-03-01",
+		"forecast?as_of=2027-01-01":   "out of range",
+		"forecast?period=hour":        "not a period",
+		"forecast?horizon=25":         "1 to 24",
+		"forecast?measure=x":          "not a measure",
+		"forecast?model=x&period=day": "its own settings",
+	})
 	s.ana = "sam@example.com"
 	s.goOnline()
 	s.add("user", `{"name":"Sam","email":%q,"roles":["shipping"],"site":"lisbon"}`, s.ana)
@@ -206,6 +213,12 @@ func TestTrends_RanksChangesAndDrillsDown(t *testing.T) {
 			t.Errorf("%s: got %s and first order %q, want %s", query, got, r.FirstOrder, want)
 		}
 	}
-	s.wantErrors(map[string]string{"trends?by=total": "cannot group", "trends?by=x": "unknown_field", "trends?days=366": "1 to 365", "trends?compare=x": "not a comparison",
-		"trends?days=30": "to compare with", "trends?model=x": "only when"})
+	s.wantErrors(map[string]string{
+		"trends?by=total":  "cannot group",
+		"trends?by=x":      "unknown_field",
+		"trends?days=366":  "1 to 365",
+		"trends?compare=x": "not a comparison",
+		"trends?days=30":   "to compare with",
+		"trends?model=x":   "only when",
+	})
 }

@@ -98,45 +98,75 @@ func TestRecords(t *testing.T) {
 	recordPath := "/api/v1/account/" + acmeID
 	for _, sc := range []scenario{
 		{name: "create", method: "POST", path: "/api/v1/account", body: `{"id":"` + acmeID + `","name":"Häusler <b>&\u2028","tags":["red","blue"],"annual_revenue":{"amount":"12.50","currency":"EUR"},"billing_address":{"city":"Köln"},"number_of_employees":7,"website":null}`,
-			status: 201, want: []string{`{"saved":"committed","node":3,`, `"outcome":{"kind":"accepted"`, `"record":{"id":"` + acmeID + `","entity":"account","etag":"`, `"tags":["blue","red"]`, `"created_by":"ana"`, `\u003cb\u003e`},
+			status: 201, want: []string{`{"saved":"committed","node":3,`, `"outcome":{"kind":"accepted"`,
+				`"record":{"id":"` + acmeID + `","entity":"account","etag":"`,
+				`"tags":["blue","red"]`, `"created_by":"ana"`, `\u003cb\u003e`},
 			wantHeader: map[string]string{"Location": recordPath, "ETag": "", api.HeaderSessionToken: "", "Tradepost-Saved": "committed"}},
-		{name: "get", method: "GET", path: recordPath, status: 200, want: []string{`"name":"Häusler `, `"annual_revenue":{"amount":"12.50","currency":"EUR"}`, `"billing_address":{"city":"Köln"}`, `"number_of_employees":7`, `"updated_by":"ana"`}, notWant: []string{"website"},
-			wantHeader: map[string]string{api.HeaderSessionToken: "", api.HeaderAsOf: "", api.HeaderStaleness: "0.250", api.HeaderPending: "0", api.HeaderConnected: "true", "Content-Type": "application/json"}},
-		{name: "get fields", method: "GET", path: recordPath + "?fields=number_of_employees,website", status: 200, want: []string{`"number_of_employees":7,"website":null}`}, notWant: []string{`"name"`}},
-		{name: "get unknown field", method: "GET", path: recordPath + "?fields=nmae", status: 400, code: "unknown_field", want: []string{`did you mean \"name\"`}},
-		{name: "get unknown parameter", method: "GET", path: recordPath + "?feilds=name", status: 400, code: "invalid", want: []string{`did you mean \"fields\"`}},
+		{name: "get", method: "GET", path: recordPath, status: 200,
+			want: []string{
+				`"name":"Häusler `, `"annual_revenue":{"amount":"12.50","currency":"EUR"}`,
+				`"billing_address":{"city":"Köln"}`, `"number_of_employees":7`, `"updated_by":"ana"`,
+			},
+			notWant: []string{"website"},
+			wantHeader: map[string]string{
+				api.HeaderSessionToken: "", api.HeaderAsOf: "", api.HeaderStaleness: "0.250",
+				api.HeaderPending: "0", api.HeaderConnected: "true", "Content-Type": "application/json",
+			}},
+		{name: "get fields", method: "GET", path: recordPath + "?fields=number_of_employees,website",
+			status: 200, want: []string{`"number_of_employees":7,"website":null}`}, notWant: []string{`"name"`}},
+		{name: "get unknown field", method: "GET", path: recordPath + "?fields=nmae",
+			status: 400, code: "unknown_field", want: []string{`did you mean \"name\"`}},
+		{name: "get unknown parameter", method: "GET", path: recordPath + "?feilds=name",
+			status: 400, code: "invalid", want: []string{`did you mean \"fields\"`}},
 		{name: "get parameter twice", method: "GET", path: recordPath + "?fields=name&fields=tags", status: 400, code: "invalid"},
 		{name: "expand a field that is not a link", method: "GET", path: recordPath + "?expand=name", status: 400, code: "invalid"},
 		{name: "get bad id", method: "GET", path: "/api/v1/account/7", status: 400, code: "invalid", want: []string{"record ID"}},
 		{name: "get absent", method: "GET", path: "/api/v1/account/" + missingID, status: 404, code: "not_found"},
-		{name: "get unknown entity", method: "GET", path: "/api/v1/acount/" + acmeID, status: 404, code: "unknown_entity", want: []string{`did you mean \"account\"`}},
-		{name: "create again", method: "POST", path: "/api/v1/account", body: `{"id":"` + acmeID + `","name":"B"}`, status: 409, code: "already_exists", want: []string{`"outcome":{"kind":"rejected"`}},
+		{name: "get unknown entity", method: "GET", path: "/api/v1/acount/" + acmeID,
+			status: 404, code: "unknown_entity", want: []string{`did you mean \"account\"`}},
+		{name: "create again", method: "POST", path: "/api/v1/account", body: `{"id":"` + acmeID + `","name":"B"}`,
+			status: 409, code: "already_exists", want: []string{`"outcome":{"kind":"rejected"`}},
 		{name: "create without required", method: "POST", path: "/api/v1/account", body: `{}`, status: 422, code: "required"},
-		{name: "create unknown field", method: "POST", path: "/api/v1/account", body: `{"naem":"B"}`, status: 400, code: "unknown_field", want: []string{`"item":"naem"`, `did you mean \"name\"`}},
-		{name: "create wrong type", method: "POST", path: "/api/v1/account", body: `{"name":"B","number_of_employees":"many"}`, status: 400, code: "invalid", want: []string{`"item":"number_of_employees"`}},
-		{name: "create system field", method: "POST", path: "/api/v1/account", body: `{"name":"B","created_at":"2020-01-01T00:00:00Z"}`, status: 400, code: "read_only_field"},
+		{name: "create unknown field", method: "POST", path: "/api/v1/account", body: `{"naem":"B"}`,
+			status: 400, code: "unknown_field", want: []string{`"item":"naem"`, `did you mean \"name\"`}},
+		{name: "create wrong type", method: "POST", path: "/api/v1/account", body: `{"name":"B","number_of_employees":"many"}`,
+			status: 400, code: "invalid", want: []string{`"item":"number_of_employees"`}},
+		{name: "create system field", method: "POST", path: "/api/v1/account",
+			body: `{"name":"B","created_at":"2020-01-01T00:00:00Z"}`, status: 400, code: "read_only_field"},
 		{name: "create bad id", method: "POST", path: "/api/v1/account", body: `{"name":"B","id":"x"}`, status: 400, code: "invalid"},
-		{name: "create id of wrong type", method: "POST", path: "/api/v1/account", body: `{"name":"B","id":5}`, status: 400, code: "invalid", want: []string{"must be a string"}},
+		{name: "create id of wrong type", method: "POST", path: "/api/v1/account", body: `{"name":"B","id":5}`,
+			status: 400, code: "invalid", want: []string{"must be a string"}},
 		{name: "create unknown entity", method: "POST", path: "/api/v1/accounts", body: `{}`, status: 404, code: "unknown_entity"},
-		{name: "create missing link", method: "POST", path: "/api/v1/contact", body: `{"last_name":"X","account":"` + missingID + `"}`, status: 404, code: "not_found"},
-		{name: "patch", method: "PATCH", path: recordPath, body: `{"rating":"hot","number_of_employees":null}`, status: 200, want: []string{`"rating":"hot"`}, notWant: []string{"number_of_employees"}},
+		{name: "create missing link", method: "POST", path: "/api/v1/contact",
+			body: `{"last_name":"X","account":"` + missingID + `"}`, status: 404, code: "not_found"},
+		{name: "patch", method: "PATCH", path: recordPath, body: `{"rating":"hot","number_of_employees":null}`,
+			status: 200, want: []string{`"rating":"hot"`}, notWant: []string{"number_of_employees"}},
 		{name: "patch any version", method: "PATCH", path: recordPath, header: map[string]string{"If-Match": "*"}, body: `{"rating":"cold"}`, status: 200},
-		{name: "patch weak ETag", method: "PATCH", path: recordPath, header: map[string]string{"If-Match": `W/"10-99"`}, body: `{"rating":"warm"}`, status: 200},
-		{name: "patch malformed version", method: "PATCH", path: recordPath, header: map[string]string{"If-Match": `"99.0"`}, body: `{"rating":"warm"}`, status: 400, code: "invalid", want: []string{"If-Match", "is not a record version"}},
-		{name: "patch bad version", method: "PATCH", path: recordPath, header: map[string]string{"If-Match": `"yesterday"`}, body: `{"rating":"hot"}`, status: 400, code: "invalid", want: []string{`"item":"If-Match"`}},
-		{name: "patch set", method: "PATCH", path: recordPath, body: `{"tags":{"add":["green"],"remove":["red"]}}`, status: 200, want: []string{`"tags":["blue","green"]`}},
-		{name: "patch set with unknown operation", method: "PATCH", path: recordPath, body: `{"tags":{"ad":["green"]}}`, status: 400, code: "unknown_field", want: []string{`did you mean \"add\"`}},
+		{name: "patch weak ETag", method: "PATCH", path: recordPath, header: map[string]string{"If-Match": `W/"10-99"`},
+			body: `{"rating":"warm"}`, status: 200},
+		{name: "patch malformed version", method: "PATCH", path: recordPath,
+			header: map[string]string{"If-Match": `"99.0"`}, body: `{"rating":"warm"}`,
+			status: 400, code: "invalid", want: []string{"If-Match", "is not a record version"}},
+		{name: "patch bad version", method: "PATCH", path: recordPath,
+			header: map[string]string{"If-Match": `"yesterday"`}, body: `{"rating":"hot"}`,
+			status: 400, code: "invalid", want: []string{`"item":"If-Match"`}},
+		{name: "patch set", method: "PATCH", path: recordPath, body: `{"tags":{"add":["green"],"remove":["red"]}}`,
+			status: 200, want: []string{`"tags":["blue","green"]`}},
+		{name: "patch set with unknown operation", method: "PATCH", path: recordPath, body: `{"tags":{"ad":["green"]}}`,
+			status: 400, code: "unknown_field", want: []string{`did you mean \"add\"`}},
 		{name: "patch without fields", method: "PATCH", path: recordPath, body: `{}`, status: 400, code: "invalid"},
 		{name: "patch empty delta", method: "PATCH", path: recordPath, body: `{"tags":{}}`, status: 400, code: "invalid"},
 		{name: "patch id", method: "PATCH", path: recordPath, body: `{"id":"` + missingID + `"}`, status: 400, code: "read_only_field"},
 		{name: "patch absent", method: "PATCH", path: "/api/v1/account/" + missingID, body: `{"rating":"hot"}`, status: 404, code: "not_found"},
-		{name: "patch bad choice", method: "PATCH", path: recordPath, body: `{"rating":"tepid"}`, status: 400, code: "invalid", want: []string{"hot, warm, cold"}},
+		{name: "patch bad choice", method: "PATCH", path: recordPath, body: `{"rating":"tepid"}`,
+			status: 400, code: "invalid", want: []string{"hot, warm, cold"}},
 		{name: "delete", method: "DELETE", path: recordPath, status: 200, want: []string{`"record":null`}},
 		{name: "get deleted", method: "GET", path: recordPath, status: 410, code: "deleted"},
 		{name: "patch deleted", method: "PATCH", path: recordPath, body: `{"rating":"hot"}`, status: 410, code: "deleted"},
 		{name: "restore", method: "POST", path: recordPath + "/restore", status: 200, want: []string{`"tags":["blue","green"]`}},
 		{name: "get restored", method: "GET", path: recordPath, status: 200},
-		{name: "wait", method: "PATCH", path: recordPath + "?wait=committed&timeout=1s", body: `{"rating":"hot"}`, status: 200, want: []string{`"saved":"committed"`}},
+		{name: "wait", method: "PATCH", path: recordPath + "?wait=committed&timeout=1s", body: `{"rating":"hot"}`,
+			status: 200, want: []string{`"saved":"committed"`}},
 		{name: "unknown wait value", method: "PATCH", path: recordPath + "?wait=forever", body: `{"rating":"hot"}`, status: 400, code: "invalid"},
 		{name: "wait too long", method: "PATCH", path: recordPath + "?wait=committed&timeout=1h", body: `{"rating":"hot"}`, status: 400, code: "invalid"},
 	} {
@@ -149,8 +179,10 @@ func TestConditionalGet(t *testing.T) {
 	created := s.mustCreate(t, "account", api.Fields{"name": "Acme"})
 	path := "/api/v1/account/" + created.Item.ID
 	etag := `"` + created.Item.ETag + `"`
-	s.run(t, scenario{name: "unchanged", method: "GET", path: path, header: map[string]string{"If-None-Match": etag}, status: 304, wantHeader: map[string]string{"ETag": etag, api.HeaderSessionToken: ""}})
-	s.run(t, scenario{name: "changed", method: "GET", path: path, header: map[string]string{"If-None-Match": `"10-1"`}, status: 200, wantHeader: map[string]string{"ETag": etag}})
+	s.run(t, scenario{name: "unchanged", method: "GET", path: path, header: map[string]string{"If-None-Match": etag},
+		status: 304, wantHeader: map[string]string{"ETag": etag, api.HeaderSessionToken: ""}})
+	s.run(t, scenario{name: "changed", method: "GET", path: path, header: map[string]string{"If-None-Match": `"10-1"`},
+		status: 200, wantHeader: map[string]string{"ETag": etag}})
 	s.run(t, scenario{name: "expanded has no ETag", method: "GET", path: path + "?expand=owner", header: map[string]string{"If-None-Match": etag}, status: 200})
 }
 
@@ -161,30 +193,44 @@ func TestList(t *testing.T) {
 		s.mustCreate(t, "account", api.Fields{"name": fmt.Sprintf("Account %d", i), "number_of_employees": i, "owner": owner.Item.ID, "tags": []string{"t"}})
 	}
 	for _, sc := range []scenario{
-		{name: "all", method: "GET", path: "/api/v1/account", status: 200, want: []string{`{"items":[{"id":"`, `"count":7}`}, notWant: []string{`"next"`}, wantHeader: map[string]string{api.HeaderSessionToken: ""}},
-		{name: "filtered", method: "GET", path: "/api/v1/account?filter=number_of_employees+%3E+4&sort=-name&fields=name", status: 200, want: []string{`"name":"Account 6"},{"id":`, `"name":"Account 5"}],"count":2}`}},
+		{name: "all", method: "GET", path: "/api/v1/account",
+			status: 200, want: []string{`{"items":[{"id":"`, `"count":7}`}, notWant: []string{`"next"`},
+			wantHeader: map[string]string{api.HeaderSessionToken: ""}},
+		{name: "filtered", method: "GET", path: "/api/v1/account?filter=number_of_employees+%3E+4&sort=-name&fields=name",
+			status: 200, want: []string{`"name":"Account 6"},{"id":`, `"name":"Account 5"}],"count":2}`}},
 		{name: "first page", method: "GET", path: "/api/v1/account?limit=3&sort=name", status: 200, want: []string{`"next":"`, `"count":7`}},
-		{name: "filtered page has no count", method: "GET", path: "/api/v1/account?limit=3&filter=number_of_employees+%3E+1", status: 200, want: []string{`"next":"`}, notWant: []string{`"count"`}},
-		{name: "filter on a linked record", method: "GET", path: `/api/v1/account?filter=owner.name+%3D%3D+"ana+reis"`, status: 200, want: []string{`"count":7`}},
-		{name: "expanded", method: "GET", path: "/api/v1/account?expand=owner&limit=1", status: 200, want: []string{`"owner":{"id":"` + owner.Item.ID + `","title":"Ana Reis"}`}},
+		{name: "filtered page has no count", method: "GET",
+			path:   "/api/v1/account?limit=3&filter=number_of_employees+%3E+1",
+			status: 200, want: []string{`"next":"`}, notWant: []string{`"count"`}},
+		{name: "filter on a linked record", method: "GET", path: `/api/v1/account?filter=owner.name+%3D%3D+"ana+reis"`,
+			status: 200, want: []string{`"count":7`}},
+		{name: "expanded", method: "GET", path: "/api/v1/account?expand=owner&limit=1",
+			status: 200, want: []string{`"owner":{"id":"` + owner.Item.ID + `","title":"Ana Reis"}`}},
 		{name: "all expanded", method: "GET", path: "/api/v1/account?expand=*&limit=1", status: 200, want: []string{`"title":"Ana Reis"`}},
 		{name: "bad filter", method: "GET", path: "/api/v1/account?filter=name+%3D%3D", status: 400, code: "invalid", want: []string{`"item":"filter 1:8"`}},
-		{name: "filter of unknown field", method: "GET", path: "/api/v1/account?filter=nam+%3D%3D+null", status: 400, code: "unknown_field", want: []string{`"item":"filter 1:1"`, `did you mean \"name\"`}},
+		{name: "filter of unknown field", method: "GET", path: "/api/v1/account?filter=nam+%3D%3D+null",
+			status: 400, code: "unknown_field", want: []string{`"item":"filter 1:1"`, `did you mean \"name\"`}},
 		{name: "bad sort", method: "GET", path: "/api/v1/account?sort=tags", status: 400, code: "invalid", want: []string{`"item":"sort 1:1"`}},
 		{name: "bad limit", method: "GET", path: "/api/v1/account?limit=0", status: 400, code: "invalid"},
 		{name: "bad cursor", method: "GET", path: "/api/v1/account?cursor=zzz", status: 400, code: "invalid"},
 		{name: "bad query", method: "GET", path: "/api/v1/account?filter=%zz", status: 400, code: "invalid"},
 		{name: "unknown entity", method: "GET", path: "/api/v1/acounts", status: 404, code: "unknown_entity"},
 		{name: "system entity", method: "GET", path: "/api/v1/territory", status: 200, want: []string{`"code":"lis"`}},
-		{name: "reserved keys get a prefix", method: "GET", path: "/api/v1/field?limit=1", status: 200, want: []string{`"_entity":"field","etag":"`, `"entity":`}},
+		{name: "reserved keys get a prefix", method: "GET", path: "/api/v1/field?limit=1",
+			status: 200, want: []string{`"_entity":"field","etag":"`, `"entity":`}},
 		{name: "search", method: "GET", path: "/api/v1/search?q=acc+6", status: 200, want: []string{`"entity":"account","title":"Account 6","etag":"`}},
 		{name: "search selected entities", method: "GET", path: "/api/v1/search?q=ana&entity=account,contact", status: 200, want: []string{`{"items":[]}`}},
 		{name: "search without keywords", method: "GET", path: "/api/v1/search?q=...", status: 400, code: "invalid"},
 		{name: "search unknown entity", method: "GET", path: "/api/v1/search?q=a&entity=zebra", status: 404, code: "unknown_entity"},
 		{name: "search limit", method: "GET", path: "/api/v1/search?q=a&limit=5000", status: 400, code: "invalid"},
 		{name: "report", method: "GET", path: "/api/v1/reports?entity=account&group=owner.name&measure=count,sum(number_of_employees)+as+staff", status: 200,
-			want: []string{`{"columns":[{"name":"owner.name","kind":"text"},{"name":"count","kind":"integer"},{"name":"staff","kind":"integer"}]`, `"rows":[["Ana Reis",7,21]]`, `"totals":[null,7,21],"mixed":0}`}},
-		{name: "report by month", method: "GET", path: "/api/v1/reports?entity=account&group=created_at:month", status: 200, want: []string{`"bucket":"month"`, `"rows":[["2026-11-01",7]]`}},
+			want: []string{
+				`{"columns":[{"name":"owner.name","kind":"text"},{"name":"count","kind":"integer"},` +
+					`{"name":"staff","kind":"integer"}]`,
+				`"rows":[["Ana Reis",7,21]]`, `"totals":[null,7,21],"mixed":0}`,
+			}},
+		{name: "report by month", method: "GET", path: "/api/v1/reports?entity=account&group=created_at:month",
+			status: 200, want: []string{`"bucket":"month"`, `"rows":[["2026-11-01",7]]`}},
 		{name: "report without entity", method: "GET", path: "/api/v1/reports", status: 400, code: "invalid"},
 		{name: "report with bad expand", method: "GET", path: "/api/v1/reports?entity=account&expand=owner", status: 400, code: "invalid"},
 		{name: "report with bad group", method: "GET", path: "/api/v1/reports?entity=account&group=nme", status: 400, code: "unknown_field"},
@@ -217,33 +263,48 @@ func TestBodies(t *testing.T) {
 	post("too large", `{"name":"`+strings.Repeat("a", api.MaxBody)+`"}`, 413, "too_large")
 	post("value too large", `{"name":"`+strings.Repeat("a", 300)+`"}`, 413, "too_large")
 	post("mutation too large", `{"name":"a","description":"`+strings.Repeat("a", 32<<10)+`","legal_name":"`+strings.Repeat("b", 32<<10)+`"}`, 413, "too_large")
-	s.run(t, scenario{name: "wrong content type", method: "POST", path: "/api/v1/account", header: map[string]string{"Content-Type": "text/csv"}, body: "name\nA", status: 415, code: "unsupported_media_type"})
-	s.run(t, scenario{name: "type with parameter", method: "POST", path: "/api/v1/account", header: map[string]string{"Content-Type": "application/json; charset=utf-8"}, body: `{"name":"A"}`, status: 201})
+	s.run(t, scenario{name: "wrong content type", method: "POST", path: "/api/v1/account",
+		header: map[string]string{"Content-Type": "text/csv"}, body: "name\nA",
+		status: 415, code: "unsupported_media_type"})
+	s.run(t, scenario{name: "type with parameter", method: "POST", path: "/api/v1/account",
+		header: map[string]string{"Content-Type": "application/json; charset=utf-8"}, body: `{"name":"A"}`, status: 201})
 }
 
 func TestAccess(t *testing.T) {
 	s := newTestServer(t, nil)
 	account := "/api/v1/account"
 	for _, sc := range []scenario{
-		{name: "no token", method: "GET", path: account, anonymous: true, status: 401, code: "unauthorized", want: []string{"auth/token_missing"}, wantHeader: map[string]string{"WWW-Authenticate": ""}},
-		{name: "wrong scheme", method: "GET", path: account, anonymous: true, header: map[string]string{"Authorization": "Basic YTpi"}, status: 401, code: "unauthorized", want: []string{"auth/token_not_bearer"}},
-		{name: "wrong token", method: "GET", path: account, anonymous: true, header: map[string]string{"Authorization": "Bearer tp_" + strings.Repeat("A", 43)}, status: 401, code: "unauthorized", want: []string{"auth/token_unknown"}, notWant: []string{"AAAA"}},
+		{name: "no token", method: "GET", path: account, anonymous: true, status: 401, code: "unauthorized",
+			want: []string{"auth/token_missing"}, wantHeader: map[string]string{"WWW-Authenticate": ""}},
+		{name: "wrong scheme", method: "GET", path: account, anonymous: true,
+			header: map[string]string{"Authorization": "Basic YTpi"},
+			status: 401, code: "unauthorized", want: []string{"auth/token_not_bearer"}},
+		{name: "wrong token", method: "GET", path: account, anonymous: true,
+			header: map[string]string{"Authorization": "Bearer tp_" + strings.Repeat("A", 43)},
+			status: 401, code: "unauthorized", want: []string{"auth/token_unknown"}, notWant: []string{"AAAA"}},
 		{name: "livez is open", method: "GET", path: "/livez", anonymous: true, status: 200},
 		{name: "readyz is open", method: "GET", path: "/readyz", anonymous: true, status: 200},
 		{name: "metrics require a token", method: "GET", path: "/metrics", anonymous: true, status: 401, code: "unauthorized"},
 		{name: "metrics", method: "GET", path: "/metrics", status: 200, want: []string{"tradepost_http_requests_in_flight", `route="/api/v1/{entity}"`}},
 		{name: "openapi requires a token", method: "GET", path: "/openapi.json", anonymous: true, status: 401, code: "unauthorized"},
-		{name: "cross-origin write", method: "POST", path: account, header: map[string]string{"Sec-Fetch-Site": "cross-site"}, body: `{"name":"A"}`, status: 403, code: "forbidden"},
+		{name: "cross-origin write", method: "POST", path: account,
+			header: map[string]string{"Sec-Fetch-Site": "cross-site"}, body: `{"name":"A"}`,
+			status: 403, code: "forbidden"},
 		{name: "unknown path", method: "GET", path: "/api/v2/account", status: 404, code: "not_found"},
 		{name: "root", method: "GET", path: "/", status: 404, code: "not_found"},
 		{name: "trailing slash", method: "GET", path: account + "/", status: 404, code: "not_found"},
-		{name: "unsupported method", method: "PUT", path: account, status: 405, code: "method_not_allowed", wantHeader: map[string]string{"Allow": "GET, POST"}},
+		{name: "unsupported method", method: "PUT", path: account,
+			status: 405, code: "method_not_allowed", wantHeader: map[string]string{"Allow": "GET, POST"}},
 		{name: "unsupported method on a fixed path", method: "DELETE", path: "/api/v1/status", status: 405, code: "method_not_allowed"},
-		{name: "client-supplied request id", method: "GET", path: account, header: map[string]string{api.HeaderRequestID: "abc-1.2"}, status: 200, wantHeader: map[string]string{api.HeaderRequestID: "abc-1.2"}},
-		{name: "invalid request id", method: "GET", path: account, header: map[string]string{api.HeaderRequestID: "a b"}, status: 200, wantHeader: map[string]string{api.HeaderRequestID: ""}, notWant: []string{"a b"}},
+		{name: "client-supplied request id", method: "GET", path: account,
+			header: map[string]string{api.HeaderRequestID: "abc-1.2"},
+			status: 200, wantHeader: map[string]string{api.HeaderRequestID: "abc-1.2"}},
+		{name: "invalid request id", method: "GET", path: account, header: map[string]string{api.HeaderRequestID: "a b"},
+			status: 200, wantHeader: map[string]string{api.HeaderRequestID: ""}, notWant: []string{"a b"}},
 	} {
 		s.run(t, sc)
 	}
 	s.readyErr = errUntyped
-	s.run(t, scenario{name: "not ready", method: "GET", path: "/readyz", anonymous: true, status: 503, code: "unavailable", want: []string{errUntyped.Error()}, wantHeader: map[string]string{"Retry-After": ""}})
+	s.run(t, scenario{name: "not ready", method: "GET", path: "/readyz", anonymous: true, status: 503, code: "unavailable",
+		want: []string{errUntyped.Error()}, wantHeader: map[string]string{"Retry-After": ""}})
 }

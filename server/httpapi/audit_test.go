@@ -40,7 +40,10 @@ func TestAudit(t *testing.T) {
 	browser.want(t, "GET", "/api/v1/export?entity=contact", "", 200, "")
 	must(t, s.log.Write(audit.Entry{Time: s.clock(), Actor: "system", Action: "test"})) // flushes the earlier entries to disk
 
-	for actor, want := range map[string]int{"ana": 403, "manager": 403, "auditor": 200, "data_protection": 200, "rui": 200, "customer:" + account: 403, "service_account:erp": 404} {
+	for actor, want := range map[string]int{
+		"ana": 403, "manager": 403, "auditor": 200, "data_protection": 200, "rui": 200,
+		"customer:" + account: 403, "service_account:erp": 404,
+	} {
 		if !strings.Contains(actor, ":") {
 			actor += "@example.com"
 		}
@@ -70,7 +73,13 @@ func TestAudit(t *testing.T) {
 		got = append(got, summary)
 	}
 	slices.Reverse(got)
-	want := []string{"session session  ", "edit account.create account  Acme", "read open account  Acme", "edit delete product not_found", "export export contact "}
+	want := []string{
+		"session session  ",
+		"edit account.create account  Acme",
+		"read open account  Acme",
+		"edit delete product not_found",
+		"export export contact ",
+	}
 	if len(got) < len(want) || !slices.Equal(got[:4], want[:4]) || !slices.Contains(got, want[4]) {
 		t.Errorf("got %q, want %q", got, want)
 	}
@@ -83,7 +92,9 @@ func TestAudit(t *testing.T) {
 		t.Errorf("got pages %+v and %+v, want two events followed by older ones", first, second)
 	}
 	browser.signIn(t, "rui")
-	if lines := strings.Split(strings.TrimSpace(browser.want(t, "GET", "/api/v1/audit/export?kind=edit", "", 200, "account.create")), "\n"); len(lines) < 2 || !strings.HasPrefix(lines[0], `{"time":`) {
+	exported := browser.want(t, "GET", "/api/v1/audit/export?kind=edit", "", 200, "account.create")
+	lines := strings.Split(strings.TrimSpace(exported), "\n")
+	if len(lines) < 2 || !strings.HasPrefix(lines[0], `{"time":`) {
 		t.Errorf("got export %q, want at least two JSON lines", lines)
 	}
 	for query, item := range map[string]string{"record=7": "record", "since=yesterday": "since", "limit=0": "limit", "who=ana": "who"} {
@@ -135,7 +146,10 @@ func TestSignIns(t *testing.T) {
 	for _, in := range got.Items {
 		byUser[in.User] = in
 	}
-	if ana, rui := byUser[s.ana], byUser[s.rui]; !ana.SignedIn || ana.LastSeenAt == nil || !slices.Equal(ana.Methods, []string{"password"}) || ana.InvitationExpiresAt != nil || rui.SignedIn || rui.InvitationExpiresAt == nil {
+	ana, rui := byUser[s.ana], byUser[s.rui]
+	anaSignedIn := ana.SignedIn && ana.LastSeenAt != nil && slices.Equal(ana.Methods, []string{"password"})
+	ruiInvited := !rui.SignedIn && rui.InvitationExpiresAt != nil
+	if !anaSignedIn || ana.InvitationExpiresAt != nil || !ruiInvited {
 		t.Errorf("got %+v, want ana signed in and rui invited", byUser)
 	}
 }
@@ -167,6 +181,7 @@ func TestAudit_ListsEveryDisclosure(t *testing.T) {
 		sc.name, sc.status = action, 200
 		s.run(t, sc)
 		s.mustCreate(t, "account", api.Fields{"name": action}) // an edit makes the earlier entries durable
-		s.run(t, scenario{name: action + " is listed", method: "GET", path: "/api/v1/audit?record=" + id, status: 200, want: []string{`"action":"` + action + `"`}})
+		s.run(t, scenario{name: action + " is listed", method: "GET", path: "/api/v1/audit?record=" + id,
+			status: 200, want: []string{`"action":"` + action + `"`}})
 	}
 }

@@ -111,14 +111,32 @@ func TestAudit_EveryRoute(t *testing.T) {
 	must(t, err)
 	s.run(t, scenario{name: "rejected", method: "POST", path: "/api/v1/account", body: `{"id":"` + account + `","name":"Again"}`, status: 409})
 	_, upload := s.send(t, scenario{method: "POST", path: "/api/v1/account/" + account + "/files", body: `{"name":"a.txt","size":2}`})
-	s.run(t, scenario{name: "file", method: "PUT", path: "/api/v1/file/" + recordIDPattern.FindStringSubmatch(upload)[1] + "/content?offset=0", body: "hi", status: 200})
+	contentPath := "/api/v1/file/" + recordIDPattern.FindStringSubmatch(upload)[1] + "/content?offset=0"
+	s.run(t, scenario{name: "file", method: "PUT", path: contentPath, body: "hi", status: 200})
 
 	ids := map[string]string{"lead": lead, "contact": contact, "dashboards": dashboard}
-	queries := map[string]string{"run_report": "?entity=contact&group=account&measure=count&expand=*", "search": "?q=acme", "lookup": "?entity=account&field=name&value=Acme", "export": "?entity=account&format=jsonl", "list": "?expand=*",
-		"get": "?expand=*", "list_duplicates": "?entity=account", "find_person": "?q=eva@example.com", "export_person": "?records=contact:" + contact}
-	bodies := map[string]string{"create": `{"name":"New"}`, "update": `{"owner":null}`, "find_duplicates": `{"name":"Acme","website":"https://acme.example.com"}`,
-		"mutate": `{"ops":[{"op":"create","entity":"account","fields":{"name":"M"}}]}`, "preview_mutation": `{"ops":[{"op":"create","entity":"account","fields":{"name":"T"}}]}`,
-		"attach": `{"name":"b.txt","size":2}`, "test_rule": `{"entity":"account","expression":"false"}`, "erase_person": `{"records":["contact:` + contact + `"],"preview":true}`, "undo": `{"dry_run":true}`}
+	queries := map[string]string{
+		"run_report":      "?entity=contact&group=account&measure=count&expand=*",
+		"search":          "?q=acme",
+		"lookup":          "?entity=account&field=name&value=Acme",
+		"export":          "?entity=account&format=jsonl",
+		"list":            "?expand=*",
+		"get":             "?expand=*",
+		"list_duplicates": "?entity=account",
+		"find_person":     "?q=eva@example.com",
+		"export_person":   "?records=contact:" + contact,
+	}
+	bodies := map[string]string{
+		"create":           `{"name":"New"}`,
+		"update":           `{"owner":null}`,
+		"find_duplicates":  `{"name":"Acme","website":"https://acme.example.com"}`,
+		"mutate":           `{"ops":[{"op":"create","entity":"account","fields":{"name":"M"}}]}`,
+		"preview_mutation": `{"ops":[{"op":"create","entity":"account","fields":{"name":"T"}}]}`,
+		"attach":           `{"name":"b.txt","size":2}`,
+		"test_rule":        `{"entity":"account","expression":"false"}`,
+		"erase_person":     `{"records":["contact:` + contact + `"],"preview":true}`,
+		"undo":             `{"dry_run":true}`,
+	}
 	responses := map[string]string{}
 	for i, rt := range s.server.routes() {
 		s.advance(time.Second)
@@ -141,11 +159,14 @@ func TestAudit_EveryRoute(t *testing.T) {
 	entries, disclosing := closeAndReadLog(), map[string]bool{}
 	for i, rt := range s.server.routes() {
 		pattern, request := rt.method+" "+rt.path, strconv.Itoa(i)
-		if denied := entries["denied-"+request]; rt.allow != anyone && (len(denied) != 1 || denied[0].Outcome != "unauthorized" || denied[0].Actor != "" || denied[0].Route != pattern) {
+		denied := entries["denied-"+request]
+		deniedOnce := len(denied) == 1 && denied[0].Outcome == "unauthorized"
+		if rt.allow != anyone && (!deniedOnce || denied[0].Actor != "" || denied[0].Route != pattern) {
 			t.Errorf("%s without a token logged %+v", pattern, denied)
 		}
 		logged := entries[request]
-		if rt.audit != app.AuditDenials && (len(logged) == 0 || logged[0].Actor != "ana" && rt.allow != anyone || logged[0].Route != pattern || logged[0].Action == "") {
+		attributed := len(logged) > 0 && (logged[0].Actor == "ana" || rt.allow == anyone)
+		if rt.audit != app.AuditDenials && (!attributed || logged[0].Route != pattern || logged[0].Action == "") {
 			t.Errorf("%s: missing or wrong audit entry: %+v", pattern, logged)
 		}
 		for _, m := range recordIDPattern.FindAllStringSubmatch(responses[request], -1) {
@@ -159,9 +180,12 @@ func TestAudit_EveryRoute(t *testing.T) {
 			}
 		}
 	}
-	for id := range strings.FieldsSeq(`list create get update history sidebar find_duplicates list_files attach mutate preview_mutation search export list_duplicates list_deleted list_views
-		list_favorites list_follows list_reviews test_rule account_overview contact_overview list_lead_matches agenda run_report list_saved_reports list_dashboards run_dashboard
-		find_person export_person erase_person list_audit list_nodes`) {
+	const returnRecords = `list create get update history sidebar find_duplicates list_files attach mutate
+		preview_mutation search export list_duplicates list_deleted list_views
+		list_favorites list_follows list_reviews test_rule account_overview contact_overview list_lead_matches
+		agenda run_report list_saved_reports list_dashboards run_dashboard
+		find_person export_person erase_person list_audit list_nodes`
+	for id := range strings.FieldsSeq(returnRecords) {
 		if !disclosing[id] {
 			t.Errorf("%s returned no record, so it was not checked", id)
 		}
@@ -179,7 +203,8 @@ func TestAudit_LogsEditsBeforeApplying(t *testing.T) {
 	for _, e := range closeAndReadLog()[""] {
 		got = append(got, e.Actor+" "+e.Action+" "+e.Records[0].String()+" "+e.Outcome)
 	}
-	want := []string{"ana account.create account:" + account + " ", "ana account.create account:" + account + " ", "ana account.create account:" + account + " already_exists"}
+	entry := "ana account.create account:" + account
+	want := []string{entry + " ", entry + " ", entry + " already_exists"}
 	if !slices.Equal(got, want) {
 		t.Errorf("got %q, want %q", got, want)
 	}
@@ -196,7 +221,10 @@ func TestAudit_FailsClosed(t *testing.T) {
 	}
 	before := freshness()
 	closeAndReadLog()
-	for _, pattern := range []string{"GET /api/v1/account", "GET /api/v1/account/" + account, "DELETE /api/v1/account/" + account, "GET /api/v1/export?entity=account", "POST /api/v1/tokens", "GET /api/v1/account/" + missingID} {
+	for _, pattern := range []string{
+		"GET /api/v1/account", "GET /api/v1/account/" + account, "DELETE /api/v1/account/" + account,
+		"GET /api/v1/export?entity=account", "POST /api/v1/tokens", "GET /api/v1/account/" + missingID,
+	} {
 		method, path, _ := strings.Cut(pattern, " ")
 		status, body := s.request(t, method, path, "x", s.token)
 		if status != http.StatusServiceUnavailable || !strings.Contains(body, string(audit.CodeUnavailable)) || strings.Contains(body, "Acme") {

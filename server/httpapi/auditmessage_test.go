@@ -40,7 +40,10 @@ func TestAudit_ReadingEmailIsReadingTheCustomer(t *testing.T) {
 	m.create(t, "system", "permission", `{"role":"intern","entity":"activity","read":"all","export":"all","hidden":["contact"]}`)
 	m.create(t, "system", "permission", `{"role":"intern","entity":"account","read":"all"}`)
 	m.create(t, "system", "user", `{"name":"Ivo","email":"ivo@example.com","roles":["intern"],"site":"lisbon"}`)
-	for actor, change := range map[string]string{"system": `{"kind":"note","message_id":"1@example.com"}`, "ivo@example.com": `{"kind":"email","message_id":null}`} {
+	for actor, change := range map[string]string{
+		"system":          `{"kind":"note","message_id":"1@example.com"}`,
+		"ivo@example.com": `{"kind":"email","message_id":null}`,
+	} {
 		m.do(t, "system", "PATCH", "/api/v1/activity/"+email, change, 200)
 		for _, path := range []string{"emails/" + email, "activity/" + email, "activity/" + email + "/history", "activity?fields=body",
 			"search?q=Quokka", "export?entity=activity&fields=body", "reports?entity=activity&group=subject"} {

@@ -25,8 +25,13 @@ const lisbonBranch = crm.NodeID(1)
 // addMasters creates the node records up to testNodeID, as masters.
 func (n *testNode) addMasters() {
 	for number := lisbonBranch + 1; number <= testNodeID; number++ {
-		n.mustCommit(crm.Request{Actor: "system", Intent: "node.create", Ops: []crm.Op{{Kind: crm.OpCreate, Entity: crm.EntityNode, Record: crm.RecordID{2, byte(number)},
-			Cells: []crm.Input{{Field: crm.NodeSite, Value: crm.TextValue("hq")}, {Field: crm.NodeRole, Value: crm.ChoiceValue("master")}, {Field: crm.NodeStatus, Value: crm.ChoiceValue("active")}}}}})
+		cells := []crm.Input{
+			{Field: crm.NodeSite, Value: crm.TextValue("hq")},
+			{Field: crm.NodeRole, Value: crm.ChoiceValue("master")},
+			{Field: crm.NodeStatus, Value: crm.ChoiceValue("active")},
+		}
+		op := crm.Op{Kind: crm.OpCreate, Entity: crm.EntityNode, Record: crm.RecordID{2, byte(number)}, Cells: cells}
+		n.mustCommit(crm.Request{Actor: "system", Intent: "node.create", Ops: []crm.Op{op}})
 	}
 }
 
@@ -86,8 +91,10 @@ func (m *twoTerritories) editAt(node crm.NodeID, actor, verb, entity, id string,
 
 // schedule creates a report of all account names and its schedule, and returns their IDs.
 func (m *twoTerritories) schedule(node crm.NodeID, actor string) (report, schedule string) {
-	report = m.editAt(node, actor, "create", "saved_report", "", api.Fields{"name": "Accounts", "entity": "account", "group": "name", "measure": "count", "shared": true})
-	return report, m.editAt(node, actor, "create", "report_schedule", "", api.Fields{"report": report, "every": "day", "to": "x@example.com", "format": "csv", "node": testNodeID})
+	byName := api.Fields{"name": "Accounts", "entity": "account", "group": "name", "measure": "count", "shared": true}
+	report = m.editAt(node, actor, "create", "saved_report", "", byName)
+	daily := api.Fields{"report": report, "every": "day", "to": "x@example.com", "format": "csv", "node": testNodeID}
+	return report, m.editAt(node, actor, "create", "report_schedule", "", daily)
 }
 
 // wantMailed checks which accounts the next day's emails name.
@@ -168,7 +175,8 @@ func TestRetention_RunsWithAuthorsAuthority(t *testing.T) {
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			m := newTwoTerritories(t)
-			m.editAt(c.node, anaEmail, "create", "retention_rule", "", api.Fields{"name": "All", "entity": "account", "months": 1, "action": "delete", "active": true})
+			rule := api.Fields{"name": "All", "entity": "account", "months": 1, "action": "delete", "active": true}
+			m.editAt(c.node, anaEmail, "create", "retention_rule", "", rule)
 			m.do(t, "system", "PATCH", "/api/v1/user/"+m.ana, `{"roles":["`+c.role+`"]}`, 200)
 			m.advance(365 * 24 * time.Hour)
 			edits, err := privacy.PlanRetention(t.Context(), m.server.cfg.App, app.Local)
@@ -218,8 +226,12 @@ func TestCreate_BranchUserAtMasterUsesOwnSite(t *testing.T) {
 	account := m.create(t, "kari@example.com", "account", `{"name":"Fjord"}`)
 	m.do(t, "ola@example.com", "GET", "/api/v1/account/"+account, "", 200)
 	imported := crm.RecordID{}.Derive("imported") // an import commits its edits without an HTTP call
-	_, err := m.server.cfg.App.Commit(t.Context(), app.Caller{Actor: "kari@example.com", Channel: app.Job}, crm.Request{Intent: "account" + crm.IntentImportSuffix,
-		Ops: (&twoTerritories{permissionMatrix: m, t: t}).ops("create", "account", imported.String(), api.Fields{"name": "Imported"})})
+	territories := &twoTerritories{permissionMatrix: m, t: t}
+	req := crm.Request{
+		Intent: "account" + crm.IntentImportSuffix,
+		Ops:    territories.ops("create", "account", imported.String(), api.Fields{"name": "Imported"}),
+	}
+	_, err := m.server.cfg.App.Commit(t.Context(), app.Caller{Actor: "kari@example.com", Channel: app.Job}, req)
 	must(t, err)
 	m.do(t, "ola@example.com", "GET", "/api/v1/account/"+imported.String(), "", 200)
 	m.create(t, "kari@example.com", "activity", `{"kind":"task","subject":"No customer","at":"2026-03-02T09:00:00Z"}`)

@@ -133,7 +133,8 @@ func TestReport_CoverageNamesTheOwners(t *testing.T) {
 		if s.get("reports?entity=account", &r); string(r.Coverage) != `{"owners":"`+level+`"}` {
 			t.Errorf("%s: got %s", level, r.Coverage)
 		}
-		if csv := s.do(t, s.ana, "GET", "/api/v1/reports/file?format=csv&entity=account&group=tags", "", 200); !strings.Contains(csv, "shared with you. A record can be in several groups") {
+		csv := s.do(t, s.ana, "GET", "/api/v1/reports/file?format=csv&entity=account&group=tags", "", 200)
+		if !strings.Contains(csv, "shared with you. A record can be in several groups") {
 			t.Errorf("%s: the file does not state its basis: %s", level, csv)
 		}
 	}

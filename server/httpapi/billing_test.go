@@ -47,7 +47,8 @@ func TestBilling_DeletesDraftsOnly(t *testing.T) {
 func TestBilling_ErasureRecordCannotBypassRetention(t *testing.T) {
 	m := newRBACServer(t)
 	const fields = `{"requested_at":"2026-11-01T00:00:00Z","records":["invoice:01890f3e-7c5a-7d2b-8e4f-0123456789ab"]}`
-	for path, body := range map[string]string{"erasure": fields, "mutations": `{"intent":"person.erase","ops":[{"op":"create","entity":"erasure","fields":` + fields + `}]}`} {
+	mutation := `{"intent":"person.erase","ops":[{"op":"create","entity":"erasure","fields":` + fields + `}]}`
+	for path, body := range map[string]string{"erasure": fields, "mutations": mutation} {
 		if status, response := m.request("system", "POST", "/api/v1/"+path, body); status != 403 || !strings.Contains(response, "retention periods") {
 			t.Errorf("%s: %d %s", path, status, response)
 		}

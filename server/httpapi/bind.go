@@ -77,7 +77,14 @@ func (b *binder) addFields(t reflect.Type, index []int) {
 			if name == "" {
 				continue
 			}
-			p := param{in: in, name: name, field: f, required: in == "path" || f.Tag.Get("required") == "true", min: intTag(f, "minimum", 0), max: intTag(f, "maximum", math.MaxInt64)}
+			p := param{
+				in:       in,
+				name:     name,
+				field:    f,
+				required: in == "path" || f.Tag.Get("required") == "true",
+				min:      intTag(f, "minimum", 0),
+				max:      intTag(f, "maximum", math.MaxInt64),
+			}
 			if enum := f.Tag.Get("enum"); enum != "" {
 				p.enum = strings.Split(enum, ",")
 			}
@@ -240,7 +247,8 @@ func decodeObject(members []jsonMember, dst reflect.Value) error {
 	for _, m := range members {
 		f, ok := fields[m.name]
 		if !ok {
-			return &crm.Error{Code: crm.CodeUnknownField, Item: app.Truncate(m.name), Message: "unknown property" + query.Suggest(m.name, slices.Sorted(maps.Keys(fields)))}
+			message := "unknown property" + query.Suggest(m.name, slices.Sorted(maps.Keys(fields)))
+			return &crm.Error{Code: crm.CodeUnknownField, Item: app.Truncate(m.name), Message: message}
 		}
 		if digits := bytes.Trim(m.raw, `"`); strings.HasSuffix(f.Tag.Get("json"), ",string") && len(digits) > 0 {
 			m.raw = digits

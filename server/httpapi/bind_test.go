@@ -10,10 +10,14 @@ func TestBind_Refuses(t *testing.T) {
 	s := newTestServer(t, nil)
 	const mutations = "/api/v1/mutations"
 	for _, sc := range []scenario{
-		{name: "null list", path: mutations, body: `{"ops":[{"op":"create","entity":"account","fields":{"name":"A"}}],"guards":null}`, code: "invalid", want: []string{`"item":"guards"`}},
-		{name: "null object", path: mutations, body: `{"ops":[{"op":"create","entity":"account","fields":null}]}`, code: "invalid", want: []string{`"item":"ops[0] fields"`}},
+		{name: "null list", path: mutations,
+			body: `{"ops":[{"op":"create","entity":"account","fields":{"name":"A"}}],"guards":null}`,
+			code: "invalid", want: []string{`"item":"guards"`}},
+		{name: "null object", path: mutations, body: `{"ops":[{"op":"create","entity":"account","fields":null}]}`,
+			code: "invalid", want: []string{`"item":"ops[0] fields"`}},
 		{name: "null text", path: mutations, body: `{"intent":null}`, code: "invalid"},
-		{name: "nested unknown member", path: mutations, body: `{"ops":[{"op":"create","entty":"account"}]}`, code: "unknown_field", want: []string{`"item":"ops[0] entty"`, `did you mean \"entity\"`}},
+		{name: "nested unknown member", path: mutations, body: `{"ops":[{"op":"create","entty":"account"}]}`,
+			code: "unknown_field", want: []string{`"item":"ops[0] entty"`, `did you mean \"entity\"`}},
 		{name: "member name in uppercase", path: mutations, body: `{"OPS":[]}`, code: "unknown_field"},
 		{name: "number too large", path: "/api/v1/undo", body: `{"node":4294967296,"seq":1}`, code: "invalid"},
 		{name: "missing parameter", method: "GET", path: "/api/v1/tags", code: "invalid", want: []string{`"item":"entity"`}},

@@ -59,8 +59,10 @@ func TestBreakGlass(t *testing.T) {
 		t.Errorf("got %d audit events marked as break-glass, want 1", marked)
 	}
 	m.restart(func(c *setup) { c.Core.Audit = nil })
-	if response := m.do(t, "auditor@example.com", "GET", "/api/v1/reviews", "", 200); !strings.Contains(response, `"code":"break_glass"`) || !strings.Contains(response, "approved by manager@example.com: No salesperson is available") {
-		t.Errorf("review queue lacks the break-glass item: %s", response)
+	reviewQueue := m.do(t, "auditor@example.com", "GET", "/api/v1/reviews", "", 200)
+	const wantApproval = "approved by manager@example.com: No salesperson is available"
+	if !strings.Contains(reviewQueue, `"code":"break_glass"`) || !strings.Contains(reviewQueue, wantApproval) {
+		t.Errorf("review queue lacks the break-glass item: %s", reviewQueue)
 	}
 	m.do(t, service, "POST", "/api/v1/break-glass/"+id+"/end", "", 200)
 	m.do(t, service, "GET", "/api/v1/opportunity", "", 404)

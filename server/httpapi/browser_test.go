@@ -34,7 +34,8 @@ func newBrowser(t *testing.T) *browser {
 	must(t, err)
 	out, childOut, err := os.Pipe()
 	must(t, err)
-	cmd := exec.Command(path, "--headless=new", "--no-sandbox", "--disable-gpu", "--disable-dev-shm-usage", "--no-first-run", "--remote-debugging-pipe", "--ignore-certificate-errors",
+	cmd := exec.Command(path, "--headless=new", "--no-sandbox", "--disable-gpu", "--disable-dev-shm-usage",
+		"--no-first-run", "--remote-debugging-pipe", "--ignore-certificate-errors",
 		"--host-resolver-rules=MAP *.tradepost.example 127.0.0.1", "--user-data-dir="+t.TempDir(), "about:blank")
 	cmd.ExtraFiles = []*os.File{childIn, childOut}
 	must(t, cmd.Start())
@@ -103,14 +104,19 @@ func (b *browser) try(method string, params, result any) string {
 // waitUntil waits until a JavaScript condition is true on the page, even across navigations.
 func (b *browser) waitUntil(condition string) {
 	b.tb.Helper()
-	wait := fmt.Sprintf(`new Promise((done) => { const look = () => { try { if (%s) return done("yes"); } catch {} setTimeout(look, 20); }; setTimeout(() => done(document.body?.innerText ?? ""), 60000); look(); })`, condition)
+	wait := fmt.Sprintf(`new Promise((done) => { `+
+		`const look = () => { try { if (%s) return done("yes"); } catch {} setTimeout(look, 20); }; `+
+		`setTimeout(() => done(document.body?.innerText ?? ""), 60000); look(); })`,
+		condition)
 	for range 10 {
 		var got struct{ Result struct{ Value string } }
 		errMessage := b.try("Runtime.evaluate", map[string]any{"expression": wait, "awaitPromise": true}, &got)
 		if errMessage == "" && got.Result.Value == "yes" {
 			return
 		}
-		if errMessage == "" || !strings.Contains(errMessage, "context") && !strings.Contains(errMessage, "navigated") && !strings.Contains(errMessage, "collected") {
+		navigated := strings.Contains(errMessage, "context") || strings.Contains(errMessage, "navigated") ||
+			strings.Contains(errMessage, "collected")
+		if !navigated {
 			b.tb.Fatalf("condition not met: %s: %s\n%s", condition, errMessage, got.Result.Value)
 		}
 	}

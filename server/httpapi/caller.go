@@ -36,7 +36,9 @@ func (s *Server) authorize(rt *route, r *http.Request, extendSession bool) (c ca
 		return c, unauthorizedError(err)
 	}
 	if rt.allow == serviceAccounts && (c.Session != "" || !access.IsServiceAccount(c.Actor)) {
-		return c, &crm.Error{Code: crm.CodeForbidden, Item: rt.path, Message: "this endpoint requires the API key of a service account; create one with tradepost user service-account add"}
+		const message = "this endpoint requires the API key of a service account; " +
+			"create one with tradepost user service-account add"
+		return c, &crm.Error{Code: crm.CodeForbidden, Item: rt.path, Message: message}
 	}
 	if rt.allow != staffPendingMFA {
 		if err := c.pendingMFA.Err(); err != nil {
@@ -64,7 +66,8 @@ func (s *Server) authorize(rt *route, r *http.Request, extendSession bool) (c ca
 		return c, nil
 	}
 	if restricted, err := s.cfg.App.IsRestricted(r.Context(), c.Actor); restricted || err != nil {
-		return c, cmp.Or(err, error(&crm.Error{Code: crm.CodeForbidden, Item: rt.path, Message: "this operation requires a role with full access; ask an administrator"}))
+		const message = "this operation requires a role with full access; ask an administrator"
+		return c, cmp.Or(err, error(&crm.Error{Code: crm.CodeForbidden, Item: rt.path, Message: message}))
 	}
 	switch {
 	case rt.has(needsRecentLogin): // a stolen token must not be enough to set a password
@@ -122,7 +125,12 @@ func (s *Server) authenticateCustomer(r *http.Request, extendSession bool) (call
 	if err != nil {
 		return caller{}, err
 	}
-	return caller{Caller: app.Caller{Actor: access.CustomerActor(user.ID), Channel: app.Portal, Session: session.ID, AuthenticatedAt: session.AuthenticatedAt}}, nil
+	return caller{Caller: app.Caller{
+		Actor:           access.CustomerActor(user.ID),
+		Channel:         app.Portal,
+		Session:         session.ID,
+		AuthenticatedAt: session.AuthenticatedAt,
+	}}, nil
 }
 
 // authenticateBearer returns the actor that owns the bearer token, which is a token that this node

@@ -16,12 +16,19 @@ const unsubscribePattern = "POST " + campaign.UnsubscribePath + "{token}"
 // campaignRoutes returns the operations that a campaign has in addition to those of every record.
 func campaignRoutes() []route {
 	return withTag("campaigns",
-		newRoute("GET /api/v1/campaign/{id}/audience", "campaign_audience", staff, app.AuditRead, handleRead("report", campaign.Audience), "Count who would get a campaign, and why others would not", scansEntity),
-		newRoute("GET /api/v1/campaign/{id}/results", "campaign_results", staff, app.AuditRead, handleRead("report", campaign.Results), "Get the deliveries, responses, leads and revenue of a campaign", scansEntity),
-		newRoute("POST /api/v1/campaign/{id}/test", "test_campaign", staff, app.AuditEdit, handleCall(campaign.SendTest), "Queue a test email in each language"),
-		newRoute("POST /api/v1/campaign/{id}/send", "send_campaign", staff, app.AuditEdit, handleCall(campaign.Schedule), "Start, schedule or resume a campaign"),
-		newRoute("POST /api/v1/campaign/{id}/pause", "pause_campaign", staff, app.AuditEdit, handleCall(campaign.Pause), "Pause a campaign"),
-		newRoute("POST /api/v1/campaign/{id}/cancel", "cancel_campaign", staff, app.AuditEdit, handleCall(campaign.Cancel), "Cancel a campaign and skip its pending members"),
+		newRoute("GET /api/v1/campaign/{id}/audience", "campaign_audience", staff, app.AuditRead,
+			handleRead("report", campaign.Audience), "Count who would get a campaign, and why others would not", scansEntity),
+		newRoute("GET /api/v1/campaign/{id}/results", "campaign_results", staff, app.AuditRead,
+			handleRead("report", campaign.Results),
+			"Get the deliveries, responses, leads and revenue of a campaign", scansEntity),
+		newRoute("POST /api/v1/campaign/{id}/test", "test_campaign", staff, app.AuditEdit,
+			handleCall(campaign.SendTest), "Queue a test email in each language"),
+		newRoute("POST /api/v1/campaign/{id}/send", "send_campaign", staff, app.AuditEdit,
+			handleCall(campaign.Schedule), "Start, schedule or resume a campaign"),
+		newRoute("POST /api/v1/campaign/{id}/pause", "pause_campaign", staff, app.AuditEdit,
+			handleCall(campaign.Pause), "Pause a campaign"),
+		newRoute("POST /api/v1/campaign/{id}/cancel", "cancel_campaign", staff, app.AuditEdit,
+			handleCall(campaign.Cancel), "Cancel a campaign and skip its pending members"),
 	)
 }
 

@@ -37,8 +37,14 @@ func TestCollision_RolesAndRemedies(t *testing.T) {
 
 	orderID, err := crm.ParseRecordID(order)
 	must(t, err)
-	_, err = m.decide(&crm.Mutation{Node: 99, Seq: 1, Timeline: testLineage.Timeline, KnownRev: 1, Actor: "clerk", HLC: crm.NewHLC(m.clock().UnixMilli()), Ops: []crm.Op{{Kind: crm.OpPatch, Entity: catalog.Order, Record: orderID,
-		BaseVersion: crm.Version{Rev: crm.Pending - 1}, Cells: []crm.Input{{Field: 21, Value: crm.ChoiceValue("cancelled")}}}}})
+	cancelOrder := crm.Op{
+		Kind: crm.OpPatch, Entity: catalog.Order, Record: orderID, BaseVersion: crm.Version{Rev: crm.Pending - 1},
+		Cells: []crm.Input{{Field: 21, Value: crm.ChoiceValue("cancelled")}},
+	}
+	_, err = m.decide(&crm.Mutation{
+		Node: 99, Seq: 1, Timeline: testLineage.Timeline, KnownRev: 1,
+		Actor: "clerk", HLC: crm.NewHLC(m.clock().UnixMilli()), Ops: []crm.Op{cancelOrder},
+	})
 	must(t, err)
 
 	itemFor := func(role, record string, related int, actions ...string) api.ReviewItem {
@@ -89,8 +95,14 @@ func TestCollision_UndoOfCancellation(t *testing.T) {
 		}
 		id, err := crm.ParseRecordID(order)
 		must(t, err)
-		_, err = m.decide(&crm.Mutation{Node: 99, Seq: crm.Seq(i + 1), Timeline: testLineage.Timeline, KnownRev: 1, Actor: "clerk", HLC: crm.NewHLC(m.clock().UnixMilli()), Ops: []crm.Op{{Kind: crm.OpPatch, Entity: catalog.Order, Record: id,
-			BaseVersion: crm.Version{Rev: crm.Pending - 1}, Cells: []crm.Input{{Field: 21, Value: crm.ChoiceValue("cancelled")}}}}})
+		cancelOrder := crm.Op{
+			Kind: crm.OpPatch, Entity: catalog.Order, Record: id, BaseVersion: crm.Version{Rev: crm.Pending - 1},
+			Cells: []crm.Input{{Field: 21, Value: crm.ChoiceValue("cancelled")}},
+		}
+		_, err = m.decide(&crm.Mutation{
+			Node: 99, Seq: crm.Seq(i + 1), Timeline: testLineage.Timeline, KnownRev: 1,
+			Actor: "clerk", HLC: crm.NewHLC(m.clock().UnixMilli()), Ops: []crm.Op{cancelOrder},
+		})
 		must(t, err)
 		result := m.do(t, "system", "POST", "/api/v1/undo", fmt.Sprintf(`{"node":99,"seq":%d}`, i+1), 200)
 		if got := m.do(t, "system", "GET", "/api/v1/order/"+order, "", 200); !strings.Contains(got, `"status":"`+c.want+`"`) {

@@ -60,7 +60,12 @@ func newConcurrencyLimits(hosted bool, quota api.OrgQuota) concurrencyLimits {
 		l.largeEdits = limit("large edits", 32, 32) // the waiting ones hold their bodies in memory
 		for _, costly := range []*concurrencyLimit{l.reports, l.queries, l.largeEdits} {
 			costly.perNode = true
-			costly.processors = &concurrency.Limiter{Running: processors, Waiting: costly.Running, Timeout: queueTimeout, Budget: concurrency.NewBudget(quota.TimePerSecond())}
+			costly.processors = &concurrency.Limiter{
+				Running: processors,
+				Waiting: costly.Running,
+				Timeout: queueTimeout,
+				Budget:  concurrency.NewBudget(quota.TimePerSecond()),
+			}
 		}
 		l.nodeParses.Running = min(l.nodeParses.Running, processors)
 		l.exports.perNode = true
@@ -154,11 +159,16 @@ func (s *Server) refuseOverLimit(ctx context.Context, l *concurrencyLimit, c *ap
 	s.limiter.rejections.WithLabelValues("actor").Inc()
 	c.SkipAudit() // a flood of rejected requests must not fill the audit log
 	if l.processors != nil && l.processors.Budget != nil {
-		return &crm.Error{Code: api.CodeConcurrencyLimit, Message: fmt.Sprintf("your organization has reached its limit for %s; try again later, or ask your provider to raise its quota of requests per second", l.requests)}
+		message := fmt.Sprintf("your organization has reached its limit for %s; "+
+			"try again later, or ask your provider to raise its quota of requests per second",
+			l.requests)
+		return &crm.Error{Code: api.CodeConcurrencyLimit, Message: message}
 	}
 	holder := "you have"
 	if l.perNode {
 		holder = "this node has"
 	}
-	return &crm.Error{Code: api.CodeConcurrencyLimit, Message: fmt.Sprintf("%s %d %s in progress, which is the limit; try again when one has ended", holder, l.Running, l.requests)}
+	message := fmt.Sprintf("%s %d %s in progress, which is the limit; try again when one has ended",
+		holder, l.Running, l.requests)
+	return &crm.Error{Code: api.CodeConcurrencyLimit, Message: message}
 }

@@ -36,7 +36,11 @@ func (s *testServer) stall(t *testing.T, r *http.Request) (status int, end func(
 	serving.Go(func() { s.server.Server.ServeHTTP(w, r.WithContext(ctx)); w.started() })
 	end = func() { cancel(); serving.Wait() }
 	t.Cleanup(end)
-	if status = <-statuses; status == 429 && (!strings.Contains(recorder.Body.String(), `"code":"concurrency_limit"`) || recorder.Header().Get("Retry-After") == "") {
+	if status = <-statuses; status != 429 {
+		return status, end
+	}
+	hasCode := strings.Contains(recorder.Body.String(), `"code":"concurrency_limit"`)
+	if !hasCode || recorder.Header().Get("Retry-After") == "" {
 		t.Errorf("got %s %v, want concurrency_limit with Retry-After", recorder.Body, recorder.Header())
 	}
 	return status, end
@@ -125,7 +129,10 @@ func TestConcurrencyLimit(t *testing.T) {
 func TestConcurrencyLimit_SlowClientHoldsNoProcessorOfAHost(t *testing.T) {
 	m := newRBACServer(t)
 	m.restart(func(s *setup) { s.Hosted = true })
-	for path, l := range map[string]*concurrencyLimit{"/api/v1/account": m.server.concurrency.queries, "/api/v1/reports?entity=account&measure=count": m.server.concurrency.reports} {
+	for path, l := range map[string]*concurrencyLimit{
+		"/api/v1/account": m.server.concurrency.queries,
+		"/api/v1/reports?entity=account&measure=count": m.server.concurrency.reports,
+	} {
 		l.Timeout, l.processors.Timeout, l.processors.Running = 0, 0, 1
 		want := func(step string, wantStatus int) {
 			t.Helper()

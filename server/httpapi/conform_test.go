@@ -171,7 +171,9 @@ func TestOpenAPI_NothingUntyped(t *testing.T) {
 		forms, _ := s["anyOf"].([]any)
 		properties, _ := s["properties"].(map[string]any)
 		additional, hasTypedAdditional := s["additionalProperties"].(map[string]any)
-		untyped := s["type"] == nil && s["$ref"] == nil && forms == nil || s["type"] == "object" && len(properties) == 0 && !hasTypedAdditional && s["additionalProperties"] != false
+		anyValue := s["type"] == nil && s["$ref"] == nil && forms == nil
+		anyProperties := len(properties) == 0 && !hasTypedAdditional && s["additionalProperties"] != false
+		untyped := anyValue || s["type"] == "object" && anyProperties
 		if webAuthn := strings.HasPrefix(location, "Protocol") || strings.HasSuffix(location, ".passkey"); untyped && !webAuthn {
 			t.Errorf("%s is untyped: %v", location, s)
 		}

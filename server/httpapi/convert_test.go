@@ -11,8 +11,11 @@ import (
 // Converting a lead copies its data to the new records, and works only once.
 func TestConvert(t *testing.T) {
 	s := newTestServer(t, nil)
-	lead := s.mustCreate(t, "lead", api.Fields{"first_name": "Rui", "last_name": "Costa", "company": "Costa Lda", "email": "rui@costa.pt", "phone": "+351 21 000 0001",
-		"address": map[string]string{"city": "Setúbal"}, "tags": []string{"fair"}, "do_not_call": true}).Item
+	lead := s.mustCreate(t, "lead", api.Fields{
+		"first_name": "Rui", "last_name": "Costa", "company": "Costa Lda",
+		"email": "rui@costa.pt", "phone": "+351 21 000 0001",
+		"address": map[string]string{"city": "Setúbal"}, "tags": []string{"fair"}, "do_not_call": true,
+	}).Item
 	got, err := s.client.Convert(t.Context(), lead.ID, api.ConvertLeadRequest{Opportunity: api.Fields{"amount": "950 EUR", "close_date": "2026-12-01"}}, 0)
 	must(t, err)
 	if len(got.Items) != 4 || got.Outcome == nil || got.Outcome.Kind != "accepted" {
@@ -23,10 +26,13 @@ func TestConvert(t *testing.T) {
 		record      *api.Record
 		field, want string
 	}{
-		{account, "name", "Costa Lda"}, {account, "billing_address", "Setúbal"}, {account, "phone", "+351 21 000 0001"}, {account, "email", ""}, {account, "territory", "lis"},
-		{contact, "last_name", "Costa"}, {contact, "email", "rui@costa.pt"}, {contact, "mailing_address", "Setúbal"}, {contact, "tags", "fair"}, {contact, "do_not_call", "true"}, {contact, "account", account.ID},
+		{account, "name", "Costa Lda"}, {account, "billing_address", "Setúbal"},
+		{account, "phone", "+351 21 000 0001"}, {account, "email", ""}, {account, "territory", "lis"},
+		{contact, "last_name", "Costa"}, {contact, "email", "rui@costa.pt"}, {contact, "mailing_address", "Setúbal"},
+		{contact, "tags", "fair"}, {contact, "do_not_call", "true"}, {contact, "account", account.ID},
 		{deal, "name", "Costa Lda"}, {deal, "amount", "950 EUR"}, {deal, "account", account.ID}, {deal, "contact", contact.ID}, {deal, "stage", "Prospecting"},
-		{convertedLead, "status", "converted"}, {convertedLead, "converted_account", account.ID}, {convertedLead, "converted_contact", contact.ID}, {convertedLead, "converted_opportunity", deal.ID},
+		{convertedLead, "status", "converted"}, {convertedLead, "converted_account", account.ID},
+		{convertedLead, "converted_contact", contact.ID}, {convertedLead, "converted_opportunity", deal.ID},
 	} {
 		if gotText := c.record.Text(c.field); gotText != c.want {
 			t.Errorf("%s.%s is %q, want %q", c.record.Entity, c.field, gotText, c.want)
@@ -47,7 +53,10 @@ func TestConvert_IntoExistingRecords(t *testing.T) {
 	eva := s.mustCreate(t, "contact", api.Fields{"last_name": "Reis", "email": "EVA@redes.pt", "account": other.ID}).Item
 	s.mustCreate(t, "contact", api.Fields{"last_name": "Reisinger", "email": "eva@example.pt"})
 	sharedMailbox := s.mustCreate(t, "contact", api.Fields{"last_name": "Sales desk", "email": "eva@redes.pt", "account": existingAccount.ID}).Item
-	lead := s.mustCreate(t, "lead", api.Fields{"first_name": "Eva", "last_name": "Reis", "company": "Mar & Terra", "email": "eva@redes.pt", "phone": "+351 21 7", "industry": "Fishing"}).Item
+	lead := s.mustCreate(t, "lead", api.Fields{
+		"first_name": "Eva", "last_name": "Reis", "company": "Mar & Terra",
+		"email": "eva@redes.pt", "phone": "+351 21 7", "industry": "Fishing",
+	}).Item
 
 	matches, err := s.client.LeadMatches(t.Context(), lead.ID)
 	must(t, err)
@@ -55,7 +64,11 @@ func TestConvert_IntoExistingRecords(t *testing.T) {
 	for _, l := range append(matches.Accounts, matches.Contacts...) {
 		reasonsByID[l.ID] = strings.Join(l.Reasons, ", ")
 	}
-	if len(reasonsByID) != 4 || reasonsByID[existingAccount.ID] != "same name, Sales desk is a contact of this account" || reasonsByID[sharedMailbox.ID] != "same email, same company" || reasonsByID[other.ID] != "Reis is a contact of this account" || reasonsByID[eva.ID] != "same email, similar name" {
+	accountsMatch := reasonsByID[existingAccount.ID] == "same name, Sales desk is a contact of this account" &&
+		reasonsByID[other.ID] == "Reis is a contact of this account"
+	contactsMatch := reasonsByID[sharedMailbox.ID] == "same email, same company" &&
+		reasonsByID[eva.ID] == "same email, similar name"
+	if len(reasonsByID) != 4 || !accountsMatch || !contactsMatch {
 		t.Errorf("unexpected matches: %+v", matches)
 	}
 	_, err = s.client.Convert(t.Context(), lead.ID, api.ConvertLeadRequest{}, 0)

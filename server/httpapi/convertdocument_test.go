@@ -14,9 +14,15 @@ func TestConvertDocument(t *testing.T) {
 	s := newTestServer(t, nil)
 	acme := s.mustCreate(t, "account", api.Fields{"name": "Acme"}).Item.ID
 	net := s.mustCreate(t, "product", api.Fields{"code": "NET", "name": "Tuna net"}).Item.ID
-	quote := s.mustCreate(t, "quote", api.Fields{"account": acme, "quote_date": "2026-11-01", "discount": "5", "shipping_address": map[string]string{"city": "Porto"}}).Item.ID
+	quote := s.mustCreate(t, "quote", api.Fields{
+		"account": acme, "quote_date": "2026-11-01", "discount": "5",
+		"shipping_address": map[string]string{"city": "Porto"},
+	}).Item.ID
 	s.mustCreate(t, "quote_line", api.Fields{"quote": quote, "line_number": 1, "product": net, "quantity": "3", "unit_price": "33.33 EUR", "tax_rate": "23"})
-	s.mustCreate(t, "quote_line", api.Fields{"quote": quote, "line_number": 2, "description": "Case", "quantity": "1", "unit_price": "9.99 EUR", "discount": "10", "tax_rate": "6"})
+	s.mustCreate(t, "quote_line", api.Fields{
+		"quote": quote, "line_number": 2, "description": "Case",
+		"quantity": "1", "unit_price": "9.99 EUR", "discount": "10", "tax_rate": "6",
+	})
 
 	// mustConvert checks a conversion and returns the new document.
 	mustConvert := func(got client.MutationResult, err error) *api.Record {
@@ -42,11 +48,17 @@ func TestConvertDocument(t *testing.T) {
 		return &record
 	}
 
-	order := mustConvert(s.client.Order(t.Context(), quote, api.ConvertDocumentRequest{Fields: api.Fields{"purchase_order": "4711", "required_date": "2026-11-20"}}, 0))
-	wantFields(order, "status", "confirmed", "total", "125.89 EUR", "purchase_order", "4711", "quote", quote, "shipping_address", "Porto", "order_date", "2026-11-21")
+	orderFields := api.Fields{"purchase_order": "4711", "required_date": "2026-11-20"}
+	order := mustConvert(s.client.Order(t.Context(), quote, api.ConvertDocumentRequest{Fields: orderFields}, 0))
+	wantFields(order, "status", "confirmed", "total", "125.89 EUR", "purchase_order", "4711",
+		"quote", quote, "shipping_address", "Porto", "order_date", "2026-11-21")
 	wantFields(getRecord("quote", quote), "status", "closed_accepted", "total", "125.89 EUR")
 
-	shipment := mustConvert(s.client.Ship(t.Context(), order.ID, api.ConvertDocumentRequest{Lines: api.Fields{"1": 2}, Fields: api.Fields{"carrier": "CTT", "tracking_number": "RR1"}}, 0))
+	partial := api.ConvertDocumentRequest{
+		Lines:  api.Fields{"1": 2},
+		Fields: api.Fields{"carrier": "CTT", "tracking_number": "RR1"},
+	}
+	shipment := mustConvert(s.client.Ship(t.Context(), order.ID, partial, 0))
 	wantFields(shipment, "status", "in_transit", "tracking_number", "RR1", "shipping_address", "Porto")
 	invoice := mustConvert(s.client.Invoice(t.Context(), order.ID, api.ConvertDocumentRequest{Shipped: true, Fields: api.Fields{"due_date": "2026-12-21"}}, 0))
 	wantFields(invoice, "total", "77.90 EUR", "due_date", "2026-12-21", "purchase_order", "4711")
@@ -58,7 +70,9 @@ func TestConvertDocument(t *testing.T) {
 	}
 	overview, _, err := s.client.Overview(t.Context(), "account", acme, 0)
 	must(t, err)
-	if o := overview.Orders.Items[0]; o.DaysLate != 1 || o.Record.Text("shipment_status") != "partly" || o.Lines[0].Text("shipped") != "2" || o.Lines[0].Text("invoiced") != "2" || len(o.Shipments) != 2 {
+	o := overview.Orders.Items[0]
+	partlyLate := o.DaysLate == 1 && o.Record.Text("shipment_status") == "partly"
+	if !partlyLate || o.Lines[0].Text("shipped") != "2" || o.Lines[0].Text("invoiced") != "2" || len(o.Shipments) != 2 {
 		t.Errorf("unexpected overview of a partly shipped order: %+v", o)
 	}
 
@@ -86,12 +100,14 @@ func TestConvertDocument_Refuses(t *testing.T) {
 	path := "/api/v1/order/" + order
 	for _, c := range []scenario{
 		{name: "unknown order", path: "/api/v1/order/" + missingID + "/ship", body: `{}`, status: 404, code: "not_found"},
-		{name: "quantity exceeds the order", path: path + "/ship", body: `{"lines":{"1":4}}`, status: 400, code: "invalid", want: []string{"4 requested, 3 remaining"}},
+		{name: "quantity exceeds the order", path: path + "/ship", body: `{"lines":{"1":4}}`,
+			status: 400, code: "invalid", want: []string{"4 requested, 3 remaining"}},
 		{name: "unknown line", path: path + "/ship", body: `{"lines":{"7":null}}`, status: 404, code: "not_found"},
 		{name: "quantity not a number", path: path + "/ship", body: `{"lines":{"1":"many"}}`, status: 400, code: "invalid"},
 		{name: "lines not an object", path: path + "/ship", body: `{"lines":[1]}`, status: 400, code: "invalid"},
 		{name: "unknown member", path: path + "/ship", body: `{"shipped":true}`, status: 400, code: "unknown_field"},
-		{name: "unknown field", path: path + "/invoice", body: `{"fields":{"duedate":"2026-12-01"}}`, status: 400, code: "unknown_field", want: []string{"fields duedate"}},
+		{name: "unknown field", path: path + "/invoice", body: `{"fields":{"duedate":"2026-12-01"}}`,
+			status: 400, code: "unknown_field", want: []string{"fields duedate"}},
 		{name: "nothing shipped", path: path + "/invoice", body: `{"shipped":true}`, status: 400, code: "invalid", want: []string{"nothing is left"}},
 	} {
 		c.method = "POST"

@@ -71,7 +71,8 @@ func TestAmounts_ListsAndReportsCompareValues(t *testing.T) {
 		"":                                   {`"rows":[["EUR",{"amount":"1600.00","currency":"EUR"}]]`, `"missing_rates":[{"currency":"AUD","records":1`},
 		"&group=amount.currency+as+currency": {`["AUD","AUD",{"amount":"7000.00"`},
 	} {
-		s.run(t, scenario{name: "total" + query, method: "GET", path: "/api/v1/reports?entity=opportunity&measure=sum(amount)" + query, status: 200, want: want})
+		path := "/api/v1/reports?entity=opportunity&measure=sum(amount)" + query
+		s.run(t, scenario{name: "total" + query, method: "GET", path: path, status: 200, want: want})
 	}
 	check("having", report(api.ReportQuery{Having: "total > 400"}), "bc")
 	check("having, converted without dates", report(api.ReportQuery{Having: "total > 400", Currency: "JPY"}), "bc")

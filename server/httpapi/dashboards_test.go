@@ -33,7 +33,14 @@ func TestDashboard(t *testing.T) {
 			t.Errorf("%s: %v, want an error at %q", body, err, item)
 		}
 	}
-	report := api.SavedReport{Name: "Closing", Entity: "opportunity", Measure: "sum(amount) as amount", Filter: `account.industry == "Mining"`, Period: "close_date:this_month", Chart: "number"}
+	report := api.SavedReport{
+		Name:    "Closing",
+		Entity:  "opportunity",
+		Measure: "sum(amount) as amount",
+		Filter:  `account.industry == "Mining"`,
+		Period:  "close_date:this_month",
+		Chart:   "number",
+	}
 	_, err := s.client.SaveReport(t.Context(), report, 0)
 	must(t, err)
 	saved, err := s.client.SavedReports(t.Context())
@@ -64,7 +71,8 @@ func TestDashboard(t *testing.T) {
 		t.Fatalf("got dashboard %+v, want two cards in position order", got)
 	}
 	result := got.Cards[0].Result
-	if current, previous := string(result.Totals[1]), string(result.PreviousTotals[1]); current != `{"amount":"100.00","currency":"EUR"}` || previous != `{"amount":"30.00","currency":"EUR"}` {
+	current, previous := string(result.Totals[1]), string(result.PreviousTotals[1])
+	if current != `{"amount":"100.00","currency":"EUR"}` || previous != `{"amount":"30.00","currency":"EUR"}` {
 		t.Errorf("got %s for this month and %s for the previous one, want 100 and 30 EUR", current, previous)
 	}
 	page, _, err := s.client.Page(t.Context(), "opportunity", client.Query{Filter: result.Filter})

@@ -53,7 +53,8 @@ func (s *Server) demoRoutes() []route {
 				return err
 			}
 			if r.allow != anyone && !x.demo {
-				return &crm.Error{Code: crm.CodeForbidden, Item: r.path, Message: "this requires a demo session; open a sign-in link that tradepost dev printed"}
+				const message = "this requires a demo session; open a sign-in link that tradepost dev printed"
+				return &crm.Error{Code: crm.CodeForbidden, Item: r.path, Message: message}
 			}
 			return r.serve(x)
 		}
@@ -66,7 +67,9 @@ func (s *Server) demoRoutes() []route {
 func requireLoopback(r *http.Request) error {
 	peer, err := netip.ParseAddr(clientIP(r))
 	if err != nil || !peer.IsLoopback() || !isLocalHTTP(r) || r.Header.Get("X-Forwarded-For") != "" || r.Header.Get("Forwarded") != "" {
-		return &crm.Error{Code: crm.CodeForbidden, Item: r.URL.Path, Message: "the demo accepts this request only from the machine it runs on; open the link there, exactly as printed"}
+		const message = "the demo accepts this request only from the machine it runs on; " +
+			"open the link there, exactly as printed"
+		return &crm.Error{Code: crm.CodeForbidden, Item: r.URL.Path, Message: message}
 	}
 	return nil
 }
@@ -84,7 +87,9 @@ func (s *Server) signInDemo(x *exchange, r *http.Request) error {
 		}
 		return redirectToApp(x, r)
 	}
-	return &crm.Error{Code: crm.CodeUnauthorized, Item: "key", Message: "this sign-in link is not valid; the links change each time the demo starts, so use one that the running demo printed"}
+	const message = "this sign-in link is not valid; " +
+		"the links change each time the demo starts, so use one that the running demo printed"
+	return &crm.Error{Code: crm.CodeUnauthorized, Item: "key", Message: message}
 }
 
 // isDemoSession reports whether a session with the given sign-in method came from a link of this demo.

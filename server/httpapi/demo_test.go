@@ -63,7 +63,9 @@ func TestDemo_ExplainsAStaleLinkInPlainText(t *testing.T) {
 	r.RemoteAddr = "127.0.0.1:4000"
 	r.Header.Set("Accept", "text/html,*/*")
 	s.server.Server.ServeHTTP(w, r)
-	if w.Code != 401 || !strings.HasPrefix(w.Header().Get("Content-Type"), "text/plain") || !strings.HasPrefix(w.Body.String(), "Cannot sign in: this sign-in link is not valid") {
+	const want = "Cannot sign in: this sign-in link is not valid"
+	isText := strings.HasPrefix(w.Header().Get("Content-Type"), "text/plain")
+	if w.Code != 401 || !isText || !strings.HasPrefix(w.Body.String(), want) {
 		t.Errorf("got %d %s %s", w.Code, w.Header().Get("Content-Type"), w.Body)
 	}
 }

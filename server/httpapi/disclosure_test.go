@@ -68,7 +68,8 @@ func TestDisclosures_AreAuditedAndCounted(t *testing.T) {
 		c.Core.Audit, c.Core.Anomalies = openAudit(t, t.TempDir()), anomaly.New(anomaly.Policy{Records: 2, Exports: 2})
 	})
 	for _, path := range []string{"reports?", "reports/file?format=csv&"} {
-		if status, response := m.request("rui@example.com", "GET", "/api/v1/"+path+ofContacts+"group=email", ""); status != 429 || strings.Contains(response, "p01@") {
+		status, response := m.request("rui@example.com", "GET", "/api/v1/"+path+ofContacts+"group=email", "")
+		if status != 429 || strings.Contains(response, "p01@") {
 			t.Errorf("%s over the quota: got %d %.200s, want 429 without rows", path, status, response)
 		}
 	}

@@ -22,10 +22,15 @@ func (s *Server) documentRoutes() (routes []route) {
 		}
 	}
 	return withTag("documents", append(routes,
-		newRoute("POST /api/v1/message_template/preview", "preview_template", staff, app.AuditRead, handleRead("point", document.PreviewText), "Fill in the merge fields of a text for one record"),
-		newRoute("POST /api/v1/letters", "create_letters", staff, app.AuditExport, handleCall(d.CreateLetters), "Create letters as one PDF, and log each on its timeline", idempotent, noDeadline),
-		newRoute("POST /api/v1/letters/preview", "preview_letters", staff, app.AuditExport, handleCall(d.PreviewLetters), "Create letters as one PDF without logging them", noDeadline),
-		newRoute("POST /api/v1/faxes", "send_fax", staff, app.AuditAction, handleCall(d.SendFax), "Send a letter or a sales document by fax", created, idempotent),
-		newRoute("POST /api/v1/faxes/preview", "preview_fax", staff, app.AuditRead, handleCall(d.PreviewFax), "Get the number and the PDF of a fax without sending it"),
+		newRoute("POST /api/v1/message_template/preview", "preview_template", staff, app.AuditRead,
+			handleRead("point", document.PreviewText), "Fill in the merge fields of a text for one record"),
+		newRoute("POST /api/v1/letters", "create_letters", staff, app.AuditExport, handleCall(d.CreateLetters),
+			"Create letters as one PDF, and log each on its timeline", idempotent, noDeadline),
+		newRoute("POST /api/v1/letters/preview", "preview_letters", staff, app.AuditExport,
+			handleCall(d.PreviewLetters), "Create letters as one PDF without logging them", noDeadline),
+		newRoute("POST /api/v1/faxes", "send_fax", staff, app.AuditAction,
+			handleCall(d.SendFax), "Send a letter or a sales document by fax", created, idempotent),
+		newRoute("POST /api/v1/faxes/preview", "preview_fax", staff, app.AuditRead,
+			handleCall(d.PreviewFax), "Get the number and the PDF of a fax without sending it"),
 	)...)
 }

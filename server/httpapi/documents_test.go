@@ -72,7 +72,9 @@ func TestDocumentPDF(t *testing.T) {
 	m, _, account, contact := newDocumentServer(t)
 	invoice := m.create(t, "system", "invoice", `{"account":%q,"contact":%q,"invoice_date":"2026-03-05","currency":"EUR","discount":"10","freight":"5 EUR","freight_tax_rate":"20"}`, account, contact)
 	addLine := func(number int, description, rate string) {
-		m.create(t, "system", "invoice_line", `{"invoice":%q,"line_number":%d,"description":%q,"quantity":"2","unit_price":"50 EUR","tax_rate":%q}`, invoice, number, description, rate)
+		m.create(t, "system", "invoice_line",
+			`{"invoice":%q,"line_number":%d,"description":%q,"quantity":"2","unit_price":"50 EUR","tax_rate":%q}`,
+			invoice, number, description, rate)
 	}
 	addLine(2, strings.Repeat("Long description\n", 60)+"End", "5.5")
 	addLine(1, "Иванов Παπάς شركة כהן", "20")
@@ -81,11 +83,13 @@ func TestDocumentPDF(t *testing.T) {
 	if len(pages) != 2 || strings.Count(pages[0]+pages[1], "Long description") != 60 {
 		t.Fatalf("want all lines on two pages, got %q", pages)
 	}
-	wantTexts(t, pages[0], "Seller Lda", "PT123", "Acme|Zoé Roy|5 rue Neuve|69001 Lyon|France", "5 mars 2026", "Facture", "(brouillon)", "Montant|Иванов", "immatriculation CRC Lisboa 77|1 / 2")
+	wantTexts(t, pages[0], "Seller Lda", "PT123", "Acme|Zoé Roy|5 rue Neuve|69001 Lyon|France", "5 mars 2026",
+		"Facture", "(brouillon)", "Montant|Иванов", "immatriculation CRC Lisboa 77|1 / 2")
 	wantTexts(t, pages[1], "Quantité", "End", "|200,00 €", "|-20,00 €", "90,00 €|4,95 €", "95,00 €|19,00 €", "Total|208,95 €", "PT50 0002")
 
 	m.do(t, "system", "PATCH", "/api/v1/invoice/"+invoice, `{"tax_included":true,"status":"issued"}`, 200)
-	wantTexts(t, pdfPages(t, "included", []byte(m.do(t, letterWriter, "GET", path+"?language=en", "", 200)))[1], "Includes 20% tax on €79.17|€15.83", "Total|€185.00")
+	taxIncluded := pdfPages(t, "included", []byte(m.do(t, letterWriter, "GET", path+"?language=en", "", 200)))
+	wantTexts(t, taxIncluded[1], "Includes 20% tax on €79.17|€15.83", "Total|€185.00")
 
 	credit := m.create(t, "system", "credit_note", `{"invoice":%q,"credit_date":"2026-03-06"}`, invoice)
 	file := m.do(t, "system", "GET", "/api/v1/credit_note/"+credit+"/pdf?language=en", "", 200)
@@ -153,7 +157,8 @@ func TestMailMerge(t *testing.T) {
 	wantTexts(t, m.do(t, letterWriter, "GET", activity, "", 200), `"kind":"letter"`, `"subject":"Nouvelles"`, `"pages":2`, zoe, account, user)
 	var files api.Items[api.Attachment]
 	must(t, json.Unmarshal([]byte(m.do(t, letterWriter, "GET", activity+"/files", "", 200)), &files))
-	if got := pdfPages(t, "attached", []byte(m.do(t, letterWriter, "GET", "/api/v1/file/"+files.Items[0].ID+"/content", "", 200))); !slices.Equal(got, pages[1:]) {
+	attached := m.do(t, letterWriter, "GET", "/api/v1/file/"+files.Items[0].ID+"/content", "", 200)
+	if got := pdfPages(t, "attached", []byte(attached)); !slices.Equal(got, pages[1:]) {
 		t.Errorf("the attachment is not exactly the recipient's letter: %q", got)
 	}
 
@@ -181,7 +186,8 @@ func TestFax(t *testing.T) {
 	quote := m.create(t, letterWriter, "quote", `{"account":%q,"contact":%q,"quote_date":"2026-03-05"}`, account, contact)
 	var fax api.Fax
 	must(t, json.Unmarshal([]byte(m.do(t, letterWriter, "POST", "/api/v1/faxes", `{"entity":"quote","record":"`+quote+`"}`, 201)), &fax))
-	wantTexts(t, m.do(t, letterWriter, "GET", "/api/v1/activity/"+fax.Activity, "", 200), `"kind":"fax"`, `"delivery":"queued"`, `"number":"+33`, quote, contact)
+	activity := m.do(t, letterWriter, "GET", "/api/v1/activity/"+fax.Activity, "", 200)
+	wantTexts(t, activity, `"kind":"fax"`, `"delivery":"queued"`, `"number":"+33`, quote, contact)
 	wantTexts(t, m.do(t, letterWriter, "GET", "/api/v1/activity/"+fax.Activity+"/files", "", 200), `"name":"Devis.pdf`, "application/pdf")
 
 	letter := `{"entity":"lead","html":"Hi {{ last_name }}","record":"` + m.create(t, "system", "lead", `{"last_name":"Lee","territory":"lis"}`) + `"`

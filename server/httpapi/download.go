@@ -147,7 +147,8 @@ type profileInput struct {
 // captureProfile returns a pprof profile. It contains function names and counts, but no memory contents.
 func (s *Server) captureProfile(ctx context.Context, _ *app.Call, in profileInput) (app.File, error) {
 	if s.cfg.Hosted {
-		return app.File{}, &crm.Error{Code: crm.CodeForbidden, Item: "profile", Message: "a hosted organization cannot profile the process, because it is shared; contact your provider"}
+		const message = "a hosted organization cannot profile the process, because it is shared; contact your provider"
+		return app.File{}, &crm.Error{Code: crm.CodeForbidden, Item: "profile", Message: message}
 	}
 	var b bytes.Buffer
 	var err error
@@ -164,7 +165,8 @@ func profileCPU(ctx context.Context, w io.Writer, d time.Duration) error {
 		return app.Invalid("duration", "%q is not valid; use a duration such as 10s, up to %s", d, api.MaxProfileDuration)
 	}
 	if err := pprof.StartCPUProfile(w); err != nil {
-		return &crm.Error{Code: crm.CodeUnavailable, Op: "profile", Item: "cpu", Message: "another CPU profile is in progress; try again when it has finished", Err: err}
+		const message = "another CPU profile is in progress; try again when it has finished"
+		return &crm.Error{Code: crm.CodeUnavailable, Op: "profile", Item: "cpu", Message: message, Err: err}
 	}
 	defer pprof.StopCPUProfile()
 	select {

@@ -87,9 +87,14 @@ func TestDuplicates(t *testing.T) {
 		}
 		a, b = b, a
 	}
-	s.run(t, scenario{name: "dismiss a record against itself", method: "POST", path: "/api/v1/account/" + sameName.Item.ID + "/dismiss-duplicate", body: `{"from":"` + sameName.Item.ID + `"}`, status: 400, code: "invalid"})
-	s.run(t, scenario{name: "unsupported entity", method: "GET", path: "/api/v1/duplicates?entity=order", status: 400, code: "invalid", want: []string{"account, contact, lead"}})
-	s.run(t, scenario{name: "merge into an unknown record", method: "POST", path: "/api/v1/account/" + original.Item.ID + "/merge", body: `{"into":"` + missingID + `"}`, status: 404, code: "not_found"})
+	s.run(t, scenario{name: "dismiss a record against itself", method: "POST",
+		path: "/api/v1/account/" + sameName.Item.ID + "/dismiss-duplicate", body: `{"from":"` + sameName.Item.ID + `"}`,
+		status: 400, code: "invalid"})
+	s.run(t, scenario{name: "unsupported entity", method: "GET", path: "/api/v1/duplicates?entity=order",
+		status: 400, code: "invalid", want: []string{"account, contact, lead"}})
+	s.run(t, scenario{name: "merge into an unknown record", method: "POST",
+		path: "/api/v1/account/" + original.Item.ID + "/merge", body: `{"into":"` + missingID + `"}`,
+		status: 404, code: "not_found"})
 	s.run(t, scenario{name: "merge op", method: "POST", path: "/api/v1/mutations", status: 200, want: []string{`"records":[null]`},
 		body: `{"ops":[{"op":"merge","entity":"account","record":"` + duplicate.Item.ID + `","into":"` + original.Item.ID + `"}]}`})
 }

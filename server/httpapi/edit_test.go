@@ -22,16 +22,25 @@ func TestMutations(t *testing.T) {
 	post := func(name, body string, status int, code string, want ...string) {
 		s.run(t, scenario{name: name, method: "POST", path: "/api/v1/mutations", body: body, status: status, code: code, want: want})
 	}
-	post("order with a bad line", `{"intent":"order.create","ops":[`+order+`,{"op":"create","entity":"order_line","fields":{"order":"`+orderID+`"}}]}`, 422, "required")
+	badLine := `{"op":"create","entity":"order_line","fields":{"order":"` + orderID + `"}}`
+	post("order with a bad line", `{"intent":"order.create","ops":[`+order+`,`+badLine+`]}`, 422, "required")
 	s.run(t, scenario{name: "no partial order", method: "GET", path: "/api/v1/order/" + orderID, status: 404, code: "not_found"})
-	post("order with lines", `{"intent":"order.create","ops":[`+order+`,`+line+`,`+line+`]}`, 201, "", `"saved":"committed"`, `"records":[{"id":"`+orderID, `"unit_price":{"amount":"3.50","currency":"EUR"}`)
+	post("order with lines", `{"intent":"order.create","ops":[`+order+`,`+line+`,`+line+`]}`, 201, "",
+		`"saved":"committed"`, `"records":[{"id":"`+orderID, `"unit_price":{"amount":"3.50","currency":"EUR"}`)
 	post("every kind of op", `{"ops":[{"op":"patch","entity":"account","record":"`+acmeID+`","fields":{"rating":"hot"}},
 		{"op":"set-add","entity":"account","record":"`+acmeID+`","fields":{"tags":["blue"]}},
 		{"op":"set-remove","entity":"account","record":"`+acmeID+`","fields":{"tags":["red"]}},
-		{"op":"transition","entity":"order","record":"`+orderID+`","from":"draft","fields":{"status":"open"}}]}`, 200, "", `"rating":"hot"`, `"tags":["blue"]`, `"status":"open"`)
-	post("guard holds", `{"ops":[{"op":"patch","entity":"account","record":"`+acmeID+`","fields":{"rating":"cold"}}],"guards":[{"kind":"equals","entity":"account","record":"`+acmeID+`","field":"rating","value":"hot"}]}`, 200, "")
-	post("guard fails", `{"ops":[{"op":"patch","entity":"account","record":"`+acmeID+`","fields":{"rating":"warm"}}],"guards":[{"kind":"equals","entity":"account","record":"`+acmeID+`","field":"rating","value":"hot"}]}`, 409, "guard_failed")
-	post("exists guard", `{"ops":[{"op":"delete","entity":"order","record":"`+orderID+`"}],"guards":[{"kind":"exists","entity":"account","record":"`+acmeID+`"}]}`, 200, "", `"records":[null]`)
+		{"op":"transition","entity":"order","record":"`+orderID+`","from":"draft","fields":{"status":"open"}}]}`,
+		200, "", `"rating":"hot"`, `"tags":["blue"]`, `"status":"open"`)
+	rateIfHot := func(rating string) string {
+		return `{"ops":[{"op":"patch","entity":"account","record":"` + acmeID + `","fields":{"rating":"` + rating + `"}}],` +
+			`"guards":[{"kind":"equals","entity":"account","record":"` + acmeID + `","field":"rating","value":"hot"}]}`
+	}
+	post("guard holds", rateIfHot("cold"), 200, "")
+	post("guard fails", rateIfHot("warm"), 409, "guard_failed")
+	guardedDelete := `{"ops":[{"op":"delete","entity":"order","record":"` + orderID + `"}],` +
+		`"guards":[{"kind":"exists","entity":"account","record":"` + acmeID + `"}]}`
+	post("exists guard", guardedDelete, 200, "", `"records":[null]`)
 	post("no ops", `{"intent":"x","ops":[]}`, 400, "invalid")
 	post("unknown member", `{"intents":"x","ops":[]}`, 400, "unknown_field", `did you mean \"intent\"`)
 	post("ops not a list", `{"ops":{}}`, 400, "invalid", "must be a list")
@@ -43,7 +52,9 @@ func TestMutations(t *testing.T) {
 	post("bad version", `{"ops":[{"op":"patch","entity":"account","record":"`+acmeID+`","etag":"x","fields":{"rating":"hot"}}]}`, 400, "invalid")
 	post("absent record", `{"ops":[{"op":"patch","entity":"account","record":"`+missingID+`","fields":{"rating":"hot"}}]}`, 404, "not_found")
 	post("bad guard", `{"ops":[`+line+`],"guards":[{"kind":"never","entity":"account","record":"`+acmeID+`"}]}`, 400, "invalid", "guards[0] kind")
-	post("guard of unknown field", `{"ops":[`+line+`],"guards":[{"kind":"equals","entity":"account","record":"`+acmeID+`","field":"nam"}]}`, 400, "unknown_field")
+	post("guard of unknown field",
+		`{"ops":[`+line+`],"guards":[{"kind":"equals","entity":"account","record":"`+acmeID+`","field":"nam"}]}`,
+		400, "unknown_field")
 }
 
 // A preview computes an order's totals exactly as saving would, but saves nothing.
@@ -52,11 +63,13 @@ func TestMutations_Preview(t *testing.T) {
 	s.mustCreate(t, "account", api.Fields{"id": acmeID, "name": "Acme"})
 	ops := func(discount string) string {
 		return `{"ops":[{"op":"create","entity":"order","record":"` + orderID + `","fields":{"account":"` + acmeID + `","order_date":"2026-11-21"}},
-			{"op":"create","entity":"order_line","fields":{"order":"` + orderID + `","quantity":"3","unit_price":"0.35 EUR","tax_rate":"20","discount":"` + discount + `"}}]}`
+			{"op":"create","entity":"order_line","fields":{"order":"` + orderID + `",` +
+			`"quantity":"3","unit_price":"0.35 EUR","tax_rate":"20","discount":"` + discount + `"}}]}`
 	}
 	s.run(t, scenario{name: "order", method: "POST", path: "/api/v1/mutations/preview", body: ops("10"), status: 200,
 		want: []string{`"total":{"amount":"1.14","currency":"EUR"}`, `"tax_amount":{"amount":"0.19"`, `"amount":{"amount":"0.95"`}})
-	s.run(t, scenario{name: "refused", method: "POST", path: "/api/v1/mutations/preview", body: ops("101"), status: 400, code: "invalid", want: []string{"from 0 to 100"}})
+	s.run(t, scenario{name: "refused", method: "POST", path: "/api/v1/mutations/preview", body: ops("101"),
+		status: 400, code: "invalid", want: []string{"from 0 to 100"}})
 	s.run(t, scenario{name: "nothing was saved", method: "GET", path: "/api/v1/order/" + orderID, status: 404, code: "not_found"})
 }
 
@@ -85,7 +98,9 @@ func TestConcurrentEdits(t *testing.T) {
 		t.Fatalf("review queue: %+v", list.Items)
 	}
 	a := list.Items[0]
-	if string(a.Kept.Value) != `"hot"` || a.Kept.Actor != "ana" || string(a.Lost.Value) != `"warm"` || a.Lost.Actor != "far" || a.Title != "Acme" || a.Label != "Rating" {
+	keptHot := string(a.Kept.Value) == `"hot"` && a.Kept.Actor == "ana"
+	lostWarm := string(a.Lost.Value) == `"warm"` && a.Lost.Actor == "far"
+	if !keptHot || !lostWarm || a.Title != "Acme" || a.Label != "Rating" {
 		t.Errorf("unexpected conflict item: %+v", a)
 	}
 	if got := strings.Join(a.Actions, " "); got != "use_other keep_current dismiss" {
@@ -143,15 +158,18 @@ func TestReview_Apply(t *testing.T) {
 	}
 	item := "/api/v1/reviews/" + a.ID
 	for _, sc := range []scenario{
-		{name: "none open", method: "GET", path: "/api/v1/reviews", status: 200, want: []string{`{"items":[]}`}, wantHeader: map[string]string{api.HeaderSessionToken: ""}},
+		{name: "none open", method: "GET", path: "/api/v1/reviews",
+			status: 200, want: []string{`{"items":[]}`}, wantHeader: map[string]string{api.HeaderSessionToken: ""}},
 		{name: "all", method: "GET", path: "/api/v1/reviews?status=all&limit=1", status: 200, want: []string{a.ID}},
 		{name: "bad status", method: "GET", path: "/api/v1/reviews?status=shut", status: 400, code: "invalid", want: []string{"open, resolved, dismissed"}},
 		{name: "bad kind", method: "GET", path: "/api/v1/reviews?kind=odd", status: 400, code: "invalid"},
 		{name: "bad record", method: "GET", path: "/api/v1/reviews?record=odd", status: 400, code: "invalid"},
 		{name: "absent", method: "GET", path: "/api/v1/reviews/" + missingID, status: 404, code: "not_found"},
-		{name: "resolve absent", method: "POST", path: "/api/v1/reviews/" + missingID + "/resolve", body: `{"action":"keep_current"}`, status: 404, code: "not_found"},
+		{name: "resolve absent", method: "POST", path: "/api/v1/reviews/" + missingID + "/resolve",
+			body: `{"action":"keep_current"}`, status: 404, code: "not_found"},
 		{name: "resolve without body", method: "POST", path: item + "/resolve", status: 400, code: "invalid"},
-		{name: "resolve unknown member", method: "POST", path: item + "/resolve", body: `{"actoin":"keep_current"}`, status: 400, code: "unknown_field", want: []string{`did you mean \"action\"`}},
+		{name: "resolve unknown member", method: "POST", path: item + "/resolve", body: `{"actoin":"keep_current"}`,
+			status: 400, code: "unknown_field", want: []string{`did you mean \"action\"`}},
 	} {
 		s.run(t, sc)
 	}
@@ -166,7 +184,8 @@ func TestReview_Dismiss(t *testing.T) {
 	list, err := s.client.Reviews(t.Context(), client.ReviewQuery{})
 	must(t, err)
 	item := "/api/v1/reviews/" + list.Items[0].ID + "/resolve"
-	s.run(t, scenario{name: "unknown action", method: "POST", path: item, body: `{"action":"both"}`, status: 400, code: "invalid", want: []string{"apply, dismiss"}})
+	s.run(t, scenario{name: "unknown action", method: "POST", path: item, body: `{"action":"both"}`,
+		status: 400, code: "invalid", want: []string{"apply, dismiss"}})
 	s.run(t, scenario{name: "action does not apply", method: "POST", path: item, body: `{"action":"use_other"}`, status: 400, code: "invalid"})
 	s.run(t, scenario{name: "dismiss", method: "POST", path: item, body: `{"action":"dismiss"}`, status: 200, want: []string{`"status":"dismissed"`}})
 }
@@ -182,14 +201,17 @@ func TestSavedHere(t *testing.T) {
 	if out.Saved != "local" || out.Outcome != nil || out.Item.Text("rating") != "hot" || seqOf(t, out.Item.ETag) != out.Seq || out.SessionToken.Seq != out.Seq {
 		t.Fatalf("offline edit: got %+v %s with session token %+v, want it saved locally", out.WriteResult, out.Record, out.SessionToken)
 	}
-	record, f, err := s.client.Get(t.Context(), "account", created.Item.ID, client.ReadOptions{Consistency: crm.Consistency{Level: crm.Session, Session: out.SessionToken}})
+	inSession := client.ReadOptions{Consistency: crm.Consistency{Level: crm.Session, Session: out.SessionToken}}
+	record, f, err := s.client.Get(t.Context(), "account", created.Item.ID, inSession)
 	must(t, err)
 	if record.Text("rating") != "hot" || f.Pending != 1 || f.Connected {
 		t.Errorf("read after an offline edit: got %s, %+v, want hot with one pending edit", record.Fields["rating"], f)
 	}
-	s.run(t, scenario{name: "wait times out", method: "PATCH", path: "/api/v1/account/" + created.Item.ID + "?wait=committed&timeout=1ms", body: `{"rating":"cold"}`,
+	waitPath := "/api/v1/account/" + created.Item.ID + "?wait=committed&timeout=1ms"
+	s.run(t, scenario{name: "wait times out", method: "PATCH", path: waitPath, body: `{"rating":"cold"}`,
 		status: 202, want: []string{`"saved":"local"`, `"outcome":null`}, wantHeader: map[string]string{"Tradepost-Saved": "local"}})
-	s.run(t, scenario{name: "rejected locally", method: "POST", path: "/api/v1/account", body: `{}`, status: 422, code: "required", notWant: []string{"outcome"}})
+	s.run(t, scenario{name: "rejected locally", method: "POST", path: "/api/v1/account", body: `{}`,
+		status: 422, code: "required", notWant: []string{"outcome"}})
 	results := make(chan client.EditResult)
 	go func() {
 		defer close(results)
@@ -212,13 +234,18 @@ func TestSavedHere(t *testing.T) {
 }
 
 func TestItem_RoundTrip(t *testing.T) {
-	in := `{"_entity":"field","_etag":"10-3","entity":16,"id":"` + acmeID + `","name":"x","set":["a","b"],"sum":{"amount":"1.50","currency":"EUR"},"owner":{"id":"` + missingID + `","title":"Ana"},"place":{"city":"Köln","country":"DE"},"none":null}`
+	in := `{"_entity":"field","_etag":"10-3","entity":16,"id":"` + acmeID + `","name":"x","set":["a","b"],` +
+		`"sum":{"amount":"1.50","currency":"EUR"},"owner":{"id":"` + missingID + `","title":"Ana"},` +
+		`"place":{"city":"Köln","country":"DE"},"none":null}`
 	var record api.Record
 	must(t, json.Unmarshal([]byte(in), &record))
 	if record.Entity != "field" || record.ETag != "10-3" || record.ID != acmeID {
 		t.Errorf("wrong entity, ETag or ID in %+v", record)
 	}
-	for field, want := range map[string]string{"entity": "16", "name": "x", "set": "a;b", "sum": "1.50 EUR", "owner": "Ana", "place": "Köln, DE", "none": "", "absent": ""} {
+	for field, want := range map[string]string{
+		"entity": "16", "name": "x", "set": "a;b", "sum": "1.50 EUR",
+		"owner": "Ana", "place": "Köln, DE", "none": "", "absent": "",
+	} {
 		if got := record.Text(field); got != want {
 			t.Errorf("%s: %q, want %q", field, got, want)
 		}

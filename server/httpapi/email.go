@@ -13,21 +13,27 @@ import (
 func (s *Server) emailRoutes() []route {
 	composer := email.Composer{Files: records.Files{DetectType: http.DetectContentType}, PDF: s.cfg.Documents.PDF}
 	routes := []route{
-		newRoute("POST /api/v1/mailboxes", "add_mailbox", staff, app.AuditAction, handleCall(email.CreateMailbox), "Test a connection and add its mailbox", created, needsRecentLogin),
-		newRoute("PUT /api/v1/mailboxes/{address}", "change_mailbox", staff, app.AuditAction, handleCall(email.UpdateMailbox), "Replace the settings of a mailbox", needsRecentLogin),
-		newRoute("DELETE /api/v1/mailboxes/{address}", "remove_mailbox", staff, app.AuditAction, handleCall(email.RemoveMailbox), "Remove a mailbox and its credentials"),
-		newRoute("POST /api/v1/mailboxes/{address}/resync", "resync_mailbox", staff, app.AuditAction, handleCall(email.ResyncMailbox), "Read a mailbox again from its start"),
+		newRoute("POST /api/v1/mailboxes", "add_mailbox", staff, app.AuditAction,
+			handleCall(email.CreateMailbox), "Test a connection and add its mailbox", created, needsRecentLogin),
+		newRoute("PUT /api/v1/mailboxes/{address}", "change_mailbox", staff, app.AuditAction,
+			handleCall(email.UpdateMailbox), "Replace the settings of a mailbox", needsRecentLogin),
+		newRoute("DELETE /api/v1/mailboxes/{address}", "remove_mailbox", staff, app.AuditAction,
+			handleCall(email.RemoveMailbox), "Remove a mailbox and its credentials"),
+		newRoute("POST /api/v1/mailboxes/{address}/resync", "resync_mailbox", staff, app.AuditAction,
+			handleCall(email.ResyncMailbox), "Read a mailbox again from its start"),
 	}
 	for i := range routes {
 		routes[i].handler = routes[i].onlyIf(s.cfg.App.Env().Master, "manage mailboxes", "a master")
 	}
 	return withTag("email", append(routes,
-		newRoute("GET /api/v1/mailboxes", "list_mailboxes", staff, app.AuditDenials, handleCall(email.ListMailboxes), "List the mailboxes that the caller can send from or manage"),
+		newRoute("GET /api/v1/mailboxes", "list_mailboxes", staff, app.AuditDenials,
+			handleCall(email.ListMailboxes), "List the mailboxes that the caller can send from or manage"),
 		newRoute("GET /api/v1/emails/compose", "compose_email", staff, app.AuditRead, handleCall(email.Compose), "Propose an email about a record, or a reply"),
 		newRoute("POST /api/v1/emails", "add_email", staff, app.AuditEdit, handleCall(composer.Create), "Send an email or save a draft", created),
 		newRoute("GET /api/v1/emails/{id}", "show_email", staff, app.AuditRead, handleCall(email.Get), "Get an email or fax for display"),
 		newRoute("PUT /api/v1/emails/{id}", "change_email", staff, app.AuditEdit, handleCall(email.Correct), "Correct a draft or a failed email"),
-		newRoute("POST /api/v1/emails/{id}/send", "send_email", staff, app.AuditEdit, handleCall(email.Send), "Queue a draft, or a message that failed or whose outcome is unknown"),
+		newRoute("POST /api/v1/emails/{id}/send", "send_email", staff, app.AuditEdit,
+			handleCall(email.Send), "Queue a draft, or a message that failed or whose outcome is unknown"),
 		newRoute("POST /api/v1/emails/{id}/cancel", "cancel_email", staff, app.AuditEdit, handleCall(email.Cancel), "Make a queued message a draft again"),
 	)...)
 }

@@ -20,7 +20,8 @@ func TestFavorites_HiddenRecordIsLikeMissing(t *testing.T) {
 		"mutations": `{"ops":[{"op":"create","entity":"favorite","fields":{"entity":"account","record":%q,"user":"ana@example.com"}}]}`,
 	} {
 		for _, record := range []string{hidden, id("missing").String()} {
-			if status, got := m.request("ana@example.com", "POST", "/api/v1/"+path, fmt.Sprintf(body, record)); status != 404 || !strings.Contains(got, "no such account on this node") {
+			status, got := m.request("ana@example.com", "POST", "/api/v1/"+path, fmt.Sprintf(body, record))
+			if status != 404 || !strings.Contains(got, "no such account on this node") {
 				t.Errorf("%s, hidden %v: got %d %.200s, want 404", path, record == hidden, status, got)
 			}
 		}

@@ -53,7 +53,13 @@ func TestFiles(t *testing.T) {
 	resp, err := s.client.Stream(t.Context(), "/api/v1/file/"+completed.ID+"/content")
 	must(t, err)
 	defer resp.Body.Close()
-	for name, want := range map[string]string{"Content-Type": "application/octet-stream", "Content-Security-Policy": sandboxPolicy, "X-Content-Type-Options": "nosniff", "Content-Disposition": "attachment; filename*=utf-8''Gr%C3%B6%C3%9Fe%20%221%22.html"} {
+	wantHeaders := map[string]string{
+		"Content-Type":            "application/octet-stream",
+		"Content-Security-Policy": sandboxPolicy,
+		"X-Content-Type-Options":  "nosniff",
+		"Content-Disposition":     "attachment; filename*=utf-8''Gr%C3%B6%C3%9Fe%20%221%22.html",
+	}
+	for name, want := range wantHeaders {
 		if got := resp.Header.Get(name); got != want {
 			t.Errorf("%s: %q, want %q", name, got, want)
 		}
@@ -96,7 +102,9 @@ func TestFiles_ResumeOnlySameFile(t *testing.T) {
 // Read access to a record allows reading its files, and edit access allows attaching and deleting them.
 func TestFiles_InheritRecordPermissions(t *testing.T) {
 	m := newRBACServer(t)
-	m.do(t, "system", "POST", "/api/v1/permission", `{"role":"sole","entity":"*","read":"own","create":"own","edit":"own","delete":"own","export":"none","reveal":"none"}`, 201)
+	const ownRecordsOnly = `{"role":"sole","entity":"*","read":"own","create":"own","edit":"own","delete":"own",` +
+		`"export":"none","reveal":"none"}`
+	m.do(t, "system", "POST", "/api/v1/permission", ownRecordsOnly, 201)
 	for _, role := range []string{"sole", "auditor"} {
 		m.do(t, "system", "POST", "/api/v1/user", fmt.Sprintf(`{"name":%q,"email":%q,"roles":[%q],"site":"lisbon"}`, role, role+"@example.com", role), 201)
 	}

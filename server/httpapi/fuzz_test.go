@@ -25,7 +25,12 @@ const hostileInputs = "../../../shared/data/abuse"
 // parseObject rejects input that encoding/json would reject or alter, and returns all other input
 // unchanged.
 func FuzzParseObject(f *testing.F) {
-	for _, seed := range []string{`{}`, `{"a":1}`, ` { "a" : [ {"b":null} , "x\n" ] , "c" : -1.5e3 } `, `{"a":"\ud83d\ude00"}`, `{"a":"\ud83d"}`, `{"a":"\ude00"}`, `{"a":1,"A":2}`, `[]`, `{"":{}}`, `{"a":"\\u"}`} {
+	seeds := []string{
+		`{}`, `{"a":1}`, ` { "a" : [ {"b":null} , "x\n" ] , "c" : -1.5e3 } `,
+		`{"a":"\ud83d\ude00"}`, `{"a":"\ud83d"}`, `{"a":"\ude00"}`,
+		`{"a":1,"A":2}`, `[]`, `{"":{}}`, `{"a":"\\u"}`,
+	}
+	for _, seed := range seeds {
 		f.Add([]byte(seed))
 	}
 	f.Fuzz(func(t *testing.T, body []byte) {

@@ -37,7 +37,9 @@ func parseConsistency(h http.Header) (crm.Consistency, error) {
 		consistency.Level = crm.Level(name)
 	case crm.Session:
 		if session == "" {
-			return crm.Consistency{}, app.Invalid(api.HeaderSession, "a session read requires a session token; copy it from the %s header of an earlier response", api.HeaderSessionToken)
+			return crm.Consistency{}, app.Invalid(api.HeaderSession,
+				"a session read requires a session token; copy it from the %s header of an earlier response",
+				api.HeaderSessionToken)
 		}
 	case crm.Bounded:
 		return parseBounded(consistency, param)
@@ -51,7 +53,8 @@ func parseBounded(consistency crm.Consistency, param string) (crm.Consistency, e
 	text, ok := strings.CutPrefix(param, "max=")
 	age, err := time.ParseDuration(text)
 	if !ok || err != nil || age <= 0 || age > MaxStalenessBound {
-		return crm.Consistency{}, app.Invalid(api.HeaderConsistency, "a bounded read requires a maximum staleness, such as bounded;max=5s, up to %s", MaxStalenessBound)
+		return crm.Consistency{}, app.Invalid(api.HeaderConsistency,
+			"a bounded read requires a maximum staleness, such as bounded;max=5s, up to %s", MaxStalenessBound)
 	}
 	consistency.Level, consistency.MaxStale = crm.Bounded, age
 	return consistency, nil

@@ -18,15 +18,22 @@ func TestMutations_ErrorsDoNotRevealHiddenRecords(t *testing.T) {
 	}
 	m.do(t, "system", "POST", "/api/v1/territories", `{"code":"osl","name":"Oslo"}`, 201)
 	sales := create("user", `{"name":"sales","email":"sales@example.com","roles":["sales"],"site":"lisbon"}`)
-	hiddenAccount, visibleAccount := create("account", `{"name":"Far","territory":"osl","external_id":"F-1","rating":"hot"}`), create("account", fmt.Sprintf(`{"name":"Near","territory":"lis","owner":%q}`, sales))
+	hiddenAccount := create("account", `{"name":"Far","territory":"osl","external_id":"F-1","rating":"hot"}`)
+	visibleAccount := create("account", fmt.Sprintf(`{"name":"Near","territory":"lis","owner":%q}`, sales))
 	deal := create("opportunity", fmt.Sprintf(`{"name":"Secret","account":%q,"stage":"Qualification"}`, hiddenAccount))
 	op := func(text string) string { return `{"ops":[` + text + `]}` }
+	patchHidden := func(fields string) string {
+		return op(fmt.Sprintf(`{"op":"patch","entity":"account","record":%q,"fields":%s}`, hiddenAccount, fields))
+	}
+	merge := func(record, into string) string {
+		return op(fmt.Sprintf(`{"op":"merge","entity":"account","record":%q,"into":%q}`, record, into))
+	}
 	for name, guesses := range map[string][2]string{
 		"transition": {op(fmt.Sprintf(`{"op":"transition","entity":"opportunity","record":%q,"from":"Qualification","fields":{"stage":"Closed Won"}}`, deal)),
 			op(fmt.Sprintf(`{"op":"transition","entity":"opportunity","record":%q,"from":"Closed Won","fields":{"stage":"Prospecting"}}`, deal))},
-		"unique key": {op(fmt.Sprintf(`{"op":"patch","entity":"account","record":%q,"fields":{"external_id":"F-1"}}`, hiddenAccount)), op(fmt.Sprintf(`{"op":"patch","entity":"account","record":%q,"fields":{"external_id":"F-2"}}`, hiddenAccount))},
-		"value":      {op(fmt.Sprintf(`{"op":"patch","entity":"account","record":%q,"fields":{"rating":"hot"}}`, hiddenAccount)), op(fmt.Sprintf(`{"op":"patch","entity":"account","record":%q,"fields":{"name":""}}`, hiddenAccount))},
-		"merge":      {op(fmt.Sprintf(`{"op":"merge","entity":"account","record":%q,"into":%q}`, visibleAccount, hiddenAccount)), op(fmt.Sprintf(`{"op":"merge","entity":"account","record":%q,"into":%q}`, hiddenAccount, visibleAccount))},
+		"unique key": {patchHidden(`{"external_id":"F-1"}`), patchHidden(`{"external_id":"F-2"}`)},
+		"value":      {patchHidden(`{"rating":"hot"}`), patchHidden(`{"name":""}`)},
+		"merge":      {merge(visibleAccount, hiddenAccount), merge(hiddenAccount, visibleAccount)},
 		"guard": {fmt.Sprintf(`{"ops":[{"op":"patch","entity":"account","record":%q,"fields":{"rating":"hot"}}],"guards":[{"kind":"equals","entity":"account","record":%q,"field":"rating","value":"hot"}]}`, visibleAccount, hiddenAccount),
 			fmt.Sprintf(`{"ops":[{"op":"patch","entity":"account","record":%q,"fields":{"rating":"hot"}}],"guards":[{"kind":"equals","entity":"account","record":%q,"field":"rating","value":"cold"}]}`, visibleAccount, hiddenAccount)},
 	} {

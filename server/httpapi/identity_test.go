@@ -69,13 +69,19 @@ func TestReusedID_ReviewFilter(t *testing.T) {
 	m.createAs(t, "system", "contact", id("same"), `"last_name":"Reis"`)
 	for _, entity := range []string{"account", "contact"} {
 		for message, record := range map[string]string{"about " + entity: same, "related to " + entity: id("other").String()} {
-			cells := []crm.Input{{Field: crm.ReviewKind, Value: crm.ChoiceValue(crm.KindAlert)}, {Field: crm.ReviewStatus, Value: crm.ChoiceValue("open")},
-				{Field: crm.ReviewEntity, Value: crm.TextValue(entity)}, {Field: crm.ReviewRecord, Value: crm.TextValue(record)}, {Field: crm.ReviewMessage, Value: crm.TextValue(message)},
-				{Field: crm.ReviewNode, Value: crm.IntegerValue(int64(testNodeID))}}
+			cells := []crm.Input{
+				{Field: crm.ReviewKind, Value: crm.ChoiceValue(crm.KindAlert)},
+				{Field: crm.ReviewStatus, Value: crm.ChoiceValue("open")},
+				{Field: crm.ReviewEntity, Value: crm.TextValue(entity)},
+				{Field: crm.ReviewRecord, Value: crm.TextValue(record)},
+				{Field: crm.ReviewMessage, Value: crm.TextValue(message)},
+				{Field: crm.ReviewNode, Value: crm.IntegerValue(int64(testNodeID))},
+			}
 			if record != same {
 				cells = append(cells, crm.Input{Field: crm.ReviewRelated, Value: crm.ChoicesValue(entity + ":" + same)})
 			}
-			m.mustCommit(crm.Request{Actor: "cluster", Intent: "review.create", Ops: []crm.Op{{Kind: crm.OpCreate, Entity: crm.EntityReview, Record: id(message), Cells: cells}}})
+			op := crm.Op{Kind: crm.OpCreate, Entity: crm.EntityReview, Record: id(message), Cells: cells}
+			m.mustCommit(crm.Request{Actor: "cluster", Intent: "review.create", Ops: []crm.Op{op}})
 		}
 	}
 	for path, want := range map[string][2]int{ // the numbers of items for the account and for the contact

@@ -19,7 +19,8 @@ import (
 func newImportServer(t *testing.T, roles ...string) *permissionMatrix {
 	m := newRBACServer(t)
 	for _, role := range roles {
-		m.do(t, "system", "POST", "/api/v1/user", fmt.Sprintf(`{"name":%q,"email":"%[1]s@example.com","roles":[%[1]q],"team":"north","site":"lisbon"}`, role), 201)
+		user := fmt.Sprintf(`{"name":%q,"email":"%[1]s@example.com","roles":[%[1]q],"team":"north","site":"lisbon"}`, role)
+		m.do(t, "system", "POST", "/api/v1/user", user, 201)
 	}
 	j, err := jobs.Open(jobs.Config{Dir: t.TempDir(), App: m.server.cfg.App, Now: m.clock, Logger: slog.New(slog.DiscardHandler), MinFreeBytes: 1,
 		WriteFileAtomic: func(path string, b []byte) error { return os.WriteFile(path, b, 0o600) }})

@@ -14,10 +14,18 @@ import (
 	"github.com/tradepost-crm/tradepost/test/smtpsink"
 )
 
+// newSinkSender returns a sender that delivers to sink.
+func newSinkSender(sink *smtpsink.Sink) *mail.Sender {
+	return &mail.Sender{
+		Settings:        mail.Settings{Server: sink.Addr, From: "Acme <service@example.com>", Plain: true},
+		AllowedNetworks: []netip.Prefix{netip.MustParsePrefix("127.0.0.1/32")},
+	}
+}
+
 // enableMail configures the node to send email, and returns the sink that receives it.
 func (s *signInServer) enableMail(t *testing.T) *smtpsink.Sink {
 	sink := smtpsink.New(t, nil, false, nil)
-	sender := &mail.Sender{Settings: mail.Settings{Server: sink.Addr, From: "Acme <service@example.com>", Plain: true}, AllowedNetworks: []netip.Prefix{netip.MustParsePrefix("127.0.0.1/32")}}
+	sender := newSinkSender(sink)
 	s.restart(func(c *setup) {
 		c.Core.Mail = app.MailConfig{Provider: sender, WebAddress: "https://lisbon.example.com"}
 	})
@@ -40,7 +48,9 @@ func TestInvite_ByEmail(t *testing.T) {
 	var invitation api.Invitation
 	must(t, json.Unmarshal([]byte(invite(201)), &invitation))
 	email := sink.Next(t)
-	if invitation.Path != "" || invitation.SentTo != "ana@example.com" || email.To != "ana@example.com" || !strings.Contains(email.Subject, "Acme") || !strings.HasPrefix(email.Text, "Dobrý deň, ana") {
+	sentToAna := invitation.SentTo == "ana@example.com" && email.To == "ana@example.com"
+	inSlovak := strings.HasPrefix(email.Text, "Dobrý deň, ana")
+	if invitation.Path != "" || !sentToAna || !strings.Contains(email.Subject, "Acme") || !inSlovak {
 		t.Errorf("got response %+v and email %+v, want a Slovak email to ana and no link in the response", invitation, email)
 	}
 	secret := linkSecret.FindStringSubmatch(email.Text)

@@ -27,7 +27,12 @@ func (s *Server) mcpRoutes() []route {
 		}
 		x.r.Body = io.NopCloser(bytes.NewReader(body))
 		_, name, _ := strings.Cut(x.call.Actor, ":")
-		endpoint().Serve(uncachedWriter{x}, x.r, mcpapi.Request{ID: x.Header().Get(api.HeaderRequestID), Call: x.call, MayWrite: slices.Contains(s.cfg.MCPWriters, name), Limit: s.limitTool})
+		endpoint().Serve(uncachedWriter{x}, x.r, mcpapi.Request{
+			ID:       x.Header().Get(api.HeaderRequestID),
+			Call:     x.call,
+			MayWrite: slices.Contains(s.cfg.MCPWriters, name),
+			Limit:    s.limitTool,
+		})
 		return nil
 	}
 	return []route{newRoute("POST /mcp", "", serviceAccounts, app.AuditDenials, handleStream(serve), "")}

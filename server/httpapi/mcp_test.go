@@ -64,7 +64,8 @@ func (s *mcpServer) call(tool, arguments, want string) string {
 	}
 	text := response.Result.Content[0].(*mcp.TextContent).Text
 	wantError := strings.HasPrefix(want, `"code"`)
-	if !strings.Contains(text, want) || strings.Contains(text, "secret") || response.Result.IsError != wantError || strings.Contains(text, `"untrusted_data":`) == wantError {
+	hasSecret, hasData := strings.Contains(text, "secret"), strings.Contains(text, `"untrusted_data":`)
+	if !strings.Contains(text, want) || hasSecret || response.Result.IsError != wantError || hasData == wantError {
 		s.t.Errorf("%s %.200s: got %.900s, want %s", tool, arguments, text, want)
 	}
 	return text
@@ -74,7 +75,9 @@ func TestMCP_Permissions(t *testing.T) {
 	s := newMCPServer(t)
 	s.restart(func(c *setup) { c.MCPWriters = []string{"assistant"} })
 	s.do(t, "system", "PATCH", "/api/v1/account/"+s.visible, `{"description":"Anvils","website":"https://new.secret.example"}`, 200)
-	if text := s.call("list_entities", "", `"account"`) + s.call("describe_entity", `"entity":"account"`, `"description"`); strings.Contains(text, "invoice") || strings.Contains(text, "website") {
+	entityList := s.call("list_entities", "", `"account"`)
+	accountSchema := s.call("describe_entity", `"entity":"account"`, `"description"`)
+	if text := entityList + accountSchema; strings.Contains(text, "invoice") || strings.Contains(text, "website") {
 		t.Errorf("the schema has hidden parts: %s", text)
 	}
 	s.call("search", `"query":"acme"`, s.visible)
@@ -100,7 +103,8 @@ func TestMCP_WritesNeedTheSetting(t *testing.T) {
 		t.Helper()
 		server := httptest.NewServer(s.server.Server)
 		defer server.Close()
-		transport := &mcp.StreamableClientTransport{Endpoint: server.URL + "/mcp", HTTPClient: oauth2.NewClient(t.Context(), oauth2.StaticTokenSource(&oauth2.Token{AccessToken: s.key}))}
+		httpClient := oauth2.NewClient(t.Context(), oauth2.StaticTokenSource(&oauth2.Token{AccessToken: s.key}))
+		transport := &mcp.StreamableClientTransport{Endpoint: server.URL + "/mcp", HTTPClient: httpClient}
 		session, err := mcp.NewClient(&mcp.Implementation{Name: "test"}, nil).Connect(t.Context(), transport, nil)
 		must(t, err)
 		defer session.Close()

@@ -23,7 +23,10 @@ var (
 	consistencyLevels = []crm.Level{crm.Local, crm.Session, crm.Bounded, crm.Leader}
 	requestKinds      = []string{"read", "write", "other"}
 	codeClasses       = []string{"1xx", "2xx", "3xx", "4xx", "5xx"}
-	rejectionReasons  = []string{string(access.RefusalDisabled), string(access.RefusalExpired), string(access.RefusalIdle), string(access.RefusalWrongAddress), string(access.RefusalKeyRotated)}
+	rejectionReasons  = []string{
+		string(access.RefusalDisabled), string(access.RefusalExpired), string(access.RefusalIdle),
+		string(access.RefusalWrongAddress), string(access.RefusalKeyRotated),
+	}
 )
 
 type metrics struct {
@@ -51,16 +54,28 @@ func newMetrics(reg prometheus.Registerer) (*metrics, error) {
 	scanned := meter.Histograms("query_rows_scanned", "Records and index rows scanned per query.", "kind")
 	staleness := meter.Histograms("read_staleness_seconds", "Age of the data that a read returned.", "consistency")
 	reports := meter.Histogram("report_duration_seconds", "Report latency.")
+	requestDuration := meter.Histograms("http_request_duration_seconds",
+		"Request latency. A route appears after its first request.", "route", "method", "code_class", "role")
+	served := meter.Counters("http_requests_total",
+		"Requests served, by kind: read or write (from users and API clients), "+
+			"or other (probes, pages, administration, clients sent to another node).",
+		"kind", "code_class")
+	rejections := meter.Counters("service_account_rejections_total",
+		"Rejected requests of service accounts, by reason.", "reason")
+	denied := meter.Counters("authz_denied_total", "Requests denied with 401 or 403, by error code.", "rule")
 	m := &metrics{
-		requestDuration:          meter.Histograms("http_request_duration_seconds", "Request latency. A route appears after its first request.", "route", "method", "code_class", "role"),
-		served:                   meter.Counters("http_requests_total", "Requests served, by kind: read or write (from users and API clients), or other (probes, pages, administration, clients sent to another node).", "kind", "code_class"),
+		requestDuration:          requestDuration,
+		served:                   served,
 		inFlight:                 meter.Gauge("http_requests_in_flight", "Requests in progress, including streams."),
 		requestSize:              meter.Histogram("http_request_size_bytes", "Size of request bodies."),
 		boundedRejections:        meter.Counter("read_bounded_rejected_total", "Bounded-staleness reads rejected because this node was too far behind."),
-		serviceAccountRejections: meter.InitSeries(meter.Counters("service_account_rejections_total", "Rejected requests of service accounts, by reason.", "reason"), rejectionReasons...),
-		denied:                   meter.InitSeries(meter.Counters("authz_denied_total", "Requests denied with 401 or 403, by error code.", "rule"), string(crm.CodeUnauthorized), string(crm.CodeForbidden)),
+		serviceAccountRejections: meter.InitSeries(rejections, rejectionReasons...),
+		denied:                   meter.InitSeries(denied, string(crm.CodeUnauthorized), string(crm.CodeForbidden)),
 
-		reportDuration: reports, queryDuration: map[queryLabels]prometheus.Observer{}, rowsScanned: map[string]prometheus.Observer{}, staleness: map[crm.Level]prometheus.Observer{},
+		reportDuration: reports,
+		queryDuration:  map[queryLabels]prometheus.Observer{},
+		rowsScanned:    map[string]prometheus.Observer{},
+		staleness:      map[crm.Level]prometheus.Observer{},
 	}
 	for _, k := range queryKinds {
 		for i, source := range querySources {
@@ -76,7 +91,9 @@ func newMetrics(reg prometheus.Registerer) (*metrics, error) {
 	for _, l := range consistencyLevels {
 		m.staleness[l] = staleness.WithLabelValues(string(l))
 	}
-	return m, reg.Register(meter.NewScrape(m.requestDuration, m.served, m.inFlight, m.requestSize, queries, reports, scanned, staleness, m.boundedRejections, m.serviceAccountRejections, m.denied))
+	scrape := meter.NewScrape(m.requestDuration, m.served, m.inFlight, m.requestSize,
+		queries, reports, scanned, staleness, m.boundedRejections, m.serviceAccountRejections, m.denied)
+	return m, reg.Register(scrape)
 }
 
 // metricsHandler serves /metrics. It uses gzhttp because the standard library's gzip is slow: on a master,

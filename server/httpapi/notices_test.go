@@ -32,7 +32,8 @@ func TestVIP(t *testing.T) {
 		m.do(t, user+"@example.com", "GET", "/api/v1/account/"+ids["plain"], "", 200)
 	}
 	m.flushAlerts(t)
-	if got := m.do(t, "ana@example.com", "GET", "/api/v1/reviews?kind=notice", "", 200); strings.Count(got, `"message"`) != 1 || !strings.Contains(got, "rui@example.com opened Star") {
+	got := m.do(t, "ana@example.com", "GET", "/api/v1/reviews?kind=notice", "", 200)
+	if strings.Count(got, `"message"`) != 1 || !strings.Contains(got, "rui@example.com opened Star") {
 		t.Errorf("unexpected notices for the owner: %s", got)
 	}
 }

@@ -84,7 +84,8 @@ func TestNotifications_NeverRevealAHiddenRecord(t *testing.T) {
 func TestNotifications_ReminderIsDueUntilTheTaskIsDone(t *testing.T) {
 	m := newTeam(t)
 	now := m.now.UTC()
-	task := m.log(t, ana, "Send samples", fmt.Sprintf(`"kind":"task","remind_at":%q,"due_date":%q`, now.Add(time.Hour).Format(time.RFC3339), now.AddDate(0, 0, 3).Format(time.DateOnly)))
+	remindAt, dueDate := now.Add(time.Hour).Format(time.RFC3339), now.AddDate(0, 0, 3).Format(time.DateOnly)
+	task := m.log(t, ana, "Send samples", fmt.Sprintf(`"kind":"task","remind_at":%q,"due_date":%q`, remindAt, dueDate))
 	m.wantList(t, "notifications")
 	m.advance(time.Hour)
 	m.wantList(t, "notifications", "reminder Send samples (unread)")
@@ -106,7 +107,10 @@ func TestNotifications_FollowedRecord(t *testing.T) {
 	m.log(t, rui, "Visited", `"kind":"meeting"`)
 	m.log(t, rui, "Over to you", fmt.Sprintf(`"mentions":[%q]`, m.anaID))
 	m.log(t, ana, "Her own", `"kind":"note"`)
-	m.wantList(t, "notifications", "mention Over to you rui@example.com (unread)", "follow Visited rui@example.com (unread)", "follow Acme rui@example.com industry rating (unread)")
+	m.wantList(t, "notifications",
+		"mention Over to you rui@example.com (unread)",
+		"follow Visited rui@example.com (unread)",
+		"follow Acme rui@example.com industry rating (unread)")
 	m.wantList(t, "updates", "Over to you rui@example.com", "Visited rui@example.com", "Acme rui@example.com industry rating", "Before rui@example.com")
 
 	m.do(t, ana, "DELETE", "/api/v1/follows/account/"+m.account, "", 200)

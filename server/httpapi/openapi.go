@@ -68,6 +68,10 @@ func (s *Server) openAPI(schema *crm.Schema) any {
 	if schema.Version > 0 { // custom entities and fields change the document
 		version += "+schema." + strconv.FormatUint(uint64(schema.Version), 10)
 	}
+	problem := &huma.Response{
+		Description: "An error (RFC 9457)",
+		Content:     content("application/problem+json", ref("Problem")),
+	}
 	return &huma.OpenAPI{
 		OpenAPI: "3.1.0",
 		Info: &huma.Info{Title: "Tradepost", Version: version,
@@ -77,7 +81,7 @@ func (s *Server) openAPI(schema *crm.Schema) any {
 		Tags:     tags,
 		Paths:    d.paths,
 		Components: &huma.Components{Schemas: d.types, Parameters: sharedParams, Headers: freshnessHeaders,
-			Responses:       map[string]*huma.Response{"Problem": {Description: "An error (RFC 9457)", Content: content("application/problem+json", ref("Problem"))}},
+			Responses:       map[string]*huma.Response{"Problem": problem},
 			SecuritySchemes: map[string]*huma.SecurityScheme{"bearer": {Type: "http", Scheme: "bearer"}}},
 	}
 }
@@ -203,12 +207,21 @@ func content(media string, schema *huma.Schema) map[string]*huma.MediaType {
 }
 
 var sharedParams = map[string]*huma.Param{
-	"Wait":           {In: "query", Name: "wait", Description: "committed: respond when the masters have accepted or rejected the edit", Schema: &huma.Schema{Type: "string", Enum: []any{"committed"}}},
-	"Timeout":        {In: "query", Name: "timeout", Description: "How long to wait; 5s by default, at most 30s", Schema: text},
-	"Consistency":    {In: "header", Name: api.HeaderConsistency, Description: "local, session, bounded;max=5s or leader", Schema: text},
-	"IdempotencyKey": {In: "header", Name: api.HeaderIdempotencyKey, Description: "A random string of up to 255 characters. For 24 hours, a retry with the same key returns the first outcome and changes nothing", Schema: text},
-	"Session":        {In: "header", Name: api.HeaderSession, Description: "A session token; the data read is at least as recent as the token", Schema: text},
-	"TimeZone":       {In: "header", Name: api.HeaderTimeZone, Description: "IANA name of the time zone for dates; by default the user's, else the site's, else UTC", Schema: text},
+	"Wait": {In: "query", Name: "wait",
+		Description: "committed: respond when the masters have accepted or rejected the edit",
+		Schema:      &huma.Schema{Type: "string", Enum: []any{"committed"}}},
+	"Timeout": {In: "query", Name: "timeout",
+		Description: "How long to wait; 5s by default, at most 30s", Schema: text},
+	"Consistency": {In: "header", Name: api.HeaderConsistency,
+		Description: "local, session, bounded;max=5s or leader", Schema: text},
+	"IdempotencyKey": {In: "header", Name: api.HeaderIdempotencyKey,
+		Description: "A random string of up to 255 characters. " +
+			"For 24 hours, a retry with the same key returns the first outcome and changes nothing",
+		Schema: text},
+	"Session": {In: "header", Name: api.HeaderSession,
+		Description: "A session token; the data read is at least as recent as the token", Schema: text},
+	"TimeZone": {In: "header", Name: api.HeaderTimeZone,
+		Description: "IANA name of the time zone for dates; by default the user's, else the site's, else UTC", Schema: text},
 }
 
 var freshnessHeaders = map[string]*huma.Header{

@@ -29,7 +29,8 @@ func TestOpenAPI(t *testing.T) {
 	if hasJSONPath(before, "paths", "/api/v1/boat") || !hasJSONPath(doc, "paths", "/api/v1/boat", "post") {
 		t.Error("the new entity is not described")
 	}
-	if got := jsonAt(doc, "components", "schemas", "boat", "properties", "sails", "anyOf").([]any)[0]; !slices.Equal(toStrings(jsonAt(got, "enum")), []string{"one", "two"}) {
+	sailsTypes := jsonAt(doc, "components", "schemas", "boat", "properties", "sails", "anyOf").([]any)
+	if got := sailsTypes[0]; !slices.Equal(toStrings(jsonAt(got, "enum")), []string{"one", "two"}) {
 		t.Errorf("got options %v, want one and two", got)
 	}
 	if got := jsonAt(doc, "components", "schemas", "boat.create", "required"); !slices.Equal(toStrings(got), []string{"name"}) {
@@ -60,7 +61,8 @@ func TestOpenAPI(t *testing.T) {
 	if out.Item.Text("trips") != "7" {
 		t.Errorf("after adding to a counter: got %s, want 7 trips", out.Record)
 	}
-	s.run(t, scenario{name: "remove from a counter", method: "PATCH", path: "/api/v1/boat/" + created.Item.ID, body: `{"trips":{"remove":1}}`, status: 400, code: "unknown_field"})
+	s.run(t, scenario{name: "remove from a counter", method: "PATCH", path: "/api/v1/boat/" + created.Item.ID,
+		body: `{"trips":{"remove":1}}`, status: 400, code: "unknown_field"})
 }
 
 func schemaOf(t *testing.T, s *testServer) *crm.Schema {
@@ -170,8 +172,10 @@ func TestSchema(t *testing.T) {
 		}
 	}
 	resp, _ := s.send(t, scenario{method: "GET", path: "/api/v1/schema"})
-	s.run(t, scenario{name: "unchanged", method: "GET", path: "/api/v1/schema", header: map[string]string{"If-None-Match": resp.Header.Get("ETag")}, status: 304})
-	invalidSchema := api.Schema{Entities: []api.EntitySchema{{ID: 300, Name: "x", Fields: []api.FieldSchema{{ID: 16, Name: "f", Field: crm.Field{KindName: "smell"}}}}}}
+	ifNoneMatch := map[string]string{"If-None-Match": resp.Header.Get("ETag")}
+	s.run(t, scenario{name: "unchanged", method: "GET", path: "/api/v1/schema", header: ifNoneMatch, status: 304})
+	invalidFields := []api.FieldSchema{{ID: 16, Name: "f", Field: crm.Field{KindName: "smell"}}}
+	invalidSchema := api.Schema{Entities: []api.EntitySchema{{ID: 300, Name: "x", Fields: invalidFields}}}
 	if _, err := invalidSchema.Schema(); crm.CodeOf(err) != crm.CodeFormat {
 		t.Errorf("unknown field kind: %v", err)
 	}

@@ -123,7 +123,8 @@ func (d openAPIBuilder) finishTypes() {
 	register(api.ChangeEvent{})
 	register(api.StreamEnd{})
 	plan, schemas := register(planfile.Plan{}), d.types.Map()
-	value := anyOf(text, &huma.Schema{Type: "number"}, &huma.Schema{Type: "boolean"}, listOf(text), register(api.Money{}), register(crm.PostalAddress{}), register(api.RecordRef{}), ref("Encrypted"), null)
+	value := anyOf(text, &huma.Schema{Type: "number"}, &huma.Schema{Type: "boolean"}, listOf(text),
+		register(api.Money{}), register(crm.PostalAddress{}), register(api.RecordRef{}), ref("Encrypted"), null)
 	for name, schema := range schemas {
 		adjustForJSONEncoding(d.types.TypeFromRef(schemaPrefix+name), schema)
 	}
@@ -131,8 +132,18 @@ func (d openAPIBuilder) finishTypes() {
 	schemas["Value"] = value
 	schemas["Encrypted"] = object(map[string]*huma.Schema{"encrypted": {Type: "boolean", Enum: []any{true}}}, "encrypted")
 	schemas["Fields"] = &huma.Schema{Type: "object", Description: "Values by field name; null clears a field", AdditionalProperties: ref("Value")}
-	schemas["Record"] = &huma.Schema{Type: "object", Description: "A record of any entity. If a field is named entity or etag, the record's own is under _entity or _etag.", AdditionalProperties: ref("Value"),
-		Properties: map[string]*huma.Schema{"id": stringSchema("uuid"), "entity": anyOf(text, &huma.Schema{Type: "integer"}), "etag": text}, Required: []string{"id"}}
+	schemas["Record"] = &huma.Schema{
+		Type: "object",
+		Description: "A record of any entity. " +
+			"If a field is named entity or etag, the record's own is under _entity or _etag.",
+		AdditionalProperties: ref("Value"),
+		Properties: map[string]*huma.Schema{
+			"id":     stringSchema("uuid"),
+			"entity": anyOf(text, &huma.Schema{Type: "integer"}),
+			"etag":   text,
+		},
+		Required: []string{"id"},
+	}
 	item := anyOf(ref("Record"), null)
 	schemas["WriteResult"].Properties["record"], schemas["WriteResult"].Properties["records"] = item, listOf(item)
 	schemas["MutationPreview"].Properties["records"] = listOf(ref("Record"))

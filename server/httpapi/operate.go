@@ -28,36 +28,72 @@ func (s *Server) nodeRoutes() []route {
 		return h.onlyIf(c.Peering != nil, "operate the cluster", "a node of a cluster")
 	}
 	recoveryOnly := func(h handler) handler { return h.onlyIf(c.Recovery != nil, "recover lost data", "a master") }
+	gossip := func(context.Context) (api.GossipStatus, error) { return c.Peering.Gossip(), nil }
+	certificates := func(context.Context) ([]api.Certificate, error) { return c.Peering.Certificates() }
+	rotateCertificate := func(x *exchange, _ app.None) error { return c.Peering.RotateCertificate(x.ctx()) }
+	outbox := handleCall(s.outbox).onlyIf(c.Outbox != nil, "outbox", "a replica (masters commit edits immediately)")
+	checkStore := handleList(c.CheckIntegrity).
+		onlyIf(c.CheckIntegrity != nil, "check", "`tradepost node check --dir` on its data directory")
 	return withTag("nodes",
 		newRoute("GET /livez", "live", anyone, app.AuditDenials, handleNoInput(live), "Check that the process is running"),
 		newRoute("GET /readyz", "ready", anyone, app.AuditDenials, handleNoInput(s.ready), "Check that the node can serve"),
 		newRoute("GET /metrics", "metrics", metricsPermission, app.AuditDenials, metrics, "Get metrics for Prometheus", whileLocked),
 		newRoute("GET /api/v1/status", "get_status", staff, app.AuditDenials, handleNoInput(c.Status), "Get the status of this node", whileLocked),
-		newRoute("POST /api/v1/status/lease/extend", "extend_lease", staff, app.AuditAction, handleCall(c.Fleet.ExtendLease), "Extend this replica's offline lease with a code from head office", whileLocked),
-		newRoute("GET /api/v1/status/profile", "get_profile", admins, app.AuditRead, handleCall(s.captureProfile).withMediaTypes(mediaBytes), "Get a profile of the process, for go tool pprof", noDeadline),
-		newRoute("GET /api/v1/status/gossip", "get_gossip", admins, app.AuditRead, clusterOnly(handleNoInput(func(context.Context) (api.GossipStatus, error) { return c.Peering.Gossip(), nil })), "List the gossip members and keys"),
-		newRoute("GET /api/v1/status/certificates", "list_certificates", admins, app.AuditRead, clusterOnly(handleList(func(context.Context) ([]api.Certificate, error) { return c.Peering.Certificates() })), "List the certificates of this node and of the cluster's CA"),
-		newRoute("POST /api/v1/status/certificates/rotate", "rotate_certificate", admins, app.AuditAction, clusterOnly(handleNoResult(func(x *exchange, _ app.None) error { return c.Peering.RotateCertificate(x.ctx()) })), "Renew this node's certificate", operatesMasters),
-		newRoute("GET /api/v1/outbox", "list_outbox", staff, app.AuditRead, handleCall(s.outbox).onlyIf(c.Outbox != nil, "outbox", "a replica (masters commit edits immediately)"), "List the edits that the masters have not committed yet", whileDrained),
-		newRoute("GET /api/v1/check", "check_store", admins, app.AuditRead, handleList(c.CheckIntegrity).onlyIf(c.CheckIntegrity != nil, "check", "`tradepost node check --dir` on its data directory"), "Check the stored files", whileLocked, noDeadline),
-		newRoute("GET /api/v1/nodes", "list_nodes", staff, app.AuditRead, handleCall(c.Fleet.Nodes).withQueryMetrics("list"), "List the nodes of the cluster", whileLocked),
-		newRoute("GET /api/v1/discovery", "discover", staff, app.AuditDenials, handle(s.discover), "List the nodes that serve a site, nearest healthy node first", whileLocked),
-		newRoute("POST /api/v1/nodes/{node}/serve", "configure_node", admins, app.AuditAction, handleCall(fleet.SetServices), "Set a node's client address and roles", idempotent),
-		newRoute("POST /api/v1/nodes/{node}/drain", "drain_node", admins, app.AuditAction, handleCall(fleet.Drain), "Drain a node: send its clients to other nodes", idempotent),
-		newRoute("POST /api/v1/nodes/{node}/resume", "resume_node", admins, app.AuditAction, handleCall(fleet.Resume), "End a drain and cancel a pending restart", idempotent),
-		newRoute("POST /api/v1/nodes/{node}/restart", "restart_node", admins, app.AuditAction, handleCall(fleet.Restart), "Restart a node with the binary on its disk", idempotent),
-		newRoute("GET /api/v1/nodes/{node}/holdings", "get_node_holdings", admins, app.AuditRead, handleRead("list", fleet.Holdings), "Count the records on the disk of a replica"),
-		newRoute("POST /api/v1/nodes/{node}/thaw", "thaw_node", admins, app.AuditAction, nodeCommand(c.Thaw).onlyIf(c.Thaw != nil, "thaw node", "the leader"), "Accept the next disk of a frozen node"),
-		newRoute("POST /api/v1/node/{id}/recovery", "create_recovery_key", admins, app.AuditAction, handleCall(fleet.RecoveryKey), "Get the key that unlocks an offline branch; requires the Tradepost-Reason header", needsRecentLogin),
-		newRoute("POST /api/v1/nodes/{node}/extension-code", "create_extension_code", admins, app.AuditAction, handleCall(c.Fleet.ExtensionCode), "Get a code that extends the lease of an offline replica, at a master; requires the Tradepost-Reason header", needsRecentLogin),
-		newRoute("POST /api/v1/tokens", "create_join_token", admins, app.AuditAction, handleCall(s.createJoinToken), "Create a join token for one new node", created, needsRecentLogin),
-		newRoute("GET /api/v1/tokens", "list_join_tokens", admins, app.AuditRead, handleCall(fleet.JoinTokens), "List the join tokens without their secrets, at a master"),
-		newRoute("DELETE /api/v1/tokens/{id}", "revoke_join_token", admins, app.AuditAction, handleCall(fleet.RevokeJoinToken), "Revoke a join token, at a master"),
-		newRoute("GET /api/v1/recovery", "list_recovery", admins, app.AuditRead, recoveryOnly(handleRead("list", c.Recovery.List)), "List the data that a restore lost and that branches offer, at a master"),
-		newRoute("POST /api/v1/recovery/confirm", "confirm_recovery", admins, app.AuditAction, recoveryOnly(handleCall(c.Recovery.Confirm)), "Recover listed data from the branches, at a master", noDeadline, editsCustomerData),
+		newRoute("POST /api/v1/status/lease/extend", "extend_lease", staff, app.AuditAction,
+			handleCall(c.Fleet.ExtendLease), "Extend this replica's offline lease with a code from head office", whileLocked),
+		newRoute("GET /api/v1/status/profile", "get_profile", admins, app.AuditRead,
+			handleCall(s.captureProfile).withMediaTypes(mediaBytes),
+			"Get a profile of the process, for go tool pprof", noDeadline),
+		newRoute("GET /api/v1/status/gossip", "get_gossip", admins, app.AuditRead,
+			clusterOnly(handleNoInput(gossip)), "List the gossip members and keys"),
+		newRoute("GET /api/v1/status/certificates", "list_certificates", admins, app.AuditRead,
+			clusterOnly(handleList(certificates)), "List the certificates of this node and of the cluster's CA"),
+		newRoute("POST /api/v1/status/certificates/rotate", "rotate_certificate", admins, app.AuditAction,
+			clusterOnly(handleNoResult(rotateCertificate)), "Renew this node's certificate", operatesMasters),
+		newRoute("GET /api/v1/outbox", "list_outbox", staff, app.AuditRead,
+			outbox, "List the edits that the masters have not committed yet", whileDrained),
+		newRoute("GET /api/v1/check", "check_store", admins, app.AuditRead,
+			checkStore, "Check the stored files", whileLocked, noDeadline),
+		newRoute("GET /api/v1/nodes", "list_nodes", staff, app.AuditRead,
+			handleCall(c.Fleet.Nodes).withQueryMetrics("list"), "List the nodes of the cluster", whileLocked),
+		newRoute("GET /api/v1/discovery", "discover", staff, app.AuditDenials,
+			handle(s.discover), "List the nodes that serve a site, nearest healthy node first", whileLocked),
+		newRoute("POST /api/v1/nodes/{node}/serve", "configure_node", admins, app.AuditAction,
+			handleCall(fleet.SetServices), "Set a node's client address and roles", idempotent),
+		newRoute("POST /api/v1/nodes/{node}/drain", "drain_node", admins, app.AuditAction,
+			handleCall(fleet.Drain), "Drain a node: send its clients to other nodes", idempotent),
+		newRoute("POST /api/v1/nodes/{node}/resume", "resume_node", admins, app.AuditAction,
+			handleCall(fleet.Resume), "End a drain and cancel a pending restart", idempotent),
+		newRoute("POST /api/v1/nodes/{node}/restart", "restart_node", admins, app.AuditAction,
+			handleCall(fleet.Restart), "Restart a node with the binary on its disk", idempotent),
+		newRoute("GET /api/v1/nodes/{node}/holdings", "get_node_holdings", admins, app.AuditRead,
+			handleRead("list", fleet.Holdings), "Count the records on the disk of a replica"),
+		newRoute("POST /api/v1/nodes/{node}/thaw", "thaw_node", admins, app.AuditAction,
+			nodeCommand(c.Thaw).onlyIf(c.Thaw != nil, "thaw node", "the leader"), "Accept the next disk of a frozen node"),
+		newRoute("POST /api/v1/node/{id}/recovery", "create_recovery_key", admins, app.AuditAction,
+			handleCall(fleet.RecoveryKey),
+			"Get the key that unlocks an offline branch; requires the Tradepost-Reason header", needsRecentLogin),
+		newRoute("POST /api/v1/nodes/{node}/extension-code", "create_extension_code", admins, app.AuditAction,
+			handleCall(c.Fleet.ExtensionCode),
+			"Get a code that extends the lease of an offline replica, at a master; requires the Tradepost-Reason header",
+			needsRecentLogin),
+		newRoute("POST /api/v1/tokens", "create_join_token", admins, app.AuditAction,
+			handleCall(s.createJoinToken), "Create a join token for one new node", created, needsRecentLogin),
+		newRoute("GET /api/v1/tokens", "list_join_tokens", admins, app.AuditRead,
+			handleCall(fleet.JoinTokens), "List the join tokens without their secrets, at a master"),
+		newRoute("DELETE /api/v1/tokens/{id}", "revoke_join_token", admins, app.AuditAction,
+			handleCall(fleet.RevokeJoinToken), "Revoke a join token, at a master"),
+		newRoute("GET /api/v1/recovery", "list_recovery", admins, app.AuditRead,
+			recoveryOnly(handleRead("list", c.Recovery.List)),
+			"List the data that a restore lost and that branches offer, at a master"),
+		newRoute("POST /api/v1/recovery/confirm", "confirm_recovery", admins, app.AuditAction,
+			recoveryOnly(handleCall(c.Recovery.Confirm)), "Recover listed data from the branches, at a master",
+			noDeadline, editsCustomerData),
 		newRoute("GET /api/v1/keys", "list_keys", admins, app.AuditRead, handleCall(fleet.Keys), "List this node's keys for encrypted fields"),
-		newRoute("POST /api/v1/keys", "rotate_keys", admins, app.AuditAction, handleCall(fleet.RotateKeys), "Rotate the keys for encrypted fields, at a master"),
-		newRoute("POST /api/v1/keys/export", "export_keys", admins, app.AuditAction, handleCall(fleet.ExportKeys), "Export all keys, encrypted for an age recipient", needsRecentLogin),
+		newRoute("POST /api/v1/keys", "rotate_keys", admins, app.AuditAction,
+			handleCall(fleet.RotateKeys), "Rotate the keys for encrypted fields, at a master"),
+		newRoute("POST /api/v1/keys/export", "export_keys", admins, app.AuditAction,
+			handleCall(fleet.ExportKeys), "Export all keys, encrypted for an age recipient", needsRecentLogin),
 	)
 }
 
@@ -129,24 +165,54 @@ func (s *Server) masterRoutes() []route {
 	command := func(fn func(context.Context) error) handler {
 		return masterOnly(handleNoResult(func(x *exchange, _ app.None) error { return fn(x.ctx()) }))
 	}
+	removePeer := func(x *exchange, in peerInput) error { return p.Remove(x.ctx(), in.ID) }
+	transfer := func(x *exchange, in api.TransferLeaderRequest) error { return p.TransferLeadership(x.ctx(), in.To) }
+	promote := func(ctx context.Context, actor string, n crm.NodeID) error { return m.Promote(ctx, actor, n) }
+	demote := func(ctx context.Context, actor string, n crm.NodeID) error { return m.Demote(ctx, actor, n) }
+	health := func(ctx context.Context) (api.AutopilotState, error) { return m.Health(ctx) }
+	policy := func(context.Context) (api.AutopilotPolicy, error) { return m.Policy() }
+	upgradeStatus := func(ctx context.Context) (upgrade.Status, error) { return m.UpgradeStatus(ctx) }
+	holdUpgrade := func(context.Context) error { return m.Hold(true) }
+	releaseUpgrade := func(context.Context) error { return m.Hold(false) }
+	finalizeUpgrade := func(ctx context.Context) error { return m.Finalize(ctx) }
+	rotateGossipKey := func(context.Context) error { return m.RotateGossipKey() }
+	announceBackup := func(x *exchange, in api.BackupInfo) error { return b.Announce(x.ctx(), in) }
+	backupSchedule := withScheduler(b, (*backup.Scheduler).Schedule)
+	runBackup := withScheduler(b, (*backup.Scheduler).Backup)
 	return withTag("masters",
 		newRoute("GET /api/v1/raft/peers", "list_peers", admins, app.AuditRead, raftOnly(handleList(p.List)), "List the Raft servers", whileLocked),
-		newRoute("DELETE /api/v1/raft/peers/{id}", "remove_peer", admins, app.AuditAction, raftOnly(handleNoResult(func(x *exchange, in peerInput) error { return p.Remove(x.ctx(), in.ID) })), "Remove a Raft server", operatesMasters),
-		newRoute("POST /api/v1/raft/peers/transfer", "transfer_leadership", admins, app.AuditAction, raftOnly(handleNoResult(func(x *exchange, in api.TransferLeaderRequest) error { return p.TransferLeadership(x.ctx(), in.To) })), "Transfer leadership", operatesMasters),
-		newRoute("POST /api/v1/nodes/{node}/promote", "promote_node", admins, app.AuditAction, masterOnly(nodeCommand(func(ctx context.Context, actor string, n crm.NodeID) error { return m.Promote(ctx, actor, n) })), "Make a master a voter", operatesMasters),
-		newRoute("POST /api/v1/nodes/{node}/demote", "demote_node", admins, app.AuditAction, masterOnly(nodeCommand(func(ctx context.Context, actor string, n crm.NodeID) error { return m.Demote(ctx, actor, n) })), "Make a master a non-voter, if a healthy majority remains", operatesMasters),
-		newRoute("GET /api/v1/raft/autopilot/state", "get_autopilot_state", admins, app.AuditRead, masterOnly(handleNoInput(func(ctx context.Context) (api.AutopilotState, error) { return m.Health(ctx) })), "Get the health and the failure tolerance of the masters"),
-		newRoute("GET /api/v1/raft/autopilot", "get_autopilot_policy", admins, app.AuditRead, masterOnly(handleNoInput(func(context.Context) (api.AutopilotPolicy, error) { return m.Policy() })), "Get the autopilot policy"),
-		newRoute("PATCH /api/v1/raft/autopilot", "update_autopilot_policy", admins, app.AuditAction, masterOnly(handleCall(s.updateAutopilotPolicy)), "Change the autopilot policy of all masters", operatesMasters),
-		newRoute("GET /api/v1/raft/upgrade", "get_upgrade_status", admins, app.AuditRead, masterOnly(handleNoInput(func(ctx context.Context) (upgrade.Status, error) { return m.UpgradeStatus(ctx) })), "Get the cluster version and the versions that the nodes support"),
-		newRoute("POST /api/v1/raft/upgrade/hold", "hold_upgrade", admins, app.AuditAction, command(func(context.Context) error { return m.Hold(true) }), "Require upgrades to be finalized manually", operatesMasters),
-		newRoute("DELETE /api/v1/raft/upgrade/hold", "release_upgrade", admins, app.AuditAction, command(func(context.Context) error { return m.Hold(false) }), "Release this master's upgrade hold", operatesMasters),
-		newRoute("POST /api/v1/raft/upgrade/finalize", "finalize_upgrade", admins, app.AuditAction, command(func(ctx context.Context) error { return m.Finalize(ctx) }), "Activate the version that all masters support", operatesMasters),
-		newRoute("POST /api/v1/status/gossip/rotate", "rotate_gossip_key", admins, app.AuditAction, command(func(context.Context) error { return m.RotateGossipKey() }), "Rotate the gossip key"),
-		newRoute("GET /api/v1/backup", "download_backup", admins, app.AuditExport, backupOnly(handleStream(b.download, mediaBytes)), "Download a snapshot of the masters' data", whileLocked),
-		newRoute("POST /api/v1/backup", "announce_backup", admins, app.AuditAction, backupOnly(handleNoResult(func(x *exchange, in api.BackupInfo) error { return b.Announce(x.ctx(), in) })), "Notify the cluster that a backup is stored safely", whileLocked),
-		newRoute("GET /api/v1/backup/schedule", "get_backup_schedule", admins, app.AuditRead, backupOnly(handleNoInput(withScheduler(b, (*backup.Scheduler).Schedule))), "Get this master's backup schedule and its results"),
-		newRoute("POST /api/v1/backup/run", "run_backup", admins, app.AuditAction, backupOnly(handleNoInput(withScheduler(b, (*backup.Scheduler).Backup))), "Back up to the configured target now", created, noDeadline),
+		newRoute("DELETE /api/v1/raft/peers/{id}", "remove_peer", admins, app.AuditAction,
+			raftOnly(handleNoResult(removePeer)), "Remove a Raft server", operatesMasters),
+		newRoute("POST /api/v1/raft/peers/transfer", "transfer_leadership", admins, app.AuditAction,
+			raftOnly(handleNoResult(transfer)), "Transfer leadership", operatesMasters),
+		newRoute("POST /api/v1/nodes/{node}/promote", "promote_node", admins, app.AuditAction,
+			masterOnly(nodeCommand(promote)), "Make a master a voter", operatesMasters),
+		newRoute("POST /api/v1/nodes/{node}/demote", "demote_node", admins, app.AuditAction,
+			masterOnly(nodeCommand(demote)), "Make a master a non-voter, if a healthy majority remains", operatesMasters),
+		newRoute("GET /api/v1/raft/autopilot/state", "get_autopilot_state", admins, app.AuditRead,
+			masterOnly(handleNoInput(health)), "Get the health and the failure tolerance of the masters"),
+		newRoute("GET /api/v1/raft/autopilot", "get_autopilot_policy", admins, app.AuditRead,
+			masterOnly(handleNoInput(policy)), "Get the autopilot policy"),
+		newRoute("PATCH /api/v1/raft/autopilot", "update_autopilot_policy", admins, app.AuditAction,
+			masterOnly(handleCall(s.updateAutopilotPolicy)), "Change the autopilot policy of all masters", operatesMasters),
+		newRoute("GET /api/v1/raft/upgrade", "get_upgrade_status", admins, app.AuditRead,
+			masterOnly(handleNoInput(upgradeStatus)), "Get the cluster version and the versions that the nodes support"),
+		newRoute("POST /api/v1/raft/upgrade/hold", "hold_upgrade", admins, app.AuditAction,
+			command(holdUpgrade), "Require upgrades to be finalized manually", operatesMasters),
+		newRoute("DELETE /api/v1/raft/upgrade/hold", "release_upgrade", admins, app.AuditAction,
+			command(releaseUpgrade), "Release this master's upgrade hold", operatesMasters),
+		newRoute("POST /api/v1/raft/upgrade/finalize", "finalize_upgrade", admins, app.AuditAction,
+			command(finalizeUpgrade), "Activate the version that all masters support", operatesMasters),
+		newRoute("POST /api/v1/status/gossip/rotate", "rotate_gossip_key", admins, app.AuditAction,
+			command(rotateGossipKey), "Rotate the gossip key"),
+		newRoute("GET /api/v1/backup", "download_backup", admins, app.AuditExport,
+			backupOnly(handleStream(b.download, mediaBytes)), "Download a snapshot of the masters' data", whileLocked),
+		newRoute("POST /api/v1/backup", "announce_backup", admins, app.AuditAction,
+			backupOnly(handleNoResult(announceBackup)), "Notify the cluster that a backup is stored safely", whileLocked),
+		newRoute("GET /api/v1/backup/schedule", "get_backup_schedule", admins, app.AuditRead,
+			backupOnly(handleNoInput(backupSchedule)), "Get this master's backup schedule and its results"),
+		newRoute("POST /api/v1/backup/run", "run_backup", admins, app.AuditAction,
+			backupOnly(handleNoInput(runBackup)), "Back up to the configured target now", created, noDeadline),
 	)
 }
 
@@ -171,7 +237,8 @@ func withScheduler[T any](b *Backups, method func(*backup.Scheduler, context.Con
 	return func(ctx context.Context) (zero T, err error) {
 		if b.Scheduler == nil {
 			return zero, &crm.Error{Code: crm.CodeNotFound, Op: "back up", Item: "backup.target",
-				Message: "scheduled backups are not configured on this master; set a target and recipients in its settings (see `tradepost backup schedule --help`) and restart it"}
+				Message: "scheduled backups are not configured on this master; " +
+					"set a target and recipients in its settings (see `tradepost backup schedule --help`) and restart it"}
 		}
 		return method(b.Scheduler, ctx)
 	}

@@ -18,11 +18,17 @@ import (
 // If a node does not offer an operation, the error says which node does.
 func TestOperate_NotOffered(t *testing.T) {
 	s := newTestServer(t, nil)
-	for _, pattern := range []string{"GET outbox", "GET check", "GET raft/peers", "DELETE raft/peers/x", "POST raft/peers/transfer", "POST nodes/1/thaw", "GET wan", "POST wan"} {
-		method, path, _ := strings.Cut(pattern, " ")
-		s.run(t, scenario{name: pattern, method: method, path: "/api/v1/" + path, status: 404, code: "not_found", want: []string{"not available on this node; use "}})
+	patterns := []string{
+		"GET outbox", "GET check", "GET raft/peers", "DELETE raft/peers/x", "POST raft/peers/transfer",
+		"POST nodes/1/thaw", "GET wan", "POST wan",
 	}
-	s.run(t, scenario{name: "join token", method: "POST", path: "/api/v1/tokens", body: `{"site":"Porto","role":"replica"}`, status: 403, code: "forbidden", want: []string{"against a master"}})
+	for _, pattern := range patterns {
+		method, path, _ := strings.Cut(pattern, " ")
+		s.run(t, scenario{name: pattern, method: method, path: "/api/v1/" + path,
+			status: 404, code: "not_found", want: []string{"not available on this node; use "}})
+	}
+	s.run(t, scenario{name: "join token", method: "POST", path: "/api/v1/tokens", body: `{"site":"Porto","role":"replica"}`,
+		status: 403, code: "forbidden", want: []string{"against a master"}})
 	s.run(t, scenario{name: "status", method: "GET", path: "/api/v1/status", status: 200, want: []string{`"site":"Lisbon"`}})
 	s.run(t, scenario{name: "nodes", method: "GET", path: "/api/v1/nodes", status: 200, want: []string{`"node":1`, `"site":"Lisbon"`}})
 	if nodes, err := s.client.Nodes(t.Context()); err != nil || nodes[0].State != "" {
@@ -40,10 +46,19 @@ func (p *fakeOperations) recordCall(words ...string) error {
 
 func (p *fakeOperations) config(c *setup) {
 	c.Fleet.Members = func(context.Context) ([]fleet.Member, error) {
-		return []fleet.Member{{Node: 1, State: "alive", RTT: 1500 * time.Microsecond, Since: noon, LastSeen: noon.Add(-time.Minute), FrozenReason: "two disks", FrozenSince: noon}}, nil
+		return []fleet.Member{{
+			Node:         1,
+			State:        "alive",
+			RTT:          1500 * time.Microsecond,
+			Since:        noon,
+			LastSeen:     noon.Add(-time.Minute),
+			FrozenReason: "two disks",
+			FrozenSince:  noon,
+		}}, nil
 	}
 	c.Outbox = func(context.Context) ([]api.OutboxEntry, error) {
-		return []api.OutboxEntry{{Seq: 7, At: noon, Actor: "ana", Intent: "account.create", Bytes: 90, Ops: []crm.OpJSON{{Op: "create", Entity: "account", Record: acmeID}}}}, nil
+		ops := []crm.OpJSON{{Op: "create", Entity: "account", Record: acmeID}}
+		return []api.OutboxEntry{{Seq: 7, At: noon, Actor: "ana", Intent: "account.create", Bytes: 90, Ops: ops}}, nil
 	}
 	c.CheckIntegrity = func(context.Context) ([]api.Finding, error) { return nil, nil }
 	c.CreateJoinToken = func(_ context.Context, site, role string, ttl time.Duration) (api.JoinToken, error) {
@@ -89,7 +104,11 @@ func TestOperate(t *testing.T) {
 	for _, err := range []error{c.RemovePeer(ctx, "node/2"), c.TransferLeader(ctx, "node-3"), c.Thaw(ctx, 7), c.CutWan(ctx, "Porto"), c.HealWan(ctx, "")} {
 		must(t, err)
 	}
-	got, err := json.Marshal([]any{status, nodes[0].State, nodes[0].RTTMillis, *nodes[0].LastSeenSeconds >= 60, nodes[0].FrozenReason, nodes[0].FrozenSince, outbox, findings, peers, token, links, p.calls})
+	node := nodes[0]
+	got, err := json.Marshal([]any{
+		status, node.State, node.RTTMillis, *node.LastSeenSeconds >= 60, node.FrozenReason, node.FrozenSince,
+		outbox, findings, peers, token, links, p.calls,
+	})
 	must(t, err)
 	want := `[{"Site":"Lisbon"},"alive",1.5,true,"two disks","2026-11-21T12:00:00Z",` +
 		`[{"seq":7,"at":"2026-11-21T12:00:00Z","actor":"ana","intent":"account.create","bytes":90,"ops":[{"op":"create","entity":"account","record":"` + acmeID + `"}]}],[],` +
@@ -103,7 +122,8 @@ func TestOperate(t *testing.T) {
 	for _, sc := range []scenario{
 		{name: "token without site", method: "POST", path: "/api/v1/tokens", body: `{"role":"replica"}`, status: 422, code: "required"},
 		{name: "token with unknown role", method: "POST", path: "/api/v1/tokens", body: `{"site":"Porto","role":"boss"}`, status: 400, code: "invalid"},
-		{name: "token TTL too long", method: "POST", path: "/api/v1/tokens", body: `{"site":"Porto","role":"replica","ttl":"9999h"}`, status: 400, code: "invalid"},
+		{name: "token TTL too long", method: "POST", path: "/api/v1/tokens",
+			body: `{"site":"Porto","role":"replica","ttl":"9999h"}`, status: 400, code: "invalid"},
 		{name: "token unknown member", method: "POST", path: "/api/v1/tokens", body: `{"sites":"Porto"}`, status: 400, code: "unknown_field"},
 		{name: "transfer of wrong type", method: "POST", path: "/api/v1/raft/peers/transfer", body: `{"to":7}`, status: 400, code: "invalid"},
 		{name: "thaw with invalid node", method: "POST", path: "/api/v1/nodes/lisbon/thaw", status: 400, code: "invalid"},
@@ -167,7 +187,13 @@ func TestClient_ListAndReport(t *testing.T) {
 		s.mustCreate(t, "account", api.Fields{"name": "Acme", "rating": "hot"})
 	}
 	n := 0
-	for it, err := range s.client.List(t.Context(), "account", client.Query{ReadOptions: client.ReadOptions{Fields: []string{"name"}}, Filter: `rating == "hot"`, Sort: "-name", Limit: 10}) {
+	hotAccounts := client.Query{
+		ReadOptions: client.ReadOptions{Fields: []string{"name"}},
+		Filter:      `rating == "hot"`,
+		Sort:        "-name",
+		Limit:       10,
+	}
+	for it, err := range s.client.List(t.Context(), "account", hotAccounts) {
 		must(t, err)
 		if it.Text("name") != "Acme" || len(it.Fields) != 1 {
 			t.Fatalf("got %+v, want only the name Acme", it)

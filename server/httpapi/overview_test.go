@@ -19,7 +19,11 @@ import (
 // 2026-11-21.
 func TestOverview(t *testing.T) {
 	s := newTestServer(t, nil)
-	account := s.mustCreate(t, "account", api.Fields{"name": "Acme", "billing_address": map[string]string{"city": "Lisbon"}, "shipping_address": map[string]string{"city": "Porto"}}).Item.ID
+	account := s.mustCreate(t, "account", api.Fields{
+		"name":             "Acme",
+		"billing_address":  map[string]string{"city": "Lisbon"},
+		"shipping_address": map[string]string{"city": "Porto"},
+	}).Item.ID
 	ana := s.mustCreate(t, "contact", api.Fields{"last_name": "Silva", "first_name": "Ana", "account": account}).Item.ID
 	lead := s.mustCreate(t, "lead", api.Fields{"last_name": "Costa"}).Item.ID
 	s.mustCreate(t, "activity", api.Fields{"kind": "call", "subject": "First call", "at": "2026-01-01T10:00:00Z", "lead": lead})
@@ -31,7 +35,9 @@ func TestOverview(t *testing.T) {
 
 	var orders []string
 	for i, f := range []api.Fields{
-		{"required_date": "2026-11-10", "status": "open"}, {"required_date": "2026-11-10", "shipped_date": "2026-11-12", "status": "shipped"}, {"required_date": "2026-12-10"},
+		{"required_date": "2026-11-10", "status": "open"},
+		{"required_date": "2026-11-10", "shipped_date": "2026-11-12", "status": "shipped"},
+		{"required_date": "2026-12-10"},
 	} {
 		f["account"], f["order_date"], f["number"] = account, fmt.Sprintf("2026-11-0%d", i+1), fmt.Sprint("O-", i+1)
 		order := s.mustCreate(t, "order", f).Item.ID
@@ -39,7 +45,12 @@ func TestOverview(t *testing.T) {
 		s.mustCreate(t, "order_line", api.Fields{"order": order, "quantity": "2", "unit_price": "10 EUR", "description": "Net"})
 	}
 	s.mustCreate(t, "shipment", api.Fields{"order": orders[1], "carrier": "CTT", "tracking_number": "RR1", "shipped_date": "2026-11-12"})
-	for i, f := range []api.Fields{{"due_date": "2026-11-20", "total": "30 EUR"}, {"due_date": "2026-12-20", "total": "12.50 EUR"}, {"total": "7 USD"}, {"total": "100 EUR", "status": "draft"}} {
+	for i, f := range []api.Fields{
+		{"due_date": "2026-11-20", "total": "30 EUR"},
+		{"due_date": "2026-12-20", "total": "12.50 EUR"},
+		{"total": "7 USD"},
+		{"total": "100 EUR", "status": "draft"},
+	} {
 		f["account"], f["invoice_date"], f["number"] = account, "2026-10-01", fmt.Sprint("I-", i+1)
 		if f["status"] == nil {
 			f["status"] = "issued"
@@ -64,8 +75,10 @@ func TestOverview(t *testing.T) {
 		t.Fatalf("got orders %+v, want 2 listed and 1 more", o.Orders)
 	}
 	lateOrder := o.Orders.Items[1]
-	if lateOrder.Record.Text("number") != "O-2" || lateOrder.DaysLate != 2 || lateOrder.Record.Text("total") != "20.00 EUR" || len(lateOrder.Lines) != 1 || lateOrder.Lines[0].Text("amount") != "20.00 EUR" ||
-		len(lateOrder.Shipments) != 1 || lateOrder.Shipments[0].Text("tracking_number") != "RR1" || o.Orders.Items[0].DaysLate != 0 {
+	isSecondOrder := lateOrder.Record.Text("number") == "O-2" && lateOrder.Record.Text("total") == "20.00 EUR"
+	hasLine := len(lateOrder.Lines) == 1 && lateOrder.Lines[0].Text("amount") == "20.00 EUR"
+	hasShipment := len(lateOrder.Shipments) == 1 && lateOrder.Shipments[0].Text("tracking_number") == "RR1"
+	if !isSecondOrder || lateOrder.DaysLate != 2 || !hasLine || !hasShipment || o.Orders.Items[0].DaysLate != 0 {
 		t.Errorf("got order %+v, want O-2 shipped 2 days late", lateOrder)
 	}
 	if fmt.Sprint(o.Balance) != "[{{42.50 EUR} {30.00 EUR} <nil>} {{7.00 USD} {0.00 USD} <nil>}]" || len(o.Invoices.Items) != 2 || o.Invoices.More != 2 {
@@ -74,10 +87,14 @@ func TestOverview(t *testing.T) {
 	if o.TotalBalance != nil || o.MissingRates != nil {
 		t.Errorf("account without a currency: got total %v and missing rates %q, want neither", o.TotalBalance, o.MissingRates)
 	}
-	if len(o.Cases.Items) != 1 || len(o.Feedback.Items) != 1 || o.Feedback.Items[0].Text("sentiment") != "promoter" || o.Feedback.Items[0].Text("order") != "O-1" {
+	feedback := o.Feedback.Items
+	hasPromoter := len(feedback) == 1 && feedback[0].Text("sentiment") == "promoter" && feedback[0].Text("order") == "O-1"
+	if len(o.Cases.Items) != 1 || !hasPromoter {
 		t.Errorf("unexpected cases %+v or feedback %+v", o.Cases, o.Feedback)
 	}
-	if len(o.Activities.Items) != 2 || o.Activities.More != 1 || o.Activities.Items[0].Text("subject") != "Thanks" || o.Activities.Items[1].Text("subject") != "Opening hours" {
+	recent := o.Activities.Items
+	hasNewest := len(recent) == 2 && recent[0].Text("subject") == "Thanks" && recent[1].Text("subject") == "Opening hours"
+	if !hasNewest || o.Activities.More != 1 {
 		t.Errorf("got activities %+v, want the 2 newest and 1 more", o.Activities)
 	}
 	nextPage, err := s.client.Activities(t.Context(), "account", account, o.Activities.Next, 2)
@@ -169,7 +186,14 @@ func (d *testNode) fillWith(data *sample.Data, records int) {
 				d.seq++
 				rev++
 				m.Seq, m.HLC = d.seq, crm.NewHLC(d.now.UnixMilli())
-				dec, decideErr := decide.Decide(tx, m, decide.Env{Rev: rev, HLC: m.HLC, Home: testTerritory, AtMaster: true, Lineage: testLineage, Business: rule.Business{}})
+				dec, decideErr := decide.Decide(tx, m, decide.Env{
+					Rev:      rev,
+					HLC:      m.HLC,
+					Home:     testTerritory,
+					AtMaster: true,
+					Lineage:  testLineage,
+					Business: rule.Business{},
+				})
 				if err = decideErr; err == nil && dec.Outcome.Kind != crm.Accepted {
 					err = fmt.Errorf("%s: %s", req.Intent, dec.Outcome.Message)
 				}
@@ -198,15 +222,22 @@ func BenchmarkOverview(b *testing.B) {
 		day := noon.AddDate(0, 0, -7*i).Format(time.DateOnly)
 		order := s.mustCreate(b, "order", api.Fields{"account": account, "order_date": day, "required_date": day, "number": fmt.Sprint("B-", i)}).Item.ID
 		for n := range 3 {
-			s.mustCreate(b, "order_line", api.Fields{"order": order, "line_number": n + 1, "quantity": "2", "unit_price": "10 EUR", "tax_rate": "23", "description": "Tuna net, 20 m"})
+			s.mustCreate(b, "order_line", api.Fields{"order": order, "line_number": n + 1,
+				"quantity": "2", "unit_price": "10 EUR", "tax_rate": "23", "description": "Tuna net, 20 m"})
 		}
 		s.mustCreate(b, "shipment", api.Fields{"order": order, "carrier": "CTT", "tracking_number": fmt.Sprint("RR", i)})
 	}
 	for i := range 20 {
-		person := s.mustCreate(b, "contact", api.Fields{"account": account, "last_name": fmt.Sprint("Silva ", i), "email": fmt.Sprintf("silva%d@acme.example", i)}).Item.ID
-		s.mustCreate(b, "invoice", api.Fields{"account": account, "invoice_date": "2026-10-01", "due_date": "2026-11-01", "total": "30 EUR", "status": "issued", "number": fmt.Sprint("BI-", i)})
+		name, email := fmt.Sprint("Silva ", i), fmt.Sprintf("silva%d@acme.example", i)
+		person := s.mustCreate(b, "contact", api.Fields{"account": account, "last_name": name, "email": email}).Item.ID
+		s.mustCreate(b, "invoice", api.Fields{
+			"account": account, "invoice_date": "2026-10-01", "due_date": "2026-11-01",
+			"total": "30 EUR", "status": "issued", "number": fmt.Sprint("BI-", i),
+		})
 		for n := range 10 {
-			s.mustCreate(b, "activity", api.Fields{"contact": person, "kind": "call", "subject": "Asks when the nets come", "at": noon.Add(-time.Duration(i*10+n) * time.Hour).Format(time.RFC3339)})
+			at := noon.Add(-time.Duration(i*10+n) * time.Hour).Format(time.RFC3339)
+			call := api.Fields{"contact": person, "kind": "call", "subject": "Asks when the nets come", "at": at}
+			s.mustCreate(b, "activity", call)
 		}
 	}
 	for _, limit := range []int{10, 50} {

@@ -175,8 +175,10 @@ func (s *Server) beginOpenID(x *exchange, r *http.Request) error {
 
 // finishOpenID handles GET /signin/openid/{provider}/callback, where the provider sends the browser back.
 func (s *Server) finishOpenID(x *exchange, r *http.Request) error {
+	provider, challenge := r.PathValue("provider"), s.cookie(r, cookieChallenge)
 	q := r.URL.Query()
-	result, err := s.cfg.Accounts.Authenticator.FinishOpenID(r.Context(), clientInfo(r), r.PathValue("provider"), s.cookie(r, cookieChallenge), q.Get("state"), q.Get("code"))
+	state, code := q.Get("state"), q.Get("code")
+	result, err := s.cfg.Accounts.Authenticator.FinishOpenID(r.Context(), clientInfo(r), provider, challenge, state, code)
 	if err = s.completeSignIn(x, result, err); err != nil {
 		if e, ok := errors.AsType[*crm.Error](err); !ok || e.Code != crm.CodeUnauthorized {
 			return err

@@ -27,8 +27,15 @@ func TestPasskey_WorksAtEveryNode(t *testing.T) {
 	s.domain = "tradepost.example"
 	hq, lisbon := s.serveAs(t, "hq"), s.serveAs(t, "lisbon")
 	b.call("WebAuthn.enable", nil, nil)
-	b.call("WebAuthn.addVirtualAuthenticator", map[string]any{"options": map[string]any{"protocol": "ctap2", "transport": "internal", "hasResidentKey": true, "hasUserVerification": true,
-		"isUserVerified": true, "automaticPresenceSimulation": true}}, nil)
+	authenticatorOptions := map[string]any{
+		"protocol":                    "ctap2",
+		"transport":                   "internal",
+		"hasResidentKey":              true,
+		"hasUserVerification":         true,
+		"isUserVerified":              true,
+		"automaticPresenceSimulation": true,
+	}
+	b.call("WebAuthn.addVirtualAuthenticator", map[string]any{"options": authenticatorOptions}, nil)
 
 	b.open(hq + "/signin")
 	b.waitUntil(`document.readyState === "complete" && document.getElementById("signin")`)

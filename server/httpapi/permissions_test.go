@@ -81,8 +81,12 @@ func newRBACServer(t *testing.T, extraRoles ...crm.Request) *permissionMatrix {
 func newPermissionMatrix(t *testing.T) *permissionMatrix {
 	m := newRBACServer(t)
 	for role := range m.permissions {
-		m.do(t, "system", "POST", "/api/v1/user", fmt.Sprintf(`{"name":%q,"email":%q,"roles":[%q],"team":"north","site":"lisbon"}`, role, role+"@example.com", role), 201)
-		m.do(t, "system", "POST", "/api/v1/service_account", fmt.Sprintf(`{"name":%q,"roles":[%q],"site":"lisbon","token_hash":"none","until":%q}`, strings.ReplaceAll(role, "_", "-"), role, m.clock().AddDate(0, 0, 90).Format(time.RFC3339)), 201)
+		email := role + "@example.com"
+		user := fmt.Sprintf(`{"name":%q,"email":%q,"roles":[%q],"team":"north","site":"lisbon"}`, role, email, role)
+		m.do(t, "system", "POST", "/api/v1/user", user, 201)
+		name, until := strings.ReplaceAll(role, "_", "-"), m.clock().AddDate(0, 0, 90).Format(time.RFC3339)
+		account := fmt.Sprintf(`{"name":%q,"roles":[%q],"site":"lisbon","token_hash":"none","until":%q}`, name, role, until)
+		m.do(t, "system", "POST", "/api/v1/service_account", account, 201)
 	}
 	_, body := m.request("system", "GET", `/api/v1/user?filter=name+%3D%3D+"sales"`, "")
 	var users struct{ Items []struct{ ID string } }
@@ -170,8 +174,13 @@ func (m *permissionMatrix) rejectEdit(t *testing.T, v *markedField) {
 	parsed, err := v.field.ParseJSON(mustMarshal(v.value))
 	must(t, err)
 	id := m.ids[v.entity.Name]
-	receipt, err := m.Commit(t.Context(), crm.Request{Actor: "system", Intent: "test", Guards: []crm.Guard{{Kind: crm.GuardAbsent, Entity: v.entity.ID, Record: id}},
-		Ops: []crm.Op{{Kind: crm.OpPatch, Entity: v.entity.ID, Record: id, Cells: []crm.Input{{Field: v.field.ID, Value: parsed}}}}})
+	cells := []crm.Input{{Field: v.field.ID, Value: parsed}}
+	receipt, err := m.Commit(t.Context(), crm.Request{
+		Actor:  "system",
+		Intent: "test",
+		Guards: []crm.Guard{{Kind: crm.GuardAbsent, Entity: v.entity.ID, Record: id}},
+		Ops:    []crm.Op{{Kind: crm.OpPatch, Entity: v.entity.ID, Record: id, Cells: cells}},
+	})
 	must(t, err)
 	if receipt.Outcome.Kind != crm.Rejected {
 		t.Fatalf("%s.%s: got %+v, want a rejection", v.entity.Name, v.field.Name, receipt.Outcome)
@@ -199,8 +208,12 @@ func (m *permissionMatrix) newMarkedField(e *crm.Entity, f *crm.Field) *markedFi
 		"exchange_rate.base": "EUR", "exchange_rate.currency": "USD", "share.entity": "account",
 		"share.record": m.ids["account"].String(), "dismissed_duplicate.entity": "account",
 		"dismissed_duplicate.record": m.ids["account"].String(), "dismissed_duplicate.other": m.ids["account"].String(),
-		"account.territory": "lis", "lead.territory": "lis", "calendar.hours": "mon-fri 09:00-17:00", "saved_view.entity": "account", "saved_report.entity": "account", "favorite.entity": "account", "file.entity": "account", "file.record": m.ids["account"].String(), "mass_update.entity": "account",
-		"favorite.record": m.ids["account"].String(), "favorite.user": "system", "follow.entity": "account", "follow.record": m.ids["account"].String(), "follow.user": "system", "user.time_zone": "Europe/Lisbon", "calendar.time_zone": "Europe/Lisbon", "report_schedule.dashboard": nil}
+		"account.territory": "lis", "lead.territory": "lis", "calendar.hours": "mon-fri 09:00-17:00",
+		"saved_view.entity": "account", "saved_report.entity": "account", "favorite.entity": "account",
+		"file.entity": "account", "file.record": m.ids["account"].String(), "mass_update.entity": "account",
+		"favorite.record": m.ids["account"].String(), "favorite.user": "system",
+		"follow.entity": "account", "follow.record": m.ids["account"].String(), "follow.user": "system",
+		"user.time_zone": "Europe/Lisbon", "calendar.time_zone": "Europe/Lisbon", "report_schedule.dashboard": nil}
 	if value, ok := fixedValues[e.Name+"."+f.Name]; ok {
 		v.value, v.marker = value, ""
 		return v
@@ -282,7 +295,10 @@ func valueIn(op crm.Op, f crm.FieldID) crm.Value {
 }
 
 // privateEntities lists the entities whose records are visible only to their owner, here the "sales" user.
-var privateEntities = []string{"saved_view", "saved_report", "dashboard", "dashboard_card", "report_schedule", "favorite", "follow", "notification_state", "mass_update", "mass_update_part"}
+var privateEntities = []string{
+	"saved_view", "saved_report", "dashboard", "dashboard_card", "report_schedule",
+	"favorite", "follow", "notification_state", "mass_update", "mass_update_part",
+}
 
 // isAllowed returns the expected result: whether the role may perform the action on the field of the
 // entity's only record.
@@ -301,8 +317,12 @@ func (m *permissionMatrix) isAllowed(role string, v *markedField, action crm.Fie
 		return false // a wildcard does not change settings
 	}
 	hidden := !isFieldVisible(permission, v.field.Name)
-	readOnly := slices.Contains(valueIn(permission, crm.PermissionReadOnly).Set(), v.field.Name) || v.entity.Name == "user" && slices.Contains([]string{"email", "roles", "team", "site", "active"}, v.field.Name)
-	return grantsAccess(m.accessLevel(role, v.entity, crm.PermissionRead)) && grantsAccess(m.accessLevel(role, v.entity, action)) && !hidden && (action != crm.PermissionEdit || !readOnly)
+	accessFields := []string{"email", "roles", "team", "site", "active"}
+	controlsAccess := v.entity.Name == "user" && slices.Contains(accessFields, v.field.Name)
+	readOnly := slices.Contains(valueIn(permission, crm.PermissionReadOnly).Set(), v.field.Name) || controlsAccess
+	granted := grantsAccess(m.accessLevel(role, v.entity, crm.PermissionRead)) &&
+		grantsAccess(m.accessLevel(role, v.entity, action))
+	return granted && !hidden && (action != crm.PermissionEdit || !readOnly)
 }
 
 // inSchema reports whether the field is in the role's schema, even if the role cannot see any record that
@@ -393,18 +413,38 @@ func (m *permissionMatrix) checkRoles(roles ...string) {
 		_, schema := m.probe(role, "schema", "GET", "/api/v1/schema", "")
 		var visibleSchema api.Schema
 		json.Unmarshal([]byte(schema), &visibleSchema)
-		for _, path := range []string{"/openapi.json", "/api/v1/recycle-bin", "/api/v1/duplicates?entity=account", "/api/v1/duplicates?entity=contact", "/api/v1/agenda", "/api/v1/views", "/api/v1/favorites", "/api/v1/follows", "/api/v1/notifications", "/api/v1/updates", "/api/v1/outbox",
-			m.path(m.schema.Entity("account")) + "/overview", m.path(m.schema.Entity("contact")) + "/overview", m.path(m.schema.Entity("lead")) + "/matches", "/api/v1/merge", "/api/v1/reviews", "/api/v1/permission", "/api/v1/field?limit=1000"} {
+		for _, path := range []string{
+			"/openapi.json", "/api/v1/recycle-bin",
+			"/api/v1/duplicates?entity=account", "/api/v1/duplicates?entity=contact",
+			"/api/v1/agenda", "/api/v1/views", "/api/v1/favorites", "/api/v1/follows",
+			"/api/v1/notifications", "/api/v1/updates", "/api/v1/outbox",
+			m.path(m.schema.Entity("account")) + "/overview",
+			m.path(m.schema.Entity("contact")) + "/overview",
+			m.path(m.schema.Entity("lead")) + "/matches",
+			"/api/v1/merge", "/api/v1/reviews", "/api/v1/permission", "/api/v1/field?limit=1000",
+		} {
 			m.probe(role, path, "GET", path, "")
 		}
 		for entity := range m.ids {
 			e := m.schema.Entity(entity)
 			responses := map[string]string{}
-			for channel, path := range map[string]string{"get": m.path(e), "list": "/api/v1/" + e.Name, "expand": "/api/v1/" + e.Name + "?expand=*", "history": m.path(e) + "/history", "review": "/api/v1/reviews?limit=200&record=" + m.ids[e.Name].String(),
-				"export": "/api/v1/export?format=jsonl&entity=" + e.Name, "export csv": "/api/v1/export?entity=" + e.Name} {
+			for channel, path := range map[string]string{
+				"get":        m.path(e),
+				"list":       "/api/v1/" + e.Name,
+				"expand":     "/api/v1/" + e.Name + "?expand=*",
+				"history":    m.path(e) + "/history",
+				"review":     "/api/v1/reviews?limit=200&record=" + m.ids[e.Name].String(),
+				"export":     "/api/v1/export?format=jsonl&entity=" + e.Name,
+				"export csv": "/api/v1/export?entity=" + e.Name,
+			} {
 				var status int
 				status, responses[channel] = m.probe(role, channel, "GET", path, "")
-				if level := m.accessLevel(role, e, crm.PermissionExport); channel == "export" && (status == http.StatusOK) != (level != "" && level != "none" && m.accessLevel(role, e, crm.PermissionRead) != "none") {
+				if channel != "export" {
+					continue
+				}
+				level := m.accessLevel(role, e, crm.PermissionExport)
+				canExport := level != "" && level != "none" && m.accessLevel(role, e, crm.PermissionRead) != "none"
+				if (status == http.StatusOK) != canExport {
 					m.mismatches = append(m.mismatches, fmt.Sprintf("export of %s by %s: %d", e.Name, role, status))
 				}
 			}
@@ -417,12 +457,16 @@ func (m *permissionMatrix) checkRoles(roles ...string) {
 					continue
 				}
 				canRead := m.isAllowed(role, v, crm.PermissionRead)
-				m.compare(role, "schema", v, i >= 0 && slices.ContainsFunc(visibleSchema.Entities[i].Fields, func(f api.FieldSchema) bool { return f.Name == v.field.Name }), m.inSchema(role, v))
+				isField := func(f api.FieldSchema) bool { return f.Name == v.field.Name }
+				listed := i >= 0 && slices.ContainsFunc(visibleSchema.Entities[i].Fields, isField)
+				m.compare(role, "schema", v, listed, m.inSchema(role, v))
 				for channel, response := range responses {
 					if channel == "history" && !v.inHistory {
 						continue
 					}
-					m.compare(role, channel, v, strings.Contains(response, v.marker), canRead && (!strings.HasPrefix(channel, "export") || m.isAllowed(role, v, crm.PermissionExport)))
+					isExport := strings.HasPrefix(channel, "export")
+					want := canRead && (!isExport || m.isAllowed(role, v, crm.PermissionExport))
+					m.compare(role, channel, v, strings.Contains(response, v.marker), want)
 				}
 				m.checkField(role, v, canRead)
 				m.checkAnalyses(role, v)
@@ -550,8 +594,16 @@ func TestPermissions_HideOtherUsersRecords(t *testing.T) {
 	levels := []string{"own", "team", "territory", "all"}
 	var permissions []crm.Request
 	for _, level := range levels {
-		req := crm.Request{Actor: "system", Intent: "test", Ops: []crm.Op{{Kind: crm.OpCreate, Entity: crm.EntityPermission, Record: catalog.PermissionID("sees "+level, "*"), Cells: []crm.Input{
-			{Field: crm.PermissionRole, Value: crm.TextValue("sees " + level)}, {Field: crm.PermissionEntity, Value: crm.TextValue("*")}}}}}
+		role := "sees " + level
+		req := crm.Request{Actor: "system", Intent: "test", Ops: []crm.Op{{
+			Kind:   crm.OpCreate,
+			Entity: crm.EntityPermission,
+			Record: catalog.PermissionID(role, "*"),
+			Cells: []crm.Input{
+				{Field: crm.PermissionRole, Value: crm.TextValue(role)},
+				{Field: crm.PermissionEntity, Value: crm.TextValue("*")},
+			},
+		}}}
 		for f := crm.PermissionRead; f <= crm.PermissionReveal; f++ {
 			req.Ops[0].Cells = append(req.Ops[0].Cells, crm.Input{Field: f, Value: crm.ChoiceValue(level)})
 		}
@@ -572,7 +624,9 @@ func TestPermissions_HideOtherUsersRecords(t *testing.T) {
 	userByLevel := map[string]string{}
 	for _, level := range levels {
 		create("team", fmt.Sprintf(`{"name":%q}`, level))
-		userByLevel[level] = create("user", fmt.Sprintf(`{"name":"me","email":"%s@example.com","roles":["sees %s"],"team":"%s","site":"lisbon"}`, level, level, level))
+		user := fmt.Sprintf(`{"name":"me","email":"%s@example.com","roles":["sees %s"],"team":"%s","site":"lisbon"}`,
+			level, level, level)
+		userByLevel[level] = create("user", user)
 	}
 	accounts := map[string]string{} // by the access level needed to see the account
 	marker := map[string]string{"own": "zraaaa", "team": "zrbbbb", "territory": "zrcccc", "all": "zrdddd"}
@@ -592,16 +646,24 @@ func TestPermissions_HideOtherUsersRecords(t *testing.T) {
 				owner = userByLevel["own"]
 			}
 			key := level + " " + requiredLevel
-			accounts[key] = create("account", fmt.Sprintf(`{"name":"%s for %s","owner":%q,"territory":%q,"number_of_employees":1,"tags":["%s%s"],"phone":"+351 21 555 0199"}`, word, level, owner, territory, word, level))
+			account := fmt.Sprintf(`{"name":"%s for %s","owner":%q,"territory":%q,`+
+				`"number_of_employees":1,"tags":["%s%s"],"phone":"+351 21 555 0199"}`,
+				word, level, owner, territory, word, level)
+			accounts[key] = create("account", account)
 			accountID := accounts[key]
-			person := create("contact", fmt.Sprintf(`{"last_name":"%s for %s","account":%q,"external_id":"%s %s"}`, word, level, accountID, word, level))
+			contact := fmt.Sprintf(`{"last_name":"%s for %s","account":%q,"external_id":"%s %s"}`,
+				word, level, accountID, word, level)
+			person := create("contact", contact)
 			order := create("order", fmt.Sprintf(`{"account":%q,"order_date":"2026-11-20","status":"open","description":"%s for %s"}`, accountID, word, level))
 			create("order_line", fmt.Sprintf(`{"order":%q,"quantity":"1","description":"%s for %s"}`, order, word, level))
-			create("activity", fmt.Sprintf(`{"kind":"task","subject":"%s for %s","contact":%q,"at":"2026-11-20T10:00:00Z","due_date":"2026-11-22"}`, word, level, person))
+			task := fmt.Sprintf(
+				`{"kind":"task","subject":"%s for %s","contact":%q,"at":"2026-11-20T10:00:00Z","due_date":"2026-11-22"}`,
+				word, level, person)
+			create("activity", task)
 			create("favorite", fmt.Sprintf(`{"entity":"account","record":%q,"user":"%s@example.com","owner":%q}`, accountID, level, userByLevel[level]))
 			deletedID := create("contact", fmt.Sprintf(`{"last_name":"%s for %s","account":%q}`, word, level, accountID))
 			m.do(t, "system", "DELETE", "/api/v1/contact/"+deletedID, "", 200)
-			m.request("system", "POST", "/api/v1/contact", fmt.Sprintf(`{"last_name":"%s for %s","account":%q,"external_id":"%s %s"}`, word, level, accountID, word, level)) // rejected as a duplicate
+			m.request("system", "POST", "/api/v1/contact", contact) // rejected as a duplicate
 		}
 	}
 	namePattern := regexp.MustCompile(`zr[a-d]{4} for (\w+)`)
@@ -610,8 +672,13 @@ func TestPermissions_HideOtherUsersRecords(t *testing.T) {
 		for _, requiredLevel := range levels[:i+1] {
 			want = append(want, marker[requiredLevel]+" for "+level)
 		}
-		channels := map[string]string{"search": "/api/v1/search?limit=100&q=for+" + level, "bin": "/api/v1/recycle-bin?limit=200", "review": "/api/v1/reviews?limit=200", "agenda": "/api/v1/agenda",
-			"favorites": "/api/v1/favorites"}
+		channels := map[string]string{
+			"search":    "/api/v1/search?limit=100&q=for+" + level,
+			"bin":       "/api/v1/recycle-bin?limit=200",
+			"review":    "/api/v1/reviews?limit=200",
+			"agenda":    "/api/v1/agenda",
+			"favorites": "/api/v1/favorites",
+		}
 		for _, entity := range []string{"account", "contact", "order", "order_line", "activity"} {
 			channels["list "+entity] = "/api/v1/" + entity
 			channels["export "+entity] = "/api/v1/export?format=jsonl&entity=" + entity
@@ -632,10 +699,15 @@ func TestPermissions_HideOtherUsersRecords(t *testing.T) {
 				t.Errorf("%s at access level %s: got %v, want %v\n%.600s", channel, level, got, want, response)
 			}
 		}
+		byName := url.QueryEscape(`name.contains("for ` + level + `")`)
+		byDescription := url.QueryEscape(`description.contains("for ` + level + `")`)
+		reportPath := "/api/v1/reports?entity=account&measure=count,sum(number_of_employees)&filter=" + byName
+		rfmPath := "/api/v1/analytics/rfm?as_of=2026-11-20&filter=" + byDescription
+		listPath := "/api/v1/account?filter=" + byName
 		for path, want := range map[string]string{
-			"/api/v1/reports?entity=account&measure=count,sum(number_of_employees)&filter=" + url.QueryEscape(`name.contains("for `+level+`")`): fmt.Sprintf(`"totals":[%d,%d]`, i+1, i+1),
-			"/api/v1/analytics/rfm?as_of=2026-11-20&filter=" + url.QueryEscape(`description.contains("for `+level+`")`):                         fmt.Sprintf(`and found %d"`, i+1),
-			"/api/v1/account?filter=" + url.QueryEscape(`name.contains("for `+level+`")`):                                                       fmt.Sprintf(`"count":%d`, i+1),
+			reportPath: fmt.Sprintf(`"totals":[%d,%d]`, i+1, i+1),
+			rfmPath:    fmt.Sprintf(`and found %d"`, i+1),
+			listPath:   fmt.Sprintf(`"count":%d`, i+1),
 		} {
 			if _, response := m.request(level+"@example.com", "GET", path, ""); !strings.Contains(response, want) {
 				t.Errorf("%s at access level %s: no %s in %s", path, level, want, response)
@@ -682,7 +754,10 @@ func TestPermissions_Customer(t *testing.T) {
 	m.do(t, ana, "POST", "/api/v1/case", fmt.Sprintf(`{"subject":"Not mine","contact":%q}`, people["AnaBolt"]), 404)
 	m.do(t, ana, "PATCH", "/api/v1/contact/"+people["AnaAcme"], `{"phone":"+351 21 555 0100"}`, 200)
 	m.do(t, ana, "PATCH", "/api/v1/contact/"+people["RuiAcme"], `{"phone":"+351 21 555 0100"}`, 404)
-	for path, status := range map[string]int{"/api/v1/contact/" + people["RuiAcme"]: 404, "/api/v1/lead": 404, "/api/v1/user": 404, "/api/v1/site": 404, "/api/v1/status": 403, "/api/v1/nodes": 403, "/api/v1/export?entity=order": 403, "/api/v1/backup": 403} {
+	for path, status := range map[string]int{
+		"/api/v1/contact/" + people["RuiAcme"]: 404, "/api/v1/lead": 404, "/api/v1/user": 404, "/api/v1/site": 404,
+		"/api/v1/status": 403, "/api/v1/nodes": 403, "/api/v1/export?entity=order": 403, "/api/v1/backup": 403,
+	} {
 		m.do(t, ana, "GET", path, "", status)
 	}
 	m.do(t, "system", "DELETE", "/api/v1/contact/"+people["AnaAcme"], "", 200)
@@ -731,7 +806,12 @@ func TestPermissions_ChangeStreamReportsLostAccess(t *testing.T) {
 	wantMovedOut := func(name string) {
 		t.Helper()
 		got := ana.next()
-		if entity := map[bool]string{true: "contact", false: "account"}[name == "person"]; !strings.HasPrefix(got, `change {"entity":"`+entity+`","id":"`+ids[name]+`"`) || !strings.HasSuffix(got, `,"moved_out":true}`) {
+		entity := "account"
+		if name == "person" {
+			entity = "contact"
+		}
+		wantPrefix := `change {"entity":"` + entity + `","id":"` + ids[name] + `"`
+		if !strings.HasPrefix(got, wantPrefix) || !strings.HasSuffix(got, `,"moved_out":true}`) {
 			t.Errorf("%s: got %s, want a move-out event", name, got)
 		}
 	}
@@ -816,10 +896,11 @@ func TestPermissions_AdminRoutes(t *testing.T) {
 			continue
 		}
 		path := strings.NewReplacer("{node}", "3", "{id}", "3").Replace(r.path)
-		if status, response := m.request("sales@example.com", r.method, path, "{}"); status != http.StatusForbidden || !strings.Contains(response, "ask an administrator") {
+		status, response := m.request("sales@example.com", r.method, path, "{}")
+		if status != http.StatusForbidden || !strings.Contains(response, "ask an administrator") {
 			t.Errorf("%s %s as a salesperson: got %d %s, want 403", r.method, path, status, response)
 		}
-		status, response := m.request("admin@example.com", r.method, path, "{}")
+		status, response = m.request("admin@example.com", r.method, path, "{}")
 		masterOnly := strings.Contains(response, "can only be managed at a master") // this server is not one
 		if r.has(needsRecentLogin) != strings.Contains(response, `"code":"step_up_required"`) {
 			t.Errorf("%s %s with an admin's token: %s", r.method, path, response)

@@ -20,13 +20,22 @@ const maxHold = 24 * time.Hour
 func (s *Server) placementRoutes() []route {
 	r := s.cfg.Rollouts
 	masterOnly := func(h handler) handler { return h.onlyIf(r != nil, "placement", "a master") }
+	plannerCluster := func(ctx context.Context) (planfile.Cluster, error) { return r.PlannerCluster(ctx) }
+	abort := func(x *exchange, _ app.None) error { return r.Abort(x.ctx(), x.call.Actor) }
 	return withTag("placement",
-		newRoute("GET /api/v1/placement", "get_placement", admins, app.AuditDenials, handleRead("list", s.placement), "Get the last plan, its progress, and earlier rollouts"),
+		newRoute("GET /api/v1/placement", "get_placement", admins, app.AuditDenials,
+			handleRead("list", s.placement), "Get the last plan, its progress, and earlier rollouts"),
 		newRoute("POST /api/v1/placement", "apply_plan", admins, app.AuditAction, masterOnly(handleCall(s.applyPlan)), "Roll out a plan", operatesMasters),
-		newRoute("GET /api/v1/placement/fleet", "get_placement_fleet", admins, app.AuditRead, masterOnly(handleNoInput(func(ctx context.Context) (planfile.Cluster, error) { return r.PlannerCluster(ctx) })), "Get the current fleet as input for the planner"),
-		newRoute("GET /api/v1/placement/verify", "verify_plan", admins, app.AuditRead, masterOnly(handleNoInput(r.verifyLastPlan)), "Compare the last plan with the fleet and with measured round-trip times"),
-		newRoute("POST /api/v1/placement/rollback", "roll_back_plan", admins, app.AuditAction, masterOnly(handleCall(r.serveRollback)), "Roll back the last rollout and return the rollback plan", operatesMasters),
-		newRoute("POST /api/v1/placement/abort", "abort_rollout", admins, app.AuditAction, masterOnly(handleNoResult(func(x *exchange, _ app.None) error { return r.Abort(x.ctx(), x.call.Actor) })), "Abort a rollout without undoing its completed steps", operatesMasters),
+		newRoute("GET /api/v1/placement/fleet", "get_placement_fleet", admins, app.AuditRead,
+			masterOnly(handleNoInput(plannerCluster)), "Get the current fleet as input for the planner"),
+		newRoute("GET /api/v1/placement/verify", "verify_plan", admins, app.AuditRead,
+			masterOnly(handleNoInput(r.verifyLastPlan)),
+			"Compare the last plan with the fleet and with measured round-trip times"),
+		newRoute("POST /api/v1/placement/rollback", "roll_back_plan", admins, app.AuditAction,
+			masterOnly(handleCall(r.serveRollback)),
+			"Roll back the last rollout and return the rollback plan", operatesMasters),
+		newRoute("POST /api/v1/placement/abort", "abort_rollout", admins, app.AuditAction,
+			masterOnly(handleNoResult(abort)), "Abort a rollout without undoing its completed steps", operatesMasters),
 	)
 }
 

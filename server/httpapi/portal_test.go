@@ -25,7 +25,13 @@ func (m *permissionMatrix) enablePortal(t *testing.T) *auth.CustomerKeys {
 	sessions, err := auth.LoadSessions(dir, 30*time.Minute, 12*time.Hour)
 	must(t, err)
 	keys := &auth.CustomerKeys{Dir: filepath.Join(dir, "customers")}
-	m.setup.Access.Portal = identity.NewPortal(identity.PortalConfig{Node: m.testNode, Sessions: sessions, Keys: keys, Passwords: auth.InsecureTestPasswords(), Now: m.clock})
+	m.setup.Access.Portal = identity.NewPortal(identity.PortalConfig{
+		Node:      m.testNode,
+		Sessions:  sessions,
+		Keys:      keys,
+		Passwords: auth.InsecureTestPasswords(),
+		Now:       m.clock,
+	})
 	m.restart(nil)
 	return keys
 }
@@ -64,12 +70,23 @@ func newPortalFixture(t *testing.T) *portalFixture {
 	s := &portalFixture{signInServer: newSignInServer(t), ids: map[string]string{}}
 	s.keys = s.enablePortal(t)
 	for _, company := range []string{"Acme", "Bolt"} {
-		accountID := s.createNamed(t, company, "account", fmt.Sprintf(`{"name":%q,"territory":"lis","credit_limit":{"amount":"7","currency":"EUR"},"description":"pays late"}`, company))
-		s.createNamed(t, company+" order", "order", fmt.Sprintf(`{"account":%q,"order_date":"2026-11-20","status":"open","description":"secret remark","ship_name":%q}`, accountID, company))
+		account := fmt.Sprintf(
+			`{"name":%q,"territory":"lis","credit_limit":{"amount":"7","currency":"EUR"},"description":"pays late"}`,
+			company)
+		accountID := s.createNamed(t, company, "account", account)
+		order := fmt.Sprintf(
+			`{"account":%q,"order_date":"2026-11-20","status":"open","description":"secret remark","ship_name":%q}`,
+			accountID, company)
+		s.createNamed(t, company+" order", "order", order)
 		for _, name := range []string{"Eva", "Rui"} {
-			id := s.createNamed(t, name+company, "contact", fmt.Sprintf(`{"last_name":%q,"email":"%s@%s.example","account":%q,"description":"rude"}`, name+company, name, company, accountID))
+			contact := fmt.Sprintf(`{"last_name":%q,"email":"%s@%s.example","account":%q,"description":"rude"}`,
+				name+company, name, company, accountID)
+			id := s.createNamed(t, name+company, "contact", contact)
 			caseID := s.createNamed(t, name+company+" case", "case", fmt.Sprintf(`{"subject":"%s%s asks","contact":%q}`, name, company, id))
-			s.createNamed(t, "", "activity", fmt.Sprintf(`{"kind":"note","subject":"secret remark","case":%q,"contact":%q,"at":"2026-11-20T10:00:00Z"}`, caseID, id))
+			note := fmt.Sprintf(
+				`{"kind":"note","subject":"secret remark","case":%q,"contact":%q,"at":"2026-11-20T10:00:00Z"}`,
+				caseID, id)
+			s.createNamed(t, "", "activity", note)
 			s.createNamed(t, name+company+" message", "message", fmt.Sprintf(`{"case":%q,"body":"We look at it"}`, caseID))
 		}
 	}
@@ -117,7 +134,10 @@ func TestPortal_SignIn(t *testing.T) {
 	browser.want(t, "GET", "/portal/api/v1/session", "", 200, eva)
 	s.webClient().want(t, "POST", "/portal/api/v1/session", `{"email":"eva@acme.example","password":"ladder quartz violin"}`, 201, eva)
 	_, wrongPasswordBody := s.webClient().request("POST", "/portal/api/v1/session", `{"email":"eva@acme.example","password":"guess"}`)
-	if _, unknownEmailBody := s.webClient().request("POST", "/portal/api/v1/session", `{"email":"nobody@acme.example","password":"guess"}`); volatilePattern.ReplaceAllString(unknownEmailBody, "") == "" || trimRequestID(unknownEmailBody) != trimRequestID(wrongPasswordBody) {
+	const unknownEmail = `{"email":"nobody@acme.example","password":"guess"}`
+	_, unknownEmailBody := s.webClient().request("POST", "/portal/api/v1/session", unknownEmail)
+	isEmpty := volatilePattern.ReplaceAllString(unknownEmailBody, "") == ""
+	if isEmpty || trimRequestID(unknownEmailBody) != trimRequestID(wrongPasswordBody) {
 		t.Errorf("unknown address: got %s, want the same as for a wrong password: %s", unknownEmailBody, wrongPasswordBody)
 	}
 
@@ -142,7 +162,11 @@ func TestPortal_SignIn(t *testing.T) {
 	if refused != 10 {
 		t.Errorf("%d of 20 requests were rate limited, want 10", refused)
 	}
-	for _, body := range []string{``, `[]`, `{}`, `{"link":"x"}`, `{"link":"` + strings.Repeat("a", 5000) + `"}`, `{"link":"../../../../../../../../../../etc/passwd"}`, `{"email":7}`} {
+	invalidBodies := []string{
+		``, `[]`, `{}`, `{"link":"x"}`, `{"link":"` + strings.Repeat("a", 5000) + `"}`,
+		`{"link":"../../../../../../../../../../etc/passwd"}`, `{"email":7}`,
+	}
+	for _, body := range invalidBodies {
 		if status, response := s.webClient().request("POST", "/portal/api/v1/session", body); status != 400 && status != 401 {
 			t.Errorf("%.60s: got %d %s, want 400 or 401", body, status, response)
 		}
@@ -208,7 +232,9 @@ func TestPortal_EveryRoute(t *testing.T) {
 		}
 		status, response := eva.request(r.method, "/portal"+path, "{}")
 		exists := status != http.StatusNotFound && status != http.StatusMethodNotAllowed
-		if exists && !portalPatterns[r.method+" "+r.path] && !portalPatterns[r.method+" /api/v1/{entity}/{id}"] && !portalPatterns[r.method+" /api/v1/{entity}"] || r.allow == staffAndCustomers && !exists {
+		inPortal := portalPatterns[r.method+" "+r.path] ||
+			portalPatterns[r.method+" /api/v1/{entity}/{id}"] || portalPatterns[r.method+" /api/v1/{entity}"]
+		if exists && !inPortal || r.allow == staffAndCustomers && !exists {
 			t.Errorf("%s /portal%s is wrongly exposed or missing: %d %.200s", r.method, path, status, response)
 		}
 		if r.allow == staffAndCustomers {
@@ -231,17 +257,33 @@ func TestPortal_Hostile(t *testing.T) {
 		_, response := eva.request("GET", "/portal/api/v1/"+path, "")
 		return response
 	}
-	for _, path := range []string{"account", "contact", "order", "case", "message", "activity", "user", "order?expand=*", "case?expand=*", "contact?expand=account", "message?expand=*", "search?q=secret", "search?q=Bolt", "search?q=rude", "search?q=pays", "search?q=note", "review", "merge",
-		"order/" + s.ids["Acme order"], "case/" + s.ids["EvaAcme case"] + "?expand=*", "order?filter=" + `account.name=="Bolt"`, "case?sort=account.name&expand=account"} {
-		for _, word := range []string{"Bolt", "Rui", "secret remark", "rude", "pays late", "credit", "@example.com", "system", "created_by", "updated_by", "owner"} {
-			if response := get(strings.ReplaceAll(path, `"`, "%22")); strings.Contains(strings.ReplaceAll(response, "credit_note", ""), word) && !strings.Contains(path, word) {
+	hiddenWords := []string{
+		"Bolt", "Rui", "secret remark", "rude", "pays late", "credit",
+		"@example.com", "system", "created_by", "updated_by", "owner",
+	}
+	for _, path := range []string{
+		"account", "contact", "order", "case", "message", "activity", "user",
+		"order?expand=*", "case?expand=*", "contact?expand=account", "message?expand=*",
+		"search?q=secret", "search?q=Bolt", "search?q=rude", "search?q=pays", "search?q=note", "review", "merge",
+		"order/" + s.ids["Acme order"], "case/" + s.ids["EvaAcme case"] + "?expand=*",
+		"order?filter=" + `account.name=="Bolt"`, "case?sort=account.name&expand=account",
+	} {
+		for _, word := range hiddenWords {
+			response := get(strings.ReplaceAll(path, `"`, "%22"))
+			if strings.Contains(strings.ReplaceAll(response, "credit_note", ""), word) && !strings.Contains(path, word) {
 				t.Errorf("%s reveals %s: %.600s", path, word, response)
 			}
 		}
 	}
 	// Another customer's record gets the same response as a missing one.
 	missingID := "01890f3e-7c5a-7d2b-8e4f-0123456789ab"
-	for entity, id := range map[string]string{"order": s.ids["Bolt order"], "contact": s.ids["RuiAcme"], "case": s.ids["RuiAcme case"], "message": s.ids["RuiAcme message"], "account": s.ids["Bolt"]} {
+	for entity, id := range map[string]string{
+		"order":   s.ids["Bolt order"],
+		"contact": s.ids["RuiAcme"],
+		"case":    s.ids["RuiAcme case"],
+		"message": s.ids["RuiAcme message"],
+		"account": s.ids["Bolt"],
+	} {
 		for method, body := range map[string]string{"GET": "", "PATCH": `{}`} {
 			status, hiddenBody := eva.request(method, "/portal/api/v1/"+entity+"/"+id, body)
 			missingStatus, missingBody := eva.request(method, "/portal/api/v1/"+entity+"/"+missingID, body)
@@ -250,7 +292,11 @@ func TestPortal_Hostile(t *testing.T) {
 			}
 		}
 	}
-	for _, filter := range []string{`owner!=null`, `description=="rude"`, `created_by=="system"`, `updated_by=="system"`, `account.credit_limit!=null`, `account.description!=null`} {
+	hiddenFieldFilters := []string{
+		`owner!=null`, `description=="rude"`, `created_by=="system"`, `updated_by=="system"`,
+		`account.credit_limit!=null`, `account.description!=null`,
+	}
+	for _, filter := range hiddenFieldFilters {
 		if status, response := eva.request("GET", "/portal/api/v1/contact?filter="+strings.ReplaceAll(filter, `"`, "%22"), ""); status != 400 {
 			t.Errorf("filter %s: got %d %s, want 400", filter, status, response)
 		}
@@ -280,11 +326,14 @@ func TestPortal_Case(t *testing.T) {
 	s := newPortalFixture(t)
 	eva := s.signedInCustomer(t, s.ids["EvaAcme"])
 	var w struct{ Record struct{ ID string } }
-	must(t, json.Unmarshal([]byte(eva.want(t, "POST", "/portal/api/v1/case", fmt.Sprintf(`{"subject":"Broken","contact":%q,"order":%q}`, s.ids["EvaAcme"], s.ids["Acme order"]), 201, "Broken")), &w))
+	newCase := fmt.Sprintf(`{"subject":"Broken","contact":%q,"order":%q}`, s.ids["EvaAcme"], s.ids["Acme order"])
+	must(t, json.Unmarshal([]byte(eva.want(t, "POST", "/portal/api/v1/case", newCase, 201, "Broken")), &w))
 	casePath := "/api/v1/case/" + w.Record.ID
 	s.do(t, "ana@example.com", "POST", "/api/v1/message", fmt.Sprintf(`{"case":%q,"body":"Which one?"}`, w.Record.ID), 201)
 	s.do(t, "system", "PATCH", casePath, `{"status":"pending"}`, 200)
-	if response := s.do(t, "system", "GET", casePath, "", 200); !strings.Contains(response, "responded_at") || !strings.Contains(response, `"paused_at"`) && strings.Contains(response, "respond_by") {
+	response := s.do(t, "system", "GET", casePath, "", 200)
+	timerRunning := !strings.Contains(response, `"paused_at"`) && strings.Contains(response, "respond_by")
+	if !strings.Contains(response, "responded_at") || timerRunning {
 		t.Errorf("case after the staff reply: %s", response)
 	}
 	eva.want(t, "POST", "/portal/api/v1/message", fmt.Sprintf(`{"case":%q,"body":"The red one"}`, w.Record.ID), 201, `"from":"customer"`)
@@ -292,7 +341,9 @@ func TestPortal_Case(t *testing.T) {
 	if response := s.do(t, "system", "GET", casePath, "", 200); !strings.Contains(response, `"status":"assigned"`) {
 		t.Errorf("case after the customer's reply: %s", response)
 	}
-	eva.want(t, "POST", "/portal/api/v1/feedback", fmt.Sprintf(`{"score":5,"case":%q,"contact":%q,"given_at":"2026-11-20T10:00:00Z"}`, w.Record.ID, s.ids["EvaAcme"]), 201, "")
+	feedback := fmt.Sprintf(`{"score":5,"case":%q,"contact":%q,"given_at":"2026-11-20T10:00:00Z"}`,
+		w.Record.ID, s.ids["EvaAcme"])
+	eva.want(t, "POST", "/portal/api/v1/feedback", feedback, 201, "")
 }
 
 // A customer cannot link to another customer's record, or distinguish it from a missing one.
@@ -318,7 +369,8 @@ func TestPortal_LinksOnlyToOwnRecords(t *testing.T) {
 	// A customer cannot create a record with a contact's ID, because that contact would be able to see the
 	// record.
 	for _, id := range []string{s.ids["EvaAcme"], s.ids["RuiBolt"]} {
-		if status, response := eva.request("POST", "/portal/api/v1/case", fmt.Sprintf(`{"id":%q,"subject":"x","contact":%q}`, id, s.ids["EvaAcme"])); status != 403 {
+		body := fmt.Sprintf(`{"id":%q,"subject":"x","contact":%q}`, id, s.ids["EvaAcme"])
+		if status, response := eva.request("POST", "/portal/api/v1/case", body); status != 403 {
 			t.Errorf("case with a contact's ID: got %d %s, want 403", status, response)
 		}
 	}
@@ -334,7 +386,9 @@ func TestPortal_Drafts(t *testing.T) {
 	s := newPortalFixture(t)
 	eva := s.signedInCustomer(t, s.ids["EvaAcme"])
 	for entity, status := range map[string]string{"order": "open", "invoice": "issued"} {
-		id := s.createNamed(t, "", entity, fmt.Sprintf(`{"account":%q,"contact":%q,"%s_date":"2026-11-20","purchase_order":"haggled %[3]s"}`, s.ids["Acme"], s.ids["EvaAcme"], entity))
+		draft := fmt.Sprintf(`{"account":%q,"contact":%q,"%s_date":"2026-11-20","purchase_order":"haggled %[3]s"}`,
+			s.ids["Acme"], s.ids["EvaAcme"], entity)
+		id := s.createNamed(t, "", entity, draft)
 		s.createNamed(t, "", entity+"_line", fmt.Sprintf(`{%q:%q,"quantity":"1","unit_price":"5 EUR","description":"haggled"}`, entity, id))
 		wantVisible := func(want bool) {
 			t.Helper()

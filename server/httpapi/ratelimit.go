@@ -39,7 +39,8 @@ type rateLimiter struct {
 // newRateLimiter returns a limiter that allows each client perSecond scanned records per second. Zero
 // means no limit.
 func newRateLimiter(perSecond int, reg prometheus.Registerer) (*rateLimiter, error) {
-	l := &rateLimiter{rejections: meter.InitSeries(meter.Counters("rate_limited_total", "Requests rejected by a rate limit or a concurrency limit.", "client"), "actor", "anonymous")}
+	rejections := meter.Counters("rate_limited_total", "Requests rejected by a rate limit or a concurrency limit.", "client")
+	l := &rateLimiter{rejections: meter.InitSeries(rejections, "actor", "anonymous")}
 	if perSecond > 0 {
 		l.actors.Burst, l.actors.Every = perSecond*int(burstWindow/time.Second), time.Second/time.Duration(perSecond)
 		l.anonymous.Burst, l.anonymous.Every = l.actors.Burst, l.actors.Every

@@ -41,7 +41,11 @@ func TestConsistency(t *testing.T) {
 	get("session ahead", "session", "1.99999.3.1", 503, "stale")
 	get("session ahead of local edits", "", "1.1.3.99999", 503, "stale")
 	get("local ignores the session token", "local", "1.99999.3.1", 200, "")
-	for _, bad := range []string{"strong", "bounded", "bounded;max=", "bounded;max=0s", "bounded;max=-1s", "bounded;max=48h", "bounded;max=5", "local;max=5s", "session"} {
+	invalidLevels := []string{
+		"strong", "bounded", "bounded;max=", "bounded;max=0s", "bounded;max=-1s", "bounded;max=48h", "bounded;max=5",
+		"local;max=5s", "session",
+	}
+	for _, bad := range invalidLevels {
 		get("bad "+bad, bad, "", 400, "invalid")
 	}
 	for _, bad := range []string{"1", "1.2.3", "1.2.3.4.5", "1.2.3.x", "1.2.99999999999.4", "-1.2.3.4", "1..3.4"} {
@@ -55,14 +59,18 @@ func TestConsistency(t *testing.T) {
 	get("too far behind", "bounded;max=5s", "", 503, "stale")
 	get("fresh enough", "bounded;max=5m", "", 200, "")
 	get("no leader", "leader", "", 503, "no_leader")
-	s.run(t, scenario{name: "reports staleness", method: "GET", path: "/api/v1/account", status: 200, wantHeader: map[string]string{api.HeaderStaleness: "60.250", api.HeaderConnected: "false"}})
+	s.run(t, scenario{name: "reports staleness", method: "GET", path: "/api/v1/account", status: 200,
+		wantHeader: map[string]string{api.HeaderStaleness: "60.250", api.HeaderConnected: "false"}})
 	s.run(t, scenario{name: "counts rejections", method: "GET", path: "/metrics", status: 200, want: []string{"tradepost_read_bounded_rejected_total 1\n"}})
 }
 
 func TestMetrics_Lint(t *testing.T) {
 	s := newTestServer(t, nil)
 	created := s.mustCreate(t, "account", api.Fields{"name": "Acme"})
-	for _, path := range []string{"/api/v1/account", "/api/v1/account/" + created.Item.ID, "/api/v1/search?q=acme", "/api/v1/reviews", "/api/v1/reports?entity=account", "/nowhere"} {
+	for _, path := range []string{
+		"/api/v1/account", "/api/v1/account/" + created.Item.ID, "/api/v1/search?q=acme",
+		"/api/v1/reviews", "/api/v1/reports?entity=account", "/nowhere",
+	} {
 		s.send(t, scenario{method: "GET", path: path})
 	}
 	families, err := s.server.cfg.Registry.Gather()
@@ -83,8 +91,14 @@ func TestMetrics_Lint(t *testing.T) {
 			}
 		}
 	}
-	for name, want := range map[string]uint64{"tradepost_http_request_duration_seconds": 7, "tradepost_http_request_size_bytes": 1, "tradepost_query_duration_seconds": 5,
-		"tradepost_query_rows_scanned": 5, "tradepost_report_duration_seconds": 1, "tradepost_read_staleness_seconds": 5} {
+	for name, want := range map[string]uint64{
+		"tradepost_http_request_duration_seconds": 7,
+		"tradepost_http_request_size_bytes":       1,
+		"tradepost_query_duration_seconds":        5,
+		"tradepost_query_rows_scanned":            5,
+		"tradepost_report_duration_seconds":       1,
+		"tradepost_read_staleness_seconds":        5,
+	} {
 		if sampleCounts[name] != want {
 			t.Errorf("%s has %d samples, want %d", name, sampleCounts[name], want)
 		}
@@ -203,8 +217,18 @@ func TestPointRead_Allocations(t *testing.T) {
 // two with benchstat; the budget is a ratio of 0.6.
 func BenchmarkPointRead(b *testing.B) {
 	s := newTestServer(b, nil)
-	created := s.mustCreate(b, "account", api.Fields{"name": "Acme", "rating": "hot", "phone": "+351 21 000 000", "tags": []string{"a", "b"}, "annual_revenue": "1000.50 EUR", "number_of_employees": 12,
-		"website": "https://example.com", "email": "x@example.com", "description": "A customer of ours", "billing_address": map[string]string{"city": "Lisboa", "country": "PT"}})
+	created := s.mustCreate(b, "account", api.Fields{
+		"name":                "Acme",
+		"rating":              "hot",
+		"phone":               "+351 21 000 000",
+		"tags":                []string{"a", "b"},
+		"annual_revenue":      "1000.50 EUR",
+		"number_of_employees": 12,
+		"website":             "https://example.com",
+		"email":               "x@example.com",
+		"description":         "A customer of ours",
+		"billing_address":     map[string]string{"city": "Lisboa", "country": "PT"},
+	})
 	b.Run("tradepost", func(b *testing.B) { benchmarkGet(b, s.url+"/api/v1/account/"+created.Item.ID, s.token) })
 	baseline := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 		w.Header().Set("Content-Type", "application/json")

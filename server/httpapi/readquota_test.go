@@ -51,8 +51,9 @@ func TestReadQuota(t *testing.T) {
 		t.Errorf("the response contains records: %s", response)
 	}
 	m.flushAlerts(t)
-	if response := m.do(t, "auditor@example.com", "GET", "/api/v1/reviews?kind=alert", "", 200); strings.Count(response, `"actor":"sales@example.com"`) != 2 || !strings.Contains(response, "distinct records this hour") {
-		t.Errorf("unexpected alerts for the auditor: %s", response)
+	alerts := m.do(t, "auditor@example.com", "GET", "/api/v1/reviews?kind=alert", "", 200)
+	if strings.Count(alerts, `"actor":"sales@example.com"`) != 2 || !strings.Contains(alerts, "distinct records this hour") {
+		t.Errorf("unexpected alerts for the auditor: %s", alerts)
 	}
 	var list struct{ Items []api.ReadVolume }
 	must(t, json.Unmarshal([]byte(m.do(t, "admin@example.com", "GET", "/api/v1/anomalies", "", 200)), &list))
@@ -62,7 +63,8 @@ func TestReadQuota(t *testing.T) {
 	m.do(t, "admin@example.com", "POST", "/api/v1/anomalies/sales@example.com/unblock", "", 204)
 	m.do(t, "admin@example.com", "POST", "/api/v1/anomalies/sales@example.com/unblock", "", 404)
 	getAsSales("/api/v1/reviews", 200, `{"items":[]}`)
-	if status, response := m.request("auditor@example.com", "GET", "/api/v1/export?entity=account&format=jsonl", ""); status != 429 || strings.Contains(response, "Customer") {
+	status, response := m.request("auditor@example.com", "GET", "/api/v1/export?entity=account&format=jsonl", "")
+	if status != 429 || strings.Contains(response, "Customer") {
 		t.Errorf("full export: got %d %.300s, want 429 without records", status, response)
 	}
 }

@@ -27,7 +27,8 @@ type rejectedSale struct {
 func newRejectedSale(t *testing.T) rejectedSale {
 	s := rejectedSale{permissionMatrix: newRBACServer(t), users: map[string]string{}}
 	for email, role := range map[string]string{salesAuthor: "sales", salesReviewer: "sales", billingAuthor: "billing", billingReviewer: "billing"} {
-		s.users[email] = createdID(t, s.do(t, "system", "POST", "/api/v1/user", fmt.Sprintf(`{"name":%q,"email":%[1]q,"roles":[%q],"site":"lisbon"}`, email, role), 201))
+		user := fmt.Sprintf(`{"name":%q,"email":%[1]q,"roles":[%q],"site":"lisbon"}`, email, role)
+		s.users[email] = createdID(t, s.do(t, "system", "POST", "/api/v1/user", user, 201))
 	}
 	account := createdID(t, s.do(t, "system", "POST", "/api/v1/account", `{"name":"Acme","territory":"lis"}`, 201))
 	order := fmt.Sprintf(`{"account":%q,"order_date":"2026-11-20","number":"X-1"}`, account)
@@ -39,7 +40,10 @@ func newRejectedSale(t *testing.T) rejectedSale {
 	reject(salesAuthor, fmt.Sprintf(`{"op":"create","entity":"order","record":%q,"fields":%s},
 		{"op":"create","entity":"order_line","record":%q,"fields":{"order":%[1]q,"quantity":"1","unit_price":"7 EUR"}}`, orderID, order, rejectedLineID))
 	reject(salesAuthor, fmt.Sprintf(`{"op":"patch","entity":"order","record":%q,"fields":{"status":"confirmed"}}`, orderID))
-	reject(billingAuthor, fmt.Sprintf(`{"op":"create","entity":"invoice","record":%q,"fields":{"account":%q,"order":%q,"invoice_date":"2026-11-20"}}`, rejectedInvoiceID, account, orderID))
+	createInvoice := fmt.Sprintf(
+		`{"op":"create","entity":"invoice","record":%q,"fields":{"account":%q,"order":%q,"invoice_date":"2026-11-20"}}`,
+		rejectedInvoiceID, account, orderID)
+	reject(billingAuthor, createInvoice)
 	for _, item := range s.openItems(t) {
 		switch {
 		case item.Entity == "invoice":

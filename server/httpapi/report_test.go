@@ -38,8 +38,12 @@ func TestReport_InOneCurrency(t *testing.T) {
 			t.Errorf("%s by %q:\n%s, want\n%s", c.entity, c.date, got, c.want)
 		}
 	}
-	s.run(t, scenario{name: "organization has no default currency", method: "GET", path: "/api/v1/reports?entity=order&measure=sum(total)&currency=own", status: 400, code: "invalid"})
-	s.run(t, scenario{name: "rate date without currency", method: "GET", path: "/api/v1/reports?entity=order&rate_date=order_date", status: 400, code: "invalid"})
+	s.run(t, scenario{name: "organization has no default currency",
+		method: "GET", path: "/api/v1/reports?entity=order&measure=sum(total)&currency=own",
+		status: 400, code: "invalid"})
+	s.run(t, scenario{name: "rate date without currency",
+		method: "GET", path: "/api/v1/reports?entity=order&rate_date=order_date",
+		status: 400, code: "invalid"})
 }
 
 func TestReport_SaysHowManyRowsItOmits(t *testing.T) {

@@ -27,7 +27,8 @@ func TestDashboardFile(t *testing.T) {
 	dashboard := m.create(t, ana, "dashboard", `{"name":"Monday"}`)
 	file := "/api/v1/dashboards/" + dashboard + "/file?format=csv"
 	addCard := func(position int, report string) {
-		m.create(t, ana, "dashboard_card", `{"dashboard":%q,"position":%d,"report":%q}`, dashboard, position, m.create(t, ana, "saved_report", `{%s,"measure":"count","shared":true}`, report))
+		reportID := m.create(t, ana, "saved_report", `{%s,"measure":"count","shared":true}`, report)
+		m.create(t, ana, "dashboard_card", `{"dashboard":%q,"position":%d,"report":%q}`, dashboard, position, reportID)
 	}
 	addCard(2, `"name":"=Accounts","entity":"account","group":"name"`)
 	m.do(t, rui, "GET", file, "", 404)
@@ -39,7 +40,9 @@ func TestDashboardFile(t *testing.T) {
 	if got := m.do(t, ana, "GET", file, "", 200); !strings.HasPrefix(got, leads+"Name,Count\nAcme,1\n\"As of") {
 		t.Errorf("unexpected export for an admin:\n%s", got)
 	}
-	if got := m.do(t, rui, "GET", file, "", 200); !strings.HasPrefix(got, leads) || strings.Contains(got, "Acme") || !strings.Contains(got, "you do not have permission to export") {
+	got := m.do(t, rui, "GET", file, "", 200)
+	explainsDenial := strings.Contains(got, "you do not have permission to export")
+	if !strings.HasPrefix(got, leads) || strings.Contains(got, "Acme") || !explainsDenial {
 		t.Errorf("unexpected export for a user who may export only leads:\n%s", got)
 	}
 }

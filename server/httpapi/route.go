@@ -204,7 +204,16 @@ func (h handler) onlyIf(supported bool, operation, supportedBy string) handler {
 }
 
 // entityBySegment maps a path segment to its entity, for the segments that differ from the entity's name.
-var entityBySegment = map[string]string{"calls": "activity", "emails": "activity", "reviews": "review", "dashboards": "dashboard", "credentials": "credential", "tokens": "join_token", "break-glass": "break_glass", "sessions": "session"}
+var entityBySegment = map[string]string{
+	"calls":       "activity",
+	"emails":      "activity",
+	"reviews":     "review",
+	"dashboards":  "dashboard",
+	"credentials": "credential",
+	"tokens":      "join_token",
+	"break-glass": "break_glass",
+	"sessions":    "session",
+}
 
 // recordEntity returns the entity of the record that the path's {id} refers to. It returns "" if the path has
 // no {id}, or if the entity is itself a path parameter.

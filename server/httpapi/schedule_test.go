@@ -2,7 +2,6 @@ package httpapi
 
 import (
 	"fmt"
-	"net/netip"
 	"slices"
 	"strings"
 	"testing"
@@ -12,7 +11,6 @@ import (
 	"github.com/tradepost-crm/tradepost/client"
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
-	"github.com/tradepost-crm/tradepost/internal/mail"
 	"github.com/tradepost-crm/tradepost/test/smtpsink"
 )
 
@@ -20,7 +18,7 @@ import (
 // retried.
 func TestSchedule(t *testing.T) {
 	sink := smtpsink.New(t, nil, false, nil)
-	sender := &mail.Sender{Settings: mail.Settings{Server: sink.Addr, From: "Acme <service@example.com>", Plain: true}, AllowedNetworks: []netip.Prefix{netip.MustParsePrefix("127.0.0.1/32")}}
+	sender := newSinkSender(sink)
 	s := newTestServer(t, func(c *setup) {
 		c.Core.Audit = openAudit(t, t.TempDir())
 		c.Core.Self, c.Core.Mail = testNodeID, app.MailConfig{Provider: sender, WebAddress: "https://lisbon.example.com"}
@@ -36,7 +34,10 @@ func TestSchedule(t *testing.T) {
 			t.Errorf("schedule with %v: got %v, want invalid or required", invalidFields, err)
 		}
 	}
-	s.mustCreate(t, "report_schedule", api.Fields{"report": report, "every": "day", "hour": 9, "time_zone": "Europe/Lisbon", "to": "ana@example.com, rui@example.com", "format": "csv", "node": testNodeID})
+	s.mustCreate(t, "report_schedule", api.Fields{
+		"report": report, "every": "day", "hour": 9, "time_zone": "Europe/Lisbon",
+		"to": "ana@example.com, rui@example.com", "format": "csv", "node": testNodeID,
+	})
 	wantSent := func(elapsed time.Duration, want int) {
 		t.Helper()
 		s.mu.Lock()
@@ -80,7 +81,7 @@ func newMailServer(t *testing.T) (m *permissionMatrix, users []string, sendNextD
 	sink := smtpsink.New(t, nil, false, nil)
 	m = newRBACServer(t)
 	m.addMasters()
-	sender := &mail.Sender{Settings: mail.Settings{Server: sink.Addr, From: "Acme <service@example.com>", Plain: true}, AllowedNetworks: []netip.Prefix{netip.MustParsePrefix("127.0.0.1/32")}}
+	sender := newSinkSender(sink)
 	m.restart(func(c *setup) { c.Core.Self, c.Core.Mail.Provider = testNodeID, sender })
 	for _, name := range []string{"ana", "rui"} {
 		users = append(users, m.create(t, "system", "user", `{"name":%q,"email":"%s@example.com","roles":["admin"],"site":"lisbon"}`, name, name))
@@ -105,7 +106,8 @@ func TestSchedule_AuthorDeactivated(t *testing.T) {
 	m, users, sendNextDay := newMailServer(t)
 	for _, name := range []string{"ana", "rui"} {
 		email := name + "@example.com"
-		m.create(t, email, "report_schedule", dailyScheduleFormat, "report", m.create(t, email, "saved_report", `{"name":%q,"entity":"account","measure":"count"}`, name))
+		report := m.create(t, email, "saved_report", `{"name":%q,"entity":"account","measure":"count"}`, name)
+		m.create(t, email, "report_schedule", dailyScheduleFormat, "report", report)
 	}
 	m.do(t, "system", "PATCH", "/api/v1/user/"+users[0], `{"active":false}`, 200)
 	if got, err := sendNextDay(); !slices.Equal(got, []string{"rui"}) {

@@ -10,15 +10,19 @@ import (
 // Every response, including errors, has the security headers.
 func TestSecurityHeaders(t *testing.T) {
 	s := newSignInServer(t)
-	for path, status := range map[string]int{"/signin": 200, "/signin/page.js": 200, "/api/reference": 200, "/livez": 200, "/openapi.json": 200, "/metrics": 200, "/api/v1/account": 200, "/api/v1/user/" + s.ana: 200,
-		"/api/v1/account/x": 400, "/api/v1/nothing": 404, "/nothing": 404} {
+	for path, status := range map[string]int{
+		"/signin": 200, "/signin/page.js": 200, "/api/reference": 200, "/livez": 200, "/openapi.json": 200,
+		"/metrics": 200, "/api/v1/account": 200, "/api/v1/user/" + s.ana: 200,
+		"/api/v1/account/x": 400, "/api/v1/nothing": 404, "/nothing": 404,
+	} {
 		for _, scheme := range []string{"http", "https"} {
 			r := httptest.NewRequest("GET", scheme+"://crm.example"+path, nil)
 			r.Header.Set("Authorization", "Bearer system")
 			w := httptest.NewRecorder()
 			s.server.ServeHTTP(w, r)
 			h := w.Result().Header
-			if w.Code != status || h.Get("X-Content-Type-Options") != "nosniff" || !strings.Contains(h.Get("Content-Security-Policy"), "frame-ancestors 'none'") {
+			forbidsFraming := strings.Contains(h.Get("Content-Security-Policy"), "frame-ancestors 'none'")
+			if w.Code != status || h.Get("X-Content-Type-Options") != "nosniff" || !forbidsFraming {
 				t.Errorf("%s: got %d %v, want %d with the security headers", path, w.Code, h, status)
 			}
 			if cacheable := h.Get("Cache-Control") != "no-store"; cacheable != (path == "/signin/page.js" || path == "/api/reference") {
@@ -53,7 +57,8 @@ func TestSecurityHeaders_RestrictOtherOrigins(t *testing.T) {
 func TestSessionCookie(t *testing.T) {
 	s := newSignInServer(t)
 	w := httptest.NewRecorder()
-	s.server.ServeHTTP(w, httptest.NewRequest("POST", "https://crm.example/api/v1/session", strings.NewReader(`{"email":"ana@example.com","password":"`+testPassword+`"}`)))
+	credentials := strings.NewReader(`{"email":"ana@example.com","password":"` + testPassword + `"}`)
+	s.server.ServeHTTP(w, httptest.NewRequest("POST", "https://crm.example/api/v1/session", credentials))
 	c, err := http.ParseSetCookie(w.Header().Get("Set-Cookie"))
 	must(t, err)
 	if c.Name != "__Host-session" || !c.Secure || !c.HttpOnly || c.SameSite != http.SameSiteLaxMode || c.Path != "/" || c.Domain != "" {

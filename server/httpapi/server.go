@@ -74,8 +74,17 @@ func New(cfg Config) (*Server, error) {
 		cfg.Accounts = accounts.New(accounts.Service{App: cfg.App})
 	}
 	env := cfg.App.Env()
-	s := &Server{cfg: cfg, log: env.Logger, now: cfg.App.Now, mux: http.NewServeMux(), originCheck: http.NewCrossOriginProtection(),
-		requestIDPrefix: newRequestIDPrefix(env.Rand), stopping: make(chan struct{}), concurrency: newConcurrencyLimits(cfg.Hosted, cfg.Quota), forms: webform.New()}
+	s := &Server{
+		cfg:             cfg,
+		log:             env.Logger,
+		now:             cfg.App.Now,
+		mux:             http.NewServeMux(),
+		originCheck:     http.NewCrossOriginProtection(),
+		requestIDPrefix: newRequestIDPrefix(env.Rand),
+		stopping:        make(chan struct{}),
+		concurrency:     newConcurrencyLimits(cfg.Hosted, cfg.Quota),
+		forms:           webform.New(),
+	}
 	var errs [3]error
 	s.metrics, errs[0] = newMetrics(cfg.Registry)
 	s.serving, errs[1] = newServing(cfg.Registry)
@@ -253,7 +262,8 @@ func (s *Server) serve(x *exchange) error {
 // response has already started.
 func (x *exchange) handlePanic(p any) {
 	if p != http.ErrAbortHandler {
-		x.server.log.ErrorContext(x.ctx(), "handler panicked", slog.String("path", x.r.URL.Path), slog.Any("panic", p), slog.String("stack", string(debug.Stack())))
+		x.server.log.ErrorContext(x.ctx(), "handler panicked",
+			slog.String("path", x.r.URL.Path), slog.Any("panic", p), slog.String("stack", string(debug.Stack())))
 		if !x.headerSent {
 			x.sendError(&crm.Error{Code: crm.CodeInternal, Message: fmt.Sprint(p)})
 			return
@@ -296,6 +306,8 @@ func (s *Server) unmatchedRoute(w *exchange, r *http.Request) error {
 	if allowed == nil {
 		return &crm.Error{Code: crm.CodeNotFound, Item: app.Truncate(r.URL.Path), Message: "unknown path; see /openapi.json for the list of paths"}
 	}
-	w.Header().Set("Allow", strings.Join(allowed, ", "))
-	return &crm.Error{Code: api.CodeMethod, Item: app.Truncate(r.URL.Path), Message: "this path supports " + strings.Join(allowed, ", ") + ", not " + app.Truncate(r.Method)}
+	methods := strings.Join(allowed, ", ")
+	w.Header().Set("Allow", methods)
+	message := "this path supports " + methods + ", not " + app.Truncate(r.Method)
+	return &crm.Error{Code: api.CodeMethod, Item: app.Truncate(r.URL.Path), Message: message}
 }

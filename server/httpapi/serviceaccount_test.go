@@ -41,7 +41,9 @@ type serviceClient struct {
 func newServiceClient(t *testing.T, m *permissionMatrix, name, fields string) *serviceClient {
 	t.Helper()
 	apiClient := &serviceClient{m: m, token: newToken(t)}
-	body := fmt.Sprintf(`{"name":%q,"token_hash":%q,"until":%q,"started":%q%s}`, name, hashToken(apiClient.token), m.clock().AddDate(0, 0, 90).Format(time.RFC3339), m.clock().Format(time.RFC3339), fields)
+	until, started := m.clock().AddDate(0, 0, 90).Format(time.RFC3339), m.clock().Format(time.RFC3339)
+	body := fmt.Sprintf(`{"name":%q,"token_hash":%q,"until":%q,"started":%q%s}`,
+		name, hashToken(apiClient.token), until, started, fields)
 	response := m.do(t, "system", "POST", "/api/v1/service_account", body, 201)
 	_, rest, _ := strings.Cut(response, `{"id":"`)
 	apiClient.id = rest[:36]
@@ -93,8 +95,9 @@ func TestServiceAccount(t *testing.T) {
 	}
 
 	apiClient.want(t, "with its token", allowedAddr, 200, `"name":"Acme"`)
-	if _, response := apiClient.request(allowedAddr, "GET", "/api/v1/account"); strings.Contains(response, "credit_limit") || strings.Contains(response, "territory\"") {
-		t.Errorf("response has fields other than name: %s", response)
+	_, accountList := apiClient.request(allowedAddr, "GET", "/api/v1/account")
+	if strings.Contains(accountList, "credit_limit") || strings.Contains(accountList, "territory\"") {
+		t.Errorf("response has fields other than name: %s", accountList)
 	}
 	apiClient.want(t, "from another address", deniedAddr, 401, "from this IP address")
 	for _, path := range []string{"/api/v1/contact", "/api/v1/service_account", "/api/v1/permission"} {
@@ -112,7 +115,9 @@ func TestServiceAccount(t *testing.T) {
 	apiClient.want(t, "enabled", allowedAddr, 200, "Acme")
 
 	oldToken, rotatedToken := apiClient.token, newToken(t)
-	set(fmt.Sprintf(`{"token_hash":%q,"old_token_hash":%q,"old_until":%q}`, hashToken(rotatedToken), hashToken(oldToken), m.clock().Add(time.Hour).Format(time.RFC3339)))
+	graceEnd := m.clock().Add(time.Hour).Format(time.RFC3339)
+	set(fmt.Sprintf(`{"token_hash":%q,"old_token_hash":%q,"old_until":%q}`,
+		hashToken(rotatedToken), hashToken(oldToken), graceEnd))
 	apiClient.want(t, "with the old token in its grace period", allowedAddr, 200, "Acme")
 	apiClient.token = rotatedToken
 	apiClient.want(t, "with the new token", allowedAddr, 200, "Acme")
@@ -161,7 +166,12 @@ func TestServiceAccount_Invalid(t *testing.T) {
 		body := fmt.Sprintf(`{"name":"erp","roles":["sales"],"token_hash":"x","until":%q}`, expiry)
 		key, _, _ := strings.Cut(fields, ":")
 		if i := strings.Index(body, key+":"); i >= 0 {
-			body = strings.Replace(body, map[string]string{`"name"`: `"name":"erp"`, `"roles"`: `"roles":["sales"]`, `"until"`: fmt.Sprintf(`"until":%q`, expiry)}[key], fields, 1)
+			validFields := map[string]string{
+				`"name"`:  `"name":"erp"`,
+				`"roles"`: `"roles":["sales"]`,
+				`"until"`: fmt.Sprintf(`"until":%q`, expiry),
+			}
+			body = strings.Replace(body, validFields[key], fields, 1)
 		} else {
 			body = "{" + fields + "," + body[1:]
 		}

@@ -103,7 +103,12 @@ func (s *Server) serveClient(x *exchange) error {
 		return err
 	}
 	if s.cfg.Prober != nil && rt.allow != admins && !rt.has(excludedFromDemand) {
-		s.cfg.Prober.CountRequest(probe.Request{Site: r.Header.Get(api.HeaderSite), Address: x.call.Address, Platform: r.Header.Get("Authorization") != "", Edit: rt.audit == app.AuditEdit})
+		s.cfg.Prober.CountRequest(probe.Request{
+			Site:     r.Header.Get(api.HeaderSite),
+			Address:  x.call.Address,
+			Platform: r.Header.Get("Authorization") != "",
+			Edit:     rt.audit == app.AuditEdit,
+		})
 	}
 	return rt.serve(x)
 }
@@ -151,5 +156,6 @@ func (s *Server) redirectToServingNode(x *exchange) error {
 			return nil
 		}
 	}
-	return &crm.Error{Code: api.CodeNotServing, Item: "app", Message: "this node is not serving the web app and knows no other node that is; ask an administrator"}
+	return &crm.Error{Code: api.CodeNotServing, Item: "app",
+		Message: "this node is not serving the web app and knows no other node that is; ask an administrator"}
 }

@@ -113,7 +113,8 @@ func (s *Server) authorizeCredentialChange(x *exchange) (auth.Session, crm.Recor
 	if err == nil {
 		err = x.call.RequireRecentSession(s.now())
 	}
-	if err == nil && x.pendingMFA == identity.MFANeedsConfirmation { // the user already has a second factor, so a password alone must not be enough to change credentials
+	// If the user already has a second factor, a password alone must not be enough to change credentials.
+	if err == nil && x.pendingMFA == identity.MFANeedsConfirmation {
 		err = x.pendingMFA.Err()
 	}
 	return session, user, err

@@ -48,8 +48,9 @@ func newSignInServer(t *testing.T) *signInServer {
 	s.restartWithAuthenticator(t)
 	for name, id := range map[string]*string{"ana": &s.ana, "rui": &s.rui} {
 		role := map[string]string{"ana": "sales", "rui": "admin"}[name]
+		user := fmt.Sprintf(`{"name":%q,"email":"%s@example.com","roles":[%q],"site":"lisbon"}`, name, name, role)
 		var result api.WriteResult
-		must(t, json.Unmarshal([]byte(s.do(t, "system", "POST", "/api/v1/user", fmt.Sprintf(`{"name":%q,"email":"%s@example.com","roles":[%q],"site":"lisbon"}`, name, name, role), 201)), &result))
+		must(t, json.Unmarshal([]byte(s.do(t, "system", "POST", "/api/v1/user", user, 201)), &result))
 		var rec struct{ ID string }
 		must(t, json.Unmarshal(result.Record, &rec))
 		*id = rec.ID
@@ -69,7 +70,14 @@ func (s *signInServer) restartWithAuthenticator(t *testing.T) {
 		must(t, err)
 		must(t, s.setup.Core.Keys.AddRoot())
 	}
-	s.setup.Access.Authenticator = identity.New(identity.Config{Node: app.New(s.setup.Core).TrustedNode(app.SignIn), Sessions: sessions, Keys: s.setup.Core.Keys, Domain: s.domain, Passwords: auth.InsecureTestPasswords(), Now: s.clock})
+	s.setup.Access.Authenticator = identity.New(identity.Config{
+		Node:      app.New(s.setup.Core).TrustedNode(app.SignIn),
+		Sessions:  sessions,
+		Keys:      s.setup.Core.Keys,
+		Domain:    s.domain,
+		Passwords: auth.InsecureTestPasswords(),
+		Now:       s.clock,
+	})
 	s.setup.Authenticate = func(h string) (string, error) {
 		actor, ok := strings.CutPrefix(h, "Bearer ")
 		if !ok {
@@ -383,22 +391,38 @@ func TestCredentials_Hidden(t *testing.T) {
 		t.Fatalf("got %q, want the IDs and secrets of two credentials", secrets)
 	}
 	for user, allowed := range map[string]bool{s.ana: true, s.rui: false} { // as if pushed by a branch
-		receipt, err := s.Commit(t.Context(), crm.Request{Actor: "ana@example.com", Intent: "test", Ops: []crm.Op{{Kind: crm.OpCreate, Entity: crm.EntityCredential, Record: crm.NewRecordID(noon, rand.Reader),
-			Cells: []crm.Input{{Field: crm.CredentialUser, Value: crm.TextValue(user)}, {Field: crm.CredentialKind, Value: crm.ChoiceValue("recovery")}, s.seenGeneration(t, user)}}}})
+		op := crm.Op{
+			Kind:   crm.OpCreate,
+			Entity: crm.EntityCredential,
+			Record: crm.NewRecordID(noon, rand.Reader),
+			Cells: []crm.Input{
+				{Field: crm.CredentialUser, Value: crm.TextValue(user)},
+				{Field: crm.CredentialKind, Value: crm.ChoiceValue("recovery")},
+				s.seenGeneration(t, user),
+			},
+		}
+		receipt, err := s.Commit(t.Context(), crm.Request{Actor: "ana@example.com", Intent: "test", Ops: []crm.Op{op}})
 		must(t, err)
 		if receipt.Outcome.Applied() != allowed {
 			t.Errorf("ana creates a credential for %s: %v", user, receipt.Outcome)
 		}
 	}
 	for _, actor := range []string{"system", "rui@example.com", "ana@example.com"} {
-		for _, path := range []string{"/api/v1/credential", "/api/v1/credential/" + secrets[0], "/api/v1/credential/" + secrets[0] + "/history", "/api/v1/reports?entity=credential&measure=count",
-			"/api/v1/export?entity=credential", "/api/v1/search?q=argon2id&entity=credential", "/api/v1/changes?entity=credential", "/api/v1/recycle-bin?entity=credential"} {
+		for _, path := range []string{
+			"/api/v1/credential", "/api/v1/credential/" + secrets[0], "/api/v1/credential/" + secrets[0] + "/history",
+			"/api/v1/reports?entity=credential&measure=count",
+			"/api/v1/export?entity=credential", "/api/v1/search?q=argon2id&entity=credential",
+			"/api/v1/changes?entity=credential", "/api/v1/recycle-bin?entity=credential",
+		} {
 			if status, body := s.permissionMatrix.request(actor, "GET", path, ""); status != 404 || !strings.Contains(body, "unknown_entity") {
 				t.Errorf("%s: GET %s: got %d %s, want unknown_entity", actor, path, status, body)
 			}
 		}
 		s.do(t, "system", "POST", "/api/v1/user/"+s.ana+"/password", `{"password":"`+testPassword+`"}`, 204) // moves the previous password to the recycle bin
-		for _, path := range []string{"/api/v1/search?q=argon2id", "/api/v1/recycle-bin", "/api/v1/reviews?status=all", "/api/v1/schema", "/openapi.json", "/api/v1/user/" + s.ana + "/history"} {
+		for _, path := range []string{
+			"/api/v1/search?q=argon2id", "/api/v1/recycle-bin", "/api/v1/reviews?status=all",
+			"/api/v1/schema", "/openapi.json", "/api/v1/user/" + s.ana + "/history",
+		} {
 			_, body := s.permissionMatrix.request(actor, "GET", path, "")
 			for _, secret := range append(secrets, "argon2id", "credential.") {
 				if strings.Contains(body, secret) {
@@ -406,7 +430,10 @@ func TestCredentials_Hidden(t *testing.T) {
 				}
 			}
 		}
-		for _, op := range []string{`{"op":"delete","entity":"credential","record":"` + secrets[0] + `"}`, `{"op":"create","entity":"credential","fields":{"user":"` + s.rui + `","kind":"password"}}`} {
+		for _, op := range []string{
+			`{"op":"delete","entity":"credential","record":"` + secrets[0] + `"}`,
+			`{"op":"create","entity":"credential","fields":{"user":"` + s.rui + `","kind":"password"}}`,
+		} {
 			if status, body := s.permissionMatrix.request(actor, "POST", "/api/v1/mutations", `{"ops":[`+op+`]}`); status != 404 {
 				t.Errorf("%s: %s: got %d %s, want 404", actor, op, status, body)
 			}
@@ -457,7 +484,13 @@ func TestSignIn_IsAudited(t *testing.T) {
 		}
 		got = append(got, strings.TrimSpace(fmt.Sprintf("%s %s%s %s %s", e.Actor, e.Action, subject, e.Outcome, e.Reason)))
 	}
-	want := []string{"session of ana unauthorized from 198.51.100.7", "ana@example.com session of ana", "ana@example.com credentials", "ana@example.com credential.password of ana", "ana@example.com session.delete"}
+	want := []string{
+		"session of ana unauthorized from 198.51.100.7",
+		"ana@example.com session of ana",
+		"ana@example.com credentials",
+		"ana@example.com credential.password of ana",
+		"ana@example.com session.delete",
+	}
 	if diff := cmp.Diff(want, got); diff != "" {
 		t.Error(diff)
 	}
@@ -490,13 +523,22 @@ func TestSignIn_BadInput(t *testing.T) {
 		w.cookies["__Host-session"] = forged
 		w.want(t, "GET", "/api/v1/account", "", 401, auth.CodeSessionUnknown)
 	}
-	r := httptest.NewRequest("POST", "https://lisbon.example.com/api/v1/session", strings.NewReader(`{"email":"ana@example.com","password":"`+testPassword+`"}`))
+	credentials := strings.NewReader(`{"email":"ana@example.com","password":"` + testPassword + `"}`)
+	r := httptest.NewRequest("POST", "https://lisbon.example.com/api/v1/session", credentials)
 	r.Header.Set("Sec-Fetch-Site", "cross-site")
 	w := httptest.NewRecorder()
 	if s.server.ServeHTTP(w, r); w.Code != 403 {
 		t.Errorf("cross-origin sign-in: got %d, want 403", w.Code)
 	}
-	for path, want := range map[string]string{"": "/signin/account", "/api/v1/account": "/api/v1/account", "//evil.example": "/signin/account", "https://evil.example": "/signin/account", `/\evil.example`: "/signin/account", "javascript:alert(1)": "/signin/account", "/a\tb": "/signin/account"} {
+	for path, want := range map[string]string{
+		"":                     "/signin/account",
+		"/api/v1/account":      "/api/v1/account",
+		"//evil.example":       "/signin/account",
+		"https://evil.example": "/signin/account",
+		`/\evil.example`:       "/signin/account",
+		"javascript:alert(1)":  "/signin/account",
+		"/a\tb":                "/signin/account",
+	} {
 		if got := safeRedirectPath(path); got != want {
 			t.Errorf("next=%q redirects to %q", path, got)
 		}
@@ -512,14 +554,21 @@ func TestSignIn_StepUpForPermissionChanges(t *testing.T) {
 	browser.want(t, "PATCH", "/api/v1/user/"+s.ana, addRole, 200, "manager")
 	s.advance(app.RecentLoginWindow)
 	browser.want(t, "PATCH", "/api/v1/user/"+s.ana, `{"title":"Director"}`, 200, "Director")
-	jobRunner, err := jobs.Open(jobs.Config{Dir: t.TempDir(), App: s.server.cfg.App, Now: s.clock, Logger: slog.New(slog.DiscardHandler), WriteFileAtomic: func(string, []byte) error { return nil }})
+	jobRunner, err := jobs.Open(jobs.Config{
+		Dir:             t.TempDir(),
+		App:             s.server.cfg.App,
+		Now:             s.clock,
+		Logger:          slog.New(slog.DiscardHandler),
+		WriteFileAtomic: func(string, []byte) error { return nil },
+	})
 	must(t, err)
 	s.restart(func(c *setup) { c.Jobs = jobRunner })
+	until := s.clock().AddDate(0, 1, 0).Format(time.RFC3339)
 	for _, attempt := range [][3]string{
 		{"PATCH", "/api/v1/user/" + s.ana, `{"roles":["admin"]}`},
 		{"POST", "/api/v1/mutations", `{"ops":[{"op":"set-add","entity":"user","record":"` + s.ana + `","fields":{"roles":["admin"]}}]}`},
 		{"POST", "/api/v1/user", `{"name":"Eve","email":"eve@example.com","roles":["admin"]}`},
-		{"POST", "/api/v1/service_account", `{"name":"back-door","roles":["admin"],"token_hash":"x","until":"` + s.clock().AddDate(0, 1, 0).Format(time.RFC3339) + `"}`},
+		{"POST", "/api/v1/service_account", `{"name":"back-door","roles":["admin"],"token_hash":"x","until":"` + until + `"}`},
 		{"POST", "/api/v1/permission", `{"role":"sales","entity":"lead","read":"all"}`},
 		{"DELETE", "/api/v1/user/" + s.ana, ""},
 		{"POST", "/api/v1/jobs/1/start", `{"entity":"account"}`}, {"POST", "/api/v1/jobs/1/resume", ""}, {"POST", "/api/v1/jobs/1/undo", ""},
@@ -577,12 +626,14 @@ func TestSignIn_RecoveryRace(t *testing.T) {
 	var out struct {
 		Codes []string `json:"recovery_codes"`
 	}
-	must(t, json.Unmarshal([]byte(browser.want(t, "POST", "/api/v1/credentials", `{"kind":"totp","code":"`+auth.TOTP(enrollment.Secret).Code(s.clock())+`"}`, 201, "")), &out))
+	totp := `{"kind":"totp","code":"` + auth.TOTP(enrollment.Secret).Code(s.clock()) + `"}`
+	must(t, json.Unmarshal([]byte(browser.want(t, "POST", "/api/v1/credentials", totp, 201, "")), &out))
 	var successes atomic.Int32
 	var wg sync.WaitGroup
 	for range 4 {
 		wg.Go(func() {
-			if status, _ := s.webClient().request("POST", "/api/v1/session", `{"email":"ana@example.com","password":"`+testPassword+`","code":"`+out.Codes[0]+`"}`); status == 201 {
+			body := `{"email":"ana@example.com","password":"` + testPassword + `","code":"` + out.Codes[0] + `"}`
+			if status, _ := s.webClient().request("POST", "/api/v1/session", body); status == 201 {
 				successes.Add(1)
 			}
 		})
@@ -606,11 +657,26 @@ func TestSignIn_ReadOnly(t *testing.T) {
 	salt := []byte("0123456789abcdef")
 	text := base64.RawStdEncoding.EncodeToString
 	hash := "$argon2id$v=19$m=64,t=1,p=1$" + text(salt) + "$" + text(argon2.IDKey([]byte("ladder quartz violin"), salt, 1, 64, 1, 32))
-	s.mustCommit(crm.Request{Actor: "system", Intent: "test", Ops: []crm.Op{{Kind: crm.OpCreate, Entity: crm.EntityCredential, Record: crm.NewRecordID(s.clock().Add(time.Hour), rand.Reader), Cells: []crm.Input{
-		{Field: crm.CredentialUser, Value: crm.TextValue(s.ana)}, {Field: crm.CredentialKind, Value: crm.ChoiceValue("password")}, {Field: crm.CredentialSecret, Value: crm.TextValue(hash)}, s.seenGeneration(t, s.ana)}}}})
+	addPassword := crm.Op{
+		Kind:   crm.OpCreate,
+		Entity: crm.EntityCredential,
+		Record: crm.NewRecordID(s.clock().Add(time.Hour), rand.Reader),
+		Cells: []crm.Input{
+			{Field: crm.CredentialUser, Value: crm.TextValue(s.ana)},
+			{Field: crm.CredentialKind, Value: crm.ChoiceValue("password")},
+			{Field: crm.CredentialSecret, Value: crm.TextValue(hash)},
+			s.seenGeneration(t, s.ana),
+		},
+	}
+	s.mustCommit(crm.Request{Actor: "system", Intent: "test", Ops: []crm.Op{addPassword}})
 	sessions, err := auth.LoadSessions(s.dir, 30*time.Minute, 12*time.Hour)
 	must(t, err)
-	s.server.cfg.Accounts.Authenticator = identity.New(identity.Config{Node: readOnlyNode{s.testNode}, Sessions: sessions, Passwords: auth.NewPasswords(1), Now: s.clock})
+	s.server.cfg.Accounts.Authenticator = identity.New(identity.Config{
+		Node:      readOnlyNode{s.testNode},
+		Sessions:  sessions,
+		Passwords: auth.NewPasswords(1),
+		Now:       s.clock,
+	})
 	s.webClient().want(t, "POST", "/api/v1/session", `{"email":"ana@example.com","password":"ladder quartz violin"}`, 201, "ana")
 }
 

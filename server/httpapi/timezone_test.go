@@ -41,7 +41,8 @@ func (s *testServer) clientInZone(actor, zone string) *client.Client {
 func TestTimeZone_DatesDocuments(t *testing.T) {
 	s := newYearServer(t)
 	account := s.mustCreate(t, "account", api.Fields{"name": "Acme"}).Item.ID
-	s.mustCreate(t, "rule", api.Fields{"name": "first contact", "entity": "opportunity", "kind": "default", "field": "engage_date", "expression": "date(updated_at)"})
+	s.mustCreate(t, "rule", api.Fields{"name": "first contact", "entity": "opportunity", "kind": "default",
+		"field": "engage_date", "expression": "date(updated_at)"})
 	must(t, s.addSite("sydney", "Australia/Sydney"))
 	s.mustCreate(t, "user", api.Fields{"name": "A", "email": "site@example.com", "roles": []string{"admin"}, "site": "sydney"})
 	s.mustCreate(t, "user", api.Fields{"name": "B", "email": "own@example.com", "roles": []string{"admin"}, "site": "sydney", "time_zone": "America/Lima"})
@@ -79,7 +80,8 @@ func TestTimeZone_Reports(t *testing.T) {
 	s := newYearServer(t)
 	s.mustCreate(t, "letterhead", api.Fields{"name": "Harbor", "fiscal_year_start": "july"})
 	s.mustCreate(t, "letterhead", api.Fields{"name": "Harbor Japan", "site": "tokyo", "fiscal_year_start": "april"})
-	s.mustCreate(t, "user", api.Fields{"name": "A", "email": "a@example.com", "roles": []string{"shipping"}, "time_zone": "Australia/Sydney", "locale": "ar-EG"})
+	s.mustCreate(t, "user", api.Fields{"name": "A", "email": "a@example.com", "roles": []string{"shipping"},
+		"time_zone": "Australia/Sydney", "locale": "ar-EG"})
 	s.mustCreate(t, "product", api.Fields{"code": "NET", "name": "Net"})
 	c := s.clientInZone("a@example.com", "")
 	for _, tc := range []struct{ group, period, filter, want string }{
@@ -98,7 +100,8 @@ func TestTimeZone_Reports(t *testing.T) {
 		}
 	}
 	var file bytes.Buffer
-	must(t, s.clientInZone("admin", "Australia/Sydney").ReportFile(t.Context(), api.SavedReport{Entity: "product", Group: "created_at:fiscal_quarter"}, "csv", "en", &file))
+	byQuarter := api.SavedReport{Entity: "product", Group: "created_at:fiscal_quarter"}
+	must(t, s.clientInZone("admin", "Australia/Sydney").ReportFile(t.Context(), byQuarter, "csv", "en", &file))
 	if !strings.Contains(file.String(), "FY2026/27 Q3,1") {
 		t.Errorf("the exported report lacks the fiscal quarter:\n%s", &file)
 	}

@@ -30,13 +30,15 @@ func TestUndo_ByReceiptAndLastEdit(t *testing.T) {
 	s := newTestServer(t, nil)
 	created := s.mustCreate(t, "account", api.Fields{"name": "Acme", "phone": "112", "tags": []string{"old"}})
 	id := created.Item.ID
-	first, err := s.client.Patch(t.Context(), "account", id, "", api.Fields{"name": "Acme Lda", "phone": "113", "tags": map[string]any{"add": []string{"vip"}}}, 0)
+	firstEdit := api.Fields{"name": "Acme Lda", "phone": "113", "tags": map[string]any{"add": []string{"vip"}}}
+	first, err := s.client.Patch(t.Context(), "account", id, "", firstEdit, 0)
 	must(t, err)
 	rec, err := crm.ParseRecordID(id)
 	must(t, err)
 	version, err := crm.ParseVersion(first.Item.ETag)
 	must(t, err)
-	s.commitRemote(version, crm.Op{Kind: crm.OpPatch, Entity: 16, Record: rec, Cells: []crm.Input{{Field: schemaOf(t, s).Entity("account").Field("phone").ID, Value: crm.PhoneValue("114")}}})
+	newPhone := crm.Input{Field: schemaOf(t, s).Entity("account").Field("phone").ID, Value: crm.PhoneValue("114")}
+	s.commitRemote(version, crm.Op{Kind: crm.OpPatch, Entity: 16, Record: rec, Cells: []crm.Input{newPhone}})
 
 	request := api.UndoRequest{Node: first.Node, Seq: first.Seq, DryRun: true}
 	dryRun, err := s.client.Undo(t.Context(), request, 0)
@@ -197,7 +199,8 @@ func TestUndo_AfterSystemRecordEdit(t *testing.T) {
 	must(t, s.base.Update(func(tx *store.Tx) error {
 		rev, err := tx.Rev()
 		must(t, err)
-		clusterRecord := &crm.Record{Entity: crm.EntityTerritory, ID: crm.RecordID{9}, Territory: crm.Shared, Stamp: crm.Stamp{Rev: rev + 1, Node: testNodeID, Actor: "cluster"}}
+		stamp := crm.Stamp{Rev: rev + 1, Node: testNodeID, Actor: "cluster"}
+		clusterRecord := &crm.Record{Entity: crm.EntityTerritory, ID: crm.RecordID{9}, Territory: crm.Shared, Stamp: stamp}
 		must(t, tx.Put(clusterRecord))
 		return tx.SetRev(rev + 1)
 	}))

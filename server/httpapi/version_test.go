@@ -35,7 +35,8 @@ func TestVersion_CoversOnlyItsTimelineAndNode(t *testing.T) {
 				t.Errorf("version %s: got %+v %s, want %s", version, out.Outcome, out.Record, c.outcome)
 			}
 			body := `{"ops":[{"op":"patch","entity":"account","record":"` + created.Item.ID + `","etag":"` + version + `","fields":{"name":"Acme Ltd"}}]}`
-			s.run(t, scenario{name: "mutation", method: "POST", path: "/api/v1/mutations", body: body, status: 200, want: []string{`"kind":"` + c.outcome + `"`}})
+			s.run(t, scenario{name: "mutation", method: "POST", path: "/api/v1/mutations", body: body,
+				status: 200, want: []string{`"kind":"` + c.outcome + `"`}})
 		})
 	}
 }
@@ -64,5 +65,7 @@ func TestVersion_MatchesOpenAPIPattern(t *testing.T) {
 	if seqOf(t, edited.Item.ETag) != edited.Seq || !strings.HasPrefix(edited.Item.ETag, created.Item.ETag+"-3.") {
 		t.Errorf("a pending edit %d of node 3 on %s gives %s", edited.Seq, created.Item.ETag, edited.Item.ETag)
 	}
-	s.run(t, scenario{name: "ETag", method: "GET", path: "/api/v1/account/" + created.Item.ID, status: 200, want: []string{`"etag":"` + edited.Item.ETag + `"`}, wantHeader: map[string]string{"ETag": `"` + edited.Item.ETag + `"`}})
+	s.run(t, scenario{name: "ETag", method: "GET", path: "/api/v1/account/" + created.Item.ID, status: 200,
+		want:       []string{`"etag":"` + edited.Item.ETag + `"`},
+		wantHeader: map[string]string{"ETag": `"` + edited.Item.ETag + `"`}})
 }

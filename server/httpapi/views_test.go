@@ -33,7 +33,14 @@ func TestViews(t *testing.T) {
 			t.Errorf("%s: %v, want an error at %q", body, err, item)
 		}
 	}
-	view := api.View{Name: "Large", Entity: "account", Filter: "number_of_employees > 50", Fields: "name,industry", Sort: "-number_of_employees", Group: "industry"}
+	view := api.View{
+		Name:   "Large",
+		Entity: "account",
+		Filter: "number_of_employees > 50",
+		Fields: "name,industry",
+		Sort:   "-number_of_employees",
+		Group:  "industry",
+	}
 	_, err := s.client.SaveView(t.Context(), view, 0)
 	must(t, err)
 	names := func(q client.Query) string {
@@ -67,7 +74,9 @@ func TestViews(t *testing.T) {
 	if len(views) != 1 || views[0].Sort != "name" || views[0].Owner != "ana" {
 		t.Errorf("after saving again: got views %+v", views)
 	}
-	if _, err := s.client.Patch(t.Context(), "saved_view", views[0].ID, "", api.Fields{"filter": "number_of_employees > many"}, 0); crm.CodeOf(err) != crm.CodeUnknownField {
+	invalidFilter := api.Fields{"filter": "number_of_employees > many"}
+	_, err = s.client.Patch(t.Context(), "saved_view", views[0].ID, "", invalidFilter, 0)
+	if crm.CodeOf(err) != crm.CodeUnknownField {
 		t.Errorf("patching a view with an invalid filter: %v", err)
 	}
 
@@ -83,7 +92,8 @@ func TestViews(t *testing.T) {
 // saveViewAsOtherUser saves a view as another user at this node.
 func (s *testServer) saveViewAsOtherUser(t *testing.T, name string, shared bool) {
 	t.Helper()
-	_, err := records.SaveView(t.Context(), &app.Call{App: s.server.cfg.App, Caller: app.Caller{Actor: "bo"}, Consistency: app.Local}, api.View{Name: name, Entity: "account", Shared: shared})
+	call := &app.Call{App: s.server.cfg.App, Caller: app.Caller{Actor: "bo"}, Consistency: app.Local}
+	_, err := records.SaveView(t.Context(), call, api.View{Name: name, Entity: "account", Shared: shared})
 	must(t, err)
 }
 
@@ -151,7 +161,8 @@ func TestHistory(t *testing.T) {
 	must(t, err)
 	staleVersion, err := crm.ParseVersion(created.Item.ETag)
 	must(t, err)
-	s.commitRemote(staleVersion, crm.Op{Kind: crm.OpPatch, Entity: 16, Record: rec, Cells: []crm.Input{{Field: schemaOf(t, s).Entity("account").Field("phone").ID, Value: crm.PhoneValue("114")}}})
+	newPhone := crm.Input{Field: schemaOf(t, s).Entity("account").Field("phone").ID, Value: crm.PhoneValue("114")}
+	s.commitRemote(staleVersion, crm.Op{Kind: crm.OpPatch, Entity: 16, Record: rec, Cells: []crm.Input{newPhone}})
 	_, err = s.client.Delete(t.Context(), "account", id, "", 0)
 	must(t, err)
 	h, err := s.client.History(t.Context(), "account", id)

@@ -20,18 +20,32 @@ func (s *Server) wanRoutes() []route {
 	simulatedOnly := func(h handler) handler {
 		return h.onlyIf(s.cfg.WAN != nil, "wan", "a node started by tradepost dev, which simulates the WAN")
 	}
+	recordLinks := func(x *exchange, in api.WanMeasurement) error { return p.RecordAdminRTTs(x.ctx(), in.From, in.Trains) }
+	clearImport := func(x *exchange, _ app.None) error { return p.Import(x.ctx(), "") }
 	return withTag("wan",
-		newRoute("GET /api/v1/wan/matrix", "get_wan_matrix", admins, app.AuditRead, proberOnly(handleNoInput(s.wanMatrix)), "Get the round-trip times between all locations, and their sources"),
-		newRoute("GET /api/v1/wan/links", "list_wan_links", admins, app.AuditRead, proberOnly(handleMeasurements(p, p.Links)), "List the last probe of each link"),
-		newRoute("GET /api/v1/wan/demand", "list_wan_demand", admins, app.AuditRead, proberOnly(handleMeasurements(p, p.Demand)), "List requests per second, by location and role"),
-		newRoute("GET /api/v1/wan/history", "list_wan_history", admins, app.AuditRead, proberOnly(handleCall(s.wanHistory)), "List earlier probes, oldest first"),
-		newRoute("POST /api/v1/wan/probe", "probe_wan", admins, app.AuditAction, proberOnly(handleCall(s.wanProbe)), "Measure this node's links now", noDeadline),
-		newRoute("POST /api/v1/wan/links", "record_wan_links", admins, app.AuditAction, proberOnly(handleNoResult(func(x *exchange, in api.WanMeasurement) error { return p.RecordAdminRTTs(x.ctx(), in.From, in.Trains) })), "Store a client's measurements, at a master"),
-		newRoute("POST /api/v1/wan/import", "import_wan", admins, app.AuditAction, proberOnly(handleNoResult(s.wanImport)), "Replace the imported round-trip times, at a master"),
-		newRoute("DELETE /api/v1/wan/import", "clear_wan_import", admins, app.AuditAction, proberOnly(handleNoResult(func(x *exchange, _ app.None) error { return p.Import(x.ctx(), "") })), "Delete the imported round-trip times, at a master"),
-		newRoute("POST /api/v1/wan/beacon", "send_wan_beacon", staff, app.AuditDenials, proberOnly(handleNoResult(s.wanBeacon)), "Report the round-trip times that a browser measured", excludedFromDemand),
-		newRoute("GET /api/v1/wan", "list_simulated_links", admins, app.AuditRead, simulatedOnly(handleList(w.Links)), "List the links of the simulated WAN", whileLocked),
-		newRoute("POST /api/v1/wan", "change_simulated_wan", admins, app.AuditAction, simulatedOnly(handleNoResult(w.change)), "Cut or heal the simulated WAN", whileLocked),
+		newRoute("GET /api/v1/wan/matrix", "get_wan_matrix", admins, app.AuditRead,
+			proberOnly(handleNoInput(s.wanMatrix)), "Get the round-trip times between all locations, and their sources"),
+		newRoute("GET /api/v1/wan/links", "list_wan_links", admins, app.AuditRead,
+			proberOnly(handleMeasurements(p, p.Links)), "List the last probe of each link"),
+		newRoute("GET /api/v1/wan/demand", "list_wan_demand", admins, app.AuditRead,
+			proberOnly(handleMeasurements(p, p.Demand)), "List requests per second, by location and role"),
+		newRoute("GET /api/v1/wan/history", "list_wan_history", admins, app.AuditRead,
+			proberOnly(handleCall(s.wanHistory)), "List earlier probes, oldest first"),
+		newRoute("POST /api/v1/wan/probe", "probe_wan", admins, app.AuditAction,
+			proberOnly(handleCall(s.wanProbe)), "Measure this node's links now", noDeadline),
+		newRoute("POST /api/v1/wan/links", "record_wan_links", admins, app.AuditAction,
+			proberOnly(handleNoResult(recordLinks)), "Store a client's measurements, at a master"),
+		newRoute("POST /api/v1/wan/import", "import_wan", admins, app.AuditAction,
+			proberOnly(handleNoResult(s.wanImport)), "Replace the imported round-trip times, at a master"),
+		newRoute("DELETE /api/v1/wan/import", "clear_wan_import", admins, app.AuditAction,
+			proberOnly(handleNoResult(clearImport)), "Delete the imported round-trip times, at a master"),
+		newRoute("POST /api/v1/wan/beacon", "send_wan_beacon", staff, app.AuditDenials,
+			proberOnly(handleNoResult(s.wanBeacon)), "Report the round-trip times that a browser measured",
+			excludedFromDemand),
+		newRoute("GET /api/v1/wan", "list_simulated_links", admins, app.AuditRead,
+			simulatedOnly(handleList(w.Links)), "List the links of the simulated WAN", whileLocked),
+		newRoute("POST /api/v1/wan", "change_simulated_wan", admins, app.AuditAction,
+			simulatedOnly(handleNoResult(w.change)), "Cut or heal the simulated WAN", whileLocked),
 	)
 }
 

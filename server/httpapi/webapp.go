@@ -90,7 +90,11 @@ func addStyleNonce(h http.Header, page []byte, rand io.Reader) []byte {
 		panic("httpapi: cannot generate a nonce: " + err.Error())
 	}
 	nonce := base64.RawURLEncoding.EncodeToString(b[:])
-	policy := strings.NewReplacer("style-src 'self'", "style-src 'self' 'nonce-"+nonce+"'", "trusted-types 'none'", "trusted-types default").Replace(h.Get("Content-Security-Policy"))
+	appDirectives := strings.NewReplacer(
+		"style-src 'self'", "style-src 'self' 'nonce-"+nonce+"'",
+		"trusted-types 'none'", "trusted-types default",
+	)
+	policy := appDirectives.Replace(h.Get("Content-Security-Policy"))
 	h.Set("Content-Security-Policy", policy)
 	return bytes.ReplaceAll(page, []byte("{nonce}"), []byte(nonce))
 }

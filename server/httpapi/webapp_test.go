@@ -20,12 +20,18 @@ func TestApp(t *testing.T) {
 	page := []string{`content="paWlpaWlpaWlpaWlpaWlpQ"`}
 	brotli := map[string]string{"Accept-Encoding": "gzip, deflate, br, zstd"}
 	for _, sc := range []scenario{
-		{name: "start", path: "/app/", status: 200, want: page, wantHeader: map[string]string{"Cache-Control": "no-cache", "Content-Type": "text/html; charset=utf-8"}},
+		{name: "start", path: "/app/", status: 200, want: page,
+			wantHeader: map[string]string{"Cache-Control": "no-cache", "Content-Type": "text/html; charset=utf-8"}},
 		{name: "root path", path: "/", status: 200, want: page},
 		{name: "page of the app", path: "/app/account/" + acmeID, status: 200, want: page},
-		{name: "file", path: "/app/icon.svg", status: 200, want: []string{"<svg/>"}, wantHeader: map[string]string{"Cache-Control": "no-cache", "Content-Type": "image/svg+xml"}},
+		{name: "file", path: "/app/icon.svg", status: 200, want: []string{"<svg/>"},
+			wantHeader: map[string]string{"Cache-Control": "no-cache", "Content-Type": "image/svg+xml"}},
 		{name: "hashed asset", path: "/app/assets/index-1a.js", status: 200, want: []string{"start()"},
-			wantHeader: map[string]string{"Cache-Control": "public, max-age=31536000, immutable", "Content-Type": "text/javascript; charset=utf-8", "Vary": "Accept-Encoding"}},
+			wantHeader: map[string]string{
+				"Cache-Control": "public, max-age=31536000, immutable",
+				"Content-Type":  "text/javascript; charset=utf-8",
+				"Vary":          "Accept-Encoding",
+			}},
 		{name: "compressed", path: "/app/assets/index-1a.js", header: brotli, status: 200, want: []string{"short"},
 			wantHeader: map[string]string{"Content-Encoding": "br", "Content-Type": "text/javascript; charset=utf-8", "Vary": "Accept-Encoding"}},
 		{name: "file of an older app", path: "/app/assets/index-0f.js", status: 404, code: "not_found", want: []string{"reload the page"}},
@@ -48,7 +54,9 @@ func TestApp_Policy(t *testing.T) {
 	} {
 		resp, _ := s.send(t, scenario{method: "GET", path: path, anonymous: true})
 		policy := resp.Header.Get("Content-Security-Policy")
-		if !strings.Contains(policy, want) || !strings.Contains(policy, "script-src 'self'; ") || !strings.Contains(policy, "require-trusted-types-for 'script'") {
+		restrictsScripts := strings.Contains(policy, "script-src 'self'; ")
+		requiresTrustedTypes := strings.Contains(policy, "require-trusted-types-for 'script'")
+		if !strings.Contains(policy, want) || !restrictsScripts || !requiresTrustedTypes {
 			t.Errorf("%s: policy %q, want %q", path, policy, want)
 		}
 	}
@@ -56,5 +64,6 @@ func TestApp_Policy(t *testing.T) {
 
 func TestApp_NotBuilt(t *testing.T) {
 	s := newTestServer(t, func(cfg *setup) { cfg.Web = fstest.MapFS{".keep": {}} })
-	s.run(t, scenario{name: "start", method: "GET", path: "/app/", anonymous: true, status: 404, code: "not_found", want: []string{"built without the web app"}})
+	s.run(t, scenario{name: "start", method: "GET", path: "/app/", anonymous: true,
+		status: 404, code: "not_found", want: []string{"built without the web app"}})
 }

@@ -28,7 +28,8 @@ const formPolicy = "default-src 'none'; style-src 'self'; base-uri 'none'"
 
 func (s *Server) webFormRoutes() []route {
 	return withTag("inbound",
-		newRoute("GET /api/v1/web-forms/fields", "list_form_fields", staff, app.AuditDenials, handleRead("", webform.Fields), "List the fields that a web form may ask for"),
+		newRoute("GET /api/v1/web-forms/fields", "list_form_fields", staff, app.AuditDenials,
+			handleRead("", webform.Fields), "List the fields that a web form may ask for"),
 		newRoute("GET /api/v1/web-forms/embed", "embed_form", staff, app.AuditDenials, handle(s.embedForm), "Get the URL and the HTML of a web form"))
 }
 
@@ -75,7 +76,13 @@ func (s *Server) serveForm(x *exchange, r *http.Request) error {
 	} else if posted {
 		channel.RefuseQuietly(&x.call, "form", "", err)
 	}
-	page := formPage{Texts: web.SignInTexts(web.PreferredLanguages(language, r.Header.Get("Accept-Language"))...), Form: form, Hosted: true, Sent: !posted && r.URL.Query().Has("sent"), Status: http.StatusOK}
+	page := formPage{
+		Texts:  web.SignInTexts(web.PreferredLanguages(language, r.Header.Get("Accept-Language"))...),
+		Form:   form,
+		Hosted: true,
+		Sent:   !posted && r.URL.Query().Has("sent"),
+		Status: http.StatusOK,
+	}
 	page.Action, page.Company = "?lang="+page.Language, s.brand(x.ctx()).Name
 	page.Confirm = r.URL.Query().Get("sent") == "confirm"
 	x.Header().Set("Content-Security-Policy", formPolicy)
@@ -167,8 +174,16 @@ func (p formPage) Inputs() (out []formInput) {
 	texts, focused := web.AppTexts(p.Language), false
 	for _, f := range p.Form.Fields {
 		custom := f.Entity.Translations[p.Language]
-		in := formInput{ID: p.Form.Name + "-" + f.Name, Name: f.Name, Label: cmp.Or(custom[f.Label], texts.Label(f.Label)), Type: cmp.Or(inputTypes[f.Kind], "text"),
-			Autocomplete: autocomplete[f.Name], Value: p.Values.Get(f.Name), Required: f.Mandatory, Problem: p.Problems[f.Name]}
+		in := formInput{
+			ID:           p.Form.Name + "-" + f.Name,
+			Name:         f.Name,
+			Label:        cmp.Or(custom[f.Label], texts.Label(f.Label)),
+			Type:         cmp.Or(inputTypes[f.Kind], "text"),
+			Autocomplete: autocomplete[f.Name],
+			Value:        p.Values.Get(f.Name),
+			Required:     f.Mandatory,
+			Problem:      p.Problems[f.Name],
+		}
 		if f.Multiline() {
 			in.Type = "textarea"
 		}
@@ -191,9 +206,12 @@ func (s *Server) embedForm(x *exchange, in embedInput) (out api.FormEmbed, err e
 		return out, err
 	}
 	out.URL = strings.TrimRight(cmp.Or(s.cfg.App.Env().Mail.WebAddress, clientInfo(x.r).Origin), "/") + "/forms/" + form.Name
-	out.IFrame = fmt.Sprintf(`<iframe src="%s" title="%s" width="100%%" height="%d" style="border:0"></iframe>`, html.EscapeString(out.URL), html.EscapeString(form.Title), 340+85*len(form.Fields))
+	height := 340 + 85*len(form.Fields)
+	out.IFrame = fmt.Sprintf(`<iframe src="%s" title="%s" width="100%%" height="%d" style="border:0"></iframe>`,
+		html.EscapeString(out.URL), html.EscapeString(form.Title), height)
+	texts := web.SignInTexts(web.PreferredLanguages(form.Language, x.call.Languages)...)
 	var b strings.Builder
-	err = pageTemplates.ExecuteTemplate(&b, "form", formPage{Texts: web.SignInTexts(web.PreferredLanguages(form.Language, x.call.Languages)...), Form: form, Action: out.URL})
+	err = pageTemplates.ExecuteTemplate(&b, "form", formPage{Texts: texts, Form: form, Action: out.URL})
 	out.HTML = b.String()
 	return out, err
 }

@@ -27,10 +27,12 @@ func tools(r *reports.Service) []*tool {
 		newTool("get_record", Point, read(getRecord), "Get one record, with the titles of the records that it links to."),
 		newTool("get_history", Query, read(getHistory), "List the latest changes of one record, newest first, with their authors."),
 		newTool("get_overview", Query, read(getOverview), "Get an account or a contact with its related records, such as opportunities, orders and cases."),
-		newTool("run_report", Report, runReport(r), "Group, count and sum the records of an entity. Rows beyond the limit are left out, so sort by the measure that matters. "+
+		newTool("run_report", Report, runReport(r), "Group, count and sum the records of an entity. "+
+			"Rows beyond the limit are left out, so sort by the measure that matters. "+
 			"A result with coverage includes only some territories or owners: say which when you quote it. "+
 			"If a column is overlapping, use the totals instead of adding up rows."),
-		newTool("preview_change", Point, previewChange, "Check a new or changed record without saving it. Returns the resulting records, or the error that saving would cause."),
+		newTool("preview_change", Point, previewChange, "Check a new or changed record without saving it. "+
+			"Returns the resulting records, or the error that saving would cause."),
 		newTool("create_record", Point, createRecord, "Create one record and return its ID. Search first, to avoid a duplicate.").writes(false),
 		newTool("update_record", Point, updateRecord, "Set fields of one record. Other fields keep their values.").writes(true),
 	}
@@ -51,7 +53,8 @@ type entityArgs struct {
 func (a entityArgs) entity(rd *app.Reader) (*crm.Entity, error) {
 	e, err := app.EntityOf(rd.Schema(), a.Entity)
 	if err == nil && e.System {
-		return nil, &crm.Error{Code: crm.CodeForbidden, Item: e.Name, Message: "system entities are not available through MCP; use an entity from list_entities"}
+		return nil, &crm.Error{Code: crm.CodeForbidden, Item: e.Name,
+			Message: "system entities are not available through MCP; use an entity from list_entities"}
 	}
 	return e, err
 }
@@ -149,7 +152,9 @@ func listRecords(rd *app.Reader, in listArgs) (any, error) {
 	}
 	var refusal error
 	_, err = rd.ParseFilter(e, in.Filter, func(f *crm.Field, _ *crm.Entity, _ string) func(crm.Value) bool {
-		refusal = &crm.Error{Code: crm.CodeForbidden, Item: f.Name, Message: "encrypted fields cannot be searched through MCP, because a match discloses the value; filter by another field"}
+		refusal = &crm.Error{Code: crm.CodeForbidden, Item: f.Name,
+			Message: "encrypted fields cannot be searched through MCP, because a match discloses the value; " +
+				"filter by another field"}
 		return nil
 	})
 	if err = cmp.Or(refusal, err); err != nil {
@@ -239,7 +244,8 @@ type changeArgs struct {
 func (a changeArgs) mutation(ctx context.Context, c *app.Call, kind crm.OpKind, id, etag string) (api.MutationRequest, error) {
 	e, err := app.Query(ctx, c, a.entity)
 	if err == nil && (e.Scope != crm.ScopeTerritory || e.Name == "share" || e.Name == "report_schedule") {
-		err = &crm.Error{Code: crm.CodeForbidden, Item: e.Name, Message: "settings, and records that grant access or send data, cannot be changed through MCP; use the web app"}
+		err = &crm.Error{Code: crm.CodeForbidden, Item: e.Name,
+			Message: "settings, and records that grant access or send data, cannot be changed through MCP; use the web app"}
 	}
 	return api.MutationRequest{Ops: []crm.OpJSON{{Op: kind.String(), Entity: a.Entity, Record: id, ETag: etag, Fields: a.Values}}}, err
 }

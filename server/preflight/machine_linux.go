@@ -31,7 +31,9 @@ func checkFileSystem(dir string) Finding {
 	}
 	kind := mountType(dir)
 	if kind == "ext4" && usesFastCommit(dir) {
-		return Finding{check, Warning, "ext4 with fast_commit", "With this feature, kernels before 5.10.94 and 5.15.27 corrupt databases. Upgrade the kernel, or unmount the file system and run tune2fs -O ^fast_commit."}
+		const advice = "With this feature, kernels before 5.10.94 and 5.15.27 corrupt databases. " +
+			"Upgrade the kernel, or unmount the file system and run tune2fs -O ^fast_commit."
+		return Finding{check, Warning, "ext4 with fast_commit", advice}
 	}
 	if kind == "" {
 		kind = fmt.Sprintf("type %#x", s.Type)
@@ -101,7 +103,9 @@ func checkClock() Finding {
 		return Finding{check, Warning, "cannot read the synchronization status: " + err.Error(), "Make sure that chrony or systemd-timesyncd is running."}
 	}
 	if state == unix.TIME_ERROR || t.Status&unix.STA_UNSYNC != 0 {
-		return Finding{check, Warning, "not synchronized by NTP", "Start chrony or systemd-timesyncd. Edit timestamps and certificate validation depend on this clock."}
+		const advice = "Start chrony or systemd-timesyncd. " +
+			"Edit timestamps and certificate validation depend on this clock."
+		return Finding{check, Warning, "not synchronized by NTP", advice}
 	}
 	return goodFinding(check, "synchronized to within %v", (time.Duration(t.Maxerror) * time.Microsecond).Round(time.Millisecond))
 }
@@ -113,7 +117,9 @@ func checkOpenFileLimit() Finding {
 		return Finding{check, Warning, err.Error(), "Allow 4096 open files or more."}
 	}
 	if l.Max < want {
-		return Finding{check, Warning, fmt.Sprintf("%d allowed", l.Max), "Raise the limit to at least 4096 (LimitNOFILE= in the systemd unit). Each connected browser and replica needs a file descriptor."}
+		const advice = "Raise the limit to at least 4096 (LimitNOFILE= in the systemd unit). " +
+			"Each connected browser and replica needs a file descriptor."
+		return Finding{check, Warning, fmt.Sprintf("%d allowed", l.Max), advice}
 	}
 	return goodFinding(check, "%d allowed", l.Max)
 }
@@ -126,7 +132,8 @@ func checkMemory() Finding {
 	}
 	totalBytes := float64(i.Totalram) * float64(i.Unit)
 	if totalBytes < 0.9*gib {
-		return Finding{check, Warning, fmt.Sprintf("%.1f GiB", totalBytes/gib), "A node needs 1 GiB or more, plus enough memory to cache its records for good performance."}
+		const advice = "A node needs 1 GiB or more, plus enough memory to cache its records for good performance."
+		return Finding{check, Warning, fmt.Sprintf("%.1f GiB", totalBytes/gib), advice}
 	}
 	return goodFinding(check, "%.1f GiB", totalBytes/gib)
 }

@@ -230,13 +230,23 @@ func CheckCertificate(name string, now time.Time) Finding {
 	detail := fmt.Sprintf("valid until %s", c.NotAfter.Format(time.DateOnly))
 	switch remaining := c.NotAfter.Sub(now); {
 	case now.Before(c.NotBefore):
-		return Finding{check, Failure, fmt.Sprintf("not valid before %s, but the current time is %s", c.NotBefore.UTC().Format(time.DateTime), now.UTC().Format(time.DateTime)), "Correct the clock of this machine, or of the machine that signed the certificate."}
+		const advice = "Correct the clock of this machine, or of the machine that signed the certificate."
+		detail = fmt.Sprintf("not valid before %s, but the current time is %s",
+			c.NotBefore.UTC().Format(time.DateTime), now.UTC().Format(time.DateTime))
+		return Finding{check, Failure, detail, advice}
 	case c.IsCA && len(c.DNSNames)+len(c.IPAddresses) == 0 && remaining < CertificateWarningPeriod:
-		return Finding{check, Failure, "the CA expires on " + c.NotAfter.Format(time.DateOnly), "Check the clock. If it is correct, the cluster needs a new CA: nodes cannot authenticate each other after that date."}
+		const advice = "Check the clock. If it is correct, the cluster needs a new CA: " +
+			"nodes cannot authenticate each other after that date."
+		return Finding{check, Failure, "the CA expires on " + c.NotAfter.Format(time.DateOnly), advice}
 	case remaining <= 0:
-		return Finding{check, Failure, "expired on " + c.NotAfter.Format(time.DateOnly), "If the clock is correct, join the node again with a new token or, for the web certificate, obtain a new one."}
+		const advice = "If the clock is correct, join the node again with a new token " +
+			"or, for the web certificate, obtain a new one."
+		return Finding{check, Failure, "expired on " + c.NotAfter.Format(time.DateOnly), advice}
 	case remaining < CertificateWarningPeriod:
-		return Finding{check, Warning, detail, "A node renews its certificate automatically while it can reach the masters. Run tradepost operator cert rotate to renew it now or see why renewal fails. The web certificate must be renewed manually."}
+		const advice = "A node renews its certificate automatically while it can reach the masters. " +
+			"Run tradepost operator cert rotate to renew it now or see why renewal fails. " +
+			"The web certificate must be renewed manually."
+		return Finding{check, Warning, detail, advice}
 	}
 	return goodFinding(check, "%s", detail)
 }

@@ -35,14 +35,21 @@ func TestCheck_PortAndLink(t *testing.T) {
 	}
 	defer listener.Close()
 	dir := t.TempDir()
-	m := Machine{Dir: filepath.Join(dir, "later"), Listen: []string{listener.Addr().String()}, Masters: []string{listener.Addr().String()}, Dial: new(net.Dialer).DialContext}
+	m := Machine{
+		Dir:     filepath.Join(dir, "later"),
+		Listen:  []string{listener.Addr().String()},
+		Masters: []string{listener.Addr().String()},
+		Dial:    new(net.Dialer).DialContext,
+	}
 	findings := m.Check(t.Context())
 	if severityOf(t, findings, "port") != Failure || severityOf(t, findings, "link") != Good || severityOf(t, findings, "disk space") == Failure {
 		t.Errorf("port in use and reachable master: %v", findings)
 	}
 	m.Listen[0] = "127.0.0.1:0"
 	m.Dial = func(context.Context, string, string) (net.Conn, error) { return nil, errors.New("no route to host") }
-	if findings = m.Check(t.Context()); severityOf(t, findings, "port") != Good || severityOf(t, findings, "link") != Failure || WorstSeverity(findings) != Failure {
+	findings = m.Check(t.Context())
+	port, link := severityOf(t, findings, "port"), severityOf(t, findings, "link")
+	if port != Good || link != Failure || WorstSeverity(findings) != Failure {
 		t.Errorf("free port and unreachable master: %v", findings)
 	}
 	left, err := os.ReadDir(dir)
@@ -60,7 +67,8 @@ func TestPortsAndLinks_UDPAndPeers(t *testing.T) {
 	m := Machine{ListenUDP: []string{listener.LocalAddr().String()}, Masters: []string{"a:1"}, Peers: []string{"b:1", "a:1"},
 		Dial: func(context.Context, string, string) (net.Conn, error) { return nil, errors.New("no route to host") }}
 	findings := append(m.checkPorts(t.Context()), m.checkLinks(t.Context())...)
-	if len(findings) != 3 || severityOf(t, findings, "UDP port") != Failure || severityOf(t, findings, "link to a") != Failure || severityOf(t, findings, "link to b") != Warning {
+	if len(findings) != 3 || severityOf(t, findings, "UDP port") != Failure ||
+		severityOf(t, findings, "link to a") != Failure || severityOf(t, findings, "link to b") != Warning {
 		t.Errorf("got findings %v, want failures for the UDP port and the master, and a warning for the peer", findings)
 	}
 }
@@ -89,7 +97,12 @@ func TestCertificate_SeverityByExpiry(t *testing.T) {
 	if err := os.WriteFile(name, pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: der}), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	for left, want := range map[time.Duration]Severity{400 * 24 * time.Hour: Failure, 90 * 24 * time.Hour: Good, 5 * 24 * time.Hour: Warning, -time.Hour: Failure} {
+	for left, want := range map[time.Duration]Severity{
+		400 * 24 * time.Hour: Failure,
+		90 * 24 * time.Hour:  Good,
+		5 * 24 * time.Hour:   Warning,
+		-time.Hour:           Failure,
+	} {
 		if f := CheckCertificate(name, expiresAt.Add(-left)); f.Severity != want {
 			t.Errorf("%v before expiry: %+v, want %s", left, f, want)
 		}

@@ -53,7 +53,8 @@ func (u *UnpackedBackup) Drill(ctx context.Context, exported *fieldcrypt.Ring, e
 	if err != nil {
 		return result, err
 	}
-	if err := datadir.RemoveIfExists(s.Path(datadir.ErasedFile)); err != nil { // reapplying erasures could change the digests; skipping them is safe because this master serves no users
+	// Reapplying erasures could change the digests. Skipping them is safe because this master serves no users.
+	if err := datadir.RemoveIfExists(s.Path(datadir.ErasedFile)); err != nil {
 		return result, err
 	}
 	if err := u.VerifyFiles(ctx); err != nil { // not stored, so that a drill needs no space for them
@@ -88,7 +89,9 @@ func decryptAll(ctx context.Context, m *master.Master, ring *fieldcrypt.Ring) (i
 		return 0, missingKeysError("drill", report)
 	case report.Corrupt > 0:
 		return 0, &crm.Error{Code: fieldcrypt.CodeDecryptionFailed, Op: "drill", Item: report.FirstCorrupt,
-			Message: fmt.Sprintf("the encrypted value is corrupt (%d in total); run `tradepost node check` on a master, enter the values again, and create a new backup", report.Corrupt)}
+			Message: fmt.Sprintf("the encrypted value is corrupt (%d in total); "+
+				"run `tradepost node check` on a master, enter the values again, and create a new backup",
+				report.Corrupt)}
 	}
 	return report.Decrypted, nil
 }
@@ -109,7 +112,9 @@ func CompareSnapshot(snapshot string, r *store.Reader) (rows []DrillRow, err err
 		row := DrillRow{Territory: t, Records: want[t].records, BackupDigest: want[t].String(), RestoredDigest: got[t].String()}
 		if row.BackupDigest != row.RestoredDigest {
 			return nil, &crm.Error{Code: crm.CodeCorrupt, Op: "drill", Item: "territory " + t,
-				Message: fmt.Sprintf("the backup has %d records with digest %.16s, but the restored master has %d with digest %.16s; keep the backup and report this as a bug", row.Records, row.BackupDigest, got[t].records, row.RestoredDigest)}
+				Message: fmt.Sprintf("the backup has %d records with digest %.16s, "+
+					"but the restored master has %d with digest %.16s; keep the backup and report this as a bug",
+					row.Records, row.BackupDigest, got[t].records, row.RestoredDigest)}
 		}
 		rows = append(rows, row)
 	}

@@ -45,7 +45,8 @@ func CheckKeys(ctx context.Context, s config.Settings, backupPath string, export
 		return missingKeysError("restore", report)
 	case ring.Empty():
 		return &crm.Error{Code: CodeBackupKeysMissing, Op: "restore",
-			Message: "this master has no field encryption keys, and backups do not contain them; branches may need them for newer values and encrypted disks; " + passKeysAdvice}
+			Message: "this master has no field encryption keys, and backups do not contain them; " +
+				"branches may need them for newer values and encrypted disks; " + passKeysAdvice}
 	}
 	return nil
 }
@@ -54,7 +55,9 @@ const passKeysAdvice = "pass the output of `tradepost operator key export` with 
 
 func missingKeysError(op string, report fieldcrypt.Report) error {
 	return &crm.Error{Code: CodeBackupKeysMissing, Op: op,
-		Message: fmt.Sprintf("the backup cannot be decrypted without %s; %s, from an export that was made after the key was created", strings.Join(report.MissingKeys(), " and "), passKeysAdvice)}
+		Message: fmt.Sprintf("the backup cannot be decrypted without %s; "+
+			"%s, from an export that was made after the key was created",
+			strings.Join(report.MissingKeys(), " and "), passKeysAdvice)}
 }
 
 // VerifyEncryptedFile runs [privacy.VerifyEncrypted] on a snapshot or on the database of a stopped master.

@@ -64,7 +64,9 @@ func CheckNoLiveMasters(ctx context.Context, s config.Settings, backupPath strin
 		return nil
 	}
 	return &crm.Error{Code: CodeMastersLive, Op: "check for running masters", Item: s.Dir,
-		Message: "masters are still running: " + strings.Join(live, ", ") + "; continuing would create a second cluster. If a majority of the masters can run, keep that cluster; otherwise stop them permanently first"}
+		Message: "masters are still running: " + strings.Join(live, ", ") +
+			"; continuing would create a second cluster. " +
+			"If a majority of the masters can run, keep that cluster; otherwise stop them permanently first"}
 }
 
 // masterAddrsInDatabase returns the sync addresses of the masters listed in the database at path. It

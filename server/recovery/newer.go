@@ -54,7 +54,8 @@ func CheckNoNewerData(s config.Settings, backupPath string) error {
 	case lineage.Timeline != b.Timeline:
 		advice = "it was already restored from this backup; start it with `tradepost serve`"
 	case coverage.Rev > b.Rev:
-		advice += fmt.Sprintf("; if they are unusable, restore the backup of %s, which ends at rev %d, as replicas may have discarded the edits that older backups lack",
+		advice += fmt.Sprintf("; if they are unusable, restore the backup of %s, which ends at rev %d, "+
+			"as replicas may have discarded the edits that older backups lack",
 			time.UnixMilli(coverage.TakenMillis).UTC().Format("2006-01-02 15:04:05 UTC"), coverage.Rev)
 	}
 	return &crm.Error{Code: CodeNewerData, Op: "restore", Item: path,

@@ -42,7 +42,9 @@ func restore(ctx context.Context, s config.Settings, backupPath string, open bac
 		return datadir.Restored{}, err
 	}
 	if b.Cluster != id.Cluster {
-		return datadir.Restored{}, &crm.Error{Code: syncserver.CodeWrongCluster, Op: "restore", Item: backupPath, Message: fmt.Sprintf("the backup belongs to cluster %s, but this master belongs to %s: check the backup file and the data directory", b.Cluster, id.Cluster)}
+		return datadir.Restored{}, &crm.Error{Code: syncserver.CodeWrongCluster, Op: "restore", Item: backupPath,
+			Message: fmt.Sprintf("the backup belongs to cluster %s, but this master belongs to %s: "+
+				"check the backup file and the data directory", b.Cluster, id.Cluster)}
 	}
 	if swap, err := datadir.FinishSwap(s); err != nil || swap != nil && swap.BackupSHA256 == b.SHA256 {
 		return swap.Result(), err
@@ -139,7 +141,8 @@ func lockForRestore(op string, s config.Settings, env config.Env) (id datadir.Id
 		return id, nil, err
 	}
 	if id.Role != auth.RoleMaster {
-		return id, nil, datadir.Errorf(op, s.Dir, "the directory belongs to a replica, which gets its data from the masters; run this command on a master's directory")
+		return id, nil, datadir.Errorf(op, s.Dir, "the directory belongs to a replica, "+
+			"which gets its data from the masters; run this command on a master's directory")
 	}
 	if _, _, err := datadir.LoadCredentials(s, id, env); err != nil {
 		return id, nil, err
@@ -186,7 +189,8 @@ func StageFiles(ctx context.Context, s config.Settings, id datadir.Identity, res
 	if err := errors.Join(os.RemoveAll(dir), os.Mkdir(dir, 0o700)); err != nil {
 		return nil, datadir.Errorf("restore", dir, "%v", err)
 	}
-	restoration.Dir, restoration.Node, restoration.RaftAddress, restoration.LogStore = dir, id.Node, config.Advertised(s.Advertise.Raft, s.Listen.Raft), s.RaftLog
+	restoration.Dir, restoration.Node, restoration.LogStore = dir, id.Node, s.RaftLog
+	restoration.RaftAddress = config.Advertised(s.Advertise.Raft, s.Listen.Raft)
 	restoration.Now, restoration.Rand = env.Now(), env.Rand
 	restored, err := restoration.Run(ctx)
 	erased := 0

@@ -65,7 +65,9 @@ func (u *UnpackedBackup) verifyAndRenewCert(ctx context.Context, m backupset.Man
 		return err
 	}
 	if b.Cluster != m.Cluster || b.Rev != m.Rev || b.StateHash != m.StateHash {
-		return &crm.Error{Code: crm.CodeCorrupt, Op: "read backup", Item: m.Name, Message: "the snapshot does not match its manifest; use another backup, and check who has write access to the target"}
+		return &crm.Error{Code: crm.CodeCorrupt, Op: "read backup", Item: m.Name,
+			Message: "the snapshot does not match its manifest; " +
+				"use another backup, and check who has write access to the target"}
 	}
 	return auth.RenewExpiredCert(u.Dir, env.Now())
 }

@@ -49,7 +49,9 @@ func newCatcher(s *Server, suggested []string) http.Handler {
 		"GET /{key}/connection": func(w http.ResponseWriter, _ *http.Request) error { return writeJSON(w, s.Connection()) },
 	} {
 		mux.HandleFunc(pattern, func(w http.ResponseWriter, r *http.Request) {
-			w.Header().Set("Content-Security-Policy", "default-src 'none'; style-src 'unsafe-inline'; img-src data:; form-action 'self'; base-uri 'none'; frame-ancestors 'none'")
+			const policy = "default-src 'none'; style-src 'unsafe-inline'; img-src data:; " +
+				"form-action 'self'; base-uri 'none'; frame-ancestors 'none'"
+			w.Header().Set("Content-Security-Policy", policy)
 			w.Header().Set("Referrer-Policy", "no-referrer")
 			w.Header().Set("X-Content-Type-Options", "nosniff")
 			if !s.isPassword(r.PathValue("key")) {

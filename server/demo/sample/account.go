@@ -162,7 +162,9 @@ func (a *accountGenerator) addAccount() {
 		tags = append(tags, pick(a.random, []string{"newsletter", "supply agreement", "trade show"}))
 	}
 	a.beginStep()
-	a.add(catalog.Account, a.id, a.created, link("owner", a.owner.ID), text("name", b.name), text("legal_name", b.name), text("account_number", "C"+strconv.Itoa(10001+a.index)),
+	number := "C" + strconv.Itoa(10001+a.index)
+	a.add(catalog.Account, a.id, a.created,
+		link("owner", a.owner.ID), text("name", b.name), text("legal_name", b.name), text("account_number", number),
 		choice("type", a.profile.kind), choice("industry", b.industry), choice("rating", a.profile.rating), integer("number_of_employees", a.employees),
 		cell{"annual_revenue", a.country.price(int64(a.employees) * int64(a.between(90, 220)) * 1000_00)},
 		a.landline(0), cell{"email", crm.EmailValue("info@" + b.domain)}, cell{"website", crm.URLValue("https://www." + b.domain)},
@@ -177,8 +179,12 @@ func (a *accountGenerator) addContacts() {
 	for i, p := range a.colleagues(a.country, a.profile.contacts) {
 		job := jobs[first+i]
 		c := contact{p, a.newID(), job.title}
-		cells := []cell{link("owner", a.owner.ID), link("account", a.id), text("salutation", p.salutation(a.country)), text("first_name", p.first.native), text("last_name", p.last.native),
-			text("title", job.title), text("department", job.department), {"email", crm.EmailValue(p.email(a.business.domain))}, a.landline(1 + i), text("locale", a.country.locale)}
+		cells := []cell{
+			link("owner", a.owner.ID), link("account", a.id), text("salutation", p.salutation(a.country)),
+			text("first_name", p.first.native), text("last_name", p.last.native),
+			text("title", job.title), text("department", job.department),
+			{"email", crm.EmailValue(p.email(a.business.domain))}, a.landline(1 + i), text("locale", a.country.locale),
+		}
 		if i == 0 {
 			cells = append(cells, phone("mobile_phone", a.country.mobile, a.index), boolean("portal", true))
 		}

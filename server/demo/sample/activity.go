@@ -60,7 +60,8 @@ func (a *accountGenerator) addActivities(opportunity crm.RecordID) {
 		about = nil
 	}
 	task := activityTopic{kind: "task", subject: nextRoundRobin(a, "task", a.owner.Email, taskSubjects)}
-	a.addActivity(task, planned, planned, append(about, boolean("done", false), date("due_date", a.scheduled(nextRoundRobin(a, "due", a.owner.Email, taskDays))))...)
+	due := a.scheduled(nextRoundRobin(a, "due", a.owner.Email, taskDays))
+	a.addActivity(task, planned, planned, append(about, boolean("done", false), date("due_date", due))...)
 	at := a.scheduled(nextRoundRobin(a, "appointment", a.owner.Email, appointmentDays))
 	a.addActivity(nextRoundRobin(a, "planned", a.owner.Email, plannedActivities), planned, at, append(about, boolean("done", false))...)
 }
@@ -84,6 +85,9 @@ func (a *accountGenerator) addActivity(t activityTopic, created, at time.Time, c
 	if t.kind == "meeting" {
 		cells = append(cells, instant("ends_at", at.Add(time.Duration(t.minutes)*time.Minute)), text("location", a.business.address.Address().Street))
 	}
-	a.add(catalog.Activity, a.newID(), created, append(cells, link("owner", a.owner.ID), choice("kind", t.kind), choice("direction", t.direction), text("subject", t.subject),
-		text("body", t.body), instant("at", at), link("account", a.id), link("contact", pick(a.random, a.contacts).id))...)
+	id := a.newID()
+	cells = append(cells, link("owner", a.owner.ID), choice("kind", t.kind), choice("direction", t.direction),
+		text("subject", t.subject), text("body", t.body), instant("at", at),
+		link("account", a.id), link("contact", pick(a.random, a.contacts).id))
+	a.add(catalog.Activity, id, created, cells...)
 }

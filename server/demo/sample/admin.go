@@ -57,8 +57,10 @@ func (c *Company) adminOps() []crm.Op {
 	}
 	for _, o := range adminOpportunities {
 		created := schedule(-35, 9)
-		ops = append(ops, create(catalog.Opportunity, sharedID(catalog.Opportunity, o.name), createdAt(created), link("owner", Admin.ID), text("name", o.name),
-			choice("stage", o.stage), text("next_step", o.nextStep), cell{"amount", crm.DecimalValue(o.euros*100, 2, BaseCurrency)}, choice("type", "New Business"),
+		amount := cell{"amount", crm.DecimalValue(o.euros*100, 2, BaseCurrency)}
+		ops = append(ops, create(catalog.Opportunity, sharedID(catalog.Opportunity, o.name),
+			createdAt(created), link("owner", Admin.ID), text("name", o.name),
+			choice("stage", o.stage), text("next_step", o.nextStep), amount, choice("type", "New Business"),
 			date("engage_date", created), date("close_date", schedule(o.days, 9))))
 	}
 	return ops

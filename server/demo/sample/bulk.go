@@ -153,10 +153,11 @@ func (d *Data) userOps(i int) []crm.Op {
 	for n, id := range b.users {
 		p := g.person(c)
 		p.setSurname(c, (first+n)%len(c.surnameList))
+		email := crm.EmailValue(p.email(b.domain + ".tradepost.example"))
 		ops = append(ops, create(catalog.User, id,
-			cell{"email", crm.EmailValue(p.email(b.domain + ".tradepost.example"))}, cell{"name", crm.TextValue(p.fullName(c))}, cell{"active", crm.BoolValue(true)},
-			cell{"site", crm.TextValue(b.Name)}, cell{"title", crm.TextValue(titles[n])}, cell{"time_zone", crm.TextValue(c.zone)},
-			cell{"locale", crm.TextValue(c.locale)}, cell{"phone", crm.PhoneValue(g.digits(c.mobile))}))
+			cell{"email", email}, text("name", p.fullName(c)), boolean("active", true),
+			text("site", b.Name), text("title", titles[n]), text("time_zone", c.zone),
+			text("locale", c.locale), cell{"phone", crm.PhoneValue(g.digits(c.mobile))}))
 	}
 	return ops
 }

@@ -83,7 +83,8 @@ func (a *bulkAccount) account() {
 		cell{"type", crm.ChoiceValue(kind)}, cell{"industry", crm.ChoiceValue(industries[industry])}, cell{"rating", crm.ChoiceValue(rating)},
 		cell{"annual_revenue", money(a.country.fromEuroCents(int64(a.size.weight)*int64(a.between(40_000, 90_000))), c)},
 		cell{"number_of_employees", crm.IntegerValue(int64(2 + a.size.weight*a.between(5, 40)/1000))},
-		cell{"phone", crm.PhoneValue(a.digits(c.phone))}, cell{"email", crm.EmailValue("info@" + a.domain)}, cell{"website", crm.URLValue("https://www." + a.domain)},
+		cell{"phone", crm.PhoneValue(a.digits(c.phone))},
+		cell{"email", crm.EmailValue("info@" + a.domain)}, cell{"website", crm.URLValue("https://www." + a.domain)},
 		cell{"billing_address", a.address}, cell{"shipping_address", a.shippingAddress()}, cell{"tags", a.tags(founder)},
 		cell{"territory", crm.TextValue(a.site.Territory)}, cell{"currency", crm.TextValue(c.currency)},
 		cell{"payment_terms", crm.ChoiceValue(pick(a.random, []string{"Net 14", "Net 30", "Net 30", "Net 60"}))})

@@ -40,12 +40,14 @@ func (a *bulkAccount) opportunity() {
 	}
 	a.opportunities = append(a.opportunities, id)
 	a.add(catalog.Opportunity, id,
-		cell{"owner", crm.LinkValue(a.owner)}, cell{"name", crm.TextValue(a.name + ": " + p.name)}, cell{"account", crm.LinkValue(a.id)},
-		cell{"contact", crm.LinkValue(pick(a.random, a.contacts))}, cell{"product", crm.LinkValue(p.id)},
-		cell{"amount", money(a.country.fromEuroCents(p.cents*int64(a.between(8, 120))), a.country)}, cell{"close_date", crm.DateDays(closeDay)}, cell{"stage", crm.ChoiceValue(stage)},
-		cell{"probability", crm.DecimalValue(probability, 0, "")}, cell{"forecast_category", crm.ChoiceValue(forecast)}, cell{"next_step", crm.TextValue(nextStep)},
-		cell{"type", crm.ChoiceValue(pick(a.random, []string{"New Business", "Existing Business"}))}, cell{"lead_source", crm.ChoiceValue(pick(a.random, leadSources))},
-		cell{"engage_date", crm.DateDays(engageDay)}, cell{"lost_reason", crm.TextValue(lostReason)}, cell{"pipeline", crm.ChoiceValue("Sales")})
+		link("owner", a.owner), text("name", a.name+": "+p.name), link("account", a.id),
+		link("contact", pick(a.random, a.contacts)), link("product", p.id),
+		cell{"amount", money(a.country.fromEuroCents(p.cents*int64(a.between(8, 120))), a.country)},
+		cell{"close_date", crm.DateDays(closeDay)}, choice("stage", stage),
+		cell{"probability", crm.DecimalValue(probability, 0, "")}, choice("forecast_category", forecast),
+		text("next_step", nextStep), choice("type", pick(a.random, []string{"New Business", "Existing Business"})),
+		choice("lead_source", pick(a.random, leadSources)),
+		cell{"engage_date", crm.DateDays(engageDay)}, text("lost_reason", lostReason), choice("pipeline", "Sales"))
 }
 
 // order adds an order with its lines and, if it has shipped, its shipment.
@@ -60,11 +62,12 @@ func (a *bulkAccount) order() {
 	total := a.lines(id)
 	number := "ORD-" + a.site.code + "-S" + strconv.Itoa(a.index+1) + "-" + strconv.Itoa(len(a.orders))
 	a.ops[opIndex] = create(catalog.Order, id,
-		cell{"owner", crm.LinkValue(a.owner)}, cell{"number", crm.TextValue(number)}, cell{"account", crm.LinkValue(a.id)},
-		cell{"contact", crm.LinkValue(pick(a.random, a.contacts))}, cell{"status", crm.ChoiceValue(status)}, cell{"order_date", crm.DateDays(ordered)},
-		cell{"required_date", crm.DateDays(ordered + int64(a.between(7, 28)))}, cell{"shipped_date", bulkDate(shipped)}, cell{"ship_name", crm.TextValue(a.name)},
-		cell{"shipping_address", shipTo}, cell{"freight", freight}, cell{"currency", crm.TextValue(a.country.currency)}, cell{"total", money(total, a.country)},
-		cell{"region", crm.TextValue(a.site.City)})
+		link("owner", a.owner), text("number", number), link("account", a.id),
+		link("contact", pick(a.random, a.contacts)), choice("status", status),
+		cell{"order_date", crm.DateDays(ordered)},
+		cell{"required_date", crm.DateDays(ordered + int64(a.between(7, 28)))}, cell{"shipped_date", bulkDate(shipped)},
+		text("ship_name", a.name), cell{"shipping_address", shipTo}, cell{"freight", freight},
+		text("currency", a.country.currency), cell{"total", money(total, a.country)}, text("region", a.site.City))
 	if shipped != 0 {
 		a.shipment(id, shipped, delivered, shipTo, freight)
 	}
@@ -111,9 +114,11 @@ func (a *bulkAccount) shipment(order crm.RecordID, shipped, delivered int64, shi
 		status = "delivered"
 	}
 	a.add(catalog.Shipment, a.newID(),
-		cell{"owner", crm.LinkValue(a.owner)}, cell{"order", crm.LinkValue(order)}, cell{"carrier", crm.TextValue(pick(a.random, []string{"Northern Parcel", "Harbour Freight Lines", "Blue Crane Express"}))},
-		cell{"tracking_number", crm.TextValue(a.digits("TP############"))}, cell{"status", crm.ChoiceValue(status)}, cell{"shipped_date", crm.DateDays(shipped)},
-		cell{"delivered_date", bulkDate(delivered)}, cell{"ship_name", crm.TextValue(a.name)}, cell{"shipping_address", shipTo}, cell{"freight", freight},
+		link("owner", a.owner), link("order", order),
+		text("carrier", pick(a.random, []string{"Northern Parcel", "Harbour Freight Lines", "Blue Crane Express"})),
+		text("tracking_number", a.digits("TP############")), choice("status", status),
+		cell{"shipped_date", crm.DateDays(shipped)}, cell{"delivered_date", bulkDate(delivered)},
+		text("ship_name", a.name), cell{"shipping_address", shipTo}, cell{"freight", freight},
 		cell{"weight", crm.DecimalValue(int64(a.between(500, 400_000)), 3, "")}, cell{"packages", crm.IntegerValue(int64(a.between(1, 12)))})
 }
 

@@ -45,9 +45,9 @@ func (a *bulkAccount) activity() {
 		opportunity = pick(a.random, a.opportunities)
 	}
 	a.add(catalog.Activity, a.newID(),
-		cell{"owner", crm.LinkValue(a.owner)}, cell{"kind", crm.ChoiceValue(t.kind)}, cell{"subject", crm.TextValue(t.subject)}, cell{"body", crm.TextValue(t.body)},
-		cell{"at", a.officeHour(day)}, cell{"account", crm.LinkValue(a.id)}, cell{"contact", crm.LinkValue(pick(a.random, a.contacts))},
-		cell{"opportunity", crm.LinkValue(opportunity)}, cell{"done", crm.BoolValue(done)}, cell{"direction", crm.ChoiceValue(t.direction)}, cell{"due_date", due})
+		link("owner", a.owner), choice("kind", t.kind), text("subject", t.subject), text("body", t.body),
+		cell{"at", a.officeHour(day)}, link("account", a.id), link("contact", pick(a.random, a.contacts)),
+		link("opportunity", opportunity), boolean("done", done), choice("direction", t.direction), cell{"due_date", due})
 }
 
 var bulkCases = []struct{ subject, kind, text string }{
@@ -73,9 +73,9 @@ func (a *bulkAccount) supportCase() {
 	a.cases++
 	number := "CS-" + a.site.code + "-S" + strconv.Itoa(a.index+1) + "-" + strconv.Itoa(a.cases)
 	a.add(catalog.Case, a.newID(),
-		cell{"owner", crm.LinkValue(a.owner)}, cell{"number", crm.TextValue(number)}, cell{"subject", crm.TextValue(t.subject)}, cell{"status", crm.ChoiceValue(status)},
-		cell{"priority", crm.ChoiceValue(pick(a.random, []string{"low", "normal", "normal", "normal", "high", "urgent"}))}, cell{"type", crm.ChoiceValue(t.kind)},
-		cell{"origin", crm.ChoiceValue(pick(a.random, []string{"Phone", "Email", "Web", "Letter"}))}, cell{"account", crm.LinkValue(a.id)},
-		cell{"contact", crm.LinkValue(pick(a.random, a.contacts))}, cell{"description", crm.TextValue(t.text)}, cell{"closed_at", closed},
-		cell{"escalated", crm.BoolValue(a.chance(6))}, cell{"order", crm.LinkValue(order)})
+		link("owner", a.owner), text("number", number), text("subject", t.subject), choice("status", status),
+		choice("priority", pick(a.random, []string{"low", "normal", "normal", "normal", "high", "urgent"})),
+		choice("type", t.kind), choice("origin", pick(a.random, []string{"Phone", "Email", "Web", "Letter"})),
+		link("account", a.id), link("contact", pick(a.random, a.contacts)), text("description", t.text),
+		cell{"closed_at", closed}, boolean("escalated", a.chance(6)), link("order", order))
 }

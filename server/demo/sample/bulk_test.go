@@ -157,7 +157,13 @@ func TestAll_LooksLikeATradingCompany(t *testing.T) {
 			}
 		}
 	}
-	for name, want := range map[string][2]float64{"contact": {2.7, 3.3}, "order": {1.8, 2.2}, "opportunity": {0.9, 1.1}, "activity": {3.6, 4.4}, "case": {0.25, 0.35}} {
+	for name, want := range map[string][2]float64{
+		"contact":     {2.7, 3.3},
+		"order":       {1.8, 2.2},
+		"opportunity": {0.9, 1.1},
+		"activity":    {3.6, 4.4},
+		"case":        {0.25, 0.35},
+	} {
 		if got := float64(counts[name]) / accounts; got < want[0] || got > want[1] {
 			t.Errorf("%.2f %s records per account, want %v", got, name, want)
 		}
@@ -204,7 +210,11 @@ func unicodeScriptOf(s string) string {
 }
 
 func TestNew_SitesWithSimilarNamesGetDistinctEmailDomains(t *testing.T) {
-	sites := []Site{{Name: "Córdoba", Country: "ES", Territory: "es"}, {Name: "Cordoba", Country: "MX", Territory: "mx"}, {Name: "大阪", Country: "JP", Territory: "jp"}}
+	sites := []Site{
+		{Name: "Córdoba", Country: "ES", Territory: "es"},
+		{Name: "Cordoba", Country: "MX", Territory: "mx"},
+		{Name: "大阪", Country: "JP", Territory: "jp"},
+	}
 	m := newMemoryView(t, "es", "mx", "jp")
 	for req := range New(1, 3, sites, testEnd).All() {
 		m.decide(req)

@@ -18,33 +18,47 @@ func (c *Company) campaignTime() time.Time { return c.now.AddDate(0, 0, -sentCam
 // campaignOps creates a completed campaign, a draft that is ready to send, and their template.
 func (c *Company) campaignOps() (ops []crm.Op) {
 	for _, t := range [][3]string{
-		{"en", "Our new catalog is here", "<p>Hello {{recipient.first_name}},</p><p>Our new catalog has <strong>40 new products</strong>. Reply to this email for free samples.</p>"},
-		{"fr", "Notre nouveau catalogue est arrivé", "<p>Bonjour {{recipient.first_name}},</p><p>Notre catalogue compte <strong>40 nouveaux produits</strong>. Répondez à cet e-mail pour recevoir des échantillons gratuits.</p>"},
-		{"es", "Ya está aquí nuestro nuevo catálogo", "<p>Hola, {{recipient.first_name}}:</p><p>Nuestro catálogo tiene <strong>40 productos nuevos</strong>. Responda a este correo para recibir muestras gratuitas.</p>"},
+		{"en", "Our new catalog is here", "<p>Hello {{recipient.first_name}},</p>" +
+			"<p>Our new catalog has <strong>40 new products</strong>. Reply to this email for free samples.</p>"},
+		{"fr", "Notre nouveau catalogue est arrivé", "<p>Bonjour {{recipient.first_name}},</p>" +
+			"<p>Notre catalogue compte <strong>40 nouveaux produits</strong>. " +
+			"Répondez à cet e-mail pour recevoir des échantillons gratuits.</p>"},
+		{"es", "Ya está aquí nuestro nuevo catálogo", "<p>Hola, {{recipient.first_name}}:</p>" +
+			"<p>Nuestro catálogo tiene <strong>40 productos nuevos</strong>. " +
+			"Responda a este correo para recibir muestras gratuitas.</p>"},
 	} {
-		ops = append(ops, create(catalog.MessageTemplate, sharedID(catalog.MessageTemplate, campaignTemplate+t[0]), text("name", campaignTemplate), text("language", t[0]), text("subject", t[1]), text("body", t[2])))
+		id := sharedID(catalog.MessageTemplate, campaignTemplate+t[0])
+		ops = append(ops, create(catalog.MessageTemplate, id,
+			text("name", campaignTemplate), text("language", t[0]), text("subject", t[1]), text("body", t[2])))
 	}
 	campaign := func(name string, cells ...cell) crm.Op {
-		return create(catalog.Campaign, sharedID(catalog.Campaign, name), append(cells, link("owner", Admin.ID), text("name", name), text("template", campaignTemplate))...)
+		cells = append(cells, link("owner", Admin.ID), text("name", name), text("template", campaignTemplate))
+		return create(catalog.Campaign, sharedID(catalog.Campaign, name), cells...)
 	}
 	at := c.campaignTime()
-	return append(ops,
-		campaign(sentCampaign, createdAt(at), choice("status", "completed"), instant("send_at", at), instant("started_at", at), instant("finished_at", at), cell{"cost", money(1200_00, &unknownCountry)}),
-		campaign("Free samples", text("description", "Offer samples to the newsletter's subscribers."), text("exclude", `account.rating == "cold"`)))
+	completed := campaign(sentCampaign, createdAt(at), choice("status", "completed"), instant("send_at", at),
+		instant("started_at", at), instant("finished_at", at), cell{"cost", money(1200_00, &unknownCountry)})
+	draft := campaign("Free samples", text("description", "Offer samples to the newsletter's subscribers."),
+		text("exclude", `account.rating == "cold"`))
+	return append(ops, completed, draft)
 }
 
 // addCampaignMembers subscribes most contacts to the newsletter, and adds them to the completed campaign.
 func (a *accountGenerator) addCampaignMembers() {
 	a.beginStep()
 	at := a.company.campaignTime()
+	scenarios := []string{
+		"replied", "sent", "no_consent", "sent", "sent", "unsubscribed", "sent", "sent", "replied", "sent", "sent",
+	}
 	for _, c := range a.contacts {
-		scenario := nextRoundRobin(a, "campaign", a.Name, []string{"replied", "sent", "no_consent", "sent", "sent", "unsubscribed", "sent", "sent", "replied", "sent", "sent"})
+		scenario := nextRoundRobin(a, "campaign", a.Name, scenarios)
 		address, respondedAt := cell{"email", crm.EmailValue(c.email(a.business.domain))}, at.Add(26*time.Hour)
 		result := []cell{choice("status", "sent"), instant("sent_at", at)}
 		if scenario == "no_consent" {
 			result = []cell{choice("status", "skipped"), choice("skip_reason", scenario)}
 		} else {
-			a.add(catalog.Consent, c.id.Derive("consent"), a.created, link("contact", c.id), text("purpose", "newsletter"), text("source", "Website"), instant("given", a.created))
+			a.add(catalog.Consent, c.id.Derive("consent"), a.created, link("contact", c.id),
+				text("purpose", "newsletter"), text("source", "Website"), instant("given", a.created))
 		}
 		switch {
 		case a.created.After(at):
@@ -55,7 +69,8 @@ func (a *accountGenerator) addCampaignMembers() {
 			result = append(result, instant("unsubscribed_at", respondedAt))
 			a.add(catalog.Suppression, c.id.Derive("suppression"), respondedAt, address, choice("reason", scenario))
 		}
-		a.add(catalog.CampaignMember, c.id.Derive("member"), at, append(result, link("campaign", sharedID(catalog.Campaign, sentCampaign)), link("contact", c.id), address)...)
+		result = append(result, link("campaign", sharedID(catalog.Campaign, sentCampaign)), link("contact", c.id), address)
+		a.add(catalog.CampaignMember, c.id.Derive("member"), at, result...)
 	}
 }
 

@@ -17,17 +17,21 @@ type caseTopic struct {
 
 var caseTopics = []caseTopic{
 	{"Goods damaged in transit", "Complaint", ServiceQueue, damageArticle, "Two packages arrived crushed.",
-		"We are sorry about that. Could you send us photos of the packages?", "I have just emailed the photos.", "Shipped replacements and filed a claim with the carrier."},
+		"We are sorry about that. Could you send us photos of the packages?",
+		"I have just emailed the photos.", "Shipped replacements and filed a claim with the carrier."},
 	{"Question about an invoice", "Billing", billingQueue, invoiceArticle, "Our accounts team cannot match the invoice to a purchase order.",
-		"Which purchase order number do you have on file?", "I have emailed you a copy of the purchase order.", "Confirmed the reference and sent a copy of the invoice."},
+		"Which purchase order number do you have on file?",
+		"I have emailed you a copy of the purchase order.", "Confirmed the reference and sent a copy of the invoice."},
 	{"Wrong quantity delivered", "Complaint", ServiceQueue, damageArticle, "The delivery is two units short of the packing slip.",
 		"We are checking with the warehouse. Were all packages sealed on arrival?", "Yes, they were all sealed.", "Shipped the missing units at no charge."},
 	{"Safety data sheet needed", "Question", ServiceQueue, dataSheetArticle, "We need the safety data sheet for the floor cleaner for an audit.",
 		"Which language do you need it in?", "English is fine, thank you.", "Emailed the current safety data sheet."},
 	{"Cannot find a delivery", "Complaint", ServiceQueue, trackingArticle, "Tracking shows the shipment as delivered, but our warehouse cannot find it.",
-		"We have asked the carrier for proof of delivery. Does your site have a second entrance?", "Yes, there is a loading dock at the back.", "The goods were found at the loading dock."},
+		"We have asked the carrier for proof of delivery. Does your site have a second entrance?",
+		"Yes, there is a loading dock at the back.", "The goods were found at the loading dock."},
 	{"Can we return surplus stock?", "Return", ServiceQueue, returnsArticle, "We ordered more than we need.",
-		"Unopened goods can be returned. How many units are left?", "Only a few. We may use them next month after all.", "The customer decided to keep the goods."},
+		"Unopened goods can be returned. How many units are left?",
+		"Only a few. We may use them next month after all.", "The customer decided to keep the goods."},
 }
 
 // A caseScenario is the state of a case relative to its service level.
@@ -60,7 +64,10 @@ func (a *accountGenerator) addCases(orders []order) {
 	}
 	for _, o := range orders {
 		if a.chance(14) {
-			a.addCase(pick(a.random, caseTopics), caseScenario{status: "closed", priority: pick(a.random, []string{"low", "normal", "normal", "normal", "high"})}, o.id, a.weekdayAfter(o.delivered, 1, 2))
+			topic := pick(a.random, caseTopics)
+			priority := pick(a.random, []string{"low", "normal", "normal", "normal", "high"})
+			opened := a.weekdayAfter(o.delivered, 1, 2)
+			a.addCase(topic, caseScenario{status: "closed", priority: priority}, o.id, opened)
 		}
 	}
 	if len(orders) >= 6 && a.profile.lapsedAge == 0 {
@@ -92,9 +99,13 @@ func (a *accountGenerator) addCase(topic caseTopic, s caseScenario, order crm.Re
 		closed = responded
 	}
 	a.beginStep()
-	a.add(catalog.Case, id, opened, link("owner", owner.ID), a.issueNumber(catalog.Case, opened), text("subject", topic.subject), text("description", topic.description),
-		choice("status", s.status), choice("priority", s.priority), choice("type", topic.kind), choice("origin", pick(a.random, []string{"Web", "Web", "Email", "Phone"})),
-		link("account", a.id), link("contact", customer), link("order", order), link("queue", queueID(topic.queue)), link("article", sharedID(catalog.Article, topic.article)),
+	number := a.issueNumber(catalog.Case, opened)
+	origin := pick(a.random, []string{"Web", "Web", "Email", "Phone"})
+	a.add(catalog.Case, id, opened,
+		link("owner", owner.ID), number, text("subject", topic.subject), text("description", topic.description),
+		choice("status", s.status), choice("priority", s.priority), choice("type", topic.kind),
+		choice("origin", origin), link("account", a.id), link("contact", customer), link("order", order),
+		link("queue", queueID(topic.queue)), link("article", sharedID(catalog.Article, topic.article)),
 		boolean("escalated", s.escalated), instant("responded_at", responded), instant("closed_at", closed), text("resolution", resolution))
 	switch s.status {
 	case "pending":

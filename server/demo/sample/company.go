@@ -97,7 +97,15 @@ func (c *Company) Accounts() iter.Seq[[]crm.Request] {
 func (c *Company) generate(numbers documentNumbers, sales *monthlySales, yield func(*accountGenerator) bool) {
 	turns := map[rotation]int{}
 	for i := range c.accounts {
-		a := &accountGenerator{random: newRandom(c.seed, uint64(i)), branch: c.branches[i%len(c.branches)], company: c, numbers: numbers, sales: sales, rotationPositions: turns, index: i}
+		a := &accountGenerator{
+			random:            newRandom(c.seed, uint64(i)),
+			branch:            c.branches[i%len(c.branches)],
+			company:           c,
+			numbers:           numbers,
+			sales:             sales,
+			rotationPositions: turns,
+			index:             i,
+		}
 		a.generate()
 		if !yield(a) {
 			return

@@ -90,7 +90,10 @@ func TestCompany_FillsEveryListWithFewAccounts(t *testing.T) {
 func TestCompany_DefaultSize(t *testing.T) {
 	m := loadCompany(t, 90, demoSites, testEnd)
 	t.Run("EverySiteHasEveryState", func(t *testing.T) {
-		for _, name := range []string{"lead.status", "opportunity.stage", "quote.status", "order.status", "invoice.payment_status", "case.status", "case.priority", "message.from"} {
+		for _, name := range []string{
+			"lead.status", "opportunity.stage", "quote.status", "order.status",
+			"invoice.payment_status", "case.status", "case.priority", "message.from",
+		} {
 			entity, field, _ := strings.Cut(name, ".")
 			for site, territory := range m.territories {
 				for _, o := range builtIn().Entity(entity).Field(field).Options {
@@ -108,8 +111,13 @@ func TestCompany_DefaultSize(t *testing.T) {
 				if len(invoices) > 0 {
 					t.Errorf("%s is %s but has an invoice", o.str("number"), o.str("status"))
 				}
-			} else if len(invoices) != 1 || o.get("total").Int() <= 0 || !invoices[0].get("total").Equal(o.get("total")) || o.str("invoice_status") != "all" || o.str("shipment_status") != "all" {
-				t.Errorf("%s: total %v, %d invoices, invoiced %q, shipped %q", o.str("number"), o.get("total"), len(invoices), o.str("invoice_status"), o.str("shipment_status"))
+				continue
+			}
+			total, invoiced, shipped := o.get("total"), o.str("invoice_status"), o.str("shipment_status")
+			invoiceMatches := len(invoices) == 1 && total.Int() > 0 && invoices[0].get("total").Equal(total)
+			if !invoiceMatches || invoiced != "all" || shipped != "all" {
+				t.Errorf("%s: total %v, %d invoices, invoiced %q, shipped %q",
+					o.str("number"), total, len(invoices), invoiced, shipped)
 			}
 		}
 	})
@@ -130,7 +138,13 @@ func TestCompany_DefaultSize(t *testing.T) {
 		}
 	})
 	t.Run("DocumentsAreNumberedConsecutivelyByDate", func(t *testing.T) {
-		for entity, field := range map[string]string{"quote": "quote_date", "order": "order_date", "invoice": "invoice_date", "payment": "payment_date", "credit_note": "credit_date"} {
+		for entity, field := range map[string]string{
+			"quote":       "quote_date",
+			"order":       "order_date",
+			"invoice":     "invoice_date",
+			"payment":     "payment_date",
+			"credit_note": "credit_date",
+		} {
 			rows, series := m.rows(entity), builtIn().Entity(entity).Field("number").Series
 			slices.SortFunc(rows, func(a, b row) int { return strings.Compare(a.str("number"), b.str("number")) })
 			for i, r := range rows {
@@ -198,12 +212,17 @@ func TestCompany_DefaultSize(t *testing.T) {
 }
 
 func TestCompany_MatchesEveryCityOfTheWAN(t *testing.T) {
-	want := map[string]string{"Amsterdam": "Netherlands EUR +3120", "London": "United Kingdom GBP +4420", "Frankfurt": "Germany EUR +4969", "Paris": "France EUR +331",
-		"Madrid": "Spain EUR +3491", "Warsaw": "Poland PLN +4822", "Istanbul": "Türkiye TRY +90212", "Moscow": "Russia RUB +7495", "Dubai": "United Arab Emirates AED +9714",
-		"Pune": "India INR +9120", "Singapore": "Singapore SGD +65", "Hong Kong": "Hong Kong HKD +852", "Tokyo": "Japan JPY +813", "Sydney": "Australia AUD +612",
-		"Johannesburg": "South Africa ZAR +2711", "Lagos": "Nigeria NGN +234", "Nairobi": "Kenya KES +25420", "São Paulo": "Brazil BRL +5511",
-		"Buenos Aires": "Argentina ARS +5411", "Mexico City": "Mexico MXN +5255", "Los Angeles": "United States USD +1213", "Chicago": "United States USD +1312",
-		"New York": "United States USD +1212", "Toronto": "Canada CAD +1416", "Atlantis": " EUR "}
+	want := map[string]string{
+		"Amsterdam": "Netherlands EUR +3120", "London": "United Kingdom GBP +4420", "Frankfurt": "Germany EUR +4969",
+		"Paris": "France EUR +331", "Madrid": "Spain EUR +3491", "Warsaw": "Poland PLN +4822",
+		"Istanbul": "Türkiye TRY +90212", "Moscow": "Russia RUB +7495", "Dubai": "United Arab Emirates AED +9714",
+		"Pune": "India INR +9120", "Singapore": "Singapore SGD +65", "Hong Kong": "Hong Kong HKD +852",
+		"Tokyo": "Japan JPY +813", "Sydney": "Australia AUD +612",
+		"Johannesburg": "South Africa ZAR +2711", "Lagos": "Nigeria NGN +234", "Nairobi": "Kenya KES +25420",
+		"São Paulo": "Brazil BRL +5511", "Buenos Aires": "Argentina ARS +5411", "Mexico City": "Mexico MXN +5255",
+		"Los Angeles": "United States USD +1213", "Chicago": "United States USD +1312",
+		"New York": "United States USD +1212", "Toronto": "Canada CAD +1416", "Atlantis": " EUR ",
+	}
 	sites := []Site{{Name: "atlantis", City: "Atlantis", Territory: "atlantis"}}
 	for _, s := range wan.World().Sites {
 		sites = append(sites, Site{Name: slug(s.City), City: s.City, Country: s.Country, Territory: slug(s.City)})
@@ -220,8 +239,9 @@ func TestCompany_MatchesEveryCityOfTheWAN(t *testing.T) {
 		}) {
 			t.Errorf("%s has no exchange rate on %v", currency, firstOrder)
 		}
+		isLocalPrice := func(r row) bool { return r.get("price").Currency() == currency && r.get("price").Int() > 0 }
 		for _, p := range m.rows("product") {
-			if !slices.ContainsFunc(m.linked("price", "product", p), func(r row) bool { return r.get("price").Currency() == currency && r.get("price").Int() > 0 }) {
+			if !slices.ContainsFunc(m.linked("price", "product", p), isLocalPrice) {
 				t.Errorf("%s has no price in %s", p.str("code"), currency)
 			}
 		}

@@ -81,8 +81,14 @@ func (c *country) hasCity(name string) bool {
 
 // parsed returns a copy of c with its lists set.
 func (c country) parsed() *country {
-	c.lists = lists{surnameList: words(c.surnames), femaleSurnameList: words(c.surnames), femaleNameList: words(c.femaleNames), maleNameList: words(c.maleNames),
-		cityList: strings.Split(c.cities, ","), streetList: strings.Split(c.streets, ",")}
+	c.lists = lists{
+		surnameList:       words(c.surnames),
+		femaleSurnameList: words(c.surnames),
+		femaleNameList:    words(c.femaleNames),
+		maleNameList:      words(c.maleNames),
+		cityList:          strings.Split(c.cities, ","),
+		streetList:        strings.Split(c.streets, ","),
+	}
 	if c.femaleSurnames != "" {
 		c.femaleSurnameList = words(c.femaleSurnames)
 	}

@@ -39,20 +39,30 @@ func (a *accountGenerator) addLeads(opportunity crm.RecordID) {
 	if !a.profile.recentlyConverted {
 		converted, opportunity = a.daysAgo(a.between(60, min(340, cmp.Or(a.profile.firstAge, historyDays)))), crm.RecordID{}
 	}
-	a.addLead(c.person, c.title, a.business, converted.AddDate(0, 0, -a.between(7, 42)), "converted", link("owner", a.owner.ID), a.landline(len(a.contacts)), choice("rating", "hot"),
-		integer("number_of_employees", a.employees), link("converted_account", a.id), link("converted_contact", c.id), link("converted_opportunity", opportunity), instant("converted_at", converted))
+	firstContact := converted.AddDate(0, 0, -a.between(7, 42))
+	a.addLead(c.person, c.title, a.business, firstContact, "converted",
+		link("owner", a.owner.ID), a.landline(len(a.contacts)), choice("rating", "hot"),
+		integer("number_of_employees", a.employees), link("converted_account", a.id), link("converted_contact", c.id),
+		link("converted_opportunity", opportunity), instant("converted_at", converted))
 	for i := range leadsPerAccount {
 		s, owner := nextRoundRobin(a, "lead", a.Name, leadScenarios), a.owner
 		if s.status == "new" {
 			owner = User{}
 		}
-		a.addLead(a.person(a.country), pick(a.random, jobs).title, a.newBusiness(1+i), a.daysAgo(a.between(s.minAge, s.maxAge)), s.status, link("owner", owner.ID), a.landline(1+maxContacts+i),
+		p, job, employer := a.person(a.country), pick(a.random, jobs), a.newBusiness(1+i)
+		created := a.daysAgo(a.between(s.minAge, s.maxAge))
+		a.addLead(p, job.title, employer, created, s.status, link("owner", owner.ID), a.landline(1+maxContacts+i),
 			choice("rating", s.rating), text("description", s.description), integer("number_of_employees", a.between(5, 25)*a.between(2, 9)))
 	}
 }
 
 func (a *accountGenerator) addLead(p person, title string, b business, created time.Time, status string, cells ...cell) {
-	a.add(catalog.Lead, a.newID(), created, append(cells, text("salutation", p.salutation(a.country)), text("first_name", p.first.native), text("last_name", p.last.native),
-		text("title", title), text("company", b.name), choice("industry", b.industry), cell{"email", crm.EmailValue(p.email(b.domain))},
-		cell{"website", crm.URLValue("https://www." + b.domain)}, cell{"address", b.address}, choice("status", status), a.leadSource(status), a.sourceCampaign(created), text("territory", a.Territory))...)
+	id := a.newID()
+	cells = append(cells, text("salutation", p.salutation(a.country)),
+		text("first_name", p.first.native), text("last_name", p.last.native),
+		text("title", title), text("company", b.name), choice("industry", b.industry),
+		cell{"email", crm.EmailValue(p.email(b.domain))}, cell{"website", crm.URLValue("https://www." + b.domain)},
+		cell{"address", b.address}, choice("status", status),
+		a.leadSource(status), a.sourceCampaign(created), text("territory", a.Territory))
+	a.add(catalog.Lead, id, created, cells...)
 }

@@ -45,7 +45,13 @@ func (m *memoryView) decide(req crm.Request) {
 	m.tb.Helper()
 	m.rev++
 	mut := &crm.Mutation{Node: 1, Seq: crm.Seq(m.rev), Actor: req.Actor, Intent: req.Intent, Ops: req.Ops, Guards: req.Guards}
-	dec, err := decide.Decide(m, mut, decide.Env{Rev: m.rev, HLC: crm.NewHLC(m.now.UnixMilli()), Home: crm.FirstTerritory, AtMaster: true, Business: m.business})
+	dec, err := decide.Decide(m, mut, decide.Env{
+		Rev:      m.rev,
+		HLC:      crm.NewHLC(m.now.UnixMilli()),
+		Home:     crm.FirstTerritory,
+		AtMaster: true,
+		Business: m.business,
+	})
 	if err != nil {
 		m.tb.Fatal(err)
 	}

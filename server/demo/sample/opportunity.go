@@ -50,7 +50,8 @@ func (a *accountGenerator) addOpportunities() crm.RecordID {
 	a.beginStep()
 	lines := a.newLines(a.between(6000, 20_000), created)
 	openID := a.addOpportunity(lines, s.stage, created, closeDate, text("next_step", s.nextStep))
-	a.add(catalog.ContactRole, a.newID(), created, link("opportunity", openID), link("contact", a.contacts[0].id), choice("role", "decision_maker"), boolean("primary", true))
+	a.add(catalog.ContactRole, a.newID(), created, link("opportunity", openID), link("contact", a.contacts[0].id),
+		choice("role", "decision_maker"), boolean("primary", true))
 	if s.quoted {
 		a.addQuote(lines, openID, nextRoundRobin(a, "quote", a.Name, openQuoteStatuses), a.weekdayAfter(created, 14, 20), closeDate.AddDate(0, 0, 14))
 		a.add(catalog.Competitor, a.newID(), created, link("opportunity", openID), text("name", pick(a.random, competitors)),
@@ -75,8 +76,11 @@ func (a *accountGenerator) addOpportunity(lines []line, stage string, created, c
 		kind = "New Business"
 	}
 	topic := strings.ToLower(lines[0].product.family.name) + " " + pick(a.random, []string{"contract", "renewal", "for the new site", "bulk order", "tender"})
-	a.add(catalog.Opportunity, id, created, append(cells, link("owner", a.owner.ID), text("name", a.business.shortName+": "+topic), link("account", a.id), link("contact", a.contacts[0].id),
-		choice("stage", stage), date("engage_date", created), date("close_date", closeDate), choice("type", kind), a.leadSource(stage), a.sourceCampaign(created))...)
+	cells = append(cells, link("owner", a.owner.ID), text("name", a.business.shortName+": "+topic),
+		link("account", a.id), link("contact", a.contacts[0].id),
+		choice("stage", stage), date("engage_date", created), date("close_date", closeDate),
+		choice("type", kind), a.leadSource(stage), a.sourceCampaign(created))
+	a.add(catalog.Opportunity, id, created, cells...)
 	for i, l := range lines {
 		a.add(catalog.OpportunityLine, a.newID(), created, append(l.cells(i), link("opportunity", id))...)
 	}
@@ -127,8 +131,9 @@ func (a *accountGenerator) addStageHistory(id crm.RecordID, stage string, create
 
 func (a *accountGenerator) addQuote(lines []line, opportunity crm.RecordID, status string, issuedOn, validUntil time.Time) crm.RecordID {
 	id := a.newID()
-	a.add(catalog.Quote, id, issuedOn, append(a.documentCells(), a.issueNumber(catalog.Quote, issuedOn), choice("status", status), date("quote_date", issuedOn), date("valid_until", validUntil),
-		link("opportunity", opportunity))...)
+	cells := append(a.documentCells(), a.issueNumber(catalog.Quote, issuedOn), choice("status", status),
+		date("quote_date", issuedOn), date("valid_until", validUntil), link("opportunity", opportunity))
+	a.add(catalog.Quote, id, issuedOn, cells...)
 	for i, l := range lines {
 		a.add(catalog.QuoteLine, a.newID(), issuedOn, append(l.cells(i), a.taxRate(), link("quote", id))...)
 	}

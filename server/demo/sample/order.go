@@ -35,7 +35,10 @@ func (a *accountGenerator) newLines(euros int, on time.Time) (lines []line) {
 
 // cells returns the fields of the line at index i that all documents share.
 func (l line) cells(i int) []cell {
-	return []cell{link("product", l.product.id), integer("line_number", i+1), text("description", l.product.name), quantity(l.quantity), {"unit_price", l.price}, {"discount", l.discount}}
+	return []cell{
+		link("product", l.product.id), integer("line_number", i+1), text("description", l.product.name),
+		quantity(l.quantity), {"unit_price", l.price}, {"discount", l.discount},
+	}
 }
 
 func (a *accountGenerator) taxRate() cell { return cell{"tax_rate", a.country.taxRate()} }
@@ -132,9 +135,11 @@ func (a *accountGenerator) addOrder(s orderScenario) order {
 		o.delivered = a.weekdayAfter(o.shipped, 1, 3)
 	}
 	reference := text("purchase_order", a.digits("PO-#####"))
-	a.add(catalog.Order, o.id, o.ordered, append(a.documentCells(), a.issueNumber(catalog.Order, o.ordered), choice("status", s.status), date("order_date", o.ordered),
-		date("required_date", o.ordered.AddDate(0, 0, 14)), date("shipped_date", o.shipped), text("ship_name", a.business.name), text("region", a.City), text("site", a.Name),
-		reference, link("opportunity", opportunity), link("quote", quote))...)
+	cells := append(a.documentCells(), a.issueNumber(catalog.Order, o.ordered), choice("status", s.status),
+		date("order_date", o.ordered), date("required_date", o.ordered.AddDate(0, 0, 14)),
+		date("shipped_date", o.shipped), text("ship_name", a.business.name), text("region", a.City),
+		text("site", a.Name), reference, link("opportunity", opportunity), link("quote", quote))
+	a.add(catalog.Order, o.id, o.ordered, cells...)
 	for i := range o.lines {
 		l := &o.lines[i]
 		l.orderLine, l.invoiceLine = a.newID(), a.newID()
@@ -164,9 +169,12 @@ func (a *accountGenerator) addShipment(order crm.RecordID, lines []line, shipped
 	if delivered.IsZero() {
 		status = "in_transit"
 	}
-	a.add(catalog.Shipment, id, shipped, link("owner", a.owner.ID), link("order", order), choice("status", status), text("carrier", pick(a.random, carriers)),
-		text("tracking_number", a.digits("TP##########")), date("shipped_date", shipped), date("delivered_date", delivered), text("ship_name", a.business.name),
-		cell{"shipping_address", a.business.address}, integer("packages", packages), cell{"weight", crm.DecimalValue(int64(packages*a.between(80, 250)), 1, "")})
+	carrier, trackingNumber := pick(a.random, carriers), a.digits("TP##########")
+	weight := crm.DecimalValue(int64(packages*a.between(80, 250)), 1, "")
+	a.add(catalog.Shipment, id, shipped, link("owner", a.owner.ID), link("order", order), choice("status", status),
+		text("carrier", carrier), text("tracking_number", trackingNumber),
+		date("shipped_date", shipped), date("delivered_date", delivered), text("ship_name", a.business.name),
+		cell{"shipping_address", a.business.address}, integer("packages", packages), cell{"weight", weight})
 	for i, l := range lines {
 		a.add(catalog.ShipmentLine, a.newID(), shipped, link("shipment", id), link("order_line", l.orderLine), link("product", l.product.id),
 			integer("line_number", i+1), quantity(l.quantity), text("description", l.product.name))
@@ -178,7 +186,9 @@ func (a *accountGenerator) addShipment(order crm.RecordID, lines []line, shipped
 func (a *accountGenerator) addInvoice(o order, s orderScenario, reference cell) (creditNote crm.RecordID) {
 	id, issuedOn := a.newID(), o.delivered
 	number, due := a.issueNumber(catalog.Invoice, issuedOn), issuedOn.AddDate(0, 0, a.termsDays)
-	a.add(catalog.Invoice, id, issuedOn, append(a.documentCells(), number, link("order", o.id), choice("status", "issued"), date("invoice_date", issuedOn), date("due_date", due), reference)...)
+	cells := append(a.documentCells(), number, link("order", o.id), choice("status", "issued"),
+		date("invoice_date", issuedOn), date("due_date", due), reference)
+	a.add(catalog.Invoice, id, issuedOn, cells...)
 	for i, l := range o.lines {
 		a.add(catalog.InvoiceLine, l.invoiceLine, issuedOn, append(l.cells(i), a.taxRate(), link("invoice", id), link("order_line", l.orderLine))...)
 	}
@@ -192,8 +202,11 @@ func (a *accountGenerator) addInvoice(o order, s orderScenario, reference cell) 
 		amount, paidOn = amount*int64(s.paidPercent)/100, a.clampToNow(paidOn)
 	}
 	if amount > 0 && !paidOn.After(a.now) {
-		a.add(catalog.Payment, a.newID(), paidOn, link("owner", a.owner.ID), a.issueNumber(catalog.Payment, paidOn), link("account", a.id), link("invoice", id), date("payment_date", paidOn),
-			cell{"amount", money(amount, a.country)}, choice("method", pick(a.random, []string{"transfer", "transfer", "transfer", "direct_debit", "card"})), text("reference", number.value.Str()))
+		methods := []string{"transfer", "transfer", "transfer", "direct_debit", "card"}
+		a.add(catalog.Payment, a.newID(), paidOn, link("owner", a.owner.ID), a.issueNumber(catalog.Payment, paidOn),
+			link("account", a.id), link("invoice", id), date("payment_date", paidOn),
+			cell{"amount", money(amount, a.country)}, choice("method", pick(a.random, methods)),
+			text("reference", number.value.Str()))
 	}
 	return creditNote
 }
@@ -207,7 +220,9 @@ func (o order) returnedLine() line {
 
 func (a *accountGenerator) addCreditNote(invoice crm.RecordID, o order) crm.RecordID {
 	id, issuedOn, l := a.newID(), a.weekdayAfter(o.delivered, 6, 7), o.returnedLine()
-	a.add(catalog.CreditNote, id, issuedOn, link("owner", a.owner.ID), a.issueNumber(catalog.CreditNote, issuedOn), link("invoice", invoice), choice("status", "issued"),
+	number := a.issueNumber(catalog.CreditNote, issuedOn)
+	a.add(catalog.CreditNote, id, issuedOn,
+		link("owner", a.owner.ID), number, link("invoice", invoice), choice("status", "issued"),
 		choice("reason", "Return"), date("credit_date", issuedOn), text("currency", a.country.currency))
 	a.add(catalog.CreditNoteLine, a.newID(), issuedOn, append(l.cells(0), a.taxRate(), link("credit_note", id), link("invoice_line", l.invoiceLine))...)
 	return id
@@ -219,7 +234,10 @@ func (a *accountGenerator) addReturn(o order, status string, creditNote crm.Reco
 	if reason == "damaged" {
 		condition = reason
 	}
-	a.add(catalog.ReturnOrder, id, issuedOn, link("owner", a.agent.ID), a.issueNumber(catalog.ReturnOrder, issuedOn), link("order", o.id), choice("status", status), choice("reason", reason),
+	number := a.issueNumber(catalog.ReturnOrder, issuedOn)
+	a.add(catalog.ReturnOrder, id, issuedOn,
+		link("owner", a.agent.ID), number, link("order", o.id), choice("status", status), choice("reason", reason),
 		date("return_date", issuedOn), link("credit_note", creditNote), text("site", a.Name))
-	a.add(catalog.ReturnOrderLine, a.newID(), issuedOn, link("return_order", id), link("product", l.product.id), quantity(l.quantity), choice("condition", condition), text("description", l.product.name))
+	a.add(catalog.ReturnOrderLine, a.newID(), issuedOn, link("return_order", id), link("product", l.product.id),
+		quantity(l.quantity), choice("condition", condition), text("description", l.product.name))
 }

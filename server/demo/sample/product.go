@@ -35,14 +35,15 @@ type listEntry struct {
 var priceList = []family{
 	{"Office supplies", "OF", "box", "1 box", []listEntry{{"Copy paper A4", 2490}, {"Ballpoint pens", 1290}, {"Ring binders", 1850}, {"Envelopes C5", 1640},
 		{"Staplers", 940}, {"Whiteboard markers", 1120}, {"Notebooks ruled", 2180}, {"Toner black", 7990}}},
-	{"Packaging", "PK", "pallet", "500 pieces", []listEntry{{"Cardboard boxes M", 18900}, {"Cardboard boxes L", 24900}, {"Stretch film", 9900}, {"Packing tape", 3490},
+	{"Packaging", "PK", "pallet", "500 pieces", []listEntry{
+		{"Cardboard boxes M", 18900}, {"Cardboard boxes L", 24900}, {"Stretch film", 9900}, {"Packing tape", 3490},
 		{"Bubble wrap", 4290}, {"Pallet labels", 2590}, {"Shipping tubes", 6790}}},
 	{"Cleaning", "CL", "case", "12 bottles", []listEntry{{"Floor cleaner", 3890}, {"Hand soap", 2690}, {"Paper towels", 4490}, {"Glass cleaner", 2890},
 		{"Bin liners", 1990}, {"Mop set", 5490}}},
 	{"Tools", "TL", "piece", "1 piece", []listEntry{{"Cordless drill", 12900}, {"Screwdriver set", 3450}, {"Tape measure 8 m", 1290}, {"Socket set", 8900},
 		{"Work lamp", 5990}, {"Spirit level", 2790}, {"Angle grinder", 9490}}},
-	{"Safety", "SF", "pair", "1 pair", []listEntry{{"Work gloves", 790}, {"Safety shoes", 6990}, {"Ear defenders", 1890}, {"Hard hat", 1590}, {"High-visibility vest", 690},
-		{"First-aid kit", 3990}}},
+	{"Safety", "SF", "pair", "1 pair", []listEntry{{"Work gloves", 790}, {"Safety shoes", 6990},
+		{"Ear defenders", 1890}, {"Hard hat", 1590}, {"High-visibility vest", 690}, {"First-aid kit", 3990}}},
 	{"Furniture", "FU", "piece", "1 piece", []listEntry{{"Desk 160 cm", 28900}, {"Office chair", 19900}, {"Steel shelf", 11900}, {"Filing cabinet", 23900},
 		{"Meeting table", 64900}, {"Locker", 15900}}},
 }
@@ -53,7 +54,13 @@ func newProducts(r *random) []product {
 	for i := range priceList {
 		f := &priceList[i]
 		for n, entry := range f.entries {
-			out = append(out, product{listEntry: entry, id: r.newID(), code: f.code + "-" + strconv.Itoa(101+n), family: f, packaging: packaging{f.unit, f.pack}})
+			out = append(out, product{
+				listEntry: entry,
+				id:        r.newID(),
+				code:      f.code + "-" + strconv.Itoa(101+n),
+				family:    f,
+				packaging: packaging{f.unit, f.pack},
+			})
 		}
 	}
 	return out
@@ -62,7 +69,8 @@ func newProducts(r *random) []product {
 // packagings lists the products that their family's default does not fit.
 var packagings = map[string]packaging{
 	"Copy paper A4": {"box", "5 reams"}, "Ballpoint pens": {"box", "50 pens"}, "Ring binders": {"box", "10 binders"}, "Envelopes C5": {"box", "500 envelopes"},
-	"Staplers": {"piece", "1 piece"}, "Whiteboard markers": {"box", "10 markers"}, "Notebooks ruled": {"pack", "10 notebooks"}, "Toner black": {"piece", "1 cartridge"},
+	"Staplers": {"piece", "1 piece"}, "Whiteboard markers": {"box", "10 markers"},
+	"Notebooks ruled": {"pack", "10 notebooks"}, "Toner black": {"piece", "1 cartridge"},
 	"Stretch film": {"case", "6 rolls"}, "Packing tape": {"case", "36 rolls"}, "Bubble wrap": {"roll", "100 m"}, "Pallet labels": {"roll", "500 labels"},
 	"Shipping tubes": {"case", "50 tubes"}, "Paper towels": {"case", "24 rolls"}, "Bin liners": {"case", "200 bags"}, "Mop set": {"set", "1 set"},
 	"Screwdriver set": {"set", "12 pieces"}, "Socket set": {"set", "40 pieces"},

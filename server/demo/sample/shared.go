@@ -18,7 +18,10 @@ const setupActor = "sample"
 // create the activities and opportunities of [Admin]. Apply them in order.
 func (c *Company) Shared() []crm.Request {
 	r := newRandom(c.seed, sharedStream-1)
-	ops := slices.Concat(c.userOps(), productOps(r, c.products, 150), c.priceOps(), c.rateOps(r), c.letterheadOps(r), c.serviceOps(), c.campaignOps(), articleOps(), savedReplyOps(), webFormOps(), messageTemplateOps(), c.adminOps())
+	ops := slices.Concat(
+		c.userOps(), productOps(r, c.products, 150), c.priceOps(), c.rateOps(r), c.letterheadOps(r), c.serviceOps(),
+		c.campaignOps(), articleOps(), savedReplyOps(), webFormOps(), messageTemplateOps(), c.adminOps(),
+	)
 	teams := pack(setupActor, "sample.shared", slices.Collect(slices.Chunk(c.teamOps(), 1))) // only later edits can use them
 	return append(teams, pack(setupActor, "sample.shared", slices.Collect(slices.Chunk(ops, 1)))...)
 }
@@ -94,7 +97,8 @@ func (c *Company) priceOps() []crm.Op {
 	var ops []crm.Op
 	for _, currencyCountry := range c.currencies() {
 		for _, p := range c.products {
-			ops = append(ops, create(catalog.Price, p.id.Derive("price "+currencyCountry.currency), link("product", p.id), cell{"price", currencyCountry.price(p.cents)}))
+			id, price := p.id.Derive("price "+currencyCountry.currency), currencyCountry.price(p.cents)
+			ops = append(ops, create(catalog.Price, id, link("product", p.id), cell{"price", price}))
 		}
 	}
 	return ops
@@ -124,8 +128,10 @@ func (c *Company) rateOps(r *random) []crm.Op {
 func (c *Company) letterheadOps(r *random) []crm.Op {
 	const name = "Tradepost Supplies"
 	add := func(site string, cells ...cell) crm.Op {
-		return create(catalog.Letterhead, sharedID(catalog.Letterhead, site), append(cells, text("site", site), cell{"website", crm.URLValue("https://www.tradepost.example")},
-			text("bank_details", "Example Bank, account "+r.digits("#### #### ##")), text("footer", "Thank you for your business."))...)
+		bankDetails := "Example Bank, account " + r.digits("#### #### ##")
+		cells = append(cells, text("site", site), cell{"website", crm.URLValue("https://www.tradepost.example")},
+			text("bank_details", bankDetails), text("footer", "Thank you for your business."))
+		return create(catalog.Letterhead, sharedID(catalog.Letterhead, site), cells...)
 	}
 	ops := []crm.Op{add("", text("name", name), cell{"email", crm.EmailValue("billing@tradepost.example")})}
 	for _, b := range c.branches {
@@ -148,7 +154,8 @@ func (c *Company) serviceOps() []crm.Op {
 	var ops []crm.Op
 	for _, q := range [][2]string{{ServiceQueue, "Deliveries, returns and product questions."}, {billingQueue, "Invoices, payments and credit notes."},
 		{escalationQueue, "Cases that need a manager."}} {
-		ops = append(ops, create(catalog.Queue, queueID(q[0]), text("name", q[0]), text("description", q[1]), cell{"email", crm.EmailValue(slug(q[0]) + "@tradepost.example")}))
+		email := cell{"email", crm.EmailValue(slug(q[0]) + "@tradepost.example")}
+		ops = append(ops, create(catalog.Queue, queueID(q[0]), text("name", q[0]), text("description", q[1]), email))
 	}
 	level := func(code string, calendar crm.RecordID, respondHours, resolveHours int) {
 		ops = append(ops, create(catalog.ServiceLevel, sharedID(catalog.ServiceLevel, code), text("code", code), link("calendar", calendar),
@@ -170,14 +177,30 @@ func (c *Company) serviceOps() []crm.Op {
 func (b *branch) goldLevel() string { return "gold-" + b.Name }
 
 var articles = []struct{ title, category, status, body string }{
-	{damageArticle, "Delivery", "published", "Send us photos of the goods and the packaging within 7 days of delivery. We ship replacements at no charge, usually on the next business day."},
-	{trackingArticle, "Delivery", "published", "Every shipment has a carrier and a tracking number, shown on the order. Tracking starts a few hours after pickup. Contact us if it shows no movement for two business days."},
-	{returnsArticle, "Returns", "published", "You can return unopened goods within 30 days. Ask us for a return number and write it on the package. We issue a credit note when the goods arrive."},
-	{invoiceArticle, "Billing", "published", "Send us the invoice number and tell us which line is wrong. We correct it with a credit note. The rest of the invoice remains due on the original date."},
-	{dataSheetArticle, "Products", "published", "Safety data sheets are available for all cleaning products. Tell us the product code and the language, and we will email the current version."},
-	{"Payment terms and methods", "Billing", "published", "Invoices are due 14, 30 or 45 days after the invoice date, as agreed for your account. Pay by bank transfer or direct debit and quote the invoice number."},
-	{"Volume discounts", "Products", "published", "Regular customers receive 5% to 10% off list prices, depending on annual volume. Your account manager can prepare a quote."},
-	{"Warranty on tools and furniture", "Products", "published", "Power tools have a two-year warranty and furniture has a five-year warranty. The invoice is your proof of purchase."},
+	{damageArticle, "Delivery", "published",
+		"Send us photos of the goods and the packaging within 7 days of delivery. " +
+			"We ship replacements at no charge, usually on the next business day."},
+	{trackingArticle, "Delivery", "published",
+		"Every shipment has a carrier and a tracking number, shown on the order. " +
+			"Tracking starts a few hours after pickup. Contact us if it shows no movement for two business days."},
+	{returnsArticle, "Returns", "published",
+		"You can return unopened goods within 30 days. Ask us for a return number and write it on the package. " +
+			"We issue a credit note when the goods arrive."},
+	{invoiceArticle, "Billing", "published",
+		"Send us the invoice number and tell us which line is wrong. We correct it with a credit note. " +
+			"The rest of the invoice remains due on the original date."},
+	{dataSheetArticle, "Products", "published",
+		"Safety data sheets are available for all cleaning products. " +
+			"Tell us the product code and the language, and we will email the current version."},
+	{"Payment terms and methods", "Billing", "published",
+		"Invoices are due 14, 30 or 45 days after the invoice date, as agreed for your account. " +
+			"Pay by bank transfer or direct debit and quote the invoice number."},
+	{"Volume discounts", "Products", "published",
+		"Regular customers receive 5% to 10% off list prices, depending on annual volume. " +
+			"Your account manager can prepare a quote."},
+	{"Warranty on tools and furniture", "Products", "published",
+		"Power tools have a two-year warranty and furniture has a five-year warranty. " +
+			"The invoice is your proof of purchase."},
 	{"Scheduling recurring deliveries", "Delivery", "draft", "Customers with a supply agreement can choose a fixed delivery day each week or month."},
 	{"Ordering by fax", "Orders", "archived", "We no longer accept orders by fax. Email or call your account manager."},
 }
@@ -203,9 +226,11 @@ func articleOps() []crm.Op {
 // savedReplyOps creates the help desk's saved replies.
 func savedReplyOps() (ops []crm.Op) {
 	for _, r := range [][2]string{
-		{"Ask for a photo", "Hello {customer},\n\nI am sorry about this. Could you send a photo of the goods and the packaging? We will then arrange a replacement.\n\n{agent}"},
+		{"Ask for a photo", "Hello {customer},\n\nI am sorry about this. " +
+			"Could you send a photo of the goods and the packaging? We will then arrange a replacement.\n\n{agent}"},
 		{"Replacement sent", "Hello {customer},\n\nA replacement is on its way and should reach you within two business days.\n\n{agent}"},
-		{"Close after no answer", "Hello {customer},\n\nWe have not heard from you, so we are closing case {number}. Reply at any time to reopen it.\n\n{agent}"},
+		{"Close after no answer", "Hello {customer},\n\nWe have not heard from you, " +
+			"so we are closing case {number}. Reply at any time to reopen it.\n\n{agent}"},
 	} {
 		ops = append(ops, create(catalog.SavedReply, sharedID(catalog.SavedReply, r[0]), text("name", r[0]), text("body", r[1])))
 	}

@@ -38,8 +38,11 @@ var cityDetails = map[string]cityDetail{
 	"singapore":    {country: "SG"},
 	"sydney":       {country: "AU", phone: "+6125550####", postal: "20##"},
 	"tokyo":        {country: "JP", postal: "10#-####"},
-	"toronto":      {country: "CA", phone: "+1416555####", mobile: "+1647555####", streets: "King Street West,Yonge Street,Queen Street East,Bay Street,Bloor Street"},
-	"warsaw":       {country: "PL", postal: "00-###"},
+	"toronto": {
+		country: "CA", phone: "+1416555####", mobile: "+1647555####",
+		streets: "King Street West,Yonge Street,Queen Street East,Bay Street,Bloor Street",
+	},
+	"warsaw": {country: "PL", postal: "00-###"},
 }
 
 // localCountry returns the site's country with the details of the site's city.

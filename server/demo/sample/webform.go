@@ -12,6 +12,7 @@ func webFormOps() []crm.Op {
 			text("form_fields", "first_name,last_name,company,email,phone,description"), link("assignee", Salesperson.ID),
 			text("consent_purpose", "newsletter"), text("consent_text", "Email me news and offers. I can unsubscribe at any time.")),
 		create(catalog.WebForm, sharedID(catalog.WebForm, "support"), text("name", "support"), text("title", "Get support"), choice("creates", "case"),
-			text("form_fields", "first_name,last_name,email,subject,description"), text("required_fields", "description"), link("queue", queueID(ServiceQueue))),
+			text("form_fields", "first_name,last_name,email,subject,description"),
+			text("required_fields", "description"), link("queue", queueID(ServiceQueue))),
 	}
 }
