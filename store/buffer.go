@@ -174,7 +174,11 @@ type bucketDraft struct {
 
 // newDraft returns a draft that starts from b. It builds its record in scratch.
 func newDraft(b buffer, scratch []byte) *draft {
-	d := &draft{buffer: buffer{maps.Clone(b.buckets), b.cleared}, changed: make(map[bucketPath]*bucketDraft, 32), record: append(scratch[:0], make([]byte, recordHeaderSize)...)}
+	d := &draft{
+		buffer:  buffer{maps.Clone(b.buckets), b.cleared},
+		changed: make(map[bucketPath]*bucketDraft, 32),
+		record:  append(scratch[:0], make([]byte, recordHeaderSize)...),
+	}
 	if d.buckets == nil {
 		d.buckets = map[bucketPath]*bucketBuffer{}
 	}

@@ -16,8 +16,11 @@ type Finding struct {
 	Item   string // the affected record, key or territory
 	Detail string // description of the problem
 
-	Record       RecordKey       // the affected record; zero if there are none or several
-	Territory    crm.TerritoryID // with DigestBucket, identifies the digest bucket to repair by calling Tx.DropBucket and putting its records again; 0 if none or unknown
+	Record RecordKey // the affected record; zero if there are none or several
+
+	// Territory and DigestBucket identify the digest bucket to repair by calling Tx.DropBucket and putting its
+	// records again. Territory is 0 if there is none or it is unknown.
+	Territory    crm.TerritoryID
 	DigestBucket byte
 }
 

@@ -183,5 +183,6 @@ func (c *baseCheck) checkDerivedRows() error {
 
 // checkOtherBuckets checks the buckets that hold neither records nor derived rows.
 func (c *baseCheck) checkOtherBuckets() error {
-	return c.checkValues(bucketHistory, bucketEvents, bucketState, bucketMeta, bucketStage, bucketLoad, bucketRefused, bucketNode, bucketOutcome, bucketIdempotency)
+	return c.checkValues(bucketHistory, bucketEvents, bucketState, bucketMeta, bucketStage, bucketLoad,
+		bucketRefused, bucketNode, bucketOutcome, bucketIdempotency)
 }

@@ -66,7 +66,8 @@ func (c *journalCheck) checkOutbox() error {
 		}
 	}
 	if d != want {
-		return c.reportf(bucketOutbox, "depth", "counters say %d entries and %d bytes, but found %d entries and %d bytes", want.Entries, want.Bytes, d.Entries, d.Bytes)
+		return c.reportf(bucketOutbox, "depth", "counters say %d entries and %d bytes, but found %d entries and %d bytes",
+			want.Entries, want.Bytes, d.Entries, d.Bytes)
 	}
 	return nil
 }

@@ -186,7 +186,8 @@ func (w *wal) settle(err error) error {
 // hides the partial result from readers, and after a crash the log does: applying writes twice has the same result.
 func (f *file) writeCheckpoint(b buffer, pos logPosition, pace func(written int)) error {
 	return f.opts.Disk.runWithHooks(DiskCheckpoint, f.path, func() error {
-		w := checkpointWriter{f: f, pace: pace, maxPages: max(minCheckpointPages, int64(cmp.Or(f.opts.CheckpointBytes, DefaultCheckpointBytes))/logBytesPerPage)}
+		logBytes := int64(cmp.Or(f.opts.CheckpointBytes, DefaultCheckpointBytes))
+		w := checkpointWriter{f: f, pace: pace, maxPages: max(minCheckpointPages, logBytes/logBytesPerPage)}
 		defer w.rollback()
 		err := f.recoverCorruption(func() error { return w.write(b, pos) })
 		if err != nil && w.tx != nil && f.commitVisible(w.id) {

@@ -110,7 +110,10 @@ func TestList_SortsByLanguage(t *testing.T) {
 func TestList_FileFromAnotherSite(t *testing.T) {
 	path, j := filepath.Join(t.TempDir(), "base.db"), openJournal(t)
 	db := openAtSite(t, path, "stockholm")
-	put(t, db, append(metadataRecords(1, accountEntity()), siteRecord(1, "stockholm", "sv"), siteRecord(2, "berlin", "de"), account(3, 16, 2, "Öst"), account(4, 16, 2, "Zorn"))...)
+	records := append(metadataRecords(1, accountEntity()),
+		siteRecord(1, "stockholm", "sv"), siteRecord(2, "berlin", "de"),
+		account(3, 16, 2, "Öst"), account(4, 16, 2, "Zorn"))
+	put(t, db, records...)
 	list := func(cursor string) (page Page, err error) {
 		read(t, db, j, func(r *Reader) error {
 			e := r.Schema().Entity("account")
@@ -151,7 +154,9 @@ func TestSortKey_AgreesWithCollator(t *testing.T) {
 			a, b := word(), word()
 			x, y := appendSortKey(nil, e, f, crm.TextValue(a)), appendSortKey(nil, e, f, crm.TextValue(b))
 			var buf collate.Buffer
-			if got := bytes.Compare(x, y); got != 0 && got != bytes.Compare(c.KeyFromString(&buf, a), c.KeyFromString(&buf, b)) || bytes.IndexByte(x, 0) != len(x)-1 {
+			got := bytes.Compare(x, y)
+			misordered := got != 0 && got != bytes.Compare(c.KeyFromString(&buf, a), c.KeyFromString(&buf, b))
+			if misordered || bytes.IndexByte(x, 0) != len(x)-1 {
 				t.Fatalf("%s: %q and %q have the keys %x and %x", lang, a, b, x, y)
 			}
 		}

@@ -29,7 +29,13 @@ func TestColumns_ASelectiveReportUsesAnIndex(t *testing.T) {
 	updateJournal(t, j, func(tx *JournalTx) error {
 		deletedLine, deletedOrder := benchLine(3, 2), orderOn(2, 2)
 		deletedLine.Deleted, deletedOrder.Deleted = true, true
-		return errors.Join(tx.PutOverlay(s, orderOn(100, 5)), tx.PutOverlay(s, orderOn(6, 150)), tx.PutOverlay(s, benchLine(2, 2)), tx.PutOverlay(s, deletedLine), tx.PutOverlay(s, deletedOrder))
+		return errors.Join(
+			tx.PutOverlay(s, orderOn(100, 5)),
+			tx.PutOverlay(s, orderOn(6, 150)),
+			tx.PutOverlay(s, benchLine(2, 2)),
+			tx.PutOverlay(s, deletedLine),
+			tx.PutOverlay(s, deletedOrder),
+		)
 	})
 	const early = `order_date < date("2022-01-20")`
 	for _, tc := range []struct {

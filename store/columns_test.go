@@ -473,7 +473,14 @@ func TestChangeLog_Bounds(t *testing.T) {
 	for _, c := range []struct {
 		low, high, want int
 		ok              bool
-	}{{199, 200, 1000, true}, {150, 199, 49_000, true}, {140, 140, 0, true}, {1, 200, 0, false}, {l.completeAfter, 200, (200 - l.completeAfter) * 1000, true}, {l.completeAfter - 1, 200, 0, false}} {
+	}{
+		{199, 200, 1000, true},
+		{150, 199, 49_000, true},
+		{140, 140, 0, true},
+		{1, 200, 0, false},
+		{l.completeAfter, 200, (200 - l.completeAfter) * 1000, true},
+		{l.completeAfter - 1, 200, 0, false},
+	} {
 		got, ok := l.changesInRange(c.low, c.high)
 		if len(got) != c.want || ok != c.ok {
 			t.Errorf("changesInRange(%d, %d) = %d changes, %v; want %d, %v", c.low, c.high, len(got), ok, c.want, c.ok)

@@ -67,7 +67,14 @@ const (
 )
 
 func (op DiskOp) String() string {
-	if name, ok := map[DiskOp]string{DiskCommit: "commit", DiskCreate: "create", DiskReplace: "replace", DiskCompact: "compact", DiskCheckpoint: "checkpoint"}[op]; ok {
+	names := map[DiskOp]string{
+		DiskCommit:     "commit",
+		DiskCreate:     "create",
+		DiskReplace:    "replace",
+		DiskCompact:    "compact",
+		DiskCheckpoint: "checkpoint",
+	}
+	if name, ok := names[op]; ok {
 		return name
 	}
 	return fmt.Sprintf("operation %d", uint8(op))

@@ -15,9 +15,14 @@ import (
 // remedy returns the recovery instructions for a corrupt file of this kind.
 func (k fileKind) remedy() string {
 	if k == journalFile {
-		return "do not delete it: it holds edits that exist nowhere else; run `tradepost node check` to see what is affected, then restore the directory from a backup, or keep it, run `tradepost node remove` and rejoin from a new directory with a new token"
+		return "do not delete it: it holds edits that exist nowhere else; " +
+			"run `tradepost node check` to see what is affected, then restore the directory from a backup, " +
+			"or keep it, run `tradepost node remove` and rejoin from a new directory with a new token"
 	}
-	return "on a replica, stop the node and delete the file: it will be rebuilt from the masters; on a master, remove the node by running `tradepost operator raft remove-peer` on another master, then rejoin from a new directory; restore a backup if this is the only master, or if the masters have lost quorum (docs/operations/backup.md)"
+	return "on a replica, stop the node and delete the file: it will be rebuilt from the masters; " +
+		"on a master, remove the node by running `tradepost operator raft remove-peer` on another master, " +
+		"then rejoin from a new directory; " +
+		"restore a backup if this is the only master, or if the masters have lost quorum (docs/operations/backup.md)"
 }
 
 // wrapError wraps a bbolt or file system error with a message for the operator. It returns nil or a

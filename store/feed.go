@@ -29,7 +29,9 @@ func (tx *Tx) Feed(t crm.TerritoryID, since crm.Rev) iter.Seq2[FeedEntry, error]
 	return func(yield func(FeedEntry, error) bool) {
 		var cursors [3]*rowCursor
 		for i, s := range feedSpaces {
-			cursors[i] = newRowCursor(rowSource{bucket: tx.rows.bucket(s, 0, 0)}, keyRange{lo: feedKeyPrefix(t, since+1), hi: prefixEnd(appendTerritory(nil, t))}, false)
+			source := rowSource{bucket: tx.rows.bucket(s, 0, 0)}
+			keys := keyRange{lo: feedKeyPrefix(t, since+1), hi: prefixEnd(appendTerritory(nil, t))}
+			cursors[i] = newRowCursor(source, keys, false)
 		}
 		for {
 			at := lowestKeyCursor(cursors[:])

@@ -248,7 +248,9 @@ func (f *file) checkFormat(tx *bolt.Tx) error {
 	}
 	switch n := binary.BigEndian.Uint32(v); {
 	case n < formatVersion:
-		return formatError("the file has format version %d but this binary supports only version %d; export the data with the build that wrote the file, and import it into a new cluster", n, formatVersion)
+		return formatError("the file has format version %d but this binary supports only version %d; "+
+			"export the data with the build that wrote the file, and import it into a new cluster",
+			n, formatVersion)
 	case n > formatVersion:
 		return formatError("the file has format version %d but this binary supports only version %d; upgrade tradepost", n, formatVersion)
 	}

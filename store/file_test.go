@@ -74,7 +74,9 @@ func TestOpenJournalRefusesAnOlderFormat(t *testing.T) {
 		t.Fatal(err)
 	}
 	boltEdit(t, path, setOlderFormat)
-	if _, err := OpenJournal(path, Options{NoSync: true}); crm.CodeOf(err) != crm.CodeFormat || !strings.Contains(err.Error(), "this binary supports only version 9") {
+	const want = "this binary supports only version 9"
+	if _, err := OpenJournal(path, Options{NoSync: true}); crm.CodeOf(err) != crm.CodeFormat ||
+		!strings.Contains(err.Error(), want) {
 		t.Errorf("OpenJournal: %v", err)
 	}
 }
@@ -114,7 +116,9 @@ func TestOpenRefuses(t *testing.T) {
 				return tx.Bucket(bucketFormat.topLevelName()).Put([]byte("format"), binary.BigEndian.AppendUint32(nil, formatVersion+1))
 			})
 		}, crm.CodeFormat, "upgrade tradepost"},
-		{"older", func(t *testing.T, path string) { boltEdit(t, path, setOlderFormat) }, crm.CodeFormat, "the file has format version 8 but this binary supports only version 9"},
+		{"older", func(t *testing.T, path string) {
+			boltEdit(t, path, setOlderFormat)
+		}, crm.CodeFormat, "the file has format version 8 but this binary supports only version 9"},
 		{"no version", func(t *testing.T, path string) {
 			boltEdit(t, path, func(tx *bolt.Tx) error { return tx.Bucket(bucketFormat.topLevelName()).Delete([]byte("format")) })
 		}, crm.CodeCorrupt, "no version"},

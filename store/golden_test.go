@@ -81,11 +81,26 @@ func goldenBase(tx *Tx) error {
 			return err
 		}
 	}
-	return errors.Join(tx.SetRev(7), tx.SetTimeline(1), tx.SetMeta("applied", []byte{1, 2, 3}), tx.SetRefused(crm.RecordRef{Entity: entityAccount, ID: recordID(8)}, recordID(9)),
-		tx.SetNode(NodeState{Node: 3, Incarnation: 1, LastSeq: 9, LastHash: crm.ChainHash{1}, LastHLC: crm.NewHLC(1_700_000_000_000), Cursor: 6, MinPendingSeenRev: 5, LastContactMillis: 1_700_000_000_000, FrozenReason: "forked"}),
-		tx.PutOutcome(crm.Outcome{Node: 3, Seq: 8, Rev: 6, Kind: crm.Parked, Code: crm.CodeTransition, Message: "a person decides"}),
-		tx.AppendEvent(&Event{EventPosition: EventPosition{6, 1}, Kind: EventUpdated, Record: moved.Ref(), At: 9, Actor: "ana", From: Ownership{Territory: 16}, To: Ownership{17, recordID(7), recordID(8)}, Fields: []crm.FieldID{accountName}}),
-		tx.Stage([]byte{1, 2}, []byte("staged")), stageForLoad(tx))
+	node := NodeState{
+		Node: 3, Incarnation: 1, LastSeq: 9, LastHash: crm.ChainHash{1}, LastHLC: crm.NewHLC(1_700_000_000_000),
+		Cursor: 6, MinPendingSeenRev: 5, LastContactMillis: 1_700_000_000_000, FrozenReason: "forked",
+	}
+	outcome := crm.Outcome{Node: 3, Seq: 8, Rev: 6, Kind: crm.Parked, Code: crm.CodeTransition, Message: "a person decides"}
+	event := &Event{
+		EventPosition: EventPosition{6, 1}, Kind: EventUpdated, Record: moved.Ref(), At: 9, Actor: "ana",
+		From: Ownership{Territory: 16}, To: Ownership{17, recordID(7), recordID(8)}, Fields: []crm.FieldID{accountName},
+	}
+	return errors.Join(
+		tx.SetRev(7),
+		tx.SetTimeline(1),
+		tx.SetMeta("applied", []byte{1, 2, 3}),
+		tx.SetRefused(crm.RecordRef{Entity: entityAccount, ID: recordID(8)}, recordID(9)),
+		tx.SetNode(node),
+		tx.PutOutcome(outcome),
+		tx.AppendEvent(event),
+		tx.Stage([]byte{1, 2}, []byte("staged")),
+		stageForLoad(tx),
+	)
 }
 
 // stageForLoad stages one record of an entity that has no others.
@@ -145,7 +160,8 @@ func rawDump(t *testing.T, f *file) string {
 			if nested := at.Bucket(k); nested != nil {
 				return walk(fmt.Sprintf("%s/%x", name, k), nested)
 			}
-			if string(k) == "layout" || string(k) == "log" || string(k) == "history" { // the layout changes with the built-in entities, and the log has a random salt
+			// The layout changes with the built-in entities, and the log has a random salt.
+			if string(k) == "layout" || string(k) == "log" || string(k) == "history" {
 				return nil
 			}
 			if top, _, _ := strings.Cut(name, "/"); isPacked(top) { // where blocks end depends on the sequence of writes

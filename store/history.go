@@ -34,7 +34,8 @@ func (tx *Tx) history() *table {
 // order.
 func (tx *Tx) recordHistory(k RecordKey, old, r *crm.Record) error {
 	switch {
-	case old == nil || old.Stamp == r.Stamp || r.Entity == crm.EntityMerge: // merge records have no history, because an unmerge must erase the values saved in them
+	case old == nil || old.Stamp == r.Stamp || r.Entity == crm.EntityMerge:
+		// Merge records have no history, because an unmerge must erase the values saved in them.
 		return nil
 	case r.Entity.BelongsToQueue(): // its frequent changes would displace the history of business records
 		return nil

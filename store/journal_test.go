@@ -84,7 +84,8 @@ func TestQueue(t *testing.T) {
 		}
 		for seq, want := range map[crm.Seq]EntryLocation{2: InTail, 5: InOutbox, 9: Nowhere} {
 			e, where, err := tx.Entry(seq)
-			if where != want || err != nil || where != Nowhere && (e.SavedAtMillis != 1000+int64(seq) || e.Chain != entry(seq).Chain || len(e.Bytes) != int(seq)) {
+			if where != want || err != nil ||
+				where != Nowhere && (e.SavedAtMillis != 1000+int64(seq) || e.Chain != entry(seq).Chain || len(e.Bytes) != int(seq)) {
 				t.Errorf("Entry(%d) = %+v, %v, %v", seq, e, where, err)
 			}
 		}
@@ -444,7 +445,9 @@ func TestRedact(t *testing.T) {
 			t.Errorf("Entry(2) = %+v, %v, %v", e, where, err)
 		}
 		stored := tx.get(bucketTail, seqKey(2)) // must match the layout in docs/internals/storage-format.md
-		if wantBytes := slices.Concat(stored[:4], binary.BigEndian.AppendUint64(nil, 1002), secret.Chain[:], binary.BigEndian.AppendUint64(nil, 6), want[1].Prev[:]); !bytes.Equal(stored, wantBytes) {
+		savedAt, rev := binary.BigEndian.AppendUint64(nil, 1002), binary.BigEndian.AppendUint64(nil, 6)
+		wantBytes := slices.Concat(stored[:4], savedAt, secret.Chain[:], rev, want[1].Prev[:])
+		if !bytes.Equal(stored, wantBytes) {
 			t.Errorf("stored as %x, want %x", stored, wantBytes)
 		}
 		if err := tx.Append(Entry{Seq: 4}); err == nil {
@@ -469,15 +472,20 @@ func TestRedact(t *testing.T) {
 
 func TestNodesOutcomesStage(t *testing.T) {
 	db := openBase(t)
-	n := NodeState{Node: 7, Incarnation: 2, LastSeq: 40, LastHash: crm.ChainHash{9}, LastHLC: 5, Cursor: 30, MinPendingSeenRev: 20, LastContactMillis: -1, FrozenReason: "its history forked at 38"}
+	n := NodeState{
+		Node: 7, Incarnation: 2, LastSeq: 40, LastHash: crm.ChainHash{9}, LastHLC: 5,
+		Cursor: 30, MinPendingSeenRev: 20, LastContactMillis: -1, FrozenReason: "its history forked at 38",
+	}
 	rejected := crm.Outcome{Node: 7, Seq: 300, Rev: 12, Kind: crm.Rejected, Code: crm.CodeGuard, Message: "no"}
 	update(t, db, func(tx *Tx) error {
 		other := rejected
 		other.Node = 8
 		first := rejected
 		first.Seq = 2
-		return errors.Join(tx.SetNode(n), tx.SetNode(NodeState{Node: 300}), tx.PutOutcome(rejected), tx.PutOutcome(first), tx.PutOutcome(other),
-			tx.Stage([]byte("b"), []byte("2")), tx.Stage([]byte("a"), []byte("1")), tx.SetRefused(crm.RecordRef{Entity: entityAccount, ID: recordID(1)}, recordID(2)),
+		return errors.Join(tx.SetNode(n), tx.SetNode(NodeState{Node: 300}),
+			tx.PutOutcome(rejected), tx.PutOutcome(first), tx.PutOutcome(other),
+			tx.Stage([]byte("b"), []byte("2")), tx.Stage([]byte("a"), []byte("1")),
+			tx.SetRefused(crm.RecordRef{Entity: entityAccount, ID: recordID(1)}, recordID(2)),
 			tx.SetRev(12), tx.SetTimeline(3))
 	})
 	checkBase(t, db)

@@ -43,35 +43,48 @@ var (
 	bucketIndex          = bucket{"index/entity:2 index:2", "crm.AppendKey of each field, id:16", "empty; in index + 0x8000, names have collation keys instead"}
 	bucketRoots          = bucket{"roots", "root:16 entity:2 id:16", "empty"}
 	bucketTombstoneLinks = bucket{"tombstone_links", "parent:16 field:2 entity:2 id:16", "empty; the tombstone's link field holds parent"}
-	bucketWords          = bucket{"words", "word 0x00 entity:2 id:16", "1 if the word is in a title field, else 0: 1 byte; word may begin with a marker: 0x01 reversed phone number, 0x02 phone digits, 0x03 whole name"}
-	bucketDigest         = bucket{"digest", "territory:4 bucket:1", "sum:32 count:8, both little-endian"}
-	bucketCount          = bucket{"count", "entity:2", "live records:8"}
-	bucketRefused        = bucket{"refused", "entity:2 id:16", "crc:4 review:16"}
-	bucketNode           = bucket{"node", "node:4", "crc:4 incarnation:4 last_seq:8 last_hash:16 last_hlc:8 cursor:8 low_base:8 seen_ms:8 frozen"}
-	bucketOutcome        = bucket{"outcome", "node:4 seq:8", "crc:4 outcome"}
-	bucketStage          = bucket{"stage", "any", "crc:4 item"}
-	bucketLoad           = bucket{"load", "part:4 block:4", "crc:4, then for each record in key order: 0x12 entity:2 id:16 size:uvarint record"}
-	bucketHistory        = bucket{"history", "rev:8 entity:2 id:16", "crc:4 record, with the stamp and the cells that the change at rev has replaced"}
-	bucketEvents         = bucket{"events", "rev:8 index:4", "crc:4 kind:1 hlc:8 entity:2 id:16 actor_size:1 actor; kind has the workflow depth in bits 0x38 and an import flag in bit 0x40; if it has bit 0x80, territory:4 owner:16 parent:16 before and after; each changed field:2"}
-	bucketIdempotency    = bucket{"idempotency", "key:16", "crc:4 key record"}
-	bucketExpiry         = bucket{"expiry", "expires_ms:8 key:16", "empty; one for each idempotency key"}
+	bucketWords          = bucket{"words", "word 0x00 entity:2 id:16",
+		"1 if the word is in a title field, else 0: 1 byte; " +
+			"word may begin with a marker: 0x01 reversed phone number, 0x02 phone digits, 0x03 whole name"}
+	bucketDigest  = bucket{"digest", "territory:4 bucket:1", "sum:32 count:8, both little-endian"}
+	bucketCount   = bucket{"count", "entity:2", "live records:8"}
+	bucketRefused = bucket{"refused", "entity:2 id:16", "crc:4 review:16"}
+	bucketNode    = bucket{"node", "node:4", "crc:4 incarnation:4 last_seq:8 last_hash:16 last_hlc:8 cursor:8 low_base:8 seen_ms:8 frozen"}
+	bucketOutcome = bucket{"outcome", "node:4 seq:8", "crc:4 outcome"}
+	bucketStage   = bucket{"stage", "any", "crc:4 item"}
+	bucketLoad    = bucket{"load", "part:4 block:4", "crc:4, then for each record in key order: 0x12 entity:2 id:16 size:uvarint record"}
+	bucketHistory = bucket{"history", "rev:8 entity:2 id:16", "crc:4 record, with the stamp and the cells that the change at rev has replaced"}
+	bucketEvents  = bucket{"events", "rev:8 index:4",
+		"crc:4 kind:1 hlc:8 entity:2 id:16 actor_size:1 actor; " +
+			"kind has the workflow depth in bits 0x38 and an import flag in bit 0x40; " +
+			"if it has bit 0x80, territory:4 owner:16 parent:16 before and after; each changed field:2"}
+	bucketIdempotency = bucket{"idempotency", "key:16", "crc:4 key record"}
+	bucketExpiry      = bucket{"expiry", "expires_ms:8 key:16", "empty; one for each idempotency key"}
 
-	bucketJournalState = bucket{"state", `"highest" "layout" | "depth" | "identity"`, "crc:4 number:8 | crc:4 entries:8 bytes:8 | crc:4 node:4 incarnation:4 next_seq:8 chain:16 hlc:8 timeline:8 cluster_size:2 cluster site"}
-	bucketOutbox       = bucket{"outbox", "seq:8", "crc:4 at_ms:8 chain:16 rev:8 prev:16 mutation"}
-	bucketTail         = bucket{"tail", "seq:8", "crc:4 at_ms:8 chain:16 rev:8 prev:16 mutation; a redacted entry has prev and no mutation"}
-	bucketOverlay      = bucket{"overlay", "entity:2 id:16", "crc:4 record"}
-	bucketTouch        = bucket{"touch", "entity:2 id:16 seq:8", "empty"}
-	bucketTouched      = bucket{"touched", "seq:8", "entity:2 id:16 of each row of touch that has this seq, sorted"}
-	bucketSeries       = bucket{"series", "name", "crc:4 number:8"}
+	bucketJournalState = bucket{"state", `"highest" "layout" | "depth" | "identity"`,
+		"crc:4 number:8 | crc:4 entries:8 bytes:8 | " +
+			"crc:4 node:4 incarnation:4 next_seq:8 chain:16 hlc:8 timeline:8 cluster_size:2 cluster site"}
+	bucketOutbox  = bucket{"outbox", "seq:8", "crc:4 at_ms:8 chain:16 rev:8 prev:16 mutation"}
+	bucketTail    = bucket{"tail", "seq:8", "crc:4 at_ms:8 chain:16 rev:8 prev:16 mutation; a redacted entry has prev and no mutation"}
+	bucketOverlay = bucket{"overlay", "entity:2 id:16", "crc:4 record"}
+	bucketTouch   = bucket{"touch", "entity:2 id:16 seq:8", "empty"}
+	bucketTouched = bucket{"touched", "seq:8", "entity:2 id:16 of each row of touch that has this seq, sorted"}
+	bucketSeries  = bucket{"series", "name", "crc:4 number:8"}
 )
 
 // bucketsByFileKind lists the buckets of each kind of file, in the order of
 // docs/internals/storage-format.md.
 var bucketsByFileKind = map[fileKind][]bucket{
-	baseFile: {bucketFormat, bucketState, bucketMeta, bucketLive, bucketDead, bucketFeed, bucketTombstoneFeed, bucketMovedOut, bucketIndex, bucketRoots,
-		bucketTombstoneLinks, bucketWords, bucketDigest, bucketCount, bucketRefused, bucketNode, bucketOutcome, bucketStage, bucketLoad, bucketHistory, bucketEvents, bucketIdempotency, bucketExpiry},
-	journalFile: {bucketFormat, bucketJournalState, bucketMeta, bucketOutbox, bucketTail, bucketOverlay, bucketIndex, bucketRoots, bucketTombstoneLinks, bucketWords,
-		bucketTouch, bucketTouched, bucketSeries, bucketIdempotency, bucketExpiry},
+	baseFile: {
+		bucketFormat, bucketState, bucketMeta, bucketLive, bucketDead, bucketFeed, bucketTombstoneFeed, bucketMovedOut,
+		bucketIndex, bucketRoots, bucketTombstoneLinks, bucketWords, bucketDigest, bucketCount, bucketRefused,
+		bucketNode, bucketOutcome, bucketStage, bucketLoad, bucketHistory, bucketEvents, bucketIdempotency, bucketExpiry,
+	},
+	journalFile: {
+		bucketFormat, bucketJournalState, bucketMeta, bucketOutbox, bucketTail, bucketOverlay,
+		bucketIndex, bucketRoots, bucketTombstoneLinks, bucketWords,
+		bucketTouch, bucketTouched, bucketSeries, bucketIdempotency, bucketExpiry,
+	},
 }
 
 // topLevelName returns the name of the top-level bucket.

@@ -56,7 +56,8 @@ func (r *Reader) ListFunc(q query.List, visit func(*crm.Record) error) (Page, er
 		return l.page(visit)
 	}
 	if !p.ordered && q.Offset > MaxOffset {
-		return Page{}, &crm.Error{Code: crm.CodeInvalid, Op: "list", Item: "offset", Message: "the offset is too large for a sort order without an index; add a filter or sort by another field"}
+		return Page{}, &crm.Error{Code: crm.CodeInvalid, Op: "list", Item: "offset",
+			Message: "the offset is too large for a sort order without an index; add a filter or sort by another field"}
 	}
 	if p.ordered {
 		err = l.collectInOrder(p)

@@ -155,8 +155,10 @@ var filters = []string{
 	`stage == "won" || amount > "1 EUR"`, `!(stage == "won")`, `"vip" in account.tags`, `stage == "nothing"`,
 }
 
-var sorts = []string{"", "", "amount", "-amount", "stage,amount", "-stage,-amount", "stage,-amount", "name,-close_date", "-name", "close_date", "-id", "stage,id",
-	"-created_at", "account,amount", "-stage,amount,-id"}
+var sorts = []string{
+	"", "", "amount", "-amount", "stage,amount", "-stage,-amount", "stage,-amount", "name,-close_date", "-name",
+	"close_date", "-id", "stage,id", "-created_at", "account,amount", "-stage,amount,-id",
+}
 
 // TestListAgainstSortedSlice pages through random lists of the base and overlay. It compares each result
 // with that of filtering and sorting all records in memory.

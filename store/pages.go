@@ -115,7 +115,13 @@ func metaAt(r io.ReaderAt, at int64) (boltMeta, bool) {
 	}
 	h := fnv.New64a()
 	h.Write(b[:metaSize-8])
-	m := boltMeta{pageSize: nativeEndian.Uint32(b[8:]), root: nativeEndian.Uint64(b[16:]), freelist: nativeEndian.Uint64(b[32:]), pages: nativeEndian.Uint64(b[40:]), txid: nativeEndian.Uint64(b[48:])}
+	m := boltMeta{
+		pageSize: nativeEndian.Uint32(b[8:]),
+		root:     nativeEndian.Uint64(b[16:]),
+		freelist: nativeEndian.Uint64(b[32:]),
+		pages:    nativeEndian.Uint64(b[40:]),
+		txid:     nativeEndian.Uint64(b[48:]),
+	}
 	ok := nativeEndian.Uint32(b[:]) == boltMagic && nativeEndian.Uint32(b[4:]) == boltVersion && nativeEndian.Uint64(b[56:]) == h.Sum64()
 	return m, ok && m.pageSize >= 1<<10 && m.pageSize <= 64<<10
 }
@@ -126,9 +132,13 @@ type pageWalk struct {
 	m    boltMeta
 	seen []uint64 // one bit per page
 
-	from      [][]byte                                                // where to start: names of nested buckets, then a key; nil for the beginning
-	visit     func(path [][]byte, key, value []byte) error            // optional; called for each value in order, with the names of its enclosing buckets; the arguments are valid until it returns
-	onCorrupt func(path [][]byte, keys pageKeyRange, err error) error // called for each corrupt subtree, which is then skipped; if nil, corruption ends the walk
+	// from is where to start: names of nested buckets, then a key. It is nil for the beginning.
+	from [][]byte
+	// visit, if set, is called for each value in order, with the names of its enclosing buckets. The arguments are
+	// valid until it returns.
+	visit func(path [][]byte, key, value []byte) error
+	// onCorrupt is called for each corrupt subtree, which is then skipped. If it is nil, corruption ends the walk.
+	onCorrupt func(path [][]byte, keys pageKeyRange, err error) error
 
 	path    [][]byte             // path of the current bucket
 	buffers [maxDepth + 1][]byte // one page buffer per depth

@@ -407,7 +407,10 @@ func TestRecomputeDigests(t *testing.T) {
 		if err := tx.clearBucket(bucketDigest); err != nil {
 			return err
 		}
-		return errors.Join(tx.put(bucketDigest, digestBucketKey{16, 3}.bytes(), Bucket{Count: 4}.Append(nil)), tx.put(bucketDigest, digestBucketKey{17, 3}.bytes(), []byte("short")))
+		return errors.Join(
+			tx.put(bucketDigest, digestBucketKey{16, 3}.bytes(), Bucket{Count: 4}.Append(nil)),
+			tx.put(bucketDigest, digestBucketKey{17, 3}.bytes(), []byte("short")),
+		)
 	})
 	update(t, db, func(tx *Tx) error {
 		for territory := range tx.Territories() {

@@ -46,7 +46,10 @@ func TestRows_PerTypicalRecord(t *testing.T) {
 		indexes, words int
 	}{
 		{catalog.Activity, typicalActivity, 10, 23},
-		{catalog.Contact, []string{"owner", "", "account", "", "first_name", "Anna", "last_name", "Berg", "email", "anna@example.com", "phone", "+4930555010"}, 7, 7},
+		{catalog.Contact, []string{
+			"owner", "", "account", "", "first_name", "Anna", "last_name", "Berg",
+			"email", "anna@example.com", "phone", "+4930555010",
+		}, 7, 7},
 		{catalog.Order, []string{"owner", "", "account", "", "contact", "", "number", "ORD-1", "status", "open", "order_date", "2026-01-31"}, 9, 3},
 		{catalog.OrderLine, []string{"order", "", "product", "", "line_number", "1", "quantity", "2"}, 3, 0},
 	} {
@@ -86,7 +89,11 @@ func FuzzWordSet(f *testing.F) {
 	for c := range byte(128) {
 		ascii = append(ascii, 'x', c, c/10+'0', c%10+'0', ' ')
 	}
-	for _, text := range []string{"", "One one ONE, two", "quarterly quarterlies", "Häusler 東京都", strings.Repeat("Long", 100) + " x", string(ascii[:320]), string(ascii[320:])} {
+	seeds := []string{
+		"", "One one ONE, two", "quarterly quarterlies", "Häusler 東京都",
+		strings.Repeat("Long", 100) + " x", string(ascii[:320]), string(ascii[320:]),
+	}
+	for _, text := range seeds {
 		f.Add(text)
 	}
 	var many string

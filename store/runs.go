@@ -179,7 +179,8 @@ func (s *runSet) allocate(chunk int, r run) (file *os.File, offset int64, err er
 	}
 	end := len(r.data)
 	for _, section := range slices.Backward(r.sections) {
-		s.buckets[section.bucket] = append(s.buckets[section.bucket], storedSection{chunk, io.NewSectionReader(stored, offset+int64(section.start), int64(end-section.start))})
+		reader := io.NewSectionReader(stored, offset+int64(section.start), int64(end-section.start))
+		s.buckets[section.bucket] = append(s.buckets[section.bucket], storedSection{chunk, reader})
 		end = section.start
 	}
 	return file, offset, nil

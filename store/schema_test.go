@@ -184,7 +184,10 @@ func TestNumbersAndCodes(t *testing.T) {
 	update(t, db, func(tx *Tx) error { _, err := tx.Drop(crm.EntityTerritory, recordID(2)); return err })
 	next(crm.EntityTerritory, 41) // numbers are never reused
 	view(t, db, func(tx *Tx) error {
-		for code, want := range map[string]crm.TerritoryID{"DE-16": 16, "de-17": 17, "DE-40": 0, "DE-1": 0, "shared": crm.Shared, "headoffice": crm.HeadOffice, "": 0} {
+		wantByCode := map[string]crm.TerritoryID{
+			"DE-16": 16, "de-17": 17, "DE-40": 0, "DE-1": 0, "shared": crm.Shared, "headoffice": crm.HeadOffice, "": 0,
+		}
+		for code, want := range wantByCode {
 			got, ok, err := tx.TerritoryByCode(code)
 			if got != want || ok != (want != 0) || err != nil {
 				t.Errorf("TerritoryByCode(%q) = %d, %v, %v, want %d", code, got, ok, err, want)
@@ -224,7 +227,12 @@ func TestLookup(t *testing.T) {
 	})
 	read(t, db, j, func(r *Reader) error {
 		e := r.Schema().Entity("account")
-		for code, want := range map[string]int{"Häusler-1": 0, "Hausler-1": -1, "HÄUSLER-1": -1, "häusler-1": 4, longCode("b"): 2, longCode("a"): 1, longCode("c"): -1, "taken": -1, "moved": 3, "": -1} {
+		wantByCode := map[string]int{
+			"Häusler-1": 0, "Hausler-1": -1, "HÄUSLER-1": -1, "häusler-1": 4,
+			longCode("b"): 2, longCode("a"): 1, longCode("c"): -1,
+			"taken": -1, "moved": 3, "": -1,
+		}
+		for code, want := range wantByCode {
 			id, ok, err := r.Lookup(e, e.Field("code"), crm.TextValue(code))
 			if err != nil || ok != (want >= 0) || ok && id != recordID(want) {
 				t.Errorf("Lookup(%.20q) = %v, %v, %v, want %d", code, id, ok, err, want)

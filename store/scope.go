@@ -62,7 +62,10 @@ func (r *Reader) as(actor string, action access.Action, breakGlass *crm.Record, 
 	}
 	scope = limit.Narrow(r, scope)
 	scoped := *r
-	scoped.unrestrictedReader, scoped.scope, scoped.actor, scoped.breakGlass, scoped.segments.known, scoped.publicSchema = r, scope, actor, breakGlass, nil, r.base.Schema().Public()
+	scoped.unrestrictedReader = r
+	scoped.scope, scoped.actor, scoped.breakGlass = scope, actor, breakGlass
+	scoped.segments.known = nil
+	scoped.publicSchema = r.base.Schema().Public()
 	scoped.limit = limit
 	if scope == nil {
 		return &scoped, nil

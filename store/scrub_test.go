@@ -46,8 +46,15 @@ func populatedBase(t *testing.T) *DB {
 		put(t, db, randomRecord(rnd, rev, 100))
 	}
 	update(t, db, func(tx *Tx) error {
-		return errors.Join(tx.SetRev(300), tx.SetMeta("applied", []byte{1}), tx.SetRefused(crm.RecordRef{Entity: entityAccount, ID: recordID(8)}, recordID(9)), tx.SetNode(NodeState{Node: 3}),
-			tx.PutOutcome(crm.Outcome{Node: 3, Seq: 8, Rev: 6, Kind: crm.Parked, Code: crm.CodeTransition}), tx.Stage([]byte{1}, []byte("staged")), stageForLoad(tx))
+		return errors.Join(
+			tx.SetRev(300),
+			tx.SetMeta("applied", []byte{1}),
+			tx.SetRefused(crm.RecordRef{Entity: entityAccount, ID: recordID(8)}, recordID(9)),
+			tx.SetNode(NodeState{Node: 3}),
+			tx.PutOutcome(crm.Outcome{Node: 3, Seq: 8, Rev: 6, Kind: crm.Parked, Code: crm.CodeTransition}),
+			tx.Stage([]byte{1}, []byte("staged")),
+			stageForLoad(tx),
+		)
 	})
 	return db
 }
@@ -177,7 +184,9 @@ func TestScrubFindsEachValue(t *testing.T) {
 	j := populatedJournal(t, db)
 	key := &crm.IdempotencyEntry{Expires: 1}
 	appendUpdates(t, db, account(1, 16, 2, "Acme"), 3, 4)
-	if err := errors.Join(db.Update(func(tx *Tx) error { return tx.PutIdempotencyEntry(key) }), j.Update(func(tx *JournalTx) error { return tx.PutIdempotencyEntry(key) })); err != nil {
+	baseErr := db.Update(func(tx *Tx) error { return tx.PutIdempotencyEntry(key) })
+	journalErr := j.Update(func(tx *JournalTx) error { return tx.PutIdempotencyEntry(key) })
+	if err := errors.Join(baseErr, journalErr); err != nil {
 		t.Fatal(err)
 	}
 	for _, f := range []*file{db.file, j.file} {

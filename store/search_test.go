@@ -79,7 +79,11 @@ func TestSearchPhoneFormatsAndTypos(t *testing.T) {
 	db, j := openBaseWithSchema(t), openJournal(t)
 	var all []*crm.Record
 	for n, c := range []struct{ name, phone string }{
-		{"Smith & Daughters", "+44 20 7946 0199"}, {"Müller Stahlbau", "020 7946 0123"}, {"Müllner", "+49 (0)30 5550 199"}, {"Иванов и сыновья", ""}, {"Ann", "0199"},
+		{"Smith & Daughters", "+44 20 7946 0199"},
+		{"Müller Stahlbau", "020 7946 0123"},
+		{"Müllner", "+49 (0)30 5550 199"},
+		{"Иванов и сыновья", ""},
+		{"Ann", "0199"},
 	} {
 		r := account(n+1, 16, 2, c.name)
 		if c.phone != "" {

@@ -45,7 +45,8 @@ func (f *file) ensureWritable(op string) error {
 		return err
 	}
 	return &crm.Error{Code: crm.CodeUnavailable, Op: op, Item: f.path, Err: errors.Join(f.writeErr, err),
-		Message: "writes are rejected because an earlier write may not have reached the disk; check the disk; the node resumes automatically once a sync succeeds"}
+		Message: "writes are rejected because an earlier write may not have reached the disk; " +
+			"check the disk; the node resumes automatically once a sync succeeds"}
 }
 
 // RecoverSync makes the file's visible state durable after a failed sync. If no sync has failed, it

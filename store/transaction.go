@@ -167,7 +167,12 @@ func (t *transaction) commitAndEnd() (CommitStats, error) {
 	before, start := t.bolt.Stats(), time.Now()
 	err := t.f.opts.Disk.runWithHooks(DiskCommit, t.f.path, t.writeAndSync)
 	after := t.bolt.Stats()
-	return CommitStats{Duration: time.Since(start), Write: after.GetWriteTime() - before.GetWriteTime(), Pages: int(after.GetWrite() - before.GetWrite()), DiscardedCorrupt: t.discardedCorrupt}, err
+	return CommitStats{
+		Duration:         time.Since(start),
+		Write:            after.GetWriteTime() - before.GetWriteTime(),
+		Pages:            int(after.GetWrite() - before.GetWrite()),
+		DiscardedCorrupt: t.discardedCorrupt,
+	}, err
 }
 
 // commitToLog commits the draft to the write-ahead log.

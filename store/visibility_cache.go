@@ -32,7 +32,9 @@ type visibilityEntry struct {
 // visibleRecords returns the records visible to rd, for each entity in needs of which rd does not show all
 // records. tables must hold the data as of state. An entry cached for an earlier state is updated
 // incrementally where possible.
-func (s *visibilityCache) visibleRecords(ctx context.Context, rd *Reader, tables *report.Tables, state readerState, needs []report.Need) (report.Visibility, error) {
+func (s *visibilityCache) visibleRecords(
+	ctx context.Context, rd *Reader, tables *report.Tables, state readerState, needs []report.Need,
+) (report.Visibility, error) {
 	if rd.scope == nil {
 		return nil, nil
 	}
@@ -52,7 +54,8 @@ func (s *visibilityCache) visibleRecords(ctx context.Context, rd *Reader, tables
 			continue
 		}
 		var err error
-		if cachedVisible, known := old.visible[e]; known && reusable && !slices.ContainsFunc(changes, func(c change) bool { return rd.scope.VisibilityDependsOn(e, c.key.Entity) }) {
+		invalidates := func(c change) bool { return rd.scope.VisibilityDependsOn(e, c.key.Entity) }
+		if cachedVisible, known := old.visible[e]; known && reusable && !slices.ContainsFunc(changes, invalidates) {
 			entry.visible[e] = slices.Clone(cachedVisible)
 			err = rd.markChanged(tables, entry.visible, e, changes)
 		} else {

@@ -184,7 +184,11 @@ func TestWAL_ACommitSyncsOnceAndWritesNoPage(t *testing.T) {
 	var synced []string
 	var last CommitStats
 	path := filepath.Join(t.TempDir(), "journal.db")
-	j := openJournalAt(t, path, Options{OnCommit: func(s CommitStats) { last = s }, Disk: &Disk{Sync: func(path string) error { synced = append(synced, path); return nil }}})
+	disk := &Disk{Sync: func(path string) error {
+		synced = append(synced, path)
+		return nil
+	}}
+	j := openJournalAt(t, path, Options{OnCommit: func(s CommitStats) { last = s }, Disk: disk})
 	appendEntries(t, j, 1, 1)
 	synced = nil
 	appendEntries(t, j, 2, 2)
@@ -276,12 +280,13 @@ func TestWAL_CloseAndCompactLeaveOnlyTheFile(t *testing.T) {
 
 func TestWAL_FailingCheckpointsBoundTheLogAndLoseNothing(t *testing.T) {
 	full := false
-	j := openJournalAt(t, filepath.Join(t.TempDir(), "journal.db"), Options{NoSync: true, CheckpointBytes: 500, Disk: &Disk{Before: func(op DiskOp, _ string) error {
+	disk := &Disk{Before: func(op DiskOp, _ string) error {
 		if full && op == DiskCheckpoint {
 			return syscall.ENOSPC
 		}
 		return nil
-	}}})
+	}}
+	j := openJournalAt(t, filepath.Join(t.TempDir(), "journal.db"), Options{NoSync: true, CheckpointBytes: 500, Disk: disk})
 	appendEntries(t, j, 1, 1)
 	full = true
 	next := crm.Seq(2)
