@@ -35,11 +35,13 @@ type Batch struct {
 	Items           []Item
 	Digests         []TerritoryDigest // as of To; final batches only
 
-	Repair     uint32        // Repair.Number of the last Repair that rewound the feed in this session; 0 if none
-	Sums       []BucketSums  // as of To, for the territories that the Repair requested; final batches only
-	Buckets    []FullBuckets // digest buckets sent in full for the Repair: the receiver drops any other records in them; if the territory is in FullTerritories, it drops everything staged for it instead
-	Nodes      []NodeState   // states of the receiver and its downstream nodes that changed since From
-	TrimmedRev crm.Rev       // no node needs the tombstones and move-out markers up to this revision
+	Repair uint32       // Repair.Number of the last Repair that rewound the feed in this session; 0 if none
+	Sums   []BucketSums // as of To, for the territories that the Repair requested; final batches only
+	// Buckets are the digest buckets sent in full for the Repair: the receiver drops any other records in them. If
+	// the territory is in FullTerritories, it drops everything staged for it instead.
+	Buckets    []FullBuckets
+	Nodes      []NodeState // states of the receiver and its downstream nodes that changed since From
+	TrimmedRev crm.Rev     // no node needs the tombstones and move-out markers up to this revision
 }
 
 // BucketSums holds the truncated digests of a territory's 256 buckets.

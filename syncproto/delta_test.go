@@ -51,7 +51,8 @@ func TestDelta(t *testing.T) {
 
 func TestDelta_RefersToLinkedRoot(t *testing.T) {
 	root := crm.RecordID{2}
-	r := &crm.Record{ID: crm.RecordID{1}, Root: root, Entered: 10, Cells: []crm.Cell{{Field: 16, Value: crm.LinkValue(root), Stamp: stampAt(10)}, textCell(17, "a", 20)}}
+	cells := []crm.Cell{{Field: 16, Value: crm.LinkValue(root), Stamp: stampAt(10)}, textCell(17, "a", 20)}
+	r := &crm.Record{ID: crm.RecordID{1}, Root: root, Entered: 10, Cells: cells}
 	delta, _ := Delta(r, 10)
 	if merged := MergePartial(r, delta); delta.Root != rootReference(16) || merged.Root != root {
 		t.Errorf("the root was sent as %x and merged as %x", delta.Root, merged.Root)

@@ -58,13 +58,15 @@ func samples() []Frame {
 		&Frozen{Reason: "two histories"},
 		&Heartbeat{ID: 8, T1: 1_760_000_000_123, T2: 1_760_000_000_223, T3: 1_760_000_000_224, Head: 300, Reply: true, AgeMillis: 1500, KeyVersion: 0xc0ffee},
 		&Refused{Code: "protocol_version", Message: "upgrade the node: é"},
-		&Join{TokenID: "00c0ffee", Secret: [16]byte{5, 15: 5}, CSR: []byte{0x30, 0}, Role: "replica", City: "Oslo", Sync: "a:1", HTTP: "a:2", Raft: "a:3", Protocol: 4},
+		&Join{TokenID: "00c0ffee", Secret: [16]byte{5, 15: 5}, CSR: []byte{0x30, 0}, Role: "replica", City: "Oslo",
+			Sync: "a:1", HTTP: "a:2", Raft: "a:3", Protocol: 4},
 		&Joined{Cluster: "acme", Node: 12, Cert: []byte{0x30, 1}, CACert: []byte{0x30, 2}, CAKey: []byte{0x30, 3}, GossipKey: []byte{4},
 			Masters: []string{"oslo:7100"}, Site: "bergen", Timeline: 1, RaftPeers: []RaftPeer{{1, "oslo:7101"}}},
 		&Forward{ID: 9, Node: 12, Incarnation: 3, OffsetMillis: -1500, Mutations: [][]byte{m}},
 		&Forwarded{ID: 9, LastSeq: 4002, RaftIndex: 1 << 33, Code: crm.CodeFrozen, Message: "two histories"},
 		&Ask{ID: 10, What: AskBarrier},
-		&Answer{ID: 10, Index: 1 << 33, Rev: 300, Code: crm.CodeNoLeader, Message: "try later", UptimeMillis: 90_000, Contacts: []Contact{{Node: 13, AgeMillis: 4200}}},
+		&Answer{ID: 10, Index: 1 << 33, Rev: 300, Code: crm.CodeNoLeader, Message: "try later",
+			UptimeMillis: 90_000, Contacts: []Contact{{Node: 13, AgeMillis: 4200}}},
 		&Repair{Number: 3, Cursor: 299, Territories: []TerritoryRepair{{Territory: 17, Buckets: BucketSet{1, 31: 0x80}}}},
 		&Reports{Reports: []Report{{Node: 13, Cursor: 250, MinPendingSeenRev: 200, SeenMillis: 1_760_000_000_123}}},
 	}
@@ -200,7 +202,8 @@ func TestDecodeFrame_Refuses(t *testing.T) {
 		{"trailing bytes", "pushed: 1 trailing bytes", CodeFrame, append(valid, 0)},
 		{"long number", "pushed.seq: bad number", CodeFrame, []byte{4, 0x81, 0}},
 		{"huge number", "pushed.seq: bad number", CodeFrame, append([]byte{4}, bytes.Repeat([]byte{0xff}, 11)...)},
-		{"pending rev", "applied.cursor: 9223372036854775807 exceeds the maximum of", CodeFrame, append([]byte{6}, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0x7f, 0)},
+		{"pending rev", "applied.cursor: 9223372036854775807 exceeds the maximum of", CodeFrame,
+			append([]byte{6}, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0x7f, 0)},
 		{"retry", "busy.retry_after_ms: 3600001 exceeds the maximum of 3600000", CodeFrame, []byte{7, 0x81, 0xdd, 0xdb, 0x01, 0}},
 		{"short text", "busy.reason: need 9 bytes, have 1", CodeFrame, []byte{7, 1, 9, 'x'}},
 		{"long text", "frozen.reason: 4097 exceeds the maximum of 4096", CodeFrame, []byte{10, 0x81, 0x20}},
@@ -287,7 +290,10 @@ func TestSecretsStayOutOfLogs(t *testing.T) {
 func TestBatch_SizeBoundsEncoding(t *testing.T) {
 	e := newEditGenerator()
 	_, b := e.group(300)
-	b.Outcomes = []crm.Outcome{{Node: 1<<32 - 1, Seq: 1<<64 - 1, Rev: crm.Pending - 1, Kind: crm.Parked, Code: crm.CodeGuard, Message: strings.Repeat("m", 300)}}
+	b.Outcomes = []crm.Outcome{{
+		Node: 1<<32 - 1, Seq: 1<<64 - 1, Rev: crm.Pending - 1,
+		Kind: crm.Parked, Code: crm.CodeGuard, Message: strings.Repeat("m", 300),
+	}}
 	b.FullTerritories = []crm.TerritoryID{1<<32 - 1}
 	if got, bound := len(mustAppend(t, b)), b.Size(); got > bound || bound > got+300*16+200 {
 		t.Errorf("encoded %d bytes, want Size() = %d to be a tight upper bound", got, bound)

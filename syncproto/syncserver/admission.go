@@ -41,7 +41,8 @@ func (s NodeStatus) computeAdmission(h *syncproto.Hello) (a Admission) {
 	edits := sha256.Sum256(fmt.Appendf(nil, "tradepost admission v2 edits %d %d %x %d", h.Incarnation, h.NextSeq, h.Chain, s.State.LastSeq))
 	copy(a[:admissionHalfLen], edits[:])
 	if !s.ThawPending() {
-		base := sha256.Sum256(fmt.Appendf(nil, "tradepost admission v2 base %d %d %d %d %d", h.Incarnation, h.Timeline, h.Cursor, h.Staged.Upto.Rev, s.State.LastSeq))
+		base := sha256.Sum256(fmt.Appendf(nil, "tradepost admission v2 base %d %d %d %d %d",
+			h.Incarnation, h.Timeline, h.Cursor, h.Staged.Upto.Rev, s.State.LastSeq))
 		copy(a[admissionHalfLen:], base[:])
 	}
 	return a
@@ -69,5 +70,6 @@ func (s NodeStatus) CheckIncarnation(granted crm.Incarnation) error {
 	if s.State.Incarnation == granted {
 		return nil
 	}
-	return &crm.Error{Code: crm.CodeStale, Op: "admit", Item: fmt.Sprintf("node %d", s.State.Node), Message: "another disk of this node was admitted concurrently; both retry automatically"}
+	return &crm.Error{Code: crm.CodeStale, Op: "admit", Item: fmt.Sprintf("node %d", s.State.Node),
+		Message: "another disk of this node was admitted concurrently; both retry automatically"}
 }

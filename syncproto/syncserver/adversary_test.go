@@ -29,8 +29,10 @@ type attacker struct {
 func newAttacker(t *testing.T) *attacker {
 	t.Helper()
 	w := newFixture(t)
-	w.commitAtMaster(w.create(crm.EntitySite, crm.SiteName, crm.TextValue("madrid"), crm.SiteTerritories, crm.ChoicesValue("south"), crm.SiteHome, crm.TextValue("south")))
-	w.commitAtMaster(w.create(crm.EntityNode, crm.NodeSite, crm.TextValue("madrid"), crm.NodeRole, crm.ChoiceValue("replica"), crm.NodeStatus, crm.ChoiceValue("active")))
+	w.commitAtMaster(w.create(crm.EntitySite, crm.SiteName, crm.TextValue("madrid"),
+		crm.SiteTerritories, crm.ChoicesValue("south"), crm.SiteHome, crm.TextValue("south")))
+	w.commitAtMaster(w.create(crm.EntityNode, crm.NodeSite, crm.TextValue("madrid"),
+		crm.NodeRole, crm.ChoiceValue("replica"), crm.NodeStatus, crm.ChoiceValue("active")))
 	w.commitAtMaster(w.create(catalog.Account, accName, crm.TextValue("NORTHERN"), accTerritory, crm.TextValue("north")))
 	w.must(w.connect())
 	w.must(w.advance(time.Second))
@@ -199,7 +201,9 @@ func TestAdversary_Replica(t *testing.T) {
 	}{
 		{"a Hello in another node's name", sendsHello(func(f *attacker, h *syncproto.Hello) { h.Node = branchNode }), syncproto.KindRefused, "", 0},
 		{"a Hello of another cluster", sendsHello(func(f *attacker, h *syncproto.Hello) { h.Cluster = "c2" }), syncproto.KindRefused, "", 0},
-		{"a Hello with unsupported versions", sendsHello(func(f *attacker, h *syncproto.Hello) { h.ProtoMin, h.ProtoMax = 999, 1000 }), syncproto.KindRefused, "", 0},
+		{"a Hello with unsupported versions", sendsHello(func(f *attacker, h *syncproto.Hello) {
+			h.ProtoMin, h.ProtoMax = 999, 1000
+		}), syncproto.KindRefused, "", 0},
 		{"a stale incarnation", sendsHello(func(f *attacker, h *syncproto.Hello) {
 			f.admit(3, "one", syncserver.Admission{})
 			f.admit(3, "two", syncserver.Admission{})
@@ -209,19 +213,29 @@ func TestAdversary_Replica(t *testing.T) {
 		{"a Cursor above the head", sendsHello(func(f *attacker, h *syncproto.Hello) { h.Timeline, h.Cursor = 7, crm.Pending-1 }), syncproto.KindBusy, "", 0},
 		{"a staged revision above the head",
 			sendsHello(func(f *attacker, h *syncproto.Hello) { h.Timeline, h.Cursor, h.Staged.AsOf = 7, 1, crm.Pending-1 }), syncproto.KindBusy, "", 0},
-		{"a Cursor of a foreign timeline", open(func(h *syncproto.Hello) { h.Timeline, h.Cursor, h.Staged.AsOf = 99, crm.Pending-1, crm.Pending-1 }), syncproto.KindBatch, "", 0},
-		{"resend of a territory that is not granted", open(func(h *syncproto.Hello) { h.Timeline, h.Resend = 7, []crm.TerritoryID{0, 1, 2, 3, 4, 1 << 31} }), syncproto.KindBatch, "", 0},
+		{"a Cursor of a foreign timeline", open(func(h *syncproto.Hello) {
+			h.Timeline, h.Cursor, h.Staged.AsOf = 99, crm.Pending-1, crm.Pending-1
+		}), syncproto.KindBatch, "", 0},
+		{"resend of a territory that is not granted", open(func(h *syncproto.Hello) {
+			h.Timeline, h.Resend = 7, []crm.TerritoryID{0, 1, 2, 3, 4, 1 << 31}
+		}), syncproto.KindBatch, "", 0},
 		{"the maximum sequence number", open(func(h *syncproto.Hello) { h.NextSeq = ^crm.Seq(0) }), syncproto.KindBatch, "", 0},
 
 		{"an edit of another node", sendsOne(func(f *attacker) syncproto.Frame {
 			return push(1, f.edit(1, crm.ChainHash{}, func(m *crm.Mutation) { m.Node = branchNode }))
 		}), syncproto.KindRefused, crm.CodeForbidden, 0},
-		{"a sequence number that does not match the push", sendsOne(func(f *attacker) syncproto.Frame { return push(1, f.edit(2, crm.ChainHash{}, nil)) }), syncproto.KindRefused, crm.CodeForbidden, 0},
+		{"a sequence number that does not match the push", sendsOne(func(f *attacker) syncproto.Frame {
+			return push(1, f.edit(2, crm.ChainHash{}, nil))
+		}), syncproto.KindRefused, crm.CodeForbidden, 0},
 		{"a gap", sendsOne(func(f *attacker) syncproto.Frame { return push(9, f.edit(9, crm.ChainHash{8}, nil)) }), syncproto.KindGap, "", 1},
 		{"a fork", sends(func(f *attacker) []syncproto.Frame {
-			return []syncproto.Frame{push(1, f.edit(1, crm.ChainHash{}, nil)), push(1, f.edit(1, crm.ChainHash{}, func(m *crm.Mutation) { m.Actor = "mallory" }))}
+			original := push(1, f.edit(1, crm.ChainHash{}, nil))
+			forked := push(1, f.edit(1, crm.ChainHash{}, func(m *crm.Mutation) { m.Actor = "mallory" }))
+			return []syncproto.Frame{original, forked}
 		}), syncproto.KindFrozen, crm.CodeFrozen, 1},
-		{"a wrong chain hash", sendsOne(func(f *attacker) syncproto.Frame { return push(1, f.edit(1, crm.ChainHash{7}, nil)) }), syncproto.KindFrozen, crm.CodeFrozen, 0},
+		{"a wrong chain hash", sendsOne(func(f *attacker) syncproto.Frame {
+			return push(1, f.edit(1, crm.ChainHash{7}, nil))
+		}), syncproto.KindFrozen, crm.CodeFrozen, 0},
 		{"a malformed edit", sendsOne(func(f *attacker) syncproto.Frame { return push(1, make([]byte, 64)) }), syncproto.KindRefused, syncproto.CodeFrame, 0},
 		{"a replay", sends(func(f *attacker) []syncproto.Frame {
 			p := push(1, f.edit(1, crm.ChainHash{}, nil))
@@ -247,9 +261,12 @@ func TestAdversary_Replica(t *testing.T) {
 		{"forwarded edits of another node", sendsOne(func(f *attacker) syncproto.Frame {
 			return &syncproto.Forward{Node: branchNode, Incarnation: 1, Mutations: [][]byte{f.edit(1, crm.ChainHash{}, nil)}}
 		}), syncproto.KindRefused, syncproto.CodeFrame, 0},
-		{"a Join", sendsOne(func(*attacker) syncproto.Frame { return &syncproto.Join{TokenID: "x", CSR: []byte{1}, Role: "master"} }), syncproto.KindRefused, syncproto.CodeFrame, 0},
+		{"a Join", sendsOne(func(*attacker) syncproto.Frame {
+			return &syncproto.Join{TokenID: "x", CSR: []byte{1}, Role: "master"}
+		}), syncproto.KindRefused, syncproto.CodeFrame, 0},
 		{"a repair of a territory that is not granted", sendsOne(func(f *attacker) syncproto.Frame {
-			return &syncproto.Repair{Number: 1, Territories: []syncproto.TerritoryRepair{{Territory: f.north(), Buckets: syncproto.AllBuckets()}, {Territory: 1 << 31}}}
+			north := syncproto.TerritoryRepair{Territory: f.north(), Buckets: syncproto.AllBuckets()}
+			return &syncproto.Repair{Number: 1, Territories: []syncproto.TerritoryRepair{north, {Territory: 1 << 31}}}
 		}), syncproto.KindBatch, "", 0},
 		{"a repair from a future cursor", sendsOne(func(*attacker) syncproto.Frame {
 			return &syncproto.Repair{Number: 1, Cursor: crm.Pending - 1, Territories: []syncproto.TerritoryRepair{{Territory: 1}}}
@@ -287,7 +304,8 @@ func TestAdversary_Replica(t *testing.T) {
 			if !maps.Equal(f.refused, want) {
 				t.Errorf("counted %v, want %v", f.refused, want)
 			}
-			if foreign := strings.Contains(tt.name, "not granted") && tt.wantCode == "" && tt.want == syncproto.KindBatch; foreign != (f.repairs[syncserver.RepairRefused] > 0) {
+			foreign := strings.Contains(tt.name, "not granted") && tt.wantCode == "" && tt.want == syncproto.KindBatch
+			if foreign != (f.repairs[syncserver.RepairRefused] > 0) {
 				t.Errorf("unexpected repair counts %v", f.repairs)
 			}
 			if n := len(f.received); n > 300 {

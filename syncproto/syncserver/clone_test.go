@@ -44,7 +44,8 @@ func TestClone_PendingEditsTakeEffectOnce(t *testing.T) {
 			weight, sum := int64(1), int64(0)
 			add := func(n int) (added int64) {
 				for range n {
-					w.commit(crm.Op{Kind: crm.OpCounterAdd, Entity: catalog.Contact, Record: contact.Record, Cells: []crm.Input{{Field: contactPoints, Value: crm.IntegerValue(weight)}}})
+					cells := []crm.Input{{Field: contactPoints, Value: crm.IntegerValue(weight)}}
+					w.commit(crm.Op{Kind: crm.OpCounterAdd, Entity: catalog.Contact, Record: contact.Record, Cells: cells})
 					added += weight
 					weight++
 				}
@@ -75,8 +76,10 @@ func TestClone_PendingEditsTakeEffectOnce(t *testing.T) {
 				}
 				return err
 			}))
-			if s, err := w.srv.NodeStatus(branchNode); err != nil || s.State.LastSeq != crm.Seq(1+c.pending+c.originalEdits+c.cloneEdits+c.duplicates) {
-				t.Errorf("the master has decided %d edits, want %d once and %d twice (%v)", s.State.LastSeq, 1+c.pending+c.originalEdits+c.cloneEdits, c.duplicates, err)
+			distinct := 1 + c.pending + c.originalEdits + c.cloneEdits
+			if s, err := w.srv.NodeStatus(branchNode); err != nil || s.State.LastSeq != crm.Seq(distinct+c.duplicates) {
+				t.Errorf("the master has decided %d edits, want %d once and %d twice (%v)",
+					s.State.LastSeq, distinct, c.duplicates, err)
 			}
 		})
 	}

@@ -113,8 +113,11 @@ func TestCloneProbe_ReplacedSessionStopsWork(t *testing.T) {
 		s.pushLatency = time.Second
 		entries, prev := s.index, crm.ChainHash{}
 		for seq := range crm.Seq(4) {
-			edit := crm.AppendMutation(nil, &crm.Mutation{Node: crm.NodeID(s.nodes[0].Node), Incarnation: 1, Seq: seq + 1, Prev: prev, HLC: crm.NewHLC(s.clock.UnixMilli()), Actor: "x", Intent: "test",
-				Ops: []crm.Op{inTerritory(s.account("new"), "north")}})
+			edit := crm.AppendMutation(nil, &crm.Mutation{
+				Node: crm.NodeID(s.nodes[0].Node), Incarnation: 1, Seq: seq + 1, Prev: prev,
+				HLC: crm.NewHLC(s.clock.UnixMilli()), Actor: "x", Intent: "test",
+				Ops: []crm.Op{inTerritory(s.account("new"), "north")},
+			})
 			prev = crm.Chain(prev, edit)
 			s.must(older.conn.Send(push(seq+1, edit)))
 		}
@@ -149,7 +152,16 @@ func (s *serverFixture) openSession(ctx context.Context, wg *sync.WaitGroup, inc
 		s.srv.Serve(ctx, server, syncproto.NewConn(server), s.nodes[0])
 	})
 	conn := syncproto.NewConn(client)
-	s.must(conn.Send(&syncproto.Hello{ProtoMin: syncproto.MinVersion, ProtoMax: syncproto.MaxVersion, Cluster: "c1", Node: crm.NodeID(s.nodes[0].Node), Incarnation: incarnation, NextSeq: 1, Bootstrap: true, Sent: time.Now().UnixMilli()}))
+	s.must(conn.Send(&syncproto.Hello{
+		ProtoMin:    syncproto.MinVersion,
+		ProtoMax:    syncproto.MaxVersion,
+		Cluster:     "c1",
+		Node:        crm.NodeID(s.nodes[0].Node),
+		Incarnation: incarnation,
+		NextSeq:     1,
+		Bootstrap:   true,
+		Sent:        time.Now().UnixMilli(),
+	}))
 	_, err := conn.Receive()
 	s.must(err)
 	ended := make(chan crm.Code, 1)

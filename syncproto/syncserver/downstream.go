@@ -80,7 +80,8 @@ func (p *packer) addNodeStates(r *Membership) error {
 			return err
 		}
 		if !known && p.relayID != 0 {
-			return &crm.Error{Code: crm.CodeStale, Op: "read feed", Item: fmt.Sprintf("node %d", id), Message: "this relay has not received the node's state yet"}
+			return &crm.Error{Code: crm.CodeStale, Op: "read feed", Item: fmt.Sprintf("node %d", id),
+				Message: "this relay has not received the node's state yet"}
 		}
 		current := syncproto.NodeState{Node: id, Incarnation: st.Incarnation, LastSeq: st.LastSeq, LastHash: st.LastHash}
 		if previous, ok := p.downstream.sentStates[id]; ok && previous == current {

@@ -70,7 +70,16 @@ type territoryFeed struct {
 
 // NewFeed returns the feed for a replica of the site, given its Hello and the Welcome that accepted it.
 func NewFeed(memberships *MembershipCache, site string, h *syncproto.Hello, w *syncproto.Welcome) *Feed {
-	f := &Feed{memberships: memberships, node: h.Node, site: site, partSize: defaultPartSize, timeline: w.Timeline, territories: map[crm.TerritoryID]*territoryFeed{}, resend: map[crm.TerritoryID]bool{}, pendingDigests: map[crm.TerritoryID]bool{}}
+	f := &Feed{
+		memberships:    memberships,
+		node:           h.Node,
+		site:           site,
+		partSize:       defaultPartSize,
+		timeline:       w.Timeline,
+		territories:    map[crm.TerritoryID]*territoryFeed{},
+		resend:         map[crm.TerritoryID]bool{},
+		pendingDigests: map[crm.TerritoryID]bool{},
+	}
 	if h.Timeline != w.Timeline {
 		return f // the cursor belongs to another timeline, so send everything in full
 	}
@@ -127,7 +136,9 @@ func (f *Feed) dropUngranted() (out []crm.TerritoryID) {
 // IsUrgent reports whether a batch must be sent immediately, because it is not final or carries more than
 // a new revision number.
 func (f *Feed) IsUrgent(b *syncproto.Batch) bool {
-	return !b.Final || !f.sentFinal || len(b.Items) > 0 || len(b.FullTerritories) > 0 || len(b.Outcomes) > 0 || b.DecidedSeq > f.sentDecidedSeq || len(b.Digests) > 0 || len(b.Nodes) > 0
+	hasRecords := len(b.Items) > 0 || len(b.FullTerritories) > 0
+	hasDecisions := len(b.Outcomes) > 0 || b.DecidedSeq > f.sentDecidedSeq
+	return !b.Final || !f.sentFinal || hasRecords || hasDecisions || len(b.Digests) > 0 || len(b.Nodes) > 0
 }
 
 // RecordSent records that b was sent to the replica.
@@ -173,7 +184,8 @@ func (f *Feed) Next(tx *store.Tx) (*syncproto.Batch, error) {
 	f.syncGrants(s.Membership.Sites[f.site].Grants, s.Head, retained)
 	b := &syncproto.Batch{Timeline: s.Timeline, From: f.cursor, To: s.Head, Final: true, DecidedSeq: s.State.LastSeq, Repair: f.repairNumber}
 	if b.From > b.To {
-		return nil, &crm.Error{Code: syncproto.CodeFrame, Op: "read feed", Message: fmt.Sprintf("the replica is at revision %d, ahead of this master at %d", b.From, b.To)}
+		return nil, &crm.Error{Code: syncproto.CodeFrame, Op: "read feed",
+			Message: fmt.Sprintf("the replica is at revision %d, ahead of this master at %d", b.From, b.To)}
 	}
 	for _, t := range sortedKeys(f.territories) {
 		switch w := f.territories[t]; {

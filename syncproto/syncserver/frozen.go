@@ -10,7 +10,8 @@ import (
 
 // FrozenAdvice explains why a node with a forked history is frozen, and how to recover.
 func FrozenAdvice(n crm.NodeID) string {
-	return fmt.Sprintf("two disks have made edits with this node ID, and each keeps its own edits; stop one of them and run `tradepost node thaw %d` on the leader to let the other continue", n)
+	return fmt.Sprintf("two disks have made edits with this node ID, and each keeps its own edits; "+
+		"stop one of them and run `tradepost node thaw %d` on the leader to let the other continue", n)
 }
 
 // frozenOrThawedKey returns the metadata key for the time at which a node was frozen or, if a thaw is

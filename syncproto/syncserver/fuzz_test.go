@@ -57,10 +57,21 @@ func FuzzServingTalk(f *testing.F) {
 		f.Fatal("the reply to the Hello is not a Welcome")
 	}
 	edit := func(seq crm.Seq) []byte {
-		return crm.AppendMutation(nil, &crm.Mutation{Node: branchNode, Incarnation: 1, Seq: seq, HLC: 1, Actor: "x", Intent: "x", Ops: []crm.Op{w.account("x")}})
+		m := &crm.Mutation{Node: branchNode, Incarnation: 1, Seq: seq, HLC: 1, Actor: "x", Intent: "x"}
+		m.Ops = []crm.Op{w.account("x")}
+		return crm.AppendMutation(nil, m)
 	}
-	all := []syncproto.Frame{push(1, edit(1)), &syncproto.Applied{Cursor: 5}, &syncproto.Heartbeat{T1: 1}, &syncproto.Heartbeat{Reply: true, T1: 1, T2: 2, T3: 3},
-		push(2, edit(2), edit(3)), &syncproto.Ask{ID: 1, What: syncproto.AskLeader}, &syncproto.Repair{Number: 1, Cursor: 1, Territories: []syncproto.TerritoryRepair{{Territory: 2}}}, &syncproto.Reports{}, h}
+	all := []syncproto.Frame{
+		push(1, edit(1)),
+		&syncproto.Applied{Cursor: 5},
+		&syncproto.Heartbeat{T1: 1},
+		&syncproto.Heartbeat{Reply: true, T1: 1, T2: 2, T3: 3},
+		push(2, edit(2), edit(3)),
+		&syncproto.Ask{ID: 1, What: syncproto.AskLeader},
+		&syncproto.Repair{Number: 1, Cursor: 1, Territories: []syncproto.TerritoryRepair{{Territory: 2}}},
+		&syncproto.Reports{},
+		h,
+	}
 	f.Add(uint8(0), encodeFrames(f, all...))
 	for i, frame := range all {
 		f.Add(uint8(i), encodeFrames(f, frame, frame))
@@ -167,8 +178,15 @@ func FuzzBranchTalk(f *testing.F) {
 		if err := os.CopyFS(dir, os.DirFS(w.dir)); err != nil {
 			t.Fatal(err)
 		}
-		b, err := replica.Open(replica.Config{Dir: dir, ID: replica.ID{Cluster: "c1", Site: "lisbon", Node: branchNode}, Store: store.Options{NoSync: true}, Now: w.now, Rand: rand.NewChaCha8([32]byte{2}),
-			Masters: func() []string { return nil }, Dial: func(context.Context, string) (net.Conn, error) { return nil, errors.New("offline") }})
+		b, err := replica.Open(replica.Config{
+			Dir:     dir,
+			ID:      replica.ID{Cluster: "c1", Site: "lisbon", Node: branchNode},
+			Store:   store.Options{NoSync: true},
+			Now:     w.now,
+			Rand:    rand.NewChaCha8([32]byte{2}),
+			Masters: func() []string { return nil },
+			Dial:    func(context.Context, string) (net.Conn, error) { return nil, errors.New("offline") },
+		})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -218,7 +236,8 @@ func recordSession(w *fixture, account crm.RecordID) (h *syncproto.Hello, welcom
 	down := w.srv.NewSessionMachine(h, welcome, branchID)
 	defer down.End()
 	patch := func(e crm.EntityID, id crm.RecordID, f crm.FieldID, v crm.Value) crm.Op {
-		return crm.Op{Kind: crm.OpPatch, Entity: e, Record: id, BaseVersion: crm.Version{Timeline: 7, Rev: w.fsm.Head()}, Cells: []crm.Input{{Field: f, Value: v}}}
+		head := crm.Version{Timeline: 7, Rev: w.fsm.Head()}
+		return crm.Op{Kind: crm.OpPatch, Entity: e, Record: id, BaseVersion: head, Cells: []crm.Input{{Field: f, Value: v}}}
 	}
 	second := w.create(catalog.Account, accName, crm.TextValue("second"), accTerritory, crm.TextValue("north"))
 	for _, op := range []func() crm.Op{

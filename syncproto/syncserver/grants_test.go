@@ -108,6 +108,7 @@ func (g *grantFixture) grant(territories ...string) {
 // patchAll sets a field of every account, in one mutation per account.
 func (g *grantFixture) patchAll(f crm.FieldID, v crm.Value) {
 	for _, id := range g.accounts {
-		g.commitAtMaster(crm.Op{Kind: crm.OpPatch, Entity: catalog.Account, Record: id, BaseVersion: crm.Version{Rev: g.fsm.Head()}, Cells: []crm.Input{{Field: f, Value: v}}})
+		head, cells := crm.Version{Rev: g.fsm.Head()}, []crm.Input{{Field: f, Value: v}}
+		g.commitAtMaster(crm.Op{Kind: crm.OpPatch, Entity: catalog.Account, Record: id, BaseVersion: head, Cells: cells})
 	}
 }

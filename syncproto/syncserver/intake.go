@@ -131,7 +131,8 @@ func (i *intake) handleRejection(r Reply, err error) (Action, error) {
 		return Action{Send: frames(&syncproto.Frozen{Reason: advice})}, errors.Join(errRejected, &crm.Error{Code: crm.CodeFrozen, Op: "push", Message: advice})
 	}
 	advice := fencedAdvice(i.node)
-	return Action{Send: frames(&syncproto.Fenced{Incarnation: r.Fenced, Reason: advice})}, errors.Join(errRejected, &crm.Error{Code: crm.CodeFenced, Op: "push", Message: advice})
+	fencedErr := errors.Join(errRejected, &crm.Error{Code: crm.CodeFenced, Op: "push", Message: advice})
+	return Action{Send: frames(&syncproto.Fenced{Incarnation: r.Fenced, Reason: advice})}, fencedErr
 }
 
 // finishPush drops what remains of the current push and releases its backlog reservation.

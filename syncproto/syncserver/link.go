@@ -135,10 +135,12 @@ func (link *Link) call(ctx context.Context, buildFrame func(id uint64) syncproto
 func (link *Link) exchange(ctx context.Context, send func(*linkConn) (chan syncproto.Frame, error)) (syncproto.Frame, error) {
 	lc, err := link.getOrDial(ctx)
 	if err != nil {
-		return nil, &crm.Error{Code: crm.CodeNoLeader, Op: "reach the leader", Item: link.Name, Message: "the node is unreachable; nothing was changed", Err: err}
+		return nil, &crm.Error{Code: crm.CodeNoLeader, Op: "reach the leader", Item: link.Name,
+			Message: "the node is unreachable; nothing was changed", Err: err}
 	}
 	outcomeUnknown := func(err error) error {
-		return &crm.Error{Code: crm.CodeTimeout, Op: "ask the leader", Item: link.Name, Message: "the request may still be committed", Err: errors.Join(ErrOutcomeUnknown, err)}
+		return &crm.Error{Code: crm.CodeTimeout, Op: "ask the leader", Item: link.Name,
+			Message: "the request may still be committed", Err: errors.Join(ErrOutcomeUnknown, err)}
 	}
 	// A peer that stopped reading would block this sender, and all others, until the kernel's timeout.
 	stop := context.AfterFunc(ctx, func() { lc.conn.Close() })

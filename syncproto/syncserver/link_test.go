@@ -17,7 +17,8 @@ func TestLink_TimesOutWhenPeerStopsReading(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		client, server := net.Pipe()
 		defer server.Close()
-		link := &Link{Name: "node-9", Logger: slog.New(slog.DiscardHandler), Dial: func(context.Context) (*syncproto.Conn, error) { return syncproto.NewConn(client), nil }}
+		dial := func(context.Context) (*syncproto.Conn, error) { return syncproto.NewConn(client), nil }
+		link := &Link{Name: "node-9", Logger: slog.New(slog.DiscardHandler), Dial: dial}
 		defer link.Close()
 		ctx, cancel := context.WithTimeout(t.Context(), 3*time.Second)
 		defer cancel()

@@ -44,8 +44,15 @@ const resubmitDelay = 250 * time.Millisecond
 func (s *Server) NewSessionMachine(h *syncproto.Hello, w *syncproto.Welcome, id auth.Identity) *SessionMachine {
 	now := s.cfg.Now()
 	endCount, _ := s.endState()
-	return &SessionMachine{srv: s, endCountAtStart: endCount, site: id.Site, progress: newProgress(h, w, now), in: intake{srv: s, node: h.Node, incarnation: w.Incarnation},
-		out: newOutflow(s, id.Site, h, w, now), timer: s.newSessionTimer(now)}
+	return &SessionMachine{
+		srv:             s,
+		endCountAtStart: endCount,
+		site:            id.Site,
+		progress:        newProgress(h, w, now),
+		in:              intake{srv: s, node: h.Node, incarnation: w.Incarnation},
+		out:             newOutflow(s, id.Site, h, w, now),
+		timer:           s.newSessionTimer(now),
+	}
 }
 
 // Receive handles a frame from the replica. An error ends the session: send the Action's frames, call End

@@ -63,9 +63,19 @@ func newFixture(t testing.TB) *fixture { return newFixtureOn(t, nil) }
 // newFixtureOn returns a fixture with the master's store on the given disk.
 func newFixtureOn(t testing.TB, disk *store.Disk) *fixture {
 	t.Helper()
-	w := &fixture{t: t, clock: time.UnixMilli(1_700_000_000_000).UTC(), rand: rand.NewChaCha8([32]byte{1}), id: branchID, trace: sha256.New(), refused: map[crm.Code]int{}, repairs: map[string]int{}}
+	w := &fixture{
+		t:       t,
+		clock:   time.UnixMilli(1_700_000_000_000).UTC(),
+		rand:    rand.NewChaCha8([32]byte{1}),
+		id:      branchID,
+		trace:   sha256.New(),
+		refused: map[crm.Code]int{},
+		repairs: map[string]int{},
+	}
+	path := filepath.Join(t.TempDir(), "master.db")
 	var err error
-	if w.fsm, err = master.OpenFSM(master.FSMConfig{Path: filepath.Join(t.TempDir(), "master.db"), Store: store.Options{NoSync: true, Disk: disk}, Now: w.now}); err != nil {
+	w.fsm, err = master.OpenFSM(master.FSMConfig{Path: path, Store: store.Options{NoSync: true, Disk: disk}, Now: w.now})
+	if err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { _ = w.fsm.Close() })
@@ -76,13 +86,22 @@ func newFixtureOn(t testing.TB, disk *store.Disk) *fixture {
 	}
 	w.commitAtMaster(w.create(crm.EntityTerritory, crm.TerritoryCode, crm.TextValue("north"), crm.TerritoryName, crm.TextValue("North")))
 	w.commitAtMaster(w.create(crm.EntityTerritory, crm.TerritoryCode, crm.TextValue("south"), crm.TerritoryName, crm.TextValue("South")))
-	site := w.create(crm.EntitySite, crm.SiteName, crm.TextValue("lisbon"), crm.SiteTerritories, crm.ChoicesValue("north"), crm.SiteHome, crm.TextValue("north"))
+	site := w.create(crm.EntitySite, crm.SiteName, crm.TextValue("lisbon"),
+		crm.SiteTerritories, crm.ChoicesValue("north"), crm.SiteHome, crm.TextValue("north"))
 	w.site = site.Record
 	w.commitAtMaster(site)
-	w.commitAtMaster(w.create(crm.EntityNode, crm.NodeSite, crm.TextValue("lisbon"), crm.NodeRole, crm.ChoiceValue("replica"), crm.NodeStatus, crm.ChoiceValue("active")))
+	w.commitAtMaster(w.create(crm.EntityNode, crm.NodeSite, crm.TextValue("lisbon"),
+		crm.NodeRole, crm.ChoiceValue("replica"), crm.NodeStatus, crm.ChoiceValue("active")))
 	w.dir = t.TempDir()
-	w.config = replica.Config{Dir: w.dir, ID: replica.ID{Cluster: "c1", Site: "lisbon", Node: branchNode}, Store: store.Options{NoSync: true}, Now: w.now, Rand: w.rand,
-		Masters: func() []string { return nil }, Dial: func(context.Context, string) (net.Conn, error) { return nil, errors.New("offline") }}
+	w.config = replica.Config{
+		Dir:     w.dir,
+		ID:      replica.ID{Cluster: "c1", Site: "lisbon", Node: branchNode},
+		Store:   store.Options{NoSync: true},
+		Now:     w.now,
+		Rand:    w.rand,
+		Masters: func() []string { return nil },
+		Dial:    func(context.Context, string) (net.Conn, error) { return nil, errors.New("offline") },
+	}
 	if w.branch, err = replica.Open(w.config); err != nil {
 		t.Fatal(err)
 	}
@@ -132,7 +151,10 @@ func (w *fixture) apply(e master.Entry) master.ApplyResult {
 func (w *fixture) commitAtMaster(ops ...crm.Op) {
 	w.t.Helper()
 	w.seq++
-	raw := crm.AppendMutation(nil, &crm.Mutation{Node: 1, Incarnation: 1, Seq: w.seq, Prev: w.chain, HLC: crm.NewHLC(w.clock.UnixMilli()), Actor: "ana", Intent: "test", Ops: ops})
+	raw := crm.AppendMutation(nil, &crm.Mutation{
+		Node: 1, Incarnation: 1, Seq: w.seq, Prev: w.chain,
+		HLC: crm.NewHLC(w.clock.UnixMilli()), Actor: "ana", Intent: "test", Ops: ops,
+	})
 	w.chain = crm.Chain(w.chain, raw)
 	v := w.apply(master.PushEntry{Node: 1, Incarnation: 1, ReceivedMillis: w.clock.UnixMilli(), Mutations: [][]byte{raw}})
 	if v.Err != nil || v.Results[0].Kind != crm.Accepted {
@@ -414,7 +436,8 @@ func TestSessionMachine_IsDeterministic(t *testing.T) {
 		w.must(w.pump())
 		for i := range 5 {
 			w.commit(w.account(fmt.Sprint("branch ", i)), w.account("twin"))
-			w.commitAtMaster(w.create(catalog.Account, accName, crm.TextValue("office"), accTerritory, crm.TextValue("north"), accTags, crm.ChoicesValue("b", "a")))
+			w.commitAtMaster(w.create(catalog.Account, accName, crm.TextValue("office"),
+				accTerritory, crm.TextValue("north"), accTags, crm.ChoicesValue("b", "a")))
 			w.unknownReplies = i % 2
 			w.must(w.advance(37 * time.Second))
 		}
@@ -549,7 +572,8 @@ func TestSessionMachine_DiscardsBatchOnDigestMismatch(t *testing.T) {
 		t.Fatal("the batch was accepted")
 	}
 	if s := w.branch.Status(); len(s.Diverged) == 0 || s.Cursor == w.fsm.Head() || w.count("↑repair") == 0 {
-		t.Errorf("got diverged territories %v, cursor %d (head %d) and %d repairs, want a pending repair", s.Diverged, s.Cursor, w.fsm.Head(), w.count("↑repair"))
+		t.Errorf("got diverged territories %v, cursor %d (head %d) and %d repairs, want a pending repair",
+			s.Diverged, s.Cursor, w.fsm.Head(), w.count("↑repair"))
 	}
 	w.intercept = nil
 	w.must(w.connect())
@@ -560,7 +584,9 @@ func TestSessionMachine_DiscardsBatchOnDigestMismatch(t *testing.T) {
 // The server rejects pushes that violate the protocol.
 func TestSessionMachine_RejectsInvalidPushes(t *testing.T) {
 	edit := func(w *fixture, node crm.NodeID, seq crm.Seq, prev crm.ChainHash) []byte {
-		return crm.AppendMutation(nil, &crm.Mutation{Node: node, Incarnation: 1, Seq: seq, Prev: prev, HLC: 1, Actor: "x", Intent: "x", Ops: []crm.Op{w.account("x")}})
+		ops := []crm.Op{w.account("x")}
+		m := &crm.Mutation{Node: node, Incarnation: 1, Seq: seq, Prev: prev, HLC: 1, Actor: "x", Intent: "x", Ops: ops}
+		return crm.AppendMutation(nil, m)
 	}
 	for _, tt := range []struct {
 		name    string

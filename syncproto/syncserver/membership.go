@@ -156,14 +156,33 @@ func nodeInfoOf(tx *store.Tx, rec *crm.Record) (NodeInfo, error) {
 	if c := rec.Cell(crm.NodeAuditHead); c != nil && !c.Value.IsNull() {
 		reportedAt = c.Stamp.HLC.Time()
 	}
-	return NodeInfo{Record: rec.ID, RecordVersion: version, Node: crm.NodeID(rec.Value(crm.NodeNumber).Int()),
-		Site: text(crm.NodeSite), City: text(crm.NodeCity), Role: auth.Role(text(crm.NodeRole)), Active: text(crm.NodeStatus) != "removed",
-		SyncAddr: text(crm.NodeSyncAddr), HTTPAddr: text(crm.NodeHTTPAddr), RaftAddr: text(crm.NodeRaftAddr), Voter: text(crm.NodeSuffrage) != "nonvoter", AuditHead: text(crm.NodeAuditHead), AuditReportedAt: reportedAt, Lease: text(crm.NodeLease), ChangedRev: rec.Stamp.Rev,
-		MaxProtocol: uint16(rec.Value(crm.NodeProtocol).Int())}, err
+	return NodeInfo{
+		Record:          rec.ID,
+		RecordVersion:   version,
+		Node:            crm.NodeID(rec.Value(crm.NodeNumber).Int()),
+		Site:            text(crm.NodeSite),
+		City:            text(crm.NodeCity),
+		Role:            auth.Role(text(crm.NodeRole)),
+		Active:          text(crm.NodeStatus) != "removed",
+		SyncAddr:        text(crm.NodeSyncAddr),
+		HTTPAddr:        text(crm.NodeHTTPAddr),
+		RaftAddr:        text(crm.NodeRaftAddr),
+		Voter:           text(crm.NodeSuffrage) != "nonvoter",
+		AuditHead:       text(crm.NodeAuditHead),
+		AuditReportedAt: reportedAt,
+		Lease:           text(crm.NodeLease),
+		ChangedRev:      rec.Stamp.Rev,
+		MaxProtocol:     uint16(rec.Value(crm.NodeProtocol).Int()),
+	}, err
 }
 
 func siteInfoOf(tx *store.Tx, rec *crm.Record) (SiteInfo, error) {
-	s := SiteInfo{Name: rec.Value(crm.SiteName).Str(), City: rec.Value(crm.SiteCity).Str(), ChangedRev: rec.Stamp.Rev, LeaseHours: rec.Value(crm.SiteLeaseHours).Int()}
+	s := SiteInfo{
+		Name:       rec.Value(crm.SiteName).Str(),
+		City:       rec.Value(crm.SiteCity).Str(),
+		ChangedRev: rec.Stamp.Rev,
+		LeaseHours: rec.Value(crm.SiteLeaseHours).Int(),
+	}
 	c := rec.Cell(crm.SiteTerritories)
 	for i, code := range rec.Value(crm.SiteTerritories).Set() {
 		t, since, err := lookUpTerritory(tx, code)

@@ -12,7 +12,8 @@ import (
 )
 
 func fencedAdvice(n crm.NodeID) string {
-	return fmt.Sprintf("another disk of this node has been used more recently; to continue with this one, stop the other and run `tradepost node thaw %d` on the leader", n)
+	return fmt.Sprintf("another disk of this node has been used more recently; "+
+		"to continue with this one, stop the other and run `tradepost node thaw %d` on the leader", n)
 }
 
 // A NodeStatus is a node's membership and replication state, read from committed records. Its methods are
@@ -149,7 +150,9 @@ func (s NodeStatus) EvaluateLocally(h *syncproto.Hello) (syncproto.Frame, error)
 	}
 	w := s.Welcome()
 	if required := RequiredRev(h, w); required > s.Head {
-		return nil, &crm.Error{Code: crm.CodeStale, Op: "connect", Message: fmt.Sprintf("this node is at revision %d, behind the replica at %d, and there is no leader", s.Head, required)}
+		return nil, &crm.Error{Code: crm.CodeStale, Op: "connect",
+			Message: fmt.Sprintf("this node is at revision %d, behind the replica at %d, and there is no leader",
+				s.Head, required)}
 	}
 	return w, nil
 }
@@ -159,12 +162,18 @@ func (s NodeStatus) CheckMember(id auth.Identity) error {
 	item := fmt.Sprintf("node %d", id.Node)
 	switch {
 	case !s.InMembership:
-		return &crm.Error{Code: crm.CodeForbidden, Op: "connect", Item: item, Message: "the cluster has no such node; join it again with a new join token, in a new directory, and keep the old one: its outbox has the only copy of unsent edits"}
+		return &crm.Error{Code: crm.CodeForbidden, Op: "connect", Item: item,
+			Message: "the cluster has no such node; join it again with a new join token, in a new directory, " +
+				"and keep the old one: its outbox has the only copy of unsent edits"}
 	case !s.Info.Active:
-		return &crm.Error{Code: crm.CodeRemoved, Op: "connect", Item: fmt.Sprintf("node %d", s.Info.Node), Message: "the node was removed from the cluster; join it again with a new join token, in a new directory, and keep the old one: its outbox has the only copy of unsent edits"}
+		return &crm.Error{Code: crm.CodeRemoved, Op: "connect", Item: fmt.Sprintf("node %d", s.Info.Node),
+			Message: "the node was removed from the cluster; join it again with a new join token, in a new directory, " +
+				"and keep the old one: its outbox has the only copy of unsent edits"}
 	case s.Info.Site != id.Site || s.Info.Role != id.Role:
 		return &crm.Error{Code: crm.CodeForbidden, Op: "connect", Item: item,
-			Message: fmt.Sprintf("the certificate is for a %s of site %s, but the node is now a %s of site %s; join it again in a new directory, and keep the old one: its outbox has the only copy of unsent edits", id.Role, id.Site, s.Info.Role, s.Info.Site)}
+			Message: fmt.Sprintf("the certificate is for a %s of site %s, but the node is now a %s of site %s; "+
+				"join it again in a new directory, and keep the old one: its outbox has the only copy of unsent edits",
+				id.Role, id.Site, s.Info.Role, s.Info.Site)}
 	}
 	return nil
 }

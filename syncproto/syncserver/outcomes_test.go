@@ -75,7 +75,8 @@ func TestOutcomes_RedactedAfterTerritoryIsRevoked(t *testing.T) {
 func TestOutcomes_InTheMiddleOfACatchUp(t *testing.T) {
 	w := newFixture(t)
 	for range 40 {
-		w.commitAtMaster(w.create(catalog.Account, accName, crm.TextValue("a"), accTerritory, crm.TextValue("north"), accDescription, crm.TextValue(strings.Repeat("x", 30_000))))
+		w.commitAtMaster(w.create(catalog.Account, accName, crm.TextValue("a"), accTerritory, crm.TextValue("north"),
+			accDescription, crm.TextValue(strings.Repeat("x", 30_000))))
 	}
 	var upto crm.Rev
 	parts := 0
@@ -123,7 +124,11 @@ func (w *fixture) rejectEdits(count crm.Seq) {
 			return err
 		}
 		for seq := n.LastSeq + 1; seq <= count; seq++ {
-			if err := tx.PutOutcome(crm.Outcome{Node: branchNode, Seq: seq, Rev: w.fsm.Head(), Kind: crm.Rejected, Code: crm.CodeGuard, Message: rejectionMessage(seq)}); err != nil {
+			rejected := crm.Outcome{
+				Node: branchNode, Seq: seq, Rev: w.fsm.Head(),
+				Kind: crm.Rejected, Code: crm.CodeGuard, Message: rejectionMessage(seq),
+			}
+			if err := tx.PutOutcome(rejected); err != nil {
 				return err
 			}
 		}

@@ -165,7 +165,8 @@ func (p *packer) item(t crm.TerritoryID, entry store.FeedEntry) (it syncproto.It
 		it.Territory = t
 		return it, true, nil
 	case r == nil:
-		return it, false, &crm.Error{Code: crm.CodeCorrupt, Op: "read feed", Item: entry.ID.String(), Message: "the feed refers to a missing record; run `tradepost node check`"}
+		return it, false, &crm.Error{Code: crm.CodeCorrupt, Op: "read feed", Item: entry.ID.String(),
+			Message: "the feed refers to a missing record; run `tradepost node check`"}
 	case r.Deleted:
 		it.Kind = syncproto.ItemDeleted
 	}

@@ -75,7 +75,9 @@ func (s NodeStatus) checkServableBy(relay crm.NodeID) error {
 	n := s.Info.Node
 	if !s.Membership.MayServe(relay, n) {
 		return &crm.Error{Code: CodeNotServed, Op: "connect", Item: fmt.Sprintf("node %d", n),
-			Message: fmt.Sprintf("the relay of site %s does not hold all territories of site %s, or the credentials of its users (see `tradepost site update --signin-for`); connect to a master: %s", s.Membership.Nodes[relay].Site, s.Info.Site, strings.Join(s.Membership.MasterAddresses(0), ", "))}
+			Message: fmt.Sprintf("the relay of site %s does not hold all territories of site %s, "+
+				"or the credentials of its users (see `tradepost site update --signin-for`); connect to a master: %s",
+				s.Membership.Nodes[relay].Site, s.Info.Site, strings.Join(s.Membership.MasterAddresses(0), ", "))}
 	}
 	if !s.Admitted {
 		return &crm.Error{Code: crm.CodeStale, Op: "connect", Item: fmt.Sprintf("node %d", n), Message: "this relay has not received the node's state yet"}
@@ -111,7 +113,8 @@ func (f *Feed) checkServable(s NodeStatus) error {
 	case f.relayID == 0:
 		return nil
 	case s.Timeline != f.timeline || s.Head < f.cursor:
-		return &crm.Error{Code: crm.CodeStale, Op: "read feed", Message: fmt.Sprintf("the relay is bootstrapping again: it is at revision %d, the replica at %d", s.Head, f.cursor)}
+		return &crm.Error{Code: crm.CodeStale, Op: "read feed",
+			Message: fmt.Sprintf("the relay is bootstrapping again: it is at revision %d, the replica at %d", s.Head, f.cursor)}
 	}
 	return s.checkServableBy(f.relayID)
 }
@@ -141,7 +144,8 @@ func (s *Server) AuthorizeRelay(relay auth.Identity, n crm.NodeID) error {
 	case !listed:
 		return &crm.Error{Code: crm.CodeStale, Op: "forward for a node", Item: item, Message: "the node is not known here yet"}
 	case !st.Membership.MayServe(st.Info.Node, n):
-		return &crm.Error{Code: CodeNotServed, Op: "forward for a node", Item: item, Message: fmt.Sprintf("node %d is not a relay that holds all of its territories; connect to a master", relay.Node)}
+		return &crm.Error{Code: CodeNotServed, Op: "forward for a node", Item: item,
+			Message: fmt.Sprintf("node %d is not a relay that holds all of its territories; connect to a master", relay.Node)}
 	}
 	return nil
 }
@@ -192,7 +196,8 @@ func (s *Server) authorizeMaster(master auth.Identity, n crm.NodeID) error {
 // forwarderDenied returns a retryable error for a node whose request came through a peer that may not act
 // for it. The node may retry elsewhere.
 func forwarderDenied(n crm.NodeID, reason error) error {
-	return &crm.Error{Code: crm.CodeUnavailable, Op: "forward for a node", Item: fmt.Sprintf("node %d", n), Message: fmt.Sprintf("the forwarding node is not authorized: %v", reason)}
+	return &crm.Error{Code: crm.CodeUnavailable, Op: "forward for a node", Item: fmt.Sprintf("node %d", n),
+		Message: fmt.Sprintf("the forwarding node is not authorized: %v", reason)}
 }
 
 // ServeRelay is like ServeLink, but serves a relay's [Link].

@@ -47,7 +47,8 @@ func newRepairFixture(t *testing.T, accounts int) *repairFixture {
 	m.open()
 	m.recordFrames()
 	for n := range accounts {
-		m.commitAtMaster(m.create(catalog.Account, accName, crm.TextValue("account"), accTerritory, crm.TextValue("north"), accTags, crm.ChoicesValue(strings.Repeat("x", 1+n%40))))
+		m.commitAtMaster(m.create(catalog.Account, accName, crm.TextValue("account"),
+			accTerritory, crm.TextValue("north"), accTags, crm.ChoicesValue(strings.Repeat("x", 1+n%40))))
 	}
 	m.must(m.connect())
 	m.must(m.advance(time.Second))
@@ -60,9 +61,17 @@ func (m *repairFixture) open() {
 	m.t.Helper()
 	m.reg = prometheus.NewRegistry()
 	var err error
-	m.branch, err = replica.Open(replica.Config{Dir: m.dir, ID: replica.ID{Cluster: "c1", Site: m.id.Site, Node: crm.NodeID(m.id.Node)}, Store: store.Options{NoSync: true}, Now: m.now, Rand: m.rand,
-		Logger: slog.New(slog.NewTextHandler(&m.log, nil)), Metrics: replica.NewMetrics(m.reg),
-		Masters: func() []string { return nil }, Dial: func(context.Context, string) (net.Conn, error) { return nil, errors.New("offline") }})
+	m.branch, err = replica.Open(replica.Config{
+		Dir:     m.dir,
+		ID:      replica.ID{Cluster: "c1", Site: m.id.Site, Node: crm.NodeID(m.id.Node)},
+		Store:   store.Options{NoSync: true},
+		Now:     m.now,
+		Rand:    m.rand,
+		Logger:  slog.New(slog.NewTextHandler(&m.log, nil)),
+		Metrics: replica.NewMetrics(m.reg),
+		Masters: func() []string { return nil },
+		Dial:    func(context.Context, string) (net.Conn, error) { return nil, errors.New("offline") },
+	})
 	m.must(err)
 	m.t.Cleanup(func() { _ = m.branch.Close() })
 }
@@ -479,7 +488,8 @@ func TestRepair_UnreadableRecordDoesNotHideOthers(t *testing.T) {
 		}
 		return nil
 	})
-	m.commitAtMaster(crm.Op{Kind: crm.OpPatch, Entity: a.Entity, Record: a.ID, BaseVersion: crm.Version{Rev: m.fsm.Head()}, Cells: []crm.Input{{Field: accName, Value: crm.TextValue("changed since")}}})
+	head, cells := crm.Version{Rev: m.fsm.Head()}, []crm.Input{{Field: accName, Value: crm.TextValue("changed since")}}
+	m.commitAtMaster(crm.Op{Kind: crm.OpPatch, Entity: a.Entity, Record: a.ID, BaseVersion: head, Cells: cells})
 	m.must(m.connect())
 	m.must(m.advance(time.Second))
 	m.checkConverged()
@@ -626,7 +636,8 @@ func TestRepair_TriggeredByRead(t *testing.T) {
 		return rec, err
 	}
 	m.resetRecording()
-	if _, err := read(r.ID); crm.CodeOf(err) != crm.CodeCorrupt || !strings.Contains(err.Error(), "fetched again") || !strings.Contains(err.Error(), r.ID.String()) {
+	if _, err := read(r.ID); crm.CodeOf(err) != crm.CodeCorrupt ||
+		!strings.Contains(err.Error(), "fetched again") || !strings.Contains(err.Error(), r.ID.String()) {
 		t.Errorf("read: %v", err)
 	}
 	if _, err := read(r.ID); crm.CodeOf(err) != crm.CodeCorrupt {
@@ -668,7 +679,8 @@ func TestRepair_RebasesPendingEdits(t *testing.T) {
 	m := newRepairFixture(t, 20)
 	r := m.firstAccount()
 	m.disconnect()
-	pending := m.commit(crm.Op{Kind: crm.OpPatch, Entity: r.Entity, Record: r.ID, BaseVersion: crm.Version{Rev: r.Stamp.Rev}, Cells: []crm.Input{{Field: accDescription, Value: crm.TextValue("mine")}}})
+	version, cells := crm.Version{Rev: r.Stamp.Rev}, []crm.Input{{Field: accDescription, Value: crm.TextValue("mine")}}
+	pending := m.commit(crm.Op{Kind: crm.OpPatch, Entity: r.Entity, Record: r.ID, BaseVersion: version, Cells: cells})
 	m.updateRawBase(func(tx *bolt.Tx) error {
 		v := bytes.Clone(liveBucket(tx, r.Entity).Get(r.ID[:]))
 		v[len(v)-1] ^= 1
@@ -703,8 +715,10 @@ func TestRepair_EnforcesGrantsAndRateLimit(t *testing.T) {
 		act, err := m.serverSession.Poll()
 		m.must(m.do(act, err))
 	}
-	ask(1, syncproto.TerritoryRepair{Territory: south}, syncproto.TerritoryRepair{Territory: crm.HeadOffice, Buckets: syncproto.AllBuckets()}, syncproto.TerritoryRepair{Territory: m.north()})
-	if len(sent) != 1 || len(sent[0].Sums) != 1 || sent[0].Sums[0].Territory != m.north() || len(sent[0].Buckets)+len(sent[0].Items) > 0 || sent[0].Repair != 1 {
+	headOffice := syncproto.TerritoryRepair{Territory: crm.HeadOffice, Buckets: syncproto.AllBuckets()}
+	ask(1, syncproto.TerritoryRepair{Territory: south}, headOffice, syncproto.TerritoryRepair{Territory: m.north()})
+	onlyNorthSums := len(sent) == 1 && len(sent[0].Sums) == 1 && sent[0].Sums[0].Territory == m.north()
+	if !onlyNorthSums || len(sent[0].Buckets)+len(sent[0].Items) > 0 || sent[0].Repair != 1 {
 		t.Fatalf("answered with %+v", sent)
 	}
 	for n := range uint32(100) {
@@ -835,7 +849,8 @@ func TestRepair_CorruptMaster(t *testing.T) {
 		return liveBucket(tx, w.Entity).Put(w.ID[:], withChecksum(w))
 	}))
 	m.must(db.Close())
-	edit := crm.Op{Kind: crm.OpPatch, Entity: r.Entity, Record: r.ID, BaseVersion: crm.Version{Rev: r.Stamp.Rev}, Cells: []crm.Input{{Field: accDescription, Value: crm.TextValue("news")}}}
+	version, cells := crm.Version{Rev: r.Stamp.Rev}, []crm.Input{{Field: accDescription, Value: crm.TextValue("news")}}
+	edit := crm.Op{Kind: crm.OpPatch, Entity: r.Entity, Record: r.ID, BaseVersion: version, Cells: cells}
 
 	initialHash, err := m.fsm.StateHash()
 	m.must(err)
@@ -929,7 +944,9 @@ func TestRepair_ConvergesAfterRandomFaults(t *testing.T) {
 					m.commitAtMaster(withCell(m.create(catalog.Account, accName, crm.TextValue("office"), accTerritory, crm.TextValue("north")), largeCell))
 				case 2:
 					r := m.randomAccount(rng)
-					m.commitAtMaster(crm.Op{Kind: crm.OpPatch, Entity: r.Entity, Record: r.ID, BaseVersion: crm.Version{Rev: m.fsm.Head()}, Cells: []crm.Input{{Field: accName, Value: crm.TextValue("renamed")}}})
+					head := crm.Version{Rev: m.fsm.Head()}
+					cells := []crm.Input{{Field: accName, Value: crm.TextValue("renamed")}}
+					m.commitAtMaster(crm.Op{Kind: crm.OpPatch, Entity: r.Entity, Record: r.ID, BaseVersion: head, Cells: cells})
 				case 3:
 					pending = append(pending, m.commit(m.account("branch")))
 				case 4:
@@ -1006,7 +1023,8 @@ func (m *repairFixture) corruptRandomly(rng *rand.Rand) {
 			case 2:
 				err = liveBucket(tx, r.Entity).Delete(r.ID[:])
 			case 3:
-				err = tx.Bucket([]byte("digest")).Put(append(binary.BigEndian.AppendUint32(nil, uint32(r.Territory)), r.ID[15]), bytes.Repeat([]byte{byte(rng.IntN(256))}, 40))
+				digestKey := append(binary.BigEndian.AppendUint32(nil, uint32(r.Territory)), r.ID[15])
+				err = tx.Bucket([]byte("digest")).Put(digestKey, bytes.Repeat([]byte{byte(rng.IntN(256))}, 40))
 			}
 			if err != nil {
 				return err

@@ -115,11 +115,13 @@ func TestSalvage_CorruptOutbox(t *testing.T) {
 					t.Errorf("edit %d: %+v %v %v, want code %q", seq, o, ok, err, want)
 				}
 			}
-			if s := m.branch.Status(); s.AbandonedEdits != len(tt.abandoned) || s.DiscardedCorruptRecords != len(tt.offsets)-len(tt.abandoned) || s.Corruption != "" {
+			s, wantRewritten := m.branch.Status(), len(tt.offsets)-len(tt.abandoned)
+			if s.AbandonedEdits != len(tt.abandoned) || s.DiscardedCorruptRecords != wantRewritten || s.Corruption != "" {
 				t.Errorf("%d edits abandoned, %d rewritten, damage %q", s.AbandonedEdits, s.DiscardedCorruptRecords, s.Corruption)
 			}
 			log := m.log.String()
-			if n := strings.Count(log, "an edit is damaged"); n != len(tt.abandoned) || n > 0 && !(strings.Contains(log, "Actor:bea") && strings.Contains(log, "Fields:[name]")) {
+			describesEdit := strings.Contains(log, "Actor:bea") && strings.Contains(log, "Fields:[name]")
+			if n := strings.Count(log, "an edit is damaged"); n != len(tt.abandoned) || n > 0 && !describesEdit {
 				t.Errorf("%d edits were logged as corrupt:\n%s", n, log)
 			}
 		})

@@ -266,10 +266,12 @@ func (s *Server) Precheck(h *syncproto.Hello, id auth.Identity) syncproto.Frame 
 // CheckHello performs the stateless checks of a Hello: cluster, node ID and protocol version.
 func (s *Server) CheckHello(h *syncproto.Hello, id auth.Identity) error {
 	if h.Cluster != s.cfg.Cluster {
-		return &crm.Error{Code: CodeWrongCluster, Op: "connect", Item: h.Cluster, Message: fmt.Sprintf("this master belongs to cluster %s; check the address", s.cfg.Cluster)}
+		return &crm.Error{Code: CodeWrongCluster, Op: "connect", Item: h.Cluster,
+			Message: fmt.Sprintf("this master belongs to cluster %s; check the address", s.cfg.Cluster)}
 	}
 	if h.Node != crm.NodeID(id.Node) {
-		return &crm.Error{Code: CodeWrongNode, Op: "connect", Item: fmt.Sprintf("node %d", h.Node), Message: fmt.Sprintf("the certificate belongs to node %d; each node needs its own data directory", id.Node)}
+		return &crm.Error{Code: CodeWrongNode, Op: "connect", Item: fmt.Sprintf("node %d", h.Node),
+			Message: fmt.Sprintf("the certificate belongs to node %d; each node needs its own data directory", id.Node)}
 	}
 	_, err := syncproto.Negotiate(syncproto.MinVersion, s.cfg.Protocol, h.ProtoMin, h.ProtoMax)
 	return err
@@ -310,7 +312,8 @@ func (s *Server) waitForRev(ctx context.Context, rev crm.Rev) error {
 		select {
 		case <-changed:
 		case <-ctx.Done():
-			return &crm.Error{Code: crm.CodeStale, Op: fmt.Sprintf("wait for rev %d", rev), Message: fmt.Sprintf("this node is at rev %d", head), Err: ctx.Err()}
+			return &crm.Error{Code: crm.CodeStale, Op: fmt.Sprintf("wait for rev %d", rev),
+				Message: fmt.Sprintf("this node is at rev %d", head), Err: ctx.Err()}
 		}
 	}
 }

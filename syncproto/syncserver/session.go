@@ -106,9 +106,23 @@ func sendFirstReply(c net.Conn, conn *syncproto.Conn, f syncproto.Frame) error {
 
 func (s *Server) newSession(conn *syncproto.Conn, h *syncproto.Hello, w *syncproto.Welcome, id auth.Identity) *session {
 	now := s.cfg.Now()
-	return &session{srv: s, conn: conn, node: h.Node, site: id.Site, startedAt: now,
-		in: intake{srv: s, node: h.Node, incarnation: w.Incarnation}, out: newOutflow(s, id.Site, h, w, now), timer: s.newSessionTimer(now),
-		pushes: make(chan queuedPush, maxQueuedPushes), heartbeats: make(chan *syncproto.Heartbeat, maxQueuedHeartbeats), repairs: make(chan *syncproto.Repair, 1), progressReported: make(chan struct{}, 1), firstFrameReceived: make(chan struct{}), replaced: make(chan struct{}), progress: newProgress(h, w, now)}
+	return &session{
+		srv:                s,
+		conn:               conn,
+		node:               h.Node,
+		site:               id.Site,
+		startedAt:          now,
+		in:                 intake{srv: s, node: h.Node, incarnation: w.Incarnation},
+		out:                newOutflow(s, id.Site, h, w, now),
+		timer:              s.newSessionTimer(now),
+		pushes:             make(chan queuedPush, maxQueuedPushes),
+		heartbeats:         make(chan *syncproto.Heartbeat, maxQueuedHeartbeats),
+		repairs:            make(chan *syncproto.Repair, 1),
+		progressReported:   make(chan struct{}, 1),
+		firstFrameReceived: make(chan struct{}),
+		replaced:           make(chan struct{}),
+		progress:           newProgress(h, w, now),
+	}
 }
 
 // run owns the session's goroutines and returns why it ended.
@@ -518,8 +532,16 @@ func (sess *session) status() SessionStatus {
 	sess.mu.Lock()
 	defer sess.mu.Unlock()
 	p := &sess.progress
-	out := SessionStatus{Node: sess.node, Site: sess.site, Since: sess.startedAt, LastSeen: p.lastSeen, Applied: p.applied, MinPendingSeenRev: p.minPendingSeenRev,
-		RecordsLeft: p.recordsLeft, Quiet: p.quiet}
+	out := SessionStatus{
+		Node:              sess.node,
+		Site:              sess.site,
+		Since:             sess.startedAt,
+		LastSeen:          p.lastSeen,
+		Applied:           p.applied,
+		MinPendingSeenRev: p.minPendingSeenRev,
+		RecordsLeft:       p.recordsLeft,
+		Quiet:             p.quiet,
+	}
 	if q, ok := p.clockOffset.fastest(); ok {
 		out.RTT, out.Offset = q.rtt, q.offset
 	}

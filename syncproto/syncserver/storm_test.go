@@ -106,8 +106,11 @@ func newServerFixture(t *testing.T, replicas, accounts int) *serverFixture {
 // addSite creates a site that holds the territory, and registers a replica for it.
 func (s *serverFixture) addSite(site, territory string) {
 	s.t.Helper()
-	s.commitAtMaster(s.create(crm.EntitySite, crm.SiteName, crm.TextValue(site), crm.SiteTerritories, crm.ChoicesValue(territory), crm.SiteHome, crm.TextValue(territory)),
-		s.create(crm.EntityNode, crm.NodeSite, crm.TextValue(site), crm.NodeRole, crm.ChoiceValue("replica"), crm.NodeStatus, crm.ChoiceValue("active"), crm.NodeProtocol, crm.IntegerValue(int64(syncproto.MaxVersion))))
+	createSite := s.create(crm.EntitySite, crm.SiteName, crm.TextValue(site),
+		crm.SiteTerritories, crm.ChoicesValue(territory), crm.SiteHome, crm.TextValue(territory))
+	createNode := s.create(crm.EntityNode, crm.NodeSite, crm.TextValue(site), crm.NodeRole, crm.ChoiceValue("replica"),
+		crm.NodeStatus, crm.ChoiceValue("active"), crm.NodeProtocol, crm.IntegerValue(int64(syncproto.MaxVersion)))
+	s.commitAtMaster(createSite, createNode)
 	s.nodes = append(s.nodes, auth.Identity{Cluster: "c1", Role: auth.RoleReplica, Site: site, Node: uint32(int(branchNode) + 1 + len(s.nodes))})
 }
 
@@ -154,7 +157,9 @@ func (s *serverFixture) connectAt(ctx context.Context, wg *sync.WaitGroup, id au
 		s.srv.Serve(ctx, server, syncproto.NewConn(server), id)
 	})
 	c := &testClient{conn: syncproto.NewConn(client), batches: make(chan *syncproto.Batch)}
-	h.ProtoMin, h.ProtoMax, h.Cluster, h.Node, h.NextSeq, h.Sent = syncproto.MinVersion, syncproto.MaxVersion, "c1", crm.NodeID(id.Node), 1, time.Now().UnixMilli()
+	h.ProtoMin, h.ProtoMax = syncproto.MinVersion, syncproto.MaxVersion
+	h.Cluster, h.Node = "c1", crm.NodeID(id.Node)
+	h.NextSeq, h.Sent = 1, time.Now().UnixMilli()
 	if err := c.conn.Send(h); err != nil {
 		return nil, err
 	}
@@ -229,8 +234,11 @@ func TestStorm(t *testing.T) {
 	results := make(chan error, replicas)
 	for i := range replicas {
 		s.mu.Lock()
-		edit := crm.AppendMutation(nil, &crm.Mutation{Node: crm.NodeID(s.nodes[i].Node), Incarnation: 1, Seq: 1, HLC: crm.NewHLC(s.clock.UnixMilli()), Actor: "x", Intent: "test",
-			Ops: []crm.Op{inTerritory(s.account(fmt.Sprint("of replica ", i)), "north")}})
+		edit := crm.AppendMutation(nil, &crm.Mutation{
+			Node: crm.NodeID(s.nodes[i].Node), Incarnation: 1, Seq: 1,
+			HLC: crm.NewHLC(s.clock.UnixMilli()), Actor: "x", Intent: "test",
+			Ops: []crm.Op{inTerritory(s.account(fmt.Sprint("of replica ", i)), "north")},
+		})
 		s.mu.Unlock()
 		wg.Go(func() {
 			c, err := s.connectNew(ctx, &wg, s.nodes[i], edit)
@@ -255,9 +263,13 @@ func TestStorm(t *testing.T) {
 	runtime.GC()
 	idleGrowth := int64(heap.now()) - int64(before)
 	peakGrowth := int64(heap.peakSize()) - int64(before)
-	t.Logf("%d replicas with %d records to fetch and one edit each: %v, heap at most %d MiB more with garbage, %d MiB when all sessions are quiet (both ends are here); %d edits seen by a live replica meanwhile, median %v, slowest %v",
-		replicas, accounts, took.Round(time.Millisecond), peakGrowth>>20, idleGrowth>>20, len(latencies), latencies[len(latencies)/2].Round(time.Microsecond), latencies[len(latencies)-1].Round(time.Millisecond))
-	if slowest := latencies[len(latencies)-1]; slowest > 10*time.Second {
+	median, slowest := latencies[len(latencies)/2], latencies[len(latencies)-1]
+	t.Logf("%d replicas with %d records to fetch and one edit each: %v, "+
+		"heap at most %d MiB more with garbage, %d MiB when all sessions are quiet (both ends are here); "+
+		"%d edits seen by a live replica meanwhile, median %v, slowest %v",
+		replicas, accounts, took.Round(time.Millisecond), peakGrowth>>20, idleGrowth>>20,
+		len(latencies), median.Round(time.Microsecond), slowest.Round(time.Millisecond))
+	if slowest > 10*time.Second {
 		t.Errorf("a live replica waited %v for an edit", slowest)
 	}
 	if bound := int64(64<<20) + int64(replicas)*4<<20; peakGrowth > bound {

@@ -120,8 +120,12 @@ func TestThaw_EditIsNotMistakenForClonesEdit(t *testing.T) {
 func (w *counterFixture) addFromOtherDisk(weight int64) {
 	w.t.Helper()
 	st := w.nodeStatus().State
-	raw := crm.AppendMutation(nil, &crm.Mutation{Node: branchNode, Incarnation: st.Incarnation, Seq: st.LastSeq + 1, Prev: st.LastHash, HLC: crm.NewHLC(w.clock.UnixMilli()), Actor: "bea", Intent: "test",
-		Ops: []crm.Op{{Kind: crm.OpCounterAdd, Entity: catalog.Contact, Record: w.contact, Cells: []crm.Input{{Field: contactPoints, Value: crm.IntegerValue(weight)}}}}})
+	cells := []crm.Input{{Field: contactPoints, Value: crm.IntegerValue(weight)}}
+	raw := crm.AppendMutation(nil, &crm.Mutation{
+		Node: branchNode, Incarnation: st.Incarnation, Seq: st.LastSeq + 1, Prev: st.LastHash,
+		HLC: crm.NewHLC(w.clock.UnixMilli()), Actor: "bea", Intent: "test",
+		Ops: []crm.Op{{Kind: crm.OpCounterAdd, Entity: catalog.Contact, Record: w.contact, Cells: cells}},
+	})
 	w.apply(master.PushEntry{Node: branchNode, Incarnation: st.Incarnation, ReceivedMillis: w.clock.UnixMilli(), Mutations: [][]byte{raw}})
 	w.sum += weight
 }
@@ -234,7 +238,8 @@ func newCounterFixture(t *testing.T) *counterFixture {
 func (w *counterFixture) commitIncrements(n int) {
 	w.t.Helper()
 	for range n {
-		w.commit(crm.Op{Kind: crm.OpCounterAdd, Entity: catalog.Contact, Record: w.contact, Cells: []crm.Input{{Field: contactPoints, Value: crm.IntegerValue(w.weight)}}})
+		cells := []crm.Input{{Field: contactPoints, Value: crm.IntegerValue(w.weight)}}
+		w.commit(crm.Op{Kind: crm.OpCounterAdd, Entity: catalog.Contact, Record: w.contact, Cells: cells})
 		w.sum += w.weight
 		w.weight++
 	}

@@ -70,9 +70,17 @@ var treeNodes = []struct {
 
 func newTree(t *testing.T, seed byte) *tree {
 	t.Helper()
-	w := &tree{t: t, clock: time.UnixMilli(1_700_000_000_000).UTC(), rand: rand.NewChaCha8([32]byte{seed}), peers: map[string]*peer{}, sites: map[string]crm.RecordID{}}
+	w := &tree{
+		t:     t,
+		clock: time.UnixMilli(1_700_000_000_000).UTC(),
+		rand:  rand.NewChaCha8([32]byte{seed}),
+		peers: map[string]*peer{},
+		sites: map[string]crm.RecordID{},
+	}
+	path := filepath.Join(t.TempDir(), "master.db")
 	var err error
-	if w.fsm, err = master.OpenFSM(master.FSMConfig{Path: filepath.Join(t.TempDir(), "master.db"), Store: store.Options{NoSync: true}, Now: w.now}); err != nil {
+	w.fsm, err = master.OpenFSM(master.FSMConfig{Path: path, Store: store.Options{NoSync: true}, Now: w.now})
+	if err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { _ = w.fsm.Close() })
@@ -85,14 +93,17 @@ func newTree(t *testing.T, seed byte) *tree {
 		w.commitAtMaster(w.create(crm.EntityTerritory, crm.TerritoryCode, crm.TextValue(code), crm.TerritoryName, crm.TextValue(code)))
 	}
 	for i, n := range treeNodes {
-		site := w.create(crm.EntitySite, crm.SiteName, crm.TextValue(n.name), crm.SiteTerritories, crm.ChoicesValue(n.holds...), crm.SiteHome, crm.TextValue(n.holds[0]))
+		site := w.create(crm.EntitySite, crm.SiteName, crm.TextValue(n.name),
+			crm.SiteTerritories, crm.ChoicesValue(n.holds...), crm.SiteHome, crm.TextValue(n.holds[0]))
 		w.sites[n.name] = site.Record
 		w.commitAtMaster(site)
 		sync := ""
 		if n.relay {
 			sync = n.name + ":7400"
 		}
-		w.commitAtMaster(w.create(crm.EntityNode, crm.NodeSite, crm.TextValue(n.name), crm.NodeRole, crm.ChoiceValue("replica"), crm.NodeStatus, crm.ChoiceValue("active"), crm.NodeSyncAddr, crm.TextValue(sync)))
+		node := w.create(crm.EntityNode, crm.NodeSite, crm.TextValue(n.name), crm.NodeRole, crm.ChoiceValue("replica"),
+			crm.NodeStatus, crm.ChoiceValue("active"), crm.NodeSyncAddr, crm.TextValue(sync))
+		w.commitAtMaster(node)
 		p := &peer{w: w, relay: n.relay, dir: t.TempDir(), id: auth.Identity{Cluster: "c1", Role: auth.RoleReplica, Site: n.name, Node: uint32(i + 2)}}
 		w.peers[n.name] = p
 		p.open()
@@ -103,10 +114,19 @@ func newTree(t *testing.T, seed byte) *tree {
 
 func (p *peer) open() {
 	p.w.t.Helper()
-	c := replica.Config{Dir: p.dir, ID: replica.ID{Cluster: "c1", Site: p.id.Site, Node: crm.NodeID(p.id.Node)}, Store: store.Options{NoSync: true}, Now: p.w.now, Rand: p.w.rand, PartItems: 5,
-		Masters: func() []string { return nil }, Dial: func(context.Context, string) (net.Conn, error) { return nil, errors.New("offline") }}
+	c := replica.Config{
+		Dir:       p.dir,
+		ID:        replica.ID{Cluster: "c1", Site: p.id.Site, Node: crm.NodeID(p.id.Node)},
+		Store:     store.Options{NoSync: true},
+		Now:       p.w.now,
+		Rand:      p.w.rand,
+		PartItems: 5,
+		Masters:   func() []string { return nil },
+		Dial:      func(context.Context, string) (net.Conn, error) { return nil, errors.New("offline") },
+	}
 	if p.relay {
-		c.Relay = &replica.Relay{Listen: func() (net.Listener, error) { return net.Listen("tcp", "127.0.0.1:0") }, Address: p.id.Site + ":7400", TLS: &tls.Config{}, Link: &tls.Config{}}
+		listen := func() (net.Listener, error) { return net.Listen("tcp", "127.0.0.1:0") }
+		c.Relay = &replica.Relay{Listen: listen, Address: p.id.Site + ":7400", TLS: &tls.Config{}, Link: &tls.Config{}}
 	}
 	var err error
 	if p.r, err = replica.Open(c); err != nil {
@@ -154,7 +174,10 @@ func (w *tree) apply(e master.Entry) master.ApplyResult {
 func (w *tree) commitAtMaster(ops ...crm.Op) crm.Outcome {
 	w.t.Helper()
 	w.seq++
-	raw := crm.AppendMutation(nil, &crm.Mutation{Node: 1, Incarnation: 1, Seq: w.seq, Prev: w.chain, HLC: crm.NewHLC(w.clock.UnixMilli()), Actor: "ana", Intent: "test", Ops: ops})
+	raw := crm.AppendMutation(nil, &crm.Mutation{
+		Node: 1, Incarnation: 1, Seq: w.seq, Prev: w.chain,
+		HLC: crm.NewHLC(w.clock.UnixMilli()), Actor: "ana", Intent: "test", Ops: ops,
+	})
 	w.chain = crm.Chain(w.chain, raw)
 	v := w.apply(master.PushEntry{Node: 1, Incarnation: 1, ReceivedMillis: w.clock.UnixMilli(), Mutations: [][]byte{raw}})
 	w.must(v.Err)
@@ -467,7 +490,8 @@ func TestTree_ThreeDeep(t *testing.T) {
 
 	// A rejection comes back to its author through the relays.
 	w.commitAtMaster(w.patch(crm.OpDelete, account.Record, 0, crm.Value{}))
-	rejectedSeq := faro.commit(crm.Op{Kind: crm.OpPatch, Entity: catalog.Account, Record: account.Record, Cells: []crm.Input{{Field: accName, Value: crm.TextValue("too late")}}})
+	cells := []crm.Input{{Field: accName, Value: crm.TextValue("too late")}}
+	rejectedSeq := faro.commit(crm.Op{Kind: crm.OpPatch, Entity: catalog.Account, Record: account.Record, Cells: cells})
 	w.converge()
 	w.checkConverged()
 	if o, ok, err := faro.r.Outcome(rejectedSeq); err != nil || !ok || o.Kind == crm.Accepted {
@@ -839,7 +863,8 @@ func TestTree_RelayReceivesEarlierOutcomes(t *testing.T) {
 	w.converge()
 	oslo.paused = true
 	w.commitAtMaster(w.patch(crm.OpDelete, account.Record, 0, crm.Value{}))
-	rejectedSeq := oslo.commit(crm.Op{Kind: crm.OpPatch, Entity: catalog.Account, Record: account.Record, Cells: []crm.Input{{Field: accName, Value: crm.TextValue("too late")}}})
+	cells := []crm.Input{{Field: accName, Value: crm.TextValue("too late")}}
+	rejectedSeq := oslo.commit(crm.Op{Kind: crm.OpPatch, Entity: catalog.Account, Record: account.Record, Cells: cells})
 	w.converge()
 	oslo.disconnect()
 	oslo.paused = false
@@ -908,7 +933,8 @@ func TestTree_ManyOutcomes(t *testing.T) {
 	const edits = 3000
 	var first crm.Seq
 	for i := range edits {
-		seq := faro.commit(crm.Op{Kind: crm.OpPatch, Entity: catalog.Account, Record: a.Record, Cells: []crm.Input{{Field: accName, Value: crm.TextValue(fmt.Sprint("too late ", i))}}})
+		cells := []crm.Input{{Field: accName, Value: crm.TextValue(fmt.Sprint("too late ", i))}}
+		seq := faro.commit(crm.Op{Kind: crm.OpPatch, Entity: catalog.Account, Record: a.Record, Cells: cells})
 		if first == 0 {
 			first = seq
 		}
@@ -1052,12 +1078,19 @@ func runRandomScenario(t *testing.T, seed byte) {
 			w.commitAtMaster(op)
 		case k < 8 && len(ids) > 0:
 			id := ids[rng.IntN(len(ids))]
-			w.commitAtMaster([]crm.Op{w.patch(crm.OpPatch, id, accTerritory, crm.TextValue(territories[rng.IntN(4)])), w.patch(crm.OpPatch, id, accName, crm.TextValue(fmt.Sprint("name ", step))),
-				w.patch(crm.OpDelete, id, 0, crm.Value{}), w.patch(crm.OpRestore, id, 0, crm.Value{})}[rng.IntN(4)])
+			choices := []crm.Op{
+				w.patch(crm.OpPatch, id, accTerritory, crm.TextValue(territories[rng.IntN(4)])),
+				w.patch(crm.OpPatch, id, accName, crm.TextValue(fmt.Sprint("name ", step))),
+				w.patch(crm.OpDelete, id, 0, crm.Value{}),
+				w.patch(crm.OpRestore, id, 0, crm.Value{}),
+			}
+			w.commitAtMaster(choices[rng.IntN(4)])
 		case k < 10 && len(ids) > 0:
+			author := randomPeer()
+			cells := []crm.Input{{Field: accName, Value: crm.TextValue(fmt.Sprint("branch ", step))}}
+			rename := crm.Op{Kind: crm.OpPatch, Entity: catalog.Account, Record: ids[rng.IntN(len(ids))], Cells: cells}
 			// The edit fails if the replica does not hold the record.
-			_, _ = randomPeer().r.Commit(t.Context(), crm.Request{Actor: "bea", Intent: "test", Ops: []crm.Op{{Kind: crm.OpPatch, Entity: catalog.Account, Record: ids[rng.IntN(len(ids))],
-				Cells: []crm.Input{{Field: accName, Value: crm.TextValue(fmt.Sprint("branch ", step))}}}}})
+			_, _ = author.r.Commit(t.Context(), crm.Request{Actor: "bea", Intent: "test", Ops: []crm.Op{rename}})
 		case k < 11:
 			p := randomPeer()
 			granted := slices.Clone(territories[:1+rng.IntN(3)])
