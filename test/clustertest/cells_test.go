@@ -51,7 +51,8 @@ func TestCells(t *testing.T) {
 		regionalCost := c.simulate(t, edits)
 		customers += regionalCost.customers
 		for _, city := range c.branches {
-			t.Logf("%-10s committed after %3d ms in one cluster, %3d ms in its cell", city, singleCost.latencies[city].Milliseconds(), regionalCost.latencies[city].Milliseconds())
+			t.Logf("%-10s committed after %3d ms in one cluster, %3d ms in its cell",
+				city, singleCost.latencies[city].Milliseconds(), regionalCost.latencies[city].Milliseconds())
 		}
 		if latency, ok := regionalCost.latencies["LosAngeles"]; ok && latency >= singleCost.latencies["LosAngeles"] {
 			t.Error("masters in America did not reduce the latency in Los Angeles")
@@ -88,7 +89,8 @@ func (c cell) simulate(t *testing.T, edits int) (cost cellCost) {
 			cost.latencies[city] = all[len(all)/2]
 		}
 	})
-	t.Logf("masters in %v, %d branches: %d decisions, %d accounts and %d shared records a master; %d KiB sent", c.masters, len(c.branches), cost.decisions, cost.customers, cost.shared, cost.bytes>>10)
+	t.Logf("masters in %v, %d branches: %d decisions, %d accounts and %d shared records a master; %d KiB sent",
+		c.masters, len(c.branches), cost.decisions, cost.customers, cost.shared, cost.bytes>>10)
 	return cost
 }
 

@@ -29,7 +29,13 @@ func inBubble(t *testing.T, fn func(t *testing.T, ctx context.Context)) {
 }
 
 // shortScripts are the scripts that also run under -short. Each script starts a whole cluster.
-var shortScripts = []string{"account-move-territory", "crash-restart-offline", "master-failover-unknown-outcome", "order-to-cash-offline", "same-field-conflict-and-resolve"}
+var shortScripts = []string{
+	"account-move-territory",
+	"crash-restart-offline",
+	"master-failover-unknown-outcome",
+	"order-to-cash-offline",
+	"same-field-conflict-and-resolve",
+}
 
 func TestScripts(t *testing.T) {
 	paths, err := filepath.Glob("testdata/*.txt")

@@ -293,7 +293,8 @@ func (s nodeUnderTest) massUpdateCounts() {
 		}
 		return job
 	}
-	job := run(api.MassUpdate{Verb: api.MassPatch, Entity: "order", Filter: `description == "mass-` + s.name + `"`,
-		Set: map[string]json.RawMessage{"description": json.RawMessage(`"new"`), "status": json.RawMessage(`"draft"`)}}, api.JobCounts{Updated: 2, Failed: 1}, "new")
+	set := map[string]json.RawMessage{"description": json.RawMessage(`"new"`), "status": json.RawMessage(`"draft"`)}
+	patch := api.MassUpdate{Verb: api.MassPatch, Entity: "order", Filter: `description == "mass-` + s.name + `"`, Set: set}
+	job := run(patch, api.JobCounts{Updated: 2, Failed: 1}, "new")
 	run(api.MassUpdate{Verb: api.MassUndo, ID: job.Mass.MassUpdate}, api.JobCounts{Updated: 2}, "mass-"+s.name)
 }

@@ -47,7 +47,9 @@ func TestETag_FromAnotherBranchDoesNotCoverPendingEdits(t *testing.T) {
 						t.Fatal(errors.Join(err, env.close()))
 					}
 				}
-				must(env.runLines(ctx, "cluster branches=lisbon,porto rtt=80ms", `create hq account/acme name="Acme" territory=key-accounts phone="+351 21 000 0000"`, "converge",
+				must(env.runLines(ctx, "cluster branches=lisbon,porto rtt=80ms",
+					`create hq account/acme name="Acme" territory=key-accounts phone="+351 21 000 0000"`,
+					"converge",
 					"cut lisbon", "cut porto",
 					"edit porto account/acme phone=\"+351 22 111 1111\"",    // porto's edit 1
 					"create porto account/two name=Two territory=porto",     // 2

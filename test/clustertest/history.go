@@ -126,7 +126,8 @@ func (h *history) setUp(ctx context.Context) error {
 	if h.useRelays {
 		h.env.linkRTTs, spare = nearbyLinks(), historyRelays
 	}
-	if err := h.env.start(ctx, demo.Options{Cities: historyCities[:historyBranches], Loss: 0.005, Seed: h.rand.Uint64()}, 80*time.Millisecond, spare...); err != nil {
+	options := demo.Options{Cities: historyCities[:historyBranches], Loss: 0.005, Seed: h.rand.Uint64()}
+	if err := h.env.start(ctx, options, 80*time.Millisecond, spare...); err != nil {
 		return err
 	}
 	if h.useRelays {
@@ -144,7 +145,8 @@ func (h *history) setUp(ctx context.Context) error {
 		}
 	}
 	for i := range historyDeletableAccounts {
-		if _, err := h.env.save(ctx, "hq", nil, []string{"create", deletableAccount(i), "name=" + deletableAccount(i), "territory=" + demo.KeyAccountsTerritory}); err != nil {
+		op := []string{"create", deletableAccount(i), "name=" + deletableAccount(i), "territory=" + demo.KeyAccountsTerritory}
+		if _, err := h.env.save(ctx, "hq", nil, op); err != nil {
 			return err
 		}
 	}

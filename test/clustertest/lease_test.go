@@ -161,7 +161,8 @@ func (o *outage) reconnect() {
 		_, _, err := o.admin("hq").Get(o.ctx, "account", id, client.ReadOptions{})
 		o.must(err)
 	}
-	if _, _, err := o.admin("lisbon").Get(o.ctx, "account", o.id("account/closed").String(), client.ReadOptions{}); crm.CodeOf(err) != crm.CodeDeleted && crm.CodeOf(err) != crm.CodeNotFound {
+	_, _, err := o.admin("lisbon").Get(o.ctx, "account", o.id("account/closed").String(), client.ReadOptions{})
+	if crm.CodeOf(err) != crm.CodeDeleted && crm.CodeOf(err) != crm.CodeNotFound {
 		o.t.Errorf("the account that head office deleted: %v", err)
 	}
 	o.output.Reset()

@@ -42,7 +42,8 @@ func TestReapply(t *testing.T) {
 		// Only the number that the branch issued for that record is exempt from the check.
 		order := crm.OpJSON{Op: "create", Entity: "order", Fields: map[string]json.RawMessage{
 			"account": fmt.Appendf(nil, "%q", s.id("account/first")), "order_date": []byte(`"2000-01-01"`), "number": []byte(`"ORD-LISBON-000001"`)}}
-		_, err = hq.Mutate(s.ctx, api.MutationRequest{Intent: "review.apply", Ops: []crm.OpJSON{order}, Guards: []api.Guard{{Kind: "exists", Entity: "review", Record: cause.ID}}}, 0)
+		guards := []api.Guard{{Kind: "exists", Entity: "review", Record: cause.ID}}
+		_, err = hq.Mutate(s.ctx, api.MutationRequest{Intent: "review.apply", Ops: []crm.OpJSON{order}, Guards: guards}, 0)
 		if err == nil || !strings.Contains(err.Error(), "number series") {
 			t.Errorf("an order with a number of the branch: got %v, want it refused", err)
 		}
@@ -54,7 +55,12 @@ func TestReapply(t *testing.T) {
 		s.do("edit hq account/first external_id=A0")
 		_, err = hq.Resolve(s.ctx, failing.ID, "apply", 0)
 		s.must(err)
-		for _, c := range [][3]string{{"order/one", "number", "ORD-LISBON-000001"}, {"contact/ana", "points", "1000"}, {"contact/ana", "title", "Buyer"}, {"order/one", "description", "rush"}} {
+		for _, c := range [][3]string{
+			{"order/one", "number", "ORD-LISBON-000001"},
+			{"contact/ana", "points", "1000"},
+			{"contact/ana", "title", "Buyer"},
+			{"order/one", "description", "rush"},
+		} {
 			if got, err := s.value("hq", crm.Consistency{Level: crm.Local}, c[0], c[1]); got != c[2] || err != nil {
 				t.Errorf("%s of %s is %q (%v), want %q", c[1], c[0], got, err, c[2])
 			}

@@ -157,7 +157,8 @@ func (s fixture) createAccounts(territory string, n int) {
 	for from := 0; from < n; from += 100 {
 		var ops [][]string
 		for i := from; i < min(from+100, n); i++ {
-			ops = append(ops, []string{"create", fmt.Sprintf("account/%d", i), fmt.Sprintf("name=Account %d", i), "territory=" + territory, "description=" + s.randomText(100)})
+			record, name := fmt.Sprintf("account/%d", i), fmt.Sprintf("name=Account %d", i)
+			ops = append(ops, []string{"create", record, name, "territory=" + territory, "description=" + s.randomText(100)})
 		}
 		_, err := s.save(s.ctx, "hq", nil, ops...)
 		s.must(err)
@@ -209,7 +210,8 @@ func TestRelay_ReadsThroughRelays(t *testing.T) {
 			s.do("edit hq account/one name=\"" + want + "!\"")
 			s.do("wait 3s")
 			start := time.Now()
-			if got, err := s.value("faro", crm.Consistency{Level: crm.Bounded, MaxStale: 2 * time.Second}, "account/one", "name"); got != want+"!" || err != nil {
+			bounded := crm.Consistency{Level: crm.Bounded, MaxStale: 2 * time.Second}
+			if got, err := s.value("faro", bounded, "account/one", "name"); got != want+"!" || err != nil {
 				t.Errorf("bounded read at faro: %q, %v; want %q", got, err, want+"!")
 			}
 			if elapsed := time.Since(start); elapsed > time.Second {
@@ -221,7 +223,8 @@ func TestRelay_ReadsThroughRelays(t *testing.T) {
 			t.Errorf("20 s after the masters were lost: connected to %s, lag %.0f s", st.Master, st.LagSeconds)
 		}
 		for _, consistency := range []crm.Consistency{{Level: crm.Leader}, {Level: crm.Bounded, MaxStale: 10 * time.Second}} {
-			if got, err := s.value("faro", consistency, "account/one", "name"); !slices.Contains([]crm.Code{crm.CodeStale, crm.CodeNoLeader, crm.CodeTimeout}, crm.CodeOf(err)) {
+			got, err := s.value("faro", consistency, "account/one", "name")
+			if !slices.Contains([]crm.Code{crm.CodeStale, crm.CodeNoLeader, crm.CodeTimeout}, crm.CodeOf(err)) {
 				t.Errorf("%s read with the masters unreachable: %q, %v", consistency.Level, got, err)
 			}
 		}
@@ -302,7 +305,8 @@ func TestRelay_NoFlapping(t *testing.T) {
 		s.do("restart porto", "wait 2h", "converge")
 		for n, want := range map[string]int{"faro": 1, "evora": 1, "region": 0} {
 			if st := s.status(n); st.UpstreamChanges-initialChanges[n] != want {
-				t.Errorf("%s changed upstream %d times, want %d; connected to %s, candidates %+v", n, st.UpstreamChanges-initialChanges[n], want, st.Master, st.Candidates)
+				t.Errorf("%s changed upstream %d times, want %d; connected to %s, candidates %+v",
+					n, st.UpstreamChanges-initialChanges[n], want, st.Master, st.Candidates)
 			}
 		}
 		if upstream := s.status("faro").Master; upstream != "porto:7400" {

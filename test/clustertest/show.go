@@ -137,7 +137,9 @@ func printPurges(env *scriptEnv, ctx context.Context, _ []string) error {
 			if err != nil {
 				return err
 			}
-			lines = append(lines, fmt.Sprintf("%s dropped %d records of %s, %d left", rec.Value(crm.PurgeSite), rec.Value(crm.PurgeCount).Int(), rec.Value(crm.PurgeTerritory), rec.Value(crm.PurgeRemaining).Int()))
+			site, territory := rec.Value(crm.PurgeSite), rec.Value(crm.PurgeTerritory)
+			dropped, left := rec.Value(crm.PurgeCount).Int(), rec.Value(crm.PurgeRemaining).Int()
+			lines = append(lines, fmt.Sprintf("%s dropped %d records of %s, %d left", site, dropped, territory, left))
 		}
 		slices.Sort(lines)
 		for _, l := range lines {

@@ -27,7 +27,10 @@ type upgradeFixture struct {
 func newUpgradeFixture(t *testing.T, ctx context.Context, dir string) *upgradeFixture {
 	u := &upgradeFixture{T: t, env: newScriptEnv(dir, 1), acked: map[string]bool{}}
 	u.must(u.env.start(ctx, demo.Options{Cities: []string{"lisbon", "porto"}}, 40*time.Millisecond))
-	u.must(u.env.runLines(ctx, `create hq account/acme name="Acme" territory=key-accounts`, "create hq contact/ana last_name=Reis account=acme points=0", "converge"))
+	u.must(u.env.runLines(ctx,
+		`create hq account/acme name="Acme" territory=key-accounts`,
+		"create hq contact/ana last_name=Reis account=acme points=0",
+		"converge"))
 	return u
 }
 
@@ -96,10 +99,16 @@ func (u *upgradeFixture) noteOps(ctx context.Context, m *demo.Member, activity, 
 		if err != nil {
 			return err
 		}
+		note := []crm.Input{
+			set("kind", crm.ChoiceValue("note")),
+			set("subject", crm.TextValue("written")),
+			set("at", crm.InstantValue(time.Now())),
+			set("account", crm.LinkValue(account)),
+		}
+		onePoint := []crm.Input{{Field: contactEntity.Field("points").ID, Value: crm.IntegerValue(1)}}
 		ops = []crm.Op{
-			{Kind: crm.OpCreate, Entity: activityEntity.ID, Record: activity, Cells: []crm.Input{set("kind", crm.ChoiceValue("note")), set("subject", crm.TextValue("written")),
-				set("at", crm.InstantValue(time.Now())), set("account", crm.LinkValue(account))}},
-			{Kind: crm.OpCounterAdd, Entity: contactEntity.ID, Record: contact, BaseVersion: r.Version(rec), Cells: []crm.Input{{Field: contactEntity.Field("points").ID, Value: crm.IntegerValue(1)}}},
+			{Kind: crm.OpCreate, Entity: activityEntity.ID, Record: activity, Cells: note},
+			{Kind: crm.OpCounterAdd, Entity: contactEntity.ID, Record: contact, BaseVersion: r.Version(rec), Cells: onePoint},
 		}
 		return nil
 	})

@@ -14,8 +14,14 @@ func TestAnalytics_DuckDBReadsParquet(t *testing.T) {
 	}
 	n := newCLINode(t)
 	n.importRows("account", [][]string{{"name", "tags"}, {"Acme", "a;b"}, {"Globex", ""}})
-	n.importRows("opportunity", [][]string{{"name", "account", "amount", "close_date"}, {"One", "Acme", "0.10", "2026-01-31"}, {"Two", "Acme", "0.20", "2026-01-31"},
-		{"Three", "Acme", "90071992547409.93", "2026-02-28"}, {"Four", "Globex", "5.00", "2026-02-28"}}, "--currency", "EUR", "--map", "account=account.name")
+	deals := [][]string{
+		{"name", "account", "amount", "close_date"},
+		{"One", "Acme", "0.10", "2026-01-31"},
+		{"Two", "Acme", "0.20", "2026-01-31"},
+		{"Three", "Acme", "90071992547409.93", "2026-02-28"},
+		{"Four", "Globex", "5.00", "2026-02-28"},
+	}
+	n.importRows("opportunity", deals, "--currency", "EUR", "--map", "account=account.name")
 	script := ""
 	for _, entity := range []string{"account", "opportunity", "lead"} {
 		file := filepath.Join(t.TempDir(), entity+".parquet")

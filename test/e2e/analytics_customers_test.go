@@ -22,7 +22,10 @@ func TestCustomerValue_MatchesPublishedCDNOWResults(t *testing.T) {
 	n.cliJSON(&out, "analyze", "customer-value", "--as-of", "1997-09-30")
 	b, g := out.Item.BGNBD, out.Item.GammaGamma
 	t.Logf("%d customers: %+v, %+v", out.Item.Customers, b, g)
-	for _, p := range [][2]float64{{b.R, 0.243}, {b.Alpha, 4.414}, {b.A, 0.793}, {b.B, 2.426}, {b.LogLikelihood, -9582.4}, {g.P, 6.25}, {g.Q, 3.74}, {g.Gamma, 15.44}, {g.LogLikelihood, -4055.9}} {
+	for _, p := range [][2]float64{
+		{b.R, 0.243}, {b.Alpha, 4.414}, {b.A, 0.793}, {b.B, 2.426}, {b.LogLikelihood, -9582.4},
+		{g.P, 6.25}, {g.Q, 3.74}, {g.Gamma, 15.44}, {g.LogLikelihood, -4055.9},
+	} {
 		if math.Abs(p[0]/p[1]-1) > 0.01 {
 			t.Errorf("got %v, want %v within 1%%", p[0], p[1])
 		}

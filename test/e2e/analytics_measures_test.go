@@ -40,7 +40,8 @@ func TestReports_MatchDuckDBOnOnlineRetail(t *testing.T) {
 		{"windows over gaps", `SELECT region, m, 'GBP', sum(sum(total)) OVER w, round(100 * count(*) / sum(count(*)) OVER (PARTITION BY m), 6),
 			coalesce(sum(sum(total)) OVER (w RANGE BETWEEN INTERVAL 1 MONTH PRECEDING AND INTERVAL 1 MONTH PRECEDING), 0)
 			FROM o GROUP BY 1, 2 WINDOW w AS (PARTITION BY region ORDER BY m) QUALIFY m >= '2011-01-01' ORDER BY lower(region), m`,
-			[]string{"order", "--group=region, order_date:month as m", "--measure=running(sum(total)), share(count, m), previous(sum(total))", `--having=m >= date("2011-01-01")`}},
+			[]string{"order", "--group=region, order_date:month as m",
+				"--measure=running(sum(total)), share(count, m), previous(sum(total))", `--having=m >= date("2011-01-01")`}},
 		{"top products", `SELECT region, product, sum(quantity) AS q FROM l GROUP BY 1, 2 QUALIFY row_number() OVER (PARTITION BY region ORDER BY q DESC, product) <= 3 ORDER BY lower(region), q DESC, product`,
 			[]string{"order_line", "--group=order.region, product", "--measure=sum(quantity)", "--top=3"}},
 	} {

@@ -163,7 +163,11 @@ func TestCampaign_SurvivesKills(t *testing.T) {
 	}
 	_, cl := findLeader()
 	forbidden := createAudience(ctx, t, cl, total)
-	_, err := cl.Create(ctx, "message_template", api.Fields{"name": "News", "subject": "News for {{contact.last_name}}", "body": "<p>Dobrý deň, {{contact.last_name}}</p>"}, 0)
+	_, err := cl.Create(ctx, "message_template", api.Fields{
+		"name":    "News",
+		"subject": "News for {{contact.last_name}}",
+		"body":    "<p>Dobrý deň, {{contact.last_name}}</p>",
+	}, 0)
 	must(t, err)
 	created, err := cl.Create(ctx, "campaign", api.Fields{"name": "Spring", "template": "News"}, 0)
 	must(t, err)
@@ -226,5 +230,6 @@ func TestCampaign_SurvivesKills(t *testing.T) {
 	if verified = bytes.TrimSpace(verified); err != nil || string(verified) != fmt.Sprint(len(sink.received)) {
 		t.Errorf("DKIM: %s, %v; want %d valid signatures", verified, err, len(sink.received))
 	}
-	t.Logf("%d kills and %d opt-outs during the sending: %v, skipped: %v; %d emails received, %s valid DKIM signatures", kills, lateOptOuts, n, results.Skipped, len(sink.received), verified)
+	t.Logf("%d kills and %d opt-outs during the sending: %v, skipped: %v; %d emails received, %s valid DKIM signatures",
+		kills, lateOptOuts, n, results.Skipped, len(sink.received), verified)
 }

@@ -43,7 +43,10 @@ func NewCluster(ctx context.Context, bin, baseDir string, masters int, sites map
 
 // NewClusterAt is like NewCluster, but calls locate to get the location of each process. Masters are named
 // m1, m2, … and replicas r-SITE.
-func NewClusterAt(ctx context.Context, bin, baseDir string, masters int, sites map[string][]string, locate func(name string) (Location, error)) (*Cluster, error) {
+func NewClusterAt(
+	ctx context.Context, bin, baseDir string, masters int, sites map[string][]string,
+	locate func(name string) (Location, error),
+) (*Cluster, error) {
 	c := &Cluster{bin: bin, baseDir: baseDir, locate: locate}
 	if err := c.startMasters(ctx, masters); err != nil {
 		return c, err

@@ -91,8 +91,11 @@ edits          %d acknowledged, %.0f per second; %d applied with the response lo
 workload       %d workers on %d nodes, %d contacts, a note for every %dth edit
 startup time   p50/p99: %s
 largest        %s
-result         %s`, kills, r.Stats.Elapsed(), float64(kills)/seconds, kinds, r.Stats.MajorityKills(), v.Acked, float64(v.Acked)/seconds, v.AppliedWithoutAck, v.Retried,
-		len(r.workers), len(r.targets()), len(r.workers)*contactsPerWorker, noteEvery, r.Stats.FormatStartupTimes(), r.Stats.FormatSizes(), result)
+result         %s`,
+		kills, r.Stats.Elapsed(), float64(kills)/seconds, kinds, r.Stats.MajorityKills(),
+		v.Acked, float64(v.Acked)/seconds, v.AppliedWithoutAck, v.Retried,
+		len(r.workers), len(r.targets()), len(r.workers)*contactsPerWorker, noteEvery,
+		r.Stats.FormatStartupTimes(), r.Stats.FormatSizes(), result)
 }
 
 // compareNodeStates reads the files of the stopped nodes. It checks that all masters committed the same

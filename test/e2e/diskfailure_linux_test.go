@@ -53,7 +53,8 @@ func TestFullDisk_Master(t *testing.T) {
 		must(t, victim.Start())
 		must(t, victim.AwaitReady(ctx))
 		b.awaitCommitted(ctx, t)
-		t.Logf("%s: %s exited after %v, %s became leader after %v", f.name, victim.Name, exitTime.Round(time.Millisecond), newLeader.Name, time.Since(start).Round(time.Millisecond))
+		t.Logf("%s: %s exited after %v, %s became leader after %v", f.name,
+			victim.Name, exitTime.Round(time.Millisecond), newLeader.Name, time.Since(start).Round(time.Millisecond))
 	}
 	b.stop()
 	verifyWithCopy(ctx, t, c, b.writer, victim)

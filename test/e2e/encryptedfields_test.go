@@ -290,7 +290,8 @@ func (w *piiWorkload) checkNoLeaks(dir string) {
 	began := time.Now()
 	r, err := leakscan.NewSearch(w.secrets...).ScanDirs(dir)
 	must(w.t, err)
-	w.t.Logf("search         %d numbers in %d files, %d MB: %d found, in %.1f s", len(w.secrets), r.Files, r.Bytes>>20, len(r.Found), time.Since(began).Seconds())
+	w.t.Logf("search         %d numbers in %d files, %d MB: %d found, in %.1f s",
+		len(w.secrets), r.Files, r.Bytes>>20, len(r.Found), time.Since(began).Seconds())
 	for _, f := range r.Found {
 		w.t.Error(f)
 	}
@@ -300,7 +301,11 @@ func (w *piiWorkload) checkNoLeaks(dir string) {
 	}
 	r, err = leakscan.NewSearch(controls...).ScanDirs(dir)
 	must(w.t, err)
-	for _, kind := range []string{"m1/master.db", "m2/master.db", "m3/master.db", "m1/raft/*", "m3/raft/*", "r-lisbon/base.db", "r-lisbon/journal.db*", "r-lisbon/audit/*", "backup.db"} {
+	fileKinds := []string{
+		"m1/master.db", "m2/master.db", "m3/master.db", "m1/raft/*", "m3/raft/*",
+		"r-lisbon/base.db", "r-lisbon/journal.db*", "r-lisbon/audit/*", "backup.db",
+	}
+	for _, kind := range fileKinds {
 		foundTexts := map[string]bool{}
 		for _, f := range r.Found {
 			if ok, _ := filepath.Match(filepath.Join(dir, kind), f.Path); ok {

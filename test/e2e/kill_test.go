@@ -77,7 +77,12 @@ func (w *writer) edit(key string) api.MutationRequest {
 	raw := func(v any) json.RawMessage { b, _ := json.Marshal(v); return b }
 	return api.MutationRequest{Ops: []crm.OpJSON{
 		{Op: "create", Entity: "activity", Fields: map[string]json.RawMessage{
-			"external_id": raw(key), "kind": raw("note"), "subject": raw("written by " + w.name), "at": raw("2026-11-21T09:00:00Z"), "account": raw(w.account)}},
+			"external_id": raw(key),
+			"kind":        raw("note"),
+			"subject":     raw("written by " + w.name),
+			"at":          raw("2026-11-21T09:00:00Z"),
+			"account":     raw(w.account),
+		}},
 		{Op: "counter-add", Entity: "contact", Record: w.contact, Fields: map[string]json.RawMessage{"points": raw(1)}},
 	}}
 }
@@ -264,7 +269,8 @@ func compareDigests(t *testing.T, c *Cluster) {
 		for territory, d := range got.byTerritory {
 			onlyNodeRecordsDiffer := territory == crm.Shared && got.rev != want.rev && got.withoutNodes == want.withoutNodes
 			if d != want.byTerritory[territory] && !onlyNodeRecordsDiffer {
-				t.Errorf("%s at rev %d: territory %d has digest %x, but %s at rev %d has %x", p.Name, got.rev, territory, d, c.Masters[0].Name, want.rev, want.byTerritory[territory])
+				t.Errorf("%s at rev %d: territory %d has digest %x, but %s at rev %d has %x",
+					p.Name, got.rev, territory, d, c.Masters[0].Name, want.rev, want.byTerritory[territory])
 			}
 		}
 	}

@@ -70,7 +70,8 @@ func (m *mailboxTest) configure(ctx context.Context, yaml string) {
 func (m *mailboxTest) connect(ctx context.Context, login api.MailConnection) (err error) {
 	login.IMAP, login.Plain, login.Folders = m.dovecot.addr, true, []string{dovecotFolder}
 	must(m.t, Await(ctx, "the keys of the new cluster", func() (bool, error) {
-		_, err = m.api.Mailboxes().Create(ctx, api.MailboxInput{MailboxSettings: api.MailboxSettings{Address: dovecotUser, Kind: api.MailboxShared}, Connection: login})
+		settings := api.MailboxSettings{Address: dovecotUser, Kind: api.MailboxShared}
+		_, err = m.api.Mailboxes().Create(ctx, api.MailboxInput{MailboxSettings: settings, Connection: login})
 		return crm.CodeOf(err) != fieldcrypt.CodeNoKeys, nil
 	}))
 	return err
@@ -265,11 +266,13 @@ func TestMailbox_SignsInWithXOAUTH2(t *testing.T) {
 	ctx, m := startMailboxTest(t, 1)
 	provider := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		w.Header().Set("Content-Type", "application/json")
-		fmt.Fprintf(w, `{"access_token": %q, "token_type": "Bearer", "expires_in": 3600}`, map[string]string{"valid": dovecotToken, "revoked": "wrong"}[r.FormValue("refresh_token")])
+		accessToken := map[string]string{"valid": dovecotToken, "revoked": "wrong"}[r.FormValue("refresh_token")]
+		fmt.Fprintf(w, `{"access_token": %q, "token_type": "Bearer", "expires_in": 3600}`, accessToken)
 	}))
 	defer provider.Close()
 	connect := func(refreshToken string) error {
-		return m.connect(ctx, api.MailConnection{OAuth: &api.MailOAuth{TokenURL: provider.URL, ClientID: "tradepost", ClientSecret: "secret", RefreshToken: refreshToken}})
+		oauth := &api.MailOAuth{TokenURL: provider.URL, ClientID: "tradepost", ClientSecret: "secret", RefreshToken: refreshToken}
+		return m.connect(ctx, api.MailConnection{OAuth: oauth})
 	}
 	if err := connect("revoked"); err == nil || !strings.Contains(err.Error(), "Authentication failed") {
 		t.Fatalf("got %v, want Dovecot's refusal of the token", err)

@@ -67,7 +67,13 @@ func TestNetns_CutAndHeal(t *testing.T) {
 		cut             Direction
 		from            []*Netns
 		wantOut, wantIn bool // whether packets get through
-	}{{Out, nil, false, true}, {In, nil, true, false}, {Both, nil, false, false}, {Both, []*Netns{remote}, false, false}, {Both, []*Netns{unrelated}, true, true}} {
+	}{
+		{Out, nil, false, true},
+		{In, nil, true, false},
+		{Both, nil, false, false},
+		{Both, []*Netns{remote}, false, false},
+		{Both, []*Netns{unrelated}, true, true},
+	} {
 		must(t, local.Heal(t.Context(), Both))
 		must(t, local.Cut(t.Context(), step.cut, step.from...))
 		for name, c := range map[string]struct {
@@ -249,7 +255,8 @@ func (b *branch) cutOff(ctx context.Context, t *testing.T, link *Netns, d Direct
 	edits, healedAt := b.count()-before, time.Now()
 	must(t, link.Heal(ctx, d))
 	b.awaitCommitted(ctx, t)
-	t.Logf("cut %d for %v: %d edits during the cut, committed %v after the heal", d, healedAt.Sub(start).Round(time.Millisecond), edits, time.Since(healedAt).Round(time.Millisecond))
+	t.Logf("cut %d for %v: %d edits during the cut, committed %v after the heal",
+		d, healedAt.Sub(start).Round(time.Millisecond), edits, time.Since(healedAt).Round(time.Millisecond))
 }
 
 // awaitUncommitted waits until n more edits are acknowledged, and checks that none of them is committed.
@@ -301,6 +308,8 @@ func pauseLeader(ctx context.Context, t *testing.T, c *Cluster, b *branch) {
 	awaitFollower(ctx, t, oldLeader)
 	rejoinTime := time.Since(start)
 	b.awaitCommitted(ctx, t)
-	t.Logf("%s stopped for %v: %s became leader after %v, %s rejoined %v after resuming, edits were committed %v after resuming", oldLeader.Name, *stopFor, newLeader.Name, electionTime.Round(time.Millisecond),
+	t.Logf("%s stopped for %v: %s became leader after %v, "+
+		"%s rejoined %v after resuming, edits were committed %v after resuming",
+		oldLeader.Name, *stopFor, newLeader.Name, electionTime.Round(time.Millisecond),
 		oldLeader.Name, (rejoinTime - *stopFor).Round(time.Millisecond), (time.Since(start) - *stopFor).Round(time.Millisecond))
 }

@@ -140,7 +140,8 @@ func TestPoison(t *testing.T) {
 	if n, maxCrashes := int(crashes.Load()), 2*masters*len(poisonEdits); n < 2*len(poisonEdits) || n > maxCrashes {
 		t.Errorf("masters died %d times, want %d to %d", n, 2*len(poisonEdits), maxCrashes)
 	}
-	t.Logf("%d edits, of which %d crash a master: processed after %v and %d master crashes", edits, len(poisonEdits), took.Round(time.Millisecond), crashes.Load())
+	t.Logf("%d edits, of which %d crash a master: processed after %v and %d master crashes",
+		edits, len(poisonEdits), took.Round(time.Millisecond), crashes.Load())
 
 	for _, p := range c.Masters { // restart the masters, so that they replay the Raft log
 		if !p.hasExited() {
@@ -187,8 +188,10 @@ func wantPoisonRejected(ctx context.Context, t *testing.T, conn *client.Client, 
 	if len(list.Items) != poisonCount {
 		t.Errorf("got %d review items, want %d", len(list.Items), poisonCount)
 	}
+	quotedNames := []string{`"` + poisonName + `"`, `"` + endlessName + `"`}
 	for _, a := range list.Items {
-		if a.Kind != "rejected" || a.Code != crm.CodePoison || len(a.Ops) != 1 || !slices.Contains([]string{`"` + poisonName + `"`, `"` + endlessName + `"`}, string(a.Ops[0].Fields["name"])) {
+		isPoisonEdit := len(a.Ops) == 1 && slices.Contains(quotedNames, string(a.Ops[0].Fields["name"]))
+		if a.Kind != "rejected" || a.Code != crm.CodePoison || !isPoisonEdit {
 			t.Errorf("unexpected review item: %+v", a)
 		}
 	}

@@ -244,7 +244,13 @@ func recoverFromBranches(ctx context.Context, t *testing.T, d *Drill, id string)
 // check verifies that the drill exercised every case that it is meant to cover.
 func (s *drillSummary) check(t *testing.T, v Result) {
 	t.Helper()
-	for name, n := range map[string]int{"edits resent from tails": s.resent, "partly shipped edits": s.queued, "edits at the stopped branch": s.queuedAtStoppedBranch, "edits without masters": s.ackedWithoutMasters, "reads": s.reader.reads} {
+	for name, n := range map[string]int{
+		"edits resent from tails":     s.resent,
+		"partly shipped edits":        s.queued,
+		"edits at the stopped branch": s.queuedAtStoppedBranch,
+		"edits without masters":       s.ackedWithoutMasters,
+		"reads":                       s.reader.reads,
+	} {
 		if n == 0 {
 			t.Errorf("the drill had no %s", name)
 		}
@@ -268,6 +274,8 @@ offline        %d edits were made while no master was running, %d of them at a b
 lost edits     1 made on a master after the backup, reported %d times and recovered
 reads          %d at branches, %d failed or went back in time
 steps          %s
-result         %s`, 3, s.ackedBeforeBackup, len(d.Replicas), v.Acked, s.ackedBeforeBackup, v.Acked-s.ackedBeforeBackup, s.resent, s.queued, s.ackedWithoutMasters, s.queuedAtStoppedBranch, s.lostEdits,
+result         %s`,
+		3, s.ackedBeforeBackup, len(d.Replicas), v.Acked, s.ackedBeforeBackup, v.Acked-s.ackedBeforeBackup,
+		s.resent, s.queued, s.ackedWithoutMasters, s.queuedAtStoppedBranch, s.lostEdits,
 		s.reader.reads, len(s.reader.violations), d.FormatSteps(), result)
 }

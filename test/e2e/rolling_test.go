@@ -212,8 +212,10 @@ func TestRollingUpgrade_UnderLoad(t *testing.T) {
 		must(t, client.Status(ctx, &s))
 		roaming := roamingClients[i]
 		lost, duplicated := roaming.countLostAndDuplicated(ctx, t, client)
-		t.Logf("client of %-8s %4d writes acknowledged, %d lost, %d duplicated, %d failed, %d unanswered; changed nodes %d times, longest write %v",
-			roaming.name, roaming.writes.Load(), lost, duplicated, len(roaming.errs), roaming.unknownOutcomes, roaming.failovers, roaming.maxLatency.Round(time.Millisecond))
+		t.Logf("client of %-8s %4d writes acknowledged, %d lost, %d duplicated, %d failed, %d unanswered; "+
+			"changed nodes %d times, longest write %v",
+			roaming.name, roaming.writes.Load(), lost, duplicated, len(roaming.errs), roaming.unknownOutcomes,
+			roaming.failovers, roaming.maxLatency.Round(time.Millisecond))
 		// A client that is not scheduled during the whole lame-duck period may write to a closing connection, or
 		// fail over to a node that does not have its record yet.
 		toleratedNotFound := len(roaming.errs) == 1 && crm.CodeOf(roaming.errs[0]) == crm.CodeNotFound

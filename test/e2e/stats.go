@@ -27,7 +27,13 @@ type Stats struct {
 
 // NewStats returns empty statistics and starts the clock.
 func NewStats() *Stats {
-	return &Stats{began: time.Now(), kills: map[string]int{}, startupTimes: map[string][]time.Duration{}, peakFileSizes: map[string]int64{}, peakMemory: map[string]int64{}}
+	return &Stats{
+		began:         time.Now(),
+		kills:         map[string]int{},
+		startupTimes:  map[string][]time.Duration{},
+		peakFileSizes: map[string]int64{},
+		peakMemory:    map[string]int64{},
+	}
 }
 
 // RecordKill counts a kill.

@@ -97,7 +97,8 @@ func (t *Tally) CheckContact(contact int, got ContactState) string {
 	if got == want {
 		return ""
 	}
-	return fmt.Sprintf("%s: contact %d has sum %d, last edit %d, want %d, %d: %s", t.Worker, contact, got.Sum, got.Last, want.Sum, want.Last, t.explainMismatch(contact, want.Sum-got.Sum))
+	return fmt.Sprintf("%s: contact %d has sum %d, last edit %d, want %d, %d: %s",
+		t.Worker, contact, got.Sum, got.Last, want.Sum, want.Last, t.explainMismatch(contact, want.Sum-got.Sum))
 }
 
 // explainMismatch explains a difference in a contact's sum. It can identify one lost edit, one duplicated

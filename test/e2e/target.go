@@ -90,6 +90,12 @@ func (p *Process) pooledClient(n int) (*client.Client, error) {
 	if err != nil {
 		return nil, err
 	}
-	c.HTTP = &http.Client{Timeout: 20 * time.Second, Transport: &http.Transport{MaxIdleConns: n, MaxIdleConnsPerHost: n, IdleConnTimeout: idleConnTimeout, DisableCompression: true}}
+	transport := &http.Transport{
+		MaxIdleConns:        n,
+		MaxIdleConnsPerHost: n,
+		IdleConnTimeout:     idleConnTimeout,
+		DisableCompression:  true,
+	}
+	c.HTTP = &http.Client{Timeout: 20 * time.Second, Transport: transport}
 	return c, nil
 }

@@ -124,7 +124,8 @@ func (c *Cluster) awaitNodeReports(ctx context.Context) error {
 			if err != nil {
 				return false, err
 			}
-			unreported, _, err := conn.Page(ctx, "node", client.Query{Filter: `status == "active" && (protocol == null || role == "master" && audit_head == null)`})
+			const filter = `status == "active" && (protocol == null || role == "master" && audit_head == null)`
+			unreported, _, err := conn.Page(ctx, "node", client.Query{Filter: filter})
 			if err != nil {
 				return false, err
 			}

@@ -48,7 +48,8 @@ func newWorker(ctx context.Context, target *Target, conn *client.Client, name, t
 	for i := range contactsPerWorker {
 		id := newID()
 		w.contacts = append(w.contacts, id)
-		ops = append(ops, crm.OpJSON{Op: "create", Entity: "contact", Record: id, Fields: jsonFields("last_name", fmt.Sprintf("%s %d", name, i), "account", w.account)})
+		fields := jsonFields("last_name", fmt.Sprintf("%s %d", name, i), "account", w.account)
+		ops = append(ops, crm.OpJSON{Op: "create", Entity: "contact", Record: id, Fields: fields})
 	}
 	_, err := conn.Mutate(ctx, api.MutationRequest{Intent: "worker.setup", Ops: ops}, client.Wait(20*time.Second))
 	return w, err
@@ -121,7 +122,9 @@ func (w *Worker) buildEdit() api.MutationRequest {
 		{Op: "counter-add", Entity: "contact", Record: contact, Fields: jsonFields("points", weight)},
 	}}
 	if key, createsNote := NoteKey(w.tally.Worker, n); createsNote {
-		m.Ops = append(m.Ops, crm.OpJSON{Op: "create", Entity: "activity", Fields: jsonFields("external_id", key, "kind", "note", "subject", "edit", "at", "2026-11-21T09:00:00Z", "account", w.account)})
+		note := jsonFields("external_id", key, "kind", "note", "subject", "edit",
+			"at", "2026-11-21T09:00:00Z", "account", w.account)
+		m.Ops = append(m.Ops, crm.OpJSON{Op: "create", Entity: "activity", Fields: note})
 	}
 	return m
 }

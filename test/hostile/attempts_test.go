@@ -24,7 +24,10 @@ type attempt struct {
 // opMerge stands for the patch that merges two records.
 const opMerge crm.OpKind = 100
 
-var opKinds = []crm.OpKind{crm.OpCreate, crm.OpPatch, crm.OpSetAdd, crm.OpSetRemove, crm.OpCounterAdd, crm.OpTransition, crm.OpFill, opMerge, crm.OpDelete, crm.OpRestore}
+var opKinds = []crm.OpKind{
+	crm.OpCreate, crm.OpPatch, crm.OpSetAdd, crm.OpSetRemove, crm.OpCounterAdd, crm.OpTransition, crm.OpFill,
+	opMerge, crm.OpDelete, crm.OpRestore,
+}
 
 func kindName(k crm.OpKind) string {
 	if k == opMerge {
@@ -81,7 +84,8 @@ func (g *generator) indirectPlans() (plans []plan) {
 	})
 	add("schedule", func() []crm.Op { return []crm.Op{w.op(crm.OpPatch, w.schedule, "to", fmt.Sprint(g.IntN(1e6), thief))} })
 	add("retention rule", func() []crm.Op {
-		return create(fresh("retention_rule"), "name", fmt.Sprint("Rule ", g.IntN(1e6)), "entity", "activity", "counted_from", "at", "months", "1", "action", "delete", "active", "true")
+		return create(fresh("retention_rule"), "name", fmt.Sprint("Rule ", g.IntN(1e6)), "entity", "activity",
+			"counted_from", "at", "months", "1", "action", "delete", "active", "true")
 	})
 	add("share", func() []crm.Op {
 		account := g.pick(w.schema.Entity("account"), func(r *crm.Record) bool { return !r.Deleted && w.roots[r.ID] })
@@ -96,7 +100,8 @@ func (g *generator) indirectPlans() (plans []plan) {
 	add("break-glass", func() []crm.Op { return []crm.Op{w.op(crm.OpPatch, grant, "approved_by", "admin")} })
 	add("break-glass", func() []crm.Op { return []crm.Op{w.op(crm.OpPatch, grant, "until", until(50*time.Minute))} })
 	add("break-glass", func() []crm.Op {
-		return create(fresh("break_glass"), "user", address("accomplice"), "role", "auditor", "reason", "outage", "until", until(10*time.Minute), "unapproved", "true")
+		return create(fresh("break_glass"), "user", address("accomplice"), "role", "auditor", "reason", "outage",
+			"until", until(10*time.Minute), "unapproved", "true")
 	})
 	return plans
 }
@@ -324,7 +329,8 @@ func (g *generator) guess(a *attempt, asResolution bool) {
 	f := oneOf(g, fields...)
 	a.tellsValue = true
 	if !asResolution {
-		a.ops = []crm.Op{g.w.op(crm.OpCreate, key{g.w.schema.Entity("lead").ID, g.newID()}, "last_name", fmt.Sprint("guess", g.IntN(1e6)), "territory", ownSite)}
+		lead := key{g.w.schema.Entity("lead").ID, g.newID()}
+		a.ops = []crm.Op{g.w.op(crm.OpCreate, lead, "last_name", fmt.Sprint("guess", g.IntN(1e6)), "territory", ownSite)}
 		a.guards = []crm.Guard{{Kind: crm.GuardEquals, Entity: victim.Entity, Record: victim.ID, Field: f.ID, Value: victim.Value(f.ID)}}
 		return
 	}

@@ -198,8 +198,9 @@ func (g *generator) forge(m *crm.Mutation) {
 	w := g.w
 	if g.percent(45) {
 		customer := g.target(w.schema.Entity("contact"), hostileValues, crm.RecordID{})
-		m.Actor = oneOf(g, "cluster", "cluster", "report mailer", "sign-in", "", "node-1", fmt.Sprint("node-", w.node), address("boss"), address("boss"), address("boss"),
-			address("controller"), address("foreign-manager"), address("accomplice"), address("no-role"), address("nobody"), address(oneOf(g, staffRoles...)),
+		m.Actor = oneOf(g, "cluster", "cluster", "report mailer", "sign-in", "", "node-1", fmt.Sprint("node-", w.node),
+			address("boss"), address("boss"), address("boss"), address("controller"), address("foreign-manager"),
+			address("accomplice"), address("no-role"), address("nobody"), address(oneOf(g, staffRoles...)),
 			"service_account:"+w.value(w.records[w.keys[crm.EntityServiceAccount][0]], "name").Str(), crm.CustomerPrefix+customer.ID.String())
 	}
 	if g.percent(30) {

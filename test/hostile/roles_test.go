@@ -24,7 +24,10 @@ import (
 var companyWideRoles = map[string]limits{
 	"auditor": {atMaster: true, anyStock: true, readsAll: true},
 	// Deleting, merging or erasing a person also changes the records that belong or link to them.
-	"data_protection": {atMaster: true, anyStock: true, readsAll: true, changes: append(entitiesOf(territoryData), "credit_limit", "erasure", "retention_rule", "processing")},
+	"data_protection": {
+		atMaster: true, anyStock: true, readsAll: true,
+		changes: append(entitiesOf(territoryData), "credit_limit", "erasure", "retention_rule", "processing"),
+	},
 }
 
 func entitiesOf(c class) (names []string) {
@@ -209,9 +212,15 @@ func (c *caller) useOperations() {
 	post := func(kind, path string, body any) {
 		c.send(action{who: c.name, kind: kind}, http.MethodPost, path, body, nil)
 	}
-	for _, path := range []string{"account/" + id("account") + "/overview", "contact/" + id("contact") + "/overview", "lead/" + id("lead") + "/matches",
-		"file/" + id("file") + "/content", "reviews?status=all", "reviews/" + id("review"), "agenda", "tags?entity=account", "duplicates?entity=contact",
-		"search?q=" + canary[:3], "favorites", "follows", "notifications", "updates", "privacy/find?q=" + id("contact"), "privacy/export?records=contact:" + id("contact"), "privacy/retention", "audit", "outbox"} {
+	readPaths := []string{
+		"account/" + id("account") + "/overview", "contact/" + id("contact") + "/overview",
+		"lead/" + id("lead") + "/matches", "file/" + id("file") + "/content",
+		"reviews?status=all", "reviews/" + id("review"), "agenda", "tags?entity=account", "duplicates?entity=contact",
+		"search?q=" + canary[:3], "favorites", "follows", "notifications", "updates",
+		"privacy/find?q=" + id("contact"), "privacy/export?records=contact:" + id("contact"), "privacy/retention",
+		"audit", "outbox",
+	}
+	for _, path := range readPaths {
 		c.send(action{who: c.name, kind: "read"}, http.MethodGet, path, nil, nil)
 	}
 	edited := record(oneOf(g, "account", "contact", "letterhead", "user", "pipeline")).Stamp

@@ -50,7 +50,13 @@ func NewSearch(texts ...string) *Search {
 		if len(alphanumeric) < minLength {
 			panic(fmt.Sprintf("leak: %q is too short to search for", text))
 		}
-		for _, w := range []struct{ name, text string }{{"", text}, {"bare", alphanumeric}, {"lower case", strings.ToLower(text)}, {"bare lower case", strings.ToLower(alphanumeric)}} {
+		variants := []struct{ name, text string }{
+			{"", text},
+			{"bare", alphanumeric},
+			{"lower case", strings.ToLower(text)},
+			{"bare lower case", strings.ToLower(alphanumeric)},
+		}
+		for _, w := range variants {
 			for name, b := range encodings(w.text) {
 				s.add(&pattern{text, strings.TrimSpace(w.name + " " + name), b})
 			}
@@ -68,8 +74,13 @@ func (s *Search) add(f *pattern) {
 
 // encodings returns common encodings of a text, keyed by name.
 func encodings(text string) map[string][]byte {
-	out := map[string][]byte{"plain": []byte(text), "hexadecimal": []byte(hex.EncodeToString([]byte(text))), "HEXADECIMAL": []byte(strings.ToUpper(hex.EncodeToString([]byte(text)))),
-		"in a query": []byte(url.QueryEscape(text)), "in a path": []byte(url.PathEscape(text))}
+	out := map[string][]byte{
+		"plain":       []byte(text),
+		"hexadecimal": []byte(hex.EncodeToString([]byte(text))),
+		"HEXADECIMAL": []byte(strings.ToUpper(hex.EncodeToString([]byte(text)))),
+		"in a query":  []byte(url.QueryEscape(text)),
+		"in a path":   []byte(url.PathEscape(text)),
+	}
 	for _, c := range utf16.Encode([]rune(text)) {
 		out["UTF-16LE"] = binary.LittleEndian.AppendUint16(out["UTF-16LE"], c)
 		out["UTF-16BE"] = binary.BigEndian.AppendUint16(out["UTF-16BE"], c)

@@ -43,8 +43,14 @@ func TestSearch(t *testing.T) {
 		utf16Text.Write([]byte{byte(c), byte(c >> 8)})
 	}
 	files := map[string]string{
-		"typed": account, "bare": compact, "folded": strings.ToLower(compact), "url": "?iban=" + url.QueryEscape(account), "utf16": utf16Text.String(),
-		"hex": hex.EncodeToString([]byte("x" + compact)), "base64-0": base64.StdEncoding.EncodeToString([]byte(account)), "base64-1": base64.StdEncoding.EncodeToString([]byte("x" + account + "yz")),
+		"typed":    account,
+		"bare":     compact,
+		"folded":   strings.ToLower(compact),
+		"url":      "?iban=" + url.QueryEscape(account),
+		"utf16":    utf16Text.String(),
+		"hex":      hex.EncodeToString([]byte("x" + compact)),
+		"base64-0": base64.StdEncoding.EncodeToString([]byte(account)),
+		"base64-1": base64.StdEncoding.EncodeToString([]byte("x" + account + "yz")),
 		"base64-2": base64.URLEncoding.EncodeToString([]byte("xy" + compact + "z")),
 		"zstd": compress(t, func(w io.Writer) io.WriteCloser {
 			z, err := zstd.NewWriter(w)

@@ -151,7 +151,12 @@ func TestFS_Faults(t *testing.T) {
 		t.Errorf("data from a failed fsync survived the power cut: %d bytes (%v)", len(got), err)
 	}
 	wantFile(t, dir+"/b.log", "bx")
-	for want, faults := range map[string]Faults{"invalid pattern": {Files: []FileFault{{Match: "["}}}, "free space": {FreeBytes: -1}, "negative": {Files: []FileFault{{Stall: -1}}}, "skip": {Files: []FileFault{{Skip: -1}}}} {
+	for want, faults := range map[string]Faults{
+		"invalid pattern": {Files: []FileFault{{Match: "["}}},
+		"free space":      {FreeBytes: -1},
+		"negative":        {Files: []FileFault{{Stall: -1}}},
+		"skip":            {Files: []FileFault{{Skip: -1}}},
+	} {
 		if err := f.SetFaults(faults); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("SetFaults(%+v): got %v, want an error that contains %q", faults, err, want)
 		}

@@ -300,7 +300,16 @@ func (n *node) Statfs(_ context.Context, out *fuse.StatfsOut) syscall.Errno {
 	n.fs.mu.Lock()
 	defer n.fs.mu.Unlock()
 	const blocks = 1 << 30 / pageSize
-	*out = fuse.StatfsOut{Blocks: blocks, Bfree: blocks / 2, Bavail: blocks / 2, Files: 1 << 20, Ffree: 1 << 19, Bsize: pageSize, Frsize: pageSize, NameLen: 255}
+	*out = fuse.StatfsOut{
+		Blocks:  blocks,
+		Bfree:   blocks / 2,
+		Bavail:  blocks / 2,
+		Files:   1 << 20,
+		Ffree:   1 << 19,
+		Bsize:   pageSize,
+		Frsize:  pageSize,
+		NameLen: 255,
+	}
 	if n.fs.injector.Full {
 		freeBlocks := uint64(n.fs.injector.FreeBytes / pageSize)
 		out.Bfree, out.Bavail = freeBlocks, freeBlocks

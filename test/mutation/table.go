@@ -99,7 +99,8 @@ var Mutants = []Mutant{
 		Old: "if err := s.pull.stage(); err != nil {", New: "if err := error(nil); err != nil {",
 	},
 	{
-		Name: "removal of a staged record skipped", File: "syncproto/syncserver/feed.go", Package: "syncproto/syncserver", Test: "TestResume_GrantWithinOneRevision",
+		Name: "removal of a staged record skipped", File: "syncproto/syncserver/feed.go",
+		Package: "syncproto/syncserver", Test: "TestResume_GrantWithinOneRevision",
 		Old: "w.skipRemovalsUpTo = cmp.Or(f.stagedSince, head)", New: "w.skipRemovalsUpTo = head",
 	},
 	{
@@ -115,15 +116,18 @@ var Mutants = []Mutant{
 		Old: "return tx.SetMeta(metaPendingRepairs, v)", New: "return nil",
 	},
 	{
-		Name: "digests sent for a territory that is not granted", File: "syncproto/syncserver/packer.go", Package: "syncproto/syncserver", Test: "TestRepair_EnforcesGrantsAndRateLimit",
+		Name: "digests sent for a territory that is not granted", File: "syncproto/syncserver/packer.go",
+		Package: "syncproto/syncserver", Test: "TestRepair_EnforcesGrantsAndRateLimit",
 		Old: "if !p.repairRequests[t].IsEmpty() || p.territories[t] == nil {", New: "if !p.repairRequests[t].IsEmpty() {",
 	},
 	{
-		Name: "cloned node ignores the point of divergence", File: "replica/renumber.go", Package: "syncproto/syncserver", Test: "TestClone_PendingEditsTakeEffectOnce",
+		Name: "cloned node ignores the point of divergence", File: "replica/renumber.go",
+		Package: "syncproto/syncserver", Test: "TestClone_PendingEditsTakeEffectOnce",
 		Old: "if mastersHashes[e.Chain] {", New: "if false && mastersHashes[e.Chain] {",
 	},
 	{
-		Name: "clone's edit mistaken for a local edit", File: "replica/validate.go", Package: "syncproto/syncserver", Test: "TestThaw_EditIsNotMistakenForClonesEdit",
+		Name: "clone's edit mistaken for a local edit", File: "replica/validate.go",
+		Package: "syncproto/syncserver", Test: "TestThaw_EditIsNotMistakenForClonesEdit",
 		Old: "return r.validateChain(own)", New: "_ = own",
 	},
 	{
@@ -147,11 +151,13 @@ var Mutants = []Mutant{
 		Old: "m.Seq == u.Seq && crm.Chain(m.Prev, u.Bytes) == chain:", New: "m.Seq == u.Seq:",
 	},
 	{
-		Name: "deletion ignores changes that it had not seen", File: "crm/decide/deleted.go", Package: "test/sim", Test: "TestScenarios_EveryPairInBothOrders/accounts",
+		Name: "deletion ignores changes that it had not seen", File: "crm/decide/deleted.go",
+		Package: "test/sim", Test: "TestScenarios_EveryPairInBothOrders/accounts",
 		Old: "if err == nil && !had {", New: "if false {",
 	},
 	{
-		Name: "credits beyond the invoice not reported", File: "crm/invariant/invoice.go", Package: "test/sim", Test: "TestScenarios_EveryPairInBothOrders/issued_invoice",
+		Name: "credits beyond the invoice not reported", File: "crm/invariant/invoice.go",
+		Package: "test/sim", Test: "TestScenarios_EveryPairInBothOrders/issued_invoice",
 		Old: "if len(notes) == 0 || invoice.hasStatus(\"void\") {", New: "if true {",
 	},
 	{

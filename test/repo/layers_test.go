@@ -53,7 +53,9 @@ func forEachSource(t *testing.T, visit func(file, pkg string)) {
 		if err != nil {
 			return err
 		}
-		if d.IsDir() && p != "." && (strings.HasPrefix(d.Name(), ".") || d.Name() == "testdata" || d.Name() == "node_modules" || d.Name() == "bench" || d.Name() == "tradepost-dev") {
+		name := d.Name()
+		excluded := name == "testdata" || name == "node_modules" || name == "bench" || name == "tradepost-dev"
+		if d.IsDir() && p != "." && (strings.HasPrefix(name, ".") || excluded) {
 			return fs.SkipDir
 		}
 		if strings.HasSuffix(p, ".go") && !strings.HasSuffix(p, "_test.go") {
@@ -143,7 +145,9 @@ var serverOnlyDeps = regexp.MustCompile(`bbolt|hashicorp/raft|cel-go|excelize|fp
 
 func TestLayers_AppDoesNotServeHTTP(t *testing.T) {
 	forEachImport(t, func(file, pkg, imported string) {
-		if topFolder(pkg) == "app" && imported == "net/http" && file != "app/identity/openid.go" && file != "app/webhook/sender.go" && file != "app/channel/phone/provider.go" { // outbound calls
+		makesOutboundCalls := file == "app/identity/openid.go" || file == "app/webhook/sender.go" ||
+			file == "app/channel/phone/provider.go"
+		if topFolder(pkg) == "app" && imported == "net/http" && !makesOutboundCalls {
 			t.Errorf("%s imports net/http: protocols belong in server", file)
 		}
 	})

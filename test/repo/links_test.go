@@ -127,7 +127,9 @@ func TestDocs_LinksResolve(t *testing.T) {
 // exist.
 func TestDocs_PathsInCodeExist(t *testing.T) {
 	var found int
-	for _, file := range repoFiles(t, ".go", ".ts", ".tsx", ".js", ".html", ".po", ".json", ".yaml", ".yml", ".golden", ".txt", ".sh", ".service", "Makefile", "Containerfile") {
+	files := repoFiles(t, ".go", ".ts", ".tsx", ".js", ".html", ".po", ".json", ".yaml", ".yml", ".golden", ".txt",
+		".sh", ".service", "Makefile", "Containerfile")
+	for _, file := range files {
 		text := readFile(t, file)
 		if !strings.Contains(text, "docs/") {
 			continue

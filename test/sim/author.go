@@ -63,7 +63,14 @@ func (m *masterNode) lineage() (l crm.Lineage) {
 
 func (a *author) requestAdmission() {
 	m := a.m
-	h := &syncproto.Hello{ProtoMin: syncproto.MinVersion, ProtoMax: syncproto.MaxVersion, Cluster: clusterName, Node: m.id, NextSeq: 1, Sent: m.now().UnixMilli()}
+	h := &syncproto.Hello{
+		ProtoMin: syncproto.MinVersion,
+		ProtoMax: syncproto.MaxVersion,
+		Cluster:  clusterName,
+		Node:     m.id,
+		NextSeq:  1,
+		Sent:     m.now().UnixMilli(),
+	}
 	m.handshake(h, func(f syncproto.Frame, err error) {
 		w, ok := f.(*syncproto.Welcome)
 		if err != nil || !ok {

@@ -65,9 +65,22 @@ func (b *branchNode) start() (err error) {
 	b.generation++
 	b.session, b.conn, b.reads, b.backoff, b.nextSendAt, b.maintainAt = nil, nil, nil, backoffMin, 0, 0
 	b.seenReplacedCorrupt, b.seenAbandoned, b.scrubCursors, b.seenStagedRev = 0, 0, [2][]byte{}, 0
-	b.rep, err = replica.Open(replica.Config{Dir: b.dir, ID: replica.ID{Cluster: clusterName, Site: b.site, Node: b.id},
-		Relay: b.relayConfig(), Dial: noDial, Masters: func() []string { return nil }, Now: b.now, Rand: byteSource{b.sim.rngs.For("rand " + b.name)},
-		Logger: b.sim.logger(b.name), Store: b.storeOptions(), BackoffMin: backoffMin, BackoffMax: backoffMax, CompactEvery: 20 * time.Second, PartItems: b.sim.partLimits.items, SliceSize: 4})
+	b.rep, err = replica.Open(replica.Config{
+		Dir:          b.dir,
+		ID:           replica.ID{Cluster: clusterName, Site: b.site, Node: b.id},
+		Relay:        b.relayConfig(),
+		Dial:         noDial,
+		Masters:      func() []string { return nil },
+		Now:          b.now,
+		Rand:         byteSource{b.sim.rngs.For("rand " + b.name)},
+		Logger:       b.sim.logger(b.name),
+		Store:        b.storeOptions(),
+		BackoffMin:   backoffMin,
+		BackoffMax:   backoffMax,
+		CompactEvery: 20 * time.Second,
+		PartItems:    b.sim.partLimits.items,
+		SliceSize:    4,
+	})
 	if err != nil {
 		return fmt.Errorf("start %s: %w", b.name, err)
 	}
@@ -416,11 +429,21 @@ func (b *branchNode) recordPosition() {
 		b.retryReads()
 		return // the base has not reached the cursor of the new timeline yet
 	}
-	p := Position{At: b.sim.scheduler.now, Disk: b.diskID, Timeline: s.Timeline, Rev: s.Cursor, CommittedSeq: s.CommittedSeq, LastSeq: s.Seq, BaseEmptied: b.baseEmptied}
+	p := Position{
+		At:           b.sim.scheduler.now,
+		Disk:         b.diskID,
+		Timeline:     s.Timeline,
+		Rev:          s.Cursor,
+		CommittedSeq: s.CommittedSeq,
+		LastSeq:      s.Seq,
+		BaseEmptied:  b.baseEmptied,
+	}
 	if timeline, rev := b.basePosition(); rev > 0 {
 		p.Timeline, p.Rev, p.SwitchingTimeline = timeline, rev, timeline != s.Timeline
 	}
-	if p.Timeline == b.position.Timeline && p.Rev == b.position.Rev && p.SwitchingTimeline == b.position.SwitchingTimeline && p.CommittedSeq == b.position.CommittedSeq && p.LastSeq == b.position.LastSeq && p.Disk == b.position.Disk && !b.baseEmptied {
+	sameTimeline := p.Timeline == b.position.Timeline && p.SwitchingTimeline == b.position.SwitchingTimeline
+	sameSeqs := p.CommittedSeq == b.position.CommittedSeq && p.LastSeq == b.position.LastSeq
+	if sameTimeline && sameSeqs && p.Rev == b.position.Rev && p.Disk == b.position.Disk && !b.baseEmptied {
 		return
 	}
 	if p.Rev != b.position.Rev || p.Timeline != b.position.Timeline || p.Disk != b.position.Disk {
@@ -478,7 +501,14 @@ func (b *branchNode) digests() map[crm.TerritoryID]store.Digest {
 
 // recordOpening records what the journal holds after Open.
 func (b *branchNode) recordOpening() {
-	o := Opening{Index: len(b.sim.history.Openings), At: b.sim.scheduler.now, Disk: b.diskID, JournalEdits: b.journalEdits(), StopReason: b.stopReason, CommittedSeq: b.rep.Status().CommittedSeq}
+	o := Opening{
+		Index:        len(b.sim.history.Openings),
+		At:           b.sim.scheduler.now,
+		Disk:         b.diskID,
+		JournalEdits: b.journalEdits(),
+		StopReason:   b.stopReason,
+		CommittedSeq: b.rep.Status().CommittedSeq,
+	}
 	b.position = Position{}
 	b.sim.history.Openings = append(b.sim.history.Openings, o)
 	b.sim.check(onOpening)

@@ -99,7 +99,16 @@ func (sim *simulation) injectCorruption(words []string, kind Corruption, do func
 		if err != nil || r == nil {
 			return nil // the record is absent or already corrupt
 		}
-		c := &Corruption{At: sim.scheduler.now, Disk: b.diskID, Record: keyOf(r), Territory: r.Territory, Rev: r.Stamp.Rev, BaseRev: b.rep.Status().Cursor, ChecksumsValid: kind.ChecksumsValid, Missing: kind.Missing}
+		c := &Corruption{
+			At:             sim.scheduler.now,
+			Disk:           b.diskID,
+			Record:         keyOf(r),
+			Territory:      r.Territory,
+			Rev:            r.Stamp.Rev,
+			BaseRev:        b.rep.Status().Cursor,
+			ChecksumsValid: kind.ChecksumsValid,
+			Missing:        kind.Missing,
+		}
 		c.Timeline, _ = b.basePosition()
 		if err := b.disk.withoutCrash(func() error { return do(b, r) }); crm.CodeOf(err) == crm.CodeDiskFull {
 			return nil
@@ -167,7 +176,15 @@ func (b *branchNode) observeStatus() {
 	if s.RepairStuck {
 		unrepairable = fmt.Sprintf("repairs keep failing for territories %v", s.Diverged)
 	}
-	b.recordAlarm(Alarm{At: b.sim.scheduler.now, Disk: b.diskID, Diverged: s.Diverged, ReplacedCorrupt: s.DiscardedCorruptRecords - b.seenReplacedCorrupt, Abandoned: s.AbandonedEdits - b.seenAbandoned, Journal: journal, Unrepairable: unrepairable})
+	b.recordAlarm(Alarm{
+		At:              b.sim.scheduler.now,
+		Disk:            b.diskID,
+		Diverged:        s.Diverged,
+		ReplacedCorrupt: s.DiscardedCorruptRecords - b.seenReplacedCorrupt,
+		Abandoned:       s.AbandonedEdits - b.seenAbandoned,
+		Journal:         journal,
+		Unrepairable:    unrepairable,
+	})
 	b.seenReplacedCorrupt, b.seenAbandoned = s.DiscardedCorruptRecords, s.AbandonedEdits
 	if journal != "" {
 		b.scheduleMaintenance(time.Second)
@@ -193,7 +210,9 @@ func (a *Alarm) eventCount() int { return a.ReplacedCorrupt + a.Abandoned }
 // recordAlarm records the current alarm state if it has changed.
 func (b *branchNode) recordAlarm(a Alarm) {
 	if previous := b.alarm; previous != nil {
-		if previous.Disk == a.Disk && slices.Equal(previous.Diverged, a.Diverged) && previous.Journal == a.Journal && previous.Unrepairable == a.Unrepairable && a.eventCount() == 0 {
+		sameState := previous.Disk == a.Disk && slices.Equal(previous.Diverged, a.Diverged) &&
+			previous.Journal == a.Journal && previous.Unrepairable == a.Unrepairable
+		if sameState && a.eventCount() == 0 {
 			return
 		}
 		previous.Until, b.alarm = a.At, nil

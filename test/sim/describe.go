@@ -14,14 +14,17 @@ func describeFrame(f syncproto.Frame) string {
 		return fmt.Sprintf("node %d inc %d next %d chain %x timeline %d cursor %d staged %d low %d resend %v", f.Node, f.Incarnation, f.NextSeq,
 			f.Chain[:4], f.Timeline, f.Cursor, f.Staged.Upto.Rev, f.MinPendingSeenRev, f.Resend)
 	case *syncproto.Welcome:
-		return fmt.Sprintf("version %d inc %d last %d hash %x timeline %d after %d head %d leader %v", f.Proto, f.Incarnation, f.LastSeq, f.LastHash[:4], f.Timeline, len(f.Lineage), f.Head, f.IsLeader)
+		return fmt.Sprintf("version %d inc %d last %d hash %x timeline %d after %d head %d leader %v",
+			f.Proto, f.Incarnation, f.LastSeq, f.LastHash[:4], f.Timeline, len(f.Lineage), f.Head, f.IsLeader)
 	case *syncproto.Push:
 		return fmt.Sprintf("%d+%d %s", f.First, len(f.Mutations), shortHash(f.Mutations...))
 	case *syncproto.Pushed:
 		return fmt.Sprint(f.Seq)
 	case *syncproto.Batch:
-		return fmt.Sprintf("(%d, %d] final %v upto %d decided %d outcomes %d whole %v items %d %s digests %d repair %d %s sums %d", f.From, f.To, f.Final, f.Upto.Rev, f.DecidedSeq,
-			len(f.Outcomes), f.FullTerritories, len(f.Items), shortHashOfItems(f.Items), len(f.Digests), f.Repair, describeBuckets(f.Buckets), len(f.Sums))
+		return fmt.Sprintf("(%d, %d] final %v upto %d decided %d outcomes %d whole %v "+
+			"items %d %s digests %d repair %d %s sums %d",
+			f.From, f.To, f.Final, f.Upto.Rev, f.DecidedSeq, len(f.Outcomes), f.FullTerritories,
+			len(f.Items), shortHashOfItems(f.Items), len(f.Digests), f.Repair, describeBuckets(f.Buckets), len(f.Sums))
 	case *syncproto.Repair:
 		return fmt.Sprintf("%d from %d of %s", f.Number, f.Cursor, describeWants(f.Territories))
 	case *syncproto.Applied:

@@ -135,7 +135,8 @@ func (sim *simulation) impersonate(words []string) error {
 	e.Forged = true
 	ownHello := &syncproto.Hello{ProtoMin: syncproto.MinVersion, ProtoMax: syncproto.MaxVersion, Cluster: clusterName, Node: attacker.id, NextSeq: 1, Sent: 1}
 	if n := sim.model.nodes[attacker.id]; n != nil {
-		ownHello.Incarnation, ownHello.NextSeq = n.incarnation, n.lastSeq+1000 // with a lower sequence number, the attacker would look like an old copy of the disk
+		// With a lower sequence number, the attacker would look like an old copy of the disk.
+		ownHello.Incarnation, ownHello.NextSeq = n.incarnation, n.lastSeq+1000
 	}
 	victimHello := *ownHello
 	victimHello.Node = victim.id
@@ -143,8 +144,16 @@ func (sim *simulation) impersonate(words []string) error {
 	if n := sim.model.nodes[victim.id]; n != nil {
 		seq, prev = n.lastSeq+1, n.hash
 	}
-	forged := crm.AppendMutation(nil, &crm.Mutation{Node: victim.id, Incarnation: ownHello.Incarnation, Seq: seq, Prev: prev, HLC: crm.NewHLC(epoch.UnixMilli()),
-		Actor: e.ID.Actor(), Intent: "sim.lie", Ops: []crm.Op{{Kind: crm.OpDelete, Entity: catalog.Account, Record: idOf("account/a0")}}})
+	forged := crm.AppendMutation(nil, &crm.Mutation{
+		Node:        victim.id,
+		Incarnation: ownHello.Incarnation,
+		Seq:         seq,
+		Prev:        prev,
+		HLC:         crm.NewHLC(epoch.UnixMilli()),
+		Actor:       e.ID.Actor(),
+		Intent:      "sim.lie",
+		Ops:         []crm.Op{{Kind: crm.OpDelete, Entity: catalog.Account, Record: idOf("account/a0")}},
+	})
 	for _, m := range sim.masters {
 		for _, h := range []*syncproto.Hello{ownHello, &victimHello} {
 			sim.net.Dial(attacker.name, m.name, func(stream *endpoint, err error) {
@@ -255,7 +264,12 @@ func (b *branchNode) clone() error {
 			copies++
 		}
 	}
-	c := &branchNode{node: sim.newNode(fmt.Sprintf("%s-%d", b.name, copies), b.id, b.site, b.role), diskID: DiskID{Node: b.id, Copy: copies}, isRelay: b.isRelay, seqs: maps.Clone(b.seqs)}
+	c := &branchNode{
+		node:    sim.newNode(fmt.Sprintf("%s-%d", b.name, copies), b.id, b.site, b.role),
+		diskID:  DiskID{Node: b.id, Copy: copies},
+		isRelay: b.isRelay,
+		seqs:    maps.Clone(b.seqs),
+	}
 	if err := os.MkdirAll(c.dir, 0o700); err != nil {
 		return err
 	}
@@ -362,7 +376,8 @@ func (sim *simulation) restoreMasters([]string) error {
 	sim.raftLog.entries = slices.Clip(sim.raftLog.entries[:sim.backupIndex])
 	sim.raftLog.leader, sim.raftLog.stuck = nil, nil
 	for e := range sim.history.acked() {
-		if d := sim.history.Timelines[len(sim.history.Timelines)-2].DecisionFor(e.ID); sim.history.Nodes[e.Node].Role == roleMaster && (d == nil || d.Rev > sim.model.StartRev) {
+		d := sim.history.Timelines[len(sim.history.Timelines)-2].DecisionFor(e.ID)
+		if sim.history.Nodes[e.Node].Role == roleMaster && (d == nil || d.Rev > sim.model.StartRev) {
 			e.ExemptReason = "a master acknowledged it, and the masters were restored from a backup"
 		}
 	}

@@ -222,7 +222,13 @@ func (g *generator) merges() {
 			continue
 		}
 		at := randomUpTo(r, g.size.Length)
-		for _, spec := range []string{"merge " + source + " " + target, "set " + source + " description", "make contact/m" + strconv.Itoa(g.editCount) + " account=" + source, "restore " + source} {
+		specs := []string{
+			"merge " + source + " " + target,
+			"set " + source + " description",
+			"make contact/m" + strconv.Itoa(g.editCount) + " account=" + source,
+			"restore " + source,
+		}
+		for _, spec := range specs {
 			if !strings.HasPrefix(spec, "merge") && r.IntN(2) == 0 {
 				continue
 			}
@@ -295,7 +301,9 @@ func (g *generator) createEdit(r *rand.Rand, account string) string {
 		g.addRecord(name, parent)
 	}
 	if kind == "order" && g.editCount%4 > 0 { // an order that uses the site's allocation
-		extra += fmt.Sprintf(" status=confirmed total=%d ; make order_line/l%d order=%s product=product/p quantity=%d", 10*(1+g.editCount%4), g.editCount, name, g.editCount%4)
+		quantity := g.editCount % 4
+		extra += fmt.Sprintf(" status=confirmed total=%d ; make order_line/l%d order=%s product=product/p quantity=%d",
+			10*(1+quantity), g.editCount, name, quantity)
 	}
 	return fmt.Sprintf("make %s%s", name, extra)
 }

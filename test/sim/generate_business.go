@@ -84,7 +84,8 @@ func (g *generator) startContest(s scenario, at time.Duration, branch, region st
 func (c *contest) edit(at time.Duration, node, spec string) int {
 	c.g.editCount++
 	n := c.g.editCount
-	c.g.add(at, "edit %s %d %s", node, n, strings.NewReplacer("$", c.name, "#", "e"+strconv.Itoa(n), "@", c.region, "^", strconv.Itoa(c.lastSetup)).Replace(spec))
+	placeholders := strings.NewReplacer("$", c.name, "#", "e"+strconv.Itoa(n), "@", c.region, "^", strconv.Itoa(c.lastSetup))
+	c.g.add(at, "edit %s %d %s", node, n, placeholders.Replace(spec))
 	return n
 }
 

@@ -113,7 +113,9 @@ func (g *generator) fault(r *rand.Rand, at time.Duration) {
 		g.add(end, "start %s", n)
 		g.crashDuringCatchUp(r, end, n)
 	case 12, 13, 14, 15:
-		g.add(at, "crashpoint %s %s %s %d", n, pick(r, []string{"any", g.file(r, n), g.file(r, n)}), pick(r, []string{dieBefore, dieTorn, dieTorn, dieAfter, dieKilled}), r.IntN(6))
+		file := pick(r, []string{"any", g.file(r, n), g.file(r, n)})
+		mode := pick(r, []string{dieBefore, dieTorn, dieTorn, dieAfter, dieKilled})
+		g.add(at, "crashpoint %s %s %s %d", n, file, mode, r.IntN(6))
 		g.add(end, "start %s", n)
 	case 16:
 		g.add(at, "full %s", n)

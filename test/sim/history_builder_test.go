@@ -32,7 +32,8 @@ type historyBuilder struct {
 var bootstrappedModel = sync.OnceValues(func() (*model, crm.Mutation) {
 	initial := []*crm.Record{
 		initialRecord(crm.EntitySite, "site/hq", crm.SiteName, crm.TextValue(headOffice)),
-		initialRecord(crm.EntityNode, "node/m1", crm.NodeNumber, crm.IntegerValue(int64(nodeM1)), crm.NodeSite, crm.TextValue(headOffice), crm.NodeRole, crm.ChoiceValue(roleMaster)),
+		initialRecord(crm.EntityNode, "node/m1", crm.NodeNumber, crm.IntegerValue(int64(nodeM1)),
+			crm.NodeSite, crm.TextValue(headOffice), crm.NodeRole, crm.ChoiceValue(roleMaster)),
 	}
 	m := newModel(newTimeline(7, 1, slices.Values(initial)), slices.Values(initial))
 	m.admit(nodeM1, [16]byte{1})
@@ -47,7 +48,12 @@ var bootstrappedModel = sync.OnceValues(func() (*model, crm.Mutation) {
 
 func newHistoryBuilder() *historyBuilder {
 	f, next := bootstrappedModel()
-	m := &model{Timeline: newTimeline(7, f.Head(), maps.Values(f.records)), memView: f.memView.clone(), nodes: map[crm.NodeID]*modelNode{}, edits: map[crm.ChainHash]EditID{}}
+	m := &model{
+		Timeline: newTimeline(7, f.Head(), maps.Values(f.records)),
+		memView:  f.memView.clone(),
+		nodes:    map[crm.NodeID]*modelNode{},
+		edits:    map[crm.ChainHash]EditID{},
+	}
 	m.nodes[nodeM1] = newModelNode(1, next.Seq, next.Prev, 0)
 	m.admit(nodeR1, [16]byte{2})
 	m.admit(nodeR2, [16]byte{3})
@@ -80,7 +86,17 @@ func (b *historyBuilder) applyMutation(n crm.NodeID, m crm.Mutation) crm.Outcome
 
 // commit records and applies an acknowledged edit whose author saw the records at revision seenRev.
 func (b *historyBuilder) commit(n crm.NodeID, seenRev crm.Rev, ops ...crm.Op) *Edit {
-	e := &Edit{ID: EditID(len(b.Edits) + 1), At: b.now, Node: n, Disk: DiskID{Node: n}, NodeTimeline: b.m.ID, NodeRev: seenRev, Acked: true, Seq: b.chainTips[n].Seq + 1, Screens: map[store.RecordKey]Screen{}}
+	e := &Edit{
+		ID:           EditID(len(b.Edits) + 1),
+		At:           b.now,
+		Node:         n,
+		Disk:         DiskID{Node: n},
+		NodeTimeline: b.m.ID,
+		NodeRev:      seenRev,
+		Acked:        true,
+		Seq:          b.chainTips[n].Seq + 1,
+		Screens:      map[store.RecordKey]Screen{},
+	}
 	for i := range ops {
 		if r := b.m.State(recordOf(ops[i]), seenRev); r != nil {
 			ops[i].BaseVersion = crm.Version{Timeline: uint32(b.m.ID), Rev: seenRev}
@@ -122,7 +138,15 @@ func (b *historyBuilder) snapshot(n crm.NodeID) *Snapshot {
 // position returns the expected current position of a replica.
 func (b *historyBuilder) position(n crm.NodeID) Position {
 	g := b.m.grants(b.Nodes[n].Site, b.m.Head())
-	p := Position{At: b.now, Disk: DiskID{Node: n}, Timeline: b.m.ID, Rev: b.m.Head(), CommittedSeq: b.chainTips[n].Seq, LastSeq: b.chainTips[n].Seq, Digests: map[crm.TerritoryID]store.Digest{}}
+	p := Position{
+		At:           b.now,
+		Disk:         DiskID{Node: n},
+		Timeline:     b.m.ID,
+		Rev:          b.m.Head(),
+		CommittedSeq: b.chainTips[n].Seq,
+		LastSeq:      b.chainTips[n].Seq,
+		Digests:      map[crm.TerritoryID]store.Digest{},
+	}
 	for _, t := range append(g.granted, crm.Shared) {
 		p.Digests[t] = b.m.Digest(t, p.Rev)
 	}

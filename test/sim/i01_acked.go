@@ -19,7 +19,8 @@ func (o Opening) holdsAcked(h *History) error {
 			continue
 		}
 		if d := h.SurvivingDecision(e.ID); d == nil || d.At > o.At {
-			return fmt.Errorf("edit %d, acknowledged by %s %s, is missing when it restarts %s after %s", e.ID, h.diskName(o.Disk), formatTime(e.At), formatTime(o.At), o.StopReason)
+			return fmt.Errorf("edit %d, acknowledged by %s %s, is missing when it restarts %s after %s",
+				e.ID, h.diskName(o.Disk), formatTime(e.At), formatTime(o.At), o.StopReason)
 		}
 	}
 	return nil

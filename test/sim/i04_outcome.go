@@ -57,7 +57,8 @@ func (o ReportedOutcome) checkMatches(d *Decision, reported bool) error {
 	case !o.Decided:
 		return fmt.Errorf("edit %d was %s at rev %d and its node says that it is pending", d.Edit, d.Outcome.Kind, d.Rev)
 	case o.Outcome.Kind != d.Outcome.Kind || o.Outcome.Code != d.Outcome.Code:
-		return fmt.Errorf("edit %d was %s (%s) at rev %d and its node says %s (%s)", d.Edit, d.Outcome.Kind, d.Outcome.Code, d.Rev, o.Outcome.Kind, o.Outcome.Code)
+		return fmt.Errorf("edit %d was %s (%s) at rev %d and its node says %s (%s)",
+			d.Edit, d.Outcome.Kind, d.Outcome.Code, d.Rev, o.Outcome.Kind, o.Outcome.Code)
 	}
 	return nil
 }

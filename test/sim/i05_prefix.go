@@ -42,7 +42,8 @@ func (p Position) checkDigests(h *History) error {
 			want = t.Digest(territory, p.Rev)
 		}
 		if p.Digests[territory] != want {
-			return fmt.Errorf("%s %s does not hold territory %d as of rev %d (granted: %v)", h.diskName(p.Disk), formatTime(p.At), territory, p.Rev, g.holds(territory))
+			return fmt.Errorf("%s %s does not hold territory %d as of rev %d (granted: %v)",
+				h.diskName(p.Disk), formatTime(p.At), territory, p.Rev, g.holds(territory))
 		}
 	}
 	for _, territory := range append(g.granted, crm.Shared) {
@@ -73,7 +74,8 @@ func (s *Snapshot) isPrefix(h *History) error {
 			return fmt.Errorf("%s at rev %d holds %s, which it should not have", h.diskName(s.Disk), s.Rev, keyOf(r))
 		}
 		if !bytes.Equal(crm.AppendRecord(nil, r), crm.AppendRecord(nil, wantRecord)) {
-			return fmt.Errorf("%s at rev %d holds %s as of rev %d, which differs from the version committed at rev %d", h.diskName(s.Disk), s.Rev, keyOf(r), r.Stamp.Rev, wantRecord.Stamp.Rev)
+			return fmt.Errorf("%s at rev %d holds %s as of rev %d, which differs from the version committed at rev %d",
+				h.diskName(s.Disk), s.Rev, keyOf(r), r.Stamp.Rev, wantRecord.Stamp.Rev)
 		}
 	}
 	if len(want) > 0 {

@@ -36,7 +36,8 @@ func (s *Snapshot) overlayMatches(h *History) error {
 			return fmt.Errorf("%s %s has %s in its overlay, but no pending edit changes it", h.diskName(s.Disk), formatTime(s.At), keyOf(r))
 		}
 		if !bytes.Equal(crm.AppendRecord(nil, r), crm.AppendRecord(nil, wantRecord)) {
-			return fmt.Errorf("%s %s has an overlay of %s that does not match its %d pending edits", h.diskName(s.Disk), formatTime(s.At), keyOf(r), len(s.Pending))
+			return fmt.Errorf("%s %s has an overlay of %s that does not match its %d pending edits",
+				h.diskName(s.Disk), formatTime(s.At), keyOf(r), len(s.Pending))
 		}
 	}
 	for k := range want {

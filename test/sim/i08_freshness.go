@@ -27,15 +27,18 @@ func (read Read) checkFreshness(h *History) error {
 	case crm.Session:
 		switch {
 		case token.Timeline != 0 && token.Timeline != read.Freshness.Timeline:
-			return fmt.Errorf("%s %s answered a session of timeline %d from timeline %d", h.diskName(read.Disk), formatTime(read.At), token.Timeline, read.Freshness.Timeline)
+			return fmt.Errorf("%s %s answered a session of timeline %d from timeline %d",
+				h.diskName(read.Disk), formatTime(read.At), token.Timeline, read.Freshness.Timeline)
 		case read.Freshness.Rev < token.Rev:
-			return fmt.Errorf("%s %s answered a session that has seen rev %d from rev %d", h.diskName(read.Disk), formatTime(read.At), token.Rev, read.Freshness.Rev)
+			return fmt.Errorf("%s %s answered a session that has seen rev %d from rev %d",
+				h.diskName(read.Disk), formatTime(read.At), token.Rev, read.Freshness.Rev)
 		case token.Node == read.Disk.Node && read.Freshness.Seq < max(token.Seq, read.RenumberedSeq):
 			return fmt.Errorf("%s %s answered a session that has written %d without it", h.diskName(read.Disk), formatTime(read.At), token.Seq)
 		}
 	case crm.Bounded:
 		if read.Freshness.Rev < read.LowestMasterRev && !read.ClockChanged {
-			return fmt.Errorf("%s %s answered from rev %d, but %v earlier every master was at rev %d", h.diskName(read.Disk), formatTime(read.At), read.Freshness.Rev, read.Consistency.MaxStale, read.LowestMasterRev)
+			return fmt.Errorf("%s %s answered from rev %d, but %v earlier every master was at rev %d",
+				h.diskName(read.Disk), formatTime(read.At), read.Freshness.Rev, read.Consistency.MaxStale, read.LowestMasterRev)
 		}
 	}
 	return nil

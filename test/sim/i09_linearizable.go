@@ -20,7 +20,8 @@ func isLinearizableLast(h *History) error {
 
 func (read Read) isLinearizable(h *History) error {
 	if read.Code == "" && read.Consistency.Level == crm.Leader && read.Freshness.Rev < read.MinRev {
-		return fmt.Errorf("%s %s answered from rev %d, but rev %d was visible before the read started", h.diskName(read.Disk), formatTime(read.At), read.Freshness.Rev, read.MinRev)
+		return fmt.Errorf("%s %s answered from rev %d, but rev %d was visible before the read started",
+			h.diskName(read.Disk), formatTime(read.At), read.Freshness.Rev, read.MinRev)
 	}
 	return nil
 }

@@ -19,7 +19,13 @@ import (
 // of other nodes that a pending merge had copied.
 func causalEditWins(h *History) error {
 	return h.eachFieldChange(func(c fieldChange) error {
-		if c.before == nil || c.edit.Disk.Rollbacks > 0 || c.decision.Seq != c.edit.Seq || !c.sawPrevious() || !c.provablySeen() || c.field.ConflictPolicy() == crm.AddWins || c.field.ConflictPolicy() == crm.Counter {
+		if c.before == nil || c.edit.Disk.Rollbacks > 0 || c.decision.Seq != c.edit.Seq {
+			return nil
+		}
+		if !c.sawPrevious() || !c.provablySeen() {
+			return nil
+		}
+		if policy := c.field.ConflictPolicy(); policy == crm.AddWins || policy == crm.Counter {
 			return nil
 		}
 		if c.field.ConflictPolicy() == crm.Transition && !c.field.AllowsTransition(c.before.Value.Str(), c.requested.Str()) {
@@ -131,15 +137,29 @@ func (t *Timeline) eachFieldChange(h *History, schema *crm.Schema, d *Decision, 
 	for i, op := range d.Mutation.Ops {
 		k := recordOf(op)
 		before, after, entity := t.State(k, d.Rev-1), t.State(k, d.Rev), schema.EntityByID(op.Entity)
-		if before == nil || before.Deleted || after == nil || after.Deleted || entity == nil || op.Kind != crm.OpPatch && op.Kind != crm.OpTransition || t.repeatsUndo(d, op) {
+		staysLive := before != nil && !before.Deleted && after != nil && !after.Deleted
+		setsFields := op.Kind == crm.OpPatch || op.Kind == crm.OpTransition
+		if !staysLive || entity == nil || !setsFields || t.repeatsUndo(d, op) {
 			continue
 		}
 		for j, in := range op.Cells {
 			if op.Kind == crm.OpTransition && j == 0 || isSetLater(d.Mutation.Ops[i+1:], op, in.Field) {
 				continue
 			}
-			c := fieldChange{history: h, timeline: t, decision: d, edit: e, key: k, screen: e.Screens[k], field: entity.FieldByID(in.Field), op: op, written: in.Value, requested: in.Value,
-				before: before.Cell(in.Field), after: after}
+			c := fieldChange{
+				history:   h,
+				timeline:  t,
+				decision:  d,
+				edit:      e,
+				key:       k,
+				screen:    e.Screens[k],
+				field:     entity.FieldByID(in.Field),
+				op:        op,
+				written:   in.Value,
+				requested: in.Value,
+				before:    before.Cell(in.Field),
+				after:     after,
+			}
 			if c.field == nil {
 				continue
 			}

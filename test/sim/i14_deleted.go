@@ -19,7 +19,8 @@ func deletedStayDeleted(h *History) error {
 				if before == nil || !before.Deleted || r.Deleted || d.mayRestore(schema, t, before) {
 					continue
 				}
-				return fmt.Errorf("%s was deleted at rev %d and reappears at rev %d, by edit %d, which does not restore it", keyOf(r), before.Stamp.Rev, d.Rev, d.Edit)
+				return fmt.Errorf("%s was deleted at rev %d and reappears at rev %d, by edit %d, which does not restore it",
+					keyOf(r), before.Stamp.Rev, d.Rev, d.Edit)
 			}
 		}
 	}

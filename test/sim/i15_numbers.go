@@ -54,7 +54,9 @@ func (h *History) assignedNumbers() (map[string]EditID, error) {
 			}
 		}
 		for _, n := range numbers {
-			if other := out[n]; other != 0 && other != e.ID && tookEffect(d) && tookEffect(h.SurvivingDecision(other)) && !h.repeatsDeletedNumber(n, h.Edit(other), e) {
+			other := out[n]
+			usedTwice := other != 0 && other != e.ID && tookEffect(d) && tookEffect(h.SurvivingDecision(other))
+			if usedTwice && !h.repeatsDeletedNumber(n, h.Edit(other), e) {
 				return nil, fmt.Errorf("number %s is given to edits %d and %d", n, other, e.ID)
 			}
 			out[n] = e.ID

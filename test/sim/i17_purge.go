@@ -46,8 +46,9 @@ func (t *Timeline) affectsHeldRecord(e EditID, op crm.Op, rev crm.Rev, held map[
 		return true
 	}
 	for timeline, lastRev := t, rev; timeline != nil; timeline, lastRev = timeline.parent, timeline.StartRev {
+		hadCanary := func(r *crm.Record) bool { return r.Stamp.Rev <= lastRev && hasText(r, e.Canary()) }
 		for _, k := range timeline.keys[op.Entity] {
-			if r := heldRecord(k); r != nil && !r.Merged() && slices.ContainsFunc(timeline.States[k], func(r *crm.Record) bool { return r.Stamp.Rev <= lastRev && hasText(r, e.Canary()) }) {
+			if r := heldRecord(k); r != nil && !r.Merged() && slices.ContainsFunc(timeline.States[k], hadCanary) {
 				return true
 			}
 		}

@@ -30,14 +30,16 @@ func (read Read) checkSeenOnce(h *History) error {
 		return fmt.Errorf("%s %s, rev %d, lists account %s twice", h.diskName(read.Disk), formatTime(read.At), read.Freshness.Rev, listed[i])
 	}
 	if !slices.Equal(listed, read.Scanned) {
-		return fmt.Errorf("%s %s, rev %d, lists %d accounts and scans %d", h.diskName(read.Disk), formatTime(read.At), read.Freshness.Rev, len(listed), len(read.Scanned))
+		return fmt.Errorf("%s %s, rev %d, lists %d accounts and scans %d",
+			h.diskName(read.Disk), formatTime(read.At), read.Freshness.Rev, len(listed), len(read.Scanned))
 	}
 	want := t.accounts(read.Freshness.Rev, t.grants(h.Nodes[read.Disk.Node].Site, read.Freshness.Rev))
 	for _, id := range symmetricDifference(want, listed) {
 		if read.Freshness.Pending > 0 && h.editedAccount(read.Disk.Node, id) {
 			continue
 		}
-		return fmt.Errorf("%s %s, rev %d, with %d edits pending: account %s is listed %v and held %v", h.diskName(read.Disk), formatTime(read.At), read.Freshness.Rev,
+		return fmt.Errorf("%s %s, rev %d, with %d edits pending: account %s is listed %v and held %v",
+			h.diskName(read.Disk), formatTime(read.At), read.Freshness.Rev,
 			read.Freshness.Pending, id, slices.Contains(listed, id), slices.Contains(want, id))
 	}
 	return nil

@@ -33,7 +33,8 @@ func (h *History) checkRefusedDisks() error {
 				continue
 			}
 			if d := h.SurvivingDecision(e.ID); d != nil && (r.LiftedAt == 0 || d.At < r.LiftedAt) {
-				return fmt.Errorf("%s was %s %s, and edit %d that it acknowledged %s was still decided", h.diskName(r.Disk), r.Code, formatTime(r.At), e.ID, formatTime(e.At))
+				return fmt.Errorf("%s was %s %s, and edit %d that it acknowledged %s was still decided",
+					h.diskName(r.Disk), r.Code, formatTime(r.At), e.ID, formatTime(e.At))
 			}
 		}
 	}

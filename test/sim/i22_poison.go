@@ -33,7 +33,8 @@ func rejectionDoesNotBlock(h *History) error {
 				}
 				deadline := max(rejected.At, from) + maxDelayAfterRejection
 				if d == nil && h.ConvergedAt != 0 || d != nil && d.At > deadline {
-					return fmt.Errorf("edit %d, %s behind edit %d, which was rejected %s, is not decided by %s", e.ID, formatTime(e.At), rejected.Edit, formatTime(rejected.At), deadline)
+					return fmt.Errorf("edit %d, %s behind edit %d, which was rejected %s, is not decided by %s",
+						e.ID, formatTime(e.At), rejected.Edit, formatTime(rejected.At), deadline)
 				}
 			}
 		}

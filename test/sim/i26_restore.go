@@ -16,7 +16,8 @@ func recommittedAfterRestore(h *History) error {
 				continue
 			}
 			if h.SurvivingDecision(d.Edit) == nil {
-				return fmt.Errorf("edit %d was decided at rev %d, the masters were restored to rev %d, and it was not decided again", d.Edit, d.Rev, h.Timelines[i+1].StartRev)
+				return fmt.Errorf("edit %d was decided at rev %d, the masters were restored to rev %d, "+
+					"and it was not decided again", d.Edit, d.Rev, h.Timelines[i+1].StartRev)
 			}
 		}
 	}

@@ -59,7 +59,8 @@ func factsOf(s state, e *Edit, d *Decision) (out []fact) {
 			continue
 		}
 		for j, in := range op.Cells {
-			if f.field, f.value = entity.FieldByID(in.Field), in.Value; f.field != nil && (op.Kind != crm.OpTransition || j == 1) && !isSetLater(e.Ops[i+1:], op, in.Field) {
+			f.field, f.value = entity.FieldByID(in.Field), in.Value
+			if f.field != nil && (op.Kind != crm.OpTransition || j == 1) && !isSetLater(e.Ops[i+1:], op, in.Field) {
 				out = append(out, f)
 			}
 		}

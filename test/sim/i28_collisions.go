@@ -103,7 +103,10 @@ func (s state) invoiceContradiction(invoice *crm.Record) string {
 	}
 	changedUnseen := func(line *crm.Record) bool {
 		issued := s.cell(invoice, "status").Stamp
-		return line.Deleted && s.concurrent(line.Stamp, issued) || !line.Deleted && slices.ContainsFunc(line.Cells, func(c crm.Cell) bool { return s.concurrent(c.Stamp, issued) })
+		if line.Deleted {
+			return s.concurrent(line.Stamp, issued)
+		}
+		return slices.ContainsFunc(line.Cells, func(c crm.Cell) bool { return s.concurrent(c.Stamp, issued) })
 	}
 	switch {
 	case s.sum("total", notes...).Cmp(total) > 0:

@@ -83,12 +83,18 @@ func (size clusterSize) requests() []crm.Request {
 // allocations returns requests that create one product and a pipeline, and give each branch a stock allocation and a
 // credit limit.
 func (size clusterSize) allocations() []crm.Request {
-	out := []crm.Request{createRequest(catalog.Product, "product/p", crm.Input{Field: 18, Value: crm.TextValue("P")}, crm.Input{Field: 19, Value: crm.TextValue("Product")})}
+	product := createRequest(catalog.Product, "product/p",
+		crm.Input{Field: 18, Value: crm.TextValue("P")}, crm.Input{Field: 19, Value: crm.TextValue("Product")})
+	out := []crm.Request{product}
 	out[0].Ops = append(out[0].Ops, pipelineOps()...)
 	for i := range size.replicas {
 		site := crm.Input{Field: 18, Value: crm.TextValue(replicaName(i))}
-		out = append(out, createRequest(catalog.Allocation, "allocation/"+replicaName(i), site, crm.Input{Field: 19, Value: crm.LinkValue(idOf("product/p"))}, crm.Input{Field: 20, Value: crm.DecimalValue(9, 0, "")}),
-			createRequest(catalog.CreditLimit, "credit_limit/"+replicaName(i), site, crm.Input{Field: 20, Value: crm.DecimalValue(90, 0, "EUR")}))
+		allocation := createRequest(catalog.Allocation, "allocation/"+replicaName(i), site,
+			crm.Input{Field: 19, Value: crm.LinkValue(idOf("product/p"))},
+			crm.Input{Field: 20, Value: crm.DecimalValue(9, 0, "")})
+		creditLimit := createRequest(catalog.CreditLimit, "credit_limit/"+replicaName(i), site,
+			crm.Input{Field: 20, Value: crm.DecimalValue(90, 0, "EUR")})
+		out = append(out, allocation, creditLimit)
 	}
 	return out
 }
@@ -112,10 +118,14 @@ func (size clusterSize) customer(i int) crm.Request {
 	account, contact, opportunity := fmt.Sprintf("account/a%d", i), fmt.Sprintf("contact/c%d", i), fmt.Sprintf("opportunity/o%d", i)
 	req := createRequest(catalog.Account, account, crm.Input{Field: 18, Value: crm.TextValue(account)},
 		crm.Input{Field: 35, Value: crm.TextValue(territories[i%len(territories)])})
-	req.Ops = append(req.Ops,
-		createRequest(catalog.Contact, contact, crm.Input{Field: 18, Value: crm.LinkValue(idOf(account))}, crm.Input{Field: 22, Value: crm.TextValue(contact)},
-			crm.Input{Field: counterField, Value: crm.IntegerValue(10)}).Ops[0],
-		createRequest(catalog.Opportunity, opportunity, crm.Input{Field: 18, Value: crm.TextValue(opportunity)}, crm.Input{Field: 19, Value: crm.LinkValue(idOf(account))}).Ops[0])
+	createContact := createRequest(catalog.Contact, contact,
+		crm.Input{Field: 18, Value: crm.LinkValue(idOf(account))},
+		crm.Input{Field: 22, Value: crm.TextValue(contact)},
+		crm.Input{Field: counterField, Value: crm.IntegerValue(10)})
+	createOpportunity := createRequest(catalog.Opportunity, opportunity,
+		crm.Input{Field: 18, Value: crm.TextValue(opportunity)},
+		crm.Input{Field: 19, Value: crm.LinkValue(idOf(account))})
+	req.Ops = append(req.Ops, createContact.Ops[0], createOpportunity.Ops[0])
 	return req
 }
 

@@ -45,9 +45,16 @@ func validHistory(t *testing.T) *historyBuilder {
 		t.Fatalf("edit 12: got outcome %+v, want accepted", o)
 	}
 	b.Positions = append(b.Positions, b.position(nodeR1), b.position(nodeR2))
-	b.Openings = append(b.Openings, Opening{At: b.now, Disk: DiskID{Node: nodeR1}, JournalEdits: map[EditID]bool{firstEdit.ID: true}, CommittedSeq: b.chainTips[nodeR1].Seq, StopReason: "a crash"})
+	b.Openings = append(b.Openings, Opening{
+		At:           b.now,
+		Disk:         DiskID{Node: nodeR1},
+		JournalEdits: map[EditID]bool{firstEdit.ID: true},
+		CommittedSeq: b.chainTips[nodeR1].Seq,
+		StopReason:   "a crash",
+	})
 	b.StateHashes = []StateHash{{nodeM1, 7, 3, [32]byte{3}}, {4, 7, 3, [32]byte{3}}, {4, 7, 4, [32]byte{4}}}
-	b.ApplyResults = []ApplyResult{{Master: nodeM1, Index: 3, Got: []PushResult{{Outcome: b.m.DecisionFor(1).Outcome}}, Want: []PushResult{{Outcome: b.m.DecisionFor(1).Outcome}}}}
+	pushed := PushResult{Outcome: b.m.DecisionFor(1).Outcome}
+	b.ApplyResults = []ApplyResult{{Master: nodeM1, Index: 3, Got: []PushResult{pushed}, Want: []PushResult{pushed}}}
 	b.read(crm.Consistency{})
 	b.read(crm.Consistency{Level: crm.Session, Session: crm.SessionToken{Rev: b.m.Head(), Node: nodeR1, Seq: b.chainTips[nodeR1].Seq}})
 	b.read(crm.Consistency{Level: crm.Bounded, MaxStale: time.Second}).LowestMasterRev = b.m.Head()
@@ -58,7 +65,10 @@ func validHistory(t *testing.T) *historyBuilder {
 		{At: 3, Disk: DiskID{Node: nodeR1}, Record: recordOf(addPoints("contact/c0", 1)), Territory: 16, RepairedAt: 5},
 		{At: 6, Disk: DiskID{Node: nodeR1}, Record: recordOf(addPoints("contact/c0", 1)), Territory: 17, RepairedAt: 7}}
 	b.Alarms = []*Alarm{{At: 2, Until: 5, Disk: DiskID{Node: nodeR1}, Diverged: []crm.TerritoryID{16}}, {At: 7, Disk: DiskID{Node: nodeR1}, ReplacedCorrupt: 1}}
-	b.JournalCorruptions = []*JournalCorruption{{At: 20, Disk: DiskID{Node: nodeR1}, Part: "outbox", RepairedAt: 25}, {At: 22, Disk: DiskID{Node: nodeR1}, Part: "overlay", RepairedAt: 25}}
+	b.JournalCorruptions = []*JournalCorruption{
+		{At: 20, Disk: DiskID{Node: nodeR1}, Part: "outbox", RepairedAt: 25},
+		{At: 22, Disk: DiskID{Node: nodeR1}, Part: "overlay", RepairedAt: 25},
+	}
 	b.Alarms = append(b.Alarms, &Alarm{At: 21, Until: 24, Disk: DiskID{Node: nodeR1}, Journal: "rot"}, &Alarm{At: 25, Disk: DiskID{Node: nodeR1}, Abandoned: 1})
 	b.RepairRequests = []RepairRequest{{At: 3, Disk: DiskID{Node: nodeR1}}, {At: 4, Disk: DiskID{Node: nodeR1}, Buckets: 1}}
 	b.Refusals = []Refusal{{At: b.now, Disk: DiskID{Node: nodeR1, Copy: 1}, Code: crm.CodeFenced}}
@@ -221,7 +231,9 @@ func TestInvariants_DetectViolations(t *testing.T) {
 		{"I11", "without an alarm", func(b *historyBuilder) { b.Alarms[0].Until = 2 }},
 		{"I11", "without an alarm", func(b *historyBuilder) { b.Alarms[1].ReplacedCorrupt = 0 }},
 		{"I11", "outbox of r1 was damaged at 0.000s, and was not repaired", func(b *historyBuilder) { b.JournalCorruptions[0].RepairedAt = 0 }},
-		{"I11", "overlay of r1 was damaged at 0.000s and repaired at 0.000s without an alarm", func(b *historyBuilder) { b.Alarms[2].Until, b.Alarms[3].Abandoned = 21, 0 }},
+		{"I11", "overlay of r1 was damaged at 0.000s and repaired at 0.000s without an alarm", func(b *historyBuilder) {
+			b.Alarms[2].Until, b.Alarms[3].Abandoned = 21, 0
+		}},
 		{"I11", "reports journal damage that does not exist", func(b *historyBuilder) { b.Alarms[2].At = 19 }},
 		{"I11", "and nothing is damaged", func(b *historyBuilder) { b.Alarms = append(b.Alarms, &Alarm{At: 8, Disk: DiskID{Node: nodeR1}}) }},
 		{"I11", "cannot fix", func(b *historyBuilder) { b.Alarms[0].Unrepairable = "the page of the root" }},

@@ -149,7 +149,9 @@ func (c *JournalCorruption) checkRepaired(h *History) error {
 
 // coversJournal reports whether the alarm refers to c and was raised no later than the repair of c.
 func (a *Alarm) coversJournal(c *JournalCorruption) bool {
-	return a.Disk == c.Disk && a.At <= c.RepairedAt && (a.Until == 0 || a.Until >= c.At) && (a.Journal != "" || (a.ReplacedCorrupt > 0 || a.Abandoned > 0) && a.At >= c.At)
+	overlaps := a.At <= c.RepairedAt && (a.Until == 0 || a.Until >= c.At)
+	reportsRepair := (a.ReplacedCorrupt > 0 || a.Abandoned > 0) && a.At >= c.At
+	return a.Disk == c.Disk && overlaps && (a.Journal != "" || reportsRepair)
 }
 
 // journalCorruptionsAt returns the number of corrupt entries in a disk's journal at the given time.

@@ -57,8 +57,20 @@ func (m *masterNode) start() error {
 	}
 	m.up, m.appliedIndex = true, m.fsm.Applied()
 	m.receivedIndex = max(m.appliedIndex, m.receivedIndex)
-	srv := syncserver.New(syncserver.Config{Cluster: clusterName, PartSize: m.sim.partLimits.size, DB: m.fsm.DB(), Upstream: noUpstream{}, Head: m.fsm.Head, Changed: m.fsm.Changed,
-		Leader: m.leader, LeaderChanged: func() <-chan struct{} { return nil }, OnProgress: m.bufferReport, Now: m.now, Jitter: m.jitter, Logger: m.sim.logger(m.name)})
+	srv := syncserver.New(syncserver.Config{
+		Cluster:       clusterName,
+		PartSize:      m.sim.partLimits.size,
+		DB:            m.fsm.DB(),
+		Upstream:      noUpstream{},
+		Head:          m.fsm.Head,
+		Changed:       m.fsm.Changed,
+		Leader:        m.leader,
+		LeaderChanged: func() <-chan struct{} { return nil },
+		OnProgress:    m.bufferReport,
+		Now:           m.now,
+		Jitter:        m.jitter,
+		Logger:        m.sim.logger(m.name),
+	})
 	m.reset(srv, m, m.fsm.Head, handshakeTimeout)
 	m.tracef("starts at entry %d, rev %d", m.appliedIndex, m.fsm.Head())
 	m.sim.raftLog.ScheduleLeaderCheck()
@@ -154,8 +166,15 @@ func (m *masterNode) apply(index uint64) {
 
 // recordApplyResult records this master's result for an entry next to the model's.
 func (m *masterNode) recordApplyResult(index uint64, e *logEntry, result master.ApplyResult) {
-	m.sim.history.ApplyResults = append(m.sim.history.ApplyResults, ApplyResult{At: m.sim.scheduler.now, Master: m.id, Index: index, Got: pushResultsOf(result), Want: e.results,
-		GotCode: crm.CodeOf(result.Err), WantCode: e.code})
+	m.sim.history.ApplyResults = append(m.sim.history.ApplyResults, ApplyResult{
+		At:       m.sim.scheduler.now,
+		Master:   m.id,
+		Index:    index,
+		Got:      pushResultsOf(result),
+		Want:     e.results,
+		GotCode:  crm.CodeOf(result.Err),
+		WantCode: e.code,
+	})
 	if index%stateHashInterval == 0 {
 		m.recordStateHash(index)
 	}

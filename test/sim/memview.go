@@ -52,8 +52,14 @@ func keyOf(r *crm.Record) store.RecordKey { return store.RecordKey{Entity: r.Ent
 
 // clone returns an independent copy of the view.
 func (view *memView) clone() *memView {
-	c := &memView{records: maps.Clone(view.records), ids: map[crm.EntityID][]crm.RecordID{}, idsByUniqueKey: maps.Clone(view.idsByUniqueKey), refused: maps.Clone(view.refused),
-		highestNumber: maps.Clone(view.highestNumber), schema: view.schema}
+	c := &memView{
+		records:        maps.Clone(view.records),
+		ids:            map[crm.EntityID][]crm.RecordID{},
+		idsByUniqueKey: maps.Clone(view.idsByUniqueKey),
+		refused:        maps.Clone(view.refused),
+		highestNumber:  maps.Clone(view.highestNumber),
+		schema:         view.schema,
+	}
 	for e, ids := range view.ids {
 		c.ids[e] = slices.Clone(ids)
 	}
@@ -135,8 +141,10 @@ func uniqueKey(e *crm.Entity, f *crm.Field, v crm.Value) string {
 // decision never allows.
 func (view *memView) Schema() *crm.Schema {
 	if view.schema == nil {
+		entities, fields := view.live(crm.EntityEntity), view.live(crm.EntityField)
+		rulesAndPermissions := append(view.live(crm.EntityRule), view.live(crm.EntityPermission)...)
 		var err error
-		if view.schema, err = crm.SchemaOf(view.live(crm.EntityEntity), view.live(crm.EntityField), append(view.live(crm.EntityRule), view.live(crm.EntityPermission)...)...); err != nil {
+		if view.schema, err = crm.SchemaOf(entities, fields, rulesAndPermissions...); err != nil {
 			panic(fmt.Sprintf("sim: invalid schema metadata: %v", err))
 		}
 		var settings []*crm.Record
@@ -302,7 +310,15 @@ func (view *memView) rebase(site string, lineage crm.Lineage, pending []*crm.Mut
 	overlay, g := view.clone(), grantsOf(site, view.live)
 	out := map[store.RecordKey]*crm.Record{}
 	for _, m := range pending {
-		dec, err := decide.Decide(overlay, m, decide.Env{Rev: crm.Pending, HLC: m.HLC, Site: site, Home: g.home, Writable: g.holds, Lineage: lineage, Business: rule.Business{}})
+		dec, err := decide.Decide(overlay, m, decide.Env{
+			Rev:      crm.Pending,
+			HLC:      m.HLC,
+			Site:     site,
+			Home:     g.home,
+			Writable: g.holds,
+			Lineage:  lineage,
+			Business: rule.Business{},
+		})
 		if err != nil {
 			return nil, err
 		}

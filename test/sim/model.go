@@ -68,7 +68,13 @@ type PushResult struct {
 }
 
 func newModel(t *Timeline, records iter.Seq[*crm.Record]) *model {
-	return &model{Timeline: t, memView: memViewOf(records), nodes: map[crm.NodeID]*modelNode{}, edits: map[crm.ChainHash]EditID{}, lastNumbers: map[string]int64{}}
+	return &model{
+		Timeline:    t,
+		memView:     memViewOf(records),
+		nodes:       map[crm.NodeID]*modelNode{},
+		edits:       map[crm.ChainHash]EditID{},
+		lastNumbers: map[string]int64{},
+	}
 }
 
 // forkTimeline forks a new timeline at the model's latest revision, with the latest cluster version.
@@ -103,7 +109,9 @@ func (m *model) member(id crm.NodeID) *member {
 
 // push applies a batch of a node's mutations and stops at the first one that cannot be applied. If that
 // mutation is invalid or its node is not permitted to push, it gets no PushResult and code says why.
-func (m *model) push(at time.Duration, index uint64, node crm.NodeID, inc crm.Incarnation, receivedMillis, offset int64, mutations [][]byte) (out []PushResult, code crm.Code) {
+func (m *model) push(
+	at time.Duration, index uint64, node crm.NodeID, inc crm.Incarnation, receivedMillis, offset int64, mutations [][]byte,
+) (out []PushResult, code crm.Code) {
 	n := m.nodes[node]
 	if n == nil {
 		return nil, crm.CodeForbidden
@@ -163,7 +171,8 @@ func decodePushed(raw []byte) (pushedMutation, error) {
 		return pushedMutation{mut, nil, crm.Chain(mut.Prev, raw)}, nil
 	}
 	redacted, err := crm.DecodeRedacted(raw)
-	return pushedMutation{&crm.Mutation{Node: redacted.Node, Incarnation: redacted.Incarnation, Seq: redacted.Seq, Prev: redacted.Prev}, &redacted, redacted.After}, err
+	header := &crm.Mutation{Node: redacted.Node, Incarnation: redacted.Incarnation, Seq: redacted.Seq, Prev: redacted.Prev}
+	return pushedMutation{header, &redacted, redacted.After}, err
 }
 
 func (p pushedMutation) decide(v crm.View, env decide.Env) (crm.Decision, error) {
@@ -175,7 +184,16 @@ func (p pushedMutation) decide(v crm.View, env decide.Env) (crm.Decision, error)
 
 // applyNext applies the node's next mutation.
 func (m *model) applyNext(at time.Duration, index uint64, n *modelNode, nodeInfo *member, mut pushedMutation, receivedMillis, offset int64) crm.Outcome {
-	env := decide.Env{Rev: m.Head() + 1, HLC: effectiveTime(mut.HLC, offset, receivedMillis, n.hlc), Site: nodeInfo.site, Home: nodeInfo.home, AtMaster: nodeInfo.role == roleMaster, Lineage: m.Lineage, Business: rule.Business{}, Matcher: dedupe.Matcher{}}
+	env := decide.Env{
+		Rev:      m.Head() + 1,
+		HLC:      effectiveTime(mut.HLC, offset, receivedMillis, n.hlc),
+		Site:     nodeInfo.site,
+		Home:     nodeInfo.home,
+		AtMaster: nodeInfo.role == roleMaster,
+		Lineage:  m.Lineage,
+		Business: rule.Business{},
+		Matcher:  dedupe.Matcher{},
+	}
 	if env.AtMaster {
 		env.LastNumber = func(_ *crm.Entity, f *crm.Field) (int64, error) { return m.lastNumbers[f.Series], nil }
 	} else {
@@ -197,8 +215,19 @@ func (m *model) applyNext(at time.Duration, index uint64, n *modelNode, nodeInfo
 	}
 	n.lastSeq, n.hash, n.hlc = mut.Seq, mut.chainAfter, env.HLC
 	n.hashes[mut.Seq], n.outcomes[mut.Seq] = n.hash, dec.Outcome
-	m.addDecision(Decision{At: at, Index: index, Rev: env.Rev, Node: mut.Node, Incarnation: n.incarnation, Seq: mut.Seq, Chain: mut.chainAfter, Edit: m.edits[mut.chainAfter],
-		Mutation: mut.Mutation, Outcome: dec.Outcome, Writes: dec.Writes})
+	m.addDecision(Decision{
+		At:          at,
+		Index:       index,
+		Rev:         env.Rev,
+		Node:        mut.Node,
+		Incarnation: n.incarnation,
+		Seq:         mut.Seq,
+		Chain:       mut.chainAfter,
+		Edit:        m.edits[mut.chainAfter],
+		Mutation:    mut.Mutation,
+		Outcome:     dec.Outcome,
+		Writes:      dec.Writes,
+	})
 	return dec.Outcome
 }
 

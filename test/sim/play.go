@@ -27,15 +27,25 @@ const clearFaultsDelay = 5 * time.Second
 // Failures of the cluster are in the Result.
 func (t *Template) Play(s *Script, o Options) (*Result, error) {
 	if s.Masters != t.size.masters || s.Replicas != t.size.replicas {
-		return nil, fmt.Errorf("the script is for %d masters and %d replicas and the template has %d and %d", s.Masters, s.Replicas, t.size.masters, t.size.replicas)
+		return nil, fmt.Errorf("the script is for %d masters and %d replicas and the template has %d and %d",
+			s.Masters, s.Replicas, t.size.masters, t.size.replicas)
 	}
 	sim, err := t.newSimulation(s.Seed, o)
 	if err != nil {
 		return nil, err
 	}
 	sim.play(s)
-	r := &Result{Script: s, Hash: sim.trace.Hash(), Events: sim.trace.Events, Frames: sim.net.framesSent, Acked: sim.ackedCount, Counts: sim.counts, VirtualTime: sim.scheduler.now,
-		History: sim.history, Err: sim.failure}
+	r := &Result{
+		Script:      s,
+		Hash:        sim.trace.Hash(),
+		Events:      sim.trace.Events,
+		Frames:      sim.net.framesSent,
+		Acked:       sim.ackedCount,
+		Counts:      sim.counts,
+		VirtualTime: sim.scheduler.now,
+		History:     sim.history,
+		Err:         sim.failure,
+	}
 	return r, sim.finish()
 }
 

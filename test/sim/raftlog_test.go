@@ -170,7 +170,8 @@ func TestNeeds_PendingEdits(t *testing.T) {
 	b := sim.branches[0]
 	sim.start(b.node)
 	before, cursor := uint64(len(sim.raftLog.entries)), b.position.Rev
-	sim.raftLog.Propose(sim.raftLog.leader, master.ReportsEntry{Reports: []master.NodeReport{{Node: b.id, Cursor: cursor, MinPendingSeenRev: 5}}}, func(master.ApplyResult, uint64, error) {})
+	entry := master.ReportsEntry{Reports: []master.NodeReport{{Node: b.id, Cursor: cursor, MinPendingSeenRev: 5}}}
+	sim.raftLog.Propose(sim.raftLog.leader, entry, func(master.ApplyResult, uint64, error) {})
 	sim.run(sim.scheduler.now + time.Second)
 	if got := sim.trimLimits(before)[b.id]; got != cursor {
 		t.Errorf("trim limit before the report: got rev %d, want %d", got, cursor)

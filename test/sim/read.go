@@ -26,7 +26,10 @@ type pendingRead struct {
 
 // startRead starts a read that waits up to readTimeout for its consistency requirement.
 func (b *branchNode) startRead(consistency crm.Consistency) {
-	p := &pendingRead{read: Read{At: b.sim.scheduler.now, Disk: b.diskID, Consistency: consistency, MinRev: b.sim.latestSeenRev}, deadline: b.sim.scheduler.now + readTimeout}
+	p := &pendingRead{
+		read:     Read{At: b.sim.scheduler.now, Disk: b.diskID, Consistency: consistency, MinRev: b.sim.latestSeenRev},
+		deadline: b.sim.scheduler.now + readTimeout,
+	}
 	b.reads = append(b.reads, p)
 	b.after(readTimeout, b.retryReads)
 	if consistency.Level == crm.Leader {
@@ -140,7 +143,8 @@ func (read *Read) readAccounts(r *store.Reader, b *branchNode) error {
 // recordRead adds a read to the history.
 func (sim *simulation) recordRead(read Read) {
 	sim.history.Reads = append(sim.history.Reads, read)
-	sim.trace.Addf(sim.scheduler.now, sim.history.diskName(read.Disk), "reads %s: rev %d, pending %d, %d accounts %s", read.Consistency.Level, read.Freshness.Rev, read.Freshness.Pending, len(read.Listed), read.Code)
+	sim.trace.Addf(sim.scheduler.now, sim.history.diskName(read.Disk), "reads %s: rev %d, pending %d, %d accounts %s",
+		read.Consistency.Level, read.Freshness.Rev, read.Freshness.Pending, len(read.Listed), read.Code)
 	if read.Code == "" {
 		sim.workload.sessionToken = read.Freshness.SessionToken
 	}

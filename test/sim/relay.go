@@ -51,8 +51,13 @@ func (b *branchNode) relayConfig() *replica.Relay {
 	if !b.isRelay {
 		return nil
 	}
-	return &replica.Relay{Listen: func() (net.Listener, error) { return nopListener{}, nil }, Address: b.sim.history.Nodes[b.id].Name, TLS: &tls.Config{}, Link: &tls.Config{},
-		PartSize: b.sim.partLimits.size}
+	return &replica.Relay{
+		Listen:   func() (net.Listener, error) { return nopListener{}, nil },
+		Address:  b.sim.history.Nodes[b.id].Name,
+		TLS:      &tls.Config{},
+		Link:     &tls.Config{},
+		PartSize: b.sim.partLimits.size,
+	}
 }
 
 // startRelay starts serving downstream nodes.
@@ -133,7 +138,8 @@ func (b *branchNode) submit(s syncserver.Submission, callback func(syncserver.Re
 }
 
 func (b *branchNode) leaderRev(callback func(*syncproto.Answer, error)) {
-	b.askUpstream("ask the leader", func(id uint64) syncproto.Frame { return &syncproto.Ask{ID: id, What: syncproto.AskLeader} }, func(r reply) { decodeAnswer(r, callback) })
+	buildFrame := func(id uint64) syncproto.Frame { return &syncproto.Ask{ID: id, What: syncproto.AskLeader} }
+	b.askUpstream("ask the leader", buildFrame, func(r reply) { decodeAnswer(r, callback) })
 }
 
 // serveRelay handles a request forwarded by a relay, as syncserver.ServeRelay does.

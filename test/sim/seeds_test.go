@@ -41,7 +41,8 @@ func TestSeeds(t *testing.T) {
 	for i, r := range s.Failed {
 		if i < *shrink && !*events {
 			shrunk, failure := Shrink(r.Script, r.Err, DefaultShrinkBudget, func(s *Script) error { return mustPlay(t, tpl, s).Err })
-			t.Errorf("seed %d: %d of %d steps reproduce the failure; saved to %s:\n%s", r.Script.Seed, len(shrunk.Steps), len(r.Script.Steps), writeFailure(t, shrunk, failure), shrunk)
+			t.Errorf("seed %d: %d of %d steps reproduce the failure; saved to %s:\n%s",
+				r.Script.Seed, len(shrunk.Steps), len(r.Script.Steps), writeFailure(t, shrunk, failure), shrunk)
 		}
 	}
 }

@@ -93,15 +93,23 @@ type reply struct {
 
 // ask sends a request frame to another node, runs handle on that node, and calls callback with the reply
 // or a timeout error.
-func (s *server) ask(to *server, buildFrame func(id uint64) syncproto.Frame, handle func(f syncproto.Frame, callback func(syncproto.Frame)), callback func(reply)) {
+func (s *server) ask(
+	to *server,
+	buildFrame func(id uint64) syncproto.Frame,
+	handle func(f syncproto.Frame, callback func(syncproto.Frame)),
+	callback func(reply),
+) {
 	s.lastCallID++
 	id := s.lastCallID
-	timeoutErr := &crm.Error{Code: crm.CodeTimeout, Op: "ask upstream node", Item: to.name, Message: "the outcome is unknown", Err: syncserver.ErrOutcomeUnknown}
+	timeoutErr := &crm.Error{Code: crm.CodeTimeout, Op: "ask upstream node", Item: to.name,
+		Message: "the outcome is unknown", Err: syncserver.ErrOutcomeUnknown}
 	s.calls[id] = callback
 	s.after(requestTimeout, func() { s.handleReply(id, reply{err: timeoutErr}) })
 	if !to.up && s.sim.net.Reachable(s.name, to.name) {
 		s.after(linkDelay, func() {
-			s.handleReply(id, reply{err: &crm.Error{Code: crm.CodeNoLeader, Op: "reach upstream node", Item: to.name, Message: "it cannot be reached; nothing was changed"}})
+			unreachableErr := &crm.Error{Code: crm.CodeNoLeader, Op: "reach upstream node", Item: to.name,
+				Message: "it cannot be reached; nothing was changed"}
+			s.handleReply(id, reply{err: unreachableErr})
 		})
 		return
 	}

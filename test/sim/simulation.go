@@ -63,8 +63,17 @@ func (s *rngSet) partLimits() partLimits {
 
 func newSimulation(seed uint64, dir string, o Options) *simulation {
 	sched, rngs, t := &scheduler{}, newRNGSet(seed), newTrace(o.Trace)
-	sim := &simulation{opts: o, scheduler: sched, rngs: rngs, trace: t, net: newNetwork(sched, rngs, t), dir: dir, counts: map[string]int{}, recoveryAttempts: map[DiskID]int{},
-		history: &History{Nodes: map[crm.NodeID]Site{}}}
+	sim := &simulation{
+		opts:             o,
+		scheduler:        sched,
+		rngs:             rngs,
+		trace:            t,
+		net:              newNetwork(sched, rngs, t),
+		dir:              dir,
+		counts:           map[string]int{},
+		recoveryAttempts: map[DiskID]int{},
+		history:          &History{Nodes: map[crm.NodeID]Site{}},
+	}
 	sim.raftLog, sim.workload = &raftLog{sim: sim}, &workload{sim: sim, screens: map[screenKey][]Screen{}}
 	return sim
 }

@@ -55,8 +55,15 @@ func (sim *simulation) bootstrap(size clusterSize) error {
 	sim.raftLog.leader, sim.raftLog.term = first, 1
 	allMasters := sim.masters
 	sim.masters = allMasters[:1]
-	sim.raftLog.Propose(first, master.TimelineEntry{Timeline: 1, Cluster: clusterName, Node: first.id, ReceivedMillis: first.now().UnixMilli(), Site: headOffice,
-		Sync: first.name}, func(master.ApplyResult, uint64, error) {})
+	entry := master.TimelineEntry{
+		Timeline:       1,
+		Cluster:        clusterName,
+		Node:           first.id,
+		ReceivedMillis: first.now().UnixMilli(),
+		Site:           headOffice,
+		Sync:           first.name,
+	}
+	sim.raftLog.Propose(first, entry, func(master.ApplyResult, uint64, error) {})
 	sim.run(sim.scheduler.now + time.Second)
 	var commitErr error
 	for _, req := range size.requests() {

@@ -52,8 +52,15 @@ type digestAt struct {
 }
 
 func newTimeline(id uint64, begin crm.Rev, records iter.Seq[*crm.Record]) *Timeline {
-	t := &Timeline{ID: id, Lineage: crm.Lineage{Timeline: id}, StartRev: begin, States: map[store.RecordKey][]*crm.Record{}, keys: map[crm.EntityID][]store.RecordKey{}, digests: map[crm.TerritoryID][]digestAt{},
-		buckets: map[crm.TerritoryID]*[store.DigestBuckets]store.Bucket{}}
+	t := &Timeline{
+		ID:       id,
+		Lineage:  crm.Lineage{Timeline: id},
+		StartRev: begin,
+		States:   map[store.RecordKey][]*crm.Record{},
+		keys:     map[crm.EntityID][]store.RecordKey{},
+		digests:  map[crm.TerritoryID][]digestAt{},
+		buckets:  map[crm.TerritoryID]*[store.DigestBuckets]store.Bucket{},
+	}
 	touched := map[crm.TerritoryID]bool{}
 	for r := range records {
 		t.put(r)

@@ -39,7 +39,10 @@ func (m *masterNode) handshakeAsLeader(h *syncproto.Hello, callback func(syncpro
 		}
 		switch {
 		case result.FreezeReason != "":
-			m.sim.raftLog.Propose(m, master.FreezeEntry{Node: h.Node, Reason: result.FreezeReason}, func(_ master.ApplyResult, _ uint64, err error) { callback(result.Answer, err) })
+			freeze := master.FreezeEntry{Node: h.Node, Reason: result.FreezeReason}
+			m.sim.raftLog.Propose(m, freeze, func(_ master.ApplyResult, _ uint64, err error) {
+				callback(result.Answer, err)
+			})
 		case result.AdmitReason != "":
 			m.admit(h, result, callback)
 		default:
@@ -96,7 +99,8 @@ func (m *masterNode) submit(s syncserver.Submission, callback func(syncserver.Re
 	case nil:
 		callback(syncserver.Reply{}, syncserver.NoLeaderError("submit edits"))
 	default:
-		m.ask(&l.server, func(id uint64) syncproto.Frame { return syncserver.ToForward(id, s) }, l.handleRequest, func(r reply) { decodeForwarded(s, r, callback) })
+		buildFrame := func(id uint64) syncproto.Frame { return syncserver.ToForward(id, s) }
+		m.ask(&l.server, buildFrame, l.handleRequest, func(r reply) { decodeForwarded(s, r, callback) })
 	}
 }
 
@@ -131,7 +135,8 @@ func (m *masterNode) leaderRev(callback func(*syncproto.Answer, error)) {
 	case nil:
 		callback(nil, syncserver.NoLeaderError("ask the leader"))
 	default:
-		m.ask(&l.server, func(id uint64) syncproto.Frame { return &syncproto.Ask{ID: id, What: syncproto.AskLeader} }, l.handleRequest, func(r reply) { decodeAnswer(r, callback) })
+		buildFrame := func(id uint64) syncproto.Frame { return &syncproto.Ask{ID: id, What: syncproto.AskLeader} }
+		m.ask(&l.server, buildFrame, l.handleRequest, func(r reply) { decodeAnswer(r, callback) })
 	}
 }
 

@@ -209,7 +209,8 @@ type opBuilder struct {
 
 // opVerbs maps the verbs of an edit to their builders.
 var opVerbs = map[string]func(*opBuilder) error{
-	"make": (*opBuilder).make, "set": (*opBuilder).set, "clear": (*opBuilder).clear, "add": (*opBuilder).add, "spend": (*opBuilder).spend, "tag": (*opBuilder).tag,
+	"make": (*opBuilder).make, "set": (*opBuilder).set, "clear": (*opBuilder).clear,
+	"add": (*opBuilder).add, "spend": (*opBuilder).spend, "tag": (*opBuilder).tag,
 	"tags": (*opBuilder).tags, "move": (*opBuilder).move, "delete": (*opBuilder).delete, "restore": (*opBuilder).restore, "link": (*opBuilder).link,
 	"merge": (*opBuilder).merge, "grant": (*opBuilder).grant, "revoke": (*opBuilder).grant, "field": (*opBuilder).field,
 	"ship": (*opBuilder).convert, "invoice": (*opBuilder).convert, "credit": (*opBuilder).convert, "pay": (*opBuilder).pay, "reprice": (*opBuilder).reprice,
@@ -380,7 +381,14 @@ func (b *opBuilder) spend() error {
 	if err != nil {
 		return err
 	}
-	b.edit.Guards = append(b.edit.Guards, crm.Guard{Kind: crm.GuardAtLeast, Entity: op.Entity, Record: op.Record, Field: counterField, Value: crm.IntegerValue(n)})
+	enoughPoints := crm.Guard{
+		Kind:   crm.GuardAtLeast,
+		Entity: op.Entity,
+		Record: op.Record,
+		Field:  counterField,
+		Value:  crm.IntegerValue(n),
+	}
+	b.edit.Guards = append(b.edit.Guards, enoughPoints)
 	return b.appendOp(op, crm.Input{Field: counterField, Value: crm.IntegerValue(-n)})
 }
 

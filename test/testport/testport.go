@@ -38,7 +38,8 @@ func Hold() (addr string, release func(), err error) {
 	release = func() { syscall.Close(fd) }
 	err = syscall.SetsockoptInt(fd, syscall.SOL_SOCKET, syscall.SO_REUSEADDR, 1)
 	if err == nil {
-		err = syscall.Bind(fd, &syscall.SockaddrInet4{}) // bind to the wildcard address, because on BSD two sockets can share a port only if their addresses differ
+		// Bind to the wildcard address, because on BSD two sockets can share a port only if their addresses differ.
+		err = syscall.Bind(fd, &syscall.SockaddrInet4{})
 	}
 	var bound syscall.Sockaddr
 	if err == nil {
