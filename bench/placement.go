@@ -11,9 +11,9 @@ import (
 	"strings"
 	"time"
 
-	"github.com/tradepost-crm/tradepost/crm/fleet/placement"
-	"github.com/tradepost-crm/tradepost/crm/fleet/planfile"
-	"github.com/tradepost-crm/tradepost/crm/fleet/wan"
+	"github.com/tradepost-crm/tradepost/fleet/placement"
+	"github.com/tradepost-crm/tradepost/fleet/planfile"
+	"github.com/tradepost-crm/tradepost/fleet/wan"
 	"github.com/tradepost-crm/tradepost/test/orlib"
 )
 

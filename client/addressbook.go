@@ -14,7 +14,7 @@ import (
 
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
-	"github.com/tradepost-crm/tradepost/crm/fleet/discovery"
+	"github.com/tradepost-crm/tradepost/fleet/discovery"
 )
 
 // An addressBook holds a Failover's state for each node, keyed by URL. The home node is the node at the

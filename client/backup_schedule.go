@@ -3,7 +3,7 @@ package client
 import (
 	"context"
 
-	"github.com/tradepost-crm/tradepost/crm/fleet/backupset"
+	"github.com/tradepost-crm/tradepost/fleet/backupset"
 )
 
 // BackupSchedule returns the status of a master's scheduled backups. The error has code not_found if it

@@ -6,7 +6,7 @@ import (
 	"net/url"
 
 	"github.com/tradepost-crm/tradepost/client/api"
-	"github.com/tradepost-crm/tradepost/crm/fleet/discovery"
+	"github.com/tradepost-crm/tradepost/fleet/discovery"
 )
 
 // Discover asks the node at BaseURL which nodes serve a role. site is the client's location and defaults

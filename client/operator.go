@@ -9,7 +9,7 @@ import (
 
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
-	"github.com/tradepost-crm/tradepost/crm/fleet/upgrade"
+	"github.com/tradepost-crm/tradepost/fleet/upgrade"
 )
 
 // Promote makes a master a voter and waits until it is one. After an error with code timeout, the master

@@ -5,7 +5,7 @@ import (
 
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
-	"github.com/tradepost-crm/tradepost/crm/fleet/planfile"
+	"github.com/tradepost-crm/tradepost/fleet/planfile"
 )
 
 // Placement returns the most recently applied plan and its progress, read with the given consistency.

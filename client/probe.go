@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/tradepost-crm/tradepost/client/api"
-	"github.com/tradepost-crm/tradepost/crm/fleet/wan"
+	"github.com/tradepost-crm/tradepost/fleet/wan"
 )
 
 // WanMatrix returns the round-trip times between all locations.

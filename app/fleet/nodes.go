@@ -10,7 +10,7 @@ import (
 	"github.com/tradepost-crm/tradepost/app/fleet/rollout"
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
-	"github.com/tradepost-crm/tradepost/crm/fleet/discovery"
+	"github.com/tradepost-crm/tradepost/fleet/discovery"
 	"github.com/tradepost-crm/tradepost/internal/auth"
 )
 

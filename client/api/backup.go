@@ -4,7 +4,7 @@ import (
 	"time"
 
 	"github.com/tradepost-crm/tradepost/crm"
-	"github.com/tradepost-crm/tradepost/crm/fleet/backupset"
+	"github.com/tradepost-crm/tradepost/fleet/backupset"
 )
 
 // A BackupInfo is the trailer of a backup file. It describes the database that precedes it.

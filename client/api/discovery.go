@@ -2,7 +2,7 @@ package api
 
 import (
 	"github.com/tradepost-crm/tradepost/crm"
-	"github.com/tradepost-crm/tradepost/crm/fleet/discovery"
+	"github.com/tradepost-crm/tradepost/fleet/discovery"
 )
 
 // A DiscoveryResponse lists the nodes that can serve a client.

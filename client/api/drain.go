@@ -1,6 +1,6 @@
 package api
 
-import "github.com/tradepost-crm/tradepost/crm/fleet/discovery"
+import "github.com/tradepost-crm/tradepost/fleet/discovery"
 
 // NodeServices is a node's client-facing configuration, as committed by the masters.
 type NodeServices struct {

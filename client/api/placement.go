@@ -1,6 +1,6 @@
 package api
 
-import "github.com/tradepost-crm/tradepost/crm/fleet/planfile"
+import "github.com/tradepost-crm/tradepost/fleet/planfile"
 
 // A Placement is the most recently applied plan and the progress of its rollout.
 type Placement struct {

@@ -1,6 +1,6 @@
 package api
 
-import "github.com/tradepost-crm/tradepost/crm/fleet/wan"
+import "github.com/tradepost-crm/tradepost/fleet/wan"
 
 // HeaderSite names the client's site or city.
 const HeaderSite = "Tradepost-Site"

@@ -5,8 +5,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/tradepost-crm/tradepost/crm/fleet/planfile"
-	"github.com/tradepost-crm/tradepost/crm/fleet/wan"
+	"github.com/tradepost-crm/tradepost/fleet/planfile"
+	"github.com/tradepost-crm/tradepost/fleet/wan"
 )
 
 // RolloutOptions say how a plan is applied.

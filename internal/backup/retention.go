@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/tradepost-crm/tradepost/crm/fleet/backupset"
+	"github.com/tradepost-crm/tradepost/fleet/backupset"
 )
 
 // expiredBackups returns the backups that the retention policy does not keep. list must be sorted newest

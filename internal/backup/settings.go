@@ -7,7 +7,7 @@ import (
 
 	"filippo.io/age"
 
-	"github.com/tradepost-crm/tradepost/crm/fleet/backupset"
+	"github.com/tradepost-crm/tradepost/fleet/backupset"
 )
 
 // Settings configure a master's backup target, recipients and schedule.

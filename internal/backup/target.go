@@ -21,7 +21,7 @@ import (
 	"filippo.io/age"
 
 	"github.com/tradepost-crm/tradepost/crm"
-	"github.com/tradepost-crm/tradepost/crm/fleet/backupset"
+	"github.com/tradepost-crm/tradepost/fleet/backupset"
 	"github.com/tradepost-crm/tradepost/internal/s3"
 )
 

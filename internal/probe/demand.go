@@ -9,7 +9,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/tradepost-crm/tradepost/crm/fleet/wan"
+	"github.com/tradepost-crm/tradepost/fleet/wan"
 )
 
 // The roles that requests are counted for.

@@ -14,7 +14,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/tradepost-crm/tradepost/crm/fleet/wan"
+	"github.com/tradepost-crm/tradepost/fleet/wan"
 )
 
 // Size limits, in bytes of JSON.

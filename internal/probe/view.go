@@ -6,7 +6,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/tradepost-crm/tradepost/crm/fleet/wan"
+	"github.com/tradepost-crm/tradepost/fleet/wan"
 )
 
 // Links returns the latest probe result of each known link, sorted by endpoints.

@@ -6,7 +6,7 @@ import (
 	"io"
 	"time"
 
-	"github.com/tradepost-crm/tradepost/crm/fleet/wan"
+	"github.com/tradepost-crm/tradepost/fleet/wan"
 	"github.com/tradepost-crm/tradepost/internal/simnet"
 )
 

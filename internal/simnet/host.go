@@ -9,7 +9,7 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/tradepost-crm/tradepost/crm/fleet/wan"
+	"github.com/tradepost-crm/tradepost/fleet/wan"
 )
 
 // A Host is a machine or process at a site. After [Host.Crash] it stays down, and a new Host with the same

@@ -10,7 +10,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/tradepost-crm/tradepost/crm/fleet/wan"
+	"github.com/tradepost-crm/tradepost/fleet/wan"
 )
 
 // DefaultStallTimeout is the default of Config.StallTimeout.

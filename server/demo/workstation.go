@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/tradepost-crm/tradepost/client"
-	"github.com/tradepost-crm/tradepost/crm/fleet/wan"
+	"github.com/tradepost-crm/tradepost/fleet/wan"
 	"github.com/tradepost-crm/tradepost/internal/simnet"
 )
 

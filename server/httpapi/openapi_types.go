@@ -14,8 +14,8 @@ import (
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/client/errcode"
 	"github.com/tradepost-crm/tradepost/crm"
-	"github.com/tradepost-crm/tradepost/crm/fleet/planfile"
 	"github.com/tradepost-crm/tradepost/crm/schemadiff"
+	"github.com/tradepost-crm/tradepost/fleet/planfile"
 )
 
 const schemaPrefix = "#/components/schemas/"

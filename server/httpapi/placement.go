@@ -10,7 +10,7 @@ import (
 	"github.com/tradepost-crm/tradepost/app/fleet"
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
-	"github.com/tradepost-crm/tradepost/crm/fleet/planfile"
+	"github.com/tradepost-crm/tradepost/fleet/planfile"
 )
 
 // maxHold is the upper limit of a rollout's hold time: how long it monitors each step of a traffic shift

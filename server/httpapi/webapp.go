@@ -15,7 +15,7 @@ import (
 
 	"github.com/tradepost-crm/tradepost/app"
 	"github.com/tradepost-crm/tradepost/crm"
-	"github.com/tradepost-crm/tradepost/crm/fleet/discovery"
+	"github.com/tradepost-crm/tradepost/fleet/discovery"
 )
 
 // redirectToApp handles GET / by redirecting to the web app.

@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/tradepost-crm/tradepost/crm/fleet/placement"
+	"github.com/tradepost-crm/tradepost/fleet/placement"
 )
 
 // TestSolve_FindsPublishedOptima checks that the planner finds the published values and proves them

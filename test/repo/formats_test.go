@@ -23,8 +23,8 @@ var update = flag.Bool("update", false, "record the current fields in testdata/f
 // files next to their codecs.
 var (
 	jsonFormats = map[string]string{
-		"backup/drill":          "crm/fleet/backupset.Drill",
-		"backup/manifest":       "crm/fleet/backupset.Manifest",
+		"backup/drill":          "fleet/backupset.Drill",
+		"backup/manifest":       "fleet/backupset.Manifest",
 		"backup/trailer":        "master.BackupInfo",
 		"file/bucket":           "internal/blob/s3blob.Settings",
 		"file/columns":          "store.ColumnKey",
@@ -80,7 +80,7 @@ var (
 		"record/mirror":         "client/api.Mirror",
 		"record/mirror-status":  "app/mirror.report",
 		"record/phone-line":     "client/api.PhoneSettings",
-		"record/plan":           "crm/fleet/planfile.Plan",
+		"record/plan":           "fleet/planfile.Plan",
 		"record/plugin":         "app/plugin.storedManifest",
 		"record/review-op":      "crm.OpJSON",
 		"record/review-remedy":  "crm.Remedy",

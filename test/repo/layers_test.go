@@ -21,6 +21,7 @@ const module = "github.com/tradepost-crm/tradepost/"
 // folders on earlier lines.
 var layers = [][]string{
 	{"crm", "configs"},
+	{"fleet"},
 	{"store", "internal"},
 	{"client", "web", "syncproto"},
 	{"app", "replica", "master"},
@@ -100,8 +101,8 @@ func TestLayers_ImportsGoDown(t *testing.T) {
 		case !inModule || from == to:
 		case layerOf(dep) >= layerOf(pkg):
 			t.Errorf("%s imports %s, which is not below it", file, dep)
-		case from == "client" && to != "crm":
-			t.Errorf("%s imports %s: the client imports only crm", file, dep)
+		case from == "client" && to != "crm" && to != "fleet":
+			t.Errorf("%s imports %s: the client imports only crm and fleet", file, dep)
 		case from == "app" && dep == "client":
 			t.Errorf("%s imports the client: app may import only client/api", file)
 		}

@@ -9,11 +9,11 @@ import (
 	"slices"
 	"time"
 
-	"github.com/tradepost-crm/tradepost/crm/fleet/atlas"
-	"github.com/tradepost-crm/tradepost/crm/fleet/discovery"
-	"github.com/tradepost-crm/tradepost/crm/fleet/placement"
-	"github.com/tradepost-crm/tradepost/crm/fleet/planfile"
-	"github.com/tradepost-crm/tradepost/crm/fleet/wan"
+	"github.com/tradepost-crm/tradepost/fleet/atlas"
+	"github.com/tradepost-crm/tradepost/fleet/discovery"
+	"github.com/tradepost-crm/tradepost/fleet/placement"
+	"github.com/tradepost-crm/tradepost/fleet/planfile"
+	"github.com/tradepost-crm/tradepost/fleet/wan"
 )
 
 // Digest identifies the placement. It is the SpecDigest of the plans that [Plan.Bind] returns.

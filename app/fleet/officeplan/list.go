@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/tradepost-crm/tradepost/crm/fleet/atlas"
+	"github.com/tradepost-crm/tradepost/fleet/atlas"
 	"github.com/tradepost-crm/tradepost/internal/phone"
 )
 

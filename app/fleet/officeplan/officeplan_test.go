@@ -12,9 +12,9 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"github.com/tradepost-crm/tradepost/crm/fleet/atlas"
-	"github.com/tradepost-crm/tradepost/crm/fleet/placement"
-	"github.com/tradepost-crm/tradepost/crm/fleet/planfile"
+	"github.com/tradepost-crm/tradepost/fleet/atlas"
+	"github.com/tradepost-crm/tradepost/fleet/placement"
+	"github.com/tradepost-crm/tradepost/fleet/planfile"
 )
 
 const eightOffices = "city,people,cost\nLisbon,120\nPorto,18,20\nMadrid,45,300\nMünchen,35\nNew York,80\nAustin,9\nSao Paulo,40\nNairobi,2\n"

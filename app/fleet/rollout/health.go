@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"github.com/tradepost-crm/tradepost/crm"
-	"github.com/tradepost-crm/tradepost/crm/fleet/discovery"
-	"github.com/tradepost-crm/tradepost/crm/fleet/placement"
+	"github.com/tradepost-crm/tradepost/fleet/discovery"
+	"github.com/tradepost-crm/tradepost/fleet/placement"
 )
 
 const (

@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"github.com/tradepost-crm/tradepost/crm"
-	"github.com/tradepost-crm/tradepost/crm/fleet/discovery"
-	"github.com/tradepost-crm/tradepost/crm/fleet/placement"
+	"github.com/tradepost-crm/tradepost/fleet/discovery"
+	"github.com/tradepost-crm/tradepost/fleet/placement"
 )
 
 // minDiskFree is the free disk space, in bytes, that a node needs before it is given work.

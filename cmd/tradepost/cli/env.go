@@ -20,8 +20,8 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/tradepost-crm/tradepost/client"
-	"github.com/tradepost-crm/tradepost/crm/fleet/discovery"
 	"github.com/tradepost-crm/tradepost/crm/query"
+	"github.com/tradepost-crm/tradepost/fleet/discovery"
 )
 
 // discoveryTTL is how long commands reuse the cached list of nodes.

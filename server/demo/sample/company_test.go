@@ -11,8 +11,8 @@ import (
 	"github.com/tradepost-crm/tradepost/crm/catalog"
 	"github.com/tradepost-crm/tradepost/crm/dedupe"
 	"github.com/tradepost-crm/tradepost/crm/derive"
-	"github.com/tradepost-crm/tradepost/crm/fleet/wan"
 	"github.com/tradepost-crm/tradepost/crm/sales"
+	"github.com/tradepost-crm/tradepost/fleet/wan"
 )
 
 var demoSites = []Site{{"sydney", "Sydney", "AU", "sydney"}, {"lagos", "Lagos", "NG", "lagos"}, {"buenos-aires", "Buenos Aires", "AR", "buenos-aires"}}

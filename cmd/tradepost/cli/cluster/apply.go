@@ -15,7 +15,7 @@ import (
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/cmd/tradepost/cli"
 	"github.com/tradepost-crm/tradepost/crm"
-	"github.com/tradepost-crm/tradepost/crm/fleet/planfile"
+	"github.com/tradepost-crm/tradepost/fleet/planfile"
 )
 
 // rolloutFlags are the flags of the commands that start a rollout.

@@ -13,8 +13,8 @@ import (
 
 	"github.com/tradepost-crm/tradepost/app/fleet/officeplan"
 	"github.com/tradepost-crm/tradepost/cmd/tradepost/cli"
-	"github.com/tradepost-crm/tradepost/crm/fleet/placement"
-	"github.com/tradepost-crm/tradepost/crm/fleet/planfile"
+	"github.com/tradepost-crm/tradepost/fleet/placement"
+	"github.com/tradepost-crm/tradepost/fleet/planfile"
 )
 
 func placementCommand(c *cli.Env) *cobra.Command {

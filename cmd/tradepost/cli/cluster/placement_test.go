@@ -7,8 +7,8 @@ import (
 	"testing"
 
 	"github.com/tradepost-crm/tradepost/cmd/tradepost/cli"
-	"github.com/tradepost-crm/tradepost/crm/fleet/placement"
-	"github.com/tradepost-crm/tradepost/crm/fleet/planfile"
+	"github.com/tradepost-crm/tradepost/fleet/placement"
+	"github.com/tradepost-crm/tradepost/fleet/planfile"
 )
 
 func TestPlacement_ExplainsPinAndGapWithoutAnotherPlan(t *testing.T) {

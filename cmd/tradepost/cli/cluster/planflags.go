@@ -11,10 +11,10 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/tradepost-crm/tradepost/cmd/tradepost/cli"
-	"github.com/tradepost-crm/tradepost/crm/fleet/atlas"
-	"github.com/tradepost-crm/tradepost/crm/fleet/placement"
-	"github.com/tradepost-crm/tradepost/crm/fleet/planfile"
-	"github.com/tradepost-crm/tradepost/crm/fleet/wan"
+	"github.com/tradepost-crm/tradepost/fleet/atlas"
+	"github.com/tradepost-crm/tradepost/fleet/placement"
+	"github.com/tradepost-crm/tradepost/fleet/planfile"
+	"github.com/tradepost-crm/tradepost/fleet/wan"
 )
 
 // planFlags are the flags shared by the commands that compute a plan.

@@ -8,8 +8,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/tradepost-crm/tradepost/crm/fleet/placement"
-	"github.com/tradepost-crm/tradepost/crm/fleet/wan"
+	"github.com/tradepost-crm/tradepost/fleet/placement"
+	"github.com/tradepost-crm/tradepost/fleet/wan"
 )
 
 // A Reason explains why the plan includes or excludes a site, and what would reverse that. Amounts are

@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/tradepost-crm/tradepost/crm/fleet/wan"
+	"github.com/tradepost-crm/tradepost/fleet/wan"
 )
 
 func readTestSpec(t *testing.T) *Spec {
@@ -85,7 +85,7 @@ func TestRead_ReportsInvalidSpecs(t *testing.T) {
 // documentedSpec returns the example spec from docs/operations/placement.md.
 func documentedSpec(t *testing.T) *Spec {
 	t.Helper()
-	page, err := os.ReadFile("../../../docs/operations/placement.md")
+	page, err := os.ReadFile("../../docs/operations/placement.md")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/tradepost-crm/tradepost/crm/fleet/wan"
+	"github.com/tradepost-crm/tradepost/fleet/wan"
 )
 
 func mustReadSpec(t *testing.T, text string) *Spec {

@@ -6,7 +6,7 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/tradepost-crm/tradepost/crm/fleet/discovery"
+	"github.com/tradepost-crm/tradepost/fleet/discovery"
 )
 
 // Adopt takes the current layout from a running cluster instead of the spec file, so that the resulting

@@ -96,7 +96,7 @@ func TestEstimateError(t *testing.T) {
 
 // TestRTT_MatchesSource compares the table with an extract of the source that gen.go did not make.
 func TestRTT_MatchesSource(t *testing.T) {
-	f, err := os.Open("../../../../shared/data/wan-wondernetwork/planner24_rtt_ms.csv")
+	f, err := os.Open("../../../shared/data/wan-wondernetwork/planner24_rtt_ms.csv")
 	if err != nil {
 		t.Skip("the round-trip data set is not available: ", err)
 	}

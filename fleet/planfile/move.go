@@ -9,7 +9,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/tradepost-crm/tradepost/crm/fleet/placement"
+	"github.com/tradepost-crm/tradepost/fleet/placement"
 )
 
 // A Move describes the migration of a running cluster from its current layout to the planned one.

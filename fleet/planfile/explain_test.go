@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/tradepost-crm/tradepost/crm/fleet/wan"
+	"github.com/tradepost-crm/tradepost/fleet/wan"
 )
 
 func TestExplain_AgreesWithMake(t *testing.T) {

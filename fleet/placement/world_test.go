@@ -12,7 +12,7 @@ import (
 // worldProblem returns a Problem with five roles and real round-trip times between cities.
 func worldProblem(t testing.TB, sites, clients int) *Problem {
 	t.Helper()
-	f, err := os.Open("../../../../shared/data/wan-wondernetwork/rtt_matrix_ms.csv.gz")
+	f, err := os.Open("../../../shared/data/wan-wondernetwork/rtt_matrix_ms.csv.gz")
 	if err != nil {
 		t.Skip("the round-trip data set is not available: ", err)
 	}

@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/tradepost-crm/tradepost/crm/fleet/wan"
+	"github.com/tradepost-crm/tradepost/fleet/wan"
 )
 
 func threeCitySpec(t *testing.T, extraYAML string) *Spec {

@@ -6,8 +6,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/tradepost-crm/tradepost/crm/fleet/atlas"
-	"github.com/tradepost-crm/tradepost/crm/fleet/wan"
+	"github.com/tradepost-crm/tradepost/fleet/atlas"
+	"github.com/tradepost-crm/tradepost/fleet/wan"
 )
 
 // worldMap is a text map of the land from 78° north to 56° south, derived from Natural Earth's public

@@ -4,7 +4,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/tradepost-crm/tradepost/crm/fleet/atlas"
+	"github.com/tradepost-crm/tradepost/fleet/atlas"
 )
 
 // worldCities lists the name and the city of each site of [World].

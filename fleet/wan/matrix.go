@@ -6,7 +6,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/tradepost-crm/tradepost/crm/fleet/atlas"
+	"github.com/tradepost-crm/tradepost/fleet/atlas"
 )
 
 // defaultLocalRTT is the round trip within a site where none was measured.

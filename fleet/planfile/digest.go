@@ -7,7 +7,7 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/tradepost-crm/tradepost/crm/fleet/placement"
+	"github.com/tradepost-crm/tradepost/fleet/placement"
 )
 
 // setDigests stores the digests in the plan. They detect accidental edits, not tampering, since anyone can
