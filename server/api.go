@@ -10,13 +10,13 @@ import (
 	"time"
 
 	"github.com/tradepost-crm/tradepost/app"
+	"github.com/tradepost-crm/tradepost/app/bulk"
 	"github.com/tradepost-crm/tradepost/app/campaign"
 	"github.com/tradepost-crm/tradepost/app/channel/document"
 	"github.com/tradepost-crm/tradepost/app/channel/merge"
 	"github.com/tradepost-crm/tradepost/app/channel/webform"
 	"github.com/tradepost-crm/tradepost/app/company"
 	appfleet "github.com/tradepost-crm/tradepost/app/fleet"
-	"github.com/tradepost-crm/tradepost/app/jobs"
 	"github.com/tradepost-crm/tradepost/app/privacy"
 	"github.com/tradepost-crm/tradepost/app/records"
 	"github.com/tradepost-crm/tradepost/app/reports"
@@ -103,8 +103,8 @@ func (n *Node) cookieSuffix() string {
 	return fmt.Sprintf("-%.4x", sha256.Sum256(fmt.Appendf(nil, "%s/%d", n.id.Cluster, n.id.Node)))
 }
 
-func (n *Node) jobsConfig() jobs.Config {
-	c := jobs.Config{Dir: n.settings.DataPath("jobs"), App: n.app, Site: n.id.Site, Keys: n.keys, Now: n.env.Now, Logger: n.log(),
+func (n *Node) jobsConfig() bulk.Config {
+	c := bulk.Config{Dir: n.settings.DataPath("jobs"), App: n.app, Site: n.id.Site, Keys: n.keys, Now: n.env.Now, Logger: n.log(),
 		CheckEncryption: n.keys.CheckCanEncrypt, FetchKeys: n.keySync.fetchMissing,
 		MaxTotalJobs: n.env.Quota.Jobs, MaxTotalBytes: n.env.Quota.StorageBytes(),
 		MediaType:       records.Files{DetectType: http.DetectContentType}.MediaType,

@@ -14,7 +14,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/tradepost-crm/tradepost/app"
-	"github.com/tradepost-crm/tradepost/app/jobs"
+	"github.com/tradepost-crm/tradepost/app/bulk"
 	"github.com/tradepost-crm/tradepost/client"
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
@@ -24,12 +24,12 @@ import (
 var accountImport = api.ImportSpec{Entity: "account"}
 
 // importCSV runs an import until it is no longer active.
-func importCSV(t *testing.T, j *jobs.Jobs, spec api.ImportSpec, content string) api.Job {
+func importCSV(t *testing.T, j *bulk.Jobs, spec api.ImportSpec, content string) api.Job {
 	t.Helper()
 	return importAs(t, j, "test", spec, content)
 }
 
-func importAs(t *testing.T, j *jobs.Jobs, actor string, spec api.ImportSpec, content string) api.Job {
+func importAs(t *testing.T, j *bulk.Jobs, actor string, spec api.ImportSpec, content string) api.Job {
 	t.Helper()
 	job, err := j.Upload(t.Context(), "file.csv", app.Caller{Actor: actor}, strings.NewReader(content))
 	must(t, err)
@@ -41,7 +41,7 @@ func importAs(t *testing.T, j *jobs.Jobs, actor string, spec api.ImportSpec, con
 }
 
 // awaitJob waits until a job has finished, which includes leaving the pending state.
-func awaitJob(t *testing.T, j *jobs.Jobs, id int) (job api.Job) {
+func awaitJob(t *testing.T, j *bulk.Jobs, id int) (job api.Job) {
 	t.Helper()
 	eventually(t, func() (err error) {
 		if job, err = j.Get(t.Context(), id, 0); err == nil && job.State.Unfinished() {
@@ -54,7 +54,7 @@ func awaitJob(t *testing.T, j *jobs.Jobs, id int) (job api.Job) {
 
 // wantJob checks the state and counts of a job, and its failed rows. Each element of failed is a line
 // number and an error code, such as "3 not_found".
-func wantJob(t *testing.T, j *jobs.Jobs, job api.Job, state api.JobState, counts api.JobCounts, failed ...string) {
+func wantJob(t *testing.T, j *bulk.Jobs, job api.Job, state api.JobState, counts api.JobCounts, failed ...string) {
 	t.Helper()
 	job.Counts.PossibleDuplicates = 0
 	if job.State != state || job.Counts != counts {
@@ -288,12 +288,12 @@ func (n lockstepNode) Commit(ctx context.Context, req crm.Request) (crm.Receipt,
 
 // lockstepJobs runs another job service on the branch, through a lockstepNode. beforeCommit, unless nil,
 // is called before each commit.
-func lockstepJobs(t *testing.T, branch *testNode, beforeCommit func(crm.Request) error) *jobs.Jobs {
+func lockstepJobs(t *testing.T, branch *testNode, beforeCommit func(crm.Request) error) *bulk.Jobs {
 	t.Helper()
 	cfg, appCfg := branch.jobsConfig(), branch.appConfig()
 	appCfg.Node = lockstepNode{appCfg.Node, beforeCommit}
 	cfg.Dir, cfg.App = t.TempDir(), app.New(appCfg)
-	j, err := jobs.Open(cfg)
+	j, err := bulk.Open(cfg)
 	must(t, err)
 	var running sync.WaitGroup
 	running.Go(func() { j.Run(t.Context()) })
@@ -355,7 +355,7 @@ func TestImport_Online(t *testing.T) {
 	})
 	t.Run("RejectedRowCreatesNoLink", func(t *testing.T) {
 		spec := api.ImportSpec{Entity: "account", Map: []string{"group=parent.external_id", "group=parent.name"}, CreateLinks: []string{"parent"}}
-		for prefix, j := range map[string]*jobs.Jobs{"S": branch.jobs, "T": lockstepJobs(t, branch, nil)} {
+		for prefix, j := range map[string]*bulk.Jobs{"S": branch.jobs, "T": lockstepJobs(t, branch, nil)} {
 			occupyKeyAtMaster(t, master, branch, prefix+"0")
 			occupyKeyAtMaster(t, master, branch, prefix+"1")
 			rows := strings.ReplaceAll("external_id,name,group\n#0,Ash,#8\n#1,Elm,#9\n#2,Fir #,#9\n", "#", prefix)

@@ -17,7 +17,7 @@ import (
 	"time"
 
 	"github.com/tradepost-crm/tradepost/app"
-	"github.com/tradepost-crm/tradepost/app/jobs"
+	"github.com/tradepost-crm/tradepost/app/bulk"
 	"github.com/tradepost-crm/tradepost/client"
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
@@ -261,12 +261,12 @@ func wantAuditEvent(t *testing.T, r *testNode, action, id string) {
 
 // startJobService runs another job service on the branch, in dir. beforeCommit, unless nil, is called
 // before each commit.
-func startJobService(t *testing.T, branch *testNode, dir string, beforeCommit func(crm.Request) error) (j *jobs.Jobs, stop func()) {
+func startJobService(t *testing.T, branch *testNode, dir string, beforeCommit func(crm.Request) error) (j *bulk.Jobs, stop func()) {
 	t.Helper()
 	cfg, appCfg := branch.jobsConfig(), branch.appConfig()
 	appCfg.Node = lockstepNode{appCfg.Node, beforeCommit}
 	cfg.Dir, cfg.App = dir, app.New(appCfg)
-	j, err := jobs.Open(cfg)
+	j, err := bulk.Open(cfg)
 	must(t, err)
 	ctx, cancel := context.WithCancel(t.Context())
 	var running sync.WaitGroup
@@ -279,7 +279,7 @@ func startJobService(t *testing.T, branch *testNode, dir string, beforeCommit fu
 func testMassInterrupted(t *testing.T, branch *testNode) {
 	ids := importOldAccounts(t, branch, "I", 105)
 	dir, crashDir := t.TempDir(), filepath.Join(t.TempDir(), "jobs")
-	var j *jobs.Jobs
+	var j *bulk.Jobs
 	committing := make(chan struct{})
 	j, stop := startJobService(t, branch, dir, func(req crm.Request) error {
 		switch len(req.Ops) {
@@ -316,7 +316,7 @@ func testMassInterrupted(t *testing.T, branch *testNode) {
 
 func testMassResumed(t *testing.T, branch *testNode) {
 	importOldAccounts(t, branch, "R", 3)
-	var j *jobs.Jobs
+	var j *bulk.Jobs
 	var once sync.Once
 	j, stop := startJobService(t, branch, t.TempDir(), func(crm.Request) (err error) {
 		once.Do(func() {

@@ -19,11 +19,11 @@ import (
 	"github.com/tradepost-crm/tradepost/app"
 	"github.com/tradepost-crm/tradepost/app/accounts"
 	"github.com/tradepost-crm/tradepost/app/analytics"
+	"github.com/tradepost-crm/tradepost/app/bulk"
 	"github.com/tradepost-crm/tradepost/app/campaign"
 	"github.com/tradepost-crm/tradepost/app/channel/email"
 	"github.com/tradepost-crm/tradepost/app/channel/webform"
 	"github.com/tradepost-crm/tradepost/app/identity"
-	"github.com/tradepost-crm/tradepost/app/jobs"
 	"github.com/tradepost-crm/tradepost/app/mirror"
 	"github.com/tradepost-crm/tradepost/app/plugin"
 	"github.com/tradepost-crm/tradepost/app/privacy"
@@ -82,7 +82,7 @@ type Node struct {
 	blobs              *blobsync.Replicator
 	storage            *storageMeter // masters only
 	prober             *probe.Prober
-	jobs               *jobs.Jobs
+	jobs               *bulk.Jobs
 	jobsLoaded         atomic.Bool
 	background         *crashloop.Guard
 	workflows          workflow.Engine
@@ -215,7 +215,7 @@ func (n *Node) open() error {
 		err = n.openProber()
 	}
 	if err == nil && !n.env.NoHTTP {
-		n.jobs, err = jobs.Open(n.jobsConfig())
+		n.jobs, err = bulk.Open(n.jobsConfig())
 		n.jobsLoaded.Store(err == nil)
 	}
 	if err != nil {

@@ -16,8 +16,8 @@ import (
 
 	"github.com/tradepost-crm/tradepost/app"
 	"github.com/tradepost-crm/tradepost/app/accounts"
+	"github.com/tradepost-crm/tradepost/app/bulk"
 	"github.com/tradepost-crm/tradepost/app/identity"
-	"github.com/tradepost-crm/tradepost/app/jobs"
 	"github.com/tradepost-crm/tradepost/app/plugin"
 	"github.com/tradepost-crm/tradepost/app/records"
 	"github.com/tradepost-crm/tradepost/app/reports"
@@ -114,7 +114,7 @@ func (d *testNode) serve() {
 	core := app.New(app.Config{Node: d, Blobs: blobs, Self: testNodeID, Master: true, Audit: d.audit,
 		Anomalies: d.anomalies, Keys: keys, Logger: slog.New(slog.DiscardHandler),
 		Now: d.clock, Validators: slices.Concat(records.Validators(), reports.Validators())})
-	jobRunner, err := jobs.Open(jobs.Config{Dir: filepath.Join(d.tb.TempDir(), "jobs"), App: core, Site: d.site, Now: d.clock, Logger: slog.New(slog.DiscardHandler),
+	jobRunner, err := bulk.Open(bulk.Config{Dir: filepath.Join(d.tb.TempDir(), "jobs"), App: core, Site: d.site, Now: d.clock, Logger: slog.New(slog.DiscardHandler),
 		WriteFileAtomic: func(path string, b []byte) error { return os.WriteFile(path, b, 0o600) }, MinFreeBytes: 1})
 	must(d.tb, err)
 	ctx, cancel := context.WithCancel(context.Background())

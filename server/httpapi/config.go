@@ -13,10 +13,10 @@ import (
 	"github.com/tradepost-crm/tradepost/app"
 	"github.com/tradepost-crm/tradepost/app/accounts"
 	"github.com/tradepost-crm/tradepost/app/analytics"
+	"github.com/tradepost-crm/tradepost/app/bulk"
 	"github.com/tradepost-crm/tradepost/app/channel/document"
 	"github.com/tradepost-crm/tradepost/app/fleet"
 	"github.com/tradepost-crm/tradepost/app/fleet/rollout"
-	"github.com/tradepost-crm/tradepost/app/jobs"
 	"github.com/tradepost-crm/tradepost/app/mirror"
 	"github.com/tradepost-crm/tradepost/app/plugin"
 	"github.com/tradepost-crm/tradepost/app/records"
@@ -44,7 +44,7 @@ type Config struct {
 	Reports   *reports.Service   // nil: a service with the default cache
 	Analytics *analytics.Service // nil: a service that shares the cache of Reports
 	Accounts  *accounts.Service  // nil: sign-in is disabled
-	Jobs      *jobs.Jobs
+	Jobs      *bulk.Jobs
 	Documents document.Renderer
 	Fleet     fleet.Service
 

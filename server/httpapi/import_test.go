@@ -11,7 +11,7 @@ import (
 	"sync"
 	"testing"
 
-	"github.com/tradepost-crm/tradepost/app/jobs"
+	"github.com/tradepost-crm/tradepost/app/bulk"
 	"github.com/tradepost-crm/tradepost/client/api"
 )
 
@@ -22,7 +22,7 @@ func newImportServer(t *testing.T, roles ...string) *permissionMatrix {
 		user := fmt.Sprintf(`{"name":%q,"email":"%[1]s@example.com","roles":[%[1]q],"team":"north","site":"lisbon"}`, role)
 		m.do(t, "system", "POST", "/api/v1/user", user, 201)
 	}
-	j, err := jobs.Open(jobs.Config{Dir: t.TempDir(), App: m.server.cfg.App, Now: m.clock, Logger: slog.New(slog.DiscardHandler), MinFreeBytes: 1,
+	j, err := bulk.Open(bulk.Config{Dir: t.TempDir(), App: m.server.cfg.App, Now: m.clock, Logger: slog.New(slog.DiscardHandler), MinFreeBytes: 1,
 		WriteFileAtomic: func(path string, b []byte) error { return os.WriteFile(path, b, 0o600) }})
 	must(t, err)
 	m.restart(func(c *setup) { c.Jobs = j })

@@ -2,11 +2,11 @@ package httpapi
 
 import (
 	"github.com/tradepost-crm/tradepost/app"
-	"github.com/tradepost-crm/tradepost/app/jobs"
+	"github.com/tradepost-crm/tradepost/app/bulk"
 )
 
 func (s *Server) jobRoutes() []route {
-	j := jobs.Service{Jobs: s.cfg.Jobs, Sources: s.dependencySources()}
+	j := bulk.Service{Jobs: s.cfg.Jobs, Sources: s.dependencySources()}
 	routes := withTag("jobs",
 		newRoute("GET /api/v1/jobs", "list_jobs", staff, app.AuditRead, handleCall(j.List), "List jobs, newest first", whileDrained),
 		newRoute("POST /api/v1/jobs", "upload_import", staff, app.AuditAction,
@@ -35,7 +35,7 @@ func (s *Server) jobRoutes() []route {
 			handleCall(j.Cancel), "Cancel a job; changes made so far are kept", accepted, whileDrained),
 		newRoute("POST /api/v1/jobs/{id}/resume", "resume_job", staff, app.AuditAction, handleCall(j.Resume), "Resume a stopped job", accepted, idempotent),
 		newRoute("POST /api/v1/jobs/{id}/undo", "undo_job", staff, app.AuditAction, handleCall(j.Undo), "Undo an import", accepted, idempotent),
-		newRoute("GET /api/v1/jobs/{id}/failed", "download_failed_rows", staff, app.AuditRead, handleStream(func(x *exchange, in jobs.ID) error {
+		newRoute("GET /api/v1/jobs/{id}/failed", "download_failed_rows", staff, app.AuditRead, handleStream(func(x *exchange, in bulk.ID) error {
 			mediaType, write, err := j.FailedRows(x.ctx(), &x.call, in)
 			if err != nil {
 				return err
@@ -46,7 +46,7 @@ func (s *Server) jobRoutes() []route {
 	for i, r := range routes {
 		routes[i].handler = r.onlyIf(j.Jobs != nil, "import", "a node that runs jobs")
 	}
-	q := jobs.Queue{Jobs: s.cfg.Jobs}
+	q := bulk.Queue{Jobs: s.cfg.Jobs}
 	return append(routes, withTag("jobs",
 		newRoute("GET /api/v1/job-queue", "job_queue_status", admins, app.AuditRead, handleCall(q.Status), "Get the status of the job queue"),
 		newRoute("GET /api/v1/job-queue/jobs", "list_queued_jobs", admins, app.AuditRead, handleCall(q.List), "List queued jobs, latest first"),

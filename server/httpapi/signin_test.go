@@ -19,8 +19,8 @@ import (
 	"golang.org/x/crypto/argon2"
 
 	"github.com/tradepost-crm/tradepost/app"
+	"github.com/tradepost-crm/tradepost/app/bulk"
 	"github.com/tradepost-crm/tradepost/app/identity"
-	"github.com/tradepost-crm/tradepost/app/jobs"
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/catalog"
@@ -554,7 +554,7 @@ func TestSignIn_StepUpForPermissionChanges(t *testing.T) {
 	browser.want(t, "PATCH", "/api/v1/user/"+s.ana, addRole, 200, "manager")
 	s.advance(app.RecentLoginWindow)
 	browser.want(t, "PATCH", "/api/v1/user/"+s.ana, `{"title":"Director"}`, 200, "Director")
-	jobRunner, err := jobs.Open(jobs.Config{
+	jobRunner, err := bulk.Open(bulk.Config{
 		Dir:             t.TempDir(),
 		App:             s.server.cfg.App,
 		Now:             s.clock,

@@ -1,0 +1,187 @@
+package bulk
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/tradepost-crm/tradepost/app"
+	"github.com/tradepost-crm/tradepost/client/api"
+	"github.com/tradepost-crm/tradepost/crm"
+)
+
+// A command changes the state of a job. A master forwards it to the job's holder, after authorizing it.
+type command struct {
+	Verb  string          `json:"verb"`
+	Actor string          `json:"actor,omitempty"`
+	Key   *crm.RequestKey `json:"key,omitempty"`
+}
+
+const (
+	verbResume = "resume"
+	verbRetry  = "retry" // like resume, but the job keeps its actor
+	verbUndo   = "undo"
+	verbCancel = "cancel"
+	verbRemove = "remove"
+	verbPurge  = "purge" // applies to all jobs of the holder
+)
+
+var errCanceled = errors.New("canceled")
+
+// Resume continues a job that is stopped or waiting for a retry. Its remaining edits are made as the caller.
+func (j *Jobs) Resume(ctx context.Context, id int, c app.Caller) (api.Job, error) {
+	return j.control(ctx, id, command{verbResume, c.Actor, c.RequestKey()})
+}
+
+// Undo queues the undo of an import. To undo a mass update, start a separate job with [Jobs.StartMass].
+func (j *Jobs) Undo(ctx context.Context, id int, c app.Caller) (api.Job, error) {
+	return j.control(ctx, id, command{verbUndo, c.Actor, c.RequestKey()})
+}
+
+// Cancel stops a job, or dismisses the error of a failed one. Its changes remain until it is undone.
+func (j *Jobs) Cancel(ctx context.Context, id int) (api.Job, error) {
+	return j.control(ctx, id, command{Verb: verbCancel})
+}
+
+// Remove deletes a job that is not running, and its files.
+func (j *Jobs) Remove(ctx context.Context, id int) error {
+	_, err := j.control(ctx, id, command{Verb: verbRemove})
+	return err
+}
+
+// control executes a command at the node that holds the job.
+func (j *Jobs) control(ctx context.Context, id int, cmd command) (job api.Job, err error) {
+	c := j.cluster
+	if c == nil {
+		return j.execute(ctx, id, cmd)
+	}
+	rec, err := c.record(ctx, j.queueID(id))
+	if err != nil {
+		return job, err
+	}
+	holder := leaseOf(rec).Node
+	if holder == 0 && rec != nil && !rec.Deleted && cmd.Verb == verbRemove { // it is not running, whatever the copy says
+		if err := c.deleteRecord(ctx, id); err != nil {
+			return job, err
+		}
+		return job, c.discard(ctx, id)
+	}
+	if holder == 0 || holder == c.self {
+		return j.execute(ctx, id, cmd)
+	}
+	if job, err = c.ask(ctx, holder, request{Job: id, Command: cmd}); err != nil {
+		return job, err
+	}
+	// The caller's next request must not see the state from before the command, which has succeeded either way.
+	if _, err := c.catchUp(ctx); err == nil && cmd.Verb == verbRemove {
+		return job, c.discard(ctx, id)
+	}
+	_ = c.refresh(ctx, id)
+	return job, nil
+}
+
+func (j *Jobs) execute(ctx context.Context, id int, cmd command) (api.Job, error) {
+	switch cmd.Verb {
+	case verbRemove:
+		return api.Job{}, j.removeFinished(ctx, id)
+	case verbPurge:
+		if _, err := j.cluster.catchUp(ctx); err != nil {
+			return api.Job{}, err
+		}
+		return api.Job{}, j.purgeDirectories(ctx)
+	}
+	job, err := j.update(id, cmd.Key, cmd.apply)
+	if _, r := j.lookup(id); err == nil && cmd.Verb == verbCancel && r.replicated() {
+		job, err = j.Get(ctx, id, app.CommitTimeout) // the state to replicate is the stopped one
+	}
+	if err != nil {
+		return job, err
+	}
+	return job, j.acknowledge(ctx, id)
+}
+
+// acknowledge waits until a change that a caller made to a job would survive the loss of this master.
+func (j *Jobs) acknowledge(ctx context.Context, id int) error {
+	if err := j.cluster.replicate(ctx, id); err != nil {
+		return &crm.Error{Code: crm.CodeTimeout, Item: fmt.Sprint("job ", id), Err: err,
+			Message: fmt.Sprintf("the other masters did not confirm the request, but it may still take effect; check with `tradepost job show %d`", id)}
+	}
+	return nil
+}
+
+func (cmd command) apply(entry *jobEntry) error {
+	if entry.IsCopy {
+		return errLeaseLost
+	}
+	if entry.Abandoned && cmd.Verb != verbCancel {
+		return entry.restoredError()
+	}
+	switch cmd.Verb {
+	case verbResume, verbRetry:
+		if entry.State == api.JobStopped || !entry.RetryAt.IsZero() {
+			entry.enqueue(cmp.Or(cmd.Actor, entry.Actor))
+		} else if cmd.Verb == verbResume || !entry.State.Unfinished() {
+			return stateError(entry, "only a stopped job can be resumed; this one is %s", entry.State)
+		}
+	case verbUndo:
+		if entry.Mass != nil {
+			return stateError(entry, "this job is not an import; undo a mass update with `tradepost record mass undo %s`", cmp.Or(entry.Mass.MassUpdate, "ID"))
+		}
+		if entry.State != api.JobStopped && entry.State != api.JobPending && entry.State != api.JobDone || entry.DryRun {
+			return stateError(entry, "only a finished or stopped import that was not a dry run can be undone; this job is %s", entry.State)
+		}
+		if entry.Undo == nil {
+			if entry.Skipped != nil && entry.replicated() {
+				entry.startGeneration() // earlier segments have titles that a purge would no longer find
+			}
+			entry.Undo, entry.Skipped = &api.ImportUndoResult{}, nil
+		}
+		entry.Counts.Pending = 0
+		entry.enqueue(cmd.Actor)
+	case verbCancel:
+		switch {
+		case !entry.State.Unfinished() && entry.State != api.JobStopped:
+			return stateError(entry, "the job is not running; it is %s", entry.State)
+		case entry.cancel != nil:
+			entry.cancel(errCanceled)
+		default:
+			entry.markCanceled()
+		}
+	default:
+		return stateError(entry, "the master that holds the job does not support %q; upgrade it", cmd.Verb)
+	}
+	return nil
+}
+
+// enqueue makes the job due now, and restarts its retry schedule.
+func (e *jobEntry) enqueue(actor string) {
+	e.State, e.Actor, e.Error, e.RetryAt, e.FailedAttempts = api.JobWaiting, actor, nil, time.Time{}, 0
+	if e.Undo != nil {
+		e.State = api.JobUndoing
+	}
+}
+
+func (e *jobEntry) markCanceled() { e.State, e.Error, e.RetryAt = api.JobStopped, nil, time.Time{} }
+
+func (j *Jobs) removeFinished(ctx context.Context, id int) error {
+	j.mu.Lock()
+	entry, err := j.find(id)
+	switch {
+	case err != nil:
+	case entry.State.Unfinished():
+		err = stateError(entry, "the job has not finished; cancel it first")
+	case !entry.replicated():
+		defer j.mu.Unlock()
+		return j.remove(entry)
+	}
+	j.mu.Unlock()
+	if err == nil {
+		err = j.cluster.deleteRecord(ctx, id)
+	}
+	if err != nil {
+		return err
+	}
+	return j.cluster.discard(ctx, id)
+}

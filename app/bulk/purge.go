@@ -1,0 +1,282 @@
+package bulk
+
+import (
+	"bufio"
+	"context"
+	"errors"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+	"time"
+
+	"github.com/tradepost-crm/tradepost/app"
+	"github.com/tradepost-crm/tradepost/app/importer"
+	"github.com/tradepost-crm/tradepost/client/api"
+	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/internal/atomicfile"
+	"github.com/tradepost-crm/tradepost/internal/fieldcrypt"
+	"github.com/tradepost-crm/tradepost/store"
+)
+
+var errPausedForPurge = errors.New("paused for a purge")
+
+// Purge goes through all jobs and removes the data of records that the node no longer holds. The running job is
+// paused meanwhile. At a master, the error has code unavailable while the holder of a job cannot be reached.
+func (j *Jobs) Purge(ctx context.Context) error {
+	if err := j.purgeDirectories(ctx); err != nil || j.cluster == nil {
+		return err
+	}
+	return j.cluster.purgeCopies(ctx)
+}
+
+func (j *Jobs) purgeDirectories(ctx context.Context) error {
+	j.mu.Lock()
+	j.activePurges++
+	list := slices.Clone(j.entries)
+	for _, entry := range list {
+		if entry.cancel != nil {
+			entry.cancel(errPausedForPurge)
+			entry.cancel = nil // from now on, Cancel treats it as not running
+		}
+	}
+	j.mu.Unlock()
+	j.filesMu.Lock()
+	var errs []error
+	for _, entry := range list {
+		if err := j.purgeJob(ctx, entry.ID); !errors.Is(err, fs.ErrNotExist) { // a missing file means that the job was removed
+			errs = append(errs, err)
+		}
+	}
+	j.filesMu.Unlock()
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	j.activePurges--
+	j.wakeScheduler()
+	return errors.Join(errs...)
+}
+
+func (j *Jobs) purgeJob(ctx context.Context, id int) error {
+	unlock, err := j.lockJob(ctx, id)
+	if err != nil {
+		return err
+	}
+	defer unlock()
+	entry, r := j.lookup(id)
+	if entry == nil || r.Source.exists() {
+		return nil
+	}
+	if r.IsCopy { // it may name records that this master has yet to apply
+		if _, err := j.cluster.catchUp(ctx); err != nil {
+			return err
+		}
+	}
+	if err := j.purgeFiles(ctx, entry); err != nil || r.IsCopy || !r.replicated() {
+		return err
+	}
+	return j.cluster.publishLocked(ctx, entry, false)
+}
+
+// purgeFiles purges a job's directory. The caller must have locked the job. A generation starts before each rewrite,
+// so that the next snapshot replaces the old values even after a crash.
+func (j *Jobs) purgeFiles(ctx context.Context, entry *jobEntry) error {
+	if err := j.purgeSkippedList(ctx, entry); err != nil {
+		return err
+	}
+	if entry.Mass != nil {
+		return j.purgeMassPlan(ctx, entry)
+	}
+	if err := j.purgeFailedRows(ctx, entry); err != nil {
+		return err
+	}
+	path := j.path(entry.ID, editLogFile)
+	if _, err := os.Stat(path); errors.Is(err, fs.ErrNotExist) {
+		return nil
+	}
+	hasClusterKeys := j.cfg.CheckEncryption != nil && j.cfg.CheckEncryption() == nil
+	l, _, err := j.openEditLog(path, entry.EditLogBytes)
+	if hasClusterKeys && crm.CodeOf(err) == fieldcrypt.CodeNoKeys {
+		return nil // nobody can read it: a process without the cluster's keys wrote it with a temporary key
+	}
+	if err != nil {
+		return err
+	}
+	defer l.f.Close()
+	purged := map[store.RecordKey]bool{}
+	err = l.forEachBlock(func(edits []importer.Edit, _ int64) error {
+		return j.readLocal(ctx, func(rd *store.Reader) error {
+			for _, e := range edits {
+				if k := (store.RecordKey{Entity: e.Entity, ID: e.Record}); e.Changes != nil && !purged[k] {
+					held, err := holdsRecord(rd, e.Entity, e.Record)
+					if err != nil {
+						return err
+					}
+					if !held {
+						purged[k] = true
+					}
+				}
+			}
+			return nil
+		})
+	})
+	if err != nil || len(purged) == 0 {
+		return err
+	}
+	if err := j.markRewritten(entry); err != nil {
+		return err
+	}
+	return j.rewriteWithout(l, path, purged)
+}
+
+func (j *Jobs) readLocal(ctx context.Context, fn func(*store.Reader) error) error {
+	_, err := j.trustedNode.Read(ctx, crm.Consistency{Level: crm.Local}, fn)
+	return err
+}
+
+// holdsRecord reports whether the record (or its survivor, after a merge) is on this node and was never erased.
+// Only then may a job keep the record's previous values.
+func holdsRecord(rd *store.Reader, e crm.EntityID, id crm.RecordID) (bool, error) {
+	rec, err := rd.Record(e, id)
+	if err == nil && (rec == nil || rec.Merged()) {
+		rec, err = crm.Survivor(rd.Record, e, id)
+	}
+	return rec != nil && rec.ErasureRev() == 0, err
+}
+
+// purgedMessage replaces a message about a record that was purged.
+const purgedMessage = "the record is no longer at this node"
+
+// purgeSkippedList removes the title and reason from each entry of a job's Skipped list whose record the
+// node no longer holds.
+func (j *Jobs) purgeSkippedList(ctx context.Context, entry *jobEntry) error {
+	j.mu.Lock()
+	skipped := slices.Clone(entry.Skipped)
+	j.mu.Unlock()
+	changed := false
+	err := j.readLocal(ctx, func(rd *store.Reader) error {
+		for i, l := range skipped {
+			id, err := crm.ParseRecordID(l.ID)
+			e := rd.Schema().Entity(l.Entity)
+			if err != nil || e == nil || l.Reason == purgedMessage {
+				continue
+			}
+			held, err := holdsRecord(rd, e.ID, id)
+			if err != nil {
+				return err
+			}
+			if !held {
+				skipped[i].Title, skipped[i].Reason, changed = "", purgedMessage, true
+			}
+		}
+		return nil
+	})
+	if err != nil || !changed {
+		return err
+	}
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	if entry.Skipped = skipped; entry.replicated() {
+		entry.startGeneration() // earlier segments have the list too
+	}
+	return j.save(entry)
+}
+
+// failedRowsErased replaces the message of a failed row, which may quote it.
+const failedRowsErased = "the failed rows were deleted when a person was erased; import the file again to list them"
+
+// purgeFailedRows deletes the failed rows of a finished import if a person was erased after its upload. The rows belong
+// to no record and an erasure names no person, so a node cannot tell which of them to keep.
+func (j *Jobs) purgeFailedRows(ctx context.Context, entry *jobEntry) error {
+	erasedAt, err := j.lastRequestedErasure(ctx)
+	if err != nil {
+		return err
+	}
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	finished := entry.State == api.JobDone || entry.State == api.JobUndone
+	if !finished || !entry.HasFailedRows || erasedAt.Before(entry.CreatedAt.Truncate(time.Millisecond)) {
+		return nil
+	}
+	if err := os.Remove(j.path(entry.ID, failedRowsFile)); err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return err
+	}
+	for i := range entry.Failures {
+		entry.Failures[i].Error = failedRowsErased
+	}
+	if entry.HasFailedRows, entry.FailedRowsBytes = false, 0; entry.replicated() {
+		entry.startGeneration()
+	}
+	err = j.save(entry)
+	entry.HasFailedRows = err != nil // so that the next purge saves again
+	return err
+}
+
+// lastRequestedErasure returns when a user last erased a person, or the zero time. Retention rules do not count.
+func (j *Jobs) lastRequestedErasure(ctx context.Context) (last time.Time, err error) {
+	err = j.readLocal(ctx, func(rd *store.Reader) error {
+		for erasure, err := range rd.Scan(rd.Schema().EntityByID(crm.EntityErasure)) {
+			if err != nil {
+				return err
+			}
+			at := erasure.Value(crm.ErasureRequestedAt).Time()
+			if erasure.Value(crm.FieldCreatedBy).Str() != app.ClusterActor && at.After(last) {
+				last = at
+			}
+		}
+		return nil
+	})
+	return last, err
+}
+
+// forEachBlock calls fn with the edits of each block and the block's size in bytes.
+func (l *editLog) forEachBlock(fn func([]importer.Edit, int64) error) error {
+	blocks, err := l.blockOffsets()
+	for i, offset := range blocks {
+		if err != nil {
+			break
+		}
+		end := l.size
+		if i+1 < len(blocks) {
+			end = blocks[i+1]
+		}
+		var edits []importer.Edit
+		if edits, err = l.readAt(offset); err == nil {
+			err = fn(edits, end-offset)
+		}
+	}
+	return err
+}
+
+// rewriteWithout rewrites the edit log without the changes to the given records. Blocks keep their
+// offsets, because job.json refers to them.
+func (j *Jobs) rewriteWithout(l *editLog, path string, purged map[store.RecordKey]bool) (err error) {
+	f, err := j.openFile(path+".new", os.O_RDWR|os.O_CREATE|os.O_TRUNC)
+	if err != nil {
+		return err
+	}
+	defer func() { err = errors.Join(err, f.Close()) }()
+	dst := bufio.NewWriter(f)
+	err = l.forEachBlock(func(edits []importer.Edit, size int64) error {
+		edits = slices.DeleteFunc(edits, func(e importer.Edit) bool {
+			return e.Changes != nil && purged[store.RecordKey{Entity: e.Entity, ID: e.Record}]
+		})
+		block, _ := appendBlock(nil, edits)
+		block = append(block, make([]byte, int(size)-len(block))...)
+		writeBlockHeader(block)
+		_, err := dst.Write(block)
+		return err
+	})
+	if err == nil {
+		err = dst.Flush()
+	}
+	if err == nil {
+		err = f.Sync()
+	}
+	if err == nil {
+		err = os.Rename(f.Name(), path)
+	}
+	if err == nil {
+		err = atomicfile.SyncDir(filepath.Dir(path))
+	}
+	return err
+}

@@ -1,0 +1,309 @@
+package bulk
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/tradepost-crm/tradepost/app"
+	"github.com/tradepost-crm/tradepost/app/archive"
+	"github.com/tradepost-crm/tradepost/app/importer"
+	"github.com/tradepost-crm/tradepost/app/queue"
+	"github.com/tradepost-crm/tradepost/client/api"
+	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/internal/crashloop"
+	"github.com/tradepost-crm/tradepost/store"
+)
+
+func sortByID(list []*jobEntry) {
+	slices.SortFunc(list, func(a, b *jobEntry) int { return a.ID - b.ID })
+}
+
+func deleteEntry(list []*jobEntry, entry *jobEntry) []*jobEntry {
+	return slices.DeleteFunc(list, func(o *jobEntry) bool { return o == entry })
+}
+
+// Run runs the jobs one at a time until ctx is done. An interrupted job resumes after the next Open.
+func (j *Jobs) Run(ctx context.Context) error {
+	if j.cluster != nil {
+		var reconciler sync.WaitGroup
+		defer reconciler.Wait()
+		reconciler.Go(func() { j.cluster.run(ctx) })
+	}
+	cleanupTicker := time.NewTicker(cleanupInterval)
+	defer cleanupTicker.Stop()
+	j.removeExpired()
+	for ctx.Err() == nil {
+		entry, recheck := j.nextRunnable()
+		if entry != nil && j.waitReady(ctx) {
+			j.runJob(ctx, entry)
+			continue
+		}
+		watchCtx, stop := context.WithCancel(ctx)
+		var watcher sync.WaitGroup
+		watcher.Go(func() { j.requeueOldestPending(watchCtx) })
+		select {
+		case <-j.wake:
+		case <-recheck:
+		case <-cleanupTicker.C:
+			j.removeExpired()
+		case <-ctx.Done():
+		}
+		stop()
+		watcher.Wait()
+	}
+	return ctx.Err()
+}
+
+// nextRunnable returns the oldest job that is ready to run. If there is none but a job is waiting for a retry, recheck
+// says when to ask again.
+func (j *Jobs) nextRunnable() (next *jobEntry, recheck <-chan time.Time) {
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	for _, entry := range j.entries {
+		switch {
+		case !j.mayRun(entry):
+		case entry.RetryAt.After(j.cfg.Now()):
+			recheck = time.After(time.Second) // the wall clock may jump
+		default:
+			return entry, nil
+		}
+	}
+	return nil, recheck
+}
+
+func (j *Jobs) mayRun(entry *jobEntry) bool {
+	return entry.State.Active() && !entry.IsCopy && j.activePurges == 0
+}
+
+// waitReady waits until a job can see everything that its earlier runs did. After startup, a replica may still
+// be bootstrapping. A master may have edits in its Raft log that it has not applied yet, and a job that
+// missed them would repeat them.
+func (j *Jobs) waitReady(ctx context.Context) bool {
+	consistency := app.Local
+	if j.cfg.App.Env().Master {
+		consistency = crm.Consistency{Level: crm.Leader}
+	}
+	for ctx.Err() == nil {
+		_, err := j.trustedNode.Read(ctx, consistency, func(*store.Reader) error { return nil })
+		if !slices.Contains([]crm.Code{crm.CodeUnavailable, crm.CodeNoLeader, crm.CodeStale, crm.CodeTimeout}, app.ErrorOf(err).Code) {
+			return ctx.Err() == nil
+		}
+		select {
+		case <-time.After(time.Second):
+		case <-ctx.Done():
+		}
+	}
+	return false
+}
+
+// position returns the node's current position, including the sequence number of its newest edit.
+func (j *Jobs) position(ctx context.Context) (crm.SessionToken, error) {
+	f, err := j.trustedNode.Read(ctx, crm.Consistency{Level: crm.Local}, func(*store.Reader) error { return nil })
+	return f.SessionToken, err
+}
+
+// runJob runs a job until it finishes or cannot continue.
+func (j *Jobs) runJob(ctx context.Context, entry *jobEntry) {
+	jobCtx, cancel := context.WithCancelCause(ctx)
+	defer cancel(nil)
+	j.filesMu.Lock()
+	defer j.filesMu.Unlock()
+	j.mu.Lock()
+	if !j.mayRun(entry) { // the job was canceled or taken over, or a purge began, during waitReady
+		j.mu.Unlock()
+		return
+	}
+	runFn, finalState := j.runImport, api.JobDone
+	if entry.Mass != nil {
+		runFn = j.runMassUpdate
+	}
+	switch entry.State {
+	case api.JobUndoing:
+		runFn, finalState = j.runUndo, api.JobUndone
+	case api.JobWaiting:
+		entry.State = api.JobRunning
+	}
+	entry.cancel, entry.running, entry.Error, entry.RetryAt = cancel, true, nil, time.Time{}
+	work := crashloop.Work{Name: fmt.Sprint("the import or mass update ", entry.ID), Version: string(queue.JSON(entry.Attempts)),
+		Resume: fmt.Sprintf("run `tradepost job resume %d`", entry.ID)}
+	doneBefore := entry.Counts.Rows() + entry.UndoneBlocks
+	j.notifyChanged()
+	j.mu.Unlock()
+	start := time.Now()
+	attempt := api.JobAttempt{At: j.cfg.Now().UTC().Truncate(time.Millisecond), Node: j.cfg.App.Env().Self}
+	err := j.openWindow(jobCtx, entry)
+	if err == nil {
+		err = j.cluster.replicate(jobCtx, entry.ID)
+	}
+	if err == nil {
+		err = j.cfg.App.Env().Background.Do(jobCtx, work, func(ctx context.Context) error { return runFn(ctx, entry) })
+	}
+	if cerr := j.closeWindow(context.WithoutCancel(ctx), entry); err == nil {
+		err = cerr
+	}
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	defer j.notifyChanged()
+	if j.cluster != nil {
+		defer signal(j.cluster.changed)
+	}
+	attempt.DurationMillis = time.Since(start).Milliseconds()
+	entry.cancel, entry.running, entry.DurationMillis = nil, false, entry.DurationMillis+attempt.DurationMillis
+	if entry.Counts.Rows()+entry.UndoneBlocks > doneBefore {
+		entry.FailedAttempts = 0
+	}
+	switch cause := context.Cause(jobCtx); {
+	case entry.IsCopy || errors.Is(err, errLeaseLost):
+		entry.IsCopy, entry.plan = true, nil
+		return
+	case err == nil:
+		entry.State, entry.plan = finalState, nil
+	case cause == errCanceled:
+		entry.State, entry.plan, attempt.Error = api.JobStopped, nil, cause.Error()
+	case cause != nil: // it resumes after the purge, or on the next start
+		if entry.File.Archive && !entry.SetupDone {
+			entry.plan = nil // a part of its setup may exist
+		}
+		if err := j.save(entry); err != nil {
+			j.cfg.Logger.Warn("cannot save job; it will resume from its last checkpoint", "job", entry.ID, "error", err)
+		}
+		return
+	case errors.Is(err, importer.ErrOffline):
+		entry.State = api.JobPending
+	default:
+		entry.fail(err, j.cfg.Now().UTC())
+		attempt.Error = fmt.Sprintf("%s; run `tradepost job show %d`", app.ErrorOf(err).Code, entry.ID) // the message may quote field values
+	}
+	entry.Attempts = appendAttempt(entry.Attempts, attempt)
+	j.durations.WithLabelValues(string(entry.State)).Observe(entry.Duration().Seconds())
+	entry.UpdatedAt = j.cfg.Now().UTC()
+	j.cfg.Logger.Info("job ended", "job", entry.ID, "state", entry.State, "file", entry.File.Name,
+		"rows", entry.Counts.Rows(), "failed", entry.Counts.Failed, "pending", entry.Counts.Pending,
+		"took", entry.Duration(), "error", err)
+	if err = j.save(entry); err == nil {
+		err = j.removeUnusedFiles(entry)
+	}
+	if err != nil {
+		j.cfg.Logger.Error("cannot update job files", "job", entry.ID, "error", err)
+	}
+}
+
+// fail schedules a retry if err is temporary and retries are left, and otherwise stops the job. An internal error is not
+// known to be temporary, so the user sees it at once, as they do any error of a dry run.
+func (e *jobEntry) fail(err error, now time.Time) {
+	failures := e.FailedAttempts
+	e.State, e.plan = api.JobStopped, nil
+	if delay := queue.Backoff(err, failures, now); delay > 0 && e.isQueued() && app.ErrorOf(err).Code != crm.CodeInternal {
+		e.enqueue(e.Actor)
+		e.RetryAt = now.Add(delay)
+	}
+	e.Error, e.FailedAttempts = toJobError(err), failures+1
+}
+
+// openWindow starts a new seqWindow, so that the actor's following edits are attributed to the job.
+func (j *Jobs) openWindow(ctx context.Context, entry *jobEntry) error {
+	if err := j.closeWindow(ctx, entry); err != nil { // a crash may have left one open
+		return err
+	}
+	pos, err := j.position(ctx)
+	if err != nil {
+		return err
+	}
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	if entry.replicated() && entry.Timeline != pos.Timeline { // failRestoredJobs had no store to compare with
+		return entry.restoredError()
+	}
+	entry.Windows = append(entry.Windows, seqWindow{Node: pos.Node, Actor: entry.Actor, First: pos.Seq + 1, Rev: pos.Rev, Undo: entry.State == api.JobUndoing})
+	return j.save(entry)
+}
+
+func (j *Jobs) closeWindow(ctx context.Context, entry *jobEntry) error {
+	if len(entry.Windows) == 0 || !entry.Windows[len(entry.Windows)-1].isOpen() {
+		return nil
+	}
+	pos, err := j.position(ctx)
+	if err != nil {
+		return err
+	}
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	last := &entry.Windows[len(entry.Windows)-1]
+	last.Last, entry.AwaitedSeq = max(pos.Seq, last.First), pos.Seq
+	entry.EndTimeline, entry.EndRev = pos.Timeline, pos.Rev
+	return nil
+}
+
+// checkpointInterval is the interval between checkpoints of a running job. After a crash, later progress is
+// recovered from the edit log.
+const checkpointInterval = time.Second
+
+// runUndo reverts the job's edits, newest first.
+func (j *Jobs) runUndo(ctx context.Context, entry *jobEntry) error {
+	edits, _, err := j.openEditLog(j.path(entry.ID, editLogFile), entry.EditLogBytes)
+	if err != nil {
+		return diskError("undo", err)
+	}
+	defer edits.f.Close()
+	blocks, err := edits.blockOffsets()
+	if err != nil {
+		return diskError("undo", err)
+	}
+	undoWindows := slices.DeleteFunc(slices.Clone(entry.Windows), func(win seqWindow) bool { return !win.Undo })
+	var skipped []api.SkippedRecord
+	u := importer.Undo{Node: j.nodeOf(entry), Actor: entry.Actor, IsOwn: entry.Windows.contains, IsByUndo: undoWindows.contains,
+		IsRestored: j.laterUndoWindows(entry).contains,
+		OnSkip: func(entity string, id crm.RecordID, title, reason string) {
+			skipped = append(skipped, api.SkippedRecord{Entity: entity, ID: id.String(), Title: title, Reason: reason})
+		}}
+	revert := u.Revert
+	if entry.Plan != nil && entry.Plan.ArchiveID != "" {
+		revert = (&archive.Undo{Undo: u, App: j.cfg.App, ArchiveID: entry.Plan.ArchiveID, StartRev: entry.Windows[0].Rev}).Revert
+	}
+	lastSave := time.Now()
+	for entry.UndoneBlocks < len(blocks) {
+		list, err := edits.readAt(blocks[len(blocks)-1-entry.UndoneBlocks])
+		if err != nil {
+			return diskError("undo", err)
+		}
+		skipped = nil
+		n, err := revert(ctx, list)
+		if err != nil {
+			return err
+		}
+		j.mu.Lock()
+		entry.Undo.Deleted += n.Deleted
+		entry.Undo.Restored += n.Restored
+		entry.Undo.Skipped += n.Skipped
+		entry.Skipped = append(entry.Skipped, skipped[:min(len(skipped), maxSkipped-len(entry.Skipped))]...)
+		entry.UndoneBlocks++
+		if time.Since(lastSave) > checkpointInterval {
+			lastSave = time.Now()
+			crashloop.Progress(ctx)
+			err = j.save(entry)
+		}
+		j.mu.Unlock()
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// laterUndoWindows returns the windows in which newer jobs were undone.
+func (j *Jobs) laterUndoWindows(entry *jobEntry) (out seqWindows) {
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	for _, other := range j.entries {
+		for _, win := range other.Windows {
+			if other.ID > entry.ID && win.Undo && !win.isOpen() {
+				out = append(out, win)
+			}
+		}
+	}
+	return out
+}

@@ -1,0 +1,271 @@
+package bulk
+
+import (
+	"bytes"
+	"context"
+	"encoding/binary"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"os"
+	"slices"
+
+	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/internal/atomicfile"
+	"github.com/tradepost-crm/tradepost/internal/blob"
+)
+
+// dataFiles are the files of a job besides job.json, in the order in which a segment has them.
+var dataFiles = [...]string{massPlanFile, fixesFile, editLogFile, failedRowsFile, tentativeResultsFile}
+
+// fileSizes has the bytes of plaintext of each of dataFiles.
+type fileSizes [len(dataFiles)]int64
+
+func (s fileSizes) total() (n int64) {
+	for _, size := range s {
+		n += size
+	}
+	return n
+}
+
+// A snapshot names the blobs from which any master can rebuild a job's directory. It is a field of the job's record.
+type snapshot struct {
+	Timeline   uint64    `json:"timeline"`
+	Number     int       `json:"number"` // counts the job's snapshots in the timeline
+	Version    version   `json:"version"`
+	Generation version   `json:"generation"`
+	Upload     blob.ID   `json:"upload,omitzero"`
+	Segments   []segment `json:"segments,omitempty"` // none at a single master
+}
+
+// A segment is an encrypted blob with job.json, followed by what each file has gained since the previous segment.
+type segment struct {
+	Blob       blob.ID   `json:"blob"`
+	StateBytes int64     `json:"state_bytes"`
+	Ends       fileSizes `json:"ends"`
+}
+
+// snapshotOf returns the snapshot in a job's record, which may be nil. One from before a restore does not count,
+// because backups omit its blobs.
+func snapshotOf(rec *crm.Record, timeline uint64) (s snapshot) {
+	if rec != nil && !rec.Deleted {
+		_ = json.Unmarshal([]byte(rec.Value(crm.JobSnapshot).Str()), &s) // empty before the first snapshot
+	}
+	if s.Timeline != timeline {
+		return snapshot{Timeline: timeline}
+	}
+	return s
+}
+
+func (s snapshot) exists() bool { return len(s.Segments) > 0 }
+
+func (s snapshot) blobs() (ids []blob.ID) {
+	if s.Upload != (blob.ID{}) {
+		ids = append(ids, s.Upload)
+	}
+	for _, seg := range s.Segments {
+		ids = append(ids, seg.Blob)
+	}
+	return ids
+}
+
+// starts returns the offsets in the files at which segment i begins.
+func (s snapshot) starts(i int) fileSizes {
+	if i == 0 {
+		return fileSizes{}
+	}
+	return s.Segments[i-1].Ends
+}
+
+// reusable returns how many segments the next snapshot keeps. Its new segment replaces the rest, so that each has more
+// than twice the bytes of the next, and their number is logarithmic in the size of the files.
+func (s snapshot) reusable(generation version, sizes fileSizes) int {
+	n := len(s.Segments)
+	for i, end := range s.starts(n) {
+		if generation != s.Generation || sizes[i] < end || dataFiles[i] == massPlanFile && sizes[i] != end {
+			return 0
+		}
+	}
+	for ; n > 0; n-- {
+		if start, end := s.starts(n-1).total(), s.starts(n).total(); end-start > 2*(sizes.total()-end) {
+			break
+		}
+	}
+	return n
+}
+
+// blobOwner returns the owner of the blob that a snapshot of a job adds. The upload has number 0.
+func blobOwner(timeline uint64, job, number int) crm.RecordID {
+	owner := queueGroup.Derive(fmt.Sprint("blobs of timeline ", timeline))
+	binary.BigEndian.PutUint32(owner[8:], uint32(job))
+	binary.BigEndian.PutUint32(owner[12:], uint32(number))
+	return owner
+}
+
+// parseBlobOwner reverses blobOwner.
+func parseBlobOwner(timeline uint64, owner crm.RecordID) (job, number int, ok bool) {
+	job, number = int(binary.BigEndian.Uint32(owner[8:])), int(binary.BigEndian.Uint32(owner[12:]))
+	return job, number, owner == blobOwner(timeline, job, number)
+}
+
+// writeSnapshot returns the snapshot that follows prev, once a majority of the masters has its blobs.
+func (c *cluster) writeSnapshot(ctx context.Context, entry *jobEntry, prev snapshot) (snapshot, error) {
+	if err := c.checkSharedKey(); err != nil {
+		return prev, err
+	}
+	var files [len(dataFiles)]*encryptedFile
+	var seg segment
+	c.mu.Lock()
+	next := snapshot{Timeline: prev.Timeline, Number: prev.Number + 1, Version: entry.Version, Generation: entry.Generation}
+	if entry.isOpen() && entry.Undo == nil && !entry.Abandoned {
+		next.Upload = entry.upload
+	}
+	state, err := entry.encode()
+	for i := 0; i < len(files) && err == nil; i++ {
+		if files[i], seg.Ends[i], err = c.openDataFile(entry, dataFiles[i]); files[i] != nil {
+			defer files[i].Close() // it stays readable if the job removes or replaces it
+		}
+	}
+	c.mu.Unlock()
+	if err != nil {
+		return prev, err
+	}
+	kept := prev.reusable(next.Generation, seg.Ends)
+	parts := []io.Reader{bytes.NewReader(state)}
+	for i, start := range prev.starts(kept) {
+		parts = append(parts, io.NewSectionReader(files[i], start, seg.Ends[i]-start))
+	}
+	content, err := encryptReader(io.MultiReader(parts...), c.cfg.Keys)
+	if err == nil && next.Upload != prev.Upload && next.Upload != (blob.ID{}) {
+		err = c.blobs().Replicate(ctx, next.Upload)
+	}
+	if err == nil {
+		seg.Blob, err = c.blobs().Put(ctx, blobOwner(next.Timeline, entry.ID, next.Number), content)
+	}
+	if err != nil {
+		return prev, err
+	}
+	if err := c.blobs().Replicate(ctx, seg.Blob); err != nil {
+		c.deleteBlob(seg.Blob)
+		return prev, err
+	}
+	seg.StateBytes = int64(len(state))
+	next.Segments = append(prev.Segments[:kept:kept], seg)
+	return next, nil
+}
+
+// openDataFile returns a file and the bytes of it that a resumed job would use, or nil if it is missing or empty. The
+// caller must hold mu.
+func (j *Jobs) openDataFile(entry *jobEntry, name string) (f *encryptedFile, size int64, err error) {
+	path := j.path(entry.ID, name)
+	if info, err := os.Stat(path); errors.Is(err, fs.ErrNotExist) || err == nil && info.Size() == 0 {
+		return nil, 0, nil
+	}
+	if f, err = j.openFile(path, os.O_RDONLY); err != nil {
+		return nil, 0, err
+	}
+	switch size, err = f.Seek(0, io.SeekEnd); name {
+	case failedRowsFile:
+		size = min(size, entry.FailedRowsBytes)
+	case tentativeResultsFile:
+		size = min(size, entry.TentativeResultsBytes)
+	}
+	return f, size, err
+}
+
+// readSnapshot returns the job in a snapshot, as a copy without files.
+func (j *Jobs) readSnapshot(ctx context.Context, s snapshot) (*jobEntry, error) {
+	last := s.Segments[len(s.Segments)-1]
+	content, err := j.openBlob(ctx, last.Blob)
+	if err != nil {
+		return nil, err
+	}
+	defer content.Close()
+	state, err := io.ReadAll(io.LimitReader(content, last.StateBytes))
+	if err != nil {
+		return nil, err
+	}
+	entry, err := decodeJob(state)
+	if err == nil {
+		entry.IsCopy, entry.Source, entry.upload = true, s, s.Upload
+	}
+	return entry, err
+}
+
+// A snapshotFile reads the plaintext of one file from the segments of a snapshot.
+type snapshotFile struct {
+	parts    []*io.LimitedReader
+	segments []io.Closer
+}
+
+// openSnapshotFile opens one of dataFiles.
+func (j *Jobs) openSnapshotFile(ctx context.Context, s snapshot, name string) (io.ReadCloser, error) {
+	f, file := &snapshotFile{}, slices.Index(dataFiles[:], name)
+	for i, seg := range s.Segments {
+		starts, skip := s.starts(i), seg.StateBytes
+		if starts[file] == seg.Ends[file] {
+			continue
+		}
+		for earlier := range file {
+			skip += seg.Ends[earlier] - starts[earlier]
+		}
+		content, err := j.openBlob(ctx, seg.Blob)
+		if err == nil {
+			f.segments = append(f.segments, content)
+			_, err = io.CopyN(io.Discard, content, skip)
+		}
+		if err != nil {
+			return nil, errors.Join(err, f.Close())
+		}
+		f.parts = append(f.parts, &io.LimitedReader{R: content, N: seg.Ends[file] - starts[file]})
+	}
+	return f, nil
+}
+
+func (f *snapshotFile) Read(p []byte) (int, error) {
+	if len(f.parts) == 0 {
+		return 0, io.EOF
+	}
+	n, err := f.parts[0].Read(p)
+	if errors.Is(err, io.EOF) {
+		_, err = io.Copy(io.Discard, f.parts[0].R) // a blob is verified at its end
+		f.parts = f.parts[1:]
+	}
+	return n, err
+}
+
+func (f *snapshotFile) Close() (err error) {
+	for _, segment := range f.segments {
+		err = errors.Join(err, segment.Close())
+	}
+	return err
+}
+
+// extractFiles writes the files of a snapshot to a job's directory.
+func (j *Jobs) extractFiles(ctx context.Context, id int, s snapshot) error {
+	for i, size := range s.starts(len(s.Segments)) {
+		if size == 0 {
+			continue
+		}
+		keys := j.cfg.Keys
+		if dataFiles[i] == massPlanFile { // see saveMassPlan
+			keys = nil
+		}
+		content, err := j.openSnapshotFile(ctx, s, dataFiles[i])
+		if err != nil {
+			return err
+		}
+		defer content.Close()
+		f, err := openWithKeys(j.path(id, dataFiles[i]), os.O_RDWR|os.O_CREATE|os.O_TRUNC, keys)
+		if err != nil {
+			return err
+		}
+		_, err = io.Copy(f, content)
+		if err := errors.Join(err, f.Sync(), f.Close()); err != nil {
+			return err
+		}
+	}
+	return atomicfile.SyncDir(j.path(id, ""))
+}
