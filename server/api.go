@@ -13,13 +13,13 @@ import (
 	"github.com/tradepost-crm/tradepost/app/bulk"
 	"github.com/tradepost-crm/tradepost/app/campaign"
 	"github.com/tradepost-crm/tradepost/app/channel/document"
-	"github.com/tradepost-crm/tradepost/app/channel/merge"
 	"github.com/tradepost-crm/tradepost/app/channel/webform"
 	"github.com/tradepost-crm/tradepost/app/company"
 	appfleet "github.com/tradepost-crm/tradepost/app/fleet"
 	"github.com/tradepost-crm/tradepost/app/privacy"
 	"github.com/tradepost-crm/tradepost/app/records"
 	"github.com/tradepost-crm/tradepost/app/reports"
+	"github.com/tradepost-crm/tradepost/app/template"
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/internal/atomicfile"
@@ -37,7 +37,7 @@ func (n *Node) appConfig() app.Config {
 		Blobs: n.blobs, MaxFileBytes: int64(n.settings.FileMB) << 20, Hook: n.plugins.BeforeWrite, Keys: n.keys,
 		Audit: n.audit, Anomalies: n.anomalyDetector, Mail: n.mailConfig(), Logger: n.env.Logger, Now: n.env.Now,
 		Rand: n.env.Rand, Background: n.background, TempDir: n.settings.Dir}
-	c.Validators = append(c.Validators, merge.RenameTranslations, merge.ValidateTemplates, app.ResolveLookups)
+	c.Validators = append(c.Validators, template.RenameTranslations, template.ValidateTemplates, app.ResolveLookups)
 	c.Validators = append(c.Validators, campaign.Validate, company.ValidateLogo, company.ValidateCurrency)
 	if n.env.Hosted {
 		c.Node = app.WithQuota(n.master, n.env.Quota, n.storage.UsedBytes)

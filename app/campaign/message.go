@@ -6,8 +6,8 @@ import (
 	"html"
 
 	"github.com/tradepost-crm/tradepost/app"
-	"github.com/tradepost-crm/tradepost/app/channel/merge"
 	"github.com/tradepost-crm/tradepost/app/company"
+	"github.com/tradepost-crm/tradepost/app/template"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/catalog"
 	"github.com/tradepost-crm/tradepost/crm/query"
@@ -54,7 +54,7 @@ func checkDefinition(rd *app.Reader, campaign record) error {
 	if !campaign.has("template") {
 		return &crm.Error{Code: crm.CodeRequired, Item: "template", Message: "choose the template of the campaign's email"}
 	}
-	if _, err := merge.Find(rd.Reader, campaign.text("template"), ""); err != nil {
+	if _, err := template.Find(rd.Reader, campaign.text("template"), ""); err != nil {
 		return err
 	}
 	templates, err := translations(campaign)
@@ -62,7 +62,7 @@ func checkDefinition(rd *app.Reader, campaign record) error {
 		if !t.has("subject") {
 			return app.Invalid("template", "add a subject to every translation of the template %q", t.text("name"))
 		}
-		compiled, err := merge.Compile(merge.Template{Subject: t.text("subject"), HTML: t.text("body")})
+		compiled, err := template.Compile(template.Template{Subject: t.text("subject"), HTML: t.text("body")})
 		if err == nil {
 			err = compiled.Check(rd.Reader, a.entity)
 		}
@@ -74,16 +74,16 @@ func checkDefinition(rd *app.Reader, campaign record) error {
 }
 
 // A composer writes the emails of one campaign. It caches the compiled templates by language.
-type composer map[string]*merge.Compiled
+type composer map[string]*template.Compiled
 
 // compose returns the email for a person, with an unsubscribe link.
 func (c composer) compose(a audience, person record, language, link string) (msg mail.Message, err error) {
 	if c[language] == nil {
-		t, err := merge.Find(a.rd.Reader, a.campaign.text("template"), language)
+		t, err := template.Find(a.rd.Reader, a.campaign.text("template"), language)
 		if err != nil {
 			return msg, err
 		}
-		if c[language], err = merge.Compile(t); err != nil {
+		if c[language], err = template.Compile(t); err != nil {
 			return msg, err
 		}
 	}

@@ -3,13 +3,13 @@ package httpapi
 import (
 	"github.com/tradepost-crm/tradepost/app/campaign"
 	"github.com/tradepost-crm/tradepost/app/channel/email"
-	"github.com/tradepost-crm/tradepost/app/channel/merge"
 	"github.com/tradepost-crm/tradepost/app/channel/webform"
 	"github.com/tradepost-crm/tradepost/app/dependency"
 	"github.com/tradepost-crm/tradepost/app/plugin"
 	"github.com/tradepost-crm/tradepost/app/privacy"
 	"github.com/tradepost-crm/tradepost/app/records"
 	"github.com/tradepost-crm/tradepost/app/reports"
+	"github.com/tradepost-crm/tradepost/app/template"
 	"github.com/tradepost-crm/tradepost/app/workflow"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/catalog"
@@ -28,7 +28,7 @@ func (s *Server) dependencySources() dependency.Sources {
 		catalog.SavedReport:     reports.DescribeReport,
 		catalog.ReportSchedule:  reports.DescribeSchedule,
 		catalog.WebForm:         webform.Describe,
-		catalog.MessageTemplate: merge.Describe,
+		catalog.MessageTemplate: template.Describe,
 		catalog.Campaign:        campaign.Describe,
 		catalog.RetentionRule:   privacy.DescribeRule,
 		catalog.ServiceLevel:    dependency.LinksOnly,

@@ -4,7 +4,7 @@ import (
 	"slices"
 
 	"github.com/tradepost-crm/tradepost/app"
-	"github.com/tradepost-crm/tradepost/app/channel/merge"
+	"github.com/tradepost-crm/tradepost/app/template"
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/derive"
@@ -34,7 +34,7 @@ func (r Renderer) Warnings(entity string) func(*app.Reader, app.ByID) (api.Items
 }
 
 func (d *salesDocument) warnings(rd *app.Reader) (out []api.DocumentWarning) {
-	warn := func(applies bool, code, message string, r merge.Record, field string) {
+	warn := func(applies bool, code, message string, r template.Record, field string) {
 		if applies && r.Entity != nil && r.Entity.Field(field) != nil {
 			w := api.DocumentWarning{Code: code, Message: message}
 			if r.Exists() {

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/tradepost-crm/tradepost/app"
-	"github.com/tradepost-crm/tradepost/app/channel/merge"
+	"github.com/tradepost-crm/tradepost/app/template"
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/internal/locale"
@@ -25,7 +25,7 @@ type composer struct {
 	rd           *app.Reader
 	text         api.MergeText
 	now          time.Time
-	translations map[string]*merge.Compiled
+	translations map[string]*template.Compiled
 }
 
 func newComposer(rd *app.Reader, text api.MergeText) (*composer, error) {
@@ -38,25 +38,25 @@ func newComposer(rd *app.Reader, text api.MergeText) (*composer, error) {
 		return nil, app.Invalid("language", "%q is not a language code such as fr or pt-BR", app.Truncate(text.Language))
 	}
 	now, err := rd.LocalNow()
-	return &composer{rd, text, now, map[string]*merge.Compiled{}}, err
+	return &composer{rd, text, now, map[string]*template.Compiled{}}, err
 }
 
 // compose returns the text for a record, with sanitized HTML.
-func (c *composer) compose(r merge.Record) (out merge.Result, err error) {
+func (c *composer) compose(r template.Record) (out template.Result, err error) {
 	language := c.text.Language
 	if language == "" {
-		if language, err = merge.Language(c.rd.Reader, r.Entity, r.Data); err != nil {
+		if language, err = template.Language(c.rd.Reader, r.Entity, r.Data); err != nil {
 			return out, err
 		}
 	}
 	if c.translations[language] == nil {
-		t := merge.Template{Subject: c.text.Subject, HTML: c.text.HTML, Language: c.text.Language}
+		t := template.Template{Subject: c.text.Subject, HTML: c.text.HTML, Language: c.text.Language}
 		if c.text.Template != "" {
-			if t, err = merge.Find(c.rd.Reader, c.text.Template, language); err != nil {
+			if t, err = template.Find(c.rd.Reader, c.text.Template, language); err != nil {
 				return out, err
 			}
 		}
-		if c.translations[language], err = merge.Compile(t); err != nil {
+		if c.translations[language], err = template.Compile(t); err != nil {
 			return out, err
 		}
 	}
@@ -68,7 +68,7 @@ func (c *composer) compose(r merge.Record) (out merge.Result, err error) {
 	return out, err
 }
 
-func readRecord(rd *app.Reader, entity, id string) (r merge.Record, err error) {
+func readRecord(rd *app.Reader, entity, id string) (r template.Record, err error) {
 	parsed, err := app.ParseID("record", id)
 	if err == nil {
 		r.Entity, r.Data, err = app.LiveRecord(rd.Reader, entity, parsed)
@@ -94,9 +94,9 @@ func PreviewText(rd *app.Reader, in Input[api.MergePreviewRequest]) (api.MergePr
 }
 
 // A recipient is the addressee of a letter or fax about a record. Either addressee or account may not exist.
-type recipient struct{ about, addressee, account merge.Record }
+type recipient struct{ about, addressee, account template.Record }
 
-func readRecipient(rd *app.Reader, about merge.Record) (to recipient, err error) {
+func readRecipient(rd *app.Reader, about template.Record) (to recipient, err error) {
 	to.about = about
 	if to.addressee, err = about.Addressee(rd.Reader); err == nil {
 		to.account, err = to.addressee.Linked(rd.Reader, "account")
@@ -132,12 +132,12 @@ func (to recipient) block(from string) (lines []string, deliverable bool) {
 
 // A letter is a text for one recipient.
 type letter struct {
-	merge.Result
+	template.Result
 	to   recipient
 	date time.Time
 }
 
-func (c *composer) letter(about merge.Record) (l letter, err error) {
+func (c *composer) letter(about template.Record) (l letter, err error) {
 	if l.to, err = readRecipient(c.rd, about); err == nil {
 		l.Result, err = c.compose(about)
 	}

@@ -7,8 +7,8 @@ import (
 	"runtime/debug"
 
 	"github.com/tradepost-crm/tradepost/app"
-	"github.com/tradepost-crm/tradepost/app/channel/merge"
 	"github.com/tradepost-crm/tradepost/app/records"
+	"github.com/tradepost-crm/tradepost/app/template"
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/access"
@@ -112,7 +112,7 @@ func (r Renderer) mailMerge(ctx context.Context, c *app.Call, in api.MailMergeRe
 
 func (m *mailMerge) isExport() bool { return len(m.in.Records) != 1 }
 
-func (m *mailMerge) skip(r merge.Record, reason, message string) {
+func (m *mailMerge) skip(r template.Record, reason, message string) {
 	m.Skipped = append(m.Skipped, api.SkippedLetter{Record: r.Data.ID.String(), Title: r.Title(), Reason: reason, Message: message})
 }
 
@@ -155,10 +155,10 @@ func (m *mailMerge) read(rd *app.Reader) error {
 	return nil
 }
 
-func (m *mailMerge) selectRecords(rd *app.Reader) (selected []merge.Record, err error) {
+func (m *mailMerge) selectRecords(rd *app.Reader) (selected []template.Record, err error) {
 	if !m.isExport() {
 		r, err := readRecord(rd, m.in.Entity, m.in.Records[0])
-		return []merge.Record{r}, err
+		return []template.Record{r}, err
 	}
 	selection := records.Selection{Filter: m.in.Filter, Sort: m.in.Sort}
 	list, err := records.ParseList(rd, records.ListInput{Entity: m.in.Entity, View: m.in.View, Selection: selection})

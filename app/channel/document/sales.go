@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	"github.com/tradepost-crm/tradepost/app"
-	"github.com/tradepost-crm/tradepost/app/channel/merge"
+	"github.com/tradepost-crm/tradepost/app/template"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/access"
 	"github.com/tradepost-crm/tradepost/crm/derive"
@@ -21,9 +21,9 @@ import (
 
 // A salesDocument holds what a quote, order, invoice or credit note shows.
 type salesDocument struct {
-	merge.Record
-	billed     merge.Record // names the customer: the document itself, or the invoice of a credit note
-	account    merge.Record
+	template.Record
+	billed     template.Record // names the customer: the document itself, or the invoice of a credit note
+	account    template.Record
 	own, buyer snapshot // of the document, and of billed
 	lines      []salesLine
 	stationery stationery
@@ -32,7 +32,7 @@ type salesDocument struct {
 }
 
 type salesLine struct {
-	merge.Record
+	template.Record
 	description, taxName string
 }
 
@@ -45,11 +45,11 @@ func readSales(rd *app.Reader, ref app.Ref, language string) (*salesDocument, er
 	if err != nil {
 		return nil, err
 	}
-	d := &salesDocument{Record: merge.Record{Entity: e, Data: rec}}
+	d := &salesDocument{Record: template.Record{Entity: e, Data: rec}}
 	if d.own, err = readSnapshot(rd, unrestricted, d.Record); err != nil {
 		return nil, err
 	}
-	keep := func(r merge.Record, readErr error) merge.Record {
+	keep := func(r template.Record, readErr error) template.Record {
 		err = cmp.Or(err, readErr)
 		disclose(rd, r)
 		return r
@@ -82,8 +82,8 @@ func readSales(rd *app.Reader, ref app.Ref, language string) (*salesDocument, er
 	return d, nil
 }
 
-// storedValue is like [merge.Record.Value], but returns the key of a setting instead of its current name.
-func storedValue(r merge.Record, field string) crm.Value {
+// storedValue is like [template.Record.Value], but returns the key of a setting instead of its current name.
+func storedValue(r template.Record, field string) crm.Value {
 	if r.Value(field).IsNull() {
 		return crm.Value{}
 	}

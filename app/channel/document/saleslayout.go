@@ -8,7 +8,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/tradepost-crm/tradepost/app/channel/merge"
+	"github.com/tradepost-crm/tradepost/app/template"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/internal/pdf"
 	"github.com/tradepost-crm/tradepost/internal/postal"
@@ -88,7 +88,7 @@ func (d *salesDocument) layOut(t typesetter) ([]*page, error) {
 }
 
 func (d *salesDocument) details() [][2]string {
-	date := func(r merge.Record, fields ...string) string {
+	date := func(r template.Record, fields ...string) string {
 		for _, name := range fields {
 			if v := r.Value(name); !v.IsNull() {
 				return d.locale.Date(v.Time())

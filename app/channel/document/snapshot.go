@@ -4,7 +4,7 @@ import (
 	"cmp"
 
 	"github.com/tradepost-crm/tradepost/app"
-	"github.com/tradepost-crm/tradepost/app/channel/merge"
+	"github.com/tradepost-crm/tradepost/app/template"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/derive"
 	"github.com/tradepost-crm/tradepost/store"
@@ -14,12 +14,12 @@ import (
 type snapshot struct {
 	*derive.Snapshot
 	isStored   bool              // it was taken at issue; otherwise it has the current values
-	letterhead merge.Record      // the source of current values; only its entity if isStored
+	letterhead template.Record   // the source of current values; only its entity if isStored
 	address    crm.PostalAddress // the customer's
 }
 
-func readSnapshot(rd *app.Reader, unrestricted *store.Reader, doc merge.Record) (s snapshot, err error) {
-	var full merge.Record
+func readSnapshot(rd *app.Reader, unrestricted *store.Reader, doc template.Record) (s snapshot, err error) {
+	var full template.Record
 	if full.Entity, full.Data, err = app.LiveRecord(unrestricted, doc.Entity.Name, doc.Data.ID); err != nil {
 		return s, err
 	}
@@ -70,7 +70,7 @@ func readSnapshot(rd *app.Reader, unrestricted *store.Reader, doc merge.Record) 
 // isWithheld reports whether the record in a link field, which is named after its entity, is hidden from the caller or was
 // erased together with its name. A record that was only deleted stays on the document. So does one of an issued document
 // that is now in another territory, because a branch no longer has it and must print the same.
-func isWithheld(rd *app.Reader, unrestricted *store.Reader, doc merge.Record, link string, isIssued bool) (bool, error) {
+func isWithheld(rd *app.Reader, unrestricted *store.Reader, doc template.Record, link string, isIssued bool) (bool, error) {
 	e, id := rd.FullSchema().Entity(link), doc.Value(link).Link()
 	if id.IsZero() {
 		return link != doc.Entity.Name, nil

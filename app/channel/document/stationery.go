@@ -9,7 +9,7 @@ import (
 	"codeberg.org/go-pdf/fpdf"
 
 	"github.com/tradepost-crm/tradepost/app"
-	"github.com/tradepost-crm/tradepost/app/channel/merge"
+	"github.com/tradepost-crm/tradepost/app/template"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/internal/locale"
 	"github.com/tradepost-crm/tradepost/internal/phone"
@@ -45,7 +45,7 @@ type stationery struct {
 }
 
 func readStationery(rd *app.Reader) (stationery, error) {
-	letterhead, err := merge.Letterhead(rd.Reader)
+	letterhead, err := template.Letterhead(rd.Reader)
 	country, countryErr := rd.SiteCountry("")
 	if err = cmp.Or(err, countryErr); err != nil {
 		return stationery{}, err
@@ -77,7 +77,7 @@ func (s stationery) taxNumber() taxid.Number {
 	return taxid.Parse(s.text("tax_number"), phone.Region(s.country))
 }
 
-func disclose(rd *app.Reader, records ...merge.Record) {
+func disclose(rd *app.Reader, records ...template.Record) {
 	for _, r := range records {
 		if r.Exists() {
 			rd.DiscloseRefs(r.Data.Ref())

@@ -13,10 +13,10 @@ import (
 	"github.com/tradepost-crm/tradepost/app"
 	"github.com/tradepost-crm/tradepost/app/channel"
 	"github.com/tradepost-crm/tradepost/app/channel/document"
-	"github.com/tradepost-crm/tradepost/app/channel/merge"
 	"github.com/tradepost-crm/tradepost/app/company"
 	"github.com/tradepost-crm/tradepost/app/queue"
 	"github.com/tradepost-crm/tradepost/app/records"
+	"github.com/tradepost-crm/tradepost/app/template"
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/catalog"
@@ -70,10 +70,10 @@ func Compose(ctx context.Context, c *app.Call, in ComposeInput) (out api.EmailDr
 			return err
 		}
 		out.Entity, out.Record, out.To = e.Name, c.Disclose(e.Name, r.ID), []string{}
-		if out.Language, err = merge.Language(rd, e, r); err != nil {
+		if out.Language, err = template.Language(rd, e, r); err != nil {
 			return err
 		}
-		personEntity, person, err := merge.Addressee(rd, e, r)
+		personEntity, person, err := template.Addressee(rd, e, r)
 		if err != nil {
 			return err
 		}
@@ -82,7 +82,7 @@ func Compose(ctx context.Context, c *app.Call, in ComposeInput) (out api.EmailDr
 			out.To, out.OptedOut = []string{address}, channel.Get(rd, person, "has_opted_out_of_email").Bool()
 		}
 		if len(out.To) == 0 && document.Supports(e.Name) {
-			if err := addAccountRecipient(&out, reader, merge.Record{Entity: personEntity, Data: person}); err != nil {
+			if err := addAccountRecipient(&out, reader, template.Record{Entity: personEntity, Data: person}); err != nil {
 				return err
 			}
 		}
@@ -120,7 +120,7 @@ func Compose(ctx context.Context, c *app.Call, in ComposeInput) (out api.EmailDr
 			}
 		}
 		out.Subject = withCaseToken(cmp.Or(out.Subject, channel.Get(rd, supportCase, "subject").Str()), channel.Get(rd, supportCase, "number").Str())
-		user, err := merge.Sender(rd)
+		user, err := template.Sender(rd)
 		if out.Signature = user.Text("signature"); !strings.Contains(out.Signature, "</") {
 			out.Signature = mailhtml.FromText(out.Signature)
 		}
@@ -204,7 +204,7 @@ func replySubject(subject string) string {
 }
 
 func addTemplate(out *api.EmailDraft, rd *app.Reader, name string, r *crm.Record) error {
-	t, err := merge.Find(rd.Reader, name, out.Language)
+	t, err := template.Find(rd.Reader, name, out.Language)
 	if err != nil {
 		return err
 	}
@@ -221,7 +221,7 @@ func addTemplate(out *api.EmailDraft, rd *app.Reader, name string, r *crm.Record
 	if err != nil {
 		return err
 	}
-	text, err := merge.Render(rd, t, rd.Schema().EntityByID(r.Entity), r, rd.App.Now().In(zone))
+	text, err := template.Render(rd, t, rd.Schema().EntityByID(r.Entity), r, rd.App.Now().In(zone))
 	out.Subject, out.HTML, out.Missing = cmp.Or(out.Subject, text.Subject), text.HTML, text.Missing
 	return err
 }

@@ -5,7 +5,7 @@ import (
 
 	"github.com/tradepost-crm/tradepost/app"
 	"github.com/tradepost-crm/tradepost/app/channel/document"
-	"github.com/tradepost-crm/tradepost/app/channel/merge"
+	"github.com/tradepost-crm/tradepost/app/template"
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/internal/mail/mailhtml"
@@ -13,7 +13,7 @@ import (
 
 // addAccountRecipient addresses a sales document whose addressee has no email address. It uses the address of the account,
 // or else that of the only contact who has one.
-func addAccountRecipient(out *api.EmailDraft, rd *app.Reader, addressee merge.Record) (err error) {
+func addAccountRecipient(out *api.EmailDraft, rd *app.Reader, addressee template.Record) (err error) {
 	to := addressee
 	if to.Exists() && to.Entity.Name != "account" {
 		to, err = to.Linked(rd.Reader, "account")
@@ -23,7 +23,7 @@ func addAccountRecipient(out *api.EmailDraft, rd *app.Reader, addressee merge.Re
 	}
 	if to.Text("email") == "" {
 		contacts, err := to.Children(rd.Reader, "contact")
-		if contacts = slices.DeleteFunc(contacts, func(c merge.Record) bool { return c.Text("email") == "" }); len(contacts) != 1 {
+		if contacts = slices.DeleteFunc(contacts, func(c template.Record) bool { return c.Text("email") == "" }); len(contacts) != 1 {
 			return err
 		}
 		to = contacts[0]

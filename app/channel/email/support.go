@@ -10,8 +10,8 @@ import (
 
 	"github.com/tradepost-crm/tradepost/app"
 	"github.com/tradepost-crm/tradepost/app/channel"
-	"github.com/tradepost-crm/tradepost/app/channel/merge"
 	"github.com/tradepost-crm/tradepost/app/queue"
+	"github.com/tradepost-crm/tradepost/app/template"
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/catalog"
@@ -203,26 +203,26 @@ func (s *syncer) acknowledge(ctx context.Context, p *plan) error {
 
 // renderAcknowledgment reads with the permissions of the template's last editor. Otherwise, whoever may edit or
 // translate the template could have hidden values sent to them.
-func (box *mailbox) renderAcknowledgment(call *app.Call, rd *store.Reader, e *crm.Entity, c *crm.Record, now time.Time) (merge.Result, error) {
-	language, err := merge.Language(rd, e, c)
+func (box *mailbox) renderAcknowledgment(call *app.Call, rd *store.Reader, e *crm.Entity, c *crm.Record, now time.Time) (template.Result, error) {
+	language, err := template.Language(rd, e, c)
 	if err != nil {
-		return merge.Result{}, err
+		return template.Result{}, err
 	}
 	current, err := rd.Record(crm.EntityMailbox, box.record.ID) // renaming the template does not restart the sync
 	if err != nil {
-		return merge.Result{}, err
+		return template.Result{}, err
 	}
-	t, err := merge.Find(rd, cmp.Or(current, box.record).Value(crm.MailboxTemplate).Str(), language)
+	t, err := template.Find(rd, cmp.Or(current, box.record).Value(crm.MailboxTemplate).Str(), language)
 	if err != nil {
-		return merge.Result{}, err
+		return template.Result{}, err
 	}
 	if rd, err = rd.AsAuthor(t.Author); err != nil {
-		return merge.Result{}, err
+		return template.Result{}, err
 	}
 	if e, c, err = app.LiveRecord(rd, e.Name, c.ID); err != nil {
-		return merge.Result{}, err
+		return template.Result{}, err
 	}
 	call = call.App.BeginSend(call.Caller, "acknowledgment")
-	text, err := merge.Render(&app.Reader{Reader: rd, Call: call}, t, e, c, now)
+	text, err := template.Render(&app.Reader{Reader: rd, Call: call}, t, e, c, now)
 	return text, cmp.Or(err, call.AuditSend())
 }

@@ -1,4 +1,4 @@
-// Package merge fills in the merge fields of message templates.
+// Package template fills in the merge fields of message templates.
 //
 // A merge field is {{ PATH }} or {{ PATH | FALLBACK }}. A path is a field of the record, such as total, or follows
 // links, such as account.owner.name. It can also start with one of these names:
@@ -11,7 +11,7 @@
 //	ENTITY      the record itself, as in quote.number
 //
 // A path that ends at a record gives its title, and so does "name" for a record without such a field.
-package merge
+package template
 
 import (
 	"cmp"

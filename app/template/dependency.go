@@ -1,4 +1,4 @@
-package merge
+package template
 
 import (
 	"github.com/tradepost-crm/tradepost/app/dependency"
