@@ -69,7 +69,7 @@ web: web/dist/index.html
 web/node_modules/.package-lock.json: web/package-lock.json | require-node
 	cd web && npm ci --no-audit --no-fund
 
-web/dist/index.html: web/node_modules/.package-lock.json docs/api/openapi.json $(shell find web/src web/public web/index.html web/*.ts web/*.json -type f 2>/dev/null)
+web/dist/index.html: web/node_modules/.package-lock.json docs/api/openapi.json $(shell find web/src internal/i18n web/public web/index.html web/*.ts web/*.json -type f 2>/dev/null)
 	cd web && npm run build
 
 # Builds the TypeScript SDK.

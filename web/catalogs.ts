@@ -60,7 +60,7 @@ export async function splitCatalogs(): Promise<Plugin> {
     enforce: "post",
     transform(source, id) {
       const file = relative(import.meta.dirname, id);
-      const [, locale] = /^src\/locales\/(\w+)\.po$/.exec(file) ?? [];
+      const [, locale] = /\/i18n\/app\/(\w+)\.po$/.exec(file) ?? [];
       if (locale)
         return `export const messages = ${compileMessages(locale, (files) => !files.every(bundlesOwnMessages))}`;
       if (!/^src\/.*\.tsx?$/.test(file)) return;

@@ -23,9 +23,9 @@ export default defineConfig({
   sourceLocale: "en",
   locales: ["en", "fr", "es", "sk"],
   catalogs: [
-    { path: "src/locales/{locale}", include: ["src", "../app/channel/document"], exclude: ["src/portal/**"] },
+    { path: "../internal/i18n/app/{locale}", include: ["src", "../app/channel/document"], exclude: ["src/portal/**"] },
     { path: "src/portal/locales/{locale}", include: ["src/portal"] }, // the only messages sent to customers
-    { path: "src/signin/locales/{locale}", include: ["../server/httpapi/page"] },
+    { path: "../internal/i18n/signin/{locale}", include: ["../server/httpapi/page"] },
   ],
   extractors: [signInExtractor, pdfExtractor, extractor],
   format: formatter({ lineNumbers: false }),

@@ -124,6 +124,7 @@ export default defineConfig(({ mode }) => ({
     },
   },
   server: {
+    fs: { allow: [".", "../internal/i18n"] },
     proxy: Object.fromEntries(
       ["/api", "/signin", "/openapi.json", "/portal/api"].map((path) => [
         path,

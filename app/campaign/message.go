@@ -11,9 +11,9 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/catalog"
 	"github.com/tradepost-crm/tradepost/crm/query"
+	"github.com/tradepost-crm/tradepost/internal/i18n"
 	"github.com/tradepost-crm/tradepost/internal/mail"
 	"github.com/tradepost-crm/tradepost/internal/mail/mailhtml"
-	"github.com/tradepost-crm/tradepost/web"
 )
 
 // translations returns the message templates that have the name of the campaign's template.
@@ -95,7 +95,7 @@ func (c composer) compose(a audience, person record, language, link string) (msg
 	if err != nil {
 		return msg, err
 	}
-	label := web.SignInTexts(r.Locale.Language()).Say("Unsubscribe")
+	label := i18n.SignInTexts(r.Locale.Language()).Say("Unsubscribe")
 	footer := fmt.Sprintf(`<hr><p><a href="%s">%s</a></p>`, html.EscapeString(link), html.EscapeString(label))
 	body := mailhtml.Sanitize(r.HTML) + footer
 	return mail.Message{

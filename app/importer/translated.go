@@ -3,7 +3,7 @@ package importer
 import (
 	"slices"
 
-	"github.com/tradepost-crm/tradepost/web"
+	"github.com/tradepost-crm/tradepost/internal/i18n"
 )
 
 // matchTranslation maps a header that is the web app's translation of a label, an alias or a part of an address. A
@@ -17,10 +17,10 @@ func (m *mapping) matchTranslation(header string) (found target, ok bool) {
 	for _, name := range names {
 		isHeader := func(text string) bool { return text != name && normalizeName(text) == want }
 		translates := func(language string) bool {
-			texts := web.AppTexts(language)
+			texts := i18n.AppTexts(language)
 			return isHeader(texts.Label(name)) || isHeader(texts.Say(name))
 		}
-		if !slices.ContainsFunc(web.Languages, translates) {
+		if !slices.ContainsFunc(i18n.Languages, translates) {
 			continue
 		}
 		t, matches := m.matchSchemaName(name)

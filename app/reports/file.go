@@ -13,8 +13,8 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/query"
 	"github.com/tradepost-crm/tradepost/crm/report"
+	"github.com/tradepost-crm/tradepost/internal/i18n"
 	"github.com/tradepost-crm/tradepost/store"
-	"github.com/tradepost-crm/tradepost/web"
 )
 
 // MediaTypes maps the formats of a report file to their media types.
@@ -39,7 +39,7 @@ type FileInput struct {
 // ReportFile returns a report as a file. The caller must have permission to export every record that the
 // report includes.
 func (s *Service) ReportFile(ctx context.Context, c *app.Call, in FileInput) (app.File, error) {
-	return s.exportFile(ctx, c, in.Format, func(*app.Reader, *web.Texts) (document, error) {
+	return s.exportFile(ctx, c, in.Format, func(*app.Reader, *i18n.Texts) (document, error) {
 		return document{title: in.Title, parts: []documentPart{{query: in.reportQuery()}}}, nil
 	})
 }
@@ -52,7 +52,7 @@ type DashboardFileInput struct {
 
 // DashboardFile returns all cards of a dashboard as one file.
 func (s *Service) DashboardFile(ctx context.Context, c *app.Call, in DashboardFileInput) (app.File, error) {
-	return s.exportFile(ctx, c, in.Format, func(rd *app.Reader, texts *web.Texts) (document, error) {
+	return s.exportFile(ctx, c, in.Format, func(rd *app.Reader, texts *i18n.Texts) (document, error) {
 		return dashboardDocument(rd, in.ID, in.Currency, texts)
 	})
 }
@@ -62,7 +62,7 @@ func (s *Service) exportFile(ctx context.Context, c *app.Call, f Format, load do
 		return out, app.Invalid("format", "%q is not csv or pdf", app.Truncate(f.Format))
 	}
 	err = c.WhileAuthorized(ctx, func(ctx context.Context) (err error) {
-		_, out.Content, err = s.renderDocument(ctx, c, load, f.Format, web.AppTexts(web.PreferredLanguages(f.Language, f.AcceptLanguage)...))
+		_, out.Content, err = s.renderDocument(ctx, c, load, f.Format, i18n.AppTexts(i18n.PreferredLanguages(f.Language, f.AcceptLanguage)...))
 		return err
 	})
 	return out, err
@@ -83,9 +83,9 @@ type documentPart struct {
 }
 
 // A documentLoader loads the definition of a document, in the same read transaction that runs its reports.
-type documentLoader func(*app.Reader, *web.Texts) (document, error)
+type documentLoader func(*app.Reader, *i18n.Texts) (document, error)
 
-func reportDocument(rd *app.Reader, id crm.RecordID, texts *web.Texts) (document, error) {
+func reportDocument(rd *app.Reader, id crm.RecordID, texts *i18n.Texts) (document, error) {
 	e, rec, err := app.LiveRecord(rd.Reader, "saved_report", id)
 	if err != nil {
 		return document{}, err
@@ -99,7 +99,7 @@ func reportDocument(rd *app.Reader, id crm.RecordID, texts *web.Texts) (document
 	}, nil
 }
 
-func dashboardDocument(rd *app.Reader, id crm.RecordID, currency string, texts *web.Texts) (document, error) {
+func dashboardDocument(rd *app.Reader, id crm.RecordID, currency string, texts *i18n.Texts) (document, error) {
 	e, rec, err := app.LiveRecord(rd.Reader, "dashboard", id)
 	if err != nil {
 		return document{}, err
@@ -119,7 +119,7 @@ func dashboardDocument(rd *app.Reader, id crm.RecordID, currency string, texts *
 
 // displayName translates the names of built-in reports and dashboards. Names chosen by users are returned
 // unchanged.
-func displayName(name, owner string, texts *web.Texts) string {
+func displayName(name, owner string, texts *i18n.Texts) string {
 	if owner == "cluster" {
 		return texts.Say(name)
 	}
@@ -127,7 +127,7 @@ func displayName(name, owner string, texts *web.Texts) string {
 }
 
 // renderDocument loads a document and renders it as a file, with the caller's permissions.
-func (s *Service) renderDocument(ctx context.Context, c *app.Call, load documentLoader, format string, texts *web.Texts) (document, []byte, error) {
+func (s *Service) renderDocument(ctx context.Context, c *app.Call, load documentLoader, format string, texts *i18n.Texts) (document, []byte, error) {
 	var doc document
 	var zone *time.Location
 	var sheets []*render.Sheet
@@ -156,7 +156,7 @@ func (s *Service) renderDocument(ctx context.Context, c *app.Call, load document
 
 // sheets returns a sheet for each part. A part that fails becomes a sheet with the error message. If all
 // parts fail, sheets returns an error.
-func (s *Service) sheets(ctx context.Context, rd *app.Reader, parts []documentPart, texts *web.Texts) ([]*render.Sheet, error) {
+func (s *Service) sheets(ctx context.Context, rd *app.Reader, parts []documentPart, texts *i18n.Texts) ([]*render.Sheet, error) {
 	var out []*render.Sheet
 	failures := 0
 	for _, part := range parts {
@@ -172,7 +172,7 @@ func (s *Service) sheets(ctx context.Context, rd *app.Reader, parts []documentPa
 	return out, nil
 }
 
-func (s *Service) sheet(ctx context.Context, rd *app.Reader, part documentPart, texts *web.Texts) (*render.Sheet, error) {
+func (s *Service) sheet(ctx context.Context, rd *app.Reader, part documentPart, texts *i18n.Texts) (*render.Sheet, error) {
 	e, err := app.EntityOf(rd.Schema(), part.query.Entity)
 	if err != nil {
 		return nil, err

@@ -15,8 +15,8 @@ import (
 	"github.com/tradepost-crm/tradepost/fleet/discovery"
 	"github.com/tradepost-crm/tradepost/internal/concurrency"
 	"github.com/tradepost-crm/tradepost/internal/crashloop"
+	"github.com/tradepost-crm/tradepost/internal/i18n"
 	"github.com/tradepost-crm/tradepost/internal/mail"
-	"github.com/tradepost-crm/tradepost/web"
 )
 
 const (
@@ -290,7 +290,7 @@ func (s *Service) mailReport(ctx context.Context, sched schedule) (d delivery, e
 
 // loadDocument loads the document to send, and checks that only the schedule's author has changed it since the
 // schedule was created.
-func (sched schedule) loadDocument(rd *app.Reader, texts *web.Texts) (doc document, err error) {
+func (sched schedule) loadDocument(rd *app.Reader, texts *i18n.Texts) (doc document, err error) {
 	if sched.report.IsZero() {
 		doc, err = dashboardDocument(rd, sched.dashboard, "", texts)
 	} else {
@@ -308,7 +308,7 @@ func (s *Service) composeEmails(ctx context.Context, sched schedule, baseURL str
 	call := &app.Call{App: s.app, Caller: app.DeferredCaller(sched.author), Consistency: app.Local}
 	call.RequestZone, call.Languages = sched.zone, sched.language
 	call.BeginAudit(app.Operation{Policy: app.AuditExport, Action: "reports.mail", Route: "report_schedule " + sched.id.String()}, s.app.Now())
-	doc, file, err := s.renderDocument(ctx, call, sched.loadDocument, format, web.AppTexts(sched.language))
+	doc, file, err := s.renderDocument(ctx, call, sched.loadDocument, format, i18n.AppTexts(sched.language))
 	if err != nil {
 		return nil, err
 	}

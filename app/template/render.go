@@ -12,9 +12,9 @@ import (
 
 	"github.com/tradepost-crm/tradepost/app"
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/internal/i18n"
 	"github.com/tradepost-crm/tradepost/internal/locale"
 	"github.com/tradepost-crm/tradepost/internal/postal"
-	"github.com/tradepost-crm/tradepost/web"
 )
 
 // A Result is a template with its merge fields filled in.
@@ -192,9 +192,9 @@ func (r *renderer) format(e *crm.Entity, f *crm.Field, v crm.Value) string {
 		t := v.Time().In(r.now.Location())
 		return r.Locale.Date(t) + t.Format(", 15:04 MST")
 	case kind == crm.Bool && v.Bool():
-		return web.AppTexts(r.Locale.Language()).Say("Yes")
+		return i18n.AppTexts(r.Locale.Language()).Say("Yes")
 	case kind == crm.Bool:
-		return web.AppTexts(r.Locale.Language()).Say("No")
+		return i18n.AppTexts(r.Locale.Language()).Say("No")
 	case kind == crm.Choice:
 		return r.choice(e, f, v.Str())
 	case kind == crm.Choices:
@@ -213,7 +213,7 @@ func (r *renderer) choice(e *crm.Entity, f *crm.Field, value string) string {
 	for _, o := range f.Options {
 		if o.Value == value {
 			label, language := cmp.Or(o.Label, value), r.Locale.Language()
-			return cmp.Or(e.Translations[language][label], web.AppTexts(language).Choice(label))
+			return cmp.Or(e.Translations[language][label], i18n.AppTexts(language).Choice(label))
 		}
 	}
 	return value

@@ -7,7 +7,7 @@ import (
 	"github.com/tradepost-crm/tradepost/app"
 	"github.com/tradepost-crm/tradepost/app/campaign"
 	"github.com/tradepost-crm/tradepost/crm"
-	"github.com/tradepost-crm/tradepost/web"
+	"github.com/tradepost-crm/tradepost/internal/i18n"
 )
 
 // unsubscribePattern accepts requests from any origin, such as a webmail client. Its token is the only credential.
@@ -47,9 +47,9 @@ func (s *Server) unsubscribePage(x *exchange, r *http.Request) error {
 		state, status = "failed", http.StatusServiceUnavailable
 	}
 	data := struct {
-		*web.Texts
+		*i18n.Texts
 		Company, State string
-	}{web.SignInTexts(web.PreferredLanguages("", r.Header.Get("Accept-Language"))...), s.brand(x.ctx()).Name, state}
+	}{i18n.SignInTexts(i18n.PreferredLanguages("", r.Header.Get("Accept-Language"))...), s.brand(x.ctx()).Name, state}
 	var b bytes.Buffer
 	if err := pageTemplates.ExecuteTemplate(&b, "unsubscribe.html", data); err != nil {
 		return err

@@ -21,8 +21,8 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/internal/auth"
 	"github.com/tradepost-crm/tradepost/internal/egress"
+	"github.com/tradepost-crm/tradepost/internal/i18n"
 	"github.com/tradepost-crm/tradepost/internal/mail"
-	"github.com/tradepost-crm/tradepost/web"
 )
 
 // The sign-in pages are plain HTML, because users must be able to sign in before the web app is loaded.
@@ -96,7 +96,7 @@ func (s *Server) templateHandler(name string) pageFunc {
 		}
 		brand := s.brand(x.ctx())
 		data := struct {
-			*web.Texts
+			*i18n.Texts
 			Providers        any
 			Next             string
 			Failed           bool
@@ -104,7 +104,7 @@ func (s *Server) templateHandler(name string) pageFunc {
 			Logo             template.URL
 			Mail, NeedsSetup bool
 		}{
-			Texts:     web.SignInTexts(web.PreferredLanguages(selectedLanguage, r.Header.Get("Accept-Language"))...),
+			Texts:     i18n.SignInTexts(i18n.PreferredLanguages(selectedLanguage, r.Header.Get("Accept-Language"))...),
 			Providers: s.cfg.Accounts.Authenticator.Providers(),
 			Next:      safeRedirectPath(r.URL.Query().Get("next")),
 			Failed:    r.URL.Query().Get("failed") != "",

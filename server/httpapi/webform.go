@@ -16,7 +16,7 @@ import (
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/fleet/discovery"
-	"github.com/tradepost-crm/tradepost/web"
+	"github.com/tradepost-crm/tradepost/internal/i18n"
 )
 
 // submitFormPattern is exempt from the origin check, because pages of other sites post to it without credentials.
@@ -55,7 +55,7 @@ func (s *Server) acceptInput(x *exchange, channelName string, write func() error
 
 // A formPage is the data of form.html.
 type formPage struct {
-	*web.Texts
+	*i18n.Texts
 	Form     *webform.Form // nil: not available
 	Company  string
 	Action   string
@@ -77,7 +77,7 @@ func (s *Server) serveForm(x *exchange, r *http.Request) error {
 		channel.RefuseQuietly(&x.call, "form", "", err)
 	}
 	page := formPage{
-		Texts:  web.SignInTexts(web.PreferredLanguages(language, r.Header.Get("Accept-Language"))...),
+		Texts:  i18n.SignInTexts(i18n.PreferredLanguages(language, r.Header.Get("Accept-Language"))...),
 		Form:   form,
 		Hosted: true,
 		Sent:   !posted && r.URL.Query().Has("sent"),
@@ -144,11 +144,11 @@ func (s *Server) confirmConsent(x *exchange, r *http.Request) error {
 		s.log.WarnContext(x.ctx(), "failed to confirm a consent", "error", err)
 		status = http.StatusServiceUnavailable
 	}
-	texts := web.SignInTexts(web.PreferredLanguages(link.Language, r.Header.Get("Accept-Language"))...)
+	texts := i18n.SignInTexts(i18n.PreferredLanguages(link.Language, r.Header.Get("Accept-Language"))...)
 	x.Header().Set("Content-Type", "text/html; charset=utf-8")
 	x.WriteHeader(status)
 	return pageTemplates.ExecuteTemplate(x, "consent.html", struct {
-		*web.Texts
+		*i18n.Texts
 		Company string
 		Link    webform.Link
 		Status  int
@@ -171,7 +171,7 @@ var (
 
 // Inputs returns the form's fields in the page's language. The first one with a problem has the focus.
 func (p formPage) Inputs() (out []formInput) {
-	texts, focused := web.AppTexts(p.Language), false
+	texts, focused := i18n.AppTexts(p.Language), false
 	for _, f := range p.Form.Fields {
 		custom := f.Entity.Translations[p.Language]
 		in := formInput{
@@ -209,7 +209,7 @@ func (s *Server) embedForm(x *exchange, in embedInput) (out api.FormEmbed, err e
 	height := 340 + 85*len(form.Fields)
 	out.IFrame = fmt.Sprintf(`<iframe src="%s" title="%s" width="100%%" height="%d" style="border:0"></iframe>`,
 		html.EscapeString(out.URL), html.EscapeString(form.Title), height)
-	texts := web.SignInTexts(web.PreferredLanguages(form.Language, x.call.Languages)...)
+	texts := i18n.SignInTexts(i18n.PreferredLanguages(form.Language, x.call.Languages)...)
 	var b strings.Builder
 	err = pageTemplates.ExecuteTemplate(&b, "form", formPage{Texts: texts, Form: form, Action: out.URL})
 	out.HTML = b.String()

@@ -40,7 +40,7 @@ test("each page loads at most 250 KiB of compressed JavaScript", () => {
   const html = readFileSync(distUrl("index.html"), "utf8");
   const scripts = Object.entries(manifest).filter(([, { file }]) => file.endsWith(".js") && html.includes(file));
   expect(scripts).not.toEqual([]);
-  const initialChunks = [...scripts.map(([name]) => name), "src/locales/sk.po"]; // Slovak is the largest message catalog
+  const initialChunks = [...scripts.map(([name]) => name), "../internal/i18n/app/sk.po"]; // Slovak is the largest message catalog
   const pages = Object.values(manifest).flatMap((chunk) => (chunk.src?.startsWith("src/pages/") ? [chunk.src] : []));
   expect(pages).toContain("src/pages/home/HomePage.tsx");
   const sizes = pages.map((page) => {

@@ -8,9 +8,9 @@ import (
 	"slices"
 
 	"github.com/tradepost-crm/tradepost/app"
+	"github.com/tradepost-crm/tradepost/internal/i18n"
 	"github.com/tradepost-crm/tradepost/internal/locale"
 	"github.com/tradepost-crm/tradepost/internal/pdf"
-	"github.com/tradepost-crm/tradepost/web"
 )
 
 // MediaType is the type of the files.
@@ -58,7 +58,7 @@ func (r Renderer) salesPages(ctx context.Context, c *app.Call, ref app.Ref, lang
 	if !Supports(ref.Entity) {
 		return "", nil, app.Invalid("entity", "only a quote, an order, an invoice or a credit note has a PDF")
 	}
-	if language != "" && !slices.Contains(web.Languages, locale.Parse(language).Language()) {
+	if language != "" && !slices.Contains(i18n.Languages, locale.Parse(language).Language()) {
 		return "", nil, app.Invalid("language", "documents are not translated into %q; use en, fr, es or sk", app.Truncate(language))
 	}
 	d, err := app.Query(ctx, c, func(rd *app.Reader) (*salesDocument, error) { return readSales(rd, ref, language) })

@@ -9,10 +9,10 @@ import (
 	"github.com/tradepost-crm/tradepost/app/template"
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/internal/i18n"
 	"github.com/tradepost-crm/tradepost/internal/locale"
 	"github.com/tradepost-crm/tradepost/internal/mail/mailhtml"
 	"github.com/tradepost-crm/tradepost/internal/postal"
-	"github.com/tradepost-crm/tradepost/web"
 )
 
 const (
@@ -155,6 +155,6 @@ func (l letter) layOut(t typesetter, s stationery, address []string) (*flow, err
 }
 
 func (l letter) entry(kind string, pages []*page) entry {
-	subject := cmp.Or(l.Subject, web.AppTexts(l.Locale.Language()).Choice("Letter"))
+	subject := cmp.Or(l.Subject, i18n.AppTexts(l.Locale.Language()).Choice("Letter"))
 	return entry{kind: kind, to: l.to, subject: subject, body: mailhtml.ToText(l.HTML), pages: pages}
 }

@@ -12,11 +12,11 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/access"
 	"github.com/tradepost-crm/tradepost/crm/derive"
+	"github.com/tradepost-crm/tradepost/internal/i18n"
 	"github.com/tradepost-crm/tradepost/internal/locale"
 	"github.com/tradepost-crm/tradepost/internal/phone"
 	"github.com/tradepost-crm/tradepost/internal/taxid"
 	"github.com/tradepost-crm/tradepost/store"
-	"github.com/tradepost-crm/tradepost/web"
 )
 
 // A salesDocument holds what a quote, order, invoice or credit note shows.
@@ -28,7 +28,7 @@ type salesDocument struct {
 	lines      []salesLine
 	stationery stationery
 	locale     locale.Locale
-	texts      *web.Texts
+	texts      *i18n.Texts
 }
 
 type salesLine struct {
@@ -95,10 +95,10 @@ func storedValue(r template.Record, field string) crm.Value {
 func (d *salesDocument) setLanguage(requested, readerLanguages string) {
 	tags := []string{requested, d.buyer.Language}
 	if !d.buyer.isStored {
-		tags = append(tags, web.PreferredLanguages("", readerLanguages)...)
+		tags = append(tags, i18n.PreferredLanguages("", readerLanguages)...)
 	}
 	d.locale = firstLocale(tags...)
-	if d.texts = web.AppTexts(d.locale.Language()); d.texts.Language != d.locale.Language() {
+	if d.texts = i18n.AppTexts(d.locale.Language()); d.texts.Language != d.locale.Language() {
 		d.locale = locale.English
 	}
 	if region := phone.Region(d.stationery.country); requested == "" && region != "" && string(d.locale) == d.locale.Language() {

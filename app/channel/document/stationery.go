@@ -11,11 +11,11 @@ import (
 	"github.com/tradepost-crm/tradepost/app"
 	"github.com/tradepost-crm/tradepost/app/template"
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/internal/i18n"
 	"github.com/tradepost-crm/tradepost/internal/locale"
 	"github.com/tradepost-crm/tradepost/internal/phone"
 	"github.com/tradepost-crm/tradepost/internal/postal"
 	"github.com/tradepost-crm/tradepost/internal/taxid"
-	"github.com/tradepost-crm/tradepost/web"
 )
 
 // Lengths are in millimeters.
@@ -102,7 +102,7 @@ type flow struct {
 func (s stationery) begin(t typesetter, l locale.Locale, recipient []string, details [][2]string) *flow {
 	f := &flow{typesetter: t, page: &page{size: s.size}, body: column{x: leftMargin, width: s.size.Wd - leftMargin - rightMargin}}
 	f.pages = []*page{f.page}
-	texts, registration := web.AppTexts(l.Language()), s.text("registration")
+	texts, registration := i18n.AppTexts(l.Language()), s.text("registration")
 	if registration != "" {
 		registration = texts.Say("Registration number") + " " + registration
 	}
@@ -130,7 +130,7 @@ func (s stationery) begin(t typesetter, l locale.Locale, recipient []string, det
 }
 
 // putLetterhead lays out the sender's details above the window, and returns their lower edge. A logo takes the left side.
-func (s stationery) putLetterhead(f *flow, texts *web.Texts, left, right column) float64 {
+func (s stationery) putLetterhead(f *flow, texts *i18n.Texts, left, right column) float64 {
 	contact := []string{s.text("phone"), s.text("email"), s.text("website")}
 	taxNumber := ""
 	if n := s.taxNumber(); n.IsVAT {

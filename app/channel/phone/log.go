@@ -12,9 +12,9 @@ import (
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/catalog"
+	"github.com/tradepost-crm/tradepost/internal/i18n"
 	numbers "github.com/tradepost-crm/tradepost/internal/phone"
 	"github.com/tradepost-crm/tradepost/store"
-	"github.com/tradepost-crm/tradepost/web"
 )
 
 // A Service handles the calls at one node. The zero value is ready for concurrent use.
@@ -152,7 +152,7 @@ func (e callEdit) createTask(id crm.RecordID, call *crm.Record, v channel.Values
 
 // say translates a message of the web app into the language of the node's site.
 func (e callEdit) say(text string) crm.Value {
-	return crm.TextValue(web.AppTexts(e.rd.Schema().EntityByID(catalog.Activity).SortLanguage).Say(text))
+	return crm.TextValue(i18n.AppTexts(e.rd.Schema().EntityByID(catalog.Activity).SortLanguage).Say(text))
 }
 
 // normalize returns a number in international format if it is valid at the site, or "" if the text is not a number.

@@ -5,14 +5,14 @@ import (
 
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
-	"github.com/tradepost-crm/tradepost/web"
+	"github.com/tradepost-crm/tradepost/internal/i18n"
 )
 
 // OverlapNote is the note of a report that is grouped by a set.
 const OverlapNote = "A record can be in several groups. Totals count it once."
 
 // CoverageNote describes c in the same words as the web app. It returns "" for nil.
-func CoverageNote(c *api.Coverage, texts *web.Texts) string {
+func CoverageNote(c *api.Coverage, texts *i18n.Texts) string {
 	if c == nil {
 		return ""
 	}

@@ -5,8 +5,8 @@ import (
 	"time"
 
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/internal/i18n"
 	"github.com/tradepost-crm/tradepost/internal/pdf"
-	"github.com/tradepost-crm/tradepost/web"
 )
 
 // A File holds one report, or all reports of a dashboard.
@@ -19,7 +19,7 @@ type File struct {
 
 // Footer returns the footer text with the time and revision of the data. asOf is in the user's time zone,
 // or zero if unknown.
-func Footer(rev crm.Rev, asOf time.Time, texts *web.Texts) string {
+func Footer(rev crm.Rev, asOf time.Time, texts *i18n.Texts) string {
 	timestamp := "–"
 	if !asOf.IsZero() {
 		timestamp = asOf.Format("2006-01-02 15:04:05 MST")

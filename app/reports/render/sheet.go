@@ -9,7 +9,7 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/query"
 	"github.com/tradepost-crm/tradepost/crm/report"
-	"github.com/tradepost-crm/tradepost/web"
+	"github.com/tradepost-crm/tradepost/internal/i18n"
 )
 
 // A Sheet is the table of one report.
@@ -22,7 +22,7 @@ type Sheet struct {
 	Rows    [][]Cell
 	Totals  []Cell // nil if there is no totals row
 
-	texts *web.Texts
+	texts *i18n.Texts
 }
 
 // A Cell holds a value's display text. For a number, Exact is its machine-readable form without the
@@ -34,7 +34,7 @@ func ErrorSheet(name, reason string) *Sheet { return &Sheet{Title: name, Note: r
 
 // New lays out a report result as a sheet. name is the sheet's title, and linkTitle returns the title of a
 // linked record.
-func New(name string, def *report.Report, result *report.Result, coverage *api.Coverage, texts *web.Texts,
+func New(name string, def *report.Report, result *report.Result, coverage *api.Coverage, texts *i18n.Texts,
 	linkTitle func(*crm.Field, crm.RecordID) string) *Sheet {
 	s := &Sheet{Title: name, Note: omissionNote(result, texts), Basis: CoverageNote(coverage, texts), texts: texts}
 	if slices.ContainsFunc(def.Groups, report.Group.Overlaps) {
@@ -76,7 +76,7 @@ func New(name string, def *report.Report, result *report.Result, coverage *api.C
 }
 
 // omissionNote describes the rows and records that the result omits, in the same words as the web app.
-func omissionNote(result *report.Result, texts *web.Texts) string {
+func omissionNote(result *report.Result, texts *i18n.Texts) string {
 	unrated := 0
 	for _, u := range result.Unrated {
 		unrated += u.Records

@@ -3,7 +3,7 @@ package cli
 import (
 	"github.com/tradepost-crm/tradepost/app/reports/render"
 	"github.com/tradepost-crm/tradepost/client/api"
-	"github.com/tradepost-crm/tradepost/web"
+	"github.com/tradepost-crm/tradepost/internal/i18n"
 )
 
 // An Aggregate is a result that embeds [api.Basis].
@@ -28,6 +28,6 @@ func NoteBasis[R Aggregate](c *Env, results ...R) {
 		if sales, ok := any(r).(interface{ SalesSource() string }); ok {
 			note(sourceNotes[sales.SalesSource()])
 		}
-		note(render.CoverageNote(r.Covers(), new(web.Texts))) // English needs no catalog
+		note(render.CoverageNote(r.Covers(), new(i18n.Texts))) // English needs no catalog
 	}
 }

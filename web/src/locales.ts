@@ -1,4 +1,4 @@
-import { loadErrorTexts } from "../api/errorText";
+import { loadErrorTexts } from "./api/errorText";
 import { i18n, type Messages } from "@lingui/core";
 
 // languages maps each supported language to its native name.
@@ -15,11 +15,11 @@ export function preferredLanguage(): Language {
   return candidates.find((l): l is Language => l in languages) ?? "en";
 }
 
-const catalogs = import.meta.glob<{ messages: Messages }>("./*.po");
+const catalogs = import.meta.glob<{ messages: Messages }>("../../internal/i18n/app/*.po");
 
 // loadCatalog returns the messages of a language.
 export async function loadCatalog(language: Language): Promise<Messages> {
-  const load = catalogs[`./${language}.po`];
+  const load = catalogs[`../../internal/i18n/app/${language}.po`];
   if (!load) throw new Error(`no message catalog for ${language}`);
   return (await load()).messages;
 }

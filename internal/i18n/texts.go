@@ -1,4 +1,6 @@
-package web
+// Package i18n holds the message catalogs that the server shares with the web app, and translates texts with them.
+// `npm run extract` in web updates the catalogs.
+package i18n
 
 import (
 	"embed"
@@ -8,7 +10,7 @@ import (
 	"sync"
 )
 
-//go:embed src/locales/*.po src/signin/locales/*.po
+//go:embed app/*.po signin/*.po
 var catalogFiles embed.FS
 
 // Languages lists the languages that the app is translated into.
@@ -21,7 +23,7 @@ type Texts struct {
 	texts    map[string]string
 }
 
-var appCatalogs, signInCatalogs = lazyCatalogs("src/locales/"), lazyCatalogs("src/signin/locales/")
+var appCatalogs, signInCatalogs = lazyCatalogs("app/"), lazyCatalogs("signin/")
 
 // lazyCatalogs returns a function that returns the message catalogs in dir, by language. They are parsed
 // on first use.
@@ -31,7 +33,7 @@ func lazyCatalogs(dir string) func() map[string]*Texts {
 		for _, language := range Languages {
 			b, err := catalogFiles.ReadFile(dir + language + ".po")
 			if err != nil {
-				panic("web: " + err.Error()) // cannot happen: the file is embedded
+				panic("i18n: " + err.Error()) // cannot happen: the file is embedded
 			}
 			out[language] = &Texts{language, parsePO(string(b))}
 		}
