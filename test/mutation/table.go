@@ -75,7 +75,7 @@ var Mutants = []Mutant{
 		Old: "return s.Rev <= version.Rev || ", New: "return true || ",
 	},
 	{
-		Name: "losing value dropped", File: "crm/decide/merge.go", Package: "crm/decide", Test: "TestDecide_NothingIsLost",
+		Name: "losing value dropped", File: "crm/decide/conflict.go", Package: "crm/decide", Test: "TestDecide_NothingIsLost",
 		Old: "n := d.newFieldReview(\"conflict\", i, e, r, f, op)\n\td.completeReview(n,", New: "n := &crm.Record{}\n\td.completeReview(n,",
 	},
 	{
@@ -143,7 +143,7 @@ var Mutants = []Mutant{
 		Old: "if granted.writable(t) || c.hasDigest(t) {", New: "if granted.siteExists {",
 	},
 	{
-		Name: "trimming ignores pending edits", File: "master/reports.go", Package: "master", Test: "TestReports_AndTrim",
+		Name: "trimming ignores pending edits", File: "master/progress.go", Package: "master", Test: "TestReports_AndTrim",
 		Old: "if st.MinPendingSeenRev != 0 {", New: "if false {",
 	},
 	{
