@@ -64,6 +64,9 @@ func NewReader(base *Tx, overlay *JournalTx) (*Reader, error) {
 	return r, err
 }
 
+// Row pairs rec, which may be nil, with its entity. Fields that are hidden from the Reader read as Null.
+func (r *Reader) Row(rec *crm.Record) crm.Row { return r.Schema().Row(rec) }
+
 // Schema returns the part of the base's schema that is visible to the Reader.
 func (r *Reader) Schema() *crm.Schema {
 	if r.scope != nil {

@@ -90,8 +90,11 @@ func forEachImport(t *testing.T, visit func(file, pkg, imported string)) {
 
 func TestLayers_ImportsGoDown(t *testing.T) {
 	forEachImport(t, func(file, pkg, imported string) {
-		if pkg == "crm" && strings.Contains(imported, ".") {
-			t.Errorf("%s imports %s: package crm imports only the standard library", file, imported)
+		if imported == module+"crm/field" && topFolder(pkg) == "crm" { // only constants
+			return
+		}
+		if (pkg == "crm" || pkg == "crm/field") && strings.Contains(imported, ".") {
+			t.Errorf("%s imports %s: package crm imports only crm/field and the standard library", file, imported)
 		}
 		if pkg == "crm/decide" && imported != module+"crm" && strings.Contains(imported, ".") {
 			t.Errorf("%s imports %s: the decision imports only crm and the standard library", file, imported)
