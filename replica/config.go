@@ -55,7 +55,7 @@ type Config struct {
 	Store   store.Options    // for the journal and the base; the Replica overrides the logger and the commit and sync-failure callbacks
 
 	HeartbeatEvery time.Duration // heartbeat interval; a session ends after three intervals without data. Default 10 s
-	BackoffMin     time.Duration // initial limit of the reconnect delay. Default 1 s
+	BackoffMin     time.Duration // initial limit of the reconnect delay. Default 1 s, or BackoffMax if that is less
 	BackoffMax     time.Duration // maximum reconnect delay. Default 60 s
 	DialTimeout    time.Duration // how long dialing, TLS and the handshake may go without data; see flow.Conn. Default 10 s
 	CompactEvery   time.Duration // minimum time between compactions after individual records were removed. Default 1 minute
@@ -66,8 +66,8 @@ type Config struct {
 
 func (c Config) withDefaults() Config {
 	setDefault(&c.HeartbeatEvery, 10*time.Second)
-	setDefault(&c.BackoffMin, time.Second)
 	setDefault(&c.BackoffMax, time.Minute)
+	setDefault(&c.BackoffMin, min(time.Second, c.BackoffMax))
 	setDefault(&c.DialTimeout, 10*time.Second)
 	setDefault(&c.CompactEvery, time.Minute)
 	setDefault(&c.KeepTail, DefaultKeepTail)

@@ -42,6 +42,9 @@ func (n *Node) appConfig() app.Config {
 	if n.env.Hosted {
 		c.Node = app.WithQuota(n.master, n.env.Quota, n.storage.UsedBytes)
 	}
+	if n.env.WrapNode != nil {
+		c.Node = n.env.WrapNode(c.Node)
+	}
 	c.EgressAllow = config.Prefixes(n.settings.EgressAllow)
 	if n.replica != nil {
 		c.CheckActor = func(actor string) error { return n.lease.checkActor(actor) }

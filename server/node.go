@@ -407,6 +407,15 @@ func (n *Node) backend() app.Node {
 	return n.replica
 }
 
+// App returns the node's use cases.
+func (n *Node) App() *app.App { return n.app }
+
+// Jobs returns the runner of imports and mass updates, or nil without HTTP.
+func (n *Node) Jobs() *bulk.Jobs { return n.jobs }
+
+// HTTP returns the handler of the API and the web app, or nil without HTTP.
+func (n *Node) HTTP() *httpapi.Server { return n.http }
+
 // Master returns the master, or nil on a replica.
 func (n *Node) Master() *master.Master { return n.master }
 

@@ -8,6 +8,7 @@ import (
 	"net"
 	"time"
 
+	"github.com/tradepost-crm/tradepost/app"
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/internal/auth"
 	"github.com/tradepost-crm/tradepost/internal/crashloop"
@@ -47,6 +48,8 @@ type Env struct {
 
 	Passwords *auth.Passwords  // hashes the passwords of users and portal customers; hosted nodes share one limit
 	Trials    crashloop.Trials // hosted nodes share it, because they crash together
+
+	WrapNode func(app.Node) app.Node // wraps the master or replica below the app, so that tests can inject faults
 
 	InterpretPlugins bool // run plug-ins in the interpreter even if the compiler is available
 }

@@ -38,7 +38,11 @@ func TestMain(m *testing.M) {
 	m.Run()
 }
 
+// topFolder returns the folder whose rules apply to pkg. Package servertest counts as test code.
 func topFolder(pkg string) string {
+	if pkg == "server/servertest" {
+		return "test"
+	}
 	top, _, _ := strings.Cut(pkg, "/")
 	return top
 }
@@ -191,7 +195,7 @@ func TestLayers_CommitsGoThroughApp(t *testing.T) {
 // httpClientFiles lists the files that may create an HTTP client. They connect only to nodes, at addresses
 // that the user supplied. All other outbound requests go through package egress.
 var httpClientFiles = []string{"internal/egress/egress.go", "client/client.go", "cmd/tradepost/cli/target.go", "server/demo/workstation.go",
-	"test/e2e/host.go", "test/e2e/location.go", "test/e2e/target.go", "test/e2e/verify.go"}
+	"test/e2e/host.go", "test/e2e/location.go", "test/e2e/target.go", "test/e2e/verify.go", "server/servertest/time.go"}
 
 // TestEgress checks that no code bypasses the egress client, which blocks private networks.
 func TestEgress(t *testing.T) {

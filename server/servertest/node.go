@@ -1,0 +1,112 @@
+package servertest
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"sync"
+	"testing"
+
+	"github.com/tradepost-crm/tradepost/client"
+	"github.com/tradepost-crm/tradepost/client/api"
+	"github.com/tradepost-crm/tradepost/server"
+	"github.com/tradepost-crm/tradepost/server/config"
+)
+
+// A Node is a running master or replica.
+type Node struct {
+	*server.Node
+	Client   *client.Client // uses the node's admin token
+	Settings config.Settings
+	Env      config.Env
+
+	stop    func()
+	link    link
+	backend backend
+}
+
+// Start runs the node in s.Dir until the test ends. It does not wait until the node is ready.
+func Start(t testing.TB, s config.Settings, options ...Option) *Node {
+	t.Helper()
+	n := &Node{}
+	n.Settings, n.Env = configure(s, Env(), options)
+	n.start(t)
+	return n
+}
+
+func (n *Node) start(t testing.TB) {
+	t.Helper()
+	env := n.Env
+	env.Dial, env.WrapNode = n.link.dialer(env.Dial), n.backend.attach
+	node, err := server.Open(n.Settings, env)
+	Must(t, err)
+	ctx, cancel := context.WithCancel(context.Background())
+	done := make(chan error, 1)
+	go func() { done <- errors.Join(node.Run(ctx), node.Close()) }()
+	n.stop = sync.OnceFunc(func() {
+		cancel()
+		if err := <-done; err != nil {
+			t.Errorf("node %d failed: %v", node.Identity().Node, err)
+		}
+	})
+	t.Cleanup(n.stop)
+	token, err := node.AdminToken()
+	Must(t, err)
+	n.Node, n.Client = node, &client.Client{BaseURL: "http://" + node.HTTPAddr(), Token: token}
+}
+
+// Stop shuts the node down, unless it has stopped already.
+func (n *Node) Stop() { n.stop() }
+
+// Restart stops the node, starts it at the same addresses until t ends, and waits until it is ready. It removes the
+// wrapper of [Node.Wrap]. A disconnected node stays disconnected.
+func (n *Node) Restart(t testing.TB, options ...Option) {
+	t.Helper()
+	n.Stop()
+	n.Settings, n.Env = configure(n.Settings, n.Env, options)
+	n.start(t)
+	Eventually(t, n.App().Ready)
+}
+
+// Sync waits until the master hq has decided the edits of the branch n, and n has received what hq has committed.
+func (n *Node) Sync(t testing.TB, hq *Node) {
+	t.Helper()
+	want, err := hq.Status(t.Context())
+	Must(t, err)
+	Eventually(t, func() error {
+		if s := n.Replica().Status(); !s.Connected || s.Outbox.Entries > 0 || s.Cursor < want.Revision {
+			return fmt.Errorf("the branch has not synced up to revision %d: %+v", want.Revision, s)
+		}
+		return n.App().Ready()
+	})
+}
+
+// Create creates a record as the admin, and returns its ID.
+func (n *Node) Create(t testing.TB, entity string, fields api.Fields) string {
+	t.Helper()
+	out, err := n.Client.Create(t.Context(), entity, fields, 0)
+	Must(t, err)
+	return out.Item.ID
+}
+
+// Patch changes a record as the admin.
+func (n *Node) Patch(t testing.TB, entity, id string, fields api.Fields) {
+	t.Helper()
+	_, err := n.Client.Patch(t.Context(), entity, id, "", fields, 0)
+	Must(t, err)
+}
+
+// AddUser creates the user ROLE@example.com at a site, and returns the user's ID and client.
+func (n *Node) AddUser(t testing.TB, role, site string) (string, *client.Client) {
+	t.Helper()
+	id := n.Create(t, "user", api.Fields{"name": role, "email": role + "@example.com", "roles": []string{role}, "site": site})
+	return id, n.ClientOf(t, id)
+}
+
+// ClientOf returns a client of n with a new token of the user with the given ID.
+func (n *Node) ClientOf(t testing.TB, user string) *client.Client {
+	t.Helper()
+	token, err := n.Client.CreateUserToken(t.Context(), "user", user)
+	Must(t, err)
+	return &client.Client{BaseURL: n.Client.BaseURL, Token: token.Token}
+}
