@@ -73,7 +73,7 @@ type Config struct {
 	ServeFleet func(ctx context.Context, c net.Conn, from crm.NodeID) error
 
 	// OnDemand suits a master that is closed while it is idle: it keeps its files small, at some cost in write
-	// throughput, and skips the election timeout if it is the only master.
+	// throughput.
 	OnDemand bool
 
 	KeepDeleted time.Duration // minimum time for which deleted records stay restorable; default crm.DeletedRetention
@@ -233,7 +233,7 @@ func (m *Master) raftNodeConfig() raftNodeConfig {
 	}
 	cfg.Observe.Outcome = traceDecisions(m.cfg.Tracer)
 	if m.cfg.OnDemand {
-		cfg.GrowBytes, cfg.TrailingLogs, cfg.SnapshotThreshold, cfg.ElectAtOnce = 1<<20, 4096, 1024, true
+		cfg.GrowBytes, cfg.TrailingLogs, cfg.SnapshotThreshold = 1<<20, 4096, 1024
 		// Large write buffers in many masters make garbage collection slow. The size varies by cluster, so that masters
 		// with the same load do not all checkpoint at once.
 		cfg.CheckpointBytes = 256<<10 + int(crc32.ChecksumIEEE([]byte(m.id.Cluster))%(512<<10))

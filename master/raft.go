@@ -74,7 +74,6 @@ type raftNodeConfig struct {
 
 	GrowBytes          int           // step by which the log and the database grow; 0: their defaults
 	CheckpointBytes    int           // size of the database's write buffer; 0: its default
-	ElectAtOnce        bool          // see electIfAlone
 	CommitEvery        time.Duration // maximum delay before an evaluated entry is committed to the database, except during a backlog; default 20 ms
 	DiskStallTimeout   time.Duration // a disk operation that takes longer is fatal; default 10 s
 	CheckpointInterval time.Duration // time between state hash comparisons while entries are applied; default 10 s
@@ -355,15 +354,14 @@ func (l *raftNode) startRaft() error {
 // electIfAlone starts the election of a cluster's only master without waiting for the heartbeat timeout. Raft has no
 // call for that, but a follower checks for a leader at once when the timeout is lowered.
 func (l *raftNode) electIfAlone() error {
-	if !l.cfg.ElectAtOnce {
-		return nil
-	}
 	if servers, _, err := l.servers(); len(servers) != 1 {
 		return err
 	}
 	config := l.raft.ReloadableConfig()
-	config.HeartbeatTimeout--
-	return l.raft.ReloadConfig(config)
+	raised := config
+	raised.HeartbeatTimeout++
+	raised.ElectionTimeout++
+	return errors.Join(l.raft.ReloadConfig(raised), l.raft.ReloadConfig(config))
 }
 
 // run commits evaluated entries, compares state hashes, publishes leader changes and disconnects removed
