@@ -9,6 +9,7 @@ import (
 
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/catalog"
+	"github.com/tradepost-crm/tradepost/crm/rule"
 	"github.com/tradepost-crm/tradepost/replica"
 	"github.com/tradepost-crm/tradepost/store"
 )
@@ -42,7 +43,7 @@ func openBranch(dir string, d *data) (*replica.Replica, error) {
 	if err := errors.Join(l.err, db.Close(), createEmptyJournal(dir)); err != nil {
 		return nil, err
 	}
-	return replica.Open(replica.Config{Dir: dir, ID: replica.ID{Cluster: "bench", Site: siteName, Node: 2},
+	return replica.Open(replica.Config{Business: rule.Business{}, Dir: dir, ID: replica.ID{Cluster: "bench", Site: siteName, Node: 2},
 		Dial:    func(context.Context, string) (net.Conn, error) { return nil, errors.New("this branch has no WAN") },
 		Masters: func() []string { return nil }})
 }

@@ -6,7 +6,6 @@ import (
 	"slices"
 
 	"github.com/tradepost-crm/tradepost/crm"
-	"github.com/tradepost-crm/tradepost/crm/derive"
 	"github.com/tradepost-crm/tradepost/store"
 	"github.com/tradepost-crm/tradepost/syncproto/syncserver"
 )
@@ -40,7 +39,7 @@ func (c *committer) fillBatch(b *batch, first *commitRequest) {
 	remaining := syncserver.MaxSubmissionBytes
 	for req := first; req != nil; req = c.pollQueue() {
 		var err error
-		if req.request.Ops, err = c.fillPrices(req.request); err != nil {
+		if req.request.Ops, err = c.prepare(req.request); err != nil {
 			req.fail(err)
 			continue
 		}
@@ -68,10 +67,10 @@ func (c *committer) fillBatch(b *batch, first *commitRequest) {
 	}
 }
 
-// fillPrices fills in missing prices on new line items.
-func (c *committer) fillPrices(req crm.Request) (ops []crm.Op, err error) {
+// prepare returns the request's ops as completed by Business.Prepare.
+func (c *committer) prepare(req crm.Request) (ops []crm.Op, err error) {
 	err = c.m.raftNode.db().View(func(tx *store.Tx) (err error) {
-		ops, err = derive.FillPrices(tx, req.Intent, req.Ops, req.UTCOffset.Date(crm.NewHLC(c.m.nowMillis()).Time()))
+		ops, err = c.m.cfg.Business.Prepare(tx, req.Intent, req.Ops, req.UTCOffset.Date(crm.NewHLC(c.m.nowMillis()).Time()))
 		return err
 	})
 	return ops, err

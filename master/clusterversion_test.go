@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/rule"
 	"github.com/tradepost-crm/tradepost/store"
 	"github.com/tradepost-crm/tradepost/syncproto"
 )
@@ -124,7 +125,7 @@ func TestCommitter_ClampsVersionFromAnotherTimeline(t *testing.T) {
 func TestFSM_HaltsAtUnsupportedClusterVersion(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "master.db")
 	open := func(version uint16) (*FSM, error) {
-		return OpenFSM(FSMConfig{Path: path, Store: store.Options{NoSync: true}, MaxVersion: version})
+		return OpenFSM(FSMConfig{Business: rule.Business{}, Path: path, Store: store.Options{NoSync: true}, MaxVersion: version})
 	}
 	f, err := open(currentVersion)
 	if err != nil {

@@ -9,8 +9,6 @@ import (
 
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/decide"
-	"github.com/tradepost-crm/tradepost/crm/derive"
-	"github.com/tradepost-crm/tradepost/crm/rule"
 	"github.com/tradepost-crm/tradepost/internal/meter"
 	"github.com/tradepost-crm/tradepost/internal/tracing"
 	"github.com/tradepost-crm/tradepost/store"
@@ -131,7 +129,7 @@ func (m *Master) Try(_ context.Context, req crm.Request) (dec crm.Decision, err 
 		mut := req.Mutation(m.node, lineage)
 		now := crm.NewHLC(m.nowMillis())
 		mut.Seq, mut.Schema, mut.HLC = crm.Seq(crm.Pending), tx.Schema().Version, now
-		if mut.Ops, err = derive.FillPrices(tx, mut.Intent, mut.Ops, mut.UTCOffset.Date(now.Time())); err != nil {
+		if mut.Ops, err = m.cfg.Business.Prepare(tx, mut.Intent, mut.Ops, mut.UTCOffset.Date(now.Time())); err != nil {
 			return err
 		}
 		dec, err = decide.Decide(tx, mut, decide.Env{
@@ -141,7 +139,7 @@ func (m *Master) Try(_ context.Context, req crm.Request) (dec crm.Decision, err 
 			Home:     crm.HeadOffice,
 			AtMaster: true,
 			Lineage:  lineage,
-			Business: rule.Business{},
+			Business: m.cfg.Business,
 		})
 		if err != nil {
 			return err

@@ -16,6 +16,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus/testutil/promlint"
 
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/rule"
 	"github.com/tradepost-crm/tradepost/internal/auth"
 	"github.com/tradepost-crm/tradepost/store"
 	"github.com/tradepost-crm/tradepost/syncproto/syncserver"
@@ -210,7 +211,8 @@ func realMaster(t *testing.T) *Master {
 		}
 	}
 	d := &net.Dialer{}
-	m, err := Open(Config{Dir: t.TempDir(), Node: r.sign(auth.Identity{Cluster: "c1", Role: auth.RoleMaster, Site: "hq", Node: 1}), CA: ca,
+	m, err := Open(Config{Business: rule.Business{},
+		Dir: t.TempDir(), Node: r.sign(auth.Identity{Cluster: "c1", Role: auth.RoleMaster, Site: "hq", Node: 1}), CA: ca,
 		Listen:      func(kind string) (net.Listener, error) { return ports[kind], nil },
 		Dial:        func(ctx context.Context, a string) (net.Conn, error) { return d.DialContext(ctx, "tcp", a) },
 		SyncAddress: ports[ListenSync].Addr().String(), RaftAddress: ports[ListenRaft].Addr().String()})
@@ -233,7 +235,8 @@ func TestOpen_RejectsInvalidConfig(t *testing.T) {
 			t.Fatal(err)
 		}
 		r := &testCluster{t: t, ca: ca}
-		good := Config{Dir: t.TempDir(), Node: r.sign(auth.Identity{Cluster: "c1", Role: auth.RoleMaster, Site: "hq", Node: 1}), CA: ca,
+		good := Config{Business: rule.Business{},
+			Dir: t.TempDir(), Node: r.sign(auth.Identity{Cluster: "c1", Role: auth.RoleMaster, Site: "hq", Node: 1}), CA: ca,
 			Listen:      func(string) (net.Listener, error) { return nil, errors.New("no port") },
 			Dial:        func(context.Context, string) (net.Conn, error) { return nil, errors.New("no route") },
 			SyncAddress: "m1:1", RaftAddress: "m1:2"}

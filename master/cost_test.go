@@ -4,6 +4,7 @@ import (
 	"errors"
 	"testing"
 
+	"github.com/tradepost-crm/tradepost/crm/rule"
 	"github.com/tradepost-crm/tradepost/store"
 )
 
@@ -15,8 +16,9 @@ func TestCost_ACommitSyncsOnceAndWritesNoPages(t *testing.T) {
 	var last store.CommitStats
 	var err error
 	syncs := 0
-	b.fsm.FSM, err = OpenFSM(FSMConfig{Path: b.path, Store: store.Options{OnCommit: func(s store.CommitStats) { last = s },
-		Disk: &store.Disk{Sync: func(string) error { syncs++; return nil }}}})
+	b.fsm.FSM, err = OpenFSM(FSMConfig{Business: rule.Business{},
+		Path: b.path, Store: store.Options{OnCommit: func(s store.CommitStats) { last = s },
+			Disk: &store.Disk{Sync: func(string) error { syncs++; return nil }}}})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -5,8 +5,6 @@ import (
 
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/decide"
-	"github.com/tradepost-crm/tradepost/crm/dedupe"
-	"github.com/tradepost-crm/tradepost/crm/rule"
 	"github.com/tradepost-crm/tradepost/store"
 )
 
@@ -30,13 +28,13 @@ type site struct {
 
 // env returns the decide.Env for a mutation from this member: everything that the decision depends on
 // except the records.
-func (m *member) env(tx *store.Tx, rev crm.Rev, hlc crm.HLC) (e decide.Env, err error) {
+func (m *member) env(tx *store.Tx, business decide.MatchingBusiness, rev crm.Rev, hlc crm.HLC) (e decide.Env, err error) {
 	e = decide.Env{Rev: rev, HLC: hlc, Site: m.site, Home: m.home, Writable: m.writable, AtMaster: m.master}
 	if m.master {
 		e.LastNumber = func(entity *crm.Entity, f *crm.Field) (int64, error) { return lastNumber(tx, entity, f) }
 	}
 	e.Lineage, err = tx.Lineage()
-	e.Business, e.Matcher = rule.Business{}, dedupe.Matcher{}
+	e.Business, e.Matcher = business, business
 	return e, err
 }
 

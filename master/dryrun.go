@@ -45,6 +45,7 @@ const (
 // Its methods are safe for concurrent use.
 type dryRunner struct {
 	db              *store.DB
+	business        decide.MatchingBusiness
 	membershipCache *syncserver.MembershipCache
 	log             *slog.Logger
 	decide          func(crm.View, *crm.Mutation, decide.Env) (crm.Decision, error) // decide.Decide; tests replace it to simulate crashes
@@ -58,7 +59,10 @@ type dryRunner struct {
 	directory    directory
 }
 
-func openDryRunner(dir string, db *store.DB, membershipCache *syncserver.MembershipCache, log *slog.Logger, fatal func(error)) (*dryRunner, error) {
+func openDryRunner(
+	dir string, db *store.DB, business decide.MatchingBusiness, membershipCache *syncserver.MembershipCache,
+	log *slog.Logger, fatal func(error),
+) (*dryRunner, error) {
 	s, err := openCrashMarkers(dir)
 	if err != nil {
 		return nil, err
@@ -66,7 +70,8 @@ func openDryRunner(dir string, db *store.DB, membershipCache *syncserver.Members
 	for _, marker := range s.markers {
 		log.Warn("this master previously crashed during the dry run of an edit", "node", marker.node, "seq", marker.seq, "times", marker.crashes)
 	}
-	return &dryRunner{db: db, membershipCache: membershipCache, log: log, decide: decide.Decide, timeout: dryRunTimeout, fatal: fatal, crashMarkers: s}, nil
+	return &dryRunner{db: db, business: business, membershipCache: membershipCache, log: log,
+		decide: decide.Decide, timeout: dryRunTimeout, fatal: fatal, crashMarkers: s}, nil
 }
 
 func (r *dryRunner) close() error { return r.crashMarkers.close() }
@@ -189,7 +194,7 @@ func (r *dryRunner) dryRunMutation(run *dryRun, raw []byte) (mark byte, err erro
 		return 0, nil
 	}
 	run.rev++
-	env, err := run.sender.env(run.Tx, run.rev, effectiveHLC(m.HLC, run.submission.OffsetMillis, run.receivedMillis, run.senderState.LastHLC))
+	env, err := run.sender.env(run.Tx, r.business, run.rev, effectiveHLC(m.HLC, run.submission.OffsetMillis, run.receivedMillis, run.senderState.LastHLC))
 	if err != nil {
 		return 0, err
 	}

@@ -16,6 +16,7 @@ import (
 
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/decide"
+	"github.com/tradepost-crm/tradepost/crm/rule"
 	"github.com/tradepost-crm/tradepost/store"
 	"github.com/tradepost-crm/tradepost/syncproto/syncserver"
 )
@@ -68,7 +69,7 @@ func (c *crashingLeader) runProcess() (survived bool) {
 	c.runs++
 	ended := make(chan struct{})
 	end := sync.OnceFunc(func() { close(ended) })
-	r, err := openDryRunner(c.dir, c.data, &syncserver.MembershipCache{}, slog.New(slog.DiscardHandler), func(err error) {
+	r, err := openDryRunner(c.dir, c.data, rule.Business{}, &syncserver.MembershipCache{}, slog.New(slog.DiscardHandler), func(err error) {
 		if !c.hangs || crm.CodeOf(err) != crm.CodePoison {
 			c.t.Error(err)
 		}
@@ -177,7 +178,7 @@ func TestDryRun_TimedOutDecisionKeepsCrashMarker(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c, w := newCrashingLeader(t), firstWriter()
 		var ended atomic.Int32 // written by the timer's goroutine
-		r, err := openDryRunner(c.dir, c.data, &syncserver.MembershipCache{}, slog.New(slog.DiscardHandler), func(error) { ended.Add(1) })
+		r, err := openDryRunner(c.dir, c.data, rule.Business{}, &syncserver.MembershipCache{}, slog.New(slog.DiscardHandler), func(error) { ended.Add(1) })
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -272,7 +273,7 @@ func TestDryRun_SeesEarlierWrites(t *testing.T) {
 	op := territoryOp("a")
 	patch := crm.Op{Kind: crm.OpPatch, Entity: op.Entity, Record: op.Record, Cells: []crm.Input{{Field: crm.TerritoryName, Value: crm.TextValue("A")}}}
 	s := syncserver.Submission{Node: 1, Incarnation: 1, FirstSeq: 1, Mutations: [][]byte{w.mutation(op), w.mutation(patch)}}
-	r, err := openDryRunner(c.dir, c.data, &syncserver.MembershipCache{}, slog.New(slog.DiscardHandler), func(err error) { c.t.Error(err) })
+	r, err := openDryRunner(c.dir, c.data, rule.Business{}, &syncserver.MembershipCache{}, slog.New(slog.DiscardHandler), func(err error) { c.t.Error(err) })
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -294,7 +295,7 @@ func TestDryRun_SeesEarlierWrites(t *testing.T) {
 // Evaluation recovers from panics, so a mutation that panics is logged and evaluated as usual.
 func TestDryRun_PanicIsNotACrash(t *testing.T) {
 	c := newCrashingLeader(t)
-	r, err := openDryRunner(c.dir, c.data, &syncserver.MembershipCache{}, slog.New(slog.DiscardHandler), func(err error) { c.t.Error(err) })
+	r, err := openDryRunner(c.dir, c.data, rule.Business{}, &syncserver.MembershipCache{}, slog.New(slog.DiscardHandler), func(err error) { c.t.Error(err) })
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -320,7 +321,7 @@ func TestDryRun_PanicIsNotACrash(t *testing.T) {
 // Only the leader may mark an edit as poison.
 func TestDryRun_RejectsPremarkedMutations(t *testing.T) {
 	c := newCrashingLeader(t)
-	r, err := openDryRunner(c.dir, c.data, &syncserver.MembershipCache{}, slog.New(slog.DiscardHandler), func(err error) { c.t.Error(err) })
+	r, err := openDryRunner(c.dir, c.data, rule.Business{}, &syncserver.MembershipCache{}, slog.New(slog.DiscardHandler), func(err error) { c.t.Error(err) })
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -407,7 +408,8 @@ func TestCrashMarkers_SurviveRestart(t *testing.T) {
 func BenchmarkSubmission(b *testing.B) {
 	for _, withDryRun := range []bool{false, true} {
 		b.Run(fmt.Sprintf("dryrun=%t", withDryRun), func(b *testing.B) {
-			fsm, err := OpenFSM(FSMConfig{Path: filepath.Join(b.TempDir(), "master.db"), Store: store.Options{NoSync: true}})
+			fsm, err := OpenFSM(FSMConfig{Business: rule.Business{},
+				Path: filepath.Join(b.TempDir(), "master.db"), Store: store.Options{NoSync: true}})
 			if err != nil {
 				b.Fatal(err)
 			}
@@ -416,7 +418,7 @@ func BenchmarkSubmission(b *testing.B) {
 			if err := fsm.Flush(); err != nil {
 				b.Fatal(err)
 			}
-			r, err := openDryRunner(b.TempDir(), fsm.DB(), &syncserver.MembershipCache{}, slog.New(slog.DiscardHandler), func(err error) { b.Error(err) })
+			r, err := openDryRunner(b.TempDir(), fsm.DB(), rule.Business{}, &syncserver.MembershipCache{}, slog.New(slog.DiscardHandler), func(err error) { b.Error(err) })
 			if err != nil {
 				b.Fatal(err)
 			}

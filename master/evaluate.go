@@ -181,7 +181,7 @@ func (f *FSM) checkDuplicate(n *store.NodeState, m *mutation, atMillis int64) (M
 // decideNext applies the mutation that follows n.LastSeq. It consumes the next revision regardless of the
 // outcome.
 func (f *FSM) decideNext(n *store.NodeState, e PushEntry, m *mutation, sender *member) (MutationResult, error) {
-	env, err := sender.env(f.tx, f.rev+1, effectiveHLC(m.HLC, e.OffsetMillis, e.ReceivedMillis, n.LastHLC))
+	env, err := sender.env(f.tx, f.cfg.Business, f.rev+1, effectiveHLC(m.HLC, e.OffsetMillis, e.ReceivedMillis, n.LastHLC))
 	if err != nil {
 		return MutationResult{}, err
 	}

@@ -29,9 +29,10 @@ const (
 // maxMutationsPerTx is the number of mutations at which the open database transaction is committed.
 const maxMutationsPerTx = 4096
 
-// An FSMConfig configures an FSM. Path is required.
+// An FSMConfig configures an FSM. Path and Business are required.
 type FSMConfig struct {
 	Path       string                        // the database file; created if it does not exist
+	Business   decide.MatchingBusiness       // the same at every master
 	Store      store.Options                 // options for the database file
 	MaxVersion uint16                        // highest supported cluster version; 0 means syncproto.MaxVersion
 	Now        func() time.Time              // default time.Now; used only to measure durations
@@ -135,6 +136,9 @@ var errHalted = errors.New("this master has halted after a fatal error")
 
 // OpenFSM opens the database and loads its applied position. The caller must close the FSM.
 func OpenFSM(cfg FSMConfig) (*FSM, error) {
+	if cfg.Business == nil {
+		return nil, errors.New("config: Business must be set")
+	}
 	cfg.Store.WriteAheadLog = true
 	data, err := store.Open(cfg.Path, cfg.Store)
 	if err != nil {

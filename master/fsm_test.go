@@ -12,6 +12,7 @@ import (
 
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/decide"
+	"github.com/tradepost-crm/tradepost/crm/rule"
 	"github.com/tradepost-crm/tradepost/store"
 	"github.com/tradepost-crm/tradepost/syncproto/syncserver"
 )
@@ -46,7 +47,7 @@ func (b *testFSM) open() {
 	}
 	fatal := func(err error) { b.fatal = append(b.fatal, err) }
 	watch := &watchdog{timeout: time.Minute, fatal: fatal}
-	if b.fsm, err = newFSM(raftNodeConfig{}.withDefaults(), data, watch, fatal); err != nil {
+	if b.fsm, err = newFSM(raftNodeConfig{Business: rule.Business{}}.withDefaults(), data, watch, fatal); err != nil {
 		b.t.Fatal(err)
 	}
 }

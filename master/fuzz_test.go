@@ -17,6 +17,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/rule"
 	"github.com/tradepost-crm/tradepost/internal/flow"
 	"github.com/tradepost-crm/tradepost/store"
 )
@@ -25,7 +26,7 @@ import (
 func masterFile(tb testing.TB, index uint64) []byte {
 	tb.Helper()
 	path := filepath.Join(tb.TempDir(), "master.db")
-	f, err := OpenFSM(FSMConfig{Path: path, Store: store.Options{NoSync: true, InitialMmap: 1 << 20}})
+	f, err := OpenFSM(FSMConfig{Business: rule.Business{}, Path: path, Store: store.Options{NoSync: true, InitialMmap: 1 << 20}})
 	if err != nil {
 		tb.Fatal(err)
 	}
@@ -149,7 +150,7 @@ func FuzzInstallSnapshot(f *testing.F) {
 		}
 		defer data.Close()
 		fatal := func(error) {}
-		m, err := newFSM(raftNodeConfig{}.withDefaults(), data, &watchdog{timeout: time.Minute, fatal: fatal}, fatal)
+		m, err := newFSM(raftNodeConfig{Business: rule.Business{}}.withDefaults(), data, &watchdog{timeout: time.Minute, fatal: fatal}, fatal)
 		if err != nil {
 			t.Fatal(err)
 		}

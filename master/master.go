@@ -18,6 +18,7 @@ import (
 	"time"
 
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/decide"
 	"github.com/tradepost-crm/tradepost/internal/auth"
 	"github.com/tradepost-crm/tradepost/internal/concurrency"
 	"github.com/tradepost-crm/tradepost/internal/gossip"
@@ -42,6 +43,9 @@ type Config struct {
 	CAKey   []byte         // CA key as PKCS #8 DER, sent to joining masters; nil: no master can join through this one
 	City    string         // location of the master, for its node record
 	Country string         // ISO 3166 alpha-2, for the first site's record
+
+	// Business supplies derived fields, rules and duplicate detection. It must be the same at every master.
+	Business decide.MatchingBusiness
 
 	Listen func(kind string) (net.Listener, error)                  // opens ListenSync or ListenRaft, without TLS
 	Dial   func(ctx context.Context, addr string) (net.Conn, error) // connects to another master, without TLS
@@ -113,6 +117,8 @@ func (c Config) validate() error {
 		return errors.New("config: Node and CA must be set")
 	case c.Node.Identity.Role != auth.RoleMaster:
 		return fmt.Errorf("config: the certificate has role %s, want master", c.Node.Identity.Role)
+	case c.Business == nil:
+		return errors.New("config: Business must be set")
 	case c.Listen == nil || c.Dial == nil:
 		return errors.New("config: Listen and Dial must be set")
 	case c.SyncAddress == "" || c.RaftAddress == "":
@@ -198,7 +204,7 @@ func (m *Master) open() (err error) {
 		return err
 	}
 	m.server = syncserver.New(m.sessionConfig())
-	m.dryRunner, err = openDryRunner(m.cfg.Dir, m.raftNode.db(), m.server.MembershipCache(), m.log, m.raftNode.fatal)
+	m.dryRunner, err = openDryRunner(m.cfg.Dir, m.raftNode.db(), m.cfg.Business, m.server.MembershipCache(), m.log, m.raftNode.fatal)
 	return err
 }
 
@@ -224,7 +230,8 @@ func (m *Master) sessionConfig() syncserver.Config {
 
 func (m *Master) raftNodeConfig() raftNodeConfig {
 	cfg := raftNodeConfig{
-		Dir: m.cfg.Dir, ID: serverID(m.node), Site: m.id.Site, Address: m.cfg.RaftAddress,
+		Business: m.cfg.Business,
+		Dir:      m.cfg.Dir, ID: serverID(m.node), Site: m.id.Site, Address: m.cfg.RaftAddress,
 		Listen: func() (net.Listener, error) { return m.cfg.Listen(ListenRaft) }, Dial: m.cfg.Dial,
 		ServerTLS: auth.ServerTLS(m.cfg.Node, m.cfg.CA.Cert, m.cfg.Now, auth.ALPNRaft),
 		ClientTLS: auth.ClientTLS(m.cfg.Node, m.cfg.CA.Cert, m.cfg.Now, auth.ExpectMaster, auth.ALPNRaft),

@@ -9,6 +9,7 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/catalog"
 	"github.com/tradepost-crm/tradepost/crm/decide"
+	"github.com/tradepost-crm/tradepost/crm/rule"
 	"github.com/tradepost-crm/tradepost/store"
 )
 
@@ -22,7 +23,8 @@ func BenchmarkImportedContacts(b *testing.B) {
 	for _, name := range []string{"own phone", "switchboard"} {
 		for _, findDuplicates := range []bool{false, true} {
 			b.Run(fmt.Sprintf("%s/look=%t", name, findDuplicates), func(b *testing.B) {
-				fsm, err := OpenFSM(FSMConfig{Path: filepath.Join(b.TempDir(), "master.db"), Store: store.Options{NoSync: true}})
+				fsm, err := OpenFSM(FSMConfig{Business: rule.Business{},
+					Path: filepath.Join(b.TempDir(), "master.db"), Store: store.Options{NoSync: true}})
 				if err != nil {
 					b.Fatal(err)
 				}

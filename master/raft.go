@@ -20,6 +20,7 @@ import (
 	"golang.org/x/sync/semaphore"
 
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/decide"
 	"github.com/tradepost-crm/tradepost/internal/concurrency"
 	"github.com/tradepost-crm/tradepost/master/raftlog"
 	"github.com/tradepost-crm/tradepost/store"
@@ -50,6 +51,8 @@ const (
 
 // A raftNodeConfig configures a raftNode.
 type raftNodeConfig struct {
+	Business decide.MatchingBusiness
+
 	Dir         string                                                   // holds master.db and raft/; created if absent
 	ID          raft.ServerID                                            // "node-<number>", never changes; see serverID
 	Site        string                                                   // name of the master's site

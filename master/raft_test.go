@@ -15,6 +15,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/rule"
 	"github.com/tradepost-crm/tradepost/fleet/wan"
 	"github.com/tradepost-crm/tradepost/internal/simnet"
 	"github.com/tradepost-crm/tradepost/master/raftlog"
@@ -87,7 +88,8 @@ func (w *raftGroup) start(n int) *groupNode {
 
 func (w *raftGroup) config(l *groupNode) raftNodeConfig {
 	n := l.n
-	cfg := raftNodeConfig{Dir: l.dir, ID: serverID(crm.NodeID(n)), Address: raftAddress(n), LogKind: raftlog.Memory, MemoryStore: l.disk,
+	cfg := raftNodeConfig{Business: rule.Business{},
+		Dir: l.dir, ID: serverID(crm.NodeID(n)), Address: raftAddress(n), LogKind: raftlog.Memory, MemoryStore: l.disk,
 		Listen: func() (net.Listener, error) { return l.host.Listen("7400") }, Dial: l.host.Dial, Fatal: l.recordFailure}
 	if testing.Verbose() {
 		cfg.Logger = slog.New(slog.NewTextHandler(w.t.Output(), nil)).With("node", n)

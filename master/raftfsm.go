@@ -36,7 +36,8 @@ type fsm struct {
 func newFSM(cfg raftNodeConfig, data *store.DB, watch *watchdog, fatal func(error)) (*fsm, error) {
 	o := cfg.Observe
 	core, err := loadFSM(FSMConfig{MaxVersion: cfg.Protocol, Now: cfg.Now, Logger: cfg.Logger, Fatal: fatal, Watch: watch.watch,
-		Observe: FSMObserver{Commit: o.Commit, Outcome: o.Outcome, Frozen: o.Frozen, Panicked: o.Panicked, Diverged: o.Diverged}}, data)
+		Business: cfg.Business,
+		Observe:  FSMObserver{Commit: o.Commit, Outcome: o.Outcome, Frozen: o.Frozen, Panicked: o.Panicked, Diverged: o.Diverged}}, data)
 	return &fsm{
 		FSM:            core,
 		commitEvery:    cfg.CommitEvery,

@@ -4,13 +4,14 @@ import (
 	"path/filepath"
 	"testing"
 
+	"github.com/tradepost-crm/tradepost/crm/rule"
 	"github.com/tradepost-crm/tradepost/store"
 )
 
 // The seed copy contains customer data, so other users on the machine must not be able to read it.
 func TestSeedStore_IsPrivate(t *testing.T) {
 	dir := t.TempDir()
-	db, err := OpenFSM(FSMConfig{Path: filepath.Join(dir, "master.db"), Store: store.Options{NoSync: true}})
+	db, err := OpenFSM(FSMConfig{Business: rule.Business{}, Path: filepath.Join(dir, "master.db"), Store: store.Options{NoSync: true}})
 	if err != nil {
 		t.Fatal(err)
 	}

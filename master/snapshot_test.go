@@ -8,6 +8,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"github.com/tradepost-crm/tradepost/crm/rule"
 	"github.com/tradepost-crm/tradepost/store"
 )
 
@@ -145,7 +146,7 @@ func TestSnapshots_NewFileHasNone(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer data.Close()
-	f, err := newFSM(raftNodeConfig{}.withDefaults(), data, nil, nil)
+	f, err := newFSM(raftNodeConfig{Business: rule.Business{}}.withDefaults(), data, nil, nil)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -18,6 +18,7 @@ import (
 	"time"
 
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/rule"
 	"github.com/tradepost-crm/tradepost/fleet/wan"
 	"github.com/tradepost-crm/tradepost/internal/auth"
 	"github.com/tradepost-crm/tradepost/internal/simnet"
@@ -135,7 +136,7 @@ func (r *testCluster) start(m *testMaster, n int) *testMaster {
 	if err != nil {
 		r.t.Fatal(err)
 	}
-	cfg := Config{Dir: m.dir, Node: m.cert, CA: r.ca, CAKey: key, City: masterCities[n%3], Country: "DE",
+	cfg := Config{Business: rule.Business{}, Dir: m.dir, Node: m.cert, CA: r.ca, CAKey: key, City: masterCities[n%3], Country: "DE",
 		Listen: func(kind string) (net.Listener, error) { return m.host.Listen(ports[kind]) }, Dial: m.host.Dial,
 		SyncAddress: syncAddress(n), RaftAddress: raftAddress(n), LogStore: "memory"}
 	if testing.Verbose() {

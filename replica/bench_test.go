@@ -12,6 +12,7 @@ import (
 
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/catalog"
+	"github.com/tradepost-crm/tradepost/crm/rule"
 	"github.com/tradepost-crm/tradepost/store"
 	"github.com/tradepost-crm/tradepost/syncproto"
 )
@@ -23,10 +24,11 @@ func benchReplica(b *testing.B, sync bool) *Replica {
 	m := newScriptedMaster(b)
 	m.edit(account("acme", text(accTerritory, "north")))
 	r, err := Open(Config{
-		Dir:     b.TempDir(),
-		ID:      ID{Cluster: "acme", Site: lisbon, Node: replicaNode},
-		Dial:    m.dial,
-		Masters: func() []string { return []string{"master:1"} },
+		Business: rule.Business{},
+		Dir:      b.TempDir(),
+		ID:       ID{Cluster: "acme", Site: lisbon, Node: replicaNode},
+		Dial:     m.dial,
+		Masters:  func() []string { return []string{"master:1"} },
 	})
 	if err != nil {
 		b.Fatal(err)
@@ -198,7 +200,8 @@ func BenchmarkBootstrap(b *testing.B) {
 func bootstrap(b *testing.B, definitions, items []syncproto.Item, itemsPerPart int) time.Duration {
 	b.Helper()
 	m := newScriptedMaster(b)
-	r, err := Open(Config{Dir: b.TempDir(), ID: ID{Cluster: "acme", Site: lisbon, Node: replicaNode}, Dial: m.dial, Masters: func() []string { return nil }})
+	r, err := Open(Config{Business: rule.Business{},
+		Dir: b.TempDir(), ID: ID{Cluster: "acme", Site: lisbon, Node: replicaNode}, Dial: m.dial, Masters: func() []string { return nil }})
 	if err != nil {
 		b.Fatal(err)
 	}

@@ -10,7 +10,6 @@ import (
 	"time"
 
 	"github.com/tradepost-crm/tradepost/crm"
-	"github.com/tradepost-crm/tradepost/crm/derive"
 	"github.com/tradepost-crm/tradepost/internal/meter"
 	"github.com/tradepost-crm/tradepost/internal/tracing"
 	"github.com/tradepost-crm/tradepost/store"
@@ -256,7 +255,7 @@ func (w *writer) evaluate(req crm.Request) (j evaluation, refusal, failure error
 	m := req.Mutation(w.identity.Node, w.lineage)
 	m.Incarnation, m.Seq, m.Prev = w.identity.Incarnation, w.identity.NextSeq, w.identity.Chain
 	m.HLC, m.Schema, m.KnownRev = w.r.clock.Tick(), w.view.Schema().Version, w.baseRev
-	if m.Ops, failure = derive.FillPrices(w.view, m.Intent, m.Ops, m.UTCOffset.Date(m.HLC.Time())); failure != nil {
+	if m.Ops, failure = w.r.cfg.Business.Prepare(w.view, m.Intent, m.Ops, m.UTCOffset.Date(m.HLC.Time())); failure != nil {
 		refusal, failure = splitError(failure)
 		return j, refusal, failure
 	}

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/decide"
 	"github.com/tradepost-crm/tradepost/internal/tracing"
 	"github.com/tradepost-crm/tradepost/store"
 	"github.com/tradepost-crm/tradepost/syncproto"
@@ -28,6 +29,8 @@ type ID struct {
 type Config struct {
 	Dir string // holds journal.db and base.db; must exist
 	ID  ID
+
+	Business decide.Business // derived fields and rules, the same as at the masters; required
 
 	TLS  *tls.Config                                              // client TLS configuration; nil disables TLS, for tests
 	Dial func(ctx context.Context, addr string) (net.Conn, error) // opens a transport to host:port
@@ -101,6 +104,8 @@ func (c Config) validate() error {
 		return errors.New("config: Dir is empty")
 	case c.ID.Cluster == "" || c.ID.Site == "" || c.ID.Node == 0:
 		return errors.New("config: ID needs cluster, site and node")
+	case c.Business == nil:
+		return errors.New("config: Business must be set")
 	case c.Dial == nil || c.Masters == nil:
 		return errors.New("config: Dial and Masters must be set")
 	case c.Protocol != 0 && c.Protocol < syncproto.MinVersion:

@@ -7,7 +7,7 @@ import (
 	"slices"
 
 	"github.com/tradepost-crm/tradepost/crm"
-	"github.com/tradepost-crm/tradepost/crm/derive"
+	"github.com/tradepost-crm/tradepost/crm/decide"
 	"github.com/tradepost-crm/tradepost/store"
 )
 
@@ -26,14 +26,16 @@ import (
 // If the IDs of two subjects collide, more mutations are rebased than necessary, but never fewer.
 type trackingView struct {
 	*store.Reader
+	business     decide.Business
 	records      map[store.RecordKey]*crm.Record // records that the decision read; nil if absent
 	ownedRecords map[store.RecordKey]*crm.Record // owned records that it read through their set
 	deps         map[store.RecordKey]bool        // dependency keys so far; the read keys of the entries in records are added later, by dependencyKeys
 }
 
-func newTrackingView(rd *store.Reader) *trackingView {
+func newTrackingView(rd *store.Reader, business decide.Business) *trackingView {
 	return &trackingView{
 		Reader:       rd,
+		business:     business,
 		records:      map[store.RecordKey]*crm.Record{},
 		ownedRecords: map[store.RecordKey]*crm.Record{},
 		deps:         map[store.RecordKey]bool{},
@@ -84,7 +86,7 @@ func (f *trackingView) Deleted(c crm.Child, parent crm.RecordID) iter.Seq2[*crm.
 // trackChildren tracks a read of a set of children. For a link other than a parent link it uses
 // catchAllSubject, because affectedSubjects does not report changes to such links.
 func (f *trackingView) trackChildren(c crm.Child, parent crm.RecordID, list iter.Seq2[*crm.Record, error]) iter.Seq2[*crm.Record, error] {
-	if !slices.Contains(derive.ParentLinks(c.Entity), c.Field) {
+	if !slices.Contains(f.business.ParentLinks(c.Entity), c.Field) {
 		return f.trackSet(catchAllSubject, f.records, list)
 	}
 	records := f.records
@@ -121,7 +123,7 @@ func (f *trackingView) trackWrite(rec *crm.Record) {
 	if !ok {
 		old = f.ownedRecords[k]
 	}
-	for _, dep := range appendChangeKeys(nil, f.Schema(), old, rec) {
+	for _, dep := range appendChangeKeys(nil, f.business, f.Schema(), old, rec) {
 		f.deps[dep] = true
 	}
 }
@@ -139,13 +141,13 @@ func (f *trackingView) dependencyKeys() map[store.RecordKey]bool {
 // appendChangeKeys appends the dependency keys of a record change: the record's own key, its write key,
 // and the write keys of the sets and unique values that the change affects. Either old or updated may be
 // nil.
-func appendChangeKeys(deps []store.RecordKey, s *crm.Schema, old, updated *crm.Record) []store.RecordKey {
+func appendChangeKeys(deps []store.RecordKey, business decide.Business, s *crm.Schema, old, updated *crm.Record) []store.RecordKey {
 	rec := updated
 	if rec == nil {
 		rec = old
 	}
 	deps = append(deps, store.RecordKey{Entity: rec.Entity, ID: rec.ID}, writeKey(rec.ID))
-	for _, id := range affectedSubjects(s.EntityByID(rec.Entity), old, updated) {
+	for _, id := range affectedSubjects(business, s.EntityByID(rec.Entity), old, updated) {
 		deps = append(deps, writeKey(id))
 	}
 	return deps
@@ -153,14 +155,14 @@ func appendChangeKeys(deps []store.RecordKey, s *crm.Schema, old, updated *crm.R
 
 // affectedSubjects returns the subject IDs of the sets that the record joined or left, and of the unique
 // values that it took or freed. e may be nil.
-func affectedSubjects(e *crm.Entity, old, updated *crm.Record) (out []crm.RecordID) {
+func affectedSubjects(business decide.Business, e *crm.Entity, old, updated *crm.Record) (out []crm.RecordID) {
 	if a, b := rootOf(old), rootOf(updated); a != b {
 		out = appendSubjects(out, underRootID, a, b)
 	}
 	if e == nil {
 		return out
 	}
-	for _, f := range derive.ParentLinks(e) {
+	for _, f := range business.ParentLinks(e) {
 		if a, b := linkOf(old, f), linkOf(updated, f); a != b || e.Owned || !a.IsZero() && (old == nil || updated == nil || old.Deleted != updated.Deleted) {
 			out = appendSubjects(out, childrenID, a, b)
 		}

@@ -17,6 +17,7 @@ import (
 
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/catalog"
+	"github.com/tradepost-crm/tradepost/crm/rule"
 	"github.com/tradepost-crm/tradepost/store"
 	"github.com/tradepost-crm/tradepost/syncproto"
 )
@@ -148,7 +149,8 @@ func modelRules() (ops []crm.Op) {
 }
 
 func modelConfig(dir string, now func() time.Time) Config {
-	return Config{Dir: dir, ID: ID{Cluster: "acme", Site: lisbon, Node: replicaNode}, Now: now, SliceSize: 2, Store: store.Options{NoSync: true},
+	return Config{Business: rule.Business{},
+		Dir: dir, ID: ID{Cluster: "acme", Site: lisbon, Node: replicaNode}, Now: now, SliceSize: 2, Store: store.Options{NoSync: true},
 		Dial: func(context.Context, string) (net.Conn, error) { return nil, errors.New("network is unreachable") }, Masters: func() []string { return nil }}
 }
 
@@ -570,7 +572,7 @@ func TestMemberships(t *testing.T) {
 			childrenID(id("acme")), childrenID(id("globex")),
 		}},
 	} {
-		if got := affectedSubjects(contact, c.old, c.now); !slices.Equal(got, c.want) {
+		if got := affectedSubjects(rule.Business{}, contact, c.old, c.now); !slices.Equal(got, c.want) {
 			t.Errorf("%s: %v, want %v", c.name, got, c.want)
 		}
 	}
@@ -585,7 +587,7 @@ func TestMemberships_OwnedRecord(t *testing.T) {
 		return &crm.Record{Entity: catalog.OrderLine, ID: id("line"), Root: id("acme"), Cells: []crm.Cell{
 			{Field: 18, Value: crm.LinkValue(id("order"))}, {Field: 21, Value: crm.DecimalValue(quantity, 0, "")}}}
 	}
-	if got, want := affectedSubjects(line, rec(1), rec(2)), []crm.RecordID{childrenID(id("order"))}; !slices.Equal(got, want) {
+	if got, want := affectedSubjects(rule.Business{}, line, rec(1), rec(2)), []crm.RecordID{childrenID(id("order"))}; !slices.Equal(got, want) {
 		t.Errorf("affectedSubjects = %v, want %v", got, want)
 	}
 }

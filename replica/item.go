@@ -177,7 +177,7 @@ func (c *change) recordEffects(it *syncproto.Item, old, updated *crm.Record) {
 		c.reapplyAll = c.reapplyAll || e != nil && e.OptionSource
 	}
 	if !c.fullRebase && (old != nil || updated != nil) {
-		c.changedKeys = appendChangeKeys(c.changedKeys, c.tx.Schema(), old, updated)
+		c.changedKeys = appendChangeKeys(c.changedKeys, c.r.cfg.Business, c.tx.Schema(), old, updated)
 	}
 }
 

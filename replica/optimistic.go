@@ -4,7 +4,6 @@ import (
 	"slices"
 
 	"github.com/tradepost-crm/tradepost/crm"
-	"github.com/tradepost-crm/tradepost/crm/rule"
 	"github.com/tradepost-crm/tradepost/store"
 )
 
@@ -18,7 +17,7 @@ import (
 func (f *rebaser) invalidatedKeys(
 	confirmed [][]store.RecordKey, changed []store.RecordKey, matchCache map[store.RecordKey]bool,
 ) (out []store.RecordKey, err error) {
-	timestampEntities := rule.TimestampDependencies(f.view.Schema())
+	timestampEntities := f.view.business.TimestampDependencies(f.view.Schema())
 	matchesOverlay := func(k store.RecordKey) bool {
 		matches, ok := matchCache[k]
 		if !ok && err == nil {

@@ -6,6 +6,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/tradepost-crm/tradepost/crm/rule"
 )
 
 func TestSelector_QueueingIsNotDistance(t *testing.T) {
@@ -13,7 +15,8 @@ func TestSelector_QueueingIsNotDistance(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			rtts := map[string]time.Duration{"current": 700 * ms, "other": otherRTT}
 			r, err := Open(Config{
-				Dir: t.TempDir(), ID: ID{Cluster: "c1", Site: "lisbon", Node: 2},
+				Business: rule.Business{},
+				Dir:      t.TempDir(), ID: ID{Cluster: "c1", Site: "lisbon", Node: 2},
 				Masters: func() []string { return []string{"current", "other"} },
 				Dial: func(_ context.Context, addr string) (net.Conn, error) {
 					time.Sleep(rtts[addr])

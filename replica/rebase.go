@@ -9,7 +9,6 @@ import (
 
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/decide"
-	"github.com/tradepost-crm/tradepost/crm/rule"
 	"github.com/tradepost-crm/tradepost/store"
 )
 
@@ -33,7 +32,7 @@ func (r *Replica) newRebaser(j *store.JournalTx, tx *store.Tx) (*rebaser, error)
 	if err != nil {
 		return nil, err
 	}
-	f := &rebaser{j: j, tx: tx, view: newTrackingView(rd), node: r.cfg.ID.Node}
+	f := &rebaser{j: j, tx: tx, view: newTrackingView(rd, r.cfg.Business), node: r.cfg.ID.Node}
 	if f.grants, err = r.currentGrants(f); err != nil {
 		return nil, err
 	}
@@ -48,7 +47,7 @@ func (f *rebaser) decide(m *crm.Mutation) (crm.Decision, error) {
 		f.view.deps[readKey(catchAllSubject)] = true // the masters correct these timestamps; see matchesOverlay
 	}
 	env := f.grants.decideEnv(m.HLC)
-	env.Lineage, env.Business = f.lineage, rule.Business{}
+	env.Lineage, env.Business = f.lineage, f.view.business
 	return decide.Decide(f.view, m, env)
 }
 

@@ -22,6 +22,7 @@ import (
 
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/catalog"
+	"github.com/tradepost-crm/tradepost/crm/rule"
 	"github.com/tradepost-crm/tradepost/store"
 	"github.com/tradepost-crm/tradepost/syncproto"
 )
@@ -50,7 +51,8 @@ func (r *seededReader) Read(p []byte) (int, error) {
 // open opens a branch without running it.
 func open(t *testing.T, m *scriptedMaster, dir string, edits ...func(*Config)) *branch {
 	t.Helper()
-	c := Config{Dir: dir, ID: ID{Cluster: "acme", Site: lisbon, Node: replicaNode}, Dial: m.dial, Masters: func() []string { return []string{"master:1"} },
+	c := Config{Business: rule.Business{},
+		Dir: dir, ID: ID{Cluster: "acme", Site: lisbon, Node: replicaNode}, Dial: m.dial, Masters: func() []string { return []string{"master:1"} },
 		Rand: &seededReader{source: rand.NewChaCha8([32]byte{})}}
 	for _, edit := range edits {
 		edit(&c)

@@ -15,6 +15,7 @@ import (
 
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/rule"
 	"github.com/tradepost-crm/tradepost/internal/audit"
 	"github.com/tradepost-crm/tradepost/internal/auth"
 	"github.com/tradepost-crm/tradepost/internal/fscrypt"
@@ -154,7 +155,8 @@ func checkReplicaFiles(ctx context.Context, id datadir.Identity, base, journal, 
 
 func checkReplicaCopy(ctx context.Context, id datadir.Identity, dir string) ([]api.Finding, error) {
 	r, err := replica.Open(replica.Config{
-		Dir: dir, ID: replica.ID{Cluster: id.Cluster, Site: id.Site, Node: id.Node}, Masters: func() []string { return nil },
+		Business: rule.Business{},
+		Dir:      dir, ID: replica.ID{Cluster: id.Cluster, Site: id.Site, Node: id.Node}, Masters: func() []string { return nil },
 		Dial: func(context.Context, string) (net.Conn, error) {
 			return nil, errors.New("networking is disabled during a check")
 		},

@@ -11,6 +11,7 @@ import (
 
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/catalog"
+	"github.com/tradepost-crm/tradepost/crm/rule"
 	"github.com/tradepost-crm/tradepost/internal/auth"
 	"github.com/tradepost-crm/tradepost/internal/gossip"
 	"github.com/tradepost-crm/tradepost/master"
@@ -41,6 +42,7 @@ func (n *Node) openMaster(cert *auth.NodeCert) error {
 		joinedAddr = config.Advertised(n.id.Network.Advertise.Raft, n.id.Network.Listen.Raft)
 	}
 	n.master, err = master.Open(master.Config{
+		Business:          rule.Business{},
 		JoinedRaftAddress: joinedAddr, OnDemand: n.env.Hosted,
 
 		Dir: n.settings.Dir, Node: cert, CA: ca, CAKey: key, City: n.settings.City, Country: n.settings.Country,
@@ -136,6 +138,7 @@ func (n *Node) openReplica(cert *auth.NodeCert, ca *x509.Certificate) error {
 		}
 	}
 	n.replica, err = replica.Open(replica.Config{
+		Business:   rule.Business{},
 		Dir:        n.settings.DataPath(),
 		ID:         replica.ID{Cluster: n.id.Cluster, Site: n.id.Site, Node: n.id.Node},
 		TLS:        auth.ClientTLS(cert, ca, n.env.Now, nil, auth.ALPNSync),

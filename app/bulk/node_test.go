@@ -16,6 +16,7 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/catalog"
 	"github.com/tradepost-crm/tradepost/crm/decide"
+	"github.com/tradepost-crm/tradepost/crm/rule"
 	"github.com/tradepost-crm/tradepost/internal/audit"
 	"github.com/tradepost-crm/tradepost/internal/blob"
 	"github.com/tradepost-crm/tradepost/internal/fieldcrypt/keyring"
@@ -114,7 +115,8 @@ func (n *testNode) decide(tx *store.Tx, req crm.Request) (crm.Decision, crm.Rev,
 	}
 	m := req.Mutation(2, lineage)
 	m.Seq, m.HLC = n.seq+1, crm.NewHLC(noon.UnixMilli()+int64(n.seq))
-	dec, err := decide.Decide(tx, m, decide.Env{Rev: rev + 1, HLC: m.HLC, Home: crm.FirstTerritory, AtMaster: true, Lineage: lineage})
+	dec, err := decide.Decide(tx, m, decide.Env{Rev: rev + 1, HLC: m.HLC, Home: crm.FirstTerritory, AtMaster: true, Lineage: lineage,
+		Business: rule.Business{}})
 	if out := dec.Outcome; err == nil && out.Kind == crm.Rejected {
 		err = &crm.Error{Code: out.Code, Message: out.Message}
 	}

@@ -12,6 +12,7 @@ import (
 	"github.com/tradepost-crm/tradepost/crm/access"
 	"github.com/tradepost-crm/tradepost/crm/catalog"
 	"github.com/tradepost-crm/tradepost/crm/decide"
+	"github.com/tradepost-crm/tradepost/crm/rule"
 	"github.com/tradepost-crm/tradepost/store"
 )
 
@@ -55,7 +56,8 @@ func withRecords(tb testing.TB, fn func(rd *store.Reader), more ...[]string) {
 			must(tb, tx.SetLineage(lineage))
 			m := build(tx.Schema()).Mutation(1, lineage)
 			m.Seq, m.HLC = crm.Seq(rev), crm.NewHLC(noon.UnixMilli()+int64(rev))
-			dec, err := decide.Decide(tx, m, decide.Env{Rev: rev, HLC: m.HLC, Home: crm.FirstTerritory, AtMaster: true, Lineage: lineage})
+			dec, err := decide.Decide(tx, m, decide.Env{Rev: rev, HLC: m.HLC, Home: crm.FirstTerritory, AtMaster: true, Lineage: lineage,
+				Business: rule.Business{}})
 			must(tb, err)
 			must(tb, app.RejectionError(m.Intent, &dec.Outcome))
 			for _, r := range dec.Writes {

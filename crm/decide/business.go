@@ -12,6 +12,10 @@ import (
 // depend only on the Draft. Its methods must be safe for concurrent use. They return errors only from the
 // View or from [Draft.Refuse].
 type Business interface {
+	// Prepare returns ops with the values that are fixed when a node accepts an edit, such as prices. That node calls
+	// it once, before it encodes the mutation. today is the author's date. Prepare must not modify ops, and may
+	// refuse the edit with a [crm.Error].
+	Prepare(v crm.View, intent string, ops []crm.Op, today crm.Value) ([]crm.Op, error)
 	// Derive computes derived values after all ops are applied.
 	Derive(*Draft) error
 	// Derives reports whether Derive would set this field of the record in its current state, overriding user
@@ -28,6 +32,19 @@ type Business interface {
 	MayDisclose(*Draft, *crm.Record) (bool, error)
 	// ReachesBeyondSite reports whether a role gives a user access to data outside the user's own site.
 	ReachesBeyondSite(s *crm.Schema, role string) bool
+
+	// ParentLinks returns the links to the records that a record of the entity belongs to. A replica tracks changes
+	// to these links to find the pending edits that it must decide again.
+	ParentLinks(*crm.Entity) []*crm.Field
+	// TimestampDependencies returns the entities whose creation or update times Derive or Validate may read. The
+	// masters correct these times, so a replica must then decide later edits again.
+	TimestampDependencies(*crm.Schema) []crm.EntityID
+}
+
+// A MatchingBusiness is a Business that also finds duplicates. The masters need one.
+type MatchingBusiness interface {
+	Business
+	Matcher
 }
 
 // A Draft is the working state of the records while a mutation is being decided.
@@ -202,28 +219,3 @@ func (dr *Draft) MoveToRootOf(r, target *crm.Record) (bool, error) {
 
 // Refuse returns the error that rejects the Mutation.
 func (dr *Draft) Refuse(reason *crm.Error) error { return &rejection{reason: *reason} }
-
-// derive computes the derived values with Env.Business, if there is one.
-func (d *decider) derive() error {
-	if d.env.Business == nil {
-		return nil
-	}
-	return d.env.Business.Derive(&Draft{d})
-}
-
-// derives reports whether derive will overwrite the field, in which case concurrent edits of it are not a
-// conflict.
-func (d *decider) derives(r *crm.Record, f *crm.Field) (bool, error) {
-	if d.env.Business == nil {
-		return false, nil
-	}
-	return d.env.Business.Derives(&Draft{d}, r, f)
-}
-
-// validate checks the changed records against the business rules.
-func (d *decider) validate() error {
-	if d.env.Business == nil {
-		return nil
-	}
-	return d.env.Business.Validate(&Draft{d})
-}

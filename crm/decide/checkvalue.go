@@ -65,18 +65,16 @@ func (d *decider) rejectDuplicateKey(entityID crm.EntityID, f *crm.Field, v crm.
 				"apply it with an empty number to get a new one, and replace any copy that was sent",
 			crm.Clip(v.String()), e.Name)
 	}
-	if d.env.Business != nil {
-		r, err := d.record(entityID, holderID)
-		if err != nil {
-			return err
-		}
-		if visible, err := d.env.Business.MayDisclose(&Draft{d}, r); err != nil {
-			return err
-		} else if !visible || d.checkWritable(e, r.Territory) != nil {
-			return reject(crm.CodeDuplicateKey, f.Name,
-				"%q is already used by another %s record that you do not have access to; ask an administrator",
-				crm.Clip(v.String()), e.Name)
-		}
+	r, err := d.record(entityID, holderID)
+	if err != nil {
+		return err
+	}
+	if visible, err := d.env.Business.MayDisclose(&Draft{d}, r); err != nil {
+		return err
+	} else if !visible || d.checkWritable(e, r.Territory) != nil {
+		return reject(crm.CodeDuplicateKey, f.Name,
+			"%q is already used by another %s record that you do not have access to; ask an administrator",
+			crm.Clip(v.String()), e.Name)
 	}
 	return reject(crm.CodeDuplicateKey, f.Name, "%q is taken by %s %s", crm.Clip(v.String()), e.Name, holderID)
 }

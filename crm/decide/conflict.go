@@ -84,7 +84,7 @@ func (d *decider) assign(i int, e *crm.Entity, r *crm.Record, op *crm.Op, in crm
 		return nil
 	case f.ConflictPolicy() == crm.Transition && cur != nil && !d.allowsTransition(f, cur.Value.Str(), in.Value.Str()) &&
 		!followsSource(d, r, f, cur):
-		if d.env.Business != nil && d.env.Business.AllowsTransition(&Draft{d}, r, f, in.Value) {
+		if d.env.Business.AllowsTransition(&Draft{d}, r, f, in.Value) {
 			d.put(r, f.ID, in.Value)
 			return nil
 		}
@@ -143,7 +143,7 @@ func (d *decider) checkInput(e *crm.Entity, f *crm.Field, op *crm.Op, in crm.Inp
 // wins, regardless of when it was made, because only the order of transitions can be validated. A migrated one
 // must be later.
 func (d *decider) resolveConcurrent(i int, e *crm.Entity, r *crm.Record, f *crm.Field, cur crm.Cell, v crm.Value, op *crm.Op) error {
-	if derived, err := d.derives(r, f); derived || err != nil {
+	if derived, err := d.env.Business.Derives(&Draft{d}, r, f); derived || err != nil {
 		d.put(r, f.ID, v)
 		return err
 	}

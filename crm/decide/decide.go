@@ -18,7 +18,7 @@ type Env struct {
 	Writable func(crm.TerritoryID) bool // reports whether the author's site holds the territory; nil: every territory is writable
 	AtMaster bool                       // whether the edit was made at a master, which may change system records
 	Lineage  crm.Lineage                // relates revisions in the mutation's timeline to those of the records
-	Business Business                   // nil: no derived fields or business rules
+	Business Business                   // required
 	Matcher  Matcher                    // nil: no duplicate detection
 
 	// LastNumber returns the last number issued in the masters' series of a field. It is nil unless a master
@@ -176,7 +176,7 @@ func (d *decider) run() error {
 	if err := applyRevocations(d); err != nil {
 		return err
 	}
-	if err := d.derive(); err != nil {
+	if err := d.env.Business.Derive(&Draft{d}); err != nil {
 		return err
 	}
 	if err := updateSettings(d); err != nil {
@@ -194,7 +194,7 @@ func (d *decider) run() error {
 	if err := d.checkSchema(); err != nil {
 		return err
 	}
-	if err := d.validate(); err != nil {
+	if err := d.env.Business.Validate(&Draft{d}); err != nil {
 		return err
 	}
 	if err := checkStructure(d); err != nil {
@@ -370,10 +370,7 @@ func (d *decider) applyOp(i int, op *crm.Op) error {
 			return nil
 		}
 	}
-	switch {
-	case op.Kind == crm.OpFill && d.env.Business == nil:
-		return reject(crm.CodeUnavailable, op.Kind.String(), "not every master supports this op yet; upgrade all masters")
-	case op.Kind == crm.OpCreate:
+	if op.Kind == crm.OpCreate {
 		return d.create(e, r, op)
 	}
 	if r == nil || r.Deleted {
@@ -411,7 +408,7 @@ func (d *decider) applyOp(i int, op *crm.Op) error {
 // when two nodes import the same row, because imported ids are derived from keys. The first import's
 // values win, and the second fills in the empty fields.
 func (d *decider) createdConcurrently(r *crm.Record, op *crm.Op) bool {
-	if d.env.Business == nil || d.env.Rev == crm.Pending {
+	if d.env.Rev == crm.Pending {
 		return false
 	}
 	knownRev, created := d.env.Lineage.Clamp(op.BaseVersion, d.m.Timeline).Rev, r.Cell(crm.FieldCreatedAt)

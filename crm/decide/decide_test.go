@@ -136,6 +136,9 @@ func (view *memView) decideIn(tb testing.TB, node crm.NodeID, env Env, ops ...cr
 	view.lastSeq[node]++
 	view.rev++
 	env.Rev = view.rev
+	if env.Business == nil {
+		env.Business = noopBusiness{}
+	}
 	m := &crm.Mutation{
 		Node:        node,
 		Incarnation: 1,
@@ -541,7 +544,7 @@ func TestDecide_Guards(t *testing.T) {
 		{crm.Guard{Kind: crm.GuardAtMost, Entity: 16, Record: a, Field: 20, Value: crm.DecimalValue(9, 0, "")}, false},
 	} {
 		m := &crm.Mutation{Node: 1, Seq: 9, Ops: []crm.Op{patch(16, a, 1, txt(16, "z"))}, Guards: []crm.Guard{c.g}}
-		d, err := Decide(view, m, Env{Rev: 9, HLC: 9, Home: north})
+		d, err := Decide(view, m, Env{Business: noopBusiness{}, Rev: 9, HLC: 9, Home: north})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -596,11 +599,11 @@ func TestDecide_OptimisticResultMatchesMasters(t *testing.T) {
 	now := time.Date(2026, 11, 21, 9, 0, 0, 0, time.UTC)
 	op := create(16, a, txt(16, "Acme"), crm.Input{Field: 19, Value: crm.ChoicesValue("x")})
 	m := &crm.Mutation{Node: 7, Seq: 1, HLC: crm.NewHLC(now.UnixMilli()), Actor: "ann", Ops: []crm.Op{op}}
-	optimistic, err := Decide(view, m, Env{Rev: crm.Pending, HLC: m.HLC, Home: north})
+	optimistic, err := Decide(view, m, Env{Business: noopBusiness{}, Rev: crm.Pending, HLC: m.HLC, Home: north})
 	if err != nil {
 		t.Fatal(err)
 	}
-	decided, err := Decide(view, m, Env{Rev: 8, HLC: m.HLC, Home: north})
+	decided, err := Decide(view, m, Env{Business: noopBusiness{}, Rev: 8, HLC: m.HLC, Home: north})
 	if err != nil {
 		t.Fatal(err)
 	}

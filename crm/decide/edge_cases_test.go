@@ -188,7 +188,7 @@ func TestDecide_ReviewItemStoresVersions(t *testing.T) {
 	for timeline, want := range map[uint64]string{0: `"etag":"1204.4000"`, 35: `"etag":"z-1204-12.4000"`} {
 		view := newMemView(t)
 		m := sampleMutation(timeline)
-		d, err := Decide(view, m, Env{Rev: 2, HLC: m.HLC, Home: north, Lineage: crm.Lineage{Timeline: timeline}})
+		d, err := Decide(view, m, Env{Business: noopBusiness{}, Rev: 2, HLC: m.HLC, Home: north, Lineage: crm.Lineage{Timeline: timeline}})
 		if err != nil || d.Outcome.Kind != crm.Rejected {
 			t.Fatalf("%+v, %v", d.Outcome, err)
 		}
@@ -232,7 +232,7 @@ func TestDecide_AnEditOfAnEarlierTimeline(t *testing.T) {
 		op := patch(16, a, c.seen, field)
 		op.BaseVersion.Timeline = uint32(c.timeline)
 		m := &crm.Mutation{Timeline: c.timeline, Node: 2, Incarnation: 1, Seq: 1, HLC: 3, Actor: "ann", Ops: []crm.Op{op}}
-		d, err := Decide(view, m, Env{Rev: 3, HLC: 3, Home: north, Lineage: crm.Lineage{Timeline: 20, Forks: []crm.Fork{{Timeline: 10, Rev: 1}}}})
+		d, err := Decide(view, m, Env{Business: noopBusiness{}, Rev: 3, HLC: 3, Home: north, Lineage: crm.Lineage{Timeline: 20, Forks: []crm.Fork{{Timeline: 10, Rev: 1}}}})
 		if err != nil || d.Outcome.Kind != c.want {
 			t.Errorf("%s: %v (%s), %v, want %v", c.name, d.Outcome.Kind, d.Outcome.Message, err, c.want)
 		}

@@ -8,8 +8,16 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 )
 
-// noopBusiness is a Business that does nothing. Fill ops require a Business.
+// noopBusiness is a Business that does nothing.
 type noopBusiness struct{}
+
+func (noopBusiness) Prepare(_ crm.View, _ string, ops []crm.Op, _ crm.Value) ([]crm.Op, error) {
+	return ops, nil
+}
+
+func (noopBusiness) ParentLinks(*crm.Entity) []*crm.Field { return nil }
+
+func (noopBusiness) TimestampDependencies(*crm.Schema) []crm.EntityID { return nil }
 
 func (noopBusiness) Derive(*Draft) error { return nil }
 
@@ -24,7 +32,7 @@ func (noopBusiness) Derives(*Draft, *crm.Record, *crm.Field) (bool, error) { ret
 
 func (view *memView) fill(tb testing.TB, node crm.NodeID, id crm.RecordID, cells ...crm.Input) crm.Decision {
 	tb.Helper()
-	env := Env{HLC: crm.NewHLC(1000), Home: north, Business: noopBusiness{}}
+	env := Env{HLC: crm.NewHLC(1000), Home: north}
 	return view.decideIn(tb, node, env, crm.Op{Kind: crm.OpFill, Entity: 16, Record: id, Cells: cells})
 }
 
@@ -53,15 +61,6 @@ func TestFill(t *testing.T) {
 	slices.Sort(lost)
 	if want := []string{`name{"value":"ACME Ltd"`, `rating{"value":"hot","act`}; !slices.Equal(lost, want) {
 		t.Errorf("the review queue has %q, want %q", lost, want)
-	}
-}
-
-func TestFill_NeedsBusiness(t *testing.T) {
-	view := newMemView(t)
-	d := view.decideIn(t, 2, Env{HLC: crm.NewHLC(1000), Home: north}, crm.Op{Kind: crm.OpFill, Entity: 16, Record: rid(1), Cells: []crm.Input{txt(16, "Acme")}})
-	wantOutcome(t, d, crm.Rejected, crm.CodeUnavailable)
-	if len(d.Refused) != 1 {
-		t.Errorf("got refusals %v, want one", d.Refused)
 	}
 }
 

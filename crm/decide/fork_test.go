@@ -101,7 +101,7 @@ func (sm *sim) apply(state clusterState, raw []byte, rev crm.Rev) crm.Decision {
 	if err != nil {
 		sm.Fatal(err)
 	}
-	d, err := Decide(state, m, Env{Rev: rev, HLC: m.HLC, Home: north, Lineage: state.lineage})
+	d, err := Decide(state, m, Env{Business: noopBusiness{}, Rev: rev, HLC: m.HLC, Home: north, Lineage: state.lineage})
 	if err != nil {
 		sm.Fatal(err)
 	}

@@ -33,7 +33,7 @@ func TestDecide_Bounds(t *testing.T) {
 			}
 		}),
 	} {
-		d, err := Decide(newMemView(t), m, Env{Rev: 1, Home: north})
+		d, err := Decide(newMemView(t), m, Env{Business: noopBusiness{}, Rev: 1, Home: north})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -81,7 +81,7 @@ func TestDecide_ReviewItemsAreBounded(t *testing.T) {
 		late.Cells = append(late.Cells, txt(16, fmt.Sprint(i)))
 	}
 	m := &crm.Mutation{Node: 2, Incarnation: 1, Seq: 1, Actor: "user2", Ops: []crm.Op{late}}
-	d, err := Decide(view, m, Env{Rev: 2, HLC: 10, Home: north})
+	d, err := Decide(view, m, Env{Business: noopBusiness{}, Rev: 2, HLC: 10, Home: north})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -14,10 +14,10 @@ type loader struct {
 }
 
 func load(d *decider) error {
-	if !d.env.AtMaster || d.env.Business == nil {
+	if !d.env.AtMaster {
 		return reject(crm.CodeForbidden, "archive", "only an administrator can import a complete archive, and only at head office")
 	}
-	if err := d.validate(); err != nil { // nothing is written yet, so this only authorizes the actor
+	if err := d.env.Business.Validate(&Draft{d}); err != nil { // nothing is written yet, so this only authorizes the actor
 		return err
 	}
 	l := loader{d, map[*crm.Field]func(string) int64{}}

@@ -543,7 +543,7 @@ func TestMerge_ReturnsReadErrors(t *testing.T) {
 		"unmerge from a merged record": withBaseRev(crm.Op{Kind: crm.OpRestore, Entity: 16, Record: rid(2)}, view.rev),
 	} {
 		m := &crm.Mutation{Node: 1, Incarnation: 1, Seq: view.lastSeq[1] + 1, HLC: 200, Actor: "user1", Ops: []crm.Op{op}}
-		d, err := Decide(failingView{view, crm.MergeID(16, rid(1))}, m, Env{HLC: 200, Home: north, Rev: view.rev + 1})
+		d, err := Decide(failingView{view, crm.MergeID(16, rid(1))}, m, Env{Business: noopBusiness{}, HLC: 200, Home: north, Rev: view.rev + 1})
 		if !errors.Is(err, errRead) {
 			t.Errorf("%s: got %+v, %v; want the read error", name, d.Outcome, err)
 		}

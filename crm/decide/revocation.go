@@ -171,7 +171,7 @@ func (c *signInChange) outgrowsBranch(d *decider) bool {
 	}
 	had := c.value(c.before, "roles").Set()
 	return slices.ContainsFunc(c.value(c.after, "roles").Set(), func(role string) bool {
-		return !slices.Contains(had, role) && (len(had) == 0 || d.env.Business != nil && d.env.Business.ReachesBeyondSite(d.Schema(), role))
+		return !slices.Contains(had, role) && (len(had) == 0 || d.env.Business.ReachesBeyondSite(d.Schema(), role))
 	})
 }
 

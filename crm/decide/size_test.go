@@ -28,7 +28,7 @@ func TestDecide_NoRecordOutgrowsAFrame(t *testing.T) {
 		view.rev++
 		m := &crm.Mutation{Node: 2, Incarnation: 1, Seq: crm.Seq(i + 4000), Actor: actorName(i), Ops: []crm.Op{
 			{Kind: crm.OpSetAdd, Entity: 16, Record: rid(1), Cells: []crm.Input{{Field: 19, Value: crm.ChoicesValue(fmt.Sprint("tag", i))}}}}}
-		d, err := Decide(view, m, Env{Rev: view.rev, HLC: crm.HLC(i), Home: north})
+		d, err := Decide(view, m, Env{Business: noopBusiness{}, Rev: view.rev, HLC: crm.HLC(i), Home: north})
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -146,6 +146,12 @@ func (Business) AllowsTransition(d *decide.Draft, r *crm.Record, f *crm.Field, t
 	return invariant.AllowsTransition(d, r, f, to)
 }
 
+// ParentLinks implements [decide.Business] with [ParentLinks].
+func (Business) ParentLinks(e *crm.Entity) []*crm.Field { return ParentLinks(e) }
+
+// TimestampDependencies returns nil, because this package has no rules.
+func (Business) TimestampDependencies(*crm.Schema) []crm.EntityID { return nil }
+
 // ReachesBeyondSite always reports true, because this package does not check permissions.
 func (Business) ReachesBeyondSite(*crm.Schema, string) bool { return true }
 

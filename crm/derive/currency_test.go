@@ -73,7 +73,7 @@ func TestCurrency_DefaultFollowsAccountAndLines(t *testing.T) {
 		fx.op("create order_line/1 order=p quantity=1 unit_price=1"), fx.op("create order_line/2 order=p quantity=1 unit_price=100_USD")}
 	fx.view(func(tx *store.Tx) {
 		var err error
-		if ops, err = derive.FillPrices(tx, "test", ops, crm.Value{}); err != nil {
+		if ops, err = (derive.Business{}).Prepare(tx, "test", ops, crm.Value{}); err != nil {
 			t.Fatal(err)
 		}
 	})

@@ -9,11 +9,11 @@ import (
 	"github.com/tradepost-crm/tradepost/crm/money"
 )
 
-// FillPrices returns ops with the default currency added to amounts that have none, and unit prices added to new lines
+// Prepare returns ops with the default currency added to amounts that have none, and unit prices added to new lines
 // that have none. It uses the product's price for the document's price book, currency and date. The node that accepts
 // the edit calls it, so the price quoted to the customer holds even if head office has changed it in the meantime. If
 // there is nothing to add, it returns ops itself. today is the author's date, which applies to a document that has none.
-func FillPrices(v crm.View, intent string, ops []crm.Op, today crm.Value) ([]crm.Op, error) {
+func (Business) Prepare(v crm.View, intent string, ops []crm.Op, today crm.Value) ([]crm.Op, error) {
 	out, p := ops, pricing{view: v, ops: ops, today: today, isImport: crm.IsImportIntent(intent)}
 	for i := range ops {
 		amounts, err := p.amountsFor(&ops[i])
@@ -46,7 +46,7 @@ type pricing struct {
 	isImport bool
 }
 
-// amountsFor returns the values that FillPrices sets in op.
+// amountsFor returns the values that Prepare sets in op.
 func (p pricing) amountsFor(op *crm.Op) (out []crm.Input, err error) {
 	e := entity{p.view.Schema().EntityByID(op.Entity)}
 	for _, in := range op.Cells {

@@ -10,7 +10,7 @@ import (
 )
 
 // Each new line gets the price that applies to its customer on the document date.
-func TestFillPrices(t *testing.T) {
+func TestPrepare(t *testing.T) {
 	fx := newFixture(t)
 	fx.mustAccept(fx.do("create price_book/dealers name=Dealers", "create price_book/schools name=Schools"))
 	fx.mustAccept(fx.do("create product/net code=NET name=Net unit_price=9_EUR",
@@ -43,7 +43,7 @@ func TestFillPrices(t *testing.T) {
 	} {
 		ops := []crm.Op{fx.op("create order_line/1 " + c.line), fx.op(c.doc)}
 		fx.view(func(tx *store.Tx) {
-			got, err := derive.FillPrices(tx, "test", ops, crm.DateValue(time.Date(2026, 3, 1, 0, 0, 0, 0, time.UTC)))
+			got, err := (derive.Business{}).Prepare(tx, "test", ops, crm.DateValue(time.Date(2026, 3, 1, 0, 0, 0, 0, time.UTC)))
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -57,7 +57,7 @@ func TestFillPrices(t *testing.T) {
 				t.Errorf("%s, %s: price %q, want %q", c.doc, c.line, price, c.want)
 			}
 			if len(ops[0].Cells) != len(fx.op("create order_line/1 "+c.line).Cells) {
-				t.Error("FillPrices modified its input")
+				t.Error("Prepare modified its input")
 			}
 		})
 	}

@@ -10,16 +10,20 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/access"
 	"github.com/tradepost-crm/tradepost/crm/decide"
+	"github.com/tradepost-crm/tradepost/crm/dedupe"
 	"github.com/tradepost-crm/tradepost/crm/derive"
 	"github.com/tradepost-crm/tradepost/crm/invariant"
 	"github.com/tradepost-crm/tradepost/crm/money"
 	"github.com/tradepost-crm/tradepost/crm/query"
 )
 
-// Business extends [derive.Business] with the rules in the schema.
-type Business struct{ derive.Business }
+// Business extends [derive.Business] with the rules in the schema and with duplicate detection. Every node runs it.
+type Business struct {
+	derive.Business
+	dedupe.Matcher
+}
 
-var _ decide.Business = Business{}
+var _ decide.MatchingBusiness = Business{}
 
 // Derive applies default rules to new records and evaluates computed fields. Fields that depend on the
 // results of package derive are computed after it runs, and all others before.

@@ -102,7 +102,7 @@ func (c *compiledRule) dependsOnTotals(before []*compiledRule) bool {
 
 // TimestampDependencies returns the entities for which an active rule reads a timestamp that predates the
 // current edit: a record's creation time, its previous update time, or the update time of a linked record.
-func TimestampDependencies(s *crm.Schema) (out []crm.EntityID) {
+func (Business) TimestampDependencies(s *crm.Schema) (out []crm.EntityID) {
 	for _, rules := range ruleSetOf(s) {
 		for _, c := range slices.Concat(rules.defaults, rules.computed, rules.constraints) {
 			for _, s := range c.expr.slots {

@@ -9,6 +9,7 @@ import (
 
 	"github.com/tradepost-crm/tradepost/app"
 	"github.com/tradepost-crm/tradepost/app/privacy"
+	"github.com/tradepost-crm/tradepost/crm/rule"
 	"github.com/tradepost-crm/tradepost/master"
 	"github.com/tradepost-crm/tradepost/server/config"
 	"github.com/tradepost-crm/tradepost/server/datadir"
@@ -43,7 +44,8 @@ func runIsolated(ctx context.Context, s config.Settings, id datadir.Identity, di
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	m, err := master.Open(master.Config{
-		Dir: dir, Node: cert, CA: ca, LogStore: s.RaftLog,
+		Business: rule.Business{},
+		Dir:      dir, Node: cert, CA: ca, LogStore: s.RaftLog,
 		SyncAddress: config.Advertised(s.Advertise.Sync, s.Listen.Sync), RaftAddress: config.Advertised(s.Advertise.Raft, s.Listen.Raft),
 		Listen: func(string) (net.Listener, error) { return &nullListener{closed: make(chan struct{})}, nil },
 		Dial:   func(context.Context, string) (net.Conn, error) { return nil, net.ErrClosed },

@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/rule"
 	"github.com/tradepost-crm/tradepost/replica"
 	"github.com/tradepost-crm/tradepost/store"
 	"github.com/tradepost-crm/tradepost/syncproto"
@@ -42,7 +43,8 @@ func (s *serverFixture) open(ctx context.Context, wg *sync.WaitGroup, n int) *re
 func (s *serverFixture) openReplicaIn(ctx context.Context, wg *sync.WaitGroup, n int, dir string) *replica.Replica {
 	s.t.Helper()
 	id := s.nodes[n]
-	r, err := replica.Open(replica.Config{Dir: dir, ID: replica.ID{Cluster: "c1", Site: id.Site, Node: crm.NodeID(id.Node)},
+	r, err := replica.Open(replica.Config{Business: rule.Business{},
+		Dir: dir, ID: replica.ID{Cluster: "c1", Site: id.Site, Node: crm.NodeID(id.Node)},
 		Store: store.Options{NoSync: true, InitialMmap: 1 << 20}, Masters: func() []string { return []string{"m1:7300"} },
 		Dial: func(context.Context, string) (net.Conn, error) {
 			if s.offline.Load() {

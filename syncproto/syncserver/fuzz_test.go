@@ -12,6 +12,7 @@ import (
 
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/catalog"
+	"github.com/tradepost-crm/tradepost/crm/rule"
 	"github.com/tradepost-crm/tradepost/replica"
 	"github.com/tradepost-crm/tradepost/store"
 	"github.com/tradepost-crm/tradepost/syncproto"
@@ -179,13 +180,14 @@ func FuzzBranchTalk(f *testing.F) {
 			t.Fatal(err)
 		}
 		b, err := replica.Open(replica.Config{
-			Dir:     dir,
-			ID:      replica.ID{Cluster: "c1", Site: "lisbon", Node: branchNode},
-			Store:   store.Options{NoSync: true},
-			Now:     w.now,
-			Rand:    rand.NewChaCha8([32]byte{2}),
-			Masters: func() []string { return nil },
-			Dial:    func(context.Context, string) (net.Conn, error) { return nil, errors.New("offline") },
+			Business: rule.Business{},
+			Dir:      dir,
+			ID:       replica.ID{Cluster: "c1", Site: "lisbon", Node: branchNode},
+			Store:    store.Options{NoSync: true},
+			Now:      w.now,
+			Rand:     rand.NewChaCha8([32]byte{2}),
+			Masters:  func() []string { return nil },
+			Dial:     func(context.Context, string) (net.Conn, error) { return nil, errors.New("offline") },
 		})
 		if err != nil {
 			t.Fatal(err)

@@ -14,6 +14,7 @@ import (
 
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/catalog"
+	"github.com/tradepost-crm/tradepost/crm/rule"
 	"github.com/tradepost-crm/tradepost/internal/auth"
 	"github.com/tradepost-crm/tradepost/master"
 	"github.com/tradepost-crm/tradepost/replica"
@@ -74,7 +75,8 @@ func newFixtureOn(t testing.TB, disk *store.Disk) *fixture {
 	}
 	path := filepath.Join(t.TempDir(), "master.db")
 	var err error
-	w.fsm, err = master.OpenFSM(master.FSMConfig{Path: path, Store: store.Options{NoSync: true, Disk: disk}, Now: w.now})
+	w.fsm, err = master.OpenFSM(master.FSMConfig{Business: rule.Business{},
+		Path: path, Store: store.Options{NoSync: true, Disk: disk}, Now: w.now})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -94,13 +96,14 @@ func newFixtureOn(t testing.TB, disk *store.Disk) *fixture {
 		crm.NodeRole, crm.ChoiceValue("replica"), crm.NodeStatus, crm.ChoiceValue("active")))
 	w.dir = t.TempDir()
 	w.config = replica.Config{
-		Dir:     w.dir,
-		ID:      replica.ID{Cluster: "c1", Site: "lisbon", Node: branchNode},
-		Store:   store.Options{NoSync: true},
-		Now:     w.now,
-		Rand:    w.rand,
-		Masters: func() []string { return nil },
-		Dial:    func(context.Context, string) (net.Conn, error) { return nil, errors.New("offline") },
+		Business: rule.Business{},
+		Dir:      w.dir,
+		ID:       replica.ID{Cluster: "c1", Site: "lisbon", Node: branchNode},
+		Store:    store.Options{NoSync: true},
+		Now:      w.now,
+		Rand:     w.rand,
+		Masters:  func() []string { return nil },
+		Dial:     func(context.Context, string) (net.Conn, error) { return nil, errors.New("offline") },
 	}
 	if w.branch, err = replica.Open(w.config); err != nil {
 		t.Fatal(err)

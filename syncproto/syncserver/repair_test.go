@@ -23,6 +23,7 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/catalog"
 	"github.com/tradepost-crm/tradepost/crm/report"
+	"github.com/tradepost-crm/tradepost/crm/rule"
 	"github.com/tradepost-crm/tradepost/master"
 	"github.com/tradepost-crm/tradepost/replica"
 	"github.com/tradepost-crm/tradepost/store"
@@ -62,15 +63,16 @@ func (m *repairFixture) open() {
 	m.reg = prometheus.NewRegistry()
 	var err error
 	m.branch, err = replica.Open(replica.Config{
-		Dir:     m.dir,
-		ID:      replica.ID{Cluster: "c1", Site: m.id.Site, Node: crm.NodeID(m.id.Node)},
-		Store:   store.Options{NoSync: true},
-		Now:     m.now,
-		Rand:    m.rand,
-		Logger:  slog.New(slog.NewTextHandler(&m.log, nil)),
-		Metrics: replica.NewMetrics(m.reg),
-		Masters: func() []string { return nil },
-		Dial:    func(context.Context, string) (net.Conn, error) { return nil, errors.New("offline") },
+		Business: rule.Business{},
+		Dir:      m.dir,
+		ID:       replica.ID{Cluster: "c1", Site: m.id.Site, Node: crm.NodeID(m.id.Node)},
+		Store:    store.Options{NoSync: true},
+		Now:      m.now,
+		Rand:     m.rand,
+		Logger:   slog.New(slog.NewTextHandler(&m.log, nil)),
+		Metrics:  replica.NewMetrics(m.reg),
+		Masters:  func() []string { return nil },
+		Dial:     func(context.Context, string) (net.Conn, error) { return nil, errors.New("offline") },
 	})
 	m.must(err)
 	m.t.Cleanup(func() { _ = m.branch.Close() })
@@ -823,7 +825,7 @@ func (m *fixture) reopenMaster(path string) {
 	m.t.Helper()
 	m.must(m.fsm.Close())
 	var err error
-	m.fsm, err = master.OpenFSM(master.FSMConfig{Path: path, Store: store.Options{NoSync: true}, Now: m.now})
+	m.fsm, err = master.OpenFSM(master.FSMConfig{Business: rule.Business{}, Path: path, Store: store.Options{NoSync: true}, Now: m.now})
 	m.must(err)
 	fsm := m.fsm
 	m.t.Cleanup(func() { _ = fsm.Close() })

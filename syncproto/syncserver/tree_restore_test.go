@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/rule"
 	"github.com/tradepost-crm/tradepost/master"
 	"github.com/tradepost-crm/tradepost/store"
 )
@@ -58,7 +59,7 @@ func (b backup) openRestored(t testing.TB, now func() time.Time) *master.FSM {
 	if err := errors.Join(err, db.Close()); err != nil {
 		t.Fatal(err)
 	}
-	fsm, err := master.OpenFSM(master.FSMConfig{Path: path, Store: store.Options{NoSync: true}, Now: now})
+	fsm, err := master.OpenFSM(master.FSMConfig{Business: rule.Business{}, Path: path, Store: store.Options{NoSync: true}, Now: now})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -17,6 +17,7 @@ import (
 
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/catalog"
+	"github.com/tradepost-crm/tradepost/crm/rule"
 	"github.com/tradepost-crm/tradepost/internal/auth"
 	"github.com/tradepost-crm/tradepost/master"
 	"github.com/tradepost-crm/tradepost/replica"
@@ -79,7 +80,7 @@ func newTree(t *testing.T, seed byte) *tree {
 	}
 	path := filepath.Join(t.TempDir(), "master.db")
 	var err error
-	w.fsm, err = master.OpenFSM(master.FSMConfig{Path: path, Store: store.Options{NoSync: true}, Now: w.now})
+	w.fsm, err = master.OpenFSM(master.FSMConfig{Business: rule.Business{}, Path: path, Store: store.Options{NoSync: true}, Now: w.now})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -115,6 +116,7 @@ func newTree(t *testing.T, seed byte) *tree {
 func (p *peer) open() {
 	p.w.t.Helper()
 	c := replica.Config{
+		Business:  rule.Business{},
 		Dir:       p.dir,
 		ID:        replica.ID{Cluster: "c1", Site: p.id.Site, Node: crm.NodeID(p.id.Node)},
 		Store:     store.Options{NoSync: true},

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/rule"
 	"github.com/tradepost-crm/tradepost/replica"
 	"github.com/tradepost-crm/tradepost/store"
 	"github.com/tradepost-crm/tradepost/syncproto"
@@ -66,6 +67,7 @@ func (b *branchNode) start() (err error) {
 	b.session, b.conn, b.reads, b.backoff, b.nextSendAt, b.maintainAt = nil, nil, nil, backoffMin, 0, 0
 	b.seenReplacedCorrupt, b.seenAbandoned, b.scrubCursors, b.seenStagedRev = 0, 0, [2][]byte{}, 0
 	b.rep, err = replica.Open(replica.Config{
+		Business:     rule.Business{},
 		Dir:          b.dir,
 		ID:           replica.ID{Cluster: clusterName, Site: b.site, Node: b.id},
 		Relay:        b.relayConfig(),

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/rule"
 	"github.com/tradepost-crm/tradepost/master"
 	"github.com/tradepost-crm/tradepost/store"
 	"github.com/tradepost-crm/tradepost/syncproto"
@@ -50,7 +51,8 @@ func (m *masterNode) start() error {
 	m.reports, m.waiters = map[crm.NodeID]master.NodeReport{}, map[uint64]*proposal{}
 	m.applying, m.flushing, m.author = false, false, author{m: m}
 	var err error
-	m.fsm, err = master.OpenFSM(master.FSMConfig{Path: filepath.Join(m.dir, "master.db"), Store: m.storeOptions(), Now: m.now, Logger: m.sim.logger(m.name),
+	m.fsm, err = master.OpenFSM(master.FSMConfig{Business: rule.Business{},
+		Path: filepath.Join(m.dir, "master.db"), Store: m.storeOptions(), Now: m.now, Logger: m.sim.logger(m.name),
 		Fatal: m.halt})
 	if err != nil {
 		return fmt.Errorf("start %s: %w", m.name, err)
