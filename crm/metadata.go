@@ -16,7 +16,7 @@ func shadowedNames(entities []*Record) map[string]string {
 	for _, r := range entities {
 		used[r.Value(MetaName).Str()] = true
 	}
-	for _, system := range finishedSystemEntities() {
+	for _, system := range finishedSystemEntities {
 		for name := system.Name; used[name]; name += "_own" {
 			renamed[system.Name] = name + "_own"
 		}

@@ -67,6 +67,8 @@ type Entity struct {
 	// differs between nodes, so decisions must not read it.
 	SortLanguage string `json:"-"`
 
+	properties SystemProperties // see EntityID.Properties
+
 	byName map[string]*Field
 	byID   map[wideID]*Field
 }
@@ -273,7 +275,10 @@ type Schema struct {
 	Entities    []*Entity
 	Rules       []*Rule   // in creation order
 	Permissions []*Record // of all roles, unordered
-	Plugins     []*Record // unordered; the store sets them, and they do not affect Version or any decision
+
+	// Attached holds the records of the entities that are AttachedToSchema, unordered. The store sets them, and they do
+	// not affect Version or any decision.
+	Attached map[EntityID][]*Record
 
 	byName map[string]*Entity
 	byID   map[wideID]*Entity
@@ -303,8 +308,8 @@ func NewSchema(version Rev, entities ...*Entity) (*Schema, error) {
 	return schemaOfFinished(version, entities)
 }
 
-// finishedSystemEntities returns entities that all schemas share. They must not be modified.
-var finishedSystemEntities = sync.OnceValue(func() []*Entity {
+// finishedSystemEntities holds the entities that all schemas share. They must not be modified.
+var finishedSystemEntities = func() []*Entity {
 	list := systemEntities()
 	for _, e := range list {
 		if err := e.Finish(); err != nil {
@@ -312,11 +317,11 @@ var finishedSystemEntities = sync.OnceValue(func() []*Entity {
 		}
 	}
 	return list
-})
+}()
 
 func schemaOfFinished(version Rev, entities []*Entity) (*Schema, error) {
 	s := &Schema{Version: version, byName: map[string]*Entity{}, byID: map[wideID]*Entity{}}
-	for _, e := range finishedSystemEntities() {
+	for _, e := range finishedSystemEntities {
 		s.Entities = append(s.Entities, new(*e)) // a copy, because the store sets SortLanguage
 	}
 	s.Entities = append(s.Entities, entities...)

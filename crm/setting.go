@@ -175,7 +175,7 @@ func (s *Schema) SettingRecords() (out []*Record) {
 // WithSettings returns a copy of s in which the fields with a Source have their options. records are the live records of
 // the entities with OptionSource, in any order. They do not affect Version.
 func (s *Schema) WithSettings(records []*Record) *Schema {
-	out := &Schema{Version: s.Version, Rules: s.Rules, Permissions: s.Permissions, Plugins: s.Plugins,
+	out := &Schema{Version: s.Version, Rules: s.Rules, Permissions: s.Permissions, Attached: s.Attached,
 		byName: maps.Clone(s.byName), byID: maps.Clone(s.byID), settings: settingsOf(s, records)}
 	for _, e := range s.Entities {
 		if slices.ContainsFunc(e.Fields, func(f *Field) bool { return f.Source != "" }) {

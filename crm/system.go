@@ -171,25 +171,39 @@ func options(values ...string) func(*Field) {
 // optionLabels holds the labels of the choice values that are unclear on their own.
 var optionLabels = map[string]string{"move": "Transition", "parked": "Held for review"}
 
+// privateEntity defines an entity that holds the state of one feature, which alone reads and writes it. By default only
+// the masters have its records. They have no history, because frequent changes would displace that of business
+// records, and no review items, because they hold no user's work.
+func privateEntity(id EntityID, name, label string, indexes []Index, fields ...*Field) *Entity {
+	return &Entity{ID: id, Name: name, Label: label, Plural: label + "s",
+		Home: HomeHeadOffice, Scope: ScopeCompany, System: true, Secret: true,
+		properties: SystemProperties{NoHistory: true, NoReviewItem: true},
+		Title:      []string{fields[0].Name}, Indexes: indexes, Fields: fields}
+}
+
 func systemEntities() []*Entity {
 	return append([]*Entity{
 		logoEntity(),
 		{ID: EntityEntity, Name: "entity", Label: "Object", Plural: "Objects",
-			Home: HomeShared, Scope: ScopeCompany, System: true, Title: []string{"name"}, Fields: []*Field{
+			properties: SystemProperties{AffectsDecisions: true},
+			Home:       HomeShared, Scope: ScopeCompany, System: true, Title: []string{"name"}, Fields: []*Field{
 				field(MetaNumber, "number", "Number", Integer).with(unique), field(MetaName, "name", "Name", Text).with(unique),
 				field(MetaDefinition, "definition", "Definition", Text).with(required)}},
 		{ID: EntityField, Name: "field", Label: "Field", Plural: "Fields",
-			Home: HomeShared, Scope: ScopeCompany, System: true, Title: []string{"name"}, Fields: []*Field{
+			properties: SystemProperties{AffectsDecisions: true},
+			Home:       HomeShared, Scope: ScopeCompany, System: true, Title: []string{"name"}, Fields: []*Field{
 				field(MetaNumber, "number", "Number", Integer).with(required), field(MetaName, "name", "Name", Text).with(required),
 				field(MetaDefinition, "definition", "Definition", Text).with(required),
 				field(MetaEntity, "entity", "Object", Integer).with(required).with(indexed)}},
 		{ID: EntityTerritory, Name: "territory", Label: "Territory", Plural: "Territories",
-			Home: HomeShared, Scope: ScopeCompany, System: true, Title: []string{"name"}, Fields: []*Field{
+			properties: SystemProperties{AffectsDecisions: true},
+			Home:       HomeShared, Scope: ScopeCompany, System: true, Title: []string{"name"}, Fields: []*Field{
 				field(TerritoryCode, "code", "Code", Text).with(unique).with(ignoreCase).with(searchable),
 				field(TerritoryName, "name", "Name", Text).with(required).with(searchable),
 				field(TerritoryNumber, "number", "Number", Integer).with(autoNumbered)}},
 		{ID: EntitySite, Name: "site", Label: "Site", Plural: "Sites",
-			Home: HomeShared, Scope: ScopeCompany, System: true, Title: []string{"name"}, Fields: append([]*Field{
+			properties: SystemProperties{AffectsDecisions: true},
+			Home:       HomeShared, Scope: ScopeCompany, System: true, Title: []string{"name"}, Fields: append([]*Field{
 				field(SiteName, "name", "Name", Text).with(unique).with(ignoreCase).with(searchable),
 				field(SiteCity, "city", "City", Text).with(searchable),
 				field(SiteTerritories, "territories", "Territories", Choices), field(SiteHome, "home_territory", "Default territory", Text),
@@ -217,7 +231,8 @@ func systemEntities() []*Entity {
 				field(PurgeRev, "left_rev", "Removed at revision", Integer).with(required),
 				field(PurgeCount, "count", "Records purged", Integer), field(PurgeRemaining, "left", "Records remaining", Integer)}},
 		{ID: EntityJoinToken, Name: "join_token", Label: "Join token", Plural: "Join tokens",
-			Home: HomeHeadOffice, Scope: ScopeCompany, System: true, Title: []string{"token"}, Fields: []*Field{
+			properties: SystemProperties{AffectsDecisions: true},
+			Home:       HomeHeadOffice, Scope: ScopeCompany, System: true, Title: []string{"token"}, Fields: []*Field{
 				field(JoinTokenID, "token", "Token", Text).with(unique), field(JoinTokenHash, "hash", "Hash", Text).with(required),
 				field(JoinTokenSite, "site", "Site", Text).with(required),
 				field(JoinTokenRole, "role", "Role", Choice).with(required).with(options("master", "replica")),
@@ -230,7 +245,9 @@ func systemEntities() []*Entity {
 }
 
 func ruleEntity() *Entity {
-	return &Entity{ID: EntityRule, Name: "rule", Label: "Rule", Plural: "Rules", Home: HomeShared, Scope: ScopeCompany, System: true, Title: []string{"name"},
+	return &Entity{ID: EntityRule, Name: "rule", Label: "Rule", Plural: "Rules",
+		properties: SystemProperties{AffectsDecisions: true},
+		Home:       HomeShared, Scope: ScopeCompany, System: true, Title: []string{"name"},
 		Fields: []*Field{
 			field(RuleName, "name", "Name", Text).with(required).with(ignoreCase).with(searchable).with(maxBytes(120)).with(func(f *Field) { f.Unique = true }),
 			field(RuleEntity, "entity", "Object", Text).with(required).with(indexed),
@@ -243,7 +260,8 @@ func ruleEntity() *Entity {
 
 func mergeEntity() *Entity {
 	return &Entity{ID: EntityMerge, Name: "merge", Label: "Merge", Plural: "Merges",
-		Home: HomeRoot, Scope: ScopeTerritory, System: true, Title: []string{"title"}, Fields: []*Field{
+		properties: SystemProperties{AffectsDecisions: true, NoHistory: true}, // an unmerge must erase the saved values
+		Home:       HomeRoot, Scope: ScopeTerritory, System: true, Title: []string{"title"}, Fields: []*Field{
 			field(MergeEntity, "of", "Object", Text).with(required), field(MergeRecord, "record", "Record", Text).with(required).with(indexed),
 			field(MergeInto, "into", "Merged into", Text).with(required).with(indexed), field(MergeTitle, "title", "Title", Text),
 			field(MergeStatus, "status", "Status", Choice).with(required).with(options(StatusMerged, StatusUndone)),
@@ -254,7 +272,8 @@ func mergeEntity() *Entity {
 func reviewEntity() *Entity {
 	kinds := options("conflict", KindCollision, "parked", "rejected", "duplicate", KindAlert, KindNotice)
 	return &Entity{ID: EntityReview, Name: "review", Label: "Review item", Plural: "Review items",
-		Home: HomeRoot, Scope: ScopeTerritory, System: true, Title: []string{"message"},
+		properties: SystemProperties{Erasable: true},
+		Home:       HomeRoot, Scope: ScopeTerritory, System: true, Title: []string{"message"},
 		Indexes: []Index{{ID: 1, Fields: []string{"status", "created_at"}}},
 		Fields: []*Field{
 			field(ReviewKind, "kind", "Kind", Choice).with(required).with(kinds),

@@ -11,7 +11,7 @@ const (
 )
 
 func campaignClaimEntity() *Entity {
-	return queueEntity(EntityCampaignClaim, "campaign_claim", "Campaign claim", nil,
+	return privateEntity(EntityCampaignClaim, "campaign_claim", "Campaign claim", nil,
 		field(ClaimMember, "member", "Member", Text),
 		field(ClaimKey, "key", "Key", Text))
 }

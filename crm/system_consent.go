@@ -9,7 +9,8 @@ const ConsentRequestTerms FieldID = 16
 
 func consentRequestEntity() *Entity {
 	terms := field(ConsentRequestTerms, "terms", "Terms", Text).with(maxBytes(16 << 10))
-	e := queueEntity(EntityConsentRequest, "consent_request", "Consent request", nil, terms)
+	e := privateEntity(EntityConsentRequest, "consent_request", "Consent request", nil, terms)
 	e.Home, e.Scope = HomeRoot, ScopeTerritory
+	e.properties.CreatableAtBranch = true
 	return e
 }

@@ -40,7 +40,8 @@ func credentialEntity() *Entity {
 	setImmutable := func(f *Field) { f.Immutable = true }
 	kinds := options("password", "totp", "recovery", "passkey", "identity", "invitation")
 	return &Entity{ID: EntityCredential, Name: "credential", Label: "Credential", Plural: "Credentials",
-		Home: HomeHeadOffice, Scope: ScopeSite, System: true, Secret: true,
+		properties: SystemProperties{AffectsDecisions: true},
+		Home:       HomeHeadOffice, Scope: ScopeSite, System: true, Secret: true,
 		Delete: DeleteWins, Title: []string{"kind"}, Fields: []*Field{
 			field(CredentialUser, "user", "User", Text).with(required).with(setImmutable).with(indexed),
 			field(CredentialKind, "kind", "Kind", Choice).with(required).with(setImmutable).with(kinds),

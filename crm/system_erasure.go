@@ -39,7 +39,8 @@ const ErasureSearchIdentifiers FieldID = 16
 
 func erasureEntities() []*Entity {
 	erasure := &Entity{ID: EntityErasure, Name: "erasure", Label: "Erasure", Plural: "Erasures",
-		Home: HomeShared, Scope: ScopeCompany, System: true, Title: []string{"requested_at"},
+		properties: SystemProperties{AffectsDecisions: true},
+		Home:       HomeShared, Scope: ScopeCompany, System: true, Title: []string{"requested_at"},
 		Fields: []*Field{
 			field(ErasureRecords, "records", "Records", Choices).with(indexed),
 			field(ErasureReason, "reason", "Reason", Text).with(maxBytes(500)),
@@ -56,9 +57,10 @@ func erasureEntities() []*Entity {
 			field(ErasureSearchedAt, "searched_at", "Last searched", Instant),
 			field(ErasureExcluded, "excluded", "Excluded records", Choices),
 		}}
-	search := queueEntity(EntityErasureSearch, "erasure_search", "Erasure search", nil,
+	search := privateEntity(EntityErasureSearch, "erasure_search", "Erasure search", nil,
 		field(ErasureSearchIdentifiers, "identifiers", "Identifiers", Encrypted).with(maxBytes(MaxText)))
 	search.Plural, search.Title = "Erasure searches", []string{"created_at"}
+	search.properties.Erasable = true
 	return []*Entity{erasure, search}
 }
 

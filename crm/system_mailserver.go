@@ -25,8 +25,8 @@ func mailServerEntities() []*Entity {
 	}
 	settings := field(MailServerSettings, "settings", "Settings", Text)
 	address := field(MailServerWebAddress, "web_address", "Web address", Text)
-	server := queueEntity(EntityMailServer, "mail_server", "Mail server", nil, fields(settings, address)...)
+	server := privateEntity(EntityMailServer, "mail_server", "Mail server", nil, fields(settings, address)...)
 	server.Home = HomeShared
 	secrets := fields(field(MailSecretsServer, "server", "Server", Text))
-	return []*Entity{server, queueEntity(EntityMailSecrets, "mail_secret", "Mail secret", nil, secrets...)}
+	return []*Entity{server, privateEntity(EntityMailSecrets, "mail_secret", "Mail secret", nil, secrets...)}
 }

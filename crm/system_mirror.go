@@ -12,7 +12,7 @@ const (
 )
 
 func mirrorEntity() *Entity {
-	return queueEntity(EntityMirror, "mirror_setting", "Mirror setting", nil,
+	return privateEntity(EntityMirror, "mirror_setting", "Mirror setting", nil,
 		field(MirrorSettings, "settings", "Settings", Text),
 		field(MirrorPassword, "password", "Password", Encrypted).with(maxBytes(4096)),
 		field(MirrorEdits, "edits", "Edits", Integer), field(MirrorProgress, "progress", "Progress", Text))

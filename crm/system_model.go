@@ -26,7 +26,8 @@ const (
 
 func modelEntity() *Entity {
 	return &Entity{ID: EntityModel, Name: "analytics_model", Label: "Model", Plural: "Models",
-		Home: HomeShared, Scope: ScopeCompany, System: true, Secret: true,
+		properties: SystemProperties{NoHistory: true, NoReviewItem: true, CallerAuthorizes: true},
+		Home:       HomeShared, Scope: ScopeCompany, System: true, Secret: true,
 		Title: []string{"name"}, Fields: []*Field{
 			field(ModelName, "name", "Name", Text).with(unique), field(ModelKind, "kind", "Kind", Text),
 			field(ModelSettings, "settings", "Settings", Text).with(maxBytes(MaxModelSettings)), field(ModelSchedule, "schedule", "Schedule", Text),

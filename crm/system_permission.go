@@ -31,7 +31,8 @@ func permissionEntity() *Entity {
 		return field(id, name, label, Choice).with(options("none", "own", "team", "territory", "all"))
 	}
 	return &Entity{ID: EntityPermission, Name: "permission", Label: "Permission", Plural: "Permissions",
-		Home: HomeShared, Scope: ScopeCompany, System: true, Title: []string{"role", "entity"},
+		properties: SystemProperties{AffectsDecisions: true},
+		Home:       HomeShared, Scope: ScopeCompany, System: true, Title: []string{"role", "entity"},
 		Fields: []*Field{
 			field(PermissionRole, "role", "Role", Text).with(required).with(indexed).with(maxBytes(64)),
 			field(PermissionEntity, "entity", "Object", Text).with(required).with(maxBytes(64)),

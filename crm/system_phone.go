@@ -14,12 +14,11 @@ const (
 	PhoneLineSecretHash FieldID = 21 // hex SHA-256; only for a generic line
 )
 
-// IsSiteCredential reports whether the entity's records are stored in credential territories.
-func (id EntityID) IsSiteCredential() bool { return id == EntityCredential || id == EntityPhoneLine }
-
 func phoneLineEntity() *Entity {
-	return queueEntity(EntityPhoneLine, "phone_line", "Phone line", nil,
+	e := privateEntity(EntityPhoneLine, "phone_line", "Phone line", nil,
 		field(PhoneLineName, "name", "Name", Text).with(unique), field(PhoneLineSite, "site", "Site", Text).with(func(f *Field) { f.Immutable = true }),
 		field(PhoneLineSettings, "settings", "Settings", Text), field(PhoneLineSecret, "secret", "Secret", Encrypted),
 		field(PhoneLineAgents, "agents", "Agents", Choices), field(PhoneLineSecretHash, "secret_hash", "Secret hash", Text))
+	e.properties.Placement.Site = PhoneLineSite
+	return e
 }

@@ -14,7 +14,9 @@ const (
 )
 
 func pluginEntity() *Entity {
-	return &Entity{ID: EntityPlugin, Name: "plugin", Label: "Plug-in", Plural: "Plug-ins", Home: HomeShared, Scope: ScopeCompany, System: true, Secret: true,
+	return &Entity{ID: EntityPlugin, Name: "plugin", Label: "Plug-in", Plural: "Plug-ins",
+		properties: SystemProperties{NoReviewItem: true, AttachedToSchema: true},
+		Home:       HomeShared, Scope: ScopeCompany, System: true, Secret: true,
 		Title: []string{"name"}, Blob: &BlobFields{Hash: PluginHash, Size: PluginSize}, Fields: []*Field{
 			field(PluginName, "name", "Name", Text).with(unique), field(PluginManifest, "manifest", "Manifest", Text).with(required),
 			field(PluginHash, "sha256", "SHA-256", Text).with(required),

@@ -5,18 +5,7 @@ const (
 	EntityJobQueue  EntityID = 80 // the state of the queue; a second record has only QueueLastJob
 	EntityQueuedJob EntityID = 81
 	EntityWebhook   EntityID = 82
-
-	lastQueueEntity    EntityID = 97
-	lastPlatformEntity EntityID = 99
 )
-
-// IsSystem reports whether the entity is defined by this package instead of by metadata records.
-func (id EntityID) IsSystem() bool {
-	return id < FirstEntity || id >= EntityJobQueue && id <= lastPlatformEntity
-}
-
-// BelongsToQueue reports whether the entity is part of the job queue.
-func (id EntityID) BelongsToQueue() bool { return id >= EntityJobQueue && id <= lastQueueEntity }
 
 // Fields of the job queue's state.
 const (
@@ -37,21 +26,11 @@ const (
 	JobAttempts FieldID = 22 // JSON: the latest attempts
 	JobEdits    FieldID = 23 // number of edits, which each edit compares and increments
 	JobProgress FieldID = 24 // JSON: how much of a long job is done
-	JobEntity   FieldID = 25 // with JobRecord, the job's subject; see SubjectOfJob
+	JobEntity   FieldID = 25 // with JobRecord, the job's subject; see SubjectOf
 	JobRecord   FieldID = 26
 	JobDepth    FieldID = 27 // for a workflow run, its position in a chain of runs, from 1
 	JobSnapshot FieldID = 28 // JSON: the blobs from which another master can continue the job
 )
-
-// SubjectOfJob returns the record that a queued job is about, if it has one. The job is stored in that record's
-// territory, so that branches can show it.
-func SubjectOfJob(job *Record) (ref RecordRef, ok bool) {
-	if job.Entity != EntityQueuedJob || job.Value(JobRecord).IsNull() {
-		return ref, false
-	}
-	id, err := ParseRecordID(job.Value(JobRecord).Str())
-	return RecordRef{Entity: EntityID(job.Value(JobEntity).Int()), ID: id}, err == nil
-}
 
 // Fields of a webhook.
 const (
@@ -66,19 +45,14 @@ const (
 	WebhookCursorIndex    FieldID = 24
 )
 
-func queueEntity(id EntityID, name, label string, indexes []Index, fields ...*Field) *Entity {
-	return &Entity{ID: id, Name: name, Label: label, Plural: label + "s", Home: HomeHeadOffice, Scope: ScopeCompany, System: true, Secret: true,
-		Title: []string{fields[0].Name}, Indexes: indexes, Fields: fields}
-}
-
 func jobQueueEntity() *Entity {
-	return queueEntity(EntityJobQueue, "job_queue", "Job queue", nil,
+	return privateEntity(EntityJobQueue, "job_queue", "Job queue", nil,
 		field(QueueNode, "node", "Node", Integer), field(QueueTimeline, "timeline", "Timeline", Integer),
 		field(QueueLastJob, "last_job", "Last job number", Integer), field(QueueCrashes, "crashes", "Crashes", Text))
 }
 
 func queuedJobEntity() *Entity {
-	return queueEntity(EntityQueuedJob, "queued_job", "Queued job",
+	e := privateEntity(EntityQueuedJob, "queued_job", "Queued job",
 		[]Index{{ID: 1, Fields: []string{"group", "state", "time"}}, {ID: 2, Fields: []string{"state", "time"}}},
 		field(JobKind, "kind", "Kind", Text).with(required), field(JobGroup, "group", "Group", Text).with(required),
 		field(JobPayload, "payload", "Payload", Text), field(JobState, "state", "State", Text).with(required),
@@ -86,10 +60,14 @@ func queuedJobEntity() *Entity {
 		field(JobAttempts, "attempts", "Attempts", Text), field(JobEdits, "edits", "Edits", Integer), field(JobProgress, "progress", "Progress", Text),
 		field(JobEntity, "entity", "Entity", Integer), field(JobRecord, "record", "Record", Text).with(indexed), field(JobDepth, "depth", "Depth", Integer),
 		field(JobSnapshot, "snapshot", "Snapshot", Text))
+	e.properties.Leased = true
+	e.properties.EventDepth = JobDepth                                                     // a workflow step saves its run in the same edit
+	e.properties.Placement = Placement{SubjectEntity: JobEntity, SubjectRecord: JobRecord} // so that branches can show it
+	return e
 }
 
 func webhookEntity() *Entity {
-	return queueEntity(EntityWebhook, "webhook", "Webhook", nil,
+	return privateEntity(EntityWebhook, "webhook", "Webhook", nil,
 		field(WebhookName, "name", "Name", Text).with(unique), field(WebhookURL, "url", "URL", Text).with(required).with(maxBytes(2000)),
 		field(WebhookEvents, "events", "Events", Choices),
 		field(WebhookSecret, "secret", "Secret", Encrypted), field(WebhookOldSecret, "old_secret", "Previous secret", Encrypted),

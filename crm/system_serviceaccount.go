@@ -17,7 +17,8 @@ const (
 
 func serviceAccountEntity() *Entity {
 	return &Entity{ID: EntityServiceAccount, Name: "service_account", Label: "Service account", Plural: "Service accounts",
-		Home: HomeShared, Scope: ScopeCompany, System: true, Title: []string{"name"},
+		properties: SystemProperties{AffectsDecisions: true},
+		Home:       HomeShared, Scope: ScopeCompany, System: true, Title: []string{"name"},
 		Fields: []*Field{
 			field(ServiceAccountName, "name", "Name", Text).with(unique).with(ignoreCase).with(maxBytes(64)),
 			field(ServiceAccountRoles, "roles", "Roles", Choices).with(required), field(ServiceAccountSite, "site", "Site", Text).with(indexed),

@@ -49,18 +49,19 @@ func workflowEntities() []*Entity {
 		return []*Field{field(WorkflowVersion, "version", "Version", Integer), field(WorkflowDefinition, "definition", "Definition", Text)}
 	}
 	short := func(id FieldID, name, label string) *Field { return field(id, name, label, Text).with(maxBytes(64)) }
-	workflow := queueEntity(EntityWorkflow, "workflow", "Workflow", nil, field(WorkflowName, "name", "Name", Text).with(unique))
+	workflow := privateEntity(EntityWorkflow, "workflow", "Workflow", nil, field(WorkflowName, "name", "Name", Text).with(unique))
 	workflow.Home, workflow.Fields = HomeShared, append(append(workflow.Fields, version()...), field(WorkflowDisabled, "disabled", "Disabled", Text))
-	request := queueEntity(EntityWorkflowRequest, "workflow_request", "Workflow request", nil,
+	request := privateEntity(EntityWorkflowRequest, "workflow_request", "Workflow request", nil,
 		short(RequestWorkflow, "workflow", "Workflow").with(indexed), short(RequestRecord, "record", "Record").with(indexed),
 		short(RequestRun, "run", "Run"), short(RequestStep, "step", "Step"), field(RequestApproved, "approved", "Approved", Bool),
 		short(RequestFingerprint, "fingerprint", "Fingerprint"))
 	request.Home, request.Scope = HomeRoot, ScopeTerritory
-	versions := queueEntity(EntityWorkflowVersion, "workflow_version", "Workflow version", nil, version()...)
+	request.properties.CreatableAtBranch = true
+	versions := privateEntity(EntityWorkflowVersion, "workflow_version", "Workflow version", nil, version()...)
 	versions.Home = HomeShared
-	approvals := queueEntity(EntityWorkflowApproval, "workflow_approval", "Workflow approval", nil,
+	approvals := privateEntity(EntityWorkflowApproval, "workflow_approval", "Workflow approval", nil,
 		short(ApprovalWorkflow, "workflow", "Workflow").with(indexed), field(ApprovalCoverage, "coverage", "Coverage", Text))
 	return []*Entity{workflow, versions, approvals,
-		queueEntity(EntityWorkflowState, "workflow_state", "Workflow state", nil, field(WorkflowCursorRev, "cursor_rev", "Cursor revision", Integer),
+		privateEntity(EntityWorkflowState, "workflow_state", "Workflow state", nil, field(WorkflowCursorRev, "cursor_rev", "Cursor revision", Integer),
 			field(WorkflowCursorIndex, "cursor_index", "Cursor index", Integer), field(WorkflowTurns, "turns", "Turns", Text)), request}
 }

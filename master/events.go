@@ -10,9 +10,9 @@ import (
 // are written. It is in the same transaction, so a change is in the log exactly once.
 func logEvents(v *batchView, m *crm.Mutation, env decide.Env, dec crm.Decision) error {
 	var depth uint8
-	for _, r := range dec.Writes { // a workflow step saves its run in the same edit
-		if r.Entity == crm.EntityQueuedJob {
-			depth = max(depth, uint8(r.Value(crm.JobDepth).Int()))
+	for _, r := range dec.Writes {
+		if f := r.Entity.Properties().EventDepth; f != 0 {
+			depth = max(depth, uint8(r.Value(f).Int()))
 		}
 	}
 	for i, r := range dec.Writes {

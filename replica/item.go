@@ -169,10 +169,10 @@ func (c *change) recordEffects(it *syncproto.Item, old, updated *crm.Record) {
 			c.mergedTombstones = append(c.mergedTombstones, k)
 		}
 	}
-	if it.Entity < crm.FirstEntity && it.Entity != crm.EntityReview && it.Entity != crm.EntityPurge && it.Entity != crm.EntityNode {
+	if it.Entity.Properties().AffectsDecisions {
 		c.reapplyAll = true
 	}
-	if it.Entity >= crm.FirstEntity && !c.fullRebase {
+	if !c.fullRebase {
 		e := c.tx.Schema().EntityByID(it.Entity)
 		c.reapplyAll = c.reapplyAll || e != nil && e.OptionSource
 	}

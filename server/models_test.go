@@ -125,7 +125,7 @@ func TestModels_BranchScoresOfflineWithoutForeignRows(t *testing.T) {
 		wantCode(t, err, crm.CodeNotFound)
 		forged := crm.Request{Actor: "admin", Intent: "model.save"}
 		_, err = branch.backend().Read(ctx, crm.Consistency{Level: crm.Local}, func(rd *store.Reader) error {
-			models, err := rd.Models()
+			models, err := rd.UnrestrictedRecords(crm.EntityModel)
 			queue.Update(rd, &forged, models[0], queue.Values{crm.ModelParameters: crm.FileValue([]byte("forged"))})
 			return err
 		})

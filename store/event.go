@@ -57,7 +57,7 @@ type Event struct {
 	From, To Ownership     // before and after; both are zero if it did not change
 	Fields   []crm.FieldID // for EventUpdated: the fields whose value changed, ascending
 	Imported bool          // an import or its undo made the change
-	Depth    uint8         // the crm.JobDepth of the workflow run that made the change, at most 7; otherwise 0
+	Depth    uint8         // at most 7; see crm.SystemProperties.EventDepth
 
 	Versioned bool // the import has a crm.VersionedIntent; Depth is then 0
 }

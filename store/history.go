@@ -34,10 +34,7 @@ func (tx *Tx) history() *table {
 // order.
 func (tx *Tx) recordHistory(k RecordKey, old, r *crm.Record) error {
 	switch {
-	case old == nil || old.Stamp == r.Stamp || r.Entity == crm.EntityMerge:
-		// Merge records have no history, because an unmerge must erase the values saved in them.
-		return nil
-	case r.Entity.BelongsToQueue(): // its frequent changes would displace the history of business records
+	case old == nil || old.Stamp == r.Stamp || r.Entity.Properties().NoHistory:
 		return nil
 	case old.Stamp.Rev >= r.Stamp.Rev, // old is from another timeline
 		r.Replaces(old),

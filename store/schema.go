@@ -41,7 +41,11 @@ func (tx *Tx) SchemaErr() error {
 
 // DefinesSchema reports whether the records of e are part of the schema. A site is, because its language orders lists.
 func DefinesSchema(e crm.EntityID) bool {
-	return e == crm.EntityEntity || e == crm.EntityField || e == crm.EntityRule || e == crm.EntityPermission || e == crm.EntitySite || e == crm.EntityPlugin
+	switch e {
+	case crm.EntityEntity, crm.EntityField, crm.EntityRule, crm.EntityPermission, crm.EntitySite:
+		return true
+	}
+	return e.Properties().AttachedToSchema
 }
 
 func (tx *Tx) noteSchemaChange(e crm.EntityID) {
@@ -91,15 +95,18 @@ func (tx *Tx) buildSchema() (*crm.Schema, error) {
 	if err != nil {
 		return nil, &crm.Error{Code: crm.CodeInvalid, Op: "build schema", Item: tx.f.path, Message: "the metadata records do not form a valid schema", Err: err}
 	}
-	if s.Plugins, err = collect(tx.Scan(crm.EntityPlugin)); err != nil {
-		return nil, err
-	}
+	s.Attached = map[crm.EntityID][]*crm.Record{}
 	language, err := tx.Meta(metaSortLanguage)
 	if err != nil {
 		return nil, err
 	}
 	var settings []*crm.Record
 	for _, e := range s.Entities {
+		if e.ID.Properties().AttachedToSchema {
+			if s.Attached[e.ID], err = collect(tx.Scan(e.ID)); err != nil {
+				return nil, err
+			}
+		}
 		if e.SortLanguage = string(language); e.OptionSource {
 			records, err := collect(tx.Scan(e.ID))
 			if err != nil {

@@ -79,7 +79,7 @@ type modelCache struct {
 
 // all returns every model, sorted by name, regardless of permissions.
 func (c *modelCache) all(rd *store.Reader) ([]*Model, error) {
-	records, err := rd.Models()
+	records, err := rd.UnrestrictedRecords(crm.EntityModel)
 	if err != nil {
 		return nil, err
 	}

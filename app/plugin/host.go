@@ -154,12 +154,12 @@ type installedKey struct{}
 // installedIn returns the plug-ins, sorted by name.
 func installedIn(rd *store.Reader) []*installed {
 	s := rd.FullSchema()
-	if len(s.Plugins) == 0 {
+	if len(s.Attached[crm.EntityPlugin]) == 0 {
 		return nil
 	}
 	return s.Compiled(installedKey{}, func(s *crm.Schema) any {
 		var out []*installed
-		for _, r := range s.Plugins {
+		for _, r := range s.Attached[crm.EntityPlugin] {
 			p := &installed{record: r, hash: r.Value(crm.PluginHash).Str(), enabled: r.Value(crm.PluginEnabled).Bool()}
 			// Neither can fail: only save writes these fields, and the store verifies their checksum.
 			p.pkg, _ = blobsync.IDOf(s.EntityByID(r.Entity), r)

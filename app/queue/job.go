@@ -56,7 +56,7 @@ type Spec struct {
 	Kind      string
 	Payload   []byte // JSON; it must not contain field values
 	Due       time.Time
-	Subject   crm.RecordRef // optional; see crm.SubjectOfJob
+	Subject   crm.RecordRef // optional; see crm.SubjectOf
 	Depth     int           // see crm.JobDepth
 }
 

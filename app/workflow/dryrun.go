@@ -94,7 +94,7 @@ func (sim *simulation) next(ctx context.Context) (out api.WorkflowStepPreview, e
 	if out.Result = sim.state.Log[len(sim.state.Log)-1].Result; s.Type == "email" {
 		return out, company.CheckMail(ctx, a)
 	}
-	if req.Ops = slices.DeleteFunc(req.Ops, func(op crm.Op) bool { return op.Entity.BelongsToQueue() }); len(req.Ops) == 0 {
+	if req.Ops = slices.DeleteFunc(req.Ops, func(op crm.Op) bool { return op.Entity.IsSystem() }); len(req.Ops) == 0 {
 		return out, nil
 	}
 	sim.ops = append(sim.ops, req.Ops...)

@@ -96,7 +96,7 @@ func (e *Engine) runStep(ctx context.Context, a *queue.Attempt) (err error) {
 	}()
 	var approval lastingApproval
 	err = queue.Read(ctx, a.Call, func(rd *store.Reader) (err error) {
-		subject, _ := crm.SubjectOfJob(a.Record)
+		subject, _ := crm.SubjectOf(a.Record)
 		approval, err = readApproval(rd, a.Group(), subject.ID)
 		if err == nil && (state.Step != "" || approval.needsReset()) {
 			p, err = programOfRun(rd, a.Group(), state)
@@ -175,7 +175,7 @@ func loadExecution(rd *store.Reader, req *crm.Request, j queue.Job, now time.Tim
 	if err != nil {
 		return nil, err
 	}
-	subject, _ := crm.SubjectOfJob(j.Record)
+	subject, _ := crm.SubjectOf(j.Record)
 	r, err := app.Survivor(rd, p.entity, subject.ID)
 	if r == nil || r.Deleted {
 		return nil, cmp.Or(err, errRecordDeleted)

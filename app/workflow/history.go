@@ -143,7 +143,7 @@ func describeRuns(c *app.Call, v viewer, jobs []*crm.Record) ([]api.WorkflowRun,
 		if err != nil {
 			return nil, err
 		}
-		subject, _ := crm.SubjectOfJob(rec)
+		subject, _ := crm.SubjectOf(rec)
 		if e, r, err := app.AnyRecord(v.scoped, run.Entity, subject.ID); err == nil {
 			run.Record, run.Title = c.Disclose(e.Name, r.ID), e.TitleOf(r)
 		} else if isFailure(err) {
@@ -197,7 +197,7 @@ func describeRun(v viewer, j queue.Job) (api.WorkflowRun, error) {
 }
 
 func describeApproval(v viewer, j queue.Job, state runState, out *api.WorkflowRun) error {
-	subject, _ := crm.SubjectOfJob(j.Record)
+	subject, _ := crm.SubjectOf(j.Record)
 	pending, err := requestsFor(v.rd, subject.ID)
 	if err != nil || slices.ContainsFunc(pending, func(r request) bool { return r.id(crm.RequestRun) == j.ID }) {
 		out.State = "requested"

@@ -55,7 +55,7 @@ func resetMarks(ctx context.Context, a *queue.Attempt) (err error) {
 			if err != nil {
 				return result, err
 			}
-			subject, _ := crm.SubjectOfJob(a.Record)
+			subject, _ := crm.SubjectOf(a.Record)
 			approval, err := readApproval(rd, x.workflow, subject.ID)
 			if err == nil && approval.needsReset() {
 				approval.Marks, err = remove(x, approval.Marks)

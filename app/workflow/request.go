@@ -93,7 +93,7 @@ func (v viewer) readRun(id crm.RecordID) (j queue.Job, err error) {
 	if j, err = readRun(v.rd, id); err != nil {
 		return j, err
 	}
-	subject, _ := crm.SubjectOfJob(j.Record)
+	subject, _ := crm.SubjectOf(j.Record)
 	e := v.scoped.Schema().EntityByID(subject.Entity)
 	if e == nil {
 		return j, noSuchRun(id)

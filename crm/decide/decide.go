@@ -222,15 +222,17 @@ func (d *decider) decision() crm.Decision {
 	return dec
 }
 
+// needsReviewItem reports whether a rejected edit must be kept. At a master, the caller gets the error, which is
+// enough for an edit that holds no user's work.
+func (d *decider) needsReviewItem(rej *rejection) bool {
+	leaseLost := rej.reason.Code == crm.CodeGuard && len(d.m.Guards) > 0 && d.m.Guards[0].Entity.Properties().Leased
+	callerHasData := strings.HasPrefix(d.m.Intent, crm.IntentInboundPrefix) || d.m.Intent == crm.IntentLoad
+	exempt := len(d.m.Ops) > 0 && d.m.Ops[0].Entity.Properties().NoReviewItem
+	return !d.env.AtMaster || !leaseLost && !callerHasData && !exempt
+}
+
 func (d *decider) rejectedDecision(rej *rejection) (crm.Decision, error) {
-	leaseLost := rej.reason.Code == crm.CodeGuard && len(d.m.Guards) > 0 && d.m.Guards[0].Entity == crm.EntityQueuedJob // the job's next holder makes the edit
-	inbound := strings.HasPrefix(d.m.Intent, crm.IntentInboundPrefix)
-	isInternal := func(e crm.EntityID) bool {
-		return e.BelongsToQueue() || e == crm.EntityPlugin || e == crm.EntityModel
-	}
-	editsInternal := len(d.m.Ops) > 0 && isInternal(d.m.Ops[0].Entity)
-	if d.env.AtMaster && (leaseLost || inbound || d.m.Intent == crm.IntentLoad || editsInternal) {
-		// The caller gets the error, and there is no user data to review.
+	if !d.needsReviewItem(rej) {
 		return crm.Decision{Outcome: crm.Outcome{
 			Node:    d.m.Node,
 			Seq:     d.m.Seq,

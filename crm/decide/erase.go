@@ -102,7 +102,7 @@ func (x *eraser) eraseAll(erasure *crm.Record) error {
 			if err != nil {
 				return reject(crm.CodeOf(err), "erasure", "%v", err)
 			}
-			if e.System && e.ID != crm.EntityReview && e.ID != crm.EntityErasureSearch {
+			if e.System && !e.ID.Properties().Erasable {
 				return reject(crm.CodeForbidden, e.Name, "system records cannot be erased")
 			}
 			r, err := x.record(e.ID, id)

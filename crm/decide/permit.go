@@ -24,7 +24,7 @@ func (d *decider) checkSystemRecordOp(e *crm.Entity, op *crm.Op) error {
 		return d.checkErasureOp(e, op)
 	case d.env.AtMaster, e.ID == crm.EntityBreakGlass: // package access authorizes break-glass grants
 		return nil
-	case (e.ID == crm.EntityWorkflowRequest || e.ID == crm.EntityConsentRequest) && op.Kind == crm.OpCreate: // authorized when it is processed
+	case e.ID.Properties().CreatableAtBranch && op.Kind == crm.OpCreate:
 		return nil
 	case e.ID == crm.EntityPurge:
 		namesOtherNode := func(c crm.Input) bool {

@@ -14,11 +14,11 @@ const territoryField = "territory"
 
 // assignTerritory sets a record's root and territory from its entity and parent.
 func (d *decider) assignTerritory(e *crm.Entity, r *crm.Record) error {
-	switch {
-	case e.ID == crm.EntityQueuedJob:
-		return d.assignJobTerritory(r)
-	case e.ID == crm.EntityPhoneLine:
-		t, err := (&credentialPlacer{decider: d}).siteTerritory(r.Value(crm.PhoneLineSite).Str())
+	switch placement := e.ID.Properties().Placement; {
+	case placement.FollowsSubject():
+		return d.assignSubjectTerritory(r)
+	case placement.Site != 0:
+		t, err := (&credentialPlacer{decider: d}).siteTerritory(r.Value(placement.Site).Str())
 		d.place(r, crm.RecordID{}, cmp.Or(t, crm.HeadOffice))
 		return err
 	case e.Home == crm.HomeShared:
@@ -33,17 +33,16 @@ func (d *decider) assignTerritory(e *crm.Entity, r *crm.Record) error {
 	return d.assignChildTerritory(e, r)
 }
 
-// assignJobTerritory puts a job into the territory of its subject, or else into the head office territory. The job gets
-// no root, so that it outlives the subject.
-func (d *decider) assignJobTerritory(job *crm.Record) (err error) {
+// assignSubjectTerritory puts r into the territory of its subject, or else into the head office territory.
+func (d *decider) assignSubjectTerritory(r *crm.Record) (err error) {
 	t := crm.HeadOffice
-	if ref, ok := crm.SubjectOfJob(job); ok {
+	if ref, ok := crm.SubjectOf(r); ok {
 		var subject *crm.Record
 		if subject, err = d.record(ref.Entity, ref.ID); subject != nil && !subject.Deleted {
 			t = subject.Territory
 		}
 	}
-	d.place(job, crm.RecordID{}, t)
+	d.place(r, crm.RecordID{}, t)
 	return err
 }
 
@@ -194,8 +193,8 @@ func (d *decider) assignChildTerritory(e *crm.Entity, r *crm.Record) error {
 // relocate moves a record and its descendants, in this revision, if the edit changed its parent or
 // territory.
 func (d *decider) relocate(e *crm.Entity, before, r *crm.Record) error {
-	if e.ID == crm.EntityQueuedJob {
-		return d.assignJobTerritory(r)
+	if e.ID.Properties().Placement.FollowsSubject() {
+		return d.assignSubjectTerritory(r)
 	}
 	fieldName := e.Parent
 	if fieldName == "" {

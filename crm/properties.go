@@ -1,0 +1,80 @@
+package crm
+
+// SystemProperties tell the replication core how to treat the records of a system entity. The zero value is the
+// behavior of a business entity. They exist only in the binary, so no schema change can set them. See
+// docs/internals/design/0067-entity-properties.md.
+type SystemProperties struct {
+	NoHistory    bool // replaced values are not kept
+	NoReviewItem bool // if a master's edit that starts with such a record is rejected, only its caller gets the error
+	Erasable     bool // an erasure may remove the records
+
+	// Leased means that a guard on a record is a lease. If it fails as the first guard of a master's edit, there is no
+	// review item, because the next holder makes the edit.
+	Leased bool
+
+	// CreatableAtBranch lets a branch create records, but not change them. Whatever processes them must authorize them.
+	CreatableAtBranch bool
+
+	// CallerAuthorizes lets a use case read the records regardless of the actor's permissions, and apply its own.
+	CallerAuthorizes bool
+
+	// AffectsDecisions means that any decision may depend on the records. When one changes, a replica decides all of
+	// its pending edits again.
+	AffectsDecisions bool
+
+	// AttachedToSchema keeps the records in [Schema.Attached]. Each change rebuilds the schema.
+	AttachedToSchema bool
+
+	// EventDepth is an Integer field, or 0. An edit that writes a record gives its value to the edit's events as their
+	// position in a chain of automatic edits.
+	EventDepth FieldID
+
+	Placement Placement
+}
+
+// A Placement overrides [Entity.Home] with the values of each record. Set Site, both subject fields, or nothing. If
+// the values lead nowhere, the record is stored in the head office territory.
+type Placement struct {
+	Site FieldID // an immutable Text: the record is stored with the credentials of the site of that name
+
+	// SubjectEntity, an Integer, and SubjectRecord, a Text, identify another record. Each edit moves the record to the
+	// territory of that subject. It gets no root, so that it outlives the subject.
+	SubjectEntity, SubjectRecord FieldID
+}
+
+// FollowsSubject reports whether the subject fields are set.
+func (p Placement) FollowsSubject() bool { return p.SubjectRecord != 0 }
+
+// SubjectOf returns the record that r is about, if it has one; see [Placement].
+func SubjectOf(r *Record) (ref RecordRef, ok bool) {
+	p := r.Entity.Properties().Placement
+	if !p.FollowsSubject() || r.Value(p.SubjectRecord).IsNull() {
+		return ref, false
+	}
+	id, err := ParseRecordID(r.Value(p.SubjectRecord).Str())
+	return RecordRef{Entity: EntityID(r.Value(p.SubjectEntity).Int()), ID: id}, err == nil
+}
+
+// systemByID holds the system entities, and nil for the other built-in IDs.
+var systemByID = func() (byID [FirstCustomEntity]*Entity) {
+	for _, e := range finishedSystemEntities {
+		byID[e.ID] = e
+	}
+	return byID
+}()
+
+// IsSystem reports whether the entity is defined by this package instead of by metadata records.
+func (id EntityID) IsSystem() bool { return id < FirstCustomEntity && systemByID[id] != nil }
+
+// Properties returns the properties of a system entity, or the zero value for any other ID.
+func (id EntityID) Properties() SystemProperties {
+	if !id.IsSystem() {
+		return SystemProperties{}
+	}
+	return systemByID[id].properties
+}
+
+// IsSiteCredential reports whether the entity's records are stored in credential territories.
+func (id EntityID) IsSiteCredential() bool {
+	return id == EntityCredential || id.Properties().Placement.Site != 0
+}
