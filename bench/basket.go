@@ -92,12 +92,12 @@ func (b *bench) importBaskets(ctx context.Context, cl *client.Client) error {
 	}
 	spec := flatSpec
 	spec.MapValue, spec.Skip = []string{"Customer:=guest"}, []string{"Unit price=0", "Invoice=A*"}
-	job, err := cl.Upload(ctx, "lines.csv", bytes.NewReader(content))
+	job, err := cl.Imports().Upload(ctx, "lines.csv", bytes.NewReader(content))
 	if err == nil {
-		job, err = cl.Import(ctx, job.ID, spec, false)
+		job, err = cl.Imports().Start(ctx, job.ID, spec, false)
 	}
 	for err == nil && job.State.Active() {
-		job, err = cl.Job(ctx, job.ID, time.Second)
+		job, err = cl.Jobs().Await(ctx, job.ID, time.Second)
 	}
 	if err == nil && (job.State != api.JobDone || job.Counts.Failed > 0) {
 		err = fmt.Errorf("import did not create all rows: %s, %+v, %w", job.State, job.Counts, job.Error.Err())
@@ -106,14 +106,14 @@ func (b *bench) importBaskets(ctx context.Context, cl *client.Client) error {
 }
 
 func (b *bench) measureSuggestions(ctx context.Context, cl *client.Client) error {
-	model, err := cl.Analytics().Models().Save(ctx, api.ModelDefinition{Name: "suggestions", Kind: "suggestions"})
+	model, err := cl.Models().Save(ctx, api.ModelDefinition{Name: "suggestions", Kind: "suggestions"})
 	if err == nil {
-		model, err = cl.Analytics().Models().Await(ctx, model.Name)
+		model, err = cl.Models().Await(ctx, model.Name)
 	}
 	if err != nil || model.Error != "" {
 		return cmp.Or(err, errors.New(model.Error))
 	}
-	accounts, _, err := cl.Page(ctx, "account", client.Query{Limit: 500})
+	accounts, _, err := cl.Records().Page(ctx, "account", client.Query{Limit: 500})
 	if err != nil {
 		return err
 	}

@@ -75,12 +75,12 @@ func (b *bench) measureCampaign(ctx context.Context, operation string, signed bo
 		return err
 	}
 	start := time.Now()
-	if _, err := cl.Campaign(id).Send(ctx, time.Time{}, 0); err != nil {
+	if _, err := cl.Campaigns().Send(ctx, id, time.Time{}, 0); err != nil {
 		return err
 	}
 	for status := ""; status != "completed"; {
 		time.Sleep(50 * time.Millisecond)
-		r, _, err := cl.Get(ctx, "campaign", id, client.ReadOptions{})
+		r, _, err := cl.Records().Get(ctx, "campaign", id, client.ReadOptions{})
 		if status = r.Text("status"); err != nil || r.Text("last_error") != "" {
 			return cmp.Or(err, errors.New(r.Text("last_error")))
 		}
@@ -139,7 +139,7 @@ func createCampaign(ctx context.Context, cl *client.Client, subscribers int) (id
 	for i := 1; i <= subscribers && err == nil; i++ {
 		contact := add("contact", api.Fields{"last_name": fmt.Sprint("Person ", i), "email": fmt.Sprintf("person%d@example.net", i)})
 		if add("consent", api.Fields{"contact": contact, "purpose": "newsletter", "given": "2020-01-01T00:00:00Z"}); i%100 == 0 || i == subscribers {
-			_, err = cl.Mutate(ctx, api.MutationRequest{Ops: ops}, 0)
+			_, err = cl.Records().Mutate(ctx, api.MutationRequest{Ops: ops}, 0)
 			ops = nil
 		}
 	}

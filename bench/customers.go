@@ -146,7 +146,7 @@ func (b *bench) measureWritesDuringAnalyses(ctx context.Context, branch *client.
 	q.Backtest = true
 	write := engine{ours, func(ctx context.Context, _ int) error {
 		accountID := recordID(catalog.Account, 1+rand.IntN(100)).String()
-		_, err := branch.Create(ctx, "order", api.Fields{"account": accountID, "order_date": q.AsOf, "total": "10 EUR"}, 0)
+		_, err := branch.Records().Create(ctx, "order", api.Fields{"account": accountID, "order_date": q.AsOf, "total": "10 EUR"}, 0)
 		return err
 	}}
 	analyze := engine{ours, func(ctx context.Context, _ int) error {

@@ -89,7 +89,7 @@ func (t *tenant) fill(ctx context.Context) (err error) {
 }
 
 func (t *tenant) report(ctx context.Context, _ int) error {
-	_, _, err := t.Report(ctx, api.ReportQuery{Entity: "account", Group: "name", Measure: "count"})
+	_, _, err := t.Reports().Run(ctx, api.ReportQuery{Entity: "account", Group: "name", Measure: "count"})
 	return err
 }
 
@@ -171,7 +171,7 @@ func (b *bench) measureHosting(ctx context.Context) (err error) {
 		"One client reads up to 90 times per second and waits for each response, so a pause of the host counts as one slow read",
 		formatThousands(float64(b.orgs)), len(active), formatThousands(orgAccounts), floodClients)
 	times, err := timeEach(tenants, 8, func(t *tenant) (err error) {
-		if _, err = h.Orgs.Create(ctx, api.NewOrg{Name: t.name, Admin: "ana@example.com"}); err == nil {
+		if _, err = h.Operator.Orgs().Create(ctx, api.NewOrg{Name: t.name, Admin: "ana@example.com"}); err == nil {
 			t.Client, err = h.OrgClient(t.name)
 		}
 		return err
@@ -183,7 +183,7 @@ func (b *bench) measureHosting(ctx context.Context) (err error) {
 	if _, err := timeEach(active, 2, func(t *tenant) error { return cmp.Or(t.addAccount(ctx), t.fill(ctx)) }); err != nil {
 		return err
 	}
-	if err := b.measureFloods(ctx, active, strings.TrimPrefix(h.Orgs.Client.BaseURL, "http://")); err != nil {
+	if err := b.measureFloods(ctx, active, strings.TrimPrefix(h.Operator.BaseURL, "http://")); err != nil {
 		return err
 	}
 	if err := b.measureWaking(ctx, active, idle); err != nil {
@@ -193,7 +193,7 @@ func (b *bench) measureHosting(ctx context.Context) (err error) {
 }
 
 func (t *tenant) addAccount(ctx context.Context) error {
-	r, err := t.Create(ctx, "account", api.Fields{"name": "First"}, 0)
+	r, err := t.Records().Create(ctx, "account", api.Fields{"name": "First"}, 0)
 	if err == nil {
 		t.account = r.Item.ID
 	}

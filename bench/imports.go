@@ -140,11 +140,11 @@ func (c *child) importFile(ctx context.Context, file string, spec api.ImportSpec
 	sampler.Go(func() { r.peakMiB, memoryErr = c.peakMemory(sampling) })
 
 	cl, began := c.apiClient(), time.Now()
-	if r.job, err = cl.Upload(ctx, filepath.Base(file), f); err == nil {
-		r.job, err = cl.Import(ctx, r.job.ID, spec, false)
+	if r.job, err = cl.Imports().Upload(ctx, filepath.Base(file), f); err == nil {
+		r.job, err = cl.Imports().Start(ctx, r.job.ID, spec, false)
 	}
 	for err == nil && r.job.State.Active() {
-		r.job, err = cl.Job(ctx, r.job.ID, 200*time.Millisecond)
+		r.job, err = cl.Jobs().Await(ctx, r.job.ID, 200*time.Millisecond)
 	}
 	r.took = time.Since(began)
 	stop()
@@ -190,7 +190,7 @@ func (b *bench) importAndExport(ctx context.Context, child *child, file string) 
 			continue
 		}
 		began := time.Now()
-		if err := child.apiClient().Export(ctx, "order_line", client.Export{Format: export.format}, io.Discard); err != nil {
+		if err := child.apiClient().Exports().Records(ctx, "order_line", client.Export{Format: export.format}, io.Discard); err != nil {
 			return err
 		}
 		took := time.Since(began)

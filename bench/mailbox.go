@@ -49,7 +49,7 @@ func (b *bench) measureMailboxSync(ctx context.Context) (err error) {
 		return err
 	}
 	stored := 0
-	for _, err := range cl.List(ctx, "activity", client.Query{Filter: "mailbox != null && contact != null", Limit: 1000}) {
+	for _, err := range cl.Records().List(ctx, "activity", client.Query{Filter: "mailbox != null && contact != null", Limit: 1000}) {
 		if stored++; err != nil {
 			return err
 		}
@@ -75,7 +75,7 @@ func fillMailbox(ctx context.Context, cl *client.Client, server *mailserver.Serv
 		d := mailserver.Draft{From: fmt.Sprintf("buyer%d@example.com", sender), To: mailboxAddress, Subject: fmt.Sprint("Order ", i),
 			Text: text.String(), HTML: mailhtml.FromText(text.String())}
 		if round == 0 {
-			if _, err := cl.Create(ctx, "contact", api.Fields{"last_name": fmt.Sprint("Buyer ", sender), "email": d.From}, 0); err != nil {
+			if _, err := cl.Records().Create(ctx, "contact", api.Fields{"last_name": fmt.Sprint("Buyer ", sender), "email": d.From}, 0); err != nil {
 				return err
 			}
 		} else if round%2 == 1 {

@@ -45,7 +45,7 @@ func (b *bench) measureScreenPop(ctx context.Context) (err error) {
 		return err
 	}
 	var times []time.Duration
-	for contact, err := range c.admin.List(ctx, "contact", client.Query{Filter: "phone != null"}) {
+	for contact, err := range c.admin.Records().List(ctx, "contact", client.Query{Filter: "phone != null"}) {
 		if err != nil {
 			return err
 		}
@@ -70,11 +70,11 @@ func (b *bench) measureScreenPop(ctx context.Context) (err error) {
 // open adds the line and starts the stream, which ends with ctx.
 func (c *callCenter) open(ctx context.Context) error {
 	const agent = "agent@example.com"
-	user, err := c.admin.Create(ctx, "user", api.Fields{"name": "Agent", "email": agent, "roles": []string{"sales"}}, 0)
+	user, err := c.admin.Records().Create(ctx, "user", api.Fields{"name": "Agent", "email": agent, "roles": []string{"sales"}}, 0)
 	if err != nil {
 		return err
 	}
-	token, err := c.admin.CreateUserToken(ctx, "user", user.Item.ID)
+	token, err := c.admin.Users().CreateToken(ctx, "user", user.Item.ID)
 	if err != nil {
 		return err
 	}

@@ -40,10 +40,10 @@ func (b *bench) measureScoring(ctx context.Context) (err error) {
 	b.add(atMost(row{operation: opScoreFit, clients: 1, ours: formatDuration(took)}, took, 2*time.Second, time.Second, formatDuration))
 
 	settings := map[string]string{"entity": "opportunity", "fields": fields}
-	if _, err := a.Models().Save(ctx, api.ModelDefinition{Name: "deal-score", Kind: "score", Settings: settings}); err != nil {
+	if _, err := admin.Models().Save(ctx, api.ModelDefinition{Name: "deal-score", Kind: "score", Settings: settings}); err != nil {
 		return err
 	}
-	if _, err := a.Models().Await(ctx, "deal-score"); err != nil {
+	if _, err := admin.Models().Await(ctx, "deal-score"); err != nil {
 		return err
 	}
 	var times []time.Duration

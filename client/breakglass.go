@@ -6,13 +6,16 @@ import (
 	"github.com/tradepost-crm/tradepost/client/api"
 )
 
-// RequestBreakGlass requests temporary access to an extra role.
-func (c *Client) RequestBreakGlass(ctx context.Context, req api.BreakGlassRequest, w Wait) (EditResult, error) {
-	return c.edit(ctx, request{method: "POST", path: path("break-glass"), query: w.query(), body: req})
+// BreakGlass manages temporary emergency access.
+type BreakGlass struct{ c *Client }
+
+// Request requests temporary access to an extra role.
+func (b BreakGlass) Request(ctx context.Context, req api.BreakGlassRequest, w Wait) (EditResult, error) {
+	return b.c.edit(ctx, request{method: "POST", path: path("break-glass"), query: w.query(), body: req})
 }
 
-// UpdateBreakGlass approves another user's break-glass request, or ends break-glass access. verb is
+// Update approves another user's break-glass request, or ends break-glass access. verb is
 // "approve" or "end".
-func (c *Client) UpdateBreakGlass(ctx context.Context, id, verb string, w Wait) (EditResult, error) {
-	return c.edit(ctx, request{method: "POST", path: path("break-glass", id, verb), query: w.query()})
+func (b BreakGlass) Update(ctx context.Context, id, verb string, w Wait) (EditResult, error) {
+	return b.c.edit(ctx, request{method: "POST", path: path("break-glass", id, verb), query: w.query()})
 }

@@ -178,6 +178,16 @@ func decodeProblem(resp *http.Response, q request, baseURL string) error {
 	return p.Err()
 }
 
+// rejectedError is an error that carries the outcome of a rejected edit.
+type rejectedError struct {
+	cause   *crm.Error
+	outcome api.Outcome
+}
+
+func (r *rejectedError) Error() string { return r.cause.Error() }
+
+func (r *rejectedError) Unwrap() error { return r.cause }
+
 // OutcomeOf returns the outcome of a rejected edit, or nil if err is any other error.
 func OutcomeOf(err error) *api.Outcome {
 	if r, ok := errors.AsType[*rejectedError](err); ok {

@@ -9,9 +9,6 @@ import (
 // Company manages the company's settings. Changes need an administrator and a master.
 type Company struct{ c *Client }
 
-// Company returns the operations on the company's settings.
-func (c *Client) Company() Company { return Company{c} }
-
 // Change applies all of a change, or none of it.
 func (co Company) Change(ctx context.Context, in api.CompanyChange) (api.WriteResult, error) {
 	return fetch[api.WriteResult](ctx, co.c, request{method: "PATCH", path: path("company-settings"), body: in})

@@ -2,37 +2,45 @@ package client
 
 import (
 	"context"
+	"io"
+	"net/url"
 
 	"github.com/tradepost-crm/tradepost/client/api"
 )
 
-// Order creates an order from all or some lines of a quote. The result's items are the order and the
-// quote.
-func (c *Client) Order(ctx context.Context, quote string, req api.ConvertDocumentRequest, w Wait) (MutationResult, error) {
-	return c.convertDocument(ctx, path("quote", quote, "order"), req, w)
-}
+// Documents creates PDFs, letters and faxes.
+type Documents struct{ c *Client }
 
-// Ship creates a shipment for all or part of an order's remaining quantities. The result's items are the
-// shipment and the order.
-func (c *Client) Ship(ctx context.Context, order string, req api.ConvertDocumentRequest, w Wait) (MutationResult, error) {
-	return c.convertDocument(ctx, path("order", order, "ship"), req, w)
-}
-
-// Invoice creates an invoice for all or part of an order's remaining quantities. The result's items are
-// the invoice and the order.
-func (c *Client) Invoice(ctx context.Context, order string, req api.ConvertDocumentRequest, w Wait) (MutationResult, error) {
-	return c.convertDocument(ctx, path("order", order, "invoice"), req, w)
-}
-
-// Credit creates a credit note for all or part of an invoice. The result's items are the credit note and
-// the invoice.
-func (c *Client) Credit(ctx context.Context, invoice string, req api.ConvertDocumentRequest, w Wait) (MutationResult, error) {
-	return c.convertDocument(ctx, path("invoice", invoice, "credit"), req, w)
-}
-
-func (c *Client) convertDocument(ctx context.Context, apiPath string, req api.ConvertDocumentRequest, w Wait) (MutationResult, error) {
-	if err := req.Fields.Validate(); err != nil {
-		return MutationResult{}, err
+// PDF returns a quote, an order, an invoice or a credit note. An empty language means that of its contact.
+func (d Documents) PDF(ctx context.Context, entity, id, language string) ([]byte, error) {
+	q := url.Values{}
+	setParam(q, "language", language)
+	resp, err := d.c.open(ctx, request{method: "GET", path: path(entity, id, "pdf"), query: q})
+	if err != nil {
+		return nil, err
 	}
-	return c.sendMutation(ctx, request{method: "POST", path: apiPath, query: w.query(), body: req})
+	defer resp.Body.Close()
+	return io.ReadAll(resp.Body)
+}
+
+// Warnings lists the details that an invoice or a credit note lacks, or that the invoice for an order would lack.
+func (d Documents) Warnings(ctx context.Context, entity, id string) ([]api.DocumentWarning, error) {
+	return getItems[api.DocumentWarning](ctx, d.c, request{method: "GET", path: path(entity, id, "warnings")})
+}
+
+// CreateLetters runs a mail merge, and logs each letter on its record's timeline.
+func (d Documents) CreateLetters(ctx context.Context, in api.MailMergeRequest) (api.MailMerge, error) {
+	q := request{method: "POST", path: path("letters"), body: in, idempotent: true}
+	return fetch[api.MailMerge](ctx, d.c.withoutTimeout(), q)
+}
+
+// PreviewLetters is like CreateLetters, but changes nothing.
+func (d Documents) PreviewLetters(ctx context.Context, in api.MailMergeRequest) (api.MailMerge, error) {
+	q := request{method: "POST", path: path("letters", "preview"), body: in}
+	return fetch[api.MailMerge](ctx, d.c.withoutTimeout(), q)
+}
+
+// SendFax queues a fax.
+func (d Documents) SendFax(ctx context.Context, in api.FaxRequest) (api.Fax, error) {
+	return fetch[api.Fax](ctx, d.c, request{method: "POST", path: path("faxes"), body: in, idempotent: true})
 }

@@ -7,39 +7,41 @@ import (
 	"github.com/tradepost-crm/tradepost/client/api"
 )
 
-// Duplicates returns pairs of possible duplicates of an entity, most likely first. A limit of 0 is the
+// Duplicates finds and merges duplicate records.
+type Duplicates struct{ c *Client }
+
+// List returns pairs of possible duplicates of an entity, most likely first. A limit of 0 is the
 // server's default.
-func (c *Client) Duplicates(ctx context.Context, entity string, limit int) (api.DuplicateList, error) {
+func (d Duplicates) List(ctx context.Context, entity string, limit int) (api.DuplicateList, error) {
 	q := url.Values{"entity": {entity}}
 	setLimit(q, limit)
-	var out api.DuplicateList
-	_, err := c.do(ctx, request{method: "GET", anyNode: true, path: path("duplicates"), query: q}, &out)
-	return out, err
+	return fetch[api.DuplicateList](ctx, d.c, request{method: "GET", anyNode: true, path: path("duplicates"), query: q})
 }
 
-// FindDuplicates returns the records that a new record with these fields might duplicate. It creates
+// Find returns the records that a new record with these fields might duplicate. It creates
 // nothing.
-func (c *Client) FindDuplicates(ctx context.Context, entity string, fields api.Fields) (api.DuplicateList, error) {
+func (d Duplicates) Find(ctx context.Context, entity string, fields api.Fields) (api.DuplicateList, error) {
 	var out api.DuplicateList
 	if err := fields.Validate(); err != nil {
 		return out, err
 	}
-	_, err := c.do(ctx, request{method: "POST", anyNode: true, path: path(entity, "duplicates"), body: fields}, &out)
+	_, err := d.c.do(ctx, request{method: "POST", anyNode: true, path: path(entity, "duplicates"), body: fields}, &out)
 	return out, err
 }
 
 // Merge merges the record with the given id into the record whose id is into. That record survives. It
 // takes the merged record's values for the fields named in take, and for its own empty fields. Restoring
 // the merged record undoes the merge.
-func (c *Client) Merge(ctx context.Context, entity, id, into string, take []string, w Wait) (EditResult, error) {
+func (d Duplicates) Merge(ctx context.Context, entity, id, into string, take []string, w Wait) (EditResult, error) {
 	body := map[string]any{"into": into}
 	if len(take) > 0 {
 		body["take"] = take
 	}
-	return c.edit(ctx, request{method: "POST", path: path(entity, id, "merge"), query: w.query(), body: body})
+	return d.c.edit(ctx, request{method: "POST", path: path(entity, id, "merge"), query: w.query(), body: body})
 }
 
-// DismissDuplicate marks two similar records as distinct, so that Duplicates no longer reports them.
-func (c *Client) DismissDuplicate(ctx context.Context, entity, id, from string, w Wait) (EditResult, error) {
-	return c.edit(ctx, request{method: "POST", path: path(entity, id, "dismiss-duplicate"), query: w.query(), body: map[string]any{"from": from}})
+// Dismiss marks two similar records as distinct, so that List no longer reports them.
+func (d Duplicates) Dismiss(ctx context.Context, entity, id, from string, w Wait) (EditResult, error) {
+	q := request{method: "POST", path: path(entity, id, "dismiss-duplicate"), query: w.query(), body: map[string]any{"from": from}}
+	return d.c.edit(ctx, q)
 }

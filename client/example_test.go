@@ -23,16 +23,16 @@ func Example() {
 	ctx := context.Background()
 	c := &client.Client{BaseURL: masterURL, Token: apiKey}
 
-	created, err := c.Create(ctx, "account", api.Fields{"name": "Quillfeather", "annual_revenue": "950000.25 EUR"}, 0)
+	created, err := c.Records().Create(ctx, "account", api.Fields{"name": "Quillfeather", "annual_revenue": "950000.25 EUR"}, 0)
 	check(err)
-	_, err = c.Patch(ctx, "account", created.Item.ID, created.Item.ETag, api.Fields{"number_of_employees": 120}, 0)
+	_, err = c.Records().Patch(ctx, "account", created.Item.ID, created.Item.ETag, api.Fields{"number_of_employees": 120}, 0)
 	check(err)
 
 	account, err := client.Get[Account](ctx, c, "account", created.Item.ID, client.ReadOptions{})
 	check(err)
 	fmt.Println(account.Name, account.Employees, account.Revenue.Amount)
 
-	_, err = c.Delete(ctx, "account", account.ID, account.ETag, 0)
+	_, err = c.Records().Delete(ctx, "account", account.ID, account.ETag, 0)
 	check(err)
 	_, err = client.Get[Account](ctx, c, "account", account.ID, client.ReadOptions{})
 	fmt.Println(crm.CodeOf(err))
@@ -49,7 +49,7 @@ func ExampleList() {
 	ctx := context.Background()
 	c := &client.Client{BaseURL: masterURL, Token: apiKey}
 	for _, name := range []string{"Cedar Mills", "Alder Freight", "Birch Optics"} {
-		_, err := c.Create(ctx, "account", api.Fields{"name": name, "number_of_employees": 5000}, 0)
+		_, err := c.Records().Create(ctx, "account", api.Fields{"name": name, "number_of_employees": 5000}, 0)
 		check(err)
 	}
 
@@ -70,9 +70,9 @@ func ExampleClient_WithIdempotencyKey() {
 	c := &client.Client{BaseURL: masterURL, Token: apiKey}
 	key, fields := rand.Text(), api.Fields{"name": "Harbor Dental"}
 
-	first, err := c.WithIdempotencyKey(key).Create(ctx, "account", fields, 0)
+	first, err := c.WithIdempotencyKey(key).Records().Create(ctx, "account", fields, 0)
 	check(err)
-	retry, err := c.WithIdempotencyKey(key).Create(ctx, "account", fields, 0)
+	retry, err := c.WithIdempotencyKey(key).Records().Create(ctx, "account", fields, 0)
 	check(err)
 	fmt.Println("same record:", first.Item.ID == retry.Item.ID)
 	// Output: same record: true
@@ -82,30 +82,30 @@ func ExampleClient_WithIdempotencyKey() {
 func ExampleFailover() {
 	ctx := context.Background()
 	c := &client.Client{BaseURL: branch.URL(), Token: apiKey, Failover: &client.Failover{}}
-	created, err := c.Create(ctx, "account", api.Fields{"name": "Thames Joinery"}, client.Wait(30*time.Second))
+	created, err := c.Records().Create(ctx, "account", api.Fields{"name": "Thames Joinery"}, client.Wait(30*time.Second))
 	check(err)
 
 	check(branch.Stop())
 
-	account, _, err := c.Get(ctx, "account", created.Item.ID, client.ReadOptions{})
+	account, _, err := c.Records().Get(ctx, "account", created.Item.ID, client.ReadOptions{})
 	check(err)
 	fmt.Println(account.Text("name"), c.Failover.CurrentURL() == masterURL)
 	// Output: Thames Joinery true
 }
 
 // Read the changes of accounts from the change feed, which only masters serve.
-func ExampleClient_FollowEvents() {
+func ExampleEvents_Follow() {
 	ctx := context.Background()
 	c := &client.Client{BaseURL: masterURL, Token: apiKey}
-	start, err := c.Events(ctx, client.EventQuery{After: api.CursorNow})
+	start, err := c.Events().Page(ctx, client.EventQuery{After: api.CursorNow})
 	check(err)
 
-	created, err := c.Create(ctx, "account", api.Fields{"name": "Juniper Labs"}, 0)
+	created, err := c.Records().Create(ctx, "account", api.Fields{"name": "Juniper Labs"}, 0)
 	check(err)
-	_, err = c.Patch(ctx, "account", created.Item.ID, "", api.Fields{"rating": "hot"}, 0)
+	_, err = c.Records().Patch(ctx, "account", created.Item.ID, "", api.Fields{"rating": "hot"}, 0)
 	check(err)
 
-	for page, err := range c.FollowEvents(ctx, client.EventQuery{After: start.Next, Entities: []string{"account"}, Limit: 1}) {
+	for page, err := range c.Events().Follow(ctx, client.EventQuery{After: start.Next, Entities: []string{"account"}, Limit: 1}) {
 		check(err)
 		for _, event := range page.Items {
 			fmt.Println(event.Entity, event.Type, event.Fields)

@@ -11,6 +11,9 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 )
 
+// Files manages the attachments of records.
+type Files struct{ c *Client }
+
 // A FileInfo describes a file to upload.
 type FileInfo struct {
 	Name       string    `json:"name"`
@@ -18,15 +21,15 @@ type FileInfo struct {
 	ModifiedAt time.Time `json:"modified_at"`
 }
 
-// Files returns a record's attachments, newest first.
-func (c *Client) Files(ctx context.Context, entity, id string) ([]api.Attachment, error) {
-	return getItems[api.Attachment](ctx, c, request{method: "GET", path: path(entity, id, "files")})
+// List returns a record's attachments, newest first.
+func (f Files) List(ctx context.Context, entity, id string) ([]api.Attachment, error) {
+	return getItems[api.Attachment](ctx, f.c, request{method: "GET", path: path(entity, id, "files")})
 }
 
 // Attach uploads a file and attaches it to a record. Calling it again within a day resumes an interrupted
 // upload.
-func (c *Client) Attach(ctx context.Context, entity, id string, info FileInfo, content io.ReadSeeker) (out api.UploadStatus, err error) {
-	c = c.withoutTimeout()
+func (f Files) Attach(ctx context.Context, entity, id string, info FileInfo, content io.ReadSeeker) (out api.UploadStatus, err error) {
+	c := f.c.withoutTimeout()
 	if _, err = c.do(ctx, request{method: "POST", idempotent: true, path: path(entity, id, "files"), body: info}, &out); err != nil {
 		return out, err
 	}
@@ -52,8 +55,8 @@ func (c *Client) Attach(ctx context.Context, entity, id string, info FileInfo, c
 }
 
 // Download copies the content of a file to w.
-func (c *Client) Download(ctx context.Context, file string, w io.Writer) error {
-	resp, err := c.withoutTimeout().open(ctx, request{method: "GET", path: path("file", file, "content")})
+func (f Files) Download(ctx context.Context, file string, w io.Writer) error {
+	resp, err := f.c.withoutTimeout().open(ctx, request{method: "GET", path: path("file", file, "content")})
 	if err != nil {
 		return err
 	}

@@ -9,9 +9,6 @@ import (
 // Mirror manages the PostgreSQL mirror. It needs an administrator and a master.
 type Mirror struct{ c *Client }
 
-// Mirror returns the operations on the PostgreSQL mirror.
-func (c *Client) Mirror() Mirror { return Mirror{c} }
-
 // Status returns the settings, the lag and the current error.
 func (m Mirror) Status(ctx context.Context) (api.MirrorStatus, error) {
 	return fetch[api.MirrorStatus](ctx, m.c, request{method: "GET", path: path("mirror")})

@@ -10,9 +10,6 @@ import (
 // Models manages saved analyses. To change one, the client must be an administrator's, at a master.
 type Models struct{ c *Client }
 
-// Models returns the operations on models.
-func (a Analytics) Models() Models { return Models(a) }
-
 // List returns the models whose inputs the caller may read, and the kinds of models.
 func (m Models) List(ctx context.Context) (api.ModelList, error) {
 	return fetch[api.ModelList](ctx, m.c, request{method: "GET", path: path("analytics", "models")})

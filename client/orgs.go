@@ -10,25 +10,8 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 )
 
-// Orgs manages the organizations of a host. Client must have the host's own address and token.
-type Orgs struct{ Client *Client }
-
-func orgRequest(method string, body any, parts ...string) request {
-	q := request{method: method, path: "/host/v1/orgs", body: body}
-	for _, p := range parts {
-		q.path += "/" + url.PathEscape(p)
-	}
-	return q
-}
-
-func callOrgs[T any](ctx context.Context, o Orgs, q request) (out T, err error) {
-	_, err = o.Client.do(ctx, q, &out)
-	if e, ok := errors.AsType[*crm.Error](err); ok && e.Code == crm.CodeNotFound && e.Item == q.path {
-		const message = "this is a node or an organization, not a host; use the host's own address and token"
-		err = &crm.Error{Code: crm.CodeNotFound, Item: o.Client.BaseURL, Message: message}
-	}
-	return out, err
-}
+// Orgs manages the organizations of a host. The client must have the host's own address and token.
+type Orgs struct{ c *Client }
 
 // List returns all organizations, sorted by name.
 func (o Orgs) List(ctx context.Context) ([]api.Org, error) {
@@ -105,9 +88,26 @@ func (o Orgs) MoveIn(ctx context.Context, name, moveID string, archive io.Reader
 }
 
 func (o Orgs) download(ctx context.Context, q request) (io.ReadCloser, error) {
-	resp, err := o.Client.open(ctx, q)
+	resp, err := o.c.open(ctx, q)
 	if err != nil {
 		return nil, err
 	}
 	return resp.Body, nil
+}
+
+func orgRequest(method string, body any, parts ...string) request {
+	q := request{method: method, path: "/host/v1/orgs", body: body}
+	for _, p := range parts {
+		q.path += "/" + url.PathEscape(p)
+	}
+	return q
+}
+
+func callOrgs[T any](ctx context.Context, o Orgs, q request) (out T, err error) {
+	_, err = o.c.do(ctx, q, &out)
+	if e, ok := errors.AsType[*crm.Error](err); ok && e.Code == crm.CodeNotFound && e.Item == q.path {
+		const message = "this is a node or an organization, not a host; use the host's own address and token"
+		err = &crm.Error{Code: crm.CodeNotFound, Item: o.c.BaseURL, Message: message}
+	}
+	return out, err
 }

@@ -16,13 +16,9 @@ import (
 // Phone manages phone lines and starts calls.
 type Phone struct{ c *Client }
 
-// Phone returns the operations on phone lines and calls.
-func (c *Client) Phone() Phone { return Phone{c} }
-
 // Lines returns the lines that the node holds, without their secrets. It is for administrators.
 func (p Phone) Lines(ctx context.Context) ([]api.PhoneLine, error) {
-	out, err := fetch[api.Items[api.PhoneLine]](ctx, p.c, request{method: "GET", path: path("phone-lines")})
-	return out.Items, err
+	return getItems[api.PhoneLine](ctx, p.c, request{method: "GET", path: path("phone-lines")})
 }
 
 // SaveLine creates a line or replaces its settings. It is for administrators at a master.

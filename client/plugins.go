@@ -10,9 +10,6 @@ import (
 // Plugins manages and calls plug-ins. To change them, the client must be an administrator's, at a master.
 type Plugins struct{ c *Client }
 
-// Plugins returns the operations on plug-ins.
-func (c *Client) Plugins() Plugins { return Plugins{c} }
-
 // List returns the plug-ins, sorted by name.
 func (p Plugins) List(ctx context.Context) ([]api.Plugin, error) {
 	return getItems[api.Plugin](ctx, p.c, request{method: "GET", path: path("plugins")})
@@ -29,7 +26,8 @@ func (p Plugins) Install(ctx context.Context, pkg io.Reader, dryRun bool) (api.P
 
 // SetEnabled enables or disables a plug-in.
 func (p Plugins) SetEnabled(ctx context.Context, name string, enabled bool) (api.Plugin, error) {
-	return fetch[api.Plugin](ctx, p.c, request{method: "PATCH", path: path("plugins", name), body: api.PluginChange{Enabled: &enabled}})
+	q := request{method: "PATCH", path: path("plugins", name), body: api.PluginChange{Enabled: &enabled}}
+	return fetch[api.Plugin](ctx, p.c, q)
 }
 
 // Remove removes a plug-in. Its entities, fields and records are kept.
@@ -39,7 +37,8 @@ func (p Plugins) Remove(ctx context.Context, name string) error {
 
 // RunAction runs a record action and commits its changes.
 func (p Plugins) RunAction(ctx context.Context, name, action, entity, id string, w Wait) (EditResult, error) {
-	return p.c.edit(ctx, request{method: "POST", path: path("plugins", name, "actions", action, entity, id), query: w.query()})
+	q := request{method: "POST", path: path("plugins", name, "actions", action, entity, id), query: w.query()}
+	return p.c.edit(ctx, q)
 }
 
 // Panel returns the rows of a panel for a record.

@@ -9,35 +9,37 @@ import (
 	"github.com/tradepost-crm/tradepost/crm/privacy"
 )
 
-// FindPerson finds contacts and leads by email address, phone number, name or id.
-func (c *Client) FindPerson(ctx context.Context, text string) (out api.PersonList, err error) {
-	_, err = c.do(ctx, request{method: "GET", path: path("privacy", "find"), query: url.Values{"q": {text}}}, &out)
-	return out, err
+// Privacy finds, exports and erases personal data.
+type Privacy struct{ c *Client }
+
+// Find finds contacts and leads by email address, phone number, name or id.
+func (p Privacy) Find(ctx context.Context, text string) (api.PersonList, error) {
+	call := request{method: "GET", path: path("privacy", "find"), query: url.Values{"q": {text}}}
+	return fetch[api.PersonList](ctx, p.c, call)
 }
 
-// ExportPerson returns all data that the node has about a person. The person is given as a list of
+// Export returns all data that the node has about a person. The person is given as a list of
 // contacts and leads, each as "entity:id". selected and excluded are as in an [api.ErasureRequest].
-func (c *Client) ExportPerson(ctx context.Context, records, selected, excluded []string) (out privacy.Export, err error) {
+func (p Privacy) Export(ctx context.Context, records, selected, excluded []string) (privacy.Export, error) {
 	list := func(items []string) []string { return []string{strings.Join(items, ",")} }
 	query := url.Values{"records": list(records), "select": list(selected), "exclude": list(excluded)}
-	_, err = c.do(ctx, request{method: "GET", path: path("privacy", "export"), query: query}, &out)
-	return out, err
+	return fetch[privacy.Export](ctx, p.c, request{method: "GET", path: path("privacy", "export"), query: query})
 }
 
-// ErasePerson erases a person's data, or previews the erasure.
-func (c *Client) ErasePerson(ctx context.Context, req api.ErasureRequest) (out api.ErasureResult, err error) {
-	_, err = c.do(ctx, request{method: "POST", idempotent: true, path: path("privacy", "erase"), body: req}, &out)
-	return out, err
+// Erase erases a person's data, or previews the erasure.
+func (p Privacy) Erase(ctx context.Context, req api.ErasureRequest) (api.ErasureResult, error) {
+	q := request{method: "POST", idempotent: true, path: path("privacy", "erase"), body: req}
+	return fetch[api.ErasureResult](ctx, p.c, q)
 }
 
-// ErasureReceipt returns the receipt for an erasure, which shows its progress.
-func (c *Client) ErasureReceipt(ctx context.Context, id string) (out api.ErasureReceipt, err error) {
-	_, err = c.do(ctx, request{method: "GET", path: path("privacy", "receipt"), query: url.Values{"id": {id}}}, &out)
-	return out, err
+// Receipt returns the receipt for an erasure, which shows its progress.
+func (p Privacy) Receipt(ctx context.Context, id string) (api.ErasureReceipt, error) {
+	q := request{method: "GET", path: path("privacy", "receipt"), query: url.Values{"id": {id}}}
+	return fetch[api.ErasureReceipt](ctx, p.c, q)
 }
 
 // PreviewRetention returns what the retention rules would do now.
-func (c *Client) PreviewRetention(ctx context.Context) (out struct{ Items []api.RetentionRulePreview }, err error) {
-	_, err = c.do(ctx, request{method: "GET", path: path("privacy", "retention")}, &out)
+func (p Privacy) PreviewRetention(ctx context.Context) (out struct{ Items []api.RetentionRulePreview }, err error) {
+	_, err = p.c.do(ctx, request{method: "GET", path: path("privacy", "retention")}, &out)
 	return out, err
 }

@@ -1,19 +1,25 @@
 package client
 
 import (
+	"bufio"
 	"context"
 	"encoding/json"
-	"io"
+	"errors"
 	"iter"
 	"net/http"
 	"net/url"
 	"strconv"
 	"strings"
-	"time"
 
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 )
+
+// Records reads and edits the records of any entity.
+type Records struct{ c *Client }
+
+// ErrReload ends a change stream that has missed changes. The caller must reload its data.
+var ErrReload = errors.New("changes were missed; reload the data")
 
 // ReadOptions sets the consistency and the fields of a read.
 type ReadOptions struct {
@@ -35,35 +41,6 @@ func (opts ReadOptions) header() http.Header {
 	return h
 }
 
-// setParam sets a query parameter unless value is empty.
-func setParam(q url.Values, name, value string) {
-	if value != "" {
-		q.Set(name, value)
-	}
-}
-
-func setLimit(q url.Values, limit int) {
-	if limit > 0 {
-		q.Set("limit", strconv.Itoa(limit))
-	}
-}
-
-// Get returns one record and the freshness of the read.
-func (c *Client) Get(ctx context.Context, entity, id string, opts ReadOptions) (api.Record, crm.Freshness, error) {
-	var rec api.Record
-	h, err := c.do(ctx, request{method: "GET", anyNode: true, path: path(entity, id), query: opts.query(), header: opts.header()}, &rec)
-	return rec, parseFreshness(h), err
-}
-
-// Lookup returns the one record whose field has the value. The unique value of a merged record finds the
-// survivor. The error has crm.CodeNotFound if no record matches, and crm.CodeInvalid if several do.
-func (c *Client) Lookup(ctx context.Context, entity, field, value string) (api.Record, error) {
-	var rec api.Record
-	params := url.Values{"entity": {entity}, "field": {field}, "value": {value}}
-	_, err := c.do(ctx, request{method: "GET", anyNode: true, path: path("lookup"), query: params}, &rec)
-	return rec, err
-}
-
 // A Query selects the records of a list.
 type Query struct {
 	ReadOptions
@@ -74,8 +51,23 @@ type Query struct {
 	Cursor string // Next of the previous page
 }
 
+// Get returns one record and the freshness of the read.
+func (r Records) Get(ctx context.Context, entity, id string, opts ReadOptions) (api.Record, crm.Freshness, error) {
+	var rec api.Record
+	q := request{method: "GET", anyNode: true, path: path(entity, id), query: opts.query(), header: opts.header()}
+	h, err := r.c.do(ctx, q, &rec)
+	return rec, parseFreshness(h), err
+}
+
+// Lookup returns the one record whose field has the value. The unique value of a merged record finds the
+// survivor. The error has crm.CodeNotFound if no record matches, and crm.CodeInvalid if several do.
+func (r Records) Lookup(ctx context.Context, entity, field, value string) (api.Record, error) {
+	params := url.Values{"entity": {entity}, "field": {field}, "value": {value}}
+	return fetch[api.Record](ctx, r.c, request{method: "GET", anyNode: true, path: path("lookup"), query: params})
+}
+
 // Page returns one page of a list and the freshness of the read.
-func (c *Client) Page(ctx context.Context, entity string, q Query) (api.RecordList, crm.Freshness, error) {
+func (r Records) Page(ctx context.Context, entity string, q Query) (api.RecordList, crm.Freshness, error) {
 	values := q.query()
 	setParam(values, "view", q.View)
 	setParam(values, "filter", q.Filter)
@@ -83,15 +75,15 @@ func (c *Client) Page(ctx context.Context, entity string, q Query) (api.RecordLi
 	setParam(values, "cursor", q.Cursor)
 	setLimit(values, q.Limit)
 	var out api.RecordList
-	h, err := c.do(ctx, request{method: "GET", anyNode: true, path: path(entity), query: values, header: q.header()}, &out)
+	h, err := r.c.do(ctx, request{method: "GET", anyNode: true, path: path(entity), query: values, header: q.header()}, &out)
 	return out, parseFreshness(h), err
 }
 
 // List iterates over all pages of a list. It stops at the first error.
-func (c *Client) List(ctx context.Context, entity string, q Query) iter.Seq2[api.Record, error] {
+func (r Records) List(ctx context.Context, entity string, q Query) iter.Seq2[api.Record, error] {
 	return func(yield func(api.Record, error) bool) {
 		for {
-			p, _, err := c.Page(ctx, entity, q)
+			p, _, err := r.Page(ctx, entity, q)
 			if err != nil {
 				yield(api.Record{}, err)
 				return
@@ -108,56 +100,130 @@ func (c *Client) List(ctx context.Context, entity string, q Query) iter.Seq2[api
 	}
 }
 
-// Wait is how long an edit waits for the masters' decision. 0 does not wait.
-type Wait time.Duration
-
-func (w Wait) query() url.Values {
-	if w == 0 {
-		return nil
-	}
-	return url.Values{"wait": {"committed"}, "timeout": {time.Duration(w).String()}}
-}
-
-// An EditResult is the response to an edit of one record.
-type EditResult struct {
-	api.WriteResult
-	Item         *api.Record      // nil if the record is deleted or not held by the node
-	SessionToken crm.SessionToken // a session read with this token sees the edit
-}
-
 // Create creates a record. fields may include its "id".
-func (c *Client) Create(ctx context.Context, entity string, fields api.Fields, w Wait) (EditResult, error) {
+func (r Records) Create(ctx context.Context, entity string, fields api.Fields, w Wait) (EditResult, error) {
 	if err := fields.Validate(); err != nil {
 		return EditResult{}, err
 	}
-	return c.edit(ctx, request{method: "POST", path: path(entity), query: w.query(), body: fields})
+	return r.c.edit(ctx, request{method: "POST", path: path(entity), query: w.query(), body: fields})
 }
 
 // Patch updates fields of a record. etag is the record version that the author saw, at this node or
 // another. "" means the current version at this node.
-func (c *Client) Patch(ctx context.Context, entity, id, etag string, fields api.Fields, w Wait) (EditResult, error) {
+func (r Records) Patch(ctx context.Context, entity, id, etag string, fields api.Fields, w Wait) (EditResult, error) {
 	if err := fields.Validate(); err != nil {
 		return EditResult{}, err
 	}
-	return c.edit(ctx, request{method: "PATCH", path: path(entity, id), query: w.query(), header: ifMatch(etag), body: fields})
+	q := request{method: "PATCH", path: path(entity, id), query: w.query(), header: ifMatch(etag), body: fields}
+	return r.c.edit(ctx, q)
 }
 
 // Delete deletes a record; see Patch for etag.
-func (c *Client) Delete(ctx context.Context, entity, id, etag string, w Wait) (EditResult, error) {
-	return c.edit(ctx, request{method: "DELETE", path: path(entity, id), query: w.query(), header: ifMatch(etag)})
+func (r Records) Delete(ctx context.Context, entity, id, etag string, w Wait) (EditResult, error) {
+	return r.c.edit(ctx, request{method: "DELETE", path: path(entity, id), query: w.query(), header: ifMatch(etag)})
 }
 
 // Restore restores a deleted record.
-func (c *Client) Restore(ctx context.Context, entity, id string, w Wait) (EditResult, error) {
-	return c.edit(ctx, request{method: "POST", path: path(entity, id, "restore"), query: w.query()})
+func (r Records) Restore(ctx context.Context, entity, id string, w Wait) (EditResult, error) {
+	return r.c.edit(ctx, request{method: "POST", path: path(entity, id, "restore"), query: w.query()})
 }
 
 // Reveal returns the plaintext of an encrypted field, or "" if it has no value. The caller and the reason
 // are recorded in the audit log.
-func (c *Client) Reveal(ctx context.Context, entity, id, field, reason string) (string, error) {
+func (r Records) Reveal(ctx context.Context, entity, id, field, reason string) (string, error) {
 	var out api.RevealResponse
-	_, err := c.do(ctx, request{method: "POST", path: path(entity, id, "reveal"), body: map[string]string{"field": field, "reason": reason}}, &out)
+	q := request{method: "POST", path: path(entity, id, "reveal"), body: map[string]string{"field": field, "reason": reason}}
+	_, err := r.c.do(ctx, q, &out)
 	return out.Value, err
+}
+
+// Mutate edits any number of records atomically.
+func (r Records) Mutate(ctx context.Context, m api.MutationRequest, w Wait) (MutationResult, error) {
+	return r.c.sendMutation(ctx, request{method: "POST", path: path("mutations"), query: w.query(), body: mutationBody(m)})
+}
+
+// Undo reverts an edit. The result lists the values that it skipped because they have changed since.
+func (r Records) Undo(ctx context.Context, req api.UndoRequest, w Wait) (api.UndoResult, error) {
+	q := request{method: "POST", idempotent: true, path: path("undo"), query: w.query(), body: req}
+	return fetch[api.UndoResult](ctx, r.c, q)
+}
+
+// History returns the part of a record's change history that the node has.
+func (r Records) History(ctx context.Context, entity, id string) (api.RecordHistory, error) {
+	return fetch[api.RecordHistory](ctx, r.c, request{method: "GET", path: path(entity, id, "history")})
+}
+
+// Search returns the records that match text. Each word of text is matched as a prefix.
+func (r Records) Search(ctx context.Context, text string, entities []string, limit int) ([]api.SearchHit, error) {
+	q := url.Values{"q": {text}}
+	setParam(q, "entity", strings.Join(entities, ","))
+	setLimit(q, limit)
+	return getItems[api.SearchHit](ctx, r.c, request{method: "GET", anyNode: true, path: path("search"), query: q})
+}
+
+// Agenda returns the items due for a user or queue within a number of days. Empty strings select everyone,
+// and 0 days means a week.
+func (r Records) Agenda(ctx context.Context, user, queue string, days int) ([]api.AgendaItem, error) {
+	q := url.Values{}
+	setParam(q, "user", user)
+	setParam(q, "queue", queue)
+	if days > 0 {
+		q.Set("days", strconv.Itoa(days))
+	}
+	return getItems[api.AgendaItem](ctx, r.c, request{method: "GET", anyNode: true, path: path("agenda"), query: q})
+}
+
+// Tags returns the values used in a multi-value field of an entity, with their counts. field defaults to "tags".
+func (r Records) Tags(ctx context.Context, entity, field string) (api.TagCounts, error) {
+	q := url.Values{"entity": {entity}}
+	setParam(q, "field", field)
+	return fetch[api.TagCounts](ctx, r.c, request{method: "GET", path: path("tags"), query: q})
+}
+
+// Watch streams future changes to the given entities, or to all entities if none is given. It ends when
+// ctx is done, when the connection is lost, or with [ErrReload].
+func (r Records) Watch(ctx context.Context, entities ...string) iter.Seq2[api.ChangeEvent, error] {
+	return func(yield func(api.ChangeEvent, error) bool) {
+		q := url.Values{}
+		setParam(q, "entity", strings.Join(entities, ","))
+		resp, err := r.c.open(ctx, request{method: "GET", path: path("changes"), query: q})
+		if err != nil {
+			yield(api.ChangeEvent{}, err)
+			return
+		}
+		defer resp.Body.Close()
+		lines := bufio.NewScanner(resp.Body)
+		for name := ""; lines.Scan(); {
+			if event, ok := strings.CutPrefix(lines.Text(), "event: "); ok {
+				name = event
+			}
+			data, ok := strings.CutPrefix(lines.Text(), "data: ")
+			if !ok || name == "ready" || name == "call" {
+				continue
+			}
+			ev, err := parseChangeEvent(name, data)
+			if !yield(ev, err) || err != nil {
+				return
+			}
+		}
+		if ctx.Err() == nil {
+			yield(api.ChangeEvent{}, &crm.Error{
+				Code:    crm.CodeUnavailable,
+				Op:      "watch changes",
+				Item:    r.c.BaseURL,
+				Message: "the node ended the stream",
+				Err:     lines.Err(),
+			})
+		}
+	}
+}
+
+func parseChangeEvent(event, data string) (api.ChangeEvent, error) {
+	var ev api.ChangeEvent
+	if event == "reload" {
+		return ev, ErrReload
+	}
+	return ev, json.Unmarshal([]byte(data), &ev)
 }
 
 func ifMatch(etag string) http.Header {
@@ -165,33 +231,6 @@ func ifMatch(etag string) http.Header {
 		return nil
 	}
 	return http.Header{"If-Match": {`"` + etag + `"`}}
-}
-
-func (c *Client) edit(ctx context.Context, q request) (EditResult, error) {
-	var out EditResult
-	q.anyNode, q.idempotent = true, true
-	h, err := c.do(ctx, q, &out.WriteResult)
-	if err != nil {
-		return out, err
-	}
-	out.SessionToken = parseFreshness(h).SessionToken
-	if len(out.Record) > 0 && string(out.Record) != "null" {
-		out.Item = &api.Record{}
-		err = json.Unmarshal(out.Record, out.Item)
-	}
-	return out, err
-}
-
-// A MutationResult is the response to an edit of several records.
-type MutationResult struct {
-	api.WriteResult
-	Items        []*api.Record    // the mutation's records in order; nil for those that are deleted or not held by the node
-	SessionToken crm.SessionToken // a session read with this token sees the edit
-}
-
-// Mutate edits any number of records atomically.
-func (c *Client) Mutate(ctx context.Context, m api.MutationRequest, w Wait) (MutationResult, error) {
-	return c.sendMutation(ctx, request{method: "POST", path: path("mutations"), query: w.query(), body: mutationBody(m)})
 }
 
 // mutationBody returns m as a JSON request body without empty members, which the server would reject.
@@ -217,125 +256,4 @@ func mutationBody(m api.MutationRequest) any {
 		body["guards"] = m.Guards
 	}
 	return body
-}
-
-func (c *Client) sendMutation(ctx context.Context, q request) (MutationResult, error) {
-	var out MutationResult
-	q.anyNode, q.idempotent = true, true
-	h, err := c.do(ctx, q, &out.WriteResult)
-	if err != nil {
-		return out, err
-	}
-	out.SessionToken = parseFreshness(h).SessionToken
-	for _, raw := range out.Records {
-		var rec *api.Record
-		if err := json.Unmarshal(raw, &rec); err != nil {
-			return out, err
-		}
-		out.Items = append(out.Items, rec)
-	}
-	return out, nil
-}
-
-// Search returns the records that match text. Each word of text is matched as a prefix.
-func (c *Client) Search(ctx context.Context, text string, entities []string, limit int) ([]api.SearchHit, error) {
-	q := url.Values{"q": {text}}
-	setParam(q, "entity", strings.Join(entities, ","))
-	setLimit(q, limit)
-	return getItems[api.SearchHit](ctx, c, request{method: "GET", anyNode: true, path: path("search"), query: q})
-}
-
-// Agenda returns the items due for a user or queue within a number of days. Empty strings select everyone,
-// and 0 days means a week.
-func (c *Client) Agenda(ctx context.Context, user, queue string, days int) ([]api.AgendaItem, error) {
-	q := url.Values{}
-	setParam(q, "user", user)
-	setParam(q, "queue", queue)
-	if days > 0 {
-		q.Set("days", strconv.Itoa(days))
-	}
-	return getItems[api.AgendaItem](ctx, c, request{method: "GET", anyNode: true, path: path("agenda"), query: q})
-}
-
-// getItems sends a request whose response is a list without pagination.
-func getItems[T any](ctx context.Context, c *Client, q request) ([]T, error) {
-	var out api.Items[T]
-	_, err := c.do(ctx, q, &out)
-	return out.Items, err
-}
-
-// Report runs a report and returns its result and the freshness of the read.
-func (c *Client) Report(ctx context.Context, query api.ReportQuery) (api.ReportResult, crm.Freshness, error) {
-	var out api.ReportResult
-	params, header := reportParams(query), ReadOptions{Consistency: query.Consistency}.header()
-	h, err := c.do(ctx, request{method: "GET", anyNode: true, path: path("reports"), query: params, header: header}, &out)
-	return out, parseFreshness(h), err
-}
-
-// An Export specifies the records and the format of an export.
-type Export struct {
-	Query
-	Format string // csv, xlsx, parquet, jsonl, vcard, vcard3 or ical; "" is csv
-	Raw    bool   // CSV only: do not escape text that a spreadsheet would treat as a formula
-	Reason string // the reason for including encrypted fields; "" omits them
-}
-
-// Export streams records of an entity to w.
-func (c *Client) Export(ctx context.Context, entity string, x Export, w io.Writer) error {
-	if entity == "" {
-		return &crm.Error{Code: crm.CodeInvalid, Op: "export", Message: "name the entity to export"}
-	}
-	q := x.query()
-	setParam(q, "entity", entity)
-	setParam(q, "filter", x.Filter)
-	setParam(q, "sort", x.Sort)
-	setParam(q, "format", x.Format)
-	if x.Raw {
-		q.Set("raw", "true")
-	}
-	trailer, err := c.export(ctx, request{anyNode: true, query: q, header: x.header()}, x.Reason, w)
-	if n := trailer.Get(api.HeaderUnreadable); n != "" {
-		message := "the file is complete, but " + n + " encrypted values could not be decrypted " +
-			"and appear as " + api.UnreadableCell + "; enter them again"
-		return &crm.Error{Code: api.CodeUnreadable, Op: "export", Item: entity, Message: message}
-	}
-	return err
-}
-
-// ArchiveOptions select the content of a complete archive.
-type ArchiveOptions struct {
-	Territory string // a code; "" for all
-	Reason    string // the reason for including encrypted fields; "" omits them
-}
-
-// ExportAll streams the complete archive, a ZIP file, to w. It needs an administrator and a master. It returns sentences
-// that say what the archive lacks.
-func (c *Client) ExportAll(ctx context.Context, o ArchiveOptions, w io.Writer) (leftOut []string, err error) {
-	q := url.Values{}
-	setParam(q, "territory", o.Territory)
-	trailer, err := c.export(ctx, request{query: q}, o.Reason, w)
-	return trailer.Values(api.HeaderLeftOut), err
-}
-
-func (c *Client) export(ctx context.Context, q request, reason string, w io.Writer) (trailer http.Header, err error) {
-	if q.method, q.path = "GET", path("export"); reason != "" {
-		q.query.Set("reveal", "true")
-		if q.header = q.header.Clone(); q.header == nil {
-			q.header = http.Header{}
-		}
-		q.header.Set(api.HeaderReason, reason)
-	}
-	resp, err := c.withoutTimeout().open(ctx, q)
-	if err != nil {
-		return nil, err
-	}
-	defer resp.Body.Close()
-	if _, err := io.Copy(w, resp.Body); err != nil {
-		code := crm.CodeUnavailable
-		if _, schemaErr := c.Schema(ctx); crm.CodeOf(schemaErr) == crm.CodeUnauthorized || crm.CodeOf(schemaErr) == crm.CodeForbidden {
-			code, err = crm.CodeOf(schemaErr), schemaErr // a second request shows that the caller lost access during the export
-		}
-		return nil, &crm.Error{Code: code, Op: "export", Item: c.BaseURL, Message: "the download was interrupted, so the file is incomplete", Err: err}
-	}
-	return resp.Trailer, nil
 }

@@ -6,14 +6,15 @@ import (
 	"github.com/tradepost-crm/tradepost/client/api"
 )
 
-// RecoveryList returns the data that a restore lost and that branches offer. It requires a master.
-func (c *Client) RecoveryList(ctx context.Context) (out api.RecoveryList, err error) {
-	_, err = c.do(ctx, request{method: "GET", path: path("recovery")}, &out)
-	return out, err
+// Recovery recovers data from branches after the masters were restored from a backup.
+type Recovery struct{ c *Client }
+
+// List returns the data that a restore lost and that branches offer. It requires a master.
+func (r Recovery) List(ctx context.Context) (api.RecoveryList, error) {
+	return fetch[api.RecoveryList](ctx, r.c, request{method: "GET", path: path("recovery")})
 }
 
-// ConfirmRecovery recovers the requested items of a RecoveryList. Repeating a request changes nothing.
-func (c *Client) ConfirmRecovery(ctx context.Context, req api.RecoveryRequest) (out api.RecoveryResult, err error) {
-	_, err = c.do(ctx, request{method: "POST", path: path("recovery", "confirm"), body: req}, &out)
-	return out, err
+// Confirm recovers the requested items of an [api.RecoveryList]. Repeating a request changes nothing.
+func (r Recovery) Confirm(ctx context.Context, req api.RecoveryRequest) (api.RecoveryResult, error) {
+	return fetch[api.RecoveryResult](ctx, r.c, request{method: "POST", path: path("recovery", "confirm"), body: req})
 }

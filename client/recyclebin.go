@@ -8,6 +8,9 @@ import (
 	"github.com/tradepost-crm/tradepost/client/api"
 )
 
+// RecycleBin lists deleted records. [Records.Restore] restores them.
+type RecycleBin struct{ c *Client }
+
 // A RecycleBinQuery selects deleted records.
 type RecycleBinQuery struct {
 	Entity    string
@@ -17,23 +20,21 @@ type RecycleBinQuery struct {
 	Cursor    string // Next of the previous page
 }
 
-// RecycleBin returns a page of the recycle bin.
-func (c *Client) RecycleBin(ctx context.Context, query RecycleBinQuery) (api.DeletedRecordList, error) {
+// Page returns a page of the recycle bin.
+func (r RecycleBin) Page(ctx context.Context, query RecycleBinQuery) (api.DeletedRecordList, error) {
 	q := url.Values{}
 	for name, value := range map[string]string{"entity": query.Entity, "filter": query.Filter, "deleted_by": query.DeletedBy, "cursor": query.Cursor} {
 		setParam(q, name, value)
 	}
 	setLimit(q, query.Limit)
-	var out api.DeletedRecordList
-	_, err := c.do(ctx, request{method: "GET", path: path("recycle-bin"), query: q}, &out)
-	return out, err
+	return fetch[api.DeletedRecordList](ctx, r.c, request{method: "GET", path: path("recycle-bin"), query: q})
 }
 
-// DeletedRecords iterates over the records on all pages of the recycle bin. It stops at the first error.
-func (c *Client) DeletedRecords(ctx context.Context, query RecycleBinQuery) iter.Seq2[api.DeletedRecord, error] {
+// List iterates over the records on all pages of the recycle bin. It stops at the first error.
+func (r RecycleBin) List(ctx context.Context, query RecycleBinQuery) iter.Seq2[api.DeletedRecord, error] {
 	return func(yield func(api.DeletedRecord, error) bool) {
 		for {
-			bin, err := c.RecycleBin(ctx, query)
+			bin, err := r.Page(ctx, query)
 			if err != nil {
 				yield(api.DeletedRecord{}, err)
 				return

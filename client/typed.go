@@ -8,7 +8,7 @@ import (
 // Get returns one record, decoded into the struct type T by [api.Record.Decode].
 func Get[T any](ctx context.Context, c *Client, entity, id string, opts ReadOptions) (T, error) {
 	var out T
-	rec, _, err := c.Get(ctx, entity, id, opts)
+	rec, _, err := c.Records().Get(ctx, entity, id, opts)
 	if err == nil {
 		err = rec.Decode(&out)
 	}
@@ -19,7 +19,7 @@ func Get[T any](ctx context.Context, c *Client, entity, id string, opts ReadOpti
 // [api.Record.Decode]. It stops at the first error.
 func List[T any](ctx context.Context, c *Client, entity string, q Query) iter.Seq2[T, error] {
 	return func(yield func(T, error) bool) {
-		for rec, err := range c.List(ctx, entity, q) {
+		for rec, err := range c.Records().List(ctx, entity, q) {
 			var out T
 			if err == nil {
 				err = rec.Decode(&out)

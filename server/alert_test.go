@@ -17,7 +17,7 @@ func (n *testNode) awaitStoppedAlert(t *testing.T, text string) {
 	t.Helper()
 	eventually(t, func() error {
 		filter := fmt.Sprintf(`code == "automation_stopped" && message.contains(%q)`, text)
-		if page, _, err := n.api.Page(t.Context(), "review", client.Query{Filter: filter}); err != nil || len(page.Items) != 1 {
+		if page, _, err := n.api.Records().Page(t.Context(), "review", client.Query{Filter: filter}); err != nil || len(page.Items) != 1 {
 			return fmt.Errorf("got %+v, %v, want one alert with %q", page, err, text)
 		}
 		return nil
@@ -35,7 +35,7 @@ func TestAlert_StoppedAutomation(t *testing.T) {
 		master.applyWorkflow(t, `{name: rate, entity: lead, trigger: {type: created}, steps: [{type: update, set: {rating: hot}}]}`)
 		var spec schemadiff.Spec
 		must(t, json.Unmarshal([]byte(`{"entities":[{"name":"lead","fields":[{"name":"rating","retired":true}]}]}`), &spec))
-		_, err := master.api.ApplySchema(t.Context(), spec, false)
+		_, err := master.api.Schema().Apply(t.Context(), spec, false)
 		must(t, err)
 		master.awaitStoppedAlert(t, "the workflow rate was disabled")
 		master.awaitStoppedAlert(t, `the retention rule "old" is not applied`)

@@ -35,7 +35,7 @@ func TestWorkflow_ApprovalCoversWhatWasSeenOffline(t *testing.T) {
 		master, branch := newPair(t)
 		user, _ := master.userWithRole(t, "manager")
 		catchUp(t, branch)
-		token, err := branch.api.CreateUserToken(t.Context(), "user", user)
+		token, err := branch.api.Users().CreateToken(t.Context(), "user", user)
 		must(t, err)
 		manager := &client.Client{BaseURL: branch.api.BaseURL, Token: token.Token}
 		master.applyWorkflow(t, `{name: big, entity: opportunity, trigger: {type: matches, condition: amount > 50}, steps: [
@@ -254,7 +254,7 @@ func TestWorkflow_ApprovalCoversTermsAndRecipients(t *testing.T) {
 
 func setEmailAs(t *testing.T, cl *client.Client, contact, address string) {
 	t.Helper()
-	_, err := cl.Patch(t.Context(), "contact", contact, "", api.Fields{"email": address}, 0)
+	_, err := cl.Records().Patch(t.Context(), "contact", contact, "", api.Fields{"email": address}, 0)
 	must(t, err)
 }
 
@@ -352,7 +352,7 @@ func TestWorkflow_AdminsDecideWithoutAnApprover(t *testing.T) {
 			w.mustPatch(t, "user", manager, change)
 			w.awaitStoppedAlert(t, "without an active approver")
 			eventually(t, func() error {
-				page, _, err := admin.Page(t.Context(), "activity", client.Query{Filter: "done != true"})
+				page, _, err := admin.Records().Page(t.Context(), "activity", client.Query{Filter: "done != true"})
 				if err != nil || len(page.Items) != 1 || page.Items[0].Text("owner") != adminID {
 					return fmt.Errorf("got the open tasks %+v, %v, want one of the admin", page, err)
 				}

@@ -67,7 +67,7 @@ func testBackupRestoresLostMaster(t *testing.T) {
 		t.Error("the backup contains field encryption keys")
 	}
 
-	_, err = branch.api.Create(ctx, "account", api.Fields{"name": "Zenith after the backup"}, 0)
+	_, err = branch.api.Records().Create(ctx, "account", api.Fields{"name": "Zenith after the backup"}, 0)
 	must(t, err)
 	hasZenith := func() error {
 		_, err := hq.master.Read(ctx, crm.Consistency{Level: crm.Local}, func(r *store.Reader) error {

@@ -10,7 +10,7 @@ import (
 func TestReport_AtABranchNamesItsTerritories(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T) {
 		hq, branch := newPair(t)
-		_, err := hq.api.AddTerritory(t.Context(), "nordics", "Nordics", 0)
+		_, err := hq.api.Territories().Add(t.Context(), "nordics", "Nordics", 0)
 		must(t, err)
 		catchUp(t, branch)
 		const partial = "&{[{iberia Iberia}] branch }"
@@ -23,12 +23,12 @@ func TestReport_AtABranchNamesItsTerritories(t *testing.T) {
 			{branch, "product", "", "<nil>"},
 			{branch, "product", "!exists(order_line)", partial},
 		} {
-			r, _, err := c.node.api.Report(t.Context(), api.ReportQuery{Entity: c.entity, Filter: c.filter})
+			r, _, err := c.node.api.Reports().Run(t.Context(), api.ReportQuery{Entity: c.entity, Filter: c.filter})
 			if got := fmt.Sprint(r.Coverage); got != c.want || err != nil {
 				t.Errorf("%s %s: got %s, %v, want %s", c.entity, c.filter, got, err, c.want)
 			}
 		}
-		r, err := branch.api.TestRule(t.Context(), api.TestRuleRequest{Entity: "account", Expression: "true"})
+		r, err := branch.api.Rules().Test(t.Context(), api.TestRuleRequest{Entity: "account", Expression: "true"})
 		if got := fmt.Sprint(r.Coverage); got != partial || err != nil {
 			t.Errorf("rule test: got %s, %v", got, err)
 		}

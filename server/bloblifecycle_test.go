@@ -37,9 +37,9 @@ func (f testFile) awaitIntact(t *testing.T, n *testNode) {
 
 func (f testFile) delete(t *testing.T, n *testNode) {
 	t.Helper()
-	rec, _, err := n.api.Get(t.Context(), "file", f.Owner.String(), client.ReadOptions{})
+	rec, _, err := n.api.Records().Get(t.Context(), "file", f.Owner.String(), client.ReadOptions{})
 	must(t, err)
-	_, err = n.api.Delete(t.Context(), "file", rec.ID, rec.ETag, 0)
+	_, err = n.api.Records().Delete(t.Context(), "file", rec.ID, rec.ETag, 0)
 	must(t, err)
 }
 
@@ -74,7 +74,7 @@ func TestBlobDamage_ScrubReplacesContent(t *testing.T) {
 				counted = f.Metric[0].Counter.GetValue()
 			}
 		}
-		if findings, err := branch.api.Check(t.Context()); err != nil || len(findings) > 0 || counted != 2 {
+		if findings, err := branch.api.Diagnostics().Check(t.Context()); err != nil || len(findings) > 0 || counted != 2 {
 			t.Errorf("findings %v, %v; %v files counted as damaged, want 2", findings, err, counted)
 		}
 	})
@@ -87,13 +87,13 @@ func TestBlobDamage_OnlyMasterGetsBranchCopy(t *testing.T) {
 		f := attachRandom(t, hq, "account", hq.mustCreate(t, "account", api.Fields{"name": "Harbor", "territory": "iberia"}), 100)
 		f.awaitIntact(t, branch)
 		must(t, os.Remove(f.path(hq)))
-		f.wantFinding(t, hq.api.Check)
+		f.wantFinding(t, hq.api.Diagnostics().Check)
 		f.corrupt(t, hq, 100)
-		f.wantFinding(t, hq.api.Check)
-		f.wantFinding(t, hq.api.Check) // although it was set aside
+		f.wantFinding(t, hq.api.Diagnostics().Check)
+		f.wantFinding(t, hq.api.Diagnostics().Check) // although it was set aside
 		<-time.After(4 * missingCheckInterval)
 		f.awaitIntact(t, hq)
-		if rec, _, err := hq.api.Get(t.Context(), "file", f.Owner.String(), client.ReadOptions{}); err != nil || rec.Fields["missing"] != nil {
+		if rec, _, err := hq.api.Records().Get(t.Context(), "file", f.Owner.String(), client.ReadOptions{}); err != nil || rec.Fields["missing"] != nil {
 			t.Errorf("got %v, %v, want a file that is no longer marked", rec.Fields, err)
 		}
 	})
@@ -138,7 +138,7 @@ func testLossInRestore(t *testing.T, offline bool) {
 		}
 		for entity, filter := range map[string]string{"file": "missing", "review": `code == "file_missing"`} {
 			count := 0
-			for _, err := range d.hq.api.List(t.Context(), entity, client.Query{Filter: filter}) {
+			for _, err := range d.hq.api.Records().List(t.Context(), entity, client.Query{Filter: filter}) {
 				must(t, err)
 				count++
 			}
@@ -194,7 +194,7 @@ func TestBlobErasure_CoversRecycleBin(t *testing.T) {
 		f := attachRandom(t, hq, "contact", contact, 100)
 		f.awaitIntact(t, branch)
 		f.delete(t, hq)
-		_, err := hq.api.ErasePerson(t.Context(), api.ErasureRequest{Records: []string{"contact:" + contact}, Reason: "asked"})
+		_, err := hq.api.Privacy().Erase(t.Context(), api.ErasureRequest{Records: []string{"contact:" + contact}, Reason: "asked"})
 		must(t, err)
 		f.await(t, blobsync.NotDownloaded, hq, branch)
 	})

@@ -44,7 +44,7 @@ func attachRandom(t *testing.T, n *testNode, entity, record string, size int) te
 	content := make([]byte, size)
 	rand.NewChaCha8([32]byte{byte(size)}).Read(content)
 	info := client.FileInfo{Name: "a.bin", Size: int64(size), ModifiedAt: time.Now()}
-	up, err := n.api.Attach(t.Context(), entity, record, info, bytes.NewReader(content))
+	up, err := n.api.Files().Attach(t.Context(), entity, record, info, bytes.NewReader(content))
 	must(t, err)
 	owner, err := crm.ParseRecordID(up.ID)
 	must(t, err)
@@ -53,7 +53,7 @@ func attachRandom(t *testing.T, n *testNode, entity, record string, size int) te
 
 func (f testFile) download(t *testing.T, n *testNode) error {
 	var got bytes.Buffer
-	if err := n.api.Download(t.Context(), f.Owner.String(), &got); err != nil || !bytes.Equal(got.Bytes(), f.content) {
+	if err := n.api.Files().Download(t.Context(), f.Owner.String(), &got); err != nil || !bytes.Equal(got.Bytes(), f.content) {
 		return cmp.Or(err, errors.New("got other content"))
 	}
 	return nil
@@ -84,7 +84,7 @@ func storedBlobs(t *testing.T, n *testNode) (ids []blob.ID) {
 
 func changeSite(t *testing.T, hq, branch *testNode, change api.SiteChange) {
 	t.Helper()
-	_, err := hq.api.ChangeSite(t.Context(), branch.id.Site, change, 0)
+	_, err := hq.api.Sites().Update(t.Context(), branch.id.Site, change, 0)
 	must(t, err)
 	catchUp(t, branch)
 }
@@ -126,7 +126,7 @@ func TestBlobs_FollowTheirRecords(t *testing.T) {
 		d.lisbon.stop()
 		d.lisbon = startNode(t, d.lisbon.settings)
 		must(t, d.lisbon.blobs.Collect(ctx))
-		if files, err := d.lisbon.api.Files(ctx, "account", account); err != nil || files[0].State != "uploading" {
+		if files, err := d.lisbon.api.Files().List(ctx, "account", account); err != nil || files[0].State != "uploading" {
 			t.Errorf("got %+v, %v, want a file that is uploading", files, err)
 		}
 		must(t, offline.download(t, d.lisbon))
@@ -232,7 +232,7 @@ func TestBlobs_DrainWaitsForUploads(t *testing.T) {
 		hq, branch := newPair(t)
 		changeSite(t, hq, branch, api.SiteChange{SiteSettings: api.SiteSettings{FileRateKbps: new(80)}})
 		f := attachRandom(t, branch, "account", branch.mustCreate(t, "account", api.Fields{"name": "Harbor"}), 300_000)
-		_, err := hq.api.Drain(t.Context(), branch.id.Node, true)
+		_, err := hq.api.Nodes().Drain(t.Context(), branch.id.Node, true)
 		must(t, err)
 		eventually(t, func() error {
 			fleet, err := hq.commands.readFleet(t.Context())
@@ -269,7 +269,7 @@ func TestBlobs_ParkedUploadIsKept(t *testing.T) {
 		branch.stop()
 		hq.mustPatch(t, "rule", rule, api.Fields{"active": false})
 		for _, intent := range []string{"file.attach", "file.complete"} {
-			for item, err := range hq.api.List(ctx, "review", client.Query{Filter: fmt.Sprintf(`intent == %q && status == "open"`, intent)}) {
+			for item, err := range hq.api.Records().List(ctx, "review", client.Query{Filter: fmt.Sprintf(`intent == %q && status == "open"`, intent)}) {
 				must(t, err)
 				must(t, hq.api.Do(ctx, "POST", "/api/v1/reviews/"+item.ID+"/resolve", api.ResolveRequest{Action: "apply"}, nil))
 			}
@@ -284,7 +284,7 @@ func TestBlobs_AttachedToMovedAccount(t *testing.T) {
 		ctx := t.Context()
 		hq, branch := newPair(t)
 		account := branch.mustCreate(t, "account", api.Fields{"name": "Harbor"})
-		_, err := hq.api.AddTerritory(ctx, "nordic", "Nordic", 0)
+		_, err := hq.api.Territories().Add(ctx, "nordic", "Nordic", 0)
 		must(t, err)
 		hq.stop()
 		f := attachRandom(t, branch, "account", account, 1000)
@@ -298,7 +298,7 @@ func TestBlobs_AttachedToMovedAccount(t *testing.T) {
 		time.Sleep(time.Minute) // virtual time
 		must(t, branch.blobs.Collect(ctx))
 		find := func(n *testNode, filter string) (ids []string) {
-			for item, err := range n.api.List(ctx, "review", client.Query{Filter: filter + ` && status == "open"`}) {
+			for item, err := range n.api.Records().List(ctx, "review", client.Query{Filter: filter + ` && status == "open"`}) {
 				must(t, err)
 				ids = append(ids, item.ID)
 			}
@@ -396,7 +396,7 @@ func TestUpstream_OtherBranchIsRefused(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T) {
 		hq, branch := newPair(t)
 		ctx, addr := t.Context(), startRelay(t, hq).settings.Listen.Sync
-		_, err := hq.api.AddTerritory(ctx, "nordic", "Nordic", 0)
+		_, err := hq.api.Territories().Add(ctx, "nordic", "Nordic", 0)
 		must(t, err)
 		changeSite(t, hq, branch, api.SiteChange{Grant: []string{"nordic"}}) // which the relay does not hold
 		_, err = blobNode{branch.Node}.config().Dial(ctx, addr)
@@ -425,7 +425,7 @@ func TestBlobs_Masters(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T) {
 		m, ctx := newMasterTrio(t), t.Context()
 		hq := m.nodes[0]
-		_, err := hq.api.AddTerritory(ctx, "iberia", "Iberia", 0)
+		_, err := hq.api.Territories().Add(ctx, "iberia", "Iberia", 0)
 		must(t, err)
 		account := hq.mustCreate(t, "account", api.Fields{"name": "Harbor", "territory": "iberia"})
 		m.kill(2)

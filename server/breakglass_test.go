@@ -16,29 +16,31 @@ func TestBreakGlass_BranchToken(t *testing.T) { inVirtualTime(t, testBreakGlassB
 func testBreakGlassBranchToken(t *testing.T) {
 	master, branch := newPair(t)
 	ctx := t.Context()
-	user, err := master.api.Create(ctx, "user", api.Fields{"name": "Ana", "email": "ana@example.com", "roles": []string{"shipping"}, "site": "lisbon"}, 0)
+	user, err := master.api.Records().Create(ctx, "user", api.Fields{
+		"name": "Ana", "email": "ana@example.com", "roles": []string{"shipping"}, "site": "lisbon",
+	}, 0)
 	must(t, err)
 	anaAt := func(n *testNode) *client.Client {
 		var token api.UserToken
-		eventually(t, func() (err error) { token, err = n.api.CreateUserToken(ctx, "user", user.Item.ID); return err })
+		eventually(t, func() (err error) { token, err = n.api.Users().CreateToken(ctx, "user", user.Item.ID); return err })
 		return &client.Client{BaseURL: n.api.BaseURL, Token: token.Token}
 	}
 	atMaster, atBranch := anaAt(master), anaAt(branch)
 	request := func(cl *client.Client, role string) string {
 		t.Helper()
-		out, err := cl.RequestBreakGlass(ctx, api.BreakGlassRequest{Role: role, Reason: "Outage"}, waitCommitted)
+		out, err := cl.BreakGlass().Request(ctx, api.BreakGlassRequest{Role: role, Reason: "Outage"}, waitCommitted)
 		must(t, err)
 		return out.Item.ID
 	}
 	update := func(cl *client.Client, id, verb string) {
 		t.Helper()
-		_, err := cl.UpdateBreakGlass(ctx, id, verb, waitCommitted)
+		_, err := cl.BreakGlass().Update(ctx, id, verb, waitCommitted)
 		must(t, err)
 	}
 	leader := client.Query{ReadOptions: client.ReadOptions{Consistency: crm.Consistency{Level: crm.Leader}}}
 	wantAuditor := func(where string, cl *client.Client, want bool) {
 		t.Helper()
-		if _, _, err := cl.Page(ctx, "permission", leader); (err == nil) != want {
+		if _, _, err := cl.Records().Page(ctx, "permission", leader); (err == nil) != want {
 			t.Errorf("read permissions at the %s: %v, want access: %v", where, err, want)
 		}
 	}
@@ -62,14 +64,14 @@ func testBreakGlassBranchToken(t *testing.T) {
 	update(master.api, id, "end")
 	wantAuditor("branch", atBranch, false)
 	extension := api.Fields{"until": time.Now().Add(30 * time.Minute).UTC()}
-	_, err = branch.api.Patch(ctx, "break_glass", id, "", extension, waitCommitted)
+	_, err = branch.api.Records().Patch(ctx, "break_glass", id, "", extension, waitCommitted)
 	if crm.CodeOf(err) != crm.CodeForbidden {
 		t.Errorf("revive an ended grant: got %v, want forbidden", err)
 	}
-	if _, err := atMaster.Patch(ctx, "user", user.Item.ID, "", api.Fields{"roles": []string{"admin"}}, 0); err == nil {
+	if _, err := atMaster.Records().Patch(ctx, "user", user.Item.ID, "", api.Fields{"roles": []string{"admin"}}, 0); err == nil {
 		t.Error("Ana became a permanent administrator")
 	}
-	if err := atMaster.Backup(ctx, io.Discard); crm.CodeOf(err) != crm.CodeForbidden {
+	if err := atMaster.Backups().Download(ctx, io.Discard); crm.CodeOf(err) != crm.CodeForbidden {
 		t.Errorf("download the backup: got %v, want forbidden", err)
 	}
 }

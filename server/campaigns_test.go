@@ -58,7 +58,7 @@ func (c *campaignTest) create(entity string, fields api.Fields) string {
 }
 
 func (c *campaignTest) patch(entity, id string, fields api.Fields) error {
-	_, err := c.hq.api.Patch(c.Context(), entity, id, "", fields, 0)
+	_, err := c.hq.api.Records().Patch(c.Context(), entity, id, "", fields, 0)
 	return err
 }
 
@@ -79,13 +79,13 @@ func (c *campaignTest) draft(fields api.Fields) string {
 // send starts or resumes a campaign, and lets it run for a few seconds.
 func (c *campaignTest) send(id string) {
 	c.Helper()
-	c.ok(c.hq.api.Campaign(id).Send(c.Context(), time.Time{}, 0))
+	c.ok(c.hq.api.Campaigns().Send(c.Context(), id, time.Time{}, 0))
 	passTime(4 * time.Second)
 }
 
 func (c *campaignTest) list(n *testNode, entity, filter string) []api.Record {
 	c.Helper()
-	page, _, err := n.api.Page(c.Context(), entity, client.Query{Filter: filter})
+	page, _, err := n.api.Records().Page(c.Context(), entity, client.Query{Filter: filter})
 	must(c, err)
 	return page.Items
 }
@@ -100,12 +100,12 @@ func (c *campaignTest) want(got any, want string) {
 // wantState checks the status, a part of the last error, and the nonzero counts of statuses and skip reasons.
 func (c *campaignTest) wantState(id, status, lastError, counts string) api.CampaignResults {
 	c.Helper()
-	r, _, err := c.hq.api.Get(c.Context(), "campaign", id, client.ReadOptions{})
+	r, _, err := c.hq.api.Records().Get(c.Context(), "campaign", id, client.ReadOptions{})
 	must(c, err)
 	if got := r.Text("last_error"); r.Text("status") != status || !strings.Contains(got, lastError) || (got == "") != (lastError == "") {
 		c.Fatalf("got %s with the error %q, want %s with %q", r.Text("status"), got, status, lastError)
 	}
-	results, err := c.hq.api.Campaign(id).Results(c.Context())
+	results, err := c.hq.api.Campaigns().Results(c.Context(), id)
 	must(c, err)
 	maps.Copy(results.Statuses, results.Skipped)
 	maps.DeleteFunc(results.Statuses, func(name string, n int) bool { return n == 0 || name == "skipped" })
@@ -152,11 +152,11 @@ func TestCampaign_SendsOnceToEachAddressThatMayGetIt(t *testing.T) {
 		contact := c.create("contact", api.Fields{"last_name": "New", "email": "new@example.com"})
 		c.create("consent", api.Fields{"purpose": "partner newsletter", "given": "1999-01-01T00:00:00Z", "contact": contact})
 		id := c.draft(api.Fields{"filter": `title != "Other"`, "exclude": `title == "Rival"`})
-		audience, err := c.hq.api.Campaign(id).Audience(c.Context())
+		audience, err := c.hq.api.Campaigns().Audience(c.Context(), id)
 		must(c, err)
 		c.want(audience, "{{<nil>} 12 5 map[duplicate:1 excluded:1 no_consent:1 no_email:1 opted_out:2 suppressed:1]}")
 
-		_, err = c.hq.api.Campaign(id).Send(c.Context(), time.Now().Add(-time.Hour), 0)
+		_, err = c.hq.api.Campaigns().Send(c.Context(), id, time.Now().Add(-time.Hour), 0)
 		wantCode(c.T, err, crm.CodeInvalid)
 		c.send(id)
 		c.wantState(id, "sending", "", "duplicate:1 excluded:1 failed:1 no_consent:1 no_email:1 opted_out:2 pending:1 sent:2 suppressed:1 unknown:1")
@@ -180,16 +180,19 @@ func TestCampaign_NoEditSendsEmail(t *testing.T) {
 		job := importCSV(c.T, c.hq.jobs, api.ImportSpec{Entity: "campaign"}, "name,status,template\nA,sending,News\nB,completed,News\n")
 		c.want([]int{job.Counts.Created, job.Counts.Failed}, "[1 1]")
 
-		schedule := func() { c.ok(cl.Campaign(id).Send(ctx, time.Now().Add(time.Minute), 0)) }
+		schedule := func() { c.ok(cl.Campaigns().Send(ctx, id, time.Now().Add(time.Minute), 0)) }
 		schedule()
-		pause, err := cl.Campaign(id).Pause(ctx, 0)
+		pause, err := cl.Campaigns().Pause(ctx, id, 0)
 		must(c, err)
-		_, err = cl.Undo(ctx, api.UndoRequest{Node: pause.Node, Seq: pause.Seq}, 0)
+		_, err = cl.Records().Undo(ctx, api.UndoRequest{Node: pause.Node, Seq: pause.Seq}, 0)
 		c.want(crm.CodeOf(err), string(crm.CodeReadOnly))
 		for _, change := range []func(){
 			func() { must(c, c.patch("campaign", id, api.Fields{"purpose": nil})) },
 			func() { must(c, c.patch("message_template", c.template, api.Fields{"body": "Other"})) },
-			func() { c.ok(cl.Delete(ctx, "campaign", id, "", 0)); c.ok(cl.Restore(ctx, "campaign", id, 0)) },
+			func() {
+				c.ok(cl.Records().Delete(ctx, "campaign", id, "", 0))
+				c.ok(cl.Records().Restore(ctx, "campaign", id, 0))
+			},
 		} {
 			schedule()
 			passTime(4 * time.Second)
@@ -204,8 +207,8 @@ func TestCampaign_NoEditSendsEmail(t *testing.T) {
 
 		member := c.list(c.hq, "campaign_member", "")[0].ID
 		c.want(crm.CodeOf(c.patch("campaign_member", member, api.Fields{"status": "pending"})), string(crm.CodeReadOnly))
-		c.ok(cl.Delete(ctx, "campaign_member", member, "", 0))
-		c.ok(cl.Merge(ctx, "contact", ana, c.create("contact", api.Fields{"last_name": "Reis"}), nil, 0))
+		c.ok(cl.Records().Delete(ctx, "campaign_member", member, "", 0))
+		c.ok(cl.Duplicates().Merge(ctx, "contact", ana, c.create("contact", api.Fields{"last_name": "Reis"}), nil, 0))
 		must(c, c.patch("campaign", id, api.Fields{"status": "draft", "started_at": nil}))
 		c.send(id)
 		c.wantState(id, "completed", "", "duplicate:1")
@@ -229,16 +232,16 @@ func TestCampaign_WaitsForTheServerTheLimitAndPauses(t *testing.T) {
 
 		c.ok(c.hq.api.JobQueue().Pause(c.Context()))
 		passTime(30 * time.Second)
-		c.ok(c.hq.api.Campaign(id).Pause(c.Context(), 0))
+		c.ok(c.hq.api.Campaigns().Pause(c.Context(), id, 0))
 		c.ok(c.hq.api.JobQueue().Resume(c.Context()))
 		passTime(30 * time.Second)
 		c.wantState(id, "paused", "", "pending:4 sent:2")
 
 		next := c.list(c.hq, "campaign_member", `status == "pending"`)
 		must(c, c.patch("consent", c.list(c.hq, "consent", fmt.Sprintf("contact == %q", next[0].Text("contact")))[0].ID, api.Fields{"withdrawn": time.Now()}))
-		c.ok(c.hq.api.Delete(c.Context(), "contact", next[1].Text("contact"), "", 0))
+		c.ok(c.hq.api.Records().Delete(c.Context(), "contact", next[1].Text("contact"), "", 0))
 		c.send(id)
-		c.ok(c.hq.api.Campaign(id).Cancel(c.Context(), 0))
+		c.ok(c.hq.api.Campaigns().Cancel(c.Context(), id, 0))
 		passTime(15 * time.Second)
 		c.wantState(id, "cancelled", "", "cancelled:1 no_consent:1 sent:3 unavailable:1")
 		c.want(c.sink.UnreadCount(), "3")
@@ -262,24 +265,24 @@ func TestCampaign_ScheduledAtAnOfflineBranchStaysInItsTerritories(t *testing.T) 
 	runSlowCampaignTest(t, func(c *campaignTest) {
 		ctx := c.Context()
 		c.subscriber("lead", "ana", api.Fields{"territory": "iberia"})
-		c.ok(c.hq.api.AddTerritory(ctx, "nordics", "Nordics", 0))
+		c.ok(c.hq.api.Territories().Add(ctx, "nordics", "Nordics", 0))
 		c.subscriber("lead", "ola", api.Fields{"territory": "nordics"})
 		as := func(role string) *client.Client {
 			user := addSiteUser(c.T, c.hq, role+"@example.com", role, "lisbon")
 			awaitBranch(c.T, c.hq, c.branch)
-			token, err := c.branch.api.CreateUserToken(ctx, "user", user)
+			token, err := c.branch.api.Users().CreateToken(ctx, "user", user)
 			must(c, err)
 			return &client.Client{BaseURL: c.branch.api.BaseURL, Token: token.Token}
 		}
 		manager, admin, sales := as("manager"), as("admin"), as("sales")
 		c.hq.stop()
 		for _, cl := range []*client.Client{manager, admin} {
-			created, err := cl.Create(ctx, "campaign", api.Fields{"name": "Spring", "template": "News", "audience": "lead"}, 0)
+			created, err := cl.Records().Create(ctx, "campaign", api.Fields{"name": "Spring", "template": "News", "audience": "lead"}, 0)
 			must(c, err)
-			_, err = sales.Campaign(created.Item.ID).Send(ctx, time.Time{}, 0)
+			_, err = sales.Campaigns().Send(ctx, created.Item.ID, time.Time{}, 0)
 			c.want(crm.CodeOf(err), string(crm.CodeForbidden))
-			if c.ok(cl.Campaign(created.Item.ID).Send(ctx, time.Time{}, 0)); cl == manager {
-				c.ok(cl.Campaign(created.Item.ID).Test(ctx, "manager@example.com", 0))
+			if c.ok(cl.Campaigns().Send(ctx, created.Item.ID, time.Time{}, 0)); cl == manager {
+				c.ok(cl.Campaigns().Test(ctx, created.Item.ID, "manager@example.com", 0))
 			}
 		}
 		c.hq = startNode(c.T, c.hq.settings)
@@ -314,12 +317,12 @@ func TestCampaign_ReportsResponsesAndRevenue(t *testing.T) {
 		c.want(respond(emails[1].Header.Get("Message-ID"), &mailparse.Bounce{Recipients: []mailparse.BouncedRecipient{
 			{Address: "cy@example.com", Action: "failed", Status: "5.1.1"}, {Address: "bo@example.com", Action: "failed", Status: "5.1.1"}}}), bo)
 
-		c.ok(cl.Convert(ctx, ana, api.ConvertLeadRequest{Opportunity: api.Fields{"amount": "100.20 EUR", "stage": "Closed Won"}}, 0))
+		c.ok(cl.Leads().Convert(ctx, ana, api.ConvertLeadRequest{Opportunity: api.Fields{"amount": "100.20 EUR", "stage": "Closed Won"}}, 0))
 		for amount, stage := range map[string]string{"50 EUR": "Closed Won", "900 JPY": "Closed Won", "7 EUR": "Closed Lost", "3 EUR": "Prospecting"} {
 			c.create("opportunity", api.Fields{"name": amount, "amount": amount, "stage": stage, "campaign": id})
 		}
 		survivor := c.create("contact", api.Fields{"last_name": "Reis", "email": "reis@example.com"})
-		c.ok(cl.Merge(ctx, "contact", c.list(c.hq, "contact", `last_name == "ana"`)[0].ID, survivor, nil, 0))
+		c.ok(cl.Duplicates().Merge(ctx, "contact", c.list(c.hq, "contact", `last_name == "ana"`)[0].ID, survivor, nil, 0))
 
 		link := emails[0].Header.Get("List-Unsubscribe")
 		c.visit("GET", link, 200, "Se désabonner</button>")
@@ -336,11 +339,11 @@ func TestCampaign_ReportsResponsesAndRevenue(t *testing.T) {
 
 		c.create("suppression", api.Fields{"email": "jimbo@example.com"})
 		for _, lead := range []string{bo, cy} {
-			c.ok(cl.ErasePerson(ctx, api.ErasureRequest{Records: []string{"lead:" + lead}, Reason: "request"}))
+			c.ok(cl.Privacy().Erase(ctx, api.ErasureRequest{Records: []string{"lead:" + lead}, Reason: "request"}))
 		}
 		c.want(len(c.list(c.hq, "campaign_member", "email != null")), "1")
 		c.want(len(c.list(c.hq, "suppression", "")), "2") // ana and jimbo
-		c.ok(cl.Delete(ctx, "campaign", id, "", 0))
+		c.ok(cl.Records().Delete(ctx, "campaign", id, "", 0))
 		c.visit("POST", emails[2].Header.Get("List-Unsubscribe"), 200, "Désabonnement")
 		c.want(len(c.list(c.hq, "suppression", `email == "cy@example.com"`)), "1")
 	})

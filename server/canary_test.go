@@ -82,28 +82,30 @@ func TestCanaries(t *testing.T) {
 		return resp
 	}
 
-	user, err := master.api.Create(ctx, "user", api.Fields{"name": "Ana", "email": "ana@example.com", "roles": []string{"sales"}, "site": "lisbon"}, 0)
+	user, err := master.api.Records().Create(ctx, "user", api.Fields{
+		"name": "Ana", "email": "ana@example.com", "roles": []string{"sales"}, "site": "lisbon",
+	}, 0)
 	must(t, err)
 	eventually(t, func() error {
-		_, _, err := branch.api.Get(ctx, "user", user.Item.ID, client.ReadOptions{})
+		_, _, err := branch.api.Records().Get(ctx, "user", user.Item.ID, client.ReadOptions{})
 		return err
 	})
-	must(t, branch.api.SetPassword(ctx, user.Item.ID, password))
-	invitee, err := branch.api.Create(ctx, "user", api.Fields{"name": "Rui", "email": "rui@example.com", "site": "lisbon"}, 0)
+	must(t, branch.api.Users().SetPassword(ctx, user.Item.ID, password))
+	invitee, err := branch.api.Records().Create(ctx, "user", api.Fields{"name": "Rui", "email": "rui@example.com", "site": "lisbon"}, 0)
 	must(t, err)
-	invitation, err := branch.api.Invite(ctx, invitee.Item.ID, false, false)
+	invitation, err := branch.api.Users().Invite(ctx, invitee.Item.ID, false, false)
 	must(t, err)
 	_, invitationToken, _ := strings.Cut(invitation.Path, "=")
-	userToken, err := branch.api.CreateUserToken(ctx, "user", user.Item.ID)
+	userToken, err := branch.api.Users().CreateToken(ctx, "user", user.Item.ID)
 	must(t, err)
 	porto := api.NewSite{
 		Name:         "porto",
 		Territories:  []string{"iberia"},
 		SiteSettings: api.SiteSettings{HomeTerritory: new("iberia")},
 	}
-	_, err = master.api.AddSite(ctx, porto, 0)
+	_, err = master.api.Sites().Add(ctx, porto, 0)
 	must(t, err)
-	joinToken, err := master.api.CreateJoinToken(ctx, "porto", "replica", time.Hour)
+	joinToken, err := master.api.JoinTokens().Create(ctx, "porto", "replica", time.Hour)
 	must(t, err)
 	join, err := auth.ParseJoinString(joinToken.Token)
 	must(t, err)
@@ -117,14 +119,14 @@ func TestCanaries(t *testing.T) {
 		"started":    now,
 		"until":      now.AddDate(0, 0, 90),
 	}
-	_, err = master.api.Create(ctx, "service_account", serviceAccount, 0)
+	_, err = master.api.Records().Create(ctx, "service_account", serviceAccount, 0)
 	must(t, err)
 	eventually(t, func() error {
-		_, _, err := (&client.Client{BaseURL: branch.api.BaseURL, Token: bearer}).Page(ctx, "account", client.Query{})
+		_, _, err := (&client.Client{BaseURL: branch.api.BaseURL, Token: bearer}).Records().Page(ctx, "account", client.Query{})
 		return err
 	})
 	eventually(t, func() error {
-		_, err := branch.api.Create(ctx, "contact", api.Fields{"last_name": "Silva", "national_id": nationalID}, 0)
+		_, err := branch.api.Records().Create(ctx, "contact", api.Fields{"last_name": "Silva", "national_id": nationalID}, 0)
 		return err
 	})
 
@@ -159,7 +161,7 @@ func TestCanaries(t *testing.T) {
 	must(t, os.WriteFile(filepath.Join(logs, "responses"), responses.Bytes(), 0o600))
 	eventually(t, func() error { // wait until the masters have every edit
 		var s api.Status
-		if err := branch.api.Status(ctx, &s); err != nil || s.Outbox.Entries > 0 {
+		if err := branch.api.Diagnostics().Status(ctx, &s); err != nil || s.Outbox.Entries > 0 {
 			return fmt.Errorf("%d edits pending, %v", s.Outbox.Entries, err)
 		}
 		return nil

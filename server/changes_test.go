@@ -60,7 +60,7 @@ func (c *changeReader) next() (name string) {
 func TestChanges_ResumeAtAMaster(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T) {
 		master, branch := newPair(t)
-		_, err := master.api.AddTerritory(t.Context(), "nordics", "Nordics", 0)
+		_, err := master.api.Territories().Add(t.Context(), "nordics", "Nordics", 0)
 		must(t, err)
 		user, cl := master.userWithRole(t, "service")
 		create := func(name, territory string) string {

@@ -12,12 +12,12 @@ func TestReportColumns_AreLoadedAtStart(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T) {
 		master, replica := newPair(t)
 		eventually(t, func() error {
-			_, err := replica.api.Create(t.Context(), "account", api.Fields{"name": "Acme"}, 0)
+			_, err := replica.api.Records().Create(t.Context(), "account", api.Fields{"name": "Acme"}, 0)
 			return err
 		})
 		for _, n := range []*testNode{replica, master} {
 			report := func() error {
-				result, _, err := n.api.Report(t.Context(), api.ReportQuery{Entity: "account", Group: "name", Measure: "count"})
+				result, _, err := n.api.Reports().Run(t.Context(), api.ReportQuery{Entity: "account", Group: "name", Measure: "count"})
 				if err == nil && len(result.Rows) != 1 {
 					err = errors.New("the report lacks the account")
 				}

@@ -34,8 +34,8 @@ func TestCompany_ChangeIsAtomic(t *testing.T) {
 		eventually(t, m.app.Ready)
 		state := func() string {
 			brand, brandErr := company.ReadBrand(ctx, m.app)
-			sites, _, siteErr := m.api.Page(ctx, "site", client.Query{Filter: `name == "hq"`})
-			schema, err := m.api.Schema(ctx)
+			sites, _, siteErr := m.api.Records().Page(ctx, "site", client.Query{Filter: `name == "hq"`})
+			schema, err := m.api.Schema().Get(ctx)
 			must(t, errors.Join(brandErr, siteErr, err))
 			return fmt.Sprint(brand.Name, " ", sites.Items[0].Text("time_zone"), " ", schema.Entity("exchange_rate").Field("base").Default)
 		}

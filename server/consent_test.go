@@ -21,7 +21,7 @@ import (
 func (n *testNode) addConsentForm(t *testing.T) string {
 	n.mustCreate(t, "web_form", api.Fields{"name": "news", "title": "News", "form_fields": "last_name",
 		"consent_purpose": "news", "consent_text": "Send me news."})
-	embed, err := n.api.FormEmbed(t.Context(), "news")
+	embed, err := n.api.Channels().FormEmbed(t.Context(), "news")
 	must(t, err)
 	return "&_consent=" + regexp.MustCompile(`"_consent" value="(\w+)"`).FindStringSubmatch(embed.HTML)[1]
 }

@@ -59,7 +59,7 @@ func testPairCorruption(t *testing.T) {
 	}
 	eventually(t, func() error {
 		var s api.Status
-		if err := replica.api.Status(t.Context(), &s); err != nil || s.Repaired == 0 || s.RepairedRecords != 1 || len(s.Diverged) > 0 {
+		if err := replica.api.Diagnostics().Status(t.Context(), &s); err != nil || s.Repaired == 0 || s.RepairedRecords != 1 || len(s.Diverged) > 0 {
 			return errors.Join(err, fmt.Errorf("not repaired: %d repairs of %d records, diverged %v", s.Repaired, s.RepairedRecords, s.Diverged))
 		}
 		return nil
@@ -67,7 +67,7 @@ func testPairCorruption(t *testing.T) {
 	if n := scrubAll(t, replica.Replica().ScrubBase) + scrubAll(t, replica.Replica().ScrubJournal); n > 0 {
 		t.Errorf("got %d findings after the repair, want 0", n)
 	}
-	if findings, err := replica.api.Check(t.Context()); err != nil || len(findings) > 0 {
+	if findings, err := replica.api.Diagnostics().Check(t.Context()); err != nil || len(findings) > 0 {
 		t.Errorf("Check after the repair: got %v, %v, want no findings", findings, err)
 	}
 	if n := scrubAll(t, master.Master().Scrub); n > 0 {

@@ -36,7 +36,7 @@ func TestCompany_CurrencyChangeNeedsConfirmation(t *testing.T) {
 
 		var spec schemadiff.Spec
 		must(t, json.Unmarshal([]byte(`{"entities": [{"name": "exchange_rate", "fields": [{"name": "base", "default": "EUR"}]}]}`), &spec))
-		if _, err := m.api.ApplySchema(ctx, spec, false); !strings.Contains(fmt.Sprint(err), "from GBP to EUR") {
+		if _, err := m.api.Schema().Apply(ctx, spec, false); !strings.Contains(fmt.Sprint(err), "from GBP to EUR") {
 			t.Errorf("schema change: got %v, want a refusal", err)
 		}
 		change("EUR", true, "<nil>")

@@ -24,10 +24,12 @@ func testLeaderUpdatesTheRemainingCases(t *testing.T) {
 	m, wait := startNode(t, s), client.Wait(10*time.Second)
 	var calendar client.EditResult
 	eventually(t, func() (err error) {
-		calendar, err = m.api.Create(t.Context(), "calendar", api.Fields{"name": "Office"}, wait)
+		calendar, err = m.api.Records().Create(t.Context(), "calendar", api.Fields{"name": "Office"}, wait)
 		return err
 	})
-	_, err := m.api.Create(t.Context(), "service_level", api.Fields{"code": "standard", "calendar": calendar.Item.ID, "respond_minutes": 48 * 60}, wait)
+	_, err := m.api.Records().Create(t.Context(), "service_level", api.Fields{
+		"code": "standard", "calendar": calendar.Item.ID, "respond_minutes": 48 * 60,
+	}, wait)
 	must(t, err)
 
 	var cases, calendars *crm.Entity

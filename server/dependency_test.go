@@ -51,7 +51,7 @@ func TestDependents(t *testing.T) {
 			{Entity: "queue", Record: user}:                   "not_found",
 		} {
 			var got []string
-			dependents, err := n.api.Dependents(t.Context(), target)
+			dependents, err := n.api.Schema().Dependents(t.Context(), target)
 			if err != nil {
 				got = append(got, string(crm.CodeOf(err)))
 			}
@@ -64,11 +64,11 @@ func TestDependents(t *testing.T) {
 		}
 		// The compilers must accept a schema that lacks something built in.
 		for _, e := range catalog.Entities() {
-			_, err := n.api.Dependents(t.Context(), api.DependencyTarget{Entity: e.Name})
+			_, err := n.api.Schema().Dependents(t.Context(), api.DependencyTarget{Entity: e.Name})
 			must(t, err)
 			for _, f := range e.Fields {
 				if !testing.Short() {
-					_, err := n.api.Dependents(t.Context(), api.DependencyTarget{Entity: e.Name, Field: f.Name})
+					_, err := n.api.Schema().Dependents(t.Context(), api.DependencyTarget{Entity: e.Name, Field: f.Name})
 					must(t, err)
 				}
 			}

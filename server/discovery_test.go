@@ -42,13 +42,13 @@ func TestDiscovery(t *testing.T) {
 		"name": "shop", "roles": []string{"admin"},
 		"started": now, "until": now.Add(time.Hour), "token_hash": hex.EncodeToString(hash[:]),
 	}
-	_, err = p.master.api.Create(t.Context(), "service_account", shop, 0)
+	_, err = p.master.api.Records().Create(t.Context(), "service_account", shop, 0)
 	must(t, err)
 	atUnknownSite := api.Fields{
 		"name": "erp", "site": "lisbn", "roles": []string{"admin"},
 		"started": now, "until": now.Add(time.Hour), "token_hash": strings.Repeat("a", 64),
 	}
-	_, err = p.master.api.Create(t.Context(), "service_account", atUnknownSite, 0)
+	_, err = p.master.api.Records().Create(t.Context(), "service_account", atUnknownSite, 0)
 	wantCode(t, err, crm.CodeNotFound)
 	t.Run("OnlyAdminsSetAddresses", p.onlyAdminsSetAddresses)
 	t.Run("Shift", p.shift)
@@ -77,10 +77,12 @@ func wantCode(t *testing.T, err error, code crm.Code) {
 // changeNode applies a node change on the master and waits until the replica has received it.
 func (p *servingPair) changeNode(t *testing.T, node *testNode, c api.NodeChange) {
 	t.Helper()
-	_, err := p.master.api.ChangeNode(t.Context(), node.id.Node, c)
+	_, err := p.master.api.Nodes().Update(t.Context(), node.id.Node, c)
 	must(t, err)
 	eventually(t, func() error {
-		_, _, err := p.branch.api.Page(t.Context(), "node", client.Query{ReadOptions: client.ReadOptions{Consistency: crm.Consistency{Level: crm.Leader}}})
+		_, _, err := p.branch.api.Records().Page(t.Context(), "node", client.Query{
+			ReadOptions: client.ReadOptions{Consistency: crm.Consistency{Level: crm.Leader}},
+		})
 		return err
 	})
 }
@@ -95,7 +97,7 @@ func (p *servingPair) setPlatformService(t *testing.T, s discovery.Service) {
 func (p *servingPair) awaitRefusal(t *testing.T, code crm.Code) {
 	t.Helper()
 	eventually(t, func() error {
-		d, err := p.client(p.apiKey, nil).Discover(t.Context(), discovery.Platform, "", "")
+		d, err := p.client(p.apiKey, nil).Nodes().Discover(t.Context(), discovery.Platform, "", "")
 		if err == nil && d.Refusal != code {
 			err = fmt.Errorf("the branch refuses with %q, want %q", d.Refusal, code)
 		}
@@ -107,7 +109,7 @@ func (p *servingPair) awaitRefusal(t *testing.T, code crm.Code) {
 func (p *servingPair) awaitAck(t *testing.T) (n api.Node) {
 	t.Helper()
 	eventually(t, func() error {
-		nodes, err := p.master.api.Nodes(t.Context())
+		nodes, err := p.master.api.Nodes().List(t.Context())
 		if err != nil {
 			return err
 		}
@@ -120,9 +122,9 @@ func (p *servingPair) awaitAck(t *testing.T) (n api.Node) {
 }
 
 func (p *servingPair) onlyAdminsSetAddresses(t *testing.T) {
-	_, err := p.branch.api.Patch(t.Context(), "node", p.awaitAck(t).ID, "", api.Fields{"url": "https://thief.example.com"}, 0)
+	_, err := p.branch.api.Records().Patch(t.Context(), "node", p.awaitAck(t).ID, "", api.Fields{"url": "https://thief.example.com"}, 0)
 	wantCode(t, err, crm.CodeForbidden)
-	_, err = p.master.api.Drain(t.Context(), p.branch.id.Node, false)
+	_, err = p.master.api.Nodes().Drain(t.Context(), p.branch.id.Node, false)
 	wantCode(t, err, crm.CodeGuard)
 	p.changeNode(t, p.master, api.NodeChange{URL: &p.master.api.BaseURL})
 }
@@ -139,7 +141,7 @@ func (p *servingPair) shift(t *testing.T) {
 	} {
 		p.setPlatformService(t, step.Service)
 		eventually(t, func() error {
-			created, err := c.Create(t.Context(), "account", api.Fields{"name": "Shifted"}, 0)
+			created, err := c.Records().Create(t.Context(), "account", api.Fields{"name": "Shifted"}, 0)
 			must(t, err)
 			if created.Node != step.wantNode.id.Node {
 				return fmt.Errorf("%v: node %d accepted the edit", step.Service, created.Node)
@@ -149,7 +151,7 @@ func (p *servingPair) shift(t *testing.T) {
 	}
 	p.setPlatformService(t, discovery.Service{State: discovery.Off})
 	p.awaitRefusal(t, api.CodeNotServing)
-	_, _, err := p.branch.api.Page(t.Context(), "account", client.Query{})
+	_, _, err := p.branch.api.Records().Page(t.Context(), "account", client.Query{})
 	must(t, err) // the node's operator is served regardless of roles
 	p.setPlatformService(t, discovery.Service{})
 	p.awaitRefusal(t, "")
@@ -157,24 +159,24 @@ func (p *servingPair) shift(t *testing.T) {
 
 func (p *servingPair) drain(t *testing.T) {
 	ctx, c := t.Context(), p.client(p.apiKey, &client.Failover{})
-	before, err := c.Create(ctx, "account", api.Fields{"name": "Before"}, 0)
+	before, err := c.Records().Create(ctx, "account", api.Fields{"name": "Before"}, 0)
 	must(t, err)
-	_, err = p.master.api.Drain(ctx, p.branch.id.Node, false)
+	_, err = p.master.api.Nodes().Drain(ctx, p.branch.id.Node, false)
 	must(t, err)
 	p.awaitAck(t)
-	_, _, err = p.master.api.Get(ctx, "account", before.Item.ID, client.ReadOptions{})
+	_, _, err = p.master.api.Records().Get(ctx, "account", before.Item.ID, client.ReadOptions{})
 	must(t, err)
-	during, err := c.Create(ctx, "account", api.Fields{"name": "During"}, 0)
+	during, err := c.Records().Create(ctx, "account", api.Fields{"name": "During"}, 0)
 	if must(t, err); during.Node != p.master.id.Node {
 		t.Errorf("node %d accepted the edit during the drain, want the master", during.Node)
 	}
-	_, err = p.client(p.apiKey, &client.Failover{Sticky: true}).Create(ctx, "contact", api.Fields{"last_name": "Of nobody"}, 0)
+	_, err = p.client(p.apiKey, &client.Failover{Sticky: true}).Records().Create(ctx, "contact", api.Fields{"last_name": "Of nobody"}, 0)
 	wantCode(t, err, api.CodeNotServing)
 
-	_, _, err = p.client(p.branch.api.Token, &client.Failover{Sticky: true}).Page(ctx, "account", client.Query{})
+	_, _, err = p.client(p.branch.api.Token, &client.Failover{Sticky: true}).Records().Page(ctx, "account", client.Query{})
 	wantCode(t, err, api.CodeNotServing)
 	withMasterToken := &client.Failover{Tokens: map[string]string{p.master.api.BaseURL: p.master.api.Token}}
-	_, _, err = p.client(p.branch.api.Token, withMasterToken).Page(ctx, "account", client.Query{})
+	_, _, err = p.client(p.branch.api.Token, withMasterToken).Records().Page(ctx, "account", client.Query{})
 	must(t, err)
 	ruleRequest, recorder := httptest.NewRequest("POST", "/api/v1/rules/apply", nil), httptest.NewRecorder()
 	ruleRequest.Header.Set("Authorization", "Bearer "+p.branch.api.Token)
@@ -187,10 +189,10 @@ func (p *servingPair) drain(t *testing.T) {
 		t.Errorf("browser redirect: got status %d and location %q", page.Code, target)
 	}
 
-	_, err = p.master.api.Resume(ctx, p.branch.id.Node)
+	_, err = p.master.api.Nodes().Resume(ctx, p.branch.id.Node)
 	must(t, err)
 	p.awaitRefusal(t, "")
-	_, _, err = p.branch.api.Get(ctx, "account", during.Item.ID, client.ReadOptions{})
+	_, _, err = p.branch.api.Records().Get(ctx, "account", during.Item.ID, client.ReadOptions{})
 	must(t, err) // the record is in the branch's territory, although the master accepted the write
 }
 
@@ -207,9 +209,9 @@ func (p *servingPair) lostResponse(t *testing.T) {
 	}))
 	defer proxyServer.Close()
 	c := &client.Client{BaseURL: proxyServer.URL, Token: p.apiKey, Failover: &client.Failover{}}
-	_, err = c.Create(t.Context(), "account", api.Fields{"name": "Once"}, 0)
+	_, err = c.Records().Create(t.Context(), "account", api.Fields{"name": "Once"}, 0)
 	wantCode(t, err, api.CodeOutcomeUnknown)
-	found, _, err := p.branch.api.Page(t.Context(), "account", client.Query{Filter: `name == "Once"`})
+	found, _, err := p.branch.api.Records().Page(t.Context(), "account", client.Query{Filter: `name == "Once"`})
 	if must(t, err); len(found.Items) != 1 {
 		t.Errorf("got %d accounts, want 1", len(found.Items))
 	}
@@ -230,7 +232,7 @@ func (p *servingPair) withholdsTokenFromLyingNode(t *testing.T) {
 	p.setPlatformService(t, discovery.Service{State: discovery.ShiftingOut, Shifted: 100})
 	eventually(t, func() error {
 		for _, tokens := range []map[string]string{nil, {lyingServer.URL: "its-own"}} {
-			_, _, err := p.client(p.branch.api.Token, &client.Failover{Tokens: tokens}).Page(t.Context(), "account", client.Query{})
+			_, _, err := p.client(p.branch.api.Token, &client.Failover{Tokens: tokens}).Records().Page(t.Context(), "account", client.Query{})
 			must(t, err)
 		}
 		if requests.Load() < 2 {
@@ -246,7 +248,7 @@ func (p *servingPair) withholdsTokenFromLyingNode(t *testing.T) {
 // list that an earlier client cached.
 func (p *servingPair) failsOverWithCachedNodeList(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "nodes.json")
-	_, _, err := p.client(p.apiKey, &client.Failover{Sticky: true, File: file}).Page(t.Context(), "account", client.Query{})
+	_, _, err := p.client(p.apiKey, &client.Failover{Sticky: true, File: file}).Records().Page(t.Context(), "account", client.Query{})
 	must(t, err)
 	c := p.client(p.apiKey, &client.Failover{Sticky: true, File: file})
 	c.HTTP = &http.Client{Transport: &http.Transport{DisableKeepAlives: true, DialContext: func(ctx context.Context, network, addr string) (net.Conn, error) {
@@ -255,15 +257,15 @@ func (p *servingPair) failsOverWithCachedNodeList(t *testing.T) {
 		}
 		return new(net.Dialer).DialContext(ctx, network, addr)
 	}}}
-	created, err := c.Create(t.Context(), "account", api.Fields{"name": "Elsewhere"}, 0)
+	created, err := c.Records().Create(t.Context(), "account", api.Fields{"name": "Elsewhere"}, 0)
 	if must(t, err); created.Node != p.master.id.Node || created.Item.Text("territory") != "iberia" {
 		t.Errorf("node %d created %s, want the master to create it in iberia", created.Node, created.Record)
 	}
-	wantCode(t, c.Status(t.Context(), new(api.Status)), crm.CodeUnavailable)
+	wantCode(t, c.Diagnostics().Status(t.Context(), new(api.Status)), crm.CodeUnavailable)
 }
 
 func (p *servingPair) restartRefused(t *testing.T) {
-	_, err := p.master.api.Restart(t.Context(), p.branch.id.Node, false)
+	_, err := p.master.api.Nodes().Restart(t.Context(), p.branch.id.Node, false)
 	must(t, err)
 	if n := p.awaitAck(t); n.Restart.Done() || !strings.Contains(n.Restart.Refusal, "not a standalone process") {
 		t.Errorf("got restart %+v, want a refusal because the node is not a standalone process", n.Restart)
@@ -285,7 +287,7 @@ func (p *servingPair) restartWithdrawn(t *testing.T) {
 	}
 	p.branch.stop()
 	p.branch = startNodeWithEnv(t, p.branch.settings, env)
-	_, err := p.master.api.Restart(t.Context(), p.branch.id.Node, false)
+	_, err := p.master.api.Nodes().Restart(t.Context(), p.branch.id.Node, false)
 	must(t, err)
 	eventually(t, func() error {
 		if !called.Load() {
@@ -293,7 +295,7 @@ func (p *servingPair) restartWithdrawn(t *testing.T) {
 		}
 		return nil
 	})
-	_, err = p.master.api.Resume(t.Context(), p.branch.id.Node)
+	_, err = p.master.api.Nodes().Resume(t.Context(), p.branch.id.Node)
 	must(t, err)
 	p.setPlatformService(t, discovery.Service{State: discovery.Off})
 	withdraw()
@@ -303,21 +305,21 @@ func (p *servingPair) restartWithdrawn(t *testing.T) {
 }
 
 func (p *servingPair) whileOffline(t *testing.T) {
-	_, err := p.master.api.Drain(t.Context(), p.branch.id.Node, false)
+	_, err := p.master.api.Nodes().Drain(t.Context(), p.branch.id.Node, false)
 	must(t, err)
 	p.awaitAck(t)
 	p.master.stop()
 	p.awaitRefusal(t, api.CodeNotServing)
-	_, err = p.branch.api.Resume(t.Context(), p.branch.id.Node)
+	_, err = p.branch.api.Nodes().Resume(t.Context(), p.branch.id.Node)
 	must(t, err)
 	p.awaitRefusal(t, "")
 	p.branch.stop()
 	p.branch = startNode(t, p.branch.settings)
-	d, err := p.branch.api.Discover(t.Context(), discovery.Application, "", "")
+	d, err := p.branch.api.Nodes().Discover(t.Context(), discovery.Application, "", "")
 	if must(t, err); len(d.Nodes) != 2 || d.Nodes[0].Site != "lisbon" || d.Nodes[1].URL != p.master.api.BaseURL || d.Portable {
 		t.Errorf("offline discovery: got %+v, want the branch and then the master, with a non-portable token", d)
 	}
-	_, err = p.branch.api.Create(t.Context(), "account", api.Fields{"name": "Unsent"}, 0)
+	_, err = p.branch.api.Records().Create(t.Context(), "account", api.Fields{"name": "Unsent"}, 0)
 	if must(t, err); p.branch.commands.quiesce(t.Context()) == nil {
 		t.Error("a replica with a pending edit counts as drained")
 	}
@@ -329,7 +331,7 @@ func (p *servingPair) whileOffline(t *testing.T) {
 		}
 		return nil
 	})
-	d, err = p.master.api.Discover(t.Context(), discovery.Platform, "lisbon", "")
+	d, err = p.master.api.Nodes().Discover(t.Context(), discovery.Platform, "lisbon", "")
 	if must(t, err); len(d.Nodes) != 1 {
 		t.Errorf("the masters direct clients to the replica: %+v", d.Nodes)
 	}

@@ -103,7 +103,7 @@ func runUntilRestart(t *testing.T, master *testNode, s config.Settings) {
 	env.Restartable = func(context.Context) error { return nil }
 	n, err := Open(s, env)
 	must(t, err)
-	_, err = master.api.Restart(ctx, n.id.Node, true)
+	_, err = master.api.Nodes().Restart(ctx, n.id.Node, true)
 	if err := errors.Join(err, n.Run(ctx), n.Close()); !errors.Is(err, ErrRestart) {
 		t.Fatalf("the replica stopped with %v, want ErrRestart", err)
 	}
@@ -189,19 +189,19 @@ func TestDiskEncryption(t *testing.T) {
 	}
 	awaitRotation(disclosedID)
 	var status api.Status
-	if err := branch.api.Status(ctx, &status); err != nil || status.DiskEncryption == "" {
+	if err := branch.api.Diagnostics().Status(ctx, &status); err != nil || status.DiskEncryption == "" {
 		t.Errorf("the status does not report disk encryption, %v", err)
 	}
-	_, err = branch.api.Create(ctx, "account", api.Fields{"name": "Marrakesh Carpets"}, 0)
+	_, err = branch.api.Records().Create(ctx, "account", api.Fields{"name": "Marrakesh Carpets"}, 0)
 	must(t, err)
 	branch.stop()
 	wantLocked("after stopping,")
 
 	nodeID, keyID, err := RecoveryKeyID(s.Dir)
 	must(t, err)
-	nodes, _, err := master.api.Page(ctx, "node", client.Query{Filter: `role == "replica"`})
+	nodes, _, err := master.api.Records().Page(ctx, "node", client.Query{Filter: `role == "replica"`})
 	must(t, err)
-	recoveryKey, err := master.api.RecoveryKey(ctx, nodes.Items[0].ID, keyID.String(), "Ana called from Lisbon")
+	recoveryKey, err := master.api.Nodes().RecoveryKey(ctx, nodes.Items[0].ID, keyID.String(), "Ana called from Lisbon")
 	must(t, err)
 	if recoveryKey.Node != nodeID {
 		t.Errorf("got a recovery key for node %d, want %d", recoveryKey.Node, nodeID)
@@ -221,11 +221,11 @@ func TestDiskEncryption(t *testing.T) {
 	}
 	must(t, AwaitDiskUnlock(ctx, s, testEnv))
 	branch = startNode(t, s)
-	found, _, err := branch.api.Page(ctx, "account", client.Query{Filter: `name in ["Zanzibar Winery", "Marrakesh Carpets"]`})
+	found, _, err := branch.api.Records().Page(ctx, "account", client.Query{Filter: `name in ["Zanzibar Winery", "Marrakesh Carpets"]`})
 	if err != nil || len(found.Items) != 2 {
 		t.Errorf("the offline replica has %d of 2 customers, %v", len(found.Items), err)
 	}
-	_, err = branch.api.Create(ctx, "account", api.Fields{"name": "Timbuktu Books"}, 0)
+	_, err = branch.api.Records().Create(ctx, "account", api.Fields{"name": "Timbuktu Books"}, 0)
 	must(t, err)
 	branch.stop()
 
@@ -240,14 +240,14 @@ func TestDiskEncryption(t *testing.T) {
 
 	number, err := strconv.Atoi(nodes.Items[0].Text("number"))
 	must(t, err)
-	_, err = master.api.RemoveReplica(ctx, crm.NodeID(number), client.Wait(api.MaxWait))
+	_, err = master.api.Nodes().RemoveReplica(ctx, crm.NodeID(number), client.Wait(api.MaxWait))
 	must(t, err)
 	if err := UnlockDisk(ctx, s, testEnv); crm.CodeOf(err) != crm.CodeUnavailable || !strings.Contains(err.Error(), "removed") {
 		t.Errorf("unlock a removed node: got %v, want unavailable", err)
 	}
 	_, keyID, err = RecoveryKeyID(s.Dir)
 	must(t, err)
-	if _, err := master.api.RecoveryKey(ctx, nodes.Items[0].ID, keyID.String(), "the thief called"); crm.CodeOf(err) != crm.CodeRemoved {
+	if _, err := master.api.Nodes().RecoveryKey(ctx, nodes.Items[0].ID, keyID.String(), "the thief called"); crm.CodeOf(err) != crm.CodeRemoved {
 		t.Errorf("recovery key for a removed node: got %v, want removed", err)
 	}
 	wantLocked("after removal,")

@@ -33,7 +33,7 @@ func TestDocuments_Retry(t *testing.T) {
 	}
 	inVirtualTime(t, func(t *testing.T) {
 		master, branch := newPair(t)
-		_, err := master.api.Create(t.Context(), "message_template", api.Fields{"name": "Bad", "body": "{{ nope }}"}, 0)
+		_, err := master.api.Records().Create(t.Context(), "message_template", api.Fields{"name": "Bad", "body": "{{ nope }}"}, 0)
 		if crm.CodeOf(err) != crm.CodeUnknownField {
 			t.Errorf("a template with an unknown merge field: got %v", err)
 		}
@@ -42,7 +42,7 @@ func TestDocuments_Retry(t *testing.T) {
 			for range 2 {
 				address := map[string]string{"street": "Rua 1", "city": "Porto"}
 				account := api.Fields{"name": "Acme", "fax": "+33123456789", "billing_address": address}
-				created, err := n.api.Create(t.Context(), "account", account, 0)
+				created, err := n.api.Records().Create(t.Context(), "account", account, 0)
 				must(t, err)
 				ids = append(ids, created.Item.ID)
 			}
@@ -73,12 +73,12 @@ func TestDocuments_Retry(t *testing.T) {
 					}
 				}
 				filter := fmt.Sprintf(`subject == %q && (kind == "letter" || delivery != "draft")`, text.Subject)
-				page, _, err := n.api.Page(t.Context(), "activity", client.Query{Filter: filter})
+				page, _, err := n.api.Records().Page(t.Context(), "activity", client.Query{Filter: filter})
 				if err != nil || len(page.Items) != 3 {
 					t.Fatalf("after %d edits: got %d activities and error %v, want two letters and a fax", edits, len(page.Items), err)
 				}
 				for _, activity := range page.Items {
-					if files, err := n.api.Files(t.Context(), "activity", activity.ID); len(files) != 1 {
+					if files, err := n.api.Files().List(t.Context(), "activity", activity.ID); len(files) != 1 {
 						t.Errorf("after %d edits: got %d files and error %v", edits, len(files), err)
 					}
 				}

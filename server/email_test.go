@@ -65,7 +65,7 @@ func newEmailTest(t *testing.T, smtpAddr string) *emailTest {
 
 func (e *emailTest) user(address, role string) (string, *client.Client) {
 	id := e.mustCreate(e.t, "user", api.Fields{"email": address, "name": "Ana Alves", "roles": []string{role}})
-	token, err := e.api.CreateUserToken(e.t.Context(), "user", id)
+	token, err := e.api.Users().CreateToken(e.t.Context(), "user", id)
 	must(e.t, err)
 	return id, &client.Client{BaseURL: e.api.BaseURL, Token: token.Token}
 }
@@ -121,7 +121,7 @@ func (e *emailTest) one(entity, filter string) (found api.Record) {
 	e.t.Helper()
 	eventually(e.t, func() error {
 		n := 0
-		for r, err := range e.api.List(e.t.Context(), entity, client.Query{Filter: filter}) {
+		for r, err := range e.api.Records().List(e.t.Context(), entity, client.Query{Filter: filter}) {
 			must(e.t, err)
 			found, n = r, n+1
 		}
@@ -208,11 +208,11 @@ func TestEmail_IsSentAtMostOnce(t *testing.T) {
 	must(t, e.api.JobQueue().Cancel(ctx, jobs.Items[0].ID))
 	e.awaitDelivery(later, "failed", "canceled")
 
-	e.wantCode("")(e.sales.Patch(ctx, "activity", lost, "", api.Fields{"delivery": "queued"}, 0)) // the state after a crash during the transfer
+	e.wantCode("")(e.sales.Records().Patch(ctx, "activity", lost, "", api.Fields{"delivery": "queued"}, 0)) // the state after a crash during the transfer
 	canceled := e.send(api.NewEmail{}, "rui@acme.test")
 	_, err = e.sales.Emails().Cancel(ctx, canceled)
 	must(t, err)
-	e.wantCode(crm.CodeForbidden)(e.api.Patch(ctx, "activity", lost, "", api.Fields{"recipients": "eve@evil.test"}, 0))
+	e.wantCode(crm.CodeForbidden)(e.api.Records().Patch(ctx, "activity", lost, "", api.Fields{"recipients": "eve@evil.test"}, 0))
 	_, err = e.api.JobQueue().Resume(ctx)
 	must(t, err)
 	e.awaitDelivery(lost, "unknown", "")
@@ -274,7 +274,7 @@ func TestEmail_PersonalMailbox(t *testing.T) {
 		"kind": "email", "at": time.Now().Format(time.RFC3339),
 		"mailbox": box.Address, "recipients": "rui@acme.test", "delivery": "queued",
 	}
-	forged, err := colleague.Create(ctx, "activity", queued, 0)
+	forged, err := colleague.Records().Create(ctx, "activity", queued, 0)
 	must(t, err)
 	e.awaitDelivery(forged.Item.ID, "failed", "not a mailbox that you can send from")
 	must(t, filepath.WalkDir(e.settings.Dir, func(path string, d fs.DirEntry, err error) error {
@@ -363,7 +363,7 @@ func TestEmail_RolesRestrictTheCompanyAddress(t *testing.T) {
 	e.wantCode(crm.CodeForbidden)(e.sales.Emails().Create(t.Context(), m))
 	now := time.Now().Format(time.RFC3339)
 	queued := api.Fields{"kind": "email", "at": now, "recipients": m.To[0], "delivery": "queued"}
-	direct, err := e.sales.Create(t.Context(), "activity", queued, 0)
+	direct, err := e.sales.Records().Create(t.Context(), "activity", queued, 0)
 	must(t, err)
 	e.awaitDelivery(direct.Item.ID, "failed", "not a mailbox that you can send from")
 	_, billing := e.user("bea@example.com", "billing")
@@ -485,8 +485,8 @@ func TestEmail_QuotePDFIsHiddenFromRolesWithoutQuotes(t *testing.T) {
 		}
 	}
 	file := e.one("file", "").ID
-	must(t, e.sales.Download(ctx, file, io.Discard))
-	e.wantCode(crm.CodeNotFound)(nil, service.Download(ctx, file, io.Discard))
+	must(t, e.sales.Files().Download(ctx, file, io.Discard))
+	e.wantCode(crm.CodeNotFound)(nil, service.Files().Download(ctx, file, io.Discard))
 	e.wantCode(crm.CodeForbidden)(service.Emails().Correct(ctx, id, api.EmailCorrection{To: []string{"sam@example.com"}, Subject: "For me"}))
 	e.wantCode(crm.CodeForbidden)(service.Emails().Send(ctx, id))
 }

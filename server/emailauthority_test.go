@@ -15,7 +15,7 @@ const failedDMARC = "Authentication-Results: mx.example.com; dmarc=fail"
 
 func (e *emailTest) createAs(cl *client.Client, entity string, fields api.Fields) string {
 	e.t.Helper()
-	created, err := cl.Create(e.t.Context(), entity, fields, 0)
+	created, err := cl.Records().Create(e.t.Context(), entity, fields, 0)
 	must(e.t, err)
 	return created.Item.ID
 }
@@ -81,12 +81,12 @@ func TestEmail_OnlyItsOwnerSharesAMailbox(t *testing.T) {
 		return e.createAs(cl, "lead", api.Fields{"last_name": address, "email": address, "owner": e.salesID})
 	}
 	lead(colleague, "created@bank.test")
-	e.wantCode("")(colleague.Patch(ctx, "lead", lead(e.sales, "old@b.test"), "", api.Fields{"email": "edited@bank.test"}, 0))
+	e.wantCode("")(colleague.Records().Patch(ctx, "lead", lead(e.sales, "old@b.test"), "", api.Fields{"email": "edited@bank.test"}, 0))
 	e.createAs(colleague, "activity", api.Fields{"kind": "email", "at": "2026-01-05T10:00:00Z", "contact": e.contact,
 		"owner": e.salesID, "mailbox": ana, "delivery": "sent", "message_id": "1@bank.test", "recipients": "thread@bank.test"})
 	sent := e.awaitDelivery(e.send(api.NewEmail{Entity: "lead", Record: lead(colleague, "emailed@b.test")}, "emailed@b.test"), "sent", "")
 	altered := e.awaitDelivery(e.send(api.NewEmail{}, "rui@acme.test"), "sent", "")
-	e.wantCode("")(colleague.Patch(ctx, "activity", altered.ID, "", api.Fields{"message_id": "2@bank.test"}, 0))
+	e.wantCode("")(colleague.Records().Patch(ctx, "activity", altered.ID, "", api.Fields{"message_id": "2@bank.test"}, 0))
 
 	e.deliver(ana, "created@bank.test", "Private", "Cc: rui@acme.test")
 	e.deliver(ana, "edited@bank.test", "Private")
@@ -140,7 +140,7 @@ func TestEmail_ConvertingAColleaguesLeadSharesNothing(t *testing.T) {
 	}{{colleague, "lawyer@law.test", api.NewRecord}, {e.sales, "own@b.test", api.NewRecord}, {colleague, "rui@acme.test", e.contact}} {
 		lead := e.createAs(test.author, "lead", api.Fields{"last_name": test.address, "email": test.address, "owner": e.salesID})
 		req := api.ConvertLeadRequest{Account: e.account, Contact: test.contact, NoOpportunity: true}
-		e.wantCode("")(e.sales.Convert(t.Context(), lead, req, 0))
+		e.wantCode("")(e.sales.Leads().Convert(t.Context(), lead, req, 0))
 		e.deliver(ana, test.address, "Hello")
 	}
 	e.connect(e.sales, api.MailboxSettings{Address: ana, Visibility: "full"})
@@ -156,7 +156,7 @@ func TestEmail_AuthorChangesAddress(t *testing.T) {
 	e.connect(e.sales, api.MailboxSettings{Address: ana, Visibility: "full"})
 	e.awaitSync(ana, 0, 0, 0)
 	e.mustPatch(t, "user", e.salesID, api.Fields{"email": "ana.new@example.com"})
-	token, err := e.api.CreateUserToken(t.Context(), "user", e.salesID)
+	token, err := e.api.Users().CreateToken(t.Context(), "user", e.salesID)
 	must(t, err)
 	renamed := &client.Client{BaseURL: e.api.BaseURL, Token: token.Token}
 	e.createAs(renamed, "lead", api.Fields{"last_name": "Later", "email": "later@b.test"})
@@ -164,12 +164,12 @@ func TestEmail_AuthorChangesAddress(t *testing.T) {
 	e.deliver(ana, "rui@acme.test", "Entered earlier")
 	e.deliver(ana, "buyer@acme.test", "Reply", "References: <"+e.mail.CaughtFor("buyer@acme.test")[0].Parse().ID+">")
 	e.awaitSync(ana, 3, 0, 0)
-	e.wantCode("")(renamed.Patch(t.Context(), "activity", draft, "", api.Fields{"subject": "Mine"}, 0))
+	e.wantCode("")(renamed.Records().Patch(t.Context(), "activity", draft, "", api.Fields{"subject": "Mine"}, 0))
 
 	_, successor := e.user(ana, "sales")
 	theirs := e.createAs(successor, "activity", api.Fields{"kind": "email", "at": "2026-01-05T10:00:00Z", "delivery": "draft",
 		"contact": e.contact, "owner": e.salesID})
-	e.wantCode(crm.CodeForbidden)(renamed.Patch(t.Context(), "activity", theirs, "", api.Fields{"subject": "Mine"}, 0))
+	e.wantCode(crm.CodeForbidden)(renamed.Records().Patch(t.Context(), "activity", theirs, "", api.Fields{"subject": "Mine"}, 0))
 }
 
 func TestEmail_EnteredOrEditedIsNotGenuine(t *testing.T) {

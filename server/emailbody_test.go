@@ -137,7 +137,7 @@ func TestEmailBody_TooLongIsRefused(t *testing.T) {
 		noise, half := base64.StdEncoding.EncodeToString(random), strings.Repeat("x", crm.MaxLongText/2+1)
 		for _, fields := range []api.Fields{{"body": noise}, {"body": half, "html": half}} {
 			fields["account"], fields["at"] = account, time.Now().Format(time.RFC3339)
-			_, err := branch.api.Create(t.Context(), "activity", fields, 0)
+			_, err := branch.api.Records().Create(t.Context(), "activity", fields, 0)
 			wantCode(t, err, crm.CodeTooLarge)
 		}
 		_, err := branch.api.Emails().Create(t.Context(), api.NewEmail{Entity: "account", Record: account,

@@ -45,21 +45,21 @@ func testEncryptedFields(t *testing.T) {
 	ctx := t.Context()
 	eventually(t, func() error {
 		var s api.Status
-		if err := branch.api.Status(ctx, &s); err != nil || !s.FieldEncryption {
+		if err := branch.api.Diagnostics().Status(ctx, &s); err != nil || !s.FieldEncryption {
 			return errors.Join(err, errors.New("the branch has no keys"))
 		}
 		return nil
 	})
 
 	master.stop()
-	created, err := branch.api.Create(ctx, "contact", api.Fields{"last_name": surname, "national_id": offlineNationalID}, 0)
+	created, err := branch.api.Records().Create(ctx, "contact", api.Fields{"last_name": surname, "national_id": offlineNationalID}, 0)
 	must(t, err)
 	if got := created.Item.Text("national_id"); got != "(encrypted)" {
 		t.Errorf("national_id = %q, want (encrypted)", got)
 	}
 	contactID := created.Item.ID
 	mistyped := api.Fields{"name": "Typo", "bank_account": "ES91 2100 0418 4502 0005 1323"}
-	if _, err := branch.api.Create(ctx, "account", mistyped, 0); crm.CodeOf(err) != crm.CodeInvalid {
+	if _, err := branch.api.Records().Create(ctx, "account", mistyped, 0); crm.CodeOf(err) != crm.CodeInvalid {
 		t.Errorf("bank account with wrong check digits: got %v, want invalid", err)
 	}
 	master = startNode(t, master.settings)
@@ -67,12 +67,12 @@ func testEncryptedFields(t *testing.T) {
 	peopleCSV := "last_name,national_id,email\n" +
 		"Rocha," + importedNationalID + ",rocha@example.com\n" +
 		"Costa," + rejectedNationalID + ",no address\n"
-	job, err := branch.api.Upload(ctx, "people.csv", strings.NewReader(peopleCSV))
+	job, err := branch.api.Imports().Upload(ctx, "people.csv", strings.NewReader(peopleCSV))
 	must(t, err)
-	_, err = branch.api.Import(ctx, job.ID, api.ImportSpec{Entity: "contact"}, false)
+	_, err = branch.api.Imports().Start(ctx, job.ID, api.ImportSpec{Entity: "contact"}, false)
 	must(t, err)
 	eventually(t, func() error {
-		if job, err = branch.api.Job(ctx, job.ID, 0); err != nil || job.State.Active() {
+		if job, err = branch.api.Jobs().Await(ctx, job.ID, 0); err != nil || job.State.Active() {
 			return errors.Join(err, errors.New("the import is still running"))
 		}
 		return nil
@@ -80,20 +80,20 @@ func testEncryptedFields(t *testing.T) {
 	if job.Counts.Created != 1 || job.Counts.Failed != 1 {
 		t.Fatalf("got job %+v, want 1 created and 1 failed row", job)
 	}
-	customer, err := branch.api.Create(ctx, "account", api.Fields{"name": "Vinhos", "bank_account": bankAccount, "tax_id": taxID}, 0)
+	customer, err := branch.api.Records().Create(ctx, "account", api.Fields{"name": "Vinhos", "bank_account": bankAccount, "tax_id": taxID}, 0)
 	must(t, err)
 	var file bytes.Buffer
-	must(t, branch.api.Export(ctx, "contact", client.Export{}, &file))
+	must(t, branch.api.Exports().Records(ctx, "contact", client.Export{}, &file))
 	if !strings.Contains(file.String(), "Rocha") || strings.Contains(file.String(), "national_id") {
 		t.Errorf("export without a reason: got %s, want the contacts without national_id", file.String())
 	}
 	file.Reset()
-	must(t, branch.api.Export(ctx, "contact", client.Export{Reason: "yearly return"}, &file))
+	must(t, branch.api.Exports().Records(ctx, "contact", client.Export{Reason: "yearly return"}, &file))
 	if !strings.Contains(file.String(), importedNationalID) {
 		t.Errorf("export with a reason: got %s, want the decrypted national_id", file.String())
 	}
 
-	corrupt, err := branch.api.Create(ctx, "contact", api.Fields{"last_name": "Damaged"}, 0)
+	corrupt, err := branch.api.Records().Create(ctx, "contact", api.Fields{"last_name": "Damaged"}, 0)
 	must(t, err)
 	otherCiphertext := branch.encryptedValue(t, "contact", contactID, "national_id")
 	id := branch.record(t, "contact", corrupt.Item.ID)
@@ -106,13 +106,13 @@ func testEncryptedFields(t *testing.T) {
 	_, err = branch.backend().Commit(ctx, crm.Request{Actor: "test", Ops: []crm.Op{copyCiphertext}})
 	must(t, err)
 	file.Reset()
-	err = branch.api.Export(ctx, "contact", client.Export{Reason: "yearly return"}, &file)
+	err = branch.api.Exports().Records(ctx, "contact", client.Export{Reason: "yearly return"}, &file)
 	reportsOne := crm.CodeOf(err) == fieldcrypt.CodeDecryptionFailed && strings.Contains(err.Error(), " 1 encrypted")
 	unreadable := strings.Count(file.String(), "(unreadable)")
 	if !reportsOne || unreadable != 1 || !strings.Contains(file.String(), importedNationalID) {
 		t.Errorf("export with one corrupt value: got %v, %s, want a decryption error and one unreadable value", err, file.String())
 	}
-	_, err = branch.api.Delete(ctx, "contact", corrupt.Item.ID, "", 0)
+	_, err = branch.api.Records().Delete(ctx, "contact", corrupt.Item.ID, "", 0)
 	must(t, err)
 
 	guarded := api.MutationRequest{
@@ -125,7 +125,7 @@ func testEncryptedFields(t *testing.T) {
 			Field: "national_id", Value: json.RawMessage(`"` + offlineNationalID + `"`),
 		}},
 	}
-	if _, err := branch.api.Mutate(ctx, guarded, 0); crm.CodeOf(err) != crm.CodeInvalid {
+	if _, err := branch.api.Records().Mutate(ctx, guarded, 0); crm.CodeOf(err) != crm.CodeInvalid {
 		t.Errorf("guard on an encrypted field: got %v, want invalid", err)
 	}
 	for _, m := range []api.MassUpdate{
@@ -134,24 +134,24 @@ func testEncryptedFields(t *testing.T) {
 		{Verb: "patch", Entity: "contact", Name: "x", Filter: `national_id == "` + offlineNationalID + `"`,
 			Set: setField("title", "x")},
 	} {
-		if _, err := branch.api.StartMassUpdate(ctx, m); crm.CodeOf(err) != crm.CodeInvalid {
+		if _, err := branch.api.MassUpdates().Start(ctx, m); crm.CodeOf(err) != crm.CodeInvalid {
 			t.Errorf("mass update that would store an encrypted field's plaintext: got %v, want invalid", err)
 		}
 	}
 
 	nodes := []*testNode{master, branch}
 	eventually(t, func() error { // wait until the master has the account, so that it can be moved and re-encrypted
-		_, _, err := master.api.Get(ctx, "account", customer.Item.ID, client.ReadOptions{})
+		_, _, err := master.api.Records().Get(ctx, "account", customer.Item.ID, client.ReadOptions{})
 		return err
 	})
-	_, err = master.api.AddTerritory(ctx, "nordic", "Nordic", client.Wait(10*time.Second))
+	_, err = master.api.Territories().Add(ctx, "nordic", "Nordic", client.Wait(10*time.Second))
 	must(t, err)
-	_, err = master.api.Patch(ctx, "account", customer.Item.ID, "", api.Fields{"territory": "nordic"}, client.Wait(10*time.Second))
+	_, err = master.api.Records().Patch(ctx, "account", customer.Item.ID, "", api.Fields{"territory": "nordic"}, client.Wait(10*time.Second))
 	must(t, err)
 	originalValue := master.encryptedValue(t, "contact", contactID, "national_id")
-	duplicate, err := branch.api.Create(ctx, "contact", api.Fields{"last_name": surname, "first_name": "Maria"}, client.Wait(10*time.Second))
+	duplicate, err := branch.api.Records().Create(ctx, "contact", api.Fields{"last_name": surname, "first_name": "Maria"}, client.Wait(10*time.Second))
 	must(t, err)
-	_, err = branch.api.Merge(ctx, "contact", contactID, duplicate.Item.ID, nil, client.Wait(10*time.Second))
+	_, err = branch.api.Duplicates().Merge(ctx, "contact", contactID, duplicate.Item.ID, nil, client.Wait(10*time.Second))
 	must(t, err)
 	contactID = duplicate.Item.ID
 	mergedValue := master.encryptedValue(t, "contact", contactID, "national_id")
@@ -172,17 +172,17 @@ func testEncryptedFields(t *testing.T) {
 	})
 	eventually(t, func() error {
 		for _, n := range nodes {
-			if got, err := n.api.Reveal(ctx, "contact", contactID, "national_id", "checking a passport"); err != nil || got != offlineNationalID {
+			if got, err := n.api.Records().Reveal(ctx, "contact", contactID, "national_id", "checking a passport"); err != nil || got != offlineNationalID {
 				return errors.Join(err, errors.New(string(n.id.Role)+" reveals "+got))
 			}
-			found, _, err := n.api.Page(ctx, "contact", client.Query{Filter: `national_id == "x7q 55019 offline"`})
+			found, _, err := n.api.Records().Page(ctx, "contact", client.Query{Filter: `national_id == "x7q 55019 offline"`})
 			if err != nil || len(found.Items) != 1 || found.Items[0].ID != contactID {
 				return errors.Join(err, errors.New(string(n.id.Role)+" does not find the contact"))
 			}
 		}
 		return nil
 	})
-	if got, err := master.api.Reveal(ctx, "account", customer.Item.ID, "bank_account", "a refund"); got != bankAccount {
+	if got, err := master.api.Records().Reveal(ctx, "account", customer.Item.ID, "bank_account", "a refund"); got != bankAccount {
 		t.Errorf("Reveal after moving the account: got %q, %v", got, err)
 	}
 
@@ -199,10 +199,10 @@ func testEncryptedFields(t *testing.T) {
 		t.Errorf("the surname is not in master.db before the erasure, so the later check would prove nothing: %v", err)
 	}
 	latestValue := master.encryptedValue(t, "contact", contactID, "national_id")
-	erasure, err := master.api.ErasePerson(ctx, api.ErasureRequest{Records: []string{"contact:" + contactID}, Reason: "a letter of 3 March"})
+	erasure, err := master.api.Privacy().Erase(ctx, api.ErasureRequest{Records: []string{"contact:" + contactID}, Reason: "a letter of 3 March"})
 	must(t, err)
 	eventually(t, func() error {
-		receipt, err := master.api.ErasureReceipt(ctx, erasure.Erasures[0])
+		receipt, err := master.api.Privacy().Receipt(ctx, erasure.Erasures[0])
 		if err != nil || !receipt.Complete || len(receipt.Nodes) != len(nodes) {
 			return errors.Join(err, errors.New("not all nodes have erased the contact: "+receipt.Text()))
 		}
@@ -284,10 +284,10 @@ func TestEncryptedFields_MoveDuringBulkWrite(t *testing.T) {
 		master, _ := newPair(t)
 		ctx := t.Context()
 		eventually(t, master.keys.CheckCanEncrypt)
-		customer, err := master.api.Create(ctx, "account", api.Fields{"name": "Moving", "bank_account": bankAccount}, 0)
+		customer, err := master.api.Records().Create(ctx, "account", api.Fields{"name": "Moving", "bank_account": bankAccount}, 0)
 		must(t, err)
 		for round, territory := range []string{"nordic", "baltic"} { // the first sweep may cover the first move
-			_, err = master.api.AddTerritory(ctx, territory, territory, 0)
+			_, err = master.api.Territories().Add(ctx, territory, territory, 0)
 			must(t, err)
 			newTerritory := map[string]json.RawMessage{"territory": json.RawMessage(strconv.Quote(territory))}
 			ops := []crm.OpJSON{{Op: "patch", Entity: "account", Record: customer.Item.ID, Fields: newTerritory}}
@@ -296,7 +296,7 @@ func TestEncryptedFields_MoveDuringBulkWrite(t *testing.T) {
 					fields := map[string]json.RawMessage{"last_name": fmt.Appendf(nil, `"Bulk %d-%d-%d"`, round, batch, n)}
 					ops = append(ops, crm.OpJSON{Op: "create", Entity: "contact", Fields: fields})
 				}
-				_, err = master.api.Mutate(ctx, api.MutationRequest{Ops: ops}, 0)
+				_, err = master.api.Records().Mutate(ctx, api.MutationRequest{Ops: ops}, 0)
 				must(t, err)
 				ops = nil
 			}

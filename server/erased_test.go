@@ -30,7 +30,7 @@ func testRestoreErasesAgain(t *testing.T) {
 		var c client.EditResult
 		eventually(t, func() (err error) {
 			fields := api.Fields{"first_name": "Bo", "last_name": name, "description": "Bo Xylandersson"}
-			c, err = m.api.Create(ctx, "contact", fields, client.Wait(10*time.Second))
+			c, err = m.api.Records().Create(ctx, "contact", fields, client.Wait(10*time.Second))
 			return err
 		})
 		contactIDs = append(contactIDs, c.Item.ID)
@@ -40,14 +40,14 @@ func testRestoreErasesAgain(t *testing.T) {
 	_, err := SaveBackup(ctx, backup, func(w io.Writer) error { return m.WriteSnapshot(ctx, w) })
 	must(t, err)
 	request := api.ErasureRequest{Records: []string{"contact:" + contactIDs[0]}, Reason: "asked", Preview: true}
-	preview, err := m.api.ErasePerson(ctx, request)
+	preview, err := m.api.Privacy().Erase(ctx, request)
 	must(t, err)
 	for _, r := range preview.Records {
 		if r.ID == file {
 			request.Select, request.Preview = []string{r.Matches[len(r.Matches)-1].ID}, false
 		}
 	}
-	_, err = m.api.ErasePerson(ctx, request)
+	_, err = m.api.Privacy().Erase(ctx, request)
 	must(t, err)
 	eventually(t, func() error {
 		if recorded, err := datadir.ReadErased(s); err != nil || len(recorded) != 2 {
@@ -65,7 +65,7 @@ func testRestoreErasesAgain(t *testing.T) {
 		if rec := m.record(t, "contact", contactIDs[0]); !rec.Erased() {
 			t.Errorf("the erased contact is back after the restore: %v", rec)
 		}
-		if _, _, err := m.api.Get(ctx, "contact", contactIDs[1], client.ReadOptions{}); err != nil {
+		if _, _, err := m.api.Records().Get(ctx, "contact", contactIDs[1], client.ReadOptions{}); err != nil {
 			t.Errorf("get the contact that was not erased: %v", err)
 		}
 		if !m.record(t, "file", file).Erased() {
@@ -94,7 +94,7 @@ func testErasureFinishesAfterItsHold(t *testing.T) {
 	m, ctx := startNode(t, s), t.Context()
 	eventually(t, m.app.Env().Keys.CheckCanEncrypt)
 	create := func(entity string, fields api.Fields) string {
-		created, err := m.api.Create(ctx, entity, fields, client.Wait(10*time.Second))
+		created, err := m.api.Records().Create(ctx, entity, fields, client.Wait(10*time.Second))
 		must(t, err)
 		return created.Item.ID
 	}
@@ -103,15 +103,15 @@ func testErasureFinishesAfterItsHold(t *testing.T) {
 	invoice := create("invoice", api.Fields{"account": account, "contact": contact, "currency": "EUR", "description": "For at@x.example, Ms Torvik",
 		"invoice_date": time.Now().AddDate(-10, 0, 20).Format(time.DateOnly)})
 	request := api.ErasureRequest{Records: []string{"contact:" + contact}, Reason: "Ann Torvik asked"}
-	if _, err := m.api.ErasePerson(ctx, request); err == nil {
+	if _, err := m.api.Privacy().Erase(ctx, request); err == nil {
 		t.Error("a reason with the person's name was accepted")
 	}
 	request.Reason = "asked"
-	result, err := m.api.ErasePerson(ctx, request)
+	result, err := m.api.Privacy().Erase(ctx, request)
 	must(t, err)
 	wantReceipt := func(want string) {
 		t.Helper()
-		receipt, err := m.api.ErasureReceipt(ctx, result.Erasures[0])
+		receipt, err := m.api.Privacy().Receipt(ctx, result.Erasures[0])
 		if err != nil || receipt.Complete || !strings.Contains(receipt.Text(), want) {
 			t.Errorf("got %v and the receipt\n%s\nwant it incomplete, with %q", err, receipt.Text(), want)
 		}

@@ -35,7 +35,7 @@ func (f *feedReader) want(want ...string) {
 	f.t.Helper()
 	var got []string
 	for more := true; more; {
-		page, err := f.client.Events(f.t.Context(), client.EventQuery{After: f.cursor, Limit: 1})
+		page, err := f.client.Events().Page(f.t.Context(), client.EventQuery{After: f.cursor, Limit: 1})
 		must(f.t, err)
 		for _, ev := range page.Items {
 			got = append(got, strings.Join(append([]string{ev.Entity, ev.Type}, ev.Fields...), " "))
@@ -49,14 +49,14 @@ func (f *feedReader) want(want ...string) {
 
 func (n *testNode) mustCreate(t *testing.T, entity string, fields api.Fields) string {
 	t.Helper()
-	out, err := n.api.Create(t.Context(), entity, fields, 0)
+	out, err := n.api.Records().Create(t.Context(), entity, fields, 0)
 	must(t, err)
 	return out.Item.ID
 }
 
 func (n *testNode) mustPatch(t *testing.T, entity, id string, fields api.Fields) {
 	t.Helper()
-	_, err := n.api.Patch(t.Context(), entity, id, "", fields, 0)
+	_, err := n.api.Records().Patch(t.Context(), entity, id, "", fields, 0)
 	must(t, err)
 }
 
@@ -67,7 +67,7 @@ func (n *testNode) userWithRole(t *testing.T, role string) (string, *client.Clie
 
 func (n *testNode) userAtSite(t *testing.T, role, site string) (string, *client.Client) {
 	id := n.mustCreate(t, "user", api.Fields{"name": role, "email": role + "@example.com", "roles": []string{role}, "site": site})
-	token, err := n.api.CreateUserToken(t.Context(), "user", id)
+	token, err := n.api.Users().CreateToken(t.Context(), "user", id)
 	must(t, err)
 	return id, &client.Client{BaseURL: n.api.BaseURL, Token: token.Token}
 }
@@ -78,7 +78,7 @@ func TestEvents_ListEachOfflineEditOnceAcrossARestart(t *testing.T) {
 		feed := newFeedReader(t, master.api)
 		var followed []string
 		var follower sync.WaitGroup
-		pages := master.api.FollowEvents(t.Context(), client.EventQuery{After: feed.cursor})
+		pages := master.api.Events().Follow(t.Context(), client.EventQuery{After: feed.cursor})
 		follower.Go(func() {
 			for page := range pages {
 				for _, ev := range page.Items {
@@ -96,7 +96,7 @@ func TestEvents_ListEachOfflineEditOnceAcrossARestart(t *testing.T) {
 		branch.mustPatch(t, "account", id, api.Fields{"description": nil, "name": "Boreal"})
 		must(t, branch.api.Do(t.Context(), "DELETE", "/api/v1/account/"+id, nil, nil))
 		must(t, branch.api.Do(t.Context(), "POST", "/api/v1/account/"+id+"/restore", nil, nil))
-		if _, err := branch.api.Events(t.Context(), client.EventQuery{}); crm.CodeOf(err) != crm.CodeNotFound {
+		if _, err := branch.api.Events().Page(t.Context(), client.EventQuery{}); crm.CodeOf(err) != crm.CodeNotFound {
 			t.Errorf("events at a branch: got %v, want not_found", err)
 		}
 
@@ -112,7 +112,7 @@ func TestEvents_ListEachOfflineEditOnceAcrossARestart(t *testing.T) {
 func TestEvents_ApplyPermissionsAndErasure(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T) {
 		master, _ := newPair(t)
-		_, err := master.api.AddTerritory(t.Context(), "nordics", "Nordics", 0)
+		_, err := master.api.Territories().Add(t.Context(), "nordics", "Nordics", 0)
 		must(t, err)
 		master.mustCreate(t, "permission", api.Fields{"role": "intern", "entity": "contact", "read": "own"})
 		other, _ := master.userWithRole(t, "sales")
@@ -140,7 +140,7 @@ func TestEvents_ApplyPermissionsAndErasure(t *testing.T) {
 		master.mustPatch(t, "contact", contact, api.Fields{"owner": intern})
 		own.want("contact updated")
 
-		_, err = master.api.ErasePerson(t.Context(), api.ErasureRequest{Records: []string{"contact:" + contact}, Reason: "Request"})
+		_, err = master.api.Privacy().Erase(t.Context(), api.ErasureRequest{Records: []string{"contact:" + contact}, Reason: "Request"})
 		must(t, err)
 		service.want("contact erased")
 		own.want("contact erased")
@@ -154,14 +154,14 @@ func TestEvents_WaitEndsWithAnEventOrTheTimeout(t *testing.T) {
 		var page api.EventPage
 		var waiter sync.WaitGroup
 		start := time.Now()
-		waiter.Go(func() { page, _ = master.api.Events(t.Context(), q) })
+		waiter.Go(func() { page, _ = master.api.Events().Page(t.Context(), q) })
 		master.mustCreate(t, "account", api.Fields{"name": "Borealis"})
 		lead := master.mustCreate(t, "lead", api.Fields{"last_name": "Costa"})
 		if waiter.Wait(); len(page.Items) != 1 || page.Items[0].Record != lead || time.Since(start) > time.Second {
 			t.Fatalf("got %+v after %v, want the lead at once", page, time.Since(start))
 		}
 		q.After, start = page.Next, time.Now()
-		page, err := master.api.Events(t.Context(), q)
+		page, err := master.api.Events().Page(t.Context(), q)
 		if err != nil || len(page.Items) > 0 || page.Next != q.After || time.Since(start).Round(time.Second) != q.Wait {
 			t.Errorf("got %+v, %v after %v, want an empty page after %v", page, err, time.Since(start), q.Wait)
 		}
@@ -173,7 +173,7 @@ func TestEvents_RefuseBadQueriesAndCursorsFromBeforeARecovery(t *testing.T) {
 		master, _ := newPair(t)
 		cursor := newFeedReader(t, master.api).cursor
 		for _, q := range []client.EventQuery{{After: "12"}, {After: cursor + "x"}, {Wait: time.Hour}, {Limit: 1001}, {Entities: []string{"node"}}} {
-			if _, err := master.api.Events(t.Context(), q); crm.CodeOf(err) != crm.CodeInvalid {
+			if _, err := master.api.Events().Page(t.Context(), q); crm.CodeOf(err) != crm.CodeInvalid {
 				t.Errorf("%+v: got %v, want invalid", q, err)
 			}
 		}
@@ -182,7 +182,7 @@ func TestEvents_RefuseBadQueriesAndCursorsFromBeforeARecovery(t *testing.T) {
 		must(t, err)
 		master = startNode(t, master.settings)
 		eventually(t, master.app.Ready)
-		if _, err := master.api.Events(t.Context(), client.EventQuery{After: cursor}); crm.CodeOf(err) != api.CodeCursorExpired {
+		if _, err := master.api.Events().Page(t.Context(), client.EventQuery{After: cursor}); crm.CodeOf(err) != api.CodeCursorExpired {
 			t.Errorf("got %v, want cursor_expired", err)
 		}
 	})
@@ -191,7 +191,7 @@ func TestEvents_RefuseBadQueriesAndCursorsFromBeforeARecovery(t *testing.T) {
 func TestEvents_FailOverToAnotherMaster(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T) {
 		first, branch := newPair(t)
-		token, err := first.api.CreateJoinToken(t.Context(), "hq", "master", time.Hour)
+		token, err := first.api.JoinTokens().Create(t.Context(), "hq", "master", time.Hour)
 		must(t, err)
 		s := newTestSettings(t, filepath.Join(t.TempDir(), "second"))
 		_, err = Join(t.Context(), s, auth.RoleMaster, token.Token, testEnv)
@@ -200,7 +200,7 @@ func TestEvents_FailOverToAnotherMaster(t *testing.T) {
 		eventually(t, second.app.Ready)
 		for _, n := range []*testNode{first, branch} {
 			failover.Tokens[n.api.BaseURL] = n.api.Token
-			_, err = second.api.ChangeNode(t.Context(), n.id.Node, api.NodeChange{URL: &n.api.BaseURL})
+			_, err = second.api.Nodes().Update(t.Context(), n.id.Node, api.NodeChange{URL: &n.api.BaseURL})
 			must(t, err)
 		}
 		feed := newFeedReader(t, &client.Client{BaseURL: second.api.BaseURL, Token: second.api.Token, Failover: failover})

@@ -106,7 +106,7 @@ func testFleetBothNodesReport(t *testing.T) {
 	hq, lisbon := newPair(t)
 	for _, at := range []*testNode{hq, lisbon} {
 		eventually(t, func() error {
-			nodes, err := at.api.Nodes(t.Context())
+			nodes, err := at.api.Nodes().List(t.Context())
 			if err != nil {
 				return err
 			}

@@ -13,7 +13,7 @@ import (
 func TestForecastModel_BranchGetsNoForeignAmounts(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T) {
 		hq, branch := newPair(t)
-		_, err := hq.api.AddTerritory(t.Context(), "nordics", "Nordics", 0)
+		_, err := hq.api.Territories().Add(t.Context(), "nordics", "Nordics", 0)
 		must(t, err)
 		addOrders := func(n *testNode, account api.Fields, unit int) {
 			id := n.mustCreate(t, "account", account)

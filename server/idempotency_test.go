@@ -35,7 +35,7 @@ func TestIdempotency(t *testing.T) {
 
 func countAccounts(t *testing.T, c *client.Client, name string) int {
 	t.Helper()
-	page, _, err := c.Page(t.Context(), "account", client.Query{Filter: fmt.Sprintf("name == %q", name)})
+	page, _, err := c.Records().Page(t.Context(), "account", client.Query{Filter: fmt.Sprintf("name == %q", name)})
 	must(t, err)
 	return len(page.Items)
 }
@@ -103,16 +103,18 @@ func itemIDs(m client.MutationResult, err error) (any, error) {
 func testKeyUseCases(t *testing.T, n *testNode) {
 	ctx := t.Context()
 	create := func(entity string, fields api.Fields) string {
-		created, err := n.api.Create(ctx, entity, fields, 0)
+		created, err := n.api.Records().Create(ctx, entity, fields, 0)
 		must(t, err)
 		return created.Item.ID
 	}
 	lead := create("lead", api.Fields{"last_name": "Quist", "company": "Quist Rigging"})
-	callTwice(t, n, "convert", func(c *client.Client) (any, error) { return itemIDs(c.Convert(ctx, lead, api.ConvertLeadRequest{}, 0)) })
+	callTwice(t, n, "convert", func(c *client.Client) (any, error) {
+		return itemIDs(c.Leads().Convert(ctx, lead, api.ConvertLeadRequest{}, 0))
+	})
 
 	survivorID, duplicateID := create("account", api.Fields{"name": "Kept"}), create("account", api.Fields{"name": "Gone"})
 	callTwice(t, n, "merge", func(c *client.Client) (any, error) {
-		merged, err := c.Merge(ctx, "account", duplicateID, survivorID, nil, 0)
+		merged, err := c.Duplicates().Merge(ctx, "account", duplicateID, survivorID, nil, 0)
 		return []any{merged.Seq, string(merged.Record)}, err
 	})
 	callTwice(t, n, "attach", func(c *client.Client) (any, error) {
@@ -129,7 +131,7 @@ func testKeyUseCases(t *testing.T, n *testNode) {
 
 	create("account", api.Fields{"name": "Undone"})
 	callTwice(t, n, "undo", func(c *client.Client) (any, error) {
-		result, err := c.Undo(ctx, api.UndoRequest{}, 0)
+		result, err := c.Records().Undo(ctx, api.UndoRequest{}, 0)
 		if err != nil {
 			return nil, err
 		}
@@ -155,7 +157,7 @@ func testKeyUseCases(t *testing.T, n *testNode) {
 			"description": strings.Repeat("net ", 1000), "quantity": "1", "unit_price": "1 EUR"})
 	}
 	callTwice(t, n, "order", func(c *client.Client) (any, error) {
-		return itemIDs(c.Order(ctx, quote, api.ConvertDocumentRequest{}, 0))
+		return itemIDs(c.Sales().Order(ctx, quote, api.ConvertDocumentRequest{}, 0))
 	})
 	caller := callerWithIdempotencyKey(t, "admin", "order", "POST", "/api/v1/quote/"+quote+"/order", "", "", "{}")
 	if earlier, err := n.app.Replay(ctx, caller); len(earlier) < 2 || earlier[len(earlier)-1].Result.HasMoreEdits {
@@ -196,9 +198,9 @@ func testKeyScope(t *testing.T, n *testNode) {
 		}
 	}
 	// A refused request stores nothing, so it can be corrected.
-	_, err := n.api.WithIdempotencyKey("refused").Create(t.Context(), "account", api.Fields{"description": "no name"}, 0)
+	_, err := n.api.WithIdempotencyKey("refused").Records().Create(t.Context(), "account", api.Fields{"description": "no name"}, 0)
 	wantCode(t, err, crm.CodeRequired)
-	_, err = n.api.WithIdempotencyKey("refused").Create(t.Context(), "account", api.Fields{"name": "Corrected"}, 0)
+	_, err = n.api.WithIdempotencyKey("refused").Records().Create(t.Context(), "account", api.Fields{"name": "Corrected"}, 0)
 	must(t, err)
 }
 
@@ -245,7 +247,7 @@ func testKeyEncryptedField(t *testing.T, n *testNode) {
 func testKeyJobs(t *testing.T, n *testNode) {
 	ctx := t.Context()
 	upload := func(c *client.Client, content string) (api.Job, error) {
-		return c.Upload(ctx, "a.csv", strings.NewReader(content))
+		return c.Imports().Upload(ctx, "a.csv", strings.NewReader(content))
 	}
 	const file = "external_id,name\nK1,Imported\n"
 	const id = 1
@@ -255,9 +257,9 @@ func testKeyJobs(t *testing.T, n *testNode) {
 	}{
 		{"upload", func(c *client.Client) (api.Job, error) { return upload(c, file) }},
 		{"start", func(c *client.Client) (api.Job, error) {
-			return c.Import(ctx, id, api.ImportSpec{Entity: "account"}, false)
+			return c.Imports().Start(ctx, id, api.ImportSpec{Entity: "account"}, false)
 		}},
-		{"undo", func(c *client.Client) (api.Job, error) { return c.ControlJob(ctx, id, "undo") }},
+		{"undo", func(c *client.Client) (api.Job, error) { return c.Jobs().Control(ctx, id, "undo") }},
 	}
 	attempt := func(i int) {
 		job, err := steps[i].call(n.api.WithIdempotencyKey(steps[i].key))
@@ -269,7 +271,7 @@ func testKeyJobs(t *testing.T, n *testNode) {
 		attempt(i)
 		attempt(i)
 		eventually(t, func() error {
-			job, err := n.api.Job(ctx, id, time.Second)
+			job, err := n.api.Jobs().Await(ctx, id, time.Second)
 			if err == nil && job.State.Unfinished() {
 				err = fmt.Errorf("the job is %s", job.State)
 			}
@@ -285,13 +287,13 @@ func testKeyJobs(t *testing.T, n *testNode) {
 	}
 	_, err := upload(n.api.WithIdempotencyKey("upload"), file+"K2,Other\n")
 	wantCode(t, err, crm.CodeKeyReused)
-	_, err = n.api.WithIdempotencyKey("start").Import(ctx, id, api.ImportSpec{Entity: "lead"}, false)
+	_, err = n.api.WithIdempotencyKey("start").Imports().Start(ctx, id, api.ImportSpec{Entity: "lead"}, false)
 	wantCode(t, err, crm.CodeKeyReused)
 	if list := n.jobs.List(); len(list) != 1 || list[0].State != api.JobUndone {
 		t.Errorf("got jobs %+v, want one undone job", list)
 	}
 	callTwice(t, n, "mass", func(c *client.Client) (any, error) {
-		job, err := c.StartMassUpdate(ctx, api.MassUpdate{Verb: "delete", Entity: "account", Filter: `name == "Acme"`})
+		job, err := c.MassUpdates().Start(ctx, api.MassUpdate{Verb: "delete", Entity: "account", Filter: `name == "Acme"`})
 		return job.ID, err
 	})
 }
@@ -319,7 +321,7 @@ func (p *servingPair) retriedWrite(t *testing.T) {
 		}))
 		defer proxyServer.Close()
 		c := &client.Client{BaseURL: proxyServer.URL, Token: p.apiKey, Failover: &client.Failover{}}
-		_, err := c.Create(t.Context(), "account", api.Fields{"name": name}, 0)
+		_, err := c.Records().Create(t.Context(), "account", api.Fields{"name": name}, 0)
 		if name == "NodeDied" {
 			wantCode(t, err, api.CodeOutcomeUnknown) // the client must not retry on the master, although it is available
 		} else {

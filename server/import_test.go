@@ -95,7 +95,7 @@ func (r *testNode) accountNames(t *testing.T, prefix string) map[string]string {
 func createAtHQ(t *testing.T, master *testNode, key string) {
 	t.Helper()
 	eventually(t, master.backend().Ready)
-	_, err := master.api.Create(t.Context(), "account", api.Fields{"external_id": key, "name": "Held " + key}, client.Wait(api.MaxWait))
+	_, err := master.api.Records().Create(t.Context(), "account", api.Fields{"external_id": key, "name": "Held " + key}, client.Wait(api.MaxWait))
 	must(t, err)
 }
 
@@ -155,7 +155,7 @@ func TestImport_OfflineThenOnline(t *testing.T) {
 	contacts := importCSV(t, branch.jobs, api.ImportSpec{Entity: "contact"}, "external_id,last_name,account\nP1,Berg,A1\nP2,Dahl,A40\nP3,Lund,A120\n")
 	wantJob(t, branch.jobs, contacts, api.JobPending, api.JobCounts{Created: 3, Pending: 3})
 	parked := importCSV(t, branch.jobs, accountImport, "external_id,name\nB0,Birch\nB1,Beech\nB2,Box\n")
-	page, _, err := branch.api.Page(ctx, "account", client.Query{Filter: `external_id.startsWith("C")`, Sort: "external_id"})
+	page, _, err := branch.api.Records().Page(ctx, "account", client.Query{Filter: `external_id.startsWith("C")`, Sort: "external_id"})
 	must(t, err)
 	changes := importCSV(t, branch.jobs, api.ImportSpec{Entity: "account", Key: "id"},
 		fmt.Sprintf("id,external_id,name\n%s,C0,Imported\n%s,C1,Imported too\n%s,C2,Cedar\n", page.Items[0].ID, page.Items[1].ID, page.Items[2].ID))
@@ -167,7 +167,7 @@ func TestImport_OfflineThenOnline(t *testing.T) {
 	master = startNode(t, master.settings)
 	createAtHQ(t, master, "D")
 	importAtHQ(t, master, "B1")
-	_, err = master.api.Patch(ctx, "account", page.Items[0].ID, "", api.Fields{"name": "Edited meanwhile"}, client.Wait(api.MaxWait))
+	_, err = master.api.Records().Patch(ctx, "account", page.Items[0].ID, "", api.Fields{"name": "Edited meanwhile"}, client.Wait(api.MaxWait))
 	must(t, err)
 	branch = startNode(t, branch.settings)
 	j := branch.jobs
@@ -204,7 +204,7 @@ func TestImport_UnchangedExportOfPendingRecord(t *testing.T) {
 	eventually(t, branch.keys.CheckCanEncrypt)
 	master.stop()
 	waitConnected(t, branch, false)
-	created, err := branch.api.Create(t.Context(), "account", api.Fields{"name": "Larch"}, 0)
+	created, err := branch.api.Records().Create(t.Context(), "account", api.Fields{"name": "Larch"}, 0)
 	must(t, err)
 	for _, key := range []string{"", "id"} {
 		job := importCSV(t, branch.jobs, api.ImportSpec{Entity: "account", Key: key}, "id,name\n"+created.Item.ID+",Larch\n")
@@ -215,7 +215,9 @@ func TestImport_UnchangedExportOfPendingRecord(t *testing.T) {
 // addSalesUser creates a user at the branch's site, waits until it has replicated, and returns its ID.
 func addSalesUser(t *testing.T, master, branch *testNode, email string) string {
 	t.Helper()
-	user, err := master.api.Create(t.Context(), "user", api.Fields{"name": email, "email": email, "roles": []string{"sales"}, "site": "lisbon"}, waitCommitted)
+	user, err := master.api.Records().Create(t.Context(), "user", api.Fields{
+		"name": email, "email": email, "roles": []string{"sales"}, "site": "lisbon",
+	}, waitCommitted)
 	must(t, err)
 	catchUp(t, branch)
 	return user.Item.ID
@@ -246,11 +248,11 @@ func TestImport_MasterChangedMeanwhile(t *testing.T) {
 
 		master = startNode(t, master.settings)
 		eventually(t, master.backend().Ready)
-		_, err := master.api.Patch(t.Context(), "user", bob, "", api.Fields{"roles": []string{"service"}}, waitCommitted)
+		_, err := master.api.Records().Patch(t.Context(), "user", bob, "", api.Fields{"roles": []string{"service"}}, waitCommitted)
 		must(t, err)
 		for _, f := range []api.Fields{{"external_id": "HQ9", "name": "Gemini Ltd", "email": "g@gemini.example"}, {"external_id": "SAME", "name": "Sapling"}} {
 			f["territory"] = "iberia"
-			_, err = master.api.Create(t.Context(), "account", f, waitCommitted)
+			_, err = master.api.Records().Create(t.Context(), "account", f, waitCommitted)
 			must(t, err)
 		}
 		j := startNode(t, branch.settings).jobs
@@ -415,7 +417,7 @@ func TestImport_Online(t *testing.T) {
 	})
 	t.Run("UndoCountsOnlyAcceptedEdits", func(t *testing.T) {
 		importCSV(t, branch.jobs, accountImport, "external_id,name\nJ0,Juniper\nJ1,Jarrah\n")
-		page, _, err := branch.api.Page(t.Context(), "account", client.Query{Filter: `external_id.startsWith("J")`, Sort: "external_id"})
+		page, _, err := branch.api.Records().Page(t.Context(), "account", client.Query{Filter: `external_id.startsWith("J")`, Sort: "external_id"})
 		must(t, err)
 		rows := fmt.Sprintf("id,external_id\n%s,J2\n%s,J3\n", page.Items[0].ID, page.Items[1].ID)
 		job := importCSV(t, branch.jobs, api.ImportSpec{Entity: "account", Key: "id"}, rows)

@@ -108,7 +108,7 @@ func TestImport_NeverReplacesANewerVersion(t *testing.T) {
 		master.wantColumn(t, "contact", "has_opted_out_of_email", "title", "Latest")
 		master.mustPatch(t, "contact", id, api.Fields{"title": "Edited again"})
 		master.wantImport(t, contacts, latest, api.JobCounts{Skipped: 1}, edited)
-		_, err := master.api.Delete(t.Context(), "contact", id, "", client.Wait(api.MaxWait))
+		_, err := master.api.Records().Delete(t.Context(), "contact", id, "", client.Wait(api.MaxWait))
 		must(t, err)
 		master.wantImport(t, contacts, latest, api.JobCounts{Skipped: 1}, "1 deleted in Tradepost")
 
@@ -169,9 +169,9 @@ func TestImport_AgainAfterUndo(t *testing.T) {
 
 		// A user's deletion is not an undo.
 		id := master.importedRecord(t, "account", "A").ID.String()
-		_, err := master.api.Restore(t.Context(), "account", id, client.Wait(api.MaxWait))
+		_, err := master.api.Records().Restore(t.Context(), "account", id, client.Wait(api.MaxWait))
 		must(t, err)
-		_, err = master.api.Delete(t.Context(), "account", id, "", client.Wait(api.MaxWait))
+		_, err = master.api.Records().Delete(t.Context(), "account", id, "", client.Wait(api.MaxWait))
 		must(t, err)
 		job := importCSV(t, master.jobs, accountImport, "external_id,name\nA,Alder\n")
 		wantJob(t, master.jobs, job, api.JobDone, api.JobCounts{Failed: 1}, "2 deleted")
@@ -296,7 +296,7 @@ func TestImport_MigrationSkipsAnErasedPerson(t *testing.T) {
 	const contacts, reason = "external_id,last_name,updated_at\nZ,Zed,1990-01-01\n", "1 deleted in Tradepost"
 	w.wantImport(t, api.ImportSpec{Entity: "contact"}, contacts, api.JobCounts{Created: 1})
 	person := "contact:" + w.importedRecord(t, "contact", "Z").ID.String()
-	_, err := w.api.ErasePerson(t.Context(), api.ErasureRequest{Records: []string{person}, Reason: "asked"})
+	_, err := w.api.Privacy().Erase(t.Context(), api.ErasureRequest{Records: []string{person}, Reason: "asked"})
 	must(t, err)
 	w.wantImport(t, api.ImportSpec{Entity: "contact"}, contacts, api.JobCounts{Skipped: 1}, reason)
 	w.wantImport(t, api.ImportSpec{Entity: "activity", Map: []string{"person=contact.external_id?"}},

@@ -102,7 +102,7 @@ func TestImport_NotesAndFilesOfAnErasedPerson(t *testing.T) {
 	w.wantColumn(t, "lead", "", "last_name", "Yew")
 	for _, key := range []string{"003A", "pipedrive-1"} {
 		person := "contact:" + w.importedRecord(t, "contact", key).ID.String()
-		_, err := w.api.ErasePerson(t.Context(), api.ErasureRequest{Records: []string{person}, Reason: "asked"})
+		_, err := w.api.Privacy().Erase(t.Context(), api.ErasureRequest{Records: []string{person}, Reason: "asked"})
 		must(t, err)
 	}
 	w.wantColumn(t, "lead", `last_name == "Yew"`, "last_name")

@@ -85,10 +85,12 @@ func TestLease_Expired(t *testing.T) { inVirtualTime(t, testLeaseExpired) }
 func testLeaseExpired(t *testing.T) {
 	master, lisbon := newPair(t)
 	ctx := t.Context()
-	user, err := master.api.Create(ctx, "user", api.Fields{"name": "Ana", "email": "ana@example.com", "site": "lisbon", "roles": []string{"admin"}}, 0)
+	user, err := master.api.Records().Create(ctx, "user", api.Fields{
+		"name": "Ana", "email": "ana@example.com", "site": "lisbon", "roles": []string{"admin"},
+	}, 0)
 	must(t, err)
-	must(t, master.api.SetPassword(ctx, user.Item.ID, "gravel umbrella sonata"))
-	_, err = lisbon.api.Create(ctx, "account", api.Fields{"name": "Acme"}, waitCommitted) // the password arrives before this outcome
+	must(t, master.api.Users().SetPassword(ctx, user.Item.ID, "gravel umbrella sonata"))
+	_, err = lisbon.api.Records().Create(ctx, "account", api.Fields{"name": "Acme"}, waitCommitted) // the password arrives before this outcome
 	must(t, err)
 	eventually(t, func() error {
 		if !lisbon.lease.refresh().hasLease {
@@ -103,7 +105,7 @@ func testLeaseExpired(t *testing.T) {
 		}
 		return nil
 	})
-	saved, err := lisbon.api.Create(ctx, "account", api.Fields{"name": "Globex"}, 0)
+	saved, err := lisbon.api.Records().Create(ctx, "account", api.Fields{"name": "Globex"}, 0)
 	must(t, err)
 	ageLease := func(d time.Duration) {
 		lisbon.lease.refresh()
@@ -161,7 +163,7 @@ func testLeaseExpired(t *testing.T) {
 	request(ana, "GET", account, "", 503, "lease_locked")
 	request(ana, "DELETE", "/api/v1/session", "", 204, "")
 	var status api.Status
-	must(t, lisbon.api.Status(ctx, &status))
+	must(t, lisbon.api.Diagnostics().Status(ctx, &status))
 	if status.Outbox.Entries < 2 {
 		t.Errorf("got %d pending edits, want the account and the alert", status.Outbox.Entries)
 	}

@@ -40,11 +40,11 @@ const untilCommitted = client.Wait(10 * time.Second)
 func newRestoreDrill(t *testing.T) *restoreDrill {
 	d, ctx := &restoreDrill{T: t}, t.Context()
 	d.hq, d.lisbon = newPair(t)
-	_, err := d.hq.api.AddTerritory(ctx, "nordics", "Nordics", 0)
+	_, err := d.hq.api.Territories().Add(ctx, "nordics", "Nordics", 0)
 	must(t, err)
-	_, err = d.hq.api.AddSite(ctx, api.NewSite{Name: "porto", Territories: []string{"iberia"}}, 0)
+	_, err = d.hq.api.Sites().Add(ctx, api.NewSite{Name: "porto", Territories: []string{"iberia"}}, 0)
 	must(t, err)
-	token, err := d.hq.api.CreateJoinToken(ctx, "porto", "replica", time.Hour)
+	token, err := d.hq.api.JoinTokens().Create(ctx, "porto", "replica", time.Hour)
 	must(t, err)
 	s := newTestSettings(t, filepath.Join(t.TempDir(), "porto"))
 	_, err = Join(ctx, s, auth.RoleReplica, token.Token, testEnv)
@@ -59,23 +59,23 @@ func newRestoreDrill(t *testing.T) *restoreDrill {
 
 func (d *restoreDrill) create(n *testNode, entity string, fields api.Fields) string {
 	d.Helper()
-	r, err := n.api.Create(d.Context(), entity, fields, untilCommitted)
+	r, err := n.api.Records().Create(d.Context(), entity, fields, untilCommitted)
 	must(d.T, err)
 	return r.Item.ID
 }
 
 func (d *restoreDrill) patch(n *testNode, entity, id string, fields api.Fields) {
 	d.Helper()
-	rec, _, err := n.api.Get(d.Context(), entity, id, client.ReadOptions{})
+	rec, _, err := n.api.Records().Get(d.Context(), entity, id, client.ReadOptions{})
 	must(d.T, err)
-	_, err = n.api.Patch(d.Context(), entity, id, rec.ETag, fields, 0)
+	_, err = n.api.Records().Patch(d.Context(), entity, id, rec.ETag, fields, 0)
 	must(d.T, err)
 }
 
 func (d *restoreDrill) addPoints(n *testNode, contact string, points int) {
 	d.Helper()
 	op := crm.OpJSON{Op: "counter-add", Entity: "contact", Record: contact, Fields: map[string]json.RawMessage{"points": fmt.Append(nil, points)}}
-	_, err := n.api.Mutate(d.Context(), api.MutationRequest{Ops: []crm.OpJSON{op}}, 0)
+	_, err := n.api.Records().Mutate(d.Context(), api.MutationRequest{Ops: []crm.OpJSON{op}}, 0)
 	must(d.T, err)
 }
 
@@ -151,14 +151,14 @@ func (d *restoreDrill) list(branches ...*testNode) api.RecoveryList {
 		}
 		return nil
 	})
-	list, err := d.hq.api.RecoveryList(d.Context())
+	list, err := d.hq.api.Recovery().List(d.Context())
 	must(d.T, err)
 	return list
 }
 
 func (d *restoreDrill) confirm(req api.RecoveryRequest) api.RecoveryResult {
 	d.Helper()
-	result, err := d.hq.api.ConfirmRecovery(d.Context(), req)
+	result, err := d.hq.api.Recovery().Confirm(d.Context(), req)
 	if err != nil || len(result.Failures) > 0 {
 		d.Fatalf("confirm: %+v, %v", result, err)
 	}
@@ -243,9 +243,9 @@ func testRecoveryLosesNothing(t *testing.T) {
 	d.addPoints(d.hq, oldContact, 10)
 	d.patch(d.hq, "order", oldOrder, api.Fields{"status": "confirmed"})
 	d.patch(d.hq, "order", oldOrder, api.Fields{"status": "shipped"})
-	rec, _, err := d.hq.api.Get(ctx, "contact", obsolete, client.ReadOptions{})
+	rec, _, err := d.hq.api.Records().Get(ctx, "contact", obsolete, client.ReadOptions{})
 	must(t, err)
-	_, err = d.hq.api.Delete(ctx, "contact", obsolete, rec.ETag, 0)
+	_, err = d.hq.api.Records().Delete(ctx, "contact", obsolete, rec.ETag, 0)
 	must(t, err)
 	nova := d.create(d.hq, "account", api.Fields{"name": "Nova", "territory": "iberia", "bank_account": bankAccount})
 	group := d.create(d.hq, "account", api.Fields{"name": "Nova Group", "territory": "iberia"})
@@ -259,11 +259,11 @@ func testRecoveryLosesNothing(t *testing.T) {
 		d.create(d.hq, "order_line", api.Fields{"order": order, "product": product, "quantity": 3, "unit_price": "12.50 EUR", "tax_rate": 23})
 	}
 	d.patch(d.hq, "order", order, api.Fields{"status": "confirmed"})
-	_, err = d.hq.api.Ship(ctx, order, api.ConvertDocumentRequest{}, 0)
+	_, err = d.hq.api.Sales().Ship(ctx, order, api.ConvertDocumentRequest{}, 0)
 	must(t, err)
-	_, err = d.hq.api.Invoice(ctx, order, api.ConvertDocumentRequest{}, 0)
+	_, err = d.hq.api.Sales().Invoice(ctx, order, api.ConvertDocumentRequest{}, 0)
 	must(t, err)
-	invoices, _, err := d.hq.api.Page(ctx, "invoice", client.Query{})
+	invoices, _, err := d.hq.api.Records().Page(ctx, "invoice", client.Query{})
 	must(t, err)
 	invoice := invoices.Items[0].ID
 	d.patch(d.hq, "invoice", invoice, api.Fields{"status": "issued"})
@@ -275,7 +275,7 @@ func testRecoveryLosesNothing(t *testing.T) {
 	d.patch(d.hq, "invoice", long, api.Fields{"status": "issued"})
 	content := bytes.Repeat([]byte("contract "), 12_000)
 	contract := client.FileInfo{Name: "contract.txt", Size: int64(len(content)), ModifiedAt: time.Now()}
-	_, err = d.hq.api.Attach(ctx, "account", nova, contract, bytes.NewReader(content))
+	_, err = d.hq.api.Files().Attach(ctx, "account", nova, contract, bytes.NewReader(content))
 	must(t, err)
 	d.converge(d.lisbon, d.porto)
 
@@ -297,17 +297,17 @@ func testRecoveryLosesNothing(t *testing.T) {
 	d.hq.stop()
 	d.addPoints(d.lisbon, ana, 1000)
 	d.patch(d.lisbon, "account", nova, api.Fields{"phone": "+351 21 000 0004"})
-	pending, err := d.lisbon.api.Create(ctx, "contact", api.Fields{"last_name": "Offline", "account": nova}, 0)
+	pending, err := d.lisbon.api.Records().Create(ctx, "contact", api.Fields{"last_name": "Offline", "account": nova}, 0)
 	must(t, err)
 	d.patch(d.lisbon, "contact", pending.Item.ID, api.Fields{"first_name": "Eva"})
 	d.patch(d.lisbon, "account", old, api.Fields{"phone": "+351 21 000 0005"}) // replaces a lost value
-	offlineOrder, err := d.lisbon.api.Create(ctx, "order", api.Fields{"account": nova, "order_date": "2000-01-01"}, 0)
+	offlineOrder, err := d.lisbon.api.Records().Create(ctx, "order", api.Fields{"account": nova, "order_date": "2000-01-01"}, 0)
 	must(t, err)
 	orderLine := api.Fields{"order": offlineOrder.Item.ID, "quantity": 1, "unit_price": "5.00 EUR", "description": "Sample"}
-	_, err = d.lisbon.api.Create(ctx, "order_line", orderLine, 0)
+	_, err = d.lisbon.api.Records().Create(ctx, "order_line", orderLine, 0)
 	must(t, err)
 	d.patch(d.lisbon, "order", offlineOrder.Item.ID, api.Fields{"status": "confirmed"})
-	_, err = d.lisbon.api.Invoice(ctx, offlineOrder.Item.ID, api.ConvertDocumentRequest{}, 0)
+	_, err = d.lisbon.api.Sales().Invoice(ctx, offlineOrder.Item.ID, api.ConvertDocumentRequest{}, 0)
 	must(t, err)
 	want := d.values(d.lisbon)
 
@@ -337,7 +337,7 @@ func testRecoveryLosesNothing(t *testing.T) {
 			t.Errorf("%s: %s", n.id.Site, text)
 		}
 	}
-	if open, err := d.hq.api.Reviews(ctx, client.ReviewQuery{}); err != nil || len(open.Items) > 0 {
+	if open, err := d.hq.api.Reviews().Page(ctx, client.ReviewQuery{}); err != nil || len(open.Items) > 0 {
 		t.Errorf("open review items: %+v, %v", open.Items, err)
 	}
 	log, err := os.ReadFile(d.hq.settings.DataPath("audit", "0000000000000000.log"))
@@ -373,7 +373,7 @@ func testRecoveryKeepsNewerValues(t *testing.T) {
 	}
 
 	d.patch(d.hq, "account", account, api.Fields{"name": "Since"})
-	if _, err := d.hq.api.ConfirmRecovery(t.Context(), api.RecoveryRequest{List: shown.ID}); crm.CodeOf(err) != crm.CodeGuard {
+	if _, err := d.hq.api.Recovery().Confirm(t.Context(), api.RecoveryRequest{List: shown.ID}); crm.CodeOf(err) != crm.CodeGuard {
 		t.Errorf("confirm an outdated list: got %v, want guard", err)
 	}
 	if result := d.confirm(api.RecoveryRequest{Items: []string{itemOf(shown, account).ID}, Overwrite: true}); len(result.NotListed) != 1 {
@@ -403,7 +403,7 @@ func TestRecovery_PurgeAndErasure(t *testing.T) { inVirtualTime(t, testRecoveryP
 func testRecoveryPurgeAndErasure(t *testing.T) {
 	d, ctx := newRestoreDrill(t), t.Context()
 	erase := func(contact string) {
-		_, err := d.hq.api.ErasePerson(ctx, api.ErasureRequest{Records: []string{"contact:" + contact}, Reason: "asked"})
+		_, err := d.hq.api.Privacy().Erase(ctx, api.ErasureRequest{Records: []string{"contact:" + contact}, Reason: "asked"})
 		must(t, err)
 	}
 	staying := d.create(d.hq, "account", api.Fields{"name": "Staying", "territory": "iberia"})
@@ -454,7 +454,7 @@ func testRecoveryPurgeAndErasure(t *testing.T) {
 	}
 	d.patch(d.hq, "account", moving, api.Fields{"territory": "nordics"})
 	awaitGone(d.lisbon, movingContact)
-	_, err := d.hq.api.ChangeSite(ctx, "porto", api.SiteChange{Revoke: []string{"iberia"}}, 0)
+	_, err := d.hq.api.Sites().Update(ctx, "porto", api.SiteChange{Revoke: []string{"iberia"}}, 0)
 	must(t, err)
 	awaitGone(d.porto, kept, erasedEarlier, movingContact, person, call)
 	if list := d.list(d.lisbon, d.porto); len(list.Items) != 1 || itemOf(list, kept).ID == "" {
@@ -477,7 +477,7 @@ func testRecoveryRefusesForgedOffers(t *testing.T) {
 	d.backUp()
 	erasedNew := d.create(d.hq, "contact", api.Fields{"last_name": surname, "account": own})
 	for _, id := range []string{erased, erasedNew} {
-		_, err := d.hq.api.ErasePerson(ctx, api.ErasureRequest{Records: []string{"contact:" + id}, Reason: "asked"})
+		_, err := d.hq.api.Privacy().Erase(ctx, api.ErasureRequest{Records: []string{"contact:" + id}, Reason: "asked"})
 		must(t, err)
 	}
 	must(t, d.hq.keySync.applyErasures(ctx))
@@ -524,7 +524,7 @@ func testRecoveryRefusesForgedOffers(t *testing.T) {
 		must(t, offerSender{d.lisbon.Node}.send(ctx, []lostdata.Copy{c}))
 		list, before := d.list(), rev()
 		for _, item := range list.Items {
-			_, err := d.hq.api.ConfirmRecovery(ctx, api.RecoveryRequest{Items: []string{item.ID}, Overwrite: true})
+			_, err := d.hq.api.Recovery().Confirm(ctx, api.RecoveryRequest{Items: []string{item.ID}, Overwrite: true})
 			if err != nil && crm.CodeOf(err) != crm.CodeForbidden {
 				t.Error(err)
 			}
@@ -573,7 +573,7 @@ func testRecoveryChecksRejectedEdits(t *testing.T) {
 	nova := d.create(d.hq, "account", api.Fields{"name": "Nova", "territory": "iberia"})
 	d.converge(d.lisbon, d.porto)
 	d.hq.stop()
-	_, err := d.lisbon.api.Mutate(t.Context(), api.MutationRequest{Ops: []crm.OpJSON{
+	_, err := d.lisbon.api.Records().Mutate(t.Context(), api.MutationRequest{Ops: []crm.OpJSON{
 		{Op: "patch", Entity: "account", Record: nova, Fields: map[string]json.RawMessage{"name": []byte(`"Edited"`)}},
 		{Op: "create", Entity: "share", Record: d.lisbon.app.NewID().String(), Fields: map[string]json.RawMessage{
 			"entity": []byte(`"account"`), "record": fmt.Appendf(nil, "%q", nova), "user": fmt.Appendf(nil, "%q", user)}}}}, 0)
@@ -582,7 +582,7 @@ func testRecoveryChecksRejectedEdits(t *testing.T) {
 	if result := d.confirm(api.RecoveryRequest{List: d.list(d.lisbon, d.porto).ID}); result.Records != 1 || result.Edits != 0 {
 		t.Errorf("got %+v, want the record without the edit", result)
 	}
-	if open, err := d.hq.api.Reviews(t.Context(), client.ReviewQuery{}); err != nil || len(open.Items) != 1 {
+	if open, err := d.hq.api.Reviews().Page(t.Context(), client.ReviewQuery{}); err != nil || len(open.Items) != 1 {
 		t.Errorf("the edit must stay in the review queue: %+v, %v", open.Items, err)
 	}
 }

@@ -25,7 +25,7 @@ func (r *testNode) exportKeys(t *testing.T) *fieldcrypt.Ring {
 	t.Helper()
 	identity, err := age.GenerateX25519Identity()
 	must(t, err)
-	export, err := r.api.ExportKeys(t.Context(), identity.Recipient().String())
+	export, err := r.api.Keys().Export(t.Context(), identity.Recipient().String())
 	must(t, err)
 	ring, err := keyring.ReadEscrow(strings.NewReader(export.Keys), strings.NewReader(identity.String()))
 	must(t, err)
@@ -44,7 +44,7 @@ func (r *testNode) saveSnapshot(t *testing.T) (path string) {
 func (r *testNode) enterNationalID(t *testing.T, number string) string {
 	t.Helper()
 	eventually(t, r.keys.CheckCanEncrypt)
-	created, err := r.api.Create(t.Context(), "contact", api.Fields{"last_name": "Silva", "national_id": number}, client.Wait(10*time.Second))
+	created, err := r.api.Records().Create(t.Context(), "contact", api.Fields{"last_name": "Silva", "national_id": number}, client.Wait(10*time.Second))
 	must(t, err)
 	return created.Item.ID
 }
@@ -52,7 +52,7 @@ func (r *testNode) enterNationalID(t *testing.T, number string) string {
 func (r *testNode) awaitNationalID(t *testing.T, contact, want string) {
 	t.Helper()
 	eventually(t, func() error {
-		if got, err := r.api.Reveal(t.Context(), "contact", contact, "national_id", "audit"); got != want {
+		if got, err := r.api.Records().Reveal(t.Context(), "contact", contact, "national_id", "audit"); got != want {
 			return errors.Join(err, fmt.Errorf("the %s reveals %q, want %q", r.id.Role, got, want))
 		}
 		return nil
@@ -70,7 +70,7 @@ func (r *testNode) awaitKeyHealth(t *testing.T, unreadable, orphaned int) {
 		}
 		return err
 	})
-	if findings, err := r.api.Check(t.Context()); err != nil || (len(findings) == 0) != (unreadable+orphaned == 0) {
+	if findings, err := r.api.Diagnostics().Check(t.Context()); err != nil || (len(findings) == 0) != (unreadable+orphaned == 0) {
 		t.Fatalf("check of the %s with %d unreadable and %d orphaned values: got %v, %v", r.id.Role, unreadable, orphaned, findings, err)
 	}
 }
@@ -101,10 +101,10 @@ func TestLostKeys_BackupOlderThanFirstValue(t *testing.T) {
 		hq.awaitKeyHealth(t, 1, 0)
 		branch.awaitKeyHealth(t, 0, 1)
 		branch.awaitNationalID(t, contact, "A-1")
-		if _, err := hq.api.RotateKeys(ctx, 0); crm.CodeOf(err) != fieldcrypt.CodeNoKeys || !hq.keys.Ring().Empty() {
+		if _, err := hq.api.Keys().Rotate(ctx, 0); crm.CodeOf(err) != fieldcrypt.CodeNoKeys || !hq.keys.Ring().Empty() {
 			t.Errorf("rotate without keys: got %v and %d keys, want keys_missing and none", err, len(hq.keys.Ring().Roots()))
 		}
-		if _, err := branch.api.Patch(ctx, "contact", contact, "", api.Fields{"national_id": "A-2"}, 0); crm.CodeOf(err) != fieldcrypt.CodeNoKeys {
+		if _, err := branch.api.Records().Patch(ctx, "contact", contact, "", api.Fields{"national_id": "A-2"}, 0); crm.CodeOf(err) != fieldcrypt.CodeNoKeys {
 			t.Errorf("encrypt with a key that the masters lack: got %v, want keys_missing", err)
 		}
 		hq.stop()
@@ -156,7 +156,7 @@ func TestLostKeys_ExportOlderThanRotation(t *testing.T) {
 		branch.awaitKeyHealth(t, 0, 1)
 		branch.awaitNationalID(t, newer, "B-2")
 		// Entering the value again at the branch encrypts it with a key that the masters have.
-		_, err = branch.api.Patch(ctx, "contact", newer, "", api.Fields{"national_id": "B-2"}, 0)
+		_, err = branch.api.Records().Patch(ctx, "contact", newer, "", api.Fields{"national_id": "B-2"}, 0)
 		must(t, err)
 		for _, n := range []*testNode{hq, branch} {
 			n.awaitNationalID(t, older, "B-1")
@@ -178,7 +178,7 @@ func TestLostKeys_ReplacedOnRequest(t *testing.T) {
 		if !hq.keys.Ring().Empty() {
 			t.Fatal("the master created keys although it has encrypted values")
 		}
-		_, err := hq.api.ReplaceLostKeys(t.Context())
+		_, err := hq.api.Keys().ReplaceLost(t.Context())
 		must(t, err)
 		hq.awaitNationalID(t, branch.enterNationalID(t, "C-2"), "C-2")
 		branch.awaitNationalID(t, contact, "C-1")

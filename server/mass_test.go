@@ -48,7 +48,7 @@ func importOldAccounts(t *testing.T, r *testNode, prefix string, n int) (ids []s
 		rows += fmt.Sprintf("%s%03d,%[1]s%03[2]d,old,a\n", prefix, i)
 	}
 	wantJob(t, r.jobs, importCSV(t, r.jobs, accountImport, rows), api.JobDone, api.JobCounts{Created: n})
-	for item, err := range r.api.List(t.Context(), "account", client.Query{Filter: descriptionUpdate(prefix).Filter, Sort: "external_id"}) {
+	for item, err := range r.api.Records().List(t.Context(), "account", client.Query{Filter: descriptionUpdate(prefix).Filter, Sort: "external_id"}) {
 		must(t, err)
 		ids = append(ids, item.ID)
 	}
@@ -58,9 +58,9 @@ func importOldAccounts(t *testing.T, r *testNode, prefix string, n int) (ids []s
 // runMassUpdate runs a mass update until it is no longer active.
 func runMassUpdate(t *testing.T, c *client.Client, m api.MassUpdate) api.Job {
 	t.Helper()
-	job, err := c.StartMassUpdate(t.Context(), m)
+	job, err := c.MassUpdates().Start(t.Context(), m)
 	for err == nil && job.State.Active() {
-		job, err = c.Job(t.Context(), job.ID, time.Second)
+		job, err = c.Jobs().Await(t.Context(), job.ID, time.Second)
 	}
 	must(t, err)
 	return job
@@ -85,7 +85,7 @@ func wantMassUpdate(t *testing.T, job api.Job, state api.JobState, counts api.Jo
 func wantCount(t *testing.T, r *testNode, entity, filter string, want int) {
 	t.Helper()
 	got := 0
-	for _, err := range r.api.List(t.Context(), entity, client.Query{Filter: filter, Limit: 500}) {
+	for _, err := range r.api.Records().List(t.Context(), entity, client.Query{Filter: filter, Limit: 500}) {
 		must(t, err)
 		got++
 	}
@@ -96,7 +96,7 @@ func wantCount(t *testing.T, r *testNode, entity, filter string, want int) {
 
 func addDescriptionRule(t *testing.T, master *testNode, names ...string) {
 	t.Helper()
-	_, err := master.api.Create(t.Context(), "rule", api.Fields{"name": "keep", "entity": "account", "kind": "validation",
+	_, err := master.api.Records().Create(t.Context(), "rule", api.Fields{"name": "keep", "entity": "account", "kind": "validation",
 		"expression": `!(name in ["` + strings.Join(names, `", "`) + `"]) || description != "new"`, "message": "This one stays as it is"}, waitCommitted)
 	must(t, err)
 }
@@ -117,7 +117,7 @@ func testMassPatchAndUndo(t *testing.T, master, branch *testNode) {
 	ctx := t.Context()
 	addDescriptionRule(t, master, "A007")
 	ids := importOldAccounts(t, branch, "A", 120)
-	preview, err := branch.api.PreviewMassUpdate(ctx, descriptionUpdate("A"))
+	preview, err := branch.api.MassUpdates().Preview(ctx, descriptionUpdate("A"))
 	must(t, err)
 	if preview.Matched != 120 || len(preview.Examples) != 5 {
 		t.Errorf("preview: got %+v, want 120 matches and 5 examples", preview)
@@ -126,13 +126,14 @@ func testMassPatchAndUndo(t *testing.T, master, branch *testNode) {
 	wantMassUpdate(t, job, api.JobDone, api.JobCounts{Updated: 119, Failed: 1}, "A007 rule")
 	wantCount(t, master, "account", `description == "new" && "b" in tags`, 119)
 	wantCount(t, master, "mass_update", `status == "done" && changed == 119 && refused == 1`, 1)
-	if _, err := branch.api.Undo(ctx, api.UndoRequest{}, 0); crm.CodeOf(err) != crm.CodeConflict || !strings.Contains(err.Error(), job.Mass.MassUpdate) {
+	if _, err := branch.api.Records().Undo(ctx, api.UndoRequest{}, 0); crm.CodeOf(err) != crm.CodeConflict ||
+		!strings.Contains(err.Error(), job.Mass.MassUpdate) {
 		t.Errorf("undo of an edit that belongs to a mass update: got %v, want a conflict that names the mass update", err)
 	}
 
-	_, err = master.api.Patch(ctx, "account", ids[3], "", api.Fields{"description": "newer"}, waitCommitted)
+	_, err = master.api.Records().Patch(ctx, "account", ids[3], "", api.Fields{"description": "newer"}, waitCommitted)
 	must(t, err)
-	preview, err = master.api.PreviewMassUpdate(ctx, undoOf(job))
+	preview, err = master.api.MassUpdates().Preview(ctx, undoOf(job))
 	must(t, err)
 	if preview.Matched != 119 || preview.SkippedValues != 1 || preview.Skipped[0].ID != ids[3] {
 		t.Errorf("undo preview: got %+v, want 119 matches with the edited account skipped", preview)
@@ -141,7 +142,7 @@ func testMassPatchAndUndo(t *testing.T, master, branch *testNode) {
 	wantCount(t, master, "account", `description == "old"`, 119)
 	wantCount(t, master, "account", `"b" in tags`, 0)
 	wantMassUpdate(t, runMassUpdate(t, master.api, undoOf(job)), api.JobDone, api.JobCounts{})
-	if _, err := master.api.Undo(ctx, api.UndoRequest{}, 0); crm.CodeOf(err) != crm.CodeConflict || strings.Contains(err.Error(), "mass undo") {
+	if _, err := master.api.Records().Undo(ctx, api.UndoRequest{}, 0); crm.CodeOf(err) != crm.CodeConflict || strings.Contains(err.Error(), "mass undo") {
 		t.Errorf("undo of an edit that undid a mass update: got %v, want a conflict that does not suggest mass undo", err)
 	}
 
@@ -186,11 +187,11 @@ func testMassBadRequests(t *testing.T, branch *testNode) {
 		{api.MassUpdate{Verb: api.MassPatch, Entity: "account", Add: map[string][]string{"name": {"x"}}}, crm.CodeInvalid},
 		{api.MassUpdate{Verb: api.MassUndo, ID: crm.RecordID{1}.String()}, crm.CodeNotFound},
 	} {
-		if _, err := branch.api.StartMassUpdate(t.Context(), c.m); crm.CodeOf(err) != c.want {
+		if _, err := branch.api.MassUpdates().Start(t.Context(), c.m); crm.CodeOf(err) != c.want {
 			t.Errorf("%+v: %v, want %s", c.m, err, c.want)
 		}
 	}
-	_, err := branch.api.Create(t.Context(), "user", api.Fields{"name": "Rui", "email": "rui@example.com", "site": "lisbon"}, waitCommitted)
+	_, err := branch.api.Records().Create(t.Context(), "user", api.Fields{"name": "Rui", "email": "rui@example.com", "site": "lisbon"}, waitCommitted)
 	must(t, err)
 	callerWithoutRecentSignIn := app.Caller{Actor: "test", Session: "browser"}
 	promote := api.MassUpdate{Verb: api.MassPatch, Entity: "user", Add: map[string][]string{"roles": {"admin"}}}
@@ -212,20 +213,20 @@ func testMassBadRequests(t *testing.T, branch *testNode) {
 func testMassAsSalesUser(t *testing.T, master, branch *testNode) {
 	ctx := t.Context()
 	userFields := api.Fields{"name": "Ana", "email": "ana@example.com", "roles": []string{"sales"}, "site": "lisbon"}
-	user, err := master.api.Create(ctx, "user", userFields, waitCommitted)
+	user, err := master.api.Records().Create(ctx, "user", userFields, waitCommitted)
 	must(t, err)
 	ids := importOldAccounts(t, branch, "S", 3) // waiting for this import's outcome also ensures that the user has replicated
-	token, err := branch.api.CreateUserToken(ctx, "user", user.Item.ID)
+	token, err := branch.api.Users().CreateToken(ctx, "user", user.Item.ID)
 	must(t, err)
 	ana := &client.Client{BaseURL: branch.api.BaseURL, Token: token.Token}
 	for _, id := range ids[:2] {
-		_, err = branch.api.Patch(ctx, "account", id, "", api.Fields{"owner": user.Item.ID}, waitCommitted)
+		_, err = branch.api.Records().Patch(ctx, "account", id, "", api.Fields{"owner": user.Item.ID}, waitCommitted)
 		must(t, err)
 	}
 	m := api.MassUpdate{Verb: api.MassDelete, Entity: "account", Filter: descriptionUpdate("S").Filter}
 	job := runMassUpdate(t, ana, m)
 	wantMassUpdate(t, job, api.JobDone, api.JobCounts{Updated: 2, Failed: 1}, "S002 forbidden")
-	must(t, ana.FailedRows(ctx, job.ID, io.Discard))
+	must(t, ana.Jobs().FailedRows(ctx, job.ID, io.Discard))
 	wantAuditEvent(t, branch, "jobs.failed", ids[2])
 	wantMassUpdate(t, runMassUpdate(t, ana, undoOf(job)), api.JobDone, api.JobCounts{Updated: 2})
 	wantCount(t, branch, "account", m.Filter+` && updated_by == "ana@example.com"`, 2)
@@ -233,7 +234,7 @@ func testMassAsSalesUser(t *testing.T, master, branch *testNode) {
 	m.Verb, m.Filter, m.Set = api.MassPatch, m.Filter+` && name != "S002"`, setField("description", "AKIA"+"IOSFODNN7EXAMPLE")
 	wantMassUpdate(t, runMassUpdate(t, ana, m), api.JobDone, api.JobCounts{Updated: 2})
 	eventually(t, func() error {
-		notices, err := ana.Reviews(ctx, client.ReviewQuery{Kind: crm.KindNotice})
+		notices, err := ana.Reviews().Page(ctx, client.ReviewQuery{Kind: crm.KindNotice})
 		if err == nil && (len(notices.Items) != 1 || !strings.Contains(notices.Items[0].Message, "an AWS access key")) {
 			err = fmt.Errorf("notices: %+v; want one about the key", notices.Items)
 		}
@@ -244,7 +245,7 @@ func testMassAsSalesUser(t *testing.T, master, branch *testNode) {
 // wantAuditEvent checks that the node's audit log has an event with the action that lists the record.
 func wantAuditEvent(t *testing.T, r *testNode, action, id string) {
 	t.Helper()
-	_, err := r.api.Create(t.Context(), "account", api.Fields{"name": action}, 0) // an edit makes the earlier entries durable
+	_, err := r.api.Records().Create(t.Context(), "account", api.Fields{"name": action}, 0) // an edit makes the earlier entries durable
 	must(t, err)
 	req, err := http.NewRequestWithContext(t.Context(), "GET", r.api.BaseURL+"/api/v1/audit?action="+action+"&record="+id, nil)
 	must(t, err)
@@ -304,9 +305,9 @@ func testMassInterrupted(t *testing.T, branch *testNode) {
 	stop()
 	wantCount(t, branch, "account", descriptionUpdate("I").Filter, 5)
 
-	page, _, err := branch.api.Page(t.Context(), "account", client.Query{Filter: descriptionUpdate("I").Filter})
+	page, _, err := branch.api.Records().Page(t.Context(), "account", client.Query{Filter: descriptionUpdate("I").Filter})
 	must(t, err)
-	_, err = branch.api.Patch(t.Context(), "account", page.Items[0].ID, "", api.Fields{"description": "no longer old"}, waitCommitted)
+	_, err = branch.api.Records().Patch(t.Context(), "account", page.Items[0].ID, "", api.Fields{"description": "no longer old"}, waitCommitted)
 	must(t, err)
 	j, stop = startJobService(t, branch, crashDir, nil)
 	defer stop()
@@ -361,7 +362,7 @@ func TestMassUpdate_OfflineThenOnline(t *testing.T) {
 		createAtHQ(t, master, "ready")
 		addDescriptionRule(t, master, "A001", "B001")
 		for _, id := range []string{ids[6], conflictID} {
-			_, err := master.api.Patch(t.Context(), "account", id, "", api.Fields{"description": "newer"}, waitCommitted)
+			_, err := master.api.Records().Patch(t.Context(), "account", id, "", api.Fields{"description": "newer"}, waitCommitted)
 			must(t, err)
 		}
 		branch = startNode(t, branch.settings)

@@ -17,7 +17,7 @@ func testMembershipNoRecordEdits(t *testing.T) {
 	master, branch := newPair(t)
 	ctx := t.Context()
 	first := func(entity, filter string) string {
-		page, _, err := master.api.Page(ctx, entity, client.Query{Filter: filter})
+		page, _, err := master.api.Records().Page(ctx, entity, client.Query{Filter: filter})
 		must(t, err)
 		return page.Items[0].ID
 	}
@@ -31,24 +31,24 @@ func testMembershipNoRecordEdits(t *testing.T) {
 				}
 			}
 		}
-		wantRefused("tradepost territory add")(n.api.Create(ctx, "territory", api.Fields{"code": "north", "name": "North"}, 0))
-		wantRefused("tradepost territory grant")(n.api.Patch(ctx, "site", site, "", api.Fields{"territories": []string{"headoffice"}}, 0))
-		wantRefused("tradepost site remove")(n.api.Delete(ctx, "site", site, "", 0))
-		wantRefused("tradepost token create")(n.api.Create(ctx, "join_token", api.Fields{"token": "t"}, 0))
+		wantRefused("tradepost territory add")(n.api.Records().Create(ctx, "territory", api.Fields{"code": "north", "name": "North"}, 0))
+		wantRefused("tradepost territory grant")(n.api.Records().Patch(ctx, "site", site, "", api.Fields{"territories": []string{"headoffice"}}, 0))
+		wantRefused("tradepost site remove")(n.api.Records().Delete(ctx, "site", site, "", 0))
+		wantRefused("tradepost token create")(n.api.Records().Create(ctx, "join_token", api.Fields{"token": "t"}, 0))
 		forgedAddress := map[string]json.RawMessage{"http_address": json.RawMessage(`"thief:80"`)}
 		announce := []crm.OpJSON{{Op: "patch", Entity: "node", Record: replica, Fields: forgedAddress}}
-		wantRefused("tradepost node")(n.api.Mutate(ctx, api.MutationRequest{Intent: "node.announce", Ops: announce}, 0))
-		wantRefused("tradepost node remove")(n.api.Patch(ctx, "node", replica, "", api.Fields{"status": "removed"}, 0))
+		wantRefused("tradepost node")(n.api.Records().Mutate(ctx, api.MutationRequest{Intent: "node.announce", Ops: announce}, 0))
+		wantRefused("tradepost node remove")(n.api.Records().Patch(ctx, "node", replica, "", api.Fields{"status": "removed"}, 0))
 	}
 
-	_, err := branch.api.ChangeSite(ctx, "lisbon", api.SiteChange{Revoke: []string{"iberia"}}, 0)
+	_, err := branch.api.Sites().Update(ctx, "lisbon", api.SiteChange{Revoke: []string{"iberia"}}, 0)
 	wantCode(t, err, crm.CodeForbidden)
-	_, err = branch.api.RemoveReplica(ctx, branch.id.Node, 0)
+	_, err = branch.api.Nodes().RemoveReplica(ctx, branch.id.Node, 0)
 	wantCode(t, err, crm.CodeForbidden)
-	_, err = master.api.ChangeSite(ctx, "lisbon", api.SiteChange{Grant: []string{"headoffice"}}, 0)
+	_, err = master.api.Sites().Update(ctx, "lisbon", api.SiteChange{Grant: []string{"headoffice"}}, 0)
 	wantCode(t, err, crm.CodeInvalid)
-	_, err = master.api.RemoveReplica(ctx, master.id.Node, 0)
+	_, err = master.api.Nodes().RemoveReplica(ctx, master.id.Node, 0)
 	wantCode(t, err, crm.CodeGuard)
-	_, err = master.api.RemoveReplica(ctx, branch.id.Node, 0)
+	_, err = master.api.Nodes().RemoveReplica(ctx, branch.id.Node, 0)
 	must(t, err)
 }

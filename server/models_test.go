@@ -25,7 +25,7 @@ var dealModel = api.ModelDefinition{
 // importClosedDeals adds 96 deals to a territory that the branch does not hold. Referrals and small deals are won more
 // often. One account has 12 of the deals, with a type of its own.
 func importClosedDeals(t *testing.T, hq *testNode) {
-	_, err := hq.api.AddTerritory(t.Context(), "nordics", "Nordics", 0)
+	_, err := hq.api.Territories().Add(t.Context(), "nordics", "Nordics", 0)
 	must(t, err)
 	rows := "name,account.name,account.territory,type,lead_source,amount,close_date,stage\n"
 	for i := range 96 {
@@ -47,14 +47,14 @@ func importClosedDeals(t *testing.T, hq *testNode) {
 
 func (n *testNode) awaitModel(t *testing.T, name string) api.Model {
 	t.Helper()
-	m, err := n.api.Analytics().Models().Await(t.Context(), name)
+	m, err := n.api.Models().Await(t.Context(), name)
 	must(t, err)
 	return m
 }
 
 func (n *testNode) saveModel(t *testing.T, def api.ModelDefinition) api.Model {
 	t.Helper()
-	_, err := n.api.Analytics().Models().Save(t.Context(), def)
+	_, err := n.api.Models().Save(t.Context(), def)
 	must(t, err)
 	return n.awaitModel(t, def.Name)
 }
@@ -80,7 +80,7 @@ func TestModels_BranchScoresOfflineWithoutForeignRows(t *testing.T) {
 		if got, _, err := hq.api.Analytics().Scores(ctx, api.ScoreQuery{Entity: "opportunity", Filter: `type == "New"`}); got.Evaluation.Records != 84 {
 			t.Errorf("with a filter: got %+v, %v, want 84 records", got, err)
 		}
-		token, err := branch.api.CreateUserToken(ctx, "user", addSalesUser(t, hq, branch, "sam@example.com"))
+		token, err := branch.api.Users().CreateToken(ctx, "user", addSalesUser(t, hq, branch, "sam@example.com"))
 		must(t, err)
 		sales := &client.Client{BaseURL: branch.api.BaseURL, Token: token.Token}
 		hq.stop()
@@ -121,7 +121,7 @@ func TestModels_BranchScoresOfflineWithoutForeignRows(t *testing.T) {
 		branch.mustPatch(t, "opportunity", id, api.Fields{"stage": "Closed Lost"})
 		dealScores(t, sales, id, 0)
 
-		_, err = branch.api.Analytics().Models().Save(ctx, dealModel)
+		_, err = branch.api.Models().Save(ctx, dealModel)
 		wantCode(t, err, crm.CodeNotFound)
 		forged := crm.Request{Actor: "admin", Intent: "model.save"}
 		_, err = branch.backend().Read(ctx, crm.Consistency{Level: crm.Local}, func(rd *store.Reader) error {
@@ -141,7 +141,7 @@ func TestModels_RefitAndKeepTheLastGoodParameters(t *testing.T) {
 		testEnv.Now = func() time.Time { return time.Now().Add(time.Duration(skew.Load())) }
 		hq, branch := newPair(t)
 		branch.stop()
-		ctx, models := t.Context(), hq.api.Analytics().Models()
+		ctx, models := t.Context(), hq.api.Models()
 		afterDays := func(days time.Duration, wantFits int) api.Model {
 			t.Helper()
 			skew.Add(int64(days * 24 * time.Hour))
@@ -200,17 +200,17 @@ func testModelPermissions(t *testing.T, hq *testNode) {
 	}
 	_, _, err := manager.Analytics().RecordScores(ctx, "opportunity", open)
 	wantCode(t, err, crm.CodeNotFound)
-	_, err = manager.Analytics().Models().Save(ctx, dealModel)
+	_, err = manager.Models().Save(ctx, dealModel)
 	wantCode(t, err, crm.CodeForbidden)
 
 	hq.mustCreate(t, "permission", api.Fields{"role": "intern", "entity": "opportunity", "read": "all", "hidden": []string{"amount"}})
 	_, intern := hq.userWithRole(t, "intern")
 	dealScores(t, intern, open, 0)
-	_, err = intern.Analytics().Models().Get(ctx, "deals")
+	_, err = intern.Models().Get(ctx, "deals")
 	wantCode(t, err, crm.CodeNotFound)
 	_, _, err = intern.Analytics().Scores(ctx, api.ScoreQuery{Model: "deals"})
 	wantCode(t, err, crm.CodeNotFound)
-	if list, err := intern.Analytics().Models().List(ctx); err != nil || len(list.Items) > 0 || list.CanManage {
+	if list, err := intern.Models().List(ctx); err != nil || len(list.Items) > 0 || list.CanManage {
 		t.Errorf("with a hidden input: %+v, %v", list, err)
 	}
 }

@@ -33,7 +33,7 @@ func testCheckNoNewerData(t *testing.T) {
 
 	m := startNode(t, s)
 	eventually(t, func() error {
-		_, err := m.api.AddTerritory(t.Context(), "north", "North", 0)
+		_, err := m.api.Territories().Add(t.Context(), "north", "North", 0)
 		return err
 	})
 	laterBackup, err := SaveBackup(t.Context(), filepath.Join(t.TempDir(), "later.db"), func(w io.Writer) error { return m.WriteSnapshot(t.Context(), w) })

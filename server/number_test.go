@@ -18,11 +18,11 @@ func TestNumber_SeriesOfABranchIsReserved(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T) {
 		master, branch := newPair(t)
 		ctx := t.Context()
-		account, err := master.api.Create(ctx, "account", api.Fields{"name": "Acme", "territory": "iberia"}, waitCommitted)
+		account, err := master.api.Records().Create(ctx, "account", api.Fields{"name": "Acme", "territory": "iberia"}, waitCommitted)
 		must(t, err)
 		catchUp(t, branch)
 		createOrder := func(node *testNode, field, value string) error {
-			_, err := node.api.Create(ctx, "order", api.Fields{"account": account.Item.ID, "order_date": "2026-01-01", field: value}, 0)
+			_, err := node.api.Records().Create(ctx, "order", api.Fields{"account": account.Item.ID, "order_date": "2026-01-01", field: value}, 0)
 			return err
 		}
 		wantCode(t, createOrder(master, "number", "ORD-LISBON-000001"), crm.CodeInvalid)
@@ -40,21 +40,21 @@ func TestNumber_SeriesOfABranchIsReserved(t *testing.T) {
 		branch.stop()
 		master = startNode(t, master.settings)
 		eventually(t, master.backend().Ready)
-		rule, err := master.api.Create(ctx, "rule", api.Fields{"name": "refuse", "entity": "order", "kind": "validation",
+		rule, err := master.api.Records().Create(ctx, "rule", api.Fields{"name": "refuse", "entity": "order", "kind": "validation",
 			"expression": `description != "refused"`, "message": "Not now"}, waitCommitted)
 		must(t, err)
 		startNode(t, branch.settings)
 		var queue api.ReviewItemList
 		eventually(t, func() (err error) {
-			if queue, err = master.api.Reviews(ctx, client.ReviewQuery{}); err == nil && len(queue.Items) == 0 {
+			if queue, err = master.api.Reviews().Page(ctx, client.ReviewQuery{}); err == nil && len(queue.Items) == 0 {
 				err = errors.New("the review queue is empty")
 			}
 			return err
 		})
 		wantAuditEvent(t, master, "reviews", queue.Items[0].Ops[0].Record)
-		_, err = master.api.Patch(ctx, "rule", rule.Item.ID, "", api.Fields{"expression": "true"}, waitCommitted)
+		_, err = master.api.Records().Patch(ctx, "rule", rule.Item.ID, "", api.Fields{"expression": "true"}, waitCommitted)
 		must(t, err)
-		_, err = master.api.Resolve(ctx, queue.Items[0].ID, "apply", waitCommitted)
+		_, err = master.api.Reviews().Resolve(ctx, queue.Items[0].ID, "apply", waitCommitted)
 		must(t, err)
 		wantCount(t, master, "order", `number == "ORD-LISBON-000001"`, 1)
 		wantCode(t, createOrder(master, "number", "ORD-LISBON-000001"), crm.CodeDuplicateKey)
@@ -67,11 +67,11 @@ func TestNumber_ReplacedDiskStartsNewSeries(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T) {
 		master, branch := newPair(t)
 		ctx := t.Context()
-		account, err := master.api.Create(ctx, "account", api.Fields{"name": "Bolt", "territory": "iberia"}, waitCommitted)
+		account, err := master.api.Records().Create(ctx, "account", api.Fields{"name": "Bolt", "territory": "iberia"}, waitCommitted)
 		must(t, err)
 		catchUp(t, branch)
 		issue := func(node *testNode, number any) (string, error) {
-			created, err := node.api.Create(ctx, "invoice", api.Fields{"account": account.Item.ID, "invoice_date": "2026-01-01", "number": number}, 0)
+			created, err := node.api.Records().Create(ctx, "invoice", api.Fields{"account": account.Item.ID, "invoice_date": "2026-01-01", "number": number}, 0)
 			if err != nil {
 				return "", err
 			}
@@ -86,7 +86,7 @@ func TestNumber_ReplacedDiskStartsNewSeries(t *testing.T) {
 		master = startNode(t, master.settings)
 		eventually(t, master.backend().Ready)
 		must(t, master.master.RemoveNode(ctx, "admin", 2))
-		token, err := master.api.CreateJoinToken(ctx, "lisbon", "replica", time.Hour)
+		token, err := master.api.JoinTokens().Create(ctx, "lisbon", "replica", time.Hour)
 		must(t, err)
 		settings := newTestSettings(t, filepath.Join(t.TempDir(), "lisbon"))
 		_, err = Join(ctx, settings, auth.RoleReplica, token.Token, testEnv)

@@ -103,7 +103,7 @@ func newPair(t *testing.T) (master, replica *testNode) {
 	must(t, err)
 	master = startNode(t, masterSettings)
 	eventually(t, func() error {
-		_, err := master.api.AddTerritory(ctx, "iberia", "Iberia", 0)
+		_, err := master.api.Territories().Add(ctx, "iberia", "Iberia", 0)
 		return err
 	})
 	lisbon := api.NewSite{
@@ -111,24 +111,24 @@ func newPair(t *testing.T) (master, replica *testNode) {
 		Territories:  []string{"iberia"},
 		SiteSettings: api.SiteSettings{HomeTerritory: new("iberia")},
 	}
-	_, err = master.api.AddSite(ctx, lisbon, 0)
+	_, err = master.api.Sites().Add(ctx, lisbon, 0)
 	must(t, err)
-	token, err := master.api.CreateJoinToken(ctx, "lisbon", "replica", time.Hour)
+	token, err := master.api.JoinTokens().Create(ctx, "lisbon", "replica", time.Hour)
 	must(t, err)
 	replicaSettings := newTestSettings(t, filepath.Join(t.TempDir(), "lisbon"))
 	_, err = Join(ctx, replicaSettings, auth.RoleReplica, token.Token, testEnv)
 	must(t, err)
 	replica = startNode(t, replicaSettings)
 	eventually(t, func() error {
-		_, err := replica.api.Create(ctx, "account", api.Fields{"name": "Acme"}, 0)
+		_, err := replica.api.Records().Create(ctx, "account", api.Fields{"name": "Acme"}, 0)
 		return err
 	})
 	eventually(t, func() error {
 		var s api.Status
-		if err := replica.api.Status(ctx, &s); err != nil || !s.Connected || s.Outbox.Entries > 0 || s.Verified == 0 {
+		if err := replica.api.Diagnostics().Status(ctx, &s); err != nil || !s.Connected || s.Outbox.Entries > 0 || s.Verified == 0 {
 			return errors.Join(err, fmt.Errorf("the replica's edit is not committed and verified: %+v", s))
 		}
-		if err := master.api.Status(ctx, &s); err != nil || !s.Ready {
+		if err := master.api.Diagnostics().Status(ctx, &s); err != nil || !s.Ready {
 			return errors.Join(err, errors.New("the cluster is still bootstrapping"))
 		}
 		return nil
@@ -169,7 +169,7 @@ func testAuditHeads(t *testing.T, master, replica *testNode) {
 
 // checkAuditHead returns an error if observer does not have a tree head of other's audit log.
 func checkAuditHead(t *testing.T, observer, other *testNode) error {
-	nodes, _, err := observer.api.Page(t.Context(), "node", client.Query{Filter: `role == "` + string(other.id.Role) + `"`})
+	nodes, _, err := observer.api.Records().Page(t.Context(), "node", client.Query{Filter: `role == "` + string(other.id.Role) + `"`})
 	if err != nil || len(nodes.Items) != 1 || nodes.Items[0].Text("audit_head") == "" {
 		return errors.Join(err, fmt.Errorf("the %s has no tree head of the %s's audit log", observer.id.Role, other.id.Role))
 	}
@@ -235,8 +235,8 @@ func lintMetrics(t *testing.T, n *testNode, names ...string) {
 
 func testStatus(t *testing.T, master, replica *testNode) {
 	var m, r api.Status
-	must(t, master.api.Status(t.Context(), &m))
-	must(t, replica.api.Status(t.Context(), &r))
+	must(t, master.api.Diagnostics().Status(t.Context(), &m))
+	must(t, replica.api.Diagnostics().Status(t.Context(), &r))
 	if m.Role != "master" || m.ReplicaStatus != nil || !m.Ready || !m.IsLeader || m.Store.Bytes == 0 || m.Version != "v1-test" {
 		t.Errorf("unexpected master status: %+v", m)
 	}
@@ -249,7 +249,7 @@ func testStatus(t *testing.T, master, replica *testNode) {
 // testNodes checks that, without gossip, a replica lists its upstream master and itself, and leaves
 // unknown values empty.
 func testNodes(t *testing.T, replica *testNode) {
-	list, err := replica.api.Nodes(t.Context())
+	list, err := replica.api.Nodes().List(t.Context())
 	must(t, err)
 	if len(list) != 2 ||
 		list[0].Self || list[0].LastSeenSeconds == nil || *list[0].LastSeenSeconds > 60 || list[0].Since != nil ||
@@ -266,7 +266,7 @@ func testUnauthorized(t *testing.T, n *testNode) {
 		"tp_" + strings.Repeat("A", 43): auth.CodeTokenUnknown,
 	} {
 		api := &client.Client{BaseURL: n.api.BaseURL, Token: token}
-		_, err := api.Nodes(t.Context())
+		_, err := api.Nodes().List(t.Context())
 		e, ok := errors.AsType[*crm.Error](err)
 		if !ok || e.Code != crm.CodeUnauthorized || e.Item != want {
 			t.Errorf("token %q: got %v, want unauthorized with item %s", token, err, want)

@@ -24,11 +24,11 @@ func TestPDFFonts_AreUsedInReports(t *testing.T) {
 		must(t, err)
 		master := startNode(t, s)
 		eventually(t, func() error {
-			_, err := master.api.Create(t.Context(), "account", api.Fields{"name": "Acme"}, 0)
+			_, err := master.api.Records().Create(t.Context(), "account", api.Fields{"name": "Acme"}, 0)
 			return err
 		})
 		var pdf, content bytes.Buffer
-		must(t, master.api.ReportFile(t.Context(), api.SavedReport{Name: "\U0001D504 \u5317", Entity: "account"}, "pdf", "en", &pdf))
+		must(t, master.api.Reports().Download(t.Context(), api.SavedReport{Name: "\U0001D504 \u5317", Entity: "account"}, "pdf", "en", &pdf))
 		for _, stream := range bytes.Split(pdf.Bytes(), []byte("\nstream\n")) {
 			if r, err := zlib.NewReader(bytes.NewReader(stream)); err == nil {
 				_, err = io.Copy(&content, r)

@@ -59,7 +59,7 @@ func listenForCalls(t *testing.T, cl *client.Client) func(number string) api.Cal
 
 func (n *testNode) wantRefusalCount(t *testing.T, source string, code crm.Code, want int64) {
 	t.Helper()
-	list, err := n.api.ChannelRefusals(t.Context())
+	list, err := n.api.Channels().Refusals(t.Context())
 	for _, r := range list {
 		if r.Source == source && r.Code == code && r.Count == want {
 			return
@@ -75,7 +75,7 @@ func TestPhone_LogsEachCallOnceAtAnOfflineBranch(t *testing.T) {
 		eventually(t, branch.keys.CheckCanEncrypt)
 		anaID, ruiID := addSalesUser(t, master, branch, "ana@example.com"), addSalesUser(t, master, branch, "rui@example.com")
 		shippingID, _ := master.userWithRole(t, "shipping")
-		_, err := master.api.AddSite(ctx, api.NewSite{Name: "porto", Territories: []string{"iberia"}}, 0)
+		_, err := master.api.Sites().Add(ctx, api.NewSite{Name: "porto", Territories: []string{"iberia"}}, 0)
 		must(t, err)
 		addLine := func(site string) api.PhoneLine {
 			line, err := master.api.Phone().SaveLine(ctx, api.PhoneLine{
@@ -95,7 +95,7 @@ func TestPhone_LogsEachCallOnceAtAnOfflineBranch(t *testing.T) {
 			return nil
 		})
 		as := func(user string) *client.Client {
-			token, err := branch.api.CreateUserToken(ctx, "user", user)
+			token, err := branch.api.Users().CreateToken(ctx, "user", user)
 			must(t, err)
 			return &client.Client{BaseURL: branch.api.BaseURL, Token: token.Token}
 		}

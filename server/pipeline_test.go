@@ -22,7 +22,7 @@ func TestPipeline_RenameReachesEveryReader(t *testing.T) {
 	id := n.mustCreate(t, "opportunity", api.Fields{"name": "Ovens"})
 	n.mustPatch(t, "stage", catalog.ProspectingStage.String(), api.Fields{"name": "Visit"})
 	n.mustPatch(t, "stage", catalog.ProposalStage.String(), api.Fields{"name": "Offer"})
-	before, err := n.api.Events(ctx, client.EventQuery{})
+	before, err := n.api.Events().Page(ctx, client.EventQuery{})
 	must(t, err)
 	n.mustPatch(t, "stage", catalog.ProspectingStage.String(), api.Fields{"name": "First visit"})
 	n.mustPatch(t, "opportunity", id, api.Fields{"stage": "Offer"})
@@ -31,7 +31,7 @@ func TestPipeline_RenameReachesEveryReader(t *testing.T) {
 	n.wantColumn(t, "activity", "", "subject", "Now in Offer")
 	n.wantColumn(t, "stage_change", "", "from_stage", "First visit")
 
-	events, err := n.api.Events(ctx, client.EventQuery{After: before.Next, Limit: 1000})
+	events, err := n.api.Events().Page(ctx, client.EventQuery{After: before.Next, Limit: 1000})
 	must(t, err)
 	updates := slices.DeleteFunc(events.Items, func(e api.Event) bool { return e.Record != id || e.Type != "updated" })
 	if len(updates) != 1 || !slices.Contains(updates[0].Fields, "stage") {
@@ -39,7 +39,7 @@ func TestPipeline_RenameReachesEveryReader(t *testing.T) {
 	}
 
 	var file strings.Builder
-	must(t, n.api.Export(ctx, "opportunity", client.Export{}, &file))
+	must(t, n.api.Exports().Records(ctx, "opportunity", client.Export{}, &file))
 	job := importCSV(t, n.jobs, api.ImportSpec{Entity: "opportunity"}, file.String())
 	if !strings.Contains(file.String(), ",Offer,") || job.Counts != (api.JobCounts{Unchanged: 1}) {
 		t.Errorf("got %+v from importing\n%s", job.Counts, &file)

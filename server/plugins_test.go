@@ -69,13 +69,13 @@ func TestPlugin_HookRunsOncePerEdit(t *testing.T) {
 		wantRuns := func(n int) { t.Helper(); wantCount(t, branch, "lead", `last_name == "Hooked"`, n) }
 
 		callTwice(t, branch, "key", func(cl *client.Client) (any, error) {
-			out, err := cl.Create(ctx, "account", api.Fields{"id": hookedAccount, "name": "Hooked", "description": "user"}, 0)
+			out, err := cl.Records().Create(ctx, "account", api.Fields{"id": hookedAccount, "name": "Hooked", "description": "user"}, 0)
 			return out.Seq, err
 		})
 		wantRuns(1)
 		master = startNode(t, master.settings)
 		eventually(t, func() error {
-			_, _, err := master.api.Get(ctx, "account", hookedAccount, client.ReadOptions{})
+			_, _, err := master.api.Records().Get(ctx, "account", hookedAccount, client.ReadOptions{})
 			return err
 		})
 		catchUp(t, branch)
@@ -90,7 +90,7 @@ func TestPlugin_HookRunsOncePerEdit(t *testing.T) {
 		}
 		branch.mustPatch(t, "account", hookedAccount, api.Fields{"name": "B", "tags": map[string][]string{"add": {"x"}}}) // two ops
 		wantRuns(2)
-		_, err := branch.api.Undo(ctx, api.UndoRequest{}, 0)
+		_, err := branch.api.Records().Undo(ctx, api.UndoRequest{}, 0)
 		must(t, err)
 		wantRuns(1)
 
@@ -186,14 +186,14 @@ func TestPlugin_FailureChangesNothing(t *testing.T) {
 			"no permission to read account.phone":        wasmtest.Echo(`{"entity":"account","field":"phone","value":"1"}`),
 		} {
 			must(t, installPlugin(t, master.api, accountPlugin, module))
-			_, err := master.api.Patch(ctx, "account", hookedAccount, "", api.Fields{"name": "After"}, 0)
+			_, err := master.api.Records().Patch(ctx, "account", hookedAccount, "", api.Fields{"name": "After"}, 0)
 			wantPluginError(t, err, api.CodePluginFailed, cause)
 			if list, err := master.api.Plugins().List(ctx); err != nil || !strings.Contains(list[0].LastError, cause) {
 				t.Errorf("got %+v, %v, want the last error %q", list, err, cause)
 			}
 		}
 		must(t, installPlugin(t, master.api, strings.Replace(accountPlugin, "{entity: account", "{entity: lead", 1), writingModule(createLead)))
-		_, err := master.api.Create(ctx, "lead", api.Fields{"last_name": "First"}, 0)
+		_, err := master.api.Records().Create(ctx, "lead", api.Fields{"last_name": "First"}, 0)
 		wantPluginError(t, err, api.CodePluginFailed, "chain")
 		_, err = master.api.Plugins().Panel(ctx, "p", "info", "account", hookedAccount)
 		wantPluginError(t, err, api.CodePluginFailed, "from a panel")
@@ -202,9 +202,9 @@ func TestPlugin_FailureChangesNothing(t *testing.T) {
 
 		must(t, installPlugin(t, master.api, `permissions: {account: {read: [name]}, contact: {}}
 hooks: [{entity: account, events: [create, update], fields: [name]}, {entity: contact, events: [update, delete]}]`, wasmtest.Module(wasmtest.Trap, "")))
-		_, err = master.api.Delete(ctx, "contact", contact, "", 0)
+		_, err = master.api.Records().Delete(ctx, "contact", contact, "", 0)
 		wantCode(t, err, api.CodePluginFailed)
-		_, err = master.api.ErasePerson(ctx, api.ErasureRequest{Records: []string{"contact:" + contact}, Reason: "Request"})
+		_, err = master.api.Privacy().Erase(ctx, api.ErasureRequest{Records: []string{"contact:" + contact}, Reason: "Request"})
 		must(t, err)
 		_, err = createAccount(t, master, app.Caller{Actor: app.ClusterActor}, false, map[string]string{"name": "C"})
 		must(t, err)
@@ -235,7 +235,7 @@ func TestPlugin_IsLimitedToTheUsersPermissions(t *testing.T) {
 		}
 		master.mustCreate(t, "service_level", api.Fields{"code": "gold"})
 		must(t, installPlugin(t, master.api, accountPlugin, writingModule(setOnAccount("service_level", "gold"))))
-		_, err := sales.Patch(ctx, "account", hookedAccount, "", api.Fields{"name": "M"}, 0)
+		_, err := sales.Records().Patch(ctx, "account", hookedAccount, "", api.Fields{"name": "M"}, 0)
 		wantPluginError(t, err, crm.CodeForbidden, "plug-in p")
 		_, err = service.Plugins().RunAction(ctx, "p", "go", "account", hookedAccount, 0)
 		wantPluginError(t, err, crm.CodeForbidden, "plug-in p")
@@ -255,7 +255,7 @@ permissions: {machine: {}}
 hooks: [{entity: machine, events: [create]}]`
 		create := func() error {
 			catchUp(t, branch)
-			_, err := branch.api.Create(ctx, "machine", api.Fields{"serial": "1"}, 0)
+			_, err := branch.api.Records().Create(ctx, "machine", api.Fields{"serial": "1"}, 0)
 			return err
 		}
 		wantCode(t, installPlugin(t, master.api, manifest, []byte("not a module")), crm.CodeInvalid)
@@ -273,7 +273,7 @@ hooks: [{entity: machine, events: [create]}]`
 		}
 		newBranch := startRelay(t, master)
 		catchUp(t, newBranch)
-		_, err := newBranch.api.Create(ctx, "machine", api.Fields{"serial": "1"}, 0)
+		_, err := newBranch.api.Records().Create(ctx, "machine", api.Fields{"serial": "1"}, 0)
 		wantPluginError(t, err, api.CodePluginRejected, "second version")
 
 		wantCode(t, installPlugin(t, branch.api, manifest, writingModule()), crm.CodeNotFound)
@@ -363,7 +363,7 @@ func init() {
 			"exit":     "exit_code",
 			"file":     "open /",
 		} {
-			_, err := n.api.Create(t.Context(), "account", api.Fields{"name": "Bad", "eu_vat_number": input}, 0)
+			_, err := n.api.Records().Create(t.Context(), "account", api.Fields{"name": "Bad", "eu_vat_number": input}, 0)
 			if err == nil || !strings.Contains(err.Error(), want) {
 				t.Errorf("%s, interpreter %t: got %v, want %q", input, interpret, err, want)
 			}

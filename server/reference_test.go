@@ -26,7 +26,7 @@ func accountInArea(code string) api.Fields {
 
 func (c *campaignTest) wantReport(cl *client.Client, q api.ReportQuery, want string) {
 	c.Helper()
-	r, _, err := cl.Report(c.Context(), q)
+	r, _, err := cl.Reports().Run(c.Context(), q)
 	must(c, err)
 	c.want(fmt.Sprintf("%s", r.Rows), want)
 }
@@ -66,12 +66,12 @@ func TestReferenceTable_JoinsByValueAndIsReplaced(t *testing.T) {
 			must(c, err)
 			c.want([]int{r.Created, r.Updated, r.Deleted}, want)
 		}
-		_, _, err = c.hq.api.Page(c.Context(), "account", client.Query{Filter: `area.county == "007"`})
+		_, _, err = c.hq.api.Records().Page(c.Context(), "account", client.Query{Filter: `area.county == "007"`})
 		c.wantFailure("no longer has the column county")(nil, err)
 
 		catchUp(c.T, c.branch)
 		c.hq.stop()
-		c.ok(c.branch.api.Create(c.Context(), "account", accountInArea("99999"), 0))
+		c.ok(c.branch.api.Records().Create(c.Context(), "account", accountInArea("99999"), 0))
 		wantCount(c.T, c.branch, "account", `area.type == "rural"`, 2)
 		incomeByType := api.ReportQuery{
 			Entity:  "account",
@@ -113,7 +113,7 @@ func TestReferenceTable_RefusesBadInput(t *testing.T) {
 		wantCount(c.T, c.hq, "area", "n == 2", 1)
 		for _, text := range []string{"area.n > 1", "exists(order)", `segment("a")`, "has(parent.parent.name)"} {
 			rule := api.Fields{"name": "r", "entity": "account", "kind": "validation", "expression": text, "message": "No"}
-			c.wantFailure("a rule cannot use")(c.hq.api.Create(c.Context(), "rule", rule, 0))
+			c.wantFailure("a rule cannot use")(c.hq.api.Records().Create(c.Context(), "rule", rule, 0))
 		}
 	})
 }
@@ -162,10 +162,10 @@ func TestReferenceTable_RespectsPermissions(t *testing.T) {
 		c.wantReport(billing, api.ReportQuery{Entity: "account", Filter: "staff.n == 2 && staff.n == area.n && terms == null"}, "[[1]]")
 
 		var file strings.Builder // the role may read cases and areas, but not export them
-		must(c, billing.Export(c.Context(), "account", client.Export{Query: client.Query{Filter: "staff.n == 2 && exists(case)"}}, &file))
+		must(c, billing.Exports().Records(c.Context(), "account", client.Export{Query: client.Query{Filter: "staff.n == 2 && exists(case)"}}, &file))
 		c.want(strings.Contains(file.String(), id), "true")
 		for cl, filter := range map[*client.Client]string{service: "terms.n == 2", shipping: "area.n == 2"} {
-			_, _, err := cl.Page(c.Context(), "account", client.Query{Filter: filter})
+			_, _, err := cl.Records().Page(c.Context(), "account", client.Query{Filter: filter})
 			wantCode(c.T, err, crm.CodeUnknownField)
 		}
 		tables, _, err := service.Analytics().ReferenceTables(c.Context())
@@ -214,7 +214,7 @@ func TestReferenceTable_FeedsScoresAndSegments(t *testing.T) {
 			"date":    "order_date",
 			"fields":  "account.area.income",
 		})
-		m, err := c.hq.api.Analytics().Models().Await(c.Context(), "large")
+		m, err := c.hq.api.Models().Await(c.Context(), "large")
 		must(c, err)
 		if b := m.Fit.Backtest; (b.Model > b.Baseline) != b.HigherIsBetter {
 			c.Errorf("the income does not predict the size of an order: %+v", b)

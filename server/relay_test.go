@@ -48,7 +48,7 @@ func TestRelay_NeedsSignInFor(t *testing.T) {
 		wantUnserved := func(sites ...string) {
 			t.Helper()
 			var s api.Status
-			must(t, relay.api.Status(ctx, &s))
+			must(t, relay.api.Diagnostics().Status(ctx, &s))
 			if !slices.Equal(s.Relay.NeedsSignInFor, sites) {
 				t.Errorf("the relay needs --signin-for %q, want %q", s.Relay.NeedsSignInFor, sites)
 			}
@@ -65,11 +65,11 @@ func TestRelay_NeedsSignInFor(t *testing.T) {
 		wantNoLeaks(t, relay.settings.Dir, storedSecrets(t, hq, ana)...)
 		wantUnserved("lisbon")
 
-		_, err := hq.api.ChangeSite(ctx, "madrid", api.SiteChange{SiteSettings: api.SiteSettings{SignInFor: &[]string{"lisbon"}}}, waitCommitted)
+		_, err := hq.api.Sites().Update(ctx, "madrid", api.SiteChange{SiteSettings: api.SiteSettings{SignInFor: &[]string{"lisbon"}}}, waitCommitted)
 		must(t, err)
 		connectThroughRelay()
 		wantUnserved()
-		must(t, hq.api.SetPassword(ctx, ana, resetPassword))
+		must(t, hq.api.Users().SetPassword(ctx, ana, resetPassword))
 		awaitBranch(t, hq, lisbon)
 		awaitUpstream(t, lisbon, relay)
 		if got, want := storedSecrets(t, lisbon, ana), storedSecrets(t, hq, ana); !slices.Equal(got, want) {
@@ -121,9 +121,9 @@ func TestRelay_FetchesOnDemand(t *testing.T) {
 func startRelay(t *testing.T, hq *testNode) *testNode {
 	t.Helper()
 	ctx := t.Context()
-	_, err := hq.api.AddSite(ctx, api.NewSite{Name: "madrid", Territories: []string{"iberia"}}, 0)
+	_, err := hq.api.Sites().Add(ctx, api.NewSite{Name: "madrid", Territories: []string{"iberia"}}, 0)
 	must(t, err)
-	token, err := hq.api.CreateJoinToken(ctx, "madrid", "replica", time.Hour)
+	token, err := hq.api.JoinTokens().Create(ctx, "madrid", "replica", time.Hour)
 	must(t, err)
 	settings := newTestSettings(t, filepath.Join(t.TempDir(), "madrid"))
 	settings.Relay = true

@@ -52,7 +52,7 @@ const (
 func TestReleases_DirectoriesOpen(t *testing.T) {
 	forEachRelease(t, func(t *testing.T, r releaseSample) {
 		branch := startNode(t, r.settings("replica"))
-		if outbox, err := branch.api.Outbox(t.Context()); err != nil || len(outbox) < 2 {
+		if outbox, err := branch.api.Diagnostics().Outbox(t.Context()); err != nil || len(outbox) < 2 {
 			t.Fatalf("got %d pending edits, %v, want at least 2", len(outbox), err)
 		}
 		wantPendingEdits(t, branch)
@@ -64,14 +64,14 @@ func TestReleases_DirectoriesOpen(t *testing.T) {
 		hq.wantColumn(t, "account", `name == "Latest"`, "name", "Latest")
 
 		user := client.Client{BaseURL: hq.api.BaseURL, Token: r.UserToken}
-		_, err := user.Schema(t.Context())
+		_, err := user.Schema().Get(t.Context())
 		must(t, err)
 		browser := client.Client{BaseURL: branch.api.BaseURL}
 		must(t, browser.Do(t.Context(), "POST", "/api/v1/session", map[string]string{"email": "ana@example.com", "password": samplePassword}, new(any)))
 		awaitRuns(t, hq.api, "case", hq.mustCreate(t, "case", api.Fields{"subject": "Late"}), "log done create")
 		for n, id := range map[*testNode]int{hq: r.Import, branch: r.BranchImport} {
 			awaitJob(t, n.jobs, id)
-			_, err := n.api.ControlJob(t.Context(), id, "undo")
+			_, err := n.api.Jobs().Control(t.Context(), id, "undo")
 			must(t, err)
 			awaitJob(t, n.jobs, id)
 		}
@@ -160,19 +160,19 @@ func (r releaseSample) wantCommittedData(t *testing.T, n *testNode) {
 	t.Helper()
 	n.awaitNationalID(t, r.Contact, sampleNationalID)
 	n.wantColumn(t, "account", `name == "Zenith Ltd"`, "dock", "North")
-	if hits, err := n.api.Search(t.Context(), "zeni", []string{"account"}, 5); err != nil || len(hits) != 1 {
+	if hits, err := n.api.Records().Search(t.Context(), "zeni", []string{"account"}, 5); err != nil || len(hits) != 1 {
 		t.Errorf("search at the %s: got %v, %v, want one account", n.id.Role, hits, err)
 	}
-	history, err := n.api.History(t.Context(), "account", r.Account)
+	history, err := n.api.Records().History(t.Context(), "account", r.Account)
 	if text, _ := json.Marshal(history); err != nil || !bytes.Contains(text, []byte("Zenith Brothers")) {
 		t.Errorf("history at the %s: got %s, %v, want the former name", n.id.Role, text, err)
 	}
-	files, err := n.api.Files(t.Context(), "account", r.Account)
+	files, err := n.api.Files().List(t.Context(), "account", r.Account)
 	if err != nil || len(files) != 1 {
 		t.Fatalf("files at the %s: got %v, %v, want one", n.id.Role, files, err)
 	}
 	var content strings.Builder
-	if err := n.api.Download(t.Context(), files[0].ID, &content); err != nil || content.String() != sampleAttachment {
+	if err := n.api.Files().Download(t.Context(), files[0].ID, &content); err != nil || content.String() != sampleAttachment {
 		t.Errorf("file at the %s: got %q, %v", n.id.Role, content.String(), err)
 	}
 }
@@ -228,12 +228,12 @@ func writeReleaseSample(t *testing.T, dir string) {
 
 	var spec schemadiff.Spec
 	must(t, json.Unmarshal([]byte(`{"entities": [{"name": "account", "fields": [{"name": "dock"}]}]}`), &spec))
-	_, err := hq.api.ApplySchema(ctx, spec, false)
+	_, err := hq.api.Schema().Apply(ctx, spec, false)
 	must(t, err)
 	hq.applyWorkflow(t, `{name: log, entity: case, trigger: {type: created}, steps: [{type: create, entity: activity, set: {subject: Opened}}]}`)
 	user := hq.mustCreate(t, "user", api.Fields{"name": "Ana", "email": "ana@example.com", "roles": []string{"sales"}, "site": "lisbon"})
-	must(t, hq.api.SetPassword(ctx, user, samplePassword))
-	token, err := hq.api.CreateUserToken(ctx, "user", user)
+	must(t, hq.api.Users().SetPassword(ctx, user, samplePassword))
+	token, err := hq.api.Users().CreateToken(ctx, "user", user)
 	must(t, err)
 	r.UserToken = token.Token
 	eventually(t, hq.keys.CheckCanEncrypt) // until then, uploads get a key that a restart loses
@@ -243,13 +243,13 @@ func writeReleaseSample(t *testing.T, dir string) {
 	r.Contact = branch.enterNationalID(t, sampleNationalID)
 	branch.mustPatch(t, "account", r.Account, api.Fields{"name": "Zenith Ltd", "dock": "North"})
 	terms := client.FileInfo{Name: "terms.txt", Size: int64(len(sampleAttachment)), ModifiedAt: time.Now()}
-	_, err = branch.api.Attach(ctx, "account", r.Account, terms, strings.NewReader(sampleAttachment))
+	_, err = branch.api.Files().Attach(ctx, "account", r.Account, terms, strings.NewReader(sampleAttachment))
 	must(t, err)
 	awaitVerifiedSync(t, branch)
 
 	key, err := age.GenerateX25519Identity()
 	must(t, err)
-	export, err := hq.api.ExportKeys(ctx, key.Recipient().String())
+	export, err := hq.api.Keys().Export(ctx, key.Recipient().String())
 	must(t, err)
 	r.AgeKey, r.KeyExport = key.String(), export.Keys
 	s := hq.settings.Backup

@@ -14,7 +14,7 @@ import (
 // wantText checks the value that the API shows for a field.
 func wantText(t *testing.T, cl *client.Client, entity, id, field, want string) {
 	t.Helper()
-	r, _, err := cl.Get(t.Context(), entity, id, client.ReadOptions{})
+	r, _, err := cl.Records().Get(t.Context(), entity, id, client.ReadOptions{})
 	if got := r.Text(field); got != want || err != nil {
 		t.Errorf("%s.%s: got %q, %v, want %q", entity, field, got, err, want)
 	}
@@ -23,21 +23,21 @@ func wantText(t *testing.T, cl *client.Client, entity, id, field, want string) {
 func TestTerritory_IsAlwaysShown(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T) {
 		master, branch := newPair(t)
-		_, err := master.api.ChangeSite(t.Context(), master.id.Site, api.SiteChange{Grant: []string{"iberia"}}, 0) // not a default
+		_, err := master.api.Sites().Update(t.Context(), master.id.Site, api.SiteChange{Grant: []string{"iberia"}}, 0) // not a default
 		must(t, err)
 		for _, entity := range []string{"account", "lead"} {
 			name := map[string]string{"account": "name", "lead": "last_name"}[entity]
-			local, err := branch.api.Create(t.Context(), entity, api.Fields{name: "Osprey"}, client.Wait(30*time.Second))
+			local, err := branch.api.Records().Create(t.Context(), entity, api.Fields{name: "Osprey"}, client.Wait(30*time.Second))
 			must(t, err)
 			wantText(t, master.api, entity, local.Item.ID, "territory", "iberia")
 			id := master.mustCreate(t, entity, api.Fields{name: "Heron"})
 			wantText(t, master.api, entity, id, "territory", "headoffice")
 			for _, move := range [][2]string{{"IBERIA", "iberia"}, {"", "iberia"}, {"headoffice", "headoffice"}} {
-				_, err = master.api.Patch(t.Context(), entity, id, "", api.Fields{"territory": move[0]}, 0)
+				_, err = master.api.Records().Patch(t.Context(), entity, id, "", api.Fields{"territory": move[0]}, 0)
 				must(t, err)
 				wantText(t, master.api, entity, id, "territory", move[1])
 			}
-			_, err = master.api.Merge(t.Context(), entity, id, local.Item.ID, nil, 0)
+			_, err = master.api.Duplicates().Merge(t.Context(), entity, id, local.Item.ID, nil, 0)
 			must(t, err)
 			wantText(t, master.api, entity, local.Item.ID, "territory", "iberia")
 		}
@@ -63,7 +63,7 @@ func TestReferences_RefuseUnknownNamesAndSurviveARename(t *testing.T) {
 			{entity: "web_form", field: "lead_territory", fields: api.Fields{"name": "ask", "title": "Ask", "form_fields": "last_name"}},
 		} {
 			c.fields[c.field] = "Nowhere"
-			if _, err := n.api.Create(t.Context(), c.entity, c.fields, 0); !strings.Contains(fmt.Sprint(err), `"Nowhere"`) {
+			if _, err := n.api.Records().Create(t.Context(), c.entity, c.fields, 0); !strings.Contains(fmt.Sprint(err), `"Nowhere"`) {
 				t.Errorf("%s.%s: got %v, want an error about the unknown name", c.entity, c.field, err)
 			}
 			if c.target == "" {
@@ -73,11 +73,11 @@ func TestReferences_RefuseUnknownNamesAndSurviveARename(t *testing.T) {
 			target := n.mustCreate(t, c.target, c.targetFields)
 			id := n.mustCreate(t, c.entity, c.fields)
 			wantText(t, n.api, c.entity, id, c.field, "Old")
-			_, err := n.api.Patch(t.Context(), c.target, target, "", api.Fields{c.key: "New"}, 0)
+			_, err := n.api.Records().Patch(t.Context(), c.target, target, "", api.Fields{c.key: "New"}, 0)
 			must(t, err)
 			wantText(t, n.api, c.entity, id, c.field, "New")
 
-			preview, err := n.api.PreviewMassUpdate(t.Context(), api.MassUpdate{Verb: api.MassDelete, Entity: c.target})
+			preview, err := n.api.MassUpdates().Preview(t.Context(), api.MassUpdate{Verb: api.MassDelete, Entity: c.target})
 			if err != nil || len(preview.Dependents) != 1 || preview.Dependents[0].Entity != c.entity {
 				t.Errorf("mass delete of %s: got the dependents %+v, %v, want one %s", c.target, preview.Dependents, err, c.entity)
 			}
@@ -107,7 +107,8 @@ func TestReferences_WorkflowFollowsAUsersNewEmail(t *testing.T) {
 			passTime(10 * time.Second)
 			wantText(t, n.api, entity, id, "owner", user)
 		}
-		if got, err := n.api.Dependents(t.Context(), api.DependencyTarget{Entity: "user", Record: user}); strings.Count(fmt.Sprint(got), "workflow") != 2 {
+		target := api.DependencyTarget{Entity: "user", Record: user}
+		if got, err := n.api.Schema().Dependents(t.Context(), target); strings.Count(fmt.Sprint(got), "workflow") != 2 {
 			t.Errorf("got the dependents %v, %v, want both workflows", got, err)
 		}
 	})
@@ -120,13 +121,13 @@ func TestReferences_TemplateRenameMeetsOfflineEdits(t *testing.T) {
 			return master.mustCreate(t, "message_template", api.Fields{"name": name, "language": language, "body": "Hi"})
 		}
 		welcome, promo := template("Welcome", "en"), template("Promo", "fr")
-		_, err := master.api.Patch(t.Context(), "message_template", promo, "", api.Fields{"name": "welcome"}, 0)
+		_, err := master.api.Records().Patch(t.Context(), "message_template", promo, "", api.Fields{"name": "welcome"}, 0)
 		wantCode(t, err, crm.CodeInvalid)
 		passTime(10 * time.Second)
 		master.stop()
-		campaign, err := branch.api.Create(t.Context(), "campaign", api.Fields{"name": "News", "template": "Welcome"}, 0)
+		campaign, err := branch.api.Records().Create(t.Context(), "campaign", api.Fields{"name": "News", "template": "Welcome"}, 0)
 		must(t, err)
-		_, err = branch.api.Patch(t.Context(), "message_template", promo, "", api.Fields{"name": "Sale"}, 0)
+		_, err = branch.api.Records().Patch(t.Context(), "message_template", promo, "", api.Fields{"name": "Sale"}, 0)
 		must(t, err)
 		branch.stop()
 		master = startNode(t, master.settings)
@@ -157,7 +158,7 @@ func TestReferences_DuplicateKeyNamesTheRecord(t *testing.T) {
 		master.mustCreate(t, "product", api.Fields{"code": "N1", "name": "Net"})
 		passTime(10 * time.Second)
 		for _, n := range []*testNode{master, branch} {
-			_, err := n.api.Create(t.Context(), "product", api.Fields{"code": "N1", "name": "Rope"}, 0)
+			_, err := n.api.Records().Create(t.Context(), "product", api.Fields{"code": "N1", "name": "Rope"}, 0)
 			if !strings.Contains(fmt.Sprint(err), `product "Net"`) {
 				t.Errorf("%s: got %v, want the name of the other product", n.id.Role, err)
 			}

@@ -80,7 +80,7 @@ func allocateNumbers(t *testing.T, m *testNode, name string) map[string]string {
 	create := func(entity string, f api.Fields) api.Record {
 		var created client.EditResult
 		eventually(t, func() (err error) {
-			created, err = m.api.Create(ctx, entity, f, client.Wait(10*time.Second))
+			created, err = m.api.Records().Create(ctx, entity, f, client.Wait(10*time.Second))
 			return err
 		})
 		return *created.Item
@@ -88,15 +88,15 @@ func allocateNumbers(t *testing.T, m *testNode, name string) map[string]string {
 	number := func(rec api.Record) string { return string(rec.Fields["number"]) }
 	var territory client.EditResult
 	eventually(t, func() (err error) {
-		territory, err = m.api.AddTerritory(ctx, name, name, client.Wait(10*time.Second))
+		territory, err = m.api.Territories().Add(ctx, name, name, client.Wait(10*time.Second))
 		return err
 	})
 	numbers["territory"] = number(*territory.Item)
 	account := create("account", api.Fields{"name": name, "territory": name}).ID
 	numbers["order"] = number(create("order", api.Fields{"account": account, "order_date": "2026-01-01"}))
-	_, err := m.api.AddSite(ctx, api.NewSite{Name: name, Territories: []string{name}}, 0)
+	_, err := m.api.Sites().Add(ctx, api.NewSite{Name: name, Territories: []string{name}}, 0)
 	must(t, err)
-	token, err := m.api.CreateJoinToken(ctx, name, "replica", time.Hour)
+	token, err := m.api.JoinTokens().Create(ctx, name, "replica", time.Hour)
 	must(t, err)
 	id, err := Join(ctx, newTestSettings(t, filepath.Join(t.TempDir(), name)), auth.RoleReplica, token.Token, testEnv)
 	must(t, err)
@@ -140,7 +140,7 @@ func testRestoreInvalidatesJoinTokens(t *testing.T) {
 	var tokens []string
 	token := func() {
 		eventually(t, func() error {
-			created, err := m.api.CreateJoinToken(t.Context(), "hq", "replica", time.Hour)
+			created, err := m.api.JoinTokens().Create(t.Context(), "hq", "replica", time.Hour)
 			if err == nil {
 				tokens = append(tokens, created.Token)
 			}

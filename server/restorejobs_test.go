@@ -64,7 +64,7 @@ func TestRestore_Jobs(t *testing.T) {
 				t.Errorf("retry: got %v, want invalid", err)
 			}
 			for _, verb := range []string{"resume", "undo"} {
-				if _, err := hq.api.ControlJob(ctx, unfinished.ID, verb); crm.CodeOf(err) != crm.CodeInvalid {
+				if _, err := hq.api.Jobs().Control(ctx, unfinished.ID, verb); crm.CodeOf(err) != crm.CodeInvalid {
 					t.Errorf("%s: got %v, want invalid", verb, err)
 				}
 			}

@@ -18,11 +18,11 @@ func testRetentionErasesAndAudits(t *testing.T) {
 	m, wait := startNode(t, s), client.Wait(10*time.Second)
 	var contact client.EditResult
 	eventually(t, func() (err error) {
-		contact, err = m.api.Create(t.Context(), "contact", api.Fields{"last_name": "Silva"}, wait)
+		contact, err = m.api.Records().Create(t.Context(), "contact", api.Fields{"last_name": "Silva"}, wait)
 		return err
 	})
 	rule := api.Fields{"name": "old contacts", "entity": "contact", "months": 1, "action": "delete", "active": true}
-	_, err := m.api.Create(t.Context(), "retention_rule", rule, wait)
+	_, err := m.api.Records().Create(t.Context(), "retention_rule", rule, wait)
 	must(t, err)
 
 	m.stop()

@@ -31,10 +31,12 @@ type theft struct {
 func newTheft(t *testing.T) *theft {
 	th := &theft{T: t}
 	th.hq, th.lisbon = newPair(t)
-	user, err := th.hq.api.Create(t.Context(), "user", api.Fields{"name": "Max", "email": "max@example.com", "roles": []string{"sales"}, "site": "lisbon"}, 0)
+	user, err := th.hq.api.Records().Create(t.Context(), "user", api.Fields{
+		"name": "Max", "email": "max@example.com", "roles": []string{"sales"}, "site": "lisbon",
+	}, 0)
 	must(t, err)
 	th.user = user.Item.ID
-	must(t, th.hq.api.SetPassword(t.Context(), th.user, stolenPassword))
+	must(t, th.hq.api.Users().SetPassword(t.Context(), th.user, stolenPassword))
 	th.sync()
 	return th
 }
@@ -43,7 +45,7 @@ func newTheft(t *testing.T) *theft {
 func (th *theft) sync() {
 	th.Helper()
 	th.syncs++
-	_, err := th.lisbon.api.Create(th.Context(), "account", api.Fields{"name": fmt.Sprint("Marker ", th.syncs)}, waitCommitted)
+	_, err := th.lisbon.api.Records().Create(th.Context(), "account", api.Fields{"name": fmt.Sprint("Marker ", th.syncs)}, waitCommitted)
 	must(th.T, err)
 }
 
@@ -54,7 +56,7 @@ func (th *theft) partitioned(atBranch, atMaster func(*testNode)) {
 	th.lisbon.stop()
 	th.hq = startNode(th.T, th.hq.settings)
 	eventually(th.T, func() error {
-		_, err := th.hq.api.Create(th.Context(), "account", api.Fields{"name": "Marker"}, 0)
+		_, err := th.hq.api.Records().Create(th.Context(), "account", api.Fields{"name": "Marker"}, 0)
 		return err
 	})
 	atMaster(th.hq)
@@ -103,7 +105,7 @@ func (th *theft) wantPassword(password string, works bool) {
 
 func (th *theft) wantAlert() {
 	th.Helper()
-	page, _, err := th.hq.api.Page(th.Context(), "review", client.Query{Filter: `code == "credential_revoked"`})
+	page, _, err := th.hq.api.Records().Page(th.Context(), "review", client.Query{Filter: `code == "credential_revoked"`})
 	must(th.T, err)
 	if len(page.Items) == 0 || page.Items[0].Text("record") != th.user {
 		th.Errorf("got review items %v, want one about the user", page.Items)
@@ -111,7 +113,7 @@ func (th *theft) wantAlert() {
 }
 
 func (th *theft) edit(n *testNode, fields api.Fields) {
-	_, err := n.api.Patch(th.Context(), "user", th.user, "", fields, 0)
+	_, err := n.api.Records().Patch(th.Context(), "user", th.user, "", fields, 0)
 	must(th.T, err)
 }
 
@@ -122,8 +124,8 @@ func TestRevocation_VoidsOfflineChanges(t *testing.T) {
 		revoke   func(*theft)
 		password string // the one that works afterward
 	}{
-		"reset":    {func(th *theft) { must(th.T, th.hq.api.SetPassword(th.Context(), th.user, resetPassword)) }, resetPassword},
-		"sign-out": {func(th *theft) { must(th.T, th.hq.api.SignOut(th.Context(), th.user)) }, stolenPassword},
+		"reset":    {func(th *theft) { must(th.T, th.hq.api.Users().SetPassword(th.Context(), th.user, resetPassword)) }, resetPassword},
+		"sign-out": {func(th *theft) { must(th.T, th.hq.api.Users().SignOut(th.Context(), th.user)) }, stolenPassword},
 		"reactivation": {func(th *theft) {
 			th.edit(th.hq, api.Fields{"active": false})
 			th.edit(th.hq, api.Fields{"active": true})
@@ -142,7 +144,7 @@ func TestRevocation_VoidsOfflineChanges(t *testing.T) {
 					th.edit(n, api.Fields{"signed_out": time.Now().AddDate(1, 0, 0).UTC()})
 					session = th.changePassword(n)
 					var err error
-					token, err = n.api.CreateUserToken(t.Context(), "user", th.user)
+					token, err = n.api.Users().CreateToken(t.Context(), "user", th.user)
 					must(t, err)
 				}, func(*testNode) { c.revoke(th) })
 				th.wantPassword(thiefPassword, false)
@@ -150,7 +152,8 @@ func TestRevocation_VoidsOfflineChanges(t *testing.T) {
 				if status := session("GET", "account", ""); status != http.StatusUnauthorized {
 					t.Errorf("the thief's session: got status %d, want 401", status)
 				}
-				if _, err := (&client.Client{BaseURL: th.lisbon.api.BaseURL, Token: token.Token}).Schema(t.Context()); crm.CodeOf(err) != crm.CodeUnauthorized {
+				revoked := &client.Client{BaseURL: th.lisbon.api.BaseURL, Token: token.Token}
+				if _, err := revoked.Schema().Get(t.Context()); crm.CodeOf(err) != crm.CodeUnauthorized {
 					t.Errorf("the thief's token: got %v, want unauthorized", err)
 				}
 				th.wantAlert()
@@ -171,9 +174,9 @@ func TestRevocation_ArrivesLast(t *testing.T) {
 				var session func(method, path, body string) int
 				th.partitioned(func(n *testNode) {
 					if reset {
-						must(t, n.api.SetPassword(t.Context(), th.user, resetPassword))
+						must(t, n.api.Users().SetPassword(t.Context(), th.user, resetPassword))
 					} else {
-						must(t, n.api.SignOut(t.Context(), th.user))
+						must(t, n.api.Users().SignOut(t.Context(), th.user))
 					}
 				}, func(n *testNode) { session = th.changePassword(n) })
 				th.wantPassword(thiefPassword, false)
@@ -195,16 +198,16 @@ func TestRevocation_LateSignOutLeavesNoPassword(t *testing.T) {
 	}
 	inVirtualTime(t, func(t *testing.T) {
 		th := newTheft(t)
-		th.partitioned(func(n *testNode) { must(t, n.api.SignOut(t.Context(), th.user)) }, func(n *testNode) { th.changePassword(n) })
+		th.partitioned(func(n *testNode) { must(t, n.api.Users().SignOut(t.Context(), th.user)) }, func(n *testNode) { th.changePassword(n) })
 		th.wantPassword(thiefPassword, false)
 		th.wantPassword(stolenPassword, false)
-		page, _, err := th.hq.api.Page(t.Context(), "review", client.Query{Filter: `code == "credential_revoked"`})
+		page, _, err := th.hq.api.Records().Page(t.Context(), "review", client.Query{Filter: `code == "credential_revoked"`})
 		must(t, err)
 		if len(page.Items) != 1 || !strings.Contains(page.Items[0].Text("message"), "tradepost user invite max@example.com") {
 			t.Errorf("got review items %v, want an alert with the command", page.Items)
 		}
 
-		invitation, err := th.hq.api.Invite(t.Context(), th.user, false, false)
+		invitation, err := th.hq.api.Users().Invite(t.Context(), th.user, false, false)
 		must(t, err)
 		_, secret, _ := strings.Cut(invitation.Path, "=")
 		body := fmt.Sprintf(`{"invitation":%q,"password":%q}`, secret, resetPassword)
@@ -221,11 +224,11 @@ func TestRevocation_LateSignOutLeavesNoAuthenticator(t *testing.T) {
 	}
 	inVirtualTime(t, func(t *testing.T) {
 		th := newTheft(t)
-		must(t, th.hq.api.SetPassword(t.Context(), th.user, sitePassword))
+		must(t, th.hq.api.Users().SetPassword(t.Context(), th.user, sitePassword))
 		old, _ := newSiteBrowser(t, th.hq, "max@example.com").enrollTOTP()
 		th.sync()
 		th.wantPassword(sitePassword, false)
-		th.partitioned(func(n *testNode) { must(t, n.api.SignOut(t.Context(), th.user)) }, func(n *testNode) {
+		th.partitioned(func(n *testNode) { must(t, n.api.Users().SignOut(t.Context(), th.user)) }, func(n *testNode) {
 			browser := newSiteBrowser(t, n, "max@example.com")
 			browser.signIn(http.StatusCreated, nextCode(old))
 			browser.addTOTP()
@@ -242,8 +245,8 @@ func TestRevocation_ConcurrentResets(t *testing.T) {
 	}
 	inVirtualTime(t, func(t *testing.T) {
 		th := newTheft(t)
-		th.partitioned(func(n *testNode) { must(t, n.api.SetPassword(t.Context(), th.user, thiefPassword)) },
-			func(n *testNode) { must(t, n.api.SetPassword(t.Context(), th.user, resetPassword)) })
+		th.partitioned(func(n *testNode) { must(t, n.api.Users().SetPassword(t.Context(), th.user, thiefPassword)) },
+			func(n *testNode) { must(t, n.api.Users().SetPassword(t.Context(), th.user, resetPassword)) })
 		th.wantPassword(thiefPassword, false)
 		th.wantPassword(resetPassword, true)
 	})
@@ -259,7 +262,7 @@ func TestRevocation_PromotionVoidsBranchCredentials(t *testing.T) {
 		th.sync()
 		th.wantPassword(stolenPassword, true) // head office set it
 
-		must(t, th.lisbon.api.SetPassword(t.Context(), th.user, stolenPassword))
+		must(t, th.lisbon.api.Users().SetPassword(t.Context(), th.user, stolenPassword))
 		th.sync()
 		th.changePassword(th.hq)
 		th.edit(th.hq, api.Fields{"roles": []string{"sales", "billing"}})

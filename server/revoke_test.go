@@ -19,17 +19,22 @@ func TestRevocation(t *testing.T) { inVirtualTime(t, testRevocation) }
 func testRevocation(t *testing.T) {
 	master, replica := newPair(t)
 	ctx := t.Context()
-	user, err := master.api.Create(ctx, "user", api.Fields{"name": "Ana", "email": "ana@example.com", "roles": []string{"manager"}, "site": "lisbon"}, 0)
+	user, err := master.api.Records().Create(ctx, "user", api.Fields{
+		"name": "Ana", "email": "ana@example.com", "roles": []string{"manager"}, "site": "lisbon",
+	}, 0)
 	must(t, err)
 	userToken := func() (token api.UserToken) {
-		eventually(t, func() (err error) { token, err = replica.api.CreateUserToken(ctx, "user", user.Item.ID); return err })
+		eventually(t, func() (err error) {
+			token, err = replica.api.Users().CreateToken(ctx, "user", user.Item.ID)
+			return err
+		})
 		return token
 	}().Token
 	bearer, err := auth.NewBearer(master.env.WithDefaults().Rand)
 	must(t, err)
 	hash := auth.HashBearer(bearer)
 	now := time.Now().UTC()
-	erp, err := master.api.Create(ctx, "service_account", api.Fields{
+	erp, err := master.api.Records().Create(ctx, "service_account", api.Fields{
 		"name":       "erp",
 		"roles":      []string{"manager"},
 		"token_hash": hex.EncodeToString(hash[:]),
@@ -43,9 +48,9 @@ func testRevocation(t *testing.T) {
 		record        api.Record
 	}{"user": {userToken, "user", *user.Item}, "service_account": {bearer, "service_account", *erp.Item}} {
 		cl := &client.Client{BaseURL: replica.api.BaseURL, Token: c.token}
-		listAccounts := func() error { _, _, err := cl.Page(ctx, "account", client.Query{}); return err }
+		listAccounts := func() error { _, _, err := cl.Records().Page(ctx, "account", client.Query{}); return err }
 		eventually(t, listAccounts)
-		_, err := master.api.Patch(ctx, c.entity, c.record.ID, "", api.Fields{"active": false}, 0)
+		_, err := master.api.Records().Patch(ctx, c.entity, c.record.ID, "", api.Fields{"active": false}, 0)
 		must(t, err)
 		start := time.Now()
 		eventually(t, func() error {

@@ -53,7 +53,7 @@ func (c *segmentTest) addCustomers() {
 }
 
 func (c *segmentTest) saveModel(name, kind string, settings map[string]string) {
-	models := c.hq.api.Analytics().Models()
+	models := c.hq.api.Models()
 	c.ok(models.Save(c.Context(), api.ModelDefinition{Name: name, Kind: kind, Settings: settings}))
 	m, err := models.Await(c.Context(), name)
 	if err != nil || m.Fit == nil || m.Fit.Backtest == nil {
@@ -135,16 +135,16 @@ func (c *segmentTest) checkReportCampaignAndWorkflow() {
 	c.send(c.draft(api.Fields{"filter": atRisk}))
 	_, subjects := c.received()
 	c.want(subjects, "[Hello ana]")
-	report, _, err := c.hq.api.Report(c.Context(), api.ReportQuery{Entity: "contact", Group: "last_name", Filter: atRisk})
+	report, _, err := c.hq.api.Reports().Run(c.Context(), api.ReportQuery{Entity: "contact", Group: "last_name", Filter: atRisk})
 	must(c, err)
 	c.want(fmt.Sprintf("%s", report.Rows), `[["ana" 1]]`)
 }
 
 func (c *segmentTest) checkBadInput() {
 	ctx, a := c.Context(), c.hq.api.Analytics()
-	_, _, err := c.hq.api.Page(ctx, "account", client.Query{Filter: `segment("Heroes")`})
+	_, _, err := c.hq.api.Records().Page(ctx, "account", client.Query{Filter: `segment("Heroes")`})
 	c.wantError(err, crm.CodeInvalid, "Champions")
-	_, _, err = c.hq.api.Page(ctx, "contact", client.Query{Filter: `segment("Lost")`})
+	_, _, err = c.hq.api.Records().Page(ctx, "contact", client.Query{Filter: `segment("Lost")`})
 	c.wantError(err, crm.CodeInvalid, "account.segment")
 	_, _, err = a.Clusters(ctx, api.ClusterQuery{Fields: "owner"})
 	c.wantError(err, crm.CodeInvalid, "cannot cluster by owner")
@@ -179,15 +179,15 @@ func (c *segmentTest) checkPermissions() {
 	segments, _, err := clerk.Analytics().Segments(ctx)
 	c.want([]any{segments, c.segmentsOf(clerk, c.regular), err}, "[[] [] <nil>]")
 	for name, code := range map[string]crm.Code{"Champions": crm.CodeUnknownField, "rfm/Champions": crm.CodeNotFound} {
-		_, _, err = clerk.Page(ctx, "account", client.Query{Filter: fmt.Sprintf("segment(%q)", name)})
+		_, _, err = clerk.Records().Page(ctx, "account", client.Query{Filter: fmt.Sprintf("segment(%q)", name)})
 		c.wantError(err, code, "")
 	}
 }
 
 func (c *segmentTest) checkOfflineBranch() {
 	const want = "[Lapsing Cluster 1 At risk]"
-	c.ok(c.hq.api.Analytics().Models().Refit(c.Context(), "types"))
-	m, err := c.hq.api.Analytics().Models().Await(c.Context(), "types")
+	c.ok(c.hq.api.Models().Refit(c.Context(), "types"))
+	m, err := c.hq.api.Models().Await(c.Context(), "types")
 	c.want([]any{len(m.History), m.Error, err}, "[2  <nil>]")
 	c.want(c.segmentsOf(c.hq.api, c.stopped), want)
 	passTime(time.Second)

@@ -21,9 +21,9 @@ func TestSignIn_AcrossNodes(t *testing.T) { inVirtualTime(t, testSignInAcrossNod
 func testSignInAcrossNodes(t *testing.T) {
 	hq, lisbon := newPair(t)
 	ctx := t.Context()
-	user, err := hq.api.Create(ctx, "user", api.Fields{"name": "Ana", "email": "ana@example.com", "roles": []string{"sales"}, "site": "lisbon"}, 0)
+	user, err := hq.api.Records().Create(ctx, "user", api.Fields{"name": "Ana", "email": "ana@example.com", "roles": []string{"sales"}, "site": "lisbon"}, 0)
 	must(t, err)
-	must(t, hq.api.SetPassword(ctx, user.Item.ID, "gravel umbrella sonata"))
+	must(t, hq.api.Users().SetPassword(ctx, user.Item.ID, "gravel umbrella sonata"))
 
 	jar, err := cookiejar.New(nil)
 	must(t, err)
@@ -37,24 +37,24 @@ func testSignInAcrossNodes(t *testing.T) {
 		must(t, resp.Body.Close())
 		return resp.StatusCode
 	}
-	laterUser, err := hq.api.Create(ctx, "user", api.Fields{"name": "Rui", "email": "rui@example.com", "roles": []string{"admin"}}, 0)
+	laterUser, err := hq.api.Records().Create(ctx, "user", api.Fields{"name": "Rui", "email": "rui@example.com", "roles": []string{"admin"}}, 0)
 	must(t, err)
 	eventually(t, func() error { // once this later edit has replicated, so has the password
-		_, _, err := lisbon.api.Get(ctx, "user", laterUser.Item.ID, client.ReadOptions{})
+		_, _, err := lisbon.api.Records().Get(ctx, "user", laterUser.Item.ID, client.ReadOptions{})
 		return err
 	})
 	if got := status("POST", "/api/v1/session", `{"email":"ana@example.com","password":"gravel umbrella sonata"}`); got != http.StatusCreated {
 		t.Fatalf("sign in at the branch: got status %d, want 201", got)
 	}
-	token, err := lisbon.api.CreateUserToken(ctx, "user", user.Item.ID)
+	token, err := lisbon.api.Users().CreateToken(ctx, "user", user.Item.ID)
 	must(t, err)
 	tokenClient := client.Client{BaseURL: lisbon.api.BaseURL, Token: token.Token}
-	if _, err := tokenClient.Schema(ctx); err != nil || status("GET", "/api/v1/session", "") != http.StatusOK {
+	if _, err := tokenClient.Schema().Get(ctx); err != nil || status("GET", "/api/v1/session", "") != http.StatusOK {
 		t.Fatalf("the token or session was rejected before the sign-out: %v", err)
 	}
 
 	start := time.Now()
-	must(t, hq.api.SignOut(ctx, user.Item.ID))
+	must(t, hq.api.Users().SignOut(ctx, user.Item.ID))
 	eventually(t, func() error {
 		if got := status("GET", "/api/v1/session", ""); got != http.StatusUnauthorized {
 			return fmt.Errorf("session at the branch: got status %d, want 401", got)
@@ -62,13 +62,13 @@ func testSignInAcrossNodes(t *testing.T) {
 		return nil
 	})
 	t.Logf("signed out at the branch after %v", time.Since(start))
-	if _, err := tokenClient.Schema(ctx); crm.CodeOf(err) != crm.CodeUnauthorized {
+	if _, err := tokenClient.Schema().Get(ctx); crm.CodeOf(err) != crm.CodeUnauthorized {
 		t.Errorf("token issued before the sign-out: got %v, want unauthorized", err)
 	}
-	token, err = lisbon.api.CreateUserToken(ctx, "user", user.Item.ID)
+	token, err = lisbon.api.Users().CreateToken(ctx, "user", user.Item.ID)
 	must(t, err)
 	tokenClient.Token = token.Token
-	_, err = tokenClient.Schema(ctx)
+	_, err = tokenClient.Schema().Get(ctx)
 	must(t, err)
 }
 
@@ -82,22 +82,22 @@ func testSignInReusedEmailAddress(t *testing.T) {
 	hq, ctx := startNode(t, s), t.Context()
 	ana := api.Fields{"name": "Ana", "email": "ana@example.com", "roles": []string{"admin"}}
 	var former client.EditResult
-	eventually(t, func() (err error) { former, err = hq.api.Create(ctx, "user", ana, 0); return err })
-	token, err := hq.api.CreateUserToken(ctx, "user", former.Item.ID)
+	eventually(t, func() (err error) { former, err = hq.api.Records().Create(ctx, "user", ana, 0); return err })
+	token, err := hq.api.Users().CreateToken(ctx, "user", former.Item.ID)
 	must(t, err)
 	tokenClient := &client.Client{BaseURL: hq.api.BaseURL, Token: token.Token}
-	_, err = tokenClient.Schema(ctx)
+	_, err = tokenClient.Schema().Get(ctx)
 	must(t, err)
-	_, err = hq.api.Patch(ctx, "user", former.Item.ID, "", api.Fields{"email": "ana.reis@example.com"}, 0)
+	_, err = hq.api.Records().Patch(ctx, "user", former.Item.ID, "", api.Fields{"email": "ana.reis@example.com"}, 0)
 	must(t, err)
-	successor, err := hq.api.Create(ctx, "user", ana, 0)
+	successor, err := hq.api.Records().Create(ctx, "user", ana, 0)
 	must(t, err)
-	if _, err := tokenClient.Schema(ctx); crm.CodeOf(err) != crm.CodeUnauthorized {
+	if _, err := tokenClient.Schema().Get(ctx); crm.CodeOf(err) != crm.CodeUnauthorized {
 		t.Errorf("token of the address's previous owner: got %v, want unauthorized", err)
 	}
-	token, err = hq.api.CreateUserToken(ctx, "user", successor.Item.ID)
+	token, err = hq.api.Users().CreateToken(ctx, "user", successor.Item.ID)
 	must(t, err)
 	tokenClient.Token = token.Token
-	_, err = tokenClient.Schema(ctx)
+	_, err = tokenClient.Schema().Get(ctx)
 	must(t, err)
 }

@@ -91,9 +91,11 @@ func nextCode(key auth.TOTP) string {
 // addSiteUser creates a user with a password at the master and returns the user's ID.
 func addSiteUser(t *testing.T, hq *testNode, email, role, site string) string {
 	t.Helper()
-	user, err := hq.api.Create(t.Context(), "user", api.Fields{"name": "Test User", "email": email, "roles": []string{role}, "site": site}, waitCommitted)
+	user, err := hq.api.Records().Create(t.Context(), "user", api.Fields{
+		"name": "Test User", "email": email, "roles": []string{role}, "site": site,
+	}, waitCommitted)
 	must(t, err)
-	must(t, hq.api.SetPassword(t.Context(), user.Item.ID, sitePassword))
+	must(t, hq.api.Users().SetPassword(t.Context(), user.Item.ID, sitePassword))
 	return user.Item.ID
 }
 
@@ -159,7 +161,7 @@ func TestCredentials_NotOnOtherBranches(t *testing.T) {
 		if a != b || a.Detail == "" {
 			t.Errorf("a user of another site gets %s, but an unknown user gets %s", refused, unknown)
 		}
-		if _, err := lisbon.api.CreateUserToken(t.Context(), "user", admin); crm.CodeOf(err) != crm.CodeForbidden {
+		if _, err := lisbon.api.Users().CreateToken(t.Context(), "user", admin); crm.CodeOf(err) != crm.CodeForbidden {
 			t.Errorf("token for the head office admin at the branch: got %v, want forbidden", err)
 		}
 	})
@@ -183,19 +185,19 @@ func TestCredentials_FollowSignInSites(t *testing.T) {
 			inVirtualTime(t, func(t *testing.T) {
 				hq, lisbon := newPair(t)
 				ctx := t.Context()
-				_, err := hq.api.AddSite(ctx, api.NewSite{Name: "porto", Territories: []string{"iberia"}}, 0)
+				_, err := hq.api.Sites().Add(ctx, api.NewSite{Name: "porto", Territories: []string{"iberia"}}, 0)
 				must(t, err)
 				user := addSiteUser(t, hq, "rui@example.com", "sales", "porto")
 				atMaster, atBranch := newSiteBrowser(t, hq, "rui@example.com"), newSiteBrowser(t, lisbon, "rui@example.com")
 				key, _ := atMaster.enrollTOTP()
 				change := func(at *client.Client, fields api.Fields) (err error) {
 					if c.entity == "user" {
-						_, err = at.Patch(ctx, "user", user, "", fields, waitCommitted)
+						_, err = at.Records().Patch(ctx, "user", user, "", fields, waitCommitted)
 						return err
 					}
 					sites, _ := fields["signin_for"].([]string)
 					sites = append([]string{}, sites...) // null would leave the setting unchanged
-					_, err = at.ChangeSite(ctx, "lisbon", api.SiteChange{SiteSettings: api.SiteSettings{SignInFor: &sites}}, waitCommitted)
+					_, err = at.Sites().Update(ctx, "lisbon", api.SiteChange{SiteSettings: api.SiteSettings{SignInFor: &sites}}, waitCommitted)
 					return err
 				}
 				edit := func(fields api.Fields, wantOffered bool) {
@@ -214,21 +216,21 @@ func TestCredentials_FollowSignInSites(t *testing.T) {
 
 				edit(c.allow, true)
 				secrets := storedSecrets(t, lisbon, user)
-				must(t, hq.api.SetPassword(ctx, user, sitePassword)) // the branch must lose the replaced hash too
+				must(t, hq.api.Users().SetPassword(ctx, user, sitePassword)) // the branch must lose the replaced hash too
 				atMaster.signIn(http.StatusCreated, nextCode(key))
 				awaitBranch(t, hq, lisbon)
 				secrets = append(secrets, storedSecrets(t, lisbon, user)...)
 				atBranch.signIn(http.StatusCreated, nextCode(key))
-				token, err := lisbon.api.CreateUserToken(ctx, "user", user)
+				token, err := lisbon.api.Users().CreateToken(ctx, "user", user)
 				must(t, err)
 				tokenClient := client.Client{BaseURL: lisbon.api.BaseURL, Token: token.Token}
-				_, err = tokenClient.Schema(ctx)
+				_, err = tokenClient.Schema().Get(ctx)
 				must(t, err)
 
 				edit(c.forbid, false)
 				atBranch.want(http.StatusUnauthorized, "GET", "session", "")
 				atBranch.signIn(http.StatusUnauthorized, nextCode(key))
-				if _, err := tokenClient.Schema(ctx); crm.CodeOf(err) != crm.CodeUnauthorized {
+				if _, err := tokenClient.Schema().Get(ctx); crm.CodeOf(err) != crm.CodeUnauthorized {
 					t.Errorf("token after %v: got %v, want unauthorized", c.forbid, err)
 				}
 				time.Sleep(time.Minute) // virtual time
@@ -264,7 +266,7 @@ func TestTOTP_OfflineRestart(t *testing.T) {
 			t.Errorf("got %s, want keys_missing with a hint", text)
 		}
 		browser.signIn(http.StatusCreated, recoveryCodes[0])
-		must(t, lisbon.api.SetPassword(t.Context(), ana, sitePassword))
+		must(t, lisbon.api.Users().SetPassword(t.Context(), ana, sitePassword))
 		changed := storedSecrets(t, lisbon, ana)
 
 		hq = startNode(t, hq.settings)
@@ -296,16 +298,16 @@ func TestSignIn_SingleUseSecretsAtOtherSites(t *testing.T) {
 			inVirtualTime(t, func(t *testing.T) {
 				hq, lisbon := newPair(t)
 				ctx := t.Context()
-				_, err := hq.api.AddSite(ctx, api.NewSite{Name: "porto", Territories: []string{"iberia"}}, 0)
+				_, err := hq.api.Sites().Add(ctx, api.NewSite{Name: "porto", Territories: []string{"iberia"}}, 0)
 				must(t, err)
 				user := addSiteUser(t, hq, "rui@example.com", c.role, c.site)
-				_, err = hq.api.Patch(ctx, "user", user, "", api.Fields{"signin_sites": c.added}, waitCommitted)
+				_, err = hq.api.Records().Patch(ctx, "user", user, "", api.Fields{"signin_sites": c.added}, waitCommitted)
 				must(t, err)
-				_, err = hq.api.ChangeSite(ctx, "lisbon", api.SiteChange{SiteSettings: api.SiteSettings{SignInFor: &c.signInFor}}, waitCommitted)
+				_, err = hq.api.Sites().Update(ctx, "lisbon", api.SiteChange{SiteSettings: api.SiteSettings{SignInFor: &c.signInFor}}, waitCommitted)
 				must(t, err)
 				atMaster, atBranch := newSiteBrowser(t, hq, "rui@example.com"), newSiteBrowser(t, lisbon, "rui@example.com")
 				key, recoveryCodes := atMaster.enrollTOTP()
-				invitation, err := hq.api.Invite(ctx, user, false, false)
+				invitation, err := hq.api.Users().Invite(ctx, user, false, false)
 				must(t, err)
 				_, secret, _ := strings.Cut(invitation.Path, "=")
 				accept := func(b *siteBrowser, status int) string {
@@ -336,7 +338,7 @@ func TestTOTP_KeyRotation(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T) {
 		hq, lisbon := newPair(t)
 		user := addSiteUser(t, hq, "root@example.com", "admin", "hq")
-		_, err := hq.api.Patch(t.Context(), "user", user, "", api.Fields{"signin_sites": []string{"lisbon"}}, waitCommitted)
+		_, err := hq.api.Records().Patch(t.Context(), "user", user, "", api.Fields{"signin_sites": []string{"lisbon"}}, waitCommitted)
 		must(t, err)
 		key, _ := newSiteBrowser(t, hq, "root@example.com").enrollTOTP()
 		old := hq.keys.Ring().ActiveRoot(time.Now()).ID

@@ -46,9 +46,9 @@ func withSlowLink(t *testing.T, test func(*testing.T, *slowLink)) {
 		must(t, err)
 		l.hq = l.start(s, env)
 		eventually(t, l.hq.keys.CheckCanEncrypt)
-		_, err = l.hq.api.AddTerritory(t.Context(), "sea", "Sea", 0)
+		_, err = l.hq.api.Territories().Add(t.Context(), "sea", "Sea", 0)
 		must(t, err)
-		_, err = l.hq.api.AddSite(t.Context(), api.NewSite{Name: "ship", Territories: []string{"sea"}}, 0)
+		_, err = l.hq.api.Sites().Add(t.Context(), api.NewSite{Name: "ship", Territories: []string{"sea"}}, 0)
 		must(t, err)
 		l.settings, l.env = l.host("ship", "10.0.0.2")
 		test(t, l)
@@ -84,7 +84,7 @@ func (l *slowLink) slowDown(rate int64, resets bool) {
 }
 
 func (l *slowLink) token(role auth.Role) string {
-	token, err := l.hq.api.CreateJoinToken(l.t.Context(), "ship", string(role), time.Hour)
+	token, err := l.hq.api.JoinTokens().Create(l.t.Context(), "ship", string(role), time.Hour)
 	must(l.t, err)
 	return token.Token
 }
@@ -116,7 +116,7 @@ func (l *slowLink) startReplica() *testNode {
 func (l *slowLink) addBacklog(bytes int) {
 	for range bytes / 3000 {
 		text := base64.StdEncoding.EncodeToString(randomBytes(3000))
-		_, err := l.hq.api.Create(l.t.Context(), "product", api.Fields{"name": rand.Text(), "code": rand.Text(), "description": text}, 0)
+		_, err := l.hq.api.Records().Create(l.t.Context(), "product", api.Fields{"name": rand.Text(), "code": rand.Text(), "description": text}, 0)
 		must(l.t, err)
 	}
 }
@@ -224,17 +224,17 @@ func TestSlowLink_AMasterJoins(t *testing.T) {
 		must(t, err)
 		t.Logf("copy of %d bytes: %v", info.Size(), time.Since(start))
 		ship := l.start(l.settings, l.env)
-		created, err := l.hq.api.Create(ctx, "account", api.Fields{"name": "Acme"}, 0)
+		created, err := l.hq.api.Records().Create(ctx, "account", api.Fields{"name": "Acme"}, 0)
 		must(t, err)
 		l.await("replication", 5*time.Minute, func() bool {
-			_, _, err := ship.api.Get(ctx, "account", created.Item.ID, client.ReadOptions{})
+			_, _, err := ship.api.Records().Get(ctx, "account", created.Item.ID, client.ReadOptions{})
 			return err == nil && ship.keys.CheckCanEncrypt() == nil
 		})
 		l.await("forwarded edit", 5*time.Minute, func() bool {
-			_, err := ship.api.Create(ctx, "account", api.Fields{"name": "Globex"}, 0)
+			_, err := ship.api.Records().Create(ctx, "account", api.Fields{"name": "Globex"}, 0)
 			return err == nil
 		})
-		job, err := l.hq.api.Upload(ctx, "file.csv", strings.NewReader("name\n"+strings.Repeat(strings.Repeat("A", 99)+"\n", 1000)))
+		job, err := l.hq.api.Imports().Upload(ctx, "file.csv", strings.NewReader("name\n"+strings.Repeat(strings.Repeat("A", 99)+"\n", 1000)))
 		must(t, err)
 		_, err = l.hq.jobs.Start(ctx, job.ID, app.Caller{Actor: "test"}, api.ImportSpec{Entity: "account"}, false)
 		must(t, err)
@@ -249,11 +249,13 @@ func TestSlowLink_LeaseAndRevocationsPrecedeACatchUp(t *testing.T) {
 	withSlowLink(t, func(t *testing.T, l *slowLink) {
 		ctx, ids := t.Context(), map[string]string{}
 		for _, name := range []string{"renamed", "deactivated", "deleted", "reset"} {
-			user, err := l.hq.api.Create(ctx, "user", api.Fields{"name": name, "email": name + "@example.com", "site": "ship", "roles": []string{"admin"}}, 0)
+			user, err := l.hq.api.Records().Create(ctx, "user", api.Fields{
+				"name": name, "email": name + "@example.com", "site": "ship", "roles": []string{"admin"},
+			}, 0)
 			must(t, err)
 			ids[name] = user.Item.ID
 		}
-		must(t, l.hq.api.SetPassword(ctx, ids["reset"], "gravel umbrella sonata"))
+		must(t, l.hq.api.Users().SetPassword(ctx, ids["reset"], "gravel umbrella sonata"))
 		l.join(auth.RoleReplica)
 		l.startReplica().stop()
 		l.slowDown(2400, false)
@@ -263,9 +265,9 @@ func TestSlowLink_LeaseAndRevocationsPrecedeACatchUp(t *testing.T) {
 		must(t, l.hq.api.Do(ctx, "PATCH", "/api/v1/user/"+ids["renamed"], api.Fields{"name": "Ana"}, nil))
 		must(t, l.hq.api.Do(ctx, "PATCH", "/api/v1/user/"+ids["deactivated"], api.Fields{"active": false}, nil))
 		must(t, l.hq.api.Do(ctx, "DELETE", "/api/v1/user/"+ids["deleted"], nil, nil))
-		must(t, l.hq.api.SetPassword(ctx, ids["reset"], "ladder quartz violin"))
+		must(t, l.hq.api.Users().SetPassword(ctx, ids["reset"], "ladder quartz violin"))
 		setLease := func(hours int) { // makes the leader sign a new one
-			_, err := l.hq.api.ChangeSite(ctx, "ship", api.SiteChange{SiteSettings: api.SiteSettings{LeaseHours: &hours}}, 0)
+			_, err := l.hq.api.Sites().Update(ctx, "ship", api.SiteChange{SiteSettings: api.SiteSettings{LeaseHours: &hours}}, 0)
 			must(t, err)
 		}
 		setLease(2)
@@ -279,7 +281,7 @@ func TestSlowLink_LeaseAndRevocationsPrecedeACatchUp(t *testing.T) {
 				t.Errorf("the %s user has access: %t", name, got)
 			}
 		}
-		_, err := l.hq.api.Create(ctx, "permission", api.Fields{"role": "intern", "entity": "account", "read": "own"}, 0)
+		_, err := l.hq.api.Records().Create(ctx, "permission", api.Fields{"role": "intern", "entity": "account", "read": "own"}, 0)
 		must(t, err)
 		setLease(3)
 		previous := ship.lease.suspension.Load()

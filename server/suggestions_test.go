@@ -12,7 +12,7 @@ import (
 // importBaskets adds 32 purchases to a territory that the branch does not hold, and returns the products' IDs by name.
 // Eight customers buy paper with toner, and switch from the basic to the pro plan.
 func importBaskets(t *testing.T, hq *testNode) map[string]string {
-	_, err := hq.api.AddTerritory(t.Context(), "nordics", "Nordics", 0)
+	_, err := hq.api.Territories().Add(t.Context(), "nordics", "Nordics", 0)
 	must(t, err)
 	products := map[string]string{}
 	for i, name := range []string{"paper", "toner", "basic", "pro"} {
@@ -42,7 +42,7 @@ func TestAssociationRules(t *testing.T) {
 		if err != nil || got.Orders != 32 || got.Total != 2 || got.Items[0].Orders != 8 || got.Items[0].Lift != 4 {
 			t.Fatalf("got %+v, %v", got, err)
 		}
-		if page, _, err := hq.api.Page(t.Context(), "order", client.Query{Filter: got.Items[0].Filter}); err != nil || len(page.Items) != 8 {
+		if page, _, err := hq.api.Records().Page(t.Context(), "order", client.Query{Filter: got.Items[0].Filter}); err != nil || len(page.Items) != 8 {
 			t.Errorf("%s lists %d orders, %v", got.Items[0].Filter, len(page.Items), err)
 		}
 		for _, q := range []api.AssociationQuery{{Support: "NaN"}, {Confidence: "50"}, {Lift: "-1"}, {MaxItems: 11}, {AsOf: "soon"}} {
@@ -72,18 +72,18 @@ func TestSuggestions_AtAnOfflineBranch(t *testing.T) {
 		}
 		paper := api.SuggestionTarget{Products: products["paper"]}
 		want(hq.api, paper, "")
-		_, err := hq.api.Analytics().Models().Save(ctx, api.ModelDefinition{Name: "offers", Kind: "suggestions"})
+		_, err := hq.api.Models().Save(ctx, api.ModelDefinition{Name: "offers", Kind: "suggestions"})
 		must(t, err)
-		if m, err := hq.api.Analytics().Models().Await(ctx, "offers"); err != nil || m.Error != "" || m.Fit.Backtest != nil || m.Fit.Note == "" {
+		if m, err := hq.api.Models().Await(ctx, "offers"); err != nil || m.Error != "" || m.Fit.Backtest != nil || m.Fit.Note == "" {
 			t.Fatalf("got %+v, %v, want a fit that says why it has no back-test", m, err)
 		}
 		user := addSalesUser(t, hq, branch, "sam@example.com")
 		salesAt := func(n *testNode) *client.Client {
-			token, err := n.api.CreateUserToken(ctx, "user", user)
+			token, err := n.api.Users().CreateToken(ctx, "user", user)
 			must(t, err)
 			return &client.Client{BaseURL: n.api.BaseURL, Token: token.Token}
 		}
-		foreign, _, err := hq.api.Page(ctx, "account", client.Query{Filter: `name == "Fjordkraft 0"`})
+		foreign, _, err := hq.api.Records().Page(ctx, "account", client.Query{Filter: `name == "Fjordkraft 0"`})
 		must(t, err)
 		restricted := salesAt(hq)
 		_, _, err = restricted.Analytics().Suggestions(ctx, api.SuggestionQuery{SuggestionTarget: api.SuggestionTarget{Account: foreign.Items[0].ID}})

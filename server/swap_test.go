@@ -129,7 +129,7 @@ func testSwapInterruptedBeforeCommit(t *testing.T) {
 	must(t, err)
 	m := startNode(t, s)
 	eventually(t, func() error {
-		_, err := m.api.AddTerritory(t.Context(), "north", "North", 0)
+		_, err := m.api.Territories().Add(t.Context(), "north", "North", 0)
 		return err
 	})
 	m.stop()

@@ -84,7 +84,7 @@ func (l *branchLink) refuse(refused bool) (dials int) {
 
 func branchAt(t *testing.T, hq *testNode) api.Node {
 	t.Helper()
-	nodes, err := hq.api.Nodes(t.Context())
+	nodes, err := hq.api.Nodes().List(t.Context())
 	must(t, err)
 	return nodes[1]
 }
@@ -182,7 +182,9 @@ func TestSync_StallIsShownAndRaisesAlerts(t *testing.T) {
 		link.reset()
 		text := make([]byte, 4000)
 		rand.Read(text)
-		_, err := hq.api.Create(t.Context(), "account", api.Fields{"name": "Large", "territory": "iberia", "description": hex.EncodeToString(text)}, 0)
+		_, err := hq.api.Records().Create(t.Context(), "account", api.Fields{
+			"name": "Large", "territory": "iberia", "description": hex.EncodeToString(text),
+		}, 0)
 		must(t, err)
 		time.Sleep(4 * time.Minute) // virtual time
 		for range 12 {
@@ -200,7 +202,7 @@ func TestSync_StallIsShownAndRaisesAlerts(t *testing.T) {
 func TestSync_FilesStallAlone(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T) {
 		hq, branch, link := newLinkedPair(t)
-		account, err := branch.api.Create(t.Context(), "account", api.Fields{"name": "Gull"}, 0)
+		account, err := branch.api.Records().Create(t.Context(), "account", api.Fields{"name": "Gull"}, 0)
 		must(t, err)
 		link.refuse(true)
 		attachRandom(t, branch, "account", account.Item.ID, 50_000)

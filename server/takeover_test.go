@@ -44,7 +44,7 @@ func newMasterTrio(t *testing.T) *masterTrio {
 	must(t, err)
 	m.start(0)
 	for i := 1; i < len(m.nodes); i++ {
-		token, err := m.nodes[0].api.CreateJoinToken(t.Context(), "hq", "master", time.Hour)
+		token, err := m.nodes[0].api.JoinTokens().Create(t.Context(), "hq", "master", time.Hour)
 		must(t, err)
 		_, err = Join(t.Context(), m.settings[i], auth.RoleMaster, token.Token, testEnv)
 		must(t, err)
@@ -144,9 +144,9 @@ func startAccountImport(t *testing.T, c *client.Client, n int) api.Job {
 	for i := range n - 2 {
 		fmt.Fprintf(&b, "T%04d,T%04[1]d,old,1\n", i)
 	}
-	job, err := c.Upload(t.Context(), "file.csv", strings.NewReader(b.String()+"bad2,Rejected Inc,old,many\n"))
+	job, err := c.Imports().Upload(t.Context(), "file.csv", strings.NewReader(b.String()+"bad2,Rejected Inc,old,many\n"))
 	must(t, err)
-	job, err = c.Import(t.Context(), job.ID, accountImport, false)
+	job, err = c.Imports().Start(t.Context(), job.ID, accountImport, false)
 	must(t, err)
 	return job
 }
@@ -165,7 +165,7 @@ func wantEvents(t *testing.T, at *testNode, cursor, eventType, actor string, n i
 	t.Helper()
 	seen := map[string]bool{}
 	for {
-		page, err := at.api.Events(t.Context(), client.EventQuery{After: cursor, Limit: 1000})
+		page, err := at.api.Events().Page(t.Context(), client.EventQuery{After: cursor, Limit: 1000})
 		must(t, err)
 		for _, ev := range page.Items {
 			if ev.Entity != "account" {
@@ -220,12 +220,12 @@ func TestTakeover_Import(t *testing.T) {
 		}
 		wantEvents(t, m.nodes[1], cursor, "created", job.Actor, rows-2)
 
-		_, err = m.nodes[0].api.ControlJob(ctx, job.ID, "undo")
+		_, err = m.nodes[0].api.Jobs().Control(ctx, job.ID, "undo")
 		must(t, err)
 		if got := awaitJob(t, m.nodes[0].jobs, job.ID); got.State != api.JobUndone || *got.Undo != (api.ImportUndoResult{Deleted: rows - 2}) {
 			t.Errorf("got %s with %+v, want the rows of both holders deleted", got.State, got.Undo)
 		}
-		must(t, m.nodes[0].api.RemoveJob(ctx, job.ID))
+		must(t, m.nodes[0].api.Jobs().Remove(ctx, job.ID))
 		for _, n := range m.nodes {
 			eventually(t, func() error {
 				if left, _ := os.ReadDir(n.settings.DataPath("jobs")); len(left)+countBlobs(t, n) > 0 {
@@ -302,7 +302,7 @@ func TestTakeover_FailsWithoutFiles(t *testing.T) {
 		for _, s := range m.settings[:2] {
 			blockBlobs(t, s)
 		}
-		job, err := m.nodes[2].api.Upload(ctx, "file.csv", strings.NewReader("name\nAcme\n"))
+		job, err := m.nodes[2].api.Imports().Upload(ctx, "file.csv", strings.NewReader("name\nAcme\n"))
 		must(t, err)
 		if _, err = m.nodes[2].jobs.Start(ctx, job.ID, app.Caller{Actor: "test"}, accountImport, false); crm.CodeOf(err) != crm.CodeTimeout {
 			t.Fatalf("start without a copy: got %v, want timeout", err)
@@ -340,7 +340,7 @@ func TestTakeover_ErasureReachesCopies(t *testing.T) {
 			}
 			return nil
 		})
-		_, err := m.nodes[0].api.ErasePerson(ctx, api.ErasureRequest{Records: []string{"contact:" + contact}, Reason: "asked"})
+		_, err := m.nodes[0].api.Privacy().Erase(ctx, api.ErasureRequest{Records: []string{"contact:" + contact}, Reason: "asked"})
 		must(t, err)
 		m.start(2)
 		for _, n := range m.nodes {
@@ -364,7 +364,7 @@ func TestTakeover_PurgeWaitsForTheHolder(t *testing.T) {
 		if awaitJob(t, leader.jobs, job.ID); !hasJobData(t, leader, "Quintanilha") {
 			t.Fatal("the leader does not have the old name")
 		}
-		_, err := leader.api.ErasePerson(ctx, api.ErasureRequest{Records: []string{"contact:" + contact}, Reason: "asked"})
+		_, err := leader.api.Privacy().Erase(ctx, api.ErasureRequest{Records: []string{"contact:" + contact}, Reason: "asked"})
 		if must(t, errors.Join(err, leader.jobs.Purge(ctx))); hasJobData(t, leader, "Quintanilha") {
 			t.Error("the leader has the old name after its purge")
 		}
@@ -390,7 +390,7 @@ func TestTakeover_RemoveWithoutHolder(t *testing.T) {
 		if err := m.nodes[0].jobs.Purge(ctx); crm.CodeOf(err) != crm.CodeUnavailable {
 			t.Errorf("got %v, want unavailable", err)
 		}
-		must(t, errors.Join(m.nodes[0].api.RemoveJob(ctx, job.ID), m.nodes[0].jobs.Purge(ctx)))
+		must(t, errors.Join(m.nodes[0].api.Jobs().Remove(ctx, job.ID), m.nodes[0].jobs.Purge(ctx)))
 	})
 }
 
@@ -422,7 +422,7 @@ func TestJobQueue_AtAnOfflineBranch(t *testing.T) {
 		master, branch := newPair(t)
 		master.stop()
 		waitConnected(t, branch, false)
-		_, err := branch.api.Job(t.Context(), startAccountImport(t, branch.api, 5).ID, api.MaxWait)
+		_, err := branch.api.Jobs().Await(t.Context(), startAccountImport(t, branch.api, 5).ID, api.MaxWait)
 		must(t, err)
 		job := branch.awaitQueued(t, "import", api.QueuedWaiting)
 		if *job.Progress != (api.QueuedJobProgress{Done: 5, Total: 5}) {
@@ -450,14 +450,14 @@ func TestImport_UploadStaysAtItsNode(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T) {
 		hq, branch := newPair(t)
 		for _, n := range []*testNode{branch, hq} {
-			job, err := n.api.Upload(t.Context(), "file.csv", strings.NewReader("name\nInitech Holdings\n"))
+			job, err := n.api.Imports().Upload(t.Context(), "file.csv", strings.NewReader("name\nInitech Holdings\n"))
 			must(t, errors.Join(err, branch.blobs.Collect(t.Context()), hq.blobs.Collect(t.Context())))
 			<-time.After(30 * time.Second)
 			if own, all := countBlobs(t, n), countBlobs(t, hq)+countBlobs(t, branch); own != 1 || all != 1 {
 				t.Errorf("the %s has %d of %d copies, want the only one", n.id.Role, own, all)
 			}
 			wantNoLeaks(t, n.settings.DataPath("blobs"), "Initech Holdings")
-			if must(t, n.api.RemoveJob(t.Context(), job.ID)); countBlobs(t, n) != 0 {
+			if must(t, n.api.Jobs().Remove(t.Context(), job.ID)); countBlobs(t, n) != 0 {
 				t.Errorf("the %s kept the upload of a removed job", n.id.Role)
 			}
 		}

@@ -116,7 +116,7 @@ func TestTasks_LeaveABranchItsOwnReports(t *testing.T) {
 			"report": report, "every": "day", "hour": 1,
 			"to": "ana@example.com", "format": "csv", "node": branch.id.Node,
 		}
-		_, err := branch.api.Create(t.Context(), "report_schedule", schedule, client.Wait(10*time.Second))
+		_, err := branch.api.Records().Create(t.Context(), "report_schedule", schedule, client.Wait(10*time.Second))
 		must(t, err)
 		master.stop()
 		branch.stop()
@@ -256,7 +256,7 @@ func TestJobQueue_SuspendsAJobAfterCrashes(t *testing.T) {
 			if starts.Load() != 0 || len(job.Attempts) != 1 || !strings.Contains(job.Attempts[0].Error, "suspended") {
 				t.Fatalf("the job %+v started %d times, want only a suspension", job, starts.Load())
 			}
-			alerts, _, err := m.api.Page(t.Context(), "review", client.Query{Filter: `code == "work_suspended"`})
+			alerts, _, err := m.api.Records().Page(t.Context(), "review", client.Query{Filter: `code == "work_suspended"`})
 			if must(t, err); len(alerts.Items) != 1 {
 				t.Errorf("got %d alerts, want 1", len(alerts.Items))
 			}

@@ -94,12 +94,12 @@ func TestTraffic_IdleHalfHour(t *testing.T) {
 func TestTraffic_EditInAnotherTerritory(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T) {
 		hq, branch := newPair(t)
-		_, err := hq.api.AddTerritory(t.Context(), "nordic", "Nordic", 0)
+		_, err := hq.api.Territories().Add(t.Context(), "nordic", "Nordic", 0)
 		must(t, err)
 		var sizes []int64
 		for i := range 11 {
 			received, sent := branch.syncMonitor.traffic.Total()
-			_, err := hq.api.Create(t.Context(), "account", api.Fields{"name": fmt.Sprint("Account ", i), "territory": "nordic"}, 0)
+			_, err := hq.api.Records().Create(t.Context(), "account", api.Fields{"name": fmt.Sprint("Account ", i), "territory": "nordic"}, 0)
 			must(t, err)
 			time.Sleep(time.Second) // virtual time
 			r, s := branch.syncMonitor.traffic.Total()
@@ -129,9 +129,9 @@ func TestTraffic_OneChangedField(t *testing.T) {
 		ctx, wait := t.Context(), client.Wait(10*time.Second)
 		var contacts []string
 		for i := range 11 {
-			account, err := hq.api.Create(ctx, "account", api.Fields{"name": fmt.Sprint("Account ", i), "territory": "iberia"}, wait)
+			account, err := hq.api.Records().Create(ctx, "account", api.Fields{"name": fmt.Sprint("Account ", i), "territory": "iberia"}, wait)
 			must(t, err)
-			contact, err := hq.api.Create(ctx, "contact", api.Fields{"last_name": "Reis", "account": account.Item.ID}, wait)
+			contact, err := hq.api.Records().Create(ctx, "contact", api.Fields{"last_name": "Reis", "account": account.Item.ID}, wait)
 			must(t, err)
 			contacts = append(contacts, contact.Item.ID)
 			time.Sleep(time.Second) // virtual time, so that the IDs differ in their timestamps
@@ -141,7 +141,7 @@ func TestTraffic_OneChangedField(t *testing.T) {
 		for _, id := range contacts {
 			cursor := branch.replica.Status().Cursor
 			down, _ := m.during(time.Second, func() {
-				_, err := hq.api.Patch(ctx, "contact", id, "", api.Fields{"phone": fmt.Sprintf("+351%09d", rng.IntN(1e9))}, wait)
+				_, err := hq.api.Records().Patch(ctx, "contact", id, "", api.Fields{"phone": fmt.Sprintf("+351%09d", rng.IntN(1e9))}, wait)
 				must(t, err)
 			})
 			if branch.replica.Status().Cursor == cursor {
@@ -167,9 +167,9 @@ func TestKeys_FetchedWhenTheyChange(t *testing.T) {
 			"field key":  func() error { return hq.keys.Update(addRoot) },
 			"gossip key": func() error { return hq.gossipKeys.keys.Update(addRoot) },
 			"grant": func() error {
-				_, err := hq.api.AddTerritory(t.Context(), "nordic", "Nordic", 0)
+				_, err := hq.api.Territories().Add(t.Context(), "nordic", "Nordic", 0)
 				must(t, err)
-				_, err = hq.api.ChangeSite(t.Context(), "lisbon", api.SiteChange{Grant: []string{"nordic"}}, 0)
+				_, err = hq.api.Sites().Update(t.Context(), "lisbon", api.SiteChange{Grant: []string{"nordic"}}, 0)
 				return err
 			},
 		} {
@@ -186,7 +186,7 @@ func TestKeys_FetchedWhenTheyChange(t *testing.T) {
 func TestTraffic_BusyCluster(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T) {
 		hq, relay, branch := newRelayedBranch(t)
-		_, err := hq.api.AddTerritory(t.Context(), "nordic", "Nordic", 0)
+		_, err := hq.api.Territories().Add(t.Context(), "nordic", "Nordic", 0)
 		must(t, err)
 		account, edits := hq.mustCreate(t, "account", api.Fields{"name": "Fjord", "territory": "nordic"}), 0
 		edit := func(count int, interval time.Duration) {

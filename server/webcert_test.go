@@ -59,13 +59,13 @@ func TestWeb(t *testing.T) {
 		cl := &client.Client{BaseURL: "https://" + n.HTTPAddr(), Token: n.api.Token, HTTP: &http.Client{Transport: &http.Transport{DisableKeepAlives: true,
 			TLSClientConfig: &tls.Config{RootCAs: roots, ServerName: "crm.example", MaxVersion: maxVersion}}}}
 		var out api.Status
-		return cl.Status(t.Context(), &out)
+		return cl.Diagnostics().Status(t.Context(), &out)
 	}
 	must(t, status(roots, 0))
 	if err := status(roots, tls.VersionTLS12); err == nil || !strings.Contains(err.Error(), "version") {
 		t.Errorf("TLS 1.2: got %v, want a protocol version error", err)
 	}
-	if err := n.api.Status(t.Context(), new(api.Status)); err == nil {
+	if err := n.api.Diagnostics().Status(t.Context(), new(api.Status)); err == nil {
 		t.Error("a request without TLS succeeded")
 	}
 }

@@ -58,7 +58,7 @@ func testFormsOffline(t *testing.T, master, branch *testNode) *testNode {
 	master.applyWorkflow(t, `{name: rate, entity: lead, trigger: {type: created}, steps: [{type: update, set: {title: Seen}}]}`)
 	catchUp(t, branch)
 	master.stop()
-	embed, err := branch.api.FormEmbed(t.Context(), "sales")
+	embed, err := branch.api.Channels().FormEmbed(t.Context(), "sales")
 	must(t, err)
 	consent := "&_consent=" + regexp.MustCompile(`"_consent" value="(\w+)"`).FindStringSubmatch(embed.HTML)[1]
 	withdrew := branch.mustCreate(t, "contact", api.Fields{"last_name": "Costa", "email": "costa@example.com"})
@@ -148,10 +148,10 @@ func testFormBadInput(t *testing.T, n *testNode) {
 func testFormAuthor(t *testing.T, master, branch *testNode) {
 	ctx := t.Context()
 	for _, fields := range []string{"owner", "status", "external_id", "has_opted_out_of_email", "consents", "nothing"} {
-		_, err := master.api.Create(ctx, "web_form", api.Fields{"name": "bad", "title": "Bad", "form_fields": fields}, 0)
+		_, err := master.api.Records().Create(ctx, "web_form", api.Fields{"name": "bad", "title": "Bad", "form_fields": fields}, 0)
 		wantCode(t, err, crm.CodeInvalid)
 	}
-	_, err := master.api.AddTerritory(ctx, "nordics", "Nordics", 0)
+	_, err := master.api.Territories().Add(ctx, "nordics", "Nordics", 0)
 	must(t, err)
 	for _, role := range []string{"sales", "service"} {
 		id := catalog.PermissionID(role, "web_form").String()
@@ -161,9 +161,9 @@ func testFormAuthor(t *testing.T, master, branch *testNode) {
 	_, service := master.userWithRole(t, "service")
 	_, sales := master.userWithRole(t, "sales")
 	form := api.Fields{"name": "north", "title": "North", "form_fields": "last_name,email", "lead_territory": "nordics"}
-	_, err = service.Create(ctx, "web_form", form, 0)
+	_, err = service.Records().Create(ctx, "web_form", form, 0)
 	wantCode(t, err, crm.CodeForbidden)
-	saved, err := sales.Create(ctx, "web_form", form, 0)
+	saved, err := sales.Records().Create(ctx, "web_form", form, 0)
 	must(t, err)
 	master.submitForm(t, "north", 6, "last_name=Berg", 403)
 	master.mustPatch(t, "web_form", saved.Item.ID, api.Fields{"title": "Approved"})
@@ -174,7 +174,7 @@ func testFormAuthor(t *testing.T, master, branch *testNode) {
 	// A contact that the author cannot see gets nothing.
 	hidden := master.mustCreate(t, "lead", api.Fields{"last_name": "Ek", "email": "ek@example.com", "territory": "nordics"})
 	form["name"], form["lead_territory"] = "south", nil
-	_, err = sales.Create(ctx, "web_form", form, 0)
+	_, err = sales.Records().Create(ctx, "web_form", form, 0)
 	must(t, err)
 	master.submitForm(t, "south", 6, "last_name=Ek&email=ek@example.com", 200)
 	wantCount(t, master, "activity", fmt.Sprintf("lead == %q", hidden), 0)

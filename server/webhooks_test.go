@@ -282,7 +282,7 @@ func TestWebhook_RefusesBadInputAndOtherCallers(t *testing.T) {
 				t.Errorf("got %v, want %s", err, want)
 			}
 		}
-		if _, _, err := master.api.Page(t.Context(), "webhook", client.Query{}); crm.CodeOf(err) != crm.CodeUnknownEntity {
+		if _, _, err := master.api.Records().Page(t.Context(), "webhook", client.Query{}); crm.CodeOf(err) != crm.CodeUnknownEntity {
 			t.Errorf("list webhooks as records: got %v, want unknown_entity", err)
 		}
 	})

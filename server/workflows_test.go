@@ -47,7 +47,7 @@ func awaitRuns(t *testing.T, cl *client.Client, entity, id string, want ...strin
 func (n *testNode) wantColumn(t *testing.T, entity, filter, field string, want ...string) {
 	t.Helper()
 	var got []string
-	for r, err := range n.api.List(t.Context(), entity, client.Query{Filter: filter}) {
+	for r, err := range n.api.Records().List(t.Context(), entity, client.Query{Filter: filter}) {
 		must(t, err)
 		got = append(got, r.Text(field))
 	}
@@ -96,7 +96,7 @@ func TestWorkflow_ButtonAndApprovalAtAnOfflineBranch(t *testing.T) {
 		atBranch := func(role string) (local, remote *client.Client) {
 			id, remote := master.userWithRole(t, role)
 			eventually(t, func() error {
-				token, err := branch.api.CreateUserToken(ctx, "user", id)
+				token, err := branch.api.Users().CreateToken(ctx, "user", id)
 				local = &client.Client{BaseURL: branch.api.BaseURL, Token: token.Token}
 				return err
 			})
@@ -109,7 +109,7 @@ func TestWorkflow_ButtonAndApprovalAtAnOfflineBranch(t *testing.T) {
 		auditor, _ := atBranch("auditor")
 		manager, managerAtMaster := atBranch("manager")
 		newLead := func(name string) string {
-			out, err := sales.Create(ctx, "lead", api.Fields{"last_name": name}, 0)
+			out, err := sales.Records().Create(ctx, "lead", api.Fields{"last_name": name}, 0)
 			must(t, err)
 			return out.Item.ID
 		}
@@ -398,12 +398,12 @@ func TestWorkflow_ApprovalFollowsTheRecordAndTheRoles(t *testing.T) {
 		awaitRuns(t, branch.api, "contact", old, "ask approval")
 		eventually(t, func() error {
 			openTasks := client.Query{Filter: fmt.Sprintf("owner == %q && done != true", user)}
-			if page, _, err := branch.api.Page(t.Context(), "activity", openTasks); len(page.Items) != 1 {
+			if page, _, err := branch.api.Records().Page(t.Context(), "activity", openTasks); len(page.Items) != 1 {
 				return fmt.Errorf("the new approver has %d tasks, %v", len(page.Items), err)
 			}
 			return nil
 		})
-		_, err := master.api.Merge(t.Context(), "contact", old, survivor, nil, 0)
+		_, err := master.api.Duplicates().Merge(t.Context(), "contact", old, survivor, nil, 0)
 		must(t, err)
 		run := awaitRuns(t, manager, "contact", survivor, "ask approval")[0]
 		if !run.Approval.CanDecide || run.Approval.Subject != "New" {

@@ -72,7 +72,7 @@ func TestAnomaly_NormalWorkRaisesNoAlert(t *testing.T) {
 	runImportCommands(t, d, dir, importDocCommands(t, "Northwind"))
 	api := &client.Client{BaseURL: d.url, Token: strings.TrimSpace(string(readFile(t, d.tokenFile)))}
 	var accountIDs []string
-	for it, err := range api.List(t.Context(), "account", client.Query{Sort: "name"}) {
+	for it, err := range api.Records().List(t.Context(), "account", client.Query{Sort: "name"}) {
 		must(t, err)
 		accountIDs = append(accountIDs, it.ID)
 	}

@@ -32,7 +32,7 @@ func awaitKeys(ts *testscript.TestScript, _ bool, args []string) {
 	defer cancel()
 	node := &client.Client{BaseURL: "http://" + args[0], Token: strings.TrimSpace(ts.ReadFile(args[1]))}
 	for tick := time.Tick(20 * time.Millisecond); ; <-tick {
-		keys, err := node.Keys(ctx)
+		keys, err := node.Keys().Status(ctx)
 		if ts.Check(err); keys.Ready {
 			return
 		}

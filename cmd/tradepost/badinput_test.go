@@ -138,7 +138,7 @@ func newInputFixture(t *testing.T) *inputFixture {
 	b := &inputFixture{t: t, node: node, cliNode: d, ids: map[string]string{}, acceptCache: map[string]bool{}, staff: staff}
 	// A new master creates its first encryption keys up to a second after it is ready.
 	for start := time.Now(); ; <-time.After(100 * time.Millisecond) { // in virtual time
-		keys, err := b.staff.Keys(t.Context())
+		keys, err := b.staff.Keys().Status(t.Context())
 		if err == nil && keys.Ready {
 			break
 		}
@@ -146,9 +146,9 @@ func newInputFixture(t *testing.T) *inputFixture {
 			t.Fatalf("the master has no keys: %v", err)
 		}
 	}
-	_, err = b.staff.AddSite(t.Context(), api.NewSite{Name: "other"}, 0)
+	_, err = b.staff.Sites().Add(t.Context(), api.NewSite{Name: "other"}, 0)
 	must(t, err)
-	b.schema, err = b.staff.Schema(t.Context())
+	b.schema, err = b.staff.Schema().Get(t.Context())
 	must(t, err)
 
 	jar, err := cookiejar.New(nil)
@@ -236,7 +236,7 @@ func (b *inputFixture) recordID(entity string) string {
 
 func (b *inputFixture) newRecord(entity string) string {
 	row := b.validRow(b.schema.Entity(entity))
-	created, err := b.staff.Create(b.t.Context(), entity, row.fields(), 0)
+	created, err := b.staff.Records().Create(b.t.Context(), entity, row.fields(), 0)
 	if err != nil {
 		b.t.Errorf("a valid %s cannot be created from %v; add it to validFieldValues: %v", entity, row, err)
 		return ""
@@ -442,10 +442,10 @@ func (b *inputFixture) removeJobs(ch inputChannel) {
 	if !strings.HasPrefix(ch.name, "import") {
 		return
 	}
-	jobs, err := b.staff.Jobs(b.t.Context())
+	jobs, err := b.staff.Jobs().List(b.t.Context())
 	must(b.t, err)
 	for _, job := range jobs {
-		must(b.t, b.staff.RemoveJob(b.t.Context(), job.ID))
+		must(b.t, b.staff.Jobs().Remove(b.t.Context(), job.ID))
 	}
 }
 
@@ -544,10 +544,10 @@ func inputError(err error) *crm.Error {
 func (b *inputFixture) sendByAPI(c *client.Client) func(entity, id string, row inputRow) *crm.Error {
 	return func(entity, id string, row inputRow) *crm.Error {
 		if id == "" {
-			_, err := c.Create(b.t.Context(), entity, row.fields(), 0)
+			_, err := c.Records().Create(b.t.Context(), entity, row.fields(), 0)
 			return inputError(err)
 		}
-		_, err := c.Patch(b.t.Context(), entity, id, "", row.fields(), 0)
+		_, err := c.Records().Patch(b.t.Context(), entity, id, "", row.fields(), 0)
 		return inputError(err)
 	}
 }
@@ -557,15 +557,15 @@ func (b *inputFixture) sendByMutation(entity, id string, row inputRow) *crm.Erro
 	if id == "" {
 		op.Op = "create"
 	}
-	_, err := b.staff.Mutate(b.t.Context(), api.MutationRequest{Ops: []crm.OpJSON{op}}, 0)
+	_, err := b.staff.Records().Mutate(b.t.Context(), api.MutationRequest{Ops: []crm.OpJSON{op}}, 0)
 	return inputError(err)
 }
 
 func (b *inputFixture) sendByMassUpdate(entity, id string, row inputRow) *crm.Error {
 	patch := api.MassUpdate{Verb: api.MassPatch, Entity: entity, Records: []api.MassRecord{{ID: id}}, Set: b.jsonFields(row)}
-	job, err := b.staff.StartMassUpdate(b.t.Context(), patch)
+	job, err := b.staff.MassUpdates().Start(b.t.Context(), patch)
 	for err == nil && job.State.Active() {
-		job, err = b.staff.Job(b.t.Context(), job.ID, time.Second)
+		job, err = b.staff.Jobs().Await(b.t.Context(), job.ID, time.Second)
 	}
 	if len(job.Skipped) > 0 {
 		return &crm.Error{Code: job.Skipped[0].Code, Message: job.Skipped[0].Reason}

@@ -60,11 +60,11 @@ func waitUntilReady(ts *testscript.TestScript, neg bool, args []string) {
 		token, err := os.ReadFile(ts.MkAbs(args[1]))
 		if err == nil {
 			api.Token = strings.TrimSpace(string(token))
-			err = api.Ready(ctx)
+			err = api.Diagnostics().Ready(ctx)
 		}
 		if err == nil {
 			var schema *crm.Schema
-			if schema, err = api.Schema(ctx); err == nil && schema.Entity(args[2]) != nil {
+			if schema, err = api.Schema().Get(ctx); err == nil && schema.Entity(args[2]) != nil {
 				return
 			}
 		}

@@ -129,7 +129,7 @@ func (d *testNode) createConflict(account, baseVersion string) {
 
 func (d *testNode) schema() *crm.Schema {
 	api := &client.Client{BaseURL: d.url, Token: strings.TrimSpace(string(readFile(d.tb, d.tokenFile)))}
-	s, err := api.Schema(context.Background())
+	s, err := api.Schema().Get(context.Background())
 	must(d.tb, err)
 	return s
 }

@@ -84,17 +84,17 @@ func newLiveCluster(t *testing.T) *liveCluster {
 // these have happened.
 func (l *liveCluster) generateTraffic(t *testing.T) {
 	ctx, first, second := t.Context(), clientOf(t, l.Branches()[0]), clientOf(t, l.Branches()[1])
-	created, err := first.Create(ctx, "account", api.Fields{"name": "Acme", "territory": demo.KeyAccountsTerritory}, 0)
+	created, err := first.Records().Create(ctx, "account", api.Fields{"name": "Acme", "territory": demo.KeyAccountsTerritory}, 0)
 	must(t, err)
 	must(t, l.Converge(ctx))
-	fetched, _, err := second.Get(ctx, "account", created.Item.ID, client.ReadOptions{})
+	fetched, _, err := second.Records().Get(ctx, "account", created.Item.ID, client.ReadOptions{})
 	must(t, err)
-	_, err = first.Patch(ctx, "account", fetched.ID, created.Item.ETag, api.Fields{"name": "Acme Lda"}, 0)
+	_, err = first.Records().Patch(ctx, "account", fetched.ID, created.Item.ETag, api.Fields{"name": "Acme Lda"}, 0)
 	must(t, err)
 	must(t, l.Converge(ctx))
-	_, err = second.Patch(ctx, "account", fetched.ID, fetched.ETag, api.Fields{"name": "Acme SA"}, 0) // conflicts with the patch at the first branch
+	_, err = second.Records().Patch(ctx, "account", fetched.ID, fetched.ETag, api.Fields{"name": "Acme SA"}, 0) // conflicts with the patch at the first branch
 	must(t, err)
-	if _, _, err := first.Get(ctx, "nothing", fetched.ID, client.ReadOptions{}); err == nil {
+	if _, _, err := first.Records().Get(ctx, "nothing", fetched.ID, client.ReadOptions{}); err == nil {
 		t.Fatal("request for an unknown entity succeeded, want an error")
 	}
 }
@@ -124,17 +124,17 @@ func (l *liveCluster) applyPlan(t *testing.T) error {
 	cl := clientOf(t, leader)
 	spec, err := planfile.Read(strings.NewReader(placementSpec))
 	must(t, err)
-	rtts, err1 := clientOf(t, l.Branches()[0]).Echo(ctx)
-	fleet, err2 := cl.PlannerInput(ctx)
+	rtts, err1 := clientOf(t, l.Branches()[0]).WAN().Echo(ctx)
+	fleet, err2 := cl.Placement().PlannerInput(ctx)
 	probeErr := branch.ProbeWAN(ctx)
 	trains := []wan.Train{wan.NewTrain(uint32(branch.Identity().Node), rtts)}
-	submitErr := cl.SubmitWanMeasurements(ctx, "madrid", trains)
+	submitErr := cl.WAN().Submit(ctx, "madrid", trains)
 	if err := errors.Join(err1, err2, probeErr, submitErr, spec.Adopt(fleet)); err != nil {
 		return err
 	}
 	plan, err := planfile.Make(ctx, spec, l.Network().Matrix(), time.Now())
 	if err == nil {
-		_, err = cl.ApplyPlan(ctx, plan, api.RolloutOptions{})
+		_, err = cl.Placement().Apply(ctx, plan, api.RolloutOptions{})
 	}
 	return err
 }
@@ -207,9 +207,9 @@ func (l *liveCluster) testValues(t *testing.T) {
 		wantValues[series] += value(series)
 	}
 	cl := clientOf(t, branch)
-	_, err := cl.Create(t.Context(), "lead", api.Fields{"last_name": "Reis"}, 0)
+	_, err := cl.Records().Create(t.Context(), "lead", api.Fields{"last_name": "Reis"}, 0)
 	must(t, err)
-	must(t, cl.Export(t.Context(), "lead", client.Export{}, io.Discard))
+	must(t, cl.Exports().Records(t.Context(), "lead", client.Export{}, io.Discard))
 	if _, err := get(cl.BaseURL + "/api/v1/lead"); err == nil {
 		t.Error("unauthenticated request succeeded, want an error")
 	}

@@ -78,7 +78,7 @@ func (l *liveCluster) testPrometheus(t *testing.T) {
 	const waitReduced = "instance:tradepost_user_wait_at_masters_seconds:quantile15m - " +
 		"instance:tradepost_user_wait_seconds:quantile15m > 0.01"
 	eventually(t, func() error {
-		_, _, err := clientOf(t, l.Branches()[0]).Page(t.Context(), "account", client.Query{})
+		_, _, err := clientOf(t, l.Branches()[0]).Records().Page(t.Context(), "account", client.Query{})
 		return errors.Join(err,
 			// The simulated round trip from Madrid to the nearest master takes more than 10 ms.
 			s.queryContains("query", waitReduced, `"site":"madrid"`),

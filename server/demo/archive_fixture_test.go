@@ -56,7 +56,7 @@ func (c cell) at(m *Member) *cell {
 
 // as returns the cell for a new user.
 func (c cell) as(email, role string) *cell {
-	token, err := c.CreateUserToken(c.ctx, "user", c.create("user", api.Fields{"email": email, "name": email, "roles": []string{role}}))
+	token, err := c.Users().CreateToken(c.ctx, "user", c.create("user", api.Fields{"email": email, "name": email, "roles": []string{role}}))
 	noError(c.t, err)
 	c.Client = &client.Client{BaseURL: c.BaseURL, HTTP: c.HTTP, Token: token.Token}
 	return &c
@@ -76,26 +76,26 @@ func (c *cell) wantCode(err error, code crm.Code) {
 
 func (c *cell) create(entity string, fields api.Fields) string {
 	c.t.Helper()
-	r, err := c.Create(c.ctx, entity, fields, 0)
+	r, err := c.Records().Create(c.ctx, entity, fields, 0)
 	noError(c.t, err)
 	return r.Item.ID
 }
 
 func (c *cell) get(entity, id string) api.Record {
 	c.t.Helper()
-	r, _, err := c.Get(c.ctx, entity, id, client.ReadOptions{})
+	r, _, err := c.Records().Get(c.ctx, entity, id, client.ReadOptions{})
 	noError(c.t, err)
 	return r
 }
 
 func (c *cell) patch(entity, id string, fields api.Fields) {
 	c.t.Helper()
-	c.ok(c.Patch(c.ctx, entity, id, c.get(entity, id).ETag, fields, 0))
+	c.ok(c.Records().Patch(c.ctx, entity, id, c.get(entity, id).ETag, fields, 0))
 }
 
 func (c *cell) remove(entity, id string) {
 	c.t.Helper()
-	c.ok(c.Delete(c.ctx, entity, id, c.get(entity, id).ETag, 0))
+	c.ok(c.Records().Delete(c.ctx, entity, id, c.get(entity, id).ETag, 0))
 }
 
 func (c *cell) want(entity, id, field, text string) {
@@ -107,7 +107,7 @@ func (c *cell) want(entity, id, field, text string) {
 
 func (c *cell) list(entity, filter string) (out []api.Record) {
 	c.t.Helper()
-	for r, err := range c.List(c.ctx, entity, client.Query{Filter: filter}) {
+	for r, err := range c.Records().List(c.ctx, entity, client.Query{Filter: filter}) {
 		noError(c.t, err)
 		out = append(out, r)
 	}
@@ -118,28 +118,28 @@ func (c *cell) define(entities string) {
 	c.t.Helper()
 	var spec schemadiff.Spec
 	noError(c.t, json.Unmarshal([]byte(`{"entities":[`+entities+`]}`), &spec))
-	c.ok(c.ApplySchema(c.ctx, spec, false))
+	c.ok(c.Schema().Apply(c.ctx, spec, false))
 }
 
 func (c *cell) export(o client.ArchiveOptions) []byte {
 	c.t.Helper()
 	var b bytes.Buffer
-	c.ok(c.ExportAll(c.ctx, o, &b))
+	c.ok(c.Exports().Archive(c.ctx, o, &b))
 	return b.Bytes()
 }
 
 func (c *cell) start(archive []byte) (api.Job, error) {
-	job, err := c.Upload(c.ctx, "all.zip", bytes.NewReader(archive))
+	job, err := c.Imports().Upload(c.ctx, "all.zip", bytes.NewReader(archive))
 	if err != nil {
 		return job, err
 	}
-	return c.Import(c.ctx, job.ID, api.ImportSpec{}, false)
+	return c.Imports().Start(c.ctx, job.ID, api.ImportSpec{}, false)
 }
 
 func (c *cell) finish(job api.Job, err error) api.Job {
 	c.t.Helper()
 	for err == nil && job.State.Active() {
-		job, err = c.Job(c.ctx, job.ID, 20*time.Second)
+		job, err = c.Jobs().Await(c.ctx, job.ID, 20*time.Second)
 	}
 	if err != nil || job.Error != nil {
 		c.t.Fatalf("job: %v, %+v", err, job.Error)
@@ -159,12 +159,12 @@ func (c *cell) load(archive []byte) api.Job {
 
 func (c *cell) undo(job api.Job) api.Job {
 	c.t.Helper()
-	return c.finish(c.ControlJob(c.ctx, job.ID, "undo"))
+	return c.finish(c.Jobs().Control(c.ctx, job.ID, "undo"))
 }
 
 // view returns what the API shows of every record, by entity and ID, and optionally of its history.
 func (c *cell) view(withHistory bool) map[string]string {
-	schema, err := c.Schema(c.ctx)
+	schema, err := c.Schema().Get(c.ctx)
 	noError(c.t, err)
 	out := map[string]string{}
 	for _, entity := range append(schema.EntityNames(), "permission", "rule") {
@@ -175,7 +175,7 @@ func (c *cell) view(withHistory bool) map[string]string {
 				delete(r.Fields, "updated_by")
 				delete(r.Fields, "session_generation") // restoring a user ends their sessions
 			} else if entity != "permission" {
-				history, err = c.History(c.ctx, entity, r.ID)
+				history, err = c.Records().History(c.ctx, entity, r.ID)
 				noError(c.t, err)
 			}
 			for i := range history.Items {

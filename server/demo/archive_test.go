@@ -45,7 +45,7 @@ func (c *cell) addNaughty() {
 		{"name":"exact","kind":"decimal"},{"name":"cost","kind":"decimal","money":true},{"name":"flag","kind":"bool"},
 		{"name":"day","kind":"date"},{"name":"moment","kind":"instant"},{"name":"twin","kind":"link","target":"machine","allow_cycles":true},
 		{"name":"long1","kind":"text","max":200000},{"name":"long2","kind":"text","max":200000}]}`)
-	schema, err := c.Schema(c.ctx)
+	schema, err := c.Schema().Get(c.ctx)
 	noError(c.t, err)
 	e := schema.Entity("machine")
 	for i, s := range naughtyStrings(c.t) {
@@ -73,7 +73,7 @@ func (c *cell) invoice(account string) string {
 }
 
 func (c *cell) erase(contact string) {
-	c.ok(c.ErasePerson(c.ctx, api.ErasureRequest{Records: []string{"contact:" + contact}, Reason: "request", Force: true}))
+	c.ok(c.Privacy().Erase(c.ctx, api.ErasureRequest{Records: []string{"contact:" + contact}, Reason: "request", Force: true}))
 }
 
 func (c *cell) wantAbsent(archive []byte, text string) {
@@ -103,9 +103,10 @@ func TestArchive_RoundTrip(t *testing.T) {
 		kept := from.create("account", api.Fields{"name": "Kept", "territory": "madrid"})
 		merged := from.create("account", api.Fields{"name": "Merged", "territory": "madrid", "website": "https://merged.example"})
 		contact := from.create("contact", api.Fields{"last_name": "Moved", "account": merged})
-		from.ok(from.Merge(from.ctx, "account", merged, kept, nil, 0))
+		from.ok(from.Duplicates().Merge(from.ctx, "account", merged, kept, nil, 0))
 		from.patch("account", kept, api.Fields{"name": "Renamed", "website": nil})
-		from.ok(from.Attach(from.ctx, "account", kept, client.FileInfo{Name: "._ü?.bin", Size: 3, ModifiedAt: time.Now()}, strings.NewReader("\x00\xff\n")))
+		info := client.FileInfo{Name: "._ü?.bin", Size: 3, ModifiedAt: time.Now()}
+		from.ok(from.Files().Attach(from.ctx, "account", kept, info, strings.NewReader("\x00\xff\n")))
 		issued, deleted := from.invoice(kept), from.invoice(kept)
 		from.patch("invoice", issued, api.Fields{"status": "issued"})
 		from.patch("account", kept, api.Fields{"name": "Renamed after issue"})
@@ -116,14 +117,14 @@ func TestArchive_RoundTrip(t *testing.T) {
 		seen := from.get("contact", contact).ETag
 		from.patch("contact", contact, api.Fields{"title": "Loses a conflict"})
 		branch := from.at(from.cluster.Branches()[0])
-		from.ok(branch.Patch(from.ctx, "contact", contact, seen, api.Fields{"title": "From a branch"}, client.Wait(5*time.Second)))
+		from.ok(branch.Records().Patch(from.ctx, "contact", contact, seen, api.Fields{"title": "From a branch"}, client.Wait(5*time.Second)))
 		workflows, err := from.Workflows().Templates(from.ctx)
 		noError(t, err)
 		i := slices.IndexFunc(workflows, func(w api.WorkflowDefinition) bool { return !strings.Contains(fmt.Sprint(w.Steps), "email") })
 		from.ok(from.Workflows().Save(from.ctx, api.WorkflowSave{WorkflowSource: api.WorkflowSource{Definition: &workflows[i]}}))
 
 		var plain bytes.Buffer
-		if notes, err := from.ExportAll(from.ctx, client.ArchiveOptions{}, &plain); !strings.Contains(fmt.Sprint(notes), "Encrypted values left out") {
+		if notes, err := from.Exports().Archive(from.ctx, client.ArchiveOptions{}, &plain); !strings.Contains(fmt.Sprint(notes), "Encrypted values left out") {
 			t.Errorf("notes = %q, %v", notes, err)
 		}
 		from.wantAbsent(plain.Bytes(), "top secret")
@@ -144,8 +145,8 @@ func TestArchive_RoundTrip(t *testing.T) {
 			}
 		}
 		var content bytes.Buffer
-		noError(t, to.Download(to.ctx, to.list("file", `size == 3`)[0].ID, &content))
-		secret, err := to.Reveal(to.ctx, "machine", to.list("machine", `long1 != null`)[0].ID, "hidden", "test")
+		noError(t, to.Files().Download(to.ctx, to.list("file", `size == 3`)[0].ID, &content))
+		secret, err := to.Records().Reveal(to.ctx, "machine", to.list("machine", `long1 != null`)[0].ID, "hidden", "test")
 		if sums == 0 || content.String() != "\x00\xff\n" || secret != "top secret" {
 			t.Errorf("%d sums, file %q, encrypted value %q, %v", sums, &content, secret, err)
 		}
@@ -155,9 +156,9 @@ func TestArchive_RoundTrip(t *testing.T) {
 		to.want("opportunity", to.create("opportunity", api.Fields{"name": "New", "account": kept}), "pipeline", "Sales")
 		to.create("payment", api.Fields{"invoice": issued, "amount": "1 EUR", "payment_date": "2000-01-01"})
 		to.want("invoice", issued, "paid", `"1`)
-		to.ok(to.Restore(to.ctx, "invoice", deleted, 0))
+		to.ok(to.Records().Restore(to.ctx, "invoice", deleted, 0))
 		to.want("invoice", deleted, "subtotal", `"100`)
-		to.ok(to.Restore(to.ctx, "account", merged, 0))
+		to.ok(to.Records().Restore(to.ctx, "account", merged, 0))
 		to.want("contact", contact, "account", merged)
 		if list, err := to.Workflows().List(to.ctx); len(list) == 0 || list[0].Disabled == "" {
 			t.Errorf("workflows = %+v, %v; want them disabled", list, err)
@@ -269,7 +270,7 @@ func TestArchive_ResumesAndUndoes(t *testing.T) {
 		wantEqual(t, "after the undo", to.view(false), empty)
 		job = to.load(archive)
 		wantEqual(t, "after the second import", to.view(false), from.view(false))
-		if schema, err := to.Schema(to.ctx); err != nil || schema.Entity("opportunity").Field("pipeline").Settings[0].Name != "Sales" {
+		if schema, err := to.Schema().Get(to.ctx); err != nil || schema.Entity("opportunity").Field("pipeline").Settings[0].Name != "Sales" {
 			t.Errorf("the default pipeline has changed (%v)", err)
 		}
 
@@ -367,7 +368,7 @@ func TestArchive_Refusals(t *testing.T) {
 		c := newCell(t, Options{Configure: func(s *config.Settings) { s.ReadQuota.Exports = 600 }})
 		master, branch := c.cluster.Masters()[0], c.cluster.Branches()[0]
 		account := c.create("account", api.Fields{"name": "A"})
-		c.ok(c.Attach(c.ctx, "account", account, client.FileInfo{Name: "a.txt", Size: 1, ModifiedAt: time.Now()}, strings.NewReader("a")))
+		c.ok(c.Files().Attach(c.ctx, "account", account, client.FileInfo{Name: "a.txt", Size: 1, ModifiedAt: time.Now()}, strings.NewReader("a")))
 		c.patch("account", account, api.Fields{"name": "B"})
 		admin, manager := c.as("admin@example.com", "admin"), c.as("manager@example.com", "manager")
 		archive := admin.export(client.ArchiveOptions{})
@@ -375,7 +376,7 @@ func TestArchive_Refusals(t *testing.T) {
 			t.Errorf("import into its own cluster: %+v", n)
 		}
 		for _, other := range []*cell{manager, c.at(branch)} {
-			_, err := other.ExportAll(c.ctx, client.ArchiveOptions{}, io.Discard)
+			_, err := other.Exports().Archive(c.ctx, client.ArchiveOptions{}, io.Discard)
 			c.wantCode(err, crm.CodeForbidden)
 			_, err = other.start(archive)
 			c.wantCode(err, crm.CodeForbidden)
@@ -405,11 +406,11 @@ func TestArchive_Refusals(t *testing.T) {
 			noError(t, c.cluster.commitOps(c.ctx, "product.create", ops...))
 		}
 		var sent bytes.Buffer
-		_, err := admin.ExportAll(c.ctx, client.ArchiveOptions{}, &sent)
+		_, err := admin.Exports().Archive(c.ctx, client.ArchiveOptions{}, &sent)
 		c.wantCode(err, app.CodeReadQuotaExceeded)
-		if c.wantCode(admin.Export(c.ctx, "product", client.Export{}, &sent), app.CodeReadQuotaExceeded); sent.Len() > 0 {
+		if c.wantCode(admin.Exports().Records(c.ctx, "product", client.Export{}, &sent), app.CodeReadQuotaExceeded); sent.Len() > 0 {
 			t.Errorf("refused exports sent %d bytes", sent.Len())
 		}
-		noError(t, admin.Export(c.ctx, "account", client.Export{}, io.Discard)) // they used none of the quota
+		noError(t, admin.Exports().Records(c.ctx, "account", client.Export{}, io.Discard)) // they used none of the quota
 	})
 }

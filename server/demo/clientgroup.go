@@ -46,7 +46,7 @@ func (g *clientGroup) runClient(ctx context.Context, name string, pause time.Dur
 		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), requestTimeout)
 		defer cancel()
 		var id crm.RecordID
-		created, err := cl.Create(ctx, "account", api.Fields{"name": rand.Text()}, 0)
+		created, err := cl.Records().Create(ctx, "account", api.Fields{"name": rand.Text()}, 0)
 		if err == nil {
 			id, err = crm.ParseRecordID(created.Item.ID)
 		}
@@ -54,7 +54,7 @@ func (g *clientGroup) runClient(ctx context.Context, name string, pause time.Dur
 			return
 		}
 		start := time.Now()
-		_, _, err = cl.Get(ctx, "account", id.String(), client.ReadOptions{})
+		_, _, err = cl.Records().Get(ctx, "account", id.String(), client.ReadOptions{})
 		g.recordRequest(err, func() {
 			g.readLatencies, g.lastURL = append(g.readLatencies, time.Since(start)), cl.Failover.CurrentURL()
 		})
@@ -84,7 +84,7 @@ func (g *clientGroup) probe(ctx context.Context) {
 func (g *clientGroup) probeNode(ctx context.Context, m *Member, node crm.NodeID) error {
 	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
-	rtts, err := (&client.Client{BaseURL: m.URL(), HTTP: g.workstation.http}).Echo(ctx)
+	rtts, err := (&client.Client{BaseURL: m.URL(), HTTP: g.workstation.http}).WAN().Echo(ctx)
 	if err != nil {
 		return err
 	}
@@ -96,7 +96,7 @@ func (g *clientGroup) probeNode(ctx context.Context, m *Member, node crm.NodeID)
 	if err != nil {
 		return err
 	}
-	return admin.SubmitWanMeasurements(ctx, g.site, []wan.Train{wan.NewTrain(uint32(node), rtts)})
+	return admin.WAN().Submit(ctx, g.site, []wan.Train{wan.NewTrain(uint32(node), rtts)})
 }
 
 // stats returns the group's statistics, without Lost and Predicted, and the IDs of the accounts that it

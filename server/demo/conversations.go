@@ -19,11 +19,11 @@ const supportName = "Tradepost Supplies Support"
 // small company may have no such contact, and then gets no email.
 func (c *Cluster) writeConversations(ctx context.Context, cl *client.Client) error {
 	query := client.Query{Filter: fmt.Sprintf("owner == %q && contact != null", sample.Salesperson.ID), Sort: "-close_date"}
-	for deal, err := range cl.List(ctx, "opportunity", query) {
+	for deal, err := range cl.Records().List(ctx, "opportunity", query) {
 		if err != nil {
 			return err
 		}
-		contact, _, err := cl.Get(ctx, "contact", deal.Text("contact"), client.ReadOptions{})
+		contact, _, err := cl.Records().Get(ctx, "contact", deal.Text("contact"), client.ReadOptions{})
 		if err != nil {
 			return err
 		}
@@ -94,7 +94,7 @@ func (w *conversationWriter) sendFromDeal(ctx context.Context, age time.Duration
 	d.From = sample.Salesperson.Name + " <" + salesAddress + ">"
 	m := w.send(age, d)
 	if p := m.Parse(); w.err == nil {
-		_, w.err = w.api.Create(ctx, "activity", api.Fields{"kind": "email", "direction": "out", "done": true, "delivery": "sent", "at": p.Date,
+		_, w.err = w.api.Records().Create(ctx, "activity", api.Fields{"kind": "email", "direction": "out", "done": true, "delivery": "sent", "at": p.Date,
 			"subject": p.Subject, "body": p.Text, "sender": salesAddress, "mailbox": salesAddress, "recipients": m.To[0], "message_id": p.ID, "thread": thread,
 			"owner": sample.Salesperson.ID.String(), "opportunity": w.deal.ID, "account": w.deal.Text("account"), "contact": w.deal.Text("contact")}, 0)
 	}

@@ -64,10 +64,10 @@ func (c *Cluster) newClientGroup(ctx context.Context, city string) (*clientGroup
 		return nil, err
 	}
 	name, hash := "clients-"+group.site, auth.HashBearer(group.token)
-	if _, err := admin.Create(ctx, "permission", api.Fields{"role": name, "entity": "account", "read": "all", "create": "all"}, 0); err != nil {
+	if _, err := admin.Records().Create(ctx, "permission", api.Fields{"role": name, "entity": "account", "read": "all", "create": "all"}, 0); err != nil {
 		return nil, err
 	}
-	_, err = admin.Create(ctx, "service_account", api.Fields{"name": name, "roles": []string{name}, "site": group.site,
+	_, err = admin.Records().Create(ctx, "service_account", api.Fields{"name": name, "roles": []string{name}, "site": group.site,
 		"started": c.now().UTC(), "until": c.now().UTC().AddDate(0, 1, 0), "token_hash": hex.EncodeToString(hash[:])}, 0)
 	return group, err
 }

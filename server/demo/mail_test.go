@@ -28,7 +28,7 @@ func TestMail_SamplesReachTheBranchAndMailWorksAfterRestart(t *testing.T) {
 	var got []string
 	var deal string
 	threads := map[string]bool{}
-	for r, err := range cl.List(ctx, "activity", client.Query{Filter: "mailbox != null", Sort: "at"}) {
+	for r, err := range cl.Records().List(ctx, "activity", client.Query{Filter: "mailbox != null", Sort: "at"}) {
 		noError(t, err)
 		summary := r.Text("direction") + " " + r.Text("delivery") + r.Text("automatic")
 		for _, link := range []string{"opportunity", "case"} {

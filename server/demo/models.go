@@ -37,9 +37,9 @@ func (c *Cluster) setUpInsights(ctx context.Context) error {
 		var group errgroup.Group
 		for _, def := range sampleModels {
 			group.Go(func() error {
-				_, err := cl.Analytics().Models().Save(ctx, def)
+				_, err := cl.Models().Save(ctx, def)
 				if err == nil {
-					_, err = cl.Analytics().Models().Await(ctx, def.Name)
+					_, err = cl.Models().Await(ctx, def.Name)
 				}
 				if err != nil {
 					return fmt.Errorf("fit the sample model %s: %w", def.Name, err)

@@ -25,7 +25,7 @@ func TestModels_EveryKindIsReadyAtABranch(t *testing.T) {
 	if len(tables) != 1 || tables[0].Joins[0].Matched == 0 || len(tables[0].Joins[0].Unmatched) > 0 {
 		t.Errorf("got the reference tables %+v, want one with the country of every account", tables)
 	}
-	models, err := cl.Analytics().Models().List(t.Context())
+	models, err := cl.Models().List(t.Context())
 	noError(t, err)
 	for _, kind := range models.Kinds {
 		if !slices.ContainsFunc(models.Items, func(m api.Model) bool { return m.Kind == kind.Name }) {

@@ -42,10 +42,10 @@ func TestProbes_MeasureTheSimulatedWAN(t *testing.T) {
 		branch, err := c.Branches()[0].Node()
 		check(err)
 		<-time.After(90 * time.Second)
-		_, err = api.ProbeWan(ctx, true)
+		_, err = api.WAN().Probe(ctx, true)
 		check(err)
 
-		links, err := api.WanLinks(ctx)
+		links, err := api.WAN().Links(ctx)
 		check(err)
 		if len(links.Items) != 9 || links.Partial {
 			t.Errorf("got %+v, want a complete list of the 9 links from four nodes to three masters", links)
@@ -76,12 +76,12 @@ func TestProbes_MeasureTheSimulatedWAN(t *testing.T) {
 		}
 
 		check(c.Cut("tokyo"))
-		offlineProbes, err := api.ProbeWan(ctx, false)
+		offlineProbes, err := api.WAN().Probe(ctx, false)
 		check(err)
 		if len(offlineProbes) != 3 || offlineProbes[0].Loss != 1 || offlineProbes[0].Error == "" {
 			t.Errorf("offline probes = %+v, want 3 with total loss", offlineProbes)
 		}
-		table, err := api.WanMatrix(ctx)
+		table, err := api.WAN().Matrix(ctx)
 		check(err)
 		if d, _ := table.Matrix().Between("tokyo", "Amsterdam"); !table.Partial || d < 200*time.Millisecond {
 			t.Errorf("offline matrix = %+v, want a partial one that keeps the last measurements", table)

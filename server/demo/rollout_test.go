@@ -92,7 +92,7 @@ func (fx *rolloutFixture) spec() *planfile.Spec {
 	defer f.Close()
 	placementSpec, err := planfile.Read(f)
 	fx.must(err)
-	fleet, err := fx.admin().PlannerInput(fx.ctx)
+	fleet, err := fx.admin().Placement().PlannerInput(fx.ctx)
 	fx.must(err)
 	fx.must(placementSpec.Adopt(fleet))
 	return placementSpec
@@ -107,7 +107,7 @@ func (fx *rolloutFixture) plan(createdAt time.Time) *planfile.Plan {
 var shortHold = api.RolloutOptions{Hold: 3 * time.Second}
 
 func (fx *rolloutFixture) apply(p *planfile.Plan) error {
-	_, err := fx.admin().ApplyPlan(fx.ctx, p, shortHold)
+	_, err := fx.admin().Placement().Apply(fx.ctx, p, shortHold)
 	return err
 }
 
@@ -119,7 +119,7 @@ func (fx *rolloutFixture) applyConcurrently(plans ...*planfile.Plan) (won, lost 
 	for i, p := range plans {
 		api, err := fx.workstation.Client(fx.c.Masters()[i+1])
 		fx.must(err)
-		wg.Go(func() { _, errs[i] = api.ApplyPlan(fx.ctx, p, shortHold) })
+		wg.Go(func() { _, errs[i] = api.Placement().Apply(fx.ctx, p, shortHold) })
 	}
 	wg.Wait()
 	i := slices.Index(errs[:], nil)
@@ -190,7 +190,7 @@ func (fx *rolloutFixture) finish() []LoadStats {
 	if slices.ContainsFunc(stats, func(t LoadStats) bool { return t.Lost > 0 || t.Edits == 0 }) {
 		fx.Error("a site lost edits or made none")
 	}
-	if report, err := fx.admin().VerifyPlan(fx.ctx); err != nil || !report.OK() {
+	if report, err := fx.admin().Placement().Verify(fx.ctx); err != nil || !report.OK() {
 		fx.Errorf("verify: %+v, %v", report, err)
 	}
 	return stats
@@ -246,7 +246,7 @@ func TestApply_LeaderKilled(t *testing.T) {
 		fx.must(err)
 		fx.must(killed.Start())
 		done := fx.awaitState("leader "+killed.Name+" killed and restarted", isDone)
-		_, err = fx.admin().RollBack(fx.ctx, done.Serial, api.RolloutOptions{})
+		_, err = fx.admin().Placement().RollBack(fx.ctx, done.Serial, api.RolloutOptions{})
 		fx.must(err)
 		fx.awaitState("rolled back", isDone)
 		fx.finish()
@@ -261,12 +261,12 @@ func TestApply_CutSiteIsRolledBack(t *testing.T) {
 	}
 	withRolloutFixture(t, 5*time.Second, func(fx *rolloutFixture) {
 		plan := fx.plan(time.Now())
-		_, err := fx.admin().ApplyPlan(fx.ctx, plan, api.RolloutOptions{Hold: 10 * time.Second})
+		_, err := fx.admin().Placement().Apply(fx.ctx, plan, api.RolloutOptions{Hold: 10 * time.Second})
 		fx.must(err)
 		fx.awaitState("shifting", isShifting)
 		fx.must(fx.c.Cut("tokyo"))
 		paused := fx.awaitState("cut", isPaused("Tokyo is unreachable"))
-		_, err = fx.admin().RollBack(fx.ctx, paused.Serial, api.RolloutOptions{})
+		_, err = fx.admin().Placement().RollBack(fx.ctx, paused.Serial, api.RolloutOptions{})
 		fx.must(err)
 		fx.awaitState("rolling back", isPaused("may have unsent edits"))
 		fx.must(fx.c.Heal(""))

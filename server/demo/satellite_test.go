@@ -41,10 +41,12 @@ func TestSatellite_BranchCatchesUpAcrossResets(t *testing.T) {
 		for range 400 { // at least 800 kB, or 100 s of the link
 			text := make([]byte, 2000)
 			rand.Read(text)
-			_, err := hq.Create(ctx, "account", api.Fields{"name": rand.Text(), "territory": KeyAccountsTerritory, "description": hex.EncodeToString(text)}, 0)
+			_, err := hq.Records().Create(ctx, "account", api.Fields{
+				"name": rand.Text(), "territory": KeyAccountsTerritory, "description": hex.EncodeToString(text),
+			}, 0)
 			check(err)
 		}
-		check(hq.SatelliteWan(ctx, "tokyo"))
+		check(hq.SimulatedWAN().Satellite(ctx, "tokyo"))
 		for !status().Connected {
 			time.Sleep(time.Second) // virtual time
 		}
@@ -59,7 +61,7 @@ func TestSatellite_BranchCatchesUpAcrossResets(t *testing.T) {
 			}
 			if seconds == 60 {
 				estimate = seconds + s.Sync.RemainingSeconds
-				nodes, err := hq.Nodes(ctx)
+				nodes, err := hq.Nodes().List(ctx)
 				check(err)
 				for _, got := range []*api.SyncStatus{&s.Sync, nodes[1].SyncStatus} {
 					if got == nil || got.State != api.SyncCatchingUp || got.Records == 0 || got.BytesPerSecond < 4000 || got.BytesPerSecond > 9000 {
@@ -74,7 +76,7 @@ func TestSatellite_BranchCatchesUpAcrossResets(t *testing.T) {
 		if seconds < 100 || disconnected == 0 || estimate < seconds*3/4 || estimate > seconds*5/4 {
 			t.Error("want a slow link that resets, and an estimate within 25%")
 		}
-		check(hq.HealWan(ctx, "tokyo"))
+		check(hq.SimulatedWAN().Heal(ctx, "tokyo"))
 		if l := c.links()[0]; l.Satellite || l.RTTMillis >= 700 {
 			t.Errorf("after healing: %+v", l)
 		}

@@ -154,7 +154,7 @@ func (s *story) prepare(ctx context.Context) error {
 			return
 		}
 		var created client.EditResult
-		if created, err = leaderClient.Create(ctx, entity, fields, waitForCommit); err == nil && created.Item != nil {
+		if created, err = leaderClient.Records().Create(ctx, entity, fields, waitForCommit); err == nil && created.Item != nil {
 			*id = created.Item.ID
 		}
 	}
@@ -193,12 +193,12 @@ func (s *story) goOffline(ctx context.Context) error {
 	}
 	shortCtx, cancel := context.WithTimeout(ctx, 3*time.Second)
 	defer cancel()
-	_, _, err = conn.Get(shortCtx, "account", s.sharedAccount, client.ReadOptions{Consistency: crm.Consistency{Level: crm.Leader}})
+	_, _, err = conn.Records().Get(shortCtx, "account", s.sharedAccount, client.ReadOptions{Consistency: crm.Consistency{Level: crm.Leader}})
 	const want = "no response from the masters"
 	got := describeResult(err, want)
 	s.addRow(err != nil, s.offlineBranch.Name+" goes offline and cannot reach the masters", got, want)
 	start := time.Now()
-	_, _, err = conn.Get(ctx, "account", s.sharedAccount, client.ReadOptions{})
+	_, _, err = conn.Records().Get(ctx, "account", s.sharedAccount, client.ReadOptions{})
 	got = describeResult(err, "") + formatDuration(time.Since(start))
 	s.addRow(err == nil, s.offlineBranch.Name+" can still read a record", got, "served from the local disk")
 	return nil
@@ -233,7 +233,7 @@ func (s *story) crashAndRestart(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	pending, err := client.Outbox(ctx)
+	pending, err := client.Diagnostics().Outbox(ctx)
 	if err != nil {
 		return err
 	}
@@ -271,7 +271,7 @@ func (s *story) killLeader(ctx context.Context) (err error) {
 		return err
 	}
 	start = time.Now()
-	_, err = conn.Patch(ctx, "account", s.sharedAccount, "", api.Fields{"industry": "Optics"}, client.Wait(30*time.Second))
+	_, err = conn.Records().Patch(ctx, "account", s.sharedAccount, "", api.Fields{"industry": "Optics"}, client.Wait(30*time.Second))
 	got := describeResult(err, "") + "after " + formatDuration(time.Since(start))
 	s.addRow(err == nil, s.secondBranch.Name+" commits an edit through the new leader", got, "committed")
 	return nil

@@ -67,17 +67,17 @@ func (s *story) makeConflictingEdits(ctx context.Context) error {
 		return err
 	}
 	fields := api.Fields{"phone": phoneHeadOffice, "description": descriptionHeadOffice}
-	if _, err := headOfficeClient.Patch(ctx, "account", s.sharedAccount, "", fields, waitForCommit); err != nil {
+	if _, err := headOfficeClient.Records().Patch(ctx, "account", s.sharedAccount, "", fields, waitForCommit); err != nil {
 		return err
 	}
-	if _, err := headOfficeClient.Patch(ctx, "opportunity", s.opportunity, "", api.Fields{"stage": stageHeadOffice}, waitForCommit); err != nil {
+	if _, err := headOfficeClient.Records().Patch(ctx, "opportunity", s.opportunity, "", api.Fields{"stage": stageHeadOffice}, waitForCommit); err != nil {
 		return err
 	}
 	second, err := s.localClient(s.secondBranch)
 	if err != nil {
 		return err
 	}
-	got, err := second.Patch(ctx, "account", s.deletedAccount, "", api.Fields{"description": "Wants to order again"}, waitForCommit)
+	got, err := second.Records().Patch(ctx, "account", s.deletedAccount, "", api.Fields{"description": "Wants to order again"}, waitForCommit)
 	committed := err == nil && got.Saved == "committed"
 	want := "committed while " + s.offlineBranch.Name + " is offline"
 	s.addRow(committed, "head office and "+s.secondBranch.Name+" edit the same records", "committed", want)
@@ -114,7 +114,7 @@ func (w *offlineWriter) patch(ctx context.Context, entity, id string, fields api
 		return
 	}
 	start := time.Now()
-	got, err := w.c.Patch(ctx, entity, id, "", fields, 0)
+	got, err := w.c.Records().Patch(ctx, entity, id, "", fields, 0)
 	w.recordEdit(start, got.WriteResult, err)
 }
 
@@ -123,7 +123,7 @@ func (w *offlineWriter) delete(ctx context.Context, entity, id string) {
 		return
 	}
 	start := time.Now()
-	got, err := w.c.Delete(ctx, entity, id, "", 0)
+	got, err := w.c.Records().Delete(ctx, entity, id, "", 0)
 	w.recordEdit(start, got.WriteResult, err)
 }
 
@@ -132,7 +132,7 @@ func (w *offlineWriter) create(ctx context.Context, entity string, fields api.Fi
 		return ""
 	}
 	start := time.Now()
-	got, err := w.c.Create(ctx, entity, fields, 0)
+	got, err := w.c.Records().Create(ctx, entity, fields, 0)
 	if !w.recordEdit(start, got.WriteResult, err) || got.Item == nil {
 		return ""
 	}
@@ -166,7 +166,7 @@ func (w *offlineWriter) createOrder(ctx context.Context, account string, lines i
 		w.s.offlineTotals.cents += int64(i+2) * priceCents
 	}
 	start := time.Now()
-	got, err := w.c.Mutate(ctx, api.MutationRequest{Intent: "order.create", Ops: ops}, 0)
+	got, err := w.c.Records().Mutate(ctx, api.MutationRequest{Intent: "order.create", Ops: ops}, 0)
 	w.recordEdit(start, got.WriteResult, err)
 }
 
@@ -179,15 +179,15 @@ func (s *story) checkQueries(ctx context.Context, phase string) error {
 	if err != nil {
 		return err
 	}
-	page, f, err := conn.Page(ctx, "activity", client.Query{Filter: fmt.Sprintf(`subject.startsWith("%s")`, uniqueSearchTerm), Limit: 500})
+	page, f, err := conn.Records().Page(ctx, "activity", client.Query{Filter: fmt.Sprintf(`subject.startsWith("%s")`, uniqueSearchTerm), Limit: 500})
 	if err != nil {
 		return err
 	}
-	hits, err := conn.Search(ctx, uniqueSearchTerm, []string{"activity"}, 100)
+	hits, err := conn.Records().Search(ctx, uniqueSearchTerm, []string{"activity"}, 100)
 	if err != nil {
 		return err
 	}
-	report, _, err := conn.Report(ctx, api.ReportQuery{
+	report, _, err := conn.Reports().Run(ctx, api.ReportQuery{
 		Entity: "order_line", Measure: "count as lines, sum(quantity*unit_price) as revenue",
 		Filter: fmt.Sprintf("order.region == %q", storyRegion),
 	})

@@ -28,19 +28,19 @@ type readRequest struct {
 func (s *story) readRequests() []readRequest {
 	return []readRequest{
 		{"reads a record", func(ctx context.Context, c *client.Client) error {
-			_, _, err := c.Get(ctx, "account", s.sharedAccount, client.ReadOptions{})
+			_, _, err := c.Records().Get(ctx, "account", s.sharedAccount, client.ReadOptions{})
 			return err
 		}},
 		{"lists 50 orders", func(ctx context.Context, c *client.Client) error {
-			_, _, err := c.Page(ctx, "order", client.Query{Filter: `status == "invoiced"`, Sort: "-order_date", Limit: 50})
+			_, _, err := c.Records().Page(ctx, "order", client.Query{Filter: `status == "invoiced"`, Sort: "-order_date", Limit: 50})
 			return err
 		}},
 		{"runs a search", func(ctx context.Context, c *client.Client) error {
-			_, err := c.Search(ctx, "meridian", nil, 20)
+			_, err := c.Records().Search(ctx, "meridian", nil, 20)
 			return err
 		}},
 		{"runs a report", func(ctx context.Context, c *client.Client) error {
-			_, _, err := c.Report(ctx, api.ReportQuery{Entity: "order", Group: "status", Measure: "count"})
+			_, _, err := c.Reports().Run(ctx, api.ReportQuery{Entity: "order", Group: "status", Measure: "count"})
 			return err
 		}},
 	}
@@ -156,7 +156,7 @@ func (s *story) propagationDelay(ctx context.Context, conn *client.Client, id cr
 	defer cancel()
 	changes := third.Subscribe(ctx)
 	start := time.Now()
-	if _, err := conn.Patch(ctx, "account", s.sharedAccount, "", api.Fields{"description": text}, 0); err != nil {
+	if _, err := conn.Records().Patch(ctx, "account", s.sharedAccount, "", api.Fields{"description": text}, 0); err != nil {
 		return 0, err
 	}
 	for change := range changes {

@@ -72,7 +72,7 @@ func (s *story) fieldAtAllNodes(ctx context.Context, entity, id, field string) (
 		if err != nil {
 			return "", err
 		}
-		record, _, err := conn.Get(ctx, entity, id, client.ReadOptions{})
+		record, _, err := conn.Records().Get(ctx, entity, id, client.ReadOptions{})
 		text := record.Text(field)
 		if crm.CodeOf(err) == crm.CodeDeleted {
 			text, err = "deleted", nil
@@ -133,7 +133,7 @@ func (s *story) reviewItem(ctx context.Context, record, kind, status string) (ap
 	if err != nil {
 		return api.ReviewItem{}, err
 	}
-	list, err := conn.Reviews(ctx, client.ReviewQuery{Record: record, Kind: kind, Status: status})
+	list, err := conn.Reviews().Page(ctx, client.ReviewQuery{Record: record, Kind: kind, Status: status})
 	if err != nil {
 		return api.ReviewItem{}, err
 	}
@@ -161,7 +161,7 @@ func (s *story) restoreLosingValue(ctx context.Context) error {
 		return err
 	}
 	start := time.Now()
-	if _, err := client.Resolve(ctx, item.ID, "use_other", waitForCommit); err != nil {
+	if _, err := client.Reviews().Resolve(ctx, item.ID, "use_other", waitForCommit); err != nil {
 		return err
 	}
 	if err := s.awaitSync(ctx); err != nil {

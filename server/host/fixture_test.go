@@ -100,6 +100,7 @@ func clientOf(address, dir string) *client.Client {
 // A testHost is a running host whose clock can be moved forward.
 type testHost struct {
 	client.Orgs
+	Client   *client.Client
 	t        *testing.T
 	settings config.Settings
 	host     *Host
@@ -130,6 +131,7 @@ func (h *testHost) start() {
 	env.Now = h.now
 	opened := must(Open(h.settings, env))
 	h.host, h.Client = opened, clientOf("http://"+h.settings.Listen.HTTP, h.settings.Dir)
+	h.Orgs = h.Client.Orgs()
 	h.stop = background(h.t, func(ctx context.Context) error {
 		defer opened.Close()
 		return opened.Run(ctx)
@@ -175,13 +177,15 @@ func startNode(t *testing.T, s config.Settings) (c *client.Client, stop func()) 
 
 // branchToken adds the site lisbon and returns a join token for it.
 func branchToken(t *testing.T, c *client.Client) string {
-	must(c.AddTerritory(t.Context(), "iberia", "Iberia", 0))
-	must(c.AddSite(t.Context(), api.NewSite{Name: "lisbon", Territories: []string{"iberia"}, SiteSettings: api.SiteSettings{HomeTerritory: new("iberia")}}, 0))
-	return must(c.CreateJoinToken(t.Context(), "lisbon", "replica", time.Hour)).Token
+	must(c.Territories().Add(t.Context(), "iberia", "Iberia", 0))
+	must(c.Sites().Add(t.Context(), api.NewSite{
+		Name: "lisbon", Territories: []string{"iberia"}, SiteSettings: api.SiteSettings{HomeTerritory: new("iberia")},
+	}, 0))
+	return must(c.JoinTokens().Create(t.Context(), "lisbon", "replica", time.Hour)).Token
 }
 
 func addAccount(t *testing.T, c *client.Client) (id string, err error) {
-	r, err := c.Create(t.Context(), "account", api.Fields{"name": rand.Text()}, 0)
+	r, err := c.Records().Create(t.Context(), "account", api.Fields{"name": rand.Text()}, 0)
 	if err != nil {
 		return "", err
 	}
@@ -189,7 +193,7 @@ func addAccount(t *testing.T, c *client.Client) (id string, err error) {
 }
 
 func getAccount(t *testing.T, c *client.Client, id string) error {
-	_, _, err := c.Get(t.Context(), "account", id, client.ReadOptions{})
+	_, _, err := c.Records().Get(t.Context(), "account", id, client.ReadOptions{})
 	return err
 }
 

@@ -187,7 +187,7 @@ func TestThreeHosts_SurviveTheLossOfOne(t *testing.T) {
 		t.Error("one of three masters was closed")
 	}
 	third.skew.Store(0)
-	wantCode(t, errOf(transfer.Out(ctx, first.Orgs, "acme", newSettings(t))), api.CodeOrgState)
+	wantCode(t, errOf(transfer.Out(ctx, first.Client, "acme", newSettings(t))), api.CodeOrgState)
 	first.stop()
 	check(t, getAccount(t, third.client("acme"), id))
 	await(t, "a new leader", func() (ok bool) {

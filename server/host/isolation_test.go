@@ -38,11 +38,11 @@ func TestIsolation_EveryRoute(t *testing.T) {
 		t.Fatalf("another organization's invitation: %s", resp.Status)
 	}
 	ownCookie, cookie := accept(own.BaseURL, must(h.Invite(ctx, "acme", "")).Link).Cookies()[0], accept(other.BaseURL, link).Cookies()[0]
-	users, _, err := other.Page(ctx, "user", client.Query{})
+	users, _, err := other.Records().Page(ctx, "user", client.Query{})
 	check(t, err)
 	credentials := [][]string{
 		{"Authorization", "Bearer " + other.Token},
-		{"Authorization", "Bearer " + must(other.CreateUserToken(ctx, "user", users.Items[0].ID)).Token},
+		{"Authorization", "Bearer " + must(other.Users().CreateToken(ctx, "user", users.Items[0].ID)).Token},
 		{"Cookie", cookie.Name + "=" + cookie.Value + "; " + ownCookie.Name + "=" + cookie.Value},
 	}
 	for _, c := range credentials {
@@ -99,7 +99,7 @@ func TestIsolation_Nodes(t *testing.T) {
 	t.Parallel()
 	h := newHost(t)
 	own, foreign := must(auth.ParseJoinString(branchToken(t, h.add("acme")))), must(auth.ParseJoinString(branchToken(t, h.add("globex"))))
-	wantCode(t, errOf(h.client("acme").CreateJoinToken(t.Context(), headOffice, "master", time.Hour)), crm.CodeForbidden)
+	wantCode(t, errOf(h.client("acme").JoinTokens().Create(t.Context(), headOffice, "master", time.Hour)), crm.CodeForbidden)
 	foreign.CAPin = own.CAPin
 	_, err := server.Join(t.Context(), newSettings(t), auth.RoleReplica, must(foreign.Encode()), quiet)
 	if err == nil || crm.CodeOf(err) == crm.CodeUnavailable {
@@ -142,7 +142,7 @@ func TestIsolation_ProvidersMailServer(t *testing.T) {
 	if got := must(c.Company().MailServer(ctx)); !got.Provider || got.MailServer != (api.MailServer{}) {
 		t.Errorf("got %+v, want no details of the provider's server", got)
 	}
-	user := must(c.Create(ctx, "user", api.Fields{"name": "Rui", "email": "rui@example.com"}, 0)).Item.ID
+	user := must(c.Records().Create(ctx, "user", api.Fields{"name": "Rui", "email": "rui@example.com"}, 0)).Item.ID
 	invite := func() string {
 		_, body := send("POST", c.BaseURL+"/api/v1/user/"+user+"/invitation", `{"send_email": true}`, "Authorization", "Bearer "+c.Token)
 		return body
@@ -277,22 +277,25 @@ func TestQuotas(t *testing.T) {
 	var wg sync.WaitGroup
 	for i := range 8 {
 		wg.Go(func() {
-			c.Create(ctx, "user", api.Fields{"name": "Rui", "email": fmt.Sprint(i, "@example.com"), "roles": []string{"sales"}}, 0)
+			c.Records().Create(ctx, "user", api.Fields{"name": "Rui", "email": fmt.Sprint(i, "@example.com"), "roles": []string{"sales"}}, 0)
 		})
 	}
 	if wg.Wait(); h.advance(0, "acme").Usage.Users != 3 {
 		t.Errorf("after concurrent edits: %+v", h.org("acme").Usage)
 	}
-	inactive := must(c.Create(ctx, "user", api.Fields{"name": "Eva", "email": "eva@example.com", "roles": []string{"sales"}, "active": false}, 0)).Item
-	wantCode(t, errOf(c.Patch(ctx, "user", inactive.ID, inactive.ETag, api.Fields{"active": true}, 0)), api.CodeOrgQuota)
+	inactive := must(c.Records().Create(ctx, "user", api.Fields{
+		"name": "Eva", "email": "eva@example.com", "roles": []string{"sales"}, "active": false,
+	}, 0)).Item
+	wantCode(t, errOf(c.Records().Patch(ctx, "user", inactive.ID, inactive.ETag, api.Fields{"active": true}, 0)), api.CodeOrgQuota)
 
-	must(c.Upload(ctx, "a.csv", strings.NewReader("name\nAcme\n")))
-	wantCode(t, errOf(c.Upload(ctx, "b.csv", strings.NewReader("name\nGlobex\n"))), api.CodeOrgQuota)
+	must(c.Imports().Upload(ctx, "a.csv", strings.NewReader("name\nAcme\n")))
+	wantCode(t, errOf(c.Imports().Upload(ctx, "b.csv", strings.NewReader("name\nGlobex\n"))), api.CodeOrgQuota)
 
-	account, spare := must(addAccount(t, c)), must(c.Create(ctx, "account", api.Fields{"name": "Spare"}, 0)).Item
-	_, err := c.Attach(ctx, "account", account, client.FileInfo{ModifiedAt: time.Now(), Name: "large.bin", Size: 4 << 20}, bytes.NewReader(make([]byte, 4<<20)))
+	account, spare := must(addAccount(t, c)), must(c.Records().Create(ctx, "account", api.Fields{"name": "Spare"}, 0)).Item
+	info := client.FileInfo{ModifiedAt: time.Now(), Name: "large.bin", Size: 4 << 20}
+	_, err := c.Files().Attach(ctx, "account", account, info, bytes.NewReader(make([]byte, 4<<20)))
 	wantCode(t, err, api.CodeOrgQuota)
-	files, _, err := c.Page(ctx, "file", client.Query{})
+	files, _, err := c.Records().Page(ctx, "file", client.Query{})
 	if len(files.Items) > 0 {
 		t.Error("a refused upload was stored in part")
 	}
@@ -300,12 +303,12 @@ func TestQuotas(t *testing.T) {
 		content := make([]byte, 1<<19)
 		rand.Read(content)
 		info := client.FileInfo{ModifiedAt: time.Now(), Name: fmt.Sprint(i, ".bin"), Size: 1 << 19}
-		_, err = c.Attach(ctx, "account", account, info, bytes.NewReader(content))
+		_, err = c.Files().Attach(ctx, "account", account, info, bytes.NewReader(content))
 	}
 	wantCode(t, err, api.CodeOrgQuota)
 	must(h.Edit(ctx, "acme", api.OrgChange{StorageMB: new(int(h.advance(0, "acme").Usage.StorageBytes >> 20))}))
 	wantCode(t, errOf(addAccount(t, c)), api.CodeOrgQuota)
-	must(c.Delete(ctx, "account", spare.ID, spare.ETag, 0))
+	must(c.Records().Delete(ctx, "account", spare.ID, spare.ETag, 0))
 	if resp := accept(c.BaseURL, must(h.Invite(ctx, "acme", "")).Link); resp.StatusCode != http.StatusCreated {
 		t.Errorf("sign-in with full storage: %s", resp.Status)
 	}

@@ -30,7 +30,7 @@ func TestOnlyTheProviderOperatesMasters(t *testing.T) {
 		}
 	}
 	var master string
-	for r, err := range provider.List(t.Context(), "node", client.Query{Filter: `role == "master"`}) {
+	for r, err := range provider.Records().List(t.Context(), "node", client.Query{Filter: `role == "master"`}) {
 		master = must(r, err).ID
 	}
 	for _, request := range []string{"DELETE sites/" + headOffice, "DELETE node/" + master, "PATCH node/" + master + ` {"status":"removed"}`,

@@ -37,17 +37,17 @@ import (
 func seed(t *testing.T, h *testHost, c *client.Client) (verify func(*client.Client)) {
 	ctx := t.Context()
 	accept(c.BaseURL, must(h.Invite(ctx, "acme", "")).Link)
-	account := must(c.Create(ctx, "account", api.Fields{"name": "Before"}, 0)).Item
-	must(c.Patch(ctx, "account", account.ID, account.ETag, api.Fields{"name": "After"}, 0))
-	must(c.Attach(ctx, "account", account.ID, client.FileInfo{ModifiedAt: time.Now(), Name: "a.txt", Size: 5}, strings.NewReader("terms")))
+	account := must(c.Records().Create(ctx, "account", api.Fields{"name": "Before"}, 0)).Item
+	must(c.Records().Patch(ctx, "account", account.ID, account.ETag, api.Fields{"name": "After"}, 0))
+	must(c.Files().Attach(ctx, "account", account.ID, client.FileInfo{ModifiedAt: time.Now(), Name: "a.txt", Size: 5}, strings.NewReader("terms")))
 	return func(c *client.Client) {
 		t.Helper()
 		var file bytes.Buffer
 		var status api.Status
-		check(t, errors.Join(c.Download(ctx, must(c.Files(ctx, "account", account.ID))[0].ID, &file), c.Status(ctx, &status)))
-		history := string(must(json.Marshal(must(c.History(ctx, "account", account.ID)))))
+		check(t, errors.Join(c.Files().Download(ctx, must(c.Files().List(ctx, "account", account.ID))[0].ID, &file), c.Diagnostics().Status(ctx, &status)))
+		history := string(must(json.Marshal(must(c.Records().History(ctx, "account", account.ID)))))
 		resp, _ := send("POST", c.BaseURL+"/api/v1/session", fmt.Sprintf(`{"email": "ana@example.com", "password": %q}`, password))
-		findings := must(c.Check(ctx))
+		findings := must(c.Diagnostics().Check(ctx))
 		keptData := file.String() == "terms" && strings.Contains(history, "Before")
 		if !keptData || resp.StatusCode != http.StatusCreated || !status.FieldEncryption || len(findings) > 0 {
 			t.Errorf("file %q, history %s, sign-in %s, keys %t, findings %v", &file, history, resp.Status, status.FieldEncryption, findings)
@@ -98,7 +98,7 @@ func TestMove_OutAndBackUnderLoad(t *testing.T) {
 		}
 		var b, m api.Status
 		await(t, "equal digests", func() bool {
-			check(t, errors.Join(branch.Status(ctx, &b), to.Status(ctx, &m)))
+			check(t, errors.Join(branch.Diagnostics().Status(ctx, &b), to.Diagnostics().Status(ctx, &m)))
 			return b.CommittedSeq == b.Seq && b.Verified == m.Revision && len(b.Diverged) == 0
 		})
 		for _, id := range slices.Concat(acknowledged[branch], acknowledged[from], acknowledged[to]) {
@@ -113,24 +113,24 @@ func TestMove_OutAndBackUnderLoad(t *testing.T) {
 	}
 	var stop func()
 	underLoad(hosted, onPremises, func() {
-		must(transfer.Out(ctx, h.Orgs, "acme", own))
+		must(transfer.Out(ctx, h.Client, "acme", own))
 		_, stop = startNode(t, own)
 	})
 	wantCode(t, errOf(addAccount(t, hosted)), api.CodeOrgMoved)
 	wantCode(t, errOf(h.Resume(ctx, "acme")), api.CodeOrgState)
-	wantCode(t, errOf(transfer.Out(ctx, h.Orgs, "acme", newSettings(t))), api.CodeOrgState)
-	wantCode(t, errOf(transfer.In(ctx, h.Orgs, "acme", own.Dir)), crm.CodeLocked)
+	wantCode(t, errOf(transfer.Out(ctx, h.Client, "acme", newSettings(t))), api.CodeOrgState)
+	wantCode(t, errOf(transfer.In(ctx, h.Client, "acme", own.Dir)), crm.CodeLocked)
 	if resp, _ := send("GET", hosted.BaseURL+"/app/?a=b", ""); resp.Header.Get("Location") != "https://crm.example.com/app/?a=b" {
 		t.Errorf("a browser gets %s %v", resp.Status, resp.Header)
 	}
 	h.stop()
-	if r := must(branch.Create(ctx, "account", api.Fields{"name": "Direct"}, client.Wait(30*time.Second))); r.Outcome == nil {
+	if r := must(branch.Records().Create(ctx, "account", api.Fields{"name": "Direct"}, client.Wait(30*time.Second))); r.Outcome == nil {
 		t.Error("the branch still needs the host")
 	}
 	h.start()
 	underLoad(onPremises, hosted, func() {
 		stop()
-		must(transfer.In(ctx, h.Orgs, "acme", own.Dir))
+		must(transfer.In(ctx, h.Client, "acme", own.Dir))
 	})
 	wantCode(t, errOf(server.Open(own, quiet)), crm.CodeInvalid)
 }
@@ -140,7 +140,7 @@ func TestMove_ReplicaSyncsAndRenewsItsCertificateWithoutTheHost(t *testing.T) {
 	t.Parallel()
 	h, ctx, own, office := newHost(t), t.Context(), newSettings(t), newSettings(t)
 	must(server.Join(ctx, office, auth.RoleReplica, branchToken(t, h.add("acme")), quiet))
-	must(transfer.Out(ctx, h.Orgs, "acme", own))
+	must(transfer.Out(ctx, h.Client, "acme", own))
 	_, stopMaster := startNode(t, own)
 	n, stopBranch := runNode(t, office, quiet)
 	await(t, "the replica to store the new address", func() bool {
@@ -174,19 +174,19 @@ func TestMoveIn_IgnoresTheOldAddressAndPreallocatedSpace(t *testing.T) {
 	hosted := h.add("acme")
 	account := must(addAccount(t, hosted))
 	branchToken(t, hosted)
-	must(transfer.Out(ctx, h.Orgs, "acme", own))
+	must(transfer.Out(ctx, h.Client, "acme", own))
 	c, stop := startNode(t, own)
 	const size = 2 << 20
 	fileInfo := client.FileInfo{ModifiedAt: time.Now(), Name: "a.bin", Size: size}
 	content := must(io.ReadAll(io.LimitReader(rand.Reader, size)))
-	must(c.Attach(ctx, "account", account, fileInfo, bytes.NewReader(content)))
+	must(c.Files().Attach(ctx, "account", account, fileInfo, bytes.NewReader(content)))
 	await(t, "the master to record its address", func() bool {
 		_, nodes := send("GET", c.BaseURL+"/api/v1/node", "", "Authorization", "Bearer "+c.Token)
 		return strings.Contains(nodes, own.Listen.Sync)
 	})
 	stop()
-	must(transfer.In(ctx, h.Orgs, "acme", own.Dir))
-	token := must(auth.ParseJoinString(must(hosted.CreateJoinToken(ctx, "lisbon", "replica", time.Hour)).Token))
+	must(transfer.In(ctx, h.Client, "acme", own.Dir))
+	token := must(auth.ParseJoinString(must(hosted.JoinTokens().Create(ctx, "lisbon", "replica", time.Hour)).Token))
 	if want := []string{h.settings.Listen.Sync}; !slices.Equal(token.Endpoints, want) {
 		t.Errorf("the join token has the addresses %v, want %v", token.Endpoints, want)
 	}
@@ -218,8 +218,8 @@ func TestMove_ResumesAfterEveryStep(t *testing.T) {
 	verify := seed(t, h, c)
 	for _, delivered := range []bool{false, true} {
 		own := newSettings(t)
-		losing := func(step string) client.Orgs {
-			return client.Orgs{Client: &client.Client{BaseURL: h.Client.BaseURL, Token: h.Client.Token, HTTP: &http.Client{Transport: lossy{step, delivered}}}}
+		losing := func(step string) *client.Client {
+			return &client.Client{BaseURL: h.Client.BaseURL, Token: h.Client.Token, HTTP: &http.Client{Transport: lossy{step, delivered}}}
 		}
 		interrupted := func(_ api.Org, err error) {
 			t.Helper()
@@ -236,13 +236,13 @@ func TestMove_ResumesAfterEveryStep(t *testing.T) {
 			id := must(addAccount(t, c))
 			defer func() { check(t, getAccount(t, c, id)) }()
 		}
-		must(transfer.Out(ctx, h.Orgs, "acme", own))
-		if wantCode(t, errOf(transfer.In(ctx, h.Orgs, "twin", own.Dir)), crm.CodeInvalid); !datadir.HasNode(own.Dir) {
+		must(transfer.Out(ctx, h.Client, "acme", own))
+		if wantCode(t, errOf(transfer.In(ctx, h.Client, "twin", own.Dir)), crm.CodeInvalid); !datadir.HasNode(own.Dir) {
 			t.Fatal("a refused move left the node disabled")
 		}
 		interrupted(transfer.In(ctx, losing("/moves/"), "acme", own.Dir))
-		must(transfer.In(ctx, h.Orgs, "acme", own.Dir))
-		wantCode(t, errOf(transfer.In(ctx, h.Orgs, "acme", own.Dir)), crm.CodeInvalid)
+		must(transfer.In(ctx, h.Client, "acme", own.Dir))
+		wantCode(t, errOf(transfer.In(ctx, h.Client, "acme", own.Dir)), crm.CodeInvalid)
 	}
 	verify(c)
 }
@@ -296,9 +296,9 @@ func TestBucket_MoveAndDelete(t *testing.T) {
 	hosted, other := h.add("acme"), h.add("globex")
 	verify := seed(t, h, hosted)
 	info := client.FileInfo{ModifiedAt: time.Now(), Name: "b.txt", Size: 5}
-	must(other.Attach(ctx, "account", must(addAccount(t, other)), info, strings.NewReader("other")))
+	must(other.Files().Attach(ctx, "account", must(addAccount(t, other)), info, strings.NewReader("other")))
 
-	must(transfer.Out(ctx, h.Orgs, "acme", own))
+	must(transfer.Out(ctx, h.Client, "acme", own))
 	if files := must(filepath.Glob(own.Path(datadir.BlobsDir, "??", "*"))); len(files) != 1 {
 		t.Errorf("the move brought the files %v, want only its own", files)
 	}
@@ -309,7 +309,7 @@ func TestBucket_MoveAndDelete(t *testing.T) {
 	onPremises, stop := startNode(t, own)
 	verify(onPremises)
 	stop()
-	must(transfer.In(ctx, h.Orgs, "acme", own.Dir))
+	must(transfer.In(ctx, h.Client, "acme", own.Dir))
 	if verify(hosted); !hasFiles("acme") {
 		t.Error("the files did not move to the host's bucket")
 	}

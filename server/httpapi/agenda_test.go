@@ -49,7 +49,7 @@ func TestAgenda(t *testing.T) {
 		{"", support, 14, []string{"respond 2026-11-23T11 C-1 Torn", "task 2026-11-23 Sort letters", "resolve 2026-12-04T17 C-1 Torn"}},
 		{"ana@example.com", "Support", 0, nil},
 	} {
-		agenda, err := s.client.Agenda(t.Context(), c.user, c.queue, c.days)
+		agenda, err := s.client.Records().Agenda(t.Context(), c.user, c.queue, c.days)
 		must(t, err)
 		var got []string
 		for _, d := range agenda {
@@ -63,13 +63,15 @@ func TestAgenda(t *testing.T) {
 			t.Errorf("agenda of user %q, queue %q:\ngot  %q\nwant %q", c.user, c.queue, got, c.want)
 		}
 	}
-	if _, err := s.client.Agenda(t.Context(), "bob@example.com", "", 0); crm.CodeOf(err) != crm.CodeNotFound {
+	if _, err := s.client.Records().Agenda(t.Context(), "bob@example.com", "", 0); crm.CodeOf(err) != crm.CodeNotFound {
 		t.Errorf("unknown user: got %v, want not_found", err)
 	}
-	if item, _, err := s.client.Get(t.Context(), "user", ana, client.ReadOptions{}); err != nil || item.Text("clock_changes") != "+09:00" {
+	if item, _, err := s.client.Records().Get(t.Context(), "user", ana, client.ReadOptions{}); err != nil || item.Text("clock_changes") != "+09:00" {
 		t.Errorf("got clock_changes %q, %v, want +09:00", item.Text("clock_changes"), err)
 	}
-	if _, err := s.client.Create(t.Context(), "calendar", api.Fields{"name": "Mars", "time_zone": "Mars/Phobos"}, 0); crm.CodeOf(err) != crm.CodeInvalid {
+	if _, err := s.client.Records().Create(t.Context(), "calendar", api.Fields{
+		"name": "Mars", "time_zone": "Mars/Phobos",
+	}, 0); crm.CodeOf(err) != crm.CodeInvalid {
 		t.Errorf("unknown time zone: got %v, want invalid", err)
 	}
 }
@@ -86,7 +88,7 @@ func TestAgenda_ShowsTodayDespiteOverdueItems(t *testing.T) {
 			s.mustCreate(t, "activity", api.Fields{"kind": "task", "subject": subject, "at": "2025-01-01T00:00:00Z", "due_date": day})
 		}
 	}
-	agenda, err := s.client.Agenda(t.Context(), "", "", 0)
+	agenda, err := s.client.Records().Agenda(t.Context(), "", "", 0)
 	must(t, err)
 	if len(agenda) != maxOverdueItems+1 || agenda[maxOverdueItems].Title != "Today" {
 		t.Errorf("got %d items ending with %+v, want today's task last", len(agenda), agenda[len(agenda)-1])

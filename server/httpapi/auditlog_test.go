@@ -107,7 +107,7 @@ func TestAudit_EveryRoute(t *testing.T) {
 	post("/api/v1/views", `{"name":"All","entity":"account"}`)
 	post("/api/v1/favorites", `{"entity":"contact","record":"`+contact+`"}`)
 	post("/api/v1/follows", `{"entity":"contact","record":"`+contact+`"}`)
-	_, err := s.client.Delete(t.Context(), "lead", create("lead", api.Fields{"last_name": "Gone", "company": "Gone"}), "", 0)
+	_, err := s.client.Records().Delete(t.Context(), "lead", create("lead", api.Fields{"last_name": "Gone", "company": "Gone"}), "", 0)
 	must(t, err)
 	s.run(t, scenario{name: "rejected", method: "POST", path: "/api/v1/account", body: `{"id":"` + account + `","name":"Again"}`, status: 409})
 	_, upload := s.send(t, scenario{method: "POST", path: "/api/v1/account/" + account + "/files", body: `{"name":"a.txt","size":2}`})
@@ -196,7 +196,7 @@ func TestAudit_EveryRoute(t *testing.T) {
 func TestAudit_LogsEditsBeforeApplying(t *testing.T) {
 	s, closeAndReadLog := newAuditedServer(t)
 	account := s.mustCreate(t, "account", api.Fields{"name": "Acme"}).Item.ID
-	if _, err := s.client.Create(t.Context(), "account", api.Fields{"id": account, "name": "Acme"}, 0); crm.CodeOf(err) != crm.CodeExists {
+	if _, err := s.client.Records().Create(t.Context(), "account", api.Fields{"id": account, "name": "Acme"}, 0); crm.CodeOf(err) != crm.CodeExists {
 		t.Errorf("duplicate ID: got %v, want already_exists", err)
 	}
 	var got []string

@@ -91,7 +91,7 @@ func TestChanges(t *testing.T) {
 	staleStream.want("")
 
 	s.goOffline()
-	_, err := s.client.Patch(t.Context(), "user", user.Item.ID, "", api.Fields{"name": "Anna"}, 0)
+	_, err := s.client.Records().Patch(t.Context(), "user", user.Item.ID, "", api.Fields{"name": "Anna"}, 0)
 	must(t, err)
 	userChanges.want(`change {"entity":"user","id":"` + user.Item.ID + `"}`)
 	s.run(t, scenario{name: "unknown entity", method: "GET", path: "/api/v1/changes?entity=zebra", status: 404, code: "unknown_entity"})
@@ -131,7 +131,7 @@ func TestClient_Changes(t *testing.T) {
 		s.waitFor(func() bool { return len(s.watchers) > 0 })
 		created = s.mustCreate(t, "account", api.Fields{"name": "Acme"})
 	}()
-	for ev, err := range s.client.Changes(ctx, "account", "user") {
+	for ev, err := range s.client.Records().Watch(ctx, "account", "user") {
 		must(t, err)
 		<-started
 		if ev.Entity != "account" || ev.ID != created.Item.ID || ev.Rev == 0 {
@@ -139,7 +139,7 @@ func TestClient_Changes(t *testing.T) {
 		}
 		cancel()
 	}
-	for _, err := range s.client.Changes(t.Context(), "zebra") {
+	for _, err := range s.client.Records().Watch(t.Context(), "zebra") {
 		if crm.CodeOf(err) != crm.CodeUnknownEntity {
 			t.Errorf("unknown entity: got %v, want unknown_entity", err)
 		}
@@ -155,11 +155,11 @@ func TestRun(t *testing.T) {
 	done := make(chan error, 1)
 	go func() { done <- s.server.Run(ctx, ln) }()
 	conn := &client.Client{BaseURL: "http://" + ln.Addr().String(), Token: s.token}
-	must(t, conn.Ready(t.Context()))
+	must(t, conn.Diagnostics().Ready(t.Context()))
 	got := make(chan error, 1)
 	streamOpen := make(chan struct{})
 	go func() {
-		for ev, err := range conn.Changes(t.Context()) {
+		for ev, err := range conn.Records().Watch(t.Context()) {
 			if err != nil {
 				got <- err
 				return
@@ -177,7 +177,7 @@ func TestRun(t *testing.T) {
 	if err := <-got; crm.CodeOf(err) != crm.CodeUnavailable {
 		t.Errorf("the stream ended with %v", err)
 	}
-	if err := conn.Ready(t.Context()); crm.CodeOf(err) != crm.CodeUnavailable {
+	if err := conn.Diagnostics().Ready(t.Context()); crm.CodeOf(err) != crm.CodeUnavailable {
 		t.Errorf("after shutdown: got %v, want unavailable", err)
 	}
 	if err := s.server.Run(t.Context(), closedListener{ln}); err == nil || errors.Is(err, context.Canceled) {

@@ -16,7 +16,9 @@ func TestConvert(t *testing.T) {
 		"email": "rui@costa.pt", "phone": "+351 21 000 0001",
 		"address": map[string]string{"city": "Setúbal"}, "tags": []string{"fair"}, "do_not_call": true,
 	}).Item
-	got, err := s.client.Convert(t.Context(), lead.ID, api.ConvertLeadRequest{Opportunity: api.Fields{"amount": "950 EUR", "close_date": "2026-12-01"}}, 0)
+	got, err := s.client.Leads().Convert(t.Context(), lead.ID, api.ConvertLeadRequest{
+		Opportunity: api.Fields{"amount": "950 EUR", "close_date": "2026-12-01"},
+	}, 0)
 	must(t, err)
 	if len(got.Items) != 4 || got.Outcome == nil || got.Outcome.Kind != "accepted" {
 		t.Fatalf("got %+v, want an accepted edit of 4 records", got.WriteResult)
@@ -38,7 +40,7 @@ func TestConvert(t *testing.T) {
 			t.Errorf("%s.%s is %q, want %q", c.record.Entity, c.field, gotText, c.want)
 		}
 	}
-	_, err = s.client.Convert(t.Context(), lead.ID, api.ConvertLeadRequest{}, 0)
+	_, err = s.client.Leads().Convert(t.Context(), lead.ID, api.ConvertLeadRequest{}, 0)
 	if crm.CodeOf(err) != crm.CodeExists || !strings.Contains(err.Error(), "Costa Lda") {
 		t.Errorf("second conversion: got %v, want already_exists naming the account", err)
 	}
@@ -58,7 +60,7 @@ func TestConvert_IntoExistingRecords(t *testing.T) {
 		"email": "eva@redes.pt", "phone": "+351 21 7", "industry": "Fishing",
 	}).Item
 
-	matches, err := s.client.LeadMatches(t.Context(), lead.ID)
+	matches, err := s.client.Leads().Matches(t.Context(), lead.ID)
 	must(t, err)
 	reasonsByID := map[string]string{}
 	for _, l := range append(matches.Accounts, matches.Contacts...) {
@@ -71,11 +73,11 @@ func TestConvert_IntoExistingRecords(t *testing.T) {
 	if len(reasonsByID) != 4 || !accountsMatch || !contactsMatch {
 		t.Errorf("unexpected matches: %+v", matches)
 	}
-	_, err = s.client.Convert(t.Context(), lead.ID, api.ConvertLeadRequest{}, 0)
+	_, err = s.client.Leads().Convert(t.Context(), lead.ID, api.ConvertLeadRequest{}, 0)
 	if crm.CodeOf(err) != crm.CodePossibleDuplicate {
 		t.Fatalf("conversion without choosing a match: got %v, want possible_duplicate", err)
 	}
-	got, err := s.client.Convert(t.Context(), lead.ID, api.ConvertLeadRequest{Account: existingAccount.ID, Contact: eva.ID, NoOpportunity: true}, 0)
+	got, err := s.client.Leads().Convert(t.Context(), lead.ID, api.ConvertLeadRequest{Account: existingAccount.ID, Contact: eva.ID, NoOpportunity: true}, 0)
 	must(t, err)
 	if len(got.Items) != 3 || got.Items[0].ID != existingAccount.ID || got.Items[1].ID != eva.ID {
 		t.Fatalf("got %+v, want the existing account and contact, and the lead", got.Items)

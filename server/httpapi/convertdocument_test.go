@@ -43,13 +43,13 @@ func TestConvertDocument(t *testing.T) {
 	}
 	getRecord := func(entity, id string) *api.Record {
 		t.Helper()
-		record, _, err := s.client.Get(t.Context(), entity, id, client.ReadOptions{})
+		record, _, err := s.client.Records().Get(t.Context(), entity, id, client.ReadOptions{})
 		must(t, err)
 		return &record
 	}
 
 	orderFields := api.Fields{"purchase_order": "4711", "required_date": "2026-11-20"}
-	order := mustConvert(s.client.Order(t.Context(), quote, api.ConvertDocumentRequest{Fields: orderFields}, 0))
+	order := mustConvert(s.client.Sales().Order(t.Context(), quote, api.ConvertDocumentRequest{Fields: orderFields}, 0))
 	wantFields(order, "status", "confirmed", "total", "125.89 EUR", "purchase_order", "4711",
 		"quote", quote, "shipping_address", "Porto", "order_date", "2026-11-21")
 	wantFields(getRecord("quote", quote), "status", "closed_accepted", "total", "125.89 EUR")
@@ -58,17 +58,19 @@ func TestConvertDocument(t *testing.T) {
 		Lines:  api.Fields{"1": 2},
 		Fields: api.Fields{"carrier": "CTT", "tracking_number": "RR1"},
 	}
-	shipment := mustConvert(s.client.Ship(t.Context(), order.ID, partial, 0))
+	shipment := mustConvert(s.client.Sales().Ship(t.Context(), order.ID, partial, 0))
 	wantFields(shipment, "status", "in_transit", "tracking_number", "RR1", "shipping_address", "Porto")
-	invoice := mustConvert(s.client.Invoice(t.Context(), order.ID, api.ConvertDocumentRequest{Shipped: true, Fields: api.Fields{"due_date": "2026-12-21"}}, 0))
+	invoice := mustConvert(s.client.Sales().Invoice(t.Context(), order.ID, api.ConvertDocumentRequest{
+		Shipped: true, Fields: api.Fields{"due_date": "2026-12-21"},
+	}, 0))
 	wantFields(invoice, "total", "77.90 EUR", "due_date", "2026-12-21", "purchase_order", "4711")
 	wantFields(getRecord("order", order.ID), "shipment_status", "partly", "invoice_status", "partly")
 	partialShipment := api.ConvertDocumentRequest{Lines: api.Fields{"2": "0.5"}}
-	mustConvert(s.client.Ship(t.Context(), order.ID, partialShipment, 0))
-	if _, err := s.client.Ship(t.Context(), order.ID, partialShipment, 0); crm.CodeOf(err) != crm.CodeExists {
+	mustConvert(s.client.Sales().Ship(t.Context(), order.ID, partialShipment, 0))
+	if _, err := s.client.Sales().Ship(t.Context(), order.ID, partialShipment, 0); crm.CodeOf(err) != crm.CodeExists {
 		t.Errorf("repeated partial shipment: got %v, want already_exists", err)
 	}
-	overview, _, err := s.client.Overview(t.Context(), "account", acme, 0)
+	overview, _, err := s.client.Customers().Overview(t.Context(), "account", acme, 0)
 	must(t, err)
 	o := overview.Orders.Items[0]
 	partlyLate := o.DaysLate == 1 && o.Record.Text("shipment_status") == "partly"
@@ -76,18 +78,18 @@ func TestConvertDocument(t *testing.T) {
 		t.Errorf("unexpected overview of a partly shipped order: %+v", o)
 	}
 
-	mustConvert(s.client.Ship(t.Context(), order.ID, api.ConvertDocumentRequest{}, 0))
-	finalInvoice := mustConvert(s.client.Invoice(t.Context(), order.ID, api.ConvertDocumentRequest{Shipped: true}, 0))
+	mustConvert(s.client.Sales().Ship(t.Context(), order.ID, api.ConvertDocumentRequest{}, 0))
+	finalInvoice := mustConvert(s.client.Sales().Invoice(t.Context(), order.ID, api.ConvertDocumentRequest{Shipped: true}, 0))
 	wantFields(finalInvoice, "total", "47.99 EUR")
 	wantFields(getRecord("order", order.ID), "status", "shipped", "shipment_status", "all", "invoice_status", "all", "shipped_date", "2026-11-21")
 
 	s.mustCreate(t, "payment", api.Fields{"invoice": invoice.ID, "payment_date": "2026-11-21", "amount": "77.90 EUR"})
 	wantFields(getRecord("invoice", invoice.ID), "payment_status", "settled")
-	creditNote := mustConvert(s.client.Credit(t.Context(), finalInvoice.ID, api.ConvertDocumentRequest{Lines: api.Fields{"2": nil}}, 0))
+	creditNote := mustConvert(s.client.Sales().Credit(t.Context(), finalInvoice.ID, api.ConvertDocumentRequest{Lines: api.Fields{"2": nil}}, 0))
 	wantFields(creditNote, "total", "9.05 EUR", "status", "issued")
 	wantFields(getRecord("invoice", finalInvoice.ID), "credited", "9.05 EUR", "balance", "38.94 EUR", "payment_status", "partly_paid")
 
-	if _, err := s.client.Order(t.Context(), quote, api.ConvertDocumentRequest{}, 0); crm.CodeOf(err) != crm.CodeExists {
+	if _, err := s.client.Sales().Order(t.Context(), quote, api.ConvertDocumentRequest{}, 0); crm.CodeOf(err) != crm.CodeExists {
 		t.Errorf("second order from the quote: got %v, want already_exists", err)
 	}
 }

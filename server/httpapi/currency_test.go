@@ -14,7 +14,7 @@ import (
 func applySpec(t *testing.T, c *client.Client, entity, field string) error {
 	var spec schemadiff.Spec
 	must(t, json.Unmarshal(fmt.Appendf(nil, `{"entities": [{"name": %q, "fields": [%s]}]}`, entity, field), &spec))
-	_, err := c.ApplySchema(t.Context(), spec, false)
+	_, err := c.Schema().Apply(t.Context(), spec, false)
 	return err
 }
 
@@ -35,7 +35,7 @@ func TestAmounts_ListsAndReportsCompareValues(t *testing.T) {
 		s.mustCreate(t, "opportunity", api.Fields{"name": name, "amount": amount, "fee": amount})
 	}
 	list := func(filter, sort string) (names string) {
-		for item, err := range s.client.List(t.Context(), "opportunity", client.Query{Filter: filter, Sort: sort, Limit: 2}) {
+		for item, err := range s.client.Records().List(t.Context(), "opportunity", client.Query{Filter: filter, Sort: sort, Limit: 2}) {
 			must(t, err)
 			names += item.Text("name")
 		}
@@ -43,7 +43,7 @@ func TestAmounts_ListsAndReportsCompareValues(t *testing.T) {
 	}
 	report := func(q api.ReportQuery) (names string) {
 		q.Entity, q.Group, q.Measure = "opportunity", "name", "sum(amount) as total"
-		r, _, err := s.client.Report(t.Context(), q)
+		r, _, err := s.client.Reports().Run(t.Context(), q)
 		must(t, err)
 		for _, row := range r.Rows {
 			names += strings.Trim(string(row[0]), `"`)
@@ -85,7 +85,7 @@ func TestAmounts_RulesCompareValues(t *testing.T) {
 		s.mustCreate(t, "rule", api.Fields{"name": condition, "entity": "opportunity", "kind": "validation", "message": "too large",
 			"expression": fmt.Sprintf("%s || name != %q", condition, condition)})
 		for amount, want := range map[string]string{"16000 JPY": "<nil>", "300 KWD": "too large", "1 AUD": "no exchange rate from AUD to EUR"} {
-			_, err := s.client.Create(t.Context(), "opportunity", api.Fields{"name": condition, "account": account, "amount": amount}, 0)
+			_, err := s.client.Records().Create(t.Context(), "opportunity", api.Fields{"name": condition, "account": account, "amount": amount}, 0)
 			if !strings.Contains(fmt.Sprint(err), want) {
 				t.Errorf("%s with %s: got %v, want %s", condition, amount, err, want)
 			}
@@ -101,7 +101,7 @@ func TestAmounts_CursorAndIndexFollowRates(t *testing.T) {
 	for _, fee := range []string{"5 USD", "1000 EUR"} {
 		s.mustCreate(t, "opportunity", api.Fields{"name": fee, "fee": fee})
 	}
-	page, _, err := s.client.Page(t.Context(), "opportunity", client.Query{Sort: "-fee", Limit: 1})
+	page, _, err := s.client.Records().Page(t.Context(), "opportunity", client.Query{Sort: "-fee", Limit: 1})
 	must(t, err)
 	if got := page.Items[0].Text("name"); got != "1000 EUR" {
 		t.Errorf("%s is first, although it has no rate", got)

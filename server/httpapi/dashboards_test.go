@@ -41,9 +41,9 @@ func TestDashboard(t *testing.T) {
 		Period:  "close_date:this_month",
 		Chart:   "number",
 	}
-	_, err := s.client.SaveReport(t.Context(), report, 0)
+	_, err := s.client.Reports().Save(t.Context(), report, 0)
 	must(t, err)
-	saved, err := s.client.SavedReports(t.Context())
+	saved, err := s.client.Reports().List(t.Context())
 	must(t, err)
 	if len(saved) != 1 || saved[0].Period != report.Period || saved[0].Owner != "ana" {
 		t.Fatalf("got saved reports %+v, want ana's one report", saved)
@@ -75,12 +75,12 @@ func TestDashboard(t *testing.T) {
 	if current != `{"amount":"100.00","currency":"EUR"}` || previous != `{"amount":"30.00","currency":"EUR"}` {
 		t.Errorf("got %s for this month and %s for the previous one, want 100 and 30 EUR", current, previous)
 	}
-	page, _, err := s.client.Page(t.Context(), "opportunity", client.Query{Filter: result.Filter})
+	page, _, err := s.client.Records().Page(t.Context(), "opportunity", client.Query{Filter: result.Filter})
 	must(t, err)
 	if len(page.Items) != 1 {
 		t.Errorf("the report's filter %s lists %d records, want the one that it counts", result.Filter, len(page.Items))
 	}
-	if _, err := s.client.Delete(t.Context(), "saved_report", saved[0].ID, "", 0); err != nil {
+	if _, err := s.client.Records().Delete(t.Context(), "saved_report", saved[0].ID, "", 0); err != nil {
 		t.Fatal(err)
 	}
 	if loadDashboard(); len(got.Cards) != 0 {

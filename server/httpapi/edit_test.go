@@ -87,12 +87,12 @@ func TestConcurrentEdits(t *testing.T) {
 		return crm.Op{Kind: crm.OpPatch, Entity: e.ID, Record: rid, Cells: []crm.Input{{Field: e.Field("rating").ID, Value: crm.ChoiceValue("warm")}}}
 	}
 	s.commitRemote(base, rating())
-	out, err := s.client.Patch(t.Context(), "account", id, version, api.Fields{"rating": "hot"}, 0)
+	out, err := s.client.Records().Patch(t.Context(), "account", id, version, api.Fields{"rating": "hot"}, 0)
 	must(t, err)
 	if out.Outcome == nil || out.Outcome.Kind != "merged" || out.Item.Text("rating") != "hot" {
 		t.Fatalf("concurrent edit: got %+v %s, want merged with rating hot", out.Outcome, out.Record)
 	}
-	list, err := s.client.Reviews(t.Context(), client.ReviewQuery{Kind: "conflict", Record: id})
+	list, err := s.client.Reviews().Page(t.Context(), client.ReviewQuery{Kind: "conflict", Record: id})
 	must(t, err)
 	if len(list.Items) != 1 {
 		t.Fatalf("review queue: %+v", list.Items)
@@ -106,17 +106,17 @@ func TestConcurrentEdits(t *testing.T) {
 	if got := strings.Join(a.Actions, " "); got != "use_other keep_current dismiss" {
 		t.Errorf("got actions %s, want use_other keep_current dismiss", got)
 	}
-	result, err := s.client.Resolve(t.Context(), a.ID, "use_other", 0)
+	result, err := s.client.Reviews().Resolve(t.Context(), a.ID, "use_other", 0)
 	must(t, err)
 	if result.Outcome.Kind != "accepted" || result.Items[0].Text("rating") != "warm" || result.Items[1].Text("resolution") != "use_other" {
 		t.Errorf("resolved: %+v %s", result.Outcome, result.Records)
 	}
-	_, err = s.client.Resolve(t.Context(), a.ID, "keep_current", 0)
+	_, err = s.client.Reviews().Resolve(t.Context(), a.ID, "keep_current", 0)
 	if crm.CodeOf(err) != crm.CodeGuard {
 		t.Errorf("second resolve: got %v, want guard_failed", err)
 	}
 	// An edit based on the current version overwrites without a conflict.
-	out, err = s.client.Patch(t.Context(), "account", id, "", api.Fields{"rating": "cold"}, 0)
+	out, err = s.client.Records().Patch(t.Context(), "account", id, "", api.Fields{"rating": "cold"}, 0)
 	must(t, err)
 	if out.Outcome.Kind != "accepted" {
 		t.Errorf("edit of the current version: got %+v, want accepted", out.Outcome)
@@ -125,7 +125,7 @@ func TestConcurrentEdits(t *testing.T) {
 
 func entityByID(t *testing.T, s *testServer, id crm.EntityID) *crm.Entity {
 	t.Helper()
-	schema, err := s.client.Schema(t.Context())
+	schema, err := s.client.Schema().Get(t.Context())
 	must(t, err)
 	return schema.EntityByID(id)
 }
@@ -134,24 +134,24 @@ func entityByID(t *testing.T, s *testServer, id crm.EntityID) *crm.Entity {
 func TestReview_Apply(t *testing.T) {
 	s := newTestServer(t, nil)
 	first := s.mustCreate(t, "user", api.Fields{"name": "Ana", "email": "ana@example.com"})
-	_, err := s.client.Create(t.Context(), "user", api.Fields{"name": "Anna", "email": "ANA@example.com"}, 0)
+	_, err := s.client.Records().Create(t.Context(), "user", api.Fields{"name": "Anna", "email": "ANA@example.com"}, 0)
 	if crm.CodeOf(err) != crm.CodeDuplicateKey || client.OutcomeOf(err) == nil || client.OutcomeOf(err).Kind != "rejected" {
 		t.Fatalf("duplicate email: got %v with outcome %+v, want a duplicate_key rejection", err, client.OutcomeOf(err))
 	}
-	list, err := s.client.Reviews(t.Context(), client.ReviewQuery{Status: "open", Kind: "rejected"})
+	list, err := s.client.Reviews().Page(t.Context(), client.ReviewQuery{Status: "open", Kind: "rejected"})
 	must(t, err)
 	a := list.Items[0]
 	if len(list.Items) != 1 || len(a.Ops) != 1 || a.Ops[0].Op != "create" || strings.Join(a.Actions, " ") != "apply dismiss" {
 		t.Fatalf("review queue: %+v", list.Items)
 	}
-	_, err = s.client.Patch(t.Context(), "user", first.Item.ID, "", api.Fields{"email": "ana.old@example.com"}, 0)
+	_, err = s.client.Records().Patch(t.Context(), "user", first.Item.ID, "", api.Fields{"email": "ana.old@example.com"}, 0)
 	must(t, err)
-	result, err := s.client.Resolve(t.Context(), a.ID, "apply", 0)
+	result, err := s.client.Reviews().Resolve(t.Context(), a.ID, "apply", 0)
 	must(t, err)
 	if result.Items[0].Text("name") != "Anna" || result.Items[1].Text("status") != "resolved" {
 		t.Errorf("after apply: got %s, want the new user and a resolved item", result.Records)
 	}
-	resolvedItem, err := s.client.Review(t.Context(), a.ID)
+	resolvedItem, err := s.client.Reviews().Get(t.Context(), a.ID)
 	must(t, err)
 	if resolvedItem.Status != "resolved" || resolvedItem.Actions != nil {
 		t.Errorf("got item %+v, want resolved without actions", resolvedItem)
@@ -177,11 +177,11 @@ func TestReview_Apply(t *testing.T) {
 
 func TestReview_Dismiss(t *testing.T) {
 	s := newTestServer(t, nil)
-	_, err := s.client.Create(t.Context(), "account", api.Fields{}, 0)
+	_, err := s.client.Records().Create(t.Context(), "account", api.Fields{}, 0)
 	if crm.CodeOf(err) != crm.CodeRequired {
 		t.Fatal(err)
 	}
-	list, err := s.client.Reviews(t.Context(), client.ReviewQuery{})
+	list, err := s.client.Reviews().Page(t.Context(), client.ReviewQuery{})
 	must(t, err)
 	item := "/api/v1/reviews/" + list.Items[0].ID + "/resolve"
 	s.run(t, scenario{name: "unknown action", method: "POST", path: item, body: `{"action":"both"}`,
@@ -196,13 +196,13 @@ func TestSavedHere(t *testing.T) {
 	s := newTestServer(t, nil)
 	created := s.mustCreate(t, "account", api.Fields{"name": "Acme"})
 	s.goOffline()
-	out, err := s.client.Patch(t.Context(), "account", created.Item.ID, created.Item.ETag, api.Fields{"rating": "hot"}, 0)
+	out, err := s.client.Records().Patch(t.Context(), "account", created.Item.ID, created.Item.ETag, api.Fields{"rating": "hot"}, 0)
 	must(t, err)
 	if out.Saved != "local" || out.Outcome != nil || out.Item.Text("rating") != "hot" || seqOf(t, out.Item.ETag) != out.Seq || out.SessionToken.Seq != out.Seq {
 		t.Fatalf("offline edit: got %+v %s with session token %+v, want it saved locally", out.WriteResult, out.Record, out.SessionToken)
 	}
 	inSession := client.ReadOptions{Consistency: crm.Consistency{Level: crm.Session, Session: out.SessionToken}}
-	record, f, err := s.client.Get(t.Context(), "account", created.Item.ID, inSession)
+	record, f, err := s.client.Records().Get(t.Context(), "account", created.Item.ID, inSession)
 	must(t, err)
 	if record.Text("rating") != "hot" || f.Pending != 1 || f.Connected {
 		t.Errorf("read after an offline edit: got %s, %+v, want hot with one pending edit", record.Fields["rating"], f)
@@ -215,7 +215,7 @@ func TestSavedHere(t *testing.T) {
 	results := make(chan client.EditResult)
 	go func() {
 		defer close(results)
-		out, err := s.client.Patch(t.Context(), "account", created.Item.ID, "", api.Fields{"rating": "warm"}, client.Wait(20*time.Second))
+		out, err := s.client.Records().Patch(t.Context(), "account", created.Item.ID, "", api.Fields{"rating": "warm"}, client.Wait(20*time.Second))
 		if err != nil {
 			t.Error(err)
 		}
@@ -226,7 +226,7 @@ func TestSavedHere(t *testing.T) {
 	if out := <-results; out.Saved != "committed" || out.Outcome == nil || out.Outcome.Kind != "accepted" {
 		t.Errorf("edit with wait: got %+v, want committed and accepted", out.WriteResult)
 	}
-	record, f, err = s.client.Get(t.Context(), "account", created.Item.ID, client.ReadOptions{})
+	record, f, err = s.client.Records().Get(t.Context(), "account", created.Item.ID, client.ReadOptions{})
 	must(t, err)
 	if record.Text("rating") != "warm" || f.Pending != 0 || seqOf(t, record.ETag) != 0 {
 		t.Errorf("after the commit: got %s %s %+v, want warm with no pending edits", record.Fields["rating"], record.ETag, f)

@@ -36,16 +36,16 @@ func TestFiles(t *testing.T) {
 	if got := put(7, content); got.Offset != 50_000 {
 		t.Errorf("bytes at the wrong offset were accepted: %+v", got)
 	}
-	if files, err := s.client.Files(t.Context(), "account", account); err != nil || len(files) != 0 {
+	if files, err := s.client.Files().List(t.Context(), "account", account); err != nil || len(files) != 0 {
 		t.Errorf("an incomplete file is listed: %v, %v", files, err)
 	}
-	completed, err := s.client.Attach(t.Context(), "account", account, info, bytes.NewReader(content))
+	completed, err := s.client.Files().Attach(t.Context(), "account", account, info, bytes.NewReader(content))
 	must(t, err)
 	if completed.ID != upload.ID || !completed.Done || completed.Offset != info.Size {
 		t.Errorf("resumed upload: got %+v, want file %s complete", completed, upload.ID)
 	}
 
-	files, err := s.client.Files(t.Context(), "account", account)
+	files, err := s.client.Files().List(t.Context(), "account", account)
 	must(t, err)
 	if len(files) != 1 || files[0].Type != "text/html" || files[0].Name != info.Name || files[0].AttachedBy != "ana" {
 		t.Fatalf("got files %+v, want the one that ana uploaded", files)
@@ -72,7 +72,7 @@ func TestFiles(t *testing.T) {
 	s.run(t, scenario{name: "range", method: "GET", path: "/api/v1/file/" + completed.ID + "/content",
 		header: map[string]string{"Range": "bytes=8-15"}, status: 206, want: []string{"alert(1)"}, notWant: []string{"<", ">"}})
 
-	_, err = s.client.Attach(t.Context(), "account", account, client.FileInfo{Name: "film", Size: 2 << 20, ModifiedAt: noon}, bytes.NewReader(nil))
+	_, err = s.client.Files().Attach(t.Context(), "account", account, client.FileInfo{Name: "film", Size: 2 << 20, ModifiedAt: noon}, bytes.NewReader(nil))
 	if err == nil || !strings.Contains(err.Error(), "1048576") {
 		t.Errorf("oversized file: got %v, want an error with the size limit", err)
 	}

@@ -99,7 +99,7 @@ func TestNaughtyStrings(t *testing.T) {
 		text, err := base64.StdEncoding.DecodeString(encoded)
 		must(t, err)
 		valid += boolToInt(utf8.Valid(text)) // the corpus splits long strings, even inside a character
-		created, err := s.client.Create(t.Context(), "account", api.Fields{"name": "x", "description": string(text)}, 0)
+		created, err := s.client.Records().Create(t.Context(), "account", api.Fields{"name": "x", "description": string(text)}, 0)
 		if err != nil {
 			if code := crm.CodeOf(err); code != crm.CodeInvalid && code != crm.CodeTooLarge {
 				t.Errorf("%q: %v", text, err)
@@ -107,7 +107,7 @@ func TestNaughtyStrings(t *testing.T) {
 			continue
 		}
 		stored++
-		it, _, err := s.client.Get(t.Context(), "account", created.Item.ID, client.ReadOptions{})
+		it, _, err := s.client.Records().Get(t.Context(), "account", created.Item.ID, client.ReadOptions{})
 		must(t, err)
 		if got, want := it.Text("description"), strings.TrimSpace(string(text)); got != want {
 			t.Errorf("%q came back as %q", want, got)

@@ -56,7 +56,7 @@ func TestOpenAPI(t *testing.T) {
 	}
 	// The new entity works as described.
 	created := s.mustCreate(t, "boat", api.Fields{"name": "Nau", "trips": 2})
-	out, err := s.client.Patch(t.Context(), "boat", created.Item.ID, "", api.Fields{"trips": map[string]int{"add": 5}}, 0)
+	out, err := s.client.Records().Patch(t.Context(), "boat", created.Item.ID, "", api.Fields{"trips": map[string]int{"add": 5}}, 0)
 	must(t, err)
 	if out.Item.Text("trips") != "7" {
 		t.Errorf("after adding to a counter: got %s, want 7 trips", out.Record)
@@ -67,7 +67,7 @@ func TestOpenAPI(t *testing.T) {
 
 func schemaOf(t *testing.T, s *testServer) *crm.Schema {
 	t.Helper()
-	schema, err := s.client.Schema(t.Context())
+	schema, err := s.client.Schema().Get(t.Context())
 	must(t, err)
 	return schema
 }

@@ -31,7 +31,7 @@ func TestOperate_NotOffered(t *testing.T) {
 		status: 403, code: "forbidden", want: []string{"against a master"}})
 	s.run(t, scenario{name: "status", method: "GET", path: "/api/v1/status", status: 200, want: []string{`"site":"Lisbon"`}})
 	s.run(t, scenario{name: "nodes", method: "GET", path: "/api/v1/nodes", status: 200, want: []string{`"node":1`, `"site":"Lisbon"`}})
-	if nodes, err := s.client.Nodes(t.Context()); err != nil || nodes[0].State != "" {
+	if nodes, err := s.client.Nodes().List(t.Context()); err != nil || nodes[0].State != "" {
 		t.Errorf("nodes without gossip: got %+v, %v, want an empty state", nodes, err)
 	}
 }
@@ -88,20 +88,26 @@ func TestOperate(t *testing.T) {
 	s := newTestServer(t, p.config)
 	ctx, c := t.Context(), s.client
 	var status struct{ Site string }
-	must(t, c.Status(ctx, &status))
-	nodes, err := c.Nodes(ctx)
+	must(t, c.Diagnostics().Status(ctx, &status))
+	nodes, err := c.Nodes().List(ctx)
 	must(t, err)
-	outbox, err := c.Outbox(ctx)
+	outbox, err := c.Diagnostics().Outbox(ctx)
 	must(t, err)
-	findings, err := c.Check(ctx)
+	findings, err := c.Diagnostics().Check(ctx)
 	must(t, err)
-	peers, err := c.Peers(ctx)
+	peers, err := c.Raft().Peers(ctx)
 	must(t, err)
-	token, err := c.CreateJoinToken(ctx, "Porto", "replica", 2*time.Hour)
+	token, err := c.JoinTokens().Create(ctx, "Porto", "replica", 2*time.Hour)
 	must(t, err)
-	links, err := c.SimulatedLinks(ctx)
+	links, err := c.SimulatedWAN().Links(ctx)
 	must(t, err)
-	for _, err := range []error{c.RemovePeer(ctx, "node/2"), c.TransferLeader(ctx, "node-3"), c.Thaw(ctx, 7), c.CutWan(ctx, "Porto"), c.HealWan(ctx, "")} {
+	for _, err := range []error{
+		c.Raft().RemovePeer(ctx, "node/2"),
+		c.Raft().TransferLeader(ctx, "node-3"),
+		c.Nodes().Thaw(ctx, 7),
+		c.SimulatedWAN().Cut(ctx, "Porto"),
+		c.SimulatedWAN().Heal(ctx, ""),
+	} {
 		must(t, err)
 	}
 	node := nodes[0]
@@ -143,14 +149,14 @@ func TestOperate_PropagatesErrors(t *testing.T) {
 		c.CheckIntegrity = func(context.Context) ([]api.Finding, error) { return nil, errUntyped }
 		c.Status = func(context.Context) (api.Status, error) { return api.Status{}, context.DeadlineExceeded }
 	})
-	_, err := s.client.CreateJoinToken(t.Context(), "Porto", "replica", 0)
+	_, err := s.client.JoinTokens().Create(t.Context(), "Porto", "replica", 0)
 	if crm.CodeOf(err) != crm.CodeNoLeader {
 		t.Errorf("CreateToken: got %v, want no_leader", err)
 	}
-	if _, err = s.client.Check(t.Context()); crm.CodeOf(err) != crm.CodeInternal || strings.Contains(err.Error(), "secret") {
+	if _, err = s.client.Diagnostics().Check(t.Context()); crm.CodeOf(err) != crm.CodeInternal || strings.Contains(err.Error(), "secret") {
 		t.Errorf("Check: got %v, want an internal error without details", err)
 	}
-	if err = s.client.Status(t.Context(), nil); crm.CodeOf(err) != crm.CodeTimeout {
+	if err = s.client.Diagnostics().Status(t.Context(), nil); crm.CodeOf(err) != crm.CodeTimeout {
 		t.Errorf("Status: got %v, want timeout", err)
 	}
 }
@@ -158,23 +164,23 @@ func TestOperate_PropagatesErrors(t *testing.T) {
 func TestClient_Errors(t *testing.T) {
 	s := newTestServer(t, nil)
 	unreachable := &client.Client{BaseURL: "http://127.0.0.1:1", Token: s.token}
-	if err := unreachable.Ready(t.Context()); crm.CodeOf(err) != crm.CodeUnavailable {
+	if err := unreachable.Diagnostics().Ready(t.Context()); crm.CodeOf(err) != crm.CodeUnavailable {
 		t.Errorf("unreachable node: %v", err)
 	}
 	badURL := &client.Client{BaseURL: "::"}
-	if err := badURL.Ready(t.Context()); crm.CodeOf(err) != crm.CodeInvalid {
+	if err := badURL.Diagnostics().Ready(t.Context()); crm.CodeOf(err) != crm.CodeInvalid {
 		t.Errorf("invalid address: %v", err)
 	}
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
-	if err := s.client.Ready(ctx); !errors.Is(err, context.Canceled) {
+	if err := s.client.Diagnostics().Ready(ctx); !errors.Is(err, context.Canceled) {
 		t.Errorf("canceled: %v", err)
 	}
-	_, _, err := s.client.Get(t.Context(), "account", "../../status", client.ReadOptions{})
+	_, _, err := s.client.Records().Get(t.Context(), "account", "../../status", client.ReadOptions{})
 	if crm.CodeOf(err) != crm.CodeInvalid {
 		t.Errorf("path as an ID: %v", err)
 	}
-	_, err = s.client.Create(t.Context(), "account", api.Fields{"naem": "x"}, 0)
+	_, err = s.client.Records().Create(t.Context(), "account", api.Fields{"naem": "x"}, 0)
 	e, ok := errors.AsType[*crm.Error](err)
 	if !ok || e.Code != crm.CodeUnknownField || e.Item != "naem" || !strings.Contains(e.Message, `did you mean "name"`) {
 		t.Errorf("misspelled field: got %+v, want unknown_field with a suggestion", err)
@@ -193,7 +199,7 @@ func TestClient_ListAndReport(t *testing.T) {
 		Sort:        "-name",
 		Limit:       10,
 	}
-	for it, err := range s.client.List(t.Context(), "account", hotAccounts) {
+	for it, err := range s.client.Records().List(t.Context(), "account", hotAccounts) {
 		must(t, err)
 		if it.Text("name") != "Acme" || len(it.Fields) != 1 {
 			t.Fatalf("got %+v, want only the name Acme", it)
@@ -203,30 +209,30 @@ func TestClient_ListAndReport(t *testing.T) {
 	if n != 25 {
 		t.Errorf("listed %d, want 25", n)
 	}
-	for _, err := range s.client.List(t.Context(), "account", client.Query{Filter: "x"}) {
+	for _, err := range s.client.Records().List(t.Context(), "account", client.Query{Filter: "x"}) {
 		if crm.CodeOf(err) != crm.CodeUnknownField {
 			t.Errorf("invalid filter: got %v, want unknown_field", err)
 		}
 	}
-	r, f, err := s.client.Report(t.Context(), api.ReportQuery{Entity: "account", Group: "rating"})
+	r, f, err := s.client.Reports().Run(t.Context(), api.ReportQuery{Entity: "account", Group: "rating"})
 	must(t, err)
 	if len(r.Rows) != 1 || string(r.Rows[0][1]) != "25" || f.Rev == 0 || !f.Connected {
 		t.Errorf("got report %+v with freshness %+v, want one row that counts 25", r, f)
 	}
-	hits, err := s.client.Search(t.Context(), "acm", []string{"account"}, 5)
+	hits, err := s.client.Records().Search(t.Context(), "acm", []string{"account"}, 5)
 	must(t, err)
 	if len(hits) != 5 || hits[0].Title != "Acme" {
 		t.Errorf("got search results %+v, want 5 named Acme", hits)
 	}
 	id := hits[0].ID
-	_, err = s.client.Delete(t.Context(), "account", id, hits[0].ETag, 0)
+	_, err = s.client.Records().Delete(t.Context(), "account", id, hits[0].ETag, 0)
 	must(t, err)
-	restored, err := s.client.Restore(t.Context(), "account", id, client.Wait(time.Second))
+	restored, err := s.client.Records().Restore(t.Context(), "account", id, client.Wait(time.Second))
 	must(t, err)
 	if restored.Item.Text("name") != "Acme" || restored.Saved != "committed" {
 		t.Errorf("restore: got %+v, want Acme committed", restored)
 	}
-	page, _, err := s.client.Page(t.Context(), "account", client.Query{})
+	page, _, err := s.client.Records().Page(t.Context(), "account", client.Query{})
 	must(t, err)
 	if page.Count == nil || *page.Count != 25 {
 		t.Errorf("got count %v, want 25", page.Count)

@@ -29,7 +29,9 @@ func TestOverview(t *testing.T) {
 	s.mustCreate(t, "activity", api.Fields{"kind": "call", "subject": "First call", "at": "2026-01-01T10:00:00Z", "lead": lead})
 	s.mustCreate(t, "activity", api.Fields{"kind": "letter", "subject": "Thanks", "at": "2026-03-01T10:00:00Z", "contact": ana})
 	s.mustCreate(t, "activity", api.Fields{"kind": "chat", "subject": "Opening hours", "at": "2026-02-01T10:00:00Z", "account": account})
-	_, err := s.client.Convert(t.Context(), lead, api.ConvertLeadRequest{Account: account, Contact: api.NewRecord, Opportunity: api.Fields{"name": "Nets"}}, 0)
+	_, err := s.client.Leads().Convert(t.Context(), lead, api.ConvertLeadRequest{
+		Account: account, Contact: api.NewRecord, Opportunity: api.Fields{"name": "Nets"},
+	}, 0)
 	must(t, err)
 	s.mustCreate(t, "opportunity", api.Fields{"name": "Over", "account": account, "stage": "Closed Lost"})
 
@@ -60,7 +62,7 @@ func TestOverview(t *testing.T) {
 	s.mustCreate(t, "case", api.Fields{"subject": "Torn", "account": account, "number": "C-1"})
 	s.mustCreate(t, "feedback", api.Fields{"kind": "nps", "score": 9, "account": account, "given_at": "2026-11-01T10:00:00Z", "order": orders[0]})
 
-	o, _, err := s.client.Overview(t.Context(), "account", account, 2)
+	o, _, err := s.client.Customers().Overview(t.Context(), "account", account, 2)
 	must(t, err)
 	if o.Record.Text("billing_address") != "Lisbon" || o.Record.Text("shipping_address") != "Porto" {
 		t.Errorf("wrong addresses in account %+v", o.Record)
@@ -97,18 +99,18 @@ func TestOverview(t *testing.T) {
 	if !hasNewest || o.Activities.More != 1 {
 		t.Errorf("got activities %+v, want the 2 newest and 1 more", o.Activities)
 	}
-	nextPage, err := s.client.Activities(t.Context(), "account", account, o.Activities.Next, 2)
+	nextPage, err := s.client.Customers().Activities(t.Context(), "account", account, o.Activities.Next, 2)
 	must(t, err)
 	if len(nextPage.Items) != 1 || nextPage.Items[0].Text("subject") != "First call" {
 		t.Errorf("second page of activities: got %+v, want only the first call", nextPage)
 	}
 
-	fullOverview, _, err := s.client.Overview(t.Context(), "account", account, 0)
+	fullOverview, _, err := s.client.Customers().Overview(t.Context(), "account", account, 0)
 	must(t, err)
 	if len(fullOverview.Orders.Items) != 3 || fullOverview.Orders.Items[2].DaysLate != 11 {
 		t.Errorf("got orders %+v, want the unshipped one 11 days late", fullOverview.Orders.Items)
 	}
-	person, _, err := s.client.Overview(t.Context(), "contact", ana, 0)
+	person, _, err := s.client.Customers().Overview(t.Context(), "contact", ana, 0)
 	must(t, err)
 	if person.Account == nil || person.Account.ID != account || len(person.Activities.Items) != 1 || person.Contacts.Items != nil {
 		t.Errorf("unexpected contact overview: %+v", person)
@@ -125,7 +127,7 @@ func TestOverview_AddsUpCurrencies(t *testing.T) {
 		s.mustCreate(t, "invoice", f)
 	}
 	totals := func(entity, id string) string {
-		o, _, err := s.client.Overview(t.Context(), entity, id, 1)
+		o, _, err := s.client.Customers().Overview(t.Context(), entity, id, 1)
 		must(t, err)
 		return fmt.Sprintf("%v %q %s", o.TotalBalance, o.MissingRates, o.RatesSince)
 	}
@@ -155,7 +157,7 @@ func TestOverview_NewWonStageKeepsOpenDeals(t *testing.T) {
 		}
 		s.mustCreate(t, "opportunity", api.Fields{"name": name, "account": account, "pipeline": name, "stage": "Prospecting"})
 	}
-	o, _, err := s.client.Overview(t.Context(), "account", account, 0)
+	o, _, err := s.client.Customers().Overview(t.Context(), "account", account, 0)
 	must(t, err)
 	if got := o.Opportunities.Items; len(got) != 1 || got[0].Text("name") != "Retail" {
 		t.Errorf("got %+v, want only the open deal", got)

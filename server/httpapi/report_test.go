@@ -30,7 +30,7 @@ func TestReport_InOneCurrency(t *testing.T) {
 		{"order", "sum(total)", "required_date", `[["EUR",{"amount":"315.00","currency":"EUR"}]] required_date [{AUD 1 2026-11-10 2026-11-10}]`},
 		{"order_line", "sum(quantity*unit_price)", "", `[["EUR",{"amount":"324.00","currency":"EUR"}]] order.order_date [{AUD 1 2026-10-10 2026-10-10}]`},
 	} {
-		r, _, err := s.client.Report(t.Context(), api.ReportQuery{Entity: c.entity, Measure: c.measure, Currency: "EUR", RateDate: c.date})
+		r, _, err := s.client.Reports().Run(t.Context(), api.ReportQuery{Entity: c.entity, Measure: c.measure, Currency: "EUR", RateDate: c.date})
 		must(t, err)
 		rows, err := json.Marshal(r.Rows)
 		must(t, err)
@@ -54,11 +54,11 @@ func TestReport_SaysHowManyRowsItOmits(t *testing.T) {
 			name := fmt.Appendf(nil, `"p%d"`, n)
 			m.Ops = append(m.Ops, crm.OpJSON{Op: "create", Entity: "product", Fields: map[string]json.RawMessage{"name": name, "code": name}})
 		}
-		_, err := s.client.Mutate(t.Context(), m, 0)
+		_, err := s.client.Records().Mutate(t.Context(), m, 0)
 		must(t, err)
 	}
 	for limit, want := range map[int]int{0: 2, 10: 0} {
-		r, _, err := s.client.Report(t.Context(), api.ReportQuery{Entity: "product", Group: "name", Measure: "count", Limit: limit})
+		r, _, err := s.client.Reports().Run(t.Context(), api.ReportQuery{Entity: "product", Group: "name", Measure: "count", Limit: limit})
 		must(t, err)
 		if r.Omitted != want {
 			t.Errorf("with limit %d it has %d rows and omits %d, want %d", limit, len(r.Rows), r.Omitted, want)
@@ -77,16 +77,17 @@ func TestReport_SavesAndExportsFormulas(t *testing.T) {
 	saved := api.SavedReport{Name: "Busiest day", Entity: "order", Group: "since_first(order_date, account):month, order_date:weekday",
 		Measure: "count, retention(count_distinct(account))", Having: "nope > 1", Top: 1}
 	var wait client.Wait
-	if _, err := s.client.SaveReport(t.Context(), saved, wait); crm.CodeOf(err) != crm.CodeInvalid {
+	if _, err := s.client.Reports().Save(t.Context(), saved, wait); crm.CodeOf(err) != crm.CodeInvalid {
 		t.Fatalf("saving an invalid having filter: %v", err)
 	}
 	saved.Having = "since_first(order_date, account):month != 1"
-	_, err := s.client.SaveReport(t.Context(), saved, wait)
+	_, err := s.client.Reports().Save(t.Context(), saved, wait)
 	must(t, err)
-	list, err := s.client.SavedReports(t.Context())
+	list, err := s.client.Reports().List(t.Context())
 	must(t, err)
 	var file strings.Builder
-	must(t, s.client.ReportFile(t.Context(), list[slices.IndexFunc(list, func(r api.SavedReport) bool { return r.Name == saved.Name })], "csv", "en", &file))
+	index := slices.IndexFunc(list, func(r api.SavedReport) bool { return r.Name == saved.Name })
+	must(t, s.client.Reports().Download(t.Context(), list[index], "csv", "en", &file))
 	const want = "Order date (periods since first),Order date,Count,Distinct count of Account (retention)\n0,Monday,2,100\n2,Monday,2,50\nTotal,,5,\n"
 	if got := strings.ReplaceAll(file.String(), "\r", ""); !strings.Contains(got, want) {
 		t.Errorf("got\n%swant\n%s", got, want)

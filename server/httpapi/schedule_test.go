@@ -30,7 +30,8 @@ func TestSchedule(t *testing.T) {
 		for name, value := range invalidFields {
 			fields[name] = value
 		}
-		if _, err := s.client.Create(t.Context(), "report_schedule", fields, 0); crm.CodeOf(err) != crm.CodeInvalid && crm.CodeOf(err) != crm.CodeRequired {
+		_, err := s.client.Records().Create(t.Context(), "report_schedule", fields, 0)
+		if crm.CodeOf(err) != crm.CodeInvalid && crm.CodeOf(err) != crm.CodeRequired {
 			t.Errorf("schedule with %v: got %v, want invalid or required", invalidFields, err)
 		}
 	}
@@ -61,7 +62,7 @@ func TestSchedule(t *testing.T) {
 	wantSent(24*time.Hour, 0)
 	s.restart(func(c *setup) { c.Core.Self, sender.Server = testNodeID, "127.0.0.1:1" })
 	wantSent(0, 0)
-	page, _, err := s.client.Page(t.Context(), "report_schedule", client.Query{})
+	page, _, err := s.client.Records().Page(t.Context(), "report_schedule", client.Query{})
 	must(t, err)
 	if page.Items[0].Text("last_error") == "" {
 		t.Error("the schedule does not record the failed delivery")

@@ -439,7 +439,7 @@ func seqOf(tb testing.TB, token string) crm.Seq {
 // mustCreate creates a record through the API.
 func (s *testServer) mustCreate(tb testing.TB, entity string, fields api.Fields) client.EditResult {
 	tb.Helper()
-	out, err := s.client.Create(tb.Context(), entity, fields, 0)
+	out, err := s.client.Records().Create(tb.Context(), entity, fields, 0)
 	must(tb, err)
 	return out
 }

@@ -51,9 +51,9 @@ func TestTimeZone_DatesDocuments(t *testing.T) {
 		c := s.clientInZone(actor, zone)
 		order := s.mustCreate(t, "order", api.Fields{"account": account, "order_date": "2026-12-01", "status": "confirmed"}).Item.ID
 		s.mustCreate(t, "order_line", api.Fields{"order": order, "quantity": "1", "unit_price": "5 EUR"})
-		invoice, err := c.Invoice(t.Context(), order, api.ConvertDocumentRequest{}, 0)
+		invoice, err := c.Sales().Invoice(t.Context(), order, api.ConvertDocumentRequest{}, 0)
 		must(t, err)
-		deal, err := c.Create(t.Context(), "opportunity", api.Fields{"name": "Deal", "account": account}, 0)
+		deal, err := c.Records().Create(t.Context(), "opportunity", api.Fields{"name": "Deal", "account": account}, 0)
 		must(t, err)
 		if dated, defaulted := invoice.Items[0].Text("invoice_date"), deal.Item.Text("engage_date"); dated != want || defaulted != want {
 			t.Errorf("%s in %q: the invoice is dated %s and the rule gives %s, want %s", actor, zone, dated, defaulted, want)
@@ -67,7 +67,7 @@ func TestTimeZone_DatesDocuments(t *testing.T) {
 	wantDate("admin", "", "2027-01-01")
 	wantDate("own@example.com", "", "2026-12-31")
 
-	if _, _, err := s.clientInZone("admin", "Mars/Olympus").Page(t.Context(), "account", client.Query{}); crm.CodeOf(err) != crm.CodeInvalid {
+	if _, _, err := s.clientInZone("admin", "Mars/Olympus").Records().Page(t.Context(), "account", client.Query{}); crm.CodeOf(err) != crm.CodeInvalid {
 		t.Errorf("unknown zone in a request: got %v, want invalid", err)
 	}
 	if err := s.addSite("mars", "Mars/Olympus"); crm.CodeOf(err) != crm.CodeInvalid {
@@ -93,7 +93,7 @@ func TestTimeZone_Reports(t *testing.T) {
 		{period: "created_at:this_year", filter: `created_at >= date("2027-01-01")`, want: `[[1]] [0]`},
 		{period: "created_at:last_year", want: `[[0]] [0]`},
 	} {
-		got, _, err := c.Report(t.Context(), api.ReportQuery{Entity: "product", Group: tc.group, Period: tc.period, Filter: tc.filter})
+		got, _, err := c.Reports().Run(t.Context(), api.ReportQuery{Entity: "product", Group: tc.group, Period: tc.period, Filter: tc.filter})
 		must(t, err)
 		if text := fmt.Sprintf("%s %s", got.Rows, got.PreviousTotals); text != tc.want {
 			t.Errorf("%+v: got %s", tc, text)
@@ -101,7 +101,7 @@ func TestTimeZone_Reports(t *testing.T) {
 	}
 	var file bytes.Buffer
 	byQuarter := api.SavedReport{Entity: "product", Group: "created_at:fiscal_quarter"}
-	must(t, s.clientInZone("admin", "Australia/Sydney").ReportFile(t.Context(), byQuarter, "csv", "en", &file))
+	must(t, s.clientInZone("admin", "Australia/Sydney").Reports().Download(t.Context(), byQuarter, "csv", "en", &file))
 	if !strings.Contains(file.String(), "FY2026/27 Q3,1") {
 		t.Errorf("the exported report lacks the fiscal quarter:\n%s", &file)
 	}
@@ -112,9 +112,9 @@ func TestTimeZone_ListsAndAgenda(t *testing.T) {
 	s.mustCreate(t, "activity", api.Fields{"kind": "task", "subject": "Call", "at": "2026-12-31T20:00:00Z", "due_date": "2026-12-31"})
 	for zone, isNextDay := range map[string]bool{"Australia/Sydney": true, "": false} {
 		c := s.clientInZone("admin", zone)
-		page, _, err := c.Page(t.Context(), "activity", client.Query{Filter: `at >= date("2027-01-01")`})
+		page, _, err := c.Records().Page(t.Context(), "activity", client.Query{Filter: `at >= date("2027-01-01")`})
 		must(t, err)
-		agenda, err := c.Agenda(t.Context(), "", "", 7)
+		agenda, err := c.Records().Agenda(t.Context(), "", "", 7)
 		must(t, err)
 		if listed := len(page.Items) == 1; listed != isNextDay || agenda[0].Overdue != isNextDay {
 			t.Errorf("%q: listed is %t and overdue is %t, want %t", zone, listed, agenda[0].Overdue, isNextDay)
@@ -131,7 +131,7 @@ func TestTimeZone_WorkbookExport(t *testing.T) {
 	var file bytes.Buffer
 	export := client.Export{Format: "xlsx"}
 	export.Fields, export.Sort = []string{"at"}, "at"
-	must(t, s.clientInZone("admin", "Australia/Sydney").Export(t.Context(), "activity", export, &file))
+	must(t, s.clientInZone("admin", "Australia/Sydney").Exports().Records(t.Context(), "activity", export, &file))
 	workbook, err := excelize.OpenReader(&file)
 	must(t, err)
 	rows, err := workbook.GetRows("Sheet1")
@@ -142,6 +142,6 @@ func TestTimeZone_WorkbookExport(t *testing.T) {
 }
 
 func (s *testServer) addSite(name, zone string) error {
-	_, err := s.client.AddSite(s.tb.Context(), api.NewSite{Name: name, SiteSettings: api.SiteSettings{TimeZone: &zone}}, 0)
+	_, err := s.client.Sites().Add(s.tb.Context(), api.NewSite{Name: name, SiteSettings: api.SiteSettings{TimeZone: &zone}}, 0)
 	return err
 }

@@ -15,7 +15,7 @@ import (
 // wantText fails the test unless the record's fields, joined by spaces, equal text.
 func (s *testServer) wantText(t *testing.T, entity, id, text string, fields ...string) {
 	t.Helper()
-	it, _, err := s.client.Get(t.Context(), entity, id, client.ReadOptions{})
+	it, _, err := s.client.Records().Get(t.Context(), entity, id, client.ReadOptions{})
 	must(t, err)
 	var got []string
 	for _, f := range fields {
@@ -31,7 +31,7 @@ func TestUndo_ByReceiptAndLastEdit(t *testing.T) {
 	created := s.mustCreate(t, "account", api.Fields{"name": "Acme", "phone": "112", "tags": []string{"old"}})
 	id := created.Item.ID
 	firstEdit := api.Fields{"name": "Acme Lda", "phone": "113", "tags": map[string]any{"add": []string{"vip"}}}
-	first, err := s.client.Patch(t.Context(), "account", id, "", firstEdit, 0)
+	first, err := s.client.Records().Patch(t.Context(), "account", id, "", firstEdit, 0)
 	must(t, err)
 	rec, err := crm.ParseRecordID(id)
 	must(t, err)
@@ -41,11 +41,11 @@ func TestUndo_ByReceiptAndLastEdit(t *testing.T) {
 	s.commitRemote(version, crm.Op{Kind: crm.OpPatch, Entity: 16, Record: rec, Cells: []crm.Input{newPhone}})
 
 	request := api.UndoRequest{Node: first.Node, Seq: first.Seq, DryRun: true}
-	dryRun, err := s.client.Undo(t.Context(), request, 0)
+	dryRun, err := s.client.Records().Undo(t.Context(), request, 0)
 	must(t, err)
 	s.wantText(t, "account", id, "Acme Lda 114 old;vip", "name", "phone", "tags")
 	request.DryRun = false
-	result, err := s.client.Undo(t.Context(), request, 0)
+	result, err := s.client.Records().Undo(t.Context(), request, 0)
 	must(t, err)
 	s.wantText(t, "account", id, "Acme 114 old", "name", "phone", "tags")
 	if fmt.Sprint(dryRun.Reverted, dryRun.Skipped) != fmt.Sprint(result.Reverted, result.Skipped) || len(dryRun.Edits) != 0 || len(result.Edits) != 1 {
@@ -55,10 +55,10 @@ func TestUndo_ByReceiptAndLastEdit(t *testing.T) {
 		t.Errorf("unexpected undo result: %+v", result)
 	}
 
-	_, err = s.client.Undo(t.Context(), api.UndoRequest{}, 0) // undoes the undo
+	_, err = s.client.Records().Undo(t.Context(), api.UndoRequest{}, 0) // undoes the undo
 	must(t, err)
 	s.wantText(t, "account", id, "Acme Lda 114 old;vip", "name", "phone", "tags")
-	if _, err := s.client.Undo(t.Context(), api.UndoRequest{Node: 77, Seq: 1}, 0); crm.CodeOf(err) != crm.CodeNotFound {
+	if _, err := s.client.Records().Undo(t.Context(), api.UndoRequest{Node: 77, Seq: 1}, 0); crm.CodeOf(err) != crm.CodeNotFound {
 		t.Errorf("edit of an unknown node: %v", err)
 	}
 }
@@ -70,23 +70,23 @@ func TestUndo_CreateAndDelete(t *testing.T) {
 	order := s.mustCreate(t, "order", api.Fields{"account": account, "order_date": "2026-01-01"}).Item.ID
 	line := s.mustCreate(t, "order_line", api.Fields{"order": order, "quantity": "2", "unit_price": "10 EUR"}).Item.ID
 	s.wantText(t, "order", order, "20.00 EUR", "total")
-	_, err := s.client.Delete(t.Context(), "order", order, "", 0)
+	_, err := s.client.Records().Delete(t.Context(), "order", order, "", 0)
 	must(t, err)
 
-	bin, err := s.client.RecycleBin(t.Context(), client.RecycleBinQuery{})
+	bin, err := s.client.RecycleBin().Page(t.Context(), client.RecycleBinQuery{})
 	must(t, err)
 	if len(bin.Items) != 1 || bin.Items[0].ID != order || bin.Items[0].DeletedWith != 1 || bin.Items[0].DeletedBy != "ana" {
 		t.Errorf("unexpected recycle bin: %+v", bin.Items)
 	}
-	_, err = s.client.Undo(t.Context(), api.UndoRequest{}, 0)
+	_, err = s.client.Records().Undo(t.Context(), api.UndoRequest{}, 0)
 	must(t, err)
 	s.wantText(t, "order", order, "20.00 EUR", "total")
 	s.wantText(t, "order_line", line, "2", "quantity")
 
 	mistake := s.mustCreate(t, "account", api.Fields{"name": "Mistake"}).Item.ID
-	_, err = s.client.Undo(t.Context(), api.UndoRequest{}, 0)
+	_, err = s.client.Records().Undo(t.Context(), api.UndoRequest{}, 0)
 	must(t, err)
-	if _, _, err := s.client.Get(t.Context(), "account", mistake, client.ReadOptions{}); crm.CodeOf(err) != crm.CodeDeleted {
+	if _, _, err := s.client.Records().Get(t.Context(), "account", mistake, client.ReadOptions{}); crm.CodeOf(err) != crm.CodeDeleted {
 		t.Errorf("after undoing a create: got %v, want deleted", err)
 	}
 }
@@ -97,10 +97,10 @@ func TestUndo_MergeRestoresLinks(t *testing.T) {
 	survivor := s.mustCreate(t, "account", api.Fields{"name": "Acme"}).Item.ID
 	duplicate := s.mustCreate(t, "account", api.Fields{"name": "ACME", "phone": "112"}).Item.ID
 	person := s.mustCreate(t, "contact", api.Fields{"last_name": "Reis", "account": duplicate}).Item.ID
-	_, err := s.client.Merge(t.Context(), "account", duplicate, survivor, []string{"name"}, 0)
+	_, err := s.client.Duplicates().Merge(t.Context(), "account", duplicate, survivor, []string{"name"}, 0)
 	must(t, err)
 	s.wantText(t, "account", survivor, "ACME 112", "name", "phone")
-	_, err = s.client.Undo(t.Context(), api.UndoRequest{}, 0)
+	_, err = s.client.Records().Undo(t.Context(), api.UndoRequest{}, 0)
 	must(t, err)
 	s.wantText(t, "account", survivor, "Acme ", "name", "phone")
 	s.wantText(t, "account", duplicate, "ACME 112", "name", "phone")
@@ -112,27 +112,27 @@ func TestUndo_Merge(t *testing.T) {
 	s := newTestServer(t, nil)
 	duplicate := s.mustCreate(t, "contact", api.Fields{"last_name": "Gone", "points": 5, "tags": []string{"a"}}).Item.ID
 	survivor := s.mustCreate(t, "contact", api.Fields{"last_name": "Kept", "points": 3, "tags": []string{"b"}}).Item.ID
-	_, err := s.client.Merge(t.Context(), "contact", duplicate, survivor, []string{"last_name"}, 0)
+	_, err := s.client.Duplicates().Merge(t.Context(), "contact", duplicate, survivor, []string{"last_name"}, 0)
 	must(t, err)
-	bin, err := s.client.RecycleBin(t.Context(), client.RecycleBinQuery{})
+	bin, err := s.client.RecycleBin().Page(t.Context(), client.RecycleBinQuery{})
 	must(t, err)
 	if len(bin.Items) != 1 || bin.Items[0].Title != "Gone" || bin.Items[0].MergedInto != survivor {
 		t.Errorf("the recycle bin shows the merged record as %+v", bin.Items)
 	}
 	for range 2 {
 		s.wantText(t, "contact", survivor, "8 a;b", "points", "tags")
-		history, err := s.client.History(t.Context(), "contact", survivor)
+		history, err := s.client.Records().History(t.Context(), "contact", survivor)
 		must(t, err)
 		if !slices.ContainsFunc(history.Items, func(s api.HistoryEntry) bool { return s.Kind == "merged" && string(s.To) == `"Gone"` }) {
 			t.Errorf("the history does not include the merge: %+v", history.Items)
 		}
-		_, err = s.client.Undo(t.Context(), api.UndoRequest{}, 0)
+		_, err = s.client.Records().Undo(t.Context(), api.UndoRequest{}, 0)
 		must(t, err)
 		s.wantText(t, "contact", survivor, "Kept 3 b", "last_name", "points", "tags")
 		s.wantText(t, "contact", duplicate, "Gone 5 a", "last_name", "points", "tags")
-		_, err = s.client.Undo(t.Context(), api.UndoRequest{}, 0)
+		_, err = s.client.Records().Undo(t.Context(), api.UndoRequest{}, 0)
 		must(t, err)
-		if it, _, err := s.client.Get(t.Context(), "contact", duplicate, client.ReadOptions{}); err != nil || it.ID != survivor {
+		if it, _, err := s.client.Records().Get(t.Context(), "contact", duplicate, client.ReadOptions{}); err != nil || it.ID != survivor {
 			t.Fatalf("after redoing the merge: got %+v, %v, want the surviving record", it, err)
 		}
 	}
@@ -144,7 +144,7 @@ func TestUndo_AfterAMerge(t *testing.T) {
 	duplicate := s.mustCreate(t, "account", api.Fields{"name": "Gone", "phone": "112"}).Item.ID
 	survivor := s.mustCreate(t, "account", api.Fields{"name": "Kept"}).Item.ID
 	other := s.mustCreate(t, "account", api.Fields{"name": "Other"}).Item.ID
-	last, err := s.client.Patch(t.Context(), "account", other, "", api.Fields{"name": "Others"}, 0)
+	last, err := s.client.Records().Patch(t.Context(), "account", other, "", api.Fields{"name": "Others"}, 0)
 	must(t, err)
 	id, err := crm.ParseRecordID(duplicate)
 	must(t, err)
@@ -155,18 +155,18 @@ func TestUndo_AfterAMerge(t *testing.T) {
 	s.commitRemote(version, crm.MergeOp(16, id, into, version))
 
 	for _, request := range []api.UndoRequest{{DryRun: true}, {Node: last.Node, Seq: last.Seq, DryRun: true}} {
-		result, err := s.client.Undo(t.Context(), request, 0)
+		result, err := s.client.Records().Undo(t.Context(), request, 0)
 		must(t, err)
 		if result.Seq != last.Seq || len(result.Reverted) != 1 || result.Reverted[0].Record != other {
 			t.Errorf("%+v would undo %+v, want edit %d", request, result, last.Seq)
 		}
 	}
 	s.goOffline()
-	_, err = s.client.Merge(t.Context(), "account", other, survivor, nil, 0)
+	_, err = s.client.Duplicates().Merge(t.Context(), "account", other, survivor, nil, 0)
 	must(t, err)
-	last, err = s.client.Patch(t.Context(), "account", survivor, "", api.Fields{"name": "Keeper"}, 0)
+	last, err = s.client.Records().Patch(t.Context(), "account", survivor, "", api.Fields{"name": "Keeper"}, 0)
 	must(t, err)
-	if result, err := s.client.Undo(t.Context(), api.UndoRequest{DryRun: true}, 0); err != nil || result.Seq != last.Seq {
+	if result, err := s.client.Records().Undo(t.Context(), api.UndoRequest{DryRun: true}, 0); err != nil || result.Seq != last.Seq {
 		t.Errorf("after a pending merge: got %+v, %v, want edit %d", result, err, last.Seq)
 	}
 }
@@ -176,13 +176,13 @@ func TestUndo_AfterAMerge(t *testing.T) {
 func TestUndo_RejectsLeadConversion(t *testing.T) {
 	s := newTestServer(t, nil)
 	lead := s.mustCreate(t, "lead", api.Fields{"last_name": "Sousa", "company": "Sousa Lda"}).Item.ID
-	created, err := s.client.Convert(t.Context(), lead, api.ConvertLeadRequest{}, 0)
+	created, err := s.client.Leads().Convert(t.Context(), lead, api.ConvertLeadRequest{}, 0)
 	must(t, err)
-	_, err = s.client.Undo(t.Context(), api.UndoRequest{Node: created.Node, Seq: created.Seq}, 0)
+	_, err = s.client.Records().Undo(t.Context(), api.UndoRequest{Node: created.Node, Seq: created.Seq}, 0)
 	if crm.CodeOf(err) != crm.CodeConflict || !strings.Contains(err.Error(), `from "converted" to "new"`) {
 		t.Errorf("undoing a conversion: got %v, want a status conflict", err)
 	}
-	it, _, err := s.client.Get(t.Context(), "lead", lead, client.ReadOptions{})
+	it, _, err := s.client.Records().Get(t.Context(), "lead", lead, client.ReadOptions{})
 	must(t, err)
 	s.wantText(t, "account", it.Text("converted_account"), "Sousa Lda", "name")
 }
@@ -193,7 +193,7 @@ func TestUndo_AfterSystemRecordEdit(t *testing.T) {
 	s := newTestServer(t, nil)
 	acme := s.mustCreate(t, "account", api.Fields{"name": "Acme"})
 	s.mustCreate(t, "rule", api.Fields{"name": "seven", "entity": "account", "kind": "validation", "expression": `name != "Seven"`, "message": "No"})
-	if _, err := s.client.Undo(t.Context(), api.UndoRequest{}, 0); crm.CodeOf(err) != crm.CodeNotFound || !strings.Contains(err.Error(), "rules") {
+	if _, err := s.client.Records().Undo(t.Context(), api.UndoRequest{}, 0); crm.CodeOf(err) != crm.CodeNotFound || !strings.Contains(err.Error(), "rules") {
 		t.Errorf("undoing a rule change: got %v, want not_found mentioning rules", err)
 	}
 	must(t, s.base.Update(func(tx *store.Tx) error {
@@ -204,7 +204,7 @@ func TestUndo_AfterSystemRecordEdit(t *testing.T) {
 		must(t, tx.Put(clusterRecord))
 		return tx.SetRev(rev + 1)
 	}))
-	result, err := s.client.Undo(t.Context(), api.UndoRequest{Node: acme.Node, Seq: acme.Seq, DryRun: true}, 0)
+	result, err := s.client.Records().Undo(t.Context(), api.UndoRequest{Node: acme.Node, Seq: acme.Seq, DryRun: true}, 0)
 	if err != nil || len(result.Reverted) != 1 {
 		t.Errorf("undoing the earlier edit: got %+v, %v, want one reverted change", result, err)
 	}

@@ -29,7 +29,7 @@ func TestVersion_CoversOnlyItsTimelineAndNode(t *testing.T) {
 			s := newTestServer(t, nil)
 			created := s.mustCreate(t, "account", api.Fields{"name": "Acme", "rating": "cold"})
 			version := strings.NewReplacer("REV", fmt.Sprint(created.Outcome.Rev), "SEQ", fmt.Sprint(created.Seq)).Replace(c.version)
-			out, err := s.client.Patch(t.Context(), "account", created.Item.ID, version, api.Fields{"rating": "hot"}, 0)
+			out, err := s.client.Records().Patch(t.Context(), "account", created.Item.ID, version, api.Fields{"rating": "hot"}, 0)
 			must(t, err)
 			if out.Outcome.Kind != c.outcome || out.Item.Text("rating") != "hot" {
 				t.Errorf("version %s: got %+v %s, want %s", version, out.Outcome, out.Record, c.outcome)
@@ -46,7 +46,7 @@ func TestVersion_MatchesOpenAPIPattern(t *testing.T) {
 	s := newTestServer(t, nil)
 	created := s.mustCreate(t, "account", api.Fields{"name": "Acme"})
 	s.goOffline()
-	edited, err := s.client.Patch(t.Context(), "account", created.Item.ID, created.Item.ETag, api.Fields{"rating": "hot"}, 0)
+	edited, err := s.client.Records().Patch(t.Context(), "account", created.Item.ID, created.Item.ETag, api.Fields{"rating": "hot"}, 0)
 	must(t, err)
 	_, doc := s.send(t, scenario{method: "GET", path: "/openapi.json"})
 	found := regexp.MustCompile(`"pattern":"(\^\[0-9a-z\][^"]*)"`).FindStringSubmatch(doc)

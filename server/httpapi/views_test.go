@@ -41,11 +41,11 @@ func TestViews(t *testing.T) {
 		Sort:   "-number_of_employees",
 		Group:  "industry",
 	}
-	_, err := s.client.SaveView(t.Context(), view, 0)
+	_, err := s.client.Views().Save(t.Context(), view, 0)
 	must(t, err)
 	names := func(q client.Query) string {
 		t.Helper()
-		page, _, err := s.client.Page(t.Context(), "account", q)
+		page, _, err := s.client.Records().Page(t.Context(), "account", q)
 		must(t, err)
 		var out []string
 		for _, it := range page.Items {
@@ -62,27 +62,27 @@ func TestViews(t *testing.T) {
 	if got := names(client.Query{View: "large", Filter: `industry == "Mining"`, Sort: "name"}); got != "[Acme Coal]" {
 		t.Errorf("view with an extra filter: got %s, want [Acme Coal]", got)
 	}
-	if _, _, err := s.client.Page(t.Context(), "account", client.Query{View: "larg"}); crm.CodeOf(err) != crm.CodeNotFound {
+	if _, _, err := s.client.Records().Page(t.Context(), "account", client.Query{View: "larg"}); crm.CodeOf(err) != crm.CodeNotFound {
 		t.Errorf("unknown view: %v", err)
 	}
 
 	view.Sort = "name"
-	_, err = s.client.SaveView(t.Context(), view, 0)
+	_, err = s.client.Views().Save(t.Context(), view, 0)
 	must(t, err)
-	views, err := s.client.Views(t.Context(), "account")
+	views, err := s.client.Views().List(t.Context(), "account")
 	must(t, err)
 	if len(views) != 1 || views[0].Sort != "name" || views[0].Owner != "ana" {
 		t.Errorf("after saving again: got views %+v", views)
 	}
 	invalidFilter := api.Fields{"filter": "number_of_employees > many"}
-	_, err = s.client.Patch(t.Context(), "saved_view", views[0].ID, "", invalidFilter, 0)
+	_, err = s.client.Records().Patch(t.Context(), "saved_view", views[0].ID, "", invalidFilter, 0)
 	if crm.CodeOf(err) != crm.CodeUnknownField {
 		t.Errorf("patching a view with an invalid filter: %v", err)
 	}
 
 	s.saveViewAsOtherUser(t, "Private", false)
 	s.saveViewAsOtherUser(t, "Common", true)
-	views, err = s.client.Views(t.Context(), "")
+	views, err = s.client.Views().List(t.Context(), "")
 	must(t, err)
 	if len(views) != 2 || views[0].Name != "Common" {
 		t.Errorf("got views %+v, want ana's own and the shared one", views)
@@ -102,12 +102,12 @@ func TestFavoritesAndTags(t *testing.T) {
 	acme := s.mustCreate(t, "account", api.Fields{"name": "Acme", "tags": []string{"vip", "old"}}).Item.ID
 	s.mustCreate(t, "account", api.Fields{"name": "Bolt", "tags": []string{"vip"}})
 	for range 2 {
-		_, err := s.client.AddFavorite(t.Context(), "account", acme, 0)
+		_, err := s.client.Favorites().Add(t.Context(), "account", acme, 0)
 		must(t, err)
 	}
 	titles := func() (out []string) {
 		t.Helper()
-		list, err := s.client.Favorites(t.Context())
+		list, err := s.client.Favorites().List(t.Context())
 		must(t, err)
 		for _, h := range list {
 			out = append(out, h.Entity+" "+h.Title)
@@ -117,36 +117,36 @@ func TestFavoritesAndTags(t *testing.T) {
 	if got := titles(); !slices.Equal(got, []string{"account Acme"}) {
 		t.Errorf("got favorites %q, want Acme", got)
 	}
-	_, err := s.client.RemoveFavorite(t.Context(), "account", acme, 0)
+	_, err := s.client.Favorites().Remove(t.Context(), "account", acme, 0)
 	must(t, err)
-	if _, err := s.client.RemoveFavorite(t.Context(), "account", acme, 0); crm.CodeOf(err) != crm.CodeNotFound || len(titles()) != 0 {
+	if _, err := s.client.Favorites().Remove(t.Context(), "account", acme, 0); crm.CodeOf(err) != crm.CodeNotFound || len(titles()) != 0 {
 		t.Errorf("second removal: got %v and favorites %q, want not_found and none", err, titles())
 	}
-	_, err = s.client.AddFavorite(t.Context(), "account", acme, 0)
+	_, err = s.client.Favorites().Add(t.Context(), "account", acme, 0)
 	must(t, err)
 	if len(titles()) != 1 {
 		t.Error("a removed favorite cannot be added again")
 	}
 	duplicate := s.mustCreate(t, "account", api.Fields{"name": "Acme Lda"}).Item.ID
-	_, err = s.client.AddFavorite(t.Context(), "account", duplicate, 0)
+	_, err = s.client.Favorites().Add(t.Context(), "account", duplicate, 0)
 	must(t, err)
-	_, err = s.client.Merge(t.Context(), "account", acme, duplicate, nil, 0)
+	_, err = s.client.Duplicates().Merge(t.Context(), "account", acme, duplicate, nil, 0)
 	must(t, err)
 	if got := titles(); !slices.Equal(got, []string{"account Acme Lda"}) {
 		t.Errorf("favorites after a merge: %q", got)
 	}
-	_, err = s.client.RemoveFavorite(t.Context(), "account", duplicate, 0)
+	_, err = s.client.Favorites().Remove(t.Context(), "account", duplicate, 0)
 	must(t, err)
 	if got := titles(); len(got) > 0 {
 		t.Errorf("favorites after a merge and a removal: %q", got)
 	}
 
-	tags, err := s.client.Tags(t.Context(), "account", "")
+	tags, err := s.client.Records().Tags(t.Context(), "account", "")
 	must(t, err)
 	if !slices.Equal(tags.Items, []api.TagCount{{Tag: "vip", Count: 2}, {Tag: "old", Count: 1}}) {
 		t.Errorf("got tags %v, want vip twice and old once", tags)
 	}
-	if _, err := s.client.Tags(t.Context(), "account", "name"); crm.CodeOf(err) != crm.CodeInvalid {
+	if _, err := s.client.Records().Tags(t.Context(), "account", "name"); crm.CodeOf(err) != crm.CodeInvalid {
 		t.Errorf("tags of a field that is not a set: %v", err)
 	}
 }
@@ -155,7 +155,7 @@ func TestHistory(t *testing.T) {
 	s := newTestServer(t, nil)
 	created := s.mustCreate(t, "account", api.Fields{"name": "Acme", "phone": "112"})
 	id := created.Item.ID
-	_, err := s.client.Patch(t.Context(), "account", id, "", api.Fields{"phone": "113"}, 0)
+	_, err := s.client.Records().Patch(t.Context(), "account", id, "", api.Fields{"phone": "113"}, 0)
 	must(t, err)
 	rec, err := crm.ParseRecordID(id)
 	must(t, err)
@@ -163,9 +163,9 @@ func TestHistory(t *testing.T) {
 	must(t, err)
 	newPhone := crm.Input{Field: schemaOf(t, s).Entity("account").Field("phone").ID, Value: crm.PhoneValue("114")}
 	s.commitRemote(staleVersion, crm.Op{Kind: crm.OpPatch, Entity: 16, Record: rec, Cells: []crm.Input{newPhone}})
-	_, err = s.client.Delete(t.Context(), "account", id, "", 0)
+	_, err = s.client.Records().Delete(t.Context(), "account", id, "", 0)
 	must(t, err)
-	h, err := s.client.History(t.Context(), "account", id)
+	h, err := s.client.Records().History(t.Context(), "account", id)
 	must(t, err)
 	var got []string
 	for _, st := range h.Items {

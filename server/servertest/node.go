@@ -84,7 +84,7 @@ func (n *Node) Sync(t testing.TB, hq *Node) {
 // Create creates a record as the admin, and returns its ID.
 func (n *Node) Create(t testing.TB, entity string, fields api.Fields) string {
 	t.Helper()
-	out, err := n.Client.Create(t.Context(), entity, fields, 0)
+	out, err := n.Client.Records().Create(t.Context(), entity, fields, 0)
 	Must(t, err)
 	return out.Item.ID
 }
@@ -92,7 +92,7 @@ func (n *Node) Create(t testing.TB, entity string, fields api.Fields) string {
 // Patch changes a record as the admin.
 func (n *Node) Patch(t testing.TB, entity, id string, fields api.Fields) {
 	t.Helper()
-	_, err := n.Client.Patch(t.Context(), entity, id, "", fields, 0)
+	_, err := n.Client.Records().Patch(t.Context(), entity, id, "", fields, 0)
 	Must(t, err)
 }
 
@@ -106,7 +106,7 @@ func (n *Node) AddUser(t testing.TB, role, site string) (string, *client.Client)
 // ClientOf returns a client of n with a new token of the user with the given ID.
 func (n *Node) ClientOf(t testing.TB, user string) *client.Client {
 	t.Helper()
-	token, err := n.Client.CreateUserToken(t.Context(), "user", user)
+	token, err := n.Client.Users().CreateToken(t.Context(), "user", user)
 	Must(t, err)
 	return &client.Client{BaseURL: n.Client.BaseURL, Token: token.Token}
 }

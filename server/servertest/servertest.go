@@ -81,7 +81,7 @@ func NewMaster(t testing.TB, options ...Option) *Node {
 func NewPair(t testing.TB, options ...Option) (hq, branch *Node) {
 	t.Helper()
 	hq = NewMaster(t, options...)
-	_, err := hq.Client.AddTerritory(t.Context(), "iberia", "Iberia", 0)
+	_, err := hq.Client.Territories().Add(t.Context(), "iberia", "Iberia", 0)
 	Must(t, err)
 	return hq, hq.AddBranch(t, "lisbon", "iberia", options...)
 }
@@ -91,7 +91,7 @@ func NewPair(t testing.TB, options ...Option) (hq, branch *Node) {
 func (n *Node) AddBranch(t testing.TB, site, territory string, options ...Option) *Node {
 	t.Helper()
 	home := api.SiteSettings{HomeTerritory: &territory}
-	_, err := n.Client.AddSite(t.Context(), api.NewSite{Name: site, Territories: []string{territory}, SiteSettings: home}, 0)
+	_, err := n.Client.Sites().Add(t.Context(), api.NewSite{Name: site, Territories: []string{territory}, SiteSettings: home}, 0)
 	Must(t, err)
 	branch := n.Join(t, site, auth.RoleReplica, options...)
 	branch.Sync(t, n)
@@ -104,7 +104,7 @@ func (n *Node) Join(t testing.TB, site string, role auth.Role, options ...Option
 	env := Env()
 	env.Now = n.Env.Now
 	s, env := configure(Settings(t), env, options)
-	token, err := n.Client.CreateJoinToken(t.Context(), site, string(role), time.Hour)
+	token, err := n.Client.JoinTokens().Create(t.Context(), site, string(role), time.Hour)
 	Must(t, err)
 	_, err = server.Join(t.Context(), s, role, token.Token, env)
 	Must(t, err)

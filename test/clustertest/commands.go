@@ -342,7 +342,7 @@ func thaw(env *scriptEnv, ctx context.Context, args []string) error {
 	if err != nil {
 		return err
 	}
-	nodes, err := client.Nodes(ctx)
+	nodes, err := client.Nodes().List(ctx)
 	if err != nil {
 		return err
 	}
@@ -350,7 +350,7 @@ func thaw(env *scriptEnv, ctx context.Context, args []string) error {
 	if i < 0 {
 		return fmt.Errorf("site %s has no node", args[0])
 	}
-	return client.Thaw(ctx, nodes[i].Node)
+	return client.Nodes().Thaw(ctx, nodes[i].Node)
 }
 
 func wait(_ *scriptEnv, ctx context.Context, args []string) error {

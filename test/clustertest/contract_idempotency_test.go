@@ -63,7 +63,7 @@ func (s nodeUnderTest) wantResponse(label string, got, want response) {
 // wantAccounts checks how many accounts with the name the leader has after all edits are committed.
 func (s nodeUnderTest) wantAccounts(name string, want int) {
 	s.do("converge")
-	page, _, err := s.clientOf("hq").Page(s.ctx, "account", client.Query{Filter: fmt.Sprintf(`name == "%s %s"`, name, s.name)})
+	page, _, err := s.clientOf("hq").Records().Page(s.ctx, "account", client.Query{Filter: fmt.Sprintf(`name == "%s %s"`, name, s.name)})
 	s.must(err)
 	if len(page.Items) != want {
 		s.errorf("%d accounts are named %s, want %d", len(page.Items), name, want)

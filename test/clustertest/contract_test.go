@@ -283,9 +283,9 @@ func (s nodeUnderTest) massUpdateCounts() {
 	conn, err := s.client(s.ctx, s.name)
 	s.must(err)
 	run := func(m api.MassUpdate, want api.JobCounts, description string) api.Job {
-		job, err := conn.StartMassUpdate(s.ctx, m)
+		job, err := conn.MassUpdates().Start(s.ctx, m)
 		for err == nil && job.State.Active() {
-			job, err = conn.Job(s.ctx, job.ID, time.Second)
+			job, err = conn.Jobs().Await(s.ctx, job.ID, time.Second)
 		}
 		s.must(err)
 		if got := s.localValue(s.name, "order/mass-@NODE-2", "description"); job.State != api.JobDone || job.Counts != want || got != description {

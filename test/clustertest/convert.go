@@ -36,7 +36,7 @@ func convert(env *scriptEnv, ctx context.Context, args []string) error {
 		}
 		req.Opportunity[name] = fields[name]
 	}
-	got, err := client.Convert(ctx, env.id(args[1]).String(), req, 0)
+	got, err := client.Leads().Convert(ctx, env.id(args[1]).String(), req, 0)
 	if err != nil {
 		return err
 	}

@@ -19,7 +19,7 @@ func erase(env *scriptEnv, ctx context.Context, args []string) error {
 		return err
 	}
 	entity, _, _ := strings.Cut(args[1], "/")
-	result, err := client.ErasePerson(ctx, api.ErasureRequest{Records: []string{entity + ":" + env.id(args[1]).String()}, Reason: "asked", Force: true})
+	result, err := client.Privacy().Erase(ctx, api.ErasureRequest{Records: []string{entity + ":" + env.id(args[1]).String()}, Reason: "asked", Force: true})
 	if err != nil {
 		return err
 	}
@@ -38,7 +38,7 @@ func printErasureReceipt(env *scriptEnv, ctx context.Context, _ []string) error 
 	}
 	complete := true
 	for _, id := range env.erasures {
-		r, err := client.ErasureReceipt(ctx, id)
+		r, err := client.Privacy().Receipt(ctx, id)
 		if err != nil {
 			return err
 		}

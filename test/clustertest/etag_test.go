@@ -61,12 +61,12 @@ func TestETag_FromAnotherBranchDoesNotCoverPendingEdits(t *testing.T) {
 				portoClient, err := env.client(ctx, "porto")
 				must(err)
 				id := env.id("account/acme").String()
-				page, _, err := etagClient.Get(ctx, "account", id, client.ReadOptions{})
+				page, _, err := etagClient.Records().Get(ctx, "account", id, client.ReadOptions{})
 				must(err)
 				if !strings.Contains(page.ETag, ".") {
 					t.Errorf("ETag %s does not refer to a pending edit", page.ETag)
 				}
-				saved, err := portoClient.Patch(ctx, "account", id, page.ETag, api.Fields{"phone": "+351 22 222 2222"}, 0)
+				saved, err := portoClient.Records().Patch(ctx, "account", id, page.ETag, api.Fields{"phone": "+351 22 222 2222"}, 0)
 				must(err)
 				must(env.runLines(ctx, "wait 1s", "heal", "converge"))
 				portoAPI, err := env.api(ctx, "porto")
@@ -79,7 +79,7 @@ func TestETag_FromAnotherBranchDoesNotCoverPendingEdits(t *testing.T) {
 				for _, node := range []string{"porto", "lisbon", "hq"} {
 					conn, err := env.client(ctx, node)
 					must(err)
-					list, err := conn.Reviews(ctx, client.ReviewQuery{Kind: "conflict", Record: id})
+					list, err := conn.Reviews().Page(ctx, client.ReviewQuery{Kind: "conflict", Record: id})
 					must(err)
 					if len(list.Items) != c.conflicts {
 						t.Errorf("%s shows %d conflicts, want %d", node, len(list.Items), c.conflicts)

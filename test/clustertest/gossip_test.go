@@ -15,8 +15,8 @@ func TestGossip_ManualKeyRotation(t *testing.T) {
 		masters := s.cluster.Masters()
 		follower, err := s.client(s.ctx, masters[(slices.Index(masters, leader)+1)%len(masters)].Name)
 		s.must(err)
-		s.must(follower.RotateGossipKey(s.ctx))
-		g, err := follower.Gossip(s.ctx)
+		s.must(follower.Gossip().RotateKey(s.ctx))
+		g, err := follower.Gossip().Status(s.ctx)
 		s.must(err)
 		newKeyID := g.Keys[len(g.Keys)-1].ID
 		for _, step := range []struct {
@@ -27,7 +27,7 @@ func TestGossip_ManualKeyRotation(t *testing.T) {
 			for _, m := range s.cluster.Members() {
 				api, err := s.client(s.ctx, m.Name)
 				s.must(err)
-				g, err := api.Gossip(s.ctx)
+				g, err := api.Gossip().Status(s.ctx)
 				s.must(err)
 				if newest := g.Keys[len(g.Keys)-1]; newest.ID != newKeyID || newest.State != step.state || step.onlyKey != (len(g.Keys) == 1) {
 					s.t.Errorf("after %q, %s has %+v; want %s as %s", step.wait, m.Name, g.Keys, newKeyID, step.state)

@@ -36,9 +36,11 @@ type outage struct {
 func startOutage(s fixture) *outage {
 	s.do("cluster branches=lisbon masters=1", `create hq account/closed name="Closed" territory=key-accounts`)
 	o := &outage{fixture: s}
-	user, err := o.admin("hq").Create(s.ctx, "user", api.Fields{"name": "Ana", "email": "ana@example.com", "site": "lisbon", "roles": []string{"sales"}}, 0)
+	user, err := o.admin("hq").Records().Create(s.ctx, "user", api.Fields{
+		"name": "Ana", "email": "ana@example.com", "site": "lisbon", "roles": []string{"sales"},
+	}, 0)
 	s.must(err)
-	s.must(o.admin("hq").SetPassword(s.ctx, user.Item.ID, anaPassword))
+	s.must(o.admin("hq").Users().SetPassword(s.ctx, user.Item.ID, anaPassword))
 	s.do("converge", "wait 1m", "cut lisbon", "delete hq account/closed")
 	o.since = time.Now()
 	return o
@@ -112,7 +114,7 @@ func (o *outage) branchStatus() (s api.Status) {
 func (o *outage) issueCode(days int) string {
 	o.t.Helper()
 	s := o.branchStatus()
-	code, err := o.admin("hq").ExtensionCode(o.ctx, s.Node, api.ExtensionCodeRequest{LeaseID: s.Lease.ID, Days: days}, "Ana called")
+	code, err := o.admin("hq").Leases().ExtensionCode(o.ctx, s.Node, api.ExtensionCodeRequest{LeaseID: s.Lease.ID, Days: days}, "Ana called")
 	o.must(err)
 	return code.Code
 }
@@ -158,10 +160,10 @@ func (o *outage) reconnect() {
 	o.t.Helper()
 	o.do("heal", "converge", "wait 15s")
 	for _, id := range o.created {
-		_, _, err := o.admin("hq").Get(o.ctx, "account", id, client.ReadOptions{})
+		_, _, err := o.admin("hq").Records().Get(o.ctx, "account", id, client.ReadOptions{})
 		o.must(err)
 	}
-	_, _, err := o.admin("lisbon").Get(o.ctx, "account", o.id("account/closed").String(), client.ReadOptions{})
+	_, _, err := o.admin("lisbon").Records().Get(o.ctx, "account", o.id("account/closed").String(), client.ReadOptions{})
 	if crm.CodeOf(err) != crm.CodeDeleted && crm.CodeOf(err) != crm.CodeNotFound {
 		o.t.Errorf("the account that head office deleted: %v", err)
 	}
@@ -194,7 +196,7 @@ func TestOffline_29Days(t *testing.T) {
 		id := o.branchStatus().Lease.ID
 		o.do("wait 3h1m")
 		var status api.Status
-		if o.must(o.admin("lisbon").Status(o.ctx, &status)); status.Lease.ID == id {
+		if o.must(o.admin("lisbon").Diagnostics().Status(o.ctx, &status)); status.Lease.ID == id {
 			t.Error("the lease was not renewed within 3 hours")
 		}
 	})
@@ -216,10 +218,10 @@ func TestOffline_ExtensionCode(t *testing.T) {
 		status := o.branchStatus()
 		in := api.ExtensionCodeRequest{LeaseID: status.Lease.ID, Days: 7}
 		o.request("POST", fmt.Sprintf("/api/v1/nodes/%d/extension-code", status.Node), in, 403, "full access")
-		if _, err := o.admin("lisbon").ExtensionCode(o.ctx, status.Node, in, "myself"); crm.CodeOf(err) != crm.CodeNotFound {
+		if _, err := o.admin("lisbon").Leases().ExtensionCode(o.ctx, status.Node, in, "myself"); crm.CodeOf(err) != crm.CodeNotFound {
 			t.Errorf("issuing a code at the branch: %v", err)
 		}
-		if _, err := o.admin("hq").ExtensionCode(o.ctx, status.Node, in, ""); crm.CodeOf(err) != crm.CodeInvalid {
+		if _, err := o.admin("hq").Leases().ExtensionCode(o.ctx, status.Node, in, ""); crm.CodeOf(err) != crm.CodeInvalid {
 			t.Errorf("issuing a code without a reason: %v", err)
 		}
 		code := o.issueCode(7)
@@ -254,7 +256,7 @@ func TestOffline_ExtensionCode(t *testing.T) {
 		o.edit()
 		t.Log("day 70: locked; edit saved after a second code")
 
-		if _, err := o.admin("lisbon").ChangeSite(o.ctx, "lisbon", api.SiteChange{SiteSettings: api.SiteSettings{LeaseHours: new(48)}}, 0); err == nil {
+		if _, err := o.admin("lisbon").Sites().Update(o.ctx, "lisbon", api.SiteChange{SiteSettings: api.SiteSettings{LeaseHours: new(48)}}, 0); err == nil {
 			t.Error("the branch changed its own lease")
 		}
 		o.do("wait 61m") // the masters trim tombstones hourly

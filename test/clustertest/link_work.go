@@ -52,7 +52,7 @@ func (t *trial) beginGrant(ctx context.Context, _ *Transfer) (func() (bool, erro
 		return nil, err
 	}
 	for _, b := range slices.Backward(t.cluster.Branches()) { // a relay must hold all territories of its branch
-		if _, err := hq.ChangeSite(ctx, b.Site, api.SiteChange{Grant: []string{trialTerritory}}, 0); err != nil {
+		if _, err := hq.Sites().Update(ctx, b.Site, api.SiteChange{Grant: []string{trialTerritory}}, 0); err != nil {
 			return nil, err
 		}
 	}
@@ -101,7 +101,7 @@ func (t *trial) fileFrom(from, to string) func(context.Context, *Transfer) (func
 			return nil, err
 		}
 		info := client.FileInfo{Name: from + ".jpg", Size: int64(len(content)), ModifiedAt: time.Now()}
-		file, err := c.Attach(ctx, "account", t.accounts[0].String(), info, bytes.NewReader(content))
+		file, err := c.Files().Attach(ctx, "account", t.accounts[0].String(), info, bytes.NewReader(content))
 		writer, reader, lastEdit := from, to, time.Now()
 		return func() (bool, error) {
 			if t.TimeEdits && time.Since(lastEdit) > 30*time.Second {
@@ -122,12 +122,12 @@ func (t *trial) hasFile(ctx context.Context, node, id string, want []byte) (bool
 	if err != nil {
 		return false, err
 	}
-	files, err := c.Files(ctx, "account", t.accounts[0].String())
+	files, err := c.Files().List(ctx, "account", t.accounts[0].String())
 	if err != nil || !slices.ContainsFunc(files, func(f api.Attachment) bool { return f.ID == id && f.Local }) {
 		return false, err
 	}
 	var got bytes.Buffer
-	if err := c.Download(ctx, id, &got); err != nil || bytes.Equal(got.Bytes(), want) {
+	if err := c.Files().Download(ctx, id, &got); err != nil || bytes.Equal(got.Bytes(), want) {
 		return true, err
 	}
 	return false, fmt.Errorf("the file at %s differs from the original", node)

@@ -20,7 +20,7 @@ func (s fixture) nodes(observer string) map[string]api.Node {
 	s.t.Helper()
 	client, err := s.client(s.ctx, observer)
 	s.must(err)
-	list, err := client.Nodes(s.ctx)
+	list, err := client.Nodes().List(s.ctx)
 	s.must(err)
 	out := map[string]api.Node{}
 	for _, n := range list {
@@ -169,7 +169,7 @@ func TestLiveness_OfflineBranchDoesNotKnow(t *testing.T) {
 		client, err := s.client(s.ctx, "m1")
 		s.must(err)
 		var status api.Status
-		if s.must(client.Status(s.ctx, &status)); status.Sessions != 1 {
+		if s.must(client.Diagnostics().Status(s.ctx, &status)); status.Sessions != 1 {
 			s.t.Errorf("the master counts %d connected replicas, want 1", status.Sessions)
 		}
 		s.wantSteady(3*time.Minute, []string{"m1"}, "lisbon")

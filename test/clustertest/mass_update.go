@@ -18,7 +18,7 @@ func saveView(env *scriptEnv, ctx context.Context, args []string) error {
 	if err != nil {
 		return err
 	}
-	result, err := client.SaveView(ctx, api.View{Entity: args[1], Name: args[2], Filter: strings.Join(args[3:], " "), Shared: true}, 0)
+	result, err := client.Views().Save(ctx, api.View{Entity: args[1], Name: args[2], Filter: strings.Join(args[3:], " "), Shared: true}, 0)
 	if err == nil {
 		env.printf("saved %s", result.Saved)
 	}
@@ -31,7 +31,7 @@ func massUpdate(env *scriptEnv, ctx context.Context, args []string) error {
 	if err != nil {
 		return err
 	}
-	views, err := conn.Views(ctx, args[1])
+	views, err := conn.Views().List(ctx, args[1])
 	if err != nil {
 		return err
 	}
@@ -56,9 +56,9 @@ func massUpdate(env *scriptEnv, ctx context.Context, args []string) error {
 // runMassUpdate starts a mass update, waits until its job has ended or is waiting for the masters, and
 // prints the result.
 func (env *scriptEnv) runMassUpdate(ctx context.Context, conn *client.Client, m api.MassUpdate, verb string) error {
-	job, err := conn.StartMassUpdate(ctx, m)
+	job, err := conn.MassUpdates().Start(ctx, m)
 	for err == nil && job.State.Active() {
-		job, err = conn.Job(ctx, job.ID, time.Second)
+		job, err = conn.Jobs().Await(ctx, job.ID, time.Second)
 	}
 	if err != nil {
 		return err
@@ -86,7 +86,7 @@ func undo(env *scriptEnv, ctx context.Context, args []string) error {
 	if err != nil {
 		return err
 	}
-	result, err := client.Undo(ctx, api.UndoRequest{}, 0)
+	result, err := client.Records().Undo(ctx, api.UndoRequest{}, 0)
 	for _, b := range result.Reverted {
 		env.printf("reverted %s", b.Title)
 	}
@@ -107,7 +107,7 @@ func printHistory(env *scriptEnv, ctx context.Context, args []string) error {
 		return err
 	}
 	entity, _, _ := strings.Cut(args[1], "/")
-	h, err := client.History(ctx, entity, env.id(args[1]).String())
+	h, err := client.Records().History(ctx, entity, env.id(args[1]).String())
 	var last time.Time
 	for _, s := range h.Items {
 		if !last.IsZero() && s.At.After(last) {

@@ -28,7 +28,7 @@ func TestReapply(t *testing.T) {
 		hq, err := s.client(s.ctx, "hq")
 		s.must(err)
 		open := func() []api.ReviewItem { // newest first
-			page, err := hq.Reviews(s.ctx, client.ReviewQuery{Kind: "rejected"})
+			page, err := hq.Reviews().Page(s.ctx, client.ReviewQuery{Kind: "rejected"})
 			s.must(err)
 			slices.SortFunc(page.Items, func(a, b api.ReviewItem) int { return cmp.Compare(b.Seq, a.Seq) })
 			return page.Items
@@ -43,17 +43,17 @@ func TestReapply(t *testing.T) {
 		order := crm.OpJSON{Op: "create", Entity: "order", Fields: map[string]json.RawMessage{
 			"account": fmt.Appendf(nil, "%q", s.id("account/first")), "order_date": []byte(`"2000-01-01"`), "number": []byte(`"ORD-LISBON-000001"`)}}
 		guards := []api.Guard{{Kind: "exists", Entity: "review", Record: cause.ID}}
-		_, err = hq.Mutate(s.ctx, api.MutationRequest{Intent: "review.apply", Ops: []crm.OpJSON{order}, Guards: guards}, 0)
+		_, err = hq.Records().Mutate(s.ctx, api.MutationRequest{Intent: "review.apply", Ops: []crm.OpJSON{order}, Guards: guards}, 0)
 		if err == nil || !strings.Contains(err.Error(), "number series") {
 			t.Errorf("an order with a number of the branch: got %v, want it refused", err)
 		}
 
 		s.do("edit hq contact/first external_id=C0")
-		if _, err := hq.Resolve(s.ctx, cause.ID, "apply", 0); err == nil || !strings.Contains(err.Error(), failing.ID) || len(open()) != 2 {
+		if _, err := hq.Reviews().Resolve(s.ctx, cause.ID, "apply", 0); err == nil || !strings.Contains(err.Error(), failing.ID) || len(open()) != 2 {
 			t.Fatalf("got %v and %d open items, want an error that names the third item, and 2", err, len(open()))
 		}
 		s.do("edit hq account/first external_id=A0")
-		_, err = hq.Resolve(s.ctx, failing.ID, "apply", 0)
+		_, err = hq.Reviews().Resolve(s.ctx, failing.ID, "apply", 0)
 		s.must(err)
 		for _, c := range [][3]string{
 			{"order/one", "number", "ORD-LISBON-000001"},

@@ -31,7 +31,8 @@ func convertDocument(env *scriptEnv, ctx context.Context, args []string) error {
 	from, _, _ := strings.Cut(args[1], "/")
 	to, _, _ := strings.Cut(args[2], "/")
 	convertFn := map[string]func(context.Context, string, api.ConvertDocumentRequest, client.Wait) (client.MutationResult, error){
-		"quote order": conn.Order, "order shipment": conn.Ship, "order invoice": conn.Invoice, "invoice credit_note": conn.Credit}[from+" "+to]
+		"quote order": conn.Sales().Order, "order shipment": conn.Sales().Ship,
+		"order invoice": conn.Sales().Invoice, "invoice credit_note": conn.Sales().Credit}[from+" "+to]
 	if convertFn == nil {
 		return fmt.Errorf("cannot create %s from %s", to, from)
 	}

@@ -29,7 +29,7 @@ func applySchema(env *scriptEnv, ctx context.Context, args []string) error {
 	if err != nil {
 		return err
 	}
-	got, err := client.ApplySchema(ctx, spec, false)
+	got, err := client.Schema().Apply(ctx, spec, false)
 	for _, c := range got.Changes {
 		target := c.Entity
 		if c.Field != "" {

@@ -85,7 +85,7 @@ func printNodes(env *scriptEnv, ctx context.Context, _ []string) error {
 	if err != nil {
 		return err
 	}
-	nodes, err := client.Nodes(ctx)
+	nodes, err := client.Nodes().List(ctx)
 	slices.SortFunc(nodes, func(a, b api.Node) int { return strings.Compare(a.Site, b.Site) }) // the join order is not deterministic
 	for _, n := range nodes {
 		if n.Role != "replica" {
@@ -155,7 +155,7 @@ func (env *scriptEnv) reviewItems(ctx context.Context, node string) ([]api.Revie
 	if err != nil {
 		return nil, err
 	}
-	page, err := conn.Reviews(ctx, client.ReviewQuery{Limit: query.MaxLimit})
+	page, err := conn.Reviews().Page(ctx, client.ReviewQuery{Limit: query.MaxLimit})
 	if err != nil {
 		return nil, err
 	}
@@ -208,9 +208,9 @@ func resolve(env *scriptEnv, ctx context.Context, args []string) error {
 	}
 	var got client.MutationResult
 	if fields := parseFields(args[3:]); len(fields) > 0 {
-		got, err = conn.Apply(ctx, reviewItems[0].ID, fields, 0)
+		got, err = conn.Reviews().Apply(ctx, reviewItems[0].ID, fields, 0)
 	} else {
-		got, err = conn.Resolve(ctx, reviewItems[0].ID, args[2], 0)
+		got, err = conn.Reviews().Resolve(ctx, reviewItems[0].ID, args[2], 0)
 	}
 	if err != nil {
 		return err
@@ -243,7 +243,7 @@ func printOutbox(env *scriptEnv, ctx context.Context, args []string) error {
 	if err != nil {
 		return err
 	}
-	pendingEdits, err := client.Outbox(ctx)
+	pendingEdits, err := client.Diagnostics().Outbox(ctx)
 	if err != nil {
 		return err
 	}

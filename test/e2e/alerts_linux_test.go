@@ -40,7 +40,7 @@ func TestAlertTimeline(t *testing.T) {
 		t.Helper()
 		conn, err := p.Client()
 		must(t, err)
-		_, err = conn.Create(ctx, "account", api.Fields{"name": "Acme", "territory": "iberia"}, 0)
+		_, err = conn.Records().Create(ctx, "account", api.Fields{"name": "Acme", "territory": "iberia"}, 0)
 		must(t, err)
 	}
 	killLeader := func() string {

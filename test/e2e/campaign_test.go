@@ -134,7 +134,7 @@ func createAudience(ctx context.Context, t *testing.T, cl *client.Client, total 
 			add("consent", api.Fields{"contact": id, "purpose": "newsletter", "given": "2020-01-01T00:00:00Z"})
 		}
 		if i%100 == 99 {
-			_, err := cl.Mutate(ctx, api.MutationRequest{Ops: ops}, 0)
+			_, err := cl.Records().Mutate(ctx, api.MutationRequest{Ops: ops}, 0)
 			must(t, err)
 			ops = nil
 		}
@@ -163,15 +163,15 @@ func TestCampaign_SurvivesKills(t *testing.T) {
 	}
 	_, cl := findLeader()
 	forbidden := createAudience(ctx, t, cl, total)
-	_, err := cl.Create(ctx, "message_template", api.Fields{
+	_, err := cl.Records().Create(ctx, "message_template", api.Fields{
 		"name":    "News",
 		"subject": "News for {{contact.last_name}}",
 		"body":    "<p>Dobrý deň, {{contact.last_name}}</p>",
 	}, 0)
 	must(t, err)
-	created, err := cl.Create(ctx, "campaign", api.Fields{"name": "Spring", "template": "News"}, 0)
+	created, err := cl.Records().Create(ctx, "campaign", api.Fields{"name": "Spring", "template": "News"}, 0)
 	must(t, err)
-	_, err = cl.Campaign(created.Item.ID).Send(ctx, time.Time{}, 0)
+	_, err = cl.Campaigns().Send(ctx, created.Item.ID, time.Time{}, 0)
 	must(t, err)
 
 	lateOptOuts := 0
@@ -190,7 +190,7 @@ func TestCampaign_SurvivesKills(t *testing.T) {
 			continue
 		}
 		// The sink's mutex is held on behalf of this goroutine. Each other connection may have one email under way.
-		page, _, err := cl.Page(ctx, "campaign_member", client.Query{Filter: `status == "pending"`, Sort: "retry_at", Limit: optOutsPerRound})
+		page, _, err := cl.Records().Page(ctx, "campaign_member", client.Query{Filter: `status == "pending"`, Sort: "retry_at", Limit: optOutsPerRound})
 		must(t, err)
 		underWay := 2
 		for _, m := range page.Items {
@@ -198,7 +198,7 @@ func TestCampaign_SurvivesKills(t *testing.T) {
 				continue
 			}
 			if underWay--; underWay < 0 {
-				_, err := cl.Patch(ctx, "contact", m.Text("contact"), "", api.Fields{"has_opted_out_of_email": true}, 0)
+				_, err := cl.Records().Patch(ctx, "contact", m.Text("contact"), "", api.Fields{"has_opted_out_of_email": true}, 0)
 				must(t, err)
 				forbidden[m.Text("email")], lateOptOuts = true, lateOptOuts+1
 			}
@@ -208,7 +208,7 @@ func TestCampaign_SurvivesKills(t *testing.T) {
 	var results api.CampaignResults
 	must(t, Await(ctx, "the end of the campaign", func() (bool, error) {
 		_, cl = findLeader()
-		results, err = cl.Campaign(created.Item.ID).Results(ctx)
+		results, err = cl.Campaigns().Results(ctx, created.Item.ID)
 		return err == nil && results.Statuses["pending"] == 0, nil
 	}))
 
@@ -218,7 +218,7 @@ func TestCampaign_SurvivesKills(t *testing.T) {
 	}
 	sink.mu.Lock()
 	defer sink.mu.Unlock()
-	for m, err := range cl.List(ctx, "campaign_member", client.Query{Limit: 1000}) {
+	for m, err := range cl.Records().List(ctx, "campaign_member", client.Query{Limit: 1000}) {
 		must(t, err)
 		address, status := m.Text("email"), m.Text("status")
 		mayHaveIt := status == "sent" || status == "unknown" || m.Text("skip_reason") == "duplicate"

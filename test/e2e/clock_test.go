@@ -78,7 +78,7 @@ func TestClockSkew(t *testing.T) {
 	contacts := map[string]string{}
 	w := newWriter(ctx, t, fast, "branch", client.Wait(20*time.Second))
 	for name := range editOrders {
-		created, err := w.client.Create(ctx, "contact", api.Fields{"last_name": name, "account": w.account}, client.Wait(20*time.Second))
+		created, err := w.client.Records().Create(ctx, "contact", api.Fields{"last_name": name, "account": w.account}, client.Wait(20*time.Second))
 		must(t, err)
 		contacts[name] = created.Item.ID
 	}
@@ -94,7 +94,7 @@ func TestClockSkew(t *testing.T) {
 		for name, order := range editOrders {
 			conn, err := order[i].Client()
 			must(t, err)
-			_, err = conn.Patch(ctx, "contact", contacts[name], "", api.Fields{"title": title}, 0)
+			_, err = conn.Records().Patch(ctx, "contact", contacts[name], "", api.Fields{"title": title}, 0)
 			must(t, err)
 		}
 		writtenAt := time.Now()
@@ -109,13 +109,13 @@ func TestClockSkew(t *testing.T) {
 		conn, err := p.Client()
 		must(t, err)
 		must(t, Await(ctx, p.Name+" to have its edits committed", func() (bool, error) {
-			out, err := conn.Outbox(ctx)
+			out, err := conn.Diagnostics().Outbox(ctx)
 			return err == nil && len(out) == 0, err
 		}))
 		var s struct {
 			Offset float64 `json:"offset_ms"`
 		}
-		must(t, conn.Status(ctx, &s))
+		must(t, conn.Diagnostics().Status(ctx, &s))
 		reportedOffset := time.Duration(s.Offset * float64(time.Millisecond))
 		if estimateError := reportedOffset + offsets[p.Name]; estimateError.Abs() > time.Second {
 			t.Errorf("%s reports that the master's clock is ahead by %v, but its own clock is ahead by %v", p.Name, reportedOffset, offsets[p.Name])
@@ -127,12 +127,12 @@ func TestClockSkew(t *testing.T) {
 		must(t, err)
 		must(t, awaitRev(ctx, conn, head))
 		for name, id := range contacts {
-			it, _, err := conn.Get(ctx, "contact", id, client.ReadOptions{})
+			it, _, err := conn.Records().Get(ctx, "contact", id, client.ReadOptions{})
 			must(t, err)
 			if got := string(it.Fields["title"]); got != `"later"` {
 				t.Errorf("%s, %s: got title %s, want the later value", p.Name, name, got)
 			}
-			reviews, err := conn.Reviews(ctx, client.ReviewQuery{Record: id})
+			reviews, err := conn.Reviews().Page(ctx, client.ReviewQuery{Record: id})
 			must(t, err)
 			if len(reviews.Items) != 1 || string(reviews.Items[0].Lost.Value) != `"earlier"` {
 				t.Errorf("%s, %s: the earlier title is not kept as one conflict: %+v", p.Name, name, reviews.Items)
@@ -160,7 +160,7 @@ func awaitContacts(ctx context.Context, t *testing.T, p *Process, contacts map[s
 	must(t, err)
 	for name, id := range contacts {
 		must(t, Await(ctx, p.Name+" to hold the contact of "+name, func() (bool, error) {
-			_, _, err := conn.Get(ctx, "contact", id, client.ReadOptions{})
+			_, _, err := conn.Records().Get(ctx, "contact", id, client.ReadOptions{})
 			return err == nil, err
 		}))
 	}

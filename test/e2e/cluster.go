@@ -85,7 +85,7 @@ func (c *Cluster) AwaitVoters(ctx context.Context, n int) error {
 		if err != nil {
 			return false, err
 		}
-		peers, err := client.Peers(ctx)
+		peers, err := client.Raft().Peers(ctx)
 		voters := 0
 		for _, p := range peers {
 			if p.Suffrage == "voter" || p.Suffrage == "Voter" {
@@ -150,7 +150,7 @@ func (c *Cluster) addSite(ctx context.Context, site string, territories []string
 		if err != nil {
 			return err
 		}
-		existing, _, err := conn.Page(ctx, "territory", client.Query{Filter: fmt.Sprintf("code == %q", t)})
+		existing, _, err := conn.Records().Page(ctx, "territory", client.Query{Filter: fmt.Sprintf("code == %q", t)})
 		if err != nil {
 			return err
 		}
@@ -176,7 +176,7 @@ func (c *Cluster) Leader(ctx context.Context) (*Process, error) {
 				return false, err
 			}
 			var s api.Status
-			if err := client.Status(ctx, &s); err == nil && s.MasterStatus != nil && s.IsLeader && s.Ready {
+			if err := client.Diagnostics().Status(ctx, &s); err == nil && s.MasterStatus != nil && s.IsLeader && s.Ready {
 				leader = p
 				return true, nil
 			}

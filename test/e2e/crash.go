@@ -52,7 +52,7 @@ func (r *CrashRun) AddWorkers(ctx context.Context, target *Target, n int, territ
 		r.workers = append(r.workers, c)
 	}
 	var s struct{ Seq crm.Seq }
-	err = client.Status(ctx, &s)
+	err = client.Diagnostics().Status(ctx, &s)
 	r.initialSeq[target] = s.Seq
 	return err
 }
@@ -135,7 +135,7 @@ func (r *CrashRun) committedEdits() (n crm.Seq) {
 		var s struct {
 			CommittedSeq crm.Seq `json:"committed_seq"`
 		}
-		if c, err := p.Client(); err == nil && c.Status(ctx, &s) == nil {
+		if c, err := p.Client(); err == nil && c.Diagnostics().Status(ctx, &s) == nil {
 			n += s.CommittedSeq - min(s.CommittedSeq, r.initialSeq[p])
 		}
 	}

@@ -73,7 +73,7 @@ func (c *Cluster) transferLeadership(ctx context.Context, t *testing.T, target *
 		if err != nil {
 			return false, err
 		}
-		return false, client.TransferLeader(ctx, nodeID)
+		return false, client.Raft().TransferLeader(ctx, nodeID)
 	}))
 }
 

@@ -69,14 +69,14 @@ func TestFullDisk_Replica(t *testing.T) {
 		t.Fatalf("write on a full disk: got %v, want disk_full", err)
 	}
 	acked := w.count()
-	if _, _, err := w.client.Get(ctx, "contact", w.contact, client.ReadOptions{}); err != nil {
+	if _, _, err := w.client.Records().Get(ctx, "contact", w.contact, client.ReadOptions{}); err != nil {
 		t.Errorf("read on a full disk: %v", err)
 	}
 	// Edits made elsewhere in the meantime must reach the branch once it has space.
 	masterClient, err := c.Masters[0].Client()
 	must(t, err)
 	for range 100 {
-		_, err := masterClient.Create(ctx, "account", api.Fields{"name": "from head office", "territory": "iberia"}, 0)
+		_, err := masterClient.Records().Create(ctx, "account", api.Fields{"name": "from head office", "territory": "iberia"}, 0)
 		must(t, err)
 	}
 	if err := w.makeEdits(ctx, 10_000, "still full"); !errors.As(err, &apiErr) || apiErr.Code != crm.CodeDiskFull {
@@ -95,7 +95,7 @@ func (w *writer) makeEdits(ctx context.Context, n int, name string) error {
 	for range n {
 		w.attempts++
 		key := name + "-" + time.Now().Format(time.RFC3339Nano)
-		if _, err := w.client.Mutate(ctx, w.edit(key), w.wait); err != nil {
+		if _, err := w.client.Records().Mutate(ctx, w.edit(key), w.wait); err != nil {
 			return err
 		}
 		w.acked[key] = true
@@ -163,7 +163,7 @@ func TestFullDisk_Files(t *testing.T) {
 				t.Errorf("upload to a full disk: got %v, want disk_full", err)
 			}
 			for i := range 200 { // files must leave space for edits
-				_, err := clientOf(t, full).Create(ctx, "account", api.Fields{"name": fmt.Sprint(i), "territory": "iberia"}, 0)
+				_, err := clientOf(t, full).Records().Create(ctx, "account", api.Fields{"name": fmt.Sprint(i), "territory": "iberia"}, 0)
 				must(t, err)
 			}
 			must(t, os.Remove(ballast))

@@ -98,7 +98,7 @@ func (d *Drill) OutboxStatusAt(ctx context.Context, target *Target) (o Outbox, e
 	if err != nil {
 		return o, err
 	}
-	return o, c.Status(ctx, &o)
+	return o, c.Diagnostics().Status(ctx, &o)
 }
 
 // AwaitCommitted waits until the outboxes of the given targets are empty.

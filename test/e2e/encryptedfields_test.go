@@ -139,11 +139,11 @@ func TestEncryptedFields_Restore(t *testing.T) {
 		must(t, err)
 		for _, person := range people {
 			must(t, Await(ctx, p.Name+" to reveal the national ID of "+person.name, func() (bool, error) {
-				text, err := conn.Reveal(ctx, "contact", person.id, "national_id", auditReason)
+				text, err := conn.Records().Reveal(ctx, "contact", person.id, "national_id", auditReason)
 				return text == person.number, err
 			}))
 		}
-		if findings, err := conn.Check(ctx); err != nil || len(findings) > 0 {
+		if findings, err := conn.Diagnostics().Check(ctx); err != nil || len(findings) > 0 {
 			t.Errorf("check of %s: got %v, %v, want no findings", p.Name, findings, err)
 		}
 		t.Logf("restored       %s reveals all %d national IDs", p.Name, len(people))
@@ -168,13 +168,13 @@ func erasePerson(ctx context.Context, t *testing.T, c *Cluster, subject person, 
 	must(t, err)
 	client, err := c.Masters[0].Client()
 	must(t, err)
-	erasure, err := client.ErasePerson(ctx, api.ErasureRequest{Records: []string{"contact:" + subject.id}, Reason: "a letter of 3 March"})
+	erasure, err := client.Privacy().Erase(ctx, api.ErasureRequest{Records: []string{"contact:" + subject.id}, Reason: "a letter of 3 March"})
 	must(t, err)
 	awaitReceipt := func(ok func(api.ErasureReceipt) bool) {
 		t.Helper()
 		var r api.ErasureReceipt
 		must(t, Await(ctx, "the receipt", func() (bool, error) {
-			r, err = client.ErasureReceipt(ctx, erasure.Erasures[0])
+			r, err = client.Privacy().Receipt(ctx, erasure.Erasures[0])
 			return err == nil && ok(r), errors.Join(err, errors.New(r.Text()))
 		}))
 		var nodes []string
@@ -231,30 +231,30 @@ func (w *piiWorkload) work(p *Process) {
 	c, err := p.Client()
 	must(t, err)
 	must(t, Await(ctx, p.Name+" to have keys", func() (bool, error) {
-		k, err := c.Keys(ctx)
+		k, err := c.Keys().Status(ctx)
 		return k.Ready, err
 	}))
 	for range customers {
 		name := fmt.Sprintf("Vasconcelos %04d", len(w.people))
-		a, err := c.Create(ctx, "account", api.Fields{"name": name, "tax_id": w.newSecret("PT ### ### ###"), "bank_account": w.randomIBAN()}, 0)
+		a, err := c.Records().Create(ctx, "account", api.Fields{"name": name, "tax_id": w.newSecret("PT ### ### ###"), "bank_account": w.randomIBAN()}, 0)
 		must(t, err)
-		subject, err := c.Create(ctx, "contact", api.Fields{"last_name": name, "account": a.Item.ID, "national_id": w.newSecret("######## # ZX#")}, 0)
+		subject, err := c.Records().Create(ctx, "contact", api.Fields{"last_name": name, "account": a.Item.ID, "national_id": w.newSecret("######## # ZX#")}, 0)
 		must(t, err)
 		number := w.newSecret("######## # ZY#")
-		_, err = c.Patch(ctx, "contact", subject.Item.ID, "", api.Fields{"national_id": number}, 0)
+		_, err = c.Records().Patch(ctx, "contact", subject.Item.ID, "", api.Fields{"national_id": number}, 0)
 		must(t, err)
 		w.people = append(w.people, person{subject.Item.ID, name, number})
 	}
 	subject := w.people[len(w.people)-1]
-	if text, err := c.Reveal(ctx, "contact", subject.id, "national_id", auditReason); text != subject.number {
+	if text, err := c.Records().Reveal(ctx, "contact", subject.id, "national_id", auditReason); text != subject.number {
 		t.Errorf("%s: reveal: got %q, %v, want the national ID", p.Name, text, err)
 	}
-	found, _, err := c.Page(ctx, "contact", client.Query{Filter: fmt.Sprintf("national_id == %q", subject.number)})
+	found, _, err := c.Records().Page(ctx, "contact", client.Query{Filter: fmt.Sprintf("national_id == %q", subject.number)})
 	if err != nil || len(found.Items) != 1 || found.Items[0].ID != subject.id {
 		t.Errorf("%s: search by national ID: got %v, %v, want only the matching contact", p.Name, found.Items, err)
 	}
 	var file strings.Builder
-	must(t, c.Export(ctx, "contact", client.Export{Reason: auditReason}, &file))
+	must(t, c.Exports().Records(ctx, "contact", client.Export{Reason: auditReason}, &file))
 	if !strings.Contains(file.String(), subject.number) {
 		t.Errorf("%s: export does not contain the national ID: %s", p.Name, file.String())
 	}
@@ -271,12 +271,12 @@ func (w *piiWorkload) importFile(p *Process) {
 	for i := range 50 {
 		file += fmt.Sprintf("Figueiredo %d,%s,f%d@example.com\n", i, w.newSecret("######## # ZV#"), i)
 	}
-	job, err := c.Upload(ctx, "people.csv", strings.NewReader(file))
+	job, err := c.Imports().Upload(ctx, "people.csv", strings.NewReader(file))
 	must(t, err)
-	_, err = c.Import(ctx, job.ID, api.ImportSpec{Entity: "contact"}, false)
+	_, err = c.Imports().Start(ctx, job.ID, api.ImportSpec{Entity: "contact"}, false)
 	must(t, err)
 	must(t, Await(ctx, "the import", func() (bool, error) {
-		job, err = c.Job(ctx, job.ID, 0)
+		job, err = c.Jobs().Await(ctx, job.ID, 0)
 		return err == nil && !job.State.Active(), err
 	}))
 	if job.Counts.Created != 50 || job.Counts.Failed != 1 {
@@ -334,7 +334,7 @@ func (c *Cluster) awaitConverged(ctx context.Context, t *testing.T) (last crm.Re
 				Revision crm.Rev
 				Outbox   struct{ Entries int }
 			}
-			if err := client.Status(ctx, &s); err != nil || s.Outbox.Entries > 0 || last > 0 && s.Revision != last {
+			if err := client.Diagnostics().Status(ctx, &s); err != nil || s.Outbox.Entries > 0 || last > 0 && s.Revision != last {
 				return false, err
 			}
 			if slices.Contains(c.Masters, p) {

@@ -62,14 +62,14 @@ func (x *erasureTest) addEmployer(n int) {
 
 func (e *employer) create(entity string, fields api.Fields) string {
 	e.t.Helper()
-	result, err := e.node.Create(e.ctx, entity, fields, 0)
+	result, err := e.node.Records().Create(e.ctx, entity, fields, 0)
 	must(e.t, err)
 	return result.Item.ID
 }
 
 func (e *employer) patch(entity, id string, fields api.Fields) {
 	e.t.Helper()
-	_, err := e.node.Patch(e.ctx, entity, id, "", fields, 0)
+	_, err := e.node.Records().Patch(e.ctx, entity, id, "", fields, 0)
 	must(e.t, err)
 }
 
@@ -79,7 +79,7 @@ func (e *employer) note(body string) string {
 
 func (e *employer) attach(entity, id, name, content string) string {
 	info := client.FileInfo{Name: name, Size: int64(len(content)), ModifiedAt: time.Unix(1e9, 0)}
-	status, err := e.node.Attach(e.ctx, entity, id, info, strings.NewReader(content))
+	status, err := e.node.Files().Attach(e.ctx, entity, id, info, strings.NewReader(content))
 	must(e.t, err)
 	return status.ID
 }
@@ -176,7 +176,7 @@ func (e *employer) addRenamed() *individual {
 func (e *employer) addMerged() *individual {
 	p, former := e.newWithFormerProfile("merged")
 	p.id = e.createContact(p, p.profile)
-	_, err := e.node.Merge(e.ctx, "contact", e.createContact(p, former), p.id, nil, 0)
+	_, err := e.node.Duplicates().Merge(e.ctx, "contact", e.createContact(p, former), p.id, nil, 0)
 	must(e.t, err)
 	return p
 }
@@ -185,7 +185,7 @@ func (e *employer) addConverted() *individual {
 	p, former := e.newWithFormerProfile("lead's")
 	p.id = e.createContact(p, p.profile)
 	request := api.ConvertLeadRequest{Account: e.account, Contact: p.id, NoOpportunity: true}
-	_, err := e.node.Convert(e.ctx, e.createLead(p, former), request, 0)
+	_, err := e.node.Leads().Convert(e.ctx, e.createLead(p, former), request, 0)
 	must(e.t, err)
 	return p
 }
@@ -196,10 +196,10 @@ func (e *employer) addInvoiced() *individual {
 		"status": "confirmed", "currency": "EUR"})
 	e.create("order_line", api.Fields{"order": order, "description": "Pallet", "quantity": "2", "unit_price": "10 EUR"})
 	e.afterSync = append(e.afterSync, func() {
-		result, err := e.master.Invoice(e.ctx, order, api.ConvertDocumentRequest{}, 0)
+		result, err := e.master.Sales().Invoice(e.ctx, order, api.ConvertDocumentRequest{}, 0)
 		must(e.t, err)
 		invoice := result.Items[0].ID
-		_, err = e.master.Patch(e.ctx, "invoice", invoice, "", api.Fields{"status": "issued"}, 0)
+		_, err = e.master.Records().Patch(e.ctx, "invoice", invoice, "", api.Fields{"status": "issued"}, 0)
 		must(e.t, err)
 		p.mayRemain["invoice:"+invoice], p.mayRemain[p.ref()] = true, true
 	})
@@ -208,7 +208,7 @@ func (e *employer) addInvoiced() *individual {
 
 func (e *employer) addPortalUser() *individual {
 	p := e.addContact(e.nextProfile(), true)
-	invitation, err := e.node.InviteCustomer(e.ctx, p.id)
+	invitation, err := e.node.Customers().Invite(e.ctx, p.id)
 	must(e.t, err)
 	_, link, _ := strings.Cut(invitation.Path, "link=")
 	browser := client.Client{BaseURL: e.node.BaseURL, HTTP: e.node.HTTP}
@@ -226,11 +226,11 @@ func (e *employer) addDeleted() *individual {
 func (e *employer) addImported() *individual {
 	p := e.addContact(e.nextProfile(), true)
 	file := fmt.Appendf(nil, "last_name,email,status\n%s,%s,%s\n", p.name(), p.email, p.name())
-	job, err := e.node.Upload(e.ctx, "leads.csv", bytes.NewReader(file))
+	job, err := e.node.Imports().Upload(e.ctx, "leads.csv", bytes.NewReader(file))
 	must(e.t, err)
-	job, err = e.node.Import(e.ctx, job.ID, api.ImportSpec{Entity: "lead"}, false)
+	job, err = e.node.Imports().Start(e.ctx, job.ID, api.ImportSpec{Entity: "lead"}, false)
 	for err == nil && job.State.Unfinished() {
-		job, err = e.node.Job(e.ctx, job.ID, time.Second)
+		job, err = e.node.Jobs().Await(e.ctx, job.ID, time.Second)
 	}
 	if must(e.t, err); job.Counts.Failed != 1 {
 		e.t.Fatalf("got %+v, want a failed row", job)
@@ -309,11 +309,11 @@ func (e *employer) addMentions(p *individual) {
 func (e *employer) addConflict(text string) {
 	id := e.note("First draft")
 	e.afterSync = append(e.afterSync, func() {
-		seen, _, err := e.master.Get(e.ctx, "activity", id, client.ReadOptions{})
+		seen, _, err := e.master.Records().Get(e.ctx, "activity", id, client.ReadOptions{})
 		must(e.t, err)
-		_, err = e.master.Patch(e.ctx, "activity", id, seen.ETag, api.Fields{"body": text}, 0)
+		_, err = e.master.Records().Patch(e.ctx, "activity", id, seen.ETag, api.Fields{"body": text}, 0)
 		must(e.t, err)
-		_, err = e.branch.Patch(e.ctx, "activity", id, seen.ETag, api.Fields{"body": "Second draft"}, 0)
+		_, err = e.branch.Records().Patch(e.ctx, "activity", id, seen.ETag, api.Fields{"body": "Second draft"}, 0)
 		must(e.t, err)
 	})
 }
@@ -322,10 +322,10 @@ func (e *employer) addConflict(text string) {
 func (e *employer) addRefusedNote(text string) {
 	fields := api.Fields{"external_id": e.word(), "at": activityTime}
 	e.afterSync = append(e.afterSync, func() {
-		_, err := e.master.Create(e.ctx, "activity", fields, 0)
+		_, err := e.master.Records().Create(e.ctx, "activity", fields, 0)
 		must(e.t, err)
 		fields["account"], fields["body"] = e.account, text
-		_, err = e.branch.Create(e.ctx, "activity", fields, 0)
+		_, err = e.branch.Records().Create(e.ctx, "activity", fields, 0)
 		must(e.t, err)
 	})
 }

@@ -57,7 +57,7 @@ func TestErasure_RemovesOnePersonAndNobodyElse(t *testing.T) {
 	x.checkControls(before)
 	for _, ref := range x.recycled {
 		entity, id, _ := strings.Cut(ref, ":")
-		_, err := x.master.Delete(ctx, entity, id, "", 0)
+		_, err := x.master.Records().Delete(ctx, entity, id, "", 0)
 		must(t, err)
 	}
 	x.sync()
@@ -120,16 +120,16 @@ func (x *erasureTest) populate() {
 // sync waits until both nodes have all edits and files.
 func (x *erasureTest) sync() {
 	must(x.t, Await(x.ctx, "the outbox to drain", func() (bool, error) {
-		outbox, err := x.branch.Outbox(x.ctx)
+		outbox, err := x.branch.Diagnostics().Outbox(x.ctx)
 		return err == nil && len(outbox) == 0, err
 	}))
 	head := headOf(x.ctx, x.t, x.cluster)
 	for _, node := range []*client.Client{x.master, x.branch} {
 		must(x.t, awaitRev(x.ctx, node, head))
-		for file, err := range node.List(x.ctx, "file", client.Query{Limit: 1000}) {
+		for file, err := range node.Records().List(x.ctx, "file", client.Query{Limit: 1000}) {
 			must(x.t, err)
 			must(x.t, Await(x.ctx, "the content of a file", func() (bool, error) {
-				err := node.Download(x.ctx, file.ID, io.Discard)
+				err := node.Files().Download(x.ctx, file.ID, io.Discard)
 				return err == nil, err
 			}))
 		}
@@ -149,7 +149,7 @@ func (x *erasureTest) eraseAll() {
 		if i%4 == 0 {
 			x.checkExport(p)
 		}
-		result, err := x.master.ErasePerson(x.ctx, api.ErasureRequest{Records: []string{p.ref()}, Reason: "request", Force: true})
+		result, err := x.master.Privacy().Erase(x.ctx, api.ErasureRequest{Records: []string{p.ref()}, Reason: "request", Force: true})
 		if err != nil || len(result.Erasures) == 0 {
 			x.fail("erasure failed", "%s: %v", p.name(), err)
 		}
@@ -161,7 +161,7 @@ func (x *erasureTest) eraseAll() {
 	for id, p := range erasures {
 		var receipt api.ErasureReceipt
 		must(x.t, awaitEvery(x.ctx, 200*time.Millisecond, "the receipt", func() (_ bool, err error) {
-			receipt, err = x.master.ErasureReceipt(x.ctx, id)
+			receipt, err = x.master.Privacy().Receipt(x.ctx, id)
 			return err == nil && receipt.Pending == 0, err
 		}))
 		for _, held := range receipt.Remaining {
@@ -198,7 +198,7 @@ func (x *erasureTest) restoreRecycled() {
 	for _, ref := range x.recycled {
 		entity, id, _ := strings.Cut(ref, ":")
 		isSubject := slices.ContainsFunc(x.subjects(), func(p *individual) bool { return p.id == id })
-		if _, err := x.master.Restore(x.ctx, entity, id, 0); err != nil && !isSubject {
+		if _, err := x.master.Records().Restore(x.ctx, entity, id, 0); err != nil && !isSubject {
 			x.fail("others: cannot restore "+entity, "%s: %v", id, err)
 		}
 	}
@@ -257,14 +257,14 @@ type recordTexts map[string]map[string]string
 
 // readRecords reads all records. It adds the content of files, emails as they are shown, and full names as further fields.
 func (x *erasureTest) readRecords(node *client.Client) recordTexts {
-	schema, err := node.Schema(x.ctx)
+	schema, err := node.Schema().Get(x.ctx)
 	must(x.t, err)
 	records := recordTexts{}
 	for _, e := range schema.Entities {
 		if e.Secret || e.ID == crm.EntityField {
 			continue
 		}
-		for r, err := range node.List(x.ctx, e.Name, client.Query{Limit: 1000}) {
+		for r, err := range node.Records().List(x.ctx, e.Name, client.Query{Limit: 1000}) {
 			must(x.t, err)
 			fields := map[string]string{}
 			for name, raw := range r.Fields {
@@ -375,7 +375,7 @@ func isInRecord(ref string) bool { return !strings.HasPrefix(ref, "file:") }
 // checkLists searches what the API derives from records or stores next to them.
 func (x *erasureTest) checkLists(node *client.Client, remaining map[*identifier][]string) {
 	paths := strings.Fields("recycle-bin notifications updates audit audit/export jobs job-queue/jobs channel-refusals mailboxes")
-	jobs, err := node.Jobs(x.ctx)
+	jobs, err := node.Jobs().List(x.ctx)
 	must(x.t, err)
 	for _, job := range jobs {
 		if job.HasFailedRows {
@@ -384,12 +384,12 @@ func (x *erasureTest) checkLists(node *client.Client, remaining map[*identifier]
 	}
 	for page := (api.EventPage{HasMore: node == x.master}); page.HasMore; {
 		paths = append(paths, "events?limit=1000&after="+url.QueryEscape(page.Next))
-		page, err = node.Events(x.ctx, client.EventQuery{After: page.Next, Limit: 1000})
+		page, err = node.Events().Page(x.ctx, client.EventQuery{After: page.Next, Limit: 1000})
 		must(x.t, err)
 	}
 	for _, p := range x.subjects() {
 		paths = append(paths, "search?q="+url.QueryEscape(p.name()))
-		hits, err := node.Search(x.ctx, p.secret, nil, 1)
+		hits, err := node.Records().Search(x.ctx, p.secret, nil, 1)
 		if must(x.t, err); len(hits) > 0 {
 			x.fail("API: found by search", "%s: %+v", p.secret, hits)
 		}

@@ -39,14 +39,14 @@ type fileSet struct {
 
 func newFileSet(t *testing.T, c *Cluster) *fileSet {
 	conn := clientOf(t, c.Masters[0])
-	account, err := conn.Create(t.Context(), "account", api.Fields{"name": "Harbor", "territory": "iberia"}, 0)
+	account, err := conn.Records().Create(t.Context(), "account", api.Fields{"name": "Harbor", "territory": "iberia"}, 0)
 	must(t, err)
-	created, err := conn.Create(t.Context(), "contact", api.Fields{"last_name": "Silva", "account": account.Item.ID}, 0)
+	created, err := conn.Records().Create(t.Context(), "contact", api.Fields{"last_name": "Silva", "account": account.Item.ID}, 0)
 	must(t, err)
 	s := &fileSet{t: t, contact: created.Item.ID, random: rand.NewChaCha8([32]byte{})}
 	for _, p := range slices.Concat(c.Masters, c.Replicas) {
 		s.await("the contact at "+p.Name, func() (bool, error) {
-			_, _, err := clientOf(t, p).Get(t.Context(), "contact", s.contact, client.ReadOptions{})
+			_, _, err := clientOf(t, p).Records().Get(t.Context(), "contact", s.contact, client.ReadOptions{})
 			return err == nil, err
 		})
 	}
@@ -74,7 +74,7 @@ func (s *fileSet) attach(p *Process, size int) error {
 		return err
 	}
 	info := client.FileInfo{Name: fmt.Sprintf("%x.bin", s.random.Uint64()), Size: int64(size), ModifiedAt: time.Now()}
-	upload, err := c.Attach(s.t.Context(), "contact", s.contact, info, bytes.NewReader(content))
+	upload, err := c.Files().Attach(s.t.Context(), "contact", s.contact, info, bytes.NewReader(content))
 	if err != nil {
 		return err
 	}
@@ -85,7 +85,7 @@ func (s *fileSet) attach(p *Process, size int) error {
 
 // uploading returns the number of files that p shows as uploading.
 func (s *fileSet) uploading(p *Process) (n int) {
-	files, err := clientOf(s.t, p).Files(s.t.Context(), "contact", s.contact)
+	files, err := clientOf(s.t, p).Files().List(s.t.Context(), "contact", s.contact)
 	must(s.t, err)
 	for _, f := range files {
 		acknowledged := slices.ContainsFunc(s.files, func(id blob.ID) bool { return id.Owner.String() == f.ID })
@@ -117,7 +117,7 @@ func (s *fileSet) verify(nodes ...*Process) (lost int) {
 	for _, p := range nodes {
 		for _, id := range s.files {
 			var got bytes.Buffer
-			err := clientOf(s.t, p).Download(s.t.Context(), id.Owner.String(), &got)
+			err := clientOf(s.t, p).Files().Download(s.t.Context(), id.Owner.String(), &got)
 			if err != nil || blob.IDOf(id.Owner, got.Bytes()) != id {
 				s.t.Errorf("%s at %s: got %d bytes, %v", id, p.Name, got.Len(), err)
 				lost++
@@ -129,7 +129,7 @@ func (s *fileSet) verify(nodes ...*Process) (lost int) {
 
 func (s *fileSet) erase(p *Process) {
 	request := api.ErasureRequest{Records: []string{"contact:" + s.contact}, Reason: "asked"}
-	_, err := clientOf(s.t, p).ErasePerson(s.t.Context(), request)
+	_, err := clientOf(s.t, p).Privacy().Erase(s.t.Context(), request)
 	must(s.t, err)
 }
 
@@ -312,12 +312,12 @@ func TestFiles_Bucket(t *testing.T) {
 		t.Errorf("start without the bucket: %v", err)
 	}
 	must(t, errors.Join(m.Start(), m.AwaitReady(ctx), s.attach(branch, 1<<20)))
-	for _, err := range []error{s.attach(m, 1000), clientOf(t, m).Download(ctx, s.files[0].Owner.String(), io.Discard)} {
+	for _, err := range []error{s.attach(m, 1000), clientOf(t, m).Files().Download(ctx, s.files[0].Owner.String(), io.Discard)} {
 		if crm.CodeOf(err) != crm.CodeUnavailable || !strings.Contains(err.Error(), "bucket") {
 			t.Errorf("got %v, want an error about the bucket", err)
 		}
 	}
-	edit, err := clientOf(t, branch).Create(ctx, "account", api.Fields{"name": "During the outage"}, client.Wait(15*time.Second))
+	edit, err := clientOf(t, branch).Records().Create(ctx, "account", api.Fields{"name": "During the outage"}, client.Wait(15*time.Second))
 	if n := s.uploading(branch); err != nil || edit.Outcome == nil || n != 1 {
 		t.Errorf("during the outage: edit %+v, %v; %d files uploading, want 1", edit, err, n)
 	}
@@ -366,9 +366,9 @@ func TestFiles_DiskUsage(t *testing.T) {
 	}
 	conn := clientOf(t, m.Process)
 	for _, id := range s.files {
-		file, _, err := conn.Get(ctx, "file", id.Owner.String(), client.ReadOptions{})
+		file, _, err := conn.Records().Get(ctx, "file", id.Owner.String(), client.ReadOptions{})
 		must(t, err)
-		_, err = conn.Delete(ctx, "file", file.ID, file.ETag, 0)
+		_, err = conn.Records().Delete(ctx, "file", file.ID, file.ETag, 0)
 		must(t, err)
 	}
 	if n := s.countStored(m.Process); n != files {

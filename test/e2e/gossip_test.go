@@ -92,7 +92,7 @@ func awaitAlive(ctx context.Context, t *testing.T, p *Process, want int) {
 	client, err := p.Client()
 	must(t, err)
 	must(t, Await(ctx, fmt.Sprintf("%s to see %d nodes alive", p.Name, want), func() (bool, error) {
-		nodes, err := client.Nodes(ctx)
+		nodes, err := client.Nodes().List(ctx)
 		alive := 0
 		for _, n := range nodes {
 			if n.State == "alive" {

@@ -13,7 +13,7 @@ import (
 // A Host is a `tradepost host` process with default settings.
 type Host struct {
 	*Process
-	Orgs client.Orgs
+	Operator *client.Client // has the host's own address and token; set by Start
 }
 
 // NewHost prepares a host with a directory under base.
@@ -36,7 +36,7 @@ func (h *Host) Start(ctx context.Context) error {
 	}
 	return Await(ctx, "the host to start", func() (bool, error) {
 		c, err := h.Client()
-		h.Orgs.Client = c
+		h.Operator = c
 		return err == nil && c.Do(ctx, "GET", "/healthz", nil, nil) == nil, nil
 	})
 }

@@ -42,7 +42,7 @@ func TestHost_KilledDuringCommands(t *testing.T) {
 		for _, id := range accounts[name] {
 			check(c.Do(ctx, "GET", "/api/v1/account/"+id, nil, nil))
 		}
-		r, err := c.Create(ctx, "account", api.Fields{"name": rand.Text()}, 0)
+		r, err := c.Records().Create(ctx, "account", api.Fields{"name": rand.Text()}, 0)
 		check(err)
 		accounts[name] = append(accounts[name], r.Item.ID)
 	}
@@ -79,7 +79,7 @@ func TestHost_KilledDuringCommands(t *testing.T) {
 	verifyAndEdit("acme")
 	acme, err := h.OrgClient("acme")
 	check(err)
-	_, err = acme.Create(ctx, "user", api.Fields{"name": "Ana", "email": "ana@example.com", "roles": []string{"admin"}}, 0)
+	_, err = acme.Records().Create(ctx, "user", api.Fields{"name": "Ana", "email": "ana@example.com", "roles": []string{"admin"}}, 0)
 	check(err)
 	check(org("suspend acme"))
 	for format, want := range map[string]string{"table": `acme +suspended .* 1 of 100`, "json": `(?s)"schema_version": 1.*"suspended"`} {

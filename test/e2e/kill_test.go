@@ -47,7 +47,7 @@ type writer struct {
 func (w *writer) run(ctx context.Context, keyPrefix string) {
 	for i := 0; ctx.Err() == nil; i++ {
 		key := fmt.Sprintf("%s-%d", keyPrefix, i)
-		_, err := w.client.Mutate(ctx, w.edit(key), w.wait)
+		_, err := w.client.Records().Mutate(ctx, w.edit(key), w.wait)
 		w.mu.Lock()
 		w.attempts++
 		if err == nil {
@@ -106,11 +106,11 @@ func newWriter(ctx context.Context, t *testing.T, node *Process, name string, wa
 	if err != nil {
 		t.Fatal(err)
 	}
-	a, err := c.Create(ctx, "account", api.Fields{"name": name, "territory": "iberia"}, client.Wait(20*time.Second))
+	a, err := c.Records().Create(ctx, "account", api.Fields{"name": name, "territory": "iberia"}, client.Wait(20*time.Second))
 	if err != nil {
 		t.Fatal(err)
 	}
-	p, err := c.Create(ctx, "contact", api.Fields{"last_name": name, "account": a.Item.ID}, client.Wait(20*time.Second))
+	p, err := c.Records().Create(ctx, "contact", api.Fields{"last_name": name, "account": a.Item.ID}, client.Wait(20*time.Second))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -192,7 +192,7 @@ func converge(ctx context.Context, t *testing.T, c *Cluster, w *writer) {
 	ctx, cancel := context.WithTimeout(ctx, convergeTimeout)
 	defer cancel()
 	must(t, Await(ctx, "the outbox to drain", func() (bool, error) {
-		out, err := w.client.Outbox(ctx)
+		out, err := w.client.Diagnostics().Outbox(ctx)
 		return err == nil && len(out) == 0, err
 	}))
 	head := headOf(ctx, t, c)
@@ -213,7 +213,7 @@ func headOf(ctx context.Context, t *testing.T, c *Cluster) (head crm.Rev) {
 		client, err := p.Client()
 		must(t, err)
 		var s struct{ Revision, Cursor crm.Rev }
-		must(t, client.Status(ctx, &s))
+		must(t, client.Diagnostics().Status(ctx, &s))
 		head = max(head, s.Revision, s.Cursor)
 	}
 	return head
@@ -222,7 +222,7 @@ func headOf(ctx context.Context, t *testing.T, c *Cluster) (head crm.Rev) {
 func awaitRev(ctx context.Context, conn *client.Client, head crm.Rev) error {
 	return Await(ctx, "the latest revision", func() (bool, error) {
 		var s struct{ Revision, Cursor crm.Rev }
-		err := conn.Status(ctx, &s)
+		err := conn.Diagnostics().Status(ctx, &s)
 		return err == nil && max(s.Cursor, s.Revision) >= head && (s.Cursor == 0 || s.Cursor >= head), err
 	})
 }
@@ -230,7 +230,7 @@ func awaitRev(ctx context.Context, conn *client.Client, head crm.Rev) error {
 func checkNode(ctx context.Context, t *testing.T, name string, conn *client.Client, w *writer) {
 	t.Helper()
 	found := map[string]int{}
-	for item, err := range conn.List(ctx, "activity", client.Query{Filter: fmt.Sprintf("account == %q", w.account), Limit: 1000}) {
+	for item, err := range conn.Records().List(ctx, "activity", client.Query{Filter: fmt.Sprintf("account == %q", w.account), Limit: 1000}) {
 		must(t, err)
 		var key string
 		must(t, json.Unmarshal(item.Fields["external_id"], &key))
@@ -241,14 +241,14 @@ func checkNode(ctx context.Context, t *testing.T, name string, conn *client.Clie
 			t.Errorf("%s: acknowledged edit %s exists %d times", name, key, found[key])
 		}
 	}
-	contact, _, err := conn.Get(ctx, "contact", w.contact, client.ReadOptions{})
+	contact, _, err := conn.Records().Get(ctx, "contact", w.contact, client.ReadOptions{})
 	must(t, err)
 	points, err := strconv.Atoi(string(contact.Fields["points"]))
 	must(t, err)
 	if points != len(found) {
 		t.Errorf("%s: %d activities, but the counter is %d: an edit was applied twice or partially", name, len(found), points)
 	}
-	findings, err := conn.Check(ctx)
+	findings, err := conn.Diagnostics().Check(ctx)
 	must(t, err)
 	for _, f := range findings {
 		t.Errorf("%s: check: %s %s: %s", name, f.Kind, f.Item, f.Message)

@@ -87,7 +87,7 @@ func (b *branch) moveLeadershipAway(ctx context.Context, t *testing.T, c *Cluste
 		if err != nil {
 			return false, err
 		}
-		return false, client.TransferLeader(ctx, "")
+		return false, client.Raft().TransferLeader(ctx, "")
 	}))
 }
 
@@ -106,7 +106,7 @@ func awaitFollower(ctx context.Context, t *testing.T, p *Process) {
 	must(t, err)
 	must(t, Await(ctx, p.Name+" to become a follower", func() (bool, error) {
 		var s master.Status
-		err := client.Status(ctx, &s)
+		err := client.Diagnostics().Status(ctx, &s)
 		return err == nil && s.Ready && !s.IsLeader, err
 	}))
 }
@@ -152,7 +152,7 @@ func (r *leaderReads) read(ctx context.Context, name string, conn *client.Client
 	r.mu.Lock()
 	minExpected := r.highest
 	r.mu.Unlock()
-	it, _, err := conn.Get(ctx, "contact", contact, client.ReadOptions{Consistency: crm.Consistency{Level: crm.Leader}})
+	it, _, err := conn.Records().Get(ctx, "contact", contact, client.ReadOptions{Consistency: crm.Consistency{Level: crm.Leader}})
 	if err != nil {
 		return
 	}

@@ -149,7 +149,7 @@ func TestStalledSync_Replica(t *testing.T) {
 	done := make(chan error, 1)
 	go func() { done <- l.makeEdits(l.ctx, 1, "stalled") }()
 	for range 50 {
-		_, _, err := l.client.Get(l.ctx, "contact", l.contact, client.ReadOptions{})
+		_, _, err := l.client.Records().Get(l.ctx, "contact", l.contact, client.ReadOptions{})
 		must(t, err)
 		select {
 		case err := <-done:
@@ -167,7 +167,7 @@ func TestStalledSync_Replica(t *testing.T) {
 // missingEdits lists the acknowledged edits that the node does not return.
 func (w *writer) missingEdits(ctx context.Context) (keys []string, err error) {
 	visible := map[string]bool{}
-	for item, err := range w.client.List(ctx, "activity", client.Query{Filter: fmt.Sprintf("account == %q", w.account), Limit: 1000}) {
+	for item, err := range w.client.Records().List(ctx, "activity", client.Query{Filter: fmt.Sprintf("account == %q", w.account), Limit: 1000}) {
 		if err != nil {
 			return nil, err
 		}
@@ -302,7 +302,7 @@ func TestFailedSync_OfALogRecord(t *testing.T) {
 	if err := l.makeEdits(l.ctx, 1, "failed"); crm.CodeOf(err) != crm.CodeUnsynced {
 		t.Errorf("got %v, want an unsynced error", err)
 	}
-	_, _, err := l.client.Get(l.ctx, "contact", l.contact, client.ReadOptions{})
+	_, _, err := l.client.Records().Get(l.ctx, "contact", l.contact, client.ReadOptions{})
 	must(t, err)
 	must(t, l.makeEdits(l.ctx, 1, "after"))
 	l.cutPowerAndCheckEdits(t, l.count()+1)

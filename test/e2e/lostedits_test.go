@@ -42,7 +42,7 @@ func TestLostEditsAreDetected(t *testing.T) {
 	edit(first, 30)
 	edit(second, 20)
 	must(t, Await(ctx, "the edits to be committed", func() (bool, error) {
-		out, err := first.client.Outbox(ctx)
+		out, err := first.client.Diagnostics().Outbox(ctx)
 		return err == nil && len(out) == 0, err
 	}))
 	must(t, master.Kill())

@@ -49,9 +49,9 @@ func startMailboxTest(t *testing.T, masters int) (context.Context, *mailboxTest)
 	var err error
 	m.api, err = m.Masters[0].Client()
 	must(t, err)
-	_, err = m.api.Create(ctx, "account", api.Fields{"name": "Wren Books", "territory": "iberia"}, 0)
+	_, err = m.api.Records().Create(ctx, "account", api.Fields{"name": "Wren Books", "territory": "iberia"}, 0)
 	must(t, err)
-	_, err = m.api.Create(ctx, "contact", api.Fields{"last_name": "Wren", "email": customerAddress, "account": m.list(ctx, "account")[0].ID}, 0)
+	_, err = m.api.Records().Create(ctx, "contact", api.Fields{"last_name": "Wren", "email": customerAddress, "account": m.list(ctx, "account")[0].ID}, 0)
 	must(t, err)
 	m.contact = m.list(ctx, "contact")[0].ID
 	return ctx, m
@@ -98,7 +98,7 @@ func syncedWith(messages int) func(api.MailboxStatus) bool {
 }
 
 func (m *mailboxTest) list(ctx context.Context, entity string) (records []api.Record) {
-	for r, err := range m.api.List(ctx, entity, client.Query{Limit: 1000}) {
+	for r, err := range m.api.Records().List(ctx, entity, client.Query{Limit: 1000}) {
 		must(m.t, err)
 		records = append(records, r)
 	}
@@ -108,11 +108,11 @@ func (m *mailboxTest) list(ctx context.Context, entity string) (records []api.Re
 // checkFile checks that an activity has one file with the given content, or none if that is nil.
 func (m *mailboxTest) checkFile(ctx context.Context, activity string, want []byte) {
 	m.t.Helper()
-	files, err := m.api.Files(ctx, "activity", activity)
+	files, err := m.api.Files().List(ctx, "activity", activity)
 	must(m.t, err)
 	var got bytes.Buffer
 	for _, f := range files {
-		must(m.t, m.api.Download(ctx, f.ID, &got))
+		must(m.t, m.api.Files().Download(ctx, f.ID, &got))
 	}
 	if len(files) > 1 || !bytes.Equal(got.Bytes(), want) {
 		m.t.Fatalf("activity %s has the files %+v, want %d bytes with the hash %x", activity, files, len(want), sha256.Sum256(want))
@@ -229,7 +229,7 @@ func TestMailbox_LargeAttachmentDoesNotStallEdits(t *testing.T) {
 		began := time.Now()
 		m.await(ctx, func(s api.MailboxStatus) bool {
 			start := time.Now()
-			_, err := m.api.Create(ctx, "lead", api.Fields{"last_name": fmt.Sprint(phase, len(times))}, 0)
+			_, err := m.api.Records().Create(ctx, "lead", api.Fields{"last_name": fmt.Sprint(phase, len(times))}, 0)
 			must(t, err)
 			times = append(times, time.Since(start))
 			return done(s)

@@ -49,7 +49,7 @@ func parseCents(amount string) int {
 }
 
 func (n *migrationNode) list(entity string) (records []api.Record) {
-	for r, err := range n.api.List(n.ctx, entity, client.Query{}) {
+	for r, err := range n.api.Records().List(n.ctx, entity, client.Query{}) {
 		must(n.t, err)
 		records = append(records, r)
 	}
@@ -77,7 +77,7 @@ func flattenRecord(r api.Record) map[string]string {
 }
 
 func (n *migrationNode) readMigrated() migratedData {
-	schema, err := n.api.Schema(n.ctx)
+	schema, err := n.api.Schema().Get(n.ctx)
 	must(n.t, err)
 	data := migratedData{schema, map[string]map[string]string{}, migrationTotals{}}
 	keys, byEntity := map[string]string{}, map[string][]map[string]string{}
@@ -86,7 +86,7 @@ func (n *migrationNode) readMigrated() migratedData {
 			fields := flattenRecord(r)
 			if entity == "file" {
 				var content strings.Builder
-				must(n.t, n.api.Download(n.ctx, r.ID, &content))
+				must(n.t, n.api.Files().Download(n.ctx, r.ID, &content))
 				fields["content"] = content.String()
 			}
 			keys[r.ID] = entity + " " + fields[vendorexport.KeyField(entity)]

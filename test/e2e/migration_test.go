@@ -79,10 +79,10 @@ func (n *migrationNode) importExport(x vendorexport.Export) api.Job {
 // checkChangesNothing imports an export, and checks that no record is created, edited or deleted.
 func (n *migrationNode) checkChangesNothing(x vendorexport.Export) {
 	n.t.Helper()
-	before, err := n.api.Events(n.ctx, client.EventQuery{After: api.CursorNow})
+	before, err := n.api.Events().Page(n.ctx, client.EventQuery{After: api.CursorNow})
 	must(n.t, err)
 	job := n.importExport(x)
-	after, err := n.api.Events(n.ctx, client.EventQuery{After: before.Next, Limit: 5})
+	after, err := n.api.Events().Page(n.ctx, client.EventQuery{After: before.Next, Limit: 5})
 	must(n.t, err)
 	if c := job.Counts; c.Created+c.Updated+c.Linked > 0 || len(after.Items) > 0 {
 		n.t.Errorf("got %+v and the events %+v, want no changes", c, after.Items)
@@ -115,9 +115,9 @@ func (n *migrationNode) watchAutomation() (check func()) {
 		must(t, err)
 	}
 	return func() {
-		contact, err := n.api.Create(n.ctx, "contact", api.Fields{"last_name": "Control"}, 0)
+		contact, err := n.api.Records().Create(n.ctx, "contact", api.Fields{"last_name": "Control"}, 0)
 		must(t, err)
-		_, err = n.api.Patch(n.ctx, "contact", contact.Item.ID, contact.Item.ETag, api.Fields{"has_opted_out_of_email": true}, 0)
+		_, err = n.api.Records().Patch(n.ctx, "contact", contact.Item.ID, contact.Item.ETag, api.Fields{"has_opted_out_of_email": true}, 0)
 		must(t, err)
 		for name := range triggers {
 			var runs api.WorkflowRunList
@@ -129,9 +129,9 @@ func (n *migrationNode) watchAutomation() (check func()) {
 				t.Errorf("the workflow %q ran for imported records: it has %d runs", name, len(runs.Items))
 			}
 		}
-		user, err := n.api.Create(n.ctx, "user", api.Fields{"name": "Control", "email": "control@example.com"}, 0)
+		user, err := n.api.Records().Create(n.ctx, "user", api.Fields{"name": "Control", "email": "control@example.com"}, 0)
 		must(t, err)
-		_, err = n.api.Invite(n.ctx, user.Item.ID, false, true)
+		_, err = n.api.Users().Invite(n.ctx, user.Item.ID, false, true)
 		must(t, err)
 		if first := sink.Next(t); first.To != "control@example.com" || sink.UnreadCount() > 0 {
 			t.Errorf("got %q to %s and %d more emails, want one invitation", first.Subject, first.To, sink.UnreadCount())
@@ -178,7 +178,7 @@ func (n *migrationNode) startLargeImport() vendorexport.Export {
 // killAtFirst kills the node as soon as it has a record of an entity.
 func (n *migrationNode) killAtFirst(entity string) {
 	must(n.t, Await(n.ctx, "the first "+entity, func() (bool, error) {
-		page, _, err := n.api.Page(n.ctx, entity, client.Query{Limit: 1})
+		page, _, err := n.api.Records().Page(n.ctx, entity, client.Query{Limit: 1})
 		return len(page.Items) > 0, err
 	}))
 	n.checkEmpty("file") // otherwise the kill would come too late
@@ -188,11 +188,11 @@ func (n *migrationNode) killAtFirst(entity string) {
 // awaitImport waits for the only job, which must succeed.
 func (n *migrationNode) awaitImport() (job api.Job) {
 	must(n.t, awaitEvery(n.ctx, 200*time.Millisecond, "the end of the import", func() (bool, error) {
-		jobs, err := n.api.Jobs(n.ctx)
+		jobs, err := n.api.Jobs().List(n.ctx)
 		if len(jobs) == 0 {
 			return false, err
 		}
-		job, err = n.api.Job(n.ctx, jobs[0].ID, 0)
+		job, err = n.api.Jobs().Await(n.ctx, jobs[0].ID, 0)
 		return err == nil && !job.State.Unfinished(), err
 	}))
 	if job.State != api.JobDone || job.Counts.Failed+job.Counts.Partial+job.Counts.Unchanged > 0 {
@@ -217,12 +217,12 @@ func TestMigration_FirstUploadSurvivesKill(t *testing.T) {
 	archive, err := os.ReadFile(writeExport(t, smallExport(vendorexport.Salesforce)))
 	must(t, err)
 	n := newMigrationNode(t)
-	job, err := n.api.Upload(n.ctx, "export.zip", bytes.NewReader(archive))
+	job, err := n.api.Imports().Upload(n.ctx, "export.zip", bytes.NewReader(archive))
 	must(t, err)
 	must(t, n.Kill())
 	must(t, n.Start())
 	must(t, n.AwaitReady(n.ctx))
-	_, err = n.api.Import(n.ctx, job.ID, api.ImportSpec{Currency: "EUR"}, false)
+	_, err = n.api.Imports().Start(n.ctx, job.ID, api.ImportSpec{Currency: "EUR"}, false)
 	must(t, err)
 	n.awaitImport()
 }

@@ -99,7 +99,7 @@ func (m *mirrorTest) wantRefusal(want string, args ...string) {
 
 func (m *mirrorTest) create(entity string, fields api.Fields) string {
 	m.t.Helper()
-	r, err := m.api.Create(m.t.Context(), entity, fields, 0)
+	r, err := m.api.Records().Create(m.t.Context(), entity, fields, 0)
 	must(m.t, err)
 	return r.Item.ID
 }
@@ -116,7 +116,7 @@ func (m *mirrorTest) wantEqual(cl *client.Client, entities ...string) (rows int)
 			row := columnValues(m.t, "", []byte(text))
 			got[row["id"]] = row
 		}
-		for r, err := range cl.List(m.t.Context(), entity, client.Query{Limit: 1000}) {
+		for r, err := range cl.Records().List(m.t.Context(), entity, client.Query{Limit: 1000}) {
 			must(m.t, err)
 			want[r.ID] = map[string]string{"id": r.ID}
 			for name, value := range r.Fields {

@@ -66,7 +66,7 @@ func TestMirror_FollowsRecordsAndSchema(t *testing.T) {
 	m.want(`SELECT body FROM activity WHERE body LIKE '%zq@%' UNION SELECT email FROM contact`, "")
 
 	m.sql(`CREATE VIEW grants AS SELECT "grant" FROM account; CREATE INDEX by_name ON account (name); GRANT SELECT ON account TO pg_monitor`)
-	for field, err := range m.api.List(t.Context(), "field", client.Query{Filter: `name == "grant"`}) {
+	for field, err := range m.api.Records().List(t.Context(), "field", client.Query{Filter: `name == "grant"`}) {
 		must(t, err)
 		m.cli("record", "update", "field", field.ID, "name=subsidy")
 	}
@@ -97,7 +97,7 @@ func TestMirror_FollowsPermissions(t *testing.T) {
 	m.cli("site", "add", "oslo", "--territories", "north", "--default-territory", "north")
 	m.cli("role", "set", "bi", "*", "--read", "all", "--export", "all", "--create", "all")
 	bi := &client.Client{BaseURL: m.api.BaseURL, Token: m.cli("user", "service-account", "add", "bi", "--role", "bi", "--site", "oslo")}
-	own, err := bi.Create(t.Context(), "account", api.Fields{"name": "own", "territory": "south"}, 0)
+	own, err := bi.Records().Create(t.Context(), "account", api.Fields{"name": "own", "territory": "south"}, 0)
 	must(t, err)
 	m.create("contact", api.Fields{"last_name": "own", "account": own.Item.ID})
 	user := m.create("user", api.Fields{"name": "Ana", "email": "ana@example.com"})
@@ -355,15 +355,15 @@ func editLeads(ctx context.Context, stop <-chan struct{}, cl *client.Client, edi
 		fields := api.Fields{"last_name": fmt.Sprintf("%x", rand.Uint64())}
 		switch n := rand.IntN(10); {
 		case n < 4 || ids == nil:
-			if r, err = cl.Create(ctx, "lead", fields, 0); err == nil {
+			if r, err = cl.Records().Create(ctx, "lead", fields, 0); err == nil {
 				ids = append(ids, r.Item.ID)
 			}
 		case n < 8:
-			_, err = cl.Patch(ctx, "lead", ids[rand.IntN(len(ids))], "", fields, 0)
+			_, err = cl.Records().Patch(ctx, "lead", ids[rand.IntN(len(ids))], "", fields, 0)
 		case n < 9:
-			_, err = cl.Delete(ctx, "lead", ids[rand.IntN(len(ids))], "", 0)
+			_, err = cl.Records().Delete(ctx, "lead", ids[rand.IntN(len(ids))], "", 0)
 		default:
-			_, err = cl.Restore(ctx, "lead", ids[rand.IntN(len(ids))], 0)
+			_, err = cl.Records().Restore(ctx, "lead", ids[rand.IntN(len(ids))], 0)
 		}
 		if err == nil {
 			edits.Add(1)

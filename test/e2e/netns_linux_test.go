@@ -218,7 +218,7 @@ func newBranch(ctx context.Context, t *testing.T, p *Process, workers int) *bran
 
 func (b *branch) status(ctx context.Context) (replica.Status, error) {
 	var s replica.Status
-	err := b.client.Status(ctx, &s)
+	err := b.client.Diagnostics().Status(ctx, &s)
 	return s, err
 }
 

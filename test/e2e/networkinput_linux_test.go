@@ -104,7 +104,7 @@ func syncMailboxes(t *testing.T, org parserTarget, n int, conn api.MailConnectio
 		defer func() { must(t, org.Mailboxes().Remove(t.Context(), box.Address)) }()
 	}
 	result := awaitMailboxes(t, org.Client)
-	for r, err := range org.List(t.Context(), "activity", client.Query{Filter: fmt.Sprintf("subject == %q", t.Name())}) {
+	for r, err := range org.Records().List(t.Context(), "activity", client.Query{Filter: fmt.Sprintf("subject == %q", t.Name())}) {
 		must(t, err)
 		_, err = org.Emails().Get(t.Context(), r.ID)
 		must(t, err)
@@ -170,9 +170,9 @@ func TestParsers_Network(t *testing.T) {
 		}, "cannot get an access token"},
 		{"OpenID discovery", func(t *testing.T, org parserTarget) string {
 			must(t, os.WriteFile(filepath.Join(org.host.Dir, "orgs", "target", "settings.yaml"), []byte(openID), 0o600))
-			_, err := org.host.Orgs.Suspend(t.Context(), "target")
+			_, err := org.host.Operator.Orgs().Suspend(t.Context(), "target")
 			must(t, err)
-			_, err = org.host.Orgs.Resume(t.Context(), "target")
+			_, err = org.host.Operator.Orgs().Resume(t.Context(), "target")
 			must(t, err)
 			bombs.Store(0)
 			resp, err := org.HTTP.Get(org.BaseURL + "/signin/openid/idp")

@@ -81,7 +81,7 @@ func runParserCases(t *testing.T, configure func(*Host), cases []parserCase) {
 // createUnlimitedOrg creates an organization without the quotas that could refuse input before it is parsed.
 func createUnlimitedOrg(t *testing.T, h *Host, name string) *client.Client {
 	unlimited := api.OrgChange{RequestsPerSecond: new(0), Jobs: new(0)}
-	_, err := h.Orgs.Create(t.Context(), api.NewOrg{Name: name, Admin: "ana@example.com", OrgChange: unlimited})
+	_, err := h.Operator.Orgs().Create(t.Context(), api.NewOrg{Name: name, Admin: "ana@example.com", OrgChange: unlimited})
 	must(t, err)
 	c, err := h.OrgClient(name)
 	must(t, err)
@@ -105,7 +105,7 @@ func monitorAnswers(ctx context.Context, t *testing.T, c *client.Client) (slowes
 		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), maxAnswerTime)
 		defer cancel()
 		start := time.Now()
-		_, err := c.Create(ctx, "account", api.Fields{"name": start.String()}, 0)
+		_, err := c.Records().Create(ctx, "account", api.Fields{"name": start.String()}, 0)
 		if slowest = max(slowest, time.Since(start)); err != nil {
 			t.Errorf("the other organization did not answer: %v", err)
 		}

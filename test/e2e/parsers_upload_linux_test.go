@@ -138,7 +138,7 @@ func TestParsers_Requests(t *testing.T) {
 			address := api.Fields{"street": "1 Main St", "city": "Leeds", "postal_code": "LS1 1AA", "country": "GB"}
 			var ids []string
 			for range n {
-				r, err := org.Create(t.Context(), "account", api.Fields{"name": "A", "description": description, "billing_address": address}, 0)
+				r, err := org.Records().Create(t.Context(), "account", api.Fields{"name": "A", "description": description, "billing_address": address}, 0)
 				must(t, err)
 				ids = append(ids, r.Item.ID)
 			}

@@ -108,7 +108,7 @@ func TestPoison(t *testing.T) {
 	must(t, err)
 	branch, err := c.Replicas[0].Client()
 	must(t, err)
-	_, err = branch.Create(ctx, "account", api.Fields{"name": "before", "territory": "iberia"}, client.Wait(20*time.Second))
+	_, err = branch.Records().Create(ctx, "account", api.Fields{"name": "before", "territory": "iberia"}, client.Wait(20*time.Second))
 	must(t, err)
 	for _, p := range c.Masters {
 		must(t, p.Kill())
@@ -118,7 +118,7 @@ func TestPoison(t *testing.T) {
 		if poisonEdits[i] != "" {
 			name = poisonEdits[i]
 		}
-		_, err := branch.Create(ctx, "account", api.Fields{"name": name, "territory": "iberia"}, 0)
+		_, err := branch.Records().Create(ctx, "account", api.Fields{"name": name, "territory": "iberia"}, 0)
 		must(t, err)
 	}
 	for _, p := range c.Masters {
@@ -129,7 +129,7 @@ func TestPoison(t *testing.T) {
 	superviseCtx, stop := context.WithCancel(ctx)
 	crashes, wait := supervise(superviseCtx, t, c.Masters)
 	err = Await(ctx, "the outbox to drain", func() (bool, error) {
-		out, err := branch.Outbox(ctx)
+		out, err := branch.Diagnostics().Outbox(ctx)
 		return err == nil && len(out) == 0, err
 	})
 	took := time.Since(start)
@@ -169,7 +169,7 @@ func TestPoison(t *testing.T) {
 func wantPoisonRejected(ctx context.Context, t *testing.T, conn *client.Client, edits, poisonCount int) {
 	t.Helper()
 	found := 0
-	for item, err := range conn.List(ctx, "account", client.Query{Limit: 1000}) {
+	for item, err := range conn.Records().List(ctx, "account", client.Query{Limit: 1000}) {
 		must(t, err)
 		var name string
 		must(t, json.Unmarshal(item.Fields["name"], &name))
@@ -183,7 +183,7 @@ func wantPoisonRejected(ctx context.Context, t *testing.T, conn *client.Client, 
 	if found != edits-poisonCount {
 		t.Errorf("got %d accounts, want %d", found, edits-poisonCount)
 	}
-	list, err := conn.Reviews(ctx, client.ReviewQuery{})
+	list, err := conn.Reviews().Page(ctx, client.ReviewQuery{})
 	must(t, err)
 	if len(list.Items) != poisonCount {
 		t.Errorf("got %d review items, want %d", len(list.Items), poisonCount)

@@ -176,7 +176,7 @@ func (p *Process) AwaitReady(ctx context.Context) error {
 			cancel()
 			return false, fmt.Errorf("the process exited: %w; its log is %s", p.exitErr, p.log.Name())
 		}
-		err := c.Ready(ctx)
+		err := c.Diagnostics().Ready(ctx)
 		return err == nil, err
 	})
 }

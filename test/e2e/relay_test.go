@@ -22,7 +22,7 @@ func awaitUpstream(ctx context.Context, t *testing.T, p *Process, addr string) {
 	must(t, err)
 	must(t, Await(ctx, p.Name+" to connect to "+addr, func() (bool, error) {
 		var s replica.Status
-		err := client.Status(ctx, &s)
+		err := client.Diagnostics().Status(ctx, &s)
 		return s.Connected && s.Master == addr, err
 	}))
 }
@@ -107,7 +107,7 @@ func TestRelay_ServesNearbyBranch(t *testing.T) {
 	must(t, relay.Start())
 	must(t, relay.AwaitReady(ctx))
 	must(t, Await(ctx, "the relay's record", func() (bool, error) {
-		nodes, err := b.client.Nodes(ctx)
+		nodes, err := b.client.Nodes().List(ctx)
 		return slices.ContainsFunc(nodes, func(n api.Node) bool { return n.Sync == relay.syncAddr }), err
 	}))
 	// A relay refuses a branch until its own base has that record too, and the branch then uses the master for minutes.
@@ -157,7 +157,7 @@ func TestRelay_ServesNearbyBranch(t *testing.T) {
 func (b *branch) wantUpstreams(ctx context.Context, t *testing.T, nonvoterAddr, masterAddr string) {
 	t.Helper()
 	var s api.Status
-	must(t, b.client.Status(ctx, &s))
+	must(t, b.client.Diagnostics().Status(ctx, &s))
 	rtt := map[string]float64{}
 	for _, c := range s.Candidates {
 		rtt[c.Address] = c.RTTMillis
@@ -176,7 +176,7 @@ func suffrages(ctx context.Context, t *testing.T, c *Cluster) string {
 	t.Helper()
 	client, err := c.Masters[0].Client()
 	must(t, err)
-	peers, err := client.Peers(ctx)
+	peers, err := client.Raft().Peers(ctx)
 	must(t, err)
 	var out []string
 	for _, p := range peers {
@@ -191,6 +191,6 @@ func nodeNumber(ctx context.Context, t *testing.T, p *Process) string {
 	client, err := p.Client()
 	must(t, err)
 	var s api.Status
-	must(t, client.Status(ctx, &s))
+	must(t, client.Diagnostics().Status(ctx, &s))
 	return strconv.Itoa(int(s.Node))
 }

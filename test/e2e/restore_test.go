@@ -181,7 +181,7 @@ func createOnMaster(ctx context.Context, t *testing.T, target *Target) (id strin
 	t.Helper()
 	c, err := target.Client()
 	must(t, err)
-	a, err := c.Create(ctx, "account", api.Fields{"name": "Nova", "territory": "iberia"}, client.Wait(20*time.Second))
+	a, err := c.Records().Create(ctx, "account", api.Fields{"name": "Nova", "territory": "iberia"}, client.Wait(20*time.Second))
 	must(t, err)
 	return a.Item.ID
 }
@@ -193,7 +193,7 @@ func checkLosses(ctx context.Context, t *testing.T, d *Drill, id string) (n int)
 	for _, p := range d.targets() {
 		c, err := p.Client()
 		must(t, err)
-		if _, _, err := c.Get(ctx, "account", id, client.ReadOptions{}); crm.CodeOf(err) != crm.CodeNotFound {
+		if _, _, err := c.Records().Get(ctx, "account", id, client.ReadOptions{}); crm.CodeOf(err) != crm.CodeNotFound {
 			t.Errorf("%s: account created on the master after the backup: got %v, want not found", p.Name, err)
 		}
 		lostCount, err := CountLostEdits(p.Process)
@@ -235,7 +235,7 @@ func recoverFromBranches(ctx context.Context, t *testing.T, d *Drill, id string)
 		c, err := p.Client()
 		must(t, err)
 		must(t, Await(ctx, "the recovered account at "+p.Name, func() (bool, error) {
-			_, _, err := c.Get(ctx, "account", id, client.ReadOptions{})
+			_, _, err := c.Records().Get(ctx, "account", id, client.ReadOptions{})
 			return err == nil, err
 		}))
 	}

@@ -42,10 +42,10 @@ func (r *roamingClient) work(ctx context.Context, stop <-chan struct{}) {
 		case <-ticker.C:
 		}
 		name, start := fmt.Sprintf("%s %d", r.name, i), time.Now()
-		created, err := r.client.Create(ctx, "account", api.Fields{"name": name}, 0)
+		created, err := r.client.Records().Create(ctx, "account", api.Fields{"name": name}, 0)
 		if r.recordResult(start, err) {
 			start = time.Now()
-			_, err = r.client.Patch(ctx, "account", created.Item.ID, "", api.Fields{"description": "changed"}, 0)
+			_, err = r.client.Records().Patch(ctx, "account", created.Item.ID, "", api.Fields{"description": "changed"}, 0)
 			r.accounts[name] = r.recordResult(start, err)
 		}
 	}
@@ -67,7 +67,7 @@ func (r *roamingClient) recordResult(start time.Time, err error) (acknowledged b
 func (r *roamingClient) countLostAndDuplicated(ctx context.Context, t *testing.T, conn *client.Client) (lost, duplicated int) {
 	t.Helper()
 	found := map[string][]string{}
-	for it, err := range conn.List(ctx, "account", client.Query{Limit: 500}) {
+	for it, err := range conn.Records().List(ctx, "account", client.Query{Limit: 500}) {
 		must(t, err)
 		found[it.Text("name")] = append(found[it.Text("name")], it.Text("description"))
 	}
@@ -137,13 +137,13 @@ func (r *rollingCluster) awaitConverged(ctx context.Context, t *testing.T) (clie
 		clients = append(clients, conn)
 		must(t, Await(ctx, "an empty outbox at "+p.Name, func() (bool, error) {
 			var s api.Status
-			err := conn.Status(ctx, &s)
+			err := conn.Diagnostics().Status(ctx, &s)
 			return err == nil && (s.ReplicaStatus == nil || s.Outbox.Entries == 0), err
 		}))
 	}
 	for _, conn := range clients {
 		must(t, Await(ctx, "the leader's state at "+conn.BaseURL, func() (bool, error) {
-			_, _, err := conn.Page(ctx, "node", client.Query{ReadOptions: client.ReadOptions{Consistency: crm.Consistency{Level: crm.Leader}}})
+			_, _, err := conn.Records().Page(ctx, "node", client.Query{ReadOptions: client.ReadOptions{Consistency: crm.Consistency{Level: crm.Leader}}})
 			return err == nil, err
 		}))
 	}
@@ -209,7 +209,7 @@ func TestRollingUpgrade_UnderLoad(t *testing.T) {
 
 	for i, client := range r.awaitConverged(ctx, t) {
 		var s api.Status
-		must(t, client.Status(ctx, &s))
+		must(t, client.Diagnostics().Status(ctx, &s))
 		roaming := roamingClients[i]
 		lost, duplicated := roaming.countLostAndDuplicated(ctx, t, client)
 		t.Logf("client of %-8s %4d writes acknowledged, %d lost, %d duplicated, %d failed, %d unanswered; "+

@@ -80,7 +80,7 @@ func startOffices(ctx context.Context, t *testing.T, l *kernelLink) *offices {
 	must(t, err)
 	branch, err := c.Replicas[0].Client()
 	must(t, err)
-	created, err := branch.Create(ctx, "account", api.Fields{"name": "Files", "territory": "iberia"}, 0)
+	created, err := branch.Records().Create(ctx, "account", api.Fields{"name": "Files", "territory": "iberia"}, 0)
 	must(t, err)
 	o := &offices{l, c, hq, branch, created.Item.ID}
 	o.awaitCommitted(ctx, t)
@@ -91,7 +91,7 @@ func startOffices(ctx context.Context, t *testing.T, l *kernelLink) *offices {
 func (o *offices) awaitCommitted(ctx context.Context, t *testing.T) {
 	must(t, awaitEvery(ctx, arrivalPoll, "the branch's edits to be committed", func() (bool, error) {
 		var s api.Status
-		if err := o.branch.Status(ctx, &s); err != nil {
+		if err := o.branch.Diagnostics().Status(ctx, &s); err != nil {
 			return false, err
 		}
 		return s.CommittedSeq == s.Seq, fmt.Errorf("%+v", s.Sync)
@@ -168,14 +168,14 @@ func sumProducts(t *testing.T, dir, file string, columns ...string) *big.Rat {
 // sendFile attaches content at the branch, waits until the branch knows that head office has it, and compares it there.
 func (o *offices) sendFile(ctx context.Context, t *testing.T, content []byte) {
 	info := client.FileInfo{Name: "scan.bin", Size: int64(len(content)), ModifiedAt: time.Now()}
-	file, err := o.branch.Attach(ctx, "account", o.account, info, bytes.NewReader(content))
+	file, err := o.branch.Files().Attach(ctx, "account", o.account, info, bytes.NewReader(content))
 	must(t, err)
 	must(t, awaitEvery(ctx, arrivalPoll, "the upload", func() (bool, error) {
-		files, err := o.branch.Files(ctx, "account", o.account)
+		files, err := o.branch.Files().List(ctx, "account", o.account)
 		return len(files) == 1 && files[0].State == "available", err
 	}))
 	var got bytes.Buffer
-	must(t, o.hq.Download(ctx, file.ID, &got))
+	must(t, o.hq.Files().Download(ctx, file.ID, &got))
 	if !bytes.Equal(got.Bytes(), content) {
 		t.Errorf("the file at head office (%d bytes) differs from the one attached", got.Len())
 	}
@@ -188,10 +188,10 @@ func timeEdits(ctx context.Context, t *testing.T, direction string, from, to *cl
 	var times []time.Duration
 	edit := func() {
 		start := time.Now()
-		created, err := from.Create(ctx, "account", api.Fields{"name": fmt.Sprint(rand.Uint64()), "territory": "iberia"}, 0)
+		created, err := from.Records().Create(ctx, "account", api.Fields{"name": fmt.Sprint(rand.Uint64()), "territory": "iberia"}, 0)
 		if err == nil {
 			err = awaitEvery(ctx, arrivalPoll, "its arrival", func() (bool, error) {
-				_, _, err := to.Get(ctx, "account", created.Item.ID, client.ReadOptions{})
+				_, _, err := to.Records().Get(ctx, "account", created.Item.ID, client.ReadOptions{})
 				return err == nil, err
 			})
 		}

@@ -26,9 +26,9 @@ func TestTerritories_NoForeignByte(t *testing.T) {
 	masterClient, err := c.Masters[0].Client()
 	must(t, err)
 	for territory, name := range canaries {
-		a, err := masterClient.Create(ctx, "account", api.Fields{"name": name, "territory": territory}, 0)
+		a, err := masterClient.Records().Create(ctx, "account", api.Fields{"name": name, "territory": territory}, 0)
 		must(t, err)
-		_, err = masterClient.Create(ctx, "contact", api.Fields{"last_name": name, "account": a.Item.ID}, 0)
+		_, err = masterClient.Records().Create(ctx, "contact", api.Fields{"last_name": name, "account": a.Item.ID}, 0)
 		must(t, err)
 	}
 	grants := map[string]string{"r-lisbon": "iberia", "r-oslo": "nordic", "r-haifa": "levant"}
@@ -53,7 +53,7 @@ func revokeTerritory(ctx context.Context, t *testing.T, c *Cluster, masterClient
 		t.Fatal(err)
 	}
 	must(t, Await(ctx, "the purge receipt", func() (bool, error) {
-		page, _, err := masterClient.Page(ctx, "purge", client.Query{Filter: `site == "lisbon" && territory == "iberia" && left == 0`})
+		page, _, err := masterClient.Records().Page(ctx, "purge", client.Query{Filter: `site == "lisbon" && territory == "iberia" && left == 0`})
 		return err == nil && len(page.Items) == 1, err
 	}))
 	for _, p := range c.Replicas {
@@ -69,7 +69,7 @@ func revokeTerritory(ctx context.Context, t *testing.T, c *Cluster, masterClient
 
 func wantNoFindings(ctx context.Context, t *testing.T, name string, conn *client.Client) {
 	t.Helper()
-	findings, err := conn.Check(ctx)
+	findings, err := conn.Diagnostics().Check(ctx)
 	must(t, err)
 	for _, f := range findings {
 		t.Errorf("%s: check: %s %s: %s", name, f.Kind, f.Item, f.Message)

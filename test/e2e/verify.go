@@ -69,7 +69,7 @@ func (r *CrashRun) verifyOutbox(ctx context.Context, p *Target, result *Result) 
 	waitCtx, cancel := context.WithTimeout(ctx, convergeTimeout)
 	defer cancel()
 	err = Await(waitCtx, p.Name+" to have its edits committed", func() (bool, error) {
-		err := c.Status(waitCtx, &s)
+		err := c.Diagnostics().Status(waitCtx, &s)
 		return err == nil && s.Outbox.Entries == 0 && s.CommittedSeq == s.Seq, err
 	})
 	if err != nil {
@@ -94,7 +94,7 @@ func (r *CrashRun) verifyOutbox(ctx context.Context, p *Target, result *Result) 
 // countSelfEdits counts the edits in (after, last] that the node made to its own record. The node makes
 // them in the background, so some may be newer than last.
 func countSelfEdits(ctx context.Context, c *client.Client, n crm.NodeID, after, last crm.Seq) (int, error) {
-	nodes, err := c.Nodes(ctx)
+	nodes, err := c.Nodes().List(ctx)
 	if err != nil {
 		return 0, err
 	}
@@ -102,7 +102,7 @@ func countSelfEdits(ctx context.Context, c *client.Client, n crm.NodeID, after, 
 	if i < 0 {
 		return 0, fmt.Errorf("node %d is missing from its own node list", n)
 	}
-	history, err := c.History(ctx, "node", nodes[i].ID)
+	history, err := c.Records().History(ctx, "node", nodes[i].ID)
 	edits := map[crm.Seq]bool{}
 	for _, s := range history.Items {
 		if s.Node == n && after < s.Seq && s.Seq <= last {
@@ -125,7 +125,7 @@ func (c *Cluster) awaitNodeReports(ctx context.Context) error {
 				return false, err
 			}
 			const filter = `status == "active" && (protocol == null || role == "master" && audit_head == null)`
-			unreported, _, err := conn.Page(ctx, "node", client.Query{Filter: filter})
+			unreported, _, err := conn.Records().Page(ctx, "node", client.Query{Filter: filter})
 			if err != nil {
 				return false, err
 			}
@@ -146,7 +146,7 @@ func (r *CrashRun) head(ctx context.Context) (crm.Rev, error) {
 		return 0, err
 	}
 	var s struct{ Revision crm.Rev }
-	err = c.Status(ctx, &s)
+	err = c.Diagnostics().Status(ctx, &s)
 	return s.Revision, err
 }
 
@@ -172,14 +172,14 @@ func (r *CrashRun) verifyNode(ctx context.Context, p *Target, head crm.Rev, resu
 			return err
 		}
 	}
-	list, err := conn.Reviews(ctx, client.ReviewQuery{Status: "all", Limit: 10})
+	list, err := conn.Reviews().Page(ctx, client.ReviewQuery{Status: "all", Limit: 10})
 	if err != nil {
 		return err
 	}
 	for _, a := range list.Items {
 		result.addViolation("%s: unexpected review item: %s %s: %s", p.Name, a.Kind, a.Code, a.Message)
 	}
-	findings, err := conn.Check(ctx)
+	findings, err := conn.Diagnostics().Check(ctx)
 	for _, f := range findings {
 		result.addViolation("%s: check: %s %s: %s", p.Name, f.Kind, f.Item, f.Message)
 	}
@@ -188,7 +188,7 @@ func (r *CrashRun) verifyNode(ctx context.Context, p *Target, head crm.Rev, resu
 
 func holdsAccount(ctx context.Context, conn *client.Client, id string, opts client.ReadOptions) (bool, error) {
 	opts.Fields = []string{"name"}
-	_, _, err := conn.Get(ctx, "account", id, opts)
+	_, _, err := conn.Records().Get(ctx, "account", id, opts)
 	if crm.CodeOf(err) == crm.CodeNotFound {
 		return false, nil
 	}
@@ -206,7 +206,7 @@ func verifyWorker(ctx context.Context, conn *client.Client, node string, c *Work
 	}
 	var keys []string
 	notesQuery := client.Query{ReadOptions: client.ReadOptions{Fields: []string{"external_id"}}, Filter: fmt.Sprintf("account == %q", c.account), Limit: 1000}
-	for it, err := range conn.List(ctx, "activity", notesQuery) {
+	for it, err := range conn.Records().List(ctx, "activity", notesQuery) {
 		if err != nil {
 			return err
 		}

@@ -51,7 +51,7 @@ func newWorker(ctx context.Context, target *Target, conn *client.Client, name, t
 		fields := jsonFields("last_name", fmt.Sprintf("%s %d", name, i), "account", w.account)
 		ops = append(ops, crm.OpJSON{Op: "create", Entity: "contact", Record: id, Fields: fields})
 	}
-	_, err := conn.Mutate(ctx, api.MutationRequest{Intent: "worker.setup", Ops: ops}, client.Wait(20*time.Second))
+	_, err := conn.Records().Mutate(ctx, api.MutationRequest{Intent: "worker.setup", Ops: ops}, client.Wait(20*time.Second))
 	return w, err
 }
 
@@ -97,7 +97,7 @@ func (w *Worker) makeNextEdit(ctx context.Context) error {
 				return err
 			}
 		}
-		result, err := w.client.Mutate(ctx, w.buildEdit(), 0)
+		result, err := w.client.Records().Mutate(ctx, w.buildEdit(), 0)
 		if err == nil {
 			w.tally.Advance()
 			w.acked++
@@ -192,7 +192,7 @@ func (w *Worker) addViolation(format string, args ...any) {
 func (w *Worker) readStates(ctx context.Context) ([]ContactState, error) {
 	var opts client.ReadOptions
 	if w.target.IsMaster {
-		fence, err := w.client.Mutate(ctx, api.MutationRequest{Intent: "worker.fence", Ops: []crm.OpJSON{
+		fence, err := w.client.Records().Mutate(ctx, api.MutationRequest{Intent: "worker.fence", Ops: []crm.OpJSON{
 			{Op: "counter-add", Entity: "contact", Record: w.contacts[0], Fields: jsonFields("points", 0)}}}, 0)
 		if err != nil {
 			return nil, err
@@ -205,7 +205,9 @@ func (w *Worker) readStates(ctx context.Context) ([]ContactState, error) {
 // readContacts reads the given contacts of an account and returns their states in the same order.
 func readContacts(ctx context.Context, conn *client.Client, account string, contacts []string, opts client.ReadOptions) ([]ContactState, error) {
 	opts.Fields = []string{"points", "department"}
-	p, _, err := conn.Page(ctx, "contact", client.Query{ReadOptions: opts, Filter: fmt.Sprintf("account == %q", account), Limit: 2 * contactsPerWorker})
+	p, _, err := conn.Records().Page(ctx, "contact", client.Query{
+		ReadOptions: opts, Filter: fmt.Sprintf("account == %q", account), Limit: 2 * contactsPerWorker,
+	})
 	if err != nil {
 		return nil, err
 	}

@@ -136,7 +136,7 @@ func TestWorkflow_SurvivesKillsAndPartitions(t *testing.T) {
 		var wantNode crm.NodeID
 		for _, p := range c.Masters {
 			var s api.Status
-			must(t, clientOf(p).Status(ctx, &s))
+			must(t, clientOf(p).Diagnostics().Status(ctx, &s))
 			setPlatformRole(ctx, t, clientOf(leader), s.Node, p == victim)
 			if p == victim && p != leader {
 				wantNode = s.Node
@@ -147,7 +147,7 @@ func TestWorkflow_SurvivesKillsAndPartitions(t *testing.T) {
 			return err == nil && s.Node == wantNode, err
 		}))
 		for i := range editsPerKill {
-			_, err := branches[i%len(branches)].Create(ctx, "contact", api.Fields{"last_name": fmt.Sprint("Contact ", round*editsPerKill+i)}, 0)
+			_, err := branches[i%len(branches)].Records().Create(ctx, "contact", api.Fields{"last_name": fmt.Sprint("Contact ", round*editsPerKill+i)}, 0)
 			if must(t, err); i == editsPerKill/2 {
 				injectFault("at 0s * down blackhole") // edits arrive, but their confirmations are lost
 			} else if i == editsPerKill*3/5 {
@@ -166,7 +166,7 @@ func TestWorkflow_SurvivesKillsAndPartitions(t *testing.T) {
 	var first []string
 	for _, p := range c.Masters {
 		var events []string
-		for page, err := range clientOf(p).FollowEvents(ctx, client.EventQuery{Entities: []string{"activity"}, Limit: 1000}) {
+		for page, err := range clientOf(p).Events().Follow(ctx, client.EventQuery{Entities: []string{"activity"}, Limit: 1000}) {
 			must(t, err)
 			for _, ev := range page.Items {
 				events = append(events, ev.ID+ev.Record)
@@ -182,12 +182,12 @@ func TestWorkflow_SurvivesKillsAndPartitions(t *testing.T) {
 			t.Errorf("%s has %d events, want the same %d on every master", p.Name, len(events), total)
 		}
 	}
-	if reviews, _, err := clientOf(c.Masters[0]).Page(ctx, "review", client.Query{}); err != nil || len(reviews.Items) > 0 {
+	if reviews, _, err := clientOf(c.Masters[0]).Records().Page(ctx, "review", client.Query{}); err != nil || len(reviews.Items) > 0 {
 		t.Errorf("got review items %v, %v, want none", reviews.Items, err)
 	}
 	effects := map[string]string{} // by contact
 	for entity, field := range map[string]string{"contact": "title", "activity": "subject"} {
-		for r, err := range clientOf(c.Masters[0]).List(ctx, entity, client.Query{}) {
+		for r, err := range clientOf(c.Masters[0]).Records().List(ctx, entity, client.Query{}) {
 			must(t, err)
 			effects[cmp.Or(r.Text("contact"), r.ID)] += r.Text(field)
 		}
@@ -206,6 +206,6 @@ func setPlatformRole(ctx context.Context, t *testing.T, cl *client.Client, n crm
 	if on {
 		service.State = discovery.On
 	}
-	_, err := cl.ChangeNode(ctx, n, api.NodeChange{Services: map[discovery.Role]discovery.Service{discovery.Platform: service}, Force: true})
+	_, err := cl.Nodes().Update(ctx, n, api.NodeChange{Services: map[discovery.Role]discovery.Service{discovery.Platform: service}, Force: true})
 	must(t, err)
 }

@@ -19,5 +19,5 @@ func Attach(ctx context.Context, c *Env, cl *client.Client, entity, id, path str
 	if err != nil {
 		return api.UploadStatus{}, err
 	}
-	return cl.Attach(ctx, entity, id, client.FileInfo{Name: filepath.Base(path), Size: info.Size(), ModifiedAt: info.ModTime().UTC()}, f)
+	return cl.Files().Attach(ctx, entity, id, client.FileInfo{Name: filepath.Base(path), Size: info.Size(), ModifiedAt: info.ModTime().UTC()}, f)
 }

@@ -53,7 +53,7 @@ func noSpaceDirective(words []string) cobra.ShellCompDirective {
 
 // CompleteEntityNames completes the first argument with entity names.
 func CompleteEntityNames(ctx context.Context, api *client.Client, args []string) []string {
-	schema, err := api.Schema(ctx)
+	schema, err := api.Schema().Get(ctx)
 	if err != nil || len(args) > 0 {
 		return nil
 	}
@@ -98,7 +98,7 @@ func CompleteFieldNames(ctx context.Context, api *client.Client, args []string) 
 }
 
 func writableFields(ctx context.Context, api *client.Client, entity string) []string {
-	schema, err := api.Schema(ctx)
+	schema, err := api.Schema().Get(ctx)
 	if err != nil || schema.Entity(entity) == nil {
 		return nil
 	}
@@ -115,7 +115,7 @@ func writableFields(ctx context.Context, api *client.Client, entity string) []st
 // records of a system entity.
 func CompleteFieldValues(entity, field string) func(ctx context.Context, api *client.Client, args []string) []string {
 	return func(ctx context.Context, api *client.Client, _ []string) []string {
-		page, _, err := api.Page(ctx, entity, client.Query{Limit: 200, ReadOptions: client.ReadOptions{Fields: []string{field}}})
+		page, _, err := api.Records().Page(ctx, entity, client.Query{Limit: 200, ReadOptions: client.ReadOptions{Fields: []string{field}}})
 		if err != nil {
 			return nil
 		}

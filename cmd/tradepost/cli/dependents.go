@@ -36,10 +36,10 @@ func NoteDependents(c *Env, dependents []api.Dependent) {
 // A failure is only a warning, because it must not keep anyone from locking a user out.
 func NoteRecordDependents(ctx context.Context, c *Env, cl *client.Client, entity, id string) {
 	var dependents []api.Dependent
-	schema, err := cl.Schema(ctx)
+	schema, err := cl.Schema().Get(ctx)
 	if err == nil {
 		if e := schema.Entity(entity); e != nil && e.Home == crm.HomeShared && !e.ID.IsSystem() {
-			dependents, err = cl.Dependents(ctx, api.DependencyTarget{Entity: entity, Record: id})
+			dependents, err = cl.Schema().Dependents(ctx, api.DependencyTarget{Entity: entity, Record: id})
 		}
 	}
 	if err != nil && crm.CodeOf(err) != crm.CodeForbidden {

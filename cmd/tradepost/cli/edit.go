@@ -123,7 +123,7 @@ func ListCommand(c *Env, entity, short string, fields ...string) *cobra.Command 
 			return err
 		}
 		var items []api.Record
-		for it, err := range cl.List(cmd.Context(), entity, client.Query{Sort: fields[0]}) {
+		for it, err := range cl.Records().List(cmd.Context(), entity, client.Query{Sort: fields[0]}) {
 			if err != nil {
 				return err
 			}

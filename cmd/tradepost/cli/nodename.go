@@ -24,7 +24,7 @@ func ResolveNode(ctx context.Context, c *Env, arg string) (crm.NodeID, error) {
 	if err != nil {
 		return 0, err
 	}
-	nodes, err := cl.Nodes(ctx)
+	nodes, err := cl.Nodes().List(ctx)
 	if err != nil {
 		return 0, err
 	}
@@ -73,7 +73,7 @@ func namesOf(n api.Node) []string {
 
 // CompleteNodeNames completes with the number and the unambiguous names of each active node.
 func CompleteNodeNames(ctx context.Context, cl *client.Client, _ []string) []string {
-	nodes, _ := cl.Nodes(ctx) // completion reports no errors
+	nodes, _ := cl.Nodes().List(ctx) // completion reports no errors
 	return knownNames(nodes)
 }
 

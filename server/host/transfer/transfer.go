@@ -77,8 +77,8 @@ func Enable(dir string) error {
 
 // Out moves an organization from a host into s.Dir, which must be empty or missing. The node gets the addresses in s,
 // and the host forwards replicas to its sync address and browsers to s.WebAddress.
-func Out(ctx context.Context, host client.Orgs, name string, s config.Settings) (api.Org, error) {
-	org, err := host.Get(ctx, name)
+func Out(ctx context.Context, host *client.Client, name string, s config.Settings) (api.Org, error) {
+	org, err := host.Orgs().Get(ctx, name)
 	if err != nil {
 		return org, err
 	}
@@ -90,7 +90,7 @@ func Out(ctx context.Context, host client.Orgs, name string, s config.Settings) 
 		return org, err
 	}
 	defer release()
-	m, resumed, err := resume(s.Dir, marker{Direction: "out", Host: host.Client.BaseURL, Org: name})
+	m, resumed, err := resume(s.Dir, marker{Direction: "out", Host: host.BaseURL, Org: name})
 	if err != nil {
 		return org, err
 	}
@@ -105,7 +105,7 @@ func Out(ctx context.Context, host client.Orgs, name string, s config.Settings) 
 	return org, Enable(s.Dir)
 }
 
-func download(ctx context.Context, host client.Orgs, m marker, resumed bool, s config.Settings) (org api.Org, err error) {
+func download(ctx context.Context, host *client.Client, m marker, resumed bool, s config.Settings) (org api.Org, err error) {
 	entries, err := os.ReadDir(s.Dir)
 	if err != nil {
 		return org, err
@@ -120,7 +120,7 @@ func download(ctx context.Context, host client.Orgs, m marker, resumed bool, s c
 	// confirmed this, by beginning the new move.
 	m.ID = rand.Text()
 	move := api.OrgMove{ID: m.ID, Sync: config.Advertised(s.Advertise.Sync, s.Listen.Sync), URL: strings.TrimRight(s.WebAddress, "/")}
-	archive, err := host.BeginMove(ctx, m.Org, move)
+	archive, err := host.Orgs().BeginMove(ctx, m.Org, move)
 	if err != nil {
 		return org, err
 	}
@@ -138,7 +138,7 @@ func download(ctx context.Context, host client.Orgs, m marker, resumed bool, s c
 	if err != nil {
 		return org, err
 	}
-	return host.CommitMove(ctx, m.Org, move)
+	return host.Orgs().CommitMove(ctx, m.Org, move)
 }
 
 // setNetwork replaces the host's addresses in the disabled node.json.
@@ -157,13 +157,13 @@ func setNetwork(s config.Settings) error {
 }
 
 // In moves the stopped master in dir to a host. The directory is kept, but cannot start again unless the host refuses it.
-func In(ctx context.Context, host client.Orgs, name, dir string) (api.Org, error) {
+func In(ctx context.Context, host *client.Client, name, dir string) (api.Org, error) {
 	release, err := datadir.Lock("move", dir)
 	if err != nil {
 		return api.Org{}, err
 	}
 	defer release()
-	m, resumed, err := resume(dir, marker{Direction: "in", Host: host.Client.BaseURL, Org: name})
+	m, resumed, err := resume(dir, marker{Direction: "in", Host: host.BaseURL, Org: name})
 	if err != nil {
 		return api.Org{}, err
 	}
@@ -182,8 +182,8 @@ func In(ctx context.Context, host client.Orgs, name, dir string) (api.Org, error
 }
 
 // lookUp reports whether the host has received the move.
-func lookUp(ctx context.Context, host client.Orgs, m marker) (org api.Org, arrived bool, err error) {
-	if org, err = host.Get(ctx, m.Org); crm.CodeOf(err) == api.CodeOrgNotFound {
+func lookUp(ctx context.Context, host *client.Client, m marker) (org api.Org, arrived bool, err error) {
+	if org, err = host.Orgs().Get(ctx, m.Org); crm.CodeOf(err) == api.CodeOrgNotFound {
 		err = nil
 	}
 	return org, org.Move.ID == m.ID, err
@@ -211,11 +211,11 @@ func disable(dir string, m marker) error {
 	return rename(dir, "node.json", datadir.DisabledIdentityFile)
 }
 
-func upload(ctx context.Context, host client.Orgs, m marker, dir string) (api.Org, error) {
+func upload(ctx context.Context, host *client.Client, m marker, dir string) (api.Org, error) {
 	r, w := io.Pipe()
 	var packing sync.WaitGroup
 	packing.Go(func() { w.CloseWithError(Pack(ctx, w, nil, dir)) })
-	org, err := host.MoveIn(ctx, m.Org, m.ID, r)
+	org, err := host.Orgs().MoveIn(ctx, m.Org, m.ID, r)
 	r.Close()
 	packing.Wait()
 	if code := crm.CodeOf(err); code != crm.CodeInvalid && code != crm.CodeExists {

@@ -24,7 +24,7 @@ func anomalyList(c *cli.Env) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			volumes, err := api.ReadVolumes(cmd.Context())
+			volumes, err := api.Anomalies().ReadVolumes(cmd.Context())
 			if err != nil {
 				return err
 			}
@@ -47,7 +47,7 @@ Confirm why they need the data before you unblock them.`,
 			if err != nil {
 				return err
 			}
-			if err := api.Unblock(cmd.Context(), args[0]); err != nil {
+			if err := api.Anomalies().Unblock(cmd.Context(), args[0]); err != nil {
 				return err
 			}
 			return cli.PrintDone(c, "unblocked", args[0])

@@ -284,7 +284,7 @@ func fetchPublishedHeads(ctx context.Context, c *cli.Env, id crm.NodeID) ([]audi
 	if err != nil {
 		return nil, err
 	}
-	nodes, err := cl.Nodes(ctx)
+	nodes, err := cl.Nodes().List(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -297,7 +297,7 @@ func fetchPublishedHeads(ctx context.Context, c *cli.Env, id crm.NodeID) ([]audi
 			Message: "unknown to the node at --addr; point --addr at a master of the same cluster",
 		}
 	}
-	history, err := cl.History(ctx, "node", nodes[i].ID)
+	history, err := cl.Records().History(ctx, "node", nodes[i].ID)
 	if err != nil {
 		return nil, err
 	}

@@ -42,7 +42,7 @@ func breakGlassRequest(c *cli.Env) *cobra.Command {
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		req.Role, req.Reason = args[0], args[1]
 		return cli.RunEdit(c, cmd, &wait, func(ctx context.Context, cl *client.Client, w client.Wait) (client.EditResult, error) {
-			return cl.RequestBreakGlass(ctx, req, w)
+			return cl.BreakGlass().Request(ctx, req, w)
 		})
 	}
 	return cmd
@@ -55,7 +55,7 @@ func breakGlassAction(c *cli.Env, verb, short string) *cobra.Command {
 	wait.Register(cmd)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		return cli.RunEdit(c, cmd, &wait, func(ctx context.Context, api *client.Client, w client.Wait) (client.EditResult, error) {
-			return api.UpdateBreakGlass(ctx, args[0], verb, w)
+			return api.BreakGlass().Update(ctx, args[0], verb, w)
 		})
 	}
 	return cmd
@@ -69,7 +69,7 @@ func breakGlassList(c *cli.Env) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			page, _, err := api.Page(cmd.Context(), "break_glass", client.Query{Sort: "-until", Limit: 50})
+			page, _, err := api.Records().Page(cmd.Context(), "break_glass", client.Query{Sort: "-until", Limit: 50})
 			if err != nil {
 				return err
 			}

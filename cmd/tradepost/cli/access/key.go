@@ -62,7 +62,7 @@ func keyStatus(c *cli.Env) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			k, err := api.Keys(cmd.Context())
+			k, err := api.Keys().Status(cmd.Context())
 			if err != nil {
 				return err
 			}
@@ -99,9 +99,9 @@ lost, pass --keys-lost to create new ones. Values under the lost keys stay unrea
 
 func rotateKeys(ctx context.Context, cl *client.Client, keysLost bool) (api.KeyringStatus, error) {
 	if keysLost {
-		return cl.ReplaceLostKeys(ctx)
+		return cl.Keys().ReplaceLost(ctx)
 	}
-	return cl.RotateKeys(ctx, 0)
+	return cl.Keys().Rotate(ctx, 0)
 }
 
 func keyExport(c *cli.Env) *cobra.Command {
@@ -124,7 +124,7 @@ copy of the age private key in a safe.`,
 		if err != nil {
 			return err
 		}
-		e, err := api.ExportKeys(cmd.Context(), recipient)
+		e, err := api.Keys().Export(cmd.Context(), recipient)
 		if err != nil {
 			return err
 		}

@@ -37,7 +37,7 @@ including those in the recycle bin. A branch searches only the records that it h
 			if err != nil {
 				return err
 			}
-			people, err := api.FindPerson(cmd.Context(), args[0])
+			people, err := api.Privacy().Find(cmd.Context(), args[0])
 			if err != nil {
 				return err
 			}
@@ -79,7 +79,7 @@ text can describe people in other ways.`,
 		if err != nil {
 			return err
 		}
-		export, err := api.ExportPerson(cmd.Context(), args, selected, excluded)
+		export, err := api.Privacy().Export(cmd.Context(), args, selected, excluded)
 		if err != nil {
 			return err
 		}
@@ -179,7 +179,7 @@ open case, an order in progress or an unpaid invoice blocks the erasure unless y
 		if err != nil {
 			return err
 		}
-		result, err := cl.ErasePerson(cmd.Context(), req)
+		result, err := cl.Privacy().Erase(cmd.Context(), req)
 		if err != nil {
 			return err
 		}
@@ -263,7 +263,7 @@ With --verify, check a receipt on any machine that has the cluster's ca.crt.`,
 		if err != nil {
 			return err
 		}
-		r, err := api.ErasureReceipt(cmd.Context(), args[0])
+		r, err := api.Privacy().Receipt(cmd.Context(), args[0])
 		if err != nil {
 			return err
 		}
@@ -310,7 +310,7 @@ To activate a rule, run "tradepost record update retention_rule ID active=true".
 			if err != nil {
 				return err
 			}
-			preview, err := api.PreviewRetention(cmd.Context())
+			preview, err := api.Privacy().PreviewRetention(cmd.Context())
 			if err != nil {
 				return err
 			}

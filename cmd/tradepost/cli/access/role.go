@@ -36,7 +36,7 @@ func listPermissions(ctx context.Context, cl *client.Client, role string) ([]api
 		q.Filter = "role == " + query.Literal(crm.TextValue(role))
 	}
 	var items []api.Record
-	for permission, err := range cl.List(ctx, "permission", q) {
+	for permission, err := range cl.Records().List(ctx, "permission", q) {
 		if err != nil {
 			return nil, err
 		}
@@ -83,7 +83,7 @@ func roleList(c *cli.Env) *cobra.Command {
 					roles = append(roles, roleOutput{name, []string{}})
 				}
 			}
-			for user, err := range api.List(cmd.Context(), "user", client.Query{Filter: "active != false", Sort: "email"}) {
+			for user, err := range api.Records().List(cmd.Context(), "user", client.Query{Filter: "active != false", Sort: "email"}) {
 				if err != nil {
 					return err
 				}
@@ -182,7 +182,7 @@ Omitted flags keep their current value. In a new permission they default to none
 				if err := permission.Decode(&old); err != nil {
 					return client.EditResult{}, err
 				}
-				result, err := cl.Patch(ctx, "permission", permission.ID, permission.ETag, fields, w)
+				result, err := cl.Records().Patch(ctx, "permission", permission.ID, permission.ETag, fields, w)
 				shown := slices.DeleteFunc(old.Hidden, func(name string) bool { return slices.Contains(*hide, name) })
 				if err == nil && cmd.Flags().Changed("hide") && len(shown) > 0 {
 					c.Note("--hide replaces the list, so these fields are no longer hidden: %s", strings.Join(shown, ", "))
@@ -199,7 +199,7 @@ Omitted flags keep their current value. In a new permission they default to none
 				}
 			}
 			fields["role"], fields["entity"] = args[0], args[1]
-			return cl.Create(ctx, "permission", fields, w)
+			return cl.Records().Create(ctx, "permission", fields, w)
 		})
 	}
 	return cmd
@@ -208,7 +208,7 @@ Omitted flags keep their current value. In a new permission they default to none
 // findPermission returns a role's permission for an entity, or a record with an empty ID if there is none.
 func findPermission(ctx context.Context, cl *client.Client, role, entity string) (api.Record, error) {
 	filter := "role == " + query.Literal(crm.TextValue(role)) + " && entity == " + query.Literal(crm.TextValue(entity))
-	page, _, err := cl.Page(ctx, "permission", client.Query{Filter: filter})
+	page, _, err := cl.Records().Page(ctx, "permission", client.Query{Filter: filter})
 	if err != nil || len(page.Items) == 0 {
 		return api.Record{}, err
 	}
@@ -236,7 +236,7 @@ func roleRemove(c *cli.Env) *cobra.Command {
 			if err != nil {
 				return client.EditResult{}, err
 			}
-			return api.Delete(ctx, "permission", permission.ID, permission.ETag, w)
+			return api.Records().Delete(ctx, "permission", permission.ID, permission.ETag, w)
 		})
 	}
 	return cmd

@@ -91,7 +91,7 @@ Give the service account a dedicated role with only the permissions that it need
 		if len(addresses) > 0 {
 			fields["addresses"] = addresses
 		}
-		if _, err := cl.Create(cmd.Context(), "service_account", fields, 0); err != nil {
+		if _, err := cl.Records().Create(cmd.Context(), "service_account", fields, 0); err != nil {
 			return err
 		}
 		if site == "" {
@@ -112,7 +112,7 @@ func serviceAccountList(c *cli.Env) *cobra.Command {
 
 // findServiceAccount returns the service account with the given name.
 func findServiceAccount(ctx context.Context, cl *client.Client, name string) (api.Record, error) {
-	page, _, err := cl.Page(ctx, "service_account", client.Query{Filter: "name == " + query.Literal(crm.TextValue(name))})
+	page, _, err := cl.Records().Page(ctx, "service_account", client.Query{Filter: "name == " + query.Literal(crm.TextValue(name))})
 	if err == nil && len(page.Items) == 0 {
 		err = &crm.Error{Code: crm.CodeNotFound, Item: name, Message: "no such service account; run `tradepost user service-account list`"}
 	}
@@ -172,7 +172,7 @@ the integration can switch without downtime. If the old key was leaked, pass --g
 		if grace <= 0 {
 			fields["old_token_hash"], fields["old_until"] = nil, nil
 		}
-		if _, err := cl.Patch(ctx, "service_account", account.ID, account.ETag, fields, 0); err != nil {
+		if _, err := cl.Records().Patch(ctx, "service_account", account.ID, account.ETag, fields, 0); err != nil {
 			return err
 		}
 		return printAPIKey(c, account.Text("name"), token)
@@ -182,7 +182,7 @@ the integration can switch without downtime. If the old key was leaked, pass --g
 func serviceAccountDisable(c *cli.Env) *cobra.Command {
 	cmd := &cobra.Command{Use: "disable", Short: "Disable a service account on all nodes", Example: `  tradepost user service-account disable erp`}
 	return withServiceAccount(c, cmd, func(ctx context.Context, cl *client.Client, account api.Record) error {
-		if _, err := cl.Patch(ctx, "service_account", account.ID, account.ETag, api.Fields{"active": false}, 0); err != nil {
+		if _, err := cl.Records().Patch(ctx, "service_account", account.ID, account.ETag, api.Fields{"active": false}, 0); err != nil {
 			return err
 		}
 		return cli.PrintDone(c, "disabled service account", account.Text("name"))
@@ -200,7 +200,7 @@ func serviceAccountEnable(c *cli.Env) *cobra.Command {
 	return withServiceAccount(c, cmd, func(ctx context.Context, cl *client.Client, account api.Record) error {
 		now := c.Now().UTC()
 		fields := api.Fields{"active": true, "started": now, "until": now.AddDate(0, 0, days)}
-		if _, err := cl.Patch(ctx, "service_account", account.ID, account.ETag, fields, 0); err != nil {
+		if _, err := cl.Records().Patch(ctx, "service_account", account.ID, account.ETag, fields, 0); err != nil {
 			return err
 		}
 		return cli.PrintDone(c, "enabled service account", account.Text("name"))
@@ -213,7 +213,7 @@ func serviceAccountRemove(c *cli.Env) *cobra.Command {
 		if err := c.Confirm("remove the service account " + account.Text("name")); err != nil {
 			return err
 		}
-		if _, err := cl.Delete(ctx, "service_account", account.ID, account.ETag, 0); err != nil {
+		if _, err := cl.Records().Delete(ctx, "service_account", account.ID, account.ETag, 0); err != nil {
 			return err
 		}
 		return cli.PrintDone(c, "removed service account", account.Text("name"))

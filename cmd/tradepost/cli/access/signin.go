@@ -62,7 +62,7 @@ password, or reads it from standard input if that is a file or a pipe.`,
 	}, func(cmd *cobra.Command, cl *client.Client, user api.Record) error {
 		password, err := readNewPassword(c, user.Text("email"))
 		if err == nil {
-			err = cl.SetPassword(cmd.Context(), user.ID, password)
+			err = cl.Users().SetPassword(cmd.Context(), user.ID, password)
 		}
 		if err != nil {
 			return err
@@ -84,7 +84,7 @@ With --send-email, the node emails the link instead. This requires a mail server
 node's configuration.`,
 		Example: "  tradepost user invite ana@example.com --send-email\n  tradepost user invite ana@example.com --reset",
 	}, func(cmd *cobra.Command, cl *client.Client, user api.Record) error {
-		invitation, err := cl.Invite(cmd.Context(), user.ID, reset, sendEmail)
+		invitation, err := cl.Users().Invite(cmd.Context(), user.ID, reset, sendEmail)
 		if err != nil {
 			return err
 		}
@@ -102,7 +102,7 @@ func userSignOut(c *cli.Env) *cobra.Command {
 when it is back online.`,
 		Example: "  tradepost user signout ana@example.com",
 	}, func(cmd *cobra.Command, cl *client.Client, user api.Record) error {
-		if err := cl.SignOut(cmd.Context(), user.ID); err != nil {
+		if err := cl.Users().SignOut(cmd.Context(), user.ID); err != nil {
 			return err
 		}
 		return cli.PrintDone(c, "signed out everywhere:", user.Text("email"))
@@ -123,7 +123,7 @@ func sessionCommand(c *cli.Env) *cobra.Command {
 		if err != nil {
 			return err
 		}
-		items, err := api.Sessions(cmd.Context(), strings.Join(args, ""))
+		items, err := api.Sessions().List(cmd.Context(), strings.Join(args, ""))
 		if err != nil {
 			return err
 		}
@@ -144,7 +144,7 @@ func sessionCommand(c *cli.Env) *cobra.Command {
 	revokeCmd.RunE = func(cmd *cobra.Command, args []string) error {
 		api, err := c.Client()
 		if err == nil {
-			err = api.EndSession(cmd.Context(), args[0])
+			err = api.Sessions().Revoke(cmd.Context(), args[0])
 		}
 		if err != nil {
 			return err

@@ -66,12 +66,12 @@ func ensureTeam(ctx context.Context, c *cli.Env, cl *client.Client, name string)
 		return nil
 	}
 	isName := func(other string) bool { return crm.FoldText(other) == crm.FoldText(name) }
-	for team, err := range cl.List(ctx, "team", client.Query{}) {
+	for team, err := range cl.Records().List(ctx, "team", client.Query{}) {
 		if err != nil || isName(team.Text("name")) || slices.ContainsFunc(strings.Split(team.Text("former_names"), "\n"), isName) {
 			return err
 		}
 	}
-	_, err := cl.Create(ctx, "team", api.Fields{"name": name}, 0)
+	_, err := cl.Records().Create(ctx, "team", api.Fields{"name": name}, 0)
 	if err == nil {
 		c.Note("Created the team %q.", name)
 	}
@@ -100,7 +100,7 @@ func userAdd(c *cli.Env) *cobra.Command {
 			if err := ensureTeam(ctx, c, api, user.team); err != nil {
 				return client.EditResult{}, err
 			}
-			return api.Create(ctx, "user", fields, w)
+			return api.Records().Create(ctx, "user", fields, w)
 		})
 		if err == nil && len(user.roles) == 0 {
 			c.Note("Warning: the user has no role, and so no access. Assign one on a master: tradepost user edit %s --role ROLE", args[0])
@@ -119,7 +119,7 @@ func userList(c *cli.Env) *cobra.Command {
 				return err
 			}
 			var items []api.Record
-			for record, err := range cl.List(cmd.Context(), "user", client.Query{Sort: "email"}) {
+			for record, err := range cl.Records().List(cmd.Context(), "user", client.Query{Sort: "email"}) {
 				if err != nil {
 					return err
 				}
@@ -131,7 +131,7 @@ func userList(c *cli.Env) *cobra.Command {
 
 // findUser returns the user with the given email address.
 func findUser(ctx context.Context, cl *client.Client, email string) (api.Record, error) {
-	page, _, err := cl.Page(ctx, "user", client.Query{Filter: "email == " + query.Literal(crm.TextValue(email))})
+	page, _, err := cl.Records().Page(ctx, "user", client.Query{Filter: "email == " + query.Literal(crm.TextValue(email))})
 	if err != nil {
 		return api.Record{}, err
 	}
@@ -179,7 +179,7 @@ func userEdit(c *cli.Env) *cobra.Command {
 			if !active {
 				cli.NoteRecordDependents(ctx, c, api, "user", record.ID)
 			}
-			return api.Patch(ctx, "user", record.ID, record.ETag, fields, w)
+			return api.Records().Patch(ctx, "user", record.ID, record.ETag, fields, w)
 		})
 	}
 	return cmd
@@ -204,7 +204,7 @@ valid only on this node, while the user may sign in there. Keep it secret.`,
 			if err != nil {
 				return err
 			}
-			t, err := api.CreateUserToken(cmd.Context(), "user", record.ID)
+			t, err := api.Users().CreateToken(cmd.Context(), "user", record.ID)
 			if err != nil {
 				return err
 			}
@@ -229,7 +229,7 @@ func userRevoke(c *cli.Env) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			if err := api.RevokeUserToken(cmd.Context(), "user", record.ID); err != nil {
+			if err := api.Users().RevokeToken(cmd.Context(), "user", record.ID); err != nil {
 				return err
 			}
 			return cli.PrintDone(c, "revoked the token of", args[0])

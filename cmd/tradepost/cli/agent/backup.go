@@ -54,7 +54,7 @@ To change it, edit that file and run "tradepost node restart NODE".`,
 			if err != nil {
 				return err
 			}
-			s, err := api.BackupSchedule(cmd.Context())
+			s, err := api.Backups().Schedule(cmd.Context())
 			if err != nil {
 				return err
 			}
@@ -107,7 +107,7 @@ that it contains, and deletes expired backups.`,
 			if err != nil {
 				return err
 			}
-			result, err := withoutTimeout(api).RunBackup(cmd.Context())
+			result, err := withoutTimeout(api).Backups().Run(cmd.Context())
 			if err != nil {
 				return err
 			}

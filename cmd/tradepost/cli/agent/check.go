@@ -105,5 +105,5 @@ func runConsistencyChecks(ctx context.Context, c *cli.Env, dir string) ([]api.Fi
 		return nil, err
 	}
 	cl.HTTP.Timeout = 0 // no timeout, because the node scans its entire store
-	return cl.Check(ctx)
+	return cl.Diagnostics().Check(ctx)
 }

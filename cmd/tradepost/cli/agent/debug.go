@@ -133,21 +133,22 @@ func machineSources(c *cli.Env, s config.Settings) []debugbundle.Source {
 
 func nodeSources(cl *client.Client, duration time.Duration) []debugbundle.Source {
 	profile := func(kind string) debugbundle.Source {
-		return debugbundle.Verbatim("node/"+kind+".pprof", func(ctx context.Context) ([]byte, error) { return cl.Profile(ctx, kind, duration) })
+		return debugbundle.Verbatim("node/"+kind+".pprof", func(ctx context.Context) ([]byte, error) { return cl.Diagnostics().Profile(ctx, kind, duration) })
 	}
 	return []debugbundle.Source{
 		jsonSource("node/status.json",
 			func(ctx context.Context) (s api.Status, err error) {
-				err = cl.Status(ctx, &s)
+				err = cl.Diagnostics().Status(ctx, &s)
 				return s, err
 			}),
-		jsonSource("node/nodes.json", cl.Nodes),
-		jsonSource("node/raft.json", cl.Peers),
-		jsonSource("node/autopilot.json", cl.Autopilot),
-		jsonSource("node/upgrade.json", cl.UpgradeStatus),
-		jsonSource("node/gossip.json", cl.Gossip),
-		jsonSource("node/certificates.json", cl.Certificates),
+		jsonSource("node/nodes.json", cl.Nodes().List),
+		jsonSource("node/raft.json", cl.Raft().Peers),
+		jsonSource("node/autopilot.json", cl.Raft().Autopilot),
+		jsonSource("node/upgrade.json", cl.Upgrades().Status),
+		jsonSource("node/gossip.json", cl.Gossip().Status),
+		jsonSource("node/certificates.json", cl.Certificates().List),
 		profile("goroutine"), profile("heap"),
-		debugbundle.Verbatim("node/metrics-before.txt", cl.Scrape), profile("cpu"), debugbundle.Verbatim("node/metrics-after.txt", cl.Scrape),
+		debugbundle.Verbatim("node/metrics-before.txt", cl.Diagnostics().Metrics), profile("cpu"),
+		debugbundle.Verbatim("node/metrics-after.txt", cl.Diagnostics().Metrics),
 	}
 }

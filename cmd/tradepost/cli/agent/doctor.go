@@ -122,7 +122,7 @@ if the node is not working or is about to fail.`,
 			return err
 		}
 		m := preflightMachine(c, s)
-		if nodes, err := api.Nodes(cmd.Context()); err == nil { // if the request fails, keep the master addresses that were saved when the node joined
+		if nodes, err := api.Nodes().List(cmd.Context()); err == nil { // if the request fails, keep the master addresses that were saved when the node joined
 			m.Peers = nil
 			for _, n := range nodes {
 				if n.Role == "master" && n.Status != "removed" && !n.Self {
@@ -137,7 +137,7 @@ if the node is not working or is about to fail.`,
 
 func nodeFindings(ctx context.Context, c *cli.Env, cl *client.Client) []preflight.Finding {
 	var status api.Status
-	if err := cl.Status(ctx, &status); err != nil {
+	if err := cl.Diagnostics().Status(ctx, &status); err != nil {
 		remedy := cmp.Or(cli.HintsByCode[crm.CodeOf(err)], "Start the node, or pass its address with --addr. If it stopped, check its log for the cause.")
 		return []preflight.Finding{{Check: "node at " + c.SelectedURL, Severity: preflight.Failure, Detail: cli.ErrorCause(err), Remedy: remedy}}
 	}
@@ -146,7 +146,7 @@ func nodeFindings(ctx context.Context, c *cli.Env, cl *client.Client) []prefligh
 		findings = append(findings, cluster.QuorumFinding(ctx, cl, preflight.Warning))
 	}
 	if status.MasterStatus != nil && status.Ready {
-		nodes, err := cl.Nodes(ctx)
+		nodes, err := cl.Nodes().List(ctx)
 		if err != nil {
 			findings = append(findings, preflight.Finding{Check: "sync of other nodes", Severity: preflight.Warning,
 				Detail: cli.ErrorCause(err), Remedy: "Run tradepost node list."})

@@ -163,7 +163,7 @@ machine can read its data. A removed node cannot get a recovery key.`,
 		if err != nil && crm.CodeOf(err) != crm.CodeGuard { // CodeGuard means that the node was removed; the master reports that error below
 			return err
 		}
-		key, err := cl.RecoveryKey(cmd.Context(), record.ID, lock, reason)
+		key, err := cl.Nodes().RecoveryKey(cmd.Context(), record.ID, lock, reason)
 		if err != nil {
 			return err
 		}

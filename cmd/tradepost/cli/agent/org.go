@@ -30,12 +30,12 @@ admin.token in its directory. See docs/operations/hosting.md.`},
 }
 
 // withOrg returns a RunE function for a command whose first argument is an organization.
-func withOrg(c *cli.Env, do func(ctx context.Context, orgs client.Orgs, name string, rest []string) error) func(*cobra.Command, []string) error {
+func withOrg(c *cli.Env, do func(ctx context.Context, host *client.Client, name string, rest []string) error) func(*cobra.Command, []string) error {
 	return cli.WithClient(c, func(ctx context.Context, cl *client.Client, args []string) error {
 		if err := api.ValidateOrgName(args[0]); err != nil {
 			return err
 		}
-		return do(ctx, client.Orgs{Client: cl}, args[0], args[1:])
+		return do(ctx, cl, args[0], args[1:])
 	})
 }
 
@@ -72,11 +72,11 @@ func orgCreate(c *cli.Env) *cobra.Command {
 	cmd := &cobra.Command{Use: "create NAME --admin EMAIL", Short: "Create an organization and a setup link for its first admin", Args: cli.WantArgs("NAME"),
 		Long:    `Create an organization. NAME becomes its subdomain. Quotas default to the host's settings.`,
 		Example: `  tradepost org create acme --admin ana@example.com --users 25`,
-		RunE: withOrg(c, func(ctx context.Context, orgs client.Orgs, name string, _ []string) error {
+		RunE: withOrg(c, func(ctx context.Context, host *client.Client, name string, _ []string) error {
 			if in.Name = name; in.Admin == "" {
 				return cli.UsageError("--admin", "give the email address of the first admin")
 			}
-			created, err := orgs.Create(ctx, in)
+			created, err := host.Orgs().Create(ctx, in)
 			if err != nil {
 				return err
 			}
@@ -99,8 +99,8 @@ func orgInvite(c *cli.Env) *cobra.Command {
 		Long: `Create a link that sets an admin's password, even if the admin already has one. The
 organization's audit log records this. If it has no users yet, this creates a new setup link.`,
 		Example: `  tradepost org invite acme`,
-		RunE: withOrg(c, func(ctx context.Context, orgs client.Orgs, name string, _ []string) error {
-			in, err := orgs.Invite(ctx, name, email)
+		RunE: withOrg(c, func(ctx context.Context, host *client.Client, name string, _ []string) error {
+			in, err := host.Orgs().Invite(ctx, name, email)
 			if err != nil {
 				return err
 			}
@@ -113,7 +113,7 @@ organization's audit log records this. If it has no users yet, this creates a ne
 func orgList(c *cli.Env) *cobra.Command {
 	return &cobra.Command{Use: "list", Short: "List organizations with their state and usage", Args: cli.WantArgs(), Example: `  tradepost org list`,
 		RunE: cli.WithClient(c, func(ctx context.Context, cl *client.Client, _ []string) error {
-			orgs, err := client.Orgs{Client: cl}.List(ctx)
+			orgs, err := cl.Orgs().List(ctx)
 			if err != nil {
 				return err
 			}
@@ -133,8 +133,8 @@ func orgList(c *cli.Env) *cobra.Command {
 // orgAction returns a command that changes an organization at one host.
 func orgAction(c *cli.Env, verb, short, done string, do func(client.Orgs, context.Context, string) (api.Org, error)) *cobra.Command {
 	return &cobra.Command{Use: verb + " NAME", Short: short, Args: cli.WantArgs("NAME"), Example: "  tradepost org " + verb + " acme",
-		RunE: withOrg(c, func(ctx context.Context, orgs client.Orgs, name string, _ []string) error {
-			org, err := do(orgs, ctx, name)
+		RunE: withOrg(c, func(ctx context.Context, host *client.Client, name string, _ []string) error {
+			org, err := do(host.Orgs(), ctx, name)
 			if err != nil {
 				return err
 			}
@@ -181,24 +181,24 @@ func orgReplicate(c *cli.Env) *cobra.Command {
 		Long: `Add a master of the organization at each host, given as a saved context. With three hosts,
 it survives the loss of one. With two, it stops if either is lost.`,
 		Example: `  tradepost org replicate acme host-2 host-3`,
-		RunE: withOrg(c, func(ctx context.Context, orgs client.Orgs, name string, hosts []string) error {
+		RunE: withOrg(c, func(ctx context.Context, host *client.Client, name string, hosts []string) error {
 			var targets []client.Orgs
-			for _, host := range hosts {
-				cl, err := (&cli.Env{Process: c.Process, Context: host, Timeout: c.Timeout}).Client()
+			for _, other := range hosts {
+				cl, err := (&cli.Env{Process: c.Process, Context: other, Timeout: c.Timeout}).Client()
 				if err != nil {
 					return err
 				}
-				if _, err := (client.Orgs{Client: cl}).Get(ctx, name); crm.CodeOf(err) != api.CodeOrgNotFound { // fail before any host has joined
+				if _, err := cl.Orgs().Get(ctx, name); crm.CodeOf(err) != api.CodeOrgNotFound { // fail before any host has joined
 					message := "this host already has " + name +
 						"; leave it out or, if its master was removed, delete the organization there"
-					return cmp.Or[error](err, &crm.Error{Code: crm.CodeExists, Item: host, Message: message})
+					return cmp.Or[error](err, &crm.Error{Code: crm.CodeExists, Item: other, Message: message})
 				}
 				cl.HTTP.Timeout = 0
-				targets = append(targets, client.Orgs{Client: cl})
+				targets = append(targets, cl.Orgs())
 			}
 			for i, target := range targets {
 				c.Note("Adding a master at %s", hosts[i])
-				if _, err := orgs.Replicate(ctx, name, target); err != nil {
+				if _, err := host.Orgs().Replicate(ctx, name, target); err != nil {
 					return err
 				}
 			}
@@ -214,17 +214,17 @@ log and keys. The file is not encrypted. Requests wait while the host writes it.
 To use the copy, suspend the organization, extract the archive into an empty directory,
 and restore its snapshot.db there with "tradepost operator snapshot restore".`,
 		Example: `  tradepost org export acme acme.tar.gz`,
-		RunE: withOrg(c, func(ctx context.Context, orgs client.Orgs, name string, args []string) error {
+		RunE: withOrg(c, func(ctx context.Context, host *client.Client, name string, args []string) error {
 			if datadir.PathExists(args[0]) {
 				return &crm.Error{Code: crm.CodeExists, Op: "export", Item: args[0], Message: "the file already exists; choose another name"}
 			}
-			if org, err := orgs.Get(ctx, name); err != nil {
+			if org, err := host.Orgs().Get(ctx, name); err != nil {
 				return err
 			} else if org.State == api.OrgMoved {
 				c.Note("Warning: %s has moved. This copy lacks all edits since the move.", name)
 			}
-			orgs.Client.HTTP.Timeout = 0
-			archive, err := orgs.Export(ctx, name)
+			host.HTTP.Timeout = 0
+			archive, err := host.Orgs().Export(ctx, name)
 			if err != nil {
 				return err
 			}
@@ -252,7 +252,7 @@ as for "tradepost init". The host then forwards replicas to its sync address, an
 redirects browsers to --web-address. If the move is interrupted, repeat the command.`,
 		Example: `  tradepost org move out acme --dir /var/lib/tradepost --sync 203.0.113.7:7400`}
 	sf.register(cmd)
-	cmd.RunE = withOrg(c, func(ctx context.Context, orgs client.Orgs, name string, _ []string) error {
+	cmd.RunE = withOrg(c, func(ctx context.Context, host *client.Client, name string, _ []string) error {
 		if !cmd.Flags().Changed("dir") && sf.config == "" {
 			return cli.UsageError("--dir", "give an empty directory for the master")
 		}
@@ -265,8 +265,8 @@ redirects browsers to --web-address. If the move is interrupted, repeat the comm
 		if err != nil {
 			return err
 		}
-		orgs.Client.HTTP.Timeout = 0
-		org, err := transfer.Out(ctx, orgs, name, s)
+		host.HTTP.Timeout = 0
+		org, err := transfer.Out(ctx, host, name, s)
 		if err != nil {
 			return err
 		}
@@ -283,12 +283,12 @@ func orgMoveIn(c *cli.Env) *cobra.Command {
 is kept, but can no longer be started. If the move is interrupted, repeat the command.`,
 		Example: `  tradepost org move in acme --dir /var/lib/tradepost`}
 	dir := cmd.Flags().String("dir", "", "data directory of the master")
-	cmd.RunE = withOrg(c, func(ctx context.Context, orgs client.Orgs, name string, _ []string) error {
+	cmd.RunE = withOrg(c, func(ctx context.Context, host *client.Client, name string, _ []string) error {
 		if *dir == "" {
 			return cli.UsageError("--dir", "give the data directory of the master")
 		}
-		orgs.Client.HTTP.Timeout = 0
-		org, err := transfer.In(ctx, orgs, name, *dir)
+		host.HTTP.Timeout = 0
+		org, err := transfer.In(ctx, host, name, *dir)
 		if err != nil {
 			return err
 		}

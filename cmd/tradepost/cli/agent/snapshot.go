@@ -54,12 +54,12 @@ meantime.`,
 		if err != nil {
 			return err
 		}
-		info, err := server.SaveBackup(cmd.Context(), args[0], func(w io.Writer) error { return withoutTimeout(api).Backup(cmd.Context(), w) })
+		info, err := server.SaveBackup(cmd.Context(), args[0], func(w io.Writer) error { return withoutTimeout(api).Backups().Download(cmd.Context(), w) })
 		if err != nil {
 			return err
 		}
 		if announce {
-			if err := api.AnnounceBackup(cmd.Context(), info); err != nil {
+			if err := api.Backups().Announce(cmd.Context(), info); err != nil {
 				return fmt.Errorf("saved %s, but could not announce it (retry with `tradepost operator snapshot announce`): %w", args[0], err)
 			}
 		}
@@ -115,7 +115,7 @@ announced automatically.`,
 			if err != nil {
 				return err
 			}
-			if err := api.AnnounceBackup(cmd.Context(), info); err != nil {
+			if err := api.Backups().Announce(cmd.Context(), info); err != nil {
 				return err
 			}
 			return printSnapshot(c, args[0], info, true)

@@ -49,7 +49,7 @@ func (a analysis[Q, R]) bind(c *cli.Env, cmd *cobra.Command, q *Q) {
 }
 
 func noteSavedModels(ctx context.Context, c *cli.Env, cl *client.Client, kind string) {
-	models, err := cl.Analytics().Models().List(ctx)
+	models, err := cl.Models().List(ctx)
 	if err != nil {
 		return // the caller reports the error of the analysis
 	}

@@ -99,7 +99,7 @@ func suggestCommand(c *cli.Env) *cobra.Command {
 func productIDs(ctx context.Context, cl *client.Client, codes []string) (string, error) {
 	var ids []string
 	for _, code := range codes {
-		page, _, err := cl.Page(ctx, "product", client.Query{Filter: "code == " + query.Literal(crm.TextValue(code))})
+		page, _, err := cl.Records().Page(ctx, "product", client.Query{Filter: "code == " + query.Literal(crm.TextValue(code))})
 		if err != nil {
 			return "", err
 		}

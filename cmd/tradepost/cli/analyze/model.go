@@ -24,7 +24,7 @@ func modelCommand(c *cli.Env) *cobra.Command {
 	}
 	show := named("show", "Show a model and the history of its back-tests")
 	show.RunE = cli.WithClient(c, func(ctx context.Context, cl *client.Client, args []string) error {
-		m, err := cl.Analytics().Models().Get(ctx, args[0])
+		m, err := cl.Models().Get(ctx, args[0])
 		if err != nil {
 			return err
 		}
@@ -39,7 +39,7 @@ func modelCommand(c *cli.Env) *cobra.Command {
 		if err := c.Confirm("remove the model " + args[0] + " and its history"); err != nil {
 			return err
 		}
-		if err := cl.Analytics().Models().Remove(ctx, args[0]); err != nil {
+		if err := cl.Models().Remove(ctx, args[0]); err != nil {
 			return err
 		}
 		return cli.PrintDone(c, "removed", "model "+args[0])
@@ -81,10 +81,10 @@ func modelSave(c *cli.Env) *cobra.Command {
 func awaitsFit(c *cli.Env, cmd *cobra.Command, request func(context.Context, client.Models, []string) (api.Model, error)) *cobra.Command {
 	detach := cmd.Flags().Bool("detach", false, "do not wait for the fit")
 	cmd.RunE = cli.WithClient(c, func(ctx context.Context, cl *client.Client, args []string) error {
-		m, err := request(ctx, cl.Analytics().Models(), args)
+		m, err := request(ctx, cl.Models(), args)
 		if err == nil && m.Pending && !*detach {
 			c.Note("waiting for the fit; it continues if you interrupt this command")
-			m, err = cl.Analytics().Models().Await(ctx, m.Name)
+			m, err = cl.Models().Await(ctx, m.Name)
 		}
 		if err != nil {
 			return err
@@ -100,7 +100,7 @@ func awaitsFit(c *cli.Env, cmd *cobra.Command, request func(context.Context, cli
 func modelList(c *cli.Env) *cobra.Command {
 	return &cobra.Command{Use: "list", Short: "List the models whose inputs you may read", Args: cli.WantArgs(), Example: "  tradepost analyze model list",
 		RunE: cli.WithClient(c, func(ctx context.Context, cl *client.Client, _ []string) error {
-			list, err := cl.Analytics().Models().List(ctx)
+			list, err := cl.Models().List(ctx)
 			if err != nil {
 				return err
 			}
@@ -119,7 +119,7 @@ func modelList(c *cli.Env) *cobra.Command {
 func modelKinds(c *cli.Env) *cobra.Command {
 	return &cobra.Command{Use: "kinds", Short: "List the kinds of models and their settings", Args: cli.WantArgs(), Example: "  tradepost analyze model kinds",
 		RunE: cli.WithClient(c, func(ctx context.Context, cl *client.Client, _ []string) error {
-			list, err := cl.Analytics().Models().List(ctx)
+			list, err := cl.Models().List(ctx)
 			if err != nil {
 				return err
 			}

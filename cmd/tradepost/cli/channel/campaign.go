@@ -23,16 +23,16 @@ func campaignCommand(c *cli.Env) *cobra.Command {
 	list.Example = "  tradepost channel campaign list"
 
 	var to string
-	sendTest := func(campaign client.Campaign, ctx context.Context, w client.Wait) (client.EditResult, error) {
-		return campaign.Test(ctx, to, w)
+	sendTest := func(campaigns client.Campaigns, ctx context.Context, id string, w client.Wait) (client.EditResult, error) {
+		return campaigns.Test(ctx, id, to, w)
 	}
 	test := campaignEdit(c, "test", "Send a test email in each language of the template", sendTest)
 	test.Flags().StringVar(&to, "to", "", "address that gets the test")
 	test.Example += " --to ana@example.com"
 
 	var at time.Time
-	start := func(campaign client.Campaign, ctx context.Context, w client.Wait) (client.EditResult, error) {
-		return campaign.Send(ctx, at, w)
+	start := func(campaigns client.Campaigns, ctx context.Context, id string, w client.Wait) (client.EditResult, error) {
+		return campaigns.Send(ctx, id, at, w)
 	}
 	send := campaignEdit(c, "send", "Send a campaign now or later, or resume it after a pause", start)
 	send.Flags().TimeVar(&at, "at", time.Time{}, []string{time.RFC3339}, "when to start, in RFC 3339 format")
@@ -41,11 +41,11 @@ func campaignCommand(c *cli.Env) *cobra.Command {
 		Long: "Send email to a segment of contacts or leads. CAMPAIGN is a name or an ID.\n" +
 			"Use `tradepost record` for the objects campaign, campaign_member and suppression."},
 		campaignCreate(c), list,
-		campaignReport(c, "audience", "Count who would get a campaign, and why others would not", client.Campaign.Audience, writeAudience),
+		campaignReport(c, "audience", "Count who would get a campaign, and why others would not", client.Campaigns.Audience, writeAudience),
 		test, send,
-		campaignEdit(c, "pause", "Pause a campaign", client.Campaign.Pause),
-		campaignEdit(c, "cancel", "Cancel a campaign and skip its pending members", client.Campaign.Cancel),
-		campaignReport(c, "results", "Show the deliveries, responses, leads and revenue of a campaign", client.Campaign.Results, writeCampaignResults))
+		campaignEdit(c, "pause", "Pause a campaign", client.Campaigns.Pause),
+		campaignEdit(c, "cancel", "Cancel a campaign and skip its pending members", client.Campaigns.Cancel),
+		campaignReport(c, "results", "Show the deliveries, responses, leads and revenue of a campaign", client.Campaigns.Results, writeCampaignResults))
 }
 
 func campaignCreate(c *cli.Env) *cobra.Command {
@@ -82,18 +82,18 @@ func campaignCreate(c *cli.Env) *cobra.Command {
 			if *limit != 0 {
 				fields["hourly_limit"] = *limit
 			}
-			if out, err = cl.Create(ctx, "campaign", fields, w); err != nil || *purpose != "" {
+			if out, err = cl.Records().Create(ctx, "campaign", fields, w); err != nil || *purpose != "" {
 				return out, err
 			}
 			// An empty field of a new record gets its default.
-			return cl.Patch(ctx, "campaign", out.Item.ID, "", api.Fields{"purpose": nil}, w)
+			return cl.Records().Patch(ctx, "campaign", out.Item.ID, "", api.Fields{"purpose": nil}, w)
 		})
 	}
 	return cmd
 }
 
 func filterOfView(ctx context.Context, cl *client.Client, entity, name string) (string, error) {
-	views, err := cl.Views(ctx, entity)
+	views, err := cl.Views().List(ctx, entity)
 	if err != nil {
 		return "", err
 	}
@@ -105,52 +105,55 @@ func filterOfView(ctx context.Context, cl *client.Client, entity, name string) (
 	return "", &crm.Error{Code: crm.CodeNotFound, Item: "--view", Message: fmt.Sprintf("you have no view of %s named %q", entity, name)}
 }
 
-func findCampaign(ctx context.Context, cl *client.Client, name string) (client.Campaign, error) {
+func findCampaign(ctx context.Context, cl *client.Client, name string) (id string, _ error) {
 	if _, err := crm.ParseRecordID(name); err == nil {
-		return cl.Campaign(name), nil
+		return name, nil
 	}
-	page, _, err := cl.Page(ctx, "campaign", client.Query{Filter: "name == " + query.Literal(crm.TextValue(name)), Limit: 2})
+	page, _, err := cl.Records().Page(ctx, "campaign", client.Query{Filter: "name == " + query.Literal(crm.TextValue(name)), Limit: 2})
 	switch {
 	case err != nil:
-		return client.Campaign{}, err
+		return "", err
 	case len(page.Items) == 0:
-		return client.Campaign{}, &crm.Error{Code: crm.CodeNotFound, Item: name, Message: "no campaign has this name; see `tradepost channel campaign list`"}
+		return "", &crm.Error{Code: crm.CodeNotFound, Item: name, Message: "no campaign has this name; see `tradepost channel campaign list`"}
 	case len(page.Items) > 1:
-		return client.Campaign{}, cli.UsageError(name, "several campaigns have this name; pass an ID")
+		return "", cli.UsageError(name, "several campaigns have this name; pass an ID")
 	}
-	return cl.Campaign(page.Items[0].ID), nil
+	return page.Items[0].ID, nil
 }
 
 func namedCampaignCommand(verb, short string) *cobra.Command {
 	return &cobra.Command{Use: verb + " CAMPAIGN", Short: short, Args: cli.WantArgs("CAMPAIGN"), Example: "  tradepost channel campaign " + verb + " Spring"}
 }
 
-func campaignEdit(c *cli.Env, verb, short string, edit func(client.Campaign, context.Context, client.Wait) (client.EditResult, error)) *cobra.Command {
+func campaignEdit(
+	c *cli.Env, verb, short string,
+	edit func(client.Campaigns, context.Context, string, client.Wait) (client.EditResult, error),
+) *cobra.Command {
 	cmd := namedCampaignCommand(verb, short)
 	var wait cli.WaitFlag
 	wait.Register(cmd)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		return cli.RunEdit(c, cmd, &wait, func(ctx context.Context, cl *client.Client, w client.Wait) (client.EditResult, error) {
-			campaign, err := findCampaign(ctx, cl, args[0])
+			id, err := findCampaign(ctx, cl, args[0])
 			if err != nil {
 				return client.EditResult{}, err
 			}
-			return edit(campaign, ctx, w)
+			return edit(cl.Campaigns(), ctx, id, w)
 		})
 	}
 	return cmd
 }
 
 func campaignReport[T cli.Aggregate](
-	c *cli.Env, verb, short string, get func(client.Campaign, context.Context) (T, error), write func(io.Writer, T),
+	c *cli.Env, verb, short string, get func(client.Campaigns, context.Context, string) (T, error), write func(io.Writer, T),
 ) *cobra.Command {
 	cmd := namedCampaignCommand(verb, short)
 	cmd.RunE = cli.WithClient(c, func(ctx context.Context, cl *client.Client, args []string) error {
-		campaign, err := findCampaign(ctx, cl, args[0])
+		id, err := findCampaign(ctx, cl, args[0])
 		if err != nil {
 			return err
 		}
-		out, err := get(campaign, ctx)
+		out, err := get(cl.Campaigns(), ctx, id)
 		if err != nil {
 			return err
 		}

@@ -16,7 +16,7 @@ func refusalsCommand(c *cli.Env) *cobra.Command {
 	return &cobra.Command{Use: "refusals", Short: "List the emails, call events and form submissions that a node refused", Args: cli.WantArgs(),
 		Long: "List the input that a node has refused since it started. Earlier refusals are in its audit log.", Example: "  tradepost channel refusals",
 		RunE: cli.WithClient(c, func(ctx context.Context, cl *client.Client, _ []string) error {
-			refusals, err := cl.ChannelRefusals(ctx)
+			refusals, err := cl.Channels().Refusals(ctx)
 			if err != nil {
 				return err
 			}

@@ -17,7 +17,7 @@ func formCommand(c *cli.Env) *cobra.Command {
 		Example: "  tradepost channel form contact --html"}
 	plain := cmd.Flags().Bool("html", false, "print an unstyled form element instead of an iframe")
 	cmd.RunE = cli.WithClient(c, func(ctx context.Context, cl *client.Client, args []string) error {
-		embed, err := cl.FormEmbed(ctx, args[0])
+		embed, err := cl.Channels().FormEmbed(ctx, args[0])
 		if err != nil {
 			return err
 		}

@@ -82,7 +82,7 @@ func applyPlanFile(ctx context.Context, c *cli.Env, cl *client.Client, name stri
 	if err := rollout.ValidatePlan(plan); err != nil {
 		return err
 	}
-	current, err := cl.ApplyPlan(ctx, plan, api.RolloutOptions{Hold: flags.Hold, DryRun: true})
+	current, err := cl.Placement().Apply(ctx, plan, api.RolloutOptions{Hold: flags.Hold, DryRun: true})
 	if err != nil {
 		return err
 	}
@@ -90,7 +90,7 @@ func applyPlanFile(ctx context.Context, c *cli.Env, cl *client.Client, name stri
 		return followRollout(ctx, c, cl, flags)
 	}
 	return beginRollout(ctx, c, cl, plan, flags, func() error {
-		_, err := cl.ApplyPlan(ctx, plan, flags.RolloutOptions)
+		_, err := cl.Placement().Apply(ctx, plan, flags.RolloutOptions)
 		return err
 	})
 }
@@ -138,18 +138,18 @@ confirm, it fails and changes nothing.`,
 		if err != nil {
 			return err
 		}
-		latest, err := cl.Placement(cmd.Context(), crm.Consistency{Level: crm.Leader})
+		latest, err := cl.Placement().Status(cmd.Context(), crm.Consistency{Level: crm.Leader})
 		if err != nil {
 			return err
 		}
 		serial := cmp.Or(latest.Reverses, latest.Serial) // a rollback that is already running is followed
-		plan, err := cl.RollBack(cmd.Context(), serial, api.RolloutOptions{Hold: flags.Hold, DryRun: true})
+		plan, err := cl.Placement().RollBack(cmd.Context(), serial, api.RolloutOptions{Hold: flags.Hold, DryRun: true})
 		if err != nil {
 			return err
 		}
 		c.Note("Rollback of rollout %d:", serial)
 		return beginRollout(cmd.Context(), c, cl, plan, flags, func() error {
-			_, err := cl.RollBack(cmd.Context(), serial, flags.RolloutOptions)
+			_, err := cl.Placement().RollBack(cmd.Context(), serial, flags.RolloutOptions)
 			return err
 		})
 	}
@@ -173,10 +173,10 @@ still run "tradepost plan rollback".`,
 			if err := c.Confirm("abort the current rollout"); err != nil {
 				return err
 			}
-			if err := api.AbortRollout(cmd.Context()); err != nil {
+			if err := api.Placement().Abort(cmd.Context()); err != nil {
 				return err
 			}
-			p, err := api.Placement(cmd.Context(), crm.Consistency{})
+			p, err := api.Placement().Status(cmd.Context(), crm.Consistency{})
 			if err != nil {
 				return err
 			}
@@ -207,7 +207,7 @@ func loadCurrentPlacement(ctx context.Context, c *cli.Env, spec *planfile.Spec, 
 	if err != nil || source == "auto" && api.Token == "" {
 		return err
 	}
-	fleet, err := api.PlannerInput(ctx)
+	fleet, err := api.Placement().PlannerInput(ctx)
 	if err != nil {
 		c.Note("Could not read the current placement from the cluster. Pass --fleet file to plan without it.")
 		return err

@@ -25,7 +25,7 @@ when it is removed.`,
 		Args:    cli.WantArgs(),
 	}
 	get.RunE = cli.WithClient(c, func(ctx context.Context, api *client.Client, _ []string) error {
-		p, err := api.AutopilotPolicy(ctx)
+		p, err := api.Raft().AutopilotPolicy(ctx)
 		if err != nil {
 			return err
 		}
@@ -91,7 +91,7 @@ changed. Run this command against any master.`,
 		if len(changes) == 0 {
 			return cli.UsageError("", "no settings to update; pass at least one flag, such as --stabilization 30s")
 		}
-		p, err := cl.SetAutopilotPolicy(ctx, changes)
+		p, err := cl.Raft().SetAutopilotPolicy(ctx, changes)
 		if err != nil {
 			return err
 		}
@@ -112,7 +112,7 @@ master. If there is no leader, use "tradepost operator raft list-peers" instead.
 	}
 	cli.AddDetailedExitCodeFlag(cmd, &detailed, "a master is unhealthy")
 	cmd.RunE = cli.WithClient(c, func(ctx context.Context, api *client.Client, _ []string) error {
-		s, err := api.Autopilot(ctx)
+		s, err := api.Raft().Autopilot(ctx)
 		if err != nil {
 			return err
 		}

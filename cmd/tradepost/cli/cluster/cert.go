@@ -30,11 +30,11 @@ date that each other node last reported.`,
 	}
 	cli.AddDetailedExitCodeFlag(cmd, &detailed, "a certificate expires within 14 days")
 	cmd.RunE = cli.WithClient(c, func(ctx context.Context, cl *client.Client, _ []string) error {
-		certs, err := cl.Certificates(ctx)
+		certs, err := cl.Certificates().List(ctx)
 		if err != nil {
 			return err
 		}
-		nodes, err := cl.Nodes(ctx)
+		nodes, err := cl.Nodes().List(ctx)
 		if err != nil {
 			return err
 		}
@@ -85,10 +85,10 @@ remove the node and join a new one. That is the only way to revoke the old certi
 		Example: `  tradepost operator cert rotate --addr https://lisbon.example.com`,
 		Args:    cli.WantArgs(),
 		RunE: cli.WithClient(c, func(ctx context.Context, cl *client.Client, _ []string) error {
-			if err := cl.RotateCertificate(ctx); err != nil {
+			if err := cl.Certificates().Rotate(ctx); err != nil {
 				return err
 			}
-			certs, err := cl.Certificates(ctx)
+			certs, err := cl.Certificates().List(ctx)
 			if err != nil {
 				return err
 			}

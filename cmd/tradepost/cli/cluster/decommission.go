@@ -66,12 +66,12 @@ Run this command against a master.`,
 			return err
 		}
 		if !alreadyRemoved {
-			if _, err := cl.RemoveReplica(ctx, number, client.Wait(api.MaxWait)); err != nil {
+			if _, err := cl.Nodes().RemoveReplica(ctx, number, client.Wait(api.MaxWait)); err != nil {
 				return err
 			}
 		}
 		if stolen {
-			if _, err := cl.RotateKeys(ctx, number); err != nil {
+			if _, err := cl.Keys().Rotate(ctx, number); err != nil {
 				return fmt.Errorf("the node was removed, but key rotation failed; run the command again: %w", err)
 			}
 		}
@@ -81,7 +81,7 @@ Run this command against a master.`,
 }
 
 func printDataOnDisk(ctx context.Context, c *cli.Env, api *client.Client, output decommissionOutput) (err error) {
-	if output.NodeHoldings, err = api.NodeHoldings(ctx, output.Node); err != nil {
+	if output.NodeHoldings, err = api.Nodes().Holdings(ctx, output.Node); err != nil {
 		return fmt.Errorf("the node was removed, but its data could not be listed: %w", err)
 	}
 	return c.Print(output, func(w io.Writer) {

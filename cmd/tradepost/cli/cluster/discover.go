@@ -39,7 +39,7 @@ docs/operations/cluster.md.`,
 		if err != nil {
 			return err
 		}
-		d, err := api.Discover(cmd.Context(), discovery.Role(role), site, clientName)
+		d, err := api.Nodes().Discover(cmd.Context(), discovery.Role(role), site, clientName)
 		if err != nil {
 			return err
 		}
@@ -107,7 +107,7 @@ can set it; a node cannot set its own. Run this command against a master.`,
 		if err != nil {
 			return err
 		}
-		if _, err := cl.ChangeNode(cmd.Context(), n.Node, change); err != nil {
+		if _, err := cl.Nodes().Update(cmd.Context(), n.Node, change); err != nil {
 			return err
 		}
 		return cli.PrintDone(c, "updated", "node "+args[0])

@@ -33,7 +33,7 @@ func lookUpNode(ctx context.Context, c *cli.Env, nodeArg string) (cl *client.Cli
 	if cl, err = c.Client(); err != nil {
 		return nil, n, err
 	}
-	nodes, err := cl.Nodes(ctx)
+	nodes, err := cl.Nodes().List(ctx)
 	if i := slices.IndexFunc(nodes, func(o api.Node) bool { return o.Node == n.Node }); i >= 0 {
 		return cl, nodes[i], nil
 	}
@@ -140,7 +140,7 @@ Run this command against a master.`,
 		if err != nil {
 			return err
 		}
-		if n.NodeServices, err = cl.Drain(ctx, n.Node, force); err != nil {
+		if n.NodeServices, err = cl.Nodes().Drain(ctx, n.Node, force); err != nil {
 			return err
 		}
 		if detach {
@@ -172,7 +172,7 @@ online, and removing it would lose its new edits.`,
 			if err != nil {
 				return err
 			}
-			if n.NodeServices, err = api.Resume(cmd.Context(), n.Node); err != nil {
+			if n.NodeServices, err = api.Nodes().Resume(cmd.Context(), n.Node); err != nil {
 				return err
 			}
 			if n.Drain.Issued() {
@@ -200,7 +200,7 @@ func awaitCommand(
 			return n, &crm.Error{Code: cli.CodeCommandPending, Item: item, Message: message}
 		case <-time.After(commandPollInterval):
 		}
-		nodes, err := cl.Nodes(ctx)
+		nodes, err := cl.Nodes().List(ctx)
 		if cli.ExitCode(err) == cli.ExitDenied {
 			return n, err
 		}

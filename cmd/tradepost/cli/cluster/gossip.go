@@ -39,7 +39,7 @@ when it reconnects. Run this command against any master.`,
 		Example: `  tradepost operator gossip rotate`,
 		Args:    cli.WantArgs(),
 		RunE: cli.WithClient(c, func(ctx context.Context, api *client.Client, _ []string) error {
-			if err := api.RotateGossipKey(ctx); err != nil {
+			if err := api.Gossip().RotateKey(ctx); err != nil {
 				return err
 			}
 			return printGossipKeys(ctx, c, api)
@@ -49,7 +49,7 @@ when it reconnects. Run this command against any master.`,
 }
 
 func fetchGossip(ctx context.Context, c *cli.Env, cl *client.Client) (api.GossipStatus, error) {
-	gossip, err := cl.Gossip(ctx)
+	gossip, err := cl.Gossip().Status(ctx)
 	if err == nil && !gossip.Enabled {
 		c.Note("Gossip is disabled on this node. Set listen.gossip to enable it.")
 	}

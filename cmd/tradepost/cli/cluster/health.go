@@ -19,7 +19,7 @@ import (
 // QuorumFinding reports the health of the masters. The finding has the given severity if a master is
 // unhealthy.
 func QuorumFinding(ctx context.Context, api *client.Client, severity preflight.Severity) preflight.Finding {
-	s, err := api.Autopilot(ctx)
+	s, err := api.Raft().Autopilot(ctx)
 	f := preflight.Finding{Check: "quorum", Severity: preflight.Good, Detail: formatQuorum(s)}
 	switch {
 	case err != nil:

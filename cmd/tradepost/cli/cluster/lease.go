@@ -45,7 +45,7 @@ was offline. A lease cannot be extended beyond 90 days in total.`,
 			if err != nil {
 				return err
 			}
-			code, err := cl.ExtensionCode(ctx, n, in, reason)
+			code, err := cl.Leases().ExtensionCode(ctx, n, in, reason)
 			if err != nil {
 				return err
 			}
@@ -80,7 +80,7 @@ ignored. A wrong or used code changes nothing.`,
 			return cli.WantArgs("CODE")(cmd, args[:min(len(args), 1)])
 		},
 		RunE: cli.WithClient(c, func(ctx context.Context, cl *client.Client, args []string) error {
-			lease, err := cl.ExtendLease(ctx, strings.Join(args, " "))
+			lease, err := cl.Leases().Extend(ctx, strings.Join(args, " "))
 			if err != nil {
 				return err
 			}

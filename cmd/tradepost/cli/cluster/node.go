@@ -33,7 +33,7 @@ master for this. If it gets no answer, the status of the other nodes is unknown.
 			if err != nil {
 				return err
 			}
-			nodes, err := cl.Nodes(cmd.Context())
+			nodes, err := cl.Nodes().List(cmd.Context())
 			if err != nil {
 				return err
 			}
@@ -189,7 +189,7 @@ Run this command against the leader, which "tradepost status" shows.`,
 		if err != nil {
 			return err
 		}
-		if err := api.Thaw(cmd.Context(), number); err != nil {
+		if err := api.Nodes().Thaw(cmd.Context(), number); err != nil {
 			return err
 		}
 		return cli.PrintDone(c, "thawed", "node "+args[0])
@@ -225,7 +225,7 @@ remove-peer".`,
 			if _, err := ReplicaRecord(ctx, cl, number); err != nil {
 				return client.EditResult{}, err
 			}
-			return cl.RemoveReplica(ctx, number, w)
+			return cl.Nodes().RemoveReplica(ctx, number, w)
 		})
 	}
 	return cmd
@@ -245,7 +245,7 @@ func ReplicaRecord(ctx context.Context, cl *client.Client, number crm.NodeID) (a
 // crm.CodeGuard.
 func activeNodeRecord(ctx context.Context, cl *client.Client, number crm.NodeID) (api.Record, error) {
 	item := strconv.FormatUint(uint64(number), 10)
-	page, _, err := cl.Page(ctx, "node", client.Query{Filter: "number == " + item})
+	page, _, err := cl.Records().Page(ctx, "node", client.Query{Filter: "number == " + item})
 	switch {
 	case err != nil:
 		return api.Record{}, err

@@ -185,14 +185,14 @@ func showList(w io.Writer, title string, items []string) {
 // bindOfficePlan returns the rollout plan that gives the cluster the nodes of a plan for a list of offices.
 // If that plan is being applied, it returns the plan of the current rollout.
 func bindOfficePlan(ctx context.Context, c *cli.Env, cl *client.Client, name string, offices *officeplan.Plan) (*planfile.Plan, error) {
-	current, err := cl.Placement(ctx, crm.Consistency{})
+	current, err := cl.Placement().Status(ctx, crm.Consistency{})
 	if err != nil {
 		return nil, err
 	}
 	if current.State.Active() && current.Reverses == 0 && current.Plan.SpecDigest == offices.Digest() {
 		return current.Plan, nil
 	}
-	cluster, err := cl.PlannerInput(ctx)
+	cluster, err := cl.Placement().PlannerInput(ctx)
 	if err != nil {
 		return nil, err
 	}

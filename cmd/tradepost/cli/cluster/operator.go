@@ -26,7 +26,7 @@ func raftList(c *cli.Env) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			peers, err := api.Peers(cmd.Context())
+			peers, err := api.Raft().Peers(cmd.Context())
 			if err != nil {
 				return err
 			}
@@ -63,7 +63,7 @@ func raftRemove(c *cli.Env) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			if err := api.RemovePeer(cmd.Context(), id); err != nil {
+			if err := api.Raft().RemovePeer(cmd.Context(), id); err != nil {
 				return err
 			}
 			return cli.PrintDone(c, "removed", id)
@@ -91,7 +91,7 @@ func raftTransfer(c *cli.Env) *cobra.Command {
 					return err
 				}
 			}
-			if err := api.TransferLeader(cmd.Context(), to); err != nil {
+			if err := api.Raft().TransferLeader(cmd.Context(), to); err != nil {
 				return err
 			}
 			return cli.PrintDone(c, "leadership transferred", to)

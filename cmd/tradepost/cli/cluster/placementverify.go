@@ -32,7 +32,7 @@ Run this command against a master.`,
 		if err != nil {
 			return err
 		}
-		r, err := api.VerifyPlan(cmd.Context())
+		r, err := api.Placement().Verify(cmd.Context())
 		if err != nil {
 			return err
 		}
@@ -87,7 +87,7 @@ func placementHistory(c *cli.Env) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			p, err := cl.Placement(cmd.Context(), crm.Consistency{})
+			p, err := cl.Placement().Status(cmd.Context(), crm.Consistency{})
 			if err != nil {
 				return err
 			}

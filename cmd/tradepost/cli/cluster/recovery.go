@@ -26,7 +26,7 @@ Run it against a master, after the branches have reconnected. The values come fr
 so review them before you confirm. The table shortens long values; JSON has them in full.`,
 		Example: `  tradepost operator recovery list`,
 		RunE: cli.WithClient(c, func(ctx context.Context, cl *client.Client, _ []string) error {
-			list, err := cl.RecoveryList(ctx)
+			list, err := cl.Recovery().List(ctx)
 			if err != nil {
 				return err
 			}
@@ -113,7 +113,7 @@ Values that were entered since the restore are kept, unless you name the item an
 		if err != nil {
 			return err
 		}
-		result, err := cl.ConfirmRecovery(cmd.Context(), req)
+		result, err := cl.Recovery().Confirm(cmd.Context(), req)
 		if err != nil {
 			return err
 		}

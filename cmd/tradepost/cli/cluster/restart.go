@@ -98,7 +98,7 @@ func printNodesNotRestarted(c *cli.Env, nodes []api.Node) {
 
 func restartNode(ctx context.Context, c *cli.Env, cl *client.Client, n api.Node, force bool, deadline time.Duration) (_ restartOutput, err error) {
 	start := c.Now()
-	if n.NodeServices, err = cl.Restart(ctx, n.Node, force); err == nil {
+	if n.NodeServices, err = cl.Nodes().Restart(ctx, n.Node, force); err == nil {
 		n, err = awaitCommand(ctx, c, cl, n, deadline, func(n api.Node) discovery.Command { return n.Restart })
 	}
 	return restartOutput{n.Node, n.Site, n.Role, n.Version, c.Now().Sub(start).Seconds()}, err
@@ -107,7 +107,7 @@ func restartNode(ctx context.Context, c *cli.Env, cl *client.Client, n api.Node,
 // restartOrder returns the nodes with the given numbers, or all nodes if numbers is empty. Followers come
 // first, then the leader, then replicas, so that leadership moves only once.
 func restartOrder(ctx context.Context, cl *client.Client, numbers []string) ([]api.Node, error) {
-	nodes, err := cl.Nodes(ctx)
+	nodes, err := cl.Nodes().List(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -120,7 +120,7 @@ func restartOrder(ctx context.Context, cl *client.Client, numbers []string) ([]a
 		}
 	}
 	var status struct{ Leader crm.NodeID }
-	err = cl.Status(ctx, &status)
+	err = cl.Diagnostics().Status(ctx, &status)
 	rank := func(n api.Node) int {
 		switch {
 		case n.Role != "master":

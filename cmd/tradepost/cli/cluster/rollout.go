@@ -29,7 +29,7 @@ const (
 
 // followRollout writes the install bundles of the latest rollout and prints its progress until it ends.
 func followRollout(ctx context.Context, c *cli.Env, cl *client.Client, flags rolloutFlags) error {
-	p, err := cl.Placement(ctx, crm.Consistency{})
+	p, err := cl.Placement().Status(ctx, crm.Consistency{})
 	if err != nil {
 		return err
 	}
@@ -82,7 +82,7 @@ func pollPlacement(ctx context.Context, c *cli.Env, cl *client.Client, timeout t
 			return p, ctx.Err()
 		case <-time.After(rolloutPollInterval):
 		}
-		p, err = cl.Placement(ctx, crm.Consistency{Level: crm.Leader})
+		p, err = cl.Placement().Status(ctx, crm.Consistency{Level: crm.Leader})
 		if exit := cli.ExitCode(err); exit != cli.ExitUnavailable && exit != cli.ExitDeadline || ctx.Err() != nil || c.Now().Sub(since) > timeout {
 			return p, err
 		}
@@ -111,7 +111,7 @@ func writeSiteBundle(ctx context.Context, c *cli.Env, cl *client.Client, node ap
 	if err != nil {
 		return cli.LocalError("write", name, err)
 	}
-	token, err := cl.CreateJoinToken(ctx, node.Site, string(rollout.JoinRole(node).AssignedRole()), bundleTTL)
+	token, err := cl.JoinTokens().Create(ctx, node.Site, string(rollout.JoinRole(node).AssignedRole()), bundleTTL)
 	if err == nil {
 		err = rollout.Bundle{PendingNode: node, JoinString: token.Token, CreatedAt: c.Now()}.Write(f)
 	}

@@ -40,7 +40,7 @@ func siteAdd(c *cli.Env) *cobra.Command {
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		site := api.NewSite{Name: args[0], Territories: territories, SiteSettings: settings()}
 		return cli.RunEdit(c, cmd, &wait, func(ctx context.Context, cl *client.Client, w client.Wait) (client.EditResult, error) {
-			return cl.AddSite(ctx, site, w)
+			return cl.Sites().Add(ctx, site, w)
 		})
 	}
 	return cmd
@@ -110,7 +110,7 @@ it serves.`,
 				"pass --city, --country, --language, --time-zone, --default-territory, --file-cache-mb, --file-rate-kbps or --signin-for")
 		}
 		return cli.RunEdit(c, cmd, &wait, func(ctx context.Context, cl *client.Client, w client.Wait) (client.EditResult, error) {
-			return cl.ChangeSite(ctx, args[0], change, w)
+			return cl.Sites().Update(ctx, args[0], change, w)
 		})
 	}
 	return cmd
@@ -131,7 +131,7 @@ command against a master.`,
 			if err := c.Confirm("remove site " + args[0]); err != nil {
 				return err
 			}
-			deleted, err := cl.RemoveSite(ctx, args[0], 0)
+			deleted, err := cl.Sites().Remove(ctx, args[0], 0)
 			if err != nil {
 				return err
 			}
@@ -165,7 +165,7 @@ docs/administration/security.md for the trade-off.`,
 			return cli.UsageError("site lease", "DURATION must be a whole number of hours or days, such as 12h or 45d")
 		}
 		return cli.RunEdit(c, cmd, &wait, func(ctx context.Context, cl *client.Client, w client.Wait) (client.EditResult, error) {
-			return cl.ChangeSite(ctx, args[0], api.SiteChange{SiteSettings: api.SiteSettings{LeaseHours: &hours}}, w)
+			return cl.Sites().Update(ctx, args[0], api.SiteChange{SiteSettings: api.SiteSettings{LeaseHours: &hours}}, w)
 		})
 	}
 	return cmd

@@ -33,10 +33,10 @@ catching up, stalled or offline, and its traffic with other nodes.`,
 			return err
 		}
 		var s clusterStatus
-		if err := cl.Status(cmd.Context(), &s.Status); err != nil {
+		if err := cl.Diagnostics().Status(cmd.Context(), &s.Status); err != nil {
 			return err
 		}
-		if s.Nodes, err = cl.Nodes(cmd.Context()); err != nil { // a node that is not ready must still show its own status
+		if s.Nodes, err = cl.Nodes().List(cmd.Context()); err != nil { // a node that is not ready must still show its own status
 			s.NodesError = err.Error()
 		}
 		s.JobQueue = JobQueueStatus(cmd.Context(), cl, s.Status)

@@ -37,7 +37,7 @@ func territoryAdd(c *cli.Env) *cobra.Command {
 			name = args[0]
 		}
 		return cli.RunEdit(c, cmd, &wait, func(ctx context.Context, cl *client.Client, w client.Wait) (client.EditResult, error) {
-			return cl.AddTerritory(ctx, args[0], name, w)
+			return cl.Territories().Add(ctx, args[0], name, w)
 		})
 	}
 	return cmd
@@ -53,7 +53,7 @@ func territoryRename(c *cli.Env) *cobra.Command {
 		ValidArgsFunction: c.CompleteFromNode(cli.CompleteFieldValues("territory", "code")),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			return cli.RunEdit(c, cmd, &wait, func(ctx context.Context, cl *client.Client, w client.Wait) (client.EditResult, error) {
-				return cl.RenameTerritory(ctx, args[0], args[1], w)
+				return cl.Territories().Rename(ctx, args[0], args[1], w)
 			})
 		},
 	}
@@ -98,6 +98,6 @@ func territoryRevoke(c *cli.Env) *cobra.Command {
 
 func changeGrants(c *cli.Env, cmd *cobra.Command, wait *cli.WaitFlag, site string, change api.SiteChange) error {
 	return cli.RunEdit(c, cmd, wait, func(ctx context.Context, cl *client.Client, w client.Wait) (client.EditResult, error) {
-		return cl.ChangeSite(ctx, site, change, w)
+		return cl.Sites().Update(ctx, site, change, w)
 	})
 }

@@ -45,7 +45,7 @@ command against a master.`,
 		if err != nil {
 			return err
 		}
-		t, err := cl.CreateJoinToken(cmd.Context(), site, role, ttl)
+		t, err := cl.JoinTokens().Create(cmd.Context(), site, role, ttl)
 		if err != nil {
 			return err
 		}
@@ -69,7 +69,7 @@ func tokenList(c *cli.Env) *cobra.Command {
 	}
 	all := cmd.Flags().Bool("all", false, "include used, revoked and expired tokens")
 	cmd.RunE = cli.WithClient(c, func(ctx context.Context, cl *client.Client, _ []string) error {
-		tokens, err := cl.JoinTokens(ctx)
+		tokens, err := cl.JoinTokens().List(ctx)
 		if err != nil {
 			return err
 		}
@@ -97,7 +97,7 @@ token list" shows, or the join token itself. Run this command against a master.`
 			if js, err := auth.ParseJoinString(id); err == nil {
 				id = js.Token.ID
 			}
-			if err := cl.RevokeJoinToken(ctx, id); err != nil {
+			if err := cl.JoinTokens().Revoke(ctx, id); err != nil {
 				return err
 			}
 			return cli.PrintDone(c, "revoked join token", id)
@@ -106,7 +106,7 @@ token list" shows, or the join token itself. Run this command against a master.`
 }
 
 func usableTokenIDs(ctx context.Context, cl *client.Client, _ []string) (ids []string) {
-	tokens, _ := cl.JoinTokens(ctx) // shell completion cannot show errors
+	tokens, _ := cl.JoinTokens().List(ctx) // shell completion cannot show errors
 	for _, t := range tokens {
 		if t.Status == "open" {
 			ids = append(ids, t.ID)

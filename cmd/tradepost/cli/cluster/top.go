@@ -41,10 +41,10 @@ Keys: ` + liveKeyHelp,
 		var previous fleetFrame
 		return showLive(cmd.Context(), c, view, func(ctx context.Context) (_ frame, err error) {
 			f := fleetFrame{At: c.Now()}
-			if err := cl.Status(ctx, &f.Status); err != nil {
+			if err := cl.Diagnostics().Status(ctx, &f.Status); err != nil {
 				return nil, err
 			}
-			if f.Nodes, err = cl.Nodes(ctx); err != nil {
+			if f.Nodes, err = cl.Nodes().List(ctx); err != nil {
 				return nil, err
 			}
 			f.Nodes = withoutRemoved(f.Nodes)

@@ -39,7 +39,7 @@ Keys: ` + liveKeyHelp,
 		}
 		var previous *nodeCounters
 		return showLive(cmd.Context(), c, view, func(ctx context.Context) (frame, error) {
-			text, err := api.Scrape(ctx)
+			text, err := api.Diagnostics().Metrics(ctx)
 			if err != nil {
 				return nil, err
 			}
@@ -49,7 +49,7 @@ Keys: ` + liveKeyHelp,
 			}
 			f := current.frameSince(cmp.Or(previous, current))
 			previous = current
-			err = api.Status(ctx, &f.Status)
+			err = api.Diagnostics().Status(ctx, &f.Status)
 			return f, err
 		})
 	}

@@ -49,7 +49,7 @@ type upgradeOutput struct {
 }
 
 func printUpgradeStatus(ctx context.Context, c *cli.Env, api *client.Client) error {
-	s, err := api.UpgradeStatus(ctx)
+	s, err := api.Upgrades().Status(ctx)
 	if err != nil {
 		return err
 	}
@@ -115,7 +115,7 @@ should not start the upgrade.`,
 	cli.AddDetailedExitCodeFlag(cmd, &detailed, "there are warnings")
 	cmd.RunE = cli.WithClient(c, func(ctx context.Context, cl *client.Client, _ []string) error {
 		var s api.Status
-		if err := cl.Status(ctx, &s); err != nil {
+		if err := cl.Diagnostics().Status(ctx, &s); err != nil {
 			return err
 		}
 		if s.MasterStatus == nil {
@@ -123,7 +123,7 @@ should not start the upgrade.`,
 		}
 		active := s.ClusterVersion
 		findings := append([]preflight.Finding{versionFinding(active), QuorumFinding(ctx, cl, preflight.Failure)}, StatusFindings(s, c.Now())...)
-		if versions, err := cl.UpgradeStatus(ctx); active < syncproto.MaxVersion && (err != nil || !versions.RequiresManualFinalize()) {
+		if versions, err := cl.Upgrades().Status(ctx); active < syncproto.MaxVersion && (err != nil || !versions.RequiresManualFinalize()) {
 			findings = append(findings, preflight.Finding{
 				Check:    "rollback",
 				Severity: preflight.Warning,
@@ -175,7 +175,7 @@ This works even if the master runs a version that does not support holds.`,
 		if dir != "" {
 			err = server.HoldUpgrade(dir, !release)
 		} else {
-			err = api.HoldUpgrade(ctx, !release)
+			err = api.Upgrades().Hold(ctx, !release)
 		}
 		if err != nil {
 			return err
@@ -198,7 +198,7 @@ do. Run this command against any master.`,
 		Example: `  tradepost operator upgrade finalize`,
 		Args:    cli.WantArgs(),
 		RunE: cli.WithClient(c, func(ctx context.Context, api *client.Client, _ []string) error {
-			s, err := api.UpgradeStatus(ctx)
+			s, err := api.Upgrades().Status(ctx)
 			if err != nil {
 				return err
 			}
@@ -209,7 +209,7 @@ do. Run this command against any master.`,
 				if err := c.Confirm(fmt.Sprintf("activate cluster version %d and make a rollback to %d impossible", s.TargetVersion(), s.Active)); err != nil {
 					return err
 				}
-				if err := api.FinalizeUpgrade(ctx); err != nil {
+				if err := api.Upgrades().Finalize(ctx); err != nil {
 					return err
 				}
 			}
@@ -230,14 +230,14 @@ master that runs the new binary.`,
 		Args:    cli.WantArgs(),
 		RunE: cli.WithClient(c, func(ctx context.Context, api *client.Client, _ []string) error {
 			leaderRead := client.ReadOptions{Consistency: crm.Consistency{Level: crm.Leader}}
-			_, _, readErr := api.Page(ctx, "node", client.Query{Limit: 1, ReadOptions: leaderRead})
+			_, _, readErr := api.Records().Page(ctx, "node", client.Query{Limit: 1, ReadOptions: leaderRead})
 			if code := crm.CodeOf(readErr); code == crm.CodeNoLeader || code == crm.CodeStale {
 				c.Note("No leader could confirm this master's state. If the other masters have finalized the upgrade, the previous binary will not start.")
 			}
 			if _, err := mastersToDowngrade(ctx, api); err != nil {
 				return err
 			}
-			if err := api.HoldUpgrade(ctx, true); err != nil {
+			if err := api.Upgrades().Hold(ctx, true); err != nil {
 				return err
 			}
 			masters, err := mastersToDowngrade(ctx, api) // check again: the upgrade may have been finalized before the hold took effect
@@ -251,7 +251,7 @@ master that runs the new binary.`,
 }
 
 func mastersToDowngrade(ctx context.Context, api *client.Client) ([]upgrade.Node, error) {
-	s, err := api.UpgradeStatus(ctx)
+	s, err := api.Upgrades().Status(ctx)
 	if err != nil {
 		return nil, err
 	}

@@ -28,7 +28,7 @@ three of five.`,
 			if err != nil {
 				return err
 			}
-			if err := api.Promote(ctx, number); err != nil {
+			if err := api.Nodes().Promote(ctx, number); err != nil {
 				return err
 			}
 			return cli.PrintDone(c, "promoted", "node "+args[0])
@@ -54,7 +54,7 @@ fewer voters than the autopilot's min-quorum would remain.`,
 			if err != nil {
 				return err
 			}
-			s, err := api.Autopilot(ctx)
+			s, err := api.Raft().Autopilot(ctx)
 			if err != nil {
 				return err
 			}
@@ -63,7 +63,7 @@ fewer voters than the autopilot's min-quorum would remain.`,
 					return err
 				}
 			}
-			if err := api.Demote(ctx, number); err != nil {
+			if err := api.Nodes().Demote(ctx, number); err != nil {
 				return err
 			}
 			return cli.PrintDone(c, "demoted", "node "+args[0])

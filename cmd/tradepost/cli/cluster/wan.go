@@ -19,17 +19,17 @@ control the simulated WAN of "tradepost dev".`,
 	},
 		wanProbe(c), wanMatrix(c), wanLinks(c), wanHistory(c), wanDemand(c), wanImport(c), wanExport(c),
 		simulatedWANCommand(c, "cut SITE", "Disconnect a site from the simulated WAN",
-			"  tradepost wan cut lagos", cli.WantArgs("SITE"), "cut", (*client.Client).CutWan),
+			"  tradepost wan cut lagos", cli.WantArgs("SITE"), "cut", client.SimulatedWAN.Cut),
 		simulatedWANCommand(c, "satellite SITE", "Simulate a link of 64 kbit/s and 700 ms that resets every 20 to 40 s",
-			"  tradepost wan satellite lagos", cli.WantArgs("SITE"), "slowed", (*client.Client).SatelliteWan),
+			"  tradepost wan satellite lagos", cli.WantArgs("SITE"), "slowed", client.SimulatedWAN.Satellite),
 		simulatedWANCommand(c, "heal [SITE]", "Restore the simulated links of one or all sites",
-			"  tradepost wan heal lagos\n  tradepost wan heal", cli.WantArgs("[SITE]"), "healed", (*client.Client).HealWan),
+			"  tradepost wan heal lagos\n  tradepost wan heal", cli.WantArgs("[SITE]"), "healed", client.SimulatedWAN.Heal),
 		wanShow(c))
 }
 
 func simulatedWANCommand(
 	c *cli.Env, use, short, example string, args cobra.PositionalArgs, doneMessage string,
-	change func(*client.Client, context.Context, string) error,
+	change func(client.SimulatedWAN, context.Context, string) error,
 ) *cobra.Command {
 	return &cobra.Command{
 		Use:               use,
@@ -46,7 +46,7 @@ func simulatedWANCommand(
 			if len(args) == 1 {
 				site = args[0]
 			}
-			if err := change(api, cmd.Context(), site); err != nil {
+			if err := change(api.SimulatedWAN(), cmd.Context(), site); err != nil {
 				return err
 			}
 			return cli.PrintDone(c, doneMessage, site)
@@ -65,7 +65,7 @@ func wanShow(c *cli.Env) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			links, err := api.SimulatedLinks(cmd.Context())
+			links, err := api.SimulatedWAN().Links(cmd.Context())
 			if err != nil {
 				return err
 			}

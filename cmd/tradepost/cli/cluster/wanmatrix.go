@@ -24,7 +24,7 @@ func fetchWANTable(ctx context.Context, c *cli.Env) (wan.Table, error) {
 	if err != nil {
 		return wan.Table{}, err
 	}
-	t, err := api.WanMatrix(ctx)
+	t, err := api.WAN().Matrix(ctx)
 	warnIfPartial(c, t.Partial)
 	return t.Table, err
 }
@@ -141,7 +141,7 @@ Imported values apply only to pairs that have no measurement from a node or from
 			return err
 		}
 		if clearAll {
-			if err := api.ClearImportedWan(cmd.Context()); err != nil {
+			if err := api.WAN().ClearImported(cmd.Context()); err != nil {
 				return err
 			}
 			return cli.PrintDone(c, "cleared", "imported round-trip times")
@@ -154,7 +154,7 @@ Imported values apply only to pairs that have no measurement from a node or from
 		if err := (wan.Table{Cells: m.Cells()}).WriteCSV(&csv); err != nil {
 			return err
 		}
-		if err := api.ImportWan(cmd.Context(), &csv); err != nil {
+		if err := api.WAN().Import(cmd.Context(), &csv); err != nil {
 			return err
 		}
 		return cli.PrintDone(c, "imported", "round-trip times between "+cli.FormatCount(len(m.Sites), "location"))
@@ -167,7 +167,7 @@ func fetchDemand(ctx context.Context, c *cli.Env) ([]wan.Demand, error) {
 	if err != nil {
 		return nil, err
 	}
-	demands, err := api.WanDemand(ctx)
+	demands, err := api.WAN().Demand(ctx)
 	warnIfPartial(c, demands.Partial)
 	return demands.Items, err
 }

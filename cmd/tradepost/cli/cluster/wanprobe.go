@@ -53,7 +53,7 @@ an office that has no node.`,
 			if !cmd.Flags().Changed("timeout") {
 				api.HTTP.Timeout = max(c.Timeout, 10*time.Minute) // probing an unreachable node takes 10 s
 			}
-			links, err = api.ProbeWan(cmd.Context(), throughput)
+			links, err = api.WAN().Probe(cmd.Context(), throughput)
 		}
 		if err != nil {
 			return err
@@ -66,7 +66,7 @@ an office that has no node.`,
 // probeFromHere measures the round-trip time from this machine to each node. If location is not empty, it
 // stores the results in the cluster under that name.
 func probeFromHere(ctx context.Context, c *cli.Env, cl *client.Client, location string) ([]wan.Link, error) {
-	nodes, err := cl.Nodes(ctx)
+	nodes, err := cl.Nodes().List(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -89,7 +89,7 @@ func probeFromHere(ctx context.Context, c *cli.Env, cl *client.Client, location 
 	if err := group.Wait(); err != nil || location == "" {
 		return links, err
 	}
-	return links, cl.SubmitWanMeasurements(ctx, location, probeResults)
+	return links, cl.WAN().Submit(ctx, location, probeResults)
 }
 
 // measureRTTs measures round-trip times to a node. It sends no API token, because the node's address may
@@ -100,7 +100,7 @@ func measureRTTs(ctx context.Context, cl *client.Client, n api.Node) ([]time.Dur
 	if n.Self {
 		target.BaseURL = cl.BaseURL
 	}
-	return target.Echo(ctx)
+	return target.WAN().Echo(ctx)
 }
 
 func wanLinks(c *cli.Env) *cobra.Command {
@@ -115,7 +115,7 @@ func wanLinks(c *cli.Env) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			links, err := api.WanLinks(cmd.Context())
+			links, err := api.WAN().Links(cmd.Context())
 			if err != nil {
 				return err
 			}
@@ -145,7 +145,7 @@ results for longer.`,
 		}
 		var sites [2]string
 		copy(sites[:], args)
-		links, err := api.WanHistory(cmd.Context(), sites[0], sites[1], period)
+		links, err := api.WAN().History(cmd.Context(), sites[0], sites[1], period)
 		if err != nil {
 			return err
 		}

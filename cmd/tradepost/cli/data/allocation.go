@@ -47,7 +47,7 @@ func allocationList(c *cli.Env) *cobra.Command {
 		var items []api.Record
 		g := cli.NewGrid("site", "item", "allocated", "returned", "reserved", "shipped", "available")
 		for _, entity := range []string{"allocation", "credit_limit"} {
-			for record, err := range cl.List(cmd.Context(), entity, q) {
+			for record, err := range cl.Records().List(cmd.Context(), entity, q) {
 				if err != nil {
 					return err
 				}
@@ -153,11 +153,11 @@ func allocationTransfer(c *cli.Env) *cobra.Command {
 			decrease := addToGrantedOp("allocation", derive.AllocationID(args[0], product), "-"+args[3])
 			increase := addToGrantedOp("allocation", derive.AllocationID(args[1], product), args[3])
 			m := api.MutationRequest{Intent: "allocation.transfer", Ops: []crm.OpJSON{decrease, increase}}
-			if _, _, err := cl.Get(ctx, "allocation", m.Ops[0].Record, client.ReadOptions{}); crm.CodeOf(err) == crm.CodeNotFound {
+			if _, _, err := cl.Records().Get(ctx, "allocation", m.Ops[0].Record, client.ReadOptions{}); crm.CodeOf(err) == crm.CodeNotFound {
 				message := "the site has no allocation of " + args[2] + " to transfer; run `tradepost sales allocation list`"
 				return client.EditResult{}, &crm.Error{Code: crm.CodeNotFound, Item: args[0], Message: message}
 			}
-			if _, _, err := cl.Get(ctx, "allocation", m.Ops[1].Record, client.ReadOptions{}); crm.CodeOf(err) == crm.CodeNotFound {
+			if _, _, err := cl.Records().Get(ctx, "allocation", m.Ops[1].Record, client.ReadOptions{}); crm.CodeOf(err) == crm.CodeNotFound {
 				fields := map[string]json.RawMessage{
 					"site":    jsonString(args[1]),
 					"product": jsonString(product.String()),
@@ -165,7 +165,7 @@ func allocationTransfer(c *cli.Env) *cobra.Command {
 				}
 				m.Ops[1] = crm.OpJSON{Op: "create", Entity: "allocation", Fields: fields}
 			}
-			result, err := cl.Mutate(ctx, m, w)
+			result, err := cl.Records().Mutate(ctx, m, w)
 			if err != nil {
 				return client.EditResult{}, err
 			}
@@ -185,23 +185,23 @@ type allocationRef struct {
 // setOrAdd sets the allocated amount or, if add is true, adds amount to it. It creates the record if it is
 // missing, and restores it if it was deleted.
 func (g allocationRef) setOrAdd(ctx context.Context, cl *client.Client, amount string, add bool, w client.Wait) (client.EditResult, error) {
-	record, _, err := cl.Get(ctx, g.entity, g.id.String(), client.ReadOptions{})
+	record, _, err := cl.Records().Get(ctx, g.entity, g.id.String(), client.ReadOptions{})
 	if crm.CodeOf(err) == crm.CodeDeleted {
-		if _, err := cl.Restore(ctx, g.entity, g.id.String(), w); err != nil {
+		if _, err := cl.Records().Restore(ctx, g.entity, g.id.String(), w); err != nil {
 			return client.EditResult{}, err
 		}
-		record, _, err = cl.Get(ctx, g.entity, g.id.String(), client.ReadOptions{})
+		record, _, err = cl.Records().Get(ctx, g.entity, g.id.String(), client.ReadOptions{})
 	}
 	switch {
 	case crm.CodeOf(err) == crm.CodeNotFound:
 		g.keyFields["granted"] = amount
-		return cl.Create(ctx, g.entity, g.keyFields, w)
+		return cl.Records().Create(ctx, g.entity, g.keyFields, w)
 	case err != nil:
 		return client.EditResult{}, err
 	case add:
-		return cl.Patch(ctx, g.entity, record.ID, record.ETag, api.Fields{"granted": map[string]string{"add": amount}}, w)
+		return cl.Records().Patch(ctx, g.entity, record.ID, record.ETag, api.Fields{"granted": map[string]string{"add": amount}}, w)
 	}
-	return cl.Patch(ctx, g.entity, record.ID, record.ETag, api.Fields{"granted": amount}, w)
+	return cl.Records().Patch(ctx, g.entity, record.ID, record.ETag, api.Fields{"granted": amount}, w)
 }
 
 func addToGrantedOp(entity string, id crm.RecordID, amount string) crm.OpJSON {

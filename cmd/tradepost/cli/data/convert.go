@@ -21,7 +21,7 @@ and taxes are copied, and the quote is closed as accepted. FIELD=VALUE arguments
 fields of the order. If two branches convert the same quote, only one order is created.`,
 		example: `  tradepost sales quote convert QUO-LISBON-000042
   tradepost sales quote convert QUO-LISBON-000042 required_date=2026-12-01 purchase_order=4711`,
-		convert: (*client.Client).Order,
+		convert: client.Sales.Order,
 	}))
 }
 
@@ -32,7 +32,7 @@ func invoiceCommand(c *cli.Env) *cobra.Command {
 the lines given with --line. FIELD=VALUE arguments set fields of the credit note.`,
 		example: `  tradepost sales invoice credit INV-LISBON-000042
   tradepost sales invoice credit INV-LISBON-000042 --line 2 --line 1=3 description="Damaged"`,
-		convert: (*client.Client).Credit,
+		convert: client.Sales.Credit,
 	}))
 }
 
@@ -47,7 +47,7 @@ FIELD=VALUE arguments set fields of the shipment. Pass status=ready to prepare t
 shipment without sending it.`,
 		example: `  tradepost sales order ship ORD-LISBON-000042 carrier=CTT tracking_number=RR123456785PT
   tradepost sales order ship ORD-LISBON-000042 --line 1=3 --line 2`,
-		convert: (*client.Client).Ship,
+		convert: client.Sales.Ship,
 	})
 }
 
@@ -61,7 +61,7 @@ FIELD=VALUE arguments set fields of the invoice. Pass status=draft to create it 
 issuing it.`,
 		example: `  tradepost sales order invoice ORD-LISBON-000042 due_date=2026-12-31
   tradepost sales order invoice ORD-LISBON-000042 --shipped`,
-		convert: (*client.Client).Invoice,
+		convert: client.Sales.Invoice,
 	})
 }
 
@@ -69,7 +69,7 @@ issuing it.`,
 type conversion struct {
 	verb, sourceEntity, targetEntity string
 	short, long, example             string
-	convert                          func(*client.Client, context.Context, string, api.ConvertDocumentRequest, client.Wait) (client.MutationResult, error)
+	convert                          func(client.Sales, context.Context, string, api.ConvertDocumentRequest, client.Wait) (client.MutationResult, error)
 }
 
 func conversionCommand(c *cli.Env, conv conversion) *cobra.Command {
@@ -109,7 +109,7 @@ func conversionCommand(c *cli.Env, conv conversion) *cobra.Command {
 					return client.EditResult{}, err
 				}
 			}
-			result, err := conv.convert(cl, ctx, id.String(), req, w)
+			result, err := conv.convert(cl.Sales(), ctx, id.String(), req, w)
 			if err != nil {
 				return client.EditResult{}, err
 			}

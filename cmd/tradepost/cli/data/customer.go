@@ -39,12 +39,12 @@ contact.`,
 			return err
 		}
 		if revoke {
-			if _, err := cl.Patch(cmd.Context(), "contact", args[0], "", api.Fields{"portal": false}, 0); err != nil {
+			if _, err := cl.Records().Patch(cmd.Context(), "contact", args[0], "", api.Fields{"portal": false}, 0); err != nil {
 				return err
 			}
 			return cli.PrintDone(c, "revoked portal access for", args[0])
 		}
-		invitation, err := cl.InviteCustomer(cmd.Context(), args[0])
+		invitation, err := cl.Customers().Invite(cmd.Context(), args[0])
 		if err != nil {
 			return err
 		}
@@ -69,12 +69,12 @@ access only to that customer's orders, invoices and cases. Keep it secret.`,
 			return err
 		}
 		if revoke {
-			if err := api.RevokeUserToken(cmd.Context(), "contact", args[0]); err != nil {
+			if err := api.Users().RevokeToken(cmd.Context(), "contact", args[0]); err != nil {
 				return err
 			}
 			return cli.PrintDone(c, "revoked the token of", args[0])
 		}
-		t, err := api.CreateUserToken(cmd.Context(), "contact", args[0])
+		t, err := api.Users().CreateToken(cmd.Context(), "contact", args[0])
 		if err != nil {
 			return err
 		}
@@ -114,13 +114,13 @@ As in "tradepost search", you can pass just the beginning of a name.`,
 // findCustomer returns the overview of the account or contact whose ID or name matches text.
 func findCustomer(ctx context.Context, c *cli.Env, cl *client.Client, text string, limit int) (api.Overview, error) {
 	if _, err := crm.ParseRecordID(text); err == nil {
-		o, _, err := cl.Overview(ctx, "account", text, limit)
+		o, _, err := cl.Customers().Overview(ctx, "account", text, limit)
 		if crm.CodeOf(err) == crm.CodeNotFound {
-			o, _, err = cl.Overview(ctx, "contact", text, limit)
+			o, _, err = cl.Customers().Overview(ctx, "contact", text, limit)
 		}
 		return o, err
 	}
-	hits, err := cl.Search(ctx, text, []string{"account", "contact"}, 20)
+	hits, err := cl.Records().Search(ctx, text, []string{"account", "contact"}, 20)
 	if err != nil {
 		return api.Overview{}, err
 	}
@@ -133,7 +133,7 @@ func findCustomer(ctx context.Context, c *cli.Env, cl *client.Client, text strin
 	case 0:
 		return api.Overview{}, &crm.Error{Code: crm.CodeNotFound, Item: text, Message: "no account or contact on this node matches"}
 	case 1:
-		o, _, err := cl.Overview(ctx, hits[0].Entity, hits[0].ID, limit)
+		o, _, err := cl.Customers().Overview(ctx, hits[0].Entity, hits[0].ID, limit)
 		return o, err
 	}
 	g := cli.NewGrid("entity", "id", "title")

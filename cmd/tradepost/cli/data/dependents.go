@@ -21,7 +21,7 @@ use an entity, field, option or record. For a record, also count the records tha
   tradepost schema dependents queue --record 01890f3e-7c5a-7d2b-8e4f-0123456789ab`,
 		RunE: cli.WithClient(c, func(ctx context.Context, cl *client.Client, args []string) error {
 			target.Entity = args[0]
-			dependents, err := cl.Dependents(ctx, target)
+			dependents, err := cl.Schema().Dependents(ctx, target)
 			if err != nil {
 				return err
 			}

@@ -36,7 +36,7 @@ func duplicateList(c *cli.Env) *cobra.Command {
 		if err != nil {
 			return err
 		}
-		duplicates, err := api.Duplicates(cmd.Context(), args[0], limit)
+		duplicates, err := api.Duplicates().List(cmd.Context(), args[0], limit)
 		if err != nil {
 			return err
 		}
@@ -78,7 +78,7 @@ Use "tradepost duplicate undo" to reverse a merge.`,
 	wait.Register(cmd)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		return cli.RunEdit(c, cmd, &wait, func(ctx context.Context, api *client.Client, w client.Wait) (client.EditResult, error) {
-			return api.Merge(ctx, args[0], args[1], args[2], take, w)
+			return api.Duplicates().Merge(ctx, args[0], args[1], args[2], take, w)
 		})
 	}
 	return cmd
@@ -96,7 +96,7 @@ the dismissal record that this command creates.`,
 		Example: `  tradepost duplicate dismiss account 01890f3e-7c5a-7d2b-8e4f-0123456789ab 0188ffb2-1c00-7aaa-8bbb-0123456789ab`,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			return cli.RunEdit(c, cmd, &wait, func(ctx context.Context, api *client.Client, w client.Wait) (client.EditResult, error) {
-				return api.DismissDuplicate(ctx, args[0], args[1], args[2], w)
+				return api.Duplicates().Dismiss(ctx, args[0], args[1], args[2], w)
 			})
 		},
 	}
@@ -113,7 +113,7 @@ func duplicateUndo(c *cli.Env) *cobra.Command {
 Changes made since the merge are kept. If the surviving record is deleted, restore it first.`,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			return cli.RunEdit(c, cmd, &wait, func(ctx context.Context, api *client.Client, w client.Wait) (client.EditResult, error) {
-				return api.Restore(ctx, args[0], args[1], w)
+				return api.Records().Restore(ctx, args[0], args[1], w)
 			})
 		},
 	}
@@ -128,7 +128,7 @@ func prepareDuplicateWarning(ctx context.Context, c *cli.Env, cl *client.Client,
 	if !slices.Contains(dedupe.Entities, entity) {
 		return func(client.EditResult) {}
 	}
-	duplicates, err := cl.FindDuplicates(ctx, entity, fields)
+	duplicates, err := cl.Duplicates().Find(ctx, entity, fields)
 	return func(created client.EditResult) {
 		if err != nil || len(duplicates.Items) == 0 || created.Item == nil {
 			return

@@ -43,7 +43,7 @@ func entityList(c *cli.Env) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			schema, err := api.Schema(cmd.Context())
+			schema, err := api.Schema().Get(cmd.Context())
 			if err != nil {
 				return err
 			}
@@ -228,7 +228,7 @@ func changeSchema(c *cli.Env, cmd *cobra.Command, spec schemadiff.Spec, dryRun b
 		return err
 	}
 	if check != nil {
-		schema, err := api.Schema(cmd.Context())
+		schema, err := api.Schema().Get(cmd.Context())
 		if err != nil {
 			return err
 		}
@@ -240,7 +240,7 @@ func changeSchema(c *cli.Env, cmd *cobra.Command, spec schemadiff.Spec, dryRun b
 }
 
 func applySchemaSpec(ctx context.Context, c *cli.Env, api *client.Client, spec schemadiff.Spec, dryRun bool) error {
-	result, err := api.ApplySchema(ctx, spec, true)
+	result, err := api.Schema().Apply(ctx, spec, true)
 	if err != nil {
 		return err
 	}
@@ -251,7 +251,7 @@ func applySchemaSpec(ctx context.Context, c *cli.Env, api *client.Client, spec s
 				return err
 			}
 		}
-		if result, err = api.ApplySchema(ctx, spec, false); err != nil {
+		if result, err = api.Schema().Apply(ctx, spec, false); err != nil {
 			return err
 		}
 	}

@@ -31,7 +31,7 @@ against a master. The masters keep the last million events.`,
 			if err != nil {
 				return err
 			}
-			page, err := cl.Events(cmd.Context(), q)
+			page, err := cl.Events().Page(cmd.Context(), q)
 			if err != nil {
 				return err
 			}

@@ -82,7 +82,7 @@ an administrator and a master. With --territory, it has one territory and the sh
 			return err
 		}
 		w := bufio.NewWriterSize(c.Stdout, 64<<10)
-		err = api.Export(cmd.Context(), args[0], options, w)
+		err = api.Exports().Records(cmd.Context(), args[0], options, w)
 		return cmp.Or(err, w.Flush())
 	}
 	return cmd
@@ -96,7 +96,7 @@ func exportAll(c *cli.Env, cmd *cobra.Command, options client.ArchiveOptions) er
 	if err != nil {
 		return err
 	}
-	leftOut, err := api.ExportAll(cmd.Context(), options, c.Stdout)
+	leftOut, err := api.Exports().Archive(cmd.Context(), options, c.Stdout)
 	for _, note := range leftOut {
 		fmt.Fprintln(c.Stderr, note)
 	}

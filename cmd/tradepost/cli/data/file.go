@@ -65,7 +65,7 @@ func fileList(c *cli.Env) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			files, err := api.Files(cmd.Context(), args[0], args[1])
+			files, err := api.Files().List(cmd.Context(), args[0], args[1])
 			if err != nil {
 				return err
 			}
@@ -87,7 +87,7 @@ func fileGet(c *cli.Env) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			return api.Download(cmd.Context(), args[0], c.Stdout)
+			return api.Files().Download(cmd.Context(), args[0], c.Stdout)
 		},
 	}
 }

@@ -37,7 +37,7 @@ received, and reports when its history starts.`,
 			if err != nil {
 				return err
 			}
-			h, err := api.History(cmd.Context(), args[0], args[1])
+			h, err := api.Records().History(cmd.Context(), args[0], args[1])
 			if err != nil {
 				return err
 			}
@@ -102,7 +102,7 @@ those.`,
 		limit := q.Limit
 		q.Entity, q.Limit = append(args, "")[0], min(limit, query.MaxLimit)
 		var items []api.DeletedRecord
-		for d, err := range cl.DeletedRecords(cmd.Context(), q) {
+		for d, err := range cl.RecycleBin().List(cmd.Context(), q) {
 			if err != nil {
 				return err
 			}

@@ -215,14 +215,14 @@ func beginImport(ctx context.Context, c *cli.Env, cl *client.Client, o *importFl
 	}
 	startedJob, err := startImport(ctx, c, cl, o, job, name)
 	if err != nil {
-		return job, errors.Join(err, cl.RemoveJob(context.WithoutCancel(ctx), job.ID))
+		return job, errors.Join(err, cl.Jobs().Remove(context.WithoutCancel(ctx), job.ID))
 	}
 	return startedJob, warnIfResumable(ctx, c, cl, startedJob)
 }
 
 func uploadImport(ctx context.Context, c *cli.Env, cl *client.Client, name string) (job api.Job, err error) {
 	err = readImportSource(c, name, func(r io.Reader) (err error) {
-		job, err = cl.Upload(ctx, filepath.Base(name), r)
+		job, err = cl.Imports().Upload(ctx, filepath.Base(name), r)
 		return err
 	})
 	return job, err
@@ -239,12 +239,12 @@ func startImport(ctx context.Context, c *cli.Env, cl *client.Client, o *importFl
 			return job, cli.LocalError("import", earlier, err)
 		}
 	}
-	return cl.Import(ctx, job.ID, o.spec, o.dryRun)
+	return cl.Imports().Start(ctx, job.ID, o.spec, o.dryRun)
 }
 
 // warnIfResumable prints a note if a stopped import of the same file could be resumed instead.
 func warnIfResumable(ctx context.Context, c *cli.Env, cl *client.Client, job api.Job) error {
-	list, err := cl.Jobs(ctx)
+	list, err := cl.Jobs().List(ctx)
 	for _, old := range list {
 		if old.ID != job.ID && !job.DryRun && old.State == api.JobStopped && old.File.SHA256 == job.File.SHA256 && sameSpec(old.Spec, job.Spec) {
 			c.Note("an earlier import of this file stopped after %d rows; starting over (pass --resume to continue instead)", old.Counts.Rows())
@@ -266,7 +266,7 @@ func sameSpec(a, b api.ImportSpec) bool {
 
 // resumeImport resumes the most recent interrupted import of the file.
 func resumeImport(ctx context.Context, c *cli.Env, cl *client.Client, o *importFlags, name string) (api.Job, error) {
-	list, err := cl.Jobs(ctx)
+	list, err := cl.Jobs().List(ctx)
 	if err != nil {
 		return api.Job{}, err
 	}
@@ -287,7 +287,7 @@ func resumeImport(ctx context.Context, c *cli.Env, cl *client.Client, o *importF
 		return api.Job{}, cli.UsageError("--resume", "the import was started with a different entity or flags; "+
 			"repeat the original command, or omit --resume to start over")
 	}
-	return cl.ControlJob(ctx, list[i].ID, "resume")
+	return cl.Jobs().Control(ctx, list[i].ID, "resume")
 }
 
 func hashFile(c *cli.Env, name string) (string, error) {
@@ -349,9 +349,9 @@ func waitForJob(ctx context.Context, c *cli.Env, cl *client.Client, job api.Job)
 	bar := progressBar(c, rows)
 	defer bar.Finish()
 	for job.State.Active() {
-		next, err := cl.Job(ctx, job.ID, progressInterval)
+		next, err := cl.Jobs().Await(ctx, job.ID, progressInterval)
 		if ctx.Err() != nil {
-			if _, err := cl.ControlJob(context.WithoutCancel(ctx), job.ID, "cancel"); err != nil {
+			if _, err := cl.Jobs().Control(context.WithoutCancel(ctx), job.ID, "cancel"); err != nil {
 				return job, err
 			}
 			ctx = context.WithoutCancel(ctx)

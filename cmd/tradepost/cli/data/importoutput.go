@@ -67,7 +67,7 @@ func printImport(ctx context.Context, c *cli.Env, cl *client.Client, job api.Job
 		}
 	}
 	if job.DryRun {
-		preview, err := cl.PreviewImport(ctx, job.ID, previewSpec(job))
+		preview, err := cl.Imports().Preview(ctx, job.ID, previewSpec(job))
 		if err != nil {
 			return err
 		}
@@ -105,7 +105,7 @@ func downloadFailedRows(ctx context.Context, c *cli.Env, api *client.Client, id 
 	if err != nil {
 		return cli.LocalError("import", name, err)
 	}
-	return errors.Join(api.FailedRows(ctx, id, f), f.Close())
+	return errors.Join(api.Jobs().FailedRows(ctx, id, f), f.Close())
 }
 
 func (output ImportOutput) write(w io.Writer) {

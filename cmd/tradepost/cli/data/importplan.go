@@ -20,8 +20,8 @@ func printPlan(ctx context.Context, c *cli.Env, cl *client.Client, spec api.Impo
 	if err != nil {
 		return err
 	}
-	plan, err := cl.PlanImport(ctx, job.ID, spec)
-	if err := cmp.Or(err, cl.RemoveJob(context.WithoutCancel(ctx), job.ID)); err != nil {
+	plan, err := cl.Imports().Plan(ctx, job.ID, spec)
+	if err := cmp.Or(err, cl.Jobs().Remove(context.WithoutCancel(ctx), job.ID)); err != nil {
 		return err
 	}
 	return c.Print(planOutput{cli.SchemaVersion, plan}, func(w io.Writer) { writePlan(w, plan) })
@@ -41,7 +41,7 @@ func confirmPlan(ctx context.Context, c *cli.Env, cl *client.Client, job int, sp
 		out = c.Stderr
 	}
 	for {
-		plan, err := cl.PlanImport(ctx, job, *spec)
+		plan, err := cl.Imports().Plan(ctx, job, *spec)
 		if err != nil {
 			return err
 		}

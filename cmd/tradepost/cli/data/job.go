@@ -31,7 +31,7 @@ ends.`,
 		if err != nil {
 			return err
 		}
-		items, err := cl.Jobs(cmd.Context())
+		items, err := cl.Jobs().List(cmd.Context())
 		if err != nil {
 			return err
 		}
@@ -49,7 +49,7 @@ ends.`,
 		if err != nil {
 			return err
 		}
-		return cl.RemoveJob(cmd.Context(), id)
+		return cl.Jobs().Remove(cmd.Context(), id)
 	}
 	failedRows := &cobra.Command{
 		Use:     "failed JOB",
@@ -62,7 +62,7 @@ ends.`,
 		if err != nil {
 			return err
 		}
-		return cl.FailedRows(cmd.Context(), id, c.Stdout)
+		return cl.Jobs().FailedRows(cmd.Context(), id, c.Stdout)
 	}
 	cli.CommandGroup(cmd, list, remove, failedRows, jobQueueCommand(c),
 		jobActionCommand(c, "show", "Show the status and failures of a job", "", false),
@@ -110,9 +110,9 @@ func parseJobArg(c *cli.Env, text string) (*client.Client, int, error) {
 
 func runJobAction(ctx context.Context, c *cli.Env, cl *client.Client, id int, action string, mutates bool) (api.Job, error) {
 	if !mutates {
-		return cl.Job(ctx, id, 0)
+		return cl.Jobs().Await(ctx, id, 0)
 	}
-	job, err := cl.ControlJob(ctx, id, action)
+	job, err := cl.Jobs().Control(ctx, id, action)
 	if err != nil {
 		return job, err
 	}

@@ -75,7 +75,7 @@ func convertLead(ctx context.Context, c *cli.Env, lead string, opportunityArgs [
 			return err
 		}
 	}
-	result, err := cl.Convert(ctx, lead, req, w)
+	result, err := cl.Leads().Convert(ctx, lead, req, w)
 	if crm.CodeOf(err) == crm.CodePossibleDuplicate {
 		return printLeadMatches(ctx, c, cl, lead, err)
 	}
@@ -103,7 +103,7 @@ func convertLead(ctx context.Context, c *cli.Env, lead string, opportunityArgs [
 
 // printLeadMatches lists the existing records that may match the lead, and returns convertErr.
 func printLeadMatches(ctx context.Context, c *cli.Env, api *client.Client, lead string, convertErr error) error {
-	matches, err := api.LeadMatches(ctx, lead)
+	matches, err := api.Leads().Matches(ctx, lead)
 	if err != nil {
 		return err
 	}

@@ -84,7 +84,7 @@ func massVerbCommand(c *cli.Env, verb api.MassVerb) *cobra.Command {
 		if err := parseMassUpdate(ctx, c, cl, &m, view, args[1:]); err != nil {
 			return err
 		}
-		preview, err := cl.PreviewMassUpdate(ctx, m)
+		preview, err := cl.MassUpdates().Preview(ctx, m)
 		if err != nil {
 			return err
 		}
@@ -107,7 +107,7 @@ func massVerbCommand(c *cli.Env, verb api.MassVerb) *cobra.Command {
 
 // runMassUpdate starts a mass update and waits for its job. It fails if the job stops or a record fails.
 func runMassUpdate(ctx context.Context, c *cli.Env, cl *client.Client, m api.MassUpdate) error {
-	job, err := cl.StartMassUpdate(ctx, m)
+	job, err := cl.MassUpdates().Start(ctx, m)
 	if err != nil {
 		return err
 	}
@@ -258,7 +258,7 @@ changed since are skipped and listed.`,
 		if !dryRun {
 			return runMassUpdate(cmd.Context(), c, cl, m)
 		}
-		preview, err := cl.PreviewMassUpdate(cmd.Context(), m)
+		preview, err := cl.MassUpdates().Preview(cmd.Context(), m)
 		if err != nil {
 			return err
 		}

@@ -50,7 +50,7 @@ func orderListPending(c *cli.Env) *cobra.Command {
 			q.Expand = []string{"*"}
 		}
 		var items []api.Record
-		for record, err := range cl.List(cmd.Context(), "order", q) {
+		for record, err := range cl.Records().List(cmd.Context(), "order", q) {
 			if err != nil {
 				return err
 			}
@@ -89,7 +89,7 @@ func orderApprovalCommand(c *cli.Env, verb, approval, short, long string) *cobra
 			if err != nil {
 				return client.EditResult{}, err
 			}
-			record, _, err := cl.Get(ctx, "order", id.String(), client.ReadOptions{})
+			record, _, err := cl.Records().Get(ctx, "order", id.String(), client.ReadOptions{})
 			if err != nil {
 				return client.EditResult{}, err
 			}
@@ -97,7 +97,7 @@ func orderApprovalCommand(c *cli.Env, verb, approval, short, long string) *cobra
 				return client.EditResult{}, &crm.Error{Code: crm.CodeGuard, Item: args[0], Message: "the order has no shortfall and needs no approval"}
 			}
 			fields := map[string]json.RawMessage{"approval": jsonString(approval), "approval_reason": jsonString(reason)}
-			result, err := cl.Mutate(ctx, api.MutationRequest{Intent: "order." + verb,
+			result, err := cl.Records().Mutate(ctx, api.MutationRequest{Intent: "order." + verb,
 				Ops:    []crm.OpJSON{{Op: "patch", Entity: "order", Record: record.ID, ETag: record.ETag, Fields: fields}},
 				Guards: []api.Guard{{Kind: "equals", Entity: "order", Record: record.ID, Field: "shortfall", Value: jsonString(record.Text("shortfall"))}}}, w)
 			if err != nil {

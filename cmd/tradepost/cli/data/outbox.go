@@ -20,7 +20,7 @@ func outboxCommand(c *cli.Env) *cobra.Command {
 		if err != nil {
 			return err
 		}
-		entries, err := api.Outbox(cmd.Context())
+		entries, err := api.Diagnostics().Outbox(cmd.Context())
 		if err != nil {
 			return err
 		}

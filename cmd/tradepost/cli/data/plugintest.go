@@ -127,17 +127,17 @@ func (t pluginTester) run(ctx context.Context, s pluginStep) (got func(string) s
 	case entity == "":
 		err = errors.New("plugin.yaml has no such action or panel")
 	case s.Create != "":
-		if edit, err = t.client.Create(ctx, entity, fields, 0); edit.Item != nil {
+		if edit, err = t.client.Records().Create(ctx, entity, fields, 0); edit.Item != nil {
 			t.lastID[entity] = edit.Item.ID
 		}
 	case id == "":
 		err = fmt.Errorf("no earlier step creates a record of %s", entity)
 	case s.Update != "":
-		edit, err = t.client.Patch(ctx, entity, id, "", fields, 0)
+		edit, err = t.client.Records().Patch(ctx, entity, id, "", fields, 0)
 	case s.Delete != "":
-		_, err = t.client.Delete(ctx, entity, id, "", 0)
+		_, err = t.client.Records().Delete(ctx, entity, id, "", 0)
 	case s.Get != "":
-		*edit.Item, _, err = t.client.Get(ctx, entity, id, client.ReadOptions{})
+		*edit.Item, _, err = t.client.Records().Get(ctx, entity, id, client.ReadOptions{})
 	case s.Action != "":
 		edit, err = t.client.Plugins().RunAction(ctx, t.plugin.Name, s.Action, entity, id, 0)
 	default:

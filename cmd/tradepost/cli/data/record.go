@@ -24,7 +24,7 @@ func recordCommand(c *cli.Env) *cobra.Command {
 
 // fetchEntity returns the node's current schema and the named entity in it.
 func fetchEntity(ctx context.Context, api *client.Client, name string) (*crm.Schema, *crm.Entity, error) {
-	schema, err := api.Schema(ctx)
+	schema, err := api.Schema().Get(ctx)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -86,7 +86,7 @@ func listRecords(ctx context.Context, c *cli.Env, entity string, q client.Query,
 		return err
 	}
 	var items []api.Record
-	for record, err := range cl.List(ctx, entity, q) {
+	for record, err := range cl.Records().List(ctx, entity, q) {
 		if err != nil {
 			return err
 		}
@@ -163,11 +163,11 @@ func recordGet(c *cli.Env) *cobra.Command {
 		if c.Format == cli.FormatTable {
 			options.Expand = []string{"*"}
 		}
-		record, _, err := api.Get(ctx, args[0], args[1], options)
+		record, _, err := api.Records().Get(ctx, args[0], args[1], options)
 		if err != nil {
 			return err
 		}
-		reviews, err := api.Reviews(ctx, client.ReviewQuery{Entity: args[0], Record: record.ID})
+		reviews, err := api.Reviews().Page(ctx, client.ReviewQuery{Entity: args[0], Record: record.ID})
 		if err != nil {
 			return err
 		}
@@ -223,7 +223,7 @@ func recordCreate(c *cli.Env) *cobra.Command {
 				return client.EditResult{}, err
 			}
 			warn := prepareDuplicateWarning(ctx, c, api, args[0], fields)
-			created, err := api.Create(ctx, args[0], fields, w)
+			created, err := api.Records().Create(ctx, args[0], fields, w)
 			if err == nil {
 				warn(created)
 				warnIfIssued(ctx, c, api, created.Item)
@@ -255,7 +255,7 @@ concurrent edits, and defaults to the current version on this node.`,
 	cmd.Flags().StringVar(&baseVersion, "base-version", "", "record version that the edit is based on")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		return cli.RunEdit(c, cmd, &wait, func(ctx context.Context, api *client.Client, w client.Wait) (client.EditResult, error) {
-			record, _, err := api.Get(ctx, args[0], args[1], client.ReadOptions{})
+			record, _, err := api.Records().Get(ctx, args[0], args[1], client.ReadOptions{})
 			if err != nil {
 				return client.EditResult{}, err
 			}
@@ -271,7 +271,7 @@ concurrent edits, and defaults to the current version on this node.`,
 					return client.EditResult{}, err
 				}
 			}
-			return api.Patch(ctx, args[0], args[1], baseVersion, fields, w)
+			return api.Records().Patch(ctx, args[0], args[1], baseVersion, fields, w)
 		})
 	}
 	return cmd
@@ -299,7 +299,7 @@ func recordDelete(c *cli.Env) *cobra.Command {
 			return err
 		}
 		return cli.RunEdit(c, cmd, &wait, func(ctx context.Context, api *client.Client, w client.Wait) (client.EditResult, error) {
-			return api.Delete(ctx, args[0], args[1], baseVersion, w)
+			return api.Records().Delete(ctx, args[0], args[1], baseVersion, w)
 		})
 	}
 	return cmd
@@ -315,7 +315,7 @@ func recordRestore(c *cli.Env) *cobra.Command {
 		Example:           `  tradepost record restore account 01890f3e-7c5a-7d2b-8e4f-0123456789ab`,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			return cli.RunEdit(c, cmd, &wait, func(ctx context.Context, api *client.Client, w client.Wait) (client.EditResult, error) {
-				return api.Restore(ctx, args[0], args[1], w)
+				return api.Records().Restore(ctx, args[0], args[1], w)
 			})
 		},
 	}
@@ -398,7 +398,7 @@ func readJSONFields(c *cli.Env, name string) (api.Fields, error) {
 
 // lookUpRecord returns the ID of the one record of the entity that the value of the field refers to.
 func lookUpRecord(ctx context.Context, api *client.Client, entity, field, value string) (crm.RecordID, error) {
-	rec, err := api.Lookup(ctx, entity, field, value)
+	rec, err := api.Records().Lookup(ctx, entity, field, value)
 	if err != nil {
 		return crm.RecordID{}, err
 	}

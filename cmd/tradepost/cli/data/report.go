@@ -98,7 +98,7 @@ func addReportFlags(c *cli.Env, cmd *cobra.Command, reportQuery *api.ReportQuery
 }
 
 func showReport(ctx context.Context, c *cli.Env, cl *client.Client, reportQuery api.ReportQuery) error {
-	r, freshness, err := cl.Report(ctx, reportQuery)
+	r, freshness, err := cl.Reports().Run(ctx, reportQuery)
 	if err != nil {
 		return err
 	}

@@ -35,7 +35,7 @@ The access and your reason are written to the audit log before the value is show
 		if err != nil {
 			return err
 		}
-		value, err := cl.Reveal(cmd.Context(), args[0], args[1], args[2], reason)
+		value, err := cl.Records().Reveal(cmd.Context(), args[0], args[1], args[2], reason)
 		if err != nil {
 			return err
 		}

@@ -72,7 +72,7 @@ func reviewList(c *cli.Env) *cobra.Command {
 func fetchReviewItems(ctx context.Context, cl *client.Client, filter client.ReviewQuery, limit int) (items []api.ReviewItem, more bool, err error) {
 	for {
 		filter.Limit = min(limit-len(items), 1000)
-		page, err := cl.Reviews(ctx, filter)
+		page, err := cl.Reviews().Page(ctx, filter)
 		if err != nil {
 			return nil, false, err
 		}
@@ -131,11 +131,11 @@ func reviewShow(c *cli.Env) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			item, err := api.Review(cmd.Context(), args[0])
+			item, err := api.Reviews().Get(cmd.Context(), args[0])
 			if err != nil {
 				return err
 			}
-			nodes, err := api.Nodes(cmd.Context())
+			nodes, err := api.Nodes().List(cmd.Context())
 			if err != nil {
 				return err
 			}
@@ -145,7 +145,7 @@ func reviewShow(c *cli.Env) *cobra.Command {
 }
 
 func openReviewIDs(ctx context.Context, api *client.Client, _ []string) []string {
-	page, err := api.Reviews(ctx, client.ReviewQuery{})
+	page, err := api.Reviews().Page(ctx, client.ReviewQuery{})
 	if err != nil {
 		return nil
 	}
@@ -323,12 +323,12 @@ one with --record.`,
 // resolveItem resolves the review item whose ID is args[0]. The remaining arguments are FIELD=VALUE pairs.
 func resolveItem(ctx context.Context, c *cli.Env, api *client.Client, args []string, action, record string, w client.Wait) (client.MutationResult, error) {
 	if record != "" {
-		return api.ApplyRemedy(ctx, args[0], action, record, w)
+		return api.Reviews().ApplyRemedy(ctx, args[0], action, record, w)
 	}
 	if len(args) == 1 {
-		return api.Resolve(ctx, args[0], action, w)
+		return api.Reviews().Resolve(ctx, args[0], action, w)
 	}
-	item, err := api.Review(ctx, args[0])
+	item, err := api.Reviews().Get(ctx, args[0])
 	if err != nil {
 		return client.MutationResult{}, err
 	}
@@ -336,5 +336,5 @@ func resolveItem(ctx context.Context, c *cli.Env, api *client.Client, args []str
 	if err != nil {
 		return client.MutationResult{}, err
 	}
-	return api.Apply(ctx, args[0], fields, w)
+	return api.Reviews().Apply(ctx, args[0], fields, w)
 }

@@ -67,7 +67,7 @@ func ruleAdd(c *cli.Env) *cobra.Command {
 		fields := rule.changedFields(cmd)
 		fields["name"], fields["kind"], fields["active"] = args[0], rule.kind, true
 		return cli.RunEdit(c, cmd, &wait, func(ctx context.Context, api *client.Client, w client.Wait) (client.EditResult, error) {
-			return api.Create(ctx, "rule", fields, w)
+			return api.Records().Create(ctx, "rule", fields, w)
 		})
 	}
 	return cmd
@@ -91,7 +91,7 @@ func ruleList(c *cli.Env) *cobra.Command {
 			q.Filter = "entity == " + query.Literal(crm.TextValue(entity))
 		}
 		var items []api.Record
-		for record, err := range cl.List(cmd.Context(), "rule", q) {
+		for record, err := range cl.Records().List(cmd.Context(), "rule", q) {
 			if err != nil {
 				return err
 			}
@@ -104,7 +104,7 @@ func ruleList(c *cli.Env) *cobra.Command {
 
 // findRule returns the rule with the given name.
 func findRule(ctx context.Context, cl *client.Client, name string) (api.Record, error) {
-	page, _, err := cl.Page(ctx, "rule", client.Query{Filter: "name == " + query.Literal(crm.TextValue(name))})
+	page, _, err := cl.Records().Page(ctx, "rule", client.Query{Filter: "name == " + query.Literal(crm.TextValue(name))})
 	if err != nil {
 		return api.Record{}, err
 	}
@@ -168,7 +168,7 @@ func ruleEdit(c *cli.Env) *cobra.Command {
 			if err != nil {
 				return client.EditResult{}, err
 			}
-			return api.Patch(ctx, "rule", record.ID, record.ETag, fields, w)
+			return api.Records().Patch(ctx, "rule", record.ID, record.ETag, fields, w)
 		})
 	}
 	return cmd
@@ -187,7 +187,7 @@ func ruleRemove(c *cli.Env) *cobra.Command {
 			if err != nil {
 				return client.EditResult{}, err
 			}
-			return api.Delete(ctx, "rule", record.ID, record.ETag, w)
+			return api.Records().Delete(ctx, "rule", record.ID, record.ETag, w)
 		})
 	}
 	return cmd
@@ -246,7 +246,7 @@ rule, or both to test a change to a rule.`,
 		if req.Entity == "" || req.Expression == "" {
 			return cli.UsageError("rule test", "pass a rule name, or --entity and --expression")
 		}
-		result, err := cl.TestRule(cmd.Context(), req)
+		result, err := cl.Rules().Test(cmd.Context(), req)
 		if err != nil {
 			return err
 		}
@@ -275,7 +275,7 @@ value the next time it is edited. If the command is interrupted, run it again.`,
 			}
 			var total api.ApplyRuleResult
 			for more := true; more; more = total.Next != "" {
-				page, err := cl.ApplyRule(cmd.Context(), args[0], total.Next)
+				page, err := cl.Rules().Apply(cmd.Context(), args[0], total.Next)
 				if err != nil {
 					return err
 				}

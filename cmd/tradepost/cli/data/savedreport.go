@@ -21,7 +21,7 @@ func reportList(c *cli.Env) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			reports, err := api.SavedReports(cmd.Context())
+			reports, err := api.Reports().List(cmd.Context())
 			if err != nil {
 				return err
 			}
@@ -64,7 +64,7 @@ func reportSave(c *cli.Env) *cobra.Command {
 		r.Currency, r.RateDate = reportQuery.Currency, reportQuery.RateDate
 		r.Having, r.Top = reportQuery.Having, reportQuery.Top
 		return cli.RunEdit(c, cmd, &wait, func(ctx context.Context, cl *client.Client, w client.Wait) (client.EditResult, error) {
-			return cl.SaveReport(ctx, r, w)
+			return cl.Reports().Save(ctx, r, w)
 		})
 	}
 	return cmd
@@ -89,7 +89,7 @@ func reportRun(c *cli.Env) *cobra.Command {
 			return err
 		}
 		if format != "" {
-			return api.ReportFile(cmd.Context(), r, format, language, c.Stdout)
+			return api.Reports().Download(cmd.Context(), r, format, language, c.Stdout)
 		}
 		reportQuery := r.Query()
 		reportQuery.Titles = c.Format == cli.FormatTable
@@ -111,7 +111,7 @@ func reportRemove(c *cli.Env) *cobra.Command {
 			if err != nil {
 				return client.EditResult{}, err
 			}
-			return api.Delete(ctx, "saved_report", r.ID, "", w)
+			return api.Records().Delete(ctx, "saved_report", r.ID, "", w)
 		})
 	}
 	return cmd
@@ -119,7 +119,7 @@ func reportRemove(c *cli.Env) *cobra.Command {
 
 // findReport returns the saved report with the given name or ID.
 func findReport(ctx context.Context, cl *client.Client, name string) (api.SavedReport, error) {
-	reports, err := cl.SavedReports(ctx)
+	reports, err := cl.Reports().List(ctx)
 	var names []string
 	for _, r := range reports {
 		if r.ID == name || crm.FoldText(r.Name) == crm.FoldText(name) {

@@ -86,7 +86,7 @@ another cluster.`,
 		if err != nil {
 			return err
 		}
-		schema, err := api.Schema(cmd.Context())
+		schema, err := api.Schema().Get(cmd.Context())
 		if err != nil {
 			return err
 		}

@@ -35,7 +35,7 @@ allows one wrong letter in a word.`,
 		if err != nil {
 			return err
 		}
-		hits, err := api.Search(cmd.Context(), strings.Join(args, " "), entities, limit)
+		hits, err := api.Records().Search(cmd.Context(), strings.Join(args, " "), entities, limit)
 		if err != nil {
 			return err
 		}

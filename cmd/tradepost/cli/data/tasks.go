@@ -30,7 +30,7 @@ response and resolution deadlines if an SLA applies to it. See docs/user-guide/s
 		if err != nil {
 			return err
 		}
-		tasks, err := api.Agenda(cmd.Context(), user, queue, days)
+		tasks, err := api.Records().Agenda(cmd.Context(), user, queue, days)
 		if err != nil {
 			return err
 		}

@@ -56,7 +56,7 @@ edit, so undoing it reapplies the original edit.`,
 		if err != nil {
 			return err
 		}
-		result, err := cl.Undo(cmd.Context(), t, w)
+		result, err := cl.Records().Undo(cmd.Context(), t, w)
 		if err != nil {
 			return err
 		}

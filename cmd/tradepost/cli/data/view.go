@@ -32,7 +32,7 @@ func viewList(c *cli.Env) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			views, err := api.Views(cmd.Context(), append(args, "")[0])
+			views, err := api.Views().List(cmd.Context(), append(args, "")[0])
 			if err != nil {
 				return err
 			}
@@ -71,7 +71,7 @@ func viewSave(c *cli.Env) *cobra.Command {
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		v.Entity, v.Name = args[0], args[1]
 		return cli.RunEdit(c, cmd, &wait, func(ctx context.Context, cl *client.Client, w client.Wait) (client.EditResult, error) {
-			return cl.SaveView(ctx, v, w)
+			return cl.Views().Save(ctx, v, w)
 		})
 	}
 	return cmd
@@ -93,7 +93,7 @@ func viewRemove(c *cli.Env) *cobra.Command {
 			if err != nil {
 				return client.EditResult{}, err
 			}
-			return api.Delete(ctx, "saved_view", v.ID, "", w)
+			return api.Records().Delete(ctx, "saved_view", v.ID, "", w)
 		})
 	}
 	return cmd
@@ -101,7 +101,7 @@ func viewRemove(c *cli.Env) *cobra.Command {
 
 // findView returns the saved view with the given name or ID.
 func findView(ctx context.Context, cl *client.Client, entity, name string) (api.View, error) {
-	views, err := cl.Views(ctx, entity)
+	views, err := cl.Views().List(ctx, entity)
 	var names []string
 	for _, v := range views {
 		if v.ID == name || crm.FoldText(v.Name) == crm.FoldText(name) {
@@ -125,7 +125,7 @@ func favoriteCommand(c *cli.Env) *cobra.Command {
 		Example:           `  tradepost record favorite add account 01890f3e-7c5a-7d2b-8e4f-0123456789ab`,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			return cli.RunEdit(c, cmd, &addWait, func(ctx context.Context, api *client.Client, w client.Wait) (client.EditResult, error) {
-				return api.AddFavorite(ctx, args[0], args[1], w)
+				return api.Favorites().Add(ctx, args[0], args[1], w)
 			})
 		},
 	}
@@ -137,7 +137,7 @@ func favoriteCommand(c *cli.Env) *cobra.Command {
 		Example:           `  tradepost record favorite remove account 01890f3e-7c5a-7d2b-8e4f-0123456789ab`,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			return cli.RunEdit(c, cmd, &removeWait, func(ctx context.Context, api *client.Client, w client.Wait) (client.EditResult, error) {
-				return api.RemoveFavorite(ctx, args[0], args[1], w)
+				return api.Favorites().Remove(ctx, args[0], args[1], w)
 			})
 		},
 	}
@@ -151,7 +151,7 @@ func favoriteCommand(c *cli.Env) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			hits, err := api.Favorites(cmd.Context())
+			hits, err := api.Favorites().List(cmd.Context())
 			if err != nil {
 				return err
 			}
@@ -182,7 +182,7 @@ use "tradepost record update" or "tradepost record mass update".`,
 		if err != nil {
 			return err
 		}
-		tags, err := cl.Tags(cmd.Context(), args[0], field)
+		tags, err := cl.Records().Tags(cmd.Context(), args[0], field)
 		if err != nil {
 			return err
 		}
