@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	"github.com/tradepost-crm/tradepost/crm"
-	"github.com/tradepost-crm/tradepost/fleet/placement"
+	"github.com/tradepost-crm/tradepost/fleet/topology"
 	"github.com/tradepost-crm/tradepost/fleet/wan"
 )
 
@@ -83,8 +83,8 @@ func (c Cluster) match(hosts map[string]Host, rules ...func(Host, Node) bool) ma
 func sameCity(a, b string) bool { return a != "" && wan.Key(a) == wan.Key(b) }
 
 // Fleet returns the current layout, using the names from [Cluster.NodesByHost].
-func (c Cluster) Fleet(hosts map[string]Host) placement.Fleet {
-	f := placement.Fleet{}.Clone()
+func (c Cluster) Fleet(hosts map[string]Host) topology.Fleet {
+	f := topology.Fleet{}.Clone()
 	matched := c.NodesByHost(hosts)
 	for name, h := range updateHosts(hosts, matched) {
 		if granted := c.Offices[h.Site].Territories; len(granted) > 0 {
@@ -93,7 +93,7 @@ func (c Cluster) Fleet(hosts map[string]Host) placement.Fleet {
 	}
 	for _, name := range slices.Sorted(maps.Keys(matched)) {
 		n := matched[name]
-		f.Sites[name], f.Shifting = n.Roles, placement.Union(f.Shifting, n.Shifting)
+		f.Sites[name], f.Shifting = n.Roles, topology.Union(f.Shifting, n.Shifting)
 		if n.Voter {
 			f.Masters = append(f.Masters, name)
 		} else if n.Master {

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/tradepost-crm/tradepost/fleet/placement"
+	"github.com/tradepost-crm/tradepost/fleet/topology"
 	"github.com/tradepost-crm/tradepost/fleet/wan"
 )
 
@@ -55,7 +56,7 @@ func (spec *Spec) pinHeadOffice(q placement.Problem, best *placement.Plan, p *Pl
 	for j, s := range q.Sites {
 		for r, role := range spec.Roles {
 			if !best.Roles[j][r] && slices.Contains(p.rolesAt(s.Name), role.Name) {
-				q.Sites[j].Must, ok = placement.Union(q.Sites[j].Must, []string{role.Name}), true
+				q.Sites[j].Must, ok = topology.Union(q.Sites[j].Must, []string{role.Name}), true
 			}
 		}
 	}

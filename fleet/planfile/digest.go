@@ -7,7 +7,7 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/tradepost-crm/tradepost/fleet/placement"
+	"github.com/tradepost-crm/tradepost/fleet/topology"
 )
 
 // setDigests stores the digests in the plan. They detect accidental edits, not tampering, since anyone can
@@ -46,7 +46,7 @@ func (p *Plan) EditedMembers() []string {
 	if err == nil && digest == p.Digest {
 		return nil
 	}
-	all := placement.Union(slices.Collect(maps.Keys(parts)), slices.Collect(maps.Keys(p.MemberDigests)))
+	all := topology.Union(slices.Collect(maps.Keys(parts)), slices.Collect(maps.Keys(p.MemberDigests)))
 	if edited := slices.DeleteFunc(all, func(name string) bool { return parts[name] == p.MemberDigests[name] }); len(edited) > 0 {
 		return edited
 	}

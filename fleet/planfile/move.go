@@ -10,18 +10,19 @@ import (
 	"time"
 
 	"github.com/tradepost-crm/tradepost/fleet/placement"
+	"github.com/tradepost-crm/tradepost/fleet/topology"
 )
 
 // A Move describes the migration of a running cluster from its current layout to the planned one.
 type Move struct {
-	Cluster   string              `json:"cluster"` // cluster ID
-	Serial    int                 `json:"serial"`  // serial number of the cluster's latest rollout when the plan was made
-	Hosts     map[string]Host     `json:"hosts"`   // by site name in the plan
-	From      placement.Fleet     `json:"from"`
-	To        placement.Fleet     `json:"to"`
-	Residency placement.Residency `json:"residency"`
-	Routes    []Route             `json:"routes"`
-	Notes     []string            `json:"notes,omitempty"` // notes for the operator who applies the plan
+	Cluster   string             `json:"cluster"` // cluster ID
+	Serial    int                `json:"serial"`  // serial number of the cluster's latest rollout when the plan was made
+	Hosts     map[string]Host    `json:"hosts"`   // by site name in the plan
+	From      topology.Fleet     `json:"from"`
+	To        topology.Fleet     `json:"to"`
+	Residency topology.Residency `json:"residency"`
+	Routes    []Route            `json:"routes"`
+	Notes     []string           `json:"notes,omitempty"` // notes for the operator who applies the plan
 }
 
 // A Route says which site serves one client for one role.
@@ -82,7 +83,7 @@ func (spec *Spec) addMove(p *Plan, problem *placement.Problem, before, best *pla
 	}
 	m.noteViolations()
 	m.noteAllMastersReplaced()
-	p.Steps = placement.Steps(m.From, m.To)
+	p.Steps = topology.Steps(m.From, m.To)
 	return nil
 }
 
@@ -108,13 +109,13 @@ func (m *Move) noteAllMastersReplaced() {
 }
 
 // target returns the plan's target fleet. Nodes and roles that the spec does not mention are kept.
-func (spec *Spec) target(p *Plan) placement.Fleet {
+func (spec *Spec) target(p *Plan) topology.Fleet {
 	from := p.Move.From
-	to := placement.Fleet{Sites: from.Sites, Holds: from.Holds, Masters: p.Masters, Leader: p.Leader, Drained: slices.Clone(from.Drained)}.Clone()
+	to := topology.Fleet{Sites: from.Sites, Holds: from.Holds, Masters: p.Masters, Leader: p.Leader, Drained: slices.Clone(from.Drained)}.Clone()
 	planned := names(spec.Roles, func(r Role) string { return nodeRole(r.Name) })
 	for _, s := range p.Sites {
 		unplannedRoles := slices.DeleteFunc(slices.Clone(from.Sites[s.Name]), func(role string) bool { return slices.Contains(planned, role) })
-		to.Sites[s.Name] = placement.Union(unplannedRoles, names(s.Next, nodeRole))
+		to.Sites[s.Name] = topology.Union(unplannedRoles, names(s.Next, nodeRole))
 		to.Drained = slices.DeleteFunc(to.Drained, func(site string) bool { return site == s.Name })
 		if len(to.Sites[s.Name]) == 0 && !slices.Contains(to.Masters, s.Name) {
 			delete(to.Sites, s.Name)
@@ -140,7 +141,7 @@ func (spec *Spec) assignHeadOfficeRoles(p *Plan) error {
 				r.Name, strings.Join(masters, ", "))
 		}
 		servingSite := eligible[max(0, slices.Index(eligible, to.Leader))]
-		to.Sites[servingSite] = placement.Union(to.Sites[servingSite], []string{role})
+		to.Sites[servingSite] = topology.Union(to.Sites[servingSite], []string{role})
 		p.Move.Notes = append(p.Move.Notes, fmt.Sprintf("%s serves %s for head office, because only masters store its records.", servingSite, role))
 		if i := slices.IndexFunc(p.Sites, func(s SitePlan) bool { return s.Name == servingSite }); i >= 0 {
 			price := spec.site(servingSite).Price[r.Name]
@@ -195,7 +196,7 @@ func (spec *Spec) addRoutes(m *Move, problem *placement.Problem, before, best *p
 	if len(unknownClients) > 0 {
 		m.Notes = append(m.Notes, fmt.Sprintf("The cluster has no site with territories for %s: "+
 			"these clients stay on the masters, regardless of the prediction. "+
-			"Create the sites with `tradepost site add` and plan again.", strings.Join(placement.Union(unknownClients), ", ")))
+			"Create the sites with `tradepost site add` and plan again.", strings.Join(topology.Union(unknownClients), ", ")))
 	}
 }
 
@@ -217,7 +218,7 @@ func (m *Move) grantTerritories(offices map[string]Office, servedOffices map[str
 		for site, list := range servedOffices {
 			siteRecord := m.Hosts[site].Site
 			for _, office := range list {
-				if all := placement.Union(granted[siteRecord], granted[office]); !m.To.HasMaster(site) && len(all) > len(granted[siteRecord]) {
+				if all := topology.Union(granted[siteRecord], granted[office]); !m.To.HasMaster(site) && len(all) > len(granted[siteRecord]) {
 					granted[siteRecord], m.To.Holds[site], changed = all, all, true
 				}
 			}
@@ -228,8 +229,8 @@ func (m *Move) grantTerritories(offices map[string]Office, servedOffices map[str
 // residency derives the residency rules from the clients' zones. If a territory is the home territory of
 // some clients, it may be stored in any zone that one of them allows. Otherwise it may be stored in any
 // zone that one of the clients using it allows.
-func (spec *Spec) residency() placement.Residency {
-	r := placement.Residency{Zone: map[string]string{}, Allowed: map[string][]string{}}
+func (spec *Spec) residency() topology.Residency {
+	r := topology.Residency{Zone: map[string]string{}, Allowed: map[string][]string{}}
 	for _, s := range spec.Sites {
 		if s.Zone != "" {
 			r.Zone[s.Name] = s.Zone
@@ -247,7 +248,7 @@ func (spec *Spec) residency() placement.Residency {
 	maps.Copy(zonesByTerritory, homeZonesByTerritory)
 	for t, zones := range zonesByTerritory {
 		if !slices.ContainsFunc(zones, func(z []string) bool { return z == nil }) {
-			r.Allowed[t] = placement.Union(zones...)
+			r.Allowed[t] = topology.Union(zones...)
 		}
 	}
 	return r
@@ -283,7 +284,7 @@ func (p *Plan) Reverse(c Cluster, now time.Time) (*Plan, error) {
 		Leader:           m.To.Leader,
 		Cost:             p.Cost.reverse(),
 		Move:             m,
-		Steps:            placement.Steps(m.From, m.To),
+		Steps:            topology.Steps(m.From, m.To),
 	}
 	for _, s := range p.Sites {
 		s.Now, s.Next, s.RequestsPerSecond = m.From.Sites[s.Name], append([]string{}, m.To.Sites[s.Name]...), 0
@@ -302,11 +303,11 @@ func (p *Plan) Reverse(c Cluster, now time.Time) (*Plan, error) {
 }
 
 // rollbackTarget returns the fleet that the move started from, plus the unrelated changes made since.
-func (m *Move) rollbackTarget(current placement.Fleet) placement.Fleet {
+func (m *Move) rollbackTarget(current topology.Fleet) topology.Fleet {
 	to := m.From.Clone()
 	to.Shifting = nil
 	for site, held := range current.Holds {
-		to.Holds[site] = slices.DeleteFunc(placement.Union(held, m.revoked(site)), func(t string) bool {
+		to.Holds[site] = slices.DeleteFunc(topology.Union(held, m.revoked(site)), func(t string) bool {
 			return slices.Contains(m.To.Holds[site], t) && !slices.Contains(m.From.Holds[site], t)
 		})
 	}
@@ -316,9 +317,9 @@ func (m *Move) rollbackTarget(current placement.Fleet) placement.Fleet {
 	for _, site := range unplanned(current.SiteNames()) {
 		to.Sites[site] = current.Sites[site]
 	}
-	to.Masters, to.Nonvoters = placement.Union(to.Masters, unplanned(current.Masters)), placement.Union(to.Nonvoters, unplanned(current.Nonvoters))
+	to.Masters, to.Nonvoters = topology.Union(to.Masters, unplanned(current.Masters)), topology.Union(to.Nonvoters, unplanned(current.Nonvoters))
 	stillDrained := slices.DeleteFunc(slices.Clone(to.Drained), func(site string) bool { return !slices.Contains(current.Drained, site) })
-	to.Drained = placement.Union(stillDrained, unplanned(current.Drained))
+	to.Drained = topology.Union(stillDrained, unplanned(current.Drained))
 	return to
 }
 

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/tradepost-crm/tradepost/fleet/placement"
+	"github.com/tradepost-crm/tradepost/fleet/topology"
 	"github.com/tradepost-crm/tradepost/fleet/wan"
 )
 
@@ -18,23 +19,23 @@ const formatVersion = 1
 
 // A Plan is a target placement of nodes and the steps to reach it.
 type Plan struct {
-	FormatVersion    int              `json:"format_version"`
-	CreatedAt        time.Time        `json:"created_at"`
-	SpecDigest       string           `json:"spec_digest"` // SHA-256 of the spec file
-	MeasuredFraction float64          `json:"measured"`    // fraction of client-to-site links with a known round-trip time
-	Matrix           wan.Basis        `json:"matrix"`
-	Currency         string           `json:"currency,omitempty"`
-	Sites            []SitePlan       `json:"sites"` // sites that have a node now or in the plan
-	Masters          []string         `json:"masters,omitempty"`
-	Leader           string           `json:"leader,omitempty"`
-	CommitMillis     float64          `json:"commit_ms,omitempty"`
-	Roles            []RoleLatency    `json:"roles"`
-	Cost             Change           `json:"cost"`  // per month
-	Value            float64          `json:"value"` // cost of the sites plus the cost of latency
-	Bound            float64          `json:"bound"` // lower bound on the value of any plan
-	Gap              float64          `json:"gap"`   // optimality gap, as a fraction of Value
-	HasChanges       bool             `json:"changes"`
-	Steps            []placement.Step `json:"steps"`
+	FormatVersion    int             `json:"format_version"`
+	CreatedAt        time.Time       `json:"created_at"`
+	SpecDigest       string          `json:"spec_digest"` // SHA-256 of the spec file
+	MeasuredFraction float64         `json:"measured"`    // fraction of client-to-site links with a known round-trip time
+	Matrix           wan.Basis       `json:"matrix"`
+	Currency         string          `json:"currency,omitempty"`
+	Sites            []SitePlan      `json:"sites"` // sites that have a node now or in the plan
+	Masters          []string        `json:"masters,omitempty"`
+	Leader           string          `json:"leader,omitempty"`
+	CommitMillis     float64         `json:"commit_ms,omitempty"`
+	Roles            []RoleLatency   `json:"roles"`
+	Cost             Change          `json:"cost"`  // per month
+	Value            float64         `json:"value"` // cost of the sites plus the cost of latency
+	Bound            float64         `json:"bound"` // lower bound on the value of any plan
+	Gap              float64         `json:"gap"`   // optimality gap, as a fraction of Value
+	HasChanges       bool            `json:"changes"`
+	Steps            []topology.Step `json:"steps"`
 
 	Move          *Move             `json:"move,omitempty"`   // nil if planned for the fleet in a file; such a plan cannot be applied
 	Digest        string            `json:"digest,omitempty"` // see [Plan.EditedMembers]
@@ -80,7 +81,7 @@ func Make(ctx context.Context, spec *Spec, m *wan.Matrix, now time.Time) (*Plan,
 		return nil, err
 	}
 	if move := p.Move; move != nil {
-		if err := placement.Check(move.From, move.To, p.Steps, move.Residency); err != nil {
+		if err := topology.Check(move.From, move.To, p.Steps, move.Residency); err != nil {
 			return nil, err
 		}
 	}
@@ -126,7 +127,7 @@ func (spec *Spec) draftPlan(problem *placement.Problem, best *placement.Plan, m 
 		}
 	}
 	if spec.cluster == nil {
-		p.Steps = placement.Steps(from, to)
+		p.Steps = topology.Steps(from, to)
 	} else if err := spec.addMove(p, problem, before, best); err != nil {
 		return nil, err
 	}
@@ -174,9 +175,9 @@ func (spec *Spec) sitePlan(plan *placement.Plan, site int) SitePlan {
 // placeMasters places the plan's masters if the spec sets their number. Otherwise it keeps the current
 // ones. It returns the target fleet and the commit latency in milliseconds, which is 0 if the masters are
 // kept.
-func (spec *Spec) placeMasters(m *wan.Matrix, best *placement.Plan) (placement.Fleet, float64, error) {
+func (spec *Spec) placeMasters(m *wan.Matrix, best *placement.Plan) (topology.Fleet, float64, error) {
 	now := spec.CurrentFleet()
-	to := placement.Fleet{Sites: map[string][]string{}, Masters: now.Masters, Leader: now.Leader}
+	to := topology.Fleet{Sites: map[string][]string{}, Masters: now.Masters, Leader: now.Leader}
 	commit := 0.0
 	if spec.Masters > 0 {
 		q, err := spec.chooseVoters(m, best)
@@ -268,11 +269,11 @@ func (spec *Spec) SelectedSites(plan *placement.Plan) []string {
 }
 
 // Fleet returns the fleet that results from applying the plan.
-func (p *Plan) Fleet() placement.Fleet {
+func (p *Plan) Fleet() topology.Fleet {
 	if p.Move != nil {
 		return p.Move.To
 	}
-	f := placement.Fleet{Sites: map[string][]string{}, Masters: p.Masters, Leader: p.Leader}
+	f := topology.Fleet{Sites: map[string][]string{}, Masters: p.Masters, Leader: p.Leader}
 	for _, s := range p.Sites {
 		if len(s.Next) > 0 || slices.Contains(p.Masters, s.Name) {
 			f.Sites[s.Name] = s.Next

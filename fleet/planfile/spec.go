@@ -18,6 +18,7 @@ import (
 
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/fleet/placement"
+	"github.com/tradepost-crm/tradepost/fleet/topology"
 	"github.com/tradepost-crm/tradepost/fleet/wan"
 )
 
@@ -181,7 +182,7 @@ func (spec *Spec) Problem(m *wan.Matrix) (*placement.Problem, error) {
 func (spec *Spec) Cities() []string {
 	siteCities := names(spec.Sites, func(s Site) string { return cmp.Or(s.City, s.Name) })
 	clientCities := names(spec.Clients, func(c Client) string { return cmp.Or(c.City, c.Name) })
-	return placement.Union(siteCities, clientCities)
+	return topology.Union(siteCities, clientCities)
 }
 
 // siteIndexes returns each site's index in m.
@@ -221,11 +222,11 @@ func rttRow(m *wan.Matrix, from int, to []int) []float64 {
 
 // CurrentFleet returns the fleet as it is before the plan runs: the running cluster passed to Adopt, or
 // else the fleet that the file describes.
-func (spec *Spec) CurrentFleet() placement.Fleet {
+func (spec *Spec) CurrentFleet() topology.Fleet {
 	if spec.cluster != nil {
 		return spec.cluster.Fleet(spec.hosts)
 	}
-	f := placement.Fleet{Sites: map[string][]string{}}
+	f := topology.Fleet{Sites: map[string][]string{}}
 	for _, s := range spec.Sites {
 		master := s.Master == "now" || s.Master == "leads"
 		if master {

@@ -13,8 +13,8 @@ import (
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/fleet/discovery"
-	"github.com/tradepost-crm/tradepost/fleet/placement"
 	"github.com/tradepost-crm/tradepost/fleet/planfile"
+	"github.com/tradepost-crm/tradepost/fleet/topology"
 	"github.com/tradepost-crm/tradepost/store"
 )
 
@@ -151,7 +151,7 @@ func (c *Cluster) publishURLs(ctx context.Context) error {
 	}
 	var ops []crm.Op
 	err := c.readAtLeader(ctx, func(r *store.Reader) error {
-		if s, err := rollout.Read(r); err != nil || s.State.Active() && s.Plan.Steps[s.Done].Action == placement.Add {
+		if s, err := rollout.Read(r); err != nil || s.State.Active() && s.Plan.Steps[s.Done].Action == topology.Add {
 			return err
 		}
 		for rec, err := range r.Scan(r.Schema().EntityByID(crm.EntityNode)) {

@@ -21,6 +21,7 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/fleet/placement"
 	"github.com/tradepost-crm/tradepost/fleet/planfile"
+	"github.com/tradepost-crm/tradepost/fleet/topology"
 	"github.com/tradepost-crm/tradepost/server/config"
 )
 
@@ -237,7 +238,7 @@ func TestApply_LeaderKilled(t *testing.T) {
 		fx.must(fx.apply(fx.plan(time.Now())))
 		killed, err := fx.c.KillLeader(fx.ctx)
 		fx.must(err)
-		if s := fx.awaitState("leader "+killed.Name+" killed", isPaused("is down or behind")); s.Plan.Steps[s.Done].Action != placement.Promote {
+		if s := fx.awaitState("leader "+killed.Name+" killed", isPaused("is down or behind")); s.Plan.Steps[s.Done].Action != topology.Promote {
 			fx.Fatal("the new leader did not pause at the first promote step")
 		}
 		fx.must(killed.Start())

@@ -11,8 +11,8 @@ import (
 
 	"github.com/tradepost-crm/tradepost/fleet/atlas"
 	"github.com/tradepost-crm/tradepost/fleet/discovery"
-	"github.com/tradepost-crm/tradepost/fleet/placement"
 	"github.com/tradepost-crm/tradepost/fleet/planfile"
+	"github.com/tradepost-crm/tradepost/fleet/topology"
 	"github.com/tradepost-crm/tradepost/fleet/wan"
 )
 
@@ -22,8 +22,8 @@ func (p *Plan) Digest() string {
 }
 
 // Fleet returns the planned nodes. Each serves all roles.
-func (p *Plan) Fleet() placement.Fleet {
-	f := placement.Fleet{Sites: map[string][]string{}}
+func (p *Plan) Fleet() topology.Fleet {
+	f := topology.Fleet{Sites: map[string][]string{}}
 	for _, n := range p.Nodes {
 		for _, role := range discovery.Roles {
 			f.Sites[n.Name] = append(f.Sites[n.Name], string(role))

@@ -13,8 +13,8 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/tradepost-crm/tradepost/fleet/atlas"
-	"github.com/tradepost-crm/tradepost/fleet/placement"
 	"github.com/tradepost-crm/tradepost/fleet/planfile"
+	"github.com/tradepost-crm/tradepost/fleet/topology"
 )
 
 const eightOffices = "city,people,cost\nLisbon,120\nPorto,18,20\nMadrid,45,300\nMünchen,35\nNew York,80\nAustin,9\nSao Paulo,40\nNairobi,2\n"
@@ -199,7 +199,7 @@ func TestBind(t *testing.T) {
 	if hosts := bound.Move.Hosts; hosts["Lisbon"].Node != 1 || hosts["Madrid"].Node != 0 || !slices.Equal(to.Holds["Tokyo"], []string{"retail", "west"}) {
 		t.Errorf("got hosts %v and territories %v", hosts, to.Holds)
 	}
-	if !slices.ContainsFunc(bound.Steps, func(s placement.Step) bool { return s.String() == "remove Oslo (node 2)" }) {
+	if !slices.ContainsFunc(bound.Steps, func(s topology.Step) bool { return s.String() == "remove Oslo (node 2)" }) {
 		t.Errorf("the master in Oslo is not removed: %v", bound.Steps)
 	}
 

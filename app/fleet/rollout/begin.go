@@ -9,8 +9,8 @@ import (
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/fleet/discovery"
-	"github.com/tradepost-crm/tradepost/fleet/placement"
 	"github.com/tradepost-crm/tradepost/fleet/planfile"
+	"github.com/tradepost-crm/tradepost/fleet/topology"
 	"github.com/tradepost-crm/tradepost/internal/auth"
 )
 
@@ -18,7 +18,7 @@ import (
 const (
 	CodeEdited crm.Code = "plan_edited"    // the plan was modified after it was generated
 	CodeStale  crm.Code = "plan_stale"     // the cluster or its round-trip times changed after planning
-	CodeUnsafe crm.Code = "plan_unsafe"    // a step violates a rule of placement.Check, or a voter is unhealthy
+	CodeUnsafe crm.Code = "plan_unsafe"    // a step violates a rule of topology.Check, or a voter is unhealthy
 	CodeBusy   crm.Code = "rollout_active" // another rollout is in progress
 )
 
@@ -41,14 +41,14 @@ func ValidatePlan(p *planfile.Plan) error {
 			strings.Join(edited, ", "))
 	}
 	m := p.Move
-	if err := placement.Check(m.From, m.To, p.Steps, m.Residency); err != nil {
+	if err := topology.Check(m.From, m.To, p.Steps, m.Residency); err != nil {
 		return planError(CodeUnsafe, "%v", err)
 	}
-	if !slices.EqualFunc(p.Steps, placement.Steps(m.From, m.To), func(a, b placement.Step) bool { return a.String() == b.String() }) {
+	if !slices.EqualFunc(p.Steps, topology.Steps(m.From, m.To), func(a, b topology.Step) bool { return a.String() == b.String() }) {
 		return planError(CodeEdited, "the steps do not match the plan's source and target fleets: plan again")
 	}
 	for _, s := range p.Steps {
-		if err := auth.ValidateSite(m.Hosts[s.Site].Site); s.Action == placement.Add && err != nil {
+		if err := auth.ValidateSite(m.Hosts[s.Site].Site); s.Action == topology.Add && err != nil {
 			return planError(crm.CodeInvalid, "%s: %v", s, err)
 		}
 		if s.Role != "" && !slices.Contains(discovery.Roles, discovery.Role(s.Role)) {
@@ -118,7 +118,7 @@ func (s *State) beginRequest(p *planfile.Plan, next api.RolloutProgress, newID f
 	req := s.guardedRequest(next.By, "placement.apply", append(s.expireTokenOps(next.StartedAt), op)...)
 	for _, step := range p.Steps {
 		host := p.Move.Hosts[step.Site]
-		if _, exists := s.sites[host.Site]; step.Action == placement.Add && !exists {
+		if _, exists := s.sites[host.Site]; step.Action == topology.Add && !exists {
 			req.Ops = append(req.Ops, crm.Op{Kind: crm.OpCreate, Entity: crm.EntitySite, Record: newID(),
 				Cells: []crm.Input{{Field: crm.SiteName, Value: crm.TextValue(host.Site)}, {Field: crm.SiteCity, Value: crm.TextValue(host.City)}}})
 		}

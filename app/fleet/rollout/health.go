@@ -7,7 +7,7 @@ import (
 
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/fleet/discovery"
-	"github.com/tradepost-crm/tradepost/fleet/placement"
+	"github.com/tradepost-crm/tradepost/fleet/topology"
 )
 
 const (
@@ -74,7 +74,7 @@ func (ev stepEval) destinationProblem(roles ...discovery.Role) string {
 // that stay drained.
 func (ev stepEval) destinations(role string) (sites []string) {
 	for _, s := range ev.Plan.Steps {
-		if s.Action == placement.Start && s.Role == role {
+		if s.Action == topology.Start && s.Role == role {
 			sites = append(sites, s.Site)
 		}
 	}
@@ -83,7 +83,7 @@ func (ev stepEval) destinations(role string) (sites []string) {
 			sites = append(sites, r.After)
 		}
 	}
-	return slices.DeleteFunc(placement.Union(sites), func(site string) bool { return slices.Contains(ev.Plan.Move.To.Drained, site) })
+	return slices.DeleteFunc(topology.Union(sites), func(site string) bool { return slices.Contains(ev.Plan.Move.To.Drained, site) })
 }
 
 // voterProblem describes an unhealthy voter of the target fleet, or returns "". Voters that the plan

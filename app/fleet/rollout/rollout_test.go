@@ -11,8 +11,8 @@ import (
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/fleet/discovery"
-	"github.com/tradepost-crm/tradepost/fleet/placement"
 	"github.com/tradepost-crm/tradepost/fleet/planfile"
+	"github.com/tradepost-crm/tradepost/fleet/topology"
 	"github.com/tradepost-crm/tradepost/fleet/wan"
 )
 
@@ -88,10 +88,10 @@ func fixtureWithNewNodes(t *testing.T) fixture {
 // promotion comes earlier.
 func fixtureAtStep(t *testing.T, step string) fixture {
 	s := fixtureWithNewNodes(t)
-	if s.Done = slices.IndexFunc(s.Plan.Steps, func(s placement.Step) bool { return s.String() == step }); s.Done < 0 {
+	if s.Done = slices.IndexFunc(s.Plan.Steps, func(s topology.Step) bool { return s.String() == step }); s.Done < 0 {
 		t.Fatalf("no step %s in %q", step, s.Plan.Steps)
 	}
-	if slices.ContainsFunc(s.Plan.Steps[:s.Done], func(s placement.Step) bool { return s.Action == placement.Promote }) {
+	if slices.ContainsFunc(s.Plan.Steps[:s.Done], func(s topology.Step) bool { return s.Action == topology.Promote }) {
 		s.fleet.Nodes[5].Voter, s.Masters[6] = true, RaftPeer{true, true}
 	}
 	return s
@@ -221,7 +221,7 @@ func TestNext_ARollbackDoesNotWaitForANodeThatStaysDrained(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	s.Plan, s.Done = reversePlan, slices.IndexFunc(reversePlan.Steps, func(s placement.Step) bool { return s.String() == "shift 10% of platform" })
+	s.Plan, s.Done = reversePlan, slices.IndexFunc(reversePlan.Steps, func(s topology.Step) bool { return s.String() == "shift 10% of platform" })
 	s.fleet.Nodes[3].Services[discovery.Platform] = discovery.Service{State: discovery.ShiftingIn}
 	if result := s.evaluateNextStep(s.Health, 0); result.unsafe {
 		t.Errorf("the rollback paused: %s", result.reason)

@@ -15,8 +15,8 @@ import (
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/fleet/discovery"
-	"github.com/tradepost-crm/tradepost/fleet/placement"
 	"github.com/tradepost-crm/tradepost/fleet/planfile"
+	"github.com/tradepost-crm/tradepost/fleet/topology"
 	"github.com/tradepost-crm/tradepost/store"
 )
 
@@ -173,7 +173,7 @@ func (s *State) PendingNodes() (out []api.PendingNode) {
 	}
 	nodes := s.nodesByPlanSite()
 	for _, step := range s.Plan.Steps[s.Done:] {
-		if step.Action == placement.Add && nodes[step.Site].Node == 0 {
+		if step.Action == topology.Add && nodes[step.Site].Node == 0 {
 			out = append(out, api.PendingNode{Name: step.Site, Master: step.Master, Host: s.Plan.Move.Hosts[step.Site]})
 		}
 	}
@@ -182,8 +182,8 @@ func (s *State) PendingNodes() (out []api.PendingNode) {
 
 // Removes reports whether a remaining step removes the node.
 func (s *State) Removes(node crm.NodeID) bool {
-	return s.State.Active() && slices.ContainsFunc(s.Plan.Steps[s.Done:], func(step placement.Step) bool {
-		return step.Action == placement.Remove && s.Plan.Move.Hosts[step.Site].Node == node
+	return s.State.Active() && slices.ContainsFunc(s.Plan.Steps[s.Done:], func(step topology.Step) bool {
+		return step.Action == topology.Remove && s.Plan.Move.Hosts[step.Site].Node == node
 	})
 }
 
@@ -195,7 +195,7 @@ func (s *State) NeedsStatusFrom(node crm.NodeID, servesReplicas bool) bool {
 		return false
 	}
 	nodes := s.nodesByPlanSite()
-	return servesReplicas || slices.ContainsFunc(s.Plan.Steps, func(step placement.Step) bool { return nodes[step.Site].Node == node }) ||
+	return servesReplicas || slices.ContainsFunc(s.Plan.Steps, func(step topology.Step) bool { return nodes[step.Site].Node == node }) ||
 		slices.ContainsFunc(s.Plan.Move.Routes, func(r planfile.Route) bool { return r.Before != r.After && nodes[r.After].Node == node })
 }
 

@@ -9,7 +9,7 @@ import (
 
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/fleet/discovery"
-	"github.com/tradepost-crm/tradepost/fleet/placement"
+	"github.com/tradepost-crm/tradepost/fleet/topology"
 )
 
 // minDiskFree is the free disk space, in bytes, that a node needs before it is given work.
@@ -63,7 +63,7 @@ func edit(ops ...crm.Op) stepResult { return stepResult{ops: ops} }
 type stepEval struct {
 	*State
 	health    Health
-	step      placement.Step
+	step      topology.Step
 	nodes     map[string]discovery.Node
 	node      discovery.Node // the step's node; zero if there is none
 	stableFor time.Duration  // time since the last edit or pause
@@ -74,11 +74,11 @@ func (s *State) evaluateNextStep(h Health, stableFor time.Duration) stepResult {
 	ev := stepEval{State: s, health: h, step: s.Plan.Steps[s.Done], nodes: s.nodesByPlanSite(), stableFor: stableFor}
 	ev.node = ev.nodes[ev.step.Site]
 	switch a := ev.step.Action; {
-	case a == placement.Add:
+	case a == topology.Add:
 		return ev.add()
-	case a == placement.Shift:
+	case a == topology.Shift:
 		return ev.shift()
-	case a == placement.Revoke:
+	case a == topology.Revoke:
 		return ev.revoke()
 	case ev.node.Node == 0 && s.Plan.Move.To.HasNode(ev.step.Site):
 		return pause("the node at %s was removed during the rollout: roll back, or abort and plan again", ev.step.Site)
@@ -91,17 +91,17 @@ func (s *State) evaluateNextStep(h Health, stableFor time.Duration) stepResult {
 }
 
 // actionHandlers holds the handlers of the actions that require an existing node.
-var actionHandlers = map[placement.Action]func(stepEval) stepResult{
-	placement.Warm:    stepEval.warm,
-	placement.Verify:  stepEval.verify,
-	placement.Resume:  stepEval.resume,
-	placement.Promote: stepEval.promote,
-	placement.Lead:    stepEval.lead,
-	placement.Start:   stepEval.start,
-	placement.Stop:    stepEval.stop,
-	placement.Demote:  stepEval.demote,
-	placement.Drain:   stepEval.drain,
-	placement.Remove:  stepEval.remove,
+var actionHandlers = map[topology.Action]func(stepEval) stepResult{
+	topology.Warm:    stepEval.warm,
+	topology.Verify:  stepEval.verify,
+	topology.Resume:  stepEval.resume,
+	topology.Promote: stepEval.promote,
+	topology.Lead:    stepEval.lead,
+	topology.Start:   stepEval.start,
+	topology.Stop:    stepEval.stop,
+	topology.Demote:  stepEval.demote,
+	topology.Drain:   stepEval.drain,
+	topology.Remove:  stepEval.remove,
 }
 
 func (ev stepEval) changeNode(n discovery.Node, c discovery.Change) stepResult {
@@ -140,7 +140,7 @@ func (ev stepEval) add() stepResult {
 
 func (ev stepEval) warm() stepResult {
 	site := ev.fleet.Sites[ev.node.Site]
-	territories := placement.Union(site.Territories, ev.step.Territories)
+	territories := topology.Union(site.Territories, ev.step.Territories)
 	if len(territories) == len(site.Territories) {
 		return stepResult{}
 	}

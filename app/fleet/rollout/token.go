@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/tradepost-crm/tradepost/crm"
-	"github.com/tradepost-crm/tradepost/fleet/placement"
+	"github.com/tradepost-crm/tradepost/fleet/topology"
 	"github.com/tradepost-crm/tradepost/store"
 )
 
@@ -19,8 +19,8 @@ func (s *State) readTokens(r *store.Reader) error {
 		if err != nil {
 			return err
 		}
-		addsNodeAtSite := func(step placement.Step) bool {
-			return step.Action == placement.Add && s.Plan.Move.Hosts[step.Site].Site == rec.Value(crm.JoinTokenSite).Str()
+		addsNodeAtSite := func(step topology.Step) bool {
+			return step.Action == topology.Add && s.Plan.Move.Hosts[step.Site].Site == rec.Value(crm.JoinTokenSite).Str()
 		}
 		if rec.Stamp.Rev > s.beginRev && rec.Value(crm.JoinTokenStatus).Str() == "open" && slices.ContainsFunc(s.Plan.Steps, addsNodeAtSite) {
 			s.unusedTokens, s.versions[rec.ID] = append(s.unusedTokens, rec.ID), r.Version(rec)

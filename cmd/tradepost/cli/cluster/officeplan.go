@@ -19,8 +19,8 @@ import (
 	"github.com/tradepost-crm/tradepost/client"
 	"github.com/tradepost-crm/tradepost/cmd/tradepost/cli"
 	"github.com/tradepost-crm/tradepost/crm"
-	"github.com/tradepost-crm/tradepost/fleet/placement"
 	"github.com/tradepost-crm/tradepost/fleet/planfile"
+	"github.com/tradepost-crm/tradepost/fleet/topology"
 )
 
 // isOfficeList reports whether the named file is a list of offices rather than a placement spec. Workbooks
@@ -201,7 +201,7 @@ func bindOfficePlan(ctx context.Context, c *cli.Env, cl *client.Client, name str
 		return nil, err
 	}
 	for _, s := range plan.Steps {
-		if s.Action == placement.Remove {
+		if s.Action == topology.Remove {
 			c.Note("The plan has no place for %s, which will be drained and removed.", s.Site)
 		}
 	}

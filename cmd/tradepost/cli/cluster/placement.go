@@ -13,8 +13,8 @@ import (
 
 	"github.com/tradepost-crm/tradepost/app/fleet/officeplan"
 	"github.com/tradepost-crm/tradepost/cmd/tradepost/cli"
-	"github.com/tradepost-crm/tradepost/fleet/placement"
 	"github.com/tradepost-crm/tradepost/fleet/planfile"
+	"github.com/tradepost-crm/tradepost/fleet/topology"
 )
 
 func placementCommand(c *cli.Env) *cobra.Command {
@@ -124,7 +124,7 @@ type savedPlan struct {
 	offices *officeplan.Plan // from a list of offices
 }
 
-func (s savedPlan) fleet() placement.Fleet {
+func (s savedPlan) fleet() topology.Fleet {
 	if s.offices != nil {
 		return s.offices.Fleet()
 	}
@@ -178,7 +178,7 @@ func placementDiff(c *cli.Env) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			steps := placement.Steps(from.fleet(), to.fleet())
+			steps := topology.Steps(from.fleet(), to.fleet())
 			return c.Print(cli.NewListing(steps), func(w io.Writer) { showSteps(w, steps) })
 		},
 	}

@@ -7,8 +7,8 @@ import (
 	"strings"
 
 	"github.com/tradepost-crm/tradepost/cmd/tradepost/cli"
-	"github.com/tradepost-crm/tradepost/fleet/placement"
 	"github.com/tradepost-crm/tradepost/fleet/planfile"
+	"github.com/tradepost-crm/tradepost/fleet/topology"
 )
 
 func showPlan(w io.Writer, p *planfile.Plan) {
@@ -63,14 +63,14 @@ func raftRole(p *planfile.Plan, site string) string {
 	return ""
 }
 
-func showSteps(w io.Writer, steps []placement.Step) {
+func showSteps(w io.Writer, steps []topology.Step) {
 	if len(steps) == 0 {
 		fmt.Fprintln(w, "No changes. The current placement matches the plan.")
 	}
 	n := 0
 	for len(steps) > 0 {
 		sameAction := 1
-		for sameAction < len(steps) && steps[sameAction].Action == steps[0].Action && steps[0].Action != placement.Shift {
+		for sameAction < len(steps) && steps[sameAction].Action == steps[0].Action && steps[0].Action != topology.Shift {
 			sameAction++
 		}
 		names := make([]string, 0, sameAction)

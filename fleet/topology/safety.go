@@ -1,4 +1,4 @@
-package placement
+package topology
 
 import (
 	"fmt"
@@ -21,7 +21,7 @@ func (r Residency) Violations(f Fleet, site string) []string {
 	})
 }
 
-// Check simulates the steps. It returns an [Error] if they do not lead to the target fleet, or for the
+// Check simulates the steps. It returns an error if they do not lead to the target fleet, or for the
 // first step that is impossible or violates one of these rules:
 //
 //   - quorum: there are at least as many voters as in the smaller of the two fleets
@@ -36,12 +36,12 @@ func Check(from, to Fleet, steps []Step, r Residency) error {
 			return err
 		}
 		if violation := next.violatedRule(s, from, to, r); violation != "" {
-			return newError(fmt.Sprintf("step %d, %s", i+1, s), "%s", violation)
+			return fmt.Errorf("step %d, %s: %s", i+1, s, violation)
 		}
 		current = next
 	}
 	if differences := current.Differences(to); len(differences) > 0 {
-		return newError("steps", "after the last step, %s", strings.Join(differences, "; "))
+		return fmt.Errorf("steps: after the last step, %s", strings.Join(differences, "; "))
 	}
 	return nil
 }

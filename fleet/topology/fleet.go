@@ -1,4 +1,4 @@
-package placement
+package topology
 
 import (
 	"cmp"
@@ -53,7 +53,7 @@ func (f Fleet) Clone() Fleet {
 // last site of a role, the leader, or a node that is still in use.
 func (f Fleet) After(s Step) (Fleet, error) {
 	if reason := f.rejectionReason(s); reason != "" {
-		return f, newError(s.String(), "%s", reason)
+		return f, fmt.Errorf("%s: %s", s, reason)
 	}
 	f, site, role := f.Clone(), []string{s.Site}, []string{s.Role}
 	switch s.Action {
@@ -84,7 +84,7 @@ func (f Fleet) After(s Step) (Fleet, error) {
 		f.Nonvoters, f.Drained = difference(f.Nonvoters, site), difference(f.Drained, site)
 	case Verify, Shift:
 	default:
-		return f, newError(s.String(), "unknown action")
+		return f, fmt.Errorf("%s: unknown action", s)
 	}
 	return f, nil
 }
