@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"github.com/tradepost-crm/tradepost/fleet/placement"
-	"github.com/tradepost-crm/tradepost/fleet/planfile"
+	"github.com/tradepost-crm/tradepost/fleet/planner"
 	"github.com/tradepost-crm/tradepost/fleet/wan"
 	"github.com/tradepost-crm/tradepost/test/orlib"
 )
@@ -83,25 +83,25 @@ func (b *bench) measureFleetPlan(ctx context.Context) error {
 		b.note("skipped the 200-site plan: cannot read the round-trip times between cities: %v", err)
 		return nil
 	}
-	roles := []planfile.Role{
+	roles := []planner.Role{
 		{Name: "application", Wanted: 60},
 		{Name: "sdk"},
 		{Name: "async", AtLeast: 2},
 		{Name: "discovery", AtLeast: 3},
 		{Name: "help"},
 	}
-	spec := &planfile.Spec{Worth: 0.4, Masters: 5, Roles: roles}
+	spec := &planner.Spec{Worth: 0.4, Masters: 5, Roles: roles}
 	for i, s := range m.Sites[:sites] {
 		d := float64(1 + i*53%17)
 		price := map[string]float64{"application": 20, "sdk": 15, "async": 15, "discovery": 2, "help": 1}
 		demand := map[string]float64{"application": d, "sdk": d / 4, "async": d / 10, "discovery": 0.1, "help": d / 20}
-		spec.Sites = append(spec.Sites, planfile.Site{Name: s.Name, Rent: float64(60 + i*37%90), Price: price})
-		spec.Clients = append(spec.Clients, planfile.Client{Name: s.Name, Edits: d / 10, Demand: demand})
+		spec.Sites = append(spec.Sites, planner.Site{Name: s.Name, Rent: float64(60 + i*37%90), Price: price})
+		spec.Clients = append(spec.Clients, planner.Client{Name: s.Name, Edits: d / 10, Demand: demand})
 	}
 	ctx, cancel := context.WithTimeout(ctx, planningBudget)
 	defer cancel()
 	began := time.Now()
-	plan, err := planfile.Make(ctx, spec, m, began)
+	plan, err := planner.Make(ctx, spec, m, began)
 	if err != nil {
 		return fmt.Errorf("plan of %d sites: %w", sites, err)
 	}

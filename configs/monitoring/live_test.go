@@ -28,7 +28,7 @@ import (
 	"github.com/tradepost-crm/tradepost/client"
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/configs/grafana"
-	"github.com/tradepost-crm/tradepost/fleet/planfile"
+	"github.com/tradepost-crm/tradepost/fleet/planner"
 	"github.com/tradepost-crm/tradepost/fleet/wan"
 	"github.com/tradepost-crm/tradepost/server"
 	"github.com/tradepost-crm/tradepost/server/config"
@@ -122,7 +122,7 @@ func (l *liveCluster) applyPlan(t *testing.T) error {
 	leader, err := l.Leader(ctx)
 	must(t, err)
 	cl := clientOf(t, leader)
-	spec, err := planfile.Read(strings.NewReader(placementSpec))
+	spec, err := planner.Read(strings.NewReader(placementSpec))
 	must(t, err)
 	rtts, err1 := clientOf(t, l.Branches()[0]).WAN().Echo(ctx)
 	fleet, err2 := cl.Placement().PlannerInput(ctx)
@@ -132,7 +132,7 @@ func (l *liveCluster) applyPlan(t *testing.T) error {
 	if err := errors.Join(err1, err2, probeErr, submitErr, spec.Adopt(fleet)); err != nil {
 		return err
 	}
-	plan, err := planfile.Make(ctx, spec, l.Network().Matrix(), time.Now())
+	plan, err := planner.Make(ctx, spec, l.Network().Matrix(), time.Now())
 	if err == nil {
 		_, err = cl.Placement().Apply(ctx, plan, api.RolloutOptions{})
 	}

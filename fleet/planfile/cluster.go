@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"strings"
 
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/fleet/topology"
@@ -34,7 +33,7 @@ type Node struct {
 	Shifting []string   `json:"shifting,omitempty"` // roles with an unfinished traffic shift
 }
 
-// An Office holds the contents of a site record in the cluster, as opposed to a [Site] in a spec.
+// An Office holds the contents of a site record in the cluster, as opposed to a site in a spec.
 type Office struct {
 	City        string   `json:"city,omitempty"`
 	Territories []string `json:"territories,omitempty"`
@@ -54,14 +53,14 @@ type Host struct {
 // matched to a node at the same site, preferably in the same city. Unmatched nodes get names like "node
 // 7".
 func (c Cluster) NodesByHost(hosts map[string]Host) map[string]Node {
-	return c.match(hosts,
+	return c.Match(hosts,
 		func(h Host, n Node) bool { return h.Node == n.Node },
-		func(h Host, n Node) bool { return h.Site == n.Site && sameCity(h.City, n.City) },
+		func(h Host, n Node) bool { return h.Site == n.Site && SameCity(h.City, n.City) },
 		func(h Host, n Node) bool { return h.Site == n.Site })
 }
 
-// match applies the rules in order, giving each unmatched host the first free node that fits.
-func (c Cluster) match(hosts map[string]Host, rules ...func(Host, Node) bool) map[string]Node {
+// Match applies the rules in order, giving each unmatched host the first free node that fits.
+func (c Cluster) Match(hosts map[string]Host, rules ...func(Host, Node) bool) map[string]Node {
 	out, free := map[string]Node{}, slices.Clone(c.Nodes)
 	for _, fits := range rules {
 		for _, name := range slices.Sorted(maps.Keys(hosts)) {
@@ -80,13 +79,14 @@ func (c Cluster) match(hosts map[string]Host, rules ...func(Host, Node) bool) ma
 	return out
 }
 
-func sameCity(a, b string) bool { return a != "" && wan.Key(a) == wan.Key(b) }
+// SameCity reports whether a and b name the same city. An empty name matches none.
+func SameCity(a, b string) bool { return a != "" && wan.Key(a) == wan.Key(b) }
 
 // Fleet returns the current layout, using the names from [Cluster.NodesByHost].
 func (c Cluster) Fleet(hosts map[string]Host) topology.Fleet {
 	f := topology.Fleet{}.Clone()
 	matched := c.NodesByHost(hosts)
-	for name, h := range updateHosts(hosts, matched) {
+	for name, h := range UpdateHosts(hosts, matched) {
 		if granted := c.Offices[h.Site].Territories; len(granted) > 0 {
 			f.Holds[name] = granted
 		}
@@ -109,9 +109,9 @@ func (c Cluster) Fleet(hosts map[string]Host) topology.Fleet {
 	return f
 }
 
-// updateHosts returns a copy of hosts with the details of their matched nodes. A host without a match gets
+// UpdateHosts returns a copy of hosts with the details of their matched nodes. A host without a match gets
 // node number 0.
-func updateHosts(hosts map[string]Host, matched map[string]Node) map[string]Host {
+func UpdateHosts(hosts map[string]Host, matched map[string]Node) map[string]Host {
 	out := map[string]Host{}
 	for name, h := range hosts {
 		h.Node = 0
@@ -123,23 +123,18 @@ func updateHosts(hosts map[string]Host, matched map[string]Node) map[string]Host
 	return out
 }
 
-// findOffice returns the name of the site record that matches name, or else of one with territories in the
+// FindOffice returns the name of the site record that matches name, or else of one with territories in the
 // city, or "" if there is none.
-func (c Cluster) findOffice(name, city string) string {
+func (c Cluster) FindOffice(name, city string) string {
 	siteNames := slices.Sorted(maps.Keys(c.Offices))
 	i := slices.IndexFunc(siteNames, func(site string) bool { return wan.Key(site) == wan.Key(name) })
 	if i < 0 {
 		i = slices.IndexFunc(siteNames, func(site string) bool {
-			return sameCity(c.Offices[site].City, cmp.Or(city, name)) && len(c.Offices[site].Territories) > 0
+			return SameCity(c.Offices[site].City, cmp.Or(city, name)) && len(c.Offices[site].Territories) > 0
 		})
 	}
 	if i < 0 {
 		return ""
 	}
 	return siteNames[i]
-}
-
-// slugify converts a name to a slug, such as "São Paulo" to "sao-paulo".
-func slugify(name string) string {
-	return strings.Join(strings.FieldsFunc(crm.FoldText(name), func(r rune) bool { return (r < 'a' || r > 'z') && (r < '0' || r > '9') }), "-")
 }

@@ -10,9 +10,9 @@ import (
 	"github.com/tradepost-crm/tradepost/fleet/topology"
 )
 
-// setDigests stores the digests in the plan. They detect accidental edits, not tampering, since anyone can
+// SetDigests stores the digests in the plan. They detect accidental edits, not tampering, since anyone can
 // recompute them.
-func (p *Plan) setDigests() (err error) {
+func (p *Plan) SetDigests() (err error) {
 	p.Digest, p.MemberDigests, err = p.digests()
 	return err
 }

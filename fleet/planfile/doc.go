@@ -1,2 +1,3 @@
-// Package planfile parses placement specs, generates plans from them, and reads and writes plan files.
+// Package planfile defines the format of placement plans, and the view of a cluster that they apply to. It does not
+// link the solver; package planner generates the plans.
 package planfile

@@ -21,6 +21,7 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/fleet/placement"
 	"github.com/tradepost-crm/tradepost/fleet/planfile"
+	"github.com/tradepost-crm/tradepost/fleet/planner"
 	"github.com/tradepost-crm/tradepost/fleet/topology"
 	"github.com/tradepost-crm/tradepost/server/config"
 )
@@ -87,11 +88,11 @@ func (fx *rolloutFixture) admin() *client.Client {
 	return api
 }
 
-func (fx *rolloutFixture) spec() *planfile.Spec {
+func (fx *rolloutFixture) spec() *planner.Spec {
 	f, err := os.Open("../../docs/operations/fleet.yaml")
 	fx.must(err)
 	defer f.Close()
-	placementSpec, err := planfile.Read(f)
+	placementSpec, err := planner.Read(f)
 	fx.must(err)
 	fleet, err := fx.admin().Placement().PlannerInput(fx.ctx)
 	fx.must(err)
@@ -100,7 +101,7 @@ func (fx *rolloutFixture) spec() *planfile.Spec {
 }
 
 func (fx *rolloutFixture) plan(createdAt time.Time) *planfile.Plan {
-	p, err := planfile.Make(fx.ctx, fx.spec(), fx.c.net.Matrix(), createdAt)
+	p, err := planner.Make(fx.ctx, fx.spec(), fx.c.net.Matrix(), createdAt)
 	fx.must(err)
 	return p
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/tradepost-crm/tradepost/fleet/atlas"
 	"github.com/tradepost-crm/tradepost/fleet/discovery"
 	"github.com/tradepost-crm/tradepost/fleet/planfile"
+	"github.com/tradepost-crm/tradepost/fleet/planner"
 	"github.com/tradepost-crm/tradepost/fleet/topology"
 	"github.com/tradepost-crm/tradepost/fleet/wan"
 )
@@ -51,7 +52,7 @@ func (p *Plan) Bind(ctx context.Context, c planfile.Cluster, now time.Time) (*pl
 	if err != nil {
 		return nil, err
 	}
-	spec := &planfile.Spec{
+	spec := &planner.Spec{
 		Digest:   p.Digest(),
 		Currency: p.Options.Currency,
 		Worth:    p.Options.worth(),
@@ -60,7 +61,7 @@ func (p *Plan) Bind(ctx context.Context, c planfile.Cluster, now time.Time) (*pl
 		Clients:  p.clients(c),
 	}
 	for _, role := range discovery.Roles {
-		spec.Roles = append(spec.Roles, planfile.Role{Name: string(role)})
+		spec.Roles = append(spec.Roles, planner.Role{Name: string(role)})
 	}
 	var places []wan.Place
 	for _, name := range spec.Cities() {
@@ -73,7 +74,7 @@ func (p *Plan) Bind(ctx context.Context, c planfile.Cluster, now time.Time) (*pl
 	if err := spec.Adopt(c); err != nil {
 		return nil, err
 	}
-	return planfile.Make(ctx, spec, wan.FromAtlas(places), now)
+	return planner.Make(ctx, spec, wan.FromAtlas(places), now)
 }
 
 func (p *Plan) hasOffice(city string) bool {
@@ -103,10 +104,10 @@ func (p *Plan) withOfficeNames(c planfile.Cluster) planfile.Cluster {
 }
 
 // sites returns a site that must serve for each planned node, and one that must not for each node to remove.
-func (p *Plan) sites(c planfile.Cluster) ([]planfile.Site, error) {
-	sites, free := make([]planfile.Site, len(p.Nodes)), slices.Clone(c.Nodes)
+func (p *Plan) sites(c planfile.Cluster) ([]planner.Site, error) {
+	sites, free := make([]planner.Site, len(p.Nodes)), slices.Clone(c.Nodes)
 	for i, n := range p.Nodes {
-		if sites[i] = (planfile.Site{Name: n.Name, City: n.City, Rent: n.Cost, Must: []string{"*"}}); n.Role == Replica {
+		if sites[i] = (planner.Site{Name: n.Name, City: n.City, Rent: n.Cost, Must: []string{"*"}}); n.Role == Replica {
 			sites[i].Master = "never"
 		}
 	}
@@ -133,14 +134,14 @@ func (p *Plan) sites(c planfile.Cluster) ([]planfile.Site, error) {
 				n.Node, n.Site, err)
 		}
 		name := fmt.Sprintf("%s (node %d)", n.City, n.Node)
-		sites = append(sites, planfile.Site{Name: name, City: n.City, Node: n.Node, Never: []string{"*"}, Master: "never"})
+		sites = append(sites, planner.Site{Name: name, City: n.City, Node: n.Node, Never: []string{"*"}, Master: "never"})
 	}
 	return sites, nil
 }
 
 // clients returns a client for each office. Where the cluster has several sites with territories in the
 // city, each is a client, so that the node that serves the office is granted the territories of all.
-func (p *Plan) clients(c planfile.Cluster) (out []planfile.Client) {
+func (p *Plan) clients(c planfile.Cluster) (out []planner.Client) {
 	for _, o := range p.Offices {
 		names := slices.DeleteFunc(slices.Sorted(maps.Keys(c.Offices)), func(name string) bool {
 			return c.Offices[name].City != o.City || len(c.Offices[name].Territories) == 0
@@ -151,7 +152,7 @@ func (p *Plan) clients(c planfile.Cluster) (out []planfile.Client) {
 		rate := p.Options.demand(o.People) / float64(len(names))
 		for _, name := range names {
 			// Only the proportions of the edit rates matter, for the choice of the leader.
-			out = append(out, planfile.Client{Name: name, City: o.City, Demand: map[string]float64{string(discovery.Application): rate}, Edits: rate})
+			out = append(out, planner.Client{Name: name, City: o.City, Demand: map[string]float64{string(discovery.Application): rate}, Edits: rate})
 		}
 	}
 	return out

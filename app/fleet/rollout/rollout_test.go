@@ -11,7 +11,7 @@ import (
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/fleet/discovery"
-	"github.com/tradepost-crm/tradepost/fleet/planfile"
+	"github.com/tradepost-crm/tradepost/fleet/planner"
 	"github.com/tradepost-crm/tradepost/fleet/topology"
 	"github.com/tradepost-crm/tradepost/fleet/wan"
 )
@@ -63,12 +63,12 @@ func newFixture(t *testing.T, oldnew ...string) fixture {
 		s.join("hq", city, true)
 	}
 	s.join("madrid", "", false)
-	spec, err := planfile.Read(strings.NewReader(strings.NewReplacer(oldnew...).Replace(testSpec)))
+	spec, err := planner.Read(strings.NewReader(strings.NewReplacer(oldnew...).Replace(testSpec)))
 	if err == nil {
 		err = spec.Adopt(s.Cluster("c", 1))
 	}
 	if err == nil {
-		s.Plan, err = planfile.Make(t.Context(), spec, wan.World(), time.Unix(0, 0))
+		s.Plan, err = planner.Make(t.Context(), spec, wan.World(), time.Unix(0, 0))
 	}
 	if err != nil {
 		t.Fatal(err)

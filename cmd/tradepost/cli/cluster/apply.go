@@ -16,6 +16,7 @@ import (
 	"github.com/tradepost-crm/tradepost/cmd/tradepost/cli"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/fleet/planfile"
+	"github.com/tradepost-crm/tradepost/fleet/planner"
 )
 
 // rolloutFlags are the flags of the commands that start a rollout.
@@ -196,7 +197,7 @@ func showRolloutProgress(w io.Writer, p api.RolloutProgress) {
 // loadCurrentPlacement copies the running cluster's placement into spec, depending on source, the value of
 // --fleet: always for "cluster", never for "file", and for "auto" only if the spec has no current
 // placement and the CLI has an API token. name is the spec's file name, for errors.
-func loadCurrentPlacement(ctx context.Context, c *cli.Env, spec *planfile.Spec, name, source string) error {
+func loadCurrentPlacement(ctx context.Context, c *cli.Env, spec *planner.Spec, name, source string) error {
 	if !slices.Contains([]string{"auto", "cluster", "file"}, source) {
 		return cli.UsageError("--fleet", "invalid value %q: must be auto, cluster or file", source)
 	}

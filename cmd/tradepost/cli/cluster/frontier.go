@@ -13,6 +13,7 @@ import (
 	"github.com/tradepost-crm/tradepost/cmd/tradepost/cli"
 	"github.com/tradepost-crm/tradepost/fleet/placement"
 	"github.com/tradepost-crm/tradepost/fleet/planfile"
+	"github.com/tradepost-crm/tradepost/fleet/planner"
 )
 
 // A frontierRow is one row of "plan frontier": the best plan for a given number of sites.
@@ -63,7 +64,7 @@ hard limit are omitted.`,
 			return cli.UsageError(args[0], "%v", err)
 		}
 		name := cmp.Or(roleName, busiestRole(spec))
-		roleIndex := slices.IndexFunc(spec.Roles, func(r planfile.Role) bool { return r.Name == name })
+		roleIndex := slices.IndexFunc(spec.Roles, func(r planner.Role) bool { return r.Name == name })
 		if roleIndex < 0 && roleName != "" {
 			return cli.UsageError("--role", "%s does not define role %q", args[0], roleName)
 		}
@@ -82,7 +83,7 @@ hard limit are omitted.`,
 	return cmd
 }
 
-func busiestRole(spec *planfile.Spec) (name string) {
+func busiestRole(spec *planner.Spec) (name string) {
 	maxDemand := 0.0
 	for _, r := range spec.Roles {
 		sum := 0.0
@@ -96,7 +97,7 @@ func busiestRole(spec *planfile.Spec) (name string) {
 	return name
 }
 
-func frontierRows(spec *planfile.Spec, plans []*placement.Plan, currentSiteCount, roleIndex int) (rows []frontierRow) {
+func frontierRows(spec *planner.Spec, plans []*placement.Plan, currentSiteCount, roleIndex int) (rows []frontierRow) {
 	for i, plan := range plans {
 		row := frontierRow{Sites: spec.SelectedSites(plan), Cost: plan.Cost, Value: plan.Value, Gap: plan.Gap(), Roles: spec.RoleLatency(plan)}
 		row.ExtraSites = len(row.Sites) - currentSiteCount

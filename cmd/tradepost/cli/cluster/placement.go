@@ -14,6 +14,7 @@ import (
 	"github.com/tradepost-crm/tradepost/app/fleet/officeplan"
 	"github.com/tradepost-crm/tradepost/cmd/tradepost/cli"
 	"github.com/tradepost-crm/tradepost/fleet/planfile"
+	"github.com/tradepost-crm/tradepost/fleet/planner"
 	"github.com/tradepost-crm/tradepost/fleet/topology"
 )
 
@@ -66,7 +67,7 @@ shows the optimality gap: how much better the best plan could be.`,
 		}
 		ctx, cancel := context.WithTimeout(cmd.Context(), p.timeLimit)
 		defer cancel()
-		plan, err := planfile.Make(ctx, spec, matrix, c.Now())
+		plan, err := planner.Make(ctx, spec, matrix, c.Now())
 		if err != nil {
 			return planningError(cmd.Context(), args[0], err)
 		}

@@ -8,12 +8,12 @@ import (
 
 	"github.com/tradepost-crm/tradepost/cmd/tradepost/cli"
 	"github.com/tradepost-crm/tradepost/fleet/placement"
-	"github.com/tradepost-crm/tradepost/fleet/planfile"
+	"github.com/tradepost-crm/tradepost/fleet/planner"
 )
 
 func TestPlacement_ExplainsPinAndGapWithoutAnotherPlan(t *testing.T) {
 	var out bytes.Buffer
-	showSiteExplanation(&out, planfile.Reason{Selected: true, Pinned: true, Gap: 0.1}, "EUR")
+	showSiteExplanation(&out, planner.Reason{Selected: true, Pinned: true, Gap: 0.1}, "EUR")
 	if text := out.String(); !strings.Contains(text, "pinned") || !strings.Contains(text, "10.00 %") {
 		t.Errorf("explanation does not mention the pin and the gap:\n%s", text)
 	}

@@ -10,7 +10,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/tradepost-crm/tradepost/cmd/tradepost/cli"
-	"github.com/tradepost-crm/tradepost/fleet/planfile"
+	"github.com/tradepost-crm/tradepost/fleet/planner"
 	"github.com/tradepost-crm/tradepost/fleet/wan"
 )
 
@@ -30,13 +30,13 @@ or demand would reverse that.`,
 		if err != nil {
 			return err
 		}
-		site := slices.IndexFunc(spec.Sites, func(s planfile.Site) bool { return wan.Key(s.Name) == wan.Key(args[1]) })
+		site := slices.IndexFunc(spec.Sites, func(s planner.Site) bool { return wan.Key(s.Name) == wan.Key(args[1]) })
 		if site < 0 {
 			return cli.UsageError(args[1], "site is not defined in %s", args[0])
 		}
 		ctx, cancel := context.WithTimeout(cmd.Context(), p.timeLimit)
 		defer cancel()
-		reason, err := planfile.Explain(ctx, spec, matrix, site)
+		reason, err := planner.Explain(ctx, spec, matrix, site)
 		if err := planningError(cmd.Context(), args[0], err); err != nil {
 			return err
 		}
@@ -45,7 +45,7 @@ or demand would reverse that.`,
 	return cmd
 }
 
-func showSiteExplanation(w io.Writer, reason planfile.Reason, currency string) {
+func showSiteExplanation(w io.Writer, reason planner.Reason, currency string) {
 	isOrIsNot, servesVerb, withOrWithout, direction, effect := "is not", "would serve", "With", "below", "add it to the plan"
 	if reason.Selected {
 		isOrIsNot, servesVerb, withOrWithout, direction, effect = "is", "serves", "Without", "above", "remove it from the plan"

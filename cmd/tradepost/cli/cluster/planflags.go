@@ -13,7 +13,7 @@ import (
 	"github.com/tradepost-crm/tradepost/cmd/tradepost/cli"
 	"github.com/tradepost-crm/tradepost/fleet/atlas"
 	"github.com/tradepost-crm/tradepost/fleet/placement"
-	"github.com/tradepost-crm/tradepost/fleet/planfile"
+	"github.com/tradepost-crm/tradepost/fleet/planner"
 	"github.com/tradepost-crm/tradepost/fleet/wan"
 )
 
@@ -47,7 +47,7 @@ func planningError(ctx context.Context, name string, err error) error {
 }
 
 // readSpec loads the named placement spec and the round-trip time matrix.
-func readSpec(ctx context.Context, c *cli.Env, name string, p planFlags) (*planfile.Spec, *wan.Matrix, error) {
+func readSpec(ctx context.Context, c *cli.Env, name string, p planFlags) (*planner.Spec, *wan.Matrix, error) {
 	if isOfficeList(name) {
 		return nil, nil, cli.UsageError(name, "this command needs a placement spec in YAML; for a list of offices, run `tradepost plan %s`", name)
 	}
@@ -58,7 +58,7 @@ func readSpec(ctx context.Context, c *cli.Env, name string, p planFlags) (*planf
 	if err != nil {
 		return nil, nil, err
 	}
-	spec, err := planfile.Read(bytes.NewReader(b))
+	spec, err := planner.Read(bytes.NewReader(b))
 	if err != nil {
 		return nil, nil, cli.UsageError(name, "%v", err)
 	}
@@ -91,7 +91,7 @@ func readSpec(ctx context.Context, c *cli.Env, name string, p planFlags) (*planf
 
 // atlasMatrix returns the built-in round-trip times between the cities of the named spec, and those
 // locations of demands that are known cities.
-func atlasMatrix(c *cli.Env, name string, spec *planfile.Spec, demands []wan.Demand) (*wan.Matrix, error) {
+func atlasMatrix(c *cli.Env, name string, spec *planner.Spec, demands []wan.Demand) (*wan.Matrix, error) {
 	var places []wan.Place
 	add := func(location string) error {
 		city, namesakes, err := atlas.Find(location, "")
@@ -152,7 +152,7 @@ func readMatrix(c *cli.Env, name string) (*wan.Matrix, error) {
 	return m, nil
 }
 
-func applyClusterDemand(c *cli.Env, spec *planfile.Spec, demands []wan.Demand, matrix *wan.Matrix) error {
+func applyClusterDemand(c *cli.Env, spec *planner.Spec, demands []wan.Demand, matrix *wan.Matrix) error {
 	notes, err := spec.UseDemand(demands, matrix)
 	if err != nil {
 		return cli.UsageError("--demand", "%v", err)

@@ -1,4 +1,4 @@
-package planfile
+package planner
 
 import (
 	"context"
@@ -39,7 +39,7 @@ type Reason struct {
 func Explain(ctx context.Context, spec *Spec, m *wan.Matrix, site int) (Reason, error) {
 	halfCtx, cancel := placement.WithTimeShare(ctx, 2)
 	defer cancel()
-	plan, err := Make(halfCtx, spec, m, time.Time{})
+	plan, err := spec.plan(halfCtx, m, time.Time{})
 	if err != nil {
 		return Reason{}, err
 	}
@@ -72,7 +72,7 @@ func Explain(ctx context.Context, spec *Spec, m *wan.Matrix, site int) (Reason, 
 }
 
 // totalCost returns the full cost of the plan, including masters and latency.
-func (p *Plan) totalCost() float64 { return p.Cost.After + p.solution.Value - p.solution.Cost }
+func (p *solvedPlan) totalCost() float64 { return p.Cost.After + p.solution.Value - p.solution.Cost }
 
 // A whatIf tests how changes to the spec affect one site.
 type whatIf struct {
@@ -82,7 +82,7 @@ type whatIf struct {
 	selected bool // the plan for the unchanged spec includes the site
 }
 
-func (q whatIf) servedClients(p *Plan) (out []string) {
+func (q whatIf) servedClients(p *solvedPlan) (out []string) {
 	for i, c := range q.spec.Clients {
 		if slices.Contains(p.solution.Served[i], q.site) {
 			out = append(out, c.Name)
@@ -93,11 +93,11 @@ func (q whatIf) servedClients(p *Plan) (out []string) {
 
 // flippedPlan returns the plan for a modified spec, or an error if that plan makes the same choice about
 // the site.
-func (q whatIf) flippedPlan(ctx context.Context, change func(*Spec, *Site)) (*Plan, error) {
+func (q whatIf) flippedPlan(ctx context.Context, change func(*Spec, *Site)) (*solvedPlan, error) {
 	spec := *q.spec
 	spec.Sites, spec.Clients = slices.Clone(spec.Sites), slices.Clone(spec.Clients)
 	change(&spec, &spec.Sites[q.site])
-	p, err := Make(ctx, &spec, q.matrix, time.Time{})
+	p, err := spec.plan(ctx, q.matrix, time.Time{})
 	if err == nil && p.Fleet().HasNode(spec.Sites[q.site].Name) == q.selected {
 		return nil, errors.New("every plan keeps its node, because it has a master or a role that the spec does not place")
 	}
@@ -116,7 +116,7 @@ func (q whatIf) flips(ctx context.Context, change func(*Spec, *Site)) bool {
 
 // alternative returns the best plan with the opposite choice: without the site if it is included, and
 // otherwise with any role allowed there.
-func (q whatIf) alternative(ctx context.Context) (*Plan, error) {
+func (q whatIf) alternative(ctx context.Context) (*solvedPlan, error) {
 	if !q.selected {
 		return q.bestPlanWithSite(ctx)
 	}
@@ -127,7 +127,7 @@ func (q whatIf) alternative(ctx context.Context) (*Plan, error) {
 	})
 }
 
-func (q whatIf) bestPlanWithSite(ctx context.Context) (best *Plan, lastErr error) {
+func (q whatIf) bestPlanWithSite(ctx context.Context) (best *solvedPlan, lastErr error) {
 	lastErr = errors.New("all roles are forbidden there")
 	gap := 0.0
 	for i, r := range q.spec.Roles {
@@ -152,7 +152,7 @@ func (q whatIf) bestPlanWithSite(ctx context.Context) (best *Plan, lastErr error
 
 // breakEvenRent computes Reason.BreakEvenRent. Unless the budget or the masters interfere, it is the rent
 // at which both plans cost the same.
-func (q whatIf) breakEvenRent(ctx context.Context, plan, altPlan *Plan) *float64 {
+func (q whatIf) breakEvenRent(ctx context.Context, plan, altPlan *solvedPlan) *float64 {
 	flips := func(rent float64) bool { return q.flips(ctx, func(_ *Spec, s *Site) { s.Rent = rent }) }
 	rent, direction, farthest := q.spec.Sites[q.site].Rent, -1.0, 0.0
 	if q.selected {

@@ -1,4 +1,4 @@
-package planfile
+package planner
 
 import (
 	"bytes"
@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/tradepost-crm/tradepost/fleet/planfile"
 	"github.com/tradepost-crm/tradepost/fleet/wan"
 )
 
@@ -49,7 +50,7 @@ func TestMake_StepsReachTargetFleet(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	loaded, err := Load(bytes.NewReader(text))
+	loaded, err := planfile.Load(bytes.NewReader(text))
 	if err != nil || loaded.Value != p.Value || len(loaded.Steps) != len(p.Steps) {
 		t.Errorf("Load() = %+v, %v; want the saved plan", loaded, err)
 	}

@@ -1,4 +1,4 @@
-package planfile
+package planner
 
 import (
 	"cmp"
@@ -18,7 +18,7 @@ import (
 // that masters serve for head office. If these push the plan over the budget, the roles are placed again,
 // either with the head office roles pinned or with the budget reduced by those costs. The plan keeps the
 // lower bound of the first search, because the later searches cover only some of the possible plans.
-func (spec *Spec) solve(ctx context.Context, problem *placement.Problem, m *wan.Matrix, now time.Time) (*Plan, error) {
+func (spec *Spec) solve(ctx context.Context, problem *placement.Problem, m *wan.Matrix, now time.Time) (*solvedPlan, error) {
 	best, err := placement.Solve(ctx, problem)
 	if err != nil {
 		return nil, err
@@ -51,7 +51,7 @@ func (spec *Spec) solve(ctx context.Context, problem *placement.Problem, m *wan.
 
 // pinHeadOffice returns a copy of q that requires the roles that p added to best in order to serve head
 // office. It reports whether there are any such roles.
-func (spec *Spec) pinHeadOffice(q placement.Problem, best *placement.Plan, p *Plan) (_ placement.Problem, ok bool) {
+func (spec *Spec) pinHeadOffice(q placement.Problem, best *placement.Plan, p *solvedPlan) (_ placement.Problem, ok bool) {
 	q.Sites = slices.Clone(q.Sites)
 	for j, s := range q.Sites {
 		for r, role := range spec.Roles {

@@ -1,4 +1,4 @@
-package planfile
+package planner
 
 import (
 	"cmp"
@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/tradepost-crm/tradepost/fleet/atlas"
+	"github.com/tradepost-crm/tradepost/fleet/planfile"
 	"github.com/tradepost-crm/tradepost/fleet/wan"
 )
 
@@ -51,7 +52,7 @@ func DrawMap(markers []Marker) string {
 }
 
 // Map draws the clients (o) and the nodes that the plan removes (x), keeps (#) and adds (+).
-func (spec *Spec) Map(p *Plan, m *wan.Matrix) string {
+func (spec *Spec) Map(p *planfile.Plan, m *wan.Matrix) string {
 	var markers []Marker
 	add := func(name string, symbol rune) {
 		s, _ := m.Find(name)

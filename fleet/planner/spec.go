@@ -1,4 +1,4 @@
-package planfile
+package planner
 
 import (
 	"bytes"
@@ -18,6 +18,7 @@ import (
 
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/fleet/placement"
+	"github.com/tradepost-crm/tradepost/fleet/planfile"
 	"github.com/tradepost-crm/tradepost/fleet/topology"
 	"github.com/tradepost-crm/tradepost/fleet/wan"
 )
@@ -34,8 +35,8 @@ type Spec struct {
 	Clients  []Client `yaml:"clients"`
 	Digest   string   `yaml:"-"` // SHA-256 of the file that the spec came from
 
-	cluster *Cluster        // set by Adopt; if nil, the file describes the current fleet
-	hosts   map[string]Host // the host of each site and of each node of the cluster
+	cluster *planfile.Cluster        // set by Adopt; if nil, the file describes the current fleet
+	hosts   map[string]planfile.Host // the host of each site and of each node of the cluster
 }
 
 // A Role is a kind of service that nodes provide. Its fields map to those of [placement.Role]: Within is

@@ -1,4 +1,4 @@
-package planfile
+package planner
 
 import (
 	"fmt"
@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/tradepost-crm/tradepost/fleet/planfile"
 	"github.com/tradepost-crm/tradepost/fleet/wan"
 )
 
@@ -52,8 +53,8 @@ roles: [{name: platform}]
 sites: [{name: Amsterdam, rent: 100, price: {platform: 25}}, {name: Tokyo, rent: 20}]
 clients: [{name: Tokyo, demand: {platform: 1}}]`)
 		spec.Budget = budget
-		hq := Node{Node: 1, Site: "hq", City: "Amsterdam", Master: true, Voter: true, Roles: []string{"platform"}}
-		if err := spec.Adopt(Cluster{Leader: 1, Nodes: []Node{hq}}); err != nil {
+		hq := planfile.Node{Node: 1, Site: "hq", City: "Amsterdam", Master: true, Voter: true, Roles: []string{"platform"}}
+		if err := spec.Adopt(planfile.Cluster{Leader: 1, Nodes: []planfile.Node{hq}}); err != nil {
 			t.Fatal(err)
 		}
 		if got := planSummary(t, spec); !strings.Contains(got, want) {
@@ -97,7 +98,7 @@ worth: 1
 roles: [{name: platform}]
 sites: [{name: Amsterdam, never: [platform]}, {name: Tokyo}, `+c.london+`]
 clients: [{name: Tokyo, demand: {platform: 1}}]`)
-		err := spec.Adopt(Cluster{Leader: 1, Offices: map[string]Office{"tokyo": {Territories: []string{"jp"}}}, Nodes: []Node{
+		err := spec.Adopt(planfile.Cluster{Leader: 1, Offices: map[string]planfile.Office{"tokyo": {Territories: []string{"jp"}}}, Nodes: []planfile.Node{
 			{Node: 1, Site: "hq", City: "Amsterdam", Master: true, Voter: true, Roles: []string{"platform"}},
 			{Node: 2, Site: "hq", City: "London", Master: true, Voter: true, Roles: []string{"platform"}, Drained: c.drained}}})
 		if err != nil {
