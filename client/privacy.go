@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"github.com/tradepost-crm/tradepost/client/api"
-	"github.com/tradepost-crm/tradepost/crm/privacy"
+	"github.com/tradepost-crm/tradepost/crm/privacy/disclosure"
 )
 
 // Privacy finds, exports and erases personal data.
@@ -20,10 +20,10 @@ func (p Privacy) Find(ctx context.Context, text string) (api.PersonList, error) 
 
 // Export returns all data that the node has about a person. The person is given as a list of
 // contacts and leads, each as "entity:id". selected and excluded are as in an [api.ErasureRequest].
-func (p Privacy) Export(ctx context.Context, records, selected, excluded []string) (privacy.Export, error) {
+func (p Privacy) Export(ctx context.Context, records, selected, excluded []string) (disclosure.Export, error) {
 	list := func(items []string) []string { return []string{strings.Join(items, ",")} }
 	query := url.Values{"records": list(records), "select": list(selected), "exclude": list(excluded)}
-	return fetch[privacy.Export](ctx, p.c, request{method: "GET", path: path("privacy", "export"), query: query})
+	return fetch[disclosure.Export](ctx, p.c, request{method: "GET", path: path("privacy", "export"), query: query})
 }
 
 // Erase erases a person's data, or previews the erasure.

@@ -11,6 +11,7 @@ import (
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/privacy"
+	"github.com/tradepost-crm/tradepost/crm/privacy/disclosure"
 	"github.com/tradepost-crm/tradepost/crm/privacy/mention"
 	"github.com/tradepost-crm/tradepost/store"
 )
@@ -161,7 +162,7 @@ func describeStep(rd *app.Reader, s privacy.Step) (api.ErasureOutcome, error) {
 		}
 		match := api.ErasureMatch{ID: m.ID, Removed: m.Applies(), Code: m.Reason}
 		if s.Outcome == privacy.Kept {
-			match = api.ErasureMatch{Code: privacy.Retained}
+			match = api.ErasureMatch{Code: disclosure.Retained}
 		}
 		if m.IsVisible(rd.Schema(), s.Record, visible) {
 			match.Before, match.Text, match.After = m.Before, m.Text, m.After

@@ -10,6 +10,7 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/access"
 	"github.com/tradepost-crm/tradepost/crm/privacy"
+	"github.com/tradepost-crm/tradepost/crm/privacy/disclosure"
 	"github.com/tradepost-crm/tradepost/internal/audit"
 	"github.com/tradepost-crm/tradepost/internal/phone"
 	"github.com/tradepost-crm/tradepost/store"
@@ -121,7 +122,7 @@ type ExportInput struct {
 }
 
 // Export returns all records about a person, and who has read them at this node.
-func Export(rd *app.Reader, in ExportInput) (out privacy.Export, err error) {
+func Export(rd *app.Reader, in ExportInput) (out disclosure.Export, err error) {
 	if err := requireOfficer(rd); err != nil {
 		return out, err
 	}
@@ -161,14 +162,14 @@ func nodeName(rd *app.Reader) string {
 }
 
 // addAccesses adds to the export the users who have read the person's records on this node.
-func addAccesses(log *audit.Log, out *privacy.Export, d *privacy.Data) error {
+func addAccesses(log *audit.Log, out *disclosure.Export, d *privacy.Data) error {
 	if log == nil {
 		return nil
 	}
 	isPersonal := map[audit.Record]bool{}
 	for _, i := range d.Items {
 		r := audit.Record{Entity: i.Entity.Name, ID: i.Record.ID}
-		isPersonal[r] = isPersonal[r] || i.Relation == privacy.Self || i.Relation == privacy.Related
+		isPersonal[r] = isPersonal[r] || i.Relation == disclosure.Self || i.Relation == disclosure.Related
 	}
 	for f, err := range log.Read(audit.Query{}) {
 		if err != nil {

@@ -3,7 +3,7 @@ package api
 import (
 	"time"
 
-	"github.com/tradepost-crm/tradepost/crm/privacy"
+	"github.com/tradepost-crm/tradepost/crm/privacy/disclosure"
 )
 
 // A Person is a contact or lead that matches a search for a data subject.
@@ -58,7 +58,7 @@ type ErasureMatch struct {
 	After   string `json:"after,omitempty"`
 	Removed bool   `json:"removed"` // the erasure removes it
 	// Why the match is not removed by default; empty if it is.
-	Code privacy.Reason `json:"code,omitempty" enum:"shared,partial,ambiguous,linked,file,unsearchable,excluded,others_field,setting,retained"`
+	Code disclosure.Reason `json:"code,omitempty" enum:"shared,partial,ambiguous,linked,file,unsearchable,excluded,others_field,setting,retained"`
 }
 
 // An ErasureResult says what an erasure did or, in a preview, would do.
@@ -72,7 +72,7 @@ type ErasureResult struct {
 
 // An ErasureReceipt is the receipt for an erasure, with a copy signed by the node.
 type ErasureReceipt struct {
-	privacy.Receipt
+	disclosure.Receipt
 	Signed string `json:"signed"`
 }
 

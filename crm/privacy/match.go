@@ -8,41 +8,9 @@ import (
 
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/derive"
+	"github.com/tradepost-crm/tradepost/crm/privacy/disclosure"
 	"github.com/tradepost-crm/tradepost/crm/privacy/mention"
 )
-
-// A Reason says why something is not erased unless a user selects it, or cannot be erased.
-type Reason string
-
-// The reasons. The first three are those of [mention.Doubt].
-const (
-	Shared              = Reason(mention.Shared)
-	Partial             = Reason(mention.Partial)
-	Ambiguous           = Reason(mention.Ambiguous)
-	Linked       Reason = "linked"
-	InFile       Reason = "file"
-	Unsearchable Reason = "unsearchable"
-	Excluded     Reason = "excluded"     // see SearchOptions.Excluded
-	OthersField  Reason = "others_field" // cannot be selected
-	Setting      Reason = "setting"      // cannot be selected
-	Retained     Reason = "retained"     // cannot be selected
-)
-
-// Text returns the reason in English.
-func (r Reason) Text() string {
-	return map[Reason]string{
-		Shared:       "another person or a company may be meant",
-		Partial:      "only part of a name, number or address matches",
-		Ambiguous:    "the text may mean something else",
-		Linked:       "the record links to the person, but may not be theirs",
-		InFile:       "the content of the file matches, and can only be deleted as a whole",
-		Unsearchable: "the content of the file could not be searched",
-		Excluded:     "the user who entered the erasure excluded the record",
-		OthersField:  "another person or a company has this value as their own",
-		Setting:      "the value is a key or a setting, which an administrator must change",
-		Retained:     "a retention rule keeps the record",
-	}[r]
-}
 
 // A Match is a place in a record that refers to the person, or may.
 type Match struct {
@@ -50,9 +18,9 @@ type Match struct {
 	// ID selects an uncertain match, together with the equal ones in its record. It changes when the record does, and is
 	// empty if there is nothing to select.
 	ID       string
-	Field    *crm.Field // nil: the whole record, which selecting the match erases
-	Earlier  bool       // it is in the field's history
-	Reason   Reason     // empty if the match is certain
+	Field    *crm.Field        // nil: the whole record, which selecting the match erases
+	Earlier  bool              // it is in the field's history
+	Reason   disclosure.Reason // empty if the match is certain
 	Selected bool
 
 	cell    crm.FieldID // differs from Field.ID in a merge record
@@ -82,7 +50,7 @@ func SelectionKey(id string) string {
 // newMatch completes a match in r.
 func (s *search) newMatch(r Row, m Match) Match {
 	m.ID = ""
-	if m.Reason != "" && m.Reason != OthersField && m.Reason != Setting {
+	if m.Reason != "" && m.Reason != disclosure.OthersField && m.Reason != disclosure.Setting {
 		hash := r.Record.ID.Derive(fmt.Sprint(r.Entity.ID, m.Field == nil, m.Reason, crm.FoldText(m.Text)))
 		m.ID = hex.EncodeToString(hash[len(hash)-5:]) + fmt.Sprintf("-%x", uint64(r.Record.Stamp.Rev))
 	}
@@ -151,49 +119,49 @@ var nameFields = []string{"name", "legal_name", "first_name", "middle_name", "la
 	"account_number", "vat_number"}
 
 // classify returns why a match in a field is not removed without asking. ok is false if it is not worth reporting.
-func classify(e *crm.Entity, f *crm.Field, m mention.Match) (reason Reason, ok bool) {
+func classify(e *crm.Entity, f *crm.Field, m mention.Match) (reason disclosure.Reason, ok bool) {
 	isStructured := f.Kind == crm.Email || f.Kind == crm.Phone || f.Kind == crm.Address
 	holdsCopies := slices.Contains([]crm.EntityID{crm.EntityReview, crm.EntityMerge, crm.EntityBreakGlass, crm.EntityErasure}, e.ID)
 	switch exact := m.Doubt == "" || m.Doubt == mention.Shared; {
 	case isParty(e) && (isStructured || f.Kind == crm.URL || slices.Contains(nameFields, f.Name)):
-		return OthersField, exact
+		return disclosure.OthersField, exact
 	case e.System && !holdsCopies, f.Unique, f.Lookup != "", e.OptionSource && f.Name != "description":
-		return Setting, m.Doubt == ""
+		return disclosure.Setting, m.Doubt == ""
 	case f.Required && f.Kind != crm.Text:
-		return OthersField, exact
+		return disclosure.OthersField, exact
 	case isStructured && m.Doubt != "" && m.Identifier.Kind != mention.Email: // such as the employer's address on an order
 		return "", false
 	case isStructured && (f.Kind == crm.Address || e.ID >= crm.FirstCustomEntity || f.ID >= crm.FirstCustomField):
-		return Shared, true
+		return disclosure.Shared, true
 	}
-	return Reason(m.Doubt), true
+	return disclosure.Reason(m.Doubt), true
 }
 
 // exclude applies SearchOptions.Excluded to an item.
 func (s *search) exclude(i *Item) {
 	switch {
-	case i.Relation == Self || !slices.Contains(s.opts.Excluded, i.Subject()):
+	case i.Relation == disclosure.Self || !slices.Contains(s.opts.Excluded, i.Subject()):
 	case i.isOwn():
-		i.Relation = Mention
-		i.Matches = append(slices.DeleteFunc(i.Matches, func(m Match) bool { return m.Field == nil }), Match{Reason: Excluded})
+		i.Relation = disclosure.Mention
+		i.Matches = append(slices.DeleteFunc(i.Matches, func(m Match) bool { return m.Field == nil }), Match{Reason: disclosure.Excluded})
 	default:
 		for j := range i.Matches {
 			m := &i.Matches[j]
-			m.ID, m.Reason, m.Selected = "", Excluded, false
+			m.ID, m.Reason, m.Selected = "", disclosure.Excluded, false
 		}
 	}
 }
 
 // refine adjusts an item's matches to its relation.
 func (s *search) refine(i *Item) {
-	if i.Relation == Self {
+	if i.Relation == disclosure.Self {
 		i.Matches = slices.DeleteFunc(i.Matches, func(m Match) bool { return m.Field == nil || m.Field.Kind != crm.Choice })
 	}
-	if i.Relation != Document {
+	if i.Relation != disclosure.Document {
 		return
 	}
 	for j, m := range i.Matches {
-		if m.Reason == Shared && i.isCustomer { // the link tells who is meant
+		if m.Reason == disclosure.Shared && i.isCustomer { // the link tells who is meant
 			m.Reason = ""
 			i.Matches[j] = s.newMatch(i.Row, m)
 		}

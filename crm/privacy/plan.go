@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/privacy/disclosure"
 	"github.com/tradepost-crm/tradepost/crm/privacy/mention"
 )
 
@@ -48,7 +49,7 @@ var closedStatuses = map[string][]string{
 func blockReason(i *Item) string {
 	status := i.text("status")
 	switch {
-	case i.Relation == Mention || i.Record.Deleted || slices.Contains(closedStatuses[i.Entity.Name], status):
+	case i.Relation == disclosure.Mention || i.Record.Deleted || slices.Contains(closedStatuses[i.Entity.Name], status):
 	case i.Entity.Name == "case":
 		return "the case is open"
 	case i.Entity.Name == "order":
@@ -74,11 +75,11 @@ func PlanErasure(d *Data, now time.Time) (*Plan, error) {
 		switch applies := slices.ContainsFunc(i.Matches, Match.Applies); {
 		case !s.Until.IsZero():
 			s.Outcome = Kept
-			needsName = needsName || i.Relation != Mention
-			if s.Until.After(plan.RetainedUntil) && (i.Relation != Mention || applies) {
+			needsName = needsName || i.Relation != disclosure.Mention
+			if s.Until.After(plan.RetainedUntil) && (i.Relation != disclosure.Mention || applies) {
 				plan.RetainedUntil = s.Until
 			}
-		case i.isOwn() && (!i.Record.Erased() || i.Relation == Self && len(identifiersOf(i.Row)) > 0):
+		case i.isOwn() && (!i.Record.Erased() || i.Relation == disclosure.Self && len(identifiersOf(i.Row)) > 0):
 			s.Outcome = Erased
 		case applies:
 			s.Outcome = Cleaned
@@ -91,7 +92,7 @@ func PlanErasure(d *Data, now time.Time) (*Plan, error) {
 		}
 	}
 	for i := range plan.Steps {
-		if s := &plan.Steps[i]; s.Relation == Self && needsName && (!s.Record.Deleted && s.Entity.Name != "lead" || s.Outcome == Kept) {
+		if s := &plan.Steps[i]; s.Relation == disclosure.Self && needsName && (!s.Record.Deleted && s.Entity.Name != "lead" || s.Outcome == Kept) {
 			s.Outcome, s.Reason, s.Until = NameRetained, "retained documents require the name and address", plan.RetainedUntil
 		}
 	}

@@ -8,30 +8,20 @@ import (
 	"time"
 
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/privacy/disclosure"
 	"github.com/tradepost-crm/tradepost/crm/privacy/mention"
-)
-
-// A Relation says how a record relates to a person.
-type Relation string
-
-// The relations.
-const (
-	Self     Relation = "person"   // the person, or an account that belongs only to them
-	Related  Relation = "about"    // a record that is theirs, such as an activity, a case or a consent
-	Document Relation = "document" // a business document that links to them, such as an order or an invoice
-	Mention  Relation = "mention"  // a record about something else that mentions them, or may
 )
 
 // An Item is a record related to a person.
 type Item struct {
 	Row
-	Relation Relation
+	Relation disclosure.Relation
 	Matches  []Match
 
 	isCustomer bool // the record is, or belongs to, the person rather than their employer
 }
 
-func (i *Item) isOwn() bool { return i.Relation == Self || i.Relation == Related }
+func (i *Item) isOwn() bool { return i.Relation == disclosure.Self || i.Relation == disclosure.Related }
 
 // Data is all that a search has found about a person. It is valid as long as the Records are.
 type Data struct {
@@ -72,7 +62,7 @@ func (p *Person) Search(v Records, opts SearchOptions) (*Data, error) {
 			return nil, err
 		}
 		if current.Record != nil {
-			s.add(current, Self).isCustomer = true
+			s.add(current, disclosure.Self).isCustomer = true
 		}
 	}
 	if err := v.forEach(s.examine); err != nil {
@@ -87,7 +77,7 @@ func (p *Person) Search(v Records, opts SearchOptions) (*Data, error) {
 		about := s.byRef[found.attachedTo(v)]
 		willBeErased := about != nil && about.isOwn() && !about.Record.Erased() && !slices.Contains(opts.Excluded, about.Subject())
 		if !found.Entity.System || !willBeErased { // the erasure of a record includes its review items and merges
-			item := s.add(found.Row, Mention)
+			item := s.add(found.Row, disclosure.Mention)
 			item.Matches = append(item.Matches, found.Matches...)
 		}
 	}
@@ -106,7 +96,7 @@ type search struct {
 }
 
 // add returns the item for a record, and adds it if there is none.
-func (s *search) add(r Row, relation Relation) *Item {
+func (s *search) add(r Row, relation disclosure.Relation) *Item {
 	if s.byRef[r.Record.Ref()] == nil {
 		s.Items = append(s.Items, &Item{Row: r, Relation: relation})
 		s.byRef[r.Record.Ref()] = s.Items[len(s.Items)-1]
@@ -115,10 +105,10 @@ func (s *search) add(r Row, relation Relation) *Item {
 }
 
 // offer lets a user decide whether a whole record is the person's.
-func (s *search) offer(r Row, reason Reason, evidence mention.Match) {
+func (s *search) offer(r Row, reason disclosure.Reason, evidence mention.Match) {
 	m := s.newMatch(r, Match{Match: evidence, Reason: reason})
 	if s.mentions = append(s.mentions, Item{Row: r, Matches: []Match{m}}); m.Selected {
-		s.add(r, Related)
+		s.add(r, disclosure.Related)
 	}
 }
 
@@ -141,15 +131,15 @@ func (s *search) examine(r Row) error {
 		return s.examineActivity(r)
 	case "suppression":
 		if m, ok := s.person.Matcher.Value(r.value("email")); ok && m.Doubt == "" {
-			s.add(r, Related)
+			s.add(r, disclosure.Related)
 		}
 	case "review":
 		if s.isUnappliedOwnRecord(r) {
-			s.add(r, Related)
+			s.add(r, disclosure.Related)
 		}
 	case "file":
 		if result := s.opts.Files[r.Record.ID]; result.Match != nil && !r.Record.Erased() {
-			s.offer(r, InFile, *result.Match)
+			s.offer(r, disclosure.InFile, *result.Match)
 		}
 	}
 	return nil
@@ -177,13 +167,13 @@ func (s *search) examineActivity(r Row) error {
 		return nil
 	}
 	if m.Doubt != "" {
-		s.offer(r, Reason(m.Doubt), m)
+		s.offer(r, disclosure.Reason(m.Doubt), m)
 		return nil
 	}
-	s.add(r, Related)
+	s.add(r, disclosure.Related)
 	c, err := s.view.load(r.link(s.view, "case"))
 	if c.Record != nil && c.value("contact").IsNull() && c.value("created_at").Equal(r.value("created_at")) {
-		s.add(c, Related)
+		s.add(c, disclosure.Related)
 	}
 	return err
 }
@@ -239,13 +229,13 @@ func (s *search) addDependents(parent *Item) error {
 			if err != nil {
 				return err
 			}
-			s.add(r, Related)
+			s.add(r, disclosure.Related)
 		}
 	}
 	for _, e := range s.view.Schema().Entities {
 		for _, f := range e.Fields {
 			isPart := f.Name == e.Parent && (e.Owned || hasAmounts(e)) || e.Name == "payment"
-			if f.Kind != crm.Link || f.Target != parent.Entity.Name || e.System || isParty(e) || parent.Relation == Document && !isPart {
+			if f.Kind != crm.Link || f.Target != parent.Entity.Name || e.System || isParty(e) || parent.Relation == disclosure.Document && !isPart {
 				continue
 			}
 			for r, err := range s.view.linking(e, f, parent.Record.ID) {
@@ -266,21 +256,21 @@ func (s *search) addLinked(r Row, f *crm.Field, target *Item) error {
 	isCustom := r.Entity.ID >= crm.FirstCustomEntity
 	switch account := r.link(s.view, "account"); {
 	case !isCustom && f.Name != f.Target: // a reference, such as to a parent case
-	case hasAmounts(r.Entity) || target.Relation == Document:
+	case hasAmounts(r.Entity) || target.Relation == disclosure.Document:
 		isOwned := account.ID.IsZero() && target.isCustomer && (!isCustom || f.Name == r.Entity.Parent)
 		isJoint, err := s.hasOtherContact(r)
 		if err != nil {
 			return err
 		}
-		s.add(r, Document).isCustomer = isOwned && !isJoint || s.person.has(account)
+		s.add(r, disclosure.Document).isCustomer = isOwned && !isJoint || s.person.has(account)
 	case s.linksToOtherPerson(r):
 	case isCustom && f.Name != r.Entity.Parent:
-		s.offer(r, Linked, mention.Match{})
+		s.offer(r, disclosure.Linked, mention.Match{})
 	default:
 		if other, err := s.isFromOtherPerson(r); other || err != nil {
 			return err
 		}
-		s.add(r, Related)
+		s.add(r, disclosure.Related)
 	}
 	return nil
 }
@@ -310,7 +300,7 @@ func (s *search) addUnsearchedFiles() error {
 	}
 	concerned := slices.Clone(s.opts.Cleaned)
 	for _, i := range s.Items {
-		if i.Relation == Document || slices.ContainsFunc(i.Matches, func(m Match) bool { return m.Reason == "" }) {
+		if i.Relation == disclosure.Document || slices.ContainsFunc(i.Matches, func(m Match) bool { return m.Reason == "" }) {
 			concerned = append(concerned, i.Record.Ref())
 		}
 	}
@@ -323,9 +313,9 @@ func (s *search) addUnsearchedFiles() error {
 			if err != nil {
 				return err
 			}
-			item, m := s.add(r, Mention), s.newMatch(r, Match{Reason: Unsearchable})
+			item, m := s.add(r, disclosure.Mention), s.newMatch(r, Match{Reason: disclosure.Unsearchable})
 			if item.Matches = append(item.Matches, m); m.Selected {
-				item.Relation = Related
+				item.Relation = disclosure.Related
 			}
 		}
 	}

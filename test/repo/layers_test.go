@@ -149,7 +149,7 @@ func TestLayers_ClientLinksNoServerCode(t *testing.T) {
 	}
 }
 
-var serverOnlyDeps = regexp.MustCompile(`bbolt|hashicorp/raft|cel-go|excelize|fpdf|minio`)
+var serverOnlyDeps = regexp.MustCompile(`bbolt|hashicorp/raft|cel-go|excelize|fpdf|minio|yaml|crm/decide|fleet/placement`)
 
 func TestLayers_AppDoesNotServeHTTP(t *testing.T) {
 	forEachImport(t, func(file, pkg, imported string) {

@@ -9,7 +9,7 @@ export type ErasureOutcome = Api["ErasureOutcome"];
 
 export type ErasureMatch = Api["ErasureMatch"];
 
-export type PersonalData = Api["PrivacyExport"];
+export type PersonalData = Api["DisclosureExport"];
 
 const recordRefs = (people: PersonMatch[]) => people.map((p) => `${p.entity}:${p.id}`);
 

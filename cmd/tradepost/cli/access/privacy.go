@@ -15,7 +15,7 @@ import (
 
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/cmd/tradepost/cli"
-	"github.com/tradepost-crm/tradepost/crm/privacy"
+	"github.com/tradepost-crm/tradepost/crm/privacy/disclosure"
 	"github.com/tradepost-crm/tradepost/internal/auth"
 )
 
@@ -115,7 +115,7 @@ text can describe people in other ways.`,
 }
 
 // writeExport writes export to path as a ZIP archive.
-func writeExport(c *cli.Env, path string, export privacy.Export) error {
+func writeExport(c *cli.Env, path string, export disclosure.Export) error {
 	text, err := json.MarshalIndent(export, "", "  ")
 	if err != nil {
 		return err
