@@ -146,7 +146,7 @@ func readFile(tb testing.TB, name string) []byte {
 func TestEveryListHasJSON(t *testing.T) {
 	d, account, conflict := newPopulatedNode(t)
 	plan := filepath.Join(t.TempDir(), "plan.json")
-	mustRun(t, d, "plan", "../../fleet/planfile/testdata/fleet.yaml", "--save", plan)
+	mustRun(t, d, "plan", "../../fleet/planner/testdata/fleet.yaml", "--save", plan)
 	var email cli.EditOutput
 	emailJSON := mustRun(t, d, "record", "create", "activity",
 		"kind=email", "subject=Hello", "at=2026-01-05T10:00:00Z", "-o", "json")

@@ -43,7 +43,13 @@ func nearest(rtt []float64, eligible func(site int) bool) int {
 
 // addMove adds the Move and the steps to a plan whose sites and masters are already chosen.
 func (spec *Spec) addMove(p *solvedPlan, problem *placement.Problem, before, best *placement.Plan) error {
-	m := &planfile.Move{Cluster: spec.cluster.ID, Serial: spec.cluster.Serial, Hosts: maps.Clone(spec.hosts), From: spec.CurrentFleet(), Residency: spec.residency()}
+	m := &planfile.Move{
+		Cluster:   spec.cluster.ID,
+		Serial:    spec.cluster.Serial,
+		Hosts:     maps.Clone(spec.hosts),
+		From:      spec.CurrentFleet(),
+		Residency: spec.residency(),
+	}
 	p.Move = m
 	m.To = spec.target(p)
 	if err := spec.assignHeadOfficeRoles(p); err != nil {

@@ -101,7 +101,7 @@ test("help search matches the text of the guides", async ({ open }) => {
 });
 
 test("the sync status page previews a placement plan", async ({ cluster, open }) => {
-  const spec = fileURLToPath(new URL("../../fleet/planfile/testdata/fleet.yaml", import.meta.url));
+  const spec = fileURLToPath(new URL("../../fleet/planner/testdata/fleet.yaml", import.meta.url));
   const planPath = `${cluster.at("m1").token}.plan`; // next to the token file, so it is removed with the cluster's directory
   await cluster.run("m1", "plan", spec, "--save", planPath);
   const page = await open("m1");
