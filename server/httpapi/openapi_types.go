@@ -150,7 +150,7 @@ func (d openAPIBuilder) finishTypes() {
 	schemas["RolloutRequest"].Properties["plan"] = plan
 	schemas["CrmOpJSON"].Required = []string{"op", "entity"}
 	schemas["SavedReport"].Required = append(schemas["SavedReport"].Required, "id")
-	for _, owner := range []string{"AccessExplanation", "AccessReason", "PrivacyExport", "PrivacyExportedRecord"} { // the lists in these types are never nil
+	for _, owner := range []string{"AccessExplanation", "AccessReason", "DisclosureExport", "DisclosureExportedRecord"} { // the lists in these types are never nil
 		for _, p := range schemas[owner].Properties {
 			p.Nullable = false
 		}
