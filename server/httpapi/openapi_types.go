@@ -173,15 +173,15 @@ func (d openAPIBuilder) addEnums() {
 	}
 	levels := []string{"none", "own", "team", "territory", "all"}
 	for member, values := range map[string][]string{
-		"FieldSchema.kind":        kinds,
-		"ReportColumn.kind":       kinds,
-		"EntitySchema.home":       {string(crm.HomeRoot), string(crm.HomeShared), string(crm.HomeHeadOffice)},
-		"EntitySchema.scope":      {string(crm.ScopeTerritory), string(crm.ScopeSite), string(crm.ScopeCompany)},
-		"AccessReason.action":     {"read", "create", "edit", "delete", "export", "reveal", "import"},
-		"AccessReason.level":      levels,
-		"AccessReason.basis":      slices.Concat(levels, []string{"shared", "beyond"}),
-		"PrivacyNodeStatus.state": {"erased", "pending", "removed"},
-		"SchemadiffChange.action": {"add", "change", "retire", "restore"},
+		"FieldSchema.kind":           kinds,
+		"ReportColumn.kind":          kinds,
+		"EntitySchema.home":          {string(crm.HomeRoot), string(crm.HomeShared), string(crm.HomeHeadOffice)},
+		"EntitySchema.scope":         {string(crm.ScopeTerritory), string(crm.ScopeSite), string(crm.ScopeCompany)},
+		"AccessReason.action":        {"read", "create", "edit", "delete", "export", "reveal", "import"},
+		"AccessReason.level":         levels,
+		"AccessReason.basis":         slices.Concat(levels, []string{"shared", "beyond"}),
+		"DisclosureNodeStatus.state": {"erased", "pending", "removed"},
+		"SchemadiffChange.action":    {"add", "change", "retire", "restore"},
 	} {
 		schema := stringSchema("")
 		for _, v := range values {
