@@ -10,7 +10,7 @@ import (
 	"bytes"
 	_ "embed"
 
-	"gopkg.in/yaml.v3"
+	"go.yaml.in/yaml/v3"
 )
 
 // A Metric is one metric family on a node's /metrics endpoint.

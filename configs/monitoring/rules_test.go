@@ -10,7 +10,7 @@ import (
 	"strings"
 	"testing"
 
-	"gopkg.in/yaml.v3"
+	"go.yaml.in/yaml/v3"
 )
 
 // A ruleCase is an entry of testdata/cases.yaml. At minute At, the alert must fire if the series have

@@ -12,8 +12,6 @@ import (
 	"net/url"
 	"strings"
 
-	"rsc.io/qr"
-
 	"github.com/tradepost-crm/tradepost/app"
 	"github.com/tradepost-crm/tradepost/app/campaign"
 	"github.com/tradepost-crm/tradepost/app/company"
@@ -152,11 +150,11 @@ func (s *Server) staticFileHandler(name, media string) pageFunc {
 }
 
 func totpWithQRCode(t auth.TOTP, email string) (api.TOTPEnrollment, error) {
-	code, err := qr.Encode(t.URL(email), qr.M)
+	image, err := t.QRCode(email)
 	if err != nil {
 		return api.TOTPEnrollment{}, err
 	}
-	return api.TOTPEnrollment{Secret: string(t), QRCode: "data:image/png;base64," + base64.StdEncoding.EncodeToString(code.PNG())}, nil
+	return api.TOTPEnrollment{Secret: string(t), QRCode: "data:image/png;base64," + base64.StdEncoding.EncodeToString(image)}, nil
 }
 
 // beginOpenID handles GET /signin/openid/{provider}?again= by redirecting the browser to the provider.
