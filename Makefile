@@ -1,23 +1,25 @@
-# Requires Go 1.26 and Node.js 20.19 with npm. `make demo` runs a cluster on this machine. CONTRIBUTING.md describes the test tiers.
+# Run `make help` for the main targets. CONTRIBUTING.md describes the test tiers.
 GO      ?= go
 TOOL     = $(GO) tool -modfile=test/tools/go.mod
 PACKAGES = ./...
+MODULES  = . bench test/oidc
 FUZZTIME ?= 10s
 RELEASE := $(shell sed -n 's/^const Version = "\(.*\)"/\1/p' client/api/version.go)
 # Builds other than `make release` also name their commit.
 VERSION ?= $(RELEASE)-$(shell git describe --always --dirty --exclude '*' 2>/dev/null || echo dev)
 
-# The binary and the tests are compiled with the same settings, so they share the build cache.
-export GOFLAGS += -trimpath
+# The binary and the tests are compiled with the same settings, so they share the build cache. The linker would
+# discard the debug information, so the compiler does not generate it.
+export GOFLAGS += -trimpath -gcflags=all=-dwarf=false
 export CGO_ENABLED = 0
 
 # Tests sync files thousands of times, which is much faster in memory. Tests of disk faults mount their own disks.
 # /dev/shm is used if TMPDIR is not set, 8 GB are free there, and it allows programs to run.
 IN_MEMORY := $(if $(TMPDIR),,$(shell findmnt -nb -o AVAIL,OPTIONS /dev/shm 2>/dev/null | awk '$$1 > 8e9 && !/noexec/ { print "TMPDIR=/dev/shm"; exit }'))
-# Tests create many short-lived clusters, so less frequent garbage collection saves time. `make vet` runs vet.
-GOTEST = $(IN_MEMORY) GOGC=400 $(GO) test -vet=off
-# Every build tag in the repository, for vet and staticcheck.
-TAGS = grafana
+# The compiler, the linker and the tests are short-lived, so less frequent garbage collection saves time.
+LESS_GC = GOGC=400
+# `make lint` runs vet.
+GOTEST = $(IN_MEMORY) $(LESS_GC) $(GO) test -vet=off
 # Packages with tests that need real processes, root or other programs.
 E2E_PACKAGES = ./test/e2e ./test/lossyfs ./internal/backup ./internal/blob/s3blob ./configs/monitoring ./server ./server/httpapi ./cmd/tradepost
 E2E_PROGRAMS = chromium prometheus promtool minio dovecot dkimverify pdftotext nft ip tc ss bridge vde_switch wirefilter rsync duckdb pg_ctlcluster isql
@@ -28,9 +30,12 @@ SEQUENTIAL_TESTS = ^Test(Admission|Adversary|Clone|Feed|FSM|Grants|Intake|Outcom
 # End-to-end tests run this binary instead of building their own.
 WITH_BINARY = TRADEPOST_TEST_BINARY=$(CURDIR)/tradepost
 
-.PHONY: all build release image web setup demo test test-smoke test-e2e test-slow test-all test-web test-sdk sdk check-sdk e2e-programs screenshots test-security check check-web format vet lint layers dashboards race mutants fuzz sim bench bench-quick bench-web clean
+.PHONY: help demo setup build release image web web-release sdk clean screenshots bench bench-quick bench-web
+.PHONY: test test-smoke test-e2e test-slow test-all test-web test-sdk test-security e2e-programs race mutants fuzz sim
+.PHONY: check check-web check-sdk format lint tidy deadcode layers dashboards
 
-all: require-go require-node check test
+help: ## List the main targets
+	@awk -F ':.*## ' '/^[a-z0-9-]+:.*## / { printf "  make %-14s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
 
 # Each check stops make with one line that says what to install. Vite does not support Node.js 21 to 22.11.
 .PHONY: require-go require-node
@@ -40,12 +45,13 @@ require-go:
 require-node:
 	@: $(if $(shell $(NODE_SUPPORTED) 2>/dev/null && command -v npm),,$(error Install Node.js 20.19+ or 22.12+ with npm from https://nodejs.org/ and run make again))
 
-build: require-go web
-	$(GO) build -ldflags "-s -w -X main.version=$(VERSION)" -o tradepost ./cmd/tradepost
+build: require-go web ## Build the web app and ./tradepost
+	@echo "Compiling ./tradepost; the first time takes a few minutes"
+	@$(GO) mod download
+	@$(LESS_GC) $(GO) build -ldflags "-s -w -X main.version=$(VERSION)" -o tradepost ./cmd/tradepost
 
-# Builds the archives, the deb and rpm packages and their checksums in dist/release.
 PLATFORMS ?= linux/amd64 linux/arm64 darwin/arm64 darwin/amd64 windows/amd64
-release: require-go web
+release: require-go web-release ## Build the archives, packages and checksums in dist/release
 	GO=$(GO) configs/packaging/release.sh $(RELEASE) $(PLATFORMS)
 
 # Builds the container image tradepost:VERSION. BUILDER is docker, podman or buildah.
@@ -53,7 +59,8 @@ BUILDER ?= docker
 CA_BUNDLE ?= /etc/ssl/certs/ca-certificates.crt
 CJK_FONT ?= /usr/share/fonts/opentype/noto/NotoSansCJK-Regular.ttc
 CJK_FONT_LICENSE ?= /usr/share/doc/fonts-noto-cjk/copyright
-image: build
+image: web-release ## Build the container image
+	$(MAKE) build
 	@test -f $(CJK_FONT) || { echo "Install fonts-noto-cjk, or set CJK_FONT and CJK_FONT_LICENSE" >&2; exit 1; }
 	mkdir -p dist/image/writable/tmp dist/image/writable/var/lib/tradepost
 	install -m 0755 tradepost dist/image/
@@ -67,10 +74,16 @@ image: build
 web: web/dist/index.html
 
 web/node_modules/.package-lock.json: web/package-lock.json | require-node
-	cd web && npm ci --no-audit --no-fund
+	@echo "Installing the web app's packages"
+	@cd web && npm ci --no-audit --no-fund --loglevel=error >/dev/null
 
 web/dist/index.html: web/node_modules/.package-lock.json docs/api/openapi.json $(shell find web/src internal/i18n web/public web/index.html web/*.ts web/*.json -type f 2>/dev/null)
-	cd web && npm run build
+	@echo "Building the web app"
+	@cd web && npm run --silent build
+
+# Builds the web app with type checks and the best compression.
+web-release: web/node_modules/.package-lock.json
+	cd web && npm run build:release
 
 # Builds the TypeScript SDK.
 sdk: client/ts/node_modules/.package-lock.json
@@ -79,34 +92,33 @@ sdk: client/ts/node_modules/.package-lock.json
 client/ts/node_modules/.package-lock.json: client/ts/package-lock.json | require-node
 	cd client/ts && npm ci --no-audit --no-fund
 
-# Runs a demo cluster until interrupted. With STORY=1, runs the scripted scenario and exits.
-demo: build
-	./tradepost dev $(if $(STORY),--story) $(DEMOFLAGS)
+demo: build ## Run a demo cluster; STORY=1 runs a scripted outage and exits
+	@./tradepost dev $(if $(STORY),--story) $(DEMOFLAGS)
 
 # Creates an empty install in tradepost-data, unless there is one, and runs it. A service must use `tradepost serve`,
 # which fails if the data is missing instead of creating a new cluster.
-setup: build
+setup: build ## Create and run your own, empty CRM
 	@test -n "$$(ls -A "$${TRADEPOST_DIR:-tradepost-data}" 2>/dev/null)" || ./tradepost init --site hq
 	./tradepost serve --log-level warn
 
 # The fast tier. A test that is slow, measures wall-clock time, or needs more than Go skips itself under -short.
-test: web
+test: web ## Run the fast Go and web tests
 	$(GOTEST) -short $(PACKAGES)
 	cd web && npm test
 
 # The end-to-end selection that CI runs: one kill test, 20 simulator seeds, the seeds that once failed, and six browser flows.
-test-smoke: build
+test-smoke: build ## Run the end-to-end tests that CI runs
 	$(WITH_BINARY) $(GOTEST) -count 1 -run '^TestKill_Leader$$' ./test/e2e
 	$(GOTEST) -count 1 -run '^(TestSeeds|TestFixedSeeds)$$' ./test/sim -seed 1 -seeds 20
 	cd web && $(WITH_BINARY) $(IN_MEMORY) npm run test:browser -- --tags-filter smoke
 
-test-e2e: e2e-programs test-web test-sdk
+test-e2e: e2e-programs test-web test-sdk ## Run the tests that use real processes, faults and the browser
 	$(WITH_BINARY) $(GOTEST) -count 1 -timeout 1h $(E2E_PACKAGES)
 	cd test/oidc && $(GOTEST) -count 1 ./...
 
 # Every test. Each commit gets its own simulator seeds. The simulator does not depend on the clock,
 # so it runs at low priority while the other tests wait for processes and timeouts.
-test-all: e2e-programs
+test-all: e2e-programs ## Run every test
 	nice -n 19 $(MAKE) sim SEED=$$((0x$$(git rev-parse HEAD | cut -c1-8))) SEEDS=300 HISTORIES=10 & \
 	$(MAKE) test-e2e test-slow race; status=$$?; wait $$! && exit $$status
 
@@ -115,8 +127,7 @@ test-slow: web
 	cd web && npm test
 	$(GOTEST) -timeout 45m -skip '^Test(Seeds|FixedSeeds|Histories.*)$$' $(filter-out $(shell $(GO) list $(E2E_PACKAGES)),$(shell $(GO) list $(PACKAGES)))
 
-# Runs the browser tests in Chromium against a temporary cluster.
-test-web: build
+test-web: build ## Run the browser tests
 	cd web && $(WITH_BINARY) $(IN_MEMORY) npm run test:browser
 
 # Runs the TypeScript SDK's tests and examples against a temporary cluster.
@@ -136,33 +147,38 @@ e2e-programs:
 	@[ "$$(id -u)" = 0 ] || echo "Not running as root: tests that mount disks or create network namespaces will be skipped."
 
 # Saves screenshots of every main page (desktop and phone, light and dark) in web/screenshots.
-screenshots: build
+screenshots: build ## Save screenshots of the main pages
 	cd web && SCREENSHOTS=screenshots $(WITH_BINARY) $(IN_MEMORY) npm run test:browser -- test/pages.test.ts
 
 # Checks the guarantees of docs/administration/security.md: encrypted fields never reach a disk in plaintext, erasure works,
 # permissions are enforced on every channel (and an injected leak is detected), audit log tampering is detected, and
 # neither a hostile branch nor a built-in role reaches beyond its limits.
-test-security:
+test-security: ## Run the tests behind the security claims
 	$(GO) test -count 1 -timeout 30m -v -run 'TestEncryptedFields_NoPlaintextOnDisk|TestErasure_RemovesOnePerson|TestPermissions_EnforcedOnEveryChannel|TestVerify_Finds|TestAudit_Proof|TestParsers' ./test/e2e ./server/httpapi ./internal/audit ./cmd/tradepost
 	$(GO) test -count 1 -v ./test/hostile
 
-check: format vet lint layers dashboards check-web check-sdk
+check: lint tidy layers dashboards check-web check-sdk ## Check formatting, lint, types, layers, page sizes and translations
 
 # Checks the web app. Fails if a message is missing from the translation catalogs or is not translated.
-check-web: web/node_modules/.package-lock.json
+check-web: web-release
 	cd web && npm run check
 
 check-sdk: sdk
 	cd client/ts && npm run check
 
-format:
-	@out=$$(gofmt -l .); if [ -n "$$out" ]; then echo "not formatted (run: gofmt -w .):"; echo "$$out"; exit 1; fi
-
-vet:
-	$(GO) vet -tags $(TAGS) $(PACKAGES)
+format: web/node_modules/.package-lock.json ## Format the Go and TypeScript code
+	$(TOOL) golangci-lint fmt
+	cd web && npx biome check --write .
 
 lint:
-	$(TOOL) staticcheck -tags $(TAGS) $(PACKAGES)
+	$(TOOL) golangci-lint run
+
+tidy:
+	@for module in $(MODULES); do $(GO) -C $$module mod tidy -diff || exit 1; done
+
+# The exported functions of the SDK and the plug-in kit are for other people's programs.
+deadcode: ## Find Go functions that nothing calls
+	@unused=$$($(TOOL) deadcode -test -tags grafana $(PACKAGES)) && ! echo "$$unused" | grep -Ev '^(client/[^/]*:|app/plugin/kit/|$$)'
 
 layers:
 	$(GOTEST) -run 'TestLayers|TestPackageDocs' ./test/repo
@@ -172,15 +188,13 @@ dashboards:
 	$(GOTEST) -tags grafana ./configs/grafana/gen
 
 # The race detector needs cgo, and so a C compiler. Instrumenting bbolt as well would add about a third to the time.
-race:
+race: ## Run the race detector
 	CGO_ENABLED=1 $(GOTEST) -race -gcflags='go.etcd.io/bbolt/...=-race=false' -short -timeout 30m -skip '$(SEQUENTIAL_TESTS)' $(RACE_PACKAGES)
 
-# Mutation testing: the tests must detect every injected bug.
-mutants:
+mutants: ## Check that the tests detect injected bugs
 	$(GOTEST) -count 1 -timeout 1h -v -run TestMutants ./test/mutation
 
-# Runs every fuzz target for FUZZTIME.
-fuzz:
+fuzz: ## Run every fuzz target for FUZZTIME
 	@for pkg in $$($(GO) list $(PACKAGES)); do \
 	  for f in $$($(GO) test -list '^Fuzz' $$pkg | grep '^Fuzz'); do \
 	    echo "== $$pkg $$f"; $(GO) test -run '^$$' -fuzz "^$$f$$" -fuzztime $(FUZZTIME) $$pkg || exit 1; \
@@ -188,21 +202,21 @@ fuzz:
 	done
 
 # Runs SEEDS single-goroutine cluster simulations, then HISTORIES runs of complete nodes in virtual time, starting at SEED.
-sim:
+sim: ## Simulate clusters under faults, for example with SEED=7 SEEDS=100
 	$(GOTEST) -count 1 -v -timeout 3h -run 'TestSeeds|TestFixedSeeds' ./test/sim -seed $(or $(SEED),1) -seeds $(or $(SEEDS),20)
 	$(GOTEST) -count 1 -timeout 3h -run TestHistories ./test/clustertest -seed $(or $(SEED),1) -seeds $(or $(HISTORIES),20)
 
 # Rewrites bench/results and the tables that quote it. SECTIONS=local,catchup refreshes only those; see bench/README.md.
-bench:
+bench: ## Run the benchmarks and rewrite the results page
 	cd bench && $(GO) run . -publish .. -sections "$(SECTIONS)" $(BENCHFLAGS)
 
 # Compares the main operations with their peers on less data. It fails on errors, but not on a missed target.
-bench-quick:
+bench-quick: ## Compare the main operations with their peers
 	cd bench && $(GO) run . -main $(BENCHFLAGS)
 
 # Measures the web app's response times against a node with 500,000 records. The first run loads the data.
 bench-web: web
 	cd web && npm run bench
 
-clean:
+clean: ## Remove what the build created
 	rm -rf tradepost dist web/dist/* client/ts/dist
