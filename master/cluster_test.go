@@ -211,7 +211,7 @@ func TestCluster_WithoutAMajority(t *testing.T) {
 
 func TestCluster_ResumesAfterRestart(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		r := newTestCluster(t, 1, func(_ int, c *Config) { c.LogStore = "bbolt" })
+		r := newTestCluster(t, 1, func(_ int, c *Config) { c.Volatile = false })
 		m := r.leader()
 		for i := range 5 {
 			r.commit(m, createAccount(newID(), fmt.Sprint(i), "north"))
@@ -251,7 +251,7 @@ func TestCluster_ResumesAfterRestart(t *testing.T) {
 func TestCluster_AMasterAnnouncesItsNewAddress(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		http := ""
-		r := newTestCluster(t, 1, func(_ int, c *Config) { c.LogStore, c.HTTPAddress = "bbolt", http })
+		r := newTestCluster(t, 1, func(_ int, c *Config) { c.Volatile, c.HTTPAddress = false, http })
 		m := r.leader()
 		r.kill(m)
 		http = "m1:8080"

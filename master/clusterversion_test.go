@@ -157,7 +157,7 @@ func TestFSM_HaltsAtUnsupportedClusterVersion(t *testing.T) {
 func TestClusterVersion_WaitsForEveryMaster(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		versions := map[int]uint16{1: currentVersion, 2: currentVersion, 3: currentVersion}
-		r := newTestCluster(t, 3, func(n int, c *Config) { c.LogStore, c.Protocol = "bbolt", versions[n] })
+		r := newTestCluster(t, 3, func(n int, c *Config) { c.Volatile, c.Protocol = false, versions[n] })
 		restartAt := func(n int, version uint16) {
 			m := r.masters[n-1]
 			if !m.dead {

@@ -10,7 +10,6 @@ import (
 	"time"
 
 	"github.com/tradepost-crm/tradepost/crm"
-	"github.com/tradepost-crm/tradepost/master/raftlog"
 )
 
 // filesWith returns the files under dir that contain text.
@@ -36,7 +35,7 @@ func filesWith(t *testing.T, dir, text string) (found []string) {
 // offline catches up from a snapshot.
 func TestRaftNode_ForgetErasesOldEntries(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		w := newRaftGroup(t, 3, func(_ int, c *raftNodeConfig) { c.LogKind = raftlog.WAL })
+		w := newRaftGroup(t, 3, func(_ int, c *raftNodeConfig) { c.Volatile = false })
 		c := firstWriter()
 		w.mustCreateTerritories(c, 3, "a")
 		create := createOp(crm.EntityTerritory, map[crm.FieldID]crm.Value{crm.TerritoryCode: crm.TextValue("x"), crm.TerritoryName: crm.TextValue("Xylander")})

@@ -17,7 +17,7 @@ func TestChecksummed_DetectsBitFlips(t *testing.T) {
 	found := 0
 	for n := range uint64(400) {
 		disk := newFaultDisk()
-		base, err := disk.open("", nil)
+		base, err := disk.open(nil)
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -18,8 +18,7 @@ import (
 )
 
 // A faultDisk simulates the disk of one master's Raft log and survives restarts. A raft-wal log on it
-// writes to memory, which tracks unsynced bytes. A bbolt log writes to a real file. Writes to either can
-// hang or fail.
+// writes to memory, which tracks unsynced bytes. Writes can hang or fail.
 type faultDisk struct {
 	mu            sync.Mutex // protects the rest
 	files         map[string]*diskFile
@@ -43,16 +42,9 @@ func newFaultDisk() *faultDisk {
 	return &faultDisk{files: map[string]*diskFile{}, stable: map[string][]byte{}}
 }
 
-// open opens a bbolt log at path, or a raft-wal log with small segments if path is "".
-func (d *faultDisk) open(path string, panicked func(error)) (raftlog.Store, error) {
+// open opens a raft-wal log with small segments.
+func (d *faultDisk) open(panicked func(error)) (raftlog.Store, error) {
 	d.processKilled = make(chan struct{})
-	if path != "" {
-		b, err := raftlog.OpenBolt(path, true)
-		if err != nil {
-			return nil, err
-		}
-		return &faultLog{b, d, panicked}, nil
-	}
 	log, err := wal.Open("wal", wal.WithMetaStore(faultMetaStore{d}), wal.WithSegmentFiler(segment.NewFiler("wal", faultFS{d})),
 		wal.WithSegmentSize(8<<10), wal.WithLogger(newRaftLogger(raftNodeConfig{}.withDefaults().Logger)))
 	if err != nil {

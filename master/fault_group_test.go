@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"maps"
 	"math/rand/v2"
-	"path/filepath"
 	"slices"
 	"sync"
 	"syscall"
@@ -28,7 +27,6 @@ type faultGroup struct {
 	handledFailures   map[int]int // number of each master's failures already handled
 	releaseStallFuncs map[int]func()
 	workers           []*worker
-	bolt              bool
 	corruptNode       int // the master whose log is corrupt, or 0
 
 	mu   sync.Mutex // protects live
@@ -38,7 +36,6 @@ type faultGroup struct {
 // faultOptions configures a faultGroup.
 type faultOptions struct {
 	seed uint64
-	bolt bool                           // use bbolt logs instead of raft-wal
 	edit func(n int, c *raftNodeConfig) // may be nil
 }
 
@@ -58,8 +55,7 @@ func newFaultGroup(t *testing.T, o faultOptions) *faultGroup {
 			w.disks[n], w.injectors[n] = newFaultDisk(), newFaultInjector()
 		}
 		w.injectors[n].install(c)
-		w.bolt = o.bolt
-		c.OpenLog = func(dir string) (raftlog.Store, error) { return w.disks[n].open(w.logPath(dir), c.Fatal) }
+		c.OpenLog = func(string) (raftlog.Store, error) { return w.disks[n].open(c.Fatal) }
 		c.CheckpointInterval = time.Second
 		if o.edit != nil {
 			o.edit(n, c)
@@ -80,14 +76,6 @@ func newFaultGroup(t *testing.T, o faultOptions) *faultGroup {
 		w.workers = append(w.workers, c)
 	}
 	return w
-}
-
-// logPath returns the path of the bbolt log in dir, or "" for raft-wal.
-func (w *faultGroup) logPath(dir string) string {
-	if !w.bolt {
-		return ""
-	}
-	return filepath.Join(dir, "log.db")
 }
 
 // A worker is a writer that increments a counter in its own record.

@@ -214,17 +214,15 @@ func TestIssue612_AFollowerIsNeverWedged(t *testing.T) {
 // snapshots, so it must restart.
 func TestIssue697_SnapshotOntoDivergedLog(t *testing.T) {
 	for _, longerLog := range []bool{false, true} {
-		for _, bolt := range []bool{false, true} {
-			t.Run(fmt.Sprintf("further=%v,bbolt=%v", longerLog, bolt), func(t *testing.T) {
-				synctest.Test(t, func(t *testing.T) { snapshotOntoDivergedLog(t, longerLog, bolt) })
-			})
-		}
+		t.Run(fmt.Sprintf("further=%v", longerLog), func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) { snapshotOntoDivergedLog(t, longerLog) })
+		})
 	}
 }
 
-func snapshotOntoDivergedLog(t *testing.T, longerLog, bolt bool) {
+func snapshotOntoDivergedLog(t *testing.T, longerLog bool) {
 	var installed counter
-	w := newFaultGroup(t, faultOptions{bolt: bolt, edit: func(_ int, c *raftNodeConfig) {
+	w := newFaultGroup(t, faultOptions{edit: func(_ int, c *raftNodeConfig) {
 		useShortLog(c)
 		c.Observe.Snapshot = func(string, time.Duration) { installed.add(1) }
 	}})

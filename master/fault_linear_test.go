@@ -262,7 +262,7 @@ func newFaultCluster(t *testing.T, seed uint64) *faultCluster {
 		fatal := c.Fatal
 		c.tune = func(l *raftNodeConfig) {
 			r.injectors[n].install(l)
-			l.OpenLog = func(string) (raftlog.Store, error) { return r.disks[n].open("", func(error) {}) }
+			l.OpenLog = func(string) (raftlog.Store, error) { return r.disks[n].open(func(error) {}) }
 		}
 		c.Fatal = func(err error) {
 			t.Logf("master %d: %v", n, err)

@@ -115,7 +115,7 @@ func TestTransfer_UnderLoad(t *testing.T) {
 // restarts, it has no effect on the cluster and stops.
 func TestMembers_ADeadVoterIsReplacedUnderLoad(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		r := newTestCluster(t, 3, func(_ int, c *Config) { c.LogStore = "bbolt" })
+		r := newTestCluster(t, 3, func(_ int, c *Config) { c.Volatile = false })
 		dead := r.follower()
 		var rest []*testMaster
 		for _, m := range r.masters {

@@ -81,7 +81,7 @@ func TestQuarantine_RecordedAfterAnotherFailure(t *testing.T) {
 // onDisk makes a raftGroup's masters store their Raft logs in real files.
 func onDisk(edit func(n int, c *raftNodeConfig)) func(n int, c *raftNodeConfig) {
 	return func(n int, c *raftNodeConfig) {
-		c.LogKind = raftlog.WAL
+		c.Volatile = false
 		if edit != nil {
 			edit(n, c)
 		}

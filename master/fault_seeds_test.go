@@ -41,7 +41,7 @@ func TestFaults_MastersConverge(t *testing.T) {
 }
 
 func runWithFaults(t *testing.T, n uint64) {
-	w := newFaultGroup(t, faultOptions{seed: n, bolt: n%4 == 3, edit: func(_ int, c *raftNodeConfig) {
+	w := newFaultGroup(t, faultOptions{seed: n, edit: func(_ int, c *raftNodeConfig) {
 		if n%2 == 0 {
 			useShortLog(c)
 		}

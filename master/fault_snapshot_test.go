@@ -2,7 +2,6 @@ package master
 
 import (
 	"errors"
-	"fmt"
 	"os"
 	"path/filepath"
 	"sync"
@@ -73,15 +72,11 @@ func TestSnapshots_UnderLoad(t *testing.T) {
 
 // The process crashes after replacing the database and before dropping the old log.
 func TestSnapshots_ACrashWhileInstalling(t *testing.T) {
-	for _, bolt := range []bool{false, true} {
-		t.Run(fmt.Sprintf("bbolt=%v", bolt), func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) { crashWhileInstalling(t, bolt) })
-		})
-	}
+	synctest.Test(t, crashWhileInstalling)
 }
 
-func crashWhileInstalling(t *testing.T, bolt bool) {
-	w := newFaultGroup(t, faultOptions{bolt: bolt, edit: func(_ int, c *raftNodeConfig) { useShortLog(c) }})
+func crashWhileInstalling(t *testing.T) {
+	w := newFaultGroup(t, faultOptions{edit: func(_ int, c *raftNodeConfig) { useShortLog(c) }})
 	offline := w.leader().n%3 + 1
 	disk := w.disks[offline]
 	w.crash(offline, true)
@@ -102,7 +97,7 @@ func crashWhileInstalling(t *testing.T, bolt bool) {
 	disk.beforeDelete = nil
 	marker, err := readInstallMarker(w.nodes[offline].dir)
 	w.must(err)
-	log, err := disk.open(w.logPath(filepath.Join(w.nodes[offline].dir, "raft")), nil)
+	log, err := disk.open(nil)
 	w.must(err)
 	last, err1 := log.LastIndex()
 	w.must(errors.Join(err1, log.Close()))

@@ -23,7 +23,6 @@ import (
 	"github.com/tradepost-crm/tradepost/internal/concurrency"
 	"github.com/tradepost-crm/tradepost/internal/gossip"
 	"github.com/tradepost-crm/tradepost/internal/tracing"
-	"github.com/tradepost-crm/tradepost/master/raftlog"
 	"github.com/tradepost-crm/tradepost/store"
 	"github.com/tradepost-crm/tradepost/syncproto"
 	"github.com/tradepost-crm/tradepost/syncproto/syncserver"
@@ -57,7 +56,7 @@ type Config struct {
 	JoinedRaftAddress string // RaftAddress at the time this master joined; "" if unknown
 
 	Preset    string         // Raft timeouts: "single-region" (default) or "multi-region"
-	LogStore  string         // "wal", the default, "bbolt", or "memory" in tests
+	Volatile  bool           // for tests: keeps the Raft log in memory and skips fsync, so the master cannot restart
 	Protocol  uint16         // highest protocol version to negotiate and activate; default syncproto.MaxVersion; only tests set a higher one
 	Gossip    *gossip.Config // nil disables gossip
 	AuditHead func() string  // returns the tree head of this node's audit log as SIZE:ROOT; nil: no audit log
@@ -235,7 +234,7 @@ func (m *Master) raftNodeConfig() raftNodeConfig {
 		Listen: func() (net.Listener, error) { return m.cfg.Listen(ListenRaft) }, Dial: m.cfg.Dial,
 		ServerTLS: auth.ServerTLS(m.cfg.Node, m.cfg.CA.Cert, m.cfg.Now, auth.ALPNRaft),
 		ClientTLS: auth.ClientTLS(m.cfg.Node, m.cfg.CA.Cert, m.cfg.Now, auth.ExpectMaster, auth.ALPNRaft),
-		Preset:    timingPreset(m.cfg.Preset), LogKind: raftlog.Kind(m.cfg.LogStore), Protocol: m.cfg.Protocol, Now: m.cfg.Now, Logger: m.log,
+		Preset:    timingPreset(m.cfg.Preset), Volatile: m.cfg.Volatile, Protocol: m.cfg.Protocol, Now: m.cfg.Now, Logger: m.log,
 		Fatal: m.fatal, RunOperation: m.runOperation, ServeJobs: m.cfg.ServeJobs, Observe: m.cfg.Metrics.observer(),
 	}
 	cfg.Observe.Outcome = traceDecisions(m.cfg.Tracer)

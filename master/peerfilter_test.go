@@ -92,7 +92,7 @@ func TestPeerFilter_RemovedMasterStops(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				ended := make(chan error, 1)
 				r := newTestCluster(t, 3, func(_ int, c *Config) {
-					c.LogStore = "bbolt"
+					c.Volatile = false
 					c.Fatal = func(err error) { ended <- err }
 				})
 				r.mayFail = true
@@ -123,7 +123,7 @@ func TestPeerFilter_RemovedMasterStops(t *testing.T) {
 // still follow it. The same holds after all masters restart.
 func TestPeerFilter_LaggingMasterFollowsNewLeader(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		r := newTestCluster(t, 3, func(_ int, c *Config) { c.LogStore = "bbolt" })
+		r := newTestCluster(t, 3, func(_ int, c *Config) { c.Volatile = false })
 		lagging := r.follower()
 		r.kill(lagging)
 		newcomer := r.addVoter(4)

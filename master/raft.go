@@ -1,6 +1,7 @@
 package master
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
 	"errors"
@@ -62,12 +63,12 @@ type raftNodeConfig struct {
 	ServerTLS   *tls.Config                                              // TLS for Listen; nil means plaintext, for tests
 	ClientTLS   *tls.Config                                              // TLS for Dial; nil means plaintext, for tests
 	Preset      timingPreset                                             // default single-region
-	LogKind     raftlog.Kind                                             // default wal
+	Volatile    bool                                                     // keeps the log in memory and skips fsync, for tests
 	Protocol    uint16                                                   // highest supported cluster version; default syncproto.MaxVersion
-	MemoryStore *raft.InmemStore                                         // backs a raftlog.Memory log across restarts in tests; default: a new store
+	MemoryStore *raft.InmemStore                                         // backs a Volatile log across restarts in tests; default: a new store
 	Now         func() time.Time                                         // default time.Now; used only to measure durations
 	Logger      *slog.Logger                                             // default: discard
-	OpenLog     func(dir string) (raftlog.Store, error)                  // overrides LogKind, so that tests can inject disk faults; optional
+	OpenLog     func(dir string) (raftlog.Store, error)                  // replaces the log, so that tests can inject disk faults; optional
 	Tune        func(*raft.Config)                                       // overrides the preset's Raft settings; optional
 	Fatal       func(error)                                              // must end the process; called at most once
 	Observe     observer
@@ -166,9 +167,6 @@ func (cfg raftNodeConfig) withDefaults() raftNodeConfig {
 	if cfg.Preset == "" {
 		cfg.Preset = presetSingleRegion
 	}
-	if cfg.LogKind == "" {
-		cfg.LogKind = raftlog.WAL
-	}
 	if cfg.Now == nil {
 		cfg.Now = time.Now
 	}
@@ -261,7 +259,7 @@ func (l *raftNode) open() error {
 		WriteAheadLog:   true,
 		GrowBytes:       l.cfg.GrowBytes,
 		CheckpointBytes: l.cfg.CheckpointBytes,
-		NoSync:          l.cfg.LogKind == raftlog.Memory,
+		NoSync:          l.cfg.Volatile,
 		OnCommit:        l.cfg.Observe.StoreCommit,
 	})
 	if err != nil {
@@ -298,10 +296,10 @@ func (c raftNodeConfig) openLog(dir string) (raftlog.Store, error) {
 	switch {
 	case c.OpenLog != nil:
 		return c.OpenLog(dir)
-	case c.LogKind == raftlog.Memory && c.MemoryStore != nil:
-		return raftlog.MemoryStore{InmemStore: c.MemoryStore}, nil
+	case c.Volatile:
+		return raftlog.MemoryStore{InmemStore: cmp.Or(c.MemoryStore, raft.NewInmemStore())}, nil
 	}
-	return raftlog.Open(c.LogKind, dir, c.GrowBytes, newRaftLogger(c.Logger))
+	return raftlog.Open(dir, c.GrowBytes, newRaftLogger(c.Logger))
 }
 
 func (l *raftNode) startRaft() error {

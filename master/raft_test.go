@@ -18,7 +18,6 @@ import (
 	"github.com/tradepost-crm/tradepost/crm/rule"
 	"github.com/tradepost-crm/tradepost/fleet/wan"
 	"github.com/tradepost-crm/tradepost/internal/simnet"
-	"github.com/tradepost-crm/tradepost/master/raftlog"
 	"github.com/tradepost-crm/tradepost/store"
 )
 
@@ -89,7 +88,8 @@ func (w *raftGroup) start(n int) *groupNode {
 func (w *raftGroup) config(l *groupNode) raftNodeConfig {
 	n := l.n
 	cfg := raftNodeConfig{Business: rule.Business{},
-		Dir: l.dir, ID: serverID(crm.NodeID(n)), Address: raftAddress(n), LogKind: raftlog.Memory, MemoryStore: l.disk,
+		Dir: l.dir, ID: serverID(crm.NodeID(n)), Address: raftAddress(n),
+		Volatile: true, MemoryStore: l.disk, GrowBytes: 1 << 20,
 		Listen: func() (net.Listener, error) { return l.host.Listen("7400") }, Dial: l.host.Dial, Fatal: l.recordFailure}
 	if testing.Verbose() {
 		cfg.Logger = slog.New(slog.NewTextHandler(w.t.Output(), nil)).With("node", n)
@@ -460,16 +460,16 @@ func TestRaftNode_ReplaysUncommittedEntries(t *testing.T) {
 }
 
 func TestRaftNode_InstallsSnapshotOnLaggingFollower(t *testing.T) {
-	for _, kind := range []raftlog.Kind{raftlog.Memory, raftlog.Bolt} {
-		t.Run(string(kind), func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) { installSnapshot(t, kind) })
+	for _, volatile := range []bool{true, false} {
+		t.Run(fmt.Sprint("volatile=", volatile), func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) { installSnapshot(t, volatile) })
 		})
 	}
 }
 
-func installSnapshot(t *testing.T, kind raftlog.Kind) {
+func installSnapshot(t *testing.T, volatile bool) {
 	w := newRaftGroup(t, 3, func(_ int, cfg *raftNodeConfig) {
-		cfg.LogKind, cfg.TrailingLogs, cfg.SnapshotThreshold, cfg.SnapshotInterval = kind, 2, 4, time.Second
+		cfg.Volatile, cfg.TrailingLogs, cfg.SnapshotThreshold, cfg.SnapshotInterval = volatile, 2, 4, time.Second
 	})
 	c := firstWriter()
 	w.mustCreateTerritories(c, 2, "early")
@@ -596,10 +596,6 @@ func TestRaftNode_RejectsInvalidConfig(t *testing.T) {
 		if _, err := openRaftNode(cfg); crm.CodeOf(err) != crm.CodeInvalid {
 			t.Errorf("%s: %v", item, err)
 		}
-	}
-	_, err := openRaftNode(raftNodeConfig{Dir: t.TempDir(), ID: serverID(1), Address: raftAddress(1), LogKind: "papyrus"})
-	if err == nil {
-		t.Error("openRaftNode accepted an unknown log kind")
 	}
 }
 

@@ -15,7 +15,6 @@ import (
 
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/internal/auth"
-	"github.com/tradepost-crm/tradepost/master/raftlog"
 	"github.com/tradepost-crm/tradepost/store"
 	"github.com/tradepost-crm/tradepost/syncproto"
 	"github.com/tradepost-crm/tradepost/syncproto/syncserver"
@@ -29,7 +28,6 @@ type Restoration struct {
 	Dir           string // where master.db and raft/ are created; must be empty
 	Node          crm.NodeID
 	RaftAddress   string    // host:port at which other masters reach the node
-	LogStore      string    // Raft log implementation; see Config.LogStore
 	BackupTakenAt time.Time // when the backup was taken; zero if From is not a backup
 	Now           time.Time
 	Rand          io.Reader
@@ -306,7 +304,7 @@ func (o Restoration) initLog(at position) error {
 	if err := os.MkdirAll(dir, 0o700); err != nil {
 		return err
 	}
-	log, err := raftNodeConfig{LogKind: raftlog.Kind(o.LogStore)}.withDefaults().openLog(dir)
+	log, err := raftNodeConfig{}.withDefaults().openLog(dir)
 	if err != nil {
 		return err
 	}

@@ -46,7 +46,6 @@ func TestRestoration_RejectsNodeMissingFromBackup(t *testing.T) {
 			Dir:           t.TempDir(),
 			Node:          n,
 			RaftAddress:   "m9:7400",
-			LogStore:      "bbolt",
 			Now:           time.Now(),
 			Rand:          rand.Reader,
 			BackupTakenAt: time.Now(),

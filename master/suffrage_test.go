@@ -105,7 +105,7 @@ func TestAutopilot_RemovesADeadVoterOnceReplaced(t *testing.T) {
 func TestUpgrade_HeldUntilFinalized(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		versions := map[int]uint16{1: currentVersion, 2: currentVersion, 3: currentVersion}
-		r := newTestCluster(t, 3, func(n int, c *Config) { c.LogStore, c.Protocol = "bbolt", versions[n] })
+		r := newTestCluster(t, 3, func(n int, c *Config) { c.Volatile, c.Protocol = false, versions[n] })
 		step := func(n int, version uint16, want upgrade.Phase) {
 			t.Helper()
 			r.kill(r.masters[n-1])

@@ -138,7 +138,8 @@ func (r *testCluster) start(m *testMaster, n int) *testMaster {
 	}
 	cfg := Config{Business: rule.Business{}, Dir: m.dir, Node: m.cert, CA: r.ca, CAKey: key, City: masterCities[n%3], Country: "DE",
 		Listen: func(kind string) (net.Listener, error) { return m.host.Listen(ports[kind]) }, Dial: m.host.Dial,
-		SyncAddress: syncAddress(n), RaftAddress: raftAddress(n), LogStore: "memory"}
+		SyncAddress: syncAddress(n), RaftAddress: raftAddress(n), Volatile: true,
+		tune: func(c *raftNodeConfig) { c.GrowBytes = 1 << 20 }}
 	if testing.Verbose() {
 		cfg.Logger = slog.New(slog.NewTextHandler(r.t.Output(), &slog.HandlerOptions{Level: slog.LevelDebug})).With("master", n)
 	}

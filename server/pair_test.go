@@ -334,14 +334,10 @@ func testWrongFiles(t *testing.T, master, replica config.Settings) {
 		"FormatZero": {replica, func(dir string) error {
 			return os.WriteFile(filepath.Join(dir, "node.json"), []byte(`{"format":0}`), 0o600)
 		}, crm.CodeCorrupt, "format 0 does not exist"},
-		"OtherRaftLog": {master, func(string) error { return nil }, crm.CodeInvalid, "--raft-log wal"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			s := c.base
 			s.Dir = cloneDir(t, s.Dir)
-			if name == "OtherRaftLog" {
-				s.RaftLog = "bbolt"
-			}
 			must(t, c.edit(s.Dir))
 			before := fileSizes(t, s.Dir)
 			n, err := Open(s, testEnv)

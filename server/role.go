@@ -29,9 +29,6 @@ func (n *Node) openMaster(cert *auth.NodeCert) error {
 	if err != nil {
 		return err
 	}
-	if err := n.settings.CheckRaftLog(); err != nil {
-		return err
-	}
 	g, err := n.gossipConfig()
 	if err != nil {
 		return err
@@ -52,7 +49,6 @@ func (n *Node) openMaster(cert *auth.NodeCert) error {
 		RaftAddress: config.Advertised(n.settings.Advertise.Raft, n.settings.Listen.Raft),
 		HTTPAddress: config.Advertised(n.settings.Advertise.HTTP, n.settings.Listen.HTTP),
 		Preset:      n.settings.RaftTiming,
-		LogStore:    n.settings.RaftLog,
 		Protocol:    n.env.Protocol,
 		Gossip:      g,
 

@@ -23,7 +23,6 @@ import (
 func newStoppedMaster(t *testing.T) (s config.Settings, backup string) {
 	t.Helper()
 	s = newTestSettings(t, filepath.Join(t.TempDir(), "hq"))
-	s.RaftLog = "bbolt" // a bbolt log has smaller files than a WAL
 	_, err := Init(t.Context(), InitOptions{Settings: s, Site: "hq"}, testEnv)
 	must(t, err)
 	m := startNode(t, s)

@@ -33,7 +33,6 @@ func TestConfig_Origins(t *testing.T) {
 	for text, wantErr := range map[string]string{
 		"\nraft_timing: far":             "raft_timing (" + file + ":2)",
 		"\n\nraft_timingg: multi-region": "line 3",
-		"raft_log: memory":               "raft_log (" + file + ":1)",
 		"a: &a {b: *a}":                  "unknown setting a",
 		"[":                              "line 1",
 	} {
@@ -91,15 +90,12 @@ func TestConfig_SchemaMatchesSettings(t *testing.T) {
 func TestServe_DryRunRejectsInvalidConfig(t *testing.T) {
 	dir := t.TempDir()
 	file := filepath.Join(dir, "tradepost.yaml")
-	must(t, os.Mkdir(filepath.Join(dir, "raft"), 0o700))
-	must(t, os.WriteFile(filepath.Join(dir, "raft", "wal-meta.db"), nil, 0o600))
 	for text, wantErr := range map[string]string{
 		"web_cert: " + file + "\nweb_key: " + file:                           "PEM",
 		"traces: {endpoint: 'http://127.0.0.1:1', authorization_file: gone}": "traces.authorization_file",
 		"listen: {gossip: ':7402'}":                                          "advertise.gossip",
 		"listen: {gossip: ':7402'}\nadvertise: {gossip: 'hq.example:7402'}":  "advertise.gossip",
-		"raft_log: bbolt": "--raft-log wal",
-		"listen: {gossip: ':7402'}\nadvertise: {gossip: '10.0.0.1:7402'}": "no node in this directory",
+		"listen: {gossip: ':7402'}\nadvertise: {gossip: '10.0.0.1:7402'}":    "no node in this directory",
 	} {
 		must(t, os.WriteFile(file, []byte(text), 0o600))
 		if r := tradepost(t, nil, "", "serve", "--config", file, "--dir", dir, "--dry-run"); r.code != cli.ExitUsage || !strings.Contains(r.stderr, wantErr) {

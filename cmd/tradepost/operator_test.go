@@ -41,7 +41,7 @@ var masterOnlyCommands = []string{
 func startSingleMaster(t *testing.T) (*testNode, string) {
 	t.Helper()
 	s, env := config.Default(), config.Env{Logger: slog.New(slog.DiscardHandler)}
-	s.Dir, s.RaftLog, s.City = t.TempDir(), "memory", "Amsterdam"
+	s.Dir, s.City = t.TempDir(), "Amsterdam"
 	s.Listen = config.Addresses{HTTP: "127.0.0.1:0", Sync: "127.0.0.1:0", Raft: "127.0.0.1:0"}
 	s.Advertise.Sync = "127.0.0.1:1" // a join token needs a port; nothing connects to it
 	_, err := server.Init(t.Context(), server.InitOptions{Settings: s, Site: "hq"}, env)

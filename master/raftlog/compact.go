@@ -3,8 +3,6 @@ package raftlog
 import (
 	"errors"
 	"fmt"
-	"os"
-	"path/filepath"
 	"sync"
 	"time"
 
@@ -13,28 +11,17 @@ import (
 	"github.com/hashicorp/raft-wal/metadb"
 	"github.com/hashicorp/raft-wal/segment"
 	"github.com/hashicorp/raft-wal/types"
-	bolt "go.etcd.io/bbolt"
-
-	"github.com/tradepost-crm/tradepost/internal/atomicfile"
 )
 
 // A compactableLog is a log store whose files can be rewritten without the dropped entries while Raft is
 // running. Without a rewrite, raft-wal keeps the bytes of dropped entries until the segment is full and
-// entirely dropped, and bbolt keeps them until it reuses the pages.
+// entirely dropped.
 type compactableLog struct {
-	open    func() (Store, error)
-	rewrite func() error // rewrites the files atomically; the log must be closed
+	open func() (Store, error)
+	dir  string
 
 	mu  sync.RWMutex // read-locked by each call, write-locked during compaction
 	log Store
-}
-
-func openCompactable(open func() (Store, error), rewrite func() error) (Store, error) {
-	log, err := open()
-	if err != nil {
-		return nil, err
-	}
-	return &compactableLog{open: open, rewrite: rewrite, log: log}, nil
 }
 
 // Compact rewrites the files of a log from [Open] without the dropped entries. It does nothing to an
@@ -54,7 +41,7 @@ func (r *compactableLog) compact() error {
 	if err := r.log.Close(); err != nil {
 		return err
 	}
-	rewriteErr := r.rewrite()
+	rewriteErr := rewriteWAL(r.dir)
 	log, err := r.open()
 	if err == nil {
 		r.log = log
@@ -181,27 +168,4 @@ func entriesOf(filer *segment.Filer, info types.SegmentInfo) (entries []types.Lo
 		b.Close()
 	}
 	return entries, nil
-}
-
-// rewriteBolt rewrites the log at path without its free pages.
-func rewriteBolt(path string) error {
-	next := path + ".new"
-	if err := os.Remove(next); err != nil && !errors.Is(err, os.ErrNotExist) {
-		return err
-	}
-	src, err := bolt.Open(path, 0o600, &bolt.Options{ReadOnly: true, Timeout: time.Second})
-	if err != nil {
-		return err
-	}
-	dst, err := bolt.Open(next, 0o600, nil)
-	if err == nil {
-		err = errors.Join(bolt.Compact(dst, src, 1<<20), dst.Close())
-	}
-	if err := errors.Join(err, src.Close()); err != nil {
-		return errors.Join(fmt.Errorf("rewrite raft log %s: %w", path, err), os.Remove(next))
-	}
-	if err := os.Rename(next, path); err != nil {
-		return err
-	}
-	return atomicfile.SyncDir(filepath.Dir(path))
 }

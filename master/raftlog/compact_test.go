@@ -56,7 +56,7 @@ func TestLogStore_Compact(t *testing.T) {
 			t.Fatal(err)
 		}
 		open := func() Store {
-			log, err := Open(WAL, dir, 0, hclog.NewNullLogger())
+			log, err := Open(dir, 0, hclog.NewNullLogger())
 			if err != nil {
 				t.Fatal(err)
 			}

@@ -1,4 +1,4 @@
-// Package raftlog stores a master's Raft log in raft-wal or bbolt ([Open]), and adds features that
+// Package raftlog stores a master's Raft log in raft-wal ([Open]), and adds features that
 // hashicorp/raft does not provide:
 //
 //   - [Checksummed] adds a checksum to every entry and verifies it on every read.

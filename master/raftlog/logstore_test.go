@@ -3,7 +3,6 @@ package raftlog
 import (
 	"errors"
 	"fmt"
-	"path/filepath"
 	"testing"
 	"time"
 
@@ -14,16 +13,16 @@ import (
 
 // eachLog runs a conformance test on every kind of log. reopen closes and reopens the log.
 func eachLog(t *testing.T, test func(t *testing.T, log Store, reopen func() Store)) {
-	for _, kind := range []Kind{WAL, Bolt, Memory} {
-		t.Run(string(kind), func(t *testing.T) {
+	for _, kind := range []string{"wal", "memory"} {
+		t.Run(kind, func(t *testing.T) {
 			dir := t.TempDir()
-			var log Store
+			var log Store = MemoryStore{InmemStore: raft.NewInmemStore()}
 			open := func() Store {
-				if kind == Memory && log != nil {
+				if kind == "memory" {
 					return log
 				}
 				var err error
-				if log, err = Open(kind, dir, 0, hclog.NewNullLogger()); err != nil {
+				if log, err = Open(dir, 1<<20, hclog.NewNullLogger()); err != nil {
 					t.Fatal(err)
 				}
 				return log
@@ -125,8 +124,8 @@ func TestLogStore_KeepsVariables(t *testing.T) {
 	})
 }
 
-func TestLogStore_BboltRefusesAGap(t *testing.T) {
-	log, err := OpenBolt(filepath.Join(t.TempDir(), "log.db"), false)
+func TestLogStore_RefusesAGap(t *testing.T) {
+	log, err := Open(t.TempDir(), 1<<20, hclog.NewNullLogger())
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -42,7 +42,7 @@ func TestLogStore_CrashBetweenSegments(t *testing.T) {
 	}
 
 	for range 2 { // the second time there is nothing left to do
-		log, err := Open(WAL, dir, 0, hclog.NewNullLogger())
+		log, err := Open(dir, 0, hclog.NewNullLogger())
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -105,7 +105,6 @@ const maxDepth = 4
 // allowedValues lists the values of each enumerated setting, by key.
 var allowedValues = map[string][]string{
 	"raft_timing": {"single-region", "multi-region"},
-	"raft_log":    {"wal", "bbolt"},
 	"log_level":   {"debug", "info", "warn", "error"},
 	"log_format":  {"text", "json"},
 }
@@ -160,7 +159,7 @@ func (s *Settings) CheckStart() error {
 		}
 	}
 	_, err := s.Traces.Authorization()
-	return cmp.Or(err, s.checkGossip(), s.CheckRaftLog())
+	return cmp.Or(err, s.checkGossip())
 }
 
 // checkGossip returns an error if other nodes could not reach the gossip address. It is not part of
@@ -190,22 +189,4 @@ func Schema(descriptions map[string]string) map[string]any {
 	schema := schemaOf("", reflect.ValueOf(Default()), descriptions)
 	schema["$schema"], schema["title"] = "https://json-schema.org/draft/2020-12/schema", "Settings of a Tradepost node"
 	return schema
-}
-
-// raftLogFiles maps each type of Raft log store to the file that identifies it.
-var raftLogFiles = map[string]string{"wal": "wal-meta.db", "bbolt": "log.db"}
-
-// CheckRaftLog returns an error if the data directory contains a Raft log of a different type than
-// configured. With a second, empty log, the master would lose its votes and the entries that it had
-// acknowledged.
-func (s *Settings) CheckRaftLog() error {
-	for kind, name := range raftLogFiles {
-		path := s.Path("raft", name)
-		if _, err := os.Stat(path); err == nil && kind != s.RaftLog {
-			return Invalid("raft_log", "set to %q, but %s is a %s log and the type cannot be changed: "+
-				"pass --raft-log %s, or remove the master and join it again",
-				s.RaftLog, path, kind, kind)
-		}
-	}
-	return nil
 }

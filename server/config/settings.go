@@ -38,7 +38,6 @@ type Settings struct {
 	Masters        []string  `yaml:"masters"`         // sync addresses of masters and relays to try, in addition to those learned when joining
 	Relay          bool      `yaml:"relay"`           // makes a replica serve other replicas at its sync address
 	RaftTiming     string    `yaml:"raft_timing"`     // the Raft timing of a master: `single-region` or `multi-region`
-	RaftLog        string    `yaml:"raft_log"`        // the Raft log store of a master: `wal` or `bbolt`
 	City           string    `yaml:"city"`            // location shown with the node
 	Country        string    `yaml:"country"`         // ISO 3166 code of the city's country
 	LogLevel       string    `yaml:"log_level"`       // minimum log level: `debug`, `info`, `warn` or `error`
@@ -100,7 +99,6 @@ func Default() Settings {
 	return Settings{
 		Dir:        "tradepost-data",
 		RaftTiming: "single-region",
-		RaftLog:    "wal",
 		LogLevel:   "info",
 		LogFormat:  "text",
 		Backup:     backup.DefaultSettings(),
@@ -162,7 +160,7 @@ func yamlReason(err error) string {
 // fieldsByEnvVar maps each environment variable that LoadEnv reads to the field that it sets.
 func (s *Settings) fieldsByEnvVar() map[string]*string {
 	return map[string]*string{
-		"TRADEPOST_DIR": &s.Dir, "TRADEPOST_CITY": &s.City, "TRADEPOST_RAFT_TIMING": &s.RaftTiming, "TRADEPOST_RAFT_LOG": &s.RaftLog,
+		"TRADEPOST_DIR": &s.Dir, "TRADEPOST_CITY": &s.City, "TRADEPOST_RAFT_TIMING": &s.RaftTiming,
 		"TRADEPOST_LOG_LEVEL": &s.LogLevel, "TRADEPOST_LOG_FORMAT": &s.LogFormat, "TRADEPOST_TRACES_ENDPOINT": &s.Traces.Endpoint,
 		"TRADEPOST_WEB_CERT": &s.WebCert, "TRADEPOST_WEB_KEY": &s.WebKey,
 		"TRADEPOST_LISTEN_SYNC": &s.Listen.Sync, "TRADEPOST_LISTEN_RAFT": &s.Listen.Raft,
@@ -200,9 +198,6 @@ func (s *Settings) Validate() error {
 	}
 	if !slices.Contains([]string{"single-region", "multi-region"}, s.RaftTiming) {
 		return Invalid("raft_timing", "must be single-region or multi-region, got %q", s.RaftTiming)
-	}
-	if !slices.Contains([]string{"wal", "bbolt", "memory"}, s.RaftLog) {
-		return Invalid("raft_log", "must be wal or bbolt, got %q", s.RaftLog)
 	}
 	if !slices.Contains([]string{"debug", "info", "warn", "error"}, s.LogLevel) {
 		return Invalid("log_level", "must be debug, info, warn or error, got %q", s.LogLevel)

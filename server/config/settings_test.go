@@ -52,7 +52,6 @@ func TestSettings_BadInput(t *testing.T) {
 	for item, edit := range map[string]func(*Settings){
 		"dir":                 func(s *Settings) { s.Dir = "" },
 		"raft_timing":         func(s *Settings) { s.RaftTiming = "moon" },
-		"raft_log":            func(s *Settings) { s.RaftLog = "tape" },
 		"log_level":           func(s *Settings) { s.LogLevel = "loud" },
 		"log_format":          func(s *Settings) { s.LogFormat = "xml" },
 		"listen.http":         func(s *Settings) { s.Listen.HTTP = "nowhere" },

@@ -170,9 +170,6 @@ func nodeSettings(o *org) (config.Settings, error) {
 	defaultPort := map[string]string{"http": "80", "https": "443"}[o.host.base.Scheme]
 	s.Advertise.HTTP = net.JoinHostPort(o.name+"."+o.host.base.Hostname(), cmp.Or(o.host.base.Port(), defaultPort))
 	s.WebCert, s.WebKey, s.BehindProxy = "", "", true
-	if s.RaftLog = "wal"; s.CheckRaftLog() != nil { // a node that has moved in keeps its type of log
-		s.RaftLog = "bbolt"
-	}
 	return s, nil
 }
 

@@ -45,7 +45,7 @@ func runIsolated(ctx context.Context, s config.Settings, id datadir.Identity, di
 	defer cancel()
 	m, err := master.Open(master.Config{
 		Business: rule.Business{},
-		Dir:      dir, Node: cert, CA: ca, LogStore: s.RaftLog,
+		Dir:      dir, Node: cert, CA: ca,
 		SyncAddress: config.Advertised(s.Advertise.Sync, s.Listen.Sync), RaftAddress: config.Advertised(s.Advertise.Raft, s.Listen.Raft),
 		Listen: func(string) (net.Listener, error) { return &nullListener{closed: make(chan struct{})}, nil },
 		Dial:   func(context.Context, string) (net.Conn, error) { return nil, net.ErrClosed },

@@ -189,7 +189,7 @@ func StageFiles(ctx context.Context, s config.Settings, id datadir.Identity, res
 	if err := errors.Join(os.RemoveAll(dir), os.Mkdir(dir, 0o700)); err != nil {
 		return nil, datadir.Errorf("restore", dir, "%v", err)
 	}
-	restoration.Dir, restoration.Node, restoration.LogStore = dir, id.Node, s.RaftLog
+	restoration.Dir, restoration.Node = dir, id.Node
 	restoration.RaftAddress = config.Advertised(s.Advertise.Raft, s.Listen.Raft)
 	restoration.Now, restoration.Rand = env.Now(), env.Rand
 	restored, err := restoration.Run(ctx)

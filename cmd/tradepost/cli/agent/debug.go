@@ -98,7 +98,7 @@ func writeDebugBundle(ctx context.Context, c *cli.Env, name string, sources []de
 // quote record data.
 var allowlists = map[string]string{
 	"machine/version.json": "version go platform",
-	"machine/settings.json": "dir listen.* advertise.* masters raft_timing raft_log city country " +
+	"machine/settings.json": "dir listen.* advertise.* masters raft_timing city country " +
 		"log_level log_format *.every sign_in.idle_timeout sign_in.max_age",
 	"machine/checks.json": "check severity detail remedy",
 	"node/status.json": "role site city cluster version gossip_key as_of backup_at raft.* master candidates.address " +

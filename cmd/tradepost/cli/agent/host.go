@@ -25,7 +25,7 @@ own subdomain of --web-address, and its own data, keys and users. Manage them wi
 		Args: cli.WantArgs(),
 	}
 	sf.register(cmd)
-	for _, name := range []string{"gossip", "advertise-gossip", "relay", "raft-log"} {
+	for _, name := range []string{"gossip", "advertise-gossip", "relay"} {
 		cmd.Flags().Lookup(name).Hidden = true
 	}
 	cmd.Flags().Lookup("dir").Usage = "data directory of the host"

@@ -10,7 +10,6 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/tradepost-crm/tradepost/cmd/tradepost/cli"
-	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/server/config"
 )
 
@@ -45,7 +44,6 @@ var stringSettingFlags = []stringSettingFlag{
 	{"country", "ISO 3166 country code of the node, for display", func(s *config.Settings) *string { return &s.Country }},
 	{"raft-timing", "Raft timeouts: single-region (voters within 30 ms) or multi-region (masters only)",
 		func(s *config.Settings) *string { return &s.RaftTiming }},
-	{"raft-log", "log store for Raft: wal or bbolt (masters only)", func(s *config.Settings) *string { return &s.RaftLog }},
 	{"log-level", "log level: debug, info, warn or error", func(s *config.Settings) *string { return &s.LogLevel }},
 	{"log-format", "log format: text or json", func(s *config.Settings) *string { return &s.LogFormat }},
 }
@@ -73,7 +71,6 @@ func (sf *settingsFlags) register(cmd *cobra.Command) {
 		f.BoolVar(s.field(&sf.values), s.name, false, s.help)
 	}
 	cli.CompleteFlagChoices(cmd, "raft-timing", "single-region", "multi-region")
-	cli.CompleteFlagChoices(cmd, "raft-log", "wal", "bbolt")
 	cli.CompleteFlagChoices(cmd, "log-level", "debug", "info", "warn", "error")
 	cli.CompleteFlagChoices(cmd, "log-format", "text", "json")
 }
@@ -103,10 +100,6 @@ func loadSettings(c *cli.Env, sf *settingsFlags, flags *pflag.FlagSet) (config.S
 		if flags.Changed(f.name) {
 			*f.field(&s) = *f.field(&sf.values)
 		}
-	}
-	if s.RaftLog == "memory" { // Settings.Validate accepts "memory" because simulations use it
-		const message = "an in-memory log loses committed edits when the master stops; use wal or bbolt"
-		return s, &crm.Error{Code: crm.CodeInvalid, Op: "read settings", Item: "raft_log", Message: message}
 	}
 	return s, s.Validate()
 }
