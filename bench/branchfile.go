@@ -91,7 +91,7 @@ func (l *loader) putMetadata() {
 }
 
 func (l *loader) put(it item) {
-	if len(l.batch) > 0 && it.entity >= crm.FirstEntity && l.batch[0].Entity != it.entity {
+	if len(l.batch) > 0 && !it.entity.IsSystem() && l.batch[0].Entity != it.entity {
 		l.flush()
 		l.written = 0
 	}

@@ -147,7 +147,7 @@ func corruptBuckets(path string, buckets int) (records int, err error) {
 	err = file.Update(func(tx *bolt.Tx) error {
 		for _, r := range largest {
 			b := r.ID[len(r.ID)-1]
-			if corrupted[b] || len(corrupted) == buckets || r.Entity < crm.FirstEntity { // skip system records, which the node itself reads
+			if corrupted[b] || len(corrupted) == buckets || r.Entity.IsSystem() { // skip system records, which the node itself reads
 				continue
 			}
 			corrupted[b] = true

@@ -78,3 +78,65 @@ func (id EntityID) Properties() SystemProperties {
 func (id EntityID) IsSiteCredential() bool {
 	return id == EntityCredential || id.Properties().Placement.Site != 0
 }
+
+// SettingProperties tell the decision how to treat a catalog entity that is an [Entity.OptionSource].
+type SettingProperties struct {
+	// KeysNotReused gives each new setting a key of its own. A restored or offline record then cannot get the access
+	// or the prices of a later setting with the same name.
+	KeysNotReused bool
+
+	// AllReachable means that some sequence of transitions leads to every setting, so a migration may skip them.
+	AllReachable bool
+}
+
+// FieldProperties tell the decision how to treat a field of a catalog entity.
+type FieldProperties struct {
+	// Monotonic is for the time of a revocation. An author who saw the value cannot lower or clear it, and a merge
+	// keeps the greater one.
+	Monotonic bool
+
+	// TiedToParent means that the value holds only under the record's parent. A merge does not copy it to a survivor
+	// with another parent.
+	TiedToParent bool
+
+	// FollowsSource lets a migration skip the transitions from a value that a migration set.
+	FollowsSource bool
+}
+
+// Declare sets the properties of a catalog definition, and returns e. Read them through [Builtins].
+func (e *Entity) Declare(p SettingProperties) *Entity {
+	e.settingProperties = p
+	return e
+}
+
+// Declare sets the properties of a catalog definition. Read them through [Builtins].
+func (f *Field) Declare(p FieldProperties) { f.properties = p }
+
+// Builtins holds the properties that the catalog declares. A live schema lacks them, because it is built from metadata
+// records, which users can change. The zero value declares none.
+type Builtins struct {
+	settings map[string]SettingProperties
+	fields   map[[2]string]FieldProperties // by entity and field name
+}
+
+// BuiltinsOf collects the properties of the definitions.
+func BuiltinsOf(definitions []*Entity) Builtins {
+	b := Builtins{settings: map[string]SettingProperties{}, fields: map[[2]string]FieldProperties{}}
+	for _, e := range definitions {
+		b.settings[e.Name] = e.settingProperties
+		for _, f := range e.Fields {
+			if f.properties != (FieldProperties{}) {
+				b.fields[[2]string{e.Name, f.Name}] = f.properties
+			}
+		}
+	}
+	return b
+}
+
+// Setting returns the properties of the entity of that name.
+func (b Builtins) Setting(entity string) SettingProperties { return b.settings[entity] }
+
+// Field returns the properties of the field f of e.
+func (b Builtins) Field(e *Entity, f *Field) FieldProperties {
+	return b.fields[[2]string{e.Name, f.Name}]
+}

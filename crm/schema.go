@@ -67,7 +67,8 @@ type Entity struct {
 	// differs between nodes, so decisions must not read it.
 	SortLanguage string `json:"-"`
 
-	properties SystemProperties // see EntityID.Properties
+	properties        SystemProperties  // see EntityID.Properties
+	settingProperties SettingProperties // see Builtins
 
 	byName map[string]*Field
 	byID   map[wideID]*Field
@@ -134,6 +135,8 @@ type Field struct {
 	Within     string   `json:"within,omitempty"`      // the field that holds the group to which the setting must belong
 	AllowOther bool     `json:"allow_other,omitempty"` // also accepts a text that names no setting
 	Settings   Settings `json:"settings,omitempty"`    // set by Schema.WithSettings; while nil, any text is accepted
+
+	properties FieldProperties // see Builtins
 }
 
 // IsLongText reports whether the field allows a text of more than MaxText bytes.

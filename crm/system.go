@@ -20,7 +20,6 @@ const (
 	EntityServiceAccount EntityID = 13 // an API client with its own roles
 	EntityBreakGlass     EntityID = 15 // a temporary extra role for a user
 	EntityErasure        EntityID = 14 // an erasure of personal data, and which nodes have applied it
-	FirstEntity          EntityID = 16
 )
 
 // Fields of the metadata records.

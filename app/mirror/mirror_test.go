@@ -11,6 +11,7 @@ import (
 
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/catalog"
 	"github.com/tradepost-crm/tradepost/internal/egress"
 	"github.com/tradepost-crm/tradepost/store"
 )
@@ -137,7 +138,7 @@ func TestBatch_CopiesAgainWhenEventsAreGone(t *testing.T) {
 		v, err := store.NewExportView(rd)
 		for cursor, copies := range map[crm.Rev]int{6: 1, 7: 0} {
 			cp := checkpoint{Rev: 10, Cursor: store.EventPosition{Rev: cursor}}
-			b := batch{layout: layout{tables: []*table{{entity: crm.FirstEntity, name: "account"}}}}
+			b := batch{layout: layout{tables: []*table{{entity: catalog.Account, name: "account"}}}}
 			must(b.read(v, &cp, maxBudget))
 			if cp.Cursor.Rev != 10 || len(b.changes) != copies || copies > 0 && b.changes[0].last != lastID {
 				t.Errorf("from %d: got cursor %v and %d copies, want %d", cursor, cp.Cursor, len(b.changes), copies)

@@ -90,7 +90,7 @@ func (re reencryptor) findStale(ctx context.Context, since crm.Rev, enough int) 
 			if err != nil {
 				return err
 			}
-			if !c.Deleted && (c.Entity >= crm.FirstEntity || since == 0) && slices.Contains(entities, c.Entity) {
+			if !c.Deleted && (c.Entity != crm.EntityCredential || since == 0) && slices.Contains(entities, c.Entity) {
 				changed = append(changed, crm.RecordRef{Entity: c.Entity, ID: c.ID})
 			}
 		}

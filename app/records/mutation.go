@@ -33,7 +33,7 @@ func Preview(ctx context.Context, c *app.Call, m api.MutationRequest) (api.Mutat
 		enc := app.Encoder{Reader: rd}
 		for _, rec := range decision.Writes {
 			e := rd.Schema().EntityByID(rec.Entity)
-			if e == nil || e.ID < crm.FirstEntity || rec.Deleted {
+			if e == nil || e.ID.IsSystem() || rec.Deleted {
 				continue
 			}
 			visible, err := rd.FilterRecord(rec)

@@ -2,9 +2,14 @@
 // and field IDs are part of the storage format: never change or reuse them.
 package catalog
 
-import "github.com/tradepost-crm/tradepost/crm"
+import (
+	"sync"
 
-// IDs of the built-in entities. Territories, sites and nodes are defined in package crm.
+	"github.com/tradepost-crm/tradepost/crm"
+)
+
+// IDs of the built-in entities. They share the IDs below [crm.FirstCustomEntity] with the system entities of
+// package crm, in no particular order.
 const (
 	Account        crm.EntityID = 16
 	Contact        crm.EntityID = 17
@@ -71,8 +76,6 @@ const (
 	NotificationState crm.EntityID = 78
 	SavedReply        crm.EntityID = 79
 
-	// 80 to 99 are system entities; see crm.EntityJobQueue.
-
 	MessageTemplate crm.EntityID = 100
 	Suppression     crm.EntityID = 101
 
@@ -102,6 +105,11 @@ func Entities() []*crm.Entity {
 		messageTemplate(), suppression(), webForm(),
 	}
 }
+
+// Builtins returns the properties that the definitions declare.
+func Builtins() crm.Builtins { return builtins() }
+
+var builtins = sync.OnceValue(func() crm.Builtins { return crm.BuiltinsOf(Entities()) })
 
 // Ops returns the ops that define the built-in entities, in the order of Entities.
 func Ops() []crm.Op {

@@ -109,6 +109,8 @@ func indexed(f *crm.Field)    { f.Indexed = true }
 func searchable(f *crm.Field) { f.Search = true }
 func immutable(f *crm.Field)  { f.Immutable = true }
 
+func declare(p crm.FieldProperties) fieldOption { return func(f *crm.Field) { f.Declare(p) } }
+
 func alias(headers ...string) fieldOption {
 	return func(f *crm.Field) { f.Aliases = append(f.Aliases, headers...) }
 }

@@ -17,7 +17,7 @@ func pipeline() *crm.Entity {
 // stage is a step in a pipeline. Its probability and forecast category are the defaults for the
 // opportunities in it.
 func stage() *crm.Entity {
-	return asSetting(&crm.Entity{ID: Stage, Name: "stage", Label: "Stage", Plural: "Stages", Home: crm.HomeShared, Scope: crm.ScopeCompany,
+	e := asSetting(&crm.Entity{ID: Stage, Name: "stage", Label: "Stage", Plural: "Stages", Home: crm.HomeShared, Scope: crm.ScopeCompany,
 		Parent: "pipeline", Owned: true, Title: []string{"name"},
 		Indexes: []crm.Index{{ID: 1, Fields: []string{"pipeline", "position"}}},
 		Fields: []*crm.Field{
@@ -30,6 +30,7 @@ func stage() *crm.Entity {
 			choice(22, "forecast_category", "Forecast category", forecastCategories, alias("ForecastCategoryName")),
 			choice(23, "result", "Result", required, defaultValue("open"), stageResults),
 		}})
+	return e.Declare(crm.SettingProperties{AllReachable: true})
 }
 
 // stageChange is an entry in an opportunity's stage history. Package derive creates it in the same

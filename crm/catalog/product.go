@@ -4,7 +4,7 @@ import "github.com/tradepost-crm/tradepost/crm"
 
 // priceBook is a set of prices for some customers, such as dealers.
 func priceBook() *crm.Entity {
-	return asSetting(&crm.Entity{ID: PriceBook, Name: "price_book", Label: "Price book", Plural: "Price books",
+	e := asSetting(&crm.Entity{ID: PriceBook, Name: "price_book", Label: "Price book", Plural: "Price books",
 		Home: crm.HomeShared, Scope: crm.ScopeCompany, Title: []string{"name"},
 		Fields: []*crm.Field{
 			externalID("Legacy ID"),
@@ -12,6 +12,7 @@ func priceBook() *crm.Entity {
 			text(18, "name", "Name", required, unique, ignoreCase, searchable, maxBytes(120), alias("Price book name")),
 			text(19, "description", "Description", maxBytes(1000)),
 		}})
+	return e.Declare(crm.SettingProperties{KeysNotReused: true})
 }
 
 // price is a product's price in one price book and currency from a given date. A price without a book

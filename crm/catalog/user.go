@@ -4,7 +4,7 @@ import "github.com/tradepost-crm/tradepost/crm"
 
 // team is a group of users, for the access level "team" and for shares.
 func team() *crm.Entity {
-	return asSetting(&crm.Entity{ID: Team, Name: "team", Label: "Team", Plural: "Teams",
+	e := asSetting(&crm.Entity{ID: Team, Name: "team", Label: "Team", Plural: "Teams",
 		Home: crm.HomeShared, Scope: crm.ScopeCompany, Title: []string{"name"},
 		Fields: []*crm.Field{
 			externalID("Legacy ID"),
@@ -12,6 +12,7 @@ func team() *crm.Entity {
 			text(18, "name", "Name", required, unique, ignoreCase, searchable, maxBytes(120), alias("Team name")),
 			text(19, "description", "Description", maxBytes(1000)),
 		}})
+	return e.Declare(crm.SettingProperties{KeysNotReused: true})
 }
 
 // user is a staff member. Users are replicated to every site.
@@ -34,7 +35,7 @@ func user() *crm.Entity {
 			text(27, "clock_changes", "Time zone transitions", maxBytes(8<<10)),
 			choices(28, "roles", "Roles", alias("Role", "Profile", "Profile.Name", "Permission sets")),
 			setting(29, "team", "Team", "team", alias("Sales team", "Group")),
-			instant(30, "signed_out", "Sessions revoked at"),
+			instant(30, "signed_out", "Sessions revoked at", declare(crm.FieldProperties{Monotonic: true})),
 			choices(31, "signin_sites", "Other sign-in sites", indexed),
 			text(crm.UserSessionGeneration, "session_generation", "Session generation", setByDecision),
 			text(crm.UserCredentialGeneration, "credential_generation", "Credential generation", setByDecision),

@@ -32,6 +32,11 @@ type Business interface {
 	MayDisclose(*Draft, *crm.Record) (bool, error)
 	// ReachesBeyondSite reports whether a role gives a user access to data outside the user's own site.
 	ReachesBeyondSite(s *crm.Schema, role string) bool
+	// InboundSite reports whether the edit's actor is a channel through which the masters receive work for any site.
+	// site is the name of the channel's own site, or "".
+	InboundSite(*Draft) (site string, inbound bool, err error)
+	// Builtins returns the properties of the catalog's entities and fields.
+	Builtins() crm.Builtins
 
 	// ParentLinks returns the links to the records that a record of the entity belongs to. A replica tracks changes
 	// to these links to find the pending edits that it must decide again.

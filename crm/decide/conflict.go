@@ -89,7 +89,7 @@ func (d *decider) assign(i int, e *crm.Entity, r *crm.Record, op *crm.Op, in crm
 			return nil
 		}
 		return d.parkTransition(i, e, r, f, op, in.Value)
-	case isMonotonic(e, f) && cur != nil && crm.Compare(in.Value, cur.Value) < 0 && sawValue(d, cur, op):
+	case cur != nil && d.builtins.Field(e, f).Monotonic && crm.Compare(in.Value, cur.Value) < 0 && sawValue(d, cur, op):
 		return reject(crm.CodeForbidden, f.Name, "a sign-out or password change cannot be undone: sign in again")
 	case cur == nil || sawValue(d, cur, op):
 		d.put(r, f.ID, in.Value)
@@ -97,12 +97,6 @@ func (d *decider) assign(i int, e *crm.Entity, r *crm.Record, op *crm.Op, in crm
 	}
 	return d.resolveConcurrent(i, e, r, f, *cur, in.Value, op)
 }
-
-// isMonotonic reports whether the field's value may never decrease, with Null as the lowest value. That
-// applies only to user.signed_out, where an earlier time would suggest that a revocation can be undone.
-// The rule is hard-coded because a Policy could be changed by any user with permission to edit the
-// schema.
-func isMonotonic(e *crm.Entity, f *crm.Field) bool { return f.Name == "signed_out" && e.Name == "user" }
 
 // authorSaw reports whether op's author had seen the value stamped s, or this mutation set it. Derived
 // values always count as seen.
@@ -147,7 +141,7 @@ func (d *decider) resolveConcurrent(i int, e *crm.Entity, r *crm.Record, f *crm.
 		d.put(r, f.ID, v)
 		return err
 	}
-	if f.ConflictPolicy() == crm.Review && !isMonotonic(e, f) {
+	if f.ConflictPolicy() == crm.Review && !d.builtins.Field(e, f).Monotonic {
 		item := d.newFieldReview("parked", i, e, r, f, op)
 		message := fmt.Sprintf("%s of %s was changed by someone else; your change needs review", f.Label, e.TitleOf(r))
 		d.completeReview(item, crm.CodeConflict, message, conflictSide(f, cur.Value, cur.Stamp), conflictSide(f, v, d.stamp))
@@ -156,7 +150,7 @@ func (d *decider) resolveConcurrent(i int, e *crm.Entity, r *crm.Record, f *crm.
 	kept, lost := cur.Stamp, d.stamp
 	keptValue, lostValue := cur.Value, v
 	wins := f.ConflictPolicy() == crm.Transition && sourceTimeOf(op).IsNull() || isLater(d, r, &cur, op)
-	if isMonotonic(e, f) {
+	if d.builtins.Field(e, f).Monotonic {
 		wins = crm.Compare(v, cur.Value) > 0
 	}
 	winner := "later edit"

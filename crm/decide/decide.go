@@ -57,10 +57,11 @@ func Decide(v crm.View, m *crm.Mutation, env Env) (crm.Decision, error) {
 // copies first.
 type decider struct {
 	crm.View
-	schema *crm.Schema
-	m      *crm.Mutation
-	env    Env
-	stamp  crm.Stamp
+	schema   *crm.Schema
+	m        *crm.Mutation
+	env      Env
+	stamp    crm.Stamp
+	builtins crm.Builtins
 
 	working        map[crm.RecordRef]*crm.Record
 	written        []*crm.Record // the working copies, in order of first write
@@ -85,7 +86,8 @@ type decider struct {
 func newDecider(v crm.View, m *crm.Mutation, env Env) *decider {
 	m = withTruncatedNames(m)
 	return &decider{View: &cachingView{View: v}, schema: v.Schema(), m: m, env: env, working: map[crm.RecordRef]*crm.Record{},
-		stamp: crm.Stamp{Rev: env.Rev, HLC: env.HLC, Node: m.Node, Seq: m.Seq, Actor: m.Actor}}
+		builtins: env.Business.Builtins(),
+		stamp:    crm.Stamp{Rev: env.Rev, HLC: env.HLC, Node: m.Node, Seq: m.Seq, Actor: m.Actor}}
 }
 
 // Schema returns the schema as it was when the decision began.

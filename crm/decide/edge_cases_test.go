@@ -232,7 +232,8 @@ func TestDecide_AnEditOfAnEarlierTimeline(t *testing.T) {
 		op := patch(16, a, c.seen, field)
 		op.BaseVersion.Timeline = uint32(c.timeline)
 		m := &crm.Mutation{Timeline: c.timeline, Node: 2, Incarnation: 1, Seq: 1, HLC: 3, Actor: "ann", Ops: []crm.Op{op}}
-		d, err := Decide(view, m, Env{Business: noopBusiness{}, Rev: 3, HLC: 3, Home: north, Lineage: crm.Lineage{Timeline: 20, Forks: []crm.Fork{{Timeline: 10, Rev: 1}}}})
+		d, err := Decide(view, m, Env{Business: noopBusiness{}, Rev: 3, HLC: 3, Home: north,
+			Lineage: crm.Lineage{Timeline: 20, Forks: []crm.Fork{{Timeline: 10, Rev: 1}}}})
 		if err != nil || d.Outcome.Kind != c.want {
 			t.Errorf("%s: %v (%s), %v, want %v", c.name, d.Outcome.Kind, d.Outcome.Message, err, c.want)
 		}

@@ -194,8 +194,8 @@ func (d *decider) anonymize(e *crm.Entity, r *crm.Record, keepName bool) {
 			d.put(r, f.ID, crm.TextValue(crm.ErasedText))
 		}
 	}
-	if e.CheckPerson(r.Value) != nil {
-		d.put(r, e.Field("last_name").ID, crm.TextValue(crm.ErasedText))
+	if missing := e.CheckPerson(r.Value); missing != nil {
+		d.put(r, e.Field(missing.Item).ID, crm.TextValue(crm.ErasedText))
 	}
 	d.dropHistory(r, crm.StatusErased)
 }

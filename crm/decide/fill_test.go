@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/catalog"
 )
 
 // noopBusiness is a Business that does nothing.
@@ -18,6 +19,10 @@ func (noopBusiness) Prepare(_ crm.View, _ string, ops []crm.Op, _ crm.Value) ([]
 func (noopBusiness) ParentLinks(*crm.Entity) []*crm.Field { return nil }
 
 func (noopBusiness) TimestampDependencies(*crm.Schema) []crm.EntityID { return nil }
+
+func (noopBusiness) Builtins() crm.Builtins { return catalog.Builtins() }
+
+func (noopBusiness) InboundSite(*Draft) (string, bool, error) { return "", false, nil }
 
 func (noopBusiness) Derive(*Draft) error { return nil }
 

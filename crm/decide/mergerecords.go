@@ -146,8 +146,9 @@ func (d *decider) newMergeRecord(e *crm.Entity, source, survivor *crm.Record) (*
 // they would have on the original record.
 func (d *decider) fillSurvivor(e *crm.Entity, source, survivor *crm.Record) error {
 	for _, f := range e.Fields {
+		properties := d.builtins.Field(e, f)
 		sourceCell, survivorValue := source.Cell(f.ID), survivor.Value(f.ID)
-		if sourceCell == nil || d.setsExplicitly(survivor, f) && !isMonotonic(e, f) || f.Series != "" || f.Name == territoryField && e.Parent == "" {
+		if sourceCell == nil || d.setsExplicitly(survivor, f) && !properties.Monotonic || f.Series != "" || f.Name == territoryField && e.Parent == "" {
 			continue
 		}
 		switch {
@@ -164,8 +165,8 @@ func (d *decider) fillSurvivor(e *crm.Entity, source, survivor *crm.Record) erro
 				return err
 			}
 			continue
-		case isMonotonic(e, f) && crm.Compare(sourceCell.Value, survivorValue) > 0:
-		case !survivorValue.IsNull(), opensOtherPortal(e, f, source, survivor):
+		case properties.Monotonic && crm.Compare(sourceCell.Value, survivorValue) > 0:
+		case !survivorValue.IsNull(), properties.TiedToParent && e.Row(source).Link(e.Parent) != e.Row(survivor).Link(e.Parent):
 			continue
 		case f.Target == e.Name && (sourceCell.Value.Link() == survivor.ID || sourceCell.Value.Link() == source.ID):
 			continue
@@ -176,13 +177,6 @@ func (d *decider) fillSurvivor(e *crm.Entity, source, survivor *crm.Record) erro
 		d.touch(survivor, f)
 	}
 	return nil
-}
-
-// opensOtherPortal reports whether copying the field would turn the portal access that a contact has for one
-// account into access for another.
-func opensOtherPortal(e *crm.Entity, f *crm.Field, source, survivor *crm.Record) bool {
-	account := e.Field("account")
-	return e.Name == "contact" && f.Name == "portal" && account != nil && !source.Value(account.ID).Equal(survivor.Value(account.ID))
 }
 
 // setsExplicitly reports whether the same mutation sets the field explicitly.

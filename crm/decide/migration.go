@@ -74,10 +74,8 @@ func isLater(d *decider, r *crm.Record, cur *crm.Cell, op *crm.Op) bool {
 }
 
 // followsSource reports whether a migration may skip the transitions of a field, because the other system made any number
-// of them between two exports. That applies to stages, which can all be reached, and to the status that it gave a lead or
-// case. Anyone who may import can write such a file, so the transitions of documents always hold.
+// of them between two exports. Anyone who may import can write such a file, so the field or its settings must allow it.
 func followsSource(d *decider, r *crm.Record, f *crm.Field, cur *crm.Cell) bool {
-	name := d.Schema().EntityByID(r.Entity).Name
-	isStatus := f.Name == "status" && (name == "lead" || name == "case")
-	return (&Draft{d}).Migrates(r) && (isStatus && r.IsMigrated(cur.Stamp) || f.Source == "stage")
+	follows := d.builtins.Field(d.Schema().EntityByID(r.Entity), f).FollowsSource && r.IsMigrated(cur.Stamp)
+	return (&Draft{d}).Migrates(r) && (follows || d.builtins.Setting(f.Source).AllReachable)
 }

@@ -82,8 +82,7 @@ func nameSetting(d *decider, e *crm.Entity, was, now *crm.Record) error {
 	if was == nil && parent != nil && len(d.Schema().Settings(e.Name)) > 0 {
 		key = s.KeyWithID()
 	}
-	// A restored or offline record must not get the access or the prices of a later setting with the same name.
-	if was == nil && (e.Name == "team" || e.Name == "price_book") {
+	if was == nil && d.builtins.Setting(e.Name).KeysNotReused {
 		key = s.KeyWithID()
 	}
 	if was == nil || was.Deleted {

@@ -66,22 +66,20 @@ func (d *decider) placeWithDefaultTerritory(r *crm.Record, root crm.RecordID) (e
 	return err
 }
 
-// A prefix and the name of a phone line or web form make up the actor of its edits.
-const (
-	phoneActorPrefix = "phone:"
-	FormActorPrefix  = "form:"
-)
-
-// defaultTerritory returns the home territory of the author's site. A master receives calls, form submissions and
+// defaultTerritory returns the home territory of the author's site. A master receives inbound work and
 // migrations on behalf of all sites, so these go to the home territory of the site that handles them, if it has one.
 func (d *decider) defaultTerritory(r *crm.Record) (crm.TerritoryID, error) {
-	// The actor identifies a call or submission, because any caller can choose their intents.
-	isInbound := strings.HasPrefix(d.m.Actor, phoneActorPrefix) || strings.HasPrefix(d.m.Actor, FormActorPrefix)
-	isMigration := crm.IsMigrationIntent(d.m.Intent) && !crm.IsVersionedIntent(d.m.Intent)
-	if !d.env.AtMaster || !isInbound && !isMigration {
+	if !d.env.AtMaster {
 		return d.env.Home, nil
 	}
-	name, err := d.handlingSite(r)
+	name, isInbound, err := d.env.Business.InboundSite(&Draft{d})
+	isMigration := crm.IsMigrationIntent(d.m.Intent) && !crm.IsVersionedIntent(d.m.Intent)
+	if err != nil || !isInbound && !isMigration {
+		return d.env.Home, err
+	}
+	if name == "" {
+		name, err = d.ownerSite(r)
+	}
 	if name == "" || strings.EqualFold(name, d.env.Site) || err != nil {
 		return d.env.Home, err
 	}
@@ -96,19 +94,8 @@ func (d *decider) defaultTerritory(r *crm.Record) (crm.TerritoryID, error) {
 	return t, err
 }
 
-// handlingSite returns the site of the phone line that made the edit, or else that of r's owner, or "".
-func (d *decider) handlingSite(r *crm.Record) (string, error) {
-	if name, ok := strings.CutPrefix(d.m.Actor, phoneActorPrefix); ok {
-		lines := d.Schema().EntityByID(crm.EntityPhoneLine)
-		for line, err := range d.Having(lines, lines.FieldByID(crm.PhoneLineName), crm.TextValue(name)) {
-			if err != nil {
-				return "", err
-			}
-			if site := line.Value(crm.PhoneLineSite).Str(); site != "" {
-				return site, nil
-			}
-		}
-	}
+// ownerSite returns the site of r's owner, or "".
+func (d *decider) ownerSite(r *crm.Record) (string, error) {
 	users, owner := d.Schema().Entity("user"), d.Schema().EntityByID(r.Entity).Field("owner")
 	if users == nil || users.Field("site") == nil || owner == nil {
 		return "", nil

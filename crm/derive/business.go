@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/catalog"
 	"github.com/tradepost-crm/tradepost/crm/decide"
 	"github.com/tradepost-crm/tradepost/crm/invariant"
 	"github.com/tradepost-crm/tradepost/crm/money"
@@ -151,6 +152,9 @@ func (Business) ParentLinks(e *crm.Entity) []*crm.Field { return ParentLinks(e) 
 
 // TimestampDependencies returns nil, because this package has no rules.
 func (Business) TimestampDependencies(*crm.Schema) []crm.EntityID { return nil }
+
+// Builtins returns the properties that package catalog declares.
+func (Business) Builtins() crm.Builtins { return catalog.Builtins() }
 
 // ReachesBeyondSite always reports true, because this package does not check permissions.
 func (Business) ReachesBeyondSite(*crm.Schema, string) bool { return true }

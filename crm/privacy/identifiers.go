@@ -6,7 +6,6 @@ import (
 	"strings"
 
 	"github.com/tradepost-crm/tradepost/crm"
-	"github.com/tradepost-crm/tradepost/crm/decide"
 	"github.com/tradepost-crm/tradepost/crm/privacy/mention"
 )
 
@@ -122,7 +121,7 @@ func (p *Person) doubtUnverified(v Records, ids []mention.Identifier) error {
 		if created == nil {
 			continue
 		}
-		if !strings.HasPrefix(created.Value.Str(), decide.FormActorPrefix) {
+		if !strings.HasPrefix(created.Value.Str(), crm.FormActorPrefix) {
 			return nil
 		}
 		since = min(since, created.Stamp.Rev)

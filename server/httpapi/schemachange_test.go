@@ -13,6 +13,7 @@ import (
 	"github.com/tradepost-crm/tradepost/app"
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/catalog"
 	"github.com/tradepost-crm/tradepost/crm/schemadiff"
 )
 
@@ -113,7 +114,7 @@ func TestSchemaChange_FieldKindIsImmutable(t *testing.T) {
 	schema := schemaOf(t, s)
 	f := *schema.Entity("account").Field("name")
 	f.Kind = crm.Integer
-	op := crm.MetadataOps(&crm.Entity{ID: crm.FirstEntity, Fields: []*crm.Field{&f}})[1]
+	op := crm.MetadataOps(&crm.Entity{ID: catalog.Account, Fields: []*crm.Field{&f}})[1]
 	definition, err := op.Cells[2].Value.MarshalJSON()
 	must(t, err)
 	body := `{"definition":` + string(definition) + `}`

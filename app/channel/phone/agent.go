@@ -117,7 +117,7 @@ func ringStamp(rd *store.Reader, call, user *crm.Record) (crm.Stamp, bool) {
 	for i, id := range channel.Get(rd, call, "call_agents").Set() {
 		if user != nil && id == user.ID.String() {
 			stamp := call.Cell(rd.Schema().EntityByID(call.Entity).Field("call_agents").ID).Elems[i]
-			return stamp, strings.HasPrefix(stamp.Actor, actorPrefix)
+			return stamp, strings.HasPrefix(stamp.Actor, crm.PhoneActorPrefix)
 		}
 	}
 	return crm.Stamp{}, false

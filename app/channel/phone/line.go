@@ -27,8 +27,6 @@ import (
 
 const (
 	maxAgents = 50
-	// actorPrefix and the name of a line form the actor of the line's edits.
-	actorPrefix = "phone:"
 )
 
 // A line is a phone line with its active agents, sorted by ID.

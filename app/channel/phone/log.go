@@ -28,7 +28,7 @@ func (s *Service) log(ctx context.Context, a *app.App, l *line, ev api.CallEvent
 	if ev.At.IsZero() {
 		ev.At = a.Now()
 	}
-	caller := app.Caller{Actor: actorPrefix + l.name, Channel: app.Phone}
+	caller := app.Caller{Actor: crm.PhoneActorPrefix + l.name, Channel: app.Phone}
 	id := crm.ImportedID("call", l.name, ev.CallID)
 	err = s.writer.Write(ctx, a, caller, id, func(rd *store.Reader, req *crm.Request) (err error) {
 		if ev.Number, err = normalize(rd, l.site, ev.Number); err != nil {
@@ -97,7 +97,7 @@ func (e callEdit) patch(r *crm.Record, v channel.Values) {
 	op := v.Patch(e.rd, r)
 	op.Cells = slices.DeleteFunc(op.Cells, func(in crm.Input) bool {
 		c := r.Cell(in.Field)
-		return r.Value(in.Field).Equal(in.Value) || c != nil && !c.Stamp.Derived() && !strings.HasPrefix(c.Stamp.Actor, actorPrefix)
+		return r.Value(in.Field).Equal(in.Value) || c != nil && !c.Stamp.Derived() && !strings.HasPrefix(c.Stamp.Actor, crm.PhoneActorPrefix)
 	})
 	if len(op.Cells) > 0 {
 		e.req.Ops = append(e.req.Ops, op)

@@ -193,5 +193,5 @@ func (s *Service) store(ctx context.Context, a *app.App, e *entry) error {
 
 // formCall returns the Call for the edits of the named form.
 func formCall(a *app.App, name string) *app.Call {
-	return &app.Call{App: a, Caller: app.Caller{Actor: "form:" + name, Channel: app.WebForm}, Consistency: app.Local}
+	return &app.Call{App: a, Caller: app.Caller{Actor: crm.FormActorPrefix + name, Channel: app.WebForm}, Consistency: app.Local}
 }
