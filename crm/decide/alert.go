@@ -2,17 +2,6 @@ package decide
 
 import "github.com/tradepost-crm/tradepost/crm"
 
-// isNodeAlert reports whether the op creates an alert or notice whose node field is the node that made the
-// mutation.
-func (d *decider) isNodeAlert(op *crm.Op) bool {
-	if op.Kind != crm.OpCreate {
-		return false
-	}
-	draft := op.Draft()
-	kind := draft.Value(crm.ReviewKind).Str()
-	return (kind == crm.KindAlert || kind == crm.KindNotice) && draft.Value(crm.ReviewNode).Equal(crm.IntegerValue(int64(d.m.Node)))
-}
-
 // placeNodeAlert gives a node's alert or notice the root and territory of the record that it is about, so
 // that a replica holds either both or neither.
 func (d *decider) placeNodeAlert(item *crm.Record) error {

@@ -31,14 +31,6 @@ func (d *decider) checkField(t touchedField) error {
 	return nil
 }
 
-func (d *decider) identifiesPerson(r *crm.Record, f *crm.Field) bool {
-	if f.Kind != crm.Text && f.Kind != crm.Email {
-		return false
-	}
-	e := d.Schema().EntityByID(r.Entity)
-	return e != nil && e.IdentifiesPerson(f)
-}
-
 func (d *decider) checkUnique(r *crm.Record, f *crm.Field, v crm.Value) error {
 	id, ok, err := d.Lookup(d.Schema().EntityByID(r.Entity), f, v)
 	if err != nil {

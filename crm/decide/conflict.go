@@ -98,18 +98,6 @@ func (d *decider) assign(i int, e *crm.Entity, r *crm.Record, op *crm.Op, in crm
 	return d.resolveConcurrent(i, e, r, f, *cur, in.Value, op)
 }
 
-// authorSaw reports whether op's author had seen the value stamped s, or this mutation set it. Derived
-// values always count as seen.
-func (d *decider) authorSaw(s crm.Stamp, op *crm.Op) bool {
-	if s.Derived() {
-		return true
-	}
-	if d.redirectMerge != nil {
-		s = originalStamp(d.redirectMerge, s)
-	}
-	return s.SeenBy(d.m.Node, baseVersion(d, op)) && unseenMergeOf(d, s) == nil || s.Node == d.m.Node && s.Seq == d.m.Seq
-}
-
 func (d *decider) checkInput(e *crm.Entity, f *crm.Field, op *crm.Op, in crm.Input) error {
 	switch {
 	case f == nil:
@@ -194,26 +182,6 @@ func (d *decider) parkTransition(i int, e *crm.Entity, r *crm.Record, f *crm.Fie
 	}
 	d.raiseOutcome(crm.Parked, crm.CodeTransition, msg)
 	return nil
-}
-
-// completeReview sets the code, message and conflicting values of the review item n. If n is about a
-// parked edit, it also raises the mutation's outcome to Parked.
-func (d *decider) completeReview(n *crm.Record, code crm.Code, message string, kept, lost crm.Value) {
-	d.setField(n, crm.ReviewCode, crm.TextValue(string(code)))
-	d.setField(n, crm.ReviewMessage, crm.TextValue(message))
-	d.setField(n, crm.ReviewKept, kept)
-	d.setField(n, crm.ReviewLost, lost)
-	d.reviewBytes += len(message) + kept.Len() + lost.Len()
-	if n.Value(crm.ReviewKind).Str() == "parked" {
-		d.raiseOutcome(crm.Parked, code, message)
-	}
-}
-
-// raiseOutcome keeps the most severe outcome, with the first reason given for it.
-func (d *decider) raiseOutcome(k crm.OutcomeKind, code crm.Code, message string) {
-	if k > d.outcome.Kind {
-		d.outcome = crm.Outcome{Kind: k, Code: code, Message: message}
-	}
 }
 
 // assignSet updates a set element by element. A patch lists the whole set: elements that it omits are

@@ -8,22 +8,6 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 )
 
-// checkCredentialOp rejects any op on a copy of a credential. At a branch, it allows only creating and deleting
-// credentials, which package access authorizes based on the changed records. Other ops change nothing, because
-// all fields are immutable, but they could create a review item in the territory of another site's credential.
-func (d *decider) checkCredentialOp(e *crm.Entity, op *crm.Op) error {
-	r, err := d.record(e.ID, op.Record)
-	switch {
-	case r == nil:
-	case crm.IsCredentialCopy(r):
-		return reject(crm.CodeForbidden, e.Name, "a user's sign-in methods can be changed, "+
-			"and a recovery code can be used, only at the user's own site or at a master")
-	case op.Kind != crm.OpDelete && !d.env.AtMaster:
-		return reject(crm.CodeForbidden, e.Name, "a sign-in method cannot be edited, and a removed one cannot be restored; add a new one")
-	}
-	return err
-}
-
 // placeCredentials stores the credentials of each affected user in the territories of the sites where that user
 // may sign in. It runs after validation, because the system makes these writes, not the author.
 //

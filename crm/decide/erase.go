@@ -7,30 +7,6 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 )
 
-// checkErasureOp keeps erasure records trustworthy as evidence. Only a master may create one. After that, each node
-// adds its own acknowledgment, and the masters record the results of their searches. No user can do either.
-func (d *decider) checkErasureOp(e *crm.Entity, op *crm.Op) error {
-	isAck := func(c crm.Input) bool { return c.Field == crm.ErasureAcknowledged }
-	isFixed := func(c crm.Input) bool {
-		return !slices.Contains([]crm.FieldID{crm.ErasureFindings, crm.ErasureDue, crm.ErasureSearching, crm.ErasureSearchedAt}, c.Field)
-	}
-	expectedAck := crm.ErasureAckRequest(d.m.Node, []crm.RecordID{op.Record})
-	isOwnAck := func(c crm.Input) bool { return isAck(c) && c.Value.Equal(expectedAck.Ops[0].Cells[0].Value) }
-	switch {
-	case op.Kind == crm.OpCreate && d.env.AtMaster && !slices.ContainsFunc(op.Cells, isAck):
-		return nil
-	case op.Kind == crm.OpPatch && byCluster(d) && !slices.ContainsFunc(op.Cells, isFixed):
-		return nil
-	case op.Kind == crm.OpSetAdd && d.m.Actor == expectedAck.Actor && len(op.Cells) == 1 && isOwnAck(op.Cells[0]):
-		return nil
-	}
-	return reject(crm.CodeForbidden, e.Name, "an erasure is evidence and cannot be edited: "+
-		"an authorized user creates it at a master, and each node adds only its own acknowledgment")
-}
-
-// byCluster reports whether the masters themselves made the mutation.
-func byCluster(d *decider) bool { return d.m.Actor == "cluster" && d.env.AtMaster }
-
 // redact applies a mutation with [crm.IntentRedact]. No rule can block it, and it reaches immutable fields and deleted
 // records. Each value keeps its stamp, and so its author. It skips a record that has changed since it was read, which
 // the erasure's next search finds again.

@@ -136,3 +136,15 @@ func noteCombined(d *decider, r *crm.Record, f *crm.Field) {
 func nodeHadCombined(d *decider, r *crm.Record) bool { return combinedRev(r) <= knownRev(d) }
 
 func combinedRev(r *crm.Record) crm.Rev { return crm.Rev(r.Value(crm.FieldCombinedRev).Int()) }
+
+// authorSaw reports whether op's author had seen the value stamped s, or this mutation set it. Derived
+// values always count as seen.
+func (d *decider) authorSaw(s crm.Stamp, op *crm.Op) bool {
+	if s.Derived() {
+		return true
+	}
+	if d.redirectMerge != nil {
+		s = originalStamp(d.redirectMerge, s)
+	}
+	return s.SeenBy(d.m.Node, baseVersion(d, op)) && unseenMergeOf(d, s) == nil || s.Node == d.m.Node && s.Seq == d.m.Seq
+}

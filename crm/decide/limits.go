@@ -1,8 +1,6 @@
 package decide
 
 import (
-	"fmt"
-
 	"github.com/tradepost-crm/tradepost/crm"
 )
 
@@ -46,14 +44,4 @@ func (d *decider) checkSetSize(f *crm.Field, oldSize, newSize int) error {
 		return nil
 	}
 	return reject(crm.CodeTooLarge, f.Name, "the set would have %d elements; the limit is %d", newSize, crm.MaxSetElements)
-}
-
-// checkReviewBytes limits the total size of review items. It runs before each value is set, because even a
-// tiny edit can conflict with a large value, and the review item stores both.
-func (d *decider) checkReviewBytes() error {
-	if d.reviewBytes <= crm.MaxReviewBytes {
-		return nil
-	}
-	return reject(crm.CodeTooLarge, fmt.Sprintf("edit %d", d.m.Seq),
-		"it conflicts with too many other edits; reload the records and split it into smaller edits")
 }

@@ -83,3 +83,51 @@ func (d *decider) checkHeld(e *crm.Entity, t crm.TerritoryID) error {
 func isDrainOrRestartField(f crm.FieldID) bool {
 	return f == crm.NodeDrainedRev || f == crm.NodeRestartedRev || f == crm.NodeRestartRefusal || f == crm.NodeBinaryVersion
 }
+
+// isNodeAlert reports whether the op creates an alert or notice whose node field is the node that made the
+// mutation.
+func (d *decider) isNodeAlert(op *crm.Op) bool {
+	if op.Kind != crm.OpCreate {
+		return false
+	}
+	draft := op.Draft()
+	kind := draft.Value(crm.ReviewKind).Str()
+	return (kind == crm.KindAlert || kind == crm.KindNotice) && draft.Value(crm.ReviewNode).Equal(crm.IntegerValue(int64(d.m.Node)))
+}
+
+// checkCredentialOp rejects any op on a copy of a credential. At a branch, it allows only creating and deleting
+// credentials, which package access authorizes based on the changed records. Other ops change nothing, because
+// all fields are immutable, but they could create a review item in the territory of another site's credential.
+func (d *decider) checkCredentialOp(e *crm.Entity, op *crm.Op) error {
+	r, err := d.record(e.ID, op.Record)
+	switch {
+	case r == nil:
+	case crm.IsCredentialCopy(r):
+		return reject(crm.CodeForbidden, e.Name, "a user's sign-in methods can be changed, "+
+			"and a recovery code can be used, only at the user's own site or at a master")
+	case op.Kind != crm.OpDelete && !d.env.AtMaster:
+		return reject(crm.CodeForbidden, e.Name, "a sign-in method cannot be edited, and a removed one cannot be restored; add a new one")
+	}
+	return err
+}
+
+// checkErasureOp keeps erasure records trustworthy as evidence. Only a master may create one. After that, each node
+// adds its own acknowledgment, and the masters record the results of their searches. No user can do either.
+func (d *decider) checkErasureOp(e *crm.Entity, op *crm.Op) error {
+	isAck := func(c crm.Input) bool { return c.Field == crm.ErasureAcknowledged }
+	isFixed := func(c crm.Input) bool {
+		return !slices.Contains([]crm.FieldID{crm.ErasureFindings, crm.ErasureDue, crm.ErasureSearching, crm.ErasureSearchedAt}, c.Field)
+	}
+	expectedAck := crm.ErasureAckRequest(d.m.Node, []crm.RecordID{op.Record})
+	isOwnAck := func(c crm.Input) bool { return isAck(c) && c.Value.Equal(expectedAck.Ops[0].Cells[0].Value) }
+	switch {
+	case op.Kind == crm.OpCreate && d.env.AtMaster && !slices.ContainsFunc(op.Cells, isAck):
+		return nil
+	case op.Kind == crm.OpPatch && byCluster(d) && !slices.ContainsFunc(op.Cells, isFixed):
+		return nil
+	case op.Kind == crm.OpSetAdd && d.m.Actor == expectedAck.Actor && len(op.Cells) == 1 && isOwnAck(op.Cells[0]):
+		return nil
+	}
+	return reject(crm.CodeForbidden, e.Name, "an erasure is evidence and cannot be edited: "+
+		"an authorized user creates it at a master, and each node adds only its own acknowledgment")
+}

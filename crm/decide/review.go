@@ -4,6 +4,7 @@ import (
 	"crypto/sha256"
 	"encoding/binary"
 	"encoding/json"
+	"fmt"
 	"strings"
 
 	"github.com/tradepost-crm/tradepost/crm"
@@ -69,12 +70,6 @@ func (d *decider) setSubject(n *crm.Record, op *crm.Op) {
 	d.setField(n, crm.ReviewRecord, crm.TextValue(op.Record.String()))
 }
 
-func (d *decider) setField(n *crm.Record, f crm.FieldID, v crm.Value) {
-	if !v.IsNull() {
-		n.SetCell(crm.Cell{Field: f, Value: v, Stamp: d.stamp})
-	}
-}
-
 // unescapeHTML undoes the escapes with which encoding/json makes markup up to six times longer. A review item then has
 // room for two texts of crm.MaxLongText bytes.
 var unescapeHTML = strings.NewReplacer(`\\`, `\\`, `\u003c`, "<", `\u003e`, ">", `\u0026`, "&")
@@ -102,4 +97,34 @@ func opsValue(s *crm.Schema, ops []crm.Op) crm.Value {
 		panic("crm: cannot encode ops: " + err.Error())
 	}
 	return crm.TextValue(unescapeHTML.Replace(string(b)))
+}
+
+// completeReview sets the code, message and conflicting values of the review item n. If n is about a
+// parked edit, it also raises the mutation's outcome to Parked.
+func (d *decider) completeReview(n *crm.Record, code crm.Code, message string, kept, lost crm.Value) {
+	d.setField(n, crm.ReviewCode, crm.TextValue(string(code)))
+	d.setField(n, crm.ReviewMessage, crm.TextValue(message))
+	d.setField(n, crm.ReviewKept, kept)
+	d.setField(n, crm.ReviewLost, lost)
+	d.reviewBytes += len(message) + kept.Len() + lost.Len()
+	if n.Value(crm.ReviewKind).Str() == "parked" {
+		d.raiseOutcome(crm.Parked, code, message)
+	}
+}
+
+// raiseOutcome keeps the most severe outcome, with the first reason given for it.
+func (d *decider) raiseOutcome(k crm.OutcomeKind, code crm.Code, message string) {
+	if k > d.outcome.Kind {
+		d.outcome = crm.Outcome{Kind: k, Code: code, Message: message}
+	}
+}
+
+// checkReviewBytes limits the total size of review items. It runs before each value is set, because even a
+// tiny edit can conflict with a large value, and the review item stores both.
+func (d *decider) checkReviewBytes() error {
+	if d.reviewBytes <= crm.MaxReviewBytes {
+		return nil
+	}
+	return reject(crm.CodeTooLarge, fmt.Sprintf("edit %d", d.m.Seq),
+		"it conflicts with too many other edits; reload the records and split it into smaller edits")
 }

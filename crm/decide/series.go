@@ -53,3 +53,22 @@ func (d *decider) numberTaken(e *crm.Entity, f *crm.Field, number crm.Value) (bo
 	_, taken, err := d.Lookup(e, f, number)
 	return taken, err
 }
+
+// assignNumber assigns the number of a new territory or node. Only the masters assign these numbers.
+func (d *decider) assignNumber(e *crm.Entity, r *crm.Record) error {
+	f := map[crm.EntityID]crm.FieldID{crm.EntityTerritory: crm.TerritoryNumber, crm.EntityNode: crm.NodeNumber}[e.ID]
+	if f == 0 || d.env.Rev == crm.Pending || r.Cell(f) != nil {
+		return nil
+	}
+	n, err := d.NextNumber(e.ID)
+	if err != nil {
+		return err
+	}
+	for _, ref := range d.created {
+		if ref.Entity == e.ID && ref.ID != r.ID {
+			n++
+		}
+	}
+	d.put(r, f, crm.IntegerValue(n))
+	return nil
+}

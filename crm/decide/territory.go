@@ -46,15 +46,6 @@ func (d *decider) assignSubjectTerritory(r *crm.Record) (err error) {
 	return err
 }
 
-// place sets r's root and territory. If the territory changes, it updates Entered so that the new
-// territory's replicas receive the full record.
-func (d *decider) place(r *crm.Record, root crm.RecordID, t crm.TerritoryID) {
-	r.Root = root
-	if r.Territory != t {
-		r.Territory, r.Entered = t, d.env.Rev
-	}
-}
-
 // placeWithDefaultTerritory sets r's root. A new record also goes to its default territory. An
 // existing record keeps its territory, so a later edit or restore at another site does not move it.
 func (d *decider) placeWithDefaultTerritory(r *crm.Record, root crm.RecordID) (err error) {
