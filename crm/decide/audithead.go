@@ -11,7 +11,7 @@ import (
 // checkAuditHead creates a review item if a node reports a different tree head for its audit log without a
 // larger size. The log is append-only, so that indicates tampering. The new tree head is stored, and the
 // review item keeps the old one.
-func (d *decider) checkAuditHead(i int, e *crm.Entity, r *crm.Record, op *crm.Op) {
+func (rl *reviewList) checkAuditHead(i int, e *crm.Entity, r *crm.Record, op *crm.Op) {
 	for _, c := range op.Cells {
 		old := r.Cell(crm.NodeAuditHead)
 		if c.Field != crm.NodeAuditHead || old == nil || c.Value.Equal(old.Value) {
@@ -24,9 +24,9 @@ func (d *decider) checkAuditHead(i int, e *crm.Entity, r *crm.Record, op *crm.Op
 		msg := fmt.Sprintf("audit log of node %d (%s) was modified or deleted: it reported %d entries earlier "+
 			"and now reports %d that do not match. Run `tradepost audit verify` on that node",
 			r.Value(crm.NodeNumber).Int(), r.Value(crm.NodeSite).Str(), oldSize, newSize)
-		d.completeReview(d.newFieldReview("conflict", i, e, r, e.FieldByID(crm.NodeAuditHead), op), crm.CodeTampered, msg,
-			conflictSide(nil, c.Value, d.stamp), conflictSide(nil, old.Value, old.Stamp))
-		d.raiseOutcome(crm.Merged, crm.CodeTampered, msg)
+		rl.completeReview(rl.newFieldReview("conflict", i, e, r, e.FieldByID(crm.NodeAuditHead), op), crm.CodeTampered, msg,
+			conflictSide(nil, c.Value, rl.stamp), conflictSide(nil, old.Value, old.Stamp))
+		rl.raiseOutcome(crm.Merged, crm.CodeTampered, msg)
 	}
 }
 

@@ -108,7 +108,7 @@ func (d *decider) checkLink(r *crm.Record, f *crm.Field, id crm.RecordID) error 
 	if err != nil || found != nil && !found.Deleted {
 		return err
 	}
-	survivor, err := d.redirectLink(r, f)
+	survivor, err := d.merges.redirectLink(r, f)
 	if err != nil || survivor != nil || found != nil {
 		return err
 	}

@@ -39,64 +39,64 @@ func (dr *Draft) Hold(r *crm.Record, why string, remedies ...Remedy) error {
 	return &rejection{reason: crm.Error{Code: crm.CodeIssued, Item: e.Name, Message: why}, record: r, held: !dr.AtMaster(), remedies: remedies}
 }
 
-func (d *decider) collide(c Collision) error {
-	e := d.Schema().EntityByID(c.Subject.Entity)
+func (rl *reviewList) collide(c Collision) error {
+	e := rl.Schema().EntityByID(c.Subject.Entity)
 	refusal := crm.Error{Code: crm.CodeInvariant, Item: e.Name, Message: c.Refusal}
-	if d.env.AtMaster { // the author is still waiting for the outcome
+	if rl.env.AtMaster { // the author is still waiting for the outcome
 		return &rejection{reason: refusal, record: c.Subject}
 	}
-	if d.violation == nil {
-		d.violation = &refusal
+	if rl.violation == nil {
+		rl.violation = &refusal
 	}
-	item, err := d.openCollision(c)
+	item, err := rl.openCollision(c)
 	if err != nil {
 		return err
 	}
 	if item == nil {
-		item = d.newReview(crm.KindCollision, -1, c.Subject)
-		d.setSubject(item, &crm.Op{Entity: e.ID, Record: c.Subject.ID})
-		d.setField(item, crm.ReviewCode, crm.TextValue(string(crm.CodeInvariant)))
-		d.setField(item, crm.ReviewInvariant, crm.TextValue(c.Invariant))
+		item = rl.newReview(crm.KindCollision, -1, c.Subject)
+		rl.setSubject(item, &crm.Op{Entity: e.ID, Record: c.Subject.ID})
+		rl.setField(item, crm.ReviewCode, crm.TextValue(string(crm.CodeInvariant)))
+		rl.setField(item, crm.ReviewInvariant, crm.TextValue(c.Invariant))
 	}
-	d.describeCollision(item, c)
-	d.raiseOutcome(crm.Merged, crm.CodeInvariant, c.Message)
+	rl.describeCollision(item, c)
+	rl.raiseOutcome(crm.Merged, crm.CodeInvariant, c.Message)
 	return nil
 }
 
 // describeCollision stores the related records, message and remedies of c in its review item.
-func (d *decider) describeCollision(item *crm.Record, c Collision) {
+func (rl *reviewList) describeCollision(item *crm.Record, c Collision) {
 	related := make([]string, len(c.Related))
 	for i, r := range c.Related {
-		related[i] = crm.SubjectRef(d.Schema().EntityByID(r.Entity), r.ID)
+		related[i] = crm.SubjectRef(rl.Schema().EntityByID(r.Entity), r.ID)
 	}
 	if len(related) > 0 {
-		d.put(item, crm.ReviewRelated, crm.ChoicesValue(related...))
+		rl.put(item, crm.ReviewRelated, crm.ChoicesValue(related...))
 	}
-	d.put(item, crm.ReviewMessage, crm.TextValue(c.Message))
-	d.put(item, crm.ReviewRemedies, remediesValue(d.Schema(), c.Remedies))
+	rl.put(item, crm.ReviewMessage, crm.TextValue(c.Message))
+	rl.put(item, crm.ReviewRemedies, remediesValue(rl.Schema(), c.Remedies))
 }
 
 // openCollision returns a writable copy of the open review item for c's invariant and subject, or nil if
 // there is none.
-func (d *decider) openCollision(c Collision) (*crm.Record, error) {
-	subject := crm.SubjectRef(d.Schema().EntityByID(c.Subject.Entity), c.Subject.ID)
+func (rl *reviewList) openCollision(c Collision) (*crm.Record, error) {
+	subject := crm.SubjectRef(rl.Schema().EntityByID(c.Subject.Entity), c.Subject.ID)
 	matches := func(item *crm.Record) bool {
 		return item.Value(crm.ReviewInvariant).Str() == c.Invariant && subjectRefOf(item) == subject && item.Value(crm.ReviewStatus).Str() == "open"
 	}
-	for _, item := range d.reviews {
+	for _, item := range rl.reviews {
 		if matches(item) {
 			return item, nil
 		}
 	}
-	for item, err := range crm.ReviewsAbout(d.View, c.Subject.Ref()) {
+	for item, err := range crm.ReviewsAbout(rl.View, c.Subject.Ref()) {
 		if err != nil {
 			return nil, err
 		}
-		if w := d.working[item.Ref()]; w != nil {
+		if w := rl.working[item.Ref()]; w != nil {
 			item = w
 		}
 		if matches(item) {
-			return d.edit(item), nil
+			return rl.edit(item), nil
 		}
 	}
 	return nil, nil

@@ -15,7 +15,7 @@ func (d *decider) assignAll(i int, e *crm.Entity, r *crm.Record, op *crm.Op) err
 		if i != len(d.m.Ops)-1 {
 			return reject(crm.CodeInvalid, e.Name, "a merge must be the last op of its edit")
 		}
-		return d.mergeRecords(e, r, survivorID)
+		return d.merges.mergeRecords(e, r, survivorID)
 	}
 	r = d.edit(r)
 	if op.Kind == crm.OpTransition {
@@ -65,10 +65,10 @@ func (d *decider) assign(i int, e *crm.Entity, r *crm.Record, op *crm.Op, in crm
 	cur := r.Cell(f.ID)
 	switch {
 	case op.Kind == crm.OpCounterAdd:
-		noteCombined(d, r, f)
+		d.noteCombined(r, f)
 		return d.addToCounter(r, f, in.Value)
 	case f.Kind == crm.Choices:
-		noteCombined(d, r, f)
+		d.noteCombined(r, f)
 		return d.assignSet(r, f, op, in.Value)
 	case in.Value.IsNull() && holdsTerritory(e, f):
 		return nil
@@ -89,9 +89,9 @@ func (d *decider) assign(i int, e *crm.Entity, r *crm.Record, op *crm.Op, in crm
 			return nil
 		}
 		return d.parkTransition(i, e, r, f, op, in.Value)
-	case cur != nil && d.builtins.Field(e, f).Monotonic && crm.Compare(in.Value, cur.Value) < 0 && sawValue(d, cur, op):
+	case cur != nil && d.builtins.Field(e, f).Monotonic && crm.Compare(in.Value, cur.Value) < 0 && d.sawValue(cur, op):
 		return reject(crm.CodeForbidden, f.Name, "a sign-out or password change cannot be undone: sign in again")
-	case cur == nil || sawValue(d, cur, op):
+	case cur == nil || d.sawValue(cur, op):
 		d.put(r, f.ID, in.Value)
 		return nil
 	}
@@ -163,7 +163,7 @@ func (d *decider) resolveConcurrent(i int, e *crm.Entity, r *crm.Record, f *crm.
 // keepExisting handles a fill of a field that already has a value, which always wins. If the author had
 // not seen that value, the author's value is kept as a conflict.
 func (d *decider) keepExisting(i int, e *crm.Entity, r *crm.Record, f *crm.Field, cur crm.Cell, v crm.Value, op *crm.Op) {
-	if sawValue(d, &cur, op) {
+	if d.sawValue(&cur, op) {
 		return
 	}
 	item := d.newFieldReview("conflict", i, e, r, f, op)
@@ -208,7 +208,7 @@ func (d *decider) assignSet(r *crm.Record, f *crm.Field, op *crm.Op, v crm.Value
 		}
 	}
 	d.putSet(r, f.ID, out)
-	return d.checkSetSize(f, len(elems), len(out))
+	return checkSetSize(f, len(elems), len(out))
 }
 
 func (d *decider) putSet(r *crm.Record, f crm.FieldID, elems map[string]crm.Stamp) {
@@ -244,7 +244,7 @@ func (d *decider) delete(i int, e *crm.Entity, r *crm.Record, op *crm.Op) error 
 	if r.Deleted {
 		return nil
 	}
-	unseen := !nodeHadCombined(d, r) || !nodeHadRestore(d, r) || slices.ContainsFunc(r.Cells, func(c crm.Cell) bool { return !d.authorSaw(c.Stamp, op) })
+	unseen := !d.nodeHadCombined(r) || !d.nodeHadRestore(r) || slices.ContainsFunc(r.Cells, func(c crm.Cell) bool { return !d.authorSaw(c.Stamp, op) })
 	if unseen && !e.Secret { // secret records are immutable and never appear in review items
 		d.reportDeleteConflict(i, e, r, op)
 		if e.DeletePolicy() == crm.EditWins {
@@ -318,7 +318,7 @@ func (d *decider) restore(e *crm.Entity, r *crm.Record) error {
 	tombstone := *r
 	r = d.edit(r)
 	r.Deleted, r.Entered = false, d.env.Rev
-	markRestored(d, r)
+	d.markRestored(r)
 	d.scheduleUniqueChecks(e, r)
 	if err := d.assignTerritory(e, r); err != nil {
 		return err
@@ -326,7 +326,7 @@ func (d *decider) restore(e *crm.Entity, r *crm.Record) error {
 	if err := d.checkWritable(e, r.Territory); err != nil {
 		return err
 	}
-	if err := d.redirectAllLinks(e, r); err != nil {
+	if err := d.merges.redirectAllLinks(e, r); err != nil {
 		return err
 	}
 	return d.cascade(e, r, d.View.Deleted, func(child *crm.Record) bool { return child.Deleted && child.DeletedWith(&tombstone) }, false)

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/field"
 )
 
 // placeCredentials stores the credentials of each affected user in the territories of the sites where that user
@@ -64,7 +65,7 @@ func (p *credentialPlacer) addSite(site *crm.Record) error {
 	if !slices.ContainsFunc(p.userEntity.Indexes, func(x crm.Index) bool { return slices.Equal(x.Fields, []string{"site"}) }) {
 		return nil
 	}
-	for user, err := range p.Having(p.userEntity, p.userEntity.Field("site"), site.Value(crm.SiteName)) {
+	for user, err := range p.Having(p.userEntity, p.userEntity.Field(field.Site), site.Value(crm.SiteName)) {
 		if err != nil {
 			return err
 		}
@@ -79,7 +80,7 @@ func (p *credentialPlacer) sitesOf(user *crm.Record) []string {
 	if user == nil || user.Deleted {
 		return nil
 	}
-	if f := p.userEntity.Field("active"); f != nil && user.Value(f.ID).Equal(crm.BoolValue(false)) {
+	if p.userEntity.Row(user).Value(field.Active).Equal(crm.BoolValue(false)) {
 		return nil
 	}
 	own, added := crm.SignInSites(p.Schema(), user)
@@ -130,7 +131,7 @@ func (p *credentialPlacer) placeUser(user string) error {
 func (p *credentialPlacer) credentialsOf(user string) (out []*crm.Record, err error) {
 	e := p.Schema().EntityByID(crm.EntityCredential)
 	isUsers := func(r *crm.Record) bool { return r.Entity == e.ID && r.Value(crm.CredentialUser).Str() == user }
-	for r, err := range (&Draft{p.decider}).withWrites(p.Having(e, e.FieldByID(crm.CredentialUser), crm.TextValue(user)), isUsers) {
+	for r, err := range p.withWrites(p.Having(e, e.FieldByID(crm.CredentialUser), crm.TextValue(user)), isUsers) {
 		if err != nil {
 			return nil, err
 		}
@@ -184,7 +185,7 @@ func (p *credentialPlacer) siteTerritory(name string) (crm.TerritoryID, error) {
 		if number, err = p.unusedTerritory(site.ID); err != nil {
 			return 0, err
 		}
-		(&Draft{p.decider}).Set(site, crm.SiteCredentialTerritory, number)
+		p.setDerived(site, crm.SiteCredentialTerritory, number)
 	}
 	return crm.TerritoryID(number.Int()), nil
 }
@@ -199,7 +200,7 @@ func (p *credentialPlacer) unusedTerritory(site crm.RecordID) (crm.Value, error)
 		hasNumber := func(r *crm.Record) bool {
 			return r.Entity == e.ID && r.Value(crm.SiteCredentialTerritory).Equal(number)
 		}
-		for _, err := range (&Draft{p.decider}).withWrites(p.Having(e, e.FieldByID(crm.SiteCredentialTerritory), number), hasNumber) {
+		for _, err := range p.withWrites(p.Having(e, e.FieldByID(crm.SiteCredentialTerritory), number), hasNumber) {
 			if err != nil {
 				return number, err
 			}

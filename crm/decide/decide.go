@@ -33,12 +33,12 @@ type Env struct {
 // up either in a record or in a review item.
 func Decide(v crm.View, m *crm.Mutation, env Env) (crm.Decision, error) {
 	d := newDecider(v, m, env)
-	err := d.checkBounds(m)
+	err := checkBounds(m)
 	if err == nil {
 		err = d.run()
 	}
 	if rej, ok := asRejection(err); ok {
-		if d.autoMerged { // an automatic merge must not fail the edit, so retry without it
+		if d.merges.autoMerged { // an automatic merge must not fail the edit, so retry without it
 			env.Matcher = suggestOnly{env.Matcher}
 			return Decide(v, m, env)
 		}
@@ -50,49 +50,46 @@ func Decide(v crm.View, m *crm.Mutation, env Env) (crm.Decision, error) {
 	return d.decision(), nil
 }
 
-// A decider holds the state of one decision, including the working copies of the records that it changes.
-// The methods of the embedded View read the stored records, while the method record checks the working
-// copies first.
+// A decider applies the ops of one mutation, and then runs the passes that [decider.run] lists. Its parts own their
+// state and, except for the merger, see only the workspace.
 type decider struct {
-	crm.View
-	schema   *crm.Schema
-	m        *crm.Mutation
-	env      Env
-	stamp    crm.Stamp
-	builtins crm.Builtins
+	workspace
+	knowledge
+	reviewList
 
-	working        map[crm.RecordRef]*crm.Record
-	written        []*crm.Record // the working copies, in order of first write
-	originals      []*crm.Record // original state of each record in written, at the same index; nil for a new record
-	created        []crm.RecordRef
-	touched        []touchedField
+	merges    merger
+	numbering numberer
+	scopes    scopeCheck
+
 	nextSchema     *crm.Schema                               // the schema after the mutation; nil: unchanged
 	uniqueKeyCache map[entityField]map[string][]crm.RecordID // see recordsByUniqueKey
-	reviews        []*crm.Record                             // review items
-	reviewBytes    int                                       // total bytes of their values
-	reviewSubjects []*crm.Record                             // the record that each review item is about; nil: none
-	redirectMerge  *crm.Record                               // the merge record through which the current op was redirected; nil: not redirected
-	unseenMerges   []*crm.Record                             // for the current op; see unseenMerges
-	autoMerged     bool                                      // whether matchDuplicates has merged a new record
-	numbers        map[string]int64                          // see Decision.Numbers
-	violation      *crm.Error                                // see Decision.Violation
 	sourceTimes    map[crm.RecordRef]crm.Value               // see assignSourceTime
-	outcome        crm.Outcome
-	settingChanges []SettingChange
 }
 
 func newDecider(v crm.View, m *crm.Mutation, env Env) *decider {
 	m = withTruncatedNames(m)
-	return &decider{View: &cachingView{View: v}, schema: v.Schema(), m: m, env: env, working: map[crm.RecordRef]*crm.Record{},
+	d := &decider{workspace: workspace{
+		View:     &cachingView{View: v},
+		schema:   v.Schema(),
 		builtins: env.Business.Builtins(),
-		stamp:    crm.Stamp{Rev: env.Rev, HLC: env.HLC, Node: m.Node, Seq: m.Seq, Actor: m.Actor}}
+		m:        m,
+		env:      env,
+		stamp:    crm.Stamp{Rev: env.Rev, HLC: env.HLC, Node: m.Node, Seq: m.Seq, Actor: m.Actor},
+		working:  map[crm.RecordRef]*crm.Record{},
+	}}
+	d.knowledge.workspace = &d.workspace
+	d.reviewList.workspace = &d.workspace
+	d.numbering.workspace = &d.workspace
+	d.scopes.workspace = &d.workspace
+	d.merges.decider = d
+	return d
 }
 
 func (d *decider) run() error {
 	if len(d.m.Ops) == 0 {
 		return reject(crm.CodeInvalid, "ops", "the mutation changes nothing")
 	}
-	if d.m.Intent == crm.IntentRedact && byCluster(d) {
+	if d.m.Intent == crm.IntentRedact && d.byCluster() {
 		return redact(d)
 	}
 	if err := checkOpIDs(d.m.Ops); err != nil {
@@ -123,13 +120,13 @@ func (d *decider) run() error {
 	if err := checkLinkTerritories(d); err != nil {
 		return err
 	}
-	if err := d.matchDuplicates(); err != nil {
+	if err := d.merges.matchDuplicates(); err != nil {
 		return err
 	}
-	if err := d.redirectTouchedLinks(); err != nil {
+	if err := d.merges.redirectTouchedLinks(); err != nil {
 		return err
 	}
-	if err := d.checkScopes(); err != nil {
+	if err := d.scopes.checkScopes(); err != nil {
 		return err
 	}
 	if err := applyRevocations(d); err != nil {
@@ -173,7 +170,7 @@ func (d *decider) run() error {
 }
 
 func (d *decider) decision() crm.Decision {
-	dec := crm.Decision{Outcome: d.outcome, Numbers: d.numbers, Violation: d.violation}
+	dec := crm.Decision{Outcome: d.outcome, Numbers: d.numbering.numbers, Violation: d.violation}
 	d.placeReviews()
 	dec.Writes = append(d.written, d.reviews...)
 	dec.Outcome.Node, dec.Outcome.Seq, dec.Outcome.Rev = d.m.Node, d.m.Seq, d.env.Rev

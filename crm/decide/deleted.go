@@ -15,7 +15,7 @@ const invariantDeletedParent = "deleted_parent"
 // mayBeConcurrent reports whether the masters have committed edits that the author's node had not received. It is
 // always false at a replica: only the masters search for concurrent edits, which keeps rebasing cheap.
 func (x *structureCheck) mayBeConcurrent() bool {
-	return x.env.Rev != crm.Pending && knownRev(x.decider) < x.env.Rev-1
+	return x.env.Rev != crm.Pending && x.knownRev() < x.env.Rev-1
 }
 
 // checkDeletions finds concurrent changes that collide with the mutation's deletions.
@@ -88,11 +88,11 @@ func (s changeSearch) visitLinks(c crm.Child, r *crm.Record) error {
 		}
 		// A restore changes no cells, so use Entered to detect it. Ignore a child that was only restored or moved
 		// together with its parent.
-		had := nodeHad(s.decider, child.Stamp) || child.Entered != child.Stamp.Rev || child.Entered == r.Entered || !isParent
-		had = had && (!isParent || nodeHadCombined(s.decider, child))
+		had := s.nodeHad(child.Stamp) || child.Entered != child.Stamp.Rev || child.Entered == r.Entered || !isParent
+		had = had && (!isParent || s.nodeHadCombined(child))
 		for _, cell := range child.Cells {
 			if had && err == nil && (isParent || cell.Field == c.Field.ID) {
-				had, err = nodeHadValue(s.decider, child, cell.Stamp)
+				had, err = s.nodeHadValue(child, cell.Stamp)
 			}
 		}
 		if err == nil && !had {
@@ -109,10 +109,10 @@ func (s changeSearch) visitLinks(c crm.Child, r *crm.Record) error {
 }
 
 func (s changeSearch) visitMerges(survivor *crm.Record) error {
-	merges, err := mergesInto(s.decider, survivor)
+	merges, err := s.mergesInto(survivor)
 	for _, m := range merges {
 		id, parseErr := crm.ParseRecordID(m.Value(crm.MergeRecord).Str())
-		if err == nil && parseErr == nil && !nodeHad(s.decider, m.Cell(crm.FieldCreatedAt).Stamp) {
+		if err == nil && parseErr == nil && !s.nodeHad(m.Cell(crm.FieldCreatedAt).Stamp) {
 			err = s.addDeletedParent(s.deleted, &crm.Record{Entity: survivor.Entity, ID: id, Deleted: true})
 		}
 	}
@@ -134,7 +134,7 @@ func (x *structureCheck) checkDeletedTargets(e *crm.Entity, before, r *crm.Recor
 			continue
 		}
 		t, err := x.target(r, f)
-		if err == nil && t != nil && isRestorable(t) && (!nodeHad(x.decider, t.Stamp) || isParent && (e.Owned || t.Stamp != x.stamp)) {
+		if err == nil && t != nil && isRestorable(t) && (!x.nodeHad(t.Stamp) || isParent && (e.Owned || t.Stamp != x.stamp)) {
 			err = x.addDeletedParent(t, r)
 		}
 		if err != nil {
@@ -155,7 +155,7 @@ func (x *structureCheck) checkAncestors(r *crm.Record) error {
 		switch {
 		case parent == nil || err != nil || slices.Contains(path, parent):
 			return err
-		case isRestorable(parent) && !nodeHad(x.decider, parent.Stamp):
+		case isRestorable(parent) && !x.nodeHad(parent.Stamp):
 			return x.addDeletedParent(parent, r)
 		}
 		path = append(path, parent)

@@ -61,7 +61,7 @@ func (dr *Draft) Record(e crm.EntityID, id crm.RecordID) (*crm.Record, error) {
 
 // Children yields the live records of c.Entity whose link field c.Field points to parent.
 func (dr *Draft) Children(c crm.Child, parent crm.RecordID) iter.Seq2[*crm.Record, error] {
-	return dr.withWrites(dr.d.View.Children(c, parent), func(r *crm.Record) bool {
+	return dr.d.withWrites(dr.d.View.Children(c, parent), func(r *crm.Record) bool {
 		return r.Entity == c.Entity.ID && !r.Deleted && r.Value(c.Field.ID).Link() == parent
 	})
 }
@@ -69,28 +69,9 @@ func (dr *Draft) Children(c crm.Child, parent crm.RecordID) iter.Seq2[*crm.Recor
 // HavingNow is like [Draft.Having] for a field with a single value, but includes the changes of the mutation.
 func (dr *Draft) HavingNow(e *crm.Entity, f *crm.Field, v crm.Value) iter.Seq2[*crm.Record, error] {
 	key := f.EqualityKey(v)
-	return dr.withWrites(dr.Having(e, f, v), func(r *crm.Record) bool {
+	return dr.d.withWrites(dr.Having(e, f, v), func(r *crm.Record) bool {
 		return r.Entity == e.ID && !r.Deleted && !r.Value(f.ID).IsNull() && f.EqualityKey(r.Value(f.ID)) == key
 	})
-}
-
-// withWrites yields the stored records that the mutation has not written, then the written ones that match.
-func (dr *Draft) withWrites(stored iter.Seq2[*crm.Record, error], matches func(*crm.Record) bool) iter.Seq2[*crm.Record, error] {
-	return func(yield func(*crm.Record, error) bool) {
-		for r, err := range stored {
-			if err == nil && dr.d.working[r.Ref()] != nil {
-				continue
-			}
-			if !yield(r, err) || err != nil {
-				return
-			}
-		}
-		for _, r := range dr.d.written {
-			if matches(r) && !yield(r, nil) {
-				return
-			}
-		}
-	}
 }
 
 // Lookup returns the live record whose unique field has the value, as it was before the
@@ -105,7 +86,7 @@ func (dr *Draft) Lookup(e *crm.Entity, f *crm.Field, v crm.Value) (*crm.Record, 
 
 // Under yields the live records whose Root is root, except the root record itself.
 func (dr *Draft) Under(root crm.RecordID) iter.Seq2[*crm.Record, error] {
-	return dr.withWrites(dr.d.View.Under(root), func(r *crm.Record) bool { return r.Root == root && r.ID != root && !r.Deleted })
+	return dr.d.withWrites(dr.d.View.Under(root), func(r *crm.Record) bool { return r.Root == root && r.ID != root && !r.Deleted })
 }
 
 // SetByOp reports whether an op of the mutation sets or clears the record's field.
@@ -117,17 +98,7 @@ func (dr *Draft) SetByOp(r *crm.Record, f *crm.Field) bool {
 
 // Set stores v as a derived value of the field; see [crm.Stamp.Derived]. A record that Changes or Children
 // already yielded may not reflect the change until it is yielded again.
-func (dr *Draft) Set(r *crm.Record, f crm.FieldID, v crm.Value) {
-	if w := dr.d.working[r.Ref()]; w != nil {
-		r = w
-	}
-	c := r.Cell(f)
-	if c == nil && v.IsNull() || c != nil && c.Stamp.Derived() && c.Value.Equal(v) {
-		return
-	}
-	stamp := crm.Stamp{Rev: dr.d.env.Rev, HLC: dr.d.env.HLC}
-	dr.d.edit(r).SetCell(crm.Cell{Field: f, Value: v, Stamp: stamp, Elems: crm.ElemStamps(v, stamp)})
-}
+func (dr *Draft) Set(r *crm.Record, f crm.FieldID, v crm.Value) { dr.d.setDerived(r, f, v) }
 
 // Enter stores v as if the mutation's author had entered it. Unlike a derived value, it is not overwritten
 // silently by a concurrent edit.

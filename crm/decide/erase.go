@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/field"
 )
 
 // redact applies a mutation with [crm.IntentRedact]. No rule can block it, and it reaches immutable fields and deleted
@@ -186,7 +187,7 @@ func isNonPersonal(f *crm.Field) bool {
 	case crm.Date, crm.Instant:
 		return f.Required || f.Indexed // keeps an invoice date, but not a birthday
 	case crm.Text:
-		return f.Series != "" || f.Name == territoryField || f.Name == "currency"
+		return f.Series != "" || f.Name == territoryField || f.Name == field.Currency
 	}
 	return false
 }

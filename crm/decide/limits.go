@@ -16,7 +16,7 @@ func withTruncatedNames(m *crm.Mutation) *crm.Mutation {
 }
 
 // checkBounds checks the limits that do not depend on any record.
-func (d *decider) checkBounds(m *crm.Mutation) error {
+func checkBounds(m *crm.Mutation) error {
 	for _, b := range []struct {
 		item      string
 		size, max int
@@ -39,7 +39,7 @@ func (d *decider) checkBounds(m *crm.Mutation) error {
 
 // checkSetSize rejects a set that grew beyond the limit. A set that is already over the limit may stay the
 // same size or shrink.
-func (d *decider) checkSetSize(f *crm.Field, oldSize, newSize int) error {
+func checkSetSize(f *crm.Field, oldSize, newSize int) error {
 	if newSize <= max(oldSize, crm.MaxSetElements) {
 		return nil
 	}

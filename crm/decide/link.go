@@ -105,7 +105,7 @@ func checkLinkTerritories(d *decider) error {
 			}
 			target, err := d.record(l.Target.ID, l.ID)
 			if err == nil && (target == nil || target.Merged()) {
-				target, err = d.survivor(l.Target.ID, l.ID)
+				target, err = d.merges.survivor(l.Target.ID, l.ID)
 			}
 			if err != nil {
 				return err
@@ -132,7 +132,7 @@ func rejectUnheldLink(d *decider, l Link, target *crm.Record) error {
 	if err != nil {
 		return err
 	}
-	known := knownRev(d)
+	known := d.knownRev()
 	if known != crm.Pending && target.ID == l.ID && target.Entered <= known && site != nil && site.Stamp.Rev <= known {
 		return d.rejectMissing(l.Target, l.ID)
 	}

@@ -72,7 +72,7 @@ func (l loader) apply(op *crm.Op) error {
 	if !r.Deleted && !r.Loading() {
 		l.scheduleUniqueChecks(e, r)
 	}
-	if err := l.assignNumber(e, r); err != nil {
+	if err := l.numbering.assignNumber(e, r); err != nil {
 		return err
 	}
 	if err := l.advanceSeries(e, r); err != nil {
@@ -113,17 +113,17 @@ func (l loader) advanceSeries(e *crm.Entity, r *crm.Record) error {
 		if f.Series == "" || l.env.LastNumber == nil {
 			continue
 		}
-		last, err := l.lastNumber(e, f)
+		last, err := l.numbering.lastNumber(e, f)
 		if err != nil {
 			return err
 		}
 		if l.counterOf[f] == nil {
 			l.counterOf[f] = f.Numbering("").Parser()
 		}
-		if l.numbers == nil {
-			l.numbers = map[string]int64{}
+		if l.numbering.numbers == nil {
+			l.numbering.numbers = map[string]int64{}
 		}
-		l.numbers[f.Series] = max(last, l.counterOf[f](r.Value(f.ID).Str()))
+		l.numbering.numbers[f.Series] = max(last, l.counterOf[f](r.Value(f.ID).Str()))
 	}
 	return nil
 }

@@ -43,27 +43,27 @@ func (draft *Draft) Having(e *crm.Entity, f *crm.Field, v crm.Value) iter.Seq2[*
 
 // matchDuplicates checks whether another node concurrently created a duplicate of a new record. A certain
 // duplicate is merged immediately. Any other gets a review item.
-func (d *decider) matchDuplicates() error {
-	if d.env.Matcher == nil {
+func (mg *merger) matchDuplicates() error {
+	if mg.env.Matcher == nil {
 		return nil
 	}
-	if err := d.matchImportKeys(); err != nil {
+	if err := mg.matchImportKeys(); err != nil {
 		return err
 	}
-	firstCreate := make(map[crm.RecordRef]int, len(d.created))
-	for i, op := range slices.Backward(d.m.Ops) {
+	firstCreate := make(map[crm.RecordRef]int, len(mg.created))
+	for i, op := range slices.Backward(mg.m.Ops) {
 		if op.Kind == crm.OpCreate {
 			firstCreate[op.Ref()] = i
 		}
 	}
-	for _, ref := range slices.Clone(d.created) {
+	for _, ref := range slices.Clone(mg.created) {
 		i, ok := firstCreate[ref]
 		if !ok {
 			continue // created by a fill, whose author already reviewed the duplicate candidates
 		}
-		knownRev := d.env.Lineage.Clamp(d.m.Ops[i].BaseVersion, d.m.Timeline).Rev
-		if r := d.working[ref]; knownRev > 0 && !r.Deleted {
-			if err := d.matchNewRecord(i, r, knownRev); err != nil {
+		knownRev := mg.env.Lineage.Clamp(mg.m.Ops[i].BaseVersion, mg.m.Timeline).Rev
+		if r := mg.working[ref]; knownRev > 0 && !r.Deleted {
+			if err := mg.matchNewRecord(i, r, knownRev); err != nil {
 				return err
 			}
 		}
@@ -74,20 +74,20 @@ func (d *decider) matchDuplicates() error {
 // matchImportKeys finds duplicates of imported records, whose ids are derived from a unique key. If another
 // record has taken the key in the meantime, or has inherited it through a merge, the two are duplicates, because
 // an import treats equal keys as the same record.
-func (d *decider) matchImportKeys() error {
-	for i := range d.m.Ops {
-		op := &d.m.Ops[i]
-		r := d.working[op.Ref()]
+func (mg *merger) matchImportKeys() error {
+	for i := range mg.m.Ops {
+		op := &mg.m.Ops[i]
+		r := mg.working[op.Ref()]
 		if op.Kind != crm.OpCreate || r == nil || r.Deleted {
 			continue
 		}
-		e := d.Schema().EntityByID(op.Entity)
+		e := mg.Schema().EntityByID(op.Entity)
 		for _, c := range op.Cells {
 			f := e.FieldByID(c.Field)
 			if f == nil || !f.Unique || c.Value.IsNull() || op.Record != crm.KeyedID(e, f, c.Value) {
 				continue
 			}
-			if err := d.matchImportKey(i, e, r, f, c.Value); err != nil {
+			if err := mg.matchImportKey(i, e, r, f, c.Value); err != nil {
 				return err
 			}
 			break
@@ -96,69 +96,69 @@ func (d *decider) matchImportKeys() error {
 	return nil
 }
 
-func (d *decider) matchImportKey(i int, e *crm.Entity, r *crm.Record, f *crm.Field, v crm.Value) error {
-	other, err := keyHolder(d, e, f, v)
+func (mg *merger) matchImportKey(i int, e *crm.Entity, r *crm.Record, f *crm.Field, v crm.Value) error {
+	other, err := mg.keyHolder(e, f, v)
 	if other == nil || err != nil || other.ID == r.ID {
 		return err
 	}
-	_, onlySuggest := d.env.Matcher.(suggestOnly)
-	if err := d.handleMatch(i, r, Match{other, !onlySuggest, "same " + f.Label}); err != nil {
+	_, onlySuggest := mg.env.Matcher.(suggestOnly)
+	if err := mg.handleMatch(i, r, Match{other, !onlySuggest, "same " + f.Label}); err != nil {
 		return err
 	}
 	if !r.Deleted && !f.Required {
-		d.put(r, f.ID, crm.Value{}) // the other record keeps the key
+		mg.put(r, f.ID, crm.Value{}) // the other record keeps the key
 	}
 	return nil
 }
 
-func (d *decider) matchNewRecord(i int, r *crm.Record, knownRev crm.Rev) error {
-	found, err := d.env.Matcher.Match(&Draft{d}, r, func(other *crm.Record) bool {
+func (mg *merger) matchNewRecord(i int, r *crm.Record, knownRev crm.Rev) error {
+	found, err := mg.env.Matcher.Match(&Draft{mg.decider}, r, func(other *crm.Record) bool {
 		created := other.Cell(crm.FieldCreatedAt)
-		return created != nil && created.Stamp.Node != d.m.Node && created.Stamp.Rev > knownRev && d.working[other.Ref()] == nil
+		return created != nil && created.Stamp.Node != mg.m.Node && created.Stamp.Rev > knownRev && mg.working[other.Ref()] == nil
 	})
 	if len(found) == 0 || err != nil {
 		return err
 	}
-	return d.handleMatch(i, r, found[0])
+	return mg.handleMatch(i, r, found[0])
 }
 
 // handleMatch merges r into its duplicate, or suggests the merge. Records in different territories are never
 // merged automatically: head office decides which territory loses its record.
-func (d *decider) handleMatch(i int, r *crm.Record, m Match) error {
-	e := d.Schema().EntityByID(r.Entity)
+func (mg *merger) handleMatch(i int, r *crm.Record, m Match) error {
+	e := mg.Schema().EntityByID(r.Entity)
 	if r.Territory == m.Record.Territory && m.Certain {
-		d.autoMerged = true
-		if err := d.mergeRecords(e, r, m.Record.ID); err != nil {
+		mg.autoMerged = true
+		if err := mg.mergeRecords(e, r, m.Record.ID); err != nil {
 			return err
 		}
-		d.newDuplicateReview(i, e, m.Record, crm.Op{Kind: crm.OpRestore, Entity: e.ID, Record: r.ID}, fmt.Sprintf(
+		mg.newDuplicateReview(i, e, m.Record, crm.Op{Kind: crm.OpRestore, Entity: e.ID, Record: r.ID}, fmt.Sprintf(
 			"%s was entered twice at different sites (%s). The records were merged; undo the merge if they are not duplicates", e.TitleOf(m.Record), m.Reason))
-		d.raiseOutcome(crm.Merged, "", "")
+		mg.raiseOutcome(crm.Merged, "", "")
 		return nil
 	}
-	item := d.newDuplicateReview(i, e, m.Record, crm.MergeOp(e.ID, r.ID, m.Record.ID, crm.Version{}), fmt.Sprintf(
+	item := mg.newDuplicateReview(i, e, m.Record, crm.MergeOp(e.ID, r.ID, m.Record.ID, crm.Version{}), fmt.Sprintf(
 		"%s and %s may be the same (%s). Merge them if they are", e.TitleOf(r), e.TitleOf(m.Record), m.Reason))
 	if r.Territory != m.Record.Territory {
-		d.reviewSubjects[len(d.reviewSubjects)-1] = nil
+		mg.reviewSubjects[len(mg.reviewSubjects)-1] = nil
 		item.Root, item.Territory = crm.RecordID{}, crm.HeadOffice
 	}
 	return nil
 }
 
 // newDuplicateReview creates a review item for a duplicate, with the op that merges or unmerges it.
-func (d *decider) newDuplicateReview(i int, e *crm.Entity, subject *crm.Record, op crm.Op, message string) *crm.Record {
-	op.BaseVersion = crm.Version{Timeline: uint32(d.m.Timeline)}
-	item := d.newReview("duplicate", i, subject)
-	d.setSubject(item, &crm.Op{Entity: e.ID, Record: subject.ID})
-	d.completeReview(item, crm.CodeConflict, message, crm.Value{}, crm.Value{})
-	d.setField(item, crm.ReviewOps, opsValue(d.Schema(), []crm.Op{op}))
+func (mg *merger) newDuplicateReview(i int, e *crm.Entity, subject *crm.Record, op crm.Op, message string) *crm.Record {
+	op.BaseVersion = crm.Version{Timeline: uint32(mg.m.Timeline)}
+	item := mg.newReview("duplicate", i, subject)
+	mg.setSubject(item, &crm.Op{Entity: e.ID, Record: subject.ID})
+	mg.completeReview(item, crm.CodeConflict, message, crm.Value{}, crm.Value{})
+	mg.setField(item, crm.ReviewOps, opsValue(mg.Schema(), []crm.Op{op}))
 	return item
 }
 
 // parkMergeConflict parks an edit that conflicts with a concurrent merge.
-func (d *decider) parkMergeConflict(i int, e *crm.Entity, subject *crm.Record, ops []crm.Op, message string) {
-	item := d.newReview("parked", i, subject)
-	d.setSubject(item, &crm.Op{Entity: e.ID, Record: subject.ID})
-	d.completeReview(item, crm.CodeConflict, message, crm.Value{}, crm.Value{})
-	d.setField(item, crm.ReviewOps, opsValue(d.Schema(), ops))
+func (mg *merger) parkMergeConflict(i int, e *crm.Entity, subject *crm.Record, ops []crm.Op, message string) {
+	item := mg.newReview("parked", i, subject)
+	mg.setSubject(item, &crm.Op{Entity: e.ID, Record: subject.ID})
+	mg.completeReview(item, crm.CodeConflict, message, crm.Value{}, crm.Value{})
+	mg.setField(item, crm.ReviewOps, opsValue(mg.Schema(), ops))
 }

@@ -9,20 +9,20 @@ import (
 // reportMergeConflicts creates a conflict for each value that a merge discards, unless the merge's author had
 // seen that field's value in both records. This matches the ordinary conflict that the unseen edit would have
 // caused if it had arrived after the merge. before is the survivor as it was before the merge.
-func reportMergeConflicts(d *decider, e *crm.Entity, source, before, survivor *crm.Record) error {
-	i := len(d.m.Ops) - 1 // a merge is the last op
+func (mg *merger) reportMergeConflicts(e *crm.Entity, source, before, survivor *crm.Record) error {
+	i := len(mg.m.Ops) - 1 // a merge is the last op
 	for _, f := range e.Fields {
 		theirs, ours := source.Cell(f.ID), before.Cell(f.ID)
 		differs := theirs != nil && ours != nil && !theirs.Value.Equal(ours.Value)
 		if !differs || f.ReadOnly || f.Immutable || f.Kind == crm.Choices || f.ConflictPolicy() == crm.Counter {
 			continue
 		}
-		sawTheirs, err := nodeHadValue(d, source, theirs.Stamp)
+		sawTheirs, err := mg.nodeHadValue(source, theirs.Stamp)
 		if err != nil {
 			return err
 		}
-		sawTheirs = sawTheirs && !isNewerThanVersion(d, source, theirs.Stamp, &d.m.Ops[i])
-		sawOurs, err := nodeHadValue(d, before, ours.Stamp)
+		sawTheirs = sawTheirs && !mg.isNewerThanVersion(source, theirs.Stamp, &mg.m.Ops[i])
+		sawOurs, err := mg.nodeHadValue(before, ours.Stamp)
 		if err != nil {
 			return err
 		}
@@ -33,16 +33,16 @@ func reportMergeConflicts(d *decider, e *crm.Entity, source, before, survivor *c
 		if to := lost.Value.Link(); sawTheirs && sawOurs || lost.Stamp.Derived() || lost.Value.IsNull() && sawLost || to == source.ID || to == survivor.ID {
 			continue
 		}
-		item := d.newFieldReview("conflict", i, e, survivor, f, &crm.Op{Entity: e.ID, Record: survivor.ID})
+		item := mg.newFieldReview("conflict", i, e, survivor, f, &crm.Op{Entity: e.ID, Record: survivor.ID})
 		message := fmt.Sprintf("A record was merged into %s by someone who had not seen a change to the %s field; "+
 			"check that the right value was kept", e.TitleOf(survivor), f.Label)
-		d.completeReview(item, crm.CodeConflict, message,
+		mg.completeReview(item, crm.CodeConflict, message,
 			conflictSide(f, kept.Value, kept.Stamp), conflictSide(f, lost.Value, lost.Stamp))
-		d.setField(item, crm.ReviewActor, crm.TextValue(lost.Stamp.Actor))
-		d.setField(item, crm.ReviewNode, crm.IntegerValue(int64(lost.Stamp.Node)))
-		d.setField(item, crm.ReviewSeq, crm.IntegerValue(int64(lost.Stamp.Seq)))
-		d.raiseOutcome(crm.Merged, "", "")
-		if err := d.checkReviewBytes(); err != nil {
+		mg.setField(item, crm.ReviewActor, crm.TextValue(lost.Stamp.Actor))
+		mg.setField(item, crm.ReviewNode, crm.IntegerValue(int64(lost.Stamp.Node)))
+		mg.setField(item, crm.ReviewSeq, crm.IntegerValue(int64(lost.Stamp.Seq)))
+		mg.raiseOutcome(crm.Merged, "", "")
+		if err := mg.checkReviewBytes(); err != nil {
 			return err
 		}
 	}
@@ -52,7 +52,7 @@ func reportMergeConflicts(d *decider, e *crm.Entity, source, before, survivor *c
 // isNewerThanVersion reports whether the value stamped s is newer than the version of r that the author merged,
 // even if the author's node had received it. A merge op does not record which of a replica's own edits the author
 // saw, so those edits and the values that they copied count as seen.
-func isNewerThanVersion(d *decider, r *crm.Record, s crm.Stamp, op *crm.Op) bool {
-	isLocal := !d.env.AtMaster && (s.Node == d.m.Node || s.Rev == crm.Pending || s.Rev > knownRev(d))
-	return op.Ref() == r.Ref() && op.BaseVersion.Rev != 0 && !isLocal && !d.authorSaw(s, op)
+func (mg *merger) isNewerThanVersion(r *crm.Record, s crm.Stamp, op *crm.Op) bool {
+	isLocal := !mg.env.AtMaster && (s.Node == mg.m.Node || s.Rev == crm.Pending || s.Rev > mg.knownRev())
+	return op.Ref() == r.Ref() && op.BaseVersion.Rev != 0 && !isLocal && !mg.authorSaw(s, op)
 }

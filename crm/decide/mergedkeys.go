@@ -8,9 +8,9 @@ import (
 
 // saveMergedKeys stores in the merge record the unique values that now resolve to the survivor: the merged
 // record's values, and any survivor values that the mutation replaced. See [crm.SurvivorByKey].
-func saveMergedKeys(d *decider, e *crm.Entity, merge, source, survivor *crm.Record) {
+func (mg *merger) saveMergedKeys(e *crm.Entity, merge, source, survivor *crm.Record) {
 	var keys []string
-	prior := d.original(survivor)
+	prior := mg.original(survivor)
 	for _, f := range e.Fields {
 		if !f.Unique {
 			continue
@@ -26,26 +26,26 @@ func saveMergedKeys(d *decider, e *crm.Entity, merge, source, survivor *crm.Reco
 		}
 	}
 	if keys != nil {
-		d.put(merge, crm.MergeKeys, crm.ChoicesValue(keys...))
+		mg.put(merge, crm.MergeKeys, crm.ChoicesValue(keys...))
 	}
 }
 
 // keyHolder looks up value v of the unique field f as of before the mutation. It returns the live record that
 // has the value or, if that record was merged, its survivor. It returns nil if there is no such record, or
 // if the mutation has removed the value from it.
-func keyHolder(d *decider, e *crm.Entity, f *crm.Field, v crm.Value) (*crm.Record, error) {
-	id, ok, err := d.Lookup(e, f, v)
-	if err != nil || ok && d.working[e.Ref(id)] != nil {
+func (mg *merger) keyHolder(e *crm.Entity, f *crm.Field, v crm.Value) (*crm.Record, error) {
+	id, ok, err := mg.Lookup(e, f, v)
+	if err != nil || ok && mg.working[e.Ref(id)] != nil {
 		return nil, err
 	}
 	if !ok {
-		survivor, err := crm.SurvivorByKey(d.View, e, f, v)
+		survivor, err := crm.SurvivorByKey(mg.View, e, f, v)
 		if survivor == nil || err != nil {
 			return nil, err
 		}
 		id = survivor.ID
 	}
-	r, err := d.record(e.ID, id)
+	r, err := mg.record(e.ID, id)
 	if r == nil || err != nil || r.Deleted {
 		return nil, err
 	}

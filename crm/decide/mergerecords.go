@@ -8,52 +8,59 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 )
 
+// A merger merges and unmerges duplicate records, and redirects ops and links to the survivors. It needs the whole
+// decider, because it applies the redirected ops and moves records between territories.
+type merger struct {
+	*decider
+	autoMerged bool // whether matchDuplicates has merged a new record
+}
+
 // mergeRecords merges source into another record. The survivor's empty fields are filled in, sets and
 // counters are combined, and links to source are redirected. Where the values differ, the survivor's value
 // wins and the merge record keeps the other.
-func (d *decider) mergeRecords(e *crm.Entity, source *crm.Record, survivorID crm.RecordID) error {
-	survivor, err := d.validateMerge(e, source, survivorID)
+func (mg *merger) mergeRecords(e *crm.Entity, source *crm.Record, survivorID crm.RecordID) error {
+	survivor, err := mg.validateMerge(e, source, survivorID)
 	if survivor == nil || err != nil {
 		return err
 	}
-	source, survivor = d.edit(source), d.edit(survivor)
-	merge, err := d.newMergeRecord(e, source, survivor)
+	source, survivor = mg.edit(source), mg.edit(survivor)
+	merge, err := mg.newMergeRecord(e, source, survivor)
 	if err != nil {
 		return err
 	}
-	saveMergedKeys(d, e, merge, source, survivor)
+	mg.saveMergedKeys(e, merge, source, survivor)
 	before, sourceTitle := survivor.Clone(), e.TitleOf(source)
-	if err := d.fillSurvivor(e, source, survivor); err != nil {
+	if err := mg.fillSurvivor(e, source, survivor); err != nil {
 		return err
 	}
-	if !d.autoMerged { // an automatic merge has a review item of its own
-		if err := reportMergeConflicts(d, e, source, before, survivor); err != nil {
+	if !mg.autoMerged { // an automatic merge has a review item of its own
+		if err := mg.reportMergeConflicts(e, source, before, survivor); err != nil {
 			return err
 		}
 	}
-	d.mergeOptOuts(e, source, survivor)
-	d.savePriorCells(merge, before, survivor)
-	if err := d.relocate(e, before, survivor); err != nil {
+	mg.mergeOptOuts(e, source, survivor)
+	mg.savePriorCells(merge, before, survivor)
+	if err := mg.relocate(e, before, survivor); err != nil {
 		return err
 	}
 	source.Deleted, source.Cells = true, nil
-	if err := d.moveLinks(e, merge, source, survivor, sourceTitle); err != nil {
+	if err := mg.moveLinks(e, merge, source, survivor, sourceTitle); err != nil {
 		return err
 	}
-	d.place(merge, survivor.Root, survivor.Territory)
-	d.place(source, survivor.Root, survivor.Territory) // its data is now the survivor's, so replicas without the survivor must drop it
-	return d.moveMergeRecords(source)
+	mg.place(merge, survivor.Root, survivor.Territory)
+	mg.place(source, survivor.Root, survivor.Territory) // its data is now the survivor's, so replicas without the survivor must drop it
+	return mg.moveMergeRecords(source)
 }
 
 // validateMerge validates a merge and returns the survivor, or nil if the two records are already merged.
-func (d *decider) validateMerge(e *crm.Entity, source *crm.Record, survivorID crm.RecordID) (*crm.Record, error) {
+func (mg *merger) validateMerge(e *crm.Entity, source *crm.Record, survivorID crm.RecordID) (*crm.Record, error) {
 	if e.System {
 		return nil, reject(crm.CodeForbidden, e.Name, "system records cannot be merged")
 	}
 	if e.OptionSource {
 		return nil, reject(crm.CodeInvalid, e.Name, "settings cannot be merged; move the records that use one to the other, then delete it")
 	}
-	survivor, err := mergeTarget(d, e, survivorID)
+	survivor, err := mg.mergeTarget(e, survivorID)
 	switch {
 	case err != nil:
 		return nil, err
@@ -71,11 +78,11 @@ func (d *decider) validateMerge(e *crm.Entity, source *crm.Record, survivorID cr
 
 // mergeTarget returns the record or tombstone that a merge into id leads to. It rejects the mutation if there
 // is none, or if the author's site does not hold it.
-func mergeTarget(d *decider, e *crm.Entity, id crm.RecordID) (*crm.Record, error) {
-	r, err := d.record(e.ID, id)
+func (mg *merger) mergeTarget(e *crm.Entity, id crm.RecordID) (*crm.Record, error) {
+	r, err := mg.record(e.ID, id)
 	if err == nil && (r == nil || r.Deleted) {
 		var survivor *crm.Record
-		if survivor, err = d.survivor(e.ID, id); survivor != nil {
+		if survivor, err = mg.survivor(e.ID, id); survivor != nil {
 			r = survivor
 		}
 	}
@@ -83,9 +90,9 @@ func mergeTarget(d *decider, e *crm.Entity, id crm.RecordID) (*crm.Record, error
 	case err != nil:
 		return nil, err
 	case r == nil:
-		return nil, d.rejectMissing(e, id)
+		return nil, mg.rejectMissing(e, id)
 	}
-	return r, d.checkWritable(e, r.Territory)
+	return r, mg.checkWritable(e, r.Territory)
 }
 
 func rejectDeletedSurvivor(e *crm.Entity, survivor *crm.Record) error {
@@ -95,25 +102,25 @@ func rejectDeletedSurvivor(e *crm.Entity, survivor *crm.Record) error {
 // handleConcurrentMerge handles a request to merge a record into requestedID after someone else has merged
 // it into survivor. If both lead to the same record, it does nothing. Otherwise it asks the author whether
 // to merge the two survivors.
-func (d *decider) handleConcurrentMerge(i int, e *crm.Entity, survivor *crm.Record, requestedID crm.RecordID) error {
-	other, err := mergeTarget(d, e, requestedID)
+func (mg *merger) handleConcurrentMerge(i int, e *crm.Entity, survivor *crm.Record, requestedID crm.RecordID) error {
+	other, err := mg.mergeTarget(e, requestedID)
 	if err != nil || other.ID == survivor.ID {
 		return err
 	}
 	if other.Deleted {
 		return rejectDeletedSurvivor(e, other)
 	}
-	remedy := crm.MergeOp(e.ID, survivor.ID, other.ID, crm.Version{Timeline: uint32(d.m.Timeline)})
+	remedy := crm.MergeOp(e.ID, survivor.ID, other.ID, crm.Version{Timeline: uint32(mg.m.Timeline)})
 	message := "You merged a record into " + e.TitleOf(other) + ", but someone else had already merged it into " +
 		e.TitleOf(survivor) + ". Merge these two as well if they are duplicates"
-	d.parkMergeConflict(i, e, survivor, []crm.Op{remedy}, message)
+	mg.parkMergeConflict(i, e, survivor, []crm.Op{remedy}, message)
 	return nil
 }
 
 // newMergeRecord creates the merge record, with a copy of all of source's cells.
-func (d *decider) newMergeRecord(e *crm.Entity, source, survivor *crm.Record) (*crm.Record, error) {
+func (mg *merger) newMergeRecord(e *crm.Entity, source, survivor *crm.Record) (*crm.Record, error) {
 	id := crm.MergeID(e.ID, source.ID)
-	old, err := d.record(crm.EntityMerge, id)
+	old, err := mg.record(crm.EntityMerge, id)
 	if err != nil {
 		return nil, err
 	}
@@ -121,19 +128,19 @@ func (d *decider) newMergeRecord(e *crm.Entity, source, survivor *crm.Record) (*
 	if isNew {
 		old = &crm.Record{Entity: crm.EntityMerge, ID: id}
 	}
-	m := d.edit(old)
+	m := mg.edit(old)
 	if isNew {
-		d.originals[len(d.originals)-1] = nil
+		mg.originals[len(mg.originals)-1] = nil
 	}
-	m.Cells, m.Deleted, m.Entered = nil, false, d.env.Rev
-	d.setField(m, crm.FieldCreatedAt, crm.InstantMillis(d.env.HLC.Millis()))
-	d.setField(m, crm.FieldCreatedBy, crm.TextValue(d.m.Actor))
-	d.setField(m, crm.MergeEntity, crm.TextValue(e.Name))
-	d.setField(m, crm.MergeRecord, crm.TextValue(source.ID.String()))
-	d.setField(m, crm.MergeInto, crm.TextValue(survivor.ID.String()))
-	d.setField(m, crm.MergeTitle, crm.TextValue(crm.Truncate(e.TitleOf(source), crm.MaxName)))
-	d.setField(m, crm.MergeStatus, crm.ChoiceValue(crm.StatusMerged))
-	d.setField(m, crm.MergeTerritory, crm.IntegerValue(int64(source.Territory)))
+	m.Cells, m.Deleted, m.Entered = nil, false, mg.env.Rev
+	mg.setField(m, crm.FieldCreatedAt, crm.InstantMillis(mg.env.HLC.Millis()))
+	mg.setField(m, crm.FieldCreatedBy, crm.TextValue(mg.m.Actor))
+	mg.setField(m, crm.MergeEntity, crm.TextValue(e.Name))
+	mg.setField(m, crm.MergeRecord, crm.TextValue(source.ID.String()))
+	mg.setField(m, crm.MergeInto, crm.TextValue(survivor.ID.String()))
+	mg.setField(m, crm.MergeTitle, crm.TextValue(crm.Truncate(e.TitleOf(source), crm.MaxName)))
+	mg.setField(m, crm.MergeStatus, crm.ChoiceValue(crm.StatusMerged))
+	mg.setField(m, crm.MergeTerritory, crm.IntegerValue(int64(source.Territory)))
 	for _, c := range source.Cells {
 		c.Field += crm.MergedCellsOffset
 		m.Cells = append(m.Cells, c)
@@ -144,24 +151,24 @@ func (d *decider) newMergeRecord(e *crm.Entity, source, survivor *crm.Record) (*
 // fillSurvivor copies to survivor the values that only source has, except for fields that the author set
 // explicitly. A copied value keeps its author and time, so that conflicts with concurrent edits resolve as
 // they would have on the original record.
-func (d *decider) fillSurvivor(e *crm.Entity, source, survivor *crm.Record) error {
+func (mg *merger) fillSurvivor(e *crm.Entity, source, survivor *crm.Record) error {
 	for _, f := range e.Fields {
-		properties := d.builtins.Field(e, f)
+		properties := mg.builtins.Field(e, f)
 		sourceCell, survivorValue := source.Cell(f.ID), survivor.Value(f.ID)
-		if sourceCell == nil || d.setsExplicitly(survivor, f) && !properties.Monotonic || f.Series != "" || f.Name == territoryField && e.Parent == "" {
+		if sourceCell == nil || mg.setsExplicitly(survivor, f) && !properties.Monotonic || f.Series != "" || f.Name == territoryField && e.Parent == "" {
 			continue
 		}
 		switch {
 		case sourceCell.Value.IsNull():
 			// A clearing that the author had not seen is copied too, so that the author's next edit conflicts with it.
-			if nodeHad(d, sourceCell.Stamp) || !survivorValue.IsNull() || f.Kind == crm.Choices {
+			if mg.nodeHad(sourceCell.Stamp) || !survivorValue.IsNull() || f.Kind == crm.Choices {
 				continue
 			}
 		case f.Kind == crm.Choices:
-			d.mergeSets(survivor, sourceCell)
+			mg.mergeSets(survivor, sourceCell)
 			continue
 		case f.ConflictPolicy() == crm.Counter:
-			if err := d.addToCounter(survivor, f, sourceCell.Value); err != nil {
+			if err := mg.addToCounter(survivor, f, sourceCell.Value); err != nil {
 				return err
 			}
 			continue
@@ -172,22 +179,22 @@ func (d *decider) fillSurvivor(e *crm.Entity, source, survivor *crm.Record) erro
 			continue
 		}
 		c := *sourceCell
-		c.Stamp.Rev = d.env.Rev
+		c.Stamp.Rev = mg.env.Rev
 		survivor.SetCell(c)
-		d.touch(survivor, f)
+		mg.touch(survivor, f)
 	}
 	return nil
 }
 
 // setsExplicitly reports whether the same mutation sets the field explicitly.
-func (d *decider) setsExplicitly(r *crm.Record, f *crm.Field) bool {
-	return slices.ContainsFunc(d.m.Ops, func(op crm.Op) bool {
+func (mg *merger) setsExplicitly(r *crm.Record, f *crm.Field) bool {
+	return slices.ContainsFunc(mg.m.Ops, func(op crm.Op) bool {
 		return op.Kind == crm.OpPatch && op.Ref() == r.Ref() && slices.ContainsFunc(op.Cells, func(c crm.Input) bool { return c.Field == f.ID })
 	})
 }
 
 // mergeSets adds the elements of sourceCell that survivor lacks.
-func (d *decider) mergeSets(survivor *crm.Record, sourceCell *crm.Cell) {
+func (mg *merger) mergeSets(survivor *crm.Record, sourceCell *crm.Cell) {
 	out := map[string]crm.Stamp{}
 	if survivorCell := survivor.Cell(sourceCell.Field); survivorCell != nil {
 		for i, elem := range survivorCell.Value.Set() {
@@ -197,17 +204,17 @@ func (d *decider) mergeSets(survivor *crm.Record, sourceCell *crm.Cell) {
 	for i, elem := range sourceCell.Value.Set() {
 		if _, present := out[elem]; !present {
 			s := sourceCell.Elems[i]
-			s.Rev = d.env.Rev
+			s.Rev = mg.env.Rev
 			out[elem] = s
 		}
 	}
-	d.putSet(survivor, sourceCell.Field, out)
+	mg.putSet(survivor, sourceCell.Field, out)
 }
 
 // savePriorCells saves in the merge record the old state of the survivor's cells that the mutation
 // changed. That is the state before the mutation or, for a new survivor, before the merge.
-func (d *decider) savePriorCells(merge, before, survivor *crm.Record) {
-	if found := d.original(survivor); found != nil {
+func (mg *merger) savePriorCells(merge, before, survivor *crm.Record) {
+	if found := mg.original(survivor); found != nil {
 		before = found
 	}
 	for _, c := range survivor.Cells {
@@ -224,16 +231,16 @@ func (d *decider) savePriorCells(merge, before, survivor *crm.Record) {
 }
 
 // moveLinks redirects all links from source to survivor.
-func (d *decider) moveLinks(e *crm.Entity, merge, source, survivor *crm.Record, sourceTitle string) error {
+func (mg *merger) moveLinks(e *crm.Entity, merge, source, survivor *crm.Record, sourceTitle string) error {
 	var moved []byte
-	for _, c := range d.Schema().Entities {
+	for _, c := range mg.Schema().Entities {
 		for _, f := range c.Fields {
 			if f.Kind != crm.Link || f.Target != e.Name {
 				continue
 			}
-			for r, err := range (&Draft{d}).Children(crm.Child{Entity: c, Field: f}, source.ID) {
+			for r, err := range (&Draft{mg.decider}).Children(crm.Child{Entity: c, Field: f}, source.ID) {
 				if err == nil {
-					err = d.checkMergeLimit(e, sourceTitle)
+					err = mg.checkMergeLimit(e, sourceTitle)
 				}
 				if err != nil {
 					return err
@@ -241,21 +248,21 @@ func (d *decider) moveLinks(e *crm.Entity, merge, source, survivor *crm.Record, 
 				if r.Ref() == source.Ref() {
 					continue
 				}
-				r = d.relink(r, f, survivor.ID)
+				r = mg.relink(r, f, survivor.ID)
 				moved = appendMovedLink(moved, r, f)
-				if err := d.followParent(c, r, f, survivor); err != nil {
+				if err := mg.followParent(c, r, f, survivor); err != nil {
 					return err
 				}
 			}
 		}
 	}
-	moved, err := d.moveRemainingUnderRoot(e, moved, source, survivor, sourceTitle)
-	setMovedLinks(d, merge, moved)
+	moved, err := mg.moveRemainingUnderRoot(e, moved, source, survivor, sourceTitle)
+	mg.setMovedLinks(merge, moved)
 	return err
 }
 
-func (d *decider) checkMergeLimit(e *crm.Entity, sourceTitle string) error {
-	if len(d.written) <= crm.MaxMovedRecords {
+func (mg *merger) checkMergeLimit(e *crm.Entity, sourceTitle string) error {
+	if len(mg.written) <= crm.MaxMovedRecords {
 		return nil
 	}
 	return reject(crm.CodeTooLarge, e.Name, "more than %d records belong to %s; merge the other one into it instead", crm.MaxMovedRecords, sourceTitle)
@@ -263,57 +270,57 @@ func (d *decider) checkMergeLimit(e *crm.Entity, sourceTitle string) error {
 
 // followParent moves r and its descendants to the new parent's root and territory, if f is the parent
 // link.
-func (d *decider) followParent(c *crm.Entity, r *crm.Record, f *crm.Field, parent *crm.Record) error {
+func (mg *merger) followParent(c *crm.Entity, r *crm.Record, f *crm.Field, parent *crm.Record) error {
 	if f.Name != c.Parent || c.Home != crm.HomeRoot || r.Ref() == parent.Ref() {
 		return nil
 	}
-	return d.moveTree(c, d.moveChild(r, parent), map[crm.RecordRef]bool{parent.Ref(): true})
+	return mg.moveTree(c, mg.moveChild(r, parent), map[crm.RecordRef]bool{parent.Ref(): true})
 }
 
 // moveRemainingUnderRoot moves the remaining records whose root is source, such as its review items, to
 // the survivor and appends them to moved.
-func (d *decider) moveRemainingUnderRoot(e *crm.Entity, moved []byte, source, survivor *crm.Record, sourceTitle string) ([]byte, error) {
+func (mg *merger) moveRemainingUnderRoot(e *crm.Entity, moved []byte, source, survivor *crm.Record, sourceTitle string) ([]byte, error) {
 	if !isRoot(e) {
 		return moved, nil
 	}
-	for r, err := range d.Under(source.ID) {
+	for r, err := range mg.Under(source.ID) {
 		if err == nil {
-			err = d.checkMergeLimit(e, sourceTitle)
+			err = mg.checkMergeLimit(e, sourceTitle)
 		}
 		if err != nil {
 			return nil, err
 		}
-		if w := d.working[r.Ref()]; w != nil && w.Root != source.ID {
+		if w := mg.working[r.Ref()]; w != nil && w.Root != source.ID {
 			continue
 		}
-		moved = appendMovedLink(moved, d.moveWithAccount(r, survivor), &crm.Field{})
+		moved = appendMovedLink(moved, mg.moveWithAccount(r, survivor), &crm.Field{})
 	}
 	return moved, nil
 }
 
 // moveWithAccount is like moveChild, and also updates the account link of a review item.
-func (d *decider) moveWithAccount(r, parent *crm.Record) *crm.Record {
-	if r = d.moveChild(r, parent); r.Entity == crm.EntityReview {
-		d.setField(r, crm.ReviewAccount, crm.LinkValue(parent.Root))
+func (mg *merger) moveWithAccount(r, parent *crm.Record) *crm.Record {
+	if r = mg.moveChild(r, parent); r.Entity == crm.EntityReview {
+		mg.setField(r, crm.ReviewAccount, crm.LinkValue(parent.Root))
 	}
 	return r
 }
 
 // moveMergeRecords moves the merge records of everything merged into r, directly or indirectly, to r's
 // root and territory.
-func (d *decider) moveMergeRecords(r *crm.Record) error {
+func (mg *merger) moveMergeRecords(r *crm.Record) error {
 	ids := []crm.RecordID{r.ID}
 	for i := 0; i < len(ids); i++ {
-		for m, err := range crm.MergesInto(d.View, crm.RecordRef{Entity: r.Entity, ID: ids[i]}) {
+		for m, err := range crm.MergesInto(mg.View, crm.RecordRef{Entity: r.Entity, ID: ids[i]}) {
 			if err != nil {
 				return err
 			}
-			if w := d.working[m.Ref()]; w != nil {
+			if w := mg.working[m.Ref()]; w != nil {
 				m = w
 			}
 			source, parseErr := crm.ParseRecordID(m.Value(crm.MergeRecord).Str())
 			if parseErr == nil && m.Value(crm.MergeStatus).Str() == crm.StatusMerged && !slices.Contains(ids, source) {
-				d.moveChild(m, r)
+				mg.moveChild(m, r)
 				ids = append(ids, source)
 			}
 		}
@@ -342,8 +349,8 @@ func appendRedirectedLink(dst []byte, rev crm.Rev, r *crm.Record, f *crm.Field) 
 	return appendMovedLink(dst, r, f)
 }
 
-func setMovedLinks(d *decider, merge *crm.Record, b []byte) {
-	d.setField(merge, crm.MergeMovedLinks, crm.TextValue(base64.StdEncoding.EncodeToString(b)))
+func (mg *merger) setMovedLinks(merge *crm.Record, b []byte) {
+	mg.setField(merge, crm.MergeMovedLinks, crm.TextValue(base64.StdEncoding.EncodeToString(b)))
 }
 
 func movedLinksOf(merge *crm.Record) []byte {

@@ -5,6 +5,7 @@ import (
 	"fmt"
 
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/field"
 )
 
 // placeRejection moves the review item of a refused edit from the author's territory to the account's territory,
@@ -79,7 +80,7 @@ func placingRecord(s *crm.Schema, e *crm.Entity, op *crm.Op) (*crm.Entity, crm.R
 			return target, draft.Value(f.ID).Link()
 		}
 	}
-	if entity, record := e.Field("entity"), e.Field("record"); entity != nil && record != nil && record.Immutable {
+	if entity, record := e.Field(field.Entity), e.Field(field.Record); entity != nil && record != nil && record.Immutable {
 		if id, err := crm.ParseRecordID(draft.Value(record.ID).Str()); err == nil {
 			return s.Entity(draft.Value(entity.ID).Str()), id
 		}

@@ -61,7 +61,7 @@ func logUndo(d *decider, op *crm.Op) error {
 	}
 	r := d.working[op.Ref()]
 	if r == nil && !changesWholeRecord(op) {
-		survivor, err := d.survivor(op.Entity, op.Record)
+		survivor, err := d.merges.survivor(op.Entity, op.Record)
 		if survivor == nil || err != nil {
 			return err
 		}
@@ -78,7 +78,7 @@ func logUndo(d *decider, op *crm.Op) error {
 			log = log.With(op.Undoes, c.Field)
 		}
 	}
-	(&Draft{d}).Set(r, crm.FieldUndone, crm.TextValue(string(log)))
+	d.setDerived(r, crm.FieldUndone, crm.TextValue(string(log)))
 	return nil
 }
 

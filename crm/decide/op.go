@@ -12,7 +12,7 @@ func (d *decider) applyOp(i int, op *crm.Op) error {
 	if e == nil {
 		return reject(crm.CodeUnknownEntity, fmt.Sprint(op.Entity), "no such entity in the schema at this time")
 	}
-	if err := d.checkSystemRecordOp(e, op); err != nil {
+	if err := (&systemOpCheck{&d.workspace}).checkSystemRecordOp(e, op); err != nil {
 		return err
 	}
 	r, err := d.record(op.Entity, op.Record)
@@ -22,10 +22,10 @@ func (d *decider) applyOp(i int, op *crm.Op) error {
 	if op.Kind == crm.OpCreate && r.ImportUndone() && d.working[r.Ref()] == nil {
 		r = nil
 	}
-	if err := d.checkScope(e, r); err != nil {
+	if err := d.scopes.checkScope(e, r); err != nil {
 		return err
 	}
-	if d.unseenMerges, err = unseenMerges(d, r, op); err != nil {
+	if d.unseenMerges, err = d.findUnseenMerges(r, op); err != nil {
 		return err
 	}
 	if d.isReencryption() {
@@ -46,7 +46,7 @@ func (d *decider) applyOp(i int, op *crm.Op) error {
 		return d.create(e, r, op)
 	}
 	if r == nil || r.Deleted {
-		if done, err := d.redirectOpToSurvivor(i, e, op); done || err != nil {
+		if done, err := d.merges.redirectOpToSurvivor(i, e, op); done || err != nil {
 			return err
 		}
 	}
@@ -118,13 +118,13 @@ func (d *decider) create(e *crm.Entity, old *crm.Record, op *crm.Op) error {
 	if err := d.assignAll(0, e, r, op); err != nil {
 		return err
 	}
-	if err := d.assignSeriesNumbers(e, r); err != nil {
+	if err := d.numbering.assignSeriesNumbers(e, r); err != nil {
 		return err
 	}
 	if err := d.applyDefaults(e, r); err != nil {
 		return err
 	}
-	if err := d.assignNumber(e, r); err != nil {
+	if err := d.numbering.assignNumber(e, r); err != nil {
 		return err
 	}
 	for _, f := range e.Fields {
@@ -159,7 +159,7 @@ func (d *decider) checkGuard(g crm.Guard) error {
 	r, err := d.Record(g.Entity, g.Record)
 	if err == nil && (r == nil || r.Deleted) && g.Kind != crm.GuardAbsent {
 		var survivor *crm.Record
-		if survivor, err = d.survivor(g.Entity, g.Record); survivor != nil {
+		if survivor, err = d.merges.survivor(g.Entity, g.Record); survivor != nil {
 			r = survivor
 		}
 	}

@@ -4,14 +4,14 @@ import "github.com/tradepost-crm/tradepost/crm"
 
 // mergeOptOuts gives survivor the strictest value of each field with the policy [crm.Strictest], whichever
 // value the author of the merge chose. Call it after fillSurvivor.
-func (d *decider) mergeOptOuts(e *crm.Entity, source, survivor *crm.Record) {
-	original := d.original(survivor)
+func (mg *merger) mergeOptOuts(e *crm.Entity, source, survivor *crm.Record) {
+	original := mg.original(survivor)
 	if original == nil {
 		original = survivor.Clone()
 	}
 	for _, f := range e.Fields {
 		if f.Stricter(original.Value(f.ID), survivor.Value(f.ID)) {
-			d.put(survivor, f.ID, original.Value(f.ID))
+			mg.put(survivor, f.ID, original.Value(f.ID))
 		}
 		v := source.Value(f.ID)
 		switch {
@@ -19,10 +19,10 @@ func (d *decider) mergeOptOuts(e *crm.Entity, source, survivor *crm.Record) {
 		case f.IsOptOut(original.Value(f.ID)):
 			// Both records opted out. With the stamp of the merge, an edit that saw only one of them cannot
 			// clear the field.
-			d.put(survivor, f.ID, v)
+			mg.put(survivor, f.ID, v)
 		default:
 			c := *source.Cell(f.ID)
-			c.Stamp.Rev = d.env.Rev
+			c.Stamp.Rev = mg.env.Rev
 			survivor.SetCell(c)
 		}
 	}
@@ -30,11 +30,11 @@ func (d *decider) mergeOptOuts(e *crm.Entity, source, survivor *crm.Record) {
 
 // unmergeOptOuts copies to restored the opt-outs that survivor received after the merge, because they may
 // have come from either person.
-func (d *decider) unmergeOptOuts(e *crm.Entity, merge, survivor, restored *crm.Record) {
+func (mg *merger) unmergeOptOuts(e *crm.Entity, merge, survivor, restored *crm.Record) {
 	mergedAt := merge.Cell(crm.FieldCreatedAt).Stamp.Rev
 	for _, f := range e.Fields {
 		if c := survivor.Cell(f.ID); c != nil && c.Stamp.Rev > mergedAt && f.Stricter(c.Value, restored.Value(f.ID)) {
-			d.put(restored, f.ID, c.Value)
+			mg.put(restored, f.ID, c.Value)
 		}
 	}
 }
@@ -42,9 +42,9 @@ func (d *decider) unmergeOptOuts(e *crm.Entity, merge, survivor, restored *crm.R
 // checkRedirectable returns a rejection unless the author's site may apply op, an edit of a merged record, to the
 // survivor. An opt-out must always take effect, so it is also allowed if the site holds the merged record's
 // former territory.
-func (d *decider) checkRedirectable(e *crm.Entity, op *crm.Op, merge, survivor *crm.Record) error {
-	if op.OnlyOptsOut(e, survivor) && d.checkWritable(e, crm.TerritoryID(merge.Value(crm.MergeTerritory).Int())) == nil {
+func (mg *merger) checkRedirectable(e *crm.Entity, op *crm.Op, merge, survivor *crm.Record) error {
+	if op.OnlyOptsOut(e, survivor) && mg.checkWritable(e, crm.TerritoryID(merge.Value(crm.MergeTerritory).Int())) == nil {
 		return nil
 	}
-	return d.checkWritable(e, survivor.Territory)
+	return mg.checkWritable(e, survivor.Territory)
 }

@@ -6,37 +6,40 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 )
 
+// A systemOpCheck decides which ops a node may make on system records.
+type systemOpCheck struct{ *workspace }
+
 // checkSystemRecordOp checks whether an op on a system record is allowed. A replica may report its own
 // purges and its own status. A review item is evidence, so users may only close it.
-func (d *decider) checkSystemRecordOp(e *crm.Entity, op *crm.Op) error {
+func (sc *systemOpCheck) checkSystemRecordOp(e *crm.Entity, op *crm.Op) error {
 	switch {
 	case !e.System: // package access authorizes these
 		return nil
 	case e.ID == crm.EntityCredential:
-		return d.checkCredentialOp(e, op)
+		return sc.checkCredentialOp(e, op)
 	case e.ID == crm.EntityReview:
 		isClosingField := func(c crm.Input) bool { return c.Field == crm.ReviewStatus || c.Field == crm.ReviewResolution }
-		if op.Kind == crm.OpPatch && !slices.ContainsFunc(op.Cells, func(c crm.Input) bool { return !isClosingField(c) }) || d.isNodeAlert(op) {
+		if op.Kind == crm.OpPatch && !slices.ContainsFunc(op.Cells, func(c crm.Input) bool { return !isClosingField(c) }) || sc.isNodeAlert(op) {
 			return nil
 		}
 		return reject(crm.CodeForbidden, e.Name, "only the status and resolution of a review item can change")
 	case e.ID == crm.EntityErasure:
-		return d.checkErasureOp(e, op)
-	case d.env.AtMaster, e.ID == crm.EntityBreakGlass: // package access authorizes break-glass grants
+		return sc.checkErasureOp(e, op)
+	case sc.env.AtMaster, e.ID == crm.EntityBreakGlass: // package access authorizes break-glass grants
 		return nil
 	case e.ID.Properties().CreatableAtBranch && op.Kind == crm.OpCreate:
 		return nil
 	case e.ID == crm.EntityPurge:
 		namesOtherNode := func(c crm.Input) bool {
-			return c.Field == crm.PurgeNode && !c.Value.Equal(crm.IntegerValue(int64(d.m.Node))) ||
-				c.Field == crm.PurgeSite && d.env.Site != "" && crm.FoldCase(c.Value.Str()) != crm.FoldCase(d.env.Site)
+			return c.Field == crm.PurgeNode && !c.Value.Equal(crm.IntegerValue(int64(sc.m.Node))) ||
+				c.Field == crm.PurgeSite && sc.env.Site != "" && crm.FoldCase(c.Value.Str()) != crm.FoldCase(sc.env.Site)
 		}
 		if op.Kind == crm.OpCreate && !slices.ContainsFunc(op.Cells, namesOtherNode) {
 			return nil
 		}
 		return reject(crm.CodeForbidden, e.Name, "a node can only create purge receipts for itself, and cannot change them")
 	case e.ID == crm.EntityNode:
-		isOwn, err := d.isSelfReport(op)
+		isOwn, err := sc.isSelfReport(op)
 		if isOwn || err != nil {
 			return err
 		}
@@ -46,7 +49,7 @@ func (d *decider) checkSystemRecordOp(e *crm.Entity, op *crm.Op) error {
 
 // isSelfReport reports whether the op patches the record of the author's own node, and sets only its
 // addresses, audit log head, protocol version, or response to a drain or restart.
-func (d *decider) isSelfReport(op *crm.Op) (bool, error) {
+func (sc *systemOpCheck) isSelfReport(op *crm.Op) (bool, error) {
 	isOtherField := func(c crm.Input) bool {
 		isAddress := c.Field == crm.NodeSyncAddr || c.Field == crm.NodeHTTPAddr
 		return !isAddress && c.Field != crm.NodeAuditHead && c.Field != crm.NodeProtocol && !isDrainOrRestartField(c.Field)
@@ -54,26 +57,26 @@ func (d *decider) isSelfReport(op *crm.Op) (bool, error) {
 	if op.Kind != crm.OpPatch || slices.ContainsFunc(op.Cells, isOtherField) {
 		return false, nil
 	}
-	r, err := d.record(op.Entity, op.Record)
+	r, err := sc.record(op.Entity, op.Record)
 	if err != nil || r == nil {
 		return false, err
 	}
-	return r.Value(crm.NodeNumber).Equal(crm.IntegerValue(int64(d.m.Node))), nil
+	return r.Value(crm.NodeNumber).Equal(crm.IntegerValue(int64(sc.m.Node))), nil
 }
 
 // checkWritable returns a rejection unless the author's site holds the territory. There are two exceptions. Every
 // site may write purge receipts, which are stored in the head office territory. Credentials are exempt too,
 // because package access authorizes their edits based on the credential's user.
-func (d *decider) checkWritable(e *crm.Entity, t crm.TerritoryID) error {
+func (ws *workspace) checkWritable(e *crm.Entity, t crm.TerritoryID) error {
 	if e.ID == crm.EntityPurge || e.ID == crm.EntityCredential {
 		return nil
 	}
-	return d.checkHeld(e, t)
+	return ws.checkHeld(e, t)
 }
 
 // checkHeld is like checkWritable, but makes no exception for any entity.
-func (d *decider) checkHeld(e *crm.Entity, t crm.TerritoryID) error {
-	if d.env.Writable == nil || d.env.Writable(t) {
+func (ws *workspace) checkHeld(e *crm.Entity, t crm.TerritoryID) error {
+	if ws.env.Writable == nil || ws.env.Writable(t) {
 		return nil
 	}
 	return reject(crm.CodeTerritory, e.Name, "the site does not hold the record's territory (%d)", t)
@@ -86,26 +89,26 @@ func isDrainOrRestartField(f crm.FieldID) bool {
 
 // isNodeAlert reports whether the op creates an alert or notice whose node field is the node that made the
 // mutation.
-func (d *decider) isNodeAlert(op *crm.Op) bool {
+func (sc *systemOpCheck) isNodeAlert(op *crm.Op) bool {
 	if op.Kind != crm.OpCreate {
 		return false
 	}
 	draft := op.Draft()
 	kind := draft.Value(crm.ReviewKind).Str()
-	return (kind == crm.KindAlert || kind == crm.KindNotice) && draft.Value(crm.ReviewNode).Equal(crm.IntegerValue(int64(d.m.Node)))
+	return (kind == crm.KindAlert || kind == crm.KindNotice) && draft.Value(crm.ReviewNode).Equal(crm.IntegerValue(int64(sc.m.Node)))
 }
 
 // checkCredentialOp rejects any op on a copy of a credential. At a branch, it allows only creating and deleting
 // credentials, which package access authorizes based on the changed records. Other ops change nothing, because
 // all fields are immutable, but they could create a review item in the territory of another site's credential.
-func (d *decider) checkCredentialOp(e *crm.Entity, op *crm.Op) error {
-	r, err := d.record(e.ID, op.Record)
+func (sc *systemOpCheck) checkCredentialOp(e *crm.Entity, op *crm.Op) error {
+	r, err := sc.record(e.ID, op.Record)
 	switch {
 	case r == nil:
 	case crm.IsCredentialCopy(r):
 		return reject(crm.CodeForbidden, e.Name, "a user's sign-in methods can be changed, "+
 			"and a recovery code can be used, only at the user's own site or at a master")
-	case op.Kind != crm.OpDelete && !d.env.AtMaster:
+	case op.Kind != crm.OpDelete && !sc.env.AtMaster:
 		return reject(crm.CodeForbidden, e.Name, "a sign-in method cannot be edited, and a removed one cannot be restored; add a new one")
 	}
 	return err
@@ -113,19 +116,19 @@ func (d *decider) checkCredentialOp(e *crm.Entity, op *crm.Op) error {
 
 // checkErasureOp keeps erasure records trustworthy as evidence. Only a master may create one. After that, each node
 // adds its own acknowledgment, and the masters record the results of their searches. No user can do either.
-func (d *decider) checkErasureOp(e *crm.Entity, op *crm.Op) error {
+func (sc *systemOpCheck) checkErasureOp(e *crm.Entity, op *crm.Op) error {
 	isAck := func(c crm.Input) bool { return c.Field == crm.ErasureAcknowledged }
 	isFixed := func(c crm.Input) bool {
 		return !slices.Contains([]crm.FieldID{crm.ErasureFindings, crm.ErasureDue, crm.ErasureSearching, crm.ErasureSearchedAt}, c.Field)
 	}
-	expectedAck := crm.ErasureAckRequest(d.m.Node, []crm.RecordID{op.Record})
+	expectedAck := crm.ErasureAckRequest(sc.m.Node, []crm.RecordID{op.Record})
 	isOwnAck := func(c crm.Input) bool { return isAck(c) && c.Value.Equal(expectedAck.Ops[0].Cells[0].Value) }
 	switch {
-	case op.Kind == crm.OpCreate && d.env.AtMaster && !slices.ContainsFunc(op.Cells, isAck):
+	case op.Kind == crm.OpCreate && sc.env.AtMaster && !slices.ContainsFunc(op.Cells, isAck):
 		return nil
-	case op.Kind == crm.OpPatch && byCluster(d) && !slices.ContainsFunc(op.Cells, isFixed):
+	case op.Kind == crm.OpPatch && sc.byCluster() && !slices.ContainsFunc(op.Cells, isFixed):
 		return nil
-	case op.Kind == crm.OpSetAdd && d.m.Actor == expectedAck.Actor && len(op.Cells) == 1 && isOwnAck(op.Cells[0]):
+	case op.Kind == crm.OpSetAdd && sc.m.Actor == expectedAck.Actor && len(op.Cells) == 1 && isOwnAck(op.Cells[0]):
 		return nil
 	}
 	return reject(crm.CodeForbidden, e.Name, "an erasure is evidence and cannot be edited: "+

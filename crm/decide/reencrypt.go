@@ -3,7 +3,7 @@ package decide
 import "github.com/tradepost-crm/tradepost/crm"
 
 func (d *decider) isReencryption() bool {
-	return d.m.Intent == crm.IntentReencrypt && byCluster(d)
+	return d.m.Intent == crm.IntentReencrypt && d.byCluster()
 }
 
 // reencrypt replaces ciphertexts with the same plaintexts under new keys. Each value keeps its original

@@ -33,8 +33,8 @@ func reject(code crm.Code, item, format string, args ...any) error {
 }
 
 // rejectMissing returns the rejection for a reference to a record that does not exist.
-func (d *decider) rejectMissing(e *crm.Entity, id crm.RecordID) error {
-	rejectionItemID, ok, err := d.Refused(e.Ref(id))
+func (ws *workspace) rejectMissing(e *crm.Entity, id crm.RecordID) error {
+	rejectionItemID, ok, err := ws.Refused(e.Ref(id))
 	if err != nil {
 		return err
 	}

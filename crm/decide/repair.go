@@ -8,16 +8,14 @@ import (
 
 // Saw reports whether the edit with stamp s had reached the author's node when the mutation was made. Unlike
 // a record version check, it also works for records outside the mutation. A master has seen every edit.
-func (dr *Draft) Saw(s crm.Stamp) bool {
-	return s.Node == dr.d.m.Node || s.Rev == crm.Pending || s.Rev <= knownRev(dr.d)
-}
+func (dr *Draft) Saw(s crm.Stamp) bool { return dr.d.nodeSaw(s) }
 
 // IsOwn reports whether the stamp is that of the mutation.
 func (dr *Draft) IsOwn(s crm.Stamp) bool { return s == dr.d.stamp }
 
 // Deleted yields the tombstones of c.Entity whose link field c.Field points to parent.
 func (dr *Draft) Deleted(c crm.Child, parent crm.RecordID) iter.Seq2[*crm.Record, error] {
-	return dr.withWrites(dr.d.View.Deleted(c, parent), func(r *crm.Record) bool {
+	return dr.d.withWrites(dr.d.View.Deleted(c, parent), func(r *crm.Record) bool {
 		return r.Entity == c.Entity.ID && r.Deleted && r.Value(c.Field.ID).Link() == parent
 	})
 }

@@ -38,7 +38,7 @@ func (d *decider) handleInvalidValue(i int, r *crm.Record, f *crm.Field, op *crm
 		return cause
 	}
 	if f.AllowDeleted && in.Value.Kind() == crm.Choice && in.Value.Len() <= crm.MaxName && (op.Kind.MayCreate() || op.Kind == crm.OpPatch) {
-		if cur := r.Cell(f.ID); cur == nil || sawValue(d, cur, op) {
+		if cur := r.Cell(f.ID); cur == nil || d.sawValue(cur, op) {
 			d.put(r, f.ID, in.Value)
 			return nil
 		}

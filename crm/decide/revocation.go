@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/field"
 )
 
 // A revocation is the level at which an edit revokes a user's access. Each level includes the lower ones.
@@ -111,14 +112,6 @@ func (c *signInChange) apply(d *decider) error {
 	return nil
 }
 
-// value returns the named field of user, which is c.before or c.after.
-func (c *signInChange) value(user *crm.Record, name string) crm.Value {
-	if f := c.e.Field(name); f != nil {
-		return user.Value(f.ID)
-	}
-	return crm.Value{}
-}
-
 // revocation returns the level at which the mutation revokes the user's access. A request to sign out or
 // deactivate counts even if a concurrent edit wins the conflict, so that the result does not depend on clocks.
 func (c *signInChange) revocation(d *decider) revocation {
@@ -126,17 +119,17 @@ func (c *signInChange) revocation(d *decider) revocation {
 		return notRevoked
 	}
 	changes := func(name string, evenIfEqual bool) bool {
-		f, old := c.e.Field(name), c.value(c.before, name)
+		f, old := c.e.Field(name), c.e.Row(c.before).Value(name)
 		return f != nil && (!old.Equal(c.after.Value(f.ID)) || slices.ContainsFunc(d.m.Ops, func(op crm.Op) bool {
 			return op.Kind == crm.OpPatch && op.Entity == c.e.ID && op.Record == c.after.ID &&
 				slices.ContainsFunc(op.Cells, func(in crm.Input) bool { return in.Field == f.ID && (evenIfEqual || !in.Value.Equal(old)) })
 		}))
 	}
-	signsOut := changes("signed_out", strings.HasPrefix(d.m.Intent, crm.IntentCredentialPrefix))
+	signsOut := changes(field.SignedOut, strings.HasPrefix(d.m.Intent, crm.IntentCredentialPrefix))
 	switch {
 	case signsOut && d.m.Intent == crm.IntentCredentialReset:
 		return reset
-	case c.before.Deleted, changes("active", false), signsOut && crm.FoldCase(d.m.Actor) != crm.FoldCase(c.value(c.before, "email").Str()):
+	case c.before.Deleted, changes(field.Active, false), signsOut && crm.FoldCase(d.m.Actor) != crm.FoldCase(c.e.Row(c.before).Text(field.Email)):
 		return revokedByAdmin
 	case signsOut:
 		return revokedByUser
@@ -153,7 +146,7 @@ func (c *signInChange) checkSeen(d *decider, g crm.Generation, level revocation)
 		if seen.Sessions() == g.Sessions() || level == reset && (d.env.AtMaster || seen.Admin == g.Admin) {
 			continue
 		}
-		email := c.value(c.after, "email").Str()
+		email := c.e.Row(c.after).Text(field.Email)
 		message := fmt.Sprintf("a new sign-in method (%s) was discarded "+
 			"because a concurrent sign-out, reset or password change revoked it; "+
 			"if the user did not add it, someone else had access to the account",
@@ -166,11 +159,11 @@ func (c *signInChange) checkSeen(d *decider, g crm.Generation, level revocation)
 // outgrowsBranch reports whether the user gains access that their branch could not have granted: a first role, a
 // role with access beyond the site, or a different site.
 func (c *signInChange) outgrowsBranch(d *decider) bool {
-	if crm.FoldCase(c.value(c.before, "site").Str()) != crm.FoldCase(c.value(c.after, "site").Str()) {
+	if crm.FoldCase(c.e.Row(c.before).Text(field.Site)) != crm.FoldCase(c.e.Row(c.after).Text(field.Site)) {
 		return true
 	}
-	had := c.value(c.before, "roles").Set()
-	return slices.ContainsFunc(c.value(c.after, "roles").Set(), func(role string) bool {
+	had := c.e.Row(c.before).Value(field.Roles).Set()
+	return slices.ContainsFunc(c.e.Row(c.after).Value(field.Roles).Set(), func(role string) bool {
 		return !slices.Contains(had, role) && (len(had) == 0 || d.env.Business.ReachesBeyondSite(d.Schema(), role))
 	})
 }
@@ -198,11 +191,11 @@ func nextGeneration(d *decider, g crm.Generation, level revocation) crm.Generati
 // author's node had not received.
 func (c *signInChange) voidCredentials(d *decider, level revocation, reason string) error {
 	missed := func(f *crm.Field) bool {
-		return f != nil && c.before.Cell(f.ID) != nil && !nodeHad(d, c.before.Cell(f.ID).Stamp)
+		return f != nil && c.before.Cell(f.ID) != nil && !d.nodeHad(c.before.Cell(f.ID).Stamp)
 	}
 	// An attacker who signs out at an offline branch must not revoke the credentials that replaced the stolen
 	// ones.
-	if level < reset && missed(c.e.FieldByID(crm.UserCredentialGeneration)) || level == revokedByUser && missed(c.e.Field("signed_out")) {
+	if level < reset && missed(c.e.FieldByID(crm.UserCredentialGeneration)) || level == revokedByUser && missed(c.e.Field(field.SignedOut)) {
 		return nil
 	}
 	e := d.Schema().EntityByID(crm.EntityCredential)
@@ -215,7 +208,7 @@ func (c *signInChange) voidCredentials(d *decider, level revocation, reason stri
 		if err != nil {
 			return err
 		}
-		if !r.Deleted && (level == reset || !nodeHad(d, r.Cell(crm.FieldCreatedAt).Stamp)) {
+		if !r.Deleted && (level == reset || !d.nodeHad(r.Cell(crm.FieldCreatedAt).Stamp)) {
 			d.edit(r).Deleted = true
 			kinds = append(kinds, r.Value(crm.CredentialKind).Str())
 		}
@@ -226,7 +219,7 @@ func (c *signInChange) voidCredentials(d *decider, level revocation, reason stri
 		d.setSubject(item, &crm.Op{Entity: c.e.ID, Record: c.after.ID})
 		message := fmt.Sprintf("Sign-in methods of %s were removed (%s): %s. "+
 			"If the user cannot sign in, run: tradepost user invite %[1]s",
-			c.value(c.after, "email").Str(), strings.Join(slices.Compact(kinds), ", "), reason)
+			c.e.Row(c.after).Text(field.Email), strings.Join(slices.Compact(kinds), ", "), reason)
 		d.completeReview(item, crm.CodeCredentialRevoked, message, crm.Value{}, crm.Value{})
 	}
 	return nil

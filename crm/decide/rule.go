@@ -26,11 +26,11 @@ func (r *rejection) shouldPark() bool {
 }
 
 // setRuleFields stores the violated rule and the author's schema version in the review item.
-func (d *decider) setRuleFields(item *crm.Record, r *rejection) {
+func (rl *reviewList) setRuleFields(item *crm.Record, r *rejection) {
 	if r.rule == nil {
 		return
 	}
-	d.setField(item, crm.ReviewRule, crm.TextValue(r.rule.Name))
-	d.setField(item, crm.ReviewRuleVersion, crm.IntegerValue(int64(r.rule.Version)))
-	d.setField(item, crm.ReviewAuthorSchema, crm.IntegerValue(int64(r.authorSchema)))
+	rl.setField(item, crm.ReviewRule, crm.TextValue(r.rule.Name))
+	rl.setField(item, crm.ReviewRuleVersion, crm.IntegerValue(int64(r.rule.Version)))
+	rl.setField(item, crm.ReviewAuthorSchema, crm.IntegerValue(int64(r.authorSchema)))
 }

@@ -6,6 +6,12 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 )
 
+// A scopeCheck keeps a branch from changing the settings of the company or of another site.
+type scopeCheck struct {
+	*workspace
+	settingChanges []SettingChange
+}
+
 // A SettingChange is a change of a site or company setting that the mutation's ops made, directly or through a
 // merge or a cascade. Derived values are not changes in this sense.
 type SettingChange struct {
@@ -15,12 +21,12 @@ type SettingChange struct {
 
 // SettingChanges returns the mutation's changes of settings, other than system records and users. It is empty
 // until all ops are applied. The caller must not modify the records.
-func (dr *Draft) SettingChanges() []SettingChange { return dr.d.settingChanges }
+func (dr *Draft) SettingChanges() []SettingChange { return dr.d.scopes.settingChanges }
 
 // CheckScope returns the error that rejects the mutation if r is a setting that the author's node may not
 // change.
 func (dr *Draft) CheckScope(r *crm.Record) error {
-	return dr.d.checkScope(dr.d.Schema().EntityByID(r.Entity), r)
+	return dr.d.scopes.checkScope(dr.d.Schema().EntityByID(r.Entity), r)
 }
 
 // hasOwnRules reports whether the entity is exempt from scope checks because more specific rules apply. Those
@@ -29,29 +35,30 @@ func hasOwnRules(e *crm.Entity) bool { return e.System || e.Name == "user" }
 
 // checkScope returns a rejection if r is a setting that the author's node may not change. It ignores the actor,
 // because a node can claim any actor. r is nil for a record that does not exist yet.
-func (d *decider) checkScope(e *crm.Entity, r *crm.Record) error {
+func (sc *scopeCheck) checkScope(e *crm.Entity, r *crm.Record) error {
 	switch {
-	case d.env.AtMaster || hasOwnRules(e):
+	case sc.env.AtMaster || hasOwnRules(e):
 	case e.Scope == crm.ScopeCompany:
 		return reject(crm.CodeForbidden, e.Name, "company settings cannot be changed at a branch: "+
 			"make this change at head office, or run the command against a master")
-	case e.Scope == crm.ScopeSite && r != nil && !r.Merged() && !e.BelongsToSite(r.Value, d.env.Site):
+	case e.Scope == crm.ScopeSite && r != nil && !r.Merged() && !e.BelongsToSite(r.Value, sc.env.Site):
 		return reject(crm.CodeForbidden, e.Name, "this branch can change only the settings whose site is %q: "+
-			"make other changes at head office, or run the command against a master", d.env.Site)
+			"make other changes at head office, or run the command against a master", sc.env.Site)
 	}
 	return nil
 }
 
 // checkScopes checks every record that the ops have changed, including those that no op names. It must run
 // before derive.
-func (d *decider) checkScopes() error {
-	for before, after := range (&Draft{d}).Changes() {
+func (sc *scopeCheck) checkScopes() error {
+	for i, after := range sc.written {
+		before := sc.originals[i]
 		var err error
-		switch e := d.Schema().EntityByID(after.Entity); {
+		switch e := sc.Schema().EntityByID(after.Entity); {
 		case e.IsSettings() && !hasOwnRules(e):
-			err = d.checkSettingChange(e, before, after)
+			err = sc.checkSettingChange(e, before, after)
 		case !e.System:
-			err = d.checkForeignLinks(e, before, after)
+			err = sc.checkForeignLinks(e, before, after)
 		}
 		if err != nil {
 			return err
@@ -63,23 +70,23 @@ func (d *decider) checkScopes() error {
 // checkSettingChange checks a setting's old and new state, so that a site can neither take over another site's
 // setting nor assign one to another site. A setting that only moves with its parent to another territory does not
 // count as changed.
-func (d *decider) checkSettingChange(e *crm.Entity, before, after *crm.Record) error {
+func (sc *scopeCheck) checkSettingChange(e *crm.Entity, before, after *crm.Record) error {
 	sameCell := func(a, b crm.Cell) bool { return a.Field == b.Field && a.Stamp == b.Stamp && a.Value.Equal(b.Value) }
 	moved := before != nil && (before.Territory != after.Territory || before.Root != after.Root)
 	if moved && before.Deleted == after.Deleted && slices.EqualFunc(before.Cells, after.Cells, sameCell) {
 		return nil
 	}
-	d.settingChanges = append(d.settingChanges, SettingChange{before, after})
-	if err := d.checkScope(e, before); err != nil {
+	sc.settingChanges = append(sc.settingChanges, SettingChange{before, after})
+	if err := sc.checkScope(e, before); err != nil {
 		return err
 	}
-	return d.checkScope(e, after)
+	return sc.checkScope(e, after)
 }
 
 // checkForeignLinks rejects a merge or an unmerge that redirects a link of a record in a territory that the
 // author's site does not hold.
-func (d *decider) checkForeignLinks(e *crm.Entity, before, after *crm.Record) error {
-	if before == nil || before.Deleted || d.checkWritable(e, before.Territory) == nil {
+func (sc *scopeCheck) checkForeignLinks(e *crm.Entity, before, after *crm.Record) error {
+	if before == nil || before.Deleted || sc.checkWritable(e, before.Territory) == nil {
 		return nil
 	}
 	for _, f := range e.Fields {

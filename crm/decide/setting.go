@@ -98,7 +98,7 @@ func nameSetting(d *decider, e *crm.Entity, was, now *crm.Record) error {
 func forgetName(d *decider, s *crm.Setting, name string) {
 	isName := func(former string) bool { return crm.FoldText(former) == crm.FoldText(name) }
 	if slices.ContainsFunc(s.FormerNames, isName) {
-		(&Draft{d}).Set(s.Record, crm.FieldFormerNames, crm.TextValue(strings.Join(slices.DeleteFunc(s.FormerNames, isName), "\n")))
+		d.setDerived(s.Record, crm.FieldFormerNames, crm.TextValue(strings.Join(slices.DeleteFunc(s.FormerNames, isName), "\n")))
 	}
 }
 
@@ -124,7 +124,7 @@ func (dr *Draft) Uses(c crm.Child, s *crm.Setting) (bool, error) {
 	has := func(r *crm.Record) bool {
 		return r.Entity == c.Entity.ID && !r.Deleted && r.Value(c.Field.ID).Str() == s.Key
 	}
-	for r, err := range dr.withWrites(dr.d.Having(c.Entity, c.Field, s.Value()), has) {
+	for r, err := range dr.d.withWrites(dr.d.Having(c.Entity, c.Field, s.Value()), has) {
 		if err != nil || has(r) {
 			return err == nil, err
 		}

@@ -6,22 +6,22 @@ import "github.com/tradepost-crm/tradepost/crm"
 const maxReviewOpsBytes = crm.MaxEncodedRecord - 1<<18
 
 // checkSizes rejects a mutation that makes a record or a review item too large.
-func (d *decider) checkSizes() error {
-	for _, r := range d.written {
+func (rl *reviewList) checkSizes() error {
+	for _, r := range rl.written {
 		if size := valueSize(r); size > crm.MaxRecord {
 			return reject(crm.CodeTooLarge, r.ID.String(), "the record would hold %d bytes; the limit is %d", size, crm.MaxRecord)
 		}
 	}
-	for _, r := range d.written {
+	for _, r := range rl.written {
 		if size := encodedSize(r); size > crm.MaxEncodedRecord {
 			return reject(crm.CodeTooLarge, r.ID.String(),
 				"the record would take %d bytes including its authors' names; the limit is %d: remove elements from its sets",
 				size, crm.MaxEncodedRecord)
 		}
 	}
-	for _, n := range d.reviews {
+	for _, n := range rl.reviews {
 		if size := encodedSize(n) + reviewOverhead; size > crm.MaxEncodedRecord {
-			return reject(crm.CodeTooLarge, d.m.Intent,
+			return reject(crm.CodeTooLarge, rl.m.Intent,
 				"it conflicts with another edit, and the review item would take %d bytes; the limit is %d",
 				size, crm.MaxEncodedRecord)
 		}
@@ -63,8 +63,8 @@ func encodedSize(r *crm.Record) int {
 }
 
 // reviewOpsValue returns the ops as JSON for a review item, or Null if they would not fit in a record.
-func (d *decider) reviewOpsValue(ops []crm.Op) crm.Value {
-	v := opsValue(d.Schema(), ops)
+func (rl *reviewList) reviewOpsValue(ops []crm.Op) crm.Value {
+	v := opsValue(rl.Schema(), ops)
 	if v.Len() > maxReviewOpsBytes {
 		return crm.Value{}
 	}

@@ -8,29 +8,29 @@ import (
 
 // survivor returns the record that id was merged into, or nil if it was not merged. It is [crm.Survivor]
 // applied to this decision's working copies.
-func (d *decider) survivor(e crm.EntityID, id crm.RecordID) (*crm.Record, error) {
-	return crm.Survivor(d.record, e, id)
+func (mg *merger) survivor(e crm.EntityID, id crm.RecordID) (*crm.Record, error) {
+	return crm.Survivor(mg.record, e, id)
 }
 
 // redirectLink updates r's link field f if its target was merged, so that it points to the survivor. It
 // returns the survivor, or nil if the target was not merged.
-func (d *decider) redirectLink(r *crm.Record, f *crm.Field) (*crm.Record, error) {
-	target, oldID := d.Schema().Entity(f.Target), r.Value(f.ID).Link()
+func (mg *merger) redirectLink(r *crm.Record, f *crm.Field) (*crm.Record, error) {
+	target, oldID := mg.Schema().Entity(f.Target), r.Value(f.ID).Link()
 	if target == nil {
 		return nil, nil
 	}
-	survivor, err := d.survivor(target.ID, oldID)
+	survivor, err := mg.survivor(target.ID, oldID)
 	if survivor == nil || err != nil {
 		return nil, err
 	}
-	d.relink(r, f, survivor.ID)
+	mg.relink(r, f, survivor.ID)
 	for id := oldID; id != survivor.ID; { // record the link in each merge, so that an unmerge moves it back
-		m, err := d.record(crm.EntityMerge, crm.MergeID(target.ID, id))
+		m, err := mg.record(crm.EntityMerge, crm.MergeID(target.ID, id))
 		if m == nil || err != nil {
 			return survivor, err
 		}
 		if b := movedLinksOf(m); len(b) < maxMovedLinks*movedLinkBytes {
-			setMovedLinks(d, d.edit(m), appendRedirectedLink(b, d.env.Rev, r, f))
+			mg.setMovedLinks(mg.edit(m), appendRedirectedLink(b, mg.env.Rev, r, f))
 		}
 		if id, err = crm.ParseRecordID(m.Value(crm.MergeInto).Str()); err != nil {
 			return survivor, nil
@@ -41,30 +41,30 @@ func (d *decider) redirectLink(r *crm.Record, f *crm.Field) (*crm.Record, error)
 
 // redirectTouchedLinks redirects the links that the mutation sets from merged records to their survivors.
 // It runs before derived values are computed.
-func (d *decider) redirectTouchedLinks() error {
-	if d.env.Rev == crm.Pending {
+func (mg *merger) redirectTouchedLinks() error {
+	if mg.env.Rev == crm.Pending {
 		return nil
 	}
-	for i := range d.touched {
-		t := &d.touched[i]
-		r := d.working[t.record]
+	for i := range mg.touched {
+		t := &mg.touched[i]
+		r := mg.working[t.record]
 		if t.field.Kind != crm.Link || r == nil || r.Deleted || r.Value(t.field.ID).IsNull() {
 			continue
 		}
-		target, id := d.Schema().Entity(t.field.Target), r.Value(t.field.ID).Link()
+		target, id := mg.Schema().Entity(t.field.Target), r.Value(t.field.ID).Link()
 		if target == nil {
 			continue
 		}
-		found, err := d.record(target.ID, id)
+		found, err := mg.record(target.ID, id)
 		switch {
 		case err != nil:
 			return err
 		case found != nil && found.Erased():
-			d.anonymizeIfUnawareOfErasure(r, found)
+			mg.anonymizeIfUnawareOfErasure(r, found)
 		case found != nil && !found.Deleted:
 			t.liveTarget = id
 		default:
-			if _, err := d.redirectLink(r, t.field); err != nil {
+			if _, err := mg.redirectLink(r, t.field); err != nil {
 				return err
 			}
 		}
@@ -75,38 +75,38 @@ func (d *decider) redirectTouchedLinks() error {
 // relink points r's link field f at another record, or clears it if that record is r itself. The cell
 // keeps its stamp, so that conflict detection is unaffected. Because the stamp does not show the change,
 // the record is sent to replicas in full.
-func (d *decider) relink(r *crm.Record, f *crm.Field, to crm.RecordID) *crm.Record {
-	r = d.edit(r)
+func (mg *merger) relink(r *crm.Record, f *crm.Field, to crm.RecordID) *crm.Record {
+	r = mg.edit(r)
 	c := *r.Cell(f.ID)
-	if c.Value = crm.LinkValue(to); r.ID == to && f.Target == d.Schema().EntityByID(r.Entity).Name {
+	if c.Value = crm.LinkValue(to); r.ID == to && f.Target == mg.Schema().EntityByID(r.Entity).Name {
 		c.Value = crm.Value{}
 	}
 	r.SetCell(c)
-	r.Entered = d.env.Rev
+	r.Entered = mg.env.Rev
 	return r
 }
 
 // redirectOpToSurvivor applies an edit of a merged record to the survivor, and reports whether it did.
 // This way, edits made concurrently with the merge are not lost.
-func (d *decider) redirectOpToSurvivor(i int, e *crm.Entity, op *crm.Op) (bool, error) {
+func (mg *merger) redirectOpToSurvivor(i int, e *crm.Entity, op *crm.Op) (bool, error) {
 	if e.System || op.Kind == crm.OpCreate {
 		return false, nil
 	}
-	survivor, err := d.survivor(e.ID, op.Record)
+	survivor, err := mg.survivor(e.ID, op.Record)
 	if survivor == nil || err != nil {
 		return false, err
 	}
 	if survivor.Erased() {
-		return true, d.editErased(i, e, survivor, op)
+		return true, mg.editErased(i, e, survivor, op)
 	}
 	if op.Kind == crm.OpRestore {
-		return true, d.unmerge(e, op.Record)
+		return true, mg.unmerge(e, op.Record)
 	}
-	merge, err := d.record(crm.EntityMerge, crm.MergeID(e.ID, op.Record))
+	merge, err := mg.record(crm.EntityMerge, crm.MergeID(e.ID, op.Record))
 	if err != nil {
 		return true, err
 	}
-	if err := d.checkRedirectable(e, op, merge, survivor); err != nil {
+	if err := mg.checkRedirectable(e, op, merge, survivor); err != nil {
 		return true, err
 	}
 	to := *op
@@ -116,21 +116,21 @@ func (d *decider) redirectOpToSurvivor(i int, e *crm.Entity, op *crm.Op) (bool, 
 	}
 	switch otherID := op.MergeSurvivorID(); {
 	case op.Kind == crm.OpDelete:
-		base := crm.Version{Timeline: uint32(d.m.Timeline)}
+		base := crm.Version{Timeline: uint32(mg.m.Timeline)}
 		remedy := crm.Op{Kind: crm.OpDelete, Entity: e.ID, Record: survivor.ID, BaseVersion: base}
 		message := e.TitleOf(survivor) + " was not deleted: the record that you deleted had been merged into it. " +
 			"Delete it too if you still want to"
-		d.parkMergeConflict(i, e, survivor, []crm.Op{remedy}, message)
+		mg.parkMergeConflict(i, e, survivor, []crm.Op{remedy}, message)
 		return true, nil
 	case !otherID.IsZero():
-		return true, d.handleConcurrentMerge(i, e, survivor, otherID)
+		return true, mg.handleConcurrentMerge(i, e, survivor, otherID)
 	}
-	d.redirectMerge = merge
-	defer func() { d.redirectMerge = nil }()
+	mg.redirectMerge = merge
+	defer func() { mg.redirectMerge = nil }()
 	if survivor.Deleted {
-		return true, d.editDeleted(i, e, survivor, &to)
+		return true, mg.editDeleted(i, e, survivor, &to)
 	}
-	return true, d.assignAll(i, e, survivor, &to)
+	return true, mg.assignAll(i, e, survivor, &to)
 }
 
 // originalStamp returns the stamp that a value had in the merged record, if it came from there. Otherwise it
@@ -166,16 +166,16 @@ func sameEdit(a, b crm.Stamp) bool {
 }
 
 // redirectAllLinks redirects the links of a restored record from merged records to their survivors.
-func (d *decider) redirectAllLinks(e *crm.Entity, r *crm.Record) error {
+func (mg *merger) redirectAllLinks(e *crm.Entity, r *crm.Record) error {
 	for _, f := range e.Fields {
 		to := r.Value(f.ID).Link()
-		target := d.Schema().Entity(f.Target)
+		target := mg.Schema().Entity(f.Target)
 		if to.IsZero() || target == nil {
 			continue
 		}
-		found, err := d.record(target.ID, to)
+		found, err := mg.record(target.ID, to)
 		if err == nil && (found == nil || found.Deleted) {
-			_, err = d.redirectLink(r, f)
+			_, err = mg.redirectLink(r, f)
 		}
 		if err != nil {
 			return err

@@ -6,11 +6,12 @@ import (
 	"strings"
 
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/field"
 )
 
 // territoryField is the field of a root entity that sets the territory of the root and all records under
 // it.
-const territoryField = "territory"
+const territoryField = field.Territory
 
 // assignTerritory sets a record's root and territory from its entity and parent.
 func (d *decider) assignTerritory(e *crm.Entity, r *crm.Record) error {
@@ -87,15 +88,15 @@ func (d *decider) defaultTerritory(r *crm.Record) (crm.TerritoryID, error) {
 
 // ownerSite returns the site of r's owner, or "".
 func (d *decider) ownerSite(r *crm.Record) (string, error) {
-	users, owner := d.Schema().Entity("user"), d.Schema().EntityByID(r.Entity).Field("owner")
-	if users == nil || users.Field("site") == nil || owner == nil {
+	users, owner := d.Schema().Entity("user"), d.Schema().EntityByID(r.Entity).Field(field.Owner)
+	if users == nil || owner == nil {
 		return "", nil
 	}
 	user, err := d.record(users.ID, r.Value(owner.ID).Link())
 	if user == nil {
 		return "", err
 	}
-	return user.Value(users.Field("site").ID).Str(), err
+	return users.Row(user).Text(field.Site), err
 }
 
 func (d *decider) assignRootTerritory(e *crm.Entity, r *crm.Record) error {
@@ -133,7 +134,7 @@ func holdsTerritory(e *crm.Entity, f *crm.Field) bool {
 func fillTerritoryField(d *decider, e *crm.Entity, r *crm.Record) error {
 	code, err := crm.CodeOfTerritory(d.View, r.Territory)
 	if f := e.Field(territoryField); holdsTerritory(e, f) {
-		(&Draft{d}).Set(r, f.ID, crm.TextValue(code))
+		d.setDerived(r, f.ID, crm.TextValue(code))
 	}
 	return err
 }
@@ -149,7 +150,7 @@ func (d *decider) assignChildTerritory(e *crm.Entity, r *crm.Record) error {
 		return err
 	}
 	if parent == nil || parent.Deleted {
-		survivor, err := d.redirectLink(r, f)
+		survivor, err := d.merges.redirectLink(r, f)
 		if err != nil {
 			return err
 		}
@@ -229,7 +230,7 @@ func (d *decider) moveChild(child, parent *crm.Record) *crm.Record {
 // tracks the visited records.
 func (d *decider) moveTree(e *crm.Entity, r *crm.Record, visited map[crm.RecordRef]bool) error {
 	visited[r.Ref()] = true
-	if err := d.moveMergeRecords(r); err != nil {
+	if err := d.merges.moveMergeRecords(r); err != nil {
 		return err
 	}
 	for _, c := range d.Schema().Entities {
