@@ -15,6 +15,7 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/internal/auth"
 	"github.com/tradepost-crm/tradepost/internal/flow"
+	"github.com/tradepost-crm/tradepost/replica/internal/upstream"
 	"github.com/tradepost-crm/tradepost/store"
 	"github.com/tradepost-crm/tradepost/syncproto"
 	serving "github.com/tradepost-crm/tradepost/syncproto/syncserver"
@@ -90,7 +91,7 @@ func (r *Replica) randomDelay(maxDelay time.Duration) time.Duration {
 // that session after it has ended, or nil if there was none.
 func (r *Replica) connectOnce(ctx context.Context) (*session, error) {
 	var errs []error
-	for _, addr := range r.rankedAddresses(ctx) {
+	for _, addr := range r.selector.Ranked(ctx) {
 		s, err := r.connect(ctx, addr)
 		if NeedsNewHello(err) {
 			s, err = r.connect(ctx, addr)
@@ -98,7 +99,7 @@ func (r *Replica) connectOnce(ctx context.Context) (*session, error) {
 		if err == nil {
 			return s, r.runSession(ctx, s)
 		}
-		r.withSelector(func(c *selector) { c.penalize(addr, r.cfg.Now()) })
+		r.selector.ConnectFailed(addr)
 		errs = append(errs, fmt.Errorf("master %s: %w", addr, err))
 		if ctx.Err() != nil || isPermanent(err) {
 			break
@@ -113,29 +114,21 @@ func (r *Replica) connectOnce(ctx context.Context) (*session, error) {
 // runSession runs a session until it ends. A peer that closed the connection may be retried at once, but
 // one that timed out is penalized.
 func (r *Replica) runSession(ctx context.Context, s *session) error {
-	startedAt := r.cfg.Now()
-	r.withSelector(func(c *selector) {
-		c.sessionStarted(s.addr, startedAt)
-		c.recordRTT(s.addr, r.link.rtt, startedAt)
-	})
+	r.mu.Lock()
+	rtt := r.link.rtt
+	r.mu.Unlock()
+	r.selector.SessionStarted(s.addr, rtt)
 	err := s.run(ctx)
-	now := r.cfg.Now()
+	switching := errors.Is(err, errSwitchingUpstream)
 	if reason := "lost"; ctx.Err() == nil {
-		if errors.Is(err, errSwitchingUpstream) {
+		if switching {
 			reason = "nearer"
 		}
 		r.cfg.Metrics.upstreamChanges.WithLabelValues(reason).Inc()
 	}
-	r.withSelector(func(c *selector) {
-		if now.Sub(startedAt) >= stableAfter {
-			c.clearPenalty()
-		}
-		if c.resumeAddr = ""; isConnectionLoss(err) && !errors.Is(err, errSwitchingUpstream) {
-			c.resumeAddr = s.addr
-		}
-		if c.current = ""; errors.Is(err, errIdleTimeout) || errors.Is(err, errIsolated) || isDivergence(err) {
-			c.penalize(s.addr, now)
-		}
+	r.selector.SessionEnded(s.addr, upstream.Ending{
+		ConnectionLost: isConnectionLoss(err) && !switching,
+		Unhealthy:      errors.Is(err, errIdleTimeout) || errors.Is(err, errIsolated) || isDivergence(err),
 	})
 	return err
 }

@@ -56,7 +56,10 @@ func (r *Replica) handleDivergence(d *divergence) error {
 // first time. It returns an error that ends the session, because another master may have the correct data.
 func (r *Replica) handleFailedRepair(d *divergence) error {
 	alreadyReported, addr := true, ""
-	r.updateLink(func(l *link) { l.avoidAddr, addr = l.addr, l.addr })
+	r.updateLink(func(l *link) {
+		addr = l.addr
+		r.selector.Avoid(addr)
+	})
 	err := r.updatePendingRepairs(func(list []pendingRepair) []pendingRepair {
 		for i := range list {
 			if _, ok := d.buckets[list[i].territory]; ok {

@@ -24,9 +24,6 @@ type link struct {
 	backupRev                            crm.Rev       // last revision in the masters' backup
 	lineage                              crm.Lineage   // from the last Welcome
 	protocolVersion                      uint16        // negotiated in the last handshake; 0 before the first session
-	selector                             selector      // chooses the upstream
-	upstreamSwitches                     int           // switches to a nearer upstream since Open
-	avoidAddr                            string        // address of a master whose repair failed; tried last
 	repairedTerritories, repairedRecords int           // territories repaired and records changed by repairs since Open
 	discardedCorruptRecords              int           // corrupt records replaced or dropped without a repair since Open
 	abandonedEdits                       int           // edits abandoned as corrupt since Open
@@ -109,7 +106,7 @@ func (r *Replica) recordUpstream(head crm.Rev, sentAt time.Time, ageMillis uint3
 	r.mu.Lock()
 	l := &r.link
 	l.clockOffset, l.rtt, l.upstreamIsNotLeader = offset, rtt, ageMillis > 0
-	l.selector.recordRTT(l.selector.current, rtt, r.cfg.Now())
+	r.selector.RecordRTT(rtt)
 	l.recordHead(head, r.pos.rev, headTime(sentAt, ageMillis))
 	r.mu.Unlock()
 	r.stateChanged.fire()

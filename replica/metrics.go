@@ -8,6 +8,7 @@ import (
 
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/internal/meter"
+	"github.com/tradepost-crm/tradepost/replica/internal/upstream"
 	"github.com/tradepost-crm/tradepost/syncproto"
 	serving "github.com/tradepost-crm/tradepost/syncproto/syncserver"
 )
@@ -182,7 +183,7 @@ func (m *Metrics) setGauges(s Status, now time.Time) {
 }
 
 // setCandidateGauges replaces the upstream gauges with those of the current candidates.
-func (m *Metrics) setCandidateGauges(list []Candidate) {
+func (m *Metrics) setCandidateGauges(list []upstream.Candidate) {
 	m.upstreamRTT.Reset()
 	m.upstreamUsed.Reset()
 	for _, c := range list {

@@ -11,6 +11,7 @@ import (
 )
 
 func TestSelector_QueueingIsNotDistance(t *testing.T) {
+	const ms = time.Millisecond
 	for otherRTT, wantSwitch := range map[time.Duration]bool{700 * ms: false, 300 * ms: true} {
 		synctest.Test(t, func(t *testing.T) {
 			rtts := map[string]time.Duration{"current": 700 * ms, "other": otherRTT}
@@ -30,11 +31,10 @@ func TestSelector_QueueingIsNotDistance(t *testing.T) {
 			defer r.Close()
 			s := &session{addr: "current", closeReason: make(chan error, 1)}
 			r.link.session, r.pos.rev = s, 1
-			r.withSelector(func(c *selector) { c.sessionStarted(s.addr, time.Now()) })
+			r.selector.SessionStarted(s.addr, rtts[s.addr]+500*ms)
 			for range 10 {
-				time.Sleep(probeInterval)
+				r.selector.ProbeNext(t.Context())
 				r.recordUpstream(1, time.Now(), 0, 0, rtts[s.addr]+500*ms) // a heartbeat during an upload
-				r.probeAll(t.Context(), []string{"other"}, probeTimeout)
 				r.switchIfNearer(t.Context())
 			}
 			if switched := len(s.closeReason) > 0; switched != wantSwitch {

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/replica/internal/upstream"
 	"github.com/tradepost-crm/tradepost/store"
 	"github.com/tradepost-crm/tradepost/syncproto"
 	serving "github.com/tradepost-crm/tradepost/syncproto/syncserver"
@@ -33,11 +34,11 @@ type Replica struct {
 	relay                 *relay           // nil if this node is not a relay
 	stateChanged          signal           // fires when anything under mu changes
 	sendNeeded            chan struct{}    // signaled when the session may have something to send
-	probeNow              chan []string    // addresses that probeLoop must probe immediately
-	repairNeeded          chan struct{}    // signaled when the session may need to request a repair
-	compactionNeeded      chan struct{}    // signaled when purged data may still be in the files' free pages
-	scrubFindings         int              // journal findings in the current scrub round; owned by ScrubJournal's caller
-	lastCompactionAttempt time.Time        // time of the last compaction attempt; owned by Maintain's caller
+	selector              *upstream.Selector
+	repairNeeded          chan struct{} // signaled when the session may need to request a repair
+	compactionNeeded      chan struct{} // signaled when purged data may still be in the files' free pages
+	scrubFindings         int           // journal findings in the current scrub round; owned by ScrubJournal's caller
+	lastCompactionAttempt time.Time     // time of the last compaction attempt; owned by Maintain's caller
 
 	repairLoadMu  sync.Mutex // serializes loads of pendingRepairs, so that the newest state wins
 	copiesMu      sync.Mutex // guards CopiesFile; locked inside a base transaction
@@ -103,11 +104,11 @@ func Open(c Config) (*Replica, error) {
 		clock:            &syncproto.Clock{Now: c.Now},
 		commits:          newCommitQueue(),
 		sendNeeded:       make(chan struct{}, 1),
-		probeNow:         make(chan []string, 1),
 		repairNeeded:     make(chan struct{}, 1),
 		compactionNeeded: make(chan struct{}, 1),
 		renumberedSeqs:   map[crm.Seq]crm.Seq{},
 	}
+	r.selector = upstream.NewSelector(upstream.Config{Addresses: r.Upstreams, Dial: c.Dial, Now: c.Now, Jitter: r.randomDelay})
 	if err := r.open(); err != nil {
 		return nil, fmt.Errorf("open replica: %w", err)
 	}

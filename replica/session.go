@@ -311,7 +311,7 @@ func (s *session) handleHeartbeat(f *syncproto.Heartbeat) {
 		return
 	}
 	s.r.handleHeartbeatReply(f, sentAt, now)
-	if s.peerIsMaster() && s.r.shouldLeaveIsolated(f.AgeMillis, now) {
+	if s.peerIsMaster() && s.r.shouldLeaveIsolated(f.AgeMillis) {
 		s.requestClose(errIsolated)
 	}
 }

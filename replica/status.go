@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/replica/internal/upstream"
 )
 
 // A Status describes the state of the node. Times are UTC. A zero time or revision means never.
@@ -22,9 +23,9 @@ type Status struct {
 
 	Transfer Transfer `json:"transfer"`
 
-	Candidates      []Candidate  `json:"candidates,omitempty"`       // possible upstreams
-	UpstreamChanges int          `json:"upstream_changes,omitempty"` // switches to a nearer upstream since Open
-	Relay           *RelayStatus `json:"relay,omitempty"`            // nil if this node is not a relay
+	Candidates      []upstream.Candidate `json:"candidates,omitempty"`       // possible upstreams
+	UpstreamChanges int                  `json:"upstream_changes,omitempty"` // switches to a nearer upstream since Open
+	Relay           *RelayStatus         `json:"relay,omitempty"`            // nil if this node is not a relay
 
 	RTT         time.Duration `json:"rtt_ns"`
 	ClockOffset time.Duration `json:"offset_ns"` // how far the master's clock is ahead
@@ -77,8 +78,6 @@ func (r *Replica) Status() Status {
 		Ready:                   ready,
 		Connected:               l.state != nil,
 		Master:                  l.addr,
-		Candidates:              l.selector.Upstreams(),
-		UpstreamChanges:         l.upstreamSwitches,
 		Relay:                   relay,
 		RTT:                     l.rtt,
 		ClockOffset:             l.clockOffset,
@@ -99,6 +98,7 @@ func (r *Replica) Status() Status {
 		StagedRev:               p.stagedRev,
 		TargetRev:               p.targetRev,
 	}
+	s.Candidates, s.UpstreamChanges = r.selector.Status()
 	for _, repair := range r.pendingRepairs {
 		s.Diverged = append(s.Diverged, repair.territory)
 		s.DivergedBuckets += repair.buckets.Len()

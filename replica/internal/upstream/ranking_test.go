@@ -1,4 +1,4 @@
-package replica
+package upstream
 
 import (
 	"math/rand/v2"
@@ -7,20 +7,20 @@ import (
 	"time"
 )
 
-// A selectorSim runs a selector through rounds of probes, probeInterval apart, on a simulated clock.
-type selectorSim struct {
-	selector
+// A rankingSim runs a ranking through rounds of probes, probeInterval apart, on a simulated clock.
+type rankingSim struct {
+	ranking
 	now time.Time
 }
 
-func newSelectorSim(addrs ...string) *selectorSim {
-	sim := &selectorSim{now: time.UnixMilli(1_700_000_000_000)}
+func newRankingSim(addrs ...string) *rankingSim {
+	sim := &rankingSim{now: time.UnixMilli(1_700_000_000_000)}
 	sim.setCandidates(addrs)
 	return sim
 }
 
-// round records one RTT per node (0 means unreachable) and switches upstream if the selector says so.
-func (sim *selectorSim) round(rtts map[string]time.Duration) (moved bool) {
+// round records one RTT per node (0 means unreachable) and switches upstream if the ranking says so.
+func (sim *rankingSim) round(rtts map[string]time.Duration) (moved bool) {
 	sim.now = sim.now.Add(probeInterval)
 	for addr, rtt := range rtts {
 		if rtt == 0 {
@@ -56,7 +56,7 @@ func TestSelector_SwitchTarget(t *testing.T) {
 		{"unreachable", 100 * ms, 0, false, 0},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
-			sim := newSelectorSim("far", "near")
+			sim := newRankingSim("far", "near")
 			sim.sessionStarted("far", sim.now)
 			moved := 0
 			for n := 1; n <= 20 && moved == 0; n++ {
@@ -79,7 +79,7 @@ func TestSelector_SwitchTarget(t *testing.T) {
 func TestSelector_NeverFlaps(t *testing.T) {
 	rng := rand.New(rand.NewPCG(1, 2))
 	noisy := func(d time.Duration) time.Duration { return time.Duration(float64(d) * (0.85 + 0.3*rng.Float64())) }
-	sim := newSelectorSim("a", "b")
+	sim := newRankingSim("a", "b")
 	sim.sessionStarted("a", sim.now)
 	switches := 0
 	for range 1000 {
@@ -106,7 +106,7 @@ func TestSelector_NeverFlaps(t *testing.T) {
 }
 
 func TestSelector_Order(t *testing.T) {
-	sim := newSelectorSim("first", "second", "third", "fourth")
+	sim := newRankingSim("first", "second", "third", "fourth")
 	want := func(step string, addrs ...string) {
 		t.Helper()
 		if got := sim.order(sim.now); !slices.Equal(got, addrs) {
@@ -140,7 +140,7 @@ func TestSelector_Order(t *testing.T) {
 // A probe that spans an outage measures the outage, not the latency, so its RTT is discarded.
 func TestSelector_DiscardsDelayedProbe(t *testing.T) {
 	rtts := map[string]time.Duration{"relay": 10 * ms, "m1": 80 * ms, "m2": 80 * ms, "m3": 80 * ms}
-	sim := newSelectorSim("relay", "m1", "m2", "m3")
+	sim := newRankingSim("relay", "m1", "m2", "m3")
 	sim.round(rtts)
 	sim.sessionStarted("m1", sim.now)
 	sim.round(map[string]time.Duration{"relay": probeTimeout - ms})
@@ -160,7 +160,7 @@ func TestSelector_DiscardsDelayedProbe(t *testing.T) {
 // After a failover the node returns to the nearer upstream once that has been stable, but not to one that
 // keeps rejecting it.
 func TestSelector_FailsBack(t *testing.T) {
-	sim := newSelectorSim("relay", "master")
+	sim := newRankingSim("relay", "master")
 	rtts := map[string]time.Duration{"relay": 5 * ms, "master": 120 * ms}
 	sim.sessionStarted("relay", sim.now)
 	sim.round(rtts)
@@ -196,7 +196,7 @@ func TestSelector_FailsBack(t *testing.T) {
 // Retries during an outage of all candidates must not penalize any of them for longer than the outage
 // lasted.
 func TestSelector_TotalOutageLimitsPenalty(t *testing.T) {
-	sim := newSelectorSim("relay", "master")
+	sim := newRankingSim("relay", "master")
 	sim.recordRTT("relay", 5*ms, sim.now)
 	sim.recordRTT("master", 120*ms, sim.now)
 	start := sim.now
@@ -218,7 +218,7 @@ func TestSelector_TotalOutageLimitsPenalty(t *testing.T) {
 // The node leaves a master that has lost the leader. If all masters have lost it, the node limits how
 // often it switches.
 func TestSelector_LeavesIsolatedMaster(t *testing.T) {
-	sim := newSelectorSim("a", "b")
+	sim := newRankingSim("a", "b")
 	sim.recordRTT("a", 5*ms, sim.now)
 	sim.recordRTT("b", 9*ms, sim.now)
 	sim.sessionStarted("a", sim.now)
@@ -259,7 +259,7 @@ func TestSelector_LeavesIsolatedMaster(t *testing.T) {
 // A node that recently could not reach the other masters considers them down. When its own master loses
 // the leader, it probes them again at a limited rate.
 func TestSelector_IsolatedMasterReprobesDownCandidates(t *testing.T) {
-	sim := newSelectorSim("in use", "down", "resting", "avoided")
+	sim := newRankingSim("in use", "down", "resting", "avoided")
 	sim.avoidAddr = "avoided"
 	sim.sessionStarted("in use", sim.now)
 	sim.now = sim.now.Add(time.Hour)
@@ -287,7 +287,7 @@ func TestSelector_IsolatedMasterReprobesDownCandidates(t *testing.T) {
 
 // Unprobed candidates are probed before a session, because one may be the nearest.
 func TestSelector_Unprobed(t *testing.T) {
-	sim := newSelectorSim("a")
+	sim := newRankingSim("a")
 	want := func(step string, addrs ...string) {
 		t.Helper()
 		if got := sim.unprobed(); !slices.Equal(got, addrs) {
@@ -305,10 +305,10 @@ func TestSelector_Unprobed(t *testing.T) {
 }
 
 func TestSelector_Due(t *testing.T) {
-	if got := newSelectorSim("only").dueForProbe(); got != nil {
+	if got := newRankingSim("only").dueForProbe(); got != nil {
 		t.Errorf("got %v, want no probe of the only candidate between sessions", got)
 	}
-	sim := newSelectorSim("a", "b", "c", "d")
+	sim := newRankingSim("a", "b", "c", "d")
 	sim.sessionStarted("a", sim.now)
 	if got := sim.dueForProbe(); !slices.Equal(got, []string{"b", "c", "d"}) {
 		t.Errorf("got %v, want all unprobed candidates", got)
@@ -328,7 +328,7 @@ func TestSelector_Due(t *testing.T) {
 // Probing an unreachable node does not keep the others from being probed, so a node that was slow once is
 // measured again.
 func TestSelector_DownCandidateDoesNotStarveProbes(t *testing.T) {
-	sim := newSelectorSim("in use", "gone", "slow once", "other")
+	sim := newRankingSim("in use", "gone", "slow once", "other")
 	sim.sessionStarted("in use", sim.now)
 	sim.round(map[string]time.Duration{"in use": 50 * ms, "gone": 0, "slow once": 90 * ms, "other": 90 * ms})
 	probeCount := map[string]int{}

@@ -1,4 +1,4 @@
-package replica
+package upstream
 
 import (
 	"cmp"
@@ -38,13 +38,13 @@ type candidate struct {
 	penalizedUntil time.Time     // until this time, the candidate is tried after the healthy ones
 }
 
-// A selector chooses the upstream. It does not read the clock; callers pass the time. setCandidates sets
+// A ranking holds the decisions of a Selector. It does not read the clock; callers pass the time. setCandidates sets
 // its candidates and their initial order.
 //
 // It prefers the lowest RTT, with two exceptions. RTTs vary, so it leaves the current upstream only for
 // one that has been clearly better for a while. And a candidate that recently failed is not tried first,
 // however low its RTT.
-type selector struct {
+type ranking struct {
 	list         []*candidate
 	current      string        // address of the current upstream; empty if there is none
 	sessionStart time.Time     // start of the current session
@@ -56,20 +56,20 @@ type selector struct {
 
 // setCandidates replaces the candidates. The order of addrs is the order of preference until RTTs are
 // measured.
-func (c *selector) setCandidates(addrs []string) {
+func (r *ranking) setCandidates(addrs []string) {
 	var list []*candidate
 	for _, addr := range addrs {
-		cand := c.find(addr)
+		cand := r.find(addr)
 		if cand == nil {
 			cand = &candidate{addr: addr}
 		}
 		list = append(list, cand)
 	}
-	c.list = list
+	r.list = list
 }
 
-func (c *selector) find(addr string) *candidate {
-	for _, cand := range c.list {
+func (r *ranking) find(addr string) *candidate {
+	for _, cand := range r.list {
 		if cand.addr == addr {
 			return cand
 		}
@@ -78,14 +78,14 @@ func (c *selector) find(addr string) *candidate {
 }
 
 // recordRTT records an RTT sample and marks the candidate as up.
-func (c *selector) recordRTT(addr string, rtt time.Duration, now time.Time) {
-	cand := c.find(addr)
+func (r *ranking) recordRTT(addr string, rtt time.Duration, now time.Time) {
+	cand := r.find(addr)
 	if cand == nil {
 		return
 	}
 	rtt = max(rtt, time.Millisecond/2) // the clock may be too coarse to measure a shorter RTT, and 0 means never measured
-	if addr == c.current {
-		c.lowestRTT = min(rtt, cmp.Or(c.lowestRTT, rtt))
+	if addr == r.current {
+		r.lowestRTT = min(rtt, cmp.Or(r.lowestRTT, rtt))
 	}
 	// An RTT cannot be lower than the network latency. A sample far below the estimate means that earlier
 	// samples were inflated by packet loss or an outage.
@@ -97,19 +97,19 @@ func (c *selector) recordRTT(addr string, rtt time.Duration, now time.Time) {
 }
 
 // markUnreachable records a failed probe.
-func (c *selector) markUnreachable(addr string, now time.Time) {
-	if cand := c.find(addr); cand != nil {
+func (r *ranking) markUnreachable(addr string, now time.Time) {
+	if cand := r.find(addr); cand != nil {
 		cand.probedAt, cand.down, cand.betterSince = now, true, time.Time{}
 	}
 }
 
 // penalize moves a candidate behind the healthy ones for a while, after a session could not be established
 // or ended unexpectedly.
-func (c *selector) penalize(addr string, now time.Time) {
-	if c.current == addr {
-		c.current = ""
+func (r *ranking) penalize(addr string, now time.Time) {
+	if r.current == addr {
+		r.current = ""
 	}
-	cand := c.find(addr)
+	cand := r.find(addr)
 	if cand == nil || now.Before(cand.penalizedUntil) {
 		return // already penalized; it was tried only because all others failed too
 	}
@@ -118,29 +118,29 @@ func (c *selector) penalize(addr string, now time.Time) {
 }
 
 // sessionStarted records the start of a session with a candidate.
-func (c *selector) sessionStarted(addr string, now time.Time) {
-	if addr != c.resumeAddr {
-		c.lowestRTT = 0
+func (r *ranking) sessionStarted(addr string, now time.Time) {
+	if addr != r.resumeAddr {
+		r.lowestRTT = 0
 	}
-	c.current, c.sessionStart = addr, now
-	for _, cand := range c.list {
+	r.current, r.sessionStart = addr, now
+	for _, cand := range r.list {
 		cand.betterSince = time.Time{}
 	}
 }
 
 // clearPenalty resets the penalty of the current upstream after a stable session.
-func (c *selector) clearPenalty() {
-	if cand := c.find(c.current); cand != nil {
+func (r *ranking) clearPenalty() {
+	if cand := r.find(r.current); cand != nil {
 		cand.nextPenalty, cand.penalizedUntil = 0, time.Time{}
 	}
 }
 
 // order returns the addresses to try: measured candidates by RTT, then unmeasured ones in their
 // given order, and last those that recently failed. resumeAddr gives way only to one that is twice as near.
-func (c *selector) order(now time.Time) []string {
+func (r *ranking) order(now time.Time) []string {
 	rank := func(cand *candidate) int {
 		switch {
-		case cand.addr == c.avoidAddr:
+		case cand.addr == r.avoidAddr:
 			return 4
 		case cand.down:
 			return 3
@@ -152,12 +152,12 @@ func (c *selector) order(now time.Time) []string {
 		return 0
 	}
 	distance := func(cand *candidate) time.Duration {
-		if cand.addr == c.resumeAddr { // its smoothed RTT includes the queue of a busy link
-			return c.lowestRTT / 2
+		if cand.addr == r.resumeAddr { // its smoothed RTT includes the queue of a busy link
+			return r.lowestRTT / 2
 		}
 		return cand.rtt
 	}
-	list := slices.Clone(c.list)
+	list := slices.Clone(r.list)
 	slices.SortStableFunc(list, func(a, b *candidate) int {
 		return cmp.Or(cmp.Compare(rank(a), rank(b)), cmp.Compare(distance(a), distance(b)))
 	})
@@ -172,13 +172,13 @@ func (c *selector) order(now time.Time) []string {
 // and another candidate may have newer data. If all masters are isolated, penalties limit how often the
 // node switches. If the other candidates are marked down, it returns the addresses to probe again, because
 // they may be reachable by now.
-func (c *selector) checkIsolated(sinceLeaderContact time.Duration, now time.Time) (leave bool, toProbe []string) {
-	if min(sinceLeaderContact, now.Sub(c.sessionStart)) <= isolatedAfter {
+func (r *ranking) checkIsolated(sinceLeaderContact time.Duration, now time.Time) (leave bool, toProbe []string) {
+	if min(sinceLeaderContact, now.Sub(r.sessionStart)) <= isolatedAfter {
 		return false, nil
 	}
-	for _, cand := range c.list {
+	for _, cand := range r.list {
 		switch {
-		case cand.addr == c.current || cand.addr == c.avoidAddr || now.Before(cand.penalizedUntil):
+		case cand.addr == r.current || cand.addr == r.avoidAddr || now.Before(cand.penalizedUntil):
 		case !cand.down:
 			return true, nil
 		case now.Sub(cand.probedAt) >= isolatedAfter:
@@ -190,14 +190,14 @@ func (c *selector) checkIsolated(sinceLeaderContact time.Duration, now time.Time
 
 // switchTarget compares the candidates with the current upstream and returns the address to switch to, or
 // "" to stay.
-func (c *selector) switchTarget(now time.Time) (to string) {
-	current := c.find(c.current)
+func (r *ranking) switchTarget(now time.Time) (to string) {
+	current := r.find(r.current)
 	if current == nil || current.rtt == 0 {
 		return ""
 	}
 	var best *candidate
-	for _, cand := range c.list {
-		if cand == current || !clearlyBetter(cand, current) || now.Before(cand.penalizedUntil) || cand.addr == c.avoidAddr {
+	for _, cand := range r.list {
+		if cand == current || !clearlyBetter(cand, current) || now.Before(cand.penalizedUntil) || cand.addr == r.avoidAddr {
 			cand.betterSince = time.Time{}
 			continue
 		}
@@ -208,13 +208,13 @@ func (c *selector) switchTarget(now time.Time) (to string) {
 			best = cand
 		}
 	}
-	if best == nil || now.Sub(best.betterSince) < minBetterDuration || !c.switchedAt.IsZero() && now.Sub(c.switchedAt) < minSwitchInterval {
+	if best == nil || now.Sub(best.betterSince) < minBetterDuration || !r.switchedAt.IsZero() && now.Sub(r.switchedAt) < minSwitchInterval {
 		return ""
 	}
 	return best.addr
 }
 
-// clearlyBetter reports whether k has a significantly lower RTT than current.
+// clearlyBetter reports whether cand has a significantly lower RTT than current.
 func clearlyBetter(cand, current *candidate) bool {
 	return !cand.down && clearlyLower(cand.rtt, current.rtt)
 }
@@ -225,9 +225,9 @@ func clearlyLower(rtt, than time.Duration) bool {
 }
 
 // unprobed returns the addresses that were never probed, or none if there is only one candidate.
-func (c *selector) unprobed() (out []string) {
-	for _, cand := range c.list {
-		if cand.probedAt.IsZero() && len(c.list) > 1 {
+func (r *ranking) unprobed() (out []string) {
+	for _, cand := range r.list {
+		if cand.probedAt.IsZero() && len(r.list) > 1 {
 			out = append(out, cand.addr)
 		}
 	}
@@ -237,16 +237,16 @@ func (c *selector) unprobed() (out []string) {
 // dueForProbe returns the addresses to probe in one round: those never probed, those clearly better than
 // the current upstream, and the least recently probed of the rest. A single candidate is never probed, because
 // there is nothing to choose.
-func (c *selector) dueForProbe() []string {
-	if len(c.list) < 2 {
+func (r *ranking) dueForProbe() []string {
+	if len(r.list) < 2 {
 		return nil
 	}
-	current := c.find(c.current)
+	current := r.find(r.current)
 	var out []string
 	var oldest *candidate
-	for _, cand := range c.list {
+	for _, cand := range r.list {
 		switch {
-		case cand.addr == c.current:
+		case cand.addr == r.current:
 		case cand.probedAt.IsZero(), current != nil && current.rtt > 0 && clearlyBetter(cand, current):
 			out = append(out, cand.addr)
 		case oldest == nil || cand.probedAt.Before(oldest.probedAt):
