@@ -207,14 +207,14 @@ func (k *check) checkOverlay(context.Context) error {
 	if err != nil {
 		return err
 	}
-	f, err := k.r.newRebaser(k.j, k.tx)
+	rb, err := k.r.newRebaser(k.j, k.tx)
 	if err != nil {
 		return err
 	}
-	if _, err := f.confirm(k.served.decidedSeq, k.served.rev); err != nil {
+	if _, err := confirm(k.j, k.tx, k.r.cfg.ID.Node, 0, k.served.decidedSeq, k.served.rev); err != nil {
 		return err
 	}
-	if err := f.rebaseAll(); err != nil {
+	if err := rb.Rebuild(); err != nil {
 		return err
 	}
 	after, err := overlayBytes(k.j)

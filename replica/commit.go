@@ -12,6 +12,7 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/internal/meter"
 	"github.com/tradepost-crm/tradepost/internal/tracing"
+	"github.com/tradepost-crm/tradepost/replica/internal/rebase"
 	"github.com/tradepost-crm/tradepost/store"
 	"github.com/tradepost-crm/tradepost/syncproto"
 )
@@ -194,7 +195,10 @@ var errNothingToWrite = errors.New("nothing to write")
 
 // A writer saves one group in a journal transaction.
 type writer struct {
-	*rebaser
+	rebaser       *rebase.Rebaser
+	j             *store.JournalTx
+	tx            *store.Tx
+	view          *store.Reader // the base with the overlay
 	r             *Replica
 	identity      store.Identity
 	baseRev       crm.Rev // revision of the base
@@ -220,7 +224,7 @@ func (r *Replica) newWriter(j *store.JournalTx, tx *store.Tx) (*writer, error) {
 		return nil, err
 	}
 	baseRev, err := tx.Rev()
-	return &writer{rebaser: rb, r: r, identity: id, baseRev: baseRev}, err
+	return &writer{rebaser: rb, j: j, tx: tx, view: rb.Reader(), r: r, identity: id, baseRev: baseRev}, err
 }
 
 // markIfEmpty marks an empty overlay as current, because a change of the base leaves such a journal untouched.
@@ -228,7 +232,7 @@ func (w *writer) markIfEmpty() error {
 	if n, err := w.j.Pending(); n > 0 || err != nil || w.j.HasOverlay() {
 		return err
 	}
-	return w.markCurrent()
+	return w.rebaser.MarkCurrent()
 }
 
 // finish makes the writes that a group needs only once. now is the time of its first request.
@@ -251,27 +255,27 @@ type evaluation struct {
 
 // evaluate decides the request locally. A refusal, such as a validation error, fails only this request. A
 // failure is a store error and fails the whole group.
-func (w *writer) evaluate(req crm.Request) (j evaluation, refusal, failure error) {
-	m := req.Mutation(w.identity.Node, w.lineage)
+func (w *writer) evaluate(req crm.Request) (result evaluation, refusal, failure error) {
+	m := req.Mutation(w.identity.Node, w.rebaser.Lineage())
 	m.Incarnation, m.Seq, m.Prev = w.identity.Incarnation, w.identity.NextSeq, w.identity.Chain
 	m.HLC, m.Schema, m.KnownRev = w.r.clock.Tick(), w.view.Schema().Version, w.baseRev
 	if m.Ops, failure = w.r.cfg.Business.Prepare(w.view, m.Intent, m.Ops, m.UTCOffset.Date(m.HLC.Time())); failure != nil {
 		refusal, failure = splitError(failure)
-		return j, refusal, failure
+		return result, refusal, failure
 	}
 	if err := w.resolveSeen(m); err != nil {
 		refusal, failure = splitError(err)
-		return j, refusal, failure
+		return result, refusal, failure
 	}
 	m.SetKnownRev(w.baseRev)
 	encoded := crm.AppendMutation(nil, m)
 	if refusal := checkDecodable(m, encoded); refusal != nil {
-		return j, refusal, nil
+		return result, refusal, nil
 	}
-	dec, err := w.decide(m)
+	dec, err := w.rebaser.Decide(m)
 	if err != nil {
 		refusal, failure = splitError(err)
-		return j, refusal, failure
+		return result, refusal, failure
 	}
 	return evaluation{m, encoded, dec}, dec.TrialErr(m.Intent), nil
 }
@@ -287,7 +291,7 @@ func (w *writer) process(c *commit) (refusal, failure error) {
 		return refusal, failure
 	}
 	m, encoded, dec := result.mutation, result.encoded, result.decision
-	if err := checkSize(w, m, encoded); err != nil {
+	if err := w.checkSize(m, encoded); err != nil {
 		return err, nil
 	}
 	numbered, err := w.assignNumbers(m)
@@ -295,7 +299,7 @@ func (w *writer) process(c *commit) (refusal, failure error) {
 		return nil, err
 	}
 	if numbered {
-		if dec, err = w.decide(m); err != nil {
+		if dec, err = w.rebaser.Decide(m); err != nil {
 			return nil, err
 		}
 		if err := dec.TrialErr(m.Intent); err != nil {
@@ -308,7 +312,7 @@ func (w *writer) process(c *commit) (refusal, failure error) {
 
 // checkSize refuses an edit that is too large. A push cannot resume within an edit, so long text must not make it
 // larger on the wire than any other edit can be.
-func checkSize(w *writer, m *crm.Mutation, encoded []byte) error {
+func (w *writer) checkSize(m *crm.Mutation, encoded []byte) error {
 	size, limit := w.sizeWithNumbers(m, encoded), crm.EditLimit(w.view.Schema(), m.Intent, m.Ops)
 	switch {
 	case size > limit:
@@ -347,7 +351,7 @@ func (w *writer) save(c *commit, m *crm.Mutation, encoded []byte, dec crm.Decisi
 	if err := w.j.Append(store.Entry{Seq: m.Seq, SavedAtMillis: c.requestedAt.UnixMilli(), Chain: chain, Bytes: encoded}); err != nil {
 		return err
 	}
-	if err := w.writeOverlay(m.Seq, dec, w.j.TouchNew); err != nil {
+	if err := w.rebaser.Add(m.Seq, dec); err != nil {
 		return err
 	}
 	if err := putIdempotencyKey(w.j, m, c.requestedAt.UnixMilli()); err != nil {

@@ -6,8 +6,15 @@ import (
 	"slices"
 
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/replica/internal/rebase"
 	"github.com/tradepost-crm/tradepost/store"
 )
+
+// defaultSliceSize is the default of Config.SliceSize.
+const defaultSliceSize = 256
+
+// stepsPerSlice is how many times a full slice checks for a waiting edit.
+const stepsPerSlice = 32
 
 // switchTimeline applies a change that completes a timeline switch, and updates the journal with it.
 func (c *change) switchTimeline() error {
@@ -36,18 +43,18 @@ func (c *change) syncJournal() error {
 func (r *Replica) syncJournal(c *change) error {
 	err := r.withStaleOverlayFlag(func(overlayStale bool) error {
 		c.fullRebase = c.fullRebase || overlayStale
-		sliced := c.newSlicedRebase()
-		for done := false; !done; {
+		inc := c.newIncrementalRebase()
+		for first, done := true, false; !done; first = false {
 			r.journal.Throttle()
 			err := r.journal.Update(func(j *store.JournalTx) error {
-				if n, err := j.Pending(); err != nil || n == 0 && !j.HasOverlay() && !c.replacesBase() && !sliced.started {
+				if n, err := j.Pending(); err != nil || n == 0 && !j.HasOverlay() && !c.replacesBase() && first {
 					return cmp.Or(err, errNothingToWrite)
 				}
 				return r.base.View(func(tx *store.Tx) (err error) {
 					if done = c.fullRebase || c.replacesBase(); done {
 						return r.syncJournalIn(j, tx, c)
 					}
-					done, err = r.syncSlice(j, tx, c, sliced)
+					done, err = r.syncSlice(j, tx, c, inc)
 					return err
 				})
 			})
@@ -63,31 +70,44 @@ func (r *Replica) syncJournal(c *change) error {
 	return err
 }
 
-// syncSlice runs one slice of a rebase in the given transactions, and reports whether it was the last.
-func (r *Replica) syncSlice(j *store.JournalTx, tx *store.Tx, c *change, s *slicedRebase) (done bool, err error) {
-	for used := s.size; ; used += s.size {
-		if done, err = r.syncStep(j, tx, c, s); done || err != nil || used >= r.cfg.SliceSize || j.BlocksAWriter() {
+func (c *change) newIncrementalRebase() *rebase.Incremental {
+	changed := rebase.Change{Keys: c.changedKeys, DecidedSeq: c.batch.DecidedSeq, ReapplyAll: c.reapplyAll}
+	return rebase.NewIncremental(changed, c.stepSize())
+}
+
+func (c *change) stepSize() int { return max(1, c.r.cfg.SliceSize/stepsPerSlice) }
+
+// syncSlice runs one slice of a rebase in the given transactions, and reports whether it was the last. A slice
+// ends early if a local edit is waiting.
+func (r *Replica) syncSlice(j *store.JournalTx, tx *store.Tx, c *change, inc *rebase.Incremental) (done bool, err error) {
+	for used := c.stepSize(); ; used += c.stepSize() {
+		if done, err = r.syncStep(j, tx, c, inc); done || err != nil || used >= r.cfg.SliceSize || j.BlocksAWriter() {
 			return done, err
 		}
 	}
 }
 
-func (r *Replica) syncStep(j *store.JournalTx, tx *store.Tx, c *change, s *slicedRebase) (done bool, err error) {
+func (r *Replica) syncStep(j *store.JournalTx, tx *store.Tx, c *change, inc *rebase.Incremental) (done bool, err error) {
 	rb, err := r.newRebaser(j, tx)
 	if err != nil {
 		return false, err
 	}
-	if done, err = s.step(rb); err != nil {
+	var confirmed confirmation
+	done, err = inc.Step(rb, func(since, last crm.Seq) (_ [][]store.RecordKey, err error) {
+		confirmed, err = confirm(j, tx, r.cfg.ID.Node, since, last, c.batch.To)
+		return confirmed.keys, err
+	})
+	if err != nil {
 		return false, err
 	}
-	c.needsCompaction = c.needsCompaction || rb.needsCompaction
-	if err := r.redactConfirmedRejections(j, tx, rb.confirmed); err != nil || !done {
+	c.needsCompaction = c.needsCompaction || confirmed.needsCompaction
+	if err := r.redactConfirmedRejections(j, tx, confirmed.seqs); err != nil || !done {
 		return false, err
 	}
 	if err := c.redactRejections(j, tx); err != nil {
 		return false, err
 	}
-	return true, rb.markCurrent()
+	return true, rb.MarkCurrent()
 }
 
 // syncJournalIn confirms the decided mutations and rebuilds the overlay, in the given transactions.
@@ -96,10 +116,11 @@ func (r *Replica) syncJournalIn(j *store.JournalTx, tx *store.Tx, c *change) err
 	if err != nil {
 		return err
 	}
-	if _, err := rb.confirm(c.batch.DecidedSeq, c.batch.To); err != nil {
+	confirmed, err := confirm(j, tx, r.cfg.ID.Node, 0, c.batch.DecidedSeq, c.batch.To)
+	if err != nil {
 		return err
 	}
-	c.needsCompaction = c.needsCompaction || rb.needsCompaction
+	c.needsCompaction = c.needsCompaction || confirmed.needsCompaction
 	if c.replacesBase() {
 		if _, err := reopenUndecided(j, c.batch.DecidedSeq, c.batch.To); err != nil {
 			return err
@@ -108,7 +129,7 @@ func (r *Replica) syncJournalIn(j *store.JournalTx, tx *store.Tx, c *change) err
 	if err := c.redactRejections(j, tx); err != nil {
 		return err
 	}
-	return rb.rebaseAll()
+	return rb.Rebuild()
 }
 
 // redactRejections redacts the confirmed mutations that the change rejects for their territory.

@@ -5,6 +5,7 @@ import (
 
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/decide"
+	"github.com/tradepost-crm/tradepost/replica/internal/rebase"
 	"github.com/tradepost-crm/tradepost/store"
 )
 
@@ -23,17 +24,17 @@ type cachedGrants struct {
 	grants siteGrants
 }
 
-// currentGrants returns the grants that f sees. Reading them would take a sixth of an edit's time, so they are
+// currentGrants returns the grants that rd sees. Reading them would take a sixth of an edit's time, so they are
 // cached unless a pending edit may have changed them.
-func (r *Replica) currentGrants(f *rebaser) (siteGrants, error) {
-	if f.tx.Writable() || f.j.HasOverlayOf(crm.EntitySite) || f.j.HasOverlayOf(crm.EntityTerritory) {
-		return grantsOf(f.view.Reader, r.cfg.ID.Site)
+func (r *Replica) currentGrants(j *store.JournalTx, tx *store.Tx, rd *store.Reader) (siteGrants, error) {
+	if tx.Writable() || j.HasOverlayOf(crm.EntitySite) || j.HasOverlayOf(crm.EntityTerritory) {
+		return grantsOf(rd, r.cfg.ID.Site)
 	}
-	base := f.tx.State()
+	base := tx.State()
 	if c := r.grants.Load(); c != nil && c.base == base {
 		return c.grants, nil
 	}
-	g, err := grantsOf(f.tx, r.cfg.ID.Site)
+	g, err := grantsOf(tx, r.cfg.ID.Site)
 	if err == nil {
 		r.grants.Store(&cachedGrants{base, g})
 	}
@@ -83,7 +84,19 @@ func (g *siteGrants) add(t crm.TerritoryID, granted bool) {
 
 func (g siteGrants) writable(t crm.TerritoryID) bool { return slices.Contains(g.territories, t) }
 
-// decideEnv returns the decision environment for a pending mutation with the given HLC.
-func (g siteGrants) decideEnv(at crm.HLC) decide.Env {
-	return decide.Env{Rev: crm.Pending, HLC: at, Site: g.site, Home: g.home, Writable: g.writable}
+// newRebaser returns a Rebaser that decides mutations as the masters will for this site.
+func (r *Replica) newRebaser(j *store.JournalTx, tx *store.Tx) (*rebase.Rebaser, error) {
+	rd, err := store.NewReader(tx, j)
+	if err != nil {
+		return nil, err
+	}
+	g, err := r.currentGrants(j, tx, rd)
+	if err != nil {
+		return nil, err
+	}
+	env := decide.Env{Site: g.site, Home: g.home, Writable: g.writable, Business: r.cfg.Business}
+	if env.Lineage, err = tx.Lineage(); err != nil {
+		return nil, err
+	}
+	return rebase.New(j, tx, rd, env), nil
 }

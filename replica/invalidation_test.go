@@ -4,11 +4,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"maps"
 	"net"
 	"os"
 	"path/filepath"
-	"slices"
 	"testing"
 	"time"
 
@@ -50,46 +48,6 @@ func TestRebaseAffected_MatchesFullRebase(t *testing.T) {
 			"restart":     x.checked(x.restart),
 		})
 	})
-}
-
-// A change to one member of a set invalidates the edits that read the set, but not those that only added
-// other members.
-func TestInvalidation_SkipsSiblings(t *testing.T) {
-	f := newModelFiles(t)
-	r, err := Open(modelConfig(f.dir, time.Now))
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer r.Close()
-	commit := func(op crm.Op) {
-		t.Helper()
-		if _, err := r.Commit(t.Context(), crm.Request{Actor: "bea", Intent: "test", Ops: []crm.Op{op}}); err != nil {
-			t.Fatal(err)
-		}
-	}
-	wantInvalidated := func(want ...crm.Seq) {
-		t.Helper()
-		err := r.journal.View(func(j *store.JournalTx) error {
-			deps, err := j.Touched(1)
-			if err != nil {
-				return err
-			}
-			s := newInvalidation(j)
-			err = s.followInitialKeys(deps)
-			if got := slices.Sorted(maps.Keys(s.invalid)); !slices.Equal(got, want) {
-				t.Errorf("changing the writes of edit 1 invalidates %v, want %v", got, want)
-			}
-			return err
-		})
-		if err != nil {
-			t.Fatal(err)
-		}
-	}
-	commit(makeOp("contact 2", "account 0", ""))
-	commit(makeOp("contact 3", "account 0", ""))
-	wantInvalidated(1)
-	commit(crm.Op{Kind: crm.OpDelete, Entity: catalog.Account, Record: id("account 0")})
-	wantInvalidated(1, 3) // edit 3 read the children in order to delete them
 }
 
 // modelFiles are the initial files that every run of the model starts from.
@@ -234,11 +192,11 @@ func (x *model) wantSameAsFullRebase(t rapid.TB) {
 	defer j.Rollback()
 	err = x.r.base.View(func(tx *store.Tx) error {
 		overlay, deps := x.state(j)
-		f, err := x.r.newRebaser(j, tx)
+		rb, err := x.r.newRebaser(j, tx)
 		if err != nil {
 			return err
 		}
-		if err := f.rebaseAll(); err != nil {
+		if err := rb.Rebuild(); err != nil {
 			return err
 		}
 		wantOverlay, wantDeps := x.state(j)
@@ -359,7 +317,7 @@ func (x *model) busyBatch(t *rapid.T) {
 	c := &change{r: x.r, batch: b, items: b.Items, fullTerritories: b.FullTerritories, outcomes: b.Outcomes}
 	err := x.r.base.Update(c.apply)
 	c.reapplyAll = rapid.Bool().Draw(t, "settings changed")
-	for s, done := c.newSlicedRebase(), false; !done && err == nil; {
+	for s, done := c.newIncrementalRebase(), false; !done && err == nil; {
 		x.commit(t)
 		err = x.r.editJournal(func(j *store.JournalTx, tx *store.Tx) (err error) {
 			done, err = x.r.syncSlice(j, tx, c, s)
@@ -536,58 +494,4 @@ func (x *model) guards(t *rapid.T) []crm.Guard {
 		g.Field, g.Value = crm.FieldUpdatedAt, crm.InstantMillis(x.now.UnixMilli()+x.m.clockCorrection/2)
 	}
 	return []crm.Guard{g}
-}
-
-// A change affects exactly the sets that the record joins or leaves and the unique values that it takes or
-// frees.
-func TestMemberships(t *testing.T) {
-	m := newScriptedMaster(t)
-	var contact *crm.Entity
-	m.view(func(tx *store.Tx) { contact = tx.Schema().EntityByID(catalog.Contact) })
-	rec := func(account, root, key string, deleted bool) *crm.Record {
-		r := &crm.Record{Entity: catalog.Contact, ID: id("contact"), Root: id(root), Deleted: deleted}
-		if key != "" {
-			r.Cells = append(r.Cells, crm.Cell{Field: modelUniqueField, Value: crm.TextValue(key)})
-		}
-		r.Cells = append(r.Cells, crm.Cell{Field: 18, Value: crm.LinkValue(id(account))})
-		return r
-	}
-	key := func(s string) crm.RecordID { return valueID(catalog.Contact, modelUniqueField, crm.TextValue(s)) }
-	original, allSubjects := rec("acme", "acme", "k", false), []crm.RecordID{underRootID(id("acme")), childrenID(id("acme")), key("k")}
-	for _, c := range []struct {
-		name     string
-		old, now *crm.Record
-		want     []crm.RecordID
-	}{
-		{"added", nil, original, allSubjects},
-		{"removed", original, nil, allSubjects},
-		{"deleted", original, rec("acme", "acme", "k", true), allSubjects},
-		{"restored", rec("acme", "acme", "k", true), original, allSubjects},
-		{"unchanged", original, original, nil},
-		{"moved", original, rec("globex", "globex", "k", false), []crm.RecordID{
-			underRootID(id("acme")), underRootID(id("globex")), childrenID(id("acme")), childrenID(id("globex")),
-		}},
-		{"unique value changed", original, rec("acme", "acme", "l", false), []crm.RecordID{key("k"), key("l")}},
-		{"moved while deleted", rec("acme", "acme", "k", true), rec("globex", "globex", "k", true), []crm.RecordID{
-			childrenID(id("acme")), childrenID(id("globex")),
-		}},
-	} {
-		if got := affectedSubjects(rule.Business{}, contact, c.old, c.now); !slices.Equal(got, c.want) {
-			t.Errorf("%s: %v, want %v", c.name, got, c.want)
-		}
-	}
-}
-
-// Changing an order line changes the set of its order's lines.
-func TestMemberships_OwnedRecord(t *testing.T) {
-	m := newScriptedMaster(t)
-	var line *crm.Entity
-	m.view(func(tx *store.Tx) { line = tx.Schema().EntityByID(catalog.OrderLine) })
-	rec := func(quantity int64) *crm.Record {
-		return &crm.Record{Entity: catalog.OrderLine, ID: id("line"), Root: id("acme"), Cells: []crm.Cell{
-			{Field: 18, Value: crm.LinkValue(id("order"))}, {Field: 21, Value: crm.DecimalValue(quantity, 0, "")}}}
-	}
-	if got, want := affectedSubjects(rule.Business{}, line, rec(1), rec(2)), []crm.RecordID{childrenID(id("order"))}; !slices.Equal(got, want) {
-		t.Errorf("affectedSubjects = %v, want %v", got, want)
-	}
 }

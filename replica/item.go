@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/replica/internal/rebase"
 	"github.com/tradepost-crm/tradepost/store"
 	"github.com/tradepost-crm/tradepost/syncproto"
 )
@@ -177,7 +178,7 @@ func (c *change) recordEffects(it *syncproto.Item, old, updated *crm.Record) {
 		c.reapplyAll = c.reapplyAll || e != nil && e.OptionSource
 	}
 	if !c.fullRebase && (old != nil || updated != nil) {
-		c.changedKeys = appendChangeKeys(c.changedKeys, c.r.cfg.Business, c.tx.Schema(), old, updated)
+		c.changedKeys = rebase.AppendChangeKeys(c.changedKeys, c.r.cfg.Business, c.tx.Schema(), old, updated)
 	}
 }
 

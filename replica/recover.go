@@ -6,6 +6,7 @@ import (
 	"fmt"
 
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/replica/internal/rebase"
 	"github.com/tradepost-crm/tradepost/store"
 )
 
@@ -24,8 +25,6 @@ const (
 const (
 	metaReceipts       = "replica/proven"  // JSON: revision of the last purge receipt for each purge.receiptKey
 	metaRetentionMarks = "replica/settled" // when mutations were decided: see retentionMark
-	metaCompactJournal = "replica/compact" // present if purged data may still be in free pages
-	metaOverlayBase    = "replica/overlay" // timeline, revision and commit number of the base that the overlay was last updated for: 8 bytes each
 	metaRemoved        = "replica/removed" // present if the cluster has removed this node
 )
 
@@ -83,15 +82,15 @@ func (r *Replica) recover() error {
 // isOverlayCurrent reports whether the journal was last updated for the base as it is now, at position p.
 func (r *Replica) isOverlayCurrent(p position) (current bool) {
 	err := r.viewBoth(func(j *store.JournalTx, tx *store.Tx) error {
-		f, err := r.newRebaser(j, tx)
+		rb, err := r.newRebaser(j, tx)
 		if err != nil {
 			return err
 		}
 		for range j.Tail(p.decidedSeq) { // confirmed, but not decided according to the base
 			return nil
 		}
-		decided, err := f.firstPending(0, p.decidedSeq, 1)
-		current = len(decided) == 0 && f.isCurrent() && j.OverlayIntact()
+		decided, err := rebase.Pending(j, 0, p.decidedSeq)
+		current = len(decided) == 0 && rb.IsCurrent() && j.OverlayIntact()
 		return err
 	})
 	return current && err == nil // the rebase handles any error
@@ -230,21 +229,18 @@ func (r *Replica) rebaseIn(j *store.JournalTx, tx *store.Tx) error {
 	if !reopened && d.Entries == 0 && !j.HasOverlay() {
 		return errNothingToWrite
 	}
-	f, err := r.newRebaser(j, tx)
+	rb, err := r.newRebaser(j, tx)
 	if err != nil {
 		return err
 	}
-	confirmed, err := f.pendingSeqs(p.decidedSeq)
+	confirmed, err := confirm(j, tx, r.cfg.ID.Node, 0, p.decidedSeq, p.rev)
 	if err != nil {
 		return err
 	}
-	if _, err := f.confirm(p.decidedSeq, p.rev); err != nil {
+	if err := r.redactConfirmedRejections(j, tx, confirmed.seqs); err != nil {
 		return err
 	}
-	if err := r.redactConfirmedRejections(j, tx, confirmed); err != nil {
-		return err
-	}
-	return f.rebaseAll()
+	return rb.Rebuild()
 }
 
 // A metaTx is a transaction on either file.

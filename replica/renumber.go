@@ -274,11 +274,11 @@ func (r *Replica) rebuildOverlay() error {
 				if rev, err := tx.Rev(); err != nil || rev == 0 {
 					return err
 				}
-				f, err := r.newRebaser(j, tx)
+				rb, err := r.newRebaser(j, tx)
 				if err != nil {
 					return err
 				}
-				return f.rebaseAll()
+				return rb.Rebuild()
 			})
 		})
 	})

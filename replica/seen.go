@@ -37,7 +37,7 @@ func (w *writer) resolveSeen(m *crm.Mutation) error {
 }
 
 func (w *writer) resolveOpSeen(op crm.Op) ([]crm.Op, error) {
-	rec, err := w.view.Reader.Record(op.Entity, op.Record)
+	rec, err := w.view.Record(op.Entity, op.Record)
 	if rec == nil || err != nil {
 		op.BaseVersion = w.storedVersion(op.BaseVersion, op.BaseVersion.Seq)
 		return []crm.Op{op}, err
@@ -105,7 +105,8 @@ func (w *writer) newestSeenSeq(seen crm.Version, cells ...crm.Cell) crm.Seq {
 // counting only values already decided when the author read them. It returns 0 if another node set one of
 // them.
 func (w *writer) oldestReplacedSeq(op crm.Op, rec *crm.Record) crm.Seq {
-	seq := maxSeq
+	const none = ^crm.Seq(0)
+	seq := none
 	for _, input := range op.Cells {
 		c := rec.Cell(input.Field)
 		switch {
@@ -116,7 +117,7 @@ func (w *writer) oldestReplacedSeq(op crm.Op, rec *crm.Record) crm.Seq {
 			return 0
 		}
 	}
-	if seq == maxSeq {
+	if seq == none {
 		return 0
 	}
 	return seq
@@ -140,7 +141,7 @@ func (w *writer) inheritSeen(op crm.Op, c crm.Cell) (crm.Version, error) {
 	var inherited crm.Version
 	for _, o := range m.Ops {
 		if o.Ref() == op.Ref() && slices.ContainsFunc(o.Cells, func(input crm.Input) bool { return input.Field == c.Field }) {
-			inherited = w.lineage.Clamp(o.BaseVersion, m.Timeline)
+			inherited = w.rebaser.Lineage().Clamp(o.BaseVersion, m.Timeline)
 		}
 	}
 	inherited.Timeline = op.BaseVersion.Timeline

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/replica/internal/rebase"
 	"github.com/tradepost-crm/tradepost/store"
 	"github.com/tradepost-crm/tradepost/syncproto"
 )
@@ -98,4 +99,62 @@ func setRetentionMarks(j *store.JournalTx, marks []retentionMark) error {
 		v = binary.BigEndian.AppendUint64(v, uint64(m.seq))
 	}
 	return j.SetMeta(metaRetentionMarks, v)
+}
+
+// A confirmation describes the mutations that confirm moved to the tail.
+type confirmation struct {
+	seqs            []crm.Seq
+	keys            [][]store.RecordKey // the dependency keys of each
+	needsCompaction bool                // one of them must be redacted; see hasOrphans
+}
+
+// confirm moves the node's mutations up to last from the outbox to the tail, as decided at or before rev. The outbox
+// must have none up to since.
+func confirm(
+	j *store.JournalTx, tx *store.Tx, node crm.NodeID, since, last crm.Seq, rev crm.Rev,
+) (c confirmation, err error) {
+	if c.seqs, err = rebase.Pending(j, since, last); err != nil {
+		return c, err
+	}
+	if c.needsCompaction, err = hasOrphans(j, tx, node, since, last); err != nil {
+		return c, err
+	}
+	if c.needsCompaction {
+		if err := setNumber(j, metaCompact, uint64(rev)); err != nil {
+			return c, err
+		}
+	}
+	for _, seq := range c.seqs {
+		keys, err := j.Untouch(seq)
+		if err != nil {
+			return c, err
+		}
+		c.keys = append(c.keys, keys)
+	}
+	_, err = j.ConfirmAfter(since, last, rev)
+	return c, err
+}
+
+// hasOrphans reports whether any outbox mutation in (since, last] must be redacted: it contains erased data, or
+// it was applied and refers to a record that is not on this node. The second case happens when a record
+// moves out before its creation is confirmed. The base never had the record, so nothing else triggers a
+// scan of the tail.
+func hasOrphans(j *store.JournalTx, tx *store.Tx, node crm.NodeID, since, last crm.Seq) (bool, error) {
+	for e, err := range j.Outbox(since) {
+		if err != nil || e.Seq > last {
+			return false, err
+		}
+		o, _, err := tx.Outcome(node, e.Seq)
+		if err != nil {
+			return false, err
+		}
+		orphan, hasErasedData, err := redactionReasons(tx, e)
+		if crm.CodeOf(err) == crm.CodeCorrupt {
+			continue // the record exists and will be repaired
+		}
+		if applied := o.Kind == 0 || o.Applied(); hasErasedData || orphan && applied || err != nil {
+			return err == nil, err
+		}
+	}
+	return false, nil
 }

@@ -79,8 +79,8 @@ var Mutants = []Mutant{
 		Old: "n := d.newFieldReview(\"conflict\", i, e, r, f, op)\n\td.completeReview(n,", New: "n := &crm.Record{}\n\td.completeReview(n,",
 	},
 	{
-		Name: "overlay not rebased", File: "replica/slices.go", Package: "replica", Test: "TestRebase_MastersChangeUnderPendingEdits",
-		Old: "f.rebaseAffected(inv, deps)", New: "f.rebaseAffected(inv, deps[:0])",
+		Name: "overlay not rebased", File: "replica/internal/rebase/incremental.go", Package: "replica", Test: "TestRebase_MastersChangeUnderPendingEdits",
+		Old: "rb.rebaseAffected(inv, deps)", New: "rb.rebaseAffected(inv, deps[:0])",
 	},
 	{
 		Name: "move-out marker not written", File: "store/record.go", Package: "master", Test: "TestFeed_AnAccountMovesWithItsTreeAtOneRev",

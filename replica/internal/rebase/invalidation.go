@@ -1,4 +1,4 @@
-package replica
+package rebase
 
 import (
 	"maps"
@@ -54,29 +54,29 @@ func newInvalidation(j *store.JournalTx) *invalidation {
 
 // followInitialKeys invalidates the mutations affected by changes that did not come from pending
 // mutations. It ignores read keys.
-func (s *invalidation) followInitialKeys(deps []store.RecordKey) error {
+func (inv *invalidation) followInitialKeys(deps []store.RecordKey) error {
 	for _, k := range deps {
 		if k.Entity == 0 && !isWriteKey(k) {
 			continue
 		}
-		if err := s.followKey(k, 0); err != nil {
+		if err := inv.followKey(k, 0); err != nil {
 			return err
 		}
 	}
-	return s.followInvalidated()
+	return inv.followInvalidated()
 }
 
 // followInvalidated invalidates the mutations that depend on already invalidated ones, until no more are
 // found.
-func (s *invalidation) followInvalidated() error {
-	for len(s.unfollowed) > 0 {
-		seq := s.unfollowed[len(s.unfollowed)-1]
-		s.unfollowed = s.unfollowed[:len(s.unfollowed)-1]
-		deps, err := s.j.Touched(seq)
+func (inv *invalidation) followInvalidated() error {
+	for len(inv.unfollowed) > 0 {
+		seq := inv.unfollowed[len(inv.unfollowed)-1]
+		inv.unfollowed = inv.unfollowed[:len(inv.unfollowed)-1]
+		deps, err := inv.j.Touched(seq)
 		if err != nil {
 			return err
 		}
-		if err := s.followKeys(seq, slices.Values(deps)); err != nil {
+		if err := inv.followKeys(seq, slices.Values(deps)); err != nil {
 			return err
 		}
 	}
@@ -84,9 +84,9 @@ func (s *invalidation) followInvalidated() error {
 }
 
 // followKeys calls followKey for each of the old or new dependency keys of a reapplied mutation.
-func (s *invalidation) followKeys(seq crm.Seq, deps func(func(store.RecordKey) bool)) error {
+func (inv *invalidation) followKeys(seq crm.Seq, deps func(func(store.RecordKey) bool)) error {
 	for k := range deps {
-		if err := s.followKey(k, seq); err != nil {
+		if err := inv.followKey(k, seq); err != nil {
 			return err
 		}
 	}
@@ -95,38 +95,38 @@ func (s *invalidation) followKeys(seq crm.Seq, deps func(func(store.RecordKey) b
 
 // followKey invalidates the mutations affected by one dependency key of mutation seq, or of the base if
 // seq is 0.
-func (s *invalidation) followKey(k store.RecordKey, seq crm.Seq) error {
+func (inv *invalidation) followKey(k store.RecordKey, seq crm.Seq) error {
 	switch {
 	case k.Entity != 0:
-		return s.markWritten(k)
+		return inv.markWritten(k)
 	case isWriteKey(k):
-		return s.markChanged(k, seq)
+		return inv.markChanged(k, seq)
 	default:
-		return s.markRead(writeKey(k.ID), seq)
+		return inv.markRead(writeKey(k.ID), seq)
 	}
 }
 
 // markWritten marks the record to be dropped from the overlay (rule 4).
-func (s *invalidation) markWritten(k store.RecordKey) error {
-	if s.recordsToDrop[k] {
+func (inv *invalidation) markWritten(k store.RecordKey) error {
+	if inv.recordsToDrop[k] {
 		return nil
 	}
-	s.recordsToDrop[k] = true
-	return s.invalidateRange(k, 0, maxSeq)
+	inv.recordsToDrop[k] = true
+	return inv.invalidateRange(k, 0, maxSeq)
 }
 
 // markChanged records that the subject may have changed from seq on (rules 1 and 2).
-func (s *invalidation) markChanged(k store.RecordKey, seq crm.Seq) error {
-	if upto := updateEarliest(s.firstChange, k, seq); seq < upto {
-		return s.invalidateRange(readKey(k.ID), seq, upto)
+func (inv *invalidation) markChanged(k store.RecordKey, seq crm.Seq) error {
+	if upto := updateEarliest(inv.firstChange, k, seq); seq < upto {
+		return inv.invalidateRange(readKey(k.ID), seq, upto)
 	}
 	return nil
 }
 
 // markRead records that seq reads the subject (rule 3).
-func (s *invalidation) markRead(k store.RecordKey, seq crm.Seq) error {
-	if upto := updateEarliest(s.firstRead, k, seq); seq < upto {
-		return s.invalidateRange(k, seq, upto)
+func (inv *invalidation) markRead(k store.RecordKey, seq crm.Seq) error {
+	if upto := updateEarliest(inv.firstRead, k, seq); seq < upto {
+		return inv.invalidateRange(k, seq, upto)
 	}
 	return nil
 }
@@ -142,54 +142,54 @@ func updateEarliest(earliest map[store.RecordKey]crm.Seq, k store.RecordKey, seq
 }
 
 // invalidateRange invalidates the mutations in (since, upto] that have the dependency key k.
-func (s *invalidation) invalidateRange(k store.RecordKey, since, upto crm.Seq) error {
-	for seq, err := range s.j.PendingFor(k, since) {
+func (inv *invalidation) invalidateRange(k store.RecordKey, since, upto crm.Seq) error {
+	for seq, err := range inv.j.PendingFor(k, since) {
 		if err != nil {
 			return err
 		}
 		if seq > upto {
 			return nil
 		}
-		s.invalidate(seq)
+		inv.invalidate(seq)
 	}
 	return nil
 }
 
-func (s *invalidation) invalidate(seq crm.Seq) {
-	if !s.invalid[seq] {
-		s.invalid[seq] = true
-		s.unfollowed = append(s.unfollowed, seq)
+func (inv *invalidation) invalidate(seq crm.Seq) {
+	if !inv.invalid[seq] {
+		inv.invalid[seq] = true
+		inv.unfollowed = append(inv.unfollowed, seq)
 	}
 }
 
-// rebaseAffected reapplies the mutations in s and those affected by the given keys, and leaves the rest of
+// rebaseAffected reapplies the mutations in inv and those affected by the given keys, and leaves the rest of
 // the overlay unchanged.
-func (f *rebaser) rebaseAffected(s *invalidation, deps []store.RecordKey) error {
-	if err := s.followInitialKeys(deps); err != nil {
+func (rb *Rebaser) rebaseAffected(inv *invalidation, deps []store.RecordKey) error {
+	if err := inv.followInitialKeys(deps); err != nil {
 		return err
 	}
 	for {
-		countBefore := len(s.invalid)
-		if err := f.reapplyInvalidated(s); err != nil || len(s.invalid) == countBefore {
+		countBefore := len(inv.invalid)
+		if err := rb.reapplyInvalidated(inv); err != nil || len(inv.invalid) == countBefore {
 			return err
 		}
 	}
 }
 
-// reapplyInvalidated reapplies the mutations in s and follows their new dependency keys.
-func (f *rebaser) reapplyInvalidated(s *invalidation) error {
-	for k := range s.recordsToDrop {
-		if err := f.j.DropOverlay(f.view.Schema(), k.Entity, k.ID); err != nil {
+// reapplyInvalidated reapplies the mutations in inv and follows their new dependency keys.
+func (rb *Rebaser) reapplyInvalidated(inv *invalidation) error {
+	for k := range inv.recordsToDrop {
+		if err := rb.j.DropOverlay(rb.view.Schema(), k.Entity, k.ID); err != nil {
 			return err
 		}
 	}
-	for _, seq := range slices.Sorted(maps.Keys(s.invalid)) {
-		if err := f.reapply(seq); err != nil {
+	for _, seq := range slices.Sorted(maps.Keys(inv.invalid)) {
+		if err := rb.reapply(seq); err != nil {
 			return err
 		}
-		if err := s.followKeys(seq, maps.Keys(f.view.dependencyKeys())); err != nil {
+		if err := inv.followKeys(seq, maps.Keys(rb.view.dependencyKeys())); err != nil {
 			return err
 		}
 	}
-	return s.followInvalidated()
+	return inv.followInvalidated()
 }

@@ -1,4 +1,4 @@
-package replica
+package rebase
 
 import (
 	"slices"
@@ -12,18 +12,18 @@ import (
 // dropped from the overlay, because nothing changes for mutations that read it. Otherwise a whole pending
 // import would be rebased for each batch that confirms one of its products.
 //
-// The keys in changed are in the order of appendChangeKeys: each record, followed by its subjects.
+// The keys in changed are in the order of AppendChangeKeys: each record, followed by its subjects.
 // matchCache holds the results of matchesOverlay since the base changed.
-func (f *rebaser) invalidatedKeys(
+func (rb *Rebaser) invalidatedKeys(
 	confirmed [][]store.RecordKey, changed []store.RecordKey, matchCache map[store.RecordKey]bool,
 ) (out []store.RecordKey, err error) {
-	timestampEntities := f.view.business.TimestampDependencies(f.view.Schema())
+	timestampEntities := rb.view.business.TimestampDependencies(rb.view.Schema())
 	matchesOverlay := func(k store.RecordKey) bool {
 		matches, ok := matchCache[k]
 		if !ok && err == nil {
-			matches, err = f.matchesOverlay(k, slices.Contains(timestampEntities, k.Entity))
+			matches, err = rb.matchesOverlay(k, slices.Contains(timestampEntities, k.Entity))
 			if matchCache[k] = matches; matches {
-				err = f.j.DropOverlay(f.view.Schema(), k.Entity, k.ID)
+				err = rb.j.DropOverlay(rb.view.Schema(), k.Entity, k.ID)
 			}
 		}
 		return matches
@@ -48,12 +48,12 @@ func (f *rebaser) invalidatedKeys(
 // matchesOverlay reports whether the record is the same in the base and the overlay. If so, no mutation
 // that is still pending has written it, because the stamps would differ. The masters correct the branch's
 // timestamps, so those are compared only if usesTimestamps is set, which means that rules read them.
-func (f *rebaser) matchesOverlay(k store.RecordKey, usesTimestamps bool) (bool, error) {
-	overlaid, err := f.j.Overlay(k.Entity, k.ID)
+func (rb *Rebaser) matchesOverlay(k store.RecordKey, usesTimestamps bool) (bool, error) {
+	overlaid, err := rb.j.Overlay(k.Entity, k.ID)
 	if overlaid == nil || err != nil {
 		return false, err
 	}
-	rec, err := f.tx.Record(k.Entity, k.ID)
+	rec, err := rb.tx.Record(k.Entity, k.ID)
 	return rec != nil && err == nil && sameDecision(overlaid, rec) && (!usesTimestamps || sameTimes(overlaid, rec)), err
 }
 

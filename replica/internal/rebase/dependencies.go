@@ -1,4 +1,4 @@
-package replica
+package rebase
 
 import (
 	"crypto/sha256"
@@ -43,67 +43,67 @@ func newTrackingView(rd *store.Reader, business decide.Business) *trackingView {
 }
 
 // reset clears the view for the next decision.
-func (f *trackingView) reset() {
-	clear(f.records)
-	clear(f.ownedRecords)
-	clear(f.deps)
+func (tv *trackingView) reset() {
+	clear(tv.records)
+	clear(tv.ownedRecords)
+	clear(tv.deps)
 }
 
 // Record tracks a read of the record, whether or not it exists.
-func (f *trackingView) Record(e crm.EntityID, id crm.RecordID) (*crm.Record, error) {
-	rec, err := f.Reader.Record(e, id)
-	f.records[store.RecordKey{Entity: e, ID: id}] = rec
+func (tv *trackingView) Record(e crm.EntityID, id crm.RecordID) (*crm.Record, error) {
+	rec, err := tv.Reader.Record(e, id)
+	tv.records[store.RecordKey{Entity: e, ID: id}] = rec
 	return rec, err
 }
 
 // Lookup tracks a read of the unique value, whether or not it is taken.
-func (f *trackingView) Lookup(e *crm.Entity, fld *crm.Field, v crm.Value) (crm.RecordID, bool, error) {
-	f.deps[readKey(valueID(e.ID, fld.ID, v))] = true
-	return f.Reader.Lookup(e, fld, v)
+func (tv *trackingView) Lookup(e *crm.Entity, f *crm.Field, v crm.Value) (crm.RecordID, bool, error) {
+	tv.deps[readKey(valueID(e.ID, f.ID, v))] = true
+	return tv.Reader.Lookup(e, f, v)
 }
 
 // Children tracks a read of the set of children, and of each child that the parent does not own.
-func (f *trackingView) Children(c crm.Child, parent crm.RecordID) iter.Seq2[*crm.Record, error] {
-	return f.trackChildren(c, parent, f.Reader.Children(c, parent))
+func (tv *trackingView) Children(c crm.Child, parent crm.RecordID) iter.Seq2[*crm.Record, error] {
+	return tv.trackChildren(c, parent, tv.Reader.Children(c, parent))
 }
 
 // Having tracks a read of each returned record. It also tracks a read of catchAllSubject, because any
 // other record could later get the value.
-func (f *trackingView) Having(e *crm.Entity, fld *crm.Field, v crm.Value) iter.Seq2[*crm.Record, error] {
-	return f.trackSet(catchAllSubject, f.records, f.Reader.Having(e, fld, v))
+func (tv *trackingView) Having(e *crm.Entity, f *crm.Field, v crm.Value) iter.Seq2[*crm.Record, error] {
+	return tv.trackSet(catchAllSubject, tv.records, tv.Reader.Having(e, f, v))
 }
 
 // Latest tracks reads as Having does.
-func (f *trackingView) Latest(e *crm.Entity, x crm.Index, limit crm.Value) iter.Seq2[*crm.Record, error] {
-	return f.trackSet(catchAllSubject, f.records, f.Reader.Latest(e, x, limit))
+func (tv *trackingView) Latest(e *crm.Entity, x crm.Index, limit crm.Value) iter.Seq2[*crm.Record, error] {
+	return tv.trackSet(catchAllSubject, tv.records, tv.Reader.Latest(e, x, limit))
 }
 
 // Deleted is like Children for deleted children.
-func (f *trackingView) Deleted(c crm.Child, parent crm.RecordID) iter.Seq2[*crm.Record, error] {
-	return f.trackChildren(c, parent, f.Reader.Deleted(c, parent))
+func (tv *trackingView) Deleted(c crm.Child, parent crm.RecordID) iter.Seq2[*crm.Record, error] {
+	return tv.trackChildren(c, parent, tv.Reader.Deleted(c, parent))
 }
 
 // trackChildren tracks a read of a set of children. For a link other than a parent link it uses
 // catchAllSubject, because affectedSubjects does not report changes to such links.
-func (f *trackingView) trackChildren(c crm.Child, parent crm.RecordID, list iter.Seq2[*crm.Record, error]) iter.Seq2[*crm.Record, error] {
-	if !slices.Contains(f.business.ParentLinks(c.Entity), c.Field) {
-		return f.trackSet(catchAllSubject, f.records, list)
+func (tv *trackingView) trackChildren(c crm.Child, parent crm.RecordID, list iter.Seq2[*crm.Record, error]) iter.Seq2[*crm.Record, error] {
+	if !slices.Contains(tv.business.ParentLinks(c.Entity), c.Field) {
+		return tv.trackSet(catchAllSubject, tv.records, list)
 	}
-	records := f.records
+	records := tv.records
 	if c.Entity.Owned {
-		records = f.ownedRecords
+		records = tv.ownedRecords
 	}
-	return f.trackSet(childrenID(parent), records, list)
+	return tv.trackSet(childrenID(parent), records, list)
 }
 
 // Under tracks a read of the set of records under root, and of each of them.
-func (f *trackingView) Under(root crm.RecordID) iter.Seq2[*crm.Record, error] {
-	return f.trackSet(underRootID(root), f.records, f.Reader.Under(root))
+func (tv *trackingView) Under(root crm.RecordID) iter.Seq2[*crm.Record, error] {
+	return tv.trackSet(underRootID(root), tv.records, tv.Reader.Under(root))
 }
 
-func (f *trackingView) trackSet(set crm.RecordID, records map[store.RecordKey]*crm.Record, list iter.Seq2[*crm.Record, error]) iter.Seq2[*crm.Record, error] {
+func (tv *trackingView) trackSet(set crm.RecordID, records map[store.RecordKey]*crm.Record, list iter.Seq2[*crm.Record, error]) iter.Seq2[*crm.Record, error] {
 	return func(yield func(*crm.Record, error) bool) {
-		f.deps[readKey(set)] = true
+		tv.deps[readKey(set)] = true
 		for rec, err := range list {
 			if rec != nil {
 				records[store.RecordKey{Entity: rec.Entity, ID: rec.ID}] = rec
@@ -117,31 +117,31 @@ func (f *trackingView) trackSet(set crm.RecordID, records map[store.RecordKey]*c
 
 // trackWrite tracks a write of rec. A record that the decision did not read first is a review item that it
 // created.
-func (f *trackingView) trackWrite(rec *crm.Record) {
+func (tv *trackingView) trackWrite(rec *crm.Record) {
 	k := store.RecordKey{Entity: rec.Entity, ID: rec.ID}
-	old, ok := f.records[k]
+	old, ok := tv.records[k]
 	if !ok {
-		old = f.ownedRecords[k]
+		old = tv.ownedRecords[k]
 	}
-	for _, dep := range appendChangeKeys(nil, f.business, f.Schema(), old, rec) {
-		f.deps[dep] = true
+	for _, dep := range AppendChangeKeys(nil, tv.business, tv.Schema(), old, rec) {
+		tv.deps[dep] = true
 	}
 }
 
 // dependencyKeys returns the read and write sets. Call it after all writes are tracked.
-func (f *trackingView) dependencyKeys() map[store.RecordKey]bool {
-	for k := range f.records {
-		if !f.deps[k] {
-			f.deps[readKey(k.ID)] = true
+func (tv *trackingView) dependencyKeys() map[store.RecordKey]bool {
+	for k := range tv.records {
+		if !tv.deps[k] {
+			tv.deps[readKey(k.ID)] = true
 		}
 	}
-	return f.deps
+	return tv.deps
 }
 
-// appendChangeKeys appends the dependency keys of a record change: the record's own key, its write key,
+// AppendChangeKeys appends the dependency keys of a record change: the record's own key, its write key,
 // and the write keys of the sets and unique values that the change affects. Either old or updated may be
 // nil.
-func appendChangeKeys(deps []store.RecordKey, business decide.Business, s *crm.Schema, old, updated *crm.Record) []store.RecordKey {
+func AppendChangeKeys(deps []store.RecordKey, business decide.Business, s *crm.Schema, old, updated *crm.Record) []store.RecordKey {
 	rec := updated
 	if rec == nil {
 		rec = old

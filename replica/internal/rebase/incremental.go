@@ -1,0 +1,119 @@
+package rebase
+
+import (
+	"maps"
+
+	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/store"
+)
+
+// An Incremental updates the journal after a change of the base in several short transactions, so that local
+// edits need not wait for all of it. A transaction may run any number of steps.
+//
+// An overlay record hides the one in the base, so between two steps the overlay is consistent but partly out
+// of date. Each step starts from a few changed records or decided mutations and follows the rules of
+// [invalidation] to the end. A mutation that reads an outdated record meanwhile has that in its dependency
+// keys, and is reapplied by the step that updates the record. The base does not change until the last step.
+type Incremental struct {
+	size       int               // changed records and mutations that one step starts from
+	changed    []store.RecordKey // dependency keys of the base changes that remain; see AppendChangeKeys
+	decidedSeq crm.Seq
+	reapplyAll bool    // every pending mutation may be affected
+	visited    crm.Seq // with reapplyAll, the mutations up to this one have been reapplied
+
+	confirmedSeq crm.Seq                  // the last mutation that a step has confirmed
+	matches      map[store.RecordKey]bool // results of matchesOverlay
+	reapplied    map[crm.Seq]bool         // kept only with reapplyAll
+}
+
+// A Change describes how the base changed.
+type Change struct {
+	Keys       []store.RecordKey // from [AppendChangeKeys], for every changed record
+	DecidedSeq crm.Seq           // the base now includes the local mutations up to this one
+	ReapplyAll bool              // settings changed that any decision may depend on
+}
+
+// NewIncremental starts a rebase whose steps each begin with at most size changed records and mutations. size must
+// be positive.
+func NewIncremental(c Change, size int) *Incremental {
+	return &Incremental{
+		size:       size,
+		changed:    c.Keys,
+		decidedSeq: c.DecidedSeq,
+		reapplyAll: c.ReapplyAll,
+		matches:    map[store.RecordKey]bool{},
+		reapplied:  map[crm.Seq]bool{},
+	}
+}
+
+// A ConfirmFunc removes the mutations in (since, last] from the outbox, and returns the dependency keys of each.
+type ConfirmFunc func(since, last crm.Seq) ([][]store.RecordKey, error)
+
+// Step runs the next step and reports whether it was the last. If its transaction does not commit, only a
+// full rebase can continue. It calls confirm at most once.
+func (inc *Incremental) Step(rb *Rebaser, confirm ConfirmFunc) (done bool, err error) {
+	rb.decidedSeq = inc.decidedSeq
+	changed, budget := inc.takeChanged()
+	decided, err := firstPending(rb.j, inc.confirmedSeq, inc.decidedSeq, budget)
+	if err != nil {
+		return false, err
+	}
+	var confirmed [][]store.RecordKey
+	if budget -= len(decided); len(decided) > 0 {
+		since := inc.confirmedSeq
+		inc.confirmedSeq = decided[len(decided)-1]
+		if confirmed, err = confirm(since, inc.confirmedSeq); err != nil {
+			return false, err
+		}
+	}
+	deps, err := rb.invalidatedKeys(confirmed, changed, inc.matches)
+	if err != nil {
+		return false, err
+	}
+	inv := newInvalidation(rb.j)
+	if inc.reapplyAll {
+		if budget, err = inc.invalidateNext(rb, inv, budget); err != nil {
+			return false, err
+		}
+	}
+	if done = budget > 0; done {
+		if err := inv.invalidateRange(readKey(catchAllSubject), 0, maxSeq); err != nil {
+			return false, err
+		}
+	}
+	if err := rb.rebaseAffected(inv, deps); err != nil {
+		return false, err
+	}
+	if inc.reapplyAll {
+		maps.Copy(inc.reapplied, inv.invalid)
+	}
+	return done, nil
+}
+
+// takeChanged returns the keys of the next changed records, and the part of a step that they leave unused.
+func (inc *Incremental) takeChanged() (keys []store.RecordKey, budget int) {
+	n := 0
+	for budget = inc.size; n < len(inc.changed); n++ {
+		if inc.changed[n].Entity == 0 {
+			continue
+		}
+		if budget == 0 {
+			break
+		}
+		budget--
+	}
+	keys, inc.changed = inc.changed[:n], inc.changed[n:]
+	return keys, budget
+}
+
+// invalidateNext invalidates the next pending mutations that no step has reapplied, and returns the unused
+// budget.
+func (inc *Incremental) invalidateNext(rb *Rebaser, inv *invalidation, budget int) (int, error) {
+	seqs, err := firstPending(rb.j, inc.visited, maxSeq, budget)
+	for _, seq := range seqs {
+		if inc.visited = seq; !inc.reapplied[seq] {
+			inv.invalidate(seq)
+		}
+	}
+	return budget - len(seqs), err
+}
