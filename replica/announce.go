@@ -2,7 +2,6 @@ package replica
 
 import (
 	"context"
-	"slices"
 	"time"
 
 	"github.com/tradepost-crm/tradepost/crm"
@@ -17,6 +16,14 @@ const (
 	// replicated to every branch.
 	auditHeadInterval = time.Hour
 )
+
+// An announcer keeps the node's own record up to date.
+type announcer struct {
+	cfg       *Config
+	files     *files
+	state     *state
+	committer *committer
+}
 
 // An announcement is an edit of the node's own record that is made at most once per session.
 type announcement struct {
@@ -38,28 +45,26 @@ func (a *announcement) publish(ctx context.Context, state *SessionState) error {
 	return err
 }
 
-// announceLoop keeps the node's record up to date. It announces the relay address and the protocol version
+// run keeps the node's record up to date. It announces the relay address and the protocol version
 // at most once per session, so that an edit which the masters reject is not repeated endlessly. It
 // announces the audit log head periodically.
-func (r *Replica) announceLoop(ctx context.Context) error {
+func (an *announcer) run(ctx context.Context) error {
 	tick := time.NewTicker(announceInterval)
 	defer tick.Stop()
-	address, version := announcement{edit: r.AnnounceRelayAddress}, announcement{edit: r.AnnounceProtocol}
+	address, version := announcement{edit: an.relayAddress}, announcement{edit: an.protocol}
 	var auditHeadAnnouncedAt time.Time
 	for {
-		r.mu.Lock()
-		state := r.link.state
-		r.mu.Unlock()
+		state := an.state.currentLink().sessionState
 		if err := address.publish(ctx, state); err != nil {
-			r.cfg.Logger.Warn("failed to announce the relay address", "error", err)
+			an.cfg.Logger.Warn("failed to announce the relay address", "error", err)
 		}
 		if err := version.publish(ctx, state); err != nil {
-			r.cfg.Logger.Warn("failed to announce the protocol version", "error", err)
+			an.cfg.Logger.Warn("failed to announce the protocol version", "error", err)
 		}
-		if now := r.cfg.Now(); now.Sub(auditHeadAnnouncedAt) >= auditHeadInterval {
-			done, err := r.AnnounceAuditHead(ctx)
+		if now := an.cfg.Now(); now.Sub(auditHeadAnnouncedAt) >= auditHeadInterval {
+			done, err := an.auditHead(ctx)
 			if err != nil {
-				r.cfg.Logger.Warn("failed to announce the audit log head", "error", err)
+				an.cfg.Logger.Warn("failed to announce the audit log head", "error", err)
 			}
 			if done || err != nil {
 				auditHeadAnnouncedAt = now
@@ -76,67 +81,79 @@ func (r *Replica) announceLoop(ctx context.Context) error {
 // AnnounceRelayAddress writes the node's relay address to its record, or clears the address if the node is
 // not a relay. It reports whether an edit was needed, and does nothing without a session. Run calls it.
 func (r *Replica) AnnounceRelayAddress(ctx context.Context) (done bool, err error) {
-	self, err := r.ownNode()
+	return r.announcer.relayAddress(ctx)
+}
+
+// relayAddress implements [Replica.AnnounceRelayAddress].
+func (an *announcer) relayAddress(ctx context.Context) (done bool, err error) {
+	self, err := an.ownNode()
 	want := ""
-	if r.cfg.Relay != nil {
-		want = r.cfg.Relay.Address
+	if an.cfg.Relay != nil {
+		want = an.cfg.Relay.Address
 	}
 	if err != nil || !self.Active || self.SyncAddr == want {
 		return false, err
 	}
-	r.cfg.Logger.Info("announcing the relay address", "address", want)
-	return true, r.commitAnnouncement(ctx, self, crm.NodeSyncAddr, crm.TextValue(want))
+	an.cfg.Logger.Info("announcing the relay address", "address", want)
+	return true, an.commitAnnouncement(ctx, self, crm.NodeSyncAddr, crm.TextValue(want))
 }
 
-// AnnounceProtocol writes the newest protocol version that the node supports to its record, and reports
-// whether an edit was needed. Run calls it.
-func (r *Replica) AnnounceProtocol(ctx context.Context) (done bool, err error) {
-	self, err := r.ownNode()
-	if err != nil || !self.Active || self.MaxProtocol == r.cfg.Protocol {
+// protocol writes the newest protocol version that the node supports to its record, and reports
+// whether an edit was needed.
+func (an *announcer) protocol(ctx context.Context) (done bool, err error) {
+	self, err := an.ownNode()
+	if err != nil || !self.Active || self.MaxProtocol == an.cfg.Protocol {
 		return false, err
 	}
-	return true, r.commitAnnouncement(ctx, self, crm.NodeProtocol, crm.IntegerValue(int64(r.cfg.Protocol)))
+	return true, an.commitAnnouncement(ctx, self, crm.NodeProtocol, crm.IntegerValue(int64(an.cfg.Protocol)))
 }
 
 // AnnounceAuditHead writes the head of the node's audit log to its record, at most once per
 // auditHeadInterval, and reports whether an edit was needed. Run calls it.
 func (r *Replica) AnnounceAuditHead(ctx context.Context) (done bool, err error) {
-	if r.cfg.AuditHead == nil {
+	return r.announcer.auditHead(ctx)
+}
+
+// auditHead implements [Replica.AnnounceAuditHead].
+func (an *announcer) auditHead(ctx context.Context) (done bool, err error) {
+	if an.cfg.AuditHead == nil {
 		return false, nil
 	}
-	self, err := r.ownNode()
-	head := r.cfg.AuditHead()
-	if err != nil || !self.Active || self.AuditHead == head || r.cfg.Now().Sub(self.AuditReportedAt) < auditHeadInterval {
+	self, err := an.ownNode()
+	head := an.cfg.AuditHead()
+	if err != nil || !self.Active || self.AuditHead == head || an.cfg.Now().Sub(self.AuditReportedAt) < auditHeadInterval {
 		return false, err
 	}
-	return true, r.commitAnnouncement(ctx, self, crm.NodeAuditHead, crm.TextValue(head))
+	return true, an.commitAnnouncement(ctx, self, crm.NodeAuditHead, crm.TextValue(head))
 }
 
 // Membership returns the cluster membership as this node knows it.
 func (r *Replica) Membership() (membership *serving.Membership, err error) {
-	err = r.base.View(func(tx *store.Tx) error {
-		membership, err = r.membership.At(tx)
+	return r.files.membership()
+}
+
+// membership implements [Replica.Membership].
+func (f *files) membership() (membership *serving.Membership, err error) {
+	err = f.base.View(func(tx *store.Tx) error {
+		membership, err = f.members.At(tx)
 		return err
 	})
 	return membership, err
 }
 
 // ownNode returns the local copy of this node's record. Active is false unless the node has a session.
-func (r *Replica) ownNode() (self serving.NodeInfo, err error) {
-	r.mu.Lock()
-	state := r.link.state
-	r.mu.Unlock()
-	if state == nil || r.Ready() != nil {
+func (an *announcer) ownNode() (self serving.NodeInfo, err error) {
+	if !an.state.connected() || an.state.ready() != nil {
 		return self, nil
 	}
-	membership, err := r.Membership()
+	membership, err := an.files.membership()
 	if err == nil {
-		self = membership.Nodes[r.cfg.ID.Node]
+		self = membership.Nodes[an.cfg.ID.Node]
 	}
 	return self, err
 }
 
-func (r *Replica) commitAnnouncement(ctx context.Context, self serving.NodeInfo, f crm.FieldID, v crm.Value) error {
+func (an *announcer) commitAnnouncement(ctx context.Context, self serving.NodeInfo, f crm.FieldID, v crm.Value) error {
 	op := crm.Op{
 		Kind:        crm.OpPatch,
 		Entity:      crm.EntityNode,
@@ -144,12 +161,10 @@ func (r *Replica) commitAnnouncement(ctx context.Context, self serving.NodeInfo,
 		BaseVersion: self.RecordVersion,
 		Cells:       []crm.Input{{Field: f, Value: v}},
 	}
-	receipt, err := r.Commit(ctx, crm.Request{Actor: "cluster", Intent: "node.announce", Ops: []crm.Op{op}})
+	receipt, err := an.committer.commit(ctx, crm.Request{Actor: "cluster", Intent: "node.announce", Ops: []crm.Op{op}}, nil)
 	if err != nil {
 		return err
 	}
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	r.announcementSeqs = append(slices.DeleteFunc(r.announcementSeqs, func(seq crm.Seq) bool { return seq <= r.pos.decidedSeq }), receipt.Seq)
+	an.state.recordAnnouncement(receipt.Seq)
 	return nil
 }

@@ -47,7 +47,7 @@ func TestStatus_CountsPendingAnnouncements(t *testing.T) {
 		b := start(t, m, t.TempDir())
 		b.stop()
 		self := serving.NodeInfo{Record: id(fmt.Sprint("node ", replicaNode))}
-		if err := b.commitAnnouncement(t.Context(), self, crm.NodeSyncAddr, crm.TextValue("lisbon:7400")); err != nil {
+		if err := b.announcer.commitAnnouncement(t.Context(), self, crm.NodeSyncAddr, crm.TextValue("lisbon:7400")); err != nil {
 			t.Fatal(err)
 		}
 		b.commit(account("first"))

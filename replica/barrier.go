@@ -8,7 +8,21 @@ import (
 
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/store"
+	serving "github.com/tradepost-crm/tradepost/syncproto/syncserver"
 )
+
+// files holds the journal and the base. It runs the transactions that span both, and keeps the overlay in the
+// journal consistent with the base.
+type files struct {
+	cfg *Config
+
+	journal      *store.Journal
+	base         *store.DB
+	barrier      readBarrier
+	overlayStale atomic.Bool // the overlay was not updated after a base change and needs a full rebase
+	grants       atomic.Pointer[cachedGrants]
+	members      serving.MembershipCache
+}
 
 // A readBarrier blocks new readers between the commit of the base and the commit of the journal. It is
 // needed when the base switches timeline: the base loses edits, and the journal makes them pending again.
@@ -37,21 +51,21 @@ func (b *readBarrier) enter() (done func()) {
 // viewBoth calls fn with a transaction on each file, opening the journal's first. If the journal is behind
 // the base, it is rebased first, and fn sees the result even if the disk still rejects the write. That
 // costs about 20 µs per pending edit.
-func (r *Replica) viewBoth(fn func(*store.JournalTx, *store.Tx) error) error {
-	done := r.barrier.enter()
+func (f *files) viewBoth(fn func(*store.JournalTx, *store.Tx) error) error {
+	done := f.barrier.enter()
 	defer done()
-	if r.barrier.isJournalBehind() {
+	if f.barrier.isJournalBehind() {
 		done()
 		called := false
 		var fnErr error
-		_, err := r.rebase(func(j *store.JournalTx, tx *store.Tx) { called, fnErr = true, fn(j, tx) })
+		_, err := f.rebase(func(j *store.JournalTx, tx *store.Tx) { called, fnErr = true, fn(j, tx) })
 		if called {
 			return fnErr
 		}
 		return err
 	}
-	return r.journal.View(func(j *store.JournalTx) error {
-		return r.base.View(func(tx *store.Tx) error {
+	return f.journal.View(func(j *store.JournalTx) error {
+		return f.base.View(func(tx *store.Tx) error {
 			done()
 			return fn(j, tx)
 		})
@@ -59,20 +73,22 @@ func (r *Replica) viewBoth(fn func(*store.JournalTx, *store.Tx) error) error {
 }
 
 // ViewFiles calls fn with the transactions that a Read would use, for checks of the overlay. fn must not write.
-func (r *Replica) ViewFiles(fn func(*store.JournalTx, *store.Tx) error) error { return r.viewBoth(fn) }
+func (r *Replica) ViewFiles(fn func(*store.JournalTx, *store.Tx) error) error {
+	return r.files.viewBoth(fn)
+}
 
 // editJournal calls fn with a writable journal transaction and a read-only base transaction, and commits
 // if fn returns nil. If the journal is behind the base, it is rebased first.
-func (r *Replica) editJournal(fn func(*store.JournalTx, *store.Tx) error) error {
+func (f *files) editJournal(fn func(*store.JournalTx, *store.Tx) error) error {
 	for {
 		journalBehind := false
-		err := r.journal.Update(func(j *store.JournalTx) error {
-			done := r.barrier.enter()
+		err := f.journal.Update(func(j *store.JournalTx) error {
+			done := f.barrier.enter()
 			defer done()
-			if journalBehind = r.barrier.isJournalBehind(); journalBehind {
+			if journalBehind = f.barrier.isJournalBehind(); journalBehind {
 				return errNothingToWrite
 			}
-			return r.base.View(func(tx *store.Tx) error {
+			return f.base.View(func(tx *store.Tx) error {
 				done()
 				return fn(j, tx)
 			})
@@ -80,7 +96,7 @@ func (r *Replica) editJournal(fn func(*store.JournalTx, *store.Tx) error) error 
 		if !journalBehind {
 			return err
 		}
-		if _, err := r.rebase(nil); err != nil && !isUnsynced(err) {
+		if _, err := f.rebase(nil); err != nil && !isUnsynced(err) {
 			return err
 		}
 	}
@@ -92,24 +108,24 @@ func (r *Replica) editJournal(fn func(*store.JournalTx, *store.Tx) error) error 
 //
 // If only the base commit succeeds, updateBoth marks the journal as behind and returns the error. A failed
 // fsync of the base does not stop the journal commit, because readers already see the new base.
-func (r *Replica) updateBoth(updateBase func(*store.Tx) error, updateJournal func(*store.JournalTx, *store.Tx) error) error {
+func (f *files) updateBoth(updateBase func(*store.Tx) error, updateJournal func(*store.JournalTx, *store.Tx) error) error {
 	locked := false
 	defer func() {
 		if locked {
-			r.barrier.beginMu.Unlock()
+			f.barrier.beginMu.Unlock()
 		}
 	}()
-	return r.base.Update(func(tx *store.Tx) error {
+	return f.base.Update(func(tx *store.Tx) error {
 		if err := updateBase(tx); err != nil {
 			return err
 		}
 		baseCommitted := false
 		var syncErr error
-		err := r.journal.UpdateAlone(func(j *store.JournalTx) error {
+		err := f.journal.UpdateAlone(func(j *store.JournalTx) error {
 			if err := updateJournal(j, tx); err != nil {
 				return err
 			}
-			r.barrier.beginMu.Lock()
+			f.barrier.beginMu.Lock()
 			locked = true
 			err := tx.Commit()
 			if err != nil && !isUnsynced(err) {
@@ -119,7 +135,7 @@ func (r *Replica) updateBoth(updateBase func(*store.Tx) error, updateJournal fun
 			return nil
 		})
 		if baseCommitted && err != nil && !isUnsynced(err) {
-			err = r.markJournalBehind(err)
+			err = f.markJournalBehind(err)
 		}
 		return errors.Join(syncErr, err)
 	})
@@ -130,9 +146,9 @@ var errJournalBehind = errors.New("the base was updated but the journal was not"
 
 // markJournalBehind makes the next read or edit rebase the journal. It returns errJournalBehind with the
 // cause.
-func (r *Replica) markJournalBehind(cause error) error {
-	r.barrier.journalBehindCause.Store(&cause)
-	r.markOverlayStale()
+func (f *files) markJournalBehind(cause error) error {
+	f.barrier.journalBehindCause.Store(&cause)
+	f.markOverlayStale()
 	return fmt.Errorf("%w: %w", errJournalBehind, cause)
 }
 

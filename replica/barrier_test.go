@@ -25,9 +25,9 @@ func TestBarrier_BlocksReadsBetweenCommits(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		var b *branch
 		barrierOpen := func() bool {
-			ok := b.barrier.beginMu.TryRLock()
+			ok := b.files.barrier.beginMu.TryRLock()
 			if ok {
-				b.barrier.beginMu.RUnlock()
+				b.files.barrier.beginMu.RUnlock()
 			}
 			return ok
 		}
@@ -46,7 +46,7 @@ func TestBarrier_BlocksReadsBetweenCommits(t *testing.T) {
 		update := func(injected error) error {
 			updating = true
 			defer func() { updating = false }()
-			return b.updateBoth(func(tx *store.Tx) error { return tx.SetMeta("test/turn", []byte{1}) }, func(j *store.JournalTx, tx *store.Tx) error {
+			return b.files.updateBoth(func(tx *store.Tx) error { return tx.SetMeta("test/turn", []byte{1}) }, func(j *store.JournalTx, tx *store.Tx) error {
 				if v, err := tx.Meta("test/turn"); len(v) == 0 || err != nil || !barrierOpen() {
 					t.Errorf("the journal transaction read %x (%v), barrier open %v", v, err, barrierOpen())
 				}
@@ -57,7 +57,7 @@ func TestBarrier_BlocksReadsBetweenCommits(t *testing.T) {
 		if err := update(errInjected); !errors.Is(err, errInjected) || commits != 0 || !barrierOpen() {
 			t.Errorf("failed update: %v, %d files committed, barrier open %v", err, commits, barrierOpen())
 		}
-		err := b.viewBoth(func(*store.JournalTx, *store.Tx) error { return update(nil) })
+		err := b.files.viewBoth(func(*store.JournalTx, *store.Tx) error { return update(nil) })
 		if err != nil || commits != 2 || !barrierOpen() {
 			t.Errorf("update during a read: %v, %d files committed, barrier open %v", err, commits, barrierOpen())
 		}
@@ -112,7 +112,7 @@ func TestBarrier_JournalCommitFails(t *testing.T) {
 		"session": func(b *branch, _ *scriptedMaster) *branch { return b },
 		"reader": func(b *branch, _ *scriptedMaster) *branch {
 			b.wantEditsVisible()
-			b.want(b.barrier.isJournalBehind(), false)
+			b.want(b.files.barrier.isJournalBehind(), false)
 			return b
 		},
 		"edit": func(b *branch, _ *scriptedMaster) *branch {
@@ -135,7 +135,7 @@ func TestBarrier_JournalCommitFails(t *testing.T) {
 				full.Store(true)
 				m.set(func() { m.holdFeed = false })
 				synctest.Wait()
-				b.want(b.barrier.isJournalBehind(), true)
+				b.want(b.files.barrier.isJournalBehind(), true)
 				b.wantEditsVisible()
 				b.wantRefused(crm.CodeDiskFull, account("no room", text(accTerritory, "north")))
 				time.Sleep(time.Hour)
@@ -188,7 +188,7 @@ func TestBarrier_FullBaseKeepsCursor(t *testing.T) {
 		var full atomic.Bool
 		b := start(t, m, t.TempDir(), diskFullFor("base.db", &full))
 		at := m.head()
-		_ = b.markJournalBehind(errors.New("no room"))
+		_ = b.files.markJournalBehind(errors.New("no room"))
 		full.Store(true)
 		m.edit(account("one", text(accTerritory, "north")))
 		synctest.Wait()
@@ -346,12 +346,13 @@ func TestBarrier_JournalFallsBehindDuringRebase(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		b := start(t, newScriptedMaster(t), t.TempDir())
 		full := &crm.Error{Code: crm.CodeDiskFull}
-		_ = b.markJournalBehind(full)
-		if _, err := b.rebase(func(*store.JournalTx, *store.Tx) { _ = b.markJournalBehind(full) }); err != nil || !b.barrier.isJournalBehind() {
-			t.Errorf("error %v, journal behind %v", err, b.barrier.isJournalBehind())
+		_ = b.files.markJournalBehind(full)
+		failAgain := func(*store.JournalTx, *store.Tx) { _ = b.files.markJournalBehind(full) }
+		if _, err := b.files.rebase(failAgain); err != nil || !b.files.barrier.isJournalBehind() {
+			t.Errorf("error %v, journal behind %v", err, b.files.barrier.isJournalBehind())
 		}
-		if _, err := b.rebase(nil); err != nil || b.barrier.isJournalBehind() {
-			t.Errorf("error %v, journal behind %v", err, b.barrier.isJournalBehind())
+		if _, err := b.files.rebase(nil); err != nil || b.files.barrier.isJournalBehind() {
+			t.Errorf("error %v, journal behind %v", err, b.files.barrier.isJournalBehind())
 		}
 	})
 }
@@ -365,7 +366,7 @@ func TestBarrier_RestartOnFullDisk(t *testing.T) {
 		full.Store(true)
 		m.set(func() { m.holdFeed = false })
 		synctest.Wait()
-		b.want(b.barrier.isJournalBehind(), true)
+		b.want(b.files.barrier.isJournalBehind(), true)
 		b.stop()
 		m.disconnect()
 		commits := 0

@@ -38,7 +38,7 @@ func benchReplica(b *testing.B, sync bool) *Replica {
 	done := make(chan error)
 	go func() { done <- r.Run(ctx) }()
 	head := m.head()
-	if err := r.waitUntil(ctx, func() bool { return r.pos.rev >= head }); err != nil {
+	if err := r.state.waitUntil(ctx, func(p position, _ *link) bool { return p.rev >= head }); err != nil {
 		b.Fatal(err)
 	}
 	cancel()
@@ -49,10 +49,10 @@ func benchReplica(b *testing.B, sync bool) *Replica {
 	if sync {
 		return r
 	}
-	if err := r.journal.Close(); err != nil {
+	if err := r.files.journal.Close(); err != nil {
 		b.Fatal(err)
 	}
-	if r.journal, err = store.OpenJournal(filepath.Join(r.cfg.Dir, "journal.db"), store.Options{NoSync: true}); err != nil {
+	if r.files.journal, err = store.OpenJournal(filepath.Join(r.cfg.Dir, "journal.db"), store.Options{NoSync: true}); err != nil {
 		b.Fatal(err)
 	}
 	return r
@@ -95,12 +95,12 @@ func BenchmarkCommitSynced(b *testing.B) {
 	for _, clients := range []int{1, 16, 64} {
 		b.Run(fmt.Sprint(clients), func(b *testing.B) {
 			r := benchReplica(b, true)
-			commits := r.journal.Stats().Commits
+			commits := r.files.journal.Stats().Commits
 			b.ReportAllocs()
 			b.ResetTimer()
 			commitMany(b, r, clients, 0, b.N)
 			b.ReportMetric(float64(b.N)/b.Elapsed().Seconds(), "edits/s")
-			b.ReportMetric(float64(b.N)/float64(r.journal.Stats().Commits-commits), "edits/sync")
+			b.ReportMetric(float64(b.N)/float64(r.files.journal.Stats().Commits-commits), "edits/sync")
 		})
 	}
 }
@@ -207,7 +207,7 @@ func bootstrap(b *testing.B, definitions, items []syncproto.Item, itemsPerPart i
 	}
 	defer r.Close()
 	r.cfg.PartItems = itemsPerPart
-	p := &pull{r: r}
+	p := &pull{applier: r.applier}
 	deliver := func(upto crm.Rev, items []syncproto.Item) {
 		if err := p.handleBatch(&syncproto.Batch{To: 1 << 40, Upto: syncproto.EndOfRev(upto), Items: items}); err != nil {
 			b.Fatal(err)
@@ -220,7 +220,7 @@ func bootstrap(b *testing.B, definitions, items []syncproto.Item, itemsPerPart i
 	for n := 0; n < len(items); n += 1000 {
 		deliver(crm.Rev(n+2), items[n:min(n+1000, len(items))])
 	}
-	if err := (&change{r: r, batch: &syncproto.Batch{To: 1 << 40}}).load(); err != nil {
+	if err := (&change{applier: r.applier, batch: &syncproto.Batch{To: 1 << 40}}).load(); err != nil {
 		b.Fatal(err)
 	}
 	return time.Since(start)

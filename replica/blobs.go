@@ -11,13 +11,11 @@ import (
 
 // ResendableBlobs returns the records whose blobs restored masters may need from r: those that an edit in its journal
 // gave a blob, and those of which it has saved a copy. It reads the whole journal.
-func ResendableBlobs(r *Replica) (map[crm.RecordID]bool, error) {
-	if _, err := r.Copies(); err != nil { // deletes the copies of purged and erased records
+func (r *Replica) ResendableBlobs() (map[crm.RecordID]bool, error) {
+	if _, err := r.copies.prune(); err != nil { // deletes the copies of purged and erased records
 		return nil, err
 	}
-	r.copiesMu.Lock()
-	copies, err := r.readCopies()
-	r.copiesMu.Unlock()
+	copies, err := r.copies.all()
 	if err != nil {
 		return nil, err
 	}
@@ -25,7 +23,7 @@ func ResendableBlobs(r *Replica) (map[crm.RecordID]bool, error) {
 	for _, c := range copies {
 		owners[c.ID] = true
 	}
-	return owners, r.viewBoth(func(j *store.JournalTx, tx *store.Tx) error {
+	return owners, r.files.viewBoth(func(j *store.JournalTx, tx *store.Tx) error {
 		return cmp.Or(addBlobOwners(owners, tx.Schema(), j.Outbox(0)), addBlobOwners(owners, tx.Schema(), j.Tail(0)))
 	})
 }

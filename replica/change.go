@@ -14,7 +14,8 @@ import (
 // A change moves the base from one revision to a later one. It holds the received items and, once they are
 // applied, their local effects.
 type change struct {
-	r                *Replica
+	*applier
+
 	batches          []*syncproto.Batch // those that are not written yet, oldest first
 	batch            *syncproto.Batch   // the last of them
 	items            []syncproto.Item
@@ -58,11 +59,11 @@ func (c *change) finish() error {
 	if err := c.load(); err != nil {
 		return fmt.Errorf("load the records up to revision %d: %w", c.batch.To, err)
 	}
-	start := c.r.cfg.Now()
+	start := c.cfg.Now()
 	var err error
-	if c.r.position().isSwitching() {
+	if c.state.position().isSwitching() {
 		err = c.switchTimeline()
-	} else if err = c.r.base.Update(c.apply); err == nil {
+	} else if err = c.files.base.Update(c.apply); err == nil {
 		err = c.syncJournal()
 	}
 	if err != nil {
@@ -72,7 +73,7 @@ func (c *change) finish() error {
 		}
 	}
 	c.traceApplied(start)
-	return errors.Join(err, c.r.publishChange(c))
+	return errors.Join(err, c.publish())
 }
 
 // apply writes the change to the base in tx.

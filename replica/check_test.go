@@ -15,7 +15,7 @@ func TestCheck_FindsAForeignTerritory(t *testing.T) {
 		m.edit(account("acme", text(accTerritory, "north")))
 		b := start(t, m, t.TempDir())
 		b.wantConsistent()
-		err := b.base.Update(func(tx *store.Tx) error {
+		err := b.files.base.Update(func(tx *store.Tx) error {
 			for rec, err := range tx.Scan(catalog.Account) {
 				if err != nil {
 					return err

@@ -17,6 +17,20 @@ import (
 	"github.com/tradepost-crm/tradepost/syncproto"
 )
 
+// A committer saves local edits to the journal, in groups that share an fsync.
+type committer struct {
+	cfg         *Config
+	files       *files
+	state       *state
+	repairer    *repairer
+	outbox      *outbox
+	clock       *syncproto.Clock
+	subscribers *store.Subscribers
+	wake        wakeups
+
+	queue *commitQueue
+}
+
 // maxGroupSize is the maximum number of requests in one journal transaction.
 const maxGroupSize = 512
 
@@ -91,38 +105,41 @@ func (q *commitQueue) withdraw(c *commit) bool {
 // After an error nothing was saved, with one exception. Code unsynced means that fsync failed: readers see
 // the edit, but a crash may lose it until a later edit is acknowledged.
 func (r *Replica) Commit(ctx context.Context, req crm.Request) (crm.Receipt, error) {
-	return r.commit(ctx, &commit{req: req})
+	return r.committer.commit(ctx, req, nil)
 }
 
-func (r *Replica) commit(ctx context.Context, c *commit) (crm.Receipt, error) {
-	if err := errors.Join(r.Ready(), r.journalErr()); err != nil {
+// commit implements [Replica.Commit]. extraWrite, unless nil, runs in the transaction that saves the edit.
+func (cm *committer) commit(
+	ctx context.Context, req crm.Request, extraWrite func(*store.JournalTx) error,
+) (crm.Receipt, error) {
+	if err := errors.Join(cm.state.ready(), cm.repairer.journalErr()); err != nil {
 		return crm.Receipt{}, err
 	}
-	c.requestedAt, c.done = r.cfg.Now(), make(chan struct{})
-	r.commits.add(c)
+	c := &commit{req: req, extraWrite: extraWrite, requestedAt: cm.cfg.Now(), done: make(chan struct{})}
+	cm.queue.add(c)
 	select {
 	case <-c.done:
-	case <-r.commits.writerToken:
-		r.writeUntilDone(c)
+	case <-cm.queue.writerToken:
+		cm.writeUntilDone(c)
 	case <-ctx.Done():
-		if r.commits.withdraw(c) {
+		if cm.queue.withdraw(c) {
 			return crm.Receipt{}, &crm.Error{Code: crm.CodeUnavailable, Op: c.req.Intent, Message: "nothing was changed", Err: ctx.Err()}
 		}
 		<-c.done
 	}
-	c.err = r.handleCorruption(c.err)
+	c.err = cm.repairer.handleCorruption(c.err)
 	if c.err == nil {
-		trace := r.cfg.Tracer.ReportSave(ctx, tracing.Edit{Node: c.receipt.Node, Seq: c.receipt.Seq}, c.requestedAt)
-		meter.Observe(r.cfg.Metrics.ackTime.WithLabelValues("local"), r.cfg.Now().Sub(c.requestedAt), trace)
+		trace := cm.cfg.Tracer.ReportSave(ctx, tracing.Edit{Node: c.receipt.Node, Seq: c.receipt.Seq}, c.requestedAt)
+		meter.Observe(cm.cfg.Metrics.ackTime.WithLabelValues("local"), cm.cfg.Now().Sub(c.requestedAt), trace)
 	}
 	return c.receipt, c.err
 }
 
 // writeUntilDone writes queued groups until c is written, and then releases the writer token.
-func (r *Replica) writeUntilDone(c *commit) {
-	defer func() { r.commits.writerToken <- struct{}{} }()
+func (cm *committer) writeUntilDone(c *commit) {
+	defer func() { cm.queue.writerToken <- struct{}{} }()
 	for !c.finished() {
-		r.writeGroup()
+		cm.writeGroup()
 	}
 }
 
@@ -138,8 +155,8 @@ func (c *commit) finished() bool {
 // writeGroup saves the queued requests to the journal with one fsync and then completes them. Requests that
 // arrive while it validates the others join the group. Otherwise the first caller to return from a large group
 // would get a transaction of its own, and the rest would wait for its fsync.
-func (r *Replica) writeGroup() {
-	group, err := r.commits.fill(nil, nil), error(errWritePanicked)
+func (cm *committer) writeGroup() {
+	group, err := cm.queue.fill(nil, nil), error(errWritePanicked)
 	defer func() {
 		for _, c := range group {
 			if err != nil {
@@ -149,8 +166,8 @@ func (r *Replica) writeGroup() {
 		}
 	}()
 	var w *writer
-	result := r.editJournal(func(j *store.JournalTx, tx *store.Tx) (err error) {
-		if w, err = r.newWriter(j, tx); err != nil {
+	result := cm.files.editJournal(func(j *store.JournalTx, tx *store.Tx) (err error) {
+		if w, err = cm.newWriter(j, tx); err != nil {
 			return err
 		}
 		if err := w.markIfEmpty(); err != nil {
@@ -161,7 +178,7 @@ func (r *Replica) writeGroup() {
 				return err
 			}
 			if i == len(group)-1 {
-				group = r.commits.fill(group, tx)
+				group = cm.queue.fill(group, tx)
 			}
 		}
 		return w.finish(group[0].requestedAt)
@@ -169,7 +186,7 @@ func (r *Replica) writeGroup() {
 	if errors.Is(result, errNothingToWrite) {
 		result = nil
 	} else if result == nil || isUnsynced(result) {
-		r.publishWrite(w)
+		cm.publishWrite(w)
 	}
 	err = result
 }
@@ -179,15 +196,15 @@ var errWritePanicked = &crm.Error{Code: crm.CodeInternal, Op: "save edit", Messa
 
 // publishWrite updates metrics and the position, and notifies subscribers, once a group is visible in the
 // journal.
-func (r *Replica) publishWrite(w *writer) {
-	r.cfg.Metrics.batchSize.WithLabelValues("journal").Observe(float64(w.savedCount))
-	r.lowerMinPendingSeenRev(w.lowestSeenRev)
-	if err := r.refreshOutboxDepthAfterAppend(); err != nil {
-		r.cfg.Logger.Warn("failed to read the outbox size", "error", err)
+func (cm *committer) publishWrite(w *writer) {
+	cm.cfg.Metrics.batchSize.WithLabelValues("journal").Observe(float64(w.savedCount))
+	cm.outbox.lowerMinPendingSeenRev(w.lowestSeenRev)
+	if err := cm.outbox.refreshDepthAfterAppend(); err != nil {
+		cm.cfg.Logger.Warn("failed to read the outbox size", "error", err)
 	}
-	r.updatePosition(func(p *position) { p.lastSeq = w.identity.NextSeq - 1 })
-	r.changes.Publish(w.changed)
-	notify(r.sendNeeded)
+	cm.state.updatePosition(func(p *position) { p.lastSeq = w.identity.NextSeq - 1 })
+	cm.subscribers.Publish(w.changed)
+	notify(cm.wake.send)
 }
 
 // errNothingToWrite rolls back a transaction that has nothing to write.
@@ -199,7 +216,8 @@ type writer struct {
 	j             *store.JournalTx
 	tx            *store.Tx
 	view          *store.Reader // the base with the overlay
-	r             *Replica
+	cfg           *Config
+	clock         *syncproto.Clock
 	identity      store.Identity
 	baseRev       crm.Rev // revision of the base
 	savedCount    int
@@ -207,15 +225,15 @@ type writer struct {
 	changed       []crm.Change
 }
 
-func (r *Replica) newWriter(j *store.JournalTx, tx *store.Tx) (*writer, error) {
+func (cm *committer) newWriter(j *store.JournalTx, tx *store.Tx) (*writer, error) {
 	if err := checkHasData(tx); err != nil {
 		return nil, err
 	}
-	if r.isJournalRolledBack() {
+	if cm.state.isJournalRolledBack() {
 		return nil, notReadyError("the journal is older than the base because this disk was rolled back; retry after the node has reconnected to a master")
 	}
 	tx.ShareRecords()
-	rb, err := r.newRebaser(j, tx)
+	rb, err := cm.files.newRebaser(j, tx)
 	if err != nil {
 		return nil, err
 	}
@@ -224,7 +242,10 @@ func (r *Replica) newWriter(j *store.JournalTx, tx *store.Tx) (*writer, error) {
 		return nil, err
 	}
 	baseRev, err := tx.Rev()
-	return &writer{rebaser: rb, j: j, tx: tx, view: rb.Reader(), r: r, identity: id, baseRev: baseRev}, err
+	return &writer{
+		cfg: cm.cfg, clock: cm.clock,
+		rebaser: rb, j: j, tx: tx, view: rb.Reader(), identity: id, baseRev: baseRev,
+	}, err
 }
 
 // markIfEmpty marks an empty overlay as current, because a change of the base leaves such a journal untouched.
@@ -258,8 +279,8 @@ type evaluation struct {
 func (w *writer) evaluate(req crm.Request) (result evaluation, refusal, failure error) {
 	m := req.Mutation(w.identity.Node, w.rebaser.Lineage())
 	m.Incarnation, m.Seq, m.Prev = w.identity.Incarnation, w.identity.NextSeq, w.identity.Chain
-	m.HLC, m.Schema, m.KnownRev = w.r.clock.Tick(), w.view.Schema().Version, w.baseRev
-	if m.Ops, failure = w.r.cfg.Business.Prepare(w.view, m.Intent, m.Ops, m.UTCOffset.Date(m.HLC.Time())); failure != nil {
+	m.HLC, m.Schema, m.KnownRev = w.clock.Tick(), w.view.Schema().Version, w.baseRev
+	if m.Ops, failure = w.cfg.Business.Prepare(w.view, m.Intent, m.Ops, m.UTCOffset.Date(m.HLC.Time())); failure != nil {
 		refusal, failure = splitError(failure)
 		return result, refusal, failure
 	}

@@ -18,43 +18,43 @@ const stepsPerSlice = 32
 
 // switchTimeline applies a change that completes a timeline switch, and updates the journal with it.
 func (c *change) switchTimeline() error {
-	err := c.r.withStaleOverlayFlag(func(bool) error {
-		return c.r.updateBoth(c.apply, func(j *store.JournalTx, tx *store.Tx) error {
-			c.r.clock.Observe(c.newestHLC)
-			return c.r.syncJournalIn(j, tx, c)
+	err := c.files.withStaleOverlayFlag(func(bool) error {
+		return c.files.updateBoth(c.apply, func(j *store.JournalTx, tx *store.Tx) error {
+			c.clock.Observe(c.newestHLC)
+			return c.syncJournalIn(j, tx)
 		})
 	})
-	c.r.barrier.switchBlocked.Store(crm.CodeOf(err) == crm.CodeCorrupt && !errors.Is(err, errJournalBehind))
+	c.files.barrier.switchBlocked.Store(crm.CodeOf(err) == crm.CodeCorrupt && !errors.Is(err, errJournalBehind))
 	return err
 }
 
 // syncJournal updates the HLC and the journal to match the base.
 func (c *change) syncJournal() error {
-	c.r.clock.Observe(c.newestHLC)
-	err := c.r.tolerateCorruption(c.r.syncJournal(c))
+	c.clock.Observe(c.newestHLC)
+	err := c.repairer.tolerateCorruption(c.rebaseJournal())
 	if crm.CodeOf(err) == crm.CodeDiskFull {
-		return c.r.markJournalBehind(err)
+		return c.files.markJournalBehind(err)
 	}
 	return err
 }
 
-// syncJournal updates the journal after a change to the base. It checks for pending edits only once it
+// rebaseJournal updates the journal after a change to the base. It checks for pending edits only once it
 // holds the journal lock, because a concurrent edit may have been validated against the old base.
-func (r *Replica) syncJournal(c *change) error {
-	err := r.withStaleOverlayFlag(func(overlayStale bool) error {
+func (c *change) rebaseJournal() error {
+	err := c.files.withStaleOverlayFlag(func(overlayStale bool) error {
 		c.fullRebase = c.fullRebase || overlayStale
 		inc := c.newIncrementalRebase()
 		for first, done := true, false; !done; first = false {
-			r.journal.Throttle()
-			err := r.journal.Update(func(j *store.JournalTx) error {
+			c.files.journal.Throttle()
+			err := c.files.journal.Update(func(j *store.JournalTx) error {
 				if n, err := j.Pending(); err != nil || n == 0 && !j.HasOverlay() && !c.replacesBase() && first {
 					return cmp.Or(err, errNothingToWrite)
 				}
-				return r.base.View(func(tx *store.Tx) (err error) {
+				return c.files.base.View(func(tx *store.Tx) (err error) {
 					if done = c.fullRebase || c.replacesBase(); done {
-						return r.syncJournalIn(j, tx, c)
+						return c.syncJournalIn(j, tx)
 					}
-					done, err = r.syncSlice(j, tx, c, inc)
+					done, err = c.syncSlice(j, tx, inc)
 					return err
 				})
 			})
@@ -75,33 +75,33 @@ func (c *change) newIncrementalRebase() *rebase.Incremental {
 	return rebase.NewIncremental(changed, c.stepSize())
 }
 
-func (c *change) stepSize() int { return max(1, c.r.cfg.SliceSize/stepsPerSlice) }
+func (c *change) stepSize() int { return max(1, c.cfg.SliceSize/stepsPerSlice) }
 
 // syncSlice runs one slice of a rebase in the given transactions, and reports whether it was the last. A slice
 // ends early if a local edit is waiting.
-func (r *Replica) syncSlice(j *store.JournalTx, tx *store.Tx, c *change, inc *rebase.Incremental) (done bool, err error) {
+func (c *change) syncSlice(j *store.JournalTx, tx *store.Tx, inc *rebase.Incremental) (done bool, err error) {
 	for used := c.stepSize(); ; used += c.stepSize() {
-		if done, err = r.syncStep(j, tx, c, inc); done || err != nil || used >= r.cfg.SliceSize || j.BlocksAWriter() {
+		if done, err = c.syncStep(j, tx, inc); done || err != nil || used >= c.cfg.SliceSize || j.BlocksAWriter() {
 			return done, err
 		}
 	}
 }
 
-func (r *Replica) syncStep(j *store.JournalTx, tx *store.Tx, c *change, inc *rebase.Incremental) (done bool, err error) {
-	rb, err := r.newRebaser(j, tx)
+func (c *change) syncStep(j *store.JournalTx, tx *store.Tx, inc *rebase.Incremental) (done bool, err error) {
+	rb, err := c.files.newRebaser(j, tx)
 	if err != nil {
 		return false, err
 	}
 	var confirmed confirmation
 	done, err = inc.Step(rb, func(since, last crm.Seq) (_ [][]store.RecordKey, err error) {
-		confirmed, err = confirm(j, tx, r.cfg.ID.Node, since, last, c.batch.To)
+		confirmed, err = confirm(j, tx, c.cfg.ID.Node, since, last, c.batch.To)
 		return confirmed.keys, err
 	})
 	if err != nil {
 		return false, err
 	}
 	c.needsCompaction = c.needsCompaction || confirmed.needsCompaction
-	if err := r.redactConfirmedRejections(j, tx, confirmed.seqs); err != nil || !done {
+	if err := c.files.redactConfirmedRejections(j, tx, confirmed.seqs); err != nil || !done {
 		return false, err
 	}
 	if err := c.redactRejections(j, tx); err != nil {
@@ -111,12 +111,12 @@ func (r *Replica) syncStep(j *store.JournalTx, tx *store.Tx, c *change, inc *reb
 }
 
 // syncJournalIn confirms the decided mutations and rebuilds the overlay, in the given transactions.
-func (r *Replica) syncJournalIn(j *store.JournalTx, tx *store.Tx, c *change) error {
-	rb, err := r.newRebaser(j, tx)
+func (c *change) syncJournalIn(j *store.JournalTx, tx *store.Tx) error {
+	rb, err := c.files.newRebaser(j, tx)
 	if err != nil {
 		return err
 	}
-	confirmed, err := confirm(j, tx, r.cfg.ID.Node, 0, c.batch.DecidedSeq, c.batch.To)
+	confirmed, err := confirm(j, tx, c.cfg.ID.Node, 0, c.batch.DecidedSeq, c.batch.To)
 	if err != nil {
 		return err
 	}
@@ -144,7 +144,7 @@ func (c *change) redactRejections(j *store.JournalTx, tx *store.Tx) error {
 // ownOutcomes returns the outcomes of this node's mutations, except those that were accepted unchanged. If
 // earlier parts of the catch-up were already written, it reads the outcomes from the base.
 func (c *change) ownOutcomes(tx *store.Tx) ([]crm.Outcome, error) {
-	self := c.r.cfg.ID.Node
+	self := c.cfg.ID.Node
 	if !c.hasEarlierParts {
 		return slices.DeleteFunc(slices.Clone(c.outcomes), func(o crm.Outcome) bool { return o.Node != self }), nil
 	}
@@ -161,14 +161,14 @@ func (c *change) ownOutcomes(tx *store.Tx) ([]crm.Outcome, error) {
 	return outcomes, nil
 }
 
-// publishChange updates the position and metrics after a change, and notifies subscribers.
-func (r *Replica) publishChange(c *change) error {
+// publish updates the position and metrics after a change, and notifies subscribers.
+func (c *change) publish() error {
 	for _, o := range c.outcomes {
-		if o.Node != r.cfg.ID.Node {
+		if o.Node != c.cfg.ID.Node {
 			continue
 		}
 		if o.Kind == crm.Rejected {
-			r.cfg.Metrics.rejectedEdits.WithLabelValues(string(o.Code)).Inc()
+			c.cfg.Metrics.rejectedEdits.WithLabelValues(string(o.Code)).Inc()
 		}
 		c.needsCompaction = c.needsCompaction || o.Code == crm.CodeTerritory
 	}
@@ -178,31 +178,31 @@ func (r *Replica) publishChange(c *change) error {
 			c.countRepaired(d.territory, 0)
 		}
 	}
-	r.cfg.Metrics.batchSize.WithLabelValues("base").Observe(float64(len(c.items)))
-	r.updateLink(func(l *link) {
+	c.cfg.Metrics.batchSize.WithLabelValues("base").Observe(float64(len(c.items)))
+	c.state.updateLink(func(l *link) {
 		l.head = max(l.head, c.batch.To)
 		// Digests are sent only for territories that changed, so verified data stays verified after an empty batch.
 		if len(c.batch.Digests) > 0 || l.verifiedRev == c.batch.From && len(c.items) == 0 && !c.hasEarlierParts {
 			l.verifiedRev = c.batch.To
 		}
 	})
-	r.updatePosition(func(p *position) {
+	c.state.updatePosition(func(p *position) {
 		p.timeline, p.rev, p.decidedSeq, p.stagedRev, p.targetRev = c.batch.Timeline, c.batch.To, c.batch.DecidedSeq, 0, 0
 		p.readPoint = readPoint{}
 	})
-	r.changes.Publish(c.changed)
-	if err := r.reportRepaired(c); err != nil {
+	c.subscribers.Publish(c.changed)
+	if err := c.reportRepaired(); err != nil {
 		return err
 	}
 	if c.losses != nil {
-		r.reportDiscardedCorruptRecords("base", c.losses.mismatched, "the record differed from the masters' history before the fork")
-		r.reportLosses()
+		c.repairer.reportDiscardedCorruptRecords("base", c.losses.mismatched, "the record differed from the masters' history before the fork")
+		c.reportLosses()
 	}
 	if c.batch.From > 0 && len(c.fullTerritories)+len(c.resentBuckets) > 0 {
-		r.disconnectDownstream("this relay's data was resynchronized")
+		c.disconnectDownstream("this relay's data was resynchronized")
 	}
 	if c.needsCompaction || c.receivedErasure || c.batch.From == 0 {
-		notify(r.compactionNeeded)
+		notify(c.wake.maintain)
 	}
-	return r.tolerateCorruption(r.refreshOutboxDepth())
+	return c.repairer.tolerateCorruption(c.outbox.refreshDepth())
 }

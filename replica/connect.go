@@ -21,30 +21,41 @@ import (
 	serving "github.com/tradepost-crm/tradepost/syncproto/syncserver"
 )
 
+// A connector keeps a session running with the best upstream.
+type connector struct {
+	cfg        *Config
+	state      *state
+	dialer     *dialer
+	selector   *upstream.Selector
+	handshaker *handshaker
+
+	relay *relay // nil if this node is not a relay
+}
+
 // connectLoop runs one session after another until ctx ends.
-func (r *Replica) connectLoop(ctx context.Context) error {
-	maxDelay := r.cfg.BackoffMin
+func (c *connector) connectLoop(ctx context.Context) error {
+	maxDelay := c.cfg.BackoffMin
 	for ctx.Err() == nil {
-		s, err := r.connectOnce(ctx)
+		s, err := c.connectOnce(ctx)
 		if ctx.Err() != nil {
 			return nil
 		}
 		if s != nil && !isDivergence(err) {
-			maxDelay = r.cfg.BackoffMin
+			maxDelay = c.cfg.BackoffMin
 		}
 		if isPermanent(err) {
-			maxDelay = r.cfg.BackoffMax
+			maxDelay = c.cfg.BackoffMax
 		}
 		if errors.Is(err, errSwitchingUpstream) {
 			continue
 		}
-		r.updateLink(func(l *link) { l.lastError = err })
-		if s != nil && s.state.progressed() && isConnectionLoss(err) {
-			r.cfg.Logger.Info("session ended; reconnecting", "error", err)
+		c.state.updateLink(func(l *link) { l.lastError = err })
+		if s != nil && s.progressed() && isConnectionLoss(err) {
+			c.cfg.Logger.Info("session ended; reconnecting", "error", err)
 			continue
 		}
-		r.backOff(ctx, maxDelay, err)
-		maxDelay = min(2*maxDelay, r.cfg.BackoffMax)
+		c.backOff(ctx, maxDelay, err)
+		maxDelay = min(2*maxDelay, c.cfg.BackoffMax)
 	}
 	return nil
 }
@@ -70,18 +81,18 @@ func isPermanent(err error) bool {
 
 // backOff waits for a random time up to maxDelay (full jitter), so that branches that lost the same master
 // do not all reconnect at once.
-func (r *Replica) backOff(ctx context.Context, maxDelay time.Duration, cause error) {
-	wait := r.randomDelay(maxDelay)
-	r.cfg.Logger.Log(ctx, logLevel(cause), "no session with a master", "retry_in", wait, "error", cause)
+func (c *connector) backOff(ctx context.Context, maxDelay time.Duration, cause error) {
+	wait := c.cfg.randomDelay(maxDelay)
+	c.cfg.Logger.Log(ctx, logLevel(cause), "no session with a master", "retry_in", wait, "error", cause)
 	select {
 	case <-ctx.Done():
 	case <-time.After(wait):
 	}
 }
 
-func (r *Replica) randomDelay(maxDelay time.Duration) time.Duration {
+func (c *Config) randomDelay(maxDelay time.Duration) time.Duration {
 	var b [8]byte
-	if _, err := r.cfg.Rand.Read(b[:]); err != nil {
+	if _, err := c.Rand.Read(b[:]); err != nil {
 		return maxDelay
 	}
 	return time.Duration(binary.BigEndian.Uint64(b[:]) % uint64(maxDelay+1))
@@ -89,17 +100,17 @@ func (r *Replica) randomDelay(maxDelay time.Duration) time.Duration {
 
 // connectOnce tries each candidate in turn and runs one session with the first that accepts. It returns
 // that session after it has ended, or nil if there was none.
-func (r *Replica) connectOnce(ctx context.Context) (*session, error) {
+func (c *connector) connectOnce(ctx context.Context) (*session, error) {
 	var errs []error
-	for _, addr := range r.selector.Ranked(ctx) {
-		s, err := r.connect(ctx, addr)
+	for _, addr := range c.selector.Ranked(ctx) {
+		s, err := c.connect(ctx, addr)
 		if NeedsNewHello(err) {
-			s, err = r.connect(ctx, addr)
+			s, err = c.connect(ctx, addr)
 		}
 		if err == nil {
-			return s, r.runSession(ctx, s)
+			return s, c.runSession(ctx, s)
 		}
-		r.selector.ConnectFailed(addr)
+		c.selector.ConnectFailed(addr)
 		errs = append(errs, fmt.Errorf("master %s: %w", addr, err))
 		if ctx.Err() != nil || isPermanent(err) {
 			break
@@ -113,20 +124,20 @@ func (r *Replica) connectOnce(ctx context.Context) (*session, error) {
 
 // runSession runs a session until it ends. A peer that closed the connection may be retried at once, but
 // one that timed out is penalized.
-func (r *Replica) runSession(ctx context.Context, s *session) error {
-	r.mu.Lock()
-	rtt := r.link.rtt
-	r.mu.Unlock()
-	r.selector.SessionStarted(s.addr, rtt)
+func (c *connector) runSession(ctx context.Context, s *session) error {
+	c.selector.SessionStarted(s.addr, c.state.currentLink().rtt)
+	if c.relay != nil {
+		defer c.relay.openLink(s.addr)()
+	}
 	err := s.run(ctx)
 	switching := errors.Is(err, errSwitchingUpstream)
 	if reason := "lost"; ctx.Err() == nil {
 		if switching {
 			reason = "nearer"
 		}
-		r.cfg.Metrics.upstreamChanges.WithLabelValues(reason).Inc()
+		c.cfg.Metrics.upstreamChanges.WithLabelValues(reason).Inc()
 	}
-	r.selector.SessionEnded(s.addr, upstream.Ending{
+	c.selector.SessionEnded(s.addr, upstream.Ending{
 		ConnectionLost: isConnectionLoss(err) && !switching,
 		Unhealthy:      errors.Is(err, errIdleTimeout) || errors.Is(err, errIsolated) || isDivergence(err),
 	})
@@ -134,20 +145,18 @@ func (r *Replica) runSession(ctx context.Context, s *session) error {
 }
 
 // connect dials addr and performs the handshake.
-func (r *Replica) connect(ctx context.Context, addr string) (*session, error) {
+func (c *connector) connect(ctx context.Context, addr string) (*session, error) {
 	// The first attempts pass over a hung upstream quickly. If none answered in time, the link itself may be slow.
-	timeout := r.cfg.DialTimeout
-	r.mu.Lock()
-	if errors.Is(r.link.lastError, flow.ErrStalled) {
+	timeout := c.cfg.DialTimeout
+	if errors.Is(c.state.currentLink().lastError, flow.ErrStalled) {
 		timeout *= 3
 	}
-	r.mu.Unlock()
-	transport, err := r.dial(ctx, addr, r.cfg.TLS, timeout)
+	transport, err := c.dialer.dial(ctx, addr, c.cfg.TLS, timeout)
 	if err != nil {
 		return nil, err
 	}
 	stop := context.AfterFunc(ctx, func() { _ = transport.Close() })
-	s, err := r.handshake(transport, addr)
+	s, err := c.handshake(transport, addr)
 	if !stop() && err == nil {
 		s.finish()
 		err = context.Cause(ctx)
@@ -160,11 +169,18 @@ func (r *Replica) connect(ctx context.Context, addr string) (*session, error) {
 	return s, nil
 }
 
+// A dialer knows which nodes may serve this one, and opens authenticated transports to them.
+type dialer struct {
+	cfg   *Config
+	files *files
+	state *state
+}
+
 // dial opens a transport to a node that serves replicas. The transport has a [flow.Conn] with the given timeout.
-func (r *Replica) dial(ctx context.Context, addr string, config *tls.Config, timeout time.Duration) (net.Conn, error) {
+func (d *dialer) dial(ctx context.Context, addr string, config *tls.Config, timeout time.Duration) (net.Conn, error) {
 	dialCtx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
-	raw, err := r.cfg.Dial(dialCtx, addr)
+	raw, err := d.cfg.Dial(dialCtx, addr)
 	if err != nil {
 		return nil, err
 	}
@@ -177,7 +193,7 @@ func (r *Replica) dial(ctx context.Context, addr string, config *tls.Config, tim
 	}
 	id, err := auth.PeerIdentity(c.ConnectionState())
 	if err == nil {
-		err = r.VerifyUpstream(id, addr)
+		err = d.verify(id, addr)
 	}
 	if err != nil {
 		return nil, errors.Join(err, raw.Close())
@@ -188,20 +204,25 @@ func (r *Replica) dial(ctx context.Context, addr string, config *tls.Config, tim
 // VerifyUpstream accepts a master, or a relay that the membership records allow to serve this node. Until the
 // node has those records, it accepts a relay at a configured address. A refusal has code forbidden.
 func (r *Replica) VerifyUpstream(id auth.Identity, addr string) error {
+	return r.dialer.verify(id, addr)
+}
+
+// verify implements [Replica.VerifyUpstream].
+func (d *dialer) verify(id auth.Identity, addr string) error {
 	if id.Role == auth.RoleMaster {
 		return nil
 	}
 	trusted := false
-	err := r.base.View(func(tx *store.Tx) error {
-		membership, err := r.membership.At(tx)
+	err := d.files.base.View(func(tx *store.Tx) error {
+		membership, err := d.files.members.At(tx)
 		if err != nil {
 			return err
 		}
-		if _, known := membership.Nodes[r.cfg.ID.Node]; !known {
-			trusted = slices.Contains(r.cfg.Masters(), addr)
+		if _, known := membership.Nodes[d.cfg.ID.Node]; !known {
+			trusted = slices.Contains(d.cfg.Masters(), addr)
 			return nil
 		}
-		trusted = membership.MayServe(crm.NodeID(id.Node), r.cfg.ID.Node) && membership.Nodes[crm.NodeID(id.Node)].Site == id.Site
+		trusted = membership.MayServe(crm.NodeID(id.Node), d.cfg.ID.Node) && membership.Nodes[crm.NodeID(id.Node)].Site == id.Site
 		return nil
 	})
 	if err == nil && !trusted {
@@ -212,14 +233,14 @@ func (r *Replica) VerifyUpstream(id auth.Identity, addr string) error {
 }
 
 // handshake sends Hello on a transport and processes the reply.
-func (r *Replica) handshake(transport net.Conn, addr string) (*session, error) {
-	hello, err := r.Hello()
+func (c *connector) handshake(transport net.Conn, addr string) (*session, error) {
+	hello, err := c.handshaker.hello()
 	if err != nil {
 		return nil, err
 	}
 	conn := syncproto.NewConn(transport)
-	conn.SetMaxVersion(r.cfg.Protocol)
-	sentAt := r.cfg.Now()
+	conn.SetMaxVersion(c.cfg.Protocol)
+	sentAt := c.cfg.Now()
 	if err := conn.Send(hello); err != nil {
 		return nil, errors.Join(err, conn.Close())
 	}
@@ -227,14 +248,14 @@ func (r *Replica) handshake(transport net.Conn, addr string) (*session, error) {
 	if err != nil {
 		return nil, errors.Join(err, conn.Close())
 	}
-	state, err := r.StartSession(hello, f, sentAt)
+	started, err := c.handshaker.startSession(hello, f, sentAt)
 	if err != nil {
 		return nil, errors.Join(err, conn.Close())
 	}
-	s := newSession(state, conn, transport, addr)
+	s := newSession(started, conn, transport, addr)
 	var l link
-	r.updateLink(func(now *link) { now.session, now.addr, l = s, addr, *now })
-	r.cfg.Logger.Info("session with a master", "address", addr, "head", l.head, "rtt", l.rtt, "offset", l.clockOffset)
+	c.state.updateLink(func(now *link) { now.session, now.addr, l = s, addr, *now })
+	c.cfg.Logger.Info("session with a master", "address", addr, "head", l.head, "rtt", l.rtt, "offset", l.clockOffset)
 	return s, nil
 }
 

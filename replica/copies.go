@@ -8,6 +8,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"sync"
 
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/lostdata"
@@ -23,18 +24,26 @@ const CopiesFile = "copies.json.gz"
 // and deleted.
 const partialSuffix = ".new"
 
+// A copyStore owns CopiesFile.
+type copyStore struct {
+	cfg   *Config
+	files *files
+
+	mu sync.Mutex // protects the file; locked inside a base transaction
+}
+
 // saveCopies saves the records that changed after the fork. It runs before the base drops them. If the switch is
 // rolled back, the next attempt saves them again.
 func (c *change) saveCopies(p position) error {
 	if c.losses == nil {
 		return nil
 	}
-	decided, err := c.r.lastCommittedSeq(p)
+	decided, err := c.lastCommittedSeq(p)
 	if err != nil {
 		return err
 	}
-	origin := lostdata.Origin{Timeline: c.losses.Timeline, Fork: c.losses.Fork, DecidedSeq: decided, SavedAt: c.r.cfg.Now()}
-	pending, err := c.r.pendingOps(decided, origin.Timeline)
+	origin := lostdata.Origin{Timeline: c.losses.Timeline, Fork: c.losses.Fork, DecidedSeq: decided, SavedAt: c.cfg.Now()}
+	pending, err := c.pendingOps(decided, origin.Timeline)
 	if err != nil {
 		return err
 	}
@@ -44,21 +53,33 @@ func (c *change) saveCopies(p position) error {
 			added = append(added, lostdata.NewCopy(origin, e, rec, pending[rec.Ref()]))
 		}
 	}
-	c.r.copiesMu.Lock()
-	defer c.r.copiesMu.Unlock()
-	copies, err := c.r.readCopies()
+	return c.copies.replace(origin.Timeline, added)
+}
+
+// replace replaces the copies that were saved from a timeline.
+func (cs *copyStore) replace(timeline uint64, added []lostdata.Copy) error {
+	cs.mu.Lock()
+	defer cs.mu.Unlock()
+	copies, err := cs.read()
 	if err != nil {
 		return err
 	}
-	copies = slices.DeleteFunc(copies, func(old lostdata.Copy) bool { return old.Timeline == origin.Timeline })
-	return c.r.writeCopies(append(copies, added...))
+	copies = slices.DeleteFunc(copies, func(old lostdata.Copy) bool { return old.Timeline == timeline })
+	return cs.write(append(copies, added...))
+}
+
+// all returns every saved copy.
+func (cs *copyStore) all() ([]lostdata.Copy, error) {
+	cs.mu.Lock()
+	defer cs.mu.Unlock()
+	return cs.read()
 }
 
 // lastCommittedSeq returns the node's last edit that the base includes while it is switching timeline. The base's
 // own count was lowered to that of the restored masters, but the outbox has not changed yet.
-func (r *Replica) lastCommittedSeq(p position) (crm.Seq, error) {
+func (a *applier) lastCommittedSeq(p position) (crm.Seq, error) {
 	seq := p.decidedSeq
-	err := r.journal.View(func(j *store.JournalTx) error {
+	err := a.files.journal.View(func(j *store.JournalTx) error {
 		for e, err := range j.Tail(seq) {
 			if err != nil {
 				return err
@@ -67,14 +88,14 @@ func (r *Replica) lastCommittedSeq(p position) (crm.Seq, error) {
 		}
 		return nil
 	})
-	return seq, r.tolerateCorruption(err)
+	return seq, a.repairer.tolerateCorruption(err)
 }
 
 // pendingOps returns the ops of the edits after seq that were made in the timeline, by record. It skips corrupt and
 // redacted edits, whose values then appear as conflicts.
-func (r *Replica) pendingOps(seq crm.Seq, timeline uint64) (map[crm.RecordRef][]crm.Op, error) {
+func (a *applier) pendingOps(seq crm.Seq, timeline uint64) (map[crm.RecordRef][]crm.Op, error) {
 	ops := map[crm.RecordRef][]crm.Op{}
-	err := r.journal.View(func(j *store.JournalTx) error {
+	err := a.files.journal.View(func(j *store.JournalTx) error {
 		for e, err := range j.Outbox(seq) {
 			if err != nil {
 				return err
@@ -87,16 +108,19 @@ func (r *Replica) pendingOps(seq crm.Seq, timeline uint64) (map[crm.RecordRef][]
 		}
 		return nil
 	})
-	return ops, r.tolerateCorruption(err)
+	return ops, a.repairer.tolerateCorruption(err)
 }
 
 // Copies returns the copies to offer to the masters, after deleting those that the node must no longer keep. It
 // returns none until the masters have decided the node's resent edits, which would otherwise appear to be lost.
-func (r *Replica) Copies() (copies []lostdata.Copy, err error) {
-	err = r.base.View(func(tx *store.Tx) error {
-		r.copiesMu.Lock()
-		defer r.copiesMu.Unlock()
-		saved, err := r.readCopies()
+func (r *Replica) Copies() (copies []lostdata.Copy, err error) { return r.copies.prune() }
+
+// prune implements [Replica.Copies].
+func (cs *copyStore) prune() (copies []lostdata.Copy, err error) {
+	err = cs.files.base.View(func(tx *store.Tx) error {
+		cs.mu.Lock()
+		defer cs.mu.Unlock()
+		saved, err := cs.read()
 		if err != nil || len(saved) == 0 {
 			return err
 		}
@@ -104,11 +128,11 @@ func (r *Replica) Copies() (copies []lostdata.Copy, err error) {
 		if err != nil || p.rev == 0 {
 			return err
 		}
-		grants, err := grantsOf(tx, r.cfg.ID.Site)
+		grants, err := grantsOf(tx, cs.cfg.ID.Site)
 		if err != nil {
 			return err
 		}
-		kept, err := lostdata.Retain(tx, p.visiblePoint().timeline, grants.writable, saved, r.cfg.Now())
+		kept, err := lostdata.Retain(tx, p.visiblePoint().timeline, grants.writable, saved, cs.cfg.Now())
 		if err != nil {
 			return err
 		}
@@ -118,7 +142,7 @@ func (r *Replica) Copies() (copies []lostdata.Copy, err error) {
 		if len(kept) == len(saved) {
 			return nil
 		}
-		return r.writeCopies(kept)
+		return cs.write(kept)
 	})
 	if err != nil {
 		return nil, fmt.Errorf("update the saved copies: %w", err)
@@ -126,9 +150,9 @@ func (r *Replica) Copies() (copies []lostdata.Copy, err error) {
 	return copies, nil
 }
 
-// readCopies reads CopiesFile. It deletes a damaged file, from which erased data could not be removed.
-func (r *Replica) readCopies() ([]lostdata.Copy, error) {
-	path := filepath.Join(r.cfg.Dir, CopiesFile)
+// read reads CopiesFile. It deletes a damaged file, from which erased data could not be removed.
+func (cs *copyStore) read() ([]lostdata.Copy, error) {
+	path := filepath.Join(cs.cfg.Dir, CopiesFile)
 	if err := os.Remove(path + partialSuffix); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return nil, err
 	}
@@ -141,19 +165,19 @@ func (r *Replica) readCopies() ([]lostdata.Copy, error) {
 	}
 	copies, err := lostdata.Decode(b, math.MaxInt64)
 	if err != nil {
-		r.cfg.Logger.Error("ALARM: the copies of the records that a restore lost are damaged; deleting them", "file", path, "error", err)
-		return nil, r.writeCopies(nil)
+		cs.cfg.Logger.Error("ALARM: the copies of the records that a restore lost are damaged; deleting them", "file", path, "error", err)
+		return nil, cs.write(nil)
 	}
 	return copies, nil
 }
 
-func (r *Replica) writeCopies(copies []lostdata.Copy) error {
-	path := filepath.Join(r.cfg.Dir, CopiesFile)
+func (cs *copyStore) write(copies []lostdata.Copy) error {
+	path := filepath.Join(cs.cfg.Dir, CopiesFile)
 	if len(copies) == 0 {
 		if err := os.Remove(path); err != nil && !errors.Is(err, fs.ErrNotExist) {
 			return err
 		}
-		return atomicfile.SyncDir(r.cfg.Dir)
+		return atomicfile.SyncDir(cs.cfg.Dir)
 	}
 	b, err := lostdata.Encode(copies)
 	if err != nil {
@@ -170,5 +194,5 @@ func (r *Replica) writeCopies(copies []lostdata.Copy) error {
 	if err := os.Rename(f.Name(), path); err != nil {
 		return err
 	}
-	return atomicfile.SyncDir(r.cfg.Dir)
+	return atomicfile.SyncDir(cs.cfg.Dir)
 }

@@ -50,9 +50,9 @@ func TestCost_OfAnEdit(t *testing.T) {
 	x := openModel(t, 1)
 	var commits []store.CommitStats
 	syncs := 0
-	err := x.r.journal.Close()
+	err := x.r.files.journal.Close()
 	if err == nil {
-		x.r.journal, err = store.OpenJournal(x.r.journal.Path(), store.Options{OnCommit: func(s store.CommitStats) { commits = append(commits, s) },
+		x.r.files.journal, err = store.OpenJournal(x.r.files.journal.Path(), store.Options{OnCommit: func(s store.CommitStats) { commits = append(commits, s) },
 			Disk: &store.Disk{Sync: func(string) error { syncs++; return nil }}})
 	}
 	if err != nil {
@@ -80,7 +80,7 @@ func TestCost_OfAStartWithPendingEdits(t *testing.T) {
 		t.Fatal(err)
 	}
 	x.reopen()
-	if n := x.r.journal.Stats().Commits; n != 0 || x.r.Status().Outbox.Entries != 10 {
+	if n := x.r.files.journal.Stats().Commits; n != 0 || x.r.Status().Outbox.Entries != 10 {
 		t.Errorf("the start took %d journal transactions and found %d edits", n, x.r.Status().Outbox.Entries)
 	}
 }
@@ -89,11 +89,11 @@ func TestCost_ARebaseYieldsToLocalEdits(t *testing.T) {
 	const edits = 20
 	x := openModel(t, edits)
 	x.push(t, edits)
-	before := x.r.journal.Stats().Commits
-	if err := (&pull{r: x.r}).handleBatch(x.feed.next()); err != nil {
+	before := x.r.files.journal.Stats().Commits
+	if err := (&pull{applier: x.r.applier}).handleBatch(x.feed.next()); err != nil {
 		t.Fatal(err)
 	}
-	if n := x.r.journal.Stats().Commits - before; n < edits/uint64(x.r.cfg.SliceSize) || x.r.Status().Outbox.Entries != 0 {
+	if n := x.r.files.journal.Stats().Commits - before; n < edits/uint64(x.r.cfg.SliceSize) || x.r.Status().Outbox.Entries != 0 {
 		t.Errorf("%d transactions left %d edits", n, x.r.Status().Outbox.Entries)
 	}
 	x.wantSameAsFullRebase(t)

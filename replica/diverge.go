@@ -6,11 +6,47 @@ import (
 	"maps"
 	"os"
 	"slices"
+	"sync"
 	"time"
 
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/store"
 )
+
+// A repairer keeps track of what is wrong with the files, raises the alarms and schedules the remedy. Every error from
+// a file that may mean corruption goes to handleCorruption or tolerateCorruption. The session fetches the records.
+type repairer struct {
+	cfg                  *Config
+	files                *files
+	state                *state
+	wake                 wakeups
+	disconnectDownstream func(reason string)
+	avoidUpstream        func(addr string)
+
+	loadMu sync.Mutex // serializes loads of pending, so that the newest state wins
+
+	mu                     sync.Mutex      // protects the fields below
+	pending                []pendingRepair // cached from the base
+	baseCorruptionCause    string          // corruption that affects the whole base; empty if none
+	journalCorruptionCause string          // corruption in the journal; empty if none
+	counts                 repairCounts
+}
+
+// repairCounts are totals since Open.
+type repairCounts struct {
+	repairedTerritories     int
+	repairedRecords         int // records that repairs changed
+	discardedCorruptRecords int // corrupt records replaced or dropped without a repair
+	abandonedEdits          int // edits abandoned as corrupt
+}
+
+// count modifies the totals.
+func (rp *repairer) count(edit func(*repairCounts)) {
+	rp.mu.Lock()
+	edit(&rp.counts)
+	rp.mu.Unlock()
+	rp.state.changed.fire()
+}
 
 // CodeDiverged is the error code for a territory that still differs from the master's after repairs.
 const CodeDiverged crm.Code = "diverged"
@@ -35,32 +71,32 @@ func isDivergence(err error) bool {
 
 // handleDivergence schedules a repair of the differing buckets. It logs an error only for territories that
 // had no pending repair yet.
-func (r *Replica) handleDivergence(d *divergence) error {
-	newTerritories, err := r.scheduleRepair(d.buckets)
+func (rp *repairer) handleDivergence(d *divergence) error {
+	newTerritories, err := rp.scheduleRepair(d.buckets)
 	if err != nil || len(newTerritories) == 0 {
 		return err
 	}
 	reason := "missing"
 	if d.byDigest {
 		reason = "digest"
-		r.cfg.Metrics.digestMismatches.Add(float64(len(newTerritories)))
+		rp.cfg.Metrics.digestMismatches.Add(float64(len(newTerritories)))
 	}
-	r.cfg.Metrics.resync.WithLabelValues(reason).Inc()
-	r.disconnectDownstream("this relay's base differs from the masters'")
-	r.cfg.Logger.Error("ALARM: the base differs from the masters; fetching the differing records again",
-		"territories", newTerritories, "cause", d.cause, "cursor", r.position().rev)
+	rp.cfg.Metrics.resync.WithLabelValues(reason).Inc()
+	rp.disconnectDownstream("this relay's base differs from the masters'")
+	rp.cfg.Logger.Error("ALARM: the base differs from the masters; fetching the differing records again",
+		"territories", newTerritories, "cause", d.cause, "cursor", rp.state.position().rev)
 	return nil
 }
 
 // handleFailedRepair marks the repairs of territories that still differ as stuck, and logs an error the
 // first time. It returns an error that ends the session, because another master may have the correct data.
-func (r *Replica) handleFailedRepair(d *divergence) error {
+func (rp *repairer) handleFailedRepair(d *divergence) error {
 	alreadyReported, addr := true, ""
-	r.updateLink(func(l *link) {
+	rp.state.updateLink(func(l *link) {
 		addr = l.addr
-		r.selector.Avoid(addr)
+		rp.avoidUpstream(addr)
 	})
-	err := r.updatePendingRepairs(func(list []pendingRepair) []pendingRepair {
+	err := rp.updatePendingRepairs(func(list []pendingRepair) []pendingRepair {
 		for i := range list {
 			if _, ok := d.buckets[list[i].territory]; ok {
 				alreadyReported = alreadyReported && list[i].stuck
@@ -74,18 +110,18 @@ func (r *Replica) handleFailedRepair(d *divergence) error {
 		"so they were discarded and this node stays at revision %d; "+
 		"run `tradepost node check` at that master, whose data may be wrong; "+
 		"if it finds nothing, stop this node, move its base.db away and restart it",
-		addr, r.position().rev)
+		addr, rp.state.position().rev)
 	e := &crm.Error{Code: CodeDiverged, Op: "repair", Item: item, Message: message, Err: d}
 	if !alreadyReported {
-		r.cfg.Metrics.repairFailures.Inc()
-		r.cfg.Logger.Error("ALARM: repair failed", "territories", d.territories(), "master", addr, "cause", d.cause, "advice", e.Message)
+		rp.cfg.Metrics.repairFailures.Inc()
+		rp.cfg.Logger.Error("ALARM: repair failed", "territories", d.territories(), "master", addr, "cause", d.cause, "advice", e.Message)
 	}
 	return errors.Join(e, err)
 }
 
 // handleCorruption inspects an error from reading the files and schedules the repair of any corruption. It
 // returns the error to show to the caller.
-func (r *Replica) handleCorruption(err error) error {
+func (rp *repairer) handleCorruption(err error) error {
 	e, ok := errors.AsType[*crm.Error](err)
 	if !ok || e.Code != crm.CodeCorrupt {
 		return err
@@ -93,31 +129,31 @@ func (r *Replica) handleCorruption(err error) error {
 	d, ok := errors.AsType[*store.CorruptRecordError](err)
 	switch {
 	case ok:
-		r.cfg.Metrics.corruption.WithLabelValues("base").Inc()
-		if err := r.handleCorruptRecord(d); err != nil {
-			r.cfg.Logger.Error("failed to schedule the repair of a damaged record", "record", d.Record, "error", err)
+		rp.cfg.Metrics.corruption.WithLabelValues("base").Inc()
+		if err := rp.handleCorruptRecord(d); err != nil {
+			rp.cfg.Logger.Error("failed to schedule the repair of a damaged record", "record", d.Record, "error", err)
 		}
 		return &crm.Error{Code: crm.CodeCorrupt, Op: "read", Item: d.Record.String(),
 			Message: "the record is damaged on this node and will be fetched again once a master is reachable; other records are still readable", Err: err}
 	case errors.Is(err, store.ErrStagingCorrupt):
-		return errors.Join(err, r.discardCorruptStaged(err))
-	case e.Item == r.journal.Path():
-		r.markJournalCorrupt(err.Error())
-	case e.Item == r.base.Path():
-		r.markBaseCorrupt(err.Error())
+		return errors.Join(err, rp.discardCorruptStaged(err))
+	case e.Item == rp.files.journal.Path():
+		rp.markJournalCorrupt(err.Error())
+	case e.Item == rp.files.base.Path():
+		rp.markBaseCorrupt(err.Error())
 	}
 	return err
 }
 
 // handleCorruptRecord schedules a repair of the record's bucket. A record that is in no bucket is a
 // tombstone and is dropped; a branch that was bootstrapped later would not have it either.
-func (r *Replica) handleCorruptRecord(d *store.CorruptRecordError) error {
-	if r.hasPendingRepair(d.Record) {
+func (rp *repairer) handleCorruptRecord(d *store.CorruptRecordError) error {
+	if rp.hasPendingRepair(d.Record) {
 		return nil
 	}
 	var found buckets
 	var ok bool
-	err := r.base.View(func(tx *store.Tx) (err error) {
+	err := rp.files.base.View(func(tx *store.Tx) (err error) {
 		found, ok, err = locateBucket(tx, d.Record)
 		return err
 	})
@@ -125,15 +161,15 @@ func (r *Replica) handleCorruptRecord(d *store.CorruptRecordError) error {
 	case err != nil:
 		return err
 	case ok:
-		return r.handleDivergence(&divergence{buckets: found, cause: fmt.Sprintf("%s: %v", d.Record, d)})
+		return rp.handleDivergence(&divergence{buckets: found, cause: fmt.Sprintf("%s: %v", d.Record, d)})
 	}
-	return r.dropCorruptRecord(d.Record, d.Error())
+	return rp.dropCorruptRecord(d.Record, d.Error())
 }
 
 // dropCorruptRecord drops a corrupt record that is in no digest bucket: an unreadable tombstone, or
 // leftover rows of a record.
-func (r *Replica) dropCorruptRecord(k store.RecordKey, cause string) error {
-	err := r.base.Update(func(tx *store.Tx) error {
+func (rp *repairer) dropCorruptRecord(k store.RecordKey, cause string) error {
+	err := rp.files.base.Update(func(tx *store.Tx) error {
 		if _, err := tx.Record(k.Entity, k.ID); crm.CodeOf(err) != crm.CodeCorrupt {
 			return errors.Join(err, errNothingToWrite)
 		}
@@ -146,116 +182,116 @@ func (r *Replica) dropCorruptRecord(k store.RecordKey, cause string) error {
 	if err != nil {
 		return fmt.Errorf("drop damaged %s (%s): %w", k, cause, err)
 	}
-	r.markOverlayStale()
+	rp.files.markOverlayStale()
 	return nil // reportDiscardedCorruptRecords has logged it
 }
 
 // reportDiscardedCorruptRecords logs an error and updates the metrics for corrupt records that were
 // already replaced or dropped. Nothing needs repair, but a disk that corrupts one record may corrupt
 // others.
-func (r *Replica) reportDiscardedCorruptRecords(db string, list []store.RecordKey, cause string) {
+func (rp *repairer) reportDiscardedCorruptRecords(db string, list []store.RecordKey, cause string) {
 	if len(list) == 0 {
 		return
 	}
-	r.cfg.Metrics.corruption.WithLabelValues(db).Add(float64(len(list)))
-	r.updateLink(func(l *link) { l.discardedCorruptRecords += len(list) })
-	r.cfg.Logger.Error("ALARM: damaged records were replaced or dropped",
+	rp.cfg.Metrics.corruption.WithLabelValues(db).Add(float64(len(list)))
+	rp.count(func(n *repairCounts) { n.discardedCorruptRecords += len(list) })
+	rp.cfg.Logger.Error("ALARM: damaged records were replaced or dropped",
 		"file", db, "records", len(list), "first", list[0], "cause", cause, "advice", "check the disk")
 }
 
 // markBaseCorrupt marks the base as corrupt when the corruption is not confined to one territory. Only a
 // new bootstrap can fix that. Until a master is reachable, the readable data stays in use.
-func (r *Replica) markBaseCorrupt(cause string) {
-	r.mu.Lock()
-	alreadyMarked := r.baseCorruptionCause != ""
-	r.baseCorruptionCause = cause
-	r.mu.Unlock()
+func (rp *repairer) markBaseCorrupt(cause string) {
+	rp.mu.Lock()
+	alreadyMarked := rp.baseCorruptionCause != ""
+	rp.baseCorruptionCause = cause
+	rp.mu.Unlock()
 	if alreadyMarked {
 		return
 	}
-	r.cfg.Metrics.resync.WithLabelValues("corrupt").Inc()
-	r.cfg.Logger.Error("ALARM: base.db is corrupt; "+
+	rp.cfg.Metrics.resync.WithLabelValues("corrupt").Inc()
+	rp.cfg.Logger.Error("ALARM: base.db is corrupt; "+
 		"it will be fetched again once a master is reachable, and local edits are safe in the journal",
-		"cause", cause, "file", r.base.Path())
-	r.stateChanged.fire()
-	notify(r.repairNeeded)
+		"cause", cause, "file", rp.files.base.Path())
+	rp.state.changed.fire()
+	notify(rp.wake.repair)
 }
 
 // baseCorruption returns the cause recorded by markBaseCorrupt, or "".
-func (r *Replica) baseCorruption() string {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	return r.baseCorruptionCause
+func (rp *repairer) baseCorruption() string {
+	rp.mu.Lock()
+	defer rp.mu.Unlock()
+	return rp.baseCorruptionCause
 }
 
 // markJournalCorrupt marks the journal as corrupt. The node stops accepting edits, because a disk that
 // corrupts acknowledged edits cannot be trusted with more. Readable edits are still pushed, and the feed
 // is still applied.
-func (r *Replica) markJournalCorrupt(cause string) {
-	r.mu.Lock()
-	alreadyMarked := r.journalCorruptionCause != ""
-	r.journalCorruptionCause = cause
-	r.mu.Unlock()
+func (rp *repairer) markJournalCorrupt(cause string) {
+	rp.mu.Lock()
+	alreadyMarked := rp.journalCorruptionCause != ""
+	rp.journalCorruptionCause = cause
+	rp.mu.Unlock()
 	if alreadyMarked {
 		return
 	}
 	const advice = "copy the data directory; readable entries are recovered automatically; " +
 		"if recovery does not finish, restore the journal from a backup or rejoin the node on another disk"
-	r.cfg.Logger.Error("ALARM: the journal is damaged; this node no longer accepts edits",
-		"cause", cause, "file", r.journal.Path(), "advice", advice)
-	r.stateChanged.fire()
-	notify(r.compactionNeeded)
+	rp.cfg.Logger.Error("ALARM: the journal is damaged; this node no longer accepts edits",
+		"cause", cause, "file", rp.files.journal.Path(), "advice", advice)
+	rp.state.changed.fire()
+	notify(rp.wake.maintain)
 }
 
 // markJournalHealthy resumes accepting edits after a full scan of the journal found no corruption.
-func (r *Replica) markJournalHealthy() {
-	r.mu.Lock()
-	wasCorrupt := r.journalCorruptionCause != ""
-	r.journalCorruptionCause = ""
-	r.mu.Unlock()
+func (rp *repairer) markJournalHealthy() {
+	rp.mu.Lock()
+	wasCorrupt := rp.journalCorruptionCause != ""
+	rp.journalCorruptionCause = ""
+	rp.mu.Unlock()
 	if wasCorrupt {
-		r.cfg.Logger.Warn("the journal passed a full scan; this node accepts edits again", "file", r.journal.Path())
-		r.stateChanged.fire()
+		rp.cfg.Logger.Warn("the journal passed a full scan; this node accepts edits again", "file", rp.files.journal.Path())
+		rp.state.changed.fire()
 	}
 }
 
 // journalErr returns an error if the journal is known to be corrupt.
-func (r *Replica) journalErr() error {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	if r.journalCorruptionCause == "" {
+func (rp *repairer) journalErr() error {
+	rp.mu.Lock()
+	defer rp.mu.Unlock()
+	if rp.journalCorruptionCause == "" {
 		return nil
 	}
-	return &crm.Error{Code: crm.CodeCorrupt, Op: "save", Item: r.journal.Path(),
-		Message: "this node does not accept edits because its journal is damaged (" + r.journalCorruptionCause + "); " +
+	return &crm.Error{Code: crm.CodeCorrupt, Op: "save", Item: rp.files.journal.Path(),
+		Message: "this node does not accept edits because its journal is damaged (" + rp.journalCorruptionCause + "); " +
 			"reads still work and readable edits are still pushed; " +
 			"restore the journal from a backup or rejoin the node on another disk"}
 }
 
 // resetBase replaces the base with an empty one, which forces a bootstrap.
-func (r *Replica) resetBase() error {
-	path := r.base.Path() + ".empty"
+func (rp *repairer) resetBase() error {
+	path := rp.files.base.Path() + ".empty"
 	if err := os.Remove(path); err != nil && !errors.Is(err, os.ErrNotExist) {
 		return err
 	}
-	empty, err := store.Open(path, r.storeOptions("base"))
+	empty, err := store.Open(path, rp.storeOptions("base"))
 	if err != nil {
 		return err
 	}
 	if err := empty.Close(); err != nil {
 		return err
 	}
-	if err := r.journal.Update(r.scheduleTailScan); err != nil {
+	if err := rp.files.journal.Update(rp.scheduleTailScan); err != nil {
 		return err
 	}
-	if err := r.base.Replace(path); err != nil {
+	if err := rp.files.base.Replace(path); err != nil {
 		return err
 	}
-	r.disconnectDownstream("this relay's base was reset")
-	r.updateLink(func(l *link) { l.heads, l.head, l.asOf = nil, 0, time.Time{} })
-	r.updatePosition(func(p *position) { *p = position{lastSeq: p.lastSeq} })
-	r.mu.Lock()
-	r.baseCorruptionCause = ""
-	r.mu.Unlock()
-	return r.loadPendingRepairs()
+	rp.disconnectDownstream("this relay's base was reset")
+	rp.state.updateLink(func(l *link) { l.heads, l.head, l.asOf = nil, 0, time.Time{} })
+	rp.state.updatePosition(func(p *position) { *p = position{lastSeq: p.lastSeq} })
+	rp.mu.Lock()
+	rp.baseCorruptionCause = ""
+	rp.mu.Unlock()
+	return rp.loadPendingRepairs()
 }

@@ -22,7 +22,7 @@ var errDownstreamStateMissing = errors.New("the relay applied edits of downstrea
 // From the first such batch on, the base also has every tombstone and move-out marker. For a territory
 // that was later resent in full or in part, it has them only from the resend on.
 func (c *change) saveDownstream(position) error {
-	self := c.r.cfg.ID.Node
+	self := c.cfg.ID.Node
 	_, hasStoredState, err := c.tx.Node(self)
 	if err != nil {
 		return err
@@ -59,7 +59,7 @@ func (c *change) saveDownstream(position) error {
 		resent := slices.Concat(c.fullTerritories, slices.Collect(maps.Keys(c.resentBuckets)))
 		return serving.RecordFullCopy(c.tx, resent, c.batch.To)
 	}
-	granted, err := grantsOf(c.tx, c.r.cfg.ID.Site)
+	granted, err := grantsOf(c.tx, c.cfg.ID.Site)
 	if err != nil {
 		return err
 	}
@@ -67,17 +67,17 @@ func (c *change) saveDownstream(position) error {
 }
 
 // resyncDownstream resets the base, because a bootstrap includes the complete downstream state.
-func (r *Replica) resyncDownstream(cause error) error {
-	r.cfg.Logger.Error("fetching the base again; local edits are kept", "cause", cause)
-	r.cfg.Metrics.resync.WithLabelValues("downstream_state").Inc()
-	return errors.Join(cause, r.resetBase())
+func (a *applier) resyncDownstream(cause error) error {
+	a.cfg.Logger.Error("fetching the base again; local edits are kept", "cause", cause)
+	a.cfg.Metrics.resync.WithLabelValues("downstream_state").Inc()
+	return errors.Join(cause, a.repairer.resetBase())
 }
 
 // carriesDownstreamState reports whether the batch has the downstream state that a relay needs. That state
 // always includes this node's own, but a node that is not yet a relay also receives its own, so the node
 // record is checked too.
 func (c *change) carriesDownstreamState(self crm.NodeID) (bool, error) {
-	if _, present := findNodeState(c.batch, self); !present || c.r.relay == nil {
+	if _, present := findNodeState(c.batch, self); !present || c.cfg.Relay == nil {
 		return false, nil
 	}
 	info, err := c.nodeAfterBatch(self)
@@ -117,7 +117,7 @@ func (c *change) trimTombstones(position) error {
 	}
 	n, err := serving.Trim(c.tx, c.batch.TrimmedRev)
 	if n > 0 {
-		c.r.cfg.Logger.Info("dropped tombstones and move-out markers", "up_to", c.batch.TrimmedRev, "dropped", n)
+		c.cfg.Logger.Info("dropped tombstones and move-out markers", "up_to", c.batch.TrimmedRev, "dropped", n)
 	}
 	return err
 }

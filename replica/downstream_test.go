@@ -25,7 +25,7 @@ func TestStage_StoresMoveOutsSeparately(t *testing.T) {
 	}
 	want := []syncproto.Item{items[2], items[4], items[3]}
 	var got []syncproto.Item
-	err := r.base.Update(func(tx *store.Tx) error {
+	err := r.files.base.Update(func(tx *store.Tx) error {
 		for i := range items {
 			if err := stageItem(tx, &items[i]); err != nil {
 				return err
@@ -73,15 +73,15 @@ func TestDownstream_BecameRelayBypassesCache(t *testing.T) {
 			return tx.Put(&crm.Record{Entity: crm.EntityNode, ID: crm.RecordID{1, 15: 1}, Territory: crm.Shared, Entered: 2, Stamp: stamp, Cells: cells})
 		}
 	}
-	err := r.base.Update(func(tx *store.Tx) error { return errors.Join(putNode(2, "")(tx), tx.SetRev(4)) })
+	err := r.files.base.Update(func(tx *store.Tx) error { return errors.Join(putNode(2, "")(tx), tx.SetRev(4)) })
 	if err != nil {
 		t.Fatal(err)
 	}
 	readNode := func() serving.NodeInfo {
 		t.Helper()
 		var info serving.NodeInfo
-		err := r.base.View(func(tx *store.Tx) error {
-			membership, err := r.membership.At(tx)
+		err := r.files.base.View(func(tx *store.Tx) error {
+			membership, err := r.files.members.At(tx)
 			if err == nil {
 				info = membership.Nodes[replicaNode]
 			}
@@ -95,11 +95,11 @@ func TestDownstream_BecameRelayBypassesCache(t *testing.T) {
 	if got := readNode(); got.ChangedRev != 2 || got.SyncAddr != "" {
 		t.Fatalf("before the batch: got %+v, want Since 2 and no sync address", got)
 	}
-	err = r.base.Update(func(tx *store.Tx) error {
+	err = r.files.base.Update(func(tx *store.Tx) error {
 		if err := putNode(6, "lisbon:7400")(tx); err != nil {
 			return err
 		}
-		c := &change{r: r.Replica, tx: tx, batch: &syncproto.Batch{From: 4, To: 6}}
+		c := &change{applier: r.applier, tx: tx, batch: &syncproto.Batch{From: 4, To: 6}}
 		if became, err := c.becameRelay(replicaNode); err != nil || !became {
 			t.Errorf("becameRelay within the batch = %v, %v; want true, nil", became, err)
 		}

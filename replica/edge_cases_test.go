@@ -72,8 +72,8 @@ func TestPull_BoundsAPartInBytes(t *testing.T) {
 		b := start(t, m, t.TempDir())
 		m.disconnect()
 		synctest.Wait()
-		at := b.position()
-		p := &pull{r: b.Replica}
+		at := b.state.position()
+		p := &pull{applier: b.applier}
 		peakBytes := 0
 		for i := range 64 {
 			body := bytes.Repeat([]byte{1}, syncproto.MaxBody)
@@ -90,6 +90,6 @@ func TestPull_BoundsAPartInBytes(t *testing.T) {
 		if peakBytes > 32<<20 {
 			t.Errorf("%d MiB of a catch-up were held in memory", peakBytes>>20)
 		}
-		b.want(b.discardStaged(), nil)
+		b.want(b.repairer.discardStaged(), nil)
 	})
 }

@@ -15,16 +15,16 @@ import (
 
 // pendingErasures returns the erasures that this node must still acknowledge, excluding those that predate
 // the node. It returns none while the outbox holds an edit of erased data.
-func (r *Replica) pendingErasures(j *store.JournalTx, tx *store.Tx) ([]crm.RecordID, error) {
+func (pg *purger) pendingErasures(j *store.JournalTx, tx *store.Tx) ([]crm.RecordID, error) {
 	rd, err := store.NewReader(tx, j)
 	if err != nil {
 		return nil, err
 	}
-	membership, err := r.membership.At(tx)
+	membership, err := pg.files.members.At(tx)
 	if err != nil {
 		return nil, err
 	}
-	self, err := tx.Record(crm.EntityNode, membership.Nodes[r.cfg.ID.Node].Record)
+	self, err := tx.Record(crm.EntityNode, membership.Nodes[pg.cfg.ID.Node].Record)
 	if err != nil || self == nil {
 		return nil, err
 	}
@@ -52,9 +52,9 @@ func (r *Replica) pendingErasures(j *store.JournalTx, tx *store.Tx) ([]crm.Recor
 }
 
 // acknowledgeErasures reports to the masters that the files no longer contain the erased data.
-func (r *Replica) acknowledgeErasures(ctx context.Context, pendingErasures []crm.RecordID) error {
+func (pg *purger) acknowledgeErasures(ctx context.Context, pendingErasures []crm.RecordID) error {
 	for chunk := range slices.Chunk(pendingErasures, crm.MaxOps) {
-		if _, err := r.Commit(ctx, crm.ErasureAckRequest(r.cfg.ID.Node, chunk)); err != nil {
+		if _, err := pg.committer.commit(ctx, crm.ErasureAckRequest(pg.cfg.ID.Node, chunk), nil); err != nil {
 			return fmt.Errorf("acknowledge erasures: %w", err)
 		}
 	}

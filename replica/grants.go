@@ -26,17 +26,17 @@ type cachedGrants struct {
 
 // currentGrants returns the grants that rd sees. Reading them would take a sixth of an edit's time, so they are
 // cached unless a pending edit may have changed them.
-func (r *Replica) currentGrants(j *store.JournalTx, tx *store.Tx, rd *store.Reader) (siteGrants, error) {
+func (f *files) currentGrants(j *store.JournalTx, tx *store.Tx, rd *store.Reader) (siteGrants, error) {
 	if tx.Writable() || j.HasOverlayOf(crm.EntitySite) || j.HasOverlayOf(crm.EntityTerritory) {
-		return grantsOf(rd, r.cfg.ID.Site)
+		return grantsOf(rd, f.cfg.ID.Site)
 	}
 	base := tx.State()
-	if c := r.grants.Load(); c != nil && c.base == base {
+	if c := f.grants.Load(); c != nil && c.base == base {
 		return c.grants, nil
 	}
-	g, err := grantsOf(tx, r.cfg.ID.Site)
+	g, err := grantsOf(tx, f.cfg.ID.Site)
 	if err == nil {
-		r.grants.Store(&cachedGrants{base, g})
+		f.grants.Store(&cachedGrants{base, g})
 	}
 	return g, err
 }
@@ -85,16 +85,16 @@ func (g *siteGrants) add(t crm.TerritoryID, granted bool) {
 func (g siteGrants) writable(t crm.TerritoryID) bool { return slices.Contains(g.territories, t) }
 
 // newRebaser returns a Rebaser that decides mutations as the masters will for this site.
-func (r *Replica) newRebaser(j *store.JournalTx, tx *store.Tx) (*rebase.Rebaser, error) {
+func (f *files) newRebaser(j *store.JournalTx, tx *store.Tx) (*rebase.Rebaser, error) {
 	rd, err := store.NewReader(tx, j)
 	if err != nil {
 		return nil, err
 	}
-	g, err := r.currentGrants(j, tx, rd)
+	g, err := f.currentGrants(j, tx, rd)
 	if err != nil {
 		return nil, err
 	}
-	env := decide.Env{Site: g.site, Home: g.home, Writable: g.writable, Business: r.cfg.Business}
+	env := decide.Env{Site: g.site, Home: g.home, Writable: g.writable, Business: f.cfg.Business}
 	if env.Lineage, err = tx.Lineage(); err != nil {
 		return nil, err
 	}

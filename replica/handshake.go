@@ -4,12 +4,30 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"sync/atomic"
 	"time"
 
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/replica/internal/upstream"
 	"github.com/tradepost-crm/tradepost/store"
 	"github.com/tradepost-crm/tradepost/syncproto"
 )
+
+// A handshaker starts sessions. It reports the node's history to the masters and reconciles it with theirs, after a
+// restore or a rollback on either side. It uses no connection.
+type handshaker struct {
+	cfg                  *Config
+	files                *files
+	state                *state
+	repairer             *repairer
+	outbox               *outbox
+	applier              *applier
+	selector             *upstream.Selector
+	wake                 wakeups
+	disconnectDownstream func(reason string)
+
+	forkSeq atomic.Uint64 // Seq at which the next Hello must report a fork; 0 if none
+}
 
 // errRetryHandshake ends a handshake that changed the state which the node reports in Hello.
 var errRetryHandshake = errors.New("the handshake must be repeated")
@@ -17,20 +35,23 @@ var errRetryHandshake = errors.New("the handshake must be repeated")
 // Hello returns the frame that identifies the node and reports its replication position. It first makes
 // the journal consistent with the base, in case an error left only one of them updated. Send the frame
 // immediately.
-func (r *Replica) Hello() (*syncproto.Hello, error) {
-	if err := errors.Join(r.journal.RecoverSync(), r.base.RecoverSync()); err != nil {
+func (r *Replica) Hello() (*syncproto.Hello, error) { return r.handshaker.hello() }
+
+// hello implements [Replica.Hello].
+func (hs *handshaker) hello() (*syncproto.Hello, error) {
+	if err := errors.Join(hs.files.journal.RecoverSync(), hs.files.base.RecoverSync()); err != nil {
 		return nil, err // the position to report may not be durable
 	}
-	if err := r.reconcile(); err != nil {
+	if err := hs.outbox.reconcile(); err != nil {
 		return nil, err
 	}
-	r.reportLosses()
-	if err := r.journalErr(); err != nil && r.barrier.switchBlocked.Load() {
+	hs.applier.reportLosses()
+	if err := hs.repairer.journalErr(); err != nil && hs.files.barrier.switchBlocked.Load() {
 		return nil, fmt.Errorf("cannot switch to the restored masters' timeline: %w", err) // batches from the restored masters could not be saved
 	}
-	h := &syncproto.Hello{ProtoMin: syncproto.MinVersion, ProtoMax: r.cfg.Protocol, Cluster: r.cfg.ID.Cluster, Node: r.cfg.ID.Node}
-	err := r.journal.View(func(j *store.JournalTx) error {
-		return r.base.View(func(tx *store.Tx) error {
+	h := &syncproto.Hello{ProtoMin: syncproto.MinVersion, ProtoMax: hs.cfg.Protocol, Cluster: hs.cfg.ID.Cluster, Node: hs.cfg.ID.Node}
+	err := hs.files.journal.View(func(j *store.JournalTx) error {
+		return hs.files.base.View(func(tx *store.Tx) error {
 			id, err := j.Identity()
 			if err != nil {
 				return err
@@ -43,28 +64,23 @@ func (r *Replica) Hello() (*syncproto.Hello, error) {
 				h.Staged, err = readCheckpoint(tx)
 			}
 			h.Incarnation, h.NextSeq, h.Chain = id.Incarnation, id.NextSeq, id.Chain
-			err = errors.Join(err, r.truncateHelloAtFork(j, &id, h))
+			err = errors.Join(err, hs.truncateHelloAtFork(j, &id, h))
 			h.Timeline, h.Cursor, h.SchemaVersion = p.timeline, p.rev, tx.Schema().Version
 			h.Bootstrap = p.rev == 0 && !p.hasStaged()
 			return err
 		})
 	})
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	h.MinPendingSeenRev = r.minPendingSeenRev
-	h.Sent = r.cfg.Now().UnixMilli()
+	h.MinPendingSeenRev = hs.outbox.lowestSeenRev()
+	h.Sent = hs.cfg.Now().UnixMilli()
 	return h, err
 }
 
-// truncateHelloAtFork makes h report the local history only up to r.forkSeq, if that is set, and then clears
-// r.forkSeq. The previous handshake sets it if the masters' last edit from this node differs from the local
+// truncateHelloAtFork makes h report the local history only up to forkSeq, if that is set, and then clears
+// forkSeq. The previous handshake sets it if the masters' last edit from this node differs from the local
 // edit with the same Seq, and the node also has later edits. The masters can detect such a fork only if the
 // Hello reports the chain hash at that Seq.
-func (r *Replica) truncateHelloAtFork(j *store.JournalTx, id *store.Identity, h *syncproto.Hello) error {
-	r.mu.Lock()
-	forkSeq := r.forkSeq
-	r.forkSeq = 0
-	r.mu.Unlock()
+func (hs *handshaker) truncateHelloAtFork(j *store.JournalTx, id *store.Identity, h *syncproto.Hello) error {
+	forkSeq := crm.Seq(hs.forkSeq.Swap(0))
 	if forkSeq == 0 {
 		return nil
 	}
@@ -114,21 +130,21 @@ func (r *refusedError) Unwrap() error { return r.cause }
 
 // reconcileHistory compares the masters' history of this node with the local files, and repairs
 // differences caused by a restore on either side.
-func (r *Replica) reconcileHistory(h *syncproto.Hello, w *syncproto.Welcome) error {
-	if err := r.checkTimeline(h, w); err != nil {
+func (hs *handshaker) reconcileHistory(h *syncproto.Hello, w *syncproto.Welcome) error {
+	if err := hs.checkTimeline(h, w); err != nil {
 		return err
 	}
-	if cause := r.baseCorruption(); cause != "" && h.Cursor > 0 {
-		r.cfg.Logger.Error("base.db is corrupt; fetching it again and keeping local edits", "cause", cause)
-		return errors.Join(errRetryHandshake, r.resetBase())
+	if cause := hs.repairer.baseCorruption(); cause != "" && h.Cursor > 0 {
+		hs.cfg.Logger.Error("base.db is corrupt; fetching it again and keeping local edits", "cause", cause)
+		return errors.Join(errRetryHandshake, hs.repairer.resetBase())
 	}
 	var renumbered *renumbering
-	err := r.journal.Update(func(j *store.JournalTx) error {
+	err := hs.files.journal.Update(func(j *store.JournalTx) error {
 		id, err := j.Identity()
 		if err != nil {
 			return err
 		}
-		if renumbered, err = r.compareHistory(j, &id, h, w); err != nil {
+		if renumbered, err = hs.compareHistory(j, &id, h, w); err != nil {
 			return err
 		}
 		if renumbered != nil {
@@ -136,19 +152,19 @@ func (r *Replica) reconcileHistory(h *syncproto.Hello, w *syncproto.Welcome) err
 			return errors.Join(j.SetIdentity(id), setNumber(j, metaRenumbered, uint64(w.LastSeq)), renameIssuer(j, id, w.Incarnation))
 		}
 		id.Incarnation, id.Timeline = w.Incarnation, w.Timeline
-		if err := r.tolerateCorruption(r.pruneTail(j, w)); err != nil {
+		if err := hs.repairer.tolerateCorruption(hs.pruneTail(j, w)); err != nil {
 			return err
 		}
 		return j.SetIdentity(id)
 	})
 	if renumbered != nil && (err == nil || crm.CodeOf(err) == crm.CodeUnsynced) { // an unsynced write is already visible
-		r.publishRenumbering(renumbered)
-		r.markOverlayStale()
+		hs.publishRenumbering(renumbered)
+		hs.files.markOverlayStale()
 	}
 	if err != nil || renumbered == nil {
 		return err
 	}
-	if err := r.rebuildOverlay(); err != nil {
+	if err := hs.files.rebuildOverlay(); err != nil {
 		return err
 	}
 	return errRetryHandshake
@@ -158,16 +174,16 @@ func (r *Replica) reconcileHistory(h *syncproto.Hello, w *syncproto.Welcome) err
 // continues theirs, it does nothing. If the disk is an old copy, or an admin chose it with
 // `tradepost node thaw`, it renumbers the unsent edits and returns the renumbering. A fork is reported to the
 // masters in the next Hello.
-func (r *Replica) compareHistory(j *store.JournalTx, id *store.Identity, h *syncproto.Hello, w *syncproto.Welcome) (*renumbering, error) {
-	if w.LastSeq >= id.NextSeq || r.isJournalRolledBack() {
-		return renumber(j, id, w, r.position())
+func (hs *handshaker) compareHistory(j *store.JournalTx, id *store.Identity, h *syncproto.Hello, w *syncproto.Welcome) (*renumbering, error) {
+	if w.LastSeq >= id.NextSeq || hs.state.isJournalRolledBack() {
+		return renumber(j, id, w, hs.state.position())
 	}
 	if w.LastSeq == 0 {
 		return nil, nil
 	}
 	hash, known, err := chainAt(j, id, w.LastSeq)
 	if crm.CodeOf(err) == crm.CodeCorrupt && w.Incarnation == h.Incarnation {
-		return nil, r.tolerateCorruption(err) // the masters verify the hash against the next edit
+		return nil, hs.repairer.tolerateCorruption(err) // the masters verify the hash against the next edit
 	}
 	if err != nil || !known || hash == w.LastHash {
 		return nil, err
@@ -175,11 +191,9 @@ func (r *Replica) compareHistory(j *store.JournalTx, id *store.Identity, h *sync
 	hasLaterEdits := w.LastSeq+1 < id.NextSeq
 	switch {
 	case w.Incarnation != h.Incarnation:
-		return renumber(j, id, w, r.position())
+		return renumber(j, id, w, hs.state.position())
 	case hasLaterEdits && h.NextSeq != w.LastSeq+1: // the masters could not detect the fork from this Hello
-		r.mu.Lock()
-		defer r.mu.Unlock()
-		r.forkSeq = w.LastSeq
+		hs.forkSeq.Store(uint64(w.LastSeq))
 		return nil, errRetryHandshake
 	}
 	message := fmt.Sprintf("edit %d on this disk differs from the masters' edit with that number "+
@@ -197,19 +211,17 @@ func chainAt(j *store.JournalTx, id *store.Identity, seq crm.Seq) (crm.ChainHash
 }
 
 // recordWelcome records the start of a session and the state reported in its Welcome.
-func (r *Replica) recordWelcome(state *SessionState, w *syncproto.Welcome, sentAt time.Time) {
-	offset, rtt := syncproto.Offset(w.HelloSent, w.Received, w.Sent, r.cfg.Now().UnixMilli())
-	r.mu.Lock()
-	r.pos.timeline = w.Timeline
-	r.mu.Unlock()
-	r.updateLink(func(l *link) {
-		l.state, l.lastError, l.backupRev, l.protocolVersion = state, nil, w.BackupRev, w.Proto
+func (hs *handshaker) recordWelcome(state *SessionState, w *syncproto.Welcome, sentAt time.Time) {
+	offset, rtt := syncproto.Offset(w.HelloSent, w.Received, w.Sent, hs.cfg.Now().UnixMilli())
+	hs.state.setTimeline(w.Timeline)
+	hs.state.updateLink(func(l *link) {
+		l.sessionState, l.lastError, l.backupRev, l.protocolVersion = state, nil, w.BackupRev, w.Proto
 		if lineage, err := lineageOf(w); err == nil {
 			l.lineage = lineage
 		}
 		l.masters = w.Masters
 		l.heads, l.transfer.ackedSeq = nil, w.LastSeq
 	})
-	r.recordUpstream(w.Head, sentAt, w.AgeMillis, offset, rtt)
-	notify(r.compactionNeeded) // the tail may have been trimmed
+	state.recordUpstream(w.Head, sentAt, w.AgeMillis, offset, rtt)
+	notify(hs.wake.maintain) // the tail may have been trimmed
 }

@@ -12,14 +12,14 @@ import (
 // the last [crm.IdempotencyKeyTTL]. The edit is durable, and the record has its outcome if the masters have decided
 // it. The result is always current, so the last parameter is ignored.
 func (r *Replica) Recall(ctx context.Context, id crm.KeyID, _ bool) (k *crm.IdempotencyEntry, err error) {
-	err = r.journal.View(func(j *store.JournalTx) error {
+	err = r.files.journal.View(func(j *store.JournalTx) error {
 		k, err = j.IdempotencyEntry(id, r.cfg.Now().UnixMilli())
 		return err
 	})
 	if k == nil {
-		return nil, r.handleCorruption(err)
+		return nil, r.repairer.handleCorruption(err)
 	}
-	if err := r.awaitDurable(ctx); err != nil {
+	if err := r.committer.awaitDurable(ctx); err != nil {
 		return nil, err
 	}
 	o, decided, err := r.Outcome(k.Seq)
@@ -31,15 +31,15 @@ func (r *Replica) Recall(ctx context.Context, id crm.KeyID, _ bool) (k *crm.Idem
 
 // awaitDurable returns nil once everything visible in the journal is durable. Readers see an edit while
 // its fsync is in progress, and after the fsync has failed.
-func (r *Replica) awaitDurable(ctx context.Context) error {
+func (cm *committer) awaitDurable(ctx context.Context) error {
 	select {
-	case <-r.commits.writerToken:
-		defer func() { r.commits.writerToken <- struct{}{} }()
+	case <-cm.queue.writerToken:
+		defer func() { cm.queue.writerToken <- struct{}{} }()
 	case <-ctx.Done():
 		return ctx.Err()
 	}
 	// Beginning a writable transaction retries an fsync that failed earlier.
-	err := r.journal.Update(func(*store.JournalTx) error { return errNothingToWrite })
+	err := cm.files.journal.Update(func(*store.JournalTx) error { return errNothingToWrite })
 	if errors.Is(err, errNothingToWrite) {
 		return nil
 	}

@@ -77,9 +77,9 @@ func newModelFiles(t *testing.T) modelFiles {
 	if err != nil {
 		t.Fatal(err)
 	}
-	r.updatePosition(func(p *position) { p.timeline = m.timeline }) // as a Welcome would
+	r.state.updatePosition(func(p *position) { p.timeline = m.timeline }) // as a Welcome would
 	m.states[replicaNode] = &store.NodeState{Node: replicaNode}
-	if err := (&pull{r: r}).handleBatch((&scriptedFeed{m: m, node: replicaNode, bootstrap: true}).next()); err != nil {
+	if err := (&pull{applier: r.applier}).handleBatch((&scriptedFeed{m: m, node: replicaNode, bootstrap: true}).next()); err != nil {
 		t.Fatal(err)
 	}
 	if err := r.Close(); err != nil {
@@ -185,14 +185,14 @@ func (x *model) checked(step func(*rapid.T)) func(*rapid.T) {
 
 // wantSameAsFullRebase compares the incrementally rebased state with a full rebase.
 func (x *model) wantSameAsFullRebase(t rapid.TB) {
-	j, err := x.r.journal.Begin(true)
+	j, err := x.r.files.journal.Begin(true)
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer j.Rollback()
-	err = x.r.base.View(func(tx *store.Tx) error {
+	err = x.r.files.base.View(func(tx *store.Tx) error {
 		overlay, deps := x.state(j)
-		rb, err := x.r.newRebaser(j, tx)
+		rb, err := x.r.files.newRebaser(j, tx)
 		if err != nil {
 			return err
 		}
@@ -280,7 +280,7 @@ func (x *model) decide(t *rapid.T) { x.push(t, rapid.IntRange(1, 4).Draw(t, "mut
 
 func (x *model) push(t rapid.TB, n int) {
 	f := &syncproto.Push{First: x.sent + 1}
-	err := x.r.journal.View(func(j *store.JournalTx) error {
+	err := x.r.files.journal.View(func(j *store.JournalTx) error {
 		for e, err := range j.Outbox(x.sent) {
 			if err != nil || len(f.Mutations) == n {
 				return err
@@ -303,7 +303,7 @@ func (x *model) batch(t *rapid.T) {
 	if b == nil {
 		t.Skip("nothing new")
 	}
-	if err := (&pull{r: x.r}).handleBatch(b); err != nil {
+	if err := (&pull{applier: x.r.applier}).handleBatch(b); err != nil {
 		t.Fatal(err)
 	}
 }
@@ -314,17 +314,17 @@ func (x *model) busyBatch(t *rapid.T) {
 	if b == nil {
 		t.Skip("nothing new")
 	}
-	c := &change{r: x.r, batch: b, items: b.Items, fullTerritories: b.FullTerritories, outcomes: b.Outcomes}
-	err := x.r.base.Update(c.apply)
+	c := &change{applier: x.r.applier, batch: b, items: b.Items, fullTerritories: b.FullTerritories, outcomes: b.Outcomes}
+	err := x.r.files.base.Update(c.apply)
 	c.reapplyAll = rapid.Bool().Draw(t, "settings changed")
 	for s, done := c.newIncrementalRebase(), false; !done && err == nil; {
 		x.commit(t)
-		err = x.r.editJournal(func(j *store.JournalTx, tx *store.Tx) (err error) {
-			done, err = x.r.syncSlice(j, tx, c, s)
+		err = x.r.files.editJournal(func(j *store.JournalTx, tx *store.Tx) (err error) {
+			done, err = c.syncSlice(j, tx, s)
 			return err
 		})
 	}
-	if err := errors.Join(err, x.r.publishChange(c)); err != nil {
+	if err := errors.Join(err, c.publish()); err != nil {
 		t.Fatal(err)
 	}
 }
@@ -342,8 +342,8 @@ func (x *model) crash(t *rapid.T) {
 	if b == nil {
 		t.Skip("nothing new")
 	}
-	c := &change{r: x.r, batch: b, items: b.Items, fullTerritories: b.FullTerritories, outcomes: b.Outcomes}
-	err := x.r.base.Update(func(tx *store.Tx) error {
+	c := &change{applier: x.r.applier, batch: b, items: b.Items, fullTerritories: b.FullTerritories, outcomes: b.Outcomes}
+	err := x.r.files.base.Update(func(tx *store.Tx) error {
 		c.tx = tx
 		return c.applySteps()
 	})

@@ -78,7 +78,7 @@ func (c *change) writeItem(it *syncproto.Item) error {
 	if err != nil {
 		return err
 	}
-	if it.Territory != 0 && c.r.relay != nil {
+	if it.Territory != 0 && c.cfg.Relay != nil {
 		if err := c.tx.MarkMovedOut(store.RecordKey{Entity: it.Entity, ID: it.ID}, it.Territory, it.Rev); err != nil {
 			return err
 		}
@@ -164,7 +164,7 @@ func (c *change) recordEffects(it *syncproto.Item, old, updated *crm.Record) {
 	}
 	c.changed = append(c.changed, ch)
 	if updated != nil {
-		c.r.observeVisibility(updated.Stamp)
+		c.observeVisibility(updated.Stamp)
 		c.collectTraced(updated)
 		if updated.Merged() {
 			c.mergedTombstones = append(c.mergedTombstones, k)
@@ -178,7 +178,7 @@ func (c *change) recordEffects(it *syncproto.Item, old, updated *crm.Record) {
 		c.reapplyAll = c.reapplyAll || e != nil && e.OptionSource
 	}
 	if !c.fullRebase && (old != nil || updated != nil) {
-		c.changedKeys = rebase.AppendChangeKeys(c.changedKeys, c.r.cfg.Business, c.tx.Schema(), old, updated)
+		c.changedKeys = rebase.AppendChangeKeys(c.changedKeys, c.cfg.Business, c.tx.Schema(), old, updated)
 	}
 }
 

@@ -7,29 +7,26 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 )
 
-// A link holds the state of the connection to the masters. Replica.mu protects it.
+// A link holds the state of the connection to the masters. state.mu protects it.
 type link struct {
-	state                                *SessionState // nil while there is no session
-	session                              *session      // the connection and goroutines that serve state; nil if the caller drives state without Run
-	addr                                 string        // address of the current or last master
-	masters                              []string      // master addresses from the last Welcome
-	endedAt                              time.Time     // when the last session ended; zero if there was none
-	lastError                            error         // why there is no session, or why the outbox is stalled
-	rtt                                  time.Duration
-	clockOffset                          time.Duration // how far the master's clock is ahead
-	head                                 crm.Rev       // highest head (latest revision) that an upstream has reported
-	asOf                                 time.Time     // when the base was last known to match the leader's head; zero if never
-	upstreamIsNotLeader                  bool          // the upstream is not the leader, and reports the age of its head
-	heads                                []headSample  // reported heads that the cursor has not reached yet, ascending
-	backupRev                            crm.Rev       // last revision in the masters' backup
-	lineage                              crm.Lineage   // from the last Welcome
-	protocolVersion                      uint16        // negotiated in the last handshake; 0 before the first session
-	repairedTerritories, repairedRecords int           // territories repaired and records changed by repairs since Open
-	discardedCorruptRecords              int           // corrupt records replaced or dropped without a repair since Open
-	abandonedEdits                       int           // edits abandoned as corrupt since Open
-	transfer                             transferLog
-	repairs                              repairTracker // of the last session that has ended
-	verifiedRev                          crm.Rev       // last revision at which the digests matched
+	sessionState        *SessionState // nil while there is no session
+	session             *session      // the connection and goroutines that serve sessionState; nil without Run
+	addr                string        // address of the current or last master
+	masters             []string      // master addresses from the last Welcome
+	endedAt             time.Time     // when the last session ended; zero if there was none
+	lastError           error         // why there is no session, or why the outbox is stalled
+	rtt                 time.Duration
+	clockOffset         time.Duration // how far the master's clock is ahead
+	head                crm.Rev       // highest head (latest revision) that an upstream has reported
+	asOf                time.Time     // when the base was last known to match the leader's head; zero if never
+	upstreamIsNotLeader bool          // the upstream is not the leader, and reports the age of its head
+	heads               []headSample  // reported heads that the cursor has not reached yet, ascending
+	backupRev           crm.Rev       // last revision in the masters' backup
+	lineage             crm.Lineage   // from the last Welcome
+	protocolVersion     uint16        // negotiated in the last handshake; 0 before the first session
+	transfer            transferLog
+	repairs             repairTracker // of the last session that has ended
+	verifiedRev         crm.Rev       // last revision at which the digests matched
 }
 
 // A headSample records that a master's latest revision was rev at the given time or later.
@@ -93,27 +90,22 @@ func headTime(sentAt time.Time, ageMillis uint32) time.Time {
 }
 
 // updateLink modifies the link and wakes its waiters.
-func (r *Replica) updateLink(edit func(*link)) {
-	r.mu.Lock()
-	edit(&r.link)
-	r.mu.Unlock()
-	r.stateChanged.fire()
+func (st *state) updateLink(edit func(*link)) {
+	st.update(func(_ *position, l *link) { edit(l) })
 }
 
 // recordUpstream records the head, clock offset and RTT from an upstream's reply to a request sent at
 // sentAt.
-func (r *Replica) recordUpstream(head crm.Rev, sentAt time.Time, ageMillis uint32, offset, rtt time.Duration) {
-	r.mu.Lock()
-	l := &r.link
-	l.clockOffset, l.rtt, l.upstreamIsNotLeader = offset, rtt, ageMillis > 0
-	r.selector.RecordRTT(rtt)
-	l.recordHead(head, r.pos.rev, headTime(sentAt, ageMillis))
-	r.mu.Unlock()
-	r.stateChanged.fire()
-	r.cfg.Metrics.mastersRTT.Observe(rtt.Seconds())
+func (s *SessionState) recordUpstream(head crm.Rev, sentAt time.Time, ageMillis uint32, offset, rtt time.Duration) {
+	s.state.update(func(p *position, l *link) {
+		l.clockOffset, l.rtt, l.upstreamIsNotLeader = offset, rtt, ageMillis > 0
+		s.selector.RecordRTT(rtt)
+		l.recordHead(head, p.rev, headTime(sentAt, ageMillis))
+	})
+	s.cfg.Metrics.mastersRTT.Observe(rtt.Seconds())
 }
 
 // recordLeaderHead records a head reported by the leader.
-func (r *Replica) recordLeaderHead(head crm.Rev, sentAt time.Time) {
-	r.updateLink(func(l *link) { l.recordHead(head, r.pos.rev, sentAt) })
+func (st *state) recordLeaderHead(head crm.Rev, sentAt time.Time) {
+	st.updateLink(func(l *link) { l.recordHead(head, st.pos.rev, sentAt) })
 }

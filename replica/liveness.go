@@ -17,10 +17,7 @@ const livenessTimeout = 2 * time.Second
 func (r *Replica) Liveness(ctx context.Context) serving.Liveness {
 	ctx, cancel := context.WithTimeout(ctx, livenessTimeout)
 	defer cancel()
-	r.mu.Lock()
-	s := r.link.session
-	r.mu.Unlock()
-	if s != nil {
+	if s := r.state.currentLink().session; s != nil {
 		askedAt := r.cfg.Now()
 		if a, err := s.ask(ctx, syncproto.AskContacts); err == nil {
 			l := serving.LivenessOf(a, askedAt)

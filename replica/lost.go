@@ -95,9 +95,9 @@ func (c *change) saveLosses(position) error {
 	if err != nil {
 		return err
 	}
-	err = c.r.journal.View(func(j *store.JournalTx) error {
+	err = c.files.journal.View(func(j *store.JournalTx) error {
 		willBeResent := func(s crm.Stamp) bool {
-			if s.Node != c.r.cfg.ID.Node {
+			if s.Node != c.cfg.ID.Node {
 				return replicas[s.Node]
 			}
 			e, where, err := j.Entry(s.Seq)
@@ -209,9 +209,9 @@ func (l *lossReport) add(loss Loss) {
 
 // reportLosses writes the unreported losses to a file for the person who will enter them again, to the log
 // and to a metric. After a failure it is retried before the next session.
-func (r *Replica) reportLosses() {
+func (a *applier) reportLosses() {
 	var unreported []*lossReport
-	err := r.base.View(func(tx *store.Tx) (err error) {
+	err := a.files.base.View(func(tx *store.Tx) (err error) {
 		unreported, err = unreportedLosses(tx)
 		return err
 	})
@@ -219,23 +219,23 @@ func (r *Replica) reportLosses() {
 		l := unreported[0]
 		unreported = unreported[1:]
 		path := ""
-		if path, err = l.write(r.cfg.Dir); err == nil {
-			err = r.base.Update(func(tx *store.Tx) error { return setUnreportedLosses(tx, unreported) })
+		if path, err = l.write(a.cfg.Dir); err == nil {
+			err = a.files.base.Update(func(tx *store.Tx) error { return setUnreportedLosses(tx, unreported) })
 		}
 		if err == nil {
-			r.logLosses(l, path)
+			a.logLosses(l, path)
 		}
 	}
 	if err != nil {
-		r.cfg.Logger.Error("failed to write the list of edits lost in the restore; will retry", "error", err)
+		a.cfg.Logger.Error("failed to write the list of edits lost in the restore; will retry", "error", err)
 	}
 }
 
-func (r *Replica) logLosses(l *lossReport, path string) {
-	r.cfg.Metrics.lostEdits.Add(float64(l.Count))
-	log := r.cfg.Logger.Info
+func (a *applier) logLosses(l *lossReport, path string) {
+	a.cfg.Metrics.lostEdits.Add(float64(l.Count))
+	log := a.cfg.Logger.Info
 	if l.Count > 0 {
-		log = r.cfg.Logger.Error
+		log = a.cfg.Logger.Error
 	}
 	log("switched to the restored masters' timeline", "old_timeline", l.Timeline, "fork", l.Fork, "lost_edits", l.Count, "list", path)
 }

@@ -171,7 +171,7 @@ func TestLost_CountsAll(t *testing.T) {
 				return err
 			}
 		}
-		c := &change{r: b.Replica, tx: tx}
+		c := &change{applier: b.applier, tx: tx}
 		p := position{timeline: 2, rev: fork, readPoint: readPoint{timeline: 1, rev: fork + 1}}
 		if err := c.collectPostForkRecords(p); err != nil {
 			return err

@@ -32,7 +32,7 @@ func TestOptimistic_CorrectedTimestampsTriggerRebase(t *testing.T) {
 	}
 	commit(account("account 4"), guard)
 	x.push(t, 2)
-	if err := (&pull{r: x.r}).handleBatch(x.feed.next()); err != nil {
+	if err := (&pull{applier: x.r.applier}).handleBatch(x.feed.next()); err != nil {
 		t.Fatal(err)
 	}
 	x.wantSameAsFullRebase(t)

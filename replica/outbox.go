@@ -2,6 +2,7 @@ package replica
 
 import (
 	"context"
+	"sync"
 	"time"
 
 	"github.com/tradepost-crm/tradepost/crm"
@@ -9,6 +10,22 @@ import (
 	"github.com/tradepost-crm/tradepost/internal/tracing"
 	"github.com/tradepost-crm/tradepost/store"
 )
+
+// An outbox looks after the pending mutations in the journal. It caches their statistics, and recovers them after a
+// failed transaction or corruption.
+type outbox struct {
+	cfg      *Config
+	files    *files
+	state    *state
+	repairer *repairer
+	wake     wakeups
+
+	updateMu sync.Mutex // serializes updates of the statistics, so that the newest values win
+
+	mu                sync.Mutex // protects the fields below; writing them needs updateMu too
+	depth             store.Depth
+	minPendingSeenRev crm.Rev // lower bound on the nonzero BaseVersion.Rev of pending ops; 0 if none is pending
+}
 
 // An Entry is a pending mutation: one made at this node that the masters have not committed yet.
 type Entry struct {
@@ -18,9 +35,12 @@ type Entry struct {
 }
 
 // Outbox returns the pending mutations in Seq order.
-func (r *Replica) Outbox(ctx context.Context) ([]Entry, error) {
+func (r *Replica) Outbox(ctx context.Context) ([]Entry, error) { return r.outbox.entries(ctx) }
+
+// entries implements [Replica.Outbox].
+func (ob *outbox) entries(ctx context.Context) ([]Entry, error) {
 	var out []Entry
-	err := r.journal.View(func(j *store.JournalTx) error {
+	err := ob.files.journal.View(func(j *store.JournalTx) error {
 		for e, err := range j.Outbox(0) {
 			if err == nil {
 				err = ctx.Err()
@@ -47,7 +67,7 @@ func (r *Replica) Outbox(ctx context.Context) ([]Entry, error) {
 // sent to the masters.
 func (r *Replica) Await(ctx context.Context, seq crm.Seq) (crm.Outcome, error) {
 	for {
-		stateChanged := r.stateChanged.wait()
+		stateChanged := r.state.changed.wait()
 		o, ok, err := r.Outcome(seq)
 		if ok || err != nil {
 			return o, err
@@ -66,16 +86,16 @@ func (r *Replica) Await(ctx context.Context, seq crm.Seq) (crm.Outcome, error) {
 // The error has CodeNotFound if seq was never assigned. After a disk rollback, a seq from an earlier process
 // may refer to a different edit.
 func (r *Replica) Outcome(seq crm.Seq) (crm.Outcome, bool, error) {
-	seq = r.currentSeq(seq)
+	seq = r.state.currentSeq(seq)
 	o := crm.Outcome{Node: r.cfg.ID.Node, Seq: seq, Kind: crm.Accepted}
-	p := r.position()
+	p := r.state.position()
 	if seq == 0 || seq > p.lastSeq {
 		return crm.Outcome{}, false, &crm.Error{Code: crm.CodeNotFound, Op: "read outcome", Message: "this node has no edit with that sequence number"}
 	}
 	if seq > p.decidedSeq {
 		return crm.Outcome{}, false, nil
 	}
-	err := r.journal.View(func(j *store.JournalTx) error {
+	err := r.files.journal.View(func(j *store.JournalTx) error {
 		e, _, err := j.Entry(seq)
 		if o.Rev = e.Rev; e.Rev == unknownRev {
 			o.Rev = 0
@@ -85,7 +105,7 @@ func (r *Replica) Outcome(seq crm.Seq) (crm.Outcome, bool, error) {
 	if err != nil {
 		return crm.Outcome{}, false, err
 	}
-	err = r.base.View(func(tx *store.Tx) error {
+	err = r.files.base.View(func(tx *store.Tx) error {
 		stored, ok, err := tx.Outcome(o.Node, seq)
 		if ok {
 			o = stored
@@ -95,50 +115,55 @@ func (r *Replica) Outcome(seq crm.Seq) (crm.Outcome, bool, error) {
 	return o, err == nil, err
 }
 
-// refreshOutboxDepth refreshes the cached size of the outbox.
-func (r *Replica) refreshOutboxDepth() error { return r.cacheOutboxDepth((*store.JournalTx).Depth) }
+// refreshDepth refreshes the cached size of the outbox.
+func (ob *outbox) refreshDepth() error { return ob.cacheDepth((*store.JournalTx).Depth) }
 
-// refreshOutboxDepthAfterAppend is like refreshOutboxDepth, and does not read the oldest entry again.
-func (r *Replica) refreshOutboxDepthAfterAppend() error {
-	return r.cacheOutboxDepth(func(j *store.JournalTx) (store.Depth, error) {
+// refreshDepthAfterAppend is like refreshDepth, and does not read the oldest entry again.
+func (ob *outbox) refreshDepthAfterAppend() error {
+	return ob.cacheDepth(func(j *store.JournalTx) (store.Depth, error) {
 		d, err := j.DepthCounters()
-		if err != nil || d.Entries == 0 || r.outboxDepth.Entries == 0 {
+		if err != nil || d.Entries == 0 || ob.depth.Entries == 0 {
 			return j.Depth()
 		}
-		d.OldestSavedAtMillis = r.outboxDepth.OldestSavedAtMillis
+		d.OldestSavedAtMillis = ob.depth.OldestSavedAtMillis
 		return d, nil
 	})
 }
 
-func (r *Replica) cacheOutboxDepth(read func(*store.JournalTx) (store.Depth, error)) error {
-	r.outboxDepthMu.Lock()
-	defer r.outboxDepthMu.Unlock()
+func (ob *outbox) cacheDepth(read func(*store.JournalTx) (store.Depth, error)) error {
+	ob.updateMu.Lock()
+	defer ob.updateMu.Unlock()
 	var d store.Depth
-	err := r.journal.View(func(j *store.JournalTx) (err error) {
+	err := ob.files.journal.View(func(j *store.JournalTx) (err error) {
 		d, err = read(j)
 		return err
 	})
 	if err != nil {
 		return err
 	}
-	r.mu.Lock()
-	r.outboxDepth = d
+	ob.mu.Lock()
+	ob.depth = d
 	if d.Entries == 0 {
-		r.minPendingSeenRev = 0
+		ob.minPendingSeenRev = 0
 	}
-	r.mu.Unlock()
+	ob.mu.Unlock()
 	return nil
 }
 
 // observeVisibility measures, by the master's clock, how long an edit from another site took to arrive.
-func (r *Replica) observeVisibility(s crm.Stamp) {
-	if s.Node == r.cfg.ID.Node {
+func (a *applier) observeVisibility(s crm.Stamp) {
+	if s.Node == a.cfg.ID.Node {
 		return
 	}
-	r.mu.Lock()
-	offset := r.link.clockOffset
-	r.mu.Unlock()
-	meter.Observe(r.cfg.Metrics.visibilityDelay, r.cfg.Now().Add(offset).Sub(s.HLC.Time()), r.cfg.Tracer.TraceID(tracing.Edit{Node: s.Node, Seq: s.Seq}))
+	delay := a.cfg.Now().Add(a.state.clockOffset()).Sub(s.HLC.Time())
+	meter.Observe(a.cfg.Metrics.visibilityDelay, delay, a.cfg.Tracer.TraceID(tracing.Edit{Node: s.Node, Seq: s.Seq}))
+}
+
+// lowestSeenRev returns minPendingSeenRev.
+func (ob *outbox) lowestSeenRev() crm.Rev {
+	ob.mu.Lock()
+	defer ob.mu.Unlock()
+	return ob.minPendingSeenRev
 }
 
 // lowestSeenRevWith returns the minimum of low and the base revisions of m's ops. A value of 0, in low or in
@@ -154,27 +179,27 @@ func lowestSeenRevWith(low crm.Rev, m *crm.Mutation) crm.Rev {
 
 // lowerMinPendingSeenRev lowers minPendingSeenRev to low, a revision that a pending op may refer to. It
 // ignores 0.
-func (r *Replica) lowerMinPendingSeenRev(low crm.Rev) {
-	r.outboxDepthMu.Lock()
-	defer r.outboxDepthMu.Unlock()
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	if low > 0 && (r.minPendingSeenRev == 0 || low < r.minPendingSeenRev) {
-		r.minPendingSeenRev = low
+func (ob *outbox) lowerMinPendingSeenRev(low crm.Rev) {
+	ob.updateMu.Lock()
+	defer ob.updateMu.Unlock()
+	ob.mu.Lock()
+	defer ob.mu.Unlock()
+	if low > 0 && (ob.minPendingSeenRev == 0 || low < ob.minPendingSeenRev) {
+		ob.minPendingSeenRev = low
 	}
 }
 
-// loadOutboxStats initializes the outbox statistics after the journal was opened or repaired.
-func (r *Replica) loadOutboxStats() error {
-	entries, err := r.Outbox(context.Background())
+// loadStats initializes the outbox statistics after the journal was opened or repaired.
+func (ob *outbox) loadStats() error {
+	entries, err := ob.entries(context.Background())
 	low := crm.Rev(0)
 	for _, e := range entries {
 		low = lowestSeenRevWith(low, e.Mutation)
 	}
 	if err != nil {
-		r.lowerMinPendingSeenRev(1) // unreadable entries may refer to any revision
-		return r.tolerateCorruption(err)
+		ob.lowerMinPendingSeenRev(1) // unreadable entries may refer to any revision
+		return ob.repairer.tolerateCorruption(err)
 	}
-	r.lowerMinPendingSeenRev(low)
-	return r.refreshOutboxDepth()
+	ob.lowerMinPendingSeenRev(low)
+	return ob.refreshDepth()
 }

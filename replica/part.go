@@ -11,11 +11,11 @@ import (
 
 // writePart stages one part of a catch-up, so that readers see the old revision until the catch-up is complete.
 func (c *change) writePart() error {
-	if err := c.r.base.Update(c.stagePart); err != nil {
+	if err := c.files.base.Update(c.stagePart); err != nil {
 		return fmt.Errorf("store items up to revision %d: %w", c.batch.Upto.Rev, err)
 	}
-	c.r.cfg.Metrics.batchSize.WithLabelValues("base").Observe(float64(len(c.items)))
-	c.r.updatePosition(func(p *position) { p.stagedRev, p.targetRev = c.batch.Upto.Rev, c.batch.To })
+	c.cfg.Metrics.batchSize.WithLabelValues("base").Observe(float64(len(c.items)))
+	c.state.updatePosition(func(p *position) { p.stagedRev, p.targetRev = c.batch.Upto.Rev, c.batch.To })
 	return nil
 }
 
@@ -82,15 +82,15 @@ func (c *change) stageItems() error {
 // which determines their index rows and which only the final batch completes. An unreadable or invalid record is a
 // divergence, which restarts the bootstrap.
 func (c *change) load() error {
-	if c.batch.From > 0 || !c.r.position().hasStaged() {
+	if c.batch.From > 0 || !c.state.position().hasStaged() {
 		return nil
 	}
-	err := c.r.base.Update(func(tx *store.Tx) error {
+	err := c.files.base.Update(func(tx *store.Tx) error {
 		c.tx = tx
 		return c.putStaged(store.DefinesSchema)
 	})
 	if err == nil {
-		err = c.r.base.Load(func(rec *crm.Record) error { return validateRecord(nil, rec, c.batch.To) })
+		err = c.files.base.Load(func(rec *crm.Record) error { return validateRecord(nil, rec, c.batch.To) })
 	}
 	if code := crm.CodeOf(err); code == crm.CodeCorrupt || code == syncproto.CodeFrame {
 		return &divergence{cause: err.Error()}

@@ -20,7 +20,7 @@ import (
 // searchBase returns the number of records in the base that a search finds, even if the node is not ready.
 func (b *branch) searchBase(text string) (n int) {
 	b.t.Helper()
-	b.want(b.base.View(func(tx *store.Tx) error {
+	b.want(b.files.base.View(func(tx *store.Tx) error {
 		r, err := store.NewReader(tx, nil)
 		if err != nil {
 			return err
@@ -45,11 +45,11 @@ func TestBootstrap_LoadsAfterTheLastPart(t *testing.T) {
 				m.disconnect()
 				synctest.Wait()
 				b.want(b.searchBase("bulk"), 0)
-				data, err := os.ReadFile(b.base.Path())
+				data, err := os.ReadFile(b.files.base.Path())
 				b.want(err, nil)
 				b.want(bytes.Contains(data, []byte("bulk 11")), true)
 				if corrupt {
-					f, err := os.OpenFile(b.base.Path(), os.O_WRONLY, 0)
+					f, err := os.OpenFile(b.files.base.Path(), os.O_WRONLY, 0)
 					b.want(err, nil)
 					_, err = f.Write(bytes.ReplaceAll(data, []byte("bulk 11"), []byte("hulk 11")))
 					b.want(errors.Join(err, f.Close()), nil)
@@ -70,9 +70,9 @@ func TestBootstrap_LoadsAfterTheLastPart(t *testing.T) {
 
 // connectByHand returns the two ends of a session that the test drives.
 func (b *branch) connectByHand(m *scriptedMaster) (*pull, *scriptedFeed) {
-	b.updatePosition(func(p *position) { p.timeline = m.timeline }) // as a Welcome would
+	b.state.updatePosition(func(p *position) { p.timeline = m.timeline }) // as a Welcome would
 	m.states[replicaNode] = &store.NodeState{Node: replicaNode}
-	return &pull{r: b.Replica}, &scriptedFeed{m: m, node: replicaNode}
+	return &pull{applier: b.applier}, &scriptedFeed{m: m, node: replicaNode}
 }
 
 // receiveParts applies the feed's parts, and returns the final batch without applying it.
@@ -117,7 +117,7 @@ func TestBootstrap_KeepsTheLatestStateOfEachRecord(t *testing.T) {
 			}
 			unread := *feed
 			final := b.receiveParts(p, feed)
-			feed.cursor, feed.started, feed.sentRev = unread.cursor, unread.started, b.position().stagedRev
+			feed.cursor, feed.started, feed.sentRev = unread.cursor, unread.started, b.state.position().stagedRev
 			return final
 		}
 		edit(crm.OpPatch, "bulk 0", text(accName, "first"))
@@ -155,12 +155,12 @@ func TestBootstrap_RefusesARecordFromTheFuture(t *testing.T) {
 		p, feed := b.connectByHand(m)
 		final := b.receiveParts(p, feed)
 		future := &crm.Record{Territory: crm.Shared, Stamp: crm.Stamp{Rev: final.To + 1}}
-		b.want(p.handleBatch(&syncproto.Batch{Timeline: final.Timeline, To: final.To, Upto: syncproto.EndOfRev(b.position().stagedRev),
+		b.want(p.handleBatch(&syncproto.Batch{Timeline: final.Timeline, To: final.To, Upto: syncproto.EndOfRev(b.state.position().stagedRev),
 			Items: []syncproto.Item{{Kind: syncproto.ItemRecord, Entity: catalog.Account, ID: id("future"), Body: crm.AppendRecord(nil, future)}}}), nil)
 		if err := p.handleBatch(final); err == nil || !strings.Contains(err.Error(), id("future").String()) {
 			t.Errorf("the final batch: %v, want an error about the record", err)
 		}
-		b.want(b.position().stagedRev, crm.Rev(0))
+		b.want(b.state.position().stagedRev, crm.Rev(0))
 		b.want(crm.CodeOf(b.Ready()), crm.CodeUnavailable)
 	})
 }

@@ -29,13 +29,14 @@ func TestSelector_QueueingIsNotDistance(t *testing.T) {
 				t.Fatal(err)
 			}
 			defer r.Close()
-			s := &session{addr: "current", closeReason: make(chan error, 1)}
-			r.link.session, r.pos.rev = s, 1
+			started := &SessionState{cfg: &r.cfg, state: r.state, selector: r.selector}
+			s := &session{SessionState: started, addr: "current", closeReason: make(chan error, 1)}
+			r.state.link.session, r.state.pos.rev = s, 1
 			r.selector.SessionStarted(s.addr, rtts[s.addr]+500*ms)
 			for range 10 {
 				r.selector.ProbeNext(t.Context())
-				r.recordUpstream(1, time.Now(), 0, 0, rtts[s.addr]+500*ms) // a heartbeat during an upload
-				r.switchIfNearer(t.Context())
+				s.recordUpstream(1, time.Now(), 0, 0, rtts[s.addr]+500*ms) // a heartbeat during an upload
+				r.connector.switchIfNearer(t.Context())
 			}
 			if switched := len(s.closeReason) > 0; switched != wantSwitch {
 				t.Errorf("other upstream at %v: switched = %t", otherRTT, switched)

@@ -8,8 +8,24 @@ import (
 	"time"
 
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/store"
 	"github.com/tradepost-crm/tradepost/syncproto"
 )
+
+// An applier holds what applying the feed needs and outlasts a session. Each session has a pull, which turns its
+// batches into changes.
+type applier struct {
+	cfg                  *Config
+	files                *files
+	state                *state
+	repairer             *repairer
+	outbox               *outbox
+	copies               *copyStore
+	clock                *syncproto.Clock
+	subscribers          *store.Subscribers
+	wake                 wakeups
+	disconnectDownstream func(reason string)
+}
 
 // defaultPartItems is the default of Config.PartItems. Each item uses about 2 KB of memory until its
 // transaction ends. Larger parts share fsyncs.
@@ -24,7 +40,8 @@ const stageInterval = time.Second
 
 // A pull applies the feed of one session. It is not safe for concurrent use.
 type pull struct {
-	r                *Replica
+	*applier
+
 	protocolVersion  uint16 // protocol version from the Welcome
 	repairs          repairTracker
 	tracksDownstream bool               // this session has started to carry downstream node state
@@ -50,13 +67,13 @@ func (p *pull) handleBatch(b *syncproto.Batch) error {
 	if !b.Quiet {
 		p.handled.Add(1)
 	}
-	notify(p.r.sendNeeded)
+	notify(p.wake.send)
 	return nil
 }
 
 // accept buffers a batch, and writes the buffered part when it is due or the batch is final.
 func (p *pull) accept(b *syncproto.Batch) error {
-	pos := p.r.position()
+	pos := p.state.position()
 	switch {
 	case b.Repair != p.repairs.lastRequestNumber:
 		return nil // sent before the master received the repair request
@@ -65,7 +82,7 @@ func (p *pull) accept(b *syncproto.Batch) error {
 	case b.From != pos.rev:
 		return badBatch("the batch starts at revision %d, but the cursor is %d", b.From, pos.rev)
 	}
-	if err := p.r.validateBatch(b, pos); err != nil {
+	if err := p.validateBatch(b, pos); err != nil {
 		return err
 	}
 	if b.To < pos.targetRev {
@@ -74,7 +91,7 @@ func (p *pull) accept(b *syncproto.Batch) error {
 		message := fmt.Sprintf("the upstream is at revision %d, behind the staged revision %d", b.To, pos.targetRev)
 		return &crm.Error{Code: crm.CodeStale, Op: "resume catch-up", Message: message}
 	}
-	if err := p.r.checkResumable(b); err != nil {
+	if err := p.checkResumable(b); err != nil {
 		return err
 	}
 	if b.Final && b.From == 0 && pos.hasStaged() {
@@ -85,7 +102,7 @@ func (p *pull) accept(b *syncproto.Batch) error {
 	}
 	p.add(b)
 	if !b.Final {
-		if len(p.part) < p.r.cfg.PartItems && p.partBytes < maxPartBytes && p.r.cfg.Now().Sub(p.writtenAt).Abs() < stageInterval {
+		if len(p.part) < p.cfg.PartItems && p.partBytes < maxPartBytes && p.cfg.Now().Sub(p.writtenAt).Abs() < stageInterval {
 			return nil
 		}
 		return p.stage()
@@ -97,7 +114,7 @@ func (p *pull) accept(b *syncproto.Batch) error {
 	}
 	p.tracksDownstream = c.tracksDownstream
 	if errors.Is(err, errDownstreamStateMissing) {
-		return p.r.resyncDownstream(err)
+		return p.resyncDownstream(err)
 	}
 	return p.handleResult(c, err)
 }
@@ -118,8 +135,8 @@ func (p *pull) stage() error {
 // recordWritten records the progress of a change that is on disk.
 func (p *pull) recordWritten(c *change) {
 	moved := len(c.items)+len(c.outcomes) > 0
-	p.writtenAt, p.progressed = p.r.cfg.Now(), p.progressed || moved
-	p.r.updateTransfer(func(t *transferLog) {
+	p.writtenAt, p.progressed = p.cfg.Now(), p.progressed || moved
+	p.state.updateTransfer(func(t *transferLog) {
 		t.RecordsLeft, t.RecordsReceived = int(c.batch.Remaining), t.RecordsReceived+int64(len(c.items))
 		if moved {
 			t.ProgressAt = p.writtenAt
@@ -130,7 +147,7 @@ func (p *pull) recordWritten(c *change) {
 // takeChange empties the buffered part and returns it as a change.
 func (p *pull) takeChange() *change {
 	defer p.discardPart()
-	return &change{r: p.r, batches: p.batches, batch: p.batches[len(p.batches)-1], items: p.part,
+	return &change{applier: p.applier, batches: p.batches, batch: p.batches[len(p.batches)-1], items: p.part,
 		fullTerritories: p.fullTerritories, resentBuckets: p.resentBuckets,
 		outcomes: p.outcomes, requestedBuckets: p.repairs.requested, protocolVersion: p.protocolVersion, tracksDownstream: p.tracksDownstream}
 }

@@ -13,6 +13,18 @@ import (
 	"github.com/tradepost-crm/tradepost/store"
 )
 
+// A purger removes revoked and erased data from the files, and then tells the masters so. It has no lock, because
+// only the caller of Maintain uses it.
+type purger struct {
+	cfg       *Config
+	files     *files
+	repairer  *repairer
+	committer *committer
+	copies    *copyStore
+
+	lastCompactionAttempt time.Time
+}
+
 // A purge records that this node dropped a territory after the site's grant was revoked.
 type purge struct {
 	Territory crm.TerritoryID
@@ -25,7 +37,7 @@ type purge struct {
 // dropRevoked drops the territories that are no longer granted to the site, and queues a purge receipt for
 // each. A site without a record has no grants.
 func (c *change) dropRevoked(position) error {
-	granted, err := grantsOf(c.tx, c.r.cfg.ID.Site)
+	granted, err := grantsOf(c.tx, c.cfg.ID.Site)
 	if err != nil {
 		return err
 	}
@@ -61,7 +73,7 @@ func (c *change) purgeTerritory(t crm.TerritoryID) error {
 		return err
 	}
 	c.needsCompaction = true
-	c.r.cfg.Logger.Warn("the site lost a territory; purging its records", "territory", code, "records", n, "rev", c.batch.To)
+	c.cfg.Logger.Warn("the site lost a territory; purging its records", "territory", code, "records", n, "rev", c.batch.To)
 	list, err := readPurges(c.tx)
 	if err != nil {
 		return err
@@ -122,29 +134,34 @@ func (r *Replica) maintenanceLoop(ctx context.Context) error {
 // Run calls Maintain. Without Run, call it after [SessionState.Receive], and again after the returned
 // duration unless that is negative. It must not be called concurrently.
 func (r *Replica) Maintain(ctx context.Context) (nextRun time.Duration, err error) {
-	if err := r.salvageJournal(ctx); err != nil {
+	if err := r.outbox.salvage(ctx); err != nil {
 		return r.cfg.CompactEvery, err
 	}
-	work, err := r.purgeWork()
+	return r.purger.run(ctx)
+}
+
+// run purges and compacts what is due. Its results are those of [Replica.Maintain].
+func (pg *purger) run(ctx context.Context) (nextRun time.Duration, err error) {
+	work, err := pg.purgeWork()
 	if err == nil && !work.isPending() {
-		if r.journalErr() != nil {
-			return r.cfg.CompactEvery, nil
+		if pg.repairer.journalErr() != nil {
+			return pg.cfg.CompactEvery, nil
 		}
-		if err := r.shrinkJournal(); err != nil {
-			return r.cfg.CompactEvery, err
+		if err := pg.files.shrinkJournal(); err != nil {
+			return pg.cfg.CompactEvery, err
 		}
 		return -1, nil
 	}
-	wait := r.cfg.CompactEvery - r.cfg.Now().Sub(r.lastCompactionAttempt)
+	wait := pg.cfg.CompactEvery - pg.cfg.Now().Sub(pg.lastCompactionAttempt)
 	if err == nil && len(work.revoked)+len(work.erasures) == 0 && wait > 0 {
 		return wait, nil
 	}
 	if err == nil {
-		err = r.purge(ctx, work)
+		err = pg.purge(ctx, work)
 	}
-	r.lastCompactionAttempt = r.cfg.Now()
+	pg.lastCompactionAttempt = pg.cfg.Now()
 	if err != nil {
-		return r.cfg.CompactEvery, err
+		return pg.cfg.CompactEvery, err
 	}
 	return 0, nil
 }
@@ -158,7 +175,7 @@ func (r *Replica) waitForMaintenance(ctx context.Context, wait time.Duration, fa
 		defer t.Stop()
 		timeout = t.C
 	}
-	compactionNeeded := r.compactionNeeded
+	compactionNeeded := r.wake.maintain
 	if failed {
 		compactionNeeded = nil
 	}
@@ -184,9 +201,9 @@ func (work purgeWork) needsRewrite() bool {
 	return len(work.revoked) > 0 || work.baseMarker != nil || work.journalMarker != nil
 }
 
-func (r *Replica) purgeWork() (work purgeWork, err error) {
-	err = r.journal.View(func(j *store.JournalTx) error {
-		return r.base.View(func(tx *store.Tx) (err error) {
+func (pg *purger) purgeWork() (work purgeWork, err error) {
+	err = pg.files.journal.View(func(j *store.JournalTx) error {
+		return pg.files.base.View(func(tx *store.Tx) (err error) {
 			if rev, err := tx.Rev(); err != nil || rev == 0 {
 				return err
 			}
@@ -199,7 +216,7 @@ func (r *Replica) purgeWork() (work purgeWork, err error) {
 			if work.journalMarker, err = compactionMarker(j); err != nil {
 				return err
 			}
-			work.erasures, err = r.pendingErasures(j, tx)
+			work.erasures, err = pg.pendingErasures(j, tx)
 			return err
 		})
 	})
@@ -218,36 +235,36 @@ func compactionMarker(b metaTx) ([]byte, error) {
 
 // purge rewrites the files without the dropped data and then commits the receipts. A compaction marker
 // that changed in the meantime is kept.
-func (r *Replica) purge(ctx context.Context, work purgeWork) error {
-	if r.cfg.Purge != nil { // the node may have a record's encryption keys without the record
-		if err := r.cfg.Purge(ctx); err != nil {
+func (pg *purger) purge(ctx context.Context, work purgeWork) error {
+	if pg.cfg.Purge != nil { // the node may have a record's encryption keys without the record
+		if err := pg.cfg.Purge(ctx); err != nil {
 			return fmt.Errorf("purge data stored outside the records: %w", err)
 		}
 	}
-	if _, err := r.Copies(); err != nil { // deletes the copies of purged and erased records
+	if _, err := pg.copies.prune(); err != nil { // deletes the copies of purged and erased records
 		return err
 	}
 	if !work.needsRewrite() {
-		return r.acknowledgeErasures(ctx, work.erasures)
+		return pg.acknowledgeErasures(ctx, work.erasures)
 	}
-	if err := r.redactOrphans(); err != nil {
+	if err := pg.redactOrphans(); err != nil {
 		return err
 	}
-	if err := r.dropOutcomeMessages(); err != nil {
+	if err := pg.dropOutcomeMessages(); err != nil {
 		return err
 	}
-	if err := r.dropMergedHistory(); err != nil {
+	if err := pg.dropMergedHistory(); err != nil {
 		return err
 	}
-	if err := r.compact(); err != nil {
+	if err := pg.files.compact(); err != nil {
 		return err
 	}
 	for _, p := range work.revoked {
-		if err := r.commitPurgeReceipt(ctx, p); err != nil {
+		if err := pg.commitPurgeReceipt(ctx, p); err != nil {
 			return fmt.Errorf("commit the purge receipt for territory %s: %w", p.Code, err)
 		}
 	}
-	err := r.base.Update(func(tx *store.Tx) error {
+	err := pg.files.base.Update(func(tx *store.Tx) error {
 		list, err := readPurges(tx)
 		if err != nil {
 			return err
@@ -259,12 +276,12 @@ func (r *Replica) purge(ctx context.Context, work purgeWork) error {
 		return clearCompactionMarker(tx, work.baseMarker)
 	})
 	if err == nil && work.journalMarker != nil {
-		err = r.journal.Update(func(j *store.JournalTx) error { return clearCompactionMarker(j, work.journalMarker) })
+		err = pg.files.journal.Update(func(j *store.JournalTx) error { return clearCompactionMarker(j, work.journalMarker) })
 	}
 	if err != nil {
 		return err
 	}
-	return r.acknowledgeErasures(ctx, work.erasures)
+	return pg.acknowledgeErasures(ctx, work.erasures)
 }
 
 // minShrinkBytes is the amount of free space below which the journal is not shrunk. That space is reused
@@ -272,25 +289,25 @@ func (r *Replica) purge(ctx context.Context, work purgeWork) error {
 const minShrinkBytes = 16 << 20
 
 // shrinkJournal releases the free space that an outage left in the journal.
-func (r *Replica) shrinkJournal() error {
-	if r.journal.Stats().Bytes < minShrinkBytes {
+func (f *files) shrinkJournal() error {
+	if f.journal.Stats().Bytes < minShrinkBytes {
 		return nil
 	}
-	if err := r.journal.Checkpoint(); err != nil { // deletions free their pages only then
+	if err := f.journal.Checkpoint(); err != nil { // deletions free their pages only then
 		return err
 	}
-	if s := r.journal.Stats(); s.FreeBytes < minShrinkBytes || s.FreeBytes < s.Bytes/2 {
+	if s := f.journal.Stats(); s.FreeBytes < minShrinkBytes || s.FreeBytes < s.Bytes/2 {
 		return nil
 	}
-	return r.journal.Compact()
+	return f.journal.Compact()
 }
 
 // compact rewrites both files without their free pages.
-func (r *Replica) compact() error {
-	if err := r.base.Compact(); err != nil {
+func (f *files) compact() error {
+	if err := f.base.Compact(); err != nil {
 		return err
 	}
-	return r.journal.Compact()
+	return f.journal.Compact()
 }
 
 func clearCompactionMarker(b metaTx, expected []byte) error {
@@ -303,9 +320,9 @@ func clearCompactionMarker(b metaTx, expected []byte) error {
 
 // scheduleTailScan sets the journal's compaction marker if the tail is not empty, so that redactOrphans
 // runs once the base is complete again. The new base may lack records that the tail's mutations refer to.
-func (r *Replica) scheduleTailScan(j *store.JournalTx) error {
+func (rp *repairer) scheduleTailScan(j *store.JournalTx) error {
 	for _, err := range j.Tail(0) {
-		if err := r.tolerateCorruption(err); err != nil {
+		if err := rp.tolerateCorruption(err); err != nil {
 			return err
 		}
 		return setNumber(j, metaCompact, 0)
@@ -317,9 +334,9 @@ func (r *Replica) scheduleTailScan(j *store.JournalTx) error {
 // orphan changes a record that is no longer on this node, and contains that record's values. Sequence
 // numbers are kept, so that masters restored from an older backup can continue the chain. Mutations that
 // restored masters have lost are not redacted, because they must still be resent.
-func (r *Replica) redactOrphans() error {
-	return r.journal.Update(func(j *store.JournalTx) error {
-		return r.base.View(func(tx *store.Tx) error {
+func (pg *purger) redactOrphans() error {
+	return pg.files.journal.Update(func(j *store.JournalTx) error {
+		return pg.files.base.View(func(tx *store.Tx) error {
 			p, err := readPosition(tx)
 			if err != nil {
 				return err
@@ -382,8 +399,8 @@ func redactionReasons(tx *store.Tx, e store.Entry) (orphan, hasErasedData bool, 
 
 // dropOutcomeMessages clears the message of each outcome whose review item is no longer on this node,
 // because the message names the record. On a relay this includes the outcomes of downstream nodes.
-func (r *Replica) dropOutcomeMessages() error {
-	err := r.base.Update(func(tx *store.Tx) error {
+func (pg *purger) dropOutcomeMessages() error {
+	err := pg.files.base.Update(func(tx *store.Tx) error {
 		editsInReview, err := editsInReview(tx)
 		if err != nil {
 			return err
@@ -415,8 +432,8 @@ func (r *Replica) dropOutcomeMessages() error {
 }
 
 // dropMergedHistory drops the history of merged records whose survivor is no longer on this node.
-func (r *Replica) dropMergedHistory() error {
-	err := r.base.Update(func(tx *store.Tx) error {
+func (pg *purger) dropMergedHistory() error {
+	err := pg.files.base.Update(func(tx *store.Tx) error {
 		n, err := tx.EraseMergedHistory()
 		if n == 0 && err == nil {
 			return errNothingToWrite
@@ -478,12 +495,12 @@ func redactTerritoryRejections(j *store.JournalTx, outcomes []crm.Outcome) error
 
 // redactConfirmedRejections calls redactTerritoryRejections for newly confirmed mutations, using their
 // outcomes in the base.
-func (r *Replica) redactConfirmedRejections(j *store.JournalTx, tx *store.Tx, confirmed []crm.Seq) error {
+func (f *files) redactConfirmedRejections(j *store.JournalTx, tx *store.Tx, confirmed []crm.Seq) error {
 	if len(confirmed) == 0 {
 		return nil
 	}
 	var outcomes []crm.Outcome
-	for o, err := range tx.Outcomes(r.cfg.ID.Node, confirmed[0]-1) {
+	for o, err := range tx.Outcomes(f.cfg.ID.Node, confirmed[0]-1) {
 		if err != nil {
 			return err
 		}

@@ -22,7 +22,11 @@ const maxInFlightPushes = 4
 // A push sends the outbox, with several frames in flight. It never removes entries from the outbox; only
 // the feed does. It resends only what the upstream has declined: while the connection lasts, every Push is answered.
 type push struct {
-	r              *Replica
+	cfg      *Config
+	files    *files
+	state    *state
+	repairer *repairer
+
 	sessionStart   time.Time     // start of the session
 	startSeq       crm.Seq       // the masters' last Seq in the Welcome
 	startHash      crm.ChainHash // chain hash after startSeq
@@ -49,10 +53,10 @@ func (p *push) nextPushes(now time.Time) (out []syncproto.Frame, err error) {
 	if !now.Before(p.retryAt) {
 		p.retryAt = time.Time{}
 	}
-	for p.retryAt.IsZero() && len(p.inFlight) < maxInFlightPushes && p.window.Open() && p.nextSeq <= p.r.position().lastSeq {
+	for p.retryAt.IsZero() && len(p.inFlight) < maxInFlightPushes && p.window.Open() && p.nextSeq <= p.state.position().lastSeq {
 		f, fl, err := p.buildPush()
 		if crm.CodeOf(err) == crm.CodeCorrupt {
-			return out, p.r.tolerateCorruption(err) // later entries are chained to the unreadable one
+			return out, p.repairer.tolerateCorruption(err) // later entries are chained to the unreadable one
 		}
 		if err != nil {
 			return out, err
@@ -70,10 +74,10 @@ func (p *push) nextPushes(now time.Time) (out []syncproto.Frame, err error) {
 // mutations. The window sets its size, but it holds at least one mutation.
 func (p *push) buildPush() (*syncproto.Push, inFlightPush, error) {
 	f, fl := &syncproto.Push{}, inFlightPush{}
-	if err := p.r.journal.RecoverSync(); err != nil {
+	if err := p.files.journal.RecoverSync(); err != nil {
 		return nil, fl, err // never send a mutation that a crash could still lose
 	}
-	err := p.r.journal.View(func(j *store.JournalTx) error {
+	err := p.files.journal.View(func(j *store.JournalTx) error {
 		first, prevHash, err := p.nextToSend(j)
 		if err != nil {
 			return err
@@ -138,7 +142,7 @@ func (p *push) nextToSend(j *store.JournalTx) (next crm.Seq, prevHash crm.ChainH
 // follows reports whether e is chained to prevHash.
 func (p *push) follows(e store.Entry, prevHash crm.ChainHash) bool {
 	if e.Redacted {
-		return e.Chain == crm.Redacted{Node: p.r.cfg.ID.Node, Seq: e.Seq, Prev: prevHash}.Renumbered().After
+		return e.Chain == crm.Redacted{Node: p.cfg.ID.Node, Seq: e.Seq, Prev: prevHash}.Renumbered().After
 	}
 	m, err := crm.DecodeMutation(e.Bytes)
 	return err == nil && m.Prev == prevHash
@@ -173,8 +177,8 @@ func (p *push) handleReply(f syncproto.Frame, now time.Time) {
 		}
 	case *syncproto.Busy:
 		p.rewind(p.ackedSeq + 1)
-		wait := min(time.Duration(f.RetryAfterMillis)*time.Millisecond, p.r.cfg.BackoffMax)
-		p.retryAt = now.Add(wait + p.r.randomDelay(wait/2))
+		wait := min(time.Duration(f.RetryAfterMillis)*time.Millisecond, p.cfg.BackoffMax)
+		p.retryAt = now.Add(wait + p.cfg.randomDelay(wait/2))
 	}
 }
 
@@ -187,7 +191,7 @@ func (p *push) recordAck(seq crm.Seq, now time.Time) {
 	}
 	if seq > p.ackedSeq {
 		p.abandoned = 0
-		p.r.updateTransfer(func(t *transferLog) {
+		p.state.updateTransfer(func(t *transferLog) {
 			t.ackedSeq, t.EditsSent, t.ProgressAt = seq, t.EditsSent+int64(seq-p.ackedSeq), now
 		})
 	}
@@ -197,7 +201,7 @@ func (p *push) recordAck(seq crm.Seq, now time.Time) {
 
 // observeAck records metrics and traces for an acknowledged Push.
 func (p *push) observeAck(fl inFlightPush, now time.Time) {
-	cfg := &p.r.cfg
+	cfg := p.cfg
 	for i, millis := range fl.savedAtMillis {
 		at, wan := time.UnixMilli(millis), "online"
 		if at.Before(p.sessionStart) {

@@ -25,7 +25,7 @@ func TestPush_FillsOneEntry(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	p := push{r: r, nextSeq: 1, window: newPushWindow()}
+	p := push{cfg: &r.cfg, files: r.files, state: r.state, repairer: r.repairer, nextSeq: 1, window: newPushWindow()}
 	p.window.MinChunk = p.window.MaxChunk // as on a fast link
 	out, err := p.nextPushes(time.Now())
 	if err != nil {

@@ -17,14 +17,14 @@ import (
 // Read waits until the requirement is met or ctx ends. It returns fn's error, a store error, CodeStale if
 // the requirement cannot be met in time or at all, or CodeUnavailable if the node has no data yet.
 func (r *Replica) Read(ctx context.Context, consistency crm.Consistency, fn func(*store.Reader) error) (crm.Freshness, error) {
-	if err := r.checkBootstrapped(); err != nil {
+	if err := r.state.checkBootstrapped(); err != nil {
 		return crm.Freshness{}, err
 	}
 	if err := r.awaitConsistency(ctx, consistency); err != nil {
 		return crm.Freshness{}, err
 	}
 	var f crm.Freshness
-	err := r.viewBoth(func(j *store.JournalTx, tx *store.Tx) error {
+	err := r.files.viewBoth(func(j *store.JournalTx, tx *store.Tx) error {
 		rd, err := store.NewReader(tx, j)
 		if err != nil {
 			return err
@@ -43,7 +43,7 @@ func (r *Replica) Read(ctx context.Context, consistency crm.Consistency, fn func
 		}
 		return fn(rd)
 	})
-	return f, r.handleCorruption(err)
+	return f, r.repairer.handleCorruption(err)
 }
 
 // freshness describes the snapshot that the two transactions see.
@@ -63,9 +63,7 @@ func (r *Replica) freshness(j *store.JournalTx, tx *store.Tx) (f crm.Freshness, 
 	}
 	f.Node, f.Seq = id.Node, id.NextSeq-1
 	f.Pending, err = j.Pending()
-	r.mu.Lock()
-	f.AsOf, f.Connected = r.link.asOf, r.link.state != nil
-	r.mu.Unlock()
+	r.state.view(func(_ position, l *link) { f.AsOf, f.Connected = l.asOf, l.sessionState != nil })
 	return f, err
 }
 
@@ -94,16 +92,16 @@ func staleError(message string, cause error) error {
 	return &crm.Error{Code: crm.CodeStale, Op: "read", Message: message, Err: cause}
 }
 
-// waitUntil makes a read wait for ok to return true. It calls ok after every state change, holding r.mu.
-func (r *Replica) waitUntil(ctx context.Context, ok func() bool) error {
+// waitUntil makes a read wait for ok to return true. It calls ok after every state change, holding st.mu.
+func (st *state) waitUntil(ctx context.Context, ok func(position, *link) bool) error {
 	for {
-		stateChanged := r.stateChanged.wait()
-		r.mu.Lock()
-		met := ok()
+		stateChanged := st.changed.wait()
+		st.mu.Lock()
+		met := ok(st.pos, &st.link)
 		if !met {
-			r.link.requestPromptReports()
+			st.link.requestPromptReports()
 		}
-		r.mu.Unlock()
+		st.mu.Unlock()
 		if met {
 			return nil
 		}
@@ -118,15 +116,15 @@ func (r *Replica) waitUntil(ctx context.Context, ok func() bool) error {
 // awaitSession waits until everything that a session has read or written is visible. Local edits are
 // visible once acknowledged. Edits at other nodes are covered by the token's revision.
 func (r *Replica) awaitSession(ctx context.Context, token crm.SessionToken) error {
-	p := r.position()
+	p := r.state.position()
 	if token.Timeline != 0 && token.Timeline != p.timeline && token.Timeline != p.visiblePoint().timeline {
 		return staleError("the masters were restored from a backup after the session token was issued; retry without the token", nil)
 	}
-	if token.Node == r.cfg.ID.Node && r.currentSeq(token.Seq) > p.lastSeq {
+	if token.Node == r.cfg.ID.Node && r.state.currentSeq(token.Seq) > p.lastSeq {
 		return staleError(fmt.Sprintf("edit %d is not on this disk: it was rolled back", token.Seq), nil)
 	}
-	return r.waitUntil(ctx, func() bool {
-		at := r.pos.visiblePoint()
+	return r.state.waitUntil(ctx, func(p position, _ *link) bool {
+		at := p.visiblePoint()
 		return (token.Timeline == 0 || token.Timeline == at.timeline) && at.rev >= token.Rev
 	})
 }
@@ -135,13 +133,12 @@ func (r *Replica) awaitSession(ctx context.Context, token crm.SessionToken) erro
 // head is too old, it requests a new one.
 func (r *Replica) awaitBounded(ctx context.Context, maxStale time.Duration) error {
 	since := r.cfg.Now().Add(-maxStale)
-	isFresh := func() bool { return !r.link.asOf.Before(since) }
 	var probedSession *session
-	return r.waitUntil(ctx, func() bool {
-		if isFresh() {
+	return r.state.waitUntil(ctx, func(_ position, l *link) bool {
+		if !l.asOf.Before(since) {
 			return true
 		}
-		if s := r.link.session; s != nil && s != probedSession {
+		if s := l.session; s != nil && s != probedSession {
 			probedSession = s
 			notify(s.headNeeded)
 		}
@@ -154,13 +151,13 @@ func (r *Replica) awaitBounded(ctx context.Context, maxStale time.Duration) erro
 func (r *Replica) awaitLeader(ctx context.Context) error {
 	for {
 		var s *session
-		if err := r.waitUntil(ctx, func() bool { s = r.link.session; return s != nil }); err != nil {
+		if err := r.state.waitUntil(ctx, func(_ position, l *link) bool { s = l.session; return s != nil }); err != nil {
 			return err
 		}
 		notify(s.readWaiting) // so that the revision arrives with the answer
 		rev, err := s.leaderRev(ctx)
 		if errors.Is(err, errSessionEnded) {
-			if err := r.waitUntil(ctx, func() bool { return r.link.session != s }); err != nil {
+			if err := r.state.waitUntil(ctx, func(_ position, l *link) bool { return l.session != s }); err != nil {
 				return err
 			}
 			continue
@@ -168,27 +165,30 @@ func (r *Replica) awaitLeader(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
-		return r.waitUntil(ctx, func() bool { return !r.pos.isSwitching() && r.pos.rev >= rev })
+		return r.state.waitUntil(ctx, func(p position, _ *link) bool { return !p.isSwitching() && p.rev >= rev })
 	}
 }
 
 // Ready returns nil if the node can serve reads and writes. Otherwise the error has CodeRemoved, or has
 // CodeUnavailable and says what the node is waiting for.
-func (r *Replica) Ready() error {
-	if r.isRemoved() {
+func (r *Replica) Ready() error { return r.state.ready() }
+
+// ready implements [Replica.Ready].
+func (st *state) ready() error {
+	if st.isRemoved() {
 		return errRemoved
 	}
-	return r.checkBootstrapped()
+	return st.checkBootstrapped()
 }
 
 // checkBootstrapped returns nil if the node can serve reads.
-func (r *Replica) checkBootstrapped() error {
-	r.mu.Lock()
-	defer r.mu.Unlock()
+func (st *state) checkBootstrapped() error {
+	st.mu.Lock()
+	defer st.mu.Unlock()
 	switch {
-	case r.pos.rev == 0 && r.pos.targetRev > 0:
-		return notReadyError(fmt.Sprintf("this node is bootstrapping: at revision %d of %d", r.pos.stagedRev, r.pos.targetRev))
-	case r.pos.rev == 0:
+	case st.pos.rev == 0 && st.pos.targetRev > 0:
+		return notReadyError(fmt.Sprintf("this node is bootstrapping: at revision %d of %d", st.pos.stagedRev, st.pos.targetRev))
+	case st.pos.rev == 0:
 		return notReadyError("this node has no data yet and is waiting for a master")
 	}
 	return nil

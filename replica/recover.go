@@ -31,8 +31,8 @@ const (
 // recover makes the journal consistent with the base after a crash, and reads the position.
 func (r *Replica) recover() error {
 	var p position
-	err := r.journal.Update(func(j *store.JournalTx) error {
-		return r.base.View(func(tx *store.Tx) (err error) {
+	err := r.files.journal.Update(func(j *store.JournalTx) error {
+		return r.files.base.View(func(tx *store.Tx) (err error) {
 			if p, err = readPosition(tx); err != nil {
 				return err
 			}
@@ -45,10 +45,10 @@ func (r *Replica) recover() error {
 			if err != nil {
 				return err
 			}
-			r.removed = len(removedMarker) > 0
+			r.state.removed = len(removedMarker) > 0
 			r.clock.Restore(id.HLC)
 			if p.rev == 0 {
-				return r.scheduleTailScan(j)
+				return r.repairer.scheduleTailScan(j)
 			}
 			return nil
 		})
@@ -56,33 +56,34 @@ func (r *Replica) recover() error {
 	if err != nil {
 		return err
 	}
-	r.pos = p
+	r.state.pos = p
 	rebased := false
-	if !r.isOverlayCurrent(p) {
-		rebased, err = r.rebase(nil)
+	if !r.files.isOverlayCurrent(p) {
+		rebased, err = r.files.rebase(nil)
 	}
 	if crm.CodeOf(err) == crm.CodeDiskFull {
-		r.cfg.Logger.Error("no disk space to update the journal; reads still work, and edits resume once space is freed", "error", r.markJournalBehind(err))
+		r.cfg.Logger.Error("no disk space to update the journal; reads still work, and edits resume once space is freed",
+			"error", r.files.markJournalBehind(err))
 		err = nil
 	}
-	if err := r.tolerateCorruption(err); err != nil {
+	if err := r.repairer.tolerateCorruption(err); err != nil {
 		return err
 	}
-	if err := r.loadPendingRepairs(); err != nil {
+	if err := r.repairer.loadPendingRepairs(); err != nil {
 		return err
 	}
 	if p.rev == 0 {
 		r.cfg.Logger.Info("the base is empty; it will be bootstrapped once a master is reachable", "dir", r.cfg.Dir)
 	}
 	r.cfg.Logger.Info("replica opened", "site", r.cfg.ID.Site, "node", r.cfg.ID.Node, "cursor", p.rev, "rebased", rebased)
-	notify(r.compactionNeeded)
-	return r.loadOutboxStats()
+	notify(r.wake.maintain)
+	return r.outbox.loadStats()
 }
 
 // isOverlayCurrent reports whether the journal was last updated for the base as it is now, at position p.
-func (r *Replica) isOverlayCurrent(p position) (current bool) {
-	err := r.viewBoth(func(j *store.JournalTx, tx *store.Tx) error {
-		rb, err := r.newRebaser(j, tx)
+func (f *files) isOverlayCurrent(p position) (current bool) {
+	err := f.viewBoth(func(j *store.JournalTx, tx *store.Tx) error {
+		rb, err := f.newRebaser(j, tx)
 		if err != nil {
 			return err
 		}
@@ -98,10 +99,10 @@ func (r *Replica) isOverlayCurrent(p position) (current bool) {
 
 // reconcile makes the journal consistent with the base after a failed or missing journal transaction, as
 // recover does after a crash.
-func (r *Replica) reconcile() error {
-	served := r.position()
+func (ob *outbox) reconcile() error {
+	served := ob.state.position()
 	var p position
-	err := r.base.View(func(tx *store.Tx) (err error) {
+	err := ob.files.base.View(func(tx *store.Tx) (err error) {
 		p, err = readPosition(tx)
 		return err
 	})
@@ -109,19 +110,19 @@ func (r *Replica) reconcile() error {
 		return err
 	}
 	samePosition := p.rev == served.rev && p.decidedSeq == served.decidedSeq && p.isSwitching() == served.isSwitching()
-	if samePosition && !r.isOverlayStale() && !r.barrier.isJournalBehind() {
+	if samePosition && !ob.files.isOverlayStale() && !ob.files.barrier.isJournalBehind() {
 		return nil
 	}
-	_, err = r.rebase(nil)
-	if err := r.tolerateCorruption(err); err != nil {
+	_, err = ob.files.rebase(nil)
+	if err := ob.repairer.tolerateCorruption(err); err != nil {
 		return err
 	}
-	r.updatePosition(func(current *position) {
+	ob.state.updatePosition(func(current *position) {
 		if p.lastSeq = current.lastSeq; p.timeline != current.timeline || p.rev > current.rev || p.isSwitching() != current.isSwitching() {
 			*current = p
 		}
 	})
-	return r.tolerateCorruption(r.refreshOutboxDepth())
+	return ob.repairer.tolerateCorruption(ob.refreshDepth())
 }
 
 func readPosition(tx *store.Tx) (p position, err error) {
@@ -164,14 +165,14 @@ func (r *Replica) loadIdentity(j *store.JournalTx, p position) (store.Identity, 
 		message := fmt.Sprintf("the journal belongs to node %d of cluster %q, not to node %d of %q; "+
 			"use this node's data directory",
 			id.Node, id.Cluster, r.cfg.ID.Node, r.cfg.ID.Cluster)
-		return id, &crm.Error{Code: crm.CodeFormat, Op: "read journal", Item: r.journal.Path(), Message: message}
+		return id, &crm.Error{Code: crm.CodeFormat, Op: "read journal", Item: r.files.journal.Path(), Message: message}
 	}
 	id.Site = r.cfg.ID.Site
 	if id.NextSeq <= p.decidedSeq {
 		r.cfg.Logger.Error("the journal is older than the base: this disk was rolled back", "next_seq", id.NextSeq, "decided", p.decidedSeq)
 		id.NextSeq, id.Incarnation, id.Chain = p.decidedSeq+1, 0, crm.ChainHash{}
 	}
-	r.rolledBack = id.NextSeq > 1 && id.Chain == crm.ChainHash{}
+	r.state.rolledBack = id.NextSeq > 1 && id.Chain == crm.ChainHash{}
 	if id == stored { // so that a node with a full disk can start
 		return id, nil
 	}
@@ -181,13 +182,13 @@ func (r *Replica) loadIdentity(j *store.JournalTx, p position) (store.Identity, 
 // rebase confirms the mutations that the base reports as decided, makes the others pending again, and
 // rebuilds the overlay. It reports whether there was anything to do. If beforeCommit is not nil, it is
 // called with both transactions before the journal commits.
-func (r *Replica) rebase(beforeCommit func(*store.JournalTx, *store.Tx)) (bool, error) {
+func (f *files) rebase(beforeCommit func(*store.JournalTx, *store.Tx)) (bool, error) {
 	var behindCause *error
-	err := r.withStaleOverlayFlag(func(bool) error {
-		return r.journal.Update(func(j *store.JournalTx) error {
-			behindCause = r.barrier.journalBehindCause.Load()
-			return r.base.View(func(tx *store.Tx) error {
-				err := r.rebaseIn(j, tx)
+	err := f.withStaleOverlayFlag(func(bool) error {
+		return f.journal.Update(func(j *store.JournalTx) error {
+			behindCause = f.barrier.journalBehindCause.Load()
+			return f.base.View(func(tx *store.Tx) error {
+				err := f.rebaseIn(j, tx)
 				if beforeCommit != nil && (err == nil || errors.Is(err, errNothingToWrite)) {
 					beforeCommit(j, tx)
 				}
@@ -197,7 +198,7 @@ func (r *Replica) rebase(beforeCommit func(*store.JournalTx, *store.Tx)) (bool, 
 	})
 	noChange := errors.Is(err, errNothingToWrite)
 	if err == nil || noChange || isUnsynced(err) {
-		r.barrier.journalBehindCause.CompareAndSwap(behindCause, nil) // another change may have failed in the meantime
+		f.barrier.journalBehindCause.CompareAndSwap(behindCause, nil) // another change may have failed in the meantime
 	}
 	if noChange {
 		return false, nil
@@ -208,7 +209,7 @@ func (r *Replica) rebase(beforeCommit func(*store.JournalTx, *store.Tx)) (bool, 
 // rebaseIn does the work of rebase in the given transactions, and returns errNothingToWrite if there is
 // none. It reads the position from tx, because another batch may have been applied since the caller last
 // checked.
-func (r *Replica) rebaseIn(j *store.JournalTx, tx *store.Tx) error {
+func (f *files) rebaseIn(j *store.JournalTx, tx *store.Tx) error {
 	p, err := readPosition(tx)
 	if err != nil {
 		return err
@@ -229,15 +230,15 @@ func (r *Replica) rebaseIn(j *store.JournalTx, tx *store.Tx) error {
 	if !reopened && d.Entries == 0 && !j.HasOverlay() {
 		return errNothingToWrite
 	}
-	rb, err := r.newRebaser(j, tx)
+	rb, err := f.newRebaser(j, tx)
 	if err != nil {
 		return err
 	}
-	confirmed, err := confirm(j, tx, r.cfg.ID.Node, 0, p.decidedSeq, p.rev)
+	confirmed, err := confirm(j, tx, f.cfg.ID.Node, 0, p.decidedSeq, p.rev)
 	if err != nil {
 		return err
 	}
-	if err := r.redactConfirmedRejections(j, tx, confirmed.seqs); err != nil {
+	if err := f.redactConfirmedRejections(j, tx, confirmed.seqs); err != nil {
 		return err
 	}
 	return rb.Rebuild()

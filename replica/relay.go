@@ -58,8 +58,10 @@ const (
 // A relay is the serving half of a replica. It decides nothing: it forwards requests from downstream nodes
 // over a link to its own upstream.
 type relay struct {
-	r           *Replica
-	cfg         *Relay
+	cfg         *Config
+	state       *state
+	repairer    *repairer
+	dialer      *dialer
 	lis         net.Listener
 	server      *serving.Server
 	linkChanged signal // fires when the link changes
@@ -73,33 +75,33 @@ func (r *Replica) openRelay() (err error) {
 	if r.cfg.Relay == nil {
 		return nil
 	}
-	l := &relay{r: r, cfg: r.cfg.Relay, reports: map[crm.NodeID]syncproto.Report{}}
-	if l.lis, err = l.cfg.Listen(); err != nil {
-		return fmt.Errorf("listen for replicas at %s: %w", l.cfg.Address, err)
+	rl := &relay{cfg: &r.cfg, state: r.state, repairer: r.repairer, dialer: r.dialer, reports: map[crm.NodeID]syncproto.Report{}}
+	if rl.lis, err = rl.cfg.Relay.Listen(); err != nil {
+		return fmt.Errorf("listen for replicas at %s: %w", rl.cfg.Relay.Address, err)
 	}
-	l.server = serving.New(serving.Config{
+	rl.server = serving.New(serving.Config{
 		Cluster:        r.cfg.ID.Cluster,
-		DB:             r.base,
+		DB:             r.files.base,
 		Protocol:       r.cfg.Protocol,
 		Relay:          r.cfg.ID.Node,
-		PartSize:       l.cfg.PartSize,
-		Upstream:       forwarder{l},
-		Ready:          l.ready,
-		HeadAge:        l.headAge,
-		Head:           func() crm.Rev { return r.position().rev },
-		Changed:        r.stateChanged.wait,
+		PartSize:       rl.cfg.Relay.PartSize,
+		Upstream:       forwarder{rl},
+		Ready:          rl.ready,
+		HeadAge:        rl.headAge,
+		Head:           func() crm.Rev { return r.state.position().rev },
+		Changed:        r.state.changed.wait,
 		Leader:         func() (crm.NodeID, bool) { return 0, false },
-		LeaderChanged:  l.linkChanged.wait,
-		KeyFingerprint: l.cfg.KeyFingerprint,
-		OnReadWaiting:  l.forwardReadWaiting,
-		OnProgress:     l.recordProgress,
-		OnCorruption:   func(err error) { _ = r.handleCorruption(err) },
+		LeaderChanged:  rl.linkChanged.wait,
+		KeyFingerprint: rl.cfg.Relay.KeyFingerprint,
+		OnReadWaiting:  rl.forwardReadWaiting,
+		OnProgress:     rl.recordProgress,
+		OnCorruption:   func(err error) { _ = r.repairer.handleCorruption(err) },
 		Now:            r.cfg.Now,
-		Jitter:         r.randomDelay,
+		Jitter:         r.cfg.randomDelay,
 		Logger:         r.cfg.Logger,
 		Observe:        r.cfg.Metrics.relayObserver(),
 	})
-	r.relay = l
+	r.relay, r.connector.relay = rl, rl
 	return nil
 }
 
@@ -116,18 +118,23 @@ func (r *Replica) Server() *serving.Server {
 // PrepareForwardedSubmission prepares a downstream node's Submission for forwarding. It adds this node's
 // clock offset, because the downstream offset was measured against this node's clock.
 func (r *Replica) PrepareForwardedSubmission(s serving.Submission) serving.Submission {
-	s.OffsetMillis += r.clockOffset().Milliseconds()
+	return r.state.addClockOffset(s)
+}
+
+// addClockOffset implements [Replica.PrepareForwardedSubmission].
+func (st *state) addClockOffset(s serving.Submission) serving.Submission {
+	s.OffsetMillis += st.clockOffset().Milliseconds()
 	return s
 }
 
 // run serves downstream nodes until ctx ends.
-func (l *relay) run(ctx context.Context) error {
+func (rl *relay) run(ctx context.Context) error {
 	var wg sync.WaitGroup
 	defer wg.Wait()
-	wg.Go(func() { l.reportLoop(ctx) })
-	err := serving.Acceptor{TLS: l.cfg.TLS, Protocol: l.r.cfg.Protocol, Serve: l.serve, OnError: func(from net.Addr, err error) {
-		l.r.cfg.Logger.Debug("handshake failed", "from", from, "error", err)
-	}}.Accept(ctx, l.lis)
+	wg.Go(func() { rl.reportLoop(ctx) })
+	err := serving.Acceptor{TLS: rl.cfg.Relay.TLS, Protocol: rl.cfg.Protocol, Serve: rl.serve, OnError: func(from net.Addr, err error) {
+		rl.cfg.Logger.Debug("handshake failed", "from", from, "error", err)
+	}}.Accept(ctx, rl.lis)
 	if ctx.Err() != nil {
 		return nil
 	}
@@ -135,118 +142,116 @@ func (l *relay) run(ctx context.Context) error {
 }
 
 // serve dispatches a connection by its negotiated protocol.
-func (l *relay) serve(ctx context.Context, c *tls.Conn, conn *syncproto.Conn) {
-	conn.OnSlowFrame(l.keepSession)
+func (rl *relay) serve(ctx context.Context, c *tls.Conn, conn *syncproto.Conn) {
+	conn.OnSlowFrame(rl.keepSession)
 	state := c.ConnectionState()
 	id, err := auth.PeerIdentity(state)
 	switch {
 	case err != nil || id.Role != auth.RoleReplica:
-		l.r.cfg.Logger.Debug("rejected a peer that is not a replica", "from", c.RemoteAddr(), "peer", id, "error", err)
+		rl.cfg.Logger.Debug("rejected a peer that is not a replica", "from", c.RemoteAddr(), "peer", id, "error", err)
 	case state.NegotiatedProtocol == auth.ALPNKeys:
-		l.serveKeys(ctx, c, id)
+		rl.serveKeys(ctx, c, id)
 	case slices.Contains([]string{auth.ALPNFleet, auth.ALPNProbe, auth.ALPNBlob}, state.NegotiatedProtocol):
-		l.serveFleet(ctx, c, id)
+		rl.serveFleet(ctx, c, id)
 	case state.NegotiatedProtocol == auth.ALPNLink:
-		err := l.server.ServeRelay(ctx, conn, id, forwarder{l})
-		l.r.cfg.Logger.Debug("downstream relay disconnected", "node", id.Node, "error", err)
+		err := rl.server.ServeRelay(ctx, conn, id, forwarder{rl})
+		rl.cfg.Logger.Debug("downstream relay disconnected", "node", id.Node, "error", err)
 	default:
-		l.server.Serve(ctx, c, conn, id)
+		rl.server.Serve(ctx, c, conn, id)
 	}
 }
 
 // serveKeys sends a downstream node the field encryption keys that it is entitled to.
-func (l *relay) serveKeys(ctx context.Context, c *tls.Conn, id auth.Identity) {
-	if l.cfg.ServeKeys == nil {
+func (rl *relay) serveKeys(ctx context.Context, c *tls.Conn, id auth.Identity) {
+	if rl.cfg.Relay.ServeKeys == nil {
 		return
 	}
-	territories, err := l.server.KeyTerritories(id)
+	territories, err := rl.server.KeyTerritories(id)
 	if err == nil {
-		err = l.cfg.ServeKeys(ctx, c, crm.NodeID(id.Node), territories)
+		err = rl.cfg.Relay.ServeKeys(ctx, c, crm.NodeID(id.Node), territories)
 	}
 	if err != nil {
-		l.r.cfg.Logger.Warn("failed to send field encryption keys to a downstream node", "node", id.Node, "error", err)
+		rl.cfg.Logger.Warn("failed to send field encryption keys to a downstream node", "node", id.Node, "error", err)
 	}
 }
 
 // serveFleet receives a downstream node's status and replies with the status of the other nodes.
-func (l *relay) serveFleet(ctx context.Context, c *tls.Conn, id auth.Identity) {
-	if l.cfg.ServeFleet == nil {
+func (rl *relay) serveFleet(ctx context.Context, c *tls.Conn, id auth.Identity) {
+	if rl.cfg.Relay.ServeFleet == nil {
 		return
 	}
-	_, err := l.server.KeyTerritories(id)
+	_, err := rl.server.KeyTerritories(id)
 	if err == nil {
-		err = l.cfg.ServeFleet(ctx, c, crm.NodeID(id.Node))
+		err = rl.cfg.Relay.ServeFleet(ctx, c, crm.NodeID(id.Node))
 	}
 	if err != nil {
-		l.r.cfg.Logger.Debug("failed to receive the status of a downstream node", "node", id.Node, "error", err)
+		rl.cfg.Logger.Debug("failed to receive the status of a downstream node", "node", id.Node, "error", err)
 	}
 }
 
 // openLink opens the upstream link to addr and returns a function that closes it.
-func (l *relay) openLink(addr string) (closeLink func()) {
-	link := &serving.Link{Name: addr, Logger: l.r.cfg.Logger, Timeout: linkTimeout, Dial: func(ctx context.Context) (*syncproto.Conn, error) {
-		c, err := l.r.dial(ctx, addr, l.cfg.Link, linkTimeout)
+func (rl *relay) openLink(addr string) (closeLink func()) {
+	link := &serving.Link{Name: addr, Logger: rl.cfg.Logger, Timeout: linkTimeout, Dial: func(ctx context.Context) (*syncproto.Conn, error) {
+		c, err := rl.dialer.dial(ctx, addr, rl.cfg.Relay.Link, linkTimeout)
 		if err != nil {
 			return nil, err
 		}
 		flow.Of(c).SetTimeout(0) // the Link has its own
 		conn := syncproto.NewConn(c)
-		conn.SetMaxVersion(l.r.cfg.Protocol)
-		conn.OnSlowFrame(l.keepSession)
+		conn.SetMaxVersion(rl.cfg.Protocol)
+		conn.OnSlowFrame(rl.keepSession)
 		return conn, nil
 	}}
-	l.setLink(link)
+	rl.setLink(link)
 	return func() {
-		l.setLink(nil)
+		rl.setLink(nil)
 		link.Close()
 	}
 }
 
 // keepSession keeps the upstream session from timing out while a downstream node's large edit passes through.
-func (l *relay) keepSession() {
-	l.r.mu.Lock()
-	defer l.r.mu.Unlock()
-	if s := l.r.link.session; s != nil {
-		s.conn.MarkActive()
-	}
+func (rl *relay) keepSession() {
+	rl.state.view(func(_ position, up *link) {
+		if up.session != nil {
+			up.session.conn.MarkActive()
+		}
+	})
 }
 
-func (l *relay) setLink(link *serving.Link) {
-	l.mu.Lock()
-	l.link = link
-	l.mu.Unlock()
-	l.linkChanged.fire()
+func (rl *relay) setLink(link *serving.Link) {
+	rl.mu.Lock()
+	rl.link = link
+	rl.mu.Unlock()
+	rl.linkChanged.fire()
 }
 
 // upstreamLink returns the link to the upstream, or an error with code no_leader.
-func (l *relay) upstreamLink(op string) (*serving.Link, error) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	if l.link == nil {
+func (rl *relay) upstreamLink(op string) (*serving.Link, error) {
+	rl.mu.Lock()
+	defer rl.mu.Unlock()
+	if rl.link == nil {
 		return nil, &crm.Error{Code: crm.CodeNoLeader, Op: op, Message: "this relay has no upstream session; retry, or connect to a master"}
 	}
-	return l.link, nil
+	return rl.link, nil
 }
 
-func (l *relay) forwardReadWaiting() {
-	l.r.mu.Lock()
-	defer l.r.mu.Unlock()
-	l.r.link.requestPromptReports()
+func (rl *relay) forwardReadWaiting() {
+	rl.state.view(func(_ position, up *link) { up.requestPromptReports() })
 }
 
 // recordProgress stores a downstream node's progress, converting seenMillis to the masters' clock.
-func (l *relay) recordProgress(n crm.NodeID, cursor, minPendingSeenRev crm.Rev, seenMillis int64) {
-	seenMillis += l.r.clockOffset().Milliseconds()
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	if l.reports[n].SeenMillis <= seenMillis {
-		l.reports[n] = syncproto.Report{Node: n, Cursor: cursor, MinPendingSeenRev: minPendingSeenRev, SeenMillis: seenMillis}
+func (rl *relay) recordProgress(n crm.NodeID, cursor, minPendingSeenRev crm.Rev, seenMillis int64) {
+	seenMillis += rl.state.clockOffset().Milliseconds()
+	rl.mu.Lock()
+	defer rl.mu.Unlock()
+	if rl.reports[n].SeenMillis <= seenMillis {
+		rl.reports[n] = syncproto.Report{Node: n, Cursor: cursor, MinPendingSeenRev: minPendingSeenRev, SeenMillis: seenMillis}
 	}
 }
 
 // reportLoop forwards the progress of the downstream nodes every reportInterval, and earlier if the masters
 // would otherwise consider a connected node silent.
-func (l *relay) reportLoop(ctx context.Context) {
+func (rl *relay) reportLoop(ctx context.Context) {
 	tick := time.NewTicker(reportCheckInterval)
 	defer tick.Stop()
 	var (
@@ -260,31 +265,31 @@ func (l *relay) reportLoop(ctx context.Context) {
 			return
 		case <-tick.C:
 		}
-		nowMillis := l.r.cfg.Now().Add(l.r.clockOffset()).UnixMilli()
-		if current, _ := l.upstreamLink("report"); current != link { // the old upstream may have failed before it passed the reports on
-			l.requeue(sent, nowMillis)
+		nowMillis := rl.cfg.Now().Add(rl.state.clockOffset()).UnixMilli()
+		if current, _ := rl.upstreamLink("report"); current != link { // the old upstream may have failed before it passed the reports on
+			rl.requeue(sent, nowMillis)
 			link, sent = current, map[crm.NodeID]syncproto.Report{}
 		}
-		if waited += reportCheckInterval; waited < reportInterval && !l.hasUrgentReport(sent, nowMillis) {
+		if waited += reportCheckInterval; waited < reportInterval && !rl.hasUrgentReport(sent, nowMillis) {
 			continue
 		}
 		waited = 0
-		list := l.r.DownstreamReports()
+		list := rl.takeReports()
 		for _, report := range list {
 			sent[report.Node] = report
 		}
-		if err := l.report(ctx, list); err != nil {
-			l.r.cfg.Logger.Debug("failed to forward progress reports", "error", err)
+		if err := rl.report(ctx, list); err != nil {
+			rl.cfg.Logger.Debug("failed to forward progress reports", "error", err)
 		}
 	}
 }
 
 // hasUrgentReport reports whether there is a newer contact with a node whose reported contact has reached
 // maxReportedAge. nowMillis is by the masters' clock.
-func (l *relay) hasUrgentReport(sent map[crm.NodeID]syncproto.Report, nowMillis int64) bool {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	for n, report := range l.reports {
+func (rl *relay) hasUrgentReport(sent map[crm.NodeID]syncproto.Report, nowMillis int64) bool {
+	rl.mu.Lock()
+	defer rl.mu.Unlock()
+	for n, report := range rl.reports {
 		if reported := sent[n].SeenMillis; report.SeenMillis > reported && nowMillis-reported >= maxReportedAge.Milliseconds() {
 			return true
 		}
@@ -293,12 +298,12 @@ func (l *relay) hasUrgentReport(sent map[crm.NodeID]syncproto.Report, nowMillis 
 }
 
 // requeue queues again those of the sent reports that show a node as reachable and have no newer report.
-func (l *relay) requeue(sent map[crm.NodeID]syncproto.Report, nowMillis int64) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
+func (rl *relay) requeue(sent map[crm.NodeID]syncproto.Report, nowMillis int64) {
+	rl.mu.Lock()
+	defer rl.mu.Unlock()
 	for n, report := range sent {
-		if _, queued := l.reports[n]; !queued && nowMillis-report.SeenMillis < serving.UnreachableAfter.Milliseconds() {
-			l.reports[n] = report
+		if _, queued := rl.reports[n]; !queued && nowMillis-report.SeenMillis < serving.UnreachableAfter.Milliseconds() {
+			rl.reports[n] = report
 		}
 	}
 }
@@ -310,43 +315,47 @@ const maxReports = 4096
 // upstream. Each report is returned once, and none while there is no upstream session. If the relay has
 // been disconnected for too long, it also ends the downstream sessions. Run calls it at least every
 // reportInterval.
-func (r *Replica) DownstreamReports() (list []syncproto.Report) {
-	l := r.relay
-	if l == nil {
+func (r *Replica) DownstreamReports() []syncproto.Report {
+	if r.relay == nil {
 		return nil
 	}
-	if l.disconnectedTooLong() {
-		l.server.EndAll(errNoUpstream)
+	return r.relay.takeReports()
+}
+
+// takeReports implements [Replica.DownstreamReports].
+func (rl *relay) takeReports() (list []syncproto.Report) {
+	if rl.disconnectedTooLong() {
+		rl.server.EndAll(errNoUpstream)
 	}
-	for _, s := range l.server.Sessions() {
-		l.recordProgress(s.Node, s.Applied, s.MinPendingSeenRev, s.LastSeen.UnixMilli())
+	for _, s := range rl.server.Sessions() {
+		rl.recordProgress(s.Node, s.Applied, s.MinPendingSeenRev, s.LastSeen.UnixMilli())
 	}
-	if !r.connected() {
+	if !rl.state.connected() {
 		return nil
 	}
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	for _, n := range slices.Sorted(maps.Keys(l.reports)) {
+	rl.mu.Lock()
+	defer rl.mu.Unlock()
+	for _, n := range slices.Sorted(maps.Keys(rl.reports)) {
 		if len(list) == maxReports {
 			break
 		}
-		list = append(list, l.reports[n])
-		delete(l.reports, n)
+		list = append(list, rl.reports[n])
+		delete(rl.reports, n)
 	}
 	return list
 }
 
-func (r *Replica) connected() bool {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	return r.link.state != nil
+func (st *state) connected() bool {
+	st.mu.Lock()
+	defer st.mu.Unlock()
+	return st.link.sessionState != nil
 }
 
-func (l *relay) report(ctx context.Context, list []syncproto.Report) error {
+func (rl *relay) report(ctx context.Context, list []syncproto.Report) error {
 	if len(list) == 0 {
 		return nil
 	}
-	link, err := l.upstreamLink("report")
+	link, err := rl.upstreamLink("report")
 	if err != nil {
 		return err
 	}
@@ -369,7 +378,7 @@ func (f forwarder) Submit(ctx context.Context, s serving.Submission) (serving.Re
 	if err != nil {
 		return serving.Reply{}, err
 	}
-	return link.Submit(ctx, f.r.PrepareForwardedSubmission(s))
+	return link.Submit(ctx, f.state.addClockOffset(s))
 }
 
 func (f forwarder) Ask(ctx context.Context, kind syncproto.AskKind) (*syncproto.Answer, error) {
@@ -388,34 +397,31 @@ var errNoUpstream = &crm.Error{Code: crm.CodeUnavailable, Op: "serve", Message: 
 
 // ready returns nil if downstream nodes can be served: the base is believed to match the masters', and the
 // relay has an upstream or had one recently.
-func (l *relay) ready() error {
-	if err := l.r.checkBootstrapped(); err != nil {
+func (rl *relay) ready() error {
+	if err := rl.state.checkBootstrapped(); err != nil {
 		return err
 	}
-	if len(l.r.currentRepairs()) > 0 || l.r.baseCorruption() != "" {
+	if len(rl.repairer.currentRepairs()) > 0 || rl.repairer.baseCorruption() != "" {
 		return notReadyError("this relay's base differs from the masters' and is being repaired")
 	}
-	if l.r.position().isSwitching() {
+	if rl.state.position().isSwitching() {
 		return notReadyError("this relay is switching to the restored masters' timeline")
 	}
-	if l.disconnectedTooLong() {
+	if rl.disconnectedTooLong() {
 		return errNoUpstream
 	}
 	return nil
 }
 
-func (l *relay) disconnectedTooLong() bool {
-	l.r.mu.Lock()
-	defer l.r.mu.Unlock()
-	return l.r.link.state == nil && l.r.cfg.Now().Sub(l.r.link.endedAt) > maxTimeWithoutUpstream
+func (rl *relay) disconnectedTooLong() bool {
+	up := rl.state.currentLink()
+	return up.sessionState == nil && rl.cfg.Now().Sub(up.endedAt) > maxTimeWithoutUpstream
 }
 
 // headAge returns the time since the base was last known to be up to date. It is at least a millisecond,
 // because an age of zero identifies the leader.
-func (l *relay) headAge() time.Duration {
-	l.r.mu.Lock()
-	defer l.r.mu.Unlock()
-	return max(time.Millisecond, l.r.cfg.Now().Sub(l.r.link.asOf))
+func (rl *relay) headAge() time.Duration {
+	return max(time.Millisecond, rl.cfg.Now().Sub(rl.state.currentLink().asOf))
 }
 
 // A RelayStatus describes the state of a relay.
@@ -437,7 +443,7 @@ func (r *Replica) relayStatus() *RelayStatus {
 	if r.relay == nil {
 		return nil
 	}
-	s := &RelayStatus{Address: r.relay.cfg.Address, Nodes: len(r.relay.server.Sessions())}
+	s := &RelayStatus{Address: r.cfg.Relay.Address, Nodes: len(r.relay.server.Sessions())}
 	if err := r.relay.ready(); err != nil {
 		s.LastError = err.Error()
 	}
@@ -452,8 +458,8 @@ func (r *Replica) disconnectDownstream(reason string) {
 	}
 }
 
-func (r *Replica) clockOffset() time.Duration {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	return r.link.clockOffset
+func (st *state) clockOffset() time.Duration {
+	st.mu.Lock()
+	defer st.mu.Unlock()
+	return st.link.clockOffset
 }

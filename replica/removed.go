@@ -7,35 +7,32 @@ import (
 
 // markRemoved durably records that the cluster has removed this node. The node stops accepting edits,
 // which could never be delivered, but still serves reads.
-func (r *Replica) markRemoved() error {
-	r.cfg.Logger.Error("this node was removed from the cluster and no longer accepts edits")
-	return r.setRemoved([]byte{1})
+func (hs *handshaker) markRemoved() error {
+	hs.cfg.Logger.Error("this node was removed from the cluster and no longer accepts edits")
+	return hs.setRemoved([]byte{1})
 }
 
 // clearRemoved clears the removed state after a master has accepted the node again.
-func (r *Replica) clearRemoved() error {
-	if !r.isRemoved() {
+func (hs *handshaker) clearRemoved() error {
+	if !hs.state.isRemoved() {
 		return nil
 	}
-	return r.setRemoved(nil)
+	return hs.setRemoved(nil)
 }
 
-func (r *Replica) setRemoved(marker []byte) error {
-	err := r.journal.Update(func(j *store.JournalTx) error { return j.SetMeta(metaRemoved, marker) })
+func (hs *handshaker) setRemoved(marker []byte) error {
+	err := hs.files.journal.Update(func(j *store.JournalTx) error { return j.SetMeta(metaRemoved, marker) })
 	if err != nil {
 		return err
 	}
-	r.mu.Lock()
-	r.removed = marker != nil
-	r.mu.Unlock()
-	r.stateChanged.fire()
+	hs.state.recordRemoved(marker != nil)
 	return nil
 }
 
-func (r *Replica) isRemoved() bool {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	return r.removed
+func (st *state) isRemoved() bool {
+	st.mu.Lock()
+	defer st.mu.Unlock()
+	return st.removed
 }
 
 var errRemoved = &crm.Error{Code: crm.CodeRemoved, Op: "serve",

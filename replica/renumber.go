@@ -230,26 +230,31 @@ func (s seqMapper) remap(m *crm.Mutation, prev crm.ChainHash) {
 }
 
 // publishRenumbering logs a renumbering and records the mapping for callers that wait on an old Seq.
-func (r *Replica) publishRenumbering(n *renumbering) {
-	r.cfg.Logger.Error("this disk was rolled back: its new edits were renumbered",
+func (hs *handshaker) publishRenumbering(n *renumbering) {
+	hs.cfg.Logger.Error("this disk was rolled back: its new edits were renumbered",
 		"local_seq", n.oldLastSeq, "masters_seq", n.mastersLastSeq,
 		"renumbered", len(n.newSeqs), "assumed_sent", n.alreadySent)
-	r.cfg.Metrics.resync.WithLabelValues("rollback").Inc()
-	r.mu.Lock()
-	defer r.mu.Unlock()
+	hs.cfg.Metrics.resync.WithLabelValues("rollback").Inc()
+	hs.state.recordRenumbering(n)
+}
+
+// recordRenumbering publishes the new sequence numbers, and allows edits again after a rollback.
+func (st *state) recordRenumbering(n *renumbering) {
+	st.mu.Lock()
+	defer st.mu.Unlock()
 	for old, seq := range n.newSeqs {
-		r.renumberedSeqs[old] = seq
+		st.renumberedSeqs[old] = seq
 	}
-	r.rolledBack = false
-	r.pos.lastSeq = max(r.pos.lastSeq, n.newLastSeq)
+	st.rolledBack = false
+	st.pos.lastSeq = max(st.pos.lastSeq, n.newLastSeq)
 }
 
 // currentSeq returns the Seq that a local mutation has after any renumbering.
-func (r *Replica) currentSeq(seq crm.Seq) crm.Seq {
-	r.mu.Lock()
-	defer r.mu.Unlock()
+func (st *state) currentSeq(seq crm.Seq) crm.Seq {
+	st.mu.Lock()
+	defer st.mu.Unlock()
 	for {
-		newSeq, ok := r.renumberedSeqs[seq]
+		newSeq, ok := st.renumberedSeqs[seq]
 		if !ok || newSeq == seq {
 			return seq
 		}
@@ -259,22 +264,22 @@ func (r *Replica) currentSeq(seq crm.Seq) crm.Seq {
 
 // isJournalRolledBack reports whether the journal is older than the base, so that a new edit cannot be
 // chained to the previous one.
-func (r *Replica) isJournalRolledBack() bool {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	return r.rolledBack
+func (st *state) isJournalRolledBack() bool {
+	st.mu.Lock()
+	defer st.mu.Unlock()
+	return st.rolledBack
 }
 
 // rebuildOverlay rebuilds the overlay from the outbox.
-func (r *Replica) rebuildOverlay() error {
-	r.markOverlayStale()
-	return r.withStaleOverlayFlag(func(bool) error {
-		return r.journal.Update(func(j *store.JournalTx) error {
-			return r.base.View(func(tx *store.Tx) error {
+func (f *files) rebuildOverlay() error {
+	f.markOverlayStale()
+	return f.withStaleOverlayFlag(func(bool) error {
+		return f.journal.Update(func(j *store.JournalTx) error {
+			return f.base.View(func(tx *store.Tx) error {
 				if rev, err := tx.Rev(); err != nil || rev == 0 {
 					return err
 				}
-				rb, err := r.newRebaser(j, tx)
+				rb, err := f.newRebaser(j, tx)
 				if err != nil {
 					return err
 				}

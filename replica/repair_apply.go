@@ -168,7 +168,7 @@ func (c *change) resolveRepairs(position) error {
 	if err != nil || len(list) == 0 {
 		return err
 	}
-	granted, err := grantsOf(c.tx, c.r.cfg.ID.Site)
+	granted, err := grantsOf(c.tx, c.cfg.ID.Site)
 	if err != nil {
 		return err
 	}
@@ -199,25 +199,25 @@ func (c *change) completesRepair(repair pendingRepair) bool {
 }
 
 // reportRepaired updates the status, metrics and log for the completed repairs.
-func (r *Replica) reportRepaired(c *change) error {
+func (c *change) reportRepaired() error {
 	if len(c.resolvedRepairs) == 0 {
 		return nil
 	}
 	for _, repair := range c.resolvedRepairs {
-		took := max(0, r.cfg.Now().Sub(time.UnixMilli(repair.detectedAtMillis))) // the clock may have been set back, and a counter panics if it decreases
-		n, records := c.resentBuckets[repair.territory].Len(), c.repairedRecords[repair.territory]
-		r.updateLink(func(l *link) {
-			l.repairedTerritories, l.repairedRecords = l.repairedTerritories+1, l.repairedRecords+records
+		took := max(0, c.cfg.Now().Sub(time.UnixMilli(repair.detectedAtMillis))) // the clock may have been set back, and a counter panics if it decreases
+		resent, records := c.resentBuckets[repair.territory].Len(), c.repairedRecords[repair.territory]
+		c.repairer.count(func(n *repairCounts) {
+			n.repairedTerritories, n.repairedRecords = n.repairedTerritories+1, n.repairedRecords+records
 		})
-		r.cfg.Metrics.repairedTerritories.Inc()
-		r.cfg.Metrics.repairedBuckets.Add(float64(n))
-		r.cfg.Metrics.repairedRecords.Add(float64(records))
-		r.cfg.Metrics.divergedSeconds.Add(took.Seconds())
+		c.cfg.Metrics.repairedTerritories.Inc()
+		c.cfg.Metrics.repairedBuckets.Add(float64(resent))
+		c.cfg.Metrics.repairedRecords.Add(float64(records))
+		c.cfg.Metrics.divergedSeconds.Add(took.Seconds())
 		fullResend := slices.Contains(c.fullTerritories, repair.territory)
-		r.cfg.Logger.Warn("territory repaired", "territory", repair.territory, "buckets", n, "records", records,
+		c.cfg.Logger.Warn("territory repaired", "territory", repair.territory, "buckets", resent, "records", records,
 			"full_resend", fullResend, "duration", took, "rev", c.batch.To)
 	}
-	return r.loadPendingRepairs()
+	return c.repairer.loadPendingRepairs()
 }
 
 // stagedBuckets returns the buckets that the current catch-up sends in full.

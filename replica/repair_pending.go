@@ -75,14 +75,14 @@ func (b buckets) addBucket(t crm.TerritoryID, bucket byte) {
 
 // scheduleRepair adds the buckets to the pending repairs, and returns the territories that had no pending
 // repair before.
-func (r *Replica) scheduleRepair(found buckets) (newTerritories []crm.TerritoryID, err error) {
-	return newTerritories, r.updatePendingRepairs(func(list []pendingRepair) []pendingRepair {
+func (rp *repairer) scheduleRepair(found buckets) (newTerritories []crm.TerritoryID, err error) {
+	return newTerritories, rp.updatePendingRepairs(func(list []pendingRepair) []pendingRepair {
 		newTerritories = nil
 		for t, set := range found {
 			i := slices.IndexFunc(list, func(repair pendingRepair) bool { return repair.territory == t })
 			if i < 0 {
 				newTerritories = append(newTerritories, t)
-				list = append(list, pendingRepair{territory: t, detectedAtMillis: r.cfg.Now().UnixMilli()})
+				list = append(list, pendingRepair{territory: t, detectedAtMillis: rp.cfg.Now().UnixMilli()})
 				i = len(list) - 1
 			}
 			list[i].buckets = list[i].buckets.Union(set)
@@ -94,8 +94,8 @@ func (r *Replica) scheduleRepair(found buckets) (newTerritories []crm.TerritoryI
 
 // updatePendingRepairs replaces the pending repairs with the result of edit. The transaction may be
 // retried, so edit may run more than once.
-func (r *Replica) updatePendingRepairs(edit func([]pendingRepair) []pendingRepair) error {
-	err := r.base.Update(func(tx *store.Tx) error {
+func (rp *repairer) updatePendingRepairs(edit func([]pendingRepair) []pendingRepair) error {
+	err := rp.files.base.Update(func(tx *store.Tx) error {
 		list, err := readPendingRepairs(tx)
 		if err != nil {
 			return err
@@ -107,39 +107,39 @@ func (r *Replica) updatePendingRepairs(edit func([]pendingRepair) []pendingRepai
 	if err != nil {
 		return err
 	}
-	return r.loadPendingRepairs()
+	return rp.loadPendingRepairs()
 }
 
 // loadPendingRepairs refreshes the cached pending repairs from the base and wakes the session.
-func (r *Replica) loadPendingRepairs() error {
-	r.repairLoadMu.Lock()
-	defer r.repairLoadMu.Unlock()
+func (rp *repairer) loadPendingRepairs() error {
+	rp.loadMu.Lock()
+	defer rp.loadMu.Unlock()
 	var list []pendingRepair
-	err := r.base.View(func(tx *store.Tx) (err error) {
+	err := rp.files.base.View(func(tx *store.Tx) (err error) {
 		list, err = readPendingRepairs(tx)
 		return err
 	})
 	if err != nil {
 		return err
 	}
-	r.mu.Lock()
-	r.pendingRepairs = list
-	r.mu.Unlock()
-	r.stateChanged.fire()
-	notify(r.repairNeeded)
+	rp.mu.Lock()
+	rp.pending = list
+	rp.mu.Unlock()
+	rp.state.changed.fire()
+	notify(rp.wake.repair)
 	return nil
 }
 
 // currentRepairs returns the cached pending repairs, ordered by territory.
-func (r *Replica) currentRepairs() []pendingRepair {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	return r.pendingRepairs
+func (rp *repairer) currentRepairs() []pendingRepair {
+	rp.mu.Lock()
+	defer rp.mu.Unlock()
+	return rp.pending
 }
 
 // hasPendingRepair reports whether the record's bucket already has a pending repair in any territory.
-func (r *Replica) hasPendingRepair(k store.RecordKey) bool {
-	return slices.ContainsFunc(r.currentRepairs(), func(repair pendingRepair) bool { return repair.buckets.Has(k.ID[len(k.ID)-1]) })
+func (rp *repairer) hasPendingRepair(k store.RecordKey) bool {
+	return slices.ContainsFunc(rp.currentRepairs(), func(repair pendingRepair) bool { return repair.buckets.Has(k.ID[len(k.ID)-1]) })
 }
 
 // locateBucket returns the territory and bucket of a live record by searching the feed keys of all

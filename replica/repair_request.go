@@ -29,37 +29,37 @@ type repairTracker struct {
 
 // resume returns the tracker for a new session, given that of the previous one. If parts of a repair are staged, the
 // request is still unanswered, and the attempts before it still count.
-func (q repairTracker) resume(staged syncproto.Checkpoint) repairTracker {
+func (rt repairTracker) resume(staged syncproto.Checkpoint) repairTracker {
 	if len(staged.Repairs) == 0 {
 		return repairTracker{}
 	}
-	q.lastRequestNumber, q.requested = 0, buckets{}
+	rt.lastRequestNumber, rt.requested = 0, buckets{}
 	for _, r := range staged.Repairs {
-		q.requested[r.Territory] = r.Buckets
+		rt.requested[r.Territory] = r.Buckets
 	}
-	return q
+	return rt
 }
 
 // nextRepair returns the Repair frame to send now, or nil. None is sent during a timeline switch, which
 // resends everything anyway. Buffered and staged items predate the request and are discarded. An error
 // ends the session, because only a new session can request what is needed.
 func (p *pull) nextRepair() (*syncproto.Repair, error) {
-	pos, q := p.r.position(), &p.repairs
-	if cause := p.r.baseCorruption(); cause != "" && pos.rev > 0 {
+	pos, q := p.state.position(), &p.repairs
+	if cause := p.repairer.baseCorruption(); cause != "" && pos.rev > 0 {
 		message := "base.db is corrupt (" + cause + ") and will be fetched again"
-		return nil, &crm.Error{Code: crm.CodeCorrupt, Op: "continue", Item: p.r.base.Path(), Message: message}
+		return nil, &crm.Error{Code: crm.CodeCorrupt, Op: "continue", Item: p.files.base.Path(), Message: message}
 	}
-	wants := q.bucketsToRequest(p.r.currentRepairs())
+	wants := q.bucketsToRequest(p.repairer.currentRepairs())
 	if len(wants) == 0 || pos.rev == 0 || pos.isSwitching() || maps.Equal(wants, q.requested) {
 		return nil, nil
 	}
 	p.discardPart()
 	if len(wants) > syncproto.MaxTerritoryRepairs {
-		p.r.cfg.Logger.Error("ALARM: the base differs from the masters in too many territories; fetching it again", "territories", len(wants))
+		p.cfg.Logger.Error("ALARM: the base differs from the masters in too many territories; fetching it again", "territories", len(wants))
 		const cause = "too many territories differ to repair them individually; fetching the base again"
-		return nil, errors.Join(&divergence{buckets: wants, cause: cause}, p.r.resetBase())
+		return nil, errors.Join(&divergence{buckets: wants, cause: cause}, p.repairer.resetBase())
 	}
-	if err := p.r.discardStaged(); err != nil {
+	if err := p.repairer.discardStaged(); err != nil {
 		return nil, err
 	}
 	q.lastRequestNumber++
@@ -69,18 +69,18 @@ func (p *pull) nextRepair() (*syncproto.Repair, error) {
 
 // repairDue reports whether nextRepair would return a frame.
 func (p *pull) repairDue() bool {
-	wants, pos := p.repairs.bucketsToRequest(p.r.currentRepairs()), p.r.position()
+	wants, pos := p.repairs.bucketsToRequest(p.repairer.currentRepairs()), p.state.position()
 	return len(wants) > 0 && pos.rev > 0 && !pos.isSwitching() && !maps.Equal(wants, p.repairs.requested)
 }
 
 // bucketsToRequest returns the buckets to request for the pending repairs.
-func (q *repairTracker) bucketsToRequest(list []pendingRepair) buckets {
+func (rt *repairTracker) bucketsToRequest(list []pendingRepair) buckets {
 	out := buckets{}
 	for _, repair := range list {
 		switch {
-		case q.failedAttempts[repair.territory] == maxRepairAttempts-1, q.requested[repair.territory] == syncproto.AllBuckets():
+		case rt.failedAttempts[repair.territory] == maxRepairAttempts-1, rt.requested[repair.territory] == syncproto.AllBuckets():
 			out[repair.territory] = syncproto.AllBuckets()
-		case q.needsSums[repair.territory]:
+		case rt.needsSums[repair.territory]:
 			out[repair.territory] = syncproto.BucketSet{}
 		default:
 			out[repair.territory] = repair.buckets
@@ -94,15 +94,15 @@ func (q *repairTracker) bucketsToRequest(list []pendingRepair) buckets {
 func (p *pull) handleResult(c *change, err error) error {
 	d, diverged := errors.AsType[*divergence](err)
 	switch {
-	case diverged && (c.batch.From == 0 || p.r.position().isSwitching()):
-		p.r.cfg.Logger.Error("ALARM: the bootstrapped base differs from the masters; bootstrapping again", "territories", d.territories(), "cause", d.cause)
-		p.r.cfg.Metrics.digestMismatches.Add(float64(len(d.buckets)))
-		p.r.cfg.Metrics.resync.WithLabelValues("bootstrap").Inc()
-		return errors.Join(err, p.r.resetBase())
+	case diverged && (c.batch.From == 0 || p.state.position().isSwitching()):
+		p.cfg.Logger.Error("ALARM: the bootstrapped base differs from the masters; bootstrapping again", "territories", d.territories(), "cause", d.cause)
+		p.cfg.Metrics.digestMismatches.Add(float64(len(d.buckets)))
+		p.cfg.Metrics.resync.WithLabelValues("bootstrap").Inc()
+		return errors.Join(err, p.repairer.resetBase())
 	case diverged:
 		return p.handleRejectedBatch(d)
 	case err != nil:
-		return p.r.handleCorruption(err)
+		return p.repairer.handleCorruption(err)
 	}
 	return p.checkRepaired()
 }
@@ -111,7 +111,7 @@ func (p *pull) handleResult(c *change, err error) error {
 // the cause, so no session resumes them.
 func (p *pull) handleRejectedBatch(d *divergence) error {
 	failed := p.repairs.recordFailures(d.buckets)
-	if err := errors.Join(p.r.handleDivergence(d), p.r.discardStaged()); err != nil {
+	if err := errors.Join(p.repairer.handleDivergence(d), p.repairer.discardStaged()); err != nil {
 		return err
 	}
 	if len(failed) == 0 {
@@ -125,7 +125,7 @@ func (p *pull) checkRepaired() error {
 	requested := p.repairs.requested
 	p.repairs.requested, p.repairs.needsSums = nil, nil
 	unrepaired := buckets{}
-	for _, repair := range p.r.currentRepairs() {
+	for _, repair := range p.repairer.currentRepairs() {
 		// Buckets that were found after a request for sums have not been tried yet.
 		if set, ok := requested[repair.territory]; ok && (!set.IsEmpty() || repair.buckets.IsEmpty()) {
 			unrepaired[repair.territory] = repair.buckets
@@ -140,44 +140,44 @@ func (p *pull) checkRepaired() error {
 
 // recordFailures counts a failed attempt for each territory whose requested buckets still differ, and
 // returns those buckets.
-func (q *repairTracker) recordFailures(found buckets) buckets {
+func (rt *repairTracker) recordFailures(found buckets) buckets {
 	failed := buckets{}
-	q.needsSums = nil
+	rt.needsSums = nil
 	for t := range found {
-		if set := q.requested[t]; !set.IsEmpty() {
+		if set := rt.requested[t]; !set.IsEmpty() {
 			failed[t] = set
-			q.countFailure(t)
+			rt.countFailure(t)
 		}
 	}
-	q.requested = nil
+	rt.requested = nil
 	return failed
 }
 
 // countFailure records a failed repair attempt for a territory.
-func (q *repairTracker) countFailure(t crm.TerritoryID) {
-	if q.failedAttempts == nil {
-		q.failedAttempts = map[crm.TerritoryID]int{}
+func (rt *repairTracker) countFailure(t crm.TerritoryID) {
+	if rt.failedAttempts == nil {
+		rt.failedAttempts = map[crm.TerritoryID]int{}
 	}
-	if q.needsSums == nil {
-		q.needsSums = map[crm.TerritoryID]bool{}
+	if rt.needsSums == nil {
+		rt.needsSums = map[crm.TerritoryID]bool{}
 	}
-	q.failedAttempts[t]++
-	q.needsSums[t] = true
+	rt.failedAttempts[t]++
+	rt.needsSums[t] = true
 }
 
 // retryRepair schedules a request for the bucket sums of the failed territories, or gives up after too
 // many attempts.
 func (p *pull) retryRepair(failed buckets, cause string) error {
 	exhausted := &divergence{buckets: buckets{}, cause: cause, byDigest: true}
-	for _, repair := range p.r.currentRepairs() {
+	for _, repair := range p.repairer.currentRepairs() {
 		if n := p.repairs.failedAttempts[repair.territory]; n >= maxRepairAttempts || repair.stuck && n > 0 {
 			exhausted.buckets[repair.territory] = repair.buckets
 		}
 	}
 	if len(exhausted.buckets) > 0 {
-		return p.r.handleFailedRepair(exhausted)
+		return p.repairer.handleFailedRepair(exhausted)
 	}
-	return p.r.updatePendingRepairs(func(list []pendingRepair) []pendingRepair {
+	return p.repairer.updatePendingRepairs(func(list []pendingRepair) []pendingRepair {
 		for i := range list {
 			if _, ok := failed[list[i].territory]; ok {
 				list[i].buckets = syncproto.BucketSet{}
@@ -191,18 +191,18 @@ func (p *pull) retryRepair(failed buckets, cause string) error {
 // that the change to the base is kept. Other errors are returned unchanged. If a base record is corrupt,
 // its repair rebuilds the overlay. If the journal is corrupt, the overlay stays unchanged until the
 // journal is writable again.
-func (r *Replica) tolerateCorruption(err error) error {
+func (rp *repairer) tolerateCorruption(err error) error {
 	e, ok := errors.AsType[*crm.Error](err)
 	if !ok || e.Code != crm.CodeCorrupt {
 		return err
 	}
-	r.markOverlayStale()
+	rp.files.markOverlayStale()
 	if d, ok := errors.AsType[*store.CorruptRecordError](err); ok {
-		return r.handleCorruptRecord(d)
+		return rp.handleCorruptRecord(d)
 	}
-	if e.Item != r.journal.Path() {
+	if e.Item != rp.files.journal.Path() {
 		return err
 	}
-	r.markJournalCorrupt(err.Error())
+	rp.markJournalCorrupt(err.Error())
 	return nil
 }

@@ -9,8 +9,6 @@ import (
 	"path/filepath"
 	"slices"
 	"sync"
-	"sync/atomic"
-	"time"
 
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/replica/internal/upstream"
@@ -21,43 +19,83 @@ import (
 
 // A Replica is a branch node. Its methods are safe for concurrent use.
 type Replica struct {
-	cfg                   Config
-	journal               *store.Journal
-	base                  *store.DB
-	barrier               readBarrier // guards reads that span both files
-	clock                 *syncproto.Clock
-	commits               *commitQueue
-	grants                atomic.Pointer[cachedGrants]
-	changes               store.Subscribers
-	membership            serving.MembershipCache
-	lastContacts          serving.Contacts // from the masters' answers to Liveness
-	relay                 *relay           // nil if this node is not a relay
-	stateChanged          signal           // fires when anything under mu changes
-	sendNeeded            chan struct{}    // signaled when the session may have something to send
-	selector              *upstream.Selector
-	repairNeeded          chan struct{} // signaled when the session may need to request a repair
-	compactionNeeded      chan struct{} // signaled when purged data may still be in the files' free pages
-	scrubFindings         int           // journal findings in the current scrub round; owned by ScrubJournal's caller
-	lastCompactionAttempt time.Time     // time of the last compaction attempt; owned by Maintain's caller
+	cfg         Config
+	clock       *syncproto.Clock
+	subscribers *store.Subscribers
+	wake        wakeups
 
-	repairLoadMu  sync.Mutex // serializes loads of pendingRepairs, so that the newest state wins
-	copiesMu      sync.Mutex // guards CopiesFile; locked inside a base transaction
-	outboxDepthMu sync.Mutex // serializes updates of outboxDepth, so that the newest value wins
+	// The parts; see the package comment.
+	state      *state
+	files      *files
+	dialer     *dialer
+	selector   *upstream.Selector
+	repairer   *repairer
+	outbox     *outbox
+	copies     *copyStore
+	committer  *committer
+	purger     *purger
+	announcer  *announcer
+	applier    *applier
+	handshaker *handshaker
+	connector  *connector
+	relay      *relay // nil if this node is not a relay
 
-	mu                     sync.Mutex // protects the fields below
-	pos                    position
-	removed                bool // the cluster has removed this node
-	link                   link
-	announcementSeqs       []crm.Seq           // Seqs of the latest edits of the node's own record; used only by Status
-	pendingRepairs         []pendingRepair     // cached from the base
-	baseCorruptionCause    string              // corruption that affects the whole base; empty if none
-	journalCorruptionCause string              // corruption in the journal; empty if none
-	renumberedSeqs         map[crm.Seq]crm.Seq // old Seq → new Seq of the mutations renumbered since Open
-	outboxDepth            store.Depth
-	minPendingSeenRev      crm.Rev // lower bound on the nonzero BaseVersion.Rev of pending ops; 0 if none is pending
-	overlayStale           bool    // the overlay was not updated after a base change and needs a full rebase
-	rolledBack             bool    // the journal is older than the base, so new edits cannot be chained
-	forkSeq                crm.Seq // Seq at which the next Hello must report a fork; 0 if none
+	lastContacts  serving.Contacts // from the masters' answers to Liveness
+	scrubFindings int              // journal findings in the current scrub round; owned by ScrubJournal's caller
+}
+
+// A state is what the node knows in memory about its place in the cluster. The position and the link share a lock,
+// because freshness, waiting reads and the choice of upstream depend on both at once.
+type state struct {
+	changed signal // fires when the position, the link or the repairer's findings change
+
+	mu               sync.Mutex // protects the fields below
+	pos              position
+	link             link
+	removed          bool                // the cluster has removed this node
+	rolledBack       bool                // the journal is older than the base, so new edits cannot be chained
+	renumberedSeqs   map[crm.Seq]crm.Seq // old Seq → new Seq of the mutations renumbered since Open
+	announcementSeqs []crm.Seq           // Seqs of the latest edits of the node's own record; used only by Status
+}
+
+// view calls fn, holding st.mu. fn must not change the link.
+func (st *state) view(fn func(position, *link)) {
+	st.mu.Lock()
+	defer st.mu.Unlock()
+	fn(st.pos, &st.link)
+}
+
+// update calls edit, holding st.mu, and wakes the goroutines that wait for a change.
+func (st *state) update(edit func(*position, *link)) {
+	st.mu.Lock()
+	edit(&st.pos, &st.link)
+	st.mu.Unlock()
+	st.changed.fire()
+}
+
+// currentLink returns a copy of the link. Its heads and repairs are shared, and must not be read.
+func (st *state) currentLink() link {
+	st.mu.Lock()
+	defer st.mu.Unlock()
+	return st.link
+}
+
+func (st *state) setTimeline(timeline uint64) {
+	st.mu.Lock()
+	defer st.mu.Unlock()
+	st.pos.timeline = timeline
+}
+
+func (st *state) recordRemoved(removed bool) {
+	st.update(func(*position, *link) { st.removed = removed })
+}
+
+// recordAnnouncement remembers that the node itself made the edit seq, and forgets those that are decided.
+func (st *state) recordAnnouncement(seq crm.Seq) {
+	st.mu.Lock()
+	defer st.mu.Unlock()
+	decided := func(seq crm.Seq) bool { return seq <= st.pos.decidedSeq }
+	st.announcementSeqs = append(slices.DeleteFunc(st.announcementSeqs, decided), seq)
 }
 
 // A position is the replication position of the journal and the base.
@@ -99,16 +137,7 @@ func Open(c Config) (*Replica, error) {
 		return nil, fmt.Errorf("open replica: %w", err)
 	}
 	c = c.withDefaults()
-	r := &Replica{
-		cfg:              c,
-		clock:            &syncproto.Clock{Now: c.Now},
-		commits:          newCommitQueue(),
-		sendNeeded:       make(chan struct{}, 1),
-		repairNeeded:     make(chan struct{}, 1),
-		compactionNeeded: make(chan struct{}, 1),
-		renumberedSeqs:   map[crm.Seq]crm.Seq{},
-	}
-	r.selector = upstream.NewSelector(upstream.Config{Addresses: r.Upstreams, Dial: c.Dial, Now: c.Now, Jitter: r.randomDelay})
+	r := newReplica(c)
 	if err := r.open(); err != nil {
 		return nil, fmt.Errorf("open replica: %w", err)
 	}
@@ -118,6 +147,74 @@ func Open(c Config) (*Replica, error) {
 	c.Metrics.protocol.Set(float64(c.Protocol))
 	c.Metrics.scrape.SetCallback(func() { c.Metrics.setGauges(r.Status(), c.Now()) })
 	return r, nil
+}
+
+// newReplica connects the parts, each to earlier ones. It opens nothing.
+func newReplica(c Config) *Replica {
+	r := &Replica{
+		cfg:         c,
+		clock:       &syncproto.Clock{Now: c.Now},
+		subscribers: new(store.Subscribers),
+		wake:        newWakeups(),
+		state:       &state{renumberedSeqs: map[crm.Seq]crm.Seq{}},
+	}
+	cfg := &r.cfg
+	r.files = &files{cfg: cfg}
+	r.dialer = &dialer{cfg: cfg, files: r.files, state: r.state}
+	r.selector = upstream.NewSelector(upstream.Config{
+		Addresses: r.dialer.addresses,
+		Dial:      c.Dial,
+		Now:       c.Now,
+		Jitter:    cfg.randomDelay,
+	})
+	r.repairer = &repairer{
+		cfg:                  cfg,
+		files:                r.files,
+		state:                r.state,
+		wake:                 r.wake,
+		disconnectDownstream: r.disconnectDownstream,
+		avoidUpstream:        r.selector.Avoid,
+	}
+	r.outbox = &outbox{cfg: cfg, files: r.files, state: r.state, repairer: r.repairer, wake: r.wake}
+	r.copies = &copyStore{cfg: cfg, files: r.files}
+	r.committer = &committer{
+		cfg:         cfg,
+		files:       r.files,
+		state:       r.state,
+		repairer:    r.repairer,
+		outbox:      r.outbox,
+		clock:       r.clock,
+		subscribers: r.subscribers,
+		wake:        r.wake,
+		queue:       newCommitQueue(),
+	}
+	r.purger = &purger{cfg: cfg, files: r.files, repairer: r.repairer, committer: r.committer, copies: r.copies}
+	r.announcer = &announcer{cfg: cfg, files: r.files, state: r.state, committer: r.committer}
+	r.applier = &applier{
+		cfg:                  cfg,
+		files:                r.files,
+		state:                r.state,
+		repairer:             r.repairer,
+		outbox:               r.outbox,
+		copies:               r.copies,
+		clock:                r.clock,
+		subscribers:          r.subscribers,
+		wake:                 r.wake,
+		disconnectDownstream: r.disconnectDownstream,
+	}
+	r.handshaker = &handshaker{
+		cfg:                  cfg,
+		files:                r.files,
+		state:                r.state,
+		repairer:             r.repairer,
+		outbox:               r.outbox,
+		applier:              r.applier,
+		selector:             r.selector,
+		wake:                 r.wake,
+		disconnectDownstream: r.disconnectDownstream,
+	}
+	r.connector = &connector{cfg: cfg, state: r.state, dialer: r.dialer, selector: r.selector, handshaker: r.handshaker}
+	return r
 }
 
 // open opens and recovers the files. On failure, including a panic in a store.Disk hook, it closes them,
@@ -156,12 +253,12 @@ func (r *Replica) openFiles() (err error) {
 	if err := r.checkJournalExists(); err != nil {
 		return err
 	}
-	if r.journal, err = store.OpenJournal(filepath.Join(r.cfg.Dir, "journal.db"), r.storeOptions("journal")); err != nil {
+	if r.files.journal, err = store.OpenJournal(filepath.Join(r.cfg.Dir, "journal.db"), r.repairer.storeOptions("journal")); err != nil {
 		return err
 	}
-	o := r.storeOptions("base")
+	o := r.repairer.storeOptions("base")
 	path := filepath.Join(r.cfg.Dir, "base.db")
-	r.base, err = store.Open(path, o)
+	r.files.base, err = store.Open(path, o)
 	if crm.CodeOf(err) != crm.CodeCorrupt {
 		return err
 	}
@@ -170,32 +267,32 @@ func (r *Replica) openFiles() (err error) {
 	if err := os.Remove(path); err != nil {
 		return err
 	}
-	r.base, err = store.Open(path, o)
+	r.files.base, err = store.Open(path, o)
 	return err
 }
 
 // storeOptions returns the store options for the file db, which is "journal" or "base".
-func (r *Replica) storeOptions(db string) store.Options {
-	o := r.cfg.Store
-	o.Site = r.cfg.ID.Site
-	commitTime, fsyncTime := r.cfg.Metrics.commitTime.WithLabelValues(db), r.cfg.Metrics.fsyncTime.WithLabelValues(db)
-	o.Logger, o.OnCommit = r.cfg.Logger, func(c store.CommitStats) {
+func (rp *repairer) storeOptions(db string) store.Options {
+	o := rp.cfg.Store
+	o.Site = rp.cfg.ID.Site
+	commitTime, fsyncTime := rp.cfg.Metrics.commitTime.WithLabelValues(db), rp.cfg.Metrics.fsyncTime.WithLabelValues(db)
+	o.Logger, o.OnCommit = rp.cfg.Logger, func(c store.CommitStats) {
 		commitTime.Observe(c.Duration.Seconds())
 		fsyncTime.Observe(c.Write.Seconds())
-		r.reportDiscardedCorruptRecords(db, slices.DeleteFunc(c.DiscardedCorrupt, func(k store.RecordKey) bool {
-			return db == "base" && r.hasPendingRepair(k) || db == "journal" && r.journalErr() != nil
+		rp.reportDiscardedCorruptRecords(db, slices.DeleteFunc(c.DiscardedCorrupt, func(k store.RecordKey) bool {
+			return db == "base" && rp.hasPendingRepair(k) || db == "journal" && rp.journalErr() != nil
 		}), "the record was unreadable")
 	}
 	o.OnSyncFailure = func(err error) {
-		r.cfg.Metrics.recordSync(db, err)
-		notify(r.sendNeeded) // send the edits that were held back
+		rp.cfg.Metrics.recordSync(db, err)
+		notify(rp.wake.send) // send the edits that were held back
 	}
 	return o
 }
 
 // Files returns the node's files, for reading data that Read does not expose. A caller that needs both
 // must begin the journal transaction first.
-func (r *Replica) Files() (*store.Journal, *store.DB) { return r.journal, r.base }
+func (r *Replica) Files() (*store.Journal, *store.DB) { return r.files.journal, r.files.base }
 
 // Close closes the files. It must be called after Run has returned.
 func (r *Replica) Close() error {
@@ -206,11 +303,11 @@ func (r *Replica) Close() error {
 			errs = append(errs, err)
 		}
 	}
-	if r.journal != nil {
-		errs = append(errs, r.journal.Close())
+	if r.files.journal != nil {
+		errs = append(errs, r.files.journal.Close())
 	}
-	if r.base != nil {
-		errs = append(errs, r.base.Close())
+	if r.files.base != nil {
+		errs = append(errs, r.files.base.Close())
 	}
 	return errors.Join(errs...)
 }
@@ -222,7 +319,9 @@ func (r *Replica) Run(ctx context.Context) error {
 	var wg sync.WaitGroup
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
-	loops := []func(context.Context) error{r.connectLoop, r.probeLoop, r.maintenanceLoop, r.announceLoop}
+	loops := []func(context.Context) error{
+		r.connector.connectLoop, r.connector.probeLoop, r.maintenanceLoop, r.announcer.run,
+	}
 	if r.relay != nil {
 		loops = append(loops, r.relay.run)
 	}
@@ -249,18 +348,17 @@ func notify(c chan struct{}) {
 }
 
 // position returns the current replication position.
-func (r *Replica) position() position {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	return r.pos
+func (st *state) position() position {
+	st.mu.Lock()
+	defer st.mu.Unlock()
+	return st.pos
 }
 
-// updatePosition calls edit with the position, holding r.mu, and wakes the goroutines that wait for a
+// updatePosition calls edit with the position, holding st.mu, and wakes the goroutines that wait for a
 // change.
-func (r *Replica) updatePosition(edit func(*position)) {
-	r.mu.Lock()
-	edit(&r.pos)
-	r.link.advanceAsOf(r.pos.rev)
-	r.mu.Unlock()
-	r.stateChanged.fire()
+func (st *state) updatePosition(edit func(*position)) {
+	st.update(func(p *position, l *link) {
+		edit(p)
+		l.advanceAsOf(p.rev)
+	})
 }

@@ -187,7 +187,7 @@ func (b *branch) want(got, want any) {
 func (b *branch) wantSameAs(m *scriptedMaster) {
 	b.t.Helper()
 	m.view(func(want *store.Tx) {
-		err := b.base.View(func(got *store.Tx) error {
+		err := b.files.base.View(func(got *store.Tx) error {
 			a, _ := grantsOf(want, lisbon)
 			for _, t := range a.territories {
 				w, _ := want.Digest(t)
@@ -381,9 +381,9 @@ func TestCommit_GroupsShareOneTransaction(t *testing.T) {
 		b := start(t, m, t.TempDir())
 		m.disconnect()
 		synctest.Wait()
-		before := b.journal.Stats().Commits
+		before := b.files.journal.Stats().Commits
 		const n = 40
-		<-b.commits.writerToken // take the writer token, so that the commits queue up
+		<-b.committer.queue.writerToken // take the writer token, so that the commits queue up
 		errs := make(chan error, n)
 		for i := range n {
 			go func() {
@@ -397,7 +397,7 @@ func TestCommit_GroupsShareOneTransaction(t *testing.T) {
 		}
 		synctest.Wait()
 		b.want(len(errs), 0)
-		b.commits.writerToken <- struct{}{}
+		b.committer.queue.writerToken <- struct{}{}
 		failed := 0
 		for range n {
 			if err := <-errs; err != nil {
@@ -406,7 +406,7 @@ func TestCommit_GroupsShareOneTransaction(t *testing.T) {
 			}
 		}
 		b.want(failed, n/10)
-		b.want(b.journal.Stats().Commits-before, uint64(1))
+		b.want(b.files.journal.Stats().Commits-before, uint64(1))
 		b.want(b.Status().Outbox.Entries, n-n/10)
 		b.wantConsistent()
 	})
@@ -420,14 +420,14 @@ func TestCommit_LateRequestJoinsGroup(t *testing.T) {
 			b := start(t, m, t.TempDir())
 			m.disconnect()
 			synctest.Wait()
-			before := b.journal.Stats().Commits
+			before := b.files.journal.Stats().Commits
 			request := func(name string) crm.Request {
 				return crm.Request{Actor: "bea", Ops: []crm.Op{account(name, text(accTerritory, "north"))}}
 			}
 			late := make(chan error)
 			sendLate := func(*store.JournalTx) (err error) {
 				if baseChanges {
-					err = b.base.Update(func(*store.Tx) error { return nil })
+					err = b.files.base.Update(func(*store.Tx) error { return nil })
 				}
 				go func() {
 					_, err := b.Commit(t.Context(), request("late"))
@@ -436,9 +436,9 @@ func TestCommit_LateRequestJoinsGroup(t *testing.T) {
 				synctest.Wait()
 				return err
 			}
-			_, err := b.Replica.commit(t.Context(), &commit{req: request("first"), extraWrite: sendLate})
+			_, err := b.committer.commit(t.Context(), request("first"), sendLate)
 			b.want(errors.Join(err, <-late), nil)
-			b.want(b.journal.Stats().Commits-before, wantTransactions)
+			b.want(b.files.journal.Stats().Commits-before, wantTransactions)
 			b.wantConsistent()
 		})
 	}
@@ -449,7 +449,7 @@ func TestCommit_DiskFullAcknowledgesNothing(t *testing.T) {
 		m := newScriptedMaster(t)
 		b := start(t, m, t.TempDir())
 		b.stop()
-		if err := b.journal.Close(); err != nil {
+		if err := b.files.journal.Close(); err != nil {
 			t.Fatal(err)
 		}
 		path := filepath.Join(b.dir, "journal.db")
@@ -457,7 +457,7 @@ func TestCommit_DiskFullAcknowledgesNothing(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if b.journal, err = store.OpenJournal(path, store.Options{MaxSize: int(info.Size())}); err != nil {
+		if b.files.journal, err = store.OpenJournal(path, store.Options{MaxSize: int(info.Size())}); err != nil {
 			t.Fatal(err)
 		}
 		last := b.Status().Seq
@@ -481,7 +481,7 @@ func TestCommit_WithdrawnBeforeItsTurn(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		m := newScriptedMaster(t)
 		b := start(t, m, t.TempDir())
-		<-b.commits.writerToken
+		<-b.committer.queue.writerToken
 		ctx, cancel := context.WithCancel(t.Context())
 		got := make(chan error)
 		go func() {
@@ -493,7 +493,7 @@ func TestCommit_WithdrawnBeforeItsTurn(t *testing.T) {
 		if err := <-got; crm.CodeOf(err) != crm.CodeUnavailable || !errors.Is(err, context.Canceled) {
 			t.Errorf("error %v, want unavailable because the context was canceled", err)
 		}
-		b.commits.writerToken <- struct{}{}
+		b.committer.queue.writerToken <- struct{}{}
 		b.commit(account("here", text(accTerritory, "north")))
 		b.want(b.field("gone", accName), "-")
 	})

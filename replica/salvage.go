@@ -10,7 +10,7 @@ import (
 	"github.com/tradepost-crm/tradepost/store"
 )
 
-// salvageJournal makes a corrupt journal usable again, as far as that is possible without guessing. The journal's
+// salvage makes a corrupt journal usable again, as far as that is possible without guessing. The journal's
 // edits may exist nowhere else, so each unreadable one is reported and never approximated.
 //
 // The overlay is rebuilt from the outbox, and an unreadable edit is abandoned: only its Seq and chain hash
@@ -24,42 +24,45 @@ import (
 //     base may show that entries still in the outbox are decided.
 //
 // If the journal is still corrupt afterwards, it stays marked as corrupt until an operator acts.
-func (r *Replica) salvageJournal(ctx context.Context) error {
-	if r.journalErr() == nil {
+func (ob *outbox) salvage(ctx context.Context) error {
+	if ob.repairer.journalErr() == nil {
 		return nil
 	}
-	s := &salvager{r: r}
-	if err := r.withStaleOverlayFlag(func(bool) error { return r.journal.Update(s.run) }); err != nil {
+	s := &salvager{cfg: ob.cfg, files: ob.files, repairer: ob.repairer}
+	if err := ob.files.withStaleOverlayFlag(func(bool) error { return ob.files.journal.Update(s.run) }); err != nil {
 		return err
 	}
 	s.report()
-	if err := r.reconcile(); err != nil {
+	if err := ob.reconcile(); err != nil {
 		return err
 	}
-	if err := r.verifyJournal(ctx); err != nil {
+	if err := ob.repairer.verifyJournal(ctx); err != nil {
 		return err
 	}
-	notify(r.sendNeeded) // send the edits that were blocked
-	return r.loadOutboxStats()
+	notify(ob.wake.send) // send the edits that were blocked
+	return ob.loadStats()
 }
 
 // verifyJournal scans the whole journal, and resumes accepting edits if it finds no corruption.
-func (r *Replica) verifyJournal(ctx context.Context) error {
+func (rp *repairer) verifyJournal(ctx context.Context) error {
 	const budget = 10_000 // entries per call to Scrub
 	for cursor, first := []byte(nil), true; first || cursor != nil; first = false {
-		next, findings, err := r.journal.Scrub(ctx, cursor, budget)
+		next, findings, err := rp.files.journal.Scrub(ctx, cursor, budget)
 		if err != nil || len(findings) > 0 {
 			return err
 		}
 		cursor = next
 	}
-	r.markJournalHealthy()
+	rp.markJournalHealthy()
 	return nil
 }
 
 // A salvager repairs the unreadable entries of a journal.
 type salvager struct {
-	r           *Replica
+	cfg      *Config
+	files    *files
+	repairer *repairer
+
 	j           *store.JournalTx
 	id          store.Identity
 	decidedSeq  crm.Seq // highest decided Seq, according to the base
@@ -79,7 +82,7 @@ type abandonedEdit struct {
 // run repairs what it can in one transaction, so that readers never see the overlay without the pending
 // edits.
 func (s *salvager) run(j *store.JournalTx) error {
-	*s = salvager{r: s.r, j: j}
+	*s = salvager{cfg: s.cfg, files: s.files, repairer: s.repairer, j: j}
 	if err := s.repairEntries(); err != nil {
 		return err
 	}
@@ -90,7 +93,7 @@ func (s *salvager) run(j *store.JournalTx) error {
 	if err := j.ClearOverlay(); err != nil {
 		return err
 	}
-	err = s.r.base.View(func(tx *store.Tx) error { return s.r.rebaseIn(j, tx) })
+	err = s.files.base.View(func(tx *store.Tx) error { return s.files.rebaseIn(j, tx) })
 	if errors.Is(err, errNothingToWrite) {
 		return nil
 	}
@@ -105,7 +108,7 @@ func (s *salvager) repairEntries() (err error) {
 	if s.id, err = s.j.Identity(); err != nil {
 		return err
 	}
-	err = s.r.base.View(func(tx *store.Tx) error {
+	err = s.files.base.View(func(tx *store.Tx) error {
 		p, err := readPosition(tx)
 		s.decidedSeq = p.decidedSeq
 		return err
@@ -141,7 +144,7 @@ func (s *salvager) repairEntry(u store.Unreadable) error {
 	case decided:
 		s.dropped = append(s.dropped, u.Seq)
 	case !known:
-		return &crm.Error{Code: crm.CodeCorrupt, Op: "salvage", Item: s.r.journal.Path(),
+		return &crm.Error{Code: crm.CodeCorrupt, Op: "salvage", Item: s.files.journal.Path(),
 			Message: fmt.Sprintf("edit %d and the next edit are both damaged, so later edits cannot be sent", u.Seq)}
 	default:
 		changes, err := s.visibleChanges(u.Seq)
@@ -193,7 +196,7 @@ func (s *salvager) visibleChanges(seq crm.Seq) ([]Loss, error) {
 		return nil, err
 	}
 	var out []Loss
-	err = s.r.base.View(func(tx *store.Tx) error {
+	err = s.files.base.View(func(tx *store.Tx) error {
 		for _, k := range touched {
 			e := tx.Schema().EntityByID(k.Entity)
 			if e == nil {
@@ -230,7 +233,7 @@ func (l *Loss) fillFrom(e *crm.Entity, rec *crm.Record, seq crm.Seq) {
 
 // report logs what happened to the unreadable entries.
 func (s *salvager) report() {
-	log := s.r.cfg.Logger
+	log := s.cfg.Logger
 	for _, edit := range s.abandoned {
 		log.Error("ALARM: an edit is damaged; "+
 			"unless a master already has it, it will be rejected with code redacted and must be entered again",
@@ -242,8 +245,8 @@ func (s *salvager) report() {
 	if s.droppedKeys > 0 {
 		log.Warn("damaged idempotency keys were dropped; a retry with one of them counts as a new request", "keys", s.droppedKeys)
 	}
-	s.r.updateLink(func(l *link) {
-		l.abandonedEdits += len(s.abandoned)
-		l.discardedCorruptRecords += len(s.recovered) + len(s.dropped) // the alarm itself may end before anyone reads the status
+	s.repairer.count(func(n *repairCounts) {
+		n.abandonedEdits += len(s.abandoned)
+		n.discardedCorruptRecords += len(s.recovered) + len(s.dropped) // the alarm itself may end before anyone reads the status
 	})
 }

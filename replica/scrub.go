@@ -13,7 +13,7 @@ import (
 // fetched again from a master, a corrupt tombstone is dropped, and any other corruption triggers a new
 // bootstrap.
 func (r *Replica) ScrubBase(ctx context.Context, from []byte, budget int) (next []byte, n int, err error) {
-	next, findings, err := r.base.Scrub(ctx, from, budget)
+	next, findings, err := r.files.base.Scrub(ctx, from, budget)
 	if len(findings) == 0 {
 		return next, 0, err
 	}
@@ -22,14 +22,14 @@ func (r *Replica) ScrubBase(ctx context.Context, from []byte, budget int) (next 
 		switch {
 		case f.Territory != 0 || f.Bucket == "stage": // repaired below, or, for staged items, handled when the catch-up completes
 		case f.Record != store.RecordKey{}:
-			if repairErr := r.dropCorruptRecord(f.Record, "scrub: "+f.Detail); repairErr != nil {
+			if repairErr := r.repairer.dropCorruptRecord(f.Record, "scrub: "+f.Detail); repairErr != nil {
 				return from, len(findings), repairErr
 			}
 		default:
-			r.markBaseCorrupt("scrub: " + f.String())
+			r.repairer.markBaseCorrupt("scrub: " + f.String())
 		}
 	}
-	if repairErr := r.scheduleBucketRepair(findings); repairErr != nil {
+	if repairErr := r.repairer.scheduleBucketRepair(findings); repairErr != nil {
 		return from, len(findings), repairErr
 	}
 	return next, len(findings), err
@@ -37,7 +37,7 @@ func (r *Replica) ScrubBase(ctx context.Context, from []byte, budget int) (next 
 
 // scheduleBucketRepair schedules a repair of the digest buckets that the findings name. It ignores
 // findings that belong to no territory.
-func (r *Replica) scheduleBucketRepair(list []store.Finding) error {
+func (rp *repairer) scheduleBucketRepair(list []store.Finding) error {
 	div := &divergence{buckets: buckets{}}
 	for _, f := range list {
 		if f.Territory != 0 {
@@ -48,29 +48,31 @@ func (r *Replica) scheduleBucketRepair(list []store.Finding) error {
 	if len(div.buckets) == 0 {
 		return nil
 	}
-	return r.handleDivergence(div)
+	return rp.handleDivergence(div)
 }
 
 // ScrubJournal is like ScrubBase for the journal. After a finding, the node rejects edits until a scrub of
 // the entire journal finds nothing.
 func (r *Replica) ScrubJournal(ctx context.Context, from []byte, budget int) (next []byte, n int, err error) {
-	next, findings, err := r.journal.Scrub(ctx, from, budget)
+	next, findings, err := r.files.journal.Scrub(ctx, from, budget)
 	if from == nil {
 		r.scrubFindings = 0
 	}
 	r.scrubFindings += len(findings)
 	if len(findings) > 0 {
 		r.cfg.Metrics.corruption.WithLabelValues("journal").Add(float64(len(findings)))
-		r.markJournalCorrupt("scrub: " + findings[0].String())
+		r.repairer.markJournalCorrupt("scrub: " + findings[0].String())
 	}
 	if next == nil && err == nil && r.scrubFindings == 0 {
-		r.markJournalHealthy()
-		if r.isOverlayStale() {
-			err = r.reconcile()
+		r.repairer.markJournalHealthy()
+		if r.files.isOverlayStale() {
+			err = r.outbox.reconcile()
 		}
 	}
 	return next, len(findings), err
 }
 
 // FileStats returns statistics for the journal and the base.
-func (r *Replica) FileStats() (journal, base store.Stats) { return r.journal.Stats(), r.base.Stats() }
+func (r *Replica) FileStats() (journal, base store.Stats) {
+	return r.files.journal.Stats(), r.files.base.Stats()
+}

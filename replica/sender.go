@@ -10,15 +10,27 @@ import (
 // for concurrent use.
 type sender struct {
 	push
+	outbox          *outbox
 	pull            *pull             // the other half, whose batches the sender acknowledges
 	reported        syncproto.Applied // the last report to the master
 	nextHeartbeatAt time.Time         // time of the next heartbeat
 }
 
 func newSender(p *pull, w *syncproto.Welcome, now time.Time) sender {
-	r := p.r
-	return sender{push: push{r: r, sessionStart: now, startSeq: w.LastSeq, startHash: w.LastHash, ackedSeq: w.LastSeq, nextSeq: w.LastSeq + 1,
-		window: newPushWindow()}, pull: p, nextHeartbeatAt: now.Add(r.cfg.HeartbeatEvery)}
+	return sender{
+		push: push{
+			cfg: p.cfg, files: p.files, state: p.state, repairer: p.repairer,
+			sessionStart: now,
+			startSeq:     w.LastSeq,
+			startHash:    w.LastHash,
+			ackedSeq:     w.LastSeq,
+			nextSeq:      w.LastSeq + 1,
+			window:       newPushWindow(),
+		},
+		outbox:          p.outbox,
+		pull:            p,
+		nextHeartbeatAt: now.Add(p.cfg.HeartbeatEvery),
+	}
 }
 
 // due returns the frames to send now. It depends only on the state, so a missed wake-up loses nothing.
@@ -36,10 +48,8 @@ func (s *sender) due(now time.Time) ([]syncproto.Frame, error) {
 // cursorReport returns a frame with the cursor and the number of handled batches, or nil if they were already reported.
 // The cursor of a quiet batch waits for the next heartbeat.
 func (s *sender) cursorReport(now time.Time) syncproto.Frame {
-	batches := s.pull.handled.Load()
-	s.r.mu.Lock()
-	f := &syncproto.Applied{Cursor: s.r.pos.rev, MinPendingSeenRev: s.r.minPendingSeenRev, Batches: batches}
-	s.r.mu.Unlock()
+	f := &syncproto.Applied{Batches: s.pull.handled.Load()}
+	s.state.view(func(p position, _ *link) { f.Cursor, f.MinPendingSeenRev = p.rev, s.outbox.lowestSeenRev() })
 	canWait := s.pull.quiet.Load() && now.Before(s.nextHeartbeatAt)
 	if (f.Cursor == s.reported.Cursor || canWait) && f.Batches == s.reported.Batches {
 		return nil
@@ -53,7 +63,7 @@ func (s *sender) heartbeatDue(now time.Time) bool {
 	if now.Before(s.nextHeartbeatAt) {
 		return false
 	}
-	s.nextHeartbeatAt = now.Add(s.r.cfg.HeartbeatEvery)
+	s.nextHeartbeatAt = now.Add(s.cfg.HeartbeatEvery)
 	return true
 }
 

@@ -21,8 +21,8 @@ import (
 // writes batches to the base file (the committed records), and send writes frames. Only send writes to the
 // connection, so that two peers with full buffers cannot deadlock.
 type session struct {
-	r         *Replica
-	state     *SessionState // only apply uses state.pull, only send uses state.sender, and mu protects state.requests
+	*SessionState // only apply uses pull, only send uses sender, and mu protects requests
+
 	conn      *syncproto.Conn
 	transport net.Conn
 	addr      string
@@ -39,7 +39,7 @@ type session struct {
 	closeReason chan error                // reason for a locally initiated close
 	ended       chan struct{}             // closed when run has returned
 
-	mu sync.Mutex // protects state.requests
+	mu sync.Mutex // protects requests
 
 	readWaitingAt     time.Time // of the last heartbeat with ReadWaiting; owned by send
 	bytesIn, bytesOut int64     // bytes already added to the metrics; owned by send, then by run
@@ -47,28 +47,24 @@ type session struct {
 
 func newSession(state *SessionState, conn *syncproto.Conn, transport net.Conn, addr string) *session {
 	return &session{
-		r:           state.r,
-		state:       state,
-		conn:        conn,
-		transport:   transport,
-		addr:        addr,
-		readWaiting: make(chan struct{}, 1),
-		batches:     make(chan *syncproto.Batch, 4),
-		pushReplies: make(chan syncproto.Frame, 4*maxInFlightPushes),
-		heartbeats:  make(chan *syncproto.Heartbeat, 4),
-		asks:        make(chan *syncproto.Ask, 64),
-		repairs:     make(chan *syncproto.Repair, 1),
-		headNeeded:  make(chan struct{}, 1),
-		closeReason: make(chan error, 1),
-		ended:       make(chan struct{}),
+		SessionState: state,
+		conn:         conn,
+		transport:    transport,
+		addr:         addr,
+		readWaiting:  make(chan struct{}, 1),
+		batches:      make(chan *syncproto.Batch, 4),
+		pushReplies:  make(chan syncproto.Frame, 4*maxInFlightPushes),
+		heartbeats:   make(chan *syncproto.Heartbeat, 4),
+		asks:         make(chan *syncproto.Ask, 64),
+		repairs:      make(chan *syncproto.Repair, 1),
+		headNeeded:   make(chan struct{}, 1),
+		closeReason:  make(chan error, 1),
+		ended:        make(chan struct{}),
 	}
 }
 
 // run runs the session. After all its goroutines have ended, it returns the reason why the session ended.
 func (s *session) run(ctx context.Context) error {
-	if s.r.relay != nil {
-		defer s.r.relay.openLink(s.addr)()
-	}
 	g, ctx := errgroup.WithContext(ctx)
 	stop := context.AfterFunc(ctx, func() { _ = s.transport.Close() })
 	defer stop()
@@ -100,7 +96,7 @@ func (s *session) requestClose(reason error) {
 func (s *session) finish() {
 	_ = s.conn.Close()
 	s.countBytes()
-	s.state.End()
+	s.End()
 	close(s.ended)
 }
 
@@ -108,7 +104,7 @@ func (s *session) finish() {
 // the disk nor the time in which a large frame arrives counts as idle.
 func (s *session) receive(ctx context.Context) error {
 	defer close(s.batches)
-	idle := s.conn.NewIdleTimer(s.r.idleTimeout(), s.recordFrameMoved, func() {
+	idle := s.conn.NewIdleTimer(s.idleTimeout(), s.recordFrameMoved, func() {
 		s.timedOut.Store(true)
 		_ = s.transport.Close()
 	})
@@ -120,7 +116,7 @@ func (s *session) receive(ctx context.Context) error {
 			return errIdleTimeout
 		}
 		if err != nil {
-			return s.r.countRejectedFrame(err)
+			return s.cfg.Metrics.countRejectedFrame(err)
 		}
 		if err := s.handle(ctx, f); err != nil {
 			return err
@@ -129,7 +125,7 @@ func (s *session) receive(ctx context.Context) error {
 }
 
 func (s *session) recordFrameMoved() {
-	s.r.updateTransfer(func(t *transferLog) { t.frameMovedAt = s.r.cfg.Now() })
+	s.state.updateTransfer(func(t *transferLog) { t.frameMovedAt = s.cfg.Now() })
 }
 
 func (s *session) handle(ctx context.Context, f syncproto.Frame) error {
@@ -147,10 +143,10 @@ func (s *session) handle(ctx context.Context, f syncproto.Frame) error {
 	case *syncproto.Answer:
 		s.mu.Lock()
 		defer s.mu.Unlock()
-		s.state.requests.handleAnswer(f)
+		s.requests.handleAnswer(f)
 		return nil
 	}
-	return s.r.countRejectedFrame(s.r.handleRefusal(f))
+	return s.cfg.Metrics.countRejectedFrame(s.handshaker.handleRefusal(f))
 }
 
 // enqueue sends v on c, unless ctx ends first.
@@ -167,7 +163,7 @@ func enqueue[T any](ctx context.Context, c chan<- T, v T) error {
 // connection failed are still written.
 func (s *session) apply(ctx context.Context) error {
 	for {
-		f, err := s.state.pull.nextRepair()
+		f, err := s.pull.nextRepair()
 		if err != nil {
 			return err
 		}
@@ -177,13 +173,13 @@ func (s *session) apply(ctx context.Context) error {
 			}
 		}
 		select {
-		case <-s.r.repairNeeded:
+		case <-s.wake.repair:
 		case b, ok := <-s.batches:
 			if !ok {
 				return nil // receive returns the reason
 			}
-			if err := s.state.pull.handleBatch(b); err != nil {
-				return s.r.countRejectedFrame(err)
+			if err := s.pull.handleBatch(b); err != nil {
+				return s.cfg.Metrics.countRejectedFrame(err)
 			}
 		}
 	}
@@ -191,23 +187,23 @@ func (s *session) apply(ctx context.Context) error {
 
 // send writes the frames that are due each time it is woken.
 func (s *session) send(ctx context.Context) error {
-	snd := &s.state.sender
+	snd := &s.sender
 	wake := time.NewTimer(0)
 	defer wake.Stop()
 	for {
 		if err := s.sendDue(snd); err != nil {
 			return err
 		}
-		wake.Reset(snd.wakeAt().Sub(s.r.cfg.Now()))
+		wake.Reset(snd.wakeAt().Sub(s.cfg.Now()))
 		select {
 		case <-ctx.Done():
 			return ctx.Err()
-		case <-s.r.sendNeeded:
+		case <-s.wake.send:
 		case <-wake.C:
 		case f := <-s.pushReplies:
-			snd.handleReply(f, s.r.cfg.Now())
+			snd.handleReply(f, s.cfg.Now())
 		case f := <-s.heartbeats:
-			if err := s.conn.Send(s.r.heartbeatReply(f)); err != nil {
+			if err := s.conn.Send(s.heartbeatReply(f)); err != nil {
 				return err
 			}
 		case f := <-s.repairs:
@@ -219,7 +215,7 @@ func (s *session) send(ctx context.Context) error {
 				return err
 			}
 		case <-s.readWaiting:
-			if s.r.cfg.Now().Sub(s.readWaitingAt).Abs() < readWaitingInterval {
+			if s.cfg.Now().Sub(s.readWaitingAt).Abs() < readWaitingInterval {
 				continue
 			}
 			if err := s.conn.Send(s.nextHeartbeat(true)); err != nil {
@@ -234,7 +230,7 @@ func (s *session) send(ctx context.Context) error {
 }
 
 func (s *session) sendDue(snd *sender) error {
-	now := s.r.cfg.Now()
+	now := s.cfg.Now()
 	out, err := snd.due(now)
 	heartbeatDue := err == nil && snd.heartbeatDue(now)
 	if heartbeatDue {
@@ -261,8 +257,8 @@ const readWaitingInterval = 5 * time.Second
 func (s *session) nextHeartbeat(readWaiting bool) *syncproto.Heartbeat {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	now := s.r.cfg.Now()
-	f := s.state.requests.nextHeartbeat(now, s.r.position().rev)
+	now := s.cfg.Now()
+	f := s.requests.nextHeartbeat(now, s.state.position().rev)
 	if readWaiting {
 		f.ReadWaiting, s.readWaitingAt = true, now
 	}
@@ -275,17 +271,14 @@ func (s *session) requestHead() error {
 	if err := s.conn.Send(s.nextHeartbeat(true)); err != nil {
 		return err
 	}
-	s.r.mu.Lock()
-	indirect := s.r.link.upstreamIsNotLeader
-	s.r.mu.Unlock()
-	if !indirect {
+	if !s.state.currentLink().upstreamIsNotLeader {
 		return nil
 	}
-	sentAt := s.r.cfg.Now()
+	sentAt := s.cfg.Now()
 	s.mu.Lock()
-	f := s.state.requests.nextAsk(syncproto.AskLeader, func(a *syncproto.Answer) {
+	f := s.requests.nextAsk(syncproto.AskLeader, func(a *syncproto.Answer) {
 		if a.Code == "" {
-			s.r.recordLeaderHead(a.Rev, sentAt)
+			s.state.recordLeaderHead(a.Rev, sentAt)
 		}
 	})
 	s.mu.Unlock()
@@ -294,7 +287,7 @@ func (s *session) requestHead() error {
 
 // handleHeartbeat processes a heartbeat reply, or queues a heartbeat request for send to answer.
 func (s *session) handleHeartbeat(f *syncproto.Heartbeat) {
-	now := s.r.cfg.Now()
+	now := s.cfg.Now()
 	s.keyVersion.Store(f.KeyVersion)
 	if !f.Reply {
 		f.T2, f.KeyVersion = now.UnixMilli(), 0
@@ -305,13 +298,13 @@ func (s *session) handleHeartbeat(f *syncproto.Heartbeat) {
 		return
 	}
 	s.mu.Lock()
-	sentAt, ok := s.state.requests.completeHeartbeat(f.ID)
+	sentAt, ok := s.requests.completeHeartbeat(f.ID)
 	s.mu.Unlock()
 	if !ok {
 		return
 	}
-	s.r.handleHeartbeatReply(f, sentAt, now)
-	if s.peerIsMaster() && s.r.shouldLeaveIsolated(f.AgeMillis) {
+	s.handleHeartbeatReply(f, sentAt, now)
+	if s.peerIsMaster() && s.shouldLeaveIsolated(f.AgeMillis) {
 		s.requestClose(errIsolated)
 	}
 }
@@ -319,12 +312,10 @@ func (s *session) handleHeartbeat(f *syncproto.Heartbeat) {
 // KeyVersion returns a value that changes when the upstream has other encryption keys for this node. It returns
 // 0 if that is unknown, as it is without a session.
 func (r *Replica) KeyVersion() uint32 {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	if r.link.session == nil {
-		return 0
+	if s := r.state.currentLink().session; s != nil {
+		return s.keyVersion.Load()
 	}
-	return r.link.session.keyVersion.Load()
+	return 0
 }
 
 // peerIsMaster reports whether the upstream is a master. Only a master is checked for isolation from the
@@ -340,8 +331,8 @@ func (s *session) peerIsMaster() bool {
 
 func (s *session) countBytes() {
 	in, out := s.conn.BytesIn(), s.conn.BytesOut()
-	s.r.cfg.Metrics.sessionBytes.WithLabelValues("in").Add(float64(in - s.bytesIn))
-	s.r.cfg.Metrics.sessionBytes.WithLabelValues("out").Add(float64(out - s.bytesOut))
+	s.cfg.Metrics.sessionBytes.WithLabelValues("in").Add(float64(in - s.bytesIn))
+	s.cfg.Metrics.sessionBytes.WithLabelValues("out").Add(float64(out - s.bytesOut))
 	s.bytesIn, s.bytesOut = in, out
 }
 
@@ -349,7 +340,7 @@ func (s *session) countBytes() {
 func (s *session) ask(ctx context.Context, kind syncproto.AskKind) (*syncproto.Answer, error) {
 	answer := make(chan *syncproto.Answer, 1)
 	s.mu.Lock()
-	ask := s.state.requests.nextAsk(kind, func(a *syncproto.Answer) { answer <- a })
+	ask := s.requests.nextAsk(kind, func(a *syncproto.Answer) { answer <- a })
 	s.mu.Unlock()
 	defer s.cancelAsk(ask.ID)
 	select {
@@ -386,5 +377,5 @@ var errSessionEnded = errors.New("the session has ended")
 func (s *session) cancelAsk(id uint64) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.state.requests.cancelAsk(id)
+	s.requests.cancelAsk(id)
 }

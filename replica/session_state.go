@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/replica/internal/upstream"
 	"github.com/tradepost-crm/tradepost/syncproto"
 )
 
@@ -14,7 +15,12 @@ import (
 // Poll. Its behavior depends only on the files, the Config's clock and randomness, and its input. It is not
 // safe for concurrent use, and a node has only one at a time.
 type SessionState struct {
-	r            *Replica
+	cfg        *Config
+	state      *state
+	selector   *upstream.Selector
+	handshaker *handshaker
+	wake       wakeups
+
 	pull         pull
 	sender       sender
 	requests     requests
@@ -34,61 +40,71 @@ func NeedsNewHello(err error) bool { return errors.Is(err, errRetryHandshake) }
 // StartSession validates the master's reply f to the Hello h, which was sent at sentAt, and starts a
 // session. Any previous session must have ended. On error, see [NeedsNewHello].
 func (r *Replica) StartSession(h *syncproto.Hello, f syncproto.Frame, sentAt time.Time) (*SessionState, error) {
+	return r.handshaker.startSession(h, f, sentAt)
+}
+
+// startSession implements [Replica.StartSession].
+func (hs *handshaker) startSession(h *syncproto.Hello, f syncproto.Frame, sentAt time.Time) (*SessionState, error) {
 	w, ok := f.(*syncproto.Welcome)
 	if !ok {
-		return nil, r.handleRefusal(f)
+		return nil, hs.handleRefusal(f)
 	}
 	if w.Proto < h.ProtoMin || w.Proto > h.ProtoMax {
 		message := fmt.Sprintf("the master uses protocol version %d, but this node supports %d to %d",
 			w.Proto, h.ProtoMin, h.ProtoMax)
 		return nil, &crm.Error{Code: syncproto.CodeVersion, Op: "connect", Message: message}
 	}
-	if err := r.countRejectedFrame(validateWelcome(h, w)); err != nil {
+	if err := hs.cfg.Metrics.countRejectedFrame(validateWelcome(h, w)); err != nil {
 		return nil, err
 	}
-	if err := r.reconcileHistory(h, w); err != nil {
+	if err := hs.reconcileHistory(h, w); err != nil {
 		return nil, err
 	}
-	if err := r.clearRemoved(); err != nil {
+	if err := hs.clearRemoved(); err != nil {
 		return nil, err
 	}
-	now := r.cfg.Now()
-	s := &SessionState{r: r, pull: pull{r: r, protocolVersion: w.Proto, writtenAt: now}, requests: newRequests(), lastReceived: now}
+	now := hs.cfg.Now()
+	s := &SessionState{
+		cfg: hs.cfg, state: hs.state, selector: hs.selector, handshaker: hs, wake: hs.wake,
+		pull:         pull{applier: hs.applier, protocolVersion: w.Proto, writtenAt: now},
+		requests:     newRequests(),
+		lastReceived: now,
+	}
 	s.sender = newSender(&s.pull, w, now)
-	r.updateLink(func(l *link) { s.pull.repairs = l.repairs.resume(h.Staged) })
-	r.recordWelcome(s, w, sentAt)
+	hs.state.updateLink(func(l *link) { s.pull.repairs = l.repairs.resume(h.Staged) })
+	hs.recordWelcome(s, w, sentAt)
 	return s, nil
 }
 
 // Receive processes a frame from the master. If the frame is a final batch, it has been applied to the
 // base when Receive returns. After an error the session is over, and the caller must call End.
 func (s *SessionState) Receive(f syncproto.Frame) error {
-	now := s.r.cfg.Now()
+	now := s.cfg.Now()
 	s.lastReceived = now
 	switch f := f.(type) {
 	case *syncproto.Batch:
 		if err := s.queueRepair(); err != nil {
 			return err
 		}
-		return s.r.countRejectedFrame(s.pull.handleBatch(f))
+		return s.cfg.Metrics.countRejectedFrame(s.pull.handleBatch(f))
 	case *syncproto.Pushed, *syncproto.Gap, *syncproto.Busy:
 		s.sender.handleReply(f, now)
 	case *syncproto.Heartbeat:
 		if !f.Reply {
 			f.T2 = now.UnixMilli()
 			if len(s.out) < maxQueuedReplies {
-				s.out = append(s.out, s.r.heartbeatReply(f))
+				s.out = append(s.out, s.heartbeatReply(f))
 			}
 			break
 		}
 		if sentAt, ok := s.requests.completeHeartbeat(f.ID); ok {
-			s.r.handleHeartbeatReply(f, sentAt, now)
+			s.handleHeartbeatReply(f, sentAt, now)
 		}
 	case *syncproto.Answer:
 		s.requests.handleAnswer(f)
 	case *syncproto.Receiving:
 	default:
-		return s.r.countRejectedFrame(s.r.handleRefusal(f))
+		return s.cfg.Metrics.countRejectedFrame(s.handshaker.handleRefusal(f))
 	}
 	return nil
 }
@@ -116,8 +132,8 @@ func (s *SessionState) Ask(kind syncproto.AskKind, onAnswer func(*syncproto.Answ
 // edit, after a scrub or read that found corruption, and at the time returned by NextDueAt. An error ends
 // the session as in Receive, but the frames returned with it must still be sent.
 func (s *SessionState) Poll() ([]syncproto.Frame, error) {
-	now := s.r.cfg.Now()
-	if !now.Before(s.lastReceived.Add(s.r.idleTimeout())) {
+	now := s.cfg.Now()
+	if !now.Before(s.lastReceived.Add(s.idleTimeout())) {
 		return nil, errIdleTimeout
 	}
 	err := s.queueRepair()
@@ -130,7 +146,7 @@ func (s *SessionState) Poll() ([]syncproto.Frame, error) {
 		return out, err
 	}
 	if s.sender.heartbeatDue(now) {
-		out = append(out, s.requests.nextHeartbeat(now, s.r.position().rev))
+		out = append(out, s.requests.nextHeartbeat(now, s.state.position().rev))
 	}
 	return out, nil
 }
@@ -139,10 +155,10 @@ func (s *SessionState) Poll() ([]syncproto.Frame, error) {
 // returns the current time if something is already due.
 func (s *SessionState) NextDueAt() time.Time {
 	if len(s.out) > 0 || s.pull.repairDue() {
-		return s.r.cfg.Now()
+		return s.cfg.Now()
 	}
 	next := s.sender.wakeAt()
-	if idleDeadline := s.lastReceived.Add(s.r.idleTimeout()); idleDeadline.Before(next) {
+	if idleDeadline := s.lastReceived.Add(s.idleTimeout()); idleDeadline.Before(next) {
 		return idleDeadline
 	}
 	return next
@@ -151,17 +167,17 @@ func (s *SessionState) NextDueAt() time.Time {
 // End stages the batches that are still buffered, and records that the session is over.
 func (s *SessionState) End() {
 	if err := s.pull.stage(); err != nil {
-		s.r.cfg.Logger.Warn("failed to store the last part of a catch-up; it will be fetched again", "error", err)
+		s.cfg.Logger.Warn("failed to store the last part of a catch-up; it will be fetched again", "error", err)
 	}
-	s.r.updateLink(func(l *link) {
-		if l.state != s {
+	s.state.updateLink(func(l *link) {
+		if l.sessionState != s {
 			return
 		}
 		if l.session != nil {
 			l.transfer.BytesIn += l.session.conn.BytesIn()
 			l.transfer.BytesOut += l.session.conn.BytesOut()
 		}
-		l.state, l.session, l.endedAt = nil, nil, s.r.cfg.Now()
+		l.sessionState, l.session, l.endedAt = nil, nil, s.cfg.Now()
 		l.repairs, l.transfer.frameMovedAt = s.pull.repairs, time.Time{}
 	})
 }
@@ -172,26 +188,26 @@ func (s *SessionState) progressed() bool {
 }
 
 // idleTimeout returns how long a session may go without data from the master.
-func (r *Replica) idleTimeout() time.Duration { return 3 * r.cfg.HeartbeatEvery }
+func (s *SessionState) idleTimeout() time.Duration { return 3 * s.cfg.HeartbeatEvery }
 
 // heartbeatReply turns a heartbeat that was received at f.T2 into its reply.
-func (r *Replica) heartbeatReply(f *syncproto.Heartbeat) *syncproto.Heartbeat {
-	f.T3, f.Head, f.Reply = r.cfg.Now().UnixMilli(), r.position().rev, true
+func (s *SessionState) heartbeatReply(f *syncproto.Heartbeat) *syncproto.Heartbeat {
+	f.T3, f.Head, f.Reply = s.cfg.Now().UnixMilli(), s.state.position().rev, true
 	return f
 }
 
 // handleHeartbeatReply records the head, RTT and clock offset from a heartbeat reply.
-func (r *Replica) handleHeartbeatReply(f *syncproto.Heartbeat, sentAt, now time.Time) {
+func (s *SessionState) handleHeartbeatReply(f *syncproto.Heartbeat, sentAt, now time.Time) {
 	offset, rtt := syncproto.Offset(f.T1, f.T2, f.T3, now.UnixMilli())
-	r.recordUpstream(f.Head, sentAt, f.AgeMillis, offset, rtt)
+	s.recordUpstream(f.Head, sentAt, f.AgeMillis, offset, rtt)
 }
 
 // handleRefusal returns the error for a frame that rejects a handshake or ends a session. If the node was
 // removed from the cluster, it records that.
-func (r *Replica) handleRefusal(f syncproto.Frame) error {
+func (hs *handshaker) handleRefusal(f syncproto.Frame) error {
 	err := refusalError(f)
-	if crm.CodeOf(err) != crm.CodeRemoved || r.isRemoved() {
+	if crm.CodeOf(err) != crm.CodeRemoved || hs.state.isRemoved() {
 		return err
 	}
-	return errors.Join(err, r.markRemoved())
+	return errors.Join(err, hs.markRemoved())
 }

@@ -26,3 +26,14 @@ func (s *signal) fire() {
 		s.ch = nil
 	}
 }
+
+// wakeups lets any part of the node wake the loops of Run without depending on them; see notify.
+type wakeups struct {
+	send     chan struct{} // the session may have something to send
+	repair   chan struct{} // the session may need to request a repair
+	maintain chan struct{} // purged data may still be in free pages, or the journal is corrupt
+}
+
+func newWakeups() wakeups {
+	return wakeups{send: make(chan struct{}, 1), repair: make(chan struct{}, 1), maintain: make(chan struct{}, 1)}
+}

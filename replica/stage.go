@@ -134,34 +134,34 @@ func addStagedFullTerritories(tx *store.Tx, territories []crm.TerritoryID) error
 
 // checkResumable returns an error if the sender of the batch cannot resume the staged catch-up. It then
 // discards the stage, so that the next session starts over.
-func (r *Replica) checkResumable(b *syncproto.Batch) error {
+func (a *applier) checkResumable(b *syncproto.Batch) error {
 	if !slices.ContainsFunc(b.Buckets, func(w syncproto.FullBuckets) bool { return slices.Contains(b.FullTerritories, w.Territory) }) {
 		return nil
 	}
-	discard := r.discardStaged
-	if r.position().rev == 0 {
-		discard = r.resetBase
+	discard := a.repairer.discardStaged
+	if a.state.position().rev == 0 {
+		discard = a.repairer.resetBase
 	}
 	const message = "the upstream does not know what changed since the interruption; restarting the catch-up"
 	return errors.Join(&crm.Error{Code: crm.CodeStale, Op: "resume catch-up", Message: message}, discard())
 }
 
 // discardStaged discards the staged items of a catch-up that cannot be resumed.
-func (r *Replica) discardStaged() error {
-	err := r.base.Update(func(tx *store.Tx) error {
+func (rp *repairer) discardStaged() error {
+	err := rp.files.base.Update(func(tx *store.Tx) error {
 		return errors.Join(tx.ClearStaged(), tx.SetMeta(metaStaged, nil), tx.SetMeta(metaFullTerritories, nil), tx.SetMeta(metaBuckets, nil))
 	})
 	if err == nil {
-		r.updatePosition(func(p *position) { p.stagedRev, p.targetRev = 0, 0 })
+		rp.state.updatePosition(func(p *position) { p.stagedRev, p.targetRev = 0, 0 })
 	}
 	return err
 }
 
 // discardCorruptStaged logs that a staged item is corrupt and discards the catch-up, so that it starts
 // over. The records in the base are unchanged.
-func (r *Replica) discardCorruptStaged(cause error) error {
-	r.cfg.Metrics.corruption.WithLabelValues("base").Inc()
-	r.updateLink(func(l *link) { l.discardedCorruptRecords++ })
-	r.cfg.Logger.Error("ALARM: staged catch-up data is damaged; fetching it again", "cause", cause, "advice", "check the disk")
-	return r.discardStaged()
+func (rp *repairer) discardCorruptStaged(cause error) error {
+	rp.cfg.Metrics.corruption.WithLabelValues("base").Inc()
+	rp.count(func(n *repairCounts) { n.discardedCorruptRecords++ })
+	rp.cfg.Logger.Error("ALARM: staged catch-up data is damaged; fetching it again", "cause", cause, "advice", "check the disk")
+	return rp.discardStaged()
 }

@@ -67,16 +67,21 @@ type Status struct {
 
 // Status returns the current state of the node.
 func (r *Replica) Status() Status {
-	ready := r.Ready() == nil
+	ready := r.state.ready() == nil
 	relay := r.relayStatus()
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	l, p := &r.link, r.pos
+	// Hold all three locks, so that the figures describe one moment.
+	r.state.mu.Lock()
+	defer r.state.mu.Unlock()
+	r.repairer.mu.Lock()
+	defer r.repairer.mu.Unlock()
+	r.outbox.mu.Lock()
+	defer r.outbox.mu.Unlock()
+	l, p := &r.state.link, r.state.pos
 	s := Status{
 		Site:                    r.cfg.ID.Site,
 		Node:                    r.cfg.ID.Node,
 		Ready:                   ready,
-		Connected:               l.state != nil,
+		Connected:               l.sessionState != nil,
 		Master:                  l.addr,
 		Relay:                   relay,
 		RTT:                     l.rtt,
@@ -90,16 +95,16 @@ func (r *Replica) Status() Status {
 		Seq:                     p.lastSeq,
 		CommittedSeq:            p.decidedSeq,
 		VerifiedRev:             l.verifiedRev,
-		RepairedTerritories:     l.repairedTerritories,
-		RepairedRecords:         l.repairedRecords,
-		DiscardedCorruptRecords: l.discardedCorruptRecords,
-		AbandonedEdits:          l.abandonedEdits,
-		Corruption:              cmp.Or(r.journalCorruptionCause, r.baseCorruptionCause),
+		RepairedTerritories:     r.repairer.counts.repairedTerritories,
+		RepairedRecords:         r.repairer.counts.repairedRecords,
+		DiscardedCorruptRecords: r.repairer.counts.discardedCorruptRecords,
+		AbandonedEdits:          r.repairer.counts.abandonedEdits,
+		Corruption:              cmp.Or(r.repairer.journalCorruptionCause, r.repairer.baseCorruptionCause),
 		StagedRev:               p.stagedRev,
 		TargetRev:               p.targetRev,
 	}
 	s.Candidates, s.UpstreamChanges = r.selector.Status()
-	for _, repair := range r.pendingRepairs {
+	for _, repair := range r.repairer.pending {
 		s.Diverged = append(s.Diverged, repair.territory)
 		s.DivergedBuckets += repair.buckets.Len()
 		s.RepairStuck = s.RepairStuck || repair.stuck
@@ -113,15 +118,15 @@ func (r *Replica) Status() Status {
 	if !l.asOf.IsZero() {
 		s.LagSeconds = max(0, r.cfg.Now().Sub(l.asOf).Seconds())
 	}
-	s.Transfer = l.transferStatus(p, r.outboxDepth.Entries)
-	s.Outbox.Entries, s.Outbox.Bytes = r.outboxDepth.Entries, r.outboxDepth.Bytes
-	for _, seq := range r.announcementSeqs {
+	s.Transfer = l.transferStatus(p, r.outbox.depth.Entries)
+	s.Outbox.Entries, s.Outbox.Bytes = r.outbox.depth.Entries, r.outbox.depth.Bytes
+	for _, seq := range r.state.announcementSeqs {
 		if seq > p.decidedSeq && s.Outbox.Internal < s.Outbox.Entries {
 			s.Outbox.Internal++
 		}
 	}
-	if r.outboxDepth.OldestSavedAtMillis != 0 {
-		s.Outbox.Oldest = time.UnixMilli(r.outboxDepth.OldestSavedAtMillis).UTC()
+	if r.outbox.depth.OldestSavedAtMillis != 0 {
+		s.Outbox.Oldest = time.UnixMilli(r.outbox.depth.OldestSavedAtMillis).UTC()
 	}
 	return s
 }

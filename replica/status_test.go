@@ -26,9 +26,9 @@ func TestStatus_ErrorCode(t *testing.T) {
 		{&crm.Error{Code: crm.CodeFrozen, Err: refused}, crm.CodeFrozen},
 		{errors.New("a bug"), crm.CodeInternal},
 	} {
-		r.mu.Lock()
-		r.link.lastError = c.lastError
-		r.mu.Unlock()
+		r.state.mu.Lock()
+		r.state.link.lastError = c.lastError
+		r.state.mu.Unlock()
 		if got := r.Status().Code; got != c.want {
 			t.Errorf("%v: code %s, want %s", c.lastError, got, c.want)
 		}

@@ -51,13 +51,13 @@ func advanceRetentionMarks(marks []retentionMark, now, retention int64, decided,
 
 // pruneTail drops the tail entries that the masters will not need. It drops none during a timeline switch,
 // when it is unknown which ones they lack.
-func (r *Replica) pruneTail(j *store.JournalTx, w *syncproto.Welcome) error {
-	p := r.position()
+func (hs *handshaker) pruneTail(j *store.JournalTx, w *syncproto.Welcome) error {
+	p := hs.state.position()
 	marks, err := readRetentionMarks(j)
 	if err != nil {
 		return err
 	}
-	marks, expired := advanceRetentionMarks(marks, w.Sent, r.cfg.KeepTail.Milliseconds(), p.decidedSeq, w.LastSeq)
+	marks, expired := advanceRetentionMarks(marks, w.Sent, hs.cfg.KeepTail.Milliseconds(), p.decidedSeq, w.LastSeq)
 	if err := setRetentionMarks(j, marks); err != nil {
 		return err
 	}

@@ -64,27 +64,27 @@ func lineageOf(w *syncproto.Welcome) (crm.Lineage, error) {
 
 // checkTimeline compares the base's timeline with the masters' and starts a switch if necessary. The error
 // wraps errRetryHandshake if the node's position changed.
-func (r *Replica) checkTimeline(h *syncproto.Hello, w *syncproto.Welcome) error {
+func (hs *handshaker) checkTimeline(h *syncproto.Hello, w *syncproto.Welcome) error {
 	next, err := lineageOf(w)
 	if err != nil {
 		return err
 	}
 	if w.Timeline == h.Timeline {
-		return r.saveLineage(next)
+		return hs.saveLineage(next)
 	}
-	if err := r.leaveTimeline(h.Timeline, next); err != nil {
+	if err := hs.leaveTimeline(h.Timeline, next); err != nil {
 		return err
 	}
-	if h.Cursor == 0 && h.Staged.IsZero() || h.Cursor > 0 && r.baseCorruption() != "" {
+	if h.Cursor == 0 && h.Staged.IsZero() || h.Cursor > 0 && hs.repairer.baseCorruption() != "" {
 		return nil // the base is empty, or is corrupt and will be reset
 	}
-	r.cfg.Metrics.resync.WithLabelValues("timeline").Inc()
-	return errors.Join(errRetryHandshake, r.startTimelineSwitch(h, w, next))
+	hs.cfg.Metrics.resync.WithLabelValues("timeline").Inc()
+	return errors.Join(errRetryHandshake, hs.startTimelineSwitch(h, w, next))
 }
 
 // leaveTimeline records a switch between timelines. It refuses to return to one that the node has left.
-func (r *Replica) leaveTimeline(from uint64, next crm.Lineage) error {
-	return r.journal.Update(func(j *store.JournalTx) error {
+func (hs *handshaker) leaveTimeline(from uint64, next crm.Lineage) error {
+	return hs.files.journal.Update(func(j *store.JournalTx) error {
 		b, err := j.Meta(metaAbandonedTimelines)
 		if err != nil {
 			return err
@@ -120,9 +120,9 @@ func ancestors(l crm.Lineage) (out []uint64) {
 
 // saveLineage stores the lineage of the current timeline, if the base was fetched before the lineage was
 // available.
-func (r *Replica) saveLineage(l crm.Lineage) error {
+func (hs *handshaker) saveLineage(l crm.Lineage) error {
 	upToDate := false
-	err := r.base.View(func(tx *store.Tx) error {
+	err := hs.files.base.View(func(tx *store.Tx) error {
 		stored, err := tx.Lineage()
 		_, switching, err2 := nextLineage(tx)
 		upToDate = switching || stored.Timeline != l.Timeline || slices.Equal(stored.Forks, l.Forks) || len(l.Forks) == 0
@@ -131,17 +131,17 @@ func (r *Replica) saveLineage(l crm.Lineage) error {
 	if err != nil || upToDate {
 		return err
 	}
-	if err := r.base.Update(func(tx *store.Tx) error { return tx.SetLineage(l) }); err != nil {
+	if err := hs.files.base.Update(func(tx *store.Tx) error { return tx.SetLineage(l) }); err != nil {
 		return err
 	}
-	return r.rebuildOverlay()
+	return hs.files.rebuildOverlay()
 }
 
 // startTimelineSwitch starts switching the base to the masters' timeline. The history that both timelines
 // share is kept. If they share none, the base is reset.
-func (r *Replica) startTimelineSwitch(h *syncproto.Hello, w *syncproto.Welcome, next crm.Lineage) error {
+func (hs *handshaker) startTimelineSwitch(h *syncproto.Hello, w *syncproto.Welcome, next crm.Lineage) error {
 	var common crm.Rev
-	err := r.base.View(func(tx *store.Tx) error {
+	err := hs.files.base.View(func(tx *store.Tx) error {
 		own, err := tx.Lineage()
 		common = own.LastCommonRev(next)
 		return err
@@ -149,14 +149,14 @@ func (r *Replica) startTimelineSwitch(h *syncproto.Hello, w *syncproto.Welcome, 
 	if err != nil {
 		return err
 	}
-	log := r.cfg.Logger.With("timeline", w.Timeline, "old_timeline", h.Timeline)
+	log := hs.cfg.Logger.With("timeline", w.Timeline, "old_timeline", h.Timeline)
 	if h.Cursor == 0 || common == 0 {
 		log.Error("the masters were restored from an unknown backup; fetching the base again and keeping local edits")
-		return r.resetBase()
+		return hs.repairer.resetBase()
 	}
 	var p position
-	err = r.base.Update(func(tx *store.Tx) (err error) {
-		if err := r.setTargetTimeline(tx, next, common, w.LastSeq); err != nil {
+	err = hs.files.base.Update(func(tx *store.Tx) (err error) {
+		if err := hs.setTargetTimeline(tx, next, common, w.LastSeq); err != nil {
 			return err
 		}
 		p, err = readPosition(tx)
@@ -167,16 +167,16 @@ func (r *Replica) startTimelineSwitch(h *syncproto.Hello, w *syncproto.Welcome, 
 	}
 	log.Error("the masters were restored from a backup; fetching the differences and keeping local edits",
 		"fork", common, "cursor", h.Cursor, "immediate", !p.isSwitching())
-	r.updateLink(func(l *link) { l.heads, l.head = nil, 0 })
-	r.updatePosition(func(q *position) { p.lastSeq = q.lastSeq; *q = p })
-	r.disconnectDownstream("this relay is switching to the restored masters' timeline")
-	return errors.Join(r.loadPendingRepairs(), r.rebuildOverlay())
+	hs.state.updateLink(func(l *link) { l.heads, l.head = nil, 0 })
+	hs.state.updatePosition(func(q *position) { p.lastSeq = q.lastSeq; *q = p })
+	hs.disconnectDownstream("this relay is switching to the restored masters' timeline")
+	return errors.Join(hs.repairer.loadPendingRepairs(), hs.files.rebuildOverlay())
 }
 
 // setTargetTimeline makes the base switch to the timeline of next. The switch is immediate if the base is
 // not past the fork, and otherwise completes with the next final batch. Edits above mastersLastSeq must be
 // decided again.
-func (r *Replica) setTargetTimeline(tx *store.Tx, next crm.Lineage, fork crm.Rev, mastersLastSeq crm.Seq) error {
+func (hs *handshaker) setTargetTimeline(tx *store.Tx, next crm.Lineage, fork crm.Rev, mastersLastSeq crm.Seq) error {
 	rev, err := tx.Rev()
 	if err != nil {
 		return err
@@ -256,17 +256,10 @@ func (c *change) saveTimeline() error {
 	if err != nil || stored == c.batch.Timeline {
 		return err
 	}
-	if lineage := c.r.mastersLineage(); lineage.Timeline == c.batch.Timeline {
+	if lineage := c.state.currentLink().lineage; lineage.Timeline == c.batch.Timeline {
 		return c.tx.SetLineage(lineage)
 	}
 	return c.tx.SetTimeline(c.batch.Timeline)
-}
-
-// mastersLineage returns the lineage from the last Welcome.
-func (r *Replica) mastersLineage() crm.Lineage {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	return r.link.lineage
 }
 
 // reopenUndecided makes edits pending again if the journal considers them decided and the base does not.

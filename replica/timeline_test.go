@@ -115,13 +115,13 @@ func TestTimeline_ForgetsOwnLostOutcomes(t *testing.T) {
 		b := start(t, m, t.TempDir())
 		synctest.Wait()
 		const fork = 5
-		b.want(b.base.Update(func(tx *store.Tx) error {
+		b.want(b.files.base.Update(func(tx *store.Tx) error {
 			for seq := crm.Seq(1); seq <= 4; seq++ {
 				b.want(tx.PutOutcome(crm.Outcome{Node: replicaNode, Seq: seq, Rev: fork - 2 + crm.Rev(seq), Kind: crm.Merged}), nil)
 			}
 			next, err := crm.NewLineage(2, []crm.Fork{{Timeline: 1, Rev: fork}})
 			b.want(err, nil)
-			b.want(b.setTargetTimeline(tx, next, fork, 9), nil)
+			b.want(b.handshaker.setTargetTimeline(tx, next, fork, 9), nil)
 			var remaining []crm.Seq
 			for o, err := range tx.Outcomes(replicaNode, 0) {
 				b.want(err, nil)
@@ -145,7 +145,7 @@ func TestTimeline_ForgetsLostOutcomesOfOthers(t *testing.T) {
 		}
 		synctest.Wait()
 		other := replicaNode + 1
-		b.want(b.base.Update(func(tx *store.Tx) error {
+		b.want(b.files.base.Update(func(tx *store.Tx) error {
 			for seq := range crm.Seq(4) {
 				o := crm.Outcome{Node: other, Seq: 10 + seq, Rev: saved.fork - 1 + crm.Rev(seq), Kind: crm.Rejected, Code: crm.CodeDeleted}
 				if err := tx.PutOutcome(o); err != nil {
@@ -161,7 +161,7 @@ func TestTimeline_ForgetsLostOutcomesOfOthers(t *testing.T) {
 		synctest.Wait()
 		b.want([]any{b.Status().Timeline, b.Status().SwitchingTimeline}, []any{uint64(2), false})
 		var remaining []crm.Seq
-		b.want(b.base.View(func(tx *store.Tx) error {
+		b.want(b.files.base.View(func(tx *store.Tx) error {
 			for o, err := range tx.Outcomes(other, 0) {
 				b.want(err, nil)
 				remaining = append(remaining, o.Seq)

@@ -11,14 +11,14 @@ import (
 // collectTraced remembers the sampled edits in a received record. The feed carries only the newest state,
 // so an edit whose values were all overwritten is not traced.
 func (c *change) collectTraced(rec *crm.Record) {
-	if c.r.cfg.Tracer == nil {
+	if c.cfg.Tracer == nil {
 		return
 	}
 	if c.tracedEditRevs == nil {
 		c.tracedEditRevs = map[tracing.Edit]crm.Rev{}
 	}
 	collect := func(s crm.Stamp) {
-		if e := (tracing.Edit{Node: s.Node, Seq: s.Seq}); s.Rev > c.batch.From && !s.Derived() && c.r.cfg.Tracer.TraceID(e) != "" {
+		if e := (tracing.Edit{Node: s.Node, Seq: s.Seq}); s.Rev > c.batch.From && !s.Derived() && c.cfg.Tracer.TraceID(e) != "" {
 			c.tracedEditRevs[e] = s.Rev
 		}
 	}
@@ -33,6 +33,6 @@ func (c *change) collectTraced(rec *crm.Record) {
 // traceApplied records an "apply" span for each sampled edit in the change.
 func (c *change) traceApplied(start time.Time) {
 	for e, rev := range c.tracedEditRevs {
-		c.r.cfg.Tracer.ReportStep("apply", e, start, slog.Int64("tradepost.rev", int64(rev)), slog.Int("tradepost.batch.records", len(c.changed)))
+		c.cfg.Tracer.ReportStep("apply", e, start, slog.Int64("tradepost.rev", int64(rev)), slog.Int("tradepost.batch.records", len(c.changed)))
 	}
 }

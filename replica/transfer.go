@@ -17,7 +17,7 @@ type Transfer struct {
 	ProgressAt      time.Time `json:"progress_at,omitzero"` // when records or edits last moved
 }
 
-// A transferLog collects the figures of a Transfer. Replica.mu protects it.
+// A transferLog collects the figures of a Transfer. state.mu protects it.
 type transferLog struct {
 	Transfer         // without the current session's bytes and incomplete frames
 	ackedSeq crm.Seq // the masters' last edit from this node, as last reported
@@ -43,8 +43,8 @@ func (l *link) transferStatus(p position, outbox int) Transfer {
 }
 
 // updateTransfer modifies the transfer log.
-func (r *Replica) updateTransfer(edit func(*transferLog)) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	edit(&r.link.transfer)
+func (st *state) updateTransfer(edit func(*transferLog)) {
+	st.mu.Lock()
+	defer st.mu.Unlock()
+	edit(&st.link.transfer)
 }

@@ -11,11 +11,11 @@ import (
 // Try is a dry run of Commit. It returns the decision without saving anything or assigning document
 // numbers. It returns the same errors as Commit.
 func (r *Replica) Try(_ context.Context, req crm.Request) (dec crm.Decision, err error) {
-	if err := r.Ready(); err != nil {
+	if err := r.state.ready(); err != nil {
 		return dec, err
 	}
-	err = r.viewBoth(func(j *store.JournalTx, tx *store.Tx) error {
-		w, err := r.newWriter(j, tx)
+	err = r.files.viewBoth(func(j *store.JournalTx, tx *store.Tx) error {
+		w, err := r.committer.newWriter(j, tx)
 		if err != nil {
 			return err
 		}
@@ -23,5 +23,5 @@ func (r *Replica) Try(_ context.Context, req crm.Request) (dec crm.Decision, err
 		dec = result.decision
 		return cmp.Or(failure, refusal)
 	})
-	return dec, r.handleCorruption(err)
+	return dec, r.repairer.handleCorruption(err)
 }

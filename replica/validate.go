@@ -36,10 +36,10 @@ func badWelcome(format string, args ...any) error {
 // validateBatch checks what a batch claims about this node's mutations. It must not decide a mutation
 // twice, decide one that was never made, or decide one from a copy of this disk in place of this disk's
 // own.
-func (r *Replica) validateBatch(b *syncproto.Batch, p position) error {
+func (a *applier) validateBatch(b *syncproto.Batch, p position) error {
 	decided := max(b.DecidedSeq, p.decidedSeq)
 	for _, o := range b.Outcomes {
-		if o.Node == r.cfg.ID.Node {
+		if o.Node == a.cfg.ID.Node {
 			decided = max(decided, o.Seq)
 		}
 		if o.Rev > b.To {
@@ -50,7 +50,7 @@ func (r *Replica) validateBatch(b *syncproto.Batch, p position) error {
 		return badBatch("the batch reports this node's edits as decided up to %d, but they were already decided up to %d", b.DecidedSeq, p.decidedSeq)
 	}
 	if decided > p.lastSeq {
-		lastSeq, err := r.lastSeq()
+		lastSeq, err := a.files.lastSeq()
 		if err != nil {
 			return err
 		}
@@ -58,8 +58,8 @@ func (r *Replica) validateBatch(b *syncproto.Batch, p position) error {
 			return badBatch("the batch decides edit %d, but this node's last edit is %d", decided, lastSeq)
 		}
 	}
-	if own, present := findNodeState(b, r.cfg.ID.Node); present {
-		return r.validateChain(own)
+	if own, present := findNodeState(b, a.cfg.ID.Node); present {
+		return a.validateChain(own)
 	}
 	return nil
 }
@@ -67,15 +67,15 @@ func (r *Replica) validateBatch(b *syncproto.Batch, p position) error {
 // validateChain returns an error if the masters' last edit from this node differs from the local edit with
 // the same Seq. A chain hash covers all earlier edits too. The next handshake reports the fork to the
 // masters.
-func (r *Replica) validateChain(own syncproto.NodeState) error {
-	return r.journal.View(func(j *store.JournalTx) error {
+func (a *applier) validateChain(own syncproto.NodeState) error {
+	return a.files.journal.View(func(j *store.JournalTx) error {
 		id, err := j.Identity()
 		if err != nil {
 			return err
 		}
 		hash, known, err := chainAt(j, &id, own.LastSeq)
 		if err != nil || !known || hash == own.LastHash {
-			return r.tolerateCorruption(err) // if the local edit is corrupt, the masters verify its hash with the next edit
+			return a.repairer.tolerateCorruption(err) // if the local edit is corrupt, the masters verify its hash with the next edit
 		}
 		return badBatch("edit %d on this disk differs from the one that was decided: another disk is using this node's ID", own.LastSeq)
 	})
@@ -83,8 +83,8 @@ func (r *Replica) validateChain(own syncproto.NodeState) error {
 
 // lastSeq reads the Seq of the newest local mutation from the journal. The cached position may not yet
 // include a mutation that was already sent.
-func (r *Replica) lastSeq() (seq crm.Seq, err error) {
-	err = r.journal.View(func(j *store.JournalTx) error {
+func (f *files) lastSeq() (seq crm.Seq, err error) {
+	err = f.journal.View(func(j *store.JournalTx) error {
 		id, err := j.Identity()
 		seq = id.NextSeq - 1
 		return err
@@ -109,10 +109,10 @@ func validateRecord(old, updated *crm.Record, batchEndRev crm.Rev) error {
 }
 
 // countRejectedFrame increments the rejected-frames metric if err is a frame or version error. It returns err.
-func (r *Replica) countRejectedFrame(err error) error {
+func (m *Metrics) countRejectedFrame(err error) error {
 	e, ok := errors.AsType[*crm.Error](err)
 	if ok && (e.Code == syncproto.CodeFrame || e.Code == syncproto.CodeVersion) {
-		r.cfg.Metrics.rejectedFrames.WithLabelValues(string(e.Code)).Inc()
+		m.rejectedFrames.WithLabelValues(string(e.Code)).Inc()
 	}
 	return err
 }

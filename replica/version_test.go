@@ -166,7 +166,7 @@ func TestCommit_VersionFromEarlierTimeline(t *testing.T) {
 				if !c.knowsLineage {
 					lineage.Forks = nil
 				}
-				b.want(b.base.Update(func(tx *store.Tx) error { return tx.SetLineage(lineage) }), nil)
+				b.want(b.files.base.Update(func(tx *store.Tx) error { return tx.SetLineage(lineage) }), nil)
 				seq := b.commit(patch(catalog.Account, "acme", seen, text(c.field, "mine")))
 				_, err := b.Await(t.Context(), seq)
 				b.want(err, nil)

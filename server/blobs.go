@@ -92,7 +92,7 @@ func (n blobNode) config() blobsync.Config {
 	}
 	if n.replica != nil {
 		c.Replica, c.Cluster = true, n.replicaCluster
-		c.Resendable = func() (map[crm.RecordID]bool, error) { return replica.ResendableBlobs(n.replica) }
+		c.Resendable = func() (map[crm.RecordID]bool, error) { return n.replica.ResendableBlobs() }
 	}
 	clientTLS := auth.ClientTLS(n.cert, n.ca, n.env.Now, expectUpstream(n.Node), auth.ALPNBlob)
 	c.Dial = func(ctx context.Context, addr string) (net.Conn, error) {

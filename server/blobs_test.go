@@ -355,7 +355,7 @@ func TestBlobs_CacheKeepsUploadThatTheBackupLacks(t *testing.T) {
 		d.lisbon.stop()
 		d.lisbon = startNode(t, d.lisbon.settings) // the handshake trims the journal
 		catchUp(t, d.lisbon)
-		if owners, err := replica.ResendableBlobs(d.lisbon.replica); err != nil || owners[own.Owner] {
+		if owners, err := d.lisbon.replica.ResendableBlobs(); err != nil || owners[own.Owner] {
 			t.Fatalf("the journal still has the edit: %v", err)
 		}
 		must(t, os.Chtimes(own.path(d.lisbon), time.Time{}, time.Now().Add(-time.Hour)))

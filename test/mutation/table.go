@@ -40,7 +40,7 @@ var Mutants = []Mutant{
 	},
 	{
 		Name: "edit shipped before it is durable", File: "replica/push.go", Package: "replica", Test: "TestSyncFailure_JournalHoldsEditsUntilRecovery",
-		Old: "if err := p.r.journal.RecoverSync(); err != nil {", New: "if err := error(nil); err != nil {",
+		Old: "if err := p.files.journal.RecoverSync(); err != nil {", New: "if err := error(nil); err != nil {",
 	},
 	{
 		Name: "dedupe skipped", File: "master/evaluate.go", Package: "master", Test: "TestFSM_AppliesEachMutationOnce",
@@ -128,7 +128,7 @@ var Mutants = []Mutant{
 	{
 		Name: "clone's edit mistaken for a local edit", File: "replica/validate.go",
 		Package: "syncproto/syncserver", Test: "TestThaw_EditIsNotMistakenForClonesEdit",
-		Old: "return r.validateChain(own)", New: "_ = own",
+		Old: "return a.validateChain(own)", New: "_ = own",
 	},
 	{
 		Name: "base version not resolved per field", File: "replica/seen.go", Package: "replica", Test: "TestSeen_ResolvedPerField",
