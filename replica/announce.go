@@ -5,7 +5,6 @@ import (
 	"time"
 
 	"github.com/tradepost-crm/tradepost/crm"
-	"github.com/tradepost-crm/tradepost/store"
 	serving "github.com/tradepost-crm/tradepost/syncproto/syncserver"
 )
 
@@ -78,12 +77,6 @@ func (an *announcer) run(ctx context.Context) error {
 	}
 }
 
-// AnnounceRelayAddress writes the node's relay address to its record, or clears the address if the node is
-// not a relay. It reports whether an edit was needed, and does nothing without a session. Run calls it.
-func (r *Replica) AnnounceRelayAddress(ctx context.Context) (done bool, err error) {
-	return r.announcer.relayAddress(ctx)
-}
-
 // relayAddress implements [Replica.AnnounceRelayAddress].
 func (an *announcer) relayAddress(ctx context.Context) (done bool, err error) {
 	self, err := an.ownNode()
@@ -108,12 +101,6 @@ func (an *announcer) protocol(ctx context.Context) (done bool, err error) {
 	return true, an.commitAnnouncement(ctx, self, crm.NodeProtocol, crm.IntegerValue(int64(an.cfg.Protocol)))
 }
 
-// AnnounceAuditHead writes the head of the node's audit log to its record, at most once per
-// auditHeadInterval, and reports whether an edit was needed. Run calls it.
-func (r *Replica) AnnounceAuditHead(ctx context.Context) (done bool, err error) {
-	return r.announcer.auditHead(ctx)
-}
-
 // auditHead implements [Replica.AnnounceAuditHead].
 func (an *announcer) auditHead(ctx context.Context) (done bool, err error) {
 	if an.cfg.AuditHead == nil {
@@ -125,20 +112,6 @@ func (an *announcer) auditHead(ctx context.Context) (done bool, err error) {
 		return false, err
 	}
 	return true, an.commitAnnouncement(ctx, self, crm.NodeAuditHead, crm.TextValue(head))
-}
-
-// Membership returns the cluster membership as this node knows it.
-func (r *Replica) Membership() (membership *serving.Membership, err error) {
-	return r.files.membership()
-}
-
-// membership implements [Replica.Membership].
-func (f *files) membership() (membership *serving.Membership, err error) {
-	err = f.base.View(func(tx *store.Tx) error {
-		membership, err = f.members.At(tx)
-		return err
-	})
-	return membership, err
 }
 
 // ownNode returns the local copy of this node's record. Active is false unless the node has a session.

@@ -216,3 +216,49 @@ func (c *change) savePosition(p position) error {
 // replacesBase reports whether the change bootstraps the base or switches its timeline. The journal must
 // then check again which mutations are decided.
 func (c *change) replacesBase() bool { return c.switchedTimeline || c.batch.From == 0 }
+
+// publish updates the position and metrics after a change, and notifies subscribers.
+func (c *change) publish() error {
+	for _, o := range c.outcomes {
+		if o.Node != c.cfg.ID.Node {
+			continue
+		}
+		if o.Kind == crm.Rejected {
+			c.cfg.Metrics.rejectedEdits.WithLabelValues(string(o.Code)).Inc()
+		}
+		c.needsCompaction = c.needsCompaction || o.Code == crm.CodeTerritory
+	}
+	for k, d := range c.dropped {
+		c.changed = append(c.changed, crm.Change{Entity: k.Entity, Record: k.ID, Rev: c.batch.To, MovedOut: true})
+		if _, ok := c.resentBuckets[d.territory]; ok {
+			c.countRepaired(d.territory, 0)
+		}
+	}
+	c.cfg.Metrics.batchSize.WithLabelValues("base").Observe(float64(len(c.items)))
+	c.state.updateLink(func(l *link) {
+		l.head = max(l.head, c.batch.To)
+		// Digests are sent only for territories that changed, so verified data stays verified after an empty batch.
+		if len(c.batch.Digests) > 0 || l.verifiedRev == c.batch.From && len(c.items) == 0 && !c.hasEarlierParts {
+			l.verifiedRev = c.batch.To
+		}
+	})
+	c.state.updatePosition(func(p *position) {
+		p.timeline, p.rev, p.decidedSeq, p.stagedRev, p.targetRev = c.batch.Timeline, c.batch.To, c.batch.DecidedSeq, 0, 0
+		p.readPoint = readPoint{}
+	})
+	c.subscribers.Publish(c.changed)
+	if err := c.reportRepaired(); err != nil {
+		return err
+	}
+	if c.losses != nil {
+		c.repairer.reportDiscardedCorruptRecords("base", c.losses.mismatched, "the record differed from the masters' history before the fork")
+		c.reportLosses()
+	}
+	if c.batch.From > 0 && len(c.fullTerritories)+len(c.resentBuckets) > 0 {
+		c.disconnectDownstream("this relay's data was resynchronized")
+	}
+	if c.needsCompaction || c.receivedErasure || c.batch.From == 0 {
+		notify(c.wake.maintain)
+	}
+	return c.repairer.tolerateCorruption(c.outbox.refreshDepth())
+}

@@ -5,14 +5,12 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
 	"sync"
 	"time"
 
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/internal/meter"
 	"github.com/tradepost-crm/tradepost/internal/tracing"
-	"github.com/tradepost-crm/tradepost/replica/internal/rebase"
 	"github.com/tradepost-crm/tradepost/store"
 	"github.com/tradepost-crm/tradepost/syncproto"
 )
@@ -89,23 +87,6 @@ func (q *commitQueue) withdraw(c *commit) bool {
 		q.queue = slices.Delete(q.queue, i, i+1)
 	}
 	return i >= 0
-}
-
-// Commit saves an edit. When it returns a Receipt, the edit is fsynced locally, is visible to readers of
-// this node, and will be decided by a master exactly once. A document number left empty in a new record is
-// assigned here, from the site's series.
-//
-// The error is a *crm.Error with one of these codes:
-//
-//   - the code of the rule that the edit violates, validated as the master will but against local data;
-//   - disk_full or another store code;
-//   - too_large if the edit exceeds crm.EditLimit, or crm.MaxEdit when it is compressed;
-//   - unavailable if the node has no data yet, or if ctx ends before the edit is written.
-//
-// After an error nothing was saved, with one exception. Code unsynced means that fsync failed: readers see
-// the edit, but a crash may lose it until a later edit is acknowledged.
-func (r *Replica) Commit(ctx context.Context, req crm.Request) (crm.Receipt, error) {
-	return r.committer.commit(ctx, req, nil)
 }
 
 // commit implements [Replica.Commit]. extraWrite, unless nil, runs in the transaction that saves the edit.
@@ -207,188 +188,20 @@ func (cm *committer) publishWrite(w *writer) {
 	notify(cm.wake.send)
 }
 
-// errNothingToWrite rolls back a transaction that has nothing to write.
-var errNothingToWrite = errors.New("nothing to write")
-
-// A writer saves one group in a journal transaction.
-type writer struct {
-	rebaser       *rebase.Rebaser
-	j             *store.JournalTx
-	tx            *store.Tx
-	view          *store.Reader // the base with the overlay
-	cfg           *Config
-	clock         *syncproto.Clock
-	identity      store.Identity
-	baseRev       crm.Rev // revision of the base
-	savedCount    int
-	lowestSeenRev crm.Rev // lowest BaseVersion.Rev of the saved mutations; 0 if there is none
-	changed       []crm.Change
-}
-
-func (cm *committer) newWriter(j *store.JournalTx, tx *store.Tx) (*writer, error) {
-	if err := checkHasData(tx); err != nil {
-		return nil, err
+// awaitDurable returns nil once everything visible in the journal is durable. Readers see an edit while
+// its fsync is in progress, and after the fsync has failed.
+func (cm *committer) awaitDurable(ctx context.Context) error {
+	select {
+	case <-cm.queue.writerToken:
+		defer func() { cm.queue.writerToken <- struct{}{} }()
+	case <-ctx.Done():
+		return ctx.Err()
 	}
-	if cm.state.isJournalRolledBack() {
-		return nil, notReadyError("the journal is older than the base because this disk was rolled back; retry after the node has reconnected to a master")
-	}
-	tx.ShareRecords()
-	rb, err := cm.files.newRebaser(j, tx)
-	if err != nil {
-		return nil, err
-	}
-	id, err := j.Identity()
-	if err != nil {
-		return nil, err
-	}
-	baseRev, err := tx.Rev()
-	return &writer{
-		cfg: cm.cfg, clock: cm.clock,
-		rebaser: rb, j: j, tx: tx, view: rb.Reader(), identity: id, baseRev: baseRev,
-	}, err
-}
-
-// markIfEmpty marks an empty overlay as current, because a change of the base leaves such a journal untouched.
-func (w *writer) markIfEmpty() error {
-	if n, err := w.j.Pending(); n > 0 || err != nil || w.j.HasOverlay() {
-		return err
-	}
-	return w.rebaser.MarkCurrent()
-}
-
-// finish makes the writes that a group needs only once. now is the time of its first request.
-func (w *writer) finish(now time.Time) error {
-	if w.savedCount == 0 {
-		return errNothingToWrite
-	}
-	if err := w.j.ExpireKeys(now.UnixMilli()); err != nil {
-		return err
-	}
-	return w.j.SetIdentity(w.identity)
-}
-
-// An evaluation is the local result of a request, before it is saved.
-type evaluation struct {
-	mutation *crm.Mutation
-	encoded  []byte
-	decision crm.Decision
-}
-
-// evaluate decides the request locally. A refusal, such as a validation error, fails only this request. A
-// failure is a store error and fails the whole group.
-func (w *writer) evaluate(req crm.Request) (result evaluation, refusal, failure error) {
-	m := req.Mutation(w.identity.Node, w.rebaser.Lineage())
-	m.Incarnation, m.Seq, m.Prev = w.identity.Incarnation, w.identity.NextSeq, w.identity.Chain
-	m.HLC, m.Schema, m.KnownRev = w.clock.Tick(), w.view.Schema().Version, w.baseRev
-	if m.Ops, failure = w.cfg.Business.Prepare(w.view, m.Intent, m.Ops, m.UTCOffset.Date(m.HLC.Time())); failure != nil {
-		refusal, failure = splitError(failure)
-		return result, refusal, failure
-	}
-	if err := w.resolveSeen(m); err != nil {
-		refusal, failure = splitError(err)
-		return result, refusal, failure
-	}
-	m.SetKnownRev(w.baseRev)
-	encoded := crm.AppendMutation(nil, m)
-	if refusal := checkDecodable(m, encoded); refusal != nil {
-		return result, refusal, nil
-	}
-	dec, err := w.rebaser.Decide(m)
-	if err != nil {
-		refusal, failure = splitError(err)
-		return result, refusal, failure
-	}
-	return evaluation{m, encoded, dec}, dec.TrialErr(m.Intent), nil
-}
-
-// process validates the request against the state left by the previous ones, and saves it.
-// refusal and failure have the same meaning as for evaluate.
-func (w *writer) process(c *commit) (refusal, failure error) {
-	if err := w.checkIdempotencyKey(c); err != nil {
-		return err, nil
-	}
-	result, refusal, failure := w.evaluate(c.req)
-	if refusal != nil || failure != nil {
-		return refusal, failure
-	}
-	m, encoded, dec := result.mutation, result.encoded, result.decision
-	if err := w.checkSize(m, encoded); err != nil {
-		return err, nil
-	}
-	numbered, err := w.assignNumbers(m)
-	if err != nil {
-		return nil, err
-	}
-	if numbered {
-		if dec, err = w.rebaser.Decide(m); err != nil {
-			return nil, err
-		}
-		if err := dec.TrialErr(m.Intent); err != nil {
-			return nil, fmt.Errorf("validate with the assigned document number: %w", err)
-		}
-		encoded = crm.AppendMutation(encoded[:0], m)
-	}
-	return nil, w.save(c, m, encoded, dec)
-}
-
-// checkSize refuses an edit that is too large. A push cannot resume within an edit, so long text must not make it
-// larger on the wire than any other edit can be.
-func (w *writer) checkSize(m *crm.Mutation, encoded []byte) error {
-	size, limit := w.sizeWithNumbers(m, encoded), crm.EditLimit(w.view.Schema(), m.Intent, m.Ops)
-	switch {
-	case size > limit:
-		message := fmt.Sprintf("the edit is %d bytes, over the limit of %d; split it into smaller edits", size, limit)
-		return &crm.Error{Code: crm.CodeTooLarge, Op: m.Intent, Message: message}
-	case !syncproto.FitsCompressed(encoded, crm.MaxEdit):
-		return &crm.Error{Code: crm.CodeTooLarge, Op: m.Intent, Message: "the text is too long; shorten it, or attach it as a file"}
-	}
-	return nil
-}
-
-// splitError classifies err as a refusal, which fails one request, or a failure, which fails the whole
-// group. A corrupt record is a refusal, because the other requests can still read their records.
-func splitError(err error) (refusal, failure error) {
-	if _, corrupt := errors.AsType[*store.CorruptRecordError](err); corrupt {
-		return err, nil
-	}
-	return nil, err
-}
-
-// checkDecodable rejects a mutation that a master could not decode, because it would block all later ones.
-// The size limit is checked elsewhere.
-func checkDecodable(m *crm.Mutation, encoded []byte) error {
-	if len(encoded) > crm.MaxMutation {
+	// Beginning a writable transaction retries an fsync that failed earlier.
+	err := cm.files.journal.Update(func(*store.JournalTx) error { return errNothingToWrite })
+	if errors.Is(err, errNothingToWrite) {
 		return nil
 	}
-	if _, err := crm.DecodeMutation(encoded); err != nil {
-		return &crm.Error{Code: crm.CodeInvalid, Op: strings.ToValidUTF8(m.Intent, "?"), Message: "the edit cannot be sent", Err: err}
-	}
-	return nil
-}
-
-// save appends the mutation to the outbox and writes its results to the overlay.
-func (w *writer) save(c *commit, m *crm.Mutation, encoded []byte, dec crm.Decision) error {
-	chain := crm.Chain(m.Prev, encoded)
-	if err := w.j.Append(store.Entry{Seq: m.Seq, SavedAtMillis: c.requestedAt.UnixMilli(), Chain: chain, Bytes: encoded}); err != nil {
-		return err
-	}
-	if err := w.rebaser.Add(m.Seq, dec); err != nil {
-		return err
-	}
-	if err := putIdempotencyKey(w.j, m, c.requestedAt.UnixMilli()); err != nil {
-		return err
-	}
-	if c.extraWrite != nil {
-		if err := c.extraWrite(w.j); err != nil {
-			return err
-		}
-	}
-	w.identity.NextSeq, w.identity.Chain, w.identity.HLC = m.Seq+1, chain, m.HLC
-	w.savedCount++
-	w.lowestSeenRev = lowestSeenRevWith(w.lowestSeenRev, m)
-	for _, rec := range dec.Writes {
-		w.changed = append(w.changed, crm.Change{Entity: rec.Entity, Record: rec.ID, Rev: crm.Pending, Deleted: rec.Deleted})
-	}
-	c.receipt = crm.Receipt{Node: m.Node, Seq: m.Seq}
-	return nil
+	const message = "the disk has not confirmed the first attempt; retry with the same idempotency key"
+	return &crm.Error{Code: crm.CodeUnsynced, Op: "replay edit", Message: message, Err: err}
 }

@@ -5,6 +5,7 @@ import (
 	"context"
 	"crypto/rand"
 	"crypto/tls"
+	"encoding/binary"
 	"errors"
 	"io"
 	"log/slog"
@@ -116,4 +117,12 @@ func (c Config) validate() error {
 		return errors.New("config: a duration is negative, or BackoffMax is below BackoffMin")
 	}
 	return c.Relay.validate()
+}
+
+func (c *Config) randomDelay(maxDelay time.Duration) time.Duration {
+	var b [8]byte
+	if _, err := c.Rand.Read(b[:]); err != nil {
+		return maxDelay
+	}
+	return time.Duration(binary.BigEndian.Uint64(b[:]) % uint64(maxDelay+1))
 }

@@ -4,8 +4,6 @@ import (
 	"slices"
 
 	"github.com/tradepost-crm/tradepost/crm"
-	"github.com/tradepost-crm/tradepost/crm/decide"
-	"github.com/tradepost-crm/tradepost/replica/internal/rebase"
 	"github.com/tradepost-crm/tradepost/store"
 )
 
@@ -83,20 +81,3 @@ func (g *siteGrants) add(t crm.TerritoryID, granted bool) {
 }
 
 func (g siteGrants) writable(t crm.TerritoryID) bool { return slices.Contains(g.territories, t) }
-
-// newRebaser returns a Rebaser that decides mutations as the masters will for this site.
-func (f *files) newRebaser(j *store.JournalTx, tx *store.Tx) (*rebase.Rebaser, error) {
-	rd, err := store.NewReader(tx, j)
-	if err != nil {
-		return nil, err
-	}
-	g, err := f.currentGrants(j, tx, rd)
-	if err != nil {
-		return nil, err
-	}
-	env := decide.Env{Site: g.site, Home: g.home, Writable: g.writable, Business: f.cfg.Business}
-	if env.Lineage, err = tx.Lineage(); err != nil {
-		return nil, err
-	}
-	return rebase.New(j, tx, rd, env), nil
-}

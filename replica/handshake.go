@@ -32,11 +32,6 @@ type handshaker struct {
 // errRetryHandshake ends a handshake that changed the state which the node reports in Hello.
 var errRetryHandshake = errors.New("the handshake must be repeated")
 
-// Hello returns the frame that identifies the node and reports its replication position. It first makes
-// the journal consistent with the base, in case an error left only one of them updated. Send the frame
-// immediately.
-func (r *Replica) Hello() (*syncproto.Hello, error) { return r.handshaker.hello() }
-
 // hello implements [Replica.Hello].
 func (hs *handshaker) hello() (*syncproto.Hello, error) {
 	if err := errors.Join(hs.files.journal.RecoverSync(), hs.files.base.RecoverSync()); err != nil {
@@ -224,4 +219,51 @@ func (hs *handshaker) recordWelcome(state *SessionState, w *syncproto.Welcome, s
 	})
 	state.recordUpstream(w.Head, sentAt, w.AgeMillis, offset, rtt)
 	notify(hs.wake.maintain) // the tail may have been trimmed
+}
+
+// NeedsNewHello reports whether an error from StartSession means that the node's state changed, and that
+// it must send a new Hello on a new connection.
+func NeedsNewHello(err error) bool { return errors.Is(err, errRetryHandshake) }
+
+// startSession implements [Replica.StartSession].
+func (hs *handshaker) startSession(h *syncproto.Hello, f syncproto.Frame, sentAt time.Time) (*SessionState, error) {
+	w, ok := f.(*syncproto.Welcome)
+	if !ok {
+		return nil, hs.handleRefusal(f)
+	}
+	if w.Proto < h.ProtoMin || w.Proto > h.ProtoMax {
+		message := fmt.Sprintf("the master uses protocol version %d, but this node supports %d to %d",
+			w.Proto, h.ProtoMin, h.ProtoMax)
+		return nil, &crm.Error{Code: syncproto.CodeVersion, Op: "connect", Message: message}
+	}
+	if err := hs.cfg.Metrics.countRejectedFrame(validateWelcome(h, w)); err != nil {
+		return nil, err
+	}
+	if err := hs.reconcileHistory(h, w); err != nil {
+		return nil, err
+	}
+	if err := hs.clearRemoved(); err != nil {
+		return nil, err
+	}
+	now := hs.cfg.Now()
+	s := &SessionState{
+		cfg: hs.cfg, state: hs.state, selector: hs.selector, handshaker: hs, wake: hs.wake,
+		pull:         pull{applier: hs.applier, protocolVersion: w.Proto, writtenAt: now},
+		requests:     newRequests(),
+		lastReceived: now,
+	}
+	s.sender = newSender(&s.pull, w, now)
+	hs.state.updateLink(func(l *link) { s.pull.repairs = l.repairs.resume(h.Staged) })
+	hs.recordWelcome(s, w, sentAt)
+	return s, nil
+}
+
+// handleRefusal returns the error for a frame that rejects a handshake or ends a session. If the node was
+// removed from the cluster, it records that.
+func (hs *handshaker) handleRefusal(f syncproto.Frame) error {
+	err := refusalError(f)
+	if crm.CodeOf(err) != crm.CodeRemoved || hs.state.isRemoved() {
+		return err
+	}
+	return errors.Join(err, hs.markRemoved())
 }

@@ -88,24 +88,3 @@ func headTime(sentAt time.Time, ageMillis uint32) time.Time {
 	}
 	return sentAt.Add(-time.Duration(ageMillis) * time.Millisecond)
 }
-
-// updateLink modifies the link and wakes its waiters.
-func (st *state) updateLink(edit func(*link)) {
-	st.update(func(_ *position, l *link) { edit(l) })
-}
-
-// recordUpstream records the head, clock offset and RTT from an upstream's reply to a request sent at
-// sentAt.
-func (s *SessionState) recordUpstream(head crm.Rev, sentAt time.Time, ageMillis uint32, offset, rtt time.Duration) {
-	s.state.update(func(p *position, l *link) {
-		l.clockOffset, l.rtt, l.upstreamIsNotLeader = offset, rtt, ageMillis > 0
-		s.selector.RecordRTT(rtt)
-		l.recordHead(head, p.rev, headTime(sentAt, ageMillis))
-	})
-	s.cfg.Metrics.mastersRTT.Observe(rtt.Seconds())
-}
-
-// recordLeaderHead records a head reported by the leader.
-func (st *state) recordLeaderHead(head crm.Rev, sentAt time.Time) {
-	st.updateLink(func(l *link) { l.recordHead(head, st.pos.rev, sentAt) })
-}

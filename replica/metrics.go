@@ -1,6 +1,7 @@
 package replica
 
 import (
+	"errors"
 	"math"
 	"time"
 
@@ -209,5 +210,11 @@ func (m *Metrics) recordSync(db string, err error) {
 	m.unsynced.WithLabelValues(db).Set(1)
 }
 
-// RoundTrips returns the wan_rtt_seconds histograms, labeled by peer_site and proto.
-func (r *Replica) RoundTrips() prometheus.ObserverVec { return r.cfg.Metrics.rttBySite }
+// countRejectedFrame increments the rejected-frames metric if err is a frame or version error. It returns err.
+func (m *Metrics) countRejectedFrame(err error) error {
+	e, ok := errors.AsType[*crm.Error](err)
+	if ok && (e.Code == syncproto.CodeFrame || e.Code == syncproto.CodeVersion) {
+		m.rejectedFrames.WithLabelValues(string(e.Code)).Inc()
+	}
+	return err
+}

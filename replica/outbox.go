@@ -6,8 +6,6 @@ import (
 	"time"
 
 	"github.com/tradepost-crm/tradepost/crm"
-	"github.com/tradepost-crm/tradepost/internal/meter"
-	"github.com/tradepost-crm/tradepost/internal/tracing"
 	"github.com/tradepost-crm/tradepost/store"
 )
 
@@ -34,9 +32,6 @@ type Entry struct {
 	Bytes    int // encoded size
 }
 
-// Outbox returns the pending mutations in Seq order.
-func (r *Replica) Outbox(ctx context.Context) ([]Entry, error) { return r.outbox.entries(ctx) }
-
 // entries implements [Replica.Outbox].
 func (ob *outbox) entries(ctx context.Context) ([]Entry, error) {
 	var out []Entry
@@ -60,59 +55,6 @@ func (ob *outbox) entries(ctx context.Context) ([]Entry, error) {
 		return nil
 	})
 	return out, err
-}
-
-// Await returns the outcome of a local mutation once the masters have committed it and it is visible in
-// reads. If ctx ends first, the error has CodeTimeout; the edit is still saved locally and will still be
-// sent to the masters.
-func (r *Replica) Await(ctx context.Context, seq crm.Seq) (crm.Outcome, error) {
-	for {
-		stateChanged := r.state.changed.wait()
-		o, ok, err := r.Outcome(seq)
-		if ok || err != nil {
-			return o, err
-		}
-		select {
-		case <-stateChanged:
-		case <-ctx.Done():
-			const message = "the edit is saved locally, but the masters have not committed it yet"
-			return o, &crm.Error{Code: crm.CodeTimeout, Op: "wait for the commit", Message: message, Err: ctx.Err()}
-		}
-	}
-}
-
-// Outcome returns the outcome of a local mutation, and whether the masters have committed it. If the outcome
-// is Accepted, Rev is only an upper bound on the revision of the commit, or 0 if that is no longer known.
-// The error has CodeNotFound if seq was never assigned. After a disk rollback, a seq from an earlier process
-// may refer to a different edit.
-func (r *Replica) Outcome(seq crm.Seq) (crm.Outcome, bool, error) {
-	seq = r.state.currentSeq(seq)
-	o := crm.Outcome{Node: r.cfg.ID.Node, Seq: seq, Kind: crm.Accepted}
-	p := r.state.position()
-	if seq == 0 || seq > p.lastSeq {
-		return crm.Outcome{}, false, &crm.Error{Code: crm.CodeNotFound, Op: "read outcome", Message: "this node has no edit with that sequence number"}
-	}
-	if seq > p.decidedSeq {
-		return crm.Outcome{}, false, nil
-	}
-	err := r.files.journal.View(func(j *store.JournalTx) error {
-		e, _, err := j.Entry(seq)
-		if o.Rev = e.Rev; e.Rev == unknownRev {
-			o.Rev = 0
-		}
-		return err
-	})
-	if err != nil {
-		return crm.Outcome{}, false, err
-	}
-	err = r.files.base.View(func(tx *store.Tx) error {
-		stored, ok, err := tx.Outcome(o.Node, seq)
-		if ok {
-			o = stored
-		}
-		return err
-	})
-	return o, err == nil, err
 }
 
 // refreshDepth refreshes the cached size of the outbox.
@@ -148,15 +90,6 @@ func (ob *outbox) cacheDepth(read func(*store.JournalTx) (store.Depth, error)) e
 	}
 	ob.mu.Unlock()
 	return nil
-}
-
-// observeVisibility measures, by the master's clock, how long an edit from another site took to arrive.
-func (a *applier) observeVisibility(s crm.Stamp) {
-	if s.Node == a.cfg.ID.Node {
-		return
-	}
-	delay := a.cfg.Now().Add(a.state.clockOffset()).Sub(s.HLC.Time())
-	meter.Observe(a.cfg.Metrics.visibilityDelay, delay, a.cfg.Tracer.TraceID(tracing.Edit{Node: s.Node, Seq: s.Seq}))
 }
 
 // lowestSeenRev returns minPendingSeenRev.
@@ -202,4 +135,32 @@ func (ob *outbox) loadStats() error {
 	}
 	ob.lowerMinPendingSeenRev(low)
 	return ob.refreshDepth()
+}
+
+// reconcile makes the journal consistent with the base after a failed or missing journal transaction, as
+// recover does after a crash.
+func (ob *outbox) reconcile() error {
+	served := ob.state.position()
+	var p position
+	err := ob.files.base.View(func(tx *store.Tx) (err error) {
+		p, err = readPosition(tx)
+		return err
+	})
+	if err != nil {
+		return err
+	}
+	samePosition := p.rev == served.rev && p.decidedSeq == served.decidedSeq && p.isSwitching() == served.isSwitching()
+	if samePosition && !ob.files.isOverlayStale() && !ob.files.barrier.isJournalBehind() {
+		return nil
+	}
+	_, err = ob.files.rebase(nil)
+	if err := ob.repairer.tolerateCorruption(err); err != nil {
+		return err
+	}
+	ob.state.updatePosition(func(current *position) {
+		if p.lastSeq = current.lastSeq; p.timeline != current.timeline || p.rev > current.rev || p.isSwitching() != current.isSwitching() {
+			*current = p
+		}
+	})
+	return ob.repairer.tolerateCorruption(ob.refreshDepth())
 }

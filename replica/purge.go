@@ -34,65 +34,6 @@ type purge struct {
 	Count     int     // records dropped
 }
 
-// dropRevoked drops the territories that are no longer granted to the site, and queues a purge receipt for
-// each. A site without a record has no grants.
-func (c *change) dropRevoked(position) error {
-	granted, err := grantsOf(c.tx, c.cfg.ID.Site)
-	if err != nil {
-		return err
-	}
-	for _, t := range slices.Collect(c.tx.Territories()) {
-		if granted.writable(t) || c.hasDigest(t) {
-			continue
-		}
-		if err := c.purgeTerritory(t); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-// hasDigest reports whether the batch has a digest for t, which means that the master considers t granted
-// to this node.
-func (c *change) hasDigest(t crm.TerritoryID) bool {
-	for _, d := range c.batch.Digests {
-		if d.Territory == t {
-			return true
-		}
-	}
-	return false
-}
-
-func (c *change) purgeTerritory(t crm.TerritoryID) error {
-	code, err := territoryCode(c.tx, t)
-	if err != nil {
-		return err
-	}
-	n, err := c.dropTerritory(t)
-	if err != nil {
-		return err
-	}
-	c.needsCompaction = true
-	c.cfg.Logger.Warn("the site lost a territory; purging its records", "territory", code, "records", n, "rev", c.batch.To)
-	list, err := readPurges(c.tx)
-	if err != nil {
-		return err
-	}
-	return setPurges(c.tx, append(list, purge{t, code, c.batch.To, c.batch.Timeline, n}))
-}
-
-func territoryCode(tx *store.Tx, t crm.TerritoryID) (string, error) {
-	for rec, err := range tx.Scan(crm.EntityTerritory) {
-		if err != nil {
-			return "", err
-		}
-		if crm.TerritoryID(rec.Value(crm.TerritoryNumber).Int()) == t {
-			return rec.Value(crm.TerritoryCode).Str(), nil
-		}
-	}
-	return fmt.Sprint(t), nil
-}
-
 func readPurges(tx *store.Tx) (list []purge, err error) {
 	v, err := tx.Meta(metaPurge)
 	if err != nil || len(v) == 0 {
@@ -110,34 +51,6 @@ func setPurges(tx *store.Tx, list []purge) error {
 		return err
 	}
 	return tx.SetMeta(metaPurge, v)
-}
-
-// maintenanceLoop calls Maintain whenever there may be work to do.
-func (r *Replica) maintenanceLoop(ctx context.Context) error {
-	for ctx.Err() == nil {
-		nextRun, err := r.Maintain(ctx)
-		if err != nil && ctx.Err() == nil {
-			r.cfg.Logger.Error("file maintenance failed; will retry", "error", err)
-		}
-		if nextRun != 0 {
-			r.waitForMaintenance(ctx, nextRun, err != nil)
-		}
-	}
-	return nil
-}
-
-// Maintain recovers a corrupt journal where possible, removes purged data from the files' free pages,
-// and shrinks a journal that is mostly free space. It compacts immediately after a territory is revoked,
-// and otherwise at most once per Config.CompactEvery. The pending work is read from the files each time,
-// so it survives a crash.
-//
-// Run calls Maintain. Without Run, call it after [SessionState.Receive], and again after the returned
-// duration unless that is negative. It must not be called concurrently.
-func (r *Replica) Maintain(ctx context.Context) (nextRun time.Duration, err error) {
-	if err := r.outbox.salvage(ctx); err != nil {
-		return r.cfg.CompactEvery, err
-	}
-	return r.purger.run(ctx)
 }
 
 // run purges and compacts what is due. Its results are those of [Replica.Maintain].
@@ -164,26 +77,6 @@ func (pg *purger) run(ctx context.Context) (nextRun time.Duration, err error) {
 		return pg.cfg.CompactEvery, err
 	}
 	return 0, nil
-}
-
-// waitForMaintenance waits until there is more to purge or, unless wait is negative, until wait has
-// elapsed. After a failure it always waits the full time.
-func (r *Replica) waitForMaintenance(ctx context.Context, wait time.Duration, failed bool) {
-	var timeout <-chan time.Time
-	if wait >= 0 {
-		t := time.NewTimer(wait)
-		defer t.Stop()
-		timeout = t.C
-	}
-	compactionNeeded := r.wake.maintain
-	if failed {
-		compactionNeeded = nil
-	}
-	select {
-	case <-ctx.Done():
-	case <-compactionNeeded:
-	case <-timeout:
-	}
 }
 
 // purgeWork describes what remains to be purged.
@@ -284,50 +177,12 @@ func (pg *purger) purge(ctx context.Context, work purgeWork) error {
 	return pg.acknowledgeErasures(ctx, work.erasures)
 }
 
-// minShrinkBytes is the amount of free space below which the journal is not shrunk. That space is reused
-// during the next outage.
-const minShrinkBytes = 16 << 20
-
-// shrinkJournal releases the free space that an outage left in the journal.
-func (f *files) shrinkJournal() error {
-	if f.journal.Stats().Bytes < minShrinkBytes {
-		return nil
-	}
-	if err := f.journal.Checkpoint(); err != nil { // deletions free their pages only then
-		return err
-	}
-	if s := f.journal.Stats(); s.FreeBytes < minShrinkBytes || s.FreeBytes < s.Bytes/2 {
-		return nil
-	}
-	return f.journal.Compact()
-}
-
-// compact rewrites both files without their free pages.
-func (f *files) compact() error {
-	if err := f.base.Compact(); err != nil {
-		return err
-	}
-	return f.journal.Compact()
-}
-
 func clearCompactionMarker(b metaTx, expected []byte) error {
 	current, err := compactionMarker(b)
 	if err != nil || current == nil || !bytes.Equal(current, expected) {
 		return err
 	}
 	return b.SetMeta(metaCompact, nil)
-}
-
-// scheduleTailScan sets the journal's compaction marker if the tail is not empty, so that redactOrphans
-// runs once the base is complete again. The new base may lack records that the tail's mutations refer to.
-func (rp *repairer) scheduleTailScan(j *store.JournalTx) error {
-	for _, err := range j.Tail(0) {
-		if err := rp.tolerateCorruption(err); err != nil {
-			return err
-		}
-		return setNumber(j, metaCompact, 0)
-	}
-	return nil
 }
 
 // redactOrphans redacts the decided mutations in the tail that contain erased data or are orphans. An
@@ -446,19 +301,6 @@ func (pg *purger) dropMergedHistory() error {
 	return err
 }
 
-// checkMergeSurvivors requests a compaction if a record was merged into one that is not on this node. The
-// survivor may have arrived and moved out within the batch, in which case nothing else requests one.
-func (c *change) checkMergeSurvivors(position) error {
-	for _, k := range c.mergedTombstones {
-		survivor, err := crm.Survivor(c.tx.Record, k.Entity, k.ID)
-		if err != nil && crm.CodeOf(err) != crm.CodeCorrupt {
-			return err
-		}
-		c.needsCompaction = c.needsCompaction || survivor == nil
-	}
-	return nil
-}
-
 type mutationID struct {
 	node crm.NodeID
 	seq  crm.Seq
@@ -474,40 +316,4 @@ func editsInReview(tx *store.Tx) (map[mutationID]bool, error) {
 		out[mutationID{crm.NodeID(rec.Value(crm.ReviewNode).Int()), crm.Seq(rec.Value(crm.ReviewSeq).Int())}] = true
 	}
 	return out, nil
-}
-
-// redactTerritoryRejections redacts the mutations that were rejected because the site's territory was
-// revoked. No data of that territory may remain, even in a rejected edit.
-func redactTerritoryRejections(j *store.JournalTx, outcomes []crm.Outcome) error {
-	for _, o := range outcomes {
-		if o.Code != crm.CodeTerritory {
-			continue
-		}
-		if _, err := j.Redact(o.Seq); err != nil {
-			return err
-		}
-		if err := setNumber(j, metaCompact, uint64(o.Rev)); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-// redactConfirmedRejections calls redactTerritoryRejections for newly confirmed mutations, using their
-// outcomes in the base.
-func (f *files) redactConfirmedRejections(j *store.JournalTx, tx *store.Tx, confirmed []crm.Seq) error {
-	if len(confirmed) == 0 {
-		return nil
-	}
-	var outcomes []crm.Outcome
-	for o, err := range tx.Outcomes(f.cfg.ID.Node, confirmed[0]-1) {
-		if err != nil {
-			return err
-		}
-		if o.Seq > confirmed[len(confirmed)-1] {
-			break
-		}
-		outcomes = append(outcomes, o)
-	}
-	return redactTerritoryRejections(j, outcomes)
 }

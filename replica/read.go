@@ -92,27 +92,6 @@ func staleError(message string, cause error) error {
 	return &crm.Error{Code: crm.CodeStale, Op: "read", Message: message, Err: cause}
 }
 
-// waitUntil makes a read wait for ok to return true. It calls ok after every state change, holding st.mu.
-func (st *state) waitUntil(ctx context.Context, ok func(position, *link) bool) error {
-	for {
-		stateChanged := st.changed.wait()
-		st.mu.Lock()
-		met := ok(st.pos, &st.link)
-		if !met {
-			st.link.requestPromptReports()
-		}
-		st.mu.Unlock()
-		if met {
-			return nil
-		}
-		select {
-		case <-stateChanged:
-		case <-ctx.Done():
-			return ctx.Err()
-		}
-	}
-}
-
 // awaitSession waits until everything that a session has read or written is visible. Local edits are
 // visible once acknowledged. Edits at other nodes are covered by the token's revision.
 func (r *Replica) awaitSession(ctx context.Context, token crm.SessionToken) error {
@@ -173,27 +152,6 @@ func (r *Replica) awaitLeader(ctx context.Context) error {
 // CodeUnavailable and says what the node is waiting for.
 func (r *Replica) Ready() error { return r.state.ready() }
 
-// ready implements [Replica.Ready].
-func (st *state) ready() error {
-	if st.isRemoved() {
-		return errRemoved
-	}
-	return st.checkBootstrapped()
-}
-
-// checkBootstrapped returns nil if the node can serve reads.
-func (st *state) checkBootstrapped() error {
-	st.mu.Lock()
-	defer st.mu.Unlock()
-	switch {
-	case st.pos.rev == 0 && st.pos.targetRev > 0:
-		return notReadyError(fmt.Sprintf("this node is bootstrapping: at revision %d of %d", st.pos.stagedRev, st.pos.targetRev))
-	case st.pos.rev == 0:
-		return notReadyError("this node has no data yet and is waiting for a master")
-	}
-	return nil
-}
-
 func notReadyError(message string) error {
 	return &crm.Error{Code: crm.CodeUnavailable, Op: "serve", Message: message}
 }
@@ -205,4 +163,12 @@ func checkHasData(tx *store.Tx) error {
 		err = notReadyError("this node has no data yet and is waiting for a master")
 	}
 	return err
+}
+
+// Subscribe returns a channel of future changes, each delivered once it is readable. It delivers both
+// local edits, whose revision is crm.Pending, and changes that the masters have committed. See
+// [store.Subscribers] for when the channel is closed.
+// A bootstrap, or a territory that is sent in full, may add records without a notification.
+func (r *Replica) Subscribe(ctx context.Context) <-chan crm.Change {
+	return r.subscribers.Subscribe(ctx)
 }

@@ -105,28 +105,6 @@ func (r *Replica) openRelay() (err error) {
 	return nil
 }
 
-// Server returns the server for downstream nodes, or nil if this node is not a relay. Run drives it.
-// Without Run, the caller must forward its sessions' submissions and requests upstream; see
-// [Replica.PrepareForwardedSubmission].
-func (r *Replica) Server() *serving.Server {
-	if r.relay == nil {
-		return nil
-	}
-	return r.relay.server
-}
-
-// PrepareForwardedSubmission prepares a downstream node's Submission for forwarding. It adds this node's
-// clock offset, because the downstream offset was measured against this node's clock.
-func (r *Replica) PrepareForwardedSubmission(s serving.Submission) serving.Submission {
-	return r.state.addClockOffset(s)
-}
-
-// addClockOffset implements [Replica.PrepareForwardedSubmission].
-func (st *state) addClockOffset(s serving.Submission) serving.Submission {
-	s.OffsetMillis += st.clockOffset().Milliseconds()
-	return s
-}
-
 // run serves downstream nodes until ctx ends.
 func (rl *relay) run(ctx context.Context) error {
 	var wg sync.WaitGroup
@@ -311,17 +289,6 @@ func (rl *relay) requeue(sent map[crm.NodeID]syncproto.Report, nowMillis int64) 
 // maxReports is the maximum number of nodes in one report frame. The rest go in the next frame.
 const maxReports = 4096
 
-// DownstreamReports returns the progress of the downstream nodes, including idle ones, for forwarding
-// upstream. Each report is returned once, and none while there is no upstream session. If the relay has
-// been disconnected for too long, it also ends the downstream sessions. Run calls it at least every
-// reportInterval.
-func (r *Replica) DownstreamReports() []syncproto.Report {
-	if r.relay == nil {
-		return nil
-	}
-	return r.relay.takeReports()
-}
-
 // takeReports implements [Replica.DownstreamReports].
 func (rl *relay) takeReports() (list []syncproto.Report) {
 	if rl.disconnectedTooLong() {
@@ -343,12 +310,6 @@ func (rl *relay) takeReports() (list []syncproto.Report) {
 		delete(rl.reports, n)
 	}
 	return list
-}
-
-func (st *state) connected() bool {
-	st.mu.Lock()
-	defer st.mu.Unlock()
-	return st.link.sessionState != nil
 }
 
 func (rl *relay) report(ctx context.Context, list []syncproto.Report) error {
@@ -424,42 +385,10 @@ func (rl *relay) headAge() time.Duration {
 	return max(time.Millisecond, rl.cfg.Now().Sub(rl.state.currentLink().asOf))
 }
 
-// A RelayStatus describes the state of a relay.
-type RelayStatus struct {
-	Address   string `json:"address"`
-	Nodes     int    `json:"nodes"`                // connected downstream nodes
-	LastError string `json:"last_error,omitempty"` // why the relay cannot serve
-}
-
-// DownstreamSessions returns the relay's downstream sessions, or nil if this node is not a relay.
-func (r *Replica) DownstreamSessions() []serving.SessionStatus {
-	if r.relay == nil {
-		return nil
-	}
-	return r.relay.server.Sessions()
-}
-
-func (r *Replica) relayStatus() *RelayStatus {
-	if r.relay == nil {
-		return nil
-	}
-	s := &RelayStatus{Address: r.cfg.Relay.Address, Nodes: len(r.relay.server.Sessions())}
-	if err := r.relay.ready(); err != nil {
-		s.LastError = err.Error()
-	}
-	return s
-}
-
 // disconnectDownstream ends all downstream sessions, because the data sent on them may no longer match the
 // base. The nodes compare digests when they reconnect.
 func (r *Replica) disconnectDownstream(reason string) {
 	if r.relay != nil {
 		r.relay.server.EndAll(&crm.Error{Code: crm.CodeStale, Op: "serve", Message: reason})
 	}
-}
-
-func (st *state) clockOffset() time.Duration {
-	st.mu.Lock()
-	defer st.mu.Unlock()
-	return st.link.clockOffset
 }

@@ -29,12 +29,6 @@ func (hs *handshaker) setRemoved(marker []byte) error {
 	return nil
 }
 
-func (st *state) isRemoved() bool {
-	st.mu.Lock()
-	defer st.mu.Unlock()
-	return st.removed
-}
-
 var errRemoved = &crm.Error{Code: crm.CodeRemoved, Op: "serve",
 	Message: "this node was removed from the cluster and does not accept edits; unsent edits remain in its outbox; " +
 		"rejoin it with a new join token and a new data directory"}

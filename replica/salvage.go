@@ -43,20 +43,6 @@ func (ob *outbox) salvage(ctx context.Context) error {
 	return ob.loadStats()
 }
 
-// verifyJournal scans the whole journal, and resumes accepting edits if it finds no corruption.
-func (rp *repairer) verifyJournal(ctx context.Context) error {
-	const budget = 10_000 // entries per call to Scrub
-	for cursor, first := []byte(nil), true; first || cursor != nil; first = false {
-		next, findings, err := rp.files.journal.Scrub(ctx, cursor, budget)
-		if err != nil || len(findings) > 0 {
-			return err
-		}
-		cursor = next
-	}
-	rp.markJournalHealthy()
-	return nil
-}
-
 // A salvager repairs the unreadable entries of a journal.
 type salvager struct {
 	cfg      *Config

@@ -71,8 +71,3 @@ func (r *Replica) ScrubJournal(ctx context.Context, from []byte, budget int) (ne
 	}
 	return next, len(findings), err
 }
-
-// FileStats returns statistics for the journal and the base.
-func (r *Replica) FileStats() (journal, base store.Stats) {
-	return r.files.journal.Stats(), r.files.base.Stats()
-}

@@ -309,15 +309,6 @@ func (s *session) handleHeartbeat(f *syncproto.Heartbeat) {
 	}
 }
 
-// KeyVersion returns a value that changes when the upstream has other encryption keys for this node. It returns
-// 0 if that is unknown, as it is without a session.
-func (r *Replica) KeyVersion() uint32 {
-	if s := r.state.currentLink().session; s != nil {
-		return s.keyVersion.Load()
-	}
-	return 0
-}
-
 // peerIsMaster reports whether the upstream is a master. Only a master is checked for isolation from the
 // leader, because a relay manages its own upstream, and disconnects its downstream nodes when it has none.
 func (s *session) peerIsMaster() bool {

@@ -1,8 +1,6 @@
 package replica
 
 import (
-	"errors"
-	"fmt"
 	"time"
 
 	"github.com/tradepost-crm/tradepost/crm"
@@ -32,49 +30,6 @@ type SessionState struct {
 const CodeSilent crm.Code = "upstream_timeout"
 
 var errIdleTimeout = &crm.Error{Code: CodeSilent, Op: "listen", Message: "no data from the master for three heartbeat intervals; trying another one"}
-
-// NeedsNewHello reports whether an error from StartSession means that the node's state changed, and that
-// it must send a new Hello on a new connection.
-func NeedsNewHello(err error) bool { return errors.Is(err, errRetryHandshake) }
-
-// StartSession validates the master's reply f to the Hello h, which was sent at sentAt, and starts a
-// session. Any previous session must have ended. On error, see [NeedsNewHello].
-func (r *Replica) StartSession(h *syncproto.Hello, f syncproto.Frame, sentAt time.Time) (*SessionState, error) {
-	return r.handshaker.startSession(h, f, sentAt)
-}
-
-// startSession implements [Replica.StartSession].
-func (hs *handshaker) startSession(h *syncproto.Hello, f syncproto.Frame, sentAt time.Time) (*SessionState, error) {
-	w, ok := f.(*syncproto.Welcome)
-	if !ok {
-		return nil, hs.handleRefusal(f)
-	}
-	if w.Proto < h.ProtoMin || w.Proto > h.ProtoMax {
-		message := fmt.Sprintf("the master uses protocol version %d, but this node supports %d to %d",
-			w.Proto, h.ProtoMin, h.ProtoMax)
-		return nil, &crm.Error{Code: syncproto.CodeVersion, Op: "connect", Message: message}
-	}
-	if err := hs.cfg.Metrics.countRejectedFrame(validateWelcome(h, w)); err != nil {
-		return nil, err
-	}
-	if err := hs.reconcileHistory(h, w); err != nil {
-		return nil, err
-	}
-	if err := hs.clearRemoved(); err != nil {
-		return nil, err
-	}
-	now := hs.cfg.Now()
-	s := &SessionState{
-		cfg: hs.cfg, state: hs.state, selector: hs.selector, handshaker: hs, wake: hs.wake,
-		pull:         pull{applier: hs.applier, protocolVersion: w.Proto, writtenAt: now},
-		requests:     newRequests(),
-		lastReceived: now,
-	}
-	s.sender = newSender(&s.pull, w, now)
-	hs.state.updateLink(func(l *link) { s.pull.repairs = l.repairs.resume(h.Staged) })
-	hs.recordWelcome(s, w, sentAt)
-	return s, nil
-}
 
 // Receive processes a frame from the master. If the frame is a final batch, it has been applied to the
 // base when Receive returns. After an error the session is over, and the caller must call End.
@@ -202,12 +157,13 @@ func (s *SessionState) handleHeartbeatReply(f *syncproto.Heartbeat, sentAt, now 
 	s.recordUpstream(f.Head, sentAt, f.AgeMillis, offset, rtt)
 }
 
-// handleRefusal returns the error for a frame that rejects a handshake or ends a session. If the node was
-// removed from the cluster, it records that.
-func (hs *handshaker) handleRefusal(f syncproto.Frame) error {
-	err := refusalError(f)
-	if crm.CodeOf(err) != crm.CodeRemoved || hs.state.isRemoved() {
-		return err
-	}
-	return errors.Join(err, hs.markRemoved())
+// recordUpstream records the head, clock offset and RTT from an upstream's reply to a request sent at
+// sentAt.
+func (s *SessionState) recordUpstream(head crm.Rev, sentAt time.Time, ageMillis uint32, offset, rtt time.Duration) {
+	s.state.update(func(p *position, l *link) {
+		l.clockOffset, l.rtt, l.upstreamIsNotLeader = offset, rtt, ageMillis > 0
+		s.selector.RecordRTT(rtt)
+		l.recordHead(head, p.rev, headTime(sentAt, ageMillis))
+	})
+	s.cfg.Metrics.mastersRTT.Observe(rtt.Seconds())
 }

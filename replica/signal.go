@@ -37,3 +37,11 @@ type wakeups struct {
 func newWakeups() wakeups {
 	return wakeups{send: make(chan struct{}, 1), repair: make(chan struct{}, 1), maintain: make(chan struct{}, 1)}
 }
+
+// notify signals a channel of capacity 1 without blocking.
+func notify(c chan struct{}) {
+	select {
+	case c <- struct{}{}:
+	default:
+	}
+}

@@ -9,6 +9,7 @@ import (
 
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/replica/internal/upstream"
+	serving "github.com/tradepost-crm/tradepost/syncproto/syncserver"
 )
 
 // A Status describes the state of the node. Times are UTC. A zero time or revision means never.
@@ -140,4 +141,30 @@ func sessionErrorCode(err error) crm.Code {
 		return crm.CodeUnavailable
 	}
 	return code
+}
+
+// A RelayStatus describes the state of a relay.
+type RelayStatus struct {
+	Address   string `json:"address"`
+	Nodes     int    `json:"nodes"`                // connected downstream nodes
+	LastError string `json:"last_error,omitempty"` // why the relay cannot serve
+}
+
+func (r *Replica) relayStatus() *RelayStatus {
+	if r.relay == nil {
+		return nil
+	}
+	s := &RelayStatus{Address: r.cfg.Relay.Address, Nodes: len(r.relay.server.Sessions())}
+	if err := r.relay.ready(); err != nil {
+		s.LastError = err.Error()
+	}
+	return s
+}
+
+// DownstreamSessions returns the relay's downstream sessions, or nil if this node is not a relay.
+func (r *Replica) DownstreamSessions() []serving.SessionStatus {
+	if r.relay == nil {
+		return nil
+	}
+	return r.relay.server.Sessions()
 }

@@ -158,3 +158,39 @@ func hasOrphans(j *store.JournalTx, tx *store.Tx, node crm.NodeID, since, last c
 	}
 	return false, nil
 }
+
+// redactTerritoryRejections redacts the mutations that were rejected because the site's territory was
+// revoked. No data of that territory may remain, even in a rejected edit.
+func redactTerritoryRejections(j *store.JournalTx, outcomes []crm.Outcome) error {
+	for _, o := range outcomes {
+		if o.Code != crm.CodeTerritory {
+			continue
+		}
+		if _, err := j.Redact(o.Seq); err != nil {
+			return err
+		}
+		if err := setNumber(j, metaCompact, uint64(o.Rev)); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// redactConfirmedRejections calls redactTerritoryRejections for newly confirmed mutations, using their
+// outcomes in the base.
+func (f *files) redactConfirmedRejections(j *store.JournalTx, tx *store.Tx, confirmed []crm.Seq) error {
+	if len(confirmed) == 0 {
+		return nil
+	}
+	var outcomes []crm.Outcome
+	for o, err := range tx.Outcomes(f.cfg.ID.Node, confirmed[0]-1) {
+		if err != nil {
+			return err
+		}
+		if o.Seq > confirmed[len(confirmed)-1] {
+			break
+		}
+		outcomes = append(outcomes, o)
+	}
+	return redactTerritoryRejections(j, outcomes)
+}

@@ -217,15 +217,6 @@ func dropOutcomesAfter(tx *store.Tx, fork crm.Rev) error {
 	return nil
 }
 
-// setSwitching adjusts p for a base that is switching to lineage l. Readers keep the old timeline and
-// revision, while the cursor moves back to the fork, in the new timeline.
-func (p *position) setSwitching(tx *store.Tx, l crm.Lineage) error {
-	own, err := tx.Lineage()
-	p.readPoint = readPoint{p.timeline, p.rev}
-	p.timeline, p.rev = l.Timeline, min(p.rev, own.LastCommonRev(l))
-	return err
-}
-
 // allTerritories returns every territory that the base knows of.
 func allTerritories(tx *store.Tx) ([]crm.TerritoryID, error) {
 	all := []crm.TerritoryID{crm.Shared}

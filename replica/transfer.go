@@ -41,10 +41,3 @@ func (l *link) transferStatus(p position, outbox int) Transfer {
 	}
 	return t
 }
-
-// updateTransfer modifies the transfer log.
-func (st *state) updateTransfer(edit func(*transferLog)) {
-	st.mu.Lock()
-	defer st.mu.Unlock()
-	edit(&st.link.transfer)
-}

@@ -1,7 +1,6 @@
 package replica
 
 import (
-	"errors"
 	"fmt"
 
 	"github.com/tradepost-crm/tradepost/crm"
@@ -81,17 +80,6 @@ func (a *applier) validateChain(own syncproto.NodeState) error {
 	})
 }
 
-// lastSeq reads the Seq of the newest local mutation from the journal. The cached position may not yet
-// include a mutation that was already sent.
-func (f *files) lastSeq() (seq crm.Seq, err error) {
-	err = f.journal.View(func(j *store.JournalTx) error {
-		id, err := j.Identity()
-		seq = id.NextSeq - 1
-		return err
-	})
-	return seq, err
-}
-
 // validateRecord checks a record in a batch. The record must not be newer than batchEndRev, nor older than
 // the local copy.
 func validateRecord(old, updated *crm.Record, batchEndRev crm.Rev) error {
@@ -106,13 +94,4 @@ func validateRecord(old, updated *crm.Record, batchEndRev crm.Rev) error {
 		return badBatch("record %s is at revision %d locally, but the batch has the older revision %d", updated.ID, old.Stamp.Rev, updated.Stamp.Rev)
 	}
 	return nil
-}
-
-// countRejectedFrame increments the rejected-frames metric if err is a frame or version error. It returns err.
-func (m *Metrics) countRejectedFrame(err error) error {
-	e, ok := errors.AsType[*crm.Error](err)
-	if ok && (e.Code == syncproto.CodeFrame || e.Code == syncproto.CodeVersion) {
-		m.rejectedFrames.WithLabelValues(string(e.Code)).Inc()
-	}
-	return err
 }

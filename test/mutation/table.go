@@ -104,7 +104,7 @@ var Mutants = []Mutant{
 		Old: "w.skipRemovalsUpTo = cmp.Or(f.stagedSince, head)", New: "w.skipRemovalsUpTo = head",
 	},
 	{
-		Name: "digest not compared", File: "replica/repair_apply.go", Package: "replica", Test: "TestDigest_MismatchIsAlarmedAndRepaired",
+		Name: "digest not compared", File: "replica/change_repair.go", Package: "replica", Test: "TestDigest_MismatchIsAlarmedAndRepaired",
 		Old: "if string(got[:len(want.Sum)]) == string(want.Sum[:]) && corrupt.IsEmpty() {", New: "if got != (store.Digest{}) {",
 	},
 	{
@@ -131,7 +131,7 @@ var Mutants = []Mutant{
 		Old: "return a.validateChain(own)", New: "_ = own",
 	},
 	{
-		Name: "base version not resolved per field", File: "replica/seen.go", Package: "replica", Test: "TestSeen_ResolvedPerField",
+		Name: "base version not resolved per field", File: "replica/commit_seen.go", Package: "replica", Test: "TestSeen_ResolvedPerField",
 		Old: "ops, err := w.resolveOpSeen(op)", New: "ops, err := []crm.Op{op}, error(nil)",
 	},
 	{
@@ -139,7 +139,7 @@ var Mutants = []Mutant{
 		Old: "c.receipt, c.err = crm.Receipt{}, fmt.Errorf(\"save edit: %w\", err)", New: "c.err = nil",
 	},
 	{
-		Name: "revoked territory not purged", File: "replica/purge.go", Package: "replica", Test: "TestPurge_LostGrantLeavesNoByte",
+		Name: "revoked territory not purged", File: "replica/change_purge.go", Package: "replica", Test: "TestPurge_LostGrantLeavesNoByte",
 		Old: "if granted.writable(t) || c.hasDigest(t) {", New: "if granted.siteExists {",
 	},
 	{

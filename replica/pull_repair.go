@@ -5,7 +5,6 @@ import (
 	"maps"
 
 	"github.com/tradepost-crm/tradepost/crm"
-	"github.com/tradepost-crm/tradepost/store"
 	"github.com/tradepost-crm/tradepost/syncproto"
 )
 
@@ -185,24 +184,4 @@ func (p *pull) retryRepair(failed buckets, cause string) error {
 		}
 		return list
 	})
-}
-
-// tolerateCorruption handles a corruption error from updating the journal without failing the caller, so
-// that the change to the base is kept. Other errors are returned unchanged. If a base record is corrupt,
-// its repair rebuilds the overlay. If the journal is corrupt, the overlay stays unchanged until the
-// journal is writable again.
-func (rp *repairer) tolerateCorruption(err error) error {
-	e, ok := errors.AsType[*crm.Error](err)
-	if !ok || e.Code != crm.CodeCorrupt {
-		return err
-	}
-	rp.files.markOverlayStale()
-	if d, ok := errors.AsType[*store.CorruptRecordError](err); ok {
-		return rp.handleCorruptRecord(d)
-	}
-	if e.Item != rp.files.journal.Path() {
-		return err
-	}
-	rp.markJournalCorrupt(err.Error())
-	return nil
 }

@@ -3,10 +3,7 @@ package replica
 import (
 	"context"
 	"errors"
-	"slices"
 	"time"
-
-	"github.com/tradepost-crm/tradepost/store"
 )
 
 // errSwitchingUpstream ends a session because another node is nearer.
@@ -22,33 +19,6 @@ func (s *session) shouldLeaveIsolated(ageMillis uint32) (leave bool) {
 		leave = s.selector.ShouldLeave(time.Duration(ageMillis)*time.Millisecond) && !p.hasStaged()
 	})
 	return leave
-}
-
-// Upstreams returns the upstream addresses without duplicates: the configured ones, then those from the
-// last Welcome, then those in the membership records.
-func (r *Replica) Upstreams() []string { return r.dialer.addresses() }
-
-// addresses implements [Replica.Upstreams].
-func (d *dialer) addresses() []string {
-	fromWelcome := d.state.currentLink().masters
-	var fromMembership []string
-	err := d.files.base.View(func(tx *store.Tx) error {
-		membership, err := d.files.members.At(tx)
-		if err == nil {
-			fromMembership = membership.CandidateAddresses(0, d.cfg.ID.Node)
-		}
-		return err
-	})
-	if err != nil {
-		d.cfg.Logger.Debug("failed to read upstream addresses from the base", "error", err)
-	}
-	var out []string
-	for _, addr := range slices.Concat(d.cfg.Masters(), fromWelcome, fromMembership) {
-		if addr != "" && !slices.Contains(out, addr) {
-			out = append(out, addr)
-		}
-	}
-	return out
 }
 
 // probeLoop probes the candidates, and ends the session when one is clearly nearer than the current

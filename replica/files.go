@@ -72,11 +72,6 @@ func (f *files) viewBoth(fn func(*store.JournalTx, *store.Tx) error) error {
 	})
 }
 
-// ViewFiles calls fn with the transactions that a Read would use, for checks of the overlay. fn must not write.
-func (r *Replica) ViewFiles(fn func(*store.JournalTx, *store.Tx) error) error {
-	return r.files.viewBoth(fn)
-}
-
 // editJournal calls fn with a writable journal transaction and a read-only base transaction, and commits
 // if fn returns nil. If the journal is behind the base, it is rebased first.
 func (f *files) editJournal(fn func(*store.JournalTx, *store.Tx) error) error {
@@ -154,3 +149,52 @@ func (f *files) markJournalBehind(cause error) error {
 
 // isUnsynced reports whether err means that a write is visible but may not be durable.
 func isUnsynced(err error) bool { return crm.CodeOf(err) == crm.CodeUnsynced }
+
+// errNothingToWrite rolls back a transaction that has nothing to write.
+var errNothingToWrite = errors.New("nothing to write")
+
+// membership implements [Replica.Membership].
+func (f *files) membership() (membership *serving.Membership, err error) {
+	err = f.base.View(func(tx *store.Tx) error {
+		membership, err = f.members.At(tx)
+		return err
+	})
+	return membership, err
+}
+
+// lastSeq reads the Seq of the newest local mutation from the journal. The cached position may not yet
+// include a mutation that was already sent.
+func (f *files) lastSeq() (seq crm.Seq, err error) {
+	err = f.journal.View(func(j *store.JournalTx) error {
+		id, err := j.Identity()
+		seq = id.NextSeq - 1
+		return err
+	})
+	return seq, err
+}
+
+// minShrinkBytes is the amount of free space below which the journal is not shrunk. That space is reused
+// during the next outage.
+const minShrinkBytes = 16 << 20
+
+// shrinkJournal releases the free space that an outage left in the journal.
+func (f *files) shrinkJournal() error {
+	if f.journal.Stats().Bytes < minShrinkBytes {
+		return nil
+	}
+	if err := f.journal.Checkpoint(); err != nil { // deletions free their pages only then
+		return err
+	}
+	if s := f.journal.Stats(); s.FreeBytes < minShrinkBytes || s.FreeBytes < s.Bytes/2 {
+		return nil
+	}
+	return f.journal.Compact()
+}
+
+// compact rewrites both files without their free pages.
+func (f *files) compact() error {
+	if err := f.base.Compact(); err != nil {
+		return err
+	}
+	return f.journal.Compact()
+}

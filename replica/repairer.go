@@ -1,6 +1,7 @@
 package replica
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"maps"
@@ -294,4 +295,69 @@ func (rp *repairer) resetBase() error {
 	rp.baseCorruptionCause = ""
 	rp.mu.Unlock()
 	return rp.loadPendingRepairs()
+}
+
+// tolerateCorruption handles a corruption error from updating the journal without failing the caller, so
+// that the change to the base is kept. Other errors are returned unchanged. If a base record is corrupt,
+// its repair rebuilds the overlay. If the journal is corrupt, the overlay stays unchanged until the
+// journal is writable again.
+func (rp *repairer) tolerateCorruption(err error) error {
+	e, ok := errors.AsType[*crm.Error](err)
+	if !ok || e.Code != crm.CodeCorrupt {
+		return err
+	}
+	rp.files.markOverlayStale()
+	if d, ok := errors.AsType[*store.CorruptRecordError](err); ok {
+		return rp.handleCorruptRecord(d)
+	}
+	if e.Item != rp.files.journal.Path() {
+		return err
+	}
+	rp.markJournalCorrupt(err.Error())
+	return nil
+}
+
+// verifyJournal scans the whole journal, and resumes accepting edits if it finds no corruption.
+func (rp *repairer) verifyJournal(ctx context.Context) error {
+	const budget = 10_000 // entries per call to Scrub
+	for cursor, first := []byte(nil), true; first || cursor != nil; first = false {
+		next, findings, err := rp.files.journal.Scrub(ctx, cursor, budget)
+		if err != nil || len(findings) > 0 {
+			return err
+		}
+		cursor = next
+	}
+	rp.markJournalHealthy()
+	return nil
+}
+
+// scheduleTailScan sets the journal's compaction marker if the tail is not empty, so that redactOrphans
+// runs once the base is complete again. The new base may lack records that the tail's mutations refer to.
+func (rp *repairer) scheduleTailScan(j *store.JournalTx) error {
+	for _, err := range j.Tail(0) {
+		if err := rp.tolerateCorruption(err); err != nil {
+			return err
+		}
+		return setNumber(j, metaCompact, 0)
+	}
+	return nil
+}
+
+// storeOptions returns the store options for the file db, which is "journal" or "base".
+func (rp *repairer) storeOptions(db string) store.Options {
+	o := rp.cfg.Store
+	o.Site = rp.cfg.ID.Site
+	commitTime, fsyncTime := rp.cfg.Metrics.commitTime.WithLabelValues(db), rp.cfg.Metrics.fsyncTime.WithLabelValues(db)
+	o.Logger, o.OnCommit = rp.cfg.Logger, func(c store.CommitStats) {
+		commitTime.Observe(c.Duration.Seconds())
+		fsyncTime.Observe(c.Write.Seconds())
+		rp.reportDiscardedCorruptRecords(db, slices.DeleteFunc(c.DiscardedCorrupt, func(k store.RecordKey) bool {
+			return db == "base" && rp.hasPendingRepair(k) || db == "journal" && rp.journalErr() != nil
+		}), "the record was unreadable")
+	}
+	o.OnSyncFailure = func(err error) {
+		rp.cfg.Metrics.recordSync(db, err)
+		notify(rp.wake.send) // send the edits that were held back
+	}
+	return o
 }

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/internal/meter"
 	"github.com/tradepost-crm/tradepost/internal/tracing"
 )
 
@@ -35,4 +36,13 @@ func (c *change) traceApplied(start time.Time) {
 	for e, rev := range c.tracedEditRevs {
 		c.cfg.Tracer.ReportStep("apply", e, start, slog.Int64("tradepost.rev", int64(rev)), slog.Int("tradepost.batch.records", len(c.changed)))
 	}
+}
+
+// observeVisibility measures, by the master's clock, how long an edit from another site took to arrive.
+func (a *applier) observeVisibility(s crm.Stamp) {
+	if s.Node == a.cfg.ID.Node {
+		return
+	}
+	delay := a.cfg.Now().Add(a.state.clockOffset()).Sub(s.HLC.Time())
+	meter.Observe(a.cfg.Metrics.visibilityDelay, delay, a.cfg.Tracer.TraceID(tracing.Edit{Node: s.Node, Seq: s.Seq}))
 }

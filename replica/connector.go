@@ -2,21 +2,16 @@ package replica
 
 import (
 	"context"
-	"crypto/tls"
-	"encoding/binary"
 	"errors"
 	"fmt"
 	"io"
 	"log/slog"
 	"net"
-	"slices"
 	"time"
 
 	"github.com/tradepost-crm/tradepost/crm"
-	"github.com/tradepost-crm/tradepost/internal/auth"
 	"github.com/tradepost-crm/tradepost/internal/flow"
 	"github.com/tradepost-crm/tradepost/replica/internal/upstream"
-	"github.com/tradepost-crm/tradepost/store"
 	"github.com/tradepost-crm/tradepost/syncproto"
 	serving "github.com/tradepost-crm/tradepost/syncproto/syncserver"
 )
@@ -90,14 +85,6 @@ func (c *connector) backOff(ctx context.Context, maxDelay time.Duration, cause e
 	}
 }
 
-func (c *Config) randomDelay(maxDelay time.Duration) time.Duration {
-	var b [8]byte
-	if _, err := c.Rand.Read(b[:]); err != nil {
-		return maxDelay
-	}
-	return time.Duration(binary.BigEndian.Uint64(b[:]) % uint64(maxDelay+1))
-}
-
 // connectOnce tries each candidate in turn and runs one session with the first that accepts. It returns
 // that session after it has ended, or nil if there was none.
 func (c *connector) connectOnce(ctx context.Context) (*session, error) {
@@ -167,69 +154,6 @@ func (c *connector) connect(ctx context.Context, addr string) (*session, error) 
 	}
 	flow.Of(transport).SetTimeout(0) // the session has its own
 	return s, nil
-}
-
-// A dialer knows which nodes may serve this one, and opens authenticated transports to them.
-type dialer struct {
-	cfg   *Config
-	files *files
-	state *state
-}
-
-// dial opens a transport to a node that serves replicas. The transport has a [flow.Conn] with the given timeout.
-func (d *dialer) dial(ctx context.Context, addr string, config *tls.Config, timeout time.Duration) (net.Conn, error) {
-	dialCtx, cancel := context.WithTimeout(ctx, timeout)
-	defer cancel()
-	raw, err := d.cfg.Dial(dialCtx, addr)
-	if err != nil {
-		return nil, err
-	}
-	if raw = flow.Watch(raw, timeout); config == nil {
-		return raw, nil
-	}
-	c := tls.Client(raw, config)
-	if err := c.HandshakeContext(ctx); err != nil {
-		return nil, errors.Join(fmt.Errorf("tls: %w", err), raw.Close())
-	}
-	id, err := auth.PeerIdentity(c.ConnectionState())
-	if err == nil {
-		err = d.verify(id, addr)
-	}
-	if err != nil {
-		return nil, errors.Join(err, raw.Close())
-	}
-	return c, nil
-}
-
-// VerifyUpstream accepts a master, or a relay that the membership records allow to serve this node. Until the
-// node has those records, it accepts a relay at a configured address. A refusal has code forbidden.
-func (r *Replica) VerifyUpstream(id auth.Identity, addr string) error {
-	return r.dialer.verify(id, addr)
-}
-
-// verify implements [Replica.VerifyUpstream].
-func (d *dialer) verify(id auth.Identity, addr string) error {
-	if id.Role == auth.RoleMaster {
-		return nil
-	}
-	trusted := false
-	err := d.files.base.View(func(tx *store.Tx) error {
-		membership, err := d.files.members.At(tx)
-		if err != nil {
-			return err
-		}
-		if _, known := membership.Nodes[d.cfg.ID.Node]; !known {
-			trusted = slices.Contains(d.cfg.Masters(), addr)
-			return nil
-		}
-		trusted = membership.MayServe(crm.NodeID(id.Node), d.cfg.ID.Node) && membership.Nodes[crm.NodeID(id.Node)].Site == id.Site
-		return nil
-	})
-	if err == nil && !trusted {
-		message := fmt.Sprintf("peer %s is neither a master nor a relay that is allowed to serve this node", id)
-		err = &crm.Error{Code: crm.CodeForbidden, Op: "connect", Item: addr, Message: message}
-	}
-	return err
 }
 
 // handshake sends Hello on a transport and processes the reply.

@@ -1,0 +1,59 @@
+package replica
+
+import (
+	"context"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+
+	"github.com/tradepost-crm/tradepost/internal/auth"
+	"github.com/tradepost-crm/tradepost/syncproto"
+	serving "github.com/tradepost-crm/tradepost/syncproto/syncserver"
+)
+
+// Membership returns the cluster membership as this node knows it.
+func (r *Replica) Membership() (membership *serving.Membership, err error) {
+	return r.files.membership()
+}
+
+// Upstreams returns the upstream addresses without duplicates: the configured ones, then those from the
+// last Welcome, then those in the membership records.
+func (r *Replica) Upstreams() []string { return r.dialer.addresses() }
+
+// VerifyUpstream accepts a master, or a relay that the membership records allow to serve this node. Until the
+// node has those records, it accepts a relay at a configured address. A refusal has code forbidden.
+func (r *Replica) VerifyUpstream(id auth.Identity, addr string) error {
+	return r.dialer.verify(id, addr)
+}
+
+// KeyVersion returns a value that changes when the upstream has other encryption keys for this node. It returns
+// 0 if that is unknown, as it is without a session.
+func (r *Replica) KeyVersion() uint32 {
+	if s := r.state.currentLink().session; s != nil {
+		return s.keyVersion.Load()
+	}
+	return 0
+}
+
+// RoundTrips returns the wan_rtt_seconds histograms, labeled by peer_site and proto.
+func (r *Replica) RoundTrips() prometheus.ObserverVec { return r.cfg.Metrics.rttBySite }
+
+// livenessTimeout limits how long Liveness waits for the masters.
+const livenessTimeout = 2 * time.Second
+
+// Liveness asks a master which nodes are in contact with the cluster. A replica learns this only on request,
+// so that it causes no idle traffic. If no master answers within 2 s, the result has only the contacts from
+// earlier answers, and every node's reachability is unknown.
+func (r *Replica) Liveness(ctx context.Context) serving.Liveness {
+	ctx, cancel := context.WithTimeout(ctx, livenessTimeout)
+	defer cancel()
+	if s := r.state.currentLink().session; s != nil {
+		askedAt := r.cfg.Now()
+		if a, err := s.ask(ctx, syncproto.AskContacts); err == nil {
+			l := serving.LivenessOf(a, askedAt)
+			r.lastContacts.Merge(l)
+			return l
+		}
+	}
+	return serving.Liveness{LastContact: r.lastContacts.All()}
+}
