@@ -148,7 +148,7 @@ func (rd *Reader) NotifyOwnerIfVIP(e *crm.Entity, rec *crm.Record) error {
 	if user == nil || err != nil {
 		return err
 	}
-	ownerEmail := user.Value(users.Field("email").ID).Str()
+	ownerEmail := users.Row(user).Text("email")
 	if crm.FoldCase(ownerEmail) != crm.FoldCase(actor) && rd.App.visits.markVisited(actor, rec.ID, rd.App.Now().Unix()/3600) {
 		message := actor + " opened " + e.TitleOf(rec) + ", a record that you own and that is tagged " + tagVIP
 		rd.App.queueReviewItem(crm.KindNotice, ownerEmail, e.Name, rec.ID, codeVIPOpened, message)

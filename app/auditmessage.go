@@ -34,19 +34,9 @@ var (
 	recipientFields = []string{"recipients", "copies", "blind_copies", "number"}
 )
 
-func valueOf(e *crm.Entity, r *crm.Record, field string) crm.Value {
-	if r == nil || e == nil {
-		return crm.Value{}
-	}
-	if f := e.Field(field); f != nil {
-		return r.Value(f.ID)
-	}
-	return crm.Value{}
-}
-
 func (s *auditState) addLinks(e *crm.Entity, r *crm.Record) {
 	for _, name := range subjectLinks {
-		if v := valueOf(e, r, name); v.Kind() == crm.Link {
+		if v := e.Row(r).Value(name); v.Kind() == crm.Link {
 			s.add(name, v.Link())
 		}
 	}
@@ -54,8 +44,8 @@ func (s *auditState) addLinks(e *crm.Entity, r *crm.Record) {
 
 // addSubjects adds the records that an activity is about, if it is a message.
 func (s *auditState) addSubjects(e *crm.Entity, activity *crm.Record) {
-	isSet := func(field string) bool { return !valueOf(e, activity, field).IsNull() }
-	if slices.Contains(messageKinds, valueOf(e, activity, "kind").Str()) || slices.ContainsFunc(mailFields, isSet) {
+	isSet := func(field string) bool { return e.Row(activity).Has(field) }
+	if slices.Contains(messageKinds, e.Row(activity).Text("kind")) || slices.ContainsFunc(mailFields, isSet) {
 		s.addLinks(e, activity)
 	}
 }
@@ -185,7 +175,7 @@ func (a *App) sendEntries(ctx context.Context, c Caller, schema *crm.Schema, ops
 				entry: audit.Entry{Time: a.Now(), Actor: c.Actor, Kind: KindSend, Route: string(c.Channel), Entity: e.Name}}
 			var to []string
 			for _, field := range recipientFields {
-				to = append(to, addressesIn(valueOf(e, r, field))...)
+				to = append(to, addressesIn(e.Row(r).Value(field))...)
 			}
 			if s.entry.Action, err = a.sendAction(rd, c.Actor, e, r, to); err != nil {
 				return err
@@ -224,14 +214,14 @@ func (a *App) sendAction(rd *store.Reader, sender string, e *crm.Entity, message
 	recognize := func(r *crm.Record) {
 		entity := rd.Schema().EntityByID(r.Entity)
 		isNew := func(field string) bool {
-			if valueOf(entity, r, field).IsNull() {
+			if !entity.Row(r).Has(field) {
 				return false
 			}
-			s := r.Cell(entity.Field(field).ID).Stamp
+			s := entity.Row(r).Cell(field).Stamp
 			return strings.EqualFold(s.Actor, sender) && a.Now().Sub(s.HLC.Time()) < newAddressAge
 		}
 		for _, field := range []string{"email", "fax"} {
-			matches := func(address string) bool { return strings.EqualFold(address, valueOf(entity, r, field).Str()) }
+			matches := func(address string) bool { return strings.EqualFold(address, entity.Row(r).Text(field)) }
 			if unknown = slices.DeleteFunc(unknown, matches); !isNew(field) && !isNew("account") {
 				unproven = slices.DeleteFunc(unproven, matches)
 			}
@@ -244,7 +234,7 @@ func (a *App) sendAction(rd *store.Reader, sender string, e *crm.Entity, message
 			recognize(r)
 		}
 	}
-	account := valueOf(e, message, "account")
+	account := e.Row(message).Value("account")
 	for _, people := range []*crm.Entity{rd.Schema().Entity("user"), rd.Schema().Entity("contact")} {
 		if people == nil || !slices.ContainsFunc(people.Indexes, func(x crm.Index) bool { return slices.Equal(x.Fields, []string{"email"}) }) {
 			continue
@@ -254,7 +244,7 @@ func (a *App) sendAction(rd *store.Reader, sender string, e *crm.Entity, message
 				if err != nil {
 					return "", err
 				}
-				if r.Entity == catalog.User || !account.IsNull() && valueOf(people, r, "account").Equal(account) {
+				if r.Entity == catalog.User || !account.IsNull() && people.Row(r).Value("account").Equal(account) {
 					recognize(r)
 				}
 			}
@@ -292,7 +282,7 @@ func (c *Call) AuditScheduledExport(ctx context.Context, schedule *crm.Record, t
 func ScheduledRecipients(rd *store.Reader, e *crm.Entity, r *crm.Record, at time.Time) ([]string, error) {
 	past, err := rd.History(r)
 	for ; err == nil; r, past = r.BeforeLastChange(past[0]), past[1:] {
-		if to := valueOf(e, r, "to"); !to.IsNull() && !r.Cell(e.Field("to").ID).Stamp.HLC.Time().After(at) {
+		if to := e.Row(r).Value("to"); !to.IsNull() && !e.Row(r).Cell("to").Stamp.HLC.Time().After(at) {
 			return addressesIn(to), nil
 		}
 		if len(past) == 0 {

@@ -29,7 +29,7 @@ func RedactReason(text string) string {
 
 // redactName removes the first and last name of a person from text.
 func redactName(text string, e *crm.Entity, person *crm.Record) string {
-	name := valueOf(e, person, "first_name").Str() + " " + valueOf(e, person, "last_name").Str()
+	name := e.Row(person).Text("first_name") + " " + e.Row(person).Text("last_name")
 	parts := word.FindAllString(crm.FoldText(name), -1)
 	return word.ReplaceAllStringFunc(text, func(w string) string {
 		if slices.Contains(parts, crm.FoldText(w)) {

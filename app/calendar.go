@@ -20,9 +20,9 @@ func (rd *Reader) Calendar() (report.Calendar, error) {
 	if err != nil {
 		return report.Calendar{}, err
 	}
-	locales, country := []string{p.text(p.user, "locale"), rd.Languages}, ""
+	locales, country := []string{p.rd.Row(p.user).Text("locale"), rd.Languages}, ""
 	if len(p.sites) > 0 {
-		locales, country = append(locales, p.text(p.sites[0], "language")), p.text(p.sites[0], "country")
+		locales, country = append(locales, p.rd.Row(p.sites[0]).Text("language")), p.rd.Row(p.sites[0]).Text("country")
 	}
 	month, err := p.fiscalYearStart()
 	return report.Calendar{Zone: p.zone(rd.Caller), FirstWeekday: firstWeekday(locales, phone.Region(country)), FiscalYearStart: month}, err
@@ -35,18 +35,18 @@ func (p profile) fiscalYearStart() (time.Month, error) {
 	}
 	site := ""
 	if len(p.sites) > 0 {
-		site = crm.FoldText(p.text(p.sites[0], "name"))
+		site = crm.FoldText(p.rd.Row(p.sites[0]).Text("name"))
 	}
 	start := time.January
 	for rec, err := range p.rd.Scan(e) {
 		if err != nil {
 			return start, err
 		}
-		month, err := time.Parse("January", p.text(rec, "fiscal_year_start"))
+		month, err := time.Parse("January", p.rd.Row(rec).Text("fiscal_year_start"))
 		if err != nil {
 			continue // not set
 		}
-		if s := crm.FoldText(p.text(rec, "site")); s == "" {
+		if s := crm.FoldText(p.rd.Row(rec).Text("site")); s == "" {
 			start = month.Month()
 		} else if s == site {
 			return month.Month(), nil

@@ -21,13 +21,8 @@ type Recipient struct{ Email, Name, Language string }
 
 // RecipientOf returns the recipient for a user or contact record.
 func RecipientOf(e *crm.Entity, r *crm.Record) Recipient {
-	text := func(name string) string {
-		if f := e.Field(name); f != nil {
-			return r.Value(f.ID).Str()
-		}
-		return ""
-	}
-	return Recipient{text("email"), e.TitleOf(r), text("locale")}
+	row := e.Row(r)
+	return Recipient{row.Text("email"), e.TitleOf(r), row.Text("locale")}
 }
 
 // checkSendsEmail refuses an edit that would queue an email as a side effect, such as an import of exported activities.

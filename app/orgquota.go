@@ -113,7 +113,7 @@ func (m *limitedNode) checkUsers(ctx context.Context, req crm.Request) error {
 // seats returns 1 for an active user with a role, and otherwise 0.
 func seats(s *crm.Schema, user *crm.Record) int {
 	e := s.EntityByID(catalog.User)
-	if user == nil || user.Deleted || user.Value(e.Field("active").ID).Equal(crm.BoolValue(false)) || user.Value(e.Field("roles").ID).IsNull() {
+	if user == nil || user.Deleted || e.Row(user).Value("active").Equal(crm.BoolValue(false)) || !e.Row(user).Has("roles") {
 		return 0
 	}
 	return 1

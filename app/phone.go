@@ -105,9 +105,5 @@ func (n PhoneNormalizer) country(e *crm.Entity, id crm.RecordID, cells []crm.Inp
 			return n.country(parent, rec.Value(f.ID).Link(), nil, depth-1)
 		}
 	}
-	site := ""
-	if f := e.Field("site"); f != nil { // a user or a letterhead
-		site = rec.Value(f.ID).Str()
-	}
-	return n.Reader.SiteCountry(site)
+	return n.Reader.SiteCountry(e.Row(rec).Text("site")) // a user or a letterhead has a site
 }

@@ -83,7 +83,7 @@ func (a *App) useHomeTerritory(rd *store.Reader, req *crm.Request) error {
 		return nil
 	}
 	p, err := a.profileOf(rd, req.Actor)
-	if err != nil || len(p.sites) == 0 || strings.EqualFold(p.text(p.sites[0], "name"), a.cfg.Site) {
+	if err != nil || len(p.sites) == 0 || strings.EqualFold(p.rd.Row(p.sites[0]).Text("name"), a.cfg.Site) {
 		return err
 	}
 	ops := slices.Clone(req.Ops)

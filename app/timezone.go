@@ -109,7 +109,7 @@ func (a *App) profileOf(rd *store.Reader, actor string) (p profile, err error) {
 			return p, err
 		}
 	}
-	for _, name := range slices.Compact([]string{p.text(p.user, "site"), a.cfg.Site}) {
+	for _, name := range slices.Compact([]string{p.rd.Row(p.user).Text("site"), a.cfg.Site}) {
 		site, err := p.find("site", "name", crm.TextValue(name))
 		if err != nil {
 			return p, err
@@ -134,23 +134,12 @@ func (p profile) find(entity, field string, v crm.Value) (*crm.Record, error) {
 	return p.rd.Record(e.ID, id)
 }
 
-// text returns the text in a field of rec, or "" if rec is nil or has no such field.
-func (p profile) text(rec *crm.Record, field string) string {
-	if rec == nil {
-		return ""
-	}
-	if f := p.rd.Schema().EntityByID(rec.Entity).Field(field); f != nil {
-		return rec.Value(f.ID).Str()
-	}
-	return ""
-}
-
 func (p profile) zone(c Caller) *time.Location {
 	if c.RequestZone != nil {
 		return c.RequestZone
 	}
 	for _, rec := range append([]*crm.Record{p.user}, p.sites...) {
-		name := p.text(rec, "time_zone")
+		name := p.rd.Row(rec).Text("time_zone")
 		// A name is validated by the node that stores it, so only a node with an older time zone database can
 		// fail here.
 		if zone, err := TimeZone(name); name != "" && err == nil {

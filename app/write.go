@@ -245,19 +245,19 @@ func checkBookmarks(rd *store.Reader, actor string, ops []crm.Op) error {
 			continue
 		}
 		draft := ops[i].Draft()
-		text := func(field string) string { return draft.Value(bookmark.Field(field).ID).Str() }
-		if text("user") == "" || text("entity") == "" || text("record") == "" { // the decision reports required fields
+		row := bookmark.Row(draft)
+		if row.Text("user") == "" || row.Text("entity") == "" || row.Text("record") == "" { // the decision reports required fields
 			continue
 		}
-		if access.NeedsAuthorization(actor) && crm.FoldCase(text("user")) != crm.FoldCase(actor) {
+		if access.NeedsAuthorization(actor) && crm.FoldCase(row.Text("user")) != crm.FoldCase(actor) {
 			message := "you can add " + strings.ToLower(bookmark.Plural) + " only for yourself; set user to " + actor
 			return &crm.Error{Code: crm.CodeForbidden, Item: "user", Message: message}
 		}
-		id, err := ParseID("record", text("record"))
+		id, err := ParseID("record", row.Text("record"))
 		if err != nil {
 			return err
 		}
-		e, _, err := LiveRecord(rd, text("entity"), id)
+		e, _, err := LiveRecord(rd, row.Text("entity"), id)
 		createsRecord := func(op crm.Op) bool { return op.Kind.MayCreate() && op.Ref() == e.Ref(id) }
 		if err != nil && (e == nil || !slices.ContainsFunc(ops, createsRecord)) {
 			return err

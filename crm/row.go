@@ -74,6 +74,9 @@ func (r Row) Title() string {
 	return r.Entity.TitleOf(r.Record)
 }
 
+// Subject returns the record, which must exist, as "entity:id".
+func (r Row) Subject() string { return SubjectRef(r.Entity, r.Record.ID) }
+
 // Input returns an input that sets the named field to v. It panics if e lacks the field, because a write must never be
 // dropped. Check with [Entity.Field] first if the field may be hidden, or if its name comes from a user.
 func (e *Entity) Input(name string, v Value) Input {
@@ -82,4 +85,15 @@ func (e *Entity) Input(name string, v Value) Input {
 		panic("crm: entity " + e.Name + " has no field " + name)
 	}
 	return Input{Field: f.ID, Value: v}
+}
+
+// InputValue returns the first value that inputs give the named field, or Null if they give none or e lacks the field.
+func (e *Entity) InputValue(inputs []Input, name string) Value {
+	f := e.Field(name)
+	for _, in := range inputs {
+		if f != nil && in.Field == f.ID {
+			return in.Value
+		}
+	}
+	return Value{}
 }

@@ -47,20 +47,13 @@ type Setting struct {
 
 // SettingOf reads a record of an entity with OptionSource. The result has no group.
 func SettingOf(e *Entity, r *Record) *Setting {
-	s := &Setting{ID: r.ID.String(), Record: r, Result: valueNamed(e, r, "result").Str()}
+	s := &Setting{ID: r.ID.String(), Record: r, Result: e.Row(r).Text("result")}
 	if len(e.Title) > 0 {
-		s.Name = valueNamed(e, r, e.Title[0]).Str()
+		s.Name = e.Row(r).Text(e.Title[0])
 	}
 	s.Key = cmp.Or(r.Value(FieldSettingKey).Str(), s.Name)
 	s.FormerNames = strings.FieldsFunc(r.Value(FieldFormerNames).Str(), func(c rune) bool { return c == '\n' })
 	return s
-}
-
-func valueNamed(e *Entity, r *Record, field string) Value {
-	if f := e.Field(field); f != nil {
-		return r.Value(f.ID)
-	}
-	return Value{}
 }
 
 // Value returns what a field stores to refer to s.
@@ -230,7 +223,7 @@ func settingsOf(schema *Schema, records []*Record) map[string]Settings {
 
 func sortSettings(e *Entity, list Settings) {
 	position := func(s *Setting) int64 {
-		if v := valueNamed(e, s.Record, "position"); !v.IsNull() {
+		if v := e.Row(s.Record).Value("position"); !v.IsNull() {
 			return v.Int()
 		}
 		return math.MaxInt64

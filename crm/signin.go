@@ -39,14 +39,8 @@ func SiteByName(v Finder, name string) (*Record, error) {
 // SignInSites returns the name of a user's own site, which may be "", and the names of the sites that head
 // office has added for the user. The schema must have the entity "user".
 func SignInSites(s *Schema, user *Record) (own string, added []string) {
-	e := s.Entity("user")
-	if f := e.Field("site"); f != nil {
-		own = user.Value(f.ID).Str()
-	}
-	if f := e.Field("signin_sites"); f != nil {
-		added = user.Value(f.ID).Set()
-	}
-	return own, added
+	row := s.Entity("user").Row(user)
+	return row.Text("site"), row.Value("signin_sites").Set()
 }
 
 // AdmitsUsersOf reports whether a branch accepts sign-ins from users of any of the given sites.

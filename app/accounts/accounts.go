@@ -174,7 +174,7 @@ func userIDsByEmail(rd *app.Reader) (map[string]string, error) {
 		if err != nil {
 			return nil, err
 		}
-		users[crm.FoldCase(rec.Value(e.Field("email").ID).Str())] = rec.ID.String()
+		users[crm.FoldCase(e.Row(rec).Text("email"))] = rec.ID.String()
 	}
 	return users, nil
 }

@@ -73,12 +73,8 @@ func (s *Service) Session(ctx context.Context, c *app.Call) (api.Session, error)
 		if user != nil {
 			e := rd.Schema().EntityByID(user.Entity)
 			out.User = &api.SearchHit{ID: user.ID.String(), Entity: e.Name, Title: e.TitleOf(user), ETag: rd.Version(user).String()}
-			if roles := e.Field("roles"); roles != nil {
-				out.Roles = user.Value(roles.ID).Set()
-			}
-			if locale := e.Field("locale"); locale != nil {
-				out.Locale = user.Value(locale.ID).Str()
-			}
+			out.Roles = e.Row(user).Value("roles").Set()
+			out.Locale = e.Row(user).Text("locale")
 		}
 		return err
 	})

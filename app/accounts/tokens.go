@@ -22,7 +22,7 @@ func actorOf(rd *app.Reader, entity string, id crm.RecordID) (string, error) {
 	if entity == "contact" {
 		return access.CustomerActor(rec.ID), nil
 	}
-	actor := rec.Value(e.Field("email").ID).Str()
+	actor := e.Row(rec).Text("email")
 	if !access.NeedsAuthorization(actor) { // the token would be an operator's
 		return "", app.Invalid("email", "%q is not an email address such as ana@example.com", app.Truncate(actor))
 	}

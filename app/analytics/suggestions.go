@@ -78,7 +78,7 @@ func (m *suggester) suggest(rd *app.Reader, target api.SuggestionTarget, sourceN
 		if err != nil {
 			return nil, err
 		}
-		if r == nil || r.Deleted || productValue(rd, r, "discontinued").Bool() || productValue(rd, r, "active").Equal(crm.BoolValue(false)) {
+		if r == nil || r.Deleted || rd.Row(r).Value("discontinued").Bool() || rd.Row(r).Value("active").Equal(crm.BoolValue(false)) {
 			continue
 		}
 		item := api.Suggestion{Kind: "cross_sell", Count: s.Count, Of: s.Of, Confidence: s.Confidence(), Lift: s.Lift}

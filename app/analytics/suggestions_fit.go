@@ -135,14 +135,6 @@ func largestSuggester(ctx context.Context, orders []basket.Order, products []bas
 	}
 }
 
-// productValue returns null if the field is hidden from the caller.
-func productValue(rd *app.Reader, r *crm.Record, field string) crm.Value {
-	if f := rd.Schema().EntityByID(r.Entity).Field(field); f != nil {
-		return r.Value(f.ID)
-	}
-	return crm.Value{}
-}
-
 func familiesAndPrices(rd *app.Reader, ids []crm.RecordID) ([]basket.Product, error) {
 	out := make([]basket.Product, len(ids))
 	for i, id := range ids {
@@ -153,7 +145,7 @@ func familiesAndPrices(rd *app.Reader, ids []crm.RecordID) ([]basket.Product, er
 		if r == nil {
 			continue
 		}
-		if family, price := productValue(rd, r, "family"), productValue(rd, r, "unit_price"); !family.IsNull() && !price.IsNull() {
+		if family, price := rd.Row(r).Value("family"), rd.Row(r).Value("unit_price"); !family.IsNull() && !price.IsNull() {
 			out[i] = basket.Product{Family: family.Str() + " " + price.Currency(), Price: float64(price.Int()) / math.Pow10(int(price.Scale()))}
 		}
 	}

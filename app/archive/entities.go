@@ -139,11 +139,3 @@ func entitiesOf(s *crm.Schema) []*crm.Entity {
 	slices.SortFunc(list, func(a, b *crm.Entity) int { return cmp.Or(rank(a)-rank(b), cmp.Compare(a.Name, b.Name)) })
 	return list
 }
-
-// valueOf returns the value of the named field, or Null if e has none.
-func valueOf(e *crm.Entity, r *crm.Record, name string) crm.Value {
-	if f := e.Field(name); f != nil {
-		return r.Value(f.ID)
-	}
-	return crm.Value{}
-}

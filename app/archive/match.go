@@ -120,7 +120,7 @@ func (m *matcher) matchLine(l *Line) error {
 		id, m.existing[other] = other, true
 		local, err = m.rd.Record(m.e.ID, id)
 	case m.e.ID == catalog.Allocation: // its product may have another ID here
-		id = derive.AllocationID(valueOf(m.e, r, "site").Str(), valueOf(m.e, r, "product").Link())
+		id = derive.AllocationID(m.e.Row(r).Text("site"), m.e.Row(r).Link("product"))
 	}
 	if id != r.ID {
 		m.pairs = append(m.pairs, l.ID, id.String())
@@ -171,7 +171,7 @@ func (m *matches) translateKeys(e *crm.Entity, r *crm.Record) {
 	for old, key := range m.keys {
 		if name := derive.TaxKey(crm.ChoiceValue(old.key)); printed != nil && old.entity == "tax_rate" && printed.Texts[name] != "" {
 			printed.Texts[derive.TaxKey(key)] = printed.Texts[name]
-			r.Cell(e.Field("snapshot").ID).Value = printed.Value()
+			e.Row(r).Cell("snapshot").Value = printed.Value()
 		}
 	}
 }

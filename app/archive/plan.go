@@ -134,7 +134,7 @@ func (l *loader) findCaller(rd *store.Reader) error {
 	users := rd.Schema().EntityByID(catalog.User)
 	user, err := rd.RecordByKey(users, users.Field("email"), crm.EmailValue(l.env.Caller.Actor))
 	if user != nil {
-		l.caller, l.callerRoles = user.ID, valueOf(users, user, "roles").Set()
+		l.caller, l.callerRoles = user.ID, users.Row(user).Value("roles").Set()
 	}
 	return err
 }

@@ -84,14 +84,14 @@ func (s *selection) includes(e *crm.Entity, r *crm.Record) (bool, error) {
 		return true, nil
 	case e.ID == catalog.Suppression:
 		err := s.findSuppressed()
-		return s.suppressed[crm.FoldCase(valueOf(e, r, "email").Str())], err
+		return s.suppressed[crm.FoldCase(e.Row(r).Text("email"))], err
 	case e.ID == crm.EntityModel: // it was fitted to all territories
 		return false, nil
 	case r.Territory != crm.Shared:
 		return r.Territory == crm.HeadOffice && r.Root.IsZero() && e.IsSettings(), nil
 	}
 	// A share or a bookmark goes with its record.
-	target, id, err := s.schema.ParseSubject(valueOf(e, r, "entity").Str() + ":" + valueOf(e, r, "record").Str())
+	target, id, err := s.schema.ParseSubject(e.Row(r).Text("entity") + ":" + e.Row(r).Text("record"))
 	if err != nil {
 		return true, nil
 	}
@@ -110,7 +110,7 @@ func (s *selection) findSuppressed() error {
 		if err != nil {
 			return err
 		}
-		s.suppressed[crm.FoldCase(valueOf(e, r, "email").Str())] = false
+		s.suppressed[crm.FoldCase(e.Row(r).Text("email"))] = false
 	}
 	for r, err := range s.rd.Recent(false, nil) {
 		if err != nil {

@@ -104,7 +104,7 @@ func (u *Undo) revert(rd *store.Reader, edit importer.Edit) (*row, error) {
 			next.SetCell(crm.Cell{Field: crm.FieldImportUndone, Value: crm.BoolValue(true), Stamp: next.Stamp})
 		}
 		for _, name := range policyOf(e).omit { // such as a revocation, which must not be undone
-			if c := stored.Cell(e.Field(name).ID); c != nil {
+			if c := e.Row(stored).Cell(name); c != nil {
 				next.SetCell(*c)
 			}
 		}
@@ -189,7 +189,7 @@ func (u *Undo) appendNeeds(refs []crm.RecordRef, rd *store.Reader, r *crm.Record
 		}
 	}
 	for _, p := range schema.Permissions {
-		if e.ID == catalog.User && slices.Contains(valueOf(e, r, "roles").Set(), p.Value(crm.PermissionRole).Str()) {
+		if e.ID == catalog.User && slices.Contains(e.Row(r).Value("roles").Set(), p.Value(crm.PermissionRole).Str()) {
 			refs = append(refs, p.Ref())
 		}
 	}

@@ -109,7 +109,7 @@ func (u *update) apply(v *crm.Record) *crm.Record {
 		}
 	}
 	placedBy := cmp.Or(u.entity.Parent, "territory")
-	if isLater && !u.continues || !valueOf(u.entity, next, placedBy).Equal(valueOf(u.entity, v, placedBy)) {
+	if isLater && !u.continues || !u.entity.Row(next).Value(placedBy).Equal(u.entity.Row(v).Value(placedBy)) {
 		next.Territory, next.Root = u.stored.Territory, u.stored.Root
 	}
 	return next

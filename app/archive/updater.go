@@ -310,7 +310,7 @@ func (u *updater) arrivesWithDocument(r *row, line *crm.Record) (bool, error) {
 	if doc == nil || doc.Deleted {
 		return true, err
 	}
-	status := cmp.Or(doc.Cell(documents.Field("status").ID), &crm.Cell{}).Stamp
+	status := cmp.Or(documents.Row(doc).Cell("status"), &crm.Cell{}).Stamp
 	return archiveOf(doc) == u.archiveID && status.Loaded() && (r.isNew() || r.stored.Stamp.Rev < status.Rev), nil
 }
 
@@ -341,7 +341,7 @@ const disabledByImport = "it was imported; enable it when the other cluster no l
 // deactivate changes v, the last version of a row, so that it sends nothing and overrides no setting that is kept.
 func (u *updater) deactivate(r *row, v *crm.Record) {
 	isLoaded := func(field string, values ...string) bool {
-		c := v.Cell(u.e.Field(field).ID)
+		c := u.e.Row(v).Cell(field)
 		return c != nil && c.Stamp.Loaded() && !c.Value.IsNull() && (values == nil || slices.Contains(values, c.Value.String()))
 	}
 	// The value counts as this cluster's own, so that only a later edit in the archive's cluster replaces it.

@@ -37,28 +37,28 @@ type audience struct {
 
 func audienceOf(rd *app.Reader, campaign record) (a audience, err error) {
 	a = audience{rd: rd, campaign: campaign}
-	if a.entity, err = app.EntityOf(rd.Schema(), campaign.text("audience")); err != nil {
+	if a.entity, err = app.EntityOf(rd.Schema(), campaign.Text("audience")); err != nil {
 		return a, err
 	}
-	if a.filter, err = rd.ParseFilter(a.entity, campaign.text("filter"), nil); err != nil {
+	if a.filter, err = rd.ParseFilter(a.entity, campaign.Text("filter"), nil); err != nil {
 		return a, err
 	}
-	a.exclude, err = rd.ParseFilter(a.entity, campaign.text("exclude"), nil)
+	a.exclude, err = rd.ParseFilter(a.entity, campaign.Text("exclude"), nil)
 	return a, err
 }
 
 // skipReason returns why a person must not get the email, or "". It does not detect duplicates.
 func (a audience) skipReason(person record) (string, error) {
 	switch {
-	case !person.exists():
+	case !person.Exists():
 		return skipUnavailable, nil
-	case !person.has("email"):
+	case !person.Has("email"):
 		return skipNoEmail, nil
 	}
-	if excluded, err := a.excludes(person.get("email")); excluded || err != nil {
+	if excluded, err := a.excludes(person.Value("email")); excluded || err != nil {
 		return skipExcluded, err
 	}
-	return checkConsent(a.campaign.rd, person.Ref(), person.text("email"), a.campaign.text("purpose"))
+	return checkConsent(a.campaign.rd, person.Record.Ref(), person.Text("email"), a.campaign.Text("purpose"))
 }
 
 // excludes reports whether any record with the address matches the exclusions.
@@ -81,20 +81,20 @@ func (a audience) excludes(address crm.Value) (bool, error) {
 // because an opt-out on any record with the address counts.
 func checkConsent(rd *store.Reader, ref crm.RecordRef, address, purpose string) (string, error) {
 	person, err := load(rd, ref.Entity, ref.ID)
-	if err == nil && person.has("converted_contact") { // the contact has the lead's consents, and any later ones
-		person, err = load(rd, catalog.Contact, person.get("converted_contact").Link())
+	if err == nil && person.Has("converted_contact") { // the contact has the lead's consents, and any later ones
+		person, err = load(rd, catalog.Contact, person.Link("converted_contact"))
 	}
-	if !person.exists() || person.Loading() {
+	if !person.Exists() || person.Record.Loading() {
 		return skipUnavailable, err
 	}
-	optedOut := person.get(optOutField).Bool()
-	if err := peopleAt(rd, address, func(r record) { optedOut = optedOut || r.get(optOutField).Bool() }); optedOut || err != nil {
+	optedOut := person.Value(optOutField).Bool()
+	if err := peopleAt(rd, address, func(r record) { optedOut = optedOut || r.Value(optOutField).Bool() }); optedOut || err != nil {
 		return skipOptedOut, err
 	}
 	if listed, err := channel.Suppressed(rd, address); listed || err != nil {
 		return skipSuppressed, err
 	}
-	if purpose != "" && !allowsEmail(person.text("consents"), purpose) {
+	if purpose != "" && !allowsEmail(person.Text("consents"), purpose) {
 		return skipNoConsent, nil
 	}
 	return "", nil
@@ -136,7 +136,7 @@ func Audience(rd *app.Reader, in app.ByID) (api.CampaignAudience, error) {
 			return out, err
 		}
 		out.Total++
-		address := crm.FoldCase(person.text("email"))
+		address := crm.FoldCase(person.Text("email"))
 		switch reason, err := a.skipReason(person); {
 		case err != nil:
 			return out, err

@@ -82,11 +82,11 @@ func skippedFor(reason string) channel.Values {
 // markInterrupted marks a pending member as unknown if it holds a claim, which means that an earlier attempt stopped
 // before it saved the result.
 func markInterrupted(req *crm.Request, member record) (bool, error) {
-	c, err := loadClaim(member.rd, claimID(member.get("campaign").Link(), member.text("email")))
-	if c.member == member.ID {
+	c, err := loadClaim(member.rd, claimID(member.Link("campaign"), member.Text("email")))
+	if c.member == member.Record.ID {
 		member.patch(req, finalStatus(unknown))
 	}
-	return c.member == member.ID, err
+	return c.member == member.Record.ID, err
 }
 
 // claim adds ops to req that skip or claim the members that are due, as far as the hourly limit allows.
@@ -94,8 +94,8 @@ func (b *batch) claim(req *crm.Request, a audience, c composer, members []record
 	if b.mail, err = company.MailOf(a.campaign.rd, b.call.App.Env()); err != nil {
 		return err
 	}
-	b.purpose = a.campaign.text("purpose")
-	if limit := a.campaign.get("hourly_limit").Int(); limit > 0 {
+	b.purpose = a.campaign.Text("purpose")
+	if limit := a.campaign.Value("hourly_limit").Int(); limit > 0 {
 		b.interval = time.Hour / time.Duration(limit)
 	}
 	for _, m := range members {
@@ -113,7 +113,7 @@ func (b *batch) claimOne(req *crm.Request, a audience, c composer, member record
 	if interrupted, err := markInterrupted(req, member); interrupted || err != nil {
 		return err
 	}
-	person, err := load(a.rd.Reader, a.entity.ID, member.get(a.entity.Name).Link())
+	person, err := load(a.rd.Reader, a.entity.ID, member.Link(a.entity.Name))
 	if err != nil {
 		return err
 	}
@@ -121,20 +121,20 @@ func (b *batch) claimOne(req *crm.Request, a audience, c composer, member record
 		member.patch(req, skippedFor(reason))
 		return err
 	}
-	e, address, env := &email{person: person.Ref()}, person.text("email"), b.call.App.Env()
-	switch e.claim, err = loadClaim(member.rd, claimID(a.campaign.ID, address)); {
+	e, address, env := &email{person: person.Record.Ref()}, person.Text("email"), b.call.App.Env()
+	switch e.claim, err = loadClaim(member.rd, claimID(a.campaign.Record.ID, address)); {
 	case err != nil || slices.ContainsFunc(b.emails, func(other *email) bool { return other.claim.id == e.claim.id }):
 		return err // the next batch decides, when the other email has a result
 	case !e.claim.member.IsZero():
 		member.patch(req, skippedFor(skipDuplicate))
 		return nil
-	case address != member.text("email"):
-		member.patch(req, channel.Values{"email": person.get("email")})
+	case address != member.Text("email"):
+		member.patch(req, channel.Values{"email": person.Value("email")})
 	}
-	if err := e.claim.take(member.rd, req, member.ID, env.Rand); err != nil {
+	if err := e.claim.take(member.rd, req, member.Record.ID, env.Rand); err != nil {
 		return err
 	}
-	e.Message, err = c.compose(a, person, person.text("locale"), b.mail.BaseURL()+UnsubscribePath+e.claim.token(address))
+	e.Message, err = c.compose(a, person, person.Text("locale"), b.mail.BaseURL()+UnsubscribePath+e.claim.token(address))
 	e.ID = e.claim.messageID(mail.Domain(b.mail.From().Address))
 	b.emails = append(b.emails, e)
 	return err
@@ -147,7 +147,7 @@ func (b *batch) nextStart() time.Time { return b.start.Add(time.Duration(len(b.e
 func (b *batch) save(rd *store.Reader, req *crm.Request) error {
 	for _, e := range b.emails {
 		member, err := load(rd, catalog.CampaignMember, e.claim.member)
-		member.patch(req, e.result(int(member.get("attempts").Int()), b.call.App.Now()))
+		member.patch(req, e.result(int(member.Value("attempts").Int()), b.call.App.Now()))
 		switch {
 		case e.outcome == notSent || e.outcome == deferred || e.outcome == withdrawn:
 			err = errors.Join(err, releaseClaim(rd, req, e.claim.id))

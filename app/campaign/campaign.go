@@ -65,11 +65,11 @@ func Schedule(ctx context.Context, c *app.Call, in ScheduleInput) (app.Written, 
 		}
 		sendAt := crm.InstantValue(cmp.Or(in.Body.At, c.App.Now()))
 		v := channel.Values{"status": crm.ChoiceValue(scheduled), "send_at": sendAt, "finished_at": {}, "last_error": {}}
-		if campaign.has("started_at") {
+		if campaign.Has("started_at") {
 			if err := checkResume(rd, campaign, in.Body); err != nil {
 				return nil, err
 			}
-			v["status"], v["send_at"] = crm.ChoiceValue(sending), campaign.get("send_at")
+			v["status"], v["send_at"] = crm.ChoiceValue(sending), campaign.Value("send_at")
 		}
 		if err := checkDefinition(rd, campaign); err != nil {
 			return nil, err
@@ -140,7 +140,7 @@ func change(
 		if err != nil {
 			return err
 		}
-		if status := campaign.text("status"); !slices.Contains(statuses, status) {
+		if status := campaign.Text("status"); !slices.Contains(statuses, status) {
 			return app.Invalid("status", "this is not possible for a campaign with the status %q", status)
 		}
 		v, err := build(rd, campaign)
@@ -175,12 +175,12 @@ func Validate(rd *store.Reader, req *crm.Request, _ time.Time) error {
 		if err != nil {
 			return err
 		}
-		edit := record{op.Draft(), rd}
+		edit := record{rd.Row(op.Draft()), rd}
 		if op.Entity == catalog.CampaignMember || req.Intent != scheduleIntent && req.Intent != testIntent {
-			err = checkSendsNothing(record{before, rd}, edit)
+			err = checkSendsNothing(record{rd.Row(before), rd}, edit)
 		}
 		if err == nil && op.Entity == catalog.Campaign {
-			err = checkValues(record{before, rd}, edit)
+			err = checkValues(record{rd.Row(before), rd}, edit)
 		}
 		if err != nil {
 			return err
@@ -191,8 +191,8 @@ func Validate(rd *store.Reader, req *crm.Request, _ time.Time) error {
 
 func checkSendsNothing(before, edit record) error {
 	for _, name := range []string{"status", "checksum", "test_to"} {
-		sends := edit.has(name) && (name != "status" || slices.Contains([]string{scheduled, sending, pending}, edit.text(name)))
-		if sends && !edit.get(name).Equal(before.get(name)) {
+		sends := edit.Has(name) && (name != "status" || slices.Contains([]string{scheduled, sending, pending}, edit.Text(name)))
+		if sends && !edit.Value(name).Equal(before.Value(name)) {
 			return &crm.Error{
 				Code: crm.CodeReadOnly,
 				Item: name,
@@ -205,16 +205,16 @@ func checkSendsNothing(before, edit record) error {
 }
 
 func checkValues(before, edit record) error {
-	if edit.has("hourly_limit") && edit.get("hourly_limit").Int() < 1 {
+	if edit.Has("hourly_limit") && edit.Value("hourly_limit").Int() < 1 {
 		return app.Invalid("hourly_limit", "enter at least 1, or leave it empty for no limit")
 	}
 	schema := edit.rd.Schema()
-	e := schema.Entity(cmp.Or(edit.text("audience"), before.text("audience"), "contact"))
+	e := schema.Entity(cmp.Or(edit.Text("audience"), before.Text("audience"), "contact"))
 	for _, name := range []string{"filter", "exclude"} {
-		if e == nil || !edit.has(name) {
+		if e == nil || !edit.Has(name) {
 			continue
 		}
-		if err := app.CheckFilter(schema, e, edit.text(name)); err != nil {
+		if err := app.CheckFilter(schema, e, edit.Text(name)); err != nil {
 			return app.WithParam(name, err)
 		}
 	}

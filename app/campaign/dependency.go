@@ -12,20 +12,20 @@ import (
 
 // Describe describes a campaign for [dependency.Sources].
 func Describe(rd *store.Reader, r *crm.Record) (d dependency.Definition, err error) {
-	campaign := record{r, rd}
-	if campaign.has("finished_at") {
+	campaign := record{rd.Row(r), rd}
+	if campaign.Has("finished_at") {
 		return d, nil
 	}
-	d.Names = dependency.Names{catalog.MessageTemplate: {campaign.text("template")}}
-	if campaign.has("checksum") {
+	d.Names = dependency.Names{catalog.MessageTemplate: {campaign.Text("template")}}
+	if campaign.Has("checksum") {
 		d.Names[catalog.User] = []string{campaign.stampOf("checksum").Actor}
 	}
 	d.Compile = func(s *crm.Schema) error {
-		e, err := app.EntityOf(s, campaign.text("audience"))
+		e, err := app.EntityOf(s, campaign.Text("audience"))
 		if err != nil {
 			return err
 		}
-		return cmp.Or(app.CheckFilter(s, e, campaign.text("filter")), app.CheckFilter(s, e, campaign.text("exclude")))
+		return cmp.Or(app.CheckFilter(s, e, campaign.Text("filter")), app.CheckFilter(s, e, campaign.Text("exclude")))
 	}
 	return d, nil
 }

@@ -18,12 +18,12 @@ import (
 
 // translations returns the message templates that have the name of the campaign's template.
 func translations(campaign record) (out []record, err error) {
-	rd, name := campaign.rd, crm.FoldText(campaign.text("template"))
+	rd, name := campaign.rd, crm.FoldText(campaign.Text("template"))
 	for t, err := range all(rd, rd.Schema().EntityByID(catalog.MessageTemplate), nil) {
 		if err != nil {
 			return nil, err
 		}
-		if crm.FoldText(t.text("name")) == name {
+		if crm.FoldText(t.Text("name")) == name {
 			out = append(out, t)
 		}
 	}
@@ -34,13 +34,13 @@ func translations(campaign record) (out []record, err error) {
 // scheduling a change of the field, which then has that edit's stamp.
 func checksum(campaign record, sendAt crm.Value, nonce string) (string, error) {
 	h := sha256.New()
-	fmt.Fprint(h, campaign.ID, sendAt)
+	fmt.Fprint(h, campaign.Record.ID, sendAt)
 	for _, name := range []string{"audience", "filter", "exclude", "purpose", "reply_to"} {
-		fmt.Fprintf(h, "%q", campaign.text(name))
+		fmt.Fprintf(h, "%q", campaign.Text(name))
 	}
 	templates, err := translations(campaign)
 	for _, t := range templates {
-		fmt.Fprintf(h, "%q%q%q", t.text("language"), t.text("subject"), t.text("body"))
+		fmt.Fprintf(h, "%q%q%q", t.Text("language"), t.Text("subject"), t.Text("body"))
 	}
 	return fmt.Sprintf("%s:%x", nonce, h.Sum(nil)[:20]), err
 }
@@ -51,18 +51,18 @@ func checkDefinition(rd *app.Reader, campaign record) error {
 	if err != nil {
 		return err
 	}
-	if !campaign.has("template") {
+	if !campaign.Has("template") {
 		return &crm.Error{Code: crm.CodeRequired, Item: "template", Message: "choose the template of the campaign's email"}
 	}
-	if _, err := template.Find(rd.Reader, campaign.text("template"), ""); err != nil {
+	if _, err := template.Find(rd.Reader, campaign.Text("template"), ""); err != nil {
 		return err
 	}
 	templates, err := translations(campaign)
 	for _, t := range templates {
-		if !t.has("subject") {
-			return app.Invalid("template", "add a subject to every translation of the template %q", t.text("name"))
+		if !t.Has("subject") {
+			return app.Invalid("template", "add a subject to every translation of the template %q", t.Text("name"))
 		}
-		compiled, err := template.Compile(template.Template{Subject: t.text("subject"), HTML: t.text("body")})
+		compiled, err := template.Compile(template.Template{Subject: t.Text("subject"), HTML: t.Text("body")})
 		if err == nil {
 			err = compiled.Check(rd.Reader, a.entity)
 		}
@@ -79,7 +79,7 @@ type composer map[string]*template.Compiled
 // compose returns the email for a person, with an unsubscribe link.
 func (c composer) compose(a audience, person record, language, link string) (msg mail.Message, err error) {
 	if c[language] == nil {
-		t, err := template.Find(a.rd.Reader, a.campaign.text("template"), language)
+		t, err := template.Find(a.rd.Reader, a.campaign.Text("template"), language)
 		if err != nil {
 			return msg, err
 		}
@@ -99,8 +99,8 @@ func (c composer) compose(a audience, person record, language, link string) (msg
 	footer := fmt.Sprintf(`<hr><p><a href="%s">%s</a></p>`, html.EscapeString(link), html.EscapeString(label))
 	body := mailhtml.Sanitize(r.HTML) + footer
 	return mail.Message{
-		To:          []string{person.text("email")},
-		ReplyTo:     a.campaign.text("reply_to"),
+		To:          []string{person.Text("email")},
+		ReplyTo:     a.campaign.Text("reply_to"),
 		Unsubscribe: link,
 		Subject:     r.Subject,
 		HTML:        body,
@@ -130,7 +130,7 @@ func testMessages(rd *app.Reader, campaign record, to string) (out []mail.Messag
 	}
 	templates, err := translations(campaign)
 	for _, t := range templates {
-		msg, err := composer{}.compose(a, record{page.Records[0], rd.Reader}, t.text("language"), settings.BaseURL()+UnsubscribePath+"test")
+		msg, err := composer{}.compose(a, record{rd.Row(page.Records[0]), rd.Reader}, t.Text("language"), settings.BaseURL()+UnsubscribePath+"test")
 		if err != nil {
 			return nil, err
 		}

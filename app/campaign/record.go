@@ -11,10 +11,9 @@ import (
 	"github.com/tradepost-crm/tradepost/store"
 )
 
-// A record gives access to a crm.Record by field name, for as long as its Reader is valid. Record is nil if it does not
-// exist; all its fields are then empty.
+// A record is a row with the Reader that it came from, and is valid for as long as the Reader is.
 type record struct {
-	*crm.Record
+	crm.Row
 	rd *store.Reader
 }
 
@@ -24,21 +23,16 @@ func load(rd *store.Reader, e crm.EntityID, id crm.RecordID) (record, error) {
 	if r == nil || r.Deleted || r.Erased() {
 		return record{rd: rd}, err
 	}
-	return record{r, rd}, err
+	return record{rd.Row(r), rd}, err
 }
 
-func (r record) exists() bool              { return r.Record != nil }
-func (r record) get(name string) crm.Value { return channel.Get(r.rd, r.Record, name) }
-func (r record) has(name string) bool      { return !r.get(name).IsNull() }
-func (r record) text(name string) string   { return r.get(name).Str() }
-
 func (r record) fieldID(name string) crm.FieldID {
-	return r.rd.FullSchema().EntityByID(r.Entity).Field(name).ID
+	return r.rd.FullSchema().EntityByID(r.Record.Entity).Field(name).ID
 }
 
 // stampOf returns the stamp of the edit that last set or cleared a field.
 func (r record) stampOf(name string) crm.Stamp {
-	if c := r.Cell(r.fieldID(name)); c != nil {
+	if c := r.Record.Cell(r.fieldID(name)); c != nil {
 		return c.Stamp
 	}
 	return crm.Stamp{}
@@ -46,7 +40,7 @@ func (r record) stampOf(name string) crm.Stamp {
 
 // restoredAt returns the revision at which r last left the recycle bin, or 0.
 func (r record) restoredAt() crm.Rev {
-	if c := r.Cell(crm.FieldRestored); c != nil {
+	if c := r.Record.Cell(crm.FieldRestored); c != nil {
 		return c.Stamp.Rev
 	}
 	return 0
@@ -54,7 +48,7 @@ func (r record) restoredAt() crm.Rev {
 
 // patch adds a change of r to req, if r exists.
 func (r record) patch(req *crm.Request, v channel.Values) {
-	if r.exists() {
+	if r.Exists() {
 		req.Ops = append(req.Ops, v.Patch(r.rd, r.Record))
 	}
 }
@@ -62,7 +56,7 @@ func (r record) patch(req *crm.Request, v channel.Values) {
 // guard makes req fail if the named fields change before it is committed.
 func (r record) guard(req *crm.Request, names ...string) {
 	for _, name := range names {
-		req.Guards = append(req.Guards, crm.Guard{Kind: crm.GuardEquals, Entity: r.Entity, Record: r.ID, Field: r.fieldID(name), Value: r.get(name)})
+		req.Guards = append(req.Guards, crm.Guard{Kind: crm.GuardEquals, Entity: r.Record.Entity, Record: r.Record.ID, Field: r.fieldID(name), Value: r.Value(name)})
 	}
 }
 
@@ -76,7 +70,7 @@ func all(rd *store.Reader, e *crm.Entity, where *query.Expr) iter.Seq2[record, e
 				return
 			}
 			for _, r := range page.Records {
-				if !yield(record{r, rd}, nil) {
+				if !yield(record{rd.Row(r), rd}, nil) {
 					return
 				}
 			}
@@ -97,7 +91,7 @@ func having(rd *store.Reader, entity crm.EntityID, field string, v crm.Value, fn
 		if err != nil {
 			return err
 		}
-		fn(record{r, rd})
+		fn(record{rd.Row(r), rd})
 	}
 	return nil
 }

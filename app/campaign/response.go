@@ -51,7 +51,7 @@ func Unsubscribe(ctx context.Context, a *app.App, token string) error {
 	// This is a separate edit, so that a validation rule for contacts cannot prevent the suppression.
 	err = queue.Edit(ctx, systemCall(a), unsubscribeIntent, func(rd *store.Reader, req *crm.Request) error {
 		optOut := func(person record) {
-			if !person.get(optOutField).Bool() && len(req.Ops) < crm.MaxOps {
+			if !person.Value(optOutField).Bool() && len(req.Ops) < crm.MaxOps {
 				person.patch(req, channel.Values{optOutField: crm.BoolValue(true)})
 			}
 		}
@@ -66,7 +66,7 @@ func Unsubscribe(ctx context.Context, a *app.App, token string) error {
 }
 
 func markOnce(req *crm.Request, member record, field string, now time.Time) {
-	if !member.has(field) {
+	if !member.Has(field) {
 		member.patch(req, channel.Values{field: crm.InstantValue(now)})
 	}
 }
@@ -74,10 +74,10 @@ func markOnce(req *crm.Request, member record, field string, now time.Time) {
 // recipientOf returns the member that holds a claim, and its contact or else its lead. Either may no longer exist.
 func recipientOf(rd *store.Reader, c claim) (member, person record, err error) {
 	switch member, err = load(rd, catalog.CampaignMember, c.member); {
-	case member.has("contact"):
-		person, err = load(rd, catalog.Contact, member.get("contact").Link())
-	case member.has("lead"):
-		person, err = load(rd, catalog.Lead, member.get("lead").Link())
+	case member.Has("contact"):
+		person, err = load(rd, catalog.Contact, member.Link("contact"))
+	case member.Has("lead"):
+		person, err = load(rd, catalog.Lead, member.Link("lead"))
 	}
 	return member, person, err
 }
@@ -94,14 +94,14 @@ func (r Responses) Record(rd *store.Reader, req *crm.Request, messageID string, 
 	}
 	member, person, err := recipientOf(rd, c)
 	switch {
-	case err != nil || !member.exists():
+	case err != nil || !member.Exists():
 		return nil, err
 	case bounce == nil:
 		markOnce(req, member, "replied_at", r.App.Now())
-	case !member.has("bounced_at"):
+	case !member.Has("bounced_at"):
 		err = r.recordBounce(req, member, bounce)
 	}
-	if err != nil || !person.exists() {
+	if err != nil || !person.Exists() {
 		return channel.Values{}, err
 	}
 	return channel.Links(rd, person.Record)
@@ -111,7 +111,7 @@ func (r Responses) Record(rd *store.Reader, req *crm.Request, messageID string, 
 func (r Responses) recordBounce(req *crm.Request, member record, bounce *mailparse.Bounce) error {
 	markOnce(req, member, "bounced_at", r.App.Now())
 	for _, to := range bounce.Recipients {
-		if address := member.text("email"); to.Invalid() && crm.FoldCase(to.Address) == crm.FoldCase(address) {
+		if address := member.Text("email"); to.Invalid() && crm.FoldCase(to.Address) == crm.FoldCase(address) {
 			return channel.Suppress(member.rd, req, r.App.NewID(), address, "bounced")
 		}
 	}

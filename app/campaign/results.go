@@ -27,17 +27,17 @@ func Results(rd *app.Reader, in app.ByID) (api.CampaignResults, error) {
 	if out.Basis, err = rd.Basis(catalog.CampaignMember, catalog.Lead, catalog.Opportunity); err != nil {
 		return out, err
 	}
-	link := crm.LinkValue(campaign.ID)
+	link := crm.LinkValue(campaign.Record.ID)
 	responses := map[string]*int{"replied_at": &out.Replied, "bounced_at": &out.Bounced, "unsubscribed_at": &out.Unsubscribed}
 	countMember := func(m record) {
-		if out.Members++; m.has("status") {
-			out.Statuses[m.text("status")]++
+		if out.Members++; m.Has("status") {
+			out.Statuses[m.Text("status")]++
 		}
-		if m.has("skip_reason") {
-			out.Skipped[m.text("skip_reason")]++
+		if m.Has("skip_reason") {
+			out.Skipped[m.Text("skip_reason")]++
 		}
 		for field, count := range responses {
-			if m.has(field) {
+			if m.Has(field) {
 				*count++
 			}
 		}
@@ -51,12 +51,12 @@ func Results(rd *app.Reader, in app.ByID) (api.CampaignResults, error) {
 
 func addOpportunities(rd *store.Reader, campaign record, out *api.CampaignResults) error {
 	sums := map[string]*big.Rat{}
-	err := having(rd, catalog.Opportunity, "campaign", crm.LinkValue(campaign.ID), func(deal record) {
-		if out.Opportunities++; deal.text("result") != crm.ResultWon {
+	err := having(rd, catalog.Opportunity, "campaign", crm.LinkValue(campaign.Record.ID), func(deal record) {
+		if out.Opportunities++; deal.Text("result") != crm.ResultWon {
 			return
 		}
 		out.Won++
-		number, currency, _ := strings.Cut(deal.get("amount").String(), " ")
+		number, currency, _ := strings.Cut(deal.Value("amount").String(), " ")
 		if amount, ok := new(big.Rat).SetString(number); ok {
 			sums[currency] = amount.Add(amount, cmp.Or(sums[currency], new(big.Rat)))
 		}
@@ -68,7 +68,7 @@ func addOpportunities(rd *store.Reader, campaign record, out *api.CampaignResult
 		out.Revenue = append(out.Revenue, api.CurrencyTotal{Amount: sums[currency].FloatString(digits), Currency: currency})
 	}
 	if out.Won > 0 {
-		out.WonFilter = fmt.Sprintf("campaign == %q && %s", campaign.ID, catalog.WonOpportunities)
+		out.WonFilter = fmt.Sprintf("campaign == %q && %s", campaign.Record.ID, catalog.WonOpportunities)
 	}
 	return err
 }

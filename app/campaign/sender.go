@@ -86,14 +86,14 @@ func (s *sender) step(rd *store.Reader, req *crm.Request, b *batch) (queue.Resul
 		return queue.Result{}, err
 	}
 	campaign.guard(req, "status", "checksum")
-	if campaign.text("status") == canceled {
+	if campaign.Text("status") == canceled {
 		return skipPending(req, campaign, b.start)
 	}
 	if err := checkUnchanged(campaign); err != nil {
 		return queue.Result{}, err
 	}
 	if held, err := queue.IsPaused(rd); held || err != nil || !isDue(campaign, b.start) {
-		return queue.Result{ContinueAt: campaign.get("send_at").Time()}, err
+		return queue.Result{ContinueAt: campaign.Value("send_at").Time()}, err
 	}
 	author, err := asAuthor(s.job.Call.App, campaign, "checksum")
 	if err != nil {
@@ -103,7 +103,7 @@ func (s *sender) step(rd *store.Reader, req *crm.Request, b *batch) (queue.Resul
 	if err != nil {
 		return queue.Result{}, err
 	}
-	if !campaign.has("started_at") {
+	if !campaign.Has("started_at") {
 		return queue.Result{Running: true}, s.enroll(req, a, b.start)
 	}
 	switch members, err := pendingMembers(campaign, BatchSize); {
@@ -124,7 +124,7 @@ func (s *sender) step(rd *store.Reader, req *crm.Request, b *batch) (queue.Resul
 	}
 }
 
-func retryAt(member record) time.Time { return member.get("retry_at").Time() }
+func retryAt(member record) time.Time { return member.Value("retry_at").Time() }
 
 // enroll creates the next members, or starts the sending if the whole audience is enrolled.
 func (s *sender) enroll(req *crm.Request, a audience, now time.Time) error {
@@ -133,18 +133,18 @@ func (s *sender) enroll(req *crm.Request, a audience, now time.Time) error {
 			if err != nil {
 				return err
 			}
-			s.toEnroll = append(s.toEnroll, person.ID)
+			s.toEnroll = append(s.toEnroll, person.Record.ID)
 		}
 	}
 	for _, id := range s.toEnroll {
-		memberID := a.campaign.ID.Derive(a.entity.Name + " " + id.String())
+		memberID := a.campaign.Record.ID.Derive(a.entity.Name + " " + id.String())
 		member, memberErr := a.campaign.rd.Record(catalog.CampaignMember, memberID)
 		person, err := load(a.rd.Reader, a.entity.ID, id)
 		switch {
 		case err != nil || memberErr != nil || len(req.Ops) == membersPerEdit:
 			return errors.Join(err, memberErr)
-		case member == nil && person.exists():
-			v := channel.Values{"campaign": crm.LinkValue(a.campaign.ID), a.entity.Name: crm.LinkValue(id), "email": person.get("email"),
+		case member == nil && person.Exists():
+			v := channel.Values{"campaign": crm.LinkValue(a.campaign.Record.ID), a.entity.Name: crm.LinkValue(id), "email": person.Value("email"),
 				"status": crm.ChoiceValue(pending), "retry_at": crm.InstantValue(now)}
 			req.Ops = append(req.Ops, v.Create(a.campaign.rd, catalog.CampaignMember, memberID))
 		case len(req.Ops) == 0: // people leave the list only when their member is committed
@@ -159,13 +159,13 @@ func (s *sender) enroll(req *crm.Request, a audience, now time.Time) error {
 func pendingMembers(campaign record, limit int) (out []record, err error) {
 	rd := campaign.rd
 	e := rd.Schema().EntityByID(catalog.CampaignMember)
-	where, err := query.Parse(rd.Schema(), e, fmt.Sprintf("campaign == %q && status == %q", campaign.ID, pending))
+	where, err := query.Parse(rd.Schema(), e, fmt.Sprintf("campaign == %q && status == %q", campaign.Record.ID, pending))
 	if err != nil {
 		return nil, err
 	}
 	page, err := rd.List(query.List{Entity: e, Where: where, Sort: []query.Key{{Field: e.Field("retry_at")}}, Limit: limit})
 	for _, r := range page.Records {
-		out = append(out, record{r, rd})
+		out = append(out, record{rd.Row(r), rd})
 	}
 	return out, err
 }
@@ -193,7 +193,7 @@ func (s *sender) send(ctx, grace context.Context, b *batch) error {
 	wait := next.Sub(s.job.Call.App.Now())
 	err := s.job.Save(grace, func(rd *store.Reader, req *crm.Request) (queue.Result, error) {
 		campaign, err := load(rd, catalog.Campaign, s.work.Source)
-		if serverErr == nil && campaign.has("last_error") {
+		if serverErr == nil && campaign.Has("last_error") {
 			campaign.patch(req, channel.Values{"last_error": {}})
 		}
 		return queue.Result{Running: wait <= maxIdle || serverErr != nil, ContinueAt: next}, errors.Join(err, b.save(rd, req))
@@ -219,7 +219,7 @@ func (s *sender) fail(ctx context.Context, cause error) error {
 		v, r := channel.Values{"last_error": errorValue(cause)}, queue.Result{Err: cause, RetryAfter: 5 * time.Second << min(s.job.Failures(), 6)}
 		if _, ok := errors.AsType[needsReview](cause); ok {
 			v["status"], v["checksum"], r.RetryAfter = crm.ChoiceValue(paused), crm.Value{}, 0
-			s.job.Call.App.AlertDisabled(req, fmt.Sprintf("the campaign %q was paused. Its page shows why", campaign.text("name")))
+			s.job.Call.App.AlertDisabled(req, fmt.Sprintf("the campaign %q was paused. Its page shows why", campaign.Text("name")))
 		}
 		campaign.guard(req, "status", "checksum")
 		campaign.patch(req, v)

@@ -57,15 +57,15 @@ func scan(ctx context.Context, c *app.Call) (work []queue.Work, err error) {
 			if err != nil {
 				return err
 			}
-			if campaign.Loading() {
+			if campaign.Record.Loading() {
 				continue
 			}
-			if campaign.has("test_to") {
-				work = append(work, queue.Work{Key: fmt.Sprint(testKeyPrefix, campaign.ID, campaign.stampOf("test_to").Rev), Source: campaign.ID})
+			if campaign.Has("test_to") {
+				work = append(work, queue.Work{Key: fmt.Sprint(testKeyPrefix, campaign.Record.ID, campaign.stampOf("test_to").Rev), Source: campaign.Record.ID})
 			}
 			// A changed campaign is paused at once, so that its owner can review it before it is due.
 			if key := jobKey(campaign); key != "" && (isDue(campaign, c.App.Now()) || checkUnchanged(campaign) != nil) {
-				work = append(work, queue.Work{Key: key, Source: campaign.ID})
+				work = append(work, queue.Work{Key: key, Source: campaign.Record.ID})
 			}
 		}
 		return nil
@@ -75,24 +75,24 @@ func scan(ctx context.Context, c *app.Call) (work []queue.Work, err error) {
 
 // jobKey identifies the request to send or cancel a campaign that is in effect. It is "" if there is none.
 func jobKey(campaign record) string {
-	switch status := campaign.text("status"); {
+	switch status := campaign.Text("status"); {
 	case status == scheduled || status == sending:
-		return fmt.Sprint("send ", campaign.ID, campaign.stampOf("checksum").Rev, campaign.restoredAt())
-	case status == canceled && !campaign.has("finished_at"):
-		return fmt.Sprint("cancel ", campaign.ID, campaign.stampOf("status").Rev, campaign.restoredAt())
+		return fmt.Sprint("send ", campaign.Record.ID, campaign.stampOf("checksum").Rev, campaign.restoredAt())
+	case status == canceled && !campaign.Has("finished_at"):
+		return fmt.Sprint("cancel ", campaign.Record.ID, campaign.stampOf("status").Rev, campaign.restoredAt())
 	}
 	return ""
 }
 
 func isDue(campaign record, now time.Time) bool {
-	return campaign.text("status") != scheduled || !campaign.get("send_at").Time().After(now)
+	return campaign.Text("status") != scheduled || !campaign.Value("send_at").Time().After(now)
 }
 
 // checkUnchanged returns an error unless the campaign is what its author scheduled.
 func checkUnchanged(campaign record) error {
-	nonce, _, _ := strings.Cut(campaign.text("checksum"), ":")
-	sum, err := checksum(campaign, campaign.get("send_at"), nonce)
-	if err == nil && (sum != campaign.text("checksum") || campaign.restoredAt() > campaign.stampOf("checksum").Rev) {
+	nonce, _, _ := strings.Cut(campaign.Text("checksum"), ":")
+	sum, err := checksum(campaign, campaign.Value("send_at"), nonce)
+	if err == nil && (sum != campaign.Text("checksum") || campaign.restoredAt() > campaign.stampOf("checksum").Rev) {
 		return app.Invalid("campaign", "the campaign or its template was changed after it was scheduled; review it before you continue")
 	}
 	return err
@@ -110,7 +110,7 @@ func asAuthor(a *app.App, campaign record, field string) (*app.Reader, error) {
 		err = &crm.Error{Code: crm.CodeForbidden, Item: "campaign", Message: author.Actor + " may no longer send this campaign; an administrator can resume it"}
 	}
 	call := a.BeginSend(app.DeferredCaller(author), "campaign")
-	call.Disclose("campaign", campaign.ID)
+	call.Disclose("campaign", campaign.Record.ID)
 	return &app.Reader{Reader: rd, Call: call}, err
 }
 
@@ -120,7 +120,7 @@ func runTest(ctx context.Context, job *queue.Attempt, id crm.RecordID) error {
 	var messages []mail.Message
 	failure := queue.Read(ctx, job.Call, func(rd *store.Reader) error {
 		campaign, err := load(rd, catalog.Campaign, id)
-		if to = campaign.text("test_to"); to == "" {
+		if to = campaign.Text("test_to"); to == "" {
 			return err
 		}
 		author, err := asAuthor(job.Call.App, campaign, "test_to")
@@ -138,7 +138,7 @@ func runTest(ctx context.Context, job *queue.Attempt, id crm.RecordID) error {
 	}
 	return job.Save(ctx, func(rd *store.Reader, req *crm.Request) (queue.Result, error) {
 		campaign, err := load(rd, catalog.Campaign, id)
-		if campaign.text("test_to") == to {
+		if campaign.Text("test_to") == to {
 			campaign.patch(req, channel.Values{"test_to": {}, "last_error": errorValue(failure)})
 		}
 		return queue.Result{Err: failure}, err

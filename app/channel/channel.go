@@ -36,17 +36,6 @@ func (v Values) fill(rd *store.Reader, op crm.Op) crm.Op {
 	return op
 }
 
-// Get returns the value of a field. It is empty if r is nil, or if rd does not show the field.
-func Get(rd *store.Reader, r *crm.Record, name string) crm.Value {
-	if r == nil {
-		return crm.Value{}
-	}
-	if e := rd.Schema().EntityByID(r.Entity); e != nil && e.Field(name) != nil {
-		return r.Value(e.Field(name).ID)
-	}
-	return crm.Value{}
-}
-
 // Clip shortens valid UTF-8 to at most n bytes.
 func Clip(s string, n int) string { return strings.ToValidUTF8(s[:min(len(s), n)], "") }
 
@@ -61,7 +50,7 @@ func Links(rd *store.Reader, r *crm.Record) (Values, error) {
 			continue
 		}
 		var id crm.RecordID
-		switch v := Get(rd, r, f.Name); {
+		switch v := rd.Row(r).Value(f.Name); {
 		case target.ID == r.Entity:
 			id = r.ID
 		case v.Kind() == crm.Link:

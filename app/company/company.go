@@ -42,7 +42,7 @@ func defaultLetterhead(rd *store.Reader) (*crm.Entity, *crm.Record, error) {
 		if err != nil {
 			return e, nil, err
 		}
-		if site := e.Field("site"); site == nil || rec.Value(site.ID).IsNull() {
+		if !e.Row(rec).Has("site") {
 			return e, rec, nil
 		}
 	}

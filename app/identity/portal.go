@@ -79,17 +79,12 @@ var errNotSignedIn = &auth.Error{Code: auth.CodeSessionUnknown, Msg: "you are no
 
 // customerOf converts a contact record. It returns the zero Customer if the contact has no portal access.
 func customerOf(rd *store.Reader, e *crm.Entity, r *crm.Record) (c Customer, err error) {
-	value := func(name string) crm.Value {
-		if f := e.Field(name); f != nil {
-			return r.Value(f.ID)
-		}
-		return crm.Value{}
-	}
-	if r == nil || r.Deleted || !value("portal").Bool() || value("email").Str() == "" {
+	row := e.Row(r)
+	if r == nil || r.Deleted || !row.Value("portal").Bool() || row.Text("email") == "" {
 		return c, nil
 	}
-	c = Customer{ID: r.ID, Email: value("email").Str(), Name: e.TitleOf(r), Language: value("locale").Str()}
-	if link := value("account"); !link.IsNull() {
+	c = Customer{ID: r.ID, Email: row.Text("email"), Name: e.TitleOf(r), Language: row.Text("locale")}
+	if link := row.Value("account"); !link.IsNull() {
 		account, err := rd.Title(rd.Schema().Entity("account").ID, link.Link())
 		if err != nil {
 			return c, err

@@ -76,22 +76,17 @@ func activeUser(rd *store.Reader, id crm.RecordID) (User, error) {
 	if r == nil || r.Deleted || err != nil {
 		return User{}, err
 	}
-	value := func(name string) crm.Value {
-		if f := e.Field(name); f != nil {
-			return r.Value(f.ID)
-		}
-		return crm.Value{}
-	}
-	if active := value("active"); !active.IsNull() && !active.Bool() {
+	row := e.Row(r)
+	if active := row.Value("active"); !active.IsNull() && !active.Bool() {
 		return User{}, nil
 	}
 	return User{
 		ID:               id,
-		Email:            value("email").Str(),
-		Name:             value("name").Str(),
-		site:             value("site").Str(),
+		Email:            row.Text("email"),
+		Name:             row.Text("name"),
+		site:             row.Text("site"),
 		generation:       crm.GenerationOf(r),
-		mfaRequiredSince: access.MFARequiredSince(rd.Schema(), value("roles").Set()),
+		mfaRequiredSince: access.MFARequiredSince(rd.Schema(), row.Value("roles").Set()),
 	}, nil
 }
 

@@ -123,7 +123,7 @@ func (m *migration) warnOfAbsentRecords(rd *store.Reader) error {
 			if err != nil {
 				return err
 			}
-			id := rec.Value(e.Field("external_id").ID).Str()
+			id := e.Row(rec).Text("external_id")
 			couldHave := func(s *source) bool {
 				return strings.HasPrefix(id, s.IDPrefix+s.Table.IDs) && (s.IDPrefix != "" || len(id) == s.idBytes)
 			}

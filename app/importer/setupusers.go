@@ -113,9 +113,9 @@ func (p *userPlan) plan(rd *store.Reader, d *planDraft, system *preset.Preset, e
 		if d.fail(err); err != nil {
 			return
 		}
-		text := func(field string) string { return rec.Value(e.Field(field).ID).Str() }
-		emails[rec.ID] = text("email")
-		local.add(&sourceUser{key: text("external_id"), name: text("name"), email: text("email"), id: rec.ID})
+		row := e.Row(rec)
+		emails[rec.ID] = row.Text("email")
+		local.add(&sourceUser{key: row.Text("external_id"), name: row.Text("name"), email: row.Text("email"), id: rec.ID})
 	}
 	slices.SortStableFunc(p.users, func(a, b *sourceUser) int { return b.claim(local) - a.claim(local) })
 	listed := p.matchOwners(local, system)
@@ -166,7 +166,7 @@ func (s *setup) addUserKey(rd *store.Reader, u *sourceUser) error {
 	if rec == nil || rd.Restricted() {
 		return err
 	}
-	key := crm.Input{Field: rd.Schema().EntityByID(catalog.User).Field("external_id").ID, Value: crm.TextValue(u.key)}
+	key := rd.Schema().EntityByID(catalog.User).Input("external_id", crm.TextValue(u.key))
 	op := crm.Op{Kind: crm.OpPatch, Entity: catalog.User, Record: u.id, BaseVersion: rd.Version(rec), Cells: []crm.Input{key}}
 	s.userKeys = append(s.userKeys, op)
 	return nil

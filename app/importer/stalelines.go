@@ -70,7 +70,7 @@ func (r *runner) staleLines(rd *store.Reader, d *draft) (out []*crm.Record, err 
 		if err != nil {
 			return nil, err
 		}
-		key := line.Value(e.Field("external_id").ID).Str()
+		key := e.Row(line).Text("external_id")
 		isEdited := slices.ContainsFunc(line.Cells, func(c crm.Cell) bool {
 			return !crm.IsImportCell(c.Field) && changedBy(c, line.IsMigrated) != ""
 		})

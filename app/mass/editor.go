@@ -48,7 +48,7 @@ func (p *Plan) newEditor(rd *store.Reader, batch []*Target) (editor, error) {
 		return nil, err
 	}
 	massUpdate, err := rd.Record(catalog.MassUpdate, p.ID)
-	u.undone = massUpdate != nil && fieldValue(rd, massUpdate, "status").Str() == "undone"
+	u.undone = massUpdate != nil && rd.Row(massUpdate).Text("status") == "undone"
 	return u, err
 }
 
@@ -99,7 +99,7 @@ type reverter struct {
 	partVersion     crm.Version // version of part
 }
 
-func (u reverter) undone() bool { return u.part.Value(u.partDef.Field("undone").ID).Bool() }
+func (u reverter) undone() bool { return u.partDef.Row(u.part).Value("undone").Bool() }
 
 func (u reverter) ops(rd *store.Reader, t *Target) ([]crm.Op, error) {
 	if t.Problems = nil; u.part == nil {
@@ -167,9 +167,9 @@ func selectUndo(rd *store.Reader, req api.MassUpdate) (*Plan, error) {
 	if err != nil {
 		return nil, err
 	}
-	p := &Plan{ID: id, Request: api.MassUpdate{Verb: api.MassUndo, Entity: fieldValue(rd, massUpdate, "entity").Str()}}
+	p := &Plan{ID: id, Request: api.MassUpdate{Verb: api.MassUndo, Entity: rd.Row(massUpdate).Text("entity")}}
 	return p, eachPart(rd, id, func(part *crm.Record, records []crm.RecordID) error {
-		if !fieldValue(rd, part, "undone").Bool() {
+		if !rd.Row(part).Value("undone").Bool() {
 			for _, id := range records {
 				p.Targets = append(p.Targets, &Target{Record: id, Part: part.ID})
 			}
@@ -189,7 +189,7 @@ func eachPart(rd *store.Reader, massUpdate crm.RecordID, fn func(part *crm.Recor
 			return err
 		}
 		var records []crm.RecordID
-		_, ids, _ := strings.Cut(fieldValue(rd, part, "records").Str(), " ") // the first word is the entity name
+		_, ids, _ := strings.Cut(rd.Row(part).Text("records"), " ") // the first word is the entity name
 		for word := range strings.FieldsSeq(ids) {
 			id, err := crm.ParseRecordID(word)
 			if err != nil {
@@ -202,14 +202,6 @@ func eachPart(rd *store.Reader, massUpdate crm.RecordID, fn func(part *crm.Recor
 		}
 	}
 	return nil
-}
-
-// fieldValue returns a field of a record read from rd, or null if the field is not visible to rd.
-func fieldValue(rd *store.Reader, rec *crm.Record, field string) crm.Value {
-	if f := rd.Schema().EntityByID(rec.Entity).Field(field); f != nil {
-		return rec.Value(f.ID)
-	}
-	return crm.Value{}
 }
 
 // toInputs converts the non-null values, keyed by field name, to the inputs of an op.

@@ -323,7 +323,7 @@ func (r runner) writeMassUpdateRecord(ctx context.Context, values map[string]crm
 			return err
 		}
 		maps.DeleteFunc(values, func(field string, v crm.Value) bool {
-			old := fieldValue(rd, massUpdate, field)
+			old := rd.Row(massUpdate).Value(field)
 			return old.Equal(v) || field == "status" && old.Str() == "undone"
 		})
 		op = crm.Op{Kind: crm.OpPatch, Entity: e.ID, Record: r.ID, BaseVersion: rd.Version(massUpdate), Cells: toInputs(e, values)}

@@ -40,16 +40,11 @@ func (f *finder) byOther(rec *crm.Record, s crm.Stamp) bool {
 
 // migratedAfter reports whether a migration set a field of rec after the time at.
 func (f *finder) migratedAfter(rec *crm.Record, field string, at time.Time) bool {
-	s := f.cell(rec, field).Stamp
+	s := f.rd.Row(rec).Cell(field).Stamp
 	return rec.IsMigrated(s) && s.HLC.Time().After(at)
 }
 
 func sameEdit(a, b crm.Stamp) bool { return a.Node == b.Node && a.Seq == b.Seq }
-
-// cell returns the cell of a field that the record was selected by, and which therefore exists.
-func (f *finder) cell(rec *crm.Record, field string) *crm.Cell {
-	return rec.Cell(f.rd.Schema().EntityByID(rec.Entity).Field(field).ID)
-}
 
 // list returns the first maxExamined records that meet all conditions. It returns none if the user cannot see the
 // entity, or a field that the conditions use.

@@ -94,7 +94,7 @@ func newest(events []event, n int) []event {
 func (f *finder) mentions() (out []event, err error) {
 	found, err := f.list("activity", "-created_at", fmt.Sprintf("%q in mentions", f.user), f.recent("created_at"))
 	for _, rec := range found {
-		if s := f.cell(rec, "mentions").Stamp; f.byOther(rec, s) {
+		if s := f.rd.Row(rec).Cell("mentions").Stamp; f.byOther(rec, s) {
 			out = append(out, event{kind: "mention", record: rec, at: s.HLC.Time(), by: s.Actor})
 		}
 	}
@@ -109,7 +109,7 @@ func (f *finder) assignments() (out []event, err error) {
 		}
 		var events []event
 		for _, rec := range found {
-			if s := f.cell(rec, "owner").Stamp; f.byOther(rec, s) && !isHistorical(rec, s) {
+			if s := f.rd.Row(rec).Cell("owner").Stamp; f.byOther(rec, s) && !isHistorical(rec, s) {
 				events = append(events, event{kind: "assignment", record: rec, at: s.HLC.Time(), by: s.Actor})
 			}
 		}
@@ -127,7 +127,7 @@ func isHistorical(rec *crm.Record, s crm.Stamp) bool {
 func (f *finder) reminders() (out []event, err error) {
 	found, err := f.list("activity", "-remind_at", f.mine(), "done != true", f.recent("remind_at"), "remind_at <= "+instant(f.now))
 	for _, rec := range found {
-		if at := f.cell(rec, "remind_at").Value.Time(); !f.migratedAfter(rec, "remind_at", at) {
+		if at := f.rd.Row(rec).Cell("remind_at").Value.Time(); !f.migratedAfter(rec, "remind_at", at) {
 			out = append(out, event{kind: "reminder", record: rec, at: at})
 		}
 	}
@@ -140,7 +140,7 @@ func (f *finder) dueTasks() (out []event, err error) {
 	dueFilter := fmt.Sprintf("due_date > date(%q) && due_date <= date(%q)", crm.DateValue(f.since), today)
 	found, err := f.list("activity", "-due_date", f.mine(), `kind == "task" && done != true`, dueFilter)
 	for _, rec := range found {
-		due := f.cell(rec, "due_date").Value
+		due := f.rd.Row(rec).Cell("due_date").Value
 		if at := crm.StartOfDay(due, f.now.Location()); !f.migratedAfter(rec, "due_date", at.AddDate(0, 0, 1)) {
 			out = append(out, event{kind: "due", record: rec, at: at, day: due})
 		}
@@ -152,7 +152,7 @@ func (f *finder) dueTasks() (out []event, err error) {
 func (f *finder) undelivered() (out []event, err error) {
 	found, err := f.list("activity", "-updated_at", `delivery in ["failed", "bounced", "unknown"]`, f.mine(), f.recent("updated_at"))
 	for _, rec := range found {
-		if s := f.cell(rec, "delivery").Stamp; f.byOther(rec, s) {
+		if s := f.rd.Row(rec).Cell("delivery").Stamp; f.byOther(rec, s) {
 			out = append(out, event{kind: "undelivered", record: rec, at: s.HLC.Time()})
 		}
 	}
@@ -179,7 +179,7 @@ func (f *finder) followedChanges() (out []event, err error) {
 			return nil, err
 		}
 		for _, rec := range found {
-			if c := f.cell(rec, link); f.byOther(rec, c.Stamp) && !c.Stamp.HLC.Time().Before(since[c.Value.Link()]) {
+			if c := f.rd.Row(rec).Cell(link); f.byOther(rec, c.Stamp) && !c.Stamp.HLC.Time().Before(since[c.Value.Link()]) {
 				out = append(out, event{kind: "follow", record: rec, at: c.Stamp.HLC.Time(), by: c.Stamp.Actor})
 			}
 		}

@@ -34,7 +34,7 @@ func readKeys(rd *app.Reader) ([]string, error) {
 	if rec == nil || err != nil {
 		return nil, err
 	}
-	return slices.Sorted(slices.Values(rec.Value(e.Field("read").ID).Set())), nil
+	return slices.Sorted(slices.Values(e.Row(rec).Value("read").Set())), nil
 }
 
 // MarkRead marks notifications as read on every node. It fails with crm.CodeInvalid if a key is malformed.

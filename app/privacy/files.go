@@ -44,7 +44,7 @@ func filesToSearch(rd *store.Reader, done map[crm.RecordID]privacy.FileResult) (
 			if _, searched := done[r.ID]; searched || r.Entity != e.ID {
 				continue
 			}
-			class, format, _ := strings.Cut(r.Value(e.Field("type").ID).Str(), "/")
+			class, format, _ := strings.Cut(e.Row(r).Text("type"), "/")
 			if content, ok := blobsync.IDOf(e, r); ok && class != "image" && class != "video" && class != "audio" && format != "pdf" {
 				files = append(files, file{r.ID, content})
 			}

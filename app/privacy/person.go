@@ -51,18 +51,15 @@ func requireOfficer(rd *app.Reader) error {
 }
 
 func personSummary(rd *app.Reader, e *crm.Entity, r *crm.Record) api.Person {
-	s := api.Person{
+	return api.Person{
 		ID:        rd.Disclose(e.Name, r.ID),
 		Entity:    e.Name,
 		Title:     e.TitleOf(r),
 		CreatedAt: r.Value(crm.FieldCreatedAt).Time(),
 		Deleted:   r.Deleted,
 		Erased:    r.Erased(),
+		Email:     e.Row(r).Text("email"),
 	}
-	if f := e.Field("email"); f != nil {
-		s.Email = r.Value(f.ID).Str()
-	}
-	return s
 }
 
 // FindPersonInput is the input of FindPerson.

@@ -43,8 +43,8 @@ func (l Bookmarks) Of(rd *app.Reader) (out []Bookmark, err error) {
 			return nil, err
 		}
 		rd.RecordsScanned++
-		entity := rd.Schema().Entity(entry.Value(e.Field("entity").ID).Str())
-		id, parseErr := crm.ParseRecordID(entry.Value(e.Field("record").ID).Str())
+		entity := rd.Schema().Entity(e.Row(entry).Text("entity"))
+		id, parseErr := crm.ParseRecordID(e.Row(entry).Text("record"))
 		if entity == nil || parseErr != nil {
 			continue
 		}

@@ -19,10 +19,10 @@ func validateFeedback(rd *store.Reader, req *crm.Request, _ time.Time) error {
 			return err
 		}
 		minScore, maxScore := int64(1), int64(5)
-		if kind := e.Field("kind"); kind != nil && r.Value(kind.ID).Str() == "nps" {
+		if e.Row(r).Text("kind") == "nps" {
 			minScore, maxScore = 0, 10
 		}
-		if score := r.Value(e.Field("score").ID); !score.IsNull() && (score.Int() < minScore || score.Int() > maxScore) {
+		if score := e.Row(r).Value("score"); !score.IsNull() && (score.Int() < minScore || score.Int() > maxScore) {
 			return app.Invalid("score", "the score must be between %d and %d", minScore, maxScore)
 		}
 	}

@@ -30,30 +30,22 @@ type Files struct {
 	DetectType func(content []byte) string
 }
 
-// A file wraps a record of the entity "file" to access its fields by name.
+// A file is a record of the entity "file".
 type file struct {
-	e *crm.Entity
-	*crm.Record
+	crm.Row
 }
 
-func (f file) value(name string) crm.Value { return f.Value(f.e.Field(name).ID) }
+func (f file) size() int64 { return f.Value("size").Int() }
 
-func (f file) size() int64 { return f.value("size").Int() }
-
-func (f file) isComplete() bool { return !f.value("sha256").IsNull() }
-
-// input returns an input that sets the named field to v.
-func (f file) input(name string, v crm.Value) crm.Input {
-	return crm.Input{Field: f.e.Field(name).ID, Value: v}
-}
+func (f file) isComplete() bool { return f.Has("sha256") }
 
 // createOp returns the op that starts an upload.
 func (f file) createOp(id crm.RecordID, to app.Ref, name string, size int64) crm.Op {
-	return crm.Op{Kind: crm.OpCreate, Entity: f.e.ID, Record: id, Cells: []crm.Input{
-		f.input("entity", crm.TextValue(to.Entity)),
-		f.input("record", crm.TextValue(to.ID.String())),
-		f.input("name", crm.TextValue(name)),
-		f.input("size", crm.IntegerValue(size)),
+	return crm.Op{Kind: crm.OpCreate, Entity: f.Entity.ID, Record: id, Cells: []crm.Input{
+		f.Entity.Input("entity", crm.TextValue(to.Entity)),
+		f.Entity.Input("record", crm.TextValue(to.ID.String())),
+		f.Entity.Input("name", crm.TextValue(name)),
+		f.Entity.Input("size", crm.IntegerValue(size)),
 	}}
 }
 
@@ -70,7 +62,7 @@ func filesOf(rd *app.Reader, record crm.RecordRef) (out []file, err error) {
 			if err != nil {
 				return nil, err
 			}
-			out = append(out, file{e, rec})
+			out = append(out, file{e.Row(rec)})
 		}
 		if merge == nil {
 			continue
@@ -106,21 +98,21 @@ func listAttachments(rd *app.Reader, record crm.RecordRef) ([]api.Attachment, er
 	rd.RecordsScanned += 1 + len(files)
 	out, blobs := []api.Attachment{}, rd.App.Env().Blobs
 	for _, f := range files {
-		if content, ok := blobsync.IDOf(f.e, f.Record); ok {
+		if content, ok := blobsync.IDOf(f.Entity, f.Record); ok {
 			state, local := string(blobs.State(content)), blobs.IsLocal(content)
 			if f.isMissing() && !local {
 				state = stateMissing
 			}
 			out = append(out, api.Attachment{
-				ID:         rd.Disclose("file", f.ID),
-				Name:       f.value("name").Str(),
-				Type:       f.value("type").Str(),
+				ID:         rd.Disclose("file", f.Record.ID),
+				Name:       f.Text("name"),
+				Type:       f.Text("type"),
 				Size:       f.size(),
-				SHA256:     f.value("sha256").Str(),
+				SHA256:     f.Text("sha256"),
 				State:      state,
 				Local:      local,
-				AttachedAt: f.Value(crm.FieldCreatedAt).Time(),
-				AttachedBy: f.Value(crm.FieldCreatedBy).Str(),
+				AttachedAt: f.Value("created_at").Time(),
+				AttachedBy: f.Text("created_by"),
 				ETag:       rd.Version(f.Record).String(),
 			})
 		}
@@ -187,23 +179,23 @@ func buildAttachEdit(rd *app.Reader, in Input[api.AttachRequest], ed *app.Edit) 
 	if err != nil {
 		return partialID, err
 	}
-	f, name, size := file{e: rd.Schema().Entity("file")}, in.Body.Name, in.Body.Size
+	f, name, size := file{crm.Row{Entity: rd.Schema().Entity("file")}}, in.Body.Name, in.Body.Size
 	op := f.createOp(rd.App.NewID(), app.Ref{Entity: entity.Name, ID: rec.ID}, name, size)
 	var modified crm.Value // resuming requires an equal modification time, which shows that the file has not changed
 	if in.Body.ModifiedAt != "" {
-		if modified, err = f.e.Field("modified_at").ParseText(in.Body.ModifiedAt); err != nil {
+		if modified, err = f.Entity.Field("modified_at").ParseText(in.Body.ModifiedAt); err != nil {
 			return partialID, err
 		}
-		op.Cells = append(op.Cells, f.input("modified_at", modified))
+		op.Cells = append(op.Cells, f.Entity.Input("modified_at", modified))
 	}
 	for _, old := range files {
 		switch {
 		case old.isComplete():
-		case rd.App.Now().Sub(old.Value(crm.FieldCreatedAt).Time()) > blobsync.UploadLifetime:
-			ed.Ops = append(ed.Ops, crm.Op{Kind: crm.OpDelete, Entity: f.e.ID, Record: old.ID, BaseVersion: rd.Version(old.Record)})
-		case modified.IsNull() || old.Value(crm.FieldCreatedBy).Str() != rd.Actor: // cannot be resumed
-		case old.value("name").Str() == name && old.size() == size && old.value("modified_at").Equal(modified):
-			partialID = old.ID
+		case rd.App.Now().Sub(old.Value("created_at").Time()) > blobsync.UploadLifetime:
+			ed.Ops = append(ed.Ops, crm.Op{Kind: crm.OpDelete, Entity: f.Entity.ID, Record: old.Record.ID, BaseVersion: rd.Version(old.Record)})
+		case modified.IsNull() || old.Text("created_by") != rd.Actor: // cannot be resumed
+		case old.Text("name") == name && old.size() == size && old.Value("modified_at").Equal(modified):
+			partialID = old.Record.ID
 		}
 	}
 	ed.Intent, ed.Ops = "file.attach", append(ed.Ops, op)
@@ -213,7 +205,7 @@ func buildAttachEdit(rd *app.Reader, in Input[api.AttachRequest], ed *app.Edit) 
 // loadFile returns a file that the caller can see.
 func loadFile(ctx context.Context, c *app.Call, id crm.RecordID) (f file, err error) {
 	err = c.Read(ctx, func(rd *app.Reader) (err error) {
-		f.e, f.Record, err = app.LiveRecord(rd.Reader, "file", id)
+		f.Entity, f.Record, err = app.LiveRecord(rd.Reader, "file", id)
 		return err
 	})
 	return f, err
@@ -246,7 +238,7 @@ func (fs Files) Store(ctx context.Context, c *app.Call, in StoreInput) (out api.
 	if err != nil {
 		return out, err
 	}
-	if f.Value(crm.FieldCreatedBy).Str() != c.Actor {
+	if f.Text("created_by") != c.Actor {
 		return out, &crm.Error{Code: crm.CodeForbidden, Item: id.String(), Message: "this upload was started by another user; start your own upload"}
 	}
 	if out, err = uploadStatus(ctx, c, id); err != nil || out.Done || out.Offset != in.Offset {
@@ -261,8 +253,8 @@ func (fs Files) Store(ctx context.Context, c *app.Call, in StoreInput) (out api.
 // receive appends body to the upload of f, and completes the file if nothing is missing then.
 func (fs Files) receive(ctx context.Context, c *app.Call, f file, offset int64, body io.Reader) error {
 	blobs := c.App.Env().Blobs
-	defer blobs.Hold(f.ID)()
-	upload := blobs.Upload(f.ID)
+	defer blobs.Hold(f.Record.ID)()
+	upload := blobs.Upload(f.Record.ID)
 	chunk := make([]byte, min(f.size(), uploadChunk)+1)
 	for offset < f.size() {
 		want := int64(uploadChunk)
@@ -289,7 +281,7 @@ func (fs Files) receive(ctx context.Context, c *app.Call, f file, offset int64, 
 	if err != nil {
 		return err
 	}
-	return f.complete(ctx, c, crm.Op{Kind: crm.OpPatch, Entity: f.e.ID, Record: f.ID}, content, fs.MediaType(f.value("name").Str(), head))
+	return f.complete(ctx, c, crm.Op{Kind: crm.OpPatch, Entity: f.Entity.ID, Record: f.Record.ID}, content, fs.MediaType(f.Text("name"), head))
 }
 
 // complete commits op together with the type and checksum of stored content, which makes the file visible.
@@ -297,7 +289,7 @@ func (f file) complete(ctx context.Context, c *app.Call, op crm.Op, content blob
 	if err := c.App.Env().Blobs.Replicate(ctx, content); err != nil {
 		return err
 	}
-	op.Cells = append(op.Cells, f.input("type", crm.TextValue(mediaType)), f.input("sha256", crm.TextValue(content.Hash())))
+	op.Cells = append(op.Cells, f.Entity.Input("type", crm.TextValue(mediaType)), f.Entity.Input("sha256", crm.TextValue(content.Hash())))
 	_, err := c.Commit(ctx, crm.Request{Intent: "file.complete", Ops: []crm.Op{op}})
 	return err
 }
@@ -316,12 +308,12 @@ func (fs Files) Put(ctx context.Context, c *app.Call, to app.Ref, in NewFile) er
 	c.IdempotencyKey = nil // the ID makes it idempotent
 	var f file
 	err := c.Read(ctx, func(rd *app.Reader) (err error) {
-		if f.e, err = app.EntityOf(rd.Schema(), "file"); err == nil {
-			f.Record, err = rd.Record(f.e.ID, in.ID)
+		if f.Entity, err = app.EntityOf(rd.Schema(), "file"); err == nil {
+			f.Record, err = rd.Record(f.Entity.ID, in.ID)
 		}
 		return err
 	})
-	if err != nil || f.Record != nil && (f.Deleted || f.isComplete()) {
+	if err != nil || f.Record != nil && (f.Record.Deleted || f.isComplete()) {
 		return err
 	}
 	blobs := c.App.Env().Blobs
@@ -332,7 +324,7 @@ func (fs Files) Put(ctx context.Context, c *app.Call, to app.Ref, in NewFile) er
 	}
 	op := f.createOp(in.ID, to, in.Name, content.Size)
 	if in.Source != "" {
-		op.Cells = append(op.Cells, f.input("source", crm.TextValue(in.Source)))
+		op.Cells = append(op.Cells, f.Entity.Input("source", crm.TextValue(in.Source)))
 	}
 	return f.complete(ctx, c, op, content, fs.MediaType(in.Name, in.Content))
 }
@@ -374,21 +366,21 @@ func OpenFile(ctx context.Context, c *app.Call, in app.ByID) (out Download, err 
 	if err != nil {
 		return out, err
 	}
-	content, ok := blobsync.IDOf(f.e, f.Record)
+	content, ok := blobsync.IDOf(f.Entity, f.Record)
 	if !ok {
 		return out, &crm.Error{Code: crm.CodeNotFound, Item: in.ID.String(), Message: "the file has not finished uploading"}
 	}
 	if f.isMissing() && !c.App.Env().Blobs.IsLocal(content) {
 		return out, f.missingError()
 	}
-	out = Download{Name: f.value("name").Str(), Type: f.value("type").Str()}
+	out = Download{Name: f.Text("name"), Type: f.Text("type")}
 	if out.Reader, err = c.App.Env().Blobs.Open(ctx, content); crm.CodeOf(err) == crm.CodeCorrupt {
 		return out, &crm.Error{Code: crm.CodeCorrupt, Op: "read file", Item: out.Name,
 			Message: "the content does not match its checksum, and no other copy is reachable; download the file from another node"}
 	} else if err != nil {
 		return out, err
 	}
-	c.DiscloseIDString(f.value("entity").Str(), f.value("record").Str()) // downloading a file counts as reading the record that it is attached to
+	c.DiscloseIDString(f.Text("entity"), f.Text("record")) // downloading a file counts as reading the record that it is attached to
 	c.AddCost(int(content.Size / bytesPerCost))
 	return out, nil
 }

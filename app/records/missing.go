@@ -17,10 +17,10 @@ const CodeFileMissing crm.Code = "file_missing"
 // stateMissing replaces the [blobsync.State] of such a file.
 const stateMissing = "missing"
 
-func (f file) isMissing() bool { return f.value("missing").Bool() }
+func (f file) isMissing() bool { return f.Value("missing").Bool() }
 
 func (f file) missingError() error {
-	return &crm.Error{Code: CodeFileMissing, Op: "read file", Item: f.value("name").Str(),
+	return &crm.Error{Code: CodeFileMissing, Op: "read file", Item: f.Text("name"),
 		Message: "neither head office nor the site where it was attached has its content; attach the file again"}
 }
 
@@ -48,15 +48,15 @@ func MarkMissing(ctx context.Context, c *app.Call, isLost func(content blob.ID, 
 			if err != nil {
 				return err
 			}
-			marked = append(marked, file{e, rec})
+			marked = append(marked, file{e.Row(rec)})
 		}
 		for _, content := range blobs.Awaited() {
 			rec, err := rd.Record(e.ID, content.Owner)
 			if err != nil {
 				return err
 			}
-			f := file{e, rec}
-			if id, _ := blobsync.IDOf(e, rec); id == content && !f.Deleted && !f.isMissing() && isLost(id, f.attached()) {
+			f := file{e.Row(rec)}
+			if id, _ := blobsync.IDOf(e, rec); id == content && !f.Record.Deleted && !f.isMissing() && isLost(id, f.attached()) {
 				lost = append(lost, f)
 			}
 		}
@@ -66,7 +66,7 @@ func MarkMissing(ctx context.Context, c *app.Call, isLost func(content blob.ID, 
 		return err
 	}
 	arrived := slices.DeleteFunc(marked, func(f file) bool {
-		content, _ := blobsync.IDOf(f.e, f.Record)
+		content, _ := blobsync.IDOf(f.Entity, f.Record)
 		return !blobs.IsLocal(content)
 	})
 	if err := setMissing(ctx, c, arrived, crm.Value{}); err != nil || len(lost) == 0 {
@@ -78,22 +78,22 @@ func MarkMissing(ctx context.Context, c *app.Call, isLost func(content blob.ID, 
 	c.App.RaiseAlert(CodeFileMissing, fmt.Sprintf("the masters lack the content of %d of the files; branches send the copies "+
 		"that they have. Run `tradepost record list file --filter missing` to see what is left", len(lost)))
 	for _, f := range lost {
-		if record, err := crm.ParseRecordID(f.value("record").Str()); err == nil {
-			c.App.Notify(f.Value(crm.FieldCreatedBy).Str(), app.Ref{Entity: f.value("entity").Str(), ID: record}, CodeFileMissing,
-				fmt.Sprintf("head office does not have your file %q. If it is still marked as missing, attach it again", f.value("name").Str()))
+		if record, err := crm.ParseRecordID(f.Text("record")); err == nil {
+			c.App.Notify(f.Text("created_by"), app.Ref{Entity: f.Text("entity"), ID: record}, CodeFileMissing,
+				fmt.Sprintf("head office does not have your file %q. If it is still marked as missing, attach it again", f.Text("name")))
 		}
 	}
 	return nil
 }
 
-func (f file) attached() crm.Stamp { return f.Cell(f.e.Blob.Hash).Stamp }
+func (f file) attached() crm.Stamp { return f.Record.Cell(f.Entity.Blob.Hash).Stamp }
 
 func setMissing(ctx context.Context, c *app.Call, files []file, v crm.Value) error {
 	for batch := range slices.Chunk(files, crm.MaxOps) {
 		req := crm.Request{Intent: "file.check"}
 		for _, f := range batch {
-			req.Ops = append(req.Ops, crm.Op{Kind: crm.OpPatch, Entity: f.e.ID, Record: f.ID,
-				BaseVersion: crm.Version{Rev: f.Stamp.Rev}, Cells: []crm.Input{f.input("missing", v)}})
+			req.Ops = append(req.Ops, crm.Op{Kind: crm.OpPatch, Entity: f.Entity.ID, Record: f.Record.ID,
+				BaseVersion: crm.Version{Rev: f.Record.Stamp.Rev}, Cells: []crm.Input{f.Entity.Input("missing", v)}})
 		}
 		if _, err := c.Commit(ctx, req); err != nil {
 			return err

@@ -47,7 +47,7 @@ func (k *ownerKeeper) keep(rd *app.Reader, rules []*crm.Rule, item *crm.Record, 
 
 // assign makes author the owner of the record that op creates in the territory, if the caller may do that.
 func (k *ownerKeeper) assign(rd *app.Reader, op *crm.Op, territory crm.TerritoryID, author, caller crm.RecordID) error {
-	owner := crm.Input{Field: rd.Schema().EntityByID(op.Entity).Field("owner").ID, Value: crm.LinkValue(author)}
+	owner := rd.Schema().EntityByID(op.Entity).Input("owner", crm.LinkValue(author))
 	owned := *op
 	owned.Cells = append(slices.Clone(op.Cells), owner)
 	app.SortInputs(owned.Cells)

@@ -54,7 +54,7 @@ func rejectMassUpdate(rd *app.Reader, records []*crm.Record) error {
 		id := rec.ID
 		switch e := rd.Schema().EntityByID(rec.Entity); {
 		case e != nil && e.Name == "mass_update_part":
-			id = rec.Value(e.Field("mass_update").ID).Link()
+			id = e.Row(rec).Link("mass_update")
 		case e == nil || e.Name != "mass_update":
 			continue
 		}
@@ -63,7 +63,7 @@ func rejectMassUpdate(rd *app.Reader, records []*crm.Record) error {
 			return err
 		}
 		msg := "your last edit was part of this mass update; run `tradepost record mass undo " + id.String() + "` to undo it"
-		if massUpdate.Value(e.Field("status").ID).Str() == "undone" {
+		if e.Row(massUpdate).Text("status") == "undone" {
 			msg = "your last edit undid this mass update; run the update again to reapply it"
 		}
 		return &crm.Error{Code: crm.CodeConflict, Item: id.String(), Message: msg}
@@ -165,9 +165,9 @@ func (u *undoPlan) addRecord(rd *app.Reader, rec, merge *crm.Record) error {
 // status change. [crm.Record.Undo] follows the declared transitions, in which a cancellation is final,
 // but invariant.AllowsTransition lets such an order be confirmed again.
 func (u *undoPlan) reversibleCancellation(e *crm.Entity, rec *crm.Record, past []*crm.Record, field crm.FieldID) (crm.Step, bool) {
-	isSet := func(name string) bool { return e.Field(name) != nil && !rec.Value(e.Field(name).ID).IsNull() }
-	isOrderStatus := e.Name == "order" && !rec.Deleted && isSet("status") && e.Field("status").ID == field
-	if !isOrderStatus || rec.Value(field).Str() != "cancelled" || !isSet("shipment_status") && !isSet("invoice_status") {
+	row := e.Row(rec)
+	isOrderStatus := e.Name == "order" && !rec.Deleted && row.Has("status") && e.Field("status").ID == field
+	if !isOrderStatus || rec.Value(field).Str() != "cancelled" || !row.Has("shipment_status") && !row.Has("invoice_status") {
 		return crm.Step{}, false
 	}
 	for _, s := range crm.History(rec, past) {

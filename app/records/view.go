@@ -16,16 +16,16 @@ import (
 
 // viewOf converts a saved_view record to its API form.
 func viewOf(e *crm.Entity, r *crm.Record) api.View {
-	text := func(name string) string { return r.Value(e.Field(name).ID).Str() }
+	row := e.Row(r)
 	return api.View{
 		ID:     r.ID.String(),
-		Name:   text("name"),
-		Entity: text("entity"),
-		Filter: text("filter"),
-		Fields: text("fields"),
-		Sort:   text("sort"),
-		Group:  text("group"),
-		Shared: r.Value(e.Field("shared").ID).Bool(),
+		Name:   row.Text("name"),
+		Entity: row.Text("entity"),
+		Filter: row.Text("filter"),
+		Fields: row.Text("fields"),
+		Sort:   row.Text("sort"),
+		Group:  row.Text("group"),
+		Shared: row.Value("shared").Bool(),
 		Owner:  r.Value(crm.FieldCreatedBy).Str(),
 	}
 }

@@ -17,8 +17,8 @@ import (
 func toDashboardSummary(e *crm.Entity, r *crm.Record) api.DashboardSummary {
 	return api.DashboardSummary{
 		ID:     r.ID.String(),
-		Name:   r.Value(e.Field("name").ID).Str(),
-		Shared: r.Value(e.Field("shared").ID).Bool(),
+		Name:   e.Row(r).Text("name"),
+		Shared: e.Row(r).Value("shared").Bool(),
 		Owner:  r.Value(crm.FieldCreatedBy).Str(),
 	}
 }
@@ -117,18 +117,18 @@ func cardsOf(rd *app.Reader, dashboard crm.RecordID, currency string) ([]card, e
 		if err != nil {
 			return nil, err
 		}
-		report, err := rd.Record(reportEntity.ID, rec.Value(e.Field("report").ID).Link())
+		report, err := rd.Record(reportEntity.ID, e.Row(rec).Link("report"))
 		if err != nil {
 			return nil, err
 		}
 		if rec.Deleted || report == nil || report.Deleted {
 			continue
 		}
-		position := rec.Value(e.Field("position").ID)
+		position := e.Row(rec).Value("position")
 		shown := api.DashboardCard{
 			ID:       rec.ID.String(),
 			Position: position.Number(),
-			Width:    min(max(rec.Value(e.Field("width").ID).Int(), 1), 4),
+			Width:    min(max(e.Row(rec).Value("width").Int(), 1), 4),
 			Report:   withCurrency(rd, toSavedReport(reportEntity, report), currency),
 		}
 		out = append(out, card{position: position, DashboardCard: shown, sources: []*crm.Record{rec, report}})

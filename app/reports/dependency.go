@@ -20,13 +20,13 @@ func DescribeReport(rd *store.Reader, r *crm.Record) (d dependency.Definition, e
 
 // DescribeSchedule describes a scheduled report for [dependency.Sources].
 func DescribeSchedule(rd *store.Reader, r *crm.Record) (d dependency.Definition, err error) {
-	value := func(name string) crm.Value { return r.Value(rd.Schema().EntityByID(r.Entity).Field(name).ID) }
+	row := rd.Row(r)
 	author := access.AuthorOf(creationStamp(r))
-	d.Names = dependency.Names{catalog.User: append(splitRecipients(value("to").Str()), author.Actor)}
-	if value("report").IsNull() {
-		d.Name, err = rd.Title(catalog.Dashboard, value("dashboard").Link())
+	d.Names = dependency.Names{catalog.User: append(splitRecipients(row.Text("to")), author.Actor)}
+	if !row.Has("report") {
+		d.Name, err = rd.Title(catalog.Dashboard, row.Link("dashboard"))
 	} else {
-		d.Name, err = rd.Title(catalog.SavedReport, value("report").Link())
+		d.Name, err = rd.Title(catalog.SavedReport, row.Link("report"))
 	}
 	return d, err
 }

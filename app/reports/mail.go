@@ -53,21 +53,21 @@ type schedule struct {
 
 // scheduleOf reads a schedule. If the schedule has no time zone, the author's time zone is used.
 func scheduleOf(rd *app.Reader, e *crm.Entity, r *crm.Record, now time.Time, branchesSend bool) (schedule, error) {
-	value := func(name string) crm.Value { return r.Value(e.Field(name).ID) }
+	row := e.Row(r)
 	out := schedule{
 		id:         r.ID,
-		report:     value("report").Link(),
-		dashboard:  value("dashboard").Link(),
+		report:     row.Link("report"),
+		dashboard:  row.Link("dashboard"),
 		record:     r,
 		author:     access.AuthorOf(creationStamp(r)),
-		frequency:  value("every").Str(),
-		hour:       int(min(max(value("hour").Int(), 0), 23)),
-		recipients: splitRecipients(value("to").Str()),
-		format:     value("format").Str(),
-		language:   value("language").Str(),
-		node:       crm.NodeID(value("node").Int()),
-		lastRun:    value("last_run"),
-		lastError:  value("last_error").Str(),
+		frequency:  row.Text("every"),
+		hour:       int(min(max(row.Value("hour").Int(), 0), 23)),
+		recipients: splitRecipients(row.Text("to")),
+		format:     row.Text("format"),
+		language:   row.Text("language"),
+		node:       crm.NodeID(row.Value("node").Int()),
+		lastRun:    row.Value("last_run"),
+		lastError:  row.Text("last_error"),
 		createdAt:  r.Value(crm.FieldCreatedAt).Time(),
 	}
 	var err error
@@ -79,7 +79,7 @@ func scheduleOf(rd *app.Reader, e *crm.Entity, r *crm.Record, now time.Time, bra
 			return out, err
 		}
 	}
-	if out.zone, err = app.TimeZone(value("time_zone").Str()); err != nil || value("time_zone").IsNull() {
+	if out.zone, err = app.TimeZone(row.Text("time_zone")); err != nil || !row.Has("time_zone") {
 		out.zone, err = rd.App.Zone(rd.Reader, app.Caller{Actor: out.author.Actor})
 	}
 	if err != nil {
@@ -136,7 +136,7 @@ func (sched schedule) senderNode(rd *app.Reader, branchesSend bool) (node crm.No
 			return 0, false, err
 		}
 		if ok && user != nil {
-			site = user.Value(e.Field("site").ID).Str()
+			site = e.Row(user).Text("site")
 		}
 	}
 	var preferredNodes, serving, branches []crm.NodeID
@@ -343,8 +343,8 @@ func (s *Service) recordRun(ctx context.Context, sched schedule, previous, date 
 			errorValue = crm.TextValue(lastError)
 		}
 		cells := []crm.Input{
-			{Field: e.Field("last_run").ID, Value: date},
-			{Field: e.Field("last_error").ID, Value: errorValue},
+			e.Input("last_run", date),
+			e.Input("last_error", errorValue),
 		}
 		op = crm.Op{Kind: crm.OpPatch, Entity: e.ID, Record: rec.ID, BaseVersion: rd.Version(rec), Cells: cells}
 		return nil

@@ -13,24 +13,24 @@ import (
 
 // toSavedReport converts a saved_report record to its API form.
 func toSavedReport(e *crm.Entity, r *crm.Record) api.SavedReport {
-	text := func(name string) string { return r.Value(e.Field(name).ID).Str() }
+	row := e.Row(r)
 	return api.SavedReport{
 		ID:          r.ID.String(),
-		Name:        text("name"),
-		Entity:      text("entity"),
-		Group:       text("group"),
-		Measure:     text("measure"),
-		Filter:      text("filter"),
-		Period:      text("period"),
-		Having:      text("having"),
-		Top:         int(r.Value(e.Field("top").ID).Int()),
-		Sort:        text("sort"),
-		Limit:       int(r.Value(e.Field("limit").ID).Int()),
-		Currency:    text("currency"),
-		RateDate:    text("rate_date"),
-		Chart:       text("chart"),
-		Shared:      r.Value(e.Field("shared").ID).Bool(),
-		Description: text("description"),
+		Name:        row.Text("name"),
+		Entity:      row.Text("entity"),
+		Group:       row.Text("group"),
+		Measure:     row.Text("measure"),
+		Filter:      row.Text("filter"),
+		Period:      row.Text("period"),
+		Having:      row.Text("having"),
+		Top:         int(row.Value("top").Int()),
+		Sort:        row.Text("sort"),
+		Limit:       int(row.Value("limit").Int()),
+		Currency:    row.Text("currency"),
+		RateDate:    row.Text("rate_date"),
+		Chart:       row.Text("chart"),
+		Shared:      row.Value("shared").Bool(),
+		Description: row.Text("description"),
 		Owner:       r.Value(crm.FieldCreatedBy).Str(),
 	}
 }

@@ -26,17 +26,17 @@ func validateSchedules(rd *store.Reader, req *crm.Request, _ time.Time) error {
 		if err != nil {
 			return err
 		}
-		value := func(name string) crm.Value { return r.Value(e.Field(name).ID) }
-		if value("report").IsNull() == value("dashboard").IsNull() {
+		row := e.Row(r)
+		if !row.Has("report") == !row.Has("dashboard") {
 			return app.Invalid("report", "specify either a report or a dashboard")
 		}
-		if h := value("hour").Int(); h < 0 || h > 23 {
+		if h := row.Value("hour").Int(); h < 0 || h > 23 {
 			return app.Invalid("hour", "the hour must be between 0 and 23")
 		}
-		if _, err := app.TimeZone(value("time_zone").Str()); err != nil {
+		if _, err := app.TimeZone(row.Text("time_zone")); err != nil {
 			return err
 		}
-		to := splitRecipients(value("to").Str())
+		to := splitRecipients(row.Text("to"))
 		invalid := slices.IndexFunc(to, func(a string) bool { return !strings.Contains(strings.Trim(a, "@"), "@") })
 		if invalid >= 0 {
 			return app.Invalid("to", "%q is not a valid email address", app.Truncate(to[invalid]))

@@ -168,7 +168,7 @@ func (a *agenda) addMatching(kind string, e *crm.Entity, dueField, where, sort s
 		if err != nil {
 			return err
 		}
-		v := rec.Value(e.Field(dueField).ID)
+		v := e.Row(rec).Value(dueField)
 		item := api.AgendaItem{
 			Kind:    kind,
 			Due:     v.Time().In(a.zone).Format(time.RFC3339),

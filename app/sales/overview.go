@@ -126,8 +126,8 @@ func (o *overviewWriter) writeAccount(f *crm.Field, id crm.RecordID) {
 
 // setCurrency stores the account's currency.
 func (o *overviewWriter) setCurrency(e *crm.Entity, account *crm.Record) {
-	if f := e.Field("currency"); f != nil && money.IsCurrency(account.Value(f.ID).Str()) {
-		o.currency = account.Value(f.ID).Str()
+	if code := e.Row(account).Text("currency"); money.IsCurrency(code) {
+		o.currency = code
 	}
 }
 

@@ -32,14 +32,9 @@ func (o *overviewWriter) writeOrder(e *crm.Entity, rec *crm.Record, fields []*cr
 // daysLate returns the number of days by which the order shipped late or, if it has not shipped, is
 // overdue. It returns 0 for an order that is on time.
 func daysLate(e *crm.Entity, rec *crm.Record, today int64) int64 {
-	value := func(name string) crm.Value {
-		if f := e.Field(name); f != nil {
-			return rec.Value(f.ID)
-		}
-		return crm.Value{}
-	}
-	due, shipped := value("required_date"), value("shipped_date")
-	switch status := value("status").Str(); {
+	order := e.Row(rec)
+	due, shipped := order.Value("required_date"), order.Value("shipped_date")
+	switch status := order.Text("status"); {
 	case due.IsNull(), status == "draft", status == "cancelled":
 		return 0
 	case !shipped.IsNull():
@@ -89,15 +84,15 @@ func (r *receivable) parts() [3]*crm.Value {
 // currency; see [api.Balance]. If there are several currencies, it also writes the converted total.
 func (o *overviewWriter) writeBalance() {
 	sums := map[string]receivable{}
-	o.forEach(section{entity: "invoice", where: `status == "issued" && payment_status != "settled"`}, func(value func(string) crm.Value) {
-		r := receivable{balance: value("balance")}
-		if due := value("due_date"); !due.IsNull() && due.Int() < o.today {
+	o.forEach(section{entity: "invoice", where: `status == "issued" && payment_status != "settled"`}, func(row crm.Row) {
+		r := receivable{balance: row.Value("balance")}
+		if due := row.Value("due_date"); !due.IsNull() && due.Int() < o.today {
 			r.overdue = r.balance
 		}
 		o.add(sums, r)
 	})
-	o.forEach(section{entity: "payment", where: unallocatedPayments}, func(value func(string) crm.Value) {
-		o.add(sums, receivable{balance: value("amount").Negate(), unallocated: value("amount")})
+	o.forEach(section{entity: "payment", where: unallocatedPayments}, func(row crm.Row) {
+		o.add(sums, receivable{balance: row.Value("amount").Negate(), unallocated: row.Value("amount")})
 	})
 	o.out = append(o.out, `,"balance":[`...)
 	for i, currency := range slices.Sorted(maps.Keys(sums)) {
@@ -163,7 +158,7 @@ func (total *receivable) addConverted(f money.Factor, sum receivable, to string)
 }
 
 // forEach calls fn for each of the customer's records that the section selects.
-func (o *overviewWriter) forEach(s section, fn func(value func(field string) crm.Value)) {
+func (o *overviewWriter) forEach(s section, fn func(crm.Row)) {
 	l, ok := o.sectionQuery(s)
 	l.Limit = query.MaxLimit
 	for ok && o.err == nil {
@@ -171,12 +166,7 @@ func (o *overviewWriter) forEach(s section, fn func(value func(field string) crm
 		o.err = err
 		o.rd.RecordsScanned += page.Scanned
 		for _, rec := range page.Records {
-			fn(func(field string) crm.Value {
-				if f := l.Entity.Field(field); f != nil {
-					return rec.Value(f.ID)
-				}
-				return crm.Value{}
-			})
+			fn(l.Entity.Row(rec))
 		}
 		l.Cursor = page.Next
 		ok = page.Next != ""

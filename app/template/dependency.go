@@ -8,7 +8,7 @@ import (
 
 // Describe describes a template for [dependency.Sources].
 func Describe(rd *store.Reader, r *crm.Record) (d dependency.Definition, err error) {
-	template := Record{rd.Schema().EntityByID(r.Entity), r}
+	template := rd.Row(r)
 	d.Compile = func(s *crm.Schema) error { return validateText(unscoped{s}, template) }
 	return d, nil
 }

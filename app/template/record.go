@@ -10,75 +10,39 @@ import (
 	"github.com/tradepost-crm/tradepost/store"
 )
 
-// A Record reads the fields of a record by name. The zero value stands for a record that does not exist or is hidden
-// from the caller, and has no values.
-type Record struct {
-	Entity *crm.Entity
-	Data   *crm.Record
-}
-
-// Exists reports whether there is a record.
-func (r Record) Exists() bool { return r.Data != nil }
-
-func (r Record) field(name string) *crm.Field {
-	if !r.Exists() {
-		return nil
-	}
-	return r.Entity.Field(name)
-}
-
-// Value returns the value of a field as users see it, or Null if the field is unknown, hidden or encrypted.
-func (r Record) Value(name string) crm.Value {
-	if f := r.field(name); f != nil && !r.Data.Value(f.ID).Kind().Opaque() {
-		return f.Display(r.Data.Value(f.ID))
-	}
-	return crm.Value{}
-}
-
-// Text returns the value of a text field.
-func (r Record) Text(name string) string { return r.Value(name).Str() }
-
-// Title returns the record's display name.
-func (r Record) Title() string {
-	if !r.Exists() {
-		return ""
-	}
-	return r.Entity.TitleOf(r.Data)
-}
-
 // Linked returns the live record that a link field points to, or the one that it was merged into.
-func (r Record) Linked(rd *store.Reader, name string) (Record, error) {
+func Linked(rd *store.Reader, r crm.Row, name string) (crm.Row, error) {
 	if r.Value(name).Kind() != crm.Link {
-		return Record{}, nil
+		return crm.Row{}, nil
 	}
-	e := rd.Schema().Entity(r.field(name).Target)
+	e := rd.Schema().Entity(r.Field(name).Target)
 	if e == nil {
-		return Record{}, nil
+		return crm.Row{}, nil
 	}
 	rec, err := app.Survivor(rd, e, r.Value(name).Link())
 	if rec == nil || rec.Deleted {
-		return Record{}, err
+		return crm.Row{}, err
 	}
-	return Record{e, rec}, err
+	return e.Row(rec), err
 }
 
 // Children returns the live records of an entity that link to r in a field named after the entity of r.
-func (r Record) Children(rd *store.Reader, entity string) (children []Record, err error) {
+func Children(rd *store.Reader, r crm.Row, entity string) (children []crm.Row, err error) {
 	e := rd.Schema().Entity(entity)
 	if e == nil || e.Field(r.Entity.Name) == nil {
 		return nil, nil
 	}
-	for rec, err := range rd.Children(crm.Child{Entity: e, Field: e.Field(r.Entity.Name)}, r.Data.ID) {
+	for rec, err := range rd.Children(crm.Child{Entity: e, Field: e.Field(r.Entity.Name)}, r.Record.ID) {
 		if err != nil {
 			return nil, err
 		}
-		children = append(children, Record{e, rec})
+		children = append(children, e.Row(rec))
 	}
 	return children, nil
 }
 
 // all returns the live records of an entity that has few.
-func all(rd *store.Reader, entity string) (records []Record, err error) {
+func all(rd *store.Reader, entity string) (records []crm.Row, err error) {
 	e := rd.Schema().Entity(entity)
 	if e == nil {
 		return nil, nil
@@ -87,76 +51,70 @@ func all(rd *store.Reader, entity string) (records []Record, err error) {
 		if err != nil {
 			return nil, err
 		}
-		records = append(records, Record{e, rec})
+		records = append(records, e.Row(rec))
 	}
 	return records, nil
 }
 
 var recipientEntities = []string{"contact", "lead", "account"}
 
-// Addressee returns the recipient of a message about rec. A contact, lead or account is its own recipient. For another
+// Addressee returns the recipient of a message about r. A contact, lead or account is its own recipient. For another
 // record it is the first that rd sees of its contact, lead, primary contact role, account, and the recipient for its
-// parent, such as the invoice of a credit note. It returns nil if there is none.
-func Addressee(rd *store.Reader, e *crm.Entity, rec *crm.Record) (*crm.Entity, *crm.Record, error) {
-	to, err := Record{e, rec}.Addressee(rd)
-	return to.Entity, to.Data, err
-}
-
-// Addressee is [Addressee] for r.
-func (r Record) Addressee(rd *store.Reader) (to Record, err error) {
+// parent, such as the invoice of a credit note. It returns the zero Row if there is none.
+func Addressee(rd *store.Reader, r crm.Row) (to crm.Row, err error) {
 	for depth := 0; r.Exists() && depth < maxPathLength; depth++ {
 		if slices.Contains(recipientEntities, r.Entity.Name) {
 			return r, nil
 		}
-		if r, err = r.towardAddressee(rd); err != nil {
+		if r, err = towardAddressee(rd, r); err != nil {
 			break
 		}
 	}
-	return Record{}, err
+	return crm.Row{}, err
 }
 
-func (r Record) towardAddressee(rd *store.Reader) (Record, error) {
-	roles, err := r.Children(rd, "contact_role")
+func towardAddressee(rd *store.Reader, r crm.Row) (crm.Row, error) {
+	roles, err := Children(rd, r, "contact_role")
 	if err != nil {
-		return Record{}, err
+		return crm.Row{}, err
 	}
-	var primary Record
-	if i := slices.IndexFunc(roles, func(role Record) bool { return role.Value("primary").Bool() || len(roles) == 1 }); i >= 0 {
+	var primary crm.Row
+	if i := slices.IndexFunc(roles, func(role crm.Row) bool { return role.Value("primary").Bool() || len(roles) == 1 }); i >= 0 {
 		primary = roles[i]
 	}
 	for _, link := range []struct {
-		from  Record
+		from  crm.Row
 		field string
 	}{{r, "contact"}, {r, "lead"}, {primary, "contact"}, {r, "account"}, {r, r.Entity.Parent}} {
-		if next, err := link.from.Linked(rd, link.field); err != nil || next.Exists() {
+		if next, err := Linked(rd, link.from, link.field); err != nil || next.Exists() {
 			return next, err
 		}
 	}
-	return Record{}, nil
+	return crm.Row{}, nil
 }
 
 // Language returns the language tag of the recipient for rec, or "" if it is not known.
 func Language(rd *store.Reader, e *crm.Entity, rec *crm.Record) (string, error) {
-	to, err := Record{e, rec}.Addressee(rd)
+	to, err := Addressee(rd, e.Row(rec))
 	return string(locale.Parse(to.Text("locale"))), err
 }
 
 // Sender returns the user for whom rd reads. It does not exist if the actor is not a user.
-func Sender(rd *store.Reader) (Record, error) {
+func Sender(rd *store.Reader) (crm.Row, error) {
 	e := rd.Schema().Entity("user")
 	if e == nil || e.Field("email") == nil || !e.Field("email").Unique {
-		return Record{}, nil
+		return crm.Row{}, nil
 	}
 	rec, err := rd.RecordByKey(e, e.Field("email"), crm.EmailValue(rd.ActorName()))
-	return Record{e, rec}, err
+	return e.Row(rec), err
 }
 
 // Letterhead returns the letterhead of the sender's site, or of the node's site if the sender has no site. It falls
 // back to the letterhead without a site.
-func Letterhead(rd *store.Reader) (Record, error) {
+func Letterhead(rd *store.Reader) (crm.Row, error) {
 	sender, err := Sender(rd)
 	if err != nil {
-		return Record{}, err
+		return crm.Row{}, err
 	}
 	letterheads, err := all(rd, "letterhead")
 	for _, site := range []string{cmp.Or(sender.Text("site"), rd.Site()), ""} {
@@ -166,5 +124,5 @@ func Letterhead(rd *store.Reader) (Record, error) {
 			}
 		}
 	}
-	return Record{}, err
+	return crm.Row{}, err
 }

@@ -15,6 +15,7 @@ import (
 	"github.com/tradepost-crm/tradepost/internal/i18n"
 	"github.com/tradepost-crm/tradepost/internal/locale"
 	"github.com/tradepost-crm/tradepost/internal/postal"
+	"github.com/tradepost-crm/tradepost/store"
 )
 
 // A Result is a template with its merge fields filled in.
@@ -41,10 +42,10 @@ func (c *Compiled) Render(rd *app.Reader, e *crm.Entity, rec *crm.Record, now ti
 	if err := cmp.Or(rd.RequireAudit(), c.Check(rd, e)); err != nil {
 		return Result{}, err
 	}
-	r := renderer{rd: rd, entity: rd.FullSchema().Entity(e.Name), now: now, roots: map[root]Record{rootRecord: {}}}
+	r := renderer{rd: rd, entity: rd.FullSchema().Entity(e.Name), now: now, roots: map[root]crm.Row{rootRecord: {}}}
 	if visible := rd.Schema().Entity(e.Name); visible != nil {
 		rec, r.err = rd.FilterRecord(rec)
-		r.roots[rootRecord] = r.disclose(Record{visible, rec})
+		r.roots[rootRecord] = r.disclose(visible.Row(rec))
 	}
 	if r.Locale = c.locale; r.Locale == "" {
 		r.Locale = cmp.Or(locale.Parse(r.root(rootSender).Text("locale")), locale.English)
@@ -85,26 +86,26 @@ type renderer struct {
 	rd         *app.Reader
 	entity     *crm.Entity // with its hidden fields
 	now        time.Time
-	roots      map[root]Record // read on first use
-	valueBytes int             // written so far
+	roots      map[root]crm.Row // read on first use
+	valueBytes int              // written so far
 	err        error
 }
 
-func (r *renderer) keep(rec Record, err error) Record {
+func (r *renderer) keep(rec crm.Row, err error) crm.Row {
 	r.err = cmp.Or(r.err, err)
 	return rec
 }
 
-func (r *renderer) disclose(rec Record) Record {
+func (r *renderer) disclose(rec crm.Row) crm.Row {
 	if rec.Exists() {
-		r.rd.DiscloseRefs(rec.Data.Ref())
+		r.rd.DiscloseRefs(rec.Record.Ref())
 	}
 	return rec
 }
 
-func (r *renderer) root(name root) Record {
+func (r *renderer) root(name root) crm.Row {
 	if _, ok := r.roots[name]; !ok {
-		read := r.roots[rootRecord].Addressee
+		read := func(rd *store.Reader) (crm.Row, error) { return Addressee(rd, r.roots[rootRecord]) }
 		switch name {
 		case rootSender:
 			read = Sender
@@ -159,17 +160,17 @@ func (r *renderer) value(f *field) string {
 	}
 	rec := r.disclose(r.root(from))
 	for ; len(path) > 0 && rec.Value(path[0]).Kind() == crm.Link; path = path[1:] {
-		rec = r.disclose(r.keep(rec.Linked(r.rd.Reader, path[0])))
+		rec = r.disclose(r.keep(Linked(r.rd.Reader, rec, path[0])))
 	}
 	if !rec.Exists() {
 		return ""
 	}
-	if len(path) == 0 || path[0] == "name" && rec.field("name") == nil {
+	if len(path) == 0 || path[0] == "name" && rec.Field("name") == nil {
 		return rec.Title()
 	}
-	v := rec.Value(path[0])
+	v := rec.Display(path[0])
 	if len(path) == 1 {
-		return r.format(rec.Entity, rec.field(path[0]), v)
+		return r.format(rec.Entity, rec.Field(path[0]), v)
 	}
 	if i := slices.Index(addressParts, path[1]); i >= 0 && v.Kind() == crm.Address {
 		a := v.Address()

@@ -37,10 +37,10 @@ type Template struct {
 	Author        access.Author // who last changed the body; zero unless it is stored
 }
 
-func templateOf(r Record) Template {
+func templateOf(r crm.Row) Template {
 	t := Template{Subject: r.Text("subject"), HTML: r.Text("body"), Language: r.Text("language"), Entity: r.Text("entity")}
 	if t.HTML != "" {
-		t.Author = access.AuthorOf(r.Data.Cell(r.Entity.Field("body").ID).Stamp)
+		t.Author = access.AuthorOf(r.Cell("body").Stamp)
 	}
 	return t
 }
@@ -82,7 +82,7 @@ func ValidateTemplates(rd *store.Reader, req *crm.Request, _ time.Time) error {
 		if err != nil {
 			return err
 		}
-		if r := (Record{e, rec}); !rec.Deleted {
+		if r := e.Row(rec); !rec.Deleted {
 			if err := cmp.Or(validateLanguage(rd, r), validateText(rd, r)); err != nil {
 				return err
 			}
@@ -91,21 +91,21 @@ func ValidateTemplates(rd *store.Reader, req *crm.Request, _ time.Time) error {
 	return nil
 }
 
-func validateLanguage(rd *store.Reader, r Record) error {
+func validateLanguage(rd *store.Reader, r crm.Row) error {
 	l := locale.Parse(r.Text("language"))
 	if l == "" && r.Text("language") != "" {
 		return app.Invalid("language", "%q is not a language code such as fr or pt-BR", app.Truncate(r.Text("language")))
 	}
 	others, err := all(rd, templateEntity)
 	for _, o := range others {
-		if o.Data.ID != r.Data.ID && crm.FoldText(o.Text("name")) == crm.FoldText(r.Text("name")) && locale.Parse(o.Text("language")) == l {
+		if o.Record.ID != r.Record.ID && crm.FoldText(o.Text("name")) == crm.FoldText(r.Text("name")) && locale.Parse(o.Text("language")) == l {
 			return app.Invalid("name", "the template %q already exists in this language; edit it, or choose another name or language", o.Text("name"))
 		}
 	}
 	return err
 }
 
-func validateText(rd Schemas, r Record) error {
+func validateText(rd Schemas, r crm.Row) error {
 	c, err := Compile(templateOf(r))
 	if err != nil {
 		return err

@@ -36,7 +36,7 @@ func checkWriter(x *execution, source cell) error {
 	roles := []string{access.Customer}
 	user, err := userByEmail(x.rd, written.Stamp.Actor)
 	if user != nil {
-		roles = append(roles, fieldValue(x.rd, user, "roles").Set()...)
+		roles = append(roles, x.rd.Row(user).Value("roles").Set()...)
 	}
 	const refusal = "%s.%s is hidden from the user who set %s.%s, so the email was not sent; remove the value from " +
 		"the email, or have a user who may see it clear and enter the recipient again"

@@ -115,7 +115,7 @@ func wakeReassigned(t *trigger) error {
 // mentionOwner returns the values of a note that notifies the record's owner, if it has one.
 func mentionOwner(s scope) map[string]crm.Value {
 	note := map[string]crm.Value{}
-	if owner := fieldValue(s.rd, s.record, "owner"); !owner.IsNull() {
+	if owner := s.rd.Row(s.record).Value("owner"); !owner.IsNull() {
 		note["mentions"] = crm.ChoicesValue(owner.String())
 	}
 	return note
@@ -124,7 +124,7 @@ func mentionOwner(s scope) map[string]crm.Value {
 // setTaskDone completes or reopens a task, unless it is deleted.
 func setTaskDone(rd *store.Reader, req *crm.Request, id crm.RecordID, done bool) (exists bool, err error) {
 	task, err := rd.Record(catalog.Activity, id)
-	if task != nil && !task.Deleted && fieldValue(rd, task, "done").Bool() != done {
+	if task != nil && !task.Deleted && rd.Row(task).Value("done").Bool() != done {
 		queue.Update(rd, req, task, activityValues(rd, map[string]crm.Value{"done": crm.BoolValue(done)}))
 	}
 	return task != nil, err

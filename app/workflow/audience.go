@@ -45,7 +45,7 @@ func readersOf(s scope, c cell) (out []*store.Reader, err error) {
 		if err != nil {
 			return nil, err
 		}
-		rd, err := s.rd.As(fieldValue(s.rd, user, "email").Str(), access.Read, s.now)
+		rd, err := s.rd.As(s.rd.Row(user).Text("email"), access.Read, s.now)
 		if err != nil {
 			return nil, err
 		}
@@ -127,7 +127,7 @@ func titleCells(rd *store.Reader, link cell) (out []cell, err error) {
 	if r != nil {
 		e.TitleFrom(func(name string) string {
 			out = append(out, cellsNamed(e, r, name)...)
-			return fieldValue(rd, r, name).String()
+			return rd.Row(r).Value(name).String()
 		})
 	}
 	return out, err
@@ -155,7 +155,7 @@ func restrictValues(x *execution, r *crm.Record) error {
 			continue
 		}
 		a, isText := audienceOfCell(x.scope, cell{x.step.target, set.field, r}), set.field.Kind == crm.Text
-		if isText && x.step.Type == "create" && r.Entity == catalog.Activity && fieldValue(x.rd, r, "delivery").IsNull() {
+		if isText && x.step.Type == "create" && r.Entity == catalog.Activity && !x.rd.Row(r).Has("delivery") {
 			text, err := a.render(x.scope, set.value)
 			v, parseErr := set.field.ParseText(text)
 			if err = cmp.Or(err, parseErr); err != nil {
@@ -177,7 +177,7 @@ func restrictValues(x *execution, r *crm.Record) error {
 func draftOf(x *execution, e *crm.Entity, given queue.Values) (r *crm.Record, err error) {
 	r = new(x.createOp(e, x.run, given)).Draft()
 	r.Territory = x.record.Territory
-	switch parent, code := e.Field(e.Parent), fieldValue(x.rd, r, "territory"); {
+	switch parent, code := e.Field(e.Parent), x.rd.Row(r).Value("territory"); {
 	case e.Home == crm.HomeShared:
 		r.Territory = crm.Shared
 	case parent != nil && !r.Value(parent.ID).IsNull():

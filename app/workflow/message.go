@@ -142,7 +142,7 @@ func composeEmail(x *execution, r recipient) (mail.Message, error) {
 	if user == nil {
 		return m, cmp.Or(err, checkAddress(x, r.address))
 	}
-	rd, err := x.rd.As(fieldValue(x.rd, user, "email").Str(), access.Read, x.now)
+	rd, err := x.rd.As(x.rd.Row(user).Text("email"), access.Read, x.now)
 	if err == nil {
 		m.Subject, m.Text, err = renderFor(rd, x)
 	}

@@ -206,7 +206,7 @@ func findOutdated(t *trigger, p *program, ev store.Event) (*outdatedApproval, er
 	}
 	r, err := t.rd.Record(ev.Record.Entity, ev.Record.ID)
 	if r != nil && r.Entity != p.entity.ID {
-		r, err = t.rd.Record(p.entity.ID, fieldValue(t.rd, r, p.entity.Name).Link())
+		r, err = t.rd.Record(p.entity.ID, t.rd.Row(r).Link(p.entity.Name))
 	}
 	if r == nil || r.Deleted || ev.Kind == store.EventErased {
 		return nil, err

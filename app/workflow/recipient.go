@@ -158,10 +158,10 @@ func eligibleRecipients(s scope, st *step, sources []recipientSource) (out []rec
 
 func (r recipient) isEligible(s scope, stepType string) (bool, error) {
 	switch {
-	case r.address == "" || r.isUser() && !fieldValue(s.rd, r.record, "active").Bool():
+	case r.address == "" || r.isUser() && !s.rd.Row(r.record).Value("active").Bool():
 		return false, nil
 	case stepType == "email":
-		return r.record == nil || !fieldValue(s.rd, r.record, "has_opted_out_of_email").Bool(), nil
+		return r.record == nil || !s.rd.Row(r.record).Value("has_opted_out_of_email").Bool(), nil
 	case stepType == "assign" && r.isUser():
 		assigned := s.record.Clone()
 		assigned.SetCell(crm.Cell{Field: s.entity.Field("owner").ID, Value: crm.LinkValue(r.record.ID)})
@@ -177,7 +177,7 @@ func (source recipientSource) resolve(s scope, withHeadOffice bool) (_ []recipie
 	case source.address != "":
 		user, err := userByEmail(s.rd, source.address)
 		if user != nil {
-			source.address = fieldValue(s.rd, user, "email").Str()
+			source.address = s.rd.Row(user).Text("email")
 		}
 		return []recipient{{source.address, user}}, err
 	}
@@ -194,7 +194,7 @@ func (source recipientSource) resolve(s scope, withHeadOffice bool) (_ []recipie
 	if r, err = s.rd.Record(linkTarget(s.rd.Schema(), p).ID, p.Value(r).Link()); r == nil || r.Deleted {
 		return nil, err
 	}
-	return []recipient{{fieldValue(s.rd, r, "email").Str(), r}}, nil
+	return []recipient{{s.rd.Row(r).Text("email"), r}}, nil
 }
 
 // usersWithRole returns the users with a role whose site holds the record's territory, and optionally those at head office
@@ -204,10 +204,10 @@ func usersWithRole(s scope, role string, withHeadOffice bool) (out []recipient, 
 		if err != nil {
 			return nil, err
 		}
-		if !slices.Contains(fieldValue(s.rd, user, "roles").Set(), role) {
+		if !slices.Contains(s.rd.Row(user).Value("roles").Set(), role) {
 			continue
 		}
-		r, held := recipient{fieldValue(s.rd, user, "email").Str(), user}, true
+		r, held := recipient{s.rd.Row(user).Text("email"), user}, true
 		permissions, err := access.Of(s.rd, r.address)
 		if permissions != nil {
 			held, err = permissions.HoldsTerritory(s.record.Territory)

@@ -232,11 +232,3 @@ func (s scope) valueOf(a assignment) (crm.Value, error) {
 	}
 	return crm.LinkValue(user.ID), nil
 }
-
-// fieldValue returns the value of r's field with that name, or Null if there is no such field.
-func fieldValue(rd *store.Reader, r *crm.Record, name string) crm.Value {
-	if f := rd.Schema().EntityByID(r.Entity).Field(name); f != nil {
-		return r.Value(f.ID)
-	}
-	return crm.Value{}
-}

@@ -34,9 +34,7 @@ func (s *Scope) loadCustomer() ([]string, error) {
 		return nil, err
 	}
 	s.customerIdentity = &customerIdentity{contact: r.ID}
-	if f := e.Field("account"); f != nil {
-		s.customerIdentity.account = r.Value(f.ID).Link()
-	}
+	s.customerIdentity.account = e.Row(r).Link("account")
 	s.changedRev = r.Stamp.Rev
 	return []string{Customer}, nil
 }

@@ -106,7 +106,7 @@ func checkBranchReferences(d *decide.Draft) error {
 		if r == nil {
 			continue
 		}
-		targetEntity, id, parseErr := d.Schema().ParseSubject(r.Value(e.Field("entity").ID).Str() + ":" + r.Value(e.Field("record").ID).Str())
+		targetEntity, id, parseErr := d.Schema().ParseSubject(e.Row(r).Text("entity") + ":" + e.Row(r).Text("record"))
 		if parseErr != nil {
 			continue
 		}

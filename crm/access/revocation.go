@@ -90,5 +90,5 @@ func actorOfRecord(v crm.View, r *crm.Record) (string, error) {
 			return CustomerActor(id), err
 		}
 	}
-	return r.Value(users.Field("email").ID).Str(), nil
+	return users.Row(r).Text("email"), nil
 }

@@ -108,18 +108,13 @@ func (s *Scope) loadActor(e *crm.Entity) ([]string, error) {
 	if user == nil || err != nil {
 		return nil, err // the user no longer exists but still has a valid token, so grant no roles
 	}
-	value := func(name string) crm.Value {
-		if f := e.Field(name); f != nil {
-			return user.Value(f.ID)
-		}
-		return crm.Value{}
-	}
-	s.user, s.team, s.site, s.changedRev = user.ID, value("team").Str(), value("site").Str(), user.Stamp.Rev
-	if active := value("active"); !active.IsNull() && !active.Bool() || user.Loading() {
+	row := e.Row(user)
+	s.user, s.team, s.site, s.changedRev = user.ID, row.Text("team"), row.Text("site"), user.Stamp.Rev
+	if active := row.Value("active"); !active.IsNull() && !active.Bool() || user.Loading() {
 		return nil, nil
 	}
 	s.activeUser = true
-	return value("roles").Set(), nil
+	return row.Value("roles").Set(), nil
 }
 
 // hasUniqueEmail reports whether records of e, the entity "user", can be looked up by email address.
@@ -198,23 +193,18 @@ func (s *Scope) Filter(r *crm.Record) (*crm.Record, error) {
 // customer's contact whose account has changed.
 func (s *Scope) DependsOn(r *crm.Record) bool {
 	e := s.view.Schema().EntityByID(r.Entity)
-	value := func(name string) crm.Value {
-		if f := e.Field(name); f != nil {
-			return r.Value(f.ID)
-		}
-		return crm.Value{}
-	}
+	row := e.Row(r)
 	switch {
 	case e == nil:
 		return false
 	case e.ID == crm.EntitySite:
-		return value("name").Str() == s.site
+		return row.Text("name") == s.site
 	case e.ID == crm.EntityBreakGlass:
-		return crm.FoldCase(value("user").Str()) == crm.FoldCase(s.actor)
+		return crm.FoldCase(row.Text("user")) == crm.FoldCase(s.actor)
 	case s.customerIdentity != nil && e.Name == "contact":
 		return s.customerIdentity.changedAccount(e, r)
 	case e.Name == "share":
-		return value("user").Link() == s.user || s.team != "" && value("team").Str() == s.team
+		return row.Link("user") == s.user || s.team != "" && row.Text("team") == s.team
 	}
 	return e.ID == crm.EntityPermission || e.Name == "user"
 }
@@ -433,7 +423,7 @@ func (s *Scope) ownerRelation(id crm.RecordID) (relation, error) {
 	if err != nil {
 		return unrelated, err
 	}
-	if r != nil && r.Value(e.Field("team").ID).Str() == s.team {
+	if r != nil && e.Row(r).Text("team") == s.team {
 		rel = teammate
 	}
 	if s.ownerRelations == nil {

@@ -54,8 +54,8 @@ func (s *Scope) loadShares() error {
 			if crm.FoldCase(r.Value(crm.FieldCreatedBy).Str()) == crm.FoldCase(s.actor) {
 				continue // ignore the actor's own shares, or they would preserve access after the actor's role has lost it
 			}
-			if target, id, err := s.view.Schema().ParseSubject(r.Value(e.Field("entity").ID).Str() + ":" + r.Value(e.Field("record").ID).Str()); err == nil {
-				found[target.Ref(id)] = found[target.Ref(id)] || r.Value(e.Field("edit").ID).Bool()
+			if target, id, err := s.view.Schema().ParseSubject(e.Row(r).Text("entity") + ":" + e.Row(r).Text("record")); err == nil {
+				found[target.Ref(id)] = found[target.Ref(id)] || e.Row(r).Value("edit").Bool()
 			}
 		}
 	}
@@ -67,8 +67,8 @@ func (s *Scope) loadShares() error {
 // count. Otherwise two users could share a record with each other and keep it after both lost the
 // permission.
 func (s *Scope) checkShare(e *crm.Entity, r *crm.Record) *crm.Error {
-	targetEntity := s.schema.Entity(r.Value(e.Field("entity").ID).Str())
-	id, err := crm.ParseRecordID(r.Value(e.Field("record").ID).Str())
+	targetEntity := s.schema.Entity(e.Row(r).Text("entity"))
+	id, err := crm.ParseRecordID(e.Row(r).Text("record"))
 	if targetEntity != nil && err == nil {
 		var found *crm.Record
 		if found, err = s.view.Record(targetEntity.ID, id); found != nil && err == nil {

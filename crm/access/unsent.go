@@ -33,7 +33,7 @@ func checkUnsentMessages(d *decide.Draft) error {
 			return err
 		}
 		for _, m := range messages {
-			if !slices.Contains(unsentStates, namedValue(d.Schema(), m, "delivery").Str()) {
+			if !slices.Contains(unsentStates, d.Schema().Row(m).Text("delivery")) {
 				continue
 			}
 			if ok, err := isByAuthor(d, m); err != nil {
@@ -53,7 +53,7 @@ func changedMessages(d *decide.Draft, was, now *crm.Record) (messages []*crm.Rec
 	switch e := schema.EntityByID(now.Entity); {
 	case e == nil:
 	case e.Name == "activity" && was != nil:
-		requeued := was.Deleted && !now.Deleted && namedValue(schema, now, "delivery").Str() == "queued"
+		requeued := was.Deleted && !now.Deleted && schema.Row(now).Text("delivery") == "queued"
 		if differ(schema, was, now, MessageContent...) || differ(schema, was, now, messageHeaders...) ||
 			!isAutomatic(schema, was) && (requeued || differ(schema, was, now, messageState...)) {
 			return []*crm.Record{was, now}, nil
@@ -64,7 +64,7 @@ func changedMessages(d *decide.Draft, was, now *crm.Record) (messages []*crm.Rec
 			return nil, nil
 		}
 		for _, file := range []*crm.Record{was, now} {
-			if namedValue(schema, file, "entity").Str() != "activity" {
+			if schema.Row(file).Text("entity") != "activity" {
 				continue
 			}
 			m, err := attachedTo(schema, rowOf(file), d.Record)
@@ -116,7 +116,7 @@ func isAuthor(v crm.View, r *crm.Record, actor string) (bool, error) {
 	if holder, err := scope.userOf(users, creator); holder != nil || err != nil { // an address can be reused
 		return false, err
 	}
-	return slices.Contains(namedValue(v.Schema(), user, "former_emails").Set(), creator), nil
+	return slices.Contains(v.Schema().Row(user).Value("former_emails").Set(), creator), nil
 }
 
 // isByAuthor reports whether the author of r makes the mutation. A branch can claim any actor, so it must be the one
@@ -132,17 +132,7 @@ func isByAuthor(d *decide.Draft, r *crm.Record) (bool, error) {
 	return author.IsPlausible(d.Before())
 }
 
-// namedValue returns the value of a field. It is empty if r is nil or has no such field.
-func namedValue(s *crm.Schema, r *crm.Record, field string) crm.Value {
-	if r != nil {
-		if f := s.EntityByID(r.Entity).Field(field); f != nil {
-			return r.Value(f.ID)
-		}
-	}
-	return crm.Value{}
-}
-
 // differ reports whether two records differ in one of the fields.
 func differ(s *crm.Schema, a, b *crm.Record, fields ...string) bool {
-	return slices.ContainsFunc(fields, func(f string) bool { return !namedValue(s, a, f).Equal(namedValue(s, b, f)) })
+	return slices.ContainsFunc(fields, func(f string) bool { return !s.Row(a).Value(f).Equal(s.Row(b).Value(f)) })
 }

@@ -45,14 +45,6 @@ func checkUserChanges(d *decide.Draft) error {
 // A userEntity is the entity "user".
 type userEntity struct{ *crm.Entity }
 
-// value returns the value of the named field, or Null if the entity lacks it.
-func (u userEntity) value(user *crm.Record, name string) crm.Value {
-	if f := u.Field(name); f != nil {
-		return user.Value(f.ID)
-	}
-	return crm.Value{}
-}
-
 // branchMayChange reports whether the author's branch may make the change to a user. before is nil for a new
 // user.
 func (u userEntity) branchMayChange(d *decide.Draft, before, after *crm.Record) (bool, error) {
@@ -65,10 +57,10 @@ func (u userEntity) branchMayChange(d *decide.Draft, before, after *crm.Record) 
 	// An import may add staff who have no role and whose office is not a site. They cannot sign in, and the node
 	// that added them may correct them.
 	created := after.Cell(crm.FieldCreatedAt)
-	if created == nil || created.Stamp.Node != d.Mutation().Node || !u.value(after, "roles").IsNull() {
+	if created == nil || created.Stamp.Node != d.Mutation().Node || u.Row(after).Has("roles") {
 		return false, nil
 	}
-	site, sites := u.value(after, "site"), d.Schema().EntityByID(crm.EntitySite)
+	site, sites := u.Row(after).Value("site"), d.Schema().EntityByID(crm.EntitySite)
 	if site.IsNull() {
 		return true, nil
 	}
@@ -82,7 +74,7 @@ func (u userEntity) grantsAccess(before, after *crm.Record) bool {
 		return true
 	}
 	return slices.ContainsFunc(identityFields, func(name string) bool {
-		v := u.value(after, name)
+		v := u.Row(after).Value(name)
 		switch {
 		case name == "signed_out": // decide.Decide allows this time only to increase, so a sign-out cannot be undone
 			return false
@@ -91,7 +83,7 @@ func (u userEntity) grantsAccess(before, after *crm.Record) bool {
 		case name == "active" && !v.IsNull() && !v.Bool(): // a branch may lock a user out, but not let one back in
 			return false
 		}
-		return !v.Equal(u.value(before, name))
+		return !v.Equal(u.Row(before).Value(name))
 	})
 }
 
@@ -108,10 +100,10 @@ func (u userEntity) branchMaySetCredential(d *decide.Draft, credential *crm.Reco
 // break-glass role, that gives access beyond that site.
 func (u userEntity) isManagedByBranch(d *decide.Draft, user *crm.Record) (bool, error) {
 	reachesBeyondSite := func(role string) bool { return ReachesBeyondSite(d.Schema(), role) }
-	if crm.FoldCase(u.value(user, "site").Str()) != crm.FoldCase(d.Site()) || slices.ContainsFunc(u.value(user, "roles").Set(), reachesBeyondSite) {
+	if crm.FoldCase(u.Row(user).Text("site")) != crm.FoldCase(d.Site()) || slices.ContainsFunc(u.Row(user).Value("roles").Set(), reachesBeyondSite) {
 		return false, nil
 	}
-	breakGlass, err := BreakGlassOf(d.Before(), u.value(user, "email").Str(), 0, d.Now().Time())
+	breakGlass, err := BreakGlassOf(d.Before(), u.Row(user).Text("email"), 0, d.Now().Time())
 	return breakGlass == nil || !reachesBeyondSite(breakGlass.Value(crm.BreakGlassRole).Str()), err
 }
 

@@ -170,8 +170,8 @@ func (s Source) isDismissed(a, b crm.RecordID) (bool, error) {
 			return false, err
 		}
 		if d != nil && !d.Deleted { // its ID is predictable, so check what it is about
-			text := func(name string) string { return d.Value(s.DismissalEntity.Field(name).ID).Str() }
-			if record := text("record"); text("entity") == s.Entity.Name && (record == a.String() || record == b.String()) {
+			dismissal := s.DismissalEntity.Row(d)
+			if record := dismissal.Text("record"); dismissal.Text("entity") == s.Entity.Name && (record == a.String() || record == b.String()) {
 				return true, nil
 			}
 		}

@@ -39,7 +39,7 @@ func assignAccounts(d *decide.Draft) error {
 			err = e.placeFile(d, now)
 		case was != nil && was.Root != now.Root:
 			err = e.moveDependents(d, was)
-		case e.name() == "lead" && !e.link(now, "converted_account").IsZero() && (was == nil || e.link(was, "converted_account").IsZero()):
+		case e.name() == "lead" && !e.Row(now).Link("converted_account").IsZero() && (was == nil || e.Row(was).Link("converted_account").IsZero()):
 			err = e.moveLeadRecordsToAccount(d, now)
 		}
 		if err != nil {
@@ -86,8 +86,8 @@ func (e entity) follow(d *decide.Draft, related entity, was, moved *crm.Record) 
 		if err != nil {
 			return err
 		}
-		if r == nil || r.Deleted || r.Root != was.Root || e.link(r, related.name()) != moved.ID || !d.Writable(r) ||
-			related.name() != "contact" && !e.link(r, "contact").IsZero() {
+		if r == nil || r.Deleted || r.Root != was.Root || e.Row(r).Link(related.name()) != moved.ID || !d.Writable(r) ||
+			related.name() != "contact" && !e.Row(r).Link("contact").IsZero() {
 			continue
 		}
 		if r.Root.IsZero() && moved.Root.IsZero() {
@@ -114,10 +114,10 @@ func (e entity) assignAccount(d *decide.Draft, was, r *crm.Record) error {
 	var first *crm.Record
 	for _, name := range relatedLinks {
 		related := e.entityNamed(d, name)
-		if related.Entity == nil || e.link(r, name).IsZero() {
+		if related.Entity == nil || e.Row(r).Link(name).IsZero() {
 			continue
 		}
-		other, err := d.Record(related.ID, e.link(r, name))
+		other, err := d.Record(related.ID, e.Row(r).Link(name))
 		if err != nil {
 			return err
 		}
@@ -139,8 +139,8 @@ func (e entity) assignAccount(d *decide.Draft, was, r *crm.Record) error {
 // inheritedAccountIsStale reports whether the record's account was derived rather than entered, and one of
 // its relatedLinks has changed.
 func (e entity) inheritedAccountIsStale(was, now *crm.Record) bool {
-	changed := func(name string) bool { return e.link(was, name) != e.link(now, name) }
-	return was != nil && now.Cell(e.Field(e.Parent).ID).Stamp.Derived() && slices.ContainsFunc(relatedLinks, changed)
+	changed := func(name string) bool { return e.Row(was).Link(name) != e.Row(now).Link(name) }
+	return was != nil && e.Row(now).Cell(e.Parent).Stamp.Derived() && slices.ContainsFunc(relatedLinks, changed)
 }
 
 // inheritAccount gives r the account of other, a record of the entity related. If other is an unconverted
@@ -150,7 +150,7 @@ func (e entity) inheritAccount(d *decide.Draft, r *crm.Record, related entity, o
 	if related.name() == "lead" {
 		name = "converted_account"
 	}
-	id := related.link(other, name)
+	id := related.Row(other).Link(name)
 	if id.IsZero() {
 		if related.name() == "lead" {
 			return d.MoveToRootOf(r, other)
@@ -166,8 +166,8 @@ func (e entity) inheritAccount(d *decide.Draft, r *crm.Record, related entity, o
 		return false, err
 	}
 	d.Set(r, e.Field(e.Parent).ID, crm.LinkValue(id))
-	if contactField := e.Field("contact"); related.name() == "lead" && contactField != nil && e.link(r, "contact").IsZero() {
-		d.Set(r, contactField.ID, crm.LinkValue(related.link(other, "converted_contact")))
+	if contactField := e.Field("contact"); related.name() == "lead" && contactField != nil && e.Row(r).Link("contact").IsZero() {
+		d.Set(r, contactField.ID, crm.LinkValue(related.Row(other).Link("converted_contact")))
 	}
 	return true, nil
 }
@@ -203,12 +203,4 @@ func (e entity) moveLeadRecordsToAccount(d *decide.Draft, lead *crm.Record) erro
 		}
 	}
 	return nil
-}
-
-// link returns the target of the named field, or zero if the field is empty or is not a link.
-func (e entity) link(r *crm.Record, name string) crm.RecordID {
-	if f := e.Field(name); f != nil && f.Kind == crm.Link {
-		return r.Value(f.ID).Link()
-	}
-	return crm.RecordID{}
 }

@@ -68,7 +68,7 @@ func clearStaleDescriptions(d *decide.Draft) error {
 		} else if c == nil || c.Deleted {
 			continue
 		}
-		copied := c.Cell(cases.Field("description").ID)
+		copied := cases.Row(c).Cell("description")
 		if copied == nil || copied.Stamp.Actor != was.Value(crm.FieldCreatedBy).Str() {
 			continue
 		}

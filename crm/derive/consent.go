@@ -33,8 +33,8 @@ func updateConsents(d *decide.Draft) error {
 		}
 		for _, name := range subjectLinks {
 			for _, r := range []*crm.Record{was, now} {
-				if r != nil && !e.link(r, name).IsZero() {
-					changed.add(e.link(r, name), e.entityNamed(d, e.Field(name).Target), 0)
+				if r != nil && !e.Row(r).Link(name).IsZero() {
+					changed.add(e.Row(r).Link(name), e.entityNamed(d, e.Field(name).Target), 0)
 				}
 			}
 		}
@@ -98,19 +98,19 @@ func activeConsents(consent entity, consents []*crm.Record) []string {
 	type scope struct{ purpose, channel string }
 	lastWithdrawal := map[scope]crm.Value{}
 	for _, c := range consents {
-		s := scope{crm.FoldText(textValue(consent, c, "purpose")), textValue(consent, c, "channel")}
-		if at := fieldValue(consent, c, "withdrawn"); crm.Compare(at, lastWithdrawal[s]) > 0 {
+		s := scope{crm.FoldText(consent.Row(c).Text("purpose")), consent.Row(c).Text("channel")}
+		if at := consent.Row(c).Value("withdrawn"); crm.Compare(at, lastWithdrawal[s]) > 0 {
 			lastWithdrawal[s] = at
 		}
 	}
 	var active []string
 	for _, c := range consents {
-		purpose, channel := textValue(consent, c, "purpose"), textValue(consent, c, "channel")
+		purpose, channel := consent.Row(c).Text("purpose"), consent.Row(c).Text("channel")
 		isWithdrawn := func(channel string) bool {
 			at := lastWithdrawal[scope{crm.FoldText(purpose), channel}]
-			return !at.IsNull() && crm.Compare(at, fieldValue(consent, c, "given")) >= 0
+			return !at.IsNull() && crm.Compare(at, consent.Row(c).Value("given")) >= 0
 		}
-		if purpose == "" || !fieldValue(consent, c, "withdrawn").IsNull() || isWithdrawn(anyChannel) {
+		if purpose == "" || consent.Row(c).Has("withdrawn") || isWithdrawn(anyChannel) {
 			continue
 		}
 		channels := []string{channel}
@@ -136,12 +136,3 @@ func individualChannels(consent entity) (out []string) {
 	}
 	return out
 }
-
-func fieldValue(e entity, r *crm.Record, name string) crm.Value {
-	if f := e.Field(name); f != nil {
-		return r.Value(f.ID)
-	}
-	return crm.Value{}
-}
-
-func textValue(e entity, r *crm.Record, name string) string { return fieldValue(e, r, name).Str() }

@@ -25,14 +25,14 @@ func (x *quotaTracker) creditUsageOf(order *crm.Record) creditUsage {
 	if order == nil || order.Deleted {
 		return creditUsage{}
 	}
-	return creditUsage{x.order.link(order, "credit_limit"), x.order.value(order, "credit_used")}
+	return creditUsage{x.order.Row(order).Link("credit_limit"), x.order.value(order, "credit_used")}
 }
 
 // releaseCredit releases any credit that the order no longer needs.
 func (x *quotaTracker) releaseCredit(change *orderChange) error {
 	previous, retained := x.creditUsageOf(change.was), crm.Value{}
 	sameLimit := !previous.limitID.IsZero() &&
-		x.order.link(change.was, "account") == x.order.link(change.now, "account") &&
+		x.order.Row(change.was).Link("account") == x.order.Row(change.now).Link("account") &&
 		x.siteOf(change.was) == x.siteOf(change.now)
 	if previous.limitID.IsZero() && x.inventoryPhase(change.now) == "" {
 		return nil
@@ -65,11 +65,11 @@ func (x *quotaTracker) releaseCredit(change *orderChange) error {
 // its account's, otherwise the site's shared limit.
 func (x *quotaTracker) limitFor(change *orderChange, sameLimit bool) (current *crm.Record, err error) {
 	if sameLimit {
-		if current, err = x.Record(x.creditLimit.ID, x.order.link(change.was, "credit_limit")); err != nil || current != nil && !current.Deleted {
+		if current, err = x.Record(x.creditLimit.ID, x.order.Row(change.was).Link("credit_limit")); err != nil || current != nil && !current.Deleted {
 			return current, err
 		}
 	}
-	for _, account := range []crm.RecordID{x.order.link(change.now, "account"), {}} {
+	for _, account := range []crm.RecordID{x.order.Row(change.now).Link("account"), {}} {
 		r, err := x.Record(x.creditLimit.ID, CreditLimitID(x.siteOf(change.now), account))
 		if err != nil || r != nil && !r.Deleted {
 			return r, err

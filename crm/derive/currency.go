@@ -182,7 +182,7 @@ func updateDocumentCurrencies(d *decide.Draft) (err error) {
 		}
 		currency := e.amountCurrency(now)
 		if currency == "" {
-			if was != nil && e.link(was, "account") != e.link(now, "account") && !e.redirectedByMerge(was, now, "account") {
+			if was != nil && e.Row(was).Link("account") != e.Row(now).Link("account") && !e.redirectedByMerge(was, now, "account") {
 				d.Set(now, e.Field("currency").ID, crm.Value{}) // the default of the previous account
 			}
 			if currency, err = (currencyDefaults{d.Schema(), d.Record}).ofRecord(now); err != nil {
@@ -271,7 +271,7 @@ func (e entity) convertAmounts(r *crm.Record, rates *money.Converter, to string,
 // left to the decision. Errors come from v.
 func Conversions(v crm.View, ops []crm.Op, i int, today crm.Value, version func(*crm.Record) crm.Version) (out []crm.Op, err error) {
 	e := entity{v.Schema().EntityByID(ops[i].Entity)}
-	if ops[i].Kind != crm.OpPatch || !e.isDocument() || inputOf(e, &ops[i], "currency").IsNull() {
+	if ops[i].Kind != crm.OpPatch || !e.isDocument() || e.InputValue(ops[i].Cells, "currency").IsNull() {
 		return nil, nil
 	}
 	doc, err := v.Record(e.ID, ops[i].Record)

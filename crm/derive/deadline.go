@@ -84,12 +84,12 @@ func (u deadlineUpdater) update(id crm.RecordID) error {
 	if err != nil {
 		return err
 	}
-	cal, ok := u.calendars[level.link("calendar")]
+	cal, ok := u.calendars[level.Row(level.record).Link("calendar")]
 	if !ok {
 		if cal, err = level.loadCalendar(u.d); err != nil {
 			return err
 		}
-		u.calendars[level.link("calendar")] = cal
+		u.calendars[level.Row(level.record).Link("calendar")] = cal
 	}
 	created := r.Value(crm.FieldCreatedAt).Time()
 	if u.value(r, "responded_at").IsNull() {

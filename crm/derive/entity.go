@@ -150,15 +150,15 @@ func (e entity) fieldsChanged(was, now *crm.Record, names ...[]string) bool {
 
 // redirectedByMerge reports whether the link was changed by a merge and not by a user's edit.
 func (e entity) redirectedByMerge(was, now *crm.Record, name string) bool {
-	if was == nil || e.link(was, name) == e.link(now, name) {
+	if was == nil || e.Row(was).Link(name) == e.Row(now).Link(name) {
 		return false
 	}
-	a, b := was.Cell(e.Field(name).ID), now.Cell(e.Field(name).ID)
+	a, b := e.Row(was).Cell(name), e.Row(now).Cell(name)
 	return a != nil && b != nil && a.Stamp == b.Stamp
 }
 
 // parent returns the ID of r's parent.
-func (e entity) parent(r *crm.Record) crm.RecordID { return r.Value(e.Field(e.Parent).ID).Link() }
+func (e entity) parent(r *crm.Record) crm.RecordID { return e.Row(r).Link(e.Parent) }
 
 // children yields the live records of the named entity that belong to parent, a record of e. The
 // children of an invoice include the payments that are allocated to it.

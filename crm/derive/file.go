@@ -12,8 +12,8 @@ func (e entity) isFile() bool {
 
 // placeFile gives a file the territory and account of the record that it is attached to.
 func (e entity) placeFile(d *decide.Draft, file *crm.Record) error {
-	targetEntity := e.entityNamed(d, file.Value(e.Field("entity").ID).Str())
-	id, parseErr := crm.ParseRecordID(file.Value(e.Field("record").ID).Str())
+	targetEntity := e.entityNamed(d, e.Row(file).Text("entity"))
+	id, parseErr := crm.ParseRecordID(e.Row(file).Text("record"))
 	if targetEntity.Entity == nil || parseErr != nil {
 		return nil
 	}

@@ -98,14 +98,14 @@ func (f fulfillmentKind) affectedLines(d *decide.Draft, line entity) (lines reco
 	}
 	lineChanged := func(was, now *crm.Record) bool {
 		return docLine.fieldsChanged(was, now, []string{"quantity"}) ||
-			docLine.link(was, "order_line") != docLine.link(now, "order_line")
+			docLine.Row(was).Link("order_line") != docLine.Row(now).Link("order_line")
 	}
 	for was, now := range d.Changes() {
 		switch {
 		case now.Entity == docLine.ID && lineChanged(was, now):
-			lines.add(docLine.link(now, "order_line"), line, 0)
+			lines.add(docLine.Row(now).Link("order_line"), line, 0)
 			if was != nil {
-				lines.add(docLine.link(was, "order_line"), line, 0)
+				lines.add(docLine.Row(was).Link("order_line"), line, 0)
 			}
 		case now.Entity == line.ID && (was != nil || !line.value(now, f.quantityField).IsNull()) && line.fieldsChanged(was, now, []string{f.quantityField}):
 			lines.add(now.ID, line, 0)
@@ -114,7 +114,7 @@ func (f fulfillmentKind) affectedLines(d *decide.Draft, line entity) (lines reco
 				if err != nil {
 					return lines, err
 				}
-				lines.add(docLine.link(l, "order_line"), line, 0)
+				lines.add(docLine.Row(l).Link("order_line"), line, 0)
 			}
 		}
 	}

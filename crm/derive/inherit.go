@@ -29,7 +29,7 @@ func (e entity) inherited(s *crm.Schema, r *crm.Record, load func(crm.EntityID, 
 		return crm.Input{}, nil
 	}
 	for _, name := range spec.links {
-		id := e.link(r, name)
+		id := e.Row(r).Link(name)
 		if id.IsZero() {
 			continue
 		}
@@ -44,7 +44,7 @@ func (e entity) inherited(s *crm.Schema, r *crm.Record, load func(crm.EntityID, 
 		if source == nil {
 			continue
 		}
-		if v := source.Value(from.Field(f.Name).ID); !v.IsNull() && f.Check(v) == nil {
+		if v := from.Row(source).Value(f.Name); !v.IsNull() && f.Check(v) == nil {
 			return crm.Input{Field: f.ID, Value: v}, nil
 		}
 	}

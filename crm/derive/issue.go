@@ -24,11 +24,11 @@ var hashedFields = slices.Concat(documentInputs, lineInputs, strings.Fields(`inv
 	billing_address shipping_address payment_terms purchase_order description reason tax_amount total line_number tax_code`))
 
 // hashContent returns a checksum for each of the hashedFields that has a value in any row. The order of rows does not matter.
-func hashContent(rows []row) map[string]string {
+func hashContent(rows []crm.Row) map[string]string {
 	sums, out := map[string]uint32{}, map[string]string{}
 	for _, r := range rows {
-		for _, f := range r.e.Fields {
-			v := r.r.Value(f.ID)
+		for _, f := range r.Entity.Fields {
+			v := r.Record.Value(f.ID)
 			if v.IsNull() || !slices.Contains(hashedFields, f.Name) {
 				continue
 			}
@@ -36,7 +36,7 @@ func hashContent(rows []row) map[string]string {
 			if v.Kind() == crm.Decimal {
 				text = v.Rat().String() + v.Currency()
 			}
-			hash := sha256.Sum256([]byte(r.r.ID.String() + text))
+			hash := sha256.Sum256([]byte(r.Record.ID.String() + text))
 			sums[f.Name] += binary.BigEndian.Uint32(hash[:])
 		}
 	}
@@ -89,7 +89,7 @@ func (e entity) storeSnapshot(d *decide.Draft, was, now *crm.Record) error {
 			return err
 		}
 	}
-	printed.update(row{e.Entity, now}, current, changed)
+	printed.update(e.Row(now), current, changed)
 	d.Set(now, f.ID, printed.Value())
 	return nil
 }
@@ -202,18 +202,18 @@ func (e entity) changedElsewhere(d *decide.Draft, doc *crm.Record) (map[string]b
 }
 
 // update takes from current only what depends on the keys from Snapshot.differences.
-func (s *Snapshot) update(doc row, current *Snapshot, keys []string) {
+func (s *Snapshot) update(doc crm.Row, current *Snapshot, keys []string) {
 	changed := func(key string) bool { return slices.Contains(keys, key) }
-	tax := doc.e.Name + ".tax_amount"
+	tax := doc.Entity.Name + ".tax_amount"
 	staleTax := changed("currency") || changed("invoice_date")
 	if !staleTax && changed("tax_amount") {
-		staleTax = doc.e.Name != "invoice" || !s.reconvertTax(doc)
+		staleTax = doc.Entity.Name != "invoice" || !s.reconvertTax(doc)
 	}
 	stale := func(key string) bool {
 		switch source := keyHead(key); {
 		case strings.HasPrefix(key, tax):
 			return staleTax
-		case source == doc.e.Name:
+		case source == doc.Entity.Name:
 			return changed("payment_terms")
 		case source == "tax_rate":
 			return s.Texts[key] == ""
@@ -239,14 +239,14 @@ func replaceKeys[V any](dst, src map[string]V, matches func(string) bool) {
 }
 
 // reconvertTax converts the tax of doc at the rate that s prints. It reports false if there is no rate or no tax.
-func (s *Snapshot) reconvertTax(doc row) bool {
-	key, tax := doc.e.Name+".tax_amount", doc.get("tax_amount")
+func (s *Snapshot) reconvertTax(doc crm.Row) bool {
+	key, tax := doc.Entity.Name+".tax_amount", doc.Value("tax_amount")
 	number := &crm.Field{Kind: crm.Decimal}
 	rate, err := number.ParseText(s.Texts[key+".rate"])
 	if err != nil || rate.Int() <= 0 || tax.Int() == 0 {
 		return false
 	}
-	old, err := doc.e.Field("tax_amount").ParseText(s.Texts[key])
+	old, err := doc.Entity.Field("tax_amount").ParseText(s.Texts[key])
 	amount := new(big.Rat).Quo(tax.Rat(), rate.Rat())
 	n := decimal.HalfAway(new(big.Int).Mul(amount.Num(), decimal.Pow10(int(old.Scale()))), amount.Denom())
 	if err != nil || !n.IsInt64() {

@@ -23,7 +23,7 @@ func followConversions(d *decide.Draft) error {
 			if err = e.passOptOuts(d, was, now); err == nil {
 				err = e.passChildren(d, was, now)
 			}
-		case slices.Contains(personChildren, e.name()) && (was == nil || e.link(was, "lead") != e.link(now, "lead")):
+		case slices.Contains(personChildren, e.name()) && (was == nil || e.Row(was).Link("lead") != e.Row(now).Link("lead")):
 			err = e.followLead(d, now)
 		}
 		if err != nil {
@@ -36,7 +36,7 @@ func followConversions(d *decide.Draft) error {
 // linkedRecord returns the target of the named link, or nil if there is none, or it is deleted, erased or
 // not on this node.
 func (e entity) linkedRecord(d *decide.Draft, r *crm.Record, name string) (*crm.Record, error) {
-	id := e.link(r, name)
+	id := e.Row(r).Link(name)
 	if id.IsZero() || e.Field(name).Target == "" {
 		return nil, nil
 	}
@@ -80,9 +80,9 @@ func isWritten(was, now *crm.Record, f *crm.Field) bool {
 func (e entity) passChildren(d *decide.Draft, was, lead *crm.Record) error {
 	var previous crm.RecordID
 	if was != nil {
-		previous = e.link(was, "converted_contact")
+		previous = e.Row(was).Link("converted_contact")
 	}
-	if previous == e.link(lead, "converted_contact") {
+	if previous == e.Row(lead).Link("converted_contact") {
 		return nil
 	}
 	children, err := e.recordsAbout(d, lead, personChildren...)
@@ -91,7 +91,7 @@ func (e entity) passChildren(d *decide.Draft, was, lead *crm.Record) error {
 	}
 	for _, c := range children {
 		child := entityOf(d, c)
-		if id := child.link(c, "contact"); id.IsZero() || id == previous {
+		if id := child.Row(c).Link("contact"); id.IsZero() || id == previous {
 			if err := child.placeChild(d, c, lead); err != nil {
 				return err
 			}
@@ -107,7 +107,7 @@ func (e entity) followLead(d *decide.Draft, child *crm.Record) error {
 	if lead == nil || err != nil {
 		return err
 	}
-	if !e.link(child, "contact").IsZero() && !entityOf(d, lead).link(lead, "converted_contact").IsZero() {
+	if !e.Row(child).Link("contact").IsZero() && !entityOf(d, lead).Row(lead).Link("converted_contact").IsZero() {
 		return nil
 	}
 	return e.placeChild(d, child, lead)

@@ -46,8 +46,8 @@ func (x *quotaTracker) markBillingChanged(order crm.RecordID) {
 func (e entity) setAuthorSite(d *decide.Draft, r *crm.Record) error {
 	site, links := d.Site(), &linkReader{schema: d.Schema()}
 	if item := reviewedEdit(d); item != nil && d.AtMaster() {
-		if node := links.first(d.Before(), "node", "number", item.Value(crm.ReviewNode)); node.r != nil {
-			site = node.get("site").Str()
+		if node := links.first(d.Before(), "node", "number", item.Value(crm.ReviewNode)); node.Record != nil {
+			site = node.Text("site")
 		}
 	}
 	e.setIfValid(d, r, "site", crm.TextValue(site))
@@ -77,7 +77,7 @@ func (x *quotaTracker) collectOrder(was, now *crm.Record) error {
 		return reject(x.Draft, e, now, &crm.Error{Code: crm.CodeForbidden, Message: "only head office can approve orders: run the command against a master"})
 	}
 	stateChanged := e.fieldsChanged(was, now, []string{"status", "site", "approval"})
-	if !stateChanged && !e.fieldsChanged(was, now, []string{"total"}) && e.link(before, "account") == e.link(now, "account") {
+	if !stateChanged && !e.fieldsChanged(was, now, []string{"total"}) && e.Row(before).Link("account") == e.Row(now).Link("account") {
 		return nil
 	}
 	change := x.orderChange(now.ID)
@@ -88,7 +88,7 @@ func (x *quotaTracker) collectOrder(was, now *crm.Record) error {
 // setByMutation reports whether this mutation sets the field directly, as opposed to a merge copying it
 // from another record.
 func (x *quotaTracker) setByMutation(e entity, r *crm.Record, name string) bool {
-	c := r.Cell(e.Field(name).ID)
+	c := e.Row(r).Cell(name)
 	return c != nil && !c.Stamp.Derived() && c.Stamp.HLC == x.Now()
 }
 

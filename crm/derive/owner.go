@@ -53,5 +53,5 @@ func NeedsOwner(e *crm.Entity, r *crm.Record) bool {
 	case e.Owned: // owned records, such as lines, use their parent's owner, except for these two documents
 		return e.Name == "shipment" || e.Name == "return_order"
 	}
-	return entity{e}.link(r, "queue").IsZero() // a case or task in a queue is waiting for a user to take it
+	return e.Row(r).Link("queue").IsZero() // a case or task in a queue is waiting for a user to take it
 }

@@ -35,11 +35,11 @@ func checkPayments(d *decide.Draft) error {
 		case now.Deleted && e.isPayment():
 			err = e.closeMismatch(d, now)
 		case now.Deleted:
-		case e.isPayment() && (was == nil || was.Deleted || e.parent(was) != e.parent(now) || e.link(was, "invoice") != e.link(now, "invoice")):
+		case e.isPayment() && (was == nil || was.Deleted || e.parent(was) != e.parent(now) || e.Row(was).Link("invoice") != e.Row(now).Link("invoice")):
 			if err = e.checkPayment(d, was, now); err == nil && was != nil {
 				err = e.closeMismatch(d, now)
 			}
-		case e.name() == "invoice" && was != nil && (was.Deleted || e.link(was, "account") != e.link(now, "account")):
+		case e.name() == "invoice" && was != nil && (was.Deleted || e.Row(was).Link("account") != e.Row(now).Link("account")):
 			err = e.checkPaymentsOf(d, was, now)
 		}
 		if err != nil {
@@ -56,7 +56,7 @@ func (e entity) checkPayment(d *decide.Draft, was, now *crm.Record) error {
 			return err
 		}
 	}
-	invoices, invoiceID := e.entityNamed(d, "invoice"), e.link(now, "invoice")
+	invoices, invoiceID := e.entityNamed(d, "invoice"), e.Row(now).Link("invoice")
 	if invoiceID.IsZero() {
 		if e.parent(now).IsZero() {
 			return d.Refuse(&crm.Error{Code: crm.CodeRequired, Item: e.Parent, Message: "a payment needs an account or an invoice"})
@@ -67,7 +67,7 @@ func (e entity) checkPayment(d *decide.Draft, was, now *crm.Record) error {
 	if invoice == nil || err != nil { // the masters reject a link to a missing record
 		return err
 	}
-	switch account := invoices.link(invoice, "account"); {
+	switch account := invoices.Row(invoice).Link("account"); {
 	case account.IsZero() || account == e.parent(now):
 		return nil
 	case e.redirectedByMerge(was, now, e.Parent): // an unmerge does not separate a payment from its invoice
@@ -81,11 +81,11 @@ func (e entity) checkPayment(d *decide.Draft, was, now *crm.Record) error {
 
 // checkPaymentsOf checks the payments of an invoice that is restored or whose account has changed.
 func (e entity) checkPaymentsOf(d *decide.Draft, was, invoice *crm.Record) error {
-	payments, account := e.entityNamed(d, "payment"), e.link(invoice, "account")
+	payments, account := e.entityNamed(d, "payment"), e.Row(invoice).Link("account")
 	for p, err := range e.children(d, invoice.ID, "payment") {
 		switch {
 		case err != nil, account.IsZero():
-		case payments.link(p, "account") == account:
+		case payments.Row(p).Link("account") == account:
 			err = payments.closeMismatch(d, p)
 		case e.redirectedByMerge(was, invoice, "account"):
 			err = payments.setAccount(d, p, account)
@@ -115,9 +115,9 @@ func (e entity) closeMismatch(d *decide.Draft, payment *crm.Record) error {
 	if payment, err = d.Record(e.ID, payment.ID); err != nil {
 		return err
 	}
-	if invoices, id := e.entityNamed(d, "invoice"), e.link(payment, "invoice"); !payment.Deleted && !id.IsZero() {
+	if invoices, id := e.entityNamed(d, "invoice"), e.Row(payment).Link("invoice"); !payment.Deleted && !id.IsZero() {
 		invoice, err := d.Record(invoices.ID, id)
-		if invoice == nil || err != nil || invoices.link(invoice, "account") != e.parent(payment) {
+		if invoice == nil || err != nil || invoices.Row(invoice).Link("account") != e.parent(payment) {
 			return err
 		}
 	}
@@ -152,12 +152,12 @@ func (e entity) setAccount(d *decide.Draft, r *crm.Record, id crm.RecordID) erro
 
 // addInvoiceOf adds the invoices whose balance a changed payment affects.
 func (s *recomputeSet) addInvoiceOf(d *decide.Draft, e entity, was, now *crm.Record) {
-	invoices, id := e.entityNamed(d, "invoice"), e.link(now, "invoice")
+	invoices, id := e.entityNamed(d, "invoice"), e.Row(now).Link("invoice")
 	switch {
 	case was == nil:
 		s.add(id, invoices, 1)
-	case e.link(was, "invoice") != id:
-		s.add(e.link(was, "invoice"), invoices, 0)
+	case e.Row(was).Link("invoice") != id:
+		s.add(e.Row(was).Link("invoice"), invoices, 0)
 		s.add(id, invoices, 1)
 	case e.fieldsChanged(was, now, []string{"amount"}):
 		s.add(id, invoices, 0)

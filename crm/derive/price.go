@@ -76,25 +76,24 @@ func (p pricing) amountsFor(op *crm.Op) (out []crm.Input, err error) {
 // priceOf returns the price of the line's product, or Null if the line is already priced or no price
 // applies.
 func (p pricing) priceOf(line entity, op *crm.Op) (crm.Value, error) {
-	get := func(name string) crm.Value { return inputOf(line, op, name) }
 	price := entity{p.view.Schema().Entity("price")}
-	if get("product").IsNull() || !get("unit_price").IsNull() || !get("amount").IsNull() || !price.isChildOf("product") {
+	if line.InputValue(op.Cells, "product").IsNull() || !line.InputValue(op.Cells, "unit_price").IsNull() || !line.InputValue(op.Cells, "amount").IsNull() || !price.isChildOf("product") {
 		return crm.Value{}, nil
 	}
 	doc := entity{p.view.Schema().Entity(strings.TrimSuffix(line.Name, lineSuffix))}
-	terms, err := p.termsFor(doc, get(line.Parent).Link())
+	terms, err := p.termsFor(doc, line.InputValue(op.Cells, line.Parent).Link())
 	if err != nil {
 		return crm.Value{}, err
 	}
-	terms.quantity = get("quantity")
-	best, err := p.bookPrice(price, get("product").Link(), terms)
+	terms.quantity = line.InputValue(op.Cells, "quantity")
+	best, err := p.bookPrice(price, line.InputValue(op.Cells, "product").Link(), terms)
 	if !best.IsNull() || err != nil {
 		return best, err
 	}
-	if p.isImport || !get("order_line").IsNull() || !get("invoice_line").IsNull() { // the line records an earlier sale
+	if p.isImport || !line.InputValue(op.Cells, "order_line").IsNull() || !line.InputValue(op.Cells, "invoice_line").IsNull() { // the line records an earlier sale
 		return crm.Value{}, nil
 	}
-	return p.fallbackPrice(price, get("product").Link(), terms)
+	return p.fallbackPrice(price, line.InputValue(op.Cells, "product").Link(), terms)
 }
 
 // bookPrice returns the product's price record that fits the terms best, or Null.
@@ -151,23 +150,17 @@ type priceTerms struct {
 // termsFor reads the pricing terms from the document, which the same mutation may create. If the document
 // has no price book, it uses its account's.
 func (p pricing) termsFor(doc entity, id crm.RecordID) (t priceTerms, err error) {
-	bookOf := func(e entity, r *crm.Record) string {
-		if f := e.Field("price_book"); f != nil {
-			return r.Value(f.ID).Str()
-		}
-		return ""
-	}
 	r, err := p.load(doc.ID, id)
 	if err != nil {
 		return t, err
 	}
-	t.book, t.date = bookOf(doc, r), doc.documentDate(r, p.today).Int()
+	t.book, t.date = doc.Row(r).Text("price_book"), doc.documentDate(r, p.today).Int()
 	if accounts := (entity{p.view.Schema().Entity("account")}); accounts.Entity != nil && t.book == "" {
-		account, err := p.load(accounts.ID, doc.link(r, "account"))
+		account, err := p.load(accounts.ID, doc.Row(r).Link("account"))
 		if err != nil {
 			return t, err
 		}
-		t.book = bookOf(accounts, account)
+		t.book = accounts.Row(account).Text("price_book")
 	}
 	t.currency, err = currencyDefaults{p.view.Schema(), p.load}.ofRecord(r)
 	return t, err
@@ -209,24 +202,14 @@ func (p pricing) addLineCurrency(e entity, doc *crm.Record) {
 	}
 	for i := range p.ops {
 		op := &p.ops[i]
-		if op.Entity != line.ID || inputOf(line, op, line.Parent).Link() != doc.ID {
+		if op.Entity != line.ID || line.InputValue(op.Cells, line.Parent).Link() != doc.ID {
 			continue
 		}
-		if currency := cmp.Or(inputOf(line, op, "unit_price").Currency(), inputOf(line, op, "amount").Currency()); currency != "" {
+		if currency := cmp.Or(line.InputValue(op.Cells, "unit_price").Currency(), line.InputValue(op.Cells, "amount").Currency()); currency != "" {
 			doc.SetCell(crm.Cell{Field: total.ID, Value: crm.DecimalValue(0, 0, currency)})
 			return
 		}
 	}
-}
-
-func inputOf(e entity, op *crm.Op, name string) crm.Value {
-	f := e.Field(name)
-	for _, c := range op.Cells {
-		if f != nil && c.Field == f.ID {
-			return c.Value
-		}
-	}
-	return crm.Value{}
 }
 
 // matches reports whether the price record r applies under the terms. Its price book must be t.book or

@@ -67,9 +67,9 @@ func (e entity) fixedID(r *crm.Record) (crm.RecordID, bool) {
 	site := e.value(r, "site").Str()
 	switch e.name() {
 	case "allocation":
-		return AllocationID(site, e.link(r, "product")), true
+		return AllocationID(site, e.Row(r).Link("product")), true
 	case "credit_limit":
-		return CreditLimitID(site, e.link(r, "account")), true
+		return CreditLimitID(site, e.Row(r).Link("account")), true
 	}
 	return crm.RecordID{}, false
 }
@@ -130,7 +130,7 @@ func (x *quotaTracker) collectChanges() error {
 			err = x.collectOrder(was, now)
 		case "order_line":
 			quantitiesChanged := e.fieldsChanged(was, now, []string{"quantity", "shipped"})
-			if quantitiesChanged || e.link(was, "product") != e.link(now, "product") || e.parent(was) != e.parent(now) {
+			if quantitiesChanged || e.Row(was).Link("product") != e.Row(now).Link("product") || e.parent(was) != e.parent(now) {
 				change := x.orderChange(e.parent(now))
 				change.lines = append(change.lines, &lineDemand{line: now})
 				if was != nil {
@@ -138,10 +138,10 @@ func (x *quotaTracker) collectChanges() error {
 				}
 			}
 		case "invoice":
-			if e.fieldsChanged(was, now, []string{"paid", "credited"}) || e.link(was, "order") != e.link(now, "order") {
-				x.markBillingChanged(e.link(now, "order"))
+			if e.fieldsChanged(was, now, []string{"paid", "credited"}) || e.Row(was).Link("order") != e.Row(now).Link("order") {
+				x.markBillingChanged(e.Row(now).Link("order"))
 				if was != nil {
-					x.markBillingChanged(e.link(was, "order"))
+					x.markBillingChanged(e.Row(was).Link("order"))
 				}
 			}
 		}
@@ -217,7 +217,7 @@ func (x *quotaTracker) validateQuota(e entity, was, now *crm.Record) error {
 	if siteRecord == nil {
 		return fail(crm.CodeNotFound, "there is no site %q", site)
 	}
-	if e.name() == "credit_limit" && e.link(now, "account").IsZero() {
+	if e.name() == "credit_limit" && e.Row(now).Link("account").IsZero() {
 		_, err = x.MoveToRootOf(now, siteRecord) // visible to every site, since it identifies no customer
 	}
 	return err

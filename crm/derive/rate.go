@@ -16,8 +16,7 @@ func rateID(x money.Rate) crm.RecordID {
 // rateFromInputs returns the currency pair and day of a new record of e, the exchange rate entity. Rate is
 // left empty.
 func rateFromInputs(e *crm.Entity, cells []crm.Input) money.Rate {
-	get := func(name string) crm.Value { return inputOf(entity{e}, &crm.Op{Cells: cells}, name) }
-	x := money.Rate{Base: currencyCode(get("base").Str()), Currency: currencyCode(get("currency").Str()), From: get("valid_from").Int()}
+	x := money.Rate{Base: currencyCode(e.InputValue(cells, "base").Str()), Currency: currencyCode(e.InputValue(cells, "currency").Str()), From: e.InputValue(cells, "valid_from").Int()}
 	if f := e.Field("base"); f != nil && x.Base == "" {
 		x.Base = currencyCode(f.Default)
 	}

@@ -104,10 +104,10 @@ func (e entity) editedAfterScheduling(r *crm.Record, c crm.Cell) bool {
 // ownerTimeZone returns the time zone of the record's owner or, if that is unknown, the author's UTC offset.
 func (e entity) ownerTimeZone(d *decide.Draft, r *crm.Record) (businesshours.Zone, error) {
 	fallback, user := businesshours.Zone{{Offset: time.Duration(d.Mutation().UTCOffset) * time.Minute}}, e.entityNamed(d, "user")
-	if user.Entity == nil || e.link(r, "owner").IsZero() {
+	if user.Entity == nil || e.Row(r).Link("owner").IsZero() {
 		return fallback, nil
 	}
-	owner, err := d.Record(user.ID, e.link(r, "owner"))
+	owner, err := d.Record(user.ID, e.Row(r).Link("owner"))
 	if owner == nil || err != nil {
 		return fallback, err
 	}

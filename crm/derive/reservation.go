@@ -37,13 +37,13 @@ func (x *quotaTracker) allocationUsageOf(order, line *crm.Record) allocationUsag
 		shipped = crm.Value{}
 	}
 	reserved, _ := plus(held, times(shipped, -1))
-	return allocationUsage{AllocationID(x.siteOf(order), x.line.link(line, "product")), reserved, shipped}
+	return allocationUsage{AllocationID(x.siteOf(order), x.line.Row(line).Link("product")), reserved, shipped}
 }
 
 // requiredQuantity returns the quantity that the line needs, or Null if none. Shipped goods always count,
 // even if the order is canceled later.
 func (x *quotaTracker) requiredQuantity(order, line *crm.Record, held crm.Value) crm.Value {
-	if order.Deleted || line.Deleted || x.line.link(line, "product").IsZero() {
+	if order.Deleted || line.Deleted || x.line.Row(line).Link("product").IsZero() {
 		return crm.Value{}
 	}
 	want := x.line.value(line, "shipped")
@@ -95,7 +95,7 @@ func (x *quotaTracker) releaseLine(change *orderChange, demand *lineDemand) erro
 	previous := x.allocationUsageOf(order, was)
 	held := crm.Value{}
 	if !previous.allocationID.IsZero() {
-		currentID := AllocationID(x.siteOf(change.now), x.line.link(demand.line, "product"))
+		currentID := AllocationID(x.siteOf(change.now), x.line.Row(demand.line).Link("product"))
 		if previous.allocationID == currentID || x.line.redirectedByMerge(was, demand.line, "product") {
 			held = x.line.value(was, "held")
 		}
@@ -113,7 +113,7 @@ func (x *quotaTracker) reserveLine(change *orderChange, demand *lineDemand) erro
 	if crm.Compare(demand.required, held) <= 0 {
 		return nil
 	}
-	a, err := x.Record(x.allocation.ID, AllocationID(x.siteOf(change.now), x.line.link(demand.line, "product")))
+	a, err := x.Record(x.allocation.ID, AllocationID(x.siteOf(change.now), x.line.Row(demand.line).Link("product")))
 	if a == nil || err != nil || held.IsNull() && x.predatesQuota(change, a) {
 		return err
 	}
@@ -122,7 +122,7 @@ func (x *quotaTracker) reserveLine(change *orderChange, demand *lineDemand) erro
 		return x.overflowError(x.line)
 	}
 	if available := x.allocation.available(a); !a.Deleted && !change.approved && crm.Compare(additional, available) > 0 {
-		productName, err := x.recordTitle("product", x.line.link(demand.line, "product"))
+		productName, err := x.recordTitle("product", x.line.Row(demand.line).Link("product"))
 		change.addShortfall(productName, additional, available, x.siteOf(change.now))
 		return err
 	}

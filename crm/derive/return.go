@@ -70,7 +70,7 @@ func (x *quotaTracker) restock(returnEntity, lineEntity entity, returnOrder, l *
 	case lineEntity.redirectedByMerge(was, l, "product"):
 		quantity = oldQuantity
 	case lineEntity.value(l, "condition").Str() != "damaged" && lineEntity.value(l, "quantity").Int() > 0:
-		a, err := x.Record(x.allocation.ID, AllocationID(returnEntity.value(returnOrder, "site").Str(), lineEntity.link(l, "product")))
+		a, err := x.Record(x.allocation.ID, AllocationID(returnEntity.value(returnOrder, "site").Str(), lineEntity.Row(l).Link("product")))
 		if err != nil {
 			return err
 		}
@@ -96,5 +96,5 @@ func (x *quotaTracker) restockedAllocation(returnEntity, lineEntity entity, retu
 	if returnOrder == nil || l == nil || returnOrder.Deleted || l.Deleted || lineEntity.value(l, "restocked").IsNull() {
 		return crm.RecordID{}, crm.Value{}
 	}
-	return AllocationID(returnEntity.value(returnOrder, "site").Str(), lineEntity.link(l, "product")), lineEntity.value(l, "restocked")
+	return AllocationID(returnEntity.value(returnOrder, "site").Str(), lineEntity.Row(l).Link("product")), lineEntity.value(l, "restocked")
 }

@@ -7,20 +7,6 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 )
 
-// A row is a record with its entity. The zero value stands for a missing record.
-type row struct {
-	e *crm.Entity
-	r *crm.Record
-}
-
-// get returns the value of a field of any kind, or Null if the record or the field is missing.
-func (r row) get(name string) crm.Value {
-	if r.r == nil || r.e.Field(name) == nil {
-		return crm.Value{}
-	}
-	return r.r.Value(r.e.Field(name).ID)
-}
-
 // A linkReader follows links between records, and keeps the first error.
 type linkReader struct {
 	schema *crm.Schema
@@ -28,44 +14,44 @@ type linkReader struct {
 	err    error
 }
 
-func (l *linkReader) record(e *crm.Entity, id crm.RecordID) row {
+func (l *linkReader) record(e *crm.Entity, id crm.RecordID) crm.Row {
 	if e == nil {
-		return row{}
+		return crm.Row{}
 	}
 	r, err := l.load(e.ID, id)
 	if l.err = cmp.Or(l.err, err); r == nil || r.Deleted {
-		return row{}
+		return crm.Row{}
 	}
-	return row{e, r}
+	return e.Row(r)
 }
 
-func (l *linkReader) follow(from row, field string) row {
-	id := from.get(field).Link()
+func (l *linkReader) follow(from crm.Row, field string) crm.Row {
+	id := from.Link(field)
 	if id.IsZero() {
-		return row{}
+		return crm.Row{}
 	}
-	return l.record(l.schema.Entity(from.e.Field(field).Target), id)
+	return l.record(l.schema.Entity(from.Entity.Field(field).Target), id)
 }
 
 // billed returns the document that names the customer of doc: doc itself, or the invoice of a credit note.
-func (l *linkReader) billed(doc row) row {
-	if (entity{doc.e}).name() == "credit_note" {
+func (l *linkReader) billed(doc crm.Row) crm.Row {
+	if (entity{doc.Entity}).name() == "credit_note" {
 		return l.follow(doc, "invoice")
 	}
 	return doc
 }
 
 // first returns the first record in v whose indexed field has the value.
-func (l *linkReader) first(v crm.View, entityName, field string, value crm.Value) row {
+func (l *linkReader) first(v crm.View, entityName, field string, value crm.Value) crm.Row {
 	e := l.schema.Entity(entityName)
 	if e == nil || e.Field(field) == nil || !e.Field(field).Indexed && !e.Field(field).Unique || value.IsNull() {
-		return row{}
+		return crm.Row{}
 	}
 	for r, err := range v.Having(e, e.Field(field), value) {
 		l.err = cmp.Or(l.err, err)
-		return row{e, r}
+		return e.Row(r)
 	}
-	return row{}
+	return crm.Row{}
 }
 
 // recordsAfter returns a function that reads the records of v as they would be after ops.

@@ -29,7 +29,7 @@ func updateSLAs(d *decide.Draft) error {
 			}
 		case e.name() == "service_level":
 			err = e.validateSLA(d, now)
-		case e.name() == "activity" && (was == nil || textValue(e, was, "delivery") != textValue(e, now, "delivery")):
+		case e.name() == "activity" && (was == nil || e.Row(was).Text("delivery") != e.Row(now).Text("delivery")):
 			err = e.recordFirstResponse(d, now)
 		case e.name() == "case" && e.slaInputsChanged(was, now):
 			err = e.updateCaseSLA(d, was, now)
@@ -47,7 +47,7 @@ const maxSLAMinutes = 366 * 24 * 60
 // slaInputsChanged reports whether an edit of a case changed a field that its deadlines or escalation depend on.
 func (e entity) slaInputsChanged(was, now *crm.Record) bool {
 	return e.fieldsChanged(was, now, []string{"status", "priority", "escalated"}, slaFields) ||
-		e.link(was, "account") != e.link(now, "account")
+		e.Row(was).Link("account") != e.Row(now).Link("account")
 }
 
 func (e entity) validateSLA(d *decide.Draft, r *crm.Record) error {
@@ -64,13 +64,13 @@ func (e entity) validateSLA(d *decide.Draft, r *crm.Record) error {
 // unsent nor automatic.
 func (e entity) recordFirstResponse(d *decide.Draft, r *crm.Record) error {
 	caseEntity := e.entityNamed(d, "case")
-	if e.value(r, "direction").Str() != "out" || caseEntity.Entity == nil || e.link(r, "case").IsZero() {
+	if e.value(r, "direction").Str() != "out" || caseEntity.Entity == nil || e.Row(r).Link("case").IsZero() {
 		return nil
 	}
-	if delivery := textValue(e, r, "delivery"); delivery == "draft" || delivery == "failed" || textValue(e, r, "automatic") != "" {
+	if delivery := e.Row(r).Text("delivery"); delivery == "draft" || delivery == "failed" || e.Row(r).Text("automatic") != "" {
 		return nil
 	}
-	c, err := d.Record(caseEntity.ID, e.link(r, "case"))
+	c, err := d.Record(caseEntity.ID, e.Row(r).Link("case"))
 	if c == nil || err != nil || c.Deleted || !d.Writable(c) {
 		return err
 	}
@@ -157,7 +157,7 @@ func (e entity) pauseStart(d *decide.Draft, was, now *crm.Record) crm.Value {
 // where it is if it is migrated or closed, or the file names its queue.
 func (e entity) escalate(d *decide.Draft, was, now *crm.Record, level serviceLevel) error {
 	f := e.Field("queue")
-	queueID := level.link("escalate_to")
+	queueID := level.Row(level.record).Link("escalate_to")
 	if f == nil || queueID.IsZero() || !e.value(now, "escalated").Bool() || was != nil && e.value(was, "escalated").Bool() {
 		return nil
 	}
@@ -179,8 +179,8 @@ func (e entity) slaFor(d *decide.Draft, r *crm.Record) (level serviceLevel, err 
 	level.entity = e.entityNamed(d, "service_level")
 	levels, priority := d.Schema().Settings("service_level"), e.value(r, "priority").Str()
 	var ofAccount *crm.Setting
-	if account := e.entityNamed(d, "account"); account.Entity != nil && !e.link(r, "account").IsZero() {
-		a, err := d.Record(account.ID, e.link(r, "account"))
+	if account := e.entityNamed(d, "account"); account.Entity != nil && !e.Row(r).Link("account").IsZero() {
+		a, err := d.Record(account.ID, e.Row(r).Link("account"))
 		if err != nil {
 			return level, err
 		}
@@ -198,20 +198,13 @@ func (e entity) slaFor(d *decide.Draft, r *crm.Record) (level serviceLevel, err 
 	return level, err
 }
 
-func (level serviceLevel) link(name string) crm.RecordID {
-	if level.record == nil {
-		return crm.RecordID{}
-	}
-	return level.entity.link(level.record, name)
-}
-
 // loadCalendar returns the SLA's calendar. The default calendar is always open.
 func (level serviceLevel) loadCalendar(d *decide.Draft) (businesshours.Calendar, error) {
 	e := level.entityNamed(d, "calendar")
-	if e.Entity == nil || level.link("calendar").IsZero() {
+	if e.Entity == nil || level.Row(level.record).Link("calendar").IsZero() {
 		return businesshours.Calendar{}, nil
 	}
-	r, err := d.Record(e.ID, level.link("calendar"))
+	r, err := d.Record(e.ID, level.Row(level.record).Link("calendar"))
 	if r == nil || err != nil {
 		return businesshours.Calendar{}, err
 	}

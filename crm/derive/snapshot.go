@@ -53,7 +53,7 @@ func TaxKey(tax crm.Value) string { return "tax_rate.name." + tax.Str() }
 
 // StoredSnapshot returns the snapshot of a document, or nil if it has none. The error has crm.CodeInvalid.
 func StoredSnapshot(e *crm.Entity, r *crm.Record) (*Snapshot, error) {
-	text := row{e, r}.get("snapshot").Str()
+	text := e.Row(r).Text("snapshot")
 	if text == "" || !(entity{e}).takesSnapshot() {
 		return nil, nil
 	}
@@ -110,11 +110,11 @@ type documentRecords interface {
 
 func takeSnapshot(v crm.View, records documentRecords, r *crm.Record, by Seller) (*Snapshot, *crm.Record, error) {
 	links := &linkReader{schema: v.Schema(), load: records.Record}
-	doc := row{v.Schema().EntityByID(r.Entity), r}
+	doc := v.Schema().Row(r)
 	user := links.first(v, "user", "email", crm.EmailValue(by.Actor))
 	invoice := links.follow(doc, "invoice") // a credit note has the seller and the exchange rate of its invoice
-	original, err := StoredSnapshot(invoice.e, invoice.r)
-	siteName := crm.TextValue(cmp.Or(user.get("site").Str(), links.follow(doc, "owner").get("site").Str(), by.Site))
+	original, err := StoredSnapshot(invoice.Entity, invoice.Record)
+	siteName := crm.TextValue(cmp.Or(user.Text("site"), links.follow(doc, "owner").Text("site"), by.Site))
 	if original != nil && err == nil { // printing reports an unreadable one
 		siteName = crm.TextValue(original.Site)
 	}
@@ -122,81 +122,81 @@ func takeSnapshot(v crm.View, records documentRecords, r *crm.Record, by Seller)
 	letterhead := cmp.Or(links.first(v, "letterhead", "site", siteName), links.first(v, "letterhead", "is_default", crm.BoolValue(true)))
 	contact := links.follow(doc, "contact") // a credit note has no customer of its own, and prints that of its invoice
 
-	s := &Snapshot{Site: siteName.Str(), Country: site.get("country").Str(), Texts: map[string]string{}, Addresses: map[string]crm.PostalAddress{}}
+	s := &Snapshot{Site: siteName.Str(), Country: site.Text("country"), Texts: map[string]string{}, Addresses: map[string]crm.PostalAddress{}}
 	s.Basis = map[string]string{}
 	for _, name := range basisFields {
-		if v := doc.get(name); !v.IsNull() {
+		if v := doc.Value(name); !v.IsNull() {
 			s.Basis[name] = v.String()
 		}
 	}
-	s.Language = cmp.Or(contact.get("locale").Str(), site.get("language").Str(), user.get("locale").Str())
-	for _, source := range []row{letterhead, links.follow(doc, "account"), contact, links.follow(doc, "order")} {
-		for _, name := range printedFields[entity{source.e}.name()] {
-			if f := source.e.Field(name); f != nil && !f.Retired {
-				s.put(source.e.Name+"."+name, source.get(name))
+	s.Language = cmp.Or(contact.Text("locale"), site.Text("language"), user.Text("locale"))
+	for _, source := range []crm.Row{letterhead, links.follow(doc, "account"), contact, links.follow(doc, "order")} {
+		for _, name := range printedFields[entity{source.Entity}.name()] {
+			if f := source.Entity.Field(name); f != nil && !f.Retired {
+				s.put(source.Entity.Name+"."+name, source.Value(name))
 			}
 		}
 	}
-	if logo := letterhead.get("logo"); !logo.IsNull() {
+	if logo := letterhead.Value("logo"); !logo.IsNull() {
 		s.Texts["letterhead.logo"] = crm.LogoID(logo).String()
 	}
-	if f := doc.e.Field("payment_terms"); f != nil {
-		s.put(doc.e.Name+".payment_terms", f.Display(r.Value(f.ID)))
+	if f := doc.Entity.Field("payment_terms"); f != nil {
+		s.put(doc.Entity.Name+".payment_terms", f.Display(r.Value(f.ID)))
 	}
-	content := []row{doc}
-	if e := (entity{v.Schema().Entity(doc.e.Name + lineSuffix)}); e.isLine() {
+	content := []crm.Row{doc}
+	if e := (entity{v.Schema().Entity(doc.Entity.Name + lineSuffix)}); e.isLine() {
 		for l, err := range records.Children(crm.Child{Entity: e.Entity, Field: e.Field(e.Parent)}, r.ID) {
 			if err != nil {
 				return nil, nil, err
 			}
-			line := row{e.Entity, l}
+			line := e.Row(l)
 			s.addLine(links, line)
-			if product := line.get("product"); !product.IsNull() && line.get("description").IsNull() {
+			if product := line.Value("product"); !product.IsNull() && !line.Has("description") {
 				s.Basis[ProductKey(l.ID)] = product.String()
 			}
 			content = append(content, line)
 		}
 	}
 	s.Content = hashContent(content)
-	if invoice.r != nil {
+	if invoice.Record != nil {
 		s.reverseTax(doc, invoice, original)
-	} else if letterhead.get("site").IsNull() { // a site with its own letterhead may pay tax in another currency
+	} else if !letterhead.Has("site") { // a site with its own letterhead may pay tax in another currency
 		links.err = cmp.Or(links.err, s.convertTax(v, doc))
 	}
-	return s, letterhead.r, links.err
+	return s, letterhead.Record, links.err
 }
 
 // addLine adds the names that a line prints. A tax rate keeps the name that it has for earlier lines.
-func (s *Snapshot) addLine(links *linkReader, line row) {
-	if line.get("description").IsNull() {
-		s.put(ProductKey(line.r.ID), links.follow(line, "product").get("name"))
+func (s *Snapshot) addLine(links *linkReader, line crm.Row) {
+	if !line.Has("description") {
+		s.put(ProductKey(line.Record.ID), links.follow(line, "product").Value("name"))
 	}
-	if tax := line.get("tax_code"); !tax.IsNull() && s.Texts[TaxKey(tax)] == "" {
-		s.put(TaxKey(tax), line.e.Field("tax_code").Display(tax))
+	if tax := line.Value("tax_code"); !tax.IsNull() && s.Texts[TaxKey(tax)] == "" {
+		s.put(TaxKey(tax), line.Entity.Field("tax_code").Display(tax))
 	}
 }
 
 // reverseTax adds a credit note's share of the converted tax that its invoice printed, if any.
-func (s *Snapshot) reverseTax(note, invoice row, original *Snapshot) {
-	part, whole := note.get("tax_amount"), invoice.get("tax_amount")
+func (s *Snapshot) reverseTax(note, invoice crm.Row, original *Snapshot) {
+	part, whole := note.Value("tax_amount"), invoice.Value("tax_amount")
 	if original == nil || part.Int() == 0 || whole.Int() == 0 {
 		return
 	}
-	converted, err := invoice.e.Field("tax_amount").ParseText(original.Texts["invoice.tax_amount"])
+	converted, err := invoice.Entity.Field("tax_amount").ParseText(original.Texts["invoice.tax_amount"])
 	if err != nil || converted.IsNull() {
 		return
 	}
 	share := new(big.Rat).Quo(part.Rat(), whole.Rat())
 	if n := decimal.HalfAway(new(big.Int).Mul(share.Num(), big.NewInt(converted.Int())), share.Denom()); n.IsInt64() {
-		s.put(note.e.Name+".tax_amount", crm.DecimalValue(n.Int64(), converted.Scale(), converted.Currency()))
-		s.Texts[note.e.Name+".tax_amount.rate"] = original.Texts["invoice.tax_amount.rate"]
+		s.put(note.Entity.Name+".tax_amount", crm.DecimalValue(n.Int64(), converted.Scale(), converted.Currency()))
+		s.Texts[note.Entity.Name+".tax_amount.rate"] = original.Texts["invoice.tax_amount.rate"]
 	}
 }
 
 // convertTax adds the tax of a document in a foreign currency in the company's currency, as EU Directive 2006/112/EC,
 // article 230, requires. It uses the rate of the document's date. Without a rate, the text is "".
-func (s *Snapshot) convertTax(v crm.View, doc row) error {
-	tax, date, company := doc.get("tax_amount"), doc.get(doc.e.Name+"_date"), money.CompanyCurrency(v.Schema())
+func (s *Snapshot) convertTax(v crm.View, doc crm.Row) error {
+	tax, date, company := doc.Value("tax_amount"), doc.Value(doc.Entity.Name+"_date"), money.CompanyCurrency(v.Schema())
 	if tax.Int() == 0 || date.IsNull() || company == "" || tax.Currency() == company {
 		return nil
 	}
@@ -204,7 +204,7 @@ func (s *Snapshot) convertTax(v crm.View, doc row) error {
 	if err != nil {
 		return err
 	}
-	key := doc.e.Name + ".tax_amount"
+	key := doc.Entity.Name + ".tax_amount"
 	s.Texts[key] = ""
 	if converted, ok := converter.Value(tax); ok {
 		s.put(key, converted)
@@ -244,14 +244,14 @@ func snapshotImportedLines(d *decide.Draft) error {
 		if was != nil || !e.isLine() {
 			continue
 		}
-		doc := links.follow(row{e.Entity, now}, e.Parent)
-		s, err := StoredSnapshot(doc.e, doc.r)
+		doc := links.follow(e.Row(now), e.Parent)
+		s, err := StoredSnapshot(doc.Entity, doc.Record)
 		if err != nil {
 			return reject(d, e, now, err)
 		}
-		if s != nil && s.Texts != nil && doc.get("imported").Bool() {
-			s.addLine(links, row{e.Entity, now})
-			d.Set(doc.r, doc.e.Field("snapshot").ID, s.Value())
+		if s != nil && s.Texts != nil && doc.Value("imported").Bool() {
+			s.addLine(links, e.Row(now))
+			d.Set(doc.Record, doc.Entity.Field("snapshot").ID, s.Value())
 		}
 	}
 	return links.err
@@ -290,14 +290,14 @@ func updateLetterheads(d *decide.Draft) error {
 	}
 	for _, now := range d.Changes() {
 		if now.Entity == e.ID && !now.Deleted {
-			d.Set(now, e.Field("is_default").ID, crm.BoolValue(row{e, now}.get("site").IsNull()))
+			d.Set(now, e.Field("is_default").ID, crm.BoolValue(!e.Row(now).Has("site")))
 		}
 	}
 	for _, op := range d.Mutation().Ops {
 		if op.Entity != e.ID {
 			continue
 		}
-		if logo := (row{e, op.Draft()}).get("logo"); logo.Kind() == crm.Text {
+		if logo := e.Row(op.Draft()).Value("logo"); logo.Kind() == crm.Text {
 			if err := d.Create(d.Schema().EntityByID(crm.EntityLogo), crm.LogoID(logo), crm.Input{Field: crm.LogoImage, Value: logo}); err != nil {
 				return err
 			}

@@ -136,13 +136,13 @@ func (e entity) recordStageChange(d *decide.Draft, was, now *crm.Record) error {
 	if !change.isChildOf("opportunity") || hasOtherHistory {
 		return nil
 	}
-	cells := []crm.Input{{Field: change.Field(change.Parent).ID, Value: crm.LinkValue(now.ID)}}
+	cells := []crm.Input{change.Input(change.Parent, crm.LinkValue(now.ID))}
 	addCell := func(name string, v crm.Value) {
 		if f := change.compatibleField(name); f != nil && f.Check(v) == nil {
 			cells = append(cells, crm.Input{Field: f.ID, Value: v})
 		}
 	}
-	since := was.Cell(e.Field("stage").ID).Stamp.HLC
+	since := e.Row(was).Cell("stage").Stamp.HLC
 	addCell("from_stage", e.value(was, "stage"))
 	addCell("stayed_seconds", crm.IntegerValue(max(0, d.Now().Millis()-since.Millis())/1000))
 	addCell("to_stage", e.value(now, "stage"))

@@ -22,20 +22,20 @@ func LineTax(v crm.View, ops []crm.Op, i int) ([]crm.Input, error) {
 	}
 	tax, percent := e.Field("tax_code"), e.Field("tax_rate")
 	switch {
-	case !inputOf(e, op, "tax_rate").IsNull(), sets("tax_rate") && !sets("tax_code"):
+	case !e.InputValue(op.Cells, "tax_rate").IsNull(), sets("tax_rate") && !sets("tax_code"):
 		return nil, nil
 	case sets("tax_code"):
-		return []crm.Input{{Field: percent.ID, Value: percentOf(s, tax.Setting(inputOf(e, op, "tax_code")))}}, nil
-	case e.Parent == "opportunity", op.Kind == crm.OpPatch && inputOf(e, op, "product").IsNull():
+		return []crm.Input{{Field: percent.ID, Value: percentOf(s, tax.Setting(e.InputValue(op.Cells, "tax_code")))}}, nil
+	case e.Parent == "opportunity", op.Kind == crm.OpPatch && e.InputValue(op.Cells, "product").IsNull():
 		return nil, nil
 	}
-	if stored, err := v.Record(e.ID, op.Record); err != nil || stored != nil && e.link(stored, "product") == inputOf(e, op, "product").Link() {
+	if stored, err := v.Record(e.ID, op.Record); err != nil || stored != nil && e.Row(stored).Link("product") == e.InputValue(op.Cells, "product").Link() {
 		return nil, err
 	}
 	links := &linkReader{schema: s, load: recordsAfter(v, ops[:i+1])}
 	line := links.record(e.Entity, op.Record)
 	code, rate := defaultTax(links, line)
-	if rate.IsNull() && line.get("tax_code").IsNull() { // the empty code stops the masters from applying a newer default
+	if rate.IsNull() && !line.Has("tax_code") { // the empty code stops the masters from applying a newer default
 		return []crm.Input{{Field: tax.ID}}, links.err
 	}
 	return []crm.Input{{Field: percent.ID, Value: rate}, {Field: tax.ID, Value: code}}, links.err
@@ -43,17 +43,17 @@ func LineTax(v crm.View, ops []crm.Op, i int) ([]crm.Input, error) {
 
 // defaultTax returns the tax_code and tax_rate for a line that has neither. They are those of the line that it invoices or credits,
 // or else 0% for an exempt customer, or else those of the product's rate or the default rate.
-func defaultTax(links *linkReader, line row) (code, percent crm.Value) {
-	if line.r == nil {
+func defaultTax(links *linkReader, line crm.Row) (code, percent crm.Value) {
+	if line.Record == nil {
 		return code, percent
 	}
-	if source := cmp.Or(links.follow(line, "order_line"), links.follow(line, "invoice_line")); source.r != nil {
-		return source.get("tax_code"), source.get("tax_rate")
+	if source := cmp.Or(links.follow(line, "order_line"), links.follow(line, "invoice_line")); source.Record != nil {
+		return source.Value("tax_code"), source.Value("tax_rate")
 	}
-	if account := links.follow(links.billed(links.follow(line, line.e.Parent)), "account"); !account.get("tax_exemption").IsNull() {
+	if account := links.follow(links.billed(links.follow(line, line.Entity.Parent)), "account"); account.Has("tax_exemption") {
 		return code, crm.DecimalValue(0, 0, "")
 	}
-	ofProduct := line.e.Field("tax_code").Setting(links.follow(line, "product").get("tax_code"))
+	ofProduct := line.Entity.Field("tax_code").Setting(links.follow(line, "product").Value("tax_code"))
 	if rate := cmp.Or(ofProduct, defaultSetting(links.schema, "tax_rate")); rate != nil {
 		return rate.Value(), percentOf(links.schema, rate)
 	}
@@ -69,12 +69,12 @@ func deriveLineTaxes(d *decide.Draft) error {
 	links, quoted := &linkReader{schema: d.Schema(), load: d.Record}, quotedLines{}
 	for was, now := range d.Changes() {
 		e := entityOf(d, now)
-		if was != nil || !e.hasNamedTax() || e.Parent == "opportunity" || now.Cell(e.Field("tax_rate").ID) != nil {
+		if was != nil || !e.hasNamedTax() || e.Parent == "opportunity" || e.Row(now).Cell("tax_rate") != nil {
 			continue
 		}
-		line, tax := row{e.Entity, now}, e.Field("tax_code")
+		line, tax := e.Row(now), e.Field("tax_code")
 		source := cmp.Or(links.follow(line, "order_line"), links.follow(line, "invoice_line"), quoted.sourceOf(d, links, line))
-		code, percent := source.get("tax_code"), source.get("tax_rate")
+		code, percent := source.Value("tax_code"), source.Value("tax_rate")
 		hasCode := now.Cell(tax.ID) != nil
 		if !hasCode && slices.ContainsFunc(d.Mutation().Ops, func(op crm.Op) bool { return op.Kind == crm.OpCreate && op.Ref() == now.Ref() }) {
 			code, percent = defaultTax(links, line)
@@ -90,23 +90,23 @@ func deriveLineTaxes(d *decide.Draft) error {
 }
 
 // quotedLines holds the lines of quotes, by order and by the ID that package sales gives their copy in that order.
-type quotedLines map[crm.RecordID]map[crm.RecordID]row
+type quotedLines map[crm.RecordID]map[crm.RecordID]crm.Row
 
-func (q quotedLines) sourceOf(d *decide.Draft, links *linkReader, line row) row {
+func (q quotedLines) sourceOf(d *decide.Draft, links *linkReader, line crm.Row) crm.Row {
 	order := links.follow(line, "order")
 	quote := links.follow(order, "quote")
-	if quote.r == nil {
-		return row{}
+	if quote.Record == nil {
+		return crm.Row{}
 	}
-	if q[order.r.ID] == nil {
-		q[order.r.ID] = map[crm.RecordID]row{}
-		for l, err := range (entity{quote.e}).children(d, quote.r.ID, "quote_line") {
+	if q[order.Record.ID] == nil {
+		q[order.Record.ID] = map[crm.RecordID]crm.Row{}
+		for l, err := range (entity{quote.Entity}).children(d, quote.Record.ID, "quote_line") {
 			if links.err = cmp.Or(links.err, err); err == nil {
-				q[order.r.ID][order.r.ID.Derive(l.ID.String())] = row{entityOf(d, l).Entity, l}
+				q[order.Record.ID][order.Record.ID.Derive(l.ID.String())] = entityOf(d, l).Row(l)
 			}
 		}
 	}
-	return q[order.r.ID][line.r.ID]
+	return q[order.Record.ID][line.Record.ID]
 }
 
 func (e entity) hasNamedTax() bool {
@@ -119,7 +119,7 @@ func percentOf(s *crm.Schema, rate *crm.Setting) crm.Value {
 	if rate == nil {
 		return crm.Value{}
 	}
-	return row{s.Entity("tax_rate"), rate.Record}.get("rate")
+	return s.Entity("tax_rate").Row(rate.Record).Value("rate")
 }
 
 // alignLineTaxes keeps a line's named tax rate and its percentage consistent when an edit sets only one of them.
@@ -145,7 +145,7 @@ func alignLineTaxes(d *decide.Draft) error {
 
 // defaultSetting returns the default tax rate or payment terms, or nil.
 func defaultSetting(s *crm.Schema, entityName string) *crm.Setting {
-	isDefault := func(x *crm.Setting) bool { return row{s.Entity(entityName), x.Record}.get("is_default").Bool() }
+	isDefault := func(x *crm.Setting) bool { return s.Entity(entityName).Row(x.Record).Value("is_default").Bool() }
 	return s.Settings(entityName).Find(isDefault)
 }
 
@@ -156,10 +156,10 @@ func keepOneDefault(d *decide.Draft) error {
 	for was, now := range d.Changes() {
 		e := entityOf(d, now)
 		isFirstRate := e.name() == "tax_rate" && was == nil && latest[e.ID] == nil && len(d.Schema().Settings(e.Name)) == 0
-		if isFirstRate && e.Field("is_default") != nil && (row{e.Entity, now}).get("is_default").IsNull() {
+		if isFirstRate && e.Field("is_default") != nil && !e.Row(now).Has("is_default") {
 			d.Set(now, e.Field("is_default").ID, crm.BoolValue(true))
 		}
-		if e.name() != "tax_rate" && e.name() != "payment_term" || now.Deleted || !(row{e.Entity, now}).get("is_default").Bool() {
+		if e.name() != "tax_rate" && e.name() != "payment_term" || now.Deleted || !e.Row(now).Value("is_default").Bool() {
 			continue
 		}
 		previous := latest[e.ID]

@@ -46,14 +46,14 @@ func (e entity) dueDateFollowsTerms(d *decide.Draft, was, now *crm.Record) bool 
 	if e.hasEnteredValue(now, "due_date") || d.SetByOp(now, e.Field("due_date")) {
 		return false
 	}
-	due, named := now.Cell(e.Field("due_date").ID), e.Field("payment_terms").Setting(row{e.Entity, was}.get("payment_terms"))
+	due, named := e.Row(now).Cell("due_date"), e.Field("payment_terms").Setting(e.Row(was).Value("payment_terms"))
 	termsWereEdited := named != nil && named.Record.Stamp.Rev > due.Stamp.Rev
 	return termsWereEdited || due.Value.Equal(e.dueDateByTerms(d, was))
 }
 
 func (e entity) dueDateByTerms(d *decide.Draft, r *crm.Record) crm.Value {
-	invoice := row{e.Entity, r}
-	return DueDate(termsText(d.Schema(), invoice.get("payment_terms")), invoice.get("invoice_date"))
+	invoice := e.Row(r)
+	return DueDate(termsText(d.Schema(), invoice.Value("payment_terms")), invoice.Value("invoice_date"))
 }
 
 // DueDateOfNew returns the due date of a new invoice, given the values of its payment_terms and invoice_date. It is Null if the
@@ -75,14 +75,14 @@ func defaultTerms(s *crm.Schema) crm.Value {
 // termsText returns the value of a payment_terms field in a form for DueDate.
 func termsText(s *crm.Schema, terms crm.Value) string {
 	if named := s.Settings("payment_term").ByKey(terms.Str()); named != nil {
-		return namedTermsText(row{s.Entity("payment_term"), named.Record})
+		return namedTermsText(s.Entity("payment_term").Row(named.Record))
 	}
 	return terms.Str()
 }
 
-func namedTermsText(terms row) string {
-	text := "Net " + terms.get("days").String()
-	if terms.get("end_of_month").Bool() {
+func namedTermsText(terms crm.Row) string {
+	text := "Net " + terms.Value("days").String()
+	if terms.Value("end_of_month").Bool() {
 		text += " EOM"
 	}
 	return text
@@ -92,16 +92,16 @@ func namedTermsText(terms row) string {
 func checkPaymentTerms(d *decide.Draft) error {
 	for was, now := range d.Changes() {
 		e := entityOf(d, now)
-		terms := row{e.Entity, now}
-		if e.name() != "payment_term" || now.Deleted || terms.get("days").IsNull() {
+		terms := e.Row(now)
+		if e.name() != "payment_term" || now.Deleted || !terms.Has("days") {
 			continue
 		}
-		if days := terms.get("days").Int(); days < 0 || days > 999 {
+		if days := terms.Value("days").Int(); days < 0 || days > 999 {
 			return d.Refuse(&crm.Error{Code: crm.CodeInvalid, Item: "days", Message: "enter a number of days from 0 to 999"})
 		}
 		// Former names still refer to the terms, so "Net 30" must keep its meaning after a rename.
 		setting, day := crm.SettingOf(e.Entity, now), crm.DateValue(time.Date(2001, 3, 10, 0, 0, 0, 0, time.UTC))
-		for _, name := range append(setting.FormerNames, setting.Name, row{e.Entity, was}.get("name").Str()) {
+		for _, name := range append(setting.FormerNames, setting.Name, e.Row(was).Text("name")) {
 			if byName := DueDate(name, day); !byName.IsNull() && !byName.Equal(DueDate(namedTermsText(terms), day)) {
 				message := fmt.Sprintf("the name %q means another due date than these days; add new payment terms with another name", name)
 				return d.Refuse(&crm.Error{Code: crm.CodeInvalid, Item: "days", Message: message})

@@ -8,7 +8,7 @@ import (
 
 // deletedWithBilling finds the issued invoices, issued credit notes and payments of a deleted account.
 func deletedWithBilling(s *state, account record) (out []breach) {
-	if !account.Deleted {
+	if !account.Record.Deleted {
 		return nil
 	}
 	docs := s.children(account, "invoice")
@@ -31,7 +31,7 @@ func receivedTwice(s *state, account record) []breach {
 		b.sides[1], b.remedies = nil, nil
 		for _, other := range b.others {
 			b.remedies = append(b.remedies, other.remedy("delete", crm.OpDelete)...)
-			if b.record.value("invoice").IsNull() || other.value("invoice").IsNull() {
+			if !b.record.Has("invoice") || !other.Has("invoice") {
 				b.sides[1] = append(b.sides[1], other.stamps("created_at")...)
 			}
 		}
@@ -42,10 +42,10 @@ func receivedTwice(s *state, account record) []breach {
 // addAccountOf adds r's account as a subject if the change to r can affect the account's invariants. r may be any
 // changed record. An account may have many documents and is expensive to check, so most changes skip it.
 func (c *checker) addAccountOf(r record) {
-	if !r.exists() {
+	if !r.Exists() {
 		return
 	}
-	cause := r.e.Name
+	cause := r.Entity.Name
 	switch cause {
 	case "credit_note":
 		r = c.after.linked(r, "invoice")
@@ -55,7 +55,7 @@ func (c *checker) addAccountOf(r record) {
 	}
 	// Only the masters can detect that a branch's new payment duplicates one that the branch had not received.
 	mayRepeat := cause == "payment" && !((c.AtMaster() || c.Optimistic()) && c.createdNow(r))
-	if account := c.after.linked(r, "account"); account.exists() && (account.Deleted || mayRepeat) {
+	if account := c.after.linked(r, "account"); account.Exists() && (account.Record.Deleted || mayRepeat) {
 		c.addSubject(account, cause)
 	}
 }

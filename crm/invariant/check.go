@@ -61,7 +61,7 @@ func (c *checker) run() error {
 		if _, isDocument := inputs[e.Name]; !isDocument {
 			continue
 		}
-		was, now := record{Record: old, e: e}, record{Record: changed, e: e}
+		was, now := record{Row: e.Row(old)}, record{Row: e.Row(changed)}
 		if err := c.checkIssued(was, now); err != nil {
 			return err
 		}
@@ -77,10 +77,10 @@ func (c *checker) run() error {
 
 // addSubjects adds the subjects that the change of one record can affect.
 func (c *checker) addSubjects(was, now record) {
-	name := now.e.Name
-	differs := func(field string) bool { return !was.value(field).Equal(now.value(field)) }
+	name := now.Entity.Name
+	differs := func(field string) bool { return !was.Value(field).Equal(now.Value(field)) }
 	switch in := inputs[name]; {
-	case !was.exists() && (name == "account" || name == "order" || name == "order_line"):
+	case !was.Exists() && (name == "account" || name == "order" || name == "order_line"):
 		return // a new record has no shipments or invoices; skipping it keeps imports fast
 	case name == "order" && c.edits(was, now, "account"): // not in inputs, so that account merges skip orders
 	case was.live() == now.live() && !slices.ContainsFunc(in.fields, differs) && !slices.ContainsFunc(in.links, differs):
@@ -91,7 +91,7 @@ func (c *checker) addSubjects(was, now record) {
 	c.followLinks(was, name)
 	c.addAccountOf(now)
 	c.addAccountOf(was)
-	if name == "invoice" && was.exists() && differs("status") { // its lines may belong to several orders
+	if name == "invoice" && was.Exists() && differs("status") { // its lines may belong to several orders
 		for _, line := range c.after.lines(now) {
 			c.followLinks(line, name)
 		}
@@ -100,11 +100,11 @@ func (c *checker) addSubjects(was, now record) {
 
 // followLinks adds the nearest subject along each link of r.
 func (c *checker) followLinks(r record, cause string) {
-	if !r.exists() {
+	if !r.Exists() {
 		return
 	}
-	for _, link := range inputs[r.e.Name].links {
-		if target := c.after.linked(r, link); target.exists() && !c.addSubject(target, cause) {
+	for _, link := range inputs[r.Entity.Name].links {
+		if target := c.after.linked(r, link); target.Exists() && !c.addSubject(target, cause) {
 			c.followLinks(target, cause)
 		}
 	}
@@ -112,16 +112,16 @@ func (c *checker) followLinks(r record, cause string) {
 
 // addSubject adds r if its entity has invariants, and reports whether the entity has any.
 func (c *checker) addSubject(r record, cause string) bool {
-	if r.e.Name != "account" && r.e.Name != "order" && !slices.Contains(billingDocuments, r.e.Name) {
+	if r.Entity.Name != "account" && r.Entity.Name != "order" && !slices.Contains(billingDocuments, r.Entity.Name) {
 		return false
 	}
-	s := c.subjectsByRef[r.Ref()]
+	s := c.subjectsByRef[r.Record.Ref()]
 	if s == nil {
 		if c.subjectsByRef == nil {
 			c.subjectsByRef = map[crm.RecordRef]*subject{}
 		}
 		s = &subject{record: r}
-		c.subjects, c.subjectsByRef[r.Ref()] = append(c.subjects, s), s
+		c.subjects, c.subjectsByRef[r.Record.Ref()] = append(c.subjects, s), s
 	}
 	if !slices.Contains(s.causes, cause) {
 		s.causes = append(s.causes, cause)
@@ -130,7 +130,7 @@ func (c *checker) addSubject(r record, cause string) bool {
 }
 
 func (c *checker) checkSubject(s *subject) error {
-	was := c.before.get(s.e, s.ID)
+	was := c.before.get(s.Entity, s.Record.ID)
 	var reported []string
 	for i := range table {
 		inv := &table[i]
@@ -165,10 +165,10 @@ func compare(earlier, later []breach) (worse, rest []breach) {
 	}
 	known := make(map[key]*big.Rat, len(earlier))
 	for _, b := range earlier {
-		known[key{b.record.Ref(), b.detail}] = b.excess
+		known[key{b.record.Record.Ref(), b.detail}] = b.excess
 	}
 	for _, b := range later {
-		if old, ok := known[key{b.record.Ref(), b.detail}]; !ok || old != nil && b.excess.Cmp(old) > 0 {
+		if old, ok := known[key{b.record.Record.Ref(), b.detail}]; !ok || old != nil && b.excess.Cmp(old) > 0 {
 			worse = append(worse, b)
 		} else {
 			rest = append(rest, b)
@@ -191,14 +191,14 @@ func (c *checker) isCollision(b breach) bool {
 }
 
 func (c *checker) createdNow(r record) bool {
-	was := c.before.get(r.e, r.ID)
-	return !was.exists() || was.ImportUndone()
+	was := c.before.get(r.Entity, r.Record.ID)
+	return !was.Exists() || was.Record.ImportUndone()
 }
 
 // report reports the breaches that the mutation made worse, and updates or closes the open review item, if
 // there is one. A breach in others stays in the item only if the item already lists its record.
 func (c *checker) report(inv *invariant, subject record, worse, others []breach) error {
-	item, err := c.OpenCollision(inv.name, subject.Ref())
+	item, err := c.OpenCollision(inv.name, subject.Record.Ref())
 	if err != nil {
 		return err
 	}
@@ -241,7 +241,7 @@ func (c *checker) closeRepaired(item *crm.Record, repaired *invariant, subject r
 		if len(remaining) == 0 {
 			continue
 		}
-		switch own, err := c.OpenCollision(inv.name, subject.Ref()); {
+		switch own, err := c.OpenCollision(inv.name, subject.Record.Ref()); {
 		case err != nil:
 			return err
 		case own == nil:
@@ -257,7 +257,7 @@ func (c *checker) closeRepaired(item *crm.Record, repaired *invariant, subject r
 // be nil.
 func listedBy(item *crm.Record, subject record, breaches []breach) []breach {
 	return slices.DeleteFunc(breaches, func(b breach) bool {
-		return item == nil || b.record.Ref() != subject.Ref() && !slices.Contains(item.Value(crm.ReviewRelated).Set(), crm.SubjectRef(b.record.e, b.record.ID))
+		return item == nil || b.record.Record.Ref() != subject.Record.Ref() && !slices.Contains(item.Value(crm.ReviewRelated).Set(), crm.SubjectRef(b.record.Entity, b.record.Record.ID))
 	})
 }
 
@@ -267,8 +267,8 @@ func (inv *invariant) collision(subject record, breaches []breach) decide.Collis
 	out.Refusal = fmt.Sprintf(cmp.Or(inv.refusal, inv.message), subject.name())
 	for _, b := range breaches {
 		for _, r := range slices.Concat([]record{b.record}, b.others) {
-			isSame := func(o *crm.Record) bool { return o.Ref() == r.Ref() }
-			if len(out.Related) < maxListed && r.Ref() != subject.Ref() && !slices.ContainsFunc(out.Related, isSame) {
+			isSame := func(o *crm.Record) bool { return o.Ref() == r.Record.Ref() }
+			if len(out.Related) < maxListed && r.Record.Ref() != subject.Record.Ref() && !slices.ContainsFunc(out.Related, isSame) {
 				out.Related = append(out.Related, r.Record)
 			}
 		}

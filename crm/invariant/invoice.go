@@ -13,7 +13,7 @@ func isIssued(doc record) bool { return doc.hasStatus("issued") }
 
 // deletedWithSettlements finds the payments and credit notes of a deleted invoice.
 func deletedWithSettlements(s *state, invoice record) (out []breach) {
-	if !invoice.Deleted {
+	if !invoice.Record.Deleted {
 		return nil
 	}
 	for _, doc := range s.settlements(invoice) {
@@ -50,7 +50,7 @@ func creditedBeyondInvoice(s *state, invoice record) (out []breach) {
 	if len(notes) == 0 || invoice.hasStatus("void") {
 		return nil
 	}
-	if total := invoice.value("total").Rat(); total != nil {
+	if total := invoice.Value("total").Rat(); total != nil {
 		if over := excess(sum(notes, "total"), total); over != nil {
 			out = append(out, breach{record: invoice, excess: over, others: notes, remedies: reversals(notes...)})
 		}
@@ -58,17 +58,17 @@ func creditedBeyondInvoice(s *state, invoice record) (out []breach) {
 	credits := map[crm.RecordID][]record{}
 	for _, note := range notes {
 		for _, l := range s.lines(note) {
-			id := l.value("invoice_line").Link()
+			id := l.Link("invoice_line")
 			credits[id] = append(credits[id], l)
 		}
 	}
 	for _, line := range s.lines(invoice) {
-		over := excess(sum(credits[line.ID], "amount"), line.number("amount"))
-		if over == nil || excess(sum(credits[line.ID], "quantity"), line.number("quantity")) == nil {
+		over := excess(sum(credits[line.Record.ID], "amount"), line.number("amount"))
+		if over == nil || excess(sum(credits[line.Record.ID], "quantity"), line.number("quantity")) == nil {
 			continue
 		}
 		var docs []record
-		for _, l := range credits[line.ID] {
+		for _, l := range credits[line.Record.ID] {
 			docs = append(docs, s.linked(l, "credit_note"))
 		}
 		out = append(out, breach{record: line, excess: over, others: docs, remedies: reversals(docs...)})
@@ -109,7 +109,7 @@ func unpricedLines(s *state, invoice record) (out []breach) {
 		return nil
 	}
 	for _, line := range s.lines(invoice) {
-		if line.number("quantity").Sign() != 0 && line.value("unit_price").IsNull() && line.value("amount").IsNull() {
+		if line.number("quantity").Sign() != 0 && !line.Has("unit_price") && !line.Has("amount") {
 			out = append(out, breach{record: line, remedies: reversals(invoice)})
 		}
 	}
@@ -119,7 +119,7 @@ func unpricedLines(s *state, invoice record) (out []breach) {
 // overpaid finds payments and credit notes that together exceed the invoice's total. A user may knowingly record
 // an overpayment, because the money was received.
 func overpaid(s *state, invoice record) []breach {
-	total := invoice.value("total").Rat()
+	total := invoice.Value("total").Rat()
 	if total == nil || invoice.hasStatus("void") {
 		return nil
 	}
@@ -138,12 +138,12 @@ func overpaid(s *state, invoice record) []breach {
 // recordedTwice finds identical shipments or invoices of an order, identical credit notes of an invoice, and
 // identical payments of an invoice or account.
 func recordedTwice(s *state, subject record) []breach {
-	if subject.e.Name == "order" {
+	if subject.Entity.Name == "order" {
 		return slices.Concat(
 			identical(filter(s.children(subject, "shipment"), func(r record) bool { return !r.hasStatus("failed", "cancelled") }), s.itemsOf("order_line")),
 			identical(filter(s.children(subject, "invoice"), isBilled), s.itemsOf("order_line")))
 	}
-	if subject.e.Name == "account" {
+	if subject.Entity.Name == "account" {
 		return receivedTwice(s, subject)
 	}
 	found := identical(filter(s.children(subject, "credit_note"), isNotVoid), s.itemsOf("invoice_line"))
@@ -157,7 +157,7 @@ func recordedTwice(s *state, subject record) []breach {
 // the same reference or, if they have none, the same date.
 func identicalPayments(payments []record) []breach {
 	return identical(payments, func(payment record) string {
-		return payment.number("amount").String() + " " + cmp.Or(payment.value("reference").Str(), payment.value("payment_date").String())
+		return payment.number("amount").String() + " " + cmp.Or(payment.Text("reference"), payment.Value("payment_date").String())
 	})
 }
 
@@ -167,7 +167,7 @@ func (s *state) itemsOf(sourceLine string) func(record) string {
 	return func(doc record) string {
 		var items []string
 		for _, l := range s.lines(doc) {
-			if source := l.value(sourceLine); !source.IsNull() {
+			if source := l.Value(sourceLine); !source.IsNull() {
 				items = append(items, source.String()+" "+l.number("quantity").String())
 			}
 		}
@@ -215,16 +215,16 @@ func issuedContent(s *state, doc record) []breach {
 	for _, r := range slices.Concat([]record{doc}, s.lines(doc)) {
 		for _, name := range contentFields {
 			for _, stamp := range r.stamps(name) {
-				label := r.field(name).Label
-				if r.e != doc.e && slices.Contains(r.stamps("created_at"), stamp) {
-					label = r.e.Plural
+				label := r.Field(name).Label
+				if r.Entity != doc.Entity && slices.Contains(r.stamps("created_at"), stamp) {
+					label = r.Entity.Plural
 				}
 				edits, labels = append(edits, stamp), append(labels, label)
 			}
 		}
 	}
-	for _, line := range s.deleted(doc, doc.e.Name+"_line") {
-		edits, labels = append(edits, line.Stamp), append(labels, line.e.Plural)
+	for _, line := range s.deleted(doc, doc.Entity.Name+"_line") {
+		edits, labels = append(edits, line.Record.Stamp), append(labels, line.Entity.Plural)
 	}
 	return []breach{{record: doc, sides: [2][]crm.Stamp{doc.stamps("status"), edits}, labels: labels, remedies: reversals(doc)}}
 }

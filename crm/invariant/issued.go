@@ -29,7 +29,7 @@ var balanceFields = []string{"credited", "balance", "payment_status"}
 
 func isLocked(doc record) bool { return doc.hasStatus("issued", "void") }
 
-func isImported(doc record) bool { return doc.value("imported").Bool() }
+func isImported(doc record) bool { return doc.Value("imported").Bool() }
 
 func isImport(d *decide.Draft) bool {
 	return strings.HasSuffix(d.Mutation().Intent, crm.IntentImportSuffix)
@@ -48,16 +48,16 @@ func Locked(find func(crm.EntityID, crm.RecordID) (*crm.Record, error), s *crm.S
 	if r == nil {
 		return false, nil
 	}
-	doc := record{Record: r, e: s.EntityByID(r.Entity)}
-	name, ok := billingDocumentOf(doc.e)
+	doc := record{Row: s.Row(r)}
+	name, ok := billingDocumentOf(doc.Entity)
 	if !ok || s.Entity(name) == nil || f.Name != "status" && !slices.Contains(contentFields, f.Name) {
 		return false, nil
 	}
-	if doc.e.Name == name {
+	if doc.Entity.Name == name {
 		return isLocked(doc), nil
 	}
-	parent, err := find(s.Entity(name).ID, doc.value(name).Link())
-	return isLocked(record{Record: parent, e: s.Entity(name)}), err
+	parent, err := find(s.Entity(name).ID, doc.Link(name))
+	return isLocked(record{Row: s.Entity(name).Row(parent)}), err
 }
 
 // MarkImported sets the imported flag on each issued or void document that an import creates, and stores its
@@ -67,17 +67,17 @@ func MarkImported(d *decide.Draft) error {
 		return nil
 	}
 	for was, now := range d.Changes() {
-		doc := record{Record: now, e: d.Schema().EntityByID(now.Entity)}
-		if was != nil || !slices.Contains(billingDocuments, doc.e.Name) || !isLocked(doc) {
+		doc := record{Row: d.Schema().Row(now)}
+		if was != nil || !slices.Contains(billingDocuments, doc.Entity.Name) || !isLocked(doc) {
 			continue
 		}
 		set := func(name string, v crm.Value) {
-			if f := doc.field(name); f != nil && f.Check(v) == nil {
+			if f := doc.Field(name); f != nil && f.Check(v) == nil {
 				d.Set(now, f.ID, v)
 			}
 		}
 		set("imported", crm.BoolValue(true))
-		set("imported_total", doc.value("total"))
+		set("imported_total", doc.Value("total"))
 	}
 	return nil
 }
@@ -85,12 +85,12 @@ func MarkImported(d *decide.Draft) error {
 // checkIssued aborts the mutation if the change of one record alters a document that was issued or void
 // before the mutation. The cluster's own edits are exempt: it re-encrypts values.
 func (c *checker) checkIssued(was, now record) error {
-	name, ok := billingDocumentOf(now.e)
+	name, ok := billingDocumentOf(now.Entity)
 	if !ok || c.AtMaster() && c.Mutation().Actor == "cluster" {
 		return nil
 	}
 	docs := []record{was}
-	if now.e.Name != name {
+	if now.Entity.Name != name {
 		docs = []record{c.before.linked(was, name), c.before.linked(now, name)}
 	}
 	for _, doc := range filter(docs, isLocked) {
@@ -124,13 +124,13 @@ func (c *checker) alters(doc, was, now record) bool {
 		return !isImported(doc) || c.Mutation().Intent != crm.IntentImportUndo
 	case !now.live():
 		return false
-	case !was.exists():
+	case !was.Exists():
 		return !isImport(c.Draft) || !c.acceptsLines(doc)
 	case isLine && !was.live() && doc.live() && !c.acceptsLines(doc):
 		return true
-	case isLine && !was.value(doc.e.Name).Equal(now.value(doc.e.Name)):
+	case isLine && !was.Value(doc.Entity.Name).Equal(now.Value(doc.Entity.Name)):
 		return true
-	case !was.value("status").Equal(now.value("status")) && !now.hasStatus("void"):
+	case !was.Value("status").Equal(now.Value("status")) && !now.hasStatus("void"):
 		return true
 	}
 	return slices.ContainsFunc(contentFields, func(name string) bool { return c.edits(was, now, name) }) ||
@@ -145,7 +145,7 @@ const lineImportPeriod = 24 * time.Hour
 // imported. If it has an imported total, package derive checks that the lines do not exceed it. Otherwise it
 // accepts lines until lineImportPeriod has passed or it has a payment or credit note.
 func (c *checker) acceptsLines(doc record) bool {
-	if !isImported(doc) || !doc.value("imported_total").IsNull() {
+	if !isImported(doc) || doc.Has("imported_total") {
 		return isImported(doc)
 	}
 	expired := func(s crm.Stamp) bool { return c.Now().Time().Sub(s.HLC.Time()) > lineImportPeriod }
@@ -156,26 +156,26 @@ func (c *checker) acceptsLines(doc record) bool {
 // edits reports whether a user's edit changed the field. Two kinds of change do not count: a link that was
 // redirected by a merge, which keeps its stamp, and a recomputed derived value.
 func (c *checker) edits(was, now record, name string) bool {
-	if was.value(name).Equal(now.value(name)) {
+	if was.Value(name).Equal(now.Value(name)) {
 		return false
 	}
-	old, cell := was.cell(name), now.cell(name)
+	old, cell := was.Cell(name), now.Cell(name)
 	switch {
 	case cell == nil:
 		return true
 	case old != nil && old.Stamp == cell.Stamp:
 		return false
 	}
-	return !cell.Stamp.Derived() || c.SetByOp(now.Record, now.field(name))
+	return !cell.Stamp.Derived() || c.SetByOp(now.Record, now.Field(name))
 }
 
 // overrides reports whether a patch tries to change one of the fields. It checks the ops instead of the
 // result, because a derived value may have replaced the requested one, and the user must still get an error.
 func (c *checker) overrides(was record, names []string) bool {
 	return slices.ContainsFunc(c.Mutation().Ops, func(op crm.Op) bool {
-		return op.Ref() == was.Ref() && op.Kind == crm.OpPatch && slices.ContainsFunc(op.Cells, func(in crm.Input) bool {
-			f := was.e.FieldByID(in.Field)
-			return f != nil && slices.Contains(names, f.Name) && !in.Value.Equal(was.Value(f.ID))
+		return op.Ref() == was.Record.Ref() && op.Kind == crm.OpPatch && slices.ContainsFunc(op.Cells, func(in crm.Input) bool {
+			f := was.Entity.FieldByID(in.Field)
+			return f != nil && slices.Contains(names, f.Name) && !in.Value.Equal(was.Record.Value(f.ID))
 		})
 	})
 }

@@ -21,11 +21,11 @@ var (
 //     That edit is applied, as it would have been if it had arrived first.
 //   - A canceled order that was shipped or invoiced is confirmed again, which resolves its collision.
 func AllowsTransition(d *decide.Draft, r *crm.Record, f *crm.Field, to crm.Value) bool {
-	order := record{Record: r, e: d.Schema().EntityByID(r.Entity)}
-	if order.e.Name != "order" || f.Name != "status" {
+	order := record{Row: d.Schema().Row(r)}
+	if order.Entity.Name != "order" || f.Name != "status" {
 		return false
 	}
-	switch stamp := order.cell("status").Stamp; to.Str() {
+	switch stamp := order.Cell("status").Stamp; to.Str() {
 	case "cancelled", "on_hold":
 		return order.hasStatus("shipped") && stamp.Derived() && !d.Saw(stamp)
 	case "confirmed":
@@ -35,7 +35,7 @@ func AllowsTransition(d *decide.Draft, r *crm.Record, f *crm.Field, to crm.Value
 }
 
 func mayReopen(order record) bool {
-	return order.hasStatus("cancelled") && !(order.value("shipment_status").IsNull() && order.value("invoice_status").IsNull())
+	return order.hasStatus("cancelled") && !(!order.Has("shipment_status") && !order.Has("invoice_status"))
 }
 
 // hasShipped reports whether the shipment is in transit or delivered.
@@ -54,7 +54,7 @@ func isInForce(invoice record) bool {
 // FullyCredited reports whether r, a record of e, is an issued invoice whose credit notes cover its total.
 // Like a void invoice, it allows its order lines to be invoiced again.
 func FullyCredited(e *crm.Entity, r *crm.Record) bool {
-	invoice := record{Record: r, e: e}
+	invoice := record{Row: e.Row(r)}
 	return e.Name == "invoice" && isIssued(invoice) && !isInForce(invoice)
 }
 
@@ -64,7 +64,7 @@ func isBilled(invoice record) bool { return invoice.hasStatus("draft") || isInFo
 // mayHave reports whether the line's shipped or invoiced quantity may differ from 0. A tombstone's quantities are
 // not kept up to date.
 func mayHave(line record, quantity string) bool {
-	return line.Deleted || line.number(quantity).Sign() != 0
+	return line.Record.Deleted || line.number(quantity).Sign() != 0
 }
 
 // documentsOf returns the live shipments or invoices that have a line for the order line and satisfy keep.
@@ -93,7 +93,7 @@ func (s *state) fulfillments(order record) []record {
 // cannot be reversed in one edit.
 func reversals(docs ...record) (out []decide.Remedy) {
 	for _, doc := range filter(docs, record.live) {
-		switch doc.e.Name {
+		switch doc.Entity.Name {
 		case "shipment":
 			if doc.hasStatus("in_transit") {
 				out = append(out, doc.setRemedy("recall", "status", crm.ChoiceValue("failed"))...)
@@ -118,11 +118,11 @@ func deletedAfterFulfillment(s *state, order record) (out []breach) {
 	add := func(deleted record, docs []record) {
 		for _, doc := range docs {
 			remedies := append(deleted.remedy("restore", crm.OpRestore), reversals(doc)...)
-			out = append(out, breach{record: doc, detail: deleted.ID.String(), others: []record{deleted}, remedies: remedies})
+			out = append(out, breach{record: doc, detail: deleted.Record.ID.String(), others: []record{deleted}, remedies: remedies})
 		}
 	}
-	deletedWithOrder := func(r record) bool { return order.Deleted && r.DeletedWith(order.Record) }
-	if order.Deleted {
+	deletedWithOrder := func(r record) bool { return order.Record.Deleted && r.Record.DeletedWith(order.Record) }
+	if order.Record.Deleted {
 		owned := func(entity string) []record {
 			return slices.Concat(s.children(order, entity), filter(s.deleted(order, entity), deletedWithOrder))
 		}
@@ -133,7 +133,7 @@ func deletedAfterFulfillment(s *state, order record) (out []breach) {
 	}
 	for _, line := range s.deleted(order, "order_line") {
 		deleted := line
-		if order.Deleted {
+		if order.Record.Deleted {
 			deleted = order
 		}
 		add(deleted, slices.Concat(s.documentsOf(line, "shipment", hasShipped), s.documentsOf(line, "invoice", isNotVoid)))
@@ -175,9 +175,9 @@ func fulfilledOnHold(s *state, order record) (out []breach) {
 // fulfilledBeyondOrder finds the order lines whose shipped or invoiced quantity exceeds their quantity.
 func fulfilledBeyondOrder(s *state, order record) (out []breach) {
 	for _, line := range s.lines(order) {
-		ordered, needed := line.number("quantity"), line.value("shipped")
+		ordered, needed := line.number("quantity"), line.Value("shipped")
 		if excess(line.number("invoiced"), line.number("shipped")) != nil || needed.IsNull() {
-			needed = line.value("invoiced")
+			needed = line.Value("invoiced")
 		}
 		for _, kind := range []struct {
 			field, entity string
@@ -209,7 +209,7 @@ func returnedBeyondShipped(s *state, order record) []breach {
 	tallies := map[crm.RecordID]*tally{}
 	for _, r := range filter(s.children(order, "return_order"), isReceived) {
 		for _, line := range filter(s.lines(r), func(l record) bool { return l.number("quantity").Sign() > 0 }) {
-			product := line.value("product").Link()
+			product := line.Link("product")
 			if tallies[product] == nil {
 				tallies[product], products = &tally{}, append(products, product)
 			}
@@ -226,7 +226,7 @@ func returnedBeyondShipped(s *state, order record) []breach {
 		if order.hasStatus("shipped", "delivered", "invoiced") && n.Cmp(line.number("quantity")) < 0 {
 			n = line.number("quantity")
 		}
-		if t := tallies[line.value("product").Link()]; t != nil && n.Sign() > 0 {
+		if t := tallies[line.Link("product")]; t != nil && n.Sign() > 0 {
 			t.shipped.Add(&t.shipped, n)
 		}
 	}
@@ -251,7 +251,7 @@ func repricedAfterFulfillment(s *state, order record) (out []breach) {
 	for _, line := range s.lines(order) {
 		if mayHave(line, "invoiced") {
 			fields := linePriceFields
-			if !line.value("unit_price").IsNull() {
+			if line.Has("unit_price") {
 				fields = fields[:len(fields)-1] // the amount is derived
 			}
 			for _, l := range s.children(line, "invoice_line") {
@@ -269,12 +269,12 @@ func repricedAfterFulfillment(s *state, order record) (out []breach) {
 			if !shipment.live() || !hasShipped(shipment) {
 				continue
 			}
-			if !l.value("product").IsNull() {
+			if l.Has("product") {
 				out = append(out, differences(line, l, shipment, []string{"product"})...)
 			}
 			out = append(out, breach{
 				record:   shipment,
-				detail:   line.ID.String() + line.value("unit_price").String() + line.value("discount").String(),
+				detail:   line.Record.ID.String() + line.Value("unit_price").String() + line.Value("discount").String(),
 				others:   []record{line},
 				sides:    [2][]crm.Stamp{line.stamps("unit_price", "discount"), shipment.stamps("created_at")},
 				remedies: reversals(shipment),
@@ -300,7 +300,7 @@ func movedAfterFulfillment(s *state, order record) (out []breach) {
 		return out
 	}
 	for _, shipment := range docs {
-		out = append(out, breach{record: shipment, detail: order.value("account").String(), remedies: reversals(shipment),
+		out = append(out, breach{record: shipment, detail: order.Value("account").String(), remedies: reversals(shipment),
 			sides: [2][]crm.Stamp{moved, shipment.stamps("status")}, forbidden: moved})
 	}
 	return out
@@ -311,12 +311,12 @@ func movedAfterFulfillment(s *state, order record) (out []breach) {
 func differences(original, copied, doc record, fields []string) (out []breach) {
 	var revert []crm.Input
 	for _, name := range fields {
-		v, w := original.value(name), copied.value(name)
-		if original.field(name) == nil || v.Equal(w) || isZero(v) && isZero(w) {
+		v, w := original.Value(name), copied.Value(name)
+		if original.Field(name) == nil || v.Equal(w) || isZero(v) && isZero(w) {
 			continue
 		}
-		revert = append(revert, crm.Input{Field: original.field(name).ID, Value: w})
-		out = append(out, breach{record: doc, detail: original.ID.String() + name + v.String(), others: []record{original},
+		revert = append(revert, crm.Input{Field: original.Field(name).ID, Value: w})
+		out = append(out, breach{record: doc, detail: original.Record.ID.String() + name + v.String(), others: []record{original},
 			sides: [2][]crm.Stamp{original.stamps(name), doc.stamps("status")}, forbidden: original.stamps(name)})
 	}
 	for i := range out {

@@ -39,8 +39,8 @@ func (s *state) withRestored(order record) *state { return &state{s.reader, orde
 
 // restore marks the tombstone r as live if withRestored applies to it.
 func (s *state) restore(r record) record {
-	if order := s.restored; order.exists() && r.exists() && r.Deleted && !r.Merged() && !r.Erased() {
-		r.restored = r.e.Name == "order_line" || order.Deleted && r.DeletedWith(order.Record)
+	if order := s.restored; order.Exists() && r.Exists() && r.Record.Deleted && !r.Record.Merged() && !r.Record.Erased() {
+		r.restored = r.Entity.Name == "order_line" || order.Record.Deleted && r.Record.DeletedWith(order.Record)
 	}
 	return r
 }
@@ -58,22 +58,22 @@ func (s *state) get(e *crm.Entity, id crm.RecordID) record {
 	}
 	r, err := s.Record(e.ID, id)
 	s.err = cmp.Or(s.err, err)
-	return s.restore(record{Record: r, e: e})
+	return s.restore(record{Row: e.Row(r)})
 }
 
 // linked returns the record of the named entity that r links to. A link field between documents has the same name
 // as its target entity.
 func (s *state) linked(r record, entity string) record {
-	if f := r.field(entity); f == nil || f.Target != entity {
+	if f := r.Field(entity); f == nil || f.Target != entity {
 		return record{}
 	}
-	return s.get(s.Schema().Entity(entity), r.value(entity).Link())
+	return s.get(s.Schema().Entity(entity), r.Link(entity))
 }
 
 // children returns the live records of the entity that link to parent, sorted by ID.
 func (s *state) children(parent record, entity string) []record {
 	out := s.list(parent, entity, false)
-	if !s.restored.exists() || !s.restored.Deleted && entity != "order_line" {
+	if !s.restored.Exists() || !s.restored.Record.Deleted && entity != "order_line" {
 		return out
 	}
 	for _, r := range s.deleted(parent, entity) {
@@ -88,24 +88,24 @@ func (s *state) children(parent record, entity string) []record {
 func (s *state) deleted(parent record, entity string) []record { return s.list(parent, entity, true) }
 
 // lines returns the live lines of a document.
-func (s *state) lines(doc record) []record { return s.children(doc, doc.e.Name+"_line") }
+func (s *state) lines(doc record) []record { return s.children(doc, doc.Entity.Name+"_line") }
 
 func (s *state) list(parent record, entity string, deleted bool) []record {
-	key, e := listKey{parent.ID, entity, deleted}, s.Schema().Entity(entity)
+	key, e := listKey{parent.Record.ID, entity, deleted}, s.Schema().Entity(entity)
 	out, cached := s.lists[key]
-	if cached || e == nil || e.Field(parent.e.Name) == nil || e.Field(parent.e.Name).Target != parent.e.Name {
+	if cached || e == nil || e.Field(parent.Entity.Name) == nil || e.Field(parent.Entity.Name).Target != parent.Entity.Name {
 		return out
 	}
 	read := s.Children
 	if deleted {
 		read = s.Deleted
 	}
-	for r, err := range read(crm.Child{Entity: e, Field: e.Field(parent.e.Name)}, parent.ID) {
+	for r, err := range read(crm.Child{Entity: e, Field: e.Field(parent.Entity.Name)}, parent.Record.ID) {
 		if err != nil {
 			s.err = cmp.Or(s.err, err)
 			return nil
 		}
-		out = append(out, record{Record: r, e: e})
+		out = append(out, record{Row: e.Row(r)})
 	}
 	if s.lists == nil {
 		s.lists = map[listKey][]record{}
@@ -117,8 +117,8 @@ func (s *state) list(parent record, entity string, deleted bool) []record {
 
 // distinct sorts the records by ID and removes repeats, in place.
 func distinct(records []record) []record {
-	slices.SortFunc(records, func(a, b record) int { return slices.Compare(a.ID[:], b.ID[:]) })
-	return slices.CompactFunc(records, func(a, b record) bool { return a.ID == b.ID })
+	slices.SortFunc(records, func(a, b record) int { return slices.Compare(a.Record.ID[:], b.Record.ID[:]) })
+	return slices.CompactFunc(records, func(a, b record) bool { return a.Record.ID == b.Record.ID })
 }
 
 // filter returns a new list of the records that satisfy keep.
@@ -126,50 +126,25 @@ func filter(records []record, keep func(record) bool) []record {
 	return slices.DeleteFunc(slices.Clone(records), func(r record) bool { return !keep(r) })
 }
 
-// A record pairs a [crm.Record] with its entity. If Record is nil, all fields read as empty.
+// A record is a row in a state. It may not exist.
 type record struct {
-	*crm.Record
-	e        *crm.Entity
+	crm.Row
 	restored bool // a tombstone that counts as live; see state.withRestored
 }
 
-func (r record) exists() bool { return r.Record != nil }
-
-func (r record) live() bool { return r.exists() && (!r.Deleted || r.restored) }
-
-func (r record) field(name string) *crm.Field {
-	if !r.exists() {
-		return nil
-	}
-	return r.e.Field(name)
-}
-
-// cell returns the named field's cell, or nil if it was never set.
-func (r record) cell(name string) *crm.Cell {
-	if f := r.field(name); f != nil {
-		return r.Cell(f.ID)
-	}
-	return nil
-}
-
-func (r record) value(name string) crm.Value {
-	if c := r.cell(name); c != nil {
-		return c.Value
-	}
-	return crm.Value{}
-}
+func (r record) live() bool { return r.Exists() && (!r.Record.Deleted || r.restored) }
 
 // number returns the value of a numeric field, or 0 if it is empty.
-func (r record) number(name string) *big.Rat { return cmp.Or(r.value(name).Rat(), new(big.Rat)) }
+func (r record) number(name string) *big.Rat { return cmp.Or(r.Value(name).Rat(), new(big.Rat)) }
 
 func (r record) hasStatus(statuses ...string) bool {
-	return slices.Contains(statuses, r.value("status").Str())
+	return slices.Contains(statuses, r.Text("status"))
 }
 
 // stamps returns the stamps of the edits that set the fields. Derived values have none.
 func (r record) stamps(names ...string) (out []crm.Stamp) {
 	for _, name := range names {
-		if c := r.cell(name); c != nil && !c.Stamp.Derived() {
+		if c := r.Cell(name); c != nil && !c.Stamp.Derived() {
 			out = append(out, c.Stamp)
 		}
 	}
@@ -178,17 +153,17 @@ func (r record) stamps(names ...string) (out []crm.Stamp) {
 
 // name identifies the record in a message, such as "invoice INV-000042".
 func (r record) name() string {
-	return strings.TrimSpace(strings.ReplaceAll(r.e.Name, "_", " ") + " " + r.e.TitleOf(r.Record))
+	return strings.TrimSpace(strings.ReplaceAll(r.Entity.Name, "_", " ") + " " + r.Title())
 }
 
 // remedy returns the remedy that applies one op to r.
 func (r record) remedy(action string, kind crm.OpKind, cells ...crm.Input) []decide.Remedy {
-	return []decide.Remedy{{Action: action, Record: r.Record, Ops: []crm.Op{{Kind: kind, Entity: r.Entity, Record: r.ID, Cells: cells}}}}
+	return []decide.Remedy{{Action: action, Record: r.Record, Ops: []crm.Op{{Kind: kind, Entity: r.Entity.ID, Record: r.Record.ID, Cells: cells}}}}
 }
 
 // setRemedy returns the remedy that sets one field of r, or none if the field cannot take the value.
 func (r record) setRemedy(action, name string, v crm.Value) []decide.Remedy {
-	f := r.field(name)
+	f := r.Field(name)
 	if f == nil || f.Immutable || f.Required && v.IsNull() || f.Check(v) != nil {
 		return nil
 	}

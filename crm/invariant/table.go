@@ -127,15 +127,15 @@ var table = []invariant{
 
 // breaches returns the ways in which the subject breaks the invariant.
 func (inv *invariant) breaches(s *state, subject record) []breach {
-	if !subject.exists() || subject.Merged() || subject.Erased() || !slices.Contains(inv.subjects, subject.e.Name) {
+	if !subject.Exists() || subject.Record.Merged() || subject.Record.Erased() || !slices.Contains(inv.subjects, subject.Entity.Name) {
 		return nil
 	}
 	switch {
-	case inv.byEdits && subject.e.Name == "order":
+	case inv.byEdits && subject.Entity.Name == "order":
 		// Only the decision in which the edits meet can tell that they were concurrent. A deletion by a third
 		// site must not hide them, because a later restore could not report them.
 		s = s.withRestored(subject)
-	case subject.Deleted && !inv.ofDeleted:
+	case subject.Record.Deleted && !inv.ofDeleted:
 		return nil
 	}
 	return inv.find(s, subject)
@@ -155,10 +155,10 @@ type Violation struct {
 // Only concurrent edits can cause a violation. When they do, the decision creates a review item of kind
 // [crm.KindCollision] with the same invariant and subject.
 func Violations(v crm.View, subject *crm.Record) ([]Violation, error) {
-	s, r := newState(v), record{Record: subject, e: v.Schema().EntityByID(subject.Entity)}
+	s, r := newState(v), record{Row: v.Schema().Row(subject)}
 	var out []Violation
 	for _, inv := range table {
-		if inv.byEdits || r.e == nil {
+		if inv.byEdits || r.Entity == nil {
 			continue
 		}
 		if found := inv.breaches(s, r); len(found) > 0 {

@@ -35,13 +35,8 @@ func trimZeros(v crm.Value) crm.Value {
 
 // ReadRate decodes a record of e, the exchange rate entity.
 func ReadRate(e *crm.Entity, r *crm.Record) Rate {
-	value := func(name string) crm.Value {
-		if f := e.Field(name); f != nil {
-			return r.Value(f.ID)
-		}
-		return crm.Value{}
-	}
-	return Rate{Base: value("base").Str(), Currency: value("currency").Str(), From: value("valid_from").Int(), Rate: value("rate")}
+	row := e.Row(r)
+	return Rate{Base: row.Text("base"), Currency: row.Text("currency"), From: row.Value("valid_from").Int(), Rate: row.Value("rate")}
 }
 
 // Rates is a table of exchange rates.

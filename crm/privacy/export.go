@@ -45,8 +45,8 @@ func (d *Data) Export(caller Viewer) (disclosure.Export, error) {
 // exportRecord returns the values of an item. e has the fields that the caller may see.
 func (d *Data) exportRecord(i *Item, e *crm.Entity, caller Viewer) (disclosure.ExportedRecord, error) {
 	out := disclosure.ExportedRecord{ID: i.Record.ID.String(), Entity: e.Name, Kind: e.Label, Part: i.Relation, Deleted: i.Record.Deleted,
-		CreatedAt: i.value("created_at").Time(), Source: i.text("created_by"), Fields: []disclosure.ExportedField{}}
-	if i.value("created_at").IsNull() { // a merged record
+		CreatedAt: i.Value("created_at").Time(), Source: trimmedText(i.Row, "created_by"), Fields: []disclosure.ExportedField{}}
+	if !i.Has("created_at") { // a merged record
 		out.CreatedAt = i.Record.Stamp.HLC.Time()
 	}
 	add := func(f *crm.Field, text string, earlier bool) {
@@ -70,7 +70,7 @@ func (d *Data) exportRecord(i *Item, e *crm.Entity, caller Viewer) (disclosure.E
 	}
 	out.Fields = append(out.Fields, printed...)
 	if i.Relation == disclosure.Document && e.Field("number") != nil {
-		add(e.Field("number"), i.text("number"), false)
+		add(e.Field("number"), trimmedText(i.Row, "number"), false)
 	}
 	if !isWhole {
 		return out, nil
@@ -79,7 +79,7 @@ func (d *Data) exportRecord(i *Item, e *crm.Entity, caller Viewer) (disclosure.E
 	history, err := d.view.History(i.Record)
 	for age, state := range append([]*crm.Record{i.Record}, history...) {
 		for _, f := range e.Fields {
-			text, err := d.display(Row{e, state}, f, caller)
+			text, err := d.display(e.Row(state), f, caller)
 			if err != nil {
 				return out, err
 			}
@@ -96,7 +96,7 @@ func (d *Data) printedDetails(i *Item, s *crm.Schema) (out []disclosure.Exported
 		return nil, err
 	}
 	for _, e := range s.Entities {
-		if !d.person.has(i.link(d.view, e.Name)) {
+		if !d.person.has(d.view.link(i.Row, e.Name)) {
 			continue
 		}
 		for _, f := range e.Fields {
@@ -110,12 +110,12 @@ func (d *Data) printedDetails(i *Item, s *crm.Schema) (out []disclosure.Exported
 }
 
 // display returns a value of one of the person's records as text.
-func (d *Data) display(r Row, f *crm.Field, caller Viewer) (string, error) {
+func (d *Data) display(r crm.Row, f *crm.Field, caller Viewer) (string, error) {
 	v := f.Display(r.Record.Value(f.ID))
 	if v.IsNull() || f.Internal {
 		return "", nil
 	}
-	linked, err := d.view.load(r.link(d.view, f.Name))
+	linked, err := d.view.load(d.view.link(r, f.Name))
 	if linked.Record == nil {
 		return v.String(), err
 	}
@@ -143,7 +143,7 @@ func (d *Data) maskOthers(records []disclosure.ExportedRecord) error {
 	for _, text := range texts {
 		masker.AddText(*text)
 	}
-	err := d.person.forEachOther(d.view, func(r Row, ids []mention.Identifier) {
+	err := d.person.forEachOther(d.view, func(r crm.Row, ids []mention.Identifier) {
 		if r.Entity.IsPerson() {
 			masker.AddOthers(ids)
 		}

@@ -22,12 +22,12 @@ func (p *Person) setMatcher(v Records, known []mention.Identifier) (err error) {
 		}
 	}
 	p.Matcher = mention.NewMatcher(known)
-	return p.forEachOther(v, func(_ Row, ids []mention.Identifier) { p.Matcher.AddOthers(ids) })
+	return p.forEachOther(v, func(_ crm.Row, ids []mention.Identifier) { p.Matcher.AddOthers(ids) })
 }
 
 // forEachOther calls fn with the current and former identifiers of every other party.
-func (p *Person) forEachOther(v Records, fn func(Row, []mention.Identifier)) error {
-	return v.forEach(func(r Row) error {
+func (p *Person) forEachOther(v Records, fn func(crm.Row, []mention.Identifier)) error {
+	return v.forEach(func(r crm.Row) error {
 		if !isParty(r.Entity) || p.has(r.Record.Ref()) {
 			return nil
 		}
@@ -39,15 +39,15 @@ func (p *Person) forEachOther(v Records, fn func(Row, []mention.Identifier)) err
 
 func (p *Person) identifiers(v Records) (out []mention.Identifier, err error) {
 	for _, r := range p.Records {
-		ids, err := everyIdentifier(v, v.row(r))
+		ids, err := everyIdentifier(v, v.Schema().Row(r))
 		if err != nil {
 			return nil, err
 		}
-		lost, err := lostIdentifiers(v, v.row(r))
+		lost, err := lostIdentifiers(v, v.Schema().Row(r))
 		if err != nil {
 			return nil, err
 		}
-		if ids = append(ids, lost...); !v.row(r).Entity.IsPerson() { // an account may have had a company's name
+		if ids = append(ids, lost...); !v.Schema().Row(r).Entity.IsPerson() { // an account may have had a company's name
 			ids = slices.DeleteFunc(ids, func(id mention.Identifier) bool { return id.Kind.IsName() })
 		}
 		out = append(out, ids...)
@@ -56,13 +56,13 @@ func (p *Person) identifiers(v Records) (out []mention.Identifier, err error) {
 }
 
 // everyIdentifier returns the identifiers of r, of its history, and of the records that were merged into it.
-func everyIdentifier(v Records, r Row) ([]mention.Identifier, error) {
+func everyIdentifier(v Records, r crm.Row) ([]mention.Identifier, error) {
 	ids := identifiersOf(r)
 	history, err := v.History(r.Record)
 	if err != nil {
 		return nil, err
 	}
-	past := Row{r.Entity, r.Record.Clone()}
+	past := r.Entity.Row(r.Record.Clone())
 	for _, replaced := range history {
 		for _, c := range replaced.Cells {
 			past.Record.SetCell(c)
@@ -75,13 +75,13 @@ func everyIdentifier(v Records, r Row) ([]mention.Identifier, error) {
 	}
 	merged, err := v.mergedInto(r.Record)
 	for _, source := range merged {
-		ids = append(ids, identifiersOf(Row{r.Entity, source})...)
+		ids = append(ids, identifiersOf(r.Entity.Row(source))...)
 	}
 	return ids, err
 }
 
 // lostIdentifiers returns the identifiers that r would have with the values that lost a conflict.
-func lostIdentifiers(v Records, r Row) (ids []mention.Identifier, err error) {
+func lostIdentifiers(v Records, r crm.Row) (ids []mention.Identifier, err error) {
 	for item, err := range crm.ReviewsAbout(v, r.Record.Ref()) {
 		if err != nil {
 			return nil, err
@@ -94,17 +94,17 @@ func lostIdentifiers(v Records, r Row) (ids []mention.Identifier, err error) {
 		if value, err := f.ParseText(lost.Value); err == nil {
 			variant := r.Record.Clone()
 			variant.SetCell(crm.Cell{Field: f.ID, Value: value})
-			ids = append(ids, identifiersOf(Row{r.Entity, variant})...)
+			ids = append(ids, identifiersOf(r.Entity.Row(variant))...)
 		}
 	}
 	return ids, nil
 }
 
-func identifiersOf(r Row) (ids []mention.Identifier) {
+func identifiersOf(r crm.Row) (ids []mention.Identifier) {
 	for _, c := range r.Record.Cells {
 		ids = append(ids, mention.OfValue(c.Value)...)
 	}
-	name := func(field string) string { return strings.ReplaceAll(r.text(field), crm.ErasedText, "") }
+	name := func(field string) string { return strings.ReplaceAll(trimmedText(r, field), crm.ErasedText, "") }
 	if r.Entity.IsPerson() {
 		return append(ids, mention.OfName(name("first_name"), name("middle_name"), name("last_name"))...)
 	}
@@ -130,7 +130,7 @@ func (p *Person) doubtUnverified(v Records, ids []mention.Identifier) error {
 		return nil
 	}
 	m, common := mention.NewMatcher(ids), map[mention.Kind]bool{}
-	err := v.forEach(func(r Row) error {
+	err := v.forEach(func(r crm.Row) error {
 		for _, c := range r.Record.Cells {
 			if c.Stamp.Rev < since {
 				for _, found := range m.Find(c.Value.Str()) {

@@ -48,7 +48,7 @@ func SelectionKey(id string) string {
 }
 
 // newMatch completes a match in r.
-func (s *search) newMatch(r Row, m Match) Match {
+func (s *search) newMatch(r crm.Row, m Match) Match {
 	m.ID = ""
 	if m.Reason != "" && m.Reason != disclosure.OthersField && m.Reason != disclosure.Setting {
 		hash := r.Record.ID.Derive(fmt.Sprint(r.Entity.ID, m.Field == nil, m.Reason, crm.FoldText(m.Text)))
@@ -62,7 +62,7 @@ func (s *search) newMatch(r Row, m Match) Match {
 var unsearchedEntities = []crm.EntityID{crm.EntityCredential, crm.EntityLogo, crm.EntityNode, crm.EntityErasureSearch}
 
 // matchRecord returns the matches in the current and earlier values of a record.
-func (s *search) matchRecord(r Row) (out []Match, err error) {
+func (s *search) matchRecord(r crm.Row) (out []Match, err error) {
 	if slices.Contains(unsearchedEntities, r.Entity.ID) {
 		return nil, nil
 	}
@@ -71,7 +71,7 @@ func (s *search) matchRecord(r Row) (out []Match, err error) {
 		for _, c := range state.Cells {
 			e, id := r.Entity, c.Field
 			if e.ID == crm.EntityMerge && id >= crm.MergedCellsOffset {
-				e, id = s.view.Schema().Entity(r.text("of")), id%crm.MergeFieldIDLimit
+				e, id = s.view.Schema().Entity(trimmedText(r, "of")), id%crm.MergeFieldIDLimit
 			}
 			if e == nil || id < crm.FirstField || e.FieldByID(id) == nil || e.ID == crm.EntityErasure && id != crm.ErasureReason {
 				continue
@@ -206,9 +206,9 @@ func (s *search) redactSnapshot(i *Item) crm.Value {
 		return crm.Value{}
 	}
 	before := snapshot.Value()
-	snapshot.Omit(func(entity, _ string) bool { return s.person.has(i.link(s.view, entity)) })
+	snapshot.Omit(func(entity, _ string) bool { return s.person.has(s.view.link(i.Row, entity)) })
 	if snapshot.Value().Equal(before) {
-		return i.value("snapshot")
+		return i.Value("snapshot")
 	}
 	snapshot.Content = nil // a checksum could confirm a guess of an erased value
 	return snapshot.Value()
@@ -219,7 +219,7 @@ var addressLists = []string{"recipients", "copies", "blind_copies"}
 
 // redact returns the value of a cell without the matches, all of which are in that cell. For a set, it returns the
 // elements to remove.
-func redact(r Row, matches []Match) crm.Value {
+func redact(r crm.Row, matches []Match) crm.Value {
 	f, v := matches[0].Field, r.Record.Value(matches[0].cell)
 	var inText []mention.Match
 	var elements []string

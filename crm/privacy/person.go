@@ -37,7 +37,7 @@ func Find(r Records, text string) ([]*crm.Record, error) {
 			found = found || f.Kind == crm.Email && v.Str() != "" && dedupe.NormalizeEmail(v.Str()) == email
 			found = found || f.Kind == crm.Phone && isPhone && phone.SameNumber(crm.SplitPhone(v.Str()))
 		}
-		former, err := everyIdentifier(r, Row{e, rec})
+		former, err := everyIdentifier(r, e.Row(rec))
 		if failed = cmp.Or(failed, err); found || slices.ContainsFunc(former, isWanted) {
 			out = append(out, rec)
 		}
@@ -134,7 +134,7 @@ func (p *Person) addOfflineDuplicates(v Records, erasure *crm.Record, known []me
 	}
 	err = v.forEachPerson(func(e *crm.Entity, r *crm.Record) {
 		if created := r.Cell(crm.FieldCreatedAt); created != nil && created.Stamp.Rev <= acknowledged[created.Stamp.Node] {
-			if ids := identifiersOf(Row{e, r}); slices.ContainsFunc(ids, isEmail) && slices.ContainsFunc(ids, isName) {
+			if ids := identifiersOf(e.Row(r)); slices.ContainsFunc(ids, isEmail) && slices.ContainsFunc(ids, isName) {
 				p.add(r)
 				added = append(added, slices.DeleteFunc(ids, isKnown)...)
 			}
@@ -160,7 +160,7 @@ func (p *Person) addDuplicates(v Records) error {
 		var failed error
 		err := v.forEachPerson(func(_ *crm.Entity, r *crm.Record) {
 			for _, own := range added {
-				same, similar, err := comparePeople(v, v.row(own), v.row(r))
+				same, similar, err := comparePeople(v, v.Schema().Row(own), v.Schema().Row(r))
 				if failed = cmp.Or(failed, err); same {
 					p.add(r)
 				} else if similar && !slices.ContainsFunc(p.PossibleDuplicates, func(d *crm.Record) bool { return d.Ref() == r.Ref() }) {
@@ -177,16 +177,16 @@ func (p *Person) addDuplicates(v Records) error {
 }
 
 // comparePeople reports whether two contacts or leads are certainly, or possibly, the same person.
-func comparePeople(v Records, a, b Row) (same, similar bool, err error) {
-	if a.link(v, "converted_contact") == b.Record.Ref() || b.link(v, "converted_contact") == a.Record.Ref() {
+func comparePeople(v Records, a, b crm.Row) (same, similar bool, err error) {
+	if v.link(a, "converted_contact") == b.Record.Ref() || v.link(b, "converted_contact") == a.Record.Ref() {
 		return true, true, nil
 	}
-	name, email := dedupe.NameOf(a.Entity, a.Record), dedupe.NormalizeEmail(a.text("email"))
+	name, email := dedupe.NameOf(a.Entity, a.Record), dedupe.NormalizeEmail(trimmedText(a, "email"))
 	sameName := name != "" && name == dedupe.NameOf(b.Entity, b.Record)
-	sameEmail := email != "" && email == dedupe.NormalizeEmail(b.text("email"))
+	sameEmail := email != "" && email == dedupe.NormalizeEmail(trimmedText(b, "email"))
 	if a.Entity != b.Entity {
 		// A migrated lead can have a copy of the name of its contact.
-		isLinked := a.link(v, "primary_contact") == b.Record.Ref() || b.link(v, "primary_contact") == a.Record.Ref()
+		isLinked := v.link(a, "primary_contact") == b.Record.Ref() || v.link(b, "primary_contact") == a.Record.Ref()
 		return sameName && (isLinked || sameEmail && dedupe.EmailContainsName(email, name)), sameName || sameEmail, nil
 	}
 	similarity := dedupe.Compare(a.Entity, a.Record, b.Record)
@@ -201,12 +201,12 @@ func comparePeople(v Records, a, b Row) (same, similar bool, err error) {
 // addPersonalAccounts adds the accounts that have the person's name and no other contact.
 func (p *Person) addPersonalAccounts(v Records) error {
 	for _, r := range p.Records {
-		contact := v.row(r)
-		account, err := v.load(contact.link(v, "account"))
+		contact := v.Schema().Row(r)
+		account, err := v.load(v.link(contact, "account"))
 		if err != nil {
 			return err
 		}
-		if account.Record == nil || dedupe.NormalizePersonName(account.text("name")) != dedupe.NameOf(contact.Entity, r) {
+		if account.Record == nil || dedupe.NormalizePersonName(trimmedText(account, "name")) != dedupe.NameOf(contact.Entity, r) {
 			continue
 		}
 		isOnlyContact := true

@@ -47,14 +47,14 @@ var closedStatuses = map[string][]string{
 
 // blockReason returns why the item is still in progress, or "" if it is not.
 func blockReason(i *Item) string {
-	status := i.text("status")
+	status := trimmedText(i.Row, "status")
 	switch {
 	case i.Relation == disclosure.Mention || i.Record.Deleted || slices.Contains(closedStatuses[i.Entity.Name], status):
 	case i.Entity.Name == "case":
 		return "the case is open"
 	case i.Entity.Name == "order":
 		return "the order is in progress"
-	case i.Entity.Name == "invoice" && i.text("payment_status") != "settled":
+	case i.Entity.Name == "invoice" && trimmedText(i.Row, "payment_status") != "settled":
 		return "the invoice is not paid"
 	}
 	return ""
@@ -101,15 +101,15 @@ func PlanErasure(d *Data, now time.Time) (*Plan, error) {
 
 // holdOn returns until when and why the rules keep a record, or the document that it is a part or an attachment of.
 // until is zero if they do not.
-func holdOn(v Records, keepRules []Rule, r Row, now time.Time) (until time.Time, reason string, err error) {
+func holdOn(v Records, keepRules []Rule, r crm.Row, now time.Time) (until time.Time, reason string, err error) {
 	if r.Record == nil || r.Record.Deleted || r.Entity.System {
 		return until, "", nil
 	}
-	var whole Row
+	var whole crm.Row
 	if r.Entity.Owned {
-		whole, err = v.load(r.link(v, r.Entity.Parent))
+		whole, err = v.load(v.link(r, r.Entity.Parent))
 	} else if r.Entity.Blob != nil {
-		whole, err = v.load(r.attachedTo(v))
+		whole, err = v.load(v.attachedTo(r))
 	}
 	if err != nil {
 		return until, "", err

@@ -17,31 +17,23 @@ type Records struct {
 	Rates   query.Rates // for the conditions of retention rules; may be nil
 }
 
-// A Row is a record with its entity.
-type Row struct {
-	Entity *crm.Entity
-	Record *crm.Record
-}
-
-func (v Records) row(r *crm.Record) Row { return Row{v.Schema().EntityByID(r.Entity), r} }
-
 // load returns the zero Row if ref is zero or the record does not exist.
-func (v Records) load(ref crm.RecordRef) (Row, error) {
+func (v Records) load(ref crm.RecordRef) (crm.Row, error) {
 	if ref.ID.IsZero() {
-		return Row{}, nil
+		return crm.Row{}, nil
 	}
 	r, err := v.Record(ref.Entity, ref.ID)
 	if r == nil || err != nil {
-		return Row{}, err
+		return crm.Row{}, err
 	}
-	return v.row(r), nil
+	return v.Schema().Row(r), nil
 }
 
 // forEach calls fn for each record and tombstone, until it returns an error.
-func (v Records) forEach(fn func(Row) error) error {
+func (v Records) forEach(fn func(crm.Row) error) error {
 	for r, err := range v.All {
-		if err == nil && v.row(r).Entity != nil {
-			err = fn(v.row(r))
+		if err == nil && v.Schema().Row(r).Entity != nil {
+			err = fn(v.Schema().Row(r))
 		}
 		if err != nil {
 			return err
@@ -73,7 +65,7 @@ func (v Records) mergedInto(r *crm.Record) (out []*crm.Record, err error) {
 		if err != nil {
 			return nil, err
 		}
-		ref := v.row(merge).named(v, "of", "record")
+		ref := v.named(v.Schema().Row(merge), "of", "record")
 		if ref.Entity != r.Entity || merge.Value(crm.MergeStatus).Str() != crm.StatusMerged {
 			continue
 		}
@@ -89,21 +81,11 @@ func (v Records) mergedInto(r *crm.Record) (out []*crm.Record, err error) {
 	return out, nil
 }
 
-// Subject returns the record as "entity:id".
-func (r Row) Subject() string { return crm.SubjectRef(r.Entity, r.Record.ID) }
-
-func (r Row) value(field string) crm.Value {
-	if f := r.Entity.Field(field); f != nil {
-		return r.Record.Value(f.ID)
-	}
-	return crm.Value{}
-}
-
-func (r Row) text(field string) string { return strings.TrimSpace(r.value(field).Str()) }
+func trimmedText(r crm.Row, field string) string { return strings.TrimSpace(r.Text(field)) }
 
 // link returns the target of a link field, or zero.
-func (r Row) link(v Records, field string) crm.RecordRef {
-	if id := r.value(field).Link(); !id.IsZero() {
+func (v Records) link(r crm.Row, field string) crm.RecordRef {
+	if id := r.Link(field); !id.IsZero() {
 		if target := v.Schema().Entity(r.Entity.Field(field).Target); target != nil {
 			return target.Ref(id)
 		}
@@ -112,21 +94,21 @@ func (r Row) link(v Records, field string) crm.RecordRef {
 }
 
 // named returns the record whose entity and ID are in two text fields, or zero.
-func (r Row) named(v Records, entityField, idField string) crm.RecordRef {
-	id, err := crm.ParseRecordID(r.text(idField))
-	if e := v.Schema().Entity(r.text(entityField)); e != nil && err == nil {
+func (v Records) named(r crm.Row, entityField, idField string) crm.RecordRef {
+	id, err := crm.ParseRecordID(trimmedText(r, idField))
+	if e := v.Schema().Entity(trimmedText(r, entityField)); e != nil && err == nil {
 		return e.Ref(id)
 	}
 	return crm.RecordRef{}
 }
 
 // attachedTo returns the record that a file, bookmark, review item or merge is about, or zero.
-func (r Row) attachedTo(v Records) crm.RecordRef {
+func (v Records) attachedTo(r crm.Row) crm.RecordRef {
 	switch r.Entity.Name {
 	case "file", "favorite", "follow", "share", "dismissed_duplicate", "review":
-		return r.named(v, "entity", "record")
+		return v.named(r, "entity", "record")
 	case "merge":
-		return r.named(v, "of", "into")
+		return v.named(r, "of", "into")
 	}
 	return crm.RecordRef{}
 }

@@ -67,25 +67,20 @@ func Rules(v Records) (rules []Rule, invalidNames []string, err error) {
 
 // RuleOf decodes one retention rule record. e is the retention_rule entity. rates may be nil.
 func RuleOf(s *crm.Schema, e *crm.Entity, rec *crm.Record, rates *money.Converter) (r Rule, err error) {
-	value := func(name string) crm.Value {
-		if f := e.Field(name); f != nil {
-			return rec.Value(f.ID)
-		}
-		return crm.Value{}
-	}
+	row := e.Row(rec)
 	r = Rule{
-		Name:   value("name").Str(),
+		Name:   row.Text("name"),
 		Record: rec,
-		Months: int(value("months").Int()),
-		Action: Action(value("action").Str()),
-		Active: value("active").Bool(),
-		Reason: value("reason").Str(),
+		Months: int(row.Value("months").Int()),
+		Action: Action(row.Text("action")),
+		Active: row.Value("active").Bool(),
+		Reason: row.Text("reason"),
 	}
-	if r.Entity = s.Entity(value("entity").Str()); r.Entity == nil || r.Entity.System {
+	if r.Entity = s.Entity(row.Text("entity")); r.Entity == nil || r.Entity.System {
 		r.Entity = nil
 		return r, &crm.Error{Code: crm.CodeUnknownEntity, Op: "read retention rule", Item: r.Name, Message: "the rule refers to an unknown entity"}
 	}
-	if from := value("counted_from").Str(); from != "" && from != "updated_at" {
+	if from := row.Text("counted_from"); from != "" && from != "updated_at" {
 		if r.From = r.Entity.Field(from); r.From == nil || r.From.Kind != crm.Date && r.From.Kind != crm.Instant {
 			message := "counted_from must be a date or time field of " + r.Entity.Name + ", or updated_at"
 			return r, &crm.Error{Code: crm.CodeUnknownField, Op: "read retention rule", Item: r.Name, Message: message}
@@ -96,7 +91,7 @@ func RuleOf(s *crm.Schema, e *crm.Entity, rec *crm.Record, rates *money.Converte
 	}
 	r.rates = rates
 	opts := query.Options{Rates: func(*time.Location) (*money.Converter, error) { return rates, nil }}
-	r.Where, err = query.ParseWith(s, r.Entity, value("condition").Str(), opts)
+	r.Where, err = query.ParseWith(s, r.Entity, row.Text("condition"), opts)
 	for _, p := range r.Where.Paths() {
 		if !p.IsSimple() { // a record that this node lacks must not cause an erasure
 			message := "a retention rule cannot use " + p.String() + "; use fields of the record or of a directly linked record"

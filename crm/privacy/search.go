@@ -14,7 +14,7 @@ import (
 
 // An Item is a record related to a person.
 type Item struct {
-	Row
+	crm.Row
 	Relation disclosure.Relation
 	Matches  []Match
 
@@ -74,7 +74,7 @@ func (p *Person) Search(v Records, opts SearchOptions) (*Data, error) {
 		}
 	}
 	for _, found := range s.mentions {
-		about := s.byRef[found.attachedTo(v)]
+		about := s.byRef[v.attachedTo(found.Row)]
 		willBeErased := about != nil && about.isOwn() && !about.Record.Erased() && !slices.Contains(opts.Excluded, about.Subject())
 		if !found.Entity.System || !willBeErased { // the erasure of a record includes its review items and merges
 			item := s.add(found.Row, disclosure.Mention)
@@ -96,7 +96,7 @@ type search struct {
 }
 
 // add returns the item for a record, and adds it if there is none.
-func (s *search) add(r Row, relation disclosure.Relation) *Item {
+func (s *search) add(r crm.Row, relation disclosure.Relation) *Item {
 	if s.byRef[r.Record.Ref()] == nil {
 		s.Items = append(s.Items, &Item{Row: r, Relation: relation})
 		s.byRef[r.Record.Ref()] = s.Items[len(s.Items)-1]
@@ -105,15 +105,15 @@ func (s *search) add(r Row, relation disclosure.Relation) *Item {
 }
 
 // offer lets a user decide whether a whole record is the person's.
-func (s *search) offer(r Row, reason disclosure.Reason, evidence mention.Match) {
+func (s *search) offer(r crm.Row, reason disclosure.Reason, evidence mention.Match) {
 	m := s.newMatch(r, Match{Match: evidence, Reason: reason})
 	if s.mentions = append(s.mentions, Item{Row: r, Matches: []Match{m}}); m.Selected {
 		s.add(r, disclosure.Related)
 	}
 }
 
-func (s *search) examine(r Row) error {
-	if target := r.attachedTo(s.view); !r.Entity.System && !target.ID.IsZero() {
+func (s *search) examine(r crm.Row) error {
+	if target := s.view.attachedTo(r); !r.Entity.System && !target.ID.IsZero() {
 		s.attached[target] = append(s.attached[target], r.Record.Ref())
 	}
 	if until := s.opts.Until; !until.IsZero() && r.Record.Value(crm.FieldCreatedAt).Time().After(until) {
@@ -130,7 +130,7 @@ func (s *search) examine(r Row) error {
 	case "activity":
 		return s.examineActivity(r)
 	case "suppression":
-		if m, ok := s.person.Matcher.Value(r.value("email")); ok && m.Doubt == "" {
+		if m, ok := s.person.Matcher.Value(r.Value("email")); ok && m.Doubt == "" {
 			s.add(r, disclosure.Related)
 		}
 	case "review":
@@ -146,13 +146,13 @@ func (s *search) examine(r Row) error {
 }
 
 // counterpart returns the address or number of the only outside party of an email, call or text message, or Null.
-func counterpart(activity Row) crm.Value {
-	switch to := activity.text("recipients"); {
-	case !activity.value("number").IsNull():
-		return activity.value("number")
-	case activity.text("direction") == "in":
-		return activity.value("sender")
-	case activity.text("direction") == "out" && !strings.Contains(to, ",") && activity.text("copies")+activity.text("blind_copies") == "":
+func counterpart(activity crm.Row) crm.Value {
+	switch to := trimmedText(activity, "recipients"); {
+	case activity.Has("number"):
+		return activity.Value("number")
+	case trimmedText(activity, "direction") == "in":
+		return activity.Value("sender")
+	case trimmedText(activity, "direction") == "out" && !strings.Contains(to, ",") && trimmedText(activity, "copies")+trimmedText(activity, "blind_copies") == "":
 		return crm.EmailValue(to)
 	}
 	return crm.Value{}
@@ -160,9 +160,9 @@ func counterpart(activity Row) crm.Value {
 
 // examineActivity adds a message or call that the person made or was the only recipient of, even if it does not link to
 // them. It also adds the case without a contact that it opened.
-func (s *search) examineActivity(r Row) error {
+func (s *search) examineActivity(r crm.Row) error {
 	m, ok := s.person.Matcher.Value(counterpart(r))
-	isAuthor := r.text("direction") == "in" && m.Identifier.Kind == mention.Email && m.Doubt == ""
+	isAuthor := trimmedText(r, "direction") == "in" && m.Identifier.Kind == mention.Email && m.Doubt == ""
 	if !ok || s.linksToOtherPerson(r) && !isAuthor {
 		return nil
 	}
@@ -171,17 +171,17 @@ func (s *search) examineActivity(r Row) error {
 		return nil
 	}
 	s.add(r, disclosure.Related)
-	c, err := s.view.load(r.link(s.view, "case"))
-	if c.Record != nil && c.value("contact").IsNull() && c.value("created_at").Equal(r.value("created_at")) {
+	c, err := s.view.load(s.view.link(r, "case"))
+	if c.Record != nil && !c.Has("contact") && c.Value("created_at").Equal(r.Value("created_at")) {
 		s.add(c, disclosure.Related)
 	}
 	return err
 }
 
 // isUnappliedOwnRecord reports whether a review item holds nothing but a new record that would have been the person's.
-func (s *search) isUnappliedOwnRecord(review Row) bool {
+func (s *search) isUnappliedOwnRecord(review crm.Row) bool {
 	var ops []crm.OpJSON
-	if json.Unmarshal([]byte(review.text("ops")), &ops) != nil || len(ops) != 1 || ops[0].Op != crm.OpCreate.String() {
+	if json.Unmarshal([]byte(trimmedText(review, "ops")), &ops) != nil || len(ops) != 1 || ops[0].Op != crm.OpCreate.String() {
 		return false
 	}
 	text := func(field string) (s string) {
@@ -194,18 +194,18 @@ func (s *search) isUnappliedOwnRecord(review Row) bool {
 	}
 	e := s.view.Schema().Entity(ops[0].Entity)
 	return e != nil && !hasAmounts(e) && slices.ContainsFunc(s.person.Records, func(r *crm.Record) bool {
-		return text(s.view.row(r).Entity.Name) == r.ID.String()
+		return text(s.view.Schema().Row(r).Entity.Name) == r.ID.String()
 	})
 }
 
 // linksToOtherPerson reports whether r has a contact or lead, and none of them is the person.
-func (s *search) linksToOtherPerson(r Row) bool {
-	contact, lead := r.link(s.view, "contact"), r.link(s.view, "lead")
+func (s *search) linksToOtherPerson(r crm.Row) bool {
+	contact, lead := s.view.link(r, "contact"), s.view.link(r, "lead")
 	return !cmp.Or(contact, lead).ID.IsZero() && !s.person.has(contact) && !s.person.has(lead)
 }
 
 // hasOtherContact reports whether r is an opportunity in which someone else has a contact role.
-func (s *search) hasOtherContact(r Row) (bool, error) {
+func (s *search) hasOtherContact(r crm.Row) (bool, error) {
 	if r.Entity.Name != "opportunity" {
 		return false, nil
 	}
@@ -214,7 +214,7 @@ func (s *search) hasOtherContact(r Row) (bool, error) {
 		if err != nil {
 			return false, err
 		}
-		if !role.Deleted && s.linksToOtherPerson(Row{e, role}) {
+		if !role.Deleted && s.linksToOtherPerson(e.Row(role)) {
 			return true, nil
 		}
 	}
@@ -240,7 +240,7 @@ func (s *search) addDependents(parent *Item) error {
 			}
 			for r, err := range s.view.linking(e, f, parent.Record.ID) {
 				if err == nil && s.byRef[r.Ref()] == nil {
-					err = s.addLinked(Row{e, r}, f, parent)
+					err = s.addLinked(e.Row(r), f, parent)
 				}
 				if err != nil {
 					return err
@@ -252,9 +252,9 @@ func (s *search) addDependents(parent *Item) error {
 }
 
 // addLinked decides what it means that the field f of r links to an item.
-func (s *search) addLinked(r Row, f *crm.Field, target *Item) error {
+func (s *search) addLinked(r crm.Row, f *crm.Field, target *Item) error {
 	isCustom := r.Entity.ID >= crm.FirstCustomEntity
-	switch account := r.link(s.view, "account"); {
+	switch account := s.view.link(r, "account"); {
 	case !isCustom && f.Name != f.Target: // a reference, such as to a parent case
 	case hasAmounts(r.Entity) || target.Relation == disclosure.Document:
 		isOwned := account.ID.IsZero() && target.isCustomer && (!isCustom || f.Name == r.Entity.Parent)
@@ -276,9 +276,9 @@ func (s *search) addLinked(r Row, f *crm.Field, target *Item) error {
 }
 
 // isFromOtherPerson reports whether r is an email that another contact or lead wrote.
-func (s *search) isFromOtherPerson(r Row) (bool, error) {
-	sender := r.value("sender")
-	if _, own := s.person.Matcher.Value(sender); own || sender.IsNull() || r.text("direction") != "in" {
+func (s *search) isFromOtherPerson(r crm.Row) (bool, error) {
+	sender := r.Value("sender")
+	if _, own := s.person.Matcher.Value(sender); own || sender.IsNull() || trimmedText(r, "direction") != "in" {
 		return false, nil
 	}
 	for _, name := range personEntities {

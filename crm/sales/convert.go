@@ -107,9 +107,9 @@ func (c *Conversion) AvoidUsedIDs(v crm.View) error {
 func (c *Conversion) opportunityValues(lead, opportunity *crm.Entity, targets []RecordRef) inputs {
 	values := inputs{}
 	for _, name := range []string{"lead_source", "campaign", "owner"} {
-		values.set(opportunity, name, c.value(lead, name))
+		values.set(opportunity, name, lead.Row(c.Lead).Value(name))
 	}
-	name := cmp.Or(c.text(lead, "company"), c.personName(lead))
+	name := cmp.Or(lead.Row(c.Lead).Value("company").String(), c.personName(lead))
 	if c.Account != nil {
 		name = cmp.Or(targets[0].Entity.TitleOf(c.Account), name)
 	}
@@ -126,17 +126,10 @@ func (c *Conversion) opportunityValues(lead, opportunity *crm.Entity, targets []
 
 // personName returns the lead's name, or else their email address.
 func (c *Conversion) personName(lead *crm.Entity) string {
-	return cmp.Or(strings.TrimSpace(c.text(lead, "first_name")+" "+c.text(lead, "last_name")), c.text(lead, "email"))
+	row := lead.Row(c.Lead)
+	name := row.Value("first_name").String() + " " + row.Value("last_name").String()
+	return cmp.Or(strings.TrimSpace(name), row.Value("email").String())
 }
-
-func (c *Conversion) value(lead *crm.Entity, name string) crm.Value {
-	if f := lead.Field(name); f != nil {
-		return c.Lead.Value(f.ID)
-	}
-	return crm.Value{}
-}
-
-func (c *Conversion) text(lead *crm.Entity, name string) string { return c.value(lead, name).String() }
 
 // copyFields returns the values of r for the matching fields of another entity, including custom fields. A
 // field matches the target field with the same name, unless names maps it to a different name. Fields

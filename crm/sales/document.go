@@ -151,7 +151,7 @@ func (f *DocumentConversion) Edit(v crm.View) (Edit, error) {
 func (c *converter) avoidUsedID() error {
 	for ; ; c.id = c.id.Derive("again") {
 		r, err := c.view.Record(c.target.ID, c.id)
-		if r == nil || err != nil || len(r.Cells) == 0 || fieldValue(c.target, r, c.sourceName).Link() == c.From.ID {
+		if r == nil || err != nil || len(r.Cells) == 0 || c.target.Row(r).Link(c.sourceName) == c.From.ID {
 			return err
 		}
 	}
@@ -167,7 +167,7 @@ func (c *converter) checkLineIDs(ops []crm.Op) error {
 		if err != nil {
 			return err
 		}
-		if r != nil && !r.Deleted && !fieldValue(c.targetLine, r, c.Target).Equal(fieldValue(c.targetLine, ops[i].Draft(), c.Target)) {
+		if r != nil && !r.Deleted && !c.targetLine.Row(r).Value(c.Target).Equal(c.targetLine.Row(ops[i].Draft()).Value(c.Target)) {
 			return c.reject(crm.CodeExists, "a line of another %s has the ID %s that a new line needs; create the %s manually", c.Target, r.ID, c.Target)
 		}
 	}
@@ -178,20 +178,13 @@ func (c *converter) reject(code crm.Code, format string, args ...any) error {
 	return &crm.Error{Code: code, Op: c.verb, Item: cmp.Or(c.source.TitleOf(c.From), c.From.ID.String()), Message: fmt.Sprintf(format, args...)}
 }
 
-func fieldValue(e *crm.Entity, r *crm.Record, name string) crm.Value {
-	if f := e.Field(name); f != nil {
-		return r.Value(f.ID)
-	}
-	return crm.Value{}
-}
-
 // isActive reports whether the target document r counts as converted quantity.
 func (c *converter) isActive(r *crm.Record) bool {
-	return !r.Deleted && !slices.Contains(c.inactiveStatuses, fieldValue(c.target, r, "status").Str()) && !invariant.FullyCredited(c.target, r)
+	return !r.Deleted && !slices.Contains(c.inactiveStatuses, c.target.Row(r).Text("status")) && !invariant.FullyCredited(c.target, r)
 }
 
 func (c *converter) checkSourceStatus() error {
-	status := fieldValue(c.source, c.From, "status").Str()
+	status := c.source.Row(c.From).Text("status")
 	switch {
 	case !slices.Contains(c.blockedStatuses, status):
 		return nil
@@ -216,7 +209,7 @@ func (c *converter) checkEarlierDocs() error {
 		if err != nil {
 			return err
 		}
-		if c.sourceLineField == "" && r.ID == c.id && fieldValue(c.source, c.From, "status").Str() != "closed_accepted" {
+		if c.sourceLineField == "" && r.ID == c.id && c.source.Row(c.From).Text("status") != "closed_accepted" {
 			continue // a partially created order
 		}
 		if c.sourceLineField == "" {
@@ -233,7 +226,7 @@ func (c *converter) checkEarlierDocs() error {
 			if err != nil {
 				return err
 			}
-			linked = linked || !fieldValue(c.targetLine, l, c.sourceLineField).IsNull()
+			linked = linked || c.targetLine.Row(l).Has(c.sourceLineField)
 		}
 		if !linked {
 			c.unlinkedDoc = cmp.Or(c.unlinkedDoc, r)
@@ -304,7 +297,7 @@ func (c *converter) header() inputs {
 	if !c.coversAll {
 		skipFields = append(skipFields, totalFields...)
 	}
-	hasFreight := func(r *crm.Record) bool { return !fieldValue(c.target, r, "freight").IsNull() }
+	hasFreight := func(r *crm.Record) bool { return c.target.Row(r).Has("freight") }
 	if slices.ContainsFunc(c.earlierDocs, hasFreight) || c.Target == "credit_note" && !c.isLast {
 		skipFields = append(skipFields, "freight") // charged once, and refunded with the last credit note
 	}
@@ -323,7 +316,7 @@ func (c *converter) appendDocumentOps(ops []crm.Op, created RecordRef, header in
 	ops = appendFillOp(ops, created, nil, header)
 	for _, sel := range selections {
 		skipFields := identityFields
-		if crm.Compare(sel.quantity, fieldValue(c.sourceLine, sel.line, "quantity")) != 0 {
+		if crm.Compare(sel.quantity, c.sourceLine.Row(sel.line).Value("quantity")) != 0 {
 			skipFields = slices.Concat(identityFields, totalFields)
 		}
 		values := copyFields(c.sourceLine, withoutDerived(sel.line), c.targetLine, nil, skipFields)

@@ -16,7 +16,7 @@ const maxRoundingAttempts = 100
 // invoice. Each document is rounded separately, but together they must equal the total of From. It adds
 // nothing if a user changed a price or a discount, because that difference is intentional.
 func (c *converter) adjustRounding(ops []crm.Op) ([]crm.Op, error) {
-	total := fieldValue(c.source, c.From, "total")
+	total := c.source.Row(c.From).Value("total")
 	if !c.isLast || len(c.earlierDocs) == 0 || c.target.Field("total") == nil || total.IsNull() {
 		return ops, nil
 	}
@@ -29,7 +29,7 @@ func (c *converter) adjustRounding(ops []crm.Op) ([]crm.Op, error) {
 		if err != nil {
 			return nil, err
 		}
-		if want, ok = crm.Add(want, negative(fieldValue(c.target, r, "total"))); !ok || !same || !c.sameTerms(r) {
+		if want, ok = crm.Add(want, negative(c.target.Row(r).Value("total"))); !ok || !same || !c.sameTerms(r) {
 			return ops, nil
 		}
 	}
@@ -54,11 +54,11 @@ func (c *converter) adjustRounding(ops []crm.Op) ([]crm.Op, error) {
 // sameTerms reports whether a document has the same discount and tax settings as From, and the same
 // freight or none.
 func (c *converter) sameTerms(r *crm.Record) bool {
-	freight := fieldValue(c.target, r, "freight")
+	freight := c.target.Row(r).Value("freight")
 	if !c.sameFields(c.target, r, c.source, c.From, "discount", "tax_included", "freight_tax_rate") {
 		return false
 	}
-	return freight.IsNull() || freight.Equal(fieldValue(c.source, c.From, "freight"))
+	return freight.IsNull() || freight.Equal(c.source.Row(c.From).Value("freight"))
 }
 
 // samePrices reports whether a document's lines have the same prices as their source lines.
@@ -70,9 +70,9 @@ func (c *converter) samePrices(r *crm.Record) (bool, error) {
 		if l.ID == r.ID.Derive("rounding") {
 			continue
 		}
-		sourceLine, err := c.view.Record(c.sourceLine.ID, fieldValue(c.targetLine, l, c.sourceLineField).Link())
+		sourceLine, err := c.view.Record(c.sourceLine.ID, c.targetLine.Row(l).Link(c.sourceLineField))
 		if sourceLine == nil || err != nil || !c.sameFields(c.targetLine, l, c.sourceLine, sourceLine, "unit_price", "discount", "tax_rate") ||
-			fieldValue(c.targetLine, l, "unit_price").IsNull() && !c.sameFields(c.targetLine, l, c.sourceLine, sourceLine, "amount") {
+			!c.targetLine.Row(l).Has("unit_price") && !c.sameFields(c.targetLine, l, c.sourceLine, sourceLine, "amount") {
 			return false, err
 		}
 	}
@@ -80,7 +80,7 @@ func (c *converter) samePrices(r *crm.Record) (bool, error) {
 }
 
 func (c *converter) sameFields(a *crm.Entity, r *crm.Record, b *crm.Entity, s *crm.Record, names ...string) bool {
-	return !slices.ContainsFunc(names, func(name string) bool { return !fieldValue(a, r, name).Equal(fieldValue(b, s, name)) })
+	return !slices.ContainsFunc(names, func(name string) bool { return !a.Row(r).Value(name).Equal(b.Row(s).Value(name)) })
 }
 
 // withRoundingLine returns ops plus a rounding line for amount.

@@ -26,7 +26,7 @@ func (c *converter) selectLines() error {
 		}
 		lines = append(lines, l)
 	}
-	number := func(l *crm.Record) crm.Value { return fieldValue(c.sourceLine, l, "line_number") }
+	number := func(l *crm.Record) crm.Value { return c.sourceLine.Row(l).Value("line_number") }
 	slices.SortFunc(lines, func(a, b *crm.Record) int {
 		return cmp.Or(crm.Compare(number(a), number(b)), strings.Compare(string(a.ID[:]), string(b.ID[:])))
 	})
@@ -50,14 +50,14 @@ func (c *converter) selectLines() error {
 			c.quantityErr = cmp.Or(c.quantityErr, c.checkQuantity(unmatched[i].Line, sel.quantity, remaining))
 			unmatched = slices.Delete(unmatched, i, i+1)
 		}
-		all := crm.Compare(sel.quantity, fieldValue(c.sourceLine, l, "quantity")) == 0
+		all := crm.Compare(sel.quantity, c.sourceLine.Row(l).Value("quantity")) == 0
 		partial := sel.quantity.Int() != 0 && !all
-		has := func(name string) bool { return !fieldValue(c.sourceLine, l, name).IsNull() }
+		has := func(name string) bool { return c.sourceLine.Row(l).Has(name) }
 		if partial && c.Target != "shipment" && !has("unit_price") && has("amount") {
 			return c.reject(crm.CodeInvalid, "line %v has an amount but no unit price: select its full quantity", number(l))
 		}
-		rest := minus(fieldValue(c.sourceLine, l, "quantity"), plus(sel.converted, sel.quantity))
-		c.coversAll, c.isLast = c.coversAll && all, c.isLast && (rest.Int() == 0 || sign(rest) != sign(fieldValue(c.sourceLine, l, "quantity")))
+		rest := minus(c.sourceLine.Row(l).Value("quantity"), plus(sel.converted, sel.quantity))
+		c.coversAll, c.isLast = c.coversAll && all, c.isLast && (rest.Int() == 0 || sign(rest) != sign(c.sourceLine.Row(l).Value("quantity")))
 		if sel.quantity.Int() != 0 || c.sourceLineField == "" && c.Portions == nil {
 			c.selections = append(c.selections, sel)
 		}
@@ -113,15 +113,15 @@ func (c *converter) newSelection(l *crm.Record) (selection, error) {
 			return sel, err
 		}
 		linked = true
-		doc, err := c.view.Record(c.target.ID, fieldValue(c.targetLine, docLine, c.targetLine.Parent).Link())
+		doc, err := c.view.Record(c.target.ID, c.targetLine.Row(docLine).Link(c.targetLine.Parent))
 		if err != nil {
 			return sel, err
 		}
 		if doc != nil && c.isActive(doc) {
-			sel.converted = plus(sel.converted, fieldValue(c.targetLine, docLine, "quantity"))
+			sel.converted = plus(sel.converted, c.targetLine.Row(docLine).Value("quantity"))
 		}
 	}
-	if shipped := fieldValue(c.sourceLine, l, "shipped"); c.Target == "shipment" && !linked && shipped.Int() > 0 {
+	if shipped := c.sourceLine.Row(l).Value("shipped"); c.Target == "shipment" && !linked && shipped.Int() > 0 {
 		sel.converted, sel.manuallyShipped = shipped, shipped
 	}
 	return sel, nil
@@ -130,9 +130,9 @@ func (c *converter) newSelection(l *crm.Record) (selection, error) {
 // remaining returns the quantity of the line that can still be converted. Returned goods have a negative
 // quantity and appear on invoices but not on shipments.
 func (c *converter) remaining(sel selection) crm.Value {
-	all := fieldValue(c.sourceLine, sel.line, "quantity")
-	shipped := fieldValue(c.sourceLine, sel.line, "shipped")
-	if c.ShippedOnly && (!shipped.IsNull() || fieldValue(c.source, c.From, "status").Str() == "confirmed") {
+	all := c.sourceLine.Row(sel.line).Value("quantity")
+	shipped := c.sourceLine.Row(sel.line).Value("shipped")
+	if c.ShippedOnly && (!shipped.IsNull() || c.source.Row(c.From).Text("status") == "confirmed") {
 		all = shipped
 	}
 	remaining := minus(all, sel.converted)

@@ -7,7 +7,7 @@ import "github.com/tradepost-crm/tradepost/crm"
 // and its pipeline has a won stage. The caller must set BaseVersion.
 func WinOpportunity(v crm.View, quote *crm.Record, today crm.Value) ([]crm.Op, error) {
 	quotes, e := v.Schema().EntityByID(quote.Entity), v.Schema().Entity("opportunity")
-	id := fieldValue(quotes, quote, "opportunity").Link()
+	id := quotes.Row(quote).Link("opportunity")
 	if e == nil || id.IsZero() {
 		return nil, nil
 	}
@@ -15,7 +15,7 @@ func WinOpportunity(v crm.View, quote *crm.Record, today crm.Value) ([]crm.Op, e
 	if deal == nil || err != nil || deal.Deleted {
 		return nil, err
 	}
-	stage := e.Field("stage").Setting(fieldValue(e, deal, "stage"))
+	stage := e.Field("stage").Setting(e.Row(deal).Value("stage"))
 	if stage == nil || stage.Result != crm.ResultOpen {
 		return nil, nil
 	}
@@ -26,7 +26,7 @@ func WinOpportunity(v crm.View, quote *crm.Record, today crm.Value) ([]crm.Op, e
 	values := inputs{}
 	values.set(e, "stage", won.Value())
 	values.set(e, "close_date", today)
-	net, ok := crm.Add(fieldValue(quotes, quote, "tax_amount").Negate(), fieldValue(quotes, quote, "total"))
+	net, ok := crm.Add(quotes.Row(quote).Value("tax_amount").Negate(), quotes.Row(quote).Value("total"))
 	if ok && quotes.Field("tax_amount") != nil { // a hidden tax is not zero
 		values.set(e, "amount", net)
 	}

@@ -154,18 +154,10 @@ func (enc Encryptor) predictTerritory(ops []crm.Op, op crm.Op, r *crm.Record, de
 	case e.Home == crm.HomeHeadOffice:
 		return crm.HeadOffice, nil
 	}
-	inputValue := func(name string) crm.Value {
-		if f := e.Field(name); f != nil {
-			if i := slices.IndexFunc(op.Cells, func(c crm.Input) bool { return c.Field == f.ID }); i >= 0 {
-				return op.Cells[i].Value
-			}
-		}
-		return crm.Value{}
-	}
-	if t, ok, err := enc.View.TerritoryByCode(inputValue("territory").Str()); e.Parent == "" && ok || err != nil {
+	if t, ok, err := enc.View.TerritoryByCode(e.InputValue(op.Cells, "territory").Str()); e.Parent == "" && ok || err != nil {
 		return t, err
 	}
-	if parentID := inputValue(e.Parent).Link(); !parentID.IsZero() && depth < maxParentDepth {
+	if parentID := e.InputValue(op.Cells, e.Parent).Link(); !parentID.IsZero() && depth < maxParentDepth {
 		target := s.Entity(e.Field(e.Parent).Target)
 		parent, err := enc.View.Record(target.ID, parentID)
 		if err != nil {

@@ -4,7 +4,6 @@ import (
 	"slices"
 
 	"github.com/tradepost-crm/tradepost/app"
-	"github.com/tradepost-crm/tradepost/app/template"
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/derive"
@@ -34,11 +33,11 @@ func (r Renderer) Warnings(entity string) func(*app.Reader, app.ByID) (api.Items
 }
 
 func (d *salesDocument) warnings(rd *app.Reader) (out []api.DocumentWarning) {
-	warn := func(applies bool, code, message string, r template.Record, field string) {
+	warn := func(applies bool, code, message string, r crm.Row, field string) {
 		if applies && r.Entity != nil && r.Entity.Field(field) != nil {
 			w := api.DocumentWarning{Code: code, Message: message}
 			if r.Exists() {
-				w.Entity, w.Record, w.Field = r.Entity.Name, r.Data.ID.String(), field
+				w.Entity, w.Record, w.Field = r.Entity.Name, r.Record.ID.String(), field
 			}
 			out = append(out, w)
 		}
@@ -51,32 +50,32 @@ func (d *salesDocument) warnings(rd *app.Reader) (out []api.DocumentWarning) {
 	warn(own.Text == "", "seller_tax_number", "your company's tax number is missing", d.own.letterhead, "tax_number")
 	warn(own.Malformed, "seller_tax_format", "your company's tax number does not have its country's format", d.own.letterhead, "tax_number")
 	converted, isForeign := d.own.Texts[d.Entity.Name+".tax_amount"]
-	warn(isForeign && converted == "", "exchange_rate", "no exchange rate gives the tax in your company's currency", d.Record, "tax_amount")
+	warn(isForeign && converted == "", "exchange_rate", "no exchange rate gives the tax in your company's currency", d.Row, "tax_amount")
 	if d.Entity.Name == "credit_note" { // the rest is that of its invoice
 		return out
 	}
 	warn(seller.text("bank_details") == "", "bank_details", "your company's bank details are missing", d.own.letterhead, "bank_details")
 
 	addressed, buyer, exempt := d.account, d.buyerTaxNumber(), d.buyer.Texts["account.tax_exemption"] != ""
-	if !d.Value("billing_address").IsNull() {
-		addressed = d.Record
+	if d.Has("billing_address") {
+		addressed = d.Row
 	}
 	warn(!postal.Deliverable(d.buyer.address), "buyer_address", "the customer's billing address is incomplete", addressed, "billing_address")
 	warn(exempt && buyer.Text == "", "buyer_tax_number", "the customer is exempt from tax, but has no VAT number", d.account, "vat_number")
 	warn(buyer.Malformed, "buyer_tax_format", "the customer's VAT number does not have its country's format", d.account, "vat_number")
 
-	terms, today := storedValue(d.Record, "payment_terms"), crm.DateValue(rd.App.Now())
+	terms, today := d.Value("payment_terms"), crm.DateValue(rd.App.Now())
 	if terms.IsNull() {
-		terms = storedValue(d.account, "payment_terms")
+		terms = d.account.Value("payment_terms")
 	}
-	hasDueDate := !d.Value("due_date").IsNull() || d.Entity.Name == "order" && !derive.DueDateOfNew(rd.FullSchema(), terms, today).IsNull()
-	warn(!hasDueDate, "due_date", "the payment terms give no due date", d.Record, "payment_terms")
+	hasDueDate := d.Has("due_date") || d.Entity.Name == "order" && !derive.DueDateOfNew(rd.FullSchema(), terms, today).IsNull()
+	warn(!hasDueDate, "due_date", "the payment terms give no due date", d.Row, "payment_terms")
 	untaxed := slices.ContainsFunc(d.lines, func(l salesLine) bool { // 0% needs a name or an exemption
 		return l.Value("tax_rate").Int() == 0 && l.taxName == "" && l.Value("amount").Int() != 0
 	})
-	warn(untaxed && !exempt, "line_tax", "a line has no tax rate", d.Record, "tax_amount")
-	untaxed = d.Value("freight").Int() != 0 && d.Value("freight_tax_rate").IsNull()
-	warn(untaxed && !exempt, "freight_tax", "the freight has no tax rate", d.Record, "freight_tax_rate")
-	warn(exempt && d.Value("tax_amount").Int() != 0, "exempt_taxed", "the customer is exempt from tax, but tax is charged", d.Record, "tax_amount")
+	warn(untaxed && !exempt, "line_tax", "a line has no tax rate", d.Row, "tax_amount")
+	untaxed = d.Value("freight").Int() != 0 && !d.Has("freight_tax_rate")
+	warn(untaxed && !exempt, "freight_tax", "the freight has no tax rate", d.Row, "freight_tax_rate")
+	warn(exempt && d.Value("tax_amount").Int() != 0, "exempt_taxed", "the customer is exempt from tax, but tax is charged", d.Row, "tax_amount")
 	return out
 }

@@ -1,6 +1,9 @@
 package document
 
-import "github.com/tradepost-crm/tradepost/app"
+import (
+	"github.com/tradepost-crm/tradepost/app"
+	"github.com/tradepost-crm/tradepost/app/template"
+)
 
 // CoverNote returns the subject and the plain text of an email that carries a sales document, in the document's
 // language. The error has crm.CodeForbidden if the caller cannot see all of its amounts.
@@ -14,7 +17,7 @@ func CoverNote(rd *app.Reader, ref app.Ref) (subject, text string, err error) {
 	if due := d.Value("due_date"); !due.IsNull() && d.Value("balance").Int() > 0 {
 		body += " " + say("Payment is due by {date}.", "date", d.locale.Date(due.Time()))
 	}
-	to, err := d.Addressee(rd.Reader)
+	to, err := template.Addressee(rd.Reader, d.Row)
 	if err != nil {
 		return "", "", err
 	}

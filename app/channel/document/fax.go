@@ -69,7 +69,7 @@ func (r Renderer) fax(ctx context.Context, c *app.Call, in api.FaxRequest) (out 
 	case err != nil:
 	case Supports(in.Entity) && in.Template+in.Subject+in.HTML == "":
 		e.kind, e.source = "fax", in.Entity
-		e.subject, e.pages, err = r.salesPages(ctx, c, app.Ref{Entity: in.Entity, ID: e.to.about.Data.ID}, in.Language)
+		e.subject, e.pages, err = r.salesPages(ctx, c, app.Ref{Entity: in.Entity, ID: e.to.about.Record.ID}, in.Language)
 	default:
 		e, out.Missing, err = r.faxLetter(ctx, c, e.to, in.MergeText)
 	}

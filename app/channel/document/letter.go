@@ -42,10 +42,10 @@ func newComposer(rd *app.Reader, text api.MergeText) (*composer, error) {
 }
 
 // compose returns the text for a record, with sanitized HTML.
-func (c *composer) compose(r template.Record) (out template.Result, err error) {
+func (c *composer) compose(r crm.Row) (out template.Result, err error) {
 	language := c.text.Language
 	if language == "" {
-		if language, err = template.Language(c.rd.Reader, r.Entity, r.Data); err != nil {
+		if language, err = template.Language(c.rd.Reader, r.Entity, r.Record); err != nil {
 			return out, err
 		}
 	}
@@ -60,7 +60,7 @@ func (c *composer) compose(r template.Record) (out template.Result, err error) {
 			return out, err
 		}
 	}
-	if out, err = c.translations[language].Render(c.rd, r.Entity, r.Data, c.now); len(out.Subject)+len(out.HTML) > maxLetter {
+	if out, err = c.translations[language].Render(c.rd, r.Entity, r.Record, c.now); len(out.Subject)+len(out.HTML) > maxLetter {
 		return out, app.Invalid("html", "the text for %q is longer than %d KiB with its merge fields filled in; shorten it",
 			app.Truncate(r.Title()), maxLetter>>10)
 	}
@@ -68,10 +68,10 @@ func (c *composer) compose(r template.Record) (out template.Result, err error) {
 	return out, err
 }
 
-func readRecord(rd *app.Reader, entity, id string) (r template.Record, err error) {
+func readRecord(rd *app.Reader, entity, id string) (r crm.Row, err error) {
 	parsed, err := app.ParseID("record", id)
 	if err == nil {
-		r.Entity, r.Data, err = app.LiveRecord(rd.Reader, entity, parsed)
+		r.Entity, r.Record, err = app.LiveRecord(rd.Reader, entity, parsed)
 	}
 	return r, err
 }
@@ -94,12 +94,12 @@ func PreviewText(rd *app.Reader, in Input[api.MergePreviewRequest]) (api.MergePr
 }
 
 // A recipient is the addressee of a letter or fax about a record. Either addressee or account may not exist.
-type recipient struct{ about, addressee, account template.Record }
+type recipient struct{ about, addressee, account crm.Row }
 
-func readRecipient(rd *app.Reader, about template.Record) (to recipient, err error) {
+func readRecipient(rd *app.Reader, about crm.Row) (to recipient, err error) {
 	to.about = about
-	if to.addressee, err = about.Addressee(rd.Reader); err == nil {
-		to.account, err = to.addressee.Linked(rd.Reader, "account")
+	if to.addressee, err = template.Addressee(rd.Reader, about); err == nil {
+		to.account, err = template.Linked(rd.Reader, to.addressee, "account")
 	}
 	disclose(rd, about, to.addressee, to.account)
 	return to, err
@@ -137,7 +137,7 @@ type letter struct {
 	date time.Time
 }
 
-func (c *composer) letter(about template.Record) (l letter, err error) {
+func (c *composer) letter(about crm.Row) (l letter, err error) {
 	if l.to, err = readRecipient(c.rd, about); err == nil {
 		l.Result, err = c.compose(about)
 	}

@@ -8,7 +8,6 @@ import (
 
 	"github.com/tradepost-crm/tradepost/app"
 	"github.com/tradepost-crm/tradepost/app/records"
-	"github.com/tradepost-crm/tradepost/app/template"
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/access"
@@ -112,8 +111,8 @@ func (r Renderer) mailMerge(ctx context.Context, c *app.Call, in api.MailMergeRe
 
 func (m *mailMerge) isExport() bool { return len(m.in.Records) != 1 }
 
-func (m *mailMerge) skip(r template.Record, reason, message string) {
-	m.Skipped = append(m.Skipped, api.SkippedLetter{Record: r.Data.ID.String(), Title: r.Title(), Reason: reason, Message: message})
+func (m *mailMerge) skip(r crm.Row, reason, message string) {
+	m.Skipped = append(m.Skipped, api.SkippedLetter{Record: r.Record.ID.String(), Title: r.Title(), Reason: reason, Message: message})
 }
 
 // read selects the records and fills in their letters.
@@ -135,7 +134,7 @@ func (m *mailMerge) read(rd *app.Reader) error {
 	size := 0
 	for _, r := range selected {
 		if m.isExport() {
-			if allowed, err := app.May(rd.Reader, access.Export, r.Entity, r.Data.ID); err != nil {
+			if allowed, err := app.May(rd.Reader, access.Export, r.Entity, r.Record.ID); err != nil {
 				return err
 			} else if !allowed {
 				disclose(rd, r)
@@ -155,10 +154,10 @@ func (m *mailMerge) read(rd *app.Reader) error {
 	return nil
 }
 
-func (m *mailMerge) selectRecords(rd *app.Reader) (selected []template.Record, err error) {
+func (m *mailMerge) selectRecords(rd *app.Reader) (selected []crm.Row, err error) {
 	if !m.isExport() {
 		r, err := readRecord(rd, m.in.Entity, m.in.Records[0])
-		return []template.Record{r}, err
+		return []crm.Row{r}, err
 	}
 	selection := records.Selection{Filter: m.in.Filter, Sort: m.in.Sort}
 	list, err := records.ParseList(rd, records.ListInput{Entity: m.in.Entity, View: m.in.View, Selection: selection})
@@ -188,8 +187,8 @@ func (m *mailMerge) selectRecords(rd *app.Reader) (selected []template.Record, e
 			m.Skipped = append(m.Skipped, api.SkippedLetter{Record: id, Reason: "not_found", Message: app.ErrorOf(err).Message})
 		case err != nil:
 			return nil, err
-		case !seen[r.Data.ID]:
-			selected, seen[r.Data.ID] = append(selected, r), true
+		case !seen[r.Record.ID]:
+			selected, seen[r.Record.ID] = append(selected, r), true
 		}
 	}
 	return selected, nil
@@ -221,7 +220,7 @@ func (m *mailMerge) layOut(ctx context.Context, t typesetter) (all []*page, err 
 			return nil, &crm.Error{Code: crm.CodeTooLarge, Item: "records", Message: message}
 		default:
 			m.Letters = append(m.Letters, api.Letter{
-				Record:  about.Data.ID.String(),
+				Record:  about.Record.ID.String(),
 				Title:   about.Title(),
 				Address: address,
 				Pages:   len(pages),

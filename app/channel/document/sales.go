@@ -21,9 +21,9 @@ import (
 
 // A salesDocument holds what a quote, order, invoice or credit note shows.
 type salesDocument struct {
-	template.Record
-	billed     template.Record // names the customer: the document itself, or the invoice of a credit note
-	account    template.Record
+	crm.Row
+	billed     crm.Row // names the customer: the document itself, or the invoice of a credit note
+	account    crm.Row
 	own, buyer snapshot // of the document, and of billed
 	lines      []salesLine
 	stationery stationery
@@ -32,7 +32,7 @@ type salesDocument struct {
 }
 
 type salesLine struct {
-	template.Record
+	crm.Row
 	description, taxName string
 }
 
@@ -45,27 +45,27 @@ func readSales(rd *app.Reader, ref app.Ref, language string) (*salesDocument, er
 	if err != nil {
 		return nil, err
 	}
-	d := &salesDocument{Record: template.Record{Entity: e, Data: rec}}
-	if d.own, err = readSnapshot(rd, unrestricted, d.Record); err != nil {
+	d := &salesDocument{Row: e.Row(rec)}
+	if d.own, err = readSnapshot(rd, unrestricted, d.Row); err != nil {
 		return nil, err
 	}
-	keep := func(r template.Record, readErr error) template.Record {
+	keep := func(r crm.Row, readErr error) crm.Row {
 		err = cmp.Or(err, readErr)
 		disclose(rd, r)
 		return r
 	}
-	if d.billed = keep(d.Record, nil); e.Name == "credit_note" {
-		d.billed = keep(d.Linked(rd.Reader, "invoice"))
+	if d.billed = keep(d.Row, nil); e.Name == "credit_note" {
+		d.billed = keep(template.Linked(rd.Reader, d.Row, "invoice"))
 	}
-	d.account = keep(d.billed.Linked(rd.Reader, "account"))
-	lines, linesErr := d.Children(rd.Reader, e.Name+"_line")
+	d.account = keep(template.Linked(rd.Reader, d.billed, "account"))
+	lines, linesErr := template.Children(rd.Reader, d.Row, e.Name+"_line")
 	for _, l := range lines {
 		description := l.Text("description")
-		if description == "" && !l.Value("product").IsNull() {
+		if description == "" && l.Has("product") {
 			// A branch's snapshot lacks a line that another site added to the draft concurrently.
-			description = cmp.Or(d.own.Texts[derive.ProductKey(l.Data.ID)], keep(l.Linked(rd.Reader, "product")).Title())
+			description = cmp.Or(d.own.Texts[derive.ProductKey(l.Record.ID)], keep(template.Linked(rd.Reader, l, "product")).Title())
 		}
-		d.lines = append(d.lines, salesLine{keep(l, nil), description, d.own.Texts[derive.TaxKey(storedValue(l, "tax_code"))]})
+		d.lines = append(d.lines, salesLine{keep(l, nil), description, d.own.Texts[derive.TaxKey(l.Value("tax_code"))]})
 	}
 	slices.SortStableFunc(d.lines, func(a, b salesLine) int { return cmp.Compare(a.position(), b.position()) })
 	if err = cmp.Or(err, linesErr, d.checkComplete(rd, unrestricted)); err != nil {
@@ -80,14 +80,6 @@ func readSales(rd *app.Reader, ref app.Ref, language string) (*salesDocument, er
 	d.stationery = newStationery(sellerText, d.own.Addresses["letterhead.address"], d.own.Country)
 	d.setLanguage(language, rd.Languages)
 	return d, nil
-}
-
-// storedValue is like [template.Record.Value], but returns the key of a setting instead of its current name.
-func storedValue(r template.Record, field string) crm.Value {
-	if r.Value(field).IsNull() {
-		return crm.Value{}
-	}
-	return r.Data.Value(r.Entity.Field(field).ID)
 }
 
 // setLanguage chooses the texts and formats. The reader's languages never apply to an issued document. A language without a
@@ -119,7 +111,7 @@ func (l salesLine) position() int64 {
 
 // checkComplete refuses a document that would be wrong without the parts that are hidden from the caller.
 func (d *salesDocument) checkComplete(rd *app.Reader, unrestricted *store.Reader) error {
-	allLines, err := d.Children(unrestricted, d.Entity.Name+"_line")
+	allLines, err := template.Children(unrestricted, d.Row, d.Entity.Name+"_line")
 	if err != nil {
 		return err
 	}

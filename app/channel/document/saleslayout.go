@@ -8,7 +8,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/tradepost-crm/tradepost/app/template"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/internal/pdf"
 	"github.com/tradepost-crm/tradepost/internal/postal"
@@ -88,7 +87,7 @@ func (d *salesDocument) layOut(t typesetter) ([]*page, error) {
 }
 
 func (d *salesDocument) details() [][2]string {
-	date := func(r template.Record, fields ...string) string {
+	date := func(r crm.Row, fields ...string) string {
 		for _, name := range fields {
 			if v := r.Value(name); !v.IsNull() {
 				return d.locale.Date(v.Time())
@@ -111,13 +110,13 @@ func (d *salesDocument) details() [][2]string {
 	}
 	return [][2]string{
 		{say("Number"), d.Text("number")},
-		{say("Date"), date(d.Record, "invoice_date", "quote_date", "order_date", "credit_date")},
+		{say("Date"), date(d.Row, "invoice_date", "quote_date", "order_date", "credit_date")},
 		{say("Original invoice"), original},
 		{say("Your reference"), d.billed.Text("purchase_order")},
 		{say("Order number"), d.own.Texts["order.number"]},
 		{say("Shipped on"), shipped},
-		{say("Valid until"), date(d.Record, "valid_until")},
-		{say("Due date"), date(d.Record, "due_date")},
+		{say("Valid until"), date(d.Row, "valid_until")},
+		{say("Due date"), date(d.Row, "due_date")},
 		{say("Payment terms"), d.own.Texts[d.Entity.Name+".payment_terms"]},
 		{say("Currency"), d.Value("total").Currency()},
 		{buyerLabel, join(" ", buyer.Name, buyer.Text)},
@@ -152,7 +151,7 @@ func (d *salesDocument) sums() (rows [][2]string) {
 	row := func(label, field string) [2]string {
 		return [2]string{label, d.locale.Money(d.Value(field))}
 	}
-	if !d.Value("subtotal").IsNull() {
+	if d.Has("subtotal") {
 		rows = append(rows, row(say("Subtotal"), "subtotal"))
 	}
 	if discount := d.Value("discount_amount"); discount.Int() != 0 {

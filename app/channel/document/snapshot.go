@@ -4,7 +4,6 @@ import (
 	"cmp"
 
 	"github.com/tradepost-crm/tradepost/app"
-	"github.com/tradepost-crm/tradepost/app/template"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/derive"
 	"github.com/tradepost-crm/tradepost/store"
@@ -14,28 +13,28 @@ import (
 type snapshot struct {
 	*derive.Snapshot
 	isStored   bool              // it was taken at issue; otherwise it has the current values
-	letterhead template.Record   // the source of current values; only its entity if isStored
+	letterhead crm.Row           // the source of current values; only its entity if isStored
 	address    crm.PostalAddress // the customer's
 }
 
-func readSnapshot(rd *app.Reader, unrestricted *store.Reader, doc template.Record) (s snapshot, err error) {
-	var full template.Record
-	if full.Entity, full.Data, err = app.LiveRecord(unrestricted, doc.Entity.Name, doc.Data.ID); err != nil {
+func readSnapshot(rd *app.Reader, unrestricted *store.Reader, doc crm.Row) (s snapshot, err error) {
+	var full crm.Row
+	if full.Entity, full.Record, err = app.LiveRecord(unrestricted, doc.Entity.Name, doc.Record.ID); err != nil {
 		return s, err
 	}
-	if s.Snapshot, err = derive.StoredSnapshot(full.Entity, full.Data); err != nil {
+	if s.Snapshot, err = derive.StoredSnapshot(full.Entity, full.Record); err != nil {
 		return s, err
 	}
 	if s.isStored = s.Snapshot != nil && full.Text("status") != "draft"; !s.isStored {
 		var letterhead *crm.Record
-		if s.Snapshot, letterhead, err = derive.CurrentSnapshot(unrestricted, full.Data, derive.Seller{Actor: rd.Actor, Site: rd.Reader.Site()}); err != nil {
+		if s.Snapshot, letterhead, err = derive.CurrentSnapshot(unrestricted, full.Record, derive.Seller{Actor: rd.Actor, Site: rd.Reader.Site()}); err != nil {
 			return s, err
 		}
 		if letterhead != nil {
 			if letterhead, err = rd.FilterRecord(letterhead); err != nil {
 				return s, err
 			}
-			s.letterhead.Data = letterhead
+			s.letterhead.Record = letterhead
 			disclose(rd, s.letterhead)
 		}
 	}
@@ -57,7 +56,7 @@ func readSnapshot(rd *app.Reader, unrestricted *store.Reader, doc template.Recor
 		return withheld[entity] || e.Field(field) == nil
 	})
 	switch { // a hidden address is left out, and not replaced with the next one
-	case !full.Value("billing_address").IsNull() || doc.Entity.Field("billing_address") == nil:
+	case full.Has("billing_address") || doc.Entity.Field("billing_address") == nil:
 		s.address = doc.Value("billing_address").Address()
 	case accountHasAddress:
 		s.address = s.Addresses["account.billing_address"]
@@ -70,7 +69,7 @@ func readSnapshot(rd *app.Reader, unrestricted *store.Reader, doc template.Recor
 // isWithheld reports whether the record in a link field, which is named after its entity, is hidden from the caller or was
 // erased together with its name. A record that was only deleted stays on the document. So does one of an issued document
 // that is now in another territory, because a branch no longer has it and must print the same.
-func isWithheld(rd *app.Reader, unrestricted *store.Reader, doc template.Record, link string, isIssued bool) (bool, error) {
+func isWithheld(rd *app.Reader, unrestricted *store.Reader, doc crm.Row, link string, isIssued bool) (bool, error) {
 	e, id := rd.FullSchema().Entity(link), doc.Value(link).Link()
 	if id.IsZero() {
 		return link != doc.Entity.Name, nil
@@ -84,7 +83,7 @@ func isWithheld(rd *app.Reader, unrestricted *store.Reader, doc template.Record,
 		return true, nil
 	}
 	visible, err := rd.FilterRecord(r)
-	withheld := visible == nil && (!isIssued || r.Territory == doc.Data.Territory)
+	withheld := visible == nil && (!isIssued || r.Territory == doc.Record.Territory)
 	if !withheld {
 		rd.Disclose(e.Name, id)
 	}

@@ -77,10 +77,10 @@ func (s stationery) taxNumber() taxid.Number {
 	return taxid.Parse(s.text("tax_number"), phone.Region(s.country))
 }
 
-func disclose(rd *app.Reader, records ...template.Record) {
+func disclose(rd *app.Reader, records ...crm.Row) {
 	for _, r := range records {
 		if r.Exists() {
-			rd.DiscloseRefs(r.Data.Ref())
+			rd.DiscloseRefs(r.Record.Ref())
 		}
 	}
 }

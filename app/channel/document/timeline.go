@@ -45,7 +45,7 @@ func (e entry) create(rd *app.Reader, ed *app.Edit) error {
 		"pages":     crm.IntegerValue(int64(len(e.pages))),
 	}
 	maps.Copy(v, e.values)
-	for _, rec := range []*crm.Record{e.to.addressee.Data, e.to.about.Data} {
+	for _, rec := range []*crm.Record{e.to.addressee.Record, e.to.about.Record} {
 		if rec == nil {
 			continue
 		}

@@ -50,7 +50,7 @@ func findRecord(rd *store.Reader, entity, id string) (*crm.Entity, *crm.Record, 
 }
 
 func isEmail(rd *store.Reader, r *crm.Record) bool {
-	return r.Entity == catalog.Activity && channel.Get(rd, r, "kind").Str() == "email"
+	return r.Entity == catalog.Activity && rd.Row(r).Text("kind") == "email"
 }
 
 // Compose proposes the sender, the recipient and the text of an email about a record. It changes nothing.
@@ -73,26 +73,26 @@ func Compose(ctx context.Context, c *app.Call, in ComposeInput) (out api.EmailDr
 		if out.Language, err = template.Language(rd, e, r); err != nil {
 			return err
 		}
-		personEntity, person, err := template.Addressee(rd, e, r)
+		person, err := template.Addressee(rd, e.Row(r))
 		if err != nil {
 			return err
 		}
-		if address := channel.Get(rd, person, "email").Str(); address != "" {
-			c.Disclose(personEntity.Name, person.ID)
-			out.To, out.OptedOut = []string{address}, channel.Get(rd, person, "has_opted_out_of_email").Bool()
+		if address := person.Text("email"); address != "" {
+			c.Disclose(person.Entity.Name, person.Record.ID)
+			out.To, out.OptedOut = []string{address}, person.Value("has_opted_out_of_email").Bool()
 		}
 		if len(out.To) == 0 && document.Supports(e.Name) {
-			if err := addAccountRecipient(&out, reader, template.Record{Entity: personEntity, Data: person}); err != nil {
+			if err := addAccountRecipient(&out, reader, person); err != nil {
 				return err
 			}
 		}
 		supportCase := r
 		if e.ID != catalog.Case {
-			if supportCase, err = rd.Record(catalog.Case, channel.Get(rd, r, "case").Link()); err != nil {
+			if supportCase, err = rd.Record(catalog.Case, rd.Row(r).Link("case")); err != nil {
 				return err
 			}
 		}
-		out.From = chooseSender(boxes.Items, channel.Get(rd, r, "mailbox").Str(), supportCase != nil)
+		out.From = chooseSender(boxes.Items, rd.Row(r).Text("mailbox"), supportCase != nil)
 		out.NoServer = lacksServer(c.App.Env(), settings, out.From)
 		ours := []string{settings.From().Address}
 		for _, box := range boxes.Items {
@@ -119,7 +119,7 @@ func Compose(ctx context.Context, c *app.Call, in ComposeInput) (out api.EmailDr
 				return err
 			}
 		}
-		out.Subject = withCaseToken(cmp.Or(out.Subject, channel.Get(rd, supportCase, "subject").Str()), channel.Get(rd, supportCase, "number").Str())
+		out.Subject = withCaseToken(cmp.Or(out.Subject, rd.Row(supportCase).Text("subject")), rd.Row(supportCase).Text("number"))
 		user, err := template.Sender(rd)
 		if out.Signature = user.Text("signature"); !strings.Contains(out.Signature, "</") {
 			out.Signature = mailhtml.FromText(out.Signature)
@@ -155,7 +155,7 @@ func firstReceived(rd *store.Reader, supportCase crm.RecordID) (first *crm.Recor
 		if err != nil {
 			return nil, err
 		}
-		received := isEmail(rd, r) && channel.Get(rd, r, "direction").Str() == "in" && channel.Get(rd, r, "automatic").Str() != "bounce"
+		received := isEmail(rd, r) && rd.Row(r).Text("direction") == "in" && rd.Row(r).Text("automatic") != "bounce"
 		if received && (first == nil || r.Value(crm.FieldCreatedAt).Time().Before(first.Value(crm.FieldCreatedAt).Time())) {
 			first = r
 		}
@@ -167,27 +167,27 @@ func firstReceived(rd *store.Reader, supportCase crm.RecordID) (first *crm.Recor
 // choose. Nothing authenticates Reply-To, so it is the default only if the sender is one of our own addresses.
 func replyAddress(rd *store.Reader, r *crm.Record, ours []string) (to []string, alternative string) {
 	isSender := func(address string) bool { return involves(rd, r, address, "sender") }
-	sender, replyTo := splitAddresses(channel.Get(rd, r, "sender")), channel.Get(rd, r, "reply_to").Str()
+	sender, replyTo := splitAddresses(rd.Row(r).Value("sender")), rd.Row(r).Text("reply_to")
 	switch {
 	case replyTo == "" || isSender(replyTo):
 		return sender, ""
-	case isSender(channel.Get(rd, r, "mailbox").Str()) || slices.ContainsFunc(ours, isSender):
+	case isSender(rd.Row(r).Text("mailbox")) || slices.ContainsFunc(ours, isSender):
 		return []string{replyTo}, ""
 	}
 	return sender, replyTo
 }
 
 func addReply(out *api.EmailDraft, rd *store.Reader, r *crm.Record, all bool, actor string, ours []string) {
-	all = all && !channel.Get(rd, r, "authentication_failed").Bool() // a forger could copy themselves
-	addresses := func(field string) []string { return splitAddresses(channel.Get(rd, r, field)) }
+	all = all && !rd.Row(r).Value("authentication_failed").Bool() // a forger could copy themselves
+	addresses := func(field string) []string { return splitAddresses(rd.Row(r).Value(field)) }
 	to := addresses("recipients")
-	if channel.Get(rd, r, "direction").Str() == "in" {
+	if rd.Row(r).Text("direction") == "in" {
 		to, out.ReplyTo = replyAddress(rd, r, ours)
 	}
-	if len(to) > 0 && channel.Get(rd, r, "automatic").Str() != "bounce" {
+	if len(to) > 0 && rd.Row(r).Text("automatic") != "bounce" {
 		out.To = to
 	}
-	out.Subject = replySubject(channel.Get(rd, r, "subject").Str())
+	out.Subject = replySubject(rd.Row(r).Text("subject"))
 	for _, a := range append(addresses("recipients"), addresses("copies")...) {
 		known := slices.Concat(out.To, out.Cc, addresses("mailbox"), []string{actor, out.From})
 		if all && !slices.ContainsFunc(known, func(k string) bool { return strings.EqualFold(k, a) }) {
@@ -208,7 +208,7 @@ func addTemplate(out *api.EmailDraft, rd *app.Reader, name string, r *crm.Record
 	if err != nil {
 		return err
 	}
-	if link := channel.Get(rd.Reader, r, t.Entity); r.Entity == catalog.Activity && link.Kind() == crm.Link { // a reply about that record
+	if link := rd.Row(r).Value(t.Entity); r.Entity == catalog.Activity && link.Kind() == crm.Link { // a reply about that record
 		if _, r, err = app.LiveRecord(rd.Reader, t.Entity, link.Link()); err != nil {
 			return err
 		}
@@ -308,9 +308,9 @@ func outgoingValues(rd *store.Reader, in api.NewEmail, about *crm.Record, id crm
 		v["delivery"] = crm.ChoiceValue(catalog.DeliveryDraft)
 	}
 	if isEmail(rd, about) {
-		text := func(field string) string { return channel.Get(rd, about, field).Str() }
-		v["thread"] = crm.TextValue(cmp.Or(text("thread"), id.String()))
-		v["references"] = referencesValue(append(strings.Fields(text("references")), text("message_id")))
+		original := rd.Row(about)
+		v["thread"] = crm.TextValue(cmp.Or(original.Text("thread"), id.String()))
+		v["references"] = referencesValue(append(strings.Fields(original.Text("references")), original.Text("message_id")))
 	}
 	person, err := channel.FindPerson(rd, splitAddresses(v["recipients"])[0])
 	switch {
@@ -392,11 +392,11 @@ func markQuoteSent(ctx context.Context, c *app.Call, email crm.RecordID) error {
 		rd := reader.Reader
 		pdf, pdfErr := rd.Record(catalog.File, pdfID(email))
 		r, err := rd.Record(catalog.Activity, email)
-		if channel.Get(rd, pdf, "source").Str() != "quote" || pdf.Deleted || err != nil {
+		if rd.Row(pdf).Text("source") != "quote" || pdf.Deleted || err != nil {
 			return cmp.Or(pdfErr, err)
 		}
-		quote, err := rd.Record(catalog.Quote, channel.Get(rd, r, "quote").Link())
-		if channel.Get(rd, quote, "status").Str() == "draft" {
+		quote, err := rd.Record(catalog.Quote, rd.Row(r).Link("quote"))
+		if rd.Row(quote).Text("status") == "draft" {
 			if ops := []crm.Op{channel.Values{"status": crm.ChoiceValue("delivered")}.Patch(rd, quote)}; rd.PrecheckOps(ops) == nil {
 				req.Ops = ops
 			}

@@ -7,7 +7,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/tradepost-crm/tradepost/app/channel"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/catalog"
 	"github.com/tradepost-crm/tradepost/store"
@@ -34,17 +33,17 @@ func activityNamedBy(rd *store.Reader, messageID string) (*crm.Record, error) {
 // wasSentAs reports whether Tradepost sent the email with that Message-ID. Whoever cites the ID has then seen the email,
 // which cannot be said of the IDs that other programs choose.
 func wasSentAs(rd *store.Reader, r *crm.Record, messageID string) bool {
-	return !r.Value(catalog.ActivityDelivery).IsNull() && channel.Get(rd, r, "message_id").Str() == messageID
+	return !r.Value(catalog.ActivityDelivery).IsNull() && rd.Row(r).Text("message_id") == messageID
 }
 
 // tookPart reports whether the address sent or openly received an email. One that may be forged or was not sent has no
 // participants, and an address that a user wrote into a received email does not count.
 func tookPart(rd *store.Reader, r *crm.Record, address string) bool {
 	state := r.Value(catalog.ActivityDelivery).Str()
-	if state == catalog.DeliveryDraft || state == catalog.DeliveryFailed || channel.Get(rd, r, "authentication_failed").Bool() {
+	if state == catalog.DeliveryDraft || state == catalog.DeliveryFailed || rd.Row(r).Value("authentication_failed").Bool() {
 		return false
 	}
-	if state != "" && channel.Get(rd, r, "direction").Str() != "in" {
+	if state != "" && rd.Row(r).Text("direction") != "in" {
 		return involves(rd, r, address, "recipients", "copies")
 	}
 	isEdited := func(field string) bool { return lastEditor(rd, r, field) != "" }
@@ -71,15 +70,15 @@ func takesPart(rd *store.Reader, r *crm.Record, address string) (bool, error) {
 	if address == "" {
 		return false, nil
 	}
-	field, value := "thread", channel.Get(rd, r, "thread")
+	field, value := "thread", rd.Row(r).Value("thread")
 	if r.Entity == catalog.Case {
-		if ok, err := isContact(rd, channel.Get(rd, r, "contact"), address); ok || err != nil {
+		if ok, err := isContact(rd, rd.Row(r).Value("contact"), address); ok || err != nil {
 			return ok, err
 		}
 		field, value = "case", crm.LinkValue(r.ID)
 	} else if tookPart(rd, r, address) {
 		return true, nil
-	} else if link := channel.Get(rd, r, "case"); !link.IsNull() {
+	} else if link := rd.Row(r).Value("case"); !link.IsNull() {
 		c, err := rd.Record(catalog.Case, link.Link())
 		if c == nil {
 			return false, err
@@ -97,7 +96,7 @@ func takesPart(rd *store.Reader, r *crm.Record, address string) (bool, error) {
 // isContact reports whether the linked contact has the address.
 func isContact(rd *store.Reader, link crm.Value, address string) (bool, error) {
 	contact, err := rd.Record(catalog.Contact, link.Link())
-	return address != "" && strings.EqualFold(channel.Get(rd, contact, "email").Str(), address), err
+	return address != "" && strings.EqualFold(rd.Row(contact).Text("email"), address), err
 }
 
 // activitiesWith yields the activities with a value in an indexed field, and none for an empty value or a hidden field.

@@ -13,22 +13,22 @@ import (
 
 // addAccountRecipient addresses a sales document whose addressee has no email address. It uses the address of the account,
 // or else that of the only contact who has one.
-func addAccountRecipient(out *api.EmailDraft, rd *app.Reader, addressee template.Record) (err error) {
+func addAccountRecipient(out *api.EmailDraft, rd *app.Reader, addressee crm.Row) (err error) {
 	to := addressee
 	if to.Exists() && to.Entity.Name != "account" {
-		to, err = to.Linked(rd.Reader, "account")
+		to, err = template.Linked(rd.Reader, to, "account")
 	}
 	if !to.Exists() || err != nil {
 		return err
 	}
 	if to.Text("email") == "" {
-		contacts, err := to.Children(rd.Reader, "contact")
-		if contacts = slices.DeleteFunc(contacts, func(c template.Record) bool { return c.Text("email") == "" }); len(contacts) != 1 {
+		contacts, err := template.Children(rd.Reader, to, "contact")
+		if contacts = slices.DeleteFunc(contacts, func(c crm.Row) bool { return c.Text("email") == "" }); len(contacts) != 1 {
 			return err
 		}
 		to = contacts[0]
 	}
-	rd.DiscloseRefs(to.Data.Ref())
+	rd.DiscloseRefs(to.Record.Ref())
 	out.To, out.OptedOut = []string{to.Text("email")}, to.Value("has_opted_out_of_email").Bool()
 	return nil
 }

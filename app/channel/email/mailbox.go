@@ -47,14 +47,14 @@ func loadMailbox(rd *store.Reader, r *crm.Record) (box *mailbox, err error) {
 			return nil, err
 		}
 		if box.user != nil && !box.user.Deleted {
-			box.Owner = channel.Get(rd, box.user, "email").Str()
+			box.Owner = rd.Row(box.user).Text("email")
 		}
 	}
 	q, err := box.caseQueue(rd)
 	if err != nil {
 		return nil, err
 	}
-	box.Queue, box.Acknowledge = channel.Get(rd, q, "name").Str(), r.Value(crm.MailboxTemplate).Str()
+	box.Queue, box.Acknowledge = rd.Row(q).Text("name"), r.Value(crm.MailboxTemplate).Str()
 	box.state, err = rd.Record(crm.EntityMailboxState, stateID(r.ID))
 	return box, err
 }
@@ -94,7 +94,7 @@ func senderMailbox(rd *store.Reader, address, actor string) (*mailbox, error) {
 		return nil, err
 	}
 	box, err := findMailbox(rd, address)
-	if err == nil && (box == nil || !box.allowsSender(actor, channel.Get(rd, user, "roles").Set())) {
+	if err == nil && (box == nil || !box.allowsSender(actor, rd.Row(user).Value("roles").Set())) {
 		err = &crm.Error{
 			Code: crm.CodeForbidden,
 			Item: "from",

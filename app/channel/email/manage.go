@@ -62,7 +62,7 @@ func ListMailboxes(ctx context.Context, c *app.Call, _ app.None) (out api.Items[
 			}
 			item := api.Mailbox{
 				MailboxSettings: box.MailboxSettings,
-				CanSend:         box.allowsSender(c.Actor, channel.Get(rd, user, "roles").Set()),
+				CanSend:         box.allowsSender(c.Actor, rd.Row(user).Value("roles").Set()),
 				CanManage:       !restricted || box.isOwner(c.Actor),
 			}
 			if item.CanManage && box.state != nil {

@@ -182,7 +182,7 @@ func (p *planner) emailsWithID(id string) (emails []*crm.Record, err error) {
 		if err != nil || len(emails) == maxCandidates {
 			return emails, err
 		}
-		if channel.Get(p.all, r, "message_id").Str() == id { // the index ignores case
+		if p.all.Row(r).Text("message_id") == id { // the index ignores case
 			emails = append(emails, r)
 		}
 	}
@@ -192,7 +192,7 @@ func (p *planner) emailsWithID(id string) (emails []*crm.Record, err error) {
 // involves reports whether one of the fields of an email lists the address.
 func involves(rd *store.Reader, r *crm.Record, address string, fields ...string) bool {
 	return slices.ContainsFunc(fields, func(name string) bool {
-		return slices.ContainsFunc(splitAddresses(channel.Get(rd, r, name)), func(a string) bool { return strings.EqualFold(a, address) })
+		return slices.ContainsFunc(splitAddresses(rd.Row(r).Value(name)), func(a string) bool { return strings.EqualFold(a, address) })
 	})
 }
 

@@ -4,7 +4,6 @@ import (
 	"slices"
 
 	"github.com/tradepost-crm/tradepost/app"
-	"github.com/tradepost-crm/tradepost/app/channel"
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/access"
@@ -32,7 +31,7 @@ func (s sharingPolicy) shares(m *incoming, found match) (bool, error) {
 	answers := !found.outbound && wasSentAs(s.rd, parent, m.earlierIDs()[0])
 	continues := !private && slices.ContainsFunc(found.external, func(a string) bool { return tookPart(s.rd, parent, a) })
 	creator, err := app.CurrentEmail(s.rd, parent.Value(crm.FieldCreatedBy).Str())
-	isOwn := s.box.isOwner(creator) || channel.Get(s.rd, parent, "mailbox").Str() == s.box.Address
+	isOwn := s.box.isOwner(creator) || s.rd.Row(parent).Text("mailbox") == s.box.Address
 	if err != nil || !isOwn || !answers && !continues {
 		return false, err
 	}
@@ -42,7 +41,7 @@ func (s sharingPolicy) shares(m *incoming, found match) (bool, error) {
 // trusts reports whether nobody but the owner and the sync has set the fields, and the record was never restored.
 func (s sharingPolicy) trusts(r *crm.Record, fields ...string) (bool, error) {
 	for _, name := range fields {
-		c := s.cell(r, name)
+		c := s.rd.Row(r).Cell(name)
 		if c == nil {
 			continue
 		}
@@ -55,13 +54,6 @@ func (s sharingPolicy) trusts(r *crm.Record, fields ...string) (bool, error) {
 		}
 	}
 	return r.Cell(crm.FieldRestored) == nil, nil
-}
-
-func (s sharingPolicy) cell(r *crm.Record, field string) *crm.Cell {
-	if f := s.rd.Schema().EntityByID(r.Entity).Field(field); f != nil {
-		return r.Cell(f.ID)
-	}
-	return nil
 }
 
 // findPerson returns a visible contact or lead with the address whom the owner has chosen, or nil.
@@ -92,7 +84,7 @@ func (s sharingPolicy) isChosen(ref crm.RecordRef) (bool, error) {
 	if ok, err := s.enteredAddress(person); ok || err != nil {
 		return ok, err
 	}
-	address := s.cell(person, "email")
+	address := s.rd.Row(person).Cell("email")
 	for r, err := range activitiesWith(s.rd, s.rd.Schema().EntityByID(ref.Entity).Name, crm.LinkValue(ref.ID)) {
 		if err != nil {
 			return false, err
@@ -100,7 +92,7 @@ func (s sharingPolicy) isChosen(ref crm.RecordRef) (bool, error) {
 		if r.Value(catalog.ActivityDelivery).Str() != catalog.DeliverySent || !involves(s.rd, r, address.Value.Str(), "recipients") {
 			continue
 		}
-		if written := s.cell(r, "recipients").Stamp; written.Actor != actor && written.Rev > address.Stamp.Rev {
+		if written := s.rd.Row(r).Cell("recipients").Stamp; written.Actor != actor && written.Rev > address.Stamp.Rev {
 			if ok, err := s.trusts(r, "recipients", "delivery"); ok || err != nil {
 				return ok, err
 			}
@@ -115,12 +107,12 @@ func (s sharingPolicy) enteredAddress(person *crm.Record) (bool, error) {
 	if ok, err := s.trusts(person, "email"); !ok || person.Entity != catalog.Contact {
 		return ok, err
 	}
-	leads, address := s.rd.Schema().EntityByID(catalog.Lead), s.cell(person, "email")
+	leads, address := s.rd.Schema().EntityByID(catalog.Lead), s.rd.Row(person).Cell("email")
 	for lead, err := range s.rd.Having(leads, leads.Field("converted_contact"), crm.LinkValue(person.ID)) {
 		if err != nil {
 			return false, err
 		}
-		if s.cell(lead, "converted_contact").Stamp.Rev != address.Stamp.Rev {
+		if s.rd.Row(lead).Cell("converted_contact").Stamp.Rev != address.Stamp.Rev {
 			continue
 		}
 		if !involves(s.rd, lead, address.Value.Str(), "email") {

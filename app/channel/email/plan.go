@@ -133,7 +133,7 @@ func (p *planner) isCopyOfSent(m *incoming) (bool, error) {
 		return false, nil
 	}
 	sent, err := activityNamedBy(p.all, m.ID)
-	return sent != nil && (m.folder.Sent || strings.EqualFold(channel.Get(p.all, sent, "sender").Str(), m.From.Address)), err
+	return sent != nil && (m.folder.Sent || strings.EqualFold(p.all.Row(sent).Text("sender"), m.From.Address)), err
 }
 
 // values returns the values of the activity, as far as the mailbox's visibility allows.
@@ -146,7 +146,7 @@ func (p *planner) values(out *plan, found match) channel.Values {
 		v["direction"] = crm.ChoiceValue("out")
 	}
 	v["thread"] = crm.TextValue(m.thread(found.party))
-	if thread := channel.Get(p.all, found.parent, "thread"); !thread.IsNull() {
+	if thread := p.all.Row(found.parent).Value("thread"); !thread.IsNull() {
 		v["thread"] = thread
 	}
 	if p.box.user != nil {
@@ -173,7 +173,7 @@ func (p *planner) keepMissing(v channel.Values, existing *crm.Record) {
 		switch f := e.Field(name); {
 		case f == nil || f.Retired || f.Kind == crm.Link && name != "case" && !existing.Root.IsZero():
 			return true
-		case name == "html" && existing.Cell(e.Field("body").ID) != nil: // the text may have been edited
+		case name == "html" && e.Row(existing).Cell("body") != nil: // the text may have been edited
 			return true
 		case name == "delivery_note":
 			return value.Equal(existing.Value(f.ID))
@@ -196,7 +196,7 @@ func (p *planner) addEffects(out *plan, found match, existing *crm.Record) error
 	case hasCase && existing == nil:
 		return p.reopenCase(out, found.links["case"].Link())
 	case !hasCase && p.box.Kind == api.MailboxSupport:
-		if existing == nil || existing.Cell(p.all.Schema().EntityByID(catalog.Activity).Field("case").ID) == nil {
+		if existing == nil || p.all.Schema().EntityByID(catalog.Activity).Row(existing).Cell("case") == nil {
 			return p.openCase(out, found)
 		}
 	}
@@ -205,13 +205,13 @@ func (p *planner) addEffects(out *plan, found match, existing *crm.Record) error
 
 // addBounce marks a sent email as bounced. Anyone can forge a bounce, so it suppresses only recipients of that email.
 func (p *planner) addBounce(out *plan, sent *crm.Record) error {
-	m, state := out.message, channel.Get(p.all, sent, "delivery").Str()
-	if state == "" || state == catalog.DeliveryFailed || channel.Get(p.all, sent, "message_id").Str() != m.Bounce.MessageID {
+	m, state := out.message, p.all.Row(sent).Text("delivery")
+	if state == "" || state == catalog.DeliveryFailed || p.all.Row(sent).Text("message_id") != m.Bounce.MessageID {
 		return nil
 	}
 	note := describeBounce(m.Bounce)
 	if state == catalog.DeliveryBounced { // for another recipient
-		note = channel.Clip(channel.Get(p.all, sent, "delivery_note").Str()+"\n"+note, maxNote)
+		note = channel.Clip(p.all.Row(sent).Text("delivery_note")+"\n"+note, maxNote)
 	}
 	setDelivery(p.all, &out.Request, sent, catalog.DeliveryBounced, channel.Values{"delivery_note": crm.TextValue(note)})
 	for i, r := range m.Bounce.Recipients {

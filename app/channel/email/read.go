@@ -6,7 +6,6 @@ import (
 	"slices"
 
 	"github.com/tradepost-crm/tradepost/app"
-	"github.com/tradepost-crm/tradepost/app/channel"
 	"github.com/tradepost-crm/tradepost/app/records"
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
@@ -21,27 +20,27 @@ func Get(ctx context.Context, c *app.Call, in app.ByID) (out api.Email, err erro
 		if err != nil {
 			return err
 		}
-		text := func(field string) string { return channel.Get(rd.Reader, r, field).Str() }
+		row := rd.Row(r)
 		files, err := records.ListFiles(rd, app.Ref{Entity: e.Name, ID: r.ID})
 		slices.Reverse(files.Items)
 		out = api.Email{
 			ID:           c.Disclose(e.Name, r.ID),
-			Thread:       text("thread"),
-			Direction:    text("direction"),
-			At:           channel.Get(rd.Reader, r, "at").Time(),
-			From:         text("sender"),
-			To:           cmp.Or(text("recipients"), text("number")),
-			Cc:           text("copies"),
-			Bcc:          text("blind_copies"),
-			Subject:      text("subject"),
-			Text:         text("body"),
-			HTML:         text("html"),
-			Automatic:    text("automatic"),
-			Delivery:     text("delivery"),
-			DeliveryNote: text("delivery_note"),
+			Thread:       row.Text("thread"),
+			Direction:    row.Text("direction"),
+			At:           rd.Row(r).Value("at").Time(),
+			From:         row.Text("sender"),
+			To:           cmp.Or(row.Text("recipients"), row.Text("number")),
+			Cc:           row.Text("copies"),
+			Bcc:          row.Text("blind_copies"),
+			Subject:      row.Text("subject"),
+			Text:         row.Text("body"),
+			HTML:         row.Text("html"),
+			Automatic:    row.Text("automatic"),
+			Delivery:     row.Text("delivery"),
+			DeliveryNote: row.Text("delivery_note"),
 			Attachments:  files.Items,
 		}
-		out.AuthenticationFailed = channel.Get(rd.Reader, r, "authentication_failed").Bool()
+		out.AuthenticationFailed = rd.Row(r).Value("authentication_failed").Bool()
 		if r.Value(crm.FieldCreatedBy).Str() == actor {
 			out.EditedBy = lastEditor(rd.Reader, r, "direction", "at", "sender", "reply_to", "recipients", "copies",
 				"subject", "body", "html", "authentication_failed")

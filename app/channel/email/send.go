@@ -122,7 +122,7 @@ func findQueued(ctx context.Context, c *app.Call) (queued []queuedMessage, err e
 
 // isClaimed reports whether a mail server may already have the message.
 func isClaimed(rd *store.Reader, r *crm.Record) bool {
-	return !channel.Get(rd, r, "message_id").IsNull()
+	return rd.Row(r).Has("message_id")
 }
 
 // A delivery is one attempt to send a message.
@@ -182,37 +182,37 @@ func (d *delivery) prepare(rd *store.Reader) (err error) {
 		return err
 	}
 	r := d.activity
-	get := func(field string) crm.Value { return channel.Get(rd, r, field) }
+	row := rd.Row(r)
 	author := access.AuthorOf(r.Cell(catalog.ActivityDelivery).Stamp)
 	if d.files, err = checkAuthor(rd, r); err != nil {
 		return err
 	}
 	d.message = mail.Message{
-		To:         splitAddresses(get("recipients")),
-		Cc:         splitAddresses(get("copies")),
-		Bcc:        splitAddresses(get("blind_copies")),
+		To:         splitAddresses(row.Value("recipients")),
+		Cc:         splitAddresses(row.Value("copies")),
+		Bcc:        splitAddresses(row.Value("blind_copies")),
 		Origin:     mail.Person,
-		References: strings.Fields(get("references").Str()),
-		Subject:    get("subject").Str(),
-		Text:       get("body").Str(),
-		HTML:       mailhtml.Sanitize(get("html").Str()),
+		References: strings.Fields(row.Text("references")),
+		Subject:    row.Text("subject"),
+		Text:       row.Text("body"),
+		HTML:       mailhtml.Sanitize(row.Text("html")),
 	}
 	m := &d.message
 	if m.HTML != "" {
 		m.Text = mailhtml.ToText(m.HTML)
 	}
-	if get("automatic").Str() == "auto_reply" {
+	if row.Text("automatic") == "auto_reply" {
 		m.Origin = mail.AutoReply
 	} else if strings.HasPrefix(author.Actor, "workflow:") {
 		m.Origin = mail.Generated
 	}
-	switch kind := get("kind").Str(); {
+	switch kind := row.Text("kind"); {
 	case kind == "fax":
-		err = d.addressFax(get("number").Str())
+		err = d.addressFax(row.Text("number"))
 	case kind != "email" || len(m.To) == 0 || len(m.To)+len(m.Cc)+len(m.Bcc) > maxRecipients:
 		err = app.Invalid("to", "only a fax, or an email with 1 to %d recipients, can be sent", maxRecipients)
 	default:
-		err = d.chooseSender(rd, author, get("mailbox").Str())
+		err = d.chooseSender(rd, author, row.Text("mailbox"))
 	}
 	if m.From = d.from.String(); err == nil {
 		m.ID, err = newMessageID(d.Call.App.Env().Rand, r.ID, mail.Domain(d.from.Address))
@@ -295,7 +295,7 @@ func (d *delivery) chooseSender(rd *store.Reader, author access.Author, address 
 		return err
 	}
 	sender := d.settings.From()
-	name := cmp.Or(channel.Get(rd, user, "name").Str(), sender.Name)
+	name := cmp.Or(rd.Row(user).Text("name"), sender.Name)
 	if address == "" {
 		d.from = netmail.Address{Name: name, Address: sender.Address}
 		box, err := findMailbox(rd, sender.Address)

@@ -75,13 +75,13 @@ func writesForItself(rd *store.Reader, c *crm.Record, m *incoming) (bool, error)
 			return false, err
 		}
 		if tookPart(rd, r, from) && involves(rd, r, from, "sender") {
-			replyTo[strings.ToLower(channel.Get(rd, r, "reply_to").Str())] = true
+			replyTo[strings.ToLower(rd.Row(r).Text("reply_to"))] = true
 		}
 	}
 	delete(replyTo, "")
 	delete(replyTo, from)
 	if len(replyTo) == 1 {
-		return isContact(rd, channel.Get(rd, c, "contact"), from)
+		return isContact(rd, rd.Row(c).Value("contact"), from)
 	}
 	return len(replyTo) == 0, nil
 }
@@ -151,7 +151,7 @@ func (p *planner) openCase(out *plan, found match) (err error) {
 // reopenCase returns a case that is closed, or waits for the customer, to its agent.
 func (p *planner) reopenCase(out *plan, id crm.RecordID) error {
 	c, err := p.all.Record(catalog.Case, id)
-	if status := channel.Get(p.all, c, "status").Str(); (status == "pending" || status == "closed") && p.box.isNew(out.message) {
+	if status := p.all.Row(c).Text("status"); (status == "pending" || status == "closed") && p.box.isNew(out.message) {
 		op := channel.Values{"status": crm.ChoiceValue("assigned")}.Patch(p.all, c)
 		if p.visible.PrecheckOps([]crm.Op{op}) == nil {
 			out.Ops = append(out.Ops, op)
@@ -191,7 +191,7 @@ func (s *syncer) acknowledge(ctx context.Context, p *plan) error {
 		if err != nil {
 			return err
 		}
-		subject := withCaseToken(replySubject(m.Subject), channel.Get(rd, c, "number").Str())
+		subject := withCaseToken(replySubject(m.Subject), rd.Row(c).Text("number"))
 		v, err := outgoingValues(rd, api.NewEmail{From: s.box.Address, To: []string{to}, Subject: subject, HTML: text.HTML}, received, id, now)
 		if err == nil {
 			v["automatic"] = crm.ChoiceValue("auto_reply")

@@ -77,15 +77,15 @@ func (p *Pops) For(ctx context.Context, change crm.Change) (out *api.Call, err e
 	}
 	err = p.call.ReadAt(ctx, app.Local, func(rd *app.Reader) error {
 		r, err := rd.Record(change.Entity, change.Record)
-		get := func(field string) crm.Value { return channel.Get(rd.Reader, r, field) }
-		if err != nil || !isLive(api.CallStatus(get("call_status").Str())) || get("direction").Str() != "in" {
+		row := rd.Row(r)
+		if err != nil || !isLive(api.CallStatus(row.Text("call_status"))) || row.Text("direction") != "in" {
 			return err
 		}
 		user, err := rd.UserRecord()
 		oldest := rd.App.Now().Add(-popLifetime)
 		if ring, ok := ringStamp(rd.Reader, r, user); ok && !ring.HLC.Time().Before(p.since) && ring.HLC.Time().After(oldest) {
 			maps.DeleteFunc(p.shown, func(_ crm.RecordID, at time.Time) bool { return at.Before(oldest) })
-			p.shown[r.ID], out = ring.HLC.Time(), &api.Call{Activity: r.ID.String(), Number: get("number").Str()}
+			p.shown[r.ID], out = ring.HLC.Time(), &api.Call{Activity: r.ID.String(), Number: row.Text("number")}
 			out.Caller, err = callerName(rd, r)
 		}
 		return err
@@ -100,7 +100,7 @@ func callerName(rd *app.Reader, call *crm.Record) (string, error) {
 		if e == nil {
 			continue
 		}
-		r, err := rd.Record(e.ID, channel.Get(rd.Reader, call, name).Link())
+		r, err := rd.Record(e.ID, rd.Row(call).Link(name))
 		if err != nil {
 			return "", err
 		}
@@ -114,9 +114,9 @@ func callerName(rd *app.Reader, call *crm.Record) (string, error) {
 
 // ringStamp returns the edit with which a line offered the call to the user, if there is one. user may be nil.
 func ringStamp(rd *store.Reader, call, user *crm.Record) (crm.Stamp, bool) {
-	for i, id := range channel.Get(rd, call, "call_agents").Set() {
+	for i, id := range rd.Row(call).Value("call_agents").Set() {
 		if user != nil && id == user.ID.String() {
-			stamp := call.Cell(rd.Schema().EntityByID(call.Entity).Field("call_agents").ID).Elems[i]
+			stamp := rd.Row(call).Cell("call_agents").Elems[i]
 			return stamp, strings.HasPrefix(stamp.Actor, crm.PhoneActorPrefix)
 		}
 	}
@@ -142,7 +142,7 @@ func (s *Service) Claim(ctx context.Context, c *app.Call, in app.ByID) (none app
 	}
 	return none, s.writer.Write(ctx, c.App, app.Caller{Actor: ring.Actor, Channel: app.Phone}, in.ID, func(rd *store.Reader, req *crm.Request) error {
 		_, call, err := app.LiveRecord(rd, "activity", in.ID)
-		if err == nil && channel.Get(rd, call, "owner").IsNull() {
+		if err == nil && !rd.Row(call).Has("owner") {
 			req.Intent, req.Ops = crm.IntentInboundPrefix+"call_claim", []crm.Op{channel.Values{"owner": crm.LinkValue(user.ID)}.Patch(rd, call)}
 		}
 		return err
@@ -223,7 +223,7 @@ func callableNumber(rd *store.Reader, site, text string) (string, error) {
 		if err != nil {
 			return "", err
 		}
-		if slices.ContainsFunc(people, func(r *crm.Record) bool { return channel.Get(rd, r, "do_not_call").Bool() }) {
+		if slices.ContainsFunc(people, func(r *crm.Record) bool { return rd.Row(r).Value("do_not_call").Bool() }) {
 			return "", &crm.Error{Code: api.CodeDoNotCall, Message: "a person with this number has asked not to be called; use another channel"}
 		}
 	}

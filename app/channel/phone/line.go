@@ -43,7 +43,7 @@ type agent struct {
 }
 
 func agentOf(rd *store.Reader, user *crm.Record) agent {
-	return agent{user.ID, channel.Get(rd, user, "email").Str(), channel.Get(rd, user, "phone").E164()}
+	return agent{user.ID, rd.Row(user).Text("email"), rd.Row(user).Value("phone").E164()}
 }
 
 func lineOf(rd *store.Reader, r *crm.Record) (*line, error) {
@@ -54,7 +54,7 @@ func lineOf(rd *store.Reader, r *crm.Record) (*line, error) {
 		if err != nil {
 			return nil, err
 		}
-		if user != nil && !user.Deleted && channel.Get(rd, user, "active").Bool() {
+		if user != nil && !user.Deleted && rd.Row(user).Value("active").Bool() {
 			l.agents = append(l.agents, agentOf(rd, user))
 		}
 	}

@@ -55,14 +55,14 @@ func (e callEdit) build() error {
 	if err != nil || old != nil && (old.Deleted || old.Erased()) {
 		return err
 	}
-	get := func(field string) crm.Value { return channel.Get(e.rd, old, field) }
+	logged := e.rd.Row(old)
 	before := state{}
 	for _, field := range stateFields {
-		before[field] = get(field)
+		before[field] = logged.Value(field)
 	}
 	after := before.with(e.ev)
 	v := maps.Clone(channel.Values(after))
-	if get("number").IsNull() && e.ev.Number != "" {
+	if !logged.Has("number") && e.ev.Number != "" {
 		links, err := linksOf(e.rd, e.ev.Number)
 		if err != nil {
 			return err
@@ -70,9 +70,9 @@ func (e callEdit) build() error {
 		maps.Copy(v, links)
 		v["number"] = crm.PhoneValue(e.ev.Number)
 	}
-	agents, notified := e.line.agentsNamed(e.ev.Agent), slices.Clone(get("call_agents").Set())
+	agents, notified := e.line.agentsNamed(e.ev.Agent), slices.Clone(logged.Value("call_agents").Set())
 	// The agent who answers takes the call over from the one whose phone rang first.
-	if len(agents) == 1 && (get("owner").IsNull() || outcomes[e.ev.Status] == "reached" && before["result"].Str() != "reached") {
+	if len(agents) == 1 && (!logged.Has("owner") || outcomes[e.ev.Status] == "reached" && before["result"].Str() != "reached") {
 		v["owner"] = crm.LinkValue(agents[0].id)
 	}
 	if isLive(after.status()) && (len(agents) == 1 || after.status() == api.CallRinging) {
@@ -107,7 +107,7 @@ func (e callEdit) patch(r *crm.Record, v channel.Values) {
 // updateTask creates the task for a missed call. A late event can add the caller to it, or complete it by showing that
 // the call was answered.
 func (e callEdit) updateTask(call *crm.Record, s state) error {
-	id, missed := e.id.Derive("missed call"), s.unanswered() && channel.Get(e.rd, call, "direction").Str() == "in"
+	id, missed := e.id.Derive("missed call"), s.unanswered() && e.rd.Row(call).Text("direction") == "in"
 	task, err := e.rd.Record(catalog.Activity, id)
 	if err != nil || task == nil && !missed || task != nil && (task.Deleted || task.Erased()) {
 		return err
@@ -116,9 +116,9 @@ func (e callEdit) updateTask(call *crm.Record, s state) error {
 	if err != nil {
 		return err
 	}
-	v["number"], v["done"] = channel.Get(e.rd, call, "number"), crm.BoolValue(!missed)
+	v["number"], v["done"] = e.rd.Row(call).Value("number"), crm.BoolValue(!missed)
 	if task != nil {
-		if !channel.Get(e.rd, task, "number").IsNull() {
+		if e.rd.Row(task).Has("number") {
 			v = channel.Values{"done": v["done"]}
 		}
 		e.patch(task, v)
@@ -130,7 +130,7 @@ func (e callEdit) updateTask(call *crm.Record, s state) error {
 // createTask assigns the task to the line's queue or to an agent. It is due today in the agent's time zone.
 func (e callEdit) createTask(id crm.RecordID, call *crm.Record, v channel.Values) (err error) {
 	var assignee agent
-	owner, agents := channel.Get(e.rd, call, "owner"), e.line.agents
+	owner, agents := e.rd.Row(call).Value("owner"), e.line.agents
 	if i := slices.IndexFunc(agents, func(a agent) bool { return a.id == owner.Link() }); i >= 0 {
 		assignee = agents[i]
 	} else if len(agents) > 0 {
@@ -145,7 +145,7 @@ func (e callEdit) createTask(id crm.RecordID, call *crm.Record, v channel.Values
 		v["owner"] = owner
 	}
 	v["kind"], v["subject"] = crm.ChoiceValue("task"), e.say("Missed call")
-	v["at"], v["due_date"] = channel.Get(e.rd, call, "at"), crm.DateValue(e.app.Now().In(zone))
+	v["at"], v["due_date"] = e.rd.Row(call).Value("at"), crm.DateValue(e.app.Now().In(zone))
 	e.req.Ops = append(e.req.Ops, v.Create(e.rd, catalog.Activity, id))
 	return err
 }

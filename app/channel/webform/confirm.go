@@ -116,7 +116,7 @@ func endOptOuts(rd *store.Reader, req *crm.Request, address string) error {
 		for _, r := range found {
 			if isUnsubscription(rd, r) {
 				queue.Delete(rd, req, r)
-			} else if channel.Get(rd, r, optOut).Bool() {
+			} else if rd.Row(r).Value(optOut).Bool() {
 				req.Ops = append(req.Ops, channel.Values{optOut: crm.BoolValue(false)}.Patch(rd, r))
 			}
 		}
@@ -125,7 +125,7 @@ func endOptOuts(rd *store.Reader, req *crm.Request, address string) error {
 }
 
 func isUnsubscription(rd *store.Reader, r *crm.Record) bool {
-	return r.Entity == catalog.Suppression && channel.Get(rd, r, "reason").Str() == "unsubscribed"
+	return r.Entity == catalog.Suppression && rd.Row(r).Text("reason") == "unsubscribed"
 }
 
 func withAddress(rd *store.Reader, entity crm.EntityID, address string) (out []*crm.Record, err error) {

@@ -58,7 +58,7 @@ func confirmationOf(job *crm.Record) (c confirmation) {
 // have to apply from the review queue.
 func requestConsent(ctx context.Context, c *app.Call, e *entry, submission crm.RecordID) error {
 	f := e.form
-	t := terms{Submission: submission.String(), Form: f.Name, Purpose: f.setting("consent_purpose").Str(),
+	t := terms{Submission: submission.String(), Form: f.Name, Purpose: f.row.Text("consent_purpose"),
 		Text: f.ConsentText, Version: f.ConsentVersion(), Language: e.language}
 	op := queue.Values{crm.ConsentRequestTerms: crm.TextValue(string(queue.JSON(t)))}.Op(crm.OpCreate, crm.EntityConsentRequest, c.App.NewID())
 	_, err := c.Commit(ctx, crm.Request{Intent: crm.IntentInboundPrefix + "form", Ops: []crm.Op{op}})
@@ -73,10 +73,10 @@ func (t terms) visitor(rd *store.Reader) (person *crm.Record, address string, er
 	if activity == nil || activity.Deleted {
 		return nil, "", err
 	}
-	address = channel.Get(rd, activity, "sender").Str()
+	address = rd.Row(activity).Text("sender")
 	for _, name := range []string{"contact", "lead"} {
-		r, err := app.Survivor(rd, rd.FullSchema().Entity(name), channel.Get(rd, activity, name).Link())
-		if err != nil || address != "" && strings.EqualFold(channel.Get(rd, r, "email").Str(), address) && !r.Deleted {
+		r, err := app.Survivor(rd, rd.FullSchema().Entity(name), rd.Row(activity).Link(name))
+		if err != nil || address != "" && strings.EqualFold(rd.Row(r).Text("email"), address) && !r.Deleted {
 			return r, address, err
 		}
 	}

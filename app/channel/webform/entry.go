@@ -32,7 +32,7 @@ func (e *entry) email() string { return e.values[e.form.person]["email"].Str() }
 // id returns the ID of the activity for this submission in the hour of at. It depends on the content, because a form on a
 // static page cannot have a token.
 func (e *entry) id(at time.Time) crm.RecordID {
-	return e.form.record.ID.Derive(fmt.Sprintln(at.Unix()/3600, e.consents, e.text))
+	return e.form.row.Record.ID.Derive(fmt.Sprintln(at.Unix()/3600, e.consents, e.text))
 }
 
 // redact removes the visitor's values from an error, which a rule or plug-in may have quoted.
@@ -65,18 +65,18 @@ func (e *entry) build(rd *store.Reader, req *crm.Request, id crm.RecordID, match
 			return err
 		}
 	}
-	owner, err := liveLink(rd, catalog.User, f.setting("assignee"))
+	owner, err := liveLink(rd, catalog.User, f.row.Value("assignee"))
 	if err != nil {
 		return err
 	}
 	activity := channel.Values{"kind": crm.ChoiceValue("web_form"), "direction": crm.ChoiceValue("in"), "at": crm.InstantValue(e.at), "owner": owner,
 		"subject": crm.TextValue(f.Title), "form": crm.TextValue(f.Name), "body": crm.TextValue(strings.TrimSpace(e.text))}
 	if known == nil {
-		campaign, err := liveLink(rd, catalog.Campaign, f.setting("campaign"))
+		campaign, err := liveLink(rd, catalog.Campaign, f.row.Value("campaign"))
 		if err != nil {
 			return err
 		}
-		territory := f.setting("lead_territory")
+		territory := f.row.Value("lead_territory")
 		if territory.IsNull() {
 			territory = e.authorTerritory(rd.FullSchema())
 		}
@@ -84,10 +84,10 @@ func (e *entry) build(rd *store.Reader, req *crm.Request, id crm.RecordID, match
 			"lead_source": crm.ChoiceValue("Web"), "locale": crm.TextValue(e.language)})
 	} else {
 		activity[rd.FullSchema().EntityByID(known.Entity).Name] = crm.LinkValue(known.ID)
-		activity["mentions"] = mentions(owner, channel.Get(rd, known, "owner")) // there is no new lead that would notify them
+		activity["mentions"] = mentions(owner, rd.Row(known).Value("owner")) // there is no new lead that would notify them
 	}
 	if f.person == catalog.Contact {
-		queue, err := liveLink(rd, catalog.Queue, f.setting("queue"))
+		queue, err := liveLink(rd, catalog.Queue, f.row.Value("queue"))
 		if err != nil {
 			return err
 		}
@@ -117,7 +117,7 @@ func mentions(users ...crm.Value) crm.Value {
 // liveLink returns an empty value instead of a link to a deleted or inactive record.
 func liveLink(rd *store.Reader, entity crm.EntityID, link crm.Value) (crm.Value, error) {
 	r, err := rd.Record(entity, link.Link())
-	if r == nil || r.Deleted || channel.Get(rd, r, "active").Equal(crm.BoolValue(false)) {
+	if r == nil || r.Deleted || rd.Row(r).Value("active").Equal(crm.BoolValue(false)) {
 		return crm.Value{}, err
 	}
 	return link, nil
@@ -140,7 +140,7 @@ func (e *entry) findPerson(rd *store.Reader) (*crm.Record, error) {
 			if e.email() == "" {
 				return slices.Contains(c.Reasons, "same phone")
 			}
-			return strings.EqualFold(channel.Get(rd, c.Record, "email").Str(), e.email())
+			return strings.EqualFold(rd.Row(c.Record).Text("email"), e.email())
 		}); i >= 0 {
 			return candidates[i].Record, nil
 		}
@@ -154,7 +154,7 @@ func (e *entry) findPerson(rd *store.Reader) (*crm.Record, error) {
 // authorTerritory returns the default territory of the form's author, or Null if the node chooses the territory.
 func (e *entry) authorTerritory(s *crm.Schema) crm.Value {
 	if e.trialLead != nil {
-		if c := e.trialLead.Cell(s.EntityByID(catalog.Lead).Field("territory").ID); c != nil && !c.Stamp.Derived() {
+		if c := s.EntityByID(catalog.Lead).Row(e.trialLead).Cell("territory"); c != nil && !c.Stamp.Derived() {
 			return c.Value
 		}
 	}

@@ -31,8 +31,7 @@ type Form struct {
 	Redirect    string
 	Language    string // "": the visitor's
 
-	record *crm.Record
-	entity *crm.Entity  // of the record
+	row    crm.Row
 	person crm.EntityID // what an unknown visitor becomes: a lead, or the contact of a case
 }
 
@@ -43,22 +42,15 @@ type Field struct {
 	Mandatory bool
 }
 
-func (f *Form) setting(name string) crm.Value {
-	if field := f.entity.Field(name); field != nil {
-		return f.record.Value(field.ID)
-	}
-	return crm.Value{}
-}
-
 // ConsentVersion is the value of the consent checkbox. It identifies the text and the purpose that the visitor saw.
 func (f *Form) ConsentVersion() string {
-	return fmt.Sprintf("%.6x", sha256.Sum256([]byte(f.setting("consent_purpose").Str()+"\n"+f.ConsentText)))
+	return fmt.Sprintf("%.6x", sha256.Sum256([]byte(f.row.Text("consent_purpose")+"\n"+f.ConsentText)))
 }
 
 // author returns the last editor, whose permissions limit what the form does.
 func (f *Form) author() access.Author {
 	var last crm.Stamp
-	for _, c := range f.record.Cells {
+	for _, c := range f.row.Record.Cells {
 		if !c.Stamp.Derived() && c.Stamp.Rev >= last.Rev {
 			last = c.Stamp
 		}
@@ -109,19 +101,18 @@ func indexOf(fields []Field, name string) int {
 }
 
 func (f *Form) names(setting string) []string {
-	return strings.Fields(strings.ReplaceAll(f.setting(setting).Str(), ",", " "))
+	return strings.Fields(strings.ReplaceAll(f.row.Text(setting), ",", " "))
 }
 
 // formOf leaves out the fields that are no longer allowed, so that retiring a field does not stop the form.
 func formOf(schema *crm.Schema, r *crm.Record) *Form {
-	f := &Form{record: r, entity: schema.EntityByID(catalog.WebForm), person: catalog.Lead}
-	text := func(name string) string { return f.setting(name).Str() }
-	f.Name, f.Title, f.ConsentText = text("name"), text("title"), text("consent_text")
-	f.ThankYou, f.Redirect, f.Language = text("thank_you"), text("redirect"), text("locale")
-	if text("creates") == "case" {
+	f := &Form{row: schema.EntityByID(catalog.WebForm).Row(r), person: catalog.Lead}
+	f.Name, f.Title, f.ConsentText = f.row.Text("name"), f.row.Text("title"), f.row.Text("consent_text")
+	f.ThankYou, f.Redirect, f.Language = f.row.Text("thank_you"), f.row.Text("redirect"), f.row.Text("locale")
+	if f.row.Text("creates") == "case" {
 		f.person = catalog.Contact
 	}
-	allowed, names, mandatory := allowedFields(schema, cmp.Or(text("creates"), "lead")), f.names("form_fields"), f.names("required_fields")
+	allowed, names, mandatory := allowedFields(schema, cmp.Or(f.row.Text("creates"), "lead")), f.names("form_fields"), f.names("required_fields")
 	if f.ConsentText != "" || f.person == catalog.Contact {
 		mandatory = append(mandatory, "email")
 	}
@@ -153,7 +144,7 @@ func Validate(rd *store.Reader, req *crm.Request, _ time.Time) error {
 		if err != nil {
 			return err
 		}
-		if f := formOf(rd.FullSchema(), r); !r.Deleted && !f.setting("active").Equal(crm.BoolValue(false)) {
+		if f := formOf(rd.FullSchema(), r); !r.Deleted && !f.row.Value("active").Equal(crm.BoolValue(false)) {
 			if err := cmp.Or(channel.CheckURLName(f.Name), f.checkFields(rd), f.checkSettings(rd)); err != nil {
 				return err
 			}
@@ -183,17 +174,17 @@ func (f *Form) checkFields(rd *store.Reader) error {
 }
 
 func (f *Form) checkSettings(rd *store.Reader) error {
-	territory, limit := f.setting("lead_territory").Str(), f.setting("hourly_limit")
+	territory, limit := f.row.Text("lead_territory"), f.row.Value("hourly_limit")
 	switch u, err := url.Parse(f.Redirect); {
 	case f.Redirect != "" && (err != nil || u.Host == "" || u.Scheme != "https" && u.Scheme != "http"):
 		return app.Invalid("redirect", "give a complete URL, such as https://example.com/thanks")
-	case (f.ConsentText == "") != f.setting("consent_purpose").IsNull():
+	case (f.ConsentText == "") != !f.row.Has("consent_purpose"):
 		return app.Invalid("consent_text", "give both the purpose and the text of the consent, or neither")
 	case !limit.IsNull() && (limit.Int() < 1 || limit.Int() > 100_000):
 		return app.Invalid("hourly_limit", "give a number from 1 to 100000")
-	case f.person == catalog.Lead && !f.setting("queue").IsNull():
+	case f.person == catalog.Lead && f.row.Has("queue"):
 		return app.Invalid("queue", "only cases have queues; assign leads to a user, or with a workflow")
-	case f.person == catalog.Contact && !f.setting("campaign").IsNull():
+	case f.person == catalog.Contact && f.row.Has("campaign"):
 		return app.Invalid("campaign", "only leads are attributed to a campaign; leave this empty")
 	case f.person == catalog.Contact && territory != "":
 		return app.Invalid("lead_territory", "a case goes to the territory of its customer or of the node that serves the form; leave this empty")
@@ -210,7 +201,7 @@ func find(rd *store.Reader, name string) (*Form, error) {
 			if err != nil {
 				return nil, err
 			}
-			if f := formOf(rd.FullSchema(), r); f.setting("active").Bool() {
+			if f := formOf(rd.FullSchema(), r); f.row.Value("active").Bool() {
 				return f, nil
 			}
 		}

@@ -101,8 +101,8 @@ func (s *Service) admit(f *Form, address string, now time.Time) error {
 	if s.addresses.Take(identity.Subnet(address), now) > 0 {
 		return &crm.Error{Code: api.CodeRateLimited, Message: "too many submissions from one address; if the node is behind a proxy, check trusted_proxies"}
 	}
-	perHour := int(f.setting("hourly_limit").Int())
-	limiter, _ := s.forms.LoadOrStore(formLimit{f.record.ID, perHour}, rate.NewLimiter(rate.Limit(perHour)/3600, perHour))
+	perHour := int(f.row.Value("hourly_limit").Int())
+	limiter, _ := s.forms.LoadOrStore(formLimit{f.row.Record.ID, perHour}, rate.NewLimiter(rate.Limit(perHour)/3600, perHour))
 	if !limiter.(*rate.Limiter).AllowN(now, 1) {
 		return &crm.Error{Code: api.CodeRateLimited, Message: "the form has reached its hourly limit; raise the limit if the submissions are genuine"}
 	}
