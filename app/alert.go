@@ -9,6 +9,7 @@ import (
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/access"
+	"github.com/tradepost-crm/tradepost/crm/field"
 	"github.com/tradepost-crm/tradepost/internal/audit/anomaly"
 )
 
@@ -132,7 +133,7 @@ func (v *vipVisitTracker) markVisited(actor string, record crm.RecordID, hour in
 // caller is not its owner.
 func (rd *Reader) NotifyOwnerIfVIP(e *crm.Entity, rec *crm.Record) error {
 	actor := rd.Actor
-	tags, owner := e.Field("tags"), e.Field("owner")
+	tags, owner := e.Field(field.Tags), e.Field(field.Owner)
 	if tags == nil || owner == nil || !access.NeedsAuthorization(actor) {
 		return nil
 	}
@@ -141,14 +142,14 @@ func (rd *Reader) NotifyOwnerIfVIP(e *crm.Entity, rec *crm.Record) error {
 		return nil
 	}
 	users := rd.Schema().Entity(owner.Target)
-	if users == nil || users.Field("email") == nil || rec.Value(owner.ID).IsNull() {
+	if users == nil || users.Field(field.Email) == nil || rec.Value(owner.ID).IsNull() {
 		return nil
 	}
 	user, err := rd.Record(users.ID, rec.Value(owner.ID).Link())
 	if user == nil || err != nil {
 		return err
 	}
-	ownerEmail := users.Row(user).Text("email")
+	ownerEmail := users.Row(user).Text(field.Email)
 	if crm.FoldCase(ownerEmail) != crm.FoldCase(actor) && rd.App.visits.markVisited(actor, rec.ID, rd.App.Now().Unix()/3600) {
 		message := actor + " opened " + e.TitleOf(rec) + ", a record that you own and that is tagged " + tagVIP
 		rd.App.queueReviewItem(crm.KindNotice, ownerEmail, e.Name, rec.ID, codeVIPOpened, message)

@@ -9,6 +9,7 @@ import (
 
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/catalog"
+	"github.com/tradepost-crm/tradepost/crm/field"
 	"github.com/tradepost-crm/tradepost/internal/audit"
 	"github.com/tradepost-crm/tradepost/store"
 )
@@ -28,10 +29,10 @@ const newAddressAge = 7 * 24 * time.Hour
 
 var (
 	messageKinds = []string{"email", "letter", "fax", "chat", "web_form"}
-	mailFields   = []string{"mailbox", "delivery", "message_id"} // mark an email even if its kind was changed
+	mailFields   = []string{field.Mailbox, field.Delivery, field.MessageID} // mark an email even if its kind was changed
 	// subjectLinks are the links from a message to what it is about. Each is named after its entity.
-	subjectLinks    = []string{"account", "contact", "lead", "case", "quote", "order", "invoice"}
-	recipientFields = []string{"recipients", "copies", "blind_copies", "number"}
+	subjectLinks    = []string{field.Account, field.Contact, field.Lead, field.Case, field.Quote, field.Order, field.Invoice}
+	recipientFields = []string{field.Recipients, field.Copies, field.BlindCopies, field.Number}
 )
 
 func (s *auditState) addLinks(e *crm.Entity, r *crm.Record) {
@@ -44,8 +45,8 @@ func (s *auditState) addLinks(e *crm.Entity, r *crm.Record) {
 
 // addSubjects adds the records that an activity is about, if it is a message.
 func (s *auditState) addSubjects(e *crm.Entity, activity *crm.Record) {
-	isSet := func(field string) bool { return e.Row(activity).Has(field) }
-	if slices.Contains(messageKinds, e.Row(activity).Text("kind")) || slices.ContainsFunc(mailFields, isSet) {
+	isSet := func(name string) bool { return e.Row(activity).Has(name) }
+	if slices.Contains(messageKinds, e.Row(activity).Text(field.Kind)) || slices.ContainsFunc(mailFields, isSet) {
 		s.addLinks(e, activity)
 	}
 }
@@ -57,7 +58,7 @@ func (v *Encoder) FieldsToRead(e *crm.Entity) []*crm.Field {
 	}
 	v.hasSubjects = true
 	fields := slices.Clone(v.Fields)
-	for _, name := range slices.Concat([]string{"kind"}, mailFields, subjectLinks) {
+	for _, name := range slices.Concat([]string{field.Kind}, mailFields, subjectLinks) {
 		if f := e.Field(name); f != nil && !slices.Contains(fields, f) {
 			fields = append(fields, f)
 		}
@@ -100,7 +101,7 @@ func (c *Call) discloseSubjects() error {
 			if e.ID == catalog.Activity {
 				state.addSubjects(e, r)
 			} else if r != nil {
-				r, err = LinkedRecord(rd, e, r, "case")
+				r, err = LinkedRecord(rd, e, r, field.Case)
 				state.addLinks(rd.Schema().Entity("case"), r)
 			}
 			if err != nil {
@@ -213,38 +214,38 @@ func (a *App) sendAction(rd *store.Reader, sender string, e *crm.Entity, message
 	unknown, unproven := slices.Clone(to), slices.Clone(to)
 	recognize := func(r *crm.Record) {
 		entity := rd.Schema().EntityByID(r.Entity)
-		isNew := func(field string) bool {
-			if !entity.Row(r).Has(field) {
+		isNew := func(name string) bool {
+			if !entity.Row(r).Has(name) {
 				return false
 			}
-			s := entity.Row(r).Cell(field).Stamp
+			s := entity.Row(r).Cell(name).Stamp
 			return strings.EqualFold(s.Actor, sender) && a.Now().Sub(s.HLC.Time()) < newAddressAge
 		}
-		for _, field := range []string{"email", "fax"} {
-			matches := func(address string) bool { return strings.EqualFold(address, entity.Row(r).Text(field)) }
-			if unknown = slices.DeleteFunc(unknown, matches); !isNew(field) && !isNew("account") {
+		for _, name := range []string{field.Email, field.Fax} {
+			matches := func(address string) bool { return strings.EqualFold(address, entity.Row(r).Text(name)) }
+			if unknown = slices.DeleteFunc(unknown, matches); !isNew(name) && !isNew(field.Account) {
 				unproven = slices.DeleteFunc(unproven, matches)
 			}
 		}
 	}
-	for _, link := range []string{"contact", "lead", "account"} {
+	for _, link := range []string{field.Contact, field.Lead, field.Account} {
 		if r, err := LinkedRecord(rd, e, message, link); err != nil {
 			return "", err
 		} else if r != nil {
 			recognize(r)
 		}
 	}
-	account := e.Row(message).Value("account")
+	account := e.Row(message).Value(field.Account)
 	for _, people := range []*crm.Entity{rd.Schema().Entity("user"), rd.Schema().Entity("contact")} {
-		if people == nil || !slices.ContainsFunc(people.Indexes, func(x crm.Index) bool { return slices.Equal(x.Fields, []string{"email"}) }) {
+		if people == nil || !slices.ContainsFunc(people.Indexes, func(x crm.Index) bool { return slices.Equal(x.Fields, []string{field.Email}) }) {
 			continue
 		}
 		for _, address := range slices.Clone(unproven) {
-			for r, err := range rd.Having(people, people.Field("email"), crm.EmailValue(address)) {
+			for r, err := range rd.Having(people, people.Field(field.Email), crm.EmailValue(address)) {
 				if err != nil {
 					return "", err
 				}
-				if r.Entity == catalog.User || !account.IsNull() && people.Row(r).Value("account").Equal(account) {
+				if r.Entity == catalog.User || !account.IsNull() && people.Row(r).Value(field.Account).Equal(account) {
 					recognize(r)
 				}
 			}
@@ -282,7 +283,7 @@ func (c *Call) AuditScheduledExport(ctx context.Context, schedule *crm.Record, t
 func ScheduledRecipients(rd *store.Reader, e *crm.Entity, r *crm.Record, at time.Time) ([]string, error) {
 	past, err := rd.History(r)
 	for ; err == nil; r, past = r.BeforeLastChange(past[0]), past[1:] {
-		if to := e.Row(r).Value("to"); !to.IsNull() && !e.Row(r).Cell("to").Stamp.HLC.Time().After(at) {
+		if to := e.Row(r).Value(field.To); !to.IsNull() && !e.Row(r).Cell(field.To).Stamp.HLC.Time().After(at) {
 			return addressesIn(to), nil
 		}
 		if len(past) == 0 {

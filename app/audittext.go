@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/field"
 	"github.com/tradepost-crm/tradepost/store"
 )
 
@@ -29,7 +30,7 @@ func RedactReason(text string) string {
 
 // redactName removes the first and last name of a person from text.
 func redactName(text string, e *crm.Entity, person *crm.Record) string {
-	name := e.Row(person).Text("first_name") + " " + e.Row(person).Text("last_name")
+	name := e.Row(person).Text(field.FirstName) + " " + e.Row(person).Text(field.LastName)
 	parts := word.FindAllString(crm.FoldText(name), -1)
 	return word.ReplaceAllStringFunc(text, func(w string) string {
 		if slices.Contains(parts, crm.FoldText(w)) {

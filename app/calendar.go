@@ -8,6 +8,7 @@ import (
 	"golang.org/x/text/language"
 
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/field"
 	"github.com/tradepost-crm/tradepost/crm/report"
 	"github.com/tradepost-crm/tradepost/internal/phone"
 )
@@ -20,9 +21,9 @@ func (rd *Reader) Calendar() (report.Calendar, error) {
 	if err != nil {
 		return report.Calendar{}, err
 	}
-	locales, country := []string{p.rd.Row(p.user).Text("locale"), rd.Languages}, ""
+	locales, country := []string{p.rd.Row(p.user).Text(field.Locale), rd.Languages}, ""
 	if len(p.sites) > 0 {
-		locales, country = append(locales, p.rd.Row(p.sites[0]).Text("language")), p.rd.Row(p.sites[0]).Text("country")
+		locales, country = append(locales, p.rd.Row(p.sites[0]).Text(field.Language)), p.rd.Row(p.sites[0]).Text(field.Country)
 	}
 	month, err := p.fiscalYearStart()
 	return report.Calendar{Zone: p.zone(rd.Caller), FirstWeekday: firstWeekday(locales, phone.Region(country)), FiscalYearStart: month}, err
@@ -35,18 +36,18 @@ func (p profile) fiscalYearStart() (time.Month, error) {
 	}
 	site := ""
 	if len(p.sites) > 0 {
-		site = crm.FoldText(p.rd.Row(p.sites[0]).Text("name"))
+		site = crm.FoldText(p.rd.Row(p.sites[0]).Text(field.Name))
 	}
 	start := time.January
 	for rec, err := range p.rd.Scan(e) {
 		if err != nil {
 			return start, err
 		}
-		month, err := time.Parse("January", p.rd.Row(rec).Text("fiscal_year_start"))
+		month, err := time.Parse("January", p.rd.Row(rec).Text(field.FiscalYearStart))
 		if err != nil {
 			continue // not set
 		}
-		if s := crm.FoldText(p.rd.Row(rec).Text("site")); s == "" {
+		if s := crm.FoldText(p.rd.Row(rec).Text(field.Site)); s == "" {
 			start = month.Month()
 		} else if s == site {
 			return month.Month(), nil

@@ -7,6 +7,7 @@ import (
 
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/field"
 	"github.com/tradepost-crm/tradepost/store"
 )
 
@@ -91,10 +92,10 @@ func (rd *Reader) SearchHit(e *crm.Entity, rec *crm.Record) api.SearchHit {
 // UserRecord returns the record of the caller, or nil if the caller is not a user.
 func (rd *Reader) UserRecord() (*crm.Record, error) {
 	e := rd.Schema().Entity("user")
-	if e == nil || e.Field("email") == nil || !e.Field("email").Unique {
+	if e == nil || e.Field(field.Email) == nil || !e.Field(field.Email).Unique {
 		return nil, nil
 	}
-	id, found, err := rd.Lookup(e, e.Field("email"), crm.EmailValue(rd.Actor))
+	id, found, err := rd.Lookup(e, e.Field(field.Email), crm.EmailValue(rd.Actor))
 	if !found || err != nil {
 		return nil, err
 	}

@@ -11,6 +11,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/field"
 )
 
 // JSON is a result of type T that is already encoded. Use cases that return many records write
@@ -131,7 +132,7 @@ func (v *Encoder) Title(f *crm.Field, id crm.RecordID) string {
 // EntityKey returns the JSON key that holds a record's entity: "entity", or "_entity" if a field has that
 // name.
 func EntityKey(e *crm.Entity) string {
-	if e.Field("entity") != nil {
+	if e.Field(field.Entity) != nil {
 		return "_entity"
 	}
 	return "entity"

@@ -6,6 +6,7 @@ import (
 
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/catalog"
+	"github.com/tradepost-crm/tradepost/crm/field"
 	"github.com/tradepost-crm/tradepost/store"
 )
 
@@ -55,14 +56,14 @@ func checkFileLimits(rd *store.Reader, c Caller, req crm.Request, maxSize int64)
 		case err != nil:
 			return err
 		case rec == nil:
-		case !e.Row(rec).Has("size"): // the decision reports required fields
+		case !e.Row(rec).Has(field.Size): // the decision reports required fields
 		case fileSize(e, rec) < 1:
 			return Invalid("size", "the file must not be empty")
 		case fileSize(e, rec) > maxSize && op.Kind != crm.OpRestore:
 			message := fmt.Sprintf("the maximum file size is %d bytes, but this file has %d: "+
 				"reduce its size, or store it elsewhere and add a note with a link",
 				maxSize, fileSize(e, rec))
-			return &crm.Error{Code: crm.CodeTooLarge, Item: e.Row(rec).Text("name"), Message: message}
+			return &crm.Error{Code: crm.CodeTooLarge, Item: e.Row(rec).Text(field.Name), Message: message}
 		default:
 			added[creator] += max(fileSize(e, rec), minFileCost)
 		}
@@ -93,7 +94,7 @@ func addedRecord(rd *store.Reader, op *crm.Op, actor string) (rec *crm.Record, c
 	return nil, "", nil
 }
 
-func fileSize(e *crm.Entity, file *crm.Record) int64 { return e.Row(file).Value("size").Int() }
+func fileSize(e *crm.Entity, file *crm.Record) int64 { return e.Row(file).Value(field.Size).Int() }
 
 // checkStoredFiles returns a CodeFileQuota error if adding size bytes would exceed the actor's quota.
 func checkStoredFiles(rd *store.Reader, e *crm.Entity, actor string, size int64) error {

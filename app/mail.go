@@ -5,6 +5,7 @@ import (
 
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/catalog"
+	"github.com/tradepost-crm/tradepost/crm/field"
 	"github.com/tradepost-crm/tradepost/internal/mail"
 )
 
@@ -22,7 +23,7 @@ type Recipient struct{ Email, Name, Language string }
 // RecipientOf returns the recipient for a user or contact record.
 func RecipientOf(e *crm.Entity, r *crm.Record) Recipient {
 	row := e.Row(r)
-	return Recipient{row.Text("email"), e.TitleOf(r), row.Text("locale")}
+	return Recipient{row.Text(field.Email), e.TitleOf(r), row.Text(field.Locale)}
 }
 
 // checkSendsEmail refuses an edit that would queue an email as a side effect, such as an import of exported activities.

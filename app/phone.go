@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/field"
 	"github.com/tradepost-crm/tradepost/internal/phone"
 	"github.com/tradepost-crm/tradepost/store"
 )
@@ -105,5 +106,5 @@ func (n PhoneNormalizer) country(e *crm.Entity, id crm.RecordID, cells []crm.Inp
 			return n.country(parent, rec.Value(f.ID).Link(), nil, depth-1)
 		}
 	}
-	return n.Reader.SiteCountry(e.Row(rec).Text("site")) // a user or a letterhead has a site
+	return n.Reader.SiteCountry(e.Row(rec).Text(field.Site)) // a user or a letterhead has a site
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/access"
 	"github.com/tradepost-crm/tradepost/crm/derive"
+	"github.com/tradepost-crm/tradepost/crm/field"
 	"github.com/tradepost-crm/tradepost/fleet/discovery"
 	"github.com/tradepost-crm/tradepost/store"
 )
@@ -34,10 +35,10 @@ func (c *Call) SignInSites(ctx context.Context, clientSite string) (sites []stri
 	}
 	_, err = c.App.Read(ctx, Caller{Actor: fleetActor}, Local, func(rd *store.Reader) error {
 		e := rd.Schema().Entity("user")
-		if e == nil || e.Field("email") == nil || !e.Field("email").Unique {
+		if e == nil || e.Field(field.Email) == nil || !e.Field(field.Email).Unique {
 			return nil
 		}
-		id, ok, err := rd.Lookup(e, e.Field("email"), crm.EmailValue(c.Actor))
+		id, ok, err := rd.Lookup(e, e.Field(field.Email), crm.EmailValue(c.Actor))
 		if !ok || err != nil {
 			return err
 		}
@@ -83,7 +84,7 @@ func (a *App) useHomeTerritory(rd *store.Reader, req *crm.Request) error {
 		return nil
 	}
 	p, err := a.profileOf(rd, req.Actor)
-	if err != nil || len(p.sites) == 0 || strings.EqualFold(p.rd.Row(p.sites[0]).Text("name"), a.cfg.Site) {
+	if err != nil || len(p.sites) == 0 || strings.EqualFold(p.rd.Row(p.sites[0]).Text(field.Name), a.cfg.Site) {
 		return err
 	}
 	ops := slices.Clone(req.Ops)
@@ -108,7 +109,7 @@ func (rc roamingClient) assignTerritory(schema *crm.Schema, ops []crm.Op) error 
 		if op.Kind != crm.OpCreate || e == nil || e.Home != crm.HomeRoot || e.System {
 			continue
 		}
-		f := e.Field(cmp.Or(e.Parent, "territory"))
+		f := e.Field(cmp.Or(e.Parent, field.Territory))
 		isSet := func(f *crm.Field) bool {
 			return f != nil && slices.ContainsFunc(op.Cells, func(c crm.Input) bool { return c.Field == f.ID && !c.Value.IsNull() })
 		}

@@ -9,6 +9,7 @@ import (
 
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/access"
+	"github.com/tradepost-crm/tradepost/crm/field"
 	"github.com/tradepost-crm/tradepost/crm/money"
 	"github.com/tradepost-crm/tradepost/crm/query"
 	"github.com/tradepost-crm/tradepost/store"
@@ -105,12 +106,12 @@ func (a *App) profileOf(rd *store.Reader, actor string) (p profile, err error) {
 		return p, err
 	}
 	if access.NeedsAuthorization(actor) {
-		if p.user, err = p.find("user", "email", crm.EmailValue(actor)); err != nil {
+		if p.user, err = p.find("user", field.Email, crm.EmailValue(actor)); err != nil {
 			return p, err
 		}
 	}
-	for _, name := range slices.Compact([]string{p.rd.Row(p.user).Text("site"), a.cfg.Site}) {
-		site, err := p.find("site", "name", crm.TextValue(name))
+	for _, name := range slices.Compact([]string{p.rd.Row(p.user).Text(field.Site), a.cfg.Site}) {
+		site, err := p.find("site", field.Name, crm.TextValue(name))
 		if err != nil {
 			return p, err
 		}
@@ -139,7 +140,7 @@ func (p profile) zone(c Caller) *time.Location {
 		return c.RequestZone
 	}
 	for _, rec := range append([]*crm.Record{p.user}, p.sites...) {
-		name := p.rd.Row(rec).Text("time_zone")
+		name := p.rd.Row(rec).Text(field.TimeZone)
 		// A name is validated by the node that stores it, so only a node with an older time zone database can
 		// fail here.
 		if zone, err := TimeZone(name); name != "" && err == nil {

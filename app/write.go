@@ -10,6 +10,7 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/access"
 	"github.com/tradepost-crm/tradepost/crm/catalog"
+	"github.com/tradepost-crm/tradepost/crm/field"
 	"github.com/tradepost-crm/tradepost/internal/audit"
 	"github.com/tradepost-crm/tradepost/store"
 )
@@ -246,18 +247,18 @@ func checkBookmarks(rd *store.Reader, actor string, ops []crm.Op) error {
 		}
 		draft := ops[i].Draft()
 		row := bookmark.Row(draft)
-		if row.Text("user") == "" || row.Text("entity") == "" || row.Text("record") == "" { // the decision reports required fields
+		if row.Text(field.User) == "" || row.Text(field.Entity) == "" || row.Text(field.Record) == "" { // the decision reports required fields
 			continue
 		}
-		if access.NeedsAuthorization(actor) && crm.FoldCase(row.Text("user")) != crm.FoldCase(actor) {
+		if access.NeedsAuthorization(actor) && crm.FoldCase(row.Text(field.User)) != crm.FoldCase(actor) {
 			message := "you can add " + strings.ToLower(bookmark.Plural) + " only for yourself; set user to " + actor
 			return &crm.Error{Code: crm.CodeForbidden, Item: "user", Message: message}
 		}
-		id, err := ParseID("record", row.Text("record"))
+		id, err := ParseID("record", row.Text(field.Record))
 		if err != nil {
 			return err
 		}
-		e, _, err := LiveRecord(rd, row.Text("entity"), id)
+		e, _, err := LiveRecord(rd, row.Text(field.Entity), id)
 		createsRecord := func(op crm.Op) bool { return op.Kind.MayCreate() && op.Ref() == e.Ref(id) }
 		if err != nil && (e == nil || !slices.ContainsFunc(ops, createsRecord)) {
 			return err

@@ -3,6 +3,8 @@ package crm
 import (
 	"slices"
 	"strings"
+
+	"github.com/tradepost-crm/tradepost/crm/field"
 )
 
 // A Layout specifies which fields of an entity are displayed, and where. An empty part means the default.
@@ -86,7 +88,8 @@ func (e *Entity) defaultColumns() []string {
 		func(f *Field) bool { return f.Kind != Address && f.Kind != Choices },
 	} {
 		for _, f := range e.ActiveFields() {
-			if len(out) < maxListColumns && matches(f) && !slices.Contains(out, f.Name) && f.Name != "external_id" && !e.maintainsForSetting(f) {
+			if len(out) < maxListColumns && matches(f) && !slices.Contains(out, f.Name) &&
+				f.Name != field.ExternalID && !e.maintainsForSetting(f) {
 				out = append(out, f.Name)
 			}
 		}

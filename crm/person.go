@@ -3,13 +3,15 @@ package crm
 import (
 	"slices"
 	"strings"
+
+	"github.com/tradepost-crm/tradepost/crm/field"
 )
 
-var personFields = []string{"first_name", "last_name", "email"}
+var personFields = []string{field.FirstName, field.LastName, field.Email}
 
 // IsPerson reports whether the records of e are people: contacts or leads with a last_name field.
 func (e *Entity) IsPerson() bool {
-	return (e.Name == "contact" || e.Name == "lead") && e.Field("last_name") != nil
+	return (e.Name == "contact" || e.Name == "lead") && e.Field(field.LastName) != nil
 }
 
 // IdentifiesPerson reports whether f is the first name, last name or email address of a person. A person needs at
@@ -29,15 +31,15 @@ func (e *Entity) CheckPerson(value func(FieldID) Value) *Error {
 
 // TitleFrom returns the display name of a record, given the text of its fields. A person whose title fields are empty
 // is shown by email address.
-func (e *Entity) TitleFrom(text func(field string) string) string {
+func (e *Entity) TitleFrom(text func(fieldName string) string) string {
 	var parts []string
 	for _, name := range e.Title {
 		if s := text(name); s != "" {
 			parts = append(parts, s)
 		}
 	}
-	if parts == nil && e.IsPerson() && e.Field("email") != nil {
-		return text("email")
+	if parts == nil && e.IsPerson() && e.Field(field.Email) != nil {
+		return text(field.Email)
 	}
 	return strings.Join(parts, " ")
 }

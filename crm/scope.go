@@ -1,5 +1,7 @@
 package crm
 
+import "github.com/tradepost-crm/tradepost/crm/field"
+
 // Scope says where an entity's records may be changed. A master may change records of every scope. Package
 // decide enforces it by the node that made the edit, whoever the actor is.
 type Scope string
@@ -15,7 +17,7 @@ const (
 var Scopes = []Scope{ScopeTerritory, ScopeSite, ScopeCompany}
 
 // SiteField is the text field that names the site of a site setting.
-const SiteField = "site"
+const SiteField = field.Site
 
 // IsSettings reports whether the entity's records are site or company settings.
 func (e *Entity) IsSettings() bool { return e.Scope == ScopeSite || e.Scope == ScopeCompany }

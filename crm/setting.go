@@ -8,6 +8,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"github.com/tradepost-crm/tradepost/crm/field"
 )
 
 // Fields of every entity with OptionSource. The decision maintains them.
@@ -47,7 +49,7 @@ type Setting struct {
 
 // SettingOf reads a record of an entity with OptionSource. The result has no group.
 func SettingOf(e *Entity, r *Record) *Setting {
-	s := &Setting{ID: r.ID.String(), Record: r, Result: e.Row(r).Text("result")}
+	s := &Setting{ID: r.ID.String(), Record: r, Result: e.Row(r).Text(field.Result)}
 	if len(e.Title) > 0 {
 		s.Name = e.Row(r).Text(e.Title[0])
 	}
@@ -223,7 +225,7 @@ func settingsOf(schema *Schema, records []*Record) map[string]Settings {
 
 func sortSettings(e *Entity, list Settings) {
 	position := func(s *Setting) int64 {
-		if v := e.Row(s.Record).Value("position"); !v.IsNull() {
+		if v := e.Row(s.Record).Value(field.Position); !v.IsNull() {
 			return v.Int()
 		}
 		return math.MaxInt64

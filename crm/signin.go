@@ -1,6 +1,10 @@
 package crm
 
-import "slices"
+import (
+	"slices"
+
+	"github.com/tradepost-crm/tradepost/crm/field"
+)
 
 // Fields of a site that determine which credentials it holds.
 const (
@@ -14,8 +18,8 @@ const FirstCredentialTerritory TerritoryID = 1 << 30
 
 func siteSignInFields() []*Field {
 	return []*Field{
-		field(SiteSignInFor, "signin_for", "Allow sign-in for users of sites", Choices).with(indexed),
-		field(SiteCredentialTerritory, "credential_territory", "Credential territory", Integer).with(autoNumbered),
+		newField(SiteSignInFor, "signin_for", "Allow sign-in for users of sites", Choices).with(indexed),
+		newField(SiteCredentialTerritory, "credential_territory", "Credential territory", Integer).with(autoNumbered),
 	}
 }
 
@@ -40,7 +44,7 @@ func SiteByName(v Finder, name string) (*Record, error) {
 // office has added for the user. The schema must have the entity "user".
 func SignInSites(s *Schema, user *Record) (own string, added []string) {
 	row := s.Entity("user").Row(user)
-	return row.Text("site"), row.Value("signin_sites").Set()
+	return row.Text(field.Site), row.Value(field.SigninSites).Set()
 }
 
 // AdmitsUsersOf reports whether a branch accepts sign-ins from users of any of the given sites.

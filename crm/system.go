@@ -145,7 +145,7 @@ const (
 	RuleActive     FieldID = 22 // empty means yes
 )
 
-func field(id FieldID, name, label string, k Kind) *Field {
+func newField(id FieldID, name, label string, k Kind) *Field {
 	return &Field{ID: id, Name: name, Label: label, Kind: k}
 }
 
@@ -186,57 +186,57 @@ func systemEntities() []*Entity {
 		{ID: EntityEntity, Name: "entity", Label: "Object", Plural: "Objects",
 			properties: SystemProperties{AffectsDecisions: true},
 			Home:       HomeShared, Scope: ScopeCompany, System: true, Title: []string{"name"}, Fields: []*Field{
-				field(MetaNumber, "number", "Number", Integer).with(unique), field(MetaName, "name", "Name", Text).with(unique),
-				field(MetaDefinition, "definition", "Definition", Text).with(required)}},
+				newField(MetaNumber, "number", "Number", Integer).with(unique), newField(MetaName, "name", "Name", Text).with(unique),
+				newField(MetaDefinition, "definition", "Definition", Text).with(required)}},
 		{ID: EntityField, Name: "field", Label: "Field", Plural: "Fields",
 			properties: SystemProperties{AffectsDecisions: true},
 			Home:       HomeShared, Scope: ScopeCompany, System: true, Title: []string{"name"}, Fields: []*Field{
-				field(MetaNumber, "number", "Number", Integer).with(required), field(MetaName, "name", "Name", Text).with(required),
-				field(MetaDefinition, "definition", "Definition", Text).with(required),
-				field(MetaEntity, "entity", "Object", Integer).with(required).with(indexed)}},
+				newField(MetaNumber, "number", "Number", Integer).with(required), newField(MetaName, "name", "Name", Text).with(required),
+				newField(MetaDefinition, "definition", "Definition", Text).with(required),
+				newField(MetaEntity, "entity", "Object", Integer).with(required).with(indexed)}},
 		{ID: EntityTerritory, Name: "territory", Label: "Territory", Plural: "Territories",
 			properties: SystemProperties{AffectsDecisions: true},
 			Home:       HomeShared, Scope: ScopeCompany, System: true, Title: []string{"name"}, Fields: []*Field{
-				field(TerritoryCode, "code", "Code", Text).with(unique).with(ignoreCase).with(searchable),
-				field(TerritoryName, "name", "Name", Text).with(required).with(searchable),
-				field(TerritoryNumber, "number", "Number", Integer).with(autoNumbered)}},
+				newField(TerritoryCode, "code", "Code", Text).with(unique).with(ignoreCase).with(searchable),
+				newField(TerritoryName, "name", "Name", Text).with(required).with(searchable),
+				newField(TerritoryNumber, "number", "Number", Integer).with(autoNumbered)}},
 		{ID: EntitySite, Name: "site", Label: "Site", Plural: "Sites",
 			properties: SystemProperties{AffectsDecisions: true},
 			Home:       HomeShared, Scope: ScopeCompany, System: true, Title: []string{"name"}, Fields: append([]*Field{
-				field(SiteName, "name", "Name", Text).with(unique).with(ignoreCase).with(searchable),
-				field(SiteCity, "city", "City", Text).with(searchable),
-				field(SiteTerritories, "territories", "Territories", Choices), field(SiteHome, "home_territory", "Default territory", Text),
-				field(SiteCountry, "country", "Country", Text), field(SiteLanguage, "language", "Language", Text),
-				field(SiteLeaseHours, "lease_hours", "Offline time limit (hours)", Integer),
-				field(SiteFileCacheMB, "file_cache_mb", "File cache (MB)", Integer),
-				field(SiteFileRateKbps, "file_rate_kbps", "File transfer limit (kbit/s)", Integer),
-				field(SiteTimeZone, "time_zone", "Time zone", Text).with(maxBytes(64))}, siteSignInFields()...)},
+				newField(SiteName, "name", "Name", Text).with(unique).with(ignoreCase).with(searchable),
+				newField(SiteCity, "city", "City", Text).with(searchable),
+				newField(SiteTerritories, "territories", "Territories", Choices), newField(SiteHome, "home_territory", "Default territory", Text),
+				newField(SiteCountry, "country", "Country", Text), newField(SiteLanguage, "language", "Language", Text),
+				newField(SiteLeaseHours, "lease_hours", "Offline time limit (hours)", Integer),
+				newField(SiteFileCacheMB, "file_cache_mb", "File cache (MB)", Integer),
+				newField(SiteFileRateKbps, "file_rate_kbps", "File transfer limit (kbit/s)", Integer),
+				newField(SiteTimeZone, "time_zone", "Time zone", Text).with(maxBytes(64))}, siteSignInFields()...)},
 		{ID: EntityNode, Name: "node", Label: "Node", Plural: "Nodes",
 			Home: HomeShared, Scope: ScopeCompany, System: true, Title: []string{"number"}, Fields: append([]*Field{
-				field(NodeNumber, "number", "Number", Integer).with(autoNumbered), field(NodeSite, "site", "Site", Text).with(required).with(indexed),
-				field(NodeRole, "role", "Role", Choice).with(required).with(options("master", "replica")),
-				field(NodeSyncAddr, "sync_address", "Sync address", Text), field(NodeHTTPAddr, "http_address", "HTTP address", Text),
-				field(NodeStatus, "status", "Status", Choice).with(options("active", "removed")), field(NodeCity, "city", "City", Text),
-				field(NodeRaftAddr, "raft_address", "Raft address", Text),
-				field(NodeSuffrage, "suffrage", "Voting status", Choice).with(options("voter", "nonvoter")),
-				field(NodeAuditHead, "audit_head", "Audit log tree head", Text),
-				field(NodeLease, "lease", "Lease", Text),
-				field(NodeProtocol, "protocol", "Protocol", Integer)}, append(serviceFields(), rolloutFields()...)...)},
+				newField(NodeNumber, "number", "Number", Integer).with(autoNumbered), newField(NodeSite, "site", "Site", Text).with(required).with(indexed),
+				newField(NodeRole, "role", "Role", Choice).with(required).with(options("master", "replica")),
+				newField(NodeSyncAddr, "sync_address", "Sync address", Text), newField(NodeHTTPAddr, "http_address", "HTTP address", Text),
+				newField(NodeStatus, "status", "Status", Choice).with(options("active", "removed")), newField(NodeCity, "city", "City", Text),
+				newField(NodeRaftAddr, "raft_address", "Raft address", Text),
+				newField(NodeSuffrage, "suffrage", "Voting status", Choice).with(options("voter", "nonvoter")),
+				newField(NodeAuditHead, "audit_head", "Audit log tree head", Text),
+				newField(NodeLease, "lease", "Lease", Text),
+				newField(NodeProtocol, "protocol", "Protocol", Integer)}, append(serviceFields(), rolloutFields()...)...)},
 		reviewEntity(),
 		{ID: EntityPurge, Name: "purge", Label: "Purge", Plural: "Purges",
 			Home: HomeHeadOffice, Scope: ScopeSite, System: true, Title: []string{"territory"}, Fields: []*Field{
-				field(PurgeSite, "site", "Site", Text).with(required).with(indexed), field(PurgeNode, "node", "Node", Integer).with(required),
-				field(PurgeTerritory, "territory", "Territory", Text).with(required),
-				field(PurgeRev, "left_rev", "Removed at revision", Integer).with(required),
-				field(PurgeCount, "count", "Records purged", Integer), field(PurgeRemaining, "left", "Records remaining", Integer)}},
+				newField(PurgeSite, "site", "Site", Text).with(required).with(indexed), newField(PurgeNode, "node", "Node", Integer).with(required),
+				newField(PurgeTerritory, "territory", "Territory", Text).with(required),
+				newField(PurgeRev, "left_rev", "Removed at revision", Integer).with(required),
+				newField(PurgeCount, "count", "Records purged", Integer), newField(PurgeRemaining, "left", "Records remaining", Integer)}},
 		{ID: EntityJoinToken, Name: "join_token", Label: "Join token", Plural: "Join tokens",
 			properties: SystemProperties{AffectsDecisions: true},
 			Home:       HomeHeadOffice, Scope: ScopeCompany, System: true, Title: []string{"token"}, Fields: []*Field{
-				field(JoinTokenID, "token", "Token", Text).with(unique), field(JoinTokenHash, "hash", "Hash", Text).with(required),
-				field(JoinTokenSite, "site", "Site", Text).with(required),
-				field(JoinTokenRole, "role", "Role", Choice).with(required).with(options("master", "replica")),
-				field(JoinTokenUntil, "until", "Valid until", Instant).with(required),
-				field(JoinTokenStatus, "status", "Status", Choice).with(options("open", "used", "revoked")), field(JoinTokenNode, "node", "Node", Integer)}},
+				newField(JoinTokenID, "token", "Token", Text).with(unique), newField(JoinTokenHash, "hash", "Hash", Text).with(required),
+				newField(JoinTokenSite, "site", "Site", Text).with(required),
+				newField(JoinTokenRole, "role", "Role", Choice).with(required).with(options("master", "replica")),
+				newField(JoinTokenUntil, "until", "Valid until", Instant).with(required),
+				newField(JoinTokenStatus, "status", "Status", Choice).with(options("open", "used", "revoked")), newField(JoinTokenNode, "node", "Node", Integer)}},
 		pluginEntity(), phoneLineEntity(), modelEntity(),
 		ruleEntity(), mergeEntity(), permissionEntity(), credentialEntity(), serviceAccountEntity(), breakGlassEntity(),
 		jobQueueEntity(), queuedJobEntity(), webhookEntity(), mirrorEntity(), campaignClaimEntity(), consentRequestEntity(),
@@ -248,24 +248,24 @@ func ruleEntity() *Entity {
 		properties: SystemProperties{AffectsDecisions: true},
 		Home:       HomeShared, Scope: ScopeCompany, System: true, Title: []string{"name"},
 		Fields: []*Field{
-			field(RuleName, "name", "Name", Text).with(required).with(ignoreCase).with(searchable).with(maxBytes(120)).with(func(f *Field) { f.Unique = true }),
-			field(RuleEntity, "entity", "Object", Text).with(required).with(indexed),
-			field(RuleKindField, "kind", "Kind", Choice).with(required).with(options("validation", "required", "move", "default", "computed")),
-			field(RuleField, "field", "Field", Text),
-			field(RuleExpression, "expression", "Expression", Text).with(required).with(maxBytes(4096)),
-			field(RuleMessage, "message", "Message", Text).with(maxBytes(500)),
-			field(RuleActive, "active", "Active", Bool)}}
+			newField(RuleName, "name", "Name", Text).with(required).with(ignoreCase).with(searchable).with(maxBytes(120)).with(func(f *Field) { f.Unique = true }),
+			newField(RuleEntity, "entity", "Object", Text).with(required).with(indexed),
+			newField(RuleKindField, "kind", "Kind", Choice).with(required).with(options("validation", "required", "move", "default", "computed")),
+			newField(RuleField, "field", "Field", Text),
+			newField(RuleExpression, "expression", "Expression", Text).with(required).with(maxBytes(4096)),
+			newField(RuleMessage, "message", "Message", Text).with(maxBytes(500)),
+			newField(RuleActive, "active", "Active", Bool)}}
 }
 
 func mergeEntity() *Entity {
 	return &Entity{ID: EntityMerge, Name: "merge", Label: "Merge", Plural: "Merges",
 		properties: SystemProperties{AffectsDecisions: true, NoHistory: true}, // an unmerge must erase the saved values
 		Home:       HomeRoot, Scope: ScopeTerritory, System: true, Title: []string{"title"}, Fields: []*Field{
-			field(MergeEntity, "of", "Object", Text).with(required), field(MergeRecord, "record", "Record", Text).with(required).with(indexed),
-			field(MergeInto, "into", "Merged into", Text).with(required).with(indexed), field(MergeTitle, "title", "Title", Text),
-			field(MergeStatus, "status", "Status", Choice).with(required).with(options(StatusMerged, StatusUndone)),
-			field(MergeTerritory, "territory_number", "Territory number", Integer), field(MergeMovedLinks, "moved", "Records moved by the merge", Text),
-			field(MergeKeys, "keys", "Merged keys", Choices).with(indexed)}}
+			newField(MergeEntity, "of", "Object", Text).with(required), newField(MergeRecord, "record", "Record", Text).with(required).with(indexed),
+			newField(MergeInto, "into", "Merged into", Text).with(required).with(indexed), newField(MergeTitle, "title", "Title", Text),
+			newField(MergeStatus, "status", "Status", Choice).with(required).with(options(StatusMerged, StatusUndone)),
+			newField(MergeTerritory, "territory_number", "Territory number", Integer), newField(MergeMovedLinks, "moved", "Records moved by the merge", Text),
+			newField(MergeKeys, "keys", "Merged keys", Choices).with(indexed)}}
 }
 
 func reviewEntity() *Entity {
@@ -275,19 +275,19 @@ func reviewEntity() *Entity {
 		Home:       HomeRoot, Scope: ScopeTerritory, System: true, Title: []string{"message"},
 		Indexes: []Index{{ID: 1, Fields: []string{"status", "created_at"}}},
 		Fields: []*Field{
-			field(ReviewKind, "kind", "Kind", Choice).with(required).with(kinds),
-			field(ReviewStatus, "status", "Status", Choice).with(required).with(options("open", "resolved", "dismissed")),
-			field(ReviewEntity, "entity", "Object", Text), field(ReviewRecord, "record", "Record", Text).with(indexed),
-			field(ReviewField, "field", "Field", Text), field(ReviewCode, "code", "Code", Text),
-			field(ReviewMessage, "message", "Message", Text), field(ReviewKept, "kept", "Current value", Text),
-			field(ReviewLost, "lost", "Overwritten value", Text), field(ReviewBase, "base", "Original value", Text),
-			field(ReviewOps, "ops", "Edit", Text), field(ReviewNode, "node", "Node", Integer).with(indexed),
-			field(ReviewSeq, "seq", "Sequence number", Integer), field(ReviewActor, "actor", "Actor", Text),
-			field(ReviewDependsOn, "depends_on", "Depends on", Link).with(func(f *Field) { f.Target = "review" }),
-			field(ReviewIntent, "intent", "Operation", Text), field(ReviewAccount, "account", "Account", Link),
-			field(ReviewResolution, "resolution", "Resolution", Text), field(ReviewRule, "rule", "Rule", Text),
-			field(ReviewRuleVersion, "rule_version", "Rule version", Integer), field(ReviewAuthorSchema, "known_version", "Author's schema version", Integer),
-			field(ReviewInvariant, "invariant", "Invariant", Text), field(ReviewRelated, "related", "Related records", Choices).with(indexed),
-			field(ReviewRemedies, "remedies", "Remedies", Text),
-			field(ReviewInternal, "internal", "Details at issue", Text).with(func(f *Field) { f.ReadOnly, f.Internal = true, true })}}
+			newField(ReviewKind, "kind", "Kind", Choice).with(required).with(kinds),
+			newField(ReviewStatus, "status", "Status", Choice).with(required).with(options("open", "resolved", "dismissed")),
+			newField(ReviewEntity, "entity", "Object", Text), newField(ReviewRecord, "record", "Record", Text).with(indexed),
+			newField(ReviewField, "field", "Field", Text), newField(ReviewCode, "code", "Code", Text),
+			newField(ReviewMessage, "message", "Message", Text), newField(ReviewKept, "kept", "Current value", Text),
+			newField(ReviewLost, "lost", "Overwritten value", Text), newField(ReviewBase, "base", "Original value", Text),
+			newField(ReviewOps, "ops", "Edit", Text), newField(ReviewNode, "node", "Node", Integer).with(indexed),
+			newField(ReviewSeq, "seq", "Sequence number", Integer), newField(ReviewActor, "actor", "Actor", Text),
+			newField(ReviewDependsOn, "depends_on", "Depends on", Link).with(func(f *Field) { f.Target = "review" }),
+			newField(ReviewIntent, "intent", "Operation", Text), newField(ReviewAccount, "account", "Account", Link),
+			newField(ReviewResolution, "resolution", "Resolution", Text), newField(ReviewRule, "rule", "Rule", Text),
+			newField(ReviewRuleVersion, "rule_version", "Rule version", Integer), newField(ReviewAuthorSchema, "known_version", "Author's schema version", Integer),
+			newField(ReviewInvariant, "invariant", "Invariant", Text), newField(ReviewRelated, "related", "Related records", Choices).with(indexed),
+			newField(ReviewRemedies, "remedies", "Remedies", Text),
+			newField(ReviewInternal, "internal", "Details at issue", Text).with(func(f *Field) { f.ReadOnly, f.Internal = true, true })}}
 }

@@ -31,14 +31,14 @@ func breakGlassEntity() *Entity {
 		properties: SystemProperties{AffectsDecisions: true},
 		Home:       HomeShared, Scope: ScopeSite, System: true, Title: []string{"user", "role"},
 		Fields: []*Field{
-			field(BreakGlassUser, "user", "User", Text).with(required).with(ignoreCase).with(indexed).with(maxBytes(255)).with(immutable),
-			field(BreakGlassRole, "role", "Role", Text).with(required).with(maxBytes(64)).with(immutable),
-			field(BreakGlassReason, "reason", "Reason", Text).with(required).with(maxBytes(500)).with(immutable),
-			field(BreakGlassTicket, "ticket", "Ticket", Text).with(maxBytes(120)).with(immutable),
-			field(BreakGlassApprovedBy, "approved_by", "Approved by", Text).with(maxBytes(255)),
-			field(BreakGlassUntil, "until", "Expires", Instant).with(required),
-			field(BreakGlassOffline, "unapproved", "Granted without approval", Bool).with(immutable),
-			field(BreakGlassSite, "site", "Site", Text).with(func(f *Field) { f.ReadOnly = true })}}
+			newField(BreakGlassUser, "user", "User", Text).with(required).with(ignoreCase).with(indexed).with(maxBytes(255)).with(immutable),
+			newField(BreakGlassRole, "role", "Role", Text).with(required).with(maxBytes(64)).with(immutable),
+			newField(BreakGlassReason, "reason", "Reason", Text).with(required).with(maxBytes(500)).with(immutable),
+			newField(BreakGlassTicket, "ticket", "Ticket", Text).with(maxBytes(120)).with(immutable),
+			newField(BreakGlassApprovedBy, "approved_by", "Approved by", Text).with(maxBytes(255)),
+			newField(BreakGlassUntil, "until", "Expires", Instant).with(required),
+			newField(BreakGlassOffline, "unapproved", "Granted without approval", Bool).with(immutable),
+			newField(BreakGlassSite, "site", "Site", Text).with(func(f *Field) { f.ReadOnly = true })}}
 }
 
 func immutable(f *Field) { f.Immutable = true }

@@ -12,6 +12,6 @@ const (
 
 func campaignClaimEntity() *Entity {
 	return privateEntity(EntityCampaignClaim, "campaign_claim", "Campaign claim", nil,
-		field(ClaimMember, "member", "Member", Text),
-		field(ClaimKey, "key", "Key", Text))
+		newField(ClaimMember, "member", "Member", Text),
+		newField(ClaimKey, "key", "Key", Text))
 }

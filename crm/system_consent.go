@@ -8,7 +8,7 @@ const EntityConsentRequest EntityID = 90
 const ConsentRequestTerms FieldID = 16
 
 func consentRequestEntity() *Entity {
-	terms := field(ConsentRequestTerms, "terms", "Terms", Text).with(maxBytes(16 << 10))
+	terms := newField(ConsentRequestTerms, "terms", "Terms", Text).with(maxBytes(16 << 10))
 	e := privateEntity(EntityConsentRequest, "consent_request", "Consent request", nil, terms)
 	e.Home, e.Scope = HomeRoot, ScopeTerritory
 	e.properties.CreatableAtBranch = true

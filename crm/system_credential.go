@@ -43,16 +43,16 @@ func credentialEntity() *Entity {
 		properties: SystemProperties{AffectsDecisions: true},
 		Home:       HomeHeadOffice, Scope: ScopeSite, System: true, Secret: true,
 		Delete: DeleteWins, Title: []string{"kind"}, Fields: []*Field{
-			field(CredentialUser, "user", "User", Text).with(required).with(setImmutable).with(indexed),
-			field(CredentialKind, "kind", "Kind", Choice).with(required).with(setImmutable).with(kinds),
-			field(CredentialEncryptedSecret, "encrypted_secret", "Secret", Encrypted).with(setImmutable),
-			field(CredentialOriginal, "original", "Record", Text).with(func(f *Field) { f.ReadOnly = true }),
-			field(CredentialName, "name", "Name", Text).with(setImmutable).with(maxBytes(100)),
-			field(CredentialKey, "key", "Key", Text).with(setImmutable).with(indexed).with(maxBytes(2048)),
-			field(CredentialSecret, "secret", "Secret", Text).with(setImmutable).with(maxBytes(8 << 10)),
-			field(CredentialUntil, "until", "Valid until", Instant).with(setImmutable),
-			field(CredentialGeneration, "generation", "Credential generation", Text).with(func(f *Field) { f.ReadOnly = true }),
-			field(CredentialSeen, "seen", "Session generation", Text).with(setImmutable).with(maxBytes(100))}}
+			newField(CredentialUser, "user", "User", Text).with(required).with(setImmutable).with(indexed),
+			newField(CredentialKind, "kind", "Kind", Choice).with(required).with(setImmutable).with(kinds),
+			newField(CredentialEncryptedSecret, "encrypted_secret", "Secret", Encrypted).with(setImmutable),
+			newField(CredentialOriginal, "original", "Record", Text).with(func(f *Field) { f.ReadOnly = true }),
+			newField(CredentialName, "name", "Name", Text).with(setImmutable).with(maxBytes(100)),
+			newField(CredentialKey, "key", "Key", Text).with(setImmutable).with(indexed).with(maxBytes(2048)),
+			newField(CredentialSecret, "secret", "Secret", Text).with(setImmutable).with(maxBytes(8 << 10)),
+			newField(CredentialUntil, "until", "Valid until", Instant).with(setImmutable),
+			newField(CredentialGeneration, "generation", "Credential generation", Text).with(func(f *Field) { f.ReadOnly = true }),
+			newField(CredentialSeen, "seen", "Session generation", Text).with(setImmutable).with(maxBytes(100))}}
 }
 
 type publicSchemaCacheKey struct{}

@@ -42,23 +42,23 @@ func erasureEntities() []*Entity {
 		properties: SystemProperties{AffectsDecisions: true},
 		Home:       HomeShared, Scope: ScopeCompany, System: true, Title: []string{"requested_at"},
 		Fields: []*Field{
-			field(ErasureRecords, "records", "Records", Choices).with(indexed),
-			field(ErasureReason, "reason", "Reason", Text).with(maxBytes(500)),
-			field(ErasureRequestedAt, "requested_at", "Requested", Instant).with(required).with(indexed),
-			field(ErasureFindings, "findings", "Remaining data", Text),
-			field(ErasureNameRetained, "named", "Records with name retained", Choices).with(indexed),
-			field(ErasureCleaned, "cleaned", "Records with mentions removed", Choices),
-			field(ErasureDue, "due", "Retention end date", Date).with(indexed),
-			field(ErasureAcknowledged, "acknowledged", "Acknowledged by", Choices),
-			field(ErasureAnonymized, "emptied", "Anonymized records", Choices).with(indexed),
-			field(ErasurePerson, "person", "Person", Choices).with(indexed),
-			field(ErasurePartOf, "part_of", "Part of", Text).with(indexed),
-			field(ErasureSearching, "searching", "Final search pending", Bool).with(indexed),
-			field(ErasureSearchedAt, "searched_at", "Last searched", Instant),
-			field(ErasureExcluded, "excluded", "Excluded records", Choices),
+			newField(ErasureRecords, "records", "Records", Choices).with(indexed),
+			newField(ErasureReason, "reason", "Reason", Text).with(maxBytes(500)),
+			newField(ErasureRequestedAt, "requested_at", "Requested", Instant).with(required).with(indexed),
+			newField(ErasureFindings, "findings", "Remaining data", Text),
+			newField(ErasureNameRetained, "named", "Records with name retained", Choices).with(indexed),
+			newField(ErasureCleaned, "cleaned", "Records with mentions removed", Choices),
+			newField(ErasureDue, "due", "Retention end date", Date).with(indexed),
+			newField(ErasureAcknowledged, "acknowledged", "Acknowledged by", Choices),
+			newField(ErasureAnonymized, "emptied", "Anonymized records", Choices).with(indexed),
+			newField(ErasurePerson, "person", "Person", Choices).with(indexed),
+			newField(ErasurePartOf, "part_of", "Part of", Text).with(indexed),
+			newField(ErasureSearching, "searching", "Final search pending", Bool).with(indexed),
+			newField(ErasureSearchedAt, "searched_at", "Last searched", Instant),
+			newField(ErasureExcluded, "excluded", "Excluded records", Choices),
 		}}
 	search := privateEntity(EntityErasureSearch, "erasure_search", "Erasure search", nil,
-		field(ErasureSearchIdentifiers, "identifiers", "Identifiers", Encrypted).with(maxBytes(MaxText)))
+		newField(ErasureSearchIdentifiers, "identifiers", "Identifiers", Encrypted).with(maxBytes(MaxText)))
 	search.Plural, search.Title = "Erasure searches", []string{"created_at"}
 	search.properties.Erasable = true
 	return []*Entity{erasure, search}

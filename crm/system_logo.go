@@ -12,5 +12,5 @@ func LogoID(image Value) RecordID { return RecordID{}.Derive("logo " + image.Str
 
 func logoEntity() *Entity {
 	return &Entity{ID: EntityLogo, Name: "letterhead_logo", Label: "Logo", Plural: "Logos", Home: HomeShared, Scope: ScopeCompany,
-		System: true, Secret: true, Title: []string{"image"}, Fields: []*Field{field(LogoImage, "image", "Image", Text)}}
+		System: true, Secret: true, Title: []string{"image"}, Fields: []*Field{newField(LogoImage, "image", "Image", Text)}}
 }

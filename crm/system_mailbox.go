@@ -25,12 +25,12 @@ const (
 )
 
 func mailboxEntities() []*Entity {
-	mailbox := privateEntity(EntityMailbox, "mailbox", "Mailbox", nil, field(MailboxAddress, "address", "Address", Text).with(unique),
-		field(MailboxSettings, "settings", "Settings", Text), field(MailboxOwner, "user", "User", Text), field(MailboxQueue, "queue", "Queue", Text),
-		field(MailboxTemplate, "template", "Template", Text).with(indexed).with(func(f *Field) { f.Lookup = LookupTemplate }))
+	mailbox := privateEntity(EntityMailbox, "mailbox", "Mailbox", nil, newField(MailboxAddress, "address", "Address", Text).with(unique),
+		newField(MailboxSettings, "settings", "Settings", Text), newField(MailboxOwner, "user", "User", Text), newField(MailboxQueue, "queue", "Queue", Text),
+		newField(MailboxTemplate, "template", "Template", Text).with(indexed).with(func(f *Field) { f.Lookup = LookupTemplate }))
 	mailbox.Home, mailbox.Plural = HomeShared, "Mailboxes"
 	return []*Entity{mailbox, privateEntity(EntityMailboxState, "mailbox_state", "Mailbox state", nil,
-		field(MailboxConnection, "connection", "Connection", Text), field(MailboxSecret, "secret", "Secret", Encrypted).with(maxBytes(4096)),
-		field(MailboxRefreshToken, "refresh_token", "Refresh token", Encrypted).with(maxBytes(4096)), field(MailboxProgress, "progress", "Progress", Text),
-		field(MailboxEdits, "edits", "Edits", Integer))}
+		newField(MailboxConnection, "connection", "Connection", Text), newField(MailboxSecret, "secret", "Secret", Encrypted).with(maxBytes(4096)),
+		newField(MailboxRefreshToken, "refresh_token", "Refresh token", Encrypted).with(maxBytes(4096)), newField(MailboxProgress, "progress", "Progress", Text),
+		newField(MailboxEdits, "edits", "Edits", Integer))}
 }

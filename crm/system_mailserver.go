@@ -19,14 +19,14 @@ const (
 func mailServerEntities() []*Entity {
 	fields := func(more ...*Field) []*Field {
 		return append(more,
-			field(MailServerPassword, "password", "Password", Encrypted).with(maxBytes(4096)),
-			field(MailServerRefreshToken, "refresh_token", "Refresh token", Encrypted).with(maxBytes(4096)),
-			field(MailServerDKIMKey, "dkim_key", "DKIM key", Encrypted).with(maxBytes(4096)))
+			newField(MailServerPassword, "password", "Password", Encrypted).with(maxBytes(4096)),
+			newField(MailServerRefreshToken, "refresh_token", "Refresh token", Encrypted).with(maxBytes(4096)),
+			newField(MailServerDKIMKey, "dkim_key", "DKIM key", Encrypted).with(maxBytes(4096)))
 	}
-	settings := field(MailServerSettings, "settings", "Settings", Text)
-	address := field(MailServerWebAddress, "web_address", "Web address", Text)
+	settings := newField(MailServerSettings, "settings", "Settings", Text)
+	address := newField(MailServerWebAddress, "web_address", "Web address", Text)
 	server := privateEntity(EntityMailServer, "mail_server", "Mail server", nil, fields(settings, address)...)
 	server.Home = HomeShared
-	secrets := fields(field(MailSecretsServer, "server", "Server", Text))
+	secrets := fields(newField(MailSecretsServer, "server", "Server", Text))
 	return []*Entity{server, privateEntity(EntityMailSecrets, "mail_secret", "Mail secret", nil, secrets...)}
 }

@@ -13,7 +13,7 @@ const (
 
 func mirrorEntity() *Entity {
 	return privateEntity(EntityMirror, "mirror_setting", "Mirror setting", nil,
-		field(MirrorSettings, "settings", "Settings", Text),
-		field(MirrorPassword, "password", "Password", Encrypted).with(maxBytes(4096)),
-		field(MirrorEdits, "edits", "Edits", Integer), field(MirrorProgress, "progress", "Progress", Text))
+		newField(MirrorSettings, "settings", "Settings", Text),
+		newField(MirrorPassword, "password", "Password", Encrypted).with(maxBytes(4096)),
+		newField(MirrorEdits, "edits", "Edits", Integer), newField(MirrorProgress, "progress", "Progress", Text))
 }

@@ -29,9 +29,9 @@ func modelEntity() *Entity {
 		properties: SystemProperties{NoHistory: true, NoReviewItem: true, CallerAuthorizes: true},
 		Home:       HomeShared, Scope: ScopeCompany, System: true, Secret: true,
 		Title: []string{"name"}, Fields: []*Field{
-			field(ModelName, "name", "Name", Text).with(unique), field(ModelKind, "kind", "Kind", Text),
-			field(ModelSettings, "settings", "Settings", Text).with(maxBytes(MaxModelSettings)), field(ModelSchedule, "schedule", "Schedule", Text),
-			field(ModelRequested, "requested", "Requested", Integer), field(ModelCompleted, "completed", "Completed", Integer),
-			field(ModelParameters, "parameters", "Parameters", File).with(maxBytes(MaxModelParameters)),
-			field(ModelFit, "fit", "Fit", Text), field(ModelHistory, "history", "History", Text).with(maxBytes(MaxModelHistory))}}
+			newField(ModelName, "name", "Name", Text).with(unique), newField(ModelKind, "kind", "Kind", Text),
+			newField(ModelSettings, "settings", "Settings", Text).with(maxBytes(MaxModelSettings)), newField(ModelSchedule, "schedule", "Schedule", Text),
+			newField(ModelRequested, "requested", "Requested", Integer), newField(ModelCompleted, "completed", "Completed", Integer),
+			newField(ModelParameters, "parameters", "Parameters", File).with(maxBytes(MaxModelParameters)),
+			newField(ModelFit, "fit", "Fit", Text), newField(ModelHistory, "history", "History", Text).with(maxBytes(MaxModelHistory))}}
 }

@@ -28,21 +28,21 @@ const EveryEntity = "*"
 
 func permissionEntity() *Entity {
 	level := func(id FieldID, name, label string) *Field {
-		return field(id, name, label, Choice).with(options("none", "own", "team", "territory", "all"))
+		return newField(id, name, label, Choice).with(options("none", "own", "team", "territory", "all"))
 	}
 	return &Entity{ID: EntityPermission, Name: "permission", Label: "Permission", Plural: "Permissions",
 		properties: SystemProperties{AffectsDecisions: true},
 		Home:       HomeShared, Scope: ScopeCompany, System: true, Title: []string{"role", "entity"},
 		Fields: []*Field{
-			field(PermissionRole, "role", "Role", Text).with(required).with(indexed).with(maxBytes(64)),
-			field(PermissionEntity, "entity", "Object", Text).with(required).with(maxBytes(64)),
+			newField(PermissionRole, "role", "Role", Text).with(required).with(indexed).with(maxBytes(64)),
+			newField(PermissionEntity, "entity", "Object", Text).with(required).with(maxBytes(64)),
 			level(PermissionRead, "read", "Read"), level(PermissionCreate, "create", "Create"),
 			level(PermissionEdit, "edit", "Edit"), level(PermissionDelete, "delete", "Delete"),
 			level(PermissionExport, "export", "Export"), level(PermissionReveal, "reveal", "Reveal"),
-			field(PermissionHidden, "hidden", "Hidden fields", Choices),
-			field(PermissionReadOnly, "fixed", "Read-only fields", Choices),
-			field(PermissionVisibleFields, "only", "Visible fields", Choices),
-			field(PermissionRequireMFA, "require_mfa", "Require 2FA", Bool), level(PermissionImport, "import", "Import")}}
+			newField(PermissionHidden, "hidden", "Hidden fields", Choices),
+			newField(PermissionReadOnly, "fixed", "Read-only fields", Choices),
+			newField(PermissionVisibleFields, "only", "Visible fields", Choices),
+			newField(PermissionRequireMFA, "require_mfa", "Require 2FA", Bool), level(PermissionImport, "import", "Import")}}
 }
 
 // Filter returns a schema with the entities and fields for which keep returns true. keep is called with a

@@ -16,9 +16,9 @@ const (
 
 func phoneLineEntity() *Entity {
 	e := privateEntity(EntityPhoneLine, "phone_line", "Phone line", nil,
-		field(PhoneLineName, "name", "Name", Text).with(unique), field(PhoneLineSite, "site", "Site", Text).with(func(f *Field) { f.Immutable = true }),
-		field(PhoneLineSettings, "settings", "Settings", Text), field(PhoneLineSecret, "secret", "Secret", Encrypted),
-		field(PhoneLineAgents, "agents", "Agents", Choices), field(PhoneLineSecretHash, "secret_hash", "Secret hash", Text))
+		newField(PhoneLineName, "name", "Name", Text).with(unique), newField(PhoneLineSite, "site", "Site", Text).with(func(f *Field) { f.Immutable = true }),
+		newField(PhoneLineSettings, "settings", "Settings", Text), newField(PhoneLineSecret, "secret", "Secret", Encrypted),
+		newField(PhoneLineAgents, "agents", "Agents", Choices), newField(PhoneLineSecretHash, "secret_hash", "Secret hash", Text))
 	e.properties.Placement.Site = PhoneLineSite
 	return e
 }

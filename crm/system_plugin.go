@@ -18,7 +18,7 @@ func pluginEntity() *Entity {
 		properties: SystemProperties{NoReviewItem: true, AttachedToSchema: true},
 		Home:       HomeShared, Scope: ScopeCompany, System: true, Secret: true,
 		Title: []string{"name"}, Blob: &BlobFields{Hash: PluginHash, Size: PluginSize}, Fields: []*Field{
-			field(PluginName, "name", "Name", Text).with(unique), field(PluginManifest, "manifest", "Manifest", Text).with(required),
-			field(PluginHash, "sha256", "SHA-256", Text).with(required),
-			field(PluginSize, "size", "Size", Integer).with(required), field(PluginEnabled, "enabled", "Enabled", Bool)}}
+			newField(PluginName, "name", "Name", Text).with(unique), newField(PluginManifest, "manifest", "Manifest", Text).with(required),
+			newField(PluginHash, "sha256", "SHA-256", Text).with(required),
+			newField(PluginSize, "size", "Size", Integer).with(required), newField(PluginEnabled, "enabled", "Enabled", Bool)}}
 }

@@ -47,19 +47,19 @@ const (
 
 func jobQueueEntity() *Entity {
 	return privateEntity(EntityJobQueue, "job_queue", "Job queue", nil,
-		field(QueueNode, "node", "Node", Integer), field(QueueTimeline, "timeline", "Timeline", Integer),
-		field(QueueLastJob, "last_job", "Last job number", Integer), field(QueueCrashes, "crashes", "Crashes", Text))
+		newField(QueueNode, "node", "Node", Integer), newField(QueueTimeline, "timeline", "Timeline", Integer),
+		newField(QueueLastJob, "last_job", "Last job number", Integer), newField(QueueCrashes, "crashes", "Crashes", Text))
 }
 
 func queuedJobEntity() *Entity {
 	e := privateEntity(EntityQueuedJob, "queued_job", "Queued job",
 		[]Index{{ID: 1, Fields: []string{"group", "state", "time"}}, {ID: 2, Fields: []string{"state", "time"}}},
-		field(JobKind, "kind", "Kind", Text).with(required), field(JobGroup, "group", "Group", Text).with(required),
-		field(JobPayload, "payload", "Payload", Text), field(JobState, "state", "State", Text).with(required),
-		field(JobTime, "time", "Time", Instant).with(required).with(indexed), field(JobFailures, "failures", "Failures", Integer),
-		field(JobAttempts, "attempts", "Attempts", Text), field(JobEdits, "edits", "Edits", Integer), field(JobProgress, "progress", "Progress", Text),
-		field(JobEntity, "entity", "Entity", Integer), field(JobRecord, "record", "Record", Text).with(indexed), field(JobDepth, "depth", "Depth", Integer),
-		field(JobSnapshot, "snapshot", "Snapshot", Text))
+		newField(JobKind, "kind", "Kind", Text).with(required), newField(JobGroup, "group", "Group", Text).with(required),
+		newField(JobPayload, "payload", "Payload", Text), newField(JobState, "state", "State", Text).with(required),
+		newField(JobTime, "time", "Time", Instant).with(required).with(indexed), newField(JobFailures, "failures", "Failures", Integer),
+		newField(JobAttempts, "attempts", "Attempts", Text), newField(JobEdits, "edits", "Edits", Integer), newField(JobProgress, "progress", "Progress", Text),
+		newField(JobEntity, "entity", "Entity", Integer), newField(JobRecord, "record", "Record", Text).with(indexed), newField(JobDepth, "depth", "Depth", Integer),
+		newField(JobSnapshot, "snapshot", "Snapshot", Text))
 	e.properties.Leased = true
 	e.properties.EventDepth = JobDepth                                                     // a workflow step saves its run in the same edit
 	e.properties.Placement = Placement{SubjectEntity: JobEntity, SubjectRecord: JobRecord} // so that branches can show it
@@ -68,9 +68,9 @@ func queuedJobEntity() *Entity {
 
 func webhookEntity() *Entity {
 	return privateEntity(EntityWebhook, "webhook", "Webhook", nil,
-		field(WebhookName, "name", "Name", Text).with(unique), field(WebhookURL, "url", "URL", Text).with(required).with(maxBytes(2000)),
-		field(WebhookEvents, "events", "Events", Choices),
-		field(WebhookSecret, "secret", "Secret", Encrypted), field(WebhookOldSecret, "old_secret", "Previous secret", Encrypted),
-		field(WebhookOldSecretUntil, "old_secret_until", "Previous secret expires", Instant), field(WebhookDisabled, "disabled", "Disabled", Text),
-		field(WebhookCursorRev, "cursor_rev", "Cursor revision", Integer), field(WebhookCursorIndex, "cursor_index", "Cursor index", Integer))
+		newField(WebhookName, "name", "Name", Text).with(unique), newField(WebhookURL, "url", "URL", Text).with(required).with(maxBytes(2000)),
+		newField(WebhookEvents, "events", "Events", Choices),
+		newField(WebhookSecret, "secret", "Secret", Encrypted), newField(WebhookOldSecret, "old_secret", "Previous secret", Encrypted),
+		newField(WebhookOldSecretUntil, "old_secret_until", "Previous secret expires", Instant), newField(WebhookDisabled, "disabled", "Disabled", Text),
+		newField(WebhookCursorRev, "cursor_rev", "Cursor revision", Integer), newField(WebhookCursorIndex, "cursor_index", "Cursor index", Integer))
 }

@@ -10,6 +10,7 @@ const (
 
 func rolloutFields() []*Field {
 	maxLength := func(f *Field) { f.Max = MaxText }
-	return []*Field{field(NodePlan, "plan", "Plan", Text).with(maxLength), field(NodeRollout, "rollout", "Rollout", Text).with(maxLength),
-		field(NodeEarlierRollouts, "rollouts", "Earlier rollouts", Text).with(maxLength)}
+	return []*Field{newField(NodePlan, "plan", "Plan", Text).with(maxLength),
+		newField(NodeRollout, "rollout", "Rollout", Text).with(maxLength),
+		newField(NodeEarlierRollouts, "rollouts", "Earlier rollouts", Text).with(maxLength)}
 }

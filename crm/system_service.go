@@ -22,17 +22,17 @@ func serviceFields() []*Field {
 		f.Options = []Option{{Value: "on"}, {Value: "arriving", Label: "Ramping up"}, {Value: "leaving", Label: "Draining"}, {Value: "off"}}
 	}
 	return []*Field{
-		field(NodeURL, "url", "Client URL", Text).with(maxBytes(300)),
-		field(NodeApplication, "application", "Web app serving status", Choice).with(states),
-		field(NodeApplicationShifted, "application_shifted", "Share of web app traffic shifted", Integer),
-		field(NodePlatform, "platform", "API serving status", Choice).with(states),
-		field(NodePlatformShifted, "platform_shifted", "Share of API traffic shifted", Integer),
-		field(NodeDrain, "drain", "Drain", Bool),
-		field(NodeDrainedRev, "drained", "Last applied drain request", Integer),
-		field(NodeRestart, "restart", "Restart requested at", Instant),
-		field(NodeRestartForced, "restart_forced", "Forced restart", Bool),
-		field(NodeRestartedRev, "restarted", "Last acknowledged restart request", Integer),
-		field(NodeRestartRefusal, "restart_refusal", "Restart refusal reason", Text).with(maxBytes(2000)),
-		field(NodeBinaryVersion, "version", "Binary version", Text).with(maxBytes(400)),
+		newField(NodeURL, "url", "Client URL", Text).with(maxBytes(300)),
+		newField(NodeApplication, "application", "Web app serving status", Choice).with(states),
+		newField(NodeApplicationShifted, "application_shifted", "Share of web app traffic shifted", Integer),
+		newField(NodePlatform, "platform", "API serving status", Choice).with(states),
+		newField(NodePlatformShifted, "platform_shifted", "Share of API traffic shifted", Integer),
+		newField(NodeDrain, "drain", "Drain", Bool),
+		newField(NodeDrainedRev, "drained", "Last applied drain request", Integer),
+		newField(NodeRestart, "restart", "Restart requested at", Instant),
+		newField(NodeRestartForced, "restart_forced", "Forced restart", Bool),
+		newField(NodeRestartedRev, "restarted", "Last acknowledged restart request", Integer),
+		newField(NodeRestartRefusal, "restart_refusal", "Restart refusal reason", Text).with(maxBytes(2000)),
+		newField(NodeBinaryVersion, "version", "Binary version", Text).with(maxBytes(400)),
 	}
 }

@@ -20,12 +20,12 @@ func serviceAccountEntity() *Entity {
 		properties: SystemProperties{AffectsDecisions: true},
 		Home:       HomeShared, Scope: ScopeCompany, System: true, Title: []string{"name"},
 		Fields: []*Field{
-			field(ServiceAccountName, "name", "Name", Text).with(unique).with(ignoreCase).with(maxBytes(64)),
-			field(ServiceAccountRoles, "roles", "Roles", Choices).with(required), field(ServiceAccountSite, "site", "Site", Text).with(indexed),
-			field(ServiceAccountAddresses, "addresses", "Addresses", Choices), field(ServiceAccountUntil, "until", "Expires", Instant).with(required),
-			field(ServiceAccountIdleDays, "idle_days", "Inactivity limit (days)", Integer), field(ServiceAccountActive, "active", "Active", Bool),
-			field(ServiceAccountStarted, "started", "Started", Instant),
-			field(ServiceAccountKeyHash, "token_hash", "API key hash", Text).with(required).with(indexed),
-			field(ServiceAccountOldKeyHash, "old_token_hash", "Previous API key hash", Text).with(indexed),
-			field(ServiceAccountOldKeyUntil, "old_until", "Previous API key expires", Instant)}}
+			newField(ServiceAccountName, "name", "Name", Text).with(unique).with(ignoreCase).with(maxBytes(64)),
+			newField(ServiceAccountRoles, "roles", "Roles", Choices).with(required), newField(ServiceAccountSite, "site", "Site", Text).with(indexed),
+			newField(ServiceAccountAddresses, "addresses", "Addresses", Choices), newField(ServiceAccountUntil, "until", "Expires", Instant).with(required),
+			newField(ServiceAccountIdleDays, "idle_days", "Inactivity limit (days)", Integer), newField(ServiceAccountActive, "active", "Active", Bool),
+			newField(ServiceAccountStarted, "started", "Started", Instant),
+			newField(ServiceAccountKeyHash, "token_hash", "API key hash", Text).with(required).with(indexed),
+			newField(ServiceAccountOldKeyHash, "old_token_hash", "Previous API key hash", Text).with(indexed),
+			newField(ServiceAccountOldKeyUntil, "old_until", "Previous API key expires", Instant)}}
 }

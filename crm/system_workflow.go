@@ -46,22 +46,23 @@ const (
 
 func workflowEntities() []*Entity {
 	version := func() []*Field {
-		return []*Field{field(WorkflowVersion, "version", "Version", Integer), field(WorkflowDefinition, "definition", "Definition", Text)}
+		return []*Field{newField(WorkflowVersion, "version", "Version", Integer),
+			newField(WorkflowDefinition, "definition", "Definition", Text)}
 	}
-	short := func(id FieldID, name, label string) *Field { return field(id, name, label, Text).with(maxBytes(64)) }
-	workflow := privateEntity(EntityWorkflow, "workflow", "Workflow", nil, field(WorkflowName, "name", "Name", Text).with(unique))
-	workflow.Home, workflow.Fields = HomeShared, append(append(workflow.Fields, version()...), field(WorkflowDisabled, "disabled", "Disabled", Text))
+	short := func(id FieldID, name, label string) *Field { return newField(id, name, label, Text).with(maxBytes(64)) }
+	workflow := privateEntity(EntityWorkflow, "workflow", "Workflow", nil, newField(WorkflowName, "name", "Name", Text).with(unique))
+	workflow.Home, workflow.Fields = HomeShared, append(append(workflow.Fields, version()...), newField(WorkflowDisabled, "disabled", "Disabled", Text))
 	request := privateEntity(EntityWorkflowRequest, "workflow_request", "Workflow request", nil,
 		short(RequestWorkflow, "workflow", "Workflow").with(indexed), short(RequestRecord, "record", "Record").with(indexed),
-		short(RequestRun, "run", "Run"), short(RequestStep, "step", "Step"), field(RequestApproved, "approved", "Approved", Bool),
+		short(RequestRun, "run", "Run"), short(RequestStep, "step", "Step"), newField(RequestApproved, "approved", "Approved", Bool),
 		short(RequestFingerprint, "fingerprint", "Fingerprint"))
 	request.Home, request.Scope = HomeRoot, ScopeTerritory
 	request.properties.CreatableAtBranch = true
 	versions := privateEntity(EntityWorkflowVersion, "workflow_version", "Workflow version", nil, version()...)
 	versions.Home = HomeShared
 	approvals := privateEntity(EntityWorkflowApproval, "workflow_approval", "Workflow approval", nil,
-		short(ApprovalWorkflow, "workflow", "Workflow").with(indexed), field(ApprovalCoverage, "coverage", "Coverage", Text))
+		short(ApprovalWorkflow, "workflow", "Workflow").with(indexed), newField(ApprovalCoverage, "coverage", "Coverage", Text))
 	return []*Entity{workflow, versions, approvals,
-		privateEntity(EntityWorkflowState, "workflow_state", "Workflow state", nil, field(WorkflowCursorRev, "cursor_rev", "Cursor revision", Integer),
-			field(WorkflowCursorIndex, "cursor_index", "Cursor index", Integer), field(WorkflowTurns, "turns", "Turns", Text)), request}
+		privateEntity(EntityWorkflowState, "workflow_state", "Workflow state", nil, newField(WorkflowCursorRev, "cursor_rev", "Cursor revision", Integer),
+			newField(WorkflowCursorIndex, "cursor_index", "Cursor index", Integer), newField(WorkflowTurns, "turns", "Turns", Text)), request}
 }

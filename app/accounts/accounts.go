@@ -12,6 +12,7 @@ import (
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/access"
+	"github.com/tradepost-crm/tradepost/crm/field"
 	"github.com/tradepost-crm/tradepost/internal/auth"
 	"github.com/tradepost-crm/tradepost/internal/mail"
 )
@@ -174,7 +175,7 @@ func userIDsByEmail(rd *app.Reader) (map[string]string, error) {
 		if err != nil {
 			return nil, err
 		}
-		users[crm.FoldCase(e.Row(rec).Text("email"))] = rec.ID.String()
+		users[crm.FoldCase(e.Row(rec).Text(field.Email))] = rec.ID.String()
 	}
 	return users, nil
 }

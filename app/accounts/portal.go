@@ -11,6 +11,7 @@ import (
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/access"
+	"github.com/tradepost-crm/tradepost/crm/field"
 	"github.com/tradepost-crm/tradepost/internal/mail"
 )
 
@@ -118,7 +119,7 @@ func (s *Service) enablePortal(ctx context.Context, c *app.Call, id crm.RecordID
 		if err != nil {
 			return err
 		}
-		f := e.Field("portal")
+		f := e.Field(field.Portal)
 		switch {
 		case f == nil || editable == nil:
 			return &crm.Error{Code: crm.CodeForbidden, Item: "portal", Message: "you do not have permission to invite customers; contact an administrator"}

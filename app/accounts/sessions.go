@@ -11,6 +11,7 @@ import (
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/access"
+	"github.com/tradepost-crm/tradepost/crm/field"
 	"github.com/tradepost-crm/tradepost/internal/auth"
 	"github.com/tradepost-crm/tradepost/internal/mail"
 )
@@ -73,8 +74,8 @@ func (s *Service) Session(ctx context.Context, c *app.Call) (api.Session, error)
 		if user != nil {
 			e := rd.Schema().EntityByID(user.Entity)
 			out.User = &api.SearchHit{ID: user.ID.String(), Entity: e.Name, Title: e.TitleOf(user), ETag: rd.Version(user).String()}
-			out.Roles = e.Row(user).Value("roles").Set()
-			out.Locale = e.Row(user).Text("locale")
+			out.Roles = e.Row(user).Value(field.Roles).Set()
+			out.Locale = e.Row(user).Text(field.Locale)
 		}
 		return err
 	})

@@ -13,6 +13,7 @@ import (
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/catalog"
+	"github.com/tradepost-crm/tradepost/crm/field"
 	"github.com/tradepost-crm/tradepost/internal/auth"
 	"github.com/tradepost-crm/tradepost/store"
 )
@@ -116,7 +117,7 @@ func (s *Setup) addAdmin(ctx context.Context, in api.SetupRequest) error {
 		} else if !needed {
 			return errSetupDone
 		}
-		fields := api.Fields{"email": in.Email, "name": in.Name, "site": s.Site, "roles": []string{"admin"}}
+		fields := api.Fields{field.Email: in.Email, field.Name: in.Name, field.Site: s.Site, field.Roles: []string{"admin"}}
 		cells, err := app.ParseFields(rd.Schema().EntityByID(catalog.User), fields)
 		req.Intent = "user.create"
 		req.Ops = []crm.Op{{Kind: crm.OpCreate, Entity: catalog.User, Record: firstAdminID, Cells: cells}}

@@ -9,6 +9,7 @@ import (
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/access"
+	"github.com/tradepost-crm/tradepost/crm/field"
 	"github.com/tradepost-crm/tradepost/internal/auth"
 	"github.com/tradepost-crm/tradepost/store"
 )
@@ -22,7 +23,7 @@ func actorOf(rd *app.Reader, entity string, id crm.RecordID) (string, error) {
 	if entity == "contact" {
 		return access.CustomerActor(rec.ID), nil
 	}
-	actor := e.Row(rec).Text("email")
+	actor := e.Row(rec).Text(field.Email)
 	if !access.NeedsAuthorization(actor) { // the token would be an operator's
 		return "", app.Invalid("email", "%q is not an email address such as ana@example.com", app.Truncate(actor))
 	}

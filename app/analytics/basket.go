@@ -16,6 +16,7 @@ import (
 	"github.com/tradepost-crm/tradepost/crm/analytics"
 	"github.com/tradepost-crm/tradepost/crm/analytics/basket"
 	"github.com/tradepost-crm/tradepost/crm/catalog"
+	"github.com/tradepost-crm/tradepost/crm/field"
 	"github.com/tradepost-crm/tradepost/crm/report"
 )
 
@@ -25,7 +26,7 @@ const minBaskets = 20
 // basketSelection selects the lines that are not returns.
 func basketSelection(src source, asOf time.Time, filter string) Selection {
 	lines := src.lines()
-	return Selection{Entity: lines.entity(), Paths: []string{src.document, "product", lines.path("account"), lines.date()},
+	return Selection{Entity: lines.entity(), Paths: []string{src.document, field.Product, lines.path(field.Account), lines.date()},
 		Filter: filter, Where: lines.upTo(asOf) + " && quantity > 0"}
 }
 

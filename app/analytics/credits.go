@@ -8,6 +8,7 @@ import (
 
 	"github.com/tradepost-crm/tradepost/app"
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/field"
 	"github.com/tradepost-crm/tradepost/crm/report"
 )
 
@@ -19,9 +20,9 @@ type creditSelection struct {
 }
 
 func creditsOf(invoices source, asOf time.Time) *creditSelection {
-	notes, key, saleKey := issuedCreditNotes, []string{"invoice"}, []string(nil)
+	notes, key, saleKey := issuedCreditNotes, []string{field.Invoice}, []string(nil)
 	if invoices.isLines { // an imported credit note line need not link to an invoice line
-		notes, key, saleKey = notes.lines(), []string{"credit_note.invoice", "product"}, []string{"invoice", "product"}
+		notes, key, saleKey = notes.lines(), []string{"credit_note.invoice", field.Product}, []string{field.Invoice, field.Product}
 	}
 	sel := notes.revenue(asOf, "", "", key...)
 	sel.RateDate = notes.path("invoice.invoice_date") // so that a full credit cancels its invoice

@@ -13,6 +13,7 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/analytics"
 	"github.com/tradepost-crm/tradepost/crm/analytics/funnel"
+	"github.com/tradepost-crm/tradepost/crm/field"
 	"github.com/tradepost-crm/tradepost/crm/query"
 	"github.com/tradepost-crm/tradepost/crm/report"
 )
@@ -50,7 +51,7 @@ func (s *Service) readFunnel(ctx context.Context, rd *app.Reader, q api.FunnelQu
 	in.filter = report.AndFilters(q.Filter, where)
 	in.opportunities, err = s.Select(ctx, rd, Selection{
 		Entity: "opportunity",
-		Paths:  []string{"stage", "created_at"},
+		Paths:  []string{field.Stage, field.CreatedAt},
 		Filter: q.Filter,
 		Where:  where,
 		IDs:    true,
@@ -60,7 +61,7 @@ func (s *Service) readFunnel(ctx context.Context, rd *app.Reader, q api.FunnelQu
 	}
 	in.changes, err = s.Select(ctx, rd, Selection{
 		Entity: "stage_change",
-		Paths:  []string{"opportunity", "from_stage", "created_at", "stayed_seconds"},
+		Paths:  []string{field.Opportunity, field.FromStage, field.CreatedAt, field.StayedSeconds},
 	})
 	if err != nil {
 		return in, err
@@ -146,11 +147,11 @@ func (in *funnelInput) deals() []funnel.Deal {
 }
 
 // isIn returns the condition that an opportunity is in one of the stages.
-func (in *funnelInput) isIn(stages ...string) string { return stageList("stage", stages) }
+func (in *funnelInput) isIn(stages ...string) string { return stageList(field.Stage, stages) }
 
 // wasIn returns the condition that an opportunity is or ever was in one of the stages.
 func (in *funnelInput) wasIn(stages ...string) string {
-	return fmt.Sprintf("(%s || exists(stage_change, %s))", in.isIn(stages...), stageList("from_stage", stages))
+	return fmt.Sprintf("(%s || exists(stage_change, %s))", in.isIn(stages...), stageList(field.FromStage, stages))
 }
 
 func stageList(field string, stages []string) string {

@@ -9,6 +9,7 @@ import (
 	"github.com/tradepost-crm/tradepost/app"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/catalog"
+	"github.com/tradepost-crm/tradepost/crm/field"
 	"github.com/tradepost-crm/tradepost/crm/query"
 )
 
@@ -19,7 +20,7 @@ const maxScoreFields = 40
 var scoreDefaults = map[string]Settings{
 	"lead": {"outcome": `status == "converted"`, "closed": `status in ["converted", "dead"]`,
 		"fields": "lead_source,industry,rating,number_of_employees,annual_revenue,address.country,campaign"},
-	"opportunity": {"outcome": catalog.WonOpportunities, "closed": "!(" + catalog.OpenOpportunities + ")", "date": "close_date",
+	"opportunity": {"outcome": catalog.WonOpportunities, "closed": "!(" + catalog.OpenOpportunities + ")", "date": field.CloseDate,
 		"fields": "amount,type,lead_source,product,pipeline,campaign,account.industry,account.number_of_employees,account.billing_address.country"},
 }
 
@@ -30,7 +31,7 @@ func scoreFields(set Settings) []string {
 // scoreSelection selects paths of the records that a model covers. Amounts are converted at the creation date, because
 // every record has one.
 func scoreSelection(set Settings, where string, paths ...string) Selection {
-	return Selection{Entity: set["entity"], Filter: set["filter"], Where: where, Paths: paths, IDs: true, RateDate: "created_at"}
+	return Selection{Entity: set["entity"], Filter: set["filter"], Where: where, Paths: paths, IDs: true, RateDate: field.CreatedAt}
 }
 
 // closedCondition matches the records to learn from.

@@ -10,6 +10,7 @@ import (
 	"github.com/tradepost-crm/tradepost/app"
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/field"
 	"github.com/tradepost-crm/tradepost/crm/report"
 )
 
@@ -26,9 +27,9 @@ type source struct {
 }
 
 var (
-	placedOrders      = source{name: "orders", document: "order", dateField: "order_date", condition: `!(%s in ["draft", "cancelled"])`}
-	issuedInvoices    = source{name: "invoices", document: "invoice", dateField: "invoice_date", condition: `%s == "issued"`}
-	issuedCreditNotes = source{document: "credit_note", dateField: "credit_date", condition: `%s == "issued"`}
+	placedOrders      = source{name: "orders", document: "order", dateField: field.OrderDate, condition: `!(%s in ["draft", "cancelled"])`}
+	issuedInvoices    = source{name: "invoices", document: "invoice", dateField: field.InvoiceDate, condition: `%s == "issued"`}
+	issuedCreditNotes = source{document: "credit_note", dateField: field.CreditDate, condition: `%s == "issued"`}
 
 	sources = []source{placedOrders, issuedInvoices} // in order of preference
 )
@@ -100,7 +101,7 @@ func (src source) date() string { return src.path(src.dateField) }
 
 // upTo returns the filter for the sales that are dated asOf or earlier.
 func (src source) upTo(asOf time.Time) string {
-	return fmt.Sprintf("%s <= date(%q) && %s", src.date(), asOf.Format(time.DateOnly), fmt.Sprintf(src.condition, src.path("status")))
+	return fmt.Sprintf("%s <= date(%q) && %s", src.date(), asOf.Format(time.DateOnly), fmt.Sprintf(src.condition, src.path(field.Status)))
 }
 
 // within returns the filter for the sales in any of the periods.

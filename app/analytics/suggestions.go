@@ -12,6 +12,7 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/analytics/basket"
 	"github.com/tradepost-crm/tradepost/crm/catalog"
+	"github.com/tradepost-crm/tradepost/crm/field"
 	"github.com/tradepost-crm/tradepost/crm/query"
 )
 
@@ -78,7 +79,8 @@ func (m *suggester) suggest(rd *app.Reader, target api.SuggestionTarget, sourceN
 		if err != nil {
 			return nil, err
 		}
-		if r == nil || r.Deleted || rd.Row(r).Value("discontinued").Bool() || rd.Row(r).Value("active").Equal(crm.BoolValue(false)) {
+		if r == nil || r.Deleted || rd.Row(r).Value(field.Discontinued).Bool() ||
+			rd.Row(r).Value(field.Active).Equal(crm.BoolValue(false)) {
 			continue
 		}
 		item := api.Suggestion{Kind: "cross_sell", Count: s.Count, Of: s.Of, Confidence: s.Confidence(), Lift: s.Lift}
@@ -140,7 +142,7 @@ func recentProducts(rd *app.Reader, src source, filter string) (ids []crm.Record
 		return nil, err
 	}
 	page, err := rd.List(list)
-	product, quantity := line.Field("product").ID, line.Field("quantity").ID
+	product, quantity := line.Field(field.Product).ID, line.Field(field.Quantity).ID
 	for _, o := range page.Records {
 		for l, err := range rd.Having(line, line.Field(src.document), crm.LinkValue(o.ID)) {
 			if err != nil {

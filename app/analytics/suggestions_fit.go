@@ -15,6 +15,7 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/analytics/basket"
 	"github.com/tradepost-crm/tradepost/crm/catalog"
+	"github.com/tradepost-crm/tradepost/crm/field"
 )
 
 const (
@@ -39,7 +40,7 @@ func (s *Service) suggestionsKind() Kind {
 		Inputs: func(settings Settings) ([]Selection, error) {
 			in, err := suggestionSettings(settings)
 			src, sourceErr := parseSource(in.Source)
-			products := Selection{Entity: "product", Paths: []string{"family", "unit_price"}}
+			products := Selection{Entity: "product", Paths: []string{field.Family, field.UnitPrice}}
 			return []Selection{basketSelection(src, time.Unix(0, 0), in.Filter), products}, cmp.Or(err, sourceErr)
 		},
 		Fit: func(ctx context.Context, c *app.Call, settings Settings) (Fit, error) {
@@ -145,7 +146,7 @@ func familiesAndPrices(rd *app.Reader, ids []crm.RecordID) ([]basket.Product, er
 		if r == nil {
 			continue
 		}
-		if family, price := rd.Row(r).Value("family"), rd.Row(r).Value("unit_price"); !family.IsNull() && !price.IsNull() {
+		if family, price := rd.Row(r).Value(field.Family), rd.Row(r).Value(field.UnitPrice); !family.IsNull() && !price.IsNull() {
 			out[i] = basket.Product{Family: family.Str() + " " + price.Currency(), Price: float64(price.Int()) / math.Pow10(int(price.Scale()))}
 		}
 	}

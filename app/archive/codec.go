@@ -14,6 +14,7 @@ import (
 
 	"github.com/tradepost-crm/tradepost/app"
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/field"
 	"github.com/tradepost-crm/tradepost/store"
 )
 
@@ -46,8 +47,8 @@ type table struct {
 }
 
 var systemCells = []*crm.Field{
-	{ID: crm.FieldCreatedAt, Name: "created_at", Kind: crm.Instant},
-	{ID: crm.FieldCreatedBy, Name: "created_by", Kind: crm.Text},
+	{ID: crm.FieldCreatedAt, Name: field.CreatedAt, Kind: crm.Instant},
+	{ID: crm.FieldCreatedBy, Name: field.CreatedBy, Kind: crm.Text},
 	{ID: crm.FieldErasureStatus, Name: "_erasure", Kind: crm.Choice},
 	{ID: crm.FieldCleaned, Name: "_cleaned", Kind: crm.Choices},
 	{ID: crm.FieldSourceTime, Name: "_source_time", Kind: crm.Instant},
@@ -238,7 +239,7 @@ func (c *codec) record(e *crm.Entity, l *Line, self crm.NodeID) (r *crm.Record, 
 	if err != nil {
 		return nil, app.Invalid("id", "%v", err)
 	}
-	t := c.table(e, strings.Trim(string(l.Fields["of"]), `"`))
+	t := c.table(e, strings.Trim(string(l.Fields[field.Of]), `"`))
 	stamps := map[string]crm.Stamp{}
 	for _, origin := range l.Origins {
 		stamp := origin.stamp(self)

@@ -6,6 +6,7 @@ import (
 
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/catalog"
+	"github.com/tradepost-crm/tradepost/crm/field"
 )
 
 // A policy says how an archive treats an entity. The zero value exports and imports everything.
@@ -31,20 +32,20 @@ const (
 var policies = map[crm.EntityID]policy{
 	crm.EntityEntity:     {leftOut: inSchema, permanent: true},
 	crm.EntityField:      {leftOut: inSchema, permanent: true},
-	crm.EntityTerritory:  {omit: []string{"number"}, key: []string{"code"}, byKey: true, permanent: true},
-	crm.EntitySite:       {omit: []string{"credential_territory"}, key: []string{"name"}, byKey: true, permanent: true},
-	crm.EntityPermission: {key: []string{"role", "entity"}},
-	crm.EntityRule:       {key: []string{"name"}},
+	crm.EntityTerritory:  {omit: []string{field.Number}, key: []string{field.Code}, byKey: true, permanent: true},
+	crm.EntitySite:       {omit: []string{field.CredentialTerritory}, key: []string{field.Name}, byKey: true, permanent: true},
+	crm.EntityPermission: {key: []string{field.Role, field.Entity}},
+	crm.EntityRule:       {key: []string{field.Name}},
 	crm.EntityMerge:      {},
-	crm.EntityReview:     {omit: []string{"node", "seq", "rule_version", "known_version"}},
-	crm.EntityErasure:    {omit: []string{"acknowledged"}, permanent: true},
+	crm.EntityReview:     {omit: []string{field.Node, field.Seq, field.RuleVersion, field.KnownVersion}},
+	crm.EntityErasure:    {omit: []string{field.Acknowledged}, permanent: true},
 	crm.EntityLogo:       {permanent: true},
-	crm.EntityModel:      {key: []string{"name"}},
+	crm.EntityModel:      {key: []string{field.Name}},
 	crm.EntityPlugin:     {},
 
 	crm.EntityWorkflow:        {},
 	crm.EntityWorkflowVersion: {},
-	crm.EntityWorkflowState:   {omit: []string{"cursor_rev", "cursor_index"}},
+	crm.EntityWorkflowState:   {omit: []string{field.CursorRev, field.CursorIndex}},
 
 	crm.EntityCredential:     {leftOut: holdsSecrets},
 	crm.EntityServiceAccount: {leftOut: holdsSecrets},
@@ -70,19 +71,19 @@ var policies = map[crm.EntityID]policy{
 	catalog.MassUpdate:         {leftOut: ofCluster},
 	catalog.MassUpdatePart:     {leftOut: ofCluster},
 
-	catalog.User:            {omit: []string{"signed_out", "session_generation", "credential_generation"}},
-	catalog.ReportSchedule:  {omit: []string{"node"}, noHistory: true},
+	catalog.User:            {omit: []string{field.SignedOut, field.SessionGeneration, field.CredentialGeneration}},
+	catalog.ReportSchedule:  {omit: []string{field.Node}, noHistory: true},
 	catalog.RetentionRule:   {noHistory: true},
 	catalog.WebForm:         {noHistory: true},
 	catalog.Share:           {noHistory: true},
-	catalog.Stage:           {key: []string{"pipeline", "name"}},
-	catalog.TaxRate:         {key: []string{"name"}},
-	catalog.PaymentTerm:     {key: []string{"name"}},
-	catalog.Letterhead:      {key: []string{"site"}},
-	catalog.MessageTemplate: {key: []string{"name", "language"}},
-	catalog.ExchangeRate:    {key: []string{"base", "currency", "valid_from"}},
-	catalog.Price:           {key: []string{"product", "book", "price", "valid_from", "min_quantity"}},
-	catalog.Allocation:      {key: []string{"site", "product"}},
+	catalog.Stage:           {key: []string{field.Pipeline, field.Name}},
+	catalog.TaxRate:         {key: []string{field.Name}},
+	catalog.PaymentTerm:     {key: []string{field.Name}},
+	catalog.Letterhead:      {key: []string{field.Site}},
+	catalog.MessageTemplate: {key: []string{field.Name, field.Language}},
+	catalog.ExchangeRate:    {key: []string{field.Base, field.Currency, field.ValidFrom}},
+	catalog.Price:           {key: []string{field.Product, field.Book, field.Price, field.ValidFrom, field.MinQuantity}},
+	catalog.Allocation:      {key: []string{field.Site, field.Product}},
 }
 
 func policyOf(e *crm.Entity) policy {
@@ -105,7 +106,7 @@ func keyOf(e *crm.Entity, r *crm.Record) (key string) {
 		}
 	}
 	for _, f := range e.Fields {
-		if key == "" && !e.System && f.Unique && f.Name != "external_id" && f.Series == "" && !r.Value(f.ID).IsNull() {
+		if key == "" && !e.System && f.Unique && f.Name != field.ExternalID && f.Series == "" && !r.Value(f.ID).IsNull() {
 			key = f.Name + "\x00" + f.EqualityKey(r.Value(f.ID))
 		}
 	}

@@ -9,6 +9,7 @@ import (
 	"github.com/tradepost-crm/tradepost/app"
 	"github.com/tradepost-crm/tradepost/app/importer"
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/field"
 	"github.com/tradepost-crm/tradepost/internal/fieldcrypt"
 	"github.com/tradepost-crm/tradepost/store"
 	"github.com/tradepost-crm/tradepost/syncproto/blobsync"
@@ -159,7 +160,7 @@ func (r *partReader) check(v *crm.Record) error {
 		return nil
 	}
 	for _, f := range r.codec.table(r.e, "").byID {
-		isNeeded := f.ID <= crm.FieldCreatedBy || r.e.System && (f.Required || f.Name == "definition" || f.Name == "version")
+		isNeeded := f.ID <= crm.FieldCreatedBy || r.e.System && (f.Required || f.Name == field.Definition || f.Name == field.Version)
 		if isNeeded && v.Cell(f.ID) == nil {
 			return &crm.Error{Code: crm.CodeRequired, Item: f.Name, Message: "the field must not be empty"}
 		}

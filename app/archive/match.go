@@ -10,6 +10,7 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/catalog"
 	"github.com/tradepost-crm/tradepost/crm/derive"
+	"github.com/tradepost-crm/tradepost/crm/field"
 	"github.com/tradepost-crm/tradepost/store"
 )
 
@@ -120,7 +121,7 @@ func (m *matcher) matchLine(l *Line) error {
 		id, m.existing[other] = other, true
 		local, err = m.rd.Record(m.e.ID, id)
 	case m.e.ID == catalog.Allocation: // its product may have another ID here
-		id = derive.AllocationID(m.e.Row(r).Text("site"), m.e.Row(r).Link("product"))
+		id = derive.AllocationID(m.e.Row(r).Text(field.Site), m.e.Row(r).Link(field.Product))
 	}
 	if id != r.ID {
 		m.pairs = append(m.pairs, l.ID, id.String())
@@ -171,7 +172,7 @@ func (m *matches) translateKeys(e *crm.Entity, r *crm.Record) {
 	for old, key := range m.keys {
 		if name := derive.TaxKey(crm.ChoiceValue(old.key)); printed != nil && old.entity == "tax_rate" && printed.Texts[name] != "" {
 			printed.Texts[derive.TaxKey(key)] = printed.Texts[name]
-			e.Row(r).Cell("snapshot").Value = printed.Value()
+			e.Row(r).Cell(field.Snapshot).Value = printed.Value()
 		}
 	}
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/catalog"
+	"github.com/tradepost-crm/tradepost/crm/field"
 	"github.com/tradepost-crm/tradepost/store"
 )
 
@@ -132,9 +133,9 @@ func (l *loader) readAnswer(inUse bool) error {
 
 func (l *loader) findCaller(rd *store.Reader) error {
 	users := rd.Schema().EntityByID(catalog.User)
-	user, err := rd.RecordByKey(users, users.Field("email"), crm.EmailValue(l.env.Caller.Actor))
+	user, err := rd.RecordByKey(users, users.Field(field.Email), crm.EmailValue(l.env.Caller.Actor))
 	if user != nil {
-		l.caller, l.callerRoles = user.ID, users.Row(user).Value("roles").Set()
+		l.caller, l.callerRoles = user.ID, users.Row(user).Value(field.Roles).Set()
 	}
 	return err
 }

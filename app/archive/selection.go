@@ -9,6 +9,7 @@ import (
 	"github.com/tradepost-crm/tradepost/app"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/catalog"
+	"github.com/tradepost-crm/tradepost/crm/field"
 	"github.com/tradepost-crm/tradepost/store"
 )
 
@@ -84,14 +85,14 @@ func (s *selection) includes(e *crm.Entity, r *crm.Record) (bool, error) {
 		return true, nil
 	case e.ID == catalog.Suppression:
 		err := s.findSuppressed()
-		return s.suppressed[crm.FoldCase(e.Row(r).Text("email"))], err
+		return s.suppressed[crm.FoldCase(e.Row(r).Text(field.Email))], err
 	case e.ID == crm.EntityModel: // it was fitted to all territories
 		return false, nil
 	case r.Territory != crm.Shared:
 		return r.Territory == crm.HeadOffice && r.Root.IsZero() && e.IsSettings(), nil
 	}
 	// A share or a bookmark goes with its record.
-	target, id, err := s.schema.ParseSubject(e.Row(r).Text("entity") + ":" + e.Row(r).Text("record"))
+	target, id, err := s.schema.ParseSubject(e.Row(r).Text(field.Entity) + ":" + e.Row(r).Text(field.Record))
 	if err != nil {
 		return true, nil
 	}
@@ -110,7 +111,7 @@ func (s *selection) findSuppressed() error {
 		if err != nil {
 			return err
 		}
-		s.suppressed[crm.FoldCase(e.Row(r).Text("email"))] = false
+		s.suppressed[crm.FoldCase(e.Row(r).Text(field.Email))] = false
 	}
 	for r, err := range s.rd.Recent(false, nil) {
 		if err != nil {

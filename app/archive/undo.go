@@ -9,6 +9,7 @@ import (
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/catalog"
+	"github.com/tradepost-crm/tradepost/crm/field"
 	"github.com/tradepost-crm/tradepost/store"
 )
 
@@ -189,7 +190,7 @@ func (u *Undo) appendNeeds(refs []crm.RecordRef, rd *store.Reader, r *crm.Record
 		}
 	}
 	for _, p := range schema.Permissions {
-		if e.ID == catalog.User && slices.Contains(e.Row(r).Value("roles").Set(), p.Value(crm.PermissionRole).Str()) {
+		if e.ID == catalog.User && slices.Contains(e.Row(r).Value(field.Roles).Set(), p.Value(crm.PermissionRole).Str()) {
 			refs = append(refs, p.Ref())
 		}
 	}

@@ -6,6 +6,7 @@ import (
 
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/catalog"
+	"github.com/tradepost-crm/tradepost/crm/field"
 )
 
 // Why rows are skipped.
@@ -28,7 +29,7 @@ func mark(r *crm.Record, archiveID string, version crm.HLC) {
 }
 
 // accessFields decide whether and where a user can sign in.
-var accessFields = []string{"email", "active", "roles", "site", "signin_sites"}
+var accessFields = []string{field.Email, field.Active, field.Roles, field.Site, field.SigninSites}
 
 // An update combines a stored record with the versions of an archive. It does no I/O.
 type update struct {
@@ -108,7 +109,7 @@ func (u *update) apply(v *crm.Record) *crm.Record {
 			next.SetCell(own)
 		}
 	}
-	placedBy := cmp.Or(u.entity.Parent, "territory")
+	placedBy := cmp.Or(u.entity.Parent, field.Territory)
 	if isLater && !u.continues || !u.entity.Row(next).Value(placedBy).Equal(u.entity.Row(v).Value(placedBy)) {
 		next.Territory, next.Root = u.stored.Territory, u.stored.Root
 	}

@@ -7,6 +7,7 @@ import (
 
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/catalog"
+	"github.com/tradepost-crm/tradepost/crm/field"
 	"github.com/tradepost-crm/tradepost/crm/invariant"
 	"github.com/tradepost-crm/tradepost/store"
 )
@@ -166,7 +167,7 @@ func (u *updater) checkErased(r *row) error {
 	}
 	for _, f := range u.e.Fields {
 		id := r.last().Value(f.ID).Link()
-		if f.Name == "record" || f.Name == "into" { // of a file, a review item or a merge
+		if f.Name == field.Record || f.Name == field.Into { // of a file, a review item or a merge
 			id, _ = crm.ParseRecordID(r.last().Value(f.ID).Str())
 		}
 		if u.erased[id] && f.Target != "user" {
@@ -286,7 +287,7 @@ func (u *updater) checkIssued(r *row) error {
 	}
 	for _, f := range u.e.Fields {
 		byMergeOrErasure := f.Kind == crm.Link && !old.Value(f.ID).IsNull() || isCleaned(next, f) || next.Erased()
-		isVoided := f.Name == "status" && next.Value(f.ID).Str() == "void"
+		isVoided := f.Name == field.Status && next.Value(f.ID).Str() == "void"
 		if old.Deleted == next.Deleted && old.Value(f.ID).Equal(next.Value(f.ID)) || byMergeOrErasure || isVoided {
 			continue
 		}
@@ -310,7 +311,7 @@ func (u *updater) arrivesWithDocument(r *row, line *crm.Record) (bool, error) {
 	if doc == nil || doc.Deleted {
 		return true, err
 	}
-	status := cmp.Or(documents.Row(doc).Cell("status"), &crm.Cell{}).Stamp
+	status := cmp.Or(documents.Row(doc).Cell(field.Status), &crm.Cell{}).Stamp
 	return archiveOf(doc) == u.archiveID && status.Loaded() && (r.isNew() || r.stored.Stamp.Rev < status.Rev), nil
 }
 
@@ -340,41 +341,42 @@ const disabledByImport = "it was imported; enable it when the other cluster no l
 
 // deactivate changes v, the last version of a row, so that it sends nothing and overrides no setting that is kept.
 func (u *updater) deactivate(r *row, v *crm.Record) {
-	isLoaded := func(field string, values ...string) bool {
-		c := u.e.Row(v).Cell(field)
+	isLoaded := func(name string, values ...string) bool {
+		c := u.e.Row(v).Cell(name)
 		return c != nil && c.Stamp.Loaded() && !c.Value.IsNull() && (values == nil || slices.Contains(values, c.Value.String()))
 	}
 	// The value counts as this cluster's own, so that only a later edit in the archive's cluster replaces it.
-	set := func(field string, value crm.Value) {
-		f := u.e.Field(field)
+	set := func(name string, value crm.Value) {
+		f := u.e.Field(name)
 		at := cmp.Or(v.Cell(f.ID), v.Cell(crm.FieldCreatedAt)).Stamp.HLC
 		v.SetCell(crm.Cell{Field: f.ID, Value: value, Stamp: crm.Stamp{HLC: at, Node: u.self, Actor: u.env.Caller.Actor}})
 		if u.e.ID != crm.EntityWorkflow && u.e.ID != crm.EntityErasure { // the plan says so
-			r.notice = &crm.Error{Code: crm.CodeConflict, Item: field,
+			r.notice = &crm.Error{Code: crm.CodeConflict, Item: name,
 				Message: fmt.Sprintf("it was set to %q, so that the record has no effect until you review it", value)}
 		}
 	}
-	if u.e.ID == catalog.Campaign && isLoaded("test_to") {
-		set("test_to", crm.Value{})
+	if u.e.ID == catalog.Campaign && isLoaded(field.TestTo) {
+		set(field.TestTo, crm.Value{})
 	}
 	switch id := u.e.ID; {
 	case v.Cell(crm.FieldCreatedAt) == nil:
-	case id == catalog.Activity && isLoaded("delivery", catalog.DeliveryQueued):
-		set("delivery", crm.ChoiceValue(catalog.DeliveryDraft))
-	case id == crm.EntityErasure && isLoaded("searching", "true"): // only the other cluster has the identifiers
-		set("searching", crm.BoolValue(false))
-	case id == catalog.Campaign && (isLoaded("status", "sending") || isLoaded("status", "scheduled", "paused") && isLoaded("started_at")):
-		set("finished_at", crm.InstantValue(u.ExportedAt))
-		set("status", crm.ChoiceValue("cancelled")) // without its claims, it could write to an address twice
-	case id == catalog.Campaign && isLoaded("status", "scheduled"):
-		set("status", crm.ChoiceValue("paused"))
+	case id == catalog.Activity && isLoaded(field.Delivery, catalog.DeliveryQueued):
+		set(field.Delivery, crm.ChoiceValue(catalog.DeliveryDraft))
+	case id == crm.EntityErasure && isLoaded(field.Searching, "true"): // only the other cluster has the identifiers
+		set(field.Searching, crm.BoolValue(false))
+	case id == catalog.Campaign && (isLoaded(field.Status, "sending") ||
+		isLoaded(field.Status, "scheduled", "paused") && isLoaded(field.StartedAt)):
+		set(field.FinishedAt, crm.InstantValue(u.ExportedAt))
+		set(field.Status, crm.ChoiceValue("cancelled")) // without its claims, it could write to an address twice
+	case id == catalog.Campaign && isLoaded(field.Status, "scheduled"):
+		set(field.Status, crm.ChoiceValue("paused"))
 	case id == crm.EntityWorkflow && v.Cell(crm.WorkflowDisabled) == nil:
-		set("disabled", crm.TextValue(disabledByImport))
+		set(field.Disabled, crm.TextValue(disabledByImport))
 	case u.replace || !r.isNew() || v.Deleted:
-	case id == catalog.RetentionRule && isLoaded("active", "true") && !isLoaded("action", "keep"),
-		id == crm.EntityRule && !isLoaded("active", "false"):
-		set("active", crm.BoolValue(false))
-	case u.e.OptionSource && u.e.Field("is_default") != nil && isLoaded("is_default", "true"):
-		set("is_default", crm.BoolValue(false))
+	case id == catalog.RetentionRule && isLoaded(field.Active, "true") && !isLoaded(field.Action, "keep"),
+		id == crm.EntityRule && !isLoaded(field.Active, "false"):
+		set(field.Active, crm.BoolValue(false))
+	case u.e.OptionSource && u.e.Field(field.IsDefault) != nil && isLoaded(field.IsDefault, "true"):
+		set(field.IsDefault, crm.BoolValue(false))
 	}
 }

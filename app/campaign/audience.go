@@ -9,6 +9,7 @@ import (
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/catalog"
+	"github.com/tradepost-crm/tradepost/crm/field"
 	"github.com/tradepost-crm/tradepost/crm/query"
 	"github.com/tradepost-crm/tradepost/store"
 )
@@ -25,7 +26,7 @@ const (
 	skipCanceled    = "cancelled"
 )
 
-const optOutField = "has_opted_out_of_email"
+const optOutField = field.HasOptedOutOfEmail
 
 // An audience is the contacts or leads of a campaign, as one user sees them in one read.
 type audience struct {
@@ -37,13 +38,13 @@ type audience struct {
 
 func audienceOf(rd *app.Reader, campaign record) (a audience, err error) {
 	a = audience{rd: rd, campaign: campaign}
-	if a.entity, err = app.EntityOf(rd.Schema(), campaign.Text("audience")); err != nil {
+	if a.entity, err = app.EntityOf(rd.Schema(), campaign.Text(field.Audience)); err != nil {
 		return a, err
 	}
-	if a.filter, err = rd.ParseFilter(a.entity, campaign.Text("filter"), nil); err != nil {
+	if a.filter, err = rd.ParseFilter(a.entity, campaign.Text(field.Filter), nil); err != nil {
 		return a, err
 	}
-	a.exclude, err = rd.ParseFilter(a.entity, campaign.Text("exclude"), nil)
+	a.exclude, err = rd.ParseFilter(a.entity, campaign.Text(field.Exclude), nil)
 	return a, err
 }
 
@@ -52,13 +53,13 @@ func (a audience) skipReason(person record) (string, error) {
 	switch {
 	case !person.Exists():
 		return skipUnavailable, nil
-	case !person.Has("email"):
+	case !person.Has(field.Email):
 		return skipNoEmail, nil
 	}
-	if excluded, err := a.excludes(person.Value("email")); excluded || err != nil {
+	if excluded, err := a.excludes(person.Value(field.Email)); excluded || err != nil {
 		return skipExcluded, err
 	}
-	return checkConsent(a.campaign.rd, person.Record.Ref(), person.Text("email"), a.campaign.Text("purpose"))
+	return checkConsent(a.campaign.rd, person.Record.Ref(), person.Text(field.Email), a.campaign.Text(field.Purpose))
 }
 
 // excludes reports whether any record with the address matches the exclusions.
@@ -66,7 +67,7 @@ func (a audience) excludes(address crm.Value) (bool, error) {
 	if a.exclude == nil {
 		return false, nil
 	}
-	for r, err := range a.rd.Having(a.entity, a.entity.Field("email"), address) {
+	for r, err := range a.rd.Having(a.entity, a.entity.Field(field.Email), address) {
 		if err != nil {
 			return false, err
 		}
@@ -81,8 +82,8 @@ func (a audience) excludes(address crm.Value) (bool, error) {
 // because an opt-out on any record with the address counts.
 func checkConsent(rd *store.Reader, ref crm.RecordRef, address, purpose string) (string, error) {
 	person, err := load(rd, ref.Entity, ref.ID)
-	if err == nil && person.Has("converted_contact") { // the contact has the lead's consents, and any later ones
-		person, err = load(rd, catalog.Contact, person.Link("converted_contact"))
+	if err == nil && person.Has(field.ConvertedContact) { // the contact has the lead's consents, and any later ones
+		person, err = load(rd, catalog.Contact, person.Link(field.ConvertedContact))
 	}
 	if !person.Exists() || person.Record.Loading() {
 		return skipUnavailable, err
@@ -94,7 +95,7 @@ func checkConsent(rd *store.Reader, ref crm.RecordRef, address, purpose string) 
 	if listed, err := channel.Suppressed(rd, address); listed || err != nil {
 		return skipSuppressed, err
 	}
-	if purpose != "" && !allowsEmail(person.Text("consents"), purpose) {
+	if purpose != "" && !allowsEmail(person.Text(field.Consents), purpose) {
 		return skipNoConsent, nil
 	}
 	return "", nil
@@ -103,7 +104,7 @@ func checkConsent(rd *store.Reader, ref crm.RecordRef, address, purpose string) 
 // peopleAt calls fn for each contact and lead with an address.
 func peopleAt(rd *store.Reader, address string, fn func(record)) error {
 	v := crm.EmailValue(address)
-	return errors.Join(having(rd, catalog.Contact, "email", v, fn), having(rd, catalog.Lead, "email", v, fn))
+	return errors.Join(having(rd, catalog.Contact, field.Email, v, fn), having(rd, catalog.Lead, field.Email, v, fn))
 }
 
 // allowsEmail reports whether a summary of active consents, such as "events:any product news:email", covers email for a
@@ -136,7 +137,7 @@ func Audience(rd *app.Reader, in app.ByID) (api.CampaignAudience, error) {
 			return out, err
 		}
 		out.Total++
-		address := crm.FoldCase(person.Text("email"))
+		address := crm.FoldCase(person.Text(field.Email))
 		switch reason, err := a.skipReason(person); {
 		case err != nil:
 			return out, err

@@ -10,6 +10,7 @@ import (
 	"github.com/tradepost-crm/tradepost/app/company"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/catalog"
+	"github.com/tradepost-crm/tradepost/crm/field"
 	"github.com/tradepost-crm/tradepost/internal/mail"
 	"github.com/tradepost-crm/tradepost/store"
 )
@@ -70,19 +71,19 @@ func outcomeOf(err error) outcome {
 }
 
 func finalStatus(status string) channel.Values {
-	return channel.Values{"status": crm.ChoiceValue(status), "retry_at": {}}
+	return channel.Values{field.Status: crm.ChoiceValue(status), field.RetryAt: {}}
 }
 
 func skippedFor(reason string) channel.Values {
 	v := finalStatus(skipped)
-	v["skip_reason"] = crm.ChoiceValue(reason)
+	v[field.SkipReason] = crm.ChoiceValue(reason)
 	return v
 }
 
 // markInterrupted marks a pending member as unknown if it holds a claim, which means that an earlier attempt stopped
 // before it saved the result.
 func markInterrupted(req *crm.Request, member record) (bool, error) {
-	c, err := loadClaim(member.rd, claimID(member.Link("campaign"), member.Text("email")))
+	c, err := loadClaim(member.rd, claimID(member.Link(field.Campaign), member.Text(field.Email)))
 	if c.member == member.Record.ID {
 		member.patch(req, finalStatus(unknown))
 	}
@@ -94,8 +95,8 @@ func (b *batch) claim(req *crm.Request, a audience, c composer, members []record
 	if b.mail, err = company.MailOf(a.campaign.rd, b.call.App.Env()); err != nil {
 		return err
 	}
-	b.purpose = a.campaign.Text("purpose")
-	if limit := a.campaign.Value("hourly_limit").Int(); limit > 0 {
+	b.purpose = a.campaign.Text(field.Purpose)
+	if limit := a.campaign.Value(field.HourlyLimit).Int(); limit > 0 {
 		b.interval = time.Hour / time.Duration(limit)
 	}
 	for _, m := range members {
@@ -121,20 +122,20 @@ func (b *batch) claimOne(req *crm.Request, a audience, c composer, member record
 		member.patch(req, skippedFor(reason))
 		return err
 	}
-	e, address, env := &email{person: person.Record.Ref()}, person.Text("email"), b.call.App.Env()
+	e, address, env := &email{person: person.Record.Ref()}, person.Text(field.Email), b.call.App.Env()
 	switch e.claim, err = loadClaim(member.rd, claimID(a.campaign.Record.ID, address)); {
 	case err != nil || slices.ContainsFunc(b.emails, func(other *email) bool { return other.claim.id == e.claim.id }):
 		return err // the next batch decides, when the other email has a result
 	case !e.claim.member.IsZero():
 		member.patch(req, skippedFor(skipDuplicate))
 		return nil
-	case address != member.Text("email"):
-		member.patch(req, channel.Values{"email": person.Value("email")})
+	case address != member.Text(field.Email):
+		member.patch(req, channel.Values{field.Email: person.Value(field.Email)})
 	}
 	if err := e.claim.take(member.rd, req, member.Record.ID, env.Rand); err != nil {
 		return err
 	}
-	e.Message, err = c.compose(a, person, person.Text("locale"), b.mail.BaseURL()+UnsubscribePath+e.claim.token(address))
+	e.Message, err = c.compose(a, person, person.Text(field.Locale), b.mail.BaseURL()+UnsubscribePath+e.claim.token(address))
 	e.ID = e.claim.messageID(mail.Domain(b.mail.From().Address))
 	b.emails = append(b.emails, e)
 	return err
@@ -147,7 +148,7 @@ func (b *batch) nextStart() time.Time { return b.start.Add(time.Duration(len(b.e
 func (b *batch) save(rd *store.Reader, req *crm.Request) error {
 	for _, e := range b.emails {
 		member, err := load(rd, catalog.CampaignMember, e.claim.member)
-		member.patch(req, e.result(int(member.Value("attempts").Int()), b.call.App.Now()))
+		member.patch(req, e.result(int(member.Value(field.Attempts).Int()), b.call.App.Now()))
 		switch {
 		case e.outcome == notSent || e.outcome == deferred || e.outcome == withdrawn:
 			err = errors.Join(err, releaseClaim(rd, req, e.claim.id))
@@ -165,19 +166,22 @@ func (b *batch) save(rd *store.Reader, req *crm.Request) error {
 func (e *email) result(attempts int, now time.Time) (v channel.Values) {
 	switch {
 	case e.outcome == notSent:
-		v = channel.Values{"retry_at": crm.InstantValue(now)} // behind the other members
+		v = channel.Values{field.RetryAt: crm.InstantValue(now)} // behind the other members
 	case e.outcome == withdrawn:
 		v = skippedFor(e.skipReason)
 	case e.outcome == accepted:
 		v = finalStatus(sent)
-		v["sent_at"] = crm.InstantValue(now)
+		v[field.SentAt] = crm.InstantValue(now)
 	case e.outcome == answerLost:
 		return finalStatus(unknown)
 	case e.outcome == deferred && attempts >= 0 && attempts < len(retryDelays):
-		v = channel.Values{"attempts": crm.IntegerValue(int64(attempts + 1)), "retry_at": crm.InstantValue(now.Add(retryDelays[attempts]))}
+		v = channel.Values{
+			field.Attempts: crm.IntegerValue(int64(attempts + 1)),
+			field.RetryAt:  crm.InstantValue(now.Add(retryDelays[attempts])),
+		}
 	default:
 		v = finalStatus(failed)
 	}
-	v["last_error"] = errorValue(e.err)
+	v[field.LastError] = errorValue(e.err)
 	return v
 }

@@ -17,6 +17,7 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/access"
 	"github.com/tradepost-crm/tradepost/crm/catalog"
+	"github.com/tradepost-crm/tradepost/crm/field"
 	"github.com/tradepost-crm/tradepost/store"
 )
 
@@ -64,19 +65,19 @@ func Schedule(ctx context.Context, c *app.Call, in ScheduleInput) (app.Written, 
 			return nil, app.Invalid("at", "this time is in the past; enter a later one, or leave it out to send now")
 		}
 		sendAt := crm.InstantValue(cmp.Or(in.Body.At, c.App.Now()))
-		v := channel.Values{"status": crm.ChoiceValue(scheduled), "send_at": sendAt, "finished_at": {}, "last_error": {}}
-		if campaign.Has("started_at") {
+		v := channel.Values{field.Status: crm.ChoiceValue(scheduled), field.SendAt: sendAt, field.FinishedAt: {}, field.LastError: {}}
+		if campaign.Has(field.StartedAt) {
 			if err := checkResume(rd, campaign, in.Body); err != nil {
 				return nil, err
 			}
-			v["status"], v["send_at"] = crm.ChoiceValue(sending), campaign.Value("send_at")
+			v[field.Status], v[field.SendAt] = crm.ChoiceValue(sending), campaign.Value(field.SendAt)
 		}
 		if err := checkDefinition(rd, campaign); err != nil {
 			return nil, err
 		}
 		id := c.App.NewID()
-		sum, err := checksum(campaign, v["send_at"], fmt.Sprintf("%x", id[10:]))
-		v["checksum"] = crm.TextValue(sum)
+		sum, err := checksum(campaign, v[field.SendAt], fmt.Sprintf("%x", id[10:]))
+		v[field.Checksum] = crm.TextValue(sum)
 		return v, err
 	})
 }
@@ -84,7 +85,7 @@ func Schedule(ctx context.Context, c *app.Call, in ScheduleInput) (app.Written, 
 // checkResume refuses a caller who may see fewer members than the one who started the campaign, because the others
 // would be skipped.
 func checkResume(rd *app.Reader, campaign record, in api.CampaignSchedule) error {
-	starter, env := campaign.stampOf("send_at"), rd.App.Env()
+	starter, env := campaign.stampOf(field.SendAt), rd.App.Env()
 	switch {
 	case !in.At.IsZero():
 		return app.Invalid("at", "the campaign has already started; resume it without a time")
@@ -108,7 +109,7 @@ func Cancel(ctx context.Context, c *app.Call, in app.ByID) (app.Written, error) 
 
 func stop(ctx context.Context, c *app.Call, id crm.RecordID, intent, status string) (app.Written, error) {
 	return change(ctx, c, id, intent, []string{scheduled, sending, paused}, func(*app.Reader, record) (channel.Values, error) {
-		return channel.Values{"status": crm.ChoiceValue(status), "checksum": {}}, nil
+		return channel.Values{field.Status: crm.ChoiceValue(status), field.Checksum: {}}, nil
 	})
 }
 
@@ -126,7 +127,7 @@ func SendTest(ctx context.Context, c *app.Call, in TestInput) (app.Written, erro
 			return nil, &crm.Error{Code: crm.CodeRequired, Item: "to", Message: "enter the address that should get the test"}
 		}
 		_, err := testMessages(rd, campaign, in.Body.To)
-		return channel.Values{"test_to": crm.EmailValue(in.Body.To), "last_error": {}}, err
+		return channel.Values{field.TestTo: crm.EmailValue(in.Body.To), field.LastError: {}}, err
 	})
 }
 
@@ -140,7 +141,7 @@ func change(
 		if err != nil {
 			return err
 		}
-		if status := campaign.Text("status"); !slices.Contains(statuses, status) {
+		if status := campaign.Text(field.Status); !slices.Contains(statuses, status) {
 			return app.Invalid("status", "this is not possible for a campaign with the status %q", status)
 		}
 		v, err := build(rd, campaign)
@@ -190,8 +191,8 @@ func Validate(rd *store.Reader, req *crm.Request, _ time.Time) error {
 }
 
 func checkSendsNothing(before, edit record) error {
-	for _, name := range []string{"status", "checksum", "test_to"} {
-		sends := edit.Has(name) && (name != "status" || slices.Contains([]string{scheduled, sending, pending}, edit.Text(name)))
+	for _, name := range []string{field.Status, field.Checksum, field.TestTo} {
+		sends := edit.Has(name) && (name != field.Status || slices.Contains([]string{scheduled, sending, pending}, edit.Text(name)))
 		if sends && !edit.Value(name).Equal(before.Value(name)) {
 			return &crm.Error{
 				Code: crm.CodeReadOnly,
@@ -205,12 +206,12 @@ func checkSendsNothing(before, edit record) error {
 }
 
 func checkValues(before, edit record) error {
-	if edit.Has("hourly_limit") && edit.Value("hourly_limit").Int() < 1 {
+	if edit.Has(field.HourlyLimit) && edit.Value(field.HourlyLimit).Int() < 1 {
 		return app.Invalid("hourly_limit", "enter at least 1, or leave it empty for no limit")
 	}
 	schema := edit.rd.Schema()
-	e := schema.Entity(cmp.Or(edit.Text("audience"), before.Text("audience"), "contact"))
-	for _, name := range []string{"filter", "exclude"} {
+	e := schema.Entity(cmp.Or(edit.Text(field.Audience), before.Text(field.Audience), "contact"))
+	for _, name := range []string{field.Filter, field.Exclude} {
 		if e == nil || !edit.Has(name) {
 			continue
 		}

@@ -10,6 +10,7 @@ import (
 	"github.com/tradepost-crm/tradepost/app/template"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/catalog"
+	"github.com/tradepost-crm/tradepost/crm/field"
 	"github.com/tradepost-crm/tradepost/crm/query"
 	"github.com/tradepost-crm/tradepost/internal/i18n"
 	"github.com/tradepost-crm/tradepost/internal/mail"
@@ -18,12 +19,12 @@ import (
 
 // translations returns the message templates that have the name of the campaign's template.
 func translations(campaign record) (out []record, err error) {
-	rd, name := campaign.rd, crm.FoldText(campaign.Text("template"))
+	rd, name := campaign.rd, crm.FoldText(campaign.Text(field.Template))
 	for t, err := range all(rd, rd.Schema().EntityByID(catalog.MessageTemplate), nil) {
 		if err != nil {
 			return nil, err
 		}
-		if crm.FoldText(t.Text("name")) == name {
+		if crm.FoldText(t.Text(field.Name)) == name {
 			out = append(out, t)
 		}
 	}
@@ -35,12 +36,12 @@ func translations(campaign record) (out []record, err error) {
 func checksum(campaign record, sendAt crm.Value, nonce string) (string, error) {
 	h := sha256.New()
 	fmt.Fprint(h, campaign.Record.ID, sendAt)
-	for _, name := range []string{"audience", "filter", "exclude", "purpose", "reply_to"} {
+	for _, name := range []string{field.Audience, field.Filter, field.Exclude, field.Purpose, field.ReplyTo} {
 		fmt.Fprintf(h, "%q", campaign.Text(name))
 	}
 	templates, err := translations(campaign)
 	for _, t := range templates {
-		fmt.Fprintf(h, "%q%q%q", t.Text("language"), t.Text("subject"), t.Text("body"))
+		fmt.Fprintf(h, "%q%q%q", t.Text(field.Language), t.Text(field.Subject), t.Text(field.Body))
 	}
 	return fmt.Sprintf("%s:%x", nonce, h.Sum(nil)[:20]), err
 }
@@ -51,18 +52,18 @@ func checkDefinition(rd *app.Reader, campaign record) error {
 	if err != nil {
 		return err
 	}
-	if !campaign.Has("template") {
+	if !campaign.Has(field.Template) {
 		return &crm.Error{Code: crm.CodeRequired, Item: "template", Message: "choose the template of the campaign's email"}
 	}
-	if _, err := template.Find(rd.Reader, campaign.Text("template"), ""); err != nil {
+	if _, err := template.Find(rd.Reader, campaign.Text(field.Template), ""); err != nil {
 		return err
 	}
 	templates, err := translations(campaign)
 	for _, t := range templates {
-		if !t.Has("subject") {
-			return app.Invalid("template", "add a subject to every translation of the template %q", t.Text("name"))
+		if !t.Has(field.Subject) {
+			return app.Invalid("template", "add a subject to every translation of the template %q", t.Text(field.Name))
 		}
-		compiled, err := template.Compile(template.Template{Subject: t.Text("subject"), HTML: t.Text("body")})
+		compiled, err := template.Compile(template.Template{Subject: t.Text(field.Subject), HTML: t.Text(field.Body)})
 		if err == nil {
 			err = compiled.Check(rd.Reader, a.entity)
 		}
@@ -79,7 +80,7 @@ type composer map[string]*template.Compiled
 // compose returns the email for a person, with an unsubscribe link.
 func (c composer) compose(a audience, person record, language, link string) (msg mail.Message, err error) {
 	if c[language] == nil {
-		t, err := template.Find(a.rd.Reader, a.campaign.Text("template"), language)
+		t, err := template.Find(a.rd.Reader, a.campaign.Text(field.Template), language)
 		if err != nil {
 			return msg, err
 		}
@@ -99,8 +100,8 @@ func (c composer) compose(a audience, person record, language, link string) (msg
 	footer := fmt.Sprintf(`<hr><p><a href="%s">%s</a></p>`, html.EscapeString(link), html.EscapeString(label))
 	body := mailhtml.Sanitize(r.HTML) + footer
 	return mail.Message{
-		To:          []string{person.Text("email")},
-		ReplyTo:     a.campaign.Text("reply_to"),
+		To:          []string{person.Text(field.Email)},
+		ReplyTo:     a.campaign.Text(field.ReplyTo),
 		Unsubscribe: link,
 		Subject:     r.Subject,
 		HTML:        body,
@@ -130,7 +131,8 @@ func testMessages(rd *app.Reader, campaign record, to string) (out []mail.Messag
 	}
 	templates, err := translations(campaign)
 	for _, t := range templates {
-		msg, err := composer{}.compose(a, record{rd.Row(page.Records[0]), rd.Reader}, t.Text("language"), settings.BaseURL()+UnsubscribePath+"test")
+		msg, err := composer{}.compose(a, record{rd.Row(page.Records[0]),
+			rd.Reader}, t.Text(field.Language), settings.BaseURL()+UnsubscribePath+"test")
 		if err != nil {
 			return nil, err
 		}

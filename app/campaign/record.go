@@ -56,7 +56,13 @@ func (r record) patch(req *crm.Request, v channel.Values) {
 // guard makes req fail if the named fields change before it is committed.
 func (r record) guard(req *crm.Request, names ...string) {
 	for _, name := range names {
-		req.Guards = append(req.Guards, crm.Guard{Kind: crm.GuardEquals, Entity: r.Record.Entity, Record: r.Record.ID, Field: r.fieldID(name), Value: r.Value(name)})
+		req.Guards = append(req.Guards, crm.Guard{
+			Kind:   crm.GuardEquals,
+			Entity: r.Record.Entity,
+			Record: r.Record.ID,
+			Field:  r.fieldID(name),
+			Value:  r.Value(name),
+		})
 	}
 }
 

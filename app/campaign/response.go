@@ -10,6 +10,7 @@ import (
 	"github.com/tradepost-crm/tradepost/app/queue"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/catalog"
+	"github.com/tradepost-crm/tradepost/crm/field"
 	"github.com/tradepost-crm/tradepost/internal/mail/mailparse"
 	"github.com/tradepost-crm/tradepost/store"
 )
@@ -42,7 +43,7 @@ func Unsubscribe(ctx context.Context, a *app.App, token string) error {
 			return err
 		}
 		member, err := load(rd, catalog.CampaignMember, c.member)
-		markOnce(req, member, "unsubscribed_at", a.Now())
+		markOnce(req, member, field.UnsubscribedAt, a.Now())
 		return errors.Join(err, channel.Suppress(rd, req, a.NewID(), address, "unsubscribed"))
 	})
 	if err != nil {
@@ -74,10 +75,10 @@ func markOnce(req *crm.Request, member record, field string, now time.Time) {
 // recipientOf returns the member that holds a claim, and its contact or else its lead. Either may no longer exist.
 func recipientOf(rd *store.Reader, c claim) (member, person record, err error) {
 	switch member, err = load(rd, catalog.CampaignMember, c.member); {
-	case member.Has("contact"):
-		person, err = load(rd, catalog.Contact, member.Link("contact"))
-	case member.Has("lead"):
-		person, err = load(rd, catalog.Lead, member.Link("lead"))
+	case member.Has(field.Contact):
+		person, err = load(rd, catalog.Contact, member.Link(field.Contact))
+	case member.Has(field.Lead):
+		person, err = load(rd, catalog.Lead, member.Link(field.Lead))
 	}
 	return member, person, err
 }
@@ -97,8 +98,8 @@ func (r Responses) Record(rd *store.Reader, req *crm.Request, messageID string, 
 	case err != nil || !member.Exists():
 		return nil, err
 	case bounce == nil:
-		markOnce(req, member, "replied_at", r.App.Now())
-	case !member.Has("bounced_at"):
+		markOnce(req, member, field.RepliedAt, r.App.Now())
+	case !member.Has(field.BouncedAt):
 		err = r.recordBounce(req, member, bounce)
 	}
 	if err != nil || !person.Exists() {
@@ -109,9 +110,9 @@ func (r Responses) Record(rd *store.Reader, req *crm.Request, messageID string, 
 
 // recordBounce suppresses only the member's own address, whatever else the report names.
 func (r Responses) recordBounce(req *crm.Request, member record, bounce *mailparse.Bounce) error {
-	markOnce(req, member, "bounced_at", r.App.Now())
+	markOnce(req, member, field.BouncedAt, r.App.Now())
 	for _, to := range bounce.Recipients {
-		if address := member.Text("email"); to.Invalid() && crm.FoldCase(to.Address) == crm.FoldCase(address) {
+		if address := member.Text(field.Email); to.Invalid() && crm.FoldCase(to.Address) == crm.FoldCase(address) {
 			return channel.Suppress(member.rd, req, r.App.NewID(), address, "bounced")
 		}
 	}

@@ -13,6 +13,7 @@ import (
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/catalog"
+	"github.com/tradepost-crm/tradepost/crm/field"
 	"github.com/tradepost-crm/tradepost/crm/money"
 	"github.com/tradepost-crm/tradepost/store"
 )
@@ -28,22 +29,22 @@ func Results(rd *app.Reader, in app.ByID) (api.CampaignResults, error) {
 		return out, err
 	}
 	link := crm.LinkValue(campaign.Record.ID)
-	responses := map[string]*int{"replied_at": &out.Replied, "bounced_at": &out.Bounced, "unsubscribed_at": &out.Unsubscribed}
+	responses := map[string]*int{field.RepliedAt: &out.Replied, field.BouncedAt: &out.Bounced, field.UnsubscribedAt: &out.Unsubscribed}
 	countMember := func(m record) {
-		if out.Members++; m.Has("status") {
-			out.Statuses[m.Text("status")]++
+		if out.Members++; m.Has(field.Status) {
+			out.Statuses[m.Text(field.Status)]++
 		}
-		if m.Has("skip_reason") {
-			out.Skipped[m.Text("skip_reason")]++
+		if m.Has(field.SkipReason) {
+			out.Skipped[m.Text(field.SkipReason)]++
 		}
-		for field, count := range responses {
-			if m.Has(field) {
+		for name, count := range responses {
+			if m.Has(name) {
 				*count++
 			}
 		}
 	}
-	err = errors.Join(having(rd.Reader, catalog.CampaignMember, "campaign", link, countMember),
-		having(rd.Reader, catalog.Lead, "campaign", link, func(record) { out.Leads++ }),
+	err = errors.Join(having(rd.Reader, catalog.CampaignMember, field.Campaign, link, countMember),
+		having(rd.Reader, catalog.Lead, field.Campaign, link, func(record) { out.Leads++ }),
 		addOpportunities(rd.Reader, campaign, &out))
 	rd.RecordsScanned += out.Members + out.Leads + out.Opportunities
 	return out, err
@@ -51,12 +52,12 @@ func Results(rd *app.Reader, in app.ByID) (api.CampaignResults, error) {
 
 func addOpportunities(rd *store.Reader, campaign record, out *api.CampaignResults) error {
 	sums := map[string]*big.Rat{}
-	err := having(rd, catalog.Opportunity, "campaign", crm.LinkValue(campaign.Record.ID), func(deal record) {
-		if out.Opportunities++; deal.Text("result") != crm.ResultWon {
+	err := having(rd, catalog.Opportunity, field.Campaign, crm.LinkValue(campaign.Record.ID), func(deal record) {
+		if out.Opportunities++; deal.Text(field.Result) != crm.ResultWon {
 			return
 		}
 		out.Won++
-		number, currency, _ := strings.Cut(deal.Value("amount").String(), " ")
+		number, currency, _ := strings.Cut(deal.Value(field.Amount).String(), " ")
 		if amount, ok := new(big.Rat).SetString(number); ok {
 			sums[currency] = amount.Add(amount, cmp.Or(sums[currency], new(big.Rat)))
 		}

@@ -13,6 +13,7 @@ import (
 	"github.com/tradepost-crm/tradepost/client/errcode"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/catalog"
+	"github.com/tradepost-crm/tradepost/crm/field"
 	"github.com/tradepost-crm/tradepost/crm/query"
 	"github.com/tradepost-crm/tradepost/store"
 )
@@ -85,17 +86,17 @@ func (s *sender) step(rd *store.Reader, req *crm.Request, b *batch) (queue.Resul
 	if jobKey(campaign) != s.work.Key {
 		return queue.Result{}, err
 	}
-	campaign.guard(req, "status", "checksum")
-	if campaign.Text("status") == canceled {
+	campaign.guard(req, field.Status, field.Checksum)
+	if campaign.Text(field.Status) == canceled {
 		return skipPending(req, campaign, b.start)
 	}
 	if err := checkUnchanged(campaign); err != nil {
 		return queue.Result{}, err
 	}
 	if held, err := queue.IsPaused(rd); held || err != nil || !isDue(campaign, b.start) {
-		return queue.Result{ContinueAt: campaign.Value("send_at").Time()}, err
+		return queue.Result{ContinueAt: campaign.Value(field.SendAt).Time()}, err
 	}
-	author, err := asAuthor(s.job.Call.App, campaign, "checksum")
+	author, err := asAuthor(s.job.Call.App, campaign, field.Checksum)
 	if err != nil {
 		return queue.Result{}, err
 	}
@@ -103,14 +104,19 @@ func (s *sender) step(rd *store.Reader, req *crm.Request, b *batch) (queue.Resul
 	if err != nil {
 		return queue.Result{}, err
 	}
-	if !campaign.Has("started_at") {
+	if !campaign.Has(field.StartedAt) {
 		return queue.Result{Running: true}, s.enroll(req, a, b.start)
 	}
 	switch members, err := pendingMembers(campaign, BatchSize); {
 	case err != nil:
 		return queue.Result{}, err
 	case len(members) == 0:
-		campaign.patch(req, channel.Values{"status": crm.ChoiceValue(completed), "finished_at": crm.InstantValue(b.start), "checksum": {}, "last_error": {}})
+		campaign.patch(req, channel.Values{
+			field.Status:     crm.ChoiceValue(completed),
+			field.FinishedAt: crm.InstantValue(b.start),
+			field.Checksum:   {},
+			field.LastError:  {},
+		})
 		return queue.Result{}, nil
 	case retryAt(members[0]).After(b.start):
 		return queue.Result{ContinueAt: retryAt(members[0])}, nil
@@ -124,7 +130,7 @@ func (s *sender) step(rd *store.Reader, req *crm.Request, b *batch) (queue.Resul
 	}
 }
 
-func retryAt(member record) time.Time { return member.Value("retry_at").Time() }
+func retryAt(member record) time.Time { return member.Value(field.RetryAt).Time() }
 
 // enroll creates the next members, or starts the sending if the whole audience is enrolled.
 func (s *sender) enroll(req *crm.Request, a audience, now time.Time) error {
@@ -144,14 +150,15 @@ func (s *sender) enroll(req *crm.Request, a audience, now time.Time) error {
 		case err != nil || memberErr != nil || len(req.Ops) == membersPerEdit:
 			return errors.Join(err, memberErr)
 		case member == nil && person.Exists():
-			v := channel.Values{"campaign": crm.LinkValue(a.campaign.Record.ID), a.entity.Name: crm.LinkValue(id), "email": person.Value("email"),
-				"status": crm.ChoiceValue(pending), "retry_at": crm.InstantValue(now)}
+			v := channel.Values{field.Campaign: crm.LinkValue(a.campaign.Record.ID),
+				a.entity.Name: crm.LinkValue(id), field.Email: person.Value(field.Email),
+				field.Status: crm.ChoiceValue(pending), field.RetryAt: crm.InstantValue(now)}
 			req.Ops = append(req.Ops, v.Create(a.campaign.rd, catalog.CampaignMember, memberID))
 		case len(req.Ops) == 0: // people leave the list only when their member is committed
 			s.toEnroll = s.toEnroll[1:]
 		}
 	}
-	a.campaign.patch(req, channel.Values{"status": crm.ChoiceValue(sending), "started_at": crm.InstantValue(now)})
+	a.campaign.patch(req, channel.Values{field.Status: crm.ChoiceValue(sending), field.StartedAt: crm.InstantValue(now)})
 	return nil
 }
 
@@ -163,7 +170,7 @@ func pendingMembers(campaign record, limit int) (out []record, err error) {
 	if err != nil {
 		return nil, err
 	}
-	page, err := rd.List(query.List{Entity: e, Where: where, Sort: []query.Key{{Field: e.Field("retry_at")}}, Limit: limit})
+	page, err := rd.List(query.List{Entity: e, Where: where, Sort: []query.Key{{Field: e.Field(field.RetryAt)}}, Limit: limit})
 	for _, r := range page.Records {
 		out = append(out, record{rd.Row(r), rd})
 	}
@@ -181,7 +188,7 @@ func skipPending(req *crm.Request, campaign record, now time.Time) (queue.Result
 		}
 	}
 	if len(members) == 0 {
-		campaign.patch(req, channel.Values{"finished_at": crm.InstantValue(now), "last_error": {}})
+		campaign.patch(req, channel.Values{field.FinishedAt: crm.InstantValue(now), field.LastError: {}})
 	}
 	return queue.Result{Running: len(members) > 0}, err
 }
@@ -193,8 +200,8 @@ func (s *sender) send(ctx, grace context.Context, b *batch) error {
 	wait := next.Sub(s.job.Call.App.Now())
 	err := s.job.Save(grace, func(rd *store.Reader, req *crm.Request) (queue.Result, error) {
 		campaign, err := load(rd, catalog.Campaign, s.work.Source)
-		if serverErr == nil && campaign.Has("last_error") {
-			campaign.patch(req, channel.Values{"last_error": {}})
+		if serverErr == nil && campaign.Has(field.LastError) {
+			campaign.patch(req, channel.Values{field.LastError: {}})
 		}
 		return queue.Result{Running: wait <= maxIdle || serverErr != nil, ContinueAt: next}, errors.Join(err, b.save(rd, req))
 	})
@@ -216,12 +223,15 @@ func (s *sender) fail(ctx context.Context, cause error) error {
 		if jobKey(campaign) != s.work.Key {
 			return queue.Result{}, err
 		}
-		v, r := channel.Values{"last_error": errorValue(cause)}, queue.Result{Err: cause, RetryAfter: 5 * time.Second << min(s.job.Failures(), 6)}
-		if _, ok := errors.AsType[needsReview](cause); ok {
-			v["status"], v["checksum"], r.RetryAfter = crm.ChoiceValue(paused), crm.Value{}, 0
-			s.job.Call.App.AlertDisabled(req, fmt.Sprintf("the campaign %q was paused. Its page shows why", campaign.Text("name")))
+		v, r := channel.Values{field.LastError: errorValue(cause)}, queue.Result{
+			Err:        cause,
+			RetryAfter: 5 * time.Second << min(s.job.Failures(), 6),
 		}
-		campaign.guard(req, "status", "checksum")
+		if _, ok := errors.AsType[needsReview](cause); ok {
+			v[field.Status], v[field.Checksum], r.RetryAfter = crm.ChoiceValue(paused), crm.Value{}, 0
+			s.job.Call.App.AlertDisabled(req, fmt.Sprintf("the campaign %q was paused. Its page shows why", campaign.Text(field.Name)))
+		}
+		campaign.guard(req, field.Status, field.Checksum)
 		campaign.patch(req, v)
 		return r, nil
 	})

@@ -15,6 +15,7 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/access"
 	"github.com/tradepost-crm/tradepost/crm/catalog"
+	"github.com/tradepost-crm/tradepost/crm/field"
 	"github.com/tradepost-crm/tradepost/crm/query"
 	"github.com/tradepost-crm/tradepost/internal/mail"
 	"github.com/tradepost-crm/tradepost/store"
@@ -60,8 +61,11 @@ func scan(ctx context.Context, c *app.Call) (work []queue.Work, err error) {
 			if campaign.Record.Loading() {
 				continue
 			}
-			if campaign.Has("test_to") {
-				work = append(work, queue.Work{Key: fmt.Sprint(testKeyPrefix, campaign.Record.ID, campaign.stampOf("test_to").Rev), Source: campaign.Record.ID})
+			if campaign.Has(field.TestTo) {
+				work = append(work, queue.Work{
+					Key:    fmt.Sprint(testKeyPrefix, campaign.Record.ID, campaign.stampOf(field.TestTo).Rev),
+					Source: campaign.Record.ID,
+				})
 			}
 			// A changed campaign is paused at once, so that its owner can review it before it is due.
 			if key := jobKey(campaign); key != "" && (isDue(campaign, c.App.Now()) || checkUnchanged(campaign) != nil) {
@@ -75,24 +79,24 @@ func scan(ctx context.Context, c *app.Call) (work []queue.Work, err error) {
 
 // jobKey identifies the request to send or cancel a campaign that is in effect. It is "" if there is none.
 func jobKey(campaign record) string {
-	switch status := campaign.Text("status"); {
+	switch status := campaign.Text(field.Status); {
 	case status == scheduled || status == sending:
-		return fmt.Sprint("send ", campaign.Record.ID, campaign.stampOf("checksum").Rev, campaign.restoredAt())
-	case status == canceled && !campaign.Has("finished_at"):
-		return fmt.Sprint("cancel ", campaign.Record.ID, campaign.stampOf("status").Rev, campaign.restoredAt())
+		return fmt.Sprint("send ", campaign.Record.ID, campaign.stampOf(field.Checksum).Rev, campaign.restoredAt())
+	case status == canceled && !campaign.Has(field.FinishedAt):
+		return fmt.Sprint("cancel ", campaign.Record.ID, campaign.stampOf(field.Status).Rev, campaign.restoredAt())
 	}
 	return ""
 }
 
 func isDue(campaign record, now time.Time) bool {
-	return campaign.Text("status") != scheduled || !campaign.Value("send_at").Time().After(now)
+	return campaign.Text(field.Status) != scheduled || !campaign.Value(field.SendAt).Time().After(now)
 }
 
 // checkUnchanged returns an error unless the campaign is what its author scheduled.
 func checkUnchanged(campaign record) error {
-	nonce, _, _ := strings.Cut(campaign.Text("checksum"), ":")
-	sum, err := checksum(campaign, campaign.Value("send_at"), nonce)
-	if err == nil && (sum != campaign.Text("checksum") || campaign.restoredAt() > campaign.stampOf("checksum").Rev) {
+	nonce, _, _ := strings.Cut(campaign.Text(field.Checksum), ":")
+	sum, err := checksum(campaign, campaign.Value(field.SendAt), nonce)
+	if err == nil && (sum != campaign.Text(field.Checksum) || campaign.restoredAt() > campaign.stampOf(field.Checksum).Rev) {
 		return app.Invalid("campaign", "the campaign or its template was changed after it was scheduled; review it before you continue")
 	}
 	return err
@@ -120,10 +124,10 @@ func runTest(ctx context.Context, job *queue.Attempt, id crm.RecordID) error {
 	var messages []mail.Message
 	failure := queue.Read(ctx, job.Call, func(rd *store.Reader) error {
 		campaign, err := load(rd, catalog.Campaign, id)
-		if to = campaign.Text("test_to"); to == "" {
+		if to = campaign.Text(field.TestTo); to == "" {
 			return err
 		}
-		author, err := asAuthor(job.Call.App, campaign, "test_to")
+		author, err := asAuthor(job.Call.App, campaign, field.TestTo)
 		if err == nil {
 			messages, err = testMessages(author, campaign, to)
 		}
@@ -138,8 +142,8 @@ func runTest(ctx context.Context, job *queue.Attempt, id crm.RecordID) error {
 	}
 	return job.Save(ctx, func(rd *store.Reader, req *crm.Request) (queue.Result, error) {
 		campaign, err := load(rd, catalog.Campaign, id)
-		if campaign.Text("test_to") == to {
-			campaign.patch(req, channel.Values{"test_to": {}, "last_error": errorValue(failure)})
+		if campaign.Text(field.TestTo) == to {
+			campaign.patch(req, channel.Values{field.TestTo: {}, field.LastError: errorValue(failure)})
 		}
 		return queue.Result{Err: failure}, err
 	})

@@ -8,6 +8,7 @@ import (
 	"github.com/tradepost-crm/tradepost/app"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/catalog"
+	"github.com/tradepost-crm/tradepost/crm/field"
 	"github.com/tradepost-crm/tradepost/store"
 )
 
@@ -84,10 +85,10 @@ func FindPerson(rd *store.Reader, address string) (*crm.Record, error) {
 // FindByEmail is like FindPerson for one entity, whose field "email" must be indexed. It ignores case.
 func FindByEmail(rd *store.Reader, entity crm.EntityID, address string) (found *crm.Record, err error) {
 	e := rd.Schema().EntityByID(entity)
-	if e == nil || e.Field("email") == nil || address == "" {
+	if e == nil || e.Field(field.Email) == nil || address == "" {
 		return nil, nil
 	}
-	for r, err := range rd.Having(e, e.Field("email"), crm.EmailValue(address)) {
+	for r, err := range rd.Having(e, e.Field(field.Email), crm.EmailValue(address)) {
 		if err != nil {
 			return nil, err
 		}
@@ -109,7 +110,10 @@ func Suppressed(rd *store.Reader, address string) (bool, error) {
 func Suppress(rd *store.Reader, req *crm.Request, id crm.RecordID, address, reason string) error {
 	listed, err := Suppressed(rd, address)
 	if !listed && err == nil {
-		req.Ops = append(req.Ops, Values{"email": crm.EmailValue(address), "reason": crm.ChoiceValue(reason)}.Create(rd, catalog.Suppression, id))
+		req.Ops = append(req.Ops, Values{
+			field.Email:  crm.EmailValue(address),
+			field.Reason: crm.ChoiceValue(reason),
+		}.Create(rd, catalog.Suppression, id))
 	}
 	return err
 }

@@ -14,6 +14,7 @@ import (
 	"github.com/tradepost-crm/tradepost/app/queue"
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/field"
 	"github.com/tradepost-crm/tradepost/crm/schemadiff"
 )
 
@@ -97,7 +98,7 @@ func addLetterhead(rd *app.Reader, ed *app.Edit, in ChangeInput) error {
 	if e == nil || err != nil {
 		return cmp.Or[error](err, app.NotSupported("change the company", "a node that has letterheads"))
 	}
-	if _, ok := in.Body.Letterhead["site"]; ok {
+	if _, ok := in.Body.Letterhead[field.Site]; ok {
 		return app.Invalid("site", "the default letterhead has no site; create another letterhead for it")
 	}
 	op := crm.Op{Kind: crm.OpCreate, Entity: e.ID, Record: rd.App.NewID()}

@@ -7,6 +7,7 @@ import (
 	"github.com/tradepost-crm/tradepost/app"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/catalog"
+	"github.com/tradepost-crm/tradepost/crm/field"
 	"github.com/tradepost-crm/tradepost/store"
 )
 
@@ -42,7 +43,7 @@ func defaultLetterhead(rd *store.Reader) (*crm.Entity, *crm.Record, error) {
 		if err != nil {
 			return e, nil, err
 		}
-		if !e.Row(rec).Has("site") {
+		if !e.Row(rec).Has(field.Site) {
 			return e, rec, nil
 		}
 	}

@@ -11,6 +11,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/field"
 	"github.com/tradepost-crm/tradepost/internal/auth"
 	"github.com/tradepost-crm/tradepost/internal/meter"
 	"github.com/tradepost-crm/tradepost/store"
@@ -80,11 +81,11 @@ var errNotSignedIn = &auth.Error{Code: auth.CodeSessionUnknown, Msg: "you are no
 // customerOf converts a contact record. It returns the zero Customer if the contact has no portal access.
 func customerOf(rd *store.Reader, e *crm.Entity, r *crm.Record) (c Customer, err error) {
 	row := e.Row(r)
-	if r == nil || r.Deleted || !row.Value("portal").Bool() || row.Text("email") == "" {
+	if r == nil || r.Deleted || !row.Value(field.Portal).Bool() || row.Text(field.Email) == "" {
 		return c, nil
 	}
-	c = Customer{ID: r.ID, Email: row.Text("email"), Name: e.TitleOf(r), Language: row.Text("locale")}
-	if link := row.Value("account"); !link.IsNull() {
+	c = Customer{ID: r.ID, Email: row.Text(field.Email), Name: e.TitleOf(r), Language: row.Text(field.Locale)}
+	if link := row.Value(field.Account); !link.IsNull() {
 		account, err := rd.Title(rd.Schema().Entity("account").ID, link.Link())
 		if err != nil {
 			return c, err
@@ -99,7 +100,7 @@ func customerOf(rd *store.Reader, e *crm.Entity, r *crm.Record) (c Customer, err
 func (p *Portal) read(ctx context.Context, fn func(rd *store.Reader, contacts *crm.Entity) error) error {
 	_, err := p.cfg.Node.Read(ctx, crm.Consistency{Level: crm.Local}, func(rd *store.Reader) error {
 		e := rd.Schema().Entity("contact")
-		if e == nil || e.Field("portal") == nil {
+		if e == nil || e.Field(field.Portal) == nil {
 			return &crm.Error{Code: crm.CodeUnavailable, Item: "portal", Message: "the customer portal is not supported by every node yet: upgrade all nodes"}
 		}
 		return fn(rd, e)
@@ -123,7 +124,7 @@ func (p *Portal) customerByID(ctx context.Context, id crm.RecordID) (c Customer,
 // customersByEmail returns up to maxCustomersPerEmail customers with that email address.
 func (p *Portal) customersByEmail(ctx context.Context, email string) (out []Customer, err error) {
 	err = p.read(ctx, func(rd *store.Reader, e *crm.Entity) error {
-		for r, err := range rd.Having(e, e.Field("email"), crm.EmailValue(email)) {
+		for r, err := range rd.Having(e, e.Field(field.Email), crm.EmailValue(email)) {
 			if err != nil {
 				return err
 			}

@@ -8,6 +8,7 @@ import (
 
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/access"
+	"github.com/tradepost-crm/tradepost/crm/field"
 	"github.com/tradepost-crm/tradepost/internal/auth"
 	"github.com/tradepost-crm/tradepost/store"
 )
@@ -55,10 +56,10 @@ func (a *Authenticator) findUser(ctx context.Context, email string, id crm.Recor
 
 func userByEmail(rd *store.Reader, email string) (User, error) {
 	e := rd.Schema().Entity("user")
-	if e == nil || e.Field("email") == nil || !e.Field("email").Unique {
+	if e == nil || e.Field(field.Email) == nil || !e.Field(field.Email).Unique {
 		return User{}, nil
 	}
-	id, ok, err := rd.Lookup(e, e.Field("email"), crm.EmailValue(email))
+	id, ok, err := rd.Lookup(e, e.Field(field.Email), crm.EmailValue(email))
 	if !ok || err != nil {
 		return User{}, err
 	}
@@ -77,16 +78,16 @@ func activeUser(rd *store.Reader, id crm.RecordID) (User, error) {
 		return User{}, err
 	}
 	row := e.Row(r)
-	if active := row.Value("active"); !active.IsNull() && !active.Bool() {
+	if active := row.Value(field.Active); !active.IsNull() && !active.Bool() {
 		return User{}, nil
 	}
 	return User{
 		ID:               id,
-		Email:            row.Text("email"),
-		Name:             row.Text("name"),
-		site:             row.Text("site"),
+		Email:            row.Text(field.Email),
+		Name:             row.Text(field.Name),
+		site:             row.Text(field.Site),
 		generation:       crm.GenerationOf(r),
-		mfaRequiredSince: access.MFARequiredSince(rd.Schema(), row.Value("roles").Set()),
+		mfaRequiredSince: access.MFARequiredSince(rd.Schema(), row.Value(field.Roles).Set()),
 	}, nil
 }
 
@@ -185,7 +186,7 @@ func (a *Authenticator) commit(ctx context.Context, c *credentialChange) error {
 func (a *Authenticator) addSignOutOp(ctx context.Context, c *credentialChange) error {
 	return a.read(ctx, func(rd *store.Reader) error {
 		e := rd.Schema().Entity("user")
-		f := e.Field("signed_out")
+		f := e.Field(field.SignedOut)
 		if f == nil {
 			const message = "signing out on all nodes is not supported by every master yet: upgrade all masters"
 			return &crm.Error{Code: crm.CodeUnavailable, Item: "signed_out", Message: message}

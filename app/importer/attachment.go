@@ -19,6 +19,7 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/access"
 	"github.com/tradepost-crm/tradepost/crm/catalog"
+	"github.com/tradepost-crm/tradepost/crm/field"
 	"github.com/tradepost-crm/tradepost/internal/blob"
 	"github.com/tradepost-crm/tradepost/internal/concurrency"
 	"github.com/tradepost-crm/tradepost/internal/mail/mailhtml"
@@ -275,11 +276,15 @@ func (r *attachmentRow) plan(rd *store.Reader) error {
 		r.fail(crm.CodeForbidden, "you need permission to edit the record to attach a file; contact the record's owner")
 	case r.fitsNote(activities, e):
 		r.entity, r.values = activities, map[string]crm.Value{e.Name: crm.LinkValue(parent.ID),
-			"kind": crm.ChoiceValue("note"), "subject": crm.TextValue(r.noteTitle)}
+			field.Kind: crm.ChoiceValue("note"), field.Subject: crm.TextValue(r.noteTitle)}
 	default:
 		r.entity, err = app.EntityOf(rd.Schema(), fileEntity)
 		r.name = cmp.Or(r.name, path.Base(r.member))
-		r.values = map[string]crm.Value{"entity": crm.TextValue(e.Name), "record": crm.TextValue(parent.ID.String()), "name": crm.TextValue(r.name)}
+		r.values = map[string]crm.Value{
+			field.Entity: crm.TextValue(e.Name),
+			field.Record: crm.TextValue(parent.ID.String()),
+			field.Name:   crm.TextValue(r.name),
+		}
 	}
 	return err
 }
@@ -290,7 +295,7 @@ func (r *attachmentRow) fitsNote(activities, parent *crm.Entity) bool {
 		return false
 	}
 	link := activities.Field(parent.Name)
-	return link != nil && link.Target == parent.Name && activities.Field("body") != nil
+	return link != nil && link.Target == parent.Name && activities.Field(field.Body) != nil
 }
 
 // readNote sets the text and time of a note.
@@ -302,9 +307,9 @@ func (r *attachmentRow) readNote(now time.Time) error {
 	defer f.Close()
 	html, err := io.ReadAll(io.LimitReader(f, crm.MaxLongText))
 	if text := strings.TrimSpace(mailhtml.ToText(string(html))); text != "" {
-		r.values["body"] = crm.TextValue(text)
+		r.values[field.Body] = crm.TextValue(text)
 	}
-	r.values["at"] = crm.InstantMillis(cmp.Or(r.createdAt, now).UnixMilli())
+	r.values[field.At] = crm.InstantMillis(cmp.Or(r.createdAt, now).UnixMilli())
 	return err
 }
 
@@ -312,12 +317,12 @@ func (r *attachmentRow) readNote(now time.Time) error {
 func (r *attachmentRow) findParents(rd *store.Reader) (parents []*crm.Record, err error) {
 	for _, name := range r.entities {
 		e := rd.Schema().Entity(name)
-		if e == nil || e.Field("external_id") == nil || r.parent == "" {
+		if e == nil || e.Field(field.ExternalID) == nil || r.parent == "" {
 			continue
 		}
-		rec, err := rd.RecordByKey(e, e.Field("external_id"), crm.TextValue(r.parent))
+		rec, err := rd.RecordByKey(e, e.Field(field.ExternalID), crm.TextValue(r.parent))
 		if rec == nil && err == nil {
-			rec, err = new(draft).recordByID(rd, e, crm.KeyedID(e, e.Field("external_id"), crm.TextValue(r.parent)))
+			rec, err = new(draft).recordByID(rd, e, crm.KeyedID(e, e.Field(field.ExternalID), crm.TextValue(r.parent)))
 		}
 		if err != nil {
 			return nil, err
@@ -373,8 +378,8 @@ func (l *attachmentList) store(ctx context.Context, r *attachmentRow) (err error
 
 func (r *attachmentRow) storeFile(ctx context.Context, env Env) error {
 	id, head, err := env.storeContent(ctx, r.id, File{Open: r.content.open})
-	r.values["size"], r.values["sha256"] = crm.IntegerValue(id.Size), crm.TextValue(id.Hash())
-	r.values["type"] = crm.TextValue(env.MediaType(r.name, head))
+	r.values[field.Size], r.values[field.SHA256] = crm.IntegerValue(id.Size), crm.TextValue(id.Hash())
+	r.values[field.Type] = crm.TextValue(env.MediaType(r.name, head))
 	return err
 }
 
@@ -382,10 +387,10 @@ func (r *attachmentRow) op() crm.Op {
 	e := r.entity
 	op := crm.Op{Kind: crm.OpCreate, Entity: e.ID, Record: r.id}
 	if !r.owner.IsZero() {
-		r.values["owner"] = crm.LinkValue(r.owner)
+		r.values[field.Owner] = crm.LinkValue(r.owner)
 	}
 	if !r.createdAt.IsZero() {
-		r.values["created_at"] = crm.InstantMillis(r.createdAt.UnixMilli())
+		r.values[field.CreatedAt] = crm.InstantMillis(r.createdAt.UnixMilli())
 	}
 	for name, v := range r.values {
 		if f := e.Field(name); f != nil {

@@ -6,6 +6,7 @@ import (
 
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/derive"
+	"github.com/tradepost-crm/tradepost/crm/field"
 	"github.com/tradepost-crm/tradepost/store"
 )
 
@@ -37,10 +38,10 @@ func isAutomatic(rd *store.Reader, e *crm.Entity, rec *crm.Record, f *crm.Field)
 	case f.Default != "":
 		defaultValue, err := f.ParseText(f.Default)
 		return f.Required || err == nil && v.Equal(defaultValue), nil
-	case f.Name == "owner" && f.Target == "user" && !e.System && e.Name != "user":
+	case f.Name == field.Owner && f.Target == "user" && !e.System && e.Name != "user":
 		users := rd.Schema().Entity(f.Target)
 		owner, err := rd.Record(users.ID, v.Link())
-		email := users.Field("email")
+		email := users.Field(field.Email)
 		return owner != nil && email != nil && strings.EqualFold(owner.Value(email.ID).Str(), rec.Value(crm.FieldCreatedBy).Str()), err
 	}
 	op := crm.Op{Kind: crm.OpCreate, Entity: e.ID}

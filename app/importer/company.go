@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/field"
 )
 
 var companyPrefix = regexp.MustCompile(`(?i)^(company|account|organi[sz]ation)[ _-]*`)
@@ -19,8 +20,8 @@ func (m *mapping) addCompanyDetails() {
 	if m.entity.Name != "contact" || m.preset != nil || m.isVObject {
 		return
 	}
-	for lm := range m.linkMappingOf(m.entity.Field("account")).lookups() {
-		if !lm.isFallback || lm.lookupField.Name != "name" || !lm.createsTargets() || len(lm.mapping.targets) == 0 {
+	for lm := range m.linkMappingOf(m.entity.Field(field.Account)).lookups() {
+		if !lm.isFallback || lm.lookupField.Name != field.Name || !lm.createsTargets() || len(lm.mapping.targets) == 0 {
 			continue
 		}
 		account := lm.mapping
@@ -34,7 +35,7 @@ func (m *mapping) addCompanyDetails() {
 			account.targets, m.matchedBy[t.column] = append(account.targets, t), "alias"
 			return true
 		})
-		billing := account.entity.Field("billing_address")
+		billing := account.entity.Field(field.BillingAddress)
 		if account.hasTarget(billing) {
 			continue
 		}

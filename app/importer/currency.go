@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/field"
 )
 
 // currencySymbols lists the ISO 4217 codes that a symbol or name can stand for. The keys are in lower case,
@@ -97,7 +98,7 @@ var amountCurrency = &crm.Field{Name: "currency", Label: "Currency", Kind: crm.T
 
 // acceptsAmountCurrency reports whether the header or path name maps to amountCurrency.
 func (m *mapping) acceptsAmountCurrency(name string) bool {
-	return m.header != nil && m.pathPrefix == "" && m.entity.Field("currency") == nil &&
+	return m.header != nil && m.pathPrefix == "" && m.entity.Field(field.Currency) == nil &&
 		slices.Contains([]string{"currency", "currencycode", "currencyisocode"}, normalizeName(name)) &&
 		slices.ContainsFunc(m.entity.Fields, func(f *crm.Field) bool { return f.Money })
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/catalog"
 	"github.com/tradepost-crm/tradepost/crm/derive"
+	"github.com/tradepost-crm/tradepost/crm/field"
 	"github.com/tradepost-crm/tradepost/store"
 )
 
@@ -350,7 +351,7 @@ func (d *draft) changes(c *existingRecord) ([]change, error) {
 	for f, v := range d.values {
 		switch {
 		case c != nil && f.Historical:
-		case v.IsNull() && (c == nil || c.isCalculated(f) || f.Name == "territory" && f.Lookup != ""):
+		case v.IsNull() && (c == nil || c.isCalculated(f) || f.Name == field.Territory && f.Lookup != ""):
 		default:
 			fields = append(fields, f)
 		}

@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/field"
 	"github.com/tradepost-crm/tradepost/crm/query"
 	"github.com/tradepost-crm/tradepost/store"
 )
@@ -22,13 +23,13 @@ func lookupValue(e *crm.Entity, f *crm.Field, value func(*crm.Field) crm.Value) 
 	if !isFullName(f) {
 		return value(f)
 	}
-	return crm.TextValue(strings.TrimSpace(value(e.Field("first_name")).Str() + " " + value(e.Field("last_name")).Str()))
+	return crm.TextValue(strings.TrimSpace(value(e.Field(field.FirstName)).Str() + " " + value(e.Field(field.LastName)).Str()))
 }
 
 // findByFullNames calls fn with each live person who may have one of the names, and with others of the same last name.
 // The last name may begin at any word, or be missing.
 func findByFullNames(rd *store.Reader, e *crm.Entity, names []crm.Value, fn func(*crm.Record)) error {
-	last := e.Field("last_name")
+	last := e.Field(field.LastName)
 	var lastNames []crm.Value
 	seen := map[string]bool{}
 	for _, name := range names {

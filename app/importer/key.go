@@ -8,6 +8,7 @@ import (
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/catalog"
+	"github.com/tradepost-crm/tradepost/crm/field"
 	"github.com/tradepost-crm/tradepost/crm/query"
 )
 
@@ -15,7 +16,7 @@ import (
 // names no key. An id column usually holds another system's key and maps to external_id, so a file counts as
 // an export only if it starts with id and has external_id too, or if the entity has no such field.
 func (m *mapping) keyOfExport(spec api.ImportSpec) string {
-	hasOwnIDs := m.header[0] == "id" && (slices.Contains(m.header, "external_id") || m.entity.Field("external_id") == nil)
+	hasOwnIDs := m.header[0] == "id" && (slices.Contains(m.header, "external_id") || m.entity.Field(field.ExternalID) == nil)
 	if !hasOwnIDs || m.ignored[0] || m.isMapped(0) {
 		return spec.Key
 	}
@@ -29,7 +30,7 @@ func (m *mapping) keyOfExport(spec api.ImportSpec) string {
 
 // externalID returns the draft's external_id and its field. The value is null if the draft has none.
 func (m *mapping) externalID(d *draft) (*crm.Field, crm.Value) {
-	f := m.entity.Field("external_id")
+	f := m.entity.Field(field.ExternalID)
 	return f, d.values[f]
 }
 

@@ -9,6 +9,7 @@ import (
 
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/field"
 )
 
 // Headers that say that a column has no names.
@@ -46,21 +47,21 @@ func (m *mapping) addFallbacks() {
 // header, such as Company, was matched automatically, and is not the field's own name, as in an export.
 func (m *mapping) isCompanyColumn(lm *linkMapping, column int) bool {
 	matchedBy := m.matchedBy[column]
-	return len(m.createLinks) == 0 && lm.field.Name == "account" && (m.entity.Name == "contact" || m.entity.Name == "opportunity") &&
+	return len(m.createLinks) == 0 && lm.field.Name == field.Account && (m.entity.Name == "contact" || m.entity.Name == "opportunity") &&
 		(matchedBy == "name" || matchedBy == "alias") && m.header[column] != lm.field.Name
 }
 
 // keyFields returns the unique text fields of e other than external_id, and its email address if that has an index.
 func keyFields(e *crm.Entity) []*crm.Field {
 	return slices.DeleteFunc(e.ActiveFields(), func(f *crm.Field) bool {
-		isKey := f.Unique && (f.Kind == crm.Text || f.Kind == crm.Email) && f.Name != "external_id"
-		return !isKey && !(f.Name == "email" && f.Kind == crm.Email && f.Indexed)
+		isKey := f.Unique && (f.Kind == crm.Text || f.Kind == crm.Email) && f.Name != field.ExternalID
+		return !isKey && !(f.Name == field.Email && f.Kind == crm.Email && f.Indexed)
 	})
 }
 
 // nameField returns the field with the names of e's records. It returns nil if there is none, or if it is a key.
 func nameField(e *crm.Entity) *crm.Field {
-	if e.IsPerson() && e.Field("first_name") != nil {
+	if e.IsPerson() && e.Field(field.FirstName) != nil {
 		return fullNameFields[e.Name]
 	}
 	if len(e.Title) != 1 {
@@ -77,7 +78,7 @@ func (lm *linkMapping) addFallback(f *crm.Field) *linkMapping {
 	m := *lm.mapping
 	t, _ := lm.lookupTarget()
 	if t.field, m.key = f, f; isFullName(f) {
-		t.field, t.lastWordField = m.entity.Field("first_name"), m.entity.Field("last_name")
+		t.field, t.lastWordField = m.entity.Field(field.FirstName), m.entity.Field(field.LastName)
 	}
 	if t.column >= 0 {
 		m.targets = []target{t}

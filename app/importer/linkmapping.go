@@ -6,6 +6,7 @@ import (
 
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/field"
 	"github.com/tradepost-crm/tradepost/crm/query"
 )
 
@@ -178,7 +179,7 @@ func (lm *linkMapping) lookupTarget() (key target, otherField *crm.Field) {
 	}
 	key = all[0]
 	for _, t := range all {
-		if t.column >= 0 && t.field.Unique && (!key.field.Unique || t.field.Name == "external_id") {
+		if t.column >= 0 && t.field.Unique && (!key.field.Unique || t.field.Name == field.ExternalID) {
 			key = t
 		}
 	}

@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/field"
 	"github.com/tradepost-crm/tradepost/crm/query"
 	"github.com/tradepost-crm/tradepost/store"
 )
@@ -74,7 +75,7 @@ func (r *runner) findRecord(rd *store.Reader, d *draft) (*crm.Record, error) {
 	if rec, err := d.recordByKey(rd, e, key, d.key); rec != nil || err != nil {
 		return rec, err
 	}
-	if id, err := crm.ParseRecordID(d.key.Str()); key.Name == "external_id" && err == nil {
+	if id, err := crm.ParseRecordID(d.key.Str()); key.Name == field.ExternalID && err == nil {
 		// The key is the UID of an exported vCard, or the id column of a partial export.
 		if rec, err := d.recordByID(rd, e, id); rec != nil || err != nil {
 			delete(d.values, key)

@@ -4,6 +4,7 @@ import (
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/derive"
+	"github.com/tradepost-crm/tradepost/crm/field"
 	"github.com/tradepost-crm/tradepost/store"
 )
 
@@ -13,7 +14,7 @@ func (r *runner) passOwner(d *draft, l linkRef, linkTarget *draft) *rowError {
 	if !l.isFallback || l.mapping.entity.Home != crm.HomeRoot || !derive.NeedsOwner(l.mapping.entity, &crm.Record{}) {
 		return nil
 	}
-	from := r.mapping.entity.Field("owner")
+	from := r.mapping.entity.Field(field.Owner)
 	if from == nil || from.Target != "user" {
 		return nil
 	}
@@ -27,14 +28,14 @@ func (r *runner) passOwner(d *draft, l linkRef, linkTarget *draft) *rowError {
 			return r.mapping.rowError(d.row, other.column, err)
 		}
 	}
-	linkTarget.values[l.mapping.entity.Field("owner")] = owner
+	linkTarget.values[l.mapping.entity.Field(field.Owner)] = owner
 	return nil
 }
 
 // expectedOwner returns the owner that a record of e has once the draft is stored, or nil if it has none. The ID is empty
 // for the importing user; see nameOwners. existing may be nil.
 func expectedOwner(e *crm.Entity, d *draft, existing *existingRecord) *api.RecordRef {
-	f := e.Field("owner")
+	f := e.Field(field.Owner)
 	if f == nil || f.Target != "user" {
 		return nil
 	}
@@ -85,10 +86,10 @@ func namedOwner(rd *store.Reader, actor string, owner *api.RecordRef) (*api.Reco
 		}
 		return owner, err
 	}
-	if users.Field("email") == nil {
+	if users.Field(field.Email) == nil {
 		return nil, nil
 	}
-	user, err := rd.RecordByKey(users, users.Field("email"), crm.EmailValue(actor))
+	user, err := rd.RecordByKey(users, users.Field(field.Email), crm.EmailValue(actor))
 	if user == nil || err != nil {
 		return nil, err
 	}

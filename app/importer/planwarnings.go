@@ -7,6 +7,7 @@ import (
 
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/catalog"
+	"github.com/tradepost-crm/tradepost/crm/field"
 	"github.com/tradepost-crm/tradepost/crm/money"
 	"github.com/tradepost-crm/tradepost/store"
 )
@@ -44,7 +45,7 @@ func (m *migration) warnOfTerritories(rd *store.Reader) error {
 		return nil
 	}
 	m.warn(territoryWarning)
-	site, names := m.schema.EntityByID(catalog.User).Field("site"), map[string]bool{}
+	site, names := m.schema.EntityByID(catalog.User).Field(field.Site), map[string]bool{}
 	for _, u := range m.users.owners {
 		rec, err := rd.Record(catalog.User, u.id)
 		if err != nil {
@@ -115,7 +116,7 @@ func (m *migration) warnOfAbsentRecords(rd *store.Reader) error {
 	}
 	for _, e := range m.schema.Entities {
 		sources := slices.DeleteFunc(slices.Clone(m.sources), func(s *source) bool { return s.entity != e || s.idBytes == 0 })
-		if len(sources) == 0 || e.Field("external_id") == nil || e.Name == "opportunity_line" { // see deleteStaleLines
+		if len(sources) == 0 || e.Field(field.ExternalID) == nil || e.Name == "opportunity_line" { // see deleteStaleLines
 			continue
 		}
 		count, examples := 0, []string(nil)
@@ -123,7 +124,7 @@ func (m *migration) warnOfAbsentRecords(rd *store.Reader) error {
 			if err != nil {
 				return err
 			}
-			id := e.Row(rec).Text("external_id")
+			id := e.Row(rec).Text(field.ExternalID)
 			couldHave := func(s *source) bool {
 				return strings.HasPrefix(id, s.IDPrefix+s.Table.IDs) && (s.IDPrefix != "" || len(id) == s.idBytes)
 			}

@@ -9,6 +9,7 @@ import (
 	"github.com/tradepost-crm/tradepost/app/importer/preset"
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/field"
 	"github.com/tradepost-crm/tradepost/crm/money"
 )
 
@@ -260,16 +261,16 @@ func (m *mapping) translateRow(row *fileRow) {
 	case m.entity.Name == "opportunity":
 		m.translateStage(row)
 	case m.entity.Name == "stage_change":
-		if from := tr.value(row, "from_stage").text; from != "" && from == tr.value(row, "to_stage").text {
+		if from := tr.value(row, field.FromStage).text; from != "" && from == tr.value(row, field.ToStage).text {
 			row.skipReason = sameStageSkipReason
 		}
 	case m.entity.Name == money.RateEntity && tr.planned:
-		if base := tr.value(row, "base").text; base == "" {
+		if base := tr.value(row, field.Base).text; base == "" {
 			row.skipReason = noBaseSkipReason
-		} else if base == tr.value(row, "currency").text {
+		} else if base == tr.value(row, field.Currency).text {
 			row.skipReason = baseRateSkipReason
 		}
-	case tr.unbalanced != nil && tr.unbalanced(tr.value(row, "opportunity").text):
+	case tr.unbalanced != nil && tr.unbalanced(tr.value(row, field.Opportunity).text):
 		row.skipReason = unbalancedSkipReason
 	}
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/decimal"
 	"github.com/tradepost-crm/tradepost/crm/derive"
+	"github.com/tradepost-crm/tradepost/crm/field"
 	"github.com/tradepost-crm/tradepost/crm/money"
 	"github.com/tradepost-crm/tradepost/store"
 )
@@ -125,7 +126,7 @@ func (p *Plan) newSummer() *summer {
 	}
 	if _, hasFixedID := derive.FixedID(m.entity, nil); !hasFixedID {
 		s.parser.constants, s.parser.targets = nil, slices.DeleteFunc(slices.Clone(m.targets), func(t target) bool {
-			return !t.field.Money && t.field != m.key && t.field.Name != "external_id"
+			return !t.field.Money && t.field != m.key && t.field.Name != field.ExternalID
 		})
 	}
 	return s

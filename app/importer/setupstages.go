@@ -13,6 +13,7 @@ import (
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/catalog"
+	"github.com/tradepost-crm/tradepost/crm/field"
 	"github.com/tradepost-crm/tradepost/store"
 )
 
@@ -138,9 +139,9 @@ func (p *stagePlan) proposePipeline(rd *store.Reader, d *planDraft, system *pres
 	schema := rd.FullSchema()
 	e, used := schema.EntityByID(catalog.Opportunity), map[string]int{}
 	for _, key := range p.deals {
-		rec, err := rd.RecordByKey(e, e.Field("external_id"), crm.TextValue(key))
+		rec, err := rd.RecordByKey(e, e.Field(field.ExternalID), crm.TextValue(key))
 		if d.fail(err); rec != nil {
-			f := e.Field("pipeline")
+			f := e.Field(field.Pipeline)
 			used[f.Display(rec.Value(f.ID)).Str()]++
 		}
 	}
@@ -177,7 +178,7 @@ func newPipelinePlan(rd *store.Reader, d *planDraft, system *preset.Preset, name
 		return p
 	}
 	p.id, p.existing = existing.Record.ID, schema.Settings("stage").In(existing.Key)
-	position := schema.EntityByID(catalog.Stage).Field("position")
+	position := schema.EntityByID(catalog.Stage).Field(field.Position)
 	for _, s := range p.existing {
 		p.stages = append(p.stages, &plannedStage{id: s.Record.ID, pipeline: p.id, name: s.Name, result: s.Result,
 			position: float64(s.Record.Value(position.ID).Int())})

@@ -13,6 +13,7 @@ import (
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/catalog"
+	"github.com/tradepost-crm/tradepost/crm/field"
 	"github.com/tradepost-crm/tradepost/store"
 )
 
@@ -114,8 +115,8 @@ func (p *userPlan) plan(rd *store.Reader, d *planDraft, system *preset.Preset, e
 			return
 		}
 		row := e.Row(rec)
-		emails[rec.ID] = row.Text("email")
-		local.add(&sourceUser{key: row.Text("external_id"), name: row.Text("name"), email: row.Text("email"), id: rec.ID})
+		emails[rec.ID] = row.Text(field.Email)
+		local.add(&sourceUser{key: row.Text(field.ExternalID), name: row.Text(field.Name), email: row.Text(field.Email), id: rec.ID})
 	}
 	slices.SortStableFunc(p.users, func(a, b *sourceUser) int { return b.claim(local) - a.claim(local) })
 	listed := p.matchOwners(local, system)
@@ -166,7 +167,7 @@ func (s *setup) addUserKey(rd *store.Reader, u *sourceUser) error {
 	if rec == nil || rd.Restricted() {
 		return err
 	}
-	key := rd.Schema().EntityByID(catalog.User).Input("external_id", crm.TextValue(u.key))
+	key := rd.Schema().EntityByID(catalog.User).Input(field.ExternalID, crm.TextValue(u.key))
 	op := crm.Op{Kind: crm.OpPatch, Entity: catalog.User, Record: u.id, BaseVersion: rd.Version(rec), Cells: []crm.Input{key}}
 	s.userKeys = append(s.userKeys, op)
 	return nil

@@ -9,6 +9,7 @@ import (
 	"github.com/tradepost-crm/tradepost/app/importer/preset"
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/field"
 )
 
 const (
@@ -82,7 +83,7 @@ func (m *migration) listLooseFiles() {
 func (m *migration) fileStep(s *source) PlannedStep {
 	var entities []string
 	for _, e := range m.schema.Entities {
-		if e.Field("external_id") != nil && !e.Owned && (e.Home == crm.HomeRoot || e.Name == "product" || e.Name == "campaign") {
+		if e.Field(field.ExternalID) != nil && !e.Owned && (e.Home == crm.HomeRoot || e.Name == "product" || e.Name == "campaign") {
 			entities = append(entities, e.Name)
 		}
 	}
@@ -92,7 +93,7 @@ func (m *migration) fileStep(s *source) PlannedStep {
 	var owners map[string]crm.RecordID
 	step := m.archive.attachmentStep(m.env, s.file, s.rows, func(cell func(string) string) attachment {
 		row := func(i int) string { return cell(s.header[i]) }
-		get := func(field string) string { return s.Get(row, field) }
+		get := func(fieldName string) string { return s.Get(row, fieldName) }
 		f := sourceFileOf(get)
 		if s.Table.Entity == preset.FileLink {
 			f = cmp.Or(m.files.versions[get("document")], sourceFile{key: get("document")})

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/field"
 )
 
 // A stageKey is what a row of another system says about the stage of a deal. Each part may be empty.
@@ -26,15 +27,15 @@ func (m *mapping) translateStage(row *fileRow) {
 	if !m.setsStageByRule() {
 		return
 	}
-	pipeline, stage := tr.value(row, "pipeline"), tr.value(row, "stage")
-	k := stageKey{pipeline.text, stage.text, strings.ToLower(tr.value(row, "result").text)}
+	pipeline, stage := tr.value(row, field.Pipeline), tr.value(row, field.Stage)
+	k := stageKey{pipeline.text, stage.text, strings.ToLower(tr.value(row, field.Result).text)}
 	choice, ok := tr.stages[k]
 	if !ok {
 		choice = m.closestStage(k)
 	}
 	pipeline.text, stage.text = choice.pipeline, choice.stage
 	if isClosed(choice.result) { // the stage determines them
-		tr.value(row, "probability").text, tr.value(row, "forecast_category").text = "", ""
+		tr.value(row, field.Probability).text, tr.value(row, field.ForecastCategory).text = "", ""
 	}
 	column := tr.Rules[tr.Index("stage")].Columns[0]
 	switch isUnknown := choice.result == "" && choice.stage != ""; { // parsing reports an unknown stage

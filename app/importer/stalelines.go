@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/field"
 	"github.com/tradepost-crm/tradepost/store"
 )
 
@@ -59,7 +60,7 @@ func (r *runner) deleteStaleLines(ctx context.Context, items []*item) error {
 // staleLines returns the lines to delete for a row. Those that users added or changed stay.
 func (r *runner) staleLines(rd *store.Reader, d *draft) (out []*crm.Record, err error) {
 	e := rd.Schema().Entity("opportunity_line")
-	if e == nil || e.Field("external_id") == nil || e.Field(e.Parent) == nil {
+	if e == nil || e.Field(field.ExternalID) == nil || e.Field(e.Parent) == nil {
 		return nil, nil
 	}
 	deal, err := r.findRecord(rd, d)
@@ -70,7 +71,7 @@ func (r *runner) staleLines(rd *store.Reader, d *draft) (out []*crm.Record, err 
 		if err != nil {
 			return nil, err
 		}
-		key := e.Row(line).Text("external_id")
+		key := e.Row(line).Text(field.ExternalID)
 		isEdited := slices.ContainsFunc(line.Cells, func(c crm.Cell) bool {
 			return !crm.IsImportCell(c.Field) && changedBy(c, line.IsMigrated) != ""
 		})

@@ -14,6 +14,7 @@ import (
 
 	"github.com/tradepost-crm/tradepost/app/importer/preset"
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/field"
 	"github.com/tradepost-crm/tradepost/crm/money"
 )
 
@@ -246,7 +247,7 @@ func (m *migration) observeValues(s *source, row fileRow, cell preset.Row) {
 
 func (u *ruleUse) observeOption(text string) {
 	f := u.field
-	if f.Options == nil || f.Source != "" || f.ReadOnly || f.Moves != nil || f.Name == "forecast_category" { // those have a fixed meaning
+	if f.Options == nil || f.Source != "" || f.ReadOnly || f.Moves != nil || f.Name == field.ForecastCategory { // those have a fixed meaning
 		return
 	}
 	if len(u.newOptions) == maxNewOptions || slices.Contains(u.newOptions, text) || !mayBeOption(text) {

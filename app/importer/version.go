@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/field"
 	"github.com/tradepost-crm/tradepost/store"
 )
 
@@ -186,10 +187,10 @@ func (r *runner) skipRowsOfErased(rd *store.Reader, items []*item) error {
 	for _, it := range items {
 		for _, l := range it.draft.links {
 			e := l.mapping.entity
-			if it.existing != nil || e.Name == "user" || e.Field("external_id") == nil || len(r.linkTargets[l.key()]) > 0 {
+			if it.existing != nil || e.Name == "user" || e.Field(field.ExternalID) == nil || len(r.linkTargets[l.key()]) > 0 {
 				continue
 			}
-			target, err := new(draft).recordByID(rd, e, crm.KeyedID(e, e.Field("external_id"), crm.TextValue(l.text)))
+			target, err := new(draft).recordByID(rd, e, crm.KeyedID(e, e.Field(field.ExternalID), crm.TextValue(l.text)))
 			if err != nil {
 				return err
 			}

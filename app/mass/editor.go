@@ -9,6 +9,7 @@ import (
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/catalog"
+	"github.com/tradepost-crm/tradepost/crm/field"
 	"github.com/tradepost-crm/tradepost/store"
 )
 
@@ -48,7 +49,7 @@ func (p *Plan) newEditor(rd *store.Reader, batch []*Target) (editor, error) {
 		return nil, err
 	}
 	massUpdate, err := rd.Record(catalog.MassUpdate, p.ID)
-	u.undone = massUpdate != nil && rd.Row(massUpdate).Text("status") == "undone"
+	u.undone = massUpdate != nil && rd.Row(massUpdate).Text(field.Status) == "undone"
 	return u, err
 }
 
@@ -89,7 +90,10 @@ func (u updater) partOps(targets []*Target, _ bool, newID func() crm.RecordID) [
 		words = append(words, t.Record.String())
 	}
 	return []crm.Op{{Kind: crm.OpCreate, Entity: u.partDef.ID, Record: newID(),
-		Cells: toInputs(u.partDef, map[string]crm.Value{massUpdateEntity: crm.LinkValue(u.id), "records": crm.TextValue(strings.Join(words, " "))})}}
+		Cells: toInputs(u.partDef, map[string]crm.Value{
+			massUpdateEntity: crm.LinkValue(u.id),
+			field.Records:    crm.TextValue(strings.Join(words, " ")),
+		})}}
 }
 
 // A reverter undoes the edit that created one part.
@@ -99,7 +103,7 @@ type reverter struct {
 	partVersion     crm.Version // version of part
 }
 
-func (u reverter) undone() bool { return u.partDef.Row(u.part).Value("undone").Bool() }
+func (u reverter) undone() bool { return u.partDef.Row(u.part).Value(field.Undone).Bool() }
 
 func (u reverter) ops(rd *store.Reader, t *Target) ([]crm.Op, error) {
 	if t.Problems = nil; u.part == nil {
@@ -149,7 +153,7 @@ func (u reverter) partOps(_ []*Target, last bool, _ func() crm.RecordID) []crm.O
 	if !last || u.part == nil || u.undone() {
 		return nil
 	}
-	cells := toInputs(u.partDef, map[string]crm.Value{"undone": crm.BoolValue(true)})
+	cells := toInputs(u.partDef, map[string]crm.Value{field.Undone: crm.BoolValue(true)})
 	return []crm.Op{{Kind: crm.OpPatch, Entity: u.partDef.ID, Record: u.part.ID, BaseVersion: u.partVersion, Cells: cells}}
 }
 
@@ -167,9 +171,9 @@ func selectUndo(rd *store.Reader, req api.MassUpdate) (*Plan, error) {
 	if err != nil {
 		return nil, err
 	}
-	p := &Plan{ID: id, Request: api.MassUpdate{Verb: api.MassUndo, Entity: rd.Row(massUpdate).Text("entity")}}
+	p := &Plan{ID: id, Request: api.MassUpdate{Verb: api.MassUndo, Entity: rd.Row(massUpdate).Text(field.Entity)}}
 	return p, eachPart(rd, id, func(part *crm.Record, records []crm.RecordID) error {
-		if !rd.Row(part).Value("undone").Bool() {
+		if !rd.Row(part).Value(field.Undone).Bool() {
 			for _, id := range records {
 				p.Targets = append(p.Targets, &Target{Record: id, Part: part.ID})
 			}
@@ -189,7 +193,7 @@ func eachPart(rd *store.Reader, massUpdate crm.RecordID, fn func(part *crm.Recor
 			return err
 		}
 		var records []crm.RecordID
-		_, ids, _ := strings.Cut(rd.Row(part).Text("records"), " ") // the first word is the entity name
+		_, ids, _ := strings.Cut(rd.Row(part).Text(field.Records), " ") // the first word is the entity name
 		for word := range strings.FieldsSeq(ids) {
 			id, err := crm.ParseRecordID(word)
 			if err != nil {

@@ -11,6 +11,7 @@ import (
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/access"
+	"github.com/tradepost-crm/tradepost/crm/field"
 	"github.com/tradepost-crm/tradepost/crm/query"
 	"github.com/tradepost-crm/tradepost/store"
 )
@@ -94,7 +95,7 @@ func Select(rd *store.Reader, req api.MassUpdate, id crm.RecordID, zone *time.Lo
 		return nil, err
 	}
 	if massUpdateDef := rd.Schema().Entity(massUpdateEntity); massUpdateDef != nil { // the mass_update record stores these strings
-		for _, text := range [][2]string{{"name", req.Name}, {"filter", req.Filter}} {
+		for _, text := range [][2]string{{field.Name, req.Name}, {field.Filter, req.Filter}} {
 			if f := massUpdateDef.Field(text[0]); f != nil {
 				if _, err := f.ParseText(text[1]); err != nil {
 					return nil, err

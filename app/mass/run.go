@@ -13,6 +13,7 @@ import (
 	"github.com/tradepost-crm/tradepost/app/importer"
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/field"
 	"github.com/tradepost-crm/tradepost/internal/concurrency"
 	"github.com/tradepost-crm/tradepost/store"
 )
@@ -77,12 +78,12 @@ func (p *Plan) Run(ctx context.Context, run Run) error {
 		return err
 	}
 	counts, _ = Count(p.Targets)
-	finalValues := map[string]crm.Value{"status": crm.ChoiceValue("undone")}
+	finalValues := map[string]crm.Value{field.Status: crm.ChoiceValue("undone")}
 	if !undo {
 		finalValues = map[string]crm.Value{
-			"status":  crm.ChoiceValue("done"),
-			"changed": crm.IntegerValue(int64(counts.Updated)),
-			"refused": crm.IntegerValue(int64(counts.Failed)),
+			field.Status:  crm.ChoiceValue("done"),
+			field.Changed: crm.IntegerValue(int64(counts.Updated)),
+			field.Refused: crm.IntegerValue(int64(counts.Failed)),
 		}
 	}
 	if err := r.writeMassUpdateRecord(ctx, finalValues); err != nil || counts.Pending == 0 {
@@ -312,9 +313,9 @@ func (r runner) writeMassUpdateRecord(ctx context.Context, values map[string]crm
 	err := readLocal(ctx, r.run.Node, func(rd *store.Reader) error {
 		e, massUpdate, err := app.LiveRecord(rd, massUpdateEntity, r.ID)
 		if crm.CodeOf(err) == crm.CodeNotFound && values == nil {
-			values := map[string]crm.Value{"name": crm.TextValue(r.Request.Name), "entity": crm.TextValue(r.Request.Entity)}
+			values := map[string]crm.Value{field.Name: crm.TextValue(r.Request.Name), field.Entity: crm.TextValue(r.Request.Entity)}
 			if r.Request.Filter != "" {
-				values["filter"] = crm.TextValue(r.Request.Filter)
+				values[field.Filter] = crm.TextValue(r.Request.Filter)
 			}
 			op = crm.Op{Kind: crm.OpCreate, Entity: e.ID, Record: r.ID, Cells: toInputs(e, values)}
 			return nil
@@ -322,9 +323,9 @@ func (r runner) writeMassUpdateRecord(ctx context.Context, values map[string]crm
 		if err != nil {
 			return err
 		}
-		maps.DeleteFunc(values, func(field string, v crm.Value) bool {
-			old := rd.Row(massUpdate).Value(field)
-			return old.Equal(v) || field == "status" && old.Str() == "undone"
+		maps.DeleteFunc(values, func(name string, v crm.Value) bool {
+			old := rd.Row(massUpdate).Value(name)
+			return old.Equal(v) || name == "status" && old.Str() == "undone"
 		})
 		op = crm.Op{Kind: crm.OpPatch, Entity: e.ID, Record: r.ID, BaseVersion: rd.Version(massUpdate), Cells: toInputs(e, values)}
 		return nil

@@ -8,6 +8,7 @@ import (
 	"github.com/tradepost-crm/tradepost/app"
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/field"
 )
 
 // An event is something that happened to a record.
@@ -37,14 +38,14 @@ func (ev event) key() string {
 
 // activityLinks are the fields that link an activity to the record that it is about, the most specific first. Each is
 // named after its target entity.
-var activityLinks = []string{"case", "opportunity", "order", "lead", "contact", "account"}
+var activityLinks = []string{field.Case, field.Opportunity, field.Order, field.Lead, field.Contact, field.Account}
 
 // describe converts an event to its API form, and adds its records to the audit entry.
 func describe(rd *app.Reader, ev event) (api.Update, error) {
 	e := rd.Schema().EntityByID(ev.record.Entity)
 	out := api.Update{At: ev.at, By: ev.by, Record: rd.SearchHit(e, ev.record), Fields: ev.fields}
-	links := []string{"account"}
-	if kind := e.Field("kind"); e.Name == "activity" && kind != nil {
+	links := []string{field.Account}
+	if kind := e.Field(field.Kind); e.Name == "activity" && kind != nil {
 		links, out.ActivityKind = activityLinks, ev.record.Value(kind.ID).Str()
 	}
 	for _, link := range links {

@@ -16,6 +16,7 @@ import (
 	"github.com/tradepost-crm/tradepost/app/records"
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/field"
 )
 
 const (
@@ -92,9 +93,9 @@ func newest(events []event, n int) []event {
 }
 
 func (f *finder) mentions() (out []event, err error) {
-	found, err := f.list("activity", "-created_at", fmt.Sprintf("%q in mentions", f.user), f.recent("created_at"))
+	found, err := f.list("activity", "-created_at", fmt.Sprintf("%q in mentions", f.user), f.recent(field.CreatedAt))
 	for _, rec := range found {
-		if s := f.rd.Row(rec).Cell("mentions").Stamp; f.byOther(rec, s) {
+		if s := f.rd.Row(rec).Cell(field.Mentions).Stamp; f.byOther(rec, s) {
 			out = append(out, event{kind: "mention", record: rec, at: s.HLC.Time(), by: s.Actor})
 		}
 	}
@@ -103,13 +104,13 @@ func (f *finder) mentions() (out []event, err error) {
 
 func (f *finder) assignments() (out []event, err error) {
 	for _, a := range assignable {
-		found, err := f.list(a.entity, "-updated_at", f.mine(), a.open, f.recent("updated_at"))
+		found, err := f.list(a.entity, "-updated_at", f.mine(), a.open, f.recent(field.UpdatedAt))
 		if err != nil {
 			return nil, err
 		}
 		var events []event
 		for _, rec := range found {
-			if s := f.rd.Row(rec).Cell("owner").Stamp; f.byOther(rec, s) && !isHistorical(rec, s) {
+			if s := f.rd.Row(rec).Cell(field.Owner).Stamp; f.byOther(rec, s) && !isHistorical(rec, s) {
 				events = append(events, event{kind: "assignment", record: rec, at: s.HLC.Time(), by: s.Actor})
 			}
 		}
@@ -125,9 +126,9 @@ func isHistorical(rec *crm.Record, s crm.Stamp) bool {
 }
 
 func (f *finder) reminders() (out []event, err error) {
-	found, err := f.list("activity", "-remind_at", f.mine(), "done != true", f.recent("remind_at"), "remind_at <= "+instant(f.now))
+	found, err := f.list("activity", "-remind_at", f.mine(), "done != true", f.recent(field.RemindAt), "remind_at <= "+instant(f.now))
 	for _, rec := range found {
-		if at := f.rd.Row(rec).Cell("remind_at").Value.Time(); !f.migratedAfter(rec, "remind_at", at) {
+		if at := f.rd.Row(rec).Cell(field.RemindAt).Value.Time(); !f.migratedAfter(rec, field.RemindAt, at) {
 			out = append(out, event{kind: "reminder", record: rec, at: at})
 		}
 	}
@@ -140,8 +141,8 @@ func (f *finder) dueTasks() (out []event, err error) {
 	dueFilter := fmt.Sprintf("due_date > date(%q) && due_date <= date(%q)", crm.DateValue(f.since), today)
 	found, err := f.list("activity", "-due_date", f.mine(), `kind == "task" && done != true`, dueFilter)
 	for _, rec := range found {
-		due := f.rd.Row(rec).Cell("due_date").Value
-		if at := crm.StartOfDay(due, f.now.Location()); !f.migratedAfter(rec, "due_date", at.AddDate(0, 0, 1)) {
+		due := f.rd.Row(rec).Cell(field.DueDate).Value
+		if at := crm.StartOfDay(due, f.now.Location()); !f.migratedAfter(rec, field.DueDate, at.AddDate(0, 0, 1)) {
 			out = append(out, event{kind: "due", record: rec, at: at, day: due})
 		}
 	}
@@ -150,9 +151,9 @@ func (f *finder) dueTasks() (out []event, err error) {
 
 // undelivered reports the user's emails and faxes that did not, or may not, reach a recipient.
 func (f *finder) undelivered() (out []event, err error) {
-	found, err := f.list("activity", "-updated_at", `delivery in ["failed", "bounced", "unknown"]`, f.mine(), f.recent("updated_at"))
+	found, err := f.list("activity", "-updated_at", `delivery in ["failed", "bounced", "unknown"]`, f.mine(), f.recent(field.UpdatedAt))
 	for _, rec := range found {
-		if s := f.rd.Row(rec).Cell("delivery").Stamp; f.byOther(rec, s) {
+		if s := f.rd.Row(rec).Cell(field.Delivery).Stamp; f.byOther(rec, s) {
 			out = append(out, event{kind: "undelivered", record: rec, at: s.HLC.Time()})
 		}
 	}
@@ -174,7 +175,7 @@ func (f *finder) followedChanges() (out []event, err error) {
 		}
 	}
 	for _, link := range activityLinks {
-		found, err := f.linkedTo("activity", link, ids[link], "created_at")
+		found, err := f.linkedTo("activity", link, ids[link], field.CreatedAt)
 		if err != nil {
 			return nil, err
 		}

@@ -9,6 +9,7 @@ import (
 	"github.com/tradepost-crm/tradepost/app/records"
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/field"
 )
 
 // A user's read marks are a set of notification keys. A time of last reading would not do: an event from an offline
@@ -27,14 +28,14 @@ func stateID(actor string) crm.RecordID {
 // readKeys returns the keys of the notifications that the caller has read, oldest first.
 func readKeys(rd *app.Reader) ([]string, error) {
 	e := rd.Schema().Entity(stateEntity)
-	if e == nil || e.Field("read") == nil {
+	if e == nil || e.Field(field.Read) == nil {
 		return nil, nil
 	}
 	rec, err := rd.Record(e.ID, stateID(rd.Actor))
 	if rec == nil || err != nil {
 		return nil, err
 	}
-	return slices.Sorted(slices.Values(e.Row(rec).Value("read").Set())), nil
+	return slices.Sorted(slices.Values(e.Row(rec).Value(field.Read).Set())), nil
 }
 
 // MarkRead marks notifications as read on every node. It fails with crm.CodeInvalid if a key is malformed.
@@ -46,7 +47,7 @@ func MarkRead(ctx context.Context, c *app.Call, in api.MarkReadRequest) (app.Wri
 		return app.Written{}, app.Invalid("keys", "%q is not the key of a notification", app.Truncate(in.Keys[i]))
 	}
 	return c.WriteOne(ctx, func(rd *app.Reader, ed *app.Edit) error {
-		if err := records.EnsureRecord(rd, ed, stateEntity, stateID(c.Actor), api.Fields{"user": c.Actor}); err != nil {
+		if err := records.EnsureRecord(rd, ed, stateEntity, stateID(c.Actor), api.Fields{field.User: c.Actor}); err != nil {
 			return err
 		}
 		read, err := readKeys(rd)
@@ -54,8 +55,8 @@ func MarkRead(ctx context.Context, c *app.Call, in api.MarkReadRequest) (app.Wri
 			return err
 		}
 		e := rd.Schema().Entity(stateEntity)
-		field := e.Field("read")
-		if field == nil {
+		f := e.Field(field.Read)
+		if f == nil {
 			return &crm.Error{Code: crm.CodeForbidden, Item: stateEntity, Message: "your role hides the read marks; contact an administrator"}
 		}
 		edit := func(kind crm.OpKind, keys []string) {
@@ -64,7 +65,7 @@ func MarkRead(ctx context.Context, c *app.Call, in api.MarkReadRequest) (app.Wri
 				Entity:      e.ID,
 				Record:      stateID(c.Actor),
 				BaseVersion: baseVersion(rd, e),
-				Cells:       []crm.Input{{Field: field.ID, Value: crm.ChoicesValue(keys...)}},
+				Cells:       []crm.Input{{Field: f.ID, Value: crm.ChoicesValue(keys...)}},
 			})
 		}
 		expired, _ := slices.BinarySearch(read, c.App.Now().Add(-window).AddDate(0, 0, -2).UTC().Format(keyDateLayout))

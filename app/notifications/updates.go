@@ -6,6 +6,7 @@ import (
 	"github.com/tradepost-crm/tradepost/app"
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/field"
 )
 
 const maxUpdates = 20
@@ -60,7 +61,7 @@ func (f *finder) accountRecords() ([]*crm.Record, error) {
 		}
 	}
 	for _, entity := range accountChildren {
-		children, err := f.linkedTo(entity, "account", ids, "updated_at")
+		children, err := f.linkedTo(entity, field.Account, ids, field.UpdatedAt)
 		if err != nil {
 			return nil, err
 		}

@@ -19,6 +19,7 @@ import (
 	"github.com/tradepost-crm/tradepost/app"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/catalog"
+	"github.com/tradepost-crm/tradepost/crm/field"
 	"github.com/tradepost-crm/tradepost/crm/privacy"
 	"github.com/tradepost-crm/tradepost/crm/privacy/mention"
 	"github.com/tradepost-crm/tradepost/internal/blob"
@@ -44,7 +45,7 @@ func filesToSearch(rd *store.Reader, done map[crm.RecordID]privacy.FileResult) (
 			if _, searched := done[r.ID]; searched || r.Entity != e.ID {
 				continue
 			}
-			class, format, _ := strings.Cut(e.Row(r).Text("type"), "/")
+			class, format, _ := strings.Cut(e.Row(r).Text(field.Type), "/")
 			if content, ok := blobsync.IDOf(e, r); ok && class != "image" && class != "video" && class != "audio" && format != "pdf" {
 				files = append(files, file{r.ID, content})
 			}

@@ -9,6 +9,7 @@ import (
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/access"
+	"github.com/tradepost-crm/tradepost/crm/field"
 	"github.com/tradepost-crm/tradepost/crm/privacy"
 	"github.com/tradepost-crm/tradepost/crm/privacy/disclosure"
 	"github.com/tradepost-crm/tradepost/internal/audit"
@@ -58,7 +59,7 @@ func personSummary(rd *app.Reader, e *crm.Entity, r *crm.Record) api.Person {
 		CreatedAt: r.Value(crm.FieldCreatedAt).Time(),
 		Deleted:   r.Deleted,
 		Erased:    r.Erased(),
-		Email:     e.Row(r).Text("email"),
+		Email:     e.Row(r).Text(field.Email),
 	}
 }
 

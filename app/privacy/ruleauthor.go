@@ -8,12 +8,13 @@ import (
 	"github.com/tradepost-crm/tradepost/app"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/access"
+	"github.com/tradepost-crm/tradepost/crm/field"
 	"github.com/tradepost-crm/tradepost/crm/privacy"
 	"github.com/tradepost-crm/tradepost/store"
 )
 
 // ruleFields lists the fields of a retention rule that determine what it erases.
-var ruleFields = []string{"entity", "condition", "counted_from", "months", "action", "active"}
+var ruleFields = []string{field.Entity, field.Condition, field.CountedFrom, field.Months, field.Action, field.Active}
 
 // erasableBy returns the records of rd, with Scan limited to those that the rule's author can read. The
 // author is the last editor of one of ruleFields. The error has crm.CodeForbidden if the rule must not run.

@@ -8,6 +8,7 @@ import (
 	"github.com/tradepost-crm/tradepost/app"
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/field"
 )
 
 // Bookmarks is a personal list of records. Each entry is a record with the fields entity, record and user.
@@ -38,13 +39,13 @@ func (l Bookmarks) Of(rd *app.Reader) (out []Bookmark, err error) {
 	if err != nil {
 		return nil, err
 	}
-	for entry, err := range rd.Having(e, e.Field("user"), crm.TextValue(rd.Actor)) {
+	for entry, err := range rd.Having(e, e.Field(field.User), crm.TextValue(rd.Actor)) {
 		if err != nil {
 			return nil, err
 		}
 		rd.RecordsScanned++
-		entity := rd.Schema().Entity(e.Row(entry).Text("entity"))
-		id, parseErr := crm.ParseRecordID(e.Row(entry).Text("record"))
+		entity := rd.Schema().Entity(e.Row(entry).Text(field.Entity))
+		id, parseErr := crm.ParseRecordID(e.Row(entry).Text(field.Record))
 		if entity == nil || parseErr != nil {
 			continue
 		}
@@ -89,7 +90,7 @@ func (l Bookmarks) Add(ctx context.Context, c *app.Call, in api.BookmarkRequest)
 		if err != nil {
 			return err
 		}
-		fields := api.Fields{"entity": entity.Name, "record": rec.ID.String(), "user": c.Actor}
+		fields := api.Fields{field.Entity: entity.Name, field.Record: rec.ID.String(), field.User: c.Actor}
 		if err := EnsureRecord(rd, ed, l.entity, l.entryID(entity, rec.ID, c.Actor), fields); err != nil {
 			return err
 		}

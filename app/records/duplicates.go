@@ -11,6 +11,7 @@ import (
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/dedupe"
+	"github.com/tradepost-crm/tradepost/crm/field"
 	"github.com/tradepost-crm/tradepost/crm/query"
 )
 
@@ -190,7 +191,7 @@ func DismissDuplicate(ctx context.Context, c *app.Call, in Input[api.DismissDupl
 			return err
 		}
 		ed.Intent = e.Name + ".dismiss_duplicate"
-		fields := api.Fields{"entity": e.Name, "record": a.ID.String(), "other": b.ID.String()}
+		fields := api.Fields{field.Entity: e.Name, field.Record: a.ID.String(), field.Other: b.ID.String()}
 		return EnsureRecord(rd, ed, "dismissed_duplicate", dedupe.DismissalID(a.ID, b.ID), fields)
 	})
 }

@@ -15,6 +15,7 @@ import (
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/access"
+	"github.com/tradepost-crm/tradepost/crm/field"
 	"github.com/tradepost-crm/tradepost/internal/blob"
 	"github.com/tradepost-crm/tradepost/syncproto/blobsync"
 )
@@ -35,17 +36,17 @@ type file struct {
 	crm.Row
 }
 
-func (f file) size() int64 { return f.Value("size").Int() }
+func (f file) size() int64 { return f.Value(field.Size).Int() }
 
-func (f file) isComplete() bool { return f.Has("sha256") }
+func (f file) isComplete() bool { return f.Has(field.SHA256) }
 
 // createOp returns the op that starts an upload.
 func (f file) createOp(id crm.RecordID, to app.Ref, name string, size int64) crm.Op {
 	return crm.Op{Kind: crm.OpCreate, Entity: f.Entity.ID, Record: id, Cells: []crm.Input{
-		f.Entity.Input("entity", crm.TextValue(to.Entity)),
-		f.Entity.Input("record", crm.TextValue(to.ID.String())),
-		f.Entity.Input("name", crm.TextValue(name)),
-		f.Entity.Input("size", crm.IntegerValue(size)),
+		f.Entity.Input(field.Entity, crm.TextValue(to.Entity)),
+		f.Entity.Input(field.Record, crm.TextValue(to.ID.String())),
+		f.Entity.Input(field.Name, crm.TextValue(name)),
+		f.Entity.Input(field.Size, crm.IntegerValue(size)),
 	}}
 }
 
@@ -58,7 +59,7 @@ func filesOf(rd *app.Reader, record crm.RecordRef) (out []file, err error) {
 	merge := rd.Schema().EntityByID(crm.EntityMerge)
 	refs := []crm.RecordRef{record}
 	for i := 0; i < len(refs); i++ {
-		for rec, err := range crm.Referring(rd.Reader, e, e.Field("entity").ID, e.Field("record").ID, refs[i]) {
+		for rec, err := range crm.Referring(rd.Reader, e, e.Field(field.Entity).ID, e.Field(field.Record).ID, refs[i]) {
 			if err != nil {
 				return nil, err
 			}
@@ -105,14 +106,14 @@ func listAttachments(rd *app.Reader, record crm.RecordRef) ([]api.Attachment, er
 			}
 			out = append(out, api.Attachment{
 				ID:         rd.Disclose("file", f.Record.ID),
-				Name:       f.Text("name"),
-				Type:       f.Text("type"),
+				Name:       f.Text(field.Name),
+				Type:       f.Text(field.Type),
 				Size:       f.size(),
-				SHA256:     f.Text("sha256"),
+				SHA256:     f.Text(field.SHA256),
 				State:      state,
 				Local:      local,
-				AttachedAt: f.Value("created_at").Time(),
-				AttachedBy: f.Text("created_by"),
+				AttachedAt: f.Value(field.CreatedAt).Time(),
+				AttachedBy: f.Text(field.CreatedBy),
 				ETag:       rd.Version(f.Record).String(),
 			})
 		}
@@ -183,18 +184,23 @@ func buildAttachEdit(rd *app.Reader, in Input[api.AttachRequest], ed *app.Edit) 
 	op := f.createOp(rd.App.NewID(), app.Ref{Entity: entity.Name, ID: rec.ID}, name, size)
 	var modified crm.Value // resuming requires an equal modification time, which shows that the file has not changed
 	if in.Body.ModifiedAt != "" {
-		if modified, err = f.Entity.Field("modified_at").ParseText(in.Body.ModifiedAt); err != nil {
+		if modified, err = f.Entity.Field(field.ModifiedAt).ParseText(in.Body.ModifiedAt); err != nil {
 			return partialID, err
 		}
-		op.Cells = append(op.Cells, f.Entity.Input("modified_at", modified))
+		op.Cells = append(op.Cells, f.Entity.Input(field.ModifiedAt, modified))
 	}
 	for _, old := range files {
 		switch {
 		case old.isComplete():
-		case rd.App.Now().Sub(old.Value("created_at").Time()) > blobsync.UploadLifetime:
-			ed.Ops = append(ed.Ops, crm.Op{Kind: crm.OpDelete, Entity: f.Entity.ID, Record: old.Record.ID, BaseVersion: rd.Version(old.Record)})
-		case modified.IsNull() || old.Text("created_by") != rd.Actor: // cannot be resumed
-		case old.Text("name") == name && old.size() == size && old.Value("modified_at").Equal(modified):
+		case rd.App.Now().Sub(old.Value(field.CreatedAt).Time()) > blobsync.UploadLifetime:
+			ed.Ops = append(ed.Ops, crm.Op{
+				Kind:        crm.OpDelete,
+				Entity:      f.Entity.ID,
+				Record:      old.Record.ID,
+				BaseVersion: rd.Version(old.Record),
+			})
+		case modified.IsNull() || old.Text(field.CreatedBy) != rd.Actor: // cannot be resumed
+		case old.Text(field.Name) == name && old.size() == size && old.Value(field.ModifiedAt).Equal(modified):
 			partialID = old.Record.ID
 		}
 	}
@@ -238,7 +244,7 @@ func (fs Files) Store(ctx context.Context, c *app.Call, in StoreInput) (out api.
 	if err != nil {
 		return out, err
 	}
-	if f.Text("created_by") != c.Actor {
+	if f.Text(field.CreatedBy) != c.Actor {
 		return out, &crm.Error{Code: crm.CodeForbidden, Item: id.String(), Message: "this upload was started by another user; start your own upload"}
 	}
 	if out, err = uploadStatus(ctx, c, id); err != nil || out.Done || out.Offset != in.Offset {
@@ -281,7 +287,8 @@ func (fs Files) receive(ctx context.Context, c *app.Call, f file, offset int64, 
 	if err != nil {
 		return err
 	}
-	return f.complete(ctx, c, crm.Op{Kind: crm.OpPatch, Entity: f.Entity.ID, Record: f.Record.ID}, content, fs.MediaType(f.Text("name"), head))
+	return f.complete(ctx, c, crm.Op{Kind: crm.OpPatch, Entity: f.Entity.ID,
+		Record: f.Record.ID}, content, fs.MediaType(f.Text(field.Name), head))
 }
 
 // complete commits op together with the type and checksum of stored content, which makes the file visible.
@@ -289,7 +296,7 @@ func (f file) complete(ctx context.Context, c *app.Call, op crm.Op, content blob
 	if err := c.App.Env().Blobs.Replicate(ctx, content); err != nil {
 		return err
 	}
-	op.Cells = append(op.Cells, f.Entity.Input("type", crm.TextValue(mediaType)), f.Entity.Input("sha256", crm.TextValue(content.Hash())))
+	op.Cells = append(op.Cells, f.Entity.Input(field.Type, crm.TextValue(mediaType)), f.Entity.Input(field.SHA256, crm.TextValue(content.Hash())))
 	_, err := c.Commit(ctx, crm.Request{Intent: "file.complete", Ops: []crm.Op{op}})
 	return err
 }
@@ -324,7 +331,7 @@ func (fs Files) Put(ctx context.Context, c *app.Call, to app.Ref, in NewFile) er
 	}
 	op := f.createOp(in.ID, to, in.Name, content.Size)
 	if in.Source != "" {
-		op.Cells = append(op.Cells, f.Entity.Input("source", crm.TextValue(in.Source)))
+		op.Cells = append(op.Cells, f.Entity.Input(field.Source, crm.TextValue(in.Source)))
 	}
 	return f.complete(ctx, c, op, content, fs.MediaType(in.Name, in.Content))
 }
@@ -373,14 +380,14 @@ func OpenFile(ctx context.Context, c *app.Call, in app.ByID) (out Download, err 
 	if f.isMissing() && !c.App.Env().Blobs.IsLocal(content) {
 		return out, f.missingError()
 	}
-	out = Download{Name: f.Text("name"), Type: f.Text("type")}
+	out = Download{Name: f.Text(field.Name), Type: f.Text(field.Type)}
 	if out.Reader, err = c.App.Env().Blobs.Open(ctx, content); crm.CodeOf(err) == crm.CodeCorrupt {
 		return out, &crm.Error{Code: crm.CodeCorrupt, Op: "read file", Item: out.Name,
 			Message: "the content does not match its checksum, and no other copy is reachable; download the file from another node"}
 	} else if err != nil {
 		return out, err
 	}
-	c.DiscloseIDString(f.Text("entity"), f.Text("record")) // downloading a file counts as reading the record that it is attached to
+	c.DiscloseIDString(f.Text(field.Entity), f.Text(field.Record)) // downloading a file counts as reading the record that it is attached to
 	c.AddCost(int(content.Size / bytesPerCost))
 	return out, nil
 }

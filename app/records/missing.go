@@ -7,6 +7,7 @@ import (
 
 	"github.com/tradepost-crm/tradepost/app"
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/field"
 	"github.com/tradepost-crm/tradepost/internal/blob"
 	"github.com/tradepost-crm/tradepost/syncproto/blobsync"
 )
@@ -17,10 +18,10 @@ const CodeFileMissing crm.Code = "file_missing"
 // stateMissing replaces the [blobsync.State] of such a file.
 const stateMissing = "missing"
 
-func (f file) isMissing() bool { return f.Value("missing").Bool() }
+func (f file) isMissing() bool { return f.Value(field.Missing).Bool() }
 
 func (f file) missingError() error {
-	return &crm.Error{Code: CodeFileMissing, Op: "read file", Item: f.Text("name"),
+	return &crm.Error{Code: CodeFileMissing, Op: "read file", Item: f.Text(field.Name),
 		Message: "neither head office nor the site where it was attached has its content; attach the file again"}
 }
 
@@ -44,7 +45,7 @@ func MarkMissing(ctx context.Context, c *app.Call, isLost func(content blob.ID, 
 		if err != nil {
 			return err
 		}
-		for rec, err := range rd.Having(e, e.Field("missing"), crm.BoolValue(true)) {
+		for rec, err := range rd.Having(e, e.Field(field.Missing), crm.BoolValue(true)) {
 			if err != nil {
 				return err
 			}
@@ -78,9 +79,9 @@ func MarkMissing(ctx context.Context, c *app.Call, isLost func(content blob.ID, 
 	c.App.RaiseAlert(CodeFileMissing, fmt.Sprintf("the masters lack the content of %d of the files; branches send the copies "+
 		"that they have. Run `tradepost record list file --filter missing` to see what is left", len(lost)))
 	for _, f := range lost {
-		if record, err := crm.ParseRecordID(f.Text("record")); err == nil {
-			c.App.Notify(f.Text("created_by"), app.Ref{Entity: f.Text("entity"), ID: record}, CodeFileMissing,
-				fmt.Sprintf("head office does not have your file %q. If it is still marked as missing, attach it again", f.Text("name")))
+		if record, err := crm.ParseRecordID(f.Text(field.Record)); err == nil {
+			c.App.Notify(f.Text(field.CreatedBy), app.Ref{Entity: f.Text(field.Entity), ID: record}, CodeFileMissing,
+				fmt.Sprintf("head office does not have your file %q. If it is still marked as missing, attach it again", f.Text(field.Name)))
 		}
 	}
 	return nil
@@ -93,7 +94,7 @@ func setMissing(ctx context.Context, c *app.Call, files []file, v crm.Value) err
 		req := crm.Request{Intent: "file.check"}
 		for _, f := range batch {
 			req.Ops = append(req.Ops, crm.Op{Kind: crm.OpPatch, Entity: f.Entity.ID, Record: f.Record.ID,
-				BaseVersion: crm.Version{Rev: f.Record.Stamp.Rev}, Cells: []crm.Input{f.Entity.Input("missing", v)}})
+				BaseVersion: crm.Version{Rev: f.Record.Stamp.Rev}, Cells: []crm.Input{f.Entity.Input(field.Missing, v)}})
 		}
 		if _, err := c.Commit(ctx, req); err != nil {
 			return err

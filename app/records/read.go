@@ -10,6 +10,7 @@ import (
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/access"
+	"github.com/tradepost-crm/tradepost/crm/field"
 	"github.com/tradepost-crm/tradepost/crm/query"
 	"github.com/tradepost-crm/tradepost/internal/phone"
 	"github.com/tradepost-crm/tradepost/store"
@@ -298,7 +299,7 @@ func Tags(rd *app.Reader, in TagsInput) (out api.TagCounts, err error) {
 	if err != nil {
 		return out, err
 	}
-	name := cmp.Or(in.Field, "tags")
+	name := cmp.Or(in.Field, field.Tags)
 	f := e.Field(name)
 	switch {
 	case f == nil:
@@ -345,7 +346,7 @@ func Sidebar(rd *app.Reader, in app.Ref) (api.RecordSidebar, error) {
 // returns "" if the caller's role hides a territory field, which the code could reveal.
 func visibleTerritory(rd *app.Reader, rec *crm.Record) (string, error) {
 	for _, e := range rd.Schema().Entities {
-		hidden := !e.System && e.Field("territory") == nil && rd.FullSchema().EntityByID(e.ID).Field("territory") != nil
+		hidden := !e.System && e.Field(field.Territory) == nil && rd.FullSchema().EntityByID(e.ID).Field(field.Territory) != nil
 		if hidden || e.ID == rec.Entity && e.Home != crm.HomeRoot {
 			return "", nil
 		}

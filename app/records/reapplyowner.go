@@ -8,6 +8,7 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/access"
 	"github.com/tradepost-crm/tradepost/crm/derive"
+	"github.com/tradepost-crm/tradepost/crm/field"
 )
 
 // An ownerKeeper makes the authors of the original edits the owners of the records that a reapplication creates.
@@ -47,7 +48,7 @@ func (k *ownerKeeper) keep(rd *app.Reader, rules []*crm.Rule, item *crm.Record, 
 
 // assign makes author the owner of the record that op creates in the territory, if the caller may do that.
 func (k *ownerKeeper) assign(rd *app.Reader, op *crm.Op, territory crm.TerritoryID, author, caller crm.RecordID) error {
-	owner := rd.Schema().EntityByID(op.Entity).Input("owner", crm.LinkValue(author))
+	owner := rd.Schema().EntityByID(op.Entity).Input(field.Owner, crm.LinkValue(author))
 	owned := *op
 	owned.Cells = append(slices.Clone(op.Cells), owner)
 	app.SortInputs(owned.Cells)
@@ -92,21 +93,21 @@ func (k *ownerKeeper) takeDeferred(rd *app.Reader) (out []crm.Op, err error) {
 func belongsToCreator(rules []*crm.Rule, e *crm.Entity, op *crm.Op) bool {
 	return derive.NeedsOwner(e, op.Draft()) && !slices.ContainsFunc(rules, func(r *crm.Rule) bool {
 		assigns := r.Kind == crm.RuleDefault || r.Kind == crm.RuleComputed
-		return r.Active && assigns && r.Entity == e.Name && (r.Field == "owner" || r.Field == "queue")
+		return r.Active && assigns && r.Entity == e.Name && (r.Field == field.Owner || r.Field == field.Queue)
 	})
 }
 
 func setsOwner(e *crm.Entity, op *crm.Op) bool {
-	f := e.Field("owner")
+	f := e.Field(field.Owner)
 	return f != nil && slices.ContainsFunc(op.Cells, func(c crm.Input) bool { return c.Field == f.ID })
 }
 
 // userID returns the ID of the actor's user record, or zero if there is none that the caller can read.
 func userID(rd *app.Reader, actor string) (crm.RecordID, error) {
 	users := rd.Schema().Entity("user")
-	if users == nil || users.Field("email") == nil || !users.Field("email").Unique || !strings.Contains(actor, "@") {
+	if users == nil || users.Field(field.Email) == nil || !users.Field(field.Email).Unique || !strings.Contains(actor, "@") {
 		return crm.RecordID{}, nil
 	}
-	id, _, err := rd.Lookup(users, users.Field("email"), crm.EmailValue(actor))
+	id, _, err := rd.Lookup(users, users.Field(field.Email), crm.EmailValue(actor))
 	return id, err
 }

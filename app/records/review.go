@@ -11,6 +11,7 @@ import (
 	"github.com/tradepost-crm/tradepost/app"
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/field"
 	"github.com/tradepost-crm/tradepost/crm/query"
 )
 
@@ -48,7 +49,7 @@ func reviewQuery(rd *app.Reader, in ReviewsInput) (l query.List, err error) {
 	e := schema.EntityByID(crm.EntityReview)
 	l = query.List{Entity: e, Cursor: in.Cursor, Limit: in.Limit}
 	var conditions []string
-	for _, c := range [][2]string{{"status", cmp.Or(in.Status, "open")}, {"kind", in.Kind}} {
+	for _, c := range [][2]string{{field.Status, cmp.Or(in.Status, "open")}, {field.Kind, in.Kind}} {
 		name, value := c[0], c[1]
 		if value == "" || name == "status" && value == "all" {
 			continue

@@ -8,16 +8,17 @@ import (
 	"github.com/tradepost-crm/tradepost/app"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/catalog"
+	"github.com/tradepost-crm/tradepost/crm/field"
 	"github.com/tradepost-crm/tradepost/store"
 )
 
 // renamePriorityLevels extends the renaming of a service level such as "gold" to those such as "gold/urgent".
 func renamePriorityLevels(rd *store.Reader, req *crm.Request, _ time.Time) error {
 	e, given := rd.Schema().EntityByID(catalog.ServiceLevel), req.Ops
-	if e == nil || e.Field("code") == nil {
+	if e == nil || e.Field(field.Code) == nil {
 		return nil
 	}
-	levels, code := rd.Schema().Settings(e.Name), e.Field("code").ID
+	levels, code := rd.Schema().Settings(e.Name), e.Field(field.Code).ID
 	for _, op := range given {
 		if op.Entity != e.ID || op.Kind != crm.OpPatch {
 			continue

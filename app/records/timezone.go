@@ -7,6 +7,7 @@ import (
 	"github.com/tradepost-crm/tradepost/app"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/businesshours"
+	"github.com/tradepost-crm/tradepost/crm/field"
 	"github.com/tradepost-crm/tradepost/store"
 )
 
@@ -26,7 +27,7 @@ func normalizeTimeZones(rd *store.Reader, req *crm.Request, now time.Time) error
 		if e == nil {
 			continue
 		}
-		name, changes := e.Field("time_zone"), e.Field("clock_changes")
+		name, changes := e.Field(field.TimeZone), e.Field(field.ClockChanges)
 		if name == nil || changes == nil && e.ID != crm.EntitySite {
 			continue
 		}

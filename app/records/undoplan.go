@@ -6,6 +6,7 @@ import (
 	"github.com/tradepost-crm/tradepost/app"
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/field"
 )
 
 // An undoPlan holds the ops that revert an edit, in one group per record.
@@ -54,7 +55,7 @@ func rejectMassUpdate(rd *app.Reader, records []*crm.Record) error {
 		id := rec.ID
 		switch e := rd.Schema().EntityByID(rec.Entity); {
 		case e != nil && e.Name == "mass_update_part":
-			id = e.Row(rec).Link("mass_update")
+			id = e.Row(rec).Link(field.MassUpdate)
 		case e == nil || e.Name != "mass_update":
 			continue
 		}
@@ -63,7 +64,7 @@ func rejectMassUpdate(rd *app.Reader, records []*crm.Record) error {
 			return err
 		}
 		msg := "your last edit was part of this mass update; run `tradepost record mass undo " + id.String() + "` to undo it"
-		if e.Row(massUpdate).Text("status") == "undone" {
+		if e.Row(massUpdate).Text(field.Status) == "undone" {
 			msg = "your last edit undid this mass update; run the update again to reapply it"
 		}
 		return &crm.Error{Code: crm.CodeConflict, Item: id.String(), Message: msg}
@@ -164,14 +165,14 @@ func (u *undoPlan) addRecord(rd *app.Reader, rec, merge *crm.Record) error {
 // reversibleCancellation reports whether the edit canceled a shipped or invoiced order, and returns that
 // status change. [crm.Record.Undo] follows the declared transitions, in which a cancellation is final,
 // but invariant.AllowsTransition lets such an order be confirmed again.
-func (u *undoPlan) reversibleCancellation(e *crm.Entity, rec *crm.Record, past []*crm.Record, field crm.FieldID) (crm.Step, bool) {
+func (u *undoPlan) reversibleCancellation(e *crm.Entity, rec *crm.Record, past []*crm.Record, fieldID crm.FieldID) (crm.Step, bool) {
 	row := e.Row(rec)
-	isOrderStatus := e.Name == "order" && !rec.Deleted && row.Has("status") && e.Field("status").ID == field
-	if !isOrderStatus || rec.Value(field).Str() != "cancelled" || !row.Has("shipment_status") && !row.Has("invoice_status") {
+	isOrderStatus := e.Name == "order" && !rec.Deleted && row.Has(field.Status) && e.Field(field.Status).ID == fieldID
+	if !isOrderStatus || rec.Value(fieldID).Str() != "cancelled" || !row.Has(field.ShipmentStatus) && !row.Has(field.InvoiceStatus) {
 		return crm.Step{}, false
 	}
 	for _, s := range crm.History(rec, past) {
-		if s.Field == field && s.FromKnown && s.Stamp == rec.Cell(field).Stamp && s.IsFromMutation(u.edit.Node, u.edit.Seq) {
+		if s.Field == fieldID && s.FromKnown && s.Stamp == rec.Cell(fieldID).Stamp && s.IsFromMutation(u.edit.Node, u.edit.Seq) {
 			return s, true
 		}
 	}

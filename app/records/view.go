@@ -10,6 +10,7 @@ import (
 	"github.com/tradepost-crm/tradepost/app"
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/field"
 	"github.com/tradepost-crm/tradepost/crm/query"
 	"github.com/tradepost-crm/tradepost/store"
 )
@@ -19,13 +20,13 @@ func viewOf(e *crm.Entity, r *crm.Record) api.View {
 	row := e.Row(r)
 	return api.View{
 		ID:     r.ID.String(),
-		Name:   row.Text("name"),
-		Entity: row.Text("entity"),
-		Filter: row.Text("filter"),
-		Fields: row.Text("fields"),
-		Sort:   row.Text("sort"),
-		Group:  row.Text("group"),
-		Shared: row.Value("shared").Bool(),
+		Name:   row.Text(field.Name),
+		Entity: row.Text(field.Entity),
+		Filter: row.Text(field.Filter),
+		Fields: row.Text(field.Fields),
+		Sort:   row.Text(field.Sort),
+		Group:  row.Text(field.Group),
+		Shared: row.Value(field.Shared).Bool(),
 		Owner:  r.Value(crm.FieldCreatedBy).Str(),
 	}
 }
@@ -61,7 +62,7 @@ func validateView(v api.View, schema *crm.Schema) error {
 // validateViews rejects a request that creates or changes a saved view so that it is invalid.
 func validateViews(rd *store.Reader, req *crm.Request, _ time.Time) error {
 	e := rd.Schema().Entity("saved_view")
-	if e == nil || e.Field("shared") == nil {
+	if e == nil || e.Field(field.Shared) == nil {
 		return nil
 	}
 	for r, err := range app.EditedRecords(rd, e, req.Ops) {
@@ -217,13 +218,13 @@ func patchOp(rd *app.Reader, e *crm.Entity, text string) (crm.Op, error) {
 
 // withViewCells returns op with the view's values added as cells.
 func withViewCells(v api.View, e *crm.Entity, op crm.Op) crm.Op {
-	texts := map[string]string{"name": v.Name, "filter": v.Filter, "fields": v.Fields, "sort": v.Sort, "group": v.Group}
+	texts := map[string]string{field.Name: v.Name, field.Filter: v.Filter, field.Fields: v.Fields, field.Sort: v.Sort, field.Group: v.Group}
 	if op.Kind == crm.OpCreate {
-		texts["entity"] = v.Entity
+		texts[field.Entity] = v.Entity
 	}
 	for _, f := range e.Fields {
 		value := crm.TextValue(texts[f.Name])
-		if f.Name == "shared" {
+		if f.Name == field.Shared {
 			value = crm.BoolValue(v.Shared)
 		} else if _, ok := texts[f.Name]; !ok {
 			continue

@@ -11,14 +11,15 @@ import (
 	"github.com/tradepost-crm/tradepost/app/records"
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/field"
 	"github.com/tradepost-crm/tradepost/crm/money"
 )
 
 func toDashboardSummary(e *crm.Entity, r *crm.Record) api.DashboardSummary {
 	return api.DashboardSummary{
 		ID:     r.ID.String(),
-		Name:   e.Row(r).Text("name"),
-		Shared: e.Row(r).Value("shared").Bool(),
+		Name:   e.Row(r).Text(field.Name),
+		Shared: e.Row(r).Value(field.Shared).Bool(),
 		Owner:  r.Value(crm.FieldCreatedBy).Str(),
 	}
 }
@@ -113,22 +114,23 @@ func cardsOf(rd *app.Reader, dashboard crm.RecordID, currency string) ([]card, e
 		return nil, nil
 	}
 	var out []card
-	for rec, err := range rd.Having(e, e.Field("dashboard"), crm.LinkValue(dashboard)) {
+	for rec, err := range rd.Having(e, e.Field(field.Dashboard), crm.LinkValue(dashboard)) {
 		if err != nil {
 			return nil, err
 		}
-		report, err := rd.Record(reportEntity.ID, e.Row(rec).Link("report"))
+		row := e.Row(rec)
+		report, err := rd.Record(reportEntity.ID, row.Link(field.Report))
 		if err != nil {
 			return nil, err
 		}
 		if rec.Deleted || report == nil || report.Deleted {
 			continue
 		}
-		position := e.Row(rec).Value("position")
+		position := row.Value(field.Position)
 		shown := api.DashboardCard{
 			ID:       rec.ID.String(),
 			Position: position.Number(),
-			Width:    min(max(e.Row(rec).Value("width").Int(), 1), 4),
+			Width:    min(max(row.Value(field.Width).Int(), 1), 4),
 			Report:   withCurrency(rd, toSavedReport(reportEntity, report), currency),
 		}
 		out = append(out, card{position: position, DashboardCard: shown, sources: []*crm.Record{rec, report}})

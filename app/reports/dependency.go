@@ -5,6 +5,7 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/access"
 	"github.com/tradepost-crm/tradepost/crm/catalog"
+	"github.com/tradepost-crm/tradepost/crm/field"
 	"github.com/tradepost-crm/tradepost/store"
 )
 
@@ -22,11 +23,11 @@ func DescribeReport(rd *store.Reader, r *crm.Record) (d dependency.Definition, e
 func DescribeSchedule(rd *store.Reader, r *crm.Record) (d dependency.Definition, err error) {
 	row := rd.Row(r)
 	author := access.AuthorOf(creationStamp(r))
-	d.Names = dependency.Names{catalog.User: append(splitRecipients(row.Text("to")), author.Actor)}
-	if !row.Has("report") {
-		d.Name, err = rd.Title(catalog.Dashboard, row.Link("dashboard"))
+	d.Names = dependency.Names{catalog.User: append(splitRecipients(row.Text(field.To)), author.Actor)}
+	if !row.Has(field.Report) {
+		d.Name, err = rd.Title(catalog.Dashboard, row.Link(field.Dashboard))
 	} else {
-		d.Name, err = rd.Title(catalog.SavedReport, row.Link("report"))
+		d.Name, err = rd.Title(catalog.SavedReport, row.Link(field.Report))
 	}
 	return d, err
 }

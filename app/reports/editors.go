@@ -6,6 +6,7 @@ import (
 	"github.com/tradepost-crm/tradepost/app"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/access"
+	"github.com/tradepost-crm/tradepost/crm/field"
 )
 
 // creationStamp returns the stamp of the edit that created r. Unlike the values of created_at and created_by,
@@ -59,7 +60,8 @@ func contentEdits(e *crm.Entity, r *crm.Record) (edits []crm.Stamp) {
 		edits = append(edits, r.Stamp)
 	}
 	for _, c := range r.Cells {
-		if f := e.FieldByID(c.Field); !isSchedule || f != nil && (f.Name == "to" || f.Name == "report" || f.Name == "dashboard") {
+		if f := e.FieldByID(c.Field); !isSchedule ||
+			f != nil && (f.Name == field.To || f.Name == field.Report || f.Name == field.Dashboard) {
 			edits = append(edits, c.Stamp)
 		}
 	}

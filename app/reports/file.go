@@ -11,6 +11,7 @@ import (
 	"github.com/tradepost-crm/tradepost/app/reports/render"
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/field"
 	"github.com/tradepost-crm/tradepost/crm/query"
 	"github.com/tradepost-crm/tradepost/crm/report"
 	"github.com/tradepost-crm/tradepost/internal/i18n"
@@ -207,7 +208,7 @@ func checkLinkedExportable(exportable *store.Reader, def *report.Report, identif
 		if p.Link == nil || p.Predicate != nil {
 			continue
 		}
-		isCategory := p.Entity.Home == crm.HomeShared || p.Field.Name == "territory"
+		isCategory := p.Entity.Home == crm.HomeShared || p.Field.Name == field.Territory
 		if !isCategory && !slices.Contains(p.Entity.Title, p.Field.Name) {
 			shown[p.Entity.ID] = p
 		}

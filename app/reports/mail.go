@@ -12,6 +12,7 @@ import (
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/access"
+	"github.com/tradepost-crm/tradepost/crm/field"
 	"github.com/tradepost-crm/tradepost/fleet/discovery"
 	"github.com/tradepost-crm/tradepost/internal/concurrency"
 	"github.com/tradepost-crm/tradepost/internal/crashloop"
@@ -56,18 +57,18 @@ func scheduleOf(rd *app.Reader, e *crm.Entity, r *crm.Record, now time.Time, bra
 	row := e.Row(r)
 	out := schedule{
 		id:         r.ID,
-		report:     row.Link("report"),
-		dashboard:  row.Link("dashboard"),
+		report:     row.Link(field.Report),
+		dashboard:  row.Link(field.Dashboard),
 		record:     r,
 		author:     access.AuthorOf(creationStamp(r)),
-		frequency:  row.Text("every"),
-		hour:       int(min(max(row.Value("hour").Int(), 0), 23)),
-		recipients: splitRecipients(row.Text("to")),
-		format:     row.Text("format"),
-		language:   row.Text("language"),
-		node:       crm.NodeID(row.Value("node").Int()),
-		lastRun:    row.Value("last_run"),
-		lastError:  row.Text("last_error"),
+		frequency:  row.Text(field.Every),
+		hour:       int(min(max(row.Value(field.Hour).Int(), 0), 23)),
+		recipients: splitRecipients(row.Text(field.To)),
+		format:     row.Text(field.Format),
+		language:   row.Text(field.Language),
+		node:       crm.NodeID(row.Value(field.Node).Int()),
+		lastRun:    row.Value(field.LastRun),
+		lastError:  row.Text(field.LastError),
 		createdAt:  r.Value(crm.FieldCreatedAt).Time(),
 	}
 	var err error
@@ -79,7 +80,7 @@ func scheduleOf(rd *app.Reader, e *crm.Entity, r *crm.Record, now time.Time, bra
 			return out, err
 		}
 	}
-	if out.zone, err = app.TimeZone(row.Text("time_zone")); err != nil || !row.Has("time_zone") {
+	if out.zone, err = app.TimeZone(row.Text(field.TimeZone)); err != nil || !row.Has(field.TimeZone) {
 		out.zone, err = rd.App.Zone(rd.Reader, app.Caller{Actor: out.author.Actor})
 	}
 	if err != nil {
@@ -127,7 +128,7 @@ func (sched schedule) runTime(day time.Time) time.Time {
 func (sched schedule) senderNode(rd *app.Reader, branchesSend bool) (node crm.NodeID, isBranch bool, err error) {
 	site := ""
 	if e := rd.Schema().Entity("user"); e != nil {
-		id, ok, err := rd.Lookup(e, e.Field("email"), crm.EmailValue(sched.author.Actor))
+		id, ok, err := rd.Lookup(e, e.Field(field.Email), crm.EmailValue(sched.author.Actor))
 		if err != nil {
 			return 0, false, err
 		}
@@ -136,7 +137,7 @@ func (sched schedule) senderNode(rd *app.Reader, branchesSend bool) (node crm.No
 			return 0, false, err
 		}
 		if ok && user != nil {
-			site = e.Row(user).Text("site")
+			site = e.Row(user).Text(field.Site)
 		}
 	}
 	var preferredNodes, serving, branches []crm.NodeID
@@ -200,7 +201,7 @@ func (s *Service) dueSchedules(ctx context.Context, now time.Time) (out []schedu
 	}
 	err = s.callAs(mailerActor).Read(ctx, func(rd *app.Reader) error {
 		e := rd.Schema().Entity("report_schedule")
-		if e == nil || e.Field("dashboard") == nil {
+		if e == nil || e.Field(field.Dashboard) == nil {
 			return nil
 		}
 		for rec, err := range rd.Scan(e) {
@@ -336,15 +337,15 @@ func (s *Service) recordRun(ctx context.Context, sched schedule, previous, date 
 			return err
 		}
 		if s.app.Env().Master { // two masters can run the same job during a failover, and only one may send
-			guards = []crm.Guard{{Kind: crm.GuardEquals, Entity: e.ID, Record: rec.ID, Field: e.Field("last_run").ID, Value: previous}}
+			guards = []crm.Guard{{Kind: crm.GuardEquals, Entity: e.ID, Record: rec.ID, Field: e.Field(field.LastRun).ID, Value: previous}}
 		}
 		errorValue := crm.Value{}
 		if lastError != "" {
 			errorValue = crm.TextValue(lastError)
 		}
 		cells := []crm.Input{
-			e.Input("last_run", date),
-			e.Input("last_error", errorValue),
+			e.Input(field.LastRun, date),
+			e.Input(field.LastError, errorValue),
 		}
 		op = crm.Op{Kind: crm.OpPatch, Entity: e.ID, Record: rec.ID, BaseVersion: rd.Version(rec), Cells: cells}
 		return nil

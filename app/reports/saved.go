@@ -8,6 +8,7 @@ import (
 	"github.com/tradepost-crm/tradepost/app"
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/field"
 	"github.com/tradepost-crm/tradepost/store"
 )
 
@@ -16,21 +17,21 @@ func toSavedReport(e *crm.Entity, r *crm.Record) api.SavedReport {
 	row := e.Row(r)
 	return api.SavedReport{
 		ID:          r.ID.String(),
-		Name:        row.Text("name"),
-		Entity:      row.Text("entity"),
-		Group:       row.Text("group"),
-		Measure:     row.Text("measure"),
-		Filter:      row.Text("filter"),
-		Period:      row.Text("period"),
-		Having:      row.Text("having"),
-		Top:         int(row.Value("top").Int()),
-		Sort:        row.Text("sort"),
-		Limit:       int(row.Value("limit").Int()),
-		Currency:    row.Text("currency"),
-		RateDate:    row.Text("rate_date"),
-		Chart:       row.Text("chart"),
-		Shared:      row.Value("shared").Bool(),
-		Description: row.Text("description"),
+		Name:        row.Text(field.Name),
+		Entity:      row.Text(field.Entity),
+		Group:       row.Text(field.Group),
+		Measure:     row.Text(field.Measure),
+		Filter:      row.Text(field.Filter),
+		Period:      row.Text(field.Period),
+		Having:      row.Text(field.Having),
+		Top:         int(row.Value(field.Top).Int()),
+		Sort:        row.Text(field.Sort),
+		Limit:       int(row.Value(field.Limit).Int()),
+		Currency:    row.Text(field.Currency),
+		RateDate:    row.Text(field.RateDate),
+		Chart:       row.Text(field.Chart),
+		Shared:      row.Value(field.Shared).Bool(),
+		Description: row.Text(field.Description),
 		Owner:       r.Value(crm.FieldCreatedBy).Str(),
 	}
 }
@@ -38,7 +39,7 @@ func toSavedReport(e *crm.Entity, r *crm.Record) api.SavedReport {
 // shareableEntity returns the named entity (saved_report or dashboard). It returns nil if the caller's
 // schema lacks the entity or its "shared" field.
 func shareableEntity(schema *crm.Schema, name string) *crm.Entity {
-	if e := schema.Entity(name); e != nil && e.Field("shared") != nil {
+	if e := schema.Entity(name); e != nil && e.Field(field.Shared) != nil {
 		return e
 	}
 	return nil

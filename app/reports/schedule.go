@@ -7,6 +7,7 @@ import (
 
 	"github.com/tradepost-crm/tradepost/app"
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/field"
 	"github.com/tradepost-crm/tradepost/store"
 )
 
@@ -19,24 +20,24 @@ func splitRecipients(text string) []string {
 // edit that only records the result of a run is always allowed.
 func validateSchedules(rd *store.Reader, req *crm.Request, _ time.Time) error {
 	e := rd.Schema().Entity("report_schedule")
-	if e == nil || e.Field("dashboard") == nil {
+	if e == nil || e.Field(field.Dashboard) == nil {
 		return nil
 	}
-	for r, err := range app.EditedRecords(rd, e, req.Ops, "report", "dashboard", "hour", "time_zone", "to") {
+	for r, err := range app.EditedRecords(rd, e, req.Ops, field.Report, field.Dashboard, field.Hour, field.TimeZone, field.To) {
 		if err != nil {
 			return err
 		}
 		row := e.Row(r)
-		if !row.Has("report") == !row.Has("dashboard") {
+		if !row.Has(field.Report) == !row.Has(field.Dashboard) {
 			return app.Invalid("report", "specify either a report or a dashboard")
 		}
-		if h := row.Value("hour").Int(); h < 0 || h > 23 {
+		if h := row.Value(field.Hour).Int(); h < 0 || h > 23 {
 			return app.Invalid("hour", "the hour must be between 0 and 23")
 		}
-		if _, err := app.TimeZone(row.Text("time_zone")); err != nil {
+		if _, err := app.TimeZone(row.Text(field.TimeZone)); err != nil {
 			return err
 		}
-		to := splitRecipients(row.Text("to"))
+		to := splitRecipients(row.Text(field.To))
 		invalid := slices.IndexFunc(to, func(a string) bool { return !strings.Contains(strings.Trim(a, "@"), "@") })
 		if invalid >= 0 {
 			return app.Invalid("to", "%q is not a valid email address", app.Truncate(to[invalid]))

@@ -10,6 +10,7 @@ import (
 	"github.com/tradepost-crm/tradepost/app"
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/field"
 	"github.com/tradepost-crm/tradepost/crm/query"
 )
 
@@ -28,11 +29,11 @@ type agendaItem struct {
 // agendaSources are the queries that make up an agenda. Each has a due date field and a filter for open
 // records.
 var agendaSources = []struct{ kind, entity, dueField, where string }{
-	{"task", "activity", "due_date", `kind == "task" && done != true`},
-	{"task", "activity", "at", `kind == "task" && done != true && due_date == null`},
-	{"reminder", "activity", "remind_at", `done != true`},
-	{"respond", "case", "respond_by", `responded_at == null && status in ["new", "assigned", "pending"]`},
-	{"resolve", "case", "resolve_by", `status in ["new", "assigned"]`},
+	{"task", "activity", field.DueDate, `kind == "task" && done != true`},
+	{"task", "activity", field.At, `kind == "task" && done != true && due_date == null`},
+	{"reminder", "activity", field.RemindAt, `done != true`},
+	{"respond", "case", field.RespondBy, `responded_at == null && status in ["new", "assigned", "pending"]`},
+	{"resolve", "case", field.ResolveBy, `status in ["new", "assigned"]`},
 }
 
 // AgendaInput is the input of Agenda.
@@ -77,8 +78,8 @@ type agenda struct {
 // user's items in that queue.
 func (a *agenda) restrictTo(user, queue string) error {
 	filters := []struct{ param, entity, key, link, text string }{
-		{"user", "user", "email", "owner", user},
-		{"queue", "queue", "name", "queue", queue},
+		{"user", "user", field.Email, field.Owner, user},
+		{"queue", "queue", field.Name, "queue", queue},
 	}
 	for _, filter := range filters {
 		if filter.text == "" {
@@ -100,7 +101,7 @@ func (a *agenda) restrictTo(user, queue string) error {
 // the end of the day in their owner's time zone.
 func (a *agenda) useZoneOf(user *crm.Record) {
 	e := a.rd.Schema().EntityByID(user.Entity)
-	email, name := e.Field("email"), e.Field("time_zone")
+	email, name := e.Field(field.Email), e.Field(field.TimeZone)
 	if email == nil || name == nil || user.Value(name.ID).IsNull() || strings.EqualFold(user.Value(email.ID).Str(), a.rd.Actor) {
 		return
 	}
@@ -181,14 +182,14 @@ func (a *agenda) addMatching(kind string, e *crm.Entity, dueField, where, sort s
 		if v.Kind() == crm.Date { // due at the end of that day in the user's time zone
 			d.Due, d.dueAt = v.String(), crm.StartOfDay(crm.DateDays(v.Int()+1), a.zone)
 		}
-		d.Overdue = dueField != "at" && !a.now.Before(d.dueAt) // a task without a due date is never overdue
+		d.Overdue = dueField != field.At && !a.now.Before(d.dueAt) // a task without a due date is never overdue
 		a.items = append(a.items, d)
 	}
 	return nil
 }
 
 func (a *agenda) accountTitle(e *crm.Entity, rec *crm.Record) (string, error) {
-	account, err := app.LinkedRecord(a.rd.Reader, e, rec, "account")
+	account, err := app.LinkedRecord(a.rd.Reader, e, rec, field.Account)
 	if account == nil || err != nil {
 		return "", err
 	}

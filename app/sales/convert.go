@@ -12,6 +12,7 @@ import (
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/access"
+	"github.com/tradepost-crm/tradepost/crm/field"
 	"github.com/tradepost-crm/tradepost/crm/sales"
 )
 
@@ -50,7 +51,7 @@ func findMatches(rd *app.Reader, lead *crm.Record) (api.LeadMatches, error) {
 			continue
 		}
 		e := rd.Schema().EntityByID(op.Entity)
-		if accountField := contact.Field("account"); e == contact && accountField != nil && len(out.Accounts) > 0 {
+		if accountField := contact.Field(field.Account); e == contact && accountField != nil && len(out.Accounts) > 0 {
 			accountID, err := crm.ParseRecordID(out.Accounts[0].ID)
 			if err != nil {
 				return out, err
@@ -68,7 +69,7 @@ func findMatches(rd *app.Reader, lead *crm.Record) (api.LeadMatches, error) {
 				continue
 			}
 			out.Contacts = addMatch(out.Contacts, e, f.Record, f.Reasons...)
-			linkedAccount, err := app.LinkedRecord(rd.Reader, contact, f.Record, "account")
+			linkedAccount, err := app.LinkedRecord(rd.Reader, contact, f.Record, field.Account)
 			if err != nil {
 				return out, err
 			}
@@ -155,7 +156,7 @@ func conversionOf(rd *app.Reader, id crm.RecordID, req api.ConvertLeadRequest) (
 		return nil, err
 	}
 	if c.Contact != nil && req.Account == "" { // default to the contact's account
-		f := rd.Schema().Entity("contact").Field("account")
+		f := rd.Schema().Entity("contact").Field(field.Account)
 		if link := c.Contact.Value(f.ID); !link.IsNull() {
 			req.Account = link.String()
 			if c.Account, err = selectedRecord(rd, "account", req.Account); err != nil {
@@ -198,7 +199,7 @@ func duplicateError(rd *app.Reader, entity string, match api.LeadMatch) error {
 
 // checkConvertible rejects a lead that is already converted. The error names its account.
 func checkConvertible(rd *app.Reader, e *crm.Entity, lead *crm.Record) error {
-	f := e.Field("converted_account")
+	f := e.Field(field.ConvertedAccount)
 	if f == nil || lead.Value(f.ID).IsNull() {
 		return nil
 	}

@@ -7,6 +7,7 @@ import (
 	"github.com/tradepost-crm/tradepost/app"
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/field"
 	"github.com/tradepost-crm/tradepost/crm/sales"
 )
 
@@ -67,7 +68,7 @@ func loadSource(rd *app.Reader, conv *sales.DocumentConversion, from string, in 
 		if err != nil {
 			return err
 		}
-		v, err := e.Field("quantity").ParseJSON(raw)
+		v, err := e.Field(field.Quantity).ParseJSON(raw)
 		if err != nil {
 			return app.WithParam("line "+app.Truncate(line), err)
 		}

@@ -10,6 +10,7 @@ import (
 	"github.com/tradepost-crm/tradepost/app/queue"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/derive"
+	"github.com/tradepost-crm/tradepost/crm/field"
 	"github.com/tradepost-crm/tradepost/store"
 )
 
@@ -87,7 +88,7 @@ func openCasePatches(ctx context.Context, c *app.Call) ([]crm.Op, error) {
 	err := queue.Read(ctx, c, func(rd *store.Reader) error {
 		e := rd.Schema().Entity("case")
 		for _, status := range derive.OpenCaseStatuses(e) {
-			for r, err := range rd.Having(e, e.Field("status"), status) {
+			for r, err := range rd.Having(e, e.Field(field.Status), status) {
 				if err != nil {
 					return err
 				}

@@ -8,6 +8,7 @@ import (
 	"github.com/tradepost-crm/tradepost/app"
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/field"
 	"github.com/tradepost-crm/tradepost/crm/money"
 	"github.com/tradepost-crm/tradepost/crm/query"
 )
@@ -32,14 +33,20 @@ const unallocatedPayments = "invoice == null"
 // contacts.
 var customerSections = []section{
 	{name: "contacts", entity: "contact", sort: "last_name,first_name", fields: "first_name last_name title email phone mobile_phone"},
-	{name: "opportunities", entity: "opportunity", where: `result == "open"`, sort: "close_date",
+	{name: "opportunities", entity: "opportunity", where: `result == "open"`, sort: field.CloseDate,
 		fields: "name stage result forecast_category probability amount close_date next_step owner contact", expand: "owner contact"},
 	{name: "orders", entity: "order", sort: "-order_date",
 		fields: "number status order_date required_date shipped_date shipment_status invoice_status " +
 			"total purchase_order created_at"},
 	{name: "invoices", entity: "invoice", sort: "-invoice_date", fields: "number status invoice_date due_date total balance payment_status"},
 	{name: "unallocated_payments", entity: "payment", where: unallocatedPayments, sort: "-payment_date", fields: "number payment_date amount method reference"},
-	{name: "cases", entity: "case", sort: "-created_at", fields: "number subject status priority created_at resolve_by closed_at owner", expand: "owner"},
+	{
+		name:   "cases",
+		entity: "case",
+		sort:   "-created_at",
+		fields: "number subject status priority created_at resolve_by closed_at owner",
+		expand: field.Owner,
+	},
 	{name: "feedback", entity: "feedback", sort: "-given_at", fields: "kind score sentiment comment given_at contact case order", expand: "contact case order"},
 	{name: "activities", entity: "activity", sort: "-at",
 		fields: "kind subject body at direction duration_minutes done due_date contact owner " +
@@ -95,13 +102,13 @@ func Overview(entity string) func(*app.Reader, OverviewInput) (app.JSON[api.Over
 
 func (o *overviewWriter) write(e *crm.Entity, rec *crm.Record) {
 	o.out = o.enc.Record(append(o.out, `{"record":`...), e, rec)
-	if f := e.Field("account"); o.linkField == "contact" && f != nil {
+	if f := e.Field(field.Account); o.linkField == field.Contact && f != nil {
 		o.writeAccount(f, rec.Value(f.ID).Link())
 	} else {
 		o.setCurrency(e, rec)
 	}
 	for _, s := range customerSections {
-		if s.name == "contacts" && o.linkField == "contact" {
+		if s.name == "contacts" && o.linkField == field.Contact {
 			continue
 		}
 		o.writeSection(s)
@@ -126,7 +133,7 @@ func (o *overviewWriter) writeAccount(f *crm.Field, id crm.RecordID) {
 
 // setCurrency stores the account's currency.
 func (o *overviewWriter) setCurrency(e *crm.Entity, account *crm.Record) {
-	if code := e.Row(account).Text("currency"); money.IsCurrency(code) {
+	if code := e.Row(account).Text(field.Currency); money.IsCurrency(code) {
 		o.currency = code
 	}
 }

@@ -8,6 +8,7 @@ import (
 
 	"github.com/tradepost-crm/tradepost/app"
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/field"
 	"github.com/tradepost-crm/tradepost/crm/money"
 	"github.com/tradepost-crm/tradepost/crm/query"
 )
@@ -33,8 +34,8 @@ func (o *overviewWriter) writeOrder(e *crm.Entity, rec *crm.Record, fields []*cr
 // overdue. It returns 0 for an order that is on time.
 func daysLate(e *crm.Entity, rec *crm.Record, today int64) int64 {
 	order := e.Row(rec)
-	due, shipped := order.Value("required_date"), order.Value("shipped_date")
-	switch status := order.Text("status"); {
+	due, shipped := order.Value(field.RequiredDate), order.Value(field.ShippedDate)
+	switch status := order.Text(field.Status); {
 	case due.IsNull(), status == "draft", status == "cancelled":
 		return 0
 	case !shipped.IsNull():
@@ -48,18 +49,18 @@ func daysLate(e *crm.Entity, rec *crm.Record, today int64) int64 {
 func (o *overviewWriter) writeChildren(name, entity, fields string, order crm.RecordID) {
 	o.out = append(append(append(o.out, `,"`...), name...), `":[`...)
 	e := o.rd.Schema().Entity(entity)
-	if e != nil && e.Field("order") != nil && e.Field("order").Kind == crm.Link {
+	if e != nil && e.Field(field.Order) != nil && e.Field(field.Order).Kind == crm.Link {
 		childFields := fieldsOf(e, fields)
 		o.enc.Expand = fieldsOf(e, "product")
 		var list []*crm.Record
-		for part, err := range o.rd.Children(crm.Child{Entity: e, Field: e.Field("order")}, order) {
+		for part, err := range o.rd.Children(crm.Child{Entity: e, Field: e.Field(field.Order)}, order) {
 			if err != nil || len(list) == maxChildren {
 				o.err = cmp.Or(o.err, err)
 				break
 			}
 			list = append(list, part)
 		}
-		if number := e.Field("line_number"); number != nil { // lines copied from another document have IDs that are not in line order
+		if number := e.Field(field.LineNumber); number != nil { // lines copied from another document have IDs that are not in line order
 			slices.SortStableFunc(list, func(a, b *crm.Record) int { return crm.Compare(a.Value(number.ID), b.Value(number.ID)) })
 		}
 		for i, part := range list {
@@ -85,14 +86,14 @@ func (r *receivable) parts() [3]*crm.Value {
 func (o *overviewWriter) writeBalance() {
 	sums := map[string]receivable{}
 	o.forEach(section{entity: "invoice", where: `status == "issued" && payment_status != "settled"`}, func(row crm.Row) {
-		r := receivable{balance: row.Value("balance")}
-		if due := row.Value("due_date"); !due.IsNull() && due.Int() < o.today {
+		r := receivable{balance: row.Value(field.Balance)}
+		if due := row.Value(field.DueDate); !due.IsNull() && due.Int() < o.today {
 			r.overdue = r.balance
 		}
 		o.add(sums, r)
 	})
 	o.forEach(section{entity: "payment", where: unallocatedPayments}, func(row crm.Row) {
-		o.add(sums, receivable{balance: row.Value("amount").Negate(), unallocated: row.Value("amount")})
+		o.add(sums, receivable{balance: row.Value(field.Amount).Negate(), unallocated: row.Value(field.Amount)})
 	})
 	o.out = append(o.out, `,"balance":[`...)
 	for i, currency := range slices.Sorted(maps.Keys(sums)) {

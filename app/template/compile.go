@@ -23,11 +23,11 @@ type Compiled struct {
 	locale  locale.Locale
 	subject text
 	body    []segment
-	fields  []*field
+	fields  []*placeholder
 }
 
-// A field is one merge field.
-type field struct {
+// A placeholder is one merge field.
+type placeholder struct {
 	in          string // "subject" or "body"
 	name        string // the path as written
 	path        []string
@@ -41,7 +41,7 @@ type text []part
 // A part is a literal followed by a merge field, which may be nil.
 type part struct {
 	literal string
-	field   *field
+	field   *placeholder
 }
 
 // A segment is markup followed by the text of an element or of an attribute.
@@ -124,7 +124,12 @@ func (c *Compiled) parseText(in, source string) (t text, err error) {
 			return nil, app.Invalid(in, "the merge field %q has no closing }}; add it, or give the whole field the same formatting", app.Truncate("{{"+inner))
 		}
 		name, fallback, hasFallback := strings.Cut(inner, "|")
-		f := &field{in: in, name: strings.TrimSpace(name), fallback: strings.Trim(strings.TrimSpace(fallback), `"`), hasFallback: hasFallback}
+		f := &placeholder{
+			in:          in,
+			name:        strings.TrimSpace(name),
+			fallback:    strings.Trim(strings.TrimSpace(fallback), `"`),
+			hasFallback: hasFallback,
+		}
 		if f.path = strings.Split(f.name, "."); len(f.path) > maxPathLength || slices.Contains(f.path, "") {
 			return nil, app.Invalid(in,
 				"%q is not a merge field; write up to %d names with dots between them, such as {{ account.name }}",

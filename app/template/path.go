@@ -23,7 +23,7 @@ var namedRoots = map[string]root{"recipient": rootRecipient, "sender": rootSende
 
 // split returns the root of the field for a record of e, and the path from there. e must have all its fields, so
 // that the meaning of a path does not depend on permissions.
-func (f *field) split(e *crm.Entity) (root, []string) {
+func (f *placeholder) split(e *crm.Entity) (root, []string) {
 	first, rest := f.path[0], f.path[1:]
 	switch r, named := namedRoots[first]; {
 	case named:
@@ -69,7 +69,7 @@ func (c *Compiled) Check(rd Schemas, e *crm.Entity) error {
 	return nil
 }
 
-func (f *field) check(rd Schemas, e *crm.Entity) error {
+func (f *placeholder) check(rd Schemas, e *crm.Entity) error {
 	switch from, path := f.split(e); from {
 	case rootRecipient:
 		err := checkPath(rd, recipientEntities[0], path)

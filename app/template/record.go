@@ -6,6 +6,7 @@ import (
 
 	"github.com/tradepost-crm/tradepost/app"
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/field"
 	"github.com/tradepost-crm/tradepost/internal/locale"
 	"github.com/tradepost-crm/tradepost/store"
 )
@@ -79,13 +80,13 @@ func towardAddressee(rd *store.Reader, r crm.Row) (crm.Row, error) {
 		return crm.Row{}, err
 	}
 	var primary crm.Row
-	if i := slices.IndexFunc(roles, func(role crm.Row) bool { return role.Value("primary").Bool() || len(roles) == 1 }); i >= 0 {
+	if i := slices.IndexFunc(roles, func(role crm.Row) bool { return role.Value(field.Primary).Bool() || len(roles) == 1 }); i >= 0 {
 		primary = roles[i]
 	}
 	for _, link := range []struct {
 		from  crm.Row
 		field string
-	}{{r, "contact"}, {r, "lead"}, {primary, "contact"}, {r, "account"}, {r, r.Entity.Parent}} {
+	}{{r, field.Contact}, {r, field.Lead}, {primary, field.Contact}, {r, field.Account}, {r, r.Entity.Parent}} {
 		if next, err := Linked(rd, link.from, link.field); err != nil || next.Exists() {
 			return next, err
 		}
@@ -96,16 +97,16 @@ func towardAddressee(rd *store.Reader, r crm.Row) (crm.Row, error) {
 // Language returns the language tag of the recipient for rec, or "" if it is not known.
 func Language(rd *store.Reader, e *crm.Entity, rec *crm.Record) (string, error) {
 	to, err := Addressee(rd, e.Row(rec))
-	return string(locale.Parse(to.Text("locale"))), err
+	return string(locale.Parse(to.Text(field.Locale))), err
 }
 
 // Sender returns the user for whom rd reads. It does not exist if the actor is not a user.
 func Sender(rd *store.Reader) (crm.Row, error) {
 	e := rd.Schema().Entity("user")
-	if e == nil || e.Field("email") == nil || !e.Field("email").Unique {
+	if e == nil || e.Field(field.Email) == nil || !e.Field(field.Email).Unique {
 		return crm.Row{}, nil
 	}
-	rec, err := rd.RecordByKey(e, e.Field("email"), crm.EmailValue(rd.ActorName()))
+	rec, err := rd.RecordByKey(e, e.Field(field.Email), crm.EmailValue(rd.ActorName()))
 	return e.Row(rec), err
 }
 
@@ -117,9 +118,9 @@ func Letterhead(rd *store.Reader) (crm.Row, error) {
 		return crm.Row{}, err
 	}
 	letterheads, err := all(rd, "letterhead")
-	for _, site := range []string{cmp.Or(sender.Text("site"), rd.Site()), ""} {
+	for _, site := range []string{cmp.Or(sender.Text(field.Site), rd.Site()), ""} {
 		for _, l := range letterheads {
-			if crm.FoldText(l.Text("site")) == crm.FoldText(site) {
+			if crm.FoldText(l.Text(field.Site)) == crm.FoldText(site) {
 				return l, nil
 			}
 		}

@@ -12,6 +12,7 @@ import (
 
 	"github.com/tradepost-crm/tradepost/app"
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/field"
 	"github.com/tradepost-crm/tradepost/internal/i18n"
 	"github.com/tradepost-crm/tradepost/internal/locale"
 	"github.com/tradepost-crm/tradepost/internal/postal"
@@ -48,9 +49,9 @@ func (c *Compiled) Render(rd *app.Reader, e *crm.Entity, rec *crm.Record, now ti
 		r.roots[rootRecord] = r.disclose(visible.Row(rec))
 	}
 	if r.Locale = c.locale; r.Locale == "" {
-		r.Locale = cmp.Or(locale.Parse(r.root(rootSender).Text("locale")), locale.English)
+		r.Locale = cmp.Or(locale.Parse(r.root(rootSender).Text(field.Locale)), locale.English)
 	}
-	if regional := locale.Parse(r.root(rootRecipient).Text("locale")); regional.Language() == r.Locale.Language() {
+	if regional := locale.Parse(r.root(rootRecipient).Text(field.Locale)); regional.Language() == r.Locale.Language() {
 		r.Locale = regional
 	}
 	r.Subject = oneLine(r.expand(c.subject, verbatim, verbatim))
@@ -153,7 +154,7 @@ func (r *renderer) link(t text) (link string) {
 	return link
 }
 
-func (r *renderer) value(f *field) string {
+func (r *renderer) value(f *placeholder) string {
 	from, path := f.split(r.entity)
 	if from == rootToday {
 		return r.Locale.Date(r.now)
@@ -165,7 +166,7 @@ func (r *renderer) value(f *field) string {
 	if !rec.Exists() {
 		return ""
 	}
-	if len(path) == 0 || path[0] == "name" && rec.Field("name") == nil {
+	if len(path) == 0 || path[0] == "name" && rec.Field(field.Name) == nil {
 		return rec.Title()
 	}
 	v := rec.Display(path[0])

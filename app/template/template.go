@@ -22,6 +22,7 @@ import (
 	"github.com/tradepost-crm/tradepost/app"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/access"
+	"github.com/tradepost-crm/tradepost/crm/field"
 	"github.com/tradepost-crm/tradepost/crm/query"
 	"github.com/tradepost-crm/tradepost/internal/locale"
 	"github.com/tradepost-crm/tradepost/store"
@@ -38,9 +39,9 @@ type Template struct {
 }
 
 func templateOf(r crm.Row) Template {
-	t := Template{Subject: r.Text("subject"), HTML: r.Text("body"), Language: r.Text("language"), Entity: r.Text("entity")}
+	t := Template{Subject: r.Text(field.Subject), HTML: r.Text(field.Body), Language: r.Text(field.Language), Entity: r.Text(field.Entity)}
 	if t.HTML != "" {
-		t.Author = access.AuthorOf(r.Cell("body").Stamp)
+		t.Author = access.AuthorOf(r.Cell(field.Body).Stamp)
 	}
 	return t
 }
@@ -55,10 +56,10 @@ func Find(rd *store.Reader, name, language string) (best Template, err error) {
 	}
 	want, bestRank, names := locale.Parse(language), -1, []string(nil)
 	for _, r := range templates {
-		if names = append(names, r.Text("name")); crm.FoldText(r.Text("name")) != crm.FoldText(name) {
+		if names = append(names, r.Text(field.Name)); crm.FoldText(r.Text(field.Name)) != crm.FoldText(name) {
 			continue
 		}
-		l := locale.Parse(r.Text("language"))
+		l := locale.Parse(r.Text(field.Language))
 		rank := slices.Index([]bool{l == want, string(l) == want.Language(), l.Language() == want.Language(), l == "", l.Language() == "en", true}, true)
 		if bestRank < 0 || rank < bestRank {
 			best, bestRank = templateOf(r), rank
@@ -78,7 +79,7 @@ func ValidateTemplates(rd *store.Reader, req *crm.Request, _ time.Time) error {
 	if e == nil || !slices.ContainsFunc(req.Ops, func(op crm.Op) bool { return op.Entity == e.ID }) {
 		return nil
 	}
-	for rec, err := range app.EditedRecords(rd, e, req.Ops, "name", "language", "entity", "subject", "body") {
+	for rec, err := range app.EditedRecords(rd, e, req.Ops, field.Name, field.Language, field.Entity, field.Subject, field.Body) {
 		if err != nil {
 			return err
 		}
@@ -92,14 +93,15 @@ func ValidateTemplates(rd *store.Reader, req *crm.Request, _ time.Time) error {
 }
 
 func validateLanguage(rd *store.Reader, r crm.Row) error {
-	l := locale.Parse(r.Text("language"))
-	if l == "" && r.Text("language") != "" {
-		return app.Invalid("language", "%q is not a language code such as fr or pt-BR", app.Truncate(r.Text("language")))
+	l := locale.Parse(r.Text(field.Language))
+	if l == "" && r.Text(field.Language) != "" {
+		return app.Invalid("language", "%q is not a language code such as fr or pt-BR", app.Truncate(r.Text(field.Language)))
 	}
 	others, err := all(rd, templateEntity)
 	for _, o := range others {
-		if o.Record.ID != r.Record.ID && crm.FoldText(o.Text("name")) == crm.FoldText(r.Text("name")) && locale.Parse(o.Text("language")) == l {
-			return app.Invalid("name", "the template %q already exists in this language; edit it, or choose another name or language", o.Text("name"))
+		if o.Record.ID != r.Record.ID && crm.FoldText(o.Text(field.Name)) == crm.FoldText(r.Text(field.Name)) &&
+			locale.Parse(o.Text(field.Language)) == l {
+			return app.Invalid("name", "the template %q already exists in this language; edit it, or choose another name or language", o.Text(field.Name))
 		}
 	}
 	return err
@@ -111,7 +113,7 @@ func validateText(rd Schemas, r crm.Row) error {
 		return err
 	}
 	var e *crm.Entity
-	if name := r.Text("entity"); name != "" {
+	if name := r.Text(field.Entity); name != "" {
 		if e, err = app.EntityOf(rd.Schema(), name); err != nil {
 			return err
 		}

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/tradepost-crm/tradepost/crm/access"
+	"github.com/tradepost-crm/tradepost/crm/field"
 	"github.com/tradepost-crm/tradepost/crm/query"
 )
 
@@ -36,7 +37,7 @@ func checkWriter(x *execution, source cell) error {
 	roles := []string{access.Customer}
 	user, err := userByEmail(x.rd, written.Stamp.Actor)
 	if user != nil {
-		roles = append(roles, x.rd.Row(user).Value("roles").Set()...)
+		roles = append(roles, x.rd.Row(user).Value(field.Roles).Set()...)
 	}
 	const refusal = "%s.%s is hidden from the user who set %s.%s, so the email was not sent; remove the value from " +
 		"the email, or have a user who may see it clear and enter the recipient again"

@@ -12,6 +12,7 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/access"
 	"github.com/tradepost-crm/tradepost/crm/catalog"
+	"github.com/tradepost-crm/tradepost/crm/field"
 	"github.com/tradepost-crm/tradepost/store"
 )
 
@@ -62,8 +63,8 @@ func awaitApproval(x *execution) (result string, err error) {
 		if exists, err := setTaskDone(x.rd, x.req, id, false); err != nil {
 			return "", err
 		} else if !exists {
-			task := map[string]crm.Value{"owner": crm.LinkValue(r.record.ID), "due_date": crm.DateValue(x.now),
-				"external_id": crm.TextValue(taskKeyPrefix + x.run.String() + "/" + id.String()[:8])}
+			task := map[string]crm.Value{field.Owner: crm.LinkValue(r.record.ID), field.DueDate: crm.DateValue(x.now),
+				field.ExternalID: crm.TextValue(taskKeyPrefix + x.run.String() + "/" + id.String()[:8])}
 			if err := x.step.message("task", user).add(x, len(x.to), task); err != nil {
 				return "", err
 			}
@@ -86,7 +87,7 @@ func alertIfNoApprover(a *app.App, x *execution) error {
 func changesAccess(users *crm.Entity, ev store.Event) bool {
 	changed := func(c cell) bool { return slices.Contains(ev.Fields, c.field.ID) }
 	return ev.Record.Entity == users.ID && (ev.Kind != store.EventUpdated ||
-		slices.ContainsFunc(cellsNamed(users, nil, "active", "roles", "site", "team"), changed))
+		slices.ContainsFunc(cellsNamed(users, nil, field.Active, field.Roles, field.Site, field.Team), changed))
 }
 
 // wakeReassigned continues up to opsPerEdit runs whose approvers are no longer the users who have their tasks.
@@ -115,8 +116,8 @@ func wakeReassigned(t *trigger) error {
 // mentionOwner returns the values of a note that notifies the record's owner, if it has one.
 func mentionOwner(s scope) map[string]crm.Value {
 	note := map[string]crm.Value{}
-	if owner := s.rd.Row(s.record).Value("owner"); !owner.IsNull() {
-		note["mentions"] = crm.ChoicesValue(owner.String())
+	if owner := s.rd.Row(s.record).Value(field.Owner); !owner.IsNull() {
+		note[field.Mentions] = crm.ChoicesValue(owner.String())
 	}
 	return note
 }
@@ -124,8 +125,8 @@ func mentionOwner(s scope) map[string]crm.Value {
 // setTaskDone completes or reopens a task, unless it is deleted.
 func setTaskDone(rd *store.Reader, req *crm.Request, id crm.RecordID, done bool) (exists bool, err error) {
 	task, err := rd.Record(catalog.Activity, id)
-	if task != nil && !task.Deleted && rd.Row(task).Value("done").Bool() != done {
-		queue.Update(rd, req, task, activityValues(rd, map[string]crm.Value{"done": crm.BoolValue(done)}))
+	if task != nil && !task.Deleted && rd.Row(task).Value(field.Done).Bool() != done {
+		queue.Update(rd, req, task, activityValues(rd, map[string]crm.Value{field.Done: crm.BoolValue(done)}))
 	}
 	return task != nil, err
 }

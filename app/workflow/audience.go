@@ -11,6 +11,7 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/access"
 	"github.com/tradepost-crm/tradepost/crm/catalog"
+	"github.com/tradepost-crm/tradepost/crm/field"
 	"github.com/tradepost-crm/tradepost/store"
 )
 
@@ -45,7 +46,7 @@ func readersOf(s scope, c cell) (out []*store.Reader, err error) {
 		if err != nil {
 			return nil, err
 		}
-		rd, err := s.rd.As(s.rd.Row(user).Text("email"), access.Read, s.now)
+		rd, err := s.rd.As(s.rd.Row(user).Text(field.Email), access.Read, s.now)
 		if err != nil {
 			return nil, err
 		}
@@ -155,7 +156,7 @@ func restrictValues(x *execution, r *crm.Record) error {
 			continue
 		}
 		a, isText := audienceOfCell(x.scope, cell{x.step.target, set.field, r}), set.field.Kind == crm.Text
-		if isText && x.step.Type == "create" && r.Entity == catalog.Activity && !x.rd.Row(r).Has("delivery") {
+		if isText && x.step.Type == "create" && r.Entity == catalog.Activity && !x.rd.Row(r).Has(field.Delivery) {
 			text, err := a.render(x.scope, set.value)
 			v, parseErr := set.field.ParseText(text)
 			if err = cmp.Or(err, parseErr); err != nil {
@@ -177,7 +178,7 @@ func restrictValues(x *execution, r *crm.Record) error {
 func draftOf(x *execution, e *crm.Entity, given queue.Values) (r *crm.Record, err error) {
 	r = new(x.createOp(e, x.run, given)).Draft()
 	r.Territory = x.record.Territory
-	switch parent, code := e.Field(e.Parent), x.rd.Row(r).Value("territory"); {
+	switch parent, code := e.Field(e.Parent), x.rd.Row(r).Value(field.Territory); {
 	case e.Home == crm.HomeShared:
 		r.Territory = crm.Shared
 	case parent != nil && !r.Value(parent.ID).IsNull():

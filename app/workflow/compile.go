@@ -17,6 +17,7 @@ import (
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/access"
+	"github.com/tradepost-crm/tradepost/crm/field"
 	"github.com/tradepost-crm/tradepost/crm/rule"
 )
 
@@ -252,7 +253,7 @@ func (c *compiler) compileStep(item string, s *step) {
 			return
 		}
 	case "assign":
-		c.writableField(item+".to", c.entity, "owner")
+		c.writableField(item+".to", c.entity, field.Owner)
 	case "wait", "approval":
 		var err error
 		s.duration, err = parseDuration(cmp.Or(s.Duration, defaultApprovalTimeout))

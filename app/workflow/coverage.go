@@ -9,14 +9,15 @@ import (
 	"strings"
 
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/field"
 	"github.com/tradepost-crm/tradepost/crm/query"
 )
 
 var (
 	// lineTerms are the fields of a document's lines that an approval covers.
-	lineTerms = []string{"product", "description", "quantity", "unit_price", "discount", "tax_rate"}
+	lineTerms = []string{field.Product, field.Description, field.Quantity, field.UnitPrice, field.Discount, field.TaxRate}
 	// documentTerms are the fields of a document that it covers, in addition to amounts.
-	documentTerms = []string{"payment_terms", "valid_until", "billing_address", "shipping_address", "ship_name"}
+	documentTerms = []string{field.PaymentTerms, field.ValidUntil, field.BillingAddress, field.ShippingAddress, field.ShipName}
 	// resultingAmounts follow from other amounts, or from payments and orders after the approval.
 	resultingAmounts = strings.Fields("subtotal discount_amount tax_amount paid credited balance credit_used used free moved")
 )
@@ -43,7 +44,7 @@ func (p *program) coverageOf(schema *crm.Schema, approval *step) (c coverage) {
 	for _, f := range p.entity.ActiveFields() {
 		path, isAmount := &query.Path{Entity: p.entity, Field: f}, f.Money && !slices.Contains(resultingAmounts, f.Name)
 		isTerm := slices.Contains(documentTerms, f.Name) && linesOf(schema, p.entity) != nil
-		if isAmount || isTerm || f.Name == "discount" || f.Name == p.entity.Parent {
+		if isAmount || isTerm || f.Name == field.Discount || f.Name == p.entity.Parent {
 			add(true, path)
 		} else if slices.Contains(p.fields, f.ID) {
 			conditions = append(conditions, path)

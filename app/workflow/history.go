@@ -13,6 +13,7 @@ import (
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/catalog"
+	"github.com/tradepost-crm/tradepost/crm/field"
 	"github.com/tradepost-crm/tradepost/crm/rule"
 	"github.com/tradepost-crm/tradepost/store"
 )
@@ -96,7 +97,7 @@ func ForRecord(ctx context.Context, c *app.Call, in RecordInput) (out api.Record
 			return err
 		}
 		page, findErr := queue.Find(rd, queue.Filter{Subject: r.ID, Kind: kindRun, LatestFirst: true})
-		if key, ok := strings.CutPrefix(rd.Row(r).Text("external_id"), taskKeyPrefix); ok && r.Entity == catalog.Activity {
+		if key, ok := strings.CutPrefix(rd.Row(r).Text(field.ExternalID), taskKeyPrefix); ok && r.Entity == catalog.Activity {
 			if j, err := v.readRun(parseID(strings.Split(key, "/")[0])); err == nil {
 				page.Records = append(page.Records, j.Record)
 			} else if isFailure(err) {

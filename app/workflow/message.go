@@ -12,6 +12,7 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/access"
 	"github.com/tradepost-crm/tradepost/crm/catalog"
+	"github.com/tradepost-crm/tradepost/crm/field"
 	"github.com/tradepost-crm/tradepost/internal/mail"
 	"github.com/tradepost-crm/tradepost/store"
 )
@@ -36,7 +37,7 @@ func activityValues(rd *store.Reader, named map[string]crm.Value) queue.Values {
 // activityDefaults dates an activity and links it to the record. If activities cannot link to that entity, it uses the
 // record's account or lead.
 func activityDefaults(s scope) (queue.Values, error) {
-	named := map[string]crm.Value{"at": crm.InstantValue(s.now)}
+	named := map[string]crm.Value{field.At: crm.InstantValue(s.now)}
 	if f := s.rd.Schema().EntityByID(catalog.Activity).Field(s.entity.Name); f != nil && f.Target == s.entity.Name {
 		named[f.Name] = crm.LinkValue(s.record.ID)
 		return activityValues(s.rd, named), nil
@@ -69,11 +70,11 @@ func (s *step) labeled(label string) template {
 // add creates one of up to count activities, without the values that some of its readers may not see.
 func (m message) add(x *execution, count int, named map[string]crm.Value) error {
 	e := x.rd.Schema().EntityByID(catalog.Activity)
-	named["kind"] = crm.ChoiceValue(m.kind)
+	named[field.Kind] = crm.ChoiceValue(m.kind)
 	draft, err := draftOf(x, e, activityValues(x.rd, named))
-	subject, subjectErr := audienceOfCell(x.scope, cell{e, e.Field("subject"), draft}).render(x.scope, m.subject)
-	body, bodyErr := audienceOfCell(x.scope, cell{e, e.Field("body"), draft}).render(x.scope, m.body)
-	named["subject"], named["body"] = crm.TextValue(subjectLine(subject)), crm.TextValue(clip(body, maxBodyBytes/count))
+	subject, subjectErr := audienceOfCell(x.scope, cell{e, e.Field(field.Subject), draft}).render(x.scope, m.subject)
+	body, bodyErr := audienceOfCell(x.scope, cell{e, e.Field(field.Body), draft}).render(x.scope, m.body)
+	named[field.Subject], named[field.Body] = crm.TextValue(subjectLine(subject)), crm.TextValue(clip(body, maxBodyBytes/count))
 	x.subject, x.body = subjectLine(subject), body // for a dry run
 	x.req.Ops = append(x.req.Ops, x.createOp(e, effectID(x.run, x.step.path, m.key), activityValues(x.rd, named)))
 	return cmp.Or(err, subjectErr, bodyErr)
@@ -89,7 +90,7 @@ func notify(x *execution) (result string, err error) {
 // mention adds a note that mentions the recipients. Those who cannot read another user's note get their own.
 func mention(x *execution, m message) error {
 	owner := func(r recipient) map[string]crm.Value {
-		return map[string]crm.Value{"owner": crm.LinkValue(r.record.ID)}
+		return map[string]crm.Value{field.Owner: crm.LinkValue(r.record.ID)}
 	}
 	shared := new(activityValues(x.rd, owner(x.to[0])).Op(crm.OpCreate, catalog.Activity, x.run)).Draft()
 	shared.Territory = x.record.Territory
@@ -105,7 +106,7 @@ func mention(x *execution, m message) error {
 	}
 	for r, users := range mentions {
 		note := owner(r)
-		note["mentions"] = crm.ChoicesValue(users...)
+		note[field.Mentions] = crm.ChoicesValue(users...)
 		own := m
 		own.key += r.record.ID.String()
 		if err := own.add(x, len(mentions), note); err != nil {
@@ -142,7 +143,7 @@ func composeEmail(x *execution, r recipient) (mail.Message, error) {
 	if user == nil {
 		return m, cmp.Or(err, checkAddress(x, r.address))
 	}
-	rd, err := x.rd.As(x.rd.Row(user).Text("email"), access.Read, x.now)
+	rd, err := x.rd.As(x.rd.Row(user).Text(field.Email), access.Read, x.now)
 	if err == nil {
 		m.Subject, m.Text, err = renderFor(rd, x)
 	}
@@ -231,7 +232,7 @@ func sendOnce(ctx context.Context, a *queue.Attempt, x *execution, emails map[re
 // logEmail puts the email on the timeline. It has no direction, so it does not count as the first response to a case.
 func logEmail(x *execution) (result string, err error) {
 	e := x.rd.Schema().EntityByID(catalog.Activity)
-	readers := audienceOfCell(x.scope, cell{e, e.Field("recipients"), nil})
+	readers := audienceOfCell(x.scope, cell{e, e.Field(field.Recipients), nil})
 	var sent, shown []string
 	for _, r := range x.to {
 		if key := mailKey(x.run, r); x.state.Mail[key] == mailSent {
@@ -241,7 +242,7 @@ func logEmail(x *execution) (result string, err error) {
 	}
 	if len(sent) > 0 {
 		to := crm.TextValue(clip(strings.Join(shown, ", "), maxRecipientsBytes))
-		err = x.step.message("email", sent[0]).add(x, 1, map[string]crm.Value{"recipients": to, "done": crm.BoolValue(true)})
+		err = x.step.message("email", sent[0]).add(x, 1, map[string]crm.Value{field.Recipients: to, field.Done: crm.BoolValue(true)})
 	}
 	switch {
 	case slices.Contains(slices.Collect(maps.Values(x.state.Mail)), mailUnknown):

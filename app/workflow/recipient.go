@@ -8,6 +8,7 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/access"
 	"github.com/tradepost-crm/tradepost/crm/catalog"
+	"github.com/tradepost-crm/tradepost/crm/field"
 	"github.com/tradepost-crm/tradepost/crm/query"
 	"github.com/tradepost-crm/tradepost/store"
 )
@@ -37,7 +38,7 @@ func (c *compiler) compileRecipient(item, text string, forEmail bool) recipientS
 		return recipientSource{}
 	}
 	if target := linkTarget(c.schema, p); forEmail {
-		c.require(p.Kind() == crm.Email || target != nil && target.Field("email") != nil && target.Field("email").Kind == crm.Email,
+		c.require(p.Kind() == crm.Email || target != nil && target.Field(field.Email) != nil && target.Field(field.Email).Kind == crm.Email,
 			item, "%s is neither an email address nor a link to a record that has one", text)
 		if c.err == nil && p.Kind() != crm.Email && target.ID != catalog.User {
 			prefix := strings.TrimSpace(text) + "."
@@ -115,7 +116,7 @@ func userByEmail(rd *store.Reader, address string) (*crm.Record, error) {
 		return nil, err
 	}
 	e := rd.Schema().EntityByID(catalog.User)
-	id, ok, err := rd.Lookup(e, e.Field("email"), crm.EmailValue(address))
+	id, ok, err := rd.Lookup(e, e.Field(field.Email), crm.EmailValue(address))
 	if !ok {
 		return nil, err
 	}
@@ -158,13 +159,13 @@ func eligibleRecipients(s scope, st *step, sources []recipientSource) (out []rec
 
 func (r recipient) isEligible(s scope, stepType string) (bool, error) {
 	switch {
-	case r.address == "" || r.isUser() && !s.rd.Row(r.record).Value("active").Bool():
+	case r.address == "" || r.isUser() && !s.rd.Row(r.record).Value(field.Active).Bool():
 		return false, nil
 	case stepType == "email":
-		return r.record == nil || !s.rd.Row(r.record).Value("has_opted_out_of_email").Bool(), nil
+		return r.record == nil || !s.rd.Row(r.record).Value(field.HasOptedOutOfEmail).Bool(), nil
 	case stepType == "assign" && r.isUser():
 		assigned := s.record.Clone()
-		assigned.SetCell(crm.Cell{Field: s.entity.Field("owner").ID, Value: crm.LinkValue(r.record.ID)})
+		assigned.SetCell(crm.Cell{Field: s.entity.Field(field.Owner).ID, Value: crm.LinkValue(r.record.ID)})
 		return r.canRead(s, assigned)
 	}
 	return r.canRead(s, s.record)
@@ -177,7 +178,7 @@ func (source recipientSource) resolve(s scope, withHeadOffice bool) (_ []recipie
 	case source.address != "":
 		user, err := userByEmail(s.rd, source.address)
 		if user != nil {
-			source.address = s.rd.Row(user).Text("email")
+			source.address = s.rd.Row(user).Text(field.Email)
 		}
 		return []recipient{{source.address, user}}, err
 	}
@@ -194,7 +195,7 @@ func (source recipientSource) resolve(s scope, withHeadOffice bool) (_ []recipie
 	if r, err = s.rd.Record(linkTarget(s.rd.Schema(), p).ID, p.Value(r).Link()); r == nil || r.Deleted {
 		return nil, err
 	}
-	return []recipient{{s.rd.Row(r).Text("email"), r}}, nil
+	return []recipient{{s.rd.Row(r).Text(field.Email), r}}, nil
 }
 
 // usersWithRole returns the users with a role whose site holds the record's territory, and optionally those at head office
@@ -204,10 +205,10 @@ func usersWithRole(s scope, role string, withHeadOffice bool) (out []recipient, 
 		if err != nil {
 			return nil, err
 		}
-		if !slices.Contains(s.rd.Row(user).Value("roles").Set(), role) {
+		if !slices.Contains(s.rd.Row(user).Value(field.Roles).Set(), role) {
 			continue
 		}
-		r, held := recipient{s.rd.Row(user).Text("email"), user}, true
+		r, held := recipient{s.rd.Row(user).Text(field.Email), user}, true
 		permissions, err := access.Of(s.rd, r.address)
 		if permissions != nil {
 			held, err = permissions.HoldsTerritory(s.record.Territory)

@@ -13,6 +13,7 @@ import (
 	"github.com/tradepost-crm/tradepost/app/webhook"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/catalog"
+	"github.com/tradepost-crm/tradepost/crm/field"
 )
 
 // An execution adds the effects of one step to an edit. It changes nothing itself, so a dry run uses it too.
@@ -159,6 +160,6 @@ func (x *execution) assign() error {
 		queue.Update(x.rd, x.req, state, queue.Values{crm.WorkflowTurns: crm.TextValue(string(queue.JSON(turns)))})
 	}
 	x.to = []recipient{x.to[turn%len(x.to)]}
-	x.update(queue.Values{x.entity.Field("owner").ID: crm.LinkValue(x.to[0].record.ID)})
+	x.update(queue.Values{x.entity.Field(field.Owner).ID: crm.LinkValue(x.to[0].record.ID)})
 	return err
 }

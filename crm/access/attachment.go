@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/field"
 )
 
 // attachmentEntity has no permissions of its own: read access to a record includes its files, and edit access
@@ -33,7 +34,8 @@ func (s *Scope) mayAccessAttachment(a Action, file Row) (bool, error) {
 	load := func(e crm.EntityID, id crm.RecordID) (*crm.Record, error) {
 		return s.targetRecord(&crm.Op{Entity: e, Record: id})
 	}
-	if source := schema.Entity(file.Value(schema.Entity("file").Field("source").ID).Str()); source != nil && s.schema.EntityByID(source.ID) == nil {
+	if source := schema.Entity(file.Value(schema.Entity("file").Field(field.Source).ID).Str()); source != nil &&
+		s.schema.EntityByID(source.ID) == nil {
 		return false, nil
 	}
 	target, err := attachedTo(schema, file, load)
@@ -54,8 +56,8 @@ type loader func(crm.EntityID, crm.RecordID) (*crm.Record, error)
 // attachedTo returns the record that a file is attached to, or nil if load does not find it.
 func attachedTo(schema *crm.Schema, r Row, load loader) (*crm.Record, error) {
 	e := schema.EntityByID(r.Entity)
-	targetEntity := schema.Entity(r.Value(e.Field("entity").ID).Str())
-	id, parseErr := crm.ParseRecordID(r.Value(e.Field("record").ID).Str())
+	targetEntity := schema.Entity(r.Value(e.Field(field.Entity).ID).Str())
+	id, parseErr := crm.ParseRecordID(r.Value(e.Field(field.Record).ID).Str())
 	if targetEntity == nil || parseErr != nil || targetEntity.Name == attachmentEntity {
 		return nil, nil
 	}

@@ -7,6 +7,7 @@ import (
 
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/decide"
+	"github.com/tradepost-crm/tradepost/crm/field"
 )
 
 // MayDisclose reports whether an error shown to the edit's author may identify r, a record that blocks the
@@ -196,7 +197,7 @@ func (s *Scope) changesOwnProfile(op *crm.Op, r *crm.Record) bool {
 	e := s.view.Schema().EntityByID(op.Entity)
 	return !slices.ContainsFunc(op.Cells, func(c crm.Input) bool {
 		f := e.FieldByID(c.Field)
-		return f == nil || f.Name != "signed_out" && f.Name != "signature"
+		return f == nil || f.Name != field.SignedOut && f.Name != field.Signature
 	})
 }
 

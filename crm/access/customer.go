@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/field"
 )
 
 // Customer is the role of customers who use the portal. For this role, the access level "own" covers
@@ -34,7 +35,7 @@ func (s *Scope) loadCustomer() ([]string, error) {
 		return nil, err
 	}
 	s.customerIdentity = &customerIdentity{contact: r.ID}
-	s.customerIdentity.account = e.Row(r).Link("account")
+	s.customerIdentity.account = e.Row(r).Link(field.Account)
 	s.changedRev = r.Stamp.Rev
 	return []string{Customer}, nil
 }
@@ -43,7 +44,7 @@ func (s *Scope) loadCustomer() ([]string, error) {
 var salesDocuments = []string{"quote", "order", "invoice", "credit_note"}
 
 func isDraft(e *crm.Entity, r Row) bool {
-	f := e.Field("status")
+	f := e.Field(field.Status)
 	return f != nil && slices.Contains(salesDocuments, e.Name) && r.Value(f.ID).Str() == "draft"
 }
 
@@ -88,6 +89,6 @@ func (s *Scope) customerRelation(e *crm.Entity, r Row, depth int) (rel relation,
 // changedAccount reports whether r, a record of the entity "contact", is the customer's, and its last change
 // set its account.
 func (c *customerIdentity) changedAccount(e *crm.Entity, r *crm.Record) bool {
-	f := e.Field("account")
+	f := e.Field(field.Account)
 	return r.ID == c.contact && f != nil && r.Cell(f.ID) != nil && r.Cell(f.ID).Stamp == r.Stamp
 }

@@ -3,6 +3,7 @@ package access
 import (
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/decide"
+	"github.com/tradepost-crm/tradepost/crm/field"
 )
 
 // CheckLinks returns an error with crm.CodeNotFound if ops set a new link to a record that the actor cannot
@@ -96,7 +97,7 @@ func checkBranchReferences(d *decide.Draft) error {
 	ops := d.Mutation().Ops
 	for i := range ops {
 		e := d.Schema().EntityByID(ops[i].Entity)
-		if e == nil || !textReferences[e.Name] || e.Field("entity") == nil || e.Field("record") == nil {
+		if e == nil || !textReferences[e.Name] || e.Field(field.Entity) == nil || e.Field(field.Record) == nil {
 			continue
 		}
 		r, err := d.Record(e.ID, ops[i].Record)
@@ -106,7 +107,7 @@ func checkBranchReferences(d *decide.Draft) error {
 		if r == nil {
 			continue
 		}
-		targetEntity, id, parseErr := d.Schema().ParseSubject(e.Row(r).Text("entity") + ":" + e.Row(r).Text("record"))
+		targetEntity, id, parseErr := d.Schema().ParseSubject(e.Row(r).Text(field.Entity) + ":" + e.Row(r).Text(field.Record))
 		if parseErr != nil {
 			continue
 		}

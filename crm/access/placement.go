@@ -3,6 +3,7 @@ package access
 import (
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/decide"
+	"github.com/tradepost-crm/tradepost/crm/field"
 )
 
 // checkPlacement refuses an op that creates a record in, or moves it to, a territory that the actor's site does
@@ -65,7 +66,7 @@ func (s *Scope) checkMergePlacement(e *crm.Entity, op *crm.Op) (*crm.Record, *cr
 // changesSharing reports whether an edit sets a record's territory field to the shared territory, or changes that
 // field of a shared record. before is nil for a new record.
 func changesSharing(e *crm.Entity, before, after *crm.Record) bool {
-	f := e.Field("territory")
+	f := e.Field(field.Territory)
 	switch {
 	case f == nil || e.Parent != "":
 		return false
@@ -77,7 +78,7 @@ func changesSharing(e *crm.Entity, before, after *crm.Record) bool {
 
 // choseTerritory reports whether an edit named r's territory, instead of leaving it to the node.
 func choseTerritory(e *crm.Entity, r *crm.Record) bool {
-	f := e.Field("territory")
+	f := e.Field(field.Territory)
 	return f != nil && e.Parent == "" && !r.Value(f.ID).IsNull() && !r.Cell(f.ID).Stamp.Derived()
 }
 
@@ -95,7 +96,7 @@ func (s *Scope) mayPlace(e *crm.Entity, r *crm.Record) (bool, error) {
 	if r.Territory == crm.HeadOffice { // the default territory at a master
 		return !choseTerritory(e, r), nil
 	}
-	if f := e.Field("territory"); f != nil && e.Parent == "" {
+	if f := e.Field(field.Territory); f != nil && e.Parent == "" {
 		held, err := s.heldTerritories()
 		return !choseTerritory(e, r) && len(held) == 1, err // a site without territories has only the node's default
 	}

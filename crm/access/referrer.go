@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/field"
 )
 
 // A referenceSpec describes an entity whose records refer to other records or are private. A record that
@@ -21,20 +22,20 @@ type referenceSpec struct {
 }
 
 var referenceSpecs = map[string]*referenceSpec{
-	"review":              {entity: "entity", record: "record", field: "field", author: "actor", ops: "ops"},
-	"merge":               {entity: "of", record: "into"},
-	"favorite":            {entity: "entity", record: "record", private: true},
-	"follow":              {entity: "entity", record: "record", private: true},
+	"review":              {entity: field.Entity, record: field.Record, field: field.Field, author: field.Actor, ops: field.Ops},
+	"merge":               {entity: field.Of, record: field.Into},
+	"favorite":            {entity: field.Entity, record: field.Record, private: true},
+	"follow":              {entity: field.Entity, record: field.Record, private: true},
 	"notification_state":  {private: true},
-	"saved_view":          {entity: "entity", private: true, shared: "shared"},
-	"saved_report":        {entity: "entity", private: true, shared: "shared"},
-	"dashboard":           {private: true, shared: "shared"},
+	"saved_view":          {entity: field.Entity, private: true, shared: field.Shared},
+	"saved_report":        {entity: field.Entity, private: true, shared: field.Shared},
+	"dashboard":           {private: true, shared: field.Shared},
 	"dashboard_card":      {private: true, inheritsPrivacy: true},
 	"report_schedule":     {private: true},
-	"mass_update":         {entity: "entity", private: true},
+	"mass_update":         {entity: field.Entity, private: true},
 	"mass_update_part":    {private: true},
-	"share":               {entity: "entity", record: "record"},
-	"dismissed_duplicate": {entity: "entity", record: "record"},
+	"share":               {entity: field.Entity, record: field.Record},
+	"dismissed_duplicate": {entity: field.Entity, record: field.Record},
 }
 
 // A referencingRow is a parsed record that refers to other records.

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/field"
 )
 
 // A Change is the masters' state of a record that controls access. A replica that is far behind compares it with its
@@ -35,7 +36,7 @@ func termsOf(e *crm.Entity, r *crm.Record) []string {
 		isAccountTerm := e.ID == crm.EntityServiceAccount && !f.ReadOnly && f.ID != crm.ServiceAccountStarted
 		switch {
 		case !isUserTerm && !isAccountTerm && (e.ID != crm.EntitySite || f.ID != crm.SiteTerritories):
-		case slices.Contains([]string{"roles", "signin_sites", "territories"}, f.Name):
+		case slices.Contains([]string{field.Roles, field.SigninSites, field.Territories}, f.Name):
 			for _, element := range r.Value(f.ID).Set() {
 				terms = append(terms, f.Name+"="+element)
 			}
@@ -90,5 +91,5 @@ func actorOfRecord(v crm.View, r *crm.Record) (string, error) {
 			return CustomerActor(id), err
 		}
 	}
-	return users.Row(r).Text("email"), nil
+	return users.Row(r).Text(field.Email), nil
 }

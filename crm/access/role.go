@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/field"
 )
 
 // A Level is an access level: the set of records that a permission covers. Each level includes the lower
@@ -56,7 +57,7 @@ var publicSystemEntities = []crm.EntityID{crm.EntityTerritory, crm.EntitySite, c
 
 // identityFields lists the user fields that determine permissions and sign-in. Editing them needs full access,
 // because it could grant any permission or revive a stolen session.
-var identityFields = []string{"email", "roles", "team", "site", "signin_sites", "active", "signed_out"}
+var identityFields = []string{field.Email, field.Roles, field.Team, field.Site, field.SigninSites, field.Active, field.SignedOut}
 
 // privilegeEntities lists the entities, other than user, whose records determine permissions.
 var privilegeEntities = []string{"permission", "service_account", "site"}
@@ -139,7 +140,7 @@ func (p permission) allowsEverything() bool {
 
 // denies reports whether the permission denies the action on the field.
 func (p permission) denies(a Action, e *crm.Entity, f *crm.Field) bool {
-	if e.Name == "activity" && f.Name == "html" && e.Field("body") != nil && p.denies(a, e, e.Field("body")) {
+	if e.Name == "activity" && f.Name == field.HTML && e.Field(field.Body) != nil && p.denies(a, e, e.Field(field.Body)) {
 		return true // it holds the same text
 	}
 	if f.Internal { // a node sets it in the name of any user
@@ -213,7 +214,7 @@ func compileRoles(s *crm.Schema, names []string, action Action) *roles {
 					p.levels[Edit] = All
 				}
 				if e.ID == crm.EntityNode { // the plan contains every site's costs
-					p.hidden = []string{"plan"}
+					p.hidden = []string{field.Plan}
 				}
 			}
 			permissions = append(permissions, p)

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/field"
 )
 
 // A Scope is what one actor may read and do. It is valid only as long as the View that it was built from,
@@ -109,17 +110,17 @@ func (s *Scope) loadActor(e *crm.Entity) ([]string, error) {
 		return nil, err // the user no longer exists but still has a valid token, so grant no roles
 	}
 	row := e.Row(user)
-	s.user, s.team, s.site, s.changedRev = user.ID, row.Text("team"), row.Text("site"), user.Stamp.Rev
-	if active := row.Value("active"); !active.IsNull() && !active.Bool() || user.Loading() {
+	s.user, s.team, s.site, s.changedRev = user.ID, row.Text(field.Team), row.Text(field.Site), user.Stamp.Rev
+	if active := row.Value(field.Active); !active.IsNull() && !active.Bool() || user.Loading() {
 		return nil, nil
 	}
 	s.activeUser = true
-	return row.Value("roles").Set(), nil
+	return row.Value(field.Roles).Set(), nil
 }
 
 // hasUniqueEmail reports whether records of e, the entity "user", can be looked up by email address.
 func hasUniqueEmail(e *crm.Entity) bool {
-	return e != nil && e.Field("email") != nil && e.Field("email").Unique
+	return e != nil && e.Field(field.Email) != nil && e.Field(field.Email).Unique
 }
 
 // userOf returns the user with the email address, or nil if there is none.
@@ -127,7 +128,7 @@ func (s *Scope) userOf(e *crm.Entity, address string) (*crm.Record, error) {
 	if !hasUniqueEmail(e) {
 		return nil, nil
 	}
-	id, ok, err := s.view.Lookup(e, e.Field("email"), crm.EmailValue(address))
+	id, ok, err := s.view.Lookup(e, e.Field(field.Email), crm.EmailValue(address))
 	if !ok || err != nil {
 		return nil, err
 	}
@@ -198,13 +199,13 @@ func (s *Scope) DependsOn(r *crm.Record) bool {
 	case e == nil:
 		return false
 	case e.ID == crm.EntitySite:
-		return row.Text("name") == s.site
+		return row.Text(field.Name) == s.site
 	case e.ID == crm.EntityBreakGlass:
-		return crm.FoldCase(row.Text("user")) == crm.FoldCase(s.actor)
+		return crm.FoldCase(row.Text(field.User)) == crm.FoldCase(s.actor)
 	case s.customerIdentity != nil && e.Name == "contact":
 		return s.customerIdentity.changedAccount(e, r)
 	case e.Name == "share":
-		return row.Link("user") == s.user || s.team != "" && row.Text("team") == s.team
+		return row.Link(field.User) == s.user || s.team != "" && row.Text(field.Team) == s.team
 	}
 	return e.ID == crm.EntityPermission || e.Name == "user"
 }
@@ -322,7 +323,7 @@ func (s *Scope) isAtHeadOffice() (bool, error) {
 		return !s.user.IsZero(), nil
 	}
 	if s.siteMasters == nil {
-		n, err := countHaving(s.view, "node", "site", crm.TextValue(s.site), func(r *crm.Record) bool {
+		n, err := countHaving(s.view, "node", field.Site, crm.TextValue(s.site), func(r *crm.Record) bool {
 			return r.Value(crm.NodeRole).Str() == "master" && r.Value(crm.NodeStatus).Str() != "removed"
 		})
 		if err != nil {
@@ -374,7 +375,7 @@ func (s *Scope) relationOf(r Row, depth int) (relation, error) {
 		if rel, known, err := s.customerRelation(e, r, depth); known || err != nil {
 			return rel, err
 		}
-	} else if f := e.Field("owner"); f != nil && f.Target == "user" {
+	} else if f := e.Field(field.Owner); f != nil && f.Target == "user" {
 		if id := r.Value(f.ID).Link(); !id.IsZero() {
 			return s.ownerRelation(id)
 		}
@@ -423,7 +424,7 @@ func (s *Scope) ownerRelation(id crm.RecordID) (relation, error) {
 	if err != nil {
 		return unrelated, err
 	}
-	if r != nil && e.Row(r).Text("team") == s.team {
+	if r != nil && e.Row(r).Text(field.Team) == s.team {
 		rel = teammate
 	}
 	if s.ownerRelations == nil {

@@ -2,6 +2,7 @@ package access
 
 import (
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/field"
 )
 
 // isShared reports whether the record, or one of its ancestors, is shared with the actor or the actor's
@@ -37,14 +38,14 @@ func (s *Scope) loadShares() error {
 	if s.shares != nil || e == nil {
 		return nil
 	}
-	for _, name := range []string{"user", "team", "entity", "record", "edit"} {
+	for _, name := range []string{field.User, field.Team, field.Entity, field.Record, field.Edit} {
 		if e.Field(name) == nil {
 			return nil
 		}
 	}
 	found := map[crm.RecordRef]bool{}
-	for name, grantee := range map[string]crm.Value{"user": crm.LinkValue(s.user), "team": crm.ChoiceValue(s.team)} {
-		if grantee.IsNull() || name == "user" && s.user.IsZero() {
+	for name, grantee := range map[string]crm.Value{field.User: crm.LinkValue(s.user), field.Team: crm.ChoiceValue(s.team)} {
+		if grantee.IsNull() || name == field.User && s.user.IsZero() {
 			continue
 		}
 		for r, err := range s.view.Having(e, e.Field(name), grantee) {
@@ -54,8 +55,9 @@ func (s *Scope) loadShares() error {
 			if crm.FoldCase(r.Value(crm.FieldCreatedBy).Str()) == crm.FoldCase(s.actor) {
 				continue // ignore the actor's own shares, or they would preserve access after the actor's role has lost it
 			}
-			if target, id, err := s.view.Schema().ParseSubject(e.Row(r).Text("entity") + ":" + e.Row(r).Text("record")); err == nil {
-				found[target.Ref(id)] = found[target.Ref(id)] || e.Row(r).Value("edit").Bool()
+			share := e.Row(r)
+			if target, id, err := s.view.Schema().ParseSubject(share.Text(field.Entity) + ":" + share.Text(field.Record)); err == nil {
+				found[target.Ref(id)] = found[target.Ref(id)] || share.Value(field.Edit).Bool()
 			}
 		}
 	}
@@ -67,8 +69,8 @@ func (s *Scope) loadShares() error {
 // count. Otherwise two users could share a record with each other and keep it after both lost the
 // permission.
 func (s *Scope) checkShare(e *crm.Entity, r *crm.Record) *crm.Error {
-	targetEntity := s.schema.Entity(e.Row(r).Text("entity"))
-	id, err := crm.ParseRecordID(e.Row(r).Text("record"))
+	targetEntity := s.schema.Entity(e.Row(r).Text(field.Entity))
+	id, err := crm.ParseRecordID(e.Row(r).Text(field.Record))
 	if targetEntity != nil && err == nil {
 		var found *crm.Record
 		if found, err = s.view.Record(targetEntity.ID, id); found != nil && err == nil {

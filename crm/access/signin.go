@@ -6,13 +6,14 @@ import (
 
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/decide"
+	"github.com/tradepost-crm/tradepost/crm/field"
 )
 
 // signInSiteFields lists the fields that let users sign in at other sites than their own. Each holds site
 // names.
 var signInSiteFields = []struct{ entity, field, noun, remedy string }{
-	{"user", "signin_sites", "visiting user", "`tradepost user edit EMAIL --signin-sites OTHERS`"},
-	{"site", "signin_for", "other site", "`tradepost site update OTHER --signin-for OTHERS`"},
+	{"user", field.SigninSites, "visiting user", "`tradepost user edit EMAIL --signin-sites OTHERS`"},
+	{"site", field.SigninFor, "other site", "`tradepost site update OTHER --signin-for OTHERS`"},
 }
 
 // checkSignInSites refuses a change to where users may sign in unless it is made at a master and names

@@ -8,6 +8,7 @@ import (
 
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/decide"
+	"github.com/tradepost-crm/tradepost/crm/field"
 )
 
 // siteReferences lists the entities whose records prevent the deletion of the site named in their "site"
@@ -54,7 +55,7 @@ func siteUses(v crm.View, site crm.Value, now time.Time) (uses []string, err err
 		}
 	}
 	for _, ref := range siteReferences {
-		n, err := countHaving(v, ref.entity, "site", site, func(r *crm.Record) bool {
+		n, err := countHaving(v, ref.entity, field.Site, site, func(r *crm.Record) bool {
 			return r.Entity != crm.EntityNode || r.Value(crm.NodeStatus).Str() != "removed"
 		})
 		if err != nil {
@@ -69,7 +70,7 @@ func siteUses(v crm.View, site crm.Value, now time.Time) (uses []string, err err
 		}
 		add(n, ref.noun, ref.remedy)
 	}
-	n, err := countHaving(v, "join_token", "status", crm.ChoiceValue("open"), func(r *crm.Record) bool {
+	n, err := countHaving(v, "join_token", field.Status, crm.ChoiceValue("open"), func(r *crm.Record) bool {
 		return r.Value(crm.JoinTokenSite).Equal(site) && !now.After(r.Value(crm.JoinTokenUntil).Time())
 	})
 	add(n, "open join token", "`tradepost token revoke`")

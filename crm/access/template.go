@@ -7,6 +7,7 @@ import (
 
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/decide"
+	"github.com/tradepost-crm/tradepost/crm/field"
 )
 
 // checkTranslations keeps the templates of one name under one owner. A translation replaces the others for some
@@ -18,7 +19,7 @@ func checkTranslations(d *decide.Draft, s *Scope) error {
 		if e == nil || now.Entity != e.ID || now.Deleted {
 			continue
 		}
-		if was != nil && !was.Deleted && !differ(schema, was, now, "name", "language", "owner") {
+		if was != nil && !was.Deleted && !differ(schema, was, now, field.Name, field.Language, field.Owner) {
 			continue
 		}
 		if err := checkNewTemplateName(d, s, now); err != nil {
@@ -29,7 +30,7 @@ func checkTranslations(d *decide.Draft, s *Scope) error {
 				return err
 			}
 			stored, err := d.Before().Record(e.ID, other.ID)
-			allowed := !differ(schema, now, other, "owner")
+			allowed := !differ(schema, now, other, field.Owner)
 			if allowed && s != nil && stored != nil && other.ID != now.ID {
 				allowed, err = s.May(Edit, stored)
 			}

@@ -6,18 +6,20 @@ import (
 
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/decide"
+	"github.com/tradepost-crm/tradepost/crm/field"
 )
 
 // MailActor makes the edits that record deliveries and store received email.
 const MailActor = "mail"
 
 // MessageContent lists the fields of an activity that decide what is sent to whom.
-var MessageContent = []string{"kind", "subject", "body", "html", "recipients", "copies", "blind_copies", "number", "mailbox"}
+var MessageContent = []string{field.Kind, field.Subject, field.Body, field.HTML, field.Recipients,
+	field.Copies, field.BlindCopies, field.Number, field.Mailbox}
 
 var (
-	messageHeaders = []string{"sender", "reply_to", "references", "thread", "automatic"}
-	messageState   = []string{"delivery", "message_id"}
-	fileContent    = []string{"record", "name", "type", "sha256"}
+	messageHeaders = []string{field.Sender, field.ReplyTo, field.References, field.Thread, field.Automatic}
+	messageState   = []string{field.Delivery, field.MessageID}
+	fileContent    = []string{field.Record, field.Name, field.Type, field.SHA256}
 	unsentStates   = []string{"draft", "queued", "failed", "unknown"} // each can still lead to a delivery
 )
 
@@ -33,7 +35,7 @@ func checkUnsentMessages(d *decide.Draft) error {
 			return err
 		}
 		for _, m := range messages {
-			if !slices.Contains(unsentStates, d.Schema().Row(m).Text("delivery")) {
+			if !slices.Contains(unsentStates, d.Schema().Row(m).Text(field.Delivery)) {
 				continue
 			}
 			if ok, err := isByAuthor(d, m); err != nil {
@@ -53,7 +55,7 @@ func changedMessages(d *decide.Draft, was, now *crm.Record) (messages []*crm.Rec
 	switch e := schema.EntityByID(now.Entity); {
 	case e == nil:
 	case e.Name == "activity" && was != nil:
-		requeued := was.Deleted && !now.Deleted && schema.Row(now).Text("delivery") == "queued"
+		requeued := was.Deleted && !now.Deleted && schema.Row(now).Text(field.Delivery) == "queued"
 		if differ(schema, was, now, MessageContent...) || differ(schema, was, now, messageHeaders...) ||
 			!isAutomatic(schema, was) && (requeued || differ(schema, was, now, messageState...)) {
 			return []*crm.Record{was, now}, nil
@@ -64,7 +66,7 @@ func changedMessages(d *decide.Draft, was, now *crm.Record) (messages []*crm.Rec
 			return nil, nil
 		}
 		for _, file := range []*crm.Record{was, now} {
-			if schema.Row(file).Text("entity") != "activity" {
+			if schema.Row(file).Text(field.Entity) != "activity" {
 				continue
 			}
 			m, err := attachedTo(schema, rowOf(file), d.Record)
@@ -88,7 +90,7 @@ func isAutomatic(s *crm.Schema, r *crm.Record) bool {
 }
 
 func ownerCell(s *crm.Schema, r *crm.Record) *crm.Cell {
-	if f := s.EntityByID(r.Entity).Field("owner"); f != nil {
+	if f := s.EntityByID(r.Entity).Field(field.Owner); f != nil {
 		return r.Cell(f.ID)
 	}
 	return nil
@@ -116,7 +118,7 @@ func isAuthor(v crm.View, r *crm.Record, actor string) (bool, error) {
 	if holder, err := scope.userOf(users, creator); holder != nil || err != nil { // an address can be reused
 		return false, err
 	}
-	return slices.Contains(v.Schema().Row(user).Value("former_emails").Set(), creator), nil
+	return slices.Contains(v.Schema().Row(user).Value(field.FormerEmails).Set(), creator), nil
 }
 
 // isByAuthor reports whether the author of r makes the mutation. A branch can claim any actor, so it must be the one

@@ -5,6 +5,7 @@ import (
 
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/decide"
+	"github.com/tradepost-crm/tradepost/crm/field"
 )
 
 // checkUserChanges lets a branch change only the users that it manages. It ignores the actor, because a branch
@@ -57,10 +58,10 @@ func (u userEntity) branchMayChange(d *decide.Draft, before, after *crm.Record) 
 	// An import may add staff who have no role and whose office is not a site. They cannot sign in, and the node
 	// that added them may correct them.
 	created := after.Cell(crm.FieldCreatedAt)
-	if created == nil || created.Stamp.Node != d.Mutation().Node || u.Row(after).Has("roles") {
+	if created == nil || created.Stamp.Node != d.Mutation().Node || u.Row(after).Has(field.Roles) {
 		return false, nil
 	}
-	site, sites := u.Row(after).Value("site"), d.Schema().EntityByID(crm.EntitySite)
+	site, sites := u.Row(after).Value(field.Site), d.Schema().EntityByID(crm.EntitySite)
 	if site.IsNull() {
 		return true, nil
 	}
@@ -100,10 +101,12 @@ func (u userEntity) branchMaySetCredential(d *decide.Draft, credential *crm.Reco
 // break-glass role, that gives access beyond that site.
 func (u userEntity) isManagedByBranch(d *decide.Draft, user *crm.Record) (bool, error) {
 	reachesBeyondSite := func(role string) bool { return ReachesBeyondSite(d.Schema(), role) }
-	if crm.FoldCase(u.Row(user).Text("site")) != crm.FoldCase(d.Site()) || slices.ContainsFunc(u.Row(user).Value("roles").Set(), reachesBeyondSite) {
+	row := u.Row(user)
+	if crm.FoldCase(row.Text(field.Site)) != crm.FoldCase(d.Site()) ||
+		slices.ContainsFunc(row.Value(field.Roles).Set(), reachesBeyondSite) {
 		return false, nil
 	}
-	breakGlass, err := BreakGlassOf(d.Before(), u.Row(user).Text("email"), 0, d.Now().Time())
+	breakGlass, err := BreakGlassOf(d.Before(), row.Text(field.Email), 0, d.Now().Time())
 	return breakGlass == nil || !reachesBeyondSite(breakGlass.Value(crm.BreakGlassRole).Str()), err
 }
 
@@ -120,7 +123,7 @@ func (u userEntity) checkApprover(d *decide.Draft) error {
 		if !approves || !ReachesBeyondSite(d.Schema(), after.Value(crm.BreakGlassRole).Str()) {
 			continue
 		}
-		user, err := d.Lookup(u.Entity, u.Field("email"), crm.EmailValue(d.Mutation().Actor))
+		user, err := d.Lookup(u.Entity, u.Field(field.Email), crm.EmailValue(d.Mutation().Actor))
 		if err != nil {
 			return err
 		}

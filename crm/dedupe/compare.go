@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/field"
 )
 
 // Entities lists the entities that are checked for duplicates.
@@ -53,7 +54,7 @@ func featuresOf(e *crm.Entity, r *crm.Record) features {
 		case v.IsNull():
 		case v.Kind() == crm.Email:
 			add(&x.emails, NormalizeEmail(v.Str()))
-		case v.Kind() == crm.Phone && f.Name != "fax":
+		case v.Kind() == crm.Phone && f.Name != field.Fax:
 			if PhoneSuffix(v.Str()) != "" {
 				add(&x.phones, v.Str())
 			}
@@ -63,15 +64,15 @@ func featuresOf(e *crm.Entity, r *crm.Record) features {
 			x.domain = Domain(v.Str())
 		case slices.Contains(registrationNumberFields, f.Name):
 			add(&x.registrationNumbers, NormalizeIdentifier(v.Str()))
-		case f.Name == "birthdate":
+		case f.Name == field.Birthdate:
 			x.birthdate = v.String()
-		case f.Name == e.Parent, f.Name == "company":
+		case f.Name == e.Parent, f.Name == field.Company:
 			x.company = NormalizeName(v.String())
 		}
 	}
-	x.name, x.isPerson = NameOf(e, r), e.Field("last_name") != nil
+	x.name, x.isPerson = NameOf(e, r), e.Field(field.LastName) != nil
 	if x.isPerson {
-		x.qualifier = personName(e, r, "first_name", "middle_name", "last_name", "suffix")
+		x.qualifier = personName(e, r, field.FirstName, field.MiddleName, field.LastName, field.Suffix)
 	} else {
 		x.qualifier = LegalForm(e.TitleOf(r))
 	}
@@ -81,10 +82,10 @@ func featuresOf(e *crm.Entity, r *crm.Record) features {
 // NameOf returns the normalized name of a company, or the normalized first and last name of a person. Its
 // words can be used to search for records with the same name.
 func NameOf(e *crm.Entity, r *crm.Record) string {
-	if e.Field("last_name") == nil {
+	if e.Field(field.LastName) == nil {
 		return NormalizeName(e.TitleOf(r))
 	}
-	return personName(e, r, "first_name", "last_name")
+	return personName(e, r, field.FirstName, field.LastName)
 }
 
 func personName(e *crm.Entity, r *crm.Record, fields ...string) string {

@@ -8,6 +8,7 @@ import (
 
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/decide"
+	"github.com/tradepost-crm/tradepost/crm/field"
 )
 
 // A Matcher identifies definite duplicates to merge and likely ones to suggest. Decisions depend on this
@@ -105,7 +106,7 @@ func isLookupField(e *crm.Entity, f *crm.Field) bool {
 	if !f.Indexed && !f.Unique || f.Kind == crm.Encrypted {
 		return false
 	}
-	isContactDetail := f.Kind == crm.Email || f.Kind == crm.Phone && f.Name != "fax"
+	isContactDetail := f.Kind == crm.Email || f.Kind == crm.Phone && f.Name != field.Fax
 	isTitle := len(e.Title) == 1 && e.Title[0] == f.Name
 	return isContactDetail || slices.Contains(registrationNumberFields, f.Name) || isTitle
 }

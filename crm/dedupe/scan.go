@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/field"
 )
 
 // A Pair is two possible duplicates. A is the older record.
@@ -171,7 +172,8 @@ func (s Source) isDismissed(a, b crm.RecordID) (bool, error) {
 		}
 		if d != nil && !d.Deleted { // its ID is predictable, so check what it is about
 			dismissal := s.DismissalEntity.Row(d)
-			if record := dismissal.Text("record"); dismissal.Text("entity") == s.Entity.Name && (record == a.String() || record == b.String()) {
+			if record := dismissal.Text(field.Record); dismissal.Text(field.Entity) == s.Entity.Name &&
+				(record == a.String() || record == b.String()) {
 				return true, nil
 			}
 		}

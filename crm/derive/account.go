@@ -7,11 +7,12 @@ import (
 
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/decide"
+	"github.com/tradepost-crm/tradepost/crm/field"
 )
 
 // relatedLinks are the links from which a record without an account inherits one. The first that leads to
 // an account wins.
-var relatedLinks = []string{"contact", "opportunity", "case", "order", "lead"}
+var relatedLinks = []string{field.Contact, field.Opportunity, field.Case, field.Order, field.Lead}
 
 // inheritsAccount reports whether records of e inherit their account from a related record.
 func (e entity) inheritsAccount() bool {
@@ -39,7 +40,8 @@ func assignAccounts(d *decide.Draft) error {
 			err = e.placeFile(d, now)
 		case was != nil && was.Root != now.Root:
 			err = e.moveDependents(d, was)
-		case e.name() == "lead" && !e.Row(now).Link("converted_account").IsZero() && (was == nil || e.Row(was).Link("converted_account").IsZero()):
+		case e.name() == "lead" && !e.Row(now).Link(field.ConvertedAccount).IsZero() &&
+			(was == nil || e.Row(was).Link(field.ConvertedAccount).IsZero()):
 			err = e.moveLeadRecordsToAccount(d, now)
 		}
 		if err != nil {
@@ -87,7 +89,7 @@ func (e entity) follow(d *decide.Draft, related entity, was, moved *crm.Record) 
 			return err
 		}
 		if r == nil || r.Deleted || r.Root != was.Root || e.Row(r).Link(related.name()) != moved.ID || !d.Writable(r) ||
-			related.name() != "contact" && !e.Row(r).Link("contact").IsZero() {
+			related.name() != "contact" && !e.Row(r).Link(field.Contact).IsZero() {
 			continue
 		}
 		if r.Root.IsZero() && moved.Root.IsZero() {
@@ -166,8 +168,8 @@ func (e entity) inheritAccount(d *decide.Draft, r *crm.Record, related entity, o
 		return false, err
 	}
 	d.Set(r, e.Field(e.Parent).ID, crm.LinkValue(id))
-	if contactField := e.Field("contact"); related.name() == "lead" && contactField != nil && e.Row(r).Link("contact").IsZero() {
-		d.Set(r, contactField.ID, crm.LinkValue(related.Row(other).Link("converted_contact")))
+	if contactField := e.Field(field.Contact); related.name() == "lead" && contactField != nil && e.Row(r).Link(field.Contact).IsZero() {
+		d.Set(r, contactField.ID, crm.LinkValue(related.Row(other).Link(field.ConvertedContact)))
 	}
 	return true, nil
 }
@@ -175,8 +177,8 @@ func (e entity) inheritAccount(d *decide.Draft, r *crm.Record, related entity, o
 // moveLeadRecordsToAccount sets the conversion time of a converted lead and moves its records to its
 // account.
 func (e entity) moveLeadRecordsToAccount(d *decide.Draft, lead *crm.Record) error {
-	if !d.DescribesPast(lead) && !e.hasEnteredValue(lead, "converted_at") {
-		e.setIfValid(d, lead, "converted_at", crm.InstantMillis(d.Now().Millis()))
+	if !d.DescribesPast(lead) && !e.hasEnteredValue(lead, field.ConvertedAt) {
+		e.setIfValid(d, lead, field.ConvertedAt, crm.InstantMillis(d.Now().Millis()))
 	}
 	var records []*crm.Record
 	for r, err := range d.Under(lead.ID) {

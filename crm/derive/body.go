@@ -6,6 +6,7 @@ import (
 
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/decide"
+	"github.com/tradepost-crm/tradepost/crm/field"
 )
 
 // clearStaleHTML removes the HTML of an activity when it no longer belongs to the text. Otherwise it would still show
@@ -16,7 +17,7 @@ func clearStaleHTML(d *decide.Draft) error {
 		if e.name() != "activity" {
 			continue
 		}
-		body, html := e.Field("body"), e.Field("html")
+		body, html := e.Field(field.Body), e.Field(field.HTML)
 		switch {
 		case body == nil || html == nil || now.Value(html.ID).IsNull():
 		case was != nil && isStaleHTML(d, was, now, body, html):
@@ -46,7 +47,7 @@ func isStaleHTML(d *decide.Draft, was, now *crm.Record, body, html *crm.Field) b
 // An erasure redacts the description itself, along with its history.
 func clearStaleDescriptions(d *decide.Draft) error {
 	cases := d.Schema().Entity("case")
-	if cases == nil || cases.Field("description") == nil {
+	if cases == nil || cases.Field(field.Description) == nil {
 		return nil
 	}
 	for was, now := range d.Changes() {
@@ -54,7 +55,7 @@ func clearStaleDescriptions(d *decide.Draft) error {
 		if e.name() != "activity" || was == nil || was.ErasureRev() != now.ErasureRev() {
 			continue
 		}
-		body, link, direction := e.Field("body"), e.Field("case"), e.Field("direction")
+		body, link, direction := e.Field(field.Body), e.Field(field.Case), e.Field(field.Direction)
 		if body == nil || link == nil || direction == nil || was.Value(direction.ID).Str() != "in" {
 			continue
 		}
@@ -68,7 +69,7 @@ func clearStaleDescriptions(d *decide.Draft) error {
 		} else if c == nil || c.Deleted {
 			continue
 		}
-		copied := cases.Row(c).Cell("description")
+		copied := cases.Row(c).Cell(field.Description)
 		if copied == nil || copied.Stamp.Actor != was.Value(crm.FieldCreatedBy).Str() {
 			continue
 		}

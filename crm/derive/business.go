@@ -6,6 +6,7 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/catalog"
 	"github.com/tradepost-crm/tradepost/crm/decide"
+	"github.com/tradepost-crm/tradepost/crm/field"
 	"github.com/tradepost-crm/tradepost/crm/invariant"
 	"github.com/tradepost-crm/tradepost/crm/money"
 )
@@ -31,16 +32,16 @@ const (
 
 // The input fields of documents and lines, and the total and balance fields that are derived from them.
 var (
-	documentInputs = []string{"currency", "discount", "freight", "freight_tax_rate", "tax_included"}
-	lineInputs     = []string{"quantity", "unit_price", "discount", "tax_rate", "amount"}
-	documentTotals = []string{"subtotal", "discount_amount", "tax_amount", "total"}
-	balanceFields  = []string{"paid", "credited", "balance", "payment_status"}
+	documentInputs = []string{field.Currency, field.Discount, field.Freight, field.FreightTaxRate, field.TaxIncluded}
+	lineInputs     = []string{field.Quantity, field.UnitPrice, field.Discount, field.TaxRate, field.Amount}
+	documentTotals = []string{field.Subtotal, field.DiscountAmount, field.TaxAmount, field.Total}
+	balanceFields  = []string{field.Paid, field.Credited, field.Balance, field.PaymentStatus}
 )
 
 // totalFields returns the fields that hold the document's totals. The last is the grand total.
 func (e entity) totalFields() []string {
 	if e.name() == "opportunity" {
-		return []string{"amount"}
+		return []string{field.Amount}
 	}
 	return documentTotals
 }
@@ -168,11 +169,11 @@ func updateBalances(d *decide.Draft) error {
 	for was, now := range d.Changes() {
 		switch e := entityOf(d, now); {
 		case e.name() == "invoice":
-			if e.fieldsChanged(was, now, []string{"status", "total"}, balanceFields) {
+			if e.fieldsChanged(was, now, []string{field.Status, field.Total}, balanceFields) {
 				changed.add(now.ID, e, 0)
 			}
 		case e.name() == "credit_note" && e.isChildOf("invoice"):
-			changed.addParent(d, e, was, now, []string{"status", "total"})
+			changed.addParent(d, e, was, now, []string{field.Status, field.Total})
 		case e.isPayment():
 			changed.addInvoiceOf(d, e, was, now)
 		}
@@ -187,18 +188,19 @@ func updateBalances(d *decide.Draft) error {
 
 // otherDerivedFields lists the fields other than amounts that Derive may set.
 var otherDerivedFields = map[string][]string{
-	"opportunity": {"probability", "forecast_category", "result"},
+	"opportunity": {field.Probability, field.ForecastCategory, field.Result},
 	"lead":        {"converted_at"},
 	"order":       {"approval", "approval_reason", "shipment_status", "invoice_status"},
 	"order_line":  {"shipped", "invoiced"},
 	"invoice":     {"due_date", "snapshot"},
-	"credit_note": {"snapshot"},
+	"credit_note": {field.Snapshot},
 	"letterhead":  {"is_default"},
 	"message":     {"from"},
-	"case":        append([]string{"account", "contact", "queue", "closed_at", "responded_at", "status"}, slaFields...),
-	"activity":    {"account", "contact", "repeat_from", "original_due_date", "html"},
-	"feedback":    {"account", "contact", "sentiment"},
-	"file":        {"account"},
+	"case": append([]string{field.Account, field.Contact, field.Queue, field.ClosedAt,
+		field.RespondedAt, field.Status}, slaFields...),
+	"activity": {"account", "contact", "repeat_from", "original_due_date", "html"},
+	"feedback": {"account", "contact", "sentiment"},
+	"file":     {"account"},
 }
 
 // IsOutput reports whether Derive may set field f of e.
@@ -210,7 +212,7 @@ func IsOutput(e *crm.Entity, f *crm.Field) bool {
 	case ent.derivableField(f.Name) == nil:
 		return false
 	case ent.isLine():
-		return f.Name == "amount"
+		return f.Name == field.Amount
 	}
 	return ent.isDocument() && slices.Contains(ent.totalFields(), f.Name) || ent.name() == "invoice" && slices.Contains(balanceFields, f.Name)
 }
@@ -222,9 +224,9 @@ func IsInput(e *crm.Entity, f *crm.Field) bool {
 	case ent.isLine():
 		return slices.Contains(lineInputs, f.Name)
 	case ent.isDocument():
-		return slices.Contains(documentInputs, f.Name) || f.Name == "status"
+		return slices.Contains(documentInputs, f.Name) || f.Name == field.Status
 	}
-	return ent.name() == "payment" && f.Name == "amount"
+	return ent.name() == "payment" && f.Name == field.Amount
 }
 
 // Derives reports whether the field f of r is currently derived rather than entered by users. Examples are
@@ -235,13 +237,13 @@ func (Business) Derives(d *decide.Draft, r *crm.Record, f *crm.Field) (bool, err
 	switch {
 	case slices.Contains(quotaManagedFields[e.name()], f.Name):
 		return true, nil
-	case e.name() == "order_line" && f.Name == "shipped":
+	case e.name() == "order_line" && f.Name == field.Shipped:
 		return fulfillmentKinds[0].isReferenced(d, e, r)
 	case e.derivableField(f.Name) == nil:
 		return false, nil
 	case e.isLine():
-		return f.Name == "amount" && !e.value(r, "unit_price").IsNull(), nil
-	case e.isDocument() && slices.Contains(e.totalFields(), f.Name) && e.value(r, "imported_total").IsNull():
+		return f.Name == field.Amount && !e.value(r, field.UnitPrice).IsNull(), nil
+	case e.isDocument() && slices.Contains(e.totalFields(), f.Name) && e.value(r, field.ImportedTotal).IsNull():
 		line := e.entityNamed(d, e.name()+lineSuffix)
 		for l, err := range e.children(d, r.ID, e.name()+lineSuffix) {
 			if err != nil || line.hasAmount(l) {
@@ -340,15 +342,15 @@ func updateDocument(d *decide.Draft, item *recomputeItem) error {
 		return reject(d, item.e, r, err)
 	}
 	for i, l := range lines {
-		if line.hasEnteredValue(l, "amount") && line.value(l, "unit_price").IsNull() {
+		if line.hasEnteredValue(l, field.Amount) && line.value(l, field.UnitPrice).IsNull() {
 			continue
 		}
-		if line.value(l, "unit_price").IsNull() {
+		if line.value(l, field.UnitPrice).IsNull() {
 			t.Amounts[i] = crm.Value{}
 		}
-		line.setDerived(d, l, "amount", t.Amounts[i])
+		line.setDerived(d, l, field.Amount, t.Amounts[i])
 	}
-	if !item.e.value(r, "imported_total").IsNull() {
+	if !item.e.value(r, field.ImportedTotal).IsNull() {
 		return item.e.keepImportedTotals(d, r, line, lines, t)
 	}
 	names, values := item.e.totalFields(), []crm.Value{t.Subtotal, t.Discount, t.Tax, t.Total}
@@ -362,8 +364,8 @@ func updateDocument(d *decide.Draft, item *recomputeItem) error {
 
 // totals computes the totals of the document r with the given lines.
 func (e entity) totals(r *crm.Record, line entity, lines []*crm.Record) (Totals, error) {
-	doc := Document{Currency: e.enteredCurrency(r), Discount: e.value(r, "discount"), TaxIncluded: e.value(r, "tax_included").Bool(),
-		Freight: e.value(r, "freight"), FreightTaxRate: e.value(r, "freight_tax_rate")}
+	doc := Document{Currency: e.enteredCurrency(r), Discount: e.value(r, field.Discount), TaxIncluded: e.value(r, field.TaxIncluded).Bool(),
+		Freight: e.value(r, field.Freight), FreightTaxRate: e.value(r, field.FreightTaxRate)}
 	for _, l := range lines {
 		doc.Lines = append(doc.Lines, line.readLine(l))
 		if e.name() == "opportunity" { // opportunity amounts exclude tax
@@ -416,16 +418,21 @@ func (e entity) previousState(d *decide.Draft, r *crm.Record, line entity, lines
 
 // hasAmount reports whether the line has a unit price or an entered amount.
 func (e entity) hasAmount(line *crm.Record) bool {
-	return !e.value(line, "unit_price").IsNull() || e.hasEnteredValue(line, "amount")
+	return !e.value(line, field.UnitPrice).IsNull() || e.hasEnteredValue(line, field.Amount)
 }
 
 // readLine returns the inputs for the line's amount. A line without a price uses its entered amount.
 func (e entity) readLine(r *crm.Record) Line {
-	l := Line{Quantity: e.value(r, "quantity"), Price: e.value(r, "unit_price"), Discount: e.value(r, "discount"), TaxRate: e.value(r, "tax_rate")}
+	l := Line{
+		Quantity: e.value(r, field.Quantity),
+		Price:    e.value(r, field.UnitPrice),
+		Discount: e.value(r, field.Discount),
+		TaxRate:  e.value(r, field.TaxRate),
+	}
 	if l.Price.IsNull() {
 		l.Quantity, l.Discount = crm.Value{}, crm.Value{}
-		if e.hasEnteredValue(r, "amount") {
-			l.Price = e.value(r, "amount")
+		if e.hasEnteredValue(r, field.Amount) {
+			l.Price = e.value(r, field.Amount)
 		}
 	}
 	return l
@@ -440,23 +447,23 @@ func updateBalance(d *decide.Draft, item *recomputeItem) error {
 		return err
 	}
 	b := BalanceInput{
-		Currency: currencyCode(item.e.value(r, "currency").Str()),
-		Total:    item.e.value(r, "total"),
-		Void:     item.e.value(r, "status").Str() == "void",
+		Currency: currencyCode(item.e.value(r, field.Currency).Str()),
+		Total:    item.e.value(r, field.Total),
+		Void:     item.e.value(r, field.Status).Str() == "void",
 	}
 	payment, creditNote := item.e.entityNamed(d, "payment"), item.e.entityNamed(d, "credit_note")
 	for p, err := range item.e.children(d, r.ID, "payment") {
 		if err != nil {
 			return err
 		}
-		b.Payments = append(b.Payments, payment.value(p, "amount"))
+		b.Payments = append(b.Payments, payment.value(p, field.Amount))
 	}
 	for c, err := range item.e.children(d, r.ID, "credit_note") {
 		if err != nil {
 			return err
 		}
-		if creditNote.value(c, "status").Str() == "issued" {
-			b.Credits = append(b.Credits, creditNote.value(c, "total"))
+		if creditNote.value(c, field.Status).Str() == "issued" {
+			b.Credits = append(b.Credits, creditNote.value(c, field.Total))
 		}
 	}
 	transactions := len(b.Payments) + len(b.Credits)
@@ -467,14 +474,14 @@ func updateBalance(d *decide.Draft, item *recomputeItem) error {
 	if transactions == 0 && b.Total.IsNull() && !item.e.anyDerived(r, balanceFields) {
 		return nil
 	}
-	if entered("paid") {
-		b.Payments = []crm.Value{item.e.value(r, "paid")}
+	if entered(field.Paid) {
+		b.Payments = []crm.Value{item.e.value(r, field.Paid)}
 	}
-	if entered("credited") {
-		b.Credits = []crm.Value{item.e.value(r, "credited")}
+	if entered(field.Credited) {
+		b.Credits = []crm.Value{item.e.value(r, field.Credited)}
 	}
 	var result Balance
-	if !entered("balance") && !entered("payment_status") {
+	if !entered(field.Balance) && !entered(field.PaymentStatus) {
 		if result, err = b.Balance(); err != nil {
 			return reject(d, item.e, r, err)
 		}

@@ -6,10 +6,11 @@ import (
 
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/decide"
+	"github.com/tradepost-crm/tradepost/crm/field"
 )
 
 // subjectLinks are the fields that link a consent to its data subject.
-var subjectLinks = []string{"contact", "lead"}
+var subjectLinks = []string{field.Contact, field.Lead}
 
 // anyChannel is the channel of a consent that covers all channels.
 const anyChannel = "any"
@@ -48,7 +49,7 @@ func updateConsents(d *decide.Draft) error {
 }
 
 func isReinstated(e entity, was, now *crm.Record) bool {
-	f := e.Field("withdrawn")
+	f := e.Field(field.Withdrawn)
 	return f != nil && !was.Value(f.ID).IsNull() && now.Value(f.ID).IsNull()
 }
 
@@ -57,7 +58,7 @@ func updateConsentSummary(d *decide.Draft, item *recomputeItem) error {
 	if r == nil || err != nil {
 		return err
 	}
-	summaryField := item.e.Field("consents")
+	summaryField := item.e.Field(field.Consents)
 	if summaryField == nil || summaryField.Kind != crm.Text {
 		return nil
 	}
@@ -98,19 +99,21 @@ func activeConsents(consent entity, consents []*crm.Record) []string {
 	type scope struct{ purpose, channel string }
 	lastWithdrawal := map[scope]crm.Value{}
 	for _, c := range consents {
-		s := scope{crm.FoldText(consent.Row(c).Text("purpose")), consent.Row(c).Text("channel")}
-		if at := consent.Row(c).Value("withdrawn"); crm.Compare(at, lastWithdrawal[s]) > 0 {
+		row := consent.Row(c)
+		s := scope{crm.FoldText(row.Text(field.Purpose)), row.Text(field.Channel)}
+		if at := row.Value(field.Withdrawn); crm.Compare(at, lastWithdrawal[s]) > 0 {
 			lastWithdrawal[s] = at
 		}
 	}
 	var active []string
 	for _, c := range consents {
-		purpose, channel := consent.Row(c).Text("purpose"), consent.Row(c).Text("channel")
+		row := consent.Row(c)
+		purpose, channel := row.Text(field.Purpose), row.Text(field.Channel)
 		isWithdrawn := func(channel string) bool {
 			at := lastWithdrawal[scope{crm.FoldText(purpose), channel}]
-			return !at.IsNull() && crm.Compare(at, consent.Row(c).Value("given")) >= 0
+			return !at.IsNull() && crm.Compare(at, row.Value(field.Given)) >= 0
 		}
-		if purpose == "" || consent.Row(c).Has("withdrawn") || isWithdrawn(anyChannel) {
+		if purpose == "" || row.Has(field.Withdrawn) || isWithdrawn(anyChannel) {
 			continue
 		}
 		channels := []string{channel}
@@ -129,7 +132,7 @@ func activeConsents(consent entity, consents []*crm.Record) []string {
 
 // individualChannels returns the channels that anyChannel stands for.
 func individualChannels(consent entity) (out []string) {
-	for _, o := range consent.Field("channel").Options {
+	for _, o := range consent.Field(field.Channel).Options {
 		if o.Value != anyChannel {
 			out = append(out, o.Value)
 		}

@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/field"
 	"github.com/tradepost-crm/tradepost/crm/invariant"
 )
 
@@ -25,14 +26,14 @@ func (x *quotaTracker) creditUsageOf(order *crm.Record) creditUsage {
 	if order == nil || order.Deleted {
 		return creditUsage{}
 	}
-	return creditUsage{x.order.Row(order).Link("credit_limit"), x.order.value(order, "credit_used")}
+	return creditUsage{x.order.Row(order).Link(field.CreditLimit), x.order.value(order, field.CreditUsed)}
 }
 
 // releaseCredit releases any credit that the order no longer needs.
 func (x *quotaTracker) releaseCredit(change *orderChange) error {
 	previous, retained := x.creditUsageOf(change.was), crm.Value{}
 	sameLimit := !previous.limitID.IsZero() &&
-		x.order.Row(change.was).Link("account") == x.order.Row(change.now).Link("account") &&
+		x.order.Row(change.was).Link(field.Account) == x.order.Row(change.now).Link(field.Account) &&
 		x.siteOf(change.was) == x.siteOf(change.now)
 	if previous.limitID.IsZero() && x.inventoryPhase(change.now) == "" {
 		return nil
@@ -48,7 +49,7 @@ func (x *quotaTracker) releaseCredit(change *orderChange) error {
 			return err
 		}
 	}
-	sameLimit = sameLimit || x.order.redirectedByMerge(change.was, change.now, "account")
+	sameLimit = sameLimit || x.order.redirectedByMerge(change.was, change.now, field.Account)
 	switch {
 	case sameLimit && previous.amount.Currency() == change.credit.required.Currency() || change.credit.required.IsNull():
 		retained = previous.amount
@@ -65,11 +66,12 @@ func (x *quotaTracker) releaseCredit(change *orderChange) error {
 // its account's, otherwise the site's shared limit.
 func (x *quotaTracker) limitFor(change *orderChange, sameLimit bool) (current *crm.Record, err error) {
 	if sameLimit {
-		if current, err = x.Record(x.creditLimit.ID, x.order.Row(change.was).Link("credit_limit")); err != nil || current != nil && !current.Deleted {
+		if current, err = x.Record(x.creditLimit.ID, x.order.Row(change.was).Link(field.CreditLimit)); err != nil ||
+			current != nil && !current.Deleted {
 			return current, err
 		}
 	}
-	for _, account := range []crm.RecordID{x.order.Row(change.now).Link("account"), {}} {
+	for _, account := range []crm.RecordID{x.order.Row(change.now).Link(field.Account), {}} {
 		r, err := x.Record(x.creditLimit.ID, CreditLimitID(x.siteOf(change.now), account))
 		if err != nil || r != nil && !r.Deleted {
 			return r, err
@@ -81,25 +83,25 @@ func (x *quotaTracker) limitFor(change *orderChange, sameLimit bool) (current *c
 // owed returns the amount that the customer will owe for the order, or Null if nothing. An amount without
 // a currency takes the limit's currency.
 func (x *quotaTracker) owed(change *orderChange, limit *crm.Record) (crm.Value, error) {
-	sum := x.order.value(change.now, "total")
+	sum := x.order.value(change.now, field.Total)
 	if x.inventoryPhase(change.now) == "" || sum.IsNull() {
 		return crm.Value{}, nil
 	}
 	invoice := x.order.entityNamed(x.Draft, "invoice")
-	tracksPayments := invoice.compatibleField("paid") != nil &&
-		invoice.Field("order") != nil && invoice.Field("order").Kind == crm.Link
+	tracksPayments := invoice.compatibleField(field.Paid) != nil &&
+		invoice.Field(field.Order) != nil && invoice.Field(field.Order).Kind == crm.Link
 	if tracksPayments && (change.was != nil || change.billingChanged) {
 		unpaid, replaced := times(sum, 0), false
-		for r, err := range x.Children(crm.Child{Entity: invoice.Entity, Field: invoice.Field("order")}, change.id) {
+		for r, err := range x.Children(crm.Child{Entity: invoice.Entity, Field: invoice.Field(field.Order)}, change.id) {
 			if err != nil {
 				return sum, err
 			}
-			for _, name := range []string{"paid", "credited"} {
+			for _, name := range []string{field.Paid, field.Credited} {
 				if remaining, ok := plus(sum, times(invoice.value(r, name), -1)); ok {
 					sum = remaining
 				}
 			}
-			if next, ok := plus(unpaid, invoice.value(r, "balance")); ok {
+			if next, ok := plus(unpaid, invoice.value(r, field.Balance)); ok {
 				unpaid = next
 			}
 			replaced = replaced || invariant.FullyCredited(invoice.Entity, r)
@@ -112,7 +114,7 @@ func (x *quotaTracker) owed(change *orderChange, limit *crm.Record) (crm.Value, 
 		return crm.Value{}, nil
 	}
 	if sum.Currency() == "" {
-		sum = crm.DecimalValue(sum.Int(), sum.Scale(), x.creditLimit.value(limit, "granted").Currency())
+		sum = crm.DecimalValue(sum.Int(), sum.Scale(), x.creditLimit.value(limit, field.Granted).Currency())
 	}
 	return sum, nil
 }
@@ -145,10 +147,10 @@ func (x *quotaTracker) setCreditUsed(change *orderChange, previous creditUsage, 
 	if !amount.IsNull() {
 		limit = crm.LinkValue(change.credit.limitID)
 	}
-	if err := x.setOrderField(change, "credit_used", amount); err != nil {
+	if err := x.setOrderField(change, field.CreditUsed, amount); err != nil {
 		return err
 	}
-	x.Set(change.now, x.order.Field("credit_limit").ID, limit)
+	x.Set(change.now, x.order.Field(field.CreditLimit).ID, limit)
 	from, err := x.countedUsage(previous)
 	if err != nil {
 		return err
@@ -157,7 +159,7 @@ func (x *quotaTracker) setCreditUsed(change *orderChange, previous creditUsage, 
 	if err != nil {
 		return err
 	}
-	return x.moveUsage(x.creditLimit, "used", from.limitID, from.amount, to.limitID, to.amount)
+	return x.moveUsage(x.creditLimit, field.Used, from.limitID, from.amount, to.limitID, to.amount)
 }
 
 // countedUsage returns usage if it counts against its credit limit, and zero otherwise. Usage in a
@@ -167,7 +169,7 @@ func (x *quotaTracker) countedUsage(usage creditUsage) (creditUsage, error) {
 		return usage, nil
 	}
 	limit, err := x.Record(x.creditLimit.ID, usage.limitID)
-	if limit == nil || err != nil || x.creditLimit.value(limit, "granted").Currency() != usage.amount.Currency() {
+	if limit == nil || err != nil || x.creditLimit.value(limit, field.Granted).Currency() != usage.amount.Currency() {
 		return creditUsage{}, err
 	}
 	return usage, nil

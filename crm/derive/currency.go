@@ -8,6 +8,7 @@ import (
 
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/decide"
+	"github.com/tradepost-crm/tradepost/crm/field"
 	"github.com/tradepost-crm/tradepost/crm/invariant"
 	"github.com/tradepost-crm/tradepost/crm/money"
 )
@@ -32,23 +33,23 @@ func commonCurrency(currency string, amounts ...crm.Value) (string, error) {
 // IsCurrencyField reports whether f holds the currency code of an account, a document or an exchange rate.
 func IsCurrencyField(e *crm.Entity, f *crm.Field) bool {
 	if e.Name == money.RateEntity {
-		return f.Name == "currency" || f.Name == money.BaseField
+		return f.Name == field.Currency || f.Name == money.BaseField
 	}
-	return f.Name == "currency" && (e.Name == "account" || entity{e}.isDocument())
+	return f.Name == field.Currency && (e.Name == "account" || entity{e}.isDocument())
 }
 
 // enteredCurrency returns the currency that a user chose for the document, or "".
 func (e entity) enteredCurrency(r *crm.Record) string {
-	if !e.hasEnteredValue(r, "currency") {
+	if !e.hasEnteredValue(r, field.Currency) {
 		return ""
 	}
-	return currencyCode(e.value(r, "currency").Str())
+	return currencyCode(e.value(r, field.Currency).Str())
 }
 
 // amountCurrency returns the currency of a document's own amounts, or "".
 func (e entity) amountCurrency(r *crm.Record) string {
 	totals := e.totalFields()
-	return cmp.Or(e.value(r, totals[len(totals)-1]).Currency(), e.value(r, "freight").Currency())
+	return cmp.Or(e.value(r, totals[len(totals)-1]).Currency(), e.value(r, field.Freight).Currency())
 }
 
 // currencyDefaults finds the currency of amounts that have none.
@@ -64,7 +65,7 @@ const maxCurrencyLinks = 3
 // An amount keeps its currency, except that it follows its document's.
 func (c currencyDefaults) ofField(was, now *crm.Record, f *crm.Field) (string, error) {
 	e := entity{c.schema.EntityByID(now.Entity)}
-	followsDocument := (e.isLine() || e.isDocument() && e.Field("currency") != nil) && slices.Contains(documentAmounts, f.Name)
+	followsDocument := (e.isLine() || e.isDocument() && e.Field(field.Currency) != nil) && slices.Contains(documentAmounts, f.Name)
 	if was != nil && was.Value(f.ID).Currency() != "" && !followsDocument {
 		return was.Value(f.ID).Currency(), nil
 	}
@@ -79,14 +80,14 @@ func (c currencyDefaults) ofRecord(r *crm.Record) (string, error) {
 
 func (c currencyDefaults) search(r *crm.Record, links int) (string, error) {
 	e := entity{c.schema.EntityByID(r.Entity)}
-	currency := currencyCode(e.value(r, "currency").Str())
+	currency := currencyCode(e.value(r, field.Currency).Str())
 	if currency == "" && e.isDocument() {
 		currency = e.amountCurrency(r)
 	}
 	if currency != "" || links == 0 {
 		return currency, nil
 	}
-	for _, name := range slices.Compact([]string{"invoice", "order", "quote", "opportunity", e.Parent, "account"}) {
+	for _, name := range slices.Compact([]string{field.Invoice, field.Order, field.Quote, field.Opportunity, e.Parent, field.Account}) {
 		f := e.Field(name)
 		if f == nil || f.Target == "" || r.Value(f.ID).IsNull() {
 			continue
@@ -177,27 +178,28 @@ func checkMinorUnits(d *decide.Draft) error {
 func updateDocumentCurrencies(d *decide.Draft) (err error) {
 	for was, now := range d.Changes() {
 		e := entityOf(d, now)
-		if !e.isDocument() || now.Deleted || e.Field("currency") == nil || e.hasEnteredValue(now, "currency") {
+		if !e.isDocument() || now.Deleted || e.Field(field.Currency) == nil || e.hasEnteredValue(now, field.Currency) {
 			continue
 		}
 		currency := e.amountCurrency(now)
 		if currency == "" {
-			if was != nil && e.Row(was).Link("account") != e.Row(now).Link("account") && !e.redirectedByMerge(was, now, "account") {
-				d.Set(now, e.Field("currency").ID, crm.Value{}) // the default of the previous account
+			if was != nil && e.Row(was).Link(field.Account) != e.Row(now).Link(field.Account) &&
+				!e.redirectedByMerge(was, now, field.Account) {
+				d.Set(now, e.Field(field.Currency).ID, crm.Value{}) // the default of the previous account
 			}
 			if currency, err = (currencyDefaults{d.Schema(), d.Record}).ofRecord(now); err != nil {
 				return err
 			}
 		}
 		if currency != "" {
-			e.setIfValid(d, now, "currency", crm.TextValue(currency))
+			e.setIfValid(d, now, field.Currency, crm.TextValue(currency))
 		}
 	}
 	return assignCurrencies(d) // to the totals of a document that lost its last price
 }
 
 // documentAmounts lists the fields of a document and its lines that are in the document's currency.
-var documentAmounts = append([]string{"unit_price", "amount", "freight"}, documentTotals...)
+var documentAmounts = append([]string{field.UnitPrice, field.Amount, field.Freight}, documentTotals...)
 
 // convertDocuments converts the entered amounts of each document whose currency a user has changed, as far as
 // the ops have not; see [Conversions].
@@ -207,10 +209,10 @@ func convertDocuments(d *decide.Draft) error {
 		if !e.isDocument() || was == nil || now.Deleted {
 			continue
 		}
-		if to := e.enteredCurrency(now); to == "" || to == currencyCode(e.value(was, "currency").Str()) {
+		if to := e.enteredCurrency(now); to == "" || to == currencyCode(e.value(was, field.Currency).Str()) {
 			continue
 		}
-		locked, err := invariant.Locked(d.Before().Record, d.Schema(), was, e.Field("currency"))
+		locked, err := invariant.Locked(d.Before().Record, d.Schema(), was, e.Field(field.Currency))
 		if err == nil && locked {
 			continue // the edit is refused later
 		}
@@ -271,7 +273,7 @@ func (e entity) convertAmounts(r *crm.Record, rates *money.Converter, to string,
 // left to the decision. Errors come from v.
 func Conversions(v crm.View, ops []crm.Op, i int, today crm.Value, version func(*crm.Record) crm.Version) (out []crm.Op, err error) {
 	e := entity{v.Schema().EntityByID(ops[i].Entity)}
-	if ops[i].Kind != crm.OpPatch || !e.isDocument() || e.InputValue(ops[i].Cells, "currency").IsNull() {
+	if ops[i].Kind != crm.OpPatch || !e.isDocument() || e.InputValue(ops[i].Cells, field.Currency).IsNull() {
 		return nil, nil
 	}
 	doc, err := v.Record(e.ID, ops[i].Record)
@@ -280,8 +282,8 @@ func Conversions(v crm.View, ops []crm.Op, i int, today crm.Value, version func(
 	}
 	p, line := pricing{view: v, ops: ops}, entity{v.Schema().Entity(e.Name + lineSuffix)}
 	edited := p.edited(doc.Ref(), doc)
-	to, date := currencyCode(e.value(edited, "currency").Str()), e.documentDate(edited, today)
-	if to == "" || to == currencyCode(e.value(doc, "currency").Str()) || !line.isLine() {
+	to, date := currencyCode(e.value(edited, field.Currency).Str()), e.documentDate(edited, today)
+	if to == "" || to == currencyCode(e.value(doc, field.Currency).Str()) || !line.isLine() {
 		return nil, nil
 	}
 	rates, err := money.Load(v, date)

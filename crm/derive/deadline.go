@@ -6,6 +6,7 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/businesshours"
 	"github.com/tradepost-crm/tradepost/crm/decide"
+	"github.com/tradepost-crm/tradepost/crm/field"
 )
 
 // IntentUpdateDeadlines is the intent of an edit that recomputes the open deadlines of the cases that it
@@ -17,11 +18,11 @@ const IntentUpdateDeadlines = "case.update_deadlines"
 const MaxDeadlineCases = 1000
 
 // calendarFields are the fields that define a calendar's business time.
-var calendarFields = []string{"hours", "holidays", "time_zone", "clock_changes"}
+var calendarFields = []string{field.Hours, field.Holidays, field.TimeZone, field.ClockChanges}
 
 // OpenCaseStatuses returns the statuses in which a case of the entity e can have an open deadline.
 func OpenCaseStatuses(e *crm.Entity) (out []crm.Value) {
-	if f := (entity{e}).compatibleField("status"); f != nil && f.Indexed {
+	if f := (entity{e}).compatibleField(field.Status); f != nil && f.Indexed {
 		for _, o := range f.Options {
 			if caseState(o.Value) != "closed" {
 				out = append(out, crm.ChoiceValue(o.Value))
@@ -51,7 +52,7 @@ func moveDeadlines(d *decide.Draft) error {
 	}
 	examined := 0
 	for _, status := range OpenCaseStatuses(u.Entity) {
-		for r, err := range d.Having(u.Entity, u.Field("status"), status) {
+		for r, err := range d.Having(u.Entity, u.Field(field.Status), status) {
 			if examined++; err != nil || examined > MaxDeadlineCases {
 				return err
 			}
@@ -76,7 +77,7 @@ func (u deadlineUpdater) update(id crm.RecordID) error {
 	if r == nil || err != nil || r.Deleted {
 		return err
 	}
-	state := caseState(u.value(r, "status").Str())
+	state := caseState(u.value(r, field.Status).Str())
 	if state == "closed" {
 		return nil
 	}
@@ -84,20 +85,20 @@ func (u deadlineUpdater) update(id crm.RecordID) error {
 	if err != nil {
 		return err
 	}
-	cal, ok := u.calendars[level.Row(level.record).Link("calendar")]
+	cal, ok := u.calendars[level.Row(level.record).Link(field.Calendar)]
 	if !ok {
 		if cal, err = level.loadCalendar(u.d); err != nil {
 			return err
 		}
-		u.calendars[level.Row(level.record).Link("calendar")] = cal
+		u.calendars[level.Row(level.record).Link(field.Calendar)] = cal
 	}
 	created := r.Value(crm.FieldCreatedAt).Time()
-	if u.value(r, "responded_at").IsNull() {
-		u.setIfValid(u.d, r, "respond_by", level.deadline(cal, created, "respond_minutes", 0))
+	if u.value(r, field.RespondedAt).IsNull() {
+		u.setIfValid(u.d, r, field.RespondBy, level.deadline(cal, created, field.RespondMinutes, 0))
 	}
 	if state == "open" {
-		paused := time.Duration(u.value(r, "paused_minutes").Int()) * time.Minute
-		u.setIfValid(u.d, r, "resolve_by", level.deadline(cal, created, "resolve_minutes", paused))
+		paused := time.Duration(u.value(r, field.PausedMinutes).Int()) * time.Minute
+		u.setIfValid(u.d, r, field.ResolveBy, level.deadline(cal, created, field.ResolveMinutes, paused))
 	}
 	return nil
 }

@@ -8,6 +8,7 @@ import (
 
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/decide"
+	"github.com/tradepost-crm/tradepost/crm/field"
 	"github.com/tradepost-crm/tradepost/crm/money"
 )
 
@@ -42,19 +43,20 @@ func (e entity) isChildOf(name string) bool {
 
 // requiredKinds gives the kind that Derive requires of each field. Unlisted fields must be numeric.
 var requiredKinds = map[string]crm.Kind{
-	"currency": crm.Text, "tax_included": crm.Bool, "status": crm.Choice, "payment_status": crm.Choice,
-	"pipeline": crm.Choice, "stage": crm.Choice, "forecast_category": crm.Choice, "result": crm.Choice,
-	"name": crm.Text, "from_stage": crm.Choice, "to_stage": crm.Choice,
-	"kind": crm.Choice, "sentiment": crm.Choice, "converted_at": crm.Instant,
-	"book": crm.Choice, "base": crm.Text, "valid_from": crm.Date, "valid_until": crm.Date,
-	"priority": crm.Choice, "service_level": crm.Choice, "code": crm.Text,
-	"hours": crm.Text, "holidays": crm.Text, "clock_changes": crm.Text, "time_zone": crm.Text,
-	"closed_at": crm.Instant, "responded_at": crm.Instant, "respond_by": crm.Instant, "resolve_by": crm.Instant,
-	"paused_at": crm.Instant, "direction": crm.Choice, "from": crm.Choice,
-	"site": crm.Text, "approval": crm.Choice, "shortfall": crm.Text, "approval_reason": crm.Text, "condition": crm.Choice,
-	"order_date": crm.Date, "shipped_date": crm.Date, "shipment_status": crm.Choice, "invoice_status": crm.Choice,
-	"escalated": crm.Bool, "done": crm.Bool, "repeat": crm.Choice, "due_date": crm.Date,
-	"repeat_from": crm.Date, "repeat_until": crm.Date, "original_due_date": crm.Date, "at": crm.Instant,
+	field.Currency: crm.Text, field.TaxIncluded: crm.Bool, field.Status: crm.Choice, field.PaymentStatus: crm.Choice,
+	field.Pipeline: crm.Choice, field.Stage: crm.Choice, field.ForecastCategory: crm.Choice, field.Result: crm.Choice,
+	field.Name: crm.Text, field.FromStage: crm.Choice, field.ToStage: crm.Choice,
+	field.Kind: crm.Choice, field.Sentiment: crm.Choice, field.ConvertedAt: crm.Instant,
+	field.Book: crm.Choice, field.Base: crm.Text, field.ValidFrom: crm.Date, field.ValidUntil: crm.Date,
+	field.Priority: crm.Choice, field.ServiceLevel: crm.Choice, field.Code: crm.Text,
+	field.Hours: crm.Text, field.Holidays: crm.Text, field.ClockChanges: crm.Text, field.TimeZone: crm.Text,
+	field.ClosedAt: crm.Instant, field.RespondedAt: crm.Instant, field.RespondBy: crm.Instant, field.ResolveBy: crm.Instant,
+	field.PausedAt: crm.Instant, field.Direction: crm.Choice, field.From: crm.Choice,
+	field.Site: crm.Text, field.Approval: crm.Choice, field.Shortfall: crm.Text,
+	field.ApprovalReason: crm.Text, field.Condition: crm.Choice,
+	field.OrderDate: crm.Date, field.ShippedDate: crm.Date, field.ShipmentStatus: crm.Choice, field.InvoiceStatus: crm.Choice,
+	field.Escalated: crm.Bool, field.Done: crm.Bool, field.Repeat: crm.Choice, field.DueDate: crm.Date,
+	field.RepeatFrom: crm.Date, field.RepeatUntil: crm.Date, field.OriginalDueDate: crm.Date, field.At: crm.Instant,
 }
 
 func (e entity) compatibleField(name string) *crm.Field {
@@ -165,7 +167,7 @@ func (e entity) parent(r *crm.Record) crm.RecordID { return e.Row(r).Link(e.Pare
 func (e entity) children(d *decide.Draft, parent crm.RecordID, name string) iter.Seq2[*crm.Record, error] {
 	c := e.entityNamed(d, name)
 	if c.isPayment() && e.Name == "invoice" {
-		return d.Children(crm.Child{Entity: c.Entity, Field: c.Field("invoice")}, parent)
+		return d.Children(crm.Child{Entity: c.Entity, Field: c.Field(field.Invoice)}, parent)
 	}
 	if !c.isChildOf(e.Name) {
 		return func(func(*crm.Record, error) bool) {}

@@ -3,20 +3,21 @@ package derive
 import (
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/decide"
+	"github.com/tradepost-crm/tradepost/crm/field"
 )
 
 // classifyFeedback sets the sentiment of each changed survey response.
 func classifyFeedback(d *decide.Draft) error {
 	for was, now := range d.Changes() {
 		e := entityOf(d, now)
-		if e.name() != "feedback" || now.Deleted || !e.fieldsChanged(was, now, []string{"kind", "score", "sentiment"}) {
+		if e.name() != "feedback" || now.Deleted || !e.fieldsChanged(was, now, []string{field.Kind, field.Score, field.Sentiment}) {
 			continue
 		}
 		var v crm.Value
-		if s := sentiment(e.value(now, "kind").Str(), e.value(now, "score")); s != "" {
+		if s := sentiment(e.value(now, field.Kind).Str(), e.value(now, field.Score)); s != "" {
 			v = crm.ChoiceValue(s)
 		}
-		e.setIfValid(d, now, "sentiment", v)
+		e.setIfValid(d, now, field.Sentiment, v)
 	}
 	return nil
 }

@@ -3,17 +3,18 @@ package derive
 import (
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/decide"
+	"github.com/tradepost-crm/tradepost/crm/field"
 )
 
 // isFile reports whether e is the entity of file attachments.
 func (e entity) isFile() bool {
-	return e.name() == "file" && e.isChildOf("account") && e.Field("entity") != nil && e.Field("record") != nil
+	return e.name() == "file" && e.isChildOf("account") && e.Field(field.Entity) != nil && e.Field(field.Record) != nil
 }
 
 // placeFile gives a file the territory and account of the record that it is attached to.
 func (e entity) placeFile(d *decide.Draft, file *crm.Record) error {
-	targetEntity := e.entityNamed(d, e.Row(file).Text("entity"))
-	id, parseErr := crm.ParseRecordID(e.Row(file).Text("record"))
+	targetEntity := e.entityNamed(d, e.Row(file).Text(field.Entity))
+	id, parseErr := crm.ParseRecordID(e.Row(file).Text(field.Record))
 	if targetEntity.Entity == nil || parseErr != nil {
 		return nil
 	}
@@ -42,7 +43,7 @@ func (e entity) moveFiles(d *decide.Draft, r *crm.Record) error {
 	if fileEntity.Entity == nil || !fileEntity.isFile() {
 		return nil
 	}
-	for file, err := range d.Before().Having(fileEntity.Entity, fileEntity.Field("record"), crm.TextValue(r.ID.String())) {
+	for file, err := range d.Before().Having(fileEntity.Entity, fileEntity.Field(field.Record), crm.TextValue(r.ID.String())) {
 		if err == nil {
 			err = fileEntity.placeFile(d, file)
 		}

@@ -5,6 +5,7 @@ import (
 
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/decide"
+	"github.com/tradepost-crm/tradepost/crm/field"
 	"github.com/tradepost-crm/tradepost/crm/invariant"
 )
 
@@ -18,8 +19,8 @@ type fulfillmentKind struct {
 }
 
 var fulfillmentKinds = [...]fulfillmentKind{
-	{"shipment", []string{"in_transit", "delivered"}, "shipped", "shipment_status"},
-	{"invoice", []string{"draft", "issued"}, "invoiced", "invoice_status"},
+	{"shipment", []string{"in_transit", "delivered"}, field.Shipped, field.ShipmentStatus},
+	{"invoice", []string{"draft", "issued"}, field.Invoiced, field.InvoiceStatus},
 }
 
 // fulfillmentEntities are the entities whose changes can affect fulfillment.
@@ -27,7 +28,7 @@ var fulfillmentEntities = []string{"order", "order_line", "shipment", "shipment_
 
 // counts reports whether the document r counts toward the fulfilled quantities.
 func (f fulfillmentKind) counts(doc entity, r *crm.Record) bool {
-	return slices.Contains(f.activeStatuses, doc.value(r, "status").Str()) && !invariant.FullyCredited(doc.Entity, r)
+	return slices.Contains(f.activeStatuses, doc.value(r, field.Status).Str()) && !invariant.FullyCredited(doc.Entity, r)
 }
 
 // updateFulfillment recomputes the shipped and invoiced quantities of order lines. An entered shipped
@@ -52,18 +53,18 @@ func updateFulfillment(d *decide.Draft) error {
 	for was, now := range d.Changes() {
 		switch {
 		case now.Entity == line.ID:
-			needsUpdate := was != nil || line.anySet(now, "shipped", "invoiced")
+			needsUpdate := was != nil || line.anySet(now, field.Shipped, field.Invoiced)
 			if !needsUpdate { // the order still needs an update if it has a shipment or invoice status; most imported orders have neither
 				parent, err := d.Record(order.ID, line.parent(now))
 				if err != nil {
 					return err
 				}
-				needsUpdate = parent != nil && order.anySet(parent, "shipment_status", "invoice_status")
+				needsUpdate = parent != nil && order.anySet(parent, field.ShipmentStatus, field.InvoiceStatus)
 			}
 			if needsUpdate {
-				orders.addParent(d, line, was, now, []string{"quantity", "shipped", "invoiced"})
+				orders.addParent(d, line, was, now, []string{field.Quantity, field.Shipped, field.Invoiced})
 			}
-		case now.Entity == order.ID && was != nil && order.fieldsChanged(was, now, []string{"status"}):
+		case now.Entity == order.ID && was != nil && order.fieldsChanged(was, now, []string{field.Status}):
 			orders.add(now.ID, order, 0)
 		}
 	}
@@ -84,7 +85,7 @@ func (e entity) anySet(r *crm.Record, names ...string) bool {
 // lines.
 func (f fulfillmentKind) lineEntity(d *decide.Draft, line entity) entity {
 	docLine := line.entityNamed(d, f.docEntity+lineSuffix)
-	if !docLine.isChildOf(f.docEntity) || docLine.Field("order_line") == nil || docLine.Field("order_line").Target != line.Name {
+	if !docLine.isChildOf(f.docEntity) || docLine.Field(field.OrderLine) == nil || docLine.Field(field.OrderLine).Target != line.Name {
 		return entity{}
 	}
 	return docLine
@@ -97,24 +98,25 @@ func (f fulfillmentKind) affectedLines(d *decide.Draft, line entity) (lines reco
 		return lines, nil
 	}
 	lineChanged := func(was, now *crm.Record) bool {
-		return docLine.fieldsChanged(was, now, []string{"quantity"}) ||
-			docLine.Row(was).Link("order_line") != docLine.Row(now).Link("order_line")
+		return docLine.fieldsChanged(was, now, []string{field.Quantity}) ||
+			docLine.Row(was).Link(field.OrderLine) != docLine.Row(now).Link(field.OrderLine)
 	}
 	for was, now := range d.Changes() {
 		switch {
 		case now.Entity == docLine.ID && lineChanged(was, now):
-			lines.add(docLine.Row(now).Link("order_line"), line, 0)
+			lines.add(docLine.Row(now).Link(field.OrderLine), line, 0)
 			if was != nil {
-				lines.add(docLine.Row(was).Link("order_line"), line, 0)
+				lines.add(docLine.Row(was).Link(field.OrderLine), line, 0)
 			}
 		case now.Entity == line.ID && (was != nil || !line.value(now, f.quantityField).IsNull()) && line.fieldsChanged(was, now, []string{f.quantityField}):
 			lines.add(now.ID, line, 0)
-		case now.Entity == doc.ID && was != nil && (doc.fieldsChanged(was, now, []string{"status"}) || f.counts(doc, was) != f.counts(doc, now)):
+		case now.Entity == doc.ID && was != nil &&
+			(doc.fieldsChanged(was, now, []string{field.Status}) || f.counts(doc, was) != f.counts(doc, now)):
 			for l, err := range doc.children(d, now.ID, docLine.Name) {
 				if err != nil {
 					return lines, err
 				}
-				lines.add(docLine.Row(l).Link("order_line"), line, 0)
+				lines.add(docLine.Row(l).Link(field.OrderLine), line, 0)
 			}
 		}
 	}
@@ -127,7 +129,7 @@ func (f fulfillmentKind) isReferenced(d *decide.Draft, line entity, r *crm.Recor
 	if docLine.Entity == nil {
 		return false, nil
 	}
-	for _, err := range d.Children(crm.Child{Entity: docLine.Entity, Field: docLine.Field("order_line")}, r.ID) {
+	for _, err := range d.Children(crm.Child{Entity: docLine.Entity, Field: docLine.Field(field.OrderLine)}, r.ID) {
 		return err == nil, err
 	}
 	return false, nil
@@ -141,7 +143,7 @@ func (f fulfillmentKind) updateQuantity(d *decide.Draft, item *recomputeItem) er
 	}
 	docLine, doc := f.lineEntity(d, item.e), item.e.entityNamed(d, f.docEntity)
 	sum, referenced := crm.DecimalValue(0, 0, ""), false
-	for l, err := range d.Children(crm.Child{Entity: docLine.Entity, Field: docLine.Field("order_line")}, r.ID) {
+	for l, err := range d.Children(crm.Child{Entity: docLine.Entity, Field: docLine.Field(field.OrderLine)}, r.ID) {
 		if err != nil {
 			return err
 		}
@@ -153,7 +155,7 @@ func (f fulfillmentKind) updateQuantity(d *decide.Draft, item *recomputeItem) er
 		if parent == nil || parent.Deleted || !f.counts(doc, parent) {
 			continue
 		}
-		next, ok := plus(sum, docLine.value(l, "quantity"))
+		next, ok := plus(sum, docLine.value(l, field.Quantity))
 		if !ok {
 			return reject(d, doc, parent, &crm.Error{Code: crm.CodeInvalid, Message: "the total quantity is too large; check the quantities"})
 		}
@@ -188,7 +190,9 @@ func (e entity) updateOrderProgress(d *decide.Draft, item *recomputeItem) error 
 		}
 		e.setIfValid(d, r, f.statusField, v)
 	}
-	return e.updateShippedStatus(d, r.ID, slices.ContainsFunc(lines, func(l *crm.Record) bool { return line.anyDerived(l, []string{"shipped"}) }))
+	return e.updateShippedStatus(d, r.ID, slices.ContainsFunc(lines, func(l *crm.Record) bool {
+		return line.anyDerived(l, []string{field.Shipped})
+	}))
 }
 
 // fulfillmentStatus compares the fulfilled quantity in each line's quantityField with the ordered
@@ -196,7 +200,7 @@ func (e entity) updateOrderProgress(d *decide.Draft, item *recomputeItem) error 
 func (e entity) fulfillmentStatus(lines []*crm.Record, quantityField string) string {
 	none, all, exceeded := true, true, false
 	for _, l := range lines {
-		ordered, n := e.value(l, "quantity"), e.value(l, quantityField)
+		ordered, n := e.value(l, field.Quantity), e.value(l, quantityField)
 		if ordered.Int() <= 0 {
 			continue // returned goods and text-only lines
 		}
@@ -221,23 +225,23 @@ func (e entity) updateShippedStatus(d *decide.Draft, id crm.RecordID, hasShipmen
 	if err != nil {
 		return err
 	}
-	status, progress := e.value(r, "status").Str(), e.value(r, "shipment_status").Str()
+	status, progress := e.value(r, field.Status).Str(), e.value(r, field.ShipmentStatus).Str()
 	fullyShipped := progress == "all" || progress == "too_much"
 	switch {
 	case hasShipments && fullyShipped && status == "confirmed":
-		e.setIfValid(d, r, "status", crm.ChoiceValue("shipped"))
-		if e.hasEnteredValue(r, "shipped_date") {
+		e.setIfValid(d, r, field.Status, crm.ChoiceValue("shipped"))
+		if e.hasEnteredValue(r, field.ShippedDate) {
 			return nil
 		}
 		last, err := e.lastShippedDate(d, id)
 		if err != nil {
 			return err
 		}
-		e.setIfValid(d, r, "shipped_date", last)
-	case !fullyShipped && status == "shipped" && e.anyDerived(r, []string{"status"}):
-		e.setIfValid(d, r, "status", crm.ChoiceValue("confirmed"))
-		if e.anyDerived(r, []string{"shipped_date"}) {
-			e.setIfValid(d, r, "shipped_date", crm.Value{})
+		e.setIfValid(d, r, field.ShippedDate, last)
+	case !fullyShipped && status == "shipped" && e.anyDerived(r, []string{field.Status}):
+		e.setIfValid(d, r, field.Status, crm.ChoiceValue("confirmed"))
+		if e.anyDerived(r, []string{field.ShippedDate}) {
+			e.setIfValid(d, r, field.ShippedDate, crm.Value{})
 		}
 	}
 	return nil
@@ -250,8 +254,8 @@ func (e entity) lastShippedDate(d *decide.Draft, id crm.RecordID) (last crm.Valu
 		if err != nil {
 			return last, err
 		}
-		if slices.Contains(fulfillmentKinds[0].activeStatuses, shipment.value(r, "status").Str()) {
-			last = maxValue(last, shipment.value(r, "shipped_date"))
+		if slices.Contains(fulfillmentKinds[0].activeStatuses, shipment.value(r, field.Status).Str()) {
+			last = maxValue(last, shipment.value(r, field.ShippedDate))
 		}
 	}
 	return last, nil

@@ -8,6 +8,7 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/decide"
 	"github.com/tradepost-crm/tradepost/crm/decimal"
+	"github.com/tradepost-crm/tradepost/crm/field"
 )
 
 // keepImportedTotals is the last step of updateDocument for a document that was imported as issued and has an
@@ -19,8 +20,8 @@ func (e entity) keepImportedTotals(d *decide.Draft, r *crm.Record, line entity, 
 	if was, _, previous := e.previousState(d, r, line, lines); len(lines) > len(previous) {
 		before, err := e.totals(was, line, previous)
 		wasComplete := err == nil && slices.ContainsFunc(previous, line.hasAmount) && crm.Compare(before.Total, t.Total) != 0 &&
-			before.Total.Rat().Cmp(e.value(r, "imported_total").Rat()) == 0
-		if _, err := commonCurrency("", e.value(r, "imported_total"), t.Total); err != nil {
+			before.Total.Rat().Cmp(e.value(r, field.ImportedTotal).Rat()) == 0
+		if _, err := commonCurrency("", e.value(r, field.ImportedTotal), t.Total); err != nil {
 			return reject(d, e, r, err)
 		}
 		if order > 0 || wasComplete {
@@ -44,14 +45,14 @@ func (e entity) keepImportedTotals(d *decide.Draft, r *crm.Record, line entity, 
 // total. The source system may have rounded the tax per line, so the comparison has a tolerance of one minor unit
 // per taxed line.
 func (e entity) compareWithImported(r *crm.Record, line entity, lines []*crm.Record, t Totals) int {
-	imported := e.value(r, "imported_total").Rat()
+	imported := e.value(r, field.ImportedTotal).Rat()
 	diff := new(big.Rat).Sub(t.Total.Rat(), imported)
-	if e.value(r, "discount").IsNull() && e.hasEnteredValue(r, "discount_amount") {
-		diff.Sub(diff, e.value(r, "discount_amount").Rat())
+	if e.value(r, field.Discount).IsNull() && e.hasEnteredValue(r, field.DiscountAmount) {
+		diff.Sub(diff, e.value(r, field.DiscountAmount).Rat())
 	}
 	taxed := new(big.Int)
 	for _, l := range lines {
-		if line.value(l, "tax_rate").Int() != 0 {
+		if line.value(l, field.TaxRate).Int() != 0 {
 			taxed.Add(taxed, one.n)
 		}
 	}
@@ -69,5 +70,5 @@ func (e entity) compareWithImported(r *crm.Record, line entity, lines []*crm.Rec
 func IsCalculatedTotal(e *crm.Entity, r *crm.Record, f *crm.Field) bool {
 	c := r.Cell(f.ID)
 	return c != nil && c.Stamp.Derived() && c.Value.Int() != 0 &&
-		(slices.Contains(entity{e}.totalFields(), f.Name) || f.Name == "amount" && strings.HasSuffix(e.Name, lineSuffix))
+		(slices.Contains(entity{e}.totalFields(), f.Name) || f.Name == field.Amount && strings.HasSuffix(e.Name, lineSuffix))
 }

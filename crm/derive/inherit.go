@@ -3,6 +3,7 @@ package derive
 import (
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/decide"
+	"github.com/tradepost-crm/tradepost/crm/field"
 )
 
 // An inheritance names a field that a new record takes from a linked record, unless it has a value of its
@@ -14,10 +15,10 @@ type inheritance struct {
 
 // inheritances holds the inheritance of each entity that has one.
 var inheritances = map[string]inheritance{
-	"quote":   {"payment_terms", []string{"account"}},
-	"order":   {"payment_terms", []string{"quote", "account"}},
-	"invoice": {"payment_terms", []string{"order", "account"}},
-	"payment": {"account", []string{"invoice"}},
+	"quote":   {"payment_terms", []string{field.Account}},
+	"order":   {"payment_terms", []string{field.Quote, field.Account}},
+	"invoice": {field.PaymentTerms, []string{field.Order, field.Account}},
+	"payment": {field.Account, []string{field.Invoice}},
 }
 
 // inherited returns the value that the new record r inherits, or a Null value. load returns nil for an

@@ -16,6 +16,7 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/decide"
 	"github.com/tradepost-crm/tradepost/crm/decimal"
+	"github.com/tradepost-crm/tradepost/crm/field"
 )
 
 // hashedFields are the content of a document and its lines, except for links, which a merge changes, and the number,
@@ -65,7 +66,7 @@ func (e entity) storeSnapshot(d *decide.Draft, was, now *crm.Record) error {
 	if err != nil {
 		return reject(d, e, now, err)
 	}
-	f := e.Field("snapshot")
+	f := e.Field(field.Snapshot)
 	supplied := printed != nil && d.SetByOp(now, f)
 	if !supplied {
 		printed = reviewedSnapshot(d, now)
@@ -182,7 +183,7 @@ func (e entity) changedElsewhere(d *decide.Draft, doc *crm.Record) (map[string]b
 			}
 		}
 	}
-	content, names, edited := slices.Concat(hashedFields, basisFields, []string{"product"}), map[string]bool{}, false
+	content, names, edited := slices.Concat(hashedFields, basisFields, []string{field.Product}), map[string]bool{}, false
 	for _, r := range records {
 		for _, c := range r.Cells {
 			stamp := c.Stamp
@@ -197,7 +198,7 @@ func (e entity) changedElsewhere(d *decide.Draft, doc *crm.Record) (map[string]b
 	if !edited {
 		return nil, nil
 	}
-	names["product"] = names["product"] || names["description"] // a description is printed instead of the product
+	names[field.Product] = names[field.Product] || names[field.Description] // a description is printed instead of the product
 	return names, nil
 }
 
@@ -205,8 +206,8 @@ func (e entity) changedElsewhere(d *decide.Draft, doc *crm.Record) (map[string]b
 func (s *Snapshot) update(doc crm.Row, current *Snapshot, keys []string) {
 	changed := func(key string) bool { return slices.Contains(keys, key) }
 	tax := doc.Entity.Name + ".tax_amount"
-	staleTax := changed("currency") || changed("invoice_date")
-	if !staleTax && changed("tax_amount") {
+	staleTax := changed(field.Currency) || changed(field.InvoiceDate)
+	if !staleTax && changed(field.TaxAmount) {
 		staleTax = doc.Entity.Name != "invoice" || !s.reconvertTax(doc)
 	}
 	stale := func(key string) bool {
@@ -214,7 +215,7 @@ func (s *Snapshot) update(doc crm.Row, current *Snapshot, keys []string) {
 		case strings.HasPrefix(key, tax):
 			return staleTax
 		case source == doc.Entity.Name:
-			return changed("payment_terms")
+			return changed(field.PaymentTerms)
 		case source == "tax_rate":
 			return s.Texts[key] == ""
 		default:
@@ -223,7 +224,7 @@ func (s *Snapshot) update(doc crm.Row, current *Snapshot, keys []string) {
 	}
 	replaceKeys(s.Texts, current.Texts, stale)
 	replaceKeys(s.Addresses, current.Addresses, stale)
-	if changed("contact") {
+	if changed(field.Contact) {
 		s.Language = current.Language
 	}
 	s.Basis, s.Content = current.Basis, current.Content
@@ -240,13 +241,13 @@ func replaceKeys[V any](dst, src map[string]V, matches func(string) bool) {
 
 // reconvertTax converts the tax of doc at the rate that s prints. It reports false if there is no rate or no tax.
 func (s *Snapshot) reconvertTax(doc crm.Row) bool {
-	key, tax := doc.Entity.Name+".tax_amount", doc.Value("tax_amount")
+	key, tax := doc.Entity.Name+".tax_amount", doc.Value(field.TaxAmount)
 	number := &crm.Field{Kind: crm.Decimal}
 	rate, err := number.ParseText(s.Texts[key+".rate"])
 	if err != nil || rate.Int() <= 0 || tax.Int() == 0 {
 		return false
 	}
-	old, err := doc.Entity.Field("tax_amount").ParseText(s.Texts[key])
+	old, err := doc.Entity.Field(field.TaxAmount).ParseText(s.Texts[key])
 	amount := new(big.Rat).Quo(tax.Rat(), rate.Rat())
 	n := decimal.HalfAway(new(big.Int).Mul(amount.Num(), decimal.Pow10(int(old.Scale()))), amount.Denom())
 	if err != nil || !n.IsInt64() {

@@ -5,6 +5,7 @@ import (
 
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/decide"
+	"github.com/tradepost-crm/tradepost/crm/field"
 )
 
 // personChildren are the entities whose records belong to either a contact or a lead.
@@ -23,7 +24,7 @@ func followConversions(d *decide.Draft) error {
 			if err = e.passOptOuts(d, was, now); err == nil {
 				err = e.passChildren(d, was, now)
 			}
-		case slices.Contains(personChildren, e.name()) && (was == nil || e.Row(was).Link("lead") != e.Row(now).Link("lead")):
+		case slices.Contains(personChildren, e.name()) && (was == nil || e.Row(was).Link(field.Lead) != e.Row(now).Link(field.Lead)):
 			err = e.followLead(d, now)
 		}
 		if err != nil {
@@ -51,11 +52,11 @@ func (e entity) linkedRecord(d *decide.Draft, r *crm.Record, name string) (*crm.
 // converted and whenever one is set afterward. The author's site need not hold the contact's territory: the
 // edit of the lead is accepted, so the opt-out must not be lost.
 func (e entity) passOptOuts(d *decide.Draft, was, lead *crm.Record) error {
-	record, err := e.linkedRecord(d, lead, "converted_contact")
+	record, err := e.linkedRecord(d, lead, field.ConvertedContact)
 	if record == nil || err != nil {
 		return err
 	}
-	contact, isConversion := entityOf(d, record), isWritten(was, lead, e.Field("converted_contact"))
+	contact, isConversion := entityOf(d, record), isWritten(was, lead, e.Field(field.ConvertedContact))
 	for _, from := range e.Fields {
 		to, v := contact.Field(from.Name), lead.Value(from.ID)
 		if to != nil && to.Kind == from.Kind && to.IsOptOut(v) && !to.Stricter(record.Value(to.ID), v) && (isConversion || isWritten(was, lead, from)) {
@@ -80,9 +81,9 @@ func isWritten(was, now *crm.Record, f *crm.Field) bool {
 func (e entity) passChildren(d *decide.Draft, was, lead *crm.Record) error {
 	var previous crm.RecordID
 	if was != nil {
-		previous = e.Row(was).Link("converted_contact")
+		previous = e.Row(was).Link(field.ConvertedContact)
 	}
-	if previous == e.Row(lead).Link("converted_contact") {
+	if previous == e.Row(lead).Link(field.ConvertedContact) {
 		return nil
 	}
 	children, err := e.recordsAbout(d, lead, personChildren...)
@@ -91,7 +92,7 @@ func (e entity) passChildren(d *decide.Draft, was, lead *crm.Record) error {
 	}
 	for _, c := range children {
 		child := entityOf(d, c)
-		if id := child.Row(c).Link("contact"); id.IsZero() || id == previous {
+		if id := child.Row(c).Link(field.Contact); id.IsZero() || id == previous {
 			if err := child.placeChild(d, c, lead); err != nil {
 				return err
 			}
@@ -103,11 +104,11 @@ func (e entity) passChildren(d *decide.Draft, was, lead *crm.Record) error {
 // followLead calls placeChild for a child that is new, or that a merge or unmerge moved to another lead. A
 // child that already has a contact keeps it, unless the lead is no longer converted.
 func (e entity) followLead(d *decide.Draft, child *crm.Record) error {
-	lead, err := e.linkedRecord(d, child, "lead")
+	lead, err := e.linkedRecord(d, child, field.Lead)
 	if lead == nil || err != nil {
 		return err
 	}
-	if !e.Row(child).Link("contact").IsZero() && !entityOf(d, lead).Row(lead).Link("converted_contact").IsZero() {
+	if !e.Row(child).Link(field.Contact).IsZero() && !entityOf(d, lead).Row(lead).Link(field.ConvertedContact).IsZero() {
 		return nil
 	}
 	return e.placeChild(d, child, lead)
@@ -124,7 +125,7 @@ func (e entity) placeChild(d *decide.Draft, child, lead *crm.Record) error {
 	if c := child.Cell(f.ID); c != nil && !c.Value.IsNull() && !c.Stamp.Derived() {
 		return nil
 	}
-	contact, err := entityOf(d, lead).linkedRecord(d, lead, "converted_contact")
+	contact, err := entityOf(d, lead).linkedRecord(d, lead, field.ConvertedContact)
 	if err != nil {
 		return err
 	}

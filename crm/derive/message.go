@@ -5,6 +5,7 @@ import (
 
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/decide"
+	"github.com/tradepost-crm/tradepost/crm/field"
 )
 
 // applyMessages sets the sender of each new message. The first message from the company sets the case's
@@ -19,7 +20,7 @@ func applyMessages(d *decide.Draft) error {
 		if strings.HasPrefix(now.Value(crm.FieldCreatedBy).Str(), crm.CustomerPrefix) {
 			from = "customer"
 		}
-		e.setIfValid(d, now, "from", crm.ChoiceValue(from))
+		e.setIfValid(d, now, field.From, crm.ChoiceValue(from))
 		c, err := d.Record(caseEntity.ID, e.parent(now))
 		if err != nil {
 			return err
@@ -31,8 +32,8 @@ func applyMessages(d *decide.Draft) error {
 		// An imported message without created_at has no known time.
 		case from == "company" && (!d.IsImport() || d.SetByOp(now, e.FieldByID(crm.FieldCreatedAt))):
 			caseEntity.recordResponse(d, c, now.Value(crm.FieldCreatedAt))
-		case from == "customer" && caseState(caseEntity.value(c, "status").Str()) == "waits":
-			caseEntity.setIfValid(d, c, "status", crm.ChoiceValue("assigned"))
+		case from == "customer" && caseState(caseEntity.value(c, field.Status).Str()) == "waits":
+			caseEntity.setIfValid(d, c, field.Status, crm.ChoiceValue("assigned"))
 		}
 	}
 	return nil

@@ -7,6 +7,7 @@ import (
 
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/decide"
+	"github.com/tradepost-crm/tradepost/crm/field"
 )
 
 // An orderChange is an order whose reservations must be recomputed.
@@ -46,11 +47,11 @@ func (x *quotaTracker) markBillingChanged(order crm.RecordID) {
 func (e entity) setAuthorSite(d *decide.Draft, r *crm.Record) error {
 	site, links := d.Site(), &linkReader{schema: d.Schema()}
 	if item := reviewedEdit(d); item != nil && d.AtMaster() {
-		if node := links.first(d.Before(), "node", "number", item.Value(crm.ReviewNode)); node.Record != nil {
-			site = node.Text("site")
+		if node := links.first(d.Before(), "node", field.Number, item.Value(crm.ReviewNode)); node.Record != nil {
+			site = node.Text(field.Site)
 		}
 	}
-	e.setIfValid(d, r, "site", crm.TextValue(site))
+	e.setIfValid(d, r, field.Site, crm.TextValue(site))
 	return links.err
 }
 
@@ -62,26 +63,28 @@ func (x *quotaTracker) collectOrder(was, now *crm.Record) error {
 	if was != nil {
 		before = was
 	}
-	if e.value(now, "site").IsNull() && was == nil {
+	if e.value(now, field.Site).IsNull() && was == nil {
 		if err := e.setAuthorSite(x.Draft, now); err != nil {
 			return err
 		}
 	}
-	approvalChanged := !e.value(now, "approval").Equal(e.value(before, "approval")) && x.setByMutation(e, now, "approval")
+	approvalChanged := !e.value(now, field.Approval).Equal(e.value(before, field.Approval)) && x.setByMutation(e, now, field.Approval)
 	switch {
 	case x.AtMaster() || !approvalChanged:
 	case was == nil: // a new order imported from another cluster: discard its approval
 		approvalChanged = false
-		e.setIfValid(x.Draft, now, "approval", crm.Value{})
+		e.setIfValid(x.Draft, now, field.Approval, crm.Value{})
 	default:
 		return reject(x.Draft, e, now, &crm.Error{Code: crm.CodeForbidden, Message: "only head office can approve orders: run the command against a master"})
 	}
-	stateChanged := e.fieldsChanged(was, now, []string{"status", "site", "approval"})
-	if !stateChanged && !e.fieldsChanged(was, now, []string{"total"}) && e.Row(before).Link("account") == e.Row(now).Link("account") {
+	stateChanged := e.fieldsChanged(was, now, []string{field.Status, field.Site, field.Approval})
+	if !stateChanged && !e.fieldsChanged(was, now, []string{field.Total}) &&
+		e.Row(before).Link(field.Account) == e.Row(now).Link(field.Account) {
 		return nil
 	}
 	change := x.orderChange(now.ID)
-	change.recomputeAllLines, change.approved = stateChanged && was != nil, approvalChanged && e.value(now, "approval").Str() == "approved"
+	change.recomputeAllLines, change.approved = stateChanged && was != nil, approvalChanged &&
+		e.value(now, field.Approval).Str() == "approved"
 	return nil
 }
 
@@ -110,7 +113,7 @@ func (x *quotaTracker) inventoryPhase(order *crm.Record) string {
 	if order == nil || order.Deleted {
 		return ""
 	}
-	return inventoryPhaseOf(x.order.value(order, "status").Str())
+	return inventoryPhaseOf(x.order.value(order, field.Status).Str())
 }
 
 // loadOrder reads the order and the lines to recompute. It reads all lines if the order's state changed or
@@ -121,7 +124,7 @@ func (x *quotaTracker) loadOrder(change *orderChange) (err error) {
 		return err
 	}
 	change.was = x.before(change.now)
-	if change.recomputeAllLines || !x.order.value(change.now, "approval").IsNull() {
+	if change.recomputeAllLines || !x.order.value(change.now, field.Approval).IsNull() {
 		changed := map[crm.RecordID]bool{}
 		for _, demand := range change.lines {
 			changed[demand.line.ID] = true
@@ -181,9 +184,9 @@ func (x *quotaTracker) updateApproval(change *orderChange) error {
 	if n := len(change.shortfalls) - maxShortfalls; n > 0 {
 		shortfallText += fmt.Sprintf("; and %d more", n)
 	}
-	state := e.value(change.now, "approval").Str()
-	wasUnapproved := change.was != nil && slices.Contains([]string{"waiting", "refused"}, e.value(change.was, "approval").Str())
-	approvalChanged := change.was != nil && e.value(change.was, "approval").Str() != state
+	state := e.value(change.now, field.Approval).Str()
+	wasUnapproved := change.was != nil && slices.Contains([]string{"waiting", "refused"}, e.value(change.was, field.Approval).Str())
+	approvalChanged := change.was != nil && e.value(change.was, field.Approval).Str() != state
 	approval := "waiting"
 	fail := func(code crm.Code, message string) error {
 		return reject(x.Draft, e, change.now, &crm.Error{Code: code, Message: message})
@@ -202,17 +205,17 @@ func (x *quotaTracker) updateApproval(change *orderChange) error {
 	case state == "refused" && approvalChanged:
 		approval = state
 	}
-	if approval == state && shortfallText == e.value(change.now, "shortfall").Str() {
+	if approval == state && shortfallText == e.value(change.now, field.Shortfall).Str() {
 		return nil
 	}
 	v := crm.Value{}
 	if approval != "" {
 		v = crm.ChoiceValue(approval)
 	}
-	e.setIfValid(x.Draft, change.now, "approval", v)
-	e.setIfValid(x.Draft, change.now, "shortfall", crm.TextValue(shortfallText))
+	e.setIfValid(x.Draft, change.now, field.Approval, v)
+	e.setIfValid(x.Draft, change.now, field.Shortfall, crm.TextValue(shortfallText))
 	if state != approval {
-		e.setIfValid(x.Draft, change.now, "approval_reason", crm.Value{})
+		e.setIfValid(x.Draft, change.now, field.ApprovalReason, crm.Value{})
 	}
 	return nil
 }

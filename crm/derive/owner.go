@@ -5,13 +5,14 @@ import (
 
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/decide"
+	"github.com/tradepost-crm/tradepost/crm/field"
 )
 
 // assignOwners makes the creator the owner of each new record that has none. Only a user can be an owner,
 // so the records of customers, service accounts and the system stay unowned.
 func assignOwners(d *decide.Draft) error {
 	user := entity{d.Schema().Entity("user")}
-	if user.Entity == nil || user.Field("email") == nil || !user.Field("email").Unique {
+	if user.Entity == nil || user.Field(field.Email) == nil || !user.Field(field.Email).Unique {
 		return nil
 	}
 	users := map[string]*crm.Record{} // by email address; nil: not a user
@@ -27,13 +28,13 @@ func assignOwners(d *decide.Draft) error {
 		creator, known := users[actor]
 		if !known {
 			var err error
-			if creator, err = d.Lookup(user.Entity, user.Field("email"), crm.EmailValue(actor)); err != nil {
+			if creator, err = d.Lookup(user.Entity, user.Field(field.Email), crm.EmailValue(actor)); err != nil {
 				return err
 			}
 			users[actor] = creator
 		}
 		if creator != nil {
-			d.Enter(now, e.Field("owner").ID, crm.LinkValue(creator.ID))
+			d.Enter(now, e.Field(field.Owner).ID, crm.LinkValue(creator.ID))
 		}
 	}
 	return nil
@@ -45,7 +46,7 @@ func NeedsOwner(e *crm.Entity, r *crm.Record) bool {
 	if e == nil || e.System {
 		return false
 	}
-	switch f := e.Field("owner"); {
+	switch f := e.Field(field.Owner); {
 	case f == nil || f.Target != "user" || f.Retired || r.Cell(f.ID) != nil:
 		return false
 	case e.Name == "user": // the owner is the user's manager
@@ -53,5 +54,5 @@ func NeedsOwner(e *crm.Entity, r *crm.Record) bool {
 	case e.Owned: // owned records, such as lines, use their parent's owner, except for these two documents
 		return e.Name == "shipment" || e.Name == "return_order"
 	}
-	return e.Row(r).Link("queue").IsZero() // a case or task in a queue is waiting for a user to take it
+	return e.Row(r).Link(field.Queue).IsZero() // a case or task in a queue is waiting for a user to take it
 }

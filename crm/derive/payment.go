@@ -5,12 +5,13 @@ import (
 
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/decide"
+	"github.com/tradepost-crm/tradepost/crm/field"
 )
 
 // isPayment reports whether e is the entity of payments, which belong to an account and may be allocated
 // to an invoice.
 func (e entity) isPayment() bool {
-	return e.name() == "payment" && e.isChildOf("account") && e.Field("invoice") != nil && e.Field("invoice").Target == "invoice"
+	return e.name() == "payment" && e.isChildOf("account") && e.Field(field.Invoice) != nil && e.Field(field.Invoice).Target == "invoice"
 }
 
 // ParentLinks returns the links to the records that a record of e belongs to: its parent, if it has one,
@@ -20,7 +21,7 @@ func ParentLinks(e *crm.Entity) []*crm.Field {
 	case parent == nil:
 		return nil
 	case entity{e}.isPayment():
-		return []*crm.Field{parent, e.Field("invoice")}
+		return []*crm.Field{parent, e.Field(field.Invoice)}
 	default:
 		return []*crm.Field{parent}
 	}
@@ -35,11 +36,12 @@ func checkPayments(d *decide.Draft) error {
 		case now.Deleted && e.isPayment():
 			err = e.closeMismatch(d, now)
 		case now.Deleted:
-		case e.isPayment() && (was == nil || was.Deleted || e.parent(was) != e.parent(now) || e.Row(was).Link("invoice") != e.Row(now).Link("invoice")):
+		case e.isPayment() && (was == nil || was.Deleted || e.parent(was) != e.parent(now) ||
+			e.Row(was).Link(field.Invoice) != e.Row(now).Link(field.Invoice)):
 			if err = e.checkPayment(d, was, now); err == nil && was != nil {
 				err = e.closeMismatch(d, now)
 			}
-		case e.name() == "invoice" && was != nil && (was.Deleted || e.Row(was).Link("account") != e.Row(now).Link("account")):
+		case e.name() == "invoice" && was != nil && (was.Deleted || e.Row(was).Link(field.Account) != e.Row(now).Link(field.Account)):
 			err = e.checkPaymentsOf(d, was, now)
 		}
 		if err != nil {
@@ -56,7 +58,7 @@ func (e entity) checkPayment(d *decide.Draft, was, now *crm.Record) error {
 			return err
 		}
 	}
-	invoices, invoiceID := e.entityNamed(d, "invoice"), e.Row(now).Link("invoice")
+	invoices, invoiceID := e.entityNamed(d, "invoice"), e.Row(now).Link(field.Invoice)
 	if invoiceID.IsZero() {
 		if e.parent(now).IsZero() {
 			return d.Refuse(&crm.Error{Code: crm.CodeRequired, Item: e.Parent, Message: "a payment needs an account or an invoice"})
@@ -67,13 +69,13 @@ func (e entity) checkPayment(d *decide.Draft, was, now *crm.Record) error {
 	if invoice == nil || err != nil { // the masters reject a link to a missing record
 		return err
 	}
-	switch account := invoices.Row(invoice).Link("account"); {
+	switch account := invoices.Row(invoice).Link(field.Account); {
 	case account.IsZero() || account == e.parent(now):
 		return nil
 	case e.redirectedByMerge(was, now, e.Parent): // an unmerge does not separate a payment from its invoice
 		return e.setAccount(d, now, account)
 	case was != nil && was.Deleted: // the invoice moved while the payment was deleted
-		d.Set(now, e.Field("invoice").ID, crm.Value{})
+		d.Set(now, e.Field(field.Invoice).ID, crm.Value{})
 		return nil
 	}
 	return d.Collide(e.accountMismatch(d, now, invoice))
@@ -81,13 +83,13 @@ func (e entity) checkPayment(d *decide.Draft, was, now *crm.Record) error {
 
 // checkPaymentsOf checks the payments of an invoice that is restored or whose account has changed.
 func (e entity) checkPaymentsOf(d *decide.Draft, was, invoice *crm.Record) error {
-	payments, account := e.entityNamed(d, "payment"), e.Row(invoice).Link("account")
+	payments, account := e.entityNamed(d, "payment"), e.Row(invoice).Link(field.Account)
 	for p, err := range e.children(d, invoice.ID, "payment") {
 		switch {
 		case err != nil, account.IsZero():
-		case payments.Row(p).Link("account") == account:
+		case payments.Row(p).Link(field.Account) == account:
 			err = payments.closeMismatch(d, p)
-		case e.redirectedByMerge(was, invoice, "account"):
+		case e.redirectedByMerge(was, invoice, field.Account):
 			err = payments.setAccount(d, p, account)
 		default:
 			err = d.Collide(payments.accountMismatch(d, p, invoice))
@@ -115,9 +117,9 @@ func (e entity) closeMismatch(d *decide.Draft, payment *crm.Record) error {
 	if payment, err = d.Record(e.ID, payment.ID); err != nil {
 		return err
 	}
-	if invoices, id := e.entityNamed(d, "invoice"), e.Row(payment).Link("invoice"); !payment.Deleted && !id.IsZero() {
+	if invoices, id := e.entityNamed(d, "invoice"), e.Row(payment).Link(field.Invoice); !payment.Deleted && !id.IsZero() {
 		invoice, err := d.Record(invoices.ID, id)
-		if invoice == nil || err != nil || invoices.Row(invoice).Link("account") != e.parent(payment) {
+		if invoice == nil || err != nil || invoices.Row(invoice).Link(field.Account) != e.parent(payment) {
 			return err
 		}
 	}
@@ -127,7 +129,7 @@ func (e entity) closeMismatch(d *decide.Draft, payment *crm.Record) error {
 
 // accountMismatch describes a payment that is allocated to an invoice of another account.
 func (e entity) accountMismatch(d *decide.Draft, payment, invoice *crm.Record) decide.Collision {
-	unallocate := crm.Op{Kind: crm.OpPatch, Entity: e.ID, Record: payment.ID, Cells: []crm.Input{{Field: e.Field("invoice").ID}}}
+	unallocate := crm.Op{Kind: crm.OpPatch, Entity: e.ID, Record: payment.ID, Cells: []crm.Input{{Field: e.Field(field.Invoice).ID}}}
 	return decide.Collision{
 		Invariant: invariantPaymentAccount, Subject: payment, Related: []*crm.Record{invoice},
 		Refusal: "a payment and its invoice must belong to the same account; choose an invoice of the payment's account, or clear the payment's invoice first",
@@ -152,14 +154,14 @@ func (e entity) setAccount(d *decide.Draft, r *crm.Record, id crm.RecordID) erro
 
 // addInvoiceOf adds the invoices whose balance a changed payment affects.
 func (s *recomputeSet) addInvoiceOf(d *decide.Draft, e entity, was, now *crm.Record) {
-	invoices, id := e.entityNamed(d, "invoice"), e.Row(now).Link("invoice")
+	invoices, id := e.entityNamed(d, "invoice"), e.Row(now).Link(field.Invoice)
 	switch {
 	case was == nil:
 		s.add(id, invoices, 1)
-	case e.Row(was).Link("invoice") != id:
-		s.add(e.Row(was).Link("invoice"), invoices, 0)
+	case e.Row(was).Link(field.Invoice) != id:
+		s.add(e.Row(was).Link(field.Invoice), invoices, 0)
 		s.add(id, invoices, 1)
-	case e.fieldsChanged(was, now, []string{"amount"}):
+	case e.fieldsChanged(was, now, []string{field.Amount}):
 		s.add(id, invoices, 0)
 	}
 }

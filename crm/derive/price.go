@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/field"
 	"github.com/tradepost-crm/tradepost/crm/money"
 )
 
@@ -67,7 +68,7 @@ func (p pricing) amountsFor(op *crm.Op) (out []crm.Input, err error) {
 		return out, nil
 	}
 	price, err := p.priceOf(e, op)
-	if f := e.compatibleField("unit_price"); !price.IsNull() && f != nil && f.Check(price) == nil {
+	if f := e.compatibleField(field.UnitPrice); !price.IsNull() && f != nil && f.Check(price) == nil {
 		out = append(out, crm.Input{Field: f.ID, Value: price})
 	}
 	return out, err
@@ -77,7 +78,8 @@ func (p pricing) amountsFor(op *crm.Op) (out []crm.Input, err error) {
 // applies.
 func (p pricing) priceOf(line entity, op *crm.Op) (crm.Value, error) {
 	price := entity{p.view.Schema().Entity("price")}
-	if line.InputValue(op.Cells, "product").IsNull() || !line.InputValue(op.Cells, "unit_price").IsNull() || !line.InputValue(op.Cells, "amount").IsNull() || !price.isChildOf("product") {
+	if line.InputValue(op.Cells, field.Product).IsNull() || !line.InputValue(op.Cells, field.UnitPrice).IsNull() ||
+		!line.InputValue(op.Cells, field.Amount).IsNull() || !price.isChildOf("product") {
 		return crm.Value{}, nil
 	}
 	doc := entity{p.view.Schema().Entity(strings.TrimSuffix(line.Name, lineSuffix))}
@@ -85,15 +87,15 @@ func (p pricing) priceOf(line entity, op *crm.Op) (crm.Value, error) {
 	if err != nil {
 		return crm.Value{}, err
 	}
-	terms.quantity = line.InputValue(op.Cells, "quantity")
-	best, err := p.bookPrice(price, line.InputValue(op.Cells, "product").Link(), terms)
+	terms.quantity = line.InputValue(op.Cells, field.Quantity)
+	best, err := p.bookPrice(price, line.InputValue(op.Cells, field.Product).Link(), terms)
 	if !best.IsNull() || err != nil {
 		return best, err
 	}
-	if p.isImport || !line.InputValue(op.Cells, "order_line").IsNull() || !line.InputValue(op.Cells, "invoice_line").IsNull() { // the line records an earlier sale
+	if p.isImport || !line.InputValue(op.Cells, field.OrderLine).IsNull() || !line.InputValue(op.Cells, field.InvoiceLine).IsNull() { // the line records an earlier sale
 		return crm.Value{}, nil
 	}
-	return p.fallbackPrice(price, line.InputValue(op.Cells, "product").Link(), terms)
+	return p.fallbackPrice(price, line.InputValue(op.Cells, field.Product).Link(), terms)
 }
 
 // bookPrice returns the product's price record that fits the terms best, or Null.
@@ -110,7 +112,7 @@ func (p pricing) bookPrice(price entity, product crm.RecordID, terms priceTerms)
 	if best == nil {
 		return crm.Value{}, nil
 	}
-	return price.value(best, "price"), nil
+	return price.value(best, field.Price), nil
 }
 
 // fallbackPrice returns the product's list price if it is in the currency of the terms. Otherwise it converts the price
@@ -118,7 +120,7 @@ func (p pricing) bookPrice(price entity, product crm.RecordID, terms priceTerms)
 func (p pricing) fallbackPrice(price entity, id crm.RecordID, terms priceTerms) (crm.Value, error) {
 	products := entity{p.view.Schema().Entity("product")}
 	product, err := p.load(products.ID, id)
-	list, to := products.value(product, "unit_price"), terms.currency
+	list, to := products.value(product, field.UnitPrice), terms.currency
 	if to == "" || list.Currency() == to || err != nil {
 		return list, err
 	}
@@ -154,13 +156,13 @@ func (p pricing) termsFor(doc entity, id crm.RecordID) (t priceTerms, err error)
 	if err != nil {
 		return t, err
 	}
-	t.book, t.date = doc.Row(r).Text("price_book"), doc.documentDate(r, p.today).Int()
+	t.book, t.date = doc.Row(r).Text(field.PriceBook), doc.documentDate(r, p.today).Int()
 	if accounts := (entity{p.view.Schema().Entity("account")}); accounts.Entity != nil && t.book == "" {
-		account, err := p.load(accounts.ID, doc.Row(r).Link("account"))
+		account, err := p.load(accounts.ID, doc.Row(r).Link(field.Account))
 		if err != nil {
 			return t, err
 		}
-		t.book = accounts.Row(account).Text("price_book")
+		t.book = accounts.Row(account).Text(field.PriceBook)
 	}
 	t.currency, err = currencyDefaults{p.view.Schema(), p.load}.ofRecord(r)
 	return t, err
@@ -205,7 +207,7 @@ func (p pricing) addLineCurrency(e entity, doc *crm.Record) {
 		if op.Entity != line.ID || line.InputValue(op.Cells, line.Parent).Link() != doc.ID {
 			continue
 		}
-		if currency := cmp.Or(line.InputValue(op.Cells, "unit_price").Currency(), line.InputValue(op.Cells, "amount").Currency()); currency != "" {
+		if currency := cmp.Or(line.InputValue(op.Cells, field.UnitPrice).Currency(), line.InputValue(op.Cells, field.Amount).Currency()); currency != "" {
 			doc.SetCell(crm.Cell{Field: total.ID, Value: crm.DecimalValue(0, 0, currency)})
 			return
 		}
@@ -215,17 +217,18 @@ func (p pricing) addLineCurrency(e entity, doc *crm.Record) {
 // matches reports whether the price record r applies under the terms. Its price book must be t.book or
 // empty.
 func (t priceTerms) matches(price entity, r *crm.Record) bool {
-	book, from, until, minQuantity := t.bookOf(price, r), price.value(r, "valid_from"), price.value(r, "valid_until"), price.value(r, "min_quantity")
+	book, from, until, minQuantity := t.bookOf(price, r), price.value(r, field.ValidFrom), price.value(r,
+		field.ValidUntil), price.value(r, field.MinQuantity)
 	quantity := t.quantity
 	if quantity.IsNull() {
 		quantity = crm.DecimalValue(1, 0, "")
 	}
-	return (book == "" || book == crm.FoldCase(t.book)) && (t.currency == "" || price.value(r, "price").Currency() == t.currency) &&
+	return (book == "" || book == crm.FoldCase(t.book)) && (t.currency == "" || price.value(r, field.Price).Currency() == t.currency) &&
 		(from.IsNull() || from.Int() <= t.date) && (until.IsNull() || until.Int() >= t.date) && crm.Compare(minQuantity, quantity) <= 0
 }
 
 func (t priceTerms) bookOf(price entity, r *crm.Record) string {
-	return crm.FoldCase(price.value(r, "book").Str())
+	return crm.FoldCase(price.value(r, field.Book).Str())
 }
 
 // takesPrecedence reports whether price a takes precedence over b. It prefers the customer's price book,
@@ -234,8 +237,8 @@ func (t priceTerms) takesPrecedence(price entity, a, b *crm.Record) bool {
 	if aInBook, bInBook := t.bookOf(price, a) != "", t.bookOf(price, b) != ""; aInBook != bInBook {
 		return aInBook
 	}
-	if x, y := price.value(a, "valid_from"), price.value(b, "valid_from"); !x.Equal(y) {
+	if x, y := price.value(a, field.ValidFrom), price.value(b, field.ValidFrom); !x.Equal(y) {
 		return y.IsNull() || !x.IsNull() && x.Int() > y.Int()
 	}
-	return crm.Compare(price.value(a, "min_quantity"), price.value(b, "min_quantity")) > 0
+	return crm.Compare(price.value(a, field.MinQuantity), price.value(b, field.MinQuantity)) > 0
 }

@@ -6,6 +6,7 @@ import (
 
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/decide"
+	"github.com/tradepost-crm/tradepost/crm/field"
 	"github.com/tradepost-crm/tradepost/crm/money"
 )
 
@@ -30,9 +31,10 @@ type quotaTracker struct {
 // quotaManagedFields lists, by entity, the fields that only the quotaTracker sets. User input for them is
 // discarded.
 var quotaManagedFields = map[string][]string{
-	"order": {"site", "shortfall", "credit_limit", "credit_used"}, "order_line": {"held"},
-	"allocation": {"returned", "reserved", "shipped", "free", "moved"}, "credit_limit": {"used", "free", "moved"},
-	"return_order": {"site"}, "return_order_line": {"restocked"},
+	"order": {field.Site, field.Shortfall, field.CreditLimit, field.CreditUsed}, "order_line": {field.Held},
+	"allocation":   {field.Returned, field.Reserved, field.Shipped, field.Free, field.Moved},
+	"credit_limit": {field.Used, field.Free, field.Moved},
+	"return_order": {field.Site}, "return_order_line": {field.Restocked},
 }
 
 // AllocationID returns the ID of the site's allocation of a product.
@@ -55,7 +57,7 @@ func FixedID(e *crm.Entity, cells []crm.Input) (crm.RecordID, bool) {
 	}
 	r := &crm.Record{}
 	for _, c := range cells {
-		if f := e.FieldByID(c.Field); f != nil && (f.Name == "site" || f.Name == "product" || f.Name == "account") {
+		if f := e.FieldByID(c.Field); f != nil && (f.Name == field.Site || f.Name == field.Product || f.Name == field.Account) {
 			r.Cells = append(r.Cells, crm.Cell{Field: c.Field, Value: c.Value})
 		}
 	}
@@ -64,12 +66,12 @@ func FixedID(e *crm.Entity, cells []crm.Input) (crm.RecordID, bool) {
 }
 
 func (e entity) fixedID(r *crm.Record) (crm.RecordID, bool) {
-	site := e.value(r, "site").Str()
+	site := e.value(r, field.Site).Str()
 	switch e.name() {
 	case "allocation":
-		return AllocationID(site, e.Row(r).Link("product")), true
+		return AllocationID(site, e.Row(r).Link(field.Product)), true
 	case "credit_limit":
-		return CreditLimitID(site, e.Row(r).Link("account")), true
+		return CreditLimitID(site, e.Row(r).Link(field.Account)), true
 	}
 	return crm.RecordID{}, false
 }
@@ -129,8 +131,8 @@ func (x *quotaTracker) collectChanges() error {
 		case "order":
 			err = x.collectOrder(was, now)
 		case "order_line":
-			quantitiesChanged := e.fieldsChanged(was, now, []string{"quantity", "shipped"})
-			if quantitiesChanged || e.Row(was).Link("product") != e.Row(now).Link("product") || e.parent(was) != e.parent(now) {
+			quantitiesChanged := e.fieldsChanged(was, now, []string{field.Quantity, field.Shipped})
+			if quantitiesChanged || e.Row(was).Link(field.Product) != e.Row(now).Link(field.Product) || e.parent(was) != e.parent(now) {
 				change := x.orderChange(e.parent(now))
 				change.lines = append(change.lines, &lineDemand{line: now})
 				if was != nil {
@@ -138,10 +140,11 @@ func (x *quotaTracker) collectChanges() error {
 				}
 			}
 		case "invoice":
-			if e.fieldsChanged(was, now, []string{"paid", "credited"}) || e.Row(was).Link("order") != e.Row(now).Link("order") {
-				x.markBillingChanged(e.Row(now).Link("order"))
+			if e.fieldsChanged(was, now, []string{field.Paid, field.Credited}) ||
+				e.Row(was).Link(field.Order) != e.Row(now).Link(field.Order) {
+				x.markBillingChanged(e.Row(now).Link(field.Order))
 				if was != nil {
-					x.markBillingChanged(e.Row(was).Link("order"))
+					x.markBillingChanged(e.Row(was).Link(field.Order))
 				}
 			}
 		}
@@ -164,7 +167,7 @@ func (x *quotaTracker) before(r *crm.Record) *crm.Record {
 func (x *quotaTracker) discardManagedFieldInput(e entity, was, now *crm.Record) {
 	for _, name := range quotaManagedFields[e.name()] {
 		f := e.Field(name)
-		if f == nil || name == "site" && e.name() == "order" && x.AtMaster() {
+		if f == nil || name == field.Site && e.name() == "order" && x.AtMaster() {
 			continue
 		}
 		if c := now.Cell(f.ID); c != nil && !c.Stamp.Derived() {
@@ -188,14 +191,14 @@ func (x *quotaTracker) validateQuota(e entity, was, now *crm.Record) error {
 			return x.revertTransfer(e, from, now)
 		}
 	}
-	if !e.fieldsChanged(was, now, []string{"granted"}) {
+	if !e.fieldsChanged(was, now, []string{field.Granted}) {
 		return nil
 	}
-	site, granted := e.value(now, "site").Str(), e.value(now, "granted")
+	site, granted := e.value(now, field.Site).Str(), e.value(now, field.Granted)
 	fail := func(code crm.Code, format string, args ...any) error {
 		return x.Refuse(&crm.Error{Code: code, Item: e.Name, Message: fmt.Sprintf(format, args...)})
 	}
-	switch missing := e.checkRequired(now, "site", "granted"); {
+	switch missing := e.checkRequired(now, field.Site, field.Granted); {
 	case now.Deleted:
 		return nil
 	case missing != nil:
@@ -206,8 +209,8 @@ func (x *quotaTracker) validateQuota(e entity, was, now *crm.Record) error {
 		return fail(crm.CodeInvalid, "the amount must not be negative, but is %v", granted)
 	case e.name() == "credit_limit" && granted.Currency() == "":
 		return fail(crm.CodeInvalid, "specify a currency, such as \"%v EUR\"", granted)
-	case was != nil && !e.value(was, "granted").IsNull() && e.value(was, "granted").Currency() != granted.Currency():
-		return fail(crm.CodeInvalid, "the limit is in %s; the currency cannot change", e.value(was, "granted").Currency())
+	case was != nil && !e.value(was, field.Granted).IsNull() && e.value(was, field.Granted).Currency() != granted.Currency():
+		return fail(crm.CodeInvalid, "the limit is in %s; the currency cannot change", e.value(was, field.Granted).Currency())
 	}
 	sites := x.Schema().EntityByID(crm.EntitySite)
 	siteRecord, err := x.Lookup(sites, sites.FieldByID(crm.SiteName), crm.TextValue(site))
@@ -217,7 +220,7 @@ func (x *quotaTracker) validateQuota(e entity, was, now *crm.Record) error {
 	if siteRecord == nil {
 		return fail(crm.CodeNotFound, "there is no site %q", site)
 	}
-	if e.name() == "credit_limit" && e.Row(now).Link("account").IsZero() {
+	if e.name() == "credit_limit" && e.Row(now).Link(field.Account).IsZero() {
 		_, err = x.MoveToRootOf(now, siteRecord) // visible to every site, since it identifies no customer
 	}
 	return err
@@ -226,7 +229,7 @@ func (x *quotaTracker) validateQuota(e entity, was, now *crm.Record) error {
 // transferQuota moves the quota of a merged product or account to the surviving record's quota. The
 // reservations move as well, because the merge also updates the orders.
 func (x *quotaTracker) transferQuota(e entity, to crm.RecordID, r *crm.Record) error {
-	granted := e.value(r, "granted")
+	granted := e.value(r, field.Granted)
 	x.transferredQuotas = append(x.transferredQuotas, r.ID)
 	survivorQuota, err := x.Record(e.ID, to)
 	if err != nil || granted.Int() == 0 {
@@ -234,7 +237,7 @@ func (x *quotaTracker) transferQuota(e entity, to crm.RecordID, r *crm.Record) e
 	}
 	if survivorQuota == nil {
 		var cells []crm.Input
-		for _, name := range []string{"site", "product", "account", "granted"} {
+		for _, name := range []string{field.Site, field.Product, field.Account, field.Granted} {
 			if f := e.Field(name); f != nil && !r.Value(f.ID).IsNull() {
 				cells = append(cells, crm.Input{Field: f.ID, Value: r.Value(f.ID)})
 			}
@@ -243,10 +246,10 @@ func (x *quotaTracker) transferQuota(e entity, to crm.RecordID, r *crm.Record) e
 	} else if !x.addGranted(e, survivorQuota, granted) {
 		return nil
 	}
-	if sum, ok := plus(granted, e.value(r, "moved")); ok {
-		e.setIfValid(x.Draft, r, "moved", sum)
+	if sum, ok := plus(granted, e.value(r, field.Moved)); ok {
+		e.setIfValid(x.Draft, r, field.Moved, sum)
 	}
-	x.Set(r, e.Field("granted").ID, times(granted, 0))
+	x.Set(r, e.Field(field.Granted).ID, times(granted, 0))
 	return err
 }
 
@@ -257,21 +260,21 @@ func (x *quotaTracker) revertTransfer(e entity, from crm.RecordID, r *crm.Record
 	if survivorQuota == nil || err != nil {
 		return err
 	}
-	restored := minValue(e.value(r, "moved"), e.value(survivorQuota, "granted"))
+	restored := minValue(e.value(r, field.Moved), e.value(survivorQuota, field.Granted))
 	if restored.Int() > 0 && x.addGranted(e, survivorQuota, times(restored, -1)) {
 		x.addGranted(e, r, restored)
 	}
-	e.setIfValid(x.Draft, r, "moved", crm.Value{})
+	e.setIfValid(x.Draft, r, field.Moved, crm.Value{})
 	return nil
 }
 
 // addGranted adds amount to the granted value. It reports false if they cannot be added, for example
 // because the currencies differ.
 func (x *quotaTracker) addGranted(e entity, r *crm.Record, amount crm.Value) bool {
-	sum, ok := plus(e.value(r, "granted"), amount)
+	sum, ok := plus(e.value(r, field.Granted), amount)
 	if ok {
 		x.transferredQuotas = append(x.transferredQuotas, r.ID)
-		x.Set(r, e.Field("granted").ID, sum)
+		x.Set(r, e.Field(field.Granted).ID, sum)
 	}
 	return ok
 }
@@ -279,7 +282,7 @@ func (x *quotaTracker) addGranted(e entity, r *crm.Record, amount crm.Value) boo
 // available returns the unused part of an allocation or a credit limit.
 func (e entity) available(r *crm.Record) crm.Value {
 	sum := e.capacity(r)
-	for _, name := range []string{"reserved", "shipped", "used"} {
+	for _, name := range []string{field.Reserved, field.Shipped, field.Used} {
 		if next, ok := plus(sum, times(e.value(r, name), -1)); ok {
 			sum = next
 		}
@@ -288,10 +291,10 @@ func (e entity) available(r *crm.Record) crm.Value {
 }
 
 func (e entity) capacity(r *crm.Record) crm.Value {
-	if sum, ok := plus(e.value(r, "granted"), e.value(r, "returned")); ok {
+	if sum, ok := plus(e.value(r, field.Granted), e.value(r, field.Returned)); ok {
 		return sum
 	}
-	return e.value(r, "granted")
+	return e.value(r, field.Granted)
 }
 
 // moveUsage subtracts oldAmount from the named usage field, such as "reserved", of the quota from, and
@@ -336,10 +339,10 @@ func (x *quotaTracker) updateAvailable() error {
 			continue
 		}
 		available := e.available(now)
-		x.Set(now, e.Field("free").ID, available)
+		x.Set(now, e.Field(field.Free).ID, available)
 		if available.Int() < 0 && was != nil && !slices.Contains(x.transferredQuotas, now.ID) && crm.Compare(e.capacity(now), e.capacity(was)) < 0 {
 			message := fmt.Sprintf("%s has reserved or used %v more than the new amount; "+
-				"cancel orders first, or reduce the amount by less", e.value(now, "site"), times(available, -1))
+				"cancel orders first, or reduce the amount by less", e.value(now, field.Site), times(available, -1))
 			return x.Refuse(&crm.Error{Code: crm.CodeGuard, Item: e.Name, Message: message})
 		}
 	}

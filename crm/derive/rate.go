@@ -5,6 +5,7 @@ import (
 
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/decide"
+	"github.com/tradepost-crm/tradepost/crm/field"
 	"github.com/tradepost-crm/tradepost/crm/money"
 )
 
@@ -16,8 +17,12 @@ func rateID(x money.Rate) crm.RecordID {
 // rateFromInputs returns the currency pair and day of a new record of e, the exchange rate entity. Rate is
 // left empty.
 func rateFromInputs(e *crm.Entity, cells []crm.Input) money.Rate {
-	x := money.Rate{Base: currencyCode(e.InputValue(cells, "base").Str()), Currency: currencyCode(e.InputValue(cells, "currency").Str()), From: e.InputValue(cells, "valid_from").Int()}
-	if f := e.Field("base"); f != nil && x.Base == "" {
+	x := money.Rate{
+		Base:     currencyCode(e.InputValue(cells, field.Base).Str()),
+		Currency: currencyCode(e.InputValue(cells, field.Currency).Str()),
+		From:     e.InputValue(cells, field.ValidFrom).Int(),
+	}
+	if f := e.Field(field.Base); f != nil && x.Base == "" {
 		x.Base = currencyCode(f.Default)
 	}
 	return x
@@ -34,13 +39,13 @@ func validateRates(d *decide.Draft) error {
 			return d.Refuse(&crm.Error{Code: code, Item: e.Name, Message: fmt.Sprintf(format, args...)})
 		}
 		x := money.ReadRate(e.Entity, now)
-		switch missing := e.checkRequired(now, "base", "currency", "valid_from", "rate"); {
+		switch missing := e.checkRequired(now, field.Base, field.Currency, field.ValidFrom, field.Rate); {
 		case now.Deleted:
 		case missing != nil:
 			return d.Refuse(missing)
-		case !money.IsCurrency(e.value(now, "base").Str()) || !money.IsCurrency(e.value(now, "currency").Str()):
+		case !money.IsCurrency(e.value(now, field.Base).Str()) || !money.IsCurrency(e.value(now, field.Currency).Str()):
 			return fail(crm.CodeInvalid, "invalid currency pair %v and %v: use three-letter upper-case codes, such as USD",
-				e.value(now, "base"), e.value(now, "currency"))
+				e.value(now, field.Base), e.value(now, field.Currency))
 		case x.Base == x.Currency:
 			return fail(crm.CodeInvalid, "1 %s is always 1 %s; choose two different currencies", x.Base, x.Currency)
 		case rateID(x) != now.ID:

@@ -7,6 +7,7 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/businesshours"
 	"github.com/tradepost-crm/tradepost/crm/decide"
+	"github.com/tradepost-crm/tradepost/crm/field"
 )
 
 // repeatTasks creates the next occurrence when a recurring task is completed. Its ID is derived from the
@@ -18,7 +19,7 @@ func repeatTasks(d *decide.Draft) error {
 			continue
 		}
 		e.anchorSeries(d, was, now)
-		if was == nil || e.value(was, "done").Bool() || !e.value(now, "done").Bool() || d.Migrates(now) {
+		if was == nil || e.value(was, field.Done).Bool() || !e.value(now, field.Done).Bool() || d.Migrates(now) {
 			continue
 		}
 		if err := e.createNext(d, now); err != nil {
@@ -32,30 +33,30 @@ func repeatTasks(d *decide.Draft) error {
 // originally due. Both stay the same when only the occurrence is moved. The series restarts at the due date
 // if the frequency changes, or the task is brought forward by a whole period or more.
 func (e entity) anchorSeries(d *decide.Draft, was, now *crm.Record) {
-	due, frequency := e.value(now, "due_date"), e.value(now, "repeat").Str()
+	due, frequency := e.value(now, field.DueDate), e.value(now, field.Repeat).Str()
 	if due.IsNull() || frequency == "" {
 		return
 	}
-	first, original := e.value(now, "repeat_from"), e.value(now, "original_due_date")
+	first, original := e.value(now, field.RepeatFrom), e.value(now, field.OriginalDueDate)
 	changed := func(name string) bool {
 		return was == nil || !was.Merged() && !e.value(was, name).Equal(e.value(now, name))
 	}
 	following, ok := nextOccurrence(due.Time(), frequency, due.Time())
 	switch {
-	case !first.IsNull() && changed("repeat_from"): // entered by a user
-	case first.IsNull() || original.IsNull() || changed("repeat") || ok && !following.After(original.Time()):
-		e.setIfValid(d, now, "repeat_from", due)
+	case !first.IsNull() && changed(field.RepeatFrom): // entered by a user
+	case first.IsNull() || original.IsNull() || changed(field.Repeat) || ok && !following.After(original.Time()):
+		e.setIfValid(d, now, field.RepeatFrom, due)
 	default:
 		return
 	}
-	e.setIfValid(d, now, "original_due_date", due)
+	e.setIfValid(d, now, field.OriginalDueDate, due)
 }
 
 // createNext copies a completed task to the next date of its series, if there is one. Dates that have passed
 // in the owner's time zone are skipped. The task's timestamps move with it and keep their wall-clock time in
 // that zone.
 func (e entity) createNext(d *decide.Draft, r *crm.Record) error {
-	due, frequency := e.value(r, "due_date"), e.value(r, "repeat").Str()
+	due, frequency := e.value(r, field.DueDate), e.value(r, field.Repeat).Str()
 	if due.IsNull() || frequency == "" {
 		return nil
 	}
@@ -63,27 +64,27 @@ func (e entity) createNext(d *decide.Draft, r *crm.Record) error {
 	if err != nil {
 		return err
 	}
-	first, original := e.value(r, "repeat_from"), e.value(r, "original_due_date")
+	first, original := e.value(r, field.RepeatFrom), e.value(r, field.OriginalDueDate)
 	if first.IsNull() || original.IsNull() { // the schema lacks the fields
 		first, original = due, due
 	}
 	yesterday := zone.Date(time.UnixMilli(d.Now().Millis())).AddDate(0, 0, -1)
 	date, ok := nextOccurrence(first.Time(), frequency, slices.MaxFunc([]time.Time{due.Time(), original.Time(), yesterday}, time.Time.Compare))
-	if until := e.value(r, "repeat_until"); !ok || !until.IsNull() && date.After(until.Time()) {
+	if until := e.value(r, field.RepeatUntil); !ok || !until.IsNull() && date.After(until.Time()) {
 		return nil
 	}
 	next := crm.DateValue(date)
 	var cells []crm.Input
 	for _, c := range r.Cells {
 		f := e.FieldByID(c.Field)
-		if f == nil || c.Field < crm.FirstField || f.Unique || f.Name == "done" || c.Value.IsNull() {
+		if f == nil || c.Field < crm.FirstField || f.Unique || f.Name == field.Done || c.Value.IsNull() {
 			continue
 		}
 		v := c.Value
 		switch f.Name {
-		case "due_date", "original_due_date":
+		case field.DueDate, field.OriginalDueDate:
 			v = next
-		case "at", "ends_at", "remind_at":
+		case field.At, field.EndsAt, field.RemindAt:
 			from := original
 			if e.editedAfterScheduling(r, c) { // it was moved along with the due date
 				from = due
@@ -97,21 +98,21 @@ func (e entity) createNext(d *decide.Draft, r *crm.Record) error {
 
 // editedAfterScheduling reports whether the cell was edited after the occurrence was scheduled.
 func (e entity) editedAfterScheduling(r *crm.Record, c crm.Cell) bool {
-	f := e.compatibleField("original_due_date")
+	f := e.compatibleField(field.OriginalDueDate)
 	return f != nil && r.Cell(f.ID) != nil && c.Stamp.HLC > r.Cell(f.ID).Stamp.HLC
 }
 
 // ownerTimeZone returns the time zone of the record's owner or, if that is unknown, the author's UTC offset.
 func (e entity) ownerTimeZone(d *decide.Draft, r *crm.Record) (businesshours.Zone, error) {
 	fallback, user := businesshours.Zone{{Offset: time.Duration(d.Mutation().UTCOffset) * time.Minute}}, e.entityNamed(d, "user")
-	if user.Entity == nil || e.Row(r).Link("owner").IsZero() {
+	if user.Entity == nil || e.Row(r).Link(field.Owner).IsZero() {
 		return fallback, nil
 	}
-	owner, err := d.Record(user.ID, e.Row(r).Link("owner"))
+	owner, err := d.Record(user.ID, e.Row(r).Link(field.Owner))
 	if owner == nil || err != nil {
 		return fallback, err
 	}
-	transitions := user.value(owner, "clock_changes").Str()
+	transitions := user.value(owner, field.ClockChanges).Str()
 	zone, err := businesshours.ParseZone(transitions)
 	if transitions == "" || err != nil {
 		return fallback, nil // an API client can store any text in the field

@@ -2,6 +2,7 @@ package derive
 
 import (
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/field"
 )
 
 // A lineDemand is an order line and the quantity that it needs from its product's allocation. Either the
@@ -18,7 +19,7 @@ type allocationUsage struct {
 }
 
 func (x *quotaTracker) siteOf(order *crm.Record) string {
-	if site := x.order.value(order, "site"); !site.IsNull() {
+	if site := x.order.value(order, field.Site); !site.IsNull() {
 		return site.Str()
 	}
 	return x.Site()
@@ -26,10 +27,10 @@ func (x *quotaTracker) siteOf(order *crm.Record) string {
 
 // allocationUsageOf returns the line's usage for the given versions of the order and the line.
 func (x *quotaTracker) allocationUsageOf(order, line *crm.Record) allocationUsage {
-	if order == nil || line == nil || order.Deleted || line.Deleted || x.line.value(line, "held").IsNull() {
+	if order == nil || line == nil || order.Deleted || line.Deleted || x.line.value(line, field.Held).IsNull() {
 		return allocationUsage{}
 	}
-	held, shipped := x.line.value(line, "held"), x.line.value(line, "shipped")
+	held, shipped := x.line.value(line, field.Held), x.line.value(line, field.Shipped)
 	switch {
 	case x.inventoryPhase(order) == "shipped" || crm.Compare(shipped, held) > 0:
 		shipped = held
@@ -37,17 +38,17 @@ func (x *quotaTracker) allocationUsageOf(order, line *crm.Record) allocationUsag
 		shipped = crm.Value{}
 	}
 	reserved, _ := plus(held, times(shipped, -1))
-	return allocationUsage{AllocationID(x.siteOf(order), x.line.Row(line).Link("product")), reserved, shipped}
+	return allocationUsage{AllocationID(x.siteOf(order), x.line.Row(line).Link(field.Product)), reserved, shipped}
 }
 
 // requiredQuantity returns the quantity that the line needs, or Null if none. Shipped goods always count,
 // even if the order is canceled later.
 func (x *quotaTracker) requiredQuantity(order, line *crm.Record, held crm.Value) crm.Value {
-	if order.Deleted || line.Deleted || x.line.Row(line).Link("product").IsZero() {
+	if order.Deleted || line.Deleted || x.line.Row(line).Link(field.Product).IsZero() {
 		return crm.Value{}
 	}
-	want := x.line.value(line, "shipped")
-	quantity := x.line.value(line, "quantity")
+	want := x.line.value(line, field.Shipped)
+	quantity := x.line.value(line, field.Quantity)
 	switch x.inventoryPhase(order) {
 	case "reserved", "shipped":
 		want = maxValue(want, quantity)
@@ -95,13 +96,13 @@ func (x *quotaTracker) releaseLine(change *orderChange, demand *lineDemand) erro
 	previous := x.allocationUsageOf(order, was)
 	held := crm.Value{}
 	if !previous.allocationID.IsZero() {
-		currentID := AllocationID(x.siteOf(change.now), x.line.Row(demand.line).Link("product"))
-		if previous.allocationID == currentID || x.line.redirectedByMerge(was, demand.line, "product") {
-			held = x.line.value(was, "held")
+		currentID := AllocationID(x.siteOf(change.now), x.line.Row(demand.line).Link(field.Product))
+		if previous.allocationID == currentID || x.line.redirectedByMerge(was, demand.line, field.Product) {
+			held = x.line.value(was, field.Held)
 		}
 	}
 	demand.required = x.requiredQuantity(change.now, demand.line, held)
-	if shipped := x.line.value(demand.line, "shipped"); was == nil || crm.Compare(x.line.value(was, "shipped"), shipped) < 0 {
+	if shipped := x.line.value(demand.line, field.Shipped); was == nil || crm.Compare(x.line.value(was, field.Shipped), shipped) < 0 {
 		change.shipsGoods = change.shipsGoods || shipped.Int() > 0
 	}
 	return x.setHeld(change, demand, previous, minValue(held, demand.required))
@@ -109,11 +110,11 @@ func (x *quotaTracker) releaseLine(change *orderChange, demand *lineDemand) erro
 
 // reserveLine reserves the additional quantity that the line needs, if all of it is available.
 func (x *quotaTracker) reserveLine(change *orderChange, demand *lineDemand) error {
-	held := x.line.value(demand.line, "held")
+	held := x.line.value(demand.line, field.Held)
 	if crm.Compare(demand.required, held) <= 0 {
 		return nil
 	}
-	a, err := x.Record(x.allocation.ID, AllocationID(x.siteOf(change.now), x.line.Row(demand.line).Link("product")))
+	a, err := x.Record(x.allocation.ID, AllocationID(x.siteOf(change.now), x.line.Row(demand.line).Link(field.Product)))
 	if a == nil || err != nil || held.IsNull() && x.predatesQuota(change, a) {
 		return err
 	}
@@ -122,12 +123,12 @@ func (x *quotaTracker) reserveLine(change *orderChange, demand *lineDemand) erro
 		return x.overflowError(x.line)
 	}
 	if available := x.allocation.available(a); !a.Deleted && !change.approved && crm.Compare(additional, available) > 0 {
-		productName, err := x.recordTitle("product", x.line.Row(demand.line).Link("product"))
+		productName, err := x.recordTitle("product", x.line.Row(demand.line).Link(field.Product))
 		change.addShortfall(productName, additional, available, x.siteOf(change.now))
 		return err
 	}
-	if x.order.value(change.now, "site").IsNull() {
-		if err := x.setOrderField(change, "site", crm.TextValue(x.Site())); err != nil {
+	if x.order.value(change.now, field.Site).IsNull() {
+		if err := x.setOrderField(change, field.Site, crm.TextValue(x.Site())); err != nil {
 			return err
 		}
 	}
@@ -137,28 +138,28 @@ func (x *quotaTracker) reserveLine(change *orderChange, demand *lineDemand) erro
 // setHeld sets the line's "held" field, the quantity that it takes from the allocation, and updates the
 // allocations. previous is the line's usage before the change.
 func (x *quotaTracker) setHeld(change *orderChange, demand *lineDemand, previous allocationUsage, quantity crm.Value) (err error) {
-	if !x.line.value(demand.line, "held").Equal(quantity) {
-		x.line.setIfValid(x.Draft, demand.line, "held", quantity)
+	if !x.line.value(demand.line, field.Held).Equal(quantity) {
+		x.line.setIfValid(x.Draft, demand.line, field.Held, quantity)
 		if demand.line, err = x.Record(x.line.ID, demand.line.ID); err != nil {
 			return err
 		}
 	}
 	current := x.allocationUsageOf(change.now, demand.line)
-	if err := x.moveUsage(x.allocation, "reserved", previous.allocationID, previous.reserved, current.allocationID, current.reserved); err != nil {
+	if err := x.moveUsage(x.allocation, field.Reserved, previous.allocationID, previous.reserved, current.allocationID, current.reserved); err != nil {
 		return err
 	}
-	return x.moveUsage(x.allocation, "shipped", previous.allocationID, previous.shipped, current.allocationID, current.shipped)
+	return x.moveUsage(x.allocation, field.Shipped, previous.allocationID, previous.shipped, current.allocationID, current.shipped)
 }
 
 // predatesQuota reports whether the order was fulfilled before the allocation or credit limit was created.
 // Such orders, typically imported history, do not count against it. It reports false for an order that has
 // no date, or that this mutation moves from confirmed to shipped without an earlier shipped date.
 func (x *quotaTracker) predatesQuota(change *orderChange, quota *crm.Record) bool {
-	date := x.order.value(change.now, "shipped_date")
+	date := x.order.value(change.now, field.ShippedDate)
 	if date.IsNull() && x.inventoryPhase(change.was) != "reserved" {
-		date = x.order.value(change.now, "order_date")
+		date = x.order.value(change.now, field.OrderDate)
 	}
-	return x.inventoryPhase(change.now) == "shipped" && x.order.value(change.now, "approval").IsNull() && !date.IsNull() &&
+	return x.inventoryPhase(change.now) == "shipped" && x.order.value(change.now, field.Approval).IsNull() && !date.IsNull() &&
 		date.Time().Before(quota.Value(crm.FieldCreatedAt).Time().Truncate(day))
 }
 

@@ -1,11 +1,14 @@
 package derive
 
-import "github.com/tradepost-crm/tradepost/crm"
+import (
+	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/field"
+)
 
 // applyReturns adds resalable returned goods to the allocation of the receiving site.
 func (x *quotaTracker) applyReturns() error {
 	returnEntity, lineEntity := x.order.entityNamed(x.Draft, "return_order"), x.order.entityNamed(x.Draft, "return_order_line")
-	if !returnEntity.isChildOf("order") || !lineEntity.isChildOf("return_order") || lineEntity.compatibleField("restocked") == nil {
+	if !returnEntity.isChildOf("order") || !lineEntity.isChildOf("return_order") || lineEntity.compatibleField(field.Restocked) == nil {
 		return nil
 	}
 	lines, err := x.changedReturnLines(returnEntity, lineEntity)
@@ -37,10 +40,11 @@ func (x *quotaTracker) changedReturnLines(returnEntity, lineEntity entity) (line
 		case lineEntity.ID:
 			add(now)
 		case returnEntity.ID:
-			if !returnEntity.fieldsChanged(was, now, []string{"status"}) {
+			if !returnEntity.fieldsChanged(was, now, []string{field.Status}) {
 				continue
 			}
-			if returnEntity.value(now, "status").Str() == "received" && (was == nil || returnEntity.value(was, "status").Str() != "received") {
+			if returnEntity.value(now, field.Status).Str() == "received" &&
+				(was == nil || returnEntity.value(was, field.Status).Str() != "received") {
 				if err := returnEntity.setAuthorSite(x.Draft, now); err != nil {
 					return nil, err
 				}
@@ -57,7 +61,7 @@ func (x *quotaTracker) changedReturnLines(returnEntity, lineEntity entity) (line
 }
 
 func isReceived(returnEntity entity, r *crm.Record) bool {
-	return !r.Deleted && returnEntity.value(r, "status").Str() == "received"
+	return !r.Deleted && returnEntity.value(r, field.Status).Str() == "received"
 }
 
 // restock updates the allocation with the change in the line's restocked quantity.
@@ -67,34 +71,35 @@ func (x *quotaTracker) restock(returnEntity, lineEntity entity, returnOrder, l *
 	quantity := crm.Value{}
 	switch {
 	case !isReceived(returnEntity, returnOrder) || l.Deleted:
-	case lineEntity.redirectedByMerge(was, l, "product"):
+	case lineEntity.redirectedByMerge(was, l, field.Product):
 		quantity = oldQuantity
-	case lineEntity.value(l, "condition").Str() != "damaged" && lineEntity.value(l, "quantity").Int() > 0:
-		a, err := x.Record(x.allocation.ID, AllocationID(returnEntity.value(returnOrder, "site").Str(), lineEntity.Row(l).Link("product")))
+	case lineEntity.value(l, field.Condition).Str() != "damaged" && lineEntity.value(l, field.Quantity).Int() > 0:
+		a, err := x.Record(x.allocation.ID, AllocationID(returnEntity.value(returnOrder, field.Site).Str(), lineEntity.Row(l).Link(field.Product)))
 		if err != nil {
 			return err
 		}
 		if a != nil {
-			quantity = lineEntity.value(l, "quantity")
+			quantity = lineEntity.value(l, field.Quantity)
 		}
 	}
-	if lineEntity.value(l, "restocked").Equal(quantity) && oldAllocation.IsZero() && quantity.IsNull() {
+	if lineEntity.value(l, field.Restocked).Equal(quantity) && oldAllocation.IsZero() && quantity.IsNull() {
 		return nil
 	}
-	lineEntity.setIfValid(x.Draft, l, "restocked", quantity)
+	lineEntity.setIfValid(x.Draft, l, field.Restocked, quantity)
 	l, err := x.Record(lineEntity.ID, l.ID)
 	if err != nil {
 		return err
 	}
 	newAllocation, newQuantity := x.restockedAllocation(returnEntity, lineEntity, returnOrder, l)
-	return x.moveUsage(x.allocation, "returned", oldAllocation, oldQuantity, newAllocation, newQuantity)
+	return x.moveUsage(x.allocation, field.Returned, oldAllocation, oldQuantity, newAllocation, newQuantity)
 }
 
 // restockedAllocation returns the ID of the allocation that a return line's goods were added to, and their
 // quantity.
 func (x *quotaTracker) restockedAllocation(returnEntity, lineEntity entity, returnOrder, l *crm.Record) (crm.RecordID, crm.Value) {
-	if returnOrder == nil || l == nil || returnOrder.Deleted || l.Deleted || lineEntity.value(l, "restocked").IsNull() {
+	if returnOrder == nil || l == nil || returnOrder.Deleted || l.Deleted || lineEntity.value(l, field.Restocked).IsNull() {
 		return crm.RecordID{}, crm.Value{}
 	}
-	return AllocationID(returnEntity.value(returnOrder, "site").Str(), lineEntity.Row(l).Link("product")), lineEntity.value(l, "restocked")
+	return AllocationID(returnEntity.value(returnOrder, field.Site).Str(),
+		lineEntity.Row(l).Link(field.Product)), lineEntity.value(l, field.Restocked)
 }

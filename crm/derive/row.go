@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/field"
 )
 
 // A linkReader follows links between records, and keeps the first error.
@@ -36,7 +37,7 @@ func (l *linkReader) follow(from crm.Row, field string) crm.Row {
 // billed returns the document that names the customer of doc: doc itself, or the invoice of a credit note.
 func (l *linkReader) billed(doc crm.Row) crm.Row {
 	if (entity{doc.Entity}).name() == "credit_note" {
-		return l.follow(doc, "invoice")
+		return l.follow(doc, field.Invoice)
 	}
 	return doc
 }

@@ -14,6 +14,7 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/decide"
 	"github.com/tradepost-crm/tradepost/crm/decimal"
+	"github.com/tradepost-crm/tradepost/crm/field"
 	"github.com/tradepost-crm/tradepost/crm/money"
 )
 
@@ -31,14 +32,15 @@ type Snapshot struct {
 }
 
 // basisFields link a document to the sources of its snapshot. Each is named after its target.
-var basisFields = []string{"account", "contact", "invoice", "order"}
+var basisFields = []string{field.Account, field.Contact, field.Invoice, field.Order}
 
 // printedFields lists the fields that a Snapshot copies, by entity.
 var printedFields = map[string][]string{
-	"letterhead": {"name", "address", "tax_number", "registration", "bank_details", "email", "phone", "website", "footer"},
-	"account":    {"name", "legal_name", "billing_address", "vat_number", "tax_exemption"},
-	"contact":    {"first_name", "last_name"},
-	"order":      {"number", "shipped_date"},
+	"letterhead": {field.Name, field.Address, field.TaxNumber, field.Registration, field.BankDetails,
+		field.Email, field.Phone, field.Website, field.Footer},
+	"account": {"name", "legal_name", "billing_address", "vat_number", "tax_exemption"},
+	"contact": {"first_name", "last_name"},
+	"order":   {"number", "shipped_date"},
 }
 
 // ProductKey returns the key of the product name of a line without a description. It does not depend on the product's ID,
@@ -53,7 +55,7 @@ func TaxKey(tax crm.Value) string { return "tax_rate.name." + tax.Str() }
 
 // StoredSnapshot returns the snapshot of a document, or nil if it has none. The error has crm.CodeInvalid.
 func StoredSnapshot(e *crm.Entity, r *crm.Record) (*Snapshot, error) {
-	text := e.Row(r).Text("snapshot")
+	text := e.Row(r).Text(field.Snapshot)
 	if text == "" || !(entity{e}).takesSnapshot() {
 		return nil, nil
 	}
@@ -111,36 +113,41 @@ type documentRecords interface {
 func takeSnapshot(v crm.View, records documentRecords, r *crm.Record, by Seller) (*Snapshot, *crm.Record, error) {
 	links := &linkReader{schema: v.Schema(), load: records.Record}
 	doc := v.Schema().Row(r)
-	user := links.first(v, "user", "email", crm.EmailValue(by.Actor))
-	invoice := links.follow(doc, "invoice") // a credit note has the seller and the exchange rate of its invoice
+	user := links.first(v, "user", field.Email, crm.EmailValue(by.Actor))
+	invoice := links.follow(doc, field.Invoice) // a credit note has the seller and the exchange rate of its invoice
 	original, err := StoredSnapshot(invoice.Entity, invoice.Record)
-	siteName := crm.TextValue(cmp.Or(user.Text("site"), links.follow(doc, "owner").Text("site"), by.Site))
+	siteName := crm.TextValue(cmp.Or(user.Text(field.Site), links.follow(doc, field.Owner).Text(field.Site), by.Site))
 	if original != nil && err == nil { // printing reports an unreadable one
 		siteName = crm.TextValue(original.Site)
 	}
-	site := links.first(v, "site", "name", siteName)
-	letterhead := cmp.Or(links.first(v, "letterhead", "site", siteName), links.first(v, "letterhead", "is_default", crm.BoolValue(true)))
-	contact := links.follow(doc, "contact") // a credit note has no customer of its own, and prints that of its invoice
+	site := links.first(v, "site", field.Name, siteName)
+	letterhead := cmp.Or(links.first(v, "letterhead", field.Site, siteName), links.first(v, "letterhead", field.IsDefault, crm.BoolValue(true)))
+	contact := links.follow(doc, field.Contact) // a credit note has no customer of its own, and prints that of its invoice
 
-	s := &Snapshot{Site: siteName.Str(), Country: site.Text("country"), Texts: map[string]string{}, Addresses: map[string]crm.PostalAddress{}}
+	s := &Snapshot{
+		Site:      siteName.Str(),
+		Country:   site.Text(field.Country),
+		Texts:     map[string]string{},
+		Addresses: map[string]crm.PostalAddress{},
+	}
 	s.Basis = map[string]string{}
 	for _, name := range basisFields {
 		if v := doc.Value(name); !v.IsNull() {
 			s.Basis[name] = v.String()
 		}
 	}
-	s.Language = cmp.Or(contact.Text("locale"), site.Text("language"), user.Text("locale"))
-	for _, source := range []crm.Row{letterhead, links.follow(doc, "account"), contact, links.follow(doc, "order")} {
+	s.Language = cmp.Or(contact.Text(field.Locale), site.Text(field.Language), user.Text(field.Locale))
+	for _, source := range []crm.Row{letterhead, links.follow(doc, field.Account), contact, links.follow(doc, field.Order)} {
 		for _, name := range printedFields[entity{source.Entity}.name()] {
 			if f := source.Entity.Field(name); f != nil && !f.Retired {
 				s.put(source.Entity.Name+"."+name, source.Value(name))
 			}
 		}
 	}
-	if logo := letterhead.Value("logo"); !logo.IsNull() {
+	if logo := letterhead.Value(field.Logo); !logo.IsNull() {
 		s.Texts["letterhead.logo"] = crm.LogoID(logo).String()
 	}
-	if f := doc.Entity.Field("payment_terms"); f != nil {
+	if f := doc.Entity.Field(field.PaymentTerms); f != nil {
 		s.put(doc.Entity.Name+".payment_terms", f.Display(r.Value(f.ID)))
 	}
 	content := []crm.Row{doc}
@@ -151,7 +158,7 @@ func takeSnapshot(v crm.View, records documentRecords, r *crm.Record, by Seller)
 			}
 			line := e.Row(l)
 			s.addLine(links, line)
-			if product := line.Value("product"); !product.IsNull() && !line.Has("description") {
+			if product := line.Value(field.Product); !product.IsNull() && !line.Has(field.Description) {
 				s.Basis[ProductKey(l.ID)] = product.String()
 			}
 			content = append(content, line)
@@ -160,7 +167,7 @@ func takeSnapshot(v crm.View, records documentRecords, r *crm.Record, by Seller)
 	s.Content = hashContent(content)
 	if invoice.Record != nil {
 		s.reverseTax(doc, invoice, original)
-	} else if !letterhead.Has("site") { // a site with its own letterhead may pay tax in another currency
+	} else if !letterhead.Has(field.Site) { // a site with its own letterhead may pay tax in another currency
 		links.err = cmp.Or(links.err, s.convertTax(v, doc))
 	}
 	return s, letterhead.Record, links.err
@@ -168,21 +175,21 @@ func takeSnapshot(v crm.View, records documentRecords, r *crm.Record, by Seller)
 
 // addLine adds the names that a line prints. A tax rate keeps the name that it has for earlier lines.
 func (s *Snapshot) addLine(links *linkReader, line crm.Row) {
-	if !line.Has("description") {
-		s.put(ProductKey(line.Record.ID), links.follow(line, "product").Value("name"))
+	if !line.Has(field.Description) {
+		s.put(ProductKey(line.Record.ID), links.follow(line, field.Product).Value(field.Name))
 	}
-	if tax := line.Value("tax_code"); !tax.IsNull() && s.Texts[TaxKey(tax)] == "" {
-		s.put(TaxKey(tax), line.Entity.Field("tax_code").Display(tax))
+	if tax := line.Value(field.TaxCode); !tax.IsNull() && s.Texts[TaxKey(tax)] == "" {
+		s.put(TaxKey(tax), line.Entity.Field(field.TaxCode).Display(tax))
 	}
 }
 
 // reverseTax adds a credit note's share of the converted tax that its invoice printed, if any.
 func (s *Snapshot) reverseTax(note, invoice crm.Row, original *Snapshot) {
-	part, whole := note.Value("tax_amount"), invoice.Value("tax_amount")
+	part, whole := note.Value(field.TaxAmount), invoice.Value(field.TaxAmount)
 	if original == nil || part.Int() == 0 || whole.Int() == 0 {
 		return
 	}
-	converted, err := invoice.Entity.Field("tax_amount").ParseText(original.Texts["invoice.tax_amount"])
+	converted, err := invoice.Entity.Field(field.TaxAmount).ParseText(original.Texts["invoice.tax_amount"])
 	if err != nil || converted.IsNull() {
 		return
 	}
@@ -196,7 +203,7 @@ func (s *Snapshot) reverseTax(note, invoice crm.Row, original *Snapshot) {
 // convertTax adds the tax of a document in a foreign currency in the company's currency, as EU Directive 2006/112/EC,
 // article 230, requires. It uses the rate of the document's date. Without a rate, the text is "".
 func (s *Snapshot) convertTax(v crm.View, doc crm.Row) error {
-	tax, date, company := doc.Value("tax_amount"), doc.Value(doc.Entity.Name+"_date"), money.CompanyCurrency(v.Schema())
+	tax, date, company := doc.Value(field.TaxAmount), doc.Value(doc.Entity.Name+"_date"), money.CompanyCurrency(v.Schema())
 	if tax.Int() == 0 || date.IsNull() || company == "" || tax.Currency() == company {
 		return nil
 	}
@@ -215,16 +222,16 @@ func (s *Snapshot) convertTax(v crm.View, doc crm.Row) error {
 }
 
 func (e entity) takesSnapshot() bool {
-	return e.isDocument() && e.Field("snapshot") != nil && e.Field("snapshot").Internal
+	return e.isDocument() && e.Field(field.Snapshot) != nil && e.Field(field.Snapshot).Internal
 }
 
 // becomesFinal reports whether a document is being issued, or is created as void, as in an import.
 func (e entity) becomesFinal(was, now *crm.Record) bool {
-	status := e.value(now, "status").Str()
+	status := e.value(now, field.Status).Str()
 	if was == nil {
 		return status == "issued" || status == "void"
 	}
-	return status == "issued" && e.value(was, "status").Str() != "issued"
+	return status == "issued" && e.value(was, field.Status).Str() != "issued"
 }
 
 // issuedWithoutTerms reports whether a branch has supplied a snapshot that has no payment terms.
@@ -249,9 +256,9 @@ func snapshotImportedLines(d *decide.Draft) error {
 		if err != nil {
 			return reject(d, e, now, err)
 		}
-		if s != nil && s.Texts != nil && doc.Value("imported").Bool() {
+		if s != nil && s.Texts != nil && doc.Value(field.Imported).Bool() {
 			s.addLine(links, e.Row(now))
-			d.Set(doc.Record, doc.Entity.Field("snapshot").ID, s.Value())
+			d.Set(doc.Record, doc.Entity.Field(field.Snapshot).ID, s.Value())
 		}
 	}
 	return links.err
@@ -264,7 +271,7 @@ func FixedAtIssue(s *crm.Schema, op crm.Op) (fields []*crm.Field) {
 	if !e.takesSnapshot() {
 		return nil
 	}
-	if status := e.Field("status"); status != nil {
+	if status := e.Field(field.Status); status != nil {
 		value := ""
 		if op.Kind.MayCreate() {
 			value = status.Default
@@ -275,7 +282,7 @@ func FixedAtIssue(s *crm.Schema, op crm.Op) (fields []*crm.Field) {
 			}
 		}
 		if value == "issued" {
-			fields = []*crm.Field{e.Field("due_date"), e.Field("payment_terms"), e.Field("snapshot")}
+			fields = []*crm.Field{e.Field(field.DueDate), e.Field(field.PaymentTerms), e.Field(field.Snapshot)}
 		}
 	}
 	return slices.DeleteFunc(fields, func(f *crm.Field) bool { return f == nil || f.Retired })
@@ -285,19 +292,19 @@ func FixedAtIssue(s *crm.Schema, op crm.Op) (fields []*crm.Field) {
 // logo that loses a conflict is stored too, because its branch may have issued documents with it.
 func updateLetterheads(d *decide.Draft) error {
 	e := d.Schema().Entity("letterhead")
-	if e == nil || e.Field("is_default") == nil {
+	if e == nil || e.Field(field.IsDefault) == nil {
 		return nil
 	}
 	for _, now := range d.Changes() {
 		if now.Entity == e.ID && !now.Deleted {
-			d.Set(now, e.Field("is_default").ID, crm.BoolValue(!e.Row(now).Has("site")))
+			d.Set(now, e.Field(field.IsDefault).ID, crm.BoolValue(!e.Row(now).Has(field.Site)))
 		}
 	}
 	for _, op := range d.Mutation().Ops {
 		if op.Entity != e.ID {
 			continue
 		}
-		if logo := e.Row(op.Draft()).Value("logo"); logo.Kind() == crm.Text {
+		if logo := e.Row(op.Draft()).Value(field.Logo); logo.Kind() == crm.Text {
 			if err := d.Create(d.Schema().EntityByID(crm.EntityLogo), crm.LogoID(logo), crm.Input{Field: crm.LogoImage, Value: logo}); err != nil {
 				return err
 			}

@@ -6,6 +6,7 @@ import (
 
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/decide"
+	"github.com/tradepost-crm/tradepost/crm/field"
 )
 
 // applyStageChanges keeps opportunities, their stage history and the stages consistent with each other.
@@ -28,18 +29,18 @@ func applyStageChanges(d *decide.Draft) (err error) {
 }
 
 func (e entity) applyStage(d *decide.Draft, was, now *crm.Record) error {
-	if !e.fieldsChanged(was, now, []string{"stage", "pipeline", "probability", "forecast_category"}) {
+	if !e.fieldsChanged(was, now, []string{field.Stage, field.Pipeline, field.Probability, field.ForecastCategory}) {
 		return nil
 	}
 	if err := AssignStage(d, was, now); err != nil {
 		return err
 	}
-	stage := e.compatibleField("stage").Setting(e.value(now, "stage"))
+	stage := e.compatibleField(field.Stage).Setting(e.value(now, field.Stage))
 	if stage == nil {
 		return nil
 	}
 	e.applyStageDefaults(d, now, stage)
-	if was == nil || e.value(was, "stage").IsNull() || e.value(was, "stage").Equal(stage.Value()) {
+	if was == nil || e.value(was, field.Stage).IsNull() || e.value(was, field.Stage).Equal(stage.Value()) {
 		return nil
 	}
 	return e.recordStageChange(d, was, now)
@@ -52,24 +53,24 @@ func (e entity) applyStage(d *decide.Draft, was, now *crm.Record) error {
 // changes its pipeline, or is restored after its stage was deleted, keeps its result and, if possible, its stage's name.
 func AssignStage(d *decide.Draft, was, now *crm.Record) error {
 	e, pipelines := entityOf(d, now), d.Schema().Settings("pipeline")
-	f := e.compatibleField("stage")
+	f := e.compatibleField(field.Stage)
 	if e.name() != "opportunity" || f == nil || f.Source == "" {
 		return nil
 	}
 	if len(pipelines) == 0 {
-		e.setIfValid(d, now, "result", crm.ChoiceValue(cmp.Or(e.value(now, "result").Str(), crm.ResultOpen)))
+		e.setIfValid(d, now, field.Result, crm.ChoiceValue(cmp.Or(e.value(now, field.Result).Str(), crm.ResultOpen)))
 		return nil
 	}
 	value := now.Value(f.ID)
 	if value.IsNull() && was != nil && !was.Value(f.ID).IsNull() {
-		return d.Refuse(e.checkRequired(now, "stage"))
+		return d.Refuse(e.checkRequired(now, field.Stage))
 	}
-	stage, pipeline := f.Setting(value), pipelines.ByKey(e.value(now, "pipeline").Str())
+	stage, pipeline := f.Setting(value), pipelines.ByKey(e.value(now, field.Pipeline).Str())
 	if pipeline == nil {
 		if pipeline = pipelines[0]; stage != nil {
 			pipeline = pipelines.ByKey(stage.GroupKey)
 		}
-		e.setIfValid(d, now, "pipeline", pipeline.Value())
+		e.setIfValid(d, now, field.Pipeline, pipeline.Value())
 	}
 	if stage != nil && stage.GroupKey == pipeline.Key {
 		return nil
@@ -78,7 +79,7 @@ func AssignStage(d *decide.Draft, was, now *crm.Record) error {
 		d.Set(now, f.ID, resolved)
 		return nil
 	}
-	stages, result := f.Settings.In(pipeline.Key), cmp.Or(e.value(now, "result").Str(), crm.ResultOpen)
+	stages, result := f.Settings.In(pipeline.Key), cmp.Or(e.value(now, field.Result).Str(), crm.ResultOpen)
 	if stage != nil {
 		result = stage.Result
 	}
@@ -92,7 +93,7 @@ func AssignStage(d *decide.Draft, was, now *crm.Record) error {
 
 // checkResultChange refuses to change the result of a stage that has opportunities, because they store a copy of it.
 func (e entity) checkResultChange(d *decide.Draft, was, now *crm.Record) error {
-	if was.Deleted || e.value(was, "result").Equal(e.value(now, "result")) {
+	if was.Deleted || e.value(was, field.Result).Equal(e.value(now, field.Result)) {
 		return nil
 	}
 	stage := crm.SettingOf(e.Entity, was)
@@ -117,8 +118,8 @@ func (e entity) resolveImportedStages(d *decide.Draft, r *crm.Record) error {
 	if deal == nil || err != nil {
 		return err
 	}
-	stages := d.Schema().Settings("stage").In(opportunity.value(deal, "pipeline").Str())
-	for _, name := range []string{"from_stage", "to_stage"} {
+	stages := d.Schema().Settings("stage").In(opportunity.value(deal, field.Pipeline).Str())
+	for _, name := range []string{field.FromStage, field.ToStage} {
 		f, v := e.compatibleField(name), e.value(r, name)
 		if stage := stages.Named(f.Display(v).Str()); stage != nil && stage.Key != v.Str() {
 			d.Set(r, f.ID, stage.Value())
@@ -142,11 +143,11 @@ func (e entity) recordStageChange(d *decide.Draft, was, now *crm.Record) error {
 			cells = append(cells, crm.Input{Field: f.ID, Value: v})
 		}
 	}
-	since := e.Row(was).Cell("stage").Stamp.HLC
-	addCell("from_stage", e.value(was, "stage"))
-	addCell("stayed_seconds", crm.IntegerValue(max(0, d.Now().Millis()-since.Millis())/1000))
-	addCell("to_stage", e.value(now, "stage"))
-	addCell("amount", e.value(now, "amount"))
+	since := e.Row(was).Cell(field.Stage).Stamp.HLC
+	addCell(field.FromStage, e.value(was, field.Stage))
+	addCell(field.StayedSeconds, crm.IntegerValue(max(0, d.Now().Millis()-since.Millis())/1000))
+	addCell(field.ToStage, e.value(now, field.Stage))
+	addCell(field.Amount, e.value(now, field.Amount))
 	return d.Create(change.Entity, d.NewID(now.ID, "stage"), cells...)
 }
 
@@ -156,10 +157,10 @@ var defaultCategories = map[string]string{crm.ResultOpen: "Pipeline", crm.Result
 // applyStageDefaults copies the result, probability and forecast category from the stage. Entered values are kept
 // while the opportunity is open.
 func (e entity) applyStageDefaults(d *decide.Draft, r *crm.Record, stage *crm.Setting) {
-	e.setIfValid(d, r, "result", crm.ChoiceValue(stage.Result))
-	for _, name := range []string{"probability", "forecast_category"} {
+	e.setIfValid(d, r, field.Result, crm.ChoiceValue(stage.Result))
+	for _, name := range []string{field.Probability, field.ForecastCategory} {
 		v := entityOf(d, stage.Record).value(stage.Record, name)
-		if v.IsNull() && name == "forecast_category" {
+		if v.IsNull() && name == field.ForecastCategory {
 			v = crm.ChoiceValue(defaultCategories[stage.Result])
 		}
 		if !e.hasEnteredValue(r, name) || stage.Result != crm.ResultOpen && !v.IsNull() {

@@ -6,6 +6,7 @@ import (
 
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/decide"
+	"github.com/tradepost-crm/tradepost/crm/field"
 )
 
 // LineTax returns the values that complete the tax of a line that ops[i] creates or changes. A line that names a tax rate
@@ -20,22 +21,23 @@ func LineTax(v crm.View, ops []crm.Op, i int) ([]crm.Input, error) {
 	sets := func(name string) bool {
 		return slices.ContainsFunc(op.Cells, func(c crm.Input) bool { return e.FieldByID(c.Field) == e.Field(name) })
 	}
-	tax, percent := e.Field("tax_code"), e.Field("tax_rate")
+	tax, percent := e.Field(field.TaxCode), e.Field(field.TaxRate)
 	switch {
-	case !e.InputValue(op.Cells, "tax_rate").IsNull(), sets("tax_rate") && !sets("tax_code"):
+	case !e.InputValue(op.Cells, field.TaxRate).IsNull(), sets(field.TaxRate) && !sets(field.TaxCode):
 		return nil, nil
-	case sets("tax_code"):
-		return []crm.Input{{Field: percent.ID, Value: percentOf(s, tax.Setting(e.InputValue(op.Cells, "tax_code")))}}, nil
-	case e.Parent == "opportunity", op.Kind == crm.OpPatch && e.InputValue(op.Cells, "product").IsNull():
+	case sets(field.TaxCode):
+		return []crm.Input{{Field: percent.ID, Value: percentOf(s, tax.Setting(e.InputValue(op.Cells, field.TaxCode)))}}, nil
+	case e.Parent == "opportunity", op.Kind == crm.OpPatch && e.InputValue(op.Cells, field.Product).IsNull():
 		return nil, nil
 	}
-	if stored, err := v.Record(e.ID, op.Record); err != nil || stored != nil && e.Row(stored).Link("product") == e.InputValue(op.Cells, "product").Link() {
+	if stored, err := v.Record(e.ID, op.Record); err != nil ||
+		stored != nil && e.Row(stored).Link(field.Product) == e.InputValue(op.Cells, field.Product).Link() {
 		return nil, err
 	}
 	links := &linkReader{schema: s, load: recordsAfter(v, ops[:i+1])}
 	line := links.record(e.Entity, op.Record)
 	code, rate := defaultTax(links, line)
-	if rate.IsNull() && !line.Has("tax_code") { // the empty code stops the masters from applying a newer default
+	if rate.IsNull() && !line.Has(field.TaxCode) { // the empty code stops the masters from applying a newer default
 		return []crm.Input{{Field: tax.ID}}, links.err
 	}
 	return []crm.Input{{Field: percent.ID, Value: rate}, {Field: tax.ID, Value: code}}, links.err
@@ -47,13 +49,13 @@ func defaultTax(links *linkReader, line crm.Row) (code, percent crm.Value) {
 	if line.Record == nil {
 		return code, percent
 	}
-	if source := cmp.Or(links.follow(line, "order_line"), links.follow(line, "invoice_line")); source.Record != nil {
-		return source.Value("tax_code"), source.Value("tax_rate")
+	if source := cmp.Or(links.follow(line, field.OrderLine), links.follow(line, field.InvoiceLine)); source.Record != nil {
+		return source.Value(field.TaxCode), source.Value(field.TaxRate)
 	}
-	if account := links.follow(links.billed(links.follow(line, line.Entity.Parent)), "account"); account.Has("tax_exemption") {
+	if account := links.follow(links.billed(links.follow(line, line.Entity.Parent)), field.Account); account.Has(field.TaxExemption) {
 		return code, crm.DecimalValue(0, 0, "")
 	}
-	ofProduct := line.Entity.Field("tax_code").Setting(links.follow(line, "product").Value("tax_code"))
+	ofProduct := line.Entity.Field(field.TaxCode).Setting(links.follow(line, field.Product).Value(field.TaxCode))
 	if rate := cmp.Or(ofProduct, defaultSetting(links.schema, "tax_rate")); rate != nil {
 		return rate.Value(), percentOf(links.schema, rate)
 	}
@@ -69,12 +71,12 @@ func deriveLineTaxes(d *decide.Draft) error {
 	links, quoted := &linkReader{schema: d.Schema(), load: d.Record}, quotedLines{}
 	for was, now := range d.Changes() {
 		e := entityOf(d, now)
-		if was != nil || !e.hasNamedTax() || e.Parent == "opportunity" || e.Row(now).Cell("tax_rate") != nil {
+		if was != nil || !e.hasNamedTax() || e.Parent == "opportunity" || e.Row(now).Cell(field.TaxRate) != nil {
 			continue
 		}
-		line, tax := e.Row(now), e.Field("tax_code")
-		source := cmp.Or(links.follow(line, "order_line"), links.follow(line, "invoice_line"), quoted.sourceOf(d, links, line))
-		code, percent := source.Value("tax_code"), source.Value("tax_rate")
+		line, tax := e.Row(now), e.Field(field.TaxCode)
+		source := cmp.Or(links.follow(line, field.OrderLine), links.follow(line, field.InvoiceLine), quoted.sourceOf(d, links, line))
+		code, percent := source.Value(field.TaxCode), source.Value(field.TaxRate)
 		hasCode := now.Cell(tax.ID) != nil
 		if !hasCode && slices.ContainsFunc(d.Mutation().Ops, func(op crm.Op) bool { return op.Kind == crm.OpCreate && op.Ref() == now.Ref() }) {
 			code, percent = defaultTax(links, line)
@@ -83,7 +85,7 @@ func deriveLineTaxes(d *decide.Draft) error {
 			d.Set(now, tax.ID, code)
 		}
 		if !hasCode || code.Equal(now.Value(tax.ID)) {
-			d.Set(now, e.Field("tax_rate").ID, percent)
+			d.Set(now, e.Field(field.TaxRate).ID, percent)
 		}
 	}
 	return links.err
@@ -93,8 +95,8 @@ func deriveLineTaxes(d *decide.Draft) error {
 type quotedLines map[crm.RecordID]map[crm.RecordID]crm.Row
 
 func (q quotedLines) sourceOf(d *decide.Draft, links *linkReader, line crm.Row) crm.Row {
-	order := links.follow(line, "order")
-	quote := links.follow(order, "quote")
+	order := links.follow(line, field.Order)
+	quote := links.follow(order, field.Quote)
 	if quote.Record == nil {
 		return crm.Row{}
 	}
@@ -111,7 +113,8 @@ func (q quotedLines) sourceOf(d *decide.Draft, links *linkReader, line crm.Row) 
 
 func (e entity) hasNamedTax() bool {
 	isActive := func(f *crm.Field) bool { return f != nil && !f.Retired }
-	return e.isLine() && isActive(e.Field("tax_code")) && e.Field("tax_code").Source == "tax_rate" && isActive(e.compatibleField("tax_rate"))
+	return e.isLine() && isActive(e.Field(field.TaxCode)) && e.Field(field.TaxCode).Source == "tax_rate" &&
+		isActive(e.compatibleField(field.TaxRate))
 }
 
 // percentOf returns the percentage of a tax rate, or Null for nil.
@@ -119,7 +122,7 @@ func percentOf(s *crm.Schema, rate *crm.Setting) crm.Value {
 	if rate == nil {
 		return crm.Value{}
 	}
-	return s.Entity("tax_rate").Row(rate.Record).Value("rate")
+	return s.Entity("tax_rate").Row(rate.Record).Value(field.Rate)
 }
 
 // alignLineTaxes keeps a line's named tax rate and its percentage consistent when an edit sets only one of them.
@@ -129,9 +132,9 @@ func alignLineTaxes(d *decide.Draft) error {
 		if now.Deleted || !e.hasNamedTax() {
 			continue
 		}
-		tax, percent := e.Field("tax_code"), e.Field("tax_rate")
+		tax, percent := e.Field(field.TaxCode), e.Field(field.TaxRate)
 		changed := func(f *crm.Field) bool { return was == nil || !was.Value(f.ID).Equal(now.Value(f.ID)) }
-		isFieldDefault := was == nil && e.hasEnteredValue(now, "tax_rate") && !d.SetByOp(now, percent)
+		isFieldDefault := was == nil && e.hasEnteredValue(now, field.TaxRate) && !d.SetByOp(now, percent)
 		switch named := percentOf(d.Schema(), tax.Setting(now.Value(tax.ID))); {
 		case named.IsNull() || crm.Compare(named, now.Value(percent.ID)) == 0:
 		case changed(tax) && (now.Value(percent.ID).IsNull() || was != nil && !d.SetByOp(now, percent) || isFieldDefault):
@@ -145,7 +148,7 @@ func alignLineTaxes(d *decide.Draft) error {
 
 // defaultSetting returns the default tax rate or payment terms, or nil.
 func defaultSetting(s *crm.Schema, entityName string) *crm.Setting {
-	isDefault := func(x *crm.Setting) bool { return s.Entity(entityName).Row(x.Record).Value("is_default").Bool() }
+	isDefault := func(x *crm.Setting) bool { return s.Entity(entityName).Row(x.Record).Value(field.IsDefault).Bool() }
 	return s.Settings(entityName).Find(isDefault)
 }
 
@@ -156,10 +159,10 @@ func keepOneDefault(d *decide.Draft) error {
 	for was, now := range d.Changes() {
 		e := entityOf(d, now)
 		isFirstRate := e.name() == "tax_rate" && was == nil && latest[e.ID] == nil && len(d.Schema().Settings(e.Name)) == 0
-		if isFirstRate && e.Field("is_default") != nil && !e.Row(now).Has("is_default") {
-			d.Set(now, e.Field("is_default").ID, crm.BoolValue(true))
+		if isFirstRate && e.Field(field.IsDefault) != nil && !e.Row(now).Has(field.IsDefault) {
+			d.Set(now, e.Field(field.IsDefault).ID, crm.BoolValue(true))
 		}
-		if e.name() != "tax_rate" && e.name() != "payment_term" || now.Deleted || !e.Row(now).Value("is_default").Bool() {
+		if e.name() != "tax_rate" && e.name() != "payment_term" || now.Deleted || !e.Row(now).Value(field.IsDefault).Bool() {
 			continue
 		}
 		previous := latest[e.ID]
@@ -170,7 +173,7 @@ func keepOneDefault(d *decide.Draft) error {
 			}
 		}
 		if previous != nil && previous.ID != now.ID {
-			d.Set(previous, e.Field("is_default").ID, crm.BoolValue(false))
+			d.Set(previous, e.Field(field.IsDefault).ID, crm.BoolValue(false))
 		}
 		if latest == nil {
 			latest = map[crm.EntityID]*crm.Record{}

@@ -5,18 +5,19 @@ import (
 
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/decide"
+	"github.com/tradepost-crm/tradepost/crm/field"
 )
 
 // CurrentTemplateName returns the name of the template that has or last had the given one, or else name itself.
 func CurrentTemplateName(v crm.View, name crm.Value) (crm.Value, error) {
 	e, current := v.Schema().LookupTarget(crm.LookupTemplate)
-	if e == nil || e.Field("former_names") == nil || name.IsNull() {
+	if e == nil || e.Field(field.FormerNames) == nil || name.IsNull() {
 		return name, nil
 	}
 	for _, err := range v.Having(e, current, name) {
 		return name, err
 	}
-	for t, err := range v.Having(e, e.Field("former_names"), crm.ChoicesValue(name.Str())) {
+	for t, err := range v.Having(e, e.Field(field.FormerNames), crm.ChoicesValue(name.Str())) {
 		if err != nil {
 			return name, err
 		}
@@ -29,7 +30,7 @@ func CurrentTemplateName(v crm.View, name crm.Value) (crm.Value, error) {
 // includes translations that the author had not seen, and references that were made before the rename reached a branch.
 func followTemplateRenames(d *decide.Draft) error {
 	templates, name := d.Schema().LookupTarget(crm.LookupTemplate)
-	if templates == nil || templates.Field("former_names") == nil {
+	if templates == nil || templates.Field(field.FormerNames) == nil {
 		return nil
 	}
 	for was, now := range d.Changes() {
@@ -65,7 +66,7 @@ func updateTemplateReferences(d *decide.Draft, r *crm.Record) error {
 }
 
 func renameTemplate(d *decide.Draft, templates *crm.Entity, name *crm.Field, from, to crm.Value) error {
-	former := templates.Field("former_names")
+	former := templates.Field(field.FormerNames)
 	otherNames := func(t *crm.Record) []string {
 		isFrom := func(s string) bool { return crm.FoldText(s) == crm.FoldText(from.Str()) }
 		return slices.DeleteFunc(slices.Clone(t.Value(former.ID).Set()), isFrom)
@@ -104,10 +105,10 @@ func renameTemplate(d *decide.Draft, templates *crm.Entity, name *crm.Field, fro
 // translations. An author who had not seen the template keeps their own, so package access refuses the duplicate name.
 func shareTemplateOwners(d *decide.Draft) error {
 	templates, name := d.Schema().LookupTarget(crm.LookupTemplate)
-	if templates == nil || templates.Field("owner") == nil {
+	if templates == nil || templates.Field(field.Owner) == nil {
 		return nil
 	}
-	owner := templates.Field("owner").ID
+	owner := templates.Field(field.Owner).ID
 	for was, now := range d.Changes() {
 		if now.Entity != templates.ID || now.Deleted {
 			continue

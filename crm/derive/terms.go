@@ -9,6 +9,7 @@ import (
 
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/decide"
+	"github.com/tradepost-crm/tradepost/crm/field"
 )
 
 // updateDueDates sets the due date of a new invoice from its payment terms, and keeps it up to date while
@@ -16,25 +17,26 @@ import (
 func updateDueDates(d *decide.Draft) error {
 	for was, now := range d.Changes() {
 		e := entityOf(d, now)
-		if e.name() != "invoice" || now.Deleted || e.compatibleField("due_date") == nil {
+		if e.name() != "invoice" || now.Deleted || e.compatibleField(field.DueDate) == nil {
 			continue
 		}
-		due := e.value(now, "due_date")
-		if terms := e.Field("payment_terms"); terms != nil && e.becomesFinal(was, now) && e.issuedWithoutTerms(now) {
-			for _, f := range []*crm.Field{terms, e.Field("due_date")} { // the customer's copy has none of the newer defaults
+		due := e.value(now, field.DueDate)
+		if terms := e.Field(field.PaymentTerms); terms != nil && e.becomesFinal(was, now) && e.issuedWithoutTerms(now) {
+			for _, f := range []*crm.Field{terms, e.Field(field.DueDate)} { // the customer's copy has none of the newer defaults
 				if c := now.Cell(f.ID); c != nil && c.Stamp.Derived() && !d.SetByOp(now, f) {
 					d.Set(now, f.ID, crm.Value{})
 				}
 			}
 			continue
 		}
-		if f := e.Field("payment_terms"); was == nil && due.IsNull() && f != nil && now.Value(f.ID).IsNull() && !crm.IsImportIntent(d.Mutation().Intent) {
+		if f := e.Field(field.PaymentTerms); was == nil && due.IsNull() && f != nil &&
+			now.Value(f.ID).IsNull() && !crm.IsImportIntent(d.Mutation().Intent) {
 			d.Set(now, f.ID, defaultTerms(d.Schema()))
 		}
 		switch {
-		case was != nil && e.value(was, "status").Str() != "draft":
+		case was != nil && e.value(was, field.Status).Str() != "draft":
 		case due.IsNull(), was != nil && e.dueDateFollowsTerms(d, was, now):
-			e.setIfValid(d, now, "due_date", e.dueDateByTerms(d, now))
+			e.setIfValid(d, now, field.DueDate, e.dueDateByTerms(d, now))
 		}
 	}
 	return nil
@@ -43,17 +45,17 @@ func updateDueDates(d *decide.Draft) error {
 // dueDateFollowsTerms reports whether the invoice's due date came from its previous terms, rather than
 // from a user or a default rule.
 func (e entity) dueDateFollowsTerms(d *decide.Draft, was, now *crm.Record) bool {
-	if e.hasEnteredValue(now, "due_date") || d.SetByOp(now, e.Field("due_date")) {
+	if e.hasEnteredValue(now, field.DueDate) || d.SetByOp(now, e.Field(field.DueDate)) {
 		return false
 	}
-	due, named := e.Row(now).Cell("due_date"), e.Field("payment_terms").Setting(e.Row(was).Value("payment_terms"))
+	due, named := e.Row(now).Cell(field.DueDate), e.Field(field.PaymentTerms).Setting(e.Row(was).Value(field.PaymentTerms))
 	termsWereEdited := named != nil && named.Record.Stamp.Rev > due.Stamp.Rev
 	return termsWereEdited || due.Value.Equal(e.dueDateByTerms(d, was))
 }
 
 func (e entity) dueDateByTerms(d *decide.Draft, r *crm.Record) crm.Value {
 	invoice := e.Row(r)
-	return DueDate(termsText(d.Schema(), invoice.Value("payment_terms")), invoice.Value("invoice_date"))
+	return DueDate(termsText(d.Schema(), invoice.Value(field.PaymentTerms)), invoice.Value(field.InvoiceDate))
 }
 
 // DueDateOfNew returns the due date of a new invoice, given the values of its payment_terms and invoice_date. It is Null if the
@@ -81,8 +83,8 @@ func termsText(s *crm.Schema, terms crm.Value) string {
 }
 
 func namedTermsText(terms crm.Row) string {
-	text := "Net " + terms.Value("days").String()
-	if terms.Value("end_of_month").Bool() {
+	text := "Net " + terms.Value(field.Days).String()
+	if terms.Value(field.EndOfMonth).Bool() {
 		text += " EOM"
 	}
 	return text
@@ -93,15 +95,15 @@ func checkPaymentTerms(d *decide.Draft) error {
 	for was, now := range d.Changes() {
 		e := entityOf(d, now)
 		terms := e.Row(now)
-		if e.name() != "payment_term" || now.Deleted || !terms.Has("days") {
+		if e.name() != "payment_term" || now.Deleted || !terms.Has(field.Days) {
 			continue
 		}
-		if days := terms.Value("days").Int(); days < 0 || days > 999 {
+		if days := terms.Value(field.Days).Int(); days < 0 || days > 999 {
 			return d.Refuse(&crm.Error{Code: crm.CodeInvalid, Item: "days", Message: "enter a number of days from 0 to 999"})
 		}
 		// Former names still refer to the terms, so "Net 30" must keep its meaning after a rename.
 		setting, day := crm.SettingOf(e.Entity, now), crm.DateValue(time.Date(2001, 3, 10, 0, 0, 0, 0, time.UTC))
-		for _, name := range append(setting.FormerNames, setting.Name, e.Row(was).Text("name")) {
+		for _, name := range append(setting.FormerNames, setting.Name, e.Row(was).Text(field.Name)) {
 			if byName := DueDate(name, day); !byName.IsNull() && !byName.Equal(DueDate(namedTermsText(terms), day)) {
 				message := fmt.Sprintf("the name %q means another due date than these days; add new payment terms with another name", name)
 				return d.Refuse(&crm.Error{Code: crm.CodeInvalid, Item: "days", Message: message})

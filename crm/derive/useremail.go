@@ -3,6 +3,7 @@ package derive
 import (
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/decide"
+	"github.com/tradepost-crm/tradepost/crm/field"
 )
 
 // recordFormerEmails remembers the addresses that a user had, so that workflows and report schedules still find the
@@ -13,7 +14,7 @@ func recordFormerEmails(d *decide.Draft) error {
 		if e.name() != "user" || was == nil || was.Deleted || now.Deleted {
 			continue
 		}
-		email, former := e.Field("email"), e.Field("former_emails")
+		email, former := e.Field(field.Email), e.Field(field.FormerEmails)
 		if email == nil || former == nil {
 			continue
 		}

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/field"
 )
 
 // deletedWithBilling finds the issued invoices, issued credit notes and payments of a deleted account.
@@ -31,8 +32,8 @@ func receivedTwice(s *state, account record) []breach {
 		b.sides[1], b.remedies = nil, nil
 		for _, other := range b.others {
 			b.remedies = append(b.remedies, other.remedy("delete", crm.OpDelete)...)
-			if !b.record.Has("invoice") || !other.Has("invoice") {
-				b.sides[1] = append(b.sides[1], other.stamps("created_at")...)
+			if !b.record.Has(field.Invoice) || !other.Has(field.Invoice) {
+				b.sides[1] = append(b.sides[1], other.stamps(field.CreatedAt)...)
 			}
 		}
 	}

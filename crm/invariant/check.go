@@ -9,6 +9,7 @@ import (
 
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/decide"
+	"github.com/tradepost-crm/tradepost/crm/field"
 )
 
 // maxListed limits the related records and the remedies of one review item.
@@ -42,17 +43,17 @@ type subject struct {
 // inputs lists, by entity, the fields that the invariants read, and the links to follow to find the subjects.
 var inputs = map[string]struct{ fields, links []string }{
 	"account":           {},
-	"order":             {fields: slices.Concat([]string{"status"}, orderPriceFields)},
-	"order_line":        {slices.Concat([]string{"quantity", "shipped", "invoiced"}, linePriceFields), orders},
-	"shipment":          {[]string{"status"}, orders},
-	"shipment_line":     {[]string{"quantity", "product"}, []string{"shipment", "order_line"}},
-	"return_order":      {[]string{"status"}, orders},
-	"return_order_line": {[]string{"quantity", "product"}, []string{"return_order"}},
-	"invoice":           {[]string{"status", "total", "credited"}, orders},
-	"invoice_line":      {[]string{"quantity"}, []string{"invoice", "order_line"}},
-	"credit_note":       {[]string{"status", "total"}, invoices},
-	"credit_note_line":  {nil, []string{"credit_note"}},
-	"payment":           {[]string{"amount", "reference", "payment_date"}, invoices},
+	"order":             {fields: slices.Concat([]string{field.Status}, orderPriceFields)},
+	"order_line":        {slices.Concat([]string{field.Quantity, field.Shipped, field.Invoiced}, linePriceFields), orders},
+	"shipment":          {[]string{field.Status}, orders},
+	"shipment_line":     {[]string{field.Quantity, field.Product}, []string{field.Shipment, field.OrderLine}},
+	"return_order":      {[]string{field.Status}, orders},
+	"return_order_line": {[]string{field.Quantity, field.Product}, []string{field.ReturnOrder}},
+	"invoice":           {[]string{field.Status, field.Total, field.Credited}, orders},
+	"invoice_line":      {[]string{field.Quantity}, []string{field.Invoice, field.OrderLine}},
+	"credit_note":       {[]string{field.Status, field.Total}, invoices},
+	"credit_note_line":  {nil, []string{field.CreditNote}},
+	"payment":           {[]string{field.Amount, field.Reference, field.PaymentDate}, invoices},
 }
 
 func (c *checker) run() error {
@@ -78,11 +79,11 @@ func (c *checker) run() error {
 // addSubjects adds the subjects that the change of one record can affect.
 func (c *checker) addSubjects(was, now record) {
 	name := now.Entity.Name
-	differs := func(field string) bool { return !was.Value(field).Equal(now.Value(field)) }
+	differs := func(fieldName string) bool { return !was.Value(fieldName).Equal(now.Value(fieldName)) }
 	switch in := inputs[name]; {
 	case !was.Exists() && (name == "account" || name == "order" || name == "order_line"):
 		return // a new record has no shipments or invoices; skipping it keeps imports fast
-	case name == "order" && c.edits(was, now, "account"): // not in inputs, so that account merges skip orders
+	case name == "order" && c.edits(was, now, field.Account): // not in inputs, so that account merges skip orders
 	case was.live() == now.live() && !slices.ContainsFunc(in.fields, differs) && !slices.ContainsFunc(in.links, differs):
 		return
 	}
@@ -91,7 +92,7 @@ func (c *checker) addSubjects(was, now record) {
 	c.followLinks(was, name)
 	c.addAccountOf(now)
 	c.addAccountOf(was)
-	if name == "invoice" && was.Exists() && differs("status") { // its lines may belong to several orders
+	if name == "invoice" && was.Exists() && differs(field.Status) { // its lines may belong to several orders
 		for _, line := range c.after.lines(now) {
 			c.followLinks(line, name)
 		}
@@ -257,7 +258,8 @@ func (c *checker) closeRepaired(item *crm.Record, repaired *invariant, subject r
 // be nil.
 func listedBy(item *crm.Record, subject record, breaches []breach) []breach {
 	return slices.DeleteFunc(breaches, func(b breach) bool {
-		return item == nil || b.record.Record.Ref() != subject.Record.Ref() && !slices.Contains(item.Value(crm.ReviewRelated).Set(), crm.SubjectRef(b.record.Entity, b.record.Record.ID))
+		return item == nil || b.record.Record.Ref() != subject.Record.Ref() &&
+			!slices.Contains(item.Value(crm.ReviewRelated).Set(), crm.SubjectRef(b.record.Entity, b.record.Record.ID))
 	})
 }
 

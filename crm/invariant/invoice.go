@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/field"
 )
 
 func isIssued(doc record) bool { return doc.hasStatus("issued") }
@@ -31,7 +32,7 @@ func voidWithSettlements(s *state, invoice record) (out []breach) {
 		out = append(out, breach{record: note, remedies: reversals(note)})
 	}
 	payments := s.children(invoice, "payment")
-	if paid := sum(payments, "amount"); paid.Sign() != 0 {
+	if paid := sum(payments, field.Amount); paid.Sign() != 0 {
 		out = append(out, breach{record: invoice, excess: paid.Abs(paid), others: payments, remedies: reversals(payments...)})
 	}
 	return out
@@ -50,21 +51,21 @@ func creditedBeyondInvoice(s *state, invoice record) (out []breach) {
 	if len(notes) == 0 || invoice.hasStatus("void") {
 		return nil
 	}
-	if total := invoice.Value("total").Rat(); total != nil {
-		if over := excess(sum(notes, "total"), total); over != nil {
+	if total := invoice.Value(field.Total).Rat(); total != nil {
+		if over := excess(sum(notes, field.Total), total); over != nil {
 			out = append(out, breach{record: invoice, excess: over, others: notes, remedies: reversals(notes...)})
 		}
 	}
 	credits := map[crm.RecordID][]record{}
 	for _, note := range notes {
 		for _, l := range s.lines(note) {
-			id := l.Link("invoice_line")
+			id := l.Link(field.InvoiceLine)
 			credits[id] = append(credits[id], l)
 		}
 	}
 	for _, line := range s.lines(invoice) {
-		over := excess(sum(credits[line.Record.ID], "amount"), line.number("amount"))
-		if over == nil || excess(sum(credits[line.Record.ID], "quantity"), line.number("quantity")) == nil {
+		over := excess(sum(credits[line.Record.ID], field.Amount), line.number(field.Amount))
+		if over == nil || excess(sum(credits[line.Record.ID], field.Quantity), line.number(field.Quantity)) == nil {
 			continue
 		}
 		var docs []record
@@ -79,26 +80,26 @@ func creditedBeyondInvoice(s *state, invoice record) (out []breach) {
 // negativeCredit finds an issued credit note with a negative total, which would increase the amount owed. That is
 // allowed only if the invoice's total is negative too, as for returned goods.
 func negativeCredit(s *state, note record) []breach {
-	if !isIssued(note) || note.number("total").Sign() >= 0 || s.linked(note, "invoice").number("total").Sign() < 0 {
+	if !isIssued(note) || note.number(field.Total).Sign() >= 0 || s.linked(note, "invoice").number(field.Total).Sign() < 0 {
 		return nil
 	}
-	return []breach{{record: note, excess: new(big.Rat).Neg(note.number("total")), remedies: reversals(note)}}
+	return []breach{{record: note, excess: new(big.Rat).Neg(note.number(field.Total)), remedies: reversals(note)}}
 }
 
 // refundedBeyondPaid finds refunds that exceed the payments of an invoice. If the invoice's total is negative,
 // that amount is owed to the customer and may be refunded too.
 func refundedBeyondPaid(s *state, invoice record) []breach {
-	if invoice.number("paid").Sign() >= 0 || invoice.hasStatus("void") {
+	if invoice.number(field.Paid).Sign() >= 0 || invoice.hasStatus("void") {
 		return nil
 	}
 	payments, over := s.children(invoice, "payment"), new(big.Rat)
-	if total := invoice.number("total"); total.Sign() < 0 {
+	if total := invoice.number(field.Total); total.Sign() < 0 {
 		over.Set(total)
 	}
-	if over.Sub(over, sum(payments, "amount")).Sign() <= 0 {
+	if over.Sub(over, sum(payments, field.Amount)).Sign() <= 0 {
 		return nil
 	}
-	refunds := filter(payments, func(p record) bool { return p.number("amount").Sign() < 0 })
+	refunds := filter(payments, func(p record) bool { return p.number(field.Amount).Sign() < 0 })
 	return []breach{{record: invoice, excess: over, others: payments, remedies: reversals(refunds...), undoable: true}}
 }
 
@@ -109,7 +110,7 @@ func unpricedLines(s *state, invoice record) (out []breach) {
 		return nil
 	}
 	for _, line := range s.lines(invoice) {
-		if line.number("quantity").Sign() != 0 && !line.Has("unit_price") && !line.Has("amount") {
+		if line.number(field.Quantity).Sign() != 0 && !line.Has(field.UnitPrice) && !line.Has(field.Amount) {
 			out = append(out, breach{record: line, remedies: reversals(invoice)})
 		}
 	}
@@ -119,18 +120,18 @@ func unpricedLines(s *state, invoice record) (out []breach) {
 // overpaid finds payments and credit notes that together exceed the invoice's total. A user may knowingly record
 // an overpayment, because the money was received.
 func overpaid(s *state, invoice record) []breach {
-	total := invoice.Value("total").Rat()
+	total := invoice.Value(field.Total).Rat()
 	if total == nil || invoice.hasStatus("void") {
 		return nil
 	}
-	over := excess(new(big.Rat).Add(invoice.number("paid"), invoice.number("credited")), total)
-	if over == nil || invoice.number("paid").Sign() == 0 {
+	over := excess(new(big.Rat).Add(invoice.number(field.Paid), invoice.number(field.Credited)), total)
+	if over == nil || invoice.number(field.Paid).Sign() == 0 {
 		return nil
 	}
 	docs := s.settlements(invoice)
 	var edits []crm.Stamp
 	for _, doc := range docs {
-		edits = append(edits, doc.stamps("invoice", "amount", "status")...)
+		edits = append(edits, doc.stamps(field.Invoice, field.Amount, field.Status)...)
 	}
 	return []breach{{record: invoice, excess: over, others: docs, remedies: reversals(docs...), sides: [2][]crm.Stamp{edits, edits}}}
 }
@@ -147,7 +148,7 @@ func recordedTwice(s *state, subject record) []breach {
 		return receivedTwice(s, subject)
 	}
 	found := identical(filter(s.children(subject, "credit_note"), isNotVoid), s.itemsOf("invoice_line"))
-	if subject.number("paid").Sign() == 0 {
+	if subject.number(field.Paid).Sign() == 0 {
 		return found
 	}
 	return append(found, identicalPayments(s.children(subject, "payment"))...)
@@ -157,7 +158,8 @@ func recordedTwice(s *state, subject record) []breach {
 // the same reference or, if they have none, the same date.
 func identicalPayments(payments []record) []breach {
 	return identical(payments, func(payment record) string {
-		return payment.number("amount").String() + " " + cmp.Or(payment.Text("reference"), payment.Value("payment_date").String())
+		return payment.number(field.Amount).String() + " " + cmp.Or(payment.Text(field.Reference),
+			payment.Value(field.PaymentDate).String())
 	})
 }
 
@@ -168,11 +170,11 @@ func (s *state) itemsOf(sourceLine string) func(record) string {
 		var items []string
 		for _, l := range s.lines(doc) {
 			if source := l.Value(sourceLine); !source.IsNull() {
-				items = append(items, source.String()+" "+l.number("quantity").String())
+				items = append(items, source.String()+" "+l.number(field.Quantity).String())
 			}
 		}
 		if items == nil {
-			return doc.number("total").String()
+			return doc.number(field.Total).String()
 		}
 		slices.Sort(items)
 		return strings.Join(items, ",")
@@ -195,9 +197,9 @@ func identical(docs []record, describe func(record) string) (out []breach) {
 			continue
 		}
 		group = group[:min(len(group), maxListed)]
-		b := breach{record: doc, others: group, remedies: reversals(group...), sides: [2][]crm.Stamp{doc.stamps("created_at")}}
+		b := breach{record: doc, others: group, remedies: reversals(group...), sides: [2][]crm.Stamp{doc.stamps(field.CreatedAt)}}
 		for _, other := range group {
-			b.sides[1] = append(b.sides[1], other.stamps("created_at")...)
+			b.sides[1] = append(b.sides[1], other.stamps(field.CreatedAt)...)
 		}
 		out = append(out, b)
 	}
@@ -216,7 +218,7 @@ func issuedContent(s *state, doc record) []breach {
 		for _, name := range contentFields {
 			for _, stamp := range r.stamps(name) {
 				label := r.Field(name).Label
-				if r.Entity != doc.Entity && slices.Contains(r.stamps("created_at"), stamp) {
+				if r.Entity != doc.Entity && slices.Contains(r.stamps(field.CreatedAt), stamp) {
 					label = r.Entity.Plural
 				}
 				edits, labels = append(edits, stamp), append(labels, label)
@@ -226,5 +228,5 @@ func issuedContent(s *state, doc record) []breach {
 	for _, line := range s.deleted(doc, doc.Entity.Name+"_line") {
 		edits, labels = append(edits, line.Record.Stamp), append(labels, line.Entity.Plural)
 	}
-	return []breach{{record: doc, sides: [2][]crm.Stamp{doc.stamps("status"), edits}, labels: labels, remedies: reversals(doc)}}
+	return []breach{{record: doc, sides: [2][]crm.Stamp{doc.stamps(field.Status), edits}, labels: labels, remedies: reversals(doc)}}
 }

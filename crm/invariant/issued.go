@@ -7,6 +7,7 @@ import (
 
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/decide"
+	"github.com/tradepost-crm/tradepost/crm/field"
 )
 
 // billingDocuments lists the entities whose records are locked once they are issued.
@@ -16,20 +17,23 @@ var billingDocuments = []string{"invoice", "credit_note"}
 // issued. The owner, the external ID and custom fields are internal, so they can still change. The web app has
 // the same list in web/src/ui/issued.ts.
 var contentFields = []string{
-	"number", "account", "contact", "order", "invoice", "credit_note", "invoice_date", "credit_date", "due_date", "billing_address", "shipping_address",
-	"payment_terms", "purchase_order", "description", "reason", "currency", "price_book", "discount", "freight", "freight_tax_rate", "tax_included",
-	"subtotal", "discount_amount", "tax_amount", "total", "snapshot",
-	"line_number", "product", "quantity", "unit_price", "tax_code", "tax_rate", "amount", "order_line", "invoice_line",
+	field.Number, field.Account, field.Contact, field.Order, field.Invoice, field.CreditNote, field.InvoiceDate,
+	field.CreditDate, field.DueDate, field.BillingAddress, field.ShippingAddress,
+	field.PaymentTerms, field.PurchaseOrder, field.Description, field.Reason, field.Currency, field.PriceBook,
+	field.Discount, field.Freight, field.FreightTaxRate, field.TaxIncluded,
+	field.Subtotal, field.DiscountAmount, field.TaxAmount, field.Total, field.Snapshot,
+	field.LineNumber, field.Product, field.Quantity, field.UnitPrice, field.TaxCode,
+	field.TaxRate, field.Amount, field.OrderLine, field.InvoiceLine,
 }
 
 // balanceFields are computed from the payments and credit notes of an issued invoice. Users can set them
 // only on an imported invoice. The paid amount is not listed, so that users who track payments elsewhere can
 // enter it.
-var balanceFields = []string{"credited", "balance", "payment_status"}
+var balanceFields = []string{field.Credited, field.Balance, field.PaymentStatus}
 
 func isLocked(doc record) bool { return doc.hasStatus("issued", "void") }
 
-func isImported(doc record) bool { return doc.Value("imported").Bool() }
+func isImported(doc record) bool { return doc.Value(field.Imported).Bool() }
 
 func isImport(d *decide.Draft) bool {
 	return strings.HasSuffix(d.Mutation().Intent, crm.IntentImportSuffix)
@@ -50,7 +54,7 @@ func Locked(find func(crm.EntityID, crm.RecordID) (*crm.Record, error), s *crm.S
 	}
 	doc := record{Row: s.Row(r)}
 	name, ok := billingDocumentOf(doc.Entity)
-	if !ok || s.Entity(name) == nil || f.Name != "status" && !slices.Contains(contentFields, f.Name) {
+	if !ok || s.Entity(name) == nil || f.Name != field.Status && !slices.Contains(contentFields, f.Name) {
 		return false, nil
 	}
 	if doc.Entity.Name == name {
@@ -76,8 +80,8 @@ func MarkImported(d *decide.Draft) error {
 				d.Set(now, f.ID, v)
 			}
 		}
-		set("imported", crm.BoolValue(true))
-		set("imported_total", doc.Value("total"))
+		set(field.Imported, crm.BoolValue(true))
+		set(field.ImportedTotal, doc.Value(field.Total))
 	}
 	return nil
 }
@@ -94,7 +98,7 @@ func (c *checker) checkIssued(was, now record) error {
 		docs = []record{c.before.linked(was, name), c.before.linked(now, name)}
 	}
 	for _, doc := range filter(docs, isLocked) {
-		switch meanwhile := slices.ContainsFunc(doc.stamps("status"), func(s crm.Stamp) bool { return !c.Saw(s) }); {
+		switch meanwhile := slices.ContainsFunc(doc.stamps(field.Status), func(s crm.Stamp) bool { return !c.Saw(s) }); {
 		case !c.alters(doc, was, now):
 		case meanwhile && doc.hasStatus("void"):
 			message := "An edit of " + doc.name() + " was not applied, " +
@@ -130,7 +134,7 @@ func (c *checker) alters(doc, was, now record) bool {
 		return true
 	case isLine && !was.Value(doc.Entity.Name).Equal(now.Value(doc.Entity.Name)):
 		return true
-	case !was.Value("status").Equal(now.Value("status")) && !now.hasStatus("void"):
+	case !was.Value(field.Status).Equal(now.Value(field.Status)) && !now.hasStatus("void"):
 		return true
 	}
 	return slices.ContainsFunc(contentFields, func(name string) bool { return c.edits(was, now, name) }) ||
@@ -145,12 +149,14 @@ const lineImportPeriod = 24 * time.Hour
 // imported. If it has an imported total, package derive checks that the lines do not exceed it. Otherwise it
 // accepts lines until lineImportPeriod has passed or it has a payment or credit note.
 func (c *checker) acceptsLines(doc record) bool {
-	if !isImported(doc) || doc.Has("imported_total") {
+	if !isImported(doc) || doc.Has(field.ImportedTotal) {
 		return isImported(doc)
 	}
 	expired := func(s crm.Stamp) bool { return c.Now().Time().Sub(s.HLC.Time()) > lineImportPeriod }
 	return len(c.before.settlements(doc)) == 0 &&
-		!slices.ContainsFunc(c.before.lines(doc), func(line record) bool { return slices.ContainsFunc(line.stamps("created_at"), expired) })
+		!slices.ContainsFunc(c.before.lines(doc), func(line record) bool {
+			return slices.ContainsFunc(line.stamps(field.CreatedAt), expired)
+		})
 }
 
 // edits reports whether a user's edit changed the field. Two kinds of change do not count: a link that was

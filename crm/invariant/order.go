@@ -6,12 +6,13 @@ import (
 
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/decide"
+	"github.com/tradepost-crm/tradepost/crm/field"
 )
 
 // The fields of an order and of an order line that an invoice copies to compute its amounts.
 var (
-	orderPriceFields = []string{"currency", "discount", "tax_included"}
-	linePriceFields  = []string{"product", "unit_price", "discount", "tax_rate", "amount"}
+	orderPriceFields = []string{field.Currency, field.Discount, field.TaxIncluded}
+	linePriceFields  = []string{field.Product, field.UnitPrice, field.Discount, field.TaxRate, field.Amount}
 )
 
 // AllowsTransition reports whether an order's status field f may change to the given value even though the
@@ -22,10 +23,10 @@ var (
 //   - A canceled order that was shipped or invoiced is confirmed again, which resolves its collision.
 func AllowsTransition(d *decide.Draft, r *crm.Record, f *crm.Field, to crm.Value) bool {
 	order := record{Row: d.Schema().Row(r)}
-	if order.Entity.Name != "order" || f.Name != "status" {
+	if order.Entity.Name != "order" || f.Name != field.Status {
 		return false
 	}
-	switch stamp := order.Cell("status").Stamp; to.Str() {
+	switch stamp := order.Cell(field.Status).Stamp; to.Str() {
 	case "cancelled", "on_hold":
 		return order.hasStatus("shipped") && stamp.Derived() && !d.Saw(stamp)
 	case "confirmed":
@@ -35,7 +36,7 @@ func AllowsTransition(d *decide.Draft, r *crm.Record, f *crm.Field, to crm.Value
 }
 
 func mayReopen(order record) bool {
-	return order.hasStatus("cancelled") && !(!order.Has("shipment_status") && !order.Has("invoice_status"))
+	return order.hasStatus("cancelled") && !(!order.Has(field.ShipmentStatus) && !order.Has(field.InvoiceStatus))
 }
 
 // hasShipped reports whether the shipment is in transit or delivered.
@@ -47,8 +48,8 @@ func isNotVoid(doc record) bool { return !doc.hasStatus("void") }
 
 // isInForce reports whether the invoice is issued and not fully credited.
 func isInForce(invoice record) bool {
-	credited := invoice.number("credited")
-	return invoice.hasStatus("issued") && (credited.Sign() == 0 || excess(invoice.number("total"), credited) != nil)
+	credited := invoice.number(field.Credited)
+	return invoice.hasStatus("issued") && (credited.Sign() == 0 || excess(invoice.number(field.Total), credited) != nil)
 }
 
 // FullyCredited reports whether r, a record of e, is an issued invoice whose credit notes cover its total.
@@ -82,7 +83,7 @@ func (s *state) documentsOf(line record, entity string, keep func(record) bool) 
 func (s *state) fulfillments(order record) []record {
 	docs := slices.Concat(filter(s.children(order, "shipment"), hasShipped), filter(s.children(order, "invoice"), isInForce))
 	for _, line := range s.lines(order) {
-		if mayHave(line, "invoiced") { // an invoice for several orders links only to their lines
+		if mayHave(line, field.Invoiced) { // an invoice for several orders links only to their lines
 			docs = append(docs, s.documentsOf(line, "invoice", isInForce)...)
 		}
 	}
@@ -96,16 +97,16 @@ func reversals(docs ...record) (out []decide.Remedy) {
 		switch doc.Entity.Name {
 		case "shipment":
 			if doc.hasStatus("in_transit") {
-				out = append(out, doc.setRemedy("recall", "status", crm.ChoiceValue("failed"))...)
+				out = append(out, doc.setRemedy("recall", field.Status, crm.ChoiceValue("failed"))...)
 			} else {
 				out = append(out, doc.remedy("delete", crm.OpDelete)...)
 			}
 		case "invoice", "credit_note":
-			if doc.number("credited").Sign() == 0 { // CompleteRemedy unlinks any payments
-				out = append(out, doc.setRemedy("void", "status", crm.ChoiceValue("void"))...)
+			if doc.number(field.Credited).Sign() == 0 { // CompleteRemedy unlinks any payments
+				out = append(out, doc.setRemedy("void", field.Status, crm.ChoiceValue("void"))...)
 			}
 		case "payment":
-			out = slices.Concat(out, doc.setRemedy("unlink", "invoice", crm.Value{}), doc.remedy("delete", crm.OpDelete))
+			out = slices.Concat(out, doc.setRemedy("unlink", field.Invoice, crm.Value{}), doc.remedy("delete", crm.OpDelete))
 		default:
 			out = append(out, doc.remedy("delete", crm.OpDelete)...)
 		}
@@ -137,7 +138,7 @@ func deletedAfterFulfillment(s *state, order record) (out []breach) {
 			deleted = order
 		}
 		add(deleted, slices.Concat(s.documentsOf(line, "shipment", hasShipped), s.documentsOf(line, "invoice", isNotVoid)))
-		if line.number("shipped").Sign() > 0 && line.stamps("shipped") != nil { // the quantity was entered by hand
+		if line.number(field.Shipped).Sign() > 0 && line.stamps(field.Shipped) != nil { // the quantity was entered by hand
 			out = append(out, breach{record: line, remedies: deleted.remedy("restore", crm.OpRestore), undoable: true})
 		}
 	}
@@ -151,7 +152,7 @@ func canceledAfterFulfillment(s *state, order record) (out []breach) {
 	}
 	var reopen []decide.Remedy
 	if mayReopen(order) {
-		reopen = order.setRemedy("confirm", "status", crm.ChoiceValue("confirmed"))
+		reopen = order.setRemedy("confirm", field.Status, crm.ChoiceValue("confirmed"))
 	}
 	for _, doc := range s.fulfillments(order) {
 		out = append(out, breach{record: doc, remedies: slices.Concat(reopen, reversals(doc))})
@@ -166,8 +167,9 @@ func fulfilledOnHold(s *state, order record) (out []breach) {
 		return nil
 	}
 	for _, doc := range s.fulfillments(order) {
-		out = append(out, breach{record: doc, sides: [2][]crm.Stamp{order.stamps("status"), doc.stamps("status")}, forbidden: doc.stamps("status"),
-			remedies: append(order.setRemedy("confirm", "status", crm.ChoiceValue("confirmed")), reversals(doc)...)})
+		out = append(out, breach{record: doc, sides: [2][]crm.Stamp{order.stamps(field.Status), doc.stamps(field.Status)},
+			forbidden: doc.stamps(field.Status),
+			remedies:  append(order.setRemedy("confirm", field.Status, crm.ChoiceValue("confirmed")), reversals(doc)...)})
 	}
 	return out
 }
@@ -175,14 +177,14 @@ func fulfilledOnHold(s *state, order record) (out []breach) {
 // fulfilledBeyondOrder finds the order lines whose shipped or invoiced quantity exceeds their quantity.
 func fulfilledBeyondOrder(s *state, order record) (out []breach) {
 	for _, line := range s.lines(order) {
-		ordered, needed := line.number("quantity"), line.Value("shipped")
-		if excess(line.number("invoiced"), line.number("shipped")) != nil || needed.IsNull() {
-			needed = line.Value("invoiced")
+		ordered, needed := line.number(field.Quantity), line.Value(field.Shipped)
+		if excess(line.number(field.Invoiced), line.number(field.Shipped)) != nil || needed.IsNull() {
+			needed = line.Value(field.Invoiced)
 		}
 		for _, kind := range []struct {
 			field, entity string
 			counts        func(record) bool
-		}{{"shipped", "shipment", hasShipped}, {"invoiced", "invoice", isBilled}} {
+		}{{field.Shipped, "shipment", hasShipped}, {field.Invoiced, "invoice", isBilled}} {
 			n := line.number(kind.field)
 			over := excess(n, ordered)
 			if n.Sign() > 0 && ordered.Sign() < 0 {
@@ -190,7 +192,7 @@ func fulfilledBeyondOrder(s *state, order record) (out []breach) {
 			}
 			if over != nil {
 				docs := s.documentsOf(line, kind.entity, kind.counts)
-				remedies := append(reversals(docs...), line.setRemedy("increase", "quantity", needed)...)
+				remedies := append(reversals(docs...), line.setRemedy("increase", field.Quantity, needed)...)
 				out = append(out, breach{record: line, detail: kind.field, excess: over, others: docs, remedies: remedies})
 			}
 		}
@@ -208,13 +210,13 @@ func returnedBeyondShipped(s *state, order record) []breach {
 	var products []crm.RecordID
 	tallies := map[crm.RecordID]*tally{}
 	for _, r := range filter(s.children(order, "return_order"), isReceived) {
-		for _, line := range filter(s.lines(r), func(l record) bool { return l.number("quantity").Sign() > 0 }) {
-			product := line.Link("product")
+		for _, line := range filter(s.lines(r), func(l record) bool { return l.number(field.Quantity).Sign() > 0 }) {
+			product := line.Link(field.Product)
 			if tallies[product] == nil {
 				tallies[product], products = &tally{}, append(products, product)
 			}
 			t := tallies[product]
-			t.returned.Add(&t.returned, line.number("quantity"))
+			t.returned.Add(&t.returned, line.number(field.Quantity))
 			t.returns = append(t.returns, r)
 		}
 	}
@@ -222,11 +224,11 @@ func returnedBeyondShipped(s *state, order record) []breach {
 		return nil
 	}
 	for _, line := range s.lines(order) {
-		n := line.number("shipped")
-		if order.hasStatus("shipped", "delivered", "invoiced") && n.Cmp(line.number("quantity")) < 0 {
-			n = line.number("quantity")
+		n := line.number(field.Shipped)
+		if order.hasStatus("shipped", "delivered", "invoiced") && n.Cmp(line.number(field.Quantity)) < 0 {
+			n = line.number(field.Quantity)
 		}
-		if t := tallies[line.Link("product")]; t != nil && n.Sign() > 0 {
+		if t := tallies[line.Link(field.Product)]; t != nil && n.Sign() > 0 {
 			t.shipped.Add(&t.shipped, n)
 		}
 	}
@@ -249,9 +251,9 @@ func returnedBeyondShipped(s *state, order record) []breach {
 // has shipped. On the order, a user may not change a price that was invoiced or a product that was shipped.
 func repricedAfterFulfillment(s *state, order record) (out []breach) {
 	for _, line := range s.lines(order) {
-		if mayHave(line, "invoiced") {
+		if mayHave(line, field.Invoiced) {
 			fields := linePriceFields
-			if line.Has("unit_price") {
+			if line.Has(field.UnitPrice) {
 				fields = fields[:len(fields)-1] // the amount is derived
 			}
 			for _, l := range s.children(line, "invoice_line") {
@@ -261,7 +263,7 @@ func repricedAfterFulfillment(s *state, order record) (out []breach) {
 				}
 			}
 		}
-		if !mayHave(line, "shipped") {
+		if !mayHave(line, field.Shipped) {
 			continue
 		}
 		for _, l := range s.children(line, "shipment_line") {
@@ -269,14 +271,14 @@ func repricedAfterFulfillment(s *state, order record) (out []breach) {
 			if !shipment.live() || !hasShipped(shipment) {
 				continue
 			}
-			if l.Has("product") {
-				out = append(out, differences(line, l, shipment, []string{"product"})...)
+			if l.Has(field.Product) {
+				out = append(out, differences(line, l, shipment, []string{field.Product})...)
 			}
 			out = append(out, breach{
 				record:   shipment,
-				detail:   line.Record.ID.String() + line.Value("unit_price").String() + line.Value("discount").String(),
+				detail:   line.Record.ID.String() + line.Value(field.UnitPrice).String() + line.Value(field.Discount).String(),
 				others:   []record{line},
-				sides:    [2][]crm.Stamp{line.stamps("unit_price", "discount"), shipment.stamps("created_at")},
+				sides:    [2][]crm.Stamp{line.stamps(field.UnitPrice, field.Discount), shipment.stamps(field.CreatedAt)},
 				remedies: reversals(shipment),
 			})
 		}
@@ -288,20 +290,20 @@ func repricedAfterFulfillment(s *state, order record) (out []breach) {
 // or, if there are none, its shipments. Shipments have no account field, so any move conflicts with them. A
 // user may invoice an account other than the order's, and may move the order to the invoiced account.
 func movedAfterFulfillment(s *state, order record) (out []breach) {
-	moved := order.stamps("account")
-	if slices.Equal(moved, order.stamps("created_at")) {
+	moved := order.stamps(field.Account)
+	if slices.Equal(moved, order.stamps(field.CreatedAt)) {
 		return nil
 	}
 	docs := s.fulfillments(order)
 	if billed := filter(docs, isIssued); len(billed) > 0 {
 		for _, invoice := range billed {
-			out = append(out, differences(order, invoice, invoice, []string{"account"})...)
+			out = append(out, differences(order, invoice, invoice, []string{field.Account})...)
 		}
 		return out
 	}
 	for _, shipment := range docs {
-		out = append(out, breach{record: shipment, detail: order.Value("account").String(), remedies: reversals(shipment),
-			sides: [2][]crm.Stamp{moved, shipment.stamps("status")}, forbidden: moved})
+		out = append(out, breach{record: shipment, detail: order.Value(field.Account).String(), remedies: reversals(shipment),
+			sides: [2][]crm.Stamp{moved, shipment.stamps(field.Status)}, forbidden: moved})
 	}
 	return out
 }
@@ -317,7 +319,7 @@ func differences(original, copied, doc record, fields []string) (out []breach) {
 		}
 		revert = append(revert, crm.Input{Field: original.Field(name).ID, Value: w})
 		out = append(out, breach{record: doc, detail: original.Record.ID.String() + name + v.String(), others: []record{original},
-			sides: [2][]crm.Stamp{original.stamps(name), doc.stamps("status")}, forbidden: original.stamps(name)})
+			sides: [2][]crm.Stamp{original.stamps(name), doc.stamps(field.Status)}, forbidden: original.stamps(name)})
 	}
 	for i := range out {
 		out[i].remedies = append(original.remedy("revert", crm.OpPatch, revert...), reversals(doc)...)

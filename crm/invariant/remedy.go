@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/field"
 )
 
 // CompleteRemedy updates the stored ops of a remedy for the payments and credit notes in v, which may have been
@@ -22,9 +23,9 @@ func CompleteRemedy(v crm.View, action string, ops []crm.Op) ([]crm.Op, error) {
 	if slices.ContainsFunc(s.children(doc, "credit_note"), isIssued) {
 		return nil, s.err
 	}
-	if payments := s.children(doc, "payment"); sum(payments, "amount").Sign() != 0 {
+	if payments := s.children(doc, "payment"); sum(payments, field.Amount).Sign() != 0 {
 		for _, payment := range payments {
-			for _, unlink := range payment.setRemedy("unlink", "invoice", crm.Value{}) {
+			for _, unlink := range payment.setRemedy("unlink", field.Invoice, crm.Value{}) {
 				ops = append(ops, unlink.Ops...)
 			}
 		}

@@ -9,6 +9,7 @@ import (
 
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/decide"
+	"github.com/tradepost-crm/tradepost/crm/field"
 )
 
 // A source is the part of [crm.View] that invariants read. [decide.Draft] implements it too.
@@ -138,7 +139,7 @@ func (r record) live() bool { return r.Exists() && (!r.Record.Deleted || r.resto
 func (r record) number(name string) *big.Rat { return cmp.Or(r.Value(name).Rat(), new(big.Rat)) }
 
 func (r record) hasStatus(statuses ...string) bool {
-	return slices.Contains(statuses, r.Text("status"))
+	return slices.Contains(statuses, r.Text(field.Status))
 }
 
 // stamps returns the stamps of the edits that set the fields. Derived values have none.
@@ -158,7 +159,12 @@ func (r record) name() string {
 
 // remedy returns the remedy that applies one op to r.
 func (r record) remedy(action string, kind crm.OpKind, cells ...crm.Input) []decide.Remedy {
-	return []decide.Remedy{{Action: action, Record: r.Record, Ops: []crm.Op{{Kind: kind, Entity: r.Entity.ID, Record: r.Record.ID, Cells: cells}}}}
+	return []decide.Remedy{{Action: action, Record: r.Record, Ops: []crm.Op{{
+		Kind:   kind,
+		Entity: r.Entity.ID,
+		Record: r.Record.ID,
+		Cells:  cells,
+	}}}}
 }
 
 // setRemedy returns the remedy that sets one field of r, or none if the field cannot take the value.

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/field"
 )
 
 // An Origin identifies the abandoned timeline that a copy comes from.
@@ -215,7 +216,7 @@ func references(schema *crm.Schema, rec *crm.Record) (out []crm.RecordRef) {
 			out = append(out, ref)
 		}
 	}
-	if entity, record := e.Field("entity"), e.Field("record"); entity != nil && record != nil {
+	if entity, record := e.Field(field.Entity), e.Field(field.Record); entity != nil && record != nil {
 		target := schema.Entity(rec.Value(entity.ID).Str())
 		if id, err := crm.ParseRecordID(rec.Value(record.ID).Str()); target != nil && err == nil {
 			out = append(out, target.Ref(id))

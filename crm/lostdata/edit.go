@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/field"
 )
 
 // An Edit is a branch's edit that the restored masters rejected because it needs a lost record.
@@ -144,7 +145,7 @@ func (e *Edit) Ops(v Records, recovered map[crm.RecordRef]bool) (out []crm.Op, e
 			op.Cells = slices.Concat([]crm.Input{{Field: crm.FieldCreatedAt, Value: e.rejected().Value}}, op.Cells)
 		}
 		if order := v.Schema().Entity("order"); order != nil && op.Entity == order.ID && creates {
-			if site := order.Field("site"); site != nil && op.Draft().Value(site.ID).IsNull() { // the default is the site that decides the edit
+			if site := order.Field(field.Site); site != nil && op.Draft().Value(site.ID).IsNull() { // the default is the site that decides the edit
 				op.Cells = append(slices.Clone(op.Cells), crm.Input{Field: site.ID, Value: crm.TextValue(e.Branch.Site)})
 			}
 		}

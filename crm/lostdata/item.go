@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/field"
 )
 
 // An Item is what an administrator confirms as a whole: a record, or a document with its lines.
@@ -169,7 +170,7 @@ func Split(schema *crm.Schema, ops []crm.Op, maxOps, maxBytes int) (out [][]crm.
 		return [][]crm.Op{ops}
 	}
 	ops = slices.Clone(ops)
-	status := schema.EntityByID(ops[0].Entity).Field("status")
+	status := schema.EntityByID(ops[0].Entity).Field(field.Status)
 	locks := func(in crm.Input) bool {
 		return status != nil && in.Field == status.ID && (in.Value.Str() == "issued" || in.Value.Str() == "void")
 	}

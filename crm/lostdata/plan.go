@@ -10,6 +10,7 @@ import (
 
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/derive"
+	"github.com/tradepost-crm/tradepost/crm/field"
 )
 
 // Records is a master's unfiltered view of the records.
@@ -261,7 +262,7 @@ func (p *planner) isConflict(s *saved, lost crm.Stamp, cur *crm.Cell) bool {
 
 // eventFields lists derived fields that record when or where something happened. Deriving them again would give
 // the time and place of the recovery.
-var eventFields = []string{"closed_at", "responded_at", "converted_at", "from", "site", "snapshot"}
+var eventFields = []string{field.ClosedAt, field.RespondedAt, field.ConvertedAt, field.From, field.Site, field.Snapshot}
 
 // creation completes the change for a record that does not exist.
 func (p *planner) creation(c *Change) (*Change, error) {

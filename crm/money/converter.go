@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/field"
 )
 
 // A Converter converts and compares amounts at the exchange rates of one day. It is immutable. The nil Converter has
@@ -32,7 +33,7 @@ func NewConverter(currency string, rates *Rates, day int64) *Converter {
 }
 
 // rateIndex lists the fields of the index from which Load reads.
-var rateIndex = []string{BaseField, "currency", "valid_from"}
+var rateIndex = []string{BaseField, field.Currency, field.ValidFrom}
 
 // Load returns the Converter for a Date. It reads one record for each currency pair. Errors come from v.
 func Load(v crm.View, date crm.Value) (*Converter, error) {

@@ -5,12 +5,13 @@ import (
 	"strings"
 
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/field"
 )
 
 // RateEntity is the entity of exchange rates. The default of its BaseField is the company's currency.
 const (
 	RateEntity = "exchange_rate"
-	BaseField  = "base"
+	BaseField  = field.Base
 )
 
 // CompanyCurrency returns the company's currency, or "" if it is not set.

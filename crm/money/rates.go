@@ -9,6 +9,7 @@ import (
 
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/decimal"
+	"github.com/tradepost-crm/tradepost/crm/field"
 )
 
 // A Rate states that one unit of Base is worth Rate units of Currency, starting on the day From.
@@ -36,7 +37,12 @@ func trimZeros(v crm.Value) crm.Value {
 // ReadRate decodes a record of e, the exchange rate entity.
 func ReadRate(e *crm.Entity, r *crm.Record) Rate {
 	row := e.Row(r)
-	return Rate{Base: row.Text("base"), Currency: row.Text("currency"), From: row.Value("valid_from").Int(), Rate: row.Value("rate")}
+	return Rate{
+		Base:     row.Text(field.Base),
+		Currency: row.Text(field.Currency),
+		From:     row.Value(field.ValidFrom).Int(),
+		Rate:     row.Value(field.Rate),
+	}
 }
 
 // Rates is a table of exchange rates.

@@ -6,6 +6,7 @@ import (
 
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/derive"
+	"github.com/tradepost-crm/tradepost/crm/field"
 	"github.com/tradepost-crm/tradepost/crm/privacy/disclosure"
 	"github.com/tradepost-crm/tradepost/crm/privacy/mention"
 )
@@ -45,17 +46,17 @@ func (d *Data) Export(caller Viewer) (disclosure.Export, error) {
 // exportRecord returns the values of an item. e has the fields that the caller may see.
 func (d *Data) exportRecord(i *Item, e *crm.Entity, caller Viewer) (disclosure.ExportedRecord, error) {
 	out := disclosure.ExportedRecord{ID: i.Record.ID.String(), Entity: e.Name, Kind: e.Label, Part: i.Relation, Deleted: i.Record.Deleted,
-		CreatedAt: i.Value("created_at").Time(), Source: trimmedText(i.Row, "created_by"), Fields: []disclosure.ExportedField{}}
-	if !i.Has("created_at") { // a merged record
+		CreatedAt: i.Value(field.CreatedAt).Time(), Source: trimmedText(i.Row, field.CreatedBy), Fields: []disclosure.ExportedField{}}
+	if !i.Has(field.CreatedAt) { // a merged record
 		out.CreatedAt = i.Record.Stamp.HLC.Time()
 	}
 	add := func(f *crm.Field, text string, earlier bool) {
-		list, field := &out.Fields, disclosure.ExportedField{Name: f.Name, Label: f.Label, Value: text}
+		list, exported := &out.Fields, disclosure.ExportedField{Name: f.Name, Label: f.Label, Value: text}
 		if earlier {
 			list = &out.PreviousValues
 		}
-		if text != "" && !slices.Contains(*list, field) {
-			*list = append(*list, field)
+		if text != "" && !slices.Contains(*list, exported) {
+			*list = append(*list, exported)
 		}
 	}
 	isWhole := (i.isOwn() || i.isCustomer) && !e.System
@@ -69,8 +70,8 @@ func (d *Data) exportRecord(i *Item, e *crm.Entity, caller Viewer) (disclosure.E
 		return out, err
 	}
 	out.Fields = append(out.Fields, printed...)
-	if i.Relation == disclosure.Document && e.Field("number") != nil {
-		add(e.Field("number"), trimmedText(i.Row, "number"), false)
+	if i.Relation == disclosure.Document && e.Field(field.Number) != nil {
+		add(e.Field(field.Number), trimmedText(i.Row, field.Number), false)
 	}
 	if !isWhole {
 		return out, nil

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/field"
 	"github.com/tradepost-crm/tradepost/crm/privacy/mention"
 )
 
@@ -104,11 +105,13 @@ func identifiersOf(r crm.Row) (ids []mention.Identifier) {
 	for _, c := range r.Record.Cells {
 		ids = append(ids, mention.OfValue(c.Value)...)
 	}
-	name := func(field string) string { return strings.ReplaceAll(trimmedText(r, field), crm.ErasedText, "") }
-	if r.Entity.IsPerson() {
-		return append(ids, mention.OfName(name("first_name"), name("middle_name"), name("last_name"))...)
+	name := func(fieldName string) string {
+		return strings.ReplaceAll(trimmedText(r, fieldName), crm.ErasedText, "")
 	}
-	return append(ids, mention.OfTitle(name("name"))...)
+	if r.Entity.IsPerson() {
+		return append(ids, mention.OfName(name(field.FirstName), name(field.MiddleName), name(field.LastName))...)
+	}
+	return append(ids, mention.OfTitle(name(field.Name))...)
 }
 
 // doubtUnverified makes an identifier uncertain if a visitor typed it into a public form and older records already had it.

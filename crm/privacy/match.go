@@ -8,6 +8,7 @@ import (
 
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/derive"
+	"github.com/tradepost-crm/tradepost/crm/field"
 	"github.com/tradepost-crm/tradepost/crm/privacy/disclosure"
 	"github.com/tradepost-crm/tradepost/crm/privacy/mention"
 )
@@ -71,7 +72,7 @@ func (s *search) matchRecord(r crm.Row) (out []Match, err error) {
 		for _, c := range state.Cells {
 			e, id := r.Entity, c.Field
 			if e.ID == crm.EntityMerge && id >= crm.MergedCellsOffset {
-				e, id = s.view.Schema().Entity(trimmedText(r, "of")), id%crm.MergeFieldIDLimit
+				e, id = s.view.Schema().Entity(trimmedText(r, field.Of)), id%crm.MergeFieldIDLimit
 			}
 			if e == nil || id < crm.FirstField || e.FieldByID(id) == nil || e.ID == crm.EntityErasure && id != crm.ErasureReason {
 				continue
@@ -115,8 +116,8 @@ func (s *search) matchValue(e *crm.Entity, f *crm.Field, v crm.Value) (out []Mat
 }
 
 // nameFields are the text fields that identify a party.
-var nameFields = []string{"name", "legal_name", "first_name", "middle_name", "last_name", "company", "former_emails",
-	"account_number", "vat_number"}
+var nameFields = []string{field.Name, field.LegalName, field.FirstName, field.MiddleName, field.LastName, field.Company, field.FormerEmails,
+	field.AccountNumber, field.VATNumber}
 
 // classify returns why a match in a field is not removed without asking. ok is false if it is not worth reporting.
 func classify(e *crm.Entity, f *crm.Field, m mention.Match) (reason disclosure.Reason, ok bool) {
@@ -125,7 +126,7 @@ func classify(e *crm.Entity, f *crm.Field, m mention.Match) (reason disclosure.R
 	switch exact := m.Doubt == "" || m.Doubt == mention.Shared; {
 	case isParty(e) && (isStructured || f.Kind == crm.URL || slices.Contains(nameFields, f.Name)):
 		return disclosure.OthersField, exact
-	case e.System && !holdsCopies, f.Unique, f.Lookup != "", e.OptionSource && f.Name != "description":
+	case e.System && !holdsCopies, f.Unique, f.Lookup != "", e.OptionSource && f.Name != field.Description:
 		return disclosure.Setting, m.Doubt == ""
 	case f.Required && f.Kind != crm.Text:
 		return disclosure.OthersField, exact
@@ -193,11 +194,11 @@ func isPersonalDetail(e *crm.Entity, f *crm.Field) bool {
 		return !f.Required && slices.Contains([]crm.Kind{crm.Address, crm.Email, crm.Phone, crm.URL, crm.Encrypted}, f.Kind)
 	}
 	isKey := f.ID < crm.FirstField || f.Unique || f.ReadOnly || f.Lookup != "" || f.Series != ""
-	return !isKey && !slices.Contains([]string{"currency", "site", "territory", "region", "carrier"}, f.Name) &&
-		!(f.Name == "description" && strings.HasSuffix(e.Name, "_line"))
+	return !isKey && !slices.Contains([]string{field.Currency, field.Site, field.Territory, field.Region, field.Carrier}, f.Name) &&
+		!(f.Name == field.Description && strings.HasSuffix(e.Name, "_line"))
 }
 
-func isSnapshot(f *crm.Field) bool { return f.Internal && f.Name == "snapshot" }
+func isSnapshot(f *crm.Field) bool { return f.Internal && f.Name == field.Snapshot }
 
 // redactSnapshot returns the snapshot of an issued document without what it copied from the person's records.
 func (s *search) redactSnapshot(i *Item) crm.Value {
@@ -208,14 +209,14 @@ func (s *search) redactSnapshot(i *Item) crm.Value {
 	before := snapshot.Value()
 	snapshot.Omit(func(entity, _ string) bool { return s.person.has(s.view.link(i.Row, entity)) })
 	if snapshot.Value().Equal(before) {
-		return i.Value("snapshot")
+		return i.Value(field.Snapshot)
 	}
 	snapshot.Content = nil // a checksum could confirm a guess of an erased value
 	return snapshot.Value()
 }
 
 // addressLists are the fields of an email that must remain valid lists of addresses.
-var addressLists = []string{"recipients", "copies", "blind_copies"}
+var addressLists = []string{field.Recipients, field.Copies, field.BlindCopies}
 
 // redact returns the value of a cell without the matches, all of which are in that cell. For a set, it returns the
 // elements to remove.

@@ -8,6 +8,7 @@ import (
 
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/dedupe"
+	"github.com/tradepost-crm/tradepost/crm/field"
 	"github.com/tradepost-crm/tradepost/crm/privacy/mention"
 )
 
@@ -178,12 +179,12 @@ func (p *Person) addDuplicates(v Records) error {
 
 // comparePeople reports whether two contacts or leads are certainly, or possibly, the same person.
 func comparePeople(v Records, a, b crm.Row) (same, similar bool, err error) {
-	if v.link(a, "converted_contact") == b.Record.Ref() || v.link(b, "converted_contact") == a.Record.Ref() {
+	if v.link(a, field.ConvertedContact) == b.Record.Ref() || v.link(b, field.ConvertedContact) == a.Record.Ref() {
 		return true, true, nil
 	}
-	name, email := dedupe.NameOf(a.Entity, a.Record), dedupe.NormalizeEmail(trimmedText(a, "email"))
+	name, email := dedupe.NameOf(a.Entity, a.Record), dedupe.NormalizeEmail(trimmedText(a, field.Email))
 	sameName := name != "" && name == dedupe.NameOf(b.Entity, b.Record)
-	sameEmail := email != "" && email == dedupe.NormalizeEmail(trimmedText(b, "email"))
+	sameEmail := email != "" && email == dedupe.NormalizeEmail(trimmedText(b, field.Email))
 	if a.Entity != b.Entity {
 		// A migrated lead can have a copy of the name of its contact.
 		isLinked := v.link(a, "primary_contact") == b.Record.Ref() || v.link(b, "primary_contact") == a.Record.Ref()
@@ -202,15 +203,15 @@ func comparePeople(v Records, a, b crm.Row) (same, similar bool, err error) {
 func (p *Person) addPersonalAccounts(v Records) error {
 	for _, r := range p.Records {
 		contact := v.Schema().Row(r)
-		account, err := v.load(v.link(contact, "account"))
+		account, err := v.load(v.link(contact, field.Account))
 		if err != nil {
 			return err
 		}
-		if account.Record == nil || dedupe.NormalizePersonName(trimmedText(account, "name")) != dedupe.NameOf(contact.Entity, r) {
+		if account.Record == nil || dedupe.NormalizePersonName(trimmedText(account, field.Name)) != dedupe.NameOf(contact.Entity, r) {
 			continue
 		}
 		isOnlyContact := true
-		for other, err := range v.linking(contact.Entity, contact.Entity.Field("account"), account.Record.ID) {
+		for other, err := range v.linking(contact.Entity, contact.Entity.Field(field.Account), account.Record.ID) {
 			if err != nil {
 				return err
 			}

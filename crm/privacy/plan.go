@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/field"
 	"github.com/tradepost-crm/tradepost/crm/privacy/disclosure"
 	"github.com/tradepost-crm/tradepost/crm/privacy/mention"
 )
@@ -47,14 +48,14 @@ var closedStatuses = map[string][]string{
 
 // blockReason returns why the item is still in progress, or "" if it is not.
 func blockReason(i *Item) string {
-	status := trimmedText(i.Row, "status")
+	status := trimmedText(i.Row, field.Status)
 	switch {
 	case i.Relation == disclosure.Mention || i.Record.Deleted || slices.Contains(closedStatuses[i.Entity.Name], status):
 	case i.Entity.Name == "case":
 		return "the case is open"
 	case i.Entity.Name == "order":
 		return "the order is in progress"
-	case i.Entity.Name == "invoice" && trimmedText(i.Row, "payment_status") != "settled":
+	case i.Entity.Name == "invoice" && trimmedText(i.Row, field.PaymentStatus) != "settled":
 		return "the invoice is not paid"
 	}
 	return ""

@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/field"
 	"github.com/tradepost-crm/tradepost/crm/query"
 )
 
@@ -65,7 +66,7 @@ func (v Records) mergedInto(r *crm.Record) (out []*crm.Record, err error) {
 		if err != nil {
 			return nil, err
 		}
-		ref := v.named(v.Schema().Row(merge), "of", "record")
+		ref := v.named(v.Schema().Row(merge), field.Of, field.Record)
 		if ref.Entity != r.Entity || merge.Value(crm.MergeStatus).Str() != crm.StatusMerged {
 			continue
 		}
@@ -106,9 +107,9 @@ func (v Records) named(r crm.Row, entityField, idField string) crm.RecordRef {
 func (v Records) attachedTo(r crm.Row) crm.RecordRef {
 	switch r.Entity.Name {
 	case "file", "favorite", "follow", "share", "dismissed_duplicate", "review":
-		return v.named(r, "entity", "record")
+		return v.named(r, field.Entity, field.Record)
 	case "merge":
-		return v.named(r, "of", "into")
+		return v.named(r, field.Of, field.Into)
 	}
 	return crm.RecordRef{}
 }

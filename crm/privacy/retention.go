@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/field"
 	"github.com/tradepost-crm/tradepost/crm/money"
 	"github.com/tradepost-crm/tradepost/crm/query"
 )
@@ -69,18 +70,18 @@ func Rules(v Records) (rules []Rule, invalidNames []string, err error) {
 func RuleOf(s *crm.Schema, e *crm.Entity, rec *crm.Record, rates *money.Converter) (r Rule, err error) {
 	row := e.Row(rec)
 	r = Rule{
-		Name:   row.Text("name"),
+		Name:   row.Text(field.Name),
 		Record: rec,
-		Months: int(row.Value("months").Int()),
-		Action: Action(row.Text("action")),
-		Active: row.Value("active").Bool(),
-		Reason: row.Text("reason"),
+		Months: int(row.Value(field.Months).Int()),
+		Action: Action(row.Text(field.Action)),
+		Active: row.Value(field.Active).Bool(),
+		Reason: row.Text(field.Reason),
 	}
-	if r.Entity = s.Entity(row.Text("entity")); r.Entity == nil || r.Entity.System {
+	if r.Entity = s.Entity(row.Text(field.Entity)); r.Entity == nil || r.Entity.System {
 		r.Entity = nil
 		return r, &crm.Error{Code: crm.CodeUnknownEntity, Op: "read retention rule", Item: r.Name, Message: "the rule refers to an unknown entity"}
 	}
-	if from := row.Text("counted_from"); from != "" && from != "updated_at" {
+	if from := row.Text(field.CountedFrom); from != "" && from != field.UpdatedAt {
 		if r.From = r.Entity.Field(from); r.From == nil || r.From.Kind != crm.Date && r.From.Kind != crm.Instant {
 			message := "counted_from must be a date or time field of " + r.Entity.Name + ", or updated_at"
 			return r, &crm.Error{Code: crm.CodeUnknownField, Op: "read retention rule", Item: r.Name, Message: message}
@@ -91,7 +92,7 @@ func RuleOf(s *crm.Schema, e *crm.Entity, rec *crm.Record, rates *money.Converte
 	}
 	r.rates = rates
 	opts := query.Options{Rates: func(*time.Location) (*money.Converter, error) { return rates, nil }}
-	r.Where, err = query.ParseWith(s, r.Entity, row.Text("condition"), opts)
+	r.Where, err = query.ParseWith(s, r.Entity, row.Text(field.Condition), opts)
 	for _, p := range r.Where.Paths() {
 		if !p.IsSimple() { // a record that this node lacks must not cause an erasure
 			message := "a retention rule cannot use " + p.String() + "; use fields of the record or of a directly linked record"

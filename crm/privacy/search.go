@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/field"
 	"github.com/tradepost-crm/tradepost/crm/privacy/disclosure"
 	"github.com/tradepost-crm/tradepost/crm/privacy/mention"
 )
@@ -130,7 +131,7 @@ func (s *search) examine(r crm.Row) error {
 	case "activity":
 		return s.examineActivity(r)
 	case "suppression":
-		if m, ok := s.person.Matcher.Value(r.Value("email")); ok && m.Doubt == "" {
+		if m, ok := s.person.Matcher.Value(r.Value(field.Email)); ok && m.Doubt == "" {
 			s.add(r, disclosure.Related)
 		}
 	case "review":
@@ -147,12 +148,13 @@ func (s *search) examine(r crm.Row) error {
 
 // counterpart returns the address or number of the only outside party of an email, call or text message, or Null.
 func counterpart(activity crm.Row) crm.Value {
-	switch to := trimmedText(activity, "recipients"); {
-	case activity.Has("number"):
-		return activity.Value("number")
-	case trimmedText(activity, "direction") == "in":
-		return activity.Value("sender")
-	case trimmedText(activity, "direction") == "out" && !strings.Contains(to, ",") && trimmedText(activity, "copies")+trimmedText(activity, "blind_copies") == "":
+	switch to := trimmedText(activity, field.Recipients); {
+	case activity.Has(field.Number):
+		return activity.Value(field.Number)
+	case trimmedText(activity, field.Direction) == "in":
+		return activity.Value(field.Sender)
+	case trimmedText(activity, field.Direction) == "out" && !strings.Contains(to, ",") &&
+		trimmedText(activity, field.Copies)+trimmedText(activity, field.BlindCopies) == "":
 		return crm.EmailValue(to)
 	}
 	return crm.Value{}
@@ -162,7 +164,7 @@ func counterpart(activity crm.Row) crm.Value {
 // them. It also adds the case without a contact that it opened.
 func (s *search) examineActivity(r crm.Row) error {
 	m, ok := s.person.Matcher.Value(counterpart(r))
-	isAuthor := trimmedText(r, "direction") == "in" && m.Identifier.Kind == mention.Email && m.Doubt == ""
+	isAuthor := trimmedText(r, field.Direction) == "in" && m.Identifier.Kind == mention.Email && m.Doubt == ""
 	if !ok || s.linksToOtherPerson(r) && !isAuthor {
 		return nil
 	}
@@ -171,8 +173,8 @@ func (s *search) examineActivity(r crm.Row) error {
 		return nil
 	}
 	s.add(r, disclosure.Related)
-	c, err := s.view.load(s.view.link(r, "case"))
-	if c.Record != nil && !c.Has("contact") && c.Value("created_at").Equal(r.Value("created_at")) {
+	c, err := s.view.load(s.view.link(r, field.Case))
+	if c.Record != nil && !c.Has(field.Contact) && c.Value(field.CreatedAt).Equal(r.Value(field.CreatedAt)) {
 		s.add(c, disclosure.Related)
 	}
 	return err
@@ -181,15 +183,15 @@ func (s *search) examineActivity(r crm.Row) error {
 // isUnappliedOwnRecord reports whether a review item holds nothing but a new record that would have been the person's.
 func (s *search) isUnappliedOwnRecord(review crm.Row) bool {
 	var ops []crm.OpJSON
-	if json.Unmarshal([]byte(trimmedText(review, "ops")), &ops) != nil || len(ops) != 1 || ops[0].Op != crm.OpCreate.String() {
+	if json.Unmarshal([]byte(trimmedText(review, field.Ops)), &ops) != nil || len(ops) != 1 || ops[0].Op != crm.OpCreate.String() {
 		return false
 	}
-	text := func(field string) (s string) {
-		_ = json.Unmarshal(ops[0].Fields[field], &s) // a missing field is empty
+	text := func(name string) (s string) {
+		_ = json.Unmarshal(ops[0].Fields[name], &s) // a missing field is empty
 		return s
 	}
 	if slices.Contains(personEntities, ops[0].Entity) {
-		m, ok := s.person.Matcher.Value(crm.EmailValue(text("email")))
+		m, ok := s.person.Matcher.Value(crm.EmailValue(text(field.Email)))
 		return ok && m.Doubt == ""
 	}
 	e := s.view.Schema().Entity(ops[0].Entity)
@@ -200,7 +202,7 @@ func (s *search) isUnappliedOwnRecord(review crm.Row) bool {
 
 // linksToOtherPerson reports whether r has a contact or lead, and none of them is the person.
 func (s *search) linksToOtherPerson(r crm.Row) bool {
-	contact, lead := s.view.link(r, "contact"), s.view.link(r, "lead")
+	contact, lead := s.view.link(r, field.Contact), s.view.link(r, field.Lead)
 	return !cmp.Or(contact, lead).ID.IsZero() && !s.person.has(contact) && !s.person.has(lead)
 }
 
@@ -254,7 +256,7 @@ func (s *search) addDependents(parent *Item) error {
 // addLinked decides what it means that the field f of r links to an item.
 func (s *search) addLinked(r crm.Row, f *crm.Field, target *Item) error {
 	isCustom := r.Entity.ID >= crm.FirstCustomEntity
-	switch account := s.view.link(r, "account"); {
+	switch account := s.view.link(r, field.Account); {
 	case !isCustom && f.Name != f.Target: // a reference, such as to a parent case
 	case hasAmounts(r.Entity) || target.Relation == disclosure.Document:
 		isOwned := account.ID.IsZero() && target.isCustomer && (!isCustom || f.Name == r.Entity.Parent)
@@ -277,13 +279,13 @@ func (s *search) addLinked(r crm.Row, f *crm.Field, target *Item) error {
 
 // isFromOtherPerson reports whether r is an email that another contact or lead wrote.
 func (s *search) isFromOtherPerson(r crm.Row) (bool, error) {
-	sender := r.Value("sender")
-	if _, own := s.person.Matcher.Value(sender); own || sender.IsNull() || trimmedText(r, "direction") != "in" {
+	sender := r.Value(field.Sender)
+	if _, own := s.person.Matcher.Value(sender); own || sender.IsNull() || trimmedText(r, field.Direction) != "in" {
 		return false, nil
 	}
 	for _, name := range personEntities {
 		e := s.view.Schema().Entity(name)
-		for _, err := range s.view.Having(e, e.Field("email"), sender) {
+		for _, err := range s.view.Having(e, e.Field(field.Email), sender) {
 			return err == nil, err
 		}
 	}

@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/field"
 )
 
 // MaxLinks is the number of link fields that a path can follow. It can then still join a reference table.
@@ -205,7 +206,7 @@ func fieldOf(e *crm.Entity, name string) (*crm.Field, *parseError) {
 	if f := e.Field(name); f != nil {
 		return f, nil
 	}
-	names := []string{"created_at", "created_by", "updated_at", "updated_by", "id"}
+	names := []string{field.CreatedAt, field.CreatedBy, field.UpdatedAt, field.UpdatedBy, field.ID}
 	for _, f := range e.ActiveFields() {
 		names = append(names, f.Name)
 	}

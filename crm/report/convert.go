@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/field"
 	"github.com/tradepost-crm/tradepost/crm/money"
 	"github.com/tradepost-crm/tradepost/crm/query"
 )
@@ -24,7 +25,7 @@ const OwnCurrency = "own"
 // GroupsByCurrency reports whether a group is the currency of an amount or a record.
 func (r *Report) GroupsByCurrency() bool {
 	return slices.ContainsFunc(r.Groups, func(g Group) bool {
-		return g.Path != nil && (g.Path.Part == "currency" || g.Path.Field.Name == "currency")
+		return g.Path != nil && (g.Path.Part == "currency" || g.Path.Field.Name == field.Currency)
 	})
 }
 
@@ -88,7 +89,7 @@ func exchangeRateColumns(schema *crm.Schema) (out []Need) {
 	if e == nil {
 		return nil
 	}
-	for i, name := range []string{"base", "currency", "valid_from", "rate"} {
+	for i, name := range []string{field.Base, field.Currency, field.ValidFrom, field.Rate} {
 		f := e.Field(name)
 		if f == nil || f.Kind != []crm.Kind{crm.Text, crm.Text, crm.Date, crm.Decimal}[i] {
 			return nil

@@ -8,7 +8,7 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 )
 
-func field(id crm.FieldID, name string, k crm.Kind, edits ...func(*crm.Field)) *crm.Field {
+func newField(id crm.FieldID, name string, k crm.Kind, edits ...func(*crm.Field)) *crm.Field {
 	f := &crm.Field{ID: id, Name: name, Label: name, Kind: k}
 	for _, edit := range edits {
 		edit(f)
@@ -30,19 +30,19 @@ func testSchema(tb testing.TB) *crm.Schema {
 	tb.Helper()
 	schema, err := crm.NewSchema(1,
 		&crm.Entity{ID: accountID, Name: "account", Label: "Account", Home: crm.HomeRoot, Title: []string{"name"}, Fields: []*crm.Field{
-			field(16, "name", crm.Text), field(17, "billing_address", crm.Address), field(18, "tier", crm.Choice),
-			field(19, "parent", crm.Link, linkTo("account")), field(20, "tags", crm.Choices)}},
+			newField(16, "name", crm.Text), newField(17, "billing_address", crm.Address), newField(18, "tier", crm.Choice),
+			newField(19, "parent", crm.Link, linkTo("account")), newField(20, "tags", crm.Choices)}},
 		&crm.Entity{ID: orderID, Name: "order", Label: "Order", Home: crm.HomeRoot, Title: []string{"number"}, Fields: []*crm.Field{
-			field(16, "number", crm.Text), field(17, "account", crm.Link, linkTo("account")), field(18, "order_date", crm.Date),
-			field(19, "region", crm.Choice), field(20, "status", crm.Choice), field(21, "placed_at", crm.Instant),
-			field(22, "freight", crm.Decimal, asMoney), field(23, "paid", crm.Bool), field(24, "about", crm.Link)}},
+			newField(16, "number", crm.Text), newField(17, "account", crm.Link, linkTo("account")), newField(18, "order_date", crm.Date),
+			newField(19, "region", crm.Choice), newField(20, "status", crm.Choice), newField(21, "placed_at", crm.Instant),
+			newField(22, "freight", crm.Decimal, asMoney), newField(23, "paid", crm.Bool), newField(24, "about", crm.Link)}},
 		&crm.Entity{ID: lineID, Name: "line", Label: "Line", Home: crm.HomeRoot, Title: []string{"note"}, Fields: []*crm.Field{
-			field(16, "order", crm.Link, linkTo("order")), field(17, "quantity", crm.Integer), field(18, "unit_price", crm.Decimal, asMoney),
-			field(19, "discount", crm.Decimal), field(20, "note", crm.Text), field(21, "weight", crm.Decimal),
-			field(22, "tags", crm.Choices), field(23, "cost", crm.Decimal, asMoney), field(24, "price", crm.Decimal)}},
+			newField(16, "order", crm.Link, linkTo("order")), newField(17, "quantity", crm.Integer), newField(18, "unit_price", crm.Decimal, asMoney),
+			newField(19, "discount", crm.Decimal), newField(20, "note", crm.Text), newField(21, "weight", crm.Decimal),
+			newField(22, "tags", crm.Choices), newField(23, "cost", crm.Decimal, asMoney), newField(24, "price", crm.Decimal)}},
 		&crm.Entity{ID: rateID, Name: "exchange_rate", Label: "Rate", Home: crm.HomeShared, Title: []string{"base"}, Fields: []*crm.Field{
-			field(16, "base", crm.Text, func(f *crm.Field) { f.Default = "EUR" }), field(17, "currency", crm.Text),
-			field(18, "valid_from", crm.Date), field(19, "rate", crm.Decimal)}})
+			newField(16, "base", crm.Text, func(f *crm.Field) { f.Default = "EUR" }), newField(17, "currency", crm.Text),
+			newField(18, "valid_from", crm.Date), newField(19, "rate", crm.Decimal)}})
 	if err != nil {
 		tb.Fatal(err)
 	}

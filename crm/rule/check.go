@@ -7,6 +7,7 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/decide"
 	"github.com/tradepost-crm/tradepost/crm/derive"
+	"github.com/tradepost-crm/tradepost/crm/field"
 	"github.com/tradepost-crm/tradepost/crm/query"
 )
 
@@ -87,7 +88,7 @@ func (c *compiledRule) checkAssignment() error {
 	if got, want := c.expr.resultType, typeOf(f.Kind); !got.IsExactType(want) && got.TypeName() != "null_type" {
 		return invalid("expression", "the expression returns a %s, but %s needs a %s", got, f.Name, want)
 	}
-	if f.ReadOnly || f.Name == c.entity.Parent || f.Name == "territory" {
+	if f.ReadOnly || f.Name == c.entity.Parent || f.Name == field.Territory {
 		return invalid("field", "a rule cannot set %s: it is the record's parent or territory, or is read-only", f.Name)
 	}
 	if err := c.expr.checkStorable(f); err != nil {

@@ -8,7 +8,7 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 )
 
-func field(id crm.FieldID, name string, k crm.Kind, edits ...func(*crm.Field)) *crm.Field {
+func newField(id crm.FieldID, name string, k crm.Kind, edits ...func(*crm.Field)) *crm.Field {
 	f := &crm.Field{ID: id, Name: name, Label: strings.ToUpper(name[:1]) + name[1:], Kind: k}
 	for _, edit := range edits {
 		edit(f)
@@ -22,17 +22,17 @@ func linkTo(entity string) func(*crm.Field) { return func(f *crm.Field) { f.Targ
 
 func testEntities() []*crm.Entity {
 	account := &crm.Entity{ID: 100, Name: "account", Label: "Account", Home: crm.HomeRoot, Title: []string{"name"}, Fields: []*crm.Field{
-		field(16, "name", crm.Text), field(17, "billing_address", crm.Address), field(18, "employees", crm.Integer), field(19, "credit", crm.Decimal, asMoney)}}
+		newField(16, "name", crm.Text), newField(17, "billing_address", crm.Address), newField(18, "employees", crm.Integer), newField(19, "credit", crm.Decimal, asMoney)}}
 	deal := &crm.Entity{ID: 101, Name: "deal", Label: "Deal", Home: crm.HomeRoot, Parent: "account", Title: []string{"name"}, Fields: []*crm.Field{
-		field(16, "name", crm.Text), field(17, "account", crm.Link, linkTo("account")),
-		field(18, "stage", crm.Choice, func(f *crm.Field) {
+		newField(16, "name", crm.Text), newField(17, "account", crm.Link, linkTo("account")),
+		newField(18, "stage", crm.Choice, func(f *crm.Field) {
 			f.Options = []crm.Option{{Value: "open"}, {Value: "won", Label: "Closed won"}, {Value: "lost"}}
 		}),
-		field(19, "amount", crm.Decimal, asMoney), field(20, "discount", crm.Decimal), field(21, "close_date", crm.Date),
-		field(22, "seen_at", crm.Instant), field(23, "done", crm.Bool), field(24, "tags", crm.Choices), field(25, "phone", crm.Phone),
-		field(26, "email", crm.Email), field(27, "site", crm.URL), field(28, "about", crm.Link), field(29, "pieces", crm.Integer),
-		field(30, "address", crm.Address), field(31, "mobile", crm.Phone), field(32, "expected", crm.Decimal, asMoney), field(33, "reason", crm.Text),
-		field(34, "code", crm.Text, func(f *crm.Field) { f.Unique = true })}}
+		newField(19, "amount", crm.Decimal, asMoney), newField(20, "discount", crm.Decimal), newField(21, "close_date", crm.Date),
+		newField(22, "seen_at", crm.Instant), newField(23, "done", crm.Bool), newField(24, "tags", crm.Choices), newField(25, "phone", crm.Phone),
+		newField(26, "email", crm.Email), newField(27, "site", crm.URL), newField(28, "about", crm.Link), newField(29, "pieces", crm.Integer),
+		newField(30, "address", crm.Address), newField(31, "mobile", crm.Phone), newField(32, "expected", crm.Decimal, asMoney), newField(33, "reason", crm.Text),
+		newField(34, "code", crm.Text, func(f *crm.Field) { f.Unique = true })}}
 	return []*crm.Entity{account, deal}
 }
 

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/field"
 )
 
 // A Conversion is a request to convert a lead.
@@ -30,10 +31,10 @@ type RecordRef struct {
 // Lead fields that map to a differently named field, and lead fields that are not copied to the contact or
 // to the account.
 var (
-	accountFieldNames = map[string]string{"company": "name", "address": "billing_address"}
-	contactFieldNames = map[string]string{"address": "mailing_address"}
-	notForContact     = []string{"external_id", "status", "territory", "rating"}
-	notForAccount     = []string{"email", "description", "tags", "external_id", "status", "territory"}
+	accountFieldNames = map[string]string{field.Company: field.Name, field.Address: field.BillingAddress}
+	contactFieldNames = map[string]string{field.Address: field.MailingAddress}
+	notForContact     = []string{field.ExternalID, field.Status, field.Territory, field.Rating}
+	notForAccount     = []string{field.Email, field.Description, field.Tags, field.ExternalID, field.Status, field.Territory}
 )
 
 // Ops returns the ops that convert the lead, and the resulting account, contact and optional opportunity.
@@ -41,7 +42,7 @@ var (
 // has code unavailable if the schema does not support conversion.
 func (c *Conversion) Ops(schema *crm.Schema) ([]crm.Op, []RecordRef, error) {
 	lead, account, contact, opportunity := schema.Entity("lead"), schema.Entity("account"), schema.Entity("contact"), schema.Entity("opportunity")
-	if lead == nil || account == nil || contact == nil || opportunity == nil || lead.Field("converted_account") == nil {
+	if lead == nil || account == nil || contact == nil || opportunity == nil || lead.Field(field.ConvertedAccount) == nil {
 		const message = "the cluster does not support lead conversion yet; upgrade all masters"
 		return nil, nil, &crm.Error{Code: crm.CodeUnavailable, Op: "lead.convert", Message: message}
 	}
@@ -49,28 +50,28 @@ func (c *Conversion) Ops(schema *crm.Schema) ([]crm.Op, []RecordRef, error) {
 	accountLink := crm.LinkValue(targets[0].ID)
 
 	values := copyFields(lead, c.Lead, account, accountFieldNames, notForAccount)
-	if values.get(account, "name").IsNull() {
-		values.set(account, "name", crm.TextValue(c.personName(lead)))
+	if values.get(account, field.Name).IsNull() {
+		values.set(account, field.Name, crm.TextValue(c.personName(lead)))
 	}
 	if c.Territory != "" && c.Account == nil {
-		values.set(account, "territory", crm.TextValue(c.Territory))
+		values.set(account, field.Territory, crm.TextValue(c.Territory))
 	}
 	ops := appendFillOp(nil, targets[0], c.Account, values)
 
 	values = copyFields(lead, c.Lead, contact, contactFieldNames, notForContact)
-	values.set(contact, "account", accountLink)
+	values.set(contact, field.Account, accountLink)
 	ops = appendFillOp(ops, targets[1], c.Contact, values)
 
 	links := inputs{}
-	links.set(lead, "converted_account", accountLink)
-	links.set(lead, "converted_contact", crm.LinkValue(targets[1].ID))
+	links.set(lead, field.ConvertedAccount, accountLink)
+	links.set(lead, field.ConvertedContact, crm.LinkValue(targets[1].ID))
 	if c.CreateOpportunity {
 		targets = append(targets, RecordRef{opportunity, c.id(opportunity, nil)})
 		ops = appendFillOp(ops, targets[2], nil, c.opportunityValues(lead, opportunity, targets))
-		links.set(lead, "converted_opportunity", crm.LinkValue(targets[2].ID))
+		links.set(lead, field.ConvertedOpportunity, crm.LinkValue(targets[2].ID))
 	}
 	status := inputs{}
-	status.set(lead, "status", crm.ChoiceValue("converted"))
+	status.set(lead, field.Status, crm.ChoiceValue("converted"))
 	ops = append(ops, crm.Op{Kind: crm.OpPatch, Entity: lead.ID, Record: c.Lead.ID, Cells: status.sorted()})
 	return appendFillOp(ops, RecordRef{lead, c.Lead.ID}, nil, links), targets, nil
 }
@@ -106,29 +107,29 @@ func (c *Conversion) AvoidUsedIDs(v crm.View) error {
 // opportunityValues returns the opportunity's values from the request, with defaults from the lead.
 func (c *Conversion) opportunityValues(lead, opportunity *crm.Entity, targets []RecordRef) inputs {
 	values := inputs{}
-	for _, name := range []string{"lead_source", "campaign", "owner"} {
+	for _, name := range []string{field.LeadSource, field.Campaign, field.Owner} {
 		values.set(opportunity, name, lead.Row(c.Lead).Value(name))
 	}
-	name := cmp.Or(lead.Row(c.Lead).Value("company").String(), c.personName(lead))
+	name := cmp.Or(lead.Row(c.Lead).Value(field.Company).String(), c.personName(lead))
 	if c.Account != nil {
 		name = cmp.Or(targets[0].Entity.TitleOf(c.Account), name)
 	}
-	values.set(opportunity, "name", crm.TextValue(name))
+	values.set(opportunity, field.Name, crm.TextValue(name))
 	for _, in := range c.OpportunityInputs {
 		if !in.Value.IsNull() {
 			values[in.Field] = in.Value
 		}
 	}
-	values.set(opportunity, "account", crm.LinkValue(targets[0].ID))
-	values.set(opportunity, "contact", crm.LinkValue(targets[1].ID))
+	values.set(opportunity, field.Account, crm.LinkValue(targets[0].ID))
+	values.set(opportunity, field.Contact, crm.LinkValue(targets[1].ID))
 	return values
 }
 
 // personName returns the lead's name, or else their email address.
 func (c *Conversion) personName(lead *crm.Entity) string {
 	row := lead.Row(c.Lead)
-	name := row.Value("first_name").String() + " " + row.Value("last_name").String()
-	return cmp.Or(strings.TrimSpace(name), row.Value("email").String())
+	name := row.Value(field.FirstName).String() + " " + row.Value(field.LastName).String()
+	return cmp.Or(strings.TrimSpace(name), row.Value(field.Email).String())
 }
 
 // copyFields returns the values of r for the matching fields of another entity, including custom fields. A

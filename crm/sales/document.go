@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/field"
 	"github.com/tradepost-crm/tradepost/crm/invariant"
 )
 
@@ -45,39 +46,39 @@ var conversionSpecs = map[string]conversionSpec{
 	"order": {
 		sourceName: "quote", verb: "quote.order", participle: "ordered",
 		blockedStatuses: []string{"closed_lost", "closed_dead"},
-		dateField:       "order_date",
+		dateField:       field.OrderDate,
 		initialStatus:   "confirmed",
 	},
 	"shipment": {
 		sourceName: "order", verb: "order.ship", participle: "shipped",
 		blockedStatuses:  []string{"draft", "open", "on_hold", "cancelled", "shipped", "delivered", "invoiced"},
-		sourceLineField:  "order_line",
-		dateField:        "shipped_date",
+		sourceLineField:  field.OrderLine,
+		dateField:        field.ShippedDate,
 		initialStatus:    "in_transit",
 		inactiveStatuses: []string{"cancelled"},
-		skipFields:       []string{"freight", "owner"},
+		skipFields:       []string{field.Freight, field.Owner},
 	},
 	"invoice": {
 		sourceName: "order", verb: "order.invoice", participle: "invoiced",
 		blockedStatuses:  []string{"draft", "open", "on_hold", "cancelled", "invoiced"},
-		sourceLineField:  "order_line",
-		dateField:        "invoice_date",
+		sourceLineField:  field.OrderLine,
+		dateField:        field.InvoiceDate,
 		initialStatus:    "issued",
 		inactiveStatuses: []string{"void"},
 	},
 	"credit_note": {
 		sourceName: "invoice", verb: "invoice.credit", participle: "credited",
 		blockedStatuses:  []string{"draft", "void"},
-		sourceLineField:  "invoice_line",
-		dateField:        "credit_date",
+		sourceLineField:  field.InvoiceLine,
+		dateField:        field.CreditDate,
 		initialStatus:    "issued",
 		inactiveStatuses: []string{"void"},
 	},
 }
 
 var (
-	identityFields = []string{"external_id", "number", "status"} // never copied, for documents or for lines
-	totalFields    = []string{"subtotal", "discount_amount", "tax_amount", "total", "amount"}
+	identityFields = []string{field.ExternalID, field.Number, field.Status} // never copied, for documents or for lines
+	totalFields    = []string{field.Subtotal, field.DiscountAmount, field.TaxAmount, field.Total, field.Amount}
 )
 
 // A converter holds the state of one DocumentConversion.
@@ -130,14 +131,14 @@ func (f *DocumentConversion) Edit(v crm.View) (Edit, error) {
 	}
 	if earlier := c.manuallyShipped(); len(earlier) > 0 {
 		header := inputs{}
-		header.set(c.target, "status", crm.ChoiceValue("delivered"))
-		header.set(c.target, "description", crm.TextValue("Previously shipped"))
+		header.set(c.target, field.Status, crm.ChoiceValue("delivered"))
+		header.set(c.target, field.Description, crm.TextValue("Previously shipped"))
 		header.set(c.target, c.sourceName, crm.LinkValue(f.From.ID))
 		ops = c.appendDocumentOps(ops, RecordRef{c.target, c.id.Derive("earlier")}, header, earlier)
 	}
 	if f.Target == "order" {
 		status := inputs{}
-		status.set(c.source, "status", crm.ChoiceValue("closed_accepted"))
+		status.set(c.source, field.Status, crm.ChoiceValue("closed_accepted"))
 		ops = append(ops, crm.Op{Kind: crm.OpPatch, Entity: c.source.ID, Record: f.From.ID, Cells: status.sorted()})
 	}
 	if err := c.checkLineIDs(ops); err != nil {
@@ -180,11 +181,11 @@ func (c *converter) reject(code crm.Code, format string, args ...any) error {
 
 // isActive reports whether the target document r counts as converted quantity.
 func (c *converter) isActive(r *crm.Record) bool {
-	return !r.Deleted && !slices.Contains(c.inactiveStatuses, c.target.Row(r).Text("status")) && !invariant.FullyCredited(c.target, r)
+	return !r.Deleted && !slices.Contains(c.inactiveStatuses, c.target.Row(r).Text(field.Status)) && !invariant.FullyCredited(c.target, r)
 }
 
 func (c *converter) checkSourceStatus() error {
-	status := c.source.Row(c.From).Text("status")
+	status := c.source.Row(c.From).Text(field.Status)
 	switch {
 	case !slices.Contains(c.blockedStatuses, status):
 		return nil
@@ -209,7 +210,7 @@ func (c *converter) checkEarlierDocs() error {
 		if err != nil {
 			return err
 		}
-		if c.sourceLineField == "" && r.ID == c.id && c.source.Row(c.From).Text("status") != "closed_accepted" {
+		if c.sourceLineField == "" && r.ID == c.id && c.source.Row(c.From).Text(field.Status) != "closed_accepted" {
 			continue // a partially created order
 		}
 		if c.sourceLineField == "" {
@@ -297,12 +298,12 @@ func (c *converter) header() inputs {
 	if !c.coversAll {
 		skipFields = append(skipFields, totalFields...)
 	}
-	hasFreight := func(r *crm.Record) bool { return c.target.Row(r).Has("freight") }
+	hasFreight := func(r *crm.Record) bool { return c.target.Row(r).Has(field.Freight) }
 	if slices.ContainsFunc(c.earlierDocs, hasFreight) || c.Target == "credit_note" && !c.isLast {
-		skipFields = append(skipFields, "freight") // charged once, and refunded with the last credit note
+		skipFields = append(skipFields, field.Freight) // charged once, and refunded with the last credit note
 	}
 	values := copyFields(c.source, withoutDerived(c.From), c.target, nil, skipFields)
-	values.set(c.target, "status", crm.ChoiceValue(c.initialStatus))
+	values.set(c.target, field.Status, crm.ChoiceValue(c.initialStatus))
 	values.set(c.target, c.dateField, c.Today)
 	for _, in := range c.Overrides {
 		values[in.Field] = in.Value
@@ -316,11 +317,11 @@ func (c *converter) appendDocumentOps(ops []crm.Op, created RecordRef, header in
 	ops = appendFillOp(ops, created, nil, header)
 	for _, sel := range selections {
 		skipFields := identityFields
-		if crm.Compare(sel.quantity, c.sourceLine.Row(sel.line).Value("quantity")) != 0 {
+		if crm.Compare(sel.quantity, c.sourceLine.Row(sel.line).Value(field.Quantity)) != 0 {
 			skipFields = slices.Concat(identityFields, totalFields)
 		}
 		values := copyFields(c.sourceLine, withoutDerived(sel.line), c.targetLine, nil, skipFields)
-		values.set(c.targetLine, "quantity", sel.quantity)
+		values.set(c.targetLine, field.Quantity, sel.quantity)
 		values.set(c.targetLine, c.targetLine.Parent, crm.LinkValue(created.ID))
 		if c.sourceLineField != "" {
 			values.set(c.targetLine, c.sourceLineField, crm.LinkValue(sel.line.ID))

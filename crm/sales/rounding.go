@@ -5,6 +5,7 @@ import (
 
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/derive"
+	"github.com/tradepost-crm/tradepost/crm/field"
 	"github.com/tradepost-crm/tradepost/crm/money"
 )
 
@@ -16,8 +17,8 @@ const maxRoundingAttempts = 100
 // invoice. Each document is rounded separately, but together they must equal the total of From. It adds
 // nothing if a user changed a price or a discount, because that difference is intentional.
 func (c *converter) adjustRounding(ops []crm.Op) ([]crm.Op, error) {
-	total := c.source.Row(c.From).Value("total")
-	if !c.isLast || len(c.earlierDocs) == 0 || c.target.Field("total") == nil || total.IsNull() {
+	total := c.source.Row(c.From).Value(field.Total)
+	if !c.isLast || len(c.earlierDocs) == 0 || c.target.Field(field.Total) == nil || total.IsNull() {
 		return ops, nil
 	}
 	if !c.sameTerms(ops[0].Draft()) {
@@ -29,7 +30,7 @@ func (c *converter) adjustRounding(ops []crm.Op) ([]crm.Op, error) {
 		if err != nil {
 			return nil, err
 		}
-		if want, ok = crm.Add(want, negative(c.target.Row(r).Value("total"))); !ok || !same || !c.sameTerms(r) {
+		if want, ok = crm.Add(want, negative(c.target.Row(r).Value(field.Total))); !ok || !same || !c.sameTerms(r) {
 			return ops, nil
 		}
 	}
@@ -54,11 +55,11 @@ func (c *converter) adjustRounding(ops []crm.Op) ([]crm.Op, error) {
 // sameTerms reports whether a document has the same discount and tax settings as From, and the same
 // freight or none.
 func (c *converter) sameTerms(r *crm.Record) bool {
-	freight := c.target.Row(r).Value("freight")
-	if !c.sameFields(c.target, r, c.source, c.From, "discount", "tax_included", "freight_tax_rate") {
+	freight := c.target.Row(r).Value(field.Freight)
+	if !c.sameFields(c.target, r, c.source, c.From, field.Discount, field.TaxIncluded, field.FreightTaxRate) {
 		return false
 	}
-	return freight.IsNull() || freight.Equal(c.source.Row(c.From).Value("freight"))
+	return freight.IsNull() || freight.Equal(c.source.Row(c.From).Value(field.Freight))
 }
 
 // samePrices reports whether a document's lines have the same prices as their source lines.
@@ -71,8 +72,9 @@ func (c *converter) samePrices(r *crm.Record) (bool, error) {
 			continue
 		}
 		sourceLine, err := c.view.Record(c.sourceLine.ID, c.targetLine.Row(l).Link(c.sourceLineField))
-		if sourceLine == nil || err != nil || !c.sameFields(c.targetLine, l, c.sourceLine, sourceLine, "unit_price", "discount", "tax_rate") ||
-			!c.targetLine.Row(l).Has("unit_price") && !c.sameFields(c.targetLine, l, c.sourceLine, sourceLine, "amount") {
+		if sourceLine == nil || err != nil || !c.sameFields(c.targetLine, l, c.sourceLine,
+			sourceLine, field.UnitPrice, field.Discount, field.TaxRate) ||
+			!c.targetLine.Row(l).Has(field.UnitPrice) && !c.sameFields(c.targetLine, l, c.sourceLine, sourceLine, field.Amount) {
 			return false, err
 		}
 	}
@@ -90,8 +92,8 @@ func (c *converter) withRoundingLine(ops []crm.Op, amount crm.Value) []crm.Op {
 	}
 	line := inputs{}
 	line.set(c.targetLine, c.targetLine.Parent, crm.LinkValue(c.id))
-	line.set(c.targetLine, "description", crm.TextValue("Rounding"))
-	line.set(c.targetLine, "quantity", crm.DecimalValue(1, 0, ""))
-	line.set(c.targetLine, "unit_price", amount)
+	line.set(c.targetLine, field.Description, crm.TextValue("Rounding"))
+	line.set(c.targetLine, field.Quantity, crm.DecimalValue(1, 0, ""))
+	line.set(c.targetLine, field.UnitPrice, amount)
 	return appendFillOp(ops[:len(ops):len(ops)], RecordRef{c.targetLine, c.id.Derive("rounding")}, nil, line)
 }

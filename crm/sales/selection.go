@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/field"
 )
 
 // A selection is the quantity to convert from one source line.
@@ -26,7 +27,7 @@ func (c *converter) selectLines() error {
 		}
 		lines = append(lines, l)
 	}
-	number := func(l *crm.Record) crm.Value { return c.sourceLine.Row(l).Value("line_number") }
+	number := func(l *crm.Record) crm.Value { return c.sourceLine.Row(l).Value(field.LineNumber) }
 	slices.SortFunc(lines, func(a, b *crm.Record) int {
 		return cmp.Or(crm.Compare(number(a), number(b)), strings.Compare(string(a.ID[:]), string(b.ID[:])))
 	})
@@ -50,14 +51,14 @@ func (c *converter) selectLines() error {
 			c.quantityErr = cmp.Or(c.quantityErr, c.checkQuantity(unmatched[i].Line, sel.quantity, remaining))
 			unmatched = slices.Delete(unmatched, i, i+1)
 		}
-		all := crm.Compare(sel.quantity, c.sourceLine.Row(l).Value("quantity")) == 0
+		row := c.sourceLine.Row(l)
+		all := crm.Compare(sel.quantity, row.Value(field.Quantity)) == 0
 		partial := sel.quantity.Int() != 0 && !all
-		has := func(name string) bool { return c.sourceLine.Row(l).Has(name) }
-		if partial && c.Target != "shipment" && !has("unit_price") && has("amount") {
+		if partial && c.Target != "shipment" && !row.Has(field.UnitPrice) && row.Has(field.Amount) {
 			return c.reject(crm.CodeInvalid, "line %v has an amount but no unit price: select its full quantity", number(l))
 		}
-		rest := minus(c.sourceLine.Row(l).Value("quantity"), plus(sel.converted, sel.quantity))
-		c.coversAll, c.isLast = c.coversAll && all, c.isLast && (rest.Int() == 0 || sign(rest) != sign(c.sourceLine.Row(l).Value("quantity")))
+		rest := minus(row.Value(field.Quantity), plus(sel.converted, sel.quantity))
+		c.coversAll, c.isLast = c.coversAll && all, c.isLast && (rest.Int() == 0 || sign(rest) != sign(row.Value(field.Quantity)))
 		if sel.quantity.Int() != 0 || c.sourceLineField == "" && c.Portions == nil {
 			c.selections = append(c.selections, sel)
 		}
@@ -71,7 +72,7 @@ func (c *converter) selectLines() error {
 // numberLines puts the lines without a number last, as documents show them, and returns copies of them with the next
 // numbers. The new lines have derived IDs, so only a number keeps their order. lines must be sorted by number.
 func (c *converter) numberLines(lines []*crm.Record) []*crm.Record {
-	f := c.sourceLine.Field("line_number")
+	f := c.sourceLine.Field(field.LineNumber)
 	if f == nil {
 		return lines
 	}
@@ -118,10 +119,10 @@ func (c *converter) newSelection(l *crm.Record) (selection, error) {
 			return sel, err
 		}
 		if doc != nil && c.isActive(doc) {
-			sel.converted = plus(sel.converted, c.targetLine.Row(docLine).Value("quantity"))
+			sel.converted = plus(sel.converted, c.targetLine.Row(docLine).Value(field.Quantity))
 		}
 	}
-	if shipped := c.sourceLine.Row(l).Value("shipped"); c.Target == "shipment" && !linked && shipped.Int() > 0 {
+	if shipped := c.sourceLine.Row(l).Value(field.Shipped); c.Target == "shipment" && !linked && shipped.Int() > 0 {
 		sel.converted, sel.manuallyShipped = shipped, shipped
 	}
 	return sel, nil
@@ -130,9 +131,9 @@ func (c *converter) newSelection(l *crm.Record) (selection, error) {
 // remaining returns the quantity of the line that can still be converted. Returned goods have a negative
 // quantity and appear on invoices but not on shipments.
 func (c *converter) remaining(sel selection) crm.Value {
-	all := c.sourceLine.Row(sel.line).Value("quantity")
-	shipped := c.sourceLine.Row(sel.line).Value("shipped")
-	if c.ShippedOnly && (!shipped.IsNull() || c.source.Row(c.From).Text("status") == "confirmed") {
+	all := c.sourceLine.Row(sel.line).Value(field.Quantity)
+	shipped := c.sourceLine.Row(sel.line).Value(field.Shipped)
+	if c.ShippedOnly && (!shipped.IsNull() || c.source.Row(c.From).Text(field.Status) == "confirmed") {
 		all = shipped
 	}
 	remaining := minus(all, sel.converted)

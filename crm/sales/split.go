@@ -1,6 +1,9 @@
 package sales
 
-import "github.com/tradepost-crm/tradepost/crm"
+import (
+	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/field"
+)
 
 // split limits the edit to one mutation when a large quote is converted to an order. The order remains a
 // draft until its last line exists, so it cannot be shipped incomplete, and repeating the request resumes
@@ -21,7 +24,7 @@ func (c *converter) split(e Edit) (Edit, error) {
 	for _, in := range createOps[0].Cells {
 		header[in.Field] = in.Value
 	}
-	status := c.target.Field("status").ID
+	status := c.target.Field(field.Status).ID
 	confirmOp := crm.Op{Kind: crm.OpPatch, Entity: c.target.ID, Record: c.id, Cells: []crm.Input{{Field: status, Value: header[status]}}}
 	delete(header, status)
 	createOps[0].Cells = header.sorted()

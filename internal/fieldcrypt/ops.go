@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/field"
 )
 
 // An Encryptor encrypts user input before it becomes part of a mutation.
@@ -154,7 +155,7 @@ func (enc Encryptor) predictTerritory(ops []crm.Op, op crm.Op, r *crm.Record, de
 	case e.Home == crm.HomeHeadOffice:
 		return crm.HeadOffice, nil
 	}
-	if t, ok, err := enc.View.TerritoryByCode(e.InputValue(op.Cells, "territory").Str()); e.Parent == "" && ok || err != nil {
+	if t, ok, err := enc.View.TerritoryByCode(e.InputValue(op.Cells, field.Territory).Str()); e.Parent == "" && ok || err != nil {
 		return t, err
 	}
 	if parentID := e.InputValue(op.Cells, e.Parent).Link(); !parentID.IsZero() && depth < maxParentDepth {

@@ -8,6 +8,7 @@ import (
 
 	"github.com/tradepost-crm/tradepost/client"
 	"github.com/tradepost-crm/tradepost/client/api"
+	"github.com/tradepost-crm/tradepost/crm/field"
 	"github.com/tradepost-crm/tradepost/internal/mail"
 	"github.com/tradepost-crm/tradepost/server/demo/mailserver"
 	"github.com/tradepost-crm/tradepost/server/demo/sample"
@@ -23,13 +24,16 @@ func (c *Cluster) writeConversations(ctx context.Context, cl *client.Client) err
 		if err != nil {
 			return err
 		}
-		contact, _, err := cl.Records().Get(ctx, "contact", deal.Text("contact"), client.ReadOptions{})
+		contact, _, err := cl.Records().Get(ctx, "contact", deal.Text(field.Contact), client.ReadOptions{})
 		if err != nil {
 			return err
 		}
-		if contact.Text("email") != "" {
-			w := conversationWriter{c: c, api: cl, deal: deal, firstName: contact.Text("first_name"),
-				customer: netmail.Address{Name: contact.Text("first_name") + " " + contact.Text("last_name"), Address: contact.Text("email")}}
+		if contact.Text(field.Email) != "" {
+			w := conversationWriter{c: c, api: cl, deal: deal, firstName: contact.Text(field.FirstName),
+				customer: netmail.Address{
+					Name:    contact.Text(field.FirstName) + " " + contact.Text(field.LastName),
+					Address: contact.Text(field.Email),
+				}}
 			w.writeSales(ctx)
 			w.writeSupport()
 			return w.err
@@ -96,7 +100,7 @@ func (w *conversationWriter) sendFromDeal(ctx context.Context, age time.Duration
 	if p := m.Parse(); w.err == nil {
 		_, w.err = w.api.Records().Create(ctx, "activity", api.Fields{"kind": "email", "direction": "out", "done": true, "delivery": "sent", "at": p.Date,
 			"subject": p.Subject, "body": p.Text, "sender": salesAddress, "mailbox": salesAddress, "recipients": m.To[0], "message_id": p.ID, "thread": thread,
-			"owner": sample.Salesperson.ID.String(), "opportunity": w.deal.ID, "account": w.deal.Text("account"), "contact": w.deal.Text("contact")}, 0)
+			"owner": sample.Salesperson.ID.String(), "opportunity": w.deal.ID, "account": w.deal.Text(field.Account), "contact": w.deal.Text(field.Contact)}, 0)
 	}
 	return m
 }

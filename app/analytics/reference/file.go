@@ -11,6 +11,7 @@ import (
 	"github.com/tradepost-crm/tradepost/app/importer"
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/field"
 	"github.com/tradepost-crm/tradepost/crm/query"
 	"github.com/tradepost-crm/tradepost/crm/schemadiff"
 )
@@ -62,7 +63,7 @@ func parseFile(ctx context.Context, name string, old *crm.Entity, content []byte
 }
 
 // specialFields lists the field names that have a meaning in every entity.
-var specialFields = []string{"id", "created_at", "created_by", "updated_at", "updated_by", "territory", "owner"}
+var specialFields = []string{field.ID, field.CreatedAt, field.CreatedBy, field.UpdatedAt, field.UpdatedBy, field.Territory, field.Owner}
 
 // fieldName derives the name of a field from the header of the i-th column.
 func fieldName(header string, i int) string {

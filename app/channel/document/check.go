@@ -7,6 +7,7 @@ import (
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/derive"
+	"github.com/tradepost-crm/tradepost/crm/field"
 	"github.com/tradepost-crm/tradepost/internal/postal"
 )
 
@@ -33,49 +34,49 @@ func (r Renderer) Warnings(entity string) func(*app.Reader, app.ByID) (api.Items
 }
 
 func (d *salesDocument) warnings(rd *app.Reader) (out []api.DocumentWarning) {
-	warn := func(applies bool, code, message string, r crm.Row, field string) {
-		if applies && r.Entity != nil && r.Entity.Field(field) != nil {
+	warn := func(applies bool, code, message string, r crm.Row, name string) {
+		if applies && r.Entity != nil && r.Entity.Field(name) != nil {
 			w := api.DocumentWarning{Code: code, Message: message}
 			if r.Exists() {
-				w.Entity, w.Record, w.Field = r.Entity.Name, r.Record.ID.String(), field
+				w.Entity, w.Record, w.Field = r.Entity.Name, r.Record.ID.String(), name
 			}
 			out = append(out, w)
 		}
 	}
 	seller, own := d.stationery, d.stationery.taxNumber()
-	if seller.text("name") == "" {
+	if seller.text(field.Name) == "" {
 		out = append(out, api.DocumentWarning{Code: "seller", Message: "your company's details are missing; enter them under Settings > Company"})
 	}
-	warn(!postal.Deliverable(seller.address), "seller_address", "your company's address is incomplete", d.own.letterhead, "address")
-	warn(own.Text == "", "seller_tax_number", "your company's tax number is missing", d.own.letterhead, "tax_number")
-	warn(own.Malformed, "seller_tax_format", "your company's tax number does not have its country's format", d.own.letterhead, "tax_number")
+	warn(!postal.Deliverable(seller.address), "seller_address", "your company's address is incomplete", d.own.letterhead, field.Address)
+	warn(own.Text == "", "seller_tax_number", "your company's tax number is missing", d.own.letterhead, field.TaxNumber)
+	warn(own.Malformed, "seller_tax_format", "your company's tax number does not have its country's format", d.own.letterhead, field.TaxNumber)
 	converted, isForeign := d.own.Texts[d.Entity.Name+".tax_amount"]
-	warn(isForeign && converted == "", "exchange_rate", "no exchange rate gives the tax in your company's currency", d.Row, "tax_amount")
+	warn(isForeign && converted == "", "exchange_rate", "no exchange rate gives the tax in your company's currency", d.Row, field.TaxAmount)
 	if d.Entity.Name == "credit_note" { // the rest is that of its invoice
 		return out
 	}
-	warn(seller.text("bank_details") == "", "bank_details", "your company's bank details are missing", d.own.letterhead, "bank_details")
+	warn(seller.text(field.BankDetails) == "", "bank_details", "your company's bank details are missing", d.own.letterhead, field.BankDetails)
 
 	addressed, buyer, exempt := d.account, d.buyerTaxNumber(), d.buyer.Texts["account.tax_exemption"] != ""
-	if d.Has("billing_address") {
+	if d.Has(field.BillingAddress) {
 		addressed = d.Row
 	}
-	warn(!postal.Deliverable(d.buyer.address), "buyer_address", "the customer's billing address is incomplete", addressed, "billing_address")
-	warn(exempt && buyer.Text == "", "buyer_tax_number", "the customer is exempt from tax, but has no VAT number", d.account, "vat_number")
-	warn(buyer.Malformed, "buyer_tax_format", "the customer's VAT number does not have its country's format", d.account, "vat_number")
+	warn(!postal.Deliverable(d.buyer.address), "buyer_address", "the customer's billing address is incomplete", addressed, field.BillingAddress)
+	warn(exempt && buyer.Text == "", "buyer_tax_number", "the customer is exempt from tax, but has no VAT number", d.account, field.VATNumber)
+	warn(buyer.Malformed, "buyer_tax_format", "the customer's VAT number does not have its country's format", d.account, field.VATNumber)
 
-	terms, today := d.Value("payment_terms"), crm.DateValue(rd.App.Now())
+	terms, today := d.Value(field.PaymentTerms), crm.DateValue(rd.App.Now())
 	if terms.IsNull() {
-		terms = d.account.Value("payment_terms")
+		terms = d.account.Value(field.PaymentTerms)
 	}
-	hasDueDate := d.Has("due_date") || d.Entity.Name == "order" && !derive.DueDateOfNew(rd.FullSchema(), terms, today).IsNull()
-	warn(!hasDueDate, "due_date", "the payment terms give no due date", d.Row, "payment_terms")
+	hasDueDate := d.Has(field.DueDate) || d.Entity.Name == "order" && !derive.DueDateOfNew(rd.FullSchema(), terms, today).IsNull()
+	warn(!hasDueDate, "due_date", "the payment terms give no due date", d.Row, field.PaymentTerms)
 	untaxed := slices.ContainsFunc(d.lines, func(l salesLine) bool { // 0% needs a name or an exemption
-		return l.Value("tax_rate").Int() == 0 && l.taxName == "" && l.Value("amount").Int() != 0
+		return l.Value(field.TaxRate).Int() == 0 && l.taxName == "" && l.Value(field.Amount).Int() != 0
 	})
-	warn(untaxed && !exempt, "line_tax", "a line has no tax rate", d.Row, "tax_amount")
-	untaxed = d.Value("freight").Int() != 0 && !d.Has("freight_tax_rate")
-	warn(untaxed && !exempt, "freight_tax", "the freight has no tax rate", d.Row, "freight_tax_rate")
-	warn(exempt && d.Value("tax_amount").Int() != 0, "exempt_taxed", "the customer is exempt from tax, but tax is charged", d.Row, "tax_amount")
+	warn(untaxed && !exempt, "line_tax", "a line has no tax rate", d.Row, field.TaxAmount)
+	untaxed = d.Value(field.Freight).Int() != 0 && !d.Has(field.FreightTaxRate)
+	warn(untaxed && !exempt, "freight_tax", "the freight has no tax rate", d.Row, field.FreightTaxRate)
+	warn(exempt && d.Value(field.TaxAmount).Int() != 0, "exempt_taxed", "the customer is exempt from tax, but tax is charged", d.Row, field.TaxAmount)
 	return out
 }

@@ -3,6 +3,7 @@ package document
 import (
 	"github.com/tradepost-crm/tradepost/app"
 	"github.com/tradepost-crm/tradepost/app/template"
+	"github.com/tradepost-crm/tradepost/crm/field"
 )
 
 // CoverNote returns the subject and the plain text of an email that carries a sales document, in the document's
@@ -13,8 +14,8 @@ func CoverNote(rd *app.Reader, ref app.Ref) (subject, text string, err error) {
 		return "", "", err
 	}
 	say := d.texts.Say
-	body := say("Please find attached: {document}, for {total}.", "document", d.name(), "total", d.locale.Money(d.Value("total")))
-	if due := d.Value("due_date"); !due.IsNull() && d.Value("balance").Int() > 0 {
+	body := say("Please find attached: {document}, for {total}.", "document", d.name(), "total", d.locale.Money(d.Value(field.Total)))
+	if due := d.Value(field.DueDate); !due.IsNull() && d.Value(field.Balance).Int() > 0 {
 		body += " " + say("Payment is due by {date}.", "date", d.locale.Date(due.Time()))
 	}
 	to, err := template.Addressee(rd.Reader, d.Row)
@@ -26,6 +27,6 @@ func CoverNote(rd *app.Reader, ref app.Ref) (subject, text string, err error) {
 		disclose(rd, to)
 		greeting = say("Hello {name},", "name", to.Title())
 	}
-	company := d.stationery.text("name")
+	company := d.stationery.text(field.Name)
 	return join(" – ", d.name(), company), join("\n\n", greeting, body, join("\n", say("Kind regards,"), company)), nil
 }

@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	"github.com/tradepost-crm/tradepost/app"
+	"github.com/tradepost-crm/tradepost/crm/field"
 	"github.com/tradepost-crm/tradepost/internal/i18n"
 	"github.com/tradepost-crm/tradepost/internal/locale"
 	"github.com/tradepost-crm/tradepost/internal/pdf"
@@ -66,7 +67,7 @@ func (r Renderer) salesPages(ctx context.Context, c *app.Call, ref app.Ref, lang
 		return "", nil, err
 	}
 	c.AddCost(costPerFile + len(d.lines))
-	if d.stationery.logo, err = readLogo(ctx, c.App, d.stationery.text("logo")); err != nil {
+	if d.stationery.logo, err = readLogo(ctx, c.App, d.stationery.text(field.Logo)); err != nil {
 		return "", nil, err
 	}
 	t, err := r.typesetter()

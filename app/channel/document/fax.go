@@ -10,6 +10,7 @@ import (
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/catalog"
+	"github.com/tradepost-crm/tradepost/crm/field"
 )
 
 // PreviewFax returns the number and the PDF of a fax, and changes nothing.
@@ -41,14 +42,14 @@ func (r Renderer) SendFax(ctx context.Context, c *app.Call, in Input[api.FaxRequ
 	case number.E164() == "" || strings.Trim(out.Number, "+0123456789 ()-./") != "":
 		return out, app.Invalid("number", "%q is not a fax number with a country code; enter it in the form +44 20 7946 0000", app.Truncate(out.Number))
 	}
-	e.id, e.hasMoreEdits, e.values = id, true, channel.Values{"number": number, "delivery": crm.ChoiceValue(catalog.DeliveryDraft)}
+	e.id, e.hasMoreEdits, e.values = id, true, channel.Values{field.Number: number, field.Delivery: crm.ChoiceValue(catalog.DeliveryDraft)}
 	if err := r.log(ctx, c, e); err != nil {
 		return out, err
 	}
 	return out, commit(ctx, c, func(rd *app.Reader, ed *app.Edit) error {
 		_, activity, err := app.LiveRecord(rd.Reader, "activity", id)
 		if err == nil && activity.Value(catalog.ActivityDelivery).Str() == catalog.DeliveryDraft {
-			ed.Intent, ed.Ops = "fax.send", []crm.Op{channel.Values{"delivery": crm.ChoiceValue(catalog.DeliveryQueued)}.Patch(rd.Reader, activity)}
+			ed.Intent, ed.Ops = "fax.send", []crm.Op{channel.Values{field.Delivery: crm.ChoiceValue(catalog.DeliveryQueued)}.Patch(rd.Reader, activity)}
 		}
 		return err
 	})
@@ -80,7 +81,7 @@ func (r Renderer) fax(ctx context.Context, c *app.Call, in api.FaxRequest) (out 
 // faxNumber returns the entered number, read as dialed at this site, or else the recipient's.
 func faxNumber(rd *app.Reader, to recipient, entered string) (string, error) {
 	if entered == "" {
-		return cmp.Or(to.addressee.Text("fax"), to.account.Text("fax")), nil
+		return cmp.Or(to.addressee.Text(field.Fax), to.account.Text(field.Fax)), nil
 	}
 	number, err := (&crm.Field{Name: "number", Kind: crm.Phone}).ParseText(entered)
 	if err == nil {

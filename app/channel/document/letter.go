@@ -9,6 +9,7 @@ import (
 	"github.com/tradepost-crm/tradepost/app/template"
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/field"
 	"github.com/tradepost-crm/tradepost/internal/i18n"
 	"github.com/tradepost-crm/tradepost/internal/locale"
 	"github.com/tradepost-crm/tradepost/internal/mail/mailhtml"
@@ -99,7 +100,7 @@ type recipient struct{ about, addressee, account crm.Row }
 func readRecipient(rd *app.Reader, about crm.Row) (to recipient, err error) {
 	to.about = about
 	if to.addressee, err = template.Addressee(rd.Reader, about); err == nil {
-		to.account, err = template.Linked(rd.Reader, to.addressee, "account")
+		to.account, err = template.Linked(rd.Reader, to.addressee, field.Account)
 	}
 	disclose(rd, about, to.addressee, to.account)
 	return to, err
@@ -109,18 +110,18 @@ func readRecipient(rd *app.Reader, about crm.Row) (to recipient, err error) {
 // it returns only the names, and false.
 func (to recipient) block(from string) (lines []string, deliverable bool) {
 	text := to.addressee.Text
-	company, name := cmp.Or(to.account.Title(), text("company")), join(" ", text("salutation"), to.addressee.Title())
-	if postal.IsEastAsian(text("last_name")) {
-		name = join(" ", text("last_name"), text("first_name"), text("salutation"))
+	company, name := cmp.Or(to.account.Title(), text(field.Company)), join(" ", text(field.Salutation), to.addressee.Title())
+	if postal.IsEastAsian(text(field.LastName)) {
+		name = join(" ", text(field.LastName), text(field.FirstName), text(field.Salutation))
 	}
 	addresses := []crm.Value{
-		to.about.Value("billing_address"),
-		to.addressee.Value("mailing_address"),
-		to.addressee.Value("address"),
-		to.addressee.Value("billing_address"),
-		to.addressee.Value("shipping_address"),
-		to.account.Value("billing_address"),
-		to.account.Value("shipping_address"),
+		to.about.Value(field.BillingAddress),
+		to.addressee.Value(field.MailingAddress),
+		to.addressee.Value(field.Address),
+		to.addressee.Value(field.BillingAddress),
+		to.addressee.Value(field.ShippingAddress),
+		to.account.Value(field.BillingAddress),
+		to.account.Value(field.ShippingAddress),
 	}
 	for _, v := range addresses {
 		if name != "" && postal.Deliverable(v.Address()) {

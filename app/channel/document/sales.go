@@ -12,6 +12,7 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/access"
 	"github.com/tradepost-crm/tradepost/crm/derive"
+	"github.com/tradepost-crm/tradepost/crm/field"
 	"github.com/tradepost-crm/tradepost/internal/i18n"
 	"github.com/tradepost-crm/tradepost/internal/locale"
 	"github.com/tradepost-crm/tradepost/internal/phone"
@@ -55,17 +56,17 @@ func readSales(rd *app.Reader, ref app.Ref, language string) (*salesDocument, er
 		return r
 	}
 	if d.billed = keep(d.Row, nil); e.Name == "credit_note" {
-		d.billed = keep(template.Linked(rd.Reader, d.Row, "invoice"))
+		d.billed = keep(template.Linked(rd.Reader, d.Row, field.Invoice))
 	}
-	d.account = keep(template.Linked(rd.Reader, d.billed, "account"))
+	d.account = keep(template.Linked(rd.Reader, d.billed, field.Account))
 	lines, linesErr := template.Children(rd.Reader, d.Row, e.Name+"_line")
 	for _, l := range lines {
-		description := l.Text("description")
-		if description == "" && l.Has("product") {
+		description := l.Text(field.Description)
+		if description == "" && l.Has(field.Product) {
 			// A branch's snapshot lacks a line that another site added to the draft concurrently.
-			description = cmp.Or(d.own.Texts[derive.ProductKey(l.Record.ID)], keep(template.Linked(rd.Reader, l, "product")).Title())
+			description = cmp.Or(d.own.Texts[derive.ProductKey(l.Record.ID)], keep(template.Linked(rd.Reader, l, field.Product)).Title())
 		}
-		d.lines = append(d.lines, salesLine{keep(l, nil), description, d.own.Texts[derive.TaxKey(l.Value("tax_code"))]})
+		d.lines = append(d.lines, salesLine{keep(l, nil), description, d.own.Texts[derive.TaxKey(l.Value(field.TaxCode))]})
 	}
 	slices.SortStableFunc(d.lines, func(a, b salesLine) int { return cmp.Compare(a.position(), b.position()) })
 	if err = cmp.Or(err, linesErr, d.checkComplete(rd, unrestricted)); err != nil {
@@ -76,7 +77,7 @@ func readSales(rd *app.Reader, ref app.Ref, language string) (*salesDocument, er
 			return nil, err
 		}
 	}
-	sellerText := func(field string) string { return d.own.Texts["letterhead."+field] }
+	sellerText := func(name string) string { return d.own.Texts["letterhead."+name] }
 	d.stationery = newStationery(sellerText, d.own.Addresses["letterhead.address"], d.own.Country)
 	d.setLanguage(language, rd.Languages)
 	return d, nil
@@ -103,7 +104,7 @@ func (d *salesDocument) buyerTaxNumber() taxid.Number {
 }
 
 func (l salesLine) position() int64 {
-	if n := l.Value("line_number"); !n.IsNull() {
+	if n := l.Value(field.LineNumber); !n.IsNull() {
 		return n.Int()
 	}
 	return math.MaxInt64
@@ -144,20 +145,21 @@ type tax struct {
 // taxes breaks down the document's tax by percentage and name, using the calculation of its total. It returns nil if the result does
 // not add up to the stored tax, which can happen for an imported document.
 func (d *salesDocument) taxes() (taxes []tax) {
-	whole := derive.Document{Currency: d.Value("total").Currency(), Discount: d.Value("discount"), TaxIncluded: d.Value("tax_included").Bool(),
-		Freight: d.Value("freight"), FreightTaxRate: d.Value("freight_tax_rate")}
+	whole := derive.Document{Currency: d.Value(field.Total).Currency(), Discount: d.Value(field.Discount),
+		TaxIncluded: d.Value(field.TaxIncluded).Bool(),
+		Freight:     d.Value(field.Freight), FreightTaxRate: d.Value(field.FreightTaxRate)}
 	for _, l := range d.lines {
-		whole.Lines = append(whole.Lines, derive.Line{Price: l.Value("amount"), TaxRate: l.Value("tax_rate")})
+		whole.Lines = append(whole.Lines, derive.Line{Price: l.Value(field.Amount), TaxRate: l.Value(field.TaxRate)})
 	}
 	totals, err := whole.Totals()
-	if stored := d.Value("tax_amount"); err != nil || stored.IsNull() || totals.Tax.Rat().Cmp(stored.Rat()) != 0 {
+	if stored := d.Value(field.TaxAmount); err != nil || stored.IsNull() || totals.Tax.Rat().Cmp(stored.Rat()) != 0 {
 		return nil
 	}
 	for _, t := range totals.Taxes {
 		applies := func(rate crm.Value) bool { return !rate.IsNull() && rate.Rat().Cmp(t.Rate.Rat()) == 0 }
 		byName := map[string][]derive.Line{}
 		for i, l := range d.lines {
-			if applies(l.Value("tax_rate")) {
+			if applies(l.Value(field.TaxRate)) {
 				byName[l.taxName] = append(byName[l.taxName], whole.Lines[i])
 			}
 		}

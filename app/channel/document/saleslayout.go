@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/field"
 	"github.com/tradepost-crm/tradepost/internal/pdf"
 	"github.com/tradepost-crm/tradepost/internal/postal"
 )
@@ -21,7 +22,8 @@ func (d *salesDocument) isBill() bool {
 func (d *salesDocument) name() string {
 	say := d.texts.Say
 	titles := map[string]string{"quote": say("Quote"), "order": say("Order confirmation"), "invoice": say("Invoice"), "credit_note": say("Credit note")}
-	name, status := join(" ", titles[d.Entity.Name], d.Text("number")), map[string]string{"draft": say("draft"), "void": say("void")}[d.Text("status")]
+	name, status := join(" ", titles[d.Entity.Name], d.Text(field.Number)), map[string]string{"draft": say("draft"),
+		"void": say("void")}[d.Text(field.Status)]
 	if d.isBill() && status != "" {
 		name += " (" + status + ")"
 	}
@@ -56,7 +58,7 @@ func (d *salesDocument) layOut(t typesetter) ([]*page, error) {
 		f.row(tableStyle, columns, row[:]...)
 		f.y++
 	}
-	f.row(bold(10), columns, d.texts.Say("Total"), d.locale.Money(d.Value("total")))
+	f.row(bold(10), columns, d.texts.Say("Total"), d.locale.Money(d.Value(field.Total)))
 	note := func(heading, text string) {
 		if text != "" {
 			lines := append(f.lines(bold(9), f.body.width, heading), f.lines(tableStyle, f.body.width, text)...)
@@ -66,22 +68,22 @@ func (d *salesDocument) layOut(t typesetter) ([]*page, error) {
 		}
 	}
 	if d.Entity.Name == "credit_note" {
-		note(d.texts.Say("Reason"), d.Text("reason"))
+		note(d.texts.Say("Reason"), d.Text(field.Reason))
 	}
-	if d.Value("tax_amount").Int() == 0 || slices.ContainsFunc(d.lines, func(l salesLine) bool { return l.Value("tax_rate").Int() == 0 }) {
+	if d.Value(field.TaxAmount).Int() == 0 || slices.ContainsFunc(d.lines, func(l salesLine) bool { return l.Value(field.TaxRate).Int() == 0 }) {
 		note(d.texts.Say("Tax exemption"), d.buyer.Texts["account.tax_exemption"])
 	}
 	if text := d.own.Texts[d.Entity.Name+".tax_amount"]; text != "" && d.isBill() {
-		converted, err := d.Entity.Field("tax_amount").ParseText(text)
+		converted, err := d.Entity.Field(field.TaxAmount).ParseText(text)
 		rate, rateErr := (&crm.Field{Kind: crm.Decimal}).ParseText(d.own.Texts[d.Entity.Name+".tax_amount.rate"])
 		if err = cmp.Or(err, rateErr); err != nil {
 			return nil, err
 		}
-		text = fmt.Sprintf("%s (1 %s = %s %s)", d.locale.Money(converted), converted.Currency(), d.locale.Number(rate), d.Value("total").Currency())
+		text = fmt.Sprintf("%s (1 %s = %s %s)", d.locale.Money(converted), converted.Currency(), d.locale.Number(rate), d.Value(field.Total).Currency())
 		note(d.texts.Say("Tax in {currency}", "currency", converted.Currency()), text)
 	}
 	if d.Entity.Name == "invoice" {
-		note(d.texts.Say("Bank details (use the invoice number as the reference)"), d.stationery.text("bank_details"))
+		note(d.texts.Say("Bank details (use the invoice number as the reference)"), d.stationery.text(field.BankDetails))
 	}
 	return f.end()
 }
@@ -97,7 +99,7 @@ func (d *salesDocument) details() [][2]string {
 	}
 	original := ""
 	if d.Entity.Name == "credit_note" {
-		original = join("\n", d.billed.Text("number"), date(d.billed, "invoice_date"))
+		original = join("\n", d.billed.Text(field.Number), date(d.billed, field.InvoiceDate))
 	}
 	shipped := ""
 	if day, err := time.Parse(time.DateOnly, d.own.Texts["order.shipped_date"]); err == nil {
@@ -109,16 +111,16 @@ func (d *salesDocument) details() [][2]string {
 		buyerLabel = say("Your VAT number")
 	}
 	return [][2]string{
-		{say("Number"), d.Text("number")},
-		{say("Date"), date(d.Row, "invoice_date", "quote_date", "order_date", "credit_date")},
+		{say("Number"), d.Text(field.Number)},
+		{say("Date"), date(d.Row, field.InvoiceDate, field.QuoteDate, field.OrderDate, field.CreditDate)},
 		{say("Original invoice"), original},
-		{say("Your reference"), d.billed.Text("purchase_order")},
+		{say("Your reference"), d.billed.Text(field.PurchaseOrder)},
 		{say("Order number"), d.own.Texts["order.number"]},
 		{say("Shipped on"), shipped},
-		{say("Valid until"), date(d.Row, "valid_until")},
-		{say("Due date"), date(d.Row, "due_date")},
+		{say("Valid until"), date(d.Row, field.ValidUntil)},
+		{say("Due date"), date(d.Row, field.DueDate)},
 		{say("Payment terms"), d.own.Texts[d.Entity.Name+".payment_terms"]},
-		{say("Currency"), d.Value("total").Currency()},
+		{say("Currency"), d.Value(field.Total).Currency()},
 		{buyerLabel, join(" ", buyer.Name, buyer.Text)},
 	}
 }
@@ -129,11 +131,11 @@ func (d *salesDocument) lineTable() [][]string {
 	rows := [][]string{{say("Description"), say("Quantity"), say("Price"), say("Discount"), say("Tax"), say("Amount")}}
 	for _, l := range d.lines {
 		discount := ""
-		if l.Value("discount").Int() != 0 {
-			discount = d.locale.Percent(l.Value("discount"))
+		if l.Value(field.Discount).Int() != 0 {
+			discount = d.locale.Percent(l.Value(field.Discount))
 		}
-		rows = append(rows, []string{l.description, d.locale.Number(l.Value("quantity")),
-			d.locale.Money(l.Value("unit_price")), discount, d.taxCell(l, taxes), d.locale.Money(l.Value("amount"))})
+		rows = append(rows, []string{l.description, d.locale.Number(l.Value(field.Quantity)),
+			d.locale.Money(l.Value(field.UnitPrice)), discount, d.taxCell(l, taxes), d.locale.Money(l.Value(field.Amount))})
 	}
 	for _, optional := range []int{4, 3} {
 		if !slices.ContainsFunc(rows[1:], func(row []string) bool { return row[optional] != "" }) {
@@ -148,24 +150,24 @@ func (d *salesDocument) lineTable() [][]string {
 // sums returns the labels and amounts between the lines and the total.
 func (d *salesDocument) sums() (rows [][2]string) {
 	say := d.texts.Say
-	row := func(label, field string) [2]string {
-		return [2]string{label, d.locale.Money(d.Value(field))}
+	row := func(label, name string) [2]string {
+		return [2]string{label, d.locale.Money(d.Value(name))}
 	}
-	if d.Has("subtotal") {
-		rows = append(rows, row(say("Subtotal"), "subtotal"))
+	if d.Has(field.Subtotal) {
+		rows = append(rows, row(say("Subtotal"), field.Subtotal))
 	}
-	if discount := d.Value("discount_amount"); discount.Int() != 0 {
+	if discount := d.Value(field.DiscountAmount); discount.Int() != 0 {
 		rows = append(rows, [2]string{d.texts.Say("Discount"), d.locale.Money(discount.Negate())})
 	}
-	if d.Value("freight").Int() != 0 {
-		rows = append(rows, row(say("Freight"), "freight"))
+	if d.Value(field.Freight).Int() != 0 {
+		rows = append(rows, row(say("Freight"), field.Freight))
 	}
 	taxes := d.taxes()
 	for _, t := range taxes {
 		rows = append(rows, [2]string{d.taxLabel(t), d.locale.Money(t.amount)})
 	}
-	if len(taxes) != 1 && d.Value("tax_amount").Int() != 0 {
-		rows = append(rows, row(say("Total tax"), "tax_amount"))
+	if len(taxes) != 1 && d.Value(field.TaxAmount).Int() != 0 {
+		rows = append(rows, row(say("Total tax"), field.TaxAmount))
 	}
 	return rows
 }
@@ -177,7 +179,7 @@ func (d *salesDocument) taxLabel(t tax) string {
 	say, values := d.texts.Say, []string{"rate", d.locale.Number(t.rate), "amount", d.locale.Money(t.net), "tax", t.name}
 	m := percentInName.FindStringSubmatch(t.name)
 	inName := m != nil && strings.Replace(m[1], ",", ".", 1) == t.rate.Number()
-	switch included := d.Value("tax_included").Bool(); {
+	switch included := d.Value(field.TaxIncluded).Bool(); {
 	case inName && included:
 		return say("Includes {tax} on {amount}", values...)
 	case inName:
@@ -190,7 +192,7 @@ func (d *salesDocument) taxLabel(t tax) string {
 
 // taxCell returns a line's percentage, with the name of its rate if another line has that percentage under another name.
 func (d *salesDocument) taxCell(l salesLine, taxes []tax) string {
-	percent := l.Value("tax_rate")
+	percent := l.Value(field.TaxRate)
 	if slices.ContainsFunc(taxes, func(t tax) bool { return t.name != l.taxName && crm.Compare(t.rate, percent) == 0 }) {
 		return join(" ", l.taxName, d.locale.Percent(percent))
 	}

@@ -6,6 +6,7 @@ import (
 	"github.com/tradepost-crm/tradepost/app"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/derive"
+	"github.com/tradepost-crm/tradepost/crm/field"
 	"github.com/tradepost-crm/tradepost/store"
 )
 
@@ -25,7 +26,7 @@ func readSnapshot(rd *app.Reader, unrestricted *store.Reader, doc crm.Row) (s sn
 	if s.Snapshot, err = derive.StoredSnapshot(full.Entity, full.Record); err != nil {
 		return s, err
 	}
-	if s.isStored = s.Snapshot != nil && full.Text("status") != "draft"; !s.isStored {
+	if s.isStored = s.Snapshot != nil && full.Text(field.Status) != "draft"; !s.isStored {
 		var letterhead *crm.Record
 		if s.Snapshot, letterhead, err = derive.CurrentSnapshot(unrestricted, full.Record, derive.Seller{Actor: rd.Actor, Site: rd.Reader.Site()}); err != nil {
 			return s, err
@@ -42,26 +43,26 @@ func readSnapshot(rd *app.Reader, unrestricted *store.Reader, doc crm.Row) (s sn
 		s.letterhead.Entity = rd.Schema().Entity("letterhead")
 	}
 	withheld := map[string]bool{}
-	for _, link := range []string{"account", "contact", "order"} {
+	for _, link := range []string{field.Account, field.Contact, field.Order} {
 		if withheld[link], err = isWithheld(rd, unrestricted, doc, link, s.isStored); err != nil {
 			return s, err
 		}
 	}
 	_, accountHasAddress := s.Addresses["account.billing_address"]
-	s.Omit(func(entity, field string) bool {
+	s.Omit(func(entity, name string) bool {
 		e := rd.Schema().Entity(entity)
 		if e == nil { // whoever may read a document may see its seller and its taxes
 			return entity != "letterhead" && entity != "tax_rate"
 		}
-		return withheld[entity] || e.Field(field) == nil
+		return withheld[entity] || e.Field(name) == nil
 	})
 	switch { // a hidden address is left out, and not replaced with the next one
-	case full.Has("billing_address") || doc.Entity.Field("billing_address") == nil:
-		s.address = doc.Value("billing_address").Address()
+	case full.Has(field.BillingAddress) || doc.Entity.Field(field.BillingAddress) == nil:
+		s.address = doc.Value(field.BillingAddress).Address()
 	case accountHasAddress:
 		s.address = s.Addresses["account.billing_address"]
 	default:
-		s.address = doc.Value("shipping_address").Address()
+		s.address = doc.Value(field.ShippingAddress).Address()
 	}
 	return s, nil
 }

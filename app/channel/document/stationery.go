@@ -11,6 +11,7 @@ import (
 	"github.com/tradepost-crm/tradepost/app"
 	"github.com/tradepost-crm/tradepost/app/template"
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/field"
 	"github.com/tradepost-crm/tradepost/internal/i18n"
 	"github.com/tradepost-crm/tradepost/internal/locale"
 	"github.com/tradepost-crm/tradepost/internal/phone"
@@ -51,8 +52,8 @@ func readStationery(rd *app.Reader) (stationery, error) {
 		return stationery{}, err
 	}
 	disclose(rd, letterhead)
-	s := newStationery(letterhead.Text, letterhead.Value("address").Address(), country)
-	s.logo, err = newLogo(letterhead.Text("logo"))
+	s := newStationery(letterhead.Text, letterhead.Value(field.Address).Address(), country)
+	s.logo, err = newLogo(letterhead.Text(field.Logo))
 	return s, err
 }
 
@@ -74,7 +75,7 @@ func newStationery(text func(field string) string, address crm.PostalAddress, si
 }
 
 func (s stationery) taxNumber() taxid.Number {
-	return taxid.Parse(s.text("tax_number"), phone.Region(s.country))
+	return taxid.Parse(s.text(field.TaxNumber), phone.Region(s.country))
 }
 
 func disclose(rd *app.Reader, records ...crm.Row) {
@@ -102,11 +103,11 @@ type flow struct {
 func (s stationery) begin(t typesetter, l locale.Locale, recipient []string, details [][2]string) *flow {
 	f := &flow{typesetter: t, page: &page{size: s.size}, body: column{x: leftMargin, width: s.size.Wd - leftMargin - rightMargin}}
 	f.pages = []*page{f.page}
-	texts, registration := i18n.AppTexts(l.Language()), s.text("registration")
+	texts, registration := i18n.AppTexts(l.Language()), s.text(field.Registration)
 	if registration != "" {
 		registration = texts.Say("Registration number") + " " + registration
 	}
-	f.footer = f.lines(smallStyle, f.body.width-20, strings.Join(strings.Fields(join(" · ", s.text("name"), registration, s.text("footer"))), " "))
+	f.footer = f.lines(smallStyle, f.body.width-20, strings.Join(strings.Fields(join(" · ", s.text(field.Name), registration, s.text(field.Footer))), " "))
 	f.bottom = s.size.Ht - bottomMargin - max(heightOf(f.footer), smallStyle.lineHeight()) - gap
 
 	left, right := column{x: leftMargin, width: windowWidth}, column{x: s.size.Wd - rightMargin - windowWidth, width: windowWidth}
@@ -131,7 +132,7 @@ func (s stationery) begin(t typesetter, l locale.Locale, recipient []string, det
 
 // putLetterhead lays out the sender's details above the window, and returns their lower edge. A logo takes the left side.
 func (s stationery) putLetterhead(f *flow, texts *i18n.Texts, left, right column) float64 {
-	contact := []string{s.text("phone"), s.text("email"), s.text("website")}
+	contact := []string{s.text(field.Phone), s.text(field.Email), s.text(field.Website)}
 	taxNumber := ""
 	if n := s.taxNumber(); n.IsVAT {
 		taxNumber = texts.Say("VAT number") + " " + n.Text
@@ -151,7 +152,7 @@ func (s stationery) putLetterhead(f *flow, texts *i18n.Texts, left, right column
 		sender = column{f.body.x + maxLogoWidth + gap, f.body.width - maxLogoWidth - gap, alignRight}
 		details = append(details, join(" · ", contact...), taxNumber)
 	}
-	y := f.put(sender, topMargin, f.lines(bold(11), sender.width, s.text("name"))...)
+	y := f.put(sender, topMargin, f.lines(bold(11), sender.width, s.text(field.Name))...)
 	lines, _ := f.fit(tableStyle, sender.width, s.windowTop-gap-y, details...)
 	return max(bottom, f.put(sender, y, lines...))
 }

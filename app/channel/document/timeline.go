@@ -9,6 +9,7 @@ import (
 	"github.com/tradepost-crm/tradepost/app/records"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/catalog"
+	"github.com/tradepost-crm/tradepost/crm/field"
 )
 
 // An entry is a letter or fax to put on the timeline.
@@ -36,13 +37,13 @@ func requestID(ctx context.Context, c *app.Call) (crm.RecordID, error) {
 // create is an app.Filler that creates the activity.
 func (e entry) create(rd *app.Reader, ed *app.Edit) error {
 	v := channel.Values{
-		"kind":      crm.ChoiceValue(e.kind),
-		"direction": crm.ChoiceValue("out"),
-		"at":        crm.InstantValue(rd.App.Now()),
-		"done":      crm.BoolValue(true),
-		"subject":   crm.TextValue(channel.Clip(e.subject, 255)),
-		"body":      crm.TextValue(channel.Clip(e.body, 16<<10)),
-		"pages":     crm.IntegerValue(int64(len(e.pages))),
+		field.Kind:      crm.ChoiceValue(e.kind),
+		field.Direction: crm.ChoiceValue("out"),
+		field.At:        crm.InstantValue(rd.App.Now()),
+		field.Done:      crm.BoolValue(true),
+		field.Subject:   crm.TextValue(channel.Clip(e.subject, 255)),
+		field.Body:      crm.TextValue(channel.Clip(e.body, 16<<10)),
+		field.Pages:     crm.IntegerValue(int64(len(e.pages))),
 	}
 	maps.Copy(v, e.values)
 	for _, rec := range []*crm.Record{e.to.addressee.Record, e.to.about.Record} {

@@ -20,6 +20,7 @@ import (
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/catalog"
+	"github.com/tradepost-crm/tradepost/crm/field"
 	"github.com/tradepost-crm/tradepost/internal/mail/mailhtml"
 	"github.com/tradepost-crm/tradepost/store"
 )
@@ -50,7 +51,7 @@ func findRecord(rd *store.Reader, entity, id string) (*crm.Entity, *crm.Record, 
 }
 
 func isEmail(rd *store.Reader, r *crm.Record) bool {
-	return r.Entity == catalog.Activity && rd.Row(r).Text("kind") == "email"
+	return r.Entity == catalog.Activity && rd.Row(r).Text(field.Kind) == "email"
 }
 
 // Compose proposes the sender, the recipient and the text of an email about a record. It changes nothing.
@@ -77,9 +78,9 @@ func Compose(ctx context.Context, c *app.Call, in ComposeInput) (out api.EmailDr
 		if err != nil {
 			return err
 		}
-		if address := person.Text("email"); address != "" {
+		if address := person.Text(field.Email); address != "" {
 			c.Disclose(person.Entity.Name, person.Record.ID)
-			out.To, out.OptedOut = []string{address}, person.Value("has_opted_out_of_email").Bool()
+			out.To, out.OptedOut = []string{address}, person.Value(field.HasOptedOutOfEmail).Bool()
 		}
 		if len(out.To) == 0 && document.Supports(e.Name) {
 			if err := addAccountRecipient(&out, reader, person); err != nil {
@@ -88,11 +89,11 @@ func Compose(ctx context.Context, c *app.Call, in ComposeInput) (out api.EmailDr
 		}
 		supportCase := r
 		if e.ID != catalog.Case {
-			if supportCase, err = rd.Record(catalog.Case, rd.Row(r).Link("case")); err != nil {
+			if supportCase, err = rd.Record(catalog.Case, rd.Row(r).Link(field.Case)); err != nil {
 				return err
 			}
 		}
-		out.From = chooseSender(boxes.Items, rd.Row(r).Text("mailbox"), supportCase != nil)
+		out.From = chooseSender(boxes.Items, rd.Row(r).Text(field.Mailbox), supportCase != nil)
 		out.NoServer = lacksServer(c.App.Env(), settings, out.From)
 		ours := []string{settings.From().Address}
 		for _, box := range boxes.Items {
@@ -119,9 +120,9 @@ func Compose(ctx context.Context, c *app.Call, in ComposeInput) (out api.EmailDr
 				return err
 			}
 		}
-		out.Subject = withCaseToken(cmp.Or(out.Subject, rd.Row(supportCase).Text("subject")), rd.Row(supportCase).Text("number"))
+		out.Subject = withCaseToken(cmp.Or(out.Subject, rd.Row(supportCase).Text(field.Subject)), rd.Row(supportCase).Text(field.Number))
 		user, err := template.Sender(rd)
-		if out.Signature = user.Text("signature"); !strings.Contains(out.Signature, "</") {
+		if out.Signature = user.Text(field.Signature); !strings.Contains(out.Signature, "</") {
 			out.Signature = mailhtml.FromText(out.Signature)
 		}
 		out.Signature = mailhtml.Sanitize(out.Signature)
@@ -148,14 +149,14 @@ func chooseSender(boxes []api.Mailbox, current string, isCase bool) string {
 // firstReceived returns the earliest email that a case has received, or nil.
 func firstReceived(rd *store.Reader, supportCase crm.RecordID) (first *crm.Record, err error) {
 	e := rd.Schema().EntityByID(catalog.Activity)
-	if e == nil || e.Field("case") == nil {
+	if e == nil || e.Field(field.Case) == nil {
 		return nil, nil
 	}
-	for r, err := range rd.Having(e, e.Field("case"), crm.LinkValue(supportCase)) {
+	for r, err := range rd.Having(e, e.Field(field.Case), crm.LinkValue(supportCase)) {
 		if err != nil {
 			return nil, err
 		}
-		received := isEmail(rd, r) && rd.Row(r).Text("direction") == "in" && rd.Row(r).Text("automatic") != "bounce"
+		received := isEmail(rd, r) && rd.Row(r).Text(field.Direction) == "in" && rd.Row(r).Text(field.Automatic) != "bounce"
 		if received && (first == nil || r.Value(crm.FieldCreatedAt).Time().Before(first.Value(crm.FieldCreatedAt).Time())) {
 			first = r
 		}
@@ -166,30 +167,32 @@ func firstReceived(rd *store.Reader, supportCase crm.RecordID) (first *crm.Recor
 // replyAddress returns the address, if any, that gets the replies to a received email, and another that the user may
 // choose. Nothing authenticates Reply-To, so it is the default only if the sender is one of our own addresses.
 func replyAddress(rd *store.Reader, r *crm.Record, ours []string) (to []string, alternative string) {
-	isSender := func(address string) bool { return involves(rd, r, address, "sender") }
-	sender, replyTo := splitAddresses(rd.Row(r).Value("sender")), rd.Row(r).Text("reply_to")
+	row := rd.Row(r)
+	isSender := func(address string) bool { return involves(rd, r, address, field.Sender) }
+	sender, replyTo := splitAddresses(row.Value(field.Sender)), row.Text(field.ReplyTo)
 	switch {
 	case replyTo == "" || isSender(replyTo):
 		return sender, ""
-	case isSender(rd.Row(r).Text("mailbox")) || slices.ContainsFunc(ours, isSender):
+	case isSender(row.Text(field.Mailbox)) || slices.ContainsFunc(ours, isSender):
 		return []string{replyTo}, ""
 	}
 	return sender, replyTo
 }
 
 func addReply(out *api.EmailDraft, rd *store.Reader, r *crm.Record, all bool, actor string, ours []string) {
-	all = all && !rd.Row(r).Value("authentication_failed").Bool() // a forger could copy themselves
-	addresses := func(field string) []string { return splitAddresses(rd.Row(r).Value(field)) }
-	to := addresses("recipients")
-	if rd.Row(r).Text("direction") == "in" {
+	original := rd.Row(r)
+	all = all && !original.Value(field.AuthenticationFailed).Bool() // a forger could copy themselves
+	addresses := func(name string) []string { return splitAddresses(original.Value(name)) }
+	to := addresses(field.Recipients)
+	if original.Text(field.Direction) == "in" {
 		to, out.ReplyTo = replyAddress(rd, r, ours)
 	}
-	if len(to) > 0 && rd.Row(r).Text("automatic") != "bounce" {
+	if len(to) > 0 && original.Text(field.Automatic) != "bounce" {
 		out.To = to
 	}
-	out.Subject = replySubject(rd.Row(r).Text("subject"))
-	for _, a := range append(addresses("recipients"), addresses("copies")...) {
-		known := slices.Concat(out.To, out.Cc, addresses("mailbox"), []string{actor, out.From})
+	out.Subject = replySubject(original.Text(field.Subject))
+	for _, a := range append(addresses(field.Recipients), addresses(field.Copies)...) {
+		known := slices.Concat(out.To, out.Cc, addresses(field.Mailbox), []string{actor, out.From})
 		if all && !slices.ContainsFunc(known, func(k string) bool { return strings.EqualFold(k, a) }) {
 			out.Cc = append(out.Cc, a)
 		}
@@ -302,20 +305,22 @@ func outgoingValues(rd *store.Reader, in api.NewEmail, about *crm.Record, id crm
 		return nil, err
 	}
 	from := crm.EmailValue(strings.ToLower(in.From))
-	maps.Copy(v, channel.Values{"kind": crm.ChoiceValue("email"), "direction": crm.ChoiceValue("out"), "done": crm.BoolValue(true), "at": crm.InstantValue(now),
-		"mailbox": from, "sender": from, "thread": crm.TextValue(id.String()), "delivery": crm.ChoiceValue(catalog.DeliveryQueued)})
+	maps.Copy(v, channel.Values{field.Kind: crm.ChoiceValue("email"), field.Direction: crm.ChoiceValue("out"),
+		field.Done: crm.BoolValue(true), field.At: crm.InstantValue(now),
+		field.Mailbox: from, field.Sender: from, field.Thread: crm.TextValue(id.String()),
+		field.Delivery: crm.ChoiceValue(catalog.DeliveryQueued)})
 	if in.Draft || in.AttachPDF {
-		v["delivery"] = crm.ChoiceValue(catalog.DeliveryDraft)
+		v[field.Delivery] = crm.ChoiceValue(catalog.DeliveryDraft)
 	}
 	if isEmail(rd, about) {
 		original := rd.Row(about)
-		v["thread"] = crm.TextValue(cmp.Or(original.Text("thread"), id.String()))
-		v["references"] = referencesValue(append(strings.Fields(original.Text("references")), original.Text("message_id")))
+		v[field.Thread] = crm.TextValue(cmp.Or(original.Text(field.Thread), id.String()))
+		v[field.References] = referencesValue(append(strings.Fields(original.Text(field.References)), original.Text(field.MessageID)))
 	}
-	person, err := channel.FindPerson(rd, splitAddresses(v["recipients"])[0])
+	person, err := channel.FindPerson(rd, splitAddresses(v[field.Recipients])[0])
 	switch {
-	case person == nil || !v["contact"].IsNull() || !v["lead"].IsNull():
-	case v["account"].IsNull() || v["account"].Link() == person.Root:
+	case person == nil || !v[field.Contact].IsNull() || !v[field.Lead].IsNull():
+	case v[field.Account].IsNull() || v[field.Account].Link() == person.Root:
 		v[rd.Schema().EntityByID(person.Entity).Name] = crm.LinkValue(person.ID)
 	}
 	return v, err
@@ -328,7 +333,7 @@ func addRecipients(v channel.Values, in api.NewEmail) error {
 	for _, header := range []struct {
 		name, field string
 		texts       []string
-	}{{"to", "recipients", in.To}, {"cc", "copies", in.Cc}, {"bcc", "blind_copies", in.Bcc}} {
+	}{{"to", field.Recipients, in.To}, {"cc", field.Copies, in.Cc}, {"bcc", field.BlindCopies, in.Bcc}} {
 		var list []string
 		for _, text := range header.texts {
 			a, err := netmail.ParseAddress(text)
@@ -353,7 +358,7 @@ func addText(v channel.Values, in api.NewEmail) error {
 	case !bodyFits(text, html):
 		return &crm.Error{Code: crm.CodeTooLarge, Item: "body", Message: "the text is too long; shorten it, or attach it as a file"}
 	}
-	v["subject"], v["html"], v["body"] = crm.TextValue(in.Subject), crm.TextValue(html), crm.TextValue(text)
+	v[field.Subject], v[field.HTML], v[field.Body] = crm.TextValue(in.Subject), crm.TextValue(html), crm.TextValue(text)
 	return nil
 }
 
@@ -364,10 +369,10 @@ func Send(ctx context.Context, c *app.Call, in app.ByID) (api.Email, error) {
 		return m, err
 	}
 	m, err = changeDelivery(ctx, c, in, "email.send", func(rd *store.Reader, req *crm.Request, r *crm.Record) error {
-		v := channel.Values{"delivery_note": {}, "at": crm.InstantValue(c.App.Now())}
+		v := channel.Values{field.DeliveryNote: {}, field.At: crm.InstantValue(c.App.Now())}
 		switch r.Value(catalog.ActivityDelivery).Str() {
 		case catalog.DeliveryUnknown:
-			v["message_id"] = crm.Value{} // see claim
+			v[field.MessageID] = crm.Value{} // see claim
 		case catalog.DeliveryDraft, catalog.DeliveryFailed:
 		default:
 			return app.Invalid("delivery", "this message was already sent or received; write a new one")
@@ -392,12 +397,12 @@ func markQuoteSent(ctx context.Context, c *app.Call, email crm.RecordID) error {
 		rd := reader.Reader
 		pdf, pdfErr := rd.Record(catalog.File, pdfID(email))
 		r, err := rd.Record(catalog.Activity, email)
-		if rd.Row(pdf).Text("source") != "quote" || pdf.Deleted || err != nil {
+		if rd.Row(pdf).Text(field.Source) != "quote" || pdf.Deleted || err != nil {
 			return cmp.Or(pdfErr, err)
 		}
-		quote, err := rd.Record(catalog.Quote, rd.Row(r).Link("quote"))
-		if rd.Row(quote).Text("status") == "draft" {
-			if ops := []crm.Op{channel.Values{"status": crm.ChoiceValue("delivered")}.Patch(rd, quote)}; rd.PrecheckOps(ops) == nil {
+		quote, err := rd.Record(catalog.Quote, rd.Row(r).Link(field.Quote))
+		if rd.Row(quote).Text(field.Status) == "draft" {
+			if ops := []crm.Op{channel.Values{field.Status: crm.ChoiceValue("delivered")}.Patch(rd, quote)}; rd.PrecheckOps(ops) == nil {
 				req.Ops = ops
 			}
 		}
@@ -464,7 +469,7 @@ func changeDelivery(
 // the state has changed since r was read.
 func setDelivery(rd *store.Reader, req *crm.Request, r *crm.Record, state string, v channel.Values) {
 	if state != r.Value(catalog.ActivityDelivery).Str() { // the field's stamp names the author
-		v["delivery"] = crm.ChoiceValue(state)
+		v[field.Delivery] = crm.ChoiceValue(state)
 	}
 	req.Ops, req.Guards = append(req.Ops, v.Patch(rd, r)), append(req.Guards, unchanged(r, catalog.ActivityDelivery))
 }

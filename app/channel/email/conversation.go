@@ -9,6 +9,7 @@ import (
 
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/catalog"
+	"github.com/tradepost-crm/tradepost/crm/field"
 	"github.com/tradepost-crm/tradepost/store"
 )
 
@@ -33,22 +34,22 @@ func activityNamedBy(rd *store.Reader, messageID string) (*crm.Record, error) {
 // wasSentAs reports whether Tradepost sent the email with that Message-ID. Whoever cites the ID has then seen the email,
 // which cannot be said of the IDs that other programs choose.
 func wasSentAs(rd *store.Reader, r *crm.Record, messageID string) bool {
-	return !r.Value(catalog.ActivityDelivery).IsNull() && rd.Row(r).Text("message_id") == messageID
+	return !r.Value(catalog.ActivityDelivery).IsNull() && rd.Row(r).Text(field.MessageID) == messageID
 }
 
 // tookPart reports whether the address sent or openly received an email. One that may be forged or was not sent has no
 // participants, and an address that a user wrote into a received email does not count.
 func tookPart(rd *store.Reader, r *crm.Record, address string) bool {
 	state := r.Value(catalog.ActivityDelivery).Str()
-	if state == catalog.DeliveryDraft || state == catalog.DeliveryFailed || rd.Row(r).Value("authentication_failed").Bool() {
+	if state == catalog.DeliveryDraft || state == catalog.DeliveryFailed || rd.Row(r).Value(field.AuthenticationFailed).Bool() {
 		return false
 	}
-	if state != "" && rd.Row(r).Text("direction") != "in" {
-		return involves(rd, r, address, "recipients", "copies")
+	if state != "" && rd.Row(r).Text(field.Direction) != "in" {
+		return involves(rd, r, address, field.Recipients, field.Copies)
 	}
-	isEdited := func(field string) bool { return lastEditor(rd, r, field) != "" }
-	received := slices.DeleteFunc([]string{"sender", "recipients", "copies"}, isEdited)
-	return !isEdited("authentication_failed") && involves(rd, r, address, received...)
+	isEdited := func(name string) bool { return lastEditor(rd, r, name) != "" }
+	received := slices.DeleteFunc([]string{field.Sender, field.Recipients, field.Copies}, isEdited)
+	return !isEdited(field.AuthenticationFailed) && involves(rd, r, address, received...)
 }
 
 // lastEditor returns the last actor other than the sync who wrote one of the fields of an activity, or "".
@@ -70,22 +71,22 @@ func takesPart(rd *store.Reader, r *crm.Record, address string) (bool, error) {
 	if address == "" {
 		return false, nil
 	}
-	field, value := "thread", rd.Row(r).Value("thread")
+	name, value := "thread", rd.Row(r).Value(field.Thread)
 	if r.Entity == catalog.Case {
-		if ok, err := isContact(rd, rd.Row(r).Value("contact"), address); ok || err != nil {
+		if ok, err := isContact(rd, rd.Row(r).Value(field.Contact), address); ok || err != nil {
 			return ok, err
 		}
-		field, value = "case", crm.LinkValue(r.ID)
+		name, value = "case", crm.LinkValue(r.ID)
 	} else if tookPart(rd, r, address) {
 		return true, nil
-	} else if link := rd.Row(r).Value("case"); !link.IsNull() {
+	} else if link := rd.Row(r).Value(field.Case); !link.IsNull() {
 		c, err := rd.Record(catalog.Case, link.Link())
 		if c == nil {
 			return false, err
 		}
 		return takesPart(rd, c, address)
 	}
-	for other, err := range activitiesWith(rd, field, value) {
+	for other, err := range activitiesWith(rd, name, value) {
 		if err != nil || tookPart(rd, other, address) {
 			return err == nil, err
 		}
@@ -96,7 +97,7 @@ func takesPart(rd *store.Reader, r *crm.Record, address string) (bool, error) {
 // isContact reports whether the linked contact has the address.
 func isContact(rd *store.Reader, link crm.Value, address string) (bool, error) {
 	contact, err := rd.Record(catalog.Contact, link.Link())
-	return address != "" && strings.EqualFold(rd.Row(contact).Text("email"), address), err
+	return address != "" && strings.EqualFold(rd.Row(contact).Text(field.Email), address), err
 }
 
 // activitiesWith yields the activities with a value in an indexed field, and none for an empty value or a hidden field.

@@ -8,6 +8,7 @@ import (
 	"github.com/tradepost-crm/tradepost/app/template"
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/field"
 	"github.com/tradepost-crm/tradepost/internal/mail/mailhtml"
 )
 
@@ -16,20 +17,20 @@ import (
 func addAccountRecipient(out *api.EmailDraft, rd *app.Reader, addressee crm.Row) (err error) {
 	to := addressee
 	if to.Exists() && to.Entity.Name != "account" {
-		to, err = template.Linked(rd.Reader, to, "account")
+		to, err = template.Linked(rd.Reader, to, field.Account)
 	}
 	if !to.Exists() || err != nil {
 		return err
 	}
-	if to.Text("email") == "" {
+	if to.Text(field.Email) == "" {
 		contacts, err := template.Children(rd.Reader, to, "contact")
-		if contacts = slices.DeleteFunc(contacts, func(c crm.Row) bool { return c.Text("email") == "" }); len(contacts) != 1 {
+		if contacts = slices.DeleteFunc(contacts, func(c crm.Row) bool { return c.Text(field.Email) == "" }); len(contacts) != 1 {
 			return err
 		}
 		to = contacts[0]
 	}
 	rd.DiscloseRefs(to.Record.Ref())
-	out.To, out.OptedOut = []string{to.Text("email")}, to.Value("has_opted_out_of_email").Bool()
+	out.To, out.OptedOut = []string{to.Text(field.Email)}, to.Value(field.HasOptedOutOfEmail).Bool()
 	return nil
 }
 

@@ -13,6 +13,7 @@ import (
 
 	"github.com/tradepost-crm/tradepost/app/channel"
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/field"
 	"github.com/tradepost-crm/tradepost/internal/mail"
 	"github.com/tradepost-crm/tradepost/internal/mail/mailfetch"
 	"github.com/tradepost-crm/tradepost/internal/mail/mailparse"
@@ -114,26 +115,26 @@ func (m *incoming) envelope() channel.Values {
 		at = m.Arrived
 	}
 	v := channel.Values{
-		"kind":       crm.ChoiceValue("email"),
-		"done":       crm.BoolValue(true),
-		"at":         crm.InstantValue(at),
-		"sender":     emailValue(m.From.Address),
-		"reply_to":   emailValue(m.ReplyTo.Address),
-		"recipients": crm.TextValue(joinAddresses(m.To)),
-		"copies":     crm.TextValue(joinAddresses(m.Cc)),
-		"message_id": crm.TextValue(m.ID),
-		"references": referencesValue(m.References),
+		field.Kind:       crm.ChoiceValue("email"),
+		field.Done:       crm.BoolValue(true),
+		field.At:         crm.InstantValue(at),
+		field.Sender:     emailValue(m.From.Address),
+		field.ReplyTo:    emailValue(m.ReplyTo.Address),
+		field.Recipients: crm.TextValue(joinAddresses(m.To)),
+		field.Copies:     crm.TextValue(joinAddresses(m.Cc)),
+		field.MessageID:  crm.TextValue(m.ID),
+		field.References: referencesValue(m.References),
 	}
 	if m.AuthenticationFailed {
-		v["authentication_failed"] = crm.BoolValue(true)
+		v[field.AuthenticationFailed] = crm.BoolValue(true)
 	}
 	switch {
 	case m.Bounce != nil:
-		v["automatic"] = crm.ChoiceValue("bounce")
+		v[field.Automatic] = crm.ChoiceValue("bounce")
 	case m.AutoReply:
-		v["automatic"] = crm.ChoiceValue("auto_reply")
+		v[field.Automatic] = crm.ChoiceValue("auto_reply")
 	case m.Automated:
-		v["automatic"] = crm.ChoiceValue("bulk")
+		v[field.Automatic] = crm.ChoiceValue("bulk")
 	}
 	return v
 }
@@ -193,7 +194,7 @@ func (p *plan) addContent(v channel.Values, maxFileBytes int64) {
 		}
 	}
 	b := fitBody(m.Text, m.HTML)
-	v["body"], v["html"] = crm.TextValue(b.text), crm.TextValue(b.html)
+	v[field.Body], v[field.HTML] = crm.TextValue(b.text), crm.TextValue(b.html)
 	if b.note != "" {
 		notes = append(notes, b.note)
 	}
@@ -206,7 +207,7 @@ func (p *plan) addContent(v channel.Values, maxFileBytes int64) {
 	for i, f := range slices.Concat(m.Attachments, m.Images, b.images) {
 		attach(strconv.Itoa(i), f.Name, f.Data)
 	}
-	v["delivery_note"] = crm.TextValue(channel.Clip(strings.Join(notes, " "), maxNote))
+	v[field.DeliveryNote] = crm.TextValue(channel.Clip(strings.Join(notes, " "), maxNote))
 }
 
 // describeBounce lists the recipients of a delivery report with their results.

@@ -16,6 +16,7 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/access"
 	"github.com/tradepost-crm/tradepost/crm/catalog"
+	"github.com/tradepost-crm/tradepost/crm/field"
 	"github.com/tradepost-crm/tradepost/internal/mail"
 	"github.com/tradepost-crm/tradepost/store"
 )
@@ -47,14 +48,14 @@ func loadMailbox(rd *store.Reader, r *crm.Record) (box *mailbox, err error) {
 			return nil, err
 		}
 		if box.user != nil && !box.user.Deleted {
-			box.Owner = rd.Row(box.user).Text("email")
+			box.Owner = rd.Row(box.user).Text(field.Email)
 		}
 	}
 	q, err := box.caseQueue(rd)
 	if err != nil {
 		return nil, err
 	}
-	box.Queue, box.Acknowledge = rd.Row(q).Text("name"), r.Value(crm.MailboxTemplate).Str()
+	box.Queue, box.Acknowledge = rd.Row(q).Text(field.Name), r.Value(crm.MailboxTemplate).Str()
 	box.state, err = rd.Record(crm.EntityMailboxState, stateID(r.ID))
 	return box, err
 }
@@ -94,7 +95,7 @@ func senderMailbox(rd *store.Reader, address, actor string) (*mailbox, error) {
 		return nil, err
 	}
 	box, err := findMailbox(rd, address)
-	if err == nil && (box == nil || !box.allowsSender(actor, rd.Row(user).Value("roles").Set())) {
+	if err == nil && (box == nil || !box.allowsSender(actor, rd.Row(user).Value(field.Roles).Set())) {
 		err = &crm.Error{
 			Code: crm.CodeForbidden,
 			Item: "from",

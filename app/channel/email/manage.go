@@ -16,6 +16,7 @@ import (
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/catalog"
+	"github.com/tradepost-crm/tradepost/crm/field"
 	"github.com/tradepost-crm/tradepost/internal/mail"
 	"github.com/tradepost-crm/tradepost/internal/mail/mailfetch"
 	"github.com/tradepost-crm/tradepost/store"
@@ -62,7 +63,7 @@ func ListMailboxes(ctx context.Context, c *app.Call, _ app.None) (out api.Items[
 			}
 			item := api.Mailbox{
 				MailboxSettings: box.MailboxSettings,
-				CanSend:         box.allowsSender(c.Actor, rd.Row(user).Value("roles").Set()),
+				CanSend:         box.allowsSender(c.Actor, rd.Row(user).Value(field.Roles).Set()),
 				CanManage:       !restricted || box.isOwner(c.Actor),
 			}
 			if item.CanManage && box.state != nil {
@@ -307,7 +308,7 @@ func resolveReferences(rd *store.Reader, s api.MailboxSettings, v queue.Values) 
 		}
 	}
 	queues := rd.Schema().EntityByID(catalog.Queue)
-	if id, ok, err := rd.Lookup(queues, queues.Field("name"), crm.TextValue(s.Queue)); ok {
+	if id, ok, err := rd.Lookup(queues, queues.Field(field.Name), crm.TextValue(s.Queue)); ok {
 		v[crm.MailboxQueue] = crm.TextValue(id.String())
 	} else if s.Queue != "" {
 		return cmp.Or(err, app.Invalid("queue", "there is no queue %q; create it first", app.Truncate(s.Queue)))

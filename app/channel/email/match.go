@@ -9,6 +9,7 @@ import (
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/catalog"
+	"github.com/tradepost-crm/tradepost/crm/field"
 	"github.com/tradepost-crm/tradepost/store"
 )
 
@@ -57,7 +58,7 @@ func (p *planner) match(m *incoming, req *crm.Request) (found match, err error) 
 	default:
 		found.links = channel.Values{}
 		if p.box.Account != "" {
-			found.links["account"], err = accountLink(p.all, p.box.MailboxSettings)
+			found.links[field.Account], err = accountLink(p.all, p.box.MailboxSettings)
 		}
 	}
 	return found, err
@@ -65,13 +66,13 @@ func (p *planner) match(m *incoming, req *crm.Request) (found match, err error) 
 
 // attribute corrects the contact that a message inherits from its conversation, if someone else wrote it.
 func (p *planner) attribute(m *incoming, found match) error {
-	same, err := isContact(p.all, found.links["contact"], found.party)
+	same, err := isContact(p.all, found.links[field.Contact], found.party)
 	switch person := found.person; {
 	case same:
-	case person != nil && person.Entity == catalog.Contact && person.Root == found.links["account"].Link():
-		found.links["contact"] = crm.LinkValue(person.ID)
+	case person != nil && person.Entity == catalog.Contact && person.Root == found.links[field.Account].Link():
+		found.links[field.Contact] = crm.LinkValue(person.ID)
 	case !found.outbound && m.Bounce == nil:
-		delete(found.links, "contact")
+		delete(found.links, field.Contact)
 	}
 	return err
 }
@@ -157,12 +158,12 @@ func (p *planner) findParent(m *incoming, party string) (*crm.Record, error) {
 			if r.ID == m.activity {
 				continue
 			}
-			if wasSentAs(p.all, r, id) || m.folder.Sent && involves(p.all, r, party, "sender", "reply_to") {
+			if wasSentAs(p.all, r, id) || m.folder.Sent && involves(p.all, r, party, field.Sender, field.ReplyTo) {
 				return r, nil
 			}
 			if ok, err := takesPart(p.all, r, party); err != nil {
 				return nil, err
-			} else if ok && (parent == nil || tookPart(p.all, r, party) && involves(p.all, r, party, "sender")) {
+			} else if ok && (parent == nil || tookPart(p.all, r, party) && involves(p.all, r, party, field.Sender)) {
 				parent = r // their own email, rather than another's that repeats its ID
 			}
 		}
@@ -178,11 +179,11 @@ func (p *planner) emailsWithID(id string) (emails []*crm.Record, err error) {
 	if sent, err := activityNamedBy(p.visible, id); err != nil || sent != nil && !sent.Deleted {
 		return []*crm.Record{sent}, err
 	}
-	for r, err := range activitiesWith(p.visible, "message_id", crm.TextValue(id)) {
+	for r, err := range activitiesWith(p.visible, field.MessageID, crm.TextValue(id)) {
 		if err != nil || len(emails) == maxCandidates {
 			return emails, err
 		}
-		if p.all.Row(r).Text("message_id") == id { // the index ignores case
+		if p.all.Row(r).Text(field.MessageID) == id { // the index ignores case
 			emails = append(emails, r)
 		}
 	}

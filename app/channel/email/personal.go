@@ -8,6 +8,7 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/access"
 	"github.com/tradepost-crm/tradepost/crm/catalog"
+	"github.com/tradepost-crm/tradepost/crm/field"
 	"github.com/tradepost-crm/tradepost/store"
 )
 
@@ -31,11 +32,11 @@ func (s sharingPolicy) shares(m *incoming, found match) (bool, error) {
 	answers := !found.outbound && wasSentAs(s.rd, parent, m.earlierIDs()[0])
 	continues := !private && slices.ContainsFunc(found.external, func(a string) bool { return tookPart(s.rd, parent, a) })
 	creator, err := app.CurrentEmail(s.rd, parent.Value(crm.FieldCreatedBy).Str())
-	isOwn := s.box.isOwner(creator) || s.rd.Row(parent).Text("mailbox") == s.box.Address
+	isOwn := s.box.isOwner(creator) || s.rd.Row(parent).Text(field.Mailbox) == s.box.Address
 	if err != nil || !isOwn || !answers && !continues {
 		return false, err
 	}
-	return s.trusts(parent, "mailbox", "message_id", "delivery", "sender", "recipients", "copies")
+	return s.trusts(parent, field.Mailbox, field.MessageID, field.Delivery, field.Sender, field.Recipients, field.Copies)
 }
 
 // trusts reports whether nobody but the owner and the sync has set the fields, and the record was never restored.
@@ -60,10 +61,10 @@ func (s sharingPolicy) trusts(r *crm.Record, fields ...string) (bool, error) {
 func (s sharingPolicy) findPerson(visible *store.Reader, address string) (*crm.Record, error) {
 	for _, id := range []crm.EntityID{catalog.Contact, catalog.Lead} {
 		e := visible.Schema().EntityByID(id)
-		if e == nil || e.Field("email") == nil {
+		if e == nil || e.Field(field.Email) == nil {
 			continue
 		}
-		for person, err := range visible.Having(e, e.Field("email"), crm.EmailValue(address)) {
+		for person, err := range visible.Having(e, e.Field(field.Email), crm.EmailValue(address)) {
 			if err != nil {
 				return nil, err
 			}
@@ -84,16 +85,16 @@ func (s sharingPolicy) isChosen(ref crm.RecordRef) (bool, error) {
 	if ok, err := s.enteredAddress(person); ok || err != nil {
 		return ok, err
 	}
-	address := s.rd.Row(person).Cell("email")
+	address := s.rd.Row(person).Cell(field.Email)
 	for r, err := range activitiesWith(s.rd, s.rd.Schema().EntityByID(ref.Entity).Name, crm.LinkValue(ref.ID)) {
 		if err != nil {
 			return false, err
 		}
-		if r.Value(catalog.ActivityDelivery).Str() != catalog.DeliverySent || !involves(s.rd, r, address.Value.Str(), "recipients") {
+		if r.Value(catalog.ActivityDelivery).Str() != catalog.DeliverySent || !involves(s.rd, r, address.Value.Str(), field.Recipients) {
 			continue
 		}
-		if written := s.rd.Row(r).Cell("recipients").Stamp; written.Actor != actor && written.Rev > address.Stamp.Rev {
-			if ok, err := s.trusts(r, "recipients", "delivery"); ok || err != nil {
+		if written := s.rd.Row(r).Cell(field.Recipients).Stamp; written.Actor != actor && written.Rev > address.Stamp.Rev {
+			if ok, err := s.trusts(r, field.Recipients, field.Delivery); ok || err != nil {
 				return ok, err
 			}
 		}
@@ -104,18 +105,18 @@ func (s sharingPolicy) isChosen(ref crm.RecordRef) (bool, error) {
 // enteredAddress reports whether the owner entered the address of a contact or lead. A conversion only copies the
 // address, so the owner must have chosen the lead.
 func (s sharingPolicy) enteredAddress(person *crm.Record) (bool, error) {
-	if ok, err := s.trusts(person, "email"); !ok || person.Entity != catalog.Contact {
+	if ok, err := s.trusts(person, field.Email); !ok || person.Entity != catalog.Contact {
 		return ok, err
 	}
-	leads, address := s.rd.Schema().EntityByID(catalog.Lead), s.rd.Row(person).Cell("email")
-	for lead, err := range s.rd.Having(leads, leads.Field("converted_contact"), crm.LinkValue(person.ID)) {
+	leads, address := s.rd.Schema().EntityByID(catalog.Lead), s.rd.Row(person).Cell(field.Email)
+	for lead, err := range s.rd.Having(leads, leads.Field(field.ConvertedContact), crm.LinkValue(person.ID)) {
 		if err != nil {
 			return false, err
 		}
-		if s.rd.Row(lead).Cell("converted_contact").Stamp.Rev != address.Stamp.Rev {
+		if s.rd.Row(lead).Cell(field.ConvertedContact).Stamp.Rev != address.Stamp.Rev {
 			continue
 		}
-		if !involves(s.rd, lead, address.Value.Str(), "email") {
+		if !involves(s.rd, lead, address.Value.Str(), field.Email) {
 			return false, nil
 		}
 		return s.isChosen(lead.Ref())

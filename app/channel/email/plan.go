@@ -13,6 +13,7 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/access"
 	"github.com/tradepost-crm/tradepost/crm/catalog"
+	"github.com/tradepost-crm/tradepost/crm/field"
 	"github.com/tradepost-crm/tradepost/store"
 )
 
@@ -133,7 +134,7 @@ func (p *planner) isCopyOfSent(m *incoming) (bool, error) {
 		return false, nil
 	}
 	sent, err := activityNamedBy(p.all, m.ID)
-	return sent != nil && (m.folder.Sent || strings.EqualFold(p.all.Row(sent).Text("sender"), m.From.Address)), err
+	return sent != nil && (m.folder.Sent || strings.EqualFold(p.all.Row(sent).Text(field.Sender), m.From.Address)), err
 }
 
 // values returns the values of the activity, as far as the mailbox's visibility allows.
@@ -141,24 +142,24 @@ func (p *planner) values(out *plan, found match) channel.Values {
 	m := out.message
 	v := m.envelope()
 	maps.Copy(v, found.links)
-	v["mailbox"], v["direction"] = crm.EmailValue(p.box.Address), crm.ChoiceValue("in")
+	v[field.Mailbox], v[field.Direction] = crm.EmailValue(p.box.Address), crm.ChoiceValue("in")
 	if found.outbound {
-		v["direction"] = crm.ChoiceValue("out")
+		v[field.Direction] = crm.ChoiceValue("out")
 	}
-	v["thread"] = crm.TextValue(m.thread(found.party))
-	if thread := p.all.Row(found.parent).Value("thread"); !thread.IsNull() {
-		v["thread"] = thread
+	v[field.Thread] = crm.TextValue(m.thread(found.party))
+	if thread := p.all.Row(found.parent).Value(field.Thread); !thread.IsNull() {
+		v[field.Thread] = thread
 	}
 	if p.box.user != nil {
-		v["owner"] = crm.LinkValue(p.box.user.ID)
+		v[field.Owner] = crm.LinkValue(p.box.user.ID)
 	}
 	if p.box.Visibility != api.VisibilityParticipants {
-		v["subject"] = crm.TextValue(channel.Clip(m.Subject, maxSubject))
+		v[field.Subject] = crm.TextValue(channel.Clip(m.Subject, maxSubject))
 	}
 	switch {
 	case p.box.Visibility == api.VisibilitySubject || p.box.Visibility == api.VisibilityParticipants:
 	case m.Bounce != nil: // the returned email is either on the timeline, or was not meant to be, like an invitation
-		v["body"] = crm.TextValue(describeBounce(m.Bounce))
+		v[field.Body] = crm.TextValue(describeBounce(m.Bounce))
 	default:
 		out.addContent(v, p.env.MaxFileBytes)
 	}
@@ -171,11 +172,11 @@ func (p *planner) keepMissing(v channel.Values, existing *crm.Record) {
 	e := p.all.Schema().EntityByID(catalog.Activity)
 	maps.DeleteFunc(v, func(name string, value crm.Value) bool {
 		switch f := e.Field(name); {
-		case f == nil || f.Retired || f.Kind == crm.Link && name != "case" && !existing.Root.IsZero():
+		case f == nil || f.Retired || f.Kind == crm.Link && name != field.Case && !existing.Root.IsZero():
 			return true
-		case name == "html" && e.Row(existing).Cell("body") != nil: // the text may have been edited
+		case name == field.HTML && e.Row(existing).Cell(field.Body) != nil: // the text may have been edited
 			return true
-		case name == "delivery_note":
+		case name == field.DeliveryNote:
 			return value.Equal(existing.Value(f.ID))
 		case f.Kind == crm.Email: // an erasure may have removed it
 			return true
@@ -189,14 +190,14 @@ func (p *planner) keepMissing(v channel.Values, existing *crm.Record) {
 // opens a case.
 func (p *planner) addEffects(out *plan, found match, existing *crm.Record) error {
 	m := out.message
-	switch hasCase := !found.links["case"].IsNull(); {
+	switch hasCase := !found.links[field.Case].IsNull(); {
 	case m.Bounce != nil && m.Bounce.Failed() && existing == nil:
 		return p.addBounce(out, found.parent)
 	case found.outbound || !m.needsAnswer():
 	case hasCase && existing == nil:
-		return p.reopenCase(out, found.links["case"].Link())
+		return p.reopenCase(out, found.links[field.Case].Link())
 	case !hasCase && p.box.Kind == api.MailboxSupport:
-		if existing == nil || p.all.Schema().EntityByID(catalog.Activity).Row(existing).Cell("case") == nil {
+		if existing == nil || p.all.Schema().EntityByID(catalog.Activity).Row(existing).Cell(field.Case) == nil {
 			return p.openCase(out, found)
 		}
 	}
@@ -205,17 +206,18 @@ func (p *planner) addEffects(out *plan, found match, existing *crm.Record) error
 
 // addBounce marks a sent email as bounced. Anyone can forge a bounce, so it suppresses only recipients of that email.
 func (p *planner) addBounce(out *plan, sent *crm.Record) error {
-	m, state := out.message, p.all.Row(sent).Text("delivery")
-	if state == "" || state == catalog.DeliveryFailed || p.all.Row(sent).Text("message_id") != m.Bounce.MessageID {
+	row := p.all.Row(sent)
+	m, state := out.message, row.Text(field.Delivery)
+	if state == "" || state == catalog.DeliveryFailed || row.Text(field.MessageID) != m.Bounce.MessageID {
 		return nil
 	}
 	note := describeBounce(m.Bounce)
 	if state == catalog.DeliveryBounced { // for another recipient
-		note = channel.Clip(p.all.Row(sent).Text("delivery_note")+"\n"+note, maxNote)
+		note = channel.Clip(row.Text(field.DeliveryNote)+"\n"+note, maxNote)
 	}
-	setDelivery(p.all, &out.Request, sent, catalog.DeliveryBounced, channel.Values{"delivery_note": crm.TextValue(note)})
+	setDelivery(p.all, &out.Request, sent, catalog.DeliveryBounced, channel.Values{field.DeliveryNote: crm.TextValue(note)})
 	for i, r := range m.Bounce.Recipients {
-		if r.Invalid() && involves(p.all, sent, r.Address, "recipients", "copies", "blind_copies") {
+		if r.Invalid() && involves(p.all, sent, r.Address, field.Recipients, field.Copies, field.BlindCopies) {
 			if err := channel.Suppress(p.all, &out.Request, m.activity.Derive(fmt.Sprint("suppression ", i)), r.Address, "bounced"); err != nil {
 				return err
 			}

@@ -9,6 +9,7 @@ import (
 	"github.com/tradepost-crm/tradepost/app/records"
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/field"
 	"github.com/tradepost-crm/tradepost/internal/mail/mailhtml"
 	"github.com/tradepost-crm/tradepost/internal/mail/mailparse"
 )
@@ -25,25 +26,25 @@ func Get(ctx context.Context, c *app.Call, in app.ByID) (out api.Email, err erro
 		slices.Reverse(files.Items)
 		out = api.Email{
 			ID:           c.Disclose(e.Name, r.ID),
-			Thread:       row.Text("thread"),
-			Direction:    row.Text("direction"),
-			At:           rd.Row(r).Value("at").Time(),
-			From:         row.Text("sender"),
-			To:           cmp.Or(row.Text("recipients"), row.Text("number")),
-			Cc:           row.Text("copies"),
-			Bcc:          row.Text("blind_copies"),
-			Subject:      row.Text("subject"),
-			Text:         row.Text("body"),
-			HTML:         row.Text("html"),
-			Automatic:    row.Text("automatic"),
-			Delivery:     row.Text("delivery"),
-			DeliveryNote: row.Text("delivery_note"),
+			Thread:       row.Text(field.Thread),
+			Direction:    row.Text(field.Direction),
+			At:           row.Value(field.At).Time(),
+			From:         row.Text(field.Sender),
+			To:           cmp.Or(row.Text(field.Recipients), row.Text(field.Number)),
+			Cc:           row.Text(field.Copies),
+			Bcc:          row.Text(field.BlindCopies),
+			Subject:      row.Text(field.Subject),
+			Text:         row.Text(field.Body),
+			HTML:         row.Text(field.HTML),
+			Automatic:    row.Text(field.Automatic),
+			Delivery:     row.Text(field.Delivery),
+			DeliveryNote: row.Text(field.DeliveryNote),
 			Attachments:  files.Items,
 		}
-		out.AuthenticationFailed = rd.Row(r).Value("authentication_failed").Bool()
+		out.AuthenticationFailed = row.Value(field.AuthenticationFailed).Bool()
 		if r.Value(crm.FieldCreatedBy).Str() == actor {
-			out.EditedBy = lastEditor(rd.Reader, r, "direction", "at", "sender", "reply_to", "recipients", "copies",
-				"subject", "body", "html", "authentication_failed")
+			out.EditedBy = lastEditor(rd.Reader, r, field.Direction, field.At, field.Sender, field.ReplyTo, field.Recipients, field.Copies,
+				field.Subject, field.Body, field.HTML, field.AuthenticationFailed)
 		}
 		return err
 	})

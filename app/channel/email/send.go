@@ -21,6 +21,7 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/access"
 	"github.com/tradepost-crm/tradepost/crm/catalog"
+	"github.com/tradepost-crm/tradepost/crm/field"
 	"github.com/tradepost-crm/tradepost/internal/blob"
 	"github.com/tradepost-crm/tradepost/internal/mail"
 	"github.com/tradepost-crm/tradepost/internal/mail/mailhtml"
@@ -109,7 +110,7 @@ func findQueued(ctx context.Context, c *app.Call) (queued []queuedMessage, err e
 				if len(ended.Ops) == 0 && !job.Deleted { // first, so that a rejection creates no review item
 					queue.Job{Record: job}.Update(rd, &ended, queue.Values{})
 				}
-				setDelivery(rd, &ended, r, state, channel.Values{"delivery_note": crm.TextValue(note)})
+				setDelivery(rd, &ended, r, state, channel.Values{field.DeliveryNote: crm.TextValue(note)})
 			}
 		}
 		return nil
@@ -122,7 +123,7 @@ func findQueued(ctx context.Context, c *app.Call) (queued []queuedMessage, err e
 
 // isClaimed reports whether a mail server may already have the message.
 func isClaimed(rd *store.Reader, r *crm.Record) bool {
-	return rd.Row(r).Has("message_id")
+	return rd.Row(r).Has(field.MessageID)
 }
 
 // A delivery is one attempt to send a message.
@@ -188,31 +189,31 @@ func (d *delivery) prepare(rd *store.Reader) (err error) {
 		return err
 	}
 	d.message = mail.Message{
-		To:         splitAddresses(row.Value("recipients")),
-		Cc:         splitAddresses(row.Value("copies")),
-		Bcc:        splitAddresses(row.Value("blind_copies")),
+		To:         splitAddresses(row.Value(field.Recipients)),
+		Cc:         splitAddresses(row.Value(field.Copies)),
+		Bcc:        splitAddresses(row.Value(field.BlindCopies)),
 		Origin:     mail.Person,
-		References: strings.Fields(row.Text("references")),
-		Subject:    row.Text("subject"),
-		Text:       row.Text("body"),
-		HTML:       mailhtml.Sanitize(row.Text("html")),
+		References: strings.Fields(row.Text(field.References)),
+		Subject:    row.Text(field.Subject),
+		Text:       row.Text(field.Body),
+		HTML:       mailhtml.Sanitize(row.Text(field.HTML)),
 	}
 	m := &d.message
 	if m.HTML != "" {
 		m.Text = mailhtml.ToText(m.HTML)
 	}
-	if row.Text("automatic") == "auto_reply" {
+	if row.Text(field.Automatic) == "auto_reply" {
 		m.Origin = mail.AutoReply
 	} else if strings.HasPrefix(author.Actor, "workflow:") {
 		m.Origin = mail.Generated
 	}
-	switch kind := row.Text("kind"); {
+	switch kind := row.Text(field.Kind); {
 	case kind == "fax":
-		err = d.addressFax(row.Text("number"))
+		err = d.addressFax(row.Text(field.Number))
 	case kind != "email" || len(m.To) == 0 || len(m.To)+len(m.Cc)+len(m.Bcc) > maxRecipients:
 		err = app.Invalid("to", "only a fax, or an email with 1 to %d recipients, can be sent", maxRecipients)
 	default:
-		err = d.chooseSender(rd, author, row.Text("mailbox"))
+		err = d.chooseSender(rd, author, row.Text(field.Mailbox))
 	}
 	if m.From = d.from.String(); err == nil {
 		m.ID, err = newMessageID(d.Call.App.Env().Rand, r.ID, mail.Domain(d.from.Address))
@@ -245,7 +246,7 @@ func checkAuthor(rd *store.Reader, r *crm.Record) (files []blob.ID, err error) {
 		}
 	}
 	e, size := rd.Schema().EntityByID(catalog.File), int64(0)
-	for f, err := range crm.Referring(rd, e, e.Field("entity").ID, e.Field("record").ID, r.Ref()) {
+	for f, err := range crm.Referring(rd, e, e.Field(field.Entity).ID, e.Field(field.Record).ID, r.Ref()) {
 		if err != nil {
 			return nil, err
 		}
@@ -295,7 +296,7 @@ func (d *delivery) chooseSender(rd *store.Reader, author access.Author, address 
 		return err
 	}
 	sender := d.settings.From()
-	name := cmp.Or(rd.Row(user).Text("name"), sender.Name)
+	name := cmp.Or(rd.Row(user).Text(field.Name), sender.Name)
 	if address == "" {
 		d.from = netmail.Address{Name: name, Address: sender.Address}
 		box, err := findMailbox(rd, sender.Address)
@@ -381,8 +382,8 @@ func (d *delivery) claim(ctx context.Context) error {
 		if r == nil || r.Stamp != d.activity.Stamp {
 			return cmp.Or(err, errChanged)
 		}
-		v := channel.Values{"message_id": crm.TextValue(d.message.ID), "sender": crm.EmailValue(d.from.Address)}
-		f := rd.Schema().EntityByID(r.Entity).Field("message_id")
+		v := channel.Values{field.MessageID: crm.TextValue(d.message.ID), field.Sender: crm.EmailValue(d.from.Address)}
+		f := rd.Schema().EntityByID(r.Entity).Field(field.MessageID)
 		if f == nil || f.Retired {
 			return app.Invalid("message_id", "email needs the field message_id of activities; ask an administrator to restore it")
 		}
@@ -396,17 +397,17 @@ func (d *delivery) claim(ctx context.Context) error {
 
 // end saves the state of the message together with the result of the job. The state queued means that it is retried.
 func (d *delivery) end(ctx context.Context, state string, cause error) error {
-	result, v := queue.Result{}, channel.Values{"delivery_note": {}}
+	result, v := queue.Result{}, channel.Values{field.DeliveryNote: {}}
 	notSent := state == catalog.DeliveryQueued || state == catalog.DeliveryFailed
 	if cause != nil {
-		v["delivery_note"] = crm.TextValue(describe(cause))
+		v[field.DeliveryNote] = crm.TextValue(describe(cause))
 		result.Err = fmt.Errorf("the activity %s is %s; see its delivery details", d.activity.ID, state) // an erasure does not reach jobs
 	}
 	if state == catalog.DeliveryQueued {
 		result.RetryAfter = d.Backoff(cause)
 	}
 	if notSent && d.claimed {
-		v["message_id"] = crm.Value{}
+		v[field.MessageID] = crm.Value{}
 	}
 	result.Also = func(rd *store.Reader, req *crm.Request) error {
 		r, err := rd.Record(catalog.Activity, d.activity.ID)

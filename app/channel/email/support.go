@@ -15,6 +15,7 @@ import (
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/catalog"
+	"github.com/tradepost-crm/tradepost/crm/field"
 	"github.com/tradepost-crm/tradepost/internal/mail/mailparse"
 	"github.com/tradepost-crm/tradepost/store"
 )
@@ -45,11 +46,11 @@ func withCaseToken(subject, number string) string {
 // in the case, and must have written the subject itself.
 func (p *planner) findCaseBySubject(m *incoming, found match) (*crm.Record, error) {
 	e := p.visible.Schema().EntityByID(catalog.Case)
-	if e == nil || e.Field("number") == nil {
+	if e == nil || e.Field(field.Number) == nil {
 		return nil, nil
 	}
 	for _, token := range caseToken.FindAllStringSubmatch(m.Subject, 5) {
-		for c, err := range p.visible.Having(e, e.Field("number"), crm.TextValue(token[1])) {
+		for c, err := range p.visible.Having(e, e.Field(field.Number), crm.TextValue(token[1])) {
 			if err != nil {
 				return nil, err
 			}
@@ -70,18 +71,18 @@ func (p *planner) findCaseBySubject(m *incoming, found match) (*crm.Record, erro
 func writesForItself(rd *store.Reader, c *crm.Record, m *incoming) (bool, error) {
 	from := strings.ToLower(m.From.Address)
 	replyTo := map[string]bool{strings.ToLower(m.ReplyTo.Address): true}
-	for r, err := range activitiesWith(rd, "case", crm.LinkValue(c.ID)) {
+	for r, err := range activitiesWith(rd, field.Case, crm.LinkValue(c.ID)) {
 		if err != nil {
 			return false, err
 		}
-		if tookPart(rd, r, from) && involves(rd, r, from, "sender") {
-			replyTo[strings.ToLower(rd.Row(r).Text("reply_to"))] = true
+		if tookPart(rd, r, from) && involves(rd, r, from, field.Sender) {
+			replyTo[strings.ToLower(rd.Row(r).Text(field.ReplyTo))] = true
 		}
 	}
 	delete(replyTo, "")
 	delete(replyTo, from)
 	if len(replyTo) == 1 {
-		return isContact(rd, rd.Row(c).Value("contact"), from)
+		return isContact(rd, rd.Row(c).Value(field.Contact), from)
 	}
 	return len(replyTo) == 0, nil
 }
@@ -119,7 +120,7 @@ func (p *planner) openCase(out *plan, found match) (err error) {
 				casesPerHour)
 			out.refusals = append(out.refusals, &crm.Error{Code: CodeSenderLimit, Message: reason})
 			if !last.Deleted && found.party != "" {
-				found.links["case"] = crm.LinkValue(last.ID)
+				found.links[field.Case] = crm.LinkValue(last.ID)
 			}
 			return nil
 		}
@@ -128,31 +129,31 @@ func (p *planner) openCase(out *plan, found match) (err error) {
 	}
 	text, _ := mailparse.SplitQuote(m.Text)
 	v := channel.Values{
-		"subject":     crm.TextValue(cmp.Or(strings.TrimSpace(channel.Clip(m.Subject, maxSubject)), "(no subject)")),
-		"description": crm.TextValue(channel.Clip(text, maxDescription)),
-		"origin":      crm.ChoiceValue("email"),
-		"account":     found.links["account"],
-		"contact":     found.links["contact"],
-		"order":       found.links["order"],
+		field.Subject:     crm.TextValue(cmp.Or(strings.TrimSpace(channel.Clip(m.Subject, maxSubject)), "(no subject)")),
+		field.Description: crm.TextValue(channel.Clip(text, maxDescription)),
+		field.Origin:      crm.ChoiceValue("email"),
+		field.Account:     found.links[field.Account],
+		field.Contact:     found.links[field.Contact],
+		field.Order:       found.links[field.Order],
 	}
-	if v["account"].IsNull() && v["contact"].IsNull() { // a lead
-		if v["account"], err = accountLink(p.all, p.box.MailboxSettings); err != nil {
+	if v[field.Account].IsNull() && v[field.Contact].IsNull() { // a lead
+		if v[field.Account], err = accountLink(p.all, p.box.MailboxSettings); err != nil {
 			return err
 		}
 	}
 	q, err := p.box.caseQueue(p.all)
 	if q != nil {
-		v["queue"] = crm.LinkValue(q.ID)
+		v[field.Queue] = crm.LinkValue(q.ID)
 	}
-	out.Ops, out.newCase, found.links["case"] = append(out.Ops, v.Create(p.all, catalog.Case, id)), id, crm.LinkValue(id)
+	out.Ops, out.newCase, found.links[field.Case] = append(out.Ops, v.Create(p.all, catalog.Case, id)), id, crm.LinkValue(id)
 	return err
 }
 
 // reopenCase returns a case that is closed, or waits for the customer, to its agent.
 func (p *planner) reopenCase(out *plan, id crm.RecordID) error {
 	c, err := p.all.Record(catalog.Case, id)
-	if status := p.all.Row(c).Text("status"); (status == "pending" || status == "closed") && p.box.isNew(out.message) {
-		op := channel.Values{"status": crm.ChoiceValue("assigned")}.Patch(p.all, c)
+	if status := p.all.Row(c).Text(field.Status); (status == "pending" || status == "closed") && p.box.isNew(out.message) {
+		op := channel.Values{field.Status: crm.ChoiceValue("assigned")}.Patch(p.all, c)
 		if p.visible.PrecheckOps([]crm.Op{op}) == nil {
 			out.Ops = append(out.Ops, op)
 		}
@@ -191,10 +192,10 @@ func (s *syncer) acknowledge(ctx context.Context, p *plan) error {
 		if err != nil {
 			return err
 		}
-		subject := withCaseToken(replySubject(m.Subject), rd.Row(c).Text("number"))
+		subject := withCaseToken(replySubject(m.Subject), rd.Row(c).Text(field.Number))
 		v, err := outgoingValues(rd, api.NewEmail{From: s.box.Address, To: []string{to}, Subject: subject, HTML: text.HTML}, received, id, now)
 		if err == nil {
-			v["automatic"] = crm.ChoiceValue("auto_reply")
+			v[field.Automatic] = crm.ChoiceValue("auto_reply")
 			req.Ops = append(req.Ops, v.Create(rd, catalog.Activity, id))
 		}
 		return err

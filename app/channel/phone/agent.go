@@ -15,6 +15,7 @@ import (
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/catalog"
+	"github.com/tradepost-crm/tradepost/crm/field"
 	"github.com/tradepost-crm/tradepost/crm/query"
 	"github.com/tradepost-crm/tradepost/store"
 )
@@ -78,14 +79,14 @@ func (p *Pops) For(ctx context.Context, change crm.Change) (out *api.Call, err e
 	err = p.call.ReadAt(ctx, app.Local, func(rd *app.Reader) error {
 		r, err := rd.Record(change.Entity, change.Record)
 		row := rd.Row(r)
-		if err != nil || !isLive(api.CallStatus(row.Text("call_status"))) || row.Text("direction") != "in" {
+		if err != nil || !isLive(api.CallStatus(row.Text(field.CallStatus))) || row.Text(field.Direction) != "in" {
 			return err
 		}
 		user, err := rd.UserRecord()
 		oldest := rd.App.Now().Add(-popLifetime)
 		if ring, ok := ringStamp(rd.Reader, r, user); ok && !ring.HLC.Time().Before(p.since) && ring.HLC.Time().After(oldest) {
 			maps.DeleteFunc(p.shown, func(_ crm.RecordID, at time.Time) bool { return at.Before(oldest) })
-			p.shown[r.ID], out = ring.HLC.Time(), &api.Call{Activity: r.ID.String(), Number: row.Text("number")}
+			p.shown[r.ID], out = ring.HLC.Time(), &api.Call{Activity: r.ID.String(), Number: row.Text(field.Number)}
 			out.Caller, err = callerName(rd, r)
 		}
 		return err
@@ -95,7 +96,7 @@ func (p *Pops) For(ctx context.Context, change crm.Change) (out *api.Call, err e
 
 // callerName returns the title of the first customer record of a call that rd shows, or "".
 func callerName(rd *app.Reader, call *crm.Record) (string, error) {
-	for _, name := range []string{"contact", "lead", "account"} {
+	for _, name := range []string{field.Contact, field.Lead, field.Account} {
 		e := rd.Schema().Entity(name)
 		if e == nil {
 			continue
@@ -114,9 +115,9 @@ func callerName(rd *app.Reader, call *crm.Record) (string, error) {
 
 // ringStamp returns the edit with which a line offered the call to the user, if there is one. user may be nil.
 func ringStamp(rd *store.Reader, call, user *crm.Record) (crm.Stamp, bool) {
-	for i, id := range rd.Row(call).Value("call_agents").Set() {
+	for i, id := range rd.Row(call).Value(field.CallAgents).Set() {
 		if user != nil && id == user.ID.String() {
-			stamp := rd.Row(call).Cell("call_agents").Elems[i]
+			stamp := rd.Row(call).Cell(field.CallAgents).Elems[i]
 			return stamp, strings.HasPrefix(stamp.Actor, crm.PhoneActorPrefix)
 		}
 	}
@@ -142,8 +143,8 @@ func (s *Service) Claim(ctx context.Context, c *app.Call, in app.ByID) (none app
 	}
 	return none, s.writer.Write(ctx, c.App, app.Caller{Actor: ring.Actor, Channel: app.Phone}, in.ID, func(rd *store.Reader, req *crm.Request) error {
 		_, call, err := app.LiveRecord(rd, "activity", in.ID)
-		if err == nil && !rd.Row(call).Has("owner") {
-			req.Intent, req.Ops = crm.IntentInboundPrefix+"call_claim", []crm.Op{channel.Values{"owner": crm.LinkValue(user.ID)}.Patch(rd, call)}
+		if err == nil && !rd.Row(call).Has(field.Owner) {
+			req.Intent, req.Ops = crm.IntentInboundPrefix+"call_claim", []crm.Op{channel.Values{field.Owner: crm.LinkValue(user.ID)}.Patch(rd, call)}
 		}
 		return err
 	})
@@ -223,7 +224,7 @@ func callableNumber(rd *store.Reader, site, text string) (string, error) {
 		if err != nil {
 			return "", err
 		}
-		if slices.ContainsFunc(people, func(r *crm.Record) bool { return rd.Row(r).Value("do_not_call").Bool() }) {
+		if slices.ContainsFunc(people, func(r *crm.Record) bool { return rd.Row(r).Value(field.DoNotCall).Bool() }) {
 			return "", &crm.Error{Code: api.CodeDoNotCall, Message: "a person with this number has asked not to be called; use another channel"}
 		}
 	}

@@ -21,6 +21,7 @@ import (
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/catalog"
+	"github.com/tradepost-crm/tradepost/crm/field"
 	"github.com/tradepost-crm/tradepost/internal/fieldcrypt"
 	"github.com/tradepost-crm/tradepost/store"
 )
@@ -43,7 +44,7 @@ type agent struct {
 }
 
 func agentOf(rd *store.Reader, user *crm.Record) agent {
-	return agent{user.ID, rd.Row(user).Text("email"), rd.Row(user).Value("phone").E164()}
+	return agent{user.ID, rd.Row(user).Text(field.Email), rd.Row(user).Value(field.Phone).E164()}
 }
 
 func lineOf(rd *store.Reader, r *crm.Record) (*line, error) {
@@ -54,7 +55,7 @@ func lineOf(rd *store.Reader, r *crm.Record) (*line, error) {
 		if err != nil {
 			return nil, err
 		}
-		if user != nil && !user.Deleted && rd.Row(user).Value("active").Bool() {
+		if user != nil && !user.Deleted && rd.Row(user).Value(field.Active).Bool() {
 			l.agents = append(l.agents, agentOf(rd, user))
 		}
 	}

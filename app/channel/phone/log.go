@@ -12,6 +12,7 @@ import (
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/catalog"
+	"github.com/tradepost-crm/tradepost/crm/field"
 	"github.com/tradepost-crm/tradepost/internal/i18n"
 	numbers "github.com/tradepost-crm/tradepost/internal/phone"
 	"github.com/tradepost-crm/tradepost/store"
@@ -57,34 +58,34 @@ func (e callEdit) build() error {
 	}
 	logged := e.rd.Row(old)
 	before := state{}
-	for _, field := range stateFields {
-		before[field] = logged.Value(field)
+	for _, name := range stateFields {
+		before[name] = logged.Value(name)
 	}
 	after := before.with(e.ev)
 	v := maps.Clone(channel.Values(after))
-	if !logged.Has("number") && e.ev.Number != "" {
+	if !logged.Has(field.Number) && e.ev.Number != "" {
 		links, err := linksOf(e.rd, e.ev.Number)
 		if err != nil {
 			return err
 		}
 		maps.Copy(v, links)
-		v["number"] = crm.PhoneValue(e.ev.Number)
+		v[field.Number] = crm.PhoneValue(e.ev.Number)
 	}
-	agents, notified := e.line.agentsNamed(e.ev.Agent), slices.Clone(logged.Value("call_agents").Set())
+	agents, notified := e.line.agentsNamed(e.ev.Agent), slices.Clone(logged.Value(field.CallAgents).Set())
 	// The agent who answers takes the call over from the one whose phone rang first.
-	if len(agents) == 1 && (!logged.Has("owner") || outcomes[e.ev.Status] == "reached" && before["result"].Str() != "reached") {
-		v["owner"] = crm.LinkValue(agents[0].id)
+	if len(agents) == 1 && (!logged.Has(field.Owner) || outcomes[e.ev.Status] == "reached" && before[field.Result].Str() != "reached") {
+		v[field.Owner] = crm.LinkValue(agents[0].id)
 	}
 	if isLive(after.status()) && (len(agents) == 1 || after.status() == api.CallRinging) {
 		for _, a := range agents {
 			notified = append(notified, a.id.String())
 		}
-		v["call_agents"] = crm.ChoicesValue(notified...)
+		v[field.CallAgents] = crm.ChoicesValue(notified...)
 	}
 	if old == nil {
 		direction := cmp.Or(e.ev.Direction, "in")
-		v["kind"], v["direction"] = crm.ChoiceValue("call"), crm.ChoiceValue(direction)
-		v["subject"] = e.say(map[string]string{"in": "Incoming call", "out": "Outgoing call"}[direction])
+		v[field.Kind], v[field.Direction] = crm.ChoiceValue("call"), crm.ChoiceValue(direction)
+		v[field.Subject] = e.say(map[string]string{"in": "Incoming call", "out": "Outgoing call"}[direction])
 		e.req.Ops = append(e.req.Ops, v.Create(e.rd, catalog.Activity, e.id))
 		return e.updateTask(e.req.Ops[0].Draft(), after)
 	}
@@ -107,7 +108,7 @@ func (e callEdit) patch(r *crm.Record, v channel.Values) {
 // updateTask creates the task for a missed call. A late event can add the caller to it, or complete it by showing that
 // the call was answered.
 func (e callEdit) updateTask(call *crm.Record, s state) error {
-	id, missed := e.id.Derive("missed call"), s.unanswered() && e.rd.Row(call).Text("direction") == "in"
+	id, missed := e.id.Derive("missed call"), s.unanswered() && e.rd.Row(call).Text(field.Direction) == "in"
 	task, err := e.rd.Record(catalog.Activity, id)
 	if err != nil || task == nil && !missed || task != nil && (task.Deleted || task.Erased()) {
 		return err
@@ -116,10 +117,10 @@ func (e callEdit) updateTask(call *crm.Record, s state) error {
 	if err != nil {
 		return err
 	}
-	v["number"], v["done"] = e.rd.Row(call).Value("number"), crm.BoolValue(!missed)
+	v[field.Number], v[field.Done] = e.rd.Row(call).Value(field.Number), crm.BoolValue(!missed)
 	if task != nil {
-		if e.rd.Row(task).Has("number") {
-			v = channel.Values{"done": v["done"]}
+		if e.rd.Row(task).Has(field.Number) {
+			v = channel.Values{field.Done: v[field.Done]}
 		}
 		e.patch(task, v)
 		return nil
@@ -130,7 +131,7 @@ func (e callEdit) updateTask(call *crm.Record, s state) error {
 // createTask assigns the task to the line's queue or to an agent. It is due today in the agent's time zone.
 func (e callEdit) createTask(id crm.RecordID, call *crm.Record, v channel.Values) (err error) {
 	var assignee agent
-	owner, agents := e.rd.Row(call).Value("owner"), e.line.agents
+	owner, agents := e.rd.Row(call).Value(field.Owner), e.line.agents
 	if i := slices.IndexFunc(agents, func(a agent) bool { return a.id == owner.Link() }); i >= 0 {
 		assignee = agents[i]
 	} else if len(agents) > 0 {
@@ -141,11 +142,11 @@ func (e callEdit) createTask(id crm.RecordID, call *crm.Record, v channel.Values
 	if err != nil {
 		return err
 	}
-	if v["queue"], err = findQueue(e.rd, e.line.Queue); v["queue"].IsNull() {
-		v["owner"] = owner
+	if v[field.Queue], err = findQueue(e.rd, e.line.Queue); v[field.Queue].IsNull() {
+		v[field.Owner] = owner
 	}
-	v["kind"], v["subject"] = crm.ChoiceValue("task"), e.say("Missed call")
-	v["at"], v["due_date"] = e.rd.Row(call).Value("at"), crm.DateValue(e.app.Now().In(zone))
+	v[field.Kind], v[field.Subject] = crm.ChoiceValue("task"), e.say("Missed call")
+	v[field.At], v[field.DueDate] = e.rd.Row(call).Value(field.At), crm.DateValue(e.app.Now().In(zone))
 	e.req.Ops = append(e.req.Ops, v.Create(e.rd, catalog.Activity, id))
 	return err
 }

@@ -9,6 +9,7 @@ import (
 	"github.com/tradepost-crm/tradepost/app/channel"
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/field"
 )
 
 // statuses lists the states in order of precedence. A call has the highest one that was reported, so the order of the
@@ -44,43 +45,46 @@ func checkEvent(ev api.CallEvent) error {
 // A state holds the fields of an activity that follow from the events of its call. The result is empty while it rings.
 type state channel.Values
 
-var stateFields = []string{"call_status", "at", "answered_at", "ends_at", "duration_seconds", "duration_minutes", "result"}
+var stateFields = []string{field.CallStatus, field.At, field.AnsweredAt, field.EndsAt,
+	field.DurationSeconds, field.DurationMinutes, field.Result}
 
-func (s state) status() api.CallStatus { return api.CallStatus(s["call_status"].Str()) }
+func (s state) status() api.CallStatus { return api.CallStatus(s[field.CallStatus].Str()) }
 
-func (s state) unanswered() bool { return !s["result"].IsNull() && s["result"].Str() != "reached" }
+func (s state) unanswered() bool {
+	return !s[field.Result].IsNull() && s[field.Result].Str() != "reached"
+}
 
 // with returns the state after an event, whose time must be set. Applying an event again changes nothing.
 func (s state) with(ev api.CallEvent) state {
 	s = maps.Clone(s)
-	setEarliest := func(field string) {
-		if at := crm.InstantValue(ev.At); s[field].IsNull() || crm.Compare(at, s[field]) < 0 {
-			s[field] = at
+	setEarliest := func(name string) {
+		if at := crm.InstantValue(ev.At); s[name].IsNull() || crm.Compare(at, s[name]) < 0 {
+			s[name] = at
 		}
 	}
-	setEarliest("at")
+	setEarliest(field.At)
 	if ev.Status == api.CallAnswered {
-		setEarliest("answered_at")
+		setEarliest(field.AnsweredAt)
 	}
 	if rank(ev.Status) > rank(s.status()) {
-		s["call_status"], s["ends_at"], s["duration_seconds"] = crm.ChoiceValue(string(ev.Status)), crm.Value{}, crm.Value{}
+		s[field.CallStatus], s[field.EndsAt], s[field.DurationSeconds] = crm.ChoiceValue(string(ev.Status)), crm.Value{}, crm.Value{}
 	}
 	if ev.Status == s.status() && !isLive(ev.Status) {
-		setEarliest("ends_at")
+		setEarliest(field.EndsAt)
 		if ev.Seconds != nil {
-			s["duration_seconds"] = crm.IntegerValue(*ev.Seconds)
+			s[field.DurationSeconds] = crm.IntegerValue(*ev.Seconds)
 		}
 	}
-	answered := !s["answered_at"].IsNull()
-	if answered && !s["ends_at"].IsNull() && s["duration_seconds"].IsNull() {
-		s["duration_seconds"] = crm.IntegerValue(max(0, int64(s["ends_at"].Time().Sub(s["answered_at"].Time())/time.Second)))
+	answered := !s[field.AnsweredAt].IsNull()
+	if answered && !s[field.EndsAt].IsNull() && s[field.DurationSeconds].IsNull() {
+		s[field.DurationSeconds] = crm.IntegerValue(max(0, int64(s[field.EndsAt].Time().Sub(s[field.AnsweredAt].Time())/time.Second)))
 	}
-	s["result"], s["duration_minutes"] = crm.ChoiceValue(outcomes[s.status()]), crm.Value{}
-	if seconds := s["duration_seconds"]; !seconds.IsNull() {
-		s["duration_minutes"] = crm.IntegerValue((seconds.Int() + 59) / 60)
+	s[field.Result], s[field.DurationMinutes] = crm.ChoiceValue(outcomes[s.status()]), crm.Value{}
+	if seconds := s[field.DurationSeconds]; !seconds.IsNull() {
+		s[field.DurationMinutes] = crm.IntegerValue((seconds.Int() + 59) / 60)
 	}
-	if s.status() == api.CallEnded && (answered || s["duration_seconds"].Int() > 0) {
-		s["result"] = crm.ChoiceValue("reached")
+	if s.status() == api.CallEnded && (answered || s[field.DurationSeconds].Int() > 0) {
+		s[field.Result] = crm.ChoiceValue("reached")
 	}
 	return s
 }

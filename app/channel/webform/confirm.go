@@ -15,6 +15,7 @@ import (
 	"github.com/tradepost-crm/tradepost/app/queue"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/catalog"
+	"github.com/tradepost-crm/tradepost/crm/field"
 	"github.com/tradepost-crm/tradepost/store"
 )
 
@@ -91,8 +92,9 @@ func Confirm(ctx context.Context, a *app.App, token string, resubscribe bool) (L
 		if err != nil || l.Confirmed {
 			return err
 		}
-		v := channel.Values{"purpose": crm.TextValue(c.Purpose), "text": crm.TextValue(c.Text), "text_version": crm.TextValue(c.Version),
-			"given": crm.InstantValue(a.Now()), "source": crm.TextValue("Web form " + c.Form + ", confirmed by email")}
+		v := channel.Values{field.Purpose: crm.TextValue(c.Purpose), field.Text: crm.TextValue(c.Text),
+			field.TextVersion: crm.TextValue(c.Version),
+			field.Given:       crm.InstantValue(a.Now()), field.Source: crm.TextValue("Web form " + c.Form + ", confirmed by email")}
 		v[rd.Schema().EntityByID(l.person.Entity).Name] = crm.LinkValue(l.person.ID)
 		req.Ops = append(req.Ops, v.Create(rd, catalog.Consent, c.consentID()))
 		req.Guards = append(req.Guards, crm.Guard{Kind: crm.GuardAbsent, Entity: catalog.Consent, Record: c.consentID()})
@@ -107,7 +109,6 @@ func Confirm(ctx context.Context, a *app.App, token string, resubscribe bool) (L
 
 // endOptOuts reverses an unsubscription. An address that bounced, or that staff have suppressed, stays on the list.
 func endOptOuts(rd *store.Reader, req *crm.Request, address string) error {
-	const optOut = "has_opted_out_of_email"
 	for _, entity := range []crm.EntityID{catalog.Contact, catalog.Lead, catalog.Suppression} {
 		found, err := withAddress(rd, entity, address)
 		if err != nil {
@@ -116,8 +117,8 @@ func endOptOuts(rd *store.Reader, req *crm.Request, address string) error {
 		for _, r := range found {
 			if isUnsubscription(rd, r) {
 				queue.Delete(rd, req, r)
-			} else if rd.Row(r).Value(optOut).Bool() {
-				req.Ops = append(req.Ops, channel.Values{optOut: crm.BoolValue(false)}.Patch(rd, r))
+			} else if rd.Row(r).Value(field.HasOptedOutOfEmail).Bool() {
+				req.Ops = append(req.Ops, channel.Values{field.HasOptedOutOfEmail: crm.BoolValue(false)}.Patch(rd, r))
 			}
 		}
 	}
@@ -125,12 +126,12 @@ func endOptOuts(rd *store.Reader, req *crm.Request, address string) error {
 }
 
 func isUnsubscription(rd *store.Reader, r *crm.Record) bool {
-	return r.Entity == catalog.Suppression && rd.Row(r).Text("reason") == "unsubscribed"
+	return r.Entity == catalog.Suppression && rd.Row(r).Text(field.Reason) == "unsubscribed"
 }
 
 func withAddress(rd *store.Reader, entity crm.EntityID, address string) (out []*crm.Record, err error) {
 	e := rd.Schema().EntityByID(entity)
-	for r, err := range rd.Having(e, e.Field("email"), crm.EmailValue(address)) {
+	for r, err := range rd.Having(e, e.Field(field.Email), crm.EmailValue(address)) {
 		if err != nil {
 			return nil, err
 		}

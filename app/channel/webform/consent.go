@@ -19,6 +19,7 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/access"
 	"github.com/tradepost-crm/tradepost/crm/catalog"
+	"github.com/tradepost-crm/tradepost/crm/field"
 	"github.com/tradepost-crm/tradepost/internal/mail"
 	"github.com/tradepost-crm/tradepost/store"
 )
@@ -58,7 +59,7 @@ func confirmationOf(job *crm.Record) (c confirmation) {
 // have to apply from the review queue.
 func requestConsent(ctx context.Context, c *app.Call, e *entry, submission crm.RecordID) error {
 	f := e.form
-	t := terms{Submission: submission.String(), Form: f.Name, Purpose: f.row.Text("consent_purpose"),
+	t := terms{Submission: submission.String(), Form: f.Name, Purpose: f.row.Text(field.ConsentPurpose),
 		Text: f.ConsentText, Version: f.ConsentVersion(), Language: e.language}
 	op := queue.Values{crm.ConsentRequestTerms: crm.TextValue(string(queue.JSON(t)))}.Op(crm.OpCreate, crm.EntityConsentRequest, c.App.NewID())
 	_, err := c.Commit(ctx, crm.Request{Intent: crm.IntentInboundPrefix + "form", Ops: []crm.Op{op}})
@@ -73,10 +74,10 @@ func (t terms) visitor(rd *store.Reader) (person *crm.Record, address string, er
 	if activity == nil || activity.Deleted {
 		return nil, "", err
 	}
-	address = rd.Row(activity).Text("sender")
-	for _, name := range []string{"contact", "lead"} {
+	address = rd.Row(activity).Text(field.Sender)
+	for _, name := range []string{field.Contact, field.Lead} {
 		r, err := app.Survivor(rd, rd.FullSchema().Entity(name), rd.Row(activity).Link(name))
-		if err != nil || address != "" && strings.EqualFold(rd.Row(r).Text("email"), address) && !r.Deleted {
+		if err != nil || address != "" && strings.EqualFold(rd.Row(r).Text(field.Email), address) && !r.Deleted {
 			return r, address, err
 		}
 	}

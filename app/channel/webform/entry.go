@@ -13,6 +13,7 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/catalog"
 	"github.com/tradepost-crm/tradepost/crm/dedupe"
+	"github.com/tradepost-crm/tradepost/crm/field"
 	"github.com/tradepost-crm/tradepost/store"
 )
 
@@ -27,7 +28,7 @@ type entry struct {
 	trialLead *crm.Record // the lead as the form's author would create it; may be nil
 }
 
-func (e *entry) email() string { return e.values[e.form.person]["email"].Str() }
+func (e *entry) email() string { return e.values[e.form.person][field.Email].Str() }
 
 // id returns the ID of the activity for this submission in the hour of at. It depends on the content, because a form on a
 // static page cannot have a token.
@@ -65,42 +66,44 @@ func (e *entry) build(rd *store.Reader, req *crm.Request, id crm.RecordID, match
 			return err
 		}
 	}
-	owner, err := liveLink(rd, catalog.User, f.row.Value("assignee"))
+	owner, err := liveLink(rd, catalog.User, f.row.Value(field.Assignee))
 	if err != nil {
 		return err
 	}
-	activity := channel.Values{"kind": crm.ChoiceValue("web_form"), "direction": crm.ChoiceValue("in"), "at": crm.InstantValue(e.at), "owner": owner,
-		"subject": crm.TextValue(f.Title), "form": crm.TextValue(f.Name), "body": crm.TextValue(strings.TrimSpace(e.text))}
+	activity := channel.Values{field.Kind: crm.ChoiceValue("web_form"), field.Direction: crm.ChoiceValue("in"),
+		field.At: crm.InstantValue(e.at), field.Owner: owner,
+		field.Subject: crm.TextValue(f.Title), field.Form: crm.TextValue(f.Name), field.Body: crm.TextValue(strings.TrimSpace(e.text))}
 	if known == nil {
-		campaign, err := liveLink(rd, catalog.Campaign, f.row.Value("campaign"))
+		campaign, err := liveLink(rd, catalog.Campaign, f.row.Value(field.Campaign))
 		if err != nil {
 			return err
 		}
-		territory := f.row.Value("lead_territory")
+		territory := f.row.Value(field.LeadTerritory)
 		if territory.IsNull() {
 			territory = e.authorTerritory(rd.FullSchema())
 		}
-		activity[rd.FullSchema().EntityByID(f.person).Name] = create(f.person, channel.Values{"owner": owner, "territory": territory, "campaign": campaign,
-			"lead_source": crm.ChoiceValue("Web"), "locale": crm.TextValue(e.language)})
+		activity[rd.FullSchema().EntityByID(f.person).Name] = create(f.person,
+			channel.Values{field.Owner: owner, field.Territory: territory, field.Campaign: campaign,
+				field.LeadSource: crm.ChoiceValue("Web"), field.Locale: crm.TextValue(e.language)})
 	} else {
 		activity[rd.FullSchema().EntityByID(known.Entity).Name] = crm.LinkValue(known.ID)
-		activity["mentions"] = mentions(owner, rd.Row(known).Value("owner")) // there is no new lead that would notify them
+		activity[field.Mentions] = mentions(owner, rd.Row(known).Value(field.Owner)) // there is no new lead that would notify them
 	}
 	if f.person == catalog.Contact {
-		queue, err := liveLink(rd, catalog.Queue, f.row.Value("queue"))
+		queue, err := liveLink(rd, catalog.Queue, f.row.Value(field.Queue))
 		if err != nil {
 			return err
 		}
-		activity["case"] = create(catalog.Case, channel.Values{
-			"contact": activity["contact"],
-			"owner":   owner,
-			"queue":   queue,
-			"origin":  crm.ChoiceValue("Web"),
+		activity[field.Case] = create(catalog.Case, channel.Values{
+			field.Contact: activity[field.Contact],
+			field.Owner:   owner,
+			field.Queue:   queue,
+			field.Origin:  crm.ChoiceValue("Web"),
 		})
 	}
 	if e.consents {
-		activity["sender"] = crm.EmailValue(e.email())
-		activity["body"] = crm.TextValue(e.text + "\nThe consent box was checked. The consent is recorded once it is confirmed by email.")
+		activity[field.Sender] = crm.EmailValue(e.email())
+		activity[field.Body] = crm.TextValue(e.text + "\nThe consent box was checked. The consent is recorded once it is confirmed by email.")
 	}
 	req.Ops = append(req.Ops, activity.Create(rd, catalog.Activity, id))
 	return nil
@@ -117,7 +120,7 @@ func mentions(users ...crm.Value) crm.Value {
 // liveLink returns an empty value instead of a link to a deleted or inactive record.
 func liveLink(rd *store.Reader, entity crm.EntityID, link crm.Value) (crm.Value, error) {
 	r, err := rd.Record(entity, link.Link())
-	if r == nil || r.Deleted || rd.Row(r).Value("active").Equal(crm.BoolValue(false)) {
+	if r == nil || r.Deleted || rd.Row(r).Value(field.Active).Equal(crm.BoolValue(false)) {
 		return crm.Value{}, err
 	}
 	return link, nil
@@ -140,7 +143,7 @@ func (e *entry) findPerson(rd *store.Reader) (*crm.Record, error) {
 			if e.email() == "" {
 				return slices.Contains(c.Reasons, "same phone")
 			}
-			return strings.EqualFold(rd.Row(c.Record).Text("email"), e.email())
+			return strings.EqualFold(rd.Row(c.Record).Text(field.Email), e.email())
 		}); i >= 0 {
 			return candidates[i].Record, nil
 		}
@@ -154,7 +157,7 @@ func (e *entry) findPerson(rd *store.Reader) (*crm.Record, error) {
 // authorTerritory returns the default territory of the form's author, or Null if the node chooses the territory.
 func (e *entry) authorTerritory(s *crm.Schema) crm.Value {
 	if e.trialLead != nil {
-		if c := s.EntityByID(catalog.Lead).Row(e.trialLead).Cell("territory"); c != nil && !c.Stamp.Derived() {
+		if c := s.EntityByID(catalog.Lead).Row(e.trialLead).Cell(field.Territory); c != nil && !c.Stamp.Derived() {
 			return c.Value
 		}
 	}

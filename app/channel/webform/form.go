@@ -19,6 +19,7 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/access"
 	"github.com/tradepost-crm/tradepost/crm/catalog"
+	"github.com/tradepost-crm/tradepost/crm/field"
 	"github.com/tradepost-crm/tradepost/store"
 )
 
@@ -44,7 +45,7 @@ type Field struct {
 
 // ConsentVersion is the value of the consent checkbox. It identifies the text and the purpose that the visitor saw.
 func (f *Form) ConsentVersion() string {
-	return fmt.Sprintf("%.6x", sha256.Sum256([]byte(f.row.Text("consent_purpose")+"\n"+f.ConsentText)))
+	return fmt.Sprintf("%.6x", sha256.Sum256([]byte(f.row.Text(field.ConsentPurpose)+"\n"+f.ConsentText)))
 }
 
 // author returns the last editor, whose permissions limit what the form does.
@@ -60,9 +61,9 @@ func (f *Form) author() access.Author {
 
 var (
 	inputKinds    = []crm.Kind{crm.Text, crm.Email, crm.Phone, crm.URL, crm.Integer, crm.Decimal, crm.Date, crm.Bool, crm.Choice}
-	contactFields = []string{"salutation", "first_name", "last_name", "email", "phone", "mobile_phone"}
+	contactFields = []string{field.Salutation, field.FirstName, field.LastName, field.Email, field.Phone, field.MobilePhone}
 	// internalFields are set by the form or by staff.
-	internalFields = []string{"territory", "status", "locale", "rating", "origin", "escalated", "resolution"}
+	internalFields = []string{field.Territory, field.Status, field.Locale, field.Rating, field.Origin, field.Escalated, field.Resolution}
 )
 
 // allowedFields returns the fields that a form for "lead" or "case" may have. A unique field would reveal which values
@@ -107,18 +108,19 @@ func (f *Form) names(setting string) []string {
 // formOf leaves out the fields that are no longer allowed, so that retiring a field does not stop the form.
 func formOf(schema *crm.Schema, r *crm.Record) *Form {
 	f := &Form{row: schema.EntityByID(catalog.WebForm).Row(r), person: catalog.Lead}
-	f.Name, f.Title, f.ConsentText = f.row.Text("name"), f.row.Text("title"), f.row.Text("consent_text")
-	f.ThankYou, f.Redirect, f.Language = f.row.Text("thank_you"), f.row.Text("redirect"), f.row.Text("locale")
-	if f.row.Text("creates") == "case" {
+	f.Name, f.Title, f.ConsentText = f.row.Text(field.Name), f.row.Text(field.Title), f.row.Text(field.ConsentText)
+	f.ThankYou, f.Redirect, f.Language = f.row.Text(field.ThankYou), f.row.Text(field.Redirect), f.row.Text(field.Locale)
+	if f.row.Text(field.Creates) == "case" {
 		f.person = catalog.Contact
 	}
-	allowed, names, mandatory := allowedFields(schema, cmp.Or(f.row.Text("creates"), "lead")), f.names("form_fields"), f.names("required_fields")
+	allowed, names, mandatory := allowedFields(schema,
+		cmp.Or(f.row.Text(field.Creates), "lead")), f.names(field.FormFields), f.names(field.RequiredFields)
 	if f.ConsentText != "" || f.person == catalog.Contact {
-		mandatory = append(mandatory, "email")
+		mandatory = append(mandatory, field.Email)
 	}
-	for i, field := range allowed {
-		if field.Mandatory || slices.Contains(mandatory, field.Name) {
-			allowed[i].Mandatory, names = true, append(names, field.Name)
+	for i, def := range allowed {
+		if def.Mandatory || slices.Contains(mandatory, def.Name) {
+			allowed[i].Mandatory, names = true, append(names, def.Name)
 		}
 	}
 	for _, name := range names {
@@ -126,7 +128,7 @@ func formOf(schema *crm.Schema, r *crm.Record) *Form {
 			f.Fields = append(f.Fields, allowed[i])
 		}
 	}
-	if i := indexOf(allowed, "last_name"); i >= 0 && !slices.ContainsFunc(f.Fields, Field.identifiesPerson) {
+	if i := indexOf(allowed, field.LastName); i >= 0 && !slices.ContainsFunc(f.Fields, Field.identifiesPerson) {
 		allowed[i].Mandatory = true
 		f.Fields = append(f.Fields, allowed[i])
 	}
@@ -144,7 +146,7 @@ func Validate(rd *store.Reader, req *crm.Request, _ time.Time) error {
 		if err != nil {
 			return err
 		}
-		if f := formOf(rd.FullSchema(), r); !r.Deleted && !f.row.Value("active").Equal(crm.BoolValue(false)) {
+		if f := formOf(rd.FullSchema(), r); !r.Deleted && !f.row.Value(field.Active).Equal(crm.BoolValue(false)) {
 			if err := cmp.Or(channel.CheckURLName(f.Name), f.checkFields(rd), f.checkSettings(rd)); err != nil {
 				return err
 			}
@@ -154,7 +156,7 @@ func Validate(rd *store.Reader, req *crm.Request, _ time.Time) error {
 }
 
 func (f *Form) checkFields(rd *store.Reader) error {
-	for _, setting := range []string{"form_fields", "required_fields"} {
+	for _, setting := range []string{field.FormFields, field.RequiredFields} {
 		for _, name := range f.names(setting) {
 			if indexOf(f.Fields, name) < 0 {
 				return app.Invalid(setting, "this form cannot ask for %q; "+
@@ -167,24 +169,24 @@ func (f *Form) checkFields(rd *store.Reader) error {
 	if f.ConsentText != "" {
 		ops = append(ops, crm.Op{Kind: crm.OpCreate, Entity: catalog.Consent})
 	}
-	for _, field := range f.Fields {
-		ops = append(ops, crm.Op{Kind: crm.OpCreate, Entity: field.Entity.ID, Cells: []crm.Input{{Field: field.ID}}})
+	for _, def := range f.Fields {
+		ops = append(ops, crm.Op{Kind: crm.OpCreate, Entity: def.Entity.ID, Cells: []crm.Input{{Field: def.ID}}})
 	}
 	return rd.PrecheckOps(ops)
 }
 
 func (f *Form) checkSettings(rd *store.Reader) error {
-	territory, limit := f.row.Text("lead_territory"), f.row.Value("hourly_limit")
+	territory, limit := f.row.Text(field.LeadTerritory), f.row.Value(field.HourlyLimit)
 	switch u, err := url.Parse(f.Redirect); {
 	case f.Redirect != "" && (err != nil || u.Host == "" || u.Scheme != "https" && u.Scheme != "http"):
 		return app.Invalid("redirect", "give a complete URL, such as https://example.com/thanks")
-	case (f.ConsentText == "") != !f.row.Has("consent_purpose"):
+	case (f.ConsentText == "") != !f.row.Has(field.ConsentPurpose):
 		return app.Invalid("consent_text", "give both the purpose and the text of the consent, or neither")
 	case !limit.IsNull() && (limit.Int() < 1 || limit.Int() > 100_000):
 		return app.Invalid("hourly_limit", "give a number from 1 to 100000")
-	case f.person == catalog.Lead && f.row.Has("queue"):
+	case f.person == catalog.Lead && f.row.Has(field.Queue):
 		return app.Invalid("queue", "only cases have queues; assign leads to a user, or with a workflow")
-	case f.person == catalog.Contact && f.row.Has("campaign"):
+	case f.person == catalog.Contact && f.row.Has(field.Campaign):
 		return app.Invalid("campaign", "only leads are attributed to a campaign; leave this empty")
 	case f.person == catalog.Contact && territory != "":
 		return app.Invalid("lead_territory", "a case goes to the territory of its customer or of the node that serves the form; leave this empty")
@@ -196,12 +198,12 @@ func (f *Form) checkSettings(rd *store.Reader) error {
 func Find(rd *app.Reader, name string) (*Form, error) { return find(rd.Reader, name) }
 
 func find(rd *store.Reader, name string) (*Form, error) {
-	if e := rd.Schema().EntityByID(catalog.WebForm); e != nil && e.Field("name") != nil && channel.CheckURLName(name) == nil {
-		for r, err := range rd.Having(e, e.Field("name"), crm.TextValue(name)) {
+	if e := rd.Schema().EntityByID(catalog.WebForm); e != nil && e.Field(field.Name) != nil && channel.CheckURLName(name) == nil {
+		for r, err := range rd.Having(e, e.Field(field.Name), crm.TextValue(name)) {
 			if err != nil {
 				return nil, err
 			}
-			if f := formOf(rd.FullSchema(), r); f.row.Value("active").Bool() {
+			if f := formOf(rd.FullSchema(), r); f.row.Value(field.Active).Bool() {
 				return f, nil
 			}
 		}

@@ -20,6 +20,7 @@ import (
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/catalog"
+	"github.com/tradepost-crm/tradepost/crm/field"
 	"github.com/tradepost-crm/tradepost/internal/auth"
 	"github.com/tradepost-crm/tradepost/store"
 )
@@ -101,7 +102,7 @@ func (s *Service) admit(f *Form, address string, now time.Time) error {
 	if s.addresses.Take(identity.Subnet(address), now) > 0 {
 		return &crm.Error{Code: api.CodeRateLimited, Message: "too many submissions from one address; if the node is behind a proxy, check trusted_proxies"}
 	}
-	perHour := int(f.row.Value("hourly_limit").Int())
+	perHour := int(f.row.Value(field.HourlyLimit).Int())
 	limiter, _ := s.forms.LoadOrStore(formLimit{f.row.Record.ID, perHour}, rate.NewLimiter(rate.Limit(perHour)/3600, perHour))
 	if !limiter.(*rate.Limiter).AllowN(now, 1) {
 		return &crm.Error{Code: api.CodeRateLimited, Message: "the form has reached its hourly limit; raise the limit if the submissions are genuine"}

@@ -12,6 +12,7 @@ import (
 	"github.com/tradepost-crm/tradepost/client"
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/field"
 )
 
 // MoneyFieldFormatter returns a function that formats a field of a record as an amount with its currency.
@@ -88,10 +89,10 @@ func CheckOutcomeReceived(w client.Wait, outcome *api.Outcome) error {
 func (output EditOutput) write(w io.Writer) {
 	if r := output.Record; r != nil {
 		total := MoneyFieldFormatter("total")(r)
-		cells := []string{Cell(r.Entity), Cell(r.ID), Cell(r.Text("number")), Cell(total)}
+		cells := []string{Cell(r.Entity), Cell(r.ID), Cell(r.Text(field.Number)), Cell(total)}
 		fmt.Fprintln(w, strings.TrimSpace(strings.Join(cells, " ")))
-		if r.Entity == "order" && r.Text("approval") == "waiting" {
-			fmt.Fprintf(w, "pending approval: %s\n", Cell(r.Text("shortfall")))
+		if r.Entity == "order" && r.Text(field.Approval) == "waiting" {
+			fmt.Fprintf(w, "pending approval: %s\n", Cell(r.Text(field.Shortfall)))
 		}
 	}
 	WriteOutcome(w, output.Saved, output.Node, output.Seq, output.Outcome)

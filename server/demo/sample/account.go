@@ -8,6 +8,7 @@ import (
 
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/catalog"
+	"github.com/tradepost-crm/tradepost/crm/field"
 )
 
 // salespersonAccounts is the maximum number of accounts that Salesperson owns. More would make
@@ -131,7 +132,7 @@ func (a *accountGenerator) add(entity crm.EntityID, id crm.RecordID, created tim
 
 // issueNumber issues the next document number and returns it as a cell.
 func (a *accountGenerator) issueNumber(entity crm.EntityID, issuedOn time.Time) cell {
-	return cell{"number", a.numbers.issue(entity, issuedOn)}
+	return cell{field.Number, a.numbers.issue(entity, issuedOn)}
 }
 
 // newBusiness returns the business whose name is at index slot in the account's range of names.
@@ -144,11 +145,11 @@ func (a *accountGenerator) newBusiness(slot int) business {
 
 // landline returns the phone number at index slot in the account's range of phone numbers.
 func (a *accountGenerator) landline(slot int) cell {
-	return phone("phone", a.country.phone, (a.index+1)*phonesPerAccount+slot)
+	return phone(field.Phone, a.country.phone, (a.index+1)*phonesPerAccount+slot)
 }
 
 func (a *accountGenerator) paymentTerms() cell {
-	return choice("payment_terms", "Net "+strconv.Itoa(a.termsDays))
+	return choice(field.PaymentTerms, "Net "+strconv.Itoa(a.termsDays))
 }
 
 func (a *accountGenerator) addAccount() {
@@ -164,12 +165,13 @@ func (a *accountGenerator) addAccount() {
 	a.beginStep()
 	number := "C" + strconv.Itoa(10001+a.index)
 	a.add(catalog.Account, a.id, a.created,
-		link("owner", a.owner.ID), text("name", b.name), text("legal_name", b.name), text("account_number", number),
-		choice("type", a.profile.kind), choice("industry", b.industry), choice("rating", a.profile.rating), integer("number_of_employees", a.employees),
-		cell{"annual_revenue", a.country.price(int64(a.employees) * int64(a.between(90, 220)) * 1000_00)},
-		a.landline(0), cell{"email", crm.EmailValue("info@" + b.domain)}, cell{"website", crm.URLValue("https://www." + b.domain)},
-		cell{"billing_address", b.address}, cell{"shipping_address", b.address}, cell{"tags", crm.ChoicesValue(tags...)},
-		text("territory", a.Territory), text("currency", a.country.currency), a.paymentTerms(), choice("service_level", level))
+		link(field.Owner, a.owner.ID), text(field.Name, b.name), text(field.LegalName, b.name), text(field.AccountNumber, number),
+		choice(field.Type, a.profile.kind), choice(field.Industry, b.industry), choice(field.Rating, a.profile.rating),
+		integer(field.NumberOfEmployees, a.employees),
+		cell{field.AnnualRevenue, a.country.price(int64(a.employees) * int64(a.between(90, 220)) * 1000_00)},
+		a.landline(0), cell{field.Email, crm.EmailValue("info@" + b.domain)}, cell{field.Website, crm.URLValue("https://www." + b.domain)},
+		cell{field.BillingAddress, b.address}, cell{field.ShippingAddress, b.address}, cell{field.Tags, crm.ChoicesValue(tags...)},
+		text(field.Territory, a.Territory), text(field.Currency, a.country.currency), a.paymentTerms(), choice(field.ServiceLevel, level))
 }
 
 // addContacts adds the contacts. The first is the primary contact and uses the
@@ -180,13 +182,13 @@ func (a *accountGenerator) addContacts() {
 		job := jobs[first+i]
 		c := contact{p, a.newID(), job.title}
 		cells := []cell{
-			link("owner", a.owner.ID), link("account", a.id), text("salutation", p.salutation(a.country)),
-			text("first_name", p.first.native), text("last_name", p.last.native),
-			text("title", job.title), text("department", job.department),
-			{"email", crm.EmailValue(p.email(a.business.domain))}, a.landline(1 + i), text("locale", a.country.locale),
+			link(field.Owner, a.owner.ID), link(field.Account, a.id), text(field.Salutation, p.salutation(a.country)),
+			text(field.FirstName, p.first.native), text(field.LastName, p.last.native),
+			text(field.Title, job.title), text(field.Department, job.department),
+			{field.Email, crm.EmailValue(p.email(a.business.domain))}, a.landline(1 + i), text(field.Locale, a.country.locale),
 		}
 		if i == 0 {
-			cells = append(cells, phone("mobile_phone", a.country.mobile, a.index), boolean("portal", true))
+			cells = append(cells, phone(field.MobilePhone, a.country.mobile, a.index), boolean(field.Portal, true))
 		}
 		a.contacts = append(a.contacts, c)
 		a.add(catalog.Contact, c.id, a.created, cells...)

@@ -5,6 +5,7 @@ import (
 
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/catalog"
+	"github.com/tradepost-crm/tradepost/crm/field"
 )
 
 // An activityTopic is the text of an activity.
@@ -52,18 +53,18 @@ func (a *accountGenerator) addActivities(opportunity crm.RecordID) {
 		if at.Before(a.created) {
 			at = a.created
 		}
-		a.addActivity(pick(a.random, pastActivities), at, at, boolean("done", true))
+		a.addActivity(pick(a.random, pastActivities), at, at, boolean(field.Done, true))
 	}
 
-	planned, about := a.daysAgo(min(age, a.between(7, 12))), []cell{link("opportunity", opportunity)}
+	planned, about := a.daysAgo(min(age, a.between(7, 12))), []cell{link(field.Opportunity, opportunity)}
 	if quiet := nextRoundRobin(a, "quiet", a.owner.Email, []bool{false, false, true, false}); quiet {
 		about = nil
 	}
 	task := activityTopic{kind: "task", subject: nextRoundRobin(a, "task", a.owner.Email, taskSubjects)}
 	due := a.scheduled(nextRoundRobin(a, "due", a.owner.Email, taskDays))
-	a.addActivity(task, planned, planned, append(about, boolean("done", false), date("due_date", due))...)
+	a.addActivity(task, planned, planned, append(about, boolean(field.Done, false), date(field.DueDate, due))...)
 	at := a.scheduled(nextRoundRobin(a, "appointment", a.owner.Email, appointmentDays))
-	a.addActivity(nextRoundRobin(a, "planned", a.owner.Email, plannedActivities), planned, at, append(about, boolean("done", false))...)
+	a.addActivity(nextRoundRobin(a, "planned", a.owner.Email, plannedActivities), planned, at, append(about, boolean(field.Done, false))...)
 }
 
 // scheduled returns a time during office hours in about n days. It avoids weekends
@@ -80,14 +81,14 @@ func (a *accountGenerator) scheduled(n int) time.Time {
 
 func (a *accountGenerator) addActivity(t activityTopic, created, at time.Time, cells ...cell) {
 	if t.minutes > 0 {
-		cells = append(cells, integer("duration_minutes", t.minutes))
+		cells = append(cells, integer(field.DurationMinutes, t.minutes))
 	}
 	if t.kind == "meeting" {
-		cells = append(cells, instant("ends_at", at.Add(time.Duration(t.minutes)*time.Minute)), text("location", a.business.address.Address().Street))
+		cells = append(cells, instant(field.EndsAt, at.Add(time.Duration(t.minutes)*time.Minute)), text(field.Location, a.business.address.Address().Street))
 	}
 	id := a.newID()
-	cells = append(cells, link("owner", a.owner.ID), choice("kind", t.kind), choice("direction", t.direction),
-		text("subject", t.subject), text("body", t.body), instant("at", at),
-		link("account", a.id), link("contact", pick(a.random, a.contacts).id))
+	cells = append(cells, link(field.Owner, a.owner.ID), choice(field.Kind, t.kind), choice(field.Direction, t.direction),
+		text(field.Subject, t.subject), text(field.Body, t.body), instant(field.At, at),
+		link(field.Account, a.id), link(field.Contact, pick(a.random, a.contacts).id))
 	a.add(catalog.Activity, id, created, cells...)
 }

@@ -5,6 +5,7 @@ import (
 
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/catalog"
+	"github.com/tradepost-crm/tradepost/crm/field"
 )
 
 // adminActivities is the week of Admin.
@@ -48,20 +49,21 @@ func (c *Company) adminOps() []crm.Op {
 	var ops []crm.Op
 	for _, a := range adminActivities {
 		created, at := schedule(-7, 9), schedule(a.days, a.hour)
-		cells := []cell{instant("at", created), date("due_date", at)}
+		cells := []cell{instant(field.At, created), date(field.DueDate, at)}
 		if a.kind == "meeting" {
-			cells = []cell{instant("at", at), instant("ends_at", at.Add(time.Hour)), integer("duration_minutes", 60), text("location", "Head office")}
+			cells = []cell{instant(field.At, at), instant(field.EndsAt, at.Add(time.Hour)),
+				integer(field.DurationMinutes, 60), text(field.Location, "Head office")}
 		}
-		ops = append(ops, create(catalog.Activity, sharedID(catalog.Activity, a.subject), append(cells, createdAt(created), link("owner", Admin.ID),
-			choice("kind", a.kind), text("subject", a.subject), boolean("done", false))...))
+		ops = append(ops, create(catalog.Activity, sharedID(catalog.Activity, a.subject), append(cells, createdAt(created), link(field.Owner, Admin.ID),
+			choice(field.Kind, a.kind), text(field.Subject, a.subject), boolean(field.Done, false))...))
 	}
 	for _, o := range adminOpportunities {
 		created := schedule(-35, 9)
-		amount := cell{"amount", crm.DecimalValue(o.euros*100, 2, BaseCurrency)}
+		amount := cell{field.Amount, crm.DecimalValue(o.euros*100, 2, BaseCurrency)}
 		ops = append(ops, create(catalog.Opportunity, sharedID(catalog.Opportunity, o.name),
-			createdAt(created), link("owner", Admin.ID), text("name", o.name),
-			choice("stage", o.stage), text("next_step", o.nextStep), amount, choice("type", "New Business"),
-			date("engage_date", created), date("close_date", schedule(o.days, 9))))
+			createdAt(created), link(field.Owner, Admin.ID), text(field.Name, o.name),
+			choice(field.Stage, o.stage), text(field.NextStep, o.nextStep), amount, choice(field.Type, "New Business"),
+			date(field.EngageDate, created), date(field.CloseDate, schedule(o.days, 9))))
 	}
 	return ops
 }

@@ -9,6 +9,7 @@ import (
 
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/catalog"
+	"github.com/tradepost-crm/tradepost/crm/field"
 )
 
 const bulkUsersPerSite = 3
@@ -155,9 +156,9 @@ func (d *Data) userOps(i int) []crm.Op {
 		p.setSurname(c, (first+n)%len(c.surnameList))
 		email := crm.EmailValue(p.email(b.domain + ".tradepost.example"))
 		ops = append(ops, create(catalog.User, id,
-			cell{"email", email}, text("name", p.fullName(c)), boolean("active", true),
-			text("site", b.Name), text("title", titles[n]), text("time_zone", c.zone),
-			text("locale", c.locale), cell{"phone", crm.PhoneValue(g.digits(c.mobile))}))
+			cell{field.Email, email}, text(field.Name, p.fullName(c)), boolean(field.Active, true),
+			text(field.Site, b.Name), text(field.Title, titles[n]), text(field.TimeZone, c.zone),
+			text(field.Locale, c.locale), cell{field.Phone, crm.PhoneValue(g.digits(c.mobile))}))
 	}
 	return ops
 }

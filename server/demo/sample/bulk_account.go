@@ -6,6 +6,7 @@ import (
 
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/catalog"
+	"github.com/tradepost-crm/tradepost/crm/field"
 )
 
 // A bulkAccount generates the records of one account of a Data.
@@ -78,16 +79,18 @@ func (a *bulkAccount) account() {
 	}
 	c := a.country
 	a.add(catalog.Account, a.id,
-		cell{"external_id", crm.TextValue("S-" + strconv.Itoa(a.index+1))}, cell{"owner", crm.LinkValue(a.owner)}, cell{"name", crm.TextValue(a.name)},
-		cell{"account_number", crm.TextValue(a.site.code + strconv.Itoa(10001+a.index))}, cell{"legal_name", crm.TextValue(a.name)},
-		cell{"type", crm.ChoiceValue(kind)}, cell{"industry", crm.ChoiceValue(industries[industry])}, cell{"rating", crm.ChoiceValue(rating)},
-		cell{"annual_revenue", money(a.country.fromEuroCents(int64(a.size.weight)*int64(a.between(40_000, 90_000))), c)},
-		cell{"number_of_employees", crm.IntegerValue(int64(2 + a.size.weight*a.between(5, 40)/1000))},
-		cell{"phone", crm.PhoneValue(a.digits(c.phone))},
-		cell{"email", crm.EmailValue("info@" + a.domain)}, cell{"website", crm.URLValue("https://www." + a.domain)},
-		cell{"billing_address", a.address}, cell{"shipping_address", a.shippingAddress()}, cell{"tags", a.tags(founder)},
-		cell{"territory", crm.TextValue(a.site.Territory)}, cell{"currency", crm.TextValue(c.currency)},
-		cell{"payment_terms", crm.ChoiceValue(pick(a.random, []string{"Net 14", "Net 30", "Net 30", "Net 60"}))})
+		cell{field.ExternalID, crm.TextValue("S-" + strconv.Itoa(a.index+1))}, cell{field.Owner, crm.LinkValue(a.owner)},
+		cell{field.Name, crm.TextValue(a.name)},
+		cell{field.AccountNumber, crm.TextValue(a.site.code + strconv.Itoa(10001+a.index))}, cell{field.LegalName, crm.TextValue(a.name)},
+		cell{field.Type, crm.ChoiceValue(kind)}, cell{field.Industry, crm.ChoiceValue(industries[industry])},
+		cell{field.Rating, crm.ChoiceValue(rating)},
+		cell{field.AnnualRevenue, money(a.country.fromEuroCents(int64(a.size.weight)*int64(a.between(40_000, 90_000))), c)},
+		cell{field.NumberOfEmployees, crm.IntegerValue(int64(2 + a.size.weight*a.between(5, 40)/1000))},
+		cell{field.Phone, crm.PhoneValue(a.digits(c.phone))},
+		cell{field.Email, crm.EmailValue("info@" + a.domain)}, cell{field.Website, crm.URLValue("https://www." + a.domain)},
+		cell{field.BillingAddress, a.address}, cell{field.ShippingAddress, a.shippingAddress()}, cell{field.Tags, a.tags(founder)},
+		cell{field.Territory, crm.TextValue(a.site.Territory)}, cell{field.Currency, crm.TextValue(c.currency)},
+		cell{field.PaymentTerms, crm.ChoiceValue(pick(a.random, []string{"Net 14", "Net 30", "Net 30", "Net 60"}))})
 }
 
 // chooseName names the account after one founder, two founders, or a founder and
@@ -145,10 +148,14 @@ func (a *bulkAccount) contact() {
 	}
 	a.contacts = append(a.contacts, id)
 	a.add(catalog.Contact, id,
-		cell{"owner", crm.LinkValue(a.owner)}, cell{"account", crm.LinkValue(a.id)}, cell{"salutation", crm.TextValue(p.salutation(c))},
-		cell{"first_name", crm.TextValue(p.first.native)}, cell{"last_name", crm.TextValue(p.last.native)},
-		cell{"title", crm.TextValue(job.title)}, cell{"department", crm.TextValue(job.department)}, cell{"email", crm.EmailValue(p.email(a.domain))},
-		cell{"phone", crm.PhoneValue(a.digits(c.phone))}, cell{"mobile_phone", crm.PhoneValue(a.digits(c.mobile))}, cell{"mailing_address", mailing},
-		cell{"lead_source", crm.ChoiceValue(pick(a.random, leadSources))}, cell{"has_opted_out_of_email", crm.BoolValue(a.chance(8))},
-		cell{"reports_to", crm.LinkValue(manager)}, cell{"points", crm.IntegerValue(int64(a.between(0, 40) * 10))}, cell{"locale", crm.TextValue(c.locale)})
+		cell{field.Owner, crm.LinkValue(a.owner)}, cell{field.Account, crm.LinkValue(a.id)},
+		cell{field.Salutation, crm.TextValue(p.salutation(c))},
+		cell{field.FirstName, crm.TextValue(p.first.native)}, cell{field.LastName, crm.TextValue(p.last.native)},
+		cell{field.Title, crm.TextValue(job.title)}, cell{field.Department, crm.TextValue(job.department)},
+		cell{field.Email, crm.EmailValue(p.email(a.domain))},
+		cell{field.Phone, crm.PhoneValue(a.digits(c.phone))}, cell{field.MobilePhone, crm.PhoneValue(a.digits(c.mobile))},
+		cell{field.MailingAddress, mailing},
+		cell{field.LeadSource, crm.ChoiceValue(pick(a.random, leadSources))}, cell{field.HasOptedOutOfEmail, crm.BoolValue(a.chance(8))},
+		cell{field.ReportsTo, crm.LinkValue(manager)}, cell{field.Points, crm.IntegerValue(int64(a.between(0, 40) * 10))},
+		cell{field.Locale, crm.TextValue(c.locale)})
 }

@@ -5,6 +5,7 @@ import (
 
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/catalog"
+	"github.com/tradepost-crm/tradepost/crm/field"
 )
 
 // pickProduct favors the products at the top of the price list.
@@ -40,14 +41,14 @@ func (a *bulkAccount) opportunity() {
 	}
 	a.opportunities = append(a.opportunities, id)
 	a.add(catalog.Opportunity, id,
-		link("owner", a.owner), text("name", a.name+": "+p.name), link("account", a.id),
-		link("contact", pick(a.random, a.contacts)), link("product", p.id),
-		cell{"amount", money(a.country.fromEuroCents(p.cents*int64(a.between(8, 120))), a.country)},
-		cell{"close_date", crm.DateDays(closeDay)}, choice("stage", stage),
-		cell{"probability", crm.DecimalValue(probability, 0, "")}, choice("forecast_category", forecast),
-		text("next_step", nextStep), choice("type", pick(a.random, []string{"New Business", "Existing Business"})),
-		choice("lead_source", pick(a.random, leadSources)),
-		cell{"engage_date", crm.DateDays(engageDay)}, text("lost_reason", lostReason), choice("pipeline", "Sales"))
+		link(field.Owner, a.owner), text(field.Name, a.name+": "+p.name), link(field.Account, a.id),
+		link(field.Contact, pick(a.random, a.contacts)), link(field.Product, p.id),
+		cell{field.Amount, money(a.country.fromEuroCents(p.cents*int64(a.between(8, 120))), a.country)},
+		cell{field.CloseDate, crm.DateDays(closeDay)}, choice(field.Stage, stage),
+		cell{field.Probability, crm.DecimalValue(probability, 0, "")}, choice(field.ForecastCategory, forecast),
+		text(field.NextStep, nextStep), choice(field.Type, pick(a.random, []string{"New Business", "Existing Business"})),
+		choice(field.LeadSource, pick(a.random, leadSources)),
+		cell{field.EngageDate, crm.DateDays(engageDay)}, text(field.LostReason, lostReason), choice(field.Pipeline, "Sales"))
 }
 
 // order adds an order with its lines and, if it has shipped, its shipment.
@@ -62,12 +63,12 @@ func (a *bulkAccount) order() {
 	total := a.lines(id)
 	number := "ORD-" + a.site.code + "-S" + strconv.Itoa(a.index+1) + "-" + strconv.Itoa(len(a.orders))
 	a.ops[opIndex] = create(catalog.Order, id,
-		link("owner", a.owner), text("number", number), link("account", a.id),
-		link("contact", pick(a.random, a.contacts)), choice("status", status),
-		cell{"order_date", crm.DateDays(ordered)},
-		cell{"required_date", crm.DateDays(ordered + int64(a.between(7, 28)))}, cell{"shipped_date", bulkDate(shipped)},
-		text("ship_name", a.name), cell{"shipping_address", shipTo}, cell{"freight", freight},
-		text("currency", a.country.currency), cell{"total", money(total, a.country)}, text("region", a.site.City))
+		link(field.Owner, a.owner), text(field.Number, number), link(field.Account, a.id),
+		link(field.Contact, pick(a.random, a.contacts)), choice(field.Status, status),
+		cell{field.OrderDate, crm.DateDays(ordered)},
+		cell{field.RequiredDate, crm.DateDays(ordered + int64(a.between(7, 28)))}, cell{field.ShippedDate, bulkDate(shipped)},
+		text(field.ShipName, a.name), cell{field.ShippingAddress, shipTo}, cell{field.Freight, freight},
+		text(field.Currency, a.country.currency), cell{field.Total, money(total, a.country)}, text(field.Region, a.site.City))
 	if shipped != 0 {
 		a.shipment(id, shipped, delivered, shipTo, freight)
 	}
@@ -101,9 +102,10 @@ func (a *bulkAccount) lines(order crm.RecordID) (total int64) {
 		discount := pick(a.random, []int64{0, 0, 0, 5, 10, 15})
 		total += (price*quantity*(100-discount) + 50) / 100
 		a.add(catalog.OrderLine, a.newID(),
-			cell{"order", crm.LinkValue(order)}, cell{"product", crm.LinkValue(p.id)}, cell{"line_number", crm.IntegerValue(int64(i + 1))},
-			cell{"quantity", crm.DecimalValue(quantity, 0, "")}, cell{"unit_price", money(price, a.country)},
-			cell{"discount", crm.DecimalValue(discount, 0, "")}, cell{"description", crm.TextValue(p.name)})
+			cell{field.Order, crm.LinkValue(order)}, cell{field.Product, crm.LinkValue(p.id)},
+			cell{field.LineNumber, crm.IntegerValue(int64(i + 1))},
+			cell{field.Quantity, crm.DecimalValue(quantity, 0, "")}, cell{field.UnitPrice, money(price, a.country)},
+			cell{field.Discount, crm.DecimalValue(discount, 0, "")}, cell{field.Description, crm.TextValue(p.name)})
 	}
 	return total
 }
@@ -114,12 +116,13 @@ func (a *bulkAccount) shipment(order crm.RecordID, shipped, delivered int64, shi
 		status = "delivered"
 	}
 	a.add(catalog.Shipment, a.newID(),
-		link("owner", a.owner), link("order", order),
-		text("carrier", pick(a.random, []string{"Northern Parcel", "Harbour Freight Lines", "Blue Crane Express"})),
-		text("tracking_number", a.digits("TP############")), choice("status", status),
-		cell{"shipped_date", crm.DateDays(shipped)}, cell{"delivered_date", bulkDate(delivered)},
-		text("ship_name", a.name), cell{"shipping_address", shipTo}, cell{"freight", freight},
-		cell{"weight", crm.DecimalValue(int64(a.between(500, 400_000)), 3, "")}, cell{"packages", crm.IntegerValue(int64(a.between(1, 12)))})
+		link(field.Owner, a.owner), link(field.Order, order),
+		text(field.Carrier, pick(a.random, []string{"Northern Parcel", "Harbour Freight Lines", "Blue Crane Express"})),
+		text(field.TrackingNumber, a.digits("TP############")), choice(field.Status, status),
+		cell{field.ShippedDate, crm.DateDays(shipped)}, cell{field.DeliveredDate, bulkDate(delivered)},
+		text(field.ShipName, a.name), cell{field.ShippingAddress, shipTo}, cell{field.Freight, freight},
+		cell{field.Weight, crm.DecimalValue(int64(a.between(500, 400_000)), 3, "")}, cell{field.Packages,
+			crm.IntegerValue(int64(a.between(1, 12)))})
 }
 
 // bulkDate returns the date of a day since 1970-01-01, or null for 0.

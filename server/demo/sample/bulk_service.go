@@ -5,6 +5,7 @@ import (
 
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/catalog"
+	"github.com/tradepost-crm/tradepost/crm/field"
 )
 
 const dayMillis = 24 * 60 * 60 * 1000
@@ -45,9 +46,9 @@ func (a *bulkAccount) activity() {
 		opportunity = pick(a.random, a.opportunities)
 	}
 	a.add(catalog.Activity, a.newID(),
-		link("owner", a.owner), choice("kind", t.kind), text("subject", t.subject), text("body", t.body),
-		cell{"at", a.officeHour(day)}, link("account", a.id), link("contact", pick(a.random, a.contacts)),
-		link("opportunity", opportunity), boolean("done", done), choice("direction", t.direction), cell{"due_date", due})
+		link(field.Owner, a.owner), choice(field.Kind, t.kind), text(field.Subject, t.subject), text(field.Body, t.body),
+		cell{field.At, a.officeHour(day)}, link(field.Account, a.id), link(field.Contact, pick(a.random, a.contacts)),
+		link(field.Opportunity, opportunity), boolean(field.Done, done), choice(field.Direction, t.direction), cell{field.DueDate, due})
 }
 
 var bulkCases = []struct{ subject, kind, text string }{
@@ -73,9 +74,9 @@ func (a *bulkAccount) supportCase() {
 	a.cases++
 	number := "CS-" + a.site.code + "-S" + strconv.Itoa(a.index+1) + "-" + strconv.Itoa(a.cases)
 	a.add(catalog.Case, a.newID(),
-		link("owner", a.owner), text("number", number), text("subject", t.subject), choice("status", status),
-		choice("priority", pick(a.random, []string{"low", "normal", "normal", "normal", "high", "urgent"})),
-		choice("type", t.kind), choice("origin", pick(a.random, []string{"Phone", "Email", "Web", "Letter"})),
-		link("account", a.id), link("contact", pick(a.random, a.contacts)), text("description", t.text),
-		cell{"closed_at", closed}, boolean("escalated", a.chance(6)), link("order", order))
+		link(field.Owner, a.owner), text(field.Number, number), text(field.Subject, t.subject), choice(field.Status, status),
+		choice(field.Priority, pick(a.random, []string{"low", "normal", "normal", "normal", "high", "urgent"})),
+		choice(field.Type, t.kind), choice(field.Origin, pick(a.random, []string{"Phone", "Email", "Web", "Letter"})),
+		link(field.Account, a.id), link(field.Contact, pick(a.random, a.contacts)), text(field.Description, t.text),
+		cell{field.ClosedAt, closed}, boolean(field.Escalated, a.chance(6)), link(field.Order, order))
 }

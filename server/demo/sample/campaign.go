@@ -5,6 +5,7 @@ import (
 
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/catalog"
+	"github.com/tradepost-crm/tradepost/crm/field"
 )
 
 const (
@@ -29,17 +30,17 @@ func (c *Company) campaignOps() (ops []crm.Op) {
 	} {
 		id := sharedID(catalog.MessageTemplate, campaignTemplate+t[0])
 		ops = append(ops, create(catalog.MessageTemplate, id,
-			text("name", campaignTemplate), text("language", t[0]), text("subject", t[1]), text("body", t[2])))
+			text(field.Name, campaignTemplate), text(field.Language, t[0]), text(field.Subject, t[1]), text(field.Body, t[2])))
 	}
 	campaign := func(name string, cells ...cell) crm.Op {
-		cells = append(cells, link("owner", Admin.ID), text("name", name), text("template", campaignTemplate))
+		cells = append(cells, link(field.Owner, Admin.ID), text(field.Name, name), text(field.Template, campaignTemplate))
 		return create(catalog.Campaign, sharedID(catalog.Campaign, name), cells...)
 	}
 	at := c.campaignTime()
-	completed := campaign(sentCampaign, createdAt(at), choice("status", "completed"), instant("send_at", at),
-		instant("started_at", at), instant("finished_at", at), cell{"cost", money(1200_00, &unknownCountry)})
-	draft := campaign("Free samples", text("description", "Offer samples to the newsletter's subscribers."),
-		text("exclude", `account.rating == "cold"`))
+	completed := campaign(sentCampaign, createdAt(at), choice(field.Status, "completed"), instant(field.SendAt, at),
+		instant(field.StartedAt, at), instant(field.FinishedAt, at), cell{field.Cost, money(1200_00, &unknownCountry)})
+	draft := campaign("Free samples", text(field.Description, "Offer samples to the newsletter's subscribers."),
+		text(field.Exclude, `account.rating == "cold"`))
 	return append(ops, completed, draft)
 }
 
@@ -52,24 +53,24 @@ func (a *accountGenerator) addCampaignMembers() {
 	}
 	for _, c := range a.contacts {
 		scenario := nextRoundRobin(a, "campaign", a.Name, scenarios)
-		address, respondedAt := cell{"email", crm.EmailValue(c.email(a.business.domain))}, at.Add(26*time.Hour)
-		result := []cell{choice("status", "sent"), instant("sent_at", at)}
+		address, respondedAt := cell{field.Email, crm.EmailValue(c.email(a.business.domain))}, at.Add(26*time.Hour)
+		result := []cell{choice(field.Status, "sent"), instant(field.SentAt, at)}
 		if scenario == "no_consent" {
-			result = []cell{choice("status", "skipped"), choice("skip_reason", scenario)}
+			result = []cell{choice(field.Status, "skipped"), choice(field.SkipReason, scenario)}
 		} else {
-			a.add(catalog.Consent, c.id.Derive("consent"), a.created, link("contact", c.id),
-				text("purpose", "newsletter"), text("source", "Website"), instant("given", a.created))
+			a.add(catalog.Consent, c.id.Derive("consent"), a.created, link(field.Contact, c.id),
+				text(field.Purpose, "newsletter"), text(field.Source, "Website"), instant(field.Given, a.created))
 		}
 		switch {
 		case a.created.After(at):
 			continue
 		case scenario == "replied":
-			result = append(result, instant("replied_at", respondedAt))
+			result = append(result, instant(field.RepliedAt, respondedAt))
 		case scenario == "unsubscribed":
-			result = append(result, instant("unsubscribed_at", respondedAt))
-			a.add(catalog.Suppression, c.id.Derive("suppression"), respondedAt, address, choice("reason", scenario))
+			result = append(result, instant(field.UnsubscribedAt, respondedAt))
+			a.add(catalog.Suppression, c.id.Derive("suppression"), respondedAt, address, choice(field.Reason, scenario))
 		}
-		result = append(result, link("campaign", sharedID(catalog.Campaign, sentCampaign)), link("contact", c.id), address)
+		result = append(result, link(field.Campaign, sharedID(catalog.Campaign, sentCampaign)), link(field.Contact, c.id), address)
 		a.add(catalog.CampaignMember, c.id.Derive("member"), at, result...)
 	}
 }
@@ -77,7 +78,7 @@ func (a *accountGenerator) addCampaignMembers() {
 // sourceCampaign attributes some of the leads and opportunities that followed the completed campaign to it.
 func (a *accountGenerator) sourceCampaign(created time.Time) cell {
 	if at := a.company.campaignTime(); created.Before(at) || created.After(at.AddDate(0, 0, 90)) {
-		return cell{field: "campaign"}
+		return cell{field: field.Campaign}
 	}
-	return link("campaign", sharedID(catalog.Campaign, sentCampaign))
+	return link(field.Campaign, sharedID(catalog.Campaign, sentCampaign))
 }

@@ -6,6 +6,7 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/access"
 	"github.com/tradepost-crm/tradepost/crm/catalog"
+	"github.com/tradepost-crm/tradepost/crm/field"
 )
 
 // A caseTopic is the text of a case: what the customer reports, the first reply,
@@ -102,11 +103,12 @@ func (a *accountGenerator) addCase(topic caseTopic, s caseScenario, order crm.Re
 	number := a.issueNumber(catalog.Case, opened)
 	origin := pick(a.random, []string{"Web", "Web", "Email", "Phone"})
 	a.add(catalog.Case, id, opened,
-		link("owner", owner.ID), number, text("subject", topic.subject), text("description", topic.description),
-		choice("status", s.status), choice("priority", s.priority), choice("type", topic.kind),
-		choice("origin", origin), link("account", a.id), link("contact", customer), link("order", order),
-		link("queue", queueID(topic.queue)), link("article", sharedID(catalog.Article, topic.article)),
-		boolean("escalated", s.escalated), instant("responded_at", responded), instant("closed_at", closed), text("resolution", resolution))
+		link(field.Owner, owner.ID), number, text(field.Subject, topic.subject), text(field.Description, topic.description),
+		choice(field.Status, s.status), choice(field.Priority, s.priority), choice(field.Type, topic.kind),
+		choice(field.Origin, origin), link(field.Account, a.id), link(field.Contact, customer), link(field.Order, order),
+		link(field.Queue, queueID(topic.queue)), link(field.Article, sharedID(catalog.Article, topic.article)),
+		boolean(field.Escalated, s.escalated), instant(field.RespondedAt, responded),
+		instant(field.ClosedAt, closed), text(field.Resolution, resolution))
 	switch s.status {
 	case "pending":
 		a.addMessage(id, owner.Email, responded, topic.reply)
@@ -123,7 +125,7 @@ func (a *accountGenerator) addCase(topic caseTopic, s caseScenario, order crm.Re
 // direction from the request's actor.
 func (a *accountGenerator) addMessage(supportCase crm.RecordID, author string, at time.Time, body string) {
 	a.messages = append(a.messages, crm.Request{Actor: author, Intent: "sample.message",
-		Ops: []crm.Op{create(catalog.Message, a.newID(), createdAt(at), link("case", supportCase), text("body", body))}})
+		Ops: []crm.Op{create(catalog.Message, a.newID(), createdAt(at), link(field.Case, supportCase), text(field.Body, body))}})
 }
 
 // addFeedback adds a survey response with a comment that suits the score.
@@ -139,6 +141,7 @@ func (a *accountGenerator) addFeedback(kind string, score int, at time.Time, sup
 	case outOfTen >= 7:
 		comments = []string{"Good service, but prices could be better.", "Fine overall.", ""}
 	}
-	a.add(catalog.Feedback, a.newID(), at, link("owner", a.owner.ID), choice("kind", kind), integer("score", score), text("comment", pick(a.random, comments)),
-		instant("given_at", at), link("account", a.id), link("contact", a.contacts[0].id), link("case", supportCase))
+	a.add(catalog.Feedback, a.newID(), at, link(field.Owner, a.owner.ID), choice(field.Kind, kind),
+		integer(field.Score, score), text(field.Comment, pick(a.random, comments)),
+		instant(field.GivenAt, at), link(field.Account, a.id), link(field.Contact, a.contacts[0].id), link(field.Case, supportCase))
 }

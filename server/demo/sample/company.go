@@ -14,6 +14,7 @@ import (
 
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/catalog"
+	"github.com/tradepost-crm/tradepost/crm/field"
 )
 
 // historyDays is how far back a Company's orders go. A forecast needs two years to learn the season, and its
@@ -136,9 +137,9 @@ type seriesDay struct {
 // issue returns the number of a new document of the entity, in the masters'
 // series. The masters continue after the highest number.
 func (n documentNumbers) issue(entity crm.EntityID, issuedOn time.Time) crm.Value {
-	key := seriesDay{builtIn().EntityByID(entity).Field("number").Series, crm.DateValue(issuedOn).Int()}
+	key := seriesDay{builtIn().EntityByID(entity).Field(field.Number).Series, crm.DateValue(issuedOn).Int()}
 	n[key]++
-	return builtIn().EntityByID(entity).Field("number").Numbering("").Format(n[key], issuedOn)
+	return builtIn().EntityByID(entity).Field(field.Number).Numbering("").Format(n[key], issuedOn)
 }
 
 // accumulate replaces each day's count with the total of the earlier days, so

@@ -6,6 +6,7 @@ import (
 
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/catalog"
+	"github.com/tradepost-crm/tradepost/crm/field"
 )
 
 // A leadScenario is a lead's status and the range of its age in days.
@@ -41,9 +42,9 @@ func (a *accountGenerator) addLeads(opportunity crm.RecordID) {
 	}
 	firstContact := converted.AddDate(0, 0, -a.between(7, 42))
 	a.addLead(c.person, c.title, a.business, firstContact, "converted",
-		link("owner", a.owner.ID), a.landline(len(a.contacts)), choice("rating", "hot"),
-		integer("number_of_employees", a.employees), link("converted_account", a.id), link("converted_contact", c.id),
-		link("converted_opportunity", opportunity), instant("converted_at", converted))
+		link(field.Owner, a.owner.ID), a.landline(len(a.contacts)), choice(field.Rating, "hot"),
+		integer(field.NumberOfEmployees, a.employees), link(field.ConvertedAccount, a.id), link(field.ConvertedContact, c.id),
+		link(field.ConvertedOpportunity, opportunity), instant(field.ConvertedAt, converted))
 	for i := range leadsPerAccount {
 		s, owner := nextRoundRobin(a, "lead", a.Name, leadScenarios), a.owner
 		if s.status == "new" {
@@ -51,18 +52,19 @@ func (a *accountGenerator) addLeads(opportunity crm.RecordID) {
 		}
 		p, job, employer := a.person(a.country), pick(a.random, jobs), a.newBusiness(1+i)
 		created := a.daysAgo(a.between(s.minAge, s.maxAge))
-		a.addLead(p, job.title, employer, created, s.status, link("owner", owner.ID), a.landline(1+maxContacts+i),
-			choice("rating", s.rating), text("description", s.description), integer("number_of_employees", a.between(5, 25)*a.between(2, 9)))
+		a.addLead(p, job.title, employer, created, s.status, link(field.Owner, owner.ID), a.landline(1+maxContacts+i),
+			choice(field.Rating, s.rating), text(field.Description, s.description),
+			integer(field.NumberOfEmployees, a.between(5, 25)*a.between(2, 9)))
 	}
 }
 
 func (a *accountGenerator) addLead(p person, title string, b business, created time.Time, status string, cells ...cell) {
 	id := a.newID()
-	cells = append(cells, text("salutation", p.salutation(a.country)),
-		text("first_name", p.first.native), text("last_name", p.last.native),
-		text("title", title), text("company", b.name), choice("industry", b.industry),
-		cell{"email", crm.EmailValue(p.email(b.domain))}, cell{"website", crm.URLValue("https://www." + b.domain)},
-		cell{"address", b.address}, choice("status", status),
-		a.leadSource(status), a.sourceCampaign(created), text("territory", a.Territory))
+	cells = append(cells, text(field.Salutation, p.salutation(a.country)),
+		text(field.FirstName, p.first.native), text(field.LastName, p.last.native),
+		text(field.Title, title), text(field.Company, b.name), choice(field.Industry, b.industry),
+		cell{field.Email, crm.EmailValue(p.email(b.domain))}, cell{field.Website, crm.URLValue("https://www." + b.domain)},
+		cell{field.Address, b.address}, choice(field.Status, status),
+		a.leadSource(status), a.sourceCampaign(created), text(field.Territory, a.Territory))
 	a.add(catalog.Lead, id, created, cells...)
 }

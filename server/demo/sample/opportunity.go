@@ -8,6 +8,7 @@ import (
 
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/catalog"
+	"github.com/tradepost-crm/tradepost/crm/field"
 )
 
 // A stageScenario is an open opportunity. Later stages close sooner.
@@ -49,18 +50,18 @@ func (a *accountGenerator) addOpportunities() crm.RecordID {
 	}
 	a.beginStep()
 	lines := a.newLines(a.between(6000, 20_000), created)
-	openID := a.addOpportunity(lines, s.stage, created, closeDate, text("next_step", s.nextStep))
-	a.add(catalog.ContactRole, a.newID(), created, link("opportunity", openID), link("contact", a.contacts[0].id),
-		choice("role", "decision_maker"), boolean("primary", true))
+	openID := a.addOpportunity(lines, s.stage, created, closeDate, text(field.NextStep, s.nextStep))
+	a.add(catalog.ContactRole, a.newID(), created, link(field.Opportunity, openID), link(field.Contact, a.contacts[0].id),
+		choice(field.Role, "decision_maker"), boolean(field.Primary, true))
 	if s.quoted {
 		a.addQuote(lines, openID, nextRoundRobin(a, "quote", a.Name, openQuoteStatuses), a.weekdayAfter(created, 14, 20), closeDate.AddDate(0, 0, 14))
-		a.add(catalog.Competitor, a.newID(), created, link("opportunity", openID), text("name", pick(a.random, competitors)),
-			text("strengths", "Lower list prices"), text("weaknesses", "No local warehouse"))
+		a.add(catalog.Competitor, a.newID(), created, link(field.Opportunity, openID), text(field.Name, pick(a.random, competitors)),
+			text(field.Strengths, "Lower list prices"), text(field.Weaknesses, "No local warehouse"))
 	}
 	if a.profile.orders > 0 && nextRoundRobin(a, "lost", a.owner.Email, []bool{true, false}) {
 		closed := a.daysAgo(a.between(10, cmp.Or(a.profile.firstAge, historyDays-40)))
 		lines := a.newLines(a.between(8000, 26_000), closed)
-		lostID := a.addOpportunity(lines, "Closed Lost", closed.AddDate(0, 0, -a.between(35, 70)), closed, text("lost_reason", pick(a.random, lostReasons)))
+		lostID := a.addOpportunity(lines, "Closed Lost", closed.AddDate(0, 0, -a.between(35, 70)), closed, text(field.LostReason, pick(a.random, lostReasons)))
 		if status := nextRoundRobin(a, "lost quote", a.Name, []string{"closed_lost", "closed_dead", ""}); status != "" {
 			a.addQuote(lines, lostID, status, closed.AddDate(0, 0, -21), closed.AddDate(0, 0, 9))
 		}
@@ -76,13 +77,13 @@ func (a *accountGenerator) addOpportunity(lines []line, stage string, created, c
 		kind = "New Business"
 	}
 	topic := strings.ToLower(lines[0].product.family.name) + " " + pick(a.random, []string{"contract", "renewal", "for the new site", "bulk order", "tender"})
-	cells = append(cells, link("owner", a.owner.ID), text("name", a.business.shortName+": "+topic),
-		link("account", a.id), link("contact", a.contacts[0].id),
-		choice("stage", stage), date("engage_date", created), date("close_date", closeDate),
-		choice("type", kind), a.leadSource(stage), a.sourceCampaign(created))
+	cells = append(cells, link(field.Owner, a.owner.ID), text(field.Name, a.business.shortName+": "+topic),
+		link(field.Account, a.id), link(field.Contact, a.contacts[0].id),
+		choice(field.Stage, stage), date(field.EngageDate, created), date(field.CloseDate, closeDate),
+		choice(field.Type, kind), a.leadSource(stage), a.sourceCampaign(created))
 	a.add(catalog.Opportunity, id, created, cells...)
 	for i, l := range lines {
-		a.add(catalog.OpportunityLine, a.newID(), created, append(l.cells(i), link("opportunity", id))...)
+		a.add(catalog.OpportunityLine, a.newID(), created, append(l.cells(i), link(field.Opportunity, id))...)
 	}
 	a.addStageHistory(id, stage, created, a.clampToNow(closeDate))
 	return id
@@ -124,18 +125,18 @@ func (a *accountGenerator) addStageHistory(id crm.RecordID, stage string, create
 	for i, to := range path[1:] {
 		stayed := end.Sub(created) / time.Duration(total) * time.Duration(path[i].duration)
 		at = at.Add(stayed)
-		a.add(catalog.StageChange, id.Derive(to.name), at, link("opportunity", id), choice("from_stage", path[i].name),
-			choice("to_stage", to.name), integer("stayed_seconds", int(stayed.Seconds())))
+		a.add(catalog.StageChange, id.Derive(to.name), at, link(field.Opportunity, id), choice(field.FromStage, path[i].name),
+			choice(field.ToStage, to.name), integer(field.StayedSeconds, int(stayed.Seconds())))
 	}
 }
 
 func (a *accountGenerator) addQuote(lines []line, opportunity crm.RecordID, status string, issuedOn, validUntil time.Time) crm.RecordID {
 	id := a.newID()
-	cells := append(a.documentCells(), a.issueNumber(catalog.Quote, issuedOn), choice("status", status),
-		date("quote_date", issuedOn), date("valid_until", validUntil), link("opportunity", opportunity))
+	cells := append(a.documentCells(), a.issueNumber(catalog.Quote, issuedOn), choice(field.Status, status),
+		date(field.QuoteDate, issuedOn), date(field.ValidUntil, validUntil), link(field.Opportunity, opportunity))
 	a.add(catalog.Quote, id, issuedOn, cells...)
 	for i, l := range lines {
-		a.add(catalog.QuoteLine, a.newID(), issuedOn, append(l.cells(i), a.taxRate(), link("quote", id))...)
+		a.add(catalog.QuoteLine, a.newID(), issuedOn, append(l.cells(i), a.taxRate(), link(field.Quote, id))...)
 	}
 	return id
 }

@@ -6,6 +6,7 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/catalog"
 	"github.com/tradepost-crm/tradepost/crm/derive"
+	"github.com/tradepost-crm/tradepost/crm/field"
 )
 
 // A line is a line of an opportunity, quote, order or invoice.
@@ -36,17 +37,18 @@ func (a *accountGenerator) newLines(euros int, on time.Time) (lines []line) {
 // cells returns the fields of the line at index i that all documents share.
 func (l line) cells(i int) []cell {
 	return []cell{
-		link("product", l.product.id), integer("line_number", i+1), text("description", l.product.name),
-		quantity(l.quantity), {"unit_price", l.price}, {"discount", l.discount},
+		link(field.Product, l.product.id), integer(field.LineNumber, i+1), text(field.Description, l.product.name),
+		quantity(l.quantity), {field.UnitPrice, l.price}, {field.Discount, l.discount},
 	}
 }
 
-func (a *accountGenerator) taxRate() cell { return cell{"tax_rate", a.country.taxRate()} }
+func (a *accountGenerator) taxRate() cell { return cell{field.TaxRate, a.country.taxRate()} }
 
 // documentCells returns the fields that quotes, orders and invoices share.
 func (a *accountGenerator) documentCells() []cell {
-	return []cell{link("owner", a.owner.ID), link("account", a.id), link("contact", a.contacts[0].id), text("currency", a.country.currency), a.paymentTerms(),
-		{"billing_address", a.business.address}, {"shipping_address", a.business.address}}
+	return []cell{link(field.Owner, a.owner.ID), link(field.Account, a.id), link(field.Contact, a.contacts[0].id),
+		text(field.Currency, a.country.currency), a.paymentTerms(),
+		{field.BillingAddress, a.business.address}, {field.ShippingAddress, a.business.address}}
 }
 
 // total returns the total that the cluster derives for the lines, in minor units.
@@ -134,16 +136,16 @@ func (a *accountGenerator) addOrder(s orderScenario) order {
 		o.shipped = a.weekdayAfter(o.ordered, 1, 3)
 		o.delivered = a.weekdayAfter(o.shipped, 1, 3)
 	}
-	reference := text("purchase_order", a.digits("PO-#####"))
-	cells := append(a.documentCells(), a.issueNumber(catalog.Order, o.ordered), choice("status", s.status),
-		date("order_date", o.ordered), date("required_date", o.ordered.AddDate(0, 0, 14)),
-		date("shipped_date", o.shipped), text("ship_name", a.business.name), text("region", a.City),
-		text("site", a.Name), reference, link("opportunity", opportunity), link("quote", quote))
+	reference := text(field.PurchaseOrder, a.digits("PO-#####"))
+	cells := append(a.documentCells(), a.issueNumber(catalog.Order, o.ordered), choice(field.Status, s.status),
+		date(field.OrderDate, o.ordered), date(field.RequiredDate, o.ordered.AddDate(0, 0, 14)),
+		date(field.ShippedDate, o.shipped), text(field.ShipName, a.business.name), text(field.Region, a.City),
+		text(field.Site, a.Name), reference, link(field.Opportunity, opportunity), link(field.Quote, quote))
 	a.add(catalog.Order, o.id, o.ordered, cells...)
 	for i := range o.lines {
 		l := &o.lines[i]
 		l.orderLine, l.invoiceLine = a.newID(), a.newID()
-		a.add(catalog.OrderLine, l.orderLine, o.ordered, append(l.cells(i), a.taxRate(), link("order", o.id))...)
+		a.add(catalog.OrderLine, l.orderLine, o.ordered, append(l.cells(i), a.taxRate(), link(field.Order, o.id))...)
 	}
 	if s.partlyShipped {
 		half, shipped := o.lines[0], a.weekdayAfter(o.ordered, 2, 4)
@@ -171,13 +173,14 @@ func (a *accountGenerator) addShipment(order crm.RecordID, lines []line, shipped
 	}
 	carrier, trackingNumber := pick(a.random, carriers), a.digits("TP##########")
 	weight := crm.DecimalValue(int64(packages*a.between(80, 250)), 1, "")
-	a.add(catalog.Shipment, id, shipped, link("owner", a.owner.ID), link("order", order), choice("status", status),
-		text("carrier", carrier), text("tracking_number", trackingNumber),
-		date("shipped_date", shipped), date("delivered_date", delivered), text("ship_name", a.business.name),
-		cell{"shipping_address", a.business.address}, integer("packages", packages), cell{"weight", weight})
+	a.add(catalog.Shipment, id, shipped, link(field.Owner, a.owner.ID), link(field.Order, order), choice(field.Status, status),
+		text(field.Carrier, carrier), text(field.TrackingNumber, trackingNumber),
+		date(field.ShippedDate, shipped), date(field.DeliveredDate, delivered), text(field.ShipName, a.business.name),
+		cell{field.ShippingAddress, a.business.address}, integer(field.Packages, packages), cell{field.Weight, weight})
 	for i, l := range lines {
-		a.add(catalog.ShipmentLine, a.newID(), shipped, link("shipment", id), link("order_line", l.orderLine), link("product", l.product.id),
-			integer("line_number", i+1), quantity(l.quantity), text("description", l.product.name))
+		a.add(catalog.ShipmentLine, a.newID(), shipped, link(field.Shipment, id),
+			link(field.OrderLine, l.orderLine), link(field.Product, l.product.id),
+			integer(field.LineNumber, i+1), quantity(l.quantity), text(field.Description, l.product.name))
 	}
 }
 
@@ -186,11 +189,11 @@ func (a *accountGenerator) addShipment(order crm.RecordID, lines []line, shipped
 func (a *accountGenerator) addInvoice(o order, s orderScenario, reference cell) (creditNote crm.RecordID) {
 	id, issuedOn := a.newID(), o.delivered
 	number, due := a.issueNumber(catalog.Invoice, issuedOn), issuedOn.AddDate(0, 0, a.termsDays)
-	cells := append(a.documentCells(), number, link("order", o.id), choice("status", "issued"),
-		date("invoice_date", issuedOn), date("due_date", due), reference)
+	cells := append(a.documentCells(), number, link(field.Order, o.id), choice(field.Status, "issued"),
+		date(field.InvoiceDate, issuedOn), date(field.DueDate, due), reference)
 	a.add(catalog.Invoice, id, issuedOn, cells...)
 	for i, l := range o.lines {
-		a.add(catalog.InvoiceLine, l.invoiceLine, issuedOn, append(l.cells(i), a.taxRate(), link("invoice", id), link("order_line", l.orderLine))...)
+		a.add(catalog.InvoiceLine, l.invoiceLine, issuedOn, append(l.cells(i), a.taxRate(), link(field.Invoice, id), link(field.OrderLine, l.orderLine))...)
 	}
 	amount := a.total(o.lines)
 	if s.returnStatus == "received" {
@@ -203,10 +206,10 @@ func (a *accountGenerator) addInvoice(o order, s orderScenario, reference cell) 
 	}
 	if amount > 0 && !paidOn.After(a.now) {
 		methods := []string{"transfer", "transfer", "transfer", "direct_debit", "card"}
-		a.add(catalog.Payment, a.newID(), paidOn, link("owner", a.owner.ID), a.issueNumber(catalog.Payment, paidOn),
-			link("account", a.id), link("invoice", id), date("payment_date", paidOn),
-			cell{"amount", money(amount, a.country)}, choice("method", pick(a.random, methods)),
-			text("reference", number.value.Str()))
+		a.add(catalog.Payment, a.newID(), paidOn, link(field.Owner, a.owner.ID), a.issueNumber(catalog.Payment, paidOn),
+			link(field.Account, a.id), link(field.Invoice, id), date(field.PaymentDate, paidOn),
+			cell{field.Amount, money(amount, a.country)}, choice(field.Method, pick(a.random, methods)),
+			text(field.Reference, number.value.Str()))
 	}
 	return creditNote
 }
@@ -222,9 +225,9 @@ func (a *accountGenerator) addCreditNote(invoice crm.RecordID, o order) crm.Reco
 	id, issuedOn, l := a.newID(), a.weekdayAfter(o.delivered, 6, 7), o.returnedLine()
 	number := a.issueNumber(catalog.CreditNote, issuedOn)
 	a.add(catalog.CreditNote, id, issuedOn,
-		link("owner", a.owner.ID), number, link("invoice", invoice), choice("status", "issued"),
-		choice("reason", "Return"), date("credit_date", issuedOn), text("currency", a.country.currency))
-	a.add(catalog.CreditNoteLine, a.newID(), issuedOn, append(l.cells(0), a.taxRate(), link("credit_note", id), link("invoice_line", l.invoiceLine))...)
+		link(field.Owner, a.owner.ID), number, link(field.Invoice, invoice), choice(field.Status, "issued"),
+		choice(field.Reason, "Return"), date(field.CreditDate, issuedOn), text(field.Currency, a.country.currency))
+	a.add(catalog.CreditNoteLine, a.newID(), issuedOn, append(l.cells(0), a.taxRate(), link(field.CreditNote, id), link(field.InvoiceLine, l.invoiceLine))...)
 	return id
 }
 
@@ -236,8 +239,8 @@ func (a *accountGenerator) addReturn(o order, status string, creditNote crm.Reco
 	}
 	number := a.issueNumber(catalog.ReturnOrder, issuedOn)
 	a.add(catalog.ReturnOrder, id, issuedOn,
-		link("owner", a.agent.ID), number, link("order", o.id), choice("status", status), choice("reason", reason),
-		date("return_date", issuedOn), link("credit_note", creditNote), text("site", a.Name))
-	a.add(catalog.ReturnOrderLine, a.newID(), issuedOn, link("return_order", id), link("product", l.product.id),
-		quantity(l.quantity), choice("condition", condition), text("description", l.product.name))
+		link(field.Owner, a.agent.ID), number, link(field.Order, o.id), choice(field.Status, status), choice(field.Reason, reason),
+		date(field.ReturnDate, issuedOn), link(field.CreditNote, creditNote), text(field.Site, a.Name))
+	a.add(catalog.ReturnOrderLine, a.newID(), issuedOn, link(field.ReturnOrder, id), link(field.Product, l.product.id),
+		quantity(l.quantity), choice(field.Condition, condition), text(field.Description, l.product.name))
 }

@@ -6,6 +6,7 @@ import (
 
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/catalog"
+	"github.com/tradepost-crm/tradepost/crm/field"
 )
 
 // A product is an entry of the price list with its record ID.
@@ -92,10 +93,11 @@ func productOps(r *random, products []product, minStock int) []crm.Op {
 	var ops []crm.Op
 	for _, p := range products {
 		ops = append(ops, create(catalog.Product, p.id,
-			text("code", p.code), text("name", p.name), choice("family", p.family.name),
-			cell{"unit_price", crm.DecimalValue(p.cents, 2, BaseCurrency)}, text("unit", p.unit), text("quantity_per_unit", p.contents),
-			boolean("active", true), integer("units_in_stock", r.between(minStock, 900)),
-			cell{"cost", crm.DecimalValue(p.cents*int64(r.between(52, 71))/100, 2, BaseCurrency)}))
+			text(field.Code, p.code), text(field.Name, p.name), choice(field.Family, p.family.name),
+			cell{field.UnitPrice, crm.DecimalValue(p.cents, 2, BaseCurrency)},
+			text(field.Unit, p.unit), text(field.QuantityPerUnit, p.contents),
+			boolean(field.Active, true), integer(field.UnitsInStock, r.between(minStock, 900)),
+			cell{field.Cost, crm.DecimalValue(p.cents*int64(r.between(52, 71))/100, 2, BaseCurrency)}))
 	}
 	return ops
 }

@@ -6,6 +6,7 @@ import (
 
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/catalog"
+	"github.com/tradepost-crm/tradepost/crm/field"
 )
 
 // builtIn returns the schema of the built-in entities.
@@ -45,8 +46,8 @@ func choice(field, s string) cell             { return cell{field, crm.ChoiceVal
 func link(field string, id crm.RecordID) cell { return cell{field, crm.LinkValue(id)} }
 func boolean(field string, b bool) cell       { return cell{field, crm.BoolValue(b)} }
 func integer(field string, n int) cell        { return cell{field, crm.IntegerValue(int64(n))} }
-func quantity(n int) cell                     { return cell{"quantity", crm.DecimalValue(int64(n), 0, "")} }
-func createdAt(t time.Time) cell              { return instant("created_at", t) }
+func quantity(n int) cell                     { return cell{field.Quantity, crm.DecimalValue(int64(n), 0, "")} }
+func createdAt(t time.Time) cell              { return instant(field.CreatedAt, t) }
 
 // date returns the calendar date of t in t's location, or null for the zero time.
 func date(field string, t time.Time) cell {

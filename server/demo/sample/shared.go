@@ -8,6 +8,7 @@ import (
 	"github.com/tradepost-crm/tradepost/crm/businesshours"
 	"github.com/tradepost-crm/tradepost/crm/catalog"
 	"github.com/tradepost-crm/tradepost/crm/derive"
+	"github.com/tradepost-crm/tradepost/crm/field"
 )
 
 // setupActor is the author of the shared records, which are created before any user exists.
@@ -37,7 +38,7 @@ func (c *Company) teamOps() (ops []crm.Op) {
 	}
 	slices.Sort(names)
 	for _, name := range slices.Compact(names) {
-		ops = append(ops, create(catalog.Team, sharedID(catalog.Team, name), text("name", name)))
+		ops = append(ops, create(catalog.Team, sharedID(catalog.Team, name), text(field.Name, name)))
 	}
 	return ops
 }
@@ -53,16 +54,18 @@ func pack(actor, intent string, steps [][]crm.Op) []crm.Request {
 }
 
 func (c *Company) userOps() []crm.Op {
-	ops := []crm.Op{create(catalog.User, Admin.ID, cell{"email", crm.EmailValue(Admin.Email)}, text("name", Admin.Name), text("site", c.headOffice),
-		text("title", "CRM administrator"), text("department", "IT"), cell{"roles", crm.ChoicesValue("admin")})}
+	ops := []crm.Op{create(catalog.User, Admin.ID, cell{field.Email, crm.EmailValue(Admin.Email)},
+		text(field.Name, Admin.Name), text(field.Site, c.headOffice),
+		text(field.Title, "CRM administrator"), text(field.Department, "IT"), cell{field.Roles, crm.ChoicesValue("admin")})}
 	for i, b := range c.branches {
 		serial := 0
 		add := func(u User, title, department, role string, manager User) {
 			serial++
-			ops = append(ops, create(catalog.User, u.ID, link("owner", manager.ID), cell{"email", crm.EmailValue(u.Email)}, text("name", u.Name),
-				text("site", b.Name), text("title", title), text("department", department),
-				choice("team", teamKey(b.City+" "+department)), cell{"roles", crm.ChoicesValue(role)},
-				text("time_zone", b.country.zone), b.clockChanges(), phone("phone", b.country.phone, serial)))
+			ops = append(ops, create(catalog.User, u.ID, link(field.Owner, manager.ID),
+				cell{field.Email, crm.EmailValue(u.Email)}, text(field.Name, u.Name),
+				text(field.Site, b.Name), text(field.Title, title), text(field.Department, department),
+				choice(field.Team, teamKey(b.City+" "+department)), cell{field.Roles, crm.ChoicesValue(role)},
+				text(field.TimeZone, b.country.zone), b.clockChanges(), phone(field.Phone, b.country.phone, serial)))
 		}
 		add(b.manager, "Branch manager", "Sales", "manager", User{})
 		if i == 0 {
@@ -78,7 +81,7 @@ func (c *Company) userOps() []crm.Op {
 
 // clockChanges returns the UTC offset changes that accompany a time_zone field.
 func (b *branch) clockChanges() cell {
-	return text("clock_changes", businesshours.ZoneOf(b.now.Location(), b.now.AddDate(-3, 0, 0), b.now.AddDate(20, 0, 0)).String())
+	return text(field.ClockChanges, businesshours.ZoneOf(b.now.Location(), b.now.AddDate(-3, 0, 0), b.now.AddDate(20, 0, 0)).String())
 }
 
 // currencies returns one country for each customer currency and for the base
@@ -98,7 +101,7 @@ func (c *Company) priceOps() []crm.Op {
 	for _, currencyCountry := range c.currencies() {
 		for _, p := range c.products {
 			id, price := p.id.Derive("price "+currencyCountry.currency), currencyCountry.price(p.cents)
-			ops = append(ops, create(catalog.Price, id, link("product", p.id), cell{"price", price}))
+			ops = append(ops, create(catalog.Price, id, link(field.Product, p.id), cell{field.Price, price}))
 		}
 	}
 	return ops
@@ -116,8 +119,9 @@ func (c *Company) rateOps(r *random) []crm.Op {
 		}
 		for monthsAgo := time.Month(0); monthsAgo < months; monthsAgo += 2 {
 			rate := currencyCountry.unitsPer1000Euros * int64(r.between(980, 1020)) / 100
-			op := create(catalog.ExchangeRate, crm.RecordID{}, text("base", BaseCurrency), text("currency", currencyCountry.currency),
-				date("valid_from", time.Date(year, month-monthsAgo, 1, 0, 0, 0, 0, time.UTC)), cell{"rate", crm.DecimalValue(rate, 4, "")})
+			op := create(catalog.ExchangeRate, crm.RecordID{}, text(field.Base, BaseCurrency), text(field.Currency, currencyCountry.currency),
+				date(field.ValidFrom, time.Date(year, month-monthsAgo, 1, 0, 0, 0, 0, time.UTC)), cell{field.Rate,
+					crm.DecimalValue(rate, 4, "")})
 			op.Record, _ = derive.FixedID(builtIn().EntityByID(catalog.ExchangeRate), op.Cells)
 			ops = append(ops, op)
 		}
@@ -129,14 +133,14 @@ func (c *Company) letterheadOps(r *random) []crm.Op {
 	const name = "Tradepost Supplies"
 	add := func(site string, cells ...cell) crm.Op {
 		bankDetails := "Example Bank, account " + r.digits("#### #### ##")
-		cells = append(cells, text("site", site), cell{"website", crm.URLValue("https://www.tradepost.example")},
-			text("bank_details", bankDetails), text("footer", "Thank you for your business."))
+		cells = append(cells, text(field.Site, site), cell{field.Website, crm.URLValue("https://www.tradepost.example")},
+			text(field.BankDetails, bankDetails), text(field.Footer, "Thank you for your business."))
 		return create(catalog.Letterhead, sharedID(catalog.Letterhead, site), cells...)
 	}
-	ops := []crm.Op{add("", text("name", name), cell{"email", crm.EmailValue("billing@tradepost.example")})}
+	ops := []crm.Op{add("", text(field.Name, name), cell{field.Email, crm.EmailValue("billing@tradepost.example")})}
 	for _, b := range c.branches {
-		ops = append(ops, add(b.Name, text("name", name+" "+b.City), cell{"address", r.randomAddress(b.country, b.City)},
-			cell{"email", crm.EmailValue("billing@" + b.domain)}, phone("phone", b.country.phone, 0)))
+		ops = append(ops, add(b.Name, text(field.Name, name+" "+b.City), cell{field.Address, r.randomAddress(b.country, b.City)},
+			cell{field.Email, crm.EmailValue("billing@" + b.domain)}, phone(field.Phone, b.country.phone, 0)))
 	}
 	return ops
 }
@@ -154,20 +158,21 @@ func (c *Company) serviceOps() []crm.Op {
 	var ops []crm.Op
 	for _, q := range [][2]string{{ServiceQueue, "Deliveries, returns and product questions."}, {billingQueue, "Invoices, payments and credit notes."},
 		{escalationQueue, "Cases that need a manager."}} {
-		email := cell{"email", crm.EmailValue(slug(q[0]) + "@tradepost.example")}
-		ops = append(ops, create(catalog.Queue, queueID(q[0]), text("name", q[0]), text("description", q[1]), email))
+		email := cell{field.Email, crm.EmailValue(slug(q[0]) + "@tradepost.example")}
+		ops = append(ops, create(catalog.Queue, queueID(q[0]), text(field.Name, q[0]), text(field.Description, q[1]), email))
 	}
 	level := func(code string, calendar crm.RecordID, respondHours, resolveHours int) {
-		ops = append(ops, create(catalog.ServiceLevel, sharedID(catalog.ServiceLevel, code), text("code", code), link("calendar", calendar),
-			integer("respond_minutes", 60*respondHours), integer("resolve_minutes", 60*resolveHours), link("escalate_to", queueID(escalationQueue))))
+		ops = append(ops, create(catalog.ServiceLevel, sharedID(catalog.ServiceLevel, code), text(field.Code, code), link(field.Calendar, calendar),
+			integer(field.RespondMinutes, 60*respondHours), integer(field.ResolveMinutes, 60*resolveHours),
+			link(field.EscalateTo, queueID(escalationQueue))))
 	}
 	level("standard", crm.RecordID{}, 24, 120)
 	level("high", crm.RecordID{}, 8, 72)
 	level("urgent", crm.RecordID{}, 2, 24)
 	for _, b := range c.branches {
 		calendar := sharedID(catalog.Calendar, b.Name)
-		ops = append(ops, create(catalog.Calendar, calendar, text("name", "Business hours ("+b.Name+")"), text("hours", "Mon-Fri 08:00-18:00"),
-			text("time_zone", b.country.zone), b.clockChanges()))
+		ops = append(ops, create(catalog.Calendar, calendar, text(field.Name, "Business hours ("+b.Name+")"), text(field.Hours, "Mon-Fri 08:00-18:00"),
+			text(field.TimeZone, b.country.zone), b.clockChanges()))
 		level(b.goldLevel(), calendar, 2, 20)
 	}
 	return ops
@@ -217,8 +222,10 @@ const (
 func articleOps() []crm.Op {
 	var ops []crm.Op
 	for _, a := range articles {
-		ops = append(ops, create(catalog.Article, sharedID(catalog.Article, a.title), link("owner", Admin.ID), text("title", a.title), text("body", a.body),
-			choice("status", a.status), choice("category", a.category), choice("language", "en"), boolean("public", a.status == "published")))
+		ops = append(ops, create(catalog.Article, sharedID(catalog.Article, a.title), link(field.Owner, Admin.ID),
+			text(field.Title, a.title), text(field.Body, a.body),
+			choice(field.Status, a.status), choice(field.Category, a.category), choice(field.Language, "en"),
+			boolean(field.Public, a.status == "published")))
 	}
 	return ops
 }
@@ -232,7 +239,7 @@ func savedReplyOps() (ops []crm.Op) {
 		{"Close after no answer", "Hello {customer},\n\nWe have not heard from you, " +
 			"so we are closing case {number}. Reply at any time to reopen it.\n\n{agent}"},
 	} {
-		ops = append(ops, create(catalog.SavedReply, sharedID(catalog.SavedReply, r[0]), text("name", r[0]), text("body", r[1])))
+		ops = append(ops, create(catalog.SavedReply, sharedID(catalog.SavedReply, r[0]), text(field.Name, r[0]), text(field.Body, r[1])))
 	}
 	return ops
 }

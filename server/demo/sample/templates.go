@@ -3,6 +3,7 @@ package sample
 import (
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/catalog"
+	"github.com/tradepost-crm/tradepost/crm/field"
 )
 
 // templateTexts has, for each language, a greeting, the closing of a letter, and the subject and body of each template.
@@ -51,8 +52,9 @@ func messageTemplateOps() (ops []crm.Op) {
 	for _, t := range templateTexts {
 		add := func(name, entity string, texts [2]string, closing string) {
 			id := sharedID(catalog.MessageTemplate, name+"/"+t.language)
-			ops = append(ops, create(catalog.MessageTemplate, id, text("name", name), text("language", t.language),
-				text("entity", entity), text("subject", texts[0]), text("body", "<p>"+t.greeting+"</p><p>"+texts[1]+"</p>"+closing)))
+			ops = append(ops, create(catalog.MessageTemplate, id, text(field.Name, name), text(field.Language, t.language),
+				text(field.Entity, entity), text(field.Subject, texts[0]),
+				text(field.Body, "<p>"+t.greeting+"</p><p>"+texts[1]+"</p>"+closing)))
 		}
 		add("Quote", "quote", t.quote, "")
 		add("Invoice", "invoice", t.invoice, "")

@@ -11,6 +11,7 @@ import (
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/cmd/tradepost/cli"
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/field"
 	"github.com/tradepost-crm/tradepost/crm/query"
 )
 
@@ -79,7 +80,7 @@ func roleList(c *cli.Env) *cobra.Command {
 			}
 			var roles []roleOutput
 			for i := range permissions {
-				if name := permissions[i].Text("role"); len(roles) == 0 || roles[len(roles)-1].Role != name {
+				if name := permissions[i].Text(field.Role); len(roles) == 0 || roles[len(roles)-1].Role != name {
 					roles = append(roles, roleOutput{name, []string{}})
 				}
 			}
@@ -88,8 +89,8 @@ func roleList(c *cli.Env) *cobra.Command {
 					return err
 				}
 				for i, r := range roles {
-					if slices.Contains(strings.Split(user.Text("roles"), ";"), r.Role) {
-						roles[i].Users = append(r.Users, user.Text("email"))
+					if slices.Contains(strings.Split(user.Text(field.Roles), ";"), r.Role) {
+						roles[i].Users = append(r.Users, user.Text(field.Email))
 					}
 				}
 			}

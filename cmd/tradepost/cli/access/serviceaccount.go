@@ -16,6 +16,7 @@ import (
 	"github.com/tradepost-crm/tradepost/cmd/tradepost/cli"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/access"
+	"github.com/tradepost-crm/tradepost/crm/field"
 	"github.com/tradepost-crm/tradepost/crm/query"
 	"github.com/tradepost-crm/tradepost/internal/auth"
 )
@@ -168,14 +169,15 @@ the integration can switch without downtime. If the old key was leaked, pass --g
 			return err
 		}
 		now := c.Now().UTC()
-		fields := api.Fields{"token_hash": hash, "old_token_hash": account.Text("token_hash"), "old_until": now.Add(grace), "started": now}
+		fields := api.Fields{"token_hash": hash, "old_token_hash": account.Text(field.TokenHash),
+			"old_until": now.Add(grace), "started": now}
 		if grace <= 0 {
 			fields["old_token_hash"], fields["old_until"] = nil, nil
 		}
 		if _, err := cl.Records().Patch(ctx, "service_account", account.ID, account.ETag, fields, 0); err != nil {
 			return err
 		}
-		return printAPIKey(c, account.Text("name"), token)
+		return printAPIKey(c, account.Text(field.Name), token)
 	})
 }
 
@@ -185,7 +187,7 @@ func serviceAccountDisable(c *cli.Env) *cobra.Command {
 		if _, err := cl.Records().Patch(ctx, "service_account", account.ID, account.ETag, api.Fields{"active": false}, 0); err != nil {
 			return err
 		}
-		return cli.PrintDone(c, "disabled service account", account.Text("name"))
+		return cli.PrintDone(c, "disabled service account", account.Text(field.Name))
 	})
 }
 
@@ -203,19 +205,19 @@ func serviceAccountEnable(c *cli.Env) *cobra.Command {
 		if _, err := cl.Records().Patch(ctx, "service_account", account.ID, account.ETag, fields, 0); err != nil {
 			return err
 		}
-		return cli.PrintDone(c, "enabled service account", account.Text("name"))
+		return cli.PrintDone(c, "enabled service account", account.Text(field.Name))
 	})
 }
 
 func serviceAccountRemove(c *cli.Env) *cobra.Command {
 	cmd := &cobra.Command{Use: "remove", Short: "Remove a service account permanently", Example: `  tradepost user service-account remove erp`}
 	return withServiceAccount(c, cmd, func(ctx context.Context, cl *client.Client, account api.Record) error {
-		if err := c.Confirm("remove the service account " + account.Text("name")); err != nil {
+		if err := c.Confirm("remove the service account " + account.Text(field.Name)); err != nil {
 			return err
 		}
 		if _, err := cl.Records().Delete(ctx, "service_account", account.ID, account.ETag, 0); err != nil {
 			return err
 		}
-		return cli.PrintDone(c, "removed service account", account.Text("name"))
+		return cli.PrintDone(c, "removed service account", account.Text(field.Name))
 	})
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/tradepost-crm/tradepost/client"
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/cmd/tradepost/cli"
+	"github.com/tradepost-crm/tradepost/crm/field"
 )
 
 // readNewPassword prompts twice on a terminal, or reads one line from standard input. A password is never
@@ -60,15 +61,15 @@ authenticator app, and sign the user out on all nodes. The command prompts for t
 password, or reads it from standard input if that is a file or a pipe.`,
 		Example: "  tradepost user password ana@example.com\n  cat password.txt | tradepost user password ana@example.com",
 	}, func(cmd *cobra.Command, cl *client.Client, user api.Record) error {
-		password, err := readNewPassword(c, user.Text("email"))
+		password, err := readNewPassword(c, user.Text(field.Email))
 		if err == nil {
 			err = cl.Users().SetPassword(cmd.Context(), user.ID, password)
 		}
 		if err != nil {
 			return err
 		}
-		c.Note("The user's other sign-in methods, sessions and tokens were revoked. To issue a new token, run `tradepost user token %s`.", user.Text("email"))
-		return cli.PrintDone(c, "changed the password for", user.Text("email"))
+		c.Note("The user's other sign-in methods, sessions and tokens were revoked. To issue a new token, run `tradepost user token %s`.", user.Text(field.Email))
+		return cli.PrintDone(c, "changed the password for", user.Text(field.Email))
 	})
 }
 
@@ -105,7 +106,7 @@ when it is back online.`,
 		if err := cl.Users().SignOut(cmd.Context(), user.ID); err != nil {
 			return err
 		}
-		return cli.PrintDone(c, "signed out everywhere:", user.Text("email"))
+		return cli.PrintDone(c, "signed out everywhere:", user.Text(field.Email))
 	})
 }
 

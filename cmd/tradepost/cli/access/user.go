@@ -14,6 +14,7 @@ import (
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/cmd/tradepost/cli"
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/field"
 	"github.com/tradepost-crm/tradepost/crm/query"
 )
 
@@ -67,7 +68,7 @@ func ensureTeam(ctx context.Context, c *cli.Env, cl *client.Client, name string)
 	}
 	isName := func(other string) bool { return crm.FoldText(other) == crm.FoldText(name) }
 	for team, err := range cl.Records().List(ctx, "team", client.Query{}) {
-		if err != nil || isName(team.Text("name")) || slices.ContainsFunc(strings.Split(team.Text("former_names"), "\n"), isName) {
+		if err != nil || isName(team.Text(field.Name)) || slices.ContainsFunc(strings.Split(team.Text(field.FormerNames), "\n"), isName) {
 			return err
 		}
 	}

@@ -15,6 +15,7 @@ import (
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/cmd/tradepost/cli"
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/field"
 )
 
 func nodeCommand(c *cli.Env) *cobra.Command {
@@ -235,7 +236,7 @@ remove-peer".`,
 // master. If the node was removed, it returns both the record and an error with crm.CodeGuard.
 func ReplicaRecord(ctx context.Context, cl *client.Client, number crm.NodeID) (api.Record, error) {
 	record, err := activeNodeRecord(ctx, cl, number)
-	if err == nil && record.Text("role") == "master" {
+	if err == nil && record.Text(field.Role) == "master" {
 		return record, cli.UsageError(fmt.Sprint(number), "the node is a master; remove it with tradepost operator raft remove-peer node-%d", number)
 	}
 	return record, err
@@ -251,7 +252,7 @@ func activeNodeRecord(ctx context.Context, cl *client.Client, number crm.NodeID)
 		return api.Record{}, err
 	case len(page.Items) == 0:
 		return api.Record{}, &crm.Error{Code: crm.CodeNotFound, Item: item, Message: "no such node; run tradepost node list to see all nodes"}
-	case page.Items[0].Text("status") == "removed":
+	case page.Items[0].Text(field.Status) == "removed":
 		return page.Items[0], &crm.Error{Code: crm.CodeGuard, Item: item, Message: "the node was already removed"}
 	}
 	return page.Items[0], nil

@@ -12,6 +12,7 @@ import (
 	"github.com/tradepost-crm/tradepost/cmd/tradepost/cli"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/derive"
+	"github.com/tradepost-crm/tradepost/crm/field"
 	"github.com/tradepost-crm/tradepost/crm/query"
 )
 
@@ -53,15 +54,15 @@ func allocationList(c *cli.Env) *cobra.Command {
 				}
 				items = append(items, record)
 				if entity == "allocation" {
-					g.Add(record.Text("site"), record.Text("product"), record.Text("granted"), record.Text("returned"),
-						record.Text("reserved"), record.Text("shipped"), record.Text("free"))
+					g.Add(record.Text(field.Site), record.Text(field.Product), record.Text(field.Granted), record.Text(field.Returned),
+						record.Text(field.Reserved), record.Text(field.Shipped), record.Text(field.Free))
 					continue
 				}
 				item := "shared credit"
-				if account := record.Text("account"); account != "" {
+				if account := record.Text(field.Account); account != "" {
 					item = "credit for " + account
 				}
-				g.Add(record.Text("site"), item, record.Text("granted"), "", record.Text("used"), "", record.Text("free"))
+				g.Add(record.Text(field.Site), item, record.Text(field.Granted), "", record.Text(field.Used), "", record.Text(field.Free))
 			}
 		}
 		return c.Print(cli.NewListing(items), g.Render)

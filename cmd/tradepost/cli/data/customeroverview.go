@@ -9,6 +9,7 @@ import (
 
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/cmd/tradepost/cli"
+	"github.com/tradepost-crm/tradepost/crm/field"
 )
 
 // A customerOverview renders the overview of a customer as text: a summary, then each section that is not
@@ -19,7 +20,7 @@ type customerOverview struct {
 }
 
 func (overview customerOverview) write(w io.Writer) {
-	name := overview.Record.Text("name")
+	name := overview.Record.Text(field.Name)
 	if overview.Record.Entity == "contact" {
 		name = fullName(&overview.Record)
 	}
@@ -30,7 +31,7 @@ func (overview customerOverview) write(w io.Writer) {
 		}
 	}
 	if overview.Account != nil {
-		writeRow("account", overview.Account.Text("name"))
+		writeRow("account", overview.Account.Text(field.Name))
 	}
 	contactDetails := []struct{ label, field string }{
 		{"phone", "phone"}, {"mobile", "mobile_phone"}, {"email", "email"},
@@ -126,8 +127,8 @@ func (overview customerOverview) writeOrders(w io.Writer) {
 			late = fmt.Sprintf("%d days", o.DaysLate)
 		}
 		r := &o.Record
-		g.Add(r.Text("number"), r.Text("order_date"), r.Text("required_date"), r.Text("shipped_date"), late,
-			r.Text("status"), cli.MoneyFieldFormatter("total")(r), formatOrderLines(o.Lines))
+		g.Add(r.Text(field.Number), r.Text(field.OrderDate), r.Text(field.RequiredDate), r.Text(field.ShippedDate), late,
+			r.Text(field.Status), cli.MoneyFieldFormatter("total")(r), formatOrderLines(o.Lines))
 	}
 	writeHeading(w, "orders", overview.Orders.More)
 	g.Render(w)
@@ -138,7 +139,7 @@ func (overview customerOverview) writeOrders(w io.Writer) {
 func formatOrderLines(lines []api.Record) string {
 	var out []string
 	for _, l := range lines {
-		text, ordered := l.Text("quantity")+" × "+cmp.Or(l.Text("product"), l.Text("description")), l.Text("quantity")
+		text, ordered := l.Text(field.Quantity)+" × "+cmp.Or(l.Text(field.Product), l.Text(field.Description)), l.Text(field.Quantity)
 		var progress []string
 		for _, f := range []string{"shipped", "invoiced"} {
 			if n := l.Text(f); n != "" && n != "0" && n != ordered {

@@ -8,6 +8,7 @@ import (
 	"github.com/tradepost-crm/tradepost/client"
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/cmd/tradepost/cli"
+	"github.com/tradepost-crm/tradepost/crm/field"
 )
 
 func isBillingDocument(entity string) bool { return entity == "invoice" || entity == "credit_note" }
@@ -38,7 +39,7 @@ func confirmIssue(ctx context.Context, c *cli.Env, cl *client.Client, entity, id
 
 // warnIfIssued prints the warnings for a document that was issued as it was created. r may be nil.
 func warnIfIssued(ctx context.Context, c *cli.Env, cl *client.Client, r *api.Record) {
-	if r != nil && isBillingDocument(r.Entity) && r.Text("status") == "issued" {
+	if r != nil && isBillingDocument(r.Entity) && r.Text(field.Status) == "issued" {
 		printWarnings(ctx, c, cl, r.Entity, r.ID, nil)
 	}
 }

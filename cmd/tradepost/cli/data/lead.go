@@ -13,6 +13,7 @@ import (
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/cmd/tradepost/cli"
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/field"
 )
 
 func leadCommand(c *cli.Env) *cobra.Command {
@@ -123,9 +124,9 @@ func (output leadConvertOutput) write(w io.Writer) {
 		if record == nil {
 			continue
 		}
-		name := record.Text("name")
+		name := record.Text(field.Name)
 		if record.Entity == "contact" {
-			name = cmp.Or(fullName(record), record.Text("email"))
+			name = cmp.Or(fullName(record), record.Text(field.Email))
 		}
 		fmt.Fprintf(w, "%s %s %s\n", cli.Cell(record.Entity), cli.Cell(record.ID), cli.Cell(name))
 	}
@@ -133,5 +134,5 @@ func (output leadConvertOutput) write(w io.Writer) {
 }
 
 func fullName(record *api.Record) string {
-	return strings.TrimSpace(record.Text("first_name") + " " + record.Text("last_name"))
+	return strings.TrimSpace(record.Text(field.FirstName) + " " + record.Text(field.LastName))
 }

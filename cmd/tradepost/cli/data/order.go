@@ -10,6 +10,7 @@ import (
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/cmd/tradepost/cli"
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/field"
 	"github.com/tradepost-crm/tradepost/crm/query"
 )
 
@@ -93,13 +94,19 @@ func orderApprovalCommand(c *cli.Env, verb, approval, short, long string) *cobra
 			if err != nil {
 				return client.EditResult{}, err
 			}
-			if record.Text("shortfall") == "" {
+			if record.Text(field.Shortfall) == "" {
 				return client.EditResult{}, &crm.Error{Code: crm.CodeGuard, Item: args[0], Message: "the order has no shortfall and needs no approval"}
 			}
 			fields := map[string]json.RawMessage{"approval": jsonString(approval), "approval_reason": jsonString(reason)}
 			result, err := cl.Records().Mutate(ctx, api.MutationRequest{Intent: "order." + verb,
-				Ops:    []crm.OpJSON{{Op: "patch", Entity: "order", Record: record.ID, ETag: record.ETag, Fields: fields}},
-				Guards: []api.Guard{{Kind: "equals", Entity: "order", Record: record.ID, Field: "shortfall", Value: jsonString(record.Text("shortfall"))}}}, w)
+				Ops: []crm.OpJSON{{Op: "patch", Entity: "order", Record: record.ID, ETag: record.ETag, Fields: fields}},
+				Guards: []api.Guard{{
+					Kind:   "equals",
+					Entity: "order",
+					Record: record.ID,
+					Field:  "shortfall",
+					Value:  jsonString(record.Text(field.Shortfall)),
+				}}}, w)
 			if err != nil {
 				return client.EditResult{}, err
 			}

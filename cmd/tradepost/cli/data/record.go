@@ -14,6 +14,7 @@ import (
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/cmd/tradepost/cli"
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/field"
 	"github.com/tradepost-crm/tradepost/crm/query"
 )
 
@@ -266,7 +267,7 @@ concurrent edits, and defaults to the current version on this node.`,
 			if baseVersion == "" {
 				baseVersion = record.ETag
 			}
-			if isBillingDocument(record.Entity) && record.Text("status") == "draft" && setsStatus(fields, "issued") {
+			if isBillingDocument(record.Entity) && record.Text(field.Status) == "draft" && setsStatus(fields, "issued") {
 				if err := confirmIssue(ctx, c, api, record.Entity, record.ID, fields); err != nil {
 					return client.EditResult{}, err
 				}

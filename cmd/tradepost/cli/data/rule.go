@@ -12,6 +12,7 @@ import (
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/cmd/tradepost/cli"
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/field"
 	"github.com/tradepost-crm/tradepost/crm/query"
 )
 
@@ -224,11 +225,11 @@ rule, or both to test a change to a rule.`,
 			}
 			req = api.TestRuleRequest{
 				Name:       args[0],
-				Entity:     record.Text("entity"),
-				Kind:       record.Text("kind"),
-				Field:      record.Text("field"),
-				Expression: record.Text("expression"),
-				Message:    record.Text("message"),
+				Entity:     record.Text(field.Entity),
+				Kind:       record.Text(field.Kind),
+				Field:      record.Text(field.Field),
+				Expression: record.Text(field.Expression),
+				Message:    record.Text(field.Message),
 			}
 		}
 		fieldsByFlag := map[string]*string{
