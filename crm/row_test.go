@@ -48,6 +48,10 @@ func TestEntity_InputNeverDropsAWrite(t *testing.T) {
 	if in := e.Input("note", TextValue("a")); in.Field != FirstField || in.Value.Str() != "a" {
 		t.Errorf("Input = %v", in)
 	}
+	inputs := []Input{{Value: TextValue("other")}, e.Input("note", TextValue("a"))}
+	if e.InputValue(inputs, "note").Str() != "a" || !e.InputValue(inputs, "missing").IsNull() {
+		t.Error("InputValue must return only the value of the named field")
+	}
 	defer func() {
 		if recover() == nil {
 			t.Error("Input accepted a missing field")

@@ -236,7 +236,8 @@ func systemEntities() []*Entity {
 				newField(JoinTokenSite, "site", "Site", Text).with(required),
 				newField(JoinTokenRole, "role", "Role", Choice).with(required).with(options("master", "replica")),
 				newField(JoinTokenUntil, "until", "Valid until", Instant).with(required),
-				newField(JoinTokenStatus, "status", "Status", Choice).with(options("open", "used", "revoked")), newField(JoinTokenNode, "node", "Node", Integer)}},
+				newField(JoinTokenStatus, "status", "Status", Choice).with(options("open", "used", "revoked")),
+				newField(JoinTokenNode, "node", "Node", Integer)}},
 		pluginEntity(), phoneLineEntity(), modelEntity(),
 		ruleEntity(), mergeEntity(), permissionEntity(), credentialEntity(), serviceAccountEntity(), breakGlassEntity(),
 		jobQueueEntity(), queuedJobEntity(), webhookEntity(), mirrorEntity(), campaignClaimEntity(), consentRequestEntity(),
@@ -248,7 +249,8 @@ func ruleEntity() *Entity {
 		properties: SystemProperties{AffectsDecisions: true},
 		Home:       HomeShared, Scope: ScopeCompany, System: true, Title: []string{"name"},
 		Fields: []*Field{
-			newField(RuleName, "name", "Name", Text).with(required).with(ignoreCase).with(searchable).with(maxBytes(120)).with(func(f *Field) { f.Unique = true }),
+			newField(RuleName, "name", "Name", Text).with(required).with(ignoreCase).with(searchable).with(maxBytes(120)).
+				with(func(f *Field) { f.Unique = true }),
 			newField(RuleEntity, "entity", "Object", Text).with(required).with(indexed),
 			newField(RuleKindField, "kind", "Kind", Choice).with(required).with(options("validation", "required", "move", "default", "computed")),
 			newField(RuleField, "field", "Field", Text),
@@ -286,7 +288,8 @@ func reviewEntity() *Entity {
 			newField(ReviewDependsOn, "depends_on", "Depends on", Link).with(func(f *Field) { f.Target = "review" }),
 			newField(ReviewIntent, "intent", "Operation", Text), newField(ReviewAccount, "account", "Account", Link),
 			newField(ReviewResolution, "resolution", "Resolution", Text), newField(ReviewRule, "rule", "Rule", Text),
-			newField(ReviewRuleVersion, "rule_version", "Rule version", Integer), newField(ReviewAuthorSchema, "known_version", "Author's schema version", Integer),
+			newField(ReviewRuleVersion, "rule_version", "Rule version", Integer),
+			newField(ReviewAuthorSchema, "known_version", "Author's schema version", Integer),
 			newField(ReviewInvariant, "invariant", "Invariant", Text), newField(ReviewRelated, "related", "Related records", Choices).with(indexed),
 			newField(ReviewRemedies, "remedies", "Remedies", Text),
 			newField(ReviewInternal, "internal", "Details at issue", Text).with(func(f *Field) { f.ReadOnly, f.Internal = true, true })}}

@@ -31,6 +31,7 @@ func mailboxEntities() []*Entity {
 	mailbox.Home, mailbox.Plural = HomeShared, "Mailboxes"
 	return []*Entity{mailbox, privateEntity(EntityMailboxState, "mailbox_state", "Mailbox state", nil,
 		newField(MailboxConnection, "connection", "Connection", Text), newField(MailboxSecret, "secret", "Secret", Encrypted).with(maxBytes(4096)),
-		newField(MailboxRefreshToken, "refresh_token", "Refresh token", Encrypted).with(maxBytes(4096)), newField(MailboxProgress, "progress", "Progress", Text),
+		newField(MailboxRefreshToken, "refresh_token", "Refresh token", Encrypted).with(maxBytes(4096)),
+		newField(MailboxProgress, "progress", "Progress", Text),
 		newField(MailboxEdits, "edits", "Edits", Integer))}
 }

@@ -58,7 +58,9 @@ func queuedJobEntity() *Entity {
 		newField(JobPayload, "payload", "Payload", Text), newField(JobState, "state", "State", Text).with(required),
 		newField(JobTime, "time", "Time", Instant).with(required).with(indexed), newField(JobFailures, "failures", "Failures", Integer),
 		newField(JobAttempts, "attempts", "Attempts", Text), newField(JobEdits, "edits", "Edits", Integer), newField(JobProgress, "progress", "Progress", Text),
-		newField(JobEntity, "entity", "Entity", Integer), newField(JobRecord, "record", "Record", Text).with(indexed), newField(JobDepth, "depth", "Depth", Integer),
+		newField(JobEntity, "entity", "Entity", Integer),
+		newField(JobRecord, "record", "Record", Text).with(indexed),
+		newField(JobDepth, "depth", "Depth", Integer),
 		newField(JobSnapshot, "snapshot", "Snapshot", Text))
 	e.properties.Leased = true
 	e.properties.EventDepth = JobDepth                                                     // a workflow step saves its run in the same edit

@@ -364,8 +364,8 @@ func (u *updater) deactivate(r *row, v *crm.Record) {
 		set(field.Delivery, crm.ChoiceValue(catalog.DeliveryDraft))
 	case id == crm.EntityErasure && isLoaded(field.Searching, "true"): // only the other cluster has the identifiers
 		set(field.Searching, crm.BoolValue(false))
-	case id == catalog.Campaign && (isLoaded(field.Status, "sending") ||
-		isLoaded(field.Status, "scheduled", "paused") && isLoaded(field.StartedAt)):
+	case id == catalog.Campaign &&
+		(isLoaded(field.Status, "sending") || isLoaded(field.Status, "scheduled", "paused") && isLoaded(field.StartedAt)):
 		set(field.FinishedAt, crm.InstantValue(u.ExportedAt))
 		set(field.Status, crm.ChoiceValue("cancelled")) // without its claims, it could write to an address twice
 	case id == catalog.Campaign && isLoaded(field.Status, "scheduled"):

@@ -131,8 +131,8 @@ func testMessages(rd *app.Reader, campaign record, to string) (out []mail.Messag
 	}
 	templates, err := translations(campaign)
 	for _, t := range templates {
-		msg, err := composer{}.compose(a, record{rd.Row(page.Records[0]),
-			rd.Reader}, t.Text(field.Language), settings.BaseURL()+UnsubscribePath+"test")
+		person := record{rd.Row(page.Records[0]), rd.Reader}
+		msg, err := composer{}.compose(a, person, t.Text(field.Language), settings.BaseURL()+UnsubscribePath+"test")
 		if err != nil {
 			return nil, err
 		}

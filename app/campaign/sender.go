@@ -150,9 +150,13 @@ func (s *sender) enroll(req *crm.Request, a audience, now time.Time) error {
 		case err != nil || memberErr != nil || len(req.Ops) == membersPerEdit:
 			return errors.Join(err, memberErr)
 		case member == nil && person.Exists():
-			v := channel.Values{field.Campaign: crm.LinkValue(a.campaign.Record.ID),
-				a.entity.Name: crm.LinkValue(id), field.Email: person.Value(field.Email),
-				field.Status: crm.ChoiceValue(pending), field.RetryAt: crm.InstantValue(now)}
+			v := channel.Values{
+				field.Campaign: crm.LinkValue(a.campaign.Record.ID),
+				a.entity.Name:  crm.LinkValue(id),
+				field.Email:    person.Value(field.Email),
+				field.Status:   crm.ChoiceValue(pending),
+				field.RetryAt:  crm.InstantValue(now),
+			}
 			req.Ops = append(req.Ops, v.Create(a.campaign.rd, catalog.CampaignMember, memberID))
 		case len(req.Ops) == 0: // people leave the list only when their member is committed
 			s.toEnroll = s.toEnroll[1:]
@@ -223,10 +227,8 @@ func (s *sender) fail(ctx context.Context, cause error) error {
 		if jobKey(campaign) != s.work.Key {
 			return queue.Result{}, err
 		}
-		v, r := channel.Values{field.LastError: errorValue(cause)}, queue.Result{
-			Err:        cause,
-			RetryAfter: 5 * time.Second << min(s.job.Failures(), 6),
-		}
+		v := channel.Values{field.LastError: errorValue(cause)}
+		r := queue.Result{Err: cause, RetryAfter: 5 * time.Second << min(s.job.Failures(), 6)}
 		if _, ok := errors.AsType[needsReview](cause); ok {
 			v[field.Status], v[field.Checksum], r.RetryAfter = crm.ChoiceValue(paused), crm.Value{}, 0
 			s.job.Call.App.AlertDisabled(req, fmt.Sprintf("the campaign %q was paused. Its page shows why", campaign.Text(field.Name)))

@@ -287,8 +287,8 @@ func (fs Files) receive(ctx context.Context, c *app.Call, f file, offset int64, 
 	if err != nil {
 		return err
 	}
-	return f.complete(ctx, c, crm.Op{Kind: crm.OpPatch, Entity: f.Entity.ID,
-		Record: f.Record.ID}, content, fs.MediaType(f.Text(field.Name), head))
+	patch := crm.Op{Kind: crm.OpPatch, Entity: f.Entity.ID, Record: f.Record.ID}
+	return f.complete(ctx, c, patch, content, fs.MediaType(f.Text(field.Name), head))
 }
 
 // complete commits op together with the type and checksum of stored content, which makes the file visible.

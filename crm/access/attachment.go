@@ -34,8 +34,8 @@ func (s *Scope) mayAccessAttachment(a Action, file Row) (bool, error) {
 	load := func(e crm.EntityID, id crm.RecordID) (*crm.Record, error) {
 		return s.targetRecord(&crm.Op{Entity: e, Record: id})
 	}
-	if source := schema.Entity(file.Value(schema.Entity("file").Field(field.Source).ID).Str()); source != nil &&
-		s.schema.EntityByID(source.ID) == nil {
+	source := schema.Entity(file.Value(schema.Entity("file").Field(field.Source).ID).Str())
+	if source != nil && s.schema.EntityByID(source.ID) == nil {
 		return false, nil
 	}
 	target, err := attachedTo(schema, file, load)

@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/field"
 )
 
 // canReadCollision checks the actor's read access to a review item's related records and remedies. One readable
@@ -52,7 +53,7 @@ func (s *Scope) canReadCollision(item referencingRow) (bool, error) {
 func (s *Scope) canReadValues(item referencingRow, op crm.OpJSON) (bool, error) {
 	hasValues := false
 	for name, value := range op.Fields {
-		if name == "status" || string(value) == "null" {
+		if name == field.Status || string(value) == "null" {
 			continue
 		}
 		if hasValues = true; !s.canReadField(op.Entity, name) {

@@ -77,11 +77,11 @@ func (u userEntity) grantsAccess(before, after *crm.Record) bool {
 	return slices.ContainsFunc(identityFields, func(name string) bool {
 		v := u.Row(after).Value(name)
 		switch {
-		case name == "signed_out": // decide.Decide allows this time only to increase, so a sign-out cannot be undone
+		case name == field.SignedOut: // decide.Decide allows this time only to increase, so a sign-out cannot be undone
 			return false
 		case before == nil:
-			return !v.IsNull() && name != "email" && name != "site" && name != "active"
-		case name == "active" && !v.IsNull() && !v.Bool(): // a branch may lock a user out, but not let one back in
+			return !v.IsNull() && name != field.Email && name != field.Site && name != field.Active
+		case name == field.Active && !v.IsNull() && !v.Bool(): // a branch may lock a user out, but not let one back in
 			return false
 		}
 		return !v.Equal(u.Row(before).Value(name))

@@ -148,9 +148,9 @@ func (e entity) inheritedAccountIsStale(was, now *crm.Record) bool {
 // inheritAccount gives r the account of other, a record of the entity related. If other is an unconverted
 // lead, r is placed under the lead instead. It reports whether r was assigned to either.
 func (e entity) inheritAccount(d *decide.Draft, r *crm.Record, related entity, other *crm.Record) (bool, error) {
-	name := "account"
+	name := field.Account
 	if related.name() == "lead" {
-		name = "converted_account"
+		name = field.ConvertedAccount
 	}
 	id := related.Row(other).Link(name)
 	if id.IsZero() {

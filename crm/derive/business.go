@@ -189,18 +189,18 @@ func updateBalances(d *decide.Draft) error {
 // otherDerivedFields lists the fields other than amounts that Derive may set.
 var otherDerivedFields = map[string][]string{
 	"opportunity": {field.Probability, field.ForecastCategory, field.Result},
-	"lead":        {"converted_at"},
-	"order":       {"approval", "approval_reason", "shipment_status", "invoice_status"},
-	"order_line":  {"shipped", "invoiced"},
-	"invoice":     {"due_date", "snapshot"},
+	"lead":        {field.ConvertedAt},
+	"order":       {field.Approval, field.ApprovalReason, field.ShipmentStatus, field.InvoiceStatus},
+	"order_line":  {field.Shipped, field.Invoiced},
+	"invoice":     {field.DueDate, field.Snapshot},
 	"credit_note": {field.Snapshot},
-	"letterhead":  {"is_default"},
-	"message":     {"from"},
+	"letterhead":  {field.IsDefault},
+	"message":     {field.From},
 	"case": append([]string{field.Account, field.Contact, field.Queue, field.ClosedAt,
 		field.RespondedAt, field.Status}, slaFields...),
-	"activity": {"account", "contact", "repeat_from", "original_due_date", "html"},
-	"feedback": {"account", "contact", "sentiment"},
-	"file":     {"account"},
+	"activity": {field.Account, field.Contact, field.RepeatFrom, field.OriginalDueDate, field.HTML},
+	"feedback": {field.Account, field.Contact, field.Sentiment},
+	"file":     {field.Account},
 }
 
 // IsOutput reports whether Derive may set field f of e.

@@ -15,8 +15,8 @@ type inheritance struct {
 
 // inheritances holds the inheritance of each entity that has one.
 var inheritances = map[string]inheritance{
-	"quote":   {"payment_terms", []string{field.Account}},
-	"order":   {"payment_terms", []string{field.Quote, field.Account}},
+	"quote":   {field.PaymentTerms, []string{field.Account}},
+	"order":   {field.PaymentTerms, []string{field.Quote, field.Account}},
 	"invoice": {field.PaymentTerms, []string{field.Order, field.Account}},
 	"payment": {field.Account, []string{field.Invoice}},
 }

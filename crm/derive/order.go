@@ -83,8 +83,8 @@ func (x *quotaTracker) collectOrder(was, now *crm.Record) error {
 		return nil
 	}
 	change := x.orderChange(now.ID)
-	change.recomputeAllLines, change.approved = stateChanged && was != nil, approvalChanged &&
-		e.value(now, field.Approval).Str() == "approved"
+	change.recomputeAllLines = stateChanged && was != nil
+	change.approved = approvalChanged && e.value(now, field.Approval).Str() == "approved"
 	return nil
 }
 

@@ -92,7 +92,8 @@ func (p pricing) priceOf(line entity, op *crm.Op) (crm.Value, error) {
 	if !best.IsNull() || err != nil {
 		return best, err
 	}
-	if p.isImport || !line.InputValue(op.Cells, field.OrderLine).IsNull() || !line.InputValue(op.Cells, field.InvoiceLine).IsNull() { // the line records an earlier sale
+	isCopied := !line.InputValue(op.Cells, field.OrderLine).IsNull() || !line.InputValue(op.Cells, field.InvoiceLine).IsNull()
+	if p.isImport || isCopied { // the line records an earlier sale
 		return crm.Value{}, nil
 	}
 	return p.fallbackPrice(price, line.InputValue(op.Cells, field.Product).Link(), terms)
@@ -217,8 +218,8 @@ func (p pricing) addLineCurrency(e entity, doc *crm.Record) {
 // matches reports whether the price record r applies under the terms. Its price book must be t.book or
 // empty.
 func (t priceTerms) matches(price entity, r *crm.Record) bool {
-	book, from, until, minQuantity := t.bookOf(price, r), price.value(r, field.ValidFrom), price.value(r,
-		field.ValidUntil), price.value(r, field.MinQuantity)
+	book, minQuantity := t.bookOf(price, r), price.value(r, field.MinQuantity)
+	from, until := price.value(r, field.ValidFrom), price.value(r, field.ValidUntil)
 	quantity := t.quantity
 	if quantity.IsNull() {
 		quantity = crm.DecimalValue(1, 0, "")

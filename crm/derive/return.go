@@ -100,6 +100,6 @@ func (x *quotaTracker) restockedAllocation(returnEntity, lineEntity entity, retu
 	if returnOrder == nil || l == nil || returnOrder.Deleted || l.Deleted || lineEntity.value(l, field.Restocked).IsNull() {
 		return crm.RecordID{}, crm.Value{}
 	}
-	return AllocationID(returnEntity.value(returnOrder, field.Site).Str(),
-		lineEntity.Row(l).Link(field.Product)), lineEntity.value(l, field.Restocked)
+	site := returnEntity.value(returnOrder, field.Site).Str()
+	return AllocationID(site, lineEntity.Row(l).Link(field.Product)), lineEntity.value(l, field.Restocked)
 }

@@ -38,9 +38,9 @@ var basisFields = []string{field.Account, field.Contact, field.Invoice, field.Or
 var printedFields = map[string][]string{
 	"letterhead": {field.Name, field.Address, field.TaxNumber, field.Registration, field.BankDetails,
 		field.Email, field.Phone, field.Website, field.Footer},
-	"account": {"name", "legal_name", "billing_address", "vat_number", "tax_exemption"},
-	"contact": {"first_name", "last_name"},
-	"order":   {"number", "shipped_date"},
+	"account": {field.Name, field.LegalName, field.BillingAddress, field.VATNumber, field.TaxExemption},
+	"contact": {field.FirstName, field.LastName},
+	"order":   {field.Number, field.ShippedDate},
 }
 
 // ProductKey returns the key of the product name of a line without a description. It does not depend on the product's ID,

@@ -259,7 +259,7 @@ func (c *checker) closeRepaired(item *crm.Record, repaired *invariant, subject r
 func listedBy(item *crm.Record, subject record, breaches []breach) []breach {
 	return slices.DeleteFunc(breaches, func(b breach) bool {
 		return item == nil || b.record.Record.Ref() != subject.Record.Ref() &&
-			!slices.Contains(item.Value(crm.ReviewRelated).Set(), crm.SubjectRef(b.record.Entity, b.record.Record.ID))
+			!slices.Contains(item.Value(crm.ReviewRelated).Set(), b.record.Subject())
 	})
 }
 

@@ -158,8 +158,8 @@ func recordedTwice(s *state, subject record) []breach {
 // the same reference or, if they have none, the same date.
 func identicalPayments(payments []record) []breach {
 	return identical(payments, func(payment record) string {
-		return payment.number(field.Amount).String() + " " + cmp.Or(payment.Text(field.Reference),
-			payment.Value(field.PaymentDate).String())
+		return payment.number(field.Amount).String() + " " +
+			cmp.Or(payment.Text(field.Reference), payment.Value(field.PaymentDate).String())
 	})
 }
 

@@ -159,12 +159,8 @@ func (r record) name() string {
 
 // remedy returns the remedy that applies one op to r.
 func (r record) remedy(action string, kind crm.OpKind, cells ...crm.Input) []decide.Remedy {
-	return []decide.Remedy{{Action: action, Record: r.Record, Ops: []crm.Op{{
-		Kind:   kind,
-		Entity: r.Entity.ID,
-		Record: r.Record.ID,
-		Cells:  cells,
-	}}}}
+	op := crm.Op{Kind: kind, Entity: r.Entity.ID, Record: r.Record.ID, Cells: cells}
+	return []decide.Remedy{{Action: action, Record: r.Record, Ops: []crm.Op{op}}}
 }
 
 // setRemedy returns the remedy that sets one field of r, or none if the field cannot take the value.

@@ -22,7 +22,10 @@ func linkTo(entity string) func(*crm.Field) { return func(f *crm.Field) { f.Targ
 
 func testEntities() []*crm.Entity {
 	account := &crm.Entity{ID: 100, Name: "account", Label: "Account", Home: crm.HomeRoot, Title: []string{"name"}, Fields: []*crm.Field{
-		newField(16, "name", crm.Text), newField(17, "billing_address", crm.Address), newField(18, "employees", crm.Integer), newField(19, "credit", crm.Decimal, asMoney)}}
+		newField(16, "name", crm.Text),
+		newField(17, "billing_address", crm.Address),
+		newField(18, "employees", crm.Integer),
+		newField(19, "credit", crm.Decimal, asMoney)}}
 	deal := &crm.Entity{ID: 101, Name: "deal", Label: "Deal", Home: crm.HomeRoot, Parent: "account", Title: []string{"name"}, Fields: []*crm.Field{
 		newField(16, "name", crm.Text), newField(17, "account", crm.Link, linkTo("account")),
 		newField(18, "stage", crm.Choice, func(f *crm.Field) {
@@ -31,7 +34,10 @@ func testEntities() []*crm.Entity {
 		newField(19, "amount", crm.Decimal, asMoney), newField(20, "discount", crm.Decimal), newField(21, "close_date", crm.Date),
 		newField(22, "seen_at", crm.Instant), newField(23, "done", crm.Bool), newField(24, "tags", crm.Choices), newField(25, "phone", crm.Phone),
 		newField(26, "email", crm.Email), newField(27, "site", crm.URL), newField(28, "about", crm.Link), newField(29, "pieces", crm.Integer),
-		newField(30, "address", crm.Address), newField(31, "mobile", crm.Phone), newField(32, "expected", crm.Decimal, asMoney), newField(33, "reason", crm.Text),
+		newField(30, "address", crm.Address),
+		newField(31, "mobile", crm.Phone),
+		newField(32, "expected", crm.Decimal, asMoney),
+		newField(33, "reason", crm.Text),
 		newField(34, "code", crm.Text, func(f *crm.Field) { f.Unique = true })}}
 	return []*crm.Entity{account, deal}
 }

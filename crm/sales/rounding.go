@@ -72,8 +72,8 @@ func (c *converter) samePrices(r *crm.Record) (bool, error) {
 			continue
 		}
 		sourceLine, err := c.view.Record(c.sourceLine.ID, c.targetLine.Row(l).Link(c.sourceLineField))
-		if sourceLine == nil || err != nil || !c.sameFields(c.targetLine, l, c.sourceLine,
-			sourceLine, field.UnitPrice, field.Discount, field.TaxRate) ||
+		if sourceLine == nil || err != nil ||
+			!c.sameFields(c.targetLine, l, c.sourceLine, sourceLine, field.UnitPrice, field.Discount, field.TaxRate) ||
 			!c.targetLine.Row(l).Has(field.UnitPrice) && !c.sameFields(c.targetLine, l, c.sourceLine, sourceLine, field.Amount) {
 			return false, err
 		}

@@ -145,9 +145,13 @@ type tax struct {
 // taxes breaks down the document's tax by percentage and name, using the calculation of its total. It returns nil if the result does
 // not add up to the stored tax, which can happen for an imported document.
 func (d *salesDocument) taxes() (taxes []tax) {
-	whole := derive.Document{Currency: d.Value(field.Total).Currency(), Discount: d.Value(field.Discount),
-		TaxIncluded: d.Value(field.TaxIncluded).Bool(),
-		Freight:     d.Value(field.Freight), FreightTaxRate: d.Value(field.FreightTaxRate)}
+	whole := derive.Document{
+		Currency:       d.Value(field.Total).Currency(),
+		Discount:       d.Value(field.Discount),
+		TaxIncluded:    d.Value(field.TaxIncluded).Bool(),
+		Freight:        d.Value(field.Freight),
+		FreightTaxRate: d.Value(field.FreightTaxRate),
+	}
 	for _, l := range d.lines {
 		whole.Lines = append(whole.Lines, derive.Line{Price: l.Value(field.Amount), TaxRate: l.Value(field.TaxRate)})
 	}

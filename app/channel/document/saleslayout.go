@@ -22,8 +22,8 @@ func (d *salesDocument) isBill() bool {
 func (d *salesDocument) name() string {
 	say := d.texts.Say
 	titles := map[string]string{"quote": say("Quote"), "order": say("Order confirmation"), "invoice": say("Invoice"), "credit_note": say("Credit note")}
-	name, status := join(" ", titles[d.Entity.Name], d.Text(field.Number)), map[string]string{"draft": say("draft"),
-		"void": say("void")}[d.Text(field.Status)]
+	name := join(" ", titles[d.Entity.Name], d.Text(field.Number))
+	status := map[string]string{"draft": say("draft"), "void": say("void")}[d.Text(field.Status)]
 	if d.isBill() && status != "" {
 		name += " (" + status + ")"
 	}

@@ -305,10 +305,16 @@ func outgoingValues(rd *store.Reader, in api.NewEmail, about *crm.Record, id crm
 		return nil, err
 	}
 	from := crm.EmailValue(strings.ToLower(in.From))
-	maps.Copy(v, channel.Values{field.Kind: crm.ChoiceValue("email"), field.Direction: crm.ChoiceValue("out"),
-		field.Done: crm.BoolValue(true), field.At: crm.InstantValue(now),
-		field.Mailbox: from, field.Sender: from, field.Thread: crm.TextValue(id.String()),
-		field.Delivery: crm.ChoiceValue(catalog.DeliveryQueued)})
+	maps.Copy(v, channel.Values{
+		field.Kind:      crm.ChoiceValue("email"),
+		field.Direction: crm.ChoiceValue("out"),
+		field.Done:      crm.BoolValue(true),
+		field.At:        crm.InstantValue(now),
+		field.Mailbox:   from,
+		field.Sender:    from,
+		field.Thread:    crm.TextValue(id.String()),
+		field.Delivery:  crm.ChoiceValue(catalog.DeliveryQueued),
+	})
 	if in.Draft || in.AttachPDF {
 		v[field.Delivery] = crm.ChoiceValue(catalog.DeliveryDraft)
 	}

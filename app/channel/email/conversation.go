@@ -71,12 +71,12 @@ func takesPart(rd *store.Reader, r *crm.Record, address string) (bool, error) {
 	if address == "" {
 		return false, nil
 	}
-	name, value := "thread", rd.Row(r).Value(field.Thread)
+	name, value := field.Thread, rd.Row(r).Value(field.Thread)
 	if r.Entity == catalog.Case {
 		if ok, err := isContact(rd, rd.Row(r).Value(field.Contact), address); ok || err != nil {
 			return ok, err
 		}
-		name, value = "case", crm.LinkValue(r.ID)
+		name, value = field.Case, crm.LinkValue(r.ID)
 	} else if tookPart(rd, r, address) {
 		return true, nil
 	} else if link := rd.Row(r).Value(field.Case); !link.IsNull() {

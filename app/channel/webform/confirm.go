@@ -92,9 +92,13 @@ func Confirm(ctx context.Context, a *app.App, token string, resubscribe bool) (L
 		if err != nil || l.Confirmed {
 			return err
 		}
-		v := channel.Values{field.Purpose: crm.TextValue(c.Purpose), field.Text: crm.TextValue(c.Text),
+		v := channel.Values{
+			field.Purpose:     crm.TextValue(c.Purpose),
+			field.Text:        crm.TextValue(c.Text),
 			field.TextVersion: crm.TextValue(c.Version),
-			field.Given:       crm.InstantValue(a.Now()), field.Source: crm.TextValue("Web form " + c.Form + ", confirmed by email")}
+			field.Given:       crm.InstantValue(a.Now()),
+			field.Source:      crm.TextValue("Web form " + c.Form + ", confirmed by email"),
+		}
 		v[rd.Schema().EntityByID(l.person.Entity).Name] = crm.LinkValue(l.person.ID)
 		req.Ops = append(req.Ops, v.Create(rd, catalog.Consent, c.consentID()))
 		req.Guards = append(req.Guards, crm.Guard{Kind: crm.GuardAbsent, Entity: catalog.Consent, Record: c.consentID()})

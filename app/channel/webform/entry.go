@@ -70,9 +70,15 @@ func (e *entry) build(rd *store.Reader, req *crm.Request, id crm.RecordID, match
 	if err != nil {
 		return err
 	}
-	activity := channel.Values{field.Kind: crm.ChoiceValue("web_form"), field.Direction: crm.ChoiceValue("in"),
-		field.At: crm.InstantValue(e.at), field.Owner: owner,
-		field.Subject: crm.TextValue(f.Title), field.Form: crm.TextValue(f.Name), field.Body: crm.TextValue(strings.TrimSpace(e.text))}
+	activity := channel.Values{
+		field.Kind:      crm.ChoiceValue("web_form"),
+		field.Direction: crm.ChoiceValue("in"),
+		field.At:        crm.InstantValue(e.at),
+		field.Owner:     owner,
+		field.Subject:   crm.TextValue(f.Title),
+		field.Form:      crm.TextValue(f.Name),
+		field.Body:      crm.TextValue(strings.TrimSpace(e.text)),
+	}
 	if known == nil {
 		campaign, err := liveLink(rd, catalog.Campaign, f.row.Value(field.Campaign))
 		if err != nil {
@@ -83,8 +89,13 @@ func (e *entry) build(rd *store.Reader, req *crm.Request, id crm.RecordID, match
 			territory = e.authorTerritory(rd.FullSchema())
 		}
 		activity[rd.FullSchema().EntityByID(f.person).Name] = create(f.person,
-			channel.Values{field.Owner: owner, field.Territory: territory, field.Campaign: campaign,
-				field.LeadSource: crm.ChoiceValue("Web"), field.Locale: crm.TextValue(e.language)})
+			channel.Values{
+				field.Owner:      owner,
+				field.Territory:  territory,
+				field.Campaign:   campaign,
+				field.LeadSource: crm.ChoiceValue("Web"),
+				field.Locale:     crm.TextValue(e.language),
+			})
 	} else {
 		activity[rd.FullSchema().EntityByID(known.Entity).Name] = crm.LinkValue(known.ID)
 		activity[field.Mentions] = mentions(owner, rd.Row(known).Value(field.Owner)) // there is no new lead that would notify them

@@ -113,8 +113,8 @@ func formOf(schema *crm.Schema, r *crm.Record) *Form {
 	if f.row.Text(field.Creates) == "case" {
 		f.person = catalog.Contact
 	}
-	allowed, names, mandatory := allowedFields(schema,
-		cmp.Or(f.row.Text(field.Creates), "lead")), f.names(field.FormFields), f.names(field.RequiredFields)
+	allowed := allowedFields(schema, cmp.Or(f.row.Text(field.Creates), "lead"))
+	names, mandatory := f.names(field.FormFields), f.names(field.RequiredFields)
 	if f.ConsentText != "" || f.person == catalog.Contact {
 		mandatory = append(mandatory, field.Email)
 	}

@@ -68,7 +68,8 @@ password, or reads it from standard input if that is a file or a pipe.`,
 		if err != nil {
 			return err
 		}
-		c.Note("The user's other sign-in methods, sessions and tokens were revoked. To issue a new token, run `tradepost user token %s`.", user.Text(field.Email))
+		c.Note("The user's other sign-in methods, sessions and tokens were revoked. To issue a new token, run `tradepost user token %s`.",
+			user.Text(field.Email))
 		return cli.PrintDone(c, "changed the password for", user.Text(field.Email))
 	})
 }
