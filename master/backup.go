@@ -26,10 +26,10 @@ func (m *Master) Backup(ctx context.Context, w io.Writer, content BackupContent)
 	var files []blob.ID
 	dst := &ctxWriter{ctx: ctx, w: w}
 	createdAt, catchUpErr := m.now(), m.catchUp(ctx)
-	err := m.raftNode.fsm.ViewCopy(func(tx *store.Tx) (err error) {
+	err := m.raftNode.FSM().ViewCopy(func(tx *store.Tx) (err error) {
 		if catchUpErr != nil {
 			m.log.Warn("no leader responded; the backup may be missing recent edits", "error", catchUpErr)
-			if createdAt, err = lastActivity(tx); err != nil {
+			if createdAt, err = LastActivity(tx); err != nil {
 				return err
 			}
 		}
@@ -69,18 +69,6 @@ func (m *Master) catchUp(ctx context.Context) error {
 	return m.awaitConsistency(ctx, crm.Consistency{Level: crm.Leader})
 }
 
-// lastActivity returns the time of the latest edit or node report in the database.
-func lastActivity(tx *store.Tx) (time.Time, error) {
-	last := int64(0)
-	for n, err := range tx.Nodes() {
-		if err != nil {
-			return time.Time{}, err
-		}
-		last = max(last, n.LastContactMillis, n.LastHLC.Millis())
-	}
-	return time.UnixMilli(last), nil
-}
-
 // A ctxWriter fails once ctx ends, and keeps the error of its last write.
 type ctxWriter struct {
 	ctx context.Context
@@ -111,16 +99,16 @@ func describeBackup(tx *store.Tx, createdAt time.Time) (b BackupInfo, err error)
 	if b.ClusterVersion, err = syncserver.ReadClusterVersion(tx); err != nil {
 		return b, err
 	}
-	cluster, err := tx.Meta(metaCluster)
+	cluster, err := ReadClusterID(tx)
 	if err != nil {
 		return b, err
 	}
-	at, err := readApplied(tx)
+	at, err := ReadApplied(tx)
 	if err != nil {
 		return b, err
 	}
-	state, err := hashState(tx, b.Rev)
-	b.Cluster, b.RaftIndex, b.RaftTerm, b.StateHash = string(cluster), at.index, at.term, hex.EncodeToString(state[:])
+	state, err := HashState(tx, b.Rev)
+	b.Cluster, b.RaftIndex, b.RaftTerm, b.StateHash = cluster, at.Index, at.Term, hex.EncodeToString(state[:])
 	return b, err
 }
 
@@ -136,22 +124,22 @@ func (m *Master) AnnounceBackup(ctx context.Context, b BackupInfo) error {
 	if err := m.validateBackup(b); err != nil {
 		return err
 	}
-	return m.retry(ctx, func() error {
-		id, addr, self := m.raftNode.leader()
+	return m.raftNode.Retry(ctx, func() error {
+		id, addr, self := m.raftNode.Leader()
 		switch {
 		case self:
-			_, _, err := m.raftNode.propose(ctx, e)
+			_, _, err := m.raftNode.Propose(ctx, e)
 			return err
 		case id == "":
 			return syncserver.NoLeaderError("announce backup")
 		}
-		return m.raftNode.forward(ctx, addr, e)
+		return m.raftNode.Forward(ctx, addr, e)
 	})
 }
 
 // validateBackup checks that a backup belongs to this master's cluster and history.
 func (m *Master) validateBackup(b BackupInfo) error {
-	return m.raftNode.db().View(func(tx *store.Tx) error {
+	return m.raftNode.DB().View(func(tx *store.Tx) error {
 		timeline, err := tx.Timeline()
 		if err != nil {
 			return err
@@ -170,26 +158,4 @@ func (m *Master) validateBackup(b BackupInfo) error {
 		}
 		return nil
 	})
-}
-
-// applyBackup records which revision the latest backup covers.
-func (f *FSM) applyBackup(e BackupEntry) (ApplyResult, error) {
-	timeline, err := f.tx.Timeline()
-	if err != nil {
-		return ApplyResult{}, err
-	}
-	if e.Timeline != timeline || e.Rev > f.rev {
-		return ApplyResult{Err: &crm.Error{
-			Code:    crm.CodeInvalid,
-			Op:      "announce backup",
-			Item:    fmt.Sprintf("rev %d", e.Rev),
-			Message: "the backup does not match the cluster's current data",
-		}}, nil
-	}
-	last, err := syncserver.ReadBackupCoverage(f.tx)
-	if err != nil || e.Rev < last.Rev || e.Rev == last.Rev && e.TakenMillis <= last.TakenMillis {
-		return ApplyResult{}, err
-	}
-	f.cfg.Logger.Info("backup announced", "rev", e.Rev, "bytes", e.Size, "sha256", hex.EncodeToString(e.Sum[:]))
-	return ApplyResult{}, syncserver.SetBackupCoverage(f.tx, syncserver.BackupCoverage{Rev: e.Rev, TakenMillis: e.TakenMillis})
 }

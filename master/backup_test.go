@@ -110,14 +110,6 @@ func TestBackup_MismatchedBackupIsNotAnnounced(t *testing.T) {
 	})
 }
 
-func TestFSM_KeepsTheAnnouncedBackup(t *testing.T) {
-	b := newTestFSM(t)
-	b.mustApply(BackupEntry{Timeline: 7, Rev: 1, TakenMillis: 5})
-	if got, err := syncserver.ReadBackupCoverage(b.tx); err != nil || got != (syncserver.BackupCoverage{Rev: 1, TakenMillis: 5}) {
-		t.Errorf("ReadBackup = %+v, %v; want revision 1 at 5 ms", got, err)
-	}
-}
-
 // VerifyBackup detects truncation, changed bytes, and a trailer that does not match the database.
 func TestVerifyBackup_DetectsCorruption(t *testing.T) {
 	withCluster(t, 1, func(t *testing.T, r *testCluster) {
@@ -175,7 +167,7 @@ func TestBackup_StopsWhenCanceled(t *testing.T) {
 		if _, err := r.leader().Backup(ctx, new(bytes.Buffer), BackupContent{}); !errors.Is(err, context.Canceled) {
 			t.Errorf("got %v, want context.Canceled", err)
 		}
-		if got := r.leader().raftNode.db().Stats().OpenReads; got != 0 {
+		if got := r.leader().raftNode.DB().Stats().OpenReads; got != 0 {
 			t.Errorf("%d read transactions are open", got)
 		}
 	})

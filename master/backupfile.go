@@ -29,13 +29,15 @@ const (
 	maxTrailerSize = 64 << 10
 )
 
+var trailerCRC = crc32.MakeTable(crc32.Castagnoli)
+
 func (b BackupInfo) appendTrailer(dst []byte) []byte {
 	trailer, err := json.Marshal(b)
 	if err != nil {
 		panic("master: encode backup trailer: " + err.Error())
 	}
 	dst = append(dst, trailer...)
-	dst = binary.BigEndian.AppendUint32(dst, crc32.Checksum(trailer, castagnoli))
+	dst = binary.BigEndian.AppendUint32(dst, crc32.Checksum(trailer, trailerCRC))
 	dst = binary.BigEndian.AppendUint32(dst, uint32(len(trailer)))
 	return append(dst, backupMagic...)
 }
@@ -43,7 +45,7 @@ func (b BackupInfo) appendTrailer(dst []byte) []byte {
 func (b BackupInfo) entry() (BackupEntry, error) {
 	e := BackupEntry{Timeline: b.Timeline, Rev: b.Rev, RaftIndex: b.RaftIndex, TakenMillis: b.CreatedAt.UnixMilli(), Size: uint64(b.Size)}
 	sum, err := hex.DecodeString(b.SHA256)
-	if err != nil || len(sum) != len(e.Sum) || b.Rev == 0 || b.Rev >= crm.Pending || b.Size <= 0 || e.TakenMillis < 0 || e.TakenMillis > maxMillis {
+	if err != nil || len(sum) != len(e.Sum) || b.Rev == 0 || b.Rev >= crm.Pending || b.Size <= 0 || e.TakenMillis < 0 || e.TakenMillis > MaxMillis {
 		const message = "invalid backup description; use the output of `tradepost operator snapshot inspect`"
 		return e, &crm.Error{Code: crm.CodeInvalid, Op: "announce backup", Message: message}
 	}
@@ -86,7 +88,7 @@ func ReadBackup(path string) (b BackupInfo, err error) {
 	if _, err := f.ReadAt(trailer, size-int64(footerSize)-n); err != nil {
 		return b, readBackupError(path, err)
 	}
-	if crc32.Checksum(trailer, castagnoli) != binary.BigEndian.Uint32(footer) {
+	if crc32.Checksum(trailer, trailerCRC) != binary.BigEndian.Uint32(footer) {
 		return b, corruptBackupError(path, "trailer checksum mismatch")
 	}
 	if err := json.Unmarshal(trailer, &b); err != nil {

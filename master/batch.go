@@ -22,7 +22,7 @@ type batch struct {
 
 func (c *committer) newBatch() (*batch, error) {
 	b := &batch{submission: syncserver.Submission{Node: c.m.node, Incarnation: c.incarnation, FirstSeq: c.nextSeq}, chain: c.chain}
-	err := c.m.raftNode.db().View(func(tx *store.Tx) (err error) {
+	err := c.m.raftNode.DB().View(func(tx *store.Tx) (err error) {
 		b.schema = tx.Schema()
 		if b.lineage, err = tx.Lineage(); err != nil {
 			return err
@@ -69,7 +69,7 @@ func (c *committer) fillBatch(b *batch, first *commitRequest) {
 
 // prepare returns the request's ops as completed by Business.Prepare.
 func (c *committer) prepare(req crm.Request) (ops []crm.Op, err error) {
-	err = c.m.raftNode.db().View(func(tx *store.Tx) (err error) {
+	err = c.m.raftNode.DB().View(func(tx *store.Tx) (err error) {
 		ops, err = c.m.cfg.Business.Prepare(tx, req.Intent, req.Ops, req.UTCOffset.Date(crm.NewHLC(c.m.nowMillis()).Time()))
 		return err
 	})
@@ -115,7 +115,7 @@ func (c *committer) outcomes(ctx context.Context, b *batch, r syncserver.Reply) 
 		return out, nil
 	}
 	last := b.submission.FirstSeq + crm.Seq(len(b.requests)) - 1
-	err := c.m.waitFor(ctx, "an edit's outcome", func(tx *store.Tx) (bool, error) {
+	err := c.m.raftNode.WaitFor(ctx, "an edit's outcome", func(tx *store.Tx) (bool, error) {
 		st, _, err := tx.Node(c.m.node)
 		if err != nil || st.LastSeq < last {
 			return false, err

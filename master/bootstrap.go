@@ -42,18 +42,18 @@ func (m *Master) Bootstrap(ctx context.Context, init Initial) (err error) {
 	case <-ctx.Done():
 		return ctx.Err()
 	}
-	server := raft.Server{Suffrage: raft.Voter, ID: serverID(m.node), Address: raft.ServerAddress(m.cfg.RaftAddress)}
-	if err := m.raftNode.bootstrap([]raft.Server{server}); err != nil && crm.CodeOf(err) != crm.CodeExists {
+	server := raft.Server{Suffrage: raft.Voter, ID: ServerID(m.node), Address: raft.ServerAddress(m.cfg.RaftAddress)}
+	if err := m.raftNode.Bootstrap([]raft.Server{server}); err != nil && crm.CodeOf(err) != crm.CodeExists {
 		return err
 	}
 	if err := m.initTimeline(ctx); err != nil {
 		return err
 	}
-	_, activateIndex, err := m.raftNode.propose(ctx, ActivateEntry{Version: uint64(m.cfg.Protocol)})
+	_, activateIndex, err := m.raftNode.Propose(ctx, ActivateEntry{Version: uint64(m.cfg.Protocol)})
 	if err != nil {
 		return err
 	}
-	if err := m.raftNode.waitIndex(ctx, activateIndex); err != nil {
+	if err := m.raftNode.WaitIndex(ctx, activateIndex); err != nil {
 		return err
 	}
 	for _, req := range init.requests(m) {
@@ -67,7 +67,7 @@ func (m *Master) Bootstrap(ctx context.Context, init Initial) (err error) {
 			return err
 		}
 	}
-	return m.raftNode.waitRev(ctx, m.raftNode.evaluated())
+	return m.raftNode.WaitRev(ctx, m.raftNode.Evaluated())
 }
 
 // initTimeline appends the TimelineEntry that creates the cluster to the Raft log, unless the cluster
@@ -77,8 +77,8 @@ func (m *Master) initTimeline(ctx context.Context) error {
 	m.fillRandom(b[:])
 	e := TimelineEntry{Timeline: binary.BigEndian.Uint64(b[:])>>1 | 1, Cluster: m.id.Cluster, Node: m.node, ReceivedMillis: m.nowMillis(),
 		Site: m.id.Site, City: m.cfg.City, Country: m.cfg.Country, Raft: m.cfg.RaftAddress, Sync: m.cfg.SyncAddress, HTTP: m.cfg.HTTPAddress}
-	err := m.retry(ctx, func() error {
-		if err := m.raftNode.awaitReadIndex(ctx); err != nil {
+	err := m.raftNode.Retry(ctx, func() error {
+		if err := m.raftNode.AwaitReadIndex(ctx); err != nil {
 			return err
 		}
 		clusterID, err := m.storedClusterID()
@@ -88,19 +88,18 @@ func (m *Master) initTimeline(ctx context.Context) error {
 		case clusterID != "":
 			return &crm.Error{Code: crm.CodeExists, Op: "create cluster", Item: m.cfg.Dir, Message: "the directory belongs to cluster " + clusterID}
 		}
-		_, _, err = m.raftNode.propose(ctx, e)
+		_, _, err = m.raftNode.Propose(ctx, e)
 		return err
 	})
 	if err != nil {
 		return err
 	}
-	return m.raftNode.waitRev(ctx, m.raftNode.evaluated())
+	return m.raftNode.WaitRev(ctx, m.raftNode.Evaluated())
 }
 
 func (m *Master) storedClusterID() (id string, err error) {
-	err = m.raftNode.db().View(func(tx *store.Tx) error {
-		b, err := tx.Meta(metaCluster)
-		id = string(b)
+	err = m.raftNode.DB().View(func(tx *store.Tx) error {
+		id, err = ReadClusterID(tx)
 		return err
 	})
 	return id, err
@@ -108,7 +107,7 @@ func (m *Master) storedClusterID() (id string, err error) {
 
 // skipExisting filters out the ops that would create a record that already exists.
 func (m *Master) skipExisting(ops []crm.Op) (out []crm.Op, err error) {
-	err = m.raftNode.db().View(func(tx *store.Tx) error {
+	err = m.raftNode.DB().View(func(tx *store.Tx) error {
 		for _, op := range ops {
 			existing, err := tx.Record(op.Entity, op.Record)
 			if err != nil {

@@ -19,7 +19,7 @@ func (m *Master) reconcileBuiltins(ctx context.Context) error {
 		return nil
 	}
 	var missing []crm.Request
-	err := m.raftNode.db().View(func(tx *store.Tx) error {
+	err := m.raftNode.DB().View(func(tx *store.Tx) error {
 		if tx.Schema().Version == m.builtinsVersion {
 			return nil
 		}
@@ -40,5 +40,5 @@ func (m *Master) reconcileBuiltins(ctx context.Context) error {
 		return err
 	}
 	m.log.Info("updated the built-in catalog for this release", "entities", len(missing))
-	return m.raftNode.waitRev(ctx, m.raftNode.evaluated())
+	return m.raftNode.WaitRev(ctx, m.raftNode.Evaluated())
 }

@@ -16,9 +16,9 @@ func (m *Master) Subscribe(ctx context.Context) <-chan crm.Change { return m.cha
 // changeLoop reads the changes of each database commit, publishes them to subscribers and updates the
 // conflict metrics.
 func (m *Master) changeLoop(ctx context.Context) error {
-	lastRev := m.raftNode.head()
+	lastRev := m.raftNode.Head()
 	for {
-		changed := m.raftNode.changed()
+		changed := m.raftNode.Changed()
 		list, head, err := m.changesAfter(lastRev)
 		if err != nil {
 			return err
@@ -36,7 +36,7 @@ func (m *Master) changeLoop(ctx context.Context) error {
 // changesAfter returns the changes after revision since in revision order, and the latest revision. It stops
 // collecting changes once there are more than a subscriber can buffer.
 func (m *Master) changesAfter(since crm.Rev) (list []crm.Change, head crm.Rev, err error) {
-	err = m.raftNode.db().View(func(tx *store.Tx) error {
+	err = m.raftNode.DB().View(func(tx *store.Tx) error {
 		if head, err = tx.Rev(); err != nil || head == since {
 			return err
 		}

@@ -42,10 +42,10 @@ func TestCluster_AFollowerServesReplicasAndForwards(t *testing.T) {
 		if err := b.conn.Send(&syncproto.Ask{ID: 7, What: syncproto.AskLeader}); err != nil {
 			t.Fatal(err)
 		}
-		if got := expectFrame[*syncproto.Answer](b); got.ID != 7 || got.Code != "" || got.Rev != r.leader().raftNode.head() {
-			t.Errorf("answer %+v, the leader is at %d", got, r.leader().raftNode.head())
+		if got := expectFrame[*syncproto.Answer](b); got.ID != 7 || got.Code != "" || got.Rev != r.leader().raftNode.Head() {
+			t.Errorf("answer %+v, the leader is at %d", got, r.leader().raftNode.Head())
 		}
-		b.applyUntil(m.raftNode.head())
+		b.applyUntil(m.raftNode.Head())
 		b.assertDigestsMatch(m, crm.Shared, territory(r, "north"))
 
 		b.nextSeq, b.chain = 1, crm.ChainHash{} // only the leader can admit a rolled-back disk
@@ -86,7 +86,7 @@ func TestCluster_FollowersDoNotWaitForTheCommitTimeout(t *testing.T) {
 			rev := r.commit(r.leader(), createAccount(newID(), "Fjord AS", "north"))
 			committedAt := time.Now()
 			for _, m := range r.masters {
-				if err := m.raftNode.waitRev(t.Context(), rev); err != nil {
+				if err := m.raftNode.WaitRev(t.Context(), rev); err != nil {
 					t.Fatal(err)
 				}
 			}
@@ -102,7 +102,7 @@ func TestCluster_FailoverAppliesEachEditOnce(t *testing.T) {
 		b := r.branch("warsaw", "Warsaw")
 		author := r.follower()
 		b.connect(author)
-		b.applyUntil(author.raftNode.head())
+		b.applyUntil(author.raftNode.Head())
 
 		// Ten workers on a follower and one branch keep writing while the leader is killed.
 		var workers sync.WaitGroup
@@ -149,7 +149,7 @@ func TestCluster_FailoverAppliesEachEditOnce(t *testing.T) {
 				t.Fatalf("got %T %+v", f, f)
 			}
 		}
-		b.applyUntil(author.raftNode.head())
+		b.applyUntil(author.raftNode.Head())
 		b.assertDigestsMatch(author, crm.Shared, territory(r, "north"))
 		if len(accepted) != 200 {
 			t.Errorf("%d edits were accepted, want 200", len(accepted))
@@ -170,7 +170,7 @@ func TestCluster_WithoutAMajority(t *testing.T) {
 		b := r.branch("warsaw", "Warsaw")
 		m := r.follower()
 		b.connect(m)
-		b.applyUntil(m.raftNode.head())
+		b.applyUntil(m.raftNode.Head())
 		time.Sleep(time.Second) // let the admission replicate to this master
 		for _, other := range r.masters {
 			if other != m {
@@ -222,7 +222,7 @@ func TestCluster_ResumesAfterRestart(t *testing.T) {
 		r.start(m, 1)
 		r.leader()
 		// A restarted leader signs a new lease, which is one more edit.
-		r.waitFor("the replay and the new lease", func() bool { return m.raftNode.head() > before.Revision })
+		r.waitFor("the replay and the new lease", func() bool { return m.raftNode.Head() > before.Revision })
 		r.commit(m, createAccount(newID(), "after", "north"))
 		r.awaitHead(m)
 		if s := m.Status(); s.Timeline != before.Timeline || s.Seq != before.Seq+2 || s.Revision != before.Revision+2 {
@@ -260,9 +260,9 @@ func TestCluster_AMasterAnnouncesItsNewAddress(t *testing.T) {
 			n, ok := m.nodeInfo(1)
 			return ok && n.HTTPAddr == http
 		})
-		head := m.raftNode.head()
+		head := m.raftNode.Head()
 		time.Sleep(time.Minute)
-		if now := m.raftNode.head(); now != head {
+		if now := m.raftNode.Head(); now != head {
 			t.Errorf("the head went from %d to %d while nothing happened", head, now)
 		}
 	})
@@ -272,7 +272,7 @@ func TestCluster_TransferLeader(t *testing.T) {
 	withCluster(t, 3, func(t *testing.T, r *testCluster) {
 		m, to := r.leader(), r.follower()
 		wantCode(t, to.TransferLeader(t.Context(), ""), crm.CodeNoLeader)
-		if err := m.TransferLeader(t.Context(), string(serverID(to.node))); err != nil {
+		if err := m.TransferLeader(t.Context(), string(ServerID(to.node))); err != nil {
 			t.Fatal(err)
 		}
 		r.waitFor("the leadership transfer", func() bool { return to.Leading() })

@@ -1,11 +1,9 @@
 package master
 
 import (
-	"context"
 	"fmt"
 
 	"github.com/tradepost-crm/tradepost/crm"
-	"github.com/tradepost-crm/tradepost/store"
 	"github.com/tradepost-crm/tradepost/syncproto"
 	"github.com/tradepost-crm/tradepost/syncproto/syncserver"
 )
@@ -29,28 +27,4 @@ func (f *FSM) checkSupported(clusterVersion uint64) error {
 		"a cluster cannot be downgraded, so upgrade this binary",
 		clusterVersion, f.cfg.MaxVersion)
 	return &crm.Error{Code: syncproto.CodeVersion, Op: "decide", Item: f.data.Path(), Message: message}
-}
-
-// clusterVersion returns the active cluster version.
-func (m *Master) clusterVersion() (clusterVersion uint16, err error) {
-	err = m.raftNode.db().View(func(tx *store.Tx) (err error) {
-		clusterVersion, err = syncserver.ReadClusterVersion(tx)
-		return err
-	})
-	return clusterVersion, err
-}
-
-// reconcileClusterVersion activates the highest version that every master supports, unless one of them
-// requires manual finalization.
-func (m *Master) reconcileClusterVersion(ctx context.Context) error {
-	clusterVersion, err := m.clusterVersion()
-	if err != nil || clusterVersion >= m.cfg.Protocol {
-		return err
-	}
-	s, err := m.UpgradeStatus(ctx)
-	if err != nil || s.RequiresManualFinalize() {
-		return err
-	}
-	_, err = m.activateCommonVersion(ctx, s)
-	return err
 }

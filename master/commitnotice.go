@@ -10,16 +10,16 @@ import (
 // commitNoticeDelay is how long the leader waits for another entry before it appends a barrier.
 const commitNoticeDelay = 2 * time.Millisecond
 
-// scheduleCommitNotice makes the followers apply a committed entry soon; see commitNoticeLoop.
-func (l *raftNode) scheduleCommitNotice(index uint64) {
-	if len(l.fsm.published().servers.Servers) < 2 {
+// ScheduleCommitNotice makes the followers apply a committed entry soon; see commitNoticeLoop.
+func (rn *raftNode) ScheduleCommitNotice(index uint64) {
+	if len(rn.fsm.Committed().RaftConfig.Servers) < 2 {
 		return
 	}
 	for {
 		select {
-		case l.committedEdits <- index:
+		case rn.committedEdits <- index:
 			return
-		case queued := <-l.committedEdits:
+		case queued := <-rn.committedEdits:
 			index = max(index, queued)
 		}
 	}
@@ -29,19 +29,19 @@ func (l *raftNode) scheduleCommitNotice(index uint64) {
 //
 // A follower learns that an entry is committed only with the next entry, or after one to two times Raft's
 // CommitTimeout. Without the barrier, an edit made at a follower, or at a branch that it serves, would wait that long.
-func (l *raftNode) commitNoticeLoop(ctx context.Context) {
+func (rn *raftNode) commitNoticeLoop(ctx context.Context) {
 	var index uint64
 	var due <-chan time.Time
 	for {
 		select {
 		case <-ctx.Done():
 			return
-		case committed := <-l.committedEdits:
+		case committed := <-rn.committedEdits:
 			index, due = max(index, committed), time.After(commitNoticeDelay)
 		case <-due:
-			if l.raft.LastIndex() == index {
+			if rn.raft.LastIndex() == index {
 				// A failure only delays the followers.
-				_, _ = await(ctx, l, func() raft.Future { return l.raft.Barrier(proposeTimeout) })
+				_, _ = await(ctx, rn, func() raft.Future { return rn.raft.Barrier(proposeTimeout) })
 			}
 		}
 	}

@@ -22,10 +22,6 @@ const commitQueueSize = 1024
 // leaderTimeout is how long a request waits for a leader before it fails.
 const leaderTimeout = 10 * time.Second
 
-// retryDelay is the delay before a request with an unknown outcome is retried. A leader change ends the
-// delay early.
-const retryDelay = 250 * time.Millisecond
-
 // A committer turns this master's own edits into mutations and submits them to the leader.
 //
 // One batch is in flight at a time. Callers that arrive meanwhile share the next batch. If the outcome is
@@ -106,7 +102,7 @@ func (m *Master) precheck(ctx context.Context, req crm.Request) error {
 	if _, err := m.Try(ctx, req); err == nil {
 		return nil
 	}
-	if err := m.raftNode.waitRev(ctx, m.raftNode.evaluated()); err != nil {
+	if err := m.raftNode.WaitRev(ctx, m.raftNode.Evaluated()); err != nil {
 		return err
 	}
 	_, err := m.Try(ctx, req)
@@ -116,7 +112,7 @@ func (m *Master) precheck(ctx context.Context, req crm.Request) error {
 // Try evaluates an edit against the current state without changing anything. New records have no document
 // number yet. It returns the error of any rule that the edit violates.
 func (m *Master) Try(_ context.Context, req crm.Request) (dec crm.Decision, err error) {
-	err = m.raftNode.db().View(func(tx *store.Tx) error {
+	err = m.raftNode.DB().View(func(tx *store.Tx) error {
 		tx.ShareRecords()
 		head, err := tx.Rev()
 		if err != nil {
@@ -208,11 +204,11 @@ func (c *committer) finish(ctx context.Context, pending *commitRequest, result c
 // awaitReadable returns once rev is committed to this master's store.
 func (c *committer) awaitReadable(ctx context.Context, rev crm.Rev) error {
 	for {
-		changed := c.m.raftNode.changed()
-		if c.m.raftNode.head() >= rev {
+		changed := c.m.raftNode.Changed()
+		if c.m.raftNode.Head() >= rev {
 			return nil
 		}
-		c.m.raftNode.fsm.requestImmediateCommit()
+		c.m.raftNode.RequestImmediateCommit()
 		select {
 		case <-changed:
 		case <-ctx.Done():
@@ -269,7 +265,7 @@ func (c *committer) ensureAdmitted(ctx context.Context) error {
 		Sent:     c.m.nowMillis(),
 	}
 	var f syncproto.Frame
-	err := c.m.retry(ctx, func() (err error) {
+	err := c.m.raftNode.Retry(ctx, func() (err error) {
 		f, err = upstream{c.m}.Handshake(ctx, h)
 		return err
 	})
@@ -279,7 +275,7 @@ func (c *committer) ensureAdmitted(ctx context.Context) error {
 	switch f := f.(type) {
 	case *syncproto.Welcome:
 		c.admitted, c.incarnation, c.nextSeq, c.chain = true, f.Incarnation, f.LastSeq+1, f.LastHash
-		return c.m.raftNode.waitRev(ctx, f.Head)
+		return c.m.raftNode.WaitRev(ctx, f.Head)
 	case *syncproto.Frozen:
 		return &crm.Error{Code: crm.CodeFrozen, Op: "edit", Message: f.Reason}
 	case *syncproto.Busy:
@@ -309,10 +305,10 @@ func (c *committer) submit(ctx context.Context, b *batch) {
 	leaderWait, cancel := context.WithTimeout(ctx, leaderTimeout)
 	defer cancel()
 	for {
-		changed := c.m.raftNode.leaderChanged()
-		c.m.raftNode.fsm.requestImmediateCommit() // now, so that the commit overlaps with the delivery of the outcomes
+		changed := c.m.raftNode.LeaderChanged()
+		c.m.raftNode.RequestImmediateCommit() // now, so that the commit overlaps with the delivery of the outcomes
 		r, err := upstream{c.m}.Submit(ctx, b.submission)
-		maybeLogged = maybeLogged || errors.Is(err, errUnknownOutcome)
+		maybeLogged = maybeLogged || errors.Is(err, syncserver.ErrOutcomeUnknown)
 		if err == nil {
 			if b = c.handleReply(ctx, b, r, maybeLogged); b == nil {
 				return
@@ -327,7 +323,7 @@ func (c *committer) submit(ctx context.Context, b *batch) {
 		select {
 		case <-ctx.Done():
 		case <-changed:
-		case <-time.After(retryDelay):
+		case <-time.After(RetryDelay):
 		}
 	}
 }
@@ -386,7 +382,7 @@ func (c *committer) sendOutcomes(ctx context.Context, b *batch, r syncserver.Rep
 // Await returns the outcome of one of this master's own mutations once it is applied and visible to this
 // master's readers. A rejection is an outcome, not an error: see [crm.Outcome.Err].
 func (m *Master) Await(ctx context.Context, seq crm.Seq) (o crm.Outcome, err error) {
-	err = m.waitFor(ctx, fmt.Sprintf("the outcome of edit %d", seq), func(tx *store.Tx) (bool, error) {
+	err = m.raftNode.WaitFor(ctx, fmt.Sprintf("the outcome of edit %d", seq), func(tx *store.Tx) (bool, error) {
 		st, _, err := tx.Node(m.node)
 		if err != nil || st.LastSeq < seq {
 			return false, err
@@ -395,22 +391,4 @@ func (m *Master) Await(ctx context.Context, seq crm.Seq) (o crm.Outcome, err err
 		return true, err
 	})
 	return o, err
-}
-
-// retry calls try until it succeeds, fails permanently, or ctx ends. Between attempts it waits for a
-// leader change or for retryDelay.
-func (m *Master) retry(ctx context.Context, try func() error) error {
-	for {
-		changed := m.raftNode.leaderChanged()
-		err := try()
-		if err == nil || !syncserver.IsTransient(err) || ctx.Err() != nil {
-			return err
-		}
-		select {
-		case <-ctx.Done():
-			return err
-		case <-changed:
-		case <-time.After(retryDelay):
-		}
-	}
 }

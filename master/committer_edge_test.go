@@ -4,7 +4,9 @@ import (
 	"testing"
 
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/store"
 	"github.com/tradepost-crm/tradepost/syncproto/syncserver"
+	"github.com/tradepost-crm/tradepost/test/edittest"
 )
 
 func gatherBatch(t *testing.T, a *committer, first *commitRequest) *batch {
@@ -85,7 +87,7 @@ func TestCommitter_ReportsOutcomesBeforeARejection(t *testing.T) {
 				return &commitRequest{result: make(chan commitResult, 1), request: crm.Request{Actor: "boss", Intent: "test", Ops: []crm.Op{op}}}
 			}
 			before := newRequest(createAccount(newID(), "acme", "north"))
-			removal := newRequest(patch(crm.EntityNode, info.Record, crm.NodeStatus, crm.ChoiceValue("removed")))
+			removal := newRequest(edittest.PatchOp(crm.EntityNode, info.Record, crm.NodeStatus, crm.ChoiceValue("removed")))
 			removal.request.Ops[0].BaseVersion = info.RecordVersion
 			after := newRequest(createAccount(newID(), "late", "north"))
 			a.queue <- removal
@@ -116,4 +118,59 @@ func TestBatch_Split(t *testing.T) {
 			t.Errorf("split(%d) returned unexpected batches %+v and %+v", last, done, rest)
 		}
 	}
+}
+
+// A master's own edits carry its timeline.
+func TestCommitter_SetsTimeline(t *testing.T) {
+	withCluster(t, 1, func(t *testing.T, r *testCluster) {
+		m := r.leader()
+		a := newCommitter(m.Master)
+		if err := a.ensureAdmitted(t.Context()); err != nil {
+			t.Fatal(err)
+		}
+		var timeline uint64
+		r.read(m, func(tx *store.Tx) (err error) { timeline, err = tx.Timeline(); return err })
+		write := func() *crm.Mutation {
+			request := crm.Request{Actor: "boss", Intent: "test", Ops: []crm.Op{createAccount(newID(), "acme", "north")}}
+			in := &commitRequest{result: make(chan commitResult, 1), request: request}
+			b := gatherBatch(t, a, in)
+			a.submit(t.Context(), b)
+			wantCode(t, (<-in.result).err, "")
+			mut, err := crm.DecodeMutation(b.submission.Mutations[0])
+			if err != nil {
+				t.Fatal(err)
+			}
+			return mut
+		}
+		if got := write().Timeline; got != timeline || got == 0 {
+			t.Errorf("timeline %d, want %d", got, timeline)
+		}
+	})
+}
+
+// An edit whose base version comes from another node or timeline is treated as concurrent, as at a branch.
+func TestCommitter_ClampsVersionFromAnotherTimeline(t *testing.T) {
+	withCluster(t, 1, func(t *testing.T, r *testCluster) {
+		m := r.leader()
+		var timeline uint64
+		r.read(m, func(tx *store.Tx) (err error) { timeline, err = tx.Timeline(); return err })
+		id := newID()
+		rev := r.commit(m, createAccount(id, "Fjord AS", "north"))
+		rename := func(seen crm.Version, name string) crm.OutcomeKind {
+			op := edittest.PatchOp(entityAccount, id, 16, crm.TextValue(name))
+			op.BaseVersion = seen
+			got, err := m.Commit(t.Context(), crm.Request{Actor: "boss", Intent: "test", Ops: []crm.Op{op}})
+			wantCode(t, err, "")
+			return got.Outcome.Kind
+		}
+		if got := rename(crm.Version{Timeline: uint32(timeline), Rev: rev}, "Fjord Nord"); got != crm.Accepted {
+			t.Errorf("version from this timeline: %v", got)
+		}
+		if got := rename(crm.Version{Timeline: uint32(timeline) + 2, Rev: rev + 100}, "Fjord Sør"); got != crm.Merged {
+			t.Errorf("version from another timeline: %v", got)
+		}
+		if got := rename(crm.Version{Timeline: uint32(timeline), Node: 9, Rev: rev, Seq: 1 << 40}, "Fjord Vest"); got != crm.Merged {
+			t.Errorf("version from another node: %v", got)
+		}
+	})
 }

@@ -26,12 +26,12 @@ func TestCommitter_InvalidEditIsNotLogged(t *testing.T) {
 	withCluster(t, 1, func(t *testing.T, r *testCluster) {
 		m := r.leader()
 		r.awaitHead(m)
-		before := m.raftNode.stats()["last_log_index"]
+		before := m.raftNode.Stats()["last_log_index"]
 		_, err := m.Commit(t.Context(), crm.Request{Actor: "boss", Intent: "account.create", Ops: []crm.Op{createAccount(newID(), "", "north")}})
 		wantCode(t, err, crm.CodeRequired)
 		_, err = m.Commit(t.Context(), crm.Request{Actor: "boss", Ops: []crm.Op{createNote(newID(), newID(), "of nobody")}})
 		wantCode(t, err, crm.CodeNotFound)
-		if after := m.raftNode.stats()["last_log_index"]; after != before {
+		if after := m.raftNode.Stats()["last_log_index"]; after != before {
 			t.Errorf("the log went from %s to %s", before, after)
 		}
 	})
@@ -103,7 +103,7 @@ func TestCommitter_NumbersDocuments(t *testing.T) {
 		order := numberedOrders(r, leader)
 		var got []string
 		create := func(m *testMaster, ops ...crm.Op) {
-			r.awaitRev(m, leader.raftNode.evaluated())
+			r.awaitRev(m, leader.raftNode.Evaluated())
 			r.commit(m, ops...)
 			r.read(m, func(tx *store.Tx) error {
 				for _, op := range ops {
@@ -151,8 +151,8 @@ func TestCommitter_ReadableWithoutDelay(t *testing.T) {
 		m := r.leader()
 		start := time.Now()
 		for range 5 {
-			if rev := r.commit(m, createAccount(newID(), "Fjord AS", "north")); m.raftNode.head() < rev {
-				t.Errorf("rev %d was acknowledged while readers see %d", rev, m.raftNode.head())
+			if rev := r.commit(m, createAccount(newID(), "Fjord AS", "north")); m.raftNode.Head() < rev {
+				t.Errorf("rev %d was acknowledged while readers see %d", rev, m.raftNode.Head())
 			}
 		}
 		if took := time.Since(start); took != 0 {
@@ -170,7 +170,7 @@ func TestCommitter_ManyCallers(t *testing.T) {
 	const callers, editsPerCaller = 64, 50
 	var running sync.WaitGroup
 	var failed atomic.Int64
-	first := m.raftNode.stats()["last_log_index"]
+	first := m.raftNode.Stats()["last_log_index"]
 	start := time.Now()
 	for range callers {
 		running.Go(func() {
@@ -184,7 +184,7 @@ func TestCommitter_ManyCallers(t *testing.T) {
 	}
 	running.Wait()
 	took := time.Since(start)
-	lastIndex := m.raftNode.stats()["last_log_index"]
+	lastIndex := m.raftNode.Stats()["last_log_index"]
 	t.Logf("%d edits of %d callers in %v, %.0f/s; log from %s to %s",
 		callers*editsPerCaller, callers, took, callers*editsPerCaller/took.Seconds(), first, lastIndex)
 	if n := failed.Load(); n != 0 {
@@ -285,7 +285,7 @@ func TestPush_AFullSubmissionFitsAnEntry(t *testing.T) {
 		for room := syncserver.MaxSubmissionBytes; room >= size+syncserver.MutationOverhead; room -= size + syncserver.MutationOverhead {
 			mutations = append(mutations, make([]byte, size))
 		}
-		e := PushOf(syncserver.Submission{Node: 1<<32 - 1, Incarnation: 1<<32 - 1, OffsetMillis: -maxMillis, Mutations: mutations}, maxMillis)
+		e := PushOf(syncserver.Submission{Node: 1<<32 - 1, Incarnation: 1<<32 - 1, OffsetMillis: -MaxMillis, Mutations: mutations}, MaxMillis)
 		if _, err := EncodeEntry(e); err != nil {
 			t.Errorf("%d mutations of %d bytes: %v", len(mutations), size, err)
 		}

@@ -41,14 +41,14 @@ type crashMarker struct {
 }
 
 // sameMutation reports whether both markers identify the same mutation.
-func (s crashMarker) sameMutation(other crashMarker) bool {
-	return s.node == other.node && s.seq == other.seq && s.chainHash == other.chainHash
+func (m crashMarker) sameMutation(other crashMarker) bool {
+	return m.node == other.node && m.seq == other.seq && m.chainHash == other.chainHash
 }
 
-func (s crashMarker) append(b []byte) []byte {
+func (m crashMarker) append(b []byte) []byte {
 	start := len(b)
-	b = binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint32(b, uint32(s.node)), uint64(s.seq))
-	b = append(append(b, s.chainHash[:]...), s.crashes)
+	b = binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint32(b, uint32(m.node)), uint64(m.seq))
+	b = append(append(b, m.chainHash[:]...), m.crashes)
 	return binary.BigEndian.AppendUint32(b, crc32.Checksum(b[start:], castagnoli))
 }
 
@@ -73,46 +73,46 @@ func openCrashMarkers(dir string) (*crashMarkers, error) {
 	return s, nil
 }
 
-func (s *crashMarkers) load() error {
+func (c *crashMarkers) load() error {
 	b := make([]byte, (1+maxCrashMarkers)*crashMarkerSize)
-	if _, err := s.file.ReadAt(b, 0); err != nil && !errors.Is(err, io.EOF) {
+	if _, err := c.file.ReadAt(b, 0); err != nil && !errors.Is(err, io.EOF) {
 		return err
 	}
 	for offset := crashMarkerSize; offset < len(b); offset += crashMarkerSize {
 		if marker, ok := readCrashMarker(b[offset : offset+crashMarkerSize]); ok {
-			s.markers = append(s.markers, marker)
+			c.markers = append(c.markers, marker)
 		}
 	}
 	if last, ok := readCrashMarker(b[:crashMarkerSize]); ok {
-		s.recordCrash(last)
+		c.recordCrash(last)
 	}
-	return s.write()
+	return c.write()
 }
 
 // recordCrash counts one more crash for the marker's mutation. If the list is full, the oldest marker is
 // dropped.
-func (s *crashMarkers) recordCrash(marker crashMarker) {
-	marker.crashes = s.crashes(marker)
-	s.markers = slices.DeleteFunc(s.markers, marker.sameMutation)
+func (c *crashMarkers) recordCrash(marker crashMarker) {
+	marker.crashes = c.crashes(marker)
+	c.markers = slices.DeleteFunc(c.markers, marker.sameMutation)
 	marker.crashes = min(marker.crashes, 254) + 1
-	s.markers = append(s.markers, marker)
-	s.markers = s.markers[max(0, len(s.markers)-maxCrashMarkers):]
+	c.markers = append(c.markers, marker)
+	c.markers = c.markers[max(0, len(c.markers)-maxCrashMarkers):]
 }
 
-func (s *crashMarkers) write() error {
+func (c *crashMarkers) write() error {
 	b := make([]byte, crashMarkerSize, (1+maxCrashMarkers)*crashMarkerSize)
-	for _, marker := range s.markers {
+	for _, marker := range c.markers {
 		b = marker.append(b)
 	}
-	if _, err := s.file.WriteAt(b[:cap(b)], 0); err != nil {
+	if _, err := c.file.WriteAt(b[:cap(b)], 0); err != nil {
 		return err
 	}
-	return s.file.Sync()
+	return c.file.Sync()
 }
 
 // crashes returns how often the dry run of the marker's mutation has crashed this master.
-func (s *crashMarkers) crashes(marker crashMarker) uint8 {
-	for _, other := range s.markers {
+func (c *crashMarkers) crashes(marker crashMarker) uint8 {
+	for _, other := range c.markers {
 		if other.sameMutation(marker) {
 			return other.crashes
 		}
@@ -121,15 +121,15 @@ func (s *crashMarkers) crashes(marker crashMarker) uint8 {
 }
 
 // setInFlight writes marker to the in-flight slot.
-func (s *crashMarkers) setInFlight(marker crashMarker) error {
-	_, err := s.file.WriteAt(marker.append(nil), 0)
+func (c *crashMarkers) setInFlight(marker crashMarker) error {
+	_, err := c.file.WriteAt(marker.append(nil), 0)
 	return err
 }
 
 // clearInFlight clears the in-flight slot.
-func (s *crashMarkers) clearInFlight() error {
-	_, err := s.file.WriteAt(make([]byte, crashMarkerSize), 0)
+func (c *crashMarkers) clearInFlight() error {
+	_, err := c.file.WriteAt(make([]byte, crashMarkerSize), 0)
 	return err
 }
 
-func (s *crashMarkers) close() error { return s.file.Close() }
+func (c *crashMarkers) close() error { return c.file.Close() }

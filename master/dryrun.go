@@ -27,7 +27,7 @@ const (
 	mutationsPerYield = 64
 )
 
-// A dryRunner evaluates mutations on the leader before they are logged, to detect poison mutations.
+// A DryRunner evaluates mutations on the leader before they are logged, to detect poison mutations.
 //
 // Every master evaluates each logged entry, and may replay it at startup. An edit that kills the process,
 // such as by a stack overflow or by exhausting memory, would therefore take down the cluster. (Panics are
@@ -43,7 +43,7 @@ const (
 // poison mutation crashes each master at most poisonAfterCrashes times, wherever it is in a batch.
 //
 // Its methods are safe for concurrent use.
-type dryRunner struct {
+type DryRunner struct {
 	db              *store.DB
 	business        decide.MatchingBusiness
 	membershipCache *syncserver.MembershipCache
@@ -59,28 +59,37 @@ type dryRunner struct {
 	directory    directory
 }
 
-func openDryRunner(
-	dir string, db *store.DB, business decide.MatchingBusiness, membershipCache *syncserver.MembershipCache,
-	log *slog.Logger, fatal func(error),
-) (*dryRunner, error) {
-	s, err := openCrashMarkers(dir)
+// OpenDryRunner returns a DryRunner for the committed state of f. It keeps its crash markers in dir, and calls fatal
+// to end the process. The caller must close it.
+func OpenDryRunner(f *FSM, dir string, cache *syncserver.MembershipCache, fatal func(error)) (*DryRunner, error) {
+	markers, err := openCrashMarkers(dir)
 	if err != nil {
 		return nil, err
 	}
-	for _, marker := range s.markers {
-		log.Warn("this master previously crashed during the dry run of an edit", "node", marker.node, "seq", marker.seq, "times", marker.crashes)
+	for _, m := range markers.markers {
+		f.cfg.Logger.Warn("this master previously crashed during the dry run of an edit",
+			"node", m.node, "seq", m.seq, "times", m.crashes)
 	}
-	return &dryRunner{db: db, business: business, membershipCache: membershipCache, log: log,
-		decide: decide.Decide, timeout: dryRunTimeout, fatal: fatal, crashMarkers: s}, nil
+	return &DryRunner{
+		db:              f.data,
+		business:        f.cfg.Business,
+		membershipCache: cache,
+		log:             f.cfg.Logger,
+		decide:          decide.Decide,
+		timeout:         dryRunTimeout,
+		fatal:           fatal,
+		crashMarkers:    markers,
+	}, nil
 }
 
-func (r *dryRunner) close() error { return r.crashMarkers.close() }
+// Close closes the crash marker file.
+func (r *DryRunner) Close() error { return r.crashMarkers.close() }
 
-// nextEntry dry-runs a submission and returns the part that can be logged as one entry: either all of it,
+// NextEntry dry-runs a submission and returns the part that can be logged as one entry: either all of it,
 // or the mutations up to and including the first poison mutation, which is prefixed with poisonMark or
 // opaqueMark. rest holds the remaining mutations, if any. The error has code unavailable, or forbidden if
 // a mutation arrived with such a prefix. Nothing is changed on error.
-func (r *dryRunner) nextEntry(s syncserver.Submission, receivedMillis int64) (part, rest syncserver.Submission, err error) {
+func (r *DryRunner) NextEntry(s syncserver.Submission, receivedMillis int64) (part, rest syncserver.Submission, err error) {
 	if err := checkUnmarked(s); err != nil {
 		return part, rest, err
 	}
@@ -162,7 +171,7 @@ func (run *dryRun) Record(e crm.EntityID, id crm.RecordID) (*crm.Record, error) 
 }
 
 // prepare loads the inputs, other than records, that the decisions depend on.
-func (r *dryRunner) prepare(tx *store.Tx, run *dryRun) (err error) {
+func (r *DryRunner) prepare(tx *store.Tx, run *dryRun) (err error) {
 	tx.ShareRecords()
 	run.batchView, run.written = newBatchView(tx), map[crm.RecordRef]*crm.Record{}
 	if run.rev, err = tx.Rev(); err != nil {
@@ -188,7 +197,7 @@ func (r *dryRunner) prepare(tx *store.Tx, run *dryRun) (err error) {
 // dryRunMutation dry-runs a mutation and returns the prefix byte to log it with: poisonMark, opaqueMark,
 // or 0 for none. It skips mutations that the FSM will not evaluate, such as duplicates and undecodable
 // ones.
-func (r *dryRunner) dryRunMutation(run *dryRun, raw []byte) (mark byte, err error) {
+func (r *DryRunner) dryRunMutation(run *dryRun, raw []byte) (mark byte, err error) {
 	m, err := readMutation(raw)
 	if err != nil || run.sender == nil || run.sender.removed || m.redacted != nil || m.Seq <= run.senderState.LastSeq {
 		return 0, nil
@@ -216,7 +225,7 @@ func (r *dryRunner) dryRunMutation(run *dryRun, raw []byte) (mark byte, err erro
 
 // evaluate runs apply on a mutation and keeps the written records in run. It ignores the outcome,
 // including panics and store errors, because only the evaluation of the logged entry counts.
-func (r *dryRunner) evaluate(run *dryRun, m *mutation, env decide.Env, apply func(crm.View, *crm.Mutation, decide.Env) (crm.Decision, error)) {
+func (r *DryRunner) evaluate(run *dryRun, m *mutation, env decide.Env, apply func(crm.View, *crm.Mutation, decide.Env) (crm.Decision, error)) {
 	timer := time.AfterFunc(r.timeout, func() {
 		message := fmt.Sprintf("the edit timed out after %v and is blocking all other edits", r.timeout)
 		r.fatal(&crm.Error{Code: crm.CodePoison, Op: "dry-run edits", Item: m.errorItem(), Message: message})

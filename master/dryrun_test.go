@@ -2,7 +2,6 @@ package master
 
 import (
 	"fmt"
-	"log/slog"
 	"os"
 	"path/filepath"
 	"runtime"
@@ -19,6 +18,7 @@ import (
 	"github.com/tradepost-crm/tradepost/crm/rule"
 	"github.com/tradepost-crm/tradepost/store"
 	"github.com/tradepost-crm/tradepost/syncproto/syncserver"
+	"github.com/tradepost-crm/tradepost/test/edittest"
 )
 
 // A crashingLeader simulates a leader that crashes whenever it dry-runs a poison mutation. It has an FSM,
@@ -69,7 +69,7 @@ func (c *crashingLeader) runProcess() (survived bool) {
 	c.runs++
 	ended := make(chan struct{})
 	end := sync.OnceFunc(func() { close(ended) })
-	r, err := openDryRunner(c.dir, c.data, rule.Business{}, &syncserver.MembershipCache{}, slog.New(slog.DiscardHandler), func(err error) {
+	r, err := OpenDryRunner(c.FSM, c.dir, &syncserver.MembershipCache{}, func(err error) {
 		if !c.hangs || crm.CodeOf(err) != crm.CodePoison {
 			c.t.Error(err)
 		}
@@ -79,7 +79,7 @@ func (c *crashingLeader) runProcess() (survived bool) {
 		c.t.Fatal(err)
 	}
 	defer func() {
-		if err := r.close(); err != nil {
+		if err := r.Close(); err != nil {
 			c.t.Error(err)
 		}
 	}()
@@ -97,7 +97,7 @@ func (c *crashingLeader) runProcess() (survived bool) {
 	process.Go(func() {
 		defer end()
 		for len(c.remaining.Mutations) > 0 {
-			part, rest, err := r.nextEntry(c.remaining, 1_700_000_000_000)
+			part, rest, err := r.NextEntry(c.remaining, 1_700_000_000_000)
 			if err != nil {
 				c.t.Error(err)
 				return
@@ -144,10 +144,10 @@ func TestDryRun_RejectsMutationsThatHang(t *testing.T) {
 func (c *crashingLeader) checkRejectsPoison(t *testing.T, poison []crm.Seq) {
 	t.Helper()
 	const n = 40
-	w := firstWriter()
+	w := edittest.FirstWriter()
 	c.remaining = syncserver.Submission{Node: 1, Incarnation: 1, FirstSeq: 1}
 	for i := range n {
-		c.remaining.Mutations = append(c.remaining.Mutations, w.mutation(territoryOp(fmt.Sprint("t", i+1))))
+		c.remaining.Mutations = append(c.remaining.Mutations, w.Mutation(edittest.TerritoryOp(fmt.Sprint("t", i+1))))
 	}
 	before := c.rev
 	for !c.runProcess() {
@@ -176,9 +176,9 @@ func (c *crashingLeader) checkRejectsPoison(t *testing.T, poison []crm.Seq) {
 // crash marker, and no other mutation gets one.
 func TestDryRun_TimedOutDecisionKeepsCrashMarker(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c, w := newCrashingLeader(t), firstWriter()
+		c, w := newCrashingLeader(t), edittest.FirstWriter()
 		var ended atomic.Int32 // written by the timer's goroutine
-		r, err := openDryRunner(c.dir, c.data, rule.Business{}, &syncserver.MembershipCache{}, slog.New(slog.DiscardHandler), func(error) { ended.Add(1) })
+		r, err := OpenDryRunner(c.FSM, c.dir, &syncserver.MembershipCache{}, func(error) { ended.Add(1) })
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -186,16 +186,16 @@ func TestDryRun_TimedOutDecisionKeepsCrashMarker(t *testing.T) {
 			time.Sleep(dryRunTimeout + time.Second)
 			return decide.Decide(v, m, e)
 		}
-		s := syncserver.Submission{Node: 1, Incarnation: 1, FirstSeq: 1, Mutations: [][]byte{w.mutation(territoryOp("a")), w.mutation(territoryOp("b"))}}
+		s := syncserver.Submission{Node: 1, Incarnation: 1, FirstSeq: 1, Mutations: [][]byte{w.Mutation(edittest.TerritoryOp("a")), w.Mutation(edittest.TerritoryOp("b"))}}
 		for range 2 {
-			_, _, err := r.nextEntry(s, 1)
+			_, _, err := r.NextEntry(s, 1)
 			wantCode(t, err, crm.CodeUnavailable)
 			s.FirstSeq, s.Mutations = 2, s.Mutations[len(s.Mutations)-1:]
 		}
 		if n := ended.Load(); n != 1 {
 			t.Errorf("the process was ended %d times", n)
 		}
-		if err := r.close(); err != nil {
+		if err := r.Close(); err != nil {
 			t.Fatal(err)
 		}
 		k, err := openCrashMarkers(c.dir)
@@ -251,8 +251,8 @@ func (c *crashingLeader) reviews(t *testing.T) (out []*crm.Record) {
 // An edit is not rejected after a single crash during its dry run.
 func TestDryRun_ToleratesOneCrash(t *testing.T) {
 	c := newCrashingLeader(t, 2)
-	w := firstWriter()
-	mutations := [][]byte{w.mutation(territoryOp("a")), w.mutation(territoryOp("b")), w.mutation(territoryOp("c"))}
+	w := edittest.FirstWriter()
+	mutations := [][]byte{w.Mutation(edittest.TerritoryOp("a")), w.Mutation(edittest.TerritoryOp("b")), w.Mutation(edittest.TerritoryOp("c"))}
 	c.remaining = syncserver.Submission{Node: 1, Incarnation: 1, FirstSeq: 1, Mutations: mutations}
 	if c.runProcess() {
 		t.Fatal("the first run survived, want a crash")
@@ -269,22 +269,22 @@ func TestDryRun_ToleratesOneCrash(t *testing.T) {
 // A mutation's dry run sees the records written by earlier mutations in the submission.
 func TestDryRun_SeesEarlierWrites(t *testing.T) {
 	c := newCrashingLeader(t)
-	w := firstWriter()
-	op := territoryOp("a")
+	w := edittest.FirstWriter()
+	op := edittest.TerritoryOp("a")
 	patch := crm.Op{Kind: crm.OpPatch, Entity: op.Entity, Record: op.Record, Cells: []crm.Input{{Field: crm.TerritoryName, Value: crm.TextValue("A")}}}
-	s := syncserver.Submission{Node: 1, Incarnation: 1, FirstSeq: 1, Mutations: [][]byte{w.mutation(op), w.mutation(patch)}}
-	r, err := openDryRunner(c.dir, c.data, rule.Business{}, &syncserver.MembershipCache{}, slog.New(slog.DiscardHandler), func(err error) { c.t.Error(err) })
+	s := syncserver.Submission{Node: 1, Incarnation: 1, FirstSeq: 1, Mutations: [][]byte{w.Mutation(op), w.Mutation(patch)}}
+	r, err := OpenDryRunner(c.FSM, c.dir, &syncserver.MembershipCache{}, func(err error) { c.t.Error(err) })
 	if err != nil {
 		t.Fatal(err)
 	}
-	defer r.close()
+	defer r.Close()
 	var got []crm.OutcomeKind
 	r.decide = func(v crm.View, m *crm.Mutation, e decide.Env) (crm.Decision, error) {
 		dec, err := decide.Decide(v, m, e)
 		got = append(got, dec.Outcome.Kind)
 		return dec, err
 	}
-	if _, _, err := r.nextEntry(s, 1); err != nil {
+	if _, _, err := r.NextEntry(s, 1); err != nil {
 		t.Fatal(err)
 	}
 	if len(got) != 2 || slices.Contains(got, crm.Rejected) {
@@ -295,17 +295,17 @@ func TestDryRun_SeesEarlierWrites(t *testing.T) {
 // Evaluation recovers from panics, so a mutation that panics is logged and evaluated as usual.
 func TestDryRun_PanicIsNotACrash(t *testing.T) {
 	c := newCrashingLeader(t)
-	r, err := openDryRunner(c.dir, c.data, rule.Business{}, &syncserver.MembershipCache{}, slog.New(slog.DiscardHandler), func(err error) { c.t.Error(err) })
+	r, err := OpenDryRunner(c.FSM, c.dir, &syncserver.MembershipCache{}, func(err error) { c.t.Error(err) })
 	if err != nil {
 		t.Fatal(err)
 	}
 	r.decide = func(crm.View, *crm.Mutation, decide.Env) (crm.Decision, error) { panic("a bug") }
-	s := syncserver.Submission{Node: 1, Incarnation: 1, FirstSeq: 1, Mutations: [][]byte{firstWriter().mutation(territoryOp("a"))}}
-	part, rest, err := r.nextEntry(s, 1)
+	s := syncserver.Submission{Node: 1, Incarnation: 1, FirstSeq: 1, Mutations: [][]byte{edittest.FirstWriter().Mutation(edittest.TerritoryOp("a"))}}
+	part, rest, err := r.NextEntry(s, 1)
 	if err != nil || len(part.Mutations) != 1 || len(rest.Mutations) != 0 || part.Mutations[0][0] >= opaqueMark {
 		t.Errorf("got part %v, rest %v, error %v; want one unmarked mutation and no rest", part, rest, err)
 	}
-	if err := r.close(); err != nil {
+	if err := r.Close(); err != nil {
 		t.Fatal(err)
 	}
 	k, err := openCrashMarkers(c.dir)
@@ -321,14 +321,14 @@ func TestDryRun_PanicIsNotACrash(t *testing.T) {
 // Only the leader may mark an edit as poison.
 func TestDryRun_RejectsPremarkedMutations(t *testing.T) {
 	c := newCrashingLeader(t)
-	r, err := openDryRunner(c.dir, c.data, rule.Business{}, &syncserver.MembershipCache{}, slog.New(slog.DiscardHandler), func(err error) { c.t.Error(err) })
+	r, err := OpenDryRunner(c.FSM, c.dir, &syncserver.MembershipCache{}, func(err error) { c.t.Error(err) })
 	if err != nil {
 		t.Fatal(err)
 	}
-	defer r.close()
+	defer r.Close()
 	for _, mark := range []byte{poisonMark, opaqueMark} {
-		raw := append([]byte{mark}, firstWriter().mutation(territoryOp("a"))...)
-		_, _, err = r.nextEntry(syncserver.Submission{Node: 1, Incarnation: 1, FirstSeq: 1, Mutations: [][]byte{raw}}, 1)
+		raw := append([]byte{mark}, edittest.FirstWriter().Mutation(edittest.TerritoryOp("a"))...)
+		_, _, err = r.NextEntry(syncserver.Submission{Node: 1, Incarnation: 1, FirstSeq: 1, Mutations: [][]byte{raw}}, 1)
 		wantCode(t, err, crm.CodeForbidden)
 	}
 }
@@ -336,7 +336,7 @@ func TestDryRun_RejectsPremarkedMutations(t *testing.T) {
 // An edit whose values cannot safely be listed is rejected without them, and its bytes are stored.
 func TestFSM_RejectsBarePoison(t *testing.T) {
 	c := newCrashingLeader(t, 1)
-	raw := firstWriter().mutation(territoryOp("a"))
+	raw := edittest.FirstWriter().Mutation(edittest.TerritoryOp("a"))
 	d := c.applyOnBoth(PushEntry{Node: 1, Incarnation: 1, Mutations: [][]byte{append([]byte{opaqueMark}, raw...)}})
 	if len(d) != 1 || d[0].Kind != crm.Rejected || d[0].Code != crm.CodePoison {
 		t.Fatalf("got %+v, want one poison rejection", d)
@@ -408,43 +408,43 @@ func TestCrashMarkers_SurviveRestart(t *testing.T) {
 func BenchmarkSubmission(b *testing.B) {
 	for _, withDryRun := range []bool{false, true} {
 		b.Run(fmt.Sprintf("dryrun=%t", withDryRun), func(b *testing.B) {
-			fsm, err := OpenFSM(FSMConfig{Business: rule.Business{},
+			f, err := OpenFSM(FSMConfig{Business: rule.Business{},
 				Path: filepath.Join(b.TempDir(), "master.db"), Store: store.Options{NoSync: true}})
 			if err != nil {
 				b.Fatal(err)
 			}
-			defer fsm.Close()
-			fsm.Apply(1, 1, mustEncode(b, TimelineEntry{Timeline: 7, Cluster: "c1", Node: 1, ReceivedMillis: 1000, Site: "hq"}))
-			if err := fsm.Flush(); err != nil {
+			defer f.Close()
+			f.Apply(1, 1, mustEncode(b, TimelineEntry{Timeline: 7, Cluster: "c1", Node: 1, ReceivedMillis: 1000, Site: "hq"}))
+			if err := f.Flush(); err != nil {
 				b.Fatal(err)
 			}
-			r, err := openDryRunner(b.TempDir(), fsm.DB(), rule.Business{}, &syncserver.MembershipCache{}, slog.New(slog.DiscardHandler), func(err error) { b.Error(err) })
+			r, err := OpenDryRunner(f, b.TempDir(), &syncserver.MembershipCache{}, func(err error) { b.Error(err) })
 			if err != nil {
 				b.Fatal(err)
 			}
-			defer r.close()
-			w, index := firstWriter(), uint64(1)
+			defer r.Close()
+			w, index := edittest.FirstWriter(), uint64(1)
 			for b.Loop() {
-				s := syncserver.Submission{Node: 1, Incarnation: 1, FirstSeq: w.seq + 1}
+				s := syncserver.Submission{Node: 1, Incarnation: 1, FirstSeq: w.Seq + 1}
 				for range 64 {
-					createToken := createOp(crm.EntityJoinToken, map[crm.FieldID]crm.Value{
-						crm.JoinTokenID:   crm.TextValue(fmt.Sprint("t", w.seq)),
+					createToken := edittest.CreateOp(crm.EntityJoinToken, map[crm.FieldID]crm.Value{
+						crm.JoinTokenID:   crm.TextValue(fmt.Sprint("t", w.Seq)),
 						crm.JoinTokenSite: crm.TextValue("hq"),
 						crm.JoinTokenRole: crm.ChoiceValue("replica"),
 					})
-					s.Mutations = append(s.Mutations, w.mutation(createToken))
+					s.Mutations = append(s.Mutations, w.Mutation(createToken))
 				}
 				if withDryRun {
-					if s, _, err = r.nextEntry(s, 1_700_000_000_000); err != nil {
+					if s, _, err = r.NextEntry(s, 1_700_000_000_000); err != nil {
 						b.Fatal(err)
 					}
 				}
 				index++
-				if v := fsm.Apply(index, 1, mustEncode(b, PushOf(s, 1_700_000_000_000))); v.Err != nil {
+				if v := f.Apply(index, 1, mustEncode(b, PushOf(s, 1_700_000_000_000))); v.Err != nil {
 					b.Fatal(v.Err)
 				}
 				if index%16 == 0 {
-					if err := fsm.Flush(); err != nil {
+					if err := f.Flush(); err != nil {
 						b.Fatal(err)
 					}
 				}

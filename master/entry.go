@@ -163,7 +163,7 @@ func DecodeEntry(b []byte) (Entry, error) {
 	if len(b) < 5 || len(b) > MaxEntry {
 		return nil, fmt.Errorf("%w: %d bytes", errCorruptEntry, len(b))
 	}
-	if !checksumValid(b) {
+	if !ChecksumValid(b) {
 		return nil, fmt.Errorf("%w: %w: checksum", errCorruptEntry, raftlog.ErrCorrupt)
 	}
 	body := b[:len(b)-4]
@@ -178,8 +178,8 @@ func DecodeEntry(b []byte) (Entry, error) {
 	return e, nil
 }
 
-// checksumValid reports whether an encoded entry matches its checksum.
-func checksumValid(b []byte) bool {
+// ChecksumValid reports whether an encoded entry matches its checksum.
+func ChecksumValid(b []byte) bool {
 	return len(b) > 4 && crc32.Checksum(b[:len(b)-4], castagnoli) == binary.BigEndian.Uint32(b[len(b)-4:])
 }
 
@@ -351,7 +351,7 @@ func (r *entryReader) atMost(limit uint64) uint64 {
 
 func (r *entryReader) node() crm.NodeID { return crm.NodeID(r.atMost(1<<32 - 1)) }
 func (r *entryReader) rev() crm.Rev     { return crm.Rev(r.atMost(uint64(crm.Pending) - 1)) }
-func (r *entryReader) millis() int64    { return int64(r.atMost(maxMillis)) }
+func (r *entryReader) millis() int64    { return int64(r.atMost(MaxMillis)) }
 
 // nonzeroMillis reads a Unix millisecond timestamp that must not be 0.
 func (r *entryReader) nonzeroMillis() int64 {

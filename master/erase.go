@@ -14,92 +14,85 @@ import (
 // data.
 const keyErasedRev = "tradepost/erased"
 
-// CompactAndScrub erases from this master's files all data up to rev that has since been overwritten or
-// deleted. It truncates the Raft log, whose entries contain user data, and overwrites free space in the
-// database. Masters that lag behind the truncation point receive a snapshot instead. It does nothing if
-// rev was already erased. Calls must not overlap. An error with code unavailable means that the caller
-// should retry later.
-func (m *Master) CompactAndScrub(ctx context.Context, rev crm.Rev) error {
-	return m.raftNode.compactAndScrub(ctx, rev)
-}
-
-func (l *raftNode) compactAndScrub(ctx context.Context, rev crm.Rev) error {
-	erasedRev, err := stableUint64(l.log, keyErasedRev)
+// CompactAndScrub erases the overwritten and deleted data up to rev from the log, the seed copy and the database.
+// Calls must not overlap. An error with code unavailable means that the caller should retry later.
+func (rn *raftNode) CompactAndScrub(ctx context.Context, rev crm.Rev) error {
+	erasedRev, err := stableUint64(rn.log, keyErasedRev)
 	if err != nil || erasedRev >= uint64(rev) {
 		return err
 	}
-	if err := l.waitRev(ctx, rev); err != nil {
+	if err := rn.WaitRev(ctx, rev); err != nil {
 		return err
 	}
-	at := l.fsm.published().at.index
-	if l.truncatedToRev < rev { // skipped when only the wipe is being retried: truncating again would drop entries that followers need
-		if err := l.ensureEntryAfter(ctx, at); err != nil {
+	at := rn.fsm.Applied()
+	if rn.truncatedToRev < rev { // skipped when only the wipe is being retried: truncating again would drop entries that followers need
+		if err := rn.ensureEntryAfter(ctx, at); err != nil {
 			return err
 		}
-		if err := l.truncateLog(at); err != nil {
+		if err := rn.truncateLog(at); err != nil {
 			return err
 		}
-		l.truncatedToRev = rev
+		rn.truncatedToRev = rev
 	}
-	l.seeds.drop()
-	if err := l.data.Wipe(ctx); err != nil {
+	rn.seeds.drop()
+	if err := rn.data.Wipe(ctx); err != nil {
 		return err
 	}
-	return l.log.SetUint64([]byte(keyErasedRev), uint64(rev))
+	return rn.log.SetUint64([]byte(keyErasedRev), uint64(rev))
 }
 
 // ensureEntryAfter makes sure that the log has an entry after index, because Raft's log must never be
 // empty. If necessary, it asks the leader to append a checkpoint entry.
-func (l *raftNode) ensureEntryAfter(ctx context.Context, index uint64) error {
-	last, err := l.log.LastIndex()
+func (rn *raftNode) ensureEntryAfter(ctx context.Context, index uint64) error {
+	last, err := rn.log.LastIndex()
 	if err != nil || last > index {
 		return err
 	}
 	ctx, cancel := context.WithTimeout(ctx, proposeTimeout)
 	defer cancel()
-	_, addr, self := l.leader()
+	_, addr, self := rn.Leader()
 	switch {
 	case self:
-		_, _, err = l.propose(ctx, StateEntry{})
+		_, _, err = rn.Propose(ctx, StateEntry{})
 	case addr == "":
-		err = l.retryEraseError("no cluster leader")
+		err = rn.retryEraseError("no cluster leader")
 	default:
-		err = l.forward(ctx, addr, StateEntry{})
+		err = rn.Forward(ctx, addr, StateEntry{})
 	}
 	if err != nil {
 		return err
 	}
-	return l.fsm.wait(ctx, "the next entry", func(p published) bool { return p.at.index > index })
+	return rn.fsm.wait(ctx, "the next entry", func(p State) bool { return p.Applied.Index > index })
 }
 
 // truncateLog drops the entries up to index from the log, and removes their bytes from its files.
-func (l *raftNode) truncateLog(index uint64) error {
-	last, err := l.log.LastIndex()
+func (rn *raftNode) truncateLog(index uint64) error {
+	last, err := rn.log.LastIndex()
 	if err != nil {
 		return err
 	}
-	original := l.raft.ReloadableConfig()
+	original := rn.raft.ReloadableConfig()
 	truncating := original
 	truncating.TrailingLogs = last - index
-	if err := l.raft.ReloadConfig(truncating); err != nil {
+	if err := rn.raft.ReloadConfig(truncating); err != nil {
 		return err
 	}
-	err = l.raft.Snapshot().Error()
-	if err := errors.Join(err, l.raft.ReloadConfig(original)); err != nil {
+	err = rn.raft.Snapshot().Error()
+	if err := errors.Join(err, rn.raft.ReloadConfig(original)); err != nil {
 		return &crm.Error{Code: crm.CodeUnavailable, Op: "truncate the raft log", Message: "will retry", Err: err}
 	}
-	first, err := l.log.FirstIndex()
+	first, err := rn.log.FirstIndex()
 	if err != nil {
 		return err
 	}
 	if first <= index {
-		return l.retryEraseError("the raft log was not truncated")
+		return rn.retryEraseError("the raft log was not truncated")
 	}
-	return raftlog.Compact(l.rawLog)
+	return raftlog.Compact(rn.rawLog)
 }
 
-func (l *raftNode) retryEraseError(reason string) error {
-	return &crm.Error{Code: crm.CodeUnavailable, Op: "erase old data", Item: l.cfg.Dir, Message: reason + "; will retry"}
+func (rn *raftNode) retryEraseError(reason string) error {
+	return &crm.Error{Code: crm.CodeUnavailable, Op: "erase old data", Item: rn.cfg.Dir, Message: reason + "; will retry"}
 }
 
 // stableUint64 reads a number from Raft's stable store. It returns 0 if the key was never set.

@@ -9,15 +9,16 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/tradepost-crm/tradepost/master/raftlog"
+	"github.com/tradepost-crm/tradepost/test/raftfault"
 )
 
 // After a random bit flip in raft-wal, a read returns either the original entry or an error.
 func TestChecksummed_DetectsBitFlips(t *testing.T) {
-	want := &raft.Log{Index: 1, Term: 3, Type: raft.LogCommand, Data: mustEncode(t, TrimEntry{7}), Extensions: []byte("sum")}
+	want := &raft.Log{Index: 1, Term: 3, Type: raft.LogCommand, Data: []byte("command"), Extensions: []byte("sum")}
 	found := 0
 	for n := range uint64(400) {
-		disk := newFaultDisk()
-		base, err := disk.open(nil)
+		disk := raftfault.NewDisk()
+		base, err := disk.Open(nil)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -25,7 +26,7 @@ func TestChecksummed_DetectsBitFlips(t *testing.T) {
 		if err := log.StoreLog(want); err != nil {
 			t.Fatal(err)
 		}
-		disk.flipRandomBit(rand.New(rand.NewPCG(n, 1)))
+		disk.FlipRandomBit(rand.New(rand.NewPCG(n, 1)))
 		var got raft.Log
 		err = log.GetLog(1, &got)
 		got.AppendedAt = want.AppendedAt // not checksummed, and Raft does not act on it

@@ -15,6 +15,9 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/master/raftlog"
 	"github.com/tradepost-crm/tradepost/store"
+	"github.com/tradepost-crm/tradepost/syncproto/syncserver"
+	"github.com/tradepost-crm/tradepost/test/edittest"
+	"github.com/tradepost-crm/tradepost/test/raftfault"
 )
 
 // A faultGroup is a raftGroup with fault-injecting disks and connections, whose masters crash and restart
@@ -22,8 +25,8 @@ import (
 type faultGroup struct {
 	*raftGroup
 	rng               *rand.Rand
-	disks             map[int]*faultDisk
-	injectors         map[int]*faultInjector
+	disks             map[int]*raftfault.Disk
+	injectors         map[int]*raftfault.Injector
 	handledFailures   map[int]int // number of each master's failures already handled
 	releaseStallFuncs map[int]func()
 	workers           []*worker
@@ -42,63 +45,63 @@ type faultOptions struct {
 // newFaultGroup bootstraps three voters and creates three workers, each with its own node ID and record.
 func newFaultGroup(t *testing.T, o faultOptions) *faultGroup {
 	t.Helper()
-	w := &faultGroup{
+	g := &faultGroup{
 		rng:               rand.New(rand.NewPCG(o.seed, 9)),
-		disks:             map[int]*faultDisk{},
-		injectors:         map[int]*faultInjector{},
+		disks:             map[int]*raftfault.Disk{},
+		injectors:         map[int]*raftfault.Injector{},
 		handledFailures:   map[int]int{},
 		releaseStallFuncs: map[int]func(){},
 		live:              map[int]*raftNode{},
 	}
-	w.raftGroup = newRaftGroup(t, 3, func(n int, c *raftNodeConfig) {
-		if w.disks[n] == nil {
-			w.disks[n], w.injectors[n] = newFaultDisk(), newFaultInjector()
+	g.raftGroup = newRaftGroup(t, 3, func(n int, c *raftNodeConfig) {
+		if g.disks[n] == nil {
+			g.disks[n], g.injectors[n] = raftfault.NewDisk(), raftfault.NewInjector()
 		}
-		w.injectors[n].install(c)
-		c.OpenLog = func(string) (raftlog.Store, error) { return w.disks[n].open(c.Fatal) }
+		c.Dial, c.Listen = g.injectors[n].Wrap(c.Dial, c.Listen)
+		c.OpenLog = func(string) (raftlog.Store, error) { return g.disks[n].Open(c.Fatal) }
 		c.CheckpointInterval = time.Second
 		if o.edit != nil {
 			o.edit(n, c)
 		}
 	})
-	for n, l := range w.nodes {
-		w.live[n] = l.raftNode
+	for n, l := range g.nodes {
+		g.live[n] = l.raftNode
 	}
-	admin := &worker{writer: firstWriter()}
+	admin := edittest.FirstWriter()
 	for i := range 3 {
-		w.mustPropose(admin.push(admin.mutation(createOp(crm.EntityNode, map[crm.FieldID]crm.Value{
+		g.mustPropose(pushFrom(admin, admin.Mutation(edittest.CreateOp(crm.EntityNode, map[crm.FieldID]crm.Value{
 			crm.NodeSite: crm.TextValue("hq"), crm.NodeRole: crm.ChoiceValue("master"), crm.NodeStatus: crm.ChoiceValue("active")}))))
-		c := &worker{writer: &writer{node: crm.NodeID(i + 2), incarnation: 1}, revs: map[crm.Seq]crm.Rev{}}
-		w.mustPropose(AdmitEntry{Node: c.node, Nonce: [16]byte{byte(i + 1)}})
-		create := createOp(crm.EntitySite, map[crm.FieldID]crm.Value{crm.SiteName: crm.TextValue(fmt.Sprint("site ", i)), crm.SiteCity: crm.TextValue("0")})
+		c := &worker{Writer: &edittest.Writer{Node: crm.NodeID(i + 2), Incarnation: 1}, revs: map[crm.Seq]crm.Rev{}}
+		g.mustPropose(AdmitEntry{Node: c.Node, Nonce: [16]byte{byte(i + 1)}})
+		create := edittest.CreateOp(crm.EntitySite, map[crm.FieldID]crm.Value{crm.SiteName: crm.TextValue(fmt.Sprint("site ", i)), crm.SiteCity: crm.TextValue("0")})
 		c.record = create.Record
-		w.mustPropose(c.push(c.mutation(create)))
-		w.workers = append(w.workers, c)
+		g.mustPropose(pushFrom(c.Writer, c.Mutation(create)))
+		g.workers = append(g.workers, c)
 	}
-	return w
+	return g
 }
 
 // A worker is a writer that increments a counter in its own record.
 type worker struct {
-	*writer
+	*edittest.Writer
 	record crm.RecordID
 	revs   map[crm.Seq]crm.Rev // revisions of acknowledged edits; 0 for a duplicate
 }
 
 // write commits the next counter value, retrying on any master until it succeeds or ctx ends.
-func (c *worker) write(ctx context.Context, w *faultGroup) error {
-	raw := c.mutation(patch(crm.EntitySite, c.record, crm.SiteCity, crm.TextValue(fmt.Sprint(c.seq+1))))
-	push := c.push(raw)
+func (c *worker) write(ctx context.Context, g *faultGroup) error {
+	raw := c.Mutation(edittest.PatchOp(crm.EntitySite, c.record, crm.SiteCity, crm.TextValue(fmt.Sprint(c.Seq+1))))
+	push := pushFrom(c.Writer, raw)
 	for ctx.Err() == nil {
-		for _, l := range w.candidates() {
+		for _, l := range g.candidates() {
 			attemptCtx, cancel := context.WithTimeout(ctx, 3*time.Second)
-			d, _, err := l.propose(attemptCtx, push)
+			d, _, err := l.Propose(attemptCtx, push)
 			cancel()
 			if err == nil {
 				return c.recordAck(d)
 			}
-			if code := crm.CodeOf(err); !errors.Is(err, errUnknownOutcome) && code != crm.CodeNoLeader && code != crm.CodeUnavailable {
-				return fmt.Errorf("worker %d, edit %d: %w", c.node, c.seq, err)
+			if code := crm.CodeOf(err); !errors.Is(err, syncserver.ErrOutcomeUnknown) && code != crm.CodeNoLeader && code != crm.CodeUnavailable {
+				return fmt.Errorf("worker %d, edit %d: %w", c.Node, c.Seq, err)
 			}
 		}
 		time.Sleep(50 * time.Millisecond)
@@ -108,35 +111,35 @@ func (c *worker) write(ctx context.Context, w *faultGroup) error {
 
 func (c *worker) recordAck(d []MutationResult) error {
 	if len(d) != 1 || d[0].Kind != crm.Accepted || d[0].Gap != 0 || d[0].Fork || d[0].Fenced != 0 {
-		return fmt.Errorf("worker %d, edit %d: unexpected result %+v", c.node, c.seq, d)
+		return fmt.Errorf("worker %d, edit %d: unexpected result %+v", c.Node, c.Seq, d)
 	}
-	c.revs[c.seq] = d[0].Rev
+	c.revs[c.Seq] = d[0].Rev
 	return nil
 }
 
 // candidates returns the running masters, leader first.
-func (w *faultGroup) candidates() (list []*raftNode) {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	for _, n := range slices.Sorted(maps.Keys(w.live)) {
-		if _, _, self := w.live[n].leader(); self {
-			list = append([]*raftNode{w.live[n]}, list...)
+func (g *faultGroup) candidates() (list []*raftNode) {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	for _, n := range slices.Sorted(maps.Keys(g.live)) {
+		if _, _, self := g.live[n].Leader(); self {
+			list = append([]*raftNode{g.live[n]}, list...)
 		} else {
-			list = append(list, w.live[n])
+			list = append(list, g.live[n])
 		}
 	}
 	return list
 }
 
 // startWorkers runs all workers until stop is called. stop waits for them.
-func (w *faultGroup) startWorkers(pause time.Duration) (stop func()) {
+func (g *faultGroup) startWorkers(pause time.Duration) (stop func()) {
 	ctx, cancel := context.WithCancel(context.Background())
 	var wg sync.WaitGroup
-	for _, c := range w.workers {
+	for _, c := range g.workers {
 		wg.Go(func() {
 			for ctx.Err() == nil {
-				if err := c.write(ctx, w); err != nil {
-					w.t.Error(err)
+				if err := c.write(ctx, g); err != nil {
+					g.t.Error(err)
 					return
 				}
 				time.Sleep(pause)
@@ -149,142 +152,130 @@ func (w *faultGroup) startWorkers(pause time.Duration) (stop func()) {
 	})
 }
 
-func (w *faultGroup) running(n int) bool {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	return w.live[n] != nil
+func (g *faultGroup) running(n int) bool {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	return g.live[n] != nil
 }
 
 // crash kills a master's process, which discards uncommitted bbolt changes. If powerLoss is set, it also
 // simulates a power failure, which loses unsynced log writes.
-func (w *faultGroup) crash(n int, powerLoss bool) {
-	if !w.running(n) {
+func (g *faultGroup) crash(n int, powerLoss bool) {
+	if !g.running(n) {
 		return
 	}
-	w.mu.Lock()
-	delete(w.live, n)
-	w.mu.Unlock()
-	l := w.nodes[n]
+	g.mu.Lock()
+	delete(g.live, n)
+	g.mu.Unlock()
+	l := g.nodes[n]
 	l.host.Crash()
-	discardUncommitted(l.raftNode)
-	if w.rng.IntN(2) == 0 {
-		w.disks[n].setWriteError(syscall.EIO) // a stalled write never reaches the disk
+	g.must(l.fsm.Discard())
+	if g.rng.IntN(2) == 0 {
+		g.disks[n].SetWriteError(syscall.EIO) // a stalled write never reaches the disk
 	}
-	close(w.disks[n].processKilled)
-	w.releaseStall(n)
+	close(g.disks[n].ProcessKilled)
+	g.releaseStall(n)
 	l.stop()
-	w.disks[n].setWriteError(nil)
+	g.disks[n].SetWriteError(nil)
 	if powerLoss {
-		w.disks[n].crash(w.rng)
+		g.disks[n].Crash(g.rng)
 	}
-	w.handledFailures[n] = len(l.failures())
-}
-
-func discardUncommitted(l *raftNode) {
-	l.fsm.mu.Lock()
-	defer l.fsm.mu.Unlock()
-	if l.fsm.haltErr == nil {
-		l.fsm.haltErr = errHalted
-	}
-	if l.fsm.tx != nil {
-		l.fsm.tx.Rollback()
-		l.fsm.tx = nil
-	}
+	g.handledFailures[n] = len(l.failures())
 }
 
 // restart starts a master unless it is already running.
-func (w *faultGroup) restart(n int) {
-	if w.running(n) {
+func (g *faultGroup) restart(n int) {
+	if g.running(n) {
 		return
 	}
-	if n == w.corruptNode && w.refusesToStart(n) {
+	if n == g.corruptNode && g.refusesToStart(n) {
 		return
 	}
-	l := w.start(n)
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	w.live[n] = l.raftNode
+	l := g.start(n)
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	g.live[n] = l.raftNode
 }
 
 // refusesToStart reports whether a master refuses to start, as it should with corrupt files.
-func (w *faultGroup) refusesToStart(n int) bool {
-	w.t.Helper()
-	l := w.nodes[n]
+func (g *faultGroup) refusesToStart(n int) bool {
+	g.t.Helper()
+	l := g.nodes[n]
 	l.host = l.host.Revive()
-	node, err := openRaftNode(w.config(l))
+	node, err := openRaftNode(g.config(l))
 	if err == nil {
-		w.must(node.close())
+		g.must(node.Close())
 		l.host.Crash()
 		return false
 	}
-	w.t.Logf("master %d: %v", n, err)
+	g.t.Logf("master %d: %v", n, err)
 	if code := crm.CodeOf(err); code != CodeQuarantined && code != crm.CodeCorrupt {
-		w.t.Errorf("a corrupt master refuses to start with code %q", code)
+		g.t.Errorf("a corrupt master refuses to start with code %q", code)
 	}
 	return true
 }
 
-func (w *faultGroup) releaseStall(n int) {
-	if release := w.releaseStallFuncs[n]; release != nil {
+func (g *faultGroup) releaseStall(n int) {
+	if release := g.releaseStallFuncs[n]; release != nil {
 		release()
-		delete(w.releaseStallFuncs, n)
+		delete(g.releaseStallFuncs, n)
 	}
 }
 
 // crashFailedMasters kills the masters that called Fatal, as a real process would exit.
-func (w *faultGroup) crashFailedMasters() {
-	w.t.Helper()
-	for n, l := range w.nodes {
-		for _, err := range l.failures()[w.handledFailures[n]:] {
-			w.t.Logf("master %d: %v", n, err)
-			if needsQuarantine(err) && n != w.corruptNode {
-				w.t.Errorf("master %d quarantined healthy files: %v", n, err)
+func (g *faultGroup) crashFailedMasters() {
+	g.t.Helper()
+	for n, l := range g.nodes {
+		for _, err := range l.failures()[g.handledFailures[n]:] {
+			g.t.Logf("master %d: %v", n, err)
+			if NeedsQuarantine(err) && n != g.corruptNode {
+				g.t.Errorf("master %d quarantined healthy files: %v", n, err)
 			}
-			w.crash(n, w.rng.IntN(2) == 0)
+			g.crash(n, g.rng.IntN(2) == 0)
 		}
 	}
 }
 
 // healAll clears all faults and starts every master.
-func (w *faultGroup) healAll() {
-	w.t.Helper()
-	w.crashFailedMasters()
-	w.net.HealAll()
-	for n := range w.nodes {
-		w.releaseStall(n)
-		w.disks[n].setWriteError(nil)
-		w.injectors[n].setWriteDelay(0)
-		w.restart(n)
+func (g *faultGroup) healAll() {
+	g.t.Helper()
+	g.crashFailedMasters()
+	g.net.HealAll()
+	for n := range g.nodes {
+		g.releaseStall(n)
+		g.disks[n].SetWriteError(nil)
+		g.injectors[n].SetWriteDelay(0)
+		g.restart(n)
 	}
 }
 
 // check verifies, after the faults are cleared, that the masters have the same state, that every
 // acknowledged edit was applied, and that no edit was applied twice.
-func (w *faultGroup) check(nodes ...int) {
-	w.t.Helper()
-	w.mustCreateTerritories(firstWriter().catchUp(w), 1, fmt.Sprint("calm at ", time.Now().UnixNano()))
-	w.mustAgree(nodes...)
+func (g *faultGroup) check(nodes ...int) {
+	g.t.Helper()
+	g.mustCreateTerritories(g.catchUp(edittest.FirstWriter()), 1, fmt.Sprint("calm at ", time.Now().UnixNano()))
+	g.mustAgree(nodes...)
 	for _, n := range nodes {
-		w.checkNode(n)
+		g.checkNode(n)
 	}
 }
 
 // catchUp moves the writer to its node's last committed sequence number.
-func (c *writer) catchUp(w *faultGroup) *writer {
-	w.t.Helper()
-	w.waitFor("a leader that knows the first node", func() bool {
-		return w.leader().db().View(func(tx *store.Tx) error {
-			st, _, err := tx.Node(c.node)
-			c.seq, c.prevHash = st.LastSeq, st.LastHash
+func (g *faultGroup) catchUp(c *edittest.Writer) *edittest.Writer {
+	g.t.Helper()
+	g.waitFor("a leader that knows the first node", func() bool {
+		return g.leader().DB().View(func(tx *store.Tx) error {
+			st, _, err := tx.Node(c.Node)
+			c.Seq, c.PrevHash = st.LastSeq, st.LastHash
 			return err
 		}) == nil
 	})
 	return c
 }
 
-func (w *faultGroup) checkNode(n int) {
-	w.t.Helper()
-	err := w.nodes[n].db().View(func(tx *store.Tx) error {
+func (g *faultGroup) checkNode(n int) {
+	g.t.Helper()
+	err := g.nodes[n].DB().View(func(tx *store.Tx) error {
 		head, err := tx.Rev()
 		if err != nil {
 			return err
@@ -297,20 +288,20 @@ func (w *faultGroup) checkNode(n int) {
 			decided += crm.Rev(st.LastSeq)
 		}
 		if head != decided {
-			w.t.Errorf("master %d is at rev %d, but its nodes' sequence numbers add up to %d", n, head, decided)
+			g.t.Errorf("master %d is at rev %d, but its nodes' sequence numbers add up to %d", n, head, decided)
 		}
-		return w.checkWorkers(tx, n)
+		return g.checkWorkers(tx, n)
 	})
 	if err != nil {
-		w.t.Error(err)
+		g.t.Error(err)
 	}
 }
 
-func (w *faultGroup) checkWorkers(tx *store.Tx, n int) error {
-	w.t.Helper()
+func (g *faultGroup) checkWorkers(tx *store.Tx, n int) error {
+	g.t.Helper()
 	nodeByRev := map[crm.Rev]crm.NodeID{}
-	for _, c := range w.workers {
-		st, _, err := tx.Node(c.node)
+	for _, c := range g.workers {
+		st, _, err := tx.Node(c.Node)
 		if err != nil {
 			return err
 		}
@@ -319,84 +310,84 @@ func (w *faultGroup) checkWorkers(tx *store.Tx, n int) error {
 			return err
 		}
 		if got := rec.Value(crm.SiteCity).Str(); st.LastSeq > 1 && got != fmt.Sprint(st.LastSeq) {
-			w.t.Errorf("master %d: worker %d counted to %s in %d edits", n, c.node, got, st.LastSeq)
+			g.t.Errorf("master %d: worker %d counted to %s in %d edits", n, c.Node, got, st.LastSeq)
 		}
 		var last crm.Rev
 		for _, seq := range slices.Sorted(maps.Keys(c.revs)) {
 			rev := c.revs[seq]
 			if seq > st.LastSeq {
-				w.t.Errorf("master %d lacks edit %d of worker %d, which was acknowledged", n, seq, c.node)
+				g.t.Errorf("master %d lacks edit %d of worker %d, which was acknowledged", n, seq, c.Node)
 			}
 			if other := nodeByRev[rev]; rev != 0 && (other != 0 || rev <= last) {
-				w.t.Errorf("edit %d of worker %d was acknowledged as rev %d, after %d; worker %d has it too", seq, c.node, rev, last, other)
+				g.t.Errorf("edit %d of worker %d was acknowledged as rev %d, after %d; worker %d has it too", seq, c.Node, rev, last, other)
 			}
-			nodeByRev[rev], last = c.node, max(last, rev)
+			nodeByRev[rev], last = c.Node, max(last, rev)
 		}
 	}
 	return nil
 }
 
 // injectRandomFault injects one random network, disk or process fault, or clears one.
-func (w *faultGroup) injectRandomFault() {
+func (g *faultGroup) injectRandomFault() {
 	cities := []string{"Frankfurt", "Paris", "Amsterdam"}
-	n := w.rng.IntN(3) + 1
+	n := g.rng.IntN(3) + 1
 	a, b := cities[n-1], cities[n%3]
-	switch w.rng.IntN(16) {
+	switch g.rng.IntN(16) {
 	case 0:
-		w.must(w.net.Cut(a, b))
+		g.must(g.net.Cut(a, b))
 	case 1:
-		w.must(w.net.CutOneWay(a, b))
+		g.must(g.net.CutOneWay(a, b))
 	case 2:
-		w.must(w.net.Isolate(a))
+		g.must(g.net.Isolate(a))
 	case 3, 4, 5:
-		w.net.HealAll()
+		g.net.HealAll()
 	case 6:
-		w.injectors[n].breakConnections(w.rng)
+		g.injectors[n].BreakConnections(g.rng)
 	case 7:
-		w.injectors[n].makeHalfOpen()
+		g.injectors[n].MakeHalfOpen()
 	case 8:
-		w.injectors[n].setWriteDelay(time.Duration(w.rng.IntN(400)) * time.Millisecond)
+		g.injectors[n].SetWriteDelay(time.Duration(g.rng.IntN(400)) * time.Millisecond)
 	case 9:
-		w.injectors[n].setWriteDelay(0)
+		g.injectors[n].SetWriteDelay(0)
 	case 10:
-		if w.running(n) && w.releaseStallFuncs[n] == nil {
-			w.releaseStallFuncs[n] = w.disks[n].stall()
+		if g.running(n) && g.releaseStallFuncs[n] == nil {
+			g.releaseStallFuncs[n] = g.disks[n].Stall()
 		}
 	case 11:
-		w.releaseStall(n)
+		g.releaseStall(n)
 	case 12:
-		w.crash(n, w.rng.IntN(2) == 0)
+		g.crash(n, g.rng.IntN(2) == 0)
 	case 13:
-		w.restart(n)
+		g.restart(n)
 	case 14:
-		if w.running(n) {
-			w.disks[n].setWriteError(syscall.EIO)
+		if g.running(n) {
+			g.disks[n].SetWriteError(syscall.EIO)
 		}
 	case 15:
-		w.tryTransferLeadership(n)
+		g.tryTransferLeadership(n)
 	}
 }
 
 // tryTransferLeadership asks a master to transfer leadership. A failure is logged and does not fail the
 // test.
-func (w *faultGroup) tryTransferLeadership(n int) {
-	w.mu.Lock()
-	l := w.live[n]
-	w.mu.Unlock()
+func (g *faultGroup) tryTransferLeadership(n int) {
+	g.mu.Lock()
+	l := g.live[n]
+	g.mu.Unlock()
 	if l == nil {
 		return
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), 3*time.Second)
 	defer cancel()
-	if err := l.transferLeadership(ctx, ""); err != nil {
-		w.t.Logf("master %d: %v", n, err)
+	if err := l.TransferLeadership(ctx, ""); err != nil {
+		g.t.Logf("master %d: %v", n, err)
 	}
 }
 
-func (w *faultGroup) must(err error) {
-	w.t.Helper()
+func (g *faultGroup) must(err error) {
+	g.t.Helper()
 	if err != nil {
-		w.t.Fatal(err)
+		g.t.Fatal(err)
 	}
 }
 

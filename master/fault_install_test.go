@@ -30,20 +30,20 @@ func logWithEntries(t *testing.T, first, last, term uint64) *raftlog.Checksummed
 // Replacing the database and dropping the old log are separate steps, and a crash can happen between them.
 func TestInstall_ACrashBeforeTheLogIsDropped(t *testing.T) {
 	for name, x := range map[string]struct {
-		marker, at position
+		marker, at Position
 		last       uint64 // expected last index
 		term       uint64 // expected Raft term
 	}{
-		"no install in progress":    {at: position{12, 2}, last: 15, term: 2},
-		"database replaced":         {marker: position{12, 3}, at: position{12, 3}, last: 0, term: 3},
-		"database not replaced yet": {marker: position{40, 3}, at: position{12, 2}, last: 15, term: 2},
+		"no install in progress":    {at: Position{12, 2}, last: 15, term: 2},
+		"database replaced":         {marker: Position{12, 3}, at: Position{12, 3}, last: 0, term: 3},
+		"database not replaced yet": {marker: Position{40, 3}, at: Position{12, 2}, last: 15, term: 2},
 	} {
 		t.Run(name, func(t *testing.T) {
 			dir := t.TempDir()
 			if err := os.Mkdir(filepath.Join(dir, "raft"), 0o700); err != nil {
 				t.Fatal(err)
 			}
-			if x.marker.index > 0 {
+			if x.marker.Index > 0 {
 				if err := writeInstallMarker(dir, x.marker); err != nil {
 					t.Fatal(err)
 				}
@@ -57,7 +57,7 @@ func TestInstall_ACrashBeforeTheLogIsDropped(t *testing.T) {
 			if err := errors.Join(err1, err2); err != nil || last != x.last || term != x.term {
 				t.Errorf("the log ends at %d in term %d, want %d in %d, %v", last, term, x.last, x.term, err)
 			}
-			if marker, err := readInstallMarker(dir); err != nil || marker.index != 0 {
+			if marker, err := readInstallMarker(dir); err != nil || marker.Index != 0 {
 				t.Errorf("the install marker still exists: %v, %v", marker, err)
 			}
 			if err := checkLog(log, x.at); err != nil {
@@ -77,7 +77,7 @@ func TestInstall_IgnoresTornMarker(t *testing.T) {
 		t.Fatal(err)
 	}
 	log := logWithEntries(t, 1, 3, 1)
-	if err := finishInstall(dir, log, position{2, 1}); err != nil {
+	if err := finishInstall(dir, log, Position{2, 1}); err != nil {
 		t.Fatal(err)
 	}
 	if last, err := log.LastIndex(); last != 3 || err != nil {
@@ -92,21 +92,21 @@ func TestCheckLog_RejectsLogThatDoesNotMatchDatabase(t *testing.T) {
 	}
 	for name, x := range map[string]struct {
 		log  raftlog.Store
-		at   position
+		at   Position
 		want error
 	}{
-		"a new directory":                        {logWithEntries(t, 0, 0, 0), position{}, nil},
-		"log extends past the database":          {logWithEntries(t, 1, 9, 2), position{7, 2}, nil},
-		"log ends at the applied index":          {logWithEntries(t, 1, 9, 2), position{9, 2}, nil},
-		"log starts after the applied index":     {logWithEntries(t, 5, 9, 2), position{4, 2}, nil},
-		"no log, in a known term":                {logWithEntries(t, 0, 0, 2), position{4, 2}, nil},
-		"no log and no term":                     {logWithEntries(t, 0, 0, 0), position{4, 2}, raftlog.ErrCorrupt},
-		"a gap":                                  {logWithEntries(t, 6, 9, 2), position{4, 2}, raftlog.ErrCorrupt},
-		"a log that lost applied entries":        {logWithEntries(t, 1, 6, 2), position{7, 2}, raftlog.ErrCorrupt},
-		"different term at the applied index":    {logWithEntries(t, 1, 9, 3), position{7, 2}, errDiverged},
-		"corrupt unapplied entry":                {corrupt, position{7, 2}, raftlog.ErrCorrupt},
-		"corrupt entry at the applied index":     {corrupt, position{8, 2}, raftlog.ErrCorrupt},
-		"corrupt entry before the applied index": {corrupt, position{9, 2}, nil},
+		"a new directory":                        {logWithEntries(t, 0, 0, 0), Position{}, nil},
+		"log extends past the database":          {logWithEntries(t, 1, 9, 2), Position{7, 2}, nil},
+		"log ends at the applied index":          {logWithEntries(t, 1, 9, 2), Position{9, 2}, nil},
+		"log starts after the applied index":     {logWithEntries(t, 5, 9, 2), Position{4, 2}, nil},
+		"no log, in a known term":                {logWithEntries(t, 0, 0, 2), Position{4, 2}, nil},
+		"no log and no term":                     {logWithEntries(t, 0, 0, 0), Position{4, 2}, raftlog.ErrCorrupt},
+		"a gap":                                  {logWithEntries(t, 6, 9, 2), Position{4, 2}, raftlog.ErrCorrupt},
+		"a log that lost applied entries":        {logWithEntries(t, 1, 6, 2), Position{7, 2}, raftlog.ErrCorrupt},
+		"different term at the applied index":    {logWithEntries(t, 1, 9, 3), Position{7, 2}, ErrDiverged},
+		"corrupt unapplied entry":                {corrupt, Position{7, 2}, raftlog.ErrCorrupt},
+		"corrupt entry at the applied index":     {corrupt, Position{8, 2}, raftlog.ErrCorrupt},
+		"corrupt entry before the applied index": {corrupt, Position{9, 2}, nil},
 	} {
 		if err := checkLog(x.log, x.at); !errors.Is(err, x.want) {
 			t.Errorf("%s: %v", name, err)

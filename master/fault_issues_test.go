@@ -39,39 +39,40 @@ func TestIssue695_DivergedMasterStops(t *testing.T) {
 
 func stopDivergedMaster(t *testing.T, onLeader, log bool) {
 	const interval = 10 * time.Second
-	w := newFaultGroup(t, faultOptions{edit: func(_ int, c *raftNodeConfig) { c.CheckpointInterval = interval }})
-	diverged := w.leader()
+	g := newFaultGroup(t, faultOptions{edit: func(_ int, c *raftNodeConfig) { c.CheckpointInterval = interval }})
+	diverged := g.leader()
 	if !onLeader {
-		diverged = w.nodes[diverged.n%3+1]
+		diverged = g.nodes[diverged.n%3+1]
 	}
-	w.converge(1, 2, 3)
+	g.converge(1, 2, 3)
 	since := time.Now()
 	if !log {
 		tamper(t, diverged)
 	} else {
 		var once sync.Once
 		other := mustEncode(t, TrimEntry{1})
-		w.disks[diverged.n].setEntryModifier(func(l *raft.Log) {
-			if l.Type == raft.LogCommand && l.Data[0] == kindPush {
+		g.disks[diverged.n].SetEntryModifier(func(l *raft.Log) {
+			e, _ := DecodeEntry(l.Data) // nil for the entries of Raft itself
+			if _, isPush := e.(PushEntry); isPush {
 				once.Do(func() { l.Data = other })
 			}
 		})
 	}
-	stop := w.startWorkers(200 * time.Millisecond)
+	stop := g.startWorkers(200 * time.Millisecond)
 	defer stop()
-	w.waitFor("the diverged master to stop", func() bool { return len(diverged.failures()) > 0 })
+	g.waitFor("the diverged master to stop", func() bool { return len(diverged.failures()) > 0 })
 	if took := time.Since(since); took > interval+2*pollTick+pollTimeout {
 		t.Errorf("it took %v to find the difference; masters compare every %v", took, interval)
 	}
-	w.waitFor("another leader", func() bool {
-		id, _, self := diverged.leader()
+	g.waitFor("another leader", func() bool {
+		id, _, self := diverged.Leader()
 		return !self && id != "" && id != diverged.cfg.ID
 	})
-	w.wantQuarantined(diverged.n)
+	g.wantQuarantined(diverged.n)
 	time.Sleep(2 * interval)
 	stop()
 	var others []int
-	for n, l := range w.nodes {
+	for n, l := range g.nodes {
 		if errs := l.failures(); n != diverged.n {
 			others = append(others, n)
 			if len(errs) > 0 {
@@ -79,27 +80,27 @@ func stopDivergedMaster(t *testing.T, onLeader, log bool) {
 			}
 		}
 	}
-	delete(w.nodes, diverged.n)
-	w.check(others...)
+	delete(g.nodes, diverged.n)
+	g.check(others...)
 }
 
 // wantQuarantined kills a quarantined master and checks that it keeps its files and refuses to restart.
-func (w *faultGroup) wantQuarantined(n int) {
-	w.t.Helper()
-	l := w.nodes[n]
-	if errs := l.failures(); len(errs) != 1 || !needsQuarantine(errs[0]) {
-		w.t.Fatalf("master %d stopped with %v, want one quarantine error", n, errs)
+func (g *faultGroup) wantQuarantined(n int) {
+	g.t.Helper()
+	l := g.nodes[n]
+	if errs := l.failures(); len(errs) != 1 || !NeedsQuarantine(errs[0]) {
+		g.t.Fatalf("master %d stopped with %v, want one quarantine error", n, errs)
 	}
-	w.crash(n, true)
+	g.crash(n, true)
 	l.host = l.host.Revive()
 	for range 2 {
-		_, err := openRaftNode(w.config(l))
-		if crm.CodeOf(err) != CodeQuarantined || !strings.Contains(err.Error(), fmt.Sprintf("operator raft remove-peer %s`", serverID(crm.NodeID(n)))) {
-			w.t.Errorf("restart of master %d: got %v, want a quarantine error", n, err)
+		_, err := openRaftNode(g.config(l))
+		if crm.CodeOf(err) != CodeQuarantined || !strings.Contains(err.Error(), fmt.Sprintf("operator raft remove-peer %s`", ServerID(crm.NodeID(n)))) {
+			g.t.Errorf("restart of master %d: got %v, want a quarantine error", n, err)
 		}
 	}
 	if _, err := os.Stat(l.dir + "/master.db"); err != nil {
-		w.t.Error(err)
+		g.t.Error(err)
 	}
 }
 
@@ -107,49 +108,49 @@ func (w *faultGroup) wantQuarantined(n int) {
 // until the watchdog stops it.
 func TestIssue503_LeaderWithStalledDiskStops(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		w := newFaultGroup(t, faultOptions{})
-		old := w.leader()
-		w.releaseStallFuncs[old.n] = w.disks[old.n].stall()
+		g := newFaultGroup(t, faultOptions{})
+		old := g.leader()
+		g.releaseStallFuncs[old.n] = g.disks[old.n].Stall()
 		start := time.Now()
-		worker, done := w.workers[0], make(chan error, 1)
-		go func() { done <- worker.write(context.Background(), w) }()
+		worker, done := g.workers[0], make(chan error, 1)
+		go func() { done <- worker.write(context.Background(), g) }()
 		time.Sleep(old.cfg.DiskStallTimeout - time.Second)
-		for n, l := range w.nodes {
-			if id, _, _ := l.leader(); id != old.cfg.ID {
+		for n, l := range g.nodes {
+			if id, _, _ := l.Leader(); id != old.cfg.ID {
 				t.Errorf("after %v master %d follows %q: issue 503 no longer reproduces", time.Since(start), n, id)
 			}
 		}
-		w.waitFor("the watchdog", func() bool { return len(old.failures()) > 0 })
+		g.waitFor("the watchdog", func() bool { return len(old.failures()) > 0 })
 		if took := time.Since(start); took > old.cfg.DiskStallTimeout+handoverTimeout+time.Second {
 			t.Errorf("the watchdog took %v", took)
 		}
-		w.crashFailedMasters()
+		g.crashFailedMasters()
 		if err := <-done; err != nil {
 			t.Error(err)
 		}
 		if took := time.Since(start); took > 20*time.Second {
 			t.Errorf("the proposal was decided after %v", took)
 		}
-		w.healAll()
-		w.check(1, 2, 3)
+		g.healAll()
+		g.check(1, 2, 3)
 	})
 }
 
 // A stalled database commit does not block Raft, so the leader can transfer leadership before it stops.
 func TestIssue503_StalledCommitTransfersLeadership(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		w := newFaultGroup(t, faultOptions{})
-		old := w.leader()
+		g := newFaultGroup(t, faultOptions{})
+		old := g.leader()
 		done := old.watch.watch("a commit that hangs")
 		defer done()
-		w.waitFor("another leader", func() bool {
-			id, _, _ := old.leader()
+		g.waitFor("another leader", func() bool {
+			id, _, _ := old.Leader()
 			return id != "" && id != old.cfg.ID
 		})
-		w.waitFor("the old leader to stop", func() bool { return len(old.failures()) > 0 })
-		w.crashFailedMasters()
-		w.healAll()
-		w.check(1, 2, 3)
+		g.waitFor("the old leader to stop", func() bool { return len(old.failures()) > 0 })
+		g.crashFailedMasters()
+		g.healAll()
+		g.check(1, 2, 3)
 	})
 }
 
@@ -157,54 +158,54 @@ func TestIssue503_StalledCommitTransfersLeadership(t *testing.T) {
 // deadlocks in issue 612, is disabled.
 func TestIssue612_AFollowerIsNeverWedged(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		w := newFaultGroup(t, faultOptions{})
-		leader := w.leader()
+		g := newFaultGroup(t, faultOptions{})
+		leader := g.leader()
 		n := leader.n%3 + 1
-		peerID, peerAddr := serverID(crm.NodeID(n)), raft.ServerAddress(raftAddress(n))
+		peerID, peerAddr := ServerID(crm.NodeID(n)), raft.ServerAddress(raftAddress(n))
 		if _, err := leader.transport.AppendEntriesPipeline(peerID, peerAddr); err != raft.ErrPipelineReplicationNotSupported {
 			t.Errorf("AppendEntriesPipeline: got %v, want ErrPipelineReplicationNotSupported", err)
 		}
-		stop := w.startWorkers(20 * time.Millisecond)
+		stop := g.startWorkers(20 * time.Millisecond)
 		defer stop()
 		for name, do := range map[string]func(){
 			"a disk that hangs": func() {
-				release := w.disks[n].stall()
+				release := g.disks[n].Stall()
 				time.Sleep(5 * time.Second)
 				release()
 			},
 			"a write that fails": func() {
-				w.disks[n].setWriteError(syscall.EIO)
-				w.waitFor("the follower to end", func() bool { return len(w.nodes[n].failures()) > w.handledFailures[n] })
-				w.crashFailedMasters()
-				w.restart(n)
+				g.disks[n].SetWriteError(syscall.EIO)
+				g.waitFor("the follower to end", func() bool { return len(g.nodes[n].failures()) > g.handledFailures[n] })
+				g.crashFailedMasters()
+				g.restart(n)
 			},
-			"connections that break": func() { w.injectors[n].breakConnections(w.rng) },
+			"connections that break": func() { g.injectors[n].BreakConnections(g.rng) },
 			"half-open connections": func() {
-				w.injectors[n].makeHalfOpen()
+				g.injectors[n].MakeHalfOpen()
 				time.Sleep(rpcTimeout)
 			},
 			"a crash": func() {
-				w.crash(n, true)
+				g.crash(n, true)
 				time.Sleep(5 * time.Second)
-				w.restart(n)
+				g.restart(n)
 			},
 			"a one-way partition": func() {
-				w.must(w.net.CutOneWay(city(n), city(leader.n)))
+				g.must(g.net.CutOneWay(city(n), city(leader.n)))
 				time.Sleep(3 * time.Second)
-				w.net.HealAll()
+				g.net.HealAll()
 			},
 		} {
 			do()
-			head := leader.evaluated()
-			w.waitFor("the follower to catch up after "+name, func() bool { return w.nodes[n].head() > head })
-			if _, _, self := leader.leader(); !self {
+			head := leader.Evaluated()
+			g.waitFor("the follower to catch up after "+name, func() bool { return g.nodes[n].Head() > head })
+			if _, _, self := leader.Leader(); !self {
 				t.Errorf("%s on a follower caused a leader change", name)
-				leader = w.leader()
+				leader = g.leader()
 			}
 		}
 		stop()
-		w.healAll()
-		w.check(1, 2, 3)
+		g.healAll()
+		g.check(1, 2, 3)
 	})
 }
 
@@ -222,12 +223,12 @@ func TestIssue697_SnapshotOntoDivergedLog(t *testing.T) {
 
 func snapshotOntoDivergedLog(t *testing.T, longerLog bool) {
 	var installed counter
-	w := newFaultGroup(t, faultOptions{edit: func(_ int, c *raftNodeConfig) {
+	g := newFaultGroup(t, faultOptions{edit: func(_ int, c *raftNodeConfig) {
 		useShortLog(c)
 		c.Observe.Snapshot = func(string, time.Duration) { installed.add(1) }
 	}})
-	old := w.leader()
-	w.must(w.net.Isolate(city(old.n)))
+	old := g.leader()
+	g.must(g.net.Isolate(city(old.n)))
 	uncommitted := 20
 	if longerLog {
 		uncommitted = 400
@@ -237,56 +238,56 @@ func snapshotOntoDivergedLog(t *testing.T, longerLog bool) {
 		proposals.Go(func() {
 			ctx, cancel := context.WithTimeout(context.Background(), time.Second)
 			defer cancel()
-			if _, _, err := old.propose(ctx, FreezeEntry{Node: 3, Reason: fmt.Sprint(i)}); err == nil {
+			if _, _, err := old.Propose(ctx, FreezeEntry{Node: 3, Reason: fmt.Sprint(i)}); err == nil {
 				t.Error("a leader without a quorum committed an entry")
 			}
 		})
 	}
 	proposals.Wait()
-	w.waitFor("another leader", func() bool {
-		for n, l := range w.nodes {
-			if _, _, self := l.leader(); self && n != old.n {
+	g.waitFor("another leader", func() bool {
+		for n, l := range g.nodes {
+			if _, _, self := l.Leader(); self && n != old.n {
 				return true
 			}
 		}
 		return false
 	})
 	last, err := old.log.LastIndex()
-	w.must(err)
-	w.mu.Lock()
-	delete(w.live, old.n) // keep the workers from sending to it
-	w.mu.Unlock()
+	g.must(err)
+	g.mu.Lock()
+	delete(g.live, old.n) // keep the workers from sending to it
+	g.mu.Unlock()
 	for range 60 {
-		for _, c := range w.workers {
-			w.must(c.write(t.Context(), w))
+		for _, c := range g.workers {
+			g.must(c.write(t.Context(), g))
 		}
 	}
 	time.Sleep(5 * time.Second) // two snapshot intervals
 	// The new leader sent entries into the partition before it compacted its log. If the network
 	// still held them, they would truncate the old log before the snapshot arrives.
 	time.Sleep(simnet.DefaultStallTimeout)
-	w.mu.Lock()
-	w.live[old.n] = old.raftNode
-	w.mu.Unlock()
+	g.mu.Lock()
+	g.live[old.n] = old.raftNode
+	g.mu.Unlock()
 	before := installed.value()
-	w.net.HealAll()
-	next := w.leader()
+	g.net.HealAll()
+	next := g.leader()
 	first, err := next.log.FirstIndex()
-	w.must(err)
+	g.must(err)
 	end, err := next.log.LastIndex()
-	w.must(err)
+	g.must(err)
 	if first <= last-uint64(uncommitted) || longerLog != (last > end) {
 		t.Fatalf("the old log ends at %d, the others' goes from %d to %d", last, first, end)
 	}
 	if longerLog {
-		w.waitFor("the old leader to stop", func() bool { return len(old.failures()) > 0 })
-		if err := old.failures()[0]; needsQuarantine(err) || !strings.Contains(err.Error(), "restart this master") {
+		g.waitFor("the old leader to stop", func() bool { return len(old.failures()) > 0 })
+		if err := old.failures()[0]; NeedsQuarantine(err) || !strings.Contains(err.Error(), "restart this master") {
 			t.Errorf("master stopped with unexpected error: %v", err)
 		}
-		w.crashFailedMasters()
-		w.restart(old.n)
+		g.crashFailedMasters()
+		g.restart(old.n)
 	}
-	w.check(1, 2, 3)
+	g.check(1, 2, 3)
 	if errs := old.failures(); !longerLog && len(errs) > 0 {
 		t.Errorf("the old leader failed: %v", errs)
 	}

@@ -20,6 +20,8 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/master/raftlog"
 	"github.com/tradepost-crm/tradepost/store"
+	"github.com/tradepost-crm/tradepost/test/edittest"
+	"github.com/tradepost-crm/tradepost/test/raftfault"
 )
 
 var porcupineOps = flags.Int("porcupine-ops", 4000, "number of operations in each consistency test history")
@@ -233,8 +235,8 @@ func (h *history) report(t *testing.T) {
 type faultCluster struct {
 	*testCluster
 	rng               *rand.Rand
-	disks             map[int]*faultDisk
-	injectors         map[int]*faultInjector
+	disks             map[int]*raftfault.Disk
+	injectors         map[int]*raftfault.Injector
 	releaseStallFuncs map[int]func()
 	records           []crm.RecordID
 	forceLocalReads   bool // serve all reads from local state
@@ -251,22 +253,22 @@ const (
 func newFaultCluster(t *testing.T, seed uint64) *faultCluster {
 	r := &faultCluster{
 		rng:               rand.New(rand.NewPCG(seed, 17)),
-		disks:             map[int]*faultDisk{},
-		injectors:         map[int]*faultInjector{},
+		disks:             map[int]*raftfault.Disk{},
+		injectors:         map[int]*raftfault.Injector{},
 		releaseStallFuncs: map[int]func(){},
 	}
 	r.testCluster = newTestCluster(t, 3, func(n int, c *Config) {
 		if r.disks[n] == nil {
-			r.disks[n], r.injectors[n] = newFaultDisk(), newFaultInjector()
+			r.disks[n], r.injectors[n] = raftfault.NewDisk(), raftfault.NewInjector()
 		}
 		fatal := c.Fatal
 		c.tune = func(l *raftNodeConfig) {
-			r.injectors[n].install(l)
-			l.OpenLog = func(string) (raftlog.Store, error) { return r.disks[n].open(func(error) {}) }
+			l.Dial, l.Listen = r.injectors[n].Wrap(l.Dial, l.Listen)
+			l.OpenLog = func(string) (raftlog.Store, error) { return r.disks[n].Open(func(error) {}) }
 		}
 		c.Fatal = func(err error) {
 			t.Logf("master %d: %v", n, err)
-			if needsQuarantine(err) {
+			if NeedsQuarantine(err) {
 				t.Errorf("master %d quarantined healthy files: %v", n, err)
 			}
 			if fatal != nil {
@@ -370,7 +372,7 @@ func (c *client) runRandomOp() {
 func (c *client) write(ctx context.Context, m *Master, v clientOp) {
 	c.writes++
 	v.level, v.value = levelWrite, fmt.Sprintf("%d by %d", c.writes, c.n)
-	rename := patch(entityAccount, c.r.records[v.record], accountName, crm.TextValue(v.value))
+	rename := edittest.PatchOp(entityAccount, c.r.records[v.record], accountName, crm.TextValue(v.value))
 	got, err := m.Commit(ctx, crm.Request{Actor: "client", Intent: "test", Ops: []crm.Op{rename}})
 	v.ret, v.endedAt = c.h.tick.Add(1), time.Now()
 	switch code := crm.CodeOf(err); {
@@ -443,7 +445,7 @@ func (r *faultCluster) injectRandomFault(h *history) {
 		{"heal", r.net.HealAll},
 		{"heal", r.net.HealAll},
 		{"pause", func() { // delays its traffic and blocks its main loop on the disk, so a leader does not notice that it was replaced
-			release := r.disks[n].stall()
+			release := r.disks[n].Stall()
 			r.must(r.net.Isolate(a))
 			time.Sleep(time.Duration(r.rng.IntN(7000)) * time.Millisecond)
 			r.net.HealAll()
@@ -460,11 +462,11 @@ func (r *faultCluster) injectRandomFault(h *history) {
 				_ = m.TransferLeader(ctx, "") // fails without a quorum; the clients check the result
 			}
 		}},
-		{"drop", func() { r.injectors[n].breakConnections(r.rng) }},
-		{"silence", func() { r.injectors[n].makeHalfOpen() }},
+		{"drop", func() { r.injectors[n].BreakConnections(r.rng) }},
+		{"silence", func() { r.injectors[n].MakeHalfOpen() }},
 		{"stall", func() {
 			if !m.dead && r.releaseStallFuncs[n] == nil {
-				r.releaseStallFuncs[n] = r.disks[n].stall()
+				r.releaseStallFuncs[n] = r.disks[n].Stall()
 			}
 		}},
 		{"release", func() { r.releaseStall(n) }},
@@ -506,11 +508,11 @@ func (r *faultCluster) crash(m *testMaster) {
 	r.mu.Unlock()
 	m.crashed.Store(true)
 	m.host.Crash()
-	discardUncommitted(m.raftNode)
-	close(r.disks[n].processKilled)
+	r.must(m.raftNode.FSM().Discard())
+	close(r.disks[n].ProcessKilled)
 	r.releaseStall(n)
 	r.kill(m)
-	r.disks[n].crash(r.rng)
+	r.disks[n].Crash(r.rng)
 }
 
 func (r *faultCluster) restart(m *testMaster) {
@@ -526,7 +528,7 @@ func (r *faultCluster) restart(m *testMaster) {
 // crashFailedMasters crashes the masters that have called Fatal, as a real process would exit.
 func (r *faultCluster) crashFailedMasters() {
 	for _, m := range r.masters {
-		if !m.dead && m.raftNode.stopped.Load() {
+		if !m.dead && m.raftNode.Stopped() {
 			r.crash(m)
 		}
 	}

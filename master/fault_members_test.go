@@ -74,9 +74,9 @@ func (load *workload) check(masters ...*testMaster) {
 	if len(load.created) < 20 {
 		t.Errorf("only %d edits were made, too few for a meaningful test", len(load.created))
 	}
-	head := load.r.leader().raftNode.evaluated()
+	head := load.r.leader().raftNode.Evaluated()
 	for _, m := range masters {
-		load.r.waitFor("the last edit to replicate", func() bool { return m.raftNode.head() >= head })
+		load.r.waitFor("the last edit to replicate", func() bool { return m.raftNode.Head() >= head })
 		load.r.read(m, func(tx *store.Tx) error {
 			if n, err := tx.Count(entityAccount); n != len(load.created) || err != nil {
 				t.Errorf("master %d has %d accounts, %d were made, %v", m.node, n, len(load.created), err)
@@ -102,7 +102,7 @@ func TestTransfer_UnderLoad(t *testing.T) {
 			if to.Leading() {
 				to = r.masters[(i+1)%3]
 			}
-			if err := r.leader().TransferLeader(t.Context(), string(serverID(to.node))); err != nil {
+			if err := r.leader().TransferLeader(t.Context(), string(ServerID(to.node))); err != nil {
 				t.Error(err)
 			}
 			r.waitFor("the leadership transfer", to.Leading)
@@ -143,16 +143,16 @@ func TestMembers_ADeadVoterIsReplacedUnderLoad(t *testing.T) {
 			}
 			return ids
 		}
-		want := []string{string(serverID(rest[0].node)), string(serverID(rest[1].node)), "node-4"}
+		want := []string{string(ServerID(rest[0].node)), string(ServerID(rest[1].node)), "node-4"}
 		if got := voters(); !slices.Equal(got, want) {
 			t.Errorf("voters %v, want %v", got, want)
 		}
 		load.stop()
-		term := r.leader().raftNode.raft.CurrentTerm()
+		term := r.leader().raftNode.Term()
 		r.mayFail = true
 		r.start(dead, int(dead.node))
 		time.Sleep(time.Minute)
-		if now := r.leader().raftNode.raft.CurrentTerm(); now != term {
+		if now := r.leader().raftNode.Term(); now != term {
 			t.Errorf("the removed master changed the term from %d to %d", term, now)
 		}
 		if got := voters(); !slices.Equal(got, want) {
@@ -172,7 +172,7 @@ func (r *testCluster) addVoter(n int) *testMaster {
 	m := r.joinMaster(n)
 	r.waitFor(fmt.Sprintf("master %d to vote", n), func() bool {
 		peers, err := r.leader().ListPeers(r.t.Context())
-		return err == nil && slices.ContainsFunc(peers, func(p Peer) bool { return p.ID == string(serverID(crm.NodeID(n))) && p.Suffrage == "voter" })
+		return err == nil && slices.ContainsFunc(peers, func(p Peer) bool { return p.ID == string(ServerID(crm.NodeID(n))) && p.Suffrage == "voter" })
 	})
 	return m
 }

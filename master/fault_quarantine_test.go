@@ -17,64 +17,65 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/master/raftlog"
 	"github.com/tradepost-crm/tradepost/store"
+	"github.com/tradepost-crm/tradepost/test/edittest"
 )
 
 // Under load, a quarantined leader transfers leadership and stops, and an operator can replace it.
 func TestQuarantine_LeaderStopsAndIsReplaced(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var reported counter
-		w := newFaultGroup(t, faultOptions{edit: func(_ int, c *raftNodeConfig) {
+		g := newFaultGroup(t, faultOptions{edit: func(_ int, c *raftNodeConfig) {
 			c.Observe.Quarantined = func(error) { reported.add(1) }
 		}})
-		stop := w.startWorkers(50 * time.Millisecond)
+		stop := g.startWorkers(50 * time.Millisecond)
 		defer stop()
-		old := w.leader()
+		old := g.leader()
 		for range 3 {
-			old.quarantine(errors.New("a scrub found a damaged page"))
+			old.Quarantine(errors.New("a scrub found a damaged page"))
 		}
-		w.waitFor("another leader", func() bool {
-			id, _, _ := old.leader()
+		g.waitFor("another leader", func() bool {
+			id, _, _ := old.Leader()
 			return id != "" && id != old.cfg.ID
 		})
-		w.waitFor("the master to stop", func() bool { return len(old.failures()) > 0 })
+		g.waitFor("the master to stop", func() bool { return len(old.failures()) > 0 })
 		if reported.value() != 1 {
 			t.Errorf("quarantine was reported %d times, want 1", reported.value())
 		}
-		w.wantQuarantined(old.n)
+		g.wantQuarantined(old.n)
 
-		w.start(4)
+		g.start(4)
 		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 		defer cancel()
-		leader := w.leader()
-		w.must(leader.removeServer(ctx, serverID(crm.NodeID(old.n))))
-		w.must(leader.addNonvoter(ctx, serverID(4), raftAddress(4)))
-		w.must(leader.addVoter(ctx, serverID(4), raftAddress(4)))
+		leader := g.leader()
+		g.must(leader.RemoveServer(ctx, ServerID(crm.NodeID(old.n))))
+		g.must(leader.AddNonvoter(ctx, ServerID(4), raftAddress(4)))
+		g.must(leader.AddVoter(ctx, ServerID(4), raftAddress(4)))
 		time.Sleep(10 * time.Second)
 		stop()
 		var nodes []int
-		for n := range w.nodes {
+		for n := range g.nodes {
 			if n != old.n {
 				nodes = append(nodes, n)
 			}
 		}
-		delete(w.nodes, old.n)
-		w.check(nodes...)
+		delete(g.nodes, old.n)
+		g.check(nodes...)
 	})
 }
 
 // Corruption that is found right after another fatal error still quarantines the master.
 func TestQuarantine_RecordedAfterAnotherFailure(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		w := newFaultGroup(t, faultOptions{})
-		l := w.leader()
-		l.raftNode.fatal(errors.New("a disk that hangs"))
-		l.quarantine(errors.New("a disk that ignores fsync"))
-		w.waitFor("the master to stop", func() bool { return len(l.failures()) > 0 })
+		g := newFaultGroup(t, faultOptions{})
+		l := g.leader()
+		l.raftNode.Fail(errors.New("a disk that hangs"))
+		l.Quarantine(errors.New("a disk that ignores fsync"))
+		g.waitFor("the master to stop", func() bool { return len(l.failures()) > 0 })
 		synctest.Wait()
 		if err := l.checkQuarantine(); crm.CodeOf(err) != CodeQuarantined {
 			t.Errorf("checkQuarantine() = %v, want a quarantine error", err)
 		}
-		w.crashFailedMasters()
+		g.crashFailedMasters()
 	})
 }
 
@@ -131,27 +132,27 @@ func TestVerifier_FindsAFlippedBit(t *testing.T) {
 
 func findTheFlippedBit(t *testing.T, onLeader bool) {
 	var verified, quarantines counter
-	w := newRaftGroup(t, 3, onDisk(func(_ int, c *raftNodeConfig) {
+	g := newRaftGroup(t, 3, onDisk(func(_ int, c *raftNodeConfig) {
 		c.Observe.Verified = func() { verified.add(1) }
 		c.Observe.Quarantined = func(error) { quarantines.add(1) }
 	}))
-	c := firstWriter()
-	w.mustCreateTerritories(c, 3, "sound")
-	w.waitFor("each master to verify", func() bool { return verified.value() >= 3 })
-	bad := w.leader()
+	c := edittest.FirstWriter()
+	g.mustCreateTerritories(c, 3, "sound")
+	g.waitFor("each master to verify", func() bool { return verified.value() >= 3 })
+	bad := g.leader()
 	if !onLeader {
-		bad = w.nodes[bad.n%3+1]
+		bad = g.nodes[bad.n%3+1]
 	}
-	w.mustCreateTerritories(c, 1, "fragile")
+	g.mustCreateTerritories(c, 1, "fragile")
 	flipBitInWAL(t, bad, "fragile-0")
-	w.waitFor("the corruption to be detected", func() bool { return len(bad.failures()) > 0 })
+	g.waitFor("the corruption to be detected", func() bool { return len(bad.failures()) > 0 })
 	if err := bad.failures()[0]; !errors.Is(err, raftlog.ErrCorrupt) {
 		t.Errorf("master stopped with unexpected error: %v", err)
 	}
-	w.kill(bad)
-	w.mustCreateTerritories(c, 3, "after")
+	g.kill(bad)
+	g.mustCreateTerritories(c, 3, "after")
 	time.Sleep(time.Minute)
-	for n, l := range w.nodes {
+	for n, l := range g.nodes {
 		if errs := l.failures(); n != bad.n && len(errs) > 0 {
 			t.Errorf("healthy master %d failed: %v", n, errs)
 		}
@@ -160,7 +161,7 @@ func findTheFlippedBit(t *testing.T, onLeader bool) {
 		t.Errorf("%d masters are quarantined, want 1", quarantines.value())
 	}
 	bad.host = bad.host.Revive()
-	if _, err := openRaftNode(w.config(bad)); crm.CodeOf(err) != CodeQuarantined {
+	if _, err := openRaftNode(g.config(bad)); crm.CodeOf(err) != CodeQuarantined {
 		t.Errorf("restart: got %v, want a quarantine error", err)
 	}
 }
@@ -169,36 +170,36 @@ func findTheFlippedBit(t *testing.T, onLeader bool) {
 func TestVerifier_IgnoresTruncatedEntries(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var verified counter
-		w := newFaultGroup(t, faultOptions{edit: func(_ int, c *raftNodeConfig) {
+		g := newFaultGroup(t, faultOptions{edit: func(_ int, c *raftNodeConfig) {
 			c.CheckpointInterval = time.Hour
 			c.Observe.Verified = func() { verified.add(1) }
 		}})
 		for round := range 6 {
 			before := verified.value()
-			w.mustPropose(StateEntry{})
-			w.waitFor("all to verify", func() bool { return verified.value() >= before+3 })
-			old := w.leader()
-			w.must(w.net.Isolate(city(old.n)))
+			g.mustPropose(StateEntry{})
+			g.waitFor("all to verify", func() bool { return verified.value() >= before+3 })
+			old := g.leader()
+			g.must(g.net.Isolate(city(old.n)))
 			var proposals sync.WaitGroup
 			for i := range 6 {
 				proposals.Go(func() {
 					ctx, cancel := context.WithTimeout(context.Background(), time.Second)
 					defer cancel()
 					if i == 3 && round%2 == 0 {
-						old.propose(ctx, StateEntry{}) // a checkpoint that is never replicated
+						old.Propose(ctx, StateEntry{}) // a checkpoint that is never replicated
 					} else {
-						old.propose(ctx, FreezeEntry{Node: 9, Reason: fmt.Sprint(i)})
+						old.Propose(ctx, FreezeEntry{Node: 9, Reason: fmt.Sprint(i)})
 					}
 				})
 			}
 			proposals.Wait()
-			w.waitFor("the old leader to step down", func() bool { return old.raft.State() != raft.Leader })
-			w.must(w.workers[0].write(t.Context(), w))
-			w.net.HealAll()
-			w.must(w.workers[0].write(t.Context(), w))
+			g.waitFor("the old leader to step down", func() bool { return old.raft.State() != raft.Leader })
+			g.must(g.workers[0].write(t.Context(), g))
+			g.net.HealAll()
+			g.must(g.workers[0].write(t.Context(), g))
 		}
-		w.crashFailedMasters()
-		w.check(1, 2, 3)
+		g.crashFailedMasters()
+		g.check(1, 2, 3)
 	})
 }
 
@@ -206,31 +207,31 @@ func TestVerifier_IgnoresTruncatedEntries(t *testing.T) {
 // detects that before sending it, and the next leader sends an intact copy.
 func TestGuardedLog_LeaderDoesNotReplicateCorruption(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		w := newRaftGroup(t, 3, onDisk(nil))
-		c := firstWriter()
-		old := w.leader()
-		offline := w.nodes[old.n%3+1]
-		w.kill(offline)
-		w.mustCreateTerritories(c, 1, "fragile")
+		g := newRaftGroup(t, 3, onDisk(nil))
+		c := edittest.FirstWriter()
+		old := g.leader()
+		offline := g.nodes[old.n%3+1]
+		g.kill(offline)
+		g.mustCreateTerritories(c, 1, "fragile")
 		for i := range 300 { // more than Raft's log cache holds
-			w.mustCreateTerritories(c, 1, fmt.Sprint("more-", i))
+			g.mustCreateTerritories(c, 1, fmt.Sprint("more-", i))
 		}
 		time.Sleep(20 * time.Second)
 		flipBitInWAL(t, old, "fragile-0")
-		w.start(offline.n)
-		w.waitFor("the leader to detect the corruption", func() bool { return len(old.failures()) > 0 })
+		g.start(offline.n)
+		g.waitFor("the leader to detect the corruption", func() bool { return len(old.failures()) > 0 })
 		if err := old.failures()[0]; !errors.Is(err, raftlog.ErrCorrupt) {
 			t.Errorf("master stopped with unexpected error: %v", err)
 		}
-		w.kill(old)
-		delete(w.nodes, old.n)
+		g.kill(old)
+		delete(g.nodes, old.n)
 		var rest []int
-		for n := range w.nodes {
+		for n := range g.nodes {
 			rest = append(rest, n)
 		}
-		w.mustCreateTerritories(c, 1, "after")
-		w.mustAgree(rest...)
-		for n, l := range w.nodes {
+		g.mustCreateTerritories(c, 1, "after")
+		g.mustAgree(rest...)
+		for n, l := range g.nodes {
 			if errs := l.failures(); len(errs) > 0 {
 				t.Errorf("healthy master %d failed: %v", n, errs)
 			}
@@ -247,7 +248,7 @@ func TestGuardedLog_RejectsCorruptEntryFromLeader(t *testing.T) {
 			Store:    raftlog.MemoryStore{InmemStore: raft.NewInmemStore()},
 			cfg:      raftNodeConfig{}.withDefaults(),
 			watch:    &watchdog{timeout: time.Minute},
-			applied:  func() position { return position{} },
+			applied:  func() Position { return Position{} },
 			isLeader: func() bool { return onLeader },
 			fatal:    func(err error) { fatal = append(fatal, err) },
 		}
@@ -273,46 +274,46 @@ func TestGuardedLog_RejectsCorruptEntryFromLeader(t *testing.T) {
 // data.
 func TestGuardedLog_NeverReplacesAppliedEntries(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		w := newFaultGroup(t, faultOptions{})
-		first := w.nodes[1]
-		if old := w.leader(); old.n != 1 {
-			w.must(old.transferLeadership(t.Context(), serverID(1)))
-			w.waitFor("master 1 to become leader", func() bool { _, _, self := first.leader(); return self })
+		g := newFaultGroup(t, faultOptions{})
+		first := g.nodes[1]
+		if old := g.leader(); old.n != 1 {
+			g.must(old.TransferLeadership(t.Context(), ServerID(1)))
+			g.waitFor("master 1 to become leader", func() bool { _, _, self := first.Leader(); return self })
 		}
-		w.converge(1, 2, 3)
-		dbPath := filepath.Join(w.nodes[2].dir, "master.db")
+		g.converge(1, 2, 3)
+		dbPath := filepath.Join(g.nodes[2].dir, "master.db")
 		var old bytes.Buffer
-		w.must(w.nodes[2].fsm.ViewCopy(func(tx *store.Tx) error { _, err := tx.WriteTo(&old); return err }))
-		w.disks[2].ignoreSync(true)
-		w.crash(3, false)
+		g.must(g.nodes[2].fsm.ViewCopy(func(tx *store.Tx) error { _, err := tx.WriteTo(&old); return err }))
+		g.disks[2].IgnoreSync(true)
+		g.crash(3, false)
 		for range 3 {
-			w.must(w.workers[0].write(t.Context(), w))
+			g.must(g.workers[0].write(t.Context(), g))
 		}
-		head := first.evaluated()
-		w.waitFor("the records to be committed", func() bool { return first.head() == head })
-		w.must(w.net.Isolate(city(1)))
-		w.crash(2, true)
-		w.disks[2].ignoreSync(false)
-		w.must(os.WriteFile(dbPath, old.Bytes(), 0o600)) // with the newer database, the master would detect that its log lost entries
-		w.restart(2)
-		w.restart(3)
-		w.waitFor("masters 2 and 3 to elect a leader", func() bool {
+		head := first.Evaluated()
+		g.waitFor("the records to be committed", func() bool { return first.Head() == head })
+		g.must(g.net.Isolate(city(1)))
+		g.crash(2, true)
+		g.disks[2].IgnoreSync(false)
+		g.must(os.WriteFile(dbPath, old.Bytes(), 0o600)) // with the newer database, the master would detect that its log lost entries
+		g.restart(2)
+		g.restart(3)
+		g.waitFor("masters 2 and 3 to elect a leader", func() bool {
 			for _, n := range []int{2, 3} {
-				if _, _, self := w.nodes[n].leader(); self {
-					_, _, err := w.nodes[n].propose(t.Context(), FreezeEntry{Node: 3, Reason: "something else"})
+				if _, _, self := g.nodes[n].Leader(); self {
+					_, _, err := g.nodes[n].Propose(t.Context(), FreezeEntry{Node: 3, Reason: "something else"})
 					return err == nil
 				}
 			}
 			return false
 		})
-		w.net.HealAll()
-		w.waitFor("master 1 to stop", func() bool { return len(first.failures()) > 0 })
-		if err := first.failures()[0]; !errors.Is(err, errDiverged) {
+		g.net.HealAll()
+		g.waitFor("master 1 to stop", func() bool { return len(first.failures()) > 0 })
+		if err := first.failures()[0]; !errors.Is(err, ErrDiverged) {
 			t.Errorf("master stopped with unexpected error: %v", err)
 		}
-		if got := first.head(); got != head {
+		if got := first.Head(); got != head {
 			t.Errorf("revision changed from %d to %d", head, got)
 		}
-		w.wantQuarantined(1)
+		g.wantQuarantined(1)
 	})
 }

@@ -6,28 +6,29 @@ import (
 	"time"
 
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/test/edittest"
 )
 
 // A master that reads its commit index as a follower, and is elected before it confirms leadership, must
 // not treat that index as current.
 func TestVerify_RejectsIndexReadAsFollower(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		w := newRaftGroup(t, 3, nil)
-		c := firstWriter()
-		w.mustCreateTerritories(c, 1, "a")
-		w.converge(1, 2, 3)
-		old := w.leader()
-		next := w.nodes[old.n%3+1]
+		g := newRaftGroup(t, 3, nil)
+		c := edittest.FirstWriter()
+		g.mustCreateTerritories(c, 1, "a")
+		g.converge(1, 2, 3)
+		old := g.leader()
+		next := g.nodes[old.n%3+1]
 		term, at, err := next.commitIndex(t.Context())
 		if err != nil {
 			t.Fatal(err)
 		}
-		w.mustCreateTerritories(c, 3, "b")
-		if err := old.transferLeadership(t.Context(), serverID(crm.NodeID(next.n))); err != nil {
+		g.mustCreateTerritories(c, 3, "b")
+		if err := old.TransferLeadership(t.Context(), ServerID(crm.NodeID(next.n))); err != nil {
 			t.Fatal(err)
 		}
-		w.waitFor("the follower to become leader", func() bool { return w.leader().n == next.n })
-		if err := next.awaitReadIndex(t.Context()); err != nil {
+		g.waitFor("the follower to become leader", func() bool { return g.leader().n == next.n })
+		if err := next.AwaitReadIndex(t.Context()); err != nil {
 			t.Errorf("verify on the new leader: %v", err)
 		}
 		if now := next.raft.CommitIndex(); now <= at+1 {
@@ -43,14 +44,14 @@ func TestVerify_RejectsIndexReadAsFollower(t *testing.T) {
 // leadership.
 func TestVerify_ReturnsWhenMasterIsRemoved(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		w := newRaftGroup(t, 2, nil)
-		old := w.leader()
-		unresponsive := w.nodes[3-old.n]
-		w.kill(unresponsive)
+		g := newRaftGroup(t, 2, nil)
+		old := g.leader()
+		unresponsive := g.nodes[3-old.n]
+		g.kill(unresponsive)
 		ended := make(chan error, 1)
 		go func() { ended <- old.confirmLeadership(t.Context(), old.raft.CurrentTerm()) }()
 		synctest.Wait()
-		removal := old.removeServer(t.Context(), serverID(crm.NodeID(unresponsive.n)))
+		removal := old.RemoveServer(t.Context(), ServerID(crm.NodeID(unresponsive.n)))
 		select {
 		case err := <-ended:
 			t.Logf("verification: %v; removal: %v", err, removal)

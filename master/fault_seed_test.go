@@ -11,9 +11,8 @@ import (
 	"time"
 
 	"github.com/tradepost-crm/tradepost/crm"
-	"github.com/tradepost-crm/tradepost/internal/auth"
 	"github.com/tradepost-crm/tradepost/internal/flow"
-	"github.com/tradepost-crm/tradepost/syncproto"
+	"github.com/tradepost-crm/tradepost/test/edittest"
 )
 
 // A flakyLink dials a raftGroup's masters for seeding. Its connections can break after a number of bytes
@@ -76,7 +75,7 @@ func (p *flakyLink) seederAt(dir string, nodes ...int) *seeder {
 func TestSeed_ResumesInterruptedTransfer(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		installs := map[int]*counter{4: {}, 5: {}}
-		w := newFaultGroup(t, faultOptions{edit: func(n int, c *raftNodeConfig) {
+		g := newFaultGroup(t, faultOptions{edit: func(n int, c *raftNodeConfig) {
 			c.TrailingLogs, c.SnapshotThreshold, c.SnapshotInterval = 100, 50, time.Second
 			if n > 3 {
 				c.SnapshotThreshold = 1 << 20 // it takes no snapshots itself
@@ -84,14 +83,14 @@ func TestSeed_ResumesInterruptedTransfer(t *testing.T) {
 			}
 		}})
 		for range 100 {
-			for _, c := range w.workers {
-				w.must(c.write(t.Context(), w))
+			for _, c := range g.workers {
+				g.must(c.write(t.Context(), g))
 			}
 		}
 		time.Sleep(5 * time.Second)
 		dir := t.TempDir()
-		link := &flakyLink{group: w.raftGroup, breakAfter: 5000}
-		stop := w.startWorkers(400 * time.Millisecond)
+		link := &flakyLink{group: g.raftGroup, breakAfter: 5000}
+		stop := g.startWorkers(400 * time.Millisecond)
 		defer stop()
 		err := link.seederAt(dir, 2).tryPeers(t.Context(), true)
 		for range 200 {
@@ -99,10 +98,10 @@ func TestSeed_ResumesInterruptedTransfer(t *testing.T) {
 				break
 			}
 		}
-		w.must(err)
+		g.must(err)
 		stop()
 		st, err := os.Stat(filepath.Join(dir, "master.db"))
-		w.must(err)
+		g.must(err)
 		if limit := int(st.Size()) + link.dialCount*(1+seedResponseHeaderSize+1000); link.dialCount < 5 || link.received > limit {
 			t.Errorf("%d bytes arrived over %d connections for a file of %d", link.received, link.dialCount, st.Size())
 		}
@@ -110,16 +109,16 @@ func TestSeed_ResumesInterruptedTransfer(t *testing.T) {
 			t.Errorf("%v is left behind", paths)
 		}
 
-		w.nodes[4] = &groupNode{n: 4, dir: dir, host: w.net.Host(city(4), "m4")}
-		w.nodes[4].host.Crash() // raftGroup.start revives it
+		g.nodes[4] = &groupNode{n: 4, dir: dir, host: g.net.Host(city(4), "m4")}
+		g.nodes[4].host.Crash() // raftGroup.start revives it
 		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 		defer cancel()
 		for _, n := range []int{4, 5} {
-			w.start(n)
-			w.must(w.leader().addNonvoter(ctx, serverID(crm.NodeID(n)), raftAddress(n)))
-			w.must(w.leader().addVoter(ctx, serverID(crm.NodeID(n)), raftAddress(n)))
+			g.start(n)
+			g.must(g.leader().AddNonvoter(ctx, ServerID(crm.NodeID(n)), raftAddress(n)))
+			g.must(g.leader().AddVoter(ctx, ServerID(crm.NodeID(n)), raftAddress(n)))
 		}
-		w.check(1, 2, 3, 4, 5)
+		g.check(1, 2, 3, 4, 5)
 		if got := installs[4].value(); got != 0 {
 			t.Errorf("the seeded master was sent %d snapshots", got)
 		}
@@ -132,26 +131,26 @@ func TestSeed_ResumesInterruptedTransfer(t *testing.T) {
 // The master that sent the first part is down, and the next master has a different copy.
 func TestSeed_FromAnotherMaster(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		w := newRaftGroup(t, 3, nil)
-		c := firstWriter()
-		w.mustCreateTerritories(c, 50, "a")
-		w.converge(1, 2, 3)
+		g := newRaftGroup(t, 3, nil)
+		c := edittest.FirstWriter()
+		g.mustCreateTerritories(c, 50, "a")
+		g.converge(1, 2, 3)
 		dir := t.TempDir()
-		link := &flakyLink{group: w, breakAfter: 5000}
+		link := &flakyLink{group: g, breakAfter: 5000}
 		if err := link.seederAt(dir, 1).tryPeers(t.Context(), true); err == nil {
 			t.Fatal("the first transfer was not interrupted")
 		}
-		w.kill(w.nodes[1])
-		delete(w.nodes, 1)
-		w.mustCreateTerritories(c, 1, "b")
-		w.converge(2, 3)
+		g.kill(g.nodes[1])
+		delete(g.nodes, 1)
+		g.mustCreateTerritories(c, 1, "b")
+		g.converge(2, 3)
 		link.breakAfter = 0
 		if err := link.seederAt(dir, 1, 2).run(t.Context()); err != nil {
 			t.Fatal(err)
 		}
 		at, err := readAppliedFromFile(filepath.Join(dir, "master.db"))
-		if err != nil || at != w.nodes[2].fsm.published().at {
-			t.Errorf("seeded database is at %v, want %v; error %v", at, w.nodes[2].fsm.published().at, err)
+		if err != nil || at != g.nodes[2].fsm.Committed().Applied {
+			t.Errorf("seeded database is at %v, want %v; error %v", at, g.nodes[2].fsm.Committed().Applied, err)
 		}
 		if marker, err := readInstallMarker(dir); err != nil || marker != at {
 			t.Errorf("install marker = %v, error %v", marker, err)
@@ -162,11 +161,11 @@ func TestSeed_FromAnotherMaster(t *testing.T) {
 // A copy that is corrupted in transit is not installed.
 func TestSeed_RejectsCorruptTransfer(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		w := newRaftGroup(t, 1, nil)
-		w.mustCreateTerritories(firstWriter(), 20, "a")
-		w.converge(1)
+		g := newRaftGroup(t, 1, nil)
+		g.mustCreateTerritories(edittest.FirstWriter(), 20, "a")
+		g.converge(1)
 		dir := t.TempDir()
-		link := &flakyLink{group: w, corruptAt: 9000}
+		link := &flakyLink{group: g, corruptAt: 9000}
 		if err := link.seederAt(dir, 1).tryPeers(t.Context(), true); err == nil {
 			t.Error("a corrupt copy was accepted")
 		}
@@ -182,75 +181,16 @@ func TestSeed_RejectsCorruptTransfer(t *testing.T) {
 // Seeding fails if no master is known, and stops when its context ends.
 func TestSeed_GivesUp(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		w := newRaftGroup(t, 1, nil)
-		link := &flakyLink{group: w}
+		g := newRaftGroup(t, 1, nil)
+		link := &flakyLink{group: g}
 		if err := link.seederAt(t.TempDir()).run(t.Context()); crm.CodeOf(err) != crm.CodeUnavailable {
 			t.Errorf("without a master: %v", err)
 		}
-		w.kill(w.nodes[1])
+		g.kill(g.nodes[1])
 		ctx, cancel := context.WithTimeout(t.Context(), 3*time.Second)
 		defer cancel()
 		if err := link.seederAt(t.TempDir(), 1).run(ctx); err == nil {
 			t.Error("seeding from a dead master succeeded")
-		}
-	})
-}
-
-// Seed works in a real join. A voter that lost its files is refused, because it would vote without the
-// entries that it had acknowledged.
-func TestSeed_AMasterJoins(t *testing.T) {
-	withCluster(t, 2, func(t *testing.T, r *testCluster) {
-		_, cert, err := r.join(r.token("hq", auth.RoleMaster), auth.RoleMaster, func(j *syncproto.Join) {
-			j.Sync, j.Raft = syncAddress(3), raftAddress(3)
-		})
-		if err != nil {
-			t.Fatal(err)
-		}
-		time.Sleep(10 * time.Second)
-		peers, err := r.leader().ListPeers(t.Context())
-		if err != nil || len(peers) != 2 {
-			t.Errorf("a master that is not running is in the Raft configuration: %v, %v", peers, err)
-		}
-		m := &testMaster{cert: cert, dir: t.TempDir()}
-		cfg := Config{Dir: m.dir, Node: cert, CA: r.ca, Dial: r.net.Host(masterCities[0], "m3").Dial}
-		if err := Seed(t.Context(), cfg, []string{raftAddress(1), raftAddress(2)}); err != nil {
-			t.Fatal(err)
-		}
-		before := r.leader().raftNode.head()
-		r.start(m, 3)
-		if got := m.raftNode.head(); got < before-2 {
-			t.Errorf("it starts at rev %d, the leader is at %d", got, before)
-		}
-		r.waitFor("the new master to become a voter", func() bool {
-			peers, err := r.leader().ListPeers(t.Context())
-			return err == nil && len(peers) == 3 && peers[2].Suffrage == "voter"
-		})
-		r.commit(m, createAccount(newID(), "Fjord AS", "north"))
-
-		r.kill(m)
-		cfg.Dir, cfg.Dial = t.TempDir(), m.host.Revive().Dial
-		if err := Seed(t.Context(), cfg, []string{raftAddress(1)}); crm.CodeOf(err) != CodeQuarantined {
-			t.Errorf("Seed for a voter without files: got %v, want a quarantine error", err)
-		}
-	})
-}
-
-// A removed master's certificate can no longer fetch the database.
-func TestSeed_RefusesARemovedMaster(t *testing.T) {
-	withCluster(t, 1, func(t *testing.T, r *testCluster) {
-		_, cert, err := r.join(r.token("hq", auth.RoleMaster), auth.RoleMaster, func(j *syncproto.Join) {
-			j.Sync, j.Raft = syncAddress(2), raftAddress(2)
-		})
-		if err != nil {
-			t.Fatal(err)
-		}
-		if err := r.leader().RemoveNode(t.Context(), "admin", 2); err != nil {
-			t.Fatal(err)
-		}
-		cfg := Config{Dir: t.TempDir(), Node: cert, CA: r.ca, Dial: r.net.Host(masterCities[0], "m2").Dial}
-		wantCode(t, Seed(t.Context(), cfg, []string{raftAddress(1)}), CodeQuarantined)
-		if files, err := os.ReadDir(cfg.Dir); err != nil || len(files) > 0 {
-			t.Errorf("directory contains %v (error %v), want empty", files, err)
 		}
 	})
 }

@@ -41,25 +41,25 @@ func TestFaults_MastersConverge(t *testing.T) {
 }
 
 func runWithFaults(t *testing.T, n uint64) {
-	w := newFaultGroup(t, faultOptions{seed: n, edit: func(_ int, c *raftNodeConfig) {
+	g := newFaultGroup(t, faultOptions{seed: n, edit: func(_ int, c *raftNodeConfig) {
 		if n%2 == 0 {
 			useShortLog(c)
 		}
 	}})
-	stop := w.startWorkers(400 * time.Millisecond)
+	stop := g.startWorkers(400 * time.Millisecond)
 	defer stop()
 	for range 30 {
-		time.Sleep(time.Duration(100+w.rng.IntN(3000)) * time.Millisecond)
-		w.injectRandomFault()
-		w.crashFailedMasters()
+		time.Sleep(time.Duration(100+g.rng.IntN(3000)) * time.Millisecond)
+		g.injectRandomFault()
+		g.crashFailedMasters()
 	}
-	w.healAll()
+	g.healAll()
 	time.Sleep(20 * time.Second)
-	w.healAll() // a disk that was stalled until now may have stopped another master
+	g.healAll() // a disk that was stalled until now may have stopped another master
 	stop()
-	w.check(1, 2, 3)
+	g.check(1, 2, 3)
 	acknowledged := 0
-	for _, c := range w.workers {
+	for _, c := range g.workers {
 		acknowledged += len(c.revs)
 	}
 	if acknowledged == 0 {
@@ -93,39 +93,39 @@ func TestFaults_CorruptionDoesNotSpread(t *testing.T) {
 }
 
 func runWithCorruption(t *testing.T, n uint64) (detected bool) {
-	w := newFaultGroup(t, faultOptions{seed: n})
-	bad := w.rng.IntN(3) + 1
-	w.corruptNode = bad
-	if w.rng.IntN(2) == 0 && w.leader().n != bad {
-		w.must(w.leader().transferLeadership(t.Context(), serverID(crm.NodeID(bad))))
+	g := newFaultGroup(t, faultOptions{seed: n})
+	bad := g.rng.IntN(3) + 1
+	g.corruptNode = bad
+	if g.rng.IntN(2) == 0 && g.leader().n != bad {
+		g.must(g.leader().TransferLeadership(t.Context(), ServerID(crm.NodeID(bad))))
 	}
-	offline := 6 - bad - w.leader().n // the remaining one of masters 1, 2 and 3
-	if w.leader().n == bad {
+	offline := 6 - bad - g.leader().n // the remaining one of masters 1, 2 and 3
+	if g.leader().n == bad {
 		offline = bad%3 + 1
 	}
-	w.crash(offline, true)
-	stop := w.startWorkers(50 * time.Millisecond)
+	g.crash(offline, true)
+	stop := g.startWorkers(50 * time.Millisecond)
 	defer stop()
 	time.Sleep(5 * time.Second)
-	if !w.disks[bad].flipRandomBit(w.rng) {
+	if !g.disks[bad].FlipRandomBit(g.rng) {
 		t.Fatal("the log is empty, so there is nothing to corrupt")
 	}
-	if w.rng.IntN(2) == 0 {
-		w.crash(bad, false)
-		w.restart(bad)
+	if g.rng.IntN(2) == 0 {
+		g.crash(bad, false)
+		g.restart(bad)
 	}
-	time.Sleep(time.Duration(w.rng.IntN(3000)) * time.Millisecond)
-	w.restart(offline)
+	time.Sleep(time.Duration(g.rng.IntN(3000)) * time.Millisecond)
+	g.restart(offline)
 	for range 10 {
 		time.Sleep(time.Second)
-		w.crashFailedMasters()
+		g.crashFailedMasters()
 	}
 	stop()
 	nodes := []int{1, 2, 3}
-	if detected = !w.running(bad); detected {
+	if detected = !g.running(bad); detected {
 		nodes = slices.DeleteFunc(nodes, func(n int) bool { return n == bad })
-		delete(w.nodes, bad)
+		delete(g.nodes, bad)
 	}
-	w.check(nodes...)
+	g.check(nodes...)
 	return detected
 }

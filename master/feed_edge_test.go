@@ -6,6 +6,7 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/store"
 	"github.com/tradepost-crm/tradepost/syncproto"
+	"github.com/tradepost-crm/tradepost/test/edittest"
 )
 
 // sink returns a branch that applies batches from a stubFeed.
@@ -36,7 +37,7 @@ func TestFeed_DeletedInATerritoryGrantedSince(t *testing.T) {
 		sink.apply(f.nextBatch(t))
 
 		version := crm.Version{Rev: crm.Pending - 1}
-		r.commit(m, patch(entityAccount, id, accountTerritory, crm.TextValue("south")))
+		r.commit(m, edittest.PatchOp(entityAccount, id, accountTerritory, crm.TextValue("south")))
 		r.commit(m, crm.Op{Kind: crm.OpDelete, Entity: entityAccount, Record: id, BaseVersion: version})
 		r.setGrants(m, "warsaw", "north", "south")
 		r.awaitHead(m)

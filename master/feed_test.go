@@ -13,6 +13,7 @@ import (
 	"github.com/tradepost-crm/tradepost/store"
 	"github.com/tradepost-crm/tradepost/syncproto"
 	"github.com/tradepost-crm/tradepost/syncproto/syncserver"
+	"github.com/tradepost-crm/tradepost/test/edittest"
 )
 
 func TestFeed_EachSiteGetsItsTerritories(t *testing.T) {
@@ -29,7 +30,7 @@ func TestFeed_EachSiteGetsItsTerritories(t *testing.T) {
 		warsaw.assertDigestsMatch(m, crm.Shared, territory(r, "north"))
 		madrid.assertDigestsMatch(m, crm.Shared, territory(r, "south"))
 
-		rev = r.commit(m, patch(entityAccount, northern, accountPhone, crm.PhoneValue("+47 123 45 678")))
+		rev = r.commit(m, edittest.PatchOp(entityAccount, northern, accountPhone, crm.PhoneValue("+47 123 45 678")))
 		warsaw.applyUntil(rev)
 		warsaw.assertDigestsMatch(m, crm.Shared, territory(r, "north"))
 
@@ -53,10 +54,10 @@ func TestFeed_AnAccountMovesWithItsTreeAtOneRev(t *testing.T) {
 		}
 		warsaw.connect(m)
 		madrid.connect(m)
-		warsaw.applyUntil(m.raftNode.head())
-		madrid.applyUntil(m.raftNode.head())
+		warsaw.applyUntil(m.raftNode.Head())
+		madrid.applyUntil(m.raftNode.Head())
 
-		rev := r.commit(m, patch(entityAccount, id, accountTerritory, crm.TextValue("south")))
+		rev := r.commit(m, edittest.PatchOp(entityAccount, id, accountTerritory, crm.TextValue("south")))
 		warsaw.applyUntil(rev)
 		madrid.applyUntil(rev)
 		warsaw.assertDigestsMatch(m, crm.Shared, territory(r, "north"))
@@ -87,9 +88,9 @@ func TestFeed_MoveBetweenTwoTerritoriesOfOneSite(t *testing.T) {
 		id := newID()
 		r.commit(m, createAccount(id, "Nomad Ltd", "north"), createNote(newID(), id, "hello"))
 		b.connect(m)
-		b.applyUntil(m.raftNode.head())
+		b.applyUntil(m.raftNode.Head())
 		for _, to := range []string{"south", "north", "south"} {
-			rev := r.commit(m, patch(entityAccount, id, accountTerritory, crm.TextValue(to)))
+			rev := r.commit(m, edittest.PatchOp(entityAccount, id, accountTerritory, crm.TextValue(to)))
 			b.applyUntil(rev)
 			b.assertDigestsMatch(m, crm.Shared, territory(r, "north"), territory(r, "south"))
 		}
@@ -147,11 +148,11 @@ func TestFeed_ReconnectResumesFromCursor(t *testing.T) {
 		id := newID()
 		r.commit(m, createAccount(id, "Fjord AS", "north"))
 		b.connect(m)
-		b.applyUntil(m.raftNode.head())
+		b.applyUntil(m.raftNode.Head())
 		b.disconnect()
 
 		for i := range 100 { // coalesced: one item, with one cell
-			r.commit(m, patch(entityAccount, id, accountPhone, crm.PhoneValue(fmt.Sprintf("+48 22 1000%03d", i))))
+			r.commit(m, edittest.PatchOp(entityAccount, id, accountPhone, crm.PhoneValue(fmt.Sprintf("+48 22 1000%03d", i))))
 		}
 		b.connect(m)
 		batch := expectFrame[*syncproto.Batch](b)
@@ -183,7 +184,7 @@ func TestFeed_ResendsRequestedTerritory(t *testing.T) {
 		id := newID()
 		r.commit(m, createAccount(id, "Fjord AS", "north"))
 		b.connect(m)
-		b.applyUntil(m.raftNode.head())
+		b.applyUntil(m.raftNode.Head())
 		delete(b.base, store.RecordKey{Entity: entityAccount, ID: id}) // simulate a disk error
 		h := b.hello()
 		h.Resend = []crm.TerritoryID{territory(r, "north")}
@@ -208,7 +209,7 @@ func TestFeed_DelaysEmptyBatches(t *testing.T) {
 		m := r.leader()
 		b := r.branch("warsaw", "Warsaw")
 		b.connect(m)
-		b.applyUntil(m.raftNode.head())
+		b.applyUntil(m.raftNode.Head())
 		start := time.Now()
 		var rev crm.Rev
 		for i := range 10 {
@@ -255,7 +256,7 @@ func newStubFeed(r *testCluster, b *branch, h *syncproto.Hello) stubFeed {
 // nextBatch reads the next batch as a session would send it.
 func (f stubFeed) nextBatch(t *testing.T) (batch *syncproto.Batch) {
 	t.Helper()
-	err := f.m.raftNode.db().View(func(tx *store.Tx) (err error) {
+	err := f.m.raftNode.DB().View(func(tx *store.Tx) (err error) {
 		batch, err = f.Next(tx)
 		return err
 	})
@@ -291,16 +292,20 @@ func TestFeed_CatchUpInPartsIsAnExactPrefix(t *testing.T) {
 		// Between parts, both sent and unsent records are changed, deleted and moved, one revision each.
 		version := crm.Version{Rev: crm.Pending - 1}
 		editsBetweenParts := []func(){
-			func() { r.commit(m, patch(entityNote, notes[0], noteText, crm.TextValue("changed"))) },
+			func() { r.commit(m, edittest.PatchOp(entityNote, notes[0], noteText, crm.TextValue("changed"))) },
 			func() {
 				r.commit(m, crm.Op{Kind: crm.OpDelete, Entity: entityNote, Record: notes[1], BaseVersion: version})
 			},
-			func() { r.commit(m, patch(entityAccount, accounts[0], accountTerritory, crm.TextValue("south"))) },
+			func() {
+				r.commit(m, edittest.PatchOp(entityAccount, accounts[0], accountTerritory, crm.TextValue("south")))
+			},
 			func() {
 				r.commit(m, crm.Op{Kind: crm.OpDelete, Entity: entityAccount, Record: accounts[11], BaseVersion: version})
 			},
 			func() { r.setGrants(m, "warsaw", "south") },
-			func() { r.commit(m, patch(entityAccount, accounts[3], accountTerritory, crm.TextValue("east"))) },
+			func() {
+				r.commit(m, edittest.PatchOp(entityAccount, accounts[3], accountTerritory, crm.TextValue("east")))
+			},
 			func() { r.commit(m, createAccount(newID(), "late", "south")) },
 		}
 
@@ -338,7 +343,7 @@ func TestFeed_CatchUpInPartsIsAnExactPrefix(t *testing.T) {
 		cursor := sink.cursor
 		for i, n := range notes {
 			if i%2 == 0 && i > 0 {
-				_, err := m.Commit(t.Context(), crm.Request{Actor: "boss", Ops: []crm.Op{patch(entityNote, n, noteText, crm.TextValue(fmt.Sprint(i)+text))}})
+				_, err := m.Commit(t.Context(), crm.Request{Actor: "boss", Ops: []crm.Op{edittest.PatchOp(entityNote, n, noteText, crm.TextValue(fmt.Sprint(i)+text))}})
 				if err != nil && crm.CodeOf(err) != crm.CodeDeleted {
 					t.Fatal(err)
 				}
@@ -355,7 +360,7 @@ func TestFeed_CatchUpInPartsIsAnExactPrefix(t *testing.T) {
 			}
 			sink.apply(batch)
 			if done = batch.Final; !done {
-				r.commit(m, patch(entityAccount, accounts[1], accountPhone, crm.PhoneValue(fmt.Sprintf("+351 21 000 0%d", parts))))
+				r.commit(m, edittest.PatchOp(entityAccount, accounts[1], accountPhone, crm.PhoneValue(fmt.Sprintf("+351 21 000 0%d", parts))))
 				r.awaitHead(m)
 			}
 		}
@@ -375,7 +380,7 @@ func purge(b *branch, t crm.TerritoryID) {
 // awaitHead waits until all evaluated entries are committed to bbolt.
 func (r *testCluster) awaitHead(m *testMaster) {
 	r.t.Helper()
-	if err := m.raftNode.waitRev(r.t.Context(), m.raftNode.evaluated()); err != nil {
+	if err := m.raftNode.WaitRev(r.t.Context(), m.raftNode.Evaluated()); err != nil {
 		r.t.Fatal(err)
 	}
 }
@@ -395,8 +400,8 @@ func TestFeed_OneRevLargerThanAPart(t *testing.T) {
 			r.commit(m, createNote(newID(), id, strings.Repeat("long text ", 1500)))
 		}
 		b.connect(m)
-		b.applyUntil(m.raftNode.head())
-		rev := r.commit(m, patch(entityAccount, id, accountTerritory, crm.TextValue("south")))
+		b.applyUntil(m.raftNode.Head())
+		rev := r.commit(m, edittest.PatchOp(entityAccount, id, accountTerritory, crm.TextValue("south")))
 		parts := 0
 		for b.cursor < rev {
 			batch := expectFrame[*syncproto.Batch](b)

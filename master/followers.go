@@ -1,12 +1,16 @@
 package master
 
 import (
+	"context"
+	"strconv"
 	"sync"
 	"time"
 
 	"github.com/hashicorp/raft"
 
+	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/master/autopilot"
+	"github.com/tradepost-crm/tradepost/syncproto/syncserver"
 )
 
 // followers tracks how the other masters respond to Raft RPCs. Raft contacts each follower several times a
@@ -73,4 +77,36 @@ func (fs *followers) contact(id raft.ServerID, term uint64) autopilot.Contact {
 	}
 	f.LastContact = time.Since(f.confirmedAt)
 	return f.Contact
+}
+
+func (rn *raftNode) contacts(term uint64, membership *syncserver.Membership) (map[raft.ServerID]autopilot.Contact, error) {
+	servers, _, err := rn.Servers()
+	if err != nil {
+		return nil, err
+	}
+	lastTerm, err := strconv.ParseUint(rn.Stats()["last_log_term"], 10, 64)
+	if err != nil {
+		return nil, err
+	}
+	out := map[raft.ServerID]autopilot.Contact{}
+	for _, s := range servers {
+		n, c := NodeOf(s.ID), rn.transport.followers.contact(s.ID, term)
+		if n == NodeOf(rn.cfg.ID) {
+			c = autopilot.Contact{IsLeader: true, Reachable: true, Index: rn.LastIndex(), Term: lastTerm}
+		}
+		c.Node, c.Site = n, membership.Nodes[n].Site
+		out[s.ID] = c
+	}
+	return out, nil
+}
+
+// Assess returns the health of the masters, from their responses to this master as the leader of the given term.
+func (rn *raftNode) Assess(
+	ctx context.Context, term uint64, policy api.AutopilotPolicy, membership *syncserver.Membership,
+) (api.AutopilotState, error) {
+	contacts, err := rn.contacts(term, membership)
+	if err != nil {
+		return api.AutopilotState{}, err
+	}
+	return autopilot.Assess(ctx, rn.raft, policy, contacts)
 }

@@ -9,26 +9,27 @@ import (
 	"strings"
 
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/internal/peer"
 )
 
-// forward asks the leader at addr to append an entry to the Raft log.
-func (l *raftNode) forward(ctx context.Context, addr string, e Entry) error {
+// Forward asks the leader at addr to append an entry to the Raft log.
+func (rn *raftNode) Forward(ctx context.Context, addr string, e Entry) error {
 	b, err := EncodeEntry(e)
 	if err != nil {
 		return err
 	}
-	return l.stream.sendEntry(ctx, addr, b)
+	return rn.stream.sendEntry(ctx, addr, b)
 }
 
 // logForwarded appends an entry from another master to the Raft log. It accepts only backup announcements
 // and checkpoints, because the leader creates all other entries itself.
-func (l *raftNode) logForwarded(ctx context.Context, e Entry) error {
+func (rn *raftNode) logForwarded(ctx context.Context, e Entry) error {
 	_, isBackup := e.(BackupEntry)
 	if s, isState := e.(StateEntry); !isBackup && (!isState || s.RaftIndex != 0 || len(s.Votes) > 0) {
 		const message = "only backup announcements and checkpoints can be forwarded"
 		return &crm.Error{Code: crm.CodeForbidden, Op: "log entry", Item: fmt.Sprintf("%T", e), Message: message}
 	}
-	_, _, err := l.propose(ctx, e)
+	_, _, err := rn.Propose(ctx, e)
 	return err
 }
 
@@ -48,7 +49,7 @@ func (s *stream) handleEntry(c *trackedConn) error {
 	if err == nil {
 		ctx, cancel := context.WithTimeout(s.ctx, proposeTimeout)
 		defer cancel()
-		err = s.streamHooks.logForwarded(ctx, e)
+		err = s.hooks.logForwarded(ctx, e)
 	}
 	return writeResponse(c, err)
 }
@@ -115,4 +116,40 @@ func readLengthPrefixed(r io.Reader, limit int) ([]byte, error) {
 	b := make([]byte, n)
 	_, err := io.ReadFull(r, b)
 	return b, err
+}
+
+// DialJobs opens a mutually authenticated [peer.Stream] to Config.ServeJobs of another master. It ends with ctx.
+func (rn *raftNode) DialJobs(ctx context.Context, n crm.NodeID) (net.Conn, error) {
+	servers, _, err := rn.Servers()
+	if err != nil {
+		return nil, err
+	}
+	for _, s := range servers {
+		if NodeOf(s.ID) == n {
+			return rn.stream.openResumable(ctx, string(s.Address), connJobs, peer.Timeout)
+		}
+	}
+	return nil, fmt.Errorf("node %d is not a master", n)
+}
+
+// maxCallSize is the maximum size of the request and of the response of a Call, in bytes.
+const maxCallSize = 256 << 10
+
+// Call sends a request to Config.ServeCall of the master at addr and returns its response. Each is at most 256 KiB.
+func (rn *raftNode) Call(ctx context.Context, addr string, request []byte) ([]byte, error) {
+	write := func(c net.Conn) error { return writeLengthPrefixed(c, request) }
+	return rn.stream.exchange(ctx, addr, connCall, maxCallSize, write)
+}
+
+// handleCall reads a request from Call and responds to it.
+func (s *stream) handleCall(c *trackedConn) error {
+	request, err := readLengthPrefixed(c, maxCallSize)
+	if err != nil {
+		return err
+	}
+	response, err := s.hooks.serveCall(s.ctx, request)
+	if err != nil {
+		return err
+	}
+	return writeLengthPrefixed(c, response)
 }

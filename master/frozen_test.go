@@ -13,26 +13,6 @@ import (
 	"github.com/tradepost-crm/tradepost/syncproto/syncserver"
 )
 
-// A disk that renumbered its edits skips sequence numbers. The chain hash proves that nothing is missing.
-func TestFSM_AllowsSkippedSequenceNumbers(t *testing.T) {
-	b := newTestFSM(t)
-	c := firstWriter()
-	b.mustAccept(c, territoryOp("one"))
-	skipping := *c
-	skipping.seq += 5
-	raw := skipping.mutation(territoryOp("two"))
-	lost := skipping
-	if d := b.mustApply(c.push(lost.mutation(territoryOp("three")))); d[0].Gap != 2 {
-		t.Errorf("mutation chained to a missing one: %+v", d)
-	}
-	if d := b.mustApply(c.push(raw)); d[0].Kind != crm.Accepted || b.node(1).LastSeq != 7 {
-		t.Errorf("mutation chained to the last committed one: got %+v, want accepted", d)
-	}
-	if d := b.mustApply(c.push(raw)); !d[0].Duplicate {
-		t.Errorf("repeated push: got %+v, want a duplicate", d)
-	}
-}
-
 // Status shows when and why a node was frozen, and Thaw unblocks it.
 func TestThaw(t *testing.T) {
 	withCluster(t, 3, func(t *testing.T, r *testCluster) {
@@ -142,8 +122,8 @@ func TestMembers_TrackLastContact(t *testing.T) {
 	withCluster(t, 3, func(t *testing.T, r *testCluster) {
 		time.Sleep(3 * lagInterval)
 		leader, follower := r.leader(), r.follower()
-		hasRecentContact := func(observer *testMaster, n crm.NodeID) bool {
-			list, err := observer.Members(t.Context())
+		hasRecentContact := func(at *testMaster, n crm.NodeID) bool {
+			list, err := at.Members(t.Context())
 			if err != nil {
 				t.Fatal(err)
 			}

@@ -22,7 +22,7 @@ import (
 // Keys of the metadata that the FSM stores in addition to records and node states.
 const (
 	metaApplied = "raft/applied" // Raft index 8 ‖ term 8, big-endian: the last entry whose effects are in the file
-	metaServers = "raft/servers" // the Raft configuration; see servers
+	metaServers = "raft/servers" // the Raft configuration; see RaftConfig
 	metaCluster = "cluster"      // cluster ID
 )
 
@@ -68,8 +68,8 @@ func (c FSMConfig) withDefaults() FSMConfig {
 	return c
 }
 
-// An FSM is the state machine that computes the committed state from a log of entries. It does not depend
-// on Raft and starts no goroutines. Its methods are safe for concurrent use, but entries must come from
+// An FSM is the state machine that computes the committed state from a log of entries. It runs without
+// Raft and starts no goroutines. Its methods are safe for concurrent use, but entries must come from
 // one goroutine.
 //
 // A database transaction costs an fsync and the log is already durable, so many entries share one
@@ -82,42 +82,43 @@ type FSM struct {
 	data   *store.DB
 	decide func(crm.View, *crm.Mutation, decide.Env) (crm.Decision, error) // decide.Decide; tests replace it to inject panics
 
-	newCheckpoints         chan checkpoint // receives each checkpoint when it is evaluated; a checkpoint is dropped if the channel is full
-	evaluated              atomic.Uint64   // the last revision evaluated
-	entriesSinceCheckpoint atomic.Int64    // entries since the last checkpoint
+	newCheckpoints         chan StateCheckpoint // receives each checkpoint when it is evaluated; a checkpoint is dropped if the channel is full
+	evaluated              atomic.Uint64        // the last revision evaluated
+	entriesSinceCheckpoint atomic.Int64         // entries since the last checkpoint
 
 	mu                   sync.Mutex // protects the fields below; held while evaluating and committing
 	tx                   *store.Tx  // the open write transaction; nil if everything is committed
 	view                 *batchView // of tx; keeps its records from one push to the next
 	uncommittedMutations int        // mutations evaluated in tx
-	lastEvaluated        position   // position of the last entry evaluated
+	lastEvaluated        Position   // position of the last entry evaluated
 	rev                  crm.Rev    // revision of the last decision evaluated
 	restoredTimeline     uint64     // the timeline if it was created by a restore, otherwise 0
-	servers              servers
-	directory            directory    // nil if it must be rebuilt
-	checkpoints          []checkpoint // the most recent checkpoints, oldest first
-	haltErr              error        // why this FSM has halted
+	raftConfig           RaftConfig
+	directory            directory         // nil if it must be rebuilt
+	checkpoints          []StateCheckpoint // the most recent checkpoints, oldest first
+	haltErr              error             // why this FSM has halted
 
 	stateMu sync.Mutex // protects state; acquired after mu or on its own
-	state   published
+	state   State
 }
 
-// A position identifies an entry in the Raft log.
-type position struct{ index, term uint64 }
+// A Position identifies an entry in the Raft log.
+type Position struct{ Index, Term uint64 }
 
-// published is the state as of the last database commit.
-type published struct {
-	at               position
-	rev              crm.Rev
-	restoredTimeline uint64 // the timeline if it was created by a restore, otherwise 0
-	servers          servers
-	changed          chan struct{} // closed at the next commit
+// A State describes the database as of one commit.
+type State struct {
+	Applied          Position // of the last entry
+	Rev              crm.Rev
+	RestoredTimeline uint64 // the timeline if it was created by a restore, otherwise 0
+	RaftConfig       RaftConfig
+
+	changed chan struct{} // closed at the next commit
 }
 
 // An ApplyResult is the result of applying one entry.
 type ApplyResult struct {
 	Results []MutationResult // for a PushEntry, one per mutation, up to and including the first that could not be applied; for an AdmitEntry, exactly one
-	Err     error            // a rejection, which is the same on every master, or errHalted
+	Err     error            // a rejection, which is the same on every master, or ErrHalted
 }
 
 // A MutationResult is the result of one mutation in a PushEntry, or of an AdmitEntry. At most one of
@@ -131,8 +132,8 @@ type MutationResult struct {
 	Admitted  crm.Incarnation // for an AdmitEntry, the node's new incarnation
 }
 
-// errHalted is the error of an FSM that has called Fatal.
-var errHalted = errors.New("this master has halted after a fatal error")
+// ErrHalted is the error of an FSM that has called Fatal.
+var ErrHalted = errors.New("this master has halted after a fatal error")
 
 // OpenFSM opens the database and loads its applied position. The caller must close the FSM.
 func OpenFSM(cfg FSMConfig) (*FSM, error) {
@@ -144,38 +145,36 @@ func OpenFSM(cfg FSMConfig) (*FSM, error) {
 	if err != nil {
 		return nil, err
 	}
-	f, err := loadFSM(cfg, data)
-	if err != nil {
+	f := &FSM{
+		cfg:            cfg.withDefaults(),
+		data:           data,
+		decide:         decide.Decide,
+		newCheckpoints: make(chan StateCheckpoint, 4),
+		state:          State{changed: make(chan struct{})},
+	}
+	if err := f.load(); err != nil {
 		return nil, errors.Join(err, data.Close())
 	}
 	return f, nil
 }
 
-// loadFSM is like OpenFSM for a database that is already open.
-func loadFSM(cfg FSMConfig, data *store.DB) (*FSM, error) {
-	f := &FSM{
-		cfg:            cfg.withDefaults(),
-		data:           data,
-		decide:         decide.Decide,
-		newCheckpoints: make(chan checkpoint, 4),
-		state:          published{changed: make(chan struct{})},
-	}
-	return f, f.load()
-}
-
 // Close commits the evaluated entries and closes the database.
-func (f *FSM) Close() error { return errors.Join(f.commitAll(), f.data.Close()) }
+func (f *FSM) Close() error { return errors.Join(f.Drain(), f.data.Close()) }
 
 // Abandon closes the database without committing, which simulates a crash.
-func (f *FSM) Abandon() error {
+func (f *FSM) Abandon() error { return errors.Join(f.Discard(), f.data.Close()) }
+
+// Discard drops the uncommitted entries and halts the FSM without calling Fatal. It simulates a crash while other
+// goroutines still use the database.
+func (f *FSM) Discard() (err error) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	var err error
+	f.haltErr = cmp.Or(f.haltErr, ErrHalted)
 	if f.tx != nil {
 		err = f.tx.Rollback()
 		f.tx = nil
 	}
-	return errors.Join(err, f.data.Close())
+	return err
 }
 
 // DB returns the database. Readers see it as of the last commit.
@@ -202,17 +201,17 @@ func (f *FSM) ViewCopy(fn func(*store.Tx) error) error {
 }
 
 // Head returns the last revision committed to the database.
-func (f *FSM) Head() crm.Rev { return f.published().rev }
+func (f *FSM) Head() crm.Rev { return f.Committed().Rev }
 
 // Evaluated returns the last revision evaluated, whether or not it is committed to the database.
 func (f *FSM) Evaluated() crm.Rev { return crm.Rev(f.evaluated.Load()) }
 
 // Applied returns the index of the last entry committed to the database.
-func (f *FSM) Applied() uint64 { return f.published().at.index }
+func (f *FSM) Applied() uint64 { return f.Committed().Applied.Index }
 
 // Changed returns a channel that is closed at the next commit. Call it before Head to avoid missing a
 // commit.
-func (f *FSM) Changed() <-chan struct{} { return f.published().changed }
+func (f *FSM) Changed() <-chan struct{} { return f.Committed().changed }
 
 // StateHash returns the hash of the state after the last evaluated entry, whether or not it is committed
 // to bbolt. Masters that applied the same entries have the same hash.
@@ -220,11 +219,11 @@ func (f *FSM) StateHash() (StateHash, error) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	if f.tx != nil {
-		return hashState(f.tx, f.rev)
+		return HashState(f.tx, f.rev)
 	}
 	var sum StateHash
 	err := f.data.View(func(tx *store.Tx) (err error) {
-		sum, err = hashState(tx, f.rev)
+		sum, err = HashState(tx, f.rev)
 		return err
 	})
 	return sum, err
@@ -236,7 +235,7 @@ func (f *FSM) StateHash() (StateHash, error) {
 func (f *FSM) Apply(index, term uint64, entry []byte) ApplyResult {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	result := f.apply(position{index, term}, func() (ApplyResult, error) { return f.evaluate(index, entry) })
+	result := f.apply(Position{index, term}, func() (ApplyResult, error) { return f.evaluate(index, entry) })
 	f.evaluated.Store(uint64(f.rev))
 	return result
 }
@@ -246,7 +245,7 @@ func (f *FSM) Flush() error {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	if f.haltErr != nil {
-		return errHalted
+		return ErrHalted
 	}
 	err := f.commit()
 	if err != nil {
@@ -255,18 +254,20 @@ func (f *FSM) Flush() error {
 	return err
 }
 
-func (f *FSM) commitAll() error {
+// Drain is Flush for a shutdown: a failure does not call Fatal, and a halted FSM is not an error.
+// No entry may be applied after a failure.
+func (f *FSM) Drain() error {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	return f.commit()
 }
 
 // apply calls evaluate and advances the applied position to at. The caller must hold mu.
-func (f *FSM) apply(at position, evaluate func() (ApplyResult, error)) ApplyResult {
+func (f *FSM) apply(at Position, evaluate func() (ApplyResult, error)) ApplyResult {
 	if f.haltErr != nil {
-		return ApplyResult{Err: errHalted}
+		return ApplyResult{Err: ErrHalted}
 	}
-	if at.index <= f.lastEvaluated.index {
+	if at.Index <= f.lastEvaluated.Index {
 		return ApplyResult{} // applied before a restart; no caller is waiting for it
 	}
 	err := f.begin()
@@ -284,8 +285,8 @@ func (f *FSM) apply(at position, evaluate func() (ApplyResult, error)) ApplyResu
 		}
 	}
 	if err != nil {
-		f.halt(fmt.Errorf("apply entry %d: %w", at.index, err))
-		return ApplyResult{Err: errHalted}
+		f.halt(fmt.Errorf("apply entry %d: %w", at.Index, err))
+		return ApplyResult{Err: ErrHalted}
 	}
 	return result
 }
@@ -296,10 +297,10 @@ func (f *FSM) load() error {
 		if f.rev, err = tx.Rev(); err != nil {
 			return err
 		}
-		if f.lastEvaluated, err = readApplied(tx); err != nil {
+		if f.lastEvaluated, err = ReadApplied(tx); err != nil {
 			return err
 		}
-		if f.servers, err = readServers(tx); err != nil {
+		if f.raftConfig, err = ReadRaftConfig(tx); err != nil {
 			return err
 		}
 		if f.restoredTimeline, err = readRestoredTimeline(tx); err != nil {
@@ -319,12 +320,13 @@ func (f *FSM) load() error {
 	return nil
 }
 
-func readApplied(tx *store.Tx) (position, error) {
+// ReadApplied returns the position of the last entry whose effects tx sees, or zero if there is none.
+func ReadApplied(tx *store.Tx) (Position, error) {
 	b, err := tx.Meta(metaApplied)
 	if err != nil || len(b) != 16 {
-		return position{}, err
+		return Position{}, err
 	}
-	return position{binary.BigEndian.Uint64(b), binary.BigEndian.Uint64(b[8:])}, nil
+	return Position{binary.BigEndian.Uint64(b), binary.BigEndian.Uint64(b[8:])}, nil
 }
 
 // readRestoredTimeline returns the timeline if it was created by a restore, and 0 otherwise. The value
@@ -344,26 +346,33 @@ func (f *FSM) publish() {
 	f.stateMu.Lock()
 	defer f.stateMu.Unlock()
 	close(f.state.changed)
-	f.state = published{at: f.lastEvaluated, rev: f.rev, restoredTimeline: f.restoredTimeline, servers: f.servers, changed: make(chan struct{})}
+	f.state = State{
+		Applied:          f.lastEvaluated,
+		Rev:              f.rev,
+		RestoredTimeline: f.restoredTimeline,
+		RaftConfig:       f.raftConfig,
+		changed:          make(chan struct{}),
+	}
 }
 
-func (f *FSM) published() published {
+// Committed returns the state as of the last commit.
+func (f *FSM) Committed() State {
 	f.stateMu.Lock()
 	defer f.stateMu.Unlock()
 	return f.state
 }
 
-// wait blocks until ok is true for the committed state. If ctx ends first, the error has code stale.
-func (f *FSM) wait(ctx context.Context, what string, ok func(published) bool) error {
+// Wait blocks until ok is true for the committed state. If ctx ends first, the error has code stale.
+func (f *FSM) Wait(ctx context.Context, what string, ok func(State) bool) error {
 	for {
-		p := f.published()
+		p := f.Committed()
 		if ok(p) {
 			return nil
 		}
 		select {
 		case <-p.changed:
 		case <-ctx.Done():
-			message := fmt.Sprintf("this master is at rev %d, raft index %d", p.rev, p.at.index)
+			message := fmt.Sprintf("this master is at rev %d, raft index %d", p.Rev, p.Applied.Index)
 			return &crm.Error{Code: crm.CodeStale, Op: "wait for " + what, Message: message, Err: ctx.Err()}
 		}
 	}
@@ -413,6 +422,6 @@ func (f *FSM) commit() error {
 }
 
 func (f *FSM) writePosition() error {
-	applied := binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint64(nil, f.lastEvaluated.index), f.lastEvaluated.term)
-	return errors.Join(f.tx.SetMeta(metaApplied, applied), f.tx.SetMeta(metaServers, f.servers.encode()), f.tx.SetRev(f.rev))
+	applied := binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint64(nil, f.lastEvaluated.Index), f.lastEvaluated.Term)
+	return errors.Join(f.tx.SetMeta(metaApplied, applied), f.tx.SetMeta(metaServers, f.raftConfig.encode()), f.tx.SetRev(f.rev))
 }

@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"context"
 	"crypto/sha256"
-	"encoding/hex"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -16,116 +15,11 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/rule"
 	"github.com/tradepost-crm/tradepost/internal/flow"
 	"github.com/tradepost-crm/tradepost/store"
+	"github.com/tradepost-crm/tradepost/test/edittest"
 )
-
-// masterFile returns the bytes of a small master.db whose last applied entry has the given index.
-func masterFile(tb testing.TB, index uint64) []byte {
-	tb.Helper()
-	path := filepath.Join(tb.TempDir(), "master.db")
-	f, err := OpenFSM(FSMConfig{Business: rule.Business{}, Path: path, Store: store.Options{NoSync: true, InitialMmap: 1 << 20}})
-	if err != nil {
-		tb.Fatal(err)
-	}
-	f.Apply(1, 1, mustEncode(tb, TimelineEntry{Timeline: 7, Cluster: "c1", Node: 1, ReceivedMillis: 1000, Site: "hq"}))
-	w := firstWriter()
-	for i := uint64(2); i <= index; i++ {
-		if v := f.Apply(i, 1, mustEncode(tb, w.push(w.mutation(territoryOp(fmt.Sprint("t", i)))))); v.Err != nil {
-			tb.Fatal(v.Err)
-		}
-	}
-	if err := f.Close(); err != nil {
-		tb.Fatal(err)
-	}
-	b, err := os.ReadFile(path)
-	if err != nil {
-		tb.Fatal(err)
-	}
-	return b
-}
-
-// backupOf returns a backup file of a database, and its trailer.
-func backupOf(tb testing.TB, database []byte) ([]byte, BackupInfo) {
-	tb.Helper()
-	path := filepath.Join(tb.TempDir(), "base.db")
-	if err := os.WriteFile(path, database, 0o600); err != nil {
-		tb.Fatal(err)
-	}
-	db, err := store.Open(path, store.Options{ReadOnly: true})
-	if err != nil {
-		tb.Fatal(err)
-	}
-	var b BackupInfo
-	err = db.View(func(tx *store.Tx) error {
-		b, err = describeBackup(tx, time.Unix(1_700_000_000, 0))
-		return err
-	})
-	if err := errors.Join(err, db.Close()); err != nil {
-		tb.Fatal(err)
-	}
-	return withTrailer(database, b), b
-}
-
-// withTrailer appends a trailer whose size and checksum match the database, so that a change can be
-// detected only by checking the contents.
-func withTrailer(database []byte, b BackupInfo) []byte {
-	sum := sha256.Sum256(database)
-	b.Size, b.SHA256 = int64(len(database)), hex.EncodeToString(sum[:])
-	return b.appendTrailer(bytes.Clone(database))
-}
-
-// patched returns a copy of b with patch written at an offset, or nil if that changes nothing.
-func patched(b []byte, at uint32, patch []byte) []byte {
-	i := int(at % uint32(len(b)))
-	out := bytes.Clone(b)
-	copy(out[i:], patch)
-	if bytes.Equal(out, b) {
-		return nil
-	}
-	return out
-}
-
-// FuzzVerifyBackup modifies backup files, with and without recomputing the checksums. VerifyBackup must
-// never crash, and must reject a file that fails its checksums or whose state does not match its trailer.
-func FuzzVerifyBackup(f *testing.F) {
-	database := masterFile(f, 12)
-	backup, info := backupOf(f, database)
-	f.Add(uint32(0), []byte("garbage"), false)
-	f.Add(uint32(len(backup)-5), []byte{0xff}, false)
-	f.Add(uint32(len(backup)-9), []byte{0xff, 0xff, 0xff, 0xff}, false)
-	f.Add(uint32(info.Size), []byte(`{"format":1,"size":-1}`), false)
-	f.Add(uint32(4096), []byte{0xff, 1, 2}, true)
-	f.Add(uint32(3*4096+8), []byte{1, 0, 0xff, 0xff}, true)
-	f.Fuzz(func(t *testing.T, at uint32, patch []byte, rechecksum bool) {
-		var b []byte
-		if rechecksum {
-			if b = patched(database, at, patch); b != nil {
-				b = withTrailer(b, info)
-			}
-		} else {
-			b = patched(backup, at, patch)
-		}
-		if b == nil {
-			return
-		}
-		path := filepath.Join(t.TempDir(), "b.db")
-		if err := os.WriteFile(path, b, 0o600); err != nil {
-			t.Fatal(err)
-		}
-		got, err := VerifyBackup(t.Context(), path)
-		switch {
-		case crm.CodeOf(err) == crm.CodeInternal:
-			t.Errorf("got internal error %v, want a corruption error", err)
-		case err == nil && !rechecksum:
-			t.Errorf("a modified file passed verification: %+v", got)
-		case err == nil && got.StateHash != info.StateHash:
-			t.Errorf("a modified state passed verification: %+v", got)
-		}
-	})
-}
 
 // FuzzInstallSnapshot sends a modified snapshot to a lagging master. The master must either reject it and
 // keep its own database, or end up with a readable one.
@@ -140,28 +34,15 @@ func FuzzInstallSnapshot(f *testing.F) {
 		b := bytes.Clone(good)
 		copy(b[int(at)%len(b):], patch)
 		b = b[:len(b)-int(cut)%len(b)]
-		dir := t.TempDir()
-		if err := os.WriteFile(filepath.Join(dir, "master.db"), localDB, 0o600); err != nil {
-			t.Fatal(err)
-		}
-		data, err := store.Open(filepath.Join(dir, "master.db"), store.Options{NoSync: true, InitialMmap: 1 << 20})
-		if err != nil {
-			t.Fatal(err)
-		}
-		defer data.Close()
-		fatal := func(error) {}
-		m, err := newFSM(raftNodeConfig{Business: rule.Business{}}.withDefaults(), data, &watchdog{timeout: time.Minute, fatal: fatal}, fatal)
-		if err != nil {
-			t.Fatal(err)
-		}
-		if err := installFile(&snapshots{fsm: m, dir: dir}, b, index); err != nil {
-			if got := m.published().at.index; got != 3 {
+		s := snapshotsOf(t, localDB)
+		if err := installFile(s, b, index); err != nil {
+			if got := s.fsm.Applied(); got != 3 {
 				t.Errorf("the snapshot was rejected (%v), but the applied index changed to %d", err, got)
 			}
 		}
-		_ = data.View(func(tx *store.Tx) error {
+		_ = s.fsm.DB().View(func(tx *store.Tx) error {
 			found, err := tx.Check(t.Context())
-			if m.published().at.index == 3 && (err != nil || len(found) > 0) {
+			if s.fsm.Applied() == 3 && (err != nil || len(found) > 0) {
 				t.Errorf("the original database was kept but has findings %v, error %v", found, err)
 			}
 			return err
@@ -242,3 +123,28 @@ func (c *cannedConn) Write(b []byte) (int, error)     { return len(b), nil }
 func (c *cannedConn) Close() error                    { return nil }
 func (c *cannedConn) SetDeadline(time.Time) error     { return nil }
 func (c *cannedConn) SetReadDeadline(time.Time) error { return nil }
+
+// masterFile returns the bytes of a small master.db whose last applied entry has the given index.
+func masterFile(tb testing.TB, index uint64) []byte {
+	tb.Helper()
+	path := filepath.Join(tb.TempDir(), "master.db")
+	f, err := OpenFSM(FSMConfig{Business: rule.Business{}, Path: path, Store: store.Options{NoSync: true, InitialMmap: 1 << 20}})
+	if err != nil {
+		tb.Fatal(err)
+	}
+	f.Apply(1, 1, mustEncode(tb, TimelineEntry{Timeline: 7, Cluster: "c1", Node: 1, ReceivedMillis: 1000, Site: "hq"}))
+	w := edittest.FirstWriter()
+	for i := uint64(2); i <= index; i++ {
+		if v := f.Apply(i, 1, mustEncode(tb, pushFrom(w, w.Mutation(edittest.TerritoryOp(fmt.Sprint("t", i)))))); v.Err != nil {
+			tb.Fatal(v.Err)
+		}
+	}
+	if err := f.Close(); err != nil {
+		tb.Fatal(err)
+	}
+	b, err := os.ReadFile(path)
+	if err != nil {
+		tb.Fatal(err)
+	}
+	return b
+}

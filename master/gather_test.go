@@ -30,7 +30,7 @@ func TestGather_WaitsBrieflyForOtherCallers(t *testing.T) {
 			t.Errorf("a small edit waited for %v and a large one for %v, want %v and 0", small, large, maxGatherDelay)
 		}
 
-		before := m.raftNode.raft.LastIndex()
+		before := m.raftNode.LastIndex()
 		var callers sync.WaitGroup
 		for range 3 {
 			callers.Go(func() {
@@ -42,7 +42,7 @@ func TestGather_WaitsBrieflyForOtherCallers(t *testing.T) {
 		}
 		m.committer.leave()
 		callers.Wait()
-		if entries := m.raftNode.raft.LastIndex() - before; entries != 1 {
+		if entries := m.raftNode.LastIndex() - before; entries != 1 {
 			t.Errorf("three edits took %d Raft entries, want 1", entries)
 		}
 	})

@@ -24,7 +24,7 @@ type guardedLog struct {
 	raftlog.Store
 	cfg      raftNodeConfig
 	watch    *watchdog
-	applied  func() position // the last position that the FSM has committed to the database
+	applied  func() Position // the last position that the FSM has committed to the database
 	isLeader func() bool
 	fatal    func(error)
 
@@ -42,7 +42,7 @@ func (g *guardedLog) StoreLog(log *raft.Log) error { return g.StoreLogs([]*raft.
 // fatal, because the corrupt entry came from the leader.
 func (g *guardedLog) StoreLogs(logs []*raft.Log) error {
 	for _, log := range logs {
-		if log.Type == raft.LogCommand && !checksumValid(log.Data) {
+		if log.Type == raft.LogCommand && !ChecksumValid(log.Data) {
 			err := fmt.Errorf("append to the raft log: entry %d was corrupted before it was stored", log.Index)
 			if g.isLeader() {
 				g.fatal(err)
@@ -87,7 +87,7 @@ func (g *guardedLog) GetLog(index uint64, log *raft.Log) error {
 		return err
 	}
 	g.fatal(fmt.Errorf("read the raft log: %w", err))
-	if errors.Is(err, raftlog.ErrCorrupt) && index > g.applied().index {
+	if errors.Is(err, raftlog.ErrCorrupt) && index > g.applied().Index {
 		*log = raft.Log{Index: index, Type: raft.LogCommand}
 		return nil
 	}
@@ -105,10 +105,10 @@ func (g *guardedLog) DeleteRange(low, high uint64) error {
 	switch {
 	case end && g.snapshotJustInstalled.Load():
 		if g.extendsPast(last, at) {
-			g.fatal(fmt.Errorf("a snapshot of raft index %d replaced a log that ended at %d: restart this master to continue", at.index, last))
+			g.fatal(fmt.Errorf("a snapshot of raft index %d replaced a log that ended at %d: restart this master to continue", at.Index, last))
 		}
-	case end && low <= at.index:
-		err := fmt.Errorf("%w: the leader is replacing entries from index %d, but this master has applied index %d", errDiverged, low, at.index)
+	case end && low <= at.Index:
+		err := fmt.Errorf("%w: the leader is replacing entries from index %d, but this master has applied index %d", ErrDiverged, low, at.Index)
 		g.fatal(err)
 		return err
 	}
@@ -117,10 +117,10 @@ func (g *guardedLog) DeleteRange(low, high uint64) error {
 }
 
 // extendsPast reports whether the log's last entry is not covered by the snapshot at position at.
-func (g *guardedLog) extendsPast(last uint64, at position) bool {
+func (g *guardedLog) extendsPast(last uint64, at Position) bool {
 	var end raft.Log
-	if last != at.index {
-		return last > at.index
+	if last != at.Index {
+		return last > at.Index
 	}
-	return g.Store.GetLog(last, &end) == nil && end.Term != at.term
+	return g.Store.GetLog(last, &end) == nil && end.Term != at.Term
 }

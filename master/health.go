@@ -2,14 +2,11 @@ package master
 
 import (
 	"context"
-	"strconv"
 	"sync"
 	"time"
 
-	"github.com/hashicorp/raft"
-
 	"github.com/tradepost-crm/tradepost/client/api"
-	"github.com/tradepost-crm/tradepost/master/autopilot"
+	"github.com/tradepost-crm/tradepost/store"
 	"github.com/tradepost-crm/tradepost/syncproto/syncserver"
 )
 
@@ -42,7 +39,7 @@ func (m *Master) Health(ctx context.Context) (api.AutopilotState, error) {
 // LocalHealth is like Health but never contacts another master. On a follower the error has code
 // no_leader.
 func (m *Master) LocalHealth(ctx context.Context) (api.AutopilotState, error) {
-	term := m.raftNode.raft.CurrentTerm()
+	term := m.raftNode.Term()
 	if !m.Leading() {
 		return api.AutopilotState{}, syncserver.NoLeaderError(opHealth)
 	}
@@ -50,38 +47,39 @@ func (m *Master) LocalHealth(ctx context.Context) (api.AutopilotState, error) {
 	if err != nil {
 		return api.AutopilotState{}, err
 	}
-	contacts, err := m.contacts(term)
+	membership, err := m.Membership()
 	if err != nil {
 		return api.AutopilotState{}, err
 	}
-	s, err := autopilot.Assess(ctx, m.raftNode.raft, policy, contacts)
+	s, err := m.raftNode.Assess(ctx, term, policy, membership)
 	if err != nil {
 		return s, err
 	}
 	return m.assessment.update(s, term), nil
 }
 
-func (m *Master) contacts(term uint64) (map[raft.ServerID]autopilot.Contact, error) {
-	servers, _, err := m.raftNode.servers()
-	if err != nil {
-		return nil, err
+// Policy returns this master's copy of the autopilot policy. It works without a leader.
+func (m *Master) Policy() (p api.AutopilotPolicy, err error) {
+	err = m.raftNode.DB().View(func(tx *store.Tx) (err error) {
+		p, err = ReadPolicy(tx)
+		return err
+	})
+	return p, err
+}
+
+// SetPolicy sets the cluster's autopilot policy and returns once this master has applied it. It returns
+// the errors of Health, code invalid for a bad policy, and unavailable until the upgrade to this release
+// is finalized.
+func (m *Master) SetPolicy(ctx context.Context, p api.AutopilotPolicy) error {
+	if err := p.Validate(); err != nil {
+		return err
 	}
-	own, err := m.nodeStatus(m.node)
-	if err != nil {
-		return nil, err
-	}
-	lastTerm, err := strconv.ParseUint(m.raftNode.stats()["last_log_term"], 10, 64)
-	if err != nil {
-		return nil, err
-	}
-	out := map[raft.ServerID]autopilot.Contact{}
-	for _, s := range servers {
-		n, c := nodeOf(s.ID), m.raftNode.transport.followers.contact(s.ID, term)
-		if n == m.node {
-			c = autopilot.Contact{IsLeader: true, Reachable: true, Index: m.raftNode.raft.LastIndex(), Term: lastTerm}
-		}
-		c.Node, c.Site = n, own.Membership.Nodes[n].Site
-		out[s.ID] = c
-	}
-	return out, nil
+	_, err := m.runOnLeader(ctx, operation{Op: opPolicy, Policy: p})
+	return err
+}
+
+// logPolicy appends a PolicyEntry to the Raft log and returns its Raft index.
+func (m *Master) logPolicy(ctx context.Context, p api.AutopilotPolicy) (uint64, error) {
+	_, index, err := m.raftNode.Propose(ctx, PolicyEntry(p))
+	return index, err
 }

@@ -18,6 +18,7 @@ import (
 	"github.com/tradepost-crm/tradepost/internal/auth"
 	"github.com/tradepost-crm/tradepost/store"
 	"github.com/tradepost-crm/tradepost/syncproto"
+	"github.com/tradepost-crm/tradepost/test/edittest"
 )
 
 // rejectionCount returns how many rejections a master has counted for a reason.
@@ -212,7 +213,7 @@ func TestFlood_OfHellos(t *testing.T) {
 			return err == nil && s.ClusterVersion == m.cfg.Protocol
 		})
 		honest.connect(m)
-		index, welcomed := m.raftNode.fsm.Applied(), 0
+		index, welcomed := m.raftNode.FSM().Applied(), 0
 		start := time.Now()
 		for range tries {
 			f, err := b.dial(m, b.hello())
@@ -233,7 +234,7 @@ func TestFlood_OfHellos(t *testing.T) {
 			t.Errorf("%d of %d Hellos were accepted, want at most %d; %d rejections were counted",
 				welcomed, tries, limit, m.rejectionCount(crm.CodeUnavailable))
 		}
-		if logged := m.raftNode.fsm.Applied() - index; logged > 8 {
+		if logged := m.raftNode.FSM().Applied() - index; logged > 8 {
 			t.Errorf("the flood added %d log entries, want at most 8", logged)
 		}
 		wantServed(t, r, m, honest)
@@ -348,10 +349,10 @@ func TestPush_RejectsOversizedActorNames(t *testing.T) {
 		b.push(1, b.mutation(createAccount(id, "Fjord AS", "north")))
 		for i := range oversizedEdits {
 			longActor := strings.Repeat(string(rune('a'+i)), 60<<10)
-			setPhone := patch(entityAccount, id, accountPhone, crm.PhoneValue(fmt.Sprint("+351 21 000 00", i)))
+			setPhone := edittest.PatchOp(entityAccount, id, accountPhone, crm.PhoneValue(fmt.Sprint("+351 21 000 00", i)))
 			b.push(crm.Seq(i+2), b.mutationOf(longActor, setPhone))
 		}
-		b.push(oversizedEdits+2, b.mutation(patch(entityAccount, id, accountName, crm.TextValue("Fjord ASA"))))
+		b.push(oversizedEdits+2, b.mutation(edittest.PatchOp(entityAccount, id, accountName, crm.TextValue("Fjord ASA"))))
 		for b.decidedSeq < oversizedEdits+2 {
 			if batch, ok := b.frame().(*syncproto.Batch); ok {
 				b.apply(batch)

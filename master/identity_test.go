@@ -16,7 +16,7 @@ func TestIdentity_RejectsOldNodeWithSameID(t *testing.T) {
 		b.connect(r.leader())
 		b.push(1, b.mutation(createAccount(newID(), "Made by the new one", "north")))
 		expectFrame[*syncproto.Pushed](b)
-		r.awaitRev(r.follower(), r.leader().raftNode.head())
+		r.awaitRev(r.follower(), r.leader().raftNode.Head())
 		b.disconnect()
 		n := crm.NodeID(b.cert.Identity.Node)
 		state := func() (st store.NodeState) {

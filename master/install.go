@@ -8,6 +8,7 @@ import (
 	"os"
 	"path/filepath"
 
+	"github.com/hashicorp/go-hclog"
 	"github.com/hashicorp/raft"
 
 	"github.com/tradepost-crm/tradepost/internal/atomicfile"
@@ -26,9 +27,9 @@ func installMarkerPath(dir string) string { return filepath.Join(dir, "raft", "i
 
 // writeInstallMarker durably records that the database in dir is about to be replaced by one whose last
 // applied entry has position at. The marker holds the index and the term, 8 bytes each.
-func writeInstallMarker(dir string, at position) error {
+func writeInstallMarker(dir string, at Position) error {
 	path := installMarkerPath(dir)
-	b := binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint64(nil, at.index), at.term)
+	b := binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint64(nil, at.Index), at.Term)
 	f, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o600)
 	if err != nil {
 		return err
@@ -42,15 +43,15 @@ func writeInstallMarker(dir string, at position) error {
 
 // readInstallMarker returns the position in the install marker, or zero if no install is in progress. A
 // truncated marker means that the file had not been replaced yet.
-func readInstallMarker(dir string) (position, error) {
+func readInstallMarker(dir string) (Position, error) {
 	b, err := os.ReadFile(installMarkerPath(dir))
 	if errors.Is(err, os.ErrNotExist) || err == nil && len(b) != 16 {
-		return position{}, nil
+		return Position{}, nil
 	}
 	if err != nil {
-		return position{}, err
+		return Position{}, err
 	}
-	return position{binary.BigEndian.Uint64(b), binary.BigEndian.Uint64(b[8:])}, nil
+	return Position{binary.BigEndian.Uint64(b), binary.BigEndian.Uint64(b[8:])}, nil
 }
 
 func removeInstallMarker(dir string) error {
@@ -63,12 +64,12 @@ func removeInstallMarker(dir string) error {
 // finishInstall completes an install that a crash interrupted, by dropping the old log. It also raises the
 // stored term, because Raft must not vote in a term older than that of the last entry applied to the
 // database.
-func finishInstall(dir string, log raftlog.Store, at position) error {
+func finishInstall(dir string, log raftlog.Store, at Position) error {
 	marker, err := readInstallMarker(dir)
 	if err != nil {
 		return err
 	}
-	if marker.index == 0 || marker != at {
+	if marker.Index == 0 || marker != at {
 		return removeInstallMarker(dir)
 	}
 	first, err1 := log.FirstIndex()
@@ -82,8 +83,8 @@ func finishInstall(dir string, log raftlog.Store, at position) error {
 		}
 	}
 	term, err := stableUint64(log, keyCurrentTerm)
-	if err == nil && term < at.term {
-		err = log.SetUint64([]byte(keyCurrentTerm), at.term)
+	if err == nil && term < at.Term {
+		err = log.SetUint64([]byte(keyCurrentTerm), at.Term)
 	}
 	if err != nil {
 		return err
@@ -93,7 +94,7 @@ func finishInstall(dir string, log raftlog.Store, at position) error {
 
 // An installer wraps the FSM and writes the install marker before a snapshot is restored.
 type installer struct {
-	*fsm
+	*raftFSM
 	snaps *snapshots
 	log   *guardedLog
 }
@@ -101,23 +102,23 @@ type installer struct {
 // Restore replaces the database with the snapshot that the leader sent.
 func (i *installer) Restore(r io.ReadCloser) error {
 	i.snaps.mu.Lock()
-	at := position{i.snaps.incoming.Index, i.snaps.incoming.Term}
+	at := Position{i.snaps.incoming.Index, i.snaps.incoming.Term}
 	i.snaps.mu.Unlock()
 	if err := writeInstallMarker(i.snaps.dir, at); err != nil {
 		return fmt.Errorf("install snapshot: %w", err)
 	}
-	// The snapshot includes the leader's free pages, which may hold erased data, so the next compactAndScrub must
+	// The snapshot includes the leader's free pages, which may hold erased data, so the next CompactAndScrub must
 	// run again.
 	if err := i.log.SetUint64([]byte(keyErasedRev), 0); err != nil {
 		return fmt.Errorf("install snapshot: %w", err)
 	}
 	i.log.snapshotJustInstalled.Store(true)
-	return i.fsm.Restore(r)
+	return i.raftFSM.Restore(r)
 }
 
 // checkLog returns an error if the log does not match the database. With such a log Raft would panic, or
 // this master would claim entries that it has lost.
-func checkLog(log raftlog.Store, at position) error {
+func checkLog(log raftlog.Store, at Position) error {
 	first, err1 := log.FirstIndex()
 	last, err2 := log.LastIndex()
 	term, err3 := stableUint64(log, keyCurrentTerm)
@@ -125,30 +126,30 @@ func checkLog(log raftlog.Store, at position) error {
 		return err
 	}
 	switch {
-	case term < at.term:
+	case term < at.Term:
 		return fmt.Errorf("%w: the raft log is at term %d but the database is at term %d: "+
 			"this master's Raft election state is lost",
-			raftlog.ErrCorrupt, term, at.term)
+			raftlog.ErrCorrupt, term, at.Term)
 	case last == 0:
 		return nil
-	case first > at.index+1:
-		return fmt.Errorf("%w: the raft log starts at index %d but the database ends at index %d", raftlog.ErrCorrupt, first, at.index)
-	case last < at.index:
-		return fmt.Errorf("%w: the raft log ends at index %d but index %d is applied: entries are missing", raftlog.ErrCorrupt, last, at.index)
+	case first > at.Index+1:
+		return fmt.Errorf("%w: the raft log starts at index %d but the database ends at index %d", raftlog.ErrCorrupt, first, at.Index)
+	case last < at.Index:
+		return fmt.Errorf("%w: the raft log ends at index %d but index %d is applied: entries are missing", raftlog.ErrCorrupt, last, at.Index)
 	}
 	if err := checkApplied(log, first, at); err != nil {
 		return err
 	}
-	return checkUnapplied(log, at.index+1, last)
+	return checkUnapplied(log, at.Index+1, last)
 }
 
-func checkApplied(log raftlog.Store, first uint64, at position) error {
-	if at.index < first {
+func checkApplied(log raftlog.Store, first uint64, at Position) error {
+	if at.Index < first {
 		return nil
 	}
-	e, err := readLogEntry(log, at.index)
-	if err == nil && e.Term != at.term {
-		err = fmt.Errorf("%w: raft log entry %d has term %d but the applied entry has term %d", errDiverged, at.index, e.Term, at.term)
+	e, err := readLogEntry(log, at.Index)
+	if err == nil && e.Term != at.Term {
+		err = fmt.Errorf("%w: raft log entry %d has term %d but the applied entry has term %d", ErrDiverged, at.Index, e.Term, at.Term)
 	}
 	return err
 }
@@ -170,4 +171,18 @@ func readLogEntry(log raftlog.Store, index uint64) (e raft.Log, err error) {
 		err = fmt.Errorf("%w: entry %d of the raft log: %w", raftlog.ErrCorrupt, index, err)
 	}
 	return e, err
+}
+
+// CreateLog creates an empty Raft log for the restored database in dir, whose last entry has the given term.
+func CreateLog(dir string, term uint64) error {
+	dir = filepath.Join(dir, "raft")
+	if err := os.MkdirAll(dir, 0o700); err != nil {
+		return err
+	}
+	const firstSegmentBytes = 1 << 20 // later segments follow Config.GrowBytes
+	log, err := raftlog.Open(dir, firstSegmentBytes, hclog.NewNullLogger())
+	if err != nil {
+		return err
+	}
+	return errors.Join(log.SetUint64([]byte(keyCurrentTerm), term), log.Close())
 }

@@ -86,7 +86,7 @@ func (m *Master) join(ctx context.Context, req *syncproto.Join) (*syncproto.Join
 	// Catch up with the leader first: this master may not have applied the token yet.
 	if rev, err := m.leaderRev(ctx); err != nil {
 		return nil, err
-	} else if err := m.raftNode.waitRev(ctx, rev); err != nil {
+	} else if err := m.raftNode.WaitRev(ctx, rev); err != nil {
 		return nil, err
 	}
 	plan, err := m.planJoin(req)
@@ -127,7 +127,7 @@ type joinPlan struct {
 
 // planJoin validates a join request against the committed state.
 func (m *Master) planJoin(req *syncproto.Join) (plan joinPlan, err error) {
-	err = m.raftNode.db().View(func(tx *store.Tx) error {
+	err = m.raftNode.DB().View(func(tx *store.Tx) error {
 		tok, err := findToken(tx, req.TokenID)
 		if err != nil {
 			return err
@@ -249,7 +249,7 @@ func (m *Master) newNodeRecordID(r *syncserver.Membership, role auth.Role, site 
 			replicaCount++
 		}
 	}
-	return idFromHash(sha256.Sum256(fmt.Appendf(nil, "tradepost replica %s %d", site, replicaCount))), nil
+	return IDFromHash(sha256.Sum256(fmt.Appendf(nil, "tradepost replica %s %d", site, replicaCount))), nil
 }
 
 func siteTakenError(site string, n crm.NodeID) error {
@@ -297,7 +297,7 @@ func (plan joinPlan) checkOutcome(o crm.Outcome) error {
 // joinResponse builds the response to a committed join.
 func (m *Master) joinResponse(plan joinPlan, req *syncproto.Join) (*syncproto.Joined, error) {
 	out := &syncproto.Joined{Cluster: m.id.Cluster, CACert: m.cfg.CA.Cert.Raw, Site: plan.site}
-	err := m.raftNode.db().View(func(tx *store.Tx) (err error) {
+	err := m.raftNode.DB().View(func(tx *store.Tx) (err error) {
 		rec, err := tx.Record(crm.EntityNode, plan.nodeRecordID)
 		if err != nil {
 			return err
@@ -310,8 +310,8 @@ func (m *Master) joinResponse(plan joinPlan, req *syncproto.Join) (*syncproto.Jo
 		if err != nil {
 			return err
 		}
-		leader, _, _ := m.raftNode.leader()
-		out.Masters = membership.CandidateAddresses(nodeOf(leader), out.Node)
+		leader, _, _ := m.raftNode.Leader()
+		out.Masters = membership.CandidateAddresses(NodeOf(leader), out.Node)
 		return nil
 	})
 	if err != nil {
@@ -335,9 +335,9 @@ func (m *Master) joinResponse(plan joinPlan, req *syncproto.Join) (*syncproto.Jo
 
 // addRaftPeers adds the Raft peers to the response for a new master.
 func (m *Master) addRaftPeers(out *syncproto.Joined) error {
-	servers, _, err := m.raftNode.servers()
+	servers, _, err := m.raftNode.Servers()
 	for _, s := range servers {
-		out.RaftPeers = append(out.RaftPeers, syncproto.RaftPeer{Node: nodeOf(s.ID), Address: string(s.Address)})
+		out.RaftPeers = append(out.RaftPeers, syncproto.RaftPeer{Node: NodeOf(s.ID), Address: string(s.Address)})
 	}
 	return err
 }
@@ -351,13 +351,13 @@ func wrapAuthError(err error) error {
 // It returns the join token to pass to the new node.
 func (m *Master) CreateToken(ctx context.Context, actor, site string, role auth.Role, ttl time.Duration) (auth.JoinString, error) {
 	joinString := auth.JoinString{CAPin: auth.Pin(m.cfg.CA.Cert)}
-	err := m.raftNode.db().View(func(tx *store.Tx) error {
+	err := m.raftNode.DB().View(func(tx *store.Tx) error {
 		membership, err := m.server.MembershipCache().At(tx)
 		if err != nil {
 			return err
 		}
-		leader, _, _ := m.raftNode.leader()
-		joinString.Endpoints = membership.MasterAddresses(nodeOf(leader))
+		leader, _, _ := m.raftNode.Leader()
+		joinString.Endpoints = membership.MasterAddresses(NodeOf(leader))
 		if i := slices.Index(joinString.Endpoints, membership.Nodes[m.node].SyncAddr); i >= 0 {
 			joinString.Endpoints[i] = m.cfg.SyncAddress // a master that has just moved has not yet updated its record
 		}
@@ -416,4 +416,12 @@ func truncateInput(s string) string {
 		return s[:40] + "…"
 	}
 	return s
+}
+
+// Seed fetches the database into cfg.Dir from one of the masters at the Raft addresses in peers. Call it before Open
+// on a master that has joined but never run. See [raftnode.Seed] for its errors.
+func Seed(ctx context.Context, cfg Config, peers []string) error {
+	cfg = cfg.withDefaults()
+	clientTLS := auth.ClientTLS(cfg.Node, cfg.CA.Cert, cfg.Now, auth.ExpectMaster, auth.ALPNRaft)
+	return seedDir(ctx, raftNodeConfig{Dir: cfg.Dir, Dial: cfg.Dial, ClientTLS: clientTLS, Logger: cfg.Logger}, peers)
 }

@@ -2,6 +2,7 @@ package master
 
 import (
 	"errors"
+	"os"
 	"strings"
 	"testing"
 	"time"
@@ -10,6 +11,7 @@ import (
 	"github.com/tradepost-crm/tradepost/internal/auth"
 	"github.com/tradepost-crm/tradepost/store"
 	"github.com/tradepost-crm/tradepost/syncproto"
+	"github.com/tradepost-crm/tradepost/test/edittest"
 )
 
 func TestJoin_TokenIsSingleUse(t *testing.T) {
@@ -141,7 +143,7 @@ func TestJoin_AMasterBecomesAVoterAndLeaves(t *testing.T) {
 	withCluster(t, 2, func(t *testing.T, r *testCluster) {
 		m := r.leader()
 		other := r.follower()
-		if got, want := other.raftNode.head(), m.raftNode.head(); got != want {
+		if got, want := other.raftNode.Head(), m.raftNode.Head(); got != want {
 			t.Errorf("the second master is at %d, the first at %d", got, want)
 		}
 		err := m.RemovePeer(t.Context(), "node-2")
@@ -170,7 +172,7 @@ func TestRemoveNode_KeepsTheOnlyVoter(t *testing.T) {
 		}
 		wantCode(t, m.RemoveNode(t.Context(), "admin", 1), crm.CodeForbidden)
 		info, _ := m.nodeInfo(1)
-		op := patch(crm.EntityNode, info.Record, crm.NodeStatus, crm.ChoiceValue("removed"))
+		op := edittest.PatchOp(crm.EntityNode, info.Record, crm.NodeStatus, crm.ChoiceValue("removed"))
 		op.BaseVersion = info.RecordVersion
 		r.commit(m, op)
 		other := r.start(&testMaster{cert: cert, dir: t.TempDir()}, 2)
@@ -179,5 +181,64 @@ func TestRemoveNode_KeepsTheOnlyVoter(t *testing.T) {
 			return err == nil && len(peers) == 1 && peers[0].ID == "node-2" && peers[0].Suffrage == "voter" && other.Leading()
 		})
 		r.commit(other, createAccount(newID(), "acme", "north"))
+	})
+}
+
+// Seed works in a real join. A voter that lost its files is refused, because it would vote without the
+// entries that it had acknowledged.
+func TestSeed_AMasterJoins(t *testing.T) {
+	withCluster(t, 2, func(t *testing.T, r *testCluster) {
+		_, cert, err := r.join(r.token("hq", auth.RoleMaster), auth.RoleMaster, func(j *syncproto.Join) {
+			j.Sync, j.Raft = syncAddress(3), raftAddress(3)
+		})
+		if err != nil {
+			t.Fatal(err)
+		}
+		time.Sleep(10 * time.Second)
+		peers, err := r.leader().ListPeers(t.Context())
+		if err != nil || len(peers) != 2 {
+			t.Errorf("a master that is not running is in the Raft configuration: %v, %v", peers, err)
+		}
+		m := &testMaster{cert: cert, dir: t.TempDir()}
+		cfg := Config{Dir: m.dir, Node: cert, CA: r.ca, Dial: r.net.Host(masterCities[0], "m3").Dial}
+		if err := Seed(t.Context(), cfg, []string{raftAddress(1), raftAddress(2)}); err != nil {
+			t.Fatal(err)
+		}
+		before := r.leader().raftNode.Head()
+		r.start(m, 3)
+		if got := m.raftNode.Head(); got < before-2 {
+			t.Errorf("it starts at rev %d, the leader is at %d", got, before)
+		}
+		r.waitFor("the new master to become a voter", func() bool {
+			peers, err := r.leader().ListPeers(t.Context())
+			return err == nil && len(peers) == 3 && peers[2].Suffrage == "voter"
+		})
+		r.commit(m, createAccount(newID(), "Fjord AS", "north"))
+
+		r.kill(m)
+		cfg.Dir, cfg.Dial = t.TempDir(), m.host.Revive().Dial
+		if err := Seed(t.Context(), cfg, []string{raftAddress(1)}); crm.CodeOf(err) != CodeQuarantined {
+			t.Errorf("Seed for a voter without files: got %v, want a quarantine error", err)
+		}
+	})
+}
+
+// A removed master's certificate can no longer fetch the database.
+func TestSeed_RefusesARemovedMaster(t *testing.T) {
+	withCluster(t, 1, func(t *testing.T, r *testCluster) {
+		_, cert, err := r.join(r.token("hq", auth.RoleMaster), auth.RoleMaster, func(j *syncproto.Join) {
+			j.Sync, j.Raft = syncAddress(2), raftAddress(2)
+		})
+		if err != nil {
+			t.Fatal(err)
+		}
+		if err := r.leader().RemoveNode(t.Context(), "admin", 2); err != nil {
+			t.Fatal(err)
+		}
+		cfg := Config{Dir: t.TempDir(), Node: cert, CA: r.ca, Dial: r.net.Host(masterCities[0], "m2").Dial}
+		wantCode(t, Seed(t.Context(), cfg, []string{raftAddress(1)}), CodeQuarantined)
+		if files, err := os.ReadDir(cfg.Dir); err != nil || len(files) > 0 {
+			t.Errorf("directory contains %v (error %v), want empty", files, err)
+		}
 	})
 }

@@ -80,7 +80,7 @@ func (m *Master) updateLeaseGauges(members []Member) error {
 	metrics := m.cfg.Metrics
 	metrics.leaseRemaining.Reset()
 	metrics.leaseTerm.Reset()
-	return m.raftNode.db().View(func(tx *store.Tx) error {
+	return m.raftNode.DB().View(func(tx *store.Tx) error {
 		membership, err := m.server.MembershipCache().At(tx)
 		if err != nil {
 			return err

@@ -108,10 +108,10 @@ type peerHandler struct {
 	node crm.NodeID
 }
 
-func (c peerHandler) Ask(ctx context.Context, kind syncproto.AskKind) (*syncproto.Answer, error) {
-	c.m.lastContacts.Record(c.node, c.m.now())
+func (h peerHandler) Ask(ctx context.Context, kind syncproto.AskKind) (*syncproto.Answer, error) {
+	h.m.lastContacts.Record(h.node, h.m.now())
 	if kind == syncproto.AskContacts {
-		return c.m.Liveness().Answer(), nil
+		return h.m.Liveness().Answer(), nil
 	}
-	return c.leaderHandler.Ask(ctx, kind)
+	return h.leaderHandler.Ask(ctx, kind)
 }

@@ -147,7 +147,7 @@ type Master struct {
 	bootstrapping   atomic.Bool   // the cluster's initial records are incomplete
 	links           *links
 	server          *syncserver.Server
-	dryRunner       *dryRunner
+	dryRunner       *DryRunner
 	helloLocks      [helloShards]chan struct{} // locks, sharded by node, that are held while a Hello is validated
 	inFlightBytes   atomic.Int64               // bytes of mutations that are in flight through the Raft log
 	reports         reports
@@ -199,25 +199,25 @@ func (m *Master) open() (err error) {
 	if m.raftNode, err = openRaftNode(m.raftNodeConfig()); err != nil {
 		return err
 	}
-	if err := m.checkRaftAddress(); err != nil {
+	if err := m.raftNode.CheckAddress(m.cfg.JoinedRaftAddress); err != nil {
 		return err
 	}
 	m.server = syncserver.New(m.sessionConfig())
-	m.dryRunner, err = openDryRunner(m.cfg.Dir, m.raftNode.db(), m.cfg.Business, m.server.MembershipCache(), m.log, m.raftNode.fatal)
+	m.dryRunner, err = OpenDryRunner(m.raftNode.FSM(), m.cfg.Dir, m.server.MembershipCache(), m.raftNode.Fail)
 	return err
 }
 
 func (m *Master) sessionConfig() syncserver.Config {
 	return syncserver.Config{
-		Cluster: m.id.Cluster, DB: m.raftNode.db(), Protocol: m.cfg.Protocol, Upstream: upstream{m}, Head: m.raftNode.head, Changed: m.raftNode.changed,
+		Cluster: m.id.Cluster, DB: m.raftNode.DB(), Protocol: m.cfg.Protocol, Upstream: upstream{m}, Head: m.raftNode.Head, Changed: m.raftNode.Changed,
 		Leader: func() (crm.NodeID, bool) {
-			id, _, self := m.raftNode.leader()
-			return nodeOf(id), self
+			id, _, self := m.raftNode.Leader()
+			return NodeOf(id), self
 		},
-		LeaderChanged:  m.raftNode.leaderChanged,
+		LeaderChanged:  m.raftNode.LeaderChanged,
 		HeadAge:        m.staleness,
 		OnProgress:     m.receiveReport,
-		OnCorruption:   func(err error) { m.checkCorruption(err) },
+		OnCorruption:   func(err error) { m.raftNode.CheckCorruption(err) },
 		Now:            m.cfg.Now,
 		Jitter:         m.jitter,
 		Logger:         m.log,
@@ -230,12 +230,12 @@ func (m *Master) sessionConfig() syncserver.Config {
 func (m *Master) raftNodeConfig() raftNodeConfig {
 	cfg := raftNodeConfig{
 		Business: m.cfg.Business,
-		Dir:      m.cfg.Dir, ID: serverID(m.node), Site: m.id.Site, Address: m.cfg.RaftAddress,
+		Dir:      m.cfg.Dir, ID: ServerID(m.node), Site: m.id.Site, Address: m.cfg.RaftAddress,
 		Listen: func() (net.Listener, error) { return m.cfg.Listen(ListenRaft) }, Dial: m.cfg.Dial,
 		ServerTLS: auth.ServerTLS(m.cfg.Node, m.cfg.CA.Cert, m.cfg.Now, auth.ALPNRaft),
 		ClientTLS: auth.ClientTLS(m.cfg.Node, m.cfg.CA.Cert, m.cfg.Now, auth.ExpectMaster, auth.ALPNRaft),
-		Preset:    timingPreset(m.cfg.Preset), Volatile: m.cfg.Volatile, Protocol: m.cfg.Protocol, Now: m.cfg.Now, Logger: m.log,
-		Fatal: m.fatal, RunOperation: m.runOperation, ServeJobs: m.cfg.ServeJobs, Observe: m.cfg.Metrics.observer(),
+		Preset:    TimingPreset(m.cfg.Preset), Volatile: m.cfg.Volatile, Protocol: m.cfg.Protocol, Now: m.cfg.Now, Logger: m.log,
+		Fatal: m.fatal, ServeCall: m.serveOperation, ServeJobs: m.cfg.ServeJobs, Observe: m.cfg.Metrics.observer(),
 	}
 	cfg.Observe.Outcome = traceDecisions(m.cfg.Tracer)
 	if m.cfg.OnDemand {
@@ -266,7 +266,7 @@ func (m *Master) fatal(err error) {
 func (m *Master) Run(ctx context.Context) error {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
-	loops := []func(context.Context) error{m.raftNode.run, m.accept, m.committer.run, m.reportLoop, m.trimLoop,
+	loops := []func(context.Context) error{m.raftNode.Run, m.accept, m.committer.run, m.reportLoop, m.trimLoop,
 		m.memberLoop, m.lagLoop, m.contactLoop, m.changeLoop, m.awaitFailure}
 	if m.gossip != nil {
 		loops = append(loops, m.gossip.Run)
@@ -310,10 +310,10 @@ func (m *Master) Close() error {
 		errs = append(errs, m.gossip.Close())
 	}
 	if m.dryRunner != nil {
-		errs = append(errs, m.dryRunner.close())
+		errs = append(errs, m.dryRunner.Close())
 	}
 	if m.raftNode != nil {
-		errs = append(errs, m.raftNode.close())
+		errs = append(errs, m.raftNode.Close())
 	}
 	return errors.Join(errs...)
 }

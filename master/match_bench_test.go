@@ -11,6 +11,7 @@ import (
 	"github.com/tradepost-crm/tradepost/crm/decide"
 	"github.com/tradepost-crm/tradepost/crm/rule"
 	"github.com/tradepost-crm/tradepost/store"
+	"github.com/tradepost-crm/tradepost/test/edittest"
 )
 
 // BenchmarkImportedContacts measures the cost of duplicate detection during an import of 100 contacts per
@@ -23,22 +24,22 @@ func BenchmarkImportedContacts(b *testing.B) {
 	for _, name := range []string{"own phone", "switchboard"} {
 		for _, findDuplicates := range []bool{false, true} {
 			b.Run(fmt.Sprintf("%s/look=%t", name, findDuplicates), func(b *testing.B) {
-				fsm, err := OpenFSM(FSMConfig{Business: rule.Business{},
+				f, err := OpenFSM(FSMConfig{Business: rule.Business{},
 					Path: filepath.Join(b.TempDir(), "master.db"), Store: store.Options{NoSync: true}})
 				if err != nil {
 					b.Fatal(err)
 				}
-				defer fsm.Close()
-				fsm.decide = func(v crm.View, m *crm.Mutation, env decide.Env) (crm.Decision, error) {
+				defer f.Close()
+				f.decide = func(v crm.View, m *crm.Mutation, env decide.Env) (crm.Decision, error) {
 					if !findDuplicates {
 						env.Matcher = nil
 					}
 					return decide.Decide(v, m, env)
 				}
-				w, index := firstWriter(), uint64(0)
+				w, index := edittest.FirstWriter(), uint64(0)
 				apply := func(e Entry) {
 					index++
-					v := fsm.Apply(index, 1, mustEncode(b, e))
+					v := f.Apply(index, 1, mustEncode(b, e))
 					if v.Err != nil {
 						b.Fatal(v.Err)
 					}
@@ -50,7 +51,7 @@ func BenchmarkImportedContacts(b *testing.B) {
 				}
 				apply(TimelineEntry{Timeline: 7, Cluster: "c1", Node: 1, ReceivedMillis: 1000, Site: "hq"})
 				for _, r := range catalog.Requests("hq") {
-					apply(w.push(w.mutation(r.Ops...)))
+					apply(pushFrom(w, w.Mutation(r.Ops...)))
 				}
 				e := contactFields()
 				n := 0
@@ -73,9 +74,9 @@ func BenchmarkImportedContacts(b *testing.B) {
 						}
 						ops = append(ops, op)
 					}
-					apply(w.push(w.mutation(ops...)))
+					apply(pushFrom(w, w.Mutation(ops...)))
 					if index%16 == 0 {
-						if err := fsm.Flush(); err != nil {
+						if err := f.Flush(); err != nil {
 							b.Fatal(err)
 						}
 					}

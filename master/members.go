@@ -59,7 +59,7 @@ type Member struct {
 // Members returns the nodes sorted by ID. It uses this master's local state, so it works without a leader.
 func (m *Master) Members(ctx context.Context) ([]Member, error) {
 	var out []Member
-	err := m.raftNode.db().View(func(tx *store.Tx) error {
+	err := m.raftNode.DB().View(func(tx *store.Tx) error {
 		membership, err := m.server.MembershipCache().At(tx)
 		if err != nil {
 			return err
@@ -101,7 +101,7 @@ func (m *Master) addRaftStatus(ctx context.Context, list []Member) error {
 	peers, err := m.ListPeers(ctx)
 	for i := range list {
 		for _, p := range peers {
-			if p.ID == string(serverID(list[i].Node)) {
+			if p.ID == string(ServerID(list[i].Node)) {
 				list[i].Raft, list[i].Leader = p.Suffrage, p.Leader
 			}
 		}
@@ -110,7 +110,7 @@ func (m *Master) addRaftStatus(ctx context.Context, list []Member) error {
 }
 
 func (m *Master) addSessionStatus(list []Member) {
-	head, contacts := m.raftNode.head(), m.lastContacts.All()
+	head, contacts := m.raftNode.Head(), m.lastContacts.All()
 	live := map[crm.NodeID]syncserver.SessionStatus{}
 	for _, s := range m.server.Sessions() {
 		live[s.Node] = s
@@ -175,7 +175,7 @@ func (m *Master) UseGossipKeys(keys ...[]byte) error {
 
 // Leading reports whether this master believes that it is the leader.
 func (m *Master) Leading() bool {
-	_, _, self := m.raftNode.leader()
+	_, _, self := m.raftNode.Leader()
 	return self
 }
 
@@ -190,8 +190,8 @@ type Peer struct {
 
 // ListPeers returns this master's view of the Raft configuration. It works without a leader.
 func (m *Master) ListPeers(context.Context) ([]Peer, error) {
-	servers, stale, err := m.raftNode.servers()
-	leader, _, _ := m.raftNode.leader()
+	servers, stale, err := m.raftNode.Servers()
+	leader, _, _ := m.raftNode.Leader()
 	var peers []Peer
 	for _, s := range servers {
 		p := Peer{ID: string(s.ID), Address: string(s.Address), Suffrage: "nonvoter", Leader: s.ID == leader, Stale: stale}
@@ -205,10 +205,10 @@ func (m *Master) ListPeers(context.Context) ([]Peer, error) {
 
 // parsePeer parses a peer ID such as "node-3", or a bare node ID such as "3".
 func parsePeer(op, id string) (crm.NodeID, error) {
-	if n := nodeOf(raft.ServerID(id)); n != 0 {
+	if n := NodeOf(raft.ServerID(id)); n != 0 {
 		return n, nil
 	}
-	if n := nodeOf(raft.ServerID("node-" + id)); n != 0 {
+	if n := NodeOf(raft.ServerID("node-" + id)); n != 0 {
 		return n, nil
 	}
 	return 0, &crm.Error{Code: crm.CodeInvalid, Op: op, Item: truncateInput(id), Message: "invalid master ID; use the form node-3 or 3"}
@@ -219,23 +219,23 @@ func notLeaderMessage(leader raft.ServerID) string {
 	if leader == "" {
 		return "this command requires the leader, and there is no cluster leader"
 	}
-	return fmt.Sprintf("run the command on the leader, master %d", nodeOf(leader))
+	return fmt.Sprintf("run the command on the leader, master %d", NodeOf(leader))
 }
 
 // TransferLeader transfers leadership to the voter with the given ID, or to any voter if id is "". On a
 // follower it returns an error with code no_leader that names the leader.
 func (m *Master) TransferLeader(ctx context.Context, id string) error {
-	if leader, _, self := m.raftNode.leader(); !self {
+	if leader, _, self := m.raftNode.Leader(); !self {
 		return &crm.Error{Code: crm.CodeNoLeader, Op: "transfer leadership", Message: notLeaderMessage(leader)}
 	}
 	if id == "" {
-		return m.raftNode.transferLeadership(ctx, "")
+		return m.raftNode.TransferLeadership(ctx, "")
 	}
 	n, err := parsePeer("transfer leadership", id)
 	if err != nil {
 		return err
 	}
-	return m.raftNode.transferLeadership(ctx, serverID(n))
+	return m.raftNode.TransferLeadership(ctx, ServerID(n))
 }
 
 // RemovePeer calls RemoveNode for the master with the given ID. The error has code guard_failed if no
@@ -262,7 +262,7 @@ func (m *Master) RemovePeer(ctx context.Context, id string) error {
 func (m *Master) checkCanLeave(ctx context.Context, n crm.NodeID) error {
 	ctx, cancel := context.WithTimeout(ctx, leaderTimeout)
 	defer cancel()
-	return m.retry(ctx, func() error {
+	return m.raftNode.Retry(ctx, func() error {
 		health, err := m.Health(ctx)
 		if err != nil {
 			return err
@@ -298,7 +298,7 @@ func (m *Master) checkRemovable(n crm.NodeID) (syncserver.NodeInfo, error) {
 	if s.Info.Role != auth.RoleMaster {
 		return s.Info, nil
 	}
-	servers, _, err := m.raftNode.servers()
+	servers, _, err := m.raftNode.Servers()
 	if err != nil {
 		return syncserver.NodeInfo{}, err
 	}
@@ -315,7 +315,7 @@ func (m *Master) checkRemovable(n crm.NodeID) (syncserver.NodeInfo, error) {
 func isSoleVoter(servers []raft.Server, membership *syncserver.Membership, n crm.NodeID) bool {
 	isVoter := false
 	for _, s := range servers {
-		id := nodeOf(s.ID)
+		id := NodeOf(s.ID)
 		switch {
 		case s.Suffrage != raft.Voter:
 		case id == n:
@@ -329,7 +329,7 @@ func isSoleVoter(servers []raft.Server, membership *syncserver.Membership, n crm
 
 func (m *Master) awaitRemoval(ctx context.Context, n crm.NodeID) error {
 	err := m.awaitPeers(ctx, func(peers []Peer) bool {
-		return !slices.ContainsFunc(peers, func(p Peer) bool { return p.ID == string(serverID(n)) })
+		return !slices.ContainsFunc(peers, func(p Peer) bool { return p.ID == string(ServerID(n)) })
 	})
 	if err != nil {
 		const message = "the node is marked as removed " +
@@ -348,7 +348,7 @@ func (m *Master) memberLoop(ctx context.Context) error {
 		if err := m.updateOwnNodeRecord(ctx); err != nil {
 			m.log.Debug("failed to update this master's node record", "error", err)
 		}
-		if _, _, self := m.raftNode.leader(); !self {
+		if _, _, self := m.raftNode.Leader(); !self {
 			return
 		}
 		ctx, cancel := context.WithTimeout(ctx, memberTimeout)
@@ -369,7 +369,7 @@ func (m *Master) memberLoop(ctx context.Context) error {
 }
 
 func (m *Master) reconcileMembers(ctx context.Context) error {
-	servers, _, err := m.raftNode.servers()
+	servers, _, err := m.raftNode.Servers()
 	if err != nil {
 		return err
 	}
@@ -379,7 +379,7 @@ func (m *Master) reconcileMembers(ctx context.Context) error {
 	}
 	serversByNode := map[crm.NodeID]raft.Server{}
 	for _, srv := range servers {
-		serversByNode[nodeOf(srv.ID)] = srv
+		serversByNode[NodeOf(srv.ID)] = srv
 	}
 	isRemoved := func(n crm.NodeID) bool {
 		info, listed := s.Membership.Nodes[n]
@@ -416,9 +416,9 @@ func (m *Master) reconcileMembers(ctx context.Context) error {
 func (m *Master) removeFromRaft(ctx context.Context, n crm.NodeID) error {
 	m.log.Info("removing master from the Raft configuration", "node", n)
 	if n == m.node {
-		return m.raftNode.transferLeadership(ctx, "")
+		return m.raftNode.TransferLeadership(ctx, "")
 	}
-	return m.raftNode.removeServer(ctx, serverID(n))
+	return m.raftNode.RemoveServer(ctx, ServerID(n))
 }
 
 // reconcilePeer makes at most one change to the Raft configuration, to bring a master's address and voting
@@ -427,7 +427,7 @@ func (m *Master) reconcilePeer(ctx context.Context, n syncserver.NodeInfo, serve
 	switch {
 	case server.ID != "" && server.Suffrage != raft.Voter && string(server.Address) != n.RaftAddr:
 		m.log.Info("updating the address of a nonvoter", "node", n.Node, "address", n.RaftAddr)
-		return true, m.raftNode.addNonvoter(ctx, serverID(n.Node), n.RaftAddr)
+		return true, m.raftNode.AddNonvoter(ctx, ServerID(n.Node), n.RaftAddr)
 	case server.ID == "":
 		askCtx, cancel := context.WithTimeout(ctx, 2*reconcileInterval)
 		defer cancel()
@@ -435,25 +435,25 @@ func (m *Master) reconcilePeer(ctx context.Context, n syncserver.NodeInfo, serve
 			return false, nil // not running yet; it may be fetching the database (see Seed)
 		}
 		m.log.Info("adding master as a nonvoter", "node", n.Node, "address", n.RaftAddr)
-		return true, m.raftNode.addNonvoter(ctx, serverID(n.Node), n.RaftAddr)
+		return true, m.raftNode.AddNonvoter(ctx, ServerID(n.Node), n.RaftAddr)
 	case server.Suffrage == raft.Voter && string(server.Address) != n.RaftAddr:
 		m.log.Info("updating the address of a voter", "node", n.Node, "address", n.RaftAddr)
-		return true, m.raftNode.addVoter(ctx, serverID(n.Node), n.RaftAddr)
+		return true, m.raftNode.AddVoter(ctx, ServerID(n.Node), n.RaftAddr)
 	case server.Suffrage == raft.Voter && !n.Voter && health.CheckDemotion(n.Node) == nil:
 		return true, m.demoteVoter(ctx, n.Node)
 	case server.Suffrage != raft.Voter && n.Voter && health.CanPromote(n.Node):
 		a, err := m.askMaster(ctx, n.Node)
-		if err != nil || a.Rev+maxVoterLag < m.raftNode.head() {
+		if err != nil || a.Rev+maxVoterLag < m.raftNode.Head() {
 			return false, nil // not caught up yet; check again next time
 		}
 		m.log.Info("promoting master to voter", "node", n.Node)
-		return true, m.raftNode.addVoter(ctx, serverID(n.Node), n.RaftAddr)
+		return true, m.raftNode.AddVoter(ctx, ServerID(n.Node), n.RaftAddr)
 	}
 	return false, nil
 }
 
 // Node returns the ID of the master.
-func (p Peer) Node() crm.NodeID { return nodeOf(raft.ServerID(p.ID)) }
+func (p Peer) Node() crm.NodeID { return NodeOf(raft.ServerID(p.ID)) }
 
 // Membership returns the cluster membership as this master knows it.
 func (m *Master) Membership() (*syncserver.Membership, error) {

@@ -3,7 +3,6 @@ package master
 import (
 	"context"
 	"errors"
-	"math"
 	"strconv"
 	"time"
 
@@ -104,7 +103,7 @@ func NewMetrics(reg prometheus.Registerer) *Metrics {
 		quarantines:       meter.Counter("quarantines_total", "Times this master quarantined itself because its files were corrupt or diverged."),
 		backupTimestamp:   meter.Gauge("backup_timestamp_seconds", "Unix time of the last announced backup; 0 if there is none."),
 	}
-	m.scrape = meter.NewScrape(attempts, m.raft.collector(), m.fsyncDuration, m.timeline, m.protocol, m.clusterVersion,
+	m.scrape = meter.NewScrape(attempts, m.raft.Collector(), m.fsyncDuration, m.timeline, m.protocol, m.clusterVersion,
 		m.auditInconsistencies, m.isLeader, m.hasLeader, m.term, m.leaderChanges,
 		m.proposeDuration, m.applyDuration, m.appendDuration, m.commitDuration, m.batchSize,
 		m.lagSeconds, m.lagEntries, m.appliedIndex, m.sessions, m.peerLag, m.syncBytes, m.itemsSent, m.refused, m.ackDuration, m.rtt,
@@ -133,7 +132,7 @@ func (m *Metrics) observer() observer {
 		Commit: seconds(m.commitDuration.WithLabelValues("master")), Append: seconds(m.appendDuration), Apply: seconds(m.applyDuration),
 		Batch:       func(_, mutations int) { m.batchSize.WithLabelValues("master").Observe(float64(mutations)) },
 		StoreCommit: func(c store.CommitStats) { m.fsyncDuration.WithLabelValues("master").Observe(c.Write.Seconds()) },
-		Snapshot:    m.raft.observeSnapshot, AppendResponse: m.raft.observeRPC, Decided: seconds(m.proposeDuration),
+		Snapshot:    m.raft.ObserveSnapshot, AppendResponse: m.raft.ObserveRPC, Decided: seconds(m.proposeDuration),
 		Leader:   func(raft.ServerID) { m.leaderChanges.Inc() },
 		Frozen:   func(crm.NodeID, string) { m.frozen.Inc() },
 		Panicked: func(crm.NodeID, crm.Seq, any) { m.panicked.Inc() },
@@ -179,27 +178,19 @@ func (m *Metrics) countReview(r *crm.Record) {
 // updateGauges sets the gauges from this master's current state.
 func (m *Master) updateGauges() {
 	metrics := m.cfg.Metrics
-	leader, _, self := m.raftNode.leader()
+	leader, _, self := m.raftNode.Leader()
 	metrics.isLeader.Set(meter.BoolValue(self))
 	metrics.hasLeader.Set(meter.BoolValue(leader != ""))
-	if term, err := strconv.ParseFloat(m.raftNode.stats()["term"], 64); err == nil {
+	if term, err := strconv.ParseFloat(m.raftNode.Stats()["term"], 64); err == nil {
 		metrics.term.Set(term)
 	}
 	metrics.protocol.Set(float64(m.cfg.Protocol))
-	metrics.appliedIndex.Set(float64(m.raftNode.head()))
-	metrics.lagSeconds.Set(secondsSince(m.asOf(), m.now()))
+	metrics.appliedIndex.Set(float64(m.raftNode.Head()))
+	metrics.lagSeconds.Set(meter.SecondsSince(m.asOf(), m.now()))
 	metrics.sessions.Set(float64(len(m.server.Sessions())))
-	if err := errors.Join(m.updateReplicaGauges(), m.updateClusterGauges(), metrics.raft.updateGauges(m.raftNode)); err != nil {
+	if err := errors.Join(m.updateReplicaGauges(), m.updateClusterGauges(), metrics.raft.UpdateGauges(m.raftNode)); err != nil {
 		m.log.Warn("failed to collect some metrics", "error", err)
 	}
-}
-
-// secondsSince returns the seconds from t to now, or +Inf if t is zero.
-func secondsSince(t, now time.Time) float64 {
-	if t.IsZero() {
-		return math.Inf(1)
-	}
-	return max(0, now.Sub(t).Seconds())
 }
 
 // updateReplicaGauges sets the gauges for every active replica, including those that are offline or
@@ -215,7 +206,7 @@ func (m *Master) updateReplicaGauges() error {
 			continue
 		}
 		metrics.peerLag.WithLabelValues(r.Site).Set(float64(r.LagRevs))
-		metrics.peerAge.WithLabelValues(r.Site).Set(secondsSince(r.LastSeen, m.now()))
+		metrics.peerAge.WithLabelValues(r.Site).Set(meter.SecondsSince(r.LastSeen, m.now()))
 		metrics.peerFrozen.WithLabelValues(r.Site).Set(meter.BoolValue(r.Frozen != ""))
 	}
 	return errors.Join(err, m.updateLeaseGauges(list))
@@ -223,7 +214,7 @@ func (m *Master) updateReplicaGauges() error {
 
 // updateClusterGauges sets the cluster-wide gauges from the committed state.
 func (m *Master) updateClusterGauges() error {
-	return m.raftNode.db().View(func(tx *store.Tx) error {
+	return m.raftNode.DB().View(func(tx *store.Tx) error {
 		b, err1 := syncserver.ReadBackupCoverage(tx)
 		clusterVersion, err2 := syncserver.ReadClusterVersion(tx)
 		lineage, err3 := tx.Lineage()
@@ -237,7 +228,7 @@ func (m *Master) updateClusterGauges() error {
 // countOpenReviews counts the open items in the review queue.
 func (m *Master) countOpenReviews() error {
 	open := 0
-	err := m.raftNode.db().View(func(tx *store.Tx) error {
+	err := m.raftNode.DB().View(func(tx *store.Tx) error {
 		for r, err := range tx.Scan(crm.EntityReview) {
 			if err != nil {
 				return err

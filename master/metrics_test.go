@@ -15,10 +15,10 @@ func TestMetrics_CoverOfflineReplicas(t *testing.T) {
 		reg.MustRegister(m.cfg.Metrics.scrape)
 		b := r.branch("warsaw", "Warsaw")
 		b.connect(m)
-		b.applyUntil(m.raftNode.head())
+		b.applyUntil(m.raftNode.Head())
 		time.Sleep(2 * reportInterval)
 		b.disconnect()
-		at := m.raftNode.head()
+		at := m.raftNode.Head()
 		for range 5 {
 			r.commit(m, createAccount(newID(), "Fjord AS", "north"))
 		}
@@ -37,8 +37,8 @@ func TestMetrics_CoverOfflineReplicas(t *testing.T) {
 				}
 			}
 		}
-		if lag := got["tradepost_replication_peer_lag_entries"]; lag < 5 || lag > float64(m.raftNode.head()-at)+5 {
-			t.Errorf("lag = %v for a replica at revision %d of %d", lag, at, m.raftNode.head())
+		if lag := got["tradepost_replication_peer_lag_entries"]; lag < 5 || lag > float64(m.raftNode.Head()-at)+5 {
+			t.Errorf("lag = %v for a replica at revision %d of %d", lag, at, m.raftNode.Head())
 		}
 		if age := got["tradepost_replication_peer_age_seconds"]; age < 3600 || age > 3700 {
 			t.Errorf("age = %v s, want about an hour", age)

@@ -4,32 +4,25 @@ import (
 	"testing"
 
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/test/edittest"
 )
-
-// redacted returns a redacted placeholder for the writer's next edit.
-func (c *writer) redacted(after crm.ChainHash) []byte {
-	c.seq++
-	raw := crm.AppendRedacted(nil, crm.Redacted{Node: c.node, Incarnation: c.incarnation, Seq: c.seq, Prev: c.prevHash, After: after})
-	c.prevHash = after
-	return raw
-}
 
 // A redacted mutation consumes its sequence number and is rejected. Later edits chain to the hash that it
 // carries.
 func TestFSM_AppliesRedactedMutation(t *testing.T) {
 	b := newTestFSM(t)
-	c := firstWriter()
-	b.mustAccept(c, territoryOp("north"))
-	placeholder := c.redacted(crm.ChainHash{1})
-	d := b.mustApply(c.push(placeholder))[0]
+	c := edittest.FirstWriter()
+	b.mustAccept(c, edittest.TerritoryOp("north"))
+	placeholder := c.Redacted(crm.ChainHash{1})
+	d := b.mustApply(pushFrom(c, placeholder))[0]
 	if d.Kind != crm.Rejected || d.Code != crm.CodeRedacted || d.Seq != 2 {
 		t.Errorf("got %+v, want seq 2 rejected as redacted", d)
 	}
-	b.mustAccept(c, territoryOp("south"))
-	if n := b.node(1); n.LastSeq != 3 || n.LastHash != c.prevHash {
+	b.mustAccept(c, edittest.TerritoryOp("south"))
+	if n := b.node(1); n.LastSeq != 3 || n.LastHash != c.PrevHash {
 		t.Errorf("node state = %+v, want seq 3 and the writer's chain hash", n)
 	}
-	if d := b.mustApply(c.push(placeholder)); !d[0].Duplicate || d[0].Code != crm.CodeRedacted {
+	if d := b.mustApply(pushFrom(c, placeholder)); !d[0].Duplicate || d[0].Code != crm.CodeRedacted {
 		t.Errorf("repeated push: got %+v, want a duplicate of the rejection", d)
 	}
 }
@@ -37,12 +30,12 @@ func TestFSM_AppliesRedactedMutation(t *testing.T) {
 // A redacted mutation is a duplicate if its hash matches the committed one, and a fork otherwise.
 func TestFSM_RedactedMutationDoesNotHideFork(t *testing.T) {
 	b := newTestFSM(t)
-	c := firstWriter()
-	b.mustAccept(c, territoryOp("north"))
-	committedHash := c.prevHash
+	c := edittest.FirstWriter()
+	b.mustAccept(c, edittest.TerritoryOp("north"))
+	committedHash := c.PrevHash
 	repeat := func(after crm.ChainHash) MutationResult {
-		redacted := crm.Redacted{Node: c.node, Incarnation: c.incarnation, Seq: 1, After: after}
-		return b.mustApply(c.push(crm.AppendRedacted(nil, redacted)))[0]
+		redacted := crm.Redacted{Node: c.Node, Incarnation: c.Incarnation, Seq: 1, After: after}
+		return b.mustApply(pushFrom(c, crm.AppendRedacted(nil, redacted)))[0]
 	}
 	if d := repeat(committedHash); !d.Duplicate || d.Kind != crm.Accepted {
 		t.Errorf("redacted copy of the committed edit: %+v", d)
@@ -58,14 +51,14 @@ func TestFSM_RedactedMutationDoesNotHideFork(t *testing.T) {
 // A redacted mutation is subject to the same chain and node checks as any other.
 func TestFSM_RedactedMutationIsChained(t *testing.T) {
 	b := newTestFSM(t)
-	c := firstWriter()
-	redacted := crm.Redacted{Node: c.node, Incarnation: c.incarnation, Seq: 1, Prev: crm.ChainHash{7}, After: crm.ChainHash{1}}
-	if d := b.mustApply(c.push(crm.AppendRedacted(nil, redacted)))[0]; !d.Fork {
+	c := edittest.FirstWriter()
+	redacted := crm.Redacted{Node: c.Node, Incarnation: c.Incarnation, Seq: 1, Prev: crm.ChainHash{7}, After: crm.ChainHash{1}}
+	if d := b.mustApply(pushFrom(c, crm.AppendRedacted(nil, redacted)))[0]; !d.Fork {
 		t.Errorf("wrong previous hash: got %+v, want Fork", d)
 	}
 	b = newTestFSM(t)
-	redacted.Node, redacted.Prev = c.node+1, crm.ChainHash{}
-	if v := b.apply(c.push(crm.AppendRedacted(nil, redacted))); crm.CodeOf(v.Err) != crm.CodeInvalid {
+	redacted.Node, redacted.Prev = c.Node+1, crm.ChainHash{}
+	if v := b.apply(pushFrom(c, crm.AppendRedacted(nil, redacted))); crm.CodeOf(v.Err) != crm.CodeInvalid {
 		t.Errorf("from another node: %+v", v)
 	}
 }

@@ -18,7 +18,7 @@ const auditHeadInterval = time.Hour
 // unnoticed. It does nothing while no leader is known.
 func (m *Master) updateOwnNodeRecord(ctx context.Context) error {
 	n, listed := m.nodeInfo(m.node)
-	if id, _, _ := m.raftNode.leader(); !listed || !n.Active || id == "" {
+	if id, _, _ := m.raftNode.Leader(); !listed || !n.Active || id == "" {
 		return nil
 	}
 	auditHead := m.auditHeadToPublish(n)

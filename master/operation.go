@@ -4,7 +4,7 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
-	"net"
+	"time"
 
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
@@ -19,8 +19,8 @@ const (
 	opManualFinalize = "ask for hold"
 )
 
-// maxOperationSize is the maximum size of an operation or its result, in bytes of JSON.
-const maxOperationSize = 256 << 10
+// operationTimeout limits an operation, at the caller and at the master that runs it.
+const operationTimeout = 10 * time.Second
 
 // An operation is a request from one master to another. It lets an administrator run a command on any
 // master.
@@ -63,26 +63,29 @@ func (m *Master) runOperation(ctx context.Context, o operation) (r operationResu
 // runOnLeader runs an operation on the leader. If the operation appended a Raft entry, it returns once
 // this master has applied that entry.
 func (m *Master) runOnLeader(ctx context.Context, o operation) (r operationResult, err error) {
-	ctx, cancel := context.WithTimeout(ctx, rpcTimeout)
+	ctx, cancel := context.WithTimeout(ctx, operationTimeout)
 	defer cancel()
-	switch id, addr, self := m.raftNode.leader(); {
+	switch id, addr, self := m.raftNode.Leader(); {
 	case self:
 		r, err = m.runOperation(ctx, o)
 	case id == "":
 		err = syncserver.NoLeaderError(o.Op)
 	default:
-		r, err = m.raftNode.stream.sendOperation(ctx, addr, o)
+		r, err = m.sendOperation(ctx, addr, o)
 	}
 	if err != nil {
 		return r, err
 	}
-	return r, m.raftNode.waitIndex(ctx, r.Index)
+	return r, m.raftNode.WaitIndex(ctx, r.Index)
 }
 
-// sendOperation sends an operation to a master and returns its result. Both are JSON with a 4-byte length
-// prefix.
-func (s *stream) sendOperation(ctx context.Context, addr string, o operation) (r operationResult, err error) {
-	response, err := s.exchange(ctx, addr, connOperation, maxOperationSize, func(c net.Conn) error { return writeJSON(c, o) })
+// sendOperation sends an operation to a master and returns its result. Both are sent as JSON.
+func (m *Master) sendOperation(ctx context.Context, addr string, o operation) (r operationResult, err error) {
+	request, err := json.Marshal(o)
+	if err != nil {
+		return r, err
+	}
+	response, err := m.raftNode.Call(ctx, addr, request)
 	if err == nil {
 		err = json.Unmarshal(response, &r)
 	}
@@ -95,31 +98,19 @@ func (s *stream) sendOperation(ctx context.Context, addr string, o operation) (r
 	return r, nil
 }
 
-// handleOperation reads a request from sendOperation and responds to it.
-func (s *stream) handleOperation(c *trackedConn) error {
-	b, err := readLengthPrefixed(c, maxOperationSize)
-	if err != nil {
-		return err
-	}
+// serveOperation returns the response to a request from sendOperation.
+func (m *Master) serveOperation(ctx context.Context, request []byte) ([]byte, error) {
 	var o operation
-	if err := json.Unmarshal(b, &o); err != nil {
-		return err
+	if err := json.Unmarshal(request, &o); err != nil {
+		return nil, err
 	}
-	ctx, cancel := context.WithTimeout(s.ctx, rpcTimeout)
+	ctx, cancel := context.WithTimeout(ctx, operationTimeout)
 	defer cancel()
-	r, err := s.streamHooks.runOperation(ctx, o)
+	r, err := m.runOperation(ctx, o)
 	if e, ok := errors.AsType[*crm.Error](err); ok {
 		r = operationResult{Code: e.Code, Item: e.Item, Message: e.Message}
 	} else if err != nil {
 		r = operationResult{Code: crm.CodeInternal, Message: err.Error()}
 	}
-	return writeJSON(c, r)
-}
-
-func writeJSON(c net.Conn, v any) error {
-	b, err := json.Marshal(v)
-	if err != nil {
-		return err
-	}
-	return writeLengthPrefixed(c, b)
+	return json.Marshal(r)
 }

@@ -33,10 +33,10 @@ const (
 
 // checkRemoved returns an error with code node_removed if this master's committed state shows that the
 // node was removed.
-func (l *raftNode) checkRemoved(n crm.NodeID) error {
+func (rn *raftNode) checkRemoved(n crm.NodeID) error {
 	var st syncserver.NodeStatus
-	err := l.data.View(func(tx *store.Tx) (err error) {
-		st, err = l.membershipCache.NodeStatus(tx, n)
+	err := rn.data.View(func(tx *store.Tx) (err error) {
+		st, err = rn.membershipCache.NodeStatus(tx, n)
 		return err
 	})
 	if err == nil && st.InMembership && !st.Info.Active {
@@ -47,13 +47,13 @@ func (l *raftNode) checkRemoved(n crm.NodeID) error {
 }
 
 // authorizePeer returns an error with code node_removed for a master whose connections must be rejected.
-func (l *raftNode) authorizePeer(n crm.NodeID) error {
-	removedErr := l.checkRemoved(n)
+func (rn *raftNode) authorizePeer(n crm.NodeID) error {
+	removedErr := rn.checkRemoved(n)
 	if crm.CodeOf(removedErr) != crm.CodeRemoved {
 		return removedErr
 	}
-	servers, err := l.currentServers()
-	if err != nil || slices.ContainsFunc(servers, func(s raft.Server) bool { return nodeOf(s.ID) == n }) {
+	servers, err := rn.currentServers()
+	if err != nil || slices.ContainsFunc(servers, func(s raft.Server) bool { return NodeOf(s.ID) == n }) {
 		return err
 	}
 	return removedErr
@@ -61,34 +61,34 @@ func (l *raftNode) authorizePeer(n crm.NodeID) error {
 
 // verifyPeer checks that the master responding at addr is the expected one, so that one master's
 // acknowledgments never count as another's.
-func (l *raftNode) verifyPeer(addr string, n crm.NodeID) error {
-	servers, err := l.currentServers()
+func (rn *raftNode) verifyPeer(addr string, n crm.NodeID) error {
+	servers, err := rn.currentServers()
 	if err != nil {
 		return err
 	}
 	for _, s := range servers {
-		if string(s.Address) == addr && nodeOf(s.ID) != n {
+		if string(s.Address) == addr && NodeOf(s.ID) != n {
 			return fmt.Errorf("node %d responded at the address of %s", n, s.ID)
 		}
 	}
-	return l.authorizePeer(n)
+	return rn.authorizePeer(n)
 }
 
 // currentServers returns the latest Raft configuration. The error has code unavailable while Raft is
 // starting.
-func (l *raftNode) currentServers() ([]raft.Server, error) {
+func (rn *raftNode) currentServers() ([]raft.Server, error) {
 	select {
-	case <-l.opened:
+	case <-rn.opened:
 	default:
 		return nil, &crm.Error{Code: crm.CodeUnavailable, Op: "read servers", Message: "this master is starting"}
 	}
-	servers, _, err := l.servers()
+	servers, _, err := rn.Servers()
 	return servers, err
 }
 
 // watchRemovals disconnects masters that were removed while connected, and stops this master if another
 // one reports that it was removed.
-func (l *raftNode) watchRemovals(ctx context.Context) {
+func (rn *raftNode) watchRemovals(ctx context.Context) {
 	disconnectTick, removalTick := time.NewTicker(peerCheckInterval), time.NewTicker(removalCheckInterval)
 	defer disconnectTick.Stop()
 	defer removalTick.Stop()
@@ -97,35 +97,35 @@ func (l *raftNode) watchRemovals(ctx context.Context) {
 		case <-ctx.Done():
 			return
 		case <-disconnectTick.C:
-			l.stream.disconnectRemoved(l.authorizePeer)
+			rn.stream.disconnectRemoved(rn.authorizePeer)
 		case <-removalTick.C:
-			if id, _, _ := l.leader(); id == "" {
-				l.checkOwnRemoval(ctx)
+			if id, _, _ := rn.Leader(); id == "" {
+				rn.checkOwnRemoval(ctx)
 			}
 		}
 	}
 }
 
 // checkOwnRemoval asks all other known masters, concurrently, whether this master was removed.
-func (l *raftNode) checkOwnRemoval(ctx context.Context) {
+func (rn *raftNode) checkOwnRemoval(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, removalCheckInterval)
 	defer cancel()
-	servers, err := l.currentServers()
+	servers, err := rn.currentServers()
 	if err != nil {
 		return
 	}
 	var wg sync.WaitGroup
 	defer wg.Wait()
 	for _, s := range servers {
-		if s.ID == l.cfg.ID {
+		if s.ID == rn.cfg.ID {
 			continue
 		}
 		wg.Go(func() {
-			err := l.stream.askRemoved(ctx, string(s.Address))
+			err := rn.stream.askRemoved(ctx, string(s.Address))
 			if crm.CodeOf(err) == crm.CodeRemoved {
-				l.fatal(err)
+				rn.Fail(err)
 			} else if err != nil {
-				l.cfg.Logger.Debug("failed to ask a master whether this one was removed", "master", s.ID, "error", err)
+				rn.cfg.Logger.Debug("failed to ask a master whether this one was removed", "master", s.ID, "error", err)
 			}
 		})
 	}

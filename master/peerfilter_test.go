@@ -3,6 +3,7 @@ package master
 import (
 	"context"
 	"fmt"
+	"io"
 	"net"
 	"slices"
 	"strings"
@@ -15,6 +16,7 @@ import (
 
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/internal/auth"
+	"github.com/tradepost-crm/tradepost/internal/peer"
 )
 
 // evict removes a master and waits until it has left every other master's Raft configuration.
@@ -26,7 +28,7 @@ func (r *testCluster) evict(m *testMaster) {
 	for _, o := range r.masters {
 		r.waitFor("every master to apply the removal", func() bool {
 			peers, err := o.ListPeers(r.t.Context())
-			return o == m || o.dead || err == nil && !slices.ContainsFunc(peers, func(p Peer) bool { return p.ID == string(serverID(m.node)) })
+			return o == m || o.dead || err == nil && !slices.ContainsFunc(peers, func(p Peer) bool { return p.ID == string(ServerID(m.node)) })
 		})
 	}
 }
@@ -40,12 +42,29 @@ func (r *testCluster) raftAs(m *testMaster) *raft.NetworkTransport {
 		r.t.Fatal(err)
 	}
 	clientTLS := auth.ClientTLS(m.cert, r.ca.Cert, time.Now, auth.ExpectMaster, auth.ALPNRaft)
-	cfg := raftNodeConfig{Address: "nowhere:7400", Dial: host.Dial, ClientTLS: clientTLS}.withDefaults()
-	s := newStream(cfg, lis, nil)
-	r.t.Cleanup(s.closeAll)
-	trans := raft.NewNetworkTransportWithConfig(&raft.NetworkTransportConfig{Stream: s, MaxPool: 1, Timeout: time.Second, Logger: newRaftLogger(cfg.Logger)})
+	dial := func(addr string) (net.Conn, error) {
+		return peer.Open(r.t.Context(), peer.Timeout, func(ctx context.Context) (net.Conn, error) {
+			c, err := peer.Dial(ctx, host.Dial, addr, clientTLS)
+			if err != nil {
+				return nil, err
+			}
+			_, err = c.Write([]byte("R")) // the preamble of a connection for Raft's RPCs
+			return c, err
+		})
+	}
+	trans := raft.NewNetworkTransport(streamLayer{lis, dial}, 1, time.Second, io.Discard)
 	r.t.Cleanup(func() { trans.Close() })
 	return trans
+}
+
+// A streamLayer implements raft.StreamLayer.
+type streamLayer struct {
+	net.Listener
+	dial func(addr string) (net.Conn, error)
+}
+
+func (s streamLayer) Dial(addr raft.ServerAddress, _ time.Duration) (net.Conn, error) {
+	return s.dial(string(addr))
 }
 
 // A removed master's certificate cannot make the others follow it, whatever term it claims, even over an
@@ -53,23 +72,23 @@ func (r *testCluster) raftAs(m *testMaster) *raft.NetworkTransport {
 func TestPeerFilter_RejectsRemovedMaster(t *testing.T) {
 	withCluster(t, 3, func(t *testing.T, r *testCluster) {
 		removed, leader := r.follower(), r.leader()
-		stale, term := r.raftAs(removed), leader.raftNode.raft.CurrentTerm()
+		stale, term := r.raftAs(removed), leader.raftNode.Term()
 		sendHeartbeat := func(to *testMaster, term uint64) error {
 			header := raft.RPCHeader{
 				ProtocolVersion: raft.ProtocolVersionMax,
-				ID:              []byte(serverID(removed.node)),
+				ID:              []byte(ServerID(removed.node)),
 				Addr:            []byte("nowhere:7400"),
 			}
 			request := &raft.AppendEntriesRequest{RPCHeader: header, Term: term}
 			addr := raft.ServerAddress(to.cfg.RaftAddress)
-			return stale.AppendEntries(serverID(to.node), addr, request, &raft.AppendEntriesResponse{})
+			return stale.AppendEntries(ServerID(to.node), addr, request, &raft.AppendEntriesResponse{})
 		}
 		if err := sendHeartbeat(leader, 0); err != nil {
 			t.Fatalf("before it was removed: %v", err)
 		}
 		r.kill(removed)
 		r.evict(removed)
-		time.Sleep(2 * peerCheckInterval)
+		time.Sleep(2 * time.Second) // open connections are checked every second
 		for _, m := range r.masters {
 			if m == removed {
 				continue
@@ -77,7 +96,7 @@ func TestPeerFilter_RejectsRemovedMaster(t *testing.T) {
 			if err := sendHeartbeat(m, term+100); err == nil {
 				t.Errorf("master %d accepted a removed master as leader", m.node)
 			}
-			if now := m.raftNode.raft.CurrentTerm(); now != term {
+			if now := m.raftNode.Term(); now != term {
 				t.Errorf("master %d went from term %d to %d", m.node, term, now)
 			}
 		}
@@ -136,7 +155,7 @@ func TestPeerFilter_LaggingMasterFollowsNewLeader(t *testing.T) {
 			rev := r.commit(r.leader(), createAccount(newID(), "more", "north"))
 			ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 			defer cancel()
-			if err := m.raftNode.waitRev(ctx, rev); err != nil {
+			if err := m.raftNode.WaitRev(ctx, rev); err != nil {
 				t.Errorf("master %d: %v", m.node, err)
 			}
 		}
@@ -167,12 +186,9 @@ func TestPeerFilter_RejectsWrongMasterAtAddress(t *testing.T) {
 			}
 		})
 		for _, want := range []bool{true, false} {
-			c, err := r.masters[0].raftNode.stream.Dial(raft.ServerAddress(raftAddress(2)), time.Second)
+			_, err := r.masters[0].sendOperation(t.Context(), raftAddress(2), operation{Op: opManualFinalize})
 			if (err == nil) != want {
 				t.Errorf("moved=%t: %v", moved.Load(), err)
-			}
-			if err == nil {
-				c.Close()
 			}
 			moved.Store(true)
 		}

@@ -1,7 +1,6 @@
 package master
 
 import (
-	"context"
 	"math"
 
 	"github.com/tradepost-crm/tradepost/client/api"
@@ -25,34 +24,13 @@ func (r *entryReader) policy() PolicyEntry {
 	return PolicyEntry{LastContact: duration(), MaxTrailing: count(), Stabilization: duration(), DeadAfter: duration(), MinQuorum: count()}
 }
 
-// Policy returns this master's copy of the autopilot policy. It works without a leader.
-func (m *Master) Policy() (api.AutopilotPolicy, error) {
-	p := autopilot.DefaultPolicy()
-	err := m.raftNode.db().View(func(tx *store.Tx) error {
-		b, err := tx.Meta(metaPolicy)
-		if err != nil || len(b) == 0 {
-			return err
-		}
-		r := entryReader{b: b[1:]}
-		p = api.AutopilotPolicy(r.policy())
-		return r.err
-	})
-	return p, err
-}
-
-// SetPolicy sets the cluster's autopilot policy and returns once this master has applied it. It returns
-// the errors of Health, code invalid for a bad policy, and unavailable until the upgrade to this release
-// is finalized.
-func (m *Master) SetPolicy(ctx context.Context, p api.AutopilotPolicy) error {
-	if err := p.Validate(); err != nil {
-		return err
+// ReadPolicy returns the policy of the last PolicyEntry, or the default if there was none.
+func ReadPolicy(tx *store.Tx) (api.AutopilotPolicy, error) {
+	b, err := tx.Meta(metaPolicy)
+	if err != nil || len(b) == 0 {
+		return autopilot.DefaultPolicy(), err
 	}
-	_, err := m.runOnLeader(ctx, operation{Op: opPolicy, Policy: p})
-	return err
-}
-
-// logPolicy appends a PolicyEntry to the Raft log and returns its Raft index.
-func (m *Master) logPolicy(ctx context.Context, p api.AutopilotPolicy) (uint64, error) {
-	_, index, err := m.raftNode.propose(ctx, PolicyEntry(p))
-	return index, err
+	r := entryReader{b: b[1:]}
+	policy := r.policy()
+	return api.AutopilotPolicy(policy), r.err
 }

@@ -30,7 +30,7 @@ func TestReadPreamble_ChecksTimeline(t *testing.T) {
 			from, to := net.Pipe()
 			defer to.Close()
 			timeline := func(n uint64, empty bool) *stream {
-				return &stream{streamHooks: &streamHooks{
+				return &stream{hooks: &streamHooks{
 					timeline:    func() (uint64, bool) { return n, empty },
 					isAbandoned: func(t uint64) bool { return t == 5 },
 				}}

@@ -92,20 +92,20 @@ func (m *Master) reportLoop(ctx context.Context) error {
 
 // submitReports appends reports to the Raft log. A follower forwards them to the leader.
 func (m *Master) submitReports(ctx context.Context, list []NodeReport) error {
-	leader, _, self := m.raftNode.leader()
+	leader, _, self := m.raftNode.Leader()
 	switch {
 	case len(list) == 0:
 		return nil
 	case !self && leader == "":
 		return syncserver.NoLeaderError("report")
 	case !self:
-		return m.links.to(nodeOf(leader)).Report(ctx, toProtocolReports(list))
+		return m.links.to(NodeOf(leader)).Report(ctx, toProtocolReports(list))
 	}
 	list, err := m.newerReports(list)
 	if err != nil || len(list) == 0 {
 		return err
 	}
-	_, _, err = m.raftNode.propose(ctx, ReportsEntry{Reports: list})
+	_, _, err = m.raftNode.Propose(ctx, ReportsEntry{Reports: list})
 	return err
 }
 
@@ -122,7 +122,7 @@ func toProtocolReports(list []NodeReport) []syncproto.Report {
 // needs. A logged report with a future time, from a leader with a fast clock, is always replaced.
 func (m *Master) newerReports(list []NodeReport) (out []NodeReport, err error) {
 	now := m.nowMillis()
-	err = m.raftNode.db().View(func(tx *store.Tx) error {
+	err = m.raftNode.DB().View(func(tx *store.Tx) error {
 		for _, r := range list {
 			st, _, err := tx.Node(r.Node)
 			if err != nil {
@@ -170,11 +170,11 @@ func (m *Master) trimLoop(ctx context.Context) error {
 }
 
 func (m *Master) trim(ctx context.Context) error {
-	if _, _, self := m.raftNode.leader(); !self {
+	if _, _, self := m.raftNode.Leader(); !self {
 		return nil
 	}
 	var trimRev, trimmed crm.Rev
-	err := m.raftNode.db().View(func(tx *store.Tx) (err error) {
+	err := m.raftNode.DB().View(func(tx *store.Tx) (err error) {
 		if trimmed, err = tx.TrimmedRev(); err != nil {
 			return err
 		}
@@ -195,7 +195,7 @@ func (m *Master) trim(ctx context.Context) error {
 		return err
 	}
 	m.log.Info("trimming tombstones and move-out markers", "up_to", trimRev)
-	_, _, err = m.raftNode.propose(ctx, TrimEntry{Rev: trimRev})
+	_, _, err = m.raftNode.Propose(ctx, TrimEntry{Rev: trimRev})
 	return err
 }
 

@@ -18,46 +18,44 @@ import (
 // corrupt or diverged from the other masters'.
 const CodeQuarantined crm.Code = "quarantined"
 
-// errDiverged reports that this master's state differs from the other masters'.
-var errDiverged = fmt.Errorf("%w: diverged", raftlog.ErrUntrusted)
-
 // handoverTimeout limits how long a stopping master tries to transfer leadership.
 const handoverTimeout = 2 * time.Second
 
-func needsQuarantine(err error) bool {
+// NeedsQuarantine reports whether a fatal error means that the master's files must not be used again.
+func NeedsQuarantine(err error) bool {
 	return errors.Is(err, raftlog.ErrUntrusted) || crm.CodeOf(err) == crm.CodeCorrupt
 }
 
-// quarantine takes this master out of service permanently because its files are corrupt or diverged. It
+// Quarantine takes this master out of service permanently because its files are corrupt or diverged. It
 // writes the reason to the data directory, transfers leadership if it is the leader, and calls Fatal. The
 // master then refuses to start, so it never stands for election with files that may be missing entries it
-// acknowledged. quarantine does not block, and may be called repeatedly and under a lock.
-func (l *raftNode) quarantine(reason error) {
-	l.fatal(fmt.Errorf("%w: %w", raftlog.ErrUntrusted, reason))
+// acknowledged. Quarantine does not block, and may be called repeatedly and under a lock.
+func (rn *raftNode) Quarantine(reason error) {
+	rn.Fail(fmt.Errorf("%w: %w", raftlog.ErrUntrusted, reason))
 }
 
-// fatal reports a failure that must stop this master. It does not block, so it may be called under a lock.
-func (l *raftNode) fatal(err error) {
-	writeMarker := needsQuarantine(err) && l.quarantined.CompareAndSwap(false, true)
-	stop := l.stopped.CompareAndSwap(false, true)
+// Fail reports a failure that must stop this master. It does not block, so it may be called under a lock.
+func (rn *raftNode) Fail(err error) {
+	writeMarker := NeedsQuarantine(err) && rn.quarantined.CompareAndSwap(false, true)
+	stop := rn.stopped.CompareAndSwap(false, true)
 	if !writeMarker && !stop {
 		return
 	}
-	l.cfg.Logger.Error("master is stopping after a fatal error; its files are kept", "error", err, "advice", l.recoveryAdvice(err))
-	if !l.trackCall() {
-		l.handleFatal(err, writeMarker, stop)
+	rn.cfg.Logger.Error("master is stopping after a fatal error; its files are kept", "error", err, "advice", rn.recoveryAdvice(err))
+	if !rn.trackCall() {
+		rn.handleFatal(err, writeMarker, stop)
 		return
 	}
 	go func() {
-		defer l.activeCalls.Done()
-		l.handleFatal(err, writeMarker, stop)
+		defer rn.activeCalls.Done()
+		rn.handleFatal(err, writeMarker, stop)
 	}()
 }
 
-func (l *raftNode) recoveryAdvice(err error) string {
+func (rn *raftNode) recoveryAdvice(err error) string {
 	switch {
-	case needsQuarantine(err):
-		return l.quarantineAdvice()
+	case NeedsQuarantine(err):
+		return rn.quarantineAdvice()
 	case crm.CodeOf(err) == crm.CodeRemoved:
 		return "do not restart this master"
 	case crm.CodeOf(err) == crm.CodePoison:
@@ -67,54 +65,54 @@ func (l *raftNode) recoveryAdvice(err error) string {
 }
 
 // withAdvice adds recovery instructions to a startup error caused by corrupt or diverged files.
-func (l *raftNode) withAdvice(err error) error {
+func (rn *raftNode) withAdvice(err error) error {
 	if !errors.Is(err, raftlog.ErrUntrusted) {
 		return err
 	}
-	return &crm.Error{Code: crm.CodeCorrupt, Op: "start master", Item: l.cfg.Dir, Message: fmt.Sprintf("%v; %s", err, l.quarantineAdvice()), Err: err}
+	return &crm.Error{Code: crm.CodeCorrupt, Op: "start master", Item: rn.cfg.Dir, Message: fmt.Sprintf("%v; %s", err, rn.quarantineAdvice()), Err: err}
 }
 
-func (l *raftNode) quarantineAdvice() string {
+func (rn *raftNode) quarantineAdvice() string {
 	return fmt.Sprintf("keep %s for diagnosis, run `tradepost operator raft remove-peer %s` on another master, "+
 		"and join a new master with an empty data directory; if there is no other master, restore a backup",
-		l.cfg.Dir, l.cfg.ID)
+		rn.cfg.Dir, rn.cfg.ID)
 }
 
-// handleFatal does the blocking work of fatal: it writes the quarantine marker, transfers leadership and
+// handleFatal does the blocking work of Fail: it writes the quarantine marker, transfers leadership and
 // calls Fatal.
-func (l *raftNode) handleFatal(err error, writeMarker, stop bool) {
+func (rn *raftNode) handleFatal(err error, writeMarker, stop bool) {
 	if writeMarker {
-		if l.cfg.Observe.Quarantined != nil {
-			l.cfg.Observe.Quarantined(err)
+		if rn.cfg.Observe.Quarantined != nil {
+			rn.cfg.Observe.Quarantined(err)
 		}
-		if werr := writeQuarantine(l.cfg.Dir, l.cfg.Now(), err); werr != nil {
-			l.cfg.Logger.Error("failed to write the quarantine marker; do not restart this master", "error", werr)
+		if werr := writeQuarantine(rn.cfg.Dir, rn.cfg.Now(), err); werr != nil {
+			rn.cfg.Logger.Error("failed to write the quarantine marker; do not restart this master", "error", werr)
 		}
 	}
 	if !stop {
 		return
 	}
-	l.tryTransferLeadership()
-	if l.cfg.Fatal != nil {
-		l.cfg.Fatal(err)
+	rn.tryTransferLeadership()
+	if rn.cfg.Fatal != nil {
+		rn.cfg.Fatal(err)
 	}
 }
 
 // tryTransferLeadership tries to transfer leadership if this master is the leader. That fails if Raft's
 // main loop is blocked on the disk; the other masters then elect a leader once the process exits.
-func (l *raftNode) tryTransferLeadership() {
+func (rn *raftNode) tryTransferLeadership() {
 	select {
-	case <-l.opened:
+	case <-rn.opened:
 	default:
 		return
 	}
-	if _, _, self := l.leader(); !self {
+	if _, _, self := rn.Leader(); !self {
 		return
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), handoverTimeout)
 	defer cancel()
-	if err := l.transferLeadership(ctx, ""); err != nil {
-		l.cfg.Logger.Warn("failed to transfer leadership", "error", err)
+	if err := rn.TransferLeadership(ctx, ""); err != nil {
+		rn.cfg.Logger.Warn("failed to transfer leadership", "error", err)
 	}
 }
 
@@ -137,8 +135,8 @@ func writeQuarantine(dir string, at time.Time, reason error) error {
 }
 
 // checkQuarantine returns an error if the data directory is quarantined.
-func (l *raftNode) checkQuarantine() error {
-	b, err := os.ReadFile(quarantinePath(l.cfg.Dir))
+func (rn *raftNode) checkQuarantine() error {
+	b, err := os.ReadFile(quarantinePath(rn.cfg.Dir))
 	if errors.Is(err, os.ErrNotExist) {
 		return nil
 	}
@@ -146,6 +144,18 @@ func (l *raftNode) checkQuarantine() error {
 		return err
 	}
 	at, reason, _ := strings.Cut(strings.TrimSpace(string(b)), "\n")
-	message := fmt.Sprintf("this master was quarantined at %s: %s; %s", at, reason, l.quarantineAdvice())
-	return &crm.Error{Code: CodeQuarantined, Op: "start master", Item: l.cfg.Dir, Message: message}
+	message := fmt.Sprintf("this master was quarantined at %s: %s; %s", at, reason, rn.quarantineAdvice())
+	return &crm.Error{Code: CodeQuarantined, Op: "start master", Item: rn.cfg.Dir, Message: message}
 }
+
+// CheckCorruption returns err, which comes from a database read. If err reports corruption, it quarantines
+// this master, as a scrub finding does.
+func (rn *raftNode) CheckCorruption(err error) error {
+	if e, ok := errors.AsType[*crm.Error](err); ok && e.Code == crm.CodeCorrupt && e.Item == rn.DB().Path() {
+		rn.Quarantine(err)
+	}
+	return err
+}
+
+// Stopped reports whether Config.Fatal has been called or is about to be.
+func (rn *raftNode) Stopped() bool { return rn.stopped.Load() }

@@ -38,7 +38,7 @@ func (m *Master) HandOver(ctx context.Context, successors []crm.NodeID) error {
 	}
 	for _, n := range successors {
 		if slices.Contains(healthy, n) {
-			return m.raftNode.transferLeadership(ctx, serverID(n))
+			return m.raftNode.TransferLeadership(ctx, ServerID(n))
 		}
 	}
 	return &crm.Error{Code: crm.CodeGuard, Op: "transfer leadership", Message: "every other voter is unhealthy or drained"}
@@ -48,13 +48,13 @@ func (m *Master) HandOver(ctx context.Context, successors []crm.NodeID) error {
 func (m *Master) healthyVoters(ctx context.Context) (voters, healthy []crm.NodeID, err error) {
 	ctx, cancel := context.WithTimeout(ctx, memberTimeout)
 	defer cancel()
-	servers, _, err := m.raftNode.servers()
+	servers, _, err := m.raftNode.Servers()
 	for _, s := range servers {
 		if s.Suffrage == raft.Voter {
-			voters = append(voters, nodeOf(s.ID))
+			voters = append(voters, NodeOf(s.ID))
 		}
 	}
-	head := m.raftNode.head()
+	head := m.raftNode.Head()
 	healthy = make([]crm.NodeID, len(voters))
 	var wg sync.WaitGroup
 	for i, n := range voters {

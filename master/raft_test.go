@@ -2,7 +2,6 @@ package master
 
 import (
 	"context"
-	"crypto/rand"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -19,6 +18,8 @@ import (
 	"github.com/tradepost-crm/tradepost/fleet/wan"
 	"github.com/tradepost-crm/tradepost/internal/simnet"
 	"github.com/tradepost-crm/tradepost/store"
+	"github.com/tradepost-crm/tradepost/syncproto/syncserver"
+	"github.com/tradepost-crm/tradepost/test/edittest"
 )
 
 // A raftGroup is a set of Raft nodes on a simulated network, in a synctest bubble.
@@ -50,52 +51,52 @@ func newRaftGroup(t *testing.T, voters int, edit func(n int, cfg *raftNodeConfig
 	if err != nil {
 		t.Fatal(err)
 	}
-	w := &raftGroup{t: t, net: simnet.New(simnet.Config{Matrix: matrix}), edit: edit, nodes: map[int]*groupNode{}}
-	t.Cleanup(func() { w.net.Close() })
+	g := &raftGroup{t: t, net: simnet.New(simnet.Config{Matrix: matrix}), edit: edit, nodes: map[int]*groupNode{}}
+	t.Cleanup(func() { g.net.Close() })
 	var servers []raft.Server
 	for n := 1; n <= voters; n++ {
-		w.start(n)
-		servers = append(servers, raft.Server{ID: serverID(crm.NodeID(n)), Address: raft.ServerAddress(raftAddress(n))})
+		g.start(n)
+		servers = append(servers, raft.Server{ID: ServerID(crm.NodeID(n)), Address: raft.ServerAddress(raftAddress(n))})
 	}
-	if err := w.nodes[1].bootstrap(servers); err != nil {
+	if err := g.nodes[1].Bootstrap(servers); err != nil {
 		t.Fatal(err)
 	}
-	w.mustPropose(TimelineEntry{Timeline: 7, Cluster: "c1", Node: 1, ReceivedMillis: 1000, Site: "hq", City: "Frankfurt", Country: "DE"})
-	return w
+	g.mustPropose(TimelineEntry{Timeline: 7, Cluster: "c1", Node: 1, ReceivedMillis: 1000, Site: "hq", City: "Frankfurt", Country: "DE"})
+	return g
 }
 
 func raftAddress(n int) string { return fmt.Sprintf("m%d:7400", n) }
 
 // start starts or restarts a Raft node.
-func (w *raftGroup) start(n int) *groupNode {
-	w.t.Helper()
-	l := w.nodes[n]
+func (g *raftGroup) start(n int) *groupNode {
+	g.t.Helper()
+	l := g.nodes[n]
 	if l == nil {
-		l = &groupNode{n: n, dir: w.t.TempDir(), disk: raft.NewInmemStore()}
-		l.host = w.net.Host([]string{"Frankfurt", "Paris", "Amsterdam"}[n%3], fmt.Sprintf("m%d", n))
-		w.nodes[n] = l
+		l = &groupNode{n: n, dir: g.t.TempDir(), disk: raft.NewInmemStore()}
+		l.host = g.net.Host([]string{"Frankfurt", "Paris", "Amsterdam"}[n%3], fmt.Sprintf("m%d", n))
+		g.nodes[n] = l
 	} else {
 		l.host = l.host.Revive()
 	}
 	var err error
-	if l.raftNode, err = openRaftNode(w.config(l)); err != nil {
-		w.t.Fatal(err)
+	if l.raftNode, err = openRaftNode(g.config(l)); err != nil {
+		g.t.Fatal(err)
 	}
-	l.run(w.t)
+	l.run(g.t)
 	return l
 }
 
-func (w *raftGroup) config(l *groupNode) raftNodeConfig {
+func (g *raftGroup) config(l *groupNode) raftNodeConfig {
 	n := l.n
 	cfg := raftNodeConfig{Business: rule.Business{},
-		Dir: l.dir, ID: serverID(crm.NodeID(n)), Address: raftAddress(n),
+		Dir: l.dir, ID: ServerID(crm.NodeID(n)), Address: raftAddress(n),
 		Volatile: true, MemoryStore: l.disk, GrowBytes: 1 << 20,
 		Listen: func() (net.Listener, error) { return l.host.Listen("7400") }, Dial: l.host.Dial, Fatal: l.recordFailure}
 	if testing.Verbose() {
-		cfg.Logger = slog.New(slog.NewTextHandler(w.t.Output(), nil)).With("node", n)
+		cfg.Logger = slog.New(slog.NewTextHandler(g.t.Output(), nil)).With("node", n)
 	}
-	if w.edit != nil {
-		w.edit(n, &cfg)
+	if g.edit != nil {
+		g.edit(n, &cfg)
 	}
 	return cfg
 }
@@ -103,13 +104,13 @@ func (w *raftGroup) config(l *groupNode) raftNodeConfig {
 func (l *groupNode) run(t *testing.T) {
 	ctx, cancel := context.WithCancel(context.Background())
 	var running sync.WaitGroup
-	running.Go(func() { l.raftNode.run(ctx) })
+	running.Go(func() { l.raftNode.Run(ctx) })
 	var once sync.Once
 	l.stop = func() {
 		once.Do(func() {
 			cancel()
 			running.Wait()
-			if err := l.close(); err != nil {
+			if err := l.Close(); err != nil {
 				t.Errorf("close Raft node %d: %v", l.n, err)
 			}
 		})
@@ -130,29 +131,29 @@ func (l *groupNode) failures() []error {
 }
 
 // kill simulates a crash of a node's process.
-func (w *raftGroup) kill(l *groupNode) {
+func (g *raftGroup) kill(l *groupNode) {
 	l.host.Crash()
 	l.stop()
 }
 
 // waitFor waits up to a virtual minute for cond.
-func (w *raftGroup) waitFor(what string, cond func() bool) {
-	w.t.Helper()
+func (g *raftGroup) waitFor(what string, cond func() bool) {
+	g.t.Helper()
 	for range 6000 {
 		if cond() {
 			return
 		}
 		time.Sleep(10 * time.Millisecond)
 	}
-	w.t.Fatalf("timed out after a minute waiting for %s", what)
+	g.t.Fatalf("timed out after a minute waiting for %s", what)
 }
 
 // leader waits for a leader and returns it.
-func (w *raftGroup) leader() (found *groupNode) {
-	w.t.Helper()
-	w.waitFor("a leader", func() bool {
-		for _, l := range w.nodes {
-			if _, _, self := l.leader(); self {
+func (g *raftGroup) leader() (found *groupNode) {
+	g.t.Helper()
+	g.waitFor("a leader", func() bool {
+		for _, l := range g.nodes {
+			if _, _, self := l.Leader(); self {
 				found = l
 				return true
 			}
@@ -163,148 +164,94 @@ func (w *raftGroup) leader() (found *groupNode) {
 }
 
 // mustPropose proposes an entry to the current leader, retrying until the outcome is known.
-func (w *raftGroup) mustPropose(e Entry) []MutationResult {
-	w.t.Helper()
+func (g *raftGroup) mustPropose(e Entry) []MutationResult {
+	g.t.Helper()
 	for range 100 {
 		ctx, cancel := context.WithTimeout(context.Background(), 20*time.Second)
-		results, _, err := w.leader().propose(ctx, e)
+		results, _, err := g.leader().Propose(ctx, e)
 		cancel()
 		if err == nil {
 			return results
 		}
-		if c := crm.CodeOf(err); !errors.Is(err, errUnknownOutcome) && c != crm.CodeNoLeader {
-			w.t.Fatal(err)
+		if c := crm.CodeOf(err); !errors.Is(err, syncserver.ErrOutcomeUnknown) && c != crm.CodeNoLeader {
+			g.t.Fatal(err)
 		}
 	}
-	w.t.Fatal("a hundred proposals have failed")
+	g.t.Fatal("a hundred proposals have failed")
 	return nil
 }
 
 // converge waits until the given nodes have committed the leader's latest revision and are idle.
-func (w *raftGroup) converge(nodes ...int) {
-	w.t.Helper()
-	head := w.leader().evaluated()
+func (g *raftGroup) converge(nodes ...int) {
+	g.t.Helper()
+	head := g.leader().Evaluated()
 	for _, n := range nodes {
-		w.waitFor(fmt.Sprintf("rev %d at node %d", head, n), func() bool { return w.nodes[n].head() >= head })
+		g.waitFor(fmt.Sprintf("rev %d at node %d", head, n), func() bool { return g.nodes[n].Head() >= head })
 	}
 	time.Sleep(100 * time.Millisecond)
 	synctest.Wait()
 }
 
 // stateHash returns the hash of a node's committed state.
-func (w *raftGroup) stateHash(n int) (sum StateHash) {
-	w.t.Helper()
-	err := w.nodes[n].db().View(func(tx *store.Tx) error {
+func (g *raftGroup) stateHash(n int) (sum StateHash) {
+	g.t.Helper()
+	err := g.nodes[n].DB().View(func(tx *store.Tx) error {
 		rev, err := tx.Rev()
 		if err == nil {
-			sum, err = hashState(tx, rev)
+			sum, err = HashState(tx, rev)
 		}
 		return err
 	})
 	if err != nil {
-		w.t.Fatal(err)
+		g.t.Fatal(err)
 	}
 	return sum
 }
 
-func (w *raftGroup) mustAgree(nodes ...int) {
-	w.t.Helper()
-	w.converge(nodes...)
+func (g *raftGroup) mustAgree(nodes ...int) {
+	g.t.Helper()
+	g.converge(nodes...)
 	for _, n := range nodes[1:] {
-		if got, want := w.stateHash(n), w.stateHash(nodes[0]); got != want {
-			w.t.Errorf("node %d at rev %d has state hash %x, node %d at rev %d has %x", n, w.nodes[n].head(), got, nodes[0], w.nodes[nodes[0]].head(), want)
+		if got, want := g.stateHash(n), g.stateHash(nodes[0]); got != want {
+			g.t.Errorf("node %d at rev %d has state hash %x, node %d at rev %d has %x", n, g.nodes[n].Head(), got, nodes[0], g.nodes[nodes[0]].Head(), want)
 		}
 	}
 }
 
-// A writer creates a node's mutations with consecutive sequence numbers.
-type writer struct {
-	node        crm.NodeID
-	incarnation crm.Incarnation
-	seq         crm.Seq
-	prevHash    crm.ChainHash
-	hlc         crm.HLC
-}
-
-func (c *writer) mutation(ops ...crm.Op) []byte {
-	c.seq++
-	c.hlc++
-	raw := crm.AppendMutation(nil, &crm.Mutation{
-		Node:        c.node,
-		Incarnation: c.incarnation,
-		Seq:         c.seq,
-		Prev:        c.prevHash,
-		HLC:         c.hlc,
-		Actor:       "ana",
-		Intent:      "test",
-		Ops:         ops,
-	})
-	c.prevHash = crm.Chain(c.prevHash, raw)
-	return raw
-}
-
-func (c *writer) push(raw ...[]byte) PushEntry {
-	return PushEntry{Node: c.node, Incarnation: c.incarnation, ReceivedMillis: time.Now().UnixMilli(), Mutations: raw}
-}
-
-// firstWriter returns a writer for the master that the timeline entry creates.
-func firstWriter() *writer { return &writer{node: 1, incarnation: 1} }
-
-// territoryOp returns an op that creates a territory, which only masters may do.
-func territoryOp(code string) crm.Op {
-	return createOp(crm.EntityTerritory, map[crm.FieldID]crm.Value{crm.TerritoryCode: crm.TextValue(code), crm.TerritoryName: crm.TextValue(code)})
-}
-
-func createOp(e crm.EntityID, values map[crm.FieldID]crm.Value) crm.Op {
-	op := crm.Op{Kind: crm.OpCreate, Entity: e, Record: crm.NewRecordID(time.Now(), rand.Reader)}
-	for f, v := range values {
-		op.Cells = append(op.Cells, crm.Input{Field: f, Value: v})
-	}
-	return op
-}
-
-func replicaOp(site string) crm.Op {
-	return createOp(crm.EntityNode, map[crm.FieldID]crm.Value{
-		crm.NodeSite:   crm.TextValue(site),
-		crm.NodeRole:   crm.ChoiceValue("replica"),
-		crm.NodeStatus: crm.ChoiceValue("active"),
-	})
-}
-
-func (w *raftGroup) mustCreateTerritories(c *writer, n int, prefix string) {
-	w.t.Helper()
+func (g *raftGroup) mustCreateTerritories(c *edittest.Writer, n int, prefix string) {
+	g.t.Helper()
 	var raw [][]byte
 	for i := range n {
-		raw = append(raw, c.mutation(territoryOp(fmt.Sprintf("%s-%d", prefix, i))))
+		raw = append(raw, c.Mutation(edittest.TerritoryOp(fmt.Sprintf("%s-%d", prefix, i))))
 	}
-	for i, d := range w.mustPropose(c.push(raw...)) {
+	for i, d := range g.mustPropose(pushFrom(c, raw...)) {
 		if d.Kind != crm.Accepted && !d.Duplicate {
-			w.t.Fatalf("mutation %d of %s: %+v", i, prefix, d)
+			g.t.Fatalf("mutation %d of %s: %+v", i, prefix, d)
 		}
 	}
 }
 
 func TestRaftNode_MastersReachSameState(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		w := newRaftGroup(t, 3, nil)
-		c := firstWriter()
-		w.mustCreateTerritories(c, 10, "a")
-		w.mustCreateTerritories(c, 5, "b")
-		w.mustAgree(1, 2, 3)
-		if got := w.nodes[2].head(); got != 16 {
+		g := newRaftGroup(t, 3, nil)
+		c := edittest.FirstWriter()
+		g.mustCreateTerritories(c, 10, "a")
+		g.mustCreateTerritories(c, 5, "b")
+		g.mustAgree(1, 2, 3)
+		if got := g.nodes[2].Head(); got != 16 {
 			t.Errorf("head %d after the timeline and 15 decisions", got)
 		}
-		if err := w.leader().awaitReadIndex(t.Context()); err != nil {
+		if err := g.leader().AwaitReadIndex(t.Context()); err != nil {
 			t.Errorf("verify on the leader: %v", err)
 		}
-		for _, l := range w.nodes {
-			if _, _, self := l.leader(); self {
+		for _, l := range g.nodes {
+			if _, _, self := l.Leader(); self {
 				continue
 			}
-			if _, _, err := l.propose(t.Context(), TrimEntry{1}); crm.CodeOf(err) != crm.CodeNoLeader {
+			if _, _, err := l.Propose(t.Context(), TrimEntry{1}); crm.CodeOf(err) != crm.CodeNoLeader {
 				t.Errorf("propose on a follower: %v", err)
 			}
-			if err := l.awaitReadIndex(t.Context()); crm.CodeOf(err) != crm.CodeNoLeader {
+			if err := l.AwaitReadIndex(t.Context()); crm.CodeOf(err) != crm.CodeNoLeader {
 				t.Errorf("verify on a follower: %v", err)
 			}
 		}
@@ -313,50 +260,50 @@ func TestRaftNode_MastersReachSameState(t *testing.T) {
 
 func TestRaftNode_SurvivesLeaderFailure(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		w := newRaftGroup(t, 3, nil)
-		c := firstWriter()
-		w.mustCreateTerritories(c, 3, "before")
-		old := w.leader()
-		changed := w.nodes[old.n%3+1].leaderChanged()
-		w.kill(old)
-		w.mustCreateTerritories(c, 3, "after")
+		g := newRaftGroup(t, 3, nil)
+		c := edittest.FirstWriter()
+		g.mustCreateTerritories(c, 3, "before")
+		old := g.leader()
+		changed := g.nodes[old.n%3+1].LeaderChanged()
+		g.kill(old)
+		g.mustCreateTerritories(c, 3, "after")
 		<-changed
-		if w.leader().n == old.n {
+		if g.leader().n == old.n {
 			t.Fatal("the killed node is still the leader")
 		}
-		w.start(old.n)
-		w.mustAgree(1, 2, 3)
+		g.start(old.n)
+		g.mustAgree(1, 2, 3)
 	})
 }
 
 func TestRaftNode_TransfersLeadershipAndChangesMembers(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		w := newRaftGroup(t, 3, nil)
-		c := firstWriter()
-		w.mustCreateTerritories(c, 3, "a")
-		old := w.leader()
+		g := newRaftGroup(t, 3, nil)
+		c := edittest.FirstWriter()
+		g.mustCreateTerritories(c, 3, "a")
+		old := g.leader()
 		to := old.n%3 + 1
-		if err := old.transferLeadership(t.Context(), serverID(crm.NodeID(to))); err != nil {
+		if err := old.TransferLeadership(t.Context(), ServerID(crm.NodeID(to))); err != nil {
 			t.Fatal(err)
 		}
-		w.waitFor("the named master to lead", func() bool { return w.leader().n == to })
-		w.start(4)
-		if err := w.leader().addNonvoter(t.Context(), serverID(4), raftAddress(4)); err != nil {
+		g.waitFor("the named master to lead", func() bool { return g.leader().n == to })
+		g.start(4)
+		if err := g.leader().AddNonvoter(t.Context(), ServerID(4), raftAddress(4)); err != nil {
 			t.Fatal(err)
 		}
-		w.mustAgree(1, 2, 3, 4)
-		if err := w.leader().addVoter(t.Context(), serverID(4), raftAddress(4)); err != nil {
+		g.mustAgree(1, 2, 3, 4)
+		if err := g.leader().AddVoter(t.Context(), ServerID(4), raftAddress(4)); err != nil {
 			t.Fatal(err)
 		}
-		if err := w.leader().removeServer(t.Context(), serverID(crm.NodeID(old.n))); err != nil {
+		if err := g.leader().RemoveServer(t.Context(), ServerID(crm.NodeID(old.n))); err != nil {
 			t.Fatal(err)
 		}
-		servers, stale, err := w.leader().servers()
+		servers, stale, err := g.leader().Servers()
 		if err != nil || stale || len(servers) != 3 {
 			t.Errorf("servers %v, stale %v, error %v", servers, stale, err)
 		}
-		w.mustCreateTerritories(c, 2, "b")
-		if err := w.leader().bootstrap(servers); crm.CodeOf(err) != crm.CodeExists {
+		g.mustCreateTerritories(c, 2, "b")
+		if err := g.leader().Bootstrap(servers); crm.CodeOf(err) != crm.CodeExists {
 			t.Errorf("bootstrap of a running cluster: %v", err)
 		}
 	})
@@ -366,64 +313,64 @@ func TestRaftNode_TransfersLeadershipAndChangesMembers(t *testing.T) {
 // it late.
 func TestRaftNode_TransfersLeadershipToNewVoter(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		w := newRaftGroup(t, 3, nil)
-		if w.leader().n != 2 {
-			if err := w.leader().transferLeadership(t.Context(), serverID(2)); err != nil {
+		g := newRaftGroup(t, 3, nil)
+		if g.leader().n != 2 {
+			if err := g.leader().TransferLeadership(t.Context(), ServerID(2)); err != nil {
 				t.Fatal(err)
 			}
-			w.waitFor("master 2 to lead", func() bool { return w.leader().n == 2 })
+			g.waitFor("master 2 to lead", func() bool { return g.leader().n == 2 })
 		}
-		old := w.leader()
-		w.start(4)
-		if err := old.addNonvoter(t.Context(), serverID(4), raftAddress(4)); err != nil {
+		old := g.leader()
+		g.start(4)
+		if err := old.AddNonvoter(t.Context(), ServerID(4), raftAddress(4)); err != nil {
 			t.Fatal(err)
 		}
-		w.mustAgree(1, 2, 3, 4)
-		w.kill(w.nodes[1]) // so that every remaining vote is needed
-		if err := w.net.Cut("Amsterdam", "Frankfurt"); err != nil {
+		g.mustAgree(1, 2, 3, 4)
+		g.kill(g.nodes[1]) // so that every remaining vote is needed
+		if err := g.net.Cut("Amsterdam", "Frankfurt"); err != nil {
 			t.Fatal(err)
 		}
-		time.AfterFunc(300*time.Millisecond, w.net.HealAll)
-		go old.addVoter(t.Context(), serverID(4), raftAddress(4))
-		w.waitFor("the leader to list the new voter", func() bool {
-			servers, _, err := old.servers()
+		time.AfterFunc(300*time.Millisecond, g.net.HealAll)
+		go old.AddVoter(t.Context(), ServerID(4), raftAddress(4))
+		g.waitFor("the leader to list the new voter", func() bool {
+			servers, _, err := old.Servers()
 			return err == nil && servers[3].Suffrage == raft.Voter
 		})
-		if err := old.transferLeadership(t.Context(), serverID(4)); err != nil {
+		if err := old.TransferLeadership(t.Context(), ServerID(4)); err != nil {
 			t.Fatal(err)
 		}
-		w.waitFor("the new voter to lead", func() bool { return w.leader().n == 4 })
+		g.waitFor("the new voter to lead", func() bool { return g.leader().n == 4 })
 	})
 }
 
 func TestRaftNode_ReturnsErrorWithoutQuorum(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		w := newRaftGroup(t, 3, nil)
-		c := firstWriter()
-		leader := w.leader()
-		for n, l := range w.nodes {
+		g := newRaftGroup(t, 3, nil)
+		c := edittest.FirstWriter()
+		leader := g.leader()
+		for n, l := range g.nodes {
 			if n != leader.n {
-				w.kill(l)
+				g.kill(l)
 			}
 		}
-		lost := c.push(c.mutation(territoryOp("lost")))
-		_, _, err := leader.propose(t.Context(), lost)
-		if !errors.Is(err, errUnknownOutcome) || crm.CodeOf(err) != crm.CodeTimeout {
+		lost := pushFrom(c, c.Mutation(edittest.TerritoryOp("lost")))
+		_, _, err := leader.Propose(t.Context(), lost)
+		if !errors.Is(err, syncserver.ErrOutcomeUnknown) || crm.CodeOf(err) != crm.CodeTimeout {
 			t.Fatalf("propose without a majority: %v", err)
 		}
-		if _, stale, err := leader.servers(); err != nil || !stale {
+		if _, stale, err := leader.Servers(); err != nil || !stale {
 			t.Errorf("servers without a leader: stale %v, error %v", stale, err)
 		}
-		for n := range w.nodes {
+		for n := range g.nodes {
 			if n != leader.n {
-				w.start(n)
+				g.start(n)
 			}
 		}
-		if d := w.mustPropose(lost); d[0].Kind != crm.Accepted {
+		if d := g.mustPropose(lost); d[0].Kind != crm.Accepted {
 			t.Errorf("repeated proposal: got %+v, want accepted", d)
 		}
-		w.mustAgree(1, 2, 3)
-		if rev := w.leader().head(); rev != 2 {
+		g.mustAgree(1, 2, 3)
+		if rev := g.leader().Head(); rev != 2 {
 			t.Errorf("head %d: the repeat took effect twice", rev)
 		}
 	})
@@ -431,31 +378,22 @@ func TestRaftNode_ReturnsErrorWithoutQuorum(t *testing.T) {
 
 func TestRaftNode_ReplaysUncommittedEntries(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		w := newRaftGroup(t, 1, func(_ int, cfg *raftNodeConfig) { cfg.CommitEvery = time.Hour })
-		c := firstWriter()
-		l := w.nodes[1]
-		w.mustCreateTerritories(c, 5, "kept")
-		w.converge(1)
-		l.fsm.mu.Lock()
-		for l.fsm.uncommittedMutations == 0 {
-			l.fsm.mu.Unlock()
-			if _, _, err := l.propose(t.Context(), c.push(c.mutation(territoryOp(fmt.Sprint("lost-", c.seq))))); err != nil {
-				t.Fatal(err)
-			}
-			l.fsm.mu.Lock() // the commit loop waits a virtual millisecond, so it has not run yet
-		}
-		want := l.evaluated()
-		if err := l.fsm.tx.Rollback(); err != nil {
+		g := newRaftGroup(t, 1, func(_ int, cfg *raftNodeConfig) { cfg.CommitEvery = time.Hour })
+		c := edittest.FirstWriter()
+		l := g.nodes[1]
+		g.mustCreateTerritories(c, 5, "kept")
+		g.converge(1)
+		g.mustCreateTerritories(c, 1, "lost") // the commit loop waits a virtual millisecond, so it has not run yet
+		want := l.Evaluated()
+		if err := l.fsm.Discard(); err != nil {
 			t.Fatal(err)
 		}
-		l.fsm.tx, l.fsm.rev = nil, l.fsm.published().rev
-		l.fsm.mu.Unlock()
-		if l.head() >= want {
+		if l.Head() >= want {
 			t.Fatal("no uncommitted entry was discarded, so the test is ineffective")
 		}
-		w.kill(l)
-		w.start(1)
-		w.waitFor("the replay", func() bool { return w.nodes[1].head() == want })
+		g.kill(l)
+		g.start(1)
+		g.waitFor("the replay", func() bool { return g.nodes[1].Head() == want })
 	})
 }
 
@@ -468,31 +406,31 @@ func TestRaftNode_InstallsSnapshotOnLaggingFollower(t *testing.T) {
 }
 
 func installSnapshot(t *testing.T, volatile bool) {
-	w := newRaftGroup(t, 3, func(_ int, cfg *raftNodeConfig) {
+	g := newRaftGroup(t, 3, func(_ int, cfg *raftNodeConfig) {
 		cfg.Volatile, cfg.TrailingLogs, cfg.SnapshotThreshold, cfg.SnapshotInterval = volatile, 2, 4, time.Second
 	})
-	c := firstWriter()
-	w.mustCreateTerritories(c, 2, "early")
-	lagging := w.nodes[w.leader().n%3+1]
-	w.kill(lagging)
+	c := edittest.FirstWriter()
+	g.mustCreateTerritories(c, 2, "early")
+	lagging := g.nodes[g.leader().n%3+1]
+	g.kill(lagging)
 	for i := range 12 {
-		w.mustCreateTerritories(c, 1, fmt.Sprint("missed-", i))
+		g.mustCreateTerritories(c, 1, fmt.Sprint("missed-", i))
 	}
 	time.Sleep(5 * time.Second) // two snapshot intervals
-	if firstIndex, err := w.leader().log.FirstIndex(); err != nil || firstIndex < 5 {
+	if firstIndex, err := g.leader().log.FirstIndex(); err != nil || firstIndex < 5 {
 		t.Fatalf("the log starts at %d, error %v: nothing was truncated", firstIndex, err)
 	}
-	w.start(lagging.n)
-	w.start(4)
-	if err := w.leader().addVoter(t.Context(), serverID(4), raftAddress(4)); err != nil {
+	g.start(lagging.n)
+	g.start(4)
+	if err := g.leader().AddVoter(t.Context(), ServerID(4), raftAddress(4)); err != nil {
 		t.Fatal(err)
 	}
-	w.mustCreateTerritories(c, 2, "late")
-	w.mustAgree(1, 2, 3, 4)
-	w.kill(w.nodes[4])
-	w.start(4)
-	w.mustCreateTerritories(c, 2, "latest")
-	w.mustAgree(1, 2, 3, 4)
+	g.mustCreateTerritories(c, 2, "late")
+	g.mustAgree(1, 2, 3, 4)
+	g.kill(g.nodes[4])
+	g.start(4)
+	g.mustCreateTerritories(c, 2, "latest")
+	g.mustAgree(1, 2, 3, 4)
 }
 
 func TestRaftNode_HaltsDivergedMaster(t *testing.T) {
@@ -504,45 +442,45 @@ func TestRaftNode_HaltsDivergedMaster(t *testing.T) {
 }
 
 func haltDivergedMaster(t *testing.T, onLeader bool) {
-	w := newRaftGroup(t, 3, nil)
-	c := firstWriter()
-	w.mustCreateTerritories(c, 3, "a")
-	w.mustAgree(1, 2, 3)
-	diverged := w.leader()
+	g := newRaftGroup(t, 3, nil)
+	c := edittest.FirstWriter()
+	g.mustCreateTerritories(c, 3, "a")
+	g.mustAgree(1, 2, 3)
+	diverged := g.leader()
 	if !onLeader {
-		diverged = w.nodes[diverged.n%3+1]
+		diverged = g.nodes[diverged.n%3+1]
 	}
-	w.mustCreateTerritories(c, 1, "b")
+	g.mustCreateTerritories(c, 1, "b")
 	time.Sleep(30 * time.Second) // let the masters compare equal states
-	for n, l := range w.nodes {
+	for n, l := range g.nodes {
 		if errs := l.failures(); len(errs) > 0 {
 			t.Fatalf("node %d failed although all states are equal: %v", n, errs)
 		}
 	}
 	tamper(t, diverged)
-	w.mustCreateTerritories(c, 1, "c")
-	w.waitFor("the diverged master to halt", func() bool { return len(diverged.failures()) > 0 })
-	head := diverged.head()
-	if _, _, err := diverged.propose(t.Context(), TrimEntry{1}); onLeader && !errors.Is(err, errUnknownOutcome) && crm.CodeOf(err) != crm.CodeNoLeader {
+	g.mustCreateTerritories(c, 1, "c")
+	g.waitFor("the diverged master to halt", func() bool { return len(diverged.failures()) > 0 })
+	head := diverged.Head()
+	if _, _, err := diverged.Propose(t.Context(), TrimEntry{1}); onLeader && !errors.Is(err, syncserver.ErrOutcomeUnknown) && crm.CodeOf(err) != crm.CodeNoLeader {
 		t.Errorf("propose on a halted leader: %v", err)
 	}
-	w.kill(diverged)
-	w.mustCreateTerritories(c, 1, "d")
+	g.kill(diverged)
+	g.mustCreateTerritories(c, 1, "d")
 	time.Sleep(30 * time.Second)
-	for n, l := range w.nodes {
+	for n, l := range g.nodes {
 		if errs := l.failures(); n != diverged.n && len(errs) > 0 {
 			t.Errorf("healthy node %d failed: %v", n, errs)
 		}
 	}
-	if len(diverged.failures()) != 1 || diverged.head() != head {
-		t.Errorf("the diverged master failed with %v, head %d then %d", diverged.failures(), head, diverged.head())
+	if len(diverged.failures()) != 1 || diverged.Head() != head {
+		t.Errorf("the diverged master failed with %v, head %d then %d", diverged.failures(), head, diverged.Head())
 	}
 }
 
 // tamper changes a record directly in the database, bypassing Raft.
 func tamper(t *testing.T, l *groupNode) {
 	t.Helper()
-	err := l.db().Update(func(tx *store.Tx) error {
+	err := l.DB().Update(func(tx *store.Tx) error {
 		for r, err := range tx.Scan(crm.EntitySite) {
 			if err != nil {
 				return err
@@ -568,13 +506,13 @@ func TestRaftNode_CallsObserver(t *testing.T) {
 			count[what]++
 		}
 		took := func(what string) func(time.Duration) { return func(time.Duration) { record(what) } }
-		w := newRaftGroup(t, 1, func(_ int, cfg *raftNodeConfig) {
+		g := newRaftGroup(t, 1, func(_ int, cfg *raftNodeConfig) {
 			cfg.Observe = observer{Commit: took("commit"), Append: took("append"), Apply: took("apply"), Decided: took("decided"),
 				Batch:  func(_, mutations int) { record(fmt.Sprint("batch of ", mutations)) },
 				Leader: func(id raft.ServerID) { record("leader " + string(id)) }}
 		})
-		w.mustCreateTerritories(firstWriter(), 3, "a")
-		w.converge(1)
+		g.mustCreateTerritories(edittest.FirstWriter(), 3, "a")
+		g.converge(1)
 		mu.Lock()
 		defer mu.Unlock()
 		for _, what := range []string{"commit", "append", "apply", "decided", "batch of 3", "leader node-1"} {
@@ -591,7 +529,7 @@ func TestRaftNode_RejectsInvalidConfig(t *testing.T) {
 		"id":          func(c *raftNodeConfig) { c.ID = "m1" },
 		"address":     func(c *raftNodeConfig) { c.Address = "" },
 	} {
-		cfg := raftNodeConfig{Dir: t.TempDir(), ID: serverID(1), Address: raftAddress(1)}
+		cfg := raftNodeConfig{Business: rule.Business{}, Dir: t.TempDir(), ID: ServerID(1), Address: raftAddress(1)}
 		edit(&cfg)
 		if _, err := openRaftNode(cfg); crm.CodeOf(err) != crm.CodeInvalid {
 			t.Errorf("%s: %v", item, err)
@@ -601,13 +539,13 @@ func TestRaftNode_RejectsInvalidConfig(t *testing.T) {
 
 // This test runs one master on real files, in real time.
 func TestRaftNode_WritesRealLog(t *testing.T) {
-	cfg := raftNodeConfig{Dir: t.TempDir(), ID: serverID(1), Fatal: func(err error) { t.Error(err) }}
+	cfg := raftNodeConfig{Business: rule.Business{}, Dir: t.TempDir(), ID: ServerID(1), Fatal: func(err error) { t.Error(err) }}
 	cfg.Listen = func() (net.Listener, error) { return net.Listen("tcp", "127.0.0.1:0") }
 	cfg.Dial = func(ctx context.Context, addr string) (net.Conn, error) {
 		return new(net.Dialer).DialContext(ctx, "tcp", addr)
 	}
 	cfg.Address = "127.0.0.1:1" // a single voter is never dialed
-	c := firstWriter()
+	c := edittest.FirstWriter()
 	for round := range 2 {
 		l := &groupNode{n: 1}
 		var err error
@@ -615,26 +553,26 @@ func TestRaftNode_WritesRealLog(t *testing.T) {
 			t.Fatal(err)
 		}
 		if round == 0 {
-			err = l.bootstrap([]raft.Server{{ID: cfg.ID, Address: raft.ServerAddress(cfg.Address)}})
+			err = l.Bootstrap([]raft.Server{{ID: cfg.ID, Address: raft.ServerAddress(cfg.Address)}})
 		}
 		l.run(t)
-		for elected := l.leaderChanged(); ; elected = l.leaderChanged() {
-			if _, _, self := l.leader(); self {
+		for elected := l.LeaderChanged(); ; elected = l.LeaderChanged() {
+			if _, _, self := l.Leader(); self {
 				break
 			}
 			<-elected
 		}
 		if round == 0 && err == nil {
-			_, _, err = l.propose(t.Context(), TimelineEntry{Timeline: 1, Cluster: "c", Node: 1, Site: "hq"})
+			_, _, err = l.Propose(t.Context(), TimelineEntry{Timeline: 1, Cluster: "c", Node: 1, Site: "hq"})
 		}
 		if err != nil {
 			t.Fatal(err)
 		}
-		d, _, err := l.propose(t.Context(), c.push(c.mutation(territoryOp(fmt.Sprint("t", round)))))
+		d, _, err := l.Propose(t.Context(), pushFrom(c, c.Mutation(edittest.TerritoryOp(fmt.Sprint("t", round)))))
 		if err != nil || d[0].Rev != crm.Rev(2+round) {
 			t.Fatalf("round %d: %+v, %v", round, d, err)
 		}
-		if err := errors.Join(l.awaitReadIndex(t.Context()), l.waitRev(t.Context(), d[0].Rev)); err != nil {
+		if err := errors.Join(l.AwaitReadIndex(t.Context()), l.WaitRev(t.Context(), d[0].Rev)); err != nil {
 			t.Fatal(err)
 		}
 		l.stop()

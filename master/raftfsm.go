@@ -2,7 +2,7 @@ package master
 
 import (
 	"context"
-	"encoding/binary"
+	"path/filepath"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -23,9 +23,10 @@ const (
 	maxBacklogPause  = 500 * time.Millisecond
 )
 
-// An fsm adapts an FSM to Raft and commits it automatically. See snapshot.go for the rest of raft.FSM.
-type fsm struct {
+// A raftFSM adapts an FSM to Raft and commits it automatically. See snapshot.go for the rest of raft.FSM.
+type raftFSM struct {
 	*FSM
+	now            func() time.Time
 	commitEvery    time.Duration // maximum delay before an evaluated entry is committed
 	observe        observer
 	entriesPending chan struct{} // signaled when there are uncommitted entries
@@ -33,46 +34,46 @@ type fsm struct {
 	writerWaiting  chan struct{} // signaled when a writer waits for a commit
 }
 
-func newFSM(cfg raftNodeConfig, data *store.DB, watch *watchdog, fatal func(error)) (*fsm, error) {
+func openRaftFSM(cfg raftNodeConfig, watch *watchdog, fatal func(error)) (*raftFSM, error) {
 	o := cfg.Observe
-	core, err := loadFSM(FSMConfig{MaxVersion: cfg.Protocol, Now: cfg.Now, Logger: cfg.Logger, Fatal: fatal, Watch: watch.watch,
-		Business: cfg.Business,
-		Observe:  FSMObserver{Commit: o.Commit, Outcome: o.Outcome, Frozen: o.Frozen, Panicked: o.Panicked, Diverged: o.Diverged}}, data)
-	return &fsm{
-		FSM:            core,
+	machine, err := OpenFSM(FSMConfig{
+		Path: filepath.Join(cfg.Dir, "master.db"),
+		Store: store.Options{
+			Site:            cfg.Site,
+			Logger:          cfg.Logger,
+			GrowBytes:       cfg.GrowBytes,
+			CheckpointBytes: cfg.CheckpointBytes,
+			NoSync:          cfg.Volatile,
+			OnCommit:        cfg.Observe.StoreCommit,
+		},
+		Business:   cfg.Business,
+		MaxVersion: cfg.Protocol,
+		Now:        cfg.Now,
+		Logger:     cfg.Logger,
+		Fatal:      fatal,
+		Watch:      watch.watch,
+		Observe:    FSMObserver{Commit: o.Commit, Outcome: o.Outcome, Frozen: o.Frozen, Panicked: o.Panicked, Diverged: o.Diverged},
+	})
+	if err != nil {
+		return nil, err
+	}
+	return &raftFSM{
+		FSM:            machine,
+		now:            cfg.Now,
 		commitEvery:    cfg.CommitEvery,
 		observe:        o,
 		entriesPending: make(chan struct{}, 1),
 		readerWaiting:  make(chan struct{}, 1),
 		writerWaiting:  make(chan struct{}, 1),
-	}, err
-}
-
-// servers is the Raft configuration and the index of the entry that set it.
-type servers struct {
-	index uint64
-	raft.Configuration
-}
-
-// encode returns the index as 8 big-endian bytes, followed by raft.EncodeConfiguration.
-func (s servers) encode() []byte {
-	return append(binary.BigEndian.AppendUint64(nil, s.index), raft.EncodeConfiguration(s.Configuration)...)
-}
-
-func readServers(tx *store.Tx) (servers, error) {
-	b, err := tx.Meta(metaServers)
-	if err != nil || len(b) < 8 {
-		return servers{}, err
-	}
-	return servers{binary.BigEndian.Uint64(b), raft.DecodeConfiguration(b[8:])}, nil
+	}, nil
 }
 
 // Apply evaluates one entry. Raft normally calls ApplyBatch instead.
-func (f *fsm) Apply(log *raft.Log) any { return f.ApplyBatch([]*raft.Log{log})[0] }
+func (f *raftFSM) Apply(log *raft.Log) any { return f.ApplyBatch([]*raft.Log{log})[0] }
 
 // ApplyBatch evaluates entries and returns an ApplyResult for each.
-func (f *fsm) ApplyBatch(logs []*raft.Log) []any {
-	start := f.cfg.Now()
+func (f *raftFSM) ApplyBatch(logs []*raft.Log) []any {
+	start := f.now()
 	results, mutations := f.applyAll(logs)
 	select {
 	case f.entriesPending <- struct{}{}:
@@ -82,12 +83,12 @@ func (f *fsm) ApplyBatch(logs []*raft.Log) []any {
 		f.observe.Batch(len(logs), mutations)
 	}
 	if f.observe.Apply != nil {
-		f.observe.Apply(f.cfg.Now().Sub(start))
+		f.observe.Apply(f.now().Sub(start))
 	}
 	return results
 }
 
-func (f *fsm) applyAll(logs []*raft.Log) (results []any, mutations int) {
+func (f *raftFSM) applyAll(logs []*raft.Log) (results []any, mutations int) {
 	for _, log := range logs {
 		result := f.applyLog(log)
 		mutations += len(result.Results)
@@ -96,26 +97,16 @@ func (f *fsm) applyAll(logs []*raft.Log) (results []any, mutations int) {
 	return results, mutations
 }
 
-func (f *fsm) applyLog(log *raft.Log) ApplyResult {
+func (f *raftFSM) applyLog(log *raft.Log) ApplyResult {
 	if log.Type == raft.LogConfiguration {
-		return f.applyConfiguration(position{log.Index, log.Term}, raft.DecodeConfiguration(log.Data))
+		return f.ApplyConfiguration(Position{log.Index, log.Term}, raft.DecodeConfiguration(log.Data))
 	}
 	return f.FSM.Apply(log.Index, log.Term, log.Data)
 }
 
-// applyConfiguration records a new Raft configuration.
-func (f *fsm) applyConfiguration(at position, c raft.Configuration) ApplyResult {
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	return f.apply(at, func() (ApplyResult, error) {
-		f.servers = servers{at.index, c}
-		return ApplyResult{}, nil
-	})
-}
-
 // commitLoop commits whenever no more entries are queued and the pause after the last commit is over,
 // until ctx ends.
-func (f *fsm) commitLoop(ctx context.Context) {
+func (f *raftFSM) commitLoop(ctx context.Context) {
 	var next time.Time // earliest time for the next commit
 	for {
 		select {
@@ -131,7 +122,7 @@ func (f *fsm) commitLoop(ctx context.Context) {
 }
 
 // commitPause returns how long to wait after a commit with the given duration and number of decisions.
-func (f *fsm) commitPause(took time.Duration, decided crm.Rev) time.Duration {
+func (f *raftFSM) commitPause(took time.Duration, decided crm.Rev) time.Duration {
 	if decided < backlogThreshold {
 		return min(commitPauseFactor*took, f.commitEvery)
 	}
@@ -142,7 +133,7 @@ func (f *fsm) commitPause(took time.Duration, decided crm.Rev) time.Duration {
 // idleWait. It waits at most f.commitEvery or the pause, whichever is longer. The pause is needed because
 // commits block evaluation, and back-to-back commits would leave little time for it. A waiting writer ends
 // the wait immediately. During a backlog, a waiting reader or writer ends it after f.commitEvery.
-func (f *fsm) waitToCommit(ctx context.Context, pause time.Duration) {
+func (f *raftFSM) waitToCommit(ctx context.Context, pause time.Duration) {
 	deadline := time.After(max(f.commitEvery, pause))
 	writerSignal := f.writerWaiting
 	if pause > f.commitEvery {
@@ -183,24 +174,12 @@ func (f *fsm) waitToCommit(ctx context.Context, pause time.Duration) {
 
 // wait blocks until ok is true for the committed state. It shortens the long commit pause that applies
 // during a backlog. If ctx ends first, the error has code stale.
-func (f *fsm) wait(ctx context.Context, what string, ok func(published) bool) error {
-	if !ok(f.published()) {
+func (f *raftFSM) wait(ctx context.Context, what string, ok func(State) bool) error {
+	if !ok(f.Committed()) {
 		select {
 		case f.readerWaiting <- struct{}{}:
 		default:
 		}
 	}
-	return f.FSM.wait(ctx, what, ok)
+	return f.Wait(ctx, what, ok)
 }
-
-// requestImmediateCommit asks for a commit without the usual wait for more entries. Commits are still
-// batched: edits that arrive during one commit are evaluated together and share the next.
-func (f *fsm) requestImmediateCommit() {
-	select {
-	case f.writerWaiting <- struct{}{}:
-	default:
-	}
-}
-
-// close commits the evaluated entries to the database. Raft must have stopped.
-func (f *fsm) close() error { return f.commitAll() }

@@ -10,7 +10,7 @@ import (
 // With a slow disk, the pause between commits is at most CommitEvery for interactive use, and at most
 // maxBacklogPause during a backlog.
 func TestCommitPause(t *testing.T) {
-	f := &fsm{commitEvery: 20 * time.Millisecond}
+	f := &raftFSM{commitEvery: 20 * time.Millisecond}
 	for _, c := range []struct {
 		took    time.Duration
 		decided crm.Rev

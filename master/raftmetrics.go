@@ -21,6 +21,7 @@ type raftMetrics struct {
 	lastSnapshot time.Time
 }
 
+// newRaftMetrics creates the collectors without registering them.
 func newRaftMetrics() *raftMetrics {
 	r := &raftMetrics{
 		rpcDuration: meter.Histograms("raft_append_rpc_duration_seconds",
@@ -37,47 +38,50 @@ func newRaftMetrics() *raftMetrics {
 	return r
 }
 
-func (r *raftMetrics) collector() prometheus.Collector {
-	return meter.NewScrape(r.rpcDuration, r.snapshotDuration, r.peerLag, r.leaderContactAge, r.snapshotAge, r.logEntries)
+// Collector returns all of the collectors.
+func (m *raftMetrics) Collector() prometheus.Collector {
+	return meter.NewScrape(m.rpcDuration, m.snapshotDuration, m.peerLag, m.leaderContactAge, m.snapshotAge, m.logEntries)
 }
 
-func (r *raftMetrics) observeRPC(id raft.ServerID, took time.Duration) {
-	r.rpcDuration.WithLabelValues(string(id)).Observe(took.Seconds())
+// ObserveRPC implements Observer.AppendResponse.
+func (m *raftMetrics) ObserveRPC(id raft.ServerID, took time.Duration) {
+	m.rpcDuration.WithLabelValues(string(id)).Observe(took.Seconds())
 }
 
-func (r *raftMetrics) observeSnapshot(op string, took time.Duration) {
-	r.snapshotDuration.WithLabelValues(op).Observe(took.Seconds())
+// ObserveSnapshot implements Observer.Snapshot.
+func (m *raftMetrics) ObserveSnapshot(op string, took time.Duration) {
+	m.snapshotDuration.WithLabelValues(op).Observe(took.Seconds())
 	if op != "send" {
-		r.mu.Lock()
-		defer r.mu.Unlock()
-		r.lastSnapshot = time.Now()
+		m.mu.Lock()
+		defer m.mu.Unlock()
+		m.lastSnapshot = time.Now()
 	}
 }
 
-// updateGauges sets the gauges from the Raft node's current state.
-func (r *raftMetrics) updateGauges(l *raftNode) error {
-	first, err := l.rawLog.FirstIndex()
+// UpdateGauges sets the gauges from the Raft node's current state.
+func (m *raftMetrics) UpdateGauges(rn *raftNode) error {
+	first, err := rn.rawLog.FirstIndex()
 	if err != nil {
 		return err
 	}
-	servers, _, err := l.servers()
-	last, isLeader := l.raft.LastIndex(), l.transport.isLeader()
-	r.logEntries.Set(0)
+	servers, _, err := rn.Servers()
+	last, isLeader := rn.LastIndex(), rn.transport.isLeader()
+	m.logEntries.Set(0)
 	if 0 < first && first <= last {
-		r.logEntries.Set(float64(last - first + 1))
+		m.logEntries.Set(float64(last - first + 1))
 	}
-	r.leaderContactAge.Set(0)
+	m.leaderContactAge.Set(0)
 	if !isLeader {
-		r.leaderContactAge.Set(secondsSince(l.raft.LastContact(), time.Now()))
+		m.leaderContactAge.Set(meter.SecondsSince(rn.raft.LastContact(), time.Now()))
 	}
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	r.snapshotAge.Set(time.Since(r.lastSnapshot).Seconds())
-	r.peerLag.Reset()
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.snapshotAge.Set(time.Since(m.lastSnapshot).Seconds())
+	m.peerLag.Reset()
 	for _, s := range servers {
-		if isLeader && s.ID != l.cfg.ID {
-			confirmed := l.transport.followers.contact(s.ID, l.raft.CurrentTerm()).Index
-			r.peerLag.WithLabelValues(string(s.ID)).Set(float64(last - min(last, confirmed)))
+		if isLeader && s.ID != rn.cfg.ID {
+			confirmed := rn.transport.followers.contact(s.ID, rn.raft.CurrentTerm()).Index
+			m.peerLag.WithLabelValues(string(s.ID)).Set(float64(last - min(last, confirmed)))
 		}
 	}
 	return err

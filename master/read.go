@@ -29,7 +29,7 @@ func (m *Master) Read(ctx context.Context, consistency crm.Consistency, fn func(
 		return crm.Freshness{}, err
 	}
 	var f crm.Freshness
-	err := m.raftNode.db().View(func(tx *store.Tx) (err error) {
+	err := m.raftNode.DB().View(func(tx *store.Tx) (err error) {
 		if f, err = m.freshness(tx); err != nil {
 			return err
 		}
@@ -39,7 +39,7 @@ func (m *Master) Read(ctx context.Context, consistency crm.Consistency, fn func(
 		}
 		return fn(r)
 	})
-	return f, m.checkCorruption(err)
+	return f, m.raftNode.CheckCorruption(err)
 }
 
 // awaitConsistency waits until this master's committed state satisfies the requested consistency.
@@ -67,12 +67,12 @@ func (m *Master) awaitConsistency(ctx context.Context, consistency crm.Consisten
 	if err != nil {
 		return err
 	}
-	return m.raftNode.waitRev(ctx, rev)
+	return m.raftNode.WaitRev(ctx, rev)
 }
 
 // awaitSession waits until this master has caught up with the session token.
 func (m *Master) awaitSession(ctx context.Context, at crm.SessionToken) error {
-	return m.waitFor(ctx, "the state that the session has seen", func(tx *store.Tx) (bool, error) {
+	return m.raftNode.WaitFor(ctx, "the state that the session has seen", func(tx *store.Tx) (bool, error) {
 		timeline, err := tx.Timeline()
 		if err != nil {
 			return false, err
@@ -92,7 +92,7 @@ func (m *Master) awaitSession(ctx context.Context, at crm.SessionToken) error {
 
 // LastEditTime returns when a node made the latest of its edits that this master has applied. It never decreases.
 func (m *Master) LastEditTime(n crm.NodeID) (at time.Time, err error) {
-	err = m.raftNode.db().View(func(tx *store.Tx) error {
+	err = m.raftNode.DB().View(func(tx *store.Tx) error {
 		st, _, err := tx.Node(n)
 		at = st.LastHLC.Time()
 		return err
@@ -103,11 +103,11 @@ func (m *Master) LastEditTime(n crm.NodeID) (at time.Time, err error) {
 // leaderRev returns a revision at or above everything committed before the call. The error has code
 // no_leader or stale.
 func (m *Master) leaderRev(ctx context.Context) (rev crm.Rev, err error) {
-	err = m.retry(ctx, func() (err error) {
+	err = m.raftNode.Retry(ctx, func() (err error) {
 		rev, err = m.askLeader(ctx)
 		return err
 	})
-	if errors.Is(err, errUnknownOutcome) {
+	if errors.Is(err, syncserver.ErrOutcomeUnknown) {
 		err = &crm.Error{Code: crm.CodeNoLeader, Op: "ask the leader", Message: "the leader did not respond", Err: err}
 	}
 	return rev, err
@@ -115,26 +115,26 @@ func (m *Master) leaderRev(ctx context.Context) (rev crm.Rev, err error) {
 
 func (m *Master) askLeader(ctx context.Context) (crm.Rev, error) {
 	requestedAt := m.now()
-	id, _, self := m.raftNode.leader()
+	id, _, self := m.raftNode.Leader()
 	if self {
-		err := m.raftNode.awaitReadIndex(ctx)
-		rev := m.raftNode.head()
+		err := m.raftNode.AwaitReadIndex(ctx)
+		rev := m.raftNode.Head()
 		if err == nil {
-			m.lag.observe(rev, requestedAt, m.raftNode.head())
+			m.lag.observe(rev, requestedAt, m.raftNode.Head())
 		}
 		return rev, err
 	}
 	if id == "" {
 		return 0, syncserver.NoLeaderError("ask the leader")
 	}
-	answer, err := m.askMaster(ctx, nodeOf(id))
+	answer, err := m.askMaster(ctx, NodeOf(id))
 	if err != nil {
 		return 0, err
 	}
 	if answer.Code != "" {
 		return 0, &crm.Error{Code: answer.Code, Op: "ask the leader", Message: answer.Message}
 	}
-	m.lag.observe(answer.Rev, requestedAt, m.raftNode.head())
+	m.lag.observe(answer.Rev, requestedAt, m.raftNode.Head())
 	return answer.Rev, nil
 }
 
@@ -155,7 +155,7 @@ func (m *Master) freshness(tx *store.Tx) (f crm.Freshness, err error) {
 	}
 	st, _, err := tx.Node(m.node)
 	f.Node, f.Seq, f.AsOf = m.node, st.LastSeq, m.asOf()
-	leader, _, _ := m.raftNode.leader()
+	leader, _, _ := m.raftNode.Leader()
 	f.Connected = leader != ""
 	return f, err
 }
@@ -196,13 +196,13 @@ func (l *lag) refreshAsOf(head crm.Rev) time.Time {
 // staleness returns how long ago this master was last known to be caught up, or 0 on the leader. A
 // partitioned master still serves its replicas, so they need to know how stale it is.
 func (m *Master) staleness() time.Duration {
-	if _, _, self := m.raftNode.leader(); self {
+	if _, _, self := m.raftNode.Leader(); self {
 		return 0
 	}
 	return max(time.Millisecond, m.now().Sub(m.asOf()))
 }
 
-func (m *Master) asOf() time.Time { return m.lag.refreshAsOf(m.raftNode.head()) }
+func (m *Master) asOf() time.Time { return m.lag.refreshAsOf(m.raftNode.Head()) }
 
 // lagLoop polls the leader so that this master knows how stale its reads are.
 func (m *Master) lagLoop(ctx context.Context) error {
@@ -225,26 +225,34 @@ func (m *Master) measureLag(ctx context.Context) {
 	if err != nil {
 		m.log.Debug("failed to get the leader's revision", "error", err)
 	} else {
-		m.cfg.Metrics.lagEntries.Set(float64(max(rev, m.raftNode.head()) - m.raftNode.head()))
+		m.cfg.Metrics.lagEntries.Set(float64(max(rev, m.raftNode.Head()) - m.raftNode.Head()))
 	}
 }
 
-// waitFor blocks until ok is true for the committed state. It calls ok again after each commit.
-func (m *Master) waitFor(ctx context.Context, what string, ok func(*store.Tx) (bool, error)) error {
-	for {
-		changed := m.raftNode.changed()
-		done := false
-		err := m.raftNode.db().View(func(tx *store.Tx) (err error) {
-			done, err = ok(tx)
-			return err
-		})
-		if err != nil || done {
-			return err
-		}
-		select {
-		case <-changed:
-		case <-ctx.Done():
-			return &crm.Error{Code: crm.CodeStale, Op: "wait for " + what, Message: "this master did not catch up in time", Err: ctx.Err()}
-		}
+// recallTimeout bounds how long Recall waits to catch up with the leader.
+const recallTimeout = 2 * time.Second
+
+// Recall looks up an idempotency key. It returns the key's entry, including the outcome of its edit, or nil
+// if the masters have committed no edit with that key in the last [crm.IdempotencyKeyTTL].
+//
+// A follower may lag. If latest is true, Recall first catches up with the leader. If that takes more than
+// 2 seconds or there is no leader, it answers from this master's local state.
+func (m *Master) Recall(ctx context.Context, id crm.KeyID, latest bool) (record *crm.IdempotencyEntry, err error) {
+	if leader, _, _ := m.raftNode.Leader(); latest && leader != "" {
+		ctx, cancel := context.WithTimeout(ctx, recallTimeout)
+		defer cancel()
+		_ = m.awaitConsistency(ctx, crm.Consistency{Level: crm.Leader}) // a miss is safe: the state machine checks the key again
 	}
+	err = m.raftNode.DB().View(func(tx *store.Tx) error {
+		if record, err = tx.IdempotencyEntry(id, m.nowMillis()); record == nil {
+			return err
+		}
+		o, stored, err := tx.Outcome(record.Node, record.Seq)
+		if !stored {
+			o = crm.Outcome{Node: record.Node, Seq: record.Seq, Rev: record.Rev, Kind: crm.Accepted}
+		}
+		record.Outcome = &o
+		return err
+	})
+	return record, m.raftNode.CheckCorruption(err)
 }

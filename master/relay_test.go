@@ -11,6 +11,7 @@ import (
 	"github.com/tradepost-crm/tradepost/store"
 	"github.com/tradepost-crm/tradepost/syncproto"
 	"github.com/tradepost-crm/tradepost/syncproto/syncserver"
+	"github.com/tradepost-crm/tradepost/test/edittest"
 )
 
 // awaitReport waits until the Raft log has the node's cursor and the lowest revision that its pending
@@ -243,14 +244,14 @@ func TestNonvoter_FollowsAndServes(t *testing.T) {
 				t.Fatal(err)
 			}
 			for _, p := range peers {
-				if p.ID == string(serverID(joined.Node)) {
+				if p.ID == string(ServerID(joined.Node)) {
 					return p.Suffrage
 				}
 			}
 			return ""
 		}
 		r.waitFor("the nonvoter to follow", func() bool {
-			return nonvoter.raftNode.head() > 0 && nonvoter.raftNode.head() == r.leader().raftNode.head() && suffrage() == "nonvoter"
+			return nonvoter.raftNode.Head() > 0 && nonvoter.raftNode.Head() == r.leader().raftNode.Head() && suffrage() == "nonvoter"
 		})
 		time.Sleep(2 * time.Minute)
 		if s := suffrage(); s != "nonvoter" {
@@ -273,7 +274,7 @@ func TestNonvoter_FollowsAndServes(t *testing.T) {
 			t.Errorf("a nonvoter cannot be removed: %v", err)
 		}
 		info, _ := r.leader().nodeInfo(joined.Node)
-		r.commit(r.leader(), patch(crm.EntityNode, info.Record, crm.NodeSuffrage, crm.ChoiceValue("voter")))
+		r.commit(r.leader(), edittest.PatchOp(crm.EntityNode, info.Record, crm.NodeSuffrage, crm.ChoiceValue("voter")))
 		r.waitFor("the nonvoter to vote", func() bool { return suffrage() == "voter" })
 	})
 }
@@ -289,7 +290,7 @@ func TestNonvoter_DoesNotReplaceAVoter(t *testing.T) {
 			t.Fatal(err)
 		}
 		nonvoter := r.start(&testMaster{cert: cert, dir: t.TempDir()}, 2)
-		r.waitFor("the nonvoter to follow", func() bool { return nonvoter.raftNode.head() > 0 })
+		r.waitFor("the nonvoter to follow", func() bool { return nonvoter.raftNode.Head() > 0 })
 		_, err = m.checkRemovable(1)
 		wantCode(t, err, crm.CodeForbidden)
 	})
@@ -303,12 +304,12 @@ func (r *testCluster) setSyncAddress(n crm.NodeID, addr string) crm.Rev {
 	if !ok {
 		r.t.Fatalf("node %d is not known", n)
 	}
-	return r.commit(m, patch(crm.EntityNode, info.Record, crm.NodeSyncAddr, crm.TextValue(addr)))
+	return r.commit(m, edittest.PatchOp(crm.EntityNode, info.Record, crm.NodeSyncAddr, crm.TextValue(addr)))
 }
 
 func (r *testCluster) awaitRev(m *testMaster, rev crm.Rev) {
 	r.t.Helper()
-	r.waitFor("a master to catch up", func() bool { return m.raftNode.head() >= rev })
+	r.waitFor("a master to catch up", func() bool { return m.raftNode.Head() >= rev })
 }
 
 // A node may update its address and audit log head in its own record, and nothing else. An audit log that
@@ -324,17 +325,17 @@ func TestFSM_ANodeAnnouncesItself(t *testing.T) {
 			op   crm.Op
 			want crm.OutcomeKind
 		}{
-			{patch(crm.EntityNode, info.Record, crm.NodeSyncAddr, crm.TextValue("warsaw:7400")), crm.Accepted},
-			{patch(crm.EntityNode, foreign.Record, crm.NodeSyncAddr, crm.TextValue("warsaw:7400")), crm.Rejected},
-			{patch(crm.EntityNode, info.Record, crm.NodeRole, crm.ChoiceValue("master")), crm.Rejected},
-			{patch(crm.EntityNode, info.Record, crm.NodeStatus, crm.ChoiceValue("active")), crm.Rejected},
+			{edittest.PatchOp(crm.EntityNode, info.Record, crm.NodeSyncAddr, crm.TextValue("warsaw:7400")), crm.Accepted},
+			{edittest.PatchOp(crm.EntityNode, foreign.Record, crm.NodeSyncAddr, crm.TextValue("warsaw:7400")), crm.Rejected},
+			{edittest.PatchOp(crm.EntityNode, info.Record, crm.NodeRole, crm.ChoiceValue("master")), crm.Rejected},
+			{edittest.PatchOp(crm.EntityNode, info.Record, crm.NodeStatus, crm.ChoiceValue("active")), crm.Rejected},
 			{crm.Op{Kind: crm.OpDelete, Entity: crm.EntityNode, Record: info.Record, BaseVersion: crm.Version{Rev: crm.Pending - 1}}, crm.Rejected},
-			{patch(crm.EntityNode, foreign.Record, crm.NodeAuditHead, crm.TextValue("9:x")), crm.Rejected},
-			{patch(crm.EntityNode, info.Record, crm.NodeAuditHead, crm.TextValue("9:x")), crm.Accepted},
-			{patch(crm.EntityNode, info.Record, crm.NodeAuditHead, crm.TextValue("10:y")), crm.Accepted},
-			{patch(crm.EntityNode, info.Record, crm.NodeAuditHead, crm.TextValue("9:x")), crm.Merged},
-			{patch(crm.EntityNode, info.Record, crm.NodeAuditHead, crm.TextValue("9:z")), crm.Merged},
-			{patch(crm.EntityNode, info.Record, crm.NodeAuditHead, crm.Value{}), crm.Merged},
+			{edittest.PatchOp(crm.EntityNode, foreign.Record, crm.NodeAuditHead, crm.TextValue("9:x")), crm.Rejected},
+			{edittest.PatchOp(crm.EntityNode, info.Record, crm.NodeAuditHead, crm.TextValue("9:x")), crm.Accepted},
+			{edittest.PatchOp(crm.EntityNode, info.Record, crm.NodeAuditHead, crm.TextValue("10:y")), crm.Accepted},
+			{edittest.PatchOp(crm.EntityNode, info.Record, crm.NodeAuditHead, crm.TextValue("9:x")), crm.Merged},
+			{edittest.PatchOp(crm.EntityNode, info.Record, crm.NodeAuditHead, crm.TextValue("9:z")), crm.Merged},
+			{edittest.PatchOp(crm.EntityNode, info.Record, crm.NodeAuditHead, crm.Value{}), crm.Merged},
 		} {
 			b.push(crm.Seq(i+1), b.mutation(c.op))
 			for b.decidedSeq < crm.Seq(i+1) {

@@ -18,7 +18,7 @@ func (m *Master) renew(ctx context.Context, state tls.ConnectionState, req *sync
 	}
 	rev, err := m.leaderRev(ctx) // the node may have been removed just now
 	if err == nil {
-		err = m.raftNode.waitRev(ctx, rev)
+		err = m.raftNode.WaitRev(ctx, rev)
 	}
 	if err != nil {
 		return nil, err

@@ -2,7 +2,7 @@ package master
 
 import (
 	"context"
-	"errors"
+	"encoding/hex"
 	"fmt"
 
 	"github.com/tradepost-crm/tradepost/crm"
@@ -14,25 +14,54 @@ import (
 // wrong for every node. So any finding quarantines this master: it stops, keeps its files and must be
 // replaced.
 func (m *Master) Scrub(ctx context.Context, from []byte, budget int) (next []byte, n int, err error) {
-	next, findings, err := m.raftNode.db().Scrub(ctx, from, budget)
+	next, findings, err := m.raftNode.DB().Scrub(ctx, from, budget)
 	if len(findings) > 0 {
-		m.raftNode.quarantine(&crm.Error{Code: crm.CodeCorrupt, Op: "scrub", Item: m.raftNode.db().Path(),
+		m.raftNode.Quarantine(&crm.Error{Code: crm.CodeCorrupt, Op: "scrub", Item: m.raftNode.DB().Path(),
 			Message: fmt.Sprintf("%d integrity errors, first: %s", len(findings), findings[0])})
 	}
 	return next, len(findings), err
 }
 
-// checkCorruption returns err, which comes from a database read. If err reports corruption, it quarantines
-// this master, as a scrub finding does.
-func (m *Master) checkCorruption(err error) error {
-	if e, ok := errors.AsType[*crm.Error](err); ok && e.Code == crm.CodeCorrupt && e.Item == m.raftNode.db().Path() {
-		m.raftNode.quarantine(err)
-	}
-	return err
-}
-
 // FileStats returns statistics about the master's database file.
-func (m *Master) FileStats() store.Stats { return m.raftNode.db().Stats() }
+func (m *Master) FileStats() store.Stats { return m.raftNode.DB().Stats() }
 
 // UsedBytes is [store.DB.UsedBytes] of the master's database.
-func (m *Master) UsedBytes() (int64, error) { return m.raftNode.db().UsedBytes() }
+func (m *Master) UsedBytes() (int64, error) { return m.raftNode.DB().UsedBytes() }
+
+// CompactAndScrub erases from this master's files all data up to rev that has since been overwritten or
+// deleted. It truncates the Raft log, whose entries contain user data, and overwrites free space in the
+// database. Masters that lag behind the truncation point receive a snapshot instead. It does nothing if
+// rev was already erased. Calls must not overlap. An error with code unavailable means that the caller
+// should retry later.
+func (m *Master) CompactAndScrub(ctx context.Context, rev crm.Rev) error {
+	return m.raftNode.CompactAndScrub(ctx, rev)
+}
+
+// A Checkpoint identifies a master's state at one Raft index, so that masters can be compared.
+type Checkpoint struct {
+	RaftIndex uint64
+	Rev       crm.Rev
+	Sum       string // first 8 bytes of the [StateHash], as 16 hex digits
+}
+
+// Checkpoint makes all masters, including nonvoters, hash their state at the same Raft index. It does
+// nothing on a follower.
+func (m *Master) Checkpoint(ctx context.Context) { m.raftNode.ProposeState(ctx, StateEntry{}) }
+
+// Checkpoints returns this master's most recent checkpoints, oldest first.
+func (m *Master) Checkpoints() (out []Checkpoint) {
+	for _, cp := range m.raftNode.FSM().Checkpoints() {
+		out = append(out, Checkpoint{cp.RaftIndex, cp.Rev, hex.EncodeToString(cp.Sum[:8])})
+	}
+	return out
+}
+
+// Check verifies all derived data in the store against its source and returns the inconsistencies. It
+// reads the whole file.
+func (m *Master) Check(ctx context.Context) (findings []store.Finding, err error) {
+	err = m.raftNode.DB().View(func(tx *store.Tx) (err error) {
+		findings, err = tx.Check(ctx)
+		return err
+	})
+	return findings, err
+}

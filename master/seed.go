@@ -18,7 +18,6 @@ import (
 
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/internal/atomicfile"
-	"github.com/tradepost-crm/tradepost/internal/auth"
 	"github.com/tradepost-crm/tradepost/internal/flow"
 	"github.com/tradepost-crm/tradepost/internal/peer"
 	"github.com/tradepost-crm/tradepost/store"
@@ -57,19 +56,18 @@ type seeder struct {
 	log   *slog.Logger
 }
 
-// Seed fetches the database into cfg.Dir from one of the masters at the Raft addresses in peers. Call it
+// seedDir fetches the database into cfg.Dir from one of the masters at the Raft addresses in peers. Call it
 // before Open on a master that has joined but never run. It does nothing if the database exists. If the
 // connection breaks, ctx ends or the process is killed, the download resumes as long as a master still has
-// the same copy. Without Seed, Raft sends a snapshot instead.
+// the same copy. Without seedDir, Raft sends a snapshot instead.
 //
 // The error has code quarantined if the node was removed, or if it is already a voter, which means that it
 // lost its files. Otherwise it is the error of the last attempt.
-func Seed(ctx context.Context, cfg Config, peers []string) error {
+func seedDir(ctx context.Context, cfg raftNodeConfig, peers []string) error {
 	cfg = cfg.withDefaults()
-	config := auth.ClientTLS(cfg.Node, cfg.CA.Cert, cfg.Now, auth.ExpectMaster, auth.ALPNRaft)
 	s := &seeder{dir: cfg.Dir, peers: peers, log: cfg.Logger}
 	s.dial = func(ctx context.Context, addr string) (net.Conn, error) {
-		c, err := peer.Dial(ctx, cfg.Dial, addr, config)
+		c, err := peer.Dial(ctx, cfg.Dial, addr, cfg.ClientTLS)
 		if err != nil {
 			return nil, err
 		}
@@ -265,7 +263,7 @@ func (s *seeder) install(path string, want [sha256.Size]byte) error {
 	if err := os.Rename(path, filepath.Join(s.dir, "master.db")); err != nil {
 		return err
 	}
-	s.log.Info("database download complete", "raft_index", at.index)
+	s.log.Info("database download complete", "raft_index", at.Index)
 	return atomicfile.SyncDir(s.dir)
 }
 
@@ -281,13 +279,13 @@ func fileChecksum(path string) (sum [sha256.Size]byte, err error) {
 	return sum, err
 }
 
-func readAppliedFromFile(path string) (at position, err error) {
+func readAppliedFromFile(path string) (at Position, err error) {
 	db, err := store.Open(path, store.Options{ReadOnly: true})
 	if err != nil {
 		return at, err
 	}
 	err = db.View(func(tx *store.Tx) error {
-		at, err = readApplied(tx)
+		at, err = ReadApplied(tx)
 		return err
 	})
 	return at, errors.Join(err, db.Close())

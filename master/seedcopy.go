@@ -90,16 +90,16 @@ func (s *seedStore) drop() {
 }
 
 // serveSeed sends the database copy to a joining master; see seed.go.
-func (l *raftNode) serveSeed(c *trackedConn) error {
+func (rn *raftNode) serveSeed(c *trackedConn) error {
 	c.raw.SetTimeout(peer.Timeout)
 	var request [seedRequestSize]byte
 	if _, err := io.ReadFull(c, request[:]); err != nil {
 		return err
 	}
-	if err := l.checkSeedRequest(c, request[:]); err != nil {
+	if err := rn.checkSeedRequest(c, request[:]); err != nil {
 		return refuseSeed(c, err)
 	}
-	f, size, sum, err := l.seeds.open()
+	f, size, sum, err := rn.seeds.open()
 	if err != nil {
 		return errors.Join(err, refuseSeed(c, err))
 	}
@@ -113,31 +113,31 @@ func (l *raftNode) serveSeed(c *trackedConn) error {
 	if _, err := c.Write(response); err != nil {
 		return err
 	}
-	return l.seeds.send(c, io.NewSectionReader(f, offset, size-offset))
+	return rn.seeds.send(c, io.NewSectionReader(f, offset, size-offset))
 }
 
 // checkSeedRequest returns an error if this master cannot or must not serve the request.
-func (l *raftNode) checkSeedRequest(c *trackedConn, request []byte) error {
+func (rn *raftNode) checkSeedRequest(c *trackedConn, request []byte) error {
 	select {
-	case <-l.opened:
+	case <-rn.opened:
 	default:
 		return errors.New("this master is starting; try again")
 	}
-	if l.stopped.Load() || l.fsm.published().at.index == 0 {
+	if rn.Stopped() || rn.fsm.Applied() == 0 {
 		return errors.New("this master has no data to send; try another master")
 	}
-	if request[0] == 1 && !l.seeds.has([sha256.Size]byte(request[1:])) {
+	if request[0] == 1 && !rn.seeds.has([sha256.Size]byte(request[1:])) {
 		return errors.New("this master has a different copy of the database")
 	}
 	if c.peer == 0 {
 		return nil
 	}
-	if err := l.checkRemoved(c.peer); err != nil {
+	if err := rn.checkRemoved(c.peer); err != nil {
 		return err
 	}
-	servers, _, err := l.servers()
+	servers, _, err := rn.Servers()
 	for _, s := range servers {
-		if nodeOf(s.ID) == c.peer && s.Suffrage == raft.Voter {
+		if NodeOf(s.ID) == c.peer && s.Suffrage == raft.Voter {
 			message := fmt.Sprintf("node %d is already a voter but has no data, so entries that it acknowledged are lost; "+
 				"remove it with `tradepost operator raft remove-peer %s` and join a new master with an empty data directory",
 				c.peer, s.ID)

@@ -11,16 +11,17 @@ import (
 
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/internal/simnet"
+	"github.com/tradepost-crm/tradepost/test/edittest"
 )
 
 // slowDown limits a city to 16 kbit/s with a round trip of 700 ms, and resets its connections every 20 to 40 s.
-func (w *raftGroup) slowDown(city string) {
-	if err := w.net.SetShape(city, simnet.Shape{Bandwidth: 2000, RTT: 700 * time.Millisecond}); err != nil {
-		w.t.Fatal(err)
+func (g *raftGroup) slowDown(city string) {
+	if err := g.net.SetShape(city, simnet.Shape{Bandwidth: 2000, RTT: 700 * time.Millisecond}); err != nil {
+		g.t.Fatal(err)
 	}
 	for i := range 120 {
-		reset := time.AfterFunc(time.Duration(20+30*i+i*7%11)*time.Second, func() { _ = w.net.ResetSite(city) })
-		w.t.Cleanup(func() { reset.Stop() })
+		reset := time.AfterFunc(time.Duration(20+30*i+i*7%11)*time.Second, func() { _ = g.net.ResetSite(city) })
+		g.t.Cleanup(func() { reset.Stop() })
 	}
 }
 
@@ -28,7 +29,7 @@ func (w *raftGroup) slowDown(city string) {
 func TestRaftNode_ReplicatesOverASlowLink(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		secure, installs := withTLS(t), &counter{}
-		w := newRaftGroup(t, 1, func(n int, cfg *raftNodeConfig) {
+		g := newRaftGroup(t, 1, func(n int, cfg *raftNodeConfig) {
 			secure(n, cfg)
 			cfg.TrailingLogs = 2
 			if n == 2 {
@@ -39,23 +40,23 @@ func TestRaftNode_ReplicatesOverASlowLink(t *testing.T) {
 				}
 			}
 		})
-		c, leader := firstWriter(), w.leader()
+		c, leader := edittest.FirstWriter(), g.leader()
 		for i := range 5 {
-			w.mustCreateTerritories(c, 50, fmt.Sprint("early-", i, "-"))
+			g.mustCreateTerritories(c, 50, fmt.Sprint("early-", i, "-"))
 		}
 		if err := leader.raft.Snapshot().Error(); err != nil {
 			t.Fatal(err)
 		}
-		w.slowDown("Amsterdam")
-		follower := w.start(2)
-		if err := leader.addNonvoter(t.Context(), serverID(2), raftAddress(2)); err != nil {
+		g.slowDown("Amsterdam")
+		follower := g.start(2)
+		if err := leader.AddNonvoter(t.Context(), ServerID(2), raftAddress(2)); err != nil {
 			t.Fatal(err)
 		}
 		await := func(what string) {
 			t.Helper()
-			w.converge(1)
+			g.converge(1)
 			start := time.Now()
-			for tick := time.Tick(time.Second); follower.head() < leader.head(); <-tick {
+			for tick := time.Tick(time.Second); follower.Head() < leader.Head(); <-tick {
 				if time.Since(start) > 10*time.Minute {
 					t.Fatalf("%s did not arrive in 10 minutes", what)
 				}
@@ -69,13 +70,13 @@ func TestRaftNode_ReplicatesOverASlowLink(t *testing.T) {
 		for i := range 10 {
 			var ops []crm.Op
 			for j := range 100 {
-				ops = append(ops, territoryOp(fmt.Sprintf("late-%d-%030d", i, j)))
+				ops = append(ops, edittest.TerritoryOp(fmt.Sprintf("late-%d-%030d", i, j)))
 			}
-			mutations = append(mutations, c.mutation(ops...))
+			mutations = append(mutations, c.Mutation(ops...))
 		}
-		w.mustPropose(c.push(mutations...))
+		g.mustPropose(pushFrom(c, mutations...))
 		await("the entry")
-		if w.mustAgree(1, 2); installs.value() != 1 {
+		if g.mustAgree(1, 2); installs.value() != 1 {
 			t.Errorf("got %d snapshots, want 1", installs.value())
 		}
 	})
@@ -84,24 +85,24 @@ func TestRaftNode_ReplicatesOverASlowLink(t *testing.T) {
 // A voter does not wait for the rest of a snapshot while the others need its vote.
 func TestRaftNode_ElectsALeaderDuringAnInterruptedSnapshot(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		w := newRaftGroup(t, 3, func(_ int, cfg *raftNodeConfig) { cfg.TrailingLogs = 2 })
-		c, leader := firstWriter(), w.leader()
-		lagging := w.nodes[leader.n%3+1]
-		w.kill(lagging)
+		g := newRaftGroup(t, 3, func(_ int, cfg *raftNodeConfig) { cfg.TrailingLogs = 2 })
+		c, leader := edittest.FirstWriter(), g.leader()
+		lagging := g.nodes[leader.n%3+1]
+		g.kill(lagging)
 		for i := range 5 {
-			w.mustCreateTerritories(c, 1, fmt.Sprint("missed-", i))
+			g.mustCreateTerritories(c, 1, fmt.Sprint("missed-", i))
 		}
-		if err := errors.Join(leader.raft.Snapshot().Error(), w.net.SetShape(city(lagging.n), simnet.Shape{Bandwidth: 8000})); err != nil {
+		if err := errors.Join(leader.raft.Snapshot().Error(), g.net.SetShape(city(lagging.n), simnet.Shape{Bandwidth: 8000})); err != nil {
 			t.Fatal(err)
 		}
-		w.start(lagging.n)
-		w.waitFor("a part of the snapshot", func() bool {
+		g.start(lagging.n)
+		g.waitFor("a part of the snapshot", func() bool {
 			info, err := os.Stat(filepath.Join(lagging.dir, "incoming.db"))
 			return err == nil && info.Size() > 10_000
 		})
-		w.kill(leader)
+		g.kill(leader)
 		start := time.Now()
-		if w.leader(); time.Since(start) > 15*time.Second {
+		if g.leader(); time.Since(start) > 15*time.Second {
 			t.Errorf("the election took %v", time.Since(start))
 		}
 	})

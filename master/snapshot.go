@@ -26,7 +26,7 @@ const (
 // received snapshot is written next to the database and swapped in atomically, so a crash leaves either
 // the old file or the new one.
 type snapshots struct {
-	fsm     *fsm
+	fsm     *raftFSM
 	dir     string
 	observe observer
 
@@ -38,16 +38,16 @@ func (s *snapshots) incomingPath() string { return filepath.Join(s.dir, "incomin
 
 // List returns the committed database as the only snapshot, or nothing if no entry has been applied yet.
 func (s *snapshots) List() ([]*raft.SnapshotMeta, error) {
-	p := s.fsm.published()
-	if p.at.index == 0 {
+	p := s.fsm.Committed()
+	if p.Applied.Index == 0 {
 		return nil, nil
 	}
-	return []*raft.SnapshotMeta{localSnapshotMeta(p.at, p.servers, 0)}, nil
+	return []*raft.SnapshotMeta{localSnapshotMeta(p.Applied, p.RaftConfig, 0)}, nil
 }
 
-func localSnapshotMeta(at position, s servers, size int64) *raft.SnapshotMeta {
-	return &raft.SnapshotMeta{Version: raft.SnapshotVersionMax, ID: localSnapshotID, Index: at.index, Term: at.term,
-		Configuration: s.Configuration, ConfigurationIndex: s.index, Size: size}
+func localSnapshotMeta(at Position, s RaftConfig, size int64) *raft.SnapshotMeta {
+	return &raft.SnapshotMeta{Version: raft.SnapshotVersionMax, ID: localSnapshotID, Index: at.Index, Term: at.Term,
+		Configuration: s.Configuration, ConfigurationIndex: s.Index, Size: size}
 }
 
 // Open returns the current committed state or the received snapshot, depending on id.
@@ -70,8 +70,8 @@ func (s *snapshots) openLocalSnapshot() (*raft.SnapshotMeta, io.ReadCloser, erro
 	if err != nil {
 		return nil, nil, fmt.Errorf("open snapshot: %w", err)
 	}
-	at, err1 := readApplied(tx)
-	conf, err2 := readServers(tx)
+	at, err1 := ReadApplied(tx)
+	conf, err2 := ReadRaftConfig(tx)
 	if err := errors.Join(err1, err2); err != nil {
 		return nil, nil, errors.Join(fmt.Errorf("open snapshot: %w", err), tx.Rollback())
 	}
@@ -115,7 +115,7 @@ func (s *snapshots) observeDuration(op string, start time.Time) {
 func (s *snapshots) Create(
 	version raft.SnapshotVersion, index, term uint64, conf raft.Configuration, confIndex uint64, _ raft.Transport,
 ) (raft.SnapshotSink, error) {
-	meta := localSnapshotMeta(position{index, term}, servers{confIndex, conf}, 0)
+	meta := localSnapshotMeta(Position{index, term}, RaftConfig{confIndex, conf}, 0)
 	meta.Version = version
 	return &snapshotSink{store: s, meta: *meta, start: time.Now()}, nil
 }
@@ -129,55 +129,55 @@ type snapshotSink struct {
 }
 
 // ID returns the ID to pass to Open.
-func (k *snapshotSink) ID() string { return k.meta.ID }
+func (s *snapshotSink) ID() string { return s.meta.ID }
 
 // Write appends a chunk of the snapshot that the leader sends.
-func (k *snapshotSink) Write(b []byte) (n int, err error) {
-	if k.file == nil {
-		k.meta.ID = incomingSnapshotID
-		if k.file, err = os.Create(k.store.incomingPath()); err != nil {
+func (s *snapshotSink) Write(b []byte) (n int, err error) {
+	if s.file == nil {
+		s.meta.ID = incomingSnapshotID
+		if s.file, err = os.Create(s.store.incomingPath()); err != nil {
 			return 0, err
 		}
 	}
-	n, err = k.file.Write(b)
-	k.meta.Size += int64(n)
+	n, err = s.file.Write(b)
+	s.meta.Size += int64(n)
 	return n, err
 }
 
 // Close completes the snapshot.
-func (k *snapshotSink) Close() error {
-	if k.file == nil {
-		defer k.store.observeDuration("take", k.start)
-		return k.store.fsm.recordSnapshot(k.meta)
+func (s *snapshotSink) Close() error {
+	if s.file == nil {
+		defer s.store.observeDuration("take", s.start)
+		return s.store.fsm.RecordSnapshot(s.meta)
 	}
-	defer k.store.observeDuration("receive", k.start)
-	if err := errors.Join(k.file.Sync(), k.file.Close()); err != nil {
-		return errors.Join(err, os.Remove(k.store.incomingPath()))
+	defer s.store.observeDuration("receive", s.start)
+	if err := errors.Join(s.file.Sync(), s.file.Close()); err != nil {
+		return errors.Join(err, os.Remove(s.store.incomingPath()))
 	}
-	if err := k.check(); err != nil {
-		return errors.Join(err, os.Remove(k.store.incomingPath()))
+	if err := s.check(); err != nil {
+		return errors.Join(err, os.Remove(s.store.incomingPath()))
 	}
-	k.store.mu.Lock()
-	defer k.store.mu.Unlock()
-	k.store.incoming = k.meta
+	s.store.mu.Lock()
+	defer s.store.mu.Unlock()
+	s.store.incoming = s.meta
 	return nil
 }
 
 // check opens the received file, which validates its structure, and verifies its Raft index.
-func (k *snapshotSink) check() error {
-	db, err := store.Open(k.store.incomingPath(), store.Options{ReadOnly: true})
+func (s *snapshotSink) check() error {
+	db, err := store.Open(s.store.incomingPath(), store.Options{ReadOnly: true})
 	if err != nil {
 		return err
 	}
 	err = db.View(func(tx *store.Tx) error {
-		at, err := readApplied(tx)
+		at, err := ReadApplied(tx)
 		switch {
 		case err != nil:
 			return err
-		case at.index != k.meta.Index:
-			return fmt.Errorf("the snapshot is at raft index %d, expected %d", at.index, k.meta.Index)
-		case at.index < k.store.fsm.published().at.index:
-			return fmt.Errorf("the snapshot at raft index %d is older than this master's state; the leader will send a newer one", at.index)
+		case at.Index != s.meta.Index:
+			return fmt.Errorf("the snapshot is at raft index %d, expected %d", at.Index, s.meta.Index)
+		case at.Index < s.store.fsm.Applied():
+			return fmt.Errorf("the snapshot at raft index %d is older than this master's state; the leader will send a newer one", at.Index)
 		}
 		return nil
 	})
@@ -185,25 +185,18 @@ func (k *snapshotSink) check() error {
 }
 
 // Cancel deletes the partly received snapshot.
-func (k *snapshotSink) Cancel() error {
-	if k.file == nil {
+func (s *snapshotSink) Cancel() error {
+	if s.file == nil {
 		return nil
 	}
-	return errors.Join(k.file.Close(), os.Remove(k.store.incomingPath()))
+	return errors.Join(s.file.Close(), os.Remove(s.store.incomingPath()))
 }
 
 // incoming is the reader of a received snapshot. Restore moves the file into place instead of reading it.
 type incoming struct{ *os.File }
 
 // Snapshot commits all evaluated entries to the database.
-func (f *fsm) Snapshot() (raft.FSMSnapshot, error) {
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	if f.haltErr != nil {
-		return nil, errHalted
-	}
-	return localSnapshot{}, f.commit()
-}
+func (f *raftFSM) Snapshot() (raft.FSMSnapshot, error) { return localSnapshot{}, f.Flush() }
 
 // localSnapshot is the FSM's database as a raft.FSMSnapshot. There is nothing to copy.
 type localSnapshot struct{}
@@ -211,30 +204,8 @@ type localSnapshot struct{}
 func (localSnapshot) Persist(raft.SnapshotSink) error { return nil }
 func (localSnapshot) Release()                        {}
 
-// recordSnapshot advances the applied position to the snapshot's index. The snapshot may end with Raft's
-// internal entries, which the FSM never sees. If the position did not cover them, a restarted master would
-// look for them in a log that has since been truncated.
-func (f *fsm) recordSnapshot(m raft.SnapshotMeta) error {
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	if f.haltErr != nil {
-		return errHalted
-	}
-	if m.ConfigurationIndex > f.servers.index {
-		f.servers = servers{m.ConfigurationIndex, m.Configuration}
-	}
-	if m.Index <= f.lastEvaluated.index {
-		return nil
-	}
-	f.lastEvaluated = position{m.Index, m.Term}
-	if err := f.begin(); err != nil {
-		return err
-	}
-	return f.commit()
-}
-
 // Restore replaces the database with the snapshot that the leader sent.
-func (f *fsm) Restore(r io.ReadCloser) error {
+func (f *raftFSM) Restore(r io.ReadCloser) error {
 	for {
 		w, ok := r.(raft.ReadCloserWrapper)
 		if !ok {
@@ -246,18 +217,5 @@ func (f *fsm) Restore(r io.ReadCloser) error {
 	if !ok {
 		return errors.New("restore: only a snapshot from the leader can be installed")
 	}
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	if f.haltErr != nil {
-		return errHalted
-	}
-	if err := f.commit(); err != nil { // ends the open write transaction, and keeps the old state complete if the swap fails
-		f.halt(err)
-		return err
-	}
-	if err := f.data.Replace(in.Name()); err != nil {
-		return fmt.Errorf("install snapshot: %w", err)
-	}
-	f.checkpoints = nil
-	return f.load()
+	return f.Replace(in.Name())
 }

@@ -4,21 +4,56 @@ import (
 	"bytes"
 	"io"
 	"os"
+	"path/filepath"
 	"testing"
+	"time"
 
 	"github.com/hashicorp/raft"
 
+	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/rule"
-	"github.com/tradepost-crm/tradepost/store"
+	"github.com/tradepost-crm/tradepost/test/edittest"
 )
 
-// snapshotsOf commits a testFSM and returns its snapshot store.
-func snapshotsOf(b *testFSM) *snapshots {
-	b.t.Helper()
-	if err := b.close(); err != nil {
-		b.t.Fatal(err)
+// openSnapshots returns the snapshot store of a master whose files are in dir.
+func openSnapshots(t *testing.T, dir string) *snapshots {
+	t.Helper()
+	cfg := raftNodeConfig{Dir: dir, Business: rule.Business{}, Volatile: true}.withDefaults()
+	fatal := func(err error) { t.Log(err) }
+	f, err := openRaftFSM(cfg, &watchdog{timeout: time.Minute, fatal: fatal}, fatal)
+	if err != nil {
+		t.Fatal(err)
 	}
-	return &snapshots{fsm: b.fsm, dir: b.t.TempDir()}
+	t.Cleanup(func() { _ = f.Close() }) // the test may have closed it
+	return &snapshots{fsm: f, dir: dir}
+}
+
+// snapshotsOf returns the snapshot store of a master with the given database.
+func snapshotsOf(t *testing.T, database []byte) *snapshots {
+	t.Helper()
+	dir := t.TempDir()
+	if err := os.WriteFile(filepath.Join(dir, "master.db"), database, 0o600); err != nil {
+		t.Fatal(err)
+	}
+	return openSnapshots(t, dir)
+}
+
+// mustAccept applies an op as the next entry.
+func mustAccept(t *testing.T, f *raftFSM, c *edittest.Writer, op crm.Op) {
+	t.Helper()
+	entry := &raft.Log{Index: f.Applied() + 1, Term: 1, Data: mustEncode(t, pushFrom(c, c.Mutation(op)))}
+	if r := f.Apply(entry).(ApplyResult); r.Err != nil || r.Results[0].Kind != crm.Accepted {
+		t.Fatalf("not accepted: %+v", r)
+	}
+}
+
+func stateHashOf(t *testing.T, f *raftFSM) StateHash {
+	t.Helper()
+	sum, err := f.StateHash()
+	if err != nil {
+		t.Fatal(err)
+	}
+	return sum
 }
 
 // mustRead returns the local snapshot's metadata and bytes, as a leader would send them.
@@ -49,11 +84,11 @@ func receive(s *snapshots, meta *raft.SnapshotMeta, sent []byte) (raft.SnapshotS
 }
 
 func TestSnapshots_CarryTheState(t *testing.T) {
-	from, to := newTestFSM(t), newTestFSM(t)
-	c := firstWriter()
-	from.mustAccept(c, territoryOp("a"))
-	meta, sent := mustRead(t, snapshotsOf(from))
-	s := snapshotsOf(to)
+	sender, s := snapshotsOf(t, masterFile(t, 1)), snapshotsOf(t, masterFile(t, 1))
+	from, to := sender.fsm, s.fsm
+	c := edittest.FirstWriter()
+	mustAccept(t, from, c, edittest.TerritoryOp("a"))
+	meta, sent := mustRead(t, sender)
 	sink, err := receive(s, meta, sent)
 	if err != nil {
 		t.Fatal(err)
@@ -66,21 +101,18 @@ func TestSnapshots_CarryTheState(t *testing.T) {
 	if err := to.Restore(r); err != nil {
 		t.Fatal(err)
 	}
-	if to.stateHash() != from.stateHash() || to.published().at != from.published().at || to.evaluated.Load() != 2 {
-		t.Errorf("installed state = %+v, want %+v", to.published(), from.published())
+	if stateHashOf(t, to) != stateHashOf(t, from) || to.Committed().Applied != from.Committed().Applied || to.Evaluated() != 2 {
+		t.Errorf("installed state = %+v, want %+v", to.Committed(), from.Committed())
 	}
-	to.index = from.index
-	to.mustAccept(c, territoryOp("b"))
+	mustAccept(t, to, c, edittest.TerritoryOp("b"))
 }
 
 func TestSnapshots_RefuseABadFile(t *testing.T) {
-	from, to := newTestFSM(t), newTestFSM(t)
-	from.mustAccept(firstWriter(), territoryOp("a"))
-	meta, sent := mustRead(t, snapshotsOf(from))
-	s, before := snapshotsOf(to), to.stateHash()
-	if err := to.close(); err != nil {
-		t.Fatal(err)
-	}
+	sender, s := snapshotsOf(t, masterFile(t, 1)), snapshotsOf(t, masterFile(t, 1))
+	from, to := sender.fsm, s.fsm
+	mustAccept(t, from, edittest.FirstWriter(), edittest.TerritoryOp("a"))
+	meta, sent := mustRead(t, sender)
+	before := stateHashOf(t, to)
 	other := *meta
 	other.Index++
 	for name, x := range map[string]struct {
@@ -98,14 +130,13 @@ func TestSnapshots_RefuseABadFile(t *testing.T) {
 			t.Errorf("%s: the file is left behind, %v", name, err)
 		}
 	}
-	if to.stateHash() != before {
+	if stateHashOf(t, to) != before {
 		t.Error("the state has changed")
 	}
 }
 
 func TestSnapshots_CancelLeavesNothing(t *testing.T) {
-	b := newTestFSM(t)
-	s := snapshotsOf(b)
+	s := snapshotsOf(t, masterFile(t, 1))
 	sink, err := s.Create(1, 9, 1, raft.Configuration{}, 1, nil)
 	if err != nil {
 		t.Fatal(err)
@@ -123,8 +154,7 @@ func TestSnapshots_CancelLeavesNothing(t *testing.T) {
 
 // A snapshot may end with an entry that the FSM never sees, and a restart must not look for it in the log.
 func TestSnapshots_CoverRaftInternalEntries(t *testing.T) {
-	b := newTestFSM(t)
-	s := snapshotsOf(b)
+	s := snapshotsOf(t, masterFile(t, 1))
 	conf := raft.Configuration{Servers: []raft.Server{{ID: "node-1", Address: "m1:7400"}}}
 	sink, err := s.Create(1, 5, 2, conf, 4, nil)
 	if err != nil {
@@ -133,32 +163,25 @@ func TestSnapshots_CoverRaftInternalEntries(t *testing.T) {
 	if err := sink.Close(); err != nil {
 		t.Fatal(err)
 	}
-	b.crash()
-	list, err := (&snapshots{fsm: b.fsm}).List()
+	if err := s.fsm.Abandon(); err != nil {
+		t.Fatal(err)
+	}
+	list, err := openSnapshots(t, s.dir).List()
 	if err != nil || len(list) != 1 || list[0].Index != 5 || list[0].Term != 2 || list[0].ConfigurationIndex != 4 || len(list[0].Configuration.Servers) != 1 {
 		t.Errorf("after a restart: %+v, %v", list, err)
 	}
 }
 
 func TestSnapshots_NewFileHasNone(t *testing.T) {
-	data, err := store.Open(t.TempDir()+"/master.db", store.Options{NoSync: true})
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer data.Close()
-	f, err := newFSM(raftNodeConfig{Business: rule.Business{}}.withDefaults(), data, nil, nil)
-	if err != nil {
-		t.Fatal(err)
-	}
-	if list, err := (&snapshots{fsm: f}).List(); err != nil || len(list) != 0 {
+	if list, err := openSnapshots(t, t.TempDir()).List(); err != nil || len(list) != 0 {
 		t.Errorf("List() = %v, %v; want no snapshots", list, err)
 	}
 }
 
 // A follower that disconnects must not leave a read transaction open.
 func TestSnapshots_CloseStopsTheCopy(t *testing.T) {
-	b := newTestFSM(t)
-	_, r, err := snapshotsOf(b).Open(localSnapshotID)
+	s := snapshotsOf(t, masterFile(t, 1))
+	_, r, err := s.Open(localSnapshotID)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -168,7 +191,7 @@ func TestSnapshots_CloseStopsTheCopy(t *testing.T) {
 	if err := r.Close(); err != nil {
 		t.Fatal(err)
 	}
-	if n := b.data.Stats().OpenReads; n != 0 {
+	if n := s.fsm.DB().Stats().OpenReads; n != 0 {
 		t.Errorf("%d read transactions are open", n)
 	}
 }

@@ -1,7 +1,6 @@
 package master
 
 import (
-	"context"
 	"time"
 
 	"github.com/tradepost-crm/tradepost/client/api"
@@ -35,11 +34,11 @@ type Status struct {
 
 // Status returns this master's current status.
 func (m *Master) Status() Status {
-	s := Status{Cluster: m.id.Cluster, Site: m.id.Site, City: m.cfg.City, Node: m.node, Revision: m.raftNode.head(), AsOf: m.asOf(),
-		Sessions: m.countLiveSessions(), Store: m.raftNode.db().Stats()}
-	leader, _, self := m.raftNode.leader()
-	s.Leader, s.IsLeader = nodeOf(leader), self
-	stats := m.raftNode.stats()
+	s := Status{Cluster: m.id.Cluster, Site: m.id.Site, City: m.cfg.City, Node: m.node, Revision: m.raftNode.Head(), AsOf: m.asOf(),
+		Sessions: m.countLiveSessions(), Store: m.raftNode.DB().Stats()}
+	leader, _, self := m.raftNode.Leader()
+	s.Leader, s.IsLeader = NodeOf(leader), self
+	stats := m.raftNode.Stats()
 	s.Raft = api.RaftStatus{
 		State:       stats["state"],
 		Term:        stats["term"],
@@ -51,7 +50,7 @@ func (m *Master) Status() Status {
 		s.LastError = err.Error()
 	}
 	s.Ready = s.LastError == ""
-	err := m.raftNode.db().View(func(tx *store.Tx) (err error) {
+	err := m.raftNode.DB().View(func(tx *store.Tx) (err error) {
 		f, err := m.freshness(tx)
 		if err != nil {
 			return err
@@ -78,12 +77,12 @@ func (m *Master) Status() Status {
 // Ready returns nil if this master can serve reads and writes. Otherwise it returns an error with code
 // unavailable or no_leader that explains what it is waiting for.
 func (m *Master) Ready() error {
-	if m.raftNode.head() == 0 {
+	if m.raftNode.Head() == 0 {
 		const message = "this master has no data yet and is waiting for the other masters or for `tradepost init`; " +
 			"if all masters were lost, stop it and run `tradepost backup restore`"
 		return &crm.Error{Code: crm.CodeUnavailable, Op: "serve", Message: message}
 	}
-	if id, _, _ := m.raftNode.leader(); id == "" {
+	if id, _, _ := m.raftNode.Leader(); id == "" {
 		return syncserver.NoLeaderError("serve")
 	}
 	if m.bootstrapping.Load() {
@@ -92,20 +91,10 @@ func (m *Master) Ready() error {
 	return nil
 }
 
-// Check verifies all derived data in the store against its source and returns the inconsistencies. It
-// reads the whole file.
-func (m *Master) Check(ctx context.Context) (findings []store.Finding, err error) {
-	err = m.raftNode.db().View(func(tx *store.Tx) (err error) {
-		findings, err = tx.Check(ctx)
-		return err
-	})
-	return findings, err
-}
-
 // Outcome returns the outcome of one of this master's own edits. ok is false if this master has not
 // applied the edit yet.
 func (m *Master) Outcome(seq crm.Seq) (o crm.Outcome, ok bool, err error) {
-	err = m.raftNode.db().View(func(tx *store.Tx) error {
+	err = m.raftNode.DB().View(func(tx *store.Tx) error {
 		st, _, err := tx.Node(m.node)
 		if err != nil || st.LastSeq < seq {
 			return err

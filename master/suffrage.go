@@ -6,8 +6,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/hashicorp/raft"
-
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/internal/auth"
@@ -58,7 +56,7 @@ func (m *Master) setSuffrage(ctx context.Context, op, actor string, n crm.NodeID
 		}
 	}
 	err = m.awaitPeers(ctx, func(peers []Peer) bool {
-		return wantVoter == slices.ContainsFunc(peers, func(p Peer) bool { return p.ID == string(serverID(n)) && p.Suffrage == "voter" })
+		return wantVoter == slices.ContainsFunc(peers, func(p Peer) bool { return p.ID == string(ServerID(n)) && p.Suffrage == "voter" })
 	})
 	if err != nil {
 		return &crm.Error{Code: crm.CodeTimeout, Op: op, Item: fmt.Sprintf("node %d", n),
@@ -72,7 +70,7 @@ func (m *Master) setSuffrage(ctx context.Context, op, actor string, n crm.NodeID
 func (m *Master) activeMaster(ctx context.Context, op string, n crm.NodeID) (syncserver.NodeInfo, error) {
 	rev, err := m.leaderRev(ctx)
 	if err == nil {
-		err = m.raftNode.waitRev(ctx, rev)
+		err = m.raftNode.WaitRev(ctx, rev)
 	}
 	info, listed := m.nodeInfo(n)
 	switch item := fmt.Sprintf("node %d", n); {
@@ -117,11 +115,10 @@ func (m *Master) demoteVoter(ctx context.Context, n crm.NodeID) error {
 		return err
 	}
 	if n == m.node {
-		return m.raftNode.transferLeadership(ctx, "")
+		return m.raftNode.TransferLeadership(ctx, "")
 	}
 	m.log.Info("demoting master to nonvoter", "node", n)
-	l := m.raftNode
-	return l.awaitRaftCall(ctx, "demote", l.withPermits(ctx, allPermits, func() raft.Future { return l.raft.DemoteVoter(serverID(n), 0, proposeTimeout) }))
+	return m.raftNode.DemoteVoter(ctx, ServerID(n))
 }
 
 // removeDeadVoter marks a dead voter as removed once another master has replaced it.

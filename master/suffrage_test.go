@@ -11,6 +11,7 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/fleet/upgrade"
 	"github.com/tradepost-crm/tradepost/master/autopilot"
+	"github.com/tradepost-crm/tradepost/test/edittest"
 )
 
 // awaitHealth waits until ok is true for the state that both the leader and a follower report.
@@ -55,10 +56,10 @@ func TestSuffrage_NeverBelowQuorum(t *testing.T) {
 		r.awaitHealth("the failure to be detected", func(s api.AutopilotState) bool { return !s.Healthy && s.FailureTolerance == 0 })
 		other := r.follower()
 		wantCode(t, other.Demote(ctx, "boss", other.node), crm.CodeGuard)
-		wantCode(t, other.RemovePeer(ctx, string(serverID(other.node))), crm.CodeGuard)
+		wantCode(t, other.RemovePeer(ctx, string(ServerID(other.node))), crm.CodeGuard)
 
 		info, _ := other.nodeInfo(other.node)
-		r.commit(other, patch(crm.EntityNode, info.Record, crm.NodeSuffrage, crm.ChoiceValue("nonvoter")))
+		r.commit(other, edittest.PatchOp(crm.EntityNode, info.Record, crm.NodeSuffrage, crm.ChoiceValue("nonvoter")))
 		time.Sleep(5 * time.Second)
 		r.commit(other, createAccount(newID(), "a record edited by hand has not cost the quorum", "north"))
 		wantCode(t, other.Demote(ctx, "boss", first.node), "")
@@ -72,7 +73,7 @@ func TestRemovePeer_DuringAnElection(t *testing.T) {
 		r.awaitHealth("three voters", tolerates(1))
 		follower := r.follower()
 		r.kill(r.leader())
-		wantCode(t, follower.RemovePeer(t.Context(), string(serverID(follower.node))), crm.CodeGuard)
+		wantCode(t, follower.RemovePeer(t.Context(), string(ServerID(follower.node))), crm.CodeGuard)
 		r.commit(follower, createAccount(newID(), "the quorum stands", "north"))
 	})
 }

@@ -24,6 +24,7 @@ import (
 	"github.com/tradepost-crm/tradepost/internal/simnet"
 	"github.com/tradepost-crm/tradepost/store"
 	"github.com/tradepost-crm/tradepost/syncproto"
+	"github.com/tradepost-crm/tradepost/test/edittest"
 )
 
 // The test entities: accounts in territories, and notes on accounts.
@@ -215,7 +216,7 @@ func (r *testCluster) addMaster(n int) *testMaster {
 		peers, err := r.leader().ListPeers(r.t.Context())
 		return err == nil && len(peers) == n && peers[n-1].Suffrage == "voter"
 	})
-	r.waitFor("the new master to catch up", func() bool { return m.raftNode.head() == r.leader().raftNode.head() })
+	r.waitFor("the new master to catch up", func() bool { return m.raftNode.Head() == r.leader().raftNode.Head() })
 	return m
 }
 
@@ -299,11 +300,6 @@ func createNote(id, account crm.RecordID, text string) crm.Op {
 		{Field: noteText, Value: crm.TextValue(text)}, {Field: noteAccount, Value: crm.LinkValue(account)}}}
 }
 
-// patch returns an op that sets a field regardless of its current value.
-func patch(e crm.EntityID, id crm.RecordID, f crm.FieldID, v crm.Value) crm.Op {
-	return crm.Op{Kind: crm.OpPatch, Entity: e, Record: id, BaseVersion: crm.Version{Rev: crm.Pending - 1}, Cells: []crm.Input{{Field: f, Value: v}}}
-}
-
 // setGrants sets a site's territories.
 func (r *testCluster) setGrants(m *testMaster, name string, codes ...string) crm.Rev {
 	r.t.Helper()
@@ -314,12 +310,12 @@ func (r *testCluster) setGrants(m *testMaster, name string, codes ...string) crm
 		id, _, err = tx.Lookup(e, e.FieldByID(crm.SiteName), crm.TextValue(name))
 		return err
 	})
-	return r.commit(m, patch(crm.EntitySite, id, crm.SiteTerritories, crm.ChoicesValue(codes...)))
+	return r.commit(m, edittest.PatchOp(crm.EntitySite, id, crm.SiteTerritories, crm.ChoicesValue(codes...)))
 }
 
 func (r *testCluster) read(m *testMaster, fn func(*store.Tx) error) {
 	r.t.Helper()
-	if err := m.raftNode.db().View(fn); err != nil {
+	if err := m.raftNode.DB().View(fn); err != nil {
 		r.t.Fatal(err)
 	}
 }

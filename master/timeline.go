@@ -53,7 +53,7 @@ func (f *FSM) beginTimeline(e TimelineEntry) error {
 func (e TimelineEntry) records(rev, schema crm.Rev) []*crm.Record {
 	newRecord := func(entity crm.EntityID, name string, values map[crm.FieldID]crm.Value) *crm.Record {
 		r := &crm.Record{Entity: entity, Territory: crm.Shared, Schema: schema, Entered: rev,
-			ID:    idFromHash(sha256.Sum256(fmt.Appendf(nil, "tradepost %s %d %s", e.Cluster, entity, name))),
+			ID:    IDFromHash(sha256.Sum256(fmt.Appendf(nil, "tradepost %s %d %s", e.Cluster, entity, name))),
 			Stamp: crm.Stamp{Rev: rev, HLC: crm.NewHLC(e.ReceivedMillis), Node: e.Node, Actor: "cluster"}}
 		values[crm.FieldCreatedAt], values[crm.FieldCreatedBy] = crm.InstantMillis(e.ReceivedMillis), crm.TextValue("cluster")
 		setCells(r, values)
@@ -73,4 +73,10 @@ func (e TimelineEntry) records(rev, schema crm.Rev) []*crm.Record {
 			crm.NodeRaftAddr: crm.TextValue(e.Raft), crm.NodeSyncAddr: crm.TextValue(e.Sync), crm.NodeHTTPAddr: crm.TextValue(e.HTTP),
 			crm.NodeCity: crm.TextValue(e.City)}),
 	}
+}
+
+// ReadClusterID returns the ID of the cluster, or "" if it has not been created.
+func ReadClusterID(tx *store.Tx) (string, error) {
+	id, err := tx.Meta(metaCluster)
+	return string(id), err
 }

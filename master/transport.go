@@ -28,7 +28,7 @@ const (
 	connSeed       = 'S' // a joining master requests the database: see seed.go
 	connEntry      = 'E' // an entry for the leader to append to the Raft log follows: see sendEntry
 	connAskRemoved = 'M' // a master asks whether it was removed: see askRemoved
-	connOperation  = 'O' // an operation follows: see sendOperation
+	connCall       = 'O' // a request follows: see raftNode.Call
 	connJobs       = 'J' // requests about imports and mass updates follow: see Config.ServeJobs
 	connTimeline   = 'T' // a timeline follows (8 bytes, big-endian), then one of the bytes above
 )
@@ -37,13 +37,13 @@ const (
 // Raft connections, and only after the handshake, so unauthenticated clients cannot tie it up. Removed
 // masters are rejected; see peerfilter.go.
 type stream struct {
-	addr        string
-	lis         net.Listener
-	dial        func(ctx context.Context, addr string) (net.Conn, error)
-	serverTLS   *tls.Config
-	clientTLS   *tls.Config
-	logger      *slog.Logger
-	streamHooks *streamHooks
+	addr      string
+	lis       net.Listener
+	dial      func(ctx context.Context, addr string) (net.Conn, error)
+	serverTLS *tls.Config
+	clientTLS *tls.Config
+	logger    *slog.Logger
+	hooks     *streamHooks
 
 	resumable peer.Server // for connRaft and connJobs
 	accepted  chan net.Conn
@@ -65,8 +65,8 @@ type streamHooks struct {
 	authorizePeer func(crm.NodeID) error                   // authorizes an incoming peer
 	verifyPeer    func(addr string, n crm.NodeID) error    // verifies the peer that responds at an address
 
-	runOperation func(context.Context, operation) (operationResult, error)
-	serveJobs    func(context.Context, net.Conn)
+	serveCall func(context.Context, []byte) ([]byte, error)
+	serveJobs func(context.Context, net.Conn)
 }
 
 // newStream starts accepting connections. The caller must call closeAll. If c is nil, the stream serves
@@ -80,7 +80,7 @@ func newStream(cfg raftNodeConfig, lis net.Listener, c *streamHooks) *stream {
 			verifyPeer:    func(string, crm.NodeID) error { return nil },
 		}
 	}
-	s := &stream{addr: cfg.Address, lis: lis, dial: cfg.Dial, serverTLS: cfg.ServerTLS, clientTLS: cfg.ClientTLS, logger: cfg.Logger, streamHooks: c,
+	s := &stream{addr: cfg.Address, lis: lis, dial: cfg.Dial, serverTLS: cfg.ServerTLS, clientTLS: cfg.ClientTLS, logger: cfg.Logger, hooks: c,
 		resumable: peer.Server{Pooled: true}, accepted: make(chan net.Conn), conns: map[*trackedConn]struct{}{}}
 	s.ctx, s.cancel = context.WithCancel(context.Background())
 	s.tasks.Go(s.acceptLoop)
@@ -152,7 +152,7 @@ func (s *stream) open(ctx context.Context, addr string, purpose byte) (net.Conn,
 	}
 	sendPreamble := func() error {
 		if c.peer != 0 {
-			if err := s.streamHooks.verifyPeer(addr, c.peer); err != nil {
+			if err := s.hooks.verifyPeer(addr, c.peer); err != nil {
 				return err
 			}
 		}
@@ -206,11 +206,11 @@ func (s *stream) handleConn(c *trackedConn) {
 
 // serve dispatches a connection by purpose, and returns when it is no longer needed.
 func (s *stream) serve(c *trackedConn, purpose byte) (err error) {
-	if purpose == connSeed && s.streamHooks.serveSeed != nil {
-		return s.streamHooks.serveSeed(c) // it does its own authorization
+	if purpose == connSeed && s.hooks.serveSeed != nil {
+		return s.hooks.serveSeed(c) // it does its own authorization
 	}
 	if c.peer != 0 {
-		err = s.streamHooks.authorizePeer(c.peer)
+		err = s.hooks.authorizePeer(c.peer)
 	}
 	caller := peer.Caller{Node: uint32(c.peer), Protocol: string(purpose)}
 	switch {
@@ -218,15 +218,15 @@ func (s *stream) serve(c *trackedConn, purpose byte) (err error) {
 		return writeResponse(c, err)
 	case err != nil:
 		return err
-	case purpose == connVote && s.streamHooks.recordVote != nil:
+	case purpose == connVote && s.hooks.recordVote != nil:
 		return s.handleVote(c)
-	case purpose == connEntry && s.streamHooks.logForwarded != nil:
+	case purpose == connEntry && s.hooks.logForwarded != nil:
 		return s.handleEntry(c)
-	case purpose == connOperation && s.streamHooks.runOperation != nil:
-		return s.handleOperation(c)
-	case purpose == connJobs && s.streamHooks.serveJobs != nil:
+	case purpose == connCall && s.hooks.serveCall != nil:
+		return s.handleCall(c)
+	case purpose == connJobs && s.hooks.serveJobs != nil:
 		return s.resumable.Serve(s.ctx, c, caller, func(c *peer.Stream) error {
-			s.streamHooks.serveJobs(s.ctx, c)
+			s.hooks.serveJobs(s.ctx, c)
 			return nil
 		})
 	case purpose == connRaft:
@@ -322,7 +322,7 @@ func (c *trackedConn) handshake(ctx context.Context, config *tls.Config, wrapTLS
 
 // preamble returns the first bytes to send on a connection.
 func (s *stream) preamble(purpose byte) []byte {
-	timeline, _ := s.streamHooks.timeline()
+	timeline, _ := s.hooks.timeline()
 	if timeline == 0 {
 		return []byte{purpose}
 	}
@@ -350,56 +350,12 @@ func (s *stream) readPreamble(c *trackedConn) (purpose byte, err error) {
 		}
 		purpose = b[0]
 	}
-	ours, empty := s.streamHooks.timeline()
+	ours, empty := s.hooks.timeline()
 	timelinesDiffer := ours != theirs && !empty && purpose != connSeed
-	if timelinesDiffer && (purpose != connAskRemoved || !s.streamHooks.isAbandoned(theirs)) {
+	if timelinesDiffer && (purpose != connAskRemoved || !s.hooks.isAbandoned(theirs)) {
 		return 0, fmt.Errorf("the other master is on timeline %d and this one is on %d (0 means never restored); "+
 			"stop the master whose timeline was abandoned by a restore",
 			theirs, ours)
 	}
 	return purpose, nil
-}
-
-// A voteMessage is a master's state hash at a checkpoint, as sent to the leader.
-type voteMessage struct {
-	StateVote
-	raftIndex uint64
-}
-
-const voteSize = 8 + 4 + 32
-
-// sendVote sends a vote and waits for the acknowledgment. The message is the Raft index (8 bytes), the
-// node ID (4 bytes) and the state hash (32 bytes).
-func (s *stream) sendVote(ctx context.Context, addr string, v voteMessage) error {
-	c, err := s.open(ctx, addr, connVote)
-	if err != nil {
-		return err
-	}
-	defer c.Close()
-	defer context.AfterFunc(ctx, func() { c.Close() })()
-	b := binary.BigEndian.AppendUint64(make([]byte, 0, voteSize), v.raftIndex)
-	b = append(binary.BigEndian.AppendUint32(b, uint32(v.Node)), v.StateHash[:]...)
-	if _, err := c.Write(b); err != nil {
-		return err
-	}
-	var ok [1]byte
-	_, err = io.ReadFull(c, ok[:])
-	return err
-}
-
-// handleVote reads a vote from sendVote. A master may vote only for itself.
-func (s *stream) handleVote(c *trackedConn) error {
-	var b [voteSize]byte
-	if _, err := io.ReadFull(c, b[:]); err != nil {
-		return err
-	}
-	v := voteMessage{raftIndex: binary.BigEndian.Uint64(b[:])}
-	v.Node = crm.NodeID(binary.BigEndian.Uint32(b[8:]))
-	copy(v.StateHash[:], b[12:])
-	if c.peer != 0 && c.peer != v.Node {
-		return fmt.Errorf("vote for node %d was sent by node %d", v.Node, c.peer)
-	}
-	s.streamHooks.recordVote(v)
-	_, err := c.Write([]byte{1})
-	return err
 }

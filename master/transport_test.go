@@ -11,6 +11,7 @@ import (
 
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/internal/auth"
+	"github.com/tradepost-crm/tradepost/test/edittest"
 )
 
 // masterNode signs a certificate for a master.
@@ -51,12 +52,12 @@ func withTLS(t *testing.T) func(n int, cfg *raftNodeConfig) {
 
 func TestStream_SecuresRaft(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		w := newRaftGroup(t, 3, withTLS(t))
-		c := firstWriter()
-		w.mustCreateTerritories(c, 3, "a")
-		w.mustAgree(1, 2, 3)
-		leader := w.leader()
-		anonymous, err := w.net.Host("Paris", "attacker").Dial(t.Context(), raftAddress(leader.n))
+		g := newRaftGroup(t, 3, withTLS(t))
+		c := edittest.FirstWriter()
+		g.mustCreateTerritories(c, 3, "a")
+		g.mustAgree(1, 2, 3)
+		leader := g.leader()
+		anonymous, err := g.net.Host("Paris", "attacker").Dial(t.Context(), raftAddress(leader.n))
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -74,15 +75,15 @@ func TestStream_SecuresRaft(t *testing.T) {
 				t.Fatal("an unauthenticated client got a response")
 			}
 		}
-		w.mustCreateTerritories(c, 1, "b")
+		g.mustCreateTerritories(c, 1, "b")
 	})
 }
 
 func TestStream_RejectsForgedVote(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		w := newRaftGroup(t, 3, withTLS(t))
-		leader := w.leader()
-		voter := w.nodes[leader.n%3+1]
+		g := newRaftGroup(t, 3, withTLS(t))
+		leader := g.leader()
+		voter := g.nodes[leader.n%3+1]
 		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 		defer cancel()
 		own := voteMessage{StateVote{crm.NodeID(voter.n), StateHash{1}}, 1 << 40}
@@ -104,17 +105,17 @@ func TestStream_RejectsForgedVote(t *testing.T) {
 // A client that connects and sends nothing is disconnected, and does not affect Raft meanwhile.
 func TestStream_ClosesIdleConnections(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		w := newRaftGroup(t, 1, nil)
+		g := newRaftGroup(t, 1, nil)
 		var silent []net.Conn
 		for i := range 10 {
-			c, err := w.net.Host("Paris", fmt.Sprint("silent", i)).Dial(t.Context(), raftAddress(1))
+			c, err := g.net.Host("Paris", fmt.Sprint("silent", i)).Dial(t.Context(), raftAddress(1))
 			if err != nil {
 				t.Fatal(err)
 			}
 			defer c.Close()
 			silent = append(silent, c)
 		}
-		w.mustCreateTerritories(firstWriter(), 1, "a")
+		g.mustCreateTerritories(edittest.FirstWriter(), 1, "a")
 		for _, c := range silent {
 			if _, err := c.Read(make([]byte, 1)); err == nil {
 				t.Error("a silent connection was answered")
@@ -128,30 +129,10 @@ func TestPoll_ForgetsOldVotes(t *testing.T) {
 	for i := range uint64(100) {
 		p.add(voteMessage{StateVote{Node: 2}, i})
 	}
-	if len(p.votes) != keptCheckpoints {
+	if len(p.votes) != KeptCheckpoints {
 		t.Errorf("%d checkpoints are kept", len(p.votes))
 	}
 	if p.votes[99] == nil {
 		t.Error("the newest checkpoint was dropped")
-	}
-}
-
-func TestMajority(t *testing.T) {
-	vote := func(sums ...byte) (votes []StateVote) {
-		for i, s := range sums {
-			votes = append(votes, StateVote{crm.NodeID(i + 1), StateHash{s}})
-		}
-		return votes
-	}
-	for _, x := range []struct {
-		votes []StateVote
-		sum   byte
-		n     int
-	}{
-		{vote(), 0, 0}, {vote(1, 1, 1), 1, 3}, {vote(1, 2, 2), 2, 2}, {vote(2, 1, 2), 2, 2}, {vote(1, 2), 1, 1}, {vote(3, 3, 1, 1, 3), 3, 3},
-	} {
-		if sum, n := mostCommonHash(x.votes); sum[0] != x.sum || n != x.n {
-			t.Errorf("%v: %d with %d votes", x.votes, sum[0], n)
-		}
 	}
 }

@@ -13,6 +13,8 @@ import (
 
 	"github.com/tradepost-crm/tradepost/fleet/upgrade"
 	"github.com/tradepost-crm/tradepost/internal/auth"
+	"github.com/tradepost-crm/tradepost/store"
+	"github.com/tradepost-crm/tradepost/syncproto/syncserver"
 )
 
 // HoldFile is the name of a file in a master's directory that prevents upgrades from being finalized
@@ -35,7 +37,7 @@ func hasHoldFile(dir string) (bool, error) {
 // versions. It asks every master in the Raft configuration, including nonvoters, because each one applies
 // the log. Reported versions are capped at this master's own. It works without a leader.
 func (m *Master) UpgradeStatus(ctx context.Context) (s upgrade.Status, err error) {
-	servers, _, err := m.raftNode.servers()
+	servers, _, err := m.raftNode.Servers()
 	if err != nil {
 		return s, err
 	}
@@ -44,7 +46,7 @@ func (m *Master) UpgradeStatus(ctx context.Context) (s upgrade.Status, err error
 		return s, err
 	}
 	s.Nodes = make([]upgrade.Node, len(servers))
-	leader, _, _ := m.raftNode.leader()
+	leader, _, _ := m.raftNode.Leader()
 	var wg sync.WaitGroup
 	for i, srv := range servers {
 		wg.Go(func() {
@@ -69,7 +71,7 @@ func (m *Master) UpgradeStatus(ctx context.Context) (s upgrade.Status, err error
 
 // versionOf asks a master, over a live connection, which version it supports.
 func (m *Master) versionOf(ctx context.Context, srv raft.Server) (n upgrade.Node, err error) {
-	n = upgrade.Node{Node: nodeOf(srv.ID), Master: true, MaxProtocol: m.cfg.Protocol}
+	n = upgrade.Node{Node: NodeOf(srv.ID), Master: true, MaxProtocol: m.cfg.Protocol}
 	if n.Node == m.node {
 		n.ManualFinalize, err = hasHoldFile(m.cfg.Dir)
 		return n, err
@@ -79,7 +81,7 @@ func (m *Master) versionOf(ctx context.Context, srv raft.Server) (n upgrade.Node
 	if n.MaxProtocol, err = m.links.to(n.Node).CommonVersion(ctx); err != nil {
 		return n, err
 	}
-	r, err := m.raftNode.stream.sendOperation(ctx, string(srv.Address), operation{Op: opManualFinalize})
+	r, err := m.sendOperation(ctx, string(srv.Address), operation{Op: opManualFinalize})
 	n.ManualFinalize = r.ManualFinalize
 	return n, err
 }
@@ -116,6 +118,30 @@ func (m *Master) activateCommonVersion(ctx context.Context, s upgrade.Status) (u
 		return 0, nil
 	}
 	m.log.Info("activating a new cluster version that all masters support", "version", s.CommonVersion(), "previous", s.Active)
-	_, index, err := m.raftNode.propose(ctx, ActivateEntry{Version: uint64(s.CommonVersion())})
+	_, index, err := m.raftNode.Propose(ctx, ActivateEntry{Version: uint64(s.CommonVersion())})
 	return index, err
+}
+
+// clusterVersion returns the active cluster version.
+func (m *Master) clusterVersion() (clusterVersion uint16, err error) {
+	err = m.raftNode.DB().View(func(tx *store.Tx) (err error) {
+		clusterVersion, err = syncserver.ReadClusterVersion(tx)
+		return err
+	})
+	return clusterVersion, err
+}
+
+// reconcileClusterVersion activates the highest version that every master supports, unless one of them
+// requires manual finalization.
+func (m *Master) reconcileClusterVersion(ctx context.Context) error {
+	clusterVersion, err := m.clusterVersion()
+	if err != nil || clusterVersion >= m.cfg.Protocol {
+		return err
+	}
+	s, err := m.UpgradeStatus(ctx)
+	if err != nil || s.RequiresManualFinalize() {
+		return err
+	}
+	_, err = m.activateCommonVersion(ctx, s)
+	return err
 }

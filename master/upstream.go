@@ -32,7 +32,7 @@ func (l leaderHandler) Handshake(ctx context.Context, h *syncproto.Hello) (syncp
 		item := fmt.Sprintf("node %d", h.Node)
 		return nil, &crm.Error{Code: crm.CodeUnavailable, Op: "handshake", Item: item, Message: message, Err: ctx.Err()}
 	}
-	if err := l.m.raftNode.awaitReadIndex(ctx); err != nil {
+	if err := l.m.raftNode.AwaitReadIndex(ctx); err != nil {
 		return nil, err
 	}
 	s, result, err := l.m.server.Evaluate(h)
@@ -91,7 +91,7 @@ func (l leaderHandler) Submit(ctx context.Context, s syncserver.Submission) (syn
 	for err == nil && r.Logged() && len(s.Mutations) > 0 && r.LastSeq+1 == s.FirstSeq {
 		next, submitErr := l.submitNextEntry(ctx, &s)
 		switch {
-		case errors.Is(submitErr, errUnknownOutcome):
+		case errors.Is(submitErr, syncserver.ErrOutcomeUnknown):
 			return syncserver.Reply{}, submitErr
 		case submitErr != nil:
 			return r, nil
@@ -105,15 +105,15 @@ func (l leaderHandler) Submit(ctx context.Context, s syncserver.Submission) (syn
 // submitNextEntry appends one Raft entry with as many mutations as it can hold, and leaves the rest in s.
 func (l leaderHandler) submitNextEntry(ctx context.Context, s *syncserver.Submission) (syncserver.Reply, error) {
 	now := l.m.nowMillis()
-	part, rest, err := l.m.dryRunner.nextEntry(*s, now)
+	part, rest, err := l.m.dryRunner.NextEntry(*s, now)
 	if err != nil {
 		return syncserver.Reply{}, err
 	}
-	results, index, err := l.m.raftNode.propose(ctx, PushOf(part, now))
+	results, index, err := l.m.raftNode.Propose(ctx, PushOf(part, now))
 	if err != nil && len(results) == 0 {
 		return syncserver.Reply{}, err
 	}
-	l.m.raftNode.scheduleCommitNotice(index)
+	l.m.raftNode.ScheduleCommitNotice(index)
 	*s = rest
 	return ReplyOf(part, index, results), nil
 }
@@ -121,32 +121,12 @@ func (l leaderHandler) submitNextEntry(ctx context.Context, s *syncserver.Submis
 // Ask returns the revision that a linearizable read must wait for. A follower responds with code no_leader
 // and its own applied Raft index and revision.
 func (l leaderHandler) Ask(ctx context.Context, _ syncproto.AskKind) (*syncproto.Answer, error) {
-	err := l.m.raftNode.awaitReadIndex(ctx)
-	a := &syncproto.Answer{Index: l.m.raftNode.fsm.Applied(), Rev: l.m.raftNode.head()}
+	err := l.m.raftNode.AwaitReadIndex(ctx)
+	a := &syncproto.Answer{Index: l.m.raftNode.FSM().Applied(), Rev: l.m.raftNode.Head()}
 	if err != nil {
 		a.Code, a.Message = crm.CodeOf(err), err.Error()
 	}
 	return a, nil
-}
-
-// PushOf returns the entry for a submission that the leader received at receivedMillis, in Unix
-// milliseconds.
-func PushOf(s syncserver.Submission, receivedMillis int64) PushEntry {
-	return PushEntry{Node: s.Node, Incarnation: s.Incarnation, ReceivedMillis: receivedMillis, OffsetMillis: s.OffsetMillis, Mutations: s.Mutations}
-}
-
-// ReplyOf returns the leader's reply to a submission, given the index and results of its entry.
-func ReplyOf(s syncserver.Submission, index uint64, results []MutationResult) syncserver.Reply {
-	r := syncserver.Reply{LastSeq: s.FirstSeq - 1, RaftIndex: index}
-	for _, d := range results {
-		if d.Gap != 0 || d.Fork || d.Fenced != 0 {
-			r.ExpectedSeq, r.Frozen, r.Fenced = d.Gap, d.Fork, d.Fenced
-			return r
-		}
-		r.Outcomes = append(r.Outcomes, d.Outcome)
-		r.LastSeq++
-	}
-	return r
 }
 
 // An upstream routes requests to the leader, which may be this master.
@@ -184,14 +164,14 @@ func (u upstream) Ask(ctx context.Context, kind syncproto.AskKind) (*syncproto.A
 
 // leader returns the current leader. The error has code no_leader.
 func (u upstream) leader(op string) (syncserver.Upstream, error) {
-	id, _, self := u.m.raftNode.leader()
+	id, _, self := u.m.raftNode.Leader()
 	switch {
 	case self:
 		return leaderHandler(u), nil
 	case id == "":
 		return nil, syncserver.NoLeaderError(op)
 	}
-	return u.m.links.to(nodeOf(id)), nil
+	return u.m.links.to(NodeOf(id)), nil
 }
 
 // incarnation returns a node's incarnation according to this master's state.
@@ -211,12 +191,12 @@ func (m *Master) admit(ctx context.Context, n crm.NodeID, reason string, admissi
 	if admission == (syncserver.Admission{}) {
 		m.fillRandom(e.Nonce[:])
 	}
-	results, _, err := m.raftNode.propose(ctx, e)
+	results, _, err := m.raftNode.Propose(ctx, e)
 	if err != nil {
 		return s, err
 	}
 	incarnation := results[0].Admitted
-	err = m.waitFor(ctx, "the node to be admitted", func(tx *store.Tx) (bool, error) {
+	err = m.raftNode.WaitFor(ctx, "the node to be admitted", func(tx *store.Tx) (bool, error) {
 		s, err = m.server.MembershipCache().NodeStatus(tx, n)
 		return s.State.Incarnation >= incarnation, err
 	})
@@ -244,7 +224,7 @@ func (ls *links) to(n crm.NodeID) *syncserver.Link {
 	link := ls.byNode[n]
 	if link == nil {
 		dial := func(ctx context.Context) (*syncproto.Conn, error) { return ls.m.dialMaster(ctx, n) }
-		link = &syncserver.Link{Name: string(serverID(n)), Logger: ls.m.log, Dial: dial}
+		link = &syncserver.Link{Name: string(ServerID(n)), Logger: ls.m.log, Dial: dial}
 		ls.byNode[n] = link
 		if ls.closed {
 			link.Close()

@@ -27,7 +27,7 @@ func TestWatchdog_EndsAProcessWhoseDiskStalls(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var mu sync.Mutex
 		var fatal []error
-		w := &watchdog{timeout: 10 * time.Second, fatal: func(err error) {
+		g := &watchdog{timeout: 10 * time.Second, fatal: func(err error) {
 			mu.Lock()
 			defer mu.Unlock()
 			fatal = append(fatal, err)
@@ -41,11 +41,11 @@ func TestWatchdog_EndsAProcessWhoseDiskStalls(t *testing.T) {
 		disk := stuckDisk{raftlog.MemoryStore{InmemStore: raft.NewInmemStore()}, make(chan struct{})}
 		log := &guardedLog{
 			Store:    disk,
-			watch:    w,
+			watch:    g,
 			cfg:      raftNodeConfig{}.withDefaults(),
-			applied:  func() position { return position{} },
+			applied:  func() Position { return Position{} },
 			isLeader: func() bool { return false },
-			fatal:    w.fatal,
+			fatal:    g.fatal,
 		}
 		var writing sync.WaitGroup
 		writing.Go(func() {

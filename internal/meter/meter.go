@@ -3,6 +3,7 @@
 package meter
 
 import (
+	"math"
 	"slices"
 	"sync"
 	"time"
@@ -144,4 +145,12 @@ func (s *Scrape) Collect(ch chan<- prometheus.Metric) {
 	for _, c := range s.collectors {
 		c.Collect(ch)
 	}
+}
+
+// SecondsSince returns the seconds from t to now, or +Inf if t is zero.
+func SecondsSince(t, now time.Time) float64 {
+	if t.IsZero() {
+		return math.Inf(1)
+	}
+	return max(0, now.Sub(t).Seconds())
 }

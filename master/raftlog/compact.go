@@ -35,16 +35,16 @@ func Compact(log Store) error {
 
 // compact rewrites the files. If they cannot be reopened, the log stays closed and the master stops the
 // next time it uses the log.
-func (r *compactableLog) compact() error {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	if err := r.log.Close(); err != nil {
+func (c *compactableLog) compact() error {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if err := c.log.Close(); err != nil {
 		return err
 	}
-	rewriteErr := rewriteWAL(r.dir)
-	log, err := r.open()
+	rewriteErr := rewriteWAL(c.dir)
+	log, err := c.open()
 	if err == nil {
-		r.log = log
+		c.log = log
 	}
 	return errors.Join(rewriteErr, err)
 }
@@ -56,50 +56,50 @@ func withLog[T any](r *compactableLog, do func(Store) (T, error)) (T, error) {
 	return do(r.log)
 }
 
-func (r *compactableLog) do(call func(Store) error) error {
-	r.mu.RLock()
-	defer r.mu.RUnlock()
-	return call(r.log)
+func (c *compactableLog) do(call func(Store) error) error {
+	c.mu.RLock()
+	defer c.mu.RUnlock()
+	return call(c.log)
 }
 
-func (r *compactableLog) IsMonotonic() bool { return true }
+func (c *compactableLog) IsMonotonic() bool { return true }
 
-func (r *compactableLog) FirstIndex() (uint64, error) { return withLog(r, Store.FirstIndex) }
+func (c *compactableLog) FirstIndex() (uint64, error) { return withLog(c, Store.FirstIndex) }
 
-func (r *compactableLog) LastIndex() (uint64, error) { return withLog(r, Store.LastIndex) }
+func (c *compactableLog) LastIndex() (uint64, error) { return withLog(c, Store.LastIndex) }
 
-func (r *compactableLog) Close() error { return r.do(Store.Close) }
+func (c *compactableLog) Close() error { return c.do(Store.Close) }
 
-func (r *compactableLog) GetLog(index uint64, log *raft.Log) error {
-	return r.do(func(l Store) error { return l.GetLog(index, log) })
+func (c *compactableLog) GetLog(index uint64, log *raft.Log) error {
+	return c.do(func(l Store) error { return l.GetLog(index, log) })
 }
 
-func (r *compactableLog) StoreLog(log *raft.Log) error {
-	return r.do(func(l Store) error { return l.StoreLog(log) })
+func (c *compactableLog) StoreLog(log *raft.Log) error {
+	return c.do(func(l Store) error { return l.StoreLog(log) })
 }
 
-func (r *compactableLog) StoreLogs(logs []*raft.Log) error {
-	return r.do(func(l Store) error { return l.StoreLogs(logs) })
+func (c *compactableLog) StoreLogs(logs []*raft.Log) error {
+	return c.do(func(l Store) error { return l.StoreLogs(logs) })
 }
 
-func (r *compactableLog) DeleteRange(low, high uint64) error {
-	return r.do(func(l Store) error { return l.DeleteRange(low, high) })
+func (c *compactableLog) DeleteRange(low, high uint64) error {
+	return c.do(func(l Store) error { return l.DeleteRange(low, high) })
 }
 
-func (r *compactableLog) Set(key, val []byte) error {
-	return r.do(func(l Store) error { return l.Set(key, val) })
+func (c *compactableLog) Set(key, val []byte) error {
+	return c.do(func(l Store) error { return l.Set(key, val) })
 }
 
-func (r *compactableLog) Get(key []byte) ([]byte, error) {
-	return withLog(r, func(l Store) ([]byte, error) { return l.Get(key) })
+func (c *compactableLog) Get(key []byte) ([]byte, error) {
+	return withLog(c, func(l Store) ([]byte, error) { return l.Get(key) })
 }
 
-func (r *compactableLog) SetUint64(key []byte, val uint64) error {
-	return r.do(func(l Store) error { return l.SetUint64(key, val) })
+func (c *compactableLog) SetUint64(key []byte, val uint64) error {
+	return c.do(func(l Store) error { return l.SetUint64(key, val) })
 }
 
-func (r *compactableLog) GetUint64(key []byte) (uint64, error) {
-	return withLog(r, func(l Store) (uint64, error) { return l.GetUint64(key) })
+func (c *compactableLog) GetUint64(key []byte) (uint64, error) {
+	return withLog(c, func(l Store) (uint64, error) { return l.GetUint64(key) })
 }
 
 // rewriteWAL copies the remaining entries of the first segment of the raft-wal log in dir to a new

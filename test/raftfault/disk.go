@@ -1,4 +1,5 @@
-package master
+// Package raftfault injects faults into the disk ([Disk]) and the connections ([Injector]) of a Raft node.
+package raftfault
 
 import (
 	"errors"
@@ -9,6 +10,7 @@ import (
 	"slices"
 	"sync"
 
+	"github.com/hashicorp/go-hclog"
 	"github.com/hashicorp/raft"
 	wal "github.com/hashicorp/raft-wal"
 	"github.com/hashicorp/raft-wal/segment"
@@ -17,9 +19,9 @@ import (
 	"github.com/tradepost-crm/tradepost/master/raftlog"
 )
 
-// A faultDisk simulates the disk of one master's Raft log and survives restarts. A raft-wal log on it
+// A Disk simulates the disk of one master's Raft log and survives restarts. A raft-wal log on it
 // writes to memory, which tracks unsynced bytes. Writes can hang or fail.
-type faultDisk struct {
+type Disk struct {
 	mu            sync.Mutex // protects the rest
 	files         map[string]*diskFile
 	state         types.PersistentState
@@ -28,8 +30,8 @@ type faultDisk struct {
 	writeErr      error         // if not nil, writes fail with it
 	ignoresSync   bool          // fsync does nothing
 	modifyEntry   func(*raft.Log)
-	beforeDelete  func()        // called before entries are deleted; may be nil
-	processKilled chan struct{} // closed when the process that uses the disk is killed
+	BeforeDelete  func()        // called before entries are deleted; may be nil
+	ProcessKilled chan struct{} // closed when the process that uses the disk is killed
 }
 
 // A diskFile holds a file's contents as the process sees them and as they would be after a crash.
@@ -38,23 +40,24 @@ type diskFile struct {
 	unsyncedStart, unsyncedEnd int // the byte range that may be unsynced
 }
 
-func newFaultDisk() *faultDisk {
-	return &faultDisk{files: map[string]*diskFile{}, stable: map[string][]byte{}}
+// NewDisk returns an empty Disk.
+func NewDisk() *Disk {
+	return &Disk{files: map[string]*diskFile{}, stable: map[string][]byte{}}
 }
 
-// open opens a raft-wal log with small segments.
-func (d *faultDisk) open(panicked func(error)) (raftlog.Store, error) {
-	d.processKilled = make(chan struct{})
+// Open opens a raft-wal log with small segments.
+func (d *Disk) Open(panicked func(error)) (raftlog.Store, error) {
+	d.ProcessKilled = make(chan struct{})
 	log, err := wal.Open("wal", wal.WithMetaStore(faultMetaStore{d}), wal.WithSegmentFiler(segment.NewFiler("wal", faultFS{d})),
-		wal.WithSegmentSize(8<<10), wal.WithLogger(newRaftLogger(raftNodeConfig{}.withDefaults().Logger)))
+		wal.WithSegmentSize(8<<10), wal.WithLogger(hclog.NewNullLogger()))
 	if err != nil {
 		return nil, err
 	}
 	return &faultLog{log, d, panicked}, nil
 }
 
-// stall blocks writes until release is called.
-func (d *faultDisk) stall() (release func()) {
+// Stall blocks writes until release is called.
+func (d *Disk) Stall() (release func()) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	stalled := make(chan struct{})
@@ -69,30 +72,30 @@ func (d *faultDisk) stall() (release func()) {
 	})
 }
 
-// setWriteError makes writes fail with err, or succeed again if err is nil.
-func (d *faultDisk) setWriteError(err error) {
+// SetWriteError makes writes fail with err, or succeed again if err is nil.
+func (d *Disk) SetWriteError(err error) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.writeErr = err
 }
 
-// ignoreSync turns fsync into a no-op, so that a crash can lose later writes.
-func (d *faultDisk) ignoreSync(on bool) {
+// IgnoreSync turns fsync into a no-op, so that a crash can lose later writes.
+func (d *Disk) IgnoreSync(on bool) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.ignoresSync = on
 }
 
-// setEntryModifier makes the disk call modify on every entry before storing it. The modified entry gets a
+// SetEntryModifier makes the disk call modify on every entry before storing it. The modified entry gets a
 // valid checksum.
-func (d *faultDisk) setEntryModifier(modify func(*raft.Log)) {
+func (d *Disk) SetEntryModifier(modify func(*raft.Log)) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.modifyEntry = modify
 }
 
-// crash keeps a random prefix of each file's unsynced bytes and discards the rest.
-func (d *faultDisk) crash(rng *rand.Rand) {
+// Crash keeps a random prefix of each file's unsynced bytes and discards the rest.
+func (d *Disk) Crash(rng *rand.Rand) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.writeErr = nil
@@ -107,7 +110,7 @@ func (d *faultDisk) crash(rng *rand.Rand) {
 	}
 }
 
-func (d *faultDisk) names() (names []string) {
+func (d *Disk) names() (names []string) {
 	for name := range d.files {
 		names = append(names, name)
 	}
@@ -115,8 +118,8 @@ func (d *faultDisk) names() (names []string) {
 	return names
 }
 
-// flipRandomBit inverts one random stored bit. It returns false if the disk is empty.
-func (d *faultDisk) flipRandomBit(rng *rand.Rand) bool {
+// FlipRandomBit inverts one random stored bit. It returns false if the disk is empty.
+func (d *Disk) FlipRandomBit(rng *rand.Rand) bool {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	type location struct {
@@ -142,7 +145,7 @@ func (d *faultDisk) flipRandomBit(rng *rand.Rand) bool {
 }
 
 // checkWrite blocks while the disk is stalled, then returns the injected error, if any.
-func (d *faultDisk) checkWrite() error {
+func (d *Disk) checkWrite() error {
 	d.mu.Lock()
 	stalled := d.stalled
 	d.mu.Unlock()
@@ -154,10 +157,10 @@ func (d *faultDisk) checkWrite() error {
 	return d.writeErr
 }
 
-// A faultLog is a log on a faultDisk.
+// A faultLog is a log on a Disk.
 type faultLog struct {
 	raftlog.Store
-	disk    *faultDisk
+	disk    *Disk
 	onPanic func(error)
 }
 
@@ -191,10 +194,10 @@ func (l *faultLog) StoreLogs(logs []*raft.Log) error {
 
 func (l *faultLog) DeleteRange(low, high uint64) error {
 	l.disk.mu.Lock()
-	beforeDelete := l.disk.beforeDelete
+	BeforeDelete := l.disk.BeforeDelete
 	l.disk.mu.Unlock()
-	if beforeDelete != nil {
-		beforeDelete()
+	if BeforeDelete != nil {
+		BeforeDelete()
 	}
 	if err := l.disk.checkWrite(); err != nil {
 		return err
@@ -214,13 +217,13 @@ func (l *faultLog) Set(key, val []byte) error {
 func (l *faultLog) SetUint64(key []byte, val uint64) error {
 	if err := l.disk.checkWrite(); err != nil {
 		l.onPanic(fmt.Errorf("panic: failed to save current term: %w", err))
-		<-l.disk.processKilled
+		<-l.disk.ProcessKilled
 	}
 	return l.Store.SetUint64(key, val)
 }
 
-// faultFS implements raft-wal's file system on a faultDisk.
-type faultFS struct{ d *faultDisk }
+// faultFS implements raft-wal's file system on a Disk.
+type faultFS struct{ d *Disk }
 
 func (v faultFS) ListDir(string) ([]string, error) {
 	v.d.mu.Lock()
@@ -258,9 +261,9 @@ func (v faultFS) OpenWriter(_, name string) (types.WritableFile, error) {
 	return fileHandle{v.d, v.d.files[name]}, nil
 }
 
-// A fileHandle is an open file on a faultDisk.
+// A fileHandle is an open file on a Disk.
 type fileHandle struct {
-	d *faultDisk
+	d *Disk
 	f *diskFile
 }
 
@@ -307,9 +310,9 @@ func (h fileHandle) Sync() error {
 	return nil
 }
 
-// faultMetaStore implements raft-wal's metadata store on a faultDisk. The real one uses bbolt, so writes
+// faultMetaStore implements raft-wal's metadata store on a Disk. The real one uses bbolt, so writes
 // are atomic.
-type faultMetaStore struct{ d *faultDisk }
+type faultMetaStore struct{ d *Disk }
 
 func (m faultMetaStore) Load(string) (types.PersistentState, error) {
 	m.d.mu.Lock()
