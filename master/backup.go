@@ -11,6 +11,7 @@ import (
 
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/internal/blob"
+	"github.com/tradepost-crm/tradepost/master/fsm"
 	"github.com/tradepost-crm/tradepost/store"
 	"github.com/tradepost-crm/tradepost/syncproto/syncserver"
 )
@@ -29,7 +30,7 @@ func (m *Master) Backup(ctx context.Context, w io.Writer, content BackupContent)
 	err := m.raftNode.FSM().ViewCopy(func(tx *store.Tx) (err error) {
 		if catchUpErr != nil {
 			m.log.Warn("no leader responded; the backup may be missing recent edits", "error", catchUpErr)
-			if createdAt, err = LastActivity(tx); err != nil {
+			if createdAt, err = fsm.LastActivity(tx); err != nil {
 				return err
 			}
 		}
@@ -99,15 +100,15 @@ func describeBackup(tx *store.Tx, createdAt time.Time) (b BackupInfo, err error)
 	if b.ClusterVersion, err = syncserver.ReadClusterVersion(tx); err != nil {
 		return b, err
 	}
-	cluster, err := ReadClusterID(tx)
+	cluster, err := fsm.ReadClusterID(tx)
 	if err != nil {
 		return b, err
 	}
-	at, err := ReadApplied(tx)
+	at, err := fsm.ReadApplied(tx)
 	if err != nil {
 		return b, err
 	}
-	state, err := HashState(tx, b.Rev)
+	state, err := fsm.HashState(tx, b.Rev)
 	b.Cluster, b.RaftIndex, b.RaftTerm, b.StateHash = cluster, at.Index, at.Term, hex.EncodeToString(state[:])
 	return b, err
 }

@@ -14,6 +14,7 @@ import (
 
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/master/fsm"
 	"github.com/tradepost-crm/tradepost/store"
 	"github.com/tradepost-crm/tradepost/syncproto"
 	"github.com/tradepost-crm/tradepost/syncproto/syncserver"
@@ -42,10 +43,10 @@ func (b BackupInfo) appendTrailer(dst []byte) []byte {
 	return append(dst, backupMagic...)
 }
 
-func (b BackupInfo) entry() (BackupEntry, error) {
-	e := BackupEntry{Timeline: b.Timeline, Rev: b.Rev, RaftIndex: b.RaftIndex, TakenMillis: b.CreatedAt.UnixMilli(), Size: uint64(b.Size)}
+func (b BackupInfo) entry() (fsm.BackupEntry, error) {
+	e := fsm.BackupEntry{Timeline: b.Timeline, Rev: b.Rev, RaftIndex: b.RaftIndex, TakenMillis: b.CreatedAt.UnixMilli(), Size: uint64(b.Size)}
 	sum, err := hex.DecodeString(b.SHA256)
-	if err != nil || len(sum) != len(e.Sum) || b.Rev == 0 || b.Rev >= crm.Pending || b.Size <= 0 || e.TakenMillis < 0 || e.TakenMillis > MaxMillis {
+	if err != nil || len(sum) != len(e.Sum) || b.Rev == 0 || b.Rev >= crm.Pending || b.Size <= 0 || e.TakenMillis < 0 || e.TakenMillis > fsm.MaxMillis {
 		const message = "invalid backup description; use the output of `tradepost operator snapshot inspect`"
 		return e, &crm.Error{Code: crm.CodeInvalid, Op: "announce backup", Message: message}
 	}

@@ -12,6 +12,7 @@ import (
 
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/store"
+	"github.com/tradepost-crm/tradepost/test/fsmtest"
 )
 
 // backupOf returns a backup file of a database, and its trailer.
@@ -58,7 +59,7 @@ func patched(b []byte, at uint32, patch []byte) []byte {
 // FuzzVerifyBackup modifies backup files, with and without recomputing the checksums. VerifyBackup must
 // never crash, and must reject a file that fails its checksums or whose state does not match its trailer.
 func FuzzVerifyBackup(f *testing.F) {
-	database := masterFile(f, 12)
+	database := fsmtest.Database(f, 12)
 	backup, info := backupOf(f, database)
 	f.Add(uint32(0), []byte("garbage"), false)
 	f.Add(uint32(len(backup)-5), []byte{0xff}, false)

@@ -7,6 +7,8 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/master/fsm"
+	"github.com/tradepost-crm/tradepost/master/raftnode"
 	"github.com/tradepost-crm/tradepost/store"
 )
 
@@ -42,14 +44,14 @@ func (m *Master) Bootstrap(ctx context.Context, init Initial) (err error) {
 	case <-ctx.Done():
 		return ctx.Err()
 	}
-	server := raft.Server{Suffrage: raft.Voter, ID: ServerID(m.node), Address: raft.ServerAddress(m.cfg.RaftAddress)}
+	server := raft.Server{Suffrage: raft.Voter, ID: raftnode.ServerID(m.node), Address: raft.ServerAddress(m.cfg.RaftAddress)}
 	if err := m.raftNode.Bootstrap([]raft.Server{server}); err != nil && crm.CodeOf(err) != crm.CodeExists {
 		return err
 	}
 	if err := m.initTimeline(ctx); err != nil {
 		return err
 	}
-	_, activateIndex, err := m.raftNode.Propose(ctx, ActivateEntry{Version: uint64(m.cfg.Protocol)})
+	_, activateIndex, err := m.raftNode.Propose(ctx, fsm.ActivateEntry{Version: uint64(m.cfg.Protocol)})
 	if err != nil {
 		return err
 	}
@@ -75,7 +77,7 @@ func (m *Master) Bootstrap(ctx context.Context, init Initial) (err error) {
 func (m *Master) initTimeline(ctx context.Context) error {
 	var b [8]byte
 	m.fillRandom(b[:])
-	e := TimelineEntry{Timeline: binary.BigEndian.Uint64(b[:])>>1 | 1, Cluster: m.id.Cluster, Node: m.node, ReceivedMillis: m.nowMillis(),
+	e := fsm.TimelineEntry{Timeline: binary.BigEndian.Uint64(b[:])>>1 | 1, Cluster: m.id.Cluster, Node: m.node, ReceivedMillis: m.nowMillis(),
 		Site: m.id.Site, City: m.cfg.City, Country: m.cfg.Country, Raft: m.cfg.RaftAddress, Sync: m.cfg.SyncAddress, HTTP: m.cfg.HTTPAddress}
 	err := m.raftNode.Retry(ctx, func() error {
 		if err := m.raftNode.AwaitReadIndex(ctx); err != nil {
@@ -99,7 +101,7 @@ func (m *Master) initTimeline(ctx context.Context) error {
 
 func (m *Master) storedClusterID() (id string, err error) {
 	err = m.raftNode.DB().View(func(tx *store.Tx) error {
-		id, err = ReadClusterID(tx)
+		id, err = fsm.ReadClusterID(tx)
 		return err
 	})
 	return id, err

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/master/raftnode"
 	"github.com/tradepost-crm/tradepost/store"
 	"github.com/tradepost-crm/tradepost/syncproto"
 )
@@ -81,6 +82,7 @@ func TestCluster_FollowerCommitsItsOwnEdits(t *testing.T) {
 }
 
 func TestCluster_FollowersDoNotWaitForTheCommitTimeout(t *testing.T) {
+	const commitTimeout = 50 * time.Millisecond // of the single-region preset
 	withCluster(t, 3, func(t *testing.T, r *testCluster) {
 		for range 5 {
 			rev := r.commit(r.leader(), createAccount(newID(), "Fjord AS", "north"))
@@ -90,7 +92,7 @@ func TestCluster_FollowersDoNotWaitForTheCommitTimeout(t *testing.T) {
 					t.Fatal(err)
 				}
 			}
-			if took, limit := time.Since(committedAt), presetTimings[presetSingleRegion].commit*2/3; took > limit {
+			if took, limit := time.Since(committedAt), commitTimeout*2/3; took > limit {
 				t.Errorf("the followers applied the edit after %v, want at most %v", took, limit)
 			}
 		}
@@ -272,7 +274,7 @@ func TestCluster_TransferLeader(t *testing.T) {
 	withCluster(t, 3, func(t *testing.T, r *testCluster) {
 		m, to := r.leader(), r.follower()
 		wantCode(t, to.TransferLeader(t.Context(), ""), crm.CodeNoLeader)
-		if err := m.TransferLeader(t.Context(), string(ServerID(to.node))); err != nil {
+		if err := m.TransferLeader(t.Context(), string(raftnode.ServerID(to.node))); err != nil {
 			t.Fatal(err)
 		}
 		r.waitFor("the leadership transfer", func() bool { return to.Leading() })

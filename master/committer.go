@@ -11,6 +11,7 @@ import (
 	"github.com/tradepost-crm/tradepost/crm/decide"
 	"github.com/tradepost-crm/tradepost/internal/meter"
 	"github.com/tradepost-crm/tradepost/internal/tracing"
+	"github.com/tradepost-crm/tradepost/master/raftnode"
 	"github.com/tradepost-crm/tradepost/store"
 	"github.com/tradepost-crm/tradepost/syncproto"
 	"github.com/tradepost-crm/tradepost/syncproto/syncserver"
@@ -323,7 +324,7 @@ func (c *committer) submit(ctx context.Context, b *batch) {
 		select {
 		case <-ctx.Done():
 		case <-changed:
-		case <-time.After(RetryDelay):
+		case <-time.After(raftnode.RetryDelay):
 		}
 	}
 }

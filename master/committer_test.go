@@ -18,6 +18,7 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/rule"
 	"github.com/tradepost-crm/tradepost/internal/auth"
+	"github.com/tradepost-crm/tradepost/master/fsm"
 	"github.com/tradepost-crm/tradepost/store"
 	"github.com/tradepost-crm/tradepost/syncproto/syncserver"
 )
@@ -285,8 +286,8 @@ func TestPush_AFullSubmissionFitsAnEntry(t *testing.T) {
 		for room := syncserver.MaxSubmissionBytes; room >= size+syncserver.MutationOverhead; room -= size + syncserver.MutationOverhead {
 			mutations = append(mutations, make([]byte, size))
 		}
-		e := PushOf(syncserver.Submission{Node: 1<<32 - 1, Incarnation: 1<<32 - 1, OffsetMillis: -MaxMillis, Mutations: mutations}, MaxMillis)
-		if _, err := EncodeEntry(e); err != nil {
+		e := fsm.PushOf(syncserver.Submission{Node: 1<<32 - 1, Incarnation: 1<<32 - 1, OffsetMillis: -fsm.MaxMillis, Mutations: mutations}, fsm.MaxMillis)
+		if _, err := fsm.EncodeEntry(e); err != nil {
 			t.Errorf("%d mutations of %d bytes: %v", len(mutations), size, err)
 		}
 	}

@@ -19,10 +19,13 @@ import (
 
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/master/raftlog"
+	"github.com/tradepost-crm/tradepost/master/raftnode"
 	"github.com/tradepost-crm/tradepost/store"
 	"github.com/tradepost-crm/tradepost/test/edittest"
 	"github.com/tradepost-crm/tradepost/test/raftfault"
 )
+
+var seed = flags.Uint64("seed", 1, "seed of the consistency test histories")
 
 var porcupineOps = flags.Int("porcupine-ops", 4000, "number of operations in each consistency test history")
 
@@ -262,13 +265,13 @@ func newFaultCluster(t *testing.T, seed uint64) *faultCluster {
 			r.disks[n], r.injectors[n] = raftfault.NewDisk(), raftfault.NewInjector()
 		}
 		fatal := c.Fatal
-		c.tune = func(l *raftNodeConfig) {
+		c.tune = func(l *raftnode.Config) {
 			l.Dial, l.Listen = r.injectors[n].Wrap(l.Dial, l.Listen)
 			l.OpenLog = func(string) (raftlog.Store, error) { return r.disks[n].Open(func(error) {}) }
 		}
 		c.Fatal = func(err error) {
 			t.Logf("master %d: %v", n, err)
-			if NeedsQuarantine(err) {
+			if raftnode.NeedsQuarantine(err) {
 				t.Errorf("master %d quarantined healthy files: %v", n, err)
 			}
 			if fatal != nil {

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/master/raftnode"
 	"github.com/tradepost-crm/tradepost/store"
 )
 
@@ -102,7 +103,7 @@ func TestTransfer_UnderLoad(t *testing.T) {
 			if to.Leading() {
 				to = r.masters[(i+1)%3]
 			}
-			if err := r.leader().TransferLeader(t.Context(), string(ServerID(to.node))); err != nil {
+			if err := r.leader().TransferLeader(t.Context(), string(raftnode.ServerID(to.node))); err != nil {
 				t.Error(err)
 			}
 			r.waitFor("the leadership transfer", to.Leading)
@@ -143,7 +144,7 @@ func TestMembers_ADeadVoterIsReplacedUnderLoad(t *testing.T) {
 			}
 			return ids
 		}
-		want := []string{string(ServerID(rest[0].node)), string(ServerID(rest[1].node)), "node-4"}
+		want := []string{string(raftnode.ServerID(rest[0].node)), string(raftnode.ServerID(rest[1].node)), "node-4"}
 		if got := voters(); !slices.Equal(got, want) {
 			t.Errorf("voters %v, want %v", got, want)
 		}
@@ -172,7 +173,7 @@ func (r *testCluster) addVoter(n int) *testMaster {
 	m := r.joinMaster(n)
 	r.waitFor(fmt.Sprintf("master %d to vote", n), func() bool {
 		peers, err := r.leader().ListPeers(r.t.Context())
-		return err == nil && slices.ContainsFunc(peers, func(p Peer) bool { return p.ID == string(ServerID(crm.NodeID(n))) && p.Suffrage == "voter" })
+		return err == nil && slices.ContainsFunc(peers, func(p Peer) bool { return p.ID == string(raftnode.ServerID(crm.NodeID(n))) && p.Suffrage == "voter" })
 	})
 	return m
 }

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/tradepost-crm/tradepost/client/api"
+	"github.com/tradepost-crm/tradepost/master/fsm"
 	"github.com/tradepost-crm/tradepost/store"
 	"github.com/tradepost-crm/tradepost/syncproto/syncserver"
 )
@@ -61,7 +62,7 @@ func (m *Master) LocalHealth(ctx context.Context) (api.AutopilotState, error) {
 // Policy returns this master's copy of the autopilot policy. It works without a leader.
 func (m *Master) Policy() (p api.AutopilotPolicy, err error) {
 	err = m.raftNode.DB().View(func(tx *store.Tx) (err error) {
-		p, err = ReadPolicy(tx)
+		p, err = fsm.ReadPolicy(tx)
 		return err
 	})
 	return p, err
@@ -80,6 +81,6 @@ func (m *Master) SetPolicy(ctx context.Context, p api.AutopilotPolicy) error {
 
 // logPolicy appends a PolicyEntry to the Raft log and returns its Raft index.
 func (m *Master) logPolicy(ctx context.Context, p api.AutopilotPolicy) (uint64, error) {
-	_, index, err := m.raftNode.Propose(ctx, PolicyEntry(p))
+	_, index, err := m.raftNode.Propose(ctx, fsm.PolicyEntry(p))
 	return index, err
 }

@@ -7,6 +7,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/master/raftnode"
 )
 
 // Suffrage maps each master in the Raft configuration to whether it votes.
@@ -14,7 +15,7 @@ func (m *Master) Suffrage() (map[crm.NodeID]bool, error) {
 	servers, _, err := m.raftNode.Servers()
 	votes := map[crm.NodeID]bool{}
 	for _, s := range servers {
-		votes[NodeOf(s.ID)] = s.Suffrage == raft.Voter
+		votes[raftnode.NodeOf(s.ID)] = s.Suffrage == raft.Voter
 	}
 	return votes, err
 }

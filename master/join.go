@@ -12,6 +12,8 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/internal/auth"
 	"github.com/tradepost-crm/tradepost/internal/peer"
+	"github.com/tradepost-crm/tradepost/master/fsm"
+	"github.com/tradepost-crm/tradepost/master/raftnode"
 	"github.com/tradepost-crm/tradepost/store"
 	"github.com/tradepost-crm/tradepost/syncproto"
 	"github.com/tradepost-crm/tradepost/syncproto/syncserver"
@@ -249,7 +251,7 @@ func (m *Master) newNodeRecordID(r *syncserver.Membership, role auth.Role, site 
 			replicaCount++
 		}
 	}
-	return IDFromHash(sha256.Sum256(fmt.Appendf(nil, "tradepost replica %s %d", site, replicaCount))), nil
+	return fsm.IDFromHash(sha256.Sum256(fmt.Appendf(nil, "tradepost replica %s %d", site, replicaCount))), nil
 }
 
 func siteTakenError(site string, n crm.NodeID) error {
@@ -311,7 +313,7 @@ func (m *Master) joinResponse(plan joinPlan, req *syncproto.Join) (*syncproto.Jo
 			return err
 		}
 		leader, _, _ := m.raftNode.Leader()
-		out.Masters = membership.CandidateAddresses(NodeOf(leader), out.Node)
+		out.Masters = membership.CandidateAddresses(raftnode.NodeOf(leader), out.Node)
 		return nil
 	})
 	if err != nil {
@@ -337,7 +339,7 @@ func (m *Master) joinResponse(plan joinPlan, req *syncproto.Join) (*syncproto.Jo
 func (m *Master) addRaftPeers(out *syncproto.Joined) error {
 	servers, _, err := m.raftNode.Servers()
 	for _, s := range servers {
-		out.RaftPeers = append(out.RaftPeers, syncproto.RaftPeer{Node: NodeOf(s.ID), Address: string(s.Address)})
+		out.RaftPeers = append(out.RaftPeers, syncproto.RaftPeer{Node: raftnode.NodeOf(s.ID), Address: string(s.Address)})
 	}
 	return err
 }
@@ -357,7 +359,7 @@ func (m *Master) CreateToken(ctx context.Context, actor, site string, role auth.
 			return err
 		}
 		leader, _, _ := m.raftNode.Leader()
-		joinString.Endpoints = membership.MasterAddresses(NodeOf(leader))
+		joinString.Endpoints = membership.MasterAddresses(raftnode.NodeOf(leader))
 		if i := slices.Index(joinString.Endpoints, membership.Nodes[m.node].SyncAddr); i >= 0 {
 			joinString.Endpoints[i] = m.cfg.SyncAddress // a master that has just moved has not yet updated its record
 		}
@@ -423,5 +425,5 @@ func truncateInput(s string) string {
 func Seed(ctx context.Context, cfg Config, peers []string) error {
 	cfg = cfg.withDefaults()
 	clientTLS := auth.ClientTLS(cfg.Node, cfg.CA.Cert, cfg.Now, auth.ExpectMaster, auth.ALPNRaft)
-	return seedDir(ctx, raftNodeConfig{Dir: cfg.Dir, Dial: cfg.Dial, ClientTLS: clientTLS, Logger: cfg.Logger}, peers)
+	return raftnode.Seed(ctx, raftnode.Config{Dir: cfg.Dir, Dial: cfg.Dial, ClientTLS: clientTLS, Logger: cfg.Logger}, peers)
 }

@@ -9,6 +9,7 @@ import (
 
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/internal/auth"
+	"github.com/tradepost-crm/tradepost/master/raftnode"
 	"github.com/tradepost-crm/tradepost/store"
 	"github.com/tradepost-crm/tradepost/syncproto"
 	"github.com/tradepost-crm/tradepost/test/edittest"
@@ -217,7 +218,7 @@ func TestSeed_AMasterJoins(t *testing.T) {
 
 		r.kill(m)
 		cfg.Dir, cfg.Dial = t.TempDir(), m.host.Revive().Dial
-		if err := Seed(t.Context(), cfg, []string{raftAddress(1)}); crm.CodeOf(err) != CodeQuarantined {
+		if err := Seed(t.Context(), cfg, []string{raftAddress(1)}); crm.CodeOf(err) != raftnode.CodeQuarantined {
 			t.Errorf("Seed for a voter without files: got %v, want a quarantine error", err)
 		}
 	})
@@ -236,7 +237,7 @@ func TestSeed_RefusesARemovedMaster(t *testing.T) {
 			t.Fatal(err)
 		}
 		cfg := Config{Dir: t.TempDir(), Node: cert, CA: r.ca, Dial: r.net.Host(masterCities[0], "m2").Dial}
-		wantCode(t, Seed(t.Context(), cfg, []string{raftAddress(1)}), CodeQuarantined)
+		wantCode(t, Seed(t.Context(), cfg, []string{raftAddress(1)}), raftnode.CodeQuarantined)
 		if files, err := os.ReadDir(cfg.Dir); err != nil || len(files) > 0 {
 			t.Errorf("directory contains %v (error %v), want empty", files, err)
 		}

@@ -23,6 +23,8 @@ import (
 	"github.com/tradepost-crm/tradepost/internal/concurrency"
 	"github.com/tradepost-crm/tradepost/internal/gossip"
 	"github.com/tradepost-crm/tradepost/internal/tracing"
+	"github.com/tradepost-crm/tradepost/master/fsm"
+	"github.com/tradepost-crm/tradepost/master/raftnode"
 	"github.com/tradepost-crm/tradepost/store"
 	"github.com/tradepost-crm/tradepost/syncproto"
 	"github.com/tradepost-crm/tradepost/syncproto/syncserver"
@@ -81,13 +83,13 @@ type Config struct {
 
 	KeepDeleted time.Duration // minimum time for which deleted records stay restorable; default crm.DeletedRetention
 
-	Now     func() time.Time      // default time.Now
-	Rand    io.Reader             // default crypto/rand
-	Logger  *slog.Logger          // default: discards logs
-	Metrics *Metrics              // default: unregistered metrics
-	Tracer  *tracing.Tracer       // nil disables tracing
-	tune    func(*raftNodeConfig) // set only by tests, to inject faults into the Raft node
-	Fatal   func(error)           // called when the master halts to protect its files, and must exit the process; if nil, Run returns the error
+	Now     func() time.Time       // default time.Now
+	Rand    io.Reader              // default crypto/rand
+	Logger  *slog.Logger           // default: discards logs
+	Metrics *Metrics               // default: unregistered metrics
+	Tracer  *tracing.Tracer        // nil disables tracing
+	tune    func(*raftnode.Config) // set only by tests, to inject faults into the Raft node
+	Fatal   func(error)            // called when the master halts to protect its files, and must exit the process; if nil, Run returns the error
 }
 
 func (c Config) withDefaults() Config {
@@ -136,7 +138,7 @@ type Master struct {
 	id              auth.Identity
 	node            crm.NodeID
 	log             *slog.Logger
-	raftNode        *raftNode
+	raftNode        *raftnode.Node
 	lis             net.Listener
 	tls             *tls.Config
 	gossip          *gossip.Gossip // nil if gossip is disabled
@@ -147,7 +149,7 @@ type Master struct {
 	bootstrapping   atomic.Bool   // the cluster's initial records are incomplete
 	links           *links
 	server          *syncserver.Server
-	dryRunner       *DryRunner
+	dryRunner       *fsm.DryRunner
 	helloLocks      [helloShards]chan struct{} // locks, sharded by node, that are held while a Hello is validated
 	inFlightBytes   atomic.Int64               // bytes of mutations that are in flight through the Raft log
 	reports         reports
@@ -196,14 +198,14 @@ func (m *Master) open() (err error) {
 			return err
 		}
 	}
-	if m.raftNode, err = openRaftNode(m.raftNodeConfig()); err != nil {
+	if m.raftNode, err = raftnode.Open(m.raftNodeConfig()); err != nil {
 		return err
 	}
 	if err := m.raftNode.CheckAddress(m.cfg.JoinedRaftAddress); err != nil {
 		return err
 	}
 	m.server = syncserver.New(m.sessionConfig())
-	m.dryRunner, err = OpenDryRunner(m.raftNode.FSM(), m.cfg.Dir, m.server.MembershipCache(), m.raftNode.Fail)
+	m.dryRunner, err = fsm.OpenDryRunner(m.raftNode.FSM(), m.cfg.Dir, m.server.MembershipCache(), m.raftNode.Fail)
 	return err
 }
 
@@ -212,7 +214,7 @@ func (m *Master) sessionConfig() syncserver.Config {
 		Cluster: m.id.Cluster, DB: m.raftNode.DB(), Protocol: m.cfg.Protocol, Upstream: upstream{m}, Head: m.raftNode.Head, Changed: m.raftNode.Changed,
 		Leader: func() (crm.NodeID, bool) {
 			id, _, self := m.raftNode.Leader()
-			return NodeOf(id), self
+			return raftnode.NodeOf(id), self
 		},
 		LeaderChanged:  m.raftNode.LeaderChanged,
 		HeadAge:        m.staleness,
@@ -227,14 +229,14 @@ func (m *Master) sessionConfig() syncserver.Config {
 	}
 }
 
-func (m *Master) raftNodeConfig() raftNodeConfig {
-	cfg := raftNodeConfig{
+func (m *Master) raftNodeConfig() raftnode.Config {
+	cfg := raftnode.Config{
 		Business: m.cfg.Business,
-		Dir:      m.cfg.Dir, ID: ServerID(m.node), Site: m.id.Site, Address: m.cfg.RaftAddress,
+		Dir:      m.cfg.Dir, ID: raftnode.ServerID(m.node), Site: m.id.Site, Address: m.cfg.RaftAddress,
 		Listen: func() (net.Listener, error) { return m.cfg.Listen(ListenRaft) }, Dial: m.cfg.Dial,
 		ServerTLS: auth.ServerTLS(m.cfg.Node, m.cfg.CA.Cert, m.cfg.Now, auth.ALPNRaft),
 		ClientTLS: auth.ClientTLS(m.cfg.Node, m.cfg.CA.Cert, m.cfg.Now, auth.ExpectMaster, auth.ALPNRaft),
-		Preset:    TimingPreset(m.cfg.Preset), Volatile: m.cfg.Volatile, Protocol: m.cfg.Protocol, Now: m.cfg.Now, Logger: m.log,
+		Preset:    raftnode.TimingPreset(m.cfg.Preset), Volatile: m.cfg.Volatile, Protocol: m.cfg.Protocol, Now: m.cfg.Now, Logger: m.log,
 		Fatal: m.fatal, ServeCall: m.serveOperation, ServeJobs: m.cfg.ServeJobs, Observe: m.cfg.Metrics.observer(),
 	}
 	cfg.Observe.Outcome = traceDecisions(m.cfg.Tracer)

@@ -12,6 +12,7 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/internal/auth"
 	"github.com/tradepost-crm/tradepost/internal/gossip"
+	"github.com/tradepost-crm/tradepost/master/raftnode"
 	"github.com/tradepost-crm/tradepost/store"
 	"github.com/tradepost-crm/tradepost/syncproto/syncserver"
 )
@@ -101,7 +102,7 @@ func (m *Master) addRaftStatus(ctx context.Context, list []Member) error {
 	peers, err := m.ListPeers(ctx)
 	for i := range list {
 		for _, p := range peers {
-			if p.ID == string(ServerID(list[i].Node)) {
+			if p.ID == string(raftnode.ServerID(list[i].Node)) {
 				list[i].Raft, list[i].Leader = p.Suffrage, p.Leader
 			}
 		}
@@ -205,10 +206,10 @@ func (m *Master) ListPeers(context.Context) ([]Peer, error) {
 
 // parsePeer parses a peer ID such as "node-3", or a bare node ID such as "3".
 func parsePeer(op, id string) (crm.NodeID, error) {
-	if n := NodeOf(raft.ServerID(id)); n != 0 {
+	if n := raftnode.NodeOf(raft.ServerID(id)); n != 0 {
 		return n, nil
 	}
-	if n := NodeOf(raft.ServerID("node-" + id)); n != 0 {
+	if n := raftnode.NodeOf(raft.ServerID("node-" + id)); n != 0 {
 		return n, nil
 	}
 	return 0, &crm.Error{Code: crm.CodeInvalid, Op: op, Item: truncateInput(id), Message: "invalid master ID; use the form node-3 or 3"}
@@ -219,7 +220,7 @@ func notLeaderMessage(leader raft.ServerID) string {
 	if leader == "" {
 		return "this command requires the leader, and there is no cluster leader"
 	}
-	return fmt.Sprintf("run the command on the leader, master %d", NodeOf(leader))
+	return fmt.Sprintf("run the command on the leader, master %d", raftnode.NodeOf(leader))
 }
 
 // TransferLeader transfers leadership to the voter with the given ID, or to any voter if id is "". On a
@@ -235,7 +236,7 @@ func (m *Master) TransferLeader(ctx context.Context, id string) error {
 	if err != nil {
 		return err
 	}
-	return m.raftNode.TransferLeadership(ctx, ServerID(n))
+	return m.raftNode.TransferLeadership(ctx, raftnode.ServerID(n))
 }
 
 // RemovePeer calls RemoveNode for the master with the given ID. The error has code guard_failed if no
@@ -315,7 +316,7 @@ func (m *Master) checkRemovable(n crm.NodeID) (syncserver.NodeInfo, error) {
 func isSoleVoter(servers []raft.Server, membership *syncserver.Membership, n crm.NodeID) bool {
 	isVoter := false
 	for _, s := range servers {
-		id := NodeOf(s.ID)
+		id := raftnode.NodeOf(s.ID)
 		switch {
 		case s.Suffrage != raft.Voter:
 		case id == n:
@@ -329,7 +330,7 @@ func isSoleVoter(servers []raft.Server, membership *syncserver.Membership, n crm
 
 func (m *Master) awaitRemoval(ctx context.Context, n crm.NodeID) error {
 	err := m.awaitPeers(ctx, func(peers []Peer) bool {
-		return !slices.ContainsFunc(peers, func(p Peer) bool { return p.ID == string(ServerID(n)) })
+		return !slices.ContainsFunc(peers, func(p Peer) bool { return p.ID == string(raftnode.ServerID(n)) })
 	})
 	if err != nil {
 		const message = "the node is marked as removed " +
@@ -379,7 +380,7 @@ func (m *Master) reconcileMembers(ctx context.Context) error {
 	}
 	serversByNode := map[crm.NodeID]raft.Server{}
 	for _, srv := range servers {
-		serversByNode[NodeOf(srv.ID)] = srv
+		serversByNode[raftnode.NodeOf(srv.ID)] = srv
 	}
 	isRemoved := func(n crm.NodeID) bool {
 		info, listed := s.Membership.Nodes[n]
@@ -418,7 +419,7 @@ func (m *Master) removeFromRaft(ctx context.Context, n crm.NodeID) error {
 	if n == m.node {
 		return m.raftNode.TransferLeadership(ctx, "")
 	}
-	return m.raftNode.RemoveServer(ctx, ServerID(n))
+	return m.raftNode.RemoveServer(ctx, raftnode.ServerID(n))
 }
 
 // reconcilePeer makes at most one change to the Raft configuration, to bring a master's address and voting
@@ -427,7 +428,7 @@ func (m *Master) reconcilePeer(ctx context.Context, n syncserver.NodeInfo, serve
 	switch {
 	case server.ID != "" && server.Suffrage != raft.Voter && string(server.Address) != n.RaftAddr:
 		m.log.Info("updating the address of a nonvoter", "node", n.Node, "address", n.RaftAddr)
-		return true, m.raftNode.AddNonvoter(ctx, ServerID(n.Node), n.RaftAddr)
+		return true, m.raftNode.AddNonvoter(ctx, raftnode.ServerID(n.Node), n.RaftAddr)
 	case server.ID == "":
 		askCtx, cancel := context.WithTimeout(ctx, 2*reconcileInterval)
 		defer cancel()
@@ -435,10 +436,10 @@ func (m *Master) reconcilePeer(ctx context.Context, n syncserver.NodeInfo, serve
 			return false, nil // not running yet; it may be fetching the database (see Seed)
 		}
 		m.log.Info("adding master as a nonvoter", "node", n.Node, "address", n.RaftAddr)
-		return true, m.raftNode.AddNonvoter(ctx, ServerID(n.Node), n.RaftAddr)
+		return true, m.raftNode.AddNonvoter(ctx, raftnode.ServerID(n.Node), n.RaftAddr)
 	case server.Suffrage == raft.Voter && string(server.Address) != n.RaftAddr:
 		m.log.Info("updating the address of a voter", "node", n.Node, "address", n.RaftAddr)
-		return true, m.raftNode.AddVoter(ctx, ServerID(n.Node), n.RaftAddr)
+		return true, m.raftNode.AddVoter(ctx, raftnode.ServerID(n.Node), n.RaftAddr)
 	case server.Suffrage == raft.Voter && !n.Voter && health.CheckDemotion(n.Node) == nil:
 		return true, m.demoteVoter(ctx, n.Node)
 	case server.Suffrage != raft.Voter && n.Voter && health.CanPromote(n.Node):
@@ -447,13 +448,13 @@ func (m *Master) reconcilePeer(ctx context.Context, n syncserver.NodeInfo, serve
 			return false, nil // not caught up yet; check again next time
 		}
 		m.log.Info("promoting master to voter", "node", n.Node)
-		return true, m.raftNode.AddVoter(ctx, ServerID(n.Node), n.RaftAddr)
+		return true, m.raftNode.AddVoter(ctx, raftnode.ServerID(n.Node), n.RaftAddr)
 	}
 	return false, nil
 }
 
 // Node returns the ID of the master.
-func (p Peer) Node() crm.NodeID { return NodeOf(raft.ServerID(p.ID)) }
+func (p Peer) Node() crm.NodeID { return raftnode.NodeOf(raft.ServerID(p.ID)) }
 
 // Membership returns the cluster membership as this master knows it.
 func (m *Master) Membership() (*syncserver.Membership, error) {

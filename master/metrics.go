@@ -12,6 +12,8 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/internal/auth"
 	"github.com/tradepost-crm/tradepost/internal/meter"
+	"github.com/tradepost-crm/tradepost/master/fsm"
+	"github.com/tradepost-crm/tradepost/master/raftnode"
 	"github.com/tradepost-crm/tradepost/store"
 	"github.com/tradepost-crm/tradepost/syncproto"
 	"github.com/tradepost-crm/tradepost/syncproto/syncserver"
@@ -22,7 +24,7 @@ import (
 // request to the leader or a scan.
 type Metrics struct {
 	scrape *meter.Scrape
-	raft   *raftMetrics
+	raft   *raftnode.Metrics
 
 	isLeader, hasLeader, term                            prometheus.Gauge
 	leaderChanges                                        prometheus.Counter
@@ -49,7 +51,7 @@ type Metrics struct {
 func NewMetrics(reg prometheus.Registerer) *Metrics {
 	attempts := meter.Counters("auth_attempts_total", "Attempts to join the cluster or open a session, by result.", "method", "result")
 	m := &Metrics{
-		raft:                 newRaftMetrics(),
+		raft:                 raftnode.NewMetrics(),
 		isLeader:             meter.Gauge("raft_is_leader", "1 if this master is the leader."),
 		hasLeader:            meter.Gauge("raft_has_leader", "1 if this master knows the current leader."),
 		term:                 meter.Gauge("raft_term", "Raft's current term."),
@@ -124,11 +126,11 @@ var refusalReasons = []string{
 }
 
 // observer returns the hooks for the Raft node.
-func (m *Metrics) observer() observer {
+func (m *Metrics) observer() raftnode.Observer {
 	seconds := func(o prometheus.Observer) func(time.Duration) {
 		return func(d time.Duration) { o.Observe(d.Seconds()) }
 	}
-	return observer{
+	return raftnode.Observer{
 		Commit: seconds(m.commitDuration.WithLabelValues("master")), Append: seconds(m.appendDuration), Apply: seconds(m.applyDuration),
 		Batch:       func(_, mutations int) { m.batchSize.WithLabelValues("master").Observe(float64(mutations)) },
 		StoreCommit: func(c store.CommitStats) { m.fsyncDuration.WithLabelValues("master").Observe(c.Write.Seconds()) },
@@ -136,7 +138,7 @@ func (m *Metrics) observer() observer {
 		Leader:   func(raft.ServerID) { m.leaderChanges.Inc() },
 		Frozen:   func(crm.NodeID, string) { m.frozen.Inc() },
 		Panicked: func(crm.NodeID, crm.Seq, any) { m.panicked.Inc() },
-		Diverged: func(uint64, []StateVote) { m.stateHashMismatches.Inc() },
+		Diverged: func(uint64, []fsm.StateVote) { m.stateHashMismatches.Inc() },
 		Verified: m.verifiedLogRanges.Inc, Quarantined: func(error) { m.quarantines.Inc() },
 	}
 }

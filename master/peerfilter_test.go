@@ -17,6 +17,7 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/internal/auth"
 	"github.com/tradepost-crm/tradepost/internal/peer"
+	"github.com/tradepost-crm/tradepost/master/raftnode"
 )
 
 // evict removes a master and waits until it has left every other master's Raft configuration.
@@ -28,7 +29,7 @@ func (r *testCluster) evict(m *testMaster) {
 	for _, o := range r.masters {
 		r.waitFor("every master to apply the removal", func() bool {
 			peers, err := o.ListPeers(r.t.Context())
-			return o == m || o.dead || err == nil && !slices.ContainsFunc(peers, func(p Peer) bool { return p.ID == string(ServerID(m.node)) })
+			return o == m || o.dead || err == nil && !slices.ContainsFunc(peers, func(p Peer) bool { return p.ID == string(raftnode.ServerID(m.node)) })
 		})
 	}
 }
@@ -76,12 +77,12 @@ func TestPeerFilter_RejectsRemovedMaster(t *testing.T) {
 		sendHeartbeat := func(to *testMaster, term uint64) error {
 			header := raft.RPCHeader{
 				ProtocolVersion: raft.ProtocolVersionMax,
-				ID:              []byte(ServerID(removed.node)),
+				ID:              []byte(raftnode.ServerID(removed.node)),
 				Addr:            []byte("nowhere:7400"),
 			}
 			request := &raft.AppendEntriesRequest{RPCHeader: header, Term: term}
 			addr := raft.ServerAddress(to.cfg.RaftAddress)
-			return stale.AppendEntries(ServerID(to.node), addr, request, &raft.AppendEntriesResponse{})
+			return stale.AppendEntries(raftnode.ServerID(to.node), addr, request, &raft.AppendEntriesResponse{})
 		}
 		if err := sendHeartbeat(leader, 0); err != nil {
 			t.Fatalf("before it was removed: %v", err)

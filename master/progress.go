@@ -11,6 +11,8 @@ import (
 
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/internal/auth"
+	"github.com/tradepost-crm/tradepost/master/fsm"
+	"github.com/tradepost-crm/tradepost/master/raftnode"
 	"github.com/tradepost-crm/tradepost/store"
 	"github.com/tradepost-crm/tradepost/syncproto"
 	"github.com/tradepost-crm/tradepost/syncproto/syncserver"
@@ -36,27 +38,27 @@ const (
 // leader.
 type reports struct {
 	mu      sync.Mutex // protects pending
-	pending map[crm.NodeID]NodeReport
+	pending map[crm.NodeID]fsm.NodeReport
 }
 
 func (r *reports) add(n crm.NodeID, cursor, minPendingSeenRev crm.Rev, now int64) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if r.pending == nil {
-		r.pending = map[crm.NodeID]NodeReport{}
+		r.pending = map[crm.NodeID]fsm.NodeReport{}
 	}
 	if r.pending[n].SeenMillis > now {
 		return // a newer report arrived first by a shorter route
 	}
-	r.pending[n] = NodeReport{Node: n, Cursor: cursor, MinPendingSeenRev: minPendingSeenRev, SeenMillis: now}
+	r.pending[n] = fsm.NodeReport{Node: n, Cursor: cursor, MinPendingSeenRev: minPendingSeenRev, SeenMillis: now}
 }
 
 // take empties the buffer and returns up to reportsPerEntry reports. It discards those older than
 // oldestMillis, in Unix milliseconds.
-func (r *reports) take(oldestMillis int64) []NodeReport {
+func (r *reports) take(oldestMillis int64) []fsm.NodeReport {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	var out []NodeReport
+	var out []fsm.NodeReport
 	for _, id := range sortedKeys(r.pending) {
 		if p := r.pending[id]; p.SeenMillis >= oldestMillis && len(out) < reportsPerEntry {
 			out = append(out, p)
@@ -91,7 +93,7 @@ func (m *Master) reportLoop(ctx context.Context) error {
 }
 
 // submitReports appends reports to the Raft log. A follower forwards them to the leader.
-func (m *Master) submitReports(ctx context.Context, list []NodeReport) error {
+func (m *Master) submitReports(ctx context.Context, list []fsm.NodeReport) error {
 	leader, _, self := m.raftNode.Leader()
 	switch {
 	case len(list) == 0:
@@ -99,17 +101,17 @@ func (m *Master) submitReports(ctx context.Context, list []NodeReport) error {
 	case !self && leader == "":
 		return syncserver.NoLeaderError("report")
 	case !self:
-		return m.links.to(NodeOf(leader)).Report(ctx, toProtocolReports(list))
+		return m.links.to(raftnode.NodeOf(leader)).Report(ctx, toProtocolReports(list))
 	}
 	list, err := m.newerReports(list)
 	if err != nil || len(list) == 0 {
 		return err
 	}
-	_, _, err = m.raftNode.Propose(ctx, ReportsEntry{Reports: list})
+	_, _, err = m.raftNode.Propose(ctx, fsm.ReportsEntry{Reports: list})
 	return err
 }
 
-func toProtocolReports(list []NodeReport) []syncproto.Report {
+func toProtocolReports(list []fsm.NodeReport) []syncproto.Report {
 	out := make([]syncproto.Report, 0, len(list))
 	for _, r := range list {
 		out = append(out, syncproto.Report(r))
@@ -120,7 +122,7 @@ func toProtocolReports(list []NodeReport) []syncproto.Report {
 // newerReports drops reports that are older than the logged one. The node may have reported more recently
 // through another master. Logging the old report could let the leader trim tombstones that the node still
 // needs. A logged report with a future time, from a leader with a fast clock, is always replaced.
-func (m *Master) newerReports(list []NodeReport) (out []NodeReport, err error) {
+func (m *Master) newerReports(list []fsm.NodeReport) (out []fsm.NodeReport, err error) {
 	now := m.nowMillis()
 	err = m.raftNode.DB().View(func(tx *store.Tx) error {
 		for _, r := range list {
@@ -195,7 +197,7 @@ func (m *Master) trim(ctx context.Context) error {
 		return err
 	}
 	m.log.Info("trimming tombstones and move-out markers", "up_to", trimRev)
-	_, _, err = m.raftNode.Propose(ctx, TrimEntry{Rev: trimRev})
+	_, _, err = m.raftNode.Propose(ctx, fsm.TrimEntry{Rev: trimRev})
 	return err
 }
 

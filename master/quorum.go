@@ -9,6 +9,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/master/raftnode"
 )
 
 // CheckQuorumWithoutSelf returns nil if the other voters form a quorum without this master, and otherwise an
@@ -38,7 +39,7 @@ func (m *Master) HandOver(ctx context.Context, successors []crm.NodeID) error {
 	}
 	for _, n := range successors {
 		if slices.Contains(healthy, n) {
-			return m.raftNode.TransferLeadership(ctx, ServerID(n))
+			return m.raftNode.TransferLeadership(ctx, raftnode.ServerID(n))
 		}
 	}
 	return &crm.Error{Code: crm.CodeGuard, Op: "transfer leadership", Message: "every other voter is unhealthy or drained"}
@@ -51,7 +52,7 @@ func (m *Master) healthyVoters(ctx context.Context) (voters, healthy []crm.NodeI
 	servers, _, err := m.raftNode.Servers()
 	for _, s := range servers {
 		if s.Suffrage == raft.Voter {
-			voters = append(voters, NodeOf(s.ID))
+			voters = append(voters, raftnode.NodeOf(s.ID))
 		}
 	}
 	head := m.raftNode.Head()

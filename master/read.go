@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/master/raftnode"
 	"github.com/tradepost-crm/tradepost/store"
 	"github.com/tradepost-crm/tradepost/syncproto"
 	"github.com/tradepost-crm/tradepost/syncproto/syncserver"
@@ -127,7 +128,7 @@ func (m *Master) askLeader(ctx context.Context) (crm.Rev, error) {
 	if id == "" {
 		return 0, syncserver.NoLeaderError("ask the leader")
 	}
-	answer, err := m.askMaster(ctx, NodeOf(id))
+	answer, err := m.askMaster(ctx, raftnode.NodeOf(id))
 	if err != nil {
 		return 0, err
 	}

@@ -8,6 +8,8 @@ import (
 
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/internal/auth"
+	"github.com/tradepost-crm/tradepost/master/fsm"
+	"github.com/tradepost-crm/tradepost/master/raftnode"
 	"github.com/tradepost-crm/tradepost/store"
 	"github.com/tradepost-crm/tradepost/syncproto"
 	"github.com/tradepost-crm/tradepost/syncproto/syncserver"
@@ -64,11 +66,14 @@ func TestReports_TolerateFastClock(t *testing.T) {
 		m.receiveReport(node, 10, 5, now+3_600_000)
 		m.receiveReport(node, 11, 6, now)
 		list := m.reports.take(0)
-		if want := (NodeReport{node, 11, 6, now}); len(list) != 1 || list[0] != want {
+		if want := (fsm.NodeReport{Node: node, Cursor: 11, MinPendingSeenRev: 6, SeenMillis: now}); len(list) != 1 || list[0] != want {
 			t.Errorf("pending reports = %+v, want only the one with the correct time", list)
 		}
-		for _, report := range []NodeReport{{node, 10, 5, now + 3_600_000}, {node, 11, 7, now}} {
-			if err := m.submitReports(t.Context(), []NodeReport{report}); err != nil {
+		for _, report := range []fsm.NodeReport{
+			{Node: node, Cursor: 10, MinPendingSeenRev: 5, SeenMillis: now + 3_600_000},
+			{Node: node, Cursor: 11, MinPendingSeenRev: 7, SeenMillis: now},
+		} {
+			if err := m.submitReports(t.Context(), []fsm.NodeReport{report}); err != nil {
 				t.Fatal(err)
 			}
 			time.Sleep(time.Second) // wait for the bbolt commit
@@ -91,8 +96,11 @@ func TestReports_NewestWins(t *testing.T) {
 		b.connect(m)
 		node, now := crm.NodeID(b.cert.Identity.Node), time.Now().UnixMilli()
 		b.disconnect()
-		for _, report := range []NodeReport{{node, 10, 5, now + 1000}, {node, 10, 0, now + 900}} {
-			if err := m.submitReports(t.Context(), []NodeReport{report}); err != nil {
+		for _, report := range []fsm.NodeReport{
+			{Node: node, Cursor: 10, MinPendingSeenRev: 5, SeenMillis: now + 1000},
+			{Node: node, Cursor: 10, MinPendingSeenRev: 0, SeenMillis: now + 900},
+		} {
+			if err := m.submitReports(t.Context(), []fsm.NodeReport{report}); err != nil {
 				t.Fatal(err)
 			}
 			time.Sleep(time.Second) // wait for the bbolt commit
@@ -244,7 +252,7 @@ func TestNonvoter_FollowsAndServes(t *testing.T) {
 				t.Fatal(err)
 			}
 			for _, p := range peers {
-				if p.ID == string(ServerID(joined.Node)) {
+				if p.ID == string(raftnode.ServerID(joined.Node)) {
 					return p.Suffrage
 				}
 			}

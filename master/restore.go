@@ -12,6 +12,8 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/master/fsm"
+	"github.com/tradepost-crm/tradepost/master/raftnode"
 	"github.com/tradepost-crm/tradepost/store"
 )
 
@@ -32,30 +34,30 @@ type Restoration struct {
 // removes the other masters, whose files belong to the abandoned timeline. It also invalidates every open
 // join token, because any use of a token after the backup is no longer on record. If Run fails, discard
 // the directory.
-func (r Restoration) Run(ctx context.Context) (Restored, error) {
+func (r Restoration) Run(ctx context.Context) (fsm.Restored, error) {
 	path := filepath.Join(r.Dir, "master.db")
 	if err := r.copyDatabase(ctx, path); err != nil {
-		return Restored{}, fmt.Errorf("restore: copy the database: %w", err)
+		return fsm.Restored{}, fmt.Errorf("restore: copy the database: %w", err)
 	}
 	db, err := store.Open(path, store.Options{})
 	if err != nil {
-		return Restored{}, err
+		return fsm.Restored{}, err
 	}
-	voter := raft.Server{Suffrage: raft.Voter, ID: ServerID(r.Node), Address: raft.ServerAddress(r.RaftAddress)}
-	fork := Fork{Node: r.Node, Voter: voter, BackupTakenAt: r.BackupTakenAt, Now: r.Now, Rand: r.Rand}
-	var result Restored
-	var at Position
+	voter := raft.Server{Suffrage: raft.Voter, ID: raftnode.ServerID(r.Node), Address: raft.ServerAddress(r.RaftAddress)}
+	fork := fsm.Fork{Node: r.Node, Voter: voter, BackupTakenAt: r.BackupTakenAt, Now: r.Now, Rand: r.Rand}
+	var result fsm.Restored
+	var at fsm.Position
 	err = db.Update(func(tx *store.Tx) (err error) {
 		if result, err = fork.Apply(tx); err != nil {
 			return err
 		}
-		at, err = ReadApplied(tx)
+		at, err = fsm.ReadApplied(tx)
 		return err
 	})
 	if err := errors.Join(err, db.Close()); err != nil {
 		return result, fmt.Errorf("restore: start a new timeline: %w", err)
 	}
-	if err := CreateLog(r.Dir, at.Term); err != nil {
+	if err := raftnode.CreateLog(r.Dir, at.Term); err != nil {
 		return result, fmt.Errorf("restore: create the raft log: %w", err)
 	}
 	return result, nil

@@ -9,11 +9,12 @@ import (
 	"time"
 
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/test/fsmtest"
 )
 
 // A master that is not in the backup would be the only member of a cluster that rejects its edits.
 func TestRestoration_RejectsNodeMissingFromBackup(t *testing.T) {
-	from, database := filepath.Join(t.TempDir(), "backup"), masterFile(t, 1)
+	from, database := filepath.Join(t.TempDir(), "backup"), fsmtest.Database(t, 1)
 	err := os.WriteFile(from, database, 0o600)
 	if err != nil {
 		t.Fatal(err)

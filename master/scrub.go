@@ -6,6 +6,7 @@ import (
 	"fmt"
 
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/master/fsm"
 	"github.com/tradepost-crm/tradepost/store"
 )
 
@@ -46,7 +47,7 @@ type Checkpoint struct {
 
 // Checkpoint makes all masters, including nonvoters, hash their state at the same Raft index. It does
 // nothing on a follower.
-func (m *Master) Checkpoint(ctx context.Context) { m.raftNode.ProposeState(ctx, StateEntry{}) }
+func (m *Master) Checkpoint(ctx context.Context) { m.raftNode.ProposeState(ctx, fsm.StateEntry{}) }
 
 // Checkpoints returns this master's most recent checkpoints, oldest first.
 func (m *Master) Checkpoints() (out []Checkpoint) {

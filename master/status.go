@@ -5,6 +5,7 @@ import (
 
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/master/raftnode"
 	"github.com/tradepost-crm/tradepost/store"
 	"github.com/tradepost-crm/tradepost/syncproto/syncserver"
 )
@@ -37,7 +38,7 @@ func (m *Master) Status() Status {
 	s := Status{Cluster: m.id.Cluster, Site: m.id.Site, City: m.cfg.City, Node: m.node, Revision: m.raftNode.Head(), AsOf: m.asOf(),
 		Sessions: m.countLiveSessions(), Store: m.raftNode.DB().Stats()}
 	leader, _, self := m.raftNode.Leader()
-	s.Leader, s.IsLeader = NodeOf(leader), self
+	s.Leader, s.IsLeader = raftnode.NodeOf(leader), self
 	stats := m.raftNode.Stats()
 	s.Raft = api.RaftStatus{
 		State:       stats["state"],

@@ -9,6 +9,7 @@ import (
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/internal/auth"
+	"github.com/tradepost-crm/tradepost/master/raftnode"
 	"github.com/tradepost-crm/tradepost/syncproto/syncserver"
 )
 
@@ -56,7 +57,7 @@ func (m *Master) setSuffrage(ctx context.Context, op, actor string, n crm.NodeID
 		}
 	}
 	err = m.awaitPeers(ctx, func(peers []Peer) bool {
-		return wantVoter == slices.ContainsFunc(peers, func(p Peer) bool { return p.ID == string(ServerID(n)) && p.Suffrage == "voter" })
+		return wantVoter == slices.ContainsFunc(peers, func(p Peer) bool { return p.ID == string(raftnode.ServerID(n)) && p.Suffrage == "voter" })
 	})
 	if err != nil {
 		return &crm.Error{Code: crm.CodeTimeout, Op: op, Item: fmt.Sprintf("node %d", n),
@@ -118,7 +119,7 @@ func (m *Master) demoteVoter(ctx context.Context, n crm.NodeID) error {
 		return m.raftNode.TransferLeadership(ctx, "")
 	}
 	m.log.Info("demoting master to nonvoter", "node", n)
-	return m.raftNode.DemoteVoter(ctx, ServerID(n))
+	return m.raftNode.DemoteVoter(ctx, raftnode.ServerID(n))
 }
 
 // removeDeadVoter marks a dead voter as removed once another master has replaced it.

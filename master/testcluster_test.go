@@ -22,6 +22,7 @@ import (
 	"github.com/tradepost-crm/tradepost/fleet/wan"
 	"github.com/tradepost-crm/tradepost/internal/auth"
 	"github.com/tradepost-crm/tradepost/internal/simnet"
+	"github.com/tradepost-crm/tradepost/master/raftnode"
 	"github.com/tradepost-crm/tradepost/store"
 	"github.com/tradepost-crm/tradepost/syncproto"
 	"github.com/tradepost-crm/tradepost/test/edittest"
@@ -123,6 +124,8 @@ func newTestCluster(t *testing.T, masters int, edit func(n int, c *Config)) *tes
 
 func syncAddress(n int) string { return fmt.Sprintf("m%d:7300", n) }
 
+func raftAddress(n int) string { return fmt.Sprintf("m%d:7400", n) }
+
 // start starts or restarts a master.
 func (r *testCluster) start(m *testMaster, n int) *testMaster {
 	r.t.Helper()
@@ -140,7 +143,7 @@ func (r *testCluster) start(m *testMaster, n int) *testMaster {
 	cfg := Config{Business: rule.Business{}, Dir: m.dir, Node: m.cert, CA: r.ca, CAKey: key, City: masterCities[n%3], Country: "DE",
 		Listen: func(kind string) (net.Listener, error) { return m.host.Listen(ports[kind]) }, Dial: m.host.Dial,
 		SyncAddress: syncAddress(n), RaftAddress: raftAddress(n), Volatile: true,
-		tune: func(c *raftNodeConfig) { c.GrowBytes = 1 << 20 }}
+		tune: func(c *raftnode.Config) { c.GrowBytes = 1 << 20 }}
 	if testing.Verbose() {
 		cfg.Logger = slog.New(slog.NewTextHandler(r.t.Output(), &slog.HandlerOptions{Level: slog.LevelDebug})).With("master", n)
 	}

@@ -8,13 +8,14 @@ import (
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/internal/auth"
+	"github.com/tradepost-crm/tradepost/master/fsm"
 	"github.com/tradepost-crm/tradepost/store"
 	"github.com/tradepost-crm/tradepost/syncproto/syncserver"
 )
 
 // Freeze blocks a node's edits from now on. It must be called on the leader.
 func (m *Master) Freeze(ctx context.Context, n crm.NodeID, reason string) error {
-	_, _, err := m.raftNode.Propose(ctx, FreezeEntry{Node: n, Reason: reason, AtMillis: m.nowMillis()})
+	_, _, err := m.raftNode.Propose(ctx, fsm.FreezeEntry{Node: n, Reason: reason, AtMillis: m.nowMillis()})
 	return err
 }
 
@@ -37,7 +38,7 @@ func (m *Master) Thaw(ctx context.Context, actor string, n crm.NodeID) error {
 	case s.State.FrozenReason == "" && s.Info.Role == auth.RoleMaster:
 		return &crm.Error{Code: crm.CodeGuard, Op: op, Item: item, Message: "the node is a master and is not frozen, so there is nothing to thaw"}
 	}
-	if _, _, err = m.raftNode.Propose(ctx, ThawEntry{Node: n, AtMillis: m.nowMillis(), Actor: actor}); err != nil {
+	if _, _, err = m.raftNode.Propose(ctx, fsm.ThawEntry{Node: n, AtMillis: m.nowMillis(), Actor: actor}); err != nil {
 		return err
 	}
 	return m.raftNode.WaitFor(ctx, "the node to be thawed", func(tx *store.Tx) (bool, error) {

@@ -13,6 +13,8 @@ import (
 
 	"github.com/tradepost-crm/tradepost/fleet/upgrade"
 	"github.com/tradepost-crm/tradepost/internal/auth"
+	"github.com/tradepost-crm/tradepost/master/fsm"
+	"github.com/tradepost-crm/tradepost/master/raftnode"
 	"github.com/tradepost-crm/tradepost/store"
 	"github.com/tradepost-crm/tradepost/syncproto/syncserver"
 )
@@ -71,7 +73,7 @@ func (m *Master) UpgradeStatus(ctx context.Context) (s upgrade.Status, err error
 
 // versionOf asks a master, over a live connection, which version it supports.
 func (m *Master) versionOf(ctx context.Context, srv raft.Server) (n upgrade.Node, err error) {
-	n = upgrade.Node{Node: NodeOf(srv.ID), Master: true, MaxProtocol: m.cfg.Protocol}
+	n = upgrade.Node{Node: raftnode.NodeOf(srv.ID), Master: true, MaxProtocol: m.cfg.Protocol}
 	if n.Node == m.node {
 		n.ManualFinalize, err = hasHoldFile(m.cfg.Dir)
 		return n, err
@@ -118,7 +120,7 @@ func (m *Master) activateCommonVersion(ctx context.Context, s upgrade.Status) (u
 		return 0, nil
 	}
 	m.log.Info("activating a new cluster version that all masters support", "version", s.CommonVersion(), "previous", s.Active)
-	_, index, err := m.raftNode.Propose(ctx, ActivateEntry{Version: uint64(s.CommonVersion())})
+	_, index, err := m.raftNode.Propose(ctx, fsm.ActivateEntry{Version: uint64(s.CommonVersion())})
 	return index, err
 }
 

@@ -11,6 +11,8 @@ import (
 
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/internal/auth"
+	"github.com/tradepost-crm/tradepost/master/fsm"
+	"github.com/tradepost-crm/tradepost/master/raftnode"
 	"github.com/tradepost-crm/tradepost/store"
 	"github.com/tradepost-crm/tradepost/syncproto"
 	"github.com/tradepost-crm/tradepost/syncproto/syncserver"
@@ -109,13 +111,13 @@ func (l leaderHandler) submitNextEntry(ctx context.Context, s *syncserver.Submis
 	if err != nil {
 		return syncserver.Reply{}, err
 	}
-	results, index, err := l.m.raftNode.Propose(ctx, PushOf(part, now))
+	results, index, err := l.m.raftNode.Propose(ctx, fsm.PushOf(part, now))
 	if err != nil && len(results) == 0 {
 		return syncserver.Reply{}, err
 	}
 	l.m.raftNode.ScheduleCommitNotice(index)
 	*s = rest
-	return ReplyOf(part, index, results), nil
+	return fsm.ReplyOf(part, index, results), nil
 }
 
 // Ask returns the revision that a linearizable read must wait for. A follower responds with code no_leader
@@ -171,7 +173,7 @@ func (u upstream) leader(op string) (syncserver.Upstream, error) {
 	case id == "":
 		return nil, syncserver.NoLeaderError(op)
 	}
-	return u.m.links.to(NodeOf(id)), nil
+	return u.m.links.to(raftnode.NodeOf(id)), nil
 }
 
 // incarnation returns a node's incarnation according to this master's state.
@@ -187,7 +189,7 @@ func (m *Master) incarnation(n crm.NodeID) crm.Incarnation {
 // unknown outcome is not proposed again, because the retry could be committed after another disk's admission
 // and fence that disk. Instead the disk sends another Hello, which identifies it.
 func (m *Master) admit(ctx context.Context, n crm.NodeID, reason string, admission syncserver.Admission) (s syncserver.NodeStatus, err error) {
-	e := AdmitEntry{Node: n, Nonce: admission, Reason: reason}
+	e := fsm.AdmitEntry{Node: n, Nonce: admission, Reason: reason}
 	if admission == (syncserver.Admission{}) {
 		m.fillRandom(e.Nonce[:])
 	}
@@ -224,7 +226,7 @@ func (ls *links) to(n crm.NodeID) *syncserver.Link {
 	link := ls.byNode[n]
 	if link == nil {
 		dial := func(ctx context.Context) (*syncproto.Conn, error) { return ls.m.dialMaster(ctx, n) }
-		link = &syncserver.Link{Name: string(ServerID(n)), Logger: ls.m.log, Dial: dial}
+		link = &syncserver.Link{Name: string(raftnode.ServerID(n)), Logger: ls.m.log, Dial: dial}
 		ls.byNode[n] = link
 		if ls.closed {
 			link.Close()

@@ -6,6 +6,7 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/internal/auth"
 	"github.com/tradepost-crm/tradepost/master"
+	"github.com/tradepost-crm/tradepost/master/raftnode"
 	"github.com/tradepost-crm/tradepost/server/config"
 	"github.com/tradepost-crm/tradepost/server/datadir"
 )
@@ -30,7 +31,7 @@ func Seed(ctx context.Context, s config.Settings, env config.Env) error {
 		return err
 	}
 	err = master.Seed(ctx, master.Config{Dir: s.Dir, Node: cert, CA: ca, Dial: env.Dial, Now: env.Now, Logger: env.Logger}, id.RaftPeers)
-	if err == nil || ctx.Err() != nil || crm.CodeOf(err) == master.CodeQuarantined {
+	if err == nil || ctx.Err() != nil || crm.CodeOf(err) == raftnode.CodeQuarantined {
 		return err
 	}
 	env.Logger.Warn("seeding failed; Raft will replicate the records instead", "error", err)

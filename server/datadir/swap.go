@@ -11,7 +11,7 @@ import (
 	"github.com/tradepost-crm/tradepost/internal/atomicfile"
 	"github.com/tradepost-crm/tradepost/internal/auth"
 	"github.com/tradepost-crm/tradepost/internal/blob/s3blob"
-	"github.com/tradepost-crm/tradepost/master"
+	"github.com/tradepost-crm/tradepost/master/fsm"
 	"github.com/tradepost-crm/tradepost/server/config"
 	"github.com/tradepost-crm/tradepost/store"
 )
@@ -168,7 +168,7 @@ func Acquire(s config.Settings, env config.Env) (id Identity, release func(), er
 
 // Restored is the result of a restore or a promotion.
 type Restored struct {
-	master.Restored
+	fsm.Restored
 	CreatedAt    time.Time      `json:"created_at,omitzero"`     // when the backup was created; zero for a promotion
 	ErasedAgain  int            `json:"erased_again"`            // number of previously erased persons that were still in the backup and were erased again
 	Files        int            `json:"files"`                   // number of files whose content was restored

@@ -7,7 +7,7 @@ import (
 
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/catalog"
-	"github.com/tradepost-crm/tradepost/master"
+	"github.com/tradepost-crm/tradepost/master/fsm"
 	"github.com/tradepost-crm/tradepost/replica"
 	"github.com/tradepost-crm/tradepost/store"
 	"github.com/tradepost-crm/tradepost/syncproto"
@@ -89,7 +89,7 @@ func TestClone_PendingEditsTakeEffectOnce(t *testing.T) {
 // because restoring an older backup would need them.
 func TestClone_KeepsEditsUntilBackedUp(t *testing.T) {
 	w := newCounterFixture(t)
-	backup := master.BackupEntry{Rev: w.fsm.Head()}
+	backup := fsm.BackupEntry{Rev: w.fsm.Head()}
 	w.must(w.fsm.DB().View(func(tx *store.Tx) error {
 		timeline, err := tx.Timeline()
 		backup.Timeline = timeline

@@ -7,7 +7,7 @@ import (
 
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/catalog"
-	"github.com/tradepost-crm/tradepost/master"
+	"github.com/tradepost-crm/tradepost/master/fsm"
 	"github.com/tradepost-crm/tradepost/store"
 	"github.com/tradepost-crm/tradepost/syncproto"
 	"github.com/tradepost-crm/tradepost/syncproto/syncserver"
@@ -60,7 +60,7 @@ func TestFeed_ResumesFullTerritoryBelowCursor(t *testing.T) {
 	staged := g.fsm.Head() - 10 // the last ten accounts are missing
 	g.grant("south")
 	g.grant("north", "south")
-	g.apply(master.TrimEntry{Rev: g.fsm.Head()})
+	g.apply(fsm.TrimEntry{Rev: g.fsm.Head()})
 
 	g.must(g.fsm.DB().View(func(tx *store.Tx) error {
 		north, _, err := tx.TerritoryByCode("north")

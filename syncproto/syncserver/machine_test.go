@@ -16,7 +16,7 @@ import (
 	"github.com/tradepost-crm/tradepost/crm/catalog"
 	"github.com/tradepost-crm/tradepost/crm/rule"
 	"github.com/tradepost-crm/tradepost/internal/auth"
-	"github.com/tradepost-crm/tradepost/master"
+	"github.com/tradepost-crm/tradepost/master/fsm"
 	"github.com/tradepost-crm/tradepost/replica"
 	"github.com/tradepost-crm/tradepost/store"
 	"github.com/tradepost-crm/tradepost/syncproto"
@@ -29,7 +29,7 @@ type fixture struct {
 	t     testing.TB
 	clock time.Time
 	rand  *rand.ChaCha8
-	fsm   *master.FSM
+	fsm   *fsm.FSM
 	srv   *syncserver.Server
 	index uint64
 	seq   crm.Seq // sequence number of the master's last edit
@@ -75,14 +75,14 @@ func newFixtureOn(t testing.TB, disk *store.Disk) *fixture {
 	}
 	path := filepath.Join(t.TempDir(), "master.db")
 	var err error
-	w.fsm, err = master.OpenFSM(master.FSMConfig{Business: rule.Business{},
+	w.fsm, err = fsm.Open(fsm.Config{Business: rule.Business{},
 		Path: path, Store: store.Options{NoSync: true, Disk: disk}, Now: w.now})
 	if err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { _ = w.fsm.Close() })
 	w.startServer()
-	w.apply(master.TimelineEntry{Timeline: 7, Cluster: "c1", Node: 1, ReceivedMillis: w.clock.UnixMilli(), Site: "hq", Sync: "m1:7300"})
+	w.apply(fsm.TimelineEntry{Timeline: 7, Cluster: "c1", Node: 1, ReceivedMillis: w.clock.UnixMilli(), Site: "hq", Sync: "m1:7300"})
 	for _, req := range catalog.Requests("setup") {
 		w.commitAtMaster(req.Ops...)
 	}
@@ -136,9 +136,9 @@ func (w *fixture) account(name string) crm.Op {
 }
 
 // apply applies a Raft log entry to the master's state machine and flushes the result.
-func (w *fixture) apply(e master.Entry) master.ApplyResult {
+func (w *fixture) apply(e fsm.Entry) fsm.ApplyResult {
 	w.t.Helper()
-	raw, err := master.EncodeEntry(e)
+	raw, err := fsm.EncodeEntry(e)
 	if err != nil {
 		w.t.Fatal(err)
 	}
@@ -159,7 +159,7 @@ func (w *fixture) commitAtMaster(ops ...crm.Op) {
 		HLC: crm.NewHLC(w.clock.UnixMilli()), Actor: "ana", Intent: "test", Ops: ops,
 	})
 	w.chain = crm.Chain(w.chain, raw)
-	v := w.apply(master.PushEntry{Node: 1, Incarnation: 1, ReceivedMillis: w.clock.UnixMilli(), Mutations: [][]byte{raw}})
+	v := w.apply(fsm.PushEntry{Node: 1, Incarnation: 1, ReceivedMillis: w.clock.UnixMilli(), Mutations: [][]byte{raw}})
 	if v.Err != nil || v.Results[0].Kind != crm.Accepted {
 		w.t.Fatalf("commit at the master: %+v", v)
 	}
@@ -211,7 +211,7 @@ func (w *fixture) evaluateHello(h *syncproto.Hello) syncproto.Frame {
 		return w.srv.Busy(err)
 	}
 	if result.FreezeReason != "" {
-		w.apply(master.FreezeEntry{Node: h.Node, Reason: result.FreezeReason})
+		w.apply(fsm.FreezeEntry{Node: h.Node, Reason: result.FreezeReason})
 	}
 	if result.AdmitReason != "" {
 		w.admit(h.Node, result.AdmitReason, result.Admission)
@@ -230,7 +230,7 @@ func (w *fixture) evaluateHello(h *syncproto.Hello) syncproto.Frame {
 // admit gives a node's disk the next incarnation.
 func (w *fixture) admit(n crm.NodeID, reason string, nonce syncserver.Admission) {
 	w.t.Helper()
-	e := master.AdmitEntry{Node: n, Nonce: nonce, Reason: reason}
+	e := fsm.AdmitEntry{Node: n, Nonce: nonce, Reason: reason}
 	if nonce == (syncserver.Admission{}) {
 		w.rand.Read(e.Nonce[:])
 	}
@@ -240,8 +240,8 @@ func (w *fixture) admit(n crm.NodeID, reason string, nonce syncserver.Admission)
 // decide returns the leader's reply to a Submission.
 func (w *fixture) decide(s syncserver.Submission) (syncserver.Reply, error) {
 	w.t.Helper()
-	v := w.apply(master.PushOf(s, w.clock.UnixMilli()))
-	return master.ReplyOf(s, w.index, v.Results), v.Err
+	v := w.apply(fsm.PushOf(s, w.clock.UnixMilli()))
+	return fsm.ReplyOf(s, w.index, v.Results), v.Err
 }
 
 func (w *fixture) disconnect() {

@@ -24,7 +24,7 @@ import (
 	"github.com/tradepost-crm/tradepost/crm/catalog"
 	"github.com/tradepost-crm/tradepost/crm/report"
 	"github.com/tradepost-crm/tradepost/crm/rule"
-	"github.com/tradepost-crm/tradepost/master"
+	"github.com/tradepost-crm/tradepost/master/fsm"
 	"github.com/tradepost-crm/tradepost/replica"
 	"github.com/tradepost-crm/tradepost/store"
 	"github.com/tradepost-crm/tradepost/syncproto"
@@ -825,10 +825,10 @@ func (m *fixture) reopenMaster(path string) {
 	m.t.Helper()
 	m.must(m.fsm.Close())
 	var err error
-	m.fsm, err = master.OpenFSM(master.FSMConfig{Business: rule.Business{}, Path: path, Store: store.Options{NoSync: true}, Now: m.now})
+	m.fsm, err = fsm.Open(fsm.Config{Business: rule.Business{}, Path: path, Store: store.Options{NoSync: true}, Now: m.now})
 	m.must(err)
-	fsm := m.fsm
-	m.t.Cleanup(func() { _ = fsm.Close() })
+	machine := m.fsm
+	m.t.Cleanup(func() { _ = machine.Close() })
 	m.startServer()
 }
 

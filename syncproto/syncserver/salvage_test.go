@@ -13,7 +13,7 @@ import (
 	bolt "go.etcd.io/bbolt"
 
 	"github.com/tradepost-crm/tradepost/crm"
-	"github.com/tradepost-crm/tradepost/master"
+	"github.com/tradepost-crm/tradepost/master/fsm"
 	"github.com/tradepost-crm/tradepost/store"
 	"github.com/tradepost-crm/tradepost/syncproto"
 )
@@ -347,7 +347,7 @@ func TestSalvage_ThawedDisk(t *testing.T) {
 			if err := m.connect(); crm.CodeOf(err) != crm.CodeFrozen {
 				t.Fatalf("connect: got %v, want code frozen", err)
 			}
-			m.apply(master.ThawEntry{Node: branchNode, AtMillis: m.clock.UnixMilli()})
+			m.apply(fsm.ThawEntry{Node: branchNode, AtMillis: m.clock.UnixMilli()})
 			m.must(m.connect())
 			m.must(m.advance(time.Second))
 			m.checkConverged()

@@ -9,13 +9,13 @@ import (
 
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/catalog"
-	"github.com/tradepost-crm/tradepost/master"
+	"github.com/tradepost-crm/tradepost/master/fsm"
 	"github.com/tradepost-crm/tradepost/store"
 	"github.com/tradepost-crm/tradepost/syncproto"
 )
 
 // copyMaster writes the committed state of a master to a file.
-func copyMaster(t testing.TB, fsm *master.FSM, path string) {
+func copyMaster(t testing.TB, fsm *fsm.FSM, path string) {
 	t.Helper()
 	err := fsm.ViewCopy(func(tx *store.Tx) error {
 		f, err := os.Create(path)

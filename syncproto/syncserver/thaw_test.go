@@ -7,7 +7,7 @@ import (
 
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/catalog"
-	"github.com/tradepost-crm/tradepost/master"
+	"github.com/tradepost-crm/tradepost/master/fsm"
 	"github.com/tradepost-crm/tradepost/replica"
 	"github.com/tradepost-crm/tradepost/store"
 	"github.com/tradepost-crm/tradepost/syncproto"
@@ -126,7 +126,7 @@ func (w *counterFixture) addFromOtherDisk(weight int64) {
 		HLC: crm.NewHLC(w.clock.UnixMilli()), Actor: "bea", Intent: "test",
 		Ops: []crm.Op{{Kind: crm.OpCounterAdd, Entity: catalog.Contact, Record: w.contact, Cells: cells}},
 	})
-	w.apply(master.PushEntry{Node: branchNode, Incarnation: st.Incarnation, ReceivedMillis: w.clock.UnixMilli(), Mutations: [][]byte{raw}})
+	w.apply(fsm.PushEntry{Node: branchNode, Incarnation: st.Incarnation, ReceivedMillis: w.clock.UnixMilli(), Mutations: [][]byte{raw}})
 	w.sum += weight
 }
 
@@ -272,7 +272,7 @@ func (w *counterFixture) nodeStatus() syncserver.NodeStatus {
 }
 
 func (w *counterFixture) thaw() {
-	w.apply(master.ThawEntry{Node: branchNode, AtMillis: w.clock.UnixMilli()})
+	w.apply(fsm.ThawEntry{Node: branchNode, AtMillis: w.clock.UnixMilli()})
 }
 
 // Two disks have edited as one node, and the masters are restored from an earlier backup. The second disk

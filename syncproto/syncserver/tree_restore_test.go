@@ -9,7 +9,7 @@ import (
 
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/rule"
-	"github.com/tradepost-crm/tradepost/master"
+	"github.com/tradepost-crm/tradepost/master/fsm"
 	"github.com/tradepost-crm/tradepost/store"
 )
 
@@ -41,7 +41,7 @@ func (w *tree) backup() backup {
 }
 
 // openRestored opens a copy of the backup on a new timeline.
-func (b backup) openRestored(t testing.TB, now func() time.Time) *master.FSM {
+func (b backup) openRestored(t testing.TB, now func() time.Time) *fsm.FSM {
 	t.Helper()
 	path := filepath.Join(t.TempDir(), "restored.db")
 	copyFile(t, path, b.path)
@@ -59,12 +59,12 @@ func (b backup) openRestored(t testing.TB, now func() time.Time) *master.FSM {
 	if err := errors.Join(err, db.Close()); err != nil {
 		t.Fatal(err)
 	}
-	fsm, err := master.OpenFSM(master.FSMConfig{Business: rule.Business{}, Path: path, Store: store.Options{NoSync: true}, Now: now})
+	machine, err := fsm.Open(fsm.Config{Business: rule.Business{}, Path: path, Store: store.Options{NoSync: true}, Now: now})
 	if err != nil {
 		t.Fatal(err)
 	}
-	t.Cleanup(func() { _ = fsm.Close() })
-	return fsm
+	t.Cleanup(func() { _ = machine.Close() })
+	return machine
 }
 
 // restore restores the masters from the backup, on a new timeline, and ends all sessions.

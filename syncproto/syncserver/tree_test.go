@@ -19,7 +19,7 @@ import (
 	"github.com/tradepost-crm/tradepost/crm/catalog"
 	"github.com/tradepost-crm/tradepost/crm/rule"
 	"github.com/tradepost-crm/tradepost/internal/auth"
-	"github.com/tradepost-crm/tradepost/master"
+	"github.com/tradepost-crm/tradepost/master/fsm"
 	"github.com/tradepost-crm/tradepost/replica"
 	"github.com/tradepost-crm/tradepost/store"
 	"github.com/tradepost-crm/tradepost/syncproto"
@@ -31,7 +31,7 @@ type tree struct {
 	t     *testing.T
 	clock time.Time
 	rand  *rand.ChaCha8
-	fsm   *master.FSM
+	fsm   *fsm.FSM
 	srv   *syncserver.Server
 	index uint64
 	seq   crm.Seq // sequence number of the master's last edit
@@ -80,13 +80,13 @@ func newTree(t *testing.T, seed byte) *tree {
 	}
 	path := filepath.Join(t.TempDir(), "master.db")
 	var err error
-	w.fsm, err = master.OpenFSM(master.FSMConfig{Business: rule.Business{}, Path: path, Store: store.Options{NoSync: true}, Now: w.now})
+	w.fsm, err = fsm.Open(fsm.Config{Business: rule.Business{}, Path: path, Store: store.Options{NoSync: true}, Now: w.now})
 	if err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { _ = w.fsm.Close() })
 	w.startServer()
-	w.apply(master.TimelineEntry{Timeline: 7, Cluster: "c1", Node: 1, ReceivedMillis: w.clock.UnixMilli(), Site: "hq", Sync: "m1:7400"})
+	w.apply(fsm.TimelineEntry{Timeline: 7, Cluster: "c1", Node: 1, ReceivedMillis: w.clock.UnixMilli(), Site: "hq", Sync: "m1:7400"})
 	for _, req := range catalog.Requests("setup") {
 		w.commitAtMaster(req.Ops...)
 	}
@@ -162,9 +162,9 @@ func (w *tree) create(e crm.EntityID, pairs ...any) crm.Op {
 	return op
 }
 
-func (w *tree) apply(e master.Entry) master.ApplyResult {
+func (w *tree) apply(e fsm.Entry) fsm.ApplyResult {
 	w.t.Helper()
-	raw, err := master.EncodeEntry(e)
+	raw, err := fsm.EncodeEntry(e)
 	w.must(err)
 	w.index++
 	v := w.fsm.Apply(w.index, 1, raw)
@@ -181,7 +181,7 @@ func (w *tree) commitAtMaster(ops ...crm.Op) crm.Outcome {
 		HLC: crm.NewHLC(w.clock.UnixMilli()), Actor: "ana", Intent: "test", Ops: ops,
 	})
 	w.chain = crm.Chain(w.chain, raw)
-	v := w.apply(master.PushEntry{Node: 1, Incarnation: 1, ReceivedMillis: w.clock.UnixMilli(), Mutations: [][]byte{raw}})
+	v := w.apply(fsm.PushEntry{Node: 1, Incarnation: 1, ReceivedMillis: w.clock.UnixMilli(), Mutations: [][]byte{raw}})
 	w.must(v.Err)
 	return v.Results[0].Outcome
 }
@@ -221,10 +221,10 @@ func (w *tree) evaluateHello(via *peer, h *syncproto.Hello) (syncproto.Frame, er
 	w.must(err)
 	result := s.Evaluate(h)
 	if result.FreezeReason != "" {
-		w.apply(master.FreezeEntry{Node: h.Node, Reason: result.FreezeReason})
+		w.apply(fsm.FreezeEntry{Node: h.Node, Reason: result.FreezeReason})
 	}
 	if result.AdmitReason != "" {
-		e := master.AdmitEntry{Node: h.Node, Reason: result.AdmitReason}
+		e := fsm.AdmitEntry{Node: h.Node, Reason: result.AdmitReason}
 		w.rand.Read(e.Nonce[:])
 		w.apply(e)
 		s, err = w.srv.NodeStatus(h.Node)
@@ -308,8 +308,8 @@ func (w *tree) submit(via *peer, s syncserver.Submission) (syncserver.Reply, err
 		}
 		return w.submit(via.upstream, via.r.PrepareForwardedSubmission(s))
 	}
-	v := w.apply(master.PushOf(s, w.clock.UnixMilli()))
-	return master.ReplyOf(s, w.index, v.Results), v.Err
+	v := w.apply(fsm.PushOf(s, w.clock.UnixMilli()))
+	return fsm.ReplyOf(s, w.index, v.Results), v.Err
 }
 
 // pump delivers the peer's frames until nothing is due. If either side ends the session, it disconnects
@@ -809,7 +809,7 @@ func TestTree_BootstrapResumesAfterTrim(t *testing.T) {
 		w.commitAtMaster(a)
 		w.commitAtMaster(w.patch(crm.OpPatch, a.Record, accDescription, largeText))
 	}
-	w.apply(master.TrimEntry{Rev: w.fsm.Head()})
+	w.apply(fsm.TrimEntry{Rev: w.fsm.Head()})
 	lisbon.catchUpInShortSessions(nil, 2)
 	if got := lisbon.r.Status().Cursor; got != w.fsm.Head() {
 		t.Errorf("the branch is at %d, the masters at %d", got, w.fsm.Head())
@@ -1008,7 +1008,7 @@ func (w *tree) trim() {
 		}
 	}
 	if low > 0 {
-		w.apply(master.TrimEntry{Rev: low})
+		w.apply(fsm.TrimEntry{Rev: low})
 	}
 }
 

@@ -40,7 +40,7 @@ var bugs = map[string]struct{ original, replacement string }{
 	}
 	d := newDecider(v, m, env)
 `},
-	"../../master/dryrun.go": {"dryRunTimeout = 30 * time.Second", "dryRunTimeout = 2 * time.Second"},
+	"../../master/fsm/dryrun.go": {"dryRunTimeout = 30 * time.Second", "dryRunTimeout = 2 * time.Second"},
 }
 
 // buildPoisoned builds a binary that contains the bugs, using a source overlay.

@@ -266,7 +266,7 @@ func TestFS_CloseFailsWhileInUse(t *testing.T) {
 // cuts.
 func TestPowerCut_Bolt(t *testing.T) { runPowerCuts(t, "bbolt", "bbolt last") }
 
-// TestPowerCut_RaftLog checks the same for the masters' Raft log, within one segment. Package master
+// TestPowerCut_RaftLog checks the same for the masters' Raft log, within one segment. Package raftlog
 // covers power cuts between segments.
 func TestPowerCut_RaftLog(t *testing.T) { runPowerCuts(t, "wal", "wal last") }
 

@@ -31,7 +31,7 @@ var Mutants = []Mutant{
 		Old: `return reject(crm.CodeTerritory, e.Name, "the site does not hold the record's territory (%d)", t)`, New: "return nil",
 	},
 	{
-		Name: "branch treated as a master", File: "master/directory.go", Package: "test/hostile", Test: "TestHostileBranch", Args: "-test.short",
+		Name: "branch treated as a master", File: "master/fsm/directory.go", Package: "test/hostile", Test: "TestHostileBranch", Args: "-test.short",
 		Old: "AtMaster: m.master", New: "AtMaster: true",
 	},
 	{
@@ -43,31 +43,31 @@ var Mutants = []Mutant{
 		Old: "if err := p.files.journal.RecoverSync(); err != nil {", New: "if err := error(nil); err != nil {",
 	},
 	{
-		Name: "dedupe skipped", File: "master/evaluate.go", Package: "master", Test: "TestFSM_AppliesEachMutationOnce",
+		Name: "dedupe skipped", File: "master/fsm/push.go", Package: "master/fsm", Test: "TestFSM_AppliesEachMutationOnce",
 		Old: "case m.Seq <= n.LastSeq:", New: "case false:",
 	},
 	{
-		Name: "sequence gap accepted", File: "master/evaluate.go", Package: "master", Test: "TestFSM_AppliesEachMutationOnce",
+		Name: "sequence gap accepted", File: "master/fsm/push.go", Package: "master/fsm", Test: "TestFSM_AppliesEachMutationOnce",
 		Old: "case m.Seq > n.LastSeq+1 && m.Prev != n.LastHash:", New: "case false:",
 	},
 	{
-		Name: "fork not detected", File: "master/evaluate.go", Package: "master", Test: "TestFSM_FreezesAForkedNode",
+		Name: "fork not detected", File: "master/fsm/push.go", Package: "master/fsm", Test: "TestFSM_FreezesAForkedNode",
 		Old: "case m.Prev != n.LastHash:", New: "case false:",
 	},
 	{
-		Name: "old incarnation accepted", File: "master/evaluate.go", Package: "master", Test: "TestFSM_FencesAnOldIncarnation",
+		Name: "old incarnation accepted", File: "master/fsm/push.go", Package: "master/fsm", Test: "TestFSM_FencesAnOldIncarnation",
 		Old: "case e.Incarnation != n.Incarnation:", New: "case false:",
 	},
 	{
-		Name: "poison mutation evaluated", File: "master/evaluate.go", Package: "master", Test: "TestDryRun_RejectsPoison",
+		Name: "poison mutation evaluated", File: "master/fsm/push.go", Package: "master/fsm", Test: "TestDryRun_RejectsPoison",
 		Old: "case m.poison:", New: "case false:",
 	},
 	{
-		Name: "crash marker not written", File: "master/dryrun.go", Package: "master", Test: "TestDryRun_RejectsPoison",
+		Name: "crash marker not written", File: "master/fsm/dryrun.go", Package: "master/fsm", Test: "TestDryRun_RejectsPoison",
 		Old: "r.crashMarkers.setInFlight(marker)", New: "error(nil)",
 	},
 	{
-		Name: "clamp to the receive time removed", File: "master/evaluate.go", Package: "master", Test: "TestEffectiveHLC",
+		Name: "clamp to the receive time removed", File: "master/fsm/push.go", Package: "master/fsm", Test: "TestEffectiveHLC",
 		Old: "min(crm.NewHLC(ms)|h&0xffff, crm.NewHLC(receivedMillis))", New: "crm.NewHLC(ms)|h&0xffff",
 	},
 	{

@@ -4,7 +4,7 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/tradepost-crm/tradepost/master"
+	"github.com/tradepost-crm/tradepost/master/fsm"
 	"github.com/tradepost-crm/tradepost/syncproto"
 )
 
@@ -37,7 +37,7 @@ func (sim *simulation) reconcileVersion() {
 		return
 	}
 	if m := sim.raftLog.leader; m != nil && m.up {
-		sim.raftLog.Propose(m, master.ActivateEntry{Version: sim.clusterVersion}, func(master.ApplyResult, uint64, error) {})
+		sim.raftLog.Propose(m, fsm.ActivateEntry{Version: sim.clusterVersion}, func(fsm.ApplyResult, uint64, error) {})
 	}
 	sim.activating = true
 	sim.scheduler.After(activateInterval, func() { sim.activating = false; sim.reconcileVersion() })

@@ -12,7 +12,7 @@ import (
 
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/catalog"
-	"github.com/tradepost-crm/tradepost/master"
+	"github.com/tradepost-crm/tradepost/master/fsm"
 	"github.com/tradepost-crm/tradepost/store"
 	"github.com/tradepost-crm/tradepost/syncproto"
 	"github.com/tradepost-crm/tradepost/syncproto/syncserver"
@@ -437,7 +437,7 @@ func (sim *simulation) modelAt(index uint64) *model {
 		if i >= index {
 			return m
 		}
-		e, err := master.DecodeEntry(sim.raftLog.entries[i].bytes)
+		e, err := fsm.DecodeEntry(sim.raftLog.entries[i].bytes)
 		if err != nil {
 			panic(fmt.Sprintf("sim: entry %d does not decode: %v", i+1, err))
 		}

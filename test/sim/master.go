@@ -12,6 +12,7 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/rule"
 	"github.com/tradepost-crm/tradepost/master"
+	"github.com/tradepost-crm/tradepost/master/fsm"
 	"github.com/tradepost-crm/tradepost/store"
 	"github.com/tradepost-crm/tradepost/syncproto"
 	"github.com/tradepost-crm/tradepost/syncproto/syncserver"
@@ -32,8 +33,8 @@ const (
 // A masterNode is a simulated master: the real FSM and package syncserver, with raftLog in place of Raft.
 type masterNode struct {
 	server
-	fsm     *master.FSM
-	reports map[crm.NodeID]master.NodeReport
+	fsm     *fsm.FSM
+	reports map[crm.NodeID]fsm.NodeReport
 
 	receivedIndex uint64 // last log index received
 	appliedIndex  uint64 // last log index applied, flushed or not
@@ -48,10 +49,10 @@ type masterNode struct {
 // start opens the master's file and resumes from its applied index.
 func (m *masterNode) start() error {
 	m.generation++
-	m.reports, m.waiters = map[crm.NodeID]master.NodeReport{}, map[uint64]*proposal{}
+	m.reports, m.waiters = map[crm.NodeID]fsm.NodeReport{}, map[uint64]*proposal{}
 	m.applying, m.flushing, m.author = false, false, author{m: m}
 	var err error
-	m.fsm, err = master.OpenFSM(master.FSMConfig{Business: rule.Business{},
+	m.fsm, err = fsm.Open(fsm.Config{Business: rule.Business{},
 		Path: filepath.Join(m.dir, "master.db"), Store: m.storeOptions(), Now: m.now, Logger: m.sim.logger(m.name),
 		Fatal: m.halt})
 	if err != nil {
@@ -167,7 +168,7 @@ func (m *masterNode) apply(index uint64) {
 }
 
 // recordApplyResult records this master's result for an entry next to the model's.
-func (m *masterNode) recordApplyResult(index uint64, e *logEntry, result master.ApplyResult) {
+func (m *masterNode) recordApplyResult(index uint64, e *logEntry, result fsm.ApplyResult) {
 	m.sim.history.ApplyResults = append(m.sim.history.ApplyResults, ApplyResult{
 		At:       m.sim.scheduler.now,
 		Master:   m.id,
@@ -195,7 +196,7 @@ func (m *masterNode) recordStateHash(index uint64) {
 	m.sim.history.StateHashes = append(m.sim.history.StateHashes, StateHash{m.id, m.sim.model.ID, index, sum})
 }
 
-func pushResultsOf(result master.ApplyResult) (out []PushResult) {
+func pushResultsOf(result fsm.ApplyResult) (out []PushResult) {
 	for _, d := range result.Results {
 		if d.Admitted != 0 {
 			continue
@@ -271,20 +272,20 @@ func (m *masterNode) verifyLeader(callback func(error)) {
 
 // bufferReport buffers a replica's progress report until it is proposed to the Raft log.
 func (m *masterNode) bufferReport(n crm.NodeID, cursor, minPendingSeenRev crm.Rev, seenMillis int64) {
-	m.reports[n] = master.NodeReport{Node: n, Cursor: cursor, MinPendingSeenRev: minPendingSeenRev, SeenMillis: seenMillis}
+	m.reports[n] = fsm.NodeReport{Node: n, Cursor: cursor, MinPendingSeenRev: minPendingSeenRev, SeenMillis: seenMillis}
 }
 
 // proposeReports proposes the buffered reports to the Raft log if this master is the leader. Otherwise it
 // drops them, as production does; a replica reports again in its next Hello.
 func (m *masterNode) proposeReports() {
 	m.after(reportInterval, m.proposeReports)
-	var list []master.NodeReport
+	var list []fsm.NodeReport
 	for _, id := range slices.Sorted(maps.Keys(m.reports)) {
 		list = append(list, m.reports[id])
 	}
 	clear(m.reports)
 	if m.sim.raftLog.leader == m && len(list) > 0 {
-		m.sim.raftLog.Propose(m, master.ReportsEntry{Reports: list}, func(master.ApplyResult, uint64, error) {})
+		m.sim.raftLog.Propose(m, fsm.ReportsEntry{Reports: list}, func(fsm.ApplyResult, uint64, error) {})
 	}
 }
 
@@ -308,5 +309,5 @@ func (m *masterNode) trim() {
 	}
 	m.sim.history.Trims = append(m.sim.history.Trims, Trim{At: m.sim.scheduler.now, Rev: watermark, Needs: m.sim.trimLimits(m.fsm.Applied())})
 	m.sim.check(onTrim)
-	m.sim.raftLog.Propose(m, master.TrimEntry{Rev: watermark}, func(master.ApplyResult, uint64, error) {})
+	m.sim.raftLog.Propose(m, fsm.TrimEntry{Rev: watermark}, func(fsm.ApplyResult, uint64, error) {})
 }

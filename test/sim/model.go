@@ -10,7 +10,7 @@ import (
 	"github.com/tradepost-crm/tradepost/crm/decide"
 	"github.com/tradepost-crm/tradepost/crm/dedupe"
 	"github.com/tradepost-crm/tradepost/crm/rule"
-	"github.com/tradepost-crm/tradepost/master"
+	"github.com/tradepost-crm/tradepost/master/fsm"
 	"github.com/tradepost-crm/tradepost/syncproto"
 )
 
@@ -272,29 +272,29 @@ func effectiveTime(h crm.HLC, offset, receivedMillis int64, last crm.HLC) crm.HL
 }
 
 // apply applies a log entry to the model.
-func (m *model) apply(at time.Duration, index uint64, e master.Entry) ([]PushResult, crm.Code) {
+func (m *model) apply(at time.Duration, index uint64, e fsm.Entry) ([]PushResult, crm.Code) {
 	switch e := e.(type) {
-	case master.PushEntry:
+	case fsm.PushEntry:
 		return m.push(at, index, e.Node, e.Incarnation, e.ReceivedMillis, e.OffsetMillis, e.Mutations)
-	case master.AdmitEntry:
+	case fsm.AdmitEntry:
 		_, _, code := m.admit(e.Node, e.Nonce)
 		return nil, code
-	case master.ActivateEntry:
+	case fsm.ActivateEntry:
 		m.clusterVersion = max(m.clusterVersion, e.Version)
-	case master.TrimEntry:
+	case fsm.TrimEntry:
 		m.memView.trim(e.Rev)
-	case master.ReportsEntry:
+	case fsm.ReportsEntry:
 		for _, r := range e.Reports {
 			if n := m.nodes[r.Node]; n != nil {
 				n.minPendingSeenRevs = append(n.minPendingSeenRevs, minPendingSeenRev{index, r.MinPendingSeenRev})
 			}
 		}
-	case master.FreezeEntry:
+	case fsm.FreezeEntry:
 		if m.nodes[e.Node] == nil {
 			return nil, crm.CodeNotFound
 		}
 		m.setFrozen(e.Node, e.Reason != "")
-	case master.ThawEntry:
+	case fsm.ThawEntry:
 		if m.nodes[e.Node] == nil {
 			return nil, crm.CodeNotFound
 		}

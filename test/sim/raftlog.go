@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/tradepost-crm/tradepost/crm"
-	"github.com/tradepost-crm/tradepost/master"
+	"github.com/tradepost-crm/tradepost/master/fsm"
 	"github.com/tradepost-crm/tradepost/syncproto/syncserver"
 )
 
@@ -57,9 +57,9 @@ type proposal struct {
 	proposer   *masterNode
 	generation int
 	term       uint64
-	entry      master.Entry
+	entry      fsm.Entry
 	encoded    []byte
-	done       func(master.ApplyResult, uint64, error)
+	done       func(fsm.ApplyResult, uint64, error)
 }
 
 func (p *proposal) unknownOutcomeError() error {
@@ -67,20 +67,20 @@ func (p *proposal) unknownOutcomeError() error {
 }
 
 // answer calls the proposer's callback if the process that made the proposal is still running.
-func (p *proposal) answer(result master.ApplyResult, index uint64, err error) {
+func (p *proposal) answer(result fsm.ApplyResult, index uint64, err error) {
 	p.proposer.runWhenReady(p.generation, func() { p.done(result, index, err) })
 }
 
 // Propose proposes an entry. It calls done with the result of applying the entry at the proposing master,
 // or with an error.
-func (l *raftLog) Propose(proposer *masterNode, e master.Entry, done func(master.ApplyResult, uint64, error)) {
-	b, err := master.EncodeEntry(e)
+func (l *raftLog) Propose(proposer *masterNode, e fsm.Entry, done func(fsm.ApplyResult, uint64, error)) {
+	b, err := fsm.EncodeEntry(e)
 	if err == nil && l.leader != proposer {
 		err = syncserver.NoLeaderError("propose entry")
 	}
 	p := &proposal{proposer: proposer, generation: proposer.generation, term: l.term, entry: e, encoded: b, done: done}
 	if err != nil {
-		l.sim.scheduler.After(0, func() { p.answer(master.ApplyResult{}, 0, err) })
+		l.sim.scheduler.After(0, func() { p.answer(fsm.ApplyResult{}, 0, err) })
 		return
 	}
 	f := l.nextFault()
@@ -137,11 +137,11 @@ func (l *raftLog) resolve(p *proposal, f proposalFault) {
 	}
 	switch f {
 	case proposalLost:
-		l.sim.scheduler.After(electionTimeout, func() { p.answer(master.ApplyResult{}, 0, p.unknownOutcomeError()) })
+		l.sim.scheduler.After(electionTimeout, func() { p.answer(fsm.ApplyResult{}, 0, p.unknownOutcomeError()) })
 		return
 	case proposalAmbiguous:
 		l.add(p)
-		l.sim.scheduler.After(electionTimeout, func() { p.answer(master.ApplyResult{}, 0, p.unknownOutcomeError()) })
+		l.sim.scheduler.After(electionTimeout, func() { p.answer(fsm.ApplyResult{}, 0, p.unknownOutcomeError()) })
 		return
 	}
 	index := l.add(p)
@@ -157,7 +157,7 @@ func (l *raftLog) resolveOrphan(p *proposal) {
 	if l.leader != nil && l.sim.rngs.For("log").IntN(2) == 0 {
 		l.add(p)
 	}
-	p.answer(master.ApplyResult{}, 0, p.unknownOutcomeError())
+	p.answer(fsm.ApplyResult{}, 0, p.unknownOutcomeError())
 }
 
 // add puts the entry into the log and returns its index.
@@ -270,21 +270,21 @@ func (l *raftLog) Elect(preferred *masterNode) {
 }
 
 // describeEntry summarizes an entry for the trace.
-func describeEntry(e master.Entry) string {
+func describeEntry(e fsm.Entry) string {
 	switch e := e.(type) {
-	case master.PushEntry:
+	case fsm.PushEntry:
 		return fmt.Sprintf("push of node %d inc %d, %d mutations, offset %d", e.Node, e.Incarnation, len(e.Mutations), e.OffsetMillis)
-	case master.AdmitEntry:
+	case fsm.AdmitEntry:
 		return fmt.Sprintf("admit node %d: %s", e.Node, e.Reason)
-	case master.ThawEntry:
+	case fsm.ThawEntry:
 		return fmt.Sprintf("thaw node %d", e.Node)
-	case master.FreezeEntry:
+	case fsm.FreezeEntry:
 		return fmt.Sprintf("freeze node %d: %s", e.Node, e.Reason)
-	case master.TrimEntry:
+	case fsm.TrimEntry:
 		return fmt.Sprintf("trim %d", e.Rev)
-	case master.ActivateEntry:
+	case fsm.ActivateEntry:
 		return fmt.Sprintf("activate %d", e.Version)
-	case master.ReportsEntry:
+	case fsm.ReportsEntry:
 		return fmt.Sprintf("%d reports", len(e.Reports))
 	}
 	return fmt.Sprintf("%T", e)

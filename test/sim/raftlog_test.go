@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/tradepost-crm/tradepost/crm"
-	"github.com/tradepost-crm/tradepost/master"
+	"github.com/tradepost-crm/tradepost/master/fsm"
 	"github.com/tradepost-crm/tradepost/syncproto/syncserver"
 )
 
@@ -36,14 +36,14 @@ func mustSimulation(t *testing.T, seed uint64) *simulation {
 // A proposalResult records the calls of a proposer's callback.
 type proposalResult struct {
 	calls  int
-	result master.ApplyResult
+	result fsm.ApplyResult
 	index  uint64
 	err    error
 }
 
 func (sim *simulation) propose(m *masterNode) *proposalResult {
 	p := &proposalResult{}
-	sim.raftLog.Propose(m, master.ReportsEntry{}, func(v master.ApplyResult, index uint64, err error) {
+	sim.raftLog.Propose(m, fsm.ReportsEntry{}, func(v fsm.ApplyResult, index uint64, err error) {
 		p.calls++
 		p.result, p.index, p.err = v, index, err
 	})
@@ -170,8 +170,8 @@ func TestNeeds_PendingEdits(t *testing.T) {
 	b := sim.branches[0]
 	sim.start(b.node)
 	before, cursor := uint64(len(sim.raftLog.entries)), b.position.Rev
-	entry := master.ReportsEntry{Reports: []master.NodeReport{{Node: b.id, Cursor: cursor, MinPendingSeenRev: 5}}}
-	sim.raftLog.Propose(sim.raftLog.leader, entry, func(master.ApplyResult, uint64, error) {})
+	entry := fsm.ReportsEntry{Reports: []fsm.NodeReport{{Node: b.id, Cursor: cursor, MinPendingSeenRev: 5}}}
+	sim.raftLog.Propose(sim.raftLog.leader, entry, func(fsm.ApplyResult, uint64, error) {})
 	sim.run(sim.scheduler.now + time.Second)
 	if got := sim.trimLimits(before)[b.id]; got != cursor {
 		t.Errorf("trim limit before the report: got rev %d, want %d", got, cursor)

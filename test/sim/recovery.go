@@ -4,7 +4,7 @@ import (
 	"slices"
 
 	"github.com/tradepost-crm/tradepost/crm"
-	"github.com/tradepost-crm/tradepost/master"
+	"github.com/tradepost-crm/tradepost/master/fsm"
 )
 
 // clearFaults ends all faults and performs the recovery steps that an administrator would.
@@ -124,7 +124,7 @@ func (sim *simulation) thaw(b *branchNode) {
 			r.LiftedAt = sim.scheduler.now
 		}
 	}
-	sim.raftLog.Propose(m, master.ThawEntry{Node: b.id, AtMillis: m.now().UnixMilli(), Actor: "administrator"}, func(master.ApplyResult, uint64, error) {})
+	sim.raftLog.Propose(m, fsm.ThawEntry{Node: b.id, AtMillis: m.now().UnixMilli(), Actor: "administrator"}, func(fsm.ApplyResult, uint64, error) {})
 }
 
 // abandonDisk decommissions the disk and exempts its edits from the checks, because their outcomes can no

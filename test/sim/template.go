@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/tradepost-crm/tradepost/crm"
-	"github.com/tradepost-crm/tradepost/master"
+	"github.com/tradepost-crm/tradepost/master/fsm"
 	"github.com/tradepost-crm/tradepost/store"
 )
 
@@ -55,7 +55,7 @@ func (sim *simulation) bootstrap(size clusterSize) error {
 	sim.raftLog.leader, sim.raftLog.term = first, 1
 	allMasters := sim.masters
 	sim.masters = allMasters[:1]
-	entry := master.TimelineEntry{
+	entry := fsm.TimelineEntry{
 		Timeline:       1,
 		Cluster:        clusterName,
 		Node:           first.id,
@@ -63,7 +63,7 @@ func (sim *simulation) bootstrap(size clusterSize) error {
 		Site:           headOffice,
 		Sync:           first.name,
 	}
-	sim.raftLog.Propose(first, entry, func(master.ApplyResult, uint64, error) {})
+	sim.raftLog.Propose(first, entry, func(fsm.ApplyResult, uint64, error) {})
 	sim.run(sim.scheduler.now + time.Second)
 	var commitErr error
 	for _, req := range size.requests() {

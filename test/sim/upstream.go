@@ -5,7 +5,7 @@ import (
 
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/internal/auth"
-	"github.com/tradepost-crm/tradepost/master"
+	"github.com/tradepost-crm/tradepost/master/fsm"
 	"github.com/tradepost-crm/tradepost/syncproto"
 	"github.com/tradepost-crm/tradepost/syncproto/syncserver"
 )
@@ -39,8 +39,8 @@ func (m *masterNode) handshakeAsLeader(h *syncproto.Hello, callback func(syncpro
 		}
 		switch {
 		case result.FreezeReason != "":
-			freeze := master.FreezeEntry{Node: h.Node, Reason: result.FreezeReason}
-			m.sim.raftLog.Propose(m, freeze, func(_ master.ApplyResult, _ uint64, err error) {
+			freeze := fsm.FreezeEntry{Node: h.Node, Reason: result.FreezeReason}
+			m.sim.raftLog.Propose(m, freeze, func(_ fsm.ApplyResult, _ uint64, err error) {
 				callback(result.Answer, err)
 			})
 		case result.AdmitReason != "":
@@ -54,11 +54,11 @@ func (m *masterNode) handshakeAsLeader(h *syncproto.Hello, callback func(syncpro
 
 // admit assigns the next incarnation number to the connecting node, and then welcomes it.
 func (m *masterNode) admit(h *syncproto.Hello, result syncserver.HelloResult, callback func(syncproto.Frame, error)) {
-	e := master.AdmitEntry{Node: h.Node, Nonce: result.Admission, Reason: result.AdmitReason}
+	e := fsm.AdmitEntry{Node: h.Node, Nonce: result.Admission, Reason: result.AdmitReason}
 	if result.Admission == (syncserver.Admission{}) {
 		_, _ = byteSource{m.sim.rngs.For("nonce")}.Read(e.Nonce[:])
 	}
-	m.sim.raftLog.Propose(m, e, func(v master.ApplyResult, _ uint64, err error) {
+	m.sim.raftLog.Propose(m, e, func(v fsm.ApplyResult, _ uint64, err error) {
 		if err != nil {
 			callback(nil, err)
 			return
@@ -118,12 +118,12 @@ func decodeForwarded(s syncserver.Submission, r reply, callback func(syncserver.
 }
 
 func (m *masterNode) submitAsLeader(s syncserver.Submission, callback func(syncserver.Reply, error)) {
-	m.sim.raftLog.Propose(m, master.PushOf(s, m.now().UnixMilli()), func(v master.ApplyResult, index uint64, err error) {
+	m.sim.raftLog.Propose(m, fsm.PushOf(s, m.now().UnixMilli()), func(v fsm.ApplyResult, index uint64, err error) {
 		if err != nil {
 			callback(syncserver.Reply{}, err)
 			return
 		}
-		callback(master.ReplyOf(s, index, v.Results), nil)
+		callback(fsm.ReplyOf(s, index, v.Results), nil)
 	})
 }
 
