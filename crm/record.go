@@ -143,7 +143,7 @@ func (r *Record) appendDistinctStamps(dst []Stamp) []Stamp {
 			addStamp(&c.Elems[j])
 		}
 	}
-	slices.SortFunc(dst[1:], compareStampsNewestFirst)
+	slices.SortFunc(dst[1:], CompareStampsNewestFirst)
 	if len(dst) > typicalMaxStamps {
 		dst = slices.Compact(dst)
 	}
@@ -157,7 +157,7 @@ func stampIndex(stamps []Stamp, s *Stamp) int {
 			return i
 		}
 	}
-	i, _ := slices.BinarySearchFunc(stamps[1:], *s, compareStampsNewestFirst)
+	i, _ := slices.BinarySearchFunc(stamps[1:], *s, CompareStampsNewestFirst)
 	return i + 1
 }
 

@@ -1,7 +1,6 @@
 package crm
 
 import (
-	"cmp"
 	"slices"
 	"time"
 )
@@ -71,7 +70,7 @@ func appliedValue(old Value, kind OpKind, v Value) Value {
 	case kind == OpSetAdd:
 		return ChoicesValue(slices.Concat(old.set, v.set)...)
 	case kind == OpSetRemove:
-		return setDifference(old, v)
+		return SetDifference(old, v)
 	case kind == OpCounterAdd:
 		if sum, ok := Add(old, v); ok {
 			return sum
@@ -82,99 +81,11 @@ func appliedValue(old Value, kind OpKind, v Value) Value {
 	return v
 }
 
-// setDifference returns the elements of a that are not in b; Null if there are none.
-func setDifference(a, b Value) Value {
+// SetDifference returns the elements of a that are not in b; Null if there are none.
+func SetDifference(a, b Value) Value {
 	rest := slices.DeleteFunc(slices.Clone(a.set), func(s string) bool { return slices.Contains(b.set, s) })
 	if len(rest) == 0 {
 		return Value{}
 	}
 	return ChoicesValue(rest...)
-}
-
-// StepKind is the type of a Step.
-type StepKind string
-
-// The kinds of Step.
-const (
-	StepCreated  StepKind = "created"
-	StepChanged  StepKind = "changed" // one field changed
-	StepDeleted  StepKind = "deleted"
-	StepRestored StepKind = "restored"
-)
-
-// A Step is one entry in a record's history.
-type Step struct {
-	Kind      StepKind
-	Stamp     Stamp   // actor, time and node
-	Field     FieldID // for StepChanged
-	From, To  Value   // for StepChanged
-	FromKnown bool    // for StepChanged: whether the previous value is available; if so, a Null From means that the field was empty
-}
-
-// IsFromMutation reports whether the step belongs to the mutation with the given node and seq.
-func (s Step) IsFromMutation(node NodeID, seq Seq) bool {
-	return s.Stamp.Node == node && s.Stamp.Seq == seq
-}
-
-// History returns a record's changes, newest first, ordered by the time at which their authors made them.
-// past holds the replaced states, newest first. Derived values and the record's initial values are
-// omitted.
-func History(current *Record, past []*Record) []Step {
-	h := historyBuilder{current: current, cellsAfterStep: map[FieldID]Cell{}, createdAt: current.Cell(FieldCreatedAt)}
-	for _, c := range current.Cells {
-		h.cellsAfterStep[c.Field] = c
-	}
-	at, deleted, oldestKnownRev := current.Stamp, current.Deleted, current.Stamp.Rev
-	for _, old := range past {
-		if old.Deleted != deleted {
-			kind := StepRestored
-			if deleted {
-				kind = StepDeleted
-			}
-			h.steps = append(h.steps, Step{Kind: kind, Stamp: at})
-		}
-		for _, c := range old.Cells {
-			h.addChangeStep(c.Field, c.Value, true)
-			h.cellsAfterStep[c.Field] = c
-		}
-		at, deleted, oldestKnownRev = old.Stamp, old.Deleted, old.Stamp.Rev
-	}
-	if deleted {
-		h.steps = append(h.steps, Step{Kind: StepDeleted, Stamp: at})
-	}
-	for f, c := range h.cellsAfterStep {
-		h.addChangeStep(f, Value{}, c.Stamp.Rev > max(oldestKnownRev, current.CleanedRev(f)))
-	}
-	if h.createdAt != nil {
-		h.steps = append(h.steps, Step{Kind: StepCreated, Stamp: h.createdAt.Stamp})
-	}
-	slices.SortFunc(h.steps, func(a, b Step) int {
-		return cmp.Or(
-			cmp.Compare(b.Stamp.HLC, a.Stamp.HLC),
-			compareStampsNewestFirst(a.Stamp, b.Stamp),
-			cmp.Compare(b.Kind, a.Kind),
-			cmp.Compare(a.Field, b.Field),
-		)
-	})
-	return h.steps
-}
-
-// A historyBuilder walks a record's history backward and collects steps.
-type historyBuilder struct {
-	current        *Record
-	createdAt      *Cell            // the record's created_at cell
-	cellsAfterStep map[FieldID]Cell // each cell as it was right after the step being visited
-	steps          []Step
-}
-
-// addChangeStep records the step that changed field f from the given value to the one in h.cellsAfterStep.
-// known reports whether from is the actual previous value. System fields, derived values, initial values
-// and unchanged values are skipped.
-func (h *historyBuilder) addChangeStep(f FieldID, from Value, known bool) {
-	c := h.cellsAfterStep[f]
-	isInitial := h.createdAt != nil && c.Stamp.Node == h.createdAt.Stamp.Node && c.Stamp.Seq == h.createdAt.Stamp.Seq
-	if f < FirstField || c.Stamp.Derived() || isInitial || known && from.Equal(c.Value) {
-		return
-	}
-	h.steps = append(h.steps, Step{Kind: StepChanged, Stamp: c.Stamp, Field: f, From: from, To: c.Value, FromKnown: known})
 }

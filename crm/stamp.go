@@ -21,7 +21,8 @@ func (s Stamp) SeenBy(node NodeID, version Version) bool {
 	return s.Rev <= version.Rev || s.Node == node && s.Seq <= version.Seq
 }
 
-func compareStampsNewestFirst(a, b Stamp) int {
+// CompareStampsNewestFirst is a total order of stamps, by descending revision and then time.
+func CompareStampsNewestFirst(a, b Stamp) int {
 	return cmp.Or(cmp.Compare(b.Rev, a.Rev), cmp.Compare(b.HLC, a.HLC), cmp.Compare(b.Node, a.Node),
 		cmp.Compare(b.Seq, a.Seq), cmp.Compare(b.Actor, a.Actor))
 }

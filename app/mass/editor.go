@@ -10,6 +10,7 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/catalog"
 	"github.com/tradepost-crm/tradepost/crm/field"
+	"github.com/tradepost-crm/tradepost/crm/history"
 	"github.com/tradepost-crm/tradepost/store"
 )
 
@@ -118,7 +119,7 @@ func (u reverter) ops(rd *store.Reader, t *Target) ([]crm.Op, error) {
 		t.fail(notFound(t.Record))
 		return nil, nil
 	}
-	history, err := rd.History(rec)
+	past, err := rd.History(rec)
 	if err != nil {
 		return nil, err
 	}
@@ -127,7 +128,7 @@ func (u reverter) ops(rd *store.Reader, t *Target) ([]crm.Op, error) {
 		return nil, err
 	}
 	edit := u.part.Cell(crm.FieldCreatedAt).Stamp
-	ops, skipped := rec.Undo(u.entity, history, merge, edit.Node, edit.Seq)
+	ops, skipped := history.Undo(u.entity, rec, past, merge, edit.Node, edit.Seq)
 	for _, skip := range skipped {
 		problem := Problem{Code: crm.CodeConflict, Message: cmp.Or(skip.Reason, "changed since by "+skip.BlockedBy.Actor)}
 		if f := u.entity.FieldByID(skip.Field); f != nil {

@@ -14,6 +14,7 @@ import (
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/field"
+	"github.com/tradepost-crm/tradepost/crm/history"
 	"github.com/tradepost-crm/tradepost/internal/concurrency"
 	"github.com/tradepost-crm/tradepost/store"
 )
@@ -196,14 +197,14 @@ func (r runner) setStatusAfterApply(rd *store.Reader, t *Target) error {
 			continue
 		}
 		rec, err := rd.Record(e.ID, t.Record)
-		var history []*crm.Record
+		var past []*crm.Record
 		if rec != nil {
-			history, err = rd.History(rec)
+			past, err = rd.History(rec)
 		}
 		if err != nil {
 			return err
 		}
-		applied := rec != nil && slices.ContainsFunc(crm.History(rec, history), func(s crm.Step) bool { return s.IsFromMutation(t.Node, t.Seq) })
+		applied := rec != nil && slices.ContainsFunc(history.Steps(rec, past), func(s history.Step) bool { return s.IsFromMutation(t.Node, t.Seq) })
 		if !applied || kind == "parked" && !rec.Deleted {
 			t.fail(&crm.Error{Code: crm.Code(item.Value(crm.ReviewCode).Str()), Message: item.Value(crm.ReviewMessage).Str()})
 			return nil

@@ -8,6 +8,7 @@ import (
 	"github.com/tradepost-crm/tradepost/app"
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/history"
 )
 
 // History returns the changes of a record, newest first. The record may be deleted.
@@ -36,9 +37,9 @@ func newHistoryEntry(kind string, s crm.Stamp) api.HistoryEntry {
 func historyOf(rd *app.Reader, e *crm.Entity, rec *crm.Record, versions []*crm.Record) (api.RecordHistory, error) {
 	out := api.RecordHistory{Items: []api.HistoryEntry{}}
 	enc := &app.Encoder{Reader: rd, ExpandAll: true}
-	for _, st := range crm.History(rec, versions) {
+	for _, st := range history.Steps(rec, versions) {
 		item := newHistoryEntry(string(st.Kind), st.Stamp)
-		if st.Kind == crm.StepChanged {
+		if st.Kind == history.StepChanged {
 			f := e.FieldByID(st.Field)
 			if f == nil {
 				continue

@@ -7,6 +7,7 @@ import (
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/field"
+	"github.com/tradepost-crm/tradepost/crm/history"
 )
 
 // An undoPlan holds the ops that revert an edit, in one group per record.
@@ -81,7 +82,7 @@ func (u *undoPlan) addRecords(rd *app.Reader, records []*crm.Record) error {
 		if merges[i], err = rd.Record(crm.EntityMerge, crm.MergeID(rec.Entity, rec.ID)); err != nil {
 			return err
 		}
-		survivors[crm.RecordRef{Entity: rec.Entity, ID: crm.MergeTargetOf(merges[i], u.edit.Node, u.edit.Seq)}] = true
+		survivors[crm.RecordRef{Entity: rec.Entity, ID: history.MergeTargetOf(merges[i], u.edit.Node, u.edit.Seq)}] = true
 	}
 	for i, rec := range records {
 		if survivors[rec.Ref()] {
@@ -124,7 +125,7 @@ func (u *undoPlan) addRecord(rd *app.Reader, rec, merge *crm.Record) error {
 	if err != nil {
 		return err
 	}
-	ops, unreverted := rec.Undo(e, versions, merge, u.edit.Node, u.edit.Seq)
+	ops, unreverted := history.Undo(e, rec, versions, merge, u.edit.Node, u.edit.Seq)
 	title := titleOf(e, rec, merge)
 	for _, change := range unreverted {
 		if step, ok := u.reversibleCancellation(e, rec, versions, change.Field); ok {
@@ -163,18 +164,18 @@ func (u *undoPlan) addRecord(rd *app.Reader, rec, merge *crm.Record) error {
 }
 
 // reversibleCancellation reports whether the edit canceled a shipped or invoiced order, and returns that
-// status change. [crm.Record.Undo] follows the declared transitions, in which a cancellation is final,
+// status change. [history.Undo] follows the declared transitions, in which a cancellation is final,
 // but invariant.AllowsTransition lets such an order be confirmed again.
-func (u *undoPlan) reversibleCancellation(e *crm.Entity, rec *crm.Record, past []*crm.Record, fieldID crm.FieldID) (crm.Step, bool) {
+func (u *undoPlan) reversibleCancellation(e *crm.Entity, rec *crm.Record, past []*crm.Record, fieldID crm.FieldID) (history.Step, bool) {
 	row := e.Row(rec)
 	isOrderStatus := e.Name == "order" && !rec.Deleted && row.Has(field.Status) && e.Field(field.Status).ID == fieldID
 	if !isOrderStatus || rec.Value(fieldID).Str() != "cancelled" || !row.Has(field.ShipmentStatus) && !row.Has(field.InvoiceStatus) {
-		return crm.Step{}, false
+		return history.Step{}, false
 	}
-	for _, s := range crm.History(rec, past) {
+	for _, s := range history.Steps(rec, past) {
 		if s.Field == fieldID && s.FromKnown && s.Stamp == rec.Cell(fieldID).Stamp && s.IsFromMutation(u.edit.Node, u.edit.Seq) {
 			return s, true
 		}
 	}
-	return crm.Step{}, false
+	return history.Step{}, false
 }

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/history"
 )
 
 // A trackedRecord is a record with its replaced states, as a store keeps them.
@@ -35,9 +36,9 @@ func (tracked *trackedRecord) apply(t *testing.T, node crm.NodeID, hlc crm.HLC, 
 
 func (tracked *trackedRecord) historyLines() []string {
 	var out []string
-	for _, s := range crm.History(tracked.records[tracked.id], tracked.past) {
+	for _, s := range history.Steps(tracked.records[tracked.id], tracked.past) {
 		line := fmt.Sprintf("%d %s %s", s.Stamp.HLC, s.Stamp.Actor, s.Kind)
-		if s.Kind == crm.StepChanged {
+		if s.Kind == history.StepChanged {
 			line += fmt.Sprintf(" %s %q %q", tracked.schema.EntityByID(16).FieldByID(s.Field).Name, s.From, s.To)
 		}
 		out = append(out, line)
@@ -86,11 +87,11 @@ func TestHistory_OrderedByEditTime(t *testing.T) {
 // value is not.
 func TestHistory_Trimmed(t *testing.T) {
 	tracked := newTrackedRecord(t)
-	steps := crm.History(tracked.records[tracked.id], tracked.past[:1])
+	steps := history.Steps(tracked.records[tracked.id], tracked.past[:1])
 	var known, unknown int
 	for _, s := range steps {
 		switch {
-		case s.Kind != crm.StepChanged:
+		case s.Kind != history.StepChanged:
 		case s.FromKnown:
 			known++
 		default:
@@ -105,7 +106,7 @@ func TestHistory_Trimmed(t *testing.T) {
 func TestUndo_LeavesWhatOthersHaveChanged(t *testing.T) {
 	tracked := newTrackedRecord(t)
 	e := tracked.schema.EntityByID(16)
-	ops, skipped := tracked.records[tracked.id].Undo(e, tracked.past, nil, 2, 1)
+	ops, skipped := history.Undo(e, tracked.records[tracked.id], tracked.past, nil, 2, 1)
 	if len(skipped) != 1 || skipped[0].Field != 18 || skipped[0].BlockedBy.Actor != "user3" {
 		t.Errorf("skipped changes: %+v", skipped)
 	}
@@ -115,7 +116,7 @@ func TestUndo_LeavesWhatOthersHaveChanged(t *testing.T) {
 		t.Errorf("unexpected record after the undo: %q", got)
 	}
 
-	redoOps, skipped := r.Undo(e, tracked.past, nil, 1, 2)
+	redoOps, skipped := history.Undo(e, r, tracked.past, nil, 1, 2)
 	if len(skipped) != 0 {
 		t.Errorf("undoing the undo skipped %+v, want nothing skipped", skipped)
 	}
@@ -130,14 +131,14 @@ func TestUndo_WholeRecords(t *testing.T) {
 	tracked := newTrackedRecord(t)
 	e := tracked.schema.EntityByID(16)
 	r := tracked.records[tracked.id]
-	if ops, skipped := r.Undo(e, tracked.past, nil, 1, 1); len(ops) != 0 || len(skipped) != 1 || skipped[0].BlockedBy.Actor != "user2" {
+	if ops, skipped := history.Undo(e, r, tracked.past, nil, 1, 1); len(ops) != 0 || len(skipped) != 1 || skipped[0].BlockedBy.Actor != "user2" {
 		t.Errorf("undoing the creation of an edited record: got ops %v, skipped %+v", ops, skipped)
 	}
 	wantOutcome(t, tracked.apply(t, 1, 50, newOp(crm.OpDelete)), crm.Accepted, "")
-	if ops, _ := tracked.records[tracked.id].Undo(e, tracked.past, nil, 2, 1); len(ops) != 0 {
+	if ops, _ := history.Undo(e, tracked.records[tracked.id], tracked.past, nil, 2, 1); len(ops) != 0 {
 		t.Errorf("an edit of a deleted record would be undone: %v", ops)
 	}
-	ops, skipped := tracked.records[tracked.id].Undo(e, tracked.past, nil, 1, 2)
+	ops, skipped := history.Undo(e, tracked.records[tracked.id], tracked.past, nil, 1, 2)
 	wantOutcome(t, tracked.apply(t, 2, 60, ops...), crm.Accepted, "")
 	if tracked.records[tracked.id].Deleted || len(skipped) != 0 {
 		t.Errorf("the deletion was not undone: %v, %+v", ops, skipped)
@@ -145,7 +146,7 @@ func TestUndo_WholeRecords(t *testing.T) {
 
 	created := &trackedRecord{memView: newMemView(t), id: rid(2)}
 	wantOutcome(t, created.apply(t, 1, 10, newOp(crm.OpCreate, txt(16, "Mistake"))), crm.Accepted, "")
-	ops, _ = created.records[created.id].Undo(e, nil, nil, 1, 1)
+	ops, _ = history.Undo(e, created.records[created.id], nil, nil, 1, 1)
 	wantOutcome(t, created.apply(t, 1, 20, ops...), crm.Accepted, "")
 	if !created.records[created.id].Deleted {
 		t.Error("the undo of a creation does not delete")

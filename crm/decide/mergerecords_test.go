@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/history"
 )
 
 // envAt returns the Env for a decision at time hlc.
@@ -357,7 +358,7 @@ func TestUndo_AutoMergedDuplicate(t *testing.T) {
 	env := envAt(11)
 	env.Matcher = nameMatcher{true}
 	wantOutcome(t, view.decideIn(t, 2, env, withBaseRev(create(16, rid(2), txt(16, "Acme"), txt(22, "c2")), 1)), crm.Merged, "")
-	ops, skipped := view.records[rid(2)].Undo(view.schema.EntityByID(16), nil, view.records[crm.MergeID(16, rid(2))], 2, 1)
+	ops, skipped := history.Undo(view.schema.EntityByID(16), view.records[rid(2)], nil, view.records[crm.MergeID(16, rid(2))], 2, 1)
 	for i := range ops {
 		ops[i].BaseVersion = crm.Version{Rev: view.rev}
 	}

@@ -8,6 +8,7 @@ import (
 
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/catalog"
+	"github.com/tradepost-crm/tradepost/crm/history"
 	"github.com/tradepost-crm/tradepost/crm/privacy"
 	"github.com/tradepost-crm/tradepost/store"
 )
@@ -89,7 +90,7 @@ func TestErase_KeepsTheOtherHistoryAndConflictsOfACleanedRecord(t *testing.T) {
 	tm.read("account/acme", func(v privacy.Records, _ *crm.Entity, r *crm.Record) {
 		past, err := v.History(r)
 		tm.must(err)
-		if slices.ContainsFunc(crm.History(r, past), func(s crm.Step) bool { return s.Field == 33 && s.FromKnown }) {
+		if slices.ContainsFunc(history.Steps(r, past), func(s history.Step) bool { return s.Field == 33 && s.FromKnown }) {
 			t.Error("an undo would take the erased value for an empty one")
 		}
 	})

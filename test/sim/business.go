@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/history"
 	"github.com/tradepost-crm/tradepost/crm/sales"
 )
 
@@ -126,14 +127,14 @@ func (b *opBuilder) undoIn(entity crm.EntityID, id crm.RecordID) error {
 	if err != nil {
 		return err
 	}
-	steps := crm.History(rec, past)
-	i := slices.IndexFunc(steps, func(s crm.Step) bool { return s.Stamp.Actor == b.edit.Undoes.Actor() })
+	steps := history.Steps(rec, past)
+	i := slices.IndexFunc(steps, func(s history.Step) bool { return s.Stamp.Actor == b.edit.Undoes.Actor() })
 	if i < 0 {
 		return nil
 	}
 	screen := b.authorScreen(rec)
 	b.edit.Screens[keyOf(rec)] = screen
-	ops, _ := rec.Undo(b.r.Schema().EntityByID(entity), past, merge, steps[i].Stamp.Node, steps[i].Stamp.Seq)
+	ops, _ := history.Undo(b.r.Schema().EntityByID(entity), rec, past, merge, steps[i].Stamp.Node, steps[i].Stamp.Seq)
 	for _, op := range ops {
 		op.BaseVersion = screen.Version
 		b.edit.Ops = append(b.edit.Ops, op)
