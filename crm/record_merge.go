@@ -96,3 +96,32 @@ const (
 	StatusMerged = "merged"
 	StatusUndone = "undone"
 )
+
+// MergedKey returns the element of a merge record's MergeKeys that stands for the value v of the unique
+// field f. It is a hash, so that it discloses no hidden value and is not changed by the folding of index
+// keys.
+func MergedKey(e *Entity, f *Field, v Value) string { return KeyedID(e, f, v).String() }
+
+// SurvivorByKey returns the survivor of the merge in which a record lost the value v of its unique field f.
+// Like [Survivor], it follows later merges and may return a tombstone. It returns nil if there is no such
+// merge or it was undone. If the value was reused and merged again, the latest merge counts.
+func SurvivorByKey(view View, e *Entity, f *Field, v Value) (*Record, error) {
+	merges := view.Schema().EntityByID(EntityMerge)
+	var latest *Record
+	for m, err := range view.Having(merges, merges.FieldByID(MergeKeys), ChoicesValue(MergedKey(e, f, v))) {
+		if err != nil {
+			return nil, err
+		}
+		if m.Value(MergeStatus).Str() == StatusMerged && (latest == nil || m.Cell(MergeKeys).Stamp.Rev > latest.Cell(MergeKeys).Stamp.Rev) {
+			latest = m
+		}
+	}
+	if latest == nil {
+		return nil, nil
+	}
+	id, err := ParseRecordID(latest.Value(MergeRecord).Str())
+	if err != nil {
+		return nil, nil
+	}
+	return Survivor(view.Record, e.ID, id)
+}

@@ -1,7 +1,6 @@
 package crm
 
 import (
-	"maps"
 	"strconv"
 )
 
@@ -53,23 +52,4 @@ func credentialEntity() *Entity {
 			newField(CredentialUntil, "until", "Valid until", Instant).with(setImmutable),
 			newField(CredentialGeneration, "generation", "Credential generation", Text).with(func(f *Field) { f.ReadOnly = true }),
 			newField(CredentialSeen, "seen", "Session generation", Text).with(setImmutable).with(maxBytes(100))}}
-}
-
-type publicSchemaCacheKey struct{}
-
-// Public returns the schema without its secret entities.
-func (s *Schema) Public() *Schema {
-	return s.Compiled(publicSchemaCacheKey{}, func(s *Schema) any {
-		out := &Schema{Version: s.Version, Rules: s.Rules, Permissions: s.Permissions, settings: s.settings,
-			byName: maps.Clone(s.byName), byID: maps.Clone(s.byID)}
-		for _, e := range s.Entities {
-			if e.Secret {
-				delete(out.byName, e.Name)
-				delete(out.byID, wideID(e.ID))
-				continue
-			}
-			out.Entities = append(out.Entities, e)
-		}
-		return out
-	}).(*Schema)
 }
