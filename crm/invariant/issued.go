@@ -122,7 +122,7 @@ func (c *checker) checkIssued(was, now record) error {
 // alters reports whether the change from was to now is forbidden. The changed record is the locked document doc
 // or one of its lines.
 func (c *checker) alters(doc, was, now record) bool {
-	isLine := now.Entity != doc.Entity
+	isLine := now.Entity.ID != doc.Entity.ID
 	switch {
 	case was.live() && !now.live():
 		return !isImported(doc) || c.Mutation().Intent != crm.IntentImportUndo
