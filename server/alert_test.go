@@ -1,43 +1,30 @@
-package server
+package server_test
 
 import (
 	"encoding/json"
-	"fmt"
 	"testing"
 
 	"github.com/tradepost-crm/tradepost/app"
 	"github.com/tradepost-crm/tradepost/app/privacy"
-	"github.com/tradepost-crm/tradepost/client"
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm/schemadiff"
+	"github.com/tradepost-crm/tradepost/server/servertest"
 )
 
-// awaitStoppedAlert waits until exactly one alert about a stopped automation contains text.
-func (n *testNode) awaitStoppedAlert(t *testing.T, text string) {
-	t.Helper()
-	eventually(t, func() error {
-		filter := fmt.Sprintf(`code == "automation_stopped" && message.contains(%q)`, text)
-		if page, _, err := n.api.Records().Page(t.Context(), "review", client.Query{Filter: filter}); err != nil || len(page.Items) != 1 {
-			return fmt.Errorf("got %+v, %v, want one alert with %q", page, err, text)
-		}
-		return nil
-	})
-}
-
 func TestAlert_StoppedAutomation(t *testing.T) {
-	inVirtualTime(t, func(t *testing.T) {
+	servertest.InVirtualTime(t, func(t *testing.T) {
 		master, _ := newPair(t)
-		master.mustCreate(t, "retention_rule", api.Fields{"name": "old", "entity": "lead", "condition": "gone", "months": 1, "action": "delete"})
+		master.Create(t, "retention_rule", api.Fields{"name": "old", "entity": "lead", "condition": "gone", "months": 1, "action": "delete"})
 		for range 2 {
-			_, err := privacy.PlanRetention(t.Context(), master.app, app.Local)
+			_, err := privacy.PlanRetention(t.Context(), master.App(), app.Local)
 			must(t, err)
 		}
-		master.applyWorkflow(t, `{name: rate, entity: lead, trigger: {type: created}, steps: [{type: update, set: {rating: hot}}]}`)
+		master.ApplyWorkflow(t, `{name: rate, entity: lead, trigger: {type: created}, steps: [{type: update, set: {rating: hot}}]}`)
 		var spec schemadiff.Spec
 		must(t, json.Unmarshal([]byte(`{"entities":[{"name":"lead","fields":[{"name":"rating","retired":true}]}]}`), &spec))
-		_, err := master.api.Schema().Apply(t.Context(), spec, false)
+		_, err := master.Client.Schema().Apply(t.Context(), spec, false)
 		must(t, err)
-		master.awaitStoppedAlert(t, "the workflow rate was disabled")
-		master.awaitStoppedAlert(t, `the retention rule "old" is not applied`)
+		master.AwaitStoppedAlert(t, "the workflow rate was disabled")
+		master.AwaitStoppedAlert(t, `the retention rule "old" is not applied`)
 	})
 }

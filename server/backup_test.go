@@ -1,17 +1,15 @@
-package server
+package server_test
 
 import (
 	"cmp"
 	"os"
 	"path/filepath"
-	"runtime"
 	"strings"
 	"syscall"
 	"testing"
 	"time"
 
 	"filippo.io/age"
-	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
@@ -19,21 +17,13 @@ import (
 	"github.com/tradepost-crm/tradepost/server/config"
 	"github.com/tradepost-crm/tradepost/server/datadir"
 	"github.com/tradepost-crm/tradepost/server/recovery"
+	"github.com/tradepost-crm/tradepost/server/servertest"
 	"github.com/tradepost-crm/tradepost/store"
 )
 
-func TestCheckBackupSpace(t *testing.T) {
-	if runtime.GOOS != "linux" {
-		t.Skip("free space is available only on Linux")
-	}
-	if err := checkBackupSpace(t.TempDir(), 1<<61); crm.CodeOf(err) != crm.CodeDiskFull {
-		t.Errorf("backup larger than the disk: got %v, want disk_full", err)
-	}
-}
-
 // The master's entire disk is lost. Only the backup target, the private key and a replica remain.
 func TestBackup_RestoresLostMaster(t *testing.T) {
-	inVirtualTime(t, testBackupRestoresLostMaster)
+	servertest.InVirtualTime(t, testBackupRestoresLostMaster)
 }
 
 func testBackupRestoresLostMaster(t *testing.T) {
@@ -41,9 +31,9 @@ func testBackupRestoresLostMaster(t *testing.T) {
 	hq, branch := newPair(t)
 	key, err := age.GenerateX25519Identity()
 	must(t, err)
-	s := hq.settings
+	s := hq.Settings
 	s.Backup.Target, s.Backup.Recipients = t.TempDir(), []string{key.Recipient().String()}
-	scheduler, err := backup.NewScheduler(hq.backupConfig(s.Backup, backup.NewMetrics(prometheus.NewRegistry())))
+	scheduler, err := hq.NewBackupScheduler(s.Backup)
 	must(t, err)
 	result, err := scheduler.Backup(ctx)
 	must(t, err)
@@ -52,25 +42,25 @@ func testBackupRestoresLostMaster(t *testing.T) {
 
 	forged := result.Manifest
 	forged.Rev++
-	if _, err := recovery.Unpack(ctx, target, forged, []byte(key.String()), t.TempDir(), testEnv); crm.CodeOf(err) != crm.CodeCorrupt {
+	if _, err := recovery.Unpack(ctx, target, forged, []byte(key.String()), t.TempDir(), servertest.Env()); crm.CodeOf(err) != crm.CodeCorrupt {
 		t.Errorf("manifest with a later revision than the snapshot: got %v, want corrupt", err)
 	}
 	futureEnv := config.Env{Now: func() time.Time { return time.Now().AddDate(2, 0, 0) }}
 	expiredBackup, err := recovery.Unpack(ctx, target, result.Manifest, []byte(key.String()), t.TempDir(), futureEnv)
 	must(t, err)
-	if _, _, err := datadir.LoadCredentials(config.Settings{Dir: expiredBackup.Dir}, hq.id, futureEnv); err != nil {
+	if _, _, err := datadir.LoadCredentials(config.Settings{Dir: expiredBackup.Dir}, hq.Identity(), futureEnv); err != nil {
 		t.Errorf("backup with an expired certificate: %v", err)
 	}
-	unpacked, err := recovery.Unpack(ctx, target, result.Manifest, []byte(key.String()), t.TempDir(), testEnv)
+	unpacked, err := recovery.Unpack(ctx, target, result.Manifest, []byte(key.String()), t.TempDir(), servertest.Env())
 	must(t, err)
 	if datadir.PathExists(filepath.Join(unpacked.Dir, "seal.key")) || datadir.PathExists(filepath.Join(unpacked.Dir, "keyring")) {
 		t.Error("the backup contains field encryption keys")
 	}
 
-	_, err = branch.api.Records().Create(ctx, "account", api.Fields{"name": "Zenith after the backup"}, 0)
+	_, err = branch.Client.Records().Create(ctx, "account", api.Fields{"name": "Zenith after the backup"}, 0)
 	must(t, err)
 	hasZenith := func() error {
-		_, err := hq.master.Read(ctx, crm.Consistency{Level: crm.Local}, func(r *store.Reader) error {
+		_, err := hq.Master().Read(ctx, crm.Consistency{Level: crm.Local}, func(r *store.Reader) error {
 			hits, err := r.Search("zenith", []*crm.Entity{r.Schema().Entity("account")}, 1)
 			if err == nil && len(hits) == 0 {
 				return &crm.Error{Code: crm.CodeNotFound, Message: "the master lacks the branch's account"}
@@ -79,8 +69,8 @@ func testBackupRestoresLostMaster(t *testing.T) {
 		})
 		return err
 	}
-	eventually(t, hasZenith)
-	_, err = hq.master.Read(ctx, crm.Consistency{Level: crm.Local}, func(r *store.Reader) error {
+	servertest.Eventually(t, hasZenith)
+	_, err = hq.Master().Read(ctx, crm.Consistency{Level: crm.Local}, func(r *store.Reader) error {
 		_, err := recovery.CompareSnapshot(unpacked.Snapshot, r)
 		return err
 	})
@@ -88,7 +78,7 @@ func testBackupRestoresLostMaster(t *testing.T) {
 		t.Errorf("CompareSnapshot missed a new record: %v", err)
 	}
 
-	hq.stop()
+	hq.Stop()
 	must(t, os.RemoveAll(s.Dir))
 	must(t, os.Mkdir(s.Dir, 0o700))
 	user := cmp.Or(os.Geteuid(), 65532) // root restores on behalf of the service user
@@ -103,11 +93,11 @@ func testBackupRestoresLostMaster(t *testing.T) {
 	}
 	leftoverDir, err := os.MkdirTemp(s.Dir, recovery.UnpackPattern)
 	must(t, err)
-	_, err = unpacked.Restore(ctx, s, testEnv)
+	_, err = unpacked.Restore(ctx, s, servertest.Env())
 	must(t, err)
-	hq = startNode(t, s)
+	hq = servertest.Start(t, s)
 	if datadir.PathExists(leftoverDir) {
 		t.Error("the files unpacked by a killed restore were not removed")
 	}
-	eventually(t, hasZenith)
+	servertest.Eventually(t, hasZenith)
 }

@@ -1,4 +1,4 @@
-package server
+package server_test
 
 import (
 	"io"
@@ -8,33 +8,34 @@ import (
 	"github.com/tradepost-crm/tradepost/client"
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/server/servertest"
 )
 
 // The token of a branch cannot use break-glass access to gain anything at the masters.
-func TestBreakGlass_BranchToken(t *testing.T) { inVirtualTime(t, testBreakGlassBranchToken) }
+func TestBreakGlass_BranchToken(t *testing.T) { servertest.InVirtualTime(t, testBreakGlassBranchToken) }
 
 func testBreakGlassBranchToken(t *testing.T) {
 	master, branch := newPair(t)
 	ctx := t.Context()
-	user, err := master.api.Records().Create(ctx, "user", api.Fields{
+	user, err := master.Client.Records().Create(ctx, "user", api.Fields{
 		"name": "Ana", "email": "ana@example.com", "roles": []string{"shipping"}, "site": "lisbon",
 	}, 0)
 	must(t, err)
-	anaAt := func(n *testNode) *client.Client {
+	anaAt := func(n *servertest.Node) *client.Client {
 		var token api.UserToken
-		eventually(t, func() (err error) { token, err = n.api.Users().CreateToken(ctx, "user", user.Item.ID); return err })
-		return &client.Client{BaseURL: n.api.BaseURL, Token: token.Token}
+		servertest.Eventually(t, func() (err error) { token, err = n.Client.Users().CreateToken(ctx, "user", user.Item.ID); return err })
+		return &client.Client{BaseURL: n.Client.BaseURL, Token: token.Token}
 	}
 	atMaster, atBranch := anaAt(master), anaAt(branch)
 	request := func(cl *client.Client, role string) string {
 		t.Helper()
-		out, err := cl.BreakGlass().Request(ctx, api.BreakGlassRequest{Role: role, Reason: "Outage"}, waitCommitted)
+		out, err := cl.BreakGlass().Request(ctx, api.BreakGlassRequest{Role: role, Reason: "Outage"}, servertest.WaitCommitted)
 		must(t, err)
 		return out.Item.ID
 	}
 	update := func(cl *client.Client, id, verb string) {
 		t.Helper()
-		_, err := cl.BreakGlass().Update(ctx, id, verb, waitCommitted)
+		_, err := cl.BreakGlass().Update(ctx, id, verb, servertest.WaitCommitted)
 		must(t, err)
 	}
 	leader := client.Query{ReadOptions: client.ReadOptions{Consistency: crm.Consistency{Level: crm.Leader}}}
@@ -46,25 +47,25 @@ func testBreakGlassBranchToken(t *testing.T) {
 	}
 
 	id := request(atBranch, "auditor")
-	update(branch.api, id, "approve")
+	update(branch.Client, id, "approve")
 	wantAuditor("branch", atBranch, true)
 	wantAuditor("master", atMaster, false)
 	update(atMaster, id, "end")
 	wantAuditor("branch", atBranch, false)
 
 	id = request(atMaster, "auditor")
-	update(master.api, id, "approve")
+	update(master.Client, id, "approve")
 	wantAuditor("branch", atBranch, true)
 	wantAuditor("master", atMaster, true)
 	update(atBranch, id, "end")
 	wantAuditor("master", atMaster, false)
 
 	id = request(atBranch, "admin")
-	update(master.api, id, "approve")
-	update(master.api, id, "end")
+	update(master.Client, id, "approve")
+	update(master.Client, id, "end")
 	wantAuditor("branch", atBranch, false)
 	extension := api.Fields{"until": time.Now().Add(30 * time.Minute).UTC()}
-	_, err = branch.api.Records().Patch(ctx, "break_glass", id, "", extension, waitCommitted)
+	_, err = branch.Client.Records().Patch(ctx, "break_glass", id, "", extension, servertest.WaitCommitted)
 	if crm.CodeOf(err) != crm.CodeForbidden {
 		t.Errorf("revive an ended grant: got %v, want forbidden", err)
 	}

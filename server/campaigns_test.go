@@ -1,4 +1,4 @@
-package server
+package server_test
 
 import (
 	"fmt"
@@ -17,6 +17,7 @@ import (
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/internal/mail/mailparse"
+	"github.com/tradepost-crm/tradepost/server/servertest"
 	"github.com/tradepost-crm/tradepost/store"
 	"github.com/tradepost-crm/tradepost/test/smtpsink"
 )
@@ -24,14 +25,14 @@ import (
 // A campaignTest is a master with a mail server and the template "News", and a branch, in virtual time.
 type campaignTest struct {
 	*testing.T
-	hq, branch *testNode
+	hq, branch *servertest.Node
 	sink       *smtpsink.Sink
 	template   string // ID of the English one
 }
 
 func runCampaignTest(t *testing.T, test func(*campaignTest)) {
 	sink := smtpsink.New(t, nil, false, nil)
-	inVirtualTime(t, func(t *testing.T) {
+	servertest.InVirtualTime(t, func(t *testing.T) {
 		c := &campaignTest{T: t, sink: sink}
 		c.hq, c.branch = newPair(t)
 		c.useMailServer(sink.Addr)
@@ -48,17 +49,17 @@ func runSlowCampaignTest(t *testing.T, test func(*campaignTest)) {
 	runCampaignTest(t, test)
 }
 
-func (c *campaignTest) useMailServer(addr string) { c.hq.setMailServer(c.T, addr, "news@example.com") }
+func (c *campaignTest) useMailServer(addr string) { c.hq.SetMailServer(c.T, addr, "news@example.com") }
 
 func (c *campaignTest) ok(_ any, err error) { c.Helper(); must(c, err) }
 
 func (c *campaignTest) create(entity string, fields api.Fields) string {
 	c.Helper()
-	return c.hq.mustCreate(c.T, entity, fields)
+	return c.hq.Create(c.T, entity, fields)
 }
 
 func (c *campaignTest) patch(entity, id string, fields api.Fields) error {
-	_, err := c.hq.api.Records().Patch(c.Context(), entity, id, "", fields, 0)
+	_, err := c.hq.Client.Records().Patch(c.Context(), entity, id, "", fields, 0)
 	return err
 }
 
@@ -79,13 +80,13 @@ func (c *campaignTest) draft(fields api.Fields) string {
 // send starts or resumes a campaign, and lets it run for a few seconds.
 func (c *campaignTest) send(id string) {
 	c.Helper()
-	c.ok(c.hq.api.Campaigns().Send(c.Context(), id, time.Time{}, 0))
-	passTime(4 * time.Second)
+	c.ok(c.hq.Client.Campaigns().Send(c.Context(), id, time.Time{}, 0))
+	servertest.PassTime(4 * time.Second)
 }
 
-func (c *campaignTest) list(n *testNode, entity, filter string) []api.Record {
+func (c *campaignTest) list(n *servertest.Node, entity, filter string) []api.Record {
 	c.Helper()
-	page, _, err := n.api.Records().Page(c.Context(), entity, client.Query{Filter: filter})
+	page, _, err := n.Client.Records().Page(c.Context(), entity, client.Query{Filter: filter})
 	must(c, err)
 	return page.Items
 }
@@ -100,12 +101,12 @@ func (c *campaignTest) want(got any, want string) {
 // wantState checks the status, a part of the last error, and the nonzero counts of statuses and skip reasons.
 func (c *campaignTest) wantState(id, status, lastError, counts string) api.CampaignResults {
 	c.Helper()
-	r, _, err := c.hq.api.Records().Get(c.Context(), "campaign", id, client.ReadOptions{})
+	r, _, err := c.hq.Client.Records().Get(c.Context(), "campaign", id, client.ReadOptions{})
 	must(c, err)
 	if got := r.Text("last_error"); r.Text("status") != status || !strings.Contains(got, lastError) || (got == "") != (lastError == "") {
 		c.Fatalf("got %s with the error %q, want %s with %q", r.Text("status"), got, status, lastError)
 	}
-	results, err := c.hq.api.Campaigns().Results(c.Context(), id)
+	results, err := c.hq.Client.Campaigns().Results(c.Context(), id)
 	must(c, err)
 	maps.Copy(results.Statuses, results.Skipped)
 	maps.DeleteFunc(results.Statuses, func(name string, n int) bool { return n == 0 || name == "skipped" })
@@ -128,7 +129,7 @@ func (c *campaignTest) received() (emails []smtpsink.Email, subjects []string) {
 // visit requests an unsubscribe link as a French webmail client.
 func (c *campaignTest) visit(method, link string, status int, text string) {
 	c.Helper()
-	link = strings.Replace(strings.Trim(link, "<>"), "https://crm.example.com", c.hq.api.BaseURL, 1)
+	link = strings.Replace(strings.Trim(link, "<>"), "https://crm.example.com", c.hq.Client.BaseURL, 1)
 	req, err := http.NewRequestWithContext(c.Context(), method, link, strings.NewReader("List-Unsubscribe=One-Click"))
 	must(c, err)
 	req.Header = http.Header{"Accept-Language": {"fr"}, "Origin": {"https://mail.example.net"}}
@@ -152,12 +153,12 @@ func TestCampaign_SendsOnceToEachAddressThatMayGetIt(t *testing.T) {
 		contact := c.create("contact", api.Fields{"last_name": "New", "email": "new@example.com"})
 		c.create("consent", api.Fields{"purpose": "partner newsletter", "given": "1999-01-01T00:00:00Z", "contact": contact})
 		id := c.draft(api.Fields{"filter": `title != "Other"`, "exclude": `title == "Rival"`})
-		audience, err := c.hq.api.Campaigns().Audience(c.Context(), id)
+		audience, err := c.hq.Client.Campaigns().Audience(c.Context(), id)
 		must(c, err)
 		c.want(audience, "{{<nil>} 12 5 map[duplicate:1 excluded:1 no_consent:1 no_email:1 opted_out:2 suppressed:1]}")
 
-		_, err = c.hq.api.Campaigns().Send(c.Context(), id, time.Now().Add(-time.Hour), 0)
-		wantCode(c.T, err, crm.CodeInvalid)
+		_, err = c.hq.Client.Campaigns().Send(c.Context(), id, time.Now().Add(-time.Hour), 0)
+		servertest.WantCode(c.T, err, crm.CodeInvalid)
 		c.send(id)
 		c.wantState(id, "sending", "", "duplicate:1 excluded:1 failed:1 no_consent:1 no_email:1 opted_out:2 pending:1 sent:2 suppressed:1 unknown:1")
 		emails, subjects := c.received()
@@ -166,7 +167,7 @@ func TestCampaign_SendsOnceToEachAddressThatMayGetIt(t *testing.T) {
 		c.want(len(c.list(c.hq, "suppression", `email == "nobody@example.com" && reason == "bounced"`)), "1")
 
 		must(c, c.patch("contact", c.list(c.hq, "contact", `last_name == "later"`)[0].ID, api.Fields{"email": "now@example.com"}))
-		passTime(time.Minute)
+		servertest.PassTime(time.Minute)
 		c.wantState(id, "completed", "", "duplicate:1 excluded:1 failed:1 no_consent:1 no_email:1 opted_out:2 sent:3 suppressed:1 unknown:1")
 		c.want(c.sink.Next(c).To, "now@example.com")
 	})
@@ -174,10 +175,10 @@ func TestCampaign_SendsOnceToEachAddressThatMayGetIt(t *testing.T) {
 
 func TestCampaign_NoEditSendsEmail(t *testing.T) {
 	runSlowCampaignTest(t, func(c *campaignTest) {
-		ctx, cl := c.Context(), c.hq.api
+		ctx, cl := c.Context(), c.hq.Client
 		ana, id := c.subscriber("contact", "ana", nil), c.draft(api.Fields{})
 		c.want(crm.CodeOf(c.patch("campaign", id, api.Fields{"status": "scheduled"})), string(crm.CodeReadOnly))
-		job := importCSV(c.T, c.hq.jobs, api.ImportSpec{Entity: "campaign"}, "name,status,template\nA,sending,News\nB,completed,News\n")
+		job := servertest.ImportCSV(c.T, c.hq.Jobs(), api.ImportSpec{Entity: "campaign"}, "name,status,template\nA,sending,News\nB,completed,News\n")
 		c.want([]int{job.Counts.Created, job.Counts.Failed}, "[1 1]")
 
 		schedule := func() { c.ok(cl.Campaigns().Send(ctx, id, time.Now().Add(time.Minute), 0)) }
@@ -195,14 +196,14 @@ func TestCampaign_NoEditSendsEmail(t *testing.T) {
 			},
 		} {
 			schedule()
-			passTime(4 * time.Second)
+			servertest.PassTime(4 * time.Second)
 			c.wantState(id, "scheduled", "", "")
 			change()
-			passTime(4 * time.Second)
+			servertest.PassTime(4 * time.Second)
 			c.wantState(id, "paused", "was changed", "")
 		}
 		schedule()
-		passTime(65 * time.Second)
+		servertest.PassTime(65 * time.Second)
 		c.wantState(id, "completed", "", "sent:1")
 
 		member := c.list(c.hq, "campaign_member", "")[0].ID
@@ -226,23 +227,23 @@ func TestCampaign_WaitsForTheServerTheLimitAndPauses(t *testing.T) {
 		c.send(id)
 		c.wantState(id, "sending", "not sent", "pending:6")
 		c.useMailServer(c.sink.Addr)
-		c.hq.awaitJob(c.T, "campaign", api.QueuedWaiting)
-		passTime(18 * time.Second)
+		c.hq.AwaitQueuedJob(c.T, "campaign", api.QueuedWaiting)
+		servertest.PassTime(18 * time.Second)
 		c.wantState(id, "sending", "", "pending:4 sent:2")
 
-		c.ok(c.hq.api.JobQueue().Pause(c.Context()))
-		passTime(30 * time.Second)
-		c.ok(c.hq.api.Campaigns().Pause(c.Context(), id, 0))
-		c.ok(c.hq.api.JobQueue().Resume(c.Context()))
-		passTime(30 * time.Second)
+		c.ok(c.hq.Client.JobQueue().Pause(c.Context()))
+		servertest.PassTime(30 * time.Second)
+		c.ok(c.hq.Client.Campaigns().Pause(c.Context(), id, 0))
+		c.ok(c.hq.Client.JobQueue().Resume(c.Context()))
+		servertest.PassTime(30 * time.Second)
 		c.wantState(id, "paused", "", "pending:4 sent:2")
 
 		next := c.list(c.hq, "campaign_member", `status == "pending"`)
 		must(c, c.patch("consent", c.list(c.hq, "consent", fmt.Sprintf("contact == %q", next[0].Text("contact")))[0].ID, api.Fields{"withdrawn": time.Now()}))
-		c.ok(c.hq.api.Records().Delete(c.Context(), "contact", next[1].Text("contact"), "", 0))
+		c.ok(c.hq.Client.Records().Delete(c.Context(), "contact", next[1].Text("contact"), "", 0))
 		c.send(id)
-		c.ok(c.hq.api.Campaigns().Cancel(c.Context(), id, 0))
-		passTime(15 * time.Second)
+		c.ok(c.hq.Client.Campaigns().Cancel(c.Context(), id, 0))
+		servertest.PassTime(15 * time.Second)
 		c.wantState(id, "cancelled", "", "cancelled:1 no_consent:1 sent:3 unavailable:1")
 		c.want(c.sink.UnreadCount(), "3")
 		c.want(len(c.list(c.hq, "review", "")), "0")
@@ -265,17 +266,15 @@ func TestCampaign_ScheduledAtAnOfflineBranchStaysInItsTerritories(t *testing.T) 
 	runSlowCampaignTest(t, func(c *campaignTest) {
 		ctx := c.Context()
 		c.subscriber("lead", "ana", api.Fields{"territory": "iberia"})
-		c.ok(c.hq.api.Territories().Add(ctx, "nordics", "Nordics", 0))
+		c.ok(c.hq.Client.Territories().Add(ctx, "nordics", "Nordics", 0))
 		c.subscriber("lead", "ola", api.Fields{"territory": "nordics"})
 		as := func(role string) *client.Client {
-			user := addSiteUser(c.T, c.hq, role+"@example.com", role, "lisbon")
-			awaitBranch(c.T, c.hq, c.branch)
-			token, err := c.branch.api.Users().CreateToken(ctx, "user", user)
-			must(c, err)
-			return &client.Client{BaseURL: c.branch.api.BaseURL, Token: token.Token}
+			user, _ := c.hq.AddUser(c, role, "lisbon")
+			c.branch.Sync(c, c.hq)
+			return c.branch.ClientOf(c, user)
 		}
 		manager, admin, sales := as("manager"), as("admin"), as("sales")
-		c.hq.stop()
+		c.hq.Stop()
 		for _, cl := range []*client.Client{manager, admin} {
 			created, err := cl.Records().Create(ctx, "campaign", api.Fields{"name": "Spring", "template": "News", "audience": "lead"}, 0)
 			must(c, err)
@@ -285,10 +284,10 @@ func TestCampaign_ScheduledAtAnOfflineBranchStaysInItsTerritories(t *testing.T) 
 				c.ok(cl.Campaigns().Test(ctx, created.Item.ID, "manager@example.com", 0))
 			}
 		}
-		c.hq = startNode(c.T, c.hq.settings)
-		eventually(c.T, c.hq.app.Ready)
-		awaitBranch(c.T, c.hq, c.branch)
-		passTime(5 * time.Second)
+		c.hq = servertest.Start(c.T, c.hq.Settings)
+		servertest.Eventually(c.T, c.hq.App().Ready)
+		c.branch.Sync(c, c.hq)
+		servertest.PassTime(5 * time.Second)
 		_, subjects := c.received()
 		c.want(subjects, "[Hello ana Hello ana [Test] Bonjour ana [Test] Hello ana]")
 		c.want(len(c.list(c.branch, "campaign_member", `status == "sent"`)), "2")
@@ -298,15 +297,15 @@ func TestCampaign_ScheduledAtAnOfflineBranchStaysInItsTerritories(t *testing.T) 
 
 func TestCampaign_ReportsResponsesAndRevenue(t *testing.T) {
 	runSlowCampaignTest(t, func(c *campaignTest) {
-		ctx, cl, id := c.Context(), c.hq.api, c.draft(api.Fields{"audience": "lead"})
+		ctx, cl, id := c.Context(), c.hq.Client, c.draft(api.Fields{"audience": "lead"})
 		ana, bo := c.subscriber("lead", "ana", api.Fields{"campaign": id}), c.subscriber("lead", "bo", nil)
 		cy := c.subscriber("lead", "cy", nil)
 		c.send(id)
 		emails, _ := c.received()
 		respond := func(messageID string, bounce *mailparse.Bounce) (lead string) {
-			call := &app.Call{App: c.hq.app, Caller: app.Caller{Actor: app.ClusterActor}, Consistency: app.Local}
+			call := &app.Call{App: c.hq.App(), Caller: app.Caller{Actor: app.ClusterActor}, Consistency: app.Local}
 			must(c, queue.Edit(ctx, call, "test", func(rd *store.Reader, req *crm.Request) error {
-				links, err := campaign.Responses{App: c.hq.app}.Record(rd, req, strings.Trim(messageID, "<>"), bounce)
+				links, err := campaign.Responses{App: c.hq.App()}.Record(rd, req, strings.Trim(messageID, "<>"), bounce)
 				lead = links["lead"].String()
 				return err
 			}))
@@ -352,9 +351,9 @@ func TestCampaign_ReportsResponsesAndRevenue(t *testing.T) {
 func TestCampaign_ImportKeepsTheAttribution(t *testing.T) {
 	runSlowCampaignTest(t, func(c *campaignTest) {
 		const deals = "Id,Name,StageName,CampaignId\n006A,Deal,Closed Won,701A\n"
-		c.want(importCSV(c.T, c.hq.jobs, api.ImportSpec{Entity: "opportunity", IgnoreUnmapped: true}, deals).Counts.Created, "1")
-		importCSV(c.T, c.hq.jobs, api.ImportSpec{Entity: "campaign"}, "Id,Name,Status\n701A,Fair,Completed\n")
-		importCSV(c.T, c.hq.jobs, api.ImportSpec{Entity: "opportunity", Map: []string{"CampaignId=campaign"}}, deals)
+		c.want(servertest.ImportCSV(c.T, c.hq.Jobs(), api.ImportSpec{Entity: "opportunity", IgnoreUnmapped: true}, deals).Counts.Created, "1")
+		servertest.ImportCSV(c.T, c.hq.Jobs(), api.ImportSpec{Entity: "campaign"}, "Id,Name,Status\n701A,Fair,Completed\n")
+		servertest.ImportCSV(c.T, c.hq.Jobs(), api.ImportSpec{Entity: "opportunity", Map: []string{"CampaignId=campaign"}}, deals)
 		c.want(c.wantState(c.list(c.hq, "campaign", "")[0].ID, "completed", "", "").Won, "1")
 	})
 }

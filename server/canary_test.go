@@ -1,4 +1,4 @@
-package server
+package server_test
 
 import (
 	"bytes"
@@ -20,6 +20,7 @@ import (
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/internal/auth"
 	"github.com/tradepost-crm/tradepost/server/config"
+	"github.com/tradepost-crm/tradepost/server/servertest"
 )
 
 // newRejectingProvider starts an OpenID provider that rejects every sign-in.
@@ -41,17 +42,17 @@ func newRejectingProvider(t *testing.T) (issuer string) {
 // TestCanaries checks that credentials and the plaintext of encrypted fields never appear in logs,
 // metrics, status responses, error responses or files that are not meant to hold them.
 func TestCanaries(t *testing.T) {
-	logs := captureLog(t)
-	master, branch := newPair(t)
+	withLog, logs := captureLog(t)
+	master, branch := newPair(t, withLog)
 	ctx := t.Context()
 	const password, mistyped, nationalID, oauthSecret = "gravel umbrella sonata", "gravel umbrela sonata", "X7Q-55019-CANARY", "client-secret-of-the-canary"
-	branch.stop()
+	branch.Stop()
 	secret := filepath.Join(t.TempDir(), "client.secret")
 	must(t, os.WriteFile(secret, []byte(oauthSecret+"\n"), 0o600))
-	branchSettings := branch.settings
+	branchSettings := branch.Settings
 	branchSettings.EgressAllow = []string{"127.0.0.1"}
 	branchSettings.SignIn.OpenID = []config.OpenID{{Name: "there", Issuer: newRejectingProvider(t), ClientID: "tradepost", SecretFile: secret}}
-	branch = startNode(t, branchSettings)
+	branch = servertest.Start(t, branchSettings, withLog)
 
 	var responses bytes.Buffer // responses that must not contain a secret
 	jar, err := cookiejar.New(nil)
@@ -59,7 +60,7 @@ func TestCanaries(t *testing.T) {
 	browser := http.Client{Jar: jar, CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }}
 	request := func(status int, method, path, body, token string) *http.Response {
 		t.Helper()
-		r, err := http.NewRequestWithContext(ctx, method, branch.api.BaseURL+path, strings.NewReader(body))
+		r, err := http.NewRequestWithContext(ctx, method, branch.Client.BaseURL+path, strings.NewReader(body))
 		must(t, err)
 		if body != "" {
 			r.Header.Set("Content-Type", "application/json")
@@ -82,34 +83,34 @@ func TestCanaries(t *testing.T) {
 		return resp
 	}
 
-	user, err := master.api.Records().Create(ctx, "user", api.Fields{
+	user, err := master.Client.Records().Create(ctx, "user", api.Fields{
 		"name": "Ana", "email": "ana@example.com", "roles": []string{"sales"}, "site": "lisbon",
 	}, 0)
 	must(t, err)
-	eventually(t, func() error {
-		_, _, err := branch.api.Records().Get(ctx, "user", user.Item.ID, client.ReadOptions{})
+	servertest.Eventually(t, func() error {
+		_, _, err := branch.Client.Records().Get(ctx, "user", user.Item.ID, client.ReadOptions{})
 		return err
 	})
-	must(t, branch.api.Users().SetPassword(ctx, user.Item.ID, password))
-	invitee, err := branch.api.Records().Create(ctx, "user", api.Fields{"name": "Rui", "email": "rui@example.com", "site": "lisbon"}, 0)
+	must(t, branch.Client.Users().SetPassword(ctx, user.Item.ID, password))
+	invitee, err := branch.Client.Records().Create(ctx, "user", api.Fields{"name": "Rui", "email": "rui@example.com", "site": "lisbon"}, 0)
 	must(t, err)
-	invitation, err := branch.api.Users().Invite(ctx, invitee.Item.ID, false, false)
+	invitation, err := branch.Client.Users().Invite(ctx, invitee.Item.ID, false, false)
 	must(t, err)
 	_, invitationToken, _ := strings.Cut(invitation.Path, "=")
-	userToken, err := branch.api.Users().CreateToken(ctx, "user", user.Item.ID)
+	userToken, err := branch.Client.Users().CreateToken(ctx, "user", user.Item.ID)
 	must(t, err)
 	porto := api.NewSite{
 		Name:         "porto",
 		Territories:  []string{"iberia"},
 		SiteSettings: api.SiteSettings{HomeTerritory: new("iberia")},
 	}
-	_, err = master.api.Sites().Add(ctx, porto, 0)
+	_, err = master.Client.Sites().Add(ctx, porto, 0)
 	must(t, err)
-	joinToken, err := master.api.JoinTokens().Create(ctx, "porto", "replica", time.Hour)
+	joinToken, err := master.Client.JoinTokens().Create(ctx, "porto", "replica", time.Hour)
 	must(t, err)
 	join, err := auth.ParseJoinString(joinToken.Token)
 	must(t, err)
-	bearer, err := auth.NewBearer(master.env.WithDefaults().Rand)
+	bearer, err := auth.NewBearer(master.Env.WithDefaults().Rand)
 	must(t, err)
 	hash, now := auth.HashBearer(bearer), time.Now().UTC()
 	serviceAccount := api.Fields{
@@ -119,14 +120,14 @@ func TestCanaries(t *testing.T) {
 		"started":    now,
 		"until":      now.AddDate(0, 0, 90),
 	}
-	_, err = master.api.Records().Create(ctx, "service_account", serviceAccount, 0)
+	_, err = master.Client.Records().Create(ctx, "service_account", serviceAccount, 0)
 	must(t, err)
-	eventually(t, func() error {
-		_, _, err := (&client.Client{BaseURL: branch.api.BaseURL, Token: bearer}).Records().Page(ctx, "account", client.Query{})
+	servertest.Eventually(t, func() error {
+		_, _, err := (&client.Client{BaseURL: branch.Client.BaseURL, Token: bearer}).Records().Page(ctx, "account", client.Query{})
 		return err
 	})
-	eventually(t, func() error {
-		_, err := branch.api.Records().Create(ctx, "contact", api.Fields{"last_name": "Silva", "national_id": nationalID}, 0)
+	servertest.Eventually(t, func() error {
+		_, err := branch.Client.Records().Create(ctx, "contact", api.Fields{"last_name": "Silva", "national_id": nationalID}, 0)
 		return err
 	})
 
@@ -135,7 +136,7 @@ func TestCanaries(t *testing.T) {
 	must(t, json.NewDecoder(request(200, "POST", "/api/v1/credentials/begin", `{"kind":"totp"}`, "").Body).Decode(&totp))
 	request(400, "POST", "/api/v1/credentials", `{"kind":"totp","code":"000000"}`, "")
 	request(201, "POST", "/api/v1/credentials", `{"kind":"totp","code":"`+auth.TOTP(totp.Secret).Code(time.Now())+`"}`, "")
-	baseURL, err := url.Parse(branch.api.BaseURL)
+	baseURL, err := url.Parse(branch.Client.BaseURL)
 	must(t, err)
 	session := jar.Cookies(baseURL)[0].Value
 
@@ -146,9 +147,9 @@ func TestCanaries(t *testing.T) {
 	request(400, "POST", "/api/v1/session", `{"email":"ana@example.com","password":["`+password+`"]}`, "")
 	request(400, "POST", "/api/v1/session", `{"email":"ana@example.com","password":"`+password+`"`, "")
 	request(400, "POST", "/api/v1/session", `{"invitation":["`+invitationToken+`"]}`, "")
-	request(400, "POST", "/api/v1/contact", `{"national_id":["`+nationalID+`"],"last_name":"Silva"}`, branch.api.Token)
-	request(422, "POST", "/api/v1/contact", `{"national_id":"`+nationalID+`"}`, branch.api.Token)
-	for _, token := range []string{userToken.Token, bearer, branch.api.Token, session} {
+	request(400, "POST", "/api/v1/contact", `{"national_id":["`+nationalID+`"],"last_name":"Silva"}`, branch.Client.Token)
+	request(422, "POST", "/api/v1/contact", `{"national_id":"`+nationalID+`"}`, branch.Client.Token)
+	for _, token := range []string{userToken.Token, bearer, branch.Client.Token, session} {
 		request(401, "GET", "/api/v1/account", "", token+"x")
 		request(401, "GET", "/api/v1/account", "", "Bearer "+token)
 	}
@@ -156,26 +157,26 @@ func TestCanaries(t *testing.T) {
 	must(t, err)
 	request(303, "GET", "/signin/openid/there/callback?code=1&state="+authURL.Query().Get("state"), "", "")
 
-	request(200, "GET", "/metrics", "", branch.api.Token)
-	request(200, "GET", "/api/v1/status", "", branch.api.Token)
+	request(200, "GET", "/metrics", "", branch.Client.Token)
+	request(200, "GET", "/api/v1/status", "", branch.Client.Token)
 	must(t, os.WriteFile(filepath.Join(logs, "responses"), responses.Bytes(), 0o600))
-	eventually(t, func() error { // wait until the masters have every edit
+	servertest.Eventually(t, func() error { // wait until the masters have every edit
 		var s api.Status
-		if err := branch.api.Diagnostics().Status(ctx, &s); err != nil || s.Outbox.Entries > 0 {
+		if err := branch.Client.Diagnostics().Status(ctx, &s); err != nil || s.Outbox.Entries > 0 {
 			return fmt.Errorf("%d edits pending, %v", s.Outbox.Entries, err)
 		}
 		return nil
 	})
-	branch.stop()
-	master.stop()
+	branch.Stop()
+	master.Stop()
 
-	for _, dir := range []string{logs, master.settings.Dir, branch.settings.Dir} {
-		wantNoLeaks(t, dir, password, mistyped, nationalID, oauthSecret, invitationToken, userToken.Token,
+	for _, dir := range []string{logs, master.Settings.Dir, branch.Settings.Dir} {
+		servertest.WantNoLeaks(t, dir, password, mistyped, nationalID, oauthSecret, invitationToken, userToken.Token,
 			bearer, session, joinToken.Token, hex.EncodeToString(join.Token.Secret[:]))
 	}
-	wantNoLeaks(t, logs, totp.Secret, branch.api.Token)
-	for _, dir := range []string{master.settings.Dir, branch.settings.Dir} {
+	servertest.WantNoLeaks(t, logs, totp.Secret, branch.Client.Token)
+	for _, dir := range []string{master.Settings.Dir, branch.Settings.Dir} {
 		// The TOTP secret is stored in the databases; see docs/administration/authentication.md.
-		wantNoLeaks(t, filepath.Join(dir, "audit"), totp.Secret, branch.api.Token)
+		servertest.WantNoLeaks(t, filepath.Join(dir, "audit"), totp.Secret, branch.Client.Token)
 	}
 }

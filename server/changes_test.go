@@ -1,4 +1,4 @@
-package server
+package server_test
 
 import (
 	"bufio"
@@ -9,6 +9,7 @@ import (
 
 	"github.com/tradepost-crm/tradepost/client"
 	"github.com/tradepost-crm/tradepost/client/api"
+	"github.com/tradepost-crm/tradepost/server/servertest"
 )
 
 // A changeReader reads the stream of changes to accounts and contacts, and resumes it as a browser would.
@@ -58,24 +59,24 @@ func (c *changeReader) next() (name string) {
 }
 
 func TestChanges_ResumeAtAMaster(t *testing.T) {
-	inVirtualTime(t, func(t *testing.T) {
+	servertest.InVirtualTime(t, func(t *testing.T) {
 		master, branch := newPair(t)
-		_, err := master.api.Territories().Add(t.Context(), "nordics", "Nordics", 0)
+		_, err := master.Client.Territories().Add(t.Context(), "nordics", "Nordics", 0)
 		must(t, err)
-		user, cl := master.userWithRole(t, "service")
+		user, cl := master.AddUser(t, "service", "lisbon")
 		create := func(name, territory string) string {
-			return master.mustCreate(t, "account", api.Fields{"name": name, "territory": territory})
+			return master.Create(t, "account", api.Fields{"name": name, "territory": territory})
 		}
-		stream, atBranch := &changeReader{t: t, client: cl}, &changeReader{t: t, client: branch.api}
+		stream, atBranch := &changeReader{t: t, client: cl}, &changeReader{t: t, client: branch.Client}
 		moved, deleted := create("Borealis", "iberia"), create("Contoso", "iberia")
 		stream.connect("ready")
 		atBranch.connect("ready")
 
 		create("Hidden", "nordics")
-		master.mustCreate(t, "lead", api.Fields{"last_name": "Costa", "territory": "iberia"})
-		master.mustPatch(t, "account", moved, api.Fields{"territory": "nordics"})
-		master.mustPatch(t, "account", moved, api.Fields{"name": "Boreal"})
-		must(t, master.api.Do(t.Context(), "DELETE", "/api/v1/account/"+deleted, nil, nil))
+		master.Create(t, "lead", api.Fields{"last_name": "Costa", "territory": "iberia"})
+		master.Patch(t, "account", moved, api.Fields{"territory": "nordics"})
+		master.Patch(t, "account", moved, api.Fields{"name": "Boreal"})
+		must(t, master.Client.Do(t.Context(), "DELETE", "/api/v1/account/"+deleted, nil, nil))
 		added := create("Dynamo", "iberia")
 		stream.connect("left "+moved, "deleted "+deleted, "change "+added, "ready")
 
@@ -85,10 +86,10 @@ func TestChanges_ResumeAtAMaster(t *testing.T) {
 		stream.next()
 		stream.connect("change "+last, "ready") // the last revision may have been received only in part
 
-		master.mustPatch(t, "user", user, api.Fields{"roles": []string{"sales"}})
+		master.Patch(t, "user", user, api.Fields{"roles": []string{"sales"}})
 		stream.connect("reload")
 		for _, id := range []string{atBranch.lastID, "1.1.1.1", "nonsense"} {
-			(&changeReader{t: t, client: master.api, lastID: id}).connect("reload")
+			(&changeReader{t: t, client: master.Client, lastID: id}).connect("reload")
 		}
 	})
 }

@@ -1,4 +1,4 @@
-package server
+package server_test
 
 import (
 	"errors"
@@ -6,38 +6,39 @@ import (
 	"testing"
 
 	"github.com/tradepost-crm/tradepost/client/api"
+	"github.com/tradepost-crm/tradepost/server/servertest"
 )
 
 func TestReportColumns_AreLoadedAtStart(t *testing.T) {
-	inVirtualTime(t, func(t *testing.T) {
+	servertest.InVirtualTime(t, func(t *testing.T) {
 		master, replica := newPair(t)
-		eventually(t, func() error {
-			_, err := replica.api.Records().Create(t.Context(), "account", api.Fields{"name": "Acme"}, 0)
+		servertest.Eventually(t, func() error {
+			_, err := replica.Client.Records().Create(t.Context(), "account", api.Fields{"name": "Acme"}, 0)
 			return err
 		})
-		for _, n := range []*testNode{replica, master} {
+		for _, n := range []*servertest.Node{replica, master} {
 			report := func() error {
-				result, _, err := n.api.Reports().Run(t.Context(), api.ReportQuery{Entity: "account", Group: "name", Measure: "count"})
+				result, _, err := n.Client.Reports().Run(t.Context(), api.ReportQuery{Entity: "account", Group: "name", Measure: "count"})
 				if err == nil && len(result.Rows) != 1 {
 					err = errors.New("the report lacks the account")
 				}
 				return err
 			}
-			eventually(t, report)
-			eventually(t, func() error { _, err := os.Stat(n.settings.Path("columns.json")); return err })
-			n.stop()
+			servertest.Eventually(t, report)
+			servertest.Eventually(t, func() error { _, err := os.Stat(n.Settings.Path("columns.json")); return err })
+			n.Stop()
 
-			n = startNode(t, n.settings)
-			eventually(t, func() error {
-				if n.reports.CacheStats().Bytes == 0 {
+			n = servertest.Start(t, n.Settings)
+			servertest.Eventually(t, func() error {
+				if n.Reports().CacheStats().Bytes == 0 {
 					return errors.New("no columns are loaded")
 				}
 				return nil
 			})
-			scans := n.reports.CacheStats().Scans
-			eventually(t, report)
-			if got := n.reports.CacheStats().Scans - scans; got != 0 {
-				t.Errorf("%s: the first report scanned %d entities, want 0", n.id.Role, got)
+			scans := n.Reports().CacheStats().Scans
+			servertest.Eventually(t, report)
+			if got := n.Reports().CacheStats().Scans - scans; got != 0 {
+				t.Errorf("%s: the first report scanned %d entities, want 0", n.Identity().Role, got)
 			}
 		}
 	})

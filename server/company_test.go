@@ -1,4 +1,4 @@
-package server
+package server_test
 
 import (
 	"errors"
@@ -15,27 +15,20 @@ import (
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/internal/mail"
+	"github.com/tradepost-crm/tradepost/server"
 	"github.com/tradepost-crm/tradepost/server/config"
+	"github.com/tradepost-crm/tradepost/server/servertest"
 	"github.com/tradepost-crm/tradepost/store"
 	"github.com/tradepost-crm/tradepost/test/smtpsink"
 )
 
-func (n *testNode) setMailServer(t *testing.T, addr, from string) {
-	t.Helper()
-	server := api.MailServer{Server: addr, From: from, Branches: true}
-	_, err := n.api.Company().SetMailServer(t.Context(), api.MailServerInput{MailServer: server, WebAddress: "https://crm.example.com"})
-	must(t, err)
-}
-
 func TestCompany_ChangeIsAtomic(t *testing.T) {
-	inVirtualTime(t, func(t *testing.T) {
-		s, _ := newStoppedMaster(t)
-		m, ctx := startNode(t, s), t.Context()
-		eventually(t, m.app.Ready)
+	servertest.InVirtualTime(t, func(t *testing.T) {
+		m, ctx := servertest.NewMaster(t), t.Context()
 		state := func() string {
-			brand, brandErr := company.ReadBrand(ctx, m.app)
-			sites, _, siteErr := m.api.Records().Page(ctx, "site", client.Query{Filter: `name == "hq"`})
-			schema, err := m.api.Schema().Get(ctx)
+			brand, brandErr := company.ReadBrand(ctx, m.App())
+			sites, _, siteErr := m.Client.Records().Page(ctx, "site", client.Query{Filter: `name == "hq"`})
+			schema, err := m.Client.Schema().Get(ctx)
 			must(t, errors.Join(brandErr, siteErr, err))
 			return fmt.Sprint(brand.Name, " ", sites.Items[0].Text("time_zone"), " ", schema.Entity("exchange_rate").Field("base").Default)
 		}
@@ -51,12 +44,12 @@ func TestCompany_ChangeIsAtomic(t *testing.T) {
 		} {
 			in := valid
 			change(&in)
-			if _, err := m.api.Company().Change(ctx, in); err == nil || state() != before {
+			if _, err := m.Client.Company().Change(ctx, in); err == nil || state() != before {
 				t.Fatalf("%s: got %q and error %v, want an error and no change", name, state(), err)
 			}
 		}
 		for _, valid.Letterhead["name"] = range []string{"Harbor", "Renamed"} {
-			_, err := m.api.Company().Change(ctx, valid)
+			_, err := m.Client.Company().Change(ctx, valid)
 			if want := fmt.Sprint(valid.Letterhead["name"], " Europe/London GBP"); err != nil || state() != want {
 				t.Errorf("got %q, %v, want %q", state(), err, want)
 			}
@@ -66,16 +59,16 @@ func TestCompany_ChangeIsAtomic(t *testing.T) {
 
 func TestMailServer(t *testing.T) {
 	sink := smtpsink.New(t, nil, false, func(user, password string) bool { return user == "crm" && password == "s3cret" })
-	inVirtualTime(t, func(t *testing.T) {
+	servertest.InVirtualTime(t, func(t *testing.T) {
 		hq, branch := newPair(t)
-		eventually(t, branch.keys.CheckCanEncrypt)
+		servertest.Eventually(t, branch.Keys().CheckCanEncrypt)
 		ctx := t.Context()
-		hq.mustCreate(t, "letterhead", api.Fields{"name": "Harbor Tools"})
+		hq.Create(t, "letterhead", api.Fields{"name": "Harbor Tools"})
 		in := api.MailServerInput{WebAddress: "https://crm.example.com/", TestTo: "ana@example.com"}
 		in.Server, in.From, in.User, in.Password = sink.Addr, "sales@example.com", "crm", "s3cret"
 		save := func() {
 			t.Helper()
-			_, err := hq.api.Company().SetMailServer(ctx, in)
+			_, err := hq.Client.Company().SetMailServer(ctx, in)
 			must(t, err)
 			awaitBranch(t, hq, branch)
 		}
@@ -100,12 +93,12 @@ func TestMailServer(t *testing.T) {
 		} {
 			bad := in
 			change(&bad)
-			if _, err := hq.api.Company().SetMailServer(ctx, bad); !strings.Contains(fmt.Sprint(err), want) {
+			if _, err := hq.Client.Company().SetMailServer(ctx, bad); !strings.Contains(fmt.Sprint(err), want) {
 				t.Errorf("got %v, want %q", err, want)
 			}
 		}
-		send := func(n *testNode) error {
-			return company.SendLink(ctx, n.app, mail.SignIn, app.Recipient{Email: "rui@example.com"}, "/portal")
+		send := func(n *servertest.Node) error {
+			return company.SendLink(ctx, n.App(), mail.SignIn, app.Recipient{Email: "rui@example.com"}, "/portal")
 		}
 		must(t, send(hq))
 		wantEmail("https://crm.example.com/portal")
@@ -116,21 +109,21 @@ func TestMailServer(t *testing.T) {
 			if err := send(branch); (err == nil) != in.Branches {
 				t.Fatalf("branches=%v: got %v", in.Branches, err)
 			} else if err == nil {
-				wantEmail(branch.api.BaseURL + "/portal")
+				wantEmail(branch.Client.BaseURL + "/portal")
 			}
 			if got := storedMailPasswords(t, branch); (got != "") != in.Branches || strings.Contains(got+storedMailPasswords(t, hq), "s3cret") {
 				t.Errorf("branches=%v: the branch has %q", in.Branches, got)
 			}
 		}
-		_, err := hq.api.Company().RemoveMailServer(ctx)
+		_, err := hq.Client.Company().RemoveMailServer(ctx)
 		if must(t, err); crm.CodeOf(send(hq)) != mail.CodeUnavailable || storedMailPasswords(t, hq) != "" {
 			t.Error("the mail server or its password was not removed")
 		}
 	})
 }
 
-func storedMailPasswords(t *testing.T, n *testNode) (raw string) {
-	_, err := n.backend().Read(t.Context(), app.Local, func(rd *store.Reader) error {
+func storedMailPasswords(t *testing.T, n *servertest.Node) (raw string) {
+	_, err := n.Backend().Read(t.Context(), app.Local, func(rd *store.Reader) error {
 		for _, e := range []crm.EntityID{crm.EntityMailServer, crm.EntityMailSecrets} {
 			for rec, err := range rd.Scan(rd.Schema().EntityByID(e)) {
 				if err != nil {
@@ -147,13 +140,13 @@ func storedMailPasswords(t *testing.T, n *testNode) (raw string) {
 
 func TestMailServer_SendsNoLinkToAnUnknownAddress(t *testing.T) {
 	sink := smtpsink.New(t, nil, false, nil)
-	inVirtualTime(t, func(t *testing.T) {
+	servertest.InVirtualTime(t, func(t *testing.T) {
 		hq, branch := newPair(t)
-		hq.setMailServer(t, sink.Addr, "crm@example.com")
+		hq.SetMailServer(t, sink.Addr, "crm@example.com")
 		awaitBranch(t, hq, branch)
 		for listen, proxy := range map[string]bool{"0.0.0.0:8400": false, "[::]:8400": false, ":8400": false, "10.0.0.1:8400": true} {
-			n := &Node{settings: config.Settings{Listen: config.Addresses{HTTP: listen}, BehindProxy: proxy}}
-			a := app.New(app.Config{Node: branch.backend(), Self: branch.id.Node, Mail: n.mailConfig()})
+			s := config.Settings{Listen: config.Addresses{HTTP: listen}, BehindProxy: proxy}
+			a := app.New(app.Config{Node: branch.Backend(), Self: branch.Identity().Node, Mail: server.MailConfig(s)})
 			to := app.Recipient{Email: "rui@example.com"}
 			if err := company.SendLink(t.Context(), a, mail.SignIn, to, "/portal"); !strings.Contains(fmt.Sprint(err), "--web-address") {
 				t.Fatalf("%s: got %v, want advice", listen, err)
@@ -176,18 +169,20 @@ func TestMailServer_KeepsARotatedRefreshToken(t *testing.T) {
 		}
 	}))
 	defer provider.Close()
-	inVirtualTime(t, func(t *testing.T) {
-		s, _ := newStoppedMaster(t)
+	servertest.InVirtualTime(t, func(t *testing.T) {
+		first := servertest.NewMaster(t)
+		first.Stop()
+		s := first.Settings
 		s.EgressAllow = []string{"127.0.0.1"}
-		m := startNode(t, s)
-		eventually(t, m.app.Ready)
-		eventually(t, m.keys.CheckCanEncrypt)
+		m := servertest.Start(t, s)
+		servertest.Eventually(t, m.App().Ready)
+		servertest.Eventually(t, m.Keys().CheckCanEncrypt)
 		in := api.MailServerInput{MailSecrets: api.MailSecrets{Password: "secret", RefreshToken: "0"}, TestTo: "ana@example.com"}
 		in.MailServer = api.MailServer{Server: sink.Addr, From: "crm@example.com", User: "crm", TokenURL: provider.URL, ClientID: "id"}
-		_, err := m.api.Company().SetMailServer(t.Context(), in)
+		_, err := m.Client.Company().SetMailServer(t.Context(), in)
 		must(t, err)
 		for range 2 {
-			must(t, company.SendLink(t.Context(), m.app, mail.Invitation, app.Recipient{Email: "rui@example.com"}, "/"))
+			must(t, company.SendLink(t.Context(), m.App(), mail.Invitation, app.Recipient{Email: "rui@example.com"}, "/"))
 		}
 	})
 }

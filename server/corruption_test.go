@@ -1,4 +1,4 @@
-package server
+package server_test
 
 import (
 	"bytes"
@@ -16,6 +16,8 @@ import (
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/catalog"
+	"github.com/tradepost-crm/tradepost/server"
+	"github.com/tradepost-crm/tradepost/server/servertest"
 	"github.com/tradepost-crm/tradepost/store"
 )
 
@@ -47,19 +49,19 @@ func scrubAll(t *testing.T, step func(context.Context, []byte, int) ([]byte, int
 
 // A running replica repairs a corrupt record over its sync connection. A master with a corrupt record
 // stops and refuses to start on the same files.
-func TestPair_Corruption(t *testing.T) { inVirtualTime(t, testPairCorruption) }
+func TestPair_Corruption(t *testing.T) { servertest.InVirtualTime(t, testPairCorruption) }
 
 func testPairCorruption(t *testing.T) {
 	master, replica := newPair(t)
-	replica.stop()
-	corruptAccount(t, filepath.Join(replica.settings.Dir, "base.db"))
-	replica = startNode(t, replica.settings)
+	replica.Stop()
+	corruptAccount(t, filepath.Join(replica.Settings.Dir, "base.db"))
+	replica = servertest.Start(t, replica.Settings)
 	if n := scrubAll(t, replica.Replica().ScrubBase); n == 0 {
 		t.Fatal("the scrub found nothing")
 	}
-	eventually(t, func() error {
+	servertest.Eventually(t, func() error {
 		var s api.Status
-		if err := replica.api.Diagnostics().Status(t.Context(), &s); err != nil || s.Repaired == 0 || s.RepairedRecords != 1 || len(s.Diverged) > 0 {
+		if err := replica.Client.Diagnostics().Status(t.Context(), &s); err != nil || s.Repaired == 0 || s.RepairedRecords != 1 || len(s.Diverged) > 0 {
 			return errors.Join(err, fmt.Errorf("not repaired: %d repairs of %d records, diverged %v", s.Repaired, s.RepairedRecords, s.Diverged))
 		}
 		return nil
@@ -67,20 +69,20 @@ func testPairCorruption(t *testing.T) {
 	if n := scrubAll(t, replica.Replica().ScrubBase) + scrubAll(t, replica.Replica().ScrubJournal); n > 0 {
 		t.Errorf("got %d findings after the repair, want 0", n)
 	}
-	if findings, err := replica.api.Diagnostics().Check(t.Context()); err != nil || len(findings) > 0 {
+	if findings, err := replica.Client.Diagnostics().Check(t.Context()); err != nil || len(findings) > 0 {
 		t.Errorf("Check after the repair: got %v, %v, want no findings", findings, err)
 	}
 	if n := scrubAll(t, master.Master().Scrub); n > 0 {
 		t.Errorf("got %d findings on a healthy master, want 0", n)
 	}
-	replica.stop()
-	master.stop()
+	replica.Stop()
+	master.Stop()
 
-	corruptAccount(t, filepath.Join(master.settings.Dir, "master.db"))
+	corruptAccount(t, filepath.Join(master.Settings.Dir, "master.db"))
 	fatal := make(chan error, 1)
-	env := testEnv
+	env := servertest.Env()
 	env.Fatal = func(err error) { fatal <- err }
-	n, err := Open(master.settings, env)
+	n, err := server.Open(master.Settings, env)
 	must(t, err)
 	if n := scrubAll(t, n.Master().Scrub); n == 0 {
 		t.Fatal("the scrub of the master found nothing")
@@ -89,7 +91,7 @@ func testPairCorruption(t *testing.T) {
 		t.Errorf("the master stopped with %v, want corrupt", err)
 	}
 	must(t, n.Close())
-	n, err = Open(master.settings, env)
+	n, err = server.Open(master.Settings, env)
 	if err == nil {
 		must(t, n.Close())
 	}
@@ -100,19 +102,19 @@ func testPairCorruption(t *testing.T) {
 
 // A killed replica leaves its latest edits in the journal's write-ahead log.
 func TestCheckDir_AfterACrash(t *testing.T) {
-	inVirtualTime(t, func(t *testing.T) {
+	servertest.InVirtualTime(t, func(t *testing.T) {
 		_, replica := newPair(t)
-		replica.stop()
-		j, err := store.OpenJournal(filepath.Join(replica.settings.Dir, "journal.db"), store.Options{})
+		replica.Stop()
+		j, err := store.OpenJournal(filepath.Join(replica.Settings.Dir, "journal.db"), store.Options{})
 		must(t, err)
 		must(t, j.Update(func(tx *store.JournalTx) error { return tx.SetMeta("test", []byte("only in the log")) }))
-		dir := cloneDir(t, replica.settings.Dir)
+		dir := cloneDir(t, replica.Settings.Dir)
 		must(t, j.Close())
-		if findings, err := CheckDir(t.Context(), dir, t.TempDir()); err != nil || len(findings) > 0 {
+		if findings, err := server.CheckDir(t.Context(), dir, t.TempDir()); err != nil || len(findings) > 0 {
 			t.Errorf("CheckDir = %v, %v, want no findings", findings, err)
 		}
 		must(t, os.Remove(filepath.Join(dir, "journal.db.wal1")))
-		_, err = CheckDir(t.Context(), dir, t.TempDir())
+		_, err = server.CheckDir(t.Context(), dir, t.TempDir())
 		if e, ok := errors.AsType[*crm.Error](err); !ok || e.Code != crm.CodeCorrupt || !strings.HasPrefix(e.Message, "journal.db.wal1 is missing") {
 			t.Errorf("without a segment of the log: got %v, want a message that names it", err)
 		}
@@ -120,14 +122,16 @@ func TestCheckDir_AfterACrash(t *testing.T) {
 }
 
 // Findings identify the affected digest bucket.
-func TestCheckDir_NamesTheBucket(t *testing.T) { inVirtualTime(t, testCheckDirNamesTheBucket) }
+func TestCheckDir_NamesTheBucket(t *testing.T) {
+	servertest.InVirtualTime(t, testCheckDirNamesTheBucket)
+}
 
 func testCheckDirNamesTheBucket(t *testing.T) {
 	_, replica := newPair(t)
-	replica.stop()
-	dir := cloneDir(t, replica.settings.Dir)
+	replica.Stop()
+	dir := cloneDir(t, replica.Settings.Dir)
 	corruptAccount(t, filepath.Join(dir, "base.db"))
-	findings, err := CheckDir(t.Context(), dir, t.TempDir())
+	findings, err := server.CheckDir(t.Context(), dir, t.TempDir())
 	must(t, err)
 	kinds := map[string]bool{}
 	for _, f := range findings {

@@ -1,4 +1,4 @@
-package server
+package server_test
 
 import (
 	"encoding/json"
@@ -8,35 +8,34 @@ import (
 
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm/schemadiff"
+	"github.com/tradepost-crm/tradepost/server/servertest"
 )
 
 func TestCompany_CurrencyChangeNeedsConfirmation(t *testing.T) {
-	inVirtualTime(t, func(t *testing.T) {
-		s, _ := newStoppedMaster(t)
-		m, ctx := startNode(t, s), t.Context()
-		eventually(t, m.app.Ready)
+	servertest.InVirtualTime(t, func(t *testing.T) {
+		m, ctx := servertest.NewMaster(t), t.Context()
 		change := func(currency string, confirm bool, want string) {
 			t.Helper()
 			in := api.CompanyChange{Letterhead: api.Fields{"name": "Harbor"}, Currency: currency, ConfirmCurrency: confirm}
-			if _, err := m.api.Company().Change(ctx, in); !strings.Contains(fmt.Sprint(err), want) {
+			if _, err := m.Client.Company().Change(ctx, in); !strings.Contains(fmt.Sprint(err), want) {
 				t.Errorf("change to %s: got %v, want %s", currency, err, want)
 			}
 		}
 		change("USD", false, "<nil>")
 		change("GBP", false, "<nil>")
-		account := m.mustCreate(t, "account", api.Fields{"name": "Acme"})
-		m.mustCreate(t, "invoice", api.Fields{"account": account, "invoice_date": "2000-01-01", "total": "5"})
+		account := m.Create(t, "account", api.Fields{"name": "Acme"})
+		m.Create(t, "invoice", api.Fields{"account": account, "invoice_date": "2000-01-01", "total": "5"})
 		change("EUR", false, "exchange rates from GBP to EUR")
 
 		for name, condition := range map[string]string{"Plain": "amount * 2 < 900", "Explicit": `amount < "900 GBP"`, "Zero": "amount > 0"} {
-			m.mustCreate(t, "rule", api.Fields{"name": name, "entity": "opportunity", "kind": "validation", "expression": condition, "message": "no"})
+			m.Create(t, "rule", api.Fields{"name": name, "entity": "opportunity", "kind": "validation", "expression": condition, "message": "no"})
 		}
-		m.mustCreate(t, "saved_view", api.Fields{"name": "Large", "entity": "opportunity", "filter": "amount > 900"})
+		m.Create(t, "saved_view", api.Fields{"name": "Large", "entity": "opportunity", "filter": "amount > 900"})
 		change("EUR", false, "check Plain, Large, then")
 
 		var spec schemadiff.Spec
 		must(t, json.Unmarshal([]byte(`{"entities": [{"name": "exchange_rate", "fields": [{"name": "base", "default": "EUR"}]}]}`), &spec))
-		if _, err := m.api.Schema().Apply(ctx, spec, false); !strings.Contains(fmt.Sprint(err), "from GBP to EUR") {
+		if _, err := m.Client.Schema().Apply(ctx, spec, false); !strings.Contains(fmt.Sprint(err), "from GBP to EUR") {
 			t.Errorf("schema change: got %v, want a refusal", err)
 		}
 		change("EUR", true, "<nil>")
@@ -45,22 +44,20 @@ func TestCompany_CurrencyChangeNeedsConfirmation(t *testing.T) {
 }
 
 func TestWorkflow_ConditionComparesValues(t *testing.T) {
-	inVirtualTime(t, func(t *testing.T) {
-		s, _ := newStoppedMaster(t)
-		m := startNode(t, s)
-		eventually(t, m.app.Ready)
-		_, err := m.api.Company().Change(t.Context(), api.CompanyChange{Letterhead: api.Fields{"name": "Harbor"}, Currency: "EUR"})
+	servertest.InVirtualTime(t, func(t *testing.T) {
+		m := servertest.NewMaster(t)
+		_, err := m.Client.Company().Change(t.Context(), api.CompanyChange{Letterhead: api.Fields{"name": "Harbor"}, Currency: "EUR"})
 		must(t, err)
 		for currency, rate := range map[string]string{"JPY": "160", "KWD": "0.3"} {
-			m.mustCreate(t, "exchange_rate", api.Fields{"currency": currency, "valid_from": "1999-01-01", "rate": rate})
+			m.Create(t, "exchange_rate", api.Fields{"currency": currency, "valid_from": "1999-01-01", "rate": rate})
 		}
-		m.applyWorkflow(t, `{name: large, entity: opportunity, trigger: {type: matches, condition: amount > 900}, steps: [{type: wait, duration: 1d}]}`)
+		m.ApplyWorkflow(t, `{name: large, entity: opportunity, trigger: {type: matches, condition: amount > 900}, steps: [{type: wait, duration: 1d}]}`)
 		deal := func(amount string) string {
-			return m.mustCreate(t, "opportunity", api.Fields{"name": amount, "amount": amount})
+			return m.Create(t, "opportunity", api.Fields{"name": amount, "amount": amount})
 		}
 		small, large, unrated := deal("16000 JPY"), deal("300 KWD"), deal("5 AUD")
-		awaitRuns(t, m.api, "opportunity", large, "large waiting wait")
-		awaitRuns(t, m.api, "opportunity", small)
-		wantRunError(t, awaitRuns(t, m.api, "opportunity", unrated, "large failed")[0], "no exchange rate from AUD to EUR")
+		servertest.AwaitRuns(t, m.Client, "opportunity", large, "large waiting wait")
+		servertest.AwaitRuns(t, m.Client, "opportunity", small)
+		wantRunError(t, servertest.AwaitRuns(t, m.Client, "opportunity", unrated, "large failed")[0], "no exchange rate from AUD to EUR")
 	})
 }

@@ -1,4 +1,4 @@
-package server
+package server_test
 
 import (
 	"fmt"
@@ -12,22 +12,25 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/catalog"
 	"github.com/tradepost-crm/tradepost/crm/derive"
+	"github.com/tradepost-crm/tradepost/server/servertest"
 	"github.com/tradepost-crm/tradepost/store"
 )
 
 func TestDeadlines_LeaderUpdatesTheRemainingCases(t *testing.T) {
-	inVirtualTime(t, testLeaderUpdatesTheRemainingCases)
+	servertest.InVirtualTime(t, testLeaderUpdatesTheRemainingCases)
 }
 
 func testLeaderUpdatesTheRemainingCases(t *testing.T) {
-	s, _ := newStoppedMaster(t)
-	m, wait := startNode(t, s), client.Wait(10*time.Second)
+	first := servertest.NewMaster(t)
+	first.Stop()
+	s := first.Settings
+	m, wait := servertest.Start(t, s), client.Wait(10*time.Second)
 	var calendar client.EditResult
-	eventually(t, func() (err error) {
-		calendar, err = m.api.Records().Create(t.Context(), "calendar", api.Fields{"name": "Office"}, wait)
+	servertest.Eventually(t, func() (err error) {
+		calendar, err = m.Client.Records().Create(t.Context(), "calendar", api.Fields{"name": "Office"}, wait)
 		return err
 	})
-	_, err := m.api.Records().Create(t.Context(), "service_level", api.Fields{
+	_, err := m.Client.Records().Create(t.Context(), "service_level", api.Fields{
 		"code": "standard", "calendar": calendar.Item.ID, "respond_minutes": 48 * 60,
 	}, wait)
 	must(t, err)
@@ -62,19 +65,19 @@ func testLeaderUpdatesTheRemainingCases(t *testing.T) {
 	commit(crm.Op{Kind: crm.OpPatch, Entity: calendars.ID, Record: calendarID, Cells: []crm.Input{holiday}})
 
 	last := slices.MaxFunc(ops, func(a, b crm.Op) int { return slices.Compare(a.Record[:], b.Record[:]) }).Record
-	eventually(t, func() error {
-		r := m.record(t, "case", last.String())
+	servertest.Eventually(t, func() error {
+		r := m.Record(t, "case", last.String())
 		if got := r.Value(cases.Field("respond_by").ID).Time().Sub(r.Value(crm.FieldCreatedAt).Time()); got != 72*time.Hour {
 			return fmt.Errorf("the response is due after %v, want 72h", got)
 		}
 		return nil
 	})
-	if p := m.awaitJob(t, "deadlines", api.QueuedDone).Progress; p.Done != len(ops) || p.Total != len(ops) {
+	if p := m.AwaitQueuedJob(t, "deadlines", api.QueuedDone).Progress; p.Done != len(ops) || p.Total != len(ops) {
 		t.Errorf("got progress %+v, want all %d cases", p, len(ops))
 	}
 	updated := 0
 	for _, op := range ops {
-		if m.record(t, "case", op.Record.String()).Stamp.Rev == m.record(t, "case", last.String()).Stamp.Rev {
+		if m.Record(t, "case", op.Record.String()).Stamp.Rev == m.Record(t, "case", last.String()).Stamp.Rev {
 			updated++
 		}
 	}

@@ -1,4 +1,4 @@
-package server
+package server_test
 
 import (
 	"slices"
@@ -8,20 +8,21 @@ import (
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/catalog"
+	"github.com/tradepost-crm/tradepost/server/servertest"
 )
 
 func TestDependents(t *testing.T) {
-	inVirtualTime(t, func(t *testing.T) {
+	servertest.InVirtualTime(t, func(t *testing.T) {
 		n, _ := newPair(t)
-		user := n.mustCreate(t, "user", api.Fields{"name": "Ines", "email": "ines@example.com"})
-		desk := n.mustCreate(t, "queue", api.Fields{"name": "R&D"})
-		unused := n.mustCreate(t, "queue", api.Fields{"name": "hot"})
-		stage := n.mustCreate(t, "stage", api.Fields{"name": "Qualification", "pipeline": n.mustCreate(t, "pipeline", api.Fields{"name": "Own"})})
-		n.mustCreate(t, "activity", api.Fields{"subject": "Call", "kind": "task", "at": "2026-01-05T10:00:00Z", "queue": desk})
-		n.applyWorkflow(t, `{name: hot, entity: lead, trigger: {type: matches, condition: rating == "hot"},
+		user := n.Create(t, "user", api.Fields{"name": "Ines", "email": "ines@example.com"})
+		desk := n.Create(t, "queue", api.Fields{"name": "R&D"})
+		unused := n.Create(t, "queue", api.Fields{"name": "hot"})
+		stage := n.Create(t, "stage", api.Fields{"name": "Qualification", "pipeline": n.Create(t, "pipeline", api.Fields{"name": "Own"})})
+		n.Create(t, "activity", api.Fields{"subject": "Call", "kind": "task", "at": "2026-01-05T10:00:00Z", "queue": desk})
+		n.ApplyWorkflow(t, `{name: hot, entity: lead, trigger: {type: matches, condition: rating == "hot"},
   steps: [{type: branch, condition: title != null, then: [{type: assign, to: [ines@example.com]}]}]}`)
-		n.applyWorkflow(t, `{name: desk, entity: case, trigger: {type: matches, condition: queue.name == "R&D"}, steps: [{type: wait, duration: 1d}]}`)
-		report := n.mustCreate(t, "saved_report", api.Fields{"name": "Deals", "entity": "opportunity", "group": "account.industry",
+		n.ApplyWorkflow(t, `{name: desk, entity: case, trigger: {type: matches, condition: queue.name == "R&D"}, steps: [{type: wait, duration: 1d}]}`)
+		report := n.Create(t, "saved_report", api.Fields{"name": "Deals", "entity": "opportunity", "group": "account.industry",
 			"measure": "sum(amount)", "currency": "EUR", "filter": `stage == "Qualification"`})
 		for entity, fields := range map[string]api.Fields{
 			"rule":             {"name": "Short", "entity": "lead", "kind": "validation", "expression": "size(title) < 50"},
@@ -33,7 +34,7 @@ func TestDependents(t *testing.T) {
 			"report_schedule":  {"report": report, "to": "Ines@example.com"},
 			"service_level":    {"code": "vip", "escalate_to": desk},
 		} {
-			n.mustCreate(t, entity, fields)
+			n.Create(t, entity, fields)
 		}
 		for target, want := range map[api.DependencyTarget]string{
 			{Entity: "lead", Field: "title"}:                  "campaign:News message_template:Hello rule:Short saved_view:Cold web_form:Ask workflow:hot",
@@ -51,7 +52,7 @@ func TestDependents(t *testing.T) {
 			{Entity: "queue", Record: user}:                   "not_found",
 		} {
 			var got []string
-			dependents, err := n.api.Schema().Dependents(t.Context(), target)
+			dependents, err := n.Client.Schema().Dependents(t.Context(), target)
 			if err != nil {
 				got = append(got, string(crm.CodeOf(err)))
 			}
@@ -64,11 +65,11 @@ func TestDependents(t *testing.T) {
 		}
 		// The compilers must accept a schema that lacks something built in.
 		for _, e := range catalog.Entities() {
-			_, err := n.api.Schema().Dependents(t.Context(), api.DependencyTarget{Entity: e.Name})
+			_, err := n.Client.Schema().Dependents(t.Context(), api.DependencyTarget{Entity: e.Name})
 			must(t, err)
 			for _, f := range e.Fields {
 				if !testing.Short() {
-					_, err := n.api.Schema().Dependents(t.Context(), api.DependencyTarget{Entity: e.Name, Field: f.Name})
+					_, err := n.Client.Schema().Dependents(t.Context(), api.DependencyTarget{Entity: e.Name, Field: f.Name})
 					must(t, err)
 				}
 			}

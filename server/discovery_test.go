@@ -1,4 +1,4 @@
-package server
+package server_test
 
 import (
 	"context"
@@ -21,11 +21,12 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/fleet/discovery"
 	"github.com/tradepost-crm/tradepost/internal/auth"
+	"github.com/tradepost-crm/tradepost/server/servertest"
 )
 
 // A servingPair is a master, a replica and the API key of a service account.
 type servingPair struct {
-	master, branch *testNode
+	master, branch *servertest.Node
 	apiKey         string
 }
 
@@ -35,21 +36,21 @@ func TestDiscovery(t *testing.T) {
 	var p servingPair
 	p.master, p.branch = newPair(t)
 	var err error
-	p.apiKey, err = auth.NewBearer(p.master.env.Rand)
+	p.apiKey, err = auth.NewBearer(p.master.Env.Rand)
 	must(t, err)
 	hash, now := auth.HashBearer(p.apiKey), time.Now()
 	shop := api.Fields{
 		"name": "shop", "roles": []string{"admin"},
 		"started": now, "until": now.Add(time.Hour), "token_hash": hex.EncodeToString(hash[:]),
 	}
-	_, err = p.master.api.Records().Create(t.Context(), "service_account", shop, 0)
+	_, err = p.master.Client.Records().Create(t.Context(), "service_account", shop, 0)
 	must(t, err)
 	atUnknownSite := api.Fields{
 		"name": "erp", "site": "lisbn", "roles": []string{"admin"},
 		"started": now, "until": now.Add(time.Hour), "token_hash": strings.Repeat("a", 64),
 	}
-	_, err = p.master.api.Records().Create(t.Context(), "service_account", atUnknownSite, 0)
-	wantCode(t, err, crm.CodeNotFound)
+	_, err = p.master.Client.Records().Create(t.Context(), "service_account", atUnknownSite, 0)
+	servertest.WantCode(t, err, crm.CodeNotFound)
 	t.Run("OnlyAdminsSetAddresses", p.onlyAdminsSetAddresses)
 	t.Run("Shift", p.shift)
 	t.Run("Drain", p.drain)
@@ -59,28 +60,21 @@ func TestDiscovery(t *testing.T) {
 	t.Run("FailsOverWithCachedNodeList", p.failsOverWithCachedNodeList)
 	t.Run("RestartRefused", p.restartRefused)
 	t.Run("RestartWithdrawn", p.restartWithdrawn)
-	p.branch = startNode(t, p.branch.settings)
+	p.branch = servertest.Start(t, p.branch.Settings)
 	t.Run("Offline", p.whileOffline)
 }
 
 func (p *servingPair) client(token string, f *client.Failover) *client.Client {
-	return &client.Client{BaseURL: p.branch.api.BaseURL, Token: token, Failover: f}
-}
-
-func wantCode(t *testing.T, err error, code crm.Code) {
-	t.Helper()
-	if err == nil || crm.CodeOf(err) != code {
-		t.Fatalf("got %v, want %s", err, code)
-	}
+	return &client.Client{BaseURL: p.branch.Client.BaseURL, Token: token, Failover: f}
 }
 
 // changeNode applies a node change on the master and waits until the replica has received it.
-func (p *servingPair) changeNode(t *testing.T, node *testNode, c api.NodeChange) {
+func (p *servingPair) changeNode(t *testing.T, node *servertest.Node, c api.NodeChange) {
 	t.Helper()
-	_, err := p.master.api.Nodes().Update(t.Context(), node.id.Node, c)
+	_, err := p.master.Client.Nodes().Update(t.Context(), node.Identity().Node, c)
 	must(t, err)
-	eventually(t, func() error {
-		_, _, err := p.branch.api.Records().Page(t.Context(), "node", client.Query{
+	servertest.Eventually(t, func() error {
+		_, _, err := p.branch.Client.Records().Page(t.Context(), "node", client.Query{
 			ReadOptions: client.ReadOptions{Consistency: crm.Consistency{Level: crm.Leader}},
 		})
 		return err
@@ -96,7 +90,7 @@ func (p *servingPair) setPlatformService(t *testing.T, s discovery.Service) {
 // serves them.
 func (p *servingPair) awaitRefusal(t *testing.T, code crm.Code) {
 	t.Helper()
-	eventually(t, func() error {
+	servertest.Eventually(t, func() error {
 		d, err := p.client(p.apiKey, nil).Nodes().Discover(t.Context(), discovery.Platform, "", "")
 		if err == nil && d.Refusal != code {
 			err = fmt.Errorf("the branch refuses with %q, want %q", d.Refusal, code)
@@ -108,8 +102,8 @@ func (p *servingPair) awaitRefusal(t *testing.T, code crm.Code) {
 // awaitAck waits until no command is pending, and returns the master's view of the replica.
 func (p *servingPair) awaitAck(t *testing.T) (n api.Node) {
 	t.Helper()
-	eventually(t, func() error {
-		nodes, err := p.master.api.Nodes().List(t.Context())
+	servertest.Eventually(t, func() error {
+		nodes, err := p.master.Client.Nodes().List(t.Context())
 		if err != nil {
 			return err
 		}
@@ -122,28 +116,28 @@ func (p *servingPair) awaitAck(t *testing.T) (n api.Node) {
 }
 
 func (p *servingPair) onlyAdminsSetAddresses(t *testing.T) {
-	_, err := p.branch.api.Records().Patch(t.Context(), "node", p.awaitAck(t).ID, "", api.Fields{"url": "https://thief.example.com"}, 0)
-	wantCode(t, err, crm.CodeForbidden)
-	_, err = p.master.api.Nodes().Drain(t.Context(), p.branch.id.Node, false)
-	wantCode(t, err, crm.CodeGuard)
-	p.changeNode(t, p.master, api.NodeChange{URL: &p.master.api.BaseURL})
+	_, err := p.branch.Client.Records().Patch(t.Context(), "node", p.awaitAck(t).ID, "", api.Fields{"url": "https://thief.example.com"}, 0)
+	servertest.WantCode(t, err, crm.CodeForbidden)
+	_, err = p.master.Client.Nodes().Drain(t.Context(), p.branch.Identity().Node, false)
+	servertest.WantCode(t, err, crm.CodeGuard)
+	p.changeNode(t, p.master, api.NodeChange{URL: &p.master.Client.BaseURL})
 }
 
 func (p *servingPair) shift(t *testing.T) {
 	c := p.client(p.apiKey, &client.Failover{Refresh: time.Nanosecond})
 	for _, step := range []struct {
 		discovery.Service
-		wantNode *testNode
+		wantNode *servertest.Node
 	}{
 		{discovery.Service{State: discovery.ShiftingOut}, p.branch},
 		{discovery.Service{State: discovery.ShiftingOut, Shifted: 100}, p.master},
 		{discovery.Service{}, p.branch},
 	} {
 		p.setPlatformService(t, step.Service)
-		eventually(t, func() error {
+		servertest.Eventually(t, func() error {
 			created, err := c.Records().Create(t.Context(), "account", api.Fields{"name": "Shifted"}, 0)
 			must(t, err)
-			if created.Node != step.wantNode.id.Node {
+			if created.Node != step.wantNode.Identity().Node {
 				return fmt.Errorf("%v: node %d accepted the edit", step.Service, created.Node)
 			}
 			return nil
@@ -151,7 +145,7 @@ func (p *servingPair) shift(t *testing.T) {
 	}
 	p.setPlatformService(t, discovery.Service{State: discovery.Off})
 	p.awaitRefusal(t, api.CodeNotServing)
-	_, _, err := p.branch.api.Records().Page(t.Context(), "account", client.Query{})
+	_, _, err := p.branch.Client.Records().Page(t.Context(), "account", client.Query{})
 	must(t, err) // the node's operator is served regardless of roles
 	p.setPlatformService(t, discovery.Service{})
 	p.awaitRefusal(t, "")
@@ -161,43 +155,43 @@ func (p *servingPair) drain(t *testing.T) {
 	ctx, c := t.Context(), p.client(p.apiKey, &client.Failover{})
 	before, err := c.Records().Create(ctx, "account", api.Fields{"name": "Before"}, 0)
 	must(t, err)
-	_, err = p.master.api.Nodes().Drain(ctx, p.branch.id.Node, false)
+	_, err = p.master.Client.Nodes().Drain(ctx, p.branch.Identity().Node, false)
 	must(t, err)
 	p.awaitAck(t)
-	_, _, err = p.master.api.Records().Get(ctx, "account", before.Item.ID, client.ReadOptions{})
+	_, _, err = p.master.Client.Records().Get(ctx, "account", before.Item.ID, client.ReadOptions{})
 	must(t, err)
 	during, err := c.Records().Create(ctx, "account", api.Fields{"name": "During"}, 0)
-	if must(t, err); during.Node != p.master.id.Node {
+	if must(t, err); during.Node != p.master.Identity().Node {
 		t.Errorf("node %d accepted the edit during the drain, want the master", during.Node)
 	}
 	_, err = p.client(p.apiKey, &client.Failover{Sticky: true}).Records().Create(ctx, "contact", api.Fields{"last_name": "Of nobody"}, 0)
-	wantCode(t, err, api.CodeNotServing)
+	servertest.WantCode(t, err, api.CodeNotServing)
 
-	_, _, err = p.client(p.branch.api.Token, &client.Failover{Sticky: true}).Records().Page(ctx, "account", client.Query{})
-	wantCode(t, err, api.CodeNotServing)
-	withMasterToken := &client.Failover{Tokens: map[string]string{p.master.api.BaseURL: p.master.api.Token}}
-	_, _, err = p.client(p.branch.api.Token, withMasterToken).Records().Page(ctx, "account", client.Query{})
+	_, _, err = p.client(p.branch.Client.Token, &client.Failover{Sticky: true}).Records().Page(ctx, "account", client.Query{})
+	servertest.WantCode(t, err, api.CodeNotServing)
+	withMasterToken := &client.Failover{Tokens: map[string]string{p.master.Client.BaseURL: p.master.Client.Token}}
+	_, _, err = p.client(p.branch.Client.Token, withMasterToken).Records().Page(ctx, "account", client.Query{})
 	must(t, err)
 	ruleRequest, recorder := httptest.NewRequest("POST", "/api/v1/rules/apply", nil), httptest.NewRecorder()
-	ruleRequest.Header.Set("Authorization", "Bearer "+p.branch.api.Token)
-	if p.branch.http.ServeHTTP(recorder, ruleRequest); !strings.Contains(recorder.Body.String(), string(api.CodeNotServing)) {
+	ruleRequest.Header.Set("Authorization", "Bearer "+p.branch.Client.Token)
+	if p.branch.HTTP().ServeHTTP(recorder, ruleRequest); !strings.Contains(recorder.Body.String(), string(api.CodeNotServing)) {
 		t.Errorf("apply a rule at a drained branch: got %s, want not_serving", recorder.Body)
 	}
 	page := httptest.NewRecorder()
-	p.branch.http.ServeHTTP(page, httptest.NewRequest("GET", "/app/account?q=a", nil))
-	if target := page.Header().Get("Location"); target != p.master.api.BaseURL+"/app/account?q=a#site=lisbon" {
+	p.branch.HTTP().ServeHTTP(page, httptest.NewRequest("GET", "/app/account?q=a", nil))
+	if target := page.Header().Get("Location"); target != p.master.Client.BaseURL+"/app/account?q=a#site=lisbon" {
 		t.Errorf("browser redirect: got status %d and location %q", page.Code, target)
 	}
 
-	_, err = p.master.api.Nodes().Resume(ctx, p.branch.id.Node)
+	_, err = p.master.Client.Nodes().Resume(ctx, p.branch.Identity().Node)
 	must(t, err)
 	p.awaitRefusal(t, "")
-	_, _, err = p.branch.api.Records().Get(ctx, "account", during.Item.ID, client.ReadOptions{})
+	_, _, err = p.branch.Client.Records().Get(ctx, "account", during.Item.ID, client.ReadOptions{})
 	must(t, err) // the record is in the branch's territory, although the master accepted the write
 }
 
 func (p *servingPair) lostResponse(t *testing.T) {
-	target, err := url.Parse(p.branch.api.BaseURL)
+	target, err := url.Parse(p.branch.Client.BaseURL)
 	must(t, err)
 	proxy := httputil.NewSingleHostReverseProxy(target)
 	proxyServer := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -210,8 +204,8 @@ func (p *servingPair) lostResponse(t *testing.T) {
 	defer proxyServer.Close()
 	c := &client.Client{BaseURL: proxyServer.URL, Token: p.apiKey, Failover: &client.Failover{}}
 	_, err = c.Records().Create(t.Context(), "account", api.Fields{"name": "Once"}, 0)
-	wantCode(t, err, api.CodeOutcomeUnknown)
-	found, _, err := p.branch.api.Records().Page(t.Context(), "account", client.Query{Filter: `name == "Once"`})
+	servertest.WantCode(t, err, api.CodeOutcomeUnknown)
+	found, _, err := p.branch.Client.Records().Page(t.Context(), "account", client.Query{Filter: `name == "Once"`})
 	if must(t, err); len(found.Items) != 1 {
 		t.Errorf("got %d accounts, want 1", len(found.Items))
 	}
@@ -230,9 +224,9 @@ func (p *servingPair) withholdsTokenFromLyingNode(t *testing.T) {
 	defer lyingServer.Close()
 	p.changeNode(t, p.master, api.NodeChange{URL: &lyingServer.URL})
 	p.setPlatformService(t, discovery.Service{State: discovery.ShiftingOut, Shifted: 100})
-	eventually(t, func() error {
+	servertest.Eventually(t, func() error {
 		for _, tokens := range []map[string]string{nil, {lyingServer.URL: "its-own"}} {
-			_, _, err := p.client(p.branch.api.Token, &client.Failover{Tokens: tokens}).Records().Page(t.Context(), "account", client.Query{})
+			_, _, err := p.client(p.branch.Client.Token, &client.Failover{Tokens: tokens}).Records().Page(t.Context(), "account", client.Query{})
 			must(t, err)
 		}
 		if requests.Load() < 2 {
@@ -241,7 +235,7 @@ func (p *servingPair) withholdsTokenFromLyingNode(t *testing.T) {
 		return nil
 	})
 	p.setPlatformService(t, discovery.Service{})
-	p.changeNode(t, p.master, api.NodeChange{URL: &p.master.api.BaseURL})
+	p.changeNode(t, p.master, api.NodeChange{URL: &p.master.Client.BaseURL})
 }
 
 // failsOverWithCachedNodeList checks that a client whose configured node is down fails over using the node
@@ -258,19 +252,19 @@ func (p *servingPair) failsOverWithCachedNodeList(t *testing.T) {
 		return new(net.Dialer).DialContext(ctx, network, addr)
 	}}}
 	created, err := c.Records().Create(t.Context(), "account", api.Fields{"name": "Elsewhere"}, 0)
-	if must(t, err); created.Node != p.master.id.Node || created.Item.Text("territory") != "iberia" {
+	if must(t, err); created.Node != p.master.Identity().Node || created.Item.Text("territory") != "iberia" {
 		t.Errorf("node %d created %s, want the master to create it in iberia", created.Node, created.Record)
 	}
-	wantCode(t, c.Diagnostics().Status(t.Context(), new(api.Status)), crm.CodeUnavailable)
+	servertest.WantCode(t, c.Diagnostics().Status(t.Context(), new(api.Status)), crm.CodeUnavailable)
 }
 
 func (p *servingPair) restartRefused(t *testing.T) {
-	_, err := p.master.api.Nodes().Restart(t.Context(), p.branch.id.Node, false)
+	_, err := p.master.Client.Nodes().Restart(t.Context(), p.branch.Identity().Node, false)
 	must(t, err)
 	if n := p.awaitAck(t); n.Restart.Done() || !strings.Contains(n.Restart.Refusal, "not a standalone process") {
 		t.Errorf("got restart %+v, want a refusal because the node is not a standalone process", n.Restart)
 	}
-	wantCode(t, p.master.master.CheckQuorumWithoutSelf(t.Context()), crm.CodeGuard)
+	servertest.WantCode(t, p.master.Master().CheckQuorumWithoutSelf(t.Context()), crm.CodeGuard)
 }
 
 // restartWithdrawn checks that a replica keeps serving if its restart command is withdrawn while it
@@ -279,23 +273,23 @@ func (p *servingPair) restartWithdrawn(t *testing.T) {
 	var called atomic.Bool
 	withdrawn, withdraw := context.WithCancel(t.Context())
 	defer withdraw()
-	env := testEnv
+	env := servertest.Env()
 	env.Restartable = func(context.Context) error {
 		called.Store(true)
 		<-withdrawn.Done()
 		return nil
 	}
-	p.branch.stop()
-	p.branch = startNodeWithEnv(t, p.branch.settings, env)
-	_, err := p.master.api.Nodes().Restart(t.Context(), p.branch.id.Node, false)
+	p.branch.Stop()
+	p.branch = servertest.Start(t, p.branch.Settings, servertest.WithEnv(env))
+	_, err := p.master.Client.Nodes().Restart(t.Context(), p.branch.Identity().Node, false)
 	must(t, err)
-	eventually(t, func() error {
+	servertest.Eventually(t, func() error {
 		if !called.Load() {
 			return errors.New("the replica has not called Restartable")
 		}
 		return nil
 	})
-	_, err = p.master.api.Nodes().Resume(t.Context(), p.branch.id.Node)
+	_, err = p.master.Client.Nodes().Resume(t.Context(), p.branch.Identity().Node)
 	must(t, err)
 	p.setPlatformService(t, discovery.Service{State: discovery.Off})
 	withdraw()
@@ -305,33 +299,33 @@ func (p *servingPair) restartWithdrawn(t *testing.T) {
 }
 
 func (p *servingPair) whileOffline(t *testing.T) {
-	_, err := p.master.api.Nodes().Drain(t.Context(), p.branch.id.Node, false)
+	_, err := p.master.Client.Nodes().Drain(t.Context(), p.branch.Identity().Node, false)
 	must(t, err)
 	p.awaitAck(t)
-	p.master.stop()
+	p.master.Stop()
 	p.awaitRefusal(t, api.CodeNotServing)
-	_, err = p.branch.api.Nodes().Resume(t.Context(), p.branch.id.Node)
+	_, err = p.branch.Client.Nodes().Resume(t.Context(), p.branch.Identity().Node)
 	must(t, err)
 	p.awaitRefusal(t, "")
-	p.branch.stop()
-	p.branch = startNode(t, p.branch.settings)
-	d, err := p.branch.api.Nodes().Discover(t.Context(), discovery.Application, "", "")
-	if must(t, err); len(d.Nodes) != 2 || d.Nodes[0].Site != "lisbon" || d.Nodes[1].URL != p.master.api.BaseURL || d.Portable {
+	p.branch.Stop()
+	p.branch = servertest.Start(t, p.branch.Settings)
+	d, err := p.branch.Client.Nodes().Discover(t.Context(), discovery.Application, "", "")
+	if must(t, err); len(d.Nodes) != 2 || d.Nodes[0].Site != "lisbon" || d.Nodes[1].URL != p.master.Client.BaseURL || d.Portable {
 		t.Errorf("offline discovery: got %+v, want the branch and then the master, with a non-portable token", d)
 	}
-	_, err = p.branch.api.Records().Create(t.Context(), "account", api.Fields{"name": "Unsent"}, 0)
-	if must(t, err); p.branch.commands.quiesce(t.Context()) == nil {
+	_, err = p.branch.Client.Records().Create(t.Context(), "account", api.Fields{"name": "Unsent"}, 0)
+	if must(t, err); p.branch.Quiesce(t.Context()) == nil {
 		t.Error("a replica with a pending edit counts as drained")
 	}
 
-	p.master = startNode(t, p.master.settings)
-	eventually(t, func() error {
+	p.master = servertest.Start(t, p.master.Settings)
+	servertest.Eventually(t, func() error {
 		if n := p.awaitAck(t); n.Drain.Done() {
 			return errors.New("the masters still consider the replica drained")
 		}
 		return nil
 	})
-	d, err = p.master.api.Nodes().Discover(t.Context(), discovery.Platform, "lisbon", "")
+	d, err = p.master.Client.Nodes().Discover(t.Context(), discovery.Platform, "lisbon", "")
 	if must(t, err); len(d.Nodes) != 1 {
 		t.Errorf("the masters direct clients to the replica: %+v", d.Nodes)
 	}

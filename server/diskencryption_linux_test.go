@@ -1,4 +1,4 @@
-package server
+package server_test
 
 import (
 	"bytes"
@@ -28,7 +28,9 @@ import (
 	"github.com/tradepost-crm/tradepost/internal/flow"
 	"github.com/tradepost-crm/tradepost/internal/fscrypt"
 	"github.com/tradepost-crm/tradepost/internal/peer"
+	"github.com/tradepost-crm/tradepost/server"
 	"github.com/tradepost-crm/tradepost/server/config"
+	"github.com/tradepost-crm/tradepost/server/servertest"
 )
 
 // A disk is a loop-mounted file system. The test reads its raw image, as a thief could.
@@ -72,7 +74,7 @@ func (d disk) find(t *testing.T, texts ...string) []string {
 
 // startStaleMaster simulates a master that has been offline for a long time: it has none of the keys that
 // are in use. It returns the listener's address.
-func startStaleMaster(t *testing.T, master *testNode) (addr string) {
+func startStaleMaster(t *testing.T, master *servertest.Node) (addr string) {
 	t.Helper()
 	keys, err := keyring.Open(keyring.Config{})
 	must(t, errors.Join(err, keys.AddRoot()))
@@ -81,7 +83,7 @@ func startStaleMaster(t *testing.T, master *testNode) (addr string) {
 	var running sync.WaitGroup
 	running.Go(func() {
 		for c, err := l.Accept(); err == nil; c, err = l.Accept() {
-			c := tls.Server(flow.Watch(c, 0), auth.ServerTLS(master.cert, master.ca, master.env.Now, auth.ALPNKeys))
+			c := tls.Server(flow.Watch(c, 0), auth.ServerTLS(master.Cert(), master.CA(), master.Env.Now, auth.ALPNKeys))
 			err := new(peer.Server).Serve(context.Background(), c, peer.Caller{}, func(s *peer.Stream) error {
 				return keys.Serve(s, func(r *fieldcrypt.Ring) *fieldcrypt.Ring { return r.Restrict(2, nil) })
 			})
@@ -95,16 +97,16 @@ func startStaleMaster(t *testing.T, master *testNode) (addr string) {
 }
 
 // runUntilRestart sends a restart command to a replica and runs the replica until it returns ErrRestart.
-func runUntilRestart(t *testing.T, master *testNode, s config.Settings) {
+func runUntilRestart(t *testing.T, master *servertest.Node, s config.Settings) {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
 	defer cancel()
-	env := testEnv
+	env := servertest.Env()
 	env.Restartable = func(context.Context) error { return nil }
-	n, err := Open(s, env)
+	n, err := server.Open(s, env)
 	must(t, err)
-	_, err = master.api.Nodes().Restart(ctx, n.id.Node, true)
-	if err := errors.Join(err, n.Run(ctx), n.Close()); !errors.Is(err, ErrRestart) {
+	_, err = master.Client.Nodes().Restart(ctx, n.Identity().Node, true)
+	if err := errors.Join(err, n.Run(ctx), n.Close()); !errors.Is(err, server.ErrRestart) {
 		t.Fatalf("the replica stopped with %v, want ErrRestart", err)
 	}
 }
@@ -116,34 +118,34 @@ func TestDiskEncryption(t *testing.T) {
 	d := newDisk(t)
 	master, branch := newPair(t)
 	ctx := t.Context()
-	eventually(t, func() error {
-		if master.keys.Ring().Empty() {
+	servertest.Eventually(t, func() error {
+		if master.Keys().Ring().Empty() {
 			return errors.New("the master has no keys yet")
 		}
 		return nil
 	})
-	account := branch.mustCreate(t, "account", api.Fields{"name": "Zanzibar Winery"})
+	account := branch.Create(t, "account", api.Fields{"name": "Zanzibar Winery"})
 	contract := attachRandom(t, branch, "account", account, 100)
 	secrets := []string{"Zanzibar Winery", "Marrakesh Carpets", "Timbuktu Books", string(contract.content)}
-	if err := EnableDiskEncryption(ctx, branch.settings, testEnv); crm.CodeOf(err) != crm.CodeLocked {
+	if err := server.EnableDiskEncryption(ctx, branch.Settings, servertest.Env()); crm.CodeOf(err) != crm.CodeLocked {
 		t.Errorf("enable encryption on a running node: got %v, want locked", err)
 	}
-	branch.stop()
-	s := branch.settings
+	branch.Stop()
+	s := branch.Settings
 	s.Dir = filepath.Join(d.root, "lisbon")
-	must(t, copyTree(branch.settings.Dir, s.Dir))
+	must(t, server.CopyTree(branch.Settings.Dir, s.Dir))
 	if len(d.find(t, "Zanzibar Winery")) == 0 {
 		t.Fatal("the unencrypted disk should contain the customer's name")
 	}
 
 	must(t, os.MkdirAll(filepath.Join(s.Dir, "encrypted.new", "base.db"), 0o700)) // left by an interrupted attempt
-	must(t, EnableDiskEncryption(ctx, s, testEnv))
-	if unencrypted, err := plaintextFiles(s.Dir); err != nil || len(unencrypted) > 0 {
+	must(t, server.EnableDiskEncryption(ctx, s, servertest.Env()))
+	if unencrypted, err := server.PlaintextFiles(s.Dir); err != nil || len(unencrypted) > 0 {
 		t.Errorf("unencrypted files remain: %s, %v", unencrypted, err)
 	}
 	must(t, os.WriteFile(filepath.Join(s.Dir, "journal.db"), []byte("Timbuktu Books"), 0o600)) // left by an attempt that was interrupted at a later stage
-	must(t, EnableDiskEncryption(ctx, s, testEnv))
-	if err := EnableDiskEncryption(ctx, s, testEnv); crm.CodeOf(err) != crm.CodeInvalid {
+	must(t, server.EnableDiskEncryption(ctx, s, servertest.Env()))
+	if err := server.EnableDiskEncryption(ctx, s, servertest.Env()); crm.CodeOf(err) != crm.CodeInvalid {
 		t.Errorf("enable encryption twice: got %v, want invalid", err)
 	}
 	wantLocked := func(when string) {
@@ -163,25 +165,25 @@ func TestDiskEncryption(t *testing.T) {
 				t.Errorf("%s reading %s: got %v, want ENOKEY", when, f.Name(), err)
 			}
 		}
-		if _, err := Open(s, testEnv); crm.CodeOf(err) != fscrypt.CodeLocked {
+		if _, err := server.Open(s, servertest.Env()); crm.CodeOf(err) != fscrypt.CodeLocked {
 			t.Errorf("%s Open: got %v, want disk_locked", when, err)
 		}
 	}
 	wantLocked("after enabling encryption,")
 
-	_, disclosedID, err := RecoveryKeyID(s.Dir) // start a recovery, but never enter the key because the node is back online
+	_, disclosedID, err := server.RecoveryKeyID(s.Dir) // start a recovery, but never enter the key because the node is back online
 	must(t, err)
 	withStaleMaster := s
 	withStaleMaster.Masters = []string{startStaleMaster(t, master)}
-	must(t, AwaitDiskUnlock(ctx, withStaleMaster, testEnv))
+	must(t, server.AwaitDiskUnlock(ctx, withStaleMaster, servertest.Env()))
 	runUntilRestart(t, master, s)
-	branch = startNode(t, s) // without fetching the key again
-	must(t, blob.Verify(ctx, branch.blobs.Store(), contract.ID))
+	branch = servertest.Start(t, s) // without fetching the key again
+	must(t, blob.Verify(ctx, branch.Blobs().Store(), contract.ID))
 	secrets = append(secrets, string(attachRandom(t, branch, "account", account, 200).content))
 	awaitRotation := func(keyID fscrypt.KeyID) {
 		t.Helper()
-		eventually(t, func() error {
-			if _, currentID, err := RecoveryKeyID(s.Dir); err != nil || currentID == keyID {
+		servertest.Eventually(t, func() error {
+			if _, currentID, err := server.RecoveryKeyID(s.Dir); err != nil || currentID == keyID {
 				return errors.Join(err, errors.New("the disclosed disk key has not been rotated"))
 			}
 			return nil
@@ -189,65 +191,65 @@ func TestDiskEncryption(t *testing.T) {
 	}
 	awaitRotation(disclosedID)
 	var status api.Status
-	if err := branch.api.Diagnostics().Status(ctx, &status); err != nil || status.DiskEncryption == "" {
+	if err := branch.Client.Diagnostics().Status(ctx, &status); err != nil || status.DiskEncryption == "" {
 		t.Errorf("the status does not report disk encryption, %v", err)
 	}
-	_, err = branch.api.Records().Create(ctx, "account", api.Fields{"name": "Marrakesh Carpets"}, 0)
+	_, err = branch.Client.Records().Create(ctx, "account", api.Fields{"name": "Marrakesh Carpets"}, 0)
 	must(t, err)
-	branch.stop()
+	branch.Stop()
 	wantLocked("after stopping,")
 
-	nodeID, keyID, err := RecoveryKeyID(s.Dir)
+	nodeID, keyID, err := server.RecoveryKeyID(s.Dir)
 	must(t, err)
-	nodes, _, err := master.api.Records().Page(ctx, "node", client.Query{Filter: `role == "replica"`})
+	nodes, _, err := master.Client.Records().Page(ctx, "node", client.Query{Filter: `role == "replica"`})
 	must(t, err)
-	recoveryKey, err := master.api.Nodes().RecoveryKey(ctx, nodes.Items[0].ID, keyID.String(), "Ana called from Lisbon")
+	recoveryKey, err := master.Client.Nodes().RecoveryKey(ctx, nodes.Items[0].ID, keyID.String(), "Ana called from Lisbon")
 	must(t, err)
 	if recoveryKey.Node != nodeID {
 		t.Errorf("got a recovery key for node %d, want %d", recoveryKey.Node, nodeID)
 	}
 	key, err := fscrypt.ParseKey(recoveryKey.Key)
 	must(t, err)
-	master.stop()
-	if err := UnlockDisk(ctx, s, testEnv); crm.CodeOf(err) != crm.CodeUnavailable {
+	master.Stop()
+	if err := server.UnlockDisk(ctx, s, servertest.Env()); crm.CodeOf(err) != crm.CodeUnavailable {
 		t.Errorf("unlock without a master: got %v, want unavailable", err)
 	}
-	if err := UnlockDiskWithKey(s.Dir, fscrypt.Key{1}); crm.CodeOf(err) != fscrypt.CodeInvalidKey {
+	if err := server.UnlockDiskWithKey(s.Dir, fscrypt.Key{1}); crm.CodeOf(err) != fscrypt.CodeInvalidKey {
 		t.Errorf("unlock with the wrong key: got %v, want an invalid key error", err)
 	}
-	must(t, UnlockDiskWithKey(s.Dir, key))
-	if found, err := CheckDir(ctx, s.Dir, ""); err != nil || len(found) > 0 {
+	must(t, server.UnlockDiskWithKey(s.Dir, key))
+	if found, err := server.CheckDir(ctx, s.Dir, ""); err != nil || len(found) > 0 {
 		t.Errorf("CheckDir on the unlocked directory found %v, %v", found, err)
 	}
-	must(t, AwaitDiskUnlock(ctx, s, testEnv))
-	branch = startNode(t, s)
-	found, _, err := branch.api.Records().Page(ctx, "account", client.Query{Filter: `name in ["Zanzibar Winery", "Marrakesh Carpets"]`})
+	must(t, server.AwaitDiskUnlock(ctx, s, servertest.Env()))
+	branch = servertest.Start(t, s)
+	found, _, err := branch.Client.Records().Page(ctx, "account", client.Query{Filter: `name in ["Zanzibar Winery", "Marrakesh Carpets"]`})
 	if err != nil || len(found.Items) != 2 {
 		t.Errorf("the offline replica has %d of 2 customers, %v", len(found.Items), err)
 	}
-	_, err = branch.api.Records().Create(ctx, "account", api.Fields{"name": "Timbuktu Books"}, 0)
+	_, err = branch.Client.Records().Create(ctx, "account", api.Fields{"name": "Timbuktu Books"}, 0)
 	must(t, err)
-	branch.stop()
+	branch.Stop()
 
-	master = startNode(t, master.settings)
-	must(t, AwaitDiskUnlock(ctx, s, testEnv))
-	branch = startNode(t, s)
+	master = servertest.Start(t, master.Settings)
+	must(t, server.AwaitDiskUnlock(ctx, s, servertest.Env()))
+	branch = servertest.Start(t, s)
 	awaitRotation(keyID)
-	branch.stop()
-	if err := UnlockDiskWithKey(s.Dir, key); crm.CodeOf(err) != fscrypt.CodeInvalidKey {
+	branch.Stop()
+	if err := server.UnlockDiskWithKey(s.Dir, key); crm.CodeOf(err) != fscrypt.CodeInvalidKey {
 		t.Errorf("the recovery key is still accepted after rotation: %v", err)
 	}
 
 	number, err := strconv.Atoi(nodes.Items[0].Text("number"))
 	must(t, err)
-	_, err = master.api.Nodes().RemoveReplica(ctx, crm.NodeID(number), client.Wait(api.MaxWait))
+	_, err = master.Client.Nodes().RemoveReplica(ctx, crm.NodeID(number), client.Wait(api.MaxWait))
 	must(t, err)
-	if err := UnlockDisk(ctx, s, testEnv); crm.CodeOf(err) != crm.CodeUnavailable || !strings.Contains(err.Error(), "removed") {
+	if err := server.UnlockDisk(ctx, s, servertest.Env()); crm.CodeOf(err) != crm.CodeUnavailable || !strings.Contains(err.Error(), "removed") {
 		t.Errorf("unlock a removed node: got %v, want unavailable", err)
 	}
-	_, keyID, err = RecoveryKeyID(s.Dir)
+	_, keyID, err = server.RecoveryKeyID(s.Dir)
 	must(t, err)
-	if _, err := master.api.Nodes().RecoveryKey(ctx, nodes.Items[0].ID, keyID.String(), "the thief called"); crm.CodeOf(err) != crm.CodeRemoved {
+	if _, err := master.Client.Nodes().RecoveryKey(ctx, nodes.Items[0].ID, keyID.String(), "the thief called"); crm.CodeOf(err) != crm.CodeRemoved {
 		t.Errorf("recovery key for a removed node: got %v, want removed", err)
 	}
 	wantLocked("after removal,")

@@ -1,4 +1,4 @@
-package server
+package server_test
 
 import (
 	"crypto/rand"
@@ -8,6 +8,8 @@ import (
 	"time"
 
 	"github.com/tradepost-crm/tradepost/client/api"
+	"github.com/tradepost-crm/tradepost/server/servertest"
+	"github.com/tradepost-crm/tradepost/test/smtpsink"
 )
 
 // A slowListener's connections receive 50 kB per second of virtual time.
@@ -22,40 +24,49 @@ type slowConn struct{ net.Conn }
 
 func (c slowConn) Read(b []byte) (int, error) {
 	n, err := c.Conn.Read(b)
-	passTime(time.Duration(n/500) * 10 * time.Millisecond)
+	servertest.PassTime(time.Duration(n/500) * 10 * time.Millisecond)
 	return n, err
 }
 
 func TestEmail_CanceledOfflineIsNotSent(t *testing.T) {
-	runSlowCampaignTest(t, func(c *campaignTest) {
-		c.hq.stop()
-		account, emails := c.branch.mustCreate(c.T, "account", api.Fields{"name": "Offline"}), c.branch.api.Emails()
+	if testing.Short() {
+		t.Skip("starts two nodes")
+	}
+	sink := smtpsink.New(t, nil, false, nil)
+	servertest.InVirtualTime(t, func(t *testing.T) {
+		hq, branch := newPair(t)
+		hq.SetMailServer(t, sink.Addr, "crm@example.com")
+		hq.Stop()
+		account, emails := branch.Create(t, "account", api.Fields{"name": "Offline"}), branch.Client.Emails()
 		send := func(subject string) string {
-			m, err := emails.Create(c.Context(), api.NewEmail{Entity: "account", Record: account, To: []string{"rui@acme.test"}, Subject: subject})
-			must(c, err)
+			m, err := emails.Create(t.Context(), api.NewEmail{Entity: "account", Record: account, To: []string{"rui@acme.test"}, Subject: subject})
+			must(t, err)
 			return m.ID
 		}
 		send("Kept")
 		canceled := send("Canceled")
 		for range 100 {
-			passTime(time.Second)
+			servertest.PassTime(time.Second)
 			text := make([]byte, 11_000)
 			rand.Read(text)
 			at, body := time.Now().Format(time.RFC3339), base64.StdEncoding.EncodeToString(text)
-			c.branch.mustCreate(c.T, "activity", api.Fields{"kind": "note", "account": account, "at": at, "body": body})
+			branch.Create(t, "activity", api.Fields{"kind": "note", "account": account, "at": at, "body": body})
 		}
-		c.ok(emails.Cancel(c.Context(), canceled))
-		passTime(time.Minute)
+		_, err := emails.Cancel(t.Context(), canceled)
+		must(t, err)
+		servertest.PassTime(time.Minute)
 
-		listen := testEnv.Listen
-		testEnv.Listen = func(addr string) (net.Listener, error) {
+		env := servertest.Env()
+		listen := env.Listen
+		env.Listen = func(addr string) (net.Listener, error) {
 			l, err := listen(addr)
 			return slowListener{l}, err
 		}
-		c.hq = startNode(c.T, c.hq.settings)
-		passTime(3 * time.Minute)
-		_, subjects := c.received()
-		c.want(subjects, "[Kept]")
+		servertest.Start(t, hq.Settings, servertest.WithEnv(env))
+		servertest.PassTime(3 * time.Minute)
+		if n := sink.UnreadCount(); n != 1 || sink.Next(t).Subject != "Kept" {
+			t.Errorf("got %d emails, want only the one that was not canceled", n)
+		}
 	})
 }
 
@@ -63,10 +74,10 @@ func TestEmail_OnlyAMasterReportsAMissingServer(t *testing.T) {
 	if testing.Short() {
 		t.Skip("starts two nodes")
 	}
-	inVirtualTime(t, func(t *testing.T) {
+	servertest.InVirtualTime(t, func(t *testing.T) {
 		hq, branch := newPair(t)
-		for n, want := range map[*testNode]bool{hq: true, branch: false} {
-			draft, err := n.api.Emails().Compose(t.Context(), "account", n.mustCreate(t, "account", api.Fields{"name": "Pumps"}), "")
+		for n, want := range map[*servertest.Node]bool{hq: true, branch: false} {
+			draft, err := n.Client.Emails().Compose(t.Context(), "account", n.Create(t, "account", api.Fields{"name": "Pumps"}), "")
 			if err != nil || draft.NoServer != want {
 				t.Errorf("got %+v, %v, want NoServer %v", draft, err, want)
 			}

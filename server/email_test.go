@@ -1,8 +1,9 @@
-package server
+package server_test
 
 import (
 	"bytes"
 	"cmp"
+	"errors"
 	"fmt"
 	"io"
 	"io/fs"
@@ -22,18 +23,21 @@ import (
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/catalog"
+	"github.com/tradepost-crm/tradepost/internal/blob"
 	"github.com/tradepost-crm/tradepost/internal/mail"
+	"github.com/tradepost-crm/tradepost/server/config"
 	"github.com/tradepost-crm/tradepost/server/demo/mailserver"
+	"github.com/tradepost-crm/tradepost/server/servertest"
 	"github.com/tradepost-crm/tradepost/test/smtpsink"
 )
 
 // An emailTest is a master with a mail server, a sales user, and the contact rui@acme.test.
 type emailTest struct {
-	*testNode
+	*servertest.Node
 	t                *testing.T
 	mail             *mailserver.Server
 	sales            *client.Client
-	elapsed          *atomic.Int64 // nanoseconds on the node's clock, which otherwise stands still
+	elapsed          atomic.Int64 // nanoseconds on the node's clock, which otherwise stands still
 	salesID          string
 	account, contact string
 }
@@ -47,27 +51,21 @@ func newEmailTest(t *testing.T, smtpAddr string) *emailTest {
 	server, err := mailserver.Start()
 	must(t, err)
 	t.Cleanup(server.Close)
-	s := newTestSettings(t, filepath.Join(t.TempDir(), "hq"))
-	s.EgressAllow, s.WebAddress, s.FileMB = []string{"127.0.0.1"}, "https://crm.example.com", 1
-	env, start, elapsed := testEnv, time.Now(), new(atomic.Int64)
-	env.Now = func() time.Time { return start.Add(time.Duration(elapsed.Load())) } // the limits per sender restart on the hour
-	_, err = Init(t.Context(), InitOptions{Settings: s, Site: "hq"}, env)
-	must(t, err)
-	e := &emailTest{testNode: startNodeWithEnv(t, s, env), t: t, mail: server, elapsed: elapsed}
-	eventually(t, e.app.Ready)
-	eventually(t, e.keys.CheckCanEncrypt)
-	e.setMailServer(t, cmp.Or(smtpAddr, server.SMTPAddr), "crm@example.com")
+	e, start := &emailTest{t: t, mail: server}, time.Now()
+	e.Node = servertest.NewMaster(t, func(s *config.Settings, env *config.Env) {
+		s.EgressAllow, s.WebAddress, s.FileMB = []string{"127.0.0.1"}, "https://crm.example.com", 1
+		env.Now = func() time.Time { return start.Add(time.Duration(e.elapsed.Load())) } // the limits per sender restart on the hour
+	})
+	e.SetMailServer(t, cmp.Or(smtpAddr, server.SMTPAddr), "crm@example.com")
 	e.salesID, e.sales = e.user("ana@example.com", "sales")
-	e.account = e.mustCreate(t, "account", api.Fields{"name": "Acme"})
+	e.account = e.Create(t, "account", api.Fields{"name": "Acme"})
 	e.contact = e.createAs(e.sales, "contact", api.Fields{"last_name": "Costa", "email": "Rui@acme.test", "account": e.account})
 	return e
 }
 
 func (e *emailTest) user(address, role string) (string, *client.Client) {
-	id := e.mustCreate(e.t, "user", api.Fields{"email": address, "name": "Ana Alves", "roles": []string{role}})
-	token, err := e.api.Users().CreateToken(e.t.Context(), "user", id)
-	must(e.t, err)
-	return id, &client.Client{BaseURL: e.api.BaseURL, Token: token.Token}
+	id := e.Create(e.t, "user", api.Fields{"email": address, "name": "Ana Alves", "roles": []string{role}})
+	return id, e.ClientOf(e.t, id)
 }
 
 func (e *emailTest) connect(cl *client.Client, s api.MailboxSettings) api.MailboxInput {
@@ -86,8 +84,8 @@ func (e *emailTest) receive(d mailserver.Draft) mailserver.Message {
 
 func (e *emailTest) awaitSync(address string, stored, skipped, refused int) {
 	e.t.Helper()
-	eventually(e.t, func() error {
-		boxes, err := e.api.Mailboxes().List(e.t.Context())
+	servertest.Eventually(e.t, func() error {
+		boxes, err := e.Client.Mailboxes().List(e.t.Context())
 		for _, b := range boxes {
 			if s := b.Status; b.Address == address && (s.State != "synced" || s.Stored != stored || s.Skipped != skipped || s.Refused != refused) {
 				return fmt.Errorf("%s: got %+v, want %d stored, %d skipped and %d refused", address, s, stored, skipped, refused)
@@ -107,8 +105,8 @@ func (e *emailTest) send(in api.NewEmail, to string) string {
 
 func (e *emailTest) awaitDelivery(id, state, note string) (m api.Email) {
 	e.t.Helper()
-	eventually(e.t, func() (err error) {
-		if m, err = e.api.Emails().Get(e.t.Context(), id); m.Delivery != state || !strings.Contains(m.DeliveryNote, note) {
+	servertest.Eventually(e.t, func() (err error) {
+		if m, err = e.Client.Emails().Get(e.t.Context(), id); m.Delivery != state || !strings.Contains(m.DeliveryNote, note) {
 			return fmt.Errorf("got %+v, %v, want %s with %q", m, err, state, note)
 		}
 		return nil
@@ -119,9 +117,9 @@ func (e *emailTest) awaitDelivery(id, state, note string) (m api.Email) {
 // one returns the only record that matches a filter.
 func (e *emailTest) one(entity, filter string) (found api.Record) {
 	e.t.Helper()
-	eventually(e.t, func() error {
+	servertest.Eventually(e.t, func() error {
 		n := 0
-		for r, err := range e.api.Records().List(e.t.Context(), entity, client.Query{Filter: filter}) {
+		for r, err := range e.Client.Records().List(e.t.Context(), entity, client.Query{Filter: filter}) {
 			must(e.t, err)
 			found, n = r, n+1
 		}
@@ -146,12 +144,12 @@ func TestEmail_QuoteReplyAndBounce(t *testing.T) {
 	e := newEmailTest(t, "")
 	ctx := t.Context()
 	e.connect(e.sales, api.MailboxSettings{Address: "ana@example.com"})
-	deal := e.mustCreate(t, "opportunity", api.Fields{"name": "Pumps", "account": e.account})
-	quote := e.mustCreate(t, "quote", api.Fields{
+	deal := e.Create(t, "opportunity", api.Fields{"name": "Pumps", "account": e.account})
+	quote := e.Create(t, "quote", api.Fields{
 		"account": e.account, "contact": e.contact, "opportunity": deal, "quote_date": "2026-01-05", "owner": e.salesID,
 	})
 	must(t, e.sales.Do(ctx, "PATCH", "/api/v1/user/"+e.salesID, api.Fields{"signature": "<p>Ana<script>x</script></p>"}, nil))
-	e.mustCreate(t, "message_template", api.Fields{"name": "Invoice", "entity": "invoice", "body": "<p>Please pay {{ total }}.</p>"})
+	e.Create(t, "message_template", api.Fields{"name": "Invoice", "entity": "invoice", "body": "<p>Please pay {{ total }}.</p>"})
 	e.wantCode(crm.CodeInvalid)(e.sales.Emails().Compose(ctx, "quote", quote, "Invoice"))
 	draft, err := e.sales.Emails().Compose(ctx, "quote", quote, "")
 	if err != nil || draft.From != "ana@example.com" || draft.NoServer || draft.Signature != "<p>Ana</p>" {
@@ -168,11 +166,11 @@ func TestEmail_QuoteReplyAndBounce(t *testing.T) {
 		t.Errorf("sent %.1500s", caught.Raw)
 	}
 	e.wantCode(crm.CodeInvalid)(e.sales.Emails().Send(ctx, sent.ID))
-	e.wantColumn(t, "quote", "", "status", "delivered")
+	e.WantColumn(t, "quote", "", "status", "delivered")
 
 	e.receive(caught.Reply("We accept."))
 	e.awaitSync("ana@example.com", 2, 0, 0) // with the blind copy
-	e.wantColumn(t, "activity", `opportunity.name == "Pumps"`, "thread", sent.Thread, sent.Thread)
+	e.WantColumn(t, "activity", `opportunity.name == "Pumps"`, "thread", sent.Thread, sent.Thread)
 	reply, err := e.sales.Emails().Get(ctx, e.one("activity", `direction == "in"`).ID)
 	if err != nil || strings.Contains(reply.HTML, "offer") || !strings.Contains(reply.QuotedHTML, "offer") {
 		t.Errorf("got %+v, %v, want the quoted text apart", reply, err)
@@ -185,7 +183,7 @@ func TestEmail_QuoteReplyAndBounce(t *testing.T) {
 	e.awaitDelivery(e.send(api.NewEmail{From: "ana@example.com"}, "bounce@acme.test"), "bounced", "bounce@acme.test")
 	e.receive(caught.Bounce("victim@acme.test"))
 	e.awaitSync("ana@example.com", 4, 0, 0)
-	e.wantColumn(t, "suppression", "", "email", "bounce@acme.test")
+	e.WantColumn(t, "suppression", "", "email", "bounce@acme.test")
 }
 
 func TestEmail_IsSentAtMostOnce(t *testing.T) {
@@ -201,19 +199,19 @@ func TestEmail_IsSentAtMostOnce(t *testing.T) {
 	if n := notified.Items; len(n) != 2 || n[0].Kind != "undelivered" {
 		t.Errorf("got %+v, want notifications of the failed and the unknown email", n)
 	}
-	_, err := e.api.JobQueue().Pause(ctx)
+	_, err := e.Client.JobQueue().Pause(ctx)
 	must(t, err)
-	jobs, err := e.api.JobQueue().List(ctx, client.JobQuery{State: api.QueuedWaiting, Kind: "email"})
+	jobs, err := e.Client.JobQueue().List(ctx, client.JobQuery{State: api.QueuedWaiting, Kind: "email"})
 	must(t, err)
-	must(t, e.api.JobQueue().Cancel(ctx, jobs.Items[0].ID))
+	must(t, e.Client.JobQueue().Cancel(ctx, jobs.Items[0].ID))
 	e.awaitDelivery(later, "failed", "canceled")
 
 	e.wantCode("")(e.sales.Records().Patch(ctx, "activity", lost, "", api.Fields{"delivery": "queued"}, 0)) // the state after a crash during the transfer
 	canceled := e.send(api.NewEmail{}, "rui@acme.test")
 	_, err = e.sales.Emails().Cancel(ctx, canceled)
 	must(t, err)
-	e.wantCode(crm.CodeForbidden)(e.api.Records().Patch(ctx, "activity", lost, "", api.Fields{"recipients": "eve@evil.test"}, 0))
-	_, err = e.api.JobQueue().Resume(ctx)
+	e.wantCode(crm.CodeForbidden)(e.Client.Records().Patch(ctx, "activity", lost, "", api.Fields{"recipients": "eve@evil.test"}, 0))
+	_, err = e.Client.JobQueue().Resume(ctx)
 	must(t, err)
 	e.awaitDelivery(lost, "unknown", "")
 	if n := sink.UnreadCount(); n != 1 {
@@ -228,8 +226,8 @@ func TestEmail_IsSentAtMostOnce(t *testing.T) {
 		t.Errorf("the server got %d emails after two were sent again, want 3", n)
 	}
 	delivery := crm.Input{Field: catalog.ActivityDelivery, Value: crm.ChoiceValue("queued")}
-	op := crm.Op{Kind: crm.OpCreate, Entity: catalog.Activity, Record: e.app.NewID(), Cells: []crm.Input{delivery}}
-	e.wantCode(crm.CodeForbidden)(e.app.Commit(ctx, app.Caller{Actor: "admin", Channel: app.Job}, crm.Request{Ops: []crm.Op{op}}))
+	op := crm.Op{Kind: crm.OpCreate, Entity: catalog.Activity, Record: e.App().NewID(), Cells: []crm.Input{delivery}}
+	e.wantCode(crm.CodeForbidden)(e.App().Commit(ctx, app.Caller{Actor: "admin", Channel: app.Job}, crm.Request{Ops: []crm.Op{op}}))
 }
 
 func TestEmail_PersonalMailbox(t *testing.T) {
@@ -248,14 +246,14 @@ func TestEmail_PersonalMailbox(t *testing.T) {
 	e.receive(first.Reply("From my phone"))
 	box := e.connect(e.sales, api.MailboxSettings{Address: "ana@example.com", Visibility: "subject"})
 	e.awaitSync(box.Address, 2, 2, 0)
-	e.wantColumn(t, "activity", `contact.last_name == "Costa"`, "direction", "in", "out")
-	e.wantColumn(t, "activity", "", "body", "", "")
-	e.wantColumn(t, "file", "", "name")
+	e.WantColumn(t, "activity", `contact.last_name == "Costa"`, "direction", "in", "out")
+	e.WantColumn(t, "activity", "", "body", "", "")
+	e.WantColumn(t, "file", "", "name")
 
 	box.Visibility = "full"
 	moved, wrong := box, box
 	moved.Connection.IMAP, wrong.Connection.Password = "localhost:1", "wrong"
-	e.wantCode(crm.CodeInvalid)(e.api.Mailboxes().Update(ctx, box)) // an administrator needs the password for this
+	e.wantCode(crm.CodeInvalid)(e.Client.Mailboxes().Update(ctx, box)) // an administrator needs the password for this
 	e.wantCode(crm.CodeInvalid)(e.sales.Mailboxes().Update(ctx, moved))
 	e.wantCode(email.CodeConnection)(e.sales.Mailboxes().Update(ctx, wrong))
 	e.wantCode(crm.CodeNotFound)(colleague.Mailboxes().Update(ctx, box))
@@ -267,8 +265,8 @@ func TestEmail_PersonalMailbox(t *testing.T) {
 	e.wantCode("")(e.sales.Mailboxes().Update(ctx, box))
 	e.wantCode("")(e.sales.Mailboxes().Resync(ctx, box.Address))
 	e.awaitSync(box.Address, 2, 2, 0)
-	e.wantColumn(t, "file", "", "name", "a.txt")
-	e.wantColumn(t, "activity", "", "subject", "Prices", "Re: Prices")
+	e.WantColumn(t, "file", "", "name", "a.txt")
+	e.WantColumn(t, "activity", "", "subject", "Prices", "Re: Prices")
 
 	queued := api.Fields{
 		"kind": "email", "at": time.Now().Format(time.RFC3339),
@@ -277,7 +275,7 @@ func TestEmail_PersonalMailbox(t *testing.T) {
 	forged, err := colleague.Records().Create(ctx, "activity", queued, 0)
 	must(t, err)
 	e.awaitDelivery(forged.Item.ID, "failed", "not a mailbox that you can send from")
-	must(t, filepath.WalkDir(e.settings.Dir, func(path string, d fs.DirEntry, err error) error {
+	must(t, filepath.WalkDir(e.Settings.Dir, func(path string, d fs.DirEntry, err error) error {
 		if b, _ := os.ReadFile(path); bytes.Contains(b, []byte(e.mail.Password)) {
 			t.Errorf("%s has the password", path)
 		}
@@ -290,11 +288,11 @@ func TestEmail_PersonalMailbox(t *testing.T) {
 func TestEmail_SupportMailbox(t *testing.T) {
 	e := newEmailTest(t, "")
 	const support = "help@example.com"
-	template := e.mustCreate(t, "message_template", api.Fields{"name": "Received", "entity": "case", "body": "<p>Your case is {{ number }}.</p>"})
-	desk := e.mustCreate(t, "queue", api.Fields{"name": "Desk"})
-	e.connect(e.api, api.MailboxSettings{Address: support, Kind: "support", Queue: "Desk", Acknowledge: "Received"})
-	e.mustPatch(t, "queue", desk, api.Fields{"name": "Support"}) // the mailbox follows both renames
-	e.mustPatch(t, "message_template", template, api.Fields{"name": "Thanks"})
+	template := e.Create(t, "message_template", api.Fields{"name": "Received", "entity": "case", "body": "<p>Your case is {{ number }}.</p>"})
+	desk := e.Create(t, "queue", api.Fields{"name": "Desk"})
+	e.connect(e.Client, api.MailboxSettings{Address: support, Kind: "support", Queue: "Desk", Acknowledge: "Received"})
+	e.Patch(t, "queue", desk, api.Fields{"name": "Support"}) // the mailbox follows both renames
+	e.Patch(t, "message_template", template, api.Fields{"name": "Thanks"})
 	e.receive(mailserver.Draft{From: "rui@acme.test", To: support, Subject: "Leak", Text: "It drips."})
 	c := e.one("case", `contact.last_name == "Costa" && queue.name == "Support"`)
 	e.awaitDelivery(e.one("activity", `direction == "out"`).ID, "sent", "")
@@ -302,7 +300,7 @@ func TestEmail_SupportMailbox(t *testing.T) {
 	if m := ack.Parse(); !m.AutoReply || !strings.Contains(m.Text, c.Text("number")) {
 		t.Errorf("got the acknowledgment %s", ack.Raw)
 	}
-	e.wantColumn(t, "case", "", "responded_at", "")
+	e.WantColumn(t, "case", "", "responded_at", "")
 	for i, step := range []struct {
 		draft  mailserver.Draft
 		status []string
@@ -313,29 +311,29 @@ func TestEmail_SupportMailbox(t *testing.T) {
 		{ack.Bounce("rui@acme.test"), []string{"closed"}},
 		{mailserver.Draft{From: "noreply@evil.test", To: support, Subject: ack.Parse().Subject, Text: "Guessed"}, []string{"closed", "new"}},
 	} {
-		e.mustPatch(t, "case", c.ID, api.Fields{"status": "closed"})
+		e.Patch(t, "case", c.ID, api.Fields{"status": "closed"})
 		e.receive(step.draft)
 		e.awaitSync(support, i+2, 0, 0)
-		e.wantColumn(t, "case", "", "status", step.status...)
+		e.WantColumn(t, "case", "", "status", step.status...)
 	}
 	for range 25 {
 		e.receive(mailserver.Draft{From: "robot@loop.test", To: support, Subject: "Loop", Text: "x"})
 	}
 	e.awaitSync(support, 31, 0, 0)
-	e.wantColumn(t, "case", `subject == "Loop"`, "origin", slices.Repeat([]string{"email"}, 20)...)
-	e.wantColumn(t, "activity", `direction == "out"`, "recipients", "rui@acme.test", "robot@loop.test", "robot@loop.test", "robot@loop.test")
+	e.WantColumn(t, "case", `subject == "Loop"`, "origin", slices.Repeat([]string{"email"}, 20)...)
+	e.WantColumn(t, "activity", `direction == "out"`, "recipients", "rui@acme.test", "robot@loop.test", "robot@loop.test", "robot@loop.test")
 }
 
 func TestEmail_WebsiteFormOpensACase(t *testing.T) {
 	e := newEmailTest(t, "")
 	const support = "help@example.com"
-	e.mustCreate(t, "message_template", api.Fields{"name": "Received", "body": "<p>Thank you.</p>"})
-	e.connect(e.api, api.MailboxSettings{Address: support, Kind: "support", Acknowledge: "Received"})
+	e.Create(t, "message_template", api.Fields{"name": "Received", "body": "<p>Thank you.</p>"})
+	e.connect(e.Client, api.MailboxSettings{Address: support, Kind: "support", Acknowledge: "Received"})
 	for i, header := range []string{"Reply-To: eva@new.test", "Subject: Note to self"} {
 		must(t, e.mail.Deliver(support, []byte("From: "+support+"\r\nTo: "+support+"\r\n"+header+"\r\n\r\nHelp")))
 		e.awaitSync(support, i+1, 0, 0)
 	}
-	e.wantColumn(t, "activity", "", "direction", "in", "out")
+	e.WantColumn(t, "activity", "", "direction", "in", "out")
 	if draft, err := e.sales.Emails().Compose(t.Context(), "case", e.one("case", "").ID, ""); err != nil || !slices.Equal(draft.To, []string{"eva@new.test"}) {
 		t.Errorf("got %+v, %v, want an email to the sender of the form", draft, err)
 	}
@@ -353,12 +351,12 @@ func TestEmail_ForwardToAThirdPartyStaysPrivate(t *testing.T) {
 	e.receive(e.receive(mailserver.Draft{From: ana, To: "lawyer@law.test", Subject: "Can we sue?", Text: "x", References: first}).Reply("Yes"))
 	e.wantCode("")(e.sales.Mailboxes().Resync(t.Context(), ana)) // sent email is only polled
 	e.awaitSync(ana, 3, 2, 0)
-	e.wantColumn(t, "activity", "", "subject", "Prices", "Terms", "Re: Terms")
+	e.WantColumn(t, "activity", "", "subject", "Prices", "Terms", "Re: Terms")
 }
 
 func TestEmail_RolesRestrictTheCompanyAddress(t *testing.T) {
 	e := newEmailTest(t, "")
-	e.connect(e.api, api.MailboxSettings{Address: "crm@example.com", Kind: "shared", Roles: []string{"billing"}})
+	e.connect(e.Client, api.MailboxSettings{Address: "crm@example.com", Kind: "shared", Roles: []string{"billing"}})
 	m := api.NewEmail{Entity: "contact", Record: e.contact, To: []string{"rui@acme.test"}, Subject: "New bank account"}
 	e.wantCode(crm.CodeForbidden)(e.sales.Emails().Create(t.Context(), m))
 	now := time.Now().Format(time.RFC3339)
@@ -417,7 +415,7 @@ func TestEmail_BadInputIsKeptOrReported(t *testing.T) {
 	e := newEmailTest(t, "")
 	const support = "help@example.com"
 	for entity, subject := range map[string]string{"case": "No case", "activity": "No activity"} {
-		e.mustCreate(t, "rule", api.Fields{
+		e.Create(t, "rule", api.Fields{
 			"name": entity, "entity": entity, "kind": "validation",
 			"expression": fmt.Sprintf("subject != %q", subject), "message": "no",
 		})
@@ -441,43 +439,43 @@ func TestEmail_BadInputIsKeptOrReported(t *testing.T) {
 			{Name: "small.bin", Data: make([]byte, 100<<10)},
 		},
 	})
-	e.connect(e.api, api.MailboxSettings{Address: support, Kind: "support"})
+	e.connect(e.Client, api.MailboxSettings{Address: support, Kind: "support"})
 	for range 2 {
 		e.awaitSync(support, 6, 0, 2)
-		e.wantColumn(t, "activity", "", "subject", "No case", "Same ID", "Same ID", "", "Large")
-		e.wantColumn(t, "case", "", "subject", "Same ID", "Same ID", "(no subject)", "Large")
-		e.wantColumn(t, "file", "", "name", "small.bin")
-		e.wantCode("")(e.api.Mailboxes().Resync(t.Context(), support))
+		e.WantColumn(t, "activity", "", "subject", "No case", "Same ID", "Same ID", "", "Large")
+		e.WantColumn(t, "case", "", "subject", "Same ID", "Same ID", "(no subject)", "Large")
+		e.WantColumn(t, "file", "", "name", "small.bin")
+		e.wantCode("")(e.Client.Mailboxes().Resync(t.Context(), support))
 	}
 	m := e.awaitDelivery(e.one("activity", `subject == "Large"`).ID, "", "big.bin is larger than 1 MB")
 	if !strings.Contains(m.HTML, "end") || strings.Contains(m.HTML, "script") {
 		t.Errorf("the HTML is incomplete or unsafe: %.100s", m.HTML)
 	}
-	e.wantColumn(t, "review", `kind != "alert"`, "message")
+	e.WantColumn(t, "review", `kind != "alert"`, "message")
 }
 
 func TestEmail_FollowsItsCaseOrLeadToAnAccount(t *testing.T) {
 	e := newEmailTest(t, "")
-	lead := e.mustCreate(t, "lead", api.Fields{"last_name": "Lima", "email": "lead@b.test"})
+	lead := e.Create(t, "lead", api.Fields{"last_name": "Lima", "email": "lead@b.test"})
 	for from, to := range map[string]string{"a@b.test": "help@example.com", "b@b.test": "info@example.com", "lead@b.test": "info@example.com"} {
 		e.receive(mailserver.Draft{From: from, To: to, Subject: "Hello", Text: "x", Attachments: []mail.Attachment{{Name: "a.txt", Data: []byte("a")}}})
 	}
-	e.connect(e.api, api.MailboxSettings{Address: "help@example.com", Kind: "support"})
-	e.connect(e.api, api.MailboxSettings{Address: "info@example.com", Kind: "shared"})
+	e.connect(e.Client, api.MailboxSettings{Address: "help@example.com", Kind: "support"})
+	e.connect(e.Client, api.MailboxSettings{Address: "info@example.com", Kind: "shared"})
 	e.awaitSync("help@example.com", 1, 0, 0)
 	e.awaitSync("info@example.com", 2, 0, 0)
-	e.mustPatch(t, "case", e.one("case", "").ID, api.Fields{"contact": e.contact})
-	e.mustPatch(t, "activity", e.one("activity", `sender == "b@b.test"`).ID, api.Fields{"contact": e.contact})
-	e.mustPatch(t, "lead", lead, api.Fields{"converted_account": e.account, "converted_contact": e.contact, "status": "converted"})
-	e.wantColumn(t, "activity", `account.name == "Acme"`, "sender", "a@b.test", "b@b.test", "lead@b.test")
-	e.wantColumn(t, "file", `account.name == "Acme"`, "name", "a.txt", "a.txt", "a.txt")
+	e.Patch(t, "case", e.one("case", "").ID, api.Fields{"contact": e.contact})
+	e.Patch(t, "activity", e.one("activity", `sender == "b@b.test"`).ID, api.Fields{"contact": e.contact})
+	e.Patch(t, "lead", lead, api.Fields{"converted_account": e.account, "converted_contact": e.contact, "status": "converted"})
+	e.WantColumn(t, "activity", `account.name == "Acme"`, "sender", "a@b.test", "b@b.test", "lead@b.test")
+	e.WantColumn(t, "file", `account.name == "Acme"`, "name", "a.txt", "a.txt", "a.txt")
 }
 
 func TestEmail_QuotePDFIsHiddenFromRolesWithoutQuotes(t *testing.T) {
 	e := newEmailTest(t, "")
 	ctx := t.Context()
 	_, service := e.user("sam@example.com", "service")
-	quote := e.mustCreate(t, "quote", api.Fields{"account": e.account, "contact": e.contact, "quote_date": "2026-01-05"})
+	quote := e.Create(t, "quote", api.Fields{"account": e.account, "contact": e.contact, "quote_date": "2026-01-05"})
 	id := e.send(api.NewEmail{Entity: "quote", Record: quote, AttachPDF: true, Draft: true}, "rui@acme.test")
 	for cl, want := range map[*client.Client]int{e.sales: 1, service: 0} {
 		if m, err := cl.Emails().Get(ctx, id); err != nil || len(m.Attachments) != want {
@@ -489,4 +487,33 @@ func TestEmail_QuotePDFIsHiddenFromRolesWithoutQuotes(t *testing.T) {
 	e.wantCode(crm.CodeNotFound)(nil, service.Files().Download(ctx, file, io.Discard))
 	e.wantCode(crm.CodeForbidden)(service.Emails().Correct(ctx, id, api.EmailCorrection{To: []string{"sam@example.com"}, Subject: "For me"}))
 	e.wantCode(crm.CodeForbidden)(service.Emails().Send(ctx, id))
+}
+
+func TestEmail_WaitsForAttachment(t *testing.T) {
+	e := newEmailTest(t, "")
+	ctx := t.Context()
+	id := e.send(api.NewEmail{Draft: true}, "rui@acme.test")
+	content := []byte("price list")
+	info := client.FileInfo{Name: "a.txt", Size: int64(len(content)), ModifiedAt: time.Now()}
+	file, err := e.sales.Files().Attach(ctx, "activity", id, info, bytes.NewReader(content))
+	must(t, err)
+	owner, err := crm.ParseRecordID(file.ID)
+	must(t, err)
+	stored := blob.IDOf(owner, content)
+	must(t, errors.Join(e.Blobs().Delete(ctx, stored), e.Blobs().Collect(ctx)))
+	e.wantCode("")(e.sales.Emails().Send(ctx, id))
+	for _, running := range []bool{true, false} {
+		servertest.Eventually(t, func() error {
+			if (e.Queue().Running() > 0) != running {
+				return errors.New("the first attempt has not ended")
+			}
+			return nil
+		})
+	}
+	if m := e.awaitDelivery(id, "queued", ""); m.DeliveryNote != "" || m.Attachments[0].State != "uploading" {
+		t.Errorf("got %+v, want no failure and an attachment that is uploading", m)
+	}
+	must(t, e.Blobs().Store().Put(ctx, stored, bytes.NewReader(content)))
+	e.elapsed.Add(int64(10 * time.Second))
+	e.awaitDelivery(id, "sent", "")
 }

@@ -1,4 +1,4 @@
-package server
+package server_test
 
 import (
 	"fmt"
@@ -29,7 +29,7 @@ func (e *emailTest) deliver(to, from, subject string, headers ...string) {
 func TestEmail_OnlyParticipantsJoinACase(t *testing.T) {
 	e := newEmailTest(t, "")
 	const support, rui, cites = "help@example.com", "rui@acme.test", "References: <1@acme.test>"
-	e.connect(e.api, api.MailboxSettings{Address: support, Kind: "support"})
+	e.connect(e.Client, api.MailboxSettings{Address: support, Kind: "support"})
 	e.deliver(support, rui, "Leak", "Message-ID: <1@acme.test>", "Cc: buyer@acme.test", "Reply-To: home@rui.test")
 	c, first := e.one("case", ""), e.one("activity", "")
 	sent := e.awaitDelivery(e.send(api.NewEmail{Entity: "activity", Record: first.ID, From: support}, rui), "sent", "")
@@ -66,7 +66,7 @@ func TestEmail_OnlyParticipantsJoinACase(t *testing.T) {
 			t.Errorf("%+v: got %+v", test, m)
 		}
 	}
-	e.wantColumn(t, "case", "contact != null", "subject", "Leak") // what the portal shows
+	e.WantColumn(t, "case", "contact != null", "subject", "Leak") // what the portal shows
 	if reply, err := e.sales.Emails().Compose(t.Context(), "activity", first.ID, ""); !slices.Equal(reply.To, []string{rui}) {
 		t.Errorf("got a reply to %v, %v, want the sender", reply.To, err)
 	}
@@ -97,20 +97,20 @@ func TestEmail_OnlyItsOwnerSharesAMailbox(t *testing.T) {
 	e.deliver(ana, "emailed@b.test", "Reply", "References: <"+e.mail.CaughtFor(sent.To)[0].Parse().ID+">")
 	box := e.connect(e.sales, api.MailboxSettings{Address: ana})
 	e.awaitSync(ana, 1, 6, 0)
-	e.wantColumn(t, "activity", `direction == "in"`, "subject", "Reply")
+	e.WantColumn(t, "activity", `direction == "in"`, "subject", "Reply")
 
 	box.Visibility = "full"
 	e.wantCode("")(e.sales.Mailboxes().Update(ctx, box))
-	e.wantCode(crm.CodeForbidden)(e.api.Mailboxes().Resync(ctx, ana))
+	e.wantCode(crm.CodeForbidden)(e.Client.Mailboxes().Resync(ctx, ana))
 	e.wantCode("")(e.sales.Mailboxes().Resync(ctx, ana))
 	e.awaitSync(ana, 3, 4, 0)
-	e.wantColumn(t, "activity", `direction == "in"`, "subject", "Reply", "Entered", "Emailed")
+	e.WantColumn(t, "activity", `direction == "in"`, "subject", "Reply", "Entered", "Emailed")
 }
 
 func TestEmail_VisitorsOfARelayCannotJoinACase(t *testing.T) {
 	e := newEmailTest(t, "")
 	const support, relay, eva = "help@example.com", "wordpress@example.com", "eva@new.test"
-	e.connect(e.api, api.MailboxSettings{Address: support, Kind: "support"})
+	e.connect(e.Client, api.MailboxSettings{Address: support, Kind: "support"})
 	e.deliver(support, relay, "Leak", "Reply-To: "+eva)
 	c, first := e.one("case", ""), e.one("activity", "")
 	for entity, id := range map[string]string{"case": c.ID, "activity": first.ID} {
@@ -131,7 +131,7 @@ func TestEmail_VisitorsOfARelayCannotJoinACase(t *testing.T) {
 
 func TestEmail_ConvertingAColleaguesLeadSharesNothing(t *testing.T) {
 	e := newEmailTest(t, "")
-	e.mustPatch(t, "account", e.account, api.Fields{"owner": e.salesID})
+	e.Patch(t, "account", e.account, api.Fields{"owner": e.salesID})
 	const ana = "ana@example.com"
 	_, colleague := e.user("bea@example.com", "manager")
 	for _, test := range []struct {
@@ -145,7 +145,7 @@ func TestEmail_ConvertingAColleaguesLeadSharesNothing(t *testing.T) {
 	}
 	e.connect(e.sales, api.MailboxSettings{Address: ana, Visibility: "full"})
 	e.awaitSync(ana, 2, 1, 0)
-	e.wantColumn(t, "activity", `direction == "in"`, "sender", "own@b.test", "rui@acme.test")
+	e.WantColumn(t, "activity", `direction == "in"`, "sender", "own@b.test", "rui@acme.test")
 }
 
 func TestEmail_AuthorChangesAddress(t *testing.T) {
@@ -155,10 +155,10 @@ func TestEmail_AuthorChangesAddress(t *testing.T) {
 	draft := e.send(api.NewEmail{Draft: true}, "rui@acme.test")
 	e.connect(e.sales, api.MailboxSettings{Address: ana, Visibility: "full"})
 	e.awaitSync(ana, 0, 0, 0)
-	e.mustPatch(t, "user", e.salesID, api.Fields{"email": "ana.new@example.com"})
-	token, err := e.api.Users().CreateToken(t.Context(), "user", e.salesID)
+	e.Patch(t, "user", e.salesID, api.Fields{"email": "ana.new@example.com"})
+	token, err := e.Client.Users().CreateToken(t.Context(), "user", e.salesID)
 	must(t, err)
-	renamed := &client.Client{BaseURL: e.api.BaseURL, Token: token.Token}
+	renamed := &client.Client{BaseURL: e.Client.BaseURL, Token: token.Token}
 	e.createAs(renamed, "lead", api.Fields{"last_name": "Later", "email": "later@b.test"})
 	e.deliver(ana, "later@b.test", "Entered later")
 	e.deliver(ana, "rui@acme.test", "Entered earlier")
@@ -175,18 +175,18 @@ func TestEmail_AuthorChangesAddress(t *testing.T) {
 func TestEmail_EnteredOrEditedIsNotGenuine(t *testing.T) {
 	e := newEmailTest(t, "")
 	const support = "help@example.com"
-	e.connect(e.api, api.MailboxSettings{Address: support, Kind: "support"})
+	e.connect(e.Client, api.MailboxSettings{Address: support, Kind: "support"})
 	e.deliver(support, "rui@acme.test", "Leak")
 	c, first := e.one("case", `description != null`), e.one("activity", "")
 	if m := e.awaitDelivery(first.ID, "", ""); m.EditedBy != "" {
 		t.Errorf("a new email was edited by %q", m.EditedBy)
 	}
-	e.mustPatch(t, "activity", first.ID, api.Fields{"sender": "edited@evil.test", "body": "(removed)"})
+	e.Patch(t, "activity", first.ID, api.Fields{"sender": "edited@evil.test", "body": "(removed)"})
 	if e.awaitDelivery(first.ID, "", "").EditedBy == "" {
 		t.Error("the edit is not reported")
 	}
-	e.wantColumn(t, "case", "", "description", "")
-	e.mustCreate(t, "activity", api.Fields{"kind": "email", "direction": "in", "subject": "Forged", "case": c.ID,
+	e.WantColumn(t, "case", "", "description", "")
+	e.Create(t, "activity", api.Fields{"kind": "email", "direction": "in", "subject": "Forged", "case": c.ID,
 		"sender": "entered@evil.test", "copies": "copied@evil.test", "at": "2026-01-01T00:00:00Z"})
 	for _, name := range []string{"edited", "entered", "copied"} {
 		subject := fmt.Sprintf("%s [%s]", name, c.Text("number"))

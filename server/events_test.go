@@ -1,8 +1,7 @@
-package server
+package server_test
 
 import (
 	"fmt"
-	"path/filepath"
 	"strings"
 	"sync"
 	"testing"
@@ -14,7 +13,9 @@ import (
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/internal/auth"
+	"github.com/tradepost-crm/tradepost/server"
 	"github.com/tradepost-crm/tradepost/server/recovery"
+	"github.com/tradepost-crm/tradepost/server/servertest"
 )
 
 // A feedReader reads the change feed one event at a time, so that every event's cursor is used.
@@ -47,38 +48,13 @@ func (f *feedReader) want(want ...string) {
 	}
 }
 
-func (n *testNode) mustCreate(t *testing.T, entity string, fields api.Fields) string {
-	t.Helper()
-	out, err := n.api.Records().Create(t.Context(), entity, fields, 0)
-	must(t, err)
-	return out.Item.ID
-}
-
-func (n *testNode) mustPatch(t *testing.T, entity, id string, fields api.Fields) {
-	t.Helper()
-	_, err := n.api.Records().Patch(t.Context(), entity, id, "", fields, 0)
-	must(t, err)
-}
-
-// userWithRole creates a user at the site lisbon, and returns the user's ID and client.
-func (n *testNode) userWithRole(t *testing.T, role string) (string, *client.Client) {
-	return n.userAtSite(t, role, "lisbon")
-}
-
-func (n *testNode) userAtSite(t *testing.T, role, site string) (string, *client.Client) {
-	id := n.mustCreate(t, "user", api.Fields{"name": role, "email": role + "@example.com", "roles": []string{role}, "site": site})
-	token, err := n.api.Users().CreateToken(t.Context(), "user", id)
-	must(t, err)
-	return id, &client.Client{BaseURL: n.api.BaseURL, Token: token.Token}
-}
-
 func TestEvents_ListEachOfflineEditOnceAcrossARestart(t *testing.T) {
-	inVirtualTime(t, func(t *testing.T) {
+	servertest.InVirtualTime(t, func(t *testing.T) {
 		master, branch := newPair(t)
-		feed := newFeedReader(t, master.api)
+		feed := newFeedReader(t, master.Client)
 		var followed []string
 		var follower sync.WaitGroup
-		pages := master.api.Events().Follow(t.Context(), client.EventQuery{After: feed.cursor})
+		pages := master.Client.Events().Follow(t.Context(), client.EventQuery{After: feed.cursor})
 		follower.Go(func() {
 			for page := range pages {
 				for _, ev := range page.Items {
@@ -88,19 +64,19 @@ func TestEvents_ListEachOfflineEditOnceAcrossARestart(t *testing.T) {
 				}
 			}
 		})
-		master.stop()
+		master.Stop()
 
-		id := branch.mustCreate(t, "account", api.Fields{"name": "Borealis"})
-		branch.mustPatch(t, "account", id, api.Fields{"description": "First"})
-		branch.mustPatch(t, "account", id, api.Fields{"description": "First"})
-		branch.mustPatch(t, "account", id, api.Fields{"description": nil, "name": "Boreal"})
-		must(t, branch.api.Do(t.Context(), "DELETE", "/api/v1/account/"+id, nil, nil))
-		must(t, branch.api.Do(t.Context(), "POST", "/api/v1/account/"+id+"/restore", nil, nil))
-		if _, err := branch.api.Events().Page(t.Context(), client.EventQuery{}); crm.CodeOf(err) != crm.CodeNotFound {
+		id := branch.Create(t, "account", api.Fields{"name": "Borealis"})
+		branch.Patch(t, "account", id, api.Fields{"description": "First"})
+		branch.Patch(t, "account", id, api.Fields{"description": "First"})
+		branch.Patch(t, "account", id, api.Fields{"description": nil, "name": "Boreal"})
+		must(t, branch.Client.Do(t.Context(), "DELETE", "/api/v1/account/"+id, nil, nil))
+		must(t, branch.Client.Do(t.Context(), "POST", "/api/v1/account/"+id+"/restore", nil, nil))
+		if _, err := branch.Client.Events().Page(t.Context(), client.EventQuery{}); crm.CodeOf(err) != crm.CodeNotFound {
 			t.Errorf("events at a branch: got %v, want not_found", err)
 		}
 
-		startNode(t, master.settings)
+		servertest.Start(t, master.Settings)
 		follower.Wait()
 		if got := fmt.Sprint(followed); got != "[created updated updated deleted restored]" {
 			t.Errorf("FollowEvents yielded %s", got)
@@ -110,37 +86,37 @@ func TestEvents_ListEachOfflineEditOnceAcrossARestart(t *testing.T) {
 }
 
 func TestEvents_ApplyPermissionsAndErasure(t *testing.T) {
-	inVirtualTime(t, func(t *testing.T) {
+	servertest.InVirtualTime(t, func(t *testing.T) {
 		master, _ := newPair(t)
-		_, err := master.api.Territories().Add(t.Context(), "nordics", "Nordics", 0)
+		_, err := master.Client.Territories().Add(t.Context(), "nordics", "Nordics", 0)
 		must(t, err)
-		master.mustCreate(t, "permission", api.Fields{"role": "intern", "entity": "contact", "read": "own"})
-		other, _ := master.userWithRole(t, "sales")
-		_, agentClient := master.userWithRole(t, "service")
-		intern, internClient := master.userWithRole(t, "intern")
+		master.Create(t, "permission", api.Fields{"role": "intern", "entity": "contact", "read": "own"})
+		other, _ := master.AddUser(t, "sales", "lisbon")
+		_, agentClient := master.AddUser(t, "service", "lisbon")
+		intern, internClient := master.AddUser(t, "intern", "lisbon")
 		service, own := newFeedReader(t, agentClient), newFeedReader(t, internClient)
 
-		account := master.mustCreate(t, "account", api.Fields{"name": "Borealis", "territory": "iberia"})
-		contact := master.mustCreate(t, "contact", api.Fields{"last_name": "Silva", "account": account, "owner": intern})
-		master.mustCreate(t, "account", api.Fields{"name": "Fjord", "territory": "nordics"})
-		master.mustCreate(t, "lead", api.Fields{"last_name": "Costa", "territory": "iberia"})
-		master.mustPatch(t, "account", account, api.Fields{"annual_revenue": "5 EUR"})
-		master.mustPatch(t, "account", account, api.Fields{"annual_revenue": "6 EUR", "name": "Boreal"})
+		account := master.Create(t, "account", api.Fields{"name": "Borealis", "territory": "iberia"})
+		contact := master.Create(t, "contact", api.Fields{"last_name": "Silva", "account": account, "owner": intern})
+		master.Create(t, "account", api.Fields{"name": "Fjord", "territory": "nordics"})
+		master.Create(t, "lead", api.Fields{"last_name": "Costa", "territory": "iberia"})
+		master.Patch(t, "account", account, api.Fields{"annual_revenue": "5 EUR"})
+		master.Patch(t, "account", account, api.Fields{"annual_revenue": "6 EUR", "name": "Boreal"})
 		service.want("account created", "contact created", "account updated name")
 		own.want("contact created")
 
-		master.mustPatch(t, "contact", contact, api.Fields{"owner": other})
-		master.mustPatch(t, "account", account, api.Fields{"territory": "nordics"})
-		master.mustPatch(t, "contact", contact, api.Fields{"title": "Buyer"})
+		master.Patch(t, "contact", contact, api.Fields{"owner": other})
+		master.Patch(t, "account", account, api.Fields{"territory": "nordics"})
+		master.Patch(t, "contact", contact, api.Fields{"title": "Buyer"})
 		service.want("account removed", "contact removed")
 		own.want("contact removed")
 
-		master.mustPatch(t, "account", account, api.Fields{"territory": "iberia"})
+		master.Patch(t, "account", account, api.Fields{"territory": "iberia"})
 		service.want("account updated", "contact updated")
-		master.mustPatch(t, "contact", contact, api.Fields{"owner": intern})
+		master.Patch(t, "contact", contact, api.Fields{"owner": intern})
 		own.want("contact updated")
 
-		_, err = master.api.Privacy().Erase(t.Context(), api.ErasureRequest{Records: []string{"contact:" + contact}, Reason: "Request"})
+		_, err = master.Client.Privacy().Erase(t.Context(), api.ErasureRequest{Records: []string{"contact:" + contact}, Reason: "Request"})
 		must(t, err)
 		service.want("contact erased")
 		own.want("contact erased")
@@ -148,20 +124,20 @@ func TestEvents_ApplyPermissionsAndErasure(t *testing.T) {
 }
 
 func TestEvents_WaitEndsWithAnEventOrTheTimeout(t *testing.T) {
-	inVirtualTime(t, func(t *testing.T) {
+	servertest.InVirtualTime(t, func(t *testing.T) {
 		master, _ := newPair(t)
-		q := client.EventQuery{After: newFeedReader(t, master.api).cursor, Entities: []string{"lead"}, Wait: 20 * time.Second}
+		q := client.EventQuery{After: newFeedReader(t, master.Client).cursor, Entities: []string{"lead"}, Wait: 20 * time.Second}
 		var page api.EventPage
 		var waiter sync.WaitGroup
 		start := time.Now()
-		waiter.Go(func() { page, _ = master.api.Events().Page(t.Context(), q) })
-		master.mustCreate(t, "account", api.Fields{"name": "Borealis"})
-		lead := master.mustCreate(t, "lead", api.Fields{"last_name": "Costa"})
+		waiter.Go(func() { page, _ = master.Client.Events().Page(t.Context(), q) })
+		master.Create(t, "account", api.Fields{"name": "Borealis"})
+		lead := master.Create(t, "lead", api.Fields{"last_name": "Costa"})
 		if waiter.Wait(); len(page.Items) != 1 || page.Items[0].Record != lead || time.Since(start) > time.Second {
 			t.Fatalf("got %+v after %v, want the lead at once", page, time.Since(start))
 		}
 		q.After, start = page.Next, time.Now()
-		page, err := master.api.Events().Page(t.Context(), q)
+		page, err := master.Client.Events().Page(t.Context(), q)
 		if err != nil || len(page.Items) > 0 || page.Next != q.After || time.Since(start).Round(time.Second) != q.Wait {
 			t.Errorf("got %+v, %v after %v, want an empty page after %v", page, err, time.Since(start), q.Wait)
 		}
@@ -169,43 +145,43 @@ func TestEvents_WaitEndsWithAnEventOrTheTimeout(t *testing.T) {
 }
 
 func TestEvents_RefuseBadQueriesAndCursorsFromBeforeARecovery(t *testing.T) {
-	inVirtualTime(t, func(t *testing.T) {
+	servertest.InVirtualTime(t, func(t *testing.T) {
 		master, _ := newPair(t)
-		cursor := newFeedReader(t, master.api).cursor
+		cursor := newFeedReader(t, master.Client).cursor
 		for _, q := range []client.EventQuery{{After: "12"}, {After: cursor + "x"}, {Wait: time.Hour}, {Limit: 1001}, {Entities: []string{"node"}}} {
-			if _, err := master.api.Events().Page(t.Context(), q); crm.CodeOf(err) != crm.CodeInvalid {
+			if _, err := master.Client.Events().Page(t.Context(), q); crm.CodeOf(err) != crm.CodeInvalid {
 				t.Errorf("%+v: got %v, want invalid", q, err)
 			}
 		}
-		master.stop()
-		_, err := recovery.Promote(t.Context(), master.settings, testEnv)
+		master.Stop()
+		_, err := recovery.Promote(t.Context(), master.Settings, servertest.Env())
 		must(t, err)
-		master = startNode(t, master.settings)
-		eventually(t, master.app.Ready)
-		if _, err := master.api.Events().Page(t.Context(), client.EventQuery{After: cursor}); crm.CodeOf(err) != api.CodeCursorExpired {
+		master = servertest.Start(t, master.Settings)
+		servertest.Eventually(t, master.App().Ready)
+		if _, err := master.Client.Events().Page(t.Context(), client.EventQuery{After: cursor}); crm.CodeOf(err) != api.CodeCursorExpired {
 			t.Errorf("got %v, want cursor_expired", err)
 		}
 	})
 }
 
 func TestEvents_FailOverToAnotherMaster(t *testing.T) {
-	inVirtualTime(t, func(t *testing.T) {
+	servertest.InVirtualTime(t, func(t *testing.T) {
 		first, branch := newPair(t)
-		token, err := first.api.JoinTokens().Create(t.Context(), "hq", "master", time.Hour)
+		token, err := first.Client.JoinTokens().Create(t.Context(), "hq", "master", time.Hour)
 		must(t, err)
-		s := newTestSettings(t, filepath.Join(t.TempDir(), "second"))
-		_, err = Join(t.Context(), s, auth.RoleMaster, token.Token, testEnv)
+		s := servertest.Settings(t)
+		_, err = server.Join(t.Context(), s, auth.RoleMaster, token.Token, servertest.Env())
 		must(t, err)
-		second, failover := startNode(t, s), &client.Failover{Site: "lisbon", Tokens: map[string]string{}}
-		eventually(t, second.app.Ready)
-		for _, n := range []*testNode{first, branch} {
-			failover.Tokens[n.api.BaseURL] = n.api.Token
-			_, err = second.api.Nodes().Update(t.Context(), n.id.Node, api.NodeChange{URL: &n.api.BaseURL})
+		second, failover := servertest.Start(t, s), &client.Failover{Site: "lisbon", Tokens: map[string]string{}}
+		servertest.Eventually(t, second.App().Ready)
+		for _, n := range []*servertest.Node{first, branch} {
+			failover.Tokens[n.Client.BaseURL] = n.Client.Token
+			_, err = second.Client.Nodes().Update(t.Context(), n.Identity().Node, api.NodeChange{URL: &n.Client.BaseURL})
 			must(t, err)
 		}
-		feed := newFeedReader(t, &client.Client{BaseURL: second.api.BaseURL, Token: second.api.Token, Failover: failover})
-		first.mustCreate(t, "lead", api.Fields{"last_name": "Costa"})
-		second.stop()
+		feed := newFeedReader(t, &client.Client{BaseURL: second.Client.BaseURL, Token: second.Client.Token, Failover: failover})
+		first.Create(t, "lead", api.Fields{"last_name": "Costa"})
+		second.Stop()
 		feed.want("lead created")
 	})
 }

@@ -1,112 +1,26 @@
-package server
+package server_test
 
 import (
-	"bytes"
-	"compress/gzip"
 	"encoding/json"
 	"errors"
-	"io"
-	"math"
-	"math/rand/v2"
 	"slices"
-	"strings"
 	"testing"
 	"time"
 
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/server"
+	"github.com/tradepost-crm/tradepost/server/servertest"
 )
 
-// A report keeps aging while it circulates among other nodes.
-func TestFleet_MergeReports(t *testing.T) {
-	noon := time.Date(2026, 3, 1, 12, 0, 0, 0, time.UTC)
-	at := func(s int) time.Time { return noon.Add(time.Duration(s) * time.Second) }
-	age := func(cache *reportCache, n crm.NodeID, now time.Time) int64 {
-		for _, p := range cache.list(now, false) {
-			if p.Node == n {
-				return p.AgeMillis / 1000
-			}
-		}
-		return -1
-	}
-	var hq, porto reportCache
-	hq.merge([]statusReport{{Node: 4, AtMillis: 100}}, 4, 1, true, at(0))
-	for s := 10; s <= 40; s += 10 { // each node echoes the report back to the other
-		porto.merge(hq.list(at(s), false), 1, 5, false, at(s+1))
-		hq.merge(porto.list(at(s+2), false), 5, 1, true, at(s+3))
-	}
-	if got := age(&hq, 4, at(60)); got != 60 {
-		t.Errorf("report age of node 4 on the master: got %d s, want 60", got)
-	}
-	if got := age(&porto, 4, at(60)); got != 59 {
-		t.Errorf("report age of node 4 on the replica: got %d s, want 59", got)
-	}
-	hq.merge([]statusReport{{Node: 4, AtMillis: 50}}, 5, 1, true, at(61)) // a delayed, older report
-	if got := age(&hq, 4, at(61)); got != 61 {
-		t.Errorf("age after a stale report: got %d s, want 61", got)
-	}
-	hq.merge([]statusReport{{Node: 4, AtMillis: 50}, {Node: 1, AtMillis: 999}}, 4, 1, true, at(62)) // the node's clock was corrected
-	if got := age(&hq, 4, at(62)); got != 0 || age(&hq, 1, at(62)) != -1 {
-		t.Errorf("age after a direct report: got %d s, want 0; own age: got %d, want -1", got, age(&hq, 1, at(62)))
-	}
-	if list := porto.list(at(62), true); len(list) != 0 {
-		t.Errorf("the replica forwards reports of nodes that it does not serve: %v", list)
-	}
-	hq.merge(nil, 5, 1, true, at(62).Add(reportRetention+time.Second))
-	if age(&hq, 4, at(62)) != -1 {
-		t.Error("an expired report was kept")
-	}
-}
-
-// A peer with a valid certificate can still forge nodes, timestamps and text. Such reports are not kept
-// and are cheap to process.
-func TestFleet_ForgedReports(t *testing.T) { inVirtualTime(t, testFleetForgedReports) }
-
-func testFleetForgedReports(t *testing.T) {
-	gzipped := func(text string) *bytes.Buffer {
-		var b bytes.Buffer
-		z := gzip.NewWriter(&b)
-		_, err := io.WriteString(z, text)
-		if err := errors.Join(err, z.Close()); err != nil {
-			t.Fatal(err)
-		}
-		return &b
-	}
-	known := map[crm.NodeID]bool{4: true, 5: true}
-	payload := "[" + strings.Repeat("{},", 1<<20) + `{"node":77},` +
-		`{"node":5,"health":{"version":"` + strings.Repeat("x", maxReportSize) + `"}},` +
-		`{"node":4,"at":9223372036854775807,"age":9223372036854775807}]`
-	list, err := readReports(gzipped(payload), known)
-	if err != nil || len(list) != 1 || list[0].Node != 4 {
-		t.Fatalf("kept %d reports, want 1; %v", len(list), err)
-	}
-	for _, text := range []string{"", "{}", "[", "[7]", `[{"node":4}`} {
-		if list, err := readReports(gzipped(text), known); err == nil && len(list) > 0 {
-			t.Errorf("%q: got %v, want no reports", text, list)
-		}
-	}
-	now := time.Date(2026, 3, 1, 12, 0, 0, 0, time.UTC)
-	var cache reportCache
-	cache.merge([]statusReport{{Node: 4, AtMillis: math.MaxInt64}}, 5, 1, true, now)
-	genuine := statusReport{Node: 4, AtMillis: now.Add(time.Second).UnixMilli(), Health: api.NodeHealth{Version: "true"}}
-	cache.merge([]statusReport{genuine}, 6, 1, true, now.Add(2*time.Second))
-	if got := cache.list(now, false); got[0].Health.Version != "true" {
-		t.Error("a report with a future timestamp blocked a later genuine report")
-	}
-	cache.merge([]statusReport{{Node: 5, AgeMillis: math.MaxInt64}}, 5, 1, true, now)
-	if got := cache.list(now, false); len(got) != 1 {
-		t.Errorf("a report with an impossible age was kept: %+v", got)
-	}
-}
-
 // The master and the replica each show the other's health.
-func TestFleet_BothNodesReport(t *testing.T) { inVirtualTime(t, testFleetBothNodesReport) }
+func TestFleet_BothNodesReport(t *testing.T) { servertest.InVirtualTime(t, testFleetBothNodesReport) }
 
 func testFleetBothNodesReport(t *testing.T) {
 	hq, lisbon := newPair(t)
-	for _, at := range []*testNode{hq, lisbon} {
-		eventually(t, func() error {
-			nodes, err := at.api.Nodes().List(t.Context())
+	for _, at := range []*servertest.Node{hq, lisbon} {
+		servertest.Eventually(t, func() error {
+			nodes, err := at.Client.Nodes().List(t.Context())
 			if err != nil {
 				return err
 			}
@@ -130,42 +44,24 @@ func testFleetBothNodesReport(t *testing.T) {
 // An idle replica receives the other nodes' reports only when a client lists the nodes, but always knows
 // which nodes still report.
 func TestFleet_ReplicaFetchesReportsOnDemand(t *testing.T) {
-	inVirtualTime(t, func(t *testing.T) {
+	servertest.InVirtualTime(t, func(t *testing.T) {
 		hq, lisbon := newPair(t)
-		time.Sleep(3*maxReportInterval + 2*time.Minute) // virtual time
-		if list := lisbon.nodeReports.list(time.Now(), false); len(list) > 0 {
+		time.Sleep(3*server.MaxReportInterval + 2*time.Minute) // virtual time
+		if list := lisbon.ReportTimes(); len(list) > 0 {
 			t.Errorf("the idle replica has the reports %+v, want none", list)
 		}
-		if problems := lisbon.nodeProblems(); len(problems) > 0 {
+		if problems := lisbon.NodeProblems(); len(problems) > 0 {
 			t.Errorf("the idle replica sees the problems %v", problems)
 		}
-		members, err := lisbon.members(t.Context())
+		members, err := lisbon.Members(t.Context())
 		must(t, err)
 		for _, m := range members {
 			if age := time.Since(m.LastReport); age > time.Second {
 				t.Errorf("the report of node %d is %s old", m.Node, age)
 			}
 		}
-		if got := lisbon.nodeReports.overdue(time.Now().Add(3*maxReportInterval+time.Second), true); !slices.Equal(got, []crm.NodeID{hq.id.Node}) {
+		if got := lisbon.OverdueNodes(time.Now().Add(3*server.MaxReportInterval + time.Second)); !slices.Equal(got, []crm.NodeID{hq.Identity().Node}) {
 			t.Errorf("overdue after three missed reports: got %v, want the master", got)
 		}
 	})
-}
-
-func TestFleet_BytesOfAges(t *testing.T) {
-	const nodes = 200
-	rng, now := rand.New(rand.NewPCG(1, 2)), time.Now()
-	var cache reportCache
-	for id := range crm.NodeID(nodes) {
-		age := rng.Int64N(maxReportInterval.Milliseconds())
-		health := api.NodeHealth{Connected: true, DiskUsed: rng.Int64N(1e9)}
-		report := statusReport{Node: id + 2, AtMillis: now.UnixMilli() - age, AgeMillis: age, Health: health}
-		cache.merge([]statusReport{report}, id+2, 1, true, now)
-	}
-	var b bytes.Buffer
-	must(t, writeReports(&b, cache.ages(now)))
-	t.Logf("%d bytes for %d nodes", b.Len(), nodes)
-	if b.Len() > 8*nodes {
-		t.Errorf("the ages of %d reports take %d bytes, want at most 8 for each", nodes, b.Len())
-	}
 }

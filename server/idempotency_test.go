@@ -1,4 +1,4 @@
-package server
+package server_test
 
 import (
 	"bytes"
@@ -18,15 +18,16 @@ import (
 	"github.com/tradepost-crm/tradepost/client"
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/server/servertest"
 	"github.com/tradepost-crm/tradepost/store"
 )
 
 // TestIdempotency checks idempotency keys in each use case, and the parsing of their HTTP header.
 // TestContract in test/clustertest checks them on each kind of node.
 func TestIdempotency(t *testing.T) {
-	inVirtualTime(t, func(t *testing.T) {
+	servertest.InVirtualTime(t, func(t *testing.T) {
 		master, branch := newPair(t)
-		for _, step := range []func(*testing.T, *testNode){testKeyHeader, testKeyUseCases, testKeyScope, testKeySeveralEdits, testKeyEncryptedField} {
+		for _, step := range []func(*testing.T, *servertest.Node){testKeyHeader, testKeyUseCases, testKeyScope, testKeySeveralEdits, testKeyEncryptedField} {
 			step(t, master)
 		}
 		testKeyJobs(t, branch)
@@ -40,7 +41,7 @@ func countAccounts(t *testing.T, c *client.Client, name string) int {
 	return len(page.Items)
 }
 
-func testKeyHeader(t *testing.T, n *testNode) {
+func testKeyHeader(t *testing.T, n *servertest.Node) {
 	for _, c := range []struct {
 		query    string
 		values   []string
@@ -62,33 +63,15 @@ func testKeyHeader(t *testing.T, n *testNode) {
 		{"", []string{`a`, `b`}, 400, ""},
 	} {
 		w, r := httptest.NewRecorder(), httptest.NewRequest("POST", "/api/v1/account"+c.query, strings.NewReader(`{"name":"Header"}`))
-		r.Header = http.Header{"Authorization": {"Bearer " + n.api.Token}, api.HeaderIdempotencyKey: c.values}
-		n.http.ServeHTTP(w, r)
+		r.Header = http.Header{"Authorization": {"Bearer " + n.Client.Token}, api.HeaderIdempotencyKey: c.values}
+		n.HTTP().ServeHTTP(w, r)
 		if replayed := w.Header().Get(api.HeaderReplayed); w.Code != c.status || replayed != c.replayed {
 			t.Errorf("key %q: status %d, replayed %q: %s", c.values, w.Code, replayed, w.Body)
 		}
 	}
-	if got := countAccounts(t, n.api, "Header"); got != 3 {
+	if got := countAccounts(t, n.Client, "Header"); got != 3 {
 		t.Errorf("three valid keys: got %d accounts, want 3", got)
 	}
-}
-
-// callTwice makes a call, retries it with the same key, checks that both results match, and returns the
-// result.
-func callTwice(t *testing.T, n *testNode, key string, call func(*client.Client) (any, error)) string {
-	t.Helper()
-	var results [2]string
-	for i := range results {
-		v, err := call(n.api.WithIdempotencyKey(key))
-		if err != nil {
-			t.Fatalf("%s, attempt %d: %v", key, i+1, err)
-		}
-		results[i] = fmt.Sprint(v)
-	}
-	if results[0] != results[1] {
-		t.Errorf("%s: the first attempt returned %s, but the retry returned %s", key, results[0], results[1])
-	}
-	return results[0]
 }
 
 func itemIDs(m client.MutationResult, err error) (any, error) {
@@ -100,49 +83,49 @@ func itemIDs(m client.MutationResult, err error) (any, error) {
 }
 
 // Without a key, each of these retries would fail or take effect again.
-func testKeyUseCases(t *testing.T, n *testNode) {
+func testKeyUseCases(t *testing.T, n *servertest.Node) {
 	ctx := t.Context()
 	create := func(entity string, fields api.Fields) string {
-		created, err := n.api.Records().Create(ctx, entity, fields, 0)
+		created, err := n.Client.Records().Create(ctx, entity, fields, 0)
 		must(t, err)
 		return created.Item.ID
 	}
 	lead := create("lead", api.Fields{"last_name": "Quist", "company": "Quist Rigging"})
-	callTwice(t, n, "convert", func(c *client.Client) (any, error) {
+	n.CallTwice(t, "convert", func(c *client.Client) (any, error) {
 		return itemIDs(c.Leads().Convert(ctx, lead, api.ConvertLeadRequest{}, 0))
 	})
 
 	survivorID, duplicateID := create("account", api.Fields{"name": "Kept"}), create("account", api.Fields{"name": "Gone"})
-	callTwice(t, n, "merge", func(c *client.Client) (any, error) {
+	n.CallTwice(t, "merge", func(c *client.Client) (any, error) {
 		merged, err := c.Duplicates().Merge(ctx, "account", duplicateID, survivorID, nil, 0)
 		return []any{merged.Seq, string(merged.Record)}, err
 	})
-	callTwice(t, n, "attach", func(c *client.Client) (any, error) {
+	n.CallTwice(t, "attach", func(c *client.Client) (any, error) {
 		var stored api.UploadStatus
 		err := c.Do(ctx, "POST", "/api/v1/account/"+survivorID+"/files", map[string]any{"name": "a.txt", "size": 1}, &stored)
 		return stored, err
 	})
 
-	callTwice(t, n, "schema", func(c *client.Client) (any, error) {
+	n.CallTwice(t, "schema", func(c *client.Client) (any, error) {
 		var out api.SchemaChangeResult
 		err := c.Do(ctx, "POST", "/api/v1/schema", json.RawMessage(`{"entities":[{"name":"machine"}]}`), &out)
 		return out.Version, err
 	})
 
 	create("account", api.Fields{"name": "Undone"})
-	callTwice(t, n, "undo", func(c *client.Client) (any, error) {
+	n.CallTwice(t, "undo", func(c *client.Client) (any, error) {
 		result, err := c.Records().Undo(ctx, api.UndoRequest{}, 0)
 		if err != nil {
 			return nil, err
 		}
 		return []any{result.Edits[0].Seq, result.Reverted[0].Record}, nil
 	})
-	if got := countAccounts(t, n.api, "Undone"); got != 0 {
+	if got := countAccounts(t, n.Client, "Undone"); got != 0 {
 		t.Error("retrying an undo restored the account")
 	}
 
 	contact := create("contact", api.Fields{"last_name": "Erased"})
-	if ids := callTwice(t, n, "erase", func(c *client.Client) (any, error) {
+	if ids := n.CallTwice(t, "erase", func(c *client.Client) (any, error) {
 		var out api.ErasureResult
 		err := c.Do(ctx, "POST", "/api/v1/privacy/erase", map[string]any{"records": []string{"contact/" + contact}, "reason": "asked"}, &out)
 		return out.Erasures, err
@@ -156,11 +139,11 @@ func testKeyUseCases(t *testing.T, n *testNode) {
 		create("quote_line", api.Fields{"quote": quote, "line_number": i + 1,
 			"description": strings.Repeat("net ", 1000), "quantity": "1", "unit_price": "1 EUR"})
 	}
-	callTwice(t, n, "order", func(c *client.Client) (any, error) {
+	n.CallTwice(t, "order", func(c *client.Client) (any, error) {
 		return itemIDs(c.Sales().Order(ctx, quote, api.ConvertDocumentRequest{}, 0))
 	})
 	caller := callerWithIdempotencyKey(t, "admin", "order", "POST", "/api/v1/quote/"+quote+"/order", "", "", "{}")
-	if earlier, err := n.app.Replay(ctx, caller); len(earlier) < 2 || earlier[len(earlier)-1].Result.HasMoreEdits {
+	if earlier, err := n.App().Replay(ctx, caller); len(earlier) < 2 || earlier[len(earlier)-1].Result.HasMoreEdits {
 		t.Errorf("replay of the order: got %d edits, %v, want a complete sequence of at least 2", len(earlier), err)
 	}
 }
@@ -176,10 +159,10 @@ func callerWithIdempotencyKey(t *testing.T, actor, text string, request ...strin
 }
 
 // createAccount writes an account with the given text fields.
-func createAccount(t *testing.T, n *testNode, c app.Caller, more bool, fields map[string]string) (crm.Receipt, error) {
-	return n.app.Write(t.Context(), c, crm.Consistency{Level: crm.Local}, func(rd *store.Reader, req *crm.Request) error {
+func createAccount(t *testing.T, n *servertest.Node, c app.Caller, more bool, fields map[string]string) (crm.Receipt, error) {
+	return n.App().Write(t.Context(), c, crm.Consistency{Level: crm.Local}, func(rd *store.Reader, req *crm.Request) error {
 		e := rd.Schema().Entity("account")
-		op := crm.Op{Kind: crm.OpCreate, Entity: e.ID, Record: crm.NewRecordID(time.Now(), n.env.Rand)}
+		op := crm.Op{Kind: crm.OpCreate, Entity: e.ID, Record: crm.NewRecordID(time.Now(), n.Env.Rand)}
 		for name, text := range fields {
 			op.Cells = append(op.Cells, crm.Input{Field: e.Field(name).ID, Value: crm.TextValue(text)})
 		}
@@ -189,7 +172,7 @@ func createAccount(t *testing.T, n *testNode, c app.Caller, more bool, fields ma
 	})
 }
 
-func testKeyScope(t *testing.T, n *testNode) {
+func testKeyScope(t *testing.T, n *servertest.Node) {
 	for _, actor := range []string{"one", "other"} {
 		caller := callerWithIdempotencyKey(t, actor, "shared")
 		receipt, err := createAccount(t, n, caller, false, map[string]string{"name": "Scoped"})
@@ -198,18 +181,18 @@ func testKeyScope(t *testing.T, n *testNode) {
 		}
 	}
 	// A refused request stores nothing, so it can be corrected.
-	_, err := n.api.WithIdempotencyKey("refused").Records().Create(t.Context(), "account", api.Fields{"description": "no name"}, 0)
-	wantCode(t, err, crm.CodeRequired)
-	_, err = n.api.WithIdempotencyKey("refused").Records().Create(t.Context(), "account", api.Fields{"name": "Corrected"}, 0)
+	_, err := n.Client.WithIdempotencyKey("refused").Records().Create(t.Context(), "account", api.Fields{"description": "no name"}, 0)
+	servertest.WantCode(t, err, crm.CodeRequired)
+	_, err = n.Client.WithIdempotencyKey("refused").Records().Create(t.Context(), "account", api.Fields{"name": "Corrected"}, 0)
 	must(t, err)
 }
 
-func testKeySeveralEdits(t *testing.T, n *testNode) {
+func testKeySeveralEdits(t *testing.T, n *servertest.Node) {
 	fields := map[string]string{"name": "Part"}
 	_, err := createAccount(t, n, callerWithIdempotencyKey(t, "one", "parts"), true, fields) // the first attempt ends here
 	must(t, err)
 	staleCaller := callerWithIdempotencyKey(t, "one", "parts")
-	if earlier, err := n.app.Replay(t.Context(), staleCaller); len(earlier) != 1 || !earlier[0].Result.HasMoreEdits || err != nil {
+	if earlier, err := n.App().Replay(t.Context(), staleCaller); len(earlier) != 1 || !earlier[0].Result.HasMoreEdits || err != nil {
 		t.Errorf("replay after the first of two edits: got %+v, %v, want one edit with More set", earlier, err)
 	}
 	retry := callerWithIdempotencyKey(t, "one", "parts")
@@ -219,16 +202,16 @@ func testKeySeveralEdits(t *testing.T, n *testNode) {
 		}
 	}
 	_, err = createAccount(t, n, staleCaller, false, fields)
-	wantCode(t, err, crm.CodeKeyInUse)
-	if got := countAccounts(t, n.api, "Part"); got != 2 {
+	servertest.WantCode(t, err, crm.CodeKeyInUse)
+	if got := countAccounts(t, n.Client, "Part"); got != 2 {
 		t.Errorf("two edits: got %d accounts, want 2", got)
 	}
 }
 
 // The stored fingerprint of an encrypted value cannot be computed from the key and the request.
-func testKeyEncryptedField(t *testing.T, n *testNode) {
+func testKeyEncryptedField(t *testing.T, n *servertest.Node) {
 	fields := map[string]string{"name": "Encrypted", "tax_id": taxID}
-	eventually(t, func() error {
+	servertest.Eventually(t, func() error {
 		_, err := createAccount(t, n, callerWithIdempotencyKey(t, "one", "guessable", taxID), false, fields)
 		return err
 	})
@@ -241,10 +224,10 @@ func testKeyEncryptedField(t *testing.T, n *testNode) {
 		t.Errorf("retry: got %+v, %v, want a replay", receipt, err)
 	}
 	_, err = createAccount(t, n, callerWithIdempotencyKey(t, "one", "guessable", "another"), false, fields)
-	wantCode(t, err, crm.CodeKeyReused)
+	servertest.WantCode(t, err, crm.CodeKeyReused)
 }
 
-func testKeyJobs(t *testing.T, n *testNode) {
+func testKeyJobs(t *testing.T, n *servertest.Node) {
 	ctx := t.Context()
 	upload := func(c *client.Client, content string) (api.Job, error) {
 		return c.Imports().Upload(ctx, "a.csv", strings.NewReader(content))
@@ -262,7 +245,7 @@ func testKeyJobs(t *testing.T, n *testNode) {
 		{"undo", func(c *client.Client) (api.Job, error) { return c.Jobs().Control(ctx, id, "undo") }},
 	}
 	attempt := func(i int) {
-		job, err := steps[i].call(n.api.WithIdempotencyKey(steps[i].key))
+		job, err := steps[i].call(n.Client.WithIdempotencyKey(steps[i].key))
 		if err != nil || job.ID != id {
 			t.Errorf("%s: got job %d, %v, want job %d", steps[i].key, job.ID, err, id)
 		}
@@ -270,29 +253,29 @@ func testKeyJobs(t *testing.T, n *testNode) {
 	for i := range steps {
 		attempt(i)
 		attempt(i)
-		eventually(t, func() error {
-			job, err := n.api.Jobs().Await(ctx, id, time.Second)
+		servertest.Eventually(t, func() error {
+			job, err := n.Client.Jobs().Await(ctx, id, time.Second)
 			if err == nil && job.State.Unfinished() {
 				err = fmt.Errorf("the job is %s", job.State)
 			}
 			return err
 		})
 	}
-	n.stop()
+	n.Stop()
 	http.DefaultClient.CloseIdleConnections()
-	n = startNode(t, n.settings)
-	eventually(t, n.app.Ready)
+	n = servertest.Start(t, n.Settings)
+	servertest.Eventually(t, n.App().Ready)
 	for i := range steps {
 		attempt(i)
 	}
-	_, err := upload(n.api.WithIdempotencyKey("upload"), file+"K2,Other\n")
-	wantCode(t, err, crm.CodeKeyReused)
-	_, err = n.api.WithIdempotencyKey("start").Imports().Start(ctx, id, api.ImportSpec{Entity: "lead"}, false)
-	wantCode(t, err, crm.CodeKeyReused)
-	if list := n.jobs.List(); len(list) != 1 || list[0].State != api.JobUndone {
+	_, err := upload(n.Client.WithIdempotencyKey("upload"), file+"K2,Other\n")
+	servertest.WantCode(t, err, crm.CodeKeyReused)
+	_, err = n.Client.WithIdempotencyKey("start").Imports().Start(ctx, id, api.ImportSpec{Entity: "lead"}, false)
+	servertest.WantCode(t, err, crm.CodeKeyReused)
+	if list := n.Jobs().List(); len(list) != 1 || list[0].State != api.JobUndone {
 		t.Errorf("got jobs %+v, want one undone job", list)
 	}
-	callTwice(t, n, "mass", func(c *client.Client) (any, error) {
+	n.CallTwice(t, "mass", func(c *client.Client) (any, error) {
 		job, err := c.MassUpdates().Start(ctx, api.MassUpdate{Verb: "delete", Entity: "account", Filter: `name == "Acme"`})
 		return job.ID, err
 	})
@@ -300,7 +283,7 @@ func testKeyJobs(t *testing.T, n *testNode) {
 
 // retriedWrite drops the response to the first attempt of a write, on a reused connection.
 func (p *servingPair) retriedWrite(t *testing.T) {
-	target, err := url.Parse(p.branch.api.BaseURL)
+	target, err := url.Parse(p.branch.Client.BaseURL)
 	must(t, err)
 	proxy := httputil.NewSingleHostReverseProxy(target)
 	for name, afterDrop := range map[string]func(*httptest.Server){
@@ -323,11 +306,11 @@ func (p *servingPair) retriedWrite(t *testing.T) {
 		c := &client.Client{BaseURL: proxyServer.URL, Token: p.apiKey, Failover: &client.Failover{}}
 		_, err := c.Records().Create(t.Context(), "account", api.Fields{"name": name}, 0)
 		if name == "NodeDied" {
-			wantCode(t, err, api.CodeOutcomeUnknown) // the client must not retry on the master, although it is available
+			servertest.WantCode(t, err, api.CodeOutcomeUnknown) // the client must not retry on the master, although it is available
 		} else {
 			must(t, err)
 		}
-		if got := countAccounts(t, p.branch.api, name); got != 1 {
+		if got := countAccounts(t, p.branch.Client, name); got != 1 {
 			t.Errorf("%s: got %d accounts, want 1", name, got)
 		}
 	}

@@ -1,4 +1,4 @@
-package server
+package server_test
 
 import (
 	"errors"
@@ -15,55 +15,56 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/internal/audit"
 	"github.com/tradepost-crm/tradepost/internal/auth"
+	"github.com/tradepost-crm/tradepost/server/servertest"
 )
 
 // A replica accepts only leases that a master has signed, and keeps its lease across a restart while
 // offline.
-func TestLease(t *testing.T) { inVirtualTime(t, testLease) }
+func TestLease(t *testing.T) { servertest.InVirtualTime(t, testLease) }
 
 func testLease(t *testing.T) {
 	master, replica := newPair(t)
-	checkOpen := func(l *lease) error {
-		if s := l.refresh(); !s.hasLease || s.LeaseState != auth.LeaseOpen || s.remaining.Hours() < 719 {
-			return fmt.Errorf("got lease %+v, want an open one with at least 719 hours remaining", s)
+	checkOpen := func(n *servertest.Node) error {
+		if state, remaining := n.LeaseState(); !n.HasLease() || state != auth.LeaseOpen || remaining.Hours() < 719 {
+			return fmt.Errorf("the lease is %v with %v remaining, want an open one with at least 719 hours", state, remaining)
 		}
 		return nil
 	}
-	eventually(t, func() error { return checkOpen(replica.lease) })
-	signed := replica.lease.signedText
+	servertest.Eventually(t, func() error { return checkOpen(replica) })
+	signed := replica.SignedLease()
 
-	membership, err := replica.replica.Membership()
+	membership, err := replica.Replica().Membership()
 	must(t, err)
-	masterNode := membership.Nodes[master.id.Node]
+	masterNode := membership.Nodes[master.Identity().Node]
 	wantRejected := func(text, code string) {
 		t.Helper()
-		before := len(rejectedLeases(t, replica.settings.Dir, code))
+		before := len(rejectedLeases(t, replica.Settings.Dir, code))
 		cells := []crm.Input{{Field: crm.NodeLease, Value: crm.TextValue(text)}}
 		setLease := crm.Op{Kind: crm.OpPatch, Entity: crm.EntityNode, Record: masterNode.Record, Cells: cells}
-		_, err := master.master.Commit(t.Context(), crm.Request{Actor: "mallory", Intent: "test", Ops: []crm.Op{setLease}})
+		_, err := master.Master().Commit(t.Context(), crm.Request{Actor: "mallory", Intent: "test", Ops: []crm.Op{setLease}})
 		must(t, err)
-		eventually(t, func() error {
-			must(t, checkOpen(replica.lease))
-			if len(rejectedLeases(t, replica.settings.Dir, code)) == before {
+		servertest.Eventually(t, func() error {
+			must(t, checkOpen(replica))
+			if len(rejectedLeases(t, replica.Settings.Dir, code)) == before {
 				return errors.New("the audit log has no rejected lease")
 			}
 			return nil
 		})
 	}
 	wantRejected(strings.Replace(signed, `"number":`, `"number":1`, 1), auth.CodeLeaseInvalid)
-	ca, err := auth.LoadCACert(master.settings.Dir)
+	ca, err := auth.LoadCACert(master.Settings.Dir)
 	must(t, err)
-	signer, err := auth.LoadNodeCert(master.settings.Dir, ca, master.env.Now())
+	signer, err := auth.LoadNodeCert(master.Settings.Dir, ca, master.Env.Now())
 	must(t, err)
-	oldLease, err := signer.SignLease(auth.Lease{Number: 1, SignedAt: master.env.Now()})
+	oldLease, err := signer.SignLease(auth.Lease{Number: 1, SignedAt: master.Env.Now()})
 	must(t, err)
 	wantRejected(oldLease, auth.CodeLeaseReplayed)
 
-	replica.stop()
-	master.stop()
-	restarted := startNode(t, replica.settings)
-	must(t, checkOpen(restarted.lease))
-	if restarted.lease.signedText != signed {
+	replica.Stop()
+	master.Stop()
+	restarted := servertest.Start(t, replica.Settings)
+	must(t, checkOpen(restarted))
+	if restarted.SignedLease() != signed {
 		t.Error("the lease changed across the restart")
 	}
 }
@@ -80,48 +81,44 @@ func rejectedLeases(t *testing.T, dir, code string) (found []audit.Entry) {
 // After the lease expires, every kind of user write is rejected, but the node can still record its own
 // alerts, and earlier edits are kept. Users can still sign in, read and sign out. Once the lease state is
 // locked, reads are rejected too.
-func TestLease_Expired(t *testing.T) { inVirtualTime(t, testLeaseExpired) }
+func TestLease_Expired(t *testing.T) { servertest.InVirtualTime(t, testLeaseExpired) }
 
 func testLeaseExpired(t *testing.T) {
 	master, lisbon := newPair(t)
 	ctx := t.Context()
-	user, err := master.api.Records().Create(ctx, "user", api.Fields{
+	user, err := master.Client.Records().Create(ctx, "user", api.Fields{
 		"name": "Ana", "email": "ana@example.com", "site": "lisbon", "roles": []string{"admin"},
 	}, 0)
 	must(t, err)
-	must(t, master.api.Users().SetPassword(ctx, user.Item.ID, "gravel umbrella sonata"))
-	_, err = lisbon.api.Records().Create(ctx, "account", api.Fields{"name": "Acme"}, waitCommitted) // the password arrives before this outcome
+	must(t, master.Client.Users().SetPassword(ctx, user.Item.ID, "gravel umbrella sonata"))
+	_, err = lisbon.Client.Records().Create(ctx, "account", api.Fields{"name": "Acme"}, servertest.WaitCommitted) // the password arrives before this outcome
 	must(t, err)
-	eventually(t, func() error {
-		if !lisbon.lease.refresh().hasLease {
+	servertest.Eventually(t, func() error {
+		if !lisbon.HasLease() {
 			return errors.New("the first lease has not arrived")
 		}
 		return nil
 	})
-	master.stop()
-	eventually(t, func() error { // wait for the session to end, because data in transit may contain another lease
-		if lisbon.replica.Status().Connected {
+	master.Stop()
+	servertest.Eventually(t, func() error { // wait for the session to end, because data in transit may contain another lease
+		if lisbon.Replica().Status().Connected {
 			return errors.New("the replica is still connected")
 		}
 		return nil
 	})
-	saved, err := lisbon.api.Records().Create(ctx, "account", api.Fields{"name": "Globex"}, 0)
+	saved, err := lisbon.Client.Records().Create(ctx, "account", api.Fields{"name": "Globex"}, 0)
 	must(t, err)
 	ageLease := func(d time.Duration) {
-		lisbon.lease.refresh()
-		lisbon.lease.mu.Lock()
-		lisbon.lease.timer.Age += d
-		lisbon.lease.mu.Unlock()
-		lisbon.lease.refresh()
+		lisbon.AgeLease(d)
 	}
 	jar, err := cookiejar.New(nil)
 	must(t, err)
 	request := func(browser *http.Client, method, path, body string, status int, text string) {
 		t.Helper()
-		r, err := http.NewRequestWithContext(ctx, method, lisbon.api.BaseURL+path, strings.NewReader(body))
+		r, err := http.NewRequestWithContext(ctx, method, lisbon.Client.BaseURL+path, strings.NewReader(body))
 		must(t, err)
 		if browser.Jar == nil {
-			r.Header.Set("Authorization", "Bearer "+lisbon.api.Token)
+			r.Header.Set("Authorization", "Bearer "+lisbon.Client.Token)
 		}
 		resp, err := browser.Do(r)
 		must(t, err)
@@ -154,7 +151,7 @@ func testLeaseExpired(t *testing.T) {
 	alert := crm.Op{Kind: crm.OpCreate, Entity: crm.EntityReview, Record: crm.RecordID{7}, Cells: []crm.Input{
 		{Field: crm.ReviewKind, Value: crm.ChoiceValue(crm.KindAlert)},
 		{Field: crm.ReviewStatus, Value: crm.ChoiceValue("open")},
-		{Field: crm.ReviewNode, Value: crm.IntegerValue(int64(lisbon.id.Node))},
+		{Field: crm.ReviewNode, Value: crm.IntegerValue(int64(lisbon.Identity().Node))},
 	}}
 	_, err = lisbon.API().Commit(ctx, crm.Request{Actor: app.ClusterActor, Intent: "review.create", Ops: []crm.Op{alert}})
 	must(t, err)
@@ -163,7 +160,7 @@ func testLeaseExpired(t *testing.T) {
 	request(ana, "GET", account, "", 503, "lease_locked")
 	request(ana, "DELETE", "/api/v1/session", "", 204, "")
 	var status api.Status
-	must(t, lisbon.api.Diagnostics().Status(ctx, &status))
+	must(t, lisbon.Client.Diagnostics().Status(ctx, &status))
 	if status.Outbox.Entries < 2 {
 		t.Errorf("got %d pending edits, want the account and the alert", status.Outbox.Entries)
 	}

@@ -1,4 +1,4 @@
-package server
+package server_test
 
 import (
 	"context"
@@ -12,12 +12,13 @@ import (
 	"github.com/tradepost-crm/tradepost/server/config"
 	"github.com/tradepost-crm/tradepost/server/datadir"
 	"github.com/tradepost-crm/tradepost/server/recovery"
+	"github.com/tradepost-crm/tradepost/server/servertest"
 )
 
 // The check lists the masters that are still running. It finds them in the master's database or, if that
 // is lost, in the backup.
 func TestCheckNoLiveMasters_ListsRunningMasters(t *testing.T) {
-	inVirtualTime(t, testCheckNoLiveMastersListsRunningMasters)
+	servertest.InVirtualTime(t, testCheckNoLiveMastersListsRunningMasters)
 }
 
 func testCheckNoLiveMastersListsRunningMasters(t *testing.T) {
@@ -25,18 +26,18 @@ func testCheckNoLiveMastersListsRunningMasters(t *testing.T) {
 	copied, wiped := s, s
 	copied.Dir, wiped.Dir = cloneDir(t, s.Dir), cloneDir(t, s.Dir)
 	must(t, datadir.RemoveIfExists(wiped.Path("master.db")))
-	m := startNode(t, s)
+	m := servertest.Start(t, s)
 	for name, tc := range map[string]struct {
 		s    config.Settings
 		from string
 	}{"from the database": {copied, ""}, "from the backup": {wiped, backup}} {
-		err := recovery.CheckNoLiveMasters(t.Context(), tc.s, tc.from, testEnv)
+		err := recovery.CheckNoLiveMasters(t.Context(), tc.s, tc.from, servertest.Env())
 		if crm.CodeOf(err) != recovery.CodeMastersLive || !strings.Contains(err.Error(), "node 1 of site hq at "+s.Listen.Sync) {
 			t.Errorf("%s: got %v, want masters_live listing node 1", name, err)
 		}
 	}
-	m.stop()
-	if err := recovery.CheckNoLiveMasters(t.Context(), copied, backup, testEnv); err != nil {
+	m.Stop()
+	if err := recovery.CheckNoLiveMasters(t.Context(), copied, backup, servertest.Env()); err != nil {
 		t.Errorf("with no master running: got %v, want nil", err)
 	}
 }
@@ -47,7 +48,7 @@ func TestCheckNoLiveMasters_TimesOut(t *testing.T) {
 	s.Masters = []string{"one.example:7400", "two.example:7400"}
 	now := time.Now()
 	synctest.Test(t, func(t *testing.T) {
-		env := testEnv
+		env := servertest.Env()
 		env.Now = func() time.Time { return now }
 		env.Dial = func(ctx context.Context, _ string) (net.Conn, error) {
 			<-ctx.Done()

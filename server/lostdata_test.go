@@ -1,4 +1,4 @@
-package server
+package server_test
 
 import (
 	"bytes"
@@ -22,15 +22,17 @@ import (
 	"github.com/tradepost-crm/tradepost/internal/auth"
 	"github.com/tradepost-crm/tradepost/internal/fieldcrypt"
 	"github.com/tradepost-crm/tradepost/replica"
+	"github.com/tradepost-crm/tradepost/server"
 	"github.com/tradepost-crm/tradepost/server/datadir"
 	"github.com/tradepost-crm/tradepost/server/recovery"
+	"github.com/tradepost-crm/tradepost/server/servertest"
 	"github.com/tradepost-crm/tradepost/store"
 )
 
 // A restoreDrill is a master and two branches that hold the same territory.
 type restoreDrill struct {
 	*testing.T
-	hq, lisbon, porto *testNode
+	hq, lisbon, porto *servertest.Node
 	snapshot          string
 	keys              *fieldcrypt.Ring
 }
@@ -40,62 +42,62 @@ const untilCommitted = client.Wait(10 * time.Second)
 func newRestoreDrill(t *testing.T) *restoreDrill {
 	d, ctx := &restoreDrill{T: t}, t.Context()
 	d.hq, d.lisbon = newPair(t)
-	_, err := d.hq.api.Territories().Add(ctx, "nordics", "Nordics", 0)
+	_, err := d.hq.Client.Territories().Add(ctx, "nordics", "Nordics", 0)
 	must(t, err)
-	_, err = d.hq.api.Sites().Add(ctx, api.NewSite{Name: "porto", Territories: []string{"iberia"}}, 0)
+	_, err = d.hq.Client.Sites().Add(ctx, api.NewSite{Name: "porto", Territories: []string{"iberia"}}, 0)
 	must(t, err)
-	token, err := d.hq.api.JoinTokens().Create(ctx, "porto", "replica", time.Hour)
+	token, err := d.hq.Client.JoinTokens().Create(ctx, "porto", "replica", time.Hour)
 	must(t, err)
-	s := newTestSettings(t, filepath.Join(t.TempDir(), "porto"))
-	_, err = Join(ctx, s, auth.RoleReplica, token.Token, testEnv)
+	s := servertest.Settings(t)
+	_, err = server.Join(ctx, s, auth.RoleReplica, token.Token, servertest.Env())
 	must(t, err)
-	d.porto = startNode(t, s)
-	for _, n := range []*testNode{d.hq, d.lisbon, d.porto} {
-		eventually(t, n.keys.CheckCanEncrypt)
+	d.porto = servertest.Start(t, s)
+	for _, n := range []*servertest.Node{d.hq, d.lisbon, d.porto} {
+		servertest.Eventually(t, n.Keys().CheckCanEncrypt)
 	}
 	d.converge(d.lisbon, d.porto)
 	return d
 }
 
-func (d *restoreDrill) create(n *testNode, entity string, fields api.Fields) string {
+func (d *restoreDrill) create(n *servertest.Node, entity string, fields api.Fields) string {
 	d.Helper()
-	r, err := n.api.Records().Create(d.Context(), entity, fields, untilCommitted)
+	r, err := n.Client.Records().Create(d.Context(), entity, fields, untilCommitted)
 	must(d.T, err)
 	return r.Item.ID
 }
 
-func (d *restoreDrill) patch(n *testNode, entity, id string, fields api.Fields) {
+func (d *restoreDrill) patch(n *servertest.Node, entity, id string, fields api.Fields) {
 	d.Helper()
-	rec, _, err := n.api.Records().Get(d.Context(), entity, id, client.ReadOptions{})
+	rec, _, err := n.Client.Records().Get(d.Context(), entity, id, client.ReadOptions{})
 	must(d.T, err)
-	_, err = n.api.Records().Patch(d.Context(), entity, id, rec.ETag, fields, 0)
+	_, err = n.Client.Records().Patch(d.Context(), entity, id, rec.ETag, fields, 0)
 	must(d.T, err)
 }
 
-func (d *restoreDrill) addPoints(n *testNode, contact string, points int) {
+func (d *restoreDrill) addPoints(n *servertest.Node, contact string, points int) {
 	d.Helper()
 	op := crm.OpJSON{Op: "counter-add", Entity: "contact", Record: contact, Fields: map[string]json.RawMessage{"points": fmt.Append(nil, points)}}
-	_, err := n.api.Records().Mutate(d.Context(), api.MutationRequest{Ops: []crm.OpJSON{op}}, 0)
+	_, err := n.Client.Records().Mutate(d.Context(), api.MutationRequest{Ops: []crm.OpJSON{op}}, 0)
 	must(d.T, err)
 }
 
-func (d *restoreDrill) read(n *testNode, fn func(*store.Reader) error) {
+func (d *restoreDrill) read(n *servertest.Node, fn func(*store.Reader) error) {
 	d.Helper()
-	_, err := n.backend().Read(d.Context(), crm.Consistency{Level: crm.Local}, fn)
+	_, err := n.Backend().Read(d.Context(), crm.Consistency{Level: crm.Local}, fn)
 	must(d.T, err)
 }
 
 // converge waits until the branches have sent their edits and have the master's latest revision.
-func (d *restoreDrill) converge(branches ...*testNode) {
+func (d *restoreDrill) converge(branches ...*servertest.Node) {
 	d.Helper()
-	eventually(d.T, func() error {
+	servertest.Eventually(d.T, func() error {
 		var points []string
 		for _, n := range append(slices.Clone(branches), d.hq) {
-			if n.replica != nil && n.replica.Status().Outbox.Entries > 0 {
+			if n.Replica() != nil && n.Replica().Status().Outbox.Entries > 0 {
 				return errors.New("an outbox is not empty")
 			}
 			var timeline uint64
-			f, err := n.backend().Read(d.Context(), crm.Consistency{Level: crm.Local}, func(r *store.Reader) error {
+			f, err := n.Backend().Read(d.Context(), crm.Consistency{Level: crm.Local}, func(r *store.Reader) error {
 				lineage, err := r.Lineage()
 				timeline = lineage.Timeline
 				return err
@@ -115,15 +117,15 @@ func (d *restoreDrill) converge(branches ...*testNode) {
 func (d *restoreDrill) backUp() {
 	d.converge(d.lisbon, d.porto)
 	d.snapshot = filepath.Join(d.TempDir(), "backup.db")
-	_, err := SaveBackup(d.Context(), d.snapshot, func(w io.Writer) error { return d.hq.WriteSnapshot(d.Context(), w) })
+	_, err := server.SaveBackup(d.Context(), d.snapshot, func(w io.Writer) error { return d.hq.WriteSnapshot(d.Context(), w) })
 	must(d.T, err)
-	d.keys = d.hq.exportKeys(d.T)
+	d.keys = exportKeys(d.T, d.hq)
 }
 
 // restore destroys the master's directory, except for its identity, and restores the backup and the keys.
 func (d *restoreDrill) restore() {
-	d.hq.stop()
-	s := d.hq.settings
+	d.hq.Stop()
+	s := d.hq.Settings
 	entries, err := os.ReadDir(s.Dir)
 	must(d.T, err)
 	for _, e := range entries {
@@ -131,34 +133,34 @@ func (d *restoreDrill) restore() {
 			must(d.T, os.RemoveAll(s.Path(e.Name())))
 		}
 	}
-	must(d.T, ImportKeys(s.Dir, d.keys))
-	_, err = recovery.Restore(d.Context(), s, d.snapshot, testEnv)
+	must(d.T, server.ImportKeys(s.Dir, d.keys))
+	_, err = recovery.Restore(d.Context(), s, d.snapshot, servertest.Env())
 	must(d.T, err)
-	d.hq = startNode(d.T, s)
-	eventually(d.T, d.hq.backend().Ready)
+	d.hq = servertest.Start(d.T, s)
+	servertest.Eventually(d.T, d.hq.Backend().Ready)
 }
 
 // list waits until the master has the branches' current offers, and returns the recovery list.
-func (d *restoreDrill) list(branches ...*testNode) api.RecoveryList {
+func (d *restoreDrill) list(branches ...*servertest.Node) api.RecoveryList {
 	d.Helper()
 	d.converge(branches...)
-	eventually(d.T, func() error {
+	servertest.Eventually(d.T, func() error {
 		for _, n := range branches {
-			copies, err := n.replica.Copies()
-			if got := len(d.hq.offers.copies()[n.id.Node]); err != nil || got != len(copies) {
-				return errors.Join(err, fmt.Errorf("the master has %d of the %d copies of %s", got, len(copies), n.id.Site))
+			copies, err := n.Replica().Copies()
+			if got := len(d.hq.OfferedCopies()[n.Identity().Node]); err != nil || got != len(copies) {
+				return errors.Join(err, fmt.Errorf("the master has %d of the %d copies of %s", got, len(copies), n.Identity().Site))
 			}
 		}
 		return nil
 	})
-	list, err := d.hq.api.Recovery().List(d.Context())
+	list, err := d.hq.Client.Recovery().List(d.Context())
 	must(d.T, err)
 	return list
 }
 
 func (d *restoreDrill) confirm(req api.RecoveryRequest) api.RecoveryResult {
 	d.Helper()
-	result, err := d.hq.api.Recovery().Confirm(d.Context(), req)
+	result, err := d.hq.Client.Recovery().Confirm(d.Context(), req)
 	if err != nil || len(result.Failures) > 0 {
 		d.Fatalf("confirm: %+v, %v", result, err)
 	}
@@ -167,7 +169,7 @@ func (d *restoreDrill) confirm(req api.RecoveryRequest) api.RecoveryResult {
 
 // values returns the node's business data by "entity id field", with encrypted values decrypted. Every record
 // has an entry for its creation time.
-func (d *restoreDrill) values(n *testNode) map[string]string {
+func (d *restoreDrill) values(n *servertest.Node) map[string]string {
 	out := map[string]string{}
 	d.read(n, func(r *store.Reader) error {
 		for _, e := range r.Schema().Entities {
@@ -181,7 +183,7 @@ func (d *restoreDrill) values(n *testNode) map[string]string {
 						continue
 					}
 					if f.Kind == crm.Encrypted {
-						if text, err = n.keys.Encryptor(r, "").Decrypt(rec, f.ID, c.Value); err != nil {
+						if text, err = n.Keys().Encryptor(r, "").Decrypt(rec, f.ID, c.Value); err != nil {
 							return err
 						}
 					}
@@ -206,8 +208,8 @@ func differences(got, want map[string]string) (out []string) {
 }
 
 // savedIDs returns the IDs of the records in a branch's file of copies.
-func (d *restoreDrill) savedIDs(n *testNode) (ids []string) {
-	b, err := os.ReadFile(n.settings.DataPath(replica.CopiesFile))
+func (d *restoreDrill) savedIDs(n *servertest.Node) (ids []string) {
+	b, err := os.ReadFile(n.Settings.DataPath(replica.CopiesFile))
 	if errors.Is(err, os.ErrNotExist) {
 		return nil
 	}
@@ -229,7 +231,7 @@ func itemOf(list api.RecoveryList, record string) api.RecoveryItem {
 
 // TestRecovery_LosesNothing restores a backup that lacks records and values from head office, and edits that two
 // branches made on them. After one confirmation, every node must have every value that existed before.
-func TestRecovery_LosesNothing(t *testing.T) { inVirtualTime(t, testRecoveryLosesNothing) }
+func TestRecovery_LosesNothing(t *testing.T) { servertest.InVirtualTime(t, testRecoveryLosesNothing) }
 
 func testRecoveryLosesNothing(t *testing.T) {
 	d, ctx := newRestoreDrill(t), t.Context()
@@ -243,9 +245,9 @@ func testRecoveryLosesNothing(t *testing.T) {
 	d.addPoints(d.hq, oldContact, 10)
 	d.patch(d.hq, "order", oldOrder, api.Fields{"status": "confirmed"})
 	d.patch(d.hq, "order", oldOrder, api.Fields{"status": "shipped"})
-	rec, _, err := d.hq.api.Records().Get(ctx, "contact", obsolete, client.ReadOptions{})
+	rec, _, err := d.hq.Client.Records().Get(ctx, "contact", obsolete, client.ReadOptions{})
 	must(t, err)
-	_, err = d.hq.api.Records().Delete(ctx, "contact", obsolete, rec.ETag, 0)
+	_, err = d.hq.Client.Records().Delete(ctx, "contact", obsolete, rec.ETag, 0)
 	must(t, err)
 	nova := d.create(d.hq, "account", api.Fields{"name": "Nova", "territory": "iberia", "bank_account": bankAccount})
 	group := d.create(d.hq, "account", api.Fields{"name": "Nova Group", "territory": "iberia"})
@@ -259,11 +261,11 @@ func testRecoveryLosesNothing(t *testing.T) {
 		d.create(d.hq, "order_line", api.Fields{"order": order, "product": product, "quantity": 3, "unit_price": "12.50 EUR", "tax_rate": 23})
 	}
 	d.patch(d.hq, "order", order, api.Fields{"status": "confirmed"})
-	_, err = d.hq.api.Sales().Ship(ctx, order, api.ConvertDocumentRequest{}, 0)
+	_, err = d.hq.Client.Sales().Ship(ctx, order, api.ConvertDocumentRequest{}, 0)
 	must(t, err)
-	_, err = d.hq.api.Sales().Invoice(ctx, order, api.ConvertDocumentRequest{}, 0)
+	_, err = d.hq.Client.Sales().Invoice(ctx, order, api.ConvertDocumentRequest{}, 0)
 	must(t, err)
-	invoices, _, err := d.hq.api.Records().Page(ctx, "invoice", client.Query{})
+	invoices, _, err := d.hq.Client.Records().Page(ctx, "invoice", client.Query{})
 	must(t, err)
 	invoice := invoices.Items[0].ID
 	d.patch(d.hq, "invoice", invoice, api.Fields{"status": "issued"})
@@ -275,7 +277,7 @@ func testRecoveryLosesNothing(t *testing.T) {
 	d.patch(d.hq, "invoice", long, api.Fields{"status": "issued"})
 	content := bytes.Repeat([]byte("contract "), 12_000)
 	contract := client.FileInfo{Name: "contract.txt", Size: int64(len(content)), ModifiedAt: time.Now()}
-	_, err = d.hq.api.Files().Attach(ctx, "account", nova, contract, bytes.NewReader(content))
+	_, err = d.hq.Client.Files().Attach(ctx, "account", nova, contract, bytes.NewReader(content))
 	must(t, err)
 	d.converge(d.lisbon, d.porto)
 
@@ -294,27 +296,27 @@ func testRecoveryLosesNothing(t *testing.T) {
 	d.converge(d.lisbon, d.porto)
 
 	// Branch edits that no master has seen.
-	d.hq.stop()
+	d.hq.Stop()
 	d.addPoints(d.lisbon, ana, 1000)
 	d.patch(d.lisbon, "account", nova, api.Fields{"phone": "+351 21 000 0004"})
-	pending, err := d.lisbon.api.Records().Create(ctx, "contact", api.Fields{"last_name": "Offline", "account": nova}, 0)
+	pending, err := d.lisbon.Client.Records().Create(ctx, "contact", api.Fields{"last_name": "Offline", "account": nova}, 0)
 	must(t, err)
 	d.patch(d.lisbon, "contact", pending.Item.ID, api.Fields{"first_name": "Eva"})
 	d.patch(d.lisbon, "account", old, api.Fields{"phone": "+351 21 000 0005"}) // replaces a lost value
-	offlineOrder, err := d.lisbon.api.Records().Create(ctx, "order", api.Fields{"account": nova, "order_date": "2000-01-01"}, 0)
+	offlineOrder, err := d.lisbon.Client.Records().Create(ctx, "order", api.Fields{"account": nova, "order_date": "2000-01-01"}, 0)
 	must(t, err)
 	orderLine := api.Fields{"order": offlineOrder.Item.ID, "quantity": 1, "unit_price": "5.00 EUR", "description": "Sample"}
-	_, err = d.lisbon.api.Records().Create(ctx, "order_line", orderLine, 0)
+	_, err = d.lisbon.Client.Records().Create(ctx, "order_line", orderLine, 0)
 	must(t, err)
 	d.patch(d.lisbon, "order", offlineOrder.Item.ID, api.Fields{"status": "confirmed"})
-	_, err = d.lisbon.api.Sales().Invoice(ctx, offlineOrder.Item.ID, api.ConvertDocumentRequest{}, 0)
+	_, err = d.lisbon.Client.Sales().Invoice(ctx, offlineOrder.Item.ID, api.ConvertDocumentRequest{}, 0)
 	must(t, err)
 	want := d.values(d.lisbon)
 
 	d.restore()
 	d.converge(d.lisbon, d.porto)
-	d.lisbon.stop()
-	d.lisbon = startNode(t, d.lisbon.settings)
+	d.lisbon.Stop()
+	d.lisbon = servertest.Start(t, d.lisbon.Settings)
 	list := d.list(d.lisbon, d.porto)
 	missing := len(differences(d.values(d.hq), want))
 	text, err := json.Marshal(list)
@@ -329,18 +331,18 @@ func testRecoveryLosesNothing(t *testing.T) {
 	if again := d.confirm(api.RecoveryRequest{List: list.ID}); again.Records+again.Edits > 0 {
 		t.Errorf("a second confirmation changed data: %+v", again)
 	}
-	eventually(t, d.lisbon.keys.CheckCanEncrypt)
+	servertest.Eventually(t, d.lisbon.Keys().CheckCanEncrypt)
 	lost := 0
-	for _, n := range []*testNode{d.hq, d.lisbon, d.porto} {
+	for _, n := range []*servertest.Node{d.hq, d.lisbon, d.porto} {
 		for _, text := range differences(d.values(n), want) {
 			lost++
-			t.Errorf("%s: %s", n.id.Site, text)
+			t.Errorf("%s: %s", n.Identity().Site, text)
 		}
 	}
-	if open, err := d.hq.api.Reviews().Page(ctx, client.ReviewQuery{}); err != nil || len(open.Items) > 0 {
+	if open, err := d.hq.Client.Reviews().Page(ctx, client.ReviewQuery{}); err != nil || len(open.Items) > 0 {
 		t.Errorf("open review items: %+v, %v", open.Items, err)
 	}
-	log, err := os.ReadFile(d.hq.settings.DataPath("audit", "0000000000000000.log"))
+	log, err := os.ReadFile(d.hq.Settings.DataPath("audit", "0000000000000000.log"))
 	if err != nil || !bytes.Contains(log, []byte("recovery.confirm")) {
 		t.Errorf("the audit log lacks the recovery: %v", err)
 	}
@@ -348,7 +350,9 @@ func testRecoveryLosesNothing(t *testing.T) {
 		len(want), missing, result.Records, result.Edits, lost)
 }
 
-func TestRecovery_KeepsNewerValues(t *testing.T) { inVirtualTime(t, testRecoveryKeepsNewerValues) }
+func TestRecovery_KeepsNewerValues(t *testing.T) {
+	servertest.InVirtualTime(t, testRecoveryKeepsNewerValues)
+}
 
 func testRecoveryKeepsNewerValues(t *testing.T) {
 	d := newRestoreDrill(t)
@@ -373,7 +377,7 @@ func testRecoveryKeepsNewerValues(t *testing.T) {
 	}
 
 	d.patch(d.hq, "account", account, api.Fields{"name": "Since"})
-	if _, err := d.hq.api.Recovery().Confirm(t.Context(), api.RecoveryRequest{List: shown.ID}); crm.CodeOf(err) != crm.CodeGuard {
+	if _, err := d.hq.Client.Recovery().Confirm(t.Context(), api.RecoveryRequest{List: shown.ID}); crm.CodeOf(err) != crm.CodeGuard {
 		t.Errorf("confirm an outdated list: got %v, want guard", err)
 	}
 	if result := d.confirm(api.RecoveryRequest{Items: []string{itemOf(shown, account).ID}, Overwrite: true}); len(result.NotListed) != 1 {
@@ -389,7 +393,7 @@ func testRecoveryKeepsNewerValues(t *testing.T) {
 
 	// Lisbon withdraws its copies when they expire.
 	d.read(d.lisbon, func(r *store.Reader) error {
-		copies := d.hq.offers.copies()[d.lisbon.id.Node]
+		copies := d.hq.OfferedCopies()[d.lisbon.Identity().Node]
 		holds := func(crm.TerritoryID) bool { return true }
 		if kept, err := lostdata.Retain(r, 0, holds, copies, time.Now().Add(lostdata.Retention)); err != nil || len(copies) == 0 || len(kept) > 0 {
 			t.Errorf("kept %d of %d expired copies, %v", len(kept), len(copies), err)
@@ -398,12 +402,14 @@ func testRecoveryKeepsNewerValues(t *testing.T) {
 	})
 }
 
-func TestRecovery_PurgeAndErasure(t *testing.T) { inVirtualTime(t, testRecoveryPurgeAndErasure) }
+func TestRecovery_PurgeAndErasure(t *testing.T) {
+	servertest.InVirtualTime(t, testRecoveryPurgeAndErasure)
+}
 
 func testRecoveryPurgeAndErasure(t *testing.T) {
 	d, ctx := newRestoreDrill(t), t.Context()
 	erase := func(contact string) {
-		_, err := d.hq.api.Privacy().Erase(ctx, api.ErasureRequest{Records: []string{"contact:" + contact}, Reason: "asked"})
+		_, err := d.hq.Client.Privacy().Erase(ctx, api.ErasureRequest{Records: []string{"contact:" + contact}, Reason: "asked"})
 		must(t, err)
 	}
 	staying := d.create(d.hq, "account", api.Fields{"name": "Staying", "territory": "iberia"})
@@ -416,32 +422,32 @@ func testRecoveryPurgeAndErasure(t *testing.T) {
 	kept := d.create(d.hq, "contact", api.Fields{"last_name": "Kept", "account": staying})
 	erasedEarlier := d.create(d.hq, "contact", api.Fields{"last_name": "Earlier", "account": staying})
 	d.converge(d.lisbon, d.porto)
-	d.porto.stop() // so that it misses the erasure
+	d.porto.Stop() // so that it misses the erasure
 	erase(erasedEarlier)
 	d.converge(d.lisbon)
-	d.hq.stop()
-	must(t, datadir.RemoveIfExists(d.hq.settings.Path(datadir.ErasedFile))) // so that only Lisbon knows of it
+	d.hq.Stop()
+	must(t, datadir.RemoveIfExists(d.hq.Settings.Path(datadir.ErasedFile))) // so that only Lisbon knows of it
 	d.restore()
-	d.porto = startNode(t, d.porto.settings)
+	d.porto = servertest.Start(t, d.porto.Settings)
 	list := d.list(d.lisbon, d.porto)
 	if len(list.Items) != 4 || itemOf(list, erasedEarlier).ID != "" {
 		t.Fatalf("want 4 items, without the erased contact: %+v", list.Items)
 	}
 
-	awaitGone := func(n *testNode, ids ...string) {
+	awaitGone := func(n *servertest.Node, ids ...string) {
 		t.Helper()
-		eventually(t, func() error {
+		servertest.Eventually(t, func() error {
 			if slices.ContainsFunc(d.savedIDs(n), func(id string) bool { return slices.Contains(ids, id) }) {
-				return fmt.Errorf("%s still has a copy of one of %v", n.id.Site, ids)
+				return fmt.Errorf("%s still has a copy of one of %v", n.Identity().Site, ids)
 			}
 			return nil
 		})
 	}
 	erase(person)
-	eventually(t, func() (err error) {
+	servertest.Eventually(t, func() (err error) {
 		d.read(d.hq, func(r *store.Reader) error {
 			for erasure, scanErr := range r.Scan(r.Schema().EntityByID(crm.EntityErasure)) {
-				if err = scanErr; err == nil && !slices.Contains(erasure.Value(crm.ErasureAcknowledged).Set(), fmt.Sprint(d.lisbon.id.Node)) {
+				if err = scanErr; err == nil && !slices.Contains(erasure.Value(crm.ErasureAcknowledged).Set(), fmt.Sprint(d.lisbon.Identity().Node)) {
 					err = errors.New("the erasure is not acknowledged")
 				}
 			}
@@ -454,7 +460,7 @@ func testRecoveryPurgeAndErasure(t *testing.T) {
 	}
 	d.patch(d.hq, "account", moving, api.Fields{"territory": "nordics"})
 	awaitGone(d.lisbon, movingContact)
-	_, err := d.hq.api.Sites().Update(ctx, "porto", api.SiteChange{Revoke: []string{"iberia"}}, 0)
+	_, err := d.hq.Client.Sites().Update(ctx, "porto", api.SiteChange{Revoke: []string{"iberia"}}, 0)
 	must(t, err)
 	awaitGone(d.porto, kept, erasedEarlier, movingContact, person, call)
 	if list := d.list(d.lisbon, d.porto); len(list.Items) != 1 || itemOf(list, kept).ID == "" {
@@ -465,7 +471,7 @@ func testRecoveryPurgeAndErasure(t *testing.T) {
 // TestRecovery_RefusesForgedOffers sends offers with a branch's real certificate, and with content that an honest
 // branch would never send.
 func TestRecovery_RefusesForgedOffers(t *testing.T) {
-	inVirtualTime(t, testRecoveryRefusesForgedOffers)
+	servertest.InVirtualTime(t, testRecoveryRefusesForgedOffers)
 }
 
 func testRecoveryRefusesForgedOffers(t *testing.T) {
@@ -477,23 +483,23 @@ func testRecoveryRefusesForgedOffers(t *testing.T) {
 	d.backUp()
 	erasedNew := d.create(d.hq, "contact", api.Fields{"last_name": surname, "account": own})
 	for _, id := range []string{erased, erasedNew} {
-		_, err := d.hq.api.Privacy().Erase(ctx, api.ErasureRequest{Records: []string{"contact:" + id}, Reason: "asked"})
+		_, err := d.hq.Client.Privacy().Erase(ctx, api.ErasureRequest{Records: []string{"contact:" + id}, Reason: "asked"})
 		must(t, err)
 	}
-	must(t, d.hq.keySync.applyErasures(ctx))
-	d.lisbon.stop() // the branches must not offer anything themselves
-	d.porto.stop()
+	must(t, d.hq.ApplyErasures(ctx))
+	d.lisbon.Stop() // the branches must not offer anything themselves
+	d.porto.Stop()
 	d.restore()
-	d.lisbon = startNode(t, d.lisbon.settings)
+	d.lisbon = servertest.Start(t, d.lisbon.Settings)
 	d.converge(d.lisbon)
-	must(t, datadir.RemoveIfExists(d.lisbon.settings.DataPath(replica.CopiesFile)))
+	must(t, datadir.RemoveIfExists(d.lisbon.Settings.DataPath(replica.CopiesFile)))
 
 	var schema *crm.Schema
 	d.read(d.hq, func(r *store.Reader) error { schema = r.Schema(); return nil })
-	iberia, nordics := d.hq.record(t, "account", own).Territory, d.hq.record(t, "account", foreign).Territory
-	newID := func() string { return d.hq.app.NewID().String() }
+	iberia, nordics := d.hq.Record(t, "account", own).Territory, d.hq.Record(t, "account", foreign).Territory
+	newID := func() string { return d.hq.App().NewID().String() }
 	forge := func(entity, id string, territory crm.TerritoryID, fields ...string) lostdata.Copy {
-		e, stamp := schema.Entity(entity), crm.Stamp{Rev: 1 << 40, HLC: crm.NewHLC(time.Now().UnixMilli()), Node: d.hq.id.Node, Seq: 1, Actor: "admin"}
+		e, stamp := schema.Entity(entity), crm.Stamp{Rev: 1 << 40, HLC: crm.NewHLC(time.Now().UnixMilli()), Node: d.hq.Identity().Node, Seq: 1, Actor: "admin"}
 		recordID, err := crm.ParseRecordID(id)
 		must(t, err)
 		rec := &crm.Record{Entity: e.ID, ID: recordID, Territory: territory, Stamp: stamp}
@@ -521,10 +527,10 @@ func testRecoveryRefusesForgedOffers(t *testing.T) {
 			})
 			return latest
 		}
-		must(t, offerSender{d.lisbon.Node}.send(ctx, []lostdata.Copy{c}))
+		must(t, d.lisbon.SendOffer(ctx, []lostdata.Copy{c}))
 		list, before := d.list(), rev()
 		for _, item := range list.Items {
-			_, err := d.hq.api.Recovery().Confirm(ctx, api.RecoveryRequest{Items: []string{item.ID}, Overwrite: true})
+			_, err := d.hq.Client.Recovery().Confirm(ctx, api.RecoveryRequest{Items: []string{item.ID}, Overwrite: true})
 			if err != nil && crm.CodeOf(err) != crm.CodeForbidden {
 				t.Error(err)
 			}
@@ -563,7 +569,7 @@ func testRecoveryRefusesForgedOffers(t *testing.T) {
 // The masters reject an edit at its first missing record, without checking the later ops. The recovery must not
 // apply such an edit with a master's authority if the branch could not have made it.
 func TestRecovery_ChecksRejectedEdits(t *testing.T) {
-	inVirtualTime(t, testRecoveryChecksRejectedEdits)
+	servertest.InVirtualTime(t, testRecoveryChecksRejectedEdits)
 }
 
 func testRecoveryChecksRejectedEdits(t *testing.T) {
@@ -572,17 +578,17 @@ func testRecoveryChecksRejectedEdits(t *testing.T) {
 	d.backUp()
 	nova := d.create(d.hq, "account", api.Fields{"name": "Nova", "territory": "iberia"})
 	d.converge(d.lisbon, d.porto)
-	d.hq.stop()
-	_, err := d.lisbon.api.Records().Mutate(t.Context(), api.MutationRequest{Ops: []crm.OpJSON{
+	d.hq.Stop()
+	_, err := d.lisbon.Client.Records().Mutate(t.Context(), api.MutationRequest{Ops: []crm.OpJSON{
 		{Op: "patch", Entity: "account", Record: nova, Fields: map[string]json.RawMessage{"name": []byte(`"Edited"`)}},
-		{Op: "create", Entity: "share", Record: d.lisbon.app.NewID().String(), Fields: map[string]json.RawMessage{
+		{Op: "create", Entity: "share", Record: d.lisbon.App().NewID().String(), Fields: map[string]json.RawMessage{
 			"entity": []byte(`"account"`), "record": fmt.Appendf(nil, "%q", nova), "user": fmt.Appendf(nil, "%q", user)}}}}, 0)
 	must(t, err)
 	d.restore()
 	if result := d.confirm(api.RecoveryRequest{List: d.list(d.lisbon, d.porto).ID}); result.Records != 1 || result.Edits != 0 {
 		t.Errorf("got %+v, want the record without the edit", result)
 	}
-	if open, err := d.hq.api.Reviews().Page(t.Context(), client.ReviewQuery{}); err != nil || len(open.Items) != 1 {
+	if open, err := d.hq.Client.Reviews().Page(t.Context(), client.ReviewQuery{}); err != nil || len(open.Items) != 1 {
 		t.Errorf("the edit must stay in the review queue: %+v, %v", open.Items, err)
 	}
 }

@@ -1,4 +1,4 @@
-package server
+package server_test
 
 import (
 	"context"
@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"net/http"
 	"os"
 	"path/filepath"
 	"slices"
@@ -14,16 +13,14 @@ import (
 	"strings"
 	"sync"
 	"testing"
-	"time"
 
 	"github.com/tradepost-crm/tradepost/app"
 	"github.com/tradepost-crm/tradepost/app/bulk"
 	"github.com/tradepost-crm/tradepost/client"
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/server/servertest"
 )
-
-const waitCommitted = client.Wait(api.MaxWait)
 
 func setField(field, text string) map[string]json.RawMessage {
 	return map[string]json.RawMessage{field: json.RawMessage(strconv.Quote(text))}
@@ -41,29 +38,19 @@ func undoOf(job api.Job) api.MassUpdate {
 }
 
 // importOldAccounts imports n accounts with the description "old", and returns their IDs in order.
-func importOldAccounts(t *testing.T, r *testNode, prefix string, n int) (ids []string) {
+func importOldAccounts(t *testing.T, r *servertest.Node, prefix string, n int) (ids []string) {
 	t.Helper()
 	rows := "external_id,name,description,tags\n"
 	for i := range n {
 		rows += fmt.Sprintf("%s%03d,%[1]s%03[2]d,old,a\n", prefix, i)
 	}
-	wantJob(t, r.jobs, importCSV(t, r.jobs, accountImport, rows), api.JobDone, api.JobCounts{Created: n})
-	for item, err := range r.api.Records().List(t.Context(), "account", client.Query{Filter: descriptionUpdate(prefix).Filter, Sort: "external_id"}) {
+	servertest.WantJob(t, r.Jobs(), servertest.ImportCSV(t, r.Jobs(), accountImport, rows),
+		api.JobDone, api.JobCounts{Created: n})
+	for item, err := range r.Client.Records().List(t.Context(), "account", client.Query{Filter: descriptionUpdate(prefix).Filter, Sort: "external_id"}) {
 		must(t, err)
 		ids = append(ids, item.ID)
 	}
 	return ids
-}
-
-// runMassUpdate runs a mass update until it is no longer active.
-func runMassUpdate(t *testing.T, c *client.Client, m api.MassUpdate) api.Job {
-	t.Helper()
-	job, err := c.MassUpdates().Start(t.Context(), m)
-	for err == nil && job.State.Active() {
-		job, err = c.Jobs().Await(t.Context(), job.ID, time.Second)
-	}
-	must(t, err)
-	return job
 }
 
 // wantMassUpdate checks the state and counts of a job, and the records that it skipped. Each element of
@@ -81,28 +68,16 @@ func wantMassUpdate(t *testing.T, job api.Job, state api.JobState, counts api.Jo
 	}
 }
 
-// wantCount checks how many live records match a filter.
-func wantCount(t *testing.T, r *testNode, entity, filter string, want int) {
+func addDescriptionRule(t *testing.T, master *servertest.Node, names ...string) {
 	t.Helper()
-	got := 0
-	for _, err := range r.api.Records().List(t.Context(), entity, client.Query{Filter: filter, Limit: 500}) {
-		must(t, err)
-		got++
-	}
-	if got != want {
-		t.Errorf("got %d %s records that match %s, want %d", got, entity, filter, want)
-	}
-}
-
-func addDescriptionRule(t *testing.T, master *testNode, names ...string) {
-	t.Helper()
-	_, err := master.api.Records().Create(t.Context(), "rule", api.Fields{"name": "keep", "entity": "account", "kind": "validation",
-		"expression": `!(name in ["` + strings.Join(names, `", "`) + `"]) || description != "new"`, "message": "This one stays as it is"}, waitCommitted)
+	_, err := master.Client.Records().Create(t.Context(), "rule", api.Fields{"name": "keep", "entity": "account", "kind": "validation",
+		"expression": `!(name in ["` + strings.Join(names, `", "`) + `"]) || description != "new"`,
+		"message":    "This one stays as it is"}, servertest.WaitCommitted)
 	must(t, err)
 }
 
 func TestMassUpdate(t *testing.T) {
-	inVirtualTime(t, func(t *testing.T) {
+	servertest.InVirtualTime(t, func(t *testing.T) {
 		master, branch := newPair(t)
 		testMassPatchAndUndo(t, master, branch)
 		testMassDeleteAndRestore(t, branch)
@@ -113,36 +88,36 @@ func TestMassUpdate(t *testing.T) {
 	})
 }
 
-func testMassPatchAndUndo(t *testing.T, master, branch *testNode) {
+func testMassPatchAndUndo(t *testing.T, master, branch *servertest.Node) {
 	ctx := t.Context()
 	addDescriptionRule(t, master, "A007")
 	ids := importOldAccounts(t, branch, "A", 120)
-	preview, err := branch.api.MassUpdates().Preview(ctx, descriptionUpdate("A"))
+	preview, err := branch.Client.MassUpdates().Preview(ctx, descriptionUpdate("A"))
 	must(t, err)
 	if preview.Matched != 120 || len(preview.Examples) != 5 {
 		t.Errorf("preview: got %+v, want 120 matches and 5 examples", preview)
 	}
-	job := runMassUpdate(t, branch.api, descriptionUpdate("A"))
+	job := servertest.RunMassUpdate(t, branch.Client, descriptionUpdate("A"))
 	wantMassUpdate(t, job, api.JobDone, api.JobCounts{Updated: 119, Failed: 1}, "A007 rule")
-	wantCount(t, master, "account", `description == "new" && "b" in tags`, 119)
-	wantCount(t, master, "mass_update", `status == "done" && changed == 119 && refused == 1`, 1)
-	if _, err := branch.api.Records().Undo(ctx, api.UndoRequest{}, 0); crm.CodeOf(err) != crm.CodeConflict ||
+	master.WantCount(t, "account", `description == "new" && "b" in tags`, 119)
+	master.WantCount(t, "mass_update", `status == "done" && changed == 119 && refused == 1`, 1)
+	if _, err := branch.Client.Records().Undo(ctx, api.UndoRequest{}, 0); crm.CodeOf(err) != crm.CodeConflict ||
 		!strings.Contains(err.Error(), job.Mass.MassUpdate) {
 		t.Errorf("undo of an edit that belongs to a mass update: got %v, want a conflict that names the mass update", err)
 	}
 
-	_, err = master.api.Records().Patch(ctx, "account", ids[3], "", api.Fields{"description": "newer"}, waitCommitted)
+	_, err = master.Client.Records().Patch(ctx, "account", ids[3], "", api.Fields{"description": "newer"}, servertest.WaitCommitted)
 	must(t, err)
-	preview, err = master.api.MassUpdates().Preview(ctx, undoOf(job))
+	preview, err = master.Client.MassUpdates().Preview(ctx, undoOf(job))
 	must(t, err)
 	if preview.Matched != 119 || preview.SkippedValues != 1 || preview.Skipped[0].ID != ids[3] {
 		t.Errorf("undo preview: got %+v, want 119 matches with the edited account skipped", preview)
 	}
-	wantMassUpdate(t, runMassUpdate(t, master.api, undoOf(job)), api.JobDone, api.JobCounts{Updated: 119}, "A003 conflict")
-	wantCount(t, master, "account", `description == "old"`, 119)
-	wantCount(t, master, "account", `"b" in tags`, 0)
-	wantMassUpdate(t, runMassUpdate(t, master.api, undoOf(job)), api.JobDone, api.JobCounts{})
-	if _, err := master.api.Records().Undo(ctx, api.UndoRequest{}, 0); crm.CodeOf(err) != crm.CodeConflict || strings.Contains(err.Error(), "mass undo") {
+	wantMassUpdate(t, servertest.RunMassUpdate(t, master.Client, undoOf(job)), api.JobDone, api.JobCounts{Updated: 119}, "A003 conflict")
+	master.WantCount(t, "account", `description == "old"`, 119)
+	master.WantCount(t, "account", `"b" in tags`, 0)
+	wantMassUpdate(t, servertest.RunMassUpdate(t, master.Client, undoOf(job)), api.JobDone, api.JobCounts{})
+	if _, err := master.Client.Records().Undo(ctx, api.UndoRequest{}, 0); crm.CodeOf(err) != crm.CodeConflict || strings.Contains(err.Error(), "mass undo") {
 		t.Errorf("undo of an edit that undid a mass update: got %v, want a conflict that does not suggest mass undo", err)
 	}
 
@@ -150,27 +125,27 @@ func testMassPatchAndUndo(t *testing.T, master, branch *testNode) {
 	createAtHQ(t, master, "taken")
 	selection := []api.MassRecord{{ID: ids[0]}, {ID: ids[0]}, {ID: crm.RecordID{1}.String()}}
 	m := api.MassUpdate{Verb: api.MassPatch, Entity: "account", Records: selection, Set: setField("external_id", "taken")}
-	wantMassUpdate(t, runMassUpdate(t, branch.api, m), api.JobDone, api.JobCounts{Failed: 2}, " not_found", "A000 duplicate_key")
+	wantMassUpdate(t, servertest.RunMassUpdate(t, branch.Client, m), api.JobDone, api.JobCounts{Failed: 2}, " not_found", "A000 duplicate_key")
 }
 
-func testMassDeleteAndRestore(t *testing.T, branch *testNode) {
+func testMassDeleteAndRestore(t *testing.T, branch *servertest.Node) {
 	importOldAccounts(t, branch, "D", 3)
 	m := api.MassUpdate{Verb: api.MassDelete, Entity: "account", Filter: descriptionUpdate("D").Filter}
-	wantMassUpdate(t, runMassUpdate(t, branch.api, m), api.JobDone, api.JobCounts{Updated: 3})
-	wantCount(t, branch, "account", m.Filter, 0)
-	if job := runMassUpdate(t, branch.api, m); job.State != api.JobDone || job.Mass.MassUpdate != "" {
+	wantMassUpdate(t, servertest.RunMassUpdate(t, branch.Client, m), api.JobDone, api.JobCounts{Updated: 3})
+	branch.WantCount(t, "account", m.Filter, 0)
+	if job := servertest.RunMassUpdate(t, branch.Client, m); job.State != api.JobDone || job.Mass.MassUpdate != "" {
 		t.Errorf("no matching records: got state %s and %+v, want done without a mass update record", job.State, job.Mass)
 	}
 	m.Verb = api.MassRestore
-	restored := runMassUpdate(t, branch.api, m)
+	restored := servertest.RunMassUpdate(t, branch.Client, m)
 	wantMassUpdate(t, restored, api.JobDone, api.JobCounts{Updated: 3})
-	wantCount(t, branch, "account", m.Filter, 3)
-	wantMassUpdate(t, runMassUpdate(t, branch.api, undoOf(restored)), api.JobDone, api.JobCounts{Updated: 3})
-	wantCount(t, branch, "account", m.Filter, 0)
+	branch.WantCount(t, "account", m.Filter, 3)
+	wantMassUpdate(t, servertest.RunMassUpdate(t, branch.Client, undoOf(restored)), api.JobDone, api.JobCounts{Updated: 3})
+	branch.WantCount(t, "account", m.Filter, 0)
 }
 
-func testMassBadRequests(t *testing.T, branch *testNode) {
-	before := len(branch.jobs.List())
+func testMassBadRequests(t *testing.T, branch *servertest.Node) {
+	before := len(branch.Jobs().List())
 	for _, c := range []struct {
 		m    api.MassUpdate
 		want crm.Code
@@ -187,53 +162,54 @@ func testMassBadRequests(t *testing.T, branch *testNode) {
 		{api.MassUpdate{Verb: api.MassPatch, Entity: "account", Add: map[string][]string{"name": {"x"}}}, crm.CodeInvalid},
 		{api.MassUpdate{Verb: api.MassUndo, ID: crm.RecordID{1}.String()}, crm.CodeNotFound},
 	} {
-		if _, err := branch.api.MassUpdates().Start(t.Context(), c.m); crm.CodeOf(err) != c.want {
+		if _, err := branch.Client.MassUpdates().Start(t.Context(), c.m); crm.CodeOf(err) != c.want {
 			t.Errorf("%+v: %v, want %s", c.m, err, c.want)
 		}
 	}
-	_, err := branch.api.Records().Create(t.Context(), "user", api.Fields{"name": "Rui", "email": "rui@example.com", "site": "lisbon"}, waitCommitted)
+	user := api.Fields{"name": "Rui", "email": "rui@example.com", "site": "lisbon"}
+	_, err := branch.Client.Records().Create(t.Context(), "user", user, servertest.WaitCommitted)
 	must(t, err)
 	callerWithoutRecentSignIn := app.Caller{Actor: "test", Session: "browser"}
 	promote := api.MassUpdate{Verb: api.MassPatch, Entity: "user", Add: map[string][]string{"roles": {"admin"}}}
-	if _, err := branch.jobs.StartMass(t.Context(), callerWithoutRecentSignIn, promote); crm.CodeOf(err) != app.CodeStepUp {
+	if _, err := branch.Jobs().StartMass(t.Context(), callerWithoutRecentSignIn, promote); crm.CodeOf(err) != app.CodeStepUp {
 		t.Errorf("role change without a recent sign-in: got %v, want a step-up error", err)
 	}
-	if after := len(branch.jobs.List()); after != before {
+	if after := len(branch.Jobs().List()); after != before {
 		t.Errorf("bad requests created %d jobs", after-before)
 	}
 	// An empty list of records matches nothing, unlike a missing filter.
 	deleteNone := api.MassUpdate{Verb: api.MassDelete, Entity: "account", Records: []api.MassRecord{}}
-	job, err := branch.jobs.StartMass(t.Context(), callerWithoutRecentSignIn, deleteNone)
+	job, err := branch.Jobs().StartMass(t.Context(), callerWithoutRecentSignIn, deleteNone)
 	if err != nil || job.Mass.Matched != 0 {
 		t.Errorf("empty selection: got %+v, %v, want no matches", job.Mass, err)
 	}
 }
 
 // A sales user sees all accounts of the territory, and may delete only their own.
-func testMassAsSalesUser(t *testing.T, master, branch *testNode) {
+func testMassAsSalesUser(t *testing.T, master, branch *servertest.Node) {
 	ctx := t.Context()
 	userFields := api.Fields{"name": "Ana", "email": "ana@example.com", "roles": []string{"sales"}, "site": "lisbon"}
-	user, err := master.api.Records().Create(ctx, "user", userFields, waitCommitted)
+	user, err := master.Client.Records().Create(ctx, "user", userFields, servertest.WaitCommitted)
 	must(t, err)
 	ids := importOldAccounts(t, branch, "S", 3) // waiting for this import's outcome also ensures that the user has replicated
-	token, err := branch.api.Users().CreateToken(ctx, "user", user.Item.ID)
+	token, err := branch.Client.Users().CreateToken(ctx, "user", user.Item.ID)
 	must(t, err)
-	ana := &client.Client{BaseURL: branch.api.BaseURL, Token: token.Token}
+	ana := &client.Client{BaseURL: branch.Client.BaseURL, Token: token.Token}
 	for _, id := range ids[:2] {
-		_, err = branch.api.Records().Patch(ctx, "account", id, "", api.Fields{"owner": user.Item.ID}, waitCommitted)
+		_, err = branch.Client.Records().Patch(ctx, "account", id, "", api.Fields{"owner": user.Item.ID}, servertest.WaitCommitted)
 		must(t, err)
 	}
 	m := api.MassUpdate{Verb: api.MassDelete, Entity: "account", Filter: descriptionUpdate("S").Filter}
-	job := runMassUpdate(t, ana, m)
+	job := servertest.RunMassUpdate(t, ana, m)
 	wantMassUpdate(t, job, api.JobDone, api.JobCounts{Updated: 2, Failed: 1}, "S002 forbidden")
 	must(t, ana.Jobs().FailedRows(ctx, job.ID, io.Discard))
-	wantAuditEvent(t, branch, "jobs.failed", ids[2])
-	wantMassUpdate(t, runMassUpdate(t, ana, undoOf(job)), api.JobDone, api.JobCounts{Updated: 2})
-	wantCount(t, branch, "account", m.Filter+` && updated_by == "ana@example.com"`, 2)
+	branch.WantAuditEvent(t, "jobs.failed", ids[2])
+	wantMassUpdate(t, servertest.RunMassUpdate(t, ana, undoOf(job)), api.JobDone, api.JobCounts{Updated: 2})
+	branch.WantCount(t, "account", m.Filter+` && updated_by == "ana@example.com"`, 2)
 
 	m.Verb, m.Filter, m.Set = api.MassPatch, m.Filter+` && name != "S002"`, setField("description", "AKIA"+"IOSFODNN7EXAMPLE")
-	wantMassUpdate(t, runMassUpdate(t, ana, m), api.JobDone, api.JobCounts{Updated: 2})
-	eventually(t, func() error {
+	wantMassUpdate(t, servertest.RunMassUpdate(t, ana, m), api.JobDone, api.JobCounts{Updated: 2})
+	servertest.Eventually(t, func() error {
 		notices, err := ana.Reviews().Page(ctx, client.ReviewQuery{Kind: crm.KindNotice})
 		if err == nil && (len(notices.Items) != 1 || !strings.Contains(notices.Items[0].Message, "an AWS access key")) {
 			err = fmt.Errorf("notices: %+v; want one about the key", notices.Items)
@@ -242,42 +218,9 @@ func testMassAsSalesUser(t *testing.T, master, branch *testNode) {
 	})
 }
 
-// wantAuditEvent checks that the node's audit log has an event with the action that lists the record.
-func wantAuditEvent(t *testing.T, r *testNode, action, id string) {
-	t.Helper()
-	_, err := r.api.Records().Create(t.Context(), "account", api.Fields{"name": action}, 0) // an edit makes the earlier entries durable
-	must(t, err)
-	req, err := http.NewRequestWithContext(t.Context(), "GET", r.api.BaseURL+"/api/v1/audit?action="+action+"&record="+id, nil)
-	must(t, err)
-	req.Header.Set("Authorization", "Bearer "+r.api.Token)
-	resp, err := http.DefaultClient.Do(req)
-	must(t, err)
-	defer resp.Body.Close()
-	var events api.AuditEventList
-	must(t, json.NewDecoder(resp.Body).Decode(&events))
-	if len(events.Items) == 0 {
-		t.Errorf("the audit log has no entry %q for record %s (%s)", action, id, resp.Status)
-	}
-}
-
-// startJobService runs another job service on the branch, in dir. beforeCommit, unless nil, is called
-// before each commit.
-func startJobService(t *testing.T, branch *testNode, dir string, beforeCommit func(crm.Request) error) (j *bulk.Jobs, stop func()) {
-	t.Helper()
-	cfg, appCfg := branch.jobsConfig(), branch.appConfig()
-	appCfg.Node = lockstepNode{appCfg.Node, beforeCommit}
-	cfg.Dir, cfg.App = dir, app.New(appCfg)
-	j, err := bulk.Open(cfg)
-	must(t, err)
-	ctx, cancel := context.WithCancel(t.Context())
-	var running sync.WaitGroup
-	running.Go(func() { j.Run(ctx) })
-	return j, func() { cancel(); running.Wait() }
-}
-
 // A job that is canceled, or killed before it has saved its progress, continues with the remaining
 // records.
-func testMassInterrupted(t *testing.T, branch *testNode) {
+func testMassInterrupted(t *testing.T, branch *servertest.Node) {
 	ids := importOldAccounts(t, branch, "I", 105)
 	dir, crashDir := t.TempDir(), filepath.Join(t.TempDir(), "jobs")
 	var j *bulk.Jobs
@@ -301,21 +244,21 @@ func testMassInterrupted(t *testing.T, branch *testNode) {
 	})
 	job, err := j.StartMass(t.Context(), app.Caller{Actor: "test"}, descriptionUpdate("I"))
 	must(t, err)
-	wantMassUpdate(t, awaitJob(t, j, job.ID), api.JobStopped, api.JobCounts{Updated: 100})
+	wantMassUpdate(t, servertest.AwaitJob(t, j, job.ID), api.JobStopped, api.JobCounts{Updated: 100})
 	stop()
-	wantCount(t, branch, "account", descriptionUpdate("I").Filter, 5)
+	branch.WantCount(t, "account", descriptionUpdate("I").Filter, 5)
 
-	page, _, err := branch.api.Records().Page(t.Context(), "account", client.Query{Filter: descriptionUpdate("I").Filter})
+	page, _, err := branch.Client.Records().Page(t.Context(), "account", client.Query{Filter: descriptionUpdate("I").Filter})
 	must(t, err)
-	_, err = branch.api.Records().Patch(t.Context(), "account", page.Items[0].ID, "", api.Fields{"description": "no longer old"}, waitCommitted)
+	_, err = branch.Client.Records().Patch(t.Context(), "account", page.Items[0].ID, "", api.Fields{"description": "no longer old"}, servertest.WaitCommitted)
 	must(t, err)
 	j, stop = startJobService(t, branch, crashDir, nil)
 	defer stop()
-	wantMassUpdate(t, awaitJob(t, j, job.ID), api.JobDone, api.JobCounts{Updated: len(ids) - 1, Skipped: 1})
-	wantCount(t, branch, "mass_update_part", `mass_update == "`+job.Mass.MassUpdate+`"`, 2)
+	wantMassUpdate(t, servertest.AwaitJob(t, j, job.ID), api.JobDone, api.JobCounts{Updated: len(ids) - 1, Skipped: 1})
+	branch.WantCount(t, "mass_update_part", `mass_update == "`+job.Mass.MassUpdate+`"`, 2)
 }
 
-func testMassResumed(t *testing.T, branch *testNode) {
+func testMassResumed(t *testing.T, branch *servertest.Node) {
 	importOldAccounts(t, branch, "R", 3)
 	var j *bulk.Jobs
 	var once sync.Once
@@ -330,49 +273,49 @@ func testMassResumed(t *testing.T, branch *testNode) {
 	caller := app.Caller{Actor: "test"}
 	job, err := j.StartMass(t.Context(), caller, descriptionUpdate("R"))
 	must(t, err)
-	wantMassUpdate(t, awaitJob(t, j, job.ID), api.JobStopped, api.JobCounts{})
+	wantMassUpdate(t, servertest.AwaitJob(t, j, job.ID), api.JobStopped, api.JobCounts{})
 	_, err = j.Resume(t.Context(), job.ID, caller)
 	must(t, err)
-	wantMassUpdate(t, awaitJob(t, j, job.ID), api.JobDone, api.JobCounts{Updated: 3})
-	wantCount(t, branch, "account", descriptionUpdate("R").Filter, 0)
+	wantMassUpdate(t, servertest.AwaitJob(t, j, job.ID), api.JobDone, api.JobCounts{Updated: 3})
+	branch.WantCount(t, "account", descriptionUpdate("R").Filter, 0)
 }
 
 // An offline branch reports its records as pending. After it restarts and reconnects, the counts reflect
 // what the masters have stored.
 func TestMassUpdate_OfflineThenOnline(t *testing.T) {
-	inVirtualTime(t, func(t *testing.T) {
+	servertest.InVirtualTime(t, func(t *testing.T) {
 		master, branch := newPair(t)
 		ids := importOldAccounts(t, branch, "A", 8)
 		importOldAccounts(t, branch, "B", 2)
 		conflictID := importOldAccounts(t, branch, "C", 2)[0]
-		master.stop()
-		waitConnected(t, branch, false)
+		master.Stop()
+		branch.AwaitConnected(t, false)
 		m := descriptionUpdate("A")
 		m.Add = nil
-		patched := runMassUpdate(t, branch.api, m)
+		patched := servertest.RunMassUpdate(t, branch.Client, m)
 		wantMassUpdate(t, patched, api.JobPending, api.JobCounts{Updated: 8, Pending: 8})
 		m.Filter = descriptionUpdate("C").Filter
-		conflicting := runMassUpdate(t, branch.api, m)
-		reverted := runMassUpdate(t, branch.api, descriptionUpdate("B"))
-		undone := runMassUpdate(t, branch.api, undoOf(reverted))
+		conflicting := servertest.RunMassUpdate(t, branch.Client, m)
+		reverted := servertest.RunMassUpdate(t, branch.Client, descriptionUpdate("B"))
+		undone := servertest.RunMassUpdate(t, branch.Client, undoOf(reverted))
 		wantMassUpdate(t, undone, api.JobPending, api.JobCounts{Updated: 2, Pending: 2})
-		branch.stop()
+		branch.Stop()
 
-		master = startNode(t, master.settings)
+		master = servertest.Start(t, master.Settings)
 		createAtHQ(t, master, "ready")
 		addDescriptionRule(t, master, "A001", "B001")
 		for _, id := range []string{ids[6], conflictID} {
-			_, err := master.api.Records().Patch(t.Context(), "account", id, "", api.Fields{"description": "newer"}, waitCommitted)
+			_, err := master.Client.Records().Patch(t.Context(), "account", id, "", api.Fields{"description": "newer"}, servertest.WaitCommitted)
 			must(t, err)
 		}
-		branch = startNode(t, branch.settings)
+		branch = servertest.Start(t, branch.Settings)
 
-		wantMassUpdate(t, awaitJob(t, branch.jobs, patched.ID), api.JobDone, api.JobCounts{Updated: 6, Failed: 1, Skipped: 1}, "A001 rule")
-		wantMassUpdate(t, awaitJob(t, branch.jobs, conflicting.ID), api.JobDone, api.JobCounts{Updated: 1, Failed: 1}, "C000 conflict")
-		wantMassUpdate(t, awaitJob(t, branch.jobs, reverted.ID), api.JobDone, api.JobCounts{Skipped: 2})
-		wantMassUpdate(t, awaitJob(t, branch.jobs, undone.ID), api.JobDone, api.JobCounts{Skipped: 2})
-		wantCount(t, master, "account", `description == "new"`, 7)
-		wantCount(t, master, "mass_update", `status == "done" && changed == 6 && refused == 1`, 1)
-		wantCount(t, master, "mass_update", `status == "undone"`, 1)
+		wantMassUpdate(t, servertest.AwaitJob(t, branch.Jobs(), patched.ID), api.JobDone, api.JobCounts{Updated: 6, Failed: 1, Skipped: 1}, "A001 rule")
+		wantMassUpdate(t, servertest.AwaitJob(t, branch.Jobs(), conflicting.ID), api.JobDone, api.JobCounts{Updated: 1, Failed: 1}, "C000 conflict")
+		wantMassUpdate(t, servertest.AwaitJob(t, branch.Jobs(), reverted.ID), api.JobDone, api.JobCounts{Skipped: 2})
+		wantMassUpdate(t, servertest.AwaitJob(t, branch.Jobs(), undone.ID), api.JobDone, api.JobCounts{Skipped: 2})
+		master.WantCount(t, "account", `description == "new"`, 7)
+		master.WantCount(t, "mass_update", `status == "done" && changed == 6 && refused == 1`, 1)
+		master.WantCount(t, "mass_update", `status == "undone"`, 1)
 	})
 }

@@ -1,10 +1,9 @@
-package server
+package server_test
 
 import (
 	"fmt"
 	"math"
 	"strings"
-	"sync/atomic"
 	"testing"
 	"time"
 
@@ -13,6 +12,7 @@ import (
 	"github.com/tradepost-crm/tradepost/client"
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/server/servertest"
 	"github.com/tradepost-crm/tradepost/store"
 )
 
@@ -24,8 +24,8 @@ var dealModel = api.ModelDefinition{
 
 // importClosedDeals adds 96 deals to a territory that the branch does not hold. Referrals and small deals are won more
 // often. One account has 12 of the deals, with a type of its own.
-func importClosedDeals(t *testing.T, hq *testNode) {
-	_, err := hq.api.Territories().Add(t.Context(), "nordics", "Nordics", 0)
+func importClosedDeals(t *testing.T, hq *servertest.Node) {
+	_, err := hq.Client.Territories().Add(t.Context(), "nordics", "Nordics", 0)
 	must(t, err)
 	rows := "name,account.name,account.territory,type,lead_source,amount,close_date,stage\n"
 	for i := range 96 {
@@ -42,21 +42,22 @@ func importClosedDeals(t *testing.T, hq *testNode) {
 			max(i, 11), dealType, source, amount, closeDate, stage)
 	}
 	spec := api.ImportSpec{Entity: "opportunity", CreateLinks: []string{"account"}, KeyFrom: []string{"close_date"}}
-	wantJob(t, hq.jobs, awaitJob(t, hq.jobs, importCSV(t, hq.jobs, spec, rows).ID), api.JobDone, api.JobCounts{Created: 96, Linked: 85})
+	servertest.WantJob(t, hq.Jobs(), servertest.AwaitJob(t, hq.Jobs(), servertest.ImportCSV(t, hq.Jobs(), spec, rows).ID),
+		api.JobDone, api.JobCounts{Created: 96, Linked: 85})
 }
 
-func (n *testNode) awaitModel(t *testing.T, name string) api.Model {
+func awaitModel(t *testing.T, n *servertest.Node, name string) api.Model {
 	t.Helper()
-	m, err := n.api.Models().Await(t.Context(), name)
+	m, err := n.Client.Models().Await(t.Context(), name)
 	must(t, err)
 	return m
 }
 
-func (n *testNode) saveModel(t *testing.T, def api.ModelDefinition) api.Model {
+func saveModel(t *testing.T, n *servertest.Node, def api.ModelDefinition) api.Model {
 	t.Helper()
-	_, err := n.api.Models().Save(t.Context(), def)
+	_, err := n.Client.Models().Save(t.Context(), def)
 	must(t, err)
-	return n.awaitModel(t, def.Name)
+	return awaitModel(t, n, def.Name)
 }
 
 func dealScores(t *testing.T, cl *client.Client, id string, want int) []api.ModelScore {
@@ -69,39 +70,39 @@ func dealScores(t *testing.T, cl *client.Client, id string, want int) []api.Mode
 }
 
 func TestModels_BranchScoresOfflineWithoutForeignRows(t *testing.T) {
-	inVirtualTime(t, func(t *testing.T) {
+	servertest.InVirtualTime(t, func(t *testing.T) {
 		ctx := t.Context()
 		hq, branch := newPair(t)
 		importClosedDeals(t, hq)
-		hq.mustCreate(t, "exchange_rate", api.Fields{"base": "EUR", "currency": "USD", "valid_from": "1999-01-01", "rate": "2"})
-		if m := hq.saveModel(t, dealModel); m.Error != "" || m.Fit.Records != 96 || !m.Fit.Backtest.BeatsBaseline() {
+		hq.Create(t, "exchange_rate", api.Fields{"base": "EUR", "currency": "USD", "valid_from": "1999-01-01", "rate": "2"})
+		if m := saveModel(t, hq, dealModel); m.Error != "" || m.Fit.Records != 96 || !m.Fit.Backtest.BeatsBaseline() {
 			t.Fatalf("got %+v", m)
 		}
-		if got, _, err := hq.api.Analytics().Scores(ctx, api.ScoreQuery{Entity: "opportunity", Filter: `type == "New"`}); got.Evaluation.Records != 84 {
+		if got, _, err := hq.Client.Analytics().Scores(ctx, api.ScoreQuery{Entity: "opportunity", Filter: `type == "New"`}); got.Evaluation.Records != 84 {
 			t.Errorf("with a filter: got %+v, %v, want 84 records", got, err)
 		}
-		token, err := branch.api.Users().CreateToken(ctx, "user", addSalesUser(t, hq, branch, "sam@example.com"))
+		token, err := branch.Client.Users().CreateToken(ctx, "user", branch.AddSalesUser(t, hq, "sam@example.com"))
 		must(t, err)
-		sales := &client.Client{BaseURL: branch.api.BaseURL, Token: token.Token}
-		hq.stop()
-		waitConnected(t, branch, false)
+		sales := &client.Client{BaseURL: branch.Client.BaseURL, Token: token.Token}
+		hq.Stop()
+		branch.AwaitConnected(t, false)
 
-		wantNoLeaks(t, branch.settings.Dir, "Fjordkraft")
-		if p := branch.awaitModel(t, "deals").Parameters; strings.Contains(p, "Fjordkraft") || !strings.Contains(p, "Referral") {
+		servertest.WantNoLeaks(t, branch.Settings.Dir, "Fjordkraft")
+		if p := awaitModel(t, branch, "deals").Parameters; strings.Contains(p, "Fjordkraft") || !strings.Contains(p, "Referral") {
 			t.Errorf("parameters: %s", p)
 		}
 		_, _, err = sales.Analytics().Scores(ctx, api.ScoreQuery{Entity: "opportunity"})
-		wantCode(t, err, "insufficient_data")
+		servertest.WantCode(t, err, "insufficient_data")
 
 		create := func(amount any) string {
-			return branch.mustCreate(t, "opportunity", api.Fields{"name": "Pumps", "lead_source": "Web", "amount": amount})
+			return branch.Create(t, "opportunity", api.Fields{"name": "Pumps", "lead_source": "Web", "amount": amount})
 		}
 		id, dollars, _ := create("2000 EUR"), create("4000 USD"), create(nil)
 		before := *dealScores(t, sales, id, 1)[0].Score
 		if got := *dealScores(t, sales, dollars, 1)[0].Score; got != before {
 			t.Errorf("the same amount scores %v in dollars and %v in euros", got, before)
 		}
-		branch.mustPatch(t, "opportunity", id, api.Fields{"lead_source": "Referral"})
+		branch.Patch(t, "opportunity", id, api.Fields{"lead_source": "Referral"})
 		if got := dealScores(t, sales, id, 1)[0]; *got.Score < before+0.3 || got.Reasons[0].Value != "Referral" {
 			t.Errorf("the score went from %v to %v because of %v", before, *got.Score, got.Reasons)
 		}
@@ -114,55 +115,54 @@ func TestModels_BranchScoresOfflineWithoutForeignRows(t *testing.T) {
 				t.Errorf("the page has %v, and the list %+v", got, item)
 			}
 		}
-		wantAuditEvent(t, branch, "analytics.scores", id)
+		branch.WantAuditEvent(t, "analytics.scores", id)
 		if got := dealScores(t, sales, create("5 GBP"), 1)[0]; got.Score != nil || !strings.Contains(got.Error, "exchange rate") {
 			t.Errorf("without a rate: %+v", got)
 		}
-		branch.mustPatch(t, "opportunity", id, api.Fields{"stage": "Closed Lost"})
+		branch.Patch(t, "opportunity", id, api.Fields{"stage": "Closed Lost"})
 		dealScores(t, sales, id, 0)
 
-		_, err = branch.api.Models().Save(ctx, dealModel)
-		wantCode(t, err, crm.CodeNotFound)
+		_, err = branch.Client.Models().Save(ctx, dealModel)
+		servertest.WantCode(t, err, crm.CodeNotFound)
 		forged := crm.Request{Actor: "admin", Intent: "model.save"}
-		_, err = branch.backend().Read(ctx, crm.Consistency{Level: crm.Local}, func(rd *store.Reader) error {
+		_, err = branch.Backend().Read(ctx, crm.Consistency{Level: crm.Local}, func(rd *store.Reader) error {
 			models, err := rd.UnrestrictedRecords(crm.EntityModel)
 			queue.Update(rd, &forged, models[0], queue.Values{crm.ModelParameters: crm.FileValue([]byte("forged"))})
 			return err
 		})
 		must(t, err)
-		_, err = branch.backend().Commit(ctx, forged) // test/hostile checks that the masters refuse it too
-		wantCode(t, err, crm.CodeForbidden)
+		_, err = branch.Backend().Commit(ctx, forged) // test/hostile checks that the masters refuse it too
+		servertest.WantCode(t, err, crm.CodeForbidden)
 	})
 }
 
 func TestModels_RefitAndKeepTheLastGoodParameters(t *testing.T) {
-	inVirtualTime(t, func(t *testing.T) {
-		var skew atomic.Int64
-		testEnv.Now = func() time.Time { return time.Now().Add(time.Duration(skew.Load())) }
-		hq, branch := newPair(t)
-		branch.stop()
-		ctx, models := t.Context(), hq.api.Models()
+	servertest.InVirtualTime(t, func(t *testing.T) {
+		var clock servertest.Clock
+		hq, branch := newPair(t, servertest.WithClock(&clock))
+		branch.Stop()
+		ctx, models := t.Context(), hq.Client.Models()
 		afterDays := func(days time.Duration, wantFits int) api.Model {
 			t.Helper()
-			skew.Add(int64(days * 24 * time.Hour))
-			passTime(5 * time.Second)
-			m := hq.awaitModel(t, "deals")
+			clock.Advance(days * 24 * time.Hour)
+			servertest.PassTime(5 * time.Second)
+			m := awaitModel(t, hq, "deals")
 			if len(m.History) != wantFits {
 				t.Fatalf("got %+v, want %d fits", m, wantFits)
 			}
 			return m
 		}
-		if m := hq.saveModel(t, dealModel); m.Fit != nil || !strings.Contains(m.Error, "at least 20") {
+		if m := saveModel(t, hq, dealModel); m.Fit != nil || !strings.Contains(m.Error, "at least 20") {
 			t.Errorf("without data: %+v", m)
 		}
-		_, _, err := hq.api.Analytics().Scores(ctx, api.ScoreQuery{Model: "deals"})
-		wantCode(t, err, analytics.CodeModelNotFitted)
+		_, _, err := hq.Client.Analytics().Scores(ctx, api.ScoreQuery{Model: "deals"})
+		servertest.WantCode(t, err, analytics.CodeModelNotFitted)
 		importClosedDeals(t, hq)
 		afterDays(1, 2)
 		afterDays(6, 2)
 		good := afterDays(1, 3)
 
-		hq.mustCreate(t, "opportunity", api.Fields{"name": "No rate", "stage": "Closed Won", "amount": "5 GBP"})
+		hq.Create(t, "opportunity", api.Fields{"name": "No rate", "stage": "Closed Won", "amount": "5 GBP"})
 		_, err = models.Refit(ctx, "deals")
 		must(t, err)
 		if m := afterDays(0, 4); !strings.Contains(m.Error, "GBP") || !m.Fit.At.Equal(good.Fit.At) || m.Parameters != good.Parameters {
@@ -171,7 +171,7 @@ func TestModels_RefitAndKeepTheLastGoodParameters(t *testing.T) {
 		testModelPermissions(t, hq)
 
 		leadModel := api.ModelDefinition{Name: "deals", Kind: "score", Settings: map[string]string{"entity": "lead"}}
-		if m := hq.saveModel(t, leadModel); m.Parameters != "" || len(m.History) != 1 {
+		if m := saveModel(t, hq, leadModel); m.Parameters != "" || len(m.History) != 1 {
 			t.Errorf("after a change of the settings: %+v", m)
 		}
 		badSettings := [][2]string{
@@ -180,36 +180,36 @@ func TestModels_RefitAndKeepTheLastGoodParameters(t *testing.T) {
 		}
 		for _, bad := range badSettings {
 			_, err := models.Save(ctx, api.ModelDefinition{Name: "bad", Kind: "score", Settings: map[string]string{"entity": "opportunity", bad[0]: bad[1]}})
-			wantCode(t, err, crm.CodeInvalid)
+			servertest.WantCode(t, err, crm.CodeInvalid)
 		}
 		must(t, models.Remove(ctx, "deals"))
-		wantCode(t, models.Remove(ctx, "deals"), crm.CodeNotFound)
-		hq.saveModel(t, dealModel)
+		servertest.WantCode(t, models.Remove(ctx, "deals"), crm.CodeNotFound)
+		saveModel(t, hq, dealModel)
 	})
 }
 
-func testModelPermissions(t *testing.T, hq *testNode) {
+func testModelPermissions(t *testing.T, hq *servertest.Node) {
 	ctx := t.Context()
-	oslo := hq.mustCreate(t, "account", api.Fields{"name": "Oslo", "territory": "nordics"})
-	open := hq.mustCreate(t, "opportunity", api.Fields{"name": "Open", "account": oslo})
-	dealScores(t, hq.api, open, 1)
+	oslo := hq.Create(t, "account", api.Fields{"name": "Oslo", "territory": "nordics"})
+	open := hq.Create(t, "opportunity", api.Fields{"name": "Open", "account": oslo})
+	dealScores(t, hq.Client, open, 1)
 
-	_, manager := hq.userWithRole(t, "manager")
+	_, manager := hq.AddUser(t, "manager", "lisbon")
 	if list, _, err := manager.Analytics().Scores(ctx, api.ScoreQuery{Model: "deals"}); err != nil || list.Total != 0 {
 		t.Errorf("a manager of another territory got %+v, %v", list, err)
 	}
 	_, _, err := manager.Analytics().RecordScores(ctx, "opportunity", open)
-	wantCode(t, err, crm.CodeNotFound)
+	servertest.WantCode(t, err, crm.CodeNotFound)
 	_, err = manager.Models().Save(ctx, dealModel)
-	wantCode(t, err, crm.CodeForbidden)
+	servertest.WantCode(t, err, crm.CodeForbidden)
 
-	hq.mustCreate(t, "permission", api.Fields{"role": "intern", "entity": "opportunity", "read": "all", "hidden": []string{"amount"}})
-	_, intern := hq.userWithRole(t, "intern")
+	hq.Create(t, "permission", api.Fields{"role": "intern", "entity": "opportunity", "read": "all", "hidden": []string{"amount"}})
+	_, intern := hq.AddUser(t, "intern", "lisbon")
 	dealScores(t, intern, open, 0)
 	_, err = intern.Models().Get(ctx, "deals")
-	wantCode(t, err, crm.CodeNotFound)
+	servertest.WantCode(t, err, crm.CodeNotFound)
 	_, _, err = intern.Analytics().Scores(ctx, api.ScoreQuery{Model: "deals"})
-	wantCode(t, err, crm.CodeNotFound)
+	servertest.WantCode(t, err, crm.CodeNotFound)
 	if list, err := intern.Models().List(ctx); err != nil || len(list.Items) > 0 || list.CanManage {
 		t.Errorf("with a hidden input: %+v, %v", list, err)
 	}

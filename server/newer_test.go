@@ -1,4 +1,4 @@
-package server
+package server_test
 
 import (
 	"fmt"
@@ -9,12 +9,14 @@ import (
 	"testing"
 
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/server"
 	"github.com/tradepost-crm/tradepost/server/recovery"
+	"github.com/tradepost-crm/tradepost/server/servertest"
 	"github.com/tradepost-crm/tradepost/store"
 )
 
 // A restore must not replace data that is newer than the backup, unless that data is quarantined.
-func TestCheckNoNewerData(t *testing.T) { inVirtualTime(t, testCheckNoNewerData) }
+func TestCheckNoNewerData(t *testing.T) { servertest.InVirtualTime(t, testCheckNoNewerData) }
 
 func testCheckNoNewerData(t *testing.T) {
 	s, backup := newStoppedMaster(t)
@@ -31,15 +33,16 @@ func testCheckNoNewerData(t *testing.T) {
 	must(t, db.Close())
 	must(t, recovery.CheckNoNewerData(atBackupRev, backup))
 
-	m := startNode(t, s)
-	eventually(t, func() error {
-		_, err := m.api.Territories().Add(t.Context(), "north", "North", 0)
+	m := servertest.Start(t, s)
+	servertest.Eventually(t, func() error {
+		_, err := m.Client.Territories().Add(t.Context(), "north", "North", 0)
 		return err
 	})
-	laterBackup, err := SaveBackup(t.Context(), filepath.Join(t.TempDir(), "later.db"), func(w io.Writer) error { return m.WriteSnapshot(t.Context(), w) })
+	write := func(w io.Writer) error { return m.WriteSnapshot(t.Context(), w) }
+	laterBackup, err := server.SaveBackup(t.Context(), filepath.Join(t.TempDir(), "later.db"), write)
 	must(t, err)
 	must(t, m.Master().AnnounceBackup(t.Context(), laterBackup))
-	m.stop()
+	m.Stop()
 	err = recovery.CheckNoNewerData(s, backup)
 	recoverAdvice := "`tradepost operator raft recover` to keep them"
 	restoreAdvice := fmt.Sprintf("ends at rev %d, as", laterBackup.Rev)
@@ -52,7 +55,7 @@ func testCheckNoNewerData(t *testing.T) {
 		t.Errorf("quarantined newer records: got %v, want nil", err)
 	}
 	must(t, os.Remove(s.Path("quarantined")))
-	_, err = recovery.Restore(t.Context(), s, backup, testEnv)
+	_, err = recovery.Restore(t.Context(), s, backup, servertest.Env())
 	must(t, err)
 	err = recovery.CheckNoNewerData(s, backup)
 	if crm.CodeOf(err) != recovery.CodeNewerData || !strings.Contains(err.Error(), "start it with `tradepost serve`") {

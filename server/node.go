@@ -413,6 +413,9 @@ func (n *Node) App() *app.App { return n.app }
 // Jobs returns the runner of imports and mass updates, or nil without HTTP.
 func (n *Node) Jobs() *bulk.Jobs { return n.jobs }
 
+// Queue returns the runner of queued jobs, or nil on a replica.
+func (n *Node) Queue() *queue.Runner { return n.queue }
+
 // HTTP returns the handler of the API and the web app, or nil without HTTP.
 func (n *Node) HTTP() *httpapi.Server { return n.http }
 

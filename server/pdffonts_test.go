@@ -1,4 +1,4 @@
-package server
+package server_test
 
 import (
 	"bytes"
@@ -12,23 +12,25 @@ import (
 	"codeberg.org/go-fonts/dejavu/dejavumathtexgyre"
 
 	"github.com/tradepost-crm/tradepost/client/api"
+	"github.com/tradepost-crm/tradepost/server"
+	"github.com/tradepost-crm/tradepost/server/servertest"
 )
 
 // A PDF lists the characters that no font has. The font in pdf_fonts has one of the two in the title.
 func TestPDFFonts_AreUsedInReports(t *testing.T) {
-	inVirtualTime(t, func(t *testing.T) {
-		s := newTestSettings(t, filepath.Join(t.TempDir(), "hq"))
+	servertest.InVirtualTime(t, func(t *testing.T) {
+		s := servertest.Settings(t)
 		s.PDFFonts = []string{filepath.Join(t.TempDir(), "math.ttf")}
 		must(t, os.WriteFile(s.PDFFonts[0], dejavumathtexgyre.TTF, 0o600))
-		_, err := Init(t.Context(), InitOptions{Settings: s, Site: "hq"}, testEnv)
+		_, err := server.Init(t.Context(), server.InitOptions{Settings: s, Site: "hq"}, servertest.Env())
 		must(t, err)
-		master := startNode(t, s)
-		eventually(t, func() error {
-			_, err := master.api.Records().Create(t.Context(), "account", api.Fields{"name": "Acme"}, 0)
+		master := servertest.Start(t, s)
+		servertest.Eventually(t, func() error {
+			_, err := master.Client.Records().Create(t.Context(), "account", api.Fields{"name": "Acme"}, 0)
 			return err
 		})
 		var pdf, content bytes.Buffer
-		must(t, master.api.Reports().Download(t.Context(), api.SavedReport{Name: "\U0001D504 \u5317", Entity: "account"}, "pdf", "en", &pdf))
+		must(t, master.Client.Reports().Download(t.Context(), api.SavedReport{Name: "\U0001D504 \u5317", Entity: "account"}, "pdf", "en", &pdf))
 		for _, stream := range bytes.Split(pdf.Bytes(), []byte("\nstream\n")) {
 			if r, err := zlib.NewReader(bytes.NewReader(stream)); err == nil {
 				_, err = io.Copy(&content, r)

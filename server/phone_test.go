@@ -1,4 +1,4 @@
-package server
+package server_test
 
 import (
 	"bufio"
@@ -16,12 +16,13 @@ import (
 	"github.com/tradepost-crm/tradepost/client"
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/server/servertest"
 )
 
 // postCallEvent signs an event at the given time. For the zero time, it sends the secret as a bearer token.
-func (n *testNode) postCallEvent(t *testing.T, line api.PhoneLine, signed time.Time, ev api.CallEvent, want int) string {
+func postCallEvent(t *testing.T, n *servertest.Node, line api.PhoneLine, signed time.Time, ev api.CallEvent, want int) string {
 	t.Helper()
-	r, err := client.NewCallEventRequest(t.Context(), n.api.BaseURL+"/phone/"+line.Name, line.Secret, signed, ev)
+	r, err := client.NewCallEventRequest(t.Context(), n.Client.BaseURL+"/phone/"+line.Name, line.Secret, signed, ev)
 	must(t, err)
 	if signed.IsZero() {
 		r.Header = http.Header{"Authorization": {"Bearer " + line.Secret}}
@@ -57,9 +58,9 @@ func listenForCalls(t *testing.T, cl *client.Client) func(number string) api.Cal
 	}
 }
 
-func (n *testNode) wantRefusalCount(t *testing.T, source string, code crm.Code, want int64) {
+func wantRefusalCount(t *testing.T, n *servertest.Node, source string, code crm.Code, want int64) {
 	t.Helper()
-	list, err := n.api.Channels().Refusals(t.Context())
+	list, err := n.Client.Channels().Refusals(t.Context())
 	for _, r := range list {
 		if r.Source == source && r.Code == code && r.Count == want {
 			return
@@ -69,16 +70,16 @@ func (n *testNode) wantRefusalCount(t *testing.T, source string, code crm.Code, 
 }
 
 func TestPhone_LogsEachCallOnceAtAnOfflineBranch(t *testing.T) {
-	inVirtualTime(t, func(t *testing.T) {
+	servertest.InVirtualTime(t, func(t *testing.T) {
 		ctx := t.Context()
 		master, branch := newPair(t)
-		eventually(t, branch.keys.CheckCanEncrypt)
-		anaID, ruiID := addSalesUser(t, master, branch, "ana@example.com"), addSalesUser(t, master, branch, "rui@example.com")
-		shippingID, _ := master.userWithRole(t, "shipping")
-		_, err := master.api.Sites().Add(ctx, api.NewSite{Name: "porto", Territories: []string{"iberia"}}, 0)
+		servertest.Eventually(t, branch.Keys().CheckCanEncrypt)
+		anaID, ruiID := branch.AddSalesUser(t, master, "ana@example.com"), branch.AddSalesUser(t, master, "rui@example.com")
+		shippingID, _ := master.AddUser(t, "shipping", "lisbon")
+		_, err := master.Client.Sites().Add(ctx, api.NewSite{Name: "porto", Territories: []string{"iberia"}}, 0)
 		must(t, err)
 		addLine := func(site string) api.PhoneLine {
-			line, err := master.api.Phone().SaveLine(ctx, api.PhoneLine{
+			line, err := master.Client.Phone().SaveLine(ctx, api.PhoneLine{
 				Name:          site,
 				Site:          site,
 				Agents:        []string{"ana@example.com", "rui@example.com", "shipping@example.com"},
@@ -88,27 +89,27 @@ func TestPhone_LogsEachCallOnceAtAnOfflineBranch(t *testing.T) {
 			return line
 		}
 		line, foreign := addLine("lisbon"), addLine("porto")
-		eventually(t, func() error {
-			if lines, err := branch.api.Phone().Lines(ctx); len(lines) != 1 || lines[0].Secret != "" {
+		servertest.Eventually(t, func() error {
+			if lines, err := branch.Client.Phone().Lines(ctx); len(lines) != 1 || lines[0].Secret != "" {
 				return fmt.Errorf("got %+v, %v, want only the branch's line", lines, err)
 			}
 			return nil
 		})
 		as := func(user string) *client.Client {
-			token, err := branch.api.Users().CreateToken(ctx, "user", user)
+			token, err := branch.Client.Users().CreateToken(ctx, "user", user)
 			must(t, err)
-			return &client.Client{BaseURL: branch.api.BaseURL, Token: token.Token}
+			return &client.Client{BaseURL: branch.Client.BaseURL, Token: token.Token}
 		}
-		master.stop()
+		master.Stop()
 		const direct, switchboard = "+351211234567", "+351217654321"
-		account := branch.mustCreate(t, "account", api.Fields{"name": "Borealis"})
-		contact := branch.mustCreate(t, "contact", api.Fields{"last_name": "Costa", "account": account, "phone": "211 234 567", "mobile_phone": switchboard})
-		branch.mustCreate(t, "contact", api.Fields{"last_name": "Dias", "account": account, "phone": switchboard})
+		account := branch.Create(t, "account", api.Fields{"name": "Borealis"})
+		contact := branch.Create(t, "contact", api.Fields{"last_name": "Costa", "account": account, "phone": "211 234 567", "mobile_phone": switchboard})
+		branch.Create(t, "contact", api.Fields{"last_name": "Dias", "account": account, "phone": switchboard})
 		signed := time.Now()
 		send := func(ev api.CallEvent) {
 			var wg sync.WaitGroup
 			for range 3 {
-				wg.Go(func() { branch.postCallEvent(t, line, signed, ev, http.StatusOK) })
+				wg.Go(func() { postCallEvent(t, branch, line, signed, ev, http.StatusOK) })
 			}
 			wg.Wait()
 		}
@@ -131,21 +132,21 @@ func TestPhone_LogsEachCallOnceAtAnOfflineBranch(t *testing.T) {
 		nextCall("")
 
 		refused := api.CallEvent{CallID: "refused", Status: api.CallRinging}
-		branch.postCallEvent(t, api.PhoneLine{Name: line.Name, Secret: foreign.Secret}, time.Time{}, refused, http.StatusUnauthorized)
-		branch.postCallEvent(t, line, time.Now().Add(-6*time.Minute), refused, http.StatusUnauthorized)
-		branch.postCallEvent(t, api.PhoneLine{Name: line.Name, Secret: foreign.Secret}, time.Now(), refused, http.StatusUnauthorized)
-		branch.postCallEvent(t, foreign, time.Now(), refused, http.StatusNotFound)
-		branch.wantRefusalCount(t, "lisbon", crm.CodeUnauthorized, 3)
+		postCallEvent(t, branch, api.PhoneLine{Name: line.Name, Secret: foreign.Secret}, time.Time{}, refused, http.StatusUnauthorized)
+		postCallEvent(t, branch, line, time.Now().Add(-6*time.Minute), refused, http.StatusUnauthorized)
+		postCallEvent(t, branch, api.PhoneLine{Name: line.Name, Secret: foreign.Secret}, time.Now(), refused, http.StatusUnauthorized)
+		postCallEvent(t, branch, foreign, time.Now(), refused, http.StatusNotFound)
+		wantRefusalCount(t, branch, "lisbon", crm.CodeUnauthorized, 3)
 
-		passTime(time.Second) // the alert is committed
-		branch.stop()
-		passTime(time.Second)
-		branch = startNode(t, branch.settings)
-		eventually(t, branch.app.Ready)
-		if body := branch.postCallEvent(t, line, time.Now(), refused, http.StatusServiceUnavailable); !strings.Contains(body, "bearer token") {
+		servertest.PassTime(time.Second) // the alert is committed
+		branch.Stop()
+		servertest.PassTime(time.Second)
+		branch = servertest.Start(t, branch.Settings)
+		servertest.Eventually(t, branch.App().Ready)
+		if body := postCallEvent(t, branch, line, time.Now(), refused, http.StatusServiceUnavailable); !strings.Contains(body, "bearer token") {
 			t.Errorf("got %s, want the advice to use a bearer token", body)
 		}
-		branch.wantRefusalCount(t, "lisbon", "keys_missing", 1)
+		wantRefusalCount(t, branch, "lisbon", "keys_missing", 1)
 		signed = time.Time{} // the branch now has no keys to check a signature
 		nextCall = listenForCalls(t, as(anaID))
 		send(ringing)
@@ -158,21 +159,21 @@ func TestPhone_LogsEachCallOnceAtAnOfflineBranch(t *testing.T) {
 		send(api.CallEvent{CallID: "last", Status: api.CallRinging, Number: "sip:+14155550142@pbx"})
 		nextCall("+14155550142")
 
-		master = startNode(t, master.settings)
-		eventually(t, master.app.Ready)
-		master.awaitRecords(t, "activity", 6)
-		master.awaitRecords(t, "review", 1)
-		master.wantColumn(t, "review", "", "code", "unauthorized", "keys_missing")
+		master = servertest.Start(t, master.Settings)
+		servertest.Eventually(t, master.App().Ready)
+		master.AwaitRecords(t, "activity", 6)
+		master.AwaitRecords(t, "review", 1)
+		master.WantColumn(t, "review", "", "code", "unauthorized", "keys_missing")
 		contactCalls := fmt.Sprintf(`contact == %q && owner == %q && result == "reached" && `+
 			`duration_seconds == 125 && duration_minutes == 3`, contact, anaID)
-		master.wantColumn(t, "activity", contactCalls, "body", "Wants a quote")
+		master.WantColumn(t, "activity", contactCalls, "body", "Wants a quote")
 		accountCalls := fmt.Sprintf(`account == %q && contact == null && owner == %q`, account, ruiID)
-		master.wantColumn(t, "activity", accountCalls, "subject", "Incoming call", "Missed call")
-		master.wantColumn(t, "activity", `kind == "task" && done == false`, "number", switchboard)
-		wantNoLeaks(t, branch.settings.Dir, line.Secret)
-		must(t, master.api.Phone().RemoveLine(ctx, line.Name))
-		catchUp(t, branch)
-		branch.postCallEvent(t, line, time.Now(), ringing, http.StatusNotFound)
+		master.WantColumn(t, "activity", accountCalls, "subject", "Incoming call", "Missed call")
+		master.WantColumn(t, "activity", `kind == "task" && done == false`, "number", switchboard)
+		servertest.WantNoLeaks(t, branch.Settings.Dir, line.Secret)
+		must(t, master.Client.Phone().RemoveLine(ctx, line.Name))
+		branch.CatchUp(t)
+		postCallEvent(t, branch, line, time.Now(), ringing, http.StatusNotFound)
 	})
 }
 
@@ -180,7 +181,7 @@ func TestPhone_DialsThroughTheProvider(t *testing.T) {
 	if testing.Short() {
 		t.Skip("runs in real time")
 	}
-	w, ctx := newWebhookTest(t), t.Context()
+	w, ctx := servertest.NewStandalone(t), t.Context()
 	var dialed atomic.Pointer[api.DialRequest]
 	provider := httptest.NewServer(http.HandlerFunc(func(out http.ResponseWriter, r *http.Request) {
 		var in api.DialRequest
@@ -189,19 +190,19 @@ func TestPhone_DialsThroughTheProvider(t *testing.T) {
 		}
 	}))
 	defer provider.Close()
-	_, agent := w.userAtSite(t, "sales", w.id.Site)
-	_, other := w.userAtSite(t, "service", w.id.Site)
-	line, err := w.api.Phone().SaveLine(ctx, api.PhoneLine{
+	_, agent := w.AddUser(t, "sales", w.Identity().Site)
+	_, other := w.AddUser(t, "service", w.Identity().Site)
+	line, err := w.Client.Phone().SaveLine(ctx, api.PhoneLine{
 		Name:          "sales",
 		Agents:        []string{"sales@example.com"},
 		PhoneSettings: api.PhoneSettings{Provider: "generic", DialURL: provider.URL},
 	})
 	must(t, err)
-	w.mustCreate(t, "contact", api.Fields{"last_name": "Costa", "phone": "030 901820", "do_not_call": true})
+	w.Create(t, "contact", api.Fields{"last_name": "Costa", "phone": "030 901820", "do_not_call": true})
 	wantError := func(cl *client.Client, number string, code crm.Code) {
 		t.Helper()
 		_, err := cl.Phone().Dial(ctx, number)
-		wantCode(t, err, code)
+		servertest.WantCode(t, err, code)
 	}
 	wantError(other, "+14155550142", crm.CodeForbidden)
 	wantError(agent, "+4930901820", api.CodeDoNotCall)
@@ -210,42 +211,42 @@ func TestPhone_DialsThroughTheProvider(t *testing.T) {
 	if must(t, err); dialed.Load().Number != "+14155550142" {
 		t.Errorf("the provider got %+v", dialed.Load())
 	}
-	w.postCallEvent(t, line, w.app.Now(), api.CallEvent{CallID: dialed.Load().CallID, Status: api.CallBusy}, http.StatusOK)
+	postCallEvent(t, w.Node, line, w.App().Now(), api.CallEvent{CallID: dialed.Load().CallID, Status: api.CallBusy}, http.StatusOK)
 	wantError(agent, "+14155550142", api.CodeCallFailed)
 	line.DialURL = "http://10.0.0.1/dial"
-	_, err = w.api.Phone().SaveLine(ctx, line)
+	_, err = w.Client.Phone().SaveLine(ctx, line)
 	must(t, err)
 	wantError(agent, "+14155550142", "network_refused")
-	w.wantColumn(t, "activity", "", "result", "busy", "failed", "failed")
+	w.WantColumn(t, "activity", "", "result", "busy", "failed", "failed")
 }
 
 func TestPhone_ConcurrentEventsAtSeveralMasters(t *testing.T) {
 	if testing.Short() {
 		t.Skip("starts three masters")
 	}
-	inVirtualTime(t, func(t *testing.T) {
-		nodes := newMasterTrio(t).nodes
-		nodes[0].userAtSite(t, "sales", nodes[0].id.Site)
-		eventually(t, nodes[0].keys.CheckCanEncrypt)
-		line, err := nodes[0].api.Phone().SaveLine(t.Context(), api.PhoneLine{
+	servertest.InVirtualTime(t, func(t *testing.T) {
+		nodes := servertest.NewTrio(t).Nodes
+		nodes[0].AddUser(t, "sales", nodes[0].Identity().Site)
+		servertest.Eventually(t, nodes[0].Keys().CheckCanEncrypt)
+		line, err := nodes[0].Client.Phone().SaveLine(t.Context(), api.PhoneLine{
 			Name:          "sales",
 			Agents:        []string{"sales@example.com"},
 			PhoneSettings: api.PhoneSettings{Provider: "generic"},
 		})
 		must(t, err)
 		var wg sync.WaitGroup
-		passTime(10 * time.Second)
+		servertest.PassTime(10 * time.Second)
 		for call := range 3 {
 			for i, status := range []api.CallStatus{api.CallRinging, api.CallNoAnswer, api.CallEnded} {
 				wg.Go(func() {
-					nodes[(call+i)%3].postCallEvent(t, line, time.Now(), api.CallEvent{CallID: fmt.Sprint(call), Status: status}, http.StatusOK)
+					postCallEvent(t, nodes[(call+i)%3], line, time.Now(), api.CallEvent{CallID: fmt.Sprint(call), Status: status}, http.StatusOK)
 				})
 			}
 		}
 		wg.Wait()
-		catchUp(t, nodes[0])
-		nodes[0].wantColumn(t, "activity", "", "call_status", "no_answer", "no_answer", "no_answer", "", "", "")
-		nodes[0].wantColumn(t, "review", "", "message")
+		nodes[0].CatchUp(t)
+		nodes[0].WantColumn(t, "activity", "", "call_status", "no_answer", "no_answer", "no_answer", "", "", "")
+		nodes[0].WantColumn(t, "review", "", "message")
 	})
 }
 
@@ -253,21 +254,21 @@ func TestPhone_CallAtAMasterReachesTheBranch(t *testing.T) {
 	if testing.Short() {
 		t.Skip("starts two nodes")
 	}
-	inVirtualTime(t, func(t *testing.T) {
+	servertest.InVirtualTime(t, func(t *testing.T) {
 		master, branch := newPair(t)
-		eventually(t, master.keys.CheckCanEncrypt)
-		ana := addSalesUser(t, master, branch, "ana@example.com")
-		master.mustPatch(t, "user", ana, api.Fields{"time_zone": "Pacific/Honolulu"})
-		line, err := master.api.Phone().SaveLine(t.Context(), api.PhoneLine{
+		servertest.Eventually(t, master.Keys().CheckCanEncrypt)
+		ana := branch.AddSalesUser(t, master, "ana@example.com")
+		master.Patch(t, "user", ana, api.Fields{"time_zone": "Pacific/Honolulu"})
+		line, err := master.Client.Phone().SaveLine(t.Context(), api.PhoneLine{
 			Name:          "sales",
 			Site:          "lisbon",
 			Agents:        []string{"ana@example.com"},
 			PhoneSettings: api.PhoneSettings{Provider: "generic"},
 		})
 		must(t, err)
-		master.postCallEvent(t, line, time.Now(), api.CallEvent{CallID: "1", Status: api.CallNoAnswer, Agent: "reception"}, http.StatusOK)
-		catchUp(t, branch)
-		branch.wantColumn(t, "activity", "", "owner", "", ana)
-		branch.wantColumn(t, "activity", `kind == "task"`, "due_date", "1999-12-31") // it is January 1 in UTC
+		postCallEvent(t, master, line, time.Now(), api.CallEvent{CallID: "1", Status: api.CallNoAnswer, Agent: "reception"}, http.StatusOK)
+		branch.CatchUp(t)
+		branch.WantColumn(t, "activity", "", "owner", "", ana)
+		branch.WantColumn(t, "activity", `kind == "task"`, "due_date", "1999-12-31") // it is January 1 in UTC
 	})
 }

@@ -1,8 +1,9 @@
-package server
+package server_test
 
 import (
 	"bytes"
 	"crypto/rand"
+	"encoding/json"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -17,6 +18,10 @@ import (
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/internal/blob"
+	"github.com/tradepost-crm/tradepost/server/config"
+	"github.com/tradepost-crm/tradepost/server/datadir"
+	"github.com/tradepost-crm/tradepost/server/servertest"
+	"github.com/tradepost-crm/tradepost/store"
 	"github.com/tradepost-crm/tradepost/syncproto/blobsync"
 	"github.com/tradepost-crm/tradepost/test/wasmtest"
 )
@@ -56,127 +61,137 @@ func wantPluginError(t *testing.T, err error, code crm.Code, text string) {
 }
 
 func TestPlugin_HookRunsOncePerEdit(t *testing.T) {
-	inVirtualTime(t, func(t *testing.T) {
+	servertest.InVirtualTime(t, func(t *testing.T) {
 		ctx := t.Context()
 		master, branch := newPair(t)
-		eventually(t, branch.keys.CheckCanEncrypt)
-		must(t, installPlugin(t, master.api, accountPlugin, writingModule(setOnAccount("description", "hook"), createLead)))
-		catchUp(t, branch)
-		testFile{ID: storedBlobs(t, master)[0]}.await(t, blobsync.Available, branch)
-		master.stop()
-		branch.stop()
-		branch = startNode(t, branch.settings)
-		wantRuns := func(n int) { t.Helper(); wantCount(t, branch, "lead", `last_name == "Hooked"`, n) }
+		servertest.Eventually(t, branch.Keys().CheckCanEncrypt)
+		must(t, installPlugin(t, master.Client, accountPlugin, writingModule(setOnAccount("description", "hook"), createLead)))
+		branch.CatchUp(t)
+		branch.AwaitBlob(t, master.StoredBlobs(t)[0], blobsync.Available)
+		master.Stop()
+		branch.Stop()
+		branch = servertest.Start(t, branch.Settings)
+		wantRuns := func(n int) { t.Helper(); branch.WantCount(t, "lead", `last_name == "Hooked"`, n) }
 
-		callTwice(t, branch, "key", func(cl *client.Client) (any, error) {
+		branch.CallTwice(t, "key", func(cl *client.Client) (any, error) {
 			out, err := cl.Records().Create(ctx, "account", api.Fields{"id": hookedAccount, "name": "Hooked", "description": "user"}, 0)
 			return out.Seq, err
 		})
 		wantRuns(1)
-		master = startNode(t, master.settings)
-		eventually(t, func() error {
-			_, _, err := master.api.Records().Get(ctx, "account", hookedAccount, client.ReadOptions{})
+		master = servertest.Start(t, master.Settings)
+		servertest.Eventually(t, func() error {
+			_, _, err := master.Client.Records().Get(ctx, "account", hookedAccount, client.ReadOptions{})
 			return err
 		})
-		catchUp(t, branch)
-		wantCount(t, master, "account", `description == "hook"`, 1)
+		branch.CatchUp(t)
+		master.WantCount(t, "account", `description == "hook"`, 1)
 		wantRuns(1)
 
 		var preview api.MutationPreview
-		patch := crm.OpJSON{Op: "patch", Entity: "account", Record: hookedAccount, Fields: setField("name", "B")}
-		must(t, branch.api.Do(ctx, "POST", "/api/v1/mutations/preview", map[string]any{"ops": []crm.OpJSON{patch}}, &preview))
+		patch := crm.OpJSON{Op: "patch", Entity: "account", Record: hookedAccount, Fields: map[string]json.RawMessage{"name": []byte(`"B"`)}}
+		must(t, branch.Client.Do(ctx, "POST", "/api/v1/mutations/preview", map[string]any{"ops": []crm.OpJSON{patch}}, &preview))
 		if len(preview.Records) != 2 {
 			t.Errorf("the preview has %s, want the account and a lead", preview.Records)
 		}
-		branch.mustPatch(t, "account", hookedAccount, api.Fields{"name": "B", "tags": map[string][]string{"add": {"x"}}}) // two ops
+		branch.Patch(t, "account", hookedAccount, api.Fields{"name": "B", "tags": map[string][]string{"add": {"x"}}}) // two ops
 		wantRuns(2)
-		_, err := branch.api.Records().Undo(ctx, api.UndoRequest{}, 0)
+		_, err := branch.Client.Records().Undo(ctx, api.UndoRequest{}, 0)
 		must(t, err)
 		wantRuns(1)
 
-		eventually(t, branch.keys.CheckCanEncrypt)
-		importOldAccounts(t, branch, "P", 2)
+		servertest.Eventually(t, branch.Keys().CheckCanEncrypt)
+		accounts := api.ImportSpec{Entity: "account"}
+		job := servertest.ImportCSV(t, branch.Jobs(), accounts, "external_id,name\nP0,P0\nP1,P1\n")
+		servertest.WantJob(t, branch.Jobs(), job, api.JobDone, api.JobCounts{Created: 2})
 		wantRuns(3)
-		job := runMassUpdate(t, branch.api, descriptionUpdate("P"))
+		job = servertest.RunMassUpdate(t, branch.Client, api.MassUpdate{
+			Verb: api.MassPatch, Entity: "account", Filter: `external_id.startsWith("P")`,
+			Set: map[string]json.RawMessage{"description": []byte(`"new"`)}, Add: map[string][]string{"tags": {"b"}},
+		})
 		wantRuns(5)
-		runMassUpdate(t, branch.api, undoOf(job))
+		servertest.RunMassUpdate(t, branch.Client, api.MassUpdate{Verb: api.MassUndo, ID: job.Mass.MassUpdate})
 		wantRuns(5)
-		_, err = branch.api.Plugins().RunAction(ctx, "p", "go", "account", hookedAccount, 0)
+		_, err = branch.Client.Plugins().RunAction(ctx, "p", "go", "account", hookedAccount, 0)
 		must(t, err)
 		wantRuns(6)
-		master.applyWorkflow(t, `{name: w, entity: account, trigger: {type: created, condition: name == "W"},
+		master.ApplyWorkflow(t, `{name: w, entity: account, trigger: {type: created, condition: name == "W"},
 			steps: [{type: update, set: {rating: hot}}, {type: plugin, plugin: p, action: go}]}`)
-		awaitRuns(t, branch.api, "account", branch.mustCreate(t, "account", api.Fields{"name": "W"}), "w done update plugin")
-		wantCount(t, master, "lead", `last_name == "Hooked"`, 9) // for the new account and each step
+		servertest.AwaitRuns(t, branch.Client, "account", branch.Create(t, "account", api.Fields{"name": "W"}), "w done update plugin")
+		master.WantCount(t, "lead", `last_name == "Hooked"`, 9) // for the new account and each step
 
-		must(t, installPlugin(t, master.api, accountPlugin, wasmtest.Reply(`{"reject":"no"}`)))
-		catchUp(t, branch)
-		wantJob(t, branch.jobs, importCSV(t, branch.jobs, accountImport, "external_id,name\nR,R\n"), api.JobDone, api.JobCounts{Failed: 1}, "2 plugin_rejected")
+		must(t, installPlugin(t, master.Client, accountPlugin, wasmtest.Reply(`{"reject":"no"}`)))
+		branch.CatchUp(t)
+		servertest.WantJob(t, branch.Jobs(), servertest.ImportCSV(t, branch.Jobs(), accounts, "external_id,name\nR,R\n"),
+			api.JobDone, api.JobCounts{Failed: 1}, "2 plugin_rejected")
 
-		must(t, installPlugin(t, master.api, accountPlugin, wasmtest.Module(wasmtest.Trap, "")))
-		catchUp(t, branch)
-		wantJob(t, branch.jobs, importCSV(t, branch.jobs, accountImport, "external_id,name\nS,S\nT,T\n"), api.JobStopped, api.JobCounts{})
+		must(t, installPlugin(t, master.Client, accountPlugin, wasmtest.Module(wasmtest.Trap, "")))
+		branch.CatchUp(t)
+		servertest.WantJob(t, branch.Jobs(), servertest.ImportCSV(t, branch.Jobs(), accounts, "external_id,name\nS,S\nT,T\n"),
+			api.JobStopped, api.JobCounts{})
 
-		must(t, installPlugin(t, master.api, accountPlugin, wasmtest.Echo("")))
-		_, err = createAccount(t, master, app.Caller{Actor: "workflow:w", Channel: app.Workflow}, false, map[string]string{"name": "X"})
+		must(t, installPlugin(t, master.Client, accountPlugin, wasmtest.Echo("")))
+		_, err = createAccountAs(t, master, app.Caller{Actor: "workflow:w", Channel: app.Workflow}, "X")
 		wantPluginError(t, err, api.CodePluginRejected, "'actor':'workflow:w'")
 	})
 }
 
 func TestPlugin_ChangeAppliesWhenItsPackageHasArrived(t *testing.T) {
-	inVirtualTime(t, func(t *testing.T) {
+	servertest.InVirtualTime(t, func(t *testing.T) {
 		ctx := t.Context()
 		master, branch := newPair(t)
-		changeSite(t, master, branch, api.SiteChange{SiteSettings: api.SiteSettings{FileRateKbps: new(8)}})
-		install := func(version string) testFile {
+		slow := api.SiteChange{SiteSettings: api.SiteSettings{FileRateKbps: new(8)}}
+		_, err := master.Client.Sites().Update(ctx, "lisbon", slow, 0)
+		must(t, err)
+		branch.CatchUp(t)
+		install := func(version string) blob.ID {
 			padding := make([]byte, 15_000)
 			rand.Read(padding)
-			code, before := wasmtest.Const(0)+wasmtest.Const(15)+wasmtest.CallOutput, storedBlobs(t, master)
-			must(t, installPlugin(t, master.api, accountPlugin, wasmtest.Module(code, `{"reject":"`+version+`"}`+string(padding))))
-			catchUp(t, branch)
-			added := slices.DeleteFunc(storedBlobs(t, master), func(id blob.ID) bool { return slices.Contains(before, id) })
-			return testFile{ID: added[0]}
+			code, before := wasmtest.Const(0)+wasmtest.Const(15)+wasmtest.CallOutput, master.StoredBlobs(t)
+			must(t, installPlugin(t, master.Client, accountPlugin, wasmtest.Module(code, `{"reject":"`+version+`"}`+string(padding))))
+			branch.CatchUp(t)
+			added := slices.DeleteFunc(master.StoredBlobs(t), func(id blob.ID) bool { return slices.Contains(before, id) })
+			return added[0]
 		}
 		cutOffAndRestart := func() {
-			master.stop()
-			branch.stop()
-			branch = startNode(t, branch.settings)
-			must(t, branch.blobs.Collect(ctx))
+			master.Stop()
+			branch.Stop()
+			branch = servertest.Start(t, branch.Settings)
+			must(t, branch.Blobs().Collect(ctx))
 		}
 		create := func() error {
-			_, err := createAccount(t, branch, app.Caller{Actor: "admin"}, false, map[string]string{"name": "Harbor"})
+			_, err := createAccountAs(t, branch, app.Caller{Actor: "admin"}, "Harbor")
 			return err
 		}
 
 		first := install("v1")
-		if list, err := branch.api.Plugins().List(ctx); err != nil || !strings.Contains(list[0].LastError, "downloading") {
+		if list, err := branch.Client.Plugins().List(ctx); err != nil || !strings.Contains(list[0].LastError, "downloading") {
 			t.Errorf("got %+v, %v, want a package that is downloading", list, err)
 		}
-		account := branch.mustCreate(t, "account", api.Fields{"name": "Before the first version"})
-		first.await(t, blobsync.Available, branch)
+		account := branch.Create(t, "account", api.Fields{"name": "Before the first version"})
+		branch.AwaitBlob(t, first, blobsync.Available)
 		wantPluginError(t, create(), api.CodePluginRejected, "v1")
 
 		second := install("v2")
 		cutOffAndRestart()
 		wantPluginError(t, create(), api.CodePluginRejected, "v1")
-		_, err := branch.api.Plugins().RunAction(ctx, "p", "go", "account", account, 0)
+		_, err = branch.Client.Plugins().RunAction(ctx, "p", "go", "account", account, 0)
 		wantPluginError(t, err, api.CodePluginRejected, "v1")
-		master = startNode(t, master.settings)
-		second.await(t, blobsync.Available, branch)
+		master = servertest.Start(t, master.Settings)
+		branch.AwaitBlob(t, second, blobsync.Available)
 		wantPluginError(t, create(), api.CodePluginRejected, "v2")
 
-		must(t, os.Remove(second.path(branch)))
+		must(t, os.Remove(datadir.Blobs(branch.Settings.Dir).Path(second)))
 		cutOffAndRestart()
-		wantCode(t, create(), crm.CodeUnavailable)
+		servertest.WantCode(t, create(), crm.CodeUnavailable)
 	})
 }
 
 func TestPlugin_FailureChangesNothing(t *testing.T) {
-	inVirtualTime(t, func(t *testing.T) {
+	servertest.InVirtualTime(t, func(t *testing.T) {
 		ctx := t.Context()
 		master, _ := newPair(t)
-		master.mustCreate(t, "account", api.Fields{"id": hookedAccount, "name": "Before"})
-		contact := master.mustCreate(t, "contact", api.Fields{"last_name": "Costa"})
+		master.Create(t, "account", api.Fields{"id": hookedAccount, "name": "Before"})
+		contact := master.Create(t, "contact", api.Fields{"last_name": "Costa"})
 		for cause, module := range map[string][]byte{
 			"crashed":                                    wasmtest.Module(wasmtest.Trap, ""),
 			"output is invalid":                          wasmtest.Reply("{"),
@@ -185,61 +200,61 @@ func TestPlugin_FailureChangesNothing(t *testing.T) {
 			"no permission to read user.email":           wasmtest.Echo(`{"entity":"user","field":"email","value":"a@example.com"}`),
 			"no permission to read account.phone":        wasmtest.Echo(`{"entity":"account","field":"phone","value":"1"}`),
 		} {
-			must(t, installPlugin(t, master.api, accountPlugin, module))
-			_, err := master.api.Records().Patch(ctx, "account", hookedAccount, "", api.Fields{"name": "After"}, 0)
+			must(t, installPlugin(t, master.Client, accountPlugin, module))
+			_, err := master.Client.Records().Patch(ctx, "account", hookedAccount, "", api.Fields{"name": "After"}, 0)
 			wantPluginError(t, err, api.CodePluginFailed, cause)
-			if list, err := master.api.Plugins().List(ctx); err != nil || !strings.Contains(list[0].LastError, cause) {
+			if list, err := master.Client.Plugins().List(ctx); err != nil || !strings.Contains(list[0].LastError, cause) {
 				t.Errorf("got %+v, %v, want the last error %q", list, err, cause)
 			}
 		}
-		must(t, installPlugin(t, master.api, strings.Replace(accountPlugin, "{entity: account", "{entity: lead", 1), writingModule(createLead)))
-		_, err := master.api.Records().Create(ctx, "lead", api.Fields{"last_name": "First"}, 0)
+		must(t, installPlugin(t, master.Client, strings.Replace(accountPlugin, "{entity: account", "{entity: lead", 1), writingModule(createLead)))
+		_, err := master.Client.Records().Create(ctx, "lead", api.Fields{"last_name": "First"}, 0)
 		wantPluginError(t, err, api.CodePluginFailed, "chain")
-		_, err = master.api.Plugins().Panel(ctx, "p", "info", "account", hookedAccount)
+		_, err = master.Client.Plugins().Panel(ctx, "p", "info", "account", hookedAccount)
 		wantPluginError(t, err, api.CodePluginFailed, "from a panel")
-		wantCount(t, master, "account", `name == "Before"`, 1)
-		wantCount(t, master, "lead", "", 0)
+		master.WantCount(t, "account", `name == "Before"`, 1)
+		master.WantCount(t, "lead", "", 0)
 
-		must(t, installPlugin(t, master.api, `permissions: {account: {read: [name]}, contact: {}}
+		must(t, installPlugin(t, master.Client, `permissions: {account: {read: [name]}, contact: {}}
 hooks: [{entity: account, events: [create, update], fields: [name]}, {entity: contact, events: [update, delete]}]`, wasmtest.Module(wasmtest.Trap, "")))
-		_, err = master.api.Records().Delete(ctx, "contact", contact, "", 0)
-		wantCode(t, err, api.CodePluginFailed)
-		_, err = master.api.Privacy().Erase(ctx, api.ErasureRequest{Records: []string{"contact:" + contact}, Reason: "Request"})
+		_, err = master.Client.Records().Delete(ctx, "contact", contact, "", 0)
+		servertest.WantCode(t, err, api.CodePluginFailed)
+		_, err = master.Client.Privacy().Erase(ctx, api.ErasureRequest{Records: []string{"contact:" + contact}, Reason: "Request"})
 		must(t, err)
-		_, err = createAccount(t, master, app.Caller{Actor: app.ClusterActor}, false, map[string]string{"name": "C"})
+		_, err = createAccountAs(t, master, app.Caller{Actor: app.ClusterActor}, "C")
 		must(t, err)
-		master.mustPatch(t, "account", hookedAccount, api.Fields{"description": "not a field of the hook"})
-		_, err = master.api.Plugins().SetEnabled(ctx, "p", false)
+		master.Patch(t, "account", hookedAccount, api.Fields{"description": "not a field of the hook"})
+		_, err = master.Client.Plugins().SetEnabled(ctx, "p", false)
 		must(t, err)
-		master.mustPatch(t, "account", hookedAccount, api.Fields{"name": "After"})
+		master.Patch(t, "account", hookedAccount, api.Fields{"name": "After"})
 	})
 }
 
 func TestPlugin_IsLimitedToTheUsersPermissions(t *testing.T) {
-	inVirtualTime(t, func(t *testing.T) {
+	servertest.InVirtualTime(t, func(t *testing.T) {
 		ctx := t.Context()
 		master, _ := newPair(t)
-		eventually(t, master.keys.CheckCanEncrypt)
-		_, service := master.userWithRole(t, "service")
-		owner, sales := master.userWithRole(t, "sales")
-		master.mustCreate(t, "account", api.Fields{
+		servertest.Eventually(t, master.Keys().CheckCanEncrypt)
+		_, service := master.AddUser(t, "service", "lisbon")
+		owner, sales := master.AddUser(t, "sales", "lisbon")
+		master.Create(t, "account", api.Fields{
 			"id": hookedAccount, "name": "N", "territory": "iberia", "owner": owner,
 			"payment_terms": "T", "legal_name": "L", "tax_id": "X",
 		})
 		for _, query := range []string{"", `{"entity":"account","field":"name","value":"N"}`} {
-			must(t, installPlugin(t, master.api, accountPlugin, wasmtest.Echo(query)))
+			must(t, installPlugin(t, master.Client, accountPlugin, wasmtest.Echo(query)))
 			for cl, want := range map[*client.Client]string{sales: `'name':'N','payment_terms':'T'}`, service: `'name':'N'}`} {
 				_, err := cl.Plugins().Panel(ctx, "p", "info", "account", hookedAccount)
 				wantPluginError(t, err, api.CodePluginRejected, `{'id':'`+hookedAccount+`',`+want)
 			}
 		}
-		master.mustCreate(t, "service_level", api.Fields{"code": "gold"})
-		must(t, installPlugin(t, master.api, accountPlugin, writingModule(setOnAccount("service_level", "gold"))))
+		master.Create(t, "service_level", api.Fields{"code": "gold"})
+		must(t, installPlugin(t, master.Client, accountPlugin, writingModule(setOnAccount("service_level", "gold"))))
 		_, err := sales.Records().Patch(ctx, "account", hookedAccount, "", api.Fields{"name": "M"}, 0)
 		wantPluginError(t, err, crm.CodeForbidden, "plug-in p")
 		_, err = service.Plugins().RunAction(ctx, "p", "go", "account", hookedAccount, 0)
 		wantPluginError(t, err, crm.CodeForbidden, "plug-in p")
-		wantCode(t, installPlugin(t, sales, accountPlugin, writingModule()), crm.CodeForbidden)
+		servertest.WantCode(t, installPlugin(t, sales, accountPlugin, writingModule()), crm.CodeForbidden)
 		if list, err := service.Plugins().List(ctx); err != nil || list[0].Permissions != nil || len(list[0].Actions) != 1 {
 			t.Errorf("got %+v, %v, want the action without the permissions", list, err)
 		}
@@ -247,49 +262,49 @@ func TestPlugin_IsLimitedToTheUsersPermissions(t *testing.T) {
 }
 
 func TestPlugin_InstallUpgradeAndRemove(t *testing.T) {
-	inVirtualTime(t, func(t *testing.T) {
+	servertest.InVirtualTime(t, func(t *testing.T) {
 		ctx := t.Context()
 		master, branch := newPair(t)
 		const manifest = `entities: [{name: machine, fields: [{name: serial, kind: text}]}]
 permissions: {machine: {}}
 hooks: [{entity: machine, events: [create]}]`
 		create := func() error {
-			catchUp(t, branch)
-			_, err := branch.api.Records().Create(ctx, "machine", api.Fields{"serial": "1"}, 0)
+			branch.CatchUp(t)
+			_, err := branch.Client.Records().Create(ctx, "machine", api.Fields{"serial": "1"}, 0)
 			return err
 		}
-		wantCode(t, installPlugin(t, master.api, manifest, []byte("not a module")), crm.CodeInvalid)
-		wantCode(t, create(), crm.CodeUnknownEntity)
+		servertest.WantCode(t, installPlugin(t, master.Client, manifest, []byte("not a module")), crm.CodeInvalid)
+		servertest.WantCode(t, create(), crm.CodeUnknownEntity)
 
 		padding := make([]byte, 100<<10)
 		rand.Read(padding)
-		must(t, installPlugin(t, master.api, manifest, wasmtest.Module(wasmtest.Const(0)+wasmtest.Const(2)+wasmtest.CallOutput, "{}"+string(padding))))
+		must(t, installPlugin(t, master.Client, manifest, wasmtest.Module(wasmtest.Const(0)+wasmtest.Const(2)+wasmtest.CallOutput, "{}"+string(padding))))
 		must(t, create())
-		must(t, installPlugin(t, master.api, manifest, wasmtest.Reply(`{"reject":"second version"}`)))
+		must(t, installPlugin(t, master.Client, manifest, wasmtest.Reply(`{"reject":"second version"}`)))
 		wantPluginError(t, create(), api.CodePluginRejected, "second version")
-		must(t, branch.blobs.Collect(ctx))
-		if got := storedBlobs(t, branch); len(got) != 1 {
+		must(t, branch.Blobs().Collect(ctx))
+		if got := branch.StoredBlobs(t); len(got) != 1 {
 			t.Errorf("the branch has the packages %v, want only the second version", got)
 		}
-		newBranch := startRelay(t, master)
-		catchUp(t, newBranch)
-		_, err := newBranch.api.Records().Create(ctx, "machine", api.Fields{"serial": "1"}, 0)
+		newBranch := master.AddRelay(t)
+		newBranch.CatchUp(t)
+		_, err := newBranch.Client.Records().Create(ctx, "machine", api.Fields{"serial": "1"}, 0)
 		wantPluginError(t, err, api.CodePluginRejected, "second version")
 
-		wantCode(t, installPlugin(t, branch.api, manifest, writingModule()), crm.CodeNotFound)
-		_, err = branch.backend().Commit(ctx, crm.Request{Actor: "admin", Intent: "plugin.install",
-			Ops: []crm.Op{{Kind: crm.OpCreate, Entity: crm.EntityPlugin, Record: branch.app.NewID()}}})
-		wantCode(t, err, crm.CodeForbidden)
+		servertest.WantCode(t, installPlugin(t, branch.Client, manifest, writingModule()), crm.CodeNotFound)
+		_, err = branch.Backend().Commit(ctx, crm.Request{Actor: "admin", Intent: "plugin.install",
+			Ops: []crm.Op{{Kind: crm.OpCreate, Entity: crm.EntityPlugin, Record: branch.App().NewID()}}})
+		servertest.WantCode(t, err, crm.CodeForbidden)
 
-		must(t, master.api.Plugins().Remove(ctx, "p"))
+		must(t, master.Client.Plugins().Remove(ctx, "p"))
 		must(t, create())
-		wantCount(t, branch, "machine", "", 2)
-		must(t, installPlugin(t, master.api, manifest, writingModule()))
+		branch.WantCount(t, "machine", "", 2)
+		must(t, installPlugin(t, master.Client, manifest, writingModule()))
 	})
 }
 
 func TestPlugin_ChangesOnlyItsOwnDefinitions(t *testing.T) {
-	inVirtualTime(t, func(t *testing.T) {
+	servertest.InVirtualTime(t, func(t *testing.T) {
 		master, _ := newPair(t)
 		for _, step := range []struct{ plugin, entity, want string }{
 			{"a", "account, fields: [{name: extra, kind: text, required: true}]", "own entities"},
@@ -304,7 +319,7 @@ func TestPlugin_ChangesOnlyItsOwnDefinitions(t *testing.T) {
 		} {
 			pkg, err := plugin.Pack(fmt.Appendf(nil, "{name: %s, version: 1.0.0, entities: [{name: %s}]}", step.plugin, step.entity), writingModule())
 			must(t, err)
-			if _, err = master.api.Plugins().Install(t.Context(), bytes.NewReader(pkg), false); step.want == "" {
+			if _, err = master.Client.Plugins().Install(t.Context(), bytes.NewReader(pkg), false); step.want == "" {
 				must(t, err)
 			} else {
 				wantPluginError(t, err, crm.CodeInvalid, step.want)
@@ -314,11 +329,11 @@ func TestPlugin_ChangesOnlyItsOwnDefinitions(t *testing.T) {
 }
 
 func TestPlugin_DryRunLoadsTheModule(t *testing.T) {
-	inVirtualTime(t, func(t *testing.T) {
+	servertest.InVirtualTime(t, func(t *testing.T) {
 		master, _ := newPair(t)
 		pkg, err := plugin.Pack([]byte("{name: p, version: 1.0.0}"), nil)
 		must(t, err)
-		_, err = master.api.Plugins().Install(t.Context(), bytes.NewReader(pkg), true)
+		_, err = master.Client.Plugins().Install(t.Context(), bytes.NewReader(pkg), true)
 		wantPluginError(t, err, crm.CodeInvalid, "cannot load the module")
 	})
 }
@@ -348,13 +363,8 @@ func init() {
 	_, pkg, err := gobuild.Build(t.Context(), dir, t.Output())
 	must(t, err)
 	for _, interpret := range []bool{false, true} {
-		s, env := newTestSettings(t, filepath.Join(t.TempDir(), "hq")), testEnv
-		env.InterpretPlugins = interpret
-		_, err := Init(t.Context(), InitOptions{Settings: s, Site: "hq"}, env)
-		must(t, err)
-		n := startNodeWithEnv(t, s, env)
-		eventually(t, n.app.Ready)
-		_, err = n.api.Plugins().Install(t.Context(), bytes.NewReader(pkg), false)
+		n := servertest.NewMaster(t, func(_ *config.Settings, env *config.Env) { env.InterpretPlugins = interpret })
+		_, err = n.Client.Plugins().Install(t.Context(), bytes.NewReader(pkg), false)
 		must(t, err)
 		for input, want := range map[string]string{
 			"loop":     "time limit",
@@ -363,12 +373,21 @@ func init() {
 			"exit":     "exit_code",
 			"file":     "open /",
 		} {
-			_, err := n.api.Records().Create(t.Context(), "account", api.Fields{"name": "Bad", "eu_vat_number": input}, 0)
+			_, err := n.Client.Records().Create(t.Context(), "account", api.Fields{"name": "Bad", "eu_vat_number": input}, 0)
 			if err == nil || !strings.Contains(err.Error(), want) {
 				t.Errorf("%s, interpreter %t: got %v, want %q", input, interpret, err, want)
 			}
-			n.mustCreate(t, "account", api.Fields{"name": "Good", "eu_vat_number": "good"})
+			n.Create(t, "account", api.Fields{"name": "Good", "eu_vat_number": "good"})
 		}
-		wantCount(t, n, "account", `name == "Bad"`, 0)
+		n.WantCount(t, "account", `name == "Bad"`, 0)
 	}
+}
+
+func createAccountAs(t *testing.T, n *servertest.Node, c app.Caller, name string) (crm.Receipt, error) {
+	return n.App().Write(t.Context(), c, app.Local, func(rd *store.Reader, req *crm.Request) error {
+		e := rd.Schema().Entity("account")
+		cells := []crm.Input{{Field: e.Field("name").ID, Value: crm.TextValue(name)}}
+		req.Intent, req.Ops = "test", []crm.Op{{Kind: crm.OpCreate, Entity: e.ID, Record: n.App().NewID(), Cells: cells}}
+		return nil
+	})
 }

@@ -1,4 +1,4 @@
-package server
+package server_test
 
 import (
 	"archive/zip"
@@ -16,7 +16,6 @@ import (
 	"time"
 
 	"filippo.io/age"
-	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/tradepost-crm/tradepost/client"
 	"github.com/tradepost-crm/tradepost/client/api"
@@ -24,8 +23,10 @@ import (
 	"github.com/tradepost-crm/tradepost/internal/atomicfile"
 	"github.com/tradepost-crm/tradepost/internal/backup"
 	"github.com/tradepost-crm/tradepost/internal/fieldcrypt/keyring"
+	"github.com/tradepost-crm/tradepost/server"
 	"github.com/tradepost-crm/tradepost/server/config"
 	"github.com/tradepost-crm/tradepost/server/recovery"
+	"github.com/tradepost-crm/tradepost/server/servertest"
 )
 
 var pinRelease = flag.Bool("pin", false, "write testdata/releases/VERSION.zip")
@@ -51,41 +52,41 @@ const (
 
 func TestReleases_DirectoriesOpen(t *testing.T) {
 	forEachRelease(t, func(t *testing.T, r releaseSample) {
-		branch := startNode(t, r.settings("replica"))
-		if outbox, err := branch.api.Diagnostics().Outbox(t.Context()); err != nil || len(outbox) < 2 {
+		branch := servertest.Start(t, r.settings("replica"))
+		if outbox, err := branch.Client.Diagnostics().Outbox(t.Context()); err != nil || len(outbox) < 2 {
 			t.Fatalf("got %d pending edits, %v, want at least 2", len(outbox), err)
 		}
 		wantPendingEdits(t, branch)
-		hq := startNode(t, r.settings("master"))
+		hq := servertest.Start(t, r.settings("master"))
 		awaitVerifiedSync(t, branch)
 		wantPendingEdits(t, hq)
 		r.wantCommittedData(t, hq)
 		r.wantCommittedData(t, branch)
-		hq.wantColumn(t, "account", `name == "Latest"`, "name", "Latest")
+		hq.WantColumn(t, "account", `name == "Latest"`, "name", "Latest")
 
-		user := client.Client{BaseURL: hq.api.BaseURL, Token: r.UserToken}
+		user := client.Client{BaseURL: hq.Client.BaseURL, Token: r.UserToken}
 		_, err := user.Schema().Get(t.Context())
 		must(t, err)
-		browser := client.Client{BaseURL: branch.api.BaseURL}
+		browser := client.Client{BaseURL: branch.Client.BaseURL}
 		must(t, browser.Do(t.Context(), "POST", "/api/v1/session", map[string]string{"email": "ana@example.com", "password": samplePassword}, new(any)))
-		awaitRuns(t, hq.api, "case", hq.mustCreate(t, "case", api.Fields{"subject": "Late"}), "log done create")
-		for n, id := range map[*testNode]int{hq: r.Import, branch: r.BranchImport} {
-			awaitJob(t, n.jobs, id)
-			_, err := n.api.Jobs().Control(t.Context(), id, "undo")
+		servertest.AwaitRuns(t, hq.Client, "case", hq.Create(t, "case", api.Fields{"subject": "Late"}), "log done create")
+		for n, id := range map[*servertest.Node]int{hq: r.Import, branch: r.BranchImport} {
+			servertest.AwaitJob(t, n.Jobs(), id)
+			_, err := n.Client.Jobs().Control(t.Context(), id, "undo")
 			must(t, err)
-			awaitJob(t, n.jobs, id)
+			servertest.AwaitJob(t, n.Jobs(), id)
 		}
 		awaitVerifiedSync(t, branch)
-		hq.wantColumn(t, "lead", "", "last_name")
+		hq.WantColumn(t, "lead", "", "last_name")
 
-		for _, n := range []*testNode{branch, hq} {
-			n.stop()
-			if findings, err := CheckDir(t.Context(), n.settings.Dir, t.TempDir()); err != nil || len(findings) > 0 {
-				t.Errorf("check of the %s: %v, %v", n.id.Role, findings, err)
+		for _, n := range []*servertest.Node{branch, hq} {
+			n.Stop()
+			if findings, err := server.CheckDir(t.Context(), n.Settings.Dir, t.TempDir()); err != nil || len(findings) > 0 {
+				t.Errorf("check of the %s: %v, %v", n.Identity().Role, findings, err)
 			}
 			// A node that cannot read its audit log starts a new one, and passes the check.
-			if logs, _ := filepath.Glob(n.settings.Path("audit*")); len(logs) != 1 {
-				t.Errorf("the %s has the audit logs %q, want one", n.id.Role, logs)
+			if logs, _ := filepath.Glob(n.Settings.Path("audit*")); len(logs) != 1 {
+				t.Errorf("the %s has the audit logs %q, want one", n.Identity().Role, logs)
 			}
 		}
 	})
@@ -101,18 +102,18 @@ func TestReleases_BackupRestores(t *testing.T) {
 		if err != nil || len(inventory.Backups) != 1 {
 			t.Fatalf("got %+v, %v, want one backup", inventory, err)
 		}
-		unpacked, err := recovery.Unpack(ctx, target, inventory.Backups[0], []byte(r.AgeKey), t.TempDir(), testEnv)
+		unpacked, err := recovery.Unpack(ctx, target, inventory.Backups[0], []byte(r.AgeKey), t.TempDir(), servertest.Env())
 		must(t, err)
 		must(t, unpacked.InstallIdentity(s.Dir))
 		keys, err := keyring.ReadEscrow(strings.NewReader(r.KeyExport), strings.NewReader(r.AgeKey))
 		must(t, err)
-		must(t, ImportKeys(s.Dir, keys))
-		_, err = unpacked.Restore(ctx, s, testEnv)
+		must(t, server.ImportKeys(s.Dir, keys))
+		_, err = unpacked.Restore(ctx, s, servertest.Env())
 		must(t, err)
 
-		hq := startNode(t, s)
+		hq := servertest.Start(t, s)
 		r.wantCommittedData(t, hq)
-		awaitVerifiedSync(t, startNode(t, r.settings("replica")))
+		awaitVerifiedSync(t, servertest.Start(t, r.settings("replica")))
 		wantPendingEdits(t, hq)
 	})
 }
@@ -142,7 +143,7 @@ func forEachRelease(t *testing.T, test func(*testing.T, releaseSample)) {
 			}
 			description, err := fs.ReadFile(archive, "sample.json")
 			must(t, errors.Join(err, json.Unmarshal(description, &r)))
-			inVirtualTime(t, func(t *testing.T) {
+			servertest.InVirtualTime(t, func(t *testing.T) {
 				<-time.After(time.Hour) // later than any time in the files
 				test(t, r)
 			})
@@ -156,36 +157,36 @@ func (r releaseSample) settings(name string) config.Settings {
 	return s
 }
 
-func (r releaseSample) wantCommittedData(t *testing.T, n *testNode) {
+func (r releaseSample) wantCommittedData(t *testing.T, n *servertest.Node) {
 	t.Helper()
-	n.awaitNationalID(t, r.Contact, sampleNationalID)
-	n.wantColumn(t, "account", `name == "Zenith Ltd"`, "dock", "North")
-	if hits, err := n.api.Records().Search(t.Context(), "zeni", []string{"account"}, 5); err != nil || len(hits) != 1 {
-		t.Errorf("search at the %s: got %v, %v, want one account", n.id.Role, hits, err)
+	awaitNationalID(t, n, r.Contact, sampleNationalID)
+	n.WantColumn(t, "account", `name == "Zenith Ltd"`, "dock", "North")
+	if hits, err := n.Client.Records().Search(t.Context(), "zeni", []string{"account"}, 5); err != nil || len(hits) != 1 {
+		t.Errorf("search at the %s: got %v, %v, want one account", n.Identity().Role, hits, err)
 	}
-	history, err := n.api.Records().History(t.Context(), "account", r.Account)
+	history, err := n.Client.Records().History(t.Context(), "account", r.Account)
 	if text, _ := json.Marshal(history); err != nil || !bytes.Contains(text, []byte("Zenith Brothers")) {
-		t.Errorf("history at the %s: got %s, %v, want the former name", n.id.Role, text, err)
+		t.Errorf("history at the %s: got %s, %v, want the former name", n.Identity().Role, text, err)
 	}
-	files, err := n.api.Files().List(t.Context(), "account", r.Account)
+	files, err := n.Client.Files().List(t.Context(), "account", r.Account)
 	if err != nil || len(files) != 1 {
-		t.Fatalf("files at the %s: got %v, %v, want one", n.id.Role, files, err)
+		t.Fatalf("files at the %s: got %v, %v, want one", n.Identity().Role, files, err)
 	}
 	var content strings.Builder
-	if err := n.api.Files().Download(t.Context(), files[0].ID, &content); err != nil || content.String() != sampleAttachment {
-		t.Errorf("file at the %s: got %q, %v", n.id.Role, content.String(), err)
+	if err := n.Client.Files().Download(t.Context(), files[0].ID, &content); err != nil || content.String() != sampleAttachment {
+		t.Errorf("file at the %s: got %q, %v", n.Identity().Role, content.String(), err)
 	}
 }
 
-func wantPendingEdits(t *testing.T, n *testNode) {
+func wantPendingEdits(t *testing.T, n *servertest.Node) {
 	t.Helper()
-	n.wantColumn(t, "account", `rating == "hot"`, "name", "Zenith Ltd")
-	n.wantColumn(t, "lead", `last_name == "Offline"`, "last_name", "Offline")
+	n.WantColumn(t, "account", `rating == "hot"`, "name", "Zenith Ltd")
+	n.WantColumn(t, "lead", `last_name == "Offline"`, "last_name", "Offline")
 }
 
-func awaitVerifiedSync(t *testing.T, branch *testNode) {
+func awaitVerifiedSync(t *testing.T, branch *servertest.Node) {
 	t.Helper()
-	eventually(t, func() error {
+	servertest.Eventually(t, func() error {
 		s, err := branch.Status(t.Context())
 		if err == nil && (!s.Connected || s.Outbox.Entries > 0 || s.Verified < s.Cursor) {
 			err = fmt.Errorf("the replica has not synced: %+v", s.ReplicaStatus)
@@ -205,7 +206,7 @@ func TestPinRelease(t *testing.T) {
 
 func writeReleaseArchive(t *testing.T, path string) {
 	dir := t.TempDir()
-	inVirtualTime(t, func(t *testing.T) { writeReleaseSample(t, dir) })
+	servertest.InVirtualTime(t, func(t *testing.T) { writeReleaseSample(t, dir) })
 	if t.Failed() {
 		t.FailNow()
 	}
@@ -219,51 +220,51 @@ func writeReleaseSample(t *testing.T, dir string) {
 	ctx := t.Context()
 	hq, branch := newPair(t)
 	r := releaseSample{Listen: map[string]config.Addresses{}}
-	copyAndStop := func(n *testNode, name string) {
+	copyAndStop := func(n *servertest.Node, name string) {
 		synctest.Wait()
-		must(t, os.CopyFS(filepath.Join(dir, name), os.DirFS(n.settings.Dir)))
-		r.Listen[name] = n.settings.Listen
-		n.stop()
+		must(t, os.CopyFS(filepath.Join(dir, name), os.DirFS(n.Settings.Dir)))
+		r.Listen[name] = n.Settings.Listen
+		n.Stop()
 	}
 
 	var spec schemadiff.Spec
 	must(t, json.Unmarshal([]byte(`{"entities": [{"name": "account", "fields": [{"name": "dock"}]}]}`), &spec))
-	_, err := hq.api.Schema().Apply(ctx, spec, false)
+	_, err := hq.Client.Schema().Apply(ctx, spec, false)
 	must(t, err)
-	hq.applyWorkflow(t, `{name: log, entity: case, trigger: {type: created}, steps: [{type: create, entity: activity, set: {subject: Opened}}]}`)
-	user := hq.mustCreate(t, "user", api.Fields{"name": "Ana", "email": "ana@example.com", "roles": []string{"sales"}, "site": "lisbon"})
-	must(t, hq.api.Users().SetPassword(ctx, user, samplePassword))
-	token, err := hq.api.Users().CreateToken(ctx, "user", user)
+	hq.ApplyWorkflow(t, `{name: log, entity: case, trigger: {type: created}, steps: [{type: create, entity: activity, set: {subject: Opened}}]}`)
+	user := hq.Create(t, "user", api.Fields{"name": "Ana", "email": "ana@example.com", "roles": []string{"sales"}, "site": "lisbon"})
+	must(t, hq.Client.Users().SetPassword(ctx, user, samplePassword))
+	token, err := hq.Client.Users().CreateToken(ctx, "user", user)
 	must(t, err)
 	r.UserToken = token.Token
-	eventually(t, hq.keys.CheckCanEncrypt) // until then, uploads get a key that a restart loses
-	r.Import = importCSV(t, hq.jobs, api.ImportSpec{Entity: "lead"}, "last_name\nOnline\n").ID
+	servertest.Eventually(t, hq.Keys().CheckCanEncrypt) // until then, uploads get a key that a restart loses
+	r.Import = servertest.ImportCSV(t, hq.Jobs(), api.ImportSpec{Entity: "lead"}, "last_name\nOnline\n").ID
 
-	r.Account = branch.mustCreate(t, "account", api.Fields{"name": "Zenith Brothers"})
-	r.Contact = branch.enterNationalID(t, sampleNationalID)
-	branch.mustPatch(t, "account", r.Account, api.Fields{"name": "Zenith Ltd", "dock": "North"})
+	r.Account = branch.Create(t, "account", api.Fields{"name": "Zenith Brothers"})
+	r.Contact = enterNationalID(t, branch, sampleNationalID)
+	branch.Patch(t, "account", r.Account, api.Fields{"name": "Zenith Ltd", "dock": "North"})
 	terms := client.FileInfo{Name: "terms.txt", Size: int64(len(sampleAttachment)), ModifiedAt: time.Now()}
-	_, err = branch.api.Files().Attach(ctx, "account", r.Account, terms, strings.NewReader(sampleAttachment))
+	_, err = branch.Client.Files().Attach(ctx, "account", r.Account, terms, strings.NewReader(sampleAttachment))
 	must(t, err)
 	awaitVerifiedSync(t, branch)
 
 	key, err := age.GenerateX25519Identity()
 	must(t, err)
-	export, err := hq.api.Keys().Export(ctx, key.Recipient().String())
+	export, err := hq.Client.Keys().Export(ctx, key.Recipient().String())
 	must(t, err)
 	r.AgeKey, r.KeyExport = key.String(), export.Keys
-	s := hq.settings.Backup
+	s := hq.Settings.Backup
 	s.Target, s.Recipients = filepath.Join(dir, "backup"), []string{key.Recipient().String()}
 	must(t, os.Mkdir(s.Target, 0o700))
-	scheduler, err := backup.NewScheduler(hq.backupConfig(s, backup.NewMetrics(prometheus.NewRegistry())))
+	scheduler, err := hq.NewBackupScheduler(s)
 	must(t, err)
 	_, err = scheduler.Backup(ctx)
 	must(t, err)
-	hq.mustCreate(t, "account", api.Fields{"name": "Latest"})
+	hq.Create(t, "account", api.Fields{"name": "Latest"})
 	copyAndStop(hq, "master")
 
-	r.BranchImport = importCSV(t, branch.jobs, api.ImportSpec{Entity: "lead"}, "last_name\nOffline\n").ID
-	branch.mustPatch(t, "account", r.Account, api.Fields{"rating": "hot"})
+	r.BranchImport = servertest.ImportCSV(t, branch.Jobs(), api.ImportSpec{Entity: "lead"}, "last_name\nOffline\n").ID
+	branch.Patch(t, "account", r.Account, api.Fields{"rating": "hot"})
 	copyAndStop(branch, "replica")
 
 	description, err := json.MarshalIndent(r, "", "  ")

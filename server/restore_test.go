@@ -1,4 +1,4 @@
-package server
+package server_test
 
 import (
 	"fmt"
@@ -13,9 +13,11 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/internal/auth"
 	"github.com/tradepost-crm/tradepost/master"
+	"github.com/tradepost-crm/tradepost/server"
 	"github.com/tradepost-crm/tradepost/server/config"
 	"github.com/tradepost-crm/tradepost/server/datadir"
 	"github.com/tradepost-crm/tradepost/server/recovery"
+	"github.com/tradepost-crm/tradepost/server/servertest"
 	"github.com/tradepost-crm/tradepost/store"
 )
 
@@ -27,7 +29,7 @@ func TestRestore_Refuses(t *testing.T) {
 	if _, err := recovery.Restore(t.Context(), s, "b.db", config.Env{}); crm.CodeOf(err) != crm.CodeInvalid {
 		t.Errorf("directory without a node: got %v, want invalid", err)
 	}
-	id, err := Init(t.Context(), InitOptions{Settings: s, Site: "hq"}, config.Env{})
+	id, err := server.Init(t.Context(), server.InitOptions{Settings: s, Site: "hq"}, config.Env{})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -73,32 +75,32 @@ func TestRestore_Refuses(t *testing.T) {
 
 // allocateNumbers makes the master allocate a document number, a territory number and a node ID. It
 // returns them along with the sequence number of the master's last edit.
-func allocateNumbers(t *testing.T, m *testNode, name string) map[string]string {
+func allocateNumbers(t *testing.T, m *servertest.Node, name string) map[string]string {
 	t.Helper()
 	ctx := t.Context()
 	numbers := map[string]string{}
 	create := func(entity string, f api.Fields) api.Record {
 		var created client.EditResult
-		eventually(t, func() (err error) {
-			created, err = m.api.Records().Create(ctx, entity, f, client.Wait(10*time.Second))
+		servertest.Eventually(t, func() (err error) {
+			created, err = m.Client.Records().Create(ctx, entity, f, client.Wait(10*time.Second))
 			return err
 		})
 		return *created.Item
 	}
 	number := func(rec api.Record) string { return string(rec.Fields["number"]) }
 	var territory client.EditResult
-	eventually(t, func() (err error) {
-		territory, err = m.api.Territories().Add(ctx, name, name, client.Wait(10*time.Second))
+	servertest.Eventually(t, func() (err error) {
+		territory, err = m.Client.Territories().Add(ctx, name, name, client.Wait(10*time.Second))
 		return err
 	})
 	numbers["territory"] = number(*territory.Item)
 	account := create("account", api.Fields{"name": name, "territory": name}).ID
 	numbers["order"] = number(create("order", api.Fields{"account": account, "order_date": "2026-01-01"}))
-	_, err := m.api.Sites().Add(ctx, api.NewSite{Name: name, Territories: []string{name}}, 0)
+	_, err := m.Client.Sites().Add(ctx, api.NewSite{Name: name, Territories: []string{name}}, 0)
 	must(t, err)
-	token, err := m.api.JoinTokens().Create(ctx, name, "replica", time.Hour)
+	token, err := m.Client.JoinTokens().Create(ctx, name, "replica", time.Hour)
 	must(t, err)
-	id, err := Join(ctx, newTestSettings(t, filepath.Join(t.TempDir(), name)), auth.RoleReplica, token.Token, testEnv)
+	id, err := server.Join(ctx, servertest.Settings(t), auth.RoleReplica, token.Token, servertest.Env())
 	must(t, err)
 	numbers["node"] = fmt.Sprint(id.Node)
 	nodes, err := m.Master().Members(ctx)
@@ -109,21 +111,23 @@ func allocateNumbers(t *testing.T, m *testNode, name string) map[string]string {
 
 // Records created after the backup are lost, but their numbers are already in use on printed documents, in
 // certificates and on replicas. No number is reused, even after a second restore from the same backup.
-func TestRestore_NeverReusesNumbers(t *testing.T) { inVirtualTime(t, testRestoreNeverReusesNumbers) }
+func TestRestore_NeverReusesNumbers(t *testing.T) {
+	servertest.InVirtualTime(t, testRestoreNeverReusesNumbers)
+}
 
 func testRestoreNeverReusesNumbers(t *testing.T) {
 	s, backup := newStoppedMaster(t)
 	issued := map[string]bool{}
 	for _, name := range []string{"lost", "lost-as-well", "kept"} {
-		m := startNode(t, s)
+		m := servertest.Start(t, s)
 		for kind, number := range allocateNumbers(t, m, name) {
 			if issued[kind+number] {
 				t.Errorf("%s %s was reused", kind, number)
 			}
 			issued[kind+number] = true
 		}
-		m.stop()
-		_, err := recovery.Restore(t.Context(), s, backup, config.Env{Logger: testEnv.Logger, Now: time.Now})
+		m.Stop()
+		_, err := recovery.Restore(t.Context(), s, backup, config.Env{Logger: servertest.Env().Logger, Now: time.Now})
 		must(t, err)
 	}
 }
@@ -131,16 +135,16 @@ func testRestoreNeverReusesNumbers(t *testing.T) {
 // A join token that was unused at the time of the backup may have been used since, so a restore
 // invalidates it. A token created after the backup is invalid too.
 func TestRestore_InvalidatesJoinTokens(t *testing.T) {
-	inVirtualTime(t, testRestoreInvalidatesJoinTokens)
+	servertest.InVirtualTime(t, testRestoreInvalidatesJoinTokens)
 }
 
 func testRestoreInvalidatesJoinTokens(t *testing.T) {
 	s, _ := newStoppedMaster(t)
-	m := startNode(t, s)
+	m := servertest.Start(t, s)
 	var tokens []string
 	token := func() {
-		eventually(t, func() error {
-			created, err := m.api.JoinTokens().Create(t.Context(), "hq", "replica", time.Hour)
+		servertest.Eventually(t, func() error {
+			created, err := m.Client.JoinTokens().Create(t.Context(), "hq", "replica", time.Hour)
 			if err == nil {
 				tokens = append(tokens, created.Token)
 			}
@@ -149,18 +153,18 @@ func testRestoreInvalidatesJoinTokens(t *testing.T) {
 	}
 	token()
 	backup := filepath.Join(t.TempDir(), "later.db")
-	_, err := SaveBackup(t.Context(), backup, func(w io.Writer) error { return m.WriteSnapshot(t.Context(), w) })
+	_, err := server.SaveBackup(t.Context(), backup, func(w io.Writer) error { return m.WriteSnapshot(t.Context(), w) })
 	must(t, err)
 	token()
-	m.stop()
-	result, err := recovery.Restore(t.Context(), s, backup, testEnv)
+	m.Stop()
+	result, err := recovery.Restore(t.Context(), s, backup, servertest.Env())
 	if err != nil || result.InvalidatedTokens != 1 {
 		t.Fatalf("Restore = %+v, %v, want 1 invalidated token", result, err)
 	}
-	m = startNode(t, s)
+	m = servertest.Start(t, s)
 	for i, want := range []crm.Code{master.CodeJoinUsed, master.CodeJoinToken} {
-		eventually(t, func() error {
-			_, err := Join(t.Context(), newTestSettings(t, filepath.Join(t.TempDir(), "n")), auth.RoleReplica, tokens[i], testEnv)
+		servertest.Eventually(t, func() error {
+			_, err := server.Join(t.Context(), servertest.Settings(t), auth.RoleReplica, tokens[i], servertest.Env())
 			if crm.CodeOf(err) != want {
 				return fmt.Errorf("token %d: %w, want %s", i, err, want)
 			}

@@ -1,4 +1,4 @@
-package server
+package server_test
 
 import (
 	"errors"
@@ -9,29 +9,34 @@ import (
 	"github.com/tradepost-crm/tradepost/client"
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/internal/audit"
+	"github.com/tradepost-crm/tradepost/server/servertest"
 )
 
-func TestRetention_ErasesAndAudits(t *testing.T) { inVirtualTime(t, testRetentionErasesAndAudits) }
+func TestRetention_ErasesAndAudits(t *testing.T) {
+	servertest.InVirtualTime(t, testRetentionErasesAndAudits)
+}
 
 func testRetentionErasesAndAudits(t *testing.T) {
-	s, _ := newStoppedMaster(t)
-	m, wait := startNode(t, s), client.Wait(10*time.Second)
+	first := servertest.NewMaster(t)
+	first.Stop()
+	s := first.Settings
+	m, wait := servertest.Start(t, s), client.Wait(10*time.Second)
 	var contact client.EditResult
-	eventually(t, func() (err error) {
-		contact, err = m.api.Records().Create(t.Context(), "contact", api.Fields{"last_name": "Silva"}, wait)
+	servertest.Eventually(t, func() (err error) {
+		contact, err = m.Client.Records().Create(t.Context(), "contact", api.Fields{"last_name": "Silva"}, wait)
 		return err
 	})
 	rule := api.Fields{"name": "old contacts", "entity": "contact", "months": 1, "action": "delete", "active": true}
-	_, err := m.api.Records().Create(t.Context(), "retention_rule", rule, wait)
+	_, err := m.Client.Records().Create(t.Context(), "retention_rule", rule, wait)
 	must(t, err)
 
-	m.stop()
-	env := testEnv
+	m.Stop()
+	env := servertest.Env()
 	env.Now = func() time.Time { return time.Now().AddDate(0, 0, 35) }
-	m = startNodeWithEnv(t, s, env)
-	m.awaitJob(t, "retention", api.QueuedDone)
+	m = servertest.Start(t, s, servertest.WithEnv(env))
+	m.AwaitQueuedJob(t, "retention", api.QueuedDone)
 
-	if rec := m.record(t, "contact", contact.Item.ID); !rec.Erased() {
+	if rec := m.Record(t, "contact", contact.Item.ID); !rec.Erased() {
 		t.Errorf("the contact is not erased: %v", rec)
 	}
 	err = errors.New("the audit log has no entry for the retention rule")

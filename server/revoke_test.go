@@ -1,4 +1,4 @@
-package server
+package server_test
 
 import (
 	"encoding/hex"
@@ -10,31 +10,32 @@ import (
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/internal/auth"
+	"github.com/tradepost-crm/tradepost/server/servertest"
 )
 
 // Access that is revoked on the master ends on a connected replica within seconds. The test logs the delay
 // since the commit.
-func TestRevocation(t *testing.T) { inVirtualTime(t, testRevocation) }
+func TestRevocation(t *testing.T) { servertest.InVirtualTime(t, testRevocation) }
 
 func testRevocation(t *testing.T) {
 	master, replica := newPair(t)
 	ctx := t.Context()
-	user, err := master.api.Records().Create(ctx, "user", api.Fields{
+	user, err := master.Client.Records().Create(ctx, "user", api.Fields{
 		"name": "Ana", "email": "ana@example.com", "roles": []string{"manager"}, "site": "lisbon",
 	}, 0)
 	must(t, err)
 	userToken := func() (token api.UserToken) {
-		eventually(t, func() (err error) {
-			token, err = replica.api.Users().CreateToken(ctx, "user", user.Item.ID)
+		servertest.Eventually(t, func() (err error) {
+			token, err = replica.Client.Users().CreateToken(ctx, "user", user.Item.ID)
 			return err
 		})
 		return token
 	}().Token
-	bearer, err := auth.NewBearer(master.env.WithDefaults().Rand)
+	bearer, err := auth.NewBearer(master.Env.WithDefaults().Rand)
 	must(t, err)
 	hash := auth.HashBearer(bearer)
 	now := time.Now().UTC()
-	erp, err := master.api.Records().Create(ctx, "service_account", api.Fields{
+	erp, err := master.Client.Records().Create(ctx, "service_account", api.Fields{
 		"name":       "erp",
 		"roles":      []string{"manager"},
 		"token_hash": hex.EncodeToString(hash[:]),
@@ -47,13 +48,13 @@ func testRevocation(t *testing.T) {
 		token, entity string
 		record        api.Record
 	}{"user": {userToken, "user", *user.Item}, "service_account": {bearer, "service_account", *erp.Item}} {
-		cl := &client.Client{BaseURL: replica.api.BaseURL, Token: c.token}
+		cl := &client.Client{BaseURL: replica.Client.BaseURL, Token: c.token}
 		listAccounts := func() error { _, _, err := cl.Records().Page(ctx, "account", client.Query{}); return err }
-		eventually(t, listAccounts)
-		_, err := master.api.Records().Patch(ctx, c.entity, c.record.ID, "", api.Fields{"active": false}, 0)
+		servertest.Eventually(t, listAccounts)
+		_, err := master.Client.Records().Patch(ctx, c.entity, c.record.ID, "", api.Fields{"active": false}, 0)
 		must(t, err)
 		start := time.Now()
-		eventually(t, func() error {
+		servertest.Eventually(t, func() error {
 			if listAccounts() == nil {
 				return errors.New("the replica still accepts the revoked token")
 			}

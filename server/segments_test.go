@@ -1,4 +1,4 @@
-package server
+package server_test
 
 import (
 	"fmt"
@@ -11,12 +11,13 @@ import (
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/analytics"
+	"github.com/tradepost-crm/tradepost/server/servertest"
 )
 
 // A segmentTest has 60 customers. The branch has three: a regular one, a large one that stopped buying, and one that
 // bought once.
 type segmentTest struct {
-	*campaignTest
+	*pairTest
 	regular, stopped, once, elsewhere string
 }
 
@@ -49,11 +50,11 @@ func (c *segmentTest) addCustomers() {
 	} {
 		orders += c.once + "," + rest + "\n"
 	}
-	importCSV(c.T, c.hq.jobs, api.ImportSpec{Entity: "order"}, orders)
+	servertest.ImportCSV(c.T, c.hq.Jobs(), api.ImportSpec{Entity: "order"}, orders)
 }
 
 func (c *segmentTest) saveModel(name, kind string, settings map[string]string) {
-	models := c.hq.api.Models()
+	models := c.hq.Client.Models()
 	c.ok(models.Save(c.Context(), api.ModelDefinition{Name: name, Kind: kind, Settings: settings}))
 	m, err := models.Await(c.Context(), name)
 	if err != nil || m.Fit == nil || m.Fit.Backtest == nil {
@@ -83,9 +84,9 @@ func (c *segmentTest) segmentsOf(cl *client.Client, account string) (names []str
 }
 
 func TestSegments(t *testing.T) {
-	runCampaignTest(t, func(base *campaignTest) {
-		c := &segmentTest{campaignTest: base}
-		_, _, err := c.hq.api.Analytics().Clusters(c.Context(), api.ClusterQuery{Fields: "industry"})
+	runPairTest(t, func(base *pairTest) {
+		c := &segmentTest{pairTest: base}
+		_, _, err := c.hq.Client.Analytics().Clusters(c.Context(), api.ClusterQuery{Fields: "industry"})
 		c.wantError(err, analytics.CodeInsufficientData, "found 0")
 		c.addCustomers()
 		c.saveModel("rfm", "rfm", nil)
@@ -102,14 +103,14 @@ func TestSegments(t *testing.T) {
 
 func (c *segmentTest) checkDrillDown() {
 	for _, q := range []api.CustomerQuery{{}, {AsOf: orderDate(390)}, {Model: "rfm", AsOf: orderDate(390)}} {
-		r, _, err := c.hq.api.Analytics().RFM(c.Context(), q)
+		r, _, err := c.hq.Client.Analytics().RFM(c.Context(), q)
 		must(c, err)
 		c.want(r.Customers, "60")
 		for _, s := range r.Segments {
 			c.want(len(c.list(c.hq, "account", s.Filter)), fmt.Sprint(s.Customers))
 		}
 	}
-	scores, _, err := c.hq.api.Analytics().CustomerScores(c.Context(), c.once)
+	scores, _, err := c.hq.Client.Analytics().CustomerScores(c.Context(), c.once)
 	must(c, err)
 	once := scores[0].Customer // of its other orders, only the return counts, and only as revenue
 	c.want([]any{once.Recency, once.Orders, once.Revenue}, "[752 1 22]")
@@ -117,7 +118,7 @@ func (c *segmentTest) checkDrillDown() {
 
 // No customer at risk has a recent order, so the whole change is outside the model's only segment.
 func (c *segmentTest) checkTrendsOutsideSegments() {
-	r, _, err := c.hq.api.Analytics().Trends(c.Context(), api.TrendsQuery{By: "segment", Model: "value"})
+	r, _, err := c.hq.Client.Analytics().Trends(c.Context(), api.TrendsQuery{By: "segment", Model: "value"})
 	must(c, err)
 	groups := slices.Concat(r.Grew, r.Shrank)
 	if len(groups) != 1 || groups[0].Name != "" || groups[0].Change != r.Total.Change {
@@ -128,23 +129,21 @@ func (c *segmentTest) checkTrendsOutsideSegments() {
 
 func (c *segmentTest) checkReportCampaignAndWorkflow() {
 	const atRisk = `account.segment("value/At risk")`
-	c.hq.applyWorkflow(c.T, `{name: call, entity: contact, trigger: {type: created, condition: '`+atRisk+`'}, steps: [{type: wait, duration: 1d}]}`)
-	rui := c.subscriber("contact", "rui", api.Fields{"account": c.regular})
-	awaitRuns(c.T, c.hq.api, "contact", c.subscriber("contact", "ana", api.Fields{"account": c.stopped}), "call waiting wait")
-	awaitRuns(c.T, c.hq.api, "contact", rui)
-	c.send(c.draft(api.Fields{"filter": atRisk}))
-	_, subjects := c.received()
-	c.want(subjects, "[Hello ana]")
-	report, _, err := c.hq.api.Reports().Run(c.Context(), api.ReportQuery{Entity: "contact", Group: "last_name", Filter: atRisk})
+	c.hq.ApplyWorkflow(c.T, `{name: call, entity: contact, trigger: {type: created, condition: '`+atRisk+`'}, steps: [{type: wait, duration: 1d}]}`)
+	rui := c.subscriber("rui", c.regular)
+	servertest.AwaitRuns(c.T, c.hq.Client, "contact", c.subscriber("ana", c.stopped), "call waiting wait")
+	servertest.AwaitRuns(c.T, c.hq.Client, "contact", rui)
+	c.want(c.sendCampaign(atRisk), "[Hello ana]")
+	report, _, err := c.hq.Client.Reports().Run(c.Context(), api.ReportQuery{Entity: "contact", Group: "last_name", Filter: atRisk})
 	must(c, err)
 	c.want(fmt.Sprintf("%s", report.Rows), `[["ana" 1]]`)
 }
 
 func (c *segmentTest) checkBadInput() {
-	ctx, a := c.Context(), c.hq.api.Analytics()
-	_, _, err := c.hq.api.Records().Page(ctx, "account", client.Query{Filter: `segment("Heroes")`})
+	ctx, a := c.Context(), c.hq.Client.Analytics()
+	_, _, err := c.hq.Client.Records().Page(ctx, "account", client.Query{Filter: `segment("Heroes")`})
 	c.wantError(err, crm.CodeInvalid, "Champions")
-	_, _, err = c.hq.api.Records().Page(ctx, "contact", client.Query{Filter: `segment("Lost")`})
+	_, _, err = c.hq.Client.Records().Page(ctx, "contact", client.Query{Filter: `segment("Lost")`})
 	c.wantError(err, crm.CodeInvalid, "account.segment")
 	_, _, err = a.Clusters(ctx, api.ClusterQuery{Fields: "owner"})
 	c.wantError(err, crm.CodeInvalid, "cannot cluster by owner")
@@ -154,7 +153,7 @@ func (c *segmentTest) checkBadInput() {
 	c.create("order", api.Fields{"account": c.elsewhere, "order_date": orderDate(0), "status": "open", "currency": "USD", "total": "20 USD"})
 	_, _, err = a.RFM(ctx, api.CustomerQuery{})
 	c.wantError(err, crm.CodeInvalid, "USD")
-	c.want(c.segmentsOf(c.hq.api, c.elsewhere), "[Champions Cluster 2]")
+	c.want(c.segmentsOf(c.hq.Client, c.elsewhere), "[Champions Cluster 2]")
 	partial, _, err := a.RFM(ctx, api.CustomerQuery{Currency: "EUR"})
 	must(c, err)
 	c.want([]any{partial.MissingRates[0].Currency, partial.MissingRates[0].Records}, "[USD 1]")
@@ -166,7 +165,7 @@ func (c *segmentTest) checkBadInput() {
 
 func (c *segmentTest) checkPermissions() {
 	ctx := c.Context()
-	_, sales := c.hq.userWithRole(c.T, "sales")
+	_, sales := c.hq.AddUser(c.T, "sales", "lisbon")
 	r, _, err := sales.Analytics().RFM(ctx, api.CustomerQuery{Model: "rfm"})
 	must(c, err)
 	c.want(r.Customers, "3")
@@ -175,7 +174,7 @@ func (c *segmentTest) checkPermissions() {
 
 	c.create("permission", api.Fields{"role": "clerk", "entity": "account", "read": "all"})
 	c.create("permission", api.Fields{"role": "clerk", "entity": "order", "read": "all", "hidden": []string{"total"}})
-	_, clerk := c.hq.userWithRole(c.T, "clerk")
+	_, clerk := c.hq.AddUser(c.T, "clerk", "lisbon")
 	segments, _, err := clerk.Analytics().Segments(ctx)
 	c.want([]any{segments, c.segmentsOf(clerk, c.regular), err}, "[[] [] <nil>]")
 	for name, code := range map[string]crm.Code{"Champions": crm.CodeUnknownField, "rfm/Champions": crm.CodeNotFound} {
@@ -186,15 +185,15 @@ func (c *segmentTest) checkPermissions() {
 
 func (c *segmentTest) checkOfflineBranch() {
 	const want = "[Lapsing Cluster 1 At risk]"
-	c.ok(c.hq.api.Models().Refit(c.Context(), "types"))
-	m, err := c.hq.api.Models().Await(c.Context(), "types")
+	c.ok(c.hq.Client.Models().Refit(c.Context(), "types"))
+	m, err := c.hq.Client.Models().Await(c.Context(), "types")
 	c.want([]any{len(m.History), m.Error, err}, "[2  <nil>]")
-	c.want(c.segmentsOf(c.hq.api, c.stopped), want)
-	passTime(time.Second)
-	c.hq.stop()
-	c.want(c.segmentsOf(c.branch.api, c.stopped), want)
-	c.branch.wantColumn(c.T, "account", `segment("value/at risk")`, "name", "C1")
-	c.branch.mustCreate(c.T, "order", api.Fields{"account": c.stopped, "order_date": orderDate(0), "status": "open", "total": "900 EUR"})
-	c.branch.wantColumn(c.T, "account", `segment("value/At risk")`, "name")
-	c.branch.wantColumn(c.T, "account", `segment("rfm/Champions")`, "name", "C0", "C1")
+	c.want(c.segmentsOf(c.hq.Client, c.stopped), want)
+	servertest.PassTime(time.Second)
+	c.hq.Stop()
+	c.want(c.segmentsOf(c.branch.Client, c.stopped), want)
+	c.branch.WantColumn(c.T, "account", `segment("value/at risk")`, "name", "C1")
+	c.branch.Create(c.T, "order", api.Fields{"account": c.stopped, "order_date": orderDate(0), "status": "open", "total": "900 EUR"})
+	c.branch.WantColumn(c.T, "account", `segment("value/At risk")`, "name")
+	c.branch.WantColumn(c.T, "account", `segment("rfm/Champions")`, "name", "C0", "C1")
 }

@@ -1,4 +1,4 @@
-package server
+package server_test
 
 import (
 	"encoding/json"
@@ -16,6 +16,7 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/internal/auth"
 	"github.com/tradepost-crm/tradepost/internal/fieldcrypt"
+	"github.com/tradepost-crm/tradepost/server/servertest"
 	"github.com/tradepost-crm/tradepost/store"
 	"github.com/tradepost-crm/tradepost/test/leakscan"
 )
@@ -25,12 +26,12 @@ const sitePassword = "gravel umbrella sonata"
 // A siteBrowser is one user's browser at one node.
 type siteBrowser struct {
 	t     *testing.T
-	node  *testNode
+	node  *servertest.Node
 	email string
 	http  http.Client
 }
 
-func newSiteBrowser(t *testing.T, n *testNode, email string) *siteBrowser {
+func newSiteBrowser(t *testing.T, n *servertest.Node, email string) *siteBrowser {
 	jar, err := cookiejar.New(nil)
 	must(t, err)
 	return &siteBrowser{t, n, email, http.Client{Jar: jar}}
@@ -38,7 +39,7 @@ func newSiteBrowser(t *testing.T, n *testNode, email string) *siteBrowser {
 
 func (b *siteBrowser) call(method, path, body string) (int, string) {
 	b.t.Helper()
-	r, err := http.NewRequestWithContext(b.t.Context(), method, b.node.api.BaseURL+"/api/v1/"+path, strings.NewReader(body))
+	r, err := http.NewRequestWithContext(b.t.Context(), method, b.node.Client.BaseURL+"/api/v1/"+path, strings.NewReader(body))
 	must(b.t, err)
 	resp, err := b.http.Do(r)
 	must(b.t, err)
@@ -51,7 +52,7 @@ func (b *siteBrowser) want(status int, method, path, body string) string {
 	b.t.Helper()
 	got, text := b.call(method, path, body)
 	if got != status {
-		b.t.Fatalf("%s at %s: %s %s: got %d %s, want %d", b.email, b.node.id.Site, method, path, got, text, status)
+		b.t.Fatalf("%s at %s: %s %s: got %d %s, want %d", b.email, b.node.Identity().Site, method, path, got, text, status)
 	}
 	return text
 }
@@ -64,7 +65,7 @@ func (b *siteBrowser) signIn(status int, code string) string {
 // enrollTOTP signs in and sets up an authenticator app.
 func (b *siteBrowser) enrollTOTP() (key auth.TOTP, recoveryCodes []string) {
 	b.t.Helper()
-	eventually(b.t, b.node.keys.CheckCanEncrypt)
+	servertest.Eventually(b.t, b.node.Keys().CheckCanEncrypt)
 	b.signIn(http.StatusCreated, "")
 	return b.addTOTP()
 }
@@ -89,29 +90,29 @@ func nextCode(key auth.TOTP) string {
 }
 
 // addSiteUser creates a user with a password at the master and returns the user's ID.
-func addSiteUser(t *testing.T, hq *testNode, email, role, site string) string {
+func addSiteUser(t *testing.T, hq *servertest.Node, email, role, site string) string {
 	t.Helper()
-	user, err := hq.api.Records().Create(t.Context(), "user", api.Fields{
+	user, err := hq.Client.Records().Create(t.Context(), "user", api.Fields{
 		"name": "Test User", "email": email, "roles": []string{role}, "site": site,
-	}, waitCommitted)
+	}, servertest.WaitCommitted)
 	must(t, err)
-	must(t, hq.api.Users().SetPassword(t.Context(), user.Item.ID, sitePassword))
+	must(t, hq.Client.Users().SetPassword(t.Context(), user.Item.ID, sitePassword))
 	return user.Item.ID
 }
 
 // awaitBranch waits until the branch has no pending edits and has verified the master's current revision.
-func awaitBranch(t *testing.T, hq, branch *testNode) {
+func awaitBranch(t *testing.T, hq, branch *servertest.Node) {
 	t.Helper()
-	eventually(t, func() error {
-		if s := branch.replica.Status(); s.Outbox.Entries > 0 {
+	servertest.Eventually(t, func() error {
+		if s := branch.Replica().Status(); s.Outbox.Entries > 0 {
 			return errors.New("the branch has pending edits")
 		}
 		return nil
 	})
-	f, err := hq.backend().Read(t.Context(), crm.Consistency{Level: crm.Leader}, func(*store.Reader) error { return nil })
+	f, err := hq.Backend().Read(t.Context(), crm.Consistency{Level: crm.Leader}, func(*store.Reader) error { return nil })
 	must(t, err)
-	eventually(t, func() error {
-		if s := branch.replica.Status(); s.VerifiedRev < f.Rev || s.RepairedTerritories > 0 {
+	servertest.Eventually(t, func() error {
+		if s := branch.Replica().Status(); s.VerifiedRev < f.Rev || s.RepairedTerritories > 0 {
 			return fmt.Errorf("the branch has verified revision %d of %d, with %d repairs", s.VerifiedRev, f.Rev, s.RepairedTerritories)
 		}
 		return nil
@@ -119,9 +120,9 @@ func awaitBranch(t *testing.T, hq, branch *testNode) {
 }
 
 // storedSecrets returns the password hashes and recovery code hashes that the node holds for a user.
-func storedSecrets(t *testing.T, n *testNode, user string) (out []string) {
+func storedSecrets(t *testing.T, n *servertest.Node, user string) (out []string) {
 	t.Helper()
-	_, err := n.backend().Read(t.Context(), crm.Consistency{Level: crm.Local}, func(rd *store.Reader) error {
+	_, err := n.Backend().Read(t.Context(), crm.Consistency{Level: crm.Local}, func(rd *store.Reader) error {
 		for r, err := range rd.Scan(rd.Schema().EntityByID(crm.EntityCredential)) {
 			if err != nil {
 				return err
@@ -139,7 +140,7 @@ func storedSecrets(t *testing.T, n *testNode, user string) (out []string) {
 // A branch's disk holds nothing with which to sign in as the head office admin, and no usable TOTP secret
 // of anyone.
 func TestCredentials_NotOnOtherBranches(t *testing.T) {
-	inVirtualTime(t, func(t *testing.T) {
+	servertest.InVirtualTime(t, func(t *testing.T) {
 		hq, lisbon := newPair(t)
 		admin, ana := addSiteUser(t, hq, "root@example.com", "admin", "hq"), addSiteUser(t, hq, "ana@example.com", "sales", "lisbon")
 		awaitBranch(t, hq, lisbon)
@@ -147,9 +148,9 @@ func TestCredentials_NotOnOtherBranches(t *testing.T) {
 		anaKey, _ := newSiteBrowser(t, lisbon, "ana@example.com").enrollTOTP()
 		awaitBranch(t, hq, lisbon)
 
-		wantNoLeaks(t, lisbon.settings.Dir, append(storedSecrets(t, hq, admin), string(adminKey), string(anaKey))...)
-		wantNoLeaks(t, hq.settings.Dir, string(adminKey), string(anaKey))
-		if r, err := leakscan.NewSearch(storedSecrets(t, hq, ana)...).ScanDirs(lisbon.settings.Dir); err != nil || len(r.Found) == 0 {
+		servertest.WantNoLeaks(t, lisbon.Settings.Dir, append(storedSecrets(t, hq, admin), string(adminKey), string(anaKey))...)
+		servertest.WantNoLeaks(t, hq.Settings.Dir, string(adminKey), string(anaKey))
+		if r, err := leakscan.NewSearch(storedSecrets(t, hq, ana)...).ScanDirs(lisbon.Settings.Dir); err != nil || len(r.Found) == 0 {
 			t.Errorf("the scan does not find the hashes of the branch's own user: %v", err)
 		}
 		newSiteBrowser(t, hq, "ana@example.com").signIn(http.StatusCreated, nextCode(anaKey))
@@ -161,7 +162,7 @@ func TestCredentials_NotOnOtherBranches(t *testing.T) {
 		if a != b || a.Detail == "" {
 			t.Errorf("a user of another site gets %s, but an unknown user gets %s", refused, unknown)
 		}
-		if _, err := lisbon.api.Users().CreateToken(t.Context(), "user", admin); crm.CodeOf(err) != crm.CodeForbidden {
+		if _, err := lisbon.Client.Users().CreateToken(t.Context(), "user", admin); crm.CodeOf(err) != crm.CodeForbidden {
 			t.Errorf("token for the head office admin at the branch: got %v, want forbidden", err)
 		}
 	})
@@ -182,27 +183,27 @@ func TestCredentials_FollowSignInSites(t *testing.T) {
 		"whole site": {"site", api.Fields{"signin_for": []string{"porto"}}, api.Fields{"signin_for": nil}},
 	} {
 		t.Run(name, func(t *testing.T) {
-			inVirtualTime(t, func(t *testing.T) {
+			servertest.InVirtualTime(t, func(t *testing.T) {
 				hq, lisbon := newPair(t)
 				ctx := t.Context()
-				_, err := hq.api.Sites().Add(ctx, api.NewSite{Name: "porto", Territories: []string{"iberia"}}, 0)
+				_, err := hq.Client.Sites().Add(ctx, api.NewSite{Name: "porto", Territories: []string{"iberia"}}, 0)
 				must(t, err)
 				user := addSiteUser(t, hq, "rui@example.com", "sales", "porto")
 				atMaster, atBranch := newSiteBrowser(t, hq, "rui@example.com"), newSiteBrowser(t, lisbon, "rui@example.com")
 				key, _ := atMaster.enrollTOTP()
 				change := func(at *client.Client, fields api.Fields) (err error) {
 					if c.entity == "user" {
-						_, err = at.Records().Patch(ctx, "user", user, "", fields, waitCommitted)
+						_, err = at.Records().Patch(ctx, "user", user, "", fields, servertest.WaitCommitted)
 						return err
 					}
 					sites, _ := fields["signin_for"].([]string)
 					sites = append([]string{}, sites...) // null would leave the setting unchanged
-					_, err = at.Sites().Update(ctx, "lisbon", api.SiteChange{SiteSettings: api.SiteSettings{SignInFor: &sites}}, waitCommitted)
+					_, err = at.Sites().Update(ctx, "lisbon", api.SiteChange{SiteSettings: api.SiteSettings{SignInFor: &sites}}, servertest.WaitCommitted)
 					return err
 				}
 				edit := func(fields api.Fields, wantOffered bool) {
 					t.Helper()
-					must(t, change(hq.api, fields))
+					must(t, change(hq.Client, fields))
 					awaitBranch(t, hq, lisbon)
 					nodes := atMaster.want(http.StatusOK, "GET", "discovery?site=porto", "")
 					if strings.Contains(nodes, `"lisbon"`) != wantOffered || !strings.Contains(nodes, `"hq"`) {
@@ -210,20 +211,20 @@ func TestCredentials_FollowSignInSites(t *testing.T) {
 					}
 				}
 				awaitBranch(t, hq, lisbon)
-				if err := change(lisbon.api, c.allow); crm.CodeOf(err) != crm.CodeForbidden {
+				if err := change(lisbon.Client, c.allow); crm.CodeOf(err) != crm.CodeForbidden {
 					t.Fatalf("%v at the branch: got %v, want forbidden", c.allow, err)
 				}
 
 				edit(c.allow, true)
 				secrets := storedSecrets(t, lisbon, user)
-				must(t, hq.api.Users().SetPassword(ctx, user, sitePassword)) // the branch must lose the replaced hash too
+				must(t, hq.Client.Users().SetPassword(ctx, user, sitePassword)) // the branch must lose the replaced hash too
 				atMaster.signIn(http.StatusCreated, nextCode(key))
 				awaitBranch(t, hq, lisbon)
 				secrets = append(secrets, storedSecrets(t, lisbon, user)...)
 				atBranch.signIn(http.StatusCreated, nextCode(key))
-				token, err := lisbon.api.Users().CreateToken(ctx, "user", user)
+				token, err := lisbon.Client.Users().CreateToken(ctx, "user", user)
 				must(t, err)
-				tokenClient := client.Client{BaseURL: lisbon.api.BaseURL, Token: token.Token}
+				tokenClient := client.Client{BaseURL: lisbon.Client.BaseURL, Token: token.Token}
 				_, err = tokenClient.Schema().Get(ctx)
 				must(t, err)
 
@@ -234,7 +235,7 @@ func TestCredentials_FollowSignInSites(t *testing.T) {
 					t.Errorf("token after %v: got %v, want unauthorized", c.forbid, err)
 				}
 				time.Sleep(time.Minute) // virtual time
-				wantNoLeaks(t, lisbon.settings.Dir, secrets...)
+				servertest.WantNoLeaks(t, lisbon.Settings.Dir, secrets...)
 
 				edit(c.allow, true)
 				atBranch.signIn(http.StatusCreated, nextCode(key))
@@ -249,16 +250,16 @@ func TestTOTP_OfflineRestart(t *testing.T) {
 	if testing.Short() {
 		t.Skip("end-to-end: hashes many passwords")
 	}
-	inVirtualTime(t, func(t *testing.T) {
+	servertest.InVirtualTime(t, func(t *testing.T) {
 		hq, lisbon := newPair(t)
 		ana := addSiteUser(t, hq, "ana@example.com", "sales", "lisbon")
 		awaitBranch(t, hq, lisbon)
 		key, recoveryCodes := newSiteBrowser(t, lisbon, "ana@example.com").enrollTOTP()
 		awaitBranch(t, hq, lisbon)
-		hq.stop()
-		lisbon.stop()
-		lisbon = startNode(t, lisbon.settings)
-		eventually(t, lisbon.backend().Ready)
+		hq.Stop()
+		lisbon.Stop()
+		lisbon = servertest.Start(t, lisbon.Settings)
+		servertest.Eventually(t, lisbon.Backend().Ready)
 
 		browser := newSiteBrowser(t, lisbon, "ana@example.com")
 		text := browser.signIn(http.StatusServiceUnavailable, nextCode(key))
@@ -266,15 +267,15 @@ func TestTOTP_OfflineRestart(t *testing.T) {
 			t.Errorf("got %s, want keys_missing with a hint", text)
 		}
 		browser.signIn(http.StatusCreated, recoveryCodes[0])
-		must(t, lisbon.api.Users().SetPassword(t.Context(), ana, sitePassword))
+		must(t, lisbon.Client.Users().SetPassword(t.Context(), ana, sitePassword))
 		changed := storedSecrets(t, lisbon, ana)
 
-		hq = startNode(t, hq.settings)
+		hq = servertest.Start(t, hq.Settings)
 		awaitBranch(t, hq, lisbon)
 		if got := storedSecrets(t, hq, ana); strings.Join(got, " ") != strings.Join(changed, " ") {
 			t.Errorf("the master has %q, want the branch's %q", got, changed)
 		}
-		eventually(t, lisbon.keys.CheckCanEncrypt)
+		servertest.Eventually(t, lisbon.Keys().CheckCanEncrypt)
 		browser.signIn(http.StatusCreated, nextCode(key))
 	})
 }
@@ -295,19 +296,20 @@ func TestSignIn_SingleUseSecretsAtOtherSites(t *testing.T) {
 		"admin at own site": {"admin", "lisbon", nil, []string{}, "at head office"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			inVirtualTime(t, func(t *testing.T) {
+			servertest.InVirtualTime(t, func(t *testing.T) {
 				hq, lisbon := newPair(t)
 				ctx := t.Context()
-				_, err := hq.api.Sites().Add(ctx, api.NewSite{Name: "porto", Territories: []string{"iberia"}}, 0)
+				_, err := hq.Client.Sites().Add(ctx, api.NewSite{Name: "porto", Territories: []string{"iberia"}}, 0)
 				must(t, err)
 				user := addSiteUser(t, hq, "rui@example.com", c.role, c.site)
-				_, err = hq.api.Records().Patch(ctx, "user", user, "", api.Fields{"signin_sites": c.added}, waitCommitted)
+				_, err = hq.Client.Records().Patch(ctx, "user", user, "", api.Fields{"signin_sites": c.added}, servertest.WaitCommitted)
 				must(t, err)
-				_, err = hq.api.Sites().Update(ctx, "lisbon", api.SiteChange{SiteSettings: api.SiteSettings{SignInFor: &c.signInFor}}, waitCommitted)
+				change := api.SiteChange{SiteSettings: api.SiteSettings{SignInFor: &c.signInFor}}
+				_, err = hq.Client.Sites().Update(ctx, "lisbon", change, servertest.WaitCommitted)
 				must(t, err)
 				atMaster, atBranch := newSiteBrowser(t, hq, "rui@example.com"), newSiteBrowser(t, lisbon, "rui@example.com")
 				key, recoveryCodes := atMaster.enrollTOTP()
-				invitation, err := hq.api.Users().Invite(ctx, user, false, false)
+				invitation, err := hq.Client.Users().Invite(ctx, user, false, false)
 				must(t, err)
 				_, secret, _ := strings.Cut(invitation.Path, "=")
 				accept := func(b *siteBrowser, status int) string {
@@ -335,17 +337,17 @@ func TestTOTP_KeyRotation(t *testing.T) {
 	if testing.Short() {
 		t.Skip("end-to-end: hashes many passwords")
 	}
-	inVirtualTime(t, func(t *testing.T) {
+	servertest.InVirtualTime(t, func(t *testing.T) {
 		hq, lisbon := newPair(t)
 		user := addSiteUser(t, hq, "root@example.com", "admin", "hq")
-		_, err := hq.api.Records().Patch(t.Context(), "user", user, "", api.Fields{"signin_sites": []string{"lisbon"}}, waitCommitted)
+		_, err := hq.Client.Records().Patch(t.Context(), "user", user, "", api.Fields{"signin_sites": []string{"lisbon"}}, servertest.WaitCommitted)
 		must(t, err)
 		key, _ := newSiteBrowser(t, hq, "root@example.com").enrollTOTP()
-		old := hq.keys.Ring().ActiveRoot(time.Now()).ID
-		must(t, hq.keys.AddRoot())
+		old := hq.Keys().Ring().ActiveRoot(time.Now()).ID
+		must(t, hq.Keys().AddRoot())
 		time.Sleep(150 * time.Second) // virtual time, until the new key is active and in use on both nodes
-		for _, n := range []*testNode{hq, lisbon} {
-			must(t, n.keys.Update(func(r *fieldcrypt.Ring) (*fieldcrypt.Ring, error) { return r.Drop(old), nil }))
+		for _, n := range []*servertest.Node{hq, lisbon} {
+			must(t, n.Keys().Update(func(r *fieldcrypt.Ring) (*fieldcrypt.Ring, error) { return r.Drop(old), nil }))
 			newSiteBrowser(t, n, "root@example.com").signIn(http.StatusCreated, nextCode(key))
 		}
 	})

@@ -1,4 +1,4 @@
-package server
+package server_test
 
 import (
 	"context"
@@ -25,14 +25,16 @@ import (
 	"github.com/tradepost-crm/tradepost/internal/fieldcrypt"
 	"github.com/tradepost-crm/tradepost/internal/simnet"
 	"github.com/tradepost-crm/tradepost/master"
+	"github.com/tradepost-crm/tradepost/server"
 	"github.com/tradepost-crm/tradepost/server/config"
+	"github.com/tradepost-crm/tradepost/server/servertest"
 )
 
 // A slowLink connects a master to the site "ship". It is fast until slowDown is called.
 type slowLink struct {
 	t        *testing.T
 	network  *simnet.Network
-	hq       *testNode
+	hq       *servertest.Node
 	settings config.Settings // of the ship's node
 	env      config.Env
 }
@@ -42,13 +44,13 @@ func withSlowLink(t *testing.T, test func(*testing.T, *slowLink)) {
 		l := &slowLink{t: t, network: simnet.New(simnet.Config{Matrix: wan.Uniform(2*time.Millisecond, "hq", "ship")})}
 		t.Cleanup(func() { l.network.Close() })
 		s, env := l.host("hq", "10.0.0.1")
-		_, err := Init(t.Context(), InitOptions{Settings: s, Site: "hq"}, env)
+		_, err := server.Init(t.Context(), server.InitOptions{Settings: s, Site: "hq"}, env)
 		must(t, err)
 		l.hq = l.start(s, env)
-		eventually(t, l.hq.keys.CheckCanEncrypt)
-		_, err = l.hq.api.Territories().Add(t.Context(), "sea", "Sea", 0)
+		servertest.Eventually(t, l.hq.Keys().CheckCanEncrypt)
+		_, err = l.hq.Client.Territories().Add(t.Context(), "sea", "Sea", 0)
 		must(t, err)
-		_, err = l.hq.api.Sites().Add(t.Context(), api.NewSite{Name: "ship", Territories: []string{"sea"}}, 0)
+		_, err = l.hq.Client.Sites().Add(t.Context(), api.NewSite{Name: "ship", Territories: []string{"sea"}}, 0)
 		must(t, err)
 		l.settings, l.env = l.host("ship", "10.0.0.2")
 		test(t, l)
@@ -56,7 +58,7 @@ func withSlowLink(t *testing.T, test func(*testing.T, *slowLink)) {
 }
 
 func (l *slowLink) host(site, ip string) (config.Settings, config.Env) {
-	host, s, env := l.network.Host(site, ip), config.Default(), testEnv
+	host, s, env := l.network.Host(site, ip), config.Default(), servertest.Env()
 	s.Dir, s.Listen = l.t.TempDir(), config.Addresses{HTTP: "127.0.0.1:7300", Sync: ip + ":7400", Raft: ip + ":7401"}
 	port := func(addr string) string { return addr[strings.LastIndex(addr, ":")+1:] }
 	env.Dial, env.WaitForGossipTimers = host.Dial, true
@@ -67,10 +69,10 @@ func (l *slowLink) host(site, ip string) (config.Settings, config.Env) {
 }
 
 // start runs a node, with a client on the same machine.
-func (l *slowLink) start(s config.Settings, env config.Env) *testNode {
-	n := startNodeWithEnv(l.t, s, env)
+func (l *slowLink) start(s config.Settings, env config.Env) *servertest.Node {
+	n := servertest.Start(l.t, s, servertest.WithEnv(env))
 	dial := func(ctx context.Context, _, addr string) (net.Conn, error) { return env.Dial(ctx, addr) }
-	n.api.HTTP = &http.Client{Transport: &http.Transport{DialContext: dial}}
+	n.Client.HTTP = &http.Client{Transport: &http.Transport{DialContext: dial}}
 	return n
 }
 
@@ -84,14 +86,14 @@ func (l *slowLink) slowDown(rate int64, resets bool) {
 }
 
 func (l *slowLink) token(role auth.Role) string {
-	token, err := l.hq.api.JoinTokens().Create(l.t.Context(), "ship", string(role), time.Hour)
+	token, err := l.hq.Client.JoinTokens().Create(l.t.Context(), "ship", string(role), time.Hour)
 	must(l.t, err)
 	return token.Token
 }
 
 func (l *slowLink) join(role auth.Role) {
 	l.t.Helper()
-	_, err := Join(l.t.Context(), l.settings, role, l.token(role.AssignedRole()), l.env)
+	_, err := server.Join(l.t.Context(), l.settings, role, l.token(role.AssignedRole()), l.env)
 	must(l.t, err)
 }
 
@@ -106,9 +108,9 @@ func (l *slowLink) await(what string, limit time.Duration, done func() bool) {
 	l.t.Logf("%s: %v", what, time.Since(start))
 }
 
-func (l *slowLink) startReplica() *testNode {
+func (l *slowLink) startReplica() *servertest.Node {
 	ship := l.start(l.settings, l.env)
-	l.await("bootstrap", time.Minute, func() bool { return ship.replica.Ready() == nil && ship.lease.refresh().hasLease })
+	l.await("bootstrap", time.Minute, func() bool { return ship.Replica().Ready() == nil && ship.HasLease() })
 	return ship
 }
 
@@ -116,7 +118,7 @@ func (l *slowLink) startReplica() *testNode {
 func (l *slowLink) addBacklog(bytes int) {
 	for range bytes / 3000 {
 		text := base64.StdEncoding.EncodeToString(randomBytes(3000))
-		_, err := l.hq.api.Records().Create(l.t.Context(), "product", api.Fields{"name": rand.Text(), "code": rand.Text(), "description": text}, 0)
+		_, err := l.hq.Client.Records().Create(l.t.Context(), "product", api.Fields{"name": rand.Text(), "code": rand.Text(), "description": text}, 0)
 		must(l.t, err)
 	}
 }
@@ -140,34 +142,34 @@ func TestSlowLink_BranchExchanges(t *testing.T) {
 func testBranchExchanges(t *testing.T, l *slowLink, rate int64, resets bool) {
 	ctx, bytesPerMinute := t.Context(), int(rate/8*60)
 	l.join(auth.RoleReplica)
-	l.startReplica().stop()
-	for i := 0; len(l.hq.keys.Ring().Restrict(2, []crm.TerritoryID{crm.Shared}).Encode()) < bytesPerMinute && i < 1000; i++ {
-		must(t, l.hq.keys.DestroyRecordKeys([]crm.RecordRef{{Entity: 100, ID: crm.RecordID(randomBytes(16))}}))
+	l.startReplica().Stop()
+	for i := 0; len(l.hq.Keys().Ring().Restrict(2, []crm.TerritoryID{crm.Shared}).Encode()) < bytesPerMinute && i < 1000; i++ {
+		must(t, l.hq.Keys().DestroyRecordKeys([]crm.RecordRef{{Entity: 100, ID: crm.RecordID(randomBytes(16))}}))
 	}
 	l.addBacklog(15 * bytesPerMinute)
 	l.slowDown(rate, resets)
 	ship, startedAt := l.start(l.settings, l.env), time.Now()
 	l.await("health report", 5*time.Minute, func() bool {
-		return slices.ContainsFunc(l.hq.nodeReports.list(time.Now(), false), func(r statusReport) bool { return r.reportedAt.After(startedAt) })
+		return slices.ContainsFunc(l.hq.ReportTimes(), startedAt.Before)
 	})
-	l.await("keys", 10*time.Minute, func() bool { return ship.keys.CheckCanEncrypt() == nil })
-	must(t, ship.certRenewer().renew(ctx))
+	l.await("keys", 10*time.Minute, func() bool { return ship.Keys().CheckCanEncrypt() == nil })
+	must(t, ship.RenewCert(ctx))
 	var copies []lostdata.Copy
 	for range 10 {
 		text := crm.TextValue(base64.StdEncoding.EncodeToString(randomBytes(bytesPerMinute / 10)))
 		rec := &crm.Record{Cells: []crm.Cell{{Field: crm.FirstField, Value: text}}}
 		copies = append(copies, lostdata.Copy{Entity: "account", Fields: []string{"name"}, Record: crm.AppendRecord(nil, rec)})
 	}
-	l.await("offer", 5*time.Minute, func() bool { return offerSender{ship.Node}.send(ctx, copies) == nil })
-	if got := l.hq.offers.copies()[ship.id.Node]; !reflect.DeepEqual(got, copies) {
+	l.await("offer", 5*time.Minute, func() bool { return ship.SendOffer(ctx, copies) == nil })
+	if got := l.hq.OfferedCopies()[ship.Identity().Node]; !reflect.DeepEqual(got, copies) {
 		t.Errorf("the master has %d copies, which differ from the offer", len(got))
 	}
-	if ship.replica.Status().TargetRev == 0 {
+	if ship.Replica().Status().TargetRev == 0 {
 		t.Error("the catch-up was not running")
 	}
-	ship.stop()
+	ship.Stop()
 	l.await("disk key", 5*time.Minute, func() bool {
-		return withKeysFromMasters(ctx, l.settings, ship.id, l.env.WithDefaults(), func(*fieldcrypt.Ring) error { return nil }) == nil
+		return server.WithKeysFromMasters(ctx, l.settings, ship.Identity(), l.env.WithDefaults(), func(*fieldcrypt.Ring) error { return nil }) == nil
 	})
 }
 
@@ -177,11 +179,11 @@ func TestSlowLink_JoinSurvivesALostResponse(t *testing.T) {
 			l.slowDown(2400, false)
 			token, joined := l.token(auth.RoleReplica), make(chan error, 1)
 			join := func(ctx context.Context, s config.Settings) error {
-				_, err := Join(ctx, s, auth.RoleReplica, token, l.env)
+				_, err := server.Join(ctx, s, auth.RoleReplica, token, l.env)
 				return err
 			}
 			members := func() int {
-				list, err := l.hq.master.Members(t.Context())
+				list, err := l.hq.Master().Members(t.Context())
 				must(t, err)
 				return len(list)
 			}
@@ -219,28 +221,28 @@ func TestSlowLink_AMasterJoins(t *testing.T) {
 		ctx, cancel := context.WithTimeout(t.Context(), 4*time.Hour)
 		defer cancel()
 		start := time.Now()
-		must(t, Seed(ctx, l.settings, l.env))
+		must(t, server.Seed(ctx, l.settings, l.env))
 		info, err := os.Stat(l.settings.Path("master.db"))
 		must(t, err)
 		t.Logf("copy of %d bytes: %v", info.Size(), time.Since(start))
 		ship := l.start(l.settings, l.env)
-		created, err := l.hq.api.Records().Create(ctx, "account", api.Fields{"name": "Acme"}, 0)
+		created, err := l.hq.Client.Records().Create(ctx, "account", api.Fields{"name": "Acme"}, 0)
 		must(t, err)
 		l.await("replication", 5*time.Minute, func() bool {
-			_, _, err := ship.api.Records().Get(ctx, "account", created.Item.ID, client.ReadOptions{})
-			return err == nil && ship.keys.CheckCanEncrypt() == nil
+			_, _, err := ship.Client.Records().Get(ctx, "account", created.Item.ID, client.ReadOptions{})
+			return err == nil && ship.Keys().CheckCanEncrypt() == nil
 		})
 		l.await("forwarded edit", 5*time.Minute, func() bool {
-			_, err := ship.api.Records().Create(ctx, "account", api.Fields{"name": "Globex"}, 0)
+			_, err := ship.Client.Records().Create(ctx, "account", api.Fields{"name": "Globex"}, 0)
 			return err == nil
 		})
-		job, err := l.hq.api.Imports().Upload(ctx, "file.csv", strings.NewReader("name\n"+strings.Repeat(strings.Repeat("A", 99)+"\n", 1000)))
+		job, err := l.hq.Client.Imports().Upload(ctx, "file.csv", strings.NewReader("name\n"+strings.Repeat(strings.Repeat("A", 99)+"\n", 1000)))
 		must(t, err)
-		_, err = l.hq.jobs.Start(ctx, job.ID, app.Caller{Actor: "test"}, api.ImportSpec{Entity: "account"}, false)
+		_, err = l.hq.Jobs().Start(ctx, job.ID, app.Caller{Actor: "test"}, api.ImportSpec{Entity: "account"}, false)
 		must(t, err)
-		_, err = l.hq.jobs.Cancel(ctx, job.ID) // so that it keeps its upload
+		_, err = l.hq.Jobs().Cancel(ctx, job.ID) // so that it keeps its upload
 		must(t, err)
-		l.await("copy of an import", 20*time.Minute, func() bool { return len(ship.jobs.List()) == 1 && hasJobData(t, ship, "name\nAAA") })
+		l.await("copy of an import", 20*time.Minute, func() bool { return len(ship.Jobs().List()) == 1 && ship.HasJobData(t, "name\nAAA") })
 	})
 }
 
@@ -249,48 +251,48 @@ func TestSlowLink_LeaseAndRevocationsPrecedeACatchUp(t *testing.T) {
 	withSlowLink(t, func(t *testing.T, l *slowLink) {
 		ctx, ids := t.Context(), map[string]string{}
 		for _, name := range []string{"renamed", "deactivated", "deleted", "reset"} {
-			user, err := l.hq.api.Records().Create(ctx, "user", api.Fields{
+			user, err := l.hq.Client.Records().Create(ctx, "user", api.Fields{
 				"name": name, "email": name + "@example.com", "site": "ship", "roles": []string{"admin"},
 			}, 0)
 			must(t, err)
 			ids[name] = user.Item.ID
 		}
-		must(t, l.hq.api.Users().SetPassword(ctx, ids["reset"], "gravel umbrella sonata"))
+		must(t, l.hq.Client.Users().SetPassword(ctx, ids["reset"], "gravel umbrella sonata"))
 		l.join(auth.RoleReplica)
-		l.startReplica().stop()
+		l.startReplica().Stop()
 		l.slowDown(2400, false)
 		l.addBacklog(150_000)
 		ship := l.start(l.settings, l.env)
-		l.await("catch-up", 3*time.Minute, func() bool { return ship.replica.Status().TargetRev > 0 })
-		must(t, l.hq.api.Do(ctx, "PATCH", "/api/v1/user/"+ids["renamed"], api.Fields{"name": "Ana"}, nil))
-		must(t, l.hq.api.Do(ctx, "PATCH", "/api/v1/user/"+ids["deactivated"], api.Fields{"active": false}, nil))
-		must(t, l.hq.api.Do(ctx, "DELETE", "/api/v1/user/"+ids["deleted"], nil, nil))
-		must(t, l.hq.api.Users().SetPassword(ctx, ids["reset"], "ladder quartz violin"))
+		l.await("catch-up", 3*time.Minute, func() bool { return ship.Replica().Status().TargetRev > 0 })
+		must(t, l.hq.Client.Do(ctx, "PATCH", "/api/v1/user/"+ids["renamed"], api.Fields{"name": "Ana"}, nil))
+		must(t, l.hq.Client.Do(ctx, "PATCH", "/api/v1/user/"+ids["deactivated"], api.Fields{"active": false}, nil))
+		must(t, l.hq.Client.Do(ctx, "DELETE", "/api/v1/user/"+ids["deleted"], nil, nil))
+		must(t, l.hq.Client.Users().SetPassword(ctx, ids["reset"], "ladder quartz violin"))
 		setLease := func(hours int) { // makes the leader sign a new one
-			_, err := l.hq.api.Sites().Update(ctx, "ship", api.SiteChange{SiteSettings: api.SiteSettings{LeaseHours: &hours}}, 0)
+			_, err := l.hq.Client.Sites().Update(ctx, "ship", api.SiteChange{SiteSettings: api.SiteSettings{LeaseHours: &hours}}, 0)
 			must(t, err)
 		}
 		setLease(2)
-		l.await("lease", 3*time.Minute, func() bool { return ship.lease.status().term == 2*time.Hour })
+		l.await("lease", 3*time.Minute, func() bool { return ship.LeaseTerm() == 2*time.Hour })
 
-		ship.stop()
+		ship.Stop()
 		ship = l.start(l.settings, l.env)
-		hasAccess := func(name string) bool { return ship.app.CheckAccess(ctx, name+"@example.com") == nil }
+		hasAccess := func(name string) bool { return ship.App().CheckAccess(ctx, name+"@example.com") == nil }
 		for name := range ids {
 			if got := hasAccess(name); got != (name == "renamed") {
 				t.Errorf("the %s user has access: %t", name, got)
 			}
 		}
-		_, err := l.hq.api.Records().Create(ctx, "permission", api.Fields{"role": "intern", "entity": "account", "read": "own"}, 0)
+		_, err := l.hq.Client.Records().Create(ctx, "permission", api.Fields{"role": "intern", "entity": "account", "read": "own"}, 0)
 		must(t, err)
 		setLease(3)
-		previous := ship.lease.suspension.Load()
-		l.await("next check", 5*time.Minute, func() bool { return ship.lease.suspension.Load() != previous })
-		if term := ship.lease.status().term; term != 2*time.Hour {
+		previous := ship.LastAccessCheck()
+		l.await("next check", 5*time.Minute, func() bool { return ship.LastAccessCheck() != previous })
+		if term := ship.LeaseTerm(); term != 2*time.Hour {
 			t.Errorf("a lease of %v arrived before the permission that it covers", term)
 		}
 
 		must(t, l.network.SetShape("ship", simnet.Shape{}))
-		l.await("end of the catch-up", 2*time.Minute, func() bool { return hasAccess("reset") && ship.lease.status().term == 3*time.Hour })
+		l.await("end of the catch-up", 2*time.Minute, func() bool { return hasAccess("reset") && ship.LeaseTerm() == 3*time.Hour })
 	})
 }

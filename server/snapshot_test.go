@@ -1,4 +1,4 @@
-package server
+package server_test
 
 import (
 	"errors"
@@ -9,11 +9,13 @@ import (
 	"testing"
 
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/server"
+	"github.com/tradepost-crm/tradepost/server/servertest"
 )
 
 // SaveBackup leaves no file behind if the backup is incomplete, and never overwrites an existing file.
 func TestSaveBackup_LeavesNoPartialFile(t *testing.T) {
-	inVirtualTime(t, testSaveBackupLeavesNoPartialFile)
+	servertest.InVirtualTime(t, testSaveBackupLeavesNoPartialFile)
 }
 
 func testSaveBackupLeavesNoPartialFile(t *testing.T) {
@@ -31,7 +33,7 @@ func testSaveBackupLeavesNoPartialFile(t *testing.T) {
 		"not a backup":     {func(w io.Writer) error { _, err := w.Write(make([]byte, 1<<16)); return err }, crm.CodeCorrupt},
 		"nothing was sent": {func(io.Writer) error { return nil }, crm.CodeCorrupt},
 	} {
-		if _, err := SaveBackup(t.Context(), path, c.write); crm.CodeOf(err) != c.want {
+		if _, err := server.SaveBackup(t.Context(), path, c.write); crm.CodeOf(err) != c.want {
 			t.Errorf("%s: %v, want code %s", name, err, c.want)
 		}
 		if leftovers, err := os.ReadDir(dir); err != nil || len(leftovers) != 0 {
@@ -41,13 +43,13 @@ func testSaveBackupLeavesNoPartialFile(t *testing.T) {
 	if err := os.WriteFile(path, []byte("the last good one"), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := SaveBackup(t.Context(), path, func(io.Writer) error { return nil }); crm.CodeOf(err) != crm.CodeExists {
+	if _, err := server.SaveBackup(t.Context(), path, func(io.Writer) error { return nil }); crm.CodeOf(err) != crm.CodeExists {
 		t.Errorf("existing file: got %v, want already_exists", err)
 	}
 	if b, err := os.ReadFile(path); err != nil || string(b) != "the last good one" {
 		t.Errorf("existing file: got content %q, %v, want it unchanged", b, err)
 	}
-	if _, err := SaveBackup(t.Context(), filepath.Join(dir, "none", "b.db"), func(io.Writer) error { return nil }); crm.CodeOf(err) != crm.CodeInvalid {
+	if _, err := server.SaveBackup(t.Context(), filepath.Join(dir, "none", "b.db"), func(io.Writer) error { return nil }); crm.CodeOf(err) != crm.CodeInvalid {
 		t.Errorf("missing directory: got %v, want invalid", err)
 	}
 }

@@ -1,4 +1,4 @@
-package server
+package server_test
 
 import (
 	"fmt"
@@ -7,18 +7,19 @@ import (
 
 	"github.com/tradepost-crm/tradepost/client"
 	"github.com/tradepost-crm/tradepost/client/api"
+	"github.com/tradepost-crm/tradepost/server/servertest"
 )
 
 // importBaskets adds 32 purchases to a territory that the branch does not hold, and returns the products' IDs by name.
 // Eight customers buy paper with toner, and switch from the basic to the pro plan.
-func importBaskets(t *testing.T, hq *testNode) map[string]string {
-	_, err := hq.api.Territories().Add(t.Context(), "nordics", "Nordics", 0)
+func importBaskets(t *testing.T, hq *servertest.Node) map[string]string {
+	_, err := hq.Client.Territories().Add(t.Context(), "nordics", "Nordics", 0)
 	must(t, err)
 	products := map[string]string{}
 	for i, name := range []string{"paper", "toner", "basic", "pro"} {
 		family, price := fmt.Sprint("Family ", i/2), fmt.Sprint(i+1, " EUR")
 		fields := api.Fields{"code": name, "name": name, "family": family, "unit_price": price}
-		products[name] = hq.mustCreate(t, "product", fields)
+		products[name] = hq.Create(t, "product", fields)
 	}
 	rows := "Key,Customer,Date,State,product.code,quantity\n"
 	for customer := range 8 {
@@ -29,33 +30,34 @@ func importBaskets(t *testing.T, hq *testNode) map[string]string {
 	}
 	spec := api.ImportSpec{Entity: "order_line", CreateLinks: []string{"order"}, Set: []string{"order.account.territory=nordics"},
 		Map: []string{"Key=order.external_id", "Customer=order.account.name", "Date=order.order_date", "State=order.status"}}
-	wantJob(t, hq.jobs, awaitJob(t, hq.jobs, importCSV(t, hq.jobs, spec, rows).ID), api.JobDone, api.JobCounts{Created: 80, Linked: 56})
+	servertest.WantJob(t, hq.Jobs(), servertest.AwaitJob(t, hq.Jobs(), servertest.ImportCSV(t, hq.Jobs(), spec, rows).ID),
+		api.JobDone, api.JobCounts{Created: 80, Linked: 56})
 	return products
 }
 
 func TestAssociationRules(t *testing.T) {
-	inVirtualTime(t, func(t *testing.T) {
+	servertest.InVirtualTime(t, func(t *testing.T) {
 		hq, _ := newPair(t)
 		importBaskets(t, hq)
 		q := api.AssociationQuery{Support: "0.25", Confidence: "1", Filter: `order.status == "open" || quantity > 0`}
-		got, _, err := hq.api.Analytics().Rules(t.Context(), q)
+		got, _, err := hq.Client.Analytics().Rules(t.Context(), q)
 		if err != nil || got.Orders != 32 || got.Total != 2 || got.Items[0].Orders != 8 || got.Items[0].Lift != 4 {
 			t.Fatalf("got %+v, %v", got, err)
 		}
-		if page, _, err := hq.api.Records().Page(t.Context(), "order", client.Query{Filter: got.Items[0].Filter}); err != nil || len(page.Items) != 8 {
+		if page, _, err := hq.Client.Records().Page(t.Context(), "order", client.Query{Filter: got.Items[0].Filter}); err != nil || len(page.Items) != 8 {
 			t.Errorf("%s lists %d orders, %v", got.Items[0].Filter, len(page.Items), err)
 		}
 		for _, q := range []api.AssociationQuery{{Support: "NaN"}, {Confidence: "50"}, {Lift: "-1"}, {MaxItems: 11}, {AsOf: "soon"}} {
-			_, _, err = hq.api.Analytics().Rules(t.Context(), q)
-			wantCode(t, err, "invalid")
+			_, _, err = hq.Client.Analytics().Rules(t.Context(), q)
+			servertest.WantCode(t, err, "invalid")
 		}
-		_, _, err = hq.api.Analytics().Rules(t.Context(), api.AssociationQuery{AsOf: "1999-01-02"})
-		wantCode(t, err, "insufficient_data")
+		_, _, err = hq.Client.Analytics().Rules(t.Context(), api.AssociationQuery{AsOf: "1999-01-02"})
+		servertest.WantCode(t, err, "insufficient_data")
 	})
 }
 
 func TestSuggestions_AtAnOfflineBranch(t *testing.T) {
-	inVirtualTime(t, func(t *testing.T) {
+	servertest.InVirtualTime(t, func(t *testing.T) {
 		ctx := t.Context()
 		hq, branch := newPair(t)
 		products := importBaskets(t, hq)
@@ -71,38 +73,38 @@ func TestSuggestions_AtAnOfflineBranch(t *testing.T) {
 			}
 		}
 		paper := api.SuggestionTarget{Products: products["paper"]}
-		want(hq.api, paper, "")
-		_, err := hq.api.Models().Save(ctx, api.ModelDefinition{Name: "offers", Kind: "suggestions"})
+		want(hq.Client, paper, "")
+		_, err := hq.Client.Models().Save(ctx, api.ModelDefinition{Name: "offers", Kind: "suggestions"})
 		must(t, err)
-		if m, err := hq.api.Models().Await(ctx, "offers"); err != nil || m.Error != "" || m.Fit.Backtest != nil || m.Fit.Note == "" {
+		if m, err := hq.Client.Models().Await(ctx, "offers"); err != nil || m.Error != "" || m.Fit.Backtest != nil || m.Fit.Note == "" {
 			t.Fatalf("got %+v, %v, want a fit that says why it has no back-test", m, err)
 		}
-		user := addSalesUser(t, hq, branch, "sam@example.com")
-		salesAt := func(n *testNode) *client.Client {
-			token, err := n.api.Users().CreateToken(ctx, "user", user)
+		user := branch.AddSalesUser(t, hq, "sam@example.com")
+		salesAt := func(n *servertest.Node) *client.Client {
+			token, err := n.Client.Users().CreateToken(ctx, "user", user)
 			must(t, err)
-			return &client.Client{BaseURL: n.api.BaseURL, Token: token.Token}
+			return &client.Client{BaseURL: n.Client.BaseURL, Token: token.Token}
 		}
-		foreign, _, err := hq.api.Records().Page(ctx, "account", client.Query{Filter: `name == "Fjordkraft 0"`})
+		foreign, _, err := hq.Client.Records().Page(ctx, "account", client.Query{Filter: `name == "Fjordkraft 0"`})
 		must(t, err)
 		restricted := salesAt(hq)
 		_, _, err = restricted.Analytics().Suggestions(ctx, api.SuggestionQuery{SuggestionTarget: api.SuggestionTarget{Account: foreign.Items[0].ID}})
-		wantCode(t, err, "not_found")
+		servertest.WantCode(t, err, "not_found")
 		_, _, err = restricted.Analytics().SuggestionsOnDemand(ctx, api.OnDemandSuggestionQuery{SuggestionTarget: paper})
-		wantCode(t, err, "insufficient_data")
+		servertest.WantCode(t, err, "insufficient_data")
 
 		sales := salesAt(branch)
-		hq.stop()
-		waitConnected(t, branch, false)
+		hq.Stop()
+		branch.AwaitConnected(t, false)
 		want(sales, paper, "cross_sell toner from paper, 8 of 8")
-		branch.mustPatch(t, "product", products["toner"], api.Fields{"discontinued": true})
+		branch.Patch(t, "product", products["toner"], api.Fields{"discontinued": true})
 		want(sales, paper, "")
 
-		account := api.SuggestionTarget{Account: branch.mustCreate(t, "account", api.Fields{"name": "Acme"})}
-		order := branch.mustCreate(t, "order", api.Fields{"account": account.Account, "order_date": "1999-02-01"})
-		branch.mustCreate(t, "order_line", api.Fields{"order": order, "product": products["basic"], "quantity": "1"})
+		account := api.SuggestionTarget{Account: branch.Create(t, "account", api.Fields{"name": "Acme"})}
+		order := branch.Create(t, "order", api.Fields{"account": account.Account, "order_date": "1999-02-01"})
+		branch.Create(t, "order_line", api.Fields{"order": order, "product": products["basic"], "quantity": "1"})
 		want(sales, account, "")
-		branch.mustPatch(t, "order", order, api.Fields{"status": "open"})
+		branch.Patch(t, "order", order, api.Fields{"status": "open"})
 		want(sales, account, "up_sell pro from basic, 8 of 8")
 	})
 }

@@ -1,9 +1,8 @@
-package server
+package server_test
 
 import (
 	"errors"
 	"fmt"
-	"io"
 	"os"
 	"path/filepath"
 	"slices"
@@ -12,31 +11,20 @@ import (
 
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/master"
+	"github.com/tradepost-crm/tradepost/server"
 	"github.com/tradepost-crm/tradepost/server/config"
 	"github.com/tradepost-crm/tradepost/server/datadir"
 	"github.com/tradepost-crm/tradepost/server/recovery"
+	"github.com/tradepost-crm/tradepost/server/servertest"
 	"github.com/tradepost-crm/tradepost/store"
 )
 
-// newStoppedMaster returns the settings of a cluster's first master, which is stopped, and the path of its
-// backup.
+// newStoppedMaster returns the settings of a cluster's first master, which is stopped, and the path of its backup.
 func newStoppedMaster(t *testing.T) (s config.Settings, backup string) {
 	t.Helper()
-	s = newTestSettings(t, filepath.Join(t.TempDir(), "hq"))
-	_, err := Init(t.Context(), InitOptions{Settings: s, Site: "hq"}, testEnv)
-	must(t, err)
-	m := startNode(t, s)
-	eventually(t, func() error {
-		if mustIdentity(t, s.Dir).Bootstrap {
-			return errors.New("the cluster is not bootstrapped yet")
-		}
-		return nil
-	})
-	backup = filepath.Join(t.TempDir(), "backup.db")
-	_, err = SaveBackup(t.Context(), backup, func(w io.Writer) error { return m.WriteSnapshot(t.Context(), w) })
-	must(t, err)
-	m.stop()
-	return s, backup
+	m := servertest.NewMaster(t)
+	defer m.Stop()
+	return m.Settings, m.SaveSnapshot(t)
 }
 
 func readLineage(t *testing.T, path string) (l crm.Lineage) {
@@ -61,15 +49,17 @@ func TestSwap_ResumesAfterAnyStep(t *testing.T) {
 	must(t, err)
 	must(t, os.WriteFile(s.Path("incoming.db"), []byte("half a copy"), 0o600))
 	restoration := master.Restoration{From: backup, Size: info.Size, BackupTakenAt: info.CreatedAt}
-	swap, err := recovery.StageFiles(t.Context(), s, mustIdentity(t, s.Dir), restoration, testEnv.WithDefaults())
+	swap, err := recovery.StageFiles(t.Context(), s, mustIdentity(t, s.Dir), restoration, servertest.Env())
 	must(t, err)
 	for name, resume := range map[string]func(config.Settings) (datadir.Restored, error){
-		"promote": func(s config.Settings) (datadir.Restored, error) { return recovery.Promote(t.Context(), s, testEnv) },
+		"promote": func(s config.Settings) (datadir.Restored, error) {
+			return recovery.Promote(t.Context(), s, servertest.Env())
+		},
 		"restore": func(s config.Settings) (datadir.Restored, error) {
-			return recovery.Restore(t.Context(), s, backup, testEnv)
+			return recovery.Restore(t.Context(), s, backup, servertest.Env())
 		},
 		"serve": func(s config.Settings) (datadir.Restored, error) {
-			_, release, err := datadir.Acquire(s, testEnv.WithDefaults())
+			_, release, err := datadir.Acquire(s, servertest.Env())
 			if err == nil {
 				release()
 			}
@@ -84,7 +74,7 @@ func TestSwap_ResumesAfterAnyStep(t *testing.T) {
 				s := s
 				s.Dir = cloneDir(t, s.Dir)
 				swap := *swap
-				must(t, swap.Apply(s, testEnv.WithDefaults()))
+				must(t, swap.Apply(s, servertest.Env()))
 				steps := swap.Steps(s)
 				stepCount = len(steps) - 1 // the last step only cleans up
 				for _, step := range steps[:completed] {
@@ -115,7 +105,7 @@ func TestSwap_ResumesAfterAnyStep(t *testing.T) {
 
 // Until the swap is committed, the master starts on the old files and discards the staged ones.
 func TestSwap_InterruptedBeforeCommit(t *testing.T) {
-	inVirtualTime(t, testSwapInterruptedBeforeCommit)
+	servertest.InVirtualTime(t, testSwapInterruptedBeforeCommit)
 }
 
 func testSwapInterruptedBeforeCommit(t *testing.T) {
@@ -124,34 +114,34 @@ func testSwapInterruptedBeforeCommit(t *testing.T) {
 	info, err := master.VerifyBackup(t.Context(), backup)
 	must(t, err)
 	restoration := master.Restoration{From: backup, Size: info.Size, BackupTakenAt: info.CreatedAt}
-	_, err = recovery.StageFiles(t.Context(), s, mustIdentity(t, s.Dir), restoration, testEnv.WithDefaults())
+	_, err = recovery.StageFiles(t.Context(), s, mustIdentity(t, s.Dir), restoration, servertest.Env())
 	must(t, err)
-	m := startNode(t, s)
-	eventually(t, func() error {
-		_, err := m.api.Territories().Add(t.Context(), "north", "North", 0)
+	m := servertest.Start(t, s)
+	servertest.Eventually(t, func() error {
+		_, err := m.Client.Territories().Add(t.Context(), "north", "North", 0)
 		return err
 	})
-	m.stop()
+	m.Stop()
 	if current := readLineage(t, s.Path("master.db")); current.Timeline != original.Timeline || datadir.PathExists(s.Path(datadir.StagingDir)) {
 		t.Errorf("got lineage %+v, want %+v and no staging directory", current, original)
 	}
 }
 
 // A master cannot be started during a restore, or restored during startup.
-func TestSwap_ExcludesServe(t *testing.T) { inVirtualTime(t, testSwapExcludesServe) }
+func TestSwap_ExcludesServe(t *testing.T) { servertest.InVirtualTime(t, testSwapExcludesServe) }
 
 func testSwapExcludesServe(t *testing.T) {
 	s, backup := newStoppedMaster(t)
 	release, err := datadir.Lock("test", s.Dir)
 	must(t, err)
-	if _, err := Open(s, testEnv); crm.CodeOf(err) != crm.CodeLocked {
+	if _, err := server.Open(s, servertest.Env()); crm.CodeOf(err) != crm.CodeLocked {
 		t.Errorf("Open while locked: got %v, want locked", err)
 	}
-	if _, err := recovery.Restore(t.Context(), s, backup, testEnv); crm.CodeOf(err) != crm.CodeLocked {
+	if _, err := recovery.Restore(t.Context(), s, backup, servertest.Env()); crm.CodeOf(err) != crm.CodeLocked {
 		t.Errorf("Restore while locked: got %v, want locked", err)
 	}
 	release()
-	if _, err := recovery.Restore(t.Context(), s, backup, testEnv); err != nil {
+	if _, err := recovery.Restore(t.Context(), s, backup, servertest.Env()); err != nil {
 		t.Errorf("Restore after unlocking: %v", err)
 	}
 }
@@ -178,7 +168,7 @@ func TestSwap_PreservesFileOwner(t *testing.T) {
 	id := mustIdentity(t, s.Dir)
 	id.Bootstrap = true // as in an identity saved before the master's first run
 	must(t, datadir.WriteIdentity(s.Dir, id))
-	_, err := recovery.Restore(t.Context(), s, backup, testEnv)
+	_, err := recovery.Restore(t.Context(), s, backup, servertest.Env())
 	must(t, err)
 	walkOwners(func(path string, uid uint32) error {
 		if uid != owner {
@@ -198,7 +188,7 @@ func TestPromote_KeepsTheWriteAheadLog(t *testing.T) {
 	s.Dir = cloneDir(t, s.Dir)
 	must(t, db.Close())
 
-	_, err = recovery.Promote(t.Context(), s, testEnv)
+	_, err = recovery.Promote(t.Context(), s, servertest.Env())
 	must(t, err)
 	db, err = store.Open(s.Path("master.db"), store.Options{ReadOnly: true})
 	must(t, err)

@@ -1,4 +1,4 @@
-package server
+package server_test
 
 import (
 	"context"
@@ -14,6 +14,8 @@ import (
 
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/server"
+	"github.com/tradepost-crm/tradepost/server/servertest"
 	"github.com/tradepost-crm/tradepost/store"
 )
 
@@ -43,10 +45,11 @@ func (c *limitedConn) Read(p []byte) (int, error) {
 }
 
 // newLinkedPair must be called in virtual time.
-func newLinkedPair(t *testing.T) (hq, branch *testNode, l *branchLink) {
+func newLinkedPair(t *testing.T) (hq, branch *servertest.Node, l *branchLink) {
 	l = &branchLink{}
-	dial := testEnv.Dial
-	testEnv.Dial = func(ctx context.Context, addr string) (net.Conn, error) {
+	env := servertest.Env()
+	dial := env.Dial
+	env.Dial = func(ctx context.Context, addr string) (net.Conn, error) {
 		c, err := dial(ctx, addr)
 		if err != nil {
 			return nil, err
@@ -62,7 +65,7 @@ func newLinkedPair(t *testing.T) (hq, branch *testNode, l *branchLink) {
 		l.conns = append(l.conns, c)
 		return c, nil
 	}
-	hq, branch = newPair(t)
+	hq, branch = newPair(t, servertest.WithEnv(env))
 	return hq, branch, l
 }
 
@@ -82,15 +85,15 @@ func (l *branchLink) refuse(refused bool) (dials int) {
 	return dials
 }
 
-func branchAt(t *testing.T, hq *testNode) api.Node {
+func branchAt(t *testing.T, hq *servertest.Node) api.Node {
 	t.Helper()
-	nodes, err := hq.api.Nodes().List(t.Context())
+	nodes, err := hq.Client.Nodes().List(t.Context())
 	must(t, err)
 	return nodes[1]
 }
 
 func TestTraffic_ReconnectOpensOneConnection(t *testing.T) {
-	inVirtualTime(t, func(t *testing.T) {
+	servertest.InVirtualTime(t, func(t *testing.T) {
 		hq, _, link := newLinkedPair(t)
 		time.Sleep(10 * time.Minute) // virtual time, for the exchanges that follow a start
 		link.refuse(false)
@@ -101,7 +104,7 @@ func TestTraffic_ReconnectOpensOneConnection(t *testing.T) {
 		if dials := link.refuse(true); dials != 8 {
 			t.Errorf("8 resets caused %d connections", dials)
 		}
-		must(t, hq.keys.AddRoot())
+		must(t, hq.Keys().AddRoot())
 		time.Sleep(5 * time.Minute) // virtual time
 		if dials := link.refuse(false); dials == 0 || dials > 16 {
 			t.Errorf("%d failed attempts to fetch keys and report health in five minutes, want 1 to 16", dials)
@@ -110,68 +113,55 @@ func TestTraffic_ReconnectOpensOneConnection(t *testing.T) {
 }
 
 func TestTraffic_SurvivesRestarts(t *testing.T) {
-	inVirtualTime(t, func(t *testing.T) {
+	servertest.InVirtualTime(t, func(t *testing.T) {
 		hq, branch := newPair(t)
 		time.Sleep(time.Minute) // virtual time
-		branch.stop()
-		own, reported := branch.syncMonitor.trafficDays()[0], branchAt(t, hq).Health.Traffic
+		branch.Stop()
+		own, reported := branch.TrafficDays()[0], branchAt(t, hq).Health.Traffic
 		if len(reported) != 1 || reported[0].Received == 0 || reported[0].Received > own.Received {
 			t.Fatalf("the branch counted %+v and reported %+v", own, reported)
 		}
-		hq.stop()
-		hq = startNode(t, hq.settings)
+		hq.Stop()
+		hq = servertest.Start(t, hq.Settings)
 		time.Sleep(time.Minute) // virtual time
 		if n := branchAt(t, hq); !slices.Equal(n.Health.Traffic, reported) || n.SyncStatus.State != api.SyncOffline {
 			t.Errorf("the restarted master has %+v and %+v", n.Health.Traffic, n.SyncStatus)
 		}
-		if got := startNode(t, branch.settings).syncMonitor.trafficDays()[0]; got.Received < reported[0].Received {
+		if got := servertest.Start(t, branch.Settings).TrafficDays()[0]; got.Received < reported[0].Received {
 			t.Errorf("the restarted branch has %+v, and had %+v", got, own)
 		}
 	})
 }
 
 func TestSync_LastSyncSurvivesOfflineRestart(t *testing.T) {
-	inVirtualTime(t, func(t *testing.T) {
+	servertest.InVirtualTime(t, func(t *testing.T) {
 		hq, branch := newPair(t)
 		time.Sleep(time.Minute) // virtual time
-		hq.stop()
+		hq.Stop()
 		time.Sleep(time.Minute) // virtual time
-		want := branch.replica.Status().AsOf
-		if got := newSyncMonitor(branch.syncMonitor.node).savedAsOf; !got.Equal(want) {
+		want := branch.Replica().Status().AsOf
+		if got := branch.SavedAsOf(); !got.Equal(want) {
 			t.Errorf("a power cut would leave %v, want %v", got, want)
 		}
-		branch.stop()
-		if s, err := startNode(t, branch.settings).Status(t.Context()); err != nil || !s.AsOf.Equal(want) {
+		branch.Stop()
+		if s, err := servertest.Start(t, branch.Settings).Status(t.Context()); err != nil || !s.AsOf.Equal(want) {
 			t.Errorf("last synced at %v, want %v; error %v", s.AsOf, want, err)
 		}
 	})
 }
 
-func TestTrafficLog_KeepsAMonthOfDays(t *testing.T) {
-	var l trafficLog
-	dial := l.Dialer(func(context.Context, string) (net.Conn, error) { return nil, net.ErrClosed })
-	var days []api.TrafficDay
-	for hour := range 40 * 24 {
-		dial(t.Context(), "") // a SYN of 60 bytes
-		days = l.update(time.Date(2026, 3, 1, hour, 0, 0, 0, time.UTC))
-	}
-	if want := (api.TrafficDay{Date: "2026-03-10", Sent: 24 * 60}); len(days) != 31 || days[0] != want {
-		t.Errorf("got %d days from %+v, want 31 from %+v", len(days), days[0], want)
-	}
-}
-
 // Each connection carries the handshake, but never a whole record.
 func TestSync_StallIsShownAndRaisesAlerts(t *testing.T) {
-	inVirtualTime(t, func(t *testing.T) {
+	servertest.InVirtualTime(t, func(t *testing.T) {
 		hq, branch, link := newLinkedPair(t)
 		want := func(state api.SyncState, alerts int) {
 			t.Helper()
-			for _, n := range []*testNode{hq, branch} {
+			for _, n := range []*servertest.Node{hq, branch} {
 				if got := branchAt(t, n).SyncStatus; got == nil || got.State != state {
-					t.Fatalf("%s shows %+v, want %s", n.id.Site, got, state)
+					t.Fatalf("%s shows %+v, want %s", n.Identity().Site, got, state)
 				}
 				if got := syncStateMetric(t, n); got != string(state) {
-					t.Errorf("the metric at %s is %q, want %s", n.id.Site, got, state)
+					t.Errorf("the metric at %s is %q, want %s", n.Identity().Site, got, state)
 				}
 			}
 			if got := countStallAlerts(t, hq); got != alerts {
@@ -182,7 +172,7 @@ func TestSync_StallIsShownAndRaisesAlerts(t *testing.T) {
 		link.reset()
 		text := make([]byte, 4000)
 		rand.Read(text)
-		_, err := hq.api.Records().Create(t.Context(), "account", api.Fields{
+		_, err := hq.Client.Records().Create(t.Context(), "account", api.Fields{
 			"name": "Large", "territory": "iberia", "description": hex.EncodeToString(text),
 		}, 0)
 		must(t, err)
@@ -200,14 +190,14 @@ func TestSync_StallIsShownAndRaisesAlerts(t *testing.T) {
 
 // The sync session stays open, but no other connection gets through.
 func TestSync_FilesStallAlone(t *testing.T) {
-	inVirtualTime(t, func(t *testing.T) {
+	servertest.InVirtualTime(t, func(t *testing.T) {
 		hq, branch, link := newLinkedPair(t)
-		account, err := branch.api.Records().Create(t.Context(), "account", api.Fields{"name": "Gull"}, 0)
+		account, err := branch.Client.Records().Create(t.Context(), "account", api.Fields{"name": "Gull"}, 0)
 		must(t, err)
 		link.refuse(true)
 		attachRandom(t, branch, "account", account.Item.ID, 50_000)
 		time.Sleep(8 * time.Minute) // virtual time
-		got := branch.syncMonitor.status()
+		got := branch.SyncStatus()
 		if !slices.Equal(got.Stalled, []string{"uploads"}) || got.Uploads != (api.FileBacklog{Files: 1, Bytes: 50_000}) {
 			t.Errorf("got %+v, want one stalled upload", got)
 		}
@@ -216,14 +206,14 @@ func TestSync_FilesStallAlone(t *testing.T) {
 		}
 		link.refuse(false)
 		time.Sleep(2 * time.Minute) // virtual time
-		if got := branch.syncMonitor.status(); got.State != api.SyncUpToDate {
+		if got := branch.SyncStatus(); got.State != api.SyncUpToDate {
 			t.Errorf("after the link recovered: %+v", got)
 		}
 	})
 }
 
-func syncStateMetric(t *testing.T, n *testNode) (state string) {
-	families, err := n.registry.Gather()
+func syncStateMetric(t *testing.T, n *servertest.Node) (state string) {
+	families, err := n.Registry().Gather()
 	must(t, err)
 	for _, f := range families {
 		for _, m := range f.Metric {
@@ -235,10 +225,10 @@ func syncStateMetric(t *testing.T, n *testNode) (state string) {
 	return state
 }
 
-func countStallAlerts(t *testing.T, n *testNode) (count int) {
-	_, err := n.backend().Read(t.Context(), crm.Consistency{}, func(rd *store.Reader) error {
-		return eachRecord(rd, crm.EntityReview, func(rec *crm.Record) {
-			if rec.Value(crm.ReviewCode).Str() == string(codeSyncStalled) {
+func countStallAlerts(t *testing.T, n *servertest.Node) (count int) {
+	_, err := n.Backend().Read(t.Context(), crm.Consistency{}, func(rd *store.Reader) error {
+		return server.EachRecord(rd, crm.EntityReview, func(rec *crm.Record) {
+			if rec.Value(crm.ReviewCode).Str() == string(server.CodeSyncStalled) {
 				count++
 			}
 		})

@@ -1,4 +1,4 @@
-package server
+package server_test
 
 import (
 	"context"
@@ -15,57 +15,40 @@ import (
 	"github.com/tradepost-crm/tradepost/app/queue"
 	"github.com/tradepost-crm/tradepost/client"
 	"github.com/tradepost-crm/tradepost/client/api"
+	"github.com/tradepost-crm/tradepost/server/config"
 	"github.com/tradepost-crm/tradepost/server/recovery"
+	"github.com/tradepost-crm/tradepost/server/servertest"
 	"github.com/tradepost-crm/tradepost/test/smtpsink"
 )
 
-// awaitJob waits for a job of a kind in a state, and returns the latest.
-func (n *testNode) awaitJob(t *testing.T, kind string, state api.QueuedJobState) api.QueuedJob {
-	t.Helper()
-	var page api.QueuedJobList
-	eventually(t, func() (err error) {
-		if page, err = n.api.JobQueue().List(t.Context(), client.JobQuery{Kind: kind, State: state}); err == nil && len(page.Items) == 0 {
-			err = fmt.Errorf("no %s job is %s", kind, state)
-		}
-		return err
-	})
-	return page.Items[0]
-}
-
-// passTime lets virtual time pass.
-func passTime(d time.Duration) { <-time.After(d) }
-
 // newScheduleTest returns a stopped master with a daily report for each address, and a function that starts it 35 days
 // later, when a contact has also expired.
-func newScheduleTest(t *testing.T, sink *smtpsink.Sink, to ...string) (m *testNode, startLater func() *testNode) {
-	s, _ := newStoppedMaster(t)
-	m = startNode(t, s)
-	eventually(t, m.app.Ready)
-	m.setMailServer(t, sink.Addr, "crm@example.com")
-	m.mustCreate(t, "contact", api.Fields{"last_name": "Silva"})
-	m.mustCreate(t, "retention_rule", api.Fields{"name": "Old", "entity": "contact", "months": 1, "action": "delete", "active": true})
+func newScheduleTest(t *testing.T, sink *smtpsink.Sink, to ...string) (m *servertest.Node, startLater func(...servertest.Option) *servertest.Node) {
+	m = servertest.NewMaster(t)
+	m.SetMailServer(t, sink.Addr, "crm@example.com")
+	m.Create(t, "contact", api.Fields{"last_name": "Silva"})
+	m.Create(t, "retention_rule", api.Fields{"name": "Old", "entity": "contact", "months": 1, "action": "delete", "active": true})
 	for _, name := range to {
-		report := m.mustCreate(t, "saved_report", api.Fields{"name": name, "entity": "account", "measure": "count"})
-		m.mustCreate(t, "report_schedule", api.Fields{"report": report, "every": "day", "hour": 12, "to": name + "@example.com", "format": "csv"})
+		report := m.Create(t, "saved_report", api.Fields{"name": name, "entity": "account", "measure": "count"})
+		m.Create(t, "report_schedule", api.Fields{"report": report, "every": "day", "hour": 12, "to": name + "@example.com", "format": "csv"})
 	}
-	m.stop()
-	return m, func() *testNode {
-		env := testEnv
-		env.Now = func() time.Time { return time.Now().AddDate(0, 0, 35) }
-		return startNodeWithEnv(t, m.settings, env)
+	m.Stop()
+	return m, func(options ...servertest.Option) *servertest.Node {
+		later := servertest.WithClock(servertest.NewClock(time.Now().AddDate(0, 0, 35)))
+		return servertest.Start(t, m.Settings, append(options, later)...)
 	}
 }
 
 func TestTasks_QueueNothingWithoutWork(t *testing.T) {
 	sink := smtpsink.New(t, nil, false, nil)
-	inVirtualTime(t, func(t *testing.T) {
+	servertest.InVirtualTime(t, func(t *testing.T) {
 		m, _ := newScheduleTest(t, sink, "ana")
-		m = startNode(t, m.settings)
-		eventually(t, m.app.Ready)
-		m.mustCreate(t, "service_level", api.Fields{"code": "standard", "respond_minutes": 60})
-		m.mustCreate(t, "case", api.Fields{"subject": "Late"})
-		passTime(2 * time.Minute)
-		if page, err := m.api.JobQueue().List(t.Context(), client.JobQuery{}); err != nil || len(page.Items) > 0 {
+		m = servertest.Start(t, m.Settings)
+		servertest.Eventually(t, m.App().Ready)
+		m.Create(t, "service_level", api.Fields{"code": "standard", "respond_minutes": 60})
+		m.Create(t, "case", api.Fields{"subject": "Late"})
+		servertest.PassTime(2 * time.Minute)
+		if page, err := m.Client.JobQueue().List(t.Context(), client.JobQuery{}); err != nil || len(page.Items) > 0 {
 			t.Errorf("got %+v, %v, want no jobs", page.Items, err)
 		}
 	})
@@ -73,13 +56,13 @@ func TestTasks_QueueNothingWithoutWork(t *testing.T) {
 
 func TestTasks_ReportIsRetriedOnlyIfCertainlyUnsent(t *testing.T) {
 	sink := smtpsink.New(t, nil, false, nil)
-	inVirtualTime(t, func(t *testing.T) {
+	servertest.InVirtualTime(t, func(t *testing.T) {
 		_, startLater := newScheduleTest(t, sink, "ana", "later", "silent")
 		m := startLater()
-		must(t, m.api.JobQueue().Retry(t.Context(), m.awaitJob(t, "report", api.QueuedFailed).ID))
-		passTime(2 * time.Minute)
+		must(t, m.Client.JobQueue().Retry(t.Context(), m.AwaitQueuedJob(t, "report", api.QueuedFailed).ID))
+		servertest.PassTime(2 * time.Minute)
 		for state, want := range map[api.QueuedJobState]string{api.QueuedDone: "ana 1", api.QueuedWaiting: "later 3", api.QueuedFailed: "silent 2"} {
-			if j := m.awaitJob(t, "report", state); fmt.Sprint(j.GroupName, " ", len(j.Attempts)) != want {
+			if j := m.AwaitQueuedJob(t, "report", state); fmt.Sprint(j.GroupName, " ", len(j.Attempts)) != want {
 				t.Errorf("got %+v, want the name and attempts %s", j, want)
 			}
 		}
@@ -91,16 +74,16 @@ func TestTasks_ReportIsRetriedOnlyIfCertainlyUnsent(t *testing.T) {
 
 func TestTasks_ReportWithoutAMailServerShowsWhy(t *testing.T) {
 	sink := smtpsink.New(t, nil, false, nil)
-	inVirtualTime(t, func(t *testing.T) {
+	servertest.InVirtualTime(t, func(t *testing.T) {
 		m, startLater := newScheduleTest(t, sink, "ana")
-		m = startNode(t, m.settings)
-		eventually(t, m.app.Ready)
-		_, err := m.api.Company().RemoveMailServer(t.Context())
+		m = servertest.Start(t, m.Settings)
+		servertest.Eventually(t, m.App().Ready)
+		_, err := m.Client.Company().RemoveMailServer(t.Context())
 		must(t, err)
-		m.stop()
+		m.Stop()
 		m = startLater()
-		passTime(20 * time.Second)
-		if j := m.awaitJob(t, "report", api.QueuedWaiting); !strings.Contains(fmt.Sprint(j.Attempts), "not configured") {
+		servertest.PassTime(20 * time.Second)
+		if j := m.AwaitQueuedJob(t, "report", api.QueuedWaiting); !strings.Contains(fmt.Sprint(j.Attempts), "not configured") {
 			t.Errorf("got %+v, want an error about the mail settings", j)
 		}
 	})
@@ -108,31 +91,31 @@ func TestTasks_ReportWithoutAMailServerShowsWhy(t *testing.T) {
 
 func TestTasks_LeaveABranchItsOwnReports(t *testing.T) {
 	sink := smtpsink.New(t, nil, false, nil)
-	inVirtualTime(t, func(t *testing.T) {
+	servertest.InVirtualTime(t, func(t *testing.T) {
 		master, branch := newPair(t)
-		master.setMailServer(t, sink.Addr, "crm@example.com")
-		report := branch.mustCreate(t, "saved_report", api.Fields{"name": "Accounts", "entity": "account", "measure": "count"})
+		master.SetMailServer(t, sink.Addr, "crm@example.com")
+		report := branch.Create(t, "saved_report", api.Fields{"name": "Accounts", "entity": "account", "measure": "count"})
 		schedule := api.Fields{
 			"report": report, "every": "day", "hour": 1,
-			"to": "ana@example.com", "format": "csv", "node": branch.id.Node,
+			"to": "ana@example.com", "format": "csv", "node": branch.Identity().Node,
 		}
-		_, err := branch.api.Records().Create(t.Context(), "report_schedule", schedule, client.Wait(10*time.Second))
+		_, err := branch.Client.Records().Create(t.Context(), "report_schedule", schedule, client.Wait(10*time.Second))
 		must(t, err)
-		master.stop()
-		branch.stop()
-		passTime(25 * time.Hour)
-		for wantEmails, n := range []*testNode{master, branch} {
-			n = startNode(t, n.settings)
-			if passTime(2 * time.Minute); sink.UnreadCount() != wantEmails {
-				t.Errorf("the %s alone sent %d emails, want %d", n.id.Role, sink.UnreadCount(), wantEmails)
+		master.Stop()
+		branch.Stop()
+		servertest.PassTime(25 * time.Hour)
+		for wantEmails, n := range []*servertest.Node{master, branch} {
+			n = servertest.Start(t, n.Settings)
+			if servertest.PassTime(2 * time.Minute); sink.UnreadCount() != wantEmails {
+				t.Errorf("the %s alone sent %d emails, want %d", n.Identity().Role, sink.UnreadCount(), wantEmails)
 			}
-			n.stop()
+			n.Stop()
 		}
-		master = startNode(t, master.settings)
-		eventually(t, master.app.Ready)
-		_, err = master.api.Company().SetMailServer(t.Context(), api.MailServerInput{MailServer: api.MailServer{Server: sink.Addr, From: "crm@example.com"}})
+		master = servertest.Start(t, master.Settings)
+		servertest.Eventually(t, master.App().Ready)
+		_, err = master.Client.Company().SetMailServer(t.Context(), api.MailServerInput{MailServer: api.MailServer{Server: sink.Addr, From: "crm@example.com"}})
 		must(t, err)
-		if passTime(2 * time.Minute); sink.UnreadCount() != 2 {
+		if servertest.PassTime(2 * time.Minute); sink.UnreadCount() != 2 {
 			t.Error("the master did not take over from a branch that may not use the mail server")
 		}
 	})
@@ -140,11 +123,10 @@ func TestTasks_LeaveABranchItsOwnReports(t *testing.T) {
 
 func TestTasks_RunWithoutHTTP(t *testing.T) {
 	sink := smtpsink.New(t, nil, false, nil)
-	inVirtualTime(t, func(t *testing.T) {
+	servertest.InVirtualTime(t, func(t *testing.T) {
 		_, startLater := newScheduleTest(t, sink, "ana")
-		testEnv.NoHTTP = true
-		startLater()
-		if passTime(20 * time.Second); sink.UnreadCount() != 1 {
+		startLater(func(_ *config.Settings, env *config.Env) { env.NoHTTP = true })
+		if servertest.PassTime(20 * time.Second); sink.UnreadCount() != 1 {
 			t.Error("the report was not sent")
 		}
 	})
@@ -152,19 +134,19 @@ func TestTasks_RunWithoutHTTP(t *testing.T) {
 
 func TestTasks_RecoveryHoldsOnlyOutboundWork(t *testing.T) {
 	sink := smtpsink.New(t, nil, false, nil)
-	inVirtualTime(t, func(t *testing.T) {
+	servertest.InVirtualTime(t, func(t *testing.T) {
 		m, startLater := newScheduleTest(t, sink, "ana", "rui")
-		_, err := recovery.Promote(t.Context(), m.settings, testEnv)
+		_, err := recovery.Promote(t.Context(), m.Settings, servertest.Env())
 		must(t, err)
 		m = startLater()
-		m.awaitJob(t, "retention", api.QueuedDone)
-		must(t, m.api.JobQueue().Cancel(t.Context(), m.awaitJob(t, "report", api.QueuedWaiting).ID))
-		if passTime(2 * time.Minute); sink.UnreadCount() > 0 {
+		m.AwaitQueuedJob(t, "retention", api.QueuedDone)
+		must(t, m.Client.JobQueue().Cancel(t.Context(), m.AwaitQueuedJob(t, "report", api.QueuedWaiting).ID))
+		if servertest.PassTime(2 * time.Minute); sink.UnreadCount() > 0 {
 			t.Fatal("a report was sent while the queue was paused")
 		}
-		_, err = m.api.JobQueue().Resume(t.Context())
+		_, err = m.Client.JobQueue().Resume(t.Context())
 		must(t, err)
-		if passTime(2 * time.Minute); sink.UnreadCount() != 1 {
+		if servertest.PassTime(2 * time.Minute); sink.UnreadCount() != 1 {
 			t.Errorf("got %d emails, want only the one that was not canceled", sink.UnreadCount())
 		}
 	})
@@ -179,15 +161,14 @@ type deposableMaster struct {
 func (m *deposableMaster) Leading() bool { return !m.deposed.Load() }
 
 func TestJobQueue_InterruptsAttempts(t *testing.T) {
-	inVirtualTime(t, func(t *testing.T) {
-		s, _ := newStoppedMaster(t)
-		m := startNode(t, s)
-		masters := &deposableMaster{Masters: m.master}
+	servertest.InVirtualTime(t, func(t *testing.T) {
+		m := servertest.NewMaster(t)
+		masters := &deposableMaster{Masters: m.Master()}
 		var running atomic.Int32
 		scan := func(context.Context, *app.Call) ([]queue.Work, error) {
 			return []queue.Work{{Key: "first"}, {Key: "second"}}, nil
 		}
-		runner := queue.NewRunner(m.app, masters)
+		runner := queue.NewRunner(m.App(), masters)
 		runner.AddTasks(queue.Task{Kind: "test", NewScanner: func() queue.Scanner { return scan }, Run: func(ctx context.Context, _ *queue.Attempt) error {
 			running.Add(1)
 			<-ctx.Done()
@@ -199,7 +180,7 @@ func TestJobQueue_InterruptsAttempts(t *testing.T) {
 		t.Cleanup(wg.Wait)
 		wantRunning := func(want int32) {
 			t.Helper()
-			if passTime(20 * time.Second); running.Load() != want {
+			if servertest.PassTime(20 * time.Second); running.Load() != want {
 				t.Fatalf("%d jobs are running, want %d", running.Load(), want)
 			}
 		}
@@ -209,15 +190,17 @@ func TestJobQueue_InterruptsAttempts(t *testing.T) {
 		masters.deposed.Store(false)
 		wantRunning(2)
 		for range 2 {
-			must(t, m.api.JobQueue().Cancel(t.Context(), m.awaitJob(t, "test", api.QueuedWaiting).ID))
+			must(t, m.Client.JobQueue().Cancel(t.Context(), m.AwaitQueuedJob(t, "test", api.QueuedWaiting).ID))
 		}
 		wantRunning(0)
 	})
 }
 
 func TestJobQueue_SuspendsAJobAfterCrashes(t *testing.T) {
-	inVirtualTime(t, func(t *testing.T) {
-		s, _ := newStoppedMaster(t)
+	servertest.InVirtualTime(t, func(t *testing.T) {
+		first := servertest.NewMaster(t)
+		first.Stop()
+		s := first.Settings
 		var starts atomic.Int32
 		scan := func(context.Context, *app.Call) ([]queue.Work, error) { return []queue.Work{{Key: "only"}}, nil }
 		task := queue.Task{Kind: "test", NewScanner: func() queue.Scanner { return scan }}
@@ -226,10 +209,10 @@ func TestJobQueue_SuspendsAJobAfterCrashes(t *testing.T) {
 			<-ctx.Done()
 			return ctx.Err()
 		}
-		run := func(then func(*testNode)) {
-			m := startNode(t, s)
-			defer m.stop()
-			runner := queue.NewRunner(m.app, m.master)
+		run := func(then func(*servertest.Node)) {
+			m := servertest.Start(t, s)
+			defer m.Stop()
+			runner := queue.NewRunner(m.App(), m.Master())
 			runner.AddTasks(task)
 			runner.AddService(func(context.Context, *app.App) { panic("test") })
 			ctx, cancel := context.WithCancel(t.Context())
@@ -237,31 +220,31 @@ func TestJobQueue_SuspendsAJobAfterCrashes(t *testing.T) {
 			defer wg.Wait()
 			defer cancel()
 			wg.Go(func() { _ = runner.Run(ctx) })
-			passTime(20 * time.Second)
+			servertest.PassTime(20 * time.Second)
 			then(m)
 		}
 		for range 3 {
-			run(func(*testNode) {}) // a clean stop does not count
+			run(func(*servertest.Node) {}) // a clean stop does not count
 			var atCrash []byte
-			run(func(*testNode) { atCrash, _ = os.ReadFile(s.Path("crashes")) })
+			run(func(*servertest.Node) { atCrash, _ = os.ReadFile(s.Path("crashes")) })
 			must(t, os.WriteFile(s.Path("crashes"), atCrash, 0o600))
 		}
-		m := startNode(t, s) // it does not have the task, like a follower
-		passTime(20 * time.Second)
-		m.stop()
+		m := servertest.Start(t, s) // it does not have the task, like a follower
+		servertest.PassTime(20 * time.Second)
+		m.Stop()
 		must(t, os.Remove(s.Path("crashes"))) // the next leader has only the replicated state
 		starts.Store(0)
-		run(func(m *testNode) {
-			job := m.awaitJob(t, "test", api.QueuedWaiting)
+		run(func(m *servertest.Node) {
+			job := m.AwaitQueuedJob(t, "test", api.QueuedWaiting)
 			if starts.Load() != 0 || len(job.Attempts) != 1 || !strings.Contains(job.Attempts[0].Error, "suspended") {
 				t.Fatalf("the job %+v started %d times, want only a suspension", job, starts.Load())
 			}
-			alerts, _, err := m.api.Records().Page(t.Context(), "review", client.Query{Filter: `code == "work_suspended"`})
+			alerts, _, err := m.Client.Records().Page(t.Context(), "review", client.Query{Filter: `code == "work_suspended"`})
 			if must(t, err); len(alerts.Items) != 1 {
 				t.Errorf("got %d alerts, want 1", len(alerts.Items))
 			}
-			must(t, m.api.JobQueue().Retry(t.Context(), job.ID))
-			if passTime(5 * time.Second); starts.Load() != 1 {
+			must(t, m.Client.JobQueue().Retry(t.Context(), job.ID))
+			if servertest.PassTime(5 * time.Second); starts.Load() != 1 {
 				t.Error("a retry did not resume the job")
 			}
 		})

@@ -1,4 +1,4 @@
-package server
+package server_test
 
 import (
 	"context"
@@ -14,6 +14,7 @@ import (
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/internal/fieldcrypt"
+	"github.com/tradepost-crm/tradepost/server/servertest"
 	"github.com/tradepost-crm/tradepost/store"
 )
 
@@ -43,18 +44,19 @@ func (l meteredListener) Accept() (net.Conn, error) {
 
 // newMeteredPair is like newPair, and must be called in virtual time. It returns after the replica's first
 // announcements.
-func newMeteredPair(t *testing.T) (hq, branch *testNode, m *linkMeter) {
+func newMeteredPair(t *testing.T) (hq, branch *servertest.Node, m *linkMeter) {
 	m = &linkMeter{}
-	dial, listen := testEnv.Dial, testEnv.Listen
-	testEnv.Dial = func(ctx context.Context, addr string) (net.Conn, error) {
+	env := servertest.Env()
+	dial, listen := env.Dial, env.Listen
+	env.Dial = func(ctx context.Context, addr string) (net.Conn, error) {
 		c, err := dial(ctx, addr)
 		return meteredConn{c, &m.up}, err
 	}
-	testEnv.Listen = func(addr string) (net.Listener, error) {
+	env.Listen = func(addr string) (net.Listener, error) {
 		l, err := listen(addr)
 		return meteredListener{l, &m.down}, err
 	}
-	hq, branch = newPair(t)
+	hq, branch = newPair(t, servertest.WithEnv(env))
 	time.Sleep(time.Minute) // virtual time
 	return hq, branch, m
 }
@@ -72,37 +74,37 @@ func median(samples []int64) int64 { return slices.Sorted(slices.Values(samples)
 
 // Package demo measures a whole cluster for longer.
 func TestTraffic_IdleHalfHour(t *testing.T) {
-	inVirtualTime(t, func(t *testing.T) {
+	servertest.InVirtualTime(t, func(t *testing.T) {
 		_, branch := newPair(t)
 		total := func() int64 {
-			received, sent := branch.syncMonitor.traffic.Total()
+			received, sent := branch.TrafficTotal()
 			return received + sent
 		}
 		time.Sleep(10 * time.Minute) // virtual time, for the exchanges that follow a start
-		before, cursor := total(), branch.replica.Status().Cursor
+		before, cursor := total(), branch.Replica().Status().Cursor
 		time.Sleep(30 * time.Minute) // virtual time
 		perDay := 48 * (total() - before)
 		if t.Logf("%d bytes a day", perDay); perDay > 3_400_000 {
 			t.Error("want at most 3.4 MB a day, which leaves 0.6 MB for probes")
 		}
-		if got := branch.replica.Status().Cursor; got != cursor {
+		if got := branch.Replica().Status().Cursor; got != cursor {
 			t.Errorf("the revision went from %d to %d", cursor, got)
 		}
 	})
 }
 
 func TestTraffic_EditInAnotherTerritory(t *testing.T) {
-	inVirtualTime(t, func(t *testing.T) {
+	servertest.InVirtualTime(t, func(t *testing.T) {
 		hq, branch := newPair(t)
-		_, err := hq.api.Territories().Add(t.Context(), "nordic", "Nordic", 0)
+		_, err := hq.Client.Territories().Add(t.Context(), "nordic", "Nordic", 0)
 		must(t, err)
 		var sizes []int64
 		for i := range 11 {
-			received, sent := branch.syncMonitor.traffic.Total()
-			_, err := hq.api.Records().Create(t.Context(), "account", api.Fields{"name": fmt.Sprint("Account ", i), "territory": "nordic"}, 0)
+			received, sent := branch.TrafficTotal()
+			_, err := hq.Client.Records().Create(t.Context(), "account", api.Fields{"name": fmt.Sprint("Account ", i), "territory": "nordic"}, 0)
 			must(t, err)
 			time.Sleep(time.Second) // virtual time
-			r, s := branch.syncMonitor.traffic.Total()
+			r, s := branch.TrafficTotal()
 			sizes = append(sizes, r+s-received-sent)
 		}
 		if t.Logf("bytes per edit: %v", sizes); median(sizes) > 250 {
@@ -112,11 +114,11 @@ func TestTraffic_EditInAnotherTerritory(t *testing.T) {
 }
 
 func TestTraffic_JoinRecordsProtocol(t *testing.T) {
-	inVirtualTime(t, func(t *testing.T) {
+	servertest.InVirtualTime(t, func(t *testing.T) {
 		_, branch, _ := newMeteredPair(t)
-		membership, err := branch.replica.Membership()
+		membership, err := branch.Replica().Membership()
 		must(t, err)
-		rec := branch.record(t, "node", membership.Nodes[branch.id.Node].Record.String())
+		rec := branch.Record(t, "node", membership.Nodes[branch.Identity().Node].Record.String())
 		if c := rec.Cell(crm.NodeProtocol); c == nil || c.Stamp != rec.Cell(crm.NodeRole).Stamp {
 			t.Errorf("the protocol version was not recorded by the join: %+v", c)
 		}
@@ -124,14 +126,14 @@ func TestTraffic_JoinRecordsProtocol(t *testing.T) {
 }
 
 func TestTraffic_OneChangedField(t *testing.T) {
-	inVirtualTime(t, func(t *testing.T) {
+	servertest.InVirtualTime(t, func(t *testing.T) {
 		hq, branch, m := newMeteredPair(t)
 		ctx, wait := t.Context(), client.Wait(10*time.Second)
 		var contacts []string
 		for i := range 11 {
-			account, err := hq.api.Records().Create(ctx, "account", api.Fields{"name": fmt.Sprint("Account ", i), "territory": "iberia"}, wait)
+			account, err := hq.Client.Records().Create(ctx, "account", api.Fields{"name": fmt.Sprint("Account ", i), "territory": "iberia"}, wait)
 			must(t, err)
-			contact, err := hq.api.Records().Create(ctx, "contact", api.Fields{"last_name": "Reis", "account": account.Item.ID}, wait)
+			contact, err := hq.Client.Records().Create(ctx, "contact", api.Fields{"last_name": "Reis", "account": account.Item.ID}, wait)
 			must(t, err)
 			contacts = append(contacts, contact.Item.ID)
 			time.Sleep(time.Second) // virtual time, so that the IDs differ in their timestamps
@@ -139,12 +141,12 @@ func TestTraffic_OneChangedField(t *testing.T) {
 		rng := rand.New(rand.NewPCG(1, 2))
 		var sizes []int64
 		for _, id := range contacts {
-			cursor := branch.replica.Status().Cursor
+			cursor := branch.Replica().Status().Cursor
 			down, _ := m.during(time.Second, func() {
-				_, err := hq.api.Records().Patch(ctx, "contact", id, "", api.Fields{"phone": fmt.Sprintf("+351%09d", rng.IntN(1e9))}, wait)
+				_, err := hq.Client.Records().Patch(ctx, "contact", id, "", api.Fields{"phone": fmt.Sprintf("+351%09d", rng.IntN(1e9))}, wait)
 				must(t, err)
 			})
-			if branch.replica.Status().Cursor == cursor {
+			if branch.Replica().Status().Cursor == cursor {
 				t.Fatal("the change did not reach the branch")
 			}
 			sizes = append(sizes, down)
@@ -158,25 +160,25 @@ func TestTraffic_OneChangedField(t *testing.T) {
 
 // A replica that no longer polls for keys still receives them promptly.
 func TestKeys_FetchedWhenTheyChange(t *testing.T) {
-	inVirtualTime(t, func(t *testing.T) {
+	servertest.InVirtualTime(t, func(t *testing.T) {
 		hq, branch, _ := newMeteredPair(t)
 		addRoot := func(r *fieldcrypt.Ring) (*fieldcrypt.Ring, error) {
-			return r.AddRoot(testEnv.WithDefaults().Rand, time.Now().Add(time.Hour))
+			return r.AddRoot(servertest.Env().Rand, time.Now().Add(time.Hour))
 		}
 		for name, change := range map[string]func() error{
-			"field key":  func() error { return hq.keys.Update(addRoot) },
-			"gossip key": func() error { return hq.gossipKeys.keys.Update(addRoot) },
+			"field key":  func() error { return hq.Keys().Update(addRoot) },
+			"gossip key": func() error { return hq.GossipKeys().Update(addRoot) },
 			"grant": func() error {
-				_, err := hq.api.Territories().Add(t.Context(), "nordic", "Nordic", 0)
+				_, err := hq.Client.Territories().Add(t.Context(), "nordic", "Nordic", 0)
 				must(t, err)
-				_, err = hq.api.Sites().Update(t.Context(), "lisbon", api.SiteChange{Grant: []string{"nordic"}}, 0)
+				_, err = hq.Client.Sites().Update(t.Context(), "lisbon", api.SiteChange{Grant: []string{"nordic"}}, 0)
 				return err
 			},
 		} {
-			field, gossip := branch.keys.Fingerprint(), branch.gossipKeys.keys.Fingerprint()
+			field, gossip := branch.Keys().Fingerprint(), branch.GossipKeys().Fingerprint()
 			must(t, change())
 			time.Sleep(12 * time.Second) // virtual time: one heartbeat interval and one poll
-			if branch.keys.Fingerprint() == field && branch.gossipKeys.keys.Fingerprint() == gossip {
+			if branch.Keys().Fingerprint() == field && branch.GossipKeys().Fingerprint() == gossip {
 				t.Errorf("the branch has the same keys after a new %s", name)
 			}
 		}
@@ -184,24 +186,24 @@ func TestKeys_FetchedWhenTheyChange(t *testing.T) {
 }
 
 func TestTraffic_BusyCluster(t *testing.T) {
-	inVirtualTime(t, func(t *testing.T) {
+	servertest.InVirtualTime(t, func(t *testing.T) {
 		hq, relay, branch := newRelayedBranch(t)
-		_, err := hq.api.Territories().Add(t.Context(), "nordic", "Nordic", 0)
+		_, err := hq.Client.Territories().Add(t.Context(), "nordic", "Nordic", 0)
 		must(t, err)
-		account, edits := hq.mustCreate(t, "account", api.Fields{"name": "Fjord", "territory": "nordic"}), 0
+		account, edits := hq.Create(t, "account", api.Fields{"name": "Fjord", "territory": "nordic"}), 0
 		edit := func(count int, interval time.Duration) {
 			for range count {
 				edits++
-				hq.mustPatch(t, "account", account, api.Fields{"description": fmt.Sprint(edits)})
+				hq.Patch(t, "account", account, api.Fields{"description": fmt.Sprint(edits)})
 				time.Sleep(interval) // virtual time
 			}
 		}
 		perHeartbeat := func(tenSeconds func()) int64 {
 			var sizes []int64
 			for range 9 {
-				received, sent := branch.syncMonitor.traffic.Total()
+				received, sent := branch.TrafficTotal()
 				tenSeconds()
-				receivedAfter, sentAfter := branch.syncMonitor.traffic.Total()
+				receivedAfter, sentAfter := branch.TrafficTotal()
 				sizes = append(sizes, receivedAfter+sentAfter-received-sent)
 			}
 			return median(sizes)
@@ -215,19 +217,19 @@ func TestTraffic_BusyCluster(t *testing.T) {
 					t.Error("want at most 0.6 MB a day more than in an idle cluster")
 				}
 			}
-			members, err := hq.master.Members(t.Context())
+			members, err := hq.Master().Members(t.Context())
 			must(t, err)
 			for _, m := range members {
-				if m.Node == relay.id.Node && m.LagRevs > 0 {
+				if m.Node == relay.Identity().Node && m.LagRevs > 0 {
 					t.Errorf("%s: the master takes the relay to be catching up", level)
 				}
 			}
-			head, start := hq.master.Status().Revision, time.Now()
-			if cursor := branch.replica.Status().Cursor; cursor == head || cursor < head-80 {
+			head, start := hq.Master().Status().Revision, time.Now()
+			if cursor := branch.Replica().Status().Cursor; cursor == head || cursor < head-80 {
 				t.Errorf("%s: the branch is at %d of %d, want it up to two heartbeats behind", level, cursor, head)
 			}
 			consistency := crm.Consistency{Level: level, Session: crm.SessionToken{Rev: head}, MaxStale: time.Millisecond}
-			f, err := branch.replica.Read(t.Context(), consistency, func(*store.Reader) error { return nil })
+			f, err := branch.Replica().Read(t.Context(), consistency, func(*store.Reader) error { return nil })
 			if took := time.Since(start); err != nil || f.Rev < head || took > 400*time.Millisecond {
 				t.Errorf("%s: got revision %d of %d after %v: %v", level, f.Rev, head, took, err)
 			}

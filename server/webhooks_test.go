@@ -1,4 +1,4 @@
-package server
+package server_test
 
 import (
 	"encoding/json"
@@ -6,7 +6,6 @@ import (
 	"io"
 	"net/http"
 	"net/http/httptest"
-	"path/filepath"
 	"slices"
 	"strings"
 	"sync/atomic"
@@ -20,19 +19,17 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/internal/audit"
 	"github.com/tradepost-crm/tradepost/server/recovery"
-	"github.com/tradepost-crm/tradepost/test/smtpsink"
+	"github.com/tradepost-crm/tradepost/server/servertest"
 )
 
-// A webhookTest is a single master, whose clock moves only with advance, with the webhook "sync" for leads.
+// A webhookTest is a single master with the webhook "sync" for leads.
 type webhookTest struct {
-	*testNode
+	*servertest.Standalone
 	t        *testing.T
 	url      string
 	secret   string
 	status   atomic.Int32 // of the receiver's responses
-	skew     atomic.Int64 // nanoseconds
 	received chan webhookRequest
-	mail     *smtpsink.Sink
 }
 
 type webhookRequest struct {
@@ -49,8 +46,7 @@ func (r webhookRequest) signedWith(secret string) bool {
 }
 
 func newWebhookTest(t *testing.T) *webhookTest {
-	t.Parallel()
-	w := &webhookTest{t: t, received: make(chan webhookRequest, 100)}
+	w := &webhookTest{Standalone: servertest.NewStandalone(t), t: t, received: make(chan webhookRequest, 100)}
 	w.status.Store(http.StatusNoContent)
 	receiver := httptest.NewServer(http.HandlerFunc(func(out http.ResponseWriter, r *http.Request) {
 		req := webhookRequest{header: r.Header}
@@ -66,34 +62,19 @@ func newWebhookTest(t *testing.T) *webhookTest {
 		w.received <- req
 	}))
 	t.Cleanup(receiver.Close)
-	start := time.Now()
-	s, env := newTestSettings(t, filepath.Join(t.TempDir(), "hq")), testEnv
-	s.EgressAllow, env.Now = []string{"127.0.0.1"}, func() time.Time { return start.Add(time.Duration(w.skew.Load())) }
-	w.mail = smtpsink.New(t, nil, false, nil)
-	_, err := Init(t.Context(), InitOptions{Settings: s, Site: "hq"}, env)
-	must(t, err)
-	w.testNode, w.url = startNodeWithEnv(t, s, env), receiver.URL
-	eventually(t, w.app.Ready)
-	eventually(t, w.keys.CheckCanEncrypt)
-	w.setMailServer(t, w.mail.Addr, "crm@example.com")
+	w.url = receiver.URL
 	w.secret = w.add("sync", w.url).Secret
 	return w
 }
 
 func (w *webhookTest) add(name, url string) api.Webhook {
-	hook, err := w.api.Webhooks().Create(w.t.Context(), api.NewWebhook{Name: name, URL: url, Events: []string{"lead.*"}})
+	hook, err := w.Client.Webhooks().Create(w.t.Context(), api.NewWebhook{Name: name, URL: url, Events: []string{"lead.*"}})
 	must(w.t, err)
 	return hook
 }
 
 func (w *webhookTest) newLead() string {
-	return w.mustCreate(w.t, "lead", api.Fields{"last_name": "Costa"})
-}
-
-// advance moves the master's clock forward, and makes an unrelated edit so that the queue notices at once.
-func (w *webhookTest) advance(d time.Duration) {
-	w.skew.Add(int64(d))
-	w.mustCreate(w.t, "account", api.Fields{"name": "Acme"})
+	return w.Create(w.t, "lead", api.Fields{"last_name": "Costa"})
 }
 
 func (w *webhookTest) next() webhookRequest {
@@ -110,8 +91,8 @@ func (w *webhookTest) next() webhookRequest {
 // awaitDelivery waits until the latest delivery of a webhook in that state has at least the given number of attempts.
 func (w *webhookTest) awaitDelivery(name string, state api.QueuedJobState, attempts int) (job api.QueuedJob) {
 	w.t.Helper()
-	eventually(w.t, func() error {
-		page, err := w.api.Webhooks().Deliveries(w.t.Context(), name, client.JobQuery{State: state})
+	servertest.Eventually(w.t, func() error {
+		page, err := w.Client.Webhooks().Deliveries(w.t.Context(), name, client.JobQuery{State: state})
 		if len(page.Items) == 0 || len(page.Items[0].Attempts) < attempts {
 			return fmt.Errorf("got %+v, %v, want a %s delivery with %d attempts", page.Items, err, state, attempts)
 		}
@@ -123,7 +104,7 @@ func (w *webhookTest) awaitDelivery(name string, state api.QueuedJobState, attem
 
 func (w *webhookTest) wantDisabled(reason string) {
 	w.t.Helper()
-	hooks, err := w.api.Webhooks().List(w.t.Context())
+	hooks, err := w.Client.Webhooks().List(w.t.Context())
 	if !slices.ContainsFunc(hooks, func(h api.Webhook) bool {
 		return h.Name == "sync" && strings.Contains(h.Disabled, reason) && h.Secret == ""
 	}) {
@@ -133,19 +114,19 @@ func (w *webhookTest) wantDisabled(reason string) {
 
 func TestWebhook_SignsWithBothSecretsForADay(t *testing.T) {
 	w := newWebhookTest(t)
-	w.advance(0)
+	w.Advance(t, 0)
 	lead := w.newLead()
 	if r := w.next(); r.Type != "lead.created" || r.Data.Record != lead || !r.signedWith(w.secret) {
 		t.Errorf("got %s, want a signed lead.created", r.body)
 	}
-	rotated, err := w.api.Webhooks().RotateSecret(t.Context(), "sync")
+	rotated, err := w.Client.Webhooks().RotateSecret(t.Context(), "sync")
 	must(t, err)
 	for _, wantOld := range []bool{true, false} {
 		w.newLead()
 		if r := w.next(); !r.signedWith(rotated.Secret) || r.signedWith(w.secret) != wantOld {
 			t.Errorf("got signatures %q; want the old one: %v", r.header.Get("webhook-signature"), wantOld)
 		}
-		w.advance(25 * time.Hour)
+		w.Advance(t, 25*time.Hour)
 	}
 }
 
@@ -162,7 +143,7 @@ func TestWebhook_RetriesThenDisablesAndReplays(t *testing.T) {
 		if delay < want || delay > want*111/100 || !strings.Contains(last.Error, "redirects are not followed") {
 			t.Errorf("attempt %d failed with %q and is retried after %v, want %v", i+1, last.Error, delay, want)
 		}
-		if w.advance(delay); w.next().id() != id {
+		if w.Advance(t, delay); w.next().id() != id {
 			t.Errorf("attempt %d has another ID", i+2)
 		}
 	}
@@ -171,19 +152,19 @@ func TestWebhook_RetriesThenDisablesAndReplays(t *testing.T) {
 
 	w.status.Store(http.StatusOK)
 	missed := w.newLead()
-	_, err := w.api.Webhooks().Update(t.Context(), "sync", api.WebhookChange{Enabled: new(true)})
+	_, err := w.Client.Webhooks().Update(t.Context(), "sync", api.WebhookChange{Enabled: new(true)})
 	if must(t, err); w.next().Data.Record != missed {
 		t.Error("the event from the time when the webhook was disabled was not sent")
 	}
 	w.awaitDelivery("sync", api.QueuedDone, 1)
-	out, err := w.api.Webhooks().Replay(t.Context(), "sync", api.WebhookReplay{})
-	if w.advance(time.Second); err != nil || out.Queued != 1 || w.next().id() != id {
+	out, err := w.Client.Webhooks().Replay(t.Context(), "sync", api.WebhookReplay{})
+	if w.Advance(t, time.Second); err != nil || out.Queued != 1 || w.next().id() != id {
 		t.Errorf("replay: got %+v, %v, want only the failed delivery, with its ID", out, err)
 	}
 	w.awaitDelivery("sync", api.QueuedDone, 11)
-	w.advance(15 * 24 * time.Hour)
-	eventually(t, func() error {
-		if page, err := w.api.JobQueue().List(t.Context(), client.JobQuery{}); err != nil || len(page.Items) > 0 {
+	w.Advance(t, 15*24*time.Hour)
+	servertest.Eventually(t, func() error {
+		if page, err := w.Client.JobQueue().List(t.Context(), client.JobQuery{}); err != nil || len(page.Items) > 0 {
 			return fmt.Errorf("got %+v, %v, want no jobs after 15 days", page, err)
 		}
 		return nil
@@ -195,21 +176,21 @@ func TestWebhook_ReplayDoesNotWaitForTheNextRetry(t *testing.T) {
 	w.status.Store(http.StatusBadGateway)
 	w.newLead()
 	w.awaitDelivery("sync", api.QueuedWaiting, 1)
-	w.advance(time.Minute)
+	w.Advance(t, time.Minute)
 	w.awaitDelivery("sync", api.QueuedWaiting, 2)
 	w.status.Store(http.StatusOK)
-	_, err := w.api.Webhooks().Replay(t.Context(), "sync", api.WebhookReplay{})
+	_, err := w.Client.Webhooks().Replay(t.Context(), "sync", api.WebhookReplay{})
 	must(t, err)
-	w.advance(time.Second)
+	w.Advance(t, time.Second)
 	w.awaitDelivery("sync", api.QueuedDone, 3)
 }
 
 func TestWebhook_AuditLogNamesEachReceiver(t *testing.T) {
 	w := newWebhookTest(t)
-	_, err := w.api.Webhooks().Update(t.Context(), "sync", api.WebhookChange{URL: new("https://other.example/secret-path")})
+	_, err := w.Client.Webhooks().Update(t.Context(), "sync", api.WebhookChange{URL: new("https://other.example/secret-path")})
 	must(t, err)
 	var got []string
-	for e, err := range audit.Read(w.settings.DataPath("audit"), audit.Query{}) {
+	for e, err := range audit.Read(w.Settings.DataPath("audit"), audit.Query{}) {
 		if must(t, err); strings.HasPrefix(e.Action, "webhook.") {
 			got = append(got, e.Reason)
 		}
@@ -236,54 +217,96 @@ func TestWebhook_BadReceiversDoNotAffectOthers(t *testing.T) {
 	w.newLead()
 	w.awaitDelivery("sync", api.QueuedFailed, 1)
 	w.wantDisabled("410")
-	w.awaitStoppedAlert(t, "the webhook sync was disabled")
+	w.AwaitStoppedAlert(t, "the webhook sync was disabled")
 	for _, name := range []string{"sync", "hangs", "metadata"} {
-		must(t, w.api.Webhooks().Remove(t.Context(), name))
+		must(t, w.Client.Webhooks().Remove(t.Context(), name))
 	}
-	if page, err := w.api.JobQueue().List(t.Context(), client.JobQuery{}); err != nil || len(page.Items) > 0 {
+	if page, err := w.Client.JobQueue().List(t.Context(), client.JobQuery{}); err != nil || len(page.Items) > 0 {
 		t.Errorf("got %d jobs, %v, want none after their webhooks are removed", len(page.Items), err)
 	}
 }
 
 func TestJobQueue_IsPausedAfterARecovery(t *testing.T) {
 	w := newWebhookTest(t)
-	w.stop()
-	_, err := recovery.Promote(t.Context(), w.settings, testEnv)
+	w.Stop()
+	_, err := recovery.Promote(t.Context(), w.Settings, servertest.Env())
 	must(t, err)
-	w.testNode = startNode(t, w.settings)
-	eventually(t, w.app.Ready)
+	w.Node = servertest.Start(t, w.Settings)
+	servertest.Eventually(t, w.App().Ready)
 	w.newLead()
-	must(t, w.api.JobQueue().Cancel(t.Context(), w.awaitDelivery("sync", api.QueuedWaiting, 0).ID))
+	must(t, w.Client.JobQueue().Cancel(t.Context(), w.awaitDelivery("sync", api.QueuedWaiting, 0).ID))
 	second := w.newLead()
 	w.awaitDelivery("sync", api.QueuedWaiting, 0)
-	if s, err := w.api.JobQueue().Status(t.Context()); err != nil || !strings.Contains(s.Paused, "restored") || s.Waiting != 1 {
+	if s, err := w.Client.JobQueue().Status(t.Context()); err != nil || !strings.Contains(s.Paused, "restored") || s.Waiting != 1 {
 		t.Fatalf("got %+v, %v, want a paused queue with one job", s, err)
 	}
-	_, err = w.api.JobQueue().Resume(t.Context())
+	_, err = w.Client.JobQueue().Resume(t.Context())
 	if must(t, err); w.next().Data.Record != second {
 		t.Error("the canceled delivery was sent")
 	}
 }
 
 func TestWebhook_RefusesBadInputAndOtherCallers(t *testing.T) {
-	inVirtualTime(t, func(t *testing.T) {
+	servertest.InVirtualTime(t, func(t *testing.T) {
 		master, branch := newPair(t)
 		for _, text := range []string{"A https://a.example *.*", "a http://a.example *.*", "a https://u:p@a.example *.*", "a ftp://10.0.0.1 *.*",
 			"a https://a.example lead", "a https://a.example lead.won", "a https://a.example node.*"} {
 			words := strings.Fields(text)
 			bad := api.NewWebhook{Name: words[0], URL: words[1], Events: words[2:]}
-			if _, err := master.api.Webhooks().Create(t.Context(), bad); crm.CodeOf(err) != crm.CodeInvalid {
+			if _, err := master.Client.Webhooks().Create(t.Context(), bad); crm.CodeOf(err) != crm.CodeInvalid {
 				t.Errorf("%s: got %v, want invalid", text, err)
 			}
 		}
-		_, auditor := master.userWithRole(t, "auditor")
-		for cl, want := range map[*client.Client]crm.Code{auditor: crm.CodeForbidden, branch.api: crm.CodeNotFound} {
+		_, auditor := master.AddUser(t, "auditor", "lisbon")
+		for cl, want := range map[*client.Client]crm.Code{auditor: crm.CodeForbidden, branch.Client: crm.CodeNotFound} {
 			if _, err := cl.Webhooks().List(t.Context()); crm.CodeOf(err) != want {
 				t.Errorf("got %v, want %s", err, want)
 			}
 		}
-		if _, _, err := master.api.Records().Page(t.Context(), "webhook", client.Query{}); crm.CodeOf(err) != crm.CodeUnknownEntity {
+		if _, _, err := master.Client.Records().Page(t.Context(), "webhook", client.Query{}); crm.CodeOf(err) != crm.CodeUnknownEntity {
 			t.Errorf("list webhooks as records: got %v, want unknown_entity", err)
 		}
 	})
+}
+
+func TestWorkflow_FailedStepChangesNothingAndCanBeRetried(t *testing.T) {
+	w := newWebhookTest(t)
+	const text = `{name: copy, entity: contact, trigger: {type: created}, steps: [{type: wait, duration: 1h},
+		{type: update, set: {department: Copied, email: "{{ title }}"}}, ` +
+		`{type: branch, condition: department == "Copied", then: [{type: webhook, webhook: sync}]}]}`
+	w.ApplyWorkflow(t, text)
+	deleted := w.Create(t, "contact", api.Fields{"last_name": "Gone"})
+	invalid := w.Create(t, "contact", api.Fields{"last_name": "Bad", "title": "Private"})
+	dry, err := w.Client.Workflows().DryRun(t.Context(), api.WorkflowDryRun{WorkflowSource: api.WorkflowSource{YAML: text}, Record: deleted})
+	if must(t, err); len(dry.Steps) != 4 || dry.Steps[3].Path != "3.then.1" || dry.Steps[3].Error != "" {
+		t.Errorf("got the dry run %+v, want a branch that sees the update", dry)
+	}
+	servertest.AwaitRuns(t, w.Client, "contact", deleted, "copy waiting wait")
+	servertest.AwaitRuns(t, w.Client, "contact", invalid, "copy waiting wait")
+	must(t, w.Client.Do(t.Context(), "DELETE", "/api/v1/contact/"+deleted, nil, nil))
+	w.Advance(t, time.Hour)
+	wantRunError(t, servertest.AwaitRuns(t, w.Client, "contact", deleted, "copy failed wait")[0], "step 2: the record was deleted")
+	run := servertest.AwaitRuns(t, w.Client, "contact", invalid, "copy failed wait")[0]
+	if wantRunError(t, run, "email"); strings.Contains(run.Error, "Private") {
+		t.Errorf("the error %q stores a field value", run.Error)
+	}
+	w.WantColumn(t, "contact", "", "department", "")
+	w.Patch(t, "contact", invalid, api.Fields{"title": "a@example.com"})
+	must(t, w.Client.JobQueue().Retry(t.Context(), run.ID))
+	servertest.AwaitRuns(t, w.Client, "contact", invalid, "copy done wait update branch:true webhook")
+	if r := w.next(); r.Type != "workflow.copy" || r.Data.Record != invalid || !r.signedWith(w.secret) {
+		t.Errorf("got %s, want a signed call for the contact", r.body)
+	}
+
+	// The masters refuse this step, rather than the engine.
+	const refused = `{name: refused, entity: case, trigger: {type: created}, steps: [{type: update, set: {subject: "{{ resolution }}", priority: high}}]}`
+	w.ApplyWorkflow(t, refused)
+	id := w.Create(t, "case", api.Fields{"subject": "Broken"})
+	wantRunError(t, servertest.AwaitRuns(t, w.Client, "case", id, "refused failed")[0], "must not be empty")
+	dry, err = w.Client.Workflows().DryRun(t.Context(), api.WorkflowDryRun{WorkflowSource: api.WorkflowSource{YAML: refused}, Record: id})
+	if must(t, err); !strings.Contains(dry.Steps[0].Error, "must not be empty") {
+		t.Errorf("got the dry run %+v, want the same error", dry)
+	}
+	w.WantColumn(t, "case", "", "priority", "normal")
+	w.WantColumn(t, "review", "", "kind")
 }

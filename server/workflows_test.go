@@ -1,4 +1,4 @@
-package server
+package server_test
 
 import (
 	"fmt"
@@ -13,48 +13,8 @@ import (
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/catalog"
+	"github.com/tradepost-crm/tradepost/server/servertest"
 )
-
-func (n *testNode) applyWorkflow(t *testing.T, text string) api.Workflow {
-	t.Helper()
-	w, err := n.api.Workflows().Save(t.Context(), api.WorkflowSave{WorkflowSource: api.WorkflowSource{YAML: text}})
-	must(t, err)
-	return w
-}
-
-// awaitRuns waits until a record's runs are exactly the wanted ones, each as "workflow state step:result…" and sorted.
-func awaitRuns(t *testing.T, cl *client.Client, entity, id string, want ...string) (runs []api.WorkflowRun) {
-	t.Helper()
-	summary := func(r api.WorkflowRun) string {
-		text := r.Workflow + " " + r.State
-		for _, s := range r.Steps {
-			text += " " + strings.TrimSuffix(s.Type+":"+s.Result, ":")
-		}
-		return text
-	}
-	eventually(t, func() error {
-		out, err := cl.WorkflowRuns().ForRecord(t.Context(), entity, id)
-		runs = slices.SortedFunc(slices.Values(out.Runs), func(a, b api.WorkflowRun) int { return strings.Compare(summary(a), summary(b)) })
-		if err != nil || !slices.EqualFunc(runs, want, func(r api.WorkflowRun, w string) bool { return summary(r) == w }) {
-			return fmt.Errorf("got runs %+v, %v, want %q", runs, err, want)
-		}
-		return nil
-	})
-	return runs
-}
-
-// wantColumn checks the sorted values of one field in the records that match a filter.
-func (n *testNode) wantColumn(t *testing.T, entity, filter, field string, want ...string) {
-	t.Helper()
-	var got []string
-	for r, err := range n.api.Records().List(t.Context(), entity, client.Query{Filter: filter}) {
-		must(t, err)
-		got = append(got, r.Text(field))
-	}
-	if slices.Sort(got); !slices.Equal(got, slices.Sorted(slices.Values(want))) {
-		t.Errorf("%s.%s where %s: got %q, want %q", entity, field, filter, got, want)
-	}
-}
 
 func wantRunError(t *testing.T, r api.WorkflowRun, want string) {
 	t.Helper()
@@ -64,45 +24,45 @@ func wantRunError(t *testing.T, r api.WorkflowRun, want string) {
 }
 
 func TestWorkflow_OfflineEditsFireOnceInTheirOwnState(t *testing.T) {
-	inVirtualTime(t, func(t *testing.T) {
+	servertest.InVirtualTime(t, func(t *testing.T) {
 		master, branch := newPair(t)
 		const note = `steps: [{type: create, entity: activity, set: {subject: "%s {{ last_name }}"}}]`
-		master.applyWorkflow(t, `{name: hot, entity: lead, trigger: {type: matches, condition: rating == "hot"}, `+fmt.Sprintf(note, "Hot")+"}")
+		master.ApplyWorkflow(t, `{name: hot, entity: lead, trigger: {type: matches, condition: rating == "hot"}, `+fmt.Sprintf(note, "Hot")+"}")
 		const cooledTrigger = `trigger: {type: changed, fields: [rating], condition: was.rating == "hot"}, `
-		master.applyWorkflow(t, `{name: cooled, entity: lead, `+cooledTrigger+fmt.Sprintf(note, "Cooled")+"}")
-		master.applyWorkflow(t, `{name: any, entity: lead, trigger: {type: created, imports: true}, steps: [{type: wait, duration: 1d}]}`)
-		master.stop()
-		importCSV(t, branch.jobs, api.ImportSpec{Entity: "lead"}, "last_name,rating\nImported,hot\n")
-		id := branch.mustCreate(t, "lead", api.Fields{"last_name": "Costa", "rating": "hot"})
+		master.ApplyWorkflow(t, `{name: cooled, entity: lead, `+cooledTrigger+fmt.Sprintf(note, "Cooled")+"}")
+		master.ApplyWorkflow(t, `{name: any, entity: lead, trigger: {type: created, imports: true}, steps: [{type: wait, duration: 1d}]}`)
+		master.Stop()
+		servertest.ImportCSV(t, branch.Jobs(), api.ImportSpec{Entity: "lead"}, "last_name,rating\nImported,hot\n")
+		id := branch.Create(t, "lead", api.Fields{"last_name": "Costa", "rating": "hot"})
 		for _, change := range []api.Fields{{"title": "CEO"}, {"rating": "cold"}, {"rating": "warm"}, {"rating": "hot"}, {"rating": nil}} {
-			branch.mustPatch(t, "lead", id, change)
+			branch.Patch(t, "lead", id, change)
 		}
-		awaitRuns(t, branch.api, "lead", id)
-		master = startNode(t, master.settings)
-		awaitRuns(t, branch.api, "lead", id, "any waiting wait", "cooled done create", "cooled done create", "hot done create", "hot done create")
-		branch.wantColumn(t, "activity", "", "subject", "Hot Costa", "Hot Costa", "Cooled Costa", "Cooled Costa")
-		if out, err := master.api.Workflows().Stop(t.Context(), "any"); out.Stopped != 2 {
+		servertest.AwaitRuns(t, branch.Client, "lead", id)
+		master = servertest.Start(t, master.Settings)
+		servertest.AwaitRuns(t, branch.Client, "lead", id, "any waiting wait", "cooled done create", "cooled done create", "hot done create", "hot done create")
+		branch.WantColumn(t, "activity", "", "subject", "Hot Costa", "Hot Costa", "Cooled Costa", "Cooled Costa")
+		if out, err := master.Client.Workflows().Stop(t.Context(), "any"); out.Stopped != 2 {
 			t.Errorf("stopped %d runs, %v, want also that of the imported lead", out.Stopped, err)
 		}
-		must(t, master.api.Workflows().Remove(t.Context(), "hot"))
-		awaitRuns(t, branch.api, "lead", id, "any stopped wait", "cooled done create", "cooled done create")
+		must(t, master.Client.Workflows().Remove(t.Context(), "hot"))
+		servertest.AwaitRuns(t, branch.Client, "lead", id, "any stopped wait", "cooled done create", "cooled done create")
 	})
 }
 
 func TestWorkflow_ButtonAndApprovalAtAnOfflineBranch(t *testing.T) {
-	inVirtualTime(t, func(t *testing.T) {
+	servertest.InVirtualTime(t, func(t *testing.T) {
 		ctx := t.Context()
 		master, branch := newPair(t)
 		atBranch := func(role string) (local, remote *client.Client) {
-			id, remote := master.userWithRole(t, role)
-			eventually(t, func() error {
-				token, err := branch.api.Users().CreateToken(ctx, "user", id)
-				local = &client.Client{BaseURL: branch.api.BaseURL, Token: token.Token}
+			id, remote := master.AddUser(t, role, "lisbon")
+			servertest.Eventually(t, func() error {
+				token, err := branch.Client.Users().CreateToken(ctx, "user", id)
+				local = &client.Client{BaseURL: branch.Client.BaseURL, Token: token.Token}
 				return err
 			})
 			return local, remote
 		}
-		w := master.applyWorkflow(t, `{name: ask, entity: lead, trigger: {type: button, condition: rating != "hot"}, steps: [
+		w := master.ApplyWorkflow(t, `{name: ask, entity: lead, trigger: {type: button, condition: rating != "hot"}, steps: [
 			{type: approval, to: ["role:manager"], subject: "Promote {{ last_name }}?", else: [{type: notify, to: [owner, "role:sales"], subject: Refused}]},
 			{type: update, set: {rating: hot}}]}`)
 		sales, _ := atBranch("sales")
@@ -120,14 +80,14 @@ func TestWorkflow_ButtonAndApprovalAtAnOfflineBranch(t *testing.T) {
 				t.Errorf("got %v, want %s", err, want)
 			}
 		}
-		master.stop()
+		master.Stop()
 		wantCode(auditor.WorkflowRuns().Start(ctx, "ask", a), crm.CodeForbidden)
 		must(t, sales.WorkflowRuns().Start(ctx, "ask", a))
 		must(t, sales.WorkflowRuns().Start(ctx, "ask", b))
 		wantCode(sales.WorkflowRuns().Start(ctx, "ask", a), crm.CodeConflict)
-		awaitRuns(t, sales, "lead", a, "ask requested")
-		master = startNode(t, master.settings)
-		runA, runB := awaitRuns(t, manager, "lead", a, "ask approval")[0], awaitRuns(t, sales, "lead", b, "ask approval")[0]
+		servertest.AwaitRuns(t, sales, "lead", a, "ask requested")
+		master = servertest.Start(t, master.Settings)
+		runA, runB := servertest.AwaitRuns(t, manager, "lead", a, "ask approval")[0], servertest.AwaitRuns(t, sales, "lead", b, "ask approval")[0]
 		if !runA.Approval.CanDecide || runB.Approval.CanDecide || runA.Approval.Subject != "Promote Alves?" {
 			t.Errorf("got %+v for the manager and %+v for sales", runA.Approval, runB.Approval)
 		}
@@ -136,26 +96,26 @@ func TestWorkflow_ButtonAndApprovalAtAnOfflineBranch(t *testing.T) {
 
 		// Runs keep their version.
 		w.Definition.Steps[1].Set["rating"] = "cold"
-		_, err := master.api.Workflows().Save(ctx, api.WorkflowSave{WorkflowSource: api.WorkflowSource{Definition: &w.Definition}, BaseVersion: new(0)})
+		_, err := master.Client.Workflows().Save(ctx, api.WorkflowSave{WorkflowSource: api.WorkflowSource{Definition: &w.Definition}, BaseVersion: new(0)})
 		wantCode(err, crm.CodeConflict)
-		_, err = master.api.Workflows().Save(ctx, api.WorkflowSave{WorkflowSource: api.WorkflowSource{Definition: &w.Definition}, BaseVersion: new(1)})
+		_, err = master.Client.Workflows().Save(ctx, api.WorkflowSave{WorkflowSource: api.WorkflowSource{Definition: &w.Definition}, BaseVersion: new(1)})
 		must(t, err)
 
 		// Both are approved offline, but head office receives a rejection of the second first.
-		master.stop()
+		master.Stop()
 		must(t, manager.WorkflowRuns().Decide(ctx, runA.ID, api.WorkflowDecision{Decision: "approved"}))
 		must(t, manager.WorkflowRuns().Decide(ctx, runB.ID, api.WorkflowDecision{Decision: "approved"}))
-		branch.stop()
-		master = startNode(t, master.settings)
-		eventually(t, master.app.Ready)
+		branch.Stop()
+		master = servertest.Start(t, master.Settings)
+		servertest.Eventually(t, master.App().Ready)
 		must(t, managerAtMaster.WorkflowRuns().Decide(ctx, runB.ID, api.WorkflowDecision{Decision: "rejected"}))
-		awaitRuns(t, master.api, "lead", b, "ask done approval:rejected notify")
-		branch = startNode(t, branch.settings)
-		awaitRuns(t, sales, "lead", a, "ask done approval:approved update")
-		wantRunError(t, awaitRuns(t, manager, "lead", b, "ask done approval:rejected notify", "ask stopped")[1], "had no effect")
-		branch.wantColumn(t, "lead", `rating == "hot"`, "last_name", "Alves")
-		branch.wantColumn(t, "activity", `done == true`, "subject", "Promote Alves?", "Promote Braga?")
-		branch.wantColumn(t, "activity", `kind == "note"`, "subject", "Approved: Promote Alves?", "Rejected: Promote Braga?", "Refused")
+		servertest.AwaitRuns(t, master.Client, "lead", b, "ask done approval:rejected notify")
+		branch = servertest.Start(t, branch.Settings)
+		servertest.AwaitRuns(t, sales, "lead", a, "ask done approval:approved update")
+		wantRunError(t, servertest.AwaitRuns(t, manager, "lead", b, "ask done approval:rejected notify", "ask stopped")[1], "had no effect")
+		branch.WantColumn(t, "lead", `rating == "hot"`, "last_name", "Alves")
+		branch.WantColumn(t, "activity", `done == true`, "subject", "Promote Alves?", "Promote Braga?")
+		branch.WantColumn(t, "activity", `kind == "note"`, "subject", "Approved: Promote Alves?", "Rejected: Promote Braga?", "Refused")
 		wantCode(sales.WorkflowRuns().Start(ctx, "ask", a), crm.CodeInvalid)
 		isRefusal := func(n api.Notification) bool { return n.Record.Title == "Refused" }
 		var notes api.Items[api.Notification]
@@ -164,275 +124,222 @@ func TestWorkflow_ButtonAndApprovalAtAnOfflineBranch(t *testing.T) {
 		}
 
 		// A branch that skips its own checks cannot start a run on a record of another territory.
-		foreign := master.mustCreate(t, "lead", api.Fields{"last_name": "Holm"})
-		jobs, err := master.api.JobQueue().List(ctx, client.JobQuery{State: api.QueuedCanceled})
+		foreign := master.Create(t, "lead", api.Fields{"last_name": "Holm"})
+		jobs, err := master.Client.JobQueue().List(ctx, client.JobQuery{State: api.QueuedCanceled})
 		must(t, err)
 		forged := queue.Values{crm.RequestWorkflow: crm.TextValue(jobs.Items[0].Group), crm.RequestRecord: crm.TextValue(foreign)}
-		forgedOp := forged.Op(crm.OpCreate, crm.EntityWorkflowRequest, branch.app.NewID())
-		_, err = branch.app.Commit(ctx, app.Caller{Actor: "operator"}, crm.Request{Intent: "forged", Ops: []crm.Op{forgedOp}})
+		forgedOp := forged.Op(crm.OpCreate, crm.EntityWorkflowRequest, branch.App().NewID())
+		_, err = branch.App().Commit(ctx, app.Caller{Actor: "operator"}, crm.Request{Intent: "forged", Ops: []crm.Op{forgedOp}})
 		must(t, err)
-		eventually(t, func() error {
-			if page, err := master.api.WorkflowRuns().List(ctx, "ask", "stopped", ""); len(page.Items) != 2 {
+		servertest.Eventually(t, func() error {
+			if page, err := master.Client.WorkflowRuns().List(ctx, "ask", "stopped", ""); len(page.Items) != 2 {
 				return fmt.Errorf("got %+v, %v, want a second refusal", page, err)
 			}
 			return nil
 		})
-		awaitRuns(t, master.api, "lead", foreign)
-		master.wantColumn(t, "review", "", "kind")
+		servertest.AwaitRuns(t, master.Client, "lead", foreign)
+		master.WantColumn(t, "review", "", "kind")
 	})
 }
 
 func TestWorkflow_LoopsAreStopped(t *testing.T) {
-	w := newWebhookTest(t)
+	w := servertest.NewStandalone(t)
 	const count = `{name: %s, entity: lead, trigger: {type: changed, fields: [%s], condition: last_name == "%s"}, steps: [{type: update, set: {%s: "{{ %[4]s }}x"}}]}`
-	w.applyWorkflow(t, fmt.Sprintf(count, "self", "title", "Self", "title"))
-	w.applyWorkflow(t, fmt.Sprintf(count, "ping", "title", "Pair", "company"))
-	w.applyWorkflow(t, fmt.Sprintf(count, "pong", "company", "Pair", "title"))
-	self, pair := w.mustCreate(t, "lead", api.Fields{"last_name": "Self"}), w.mustCreate(t, "lead", api.Fields{"last_name": "Pair"})
-	w.mustPatch(t, "lead", self, api.Fields{"title": "a"})
-	w.mustPatch(t, "lead", pair, api.Fields{"title": "b"})
-	wantRunError(t, awaitRuns(t, w.api, "lead", self, "self done update", "self stopped")[1], "triggered itself")
-	runs := awaitRuns(t, w.api, "lead", pair, "ping done update", "ping done update", "ping done update", "pong done update", "pong done update", "pong failed")
+	w.ApplyWorkflow(t, fmt.Sprintf(count, "self", "title", "Self", "title"))
+	w.ApplyWorkflow(t, fmt.Sprintf(count, "ping", "title", "Pair", "company"))
+	w.ApplyWorkflow(t, fmt.Sprintf(count, "pong", "company", "Pair", "title"))
+	self, pair := w.Create(t, "lead", api.Fields{"last_name": "Self"}), w.Create(t, "lead", api.Fields{"last_name": "Pair"})
+	w.Patch(t, "lead", self, api.Fields{"title": "a"})
+	w.Patch(t, "lead", pair, api.Fields{"title": "b"})
+	wantRunError(t, servertest.AwaitRuns(t, w.Client, "lead", self, "self done update", "self stopped")[1], "triggered itself")
+	runs := servertest.AwaitRuns(t, w.Client, "lead", pair,
+		"ping done update", "ping done update", "ping done update", "pong done update", "pong done update", "pong failed")
 	wantRunError(t, runs[5], "triggered each other")
-	w.wantColumn(t, "lead", "", "title", "ax", "bxx")
+	w.WantColumn(t, "lead", "", "title", "ax", "bxx")
 
-	w.applyWorkflow(t, `{name: timer, entity: contact, trigger: {type: date, field: updated_at, offset: -1h}, steps: [{type: update, set: {title: "{{ title }}x"}}]}`)
-	_, err := w.api.JobQueue().Pause(t.Context())
+	w.ApplyWorkflow(t, `{name: timer, entity: contact, trigger: {type: date, field: updated_at, offset: -1h}, steps: [{type: update, set: {title: "{{ title }}x"}}]}`)
+	_, err := w.Client.JobQueue().Pause(t.Context())
 	must(t, err)
-	contact := w.mustCreate(t, "contact", api.Fields{"last_name": "Timer"})
-	w.advance(time.Second)
-	_, err = w.api.JobQueue().Resume(t.Context())
+	contact := w.Create(t, "contact", api.Fields{"last_name": "Timer"})
+	w.Advance(t, time.Second)
+	_, err = w.Client.JobQueue().Resume(t.Context())
 	must(t, err)
-	awaitRuns(t, w.api, "contact", contact, "timer done update", "timer stopped")
-}
-
-func TestWorkflow_FailedStepChangesNothingAndCanBeRetried(t *testing.T) {
-	w := newWebhookTest(t)
-	const text = `{name: copy, entity: contact, trigger: {type: created}, steps: [{type: wait, duration: 1h},
-		{type: update, set: {department: Copied, email: "{{ title }}"}}, ` +
-		`{type: branch, condition: department == "Copied", then: [{type: webhook, webhook: sync}]}]}`
-	w.applyWorkflow(t, text)
-	deleted := w.mustCreate(t, "contact", api.Fields{"last_name": "Gone"})
-	invalid := w.mustCreate(t, "contact", api.Fields{"last_name": "Bad", "title": "Private"})
-	dry, err := w.api.Workflows().DryRun(t.Context(), api.WorkflowDryRun{WorkflowSource: api.WorkflowSource{YAML: text}, Record: deleted})
-	if must(t, err); len(dry.Steps) != 4 || dry.Steps[3].Path != "3.then.1" || dry.Steps[3].Error != "" {
-		t.Errorf("got the dry run %+v, want a branch that sees the update", dry)
-	}
-	awaitRuns(t, w.api, "contact", deleted, "copy waiting wait")
-	awaitRuns(t, w.api, "contact", invalid, "copy waiting wait")
-	must(t, w.api.Do(t.Context(), "DELETE", "/api/v1/contact/"+deleted, nil, nil))
-	w.advance(time.Hour)
-	wantRunError(t, awaitRuns(t, w.api, "contact", deleted, "copy failed wait")[0], "step 2: the record was deleted")
-	run := awaitRuns(t, w.api, "contact", invalid, "copy failed wait")[0]
-	if wantRunError(t, run, "email"); strings.Contains(run.Error, "Private") {
-		t.Errorf("the error %q stores a field value", run.Error)
-	}
-	w.wantColumn(t, "contact", "", "department", "")
-	w.mustPatch(t, "contact", invalid, api.Fields{"title": "a@example.com"})
-	must(t, w.api.JobQueue().Retry(t.Context(), run.ID))
-	awaitRuns(t, w.api, "contact", invalid, "copy done wait update branch:true webhook")
-	if r := w.next(); r.Type != "workflow.copy" || r.Data.Record != invalid || !r.signedWith(w.secret) {
-		t.Errorf("got %s, want a signed call for the contact", r.body)
-	}
-
-	// The masters refuse this step, rather than the engine.
-	const refused = `{name: refused, entity: case, trigger: {type: created}, steps: [{type: update, set: {subject: "{{ resolution }}", priority: high}}]}`
-	w.applyWorkflow(t, refused)
-	id := w.mustCreate(t, "case", api.Fields{"subject": "Broken"})
-	wantRunError(t, awaitRuns(t, w.api, "case", id, "refused failed")[0], "must not be empty")
-	dry, err = w.api.Workflows().DryRun(t.Context(), api.WorkflowDryRun{WorkflowSource: api.WorkflowSource{YAML: refused}, Record: id})
-	if must(t, err); !strings.Contains(dry.Steps[0].Error, "must not be empty") {
-		t.Errorf("got the dry run %+v, want the same error", dry)
-	}
-	w.wantColumn(t, "case", "", "priority", "normal")
-	w.wantColumn(t, "review", "", "kind")
+	servertest.AwaitRuns(t, w.Client, "contact", contact, "timer done update", "timer stopped")
 }
 
 func TestWorkflow_EmailIsSentAtMostOnce(t *testing.T) {
-	w := newWebhookTest(t)
-	w.applyWorkflow(t, `{name: hello, entity: contact, trigger: {type: created}, steps: [{type: email, to: [email, silent@example.com, ok@example.com], subject: "{{ description }}", body: Hi}]}`)
-	id := w.mustCreate(t, "contact", api.Fields{"last_name": "Costa", "email": "later@example.com", "description": "a\nBcc: x@example.com"})
-	wantRunError(t, awaitRuns(t, w.api, "contact", id, "hello waiting")[0], "try again")
-	w.wantColumn(t, "activity", "", "recipients", "ok@example.com")
-	w.mustPatch(t, "contact", id, api.Fields{"email": "costa@example.com"})
-	w.advance(time.Minute)
-	awaitRuns(t, w.api, "contact", id, "hello done email:unknown")
-	id = w.mustCreate(t, "contact", api.Fields{"last_name": "Out", "email": "out@example.com", "has_opted_out_of_email": true})
-	awaitRuns(t, w.api, "contact", id, "hello done email:unknown")
+	w := servertest.NewStandalone(t)
+	w.ApplyWorkflow(t, `{name: hello, entity: contact, trigger: {type: created}, steps: [{type: email, to: [email, silent@example.com, ok@example.com], subject: "{{ description }}", body: Hi}]}`)
+	id := w.Create(t, "contact", api.Fields{"last_name": "Costa", "email": "later@example.com", "description": "a\nBcc: x@example.com"})
+	wantRunError(t, servertest.AwaitRuns(t, w.Client, "contact", id, "hello waiting")[0], "try again")
+	w.WantColumn(t, "activity", "", "recipients", "ok@example.com")
+	w.Patch(t, "contact", id, api.Fields{"email": "costa@example.com"})
+	w.Advance(t, time.Minute)
+	servertest.AwaitRuns(t, w.Client, "contact", id, "hello done email:unknown")
+	id = w.Create(t, "contact", api.Fields{"last_name": "Out", "email": "out@example.com", "has_opted_out_of_email": true})
+	servertest.AwaitRuns(t, w.Client, "contact", id, "hello done email:unknown")
 	for _, want := range strings.Fields("silent ok costa silent ok") {
-		if m := w.mail.Next(t); m.To != want+"@example.com" || m.Header.Get("Bcc") != "" {
+		if m := w.Mail.Next(t); m.To != want+"@example.com" || m.Header.Get("Bcc") != "" {
 			t.Errorf("got %+v, want an email to %s", m, want)
 		}
 	}
-	if n := w.mail.UnreadCount(); n > 0 {
+	if n := w.Mail.UnreadCount(); n > 0 {
 		t.Errorf("%d more emails were sent", n)
 	}
 }
 
-// awaitJobs waits until the queue has that many jobs of a kind in a state.
-func (w *webhookTest) awaitJobs(kind string, state api.QueuedJobState, want int) {
-	w.t.Helper()
-	eventually(w.t, func() error {
-		var page api.QueuedJobList
-		err := w.api.Do(w.t.Context(), "GET", "/api/v1/job-queue/jobs?limit=1000&state="+string(state), nil, &page)
-		if got := len(slices.DeleteFunc(page.Items, func(j api.QueuedJob) bool { return j.Kind != kind })); got != want || err != nil {
-			return fmt.Errorf("got %d %s jobs of the kind %s, %v, want %d", got, state, kind, err, want)
-		}
-		return nil
-	})
-}
-
 func TestWorkflow_ScheduleRunsOncePerRecord(t *testing.T) {
-	w := newWebhookTest(t)
+	w := servertest.NewStandalone(t)
 	rows := "last_name,title\n"
 	for i := range 260 {
 		rows += fmt.Sprintf("N%d,%d\n", i, i%2)
 	}
-	importCSV(t, w.jobs, api.ImportSpec{Entity: "contact"}, rows)
-	w.applyWorkflow(t, `{name: daily, entity: contact, trigger: {type: schedule, cron: "0 9 * * *", condition: title == "1"}, steps: [{type: update, set: {department: "{{ department }}x"}}]}`)
-	w.advance(72 * time.Hour) // the missed times run once
-	w.awaitJobs("workflow", api.QueuedDone, 130)
-	w.advance(24 * time.Hour)
-	w.awaitJobs("workflow", api.QueuedDone, 260)
-	w.wantColumn(t, "contact", "department != null", "department", slices.Repeat([]string{"xx"}, 130)...)
+	servertest.ImportCSV(t, w.Jobs(), api.ImportSpec{Entity: "contact"}, rows)
+	w.ApplyWorkflow(t, `{name: daily, entity: contact, trigger: {type: schedule, cron: "0 9 * * *", condition: title == "1"}, steps: [{type: update, set: {department: "{{ department }}x"}}]}`)
+	w.Advance(t, 72*time.Hour) // the missed times run once
+	w.AwaitQueuedJobs(t, "workflow", api.QueuedDone, 130)
+	w.Advance(t, 24*time.Hour)
+	w.AwaitQueuedJobs(t, "workflow", api.QueuedDone, 260)
+	w.WantColumn(t, "contact", "department != null", "department", slices.Repeat([]string{"xx"}, 130)...)
 
-	next, err := w.api.JobQueue().List(t.Context(), client.JobQuery{State: api.QueuedWaiting, Kind: "workflow_scan"})
+	next, err := w.Client.JobQueue().List(t.Context(), client.JobQuery{State: api.QueuedWaiting, Kind: "workflow_scan"})
 	must(t, err)
-	must(t, w.api.JobQueue().Cancel(t.Context(), next.Items[0].ID))
-	w.awaitJobs("workflow", api.QueuedFailed, 1) // reports that the workflow is disabled
-	_, err = w.api.Workflows().Enable(t.Context(), "daily")
+	must(t, w.Client.JobQueue().Cancel(t.Context(), next.Items[0].ID))
+	w.AwaitQueuedJobs(t, "workflow", api.QueuedFailed, 1) // reports that the workflow is disabled
+	_, err = w.Client.Workflows().Enable(t.Context(), "daily")
 	must(t, err)
-	w.awaitJobs("workflow_scan", api.QueuedWaiting, 1)
+	w.AwaitQueuedJobs(t, "workflow_scan", api.QueuedWaiting, 1)
 }
 
 func TestWorkflow_Templates(t *testing.T) {
 	const day = 24 * time.Hour
-	w := newWebhookTest(t)
+	w := servertest.NewStandalone(t)
 	user := func(name, role string) string {
-		return w.mustCreate(t, "user", api.Fields{"name": name, "email": name + "@example.com", "roles": []string{role}})
+		return w.Create(t, "user", api.Fields{"name": name, "email": name + "@example.com", "roles": []string{role}})
 	}
 	ana, rui := user("ana", "sales"), user("rui", "sales")
 	user("max", "manager")
 	user("bea", "billing")
-	_, agent := w.userAtSite(t, "service", "hq")
-	account := w.mustCreate(t, "account", api.Fields{"name": "Borealis"})
-	contact := w.mustCreate(t, "contact", api.Fields{"last_name": "Costa", "account": account, "email": "old@example.com"})
+	_, agent := w.AddUser(t, "service", "hq")
+	account := w.Create(t, "account", api.Fields{"name": "Borealis"})
+	contact := w.Create(t, "contact", api.Fields{"last_name": "Costa", "account": account, "email": "old@example.com"})
 	setEmailAs(t, agent, contact, "costa@example.com")
-	quiet := w.mustCreate(t, "opportunity", api.Fields{"name": "Quiet", "account": account, "owner": ana}) // older than the workflow
-	templates, err := w.api.Workflows().Templates(t.Context())
+	quiet := w.Create(t, "opportunity", api.Fields{"name": "Quiet", "account": account, "owner": ana}) // older than the workflow
+	templates, err := w.Client.Workflows().Templates(t.Context())
 	must(t, err)
 	for _, d := range templates {
-		_, err := w.api.Workflows().Save(t.Context(), api.WorkflowSave{WorkflowSource: api.WorkflowSource{Definition: &d}})
+		_, err := w.Client.Workflows().Save(t.Context(), api.WorkflowSave{WorkflowSource: api.WorkflowSource{Definition: &d}})
 		must(t, err)
-		exported, err := w.api.Workflows().Export(t.Context(), d.Name, 0)
-		if must(t, err); w.applyWorkflow(t, exported.YAML).Version != 1 {
+		exported, err := w.Client.Workflows().Export(t.Context(), d.Name, 0)
+		if must(t, err); w.ApplyWorkflow(t, exported.YAML).Version != 1 {
 			t.Errorf("applying the export of %s made a new version", d.Name)
 		}
 	}
-	for _, id := range []string{w.newLead(), w.newLead(), w.newLead(), w.newLead()} {
-		awaitRuns(t, w.api, "lead", id, "assign-new-leads done branch:true assign update")
+	lead := func() string { return w.Create(t, "lead", api.Fields{"last_name": "Costa"}) }
+	for _, id := range []string{lead(), lead(), lead(), lead()} {
+		servertest.AwaitRuns(t, w.Client, "lead", id, "assign-new-leads done branch:true assign update")
 	}
-	w.wantColumn(t, "lead", `status == "assigned"`, "owner", ana, ana, rui, rui)
+	w.WantColumn(t, "lead", `status == "assigned"`, "owner", ana, ana, rui, rui)
 
-	busy := w.mustCreate(t, "opportunity", api.Fields{"name": "Busy", "account": account})
-	w.mustCreate(t, "opportunity", api.Fields{"name": "Lost", "account": account, "stage": "Closed Lost"})
-	w.mustCreate(t, "service_level", api.Fields{"code": "standard", "resolve_minutes": 30})
-	late := w.mustCreate(t, "case", api.Fields{"subject": "Late", "contact": contact})
-	awaitRuns(t, w.api, "case", late, "escalate-case done update notify")
-	w.mustPatch(t, "case", late, api.Fields{"status": "closed"})
-	today := w.app.Now().UTC().Format(time.DateOnly)
-	invoice := w.mustCreate(t, "invoice", api.Fields{"account": account, "contact": contact, "invoice_date": today, "due_date": today, "currency": "EUR"})
-	w.mustCreate(t, "invoice_line", api.Fields{"invoice": invoice, "quantity": "2", "unit_price": "50.00 EUR"})
-	w.mustPatch(t, "invoice", invoice, api.Fields{"status": "issued"})
-	w.advance(day + time.Minute)
-	if m := w.mail.Next(t); m.To != "costa@example.com" || !strings.Contains(m.Subject, "How did we do") {
+	busy := w.Create(t, "opportunity", api.Fields{"name": "Busy", "account": account})
+	w.Create(t, "opportunity", api.Fields{"name": "Lost", "account": account, "stage": "Closed Lost"})
+	w.Create(t, "service_level", api.Fields{"code": "standard", "resolve_minutes": 30})
+	late := w.Create(t, "case", api.Fields{"subject": "Late", "contact": contact})
+	servertest.AwaitRuns(t, w.Client, "case", late, "escalate-case done update notify")
+	w.Patch(t, "case", late, api.Fields{"status": "closed"})
+	today := w.App().Now().UTC().Format(time.DateOnly)
+	invoice := w.Create(t, "invoice", api.Fields{"account": account, "contact": contact, "invoice_date": today, "due_date": today, "currency": "EUR"})
+	w.Create(t, "invoice_line", api.Fields{"invoice": invoice, "quantity": "2", "unit_price": "50.00 EUR"})
+	w.Patch(t, "invoice", invoice, api.Fields{"status": "issued"})
+	w.Advance(t, day+time.Minute)
+	if m := w.Mail.Next(t); m.To != "costa@example.com" || !strings.Contains(m.Subject, "How did we do") {
 		t.Errorf("got %+v, want the request for feedback", m)
 	}
-	w.advance(2 * day)
-	if m := w.mail.Next(t); !strings.Contains(m.Text, today+", and 100.00 EUR is still unpaid") {
+	w.Advance(t, 2*day)
+	if m := w.Mail.Next(t); !strings.Contains(m.Text, today+", and 100.00 EUR is still unpaid") {
 		t.Errorf("got %+v, want the reminder", m)
 	}
-	awaitRuns(t, w.api, "invoice", invoice, "remind-overdue-invoice waiting email wait")
-	w.mustPatch(t, "opportunity", busy, api.Fields{"next_step": "Call"})
-	w.advance(11 * day)
-	awaitRuns(t, w.api, "invoice", invoice, "remind-overdue-invoice done email wait branch:true notify")
-	awaitRuns(t, w.api, "opportunity", quiet, "follow-up-quiet-deal done create")
-	w.awaitJobs("workflow_timer", api.QueuedWaiting, 1)
-	w.awaitJobs("workflow", api.QueuedWaiting, 0)
-	w.wantColumn(t, "activity", `kind == "task"`, "subject", "Follow up on Quiet")
+	servertest.AwaitRuns(t, w.Client, "invoice", invoice, "remind-overdue-invoice waiting email wait")
+	w.Patch(t, "opportunity", busy, api.Fields{"next_step": "Call"})
+	w.Advance(t, 11*day)
+	servertest.AwaitRuns(t, w.Client, "invoice", invoice, "remind-overdue-invoice done email wait branch:true notify")
+	servertest.AwaitRuns(t, w.Client, "opportunity", quiet, "follow-up-quiet-deal done create")
+	w.AwaitQueuedJobs(t, "workflow_timer", api.QueuedWaiting, 1)
+	w.AwaitQueuedJobs(t, "workflow", api.QueuedWaiting, 0)
+	w.WantColumn(t, "activity", `kind == "task"`, "subject", "Follow up on Quiet")
 
 	// A timer that has been pruned can be set again.
-	w.advance(15 * day)
-	awaitRuns(t, w.api, "opportunity", quiet)
-	w.mustPatch(t, "opportunity", quiet, api.Fields{"next_step": "Call"})
-	w.advance(15 * day)
-	awaitRuns(t, w.api, "opportunity", quiet, "follow-up-quiet-deal done create")
+	w.Advance(t, 15*day)
+	servertest.AwaitRuns(t, w.Client, "opportunity", quiet)
+	w.Patch(t, "opportunity", quiet, api.Fields{"next_step": "Call"})
+	w.Advance(t, 15*day)
+	servertest.AwaitRuns(t, w.Client, "opportunity", quiet, "follow-up-quiet-deal done create")
 }
 
 func TestWorkflow_FiresOnDerivedChangesAndExpiresApprovals(t *testing.T) {
-	w := newWebhookTest(t)
-	w.mustCreate(t, "user", api.Fields{"name": "Max", "email": "max@example.com", "roles": []string{"manager"}})
-	w.applyWorkflow(t, `{name: large, entity: order, trigger: {type: matches, condition: total > 100}, steps: [{type: approval, to: [max@example.com], subject: "{{ account }}", duration: 2h}, {type: wait, duration: 1s}]}`)
-	account := w.mustCreate(t, "account", api.Fields{"name": "Borealis"})
-	order := w.mustCreate(t, "order", api.Fields{"account": account, "order_date": "2026-01-01", "currency": "EUR"})
+	w := servertest.NewStandalone(t)
+	w.Create(t, "user", api.Fields{"name": "Max", "email": "max@example.com", "roles": []string{"manager"}})
+	w.ApplyWorkflow(t, `{name: large, entity: order, trigger: {type: matches, condition: total > 100}, steps: [{type: approval, to: [max@example.com], subject: "{{ account }}", duration: 2h}, {type: wait, duration: 1s}]}`)
+	account := w.Create(t, "account", api.Fields{"name": "Borealis"})
+	order := w.Create(t, "order", api.Fields{"account": account, "order_date": "2026-01-01", "currency": "EUR"})
 	for range 3 {
-		w.mustCreate(t, "order_line", api.Fields{"order": order, "quantity": "1", "unit_price": "60 EUR"})
+		w.Create(t, "order_line", api.Fields{"order": order, "quantity": "1", "unit_price": "60 EUR"})
 	}
-	awaitRuns(t, w.api, "order", order, "large approval")
-	w.advance(2 * time.Hour)
-	awaitRuns(t, w.api, "order", order, "large done approval:expired")
-	w.wantColumn(t, "activity", "done == true", "subject", "Borealis")
+	servertest.AwaitRuns(t, w.Client, "order", order, "large approval")
+	w.Advance(t, 2*time.Hour)
+	servertest.AwaitRuns(t, w.Client, "order", order, "large done approval:expired")
+	w.WantColumn(t, "activity", "done == true", "subject", "Borealis")
 }
 
 func TestWorkflow_ApprovalFollowsTheRecordAndTheRoles(t *testing.T) {
-	inVirtualTime(t, func(t *testing.T) {
+	servertest.InVirtualTime(t, func(t *testing.T) {
 		master, branch := newPair(t)
-		user, manager := master.userWithRole(t, "manager")
-		master.mustCreate(t, "user", api.Fields{"name": "Hanna", "email": "hanna@example.com", "roles": []string{"manager"}})
-		master.applyWorkflow(t, `{name: ask, entity: contact, trigger: {type: created, condition: last_name == "Old"}, steps: [{type: approval, to: ["role:manager"], subject: "{{ last_name }}"}]}`)
-		account := master.mustCreate(t, "account", api.Fields{"name": "Borealis"})
-		old := master.mustCreate(t, "contact", api.Fields{"last_name": "Old", "account": account})
-		survivor := master.mustCreate(t, "contact", api.Fields{"last_name": "New", "account": account})
-		awaitRuns(t, master.api, "contact", old, "ask approval")
-		master.mustPatch(t, "account", account, api.Fields{"territory": "iberia"})
-		awaitRuns(t, branch.api, "contact", old, "ask approval")
-		eventually(t, func() error {
+		user, manager := master.AddUser(t, "manager", "lisbon")
+		master.Create(t, "user", api.Fields{"name": "Hanna", "email": "hanna@example.com", "roles": []string{"manager"}})
+		master.ApplyWorkflow(t, `{name: ask, entity: contact, trigger: {type: created, condition: last_name == "Old"}, steps: [{type: approval, to: ["role:manager"], subject: "{{ last_name }}"}]}`)
+		account := master.Create(t, "account", api.Fields{"name": "Borealis"})
+		old := master.Create(t, "contact", api.Fields{"last_name": "Old", "account": account})
+		survivor := master.Create(t, "contact", api.Fields{"last_name": "New", "account": account})
+		servertest.AwaitRuns(t, master.Client, "contact", old, "ask approval")
+		master.Patch(t, "account", account, api.Fields{"territory": "iberia"})
+		servertest.AwaitRuns(t, branch.Client, "contact", old, "ask approval")
+		servertest.Eventually(t, func() error {
 			openTasks := client.Query{Filter: fmt.Sprintf("owner == %q && done != true", user)}
-			if page, _, err := branch.api.Records().Page(t.Context(), "activity", openTasks); len(page.Items) != 1 {
+			if page, _, err := branch.Client.Records().Page(t.Context(), "activity", openTasks); len(page.Items) != 1 {
 				return fmt.Errorf("the new approver has %d tasks, %v", len(page.Items), err)
 			}
 			return nil
 		})
-		_, err := master.api.Duplicates().Merge(t.Context(), "contact", old, survivor, nil, 0)
+		_, err := master.Client.Duplicates().Merge(t.Context(), "contact", old, survivor, nil, 0)
 		must(t, err)
-		run := awaitRuns(t, manager, "contact", survivor, "ask approval")[0]
+		run := servertest.AwaitRuns(t, manager, "contact", survivor, "ask approval")[0]
 		if !run.Approval.CanDecide || run.Approval.Subject != "New" {
 			t.Errorf("got %+v, want the current values for the new approver", run.Approval)
 		}
-		master.mustCreate(t, "user", api.Fields{"name": "Ada", "email": "ada@example.com", "roles": []string{"admin"}})
-		master.mustPatch(t, "user", user, api.Fields{"roles": []string{"auditor"}})
+		master.Create(t, "user", api.Fields{"name": "Ada", "email": "ada@example.com", "roles": []string{"admin"}})
+		master.Patch(t, "user", user, api.Fields{"roles": []string{"auditor"}})
 		if err := manager.WorkflowRuns().Decide(t.Context(), run.ID, api.WorkflowDecision{Decision: "approved"}); crm.CodeOf(err) != crm.CodeForbidden {
 			t.Errorf("approval by a former manager: got %v, want forbidden", err)
 		}
-		must(t, master.api.Do(t.Context(), "DELETE", "/api/v1/contact/"+survivor, nil, nil))
-		awaitRuns(t, master.api, "contact", survivor, "ask failed")
+		must(t, master.Client.Do(t.Context(), "DELETE", "/api/v1/contact/"+survivor, nil, nil))
+		servertest.AwaitRuns(t, master.Client, "contact", survivor, "ask failed")
 	})
 }
 
 func TestWorkflow_PastDateFiresWhenTheConditionIsMet(t *testing.T) {
-	w := newWebhookTest(t)
-	w.mustPatch(t, "permission", catalog.PermissionID("service", "account").String(), api.Fields{"read": "none"})
-	w.applyWorkflow(t, `{name: copy, entity: account, trigger: {type: date, field: created_at, offset: -1d, condition: annual_revenue > 0},
+	w := servertest.NewStandalone(t)
+	w.Patch(t, "permission", catalog.PermissionID("service", "account").String(), api.Fields{"read": "none"})
+	w.ApplyWorkflow(t, `{name: copy, entity: account, trigger: {type: date, field: created_at, offset: -1d, condition: annual_revenue > 0},
 		steps: [{type: update, set: {shipping_address: "{{ billing_address }}", description: "{{ annual_revenue / 3 }}"}}]}`)
-	id := w.mustCreate(t, "account", api.Fields{"name": "Borealis", "billing_address": map[string]string{"city": "Oslo", "country": "Norway"}})
-	w.awaitJobs("workflow_timer", api.QueuedDone, 1)
-	w.mustPatch(t, "account", id, api.Fields{"annual_revenue": "200 EUR"})
-	awaitRuns(t, w.api, "account", id, "copy done update")
-	w.wantColumn(t, "account", `shipping_address.city == "Oslo"`, "description", "66.67 EUR")
+	id := w.Create(t, "account", api.Fields{"name": "Borealis", "billing_address": map[string]string{"city": "Oslo", "country": "Norway"}})
+	w.AwaitQueuedJobs(t, "workflow_timer", api.QueuedDone, 1)
+	w.Patch(t, "account", id, api.Fields{"annual_revenue": "200 EUR"})
+	servertest.AwaitRuns(t, w.Client, "account", id, "copy done update")
+	w.WantColumn(t, "account", `shipping_address.city == "Oslo"`, "description", "66.67 EUR")
 }
 
 func TestWorkflow_InvalidDefinitions(t *testing.T) {
-	w := newWebhookTest(t)
+	w := servertest.NewStandalone(t)
 	const created, wait = "type: created", "type: wait, duration: 1h"
 	for _, c := range []struct{ entity, trigger, step, item string }{
 		{"permission", created, wait, "entity"},
@@ -460,7 +367,7 @@ func TestWorkflow_InvalidDefinitions(t *testing.T) {
 		{"contact", created, `type: notify, to: [owner], subject: "{{ national_id }}"`, "steps.1.subject"},
 	} {
 		text := fmt.Sprintf("{name: bad, entity: %s, trigger: {%s}, steps: [{%s}]}", c.entity, c.trigger, c.step)
-		_, err := w.api.Workflows().Save(t.Context(), api.WorkflowSave{WorkflowSource: api.WorkflowSource{YAML: text}})
+		_, err := w.Client.Workflows().Save(t.Context(), api.WorkflowSave{WorkflowSource: api.WorkflowSource{YAML: text}})
 		if e := app.ErrorOf(err); e.Code != crm.CodeInvalid || e.Item != c.item {
 			t.Errorf("%s: got %v, want an error about %s", text, err, c.item)
 		}

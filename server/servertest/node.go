@@ -4,14 +4,23 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
+	"path/filepath"
 	"sync"
 	"testing"
 
 	"github.com/tradepost-crm/tradepost/client"
 	"github.com/tradepost-crm/tradepost/client/api"
+	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/internal/auth"
+	"github.com/tradepost-crm/tradepost/internal/fieldcrypt/keyring"
 	"github.com/tradepost-crm/tradepost/server"
 	"github.com/tradepost-crm/tradepost/server/config"
+	"github.com/tradepost-crm/tradepost/store"
 )
+
+// WaitCommitted makes an edit wait for the decision of the masters.
+const WaitCommitted = client.Wait(api.MaxWait)
 
 // A Node is a running master or replica.
 type Node struct {
@@ -68,6 +77,9 @@ func (n *Node) Restart(t testing.TB, options ...Option) {
 	Eventually(t, n.App().Ready)
 }
 
+// Keys returns the node's field encryption keys.
+func (n *Node) Keys() *keyring.Keeper { return n.App().Env().Keys }
+
 // Sync waits until the master hq has decided the edits of the branch n, and n has received what hq has committed.
 func (n *Node) Sync(t testing.TB, hq *Node) {
 	t.Helper()
@@ -103,10 +115,53 @@ func (n *Node) AddUser(t testing.TB, role, site string) (string, *client.Client)
 	return id, n.ClientOf(t, id)
 }
 
+// AddSalesUser creates a user for the site of the branch n at the master hq, waits until n has it, and returns its ID.
+func (n *Node) AddSalesUser(t testing.TB, hq *Node, email string) string {
+	t.Helper()
+	id := hq.Create(t, "user", api.Fields{"name": email, "email": email, "roles": []string{"sales"}, "site": n.Identity().Site})
+	n.CatchUp(t)
+	return id
+}
+
 // ClientOf returns a client of n with a new token of the user with the given ID.
 func (n *Node) ClientOf(t testing.TB, user string) *client.Client {
 	t.Helper()
 	token, err := n.Client.Users().CreateToken(t.Context(), "user", user)
 	Must(t, err)
 	return &client.Client{BaseURL: n.Client.BaseURL, Token: token.Token}
+}
+
+// CatchUp waits until the node has the masters' edits.
+func (n *Node) CatchUp(t testing.TB) {
+	t.Helper()
+	Eventually(t, func() error {
+		_, err := n.Backend().Read(t.Context(), crm.Consistency{Level: crm.Leader}, func(*store.Reader) error { return nil })
+		return err
+	})
+}
+
+// AddRelay starts a relay at the new site madrid.
+func (n *Node) AddRelay(t testing.TB) *Node {
+	t.Helper()
+	ctx := t.Context()
+	_, err := n.Client.Sites().Add(ctx, api.NewSite{Name: "madrid", Territories: []string{"iberia"}}, 0)
+	Must(t, err)
+	return n.Join(t, "madrid", auth.RoleReplica, func(s *config.Settings, _ *config.Env) { s.Relay = true })
+}
+
+// SetMailServer makes all nodes send email through the SMTP server at addr.
+func (n *Node) SetMailServer(t testing.TB, addr, from string) {
+	t.Helper()
+	server := api.MailServer{Server: addr, From: from, Branches: true}
+	_, err := n.Client.Company().SetMailServer(t.Context(), api.MailServerInput{MailServer: server, WebAddress: "https://crm.example.com"})
+	Must(t, err)
+}
+
+// SaveSnapshot writes a backup of the master to a temporary file.
+func (n *Node) SaveSnapshot(t testing.TB) (path string) {
+	t.Helper()
+	path = filepath.Join(t.TempDir(), "backup.db")
+	_, err := server.SaveBackup(t.Context(), path, func(w io.Writer) error { return n.WriteSnapshot(t.Context(), w) })
+	Must(t, err)
+	return path
 }

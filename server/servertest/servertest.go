@@ -72,7 +72,7 @@ func NewMaster(t testing.TB, options ...Option) *Node {
 		if id, err := datadir.ReadIdentity(s.Dir); err != nil || id.Bootstrap {
 			return errors.Join(err, errors.New("the cluster is not bootstrapped"))
 		}
-		return n.App().Ready()
+		return errors.Join(n.App().Ready(), n.Keys().CheckCanEncrypt())
 	})
 	return n
 }

@@ -1,0 +1,23 @@
+package server
+
+import (
+	"context"
+	"net"
+	"testing"
+	"time"
+
+	"github.com/tradepost-crm/tradepost/client/api"
+)
+
+func TestTrafficLog_KeepsAMonthOfDays(t *testing.T) {
+	var l trafficLog
+	dial := l.Dialer(func(context.Context, string) (net.Conn, error) { return nil, net.ErrClosed })
+	var days []api.TrafficDay
+	for hour := range 40 * 24 {
+		dial(t.Context(), "") // a SYN of 60 bytes
+		days = l.update(time.Date(2026, 3, 1, hour, 0, 0, 0, time.UTC))
+	}
+	if want := (api.TrafficDay{Date: "2026-03-10", Sent: 24 * 60}); len(days) != 31 || days[0] != want {
+		t.Errorf("got %d days from %+v, want 31 from %+v", len(days), days[0], want)
+	}
+}
