@@ -150,3 +150,11 @@ func (n *Node) AwaitQueuedJobs(t testing.TB, kind string, state api.QueuedJobSta
 		return nil
 	})
 }
+
+// WantRunError checks that the error of a workflow run contains want.
+func WantRunError(t testing.TB, r api.WorkflowRun, want string) {
+	t.Helper()
+	if !strings.Contains(r.Error, want) {
+		t.Errorf("run of %s: got the error %q, want %q", r.Workflow, r.Error, want)
+	}
+}
