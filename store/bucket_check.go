@@ -5,6 +5,7 @@ import (
 	"fmt"
 
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/store/internal/checksum"
 )
 
 // A bucketRule validates the individual entries of a bucket.
@@ -74,7 +75,7 @@ func (r *bucketRule) check(k, v []byte) error {
 		return fmt.Errorf("the key has %d bytes, not %d", len(k), r.keySize)
 	}
 	if r.checksummed {
-		body, err := verifyChecksum(k, v)
+		body, err := checksum.Verify(k, v)
 		if err != nil {
 			return err
 		}

@@ -9,6 +9,8 @@ import (
 	"sync/atomic"
 
 	"github.com/tidwall/btree"
+
+	"github.com/tradepost-crm/tradepost/store/internal/radix"
 )
 
 // A buffer holds committed writes that are in the write-ahead log but not yet in bbolt. It is immutable once
@@ -90,22 +92,22 @@ func applyOps(t *itemTree, ops []byte) {
 // inOrder yields the writes of a committed bucket in key order. It is cheaper than items if nothing has read the
 // bucket yet.
 func (b *bucketBuffer) inOrder(yield func(item) bool) {
-	if b.tree != nil || b.sorted.Load() != nil || len(b.unsorted) > minOpSize*maxSortedKeys {
+	if b.tree != nil || b.sorted.Load() != nil || len(b.unsorted) > minOpSize*radix.MaxKeys {
 		b.items().Scan(yield)
 		return
 	}
-	ops := make([]span, 0, len(b.unsorted)/typicalRowOpSize) // where each operation begins, and where its key is
+	ops := make([]radix.Span, 0, len(b.unsorted)/typicalRowOpSize) // where each operation begins, and where its key is
 	for rest := b.unsorted; len(rest) > 0; {
 		start := len(b.unsorted) - len(rest)
 		key, afterKey, _ := cutSized(rest[1:])
 		keyEnd := len(b.unsorted) - len(afterKey)
-		ops = append(ops, span{uint32(start), uint32(keyEnd - len(key)), uint32(keyEnd)})
+		ops = append(ops, radix.Span{Start: uint32(start), KeyStart: uint32(keyEnd - len(key)), KeyEnd: uint32(keyEnd)})
 		_, rest, _ = cutSized(afterKey)
 	}
-	order := sortKeys(b.unsorted, ops)
+	order := radix.Sort(b.unsorted, ops)
 	for i, entry := range order {
-		kind, key, value, _, _ := cutOp(b.unsorted[ops[positionOf(entry)].start:])
-		if kind == opUndo || i+1 < len(order) && bytes.Equal(key, ops[positionOf(order[i+1])].key(b.unsorted)) {
+		kind, key, value, _, _ := cutOp(b.unsorted[ops[radix.Position(entry)].Start:])
+		if kind == opUndo || i+1 < len(order) && bytes.Equal(key, ops[radix.Position(order[i+1])].Key(b.unsorted)) {
 			continue
 		}
 		if kind == opDelete {

@@ -16,6 +16,8 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/store/internal/boltfile"
+	"github.com/tradepost-crm/tradepost/store/internal/checksum"
 )
 
 // upgradeRows rebuilds the rows of all records if a binary that derives other rows has written them.
@@ -67,7 +69,7 @@ func (db *DB) rebuild(o rebuildOptions) error {
 		}
 		return db.swapFile(path)
 	})
-	if errors.Is(err, errRunCorrupt) || errors.Is(err, errKeyOrder) {
+	if errors.Is(err, errRunCorrupt) || errors.Is(err, boltfile.ErrKeyOrder) {
 		return db.corruptError("sorted rows", err)
 	}
 	return db.wrapError("build rows", err)
@@ -79,11 +81,11 @@ func (db *DB) writeRebuilt(path string, o rebuildOptions) error {
 	if err != nil {
 		return err
 	}
-	b := &build{rebuildOptions: o, w: newBulkWriter(file, db.opts), runs: &runSet{path: db.path + ".runs", memoryLeft: o.runBytes},
-		workers: min(runtime.GOMAXPROCS(0), maxBuildWorkers), written: map[string]bucketRef{}, counts: map[crm.EntityID]uint64{}}
+	b := &build{rebuildOptions: o, w: boltfile.NewWriter(file, boltfile.WriterOptions{MaxSize: db.opts.MaxSize, NoSync: db.opts.NoSync}), runs: &runSet{path: db.path + ".runs", memoryLeft: o.runBytes},
+		workers: min(runtime.GOMAXPROCS(0), maxBuildWorkers), written: map[string]boltfile.BucketRef{}, counts: map[crm.EntityID]uint64{}}
 	defer b.runs.close()
 	err = db.View(b.run)
-	b.w.abort()
+	b.w.Abort()
 	if err := errors.Join(err, file.Close()); err != nil {
 		return err
 	}
@@ -95,11 +97,11 @@ func (db *DB) writeRebuilt(path string, o rebuildOptions) error {
 type build struct {
 	rebuildOptions
 	tx      *Tx
-	w       *bulkWriter
+	w       *boltfile.Writer
 	runs    *runSet
 	workers int
-	written map[string]bucketRef    // the top-level buckets
-	counts  map[crm.EntityID]uint64 // of the loaded records
+	written map[string]boltfile.BucketRef // the top-level buckets
+	counts  map[crm.EntityID]uint64       // of the loaded records
 }
 
 func (b *build) run(tx *Tx) error {
@@ -123,15 +125,15 @@ func (b *build) run(tx *Tx) error {
 		return err
 	}
 	b.copyOtherBuckets()
-	return b.w.finish(b.written)
+	return b.w.Finish(b.written)
 }
 
 // copyRecords writes the live bucket, and passes all records and tombstones to c.
 func (b *build) copyRecords(c *chunker) error {
-	entities := map[string]bucketRef{}
+	entities := map[string]boltfile.BucketRef{}
 	live := b.tx.topBucket(bucketLive)
 	err := live.ForEachBucket(func(name []byte) error {
-		entities[string(name)] = b.w.copyBucket(live.Bucket(name).bolt)
+		entities[string(name)] = b.w.CopyBucket(live.Bucket(name).bolt)
 		return live.Bucket(name).ForEach(func(id, v []byte) error { return b.passStored(c, slices.Concat(name, id), v) })
 	})
 	if err == nil {
@@ -143,7 +145,7 @@ func (b *build) copyRecords(c *chunker) error {
 	if err != nil {
 		return err
 	}
-	b.written[bucketLive.top()] = b.w.writeParent(entities)
+	b.written[bucketLive.top()] = b.w.WriteParent(entities)
 	return c.flush()
 }
 
@@ -152,7 +154,7 @@ func (b *build) passStored(c *chunker, key, v []byte) error {
 	if len(key) != recordKeySize {
 		return b.tx.f.corruptError("records", errWrongLength)
 	}
-	body, err := verifyChecksum(key, v)
+	body, err := checksum.Verify(key, v)
 	if err != nil {
 		return b.tx.f.corruptRecordError(recordKeyAt(key), err)
 	}
@@ -160,19 +162,19 @@ func (b *build) passStored(c *chunker, key, v []byte) error {
 }
 
 // loadRecords writes a bucket for each entity with staged records, adds it to entities, and passes the records to c.
-func (b *build) loadRecords(c *chunker, entities map[string]bucketRef) error {
-	trees := map[crm.EntityID]*treeWriter{}
-	value := make([]byte, checksumSize)
+func (b *build) loadRecords(c *chunker, entities map[string]boltfile.BucketRef) error {
+	trees := map[crm.EntityID]*boltfile.Tree{}
+	value := make([]byte, checksum.Size)
 	for it, err := range b.tx.recordsToLoad() {
-		if err := cmp.Or(err, b.w.failure()); err != nil {
+		if err := cmp.Or(err, b.w.Err()); err != nil {
 			return err
 		}
 		k := recordKeyAt(it.key)
 		if trees[k.Entity] == nil {
-			trees[k.Entity] = &treeWriter{w: b.w}
+			trees[k.Entity] = b.w.NewTree()
 		}
-		value = fillChecksum(it.key, append(value[:checksumSize], it.value...))
-		trees[k.Entity].put(k.ID[:], value)
+		value = checksum.Fill(it.key, append(value[:checksum.Size], it.value...))
+		trees[k.Entity].Put(k.ID[:], value)
 		b.counts[k.Entity]++
 		if err := c.add(encodedRecord{k, it.value, true}); err != nil {
 			return err
@@ -183,9 +185,9 @@ func (b *build) loadRecords(c *chunker, entities map[string]bucketRef) error {
 		if slices.Contains(occupied, e) {
 			return b.tx.f.corruptError(bucketLoad.name, fmt.Errorf("entity %d already has records", e))
 		}
-		entities[string(entityKey(e))] = trees[e].finish()
+		entities[string(entityKey(e))] = trees[e].Finish()
 	}
-	b.written[bucketLoad.top()] = b.w.writeParent(nil)
+	b.written[bucketLoad.top()] = b.w.WriteParent(nil)
 	return nil
 }
 
@@ -286,7 +288,7 @@ func (b *build) writeRows() error {
 	var (
 		g       errgroup.Group
 		mu      sync.Mutex // protects indexes and b.written
-		indexes = map[string]bucketRef{}
+		indexes = map[string]boltfile.BucketRef{}
 	)
 	if g.SetLimit(b.workers); !b.runs.spilled() {
 		g.SetLimit(1) // the same input then gives the same pages, so that simulated disk faults are reproducible
@@ -305,26 +307,26 @@ func (b *build) writeRows() error {
 		})
 	}
 	err := g.Wait()
-	b.written[bucketIndex.top()] = b.w.writeParent(indexes)
+	b.written[bucketIndex.top()] = b.w.WriteParent(indexes)
 	for _, s := range derivedSpaces {
 		if _, ok := b.written[s.bucket().top()]; !ok {
-			b.written[s.bucket().top()] = b.w.writeParent(nil)
+			b.written[s.bucket().top()] = b.w.WriteParent(nil)
 		}
 	}
 	return err
 }
 
 // writeRowBucket writes one bucket from its sorted groups.
-func writeRowBucket(w *bulkWriter, name rowBucket, groups iter.Seq2[rowGroup, error]) (bucketRef, error) {
-	blocks := blockWriter{tree: treeWriter{w: w}}
-	put := blocks.tree.put
+func writeRowBucket(w *boltfile.Writer, name rowBucket, groups iter.Seq2[rowGroup, error]) (boltfile.BucketRef, error) {
+	blocks := blockWriter{tree: w.NewTree()}
+	put := blocks.tree.Put
 	if isPacked(name.path().top) {
 		put = blocks.put
 	}
 	var key []byte
 	for g, err := range groups {
-		if err := cmp.Or(err, w.failure()); err != nil {
-			return bucketRef{}, err
+		if err := cmp.Or(err, w.Err()); err != nil {
+			return boltfile.BucketRef{}, err
 		}
 		key = append(key[:0], g.key...)
 		for rest := g.members; len(rest) > 0; {
@@ -334,7 +336,7 @@ func writeRowBucket(w *bulkWriter, name rowBucket, groups iter.Seq2[rowGroup, er
 			rest = rest[end:]
 		}
 	}
-	return blocks.flush().finish(), nil
+	return blocks.flush().Finish(), nil
 }
 
 // writeTotals writes the state, and the counts and digests with the loaded records added. They are not recomputed
@@ -364,7 +366,7 @@ func (b *build) writeTotals(sorters []rowSorter) error {
 	}
 	b.copyWith(bucketCount, counts)
 	b.copyWith(bucketDigest, digests)
-	b.copyWith(bucketState, map[string][]byte{"layout": addChecksum([]byte("layout"), binary.BigEndian.AppendUint64(nil, rowLayout(b.tx.schema)))})
+	b.copyWith(bucketState, map[string][]byte{"layout": checksum.Add([]byte("layout"), binary.BigEndian.AppendUint64(nil, rowLayout(b.tx.schema)))})
 	return nil
 }
 
@@ -376,18 +378,18 @@ func (b *build) copyWith(name bucket, entries map[string][]byte) {
 			entries[string(k)] = v
 		}
 	}
-	t := treeWriter{w: b.w}
+	t := b.w.NewTree()
 	for _, k := range slices.Sorted(maps.Keys(entries)) {
-		t.put([]byte(k), entries[k])
+		t.Put([]byte(k), entries[k])
 	}
-	b.written[name.top()] = t.finish()
+	b.written[name.top()] = t.Finish()
 }
 
 // copyOtherBuckets copies the buckets that have not been written.
 func (b *build) copyOtherBuckets() {
 	for _, name := range bucketsByFileKind[baseFile] {
 		if _, ok := b.written[name.top()]; !ok {
-			b.written[name.top()] = b.w.copyBucket(b.tx.topBucket(name).bolt)
+			b.written[name.top()] = b.w.CopyBucket(b.tx.topBucket(name).bolt)
 		}
 	}
 }

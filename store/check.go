@@ -5,9 +5,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"os"
 
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/store/internal/boltfile"
 )
 
 // A Finding is a problem found by Check or Scrub.
@@ -83,15 +83,10 @@ func (c *checker) fillTerritories() error {
 	if len(unlocated) == 0 {
 		return nil
 	}
-	file, w, err := c.t.openPageWalk()
-	if err != nil {
-		return err
-	}
-	defer file.Close()
-	w.from = [][]byte{bucketFeed.topLevelName()}
-	w.onCorrupt = func([][]byte, pageKeyRange, error) error { return nil } // already reported as a separate finding
-	w.visit = func(path [][]byte, key, _ []byte) error {
-		if string(path[0]) != string(w.from[0]) {
+	w := boltfile.Visitor{From: [][]byte{bucketFeed.topLevelName()}}
+	w.OnCorrupt = func([][]byte, boltfile.KeyRange, error) error { return nil } // already reported as a separate finding
+	w.Visit = func(path [][]byte, key, _ []byte) error {
+		if string(path[0]) != string(w.From[0]) {
 			return errStopCheck
 		}
 		if len(key) == feedKeySize {
@@ -102,35 +97,10 @@ func (c *checker) fillTerritories() error {
 		}
 		return c.ctx.Err()
 	}
-	if err := w.run(); !errors.Is(err, errStopCheck) {
+	if err := c.t.walk(w); !errors.Is(err, errStopCheck) {
 		return err
 	}
 	return nil
-}
-
-// checkPages checks the page structure of the file as of the start of the transaction.
-func (t *transaction) checkPages() error {
-	f, w, err := t.openPageWalk()
-	if err != nil {
-		return err
-	}
-	defer f.Close()
-	if err := w.run(); err != nil {
-		return t.f.corruptError("page", err)
-	}
-	return nil
-}
-
-// openPageWalk returns a page walk over the file as of the start of the transaction. The caller must close
-// the returned file.
-func (t *transaction) openPageWalk() (*os.File, *pageWalk, error) {
-	f, err := os.Open(t.f.path)
-	if err != nil {
-		return nil, nil, t.f.wrapError("check", err)
-	}
-	size := t.f.pageSize
-	m := boltMeta{pageSize: uint32(size), root: uint64(t.bolt.Cursor().Bucket().Root()), pages: uint64(t.bolt.Size()) / uint64(size)}
-	return f, newPageWalk(f, m), nil
 }
 
 // forEachEntry calls fn for every key of a top-level bucket. If size is not 0, a key of any other length
@@ -227,3 +197,6 @@ func (t *rowTable) has(e crm.EntityID, r row) bool {
 	k, v := b.Cursor().Seek(r.key)
 	return bytes.Equal(k, r.key) && bytes.Equal(v, r.value)
 }
+
+// CheckBoltFile verifies that bbolt can safely traverse the file at path, which must not be written meanwhile.
+func CheckBoltFile(path string) error { return boltfile.Check(path) }

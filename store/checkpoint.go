@@ -10,6 +10,9 @@ import (
 	"slices"
 
 	bolt "go.etcd.io/bbolt"
+
+	"github.com/tradepost-crm/tradepost/store/internal/boltfile"
+	"github.com/tradepost-crm/tradepost/store/internal/checksum"
 )
 
 // A logPosition says which log records follow the contents of the bbolt file.
@@ -27,9 +30,9 @@ func (f *file) readLogPosition() (pos logPosition, err error) {
 			if v == nil {
 				return nil
 			}
-			body, err := verifyChecksum(logPositionKey, v)
+			body, err := checksum.Verify(logPositionKey, v)
 			if err != nil || len(body) != 16 {
-				return f.corruptError("log position", errChecksum)
+				return f.corruptError("log position", checksum.ErrMismatch)
 			}
 			pos = logPosition{binary.BigEndian.Uint64(body), int(binary.BigEndian.Uint64(body[8:]))}
 			return nil
@@ -239,7 +242,7 @@ func (w *checkpointWriter) write(b buffer, pos logPosition) error {
 		batch = batch[:0]
 	}
 	position := binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint64(nil, pos.salt), uint64(pos.commit))
-	if err := w.tx.Bucket(bucketFormat.topLevelName()).Put(logPositionKey, addChecksum(logPositionKey, position)); err != nil {
+	if err := w.tx.Bucket(bucketFormat.topLevelName()).Put(logPositionKey, checksum.Add(logPositionKey, position)); err != nil {
 		return err
 	}
 	return w.commit()
@@ -260,7 +263,7 @@ func (w *checkpointWriter) writeBatch(path bucketPath, writes []item) (err error
 			return err
 		}
 	}
-	dst.FillPercent = sequentialFillPercent // most keys end with a revision, a sequence number or an ID, which all increase
+	dst.FillPercent = boltfile.SequentialFillPercent // most keys end with a revision, a sequence number or an ID, which all increase
 	if err := writeSorted(dst, isPacked(path.top), slices.Values(writes)); err != nil {
 		return err
 	}

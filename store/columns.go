@@ -8,6 +8,7 @@ import (
 
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/report"
+	"github.com/tradepost-crm/tradepost/store/internal/checksum"
 )
 
 // DefaultColumnBytes is the default memory limit of Columns.
@@ -392,7 +393,7 @@ func (r *Reader) forEachRawRecord(ctx context.Context, e crm.EntityID, raw *crm.
 
 // readRaw loads the current record of m into raw. m must come from mergeRecords.
 func (r *Reader) readRaw(m *merge, raw *crm.Raw) error {
-	body, err := verifyChecksum(r.base.recordKey(m.key), m.value)
+	body, err := checksum.Verify(r.base.recordKey(m.key), m.value)
 	if err == nil {
 		err = raw.Reset(m.key.Entity, m.key.ID, body)
 	}

@@ -16,6 +16,7 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/catalog"
 	"github.com/tradepost-crm/tradepost/crm/report"
+	"github.com/tradepost-crm/tradepost/store/internal/checksum"
 )
 
 // columnReports covers two entities, links, system fields and filters.
@@ -380,12 +381,12 @@ func TestColumns_Damage(t *testing.T) {
 	intact := deal(105, a, 2, "Deal 5", 5)
 	for name, value := range map[string]func([]byte) []byte{
 		"checksum": func(v []byte) []byte { v[len(v)-1]++; return v },
-		"short":    func([]byte) []byte { return addChecksum(key, []byte{1, 0, 16}) },
-		"value":    func(v []byte) []byte { v[len(v)-6] = 0xff; return fillChecksum(key, v) },
+		"short":    func([]byte) []byte { return checksum.Add(key, []byte{1, 0, 16}) },
+		"value":    func(v []byte) []byte { v[len(v)-6] = 0xff; return checksum.Fill(key, v) },
 		"dead": func([]byte) []byte {
 			d := intact.Clone()
 			d.Deleted = true
-			return addChecksum(key, crm.AppendRecord(nil, d))
+			return checksum.Add(key, crm.AppendRecord(nil, d))
 		},
 		"nothing": func([]byte) []byte { return nil },
 	} {
@@ -400,7 +401,7 @@ func TestColumns_Damage(t *testing.T) {
 			}
 			return nil
 		})
-		overwriteRecord(func([]byte) []byte { return addChecksum(key, crm.AppendRecord(nil, intact)) })
+		overwriteRecord(func([]byte) []byte { return checksum.Add(key, crm.AppendRecord(nil, intact)) })
 		readBase(t, db, func(rd *Reader) error { return compareReport(c, rd, 0) })
 		c = NewColumns(0)
 	}

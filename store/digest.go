@@ -10,6 +10,7 @@ import (
 	"sync"
 
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/store/internal/boltfile"
 )
 
 // A Digest is a hash of all live records of a territory. Two files with equal digests hold the same
@@ -185,7 +186,7 @@ func (tx *Tx) subtractSum(k RecordKey, t crm.TerritoryID, body []byte) {
 // writeSums writes the buffered digest changes.
 func (tx *Tx) writeSums() error {
 	for t, s := range tx.sums {
-		tx.topBucket(bucketDigest).FillPercent = sequentialFillPercent // the rows have a fixed size and are replaced in place
+		tx.topBucket(bucketDigest).FillPercent = boltfile.SequentialFillPercent // the rows have a fixed size and are replaced in place
 		if err := tx.addStoredSums(t, s); err != nil {
 			return err
 		}

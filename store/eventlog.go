@@ -9,6 +9,8 @@ import (
 
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/access"
+	"github.com/tradepost-crm/tradepost/store/internal/boltfile"
+	"github.com/tradepost-crm/tradepost/store/internal/checksum"
 )
 
 // DefaultMaxEvents is the default number of events that a master keeps.
@@ -27,10 +29,10 @@ var ErrEventsTrimmed = errors.New("the events are no longer in the log")
 // beyond Options.MaxEvents.
 func (tx *Tx) AppendEvent(ev *Event) error {
 	b, key := tx.topBucket(bucketEvents), ev.key()
-	b.FillPercent = sequentialFillPercent
+	b.FillPercent = boltfile.SequentialFillPercent
 	tx.eventsAdded++
-	v := make([]byte, checksumSize, checksumSize+eventHeaderSize+len(ev.Actor)+2*len(ev.Fields))
-	return tx.f.wrapError("write event", b.Put(key, fillChecksum(key, appendEvent(v, ev))))
+	v := make([]byte, checksum.Size, checksum.Size+eventHeaderSize+len(ev.Actor)+2*len(ev.Fields))
+	return tx.f.wrapError("write event", b.Put(key, checksum.Fill(key, appendEvent(v, ev))))
 }
 
 // trimEvents counts the new events and drops the oldest ones beyond the limit.
@@ -115,7 +117,7 @@ func (l EventLog) Read(after EventPosition, entities []*crm.Entity, limit int) (
 			break
 		}
 		var ev Event
-		body, err := verifyChecksum(key, v)
+		body, err := checksum.Verify(key, v)
 		if err == nil {
 			ev, err = decodeEvent(key, body)
 		}

@@ -15,6 +15,7 @@ import (
 	berrors "go.etcd.io/bbolt/errors"
 
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/store/internal/boltfile"
 )
 
 // Options configures a file. The zero value is suitable for production.
@@ -224,7 +225,7 @@ func (f *file) verify(path string) error {
 	}
 	defer db.Close()
 	return f.recoverCorruption(func() error {
-		if err := CheckBoltFile(path); err != nil {
+		if err := boltfile.Check(path); err != nil {
 			return f.corruptError("file", err)
 		}
 		return db.View(f.checkFormat)

@@ -36,17 +36,16 @@ func createSmallBase(t testing.TB) string {
 }
 
 // usedBytes returns the offset of the end of the last page in use.
-func usedBytes(t *testing.T, path string) int64 {
+func usedBytes(t *testing.T, path string) (size int64) {
 	t.Helper()
-	b, err := os.ReadFile(path)
+	db, err := bolt.Open(path, 0o600, &bolt.Options{ReadOnly: true})
 	if err != nil {
 		t.Fatal(err)
 	}
-	m, err := readMeta(bytes.NewReader(b))
-	if err != nil {
+	if err := errors.Join(db.View(func(tx *bolt.Tx) error { size = tx.Size(); return nil }), db.Close()); err != nil {
 		t.Fatal(err)
 	}
-	return int64(m.pages) * int64(m.pageSize)
+	return size
 }
 
 func boltEdit(t *testing.T, path string, fn func(*bolt.Tx) error) {

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/store/internal/checksum"
 )
 
 // FuzzValues fuzzes the decoders of stored values. They must not panic, and accepted input must re-encode
@@ -30,7 +31,7 @@ func FuzzValues(f *testing.F) {
 			t.Errorf("bucket %x encodes to %x", b, s.Append(nil))
 		}
 		key := []byte("key")
-		if body, err := verifyChecksum(key, b); err == nil && !bytes.Equal(addChecksum(key, body), b) {
+		if body, err := checksum.Verify(key, b); err == nil && !bytes.Equal(checksum.Add(key, body), b) {
 			t.Errorf("checksummed value %x does not round-trip", b)
 		}
 	})

@@ -8,6 +8,8 @@ import (
 	"slices"
 
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/store/internal/boltfile"
+	"github.com/tradepost-crm/tradepost/store/internal/checksum"
 )
 
 // DefaultMaxHistoryBytes is the default size limit of the field history in a base file, enough for about a
@@ -49,8 +51,8 @@ func (tx *Tx) recordHistory(k RecordKey, old, r *crm.Record) error {
 
 func putHistory(tx *Tx, key []byte, replaced *crm.Record) error {
 	b := tx.history()
-	b.FillPercent = sequentialFillPercent
-	v := fillChecksum(key, crm.AppendRecord(make([]byte, checksumSize, 128), replaced))
+	b.FillPercent = boltfile.SequentialFillPercent
+	v := checksum.Fill(key, crm.AppendRecord(make([]byte, checksum.Size, 128), replaced))
 	tx.historyGrowth += len(key) + len(v)
 	return tx.f.wrapError("write history", b.Put(key, v))
 }
@@ -180,7 +182,7 @@ func (tx *Tx) dropHistory(pick func(key, v []byte) (drop, more bool)) error {
 }
 
 func (tx *Tx) decodeHistory(key, v []byte) (*crm.Record, error) {
-	body, err := verifyChecksum(key, v)
+	body, err := checksum.Verify(key, v)
 	if err != nil {
 		return nil, err
 	}

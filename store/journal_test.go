@@ -15,6 +15,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/store/internal/checksum"
 )
 
 func entry(seq crm.Seq) Entry {
@@ -348,7 +349,7 @@ func TestBaseCheckFinds(t *testing.T) {
 		"live and dead": func(tx *Tx) error {
 			dead := a.Clone()
 			dead.Deleted = true
-			return tx.put(bucketDead, k.bytes(), fillChecksum(k.bytes(), crm.AppendRecord(make([]byte, checksumSize), dead)))
+			return tx.put(bucketDead, k.bytes(), checksum.Fill(k.bytes(), crm.AppendRecord(make([]byte, checksum.Size), dead)))
 		},
 		"feed":           func(tx *Tx) error { return tx.delete(bucketFeed, feedKey(16, 2, k)) },
 		"feed twice":     func(tx *Tx) error { return tx.put(bucketFeed, feedKey(16, 1, k), nil) },

@@ -6,12 +6,12 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
-	"hash/crc32"
 	"slices"
 
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/money"
 	"github.com/tradepost-crm/tradepost/crm/query"
+	"github.com/tradepost-crm/tradepost/store/internal/checksum"
 )
 
 // A Page is one page of a list.
@@ -97,7 +97,7 @@ func orderOf(q query.List, e *crm.Entity) order {
 		}
 		o.keys = append(o.keys, k)
 	}
-	o.checksum = crc32.Checksum(spec, castagnoli)
+	o.checksum = checksum.Of(nil, spec)
 	return o
 }
 

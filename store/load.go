@@ -9,6 +9,7 @@ import (
 	"iter"
 
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/store/internal/checksum"
 )
 
 // A Loader stages records for [DB.Load], which is several times faster than putting them one by one. Until then
@@ -51,7 +52,7 @@ func (l *Loader) Accepts(k RecordKey, encoded []byte) bool {
 // Add stages a record that Accepts has accepted. Keys must be ascending. Put no record of its entity before the load.
 func (l *Loader) Add(k RecordKey, encoded []byte) error {
 	if l.block == nil {
-		l.block = make([]byte, checksumSize, loadBlockBytes+maxCachedRecordBytes)
+		l.block = make([]byte, checksum.Size, loadBlockBytes+maxCachedRecordBytes)
 	}
 	if l.block = appendRow(l.block, l.tx.recordKey(k), encoded); len(l.block) < loadBlockBytes {
 		return nil
@@ -66,7 +67,7 @@ func (l *Loader) Flush() error {
 	}
 	key, block := loadKey(l.part, l.blocks), l.block
 	l.block, l.blocks = nil, l.blocks+1
-	return l.tx.put(bucketLoad, key, fillChecksum(key, block))
+	return l.tx.put(bucketLoad, key, checksum.Fill(key, block))
 }
 
 const loadKeySize = 4 + 4
@@ -152,7 +153,7 @@ func (p *partReader) next() (err error) {
 			p.head = item{}
 			return nil
 		}
-		if p.rest, err = verifyChecksum(p.blocks[0].key, p.blocks[0].value); err != nil {
+		if p.rest, err = checksum.Verify(p.blocks[0].key, p.blocks[0].value); err != nil {
 			return fmt.Errorf("block %x: %w", p.blocks[0].key, err)
 		}
 		p.blocks = p.blocks[1:]

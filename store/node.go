@@ -8,6 +8,7 @@ import (
 	"iter"
 
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/store/internal/checksum"
 )
 
 // A NodeState is what a master stores about a node in order to deduplicate and validate its mutations and
@@ -142,7 +143,7 @@ func (tx *Tx) outcomes(rng keyRange) iter.Seq2[crm.Outcome, error] {
 	return func(yield func(crm.Outcome, error) bool) {
 		c := newRowCursor(rowSource{bucket: tx.topBucket(bucketOutcome)}, rng, false)
 		for ; c.key != nil; c.next() {
-			v, err := verifyChecksum(c.key, c.value)
+			v, err := checksum.Verify(c.key, c.value)
 			if err != nil {
 				yield(crm.Outcome{}, tx.f.corruptError("outcome", err))
 				return
@@ -183,7 +184,7 @@ func (tx *Tx) Staged() iter.Seq2[StagedItem, error] {
 	return func(yield func(StagedItem, error) bool) {
 		c := tx.topBucket(bucketStage).Cursor()
 		for k, v := c.First(); k != nil; k, v = c.Next() {
-			item, err := verifyChecksum(k, v)
+			item, err := checksum.Verify(k, v)
 			if err != nil {
 				err = tx.f.corruptError(fmt.Sprintf("stage %x", k), fmt.Errorf("%w: %w", ErrStagingCorrupt, err))
 			}

@@ -6,6 +6,7 @@ import (
 	"iter"
 
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/store/internal/checksum"
 )
 
 // An Entry is one of this node's mutations in the journal.
@@ -66,7 +67,7 @@ func decodeEntry(seq crm.Seq, b []byte) (Entry, error) {
 }
 
 func (tx *JournalTx) decodeEntry(k, v []byte) (Entry, error) {
-	body, err := verifyChecksum(k, v)
+	body, err := checksum.Verify(k, v)
 	var e Entry
 	if err == nil && len(k) != 8 {
 		err = errWrongLength

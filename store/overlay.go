@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/store/internal/checksum"
 )
 
 // PutOverlay stores a record with its pending mutations applied. A deleted record in the overlay hides the
@@ -21,7 +22,7 @@ func (tx *JournalTx) PutOverlay(s *crm.Schema, r *crm.Record) error {
 		return err
 	}
 	key := k.bytes()
-	if err := tx.put(bucketOverlay, key, fillChecksum(key, crm.AppendRecord(make([]byte, checksumSize, 256), r))); err != nil {
+	if err := tx.put(bucketOverlay, key, checksum.Fill(key, crm.AppendRecord(make([]byte, checksum.Size, 256), r))); err != nil {
 		return err
 	}
 	return tx.updateOverlayRows(s, k, old, r)
@@ -142,7 +143,7 @@ func (tx *JournalTx) decodeOverlay(k RecordKey, v []byte) (*crm.Record, error) {
 // OverlayIntact reports whether every overlay record has a valid checksum.
 func (tx *JournalTx) OverlayIntact() bool {
 	return tx.topBucket(bucketOverlay).ForEach(func(k, v []byte) error {
-		_, err := verifyChecksum(k, v)
+		_, err := checksum.Verify(k, v)
 		return err
 	}) == nil
 }
@@ -192,7 +193,7 @@ func (tx *JournalTx) overlayKeysWithPrefix(prefix []byte) iter.Seq2[RecordKey, b
 	return func(yield func(RecordKey, bool) bool) {
 		c := newRowCursor(rowSource{bucket: tx.topBucket(bucketOverlay)}, prefixRange(prefix), false)
 		for ; len(c.key) == recordKeySize; c.next() {
-			deleted := len(c.value) > checksumSize && crm.IsEncodedTombstone(c.value[checksumSize:])
+			deleted := len(c.value) > checksum.Size && crm.IsEncodedTombstone(c.value[checksum.Size:])
 			if !yield(recordKeyAt(c.key), deleted) {
 				return
 			}

@@ -8,6 +8,8 @@ import (
 	"slices"
 
 	bolt "go.etcd.io/bbolt"
+
+	"github.com/tradepost-crm/tradepost/store/internal/boltfile"
 )
 
 // A packed bucket stores many rows in each bbolt value. A block is a sequence of key_size:uvarint key
@@ -211,7 +213,7 @@ func (m *blockMerger) closeBlock() error {
 
 // A blockWriter writes a new packed bucket. Keys must be added in ascending order, and are not retained.
 type blockWriter struct {
-	tree           treeWriter
+	tree           *boltfile.Tree
 	block, lastKey []byte
 }
 
@@ -223,10 +225,10 @@ func (w *blockWriter) put(key, value []byte) {
 }
 
 // flush writes the current block, if it has any rows, and returns the bucket's tree.
-func (w *blockWriter) flush() *treeWriter {
+func (w *blockWriter) flush() *boltfile.Tree {
 	if len(w.block) > 0 {
-		w.tree.put(w.lastKey, w.block)
+		w.tree.Put(w.lastKey, w.block)
 		w.block = w.block[:0]
 	}
-	return &w.tree
+	return w.tree
 }

@@ -1,13 +1,9 @@
 package store
 
 import (
-	"bytes"
 	"fmt"
 	"path/filepath"
-	"slices"
 	"testing"
-
-	"pgregory.net/rapid"
 )
 
 func TestPacked_AdjacentRowsShareAKey(t *testing.T) {
@@ -53,24 +49,4 @@ func TestCheckBlock(t *testing.T) {
 			t.Errorf("%s: no error", name)
 		}
 	}
-}
-
-func TestSortKeys_MatchesAStableSort(t *testing.T) {
-	key := rapid.SliceOfN(rapid.SampledFrom([]byte{0, 0, 0, 1, 0xff}), 0, 3*digitSize)
-	rapid.Check(t, func(t *rapid.T) {
-		var data []byte
-		var spans []span
-		var want, got []int
-		for i, k := range rapid.SliceOfN(key, rapid.SampledFrom([]int{0, 300}).Draw(t, "least"), 400).Draw(t, "keys") {
-			spans = append(spans, span{keyStart: uint32(len(data)), keyEnd: uint32(len(data) + len(k))})
-			data, want = append(data, k...), append(want, i)
-		}
-		slices.SortStableFunc(want, func(a, b int) int { return bytes.Compare(spans[a].key(data), spans[b].key(data)) })
-		for _, entry := range sortKeys(data, spans) {
-			got = append(got, positionOf(entry))
-		}
-		if !slices.Equal(got, want) {
-			t.Fatalf("order %v, want %v", got, want)
-		}
-	})
 }

@@ -3,11 +3,13 @@ package store
 import (
 	"errors"
 	"fmt"
+	"os"
 	"runtime"
 	"runtime/debug"
 	"strings"
 
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/store/internal/boltfile"
 )
 
 // recoverCorruption runs fn and converts a panic inside bbolt or a fault on a mapped page into an error. Only a
@@ -72,4 +74,25 @@ func panicInBolt() bool {
 			return false
 		}
 	}
+}
+
+// checkPages checks the page structure of the file as of the start of the transaction. The error has code corrupt,
+// unless the file cannot be opened.
+func (t *transaction) checkPages() error {
+	err := t.walk(boltfile.Visitor{})
+	if _, openFailed := errors.AsType[*crm.Error](err); err == nil || openFailed {
+		return err
+	}
+	return t.f.corruptError("page", err)
+}
+
+// walk runs [boltfile.Walk] on the bbolt file as of the start of the transaction. It is safe on corrupt pages. It
+// omits the commits that are only in the write-ahead log, and visits packed buckets block by block.
+func (t *transaction) walk(v boltfile.Visitor) error {
+	r, err := os.Open(t.f.path)
+	if err != nil {
+		return t.f.wrapError("check", err)
+	}
+	defer r.Close()
+	return boltfile.Walk(r, t.bolt, t.f.pageSize, v)
 }

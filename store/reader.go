@@ -9,6 +9,7 @@ import (
 
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/access"
+	"github.com/tradepost-crm/tradepost/store/internal/checksum"
 )
 
 // A Reader presents the committed records of the base with the overlay of pending edits on top. It is
@@ -521,7 +522,7 @@ func (r *Reader) unscopedBodyAt(m *merge) ([]byte, error) {
 	if v == nil {
 		return nil, f.corruptError(m.key.String(), errDanglingRow)
 	}
-	body, err := verifyChecksum(r.base.recordKey(m.key), v)
+	body, err := checksum.Verify(r.base.recordKey(m.key), v)
 	if err == nil && crm.IsEncodedTombstone(body) {
 		if m.inOverlay && m.holdsRecords {
 			return nil, nil

@@ -6,6 +6,8 @@ import (
 	"iter"
 
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/store/internal/boltfile"
+	"github.com/tradepost-crm/tradepost/store/internal/checksum"
 )
 
 // Record returns the live record or its tombstone, or nil if there is neither.
@@ -35,7 +37,7 @@ func (tx *Tx) EncodedRecord(e crm.EntityID, id crm.RecordID) ([]byte, error) {
 	if v == nil {
 		return nil, nil
 	}
-	body, err := verifyChecksum(tx.recordKey(k), v)
+	body, err := checksum.Verify(tx.recordKey(k), v)
 	if err != nil {
 		return nil, tx.f.corruptRecordError(k, err)
 	}
@@ -74,7 +76,7 @@ func (tx *Tx) decode(k RecordKey, v []byte, dead bool) (storedRecord, error) {
 
 // decodeInto is like decode, but reuses the memory of r.
 func (tx *Tx) decodeInto(r *crm.Record, k RecordKey, v []byte, dead bool) (storedRecord, error) {
-	body, err := verifyChecksum(tx.recordKey(k), v)
+	body, err := checksum.Verify(tx.recordKey(k), v)
 	if err == nil {
 		err = r.Decode(k.Entity, k.ID, body)
 	}
@@ -88,7 +90,7 @@ func (tx *Tx) decodeInto(r *crm.Record, k RecordKey, v []byte, dead bool) (store
 }
 
 func (t *transaction) decodeRecord(k RecordKey, v []byte) (*crm.Record, []byte, error) {
-	body, err := verifyChecksum(t.recordKey(k), v)
+	body, err := checksum.Verify(t.recordKey(k), v)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -121,12 +123,9 @@ type liveTable struct {
 
 func (tx *Tx) cacheLiveBucket(e crm.EntityID, b *table) {
 	// IDs increase over time, so inserts append and pages can be kept full.
-	b.FillPercent = sequentialFillPercent
+	b.FillPercent = boltfile.SequentialFillPercent
 	tx.live = append(tx.live, liveTable{e, b})
 }
-
-// sequentialFillPercent is bbolt's FillPercent for buckets whose keys are inserted in order.
-const sequentialFillPercent = 0.9
 
 func (tx *Tx) makeLiveBucket(e crm.EntityID) (*table, error) {
 	if b := tx.liveBucket(e); b != nil {
@@ -215,8 +214,8 @@ func (tx *Tx) MarkMovedOut(k RecordKey, from crm.TerritoryID, rev crm.Rev) error
 // record, for which removeFromFeedAndTotals must already have been called.
 func (tx *Tx) write(k RecordKey, r, old *crm.Record) error {
 	key := k.bytes()
-	tx.scratch = crm.AppendRecord(append(tx.scratch[:0], make([]byte, checksumSize)...), r)
-	v := tx.rows.keys.clone(fillChecksum(key, tx.scratch))
+	tx.scratch = crm.AppendRecord(append(tx.scratch[:0], make([]byte, checksum.Size)...), r)
+	v := tx.rows.keys.clone(checksum.Fill(key, tx.scratch))
 	if old != nil && old.Deleted != r.Deleted {
 		if err := tx.remove(k, old.Deleted); err != nil {
 			return err
@@ -241,7 +240,7 @@ func (tx *Tx) write(k RecordKey, r, old *crm.Record) error {
 	if err := tx.addCount(k.Entity, 1); err != nil {
 		return err
 	}
-	tx.addSum(k, r.Territory, v[checksumSize:])
+	tx.addSum(k, r.Territory, v[checksum.Size:])
 	return nil
 }
 

@@ -7,6 +7,7 @@ import (
 	"iter"
 
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/store/internal/checksum"
 )
 
 // BucketOf returns the digest bucket of a record. Each territory has [DigestBuckets] of them.
@@ -132,7 +133,7 @@ func (tx *Tx) RecomputeDigests(t crm.TerritoryID) error {
 		if err != nil {
 			return err
 		}
-		body, err := verifyChecksum(tx.recordKey(k), tx.liveValue(k))
+		body, err := checksum.Verify(tx.recordKey(k), tx.liveValue(k))
 		if err != nil {
 			return tx.f.corruptRecordError(k, err)
 		}
@@ -204,7 +205,7 @@ func (tx *Tx) removeUnreadableValue(k RecordKey, t crm.TerritoryID) error {
 		if err != nil {
 			return err
 		}
-		if body, err := verifyChecksum(tx.recordKey(other), tx.liveValue(other)); err == nil { // unreadable records are left out of the sum
+		if body, err := checksum.Verify(tx.recordKey(other), tx.liveValue(other)); err == nil { // unreadable records are left out of the sum
 			sum.add(recordHash(other, body))
 		}
 	}

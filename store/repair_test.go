@@ -12,6 +12,7 @@ import (
 
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/query"
+	"github.com/tradepost-crm/tradepost/store/internal/checksum"
 )
 
 func runCheck(t *testing.T, db *DB) (out []Finding) {
@@ -265,7 +266,7 @@ func TestRepairByBuckets(t *testing.T) {
 					other.Cells[1].Value = crm.TextValue("Something else")
 					other.Cells[0].Value = r.Cells[0].Value
 				}
-				return tx.liveBucket(r.Entity).Put(r.ID[:], fillChecksum(key, crm.AppendRecord(make([]byte, checksumSize), other)))
+				return tx.liveBucket(r.Entity).Put(r.ID[:], checksum.Fill(key, crm.AppendRecord(make([]byte, checksum.Size), other)))
 			})
 		},
 	}

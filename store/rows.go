@@ -11,6 +11,7 @@ import (
 	berrors "go.etcd.io/bbolt/errors"
 
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/store/internal/boltfile"
 )
 
 // A space is a kind of derived row, such as index entries or search words. Each space has its own
@@ -337,7 +338,7 @@ func (t *rowTable) write(name rowBucket, l *rowList) (err error) {
 		l.table = created
 	}
 	if name.space == spaceFeed || len(l.buffered) >= bulkRows {
-		l.table.FillPercent = sequentialFillPercent
+		l.table.FillPercent = boltfile.SequentialFillPercent
 	}
 	slices.SortFunc(l.buffered, compareChanges)
 	err = l.table.writeSorted(l.lastChanges)

@@ -7,7 +7,6 @@ import (
 	"container/heap"
 	"encoding/binary"
 	"errors"
-	"hash/crc32"
 	"hash/maphash"
 	"io"
 	"iter"
@@ -17,6 +16,8 @@ import (
 	"sync"
 
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/store/internal/checksum"
+	"github.com/tradepost-crm/tradepost/store/internal/radix"
 )
 
 // A rowGroup holds rows of one bucket whose keys differ only in the record ID at their end. Records are read in ID
@@ -42,10 +43,10 @@ var errRunCorrupt = errors.New("a temporary file changed after it was written")
 // Most rows share their group with a recent row, such as those of a common word or a status, so only the groups are
 // sorted. A key that has dropped out of recent starts another group, and finish joins the two.
 type runBuilder struct {
-	keys    []byte   // the bucket prefix and key of each group
-	groups  []span   // in keys
-	sizes   []uint32 // bytes of each group's members
-	members []byte   // group:4 and member, for each row
+	keys    []byte       // the bucket prefix and key of each group
+	groups  []radix.Span // in keys
+	sizes   []uint32     // bytes of each group's members
+	members []byte       // group:4 and member, for each row
 	recent  [1 << 14]uint32
 	run     run // the result of finish
 }
@@ -73,11 +74,12 @@ func (b *runBuilder) add(e crm.EntityID, r row) {
 	b.keys = append(append(b.keys, byte(name.space), byte(name.entity>>8), byte(name.entity), byte(name.index>>8), byte(name.index)), r.key[:idStart]...)
 	key := b.keys[start:]
 	group := &b.recent[maphash.Bytes(groupSeed, key)%uint64(len(b.recent))]
-	if int(*group) < len(b.groups) && bytes.Equal(b.groups[*group].key(b.keys), key) {
+	if int(*group) < len(b.groups) && bytes.Equal(b.groups[*group].Key(b.keys), key) {
 		b.keys = b.keys[:start]
 	} else {
 		*group = uint32(len(b.groups))
-		b.groups, b.sizes = append(b.groups, span{uint32(start), uint32(start), uint32(len(b.keys))}), append(b.sizes, 0)
+		span := radix.Span{Start: uint32(start), KeyStart: uint32(start), KeyEnd: uint32(len(b.keys))}
+		b.groups, b.sizes = append(b.groups, span), append(b.sizes, 0)
 	}
 	b.sizes[*group] += uint32(idSize + 1 + len(r.value))
 	b.members = append(binary.LittleEndian.AppendUint32(b.members, *group), r.key[idStart:]...)
@@ -95,7 +97,7 @@ func (b *runBuilder) finish() run {
 	}
 	for len(data) > 0 {
 		end := groupHeaderSize + binary.BigEndian.Uint32(data) + binary.BigEndian.Uint32(data[4:])
-		binary.BigEndian.PutUint32(data[8:], crc32.Checksum(data[groupHeaderSize:end], castagnoli))
+		binary.BigEndian.PutUint32(data[8:], checksum.Of(nil, data[groupHeaderSize:end]))
 		data = data[end:]
 	}
 	b.keys, b.groups, b.sizes, b.members = b.keys[:0], b.groups[:0], b.sizes[:0], b.members[:0]
@@ -109,9 +111,9 @@ func (b *runBuilder) layOut() (offsets []uint32) {
 	data, sections := slices.Grow(b.run.data[:0], len(b.keys)+len(b.members)+len(b.groups)*groupHeaderSize), b.run.sections[:0]
 	var last []byte
 	var header int
-	for _, entry := range sortKeys(b.keys, b.groups) {
-		group := positionOf(entry)
-		if key := b.groups[group].key(b.keys); !bytes.Equal(key, last) {
+	for _, entry := range radix.Sort(b.keys, b.groups) {
+		group := radix.Position(entry)
+		if key := b.groups[group].Key(b.keys); !bytes.Equal(key, last) {
 			name := rowBucket{space: space(key[0]), entity: crm.EntityID(binary.BigEndian.Uint16(key[1:])), index: binary.BigEndian.Uint16(key[3:])}
 			if len(sections) == 0 || sections[len(sections)-1].bucket != name {
 				sections = append(sections, runSection{name, len(data)})
@@ -276,7 +278,7 @@ func (r *runReader) readMembers(buf []byte) ([]byte, error) {
 	size := int(binary.BigEndian.Uint32(r.header[4:]))
 	buf = slices.Grow(buf[:0], size)[:size]
 	_, err := io.ReadFull(r.in, buf)
-	if err == nil && crc32.Update(crc32.Checksum(r.key, castagnoli), castagnoli, buf) != binary.BigEndian.Uint32(r.header[8:]) {
+	if err == nil && checksum.Of(r.key, buf) != binary.BigEndian.Uint32(r.header[8:]) {
 		err = errRunCorrupt
 	}
 	return buf, err

@@ -10,6 +10,8 @@ import (
 	"slices"
 
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/store/internal/boltfile"
+	"github.com/tradepost-crm/tradepost/store/internal/checksum"
 )
 
 // Scrub verifies part of the file, to find corruption before the data is needed. Each call is one step of
@@ -122,17 +124,12 @@ var errBudgetExhausted = errors.New("pause")
 
 // checkEntries checks pages and entries, starting at the position.
 func (s *scrubStep) checkEntries(at scrubPosition) (scrubPosition, error) {
-	f, w, err := s.t.openPageWalk()
-	if err != nil {
-		return at, err
-	}
-	defer f.Close()
 	var top string
 	var rule *bucketRule // the validation rule for the top-level bucket named top
 	var key []byte
 	next := at
-	w.from = at.path
-	w.visit = func(path [][]byte, k, v []byte) error {
+	w := boltfile.Visitor{From: at.path}
+	w.Visit = func(path [][]byte, k, v []byte) error {
 		if s.budget == 0 {
 			next.path = clonePath(path, k)
 			return errBudgetExhausted
@@ -159,11 +156,11 @@ func (s *scrubStep) checkEntries(at scrubPosition) (scrubPosition, error) {
 		}
 		return s.checkEntry(rule, append(key, k...), v)
 	}
-	w.onCorrupt = func(path [][]byte, keys pageKeyRange, err error) error {
+	w.OnCorrupt = func(path [][]byte, keys boltfile.KeyRange, err error) error {
 		next.phase = scrubEntriesCorrupt
 		return s.reportCorruptSubtree(path, keys, err)
 	}
-	switch err := w.run(); {
+	switch err := s.t.walk(w); {
 	case errors.Is(err, errBudgetExhausted):
 		return next, nil
 	case err != nil:
@@ -194,8 +191,8 @@ func (s *scrubStep) checkEntry(r *bucketRule, k, v []byte) error {
 }
 
 // reportCorruptSubtree reports a part of the tree that cannot be walked.
-func (s *scrubStep) reportCorruptSubtree(path [][]byte, keys pageKeyRange, err error) error {
-	item := fmt.Sprintf("from key %x", keys.lo)
+func (s *scrubStep) reportCorruptSubtree(path [][]byte, keys boltfile.KeyRange, err error) error {
+	item := fmt.Sprintf("from key %x", keys.Lo)
 	for i := len(path) - 1; i > 0; i-- {
 		item = fmt.Sprintf("%x %s", path[i], item)
 	}
@@ -287,13 +284,13 @@ func (s *scrubStep) checkSums(tx *Tx, t crm.TerritoryID, from, to int) error {
 		}
 		s.budget--
 		v := tx.liveValue(k)
-		if len(v) < checksumSize {
+		if len(v) < checksum.Size {
 			if err := s.reportRecordf(t, bucketFeed, k, "the feed row has no live record"); err != nil {
 				return err
 			}
 			continue
 		}
-		sums[b].add(recordHash(k, v[checksumSize:]))
+		sums[b].add(recordHash(k, v[checksum.Size:]))
 	}
 	s.budget -= 1 + walked/16
 	for b := from; b < to; b++ {

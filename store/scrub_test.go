@@ -1,6 +1,7 @@
 package store
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -14,6 +15,7 @@ import (
 	bolt "go.etcd.io/bbolt"
 
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/store/internal/checksum"
 )
 
 // scrubRound runs a full round of Scrub with the given budget and returns the findings and the number of
@@ -252,7 +254,7 @@ func TestScrubComparesDigests(t *testing.T) {
 		"two rows":  func(tx *Tx) error { return tx.put(bucketFeed, feedKey(16, 1, k), nil) },
 		"other record": func(tx *Tx) error {
 			other := account(1, 16, 2, "Mayer")
-			return tx.liveBucket(k.Entity).Put(k.ID[:], fillChecksum(k.bytes(), crm.AppendRecord(make([]byte, checksumSize), other)))
+			return tx.liveBucket(k.Entity).Put(k.ID[:], checksum.Fill(k.bytes(), crm.AppendRecord(make([]byte, checksum.Size), other)))
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -390,34 +392,13 @@ func leafOf(t *testing.T, db *DB, k RecordKey) (at int64) {
 	}
 	view(t, db, func(tx *Tx) error {
 		v := tx.liveValue(k)
-		for at = page; at+page <= int64(len(b)); at += page {
-			leaf := nativeEndian.Uint16(b[at+8:]) == flagLeaf && nativeEndian.Uint64(b[at:]) == uint64(at/page)
-			if leaf && slices.Contains(substrings(b[at:at+page], len(v)), string(v)) && reachable(tx, uint64(at/page)) {
-				return nil
-			}
+		if n := bytes.Count(b, v); n != 1 {
+			t.Fatalf("the file has %d copies of %s, want 1", n, k)
 		}
-		t.Fatalf("%s is on no page", k)
+		at = int64(bytes.Index(b, v)) / page * page
 		return nil
 	})
 	return at
-}
-
-// substrings returns all substrings of the given size.
-func substrings(b []byte, size int) (out []string) {
-	for i := 0; i+size <= len(b); i++ {
-		out = append(out, string(b[i:i+size]))
-	}
-	return out
-}
-
-// reachable reports whether the page is part of the snapshot.
-func reachable(tx *Tx, id uint64) bool {
-	f, w, err := tx.openPageWalk()
-	if err != nil {
-		return false
-	}
-	defer f.Close()
-	return w.run() == nil && w.seen[id/64]&(1<<(id%64)) != 0
 }
 
 func TestScrubEndsWithItsContext(t *testing.T) {

@@ -9,6 +9,8 @@ import (
 
 	bolt "go.etcd.io/bbolt"
 	berrors "go.etcd.io/bbolt/errors"
+
+	"github.com/tradepost-crm/tradepost/store/internal/checksum"
 )
 
 // A transaction holds the state and methods that Tx and JournalTx share.
@@ -266,7 +268,7 @@ func (t *transaction) getChecksummed(b bucket, k []byte) ([]byte, error) {
 	if v == nil {
 		return nil, nil
 	}
-	body, err := verifyChecksum(k, v)
+	body, err := checksum.Verify(k, v)
 	if err != nil {
 		return nil, t.f.corruptError(fmt.Sprintf("%s %x", b.name, k), err)
 	}
@@ -274,7 +276,7 @@ func (t *transaction) getChecksummed(b bucket, k []byte) ([]byte, error) {
 }
 
 func (t *transaction) putChecksummed(b bucket, k, body []byte) error {
-	return t.put(b, k, addChecksum(k, body))
+	return t.put(b, k, checksum.Add(k, body))
 }
 
 // number returns a checksummed uint64 from the bucket, or 0 if there is none.

@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/store/internal/checksum"
 )
 
 // An Unreadable is a journal entry with a bad checksum, decoded as far as possible. Only Seq is
@@ -22,11 +23,11 @@ func (tx *JournalTx) UnreadableEntries() ([]Unreadable, error) {
 			if len(k) != 8 {
 				return nil, tx.f.corruptError(location.bucket().name, errWrongLength)
 			}
-			if _, err := verifyChecksum(k, v); err == nil {
+			if _, err := checksum.Verify(k, v); err == nil {
 				continue
 			}
 			seq := crm.Seq(binary.BigEndian.Uint64(k))
-			e, err := decodeEntry(seq, v[min(checksumSize, len(v)):])
+			e, err := decodeEntry(seq, v[min(checksum.Size, len(v)):])
 			if err != nil {
 				e = Entry{Seq: seq}
 			}

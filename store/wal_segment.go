@@ -4,10 +4,11 @@ import (
 	"bytes"
 	"encoding/binary"
 	"errors"
-	"hash/crc32"
 	"os"
 
 	berrors "go.etcd.io/bbolt/errors"
+
+	"github.com/tradepost-crm/tradepost/store/internal/checksum"
 )
 
 // A log record is salt:8 crc:4 commit:8 size:8 operations. The CRC covers everything after it. The salt is
@@ -15,16 +16,16 @@ import (
 // for a current record.
 const (
 	saltSize         = 8
-	recordHeaderSize = saltSize + checksumSize + 8 + 8
+	recordHeaderSize = saltSize + checksum.Size + 8 + 8
 )
 
 // sealRecord fills in the header of a record.
 func sealRecord(record []byte, salt uint64, commit int) {
-	body := record[saltSize+checksumSize:]
+	body := record[saltSize+checksum.Size:]
 	binary.BigEndian.PutUint64(record, salt)
 	binary.BigEndian.PutUint64(body, uint64(commit))
 	binary.BigEndian.PutUint64(body[8:], uint64(len(record)-recordHeaderSize))
-	binary.BigEndian.PutUint32(record[saltSize:], crc32.Checksum(body, castagnoli))
+	binary.BigEndian.PutUint32(record[saltSize:], checksum.Of(nil, body))
 }
 
 // findRecords adds the operations of every intact record in a segment to found, by commit number. It searches
@@ -36,9 +37,9 @@ func findRecords(segment []byte, salt uint64, found map[int][]byte) {
 		if len(rest) < recordHeaderSize-saltSize {
 			return
 		}
-		body := rest[checksumSize:]
+		body := rest[checksum.Size:]
 		ops, size := body[16:], binary.BigEndian.Uint64(body[8:])
-		if size > uint64(len(ops)) || crc32.Checksum(body[:16+size], castagnoli) != binary.BigEndian.Uint32(rest) {
+		if size > uint64(len(ops)) || checksum.Of(nil, body[:16+size]) != binary.BigEndian.Uint32(rest) {
 			segment = rest
 			continue
 		}

@@ -1,4 +1,4 @@
-package store
+package boltfile
 
 import (
 	"bytes"
@@ -15,12 +15,12 @@ import (
 	berrors "go.etcd.io/bbolt/errors"
 )
 
-// A bulkWriter writes a new bbolt file from sorted keys. It builds each B+ tree from the leaves up and
+// A Writer writes a new bbolt file from sorted keys. It builds each B+ tree from the leaves up and
 // writes every page once. bbolt has no such interface, and its Put searches the tree and
-// allocates for every key. The page format is the one that [CheckBoltFile] reads.
+// allocates for every key. The page format is the one that [Check] reads.
 //
-// Several goroutines may write trees at once. After an error it writes nothing more, and finish returns the error.
-type bulkWriter struct {
+// Several goroutines may write trees at once. After an error it writes nothing more, and Finish returns the error.
+type Writer struct {
 	file     *os.File // empty at first
 	pageSize int
 	maxSize  int // bytes; 0: no limit
@@ -42,7 +42,7 @@ const (
 	bulkSyncBytes = 32 << 20
 )
 
-// A bulkWriter begins the file with two meta pages and an empty freelist, without which bbolt would read the
+// A Writer begins the file with two meta pages and an empty freelist, without which bbolt would read the
 // whole file to find its free pages.
 const (
 	freelistPage = 2
@@ -50,11 +50,21 @@ const (
 	flagFreelist = 0x10
 )
 
-var errKeyOrder = errors.New("keys are out of order")
+// SequentialFillPercent is bbolt's FillPercent for buckets whose keys are inserted in order. A Writer fills pages to it.
+const SequentialFillPercent = 0.9
 
-// newBulkWriter returns a writer on which the caller must call finish or abort.
-func newBulkWriter(file *os.File, o Options) *bulkWriter {
-	w := &bulkWriter{file: file, pageSize: os.Getpagesize(), maxSize: o.MaxSize, buffer: new([]byte), syncNeeded: make(chan struct{}, 1)}
+// ErrKeyOrder is wrapped by the error of a Writer whose keys were not ascending.
+var ErrKeyOrder = errors.New("keys are out of order")
+
+// WriterOptions configures a [Writer].
+type WriterOptions struct {
+	MaxSize int  // bytes the file may grow to; 0: no limit
+	NoSync  bool // do not sync in the background
+}
+
+// NewWriter returns a writer for an empty file. The caller must call Finish or Abort.
+func NewWriter(file *os.File, o WriterOptions) *Writer {
+	w := &Writer{file: file, pageSize: os.Getpagesize(), maxSize: o.MaxSize, buffer: new([]byte), syncNeeded: make(chan struct{}, 1)}
 	w.buffers.New = func() any { return new([]byte) }
 	w.stopSyncer = sync.OnceFunc(func() { close(w.syncNeeded) })
 	if !o.NoSync {
@@ -71,14 +81,14 @@ func newBulkWriter(file *os.File, o Options) *bulkWriter {
 }
 
 // fail keeps err, unless it is nil or there was an earlier one.
-func (w *bulkWriter) fail(err error) {
+func (w *Writer) fail(err error) {
 	if err != nil {
 		w.err.CompareAndSwap(nil, &err)
 	}
 }
 
-// failure returns the first error.
-func (w *bulkWriter) failure() error {
+// Err returns the first error.
+func (w *Writer) Err() error {
 	if err := w.err.Load(); err != nil {
 		return *err
 	}
@@ -86,7 +96,7 @@ func (w *bulkWriter) failure() error {
 }
 
 // writePage adds a page, with as many overflow pages as it needs, and returns its number.
-func (w *bulkWriter) writePage(flags uint16, count int, elements, data []byte) uint64 {
+func (w *Writer) writePage(flags uint16, count int, elements, data []byte) uint64 {
 	size := pageHeaderSize + len(elements) + len(data)
 	overflow := (size - 1) / w.pageSize
 	w.mu.Lock()
@@ -107,13 +117,13 @@ func (w *bulkWriter) writePage(flags uint16, count int, elements, data []byte) u
 }
 
 // flush writes and recycles a buffer of the pages before page end.
-func (w *bulkWriter) flush(buffer *[]byte, end uint64) {
+func (w *Writer) flush(buffer *[]byte, end uint64) {
 	to := int64(end) * int64(w.pageSize)
 	from := to - int64(len(*buffer))
 	if w.maxSize > 0 && to > int64(w.maxSize) {
 		w.fail(berrors.ErrMaxSizeReached)
 	}
-	if w.failure() == nil {
+	if w.Err() == nil {
 		_, err := w.file.WriteAt(*buffer, from)
 		w.fail(err)
 	}
@@ -127,15 +137,15 @@ func (w *bulkWriter) flush(buffer *[]byte, end uint64) {
 	w.buffers.Put(buffer)
 }
 
-// A bucketRef locates a bucket that has been written.
-type bucketRef struct{ root, sequence uint64 }
+// A BucketRef locates a bucket that has been written.
+type BucketRef struct{ root, sequence uint64 }
 
-// finish writes the top-level buckets' names and the meta pages. It does not sync or close the file.
-func (w *bulkWriter) finish(buckets map[string]bucketRef) error {
-	root := w.writeParent(buckets)
+// Finish writes the top-level buckets' names and the meta pages. It does not sync or close the file.
+func (w *Writer) Finish(buckets map[string]BucketRef) error {
+	root := w.WriteParent(buckets)
 	w.flush(w.buffer, w.pages)
-	w.abort()
-	for txid := uint64(0); txid < 2 && w.failure() == nil; txid++ {
+	w.Abort()
+	for txid := uint64(0); txid < 2 && w.Err() == nil; txid++ {
 		var meta []byte
 		for _, n := range []uint32{boltMagic, boltVersion, uint32(w.pageSize), 0} {
 			meta = nativeEndian.AppendUint32(meta, n)
@@ -148,44 +158,47 @@ func (w *bulkWriter) finish(buckets map[string]bucketRef) error {
 		_, err := w.file.WriteAt(nativeEndian.AppendUint64(meta, h.Sum64()), int64(txid)*int64(w.pageSize)+pageHeaderSize)
 		w.fail(err)
 	}
-	return w.failure()
+	return w.Err()
 }
 
-// abort ends the background syncs. The file is invalid unless finish has succeeded.
-func (w *bulkWriter) abort() {
+// Abort ends the background syncs. The file is invalid unless Finish has succeeded.
+func (w *Writer) Abort() {
 	w.stopSyncer()
 	w.syncer.Wait()
 }
 
-// writeParent writes a bucket that holds only the given buckets.
-func (w *bulkWriter) writeParent(buckets map[string]bucketRef) bucketRef {
-	t := treeWriter{w: w}
+// WriteParent writes a bucket that holds only the given buckets.
+func (w *Writer) WriteParent(buckets map[string]BucketRef) BucketRef {
+	t := w.NewTree()
 	for _, name := range slices.Sorted(maps.Keys(buckets)) {
 		t.putBucket([]byte(name), buckets[name])
 	}
-	return t.finish()
+	return t.Finish()
 }
 
-// copyBucket writes a copy of b and its nested buckets.
-func (w *bulkWriter) copyBucket(b *bolt.Bucket) bucketRef {
-	t, c := treeWriter{w: w}, b.Cursor()
-	for k, v := c.First(); k != nil && w.failure() == nil; k, v = c.Next() {
+// CopyBucket writes a copy of b and its nested buckets.
+func (w *Writer) CopyBucket(b *bolt.Bucket) BucketRef {
+	t, c := w.NewTree(), b.Cursor()
+	for k, v := c.First(); k != nil && w.Err() == nil; k, v = c.Next() {
 		if v == nil {
-			t.putBucket(k, w.copyBucket(b.Bucket(k)))
+			t.putBucket(k, w.CopyBucket(b.Bucket(k)))
 		} else {
-			t.put(k, v)
+			t.Put(k, v)
 		}
 	}
-	return bucketRef{t.finish().root, b.Sequence()}
+	return BucketRef{t.Finish().root, b.Sequence()}
 }
 
-// A treeWriter writes one bucket. Keys must be added in ascending order, and are not retained. It belongs to
+// A Tree writes one bucket. Keys must be added in ascending order, and are not retained. It belongs to
 // one goroutine.
-type treeWriter struct {
-	w        *bulkWriter
+type Tree struct {
+	w        *Writer
 	levels   []*openPage // the last page of each level, from the leaves up
 	elements []byte      // scratch space for write
 }
+
+// NewTree begins a bucket.
+func (w *Writer) NewTree() *Tree { return &Tree{w: w} }
 
 // An openPage holds the elements of a page that is not written yet.
 type openPage struct {
@@ -202,24 +215,25 @@ type pageElement struct {
 
 func (p *openPage) key(i int) []byte { return p.data[p.elements[i].start:][:p.elements[i].keySize] }
 
-func (t *treeWriter) put(key, value []byte) { t.add(0, pageElement{}, key, value) }
+// Put adds an entry. [Writer.Err] reports a failure.
+func (t *Tree) Put(key, value []byte) { t.add(0, pageElement{}, key, value) }
 
-func (t *treeWriter) putBucket(name []byte, b bucketRef) {
+func (t *Tree) putBucket(name []byte, b BucketRef) {
 	t.add(0, pageElement{flags: flagBucketElement}, name, nativeEndian.AppendUint64(nativeEndian.AppendUint64(nil, b.root), b.sequence))
 }
 
 // add adds an element to a level. bbolt requires two elements in every branch page, so a page is written
 // only when two are left for the next one: the one that made it too full, and e.
-func (t *treeWriter) add(level int, e pageElement, key, value []byte) {
+func (t *Tree) add(level int, e pageElement, key, value []byte) {
 	if level == len(t.levels) {
 		t.levels = append(t.levels, new(openPage))
 	}
 	p := t.levels[level]
 	n := len(p.elements)
 	if n > 0 && bytes.Compare(p.key(n-1), key) >= 0 {
-		t.w.fail(fmt.Errorf("%w at level %d", errKeyOrder, level))
+		t.w.fail(fmt.Errorf("%w at level %d", ErrKeyOrder, level))
 	}
-	if n > 2 && float64(pageHeaderSize+n*elementSize+len(p.data)) > sequentialFillPercent*float64(t.w.pageSize) {
+	if n > 2 && float64(pageHeaderSize+n*elementSize+len(p.data)) > SequentialFillPercent*float64(t.w.pageSize) {
 		last := p.elements[n-1]
 		t.writeChild(level, &openPage{p.elements[:n-1], p.data[:last.start]})
 		p.data, last.start = append(p.data[:0], p.data[last.start:]...), 0
@@ -230,11 +244,11 @@ func (t *treeWriter) add(level int, e pageElement, key, value []byte) {
 }
 
 // writeChild writes a page that is not the root and adds it to its parent.
-func (t *treeWriter) writeChild(level int, p *openPage) {
+func (t *Tree) writeChild(level int, p *openPage) {
 	t.add(level+1, pageElement{child: t.write(level, p)}, p.key(0), nil)
 }
 
-func (t *treeWriter) write(level int, p *openPage) uint64 {
+func (t *Tree) write(level int, p *openPage) uint64 {
 	b, flags := t.elements[:0], uint16(flagLeaf)
 	for i, e := range p.elements {
 		offset := uint32((len(p.elements)-i)*elementSize) + e.start
@@ -249,14 +263,14 @@ func (t *treeWriter) write(level int, p *openPage) uint64 {
 	return t.w.writePage(flags, len(p.elements), b, p.data)
 }
 
-// finish writes the remaining pages.
-func (t *treeWriter) finish() bucketRef {
+// Finish writes the remaining pages.
+func (t *Tree) Finish() BucketRef {
 	if len(t.levels) == 0 {
-		return bucketRef{root: t.write(0, new(openPage))}
+		return BucketRef{root: t.write(0, new(openPage))}
 	}
 	level := 0
 	for ; level+1 < len(t.levels); level++ {
 		t.writeChild(level, t.levels[level])
 	}
-	return bucketRef{root: t.write(level, t.levels[level])}
+	return BucketRef{root: t.write(level, t.levels[level])}
 }

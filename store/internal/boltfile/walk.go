@@ -1,21 +1,21 @@
-package store
+package boltfile
 
 import (
 	"bytes"
-	"encoding/binary"
 	"errors"
 	"fmt"
-	"hash/fnv"
 	"io"
 	"os"
 	"slices"
+
+	bolt "go.etcd.io/bbolt"
 )
 
-// CheckBoltFile verifies that bbolt can safely traverse the file at path. One meta page must be valid. Every
+// Check verifies that bbolt can safely traverse the file at path. One meta page must be valid. Every
 // page reachable from it must lie within the file, be reached only once, carry its own page number, and
-// hold its elements in bounds and in key order. CheckBoltFile treats the file as untrusted and reads all of
+// hold its elements in bounds and in key order. Check treats the file as untrusted and reads all of
 // it, at about 1 GB/s. The file must not be written during the check.
-func CheckBoltFile(path string) error {
+func Check(path string) error {
 	f, err := os.Open(path)
 	if err != nil {
 		return err
@@ -65,65 +65,27 @@ func (w *pageWalk) checkFreelist() error {
 	return nil
 }
 
-// A boltMeta holds the fields of bbolt's meta page that a pageWalk needs.
-type boltMeta struct {
-	pageSize uint32
-	root     uint64 // page of the root bucket
-	freelist uint64 // page of the freelist, or noFreelist
-	pages    uint64 // all page numbers in use are below this
-	txid     uint64
+// A Visitor directs a [Walk]. With the zero value, the walk only validates the pages.
+type Visitor struct {
+	// From is where to start: names of nested buckets, then a key. It is nil for the beginning.
+	From [][]byte
+	// Visit, if set, is called for each value in order, with the names of its enclosing buckets. The arguments are
+	// valid until it returns.
+	Visit func(path [][]byte, key, value []byte) error
+	// OnCorrupt is called for each corrupt subtree, which is then skipped. If it is nil, corruption ends the walk.
+	OnCorrupt func(path [][]byte, keys KeyRange, err error) error
 }
 
-// nativeEndian is the byte order of bbolt's pages, which is that of the machine that wrote them. A file in
-// another byte order fails the magic number check.
-var nativeEndian = binary.NativeEndian
-
-const (
-	boltMagic         = 0xED0CDAED
-	boltVersion       = 2
-	pageHeaderSize    = 16
-	metaSize          = 64
-	bucketHeaderSize  = 16
-	elementSize       = 16
-	flagBranch        = 0x01
-	flagLeaf          = 0x02
-	noFreelist        = 1<<64 - 1
-	flagBucketElement = 0x01
-)
-
-// readMeta returns the newest valid meta page. The second meta page starts at an offset of one page, but
-// the page size is known only from a valid meta page, so every possible size is tried.
-func readMeta(r io.ReaderAt) (boltMeta, error) {
-	var best boltMeta
-	found := false
-	for at := int64(0); at <= 64<<10; at = max(at*2, 1<<10) {
-		m, ok := metaAt(r, at)
-		if ok && (at == 0 || at == int64(m.pageSize)) && (!found || m.txid > best.txid) {
-			best, found = m, true
-		}
-	}
-	if !found {
-		return best, errors.New("neither meta page is valid")
-	}
-	return best, nil
-}
-
-func metaAt(r io.ReaderAt, at int64) (boltMeta, bool) {
-	var b [metaSize]byte
-	if _, err := r.ReadAt(b[:], at+pageHeaderSize); err != nil {
-		return boltMeta{}, false
-	}
-	h := fnv.New64a()
-	h.Write(b[:metaSize-8])
-	m := boltMeta{
-		pageSize: nativeEndian.Uint32(b[8:]),
-		root:     nativeEndian.Uint64(b[16:]),
-		freelist: nativeEndian.Uint64(b[32:]),
-		pages:    nativeEndian.Uint64(b[40:]),
-		txid:     nativeEndian.Uint64(b[48:]),
-	}
-	ok := nativeEndian.Uint32(b[:]) == boltMagic && nativeEndian.Uint32(b[4:]) == boltVersion && nativeEndian.Uint64(b[56:]) == h.Sum64()
-	return m, ok && m.pageSize >= 1<<10 && m.pageSize <= 64<<10
+// Walk validates the pages of the snapshot that tx began with, and visits its entries. It reads the file through r
+// instead of bbolt's mapping. It returns the first error of v, or the first corruption if v.OnCorrupt is nil.
+func Walk(r io.ReaderAt, tx *bolt.Tx, pageSize int, v Visitor) error {
+	w := newPageWalk(r, boltMeta{
+		pageSize: uint32(pageSize),
+		root:     uint64(tx.Cursor().Bucket().Root()),
+		pages:    uint64(tx.Size()) / uint64(pageSize),
+	})
+	w.Visitor = v
+	return w.run()
 }
 
 // A pageWalk traverses and validates the pages of one snapshot.
@@ -132,50 +94,44 @@ type pageWalk struct {
 	m    boltMeta
 	seen []uint64 // one bit per page
 
-	// from is where to start: names of nested buckets, then a key. It is nil for the beginning.
-	from [][]byte
-	// visit, if set, is called for each value in order, with the names of its enclosing buckets. The arguments are
-	// valid until it returns.
-	visit func(path [][]byte, key, value []byte) error
-	// onCorrupt is called for each corrupt subtree, which is then skipped. If it is nil, corruption ends the walk.
-	onCorrupt func(path [][]byte, keys pageKeyRange, err error) error
+	Visitor
 
 	path    [][]byte             // path of the current bucket
 	buffers [maxDepth + 1][]byte // one page buffer per depth
-	stopped bool                 // visit or onCorrupt returned an error
+	stopped bool                 // Visit or OnCorrupt returned an error
 }
 
 func newPageWalk(r io.ReaderAt, m boltMeta) *pageWalk {
 	return &pageWalk{r: r, m: m, seen: make([]uint64, m.pages/64+1)}
 }
 
-// run walks the tree, starting at w.from.
+// run walks the tree, starting at w.From.
 func (w *pageWalk) run() error {
-	return w.handleCorrupt(pageKeyRange{}, w.checkPage(w.m.root, pageKeyRange{}, 0))
+	return w.handleCorrupt(KeyRange{}, w.checkPage(w.m.root, KeyRange{}, 0))
 }
 
-// handleCorrupt passes a subtree's error to w.onCorrupt, if set, which may let the walk continue.
-func (w *pageWalk) handleCorrupt(keys pageKeyRange, err error) error {
-	if err == nil || w.stopped || w.onCorrupt == nil {
+// handleCorrupt passes a subtree's error to w.OnCorrupt, if set, which may let the walk continue.
+func (w *pageWalk) handleCorrupt(keys KeyRange, err error) error {
+	if err == nil || w.stopped || w.OnCorrupt == nil {
 		return err
 	}
-	err = w.onCorrupt(w.path, keys, err)
+	err = w.OnCorrupt(w.path, keys, err)
 	w.stopped = err != nil
 	return err
 }
 
-// A pageKeyRange is the range [lo, hi) of keys that a page may hold. A nil end is unbounded.
-type pageKeyRange struct{ lo, hi []byte }
+// A KeyRange is the range [Lo, Hi) of keys that a page may hold. A nil end is unbounded.
+type KeyRange struct{ Lo, Hi []byte }
 
-func (s pageKeyRange) contains(key []byte) bool {
-	return bytes.Compare(key, s.lo) >= 0 && (s.hi == nil || bytes.Compare(key, s.hi) < 0)
+func (s KeyRange) contains(key []byte) bool {
+	return bytes.Compare(key, s.Lo) >= 0 && (s.Hi == nil || bytes.Compare(key, s.Hi) < 0)
 }
 
 // maxDepth limits the height of the tree, including nested buckets. A valid file of any size stays far
 // below it.
 const maxDepth = 64
 
-func (w *pageWalk) checkPage(id uint64, keys pageKeyRange, depth int) error {
+func (w *pageWalk) checkPage(id uint64, keys KeyRange, depth int) error {
 	if depth > maxDepth {
 		return fmt.Errorf("page %d: nested deeper than %d", id, maxDepth)
 	}
@@ -222,7 +178,7 @@ func (w *pageWalk) read(id uint64, depth int) ([]byte, error) {
 }
 
 // checkElements checks the contents of a page or an inline bucket.
-func (w *pageWalk) checkElements(b []byte, keys pageKeyRange, depth int) error {
+func (w *pageWalk) checkElements(b []byte, keys KeyRange, depth int) error {
 	flags, count := nativeEndian.Uint16(b[8:]), int(nativeEndian.Uint16(b[10:]))
 	if flags != flagBranch && flags != flagLeaf || pageHeaderSize+count*elementSize > len(b) {
 		return fmt.Errorf("flags %#x with %d elements in %d bytes", flags, count, len(b))
@@ -237,18 +193,18 @@ func (w *pageWalk) checkElements(b []byte, keys pageKeyRange, depth int) error {
 		if err != nil {
 			return fmt.Errorf("element %d: %w", i, err)
 		}
-		if !keys.contains(key) || i > 0 && bytes.Equal(key, keys.lo) {
+		if !keys.contains(key) || i > 0 && bytes.Equal(key, keys.Lo) {
 			return fmt.Errorf("element %d: key out of order", i)
 		}
-		keys.lo = key
+		keys.Lo = key
 		switch {
 		case flags == flagBranch:
 			err = w.checkChild(b, i, keys, from, depth)
 		case bytes.Compare(key, from) < 0:
 		case nativeEndian.Uint32(e)&flagBucketElement != 0:
 			err = w.checkBucket(key, value, depth)
-		case w.visit != nil:
-			err = w.visit(w.path, key, value)
+		case w.Visit != nil:
+			err = w.Visit(w.path, key, value)
 			w.stopped = err != nil
 		}
 		if err != nil {
@@ -261,48 +217,34 @@ func (w *pageWalk) checkElements(b []byte, keys pageKeyRange, depth int) error {
 // startKey returns the first key to visit in the current bucket, or nil to visit all.
 func (w *pageWalk) startKey() []byte {
 	n := len(w.path)
-	if n >= len(w.from) || !slices.EqualFunc(w.path, w.from[:n], bytes.Equal) {
+	if n >= len(w.From) || !slices.EqualFunc(w.path, w.From[:n], bytes.Equal) {
 		return nil
 	}
-	return w.from[n]
+	return w.From[n]
 }
 
 // checkChild checks the page under element i of a branch page, unless all of its keys are before from. Its
 // keys must lie between those of elements i and i+1.
-func (w *pageWalk) checkChild(b []byte, i int, keys pageKeyRange, from []byte, depth int) error {
+func (w *pageWalk) checkChild(b []byte, i int, keys KeyRange, from []byte, depth int) error {
 	e := b[pageHeaderSize+i*elementSize:]
 	if next := pageHeaderSize + (i+1)*elementSize; i+1 < int(nativeEndian.Uint16(b[10:])) {
 		key, _, err := parseElement(b[next:], flagBranch)
 		if err != nil {
 			return fmt.Errorf("element %d: %w", i+1, err)
 		}
-		keys.hi = key
+		keys.Hi = key
 	}
-	if keys.hi != nil && bytes.Compare(keys.hi, from) <= 0 {
+	if keys.Hi != nil && bytes.Compare(keys.Hi, from) <= 0 {
 		return nil
 	}
 	return w.handleCorrupt(keys, w.checkPage(nativeEndian.Uint64(e[8:]), keys, depth+1))
-}
-
-// parseElement returns the key and value of the element at the start of e. A leaf element is flags:4
-// offset:4 key_size:4 value_size:4, and a branch element is offset:4 key_size:4 page:8. The offset of the
-// key is relative to the start of the element.
-func parseElement(e []byte, flags uint16) (key, value []byte, err error) {
-	pos, ksize, vsize := uint64(nativeEndian.Uint32(e)), uint64(nativeEndian.Uint32(e[4:])), uint64(0)
-	if flags == flagLeaf {
-		pos, ksize, vsize = uint64(nativeEndian.Uint32(e[4:])), uint64(nativeEndian.Uint32(e[8:])), uint64(nativeEndian.Uint32(e[12:]))
-	}
-	if pos+ksize+vsize > uint64(len(e)) || ksize > 0 && pos < elementSize {
-		return nil, nil, fmt.Errorf("%d+%d bytes at offset %d are out of bounds for %d bytes", ksize, vsize, pos, len(e))
-	}
-	return e[pos : pos+ksize], e[pos+ksize : pos+ksize+vsize], nil
 }
 
 // checkBucket checks a nested bucket. value holds its root page number, or 0 followed by an inline page.
 func (w *pageWalk) checkBucket(name, value []byte, depth int) error {
 	w.path = append(w.path, name)
 	defer func() { w.path = w.path[:len(w.path)-1] }()
-	return w.handleCorrupt(pageKeyRange{}, w.checkBucketRoot(value, depth))
+	return w.handleCorrupt(KeyRange{}, w.checkBucketRoot(value, depth))
 }
 
 func (w *pageWalk) checkBucketRoot(value []byte, depth int) error {
@@ -310,10 +252,10 @@ func (w *pageWalk) checkBucketRoot(value []byte, depth int) error {
 		return fmt.Errorf("bucket value is too short (%d bytes)", len(value))
 	}
 	if root := nativeEndian.Uint64(value); root != 0 {
-		return w.checkPage(root, pageKeyRange{}, depth+1)
+		return w.checkPage(root, KeyRange{}, depth+1)
 	}
 	if len(value) < bucketHeaderSize+pageHeaderSize {
 		return fmt.Errorf("bucket value is too short (%d bytes)", len(value))
 	}
-	return w.checkElements(value[bucketHeaderSize:], pageKeyRange{}, depth+1)
+	return w.checkElements(value[bucketHeaderSize:], KeyRange{}, depth+1)
 }

@@ -1,4 +1,4 @@
-package store
+package boltfile
 
 import (
 	"errors"
@@ -13,34 +13,34 @@ import (
 	bolt "go.etcd.io/bbolt"
 )
 
-// createBulkFile returns a bulkWriter for a new file.
-func createBulkFile(t *testing.T) *bulkWriter {
+// createBulkFile returns a Writer for a new file.
+func createBulkFile(t *testing.T) *Writer {
 	t.Helper()
 	file, err := os.Create(filepath.Join(t.TempDir(), "bulk.db"))
 	if err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { file.Close() })
-	return newBulkWriter(file, Options{})
+	return NewWriter(file, WriterOptions{})
 }
 
 // bbolt must accept trees of every shape, and be able to take them apart again. Long keys make small trees
 // deep, so the sizes cover every way in which the last page of each level can end.
-func TestBulkWriter_WritesValidTrees(t *testing.T) {
+func TestWriter_WritesValidTrees(t *testing.T) {
 	random := rand.New(rand.NewPCG(1, 1))
 	key := func(i int) []byte { return fmt.Appendf(nil, "%04d%s", i, strings.Repeat("k", os.Getpagesize()/4)) }
 	value := func(i int) string { return strings.Repeat("v", []int{0, 1, 50, 0, 3 * os.Getpagesize()}[i%5]) }
 	for size := range 70 {
 		w := createBulkFile(t)
-		outer, inner := treeWriter{w: w}, treeWriter{w: w}
+		outer, inner := w.NewTree(), w.NewTree()
 		for i := range size {
-			inner.put(key(i), []byte(value(i)))
+			inner.Put(key(i), []byte(value(i)))
 		}
-		outer.putBucket([]byte("inner"), bucketRef{inner.finish().root, 7})
-		if err := w.finish(map[string]bucketRef{"outer": outer.finish()}); err != nil {
+		outer.putBucket([]byte("inner"), BucketRef{inner.Finish().root, 7})
+		if err := w.Finish(map[string]BucketRef{"outer": outer.Finish()}); err != nil {
 			t.Fatal(err)
 		}
-		if err := CheckBoltFile(w.file.Name()); err != nil {
+		if err := Check(w.file.Name()); err != nil {
 			t.Fatalf("%d keys: %v", size, err)
 		}
 		db, err := bolt.Open(w.file.Name(), 0o600, &bolt.Options{NoSync: true, NoFreelistSync: true})
@@ -69,36 +69,36 @@ func TestBulkWriter_WritesValidTrees(t *testing.T) {
 	}
 }
 
-func TestBulkWriter_RejectsUnsortedKeys(t *testing.T) {
+func TestWriter_RejectsUnsortedKeys(t *testing.T) {
 	for _, second := range []string{"a", "b"} {
 		w := createBulkFile(t)
-		tree := treeWriter{w: w}
-		tree.put([]byte("b"), nil)
-		tree.put([]byte(second), nil)
-		if err := w.finish(map[string]bucketRef{"tree": tree.finish()}); !errors.Is(err, errKeyOrder) {
-			t.Errorf("%q after \"b\": %v, want errKeyOrder", second, err)
+		tree := w.NewTree()
+		tree.Put([]byte("b"), nil)
+		tree.Put([]byte(second), nil)
+		if err := w.Finish(map[string]BucketRef{"tree": tree.Finish()}); !errors.Is(err, ErrKeyOrder) {
+			t.Errorf("%q after \"b\": %v, want ErrKeyOrder", second, err)
 		}
 	}
 }
 
 // The trees are large enough to interleave their pages and to start a background sync.
-func TestBulkWriter_WritesTreesConcurrently(t *testing.T) {
+func TestWriter_WritesTreesConcurrently(t *testing.T) {
 	const valueSize = 1 << 10
 	const keys = bulkSyncBytes / valueSize / 2
 	w := createBulkFile(t)
-	var refs [2]bucketRef
+	var refs [2]BucketRef
 	var writers sync.WaitGroup
 	for n := range refs {
 		writers.Go(func() {
-			tree := treeWriter{w: w}
+			tree := w.NewTree()
 			for i := range keys {
-				tree.put(fmt.Appendf(nil, "%d %06d", n, i), make([]byte, valueSize))
+				tree.Put(fmt.Appendf(nil, "%d %06d", n, i), make([]byte, valueSize))
 			}
-			refs[n] = tree.finish()
+			refs[n] = tree.Finish()
 		})
 	}
 	writers.Wait()
-	if err := errors.Join(w.finish(map[string]bucketRef{"0": refs[0], "1": refs[1]}), CheckBoltFile(w.file.Name())); err != nil {
+	if err := errors.Join(w.Finish(map[string]BucketRef{"0": refs[0], "1": refs[1]}), Check(w.file.Name())); err != nil {
 		t.Fatal(err)
 	}
 	db, err := bolt.Open(w.file.Name(), 0o600, &bolt.Options{ReadOnly: true})
@@ -119,9 +119,9 @@ func TestBulkWriter_WritesTreesConcurrently(t *testing.T) {
 	}
 }
 
-func TestBulkWriter_ReportsFailedWrites(t *testing.T) {
+func TestWriter_ReportsFailedWrites(t *testing.T) {
 	w := createBulkFile(t)
-	if err := errors.Join(w.file.Close(), w.finish(nil)); !errors.Is(err, os.ErrClosed) {
+	if err := errors.Join(w.file.Close(), w.Finish(nil)); !errors.Is(err, os.ErrClosed) {
 		t.Errorf("writing to a closed file: %v, want os.ErrClosed", err)
 	}
 }

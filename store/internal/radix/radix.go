@@ -1,29 +1,34 @@
-package store
+// Package radix sorts keys that lie in one byte array, without moving them.
+package radix
 
 import (
 	"encoding/binary"
 	"slices"
 )
 
-// A span locates an element and its key in a byte array.
-type span struct{ start, keyStart, keyEnd uint32 }
+// A Span locates an element and its key in a byte array.
+type Span struct{ Start, KeyStart, KeyEnd uint32 }
 
-func (s span) key(data []byte) []byte { return data[s.keyStart:s.keyEnd] }
+// Key returns the key, which aliases data.
+func (s Span) Key(data []byte) []byte { return data[s.KeyStart:s.KeyEnd] }
 
 // A sort entry has a digit above the position of its span. The digit is digitSize bytes of the key, padded with
 // zeros, and then the number of bytes that were left, or digitSize+1 if there were more.
 const (
-	digitSize     = 4
-	positionBits  = 64 - 8*(digitSize+1)
-	maxSortedKeys = 1 << positionBits
+	digitSize    = 4
+	positionBits = 64 - 8*(digitSize+1)
 )
 
-func positionOf(entry uint64) int { return int(entry & (maxSortedKeys - 1)) }
+// MaxKeys is the number of keys that one call of [Sort] can sort.
+const MaxKeys = 1 << positionBits
 
-// sortKeys returns a sort entry for each of at most maxSortedKeys spans, in key order. It is a stable radix sort,
+// Position returns the index of the span that an entry from [Sort] refers to.
+func Position(entry uint64) int { return int(entry & (MaxKeys - 1)) }
+
+// Sort returns a sort entry for each of at most MaxKeys spans, in key order. It is a stable radix sort,
 // most significant digit first (Knuth, The Art of Computer Programming, section 5.2.5). Comparing whole keys is
 // several times slower, because they have long common prefixes.
-func sortKeys(data []byte, spans []span) []uint64 {
+func Sort(data []byte, spans []Span) []uint64 {
 	entries := make([]uint64, 2*len(spans))
 	for i := range spans {
 		entries[i] = uint64(i)
@@ -35,14 +40,14 @@ func sortKeys(data []byte, spans []span) []uint64 {
 
 type keySorter struct {
 	data  []byte
-	spans []span
+	spans []Span
 	spare []uint64
 }
 
 // sort sorts entries whose keys agree in their first depth bytes.
 func (s *keySorter) sort(entries []uint64, depth int) {
 	for i, e := range entries {
-		rest := s.spans[positionOf(e)].key(s.data)[depth:]
+		rest := s.spans[Position(e)].Key(s.data)[depth:]
 		var digit uint32
 		if len(rest) >= digitSize {
 			digit = binary.BigEndian.Uint32(rest)
@@ -51,7 +56,7 @@ func (s *keySorter) sort(entries []uint64, depth int) {
 			copy(padded[:], rest)
 			digit = binary.BigEndian.Uint32(padded[:])
 		}
-		entries[i] = (uint64(digit)<<8|uint64(min(len(rest), digitSize+1)))<<positionBits | uint64(positionOf(e))
+		entries[i] = (uint64(digit)<<8|uint64(min(len(rest), digitSize+1)))<<positionBits | uint64(Position(e))
 	}
 	sortByDigit(entries, s.spare[:len(entries)])
 	for len(entries) > 0 {
