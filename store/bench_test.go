@@ -146,7 +146,7 @@ func BenchmarkSearchMany(b *testing.B) {
 func BenchmarkScrub(b *testing.B) {
 	db := benchBase(b)
 	steps := 0
-	b.SetBytes(fileSize(db.Path()))
+	b.SetBytes(fileSize(b, db.Path()))
 	for b.Loop() {
 		findings, n := scrubRound(b, db.file, 2000)
 		if len(findings) > 0 {

@@ -6,6 +6,7 @@ import (
 
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/store/internal/checksum"
+	"github.com/tradepost-crm/tradepost/store/internal/kv"
 )
 
 // A bucketRule validates the individual entries of a bucket.
@@ -82,6 +83,14 @@ func (r *bucketRule) check(k, v []byte) error {
 		v = body
 	}
 	return r.checkBody(k, v)
+}
+
+// checkBlock validates a block of a packed bucket, and its rows unless r is nil.
+func (r *bucketRule) checkBlock(key, block []byte) error {
+	if r == nil {
+		return kv.CheckBlock(key, block, nil)
+	}
+	return kv.CheckBlock(key, block, r.check)
 }
 
 func checkOutboxEntry(_, v []byte) error {

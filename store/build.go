@@ -8,7 +8,6 @@ import (
 	"fmt"
 	"iter"
 	"maps"
-	"os"
 	"runtime"
 	"slices"
 	"sync"
@@ -18,6 +17,7 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/store/internal/boltfile"
 	"github.com/tradepost-crm/tradepost/store/internal/checksum"
+	"github.com/tradepost-crm/tradepost/store/internal/kv"
 )
 
 // upgradeRows rebuilds the rows of all records if a binary that derives other rows has written them.
@@ -54,42 +54,22 @@ var derivedSpaces = []space{spaceIndex, spaceRoots, spaceTombstoneLinks, spaceWo
 // does. The rows are sorted with an external merge sort, so that each page is written once. It blocks writers
 // throughout. If it fails or is interrupted, the file is unchanged.
 func (db *DB) rebuild(o rebuildOptions) error {
-	db.writerMu.Lock()
-	defer db.writerMu.Unlock()
-	if err := db.ensureWritable("build rows"); err != nil {
-		return err
-	}
-	if err := db.stopLog(); err != nil {
-		return db.wrapError("build rows", err)
-	}
-	err := db.opts.Disk.runWithHooks(DiskCompact, db.path, func() error {
-		path := db.path + ".compact"
-		if err := db.writeRebuilt(path, o); err != nil {
-			return errors.Join(err, os.Remove(path))
+	return db.kv.Rewrite("build rows", func(w *boltfile.Writer) error {
+		b := &build{
+			rebuildOptions: o,
+			w:              w,
+			runs:           &runSet{path: db.Path() + ".runs", memoryLeft: o.runBytes},
+			workers:        min(runtime.GOMAXPROCS(0), maxBuildWorkers),
+			written:        map[string]boltfile.BucketRef{},
+			counts:         map[crm.EntityID]uint64{},
 		}
-		return db.swapFile(path)
+		defer b.runs.close()
+		err := db.View(b.run)
+		if errors.Is(err, errRunCorrupt) || errors.Is(err, boltfile.ErrKeyOrder) {
+			return db.kv.CorruptError("sorted rows", err)
+		}
+		return err
 	})
-	if errors.Is(err, errRunCorrupt) || errors.Is(err, boltfile.ErrKeyOrder) {
-		return db.corruptError("sorted rows", err)
-	}
-	return db.wrapError("build rows", err)
-}
-
-// writeRebuilt writes and syncs the new file. The write-ahead log must be stopped.
-func (db *DB) writeRebuilt(path string, o rebuildOptions) error {
-	file, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o600)
-	if err != nil {
-		return err
-	}
-	b := &build{rebuildOptions: o, w: boltfile.NewWriter(file, boltfile.WriterOptions{MaxSize: db.opts.MaxSize, NoSync: db.opts.NoSync}), runs: &runSet{path: db.path + ".runs", memoryLeft: o.runBytes},
-		workers: min(runtime.GOMAXPROCS(0), maxBuildWorkers), written: map[string]boltfile.BucketRef{}, counts: map[crm.EntityID]uint64{}}
-	defer b.runs.close()
-	err = db.View(b.run)
-	b.w.Abort()
-	if err := errors.Join(err, file.Close()); err != nil {
-		return err
-	}
-	return db.sync(path)
 }
 
 // A build is one rebuild. One goroutine copies the records and hands them to workers, which derive and sort their
@@ -111,12 +91,12 @@ func (b *build) run(tx *Tx) error {
 	g, ctx := errgroup.WithContext(context.Background())
 	for i := range sorters {
 		g.Go(func() error {
-			return tx.f.recoverCorruption(func() error { return sorters[i].sortAll(b, chunks) })
+			return tx.f.kv.RecoverCorruption(func() error { return sorters[i].sortAll(b, chunks) })
 		})
 	}
 	g.Go(func() error {
 		defer close(chunks)
-		return tx.recoverCorruption(func() error { return b.copyRecords(&chunker{ctx: ctx, out: chunks, maxBytes: b.runBytes / 2}) })
+		return tx.kv.RecoverCorruption(func() error { return b.copyRecords(&chunker{ctx: ctx, out: chunks, maxBytes: b.runBytes / 2}) })
 	})
 	if err := g.Wait(); err != nil {
 		return err
@@ -133,7 +113,7 @@ func (b *build) copyRecords(c *chunker) error {
 	entities := map[string]boltfile.BucketRef{}
 	live := b.tx.topBucket(bucketLive)
 	err := live.ForEachBucket(func(name []byte) error {
-		entities[string(name)] = b.w.CopyBucket(live.Bucket(name).bolt)
+		entities[string(name)] = live.Bucket(name).CopyTo(b.w)
 		return live.Bucket(name).ForEach(func(id, v []byte) error { return b.passStored(c, slices.Concat(name, id), v) })
 	})
 	if err == nil {
@@ -152,7 +132,7 @@ func (b *build) copyRecords(c *chunker) error {
 // passStored passes a value of the live or dead bucket to c.
 func (b *build) passStored(c *chunker, key, v []byte) error {
 	if len(key) != recordKeySize {
-		return b.tx.f.corruptError("records", errWrongLength)
+		return b.tx.f.kv.CorruptError("records", errWrongLength)
 	}
 	body, err := checksum.Verify(key, v)
 	if err != nil {
@@ -169,21 +149,21 @@ func (b *build) loadRecords(c *chunker, entities map[string]boltfile.BucketRef) 
 		if err := cmp.Or(err, b.w.Err()); err != nil {
 			return err
 		}
-		k := recordKeyAt(it.key)
+		k := recordKeyAt(it.Key)
 		if trees[k.Entity] == nil {
 			trees[k.Entity] = b.w.NewTree()
 		}
-		value = checksum.Fill(it.key, append(value[:checksum.Size], it.value...))
+		value = checksum.Fill(it.Key, append(value[:checksum.Size], it.Value...))
 		trees[k.Entity].Put(k.ID[:], value)
 		b.counts[k.Entity]++
-		if err := c.add(encodedRecord{k, it.value, true}); err != nil {
+		if err := c.add(encodedRecord{k, it.Value, true}); err != nil {
 			return err
 		}
 	}
 	occupied := b.tx.entities()
 	for _, e := range slices.Sorted(maps.Keys(trees)) {
 		if slices.Contains(occupied, e) {
-			return b.tx.f.corruptError(bucketLoad.name, fmt.Errorf("entity %d already has records", e))
+			return b.tx.f.kv.CorruptError(bucketLoad.name, fmt.Errorf("entity %d already has records", e))
 		}
 		entities[string(entityKey(e))] = trees[e].Finish()
 	}
@@ -299,9 +279,9 @@ func (b *build) writeRows() error {
 			mu.Lock()
 			defer mu.Unlock()
 			if path := name.path(); name.space == spaceIndex {
-				indexes[path.nested] = ref
+				indexes[path.Nested] = ref
 			} else {
-				b.written[path.top] = ref
+				b.written[path.Top] = ref
 			}
 			return err
 		})
@@ -318,10 +298,10 @@ func (b *build) writeRows() error {
 
 // writeRowBucket writes one bucket from its sorted groups.
 func writeRowBucket(w *boltfile.Writer, name rowBucket, groups iter.Seq2[rowGroup, error]) (boltfile.BucketRef, error) {
-	blocks := blockWriter{tree: w.NewTree()}
-	put := blocks.tree.Put
-	if isPacked(name.path().top) {
-		put = blocks.put
+	tree := w.NewTree()
+	blocks, put := kv.NewBlockWriter(tree), tree.Put
+	if isPacked(name.path().Top) {
+		put = blocks.Put
 	}
 	var key []byte
 	for g, err := range groups {
@@ -336,7 +316,8 @@ func writeRowBucket(w *boltfile.Writer, name rowBucket, groups iter.Seq2[rowGrou
 			rest = rest[end:]
 		}
 	}
-	return blocks.flush().Finish(), nil
+	blocks.Flush()
+	return tree.Finish(), nil
 }
 
 // writeTotals writes the state, and the counts and digests with the loaded records added. They are not recomputed
@@ -389,7 +370,7 @@ func (b *build) copyWith(name bucket, entries map[string][]byte) {
 func (b *build) copyOtherBuckets() {
 	for _, name := range bucketsByFileKind[baseFile] {
 		if _, ok := b.written[name.top()]; !ok {
-			b.written[name.top()] = b.w.CopyBucket(b.tx.topBucket(name).bolt)
+			b.written[name.top()] = b.tx.topBucket(name).CopyTo(b.w)
 		}
 	}
 }

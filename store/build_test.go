@@ -91,7 +91,8 @@ func TestLoad_EqualsPut(t *testing.T) {
 		if files, err := os.ReadDir(filepath.Dir(got.Path())); len(files) != 1 {
 			t.Errorf("files after the load: %v, %v; want only the base", files, err)
 		}
-		got.opts.Disk = &Disk{Before: func(op DiskOp, _ string) error { return fmt.Errorf("unexpected %s", op) }}
+		disk := &Disk{Before: func(op DiskOp, _ string) error { return fmt.Errorf("unexpected %s", op) }}
+		got = reopen(t, got, Options{NoSync: true, Disk: disk})
 		if err := got.Load(acceptAll); err != nil {
 			t.Errorf("a second load: %v", err)
 		}
@@ -124,16 +125,20 @@ func TestLoad_IncludesTheLog(t *testing.T) {
 func TestLoad_FailureChangesNothing(t *testing.T) {
 	want := openBaseWithSchema(t)
 	loadInParts(t, want, false)
-	for name, inject := range map[string]func(*Options){
-		"write": func(o *Options) { o.MaxSize = 64 << 10 },
-		"sync": func(o *Options) {
-			o.NoSync, o.Disk = false, &Disk{Sync: func(string) error { return syscall.ENOSPC }}
-		},
+	failNewFile := func(path string) error {
+		if filepath.Ext(path) == ".compact" {
+			return syscall.ENOSPC
+		}
+		return nil
+	}
+	for name, o := range map[string]Options{
+		"write": {NoSync: true, MaxSize: 64 << 10},
+		"sync":  {Disk: &Disk{Sync: failNewFile}},
 	} {
 		db := openBaseWithSchema(t)
 		loadInParts(t, db, true)
 		before := rawDump(t, db.file)
-		inject(&db.opts)
+		db = reopen(t, db, o)
 		if err := db.rebuild(rebuildOptions{load: acceptAll, runBytes: smallRuns}); crm.CodeOf(err) != crm.CodeDiskFull {
 			t.Errorf("failed %s: %v, want code disk_full", name, err)
 		}

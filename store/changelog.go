@@ -24,7 +24,7 @@ type changeLog struct {
 }
 
 type change struct {
-	commit int // see transaction.id
+	commit int // see kv.Tx.ID
 	key    RecordKey
 }
 
@@ -52,7 +52,7 @@ func (t *transaction) fileVersion() fileVersion {
 	l := &t.f.changes
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	return fileVersion{t.f, l.epoch, t.id}
+	return fileVersion{t.f, l.epoch, t.kv.ID()}
 }
 
 func (l *changeLog) add(commit int, keys []RecordKey) {

@@ -59,7 +59,7 @@ func (c *checker) report(f Finding) error {
 // context error is returned.
 func (c *checker) finish(err error) ([]Finding, error) {
 	if crm.CodeOf(err) == crm.CodeCorrupt {
-		c.findings = append(c.findings, Finding{Bucket: "page", Item: c.t.f.path, Detail: err.Error()})
+		c.findings = append(c.findings, Finding{Bucket: "page", Item: c.t.f.Path(), Detail: err.Error()})
 		err = nil
 	}
 	if errors.Is(err, errStopCheck) {
@@ -97,7 +97,7 @@ func (c *checker) fillTerritories() error {
 		}
 		return c.ctx.Err()
 	}
-	if err := c.t.walk(w); !errors.Is(err, errStopCheck) {
+	if err := c.t.kv.Walk(w); !errors.Is(err, errStopCheck) {
 		return err
 	}
 	return nil
@@ -140,7 +140,7 @@ func (c *checker) checkValues(buckets ...bucket) error {
 }
 
 func (c *checker) hasKey(b bucket, key []byte) bool {
-	return c.t.topBucket(b).has(key)
+	return c.t.topBucket(b).Has(key)
 }
 
 // checkRows checks that the file has every derived row that the records require, and no others.

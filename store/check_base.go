@@ -15,9 +15,9 @@ import (
 // full-text indexes) have exactly the rows that the records require. It reads the whole file several times.
 // Corruption is reported as a Finding; the error comes only from ctx or the file system.
 func (tx *Tx) Check(ctx context.Context) ([]Finding, error) {
-	c := &baseCheck{checker: checker{ctx: ctx, t: tx.transaction}, tx: tx,
+	c := &baseCheck{checker: checker{ctx: ctx, t: &tx.transaction}, tx: tx,
 		sums: map[digestBucketKey]*Bucket{}, counts: map[crm.EntityID]uint64{}}
-	return c.finish(tx.f.recoverCorruption(c.run))
+	return c.finish(tx.f.kv.RecoverCorruption(c.run))
 }
 
 // A baseCheck is a check of the base file, which holds the committed records.
@@ -34,7 +34,7 @@ func (c *baseCheck) run() error {
 	if err := c.tx.rows.flush(); err != nil {
 		return err
 	}
-	for _, step := range []func() error{c.t.checkPages, c.checkRecords, c.checkFeed, c.checkDigests, c.checkCounts, c.checkDerivedRows, c.checkOtherBuckets} {
+	for _, step := range []func() error{c.t.kv.CheckPages, c.checkRecords, c.checkFeed, c.checkDigests, c.checkCounts, c.checkDerivedRows, c.checkOtherBuckets} {
 		if err := step(); err != nil {
 			return err
 		}

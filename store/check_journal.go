@@ -15,8 +15,8 @@ import (
 // counters and both directions of the Touch index. It also checks the overlay's rows against s, the schema
 // of the base, unless s is nil.
 func (tx *JournalTx) Check(ctx context.Context, s *crm.Schema) ([]Finding, error) {
-	c := &journalCheck{checker{ctx: ctx, t: tx.transaction}, tx, s}
-	return c.finish(tx.f.recoverCorruption(c.run))
+	c := &journalCheck{checker{ctx: ctx, t: &tx.transaction}, tx, s}
+	return c.finish(tx.f.kv.RecoverCorruption(c.run))
 }
 
 // A journalCheck is a check of the journal file.
@@ -30,7 +30,7 @@ func (c *journalCheck) run() error {
 	if err := c.tx.rows.flush(); err != nil {
 		return err
 	}
-	for _, step := range []func() error{c.t.checkPages, c.checkEntries, c.checkOutbox, c.checkTouchIndex, c.checkOverlay} {
+	for _, step := range []func() error{c.t.kv.CheckPages, c.checkEntries, c.checkOutbox, c.checkTouchIndex, c.checkOverlay} {
 		if err := step(); err != nil {
 			return err
 		}

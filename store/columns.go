@@ -349,20 +349,15 @@ const recordsPerRelease = 1 << 14
 func (r *Reader) fillTables(ctx context.Context, ts *report.Tables, e *crm.Entity) error {
 	var raw crm.Raw
 	get, n := raw.Value, 0
-	release := func() {
-		if !r.base.Writable() { // the size of a writable transaction can exceed the mapping
-			releaseMappedPages(r.base.bolt.DB(), r.base.bolt.Size())
-		}
-	}
 	err := r.forEachRawRecord(ctx, e.ID, &raw, func(id crm.RecordID) error {
 		ts.Put(e.ID, id, get)
 		if n++; n%recordsPerRelease == 0 {
-			release()
+			r.base.kv.ReleaseMappedPages()
 		}
 		return nil
 	})
 	if n > recordsPerRelease {
-		release()
+		r.base.kv.ReleaseMappedPages()
 	}
 	return err
 }

@@ -26,7 +26,7 @@ func (r *Reader) Count(e crm.EntityID) (int, error) {
 		if !deleted {
 			n++
 		}
-		if bytes.Compare(k.ID[:], newest) <= 0 && live.has(k.ID[:]) {
+		if bytes.Compare(k.ID[:], newest) <= 0 && live.Has(k.ID[:]) {
 			n--
 		}
 	}

@@ -3,6 +3,8 @@ package store
 import (
 	"bytes"
 	"sort"
+
+	"github.com/tradepost-crm/tradepost/store/internal/kv"
 )
 
 // A keyRange is the keys in [lo, hi). A nil lo or hi leaves that end unbounded.
@@ -16,7 +18,7 @@ func (r keyRange) contains(k []byte) bool {
 
 // A rowSource is an ordered set of keys: a bucket, or sorted rows in memory.
 type rowSource struct {
-	bucket *table
+	bucket *kv.Table
 	rows   []row
 }
 
@@ -27,7 +29,7 @@ type rowCursor struct {
 	desc       bool
 	key, value []byte
 
-	cursor   cursor // nil for rows in memory
+	cursor   kv.Cursor // nil for rows in memory
 	rows     []row
 	rowIndex int
 }
@@ -61,7 +63,7 @@ func (c *rowCursor) seekStart() (k, v []byte) {
 		return c.cursor.Seek(c.lo)
 	}
 	if c.hi != nil {
-		return seekBefore(c.cursor, c.hi)
+		return kv.SeekBefore(c.cursor, c.hi)
 	}
 	return c.cursor.Last()
 }

@@ -32,10 +32,10 @@ func Open(path string, o Options) (*DB, error) {
 	db := &DB{file: f}
 	f.onSwap = db.resetCaches
 	if !o.ReadOnly {
-		if err := db.finishOpen(db.upgradeRows); err != nil {
+		if err := db.kv.FinishOpen(db.upgradeRows); err != nil {
 			return nil, err
 		}
-		if err := db.finishOpen(db.upgradeLanguage); err != nil {
+		if err := db.kv.FinishOpen(db.upgradeLanguage); err != nil {
 			return nil, err
 		}
 	}
@@ -54,7 +54,7 @@ func (db *DB) View(fn func(*Tx) error) error {
 // Finish runs fn and rolls the transaction back. A damaged page results in an error with code corrupt.
 func (tx *Tx) Finish(fn func(*Tx) error) error {
 	defer tx.Rollback()
-	return tx.recoverCorruption(func() error { return fn(tx) })
+	return tx.kv.RecoverCorruption(func() error { return fn(tx) })
 }
 
 // Update runs fn in a writable transaction. If fn returns nil and has not ended the transaction itself,
@@ -65,8 +65,8 @@ func (db *DB) Update(fn func(*Tx) error) error {
 		return err
 	}
 	defer tx.Rollback()
-	return tx.recoverCorruption(func() error {
-		if err := fn(tx); err != nil || tx.done {
+	return tx.kv.RecoverCorruption(func() error {
+		if err := fn(tx); err != nil || tx.kv.Done() {
 			return err
 		}
 		return tx.Commit()
@@ -80,31 +80,28 @@ func (db *DB) Begin(writable bool) (*Tx, error) {
 	if err != nil {
 		return nil, err
 	}
-	tx := &Tx{transaction: t, db: db}
-	tx.reader = Reader{base: tx}
-	if err := db.recoverCorruption(tx.loadSchema); err != nil {
-		_ = tx.Rollback()
-		return nil, err
-	}
-	return tx, nil
+	return db.newTx(t)
 }
 
 // BeginCopy starts a read transaction for [Tx.WriteTo]. It waits for the writable transaction to end, and
 // moves the write-ahead log into the file.
 func (db *DB) BeginCopy() (*Tx, error) {
-	db.writerMu.Lock()
-	defer db.writerMu.Unlock()
-	if err := db.ensureWritable("copy"); err != nil {
+	t, err := db.kv.BeginCopy()
+	if err != nil {
 		return nil, err
 	}
-	if err := db.stopLog(); err != nil {
-		return nil, db.wrapError("copy", err)
+	return db.newTx(transaction{f: db.file, kv: t})
+}
+
+// newTx loads the schema for t. It ends t on error.
+func (db *DB) newTx(t transaction) (*Tx, error) {
+	tx := &Tx{transaction: t, db: db}
+	tx.reader = Reader{base: tx}
+	if err := db.kv.RecoverCorruption(tx.loadSchema); err != nil {
+		_ = tx.Rollback()
+		return nil, err
 	}
-	tx, err := db.Begin(false)
-	if err == nil {
-		tx.copyable = db.wal == nil || db.wal.salt == 0
-	}
-	return tx, err
+	return tx, nil
 }
 
 // Replace replaces this file with the one at newPath, which must be a closed base file on the same volume.
@@ -113,7 +110,7 @@ func (db *DB) BeginCopy() (*Tx, error) {
 // rebuilt first.
 func (db *DB) Replace(newPath string) error {
 	if _, err := os.Stat(newPath); err != nil {
-		return db.wrapError("replace", err)
+		return db.kv.WrapError("replace", err)
 	}
 	o := db.opts
 	o.OnCommit, o.WriteAheadLog = nil, false
@@ -124,7 +121,7 @@ func (db *DB) Replace(newPath string) error {
 	if err := next.Close(); err != nil {
 		return err
 	}
-	return db.replace(newPath)
+	return db.kv.Replace(newPath)
 }
 
 // resetCaches clears the caches after the file is replaced, because transaction IDs restart in the new

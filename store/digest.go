@@ -163,7 +163,7 @@ func (tx *Tx) storedSum(k digestBucketKey) (Bucket, error) {
 	}
 	s, ok := decodeBucket(v)
 	if !ok {
-		return s, tx.f.corruptError(fmt.Sprintf("digest of territory %d", k.territory), errWrongLength)
+		return s, tx.f.kv.CorruptError(fmt.Sprintf("digest of territory %d", k.territory), errWrongLength)
 	}
 	return s, nil
 }
@@ -247,7 +247,7 @@ func (tx *Tx) addStoredSums(t crm.TerritoryID, s *territorySums) error {
 		}
 		stored, ok := decodeBucket(v)
 		if !ok {
-			return tx.f.corruptError(fmt.Sprintf("digest of territory %d", t), errWrongLength)
+			return tx.f.kv.CorruptError(fmt.Sprintf("digest of territory %d", t), errWrongLength)
 		}
 		s.delta[b].addBucket(stored)
 	}
@@ -262,7 +262,7 @@ func (tx *Tx) Buckets(t crm.TerritoryID) (*[DigestBuckets]Bucket, error) {
 	for k, v := c.Seek(prefix); len(k) == 5 && string(k[:4]) == string(prefix); k, v = c.Next() {
 		b, ok := decodeBucket(v)
 		if !ok {
-			return nil, tx.f.corruptError(fmt.Sprintf("digest of territory %d", t), errWrongLength)
+			return nil, tx.f.kv.CorruptError(fmt.Sprintf("digest of territory %d", t), errWrongLength)
 		}
 		out[k[4]] = b
 	}
@@ -297,9 +297,9 @@ func (tx *Tx) Digest(t crm.TerritoryID) (Digest, error) {
 // snapshotID returns the ID of the last committed transaction that this one sees.
 func (tx *Tx) snapshotID() int {
 	if tx.Writable() {
-		return tx.id - 1
+		return tx.kv.ID() - 1
 	}
-	return tx.id
+	return tx.kv.ID()
 }
 
 // Territories yields, in order, the territories that have a record, live or

@@ -60,15 +60,10 @@ func makeDiskDir(t *testing.T) string {
 
 func openWithDisk(t *testing.T, path string, d *Disk) *DB {
 	t.Helper()
-	db, err := Open(path, Options{InitialMmap: 1 << 20, Disk: d})
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { db.Close() })
-	return db
+	return openBaseWith(t, path, Options{Disk: d})
 }
 
-// TestDiskSeesEachStep checks the Disk calls of each operation, and that bbolt does not sync by itself.
+// TestDiskSeesEachStep checks the Disk calls of each operation.
 func TestDiskSeesEachStep(t *testing.T) {
 	var recorder diskRecorder
 	path := filepath.Join(makeDiskDir(t), "b")
@@ -81,9 +76,6 @@ func TestDiskSeesEachStep(t *testing.T) {
 	}
 	commit := []string{"before commit b", "sync b", "after commit b"}
 	want("Open of no file", append([]string{"before create b", "sync b.new", "sync d", "after create b"}, commit...)...)
-	if !db.bolt.NoSync || !db.bolt.NoGrowSync {
-		t.Error("bbolt's own sync is not disabled")
-	}
 	put(t, db, account(1, 16, 1, "A"))
 	want("Update", commit...)
 	if err := db.Compact(); err != nil {
@@ -197,9 +189,9 @@ func TestUnsyncedWrite(t *testing.T) {
 	} {
 		var recorder diskRecorder
 		path := filepath.Join(makeDiskDir(t), "b")
-		db := openWithDisk(t, path, recorder.disk())
 		var reported []error
-		db.opts.OnSyncFailure = func(err error) { reported = append(reported, err) }
+		onSyncFailure := func(err error) { reported = append(reported, err) }
+		db := openBaseWith(t, path, Options{Disk: recorder.disk(), OnSyncFailure: onSyncFailure})
 		put(t, db, account(1, 16, 1, "A"))
 		copyFile(t, path, path+"2")
 		recorder.take()
@@ -217,7 +209,7 @@ func TestUnsyncedWrite(t *testing.T) {
 		for label, err := range map[string]error{
 			"Update":      db.Update(func(tx *Tx) error { return tx.Put(account(3, 16, 3, "C")) }),
 			"Compact":     db.Compact(),
-			"Replace":     db.replace(path + "2"),
+			"Replace":     db.kv.Replace(path + "2"),
 			"RecoverSync": db.RecoverSync(),
 		} {
 			if crm.CodeOf(err) != crm.CodeUnavailable || !errors.Is(err, cause) {

@@ -33,6 +33,4 @@
 // wait for open transactions and block new ones, so a transaction must never wait for a second one on the
 // same file. Code that needs both files must begin the journal transaction first, so that any edit that
 // has left the journal is already in the base.
-//
-// Lock order: file.writerMu, then file.swapMu, then bbolt's locks.
 package store

@@ -32,7 +32,7 @@ func (tx *Tx) AppendEvent(ev *Event) error {
 	b.FillPercent = boltfile.SequentialFillPercent
 	tx.eventsAdded++
 	v := make([]byte, checksum.Size, checksum.Size+eventHeaderSize+len(ev.Actor)+2*len(ev.Fields))
-	return tx.f.wrapError("write event", b.Put(key, checksum.Fill(key, appendEvent(v, ev))))
+	return tx.f.kv.WrapError("write event", b.Put(key, checksum.Fill(key, appendEvent(v, ev))))
 }
 
 // trimEvents counts the new events and drops the oldest ones beyond the limit.
@@ -122,7 +122,7 @@ func (l EventLog) Read(after EventPosition, entities []*crm.Entity, limit int) (
 			ev, err = decodeEvent(key, body)
 		}
 		if err != nil {
-			return page, tx.f.corruptError("events", err)
+			return page, tx.f.kv.CorruptError("events", err)
 		}
 		page.Next, page.Examined = ev.EventPosition, page.Examined+1
 		if entities != nil && !slices.ContainsFunc(entities, func(e *crm.Entity) bool { return e.ID == ev.Record.Entity }) {

@@ -70,7 +70,7 @@ func (tx *Tx) ChangesAfter(since crm.Rev) iter.Seq2[FeedEntry, error] {
 // feedEntry decodes a key of one of the feedSpaces.
 func (tx *Tx) feedEntry(s space, key []byte) (FeedEntry, error) {
 	if len(key) != feedKeySize {
-		return FeedEntry{}, tx.f.corruptError("feed", errors.New("bad key"))
+		return FeedEntry{}, tx.f.kv.CorruptError("feed", errors.New("bad key"))
 	}
 	k := recordKeyAt(key)
 	return FeedEntry{crm.Rev(binary.BigEndian.Uint64(key[4:])), k.Entity, k.ID, s == spaceMovedOut, s == spaceTombstoneFeed}, nil

@@ -489,7 +489,7 @@ func checkSnapshotConsistent(tx *Tx) error {
 
 func TestDiskFull(t *testing.T) {
 	db := openBaseAt(t, createSmallBase(t))
-	size := fileSize(db.Path())
+	size := fileSize(t, db.Path())
 	db.Close()
 	db, err := Open(db.Path(), Options{NoSync: true, InitialMmap: 64 << 10, MaxSize: int(size) + 64<<10})
 	if err != nil {
@@ -520,7 +520,7 @@ func TestDiskFull(t *testing.T) {
 	put(t, db, account(1, 16, 10, "Small"))
 	checkBase(t, db)
 	for _, cause := range []error{syscall.ENOSPC, &os.PathError{Op: "write", Path: "x", Err: syscall.EDQUOT}} {
-		if got := crm.CodeOf(db.wrapError("commit", fmt.Errorf("write: %w", cause))); got != crm.CodeDiskFull {
+		if got := crm.CodeOf(db.kv.WrapError("commit", fmt.Errorf("write: %w", cause))); got != crm.CodeDiskFull {
 			t.Errorf("%v has code %q", cause, got)
 		}
 	}
@@ -568,7 +568,7 @@ func TestStatsAndCommitHook(t *testing.T) {
 	}
 	view(t, db, func(*Tx) error {
 		s := db.Stats()
-		if s.Bytes != fileSize(path) || s.OpenReads != 1 || s.Commits == 0 || s.LastCommit != commits[0].Duration || s.MaxCommit > s.TotalCommit {
+		if s.Bytes != fileSize(t, path) || s.OpenReads != 1 || s.Commits == 0 || s.LastCommit != commits[0].Duration || s.MaxCommit > s.TotalCommit {
 			t.Errorf("Stats = %+v", s)
 		}
 		return nil

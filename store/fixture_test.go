@@ -3,6 +3,7 @@ package store
 import (
 	"context"
 	"fmt"
+	"os"
 	"path/filepath"
 	"testing"
 
@@ -116,7 +117,22 @@ func openBase(t testing.TB) *DB {
 
 func openBaseAt(t testing.TB, path string) *DB {
 	t.Helper()
-	db, err := Open(path, Options{NoSync: true, InitialMmap: 1 << 20})
+	return openBaseWith(t, path, Options{NoSync: true})
+}
+
+// reopen closes db and opens its file with other options.
+func reopen(t testing.TB, db *DB, o Options) *DB {
+	t.Helper()
+	if err := db.Close(); err != nil {
+		t.Fatal(err)
+	}
+	return openBaseWith(t, db.Path(), o)
+}
+
+func openBaseWith(t testing.TB, path string, o Options) *DB {
+	t.Helper()
+	o.InitialMmap = 1 << 20
+	db, err := Open(path, o)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -224,3 +240,12 @@ func checkJournal(t testing.TB, db *DB, j *Journal) {
 }
 
 const maxSeq = ^crm.Seq(0)
+
+func fileSize(t testing.TB, path string) int64 {
+	t.Helper()
+	info, err := os.Stat(path)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return info.Size()
+}

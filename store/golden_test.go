@@ -6,14 +6,15 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
-
-	bolt "go.etcd.io/bbolt"
 
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/store/internal/boltfile"
+	"github.com/tradepost-crm/tradepost/store/internal/kv"
 )
 
 var updateGolden = flag.Bool("update", false, "rewrite testdata; raise formatVersion if the format has changed")
@@ -153,33 +154,30 @@ func rawDump(t *testing.T, f *file) string {
 		t.Fatal(err)
 	}
 	defer tx.Rollback()
-	var walk func(name string, at *bolt.Bucket) error
-	walk = func(name string, at *bolt.Bucket) error {
+	var walk func(name string, at *kv.Table) error
+	walk = func(name string, at *kv.Table) error {
 		fmt.Fprintln(&b, name)
-		return at.ForEach(func(k, v []byte) error {
-			if nested := at.Bucket(k); nested != nil {
-				return walk(fmt.Sprintf("%s/%x", name, k), nested)
-			}
+		err := at.ForEach(func(k, v []byte) error {
 			// The layout changes with the built-in entities, and the log has a random salt.
-			if string(k) == "layout" || string(k) == "log" || string(k) == "history" {
-				return nil
+			if at.Bucket(k) == nil && string(k) != "layout" && string(k) != "log" && string(k) != "history" {
+				fmt.Fprintf(&b, "  %x = %x\n", k, v)
 			}
-			if top, _, _ := strings.Cut(name, "/"); isPacked(top) { // where blocks end depends on the sequence of writes
-				for it, rest := cutRow(v); it.key != nil; it, rest = cutRow(rest) {
-					fmt.Fprintf(&b, "  %x = %x\n", it.key, it.value)
-				}
-				return checkBlock(k, v, nil)
-			}
-			fmt.Fprintf(&b, "  %x = %x\n", k, v)
 			return nil
 		})
+		walkNested := func(k []byte) error { return walk(fmt.Sprintf("%s/%x", name, k), at.Bucket(k)) }
+		return errors.Join(err, at.ForEachBucket(walkNested))
 	}
-	err = tx.bolt.ForEach(func(name []byte, at *bolt.Bucket) error {
-		if string(name) == bucketHistory.name { // depends on the sequence of writes, not just the final state
-			return nil
+	err = tx.kv.Walk(boltfile.Visitor{Visit: func(path [][]byte, k, v []byte) error {
+		if isPacked(string(path[0])) { // where blocks end depends on the sequence of writes, so only their rows are dumped
+			return kv.CheckBlock(k, v, nil)
 		}
-		return walk(string(name), at)
-	})
+		return nil
+	}})
+	for _, name := range slices.Sorted(slices.Values(append(f.kind.format().Buckets, kv.FormatBucket))) {
+		if name != bucketHistory.name { // depends on the sequence of writes, not just the final state
+			err = errors.Join(err, walk(name, tx.kv.Table(name)))
+		}
+	}
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -10,6 +10,7 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/store/internal/boltfile"
 	"github.com/tradepost-crm/tradepost/store/internal/checksum"
+	"github.com/tradepost-crm/tradepost/store/internal/kv"
 )
 
 // DefaultMaxHistoryBytes is the default size limit of the field history in a base file, enough for about a
@@ -23,7 +24,7 @@ func historyKey(rev crm.Rev, k RecordKey) []byte {
 }
 
 // history returns the history bucket.
-func (tx *Tx) history() *table {
+func (tx *Tx) history() *kv.Table {
 	if tx.historyTable == nil {
 		tx.historyTable = tx.topBucket(bucketHistory)
 	}
@@ -54,7 +55,7 @@ func putHistory(tx *Tx, key []byte, replaced *crm.Record) error {
 	b.FillPercent = boltfile.SequentialFillPercent
 	v := checksum.Fill(key, crm.AppendRecord(make([]byte, checksum.Size, 128), replaced))
 	tx.historyGrowth += len(key) + len(v)
-	return tx.f.wrapError("write history", b.Put(key, v))
+	return tx.f.kv.WrapError("write history", b.Put(key, v))
 }
 
 // eraseFieldHistory removes the fields that were cleaned after a revision from r's history.
@@ -93,7 +94,7 @@ func (tx *Tx) eraseHistory(k RecordKey, rev crm.Rev) error {
 		rev = previous.Stamp.Rev
 		tx.historyGrowth -= len(key) + len(v)
 		if err := b.Delete(key); err != nil {
-			return tx.f.wrapError("delete from history", err)
+			return tx.f.kv.WrapError("delete from history", err)
 		}
 	}
 }
@@ -175,7 +176,7 @@ func (tx *Tx) dropHistory(pick func(key, v []byte) (drop, more bool)) error {
 	}
 	for _, key := range keys {
 		if err := b.Delete(key); err != nil {
-			return tx.f.wrapError("delete from history", err)
+			return tx.f.kv.WrapError("delete from history", err)
 		}
 	}
 	return nil
@@ -208,7 +209,7 @@ func (tx *Tx) History(r *crm.Record) iter.Seq2[*crm.Record, error] {
 				err = errDanglingRow
 			}
 			if err != nil {
-				yield(nil, tx.f.corruptError("history of "+k.String(), err))
+				yield(nil, tx.f.kv.CorruptError("history of "+k.String(), err))
 				return
 			}
 			if !yield(previous, nil) {

@@ -27,7 +27,7 @@ func (t *transaction) IdempotencyEntry(id crm.KeyID, nowMillis int64) (*crm.Idem
 	}
 	k, err := crm.DecodeIdempotencyEntry(v)
 	if err != nil {
-		return nil, t.f.corruptError(fmt.Sprintf("%s %x", bucketIdempotency.name, id), err)
+		return nil, t.f.kv.CorruptError(fmt.Sprintf("%s %x", bucketIdempotency.name, id), err)
 	}
 	if k.Expires <= nowMillis {
 		return nil, nil

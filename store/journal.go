@@ -56,7 +56,7 @@ func (j *Journal) View(fn func(*JournalTx) error) error {
 		return err
 	}
 	defer tx.Rollback()
-	return tx.recoverCorruption(func() error { return fn(tx) })
+	return tx.kv.RecoverCorruption(func() error { return fn(tx) })
 }
 
 // Update runs fn in a writable transaction and commits it if fn returns nil.
@@ -67,13 +67,35 @@ func (j *Journal) Update(fn func(*JournalTx) error) error {
 		return err
 	}
 	defer tx.Rollback()
-	return tx.recoverCorruption(func() error {
+	return tx.kv.RecoverCorruption(func() error {
 		if err := fn(tx); err != nil {
 			return err
 		}
 		return tx.Commit()
 	})
 }
+
+// UpdateAlone is like Update, but no checkpoint runs meanwhile. Use it if fn waits for goroutines that may be
+// beginning a transaction on the journal: a checkpoint that grows the file blocks those until fn has returned.
+func (j *Journal) UpdateAlone(fn func(*JournalTx) error) error {
+	for {
+		running := false
+		err := j.Update(func(tx *JournalTx) error {
+			if running = tx.kv.CheckpointRunning(); running {
+				return nil
+			}
+			return fn(tx)
+		})
+		if !running {
+			return err
+		}
+		_ = j.kv.AwaitCheckpoint() // even if it fails, none is running afterward
+	}
+}
+
+// Throttle keeps a bulk writer from getting so far ahead of the checkpoints that all commits must wait. Call it
+// between transactions, with none open.
+func (j *Journal) Throttle() { j.kv.Throttle() }
 
 // Begin starts a transaction, which the caller must end with Commit or Rollback. A writable transaction
 // waits for the previous one to end.
@@ -82,13 +104,15 @@ func (j *Journal) Begin(writable bool) (*JournalTx, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &JournalTx{transaction: t, layouts: &j.layouts, memos: &j.memos, rows: rowTable{t: t}}, nil
+	tx := &JournalTx{transaction: t, layouts: &j.layouts, memos: &j.memos}
+	tx.rows = rowTable{t: &tx.transaction}
+	return tx, nil
 }
 
 // A JournalTx is a transaction on the journal file. It belongs to one goroutine. The values that its methods
 // return stay valid after it ends.
 type JournalTx struct {
-	*transaction
+	transaction
 	layouts        *layoutCache
 	memos          *journalMemos
 	layout         uint64 // rowLayout fingerprint of the schema that the overlay's rows were built for; 0 if not read yet
@@ -107,13 +131,7 @@ func (tx *JournalTx) Commit() error {
 }
 
 // BlocksAWriter reports whether another writable transaction is waiting for this one to end.
-func (tx *JournalTx) BlocksAWriter() bool {
-	if !tx.f.nextMu.TryLock() {
-		return true
-	}
-	tx.f.nextMu.Unlock()
-	return false
-}
+func (tx *JournalTx) BlocksAWriter() bool { return tx.kv.BlocksAWriter() }
 
 // An Identity identifies the node that owns this journal and its position in its mutation history. It is
 // zero until the node joins a cluster.
@@ -163,7 +181,7 @@ const maxClusterNameBytes = 1<<16 - 1
 
 // Identity returns the node's identity, the zero Identity before SetIdentity.
 func (tx *JournalTx) Identity() (Identity, error) {
-	return tx.memos.identity.get(tx.transaction, tx.readIdentity)
+	return tx.memos.identity.get(&tx.transaction, tx.readIdentity)
 }
 
 func (tx *JournalTx) readIdentity() (Identity, error) {
@@ -173,7 +191,7 @@ func (tx *JournalTx) readIdentity() (Identity, error) {
 	}
 	id, err := decodeIdentity(v)
 	if err != nil {
-		return id, tx.f.corruptError("identity", err)
+		return id, tx.f.kv.CorruptError("identity", err)
 	}
 	return id, nil
 }

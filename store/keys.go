@@ -4,9 +4,11 @@ import (
 	"bytes"
 	"cmp"
 	"encoding/binary"
+	"slices"
 	"strings"
 
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/store/internal/kv"
 )
 
 // formatVersion is the version of the layout below, for both files. Files of any other version are
@@ -32,7 +34,7 @@ type bucket struct {
 
 // The buckets. Renaming one or changing a layout requires a new formatVersion.
 var (
-	bucketFormat         = bucket{"tradepost", `"kind" | "format" | "log"`, `"base" or "journal" | version:4 | crc:4 salt:8 commit:8`}
+	bucketFormat         = bucket{kv.FormatBucket, `"kind" | "format" | "log"`, `"base" or "journal" | version:4 | crc:4 salt:8 commit:8`}
 	bucketState          = bucket{"state", `"rev" "timeline" "schema" "layout" "history" "events" "next/"entity:2`, "crc:4 number:8"}
 	bucketMeta           = bucket{"meta", "name", "crc:4 blob"}
 	bucketLive           = bucket{"live/entity:2", "id:16", "crc:4 record (crc over entity:2 id:16 record)"}
@@ -171,4 +173,20 @@ func prefixEnd(prefix []byte) []byte {
 		}
 	}
 	return nil
+}
+
+// isPacked reports whether a top-level bucket, or the buckets nested in it, are packed; see [kv.Format].
+func isPacked(top string) bool { return slices.Contains(packedBuckets, top) }
+
+var packedBuckets = []string{bucketIndex.top(), bucketRoots.top(), bucketTombstoneLinks.top(), bucketWords.top(), bucketTouch.top()}
+
+// format describes the kind of file to package kv.
+func (k fileKind) format() kv.Format {
+	f := kv.Format{Kind: string(k), Version: formatVersion, Packed: packedBuckets, Remedy: k.remedy()}
+	for _, b := range bucketsByFileKind[k] {
+		if b != bucketFormat {
+			f.Buckets = append(f.Buckets, b.top())
+		}
+	}
+	return f
 }

@@ -13,7 +13,7 @@ const metaLineage = "lineage"
 // timelines. It has no forks if it was never set.
 func (tx *Tx) Lineage() (crm.Lineage, error) {
 	if tx.lineage == nil { // every decision needs it
-		l, err := tx.db.lineage.get(tx.transaction, tx.readLineage)
+		l, err := tx.db.lineage.get(&tx.transaction, tx.readLineage)
 		if err != nil {
 			return l, err
 		}
@@ -35,7 +35,7 @@ func (tx *Tx) readLineage() (crm.Lineage, error) {
 	}
 	l, err := crm.DecodeLineage(b)
 	if err != nil {
-		return l, tx.f.corruptError(metaLineage, err)
+		return l, tx.f.kv.CorruptError(metaLineage, err)
 	}
 	if l.Timeline != timeline {
 		return crm.Lineage{Timeline: timeline}, nil // SetTimeline changed the timeline, so its forks are unknown

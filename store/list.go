@@ -327,7 +327,7 @@ func (l *lister) load(m *merge) (h hit, ok bool, err error) {
 	h = hit{key: m.key, inOverlay: m.inOverlay, cacheable: !m.inOverlay && !m.holdsRecords && l.scanned <= maxCachedPerList}
 	base := l.r.base
 	if h.cacheable {
-		if cached, ok := base.db.records.get(base.transaction, h.key); ok {
+		if cached, ok := base.db.records.get(&base.transaction, h.key); ok {
 			h.bodyCopy, h.record = cached.encoded, cached.decoded
 			return h, true, nil
 		}
@@ -336,7 +336,7 @@ func (l *lister) load(m *merge) (h hit, ok bool, err error) {
 		return h, false, err
 	}
 	if h.cacheable = h.cacheable && len(h.body) <= maxCachedRecordBytes; h.cacheable {
-		base.db.records.put(base.transaction, h.key, cachedRecord{encoded: h.encoded()})
+		base.db.records.put(&base.transaction, h.key, cachedRecord{encoded: h.encoded()})
 	}
 	return h, true, nil
 }
@@ -352,7 +352,7 @@ func (l *lister) decode(h *hit, fields []crm.FieldID) (*crm.Record, error) {
 	}
 	rec, err := crm.DecodeFields(h.key.Entity, h.key.ID, h.encoded(), fields)
 	if base := l.r.base; err == nil && h.cacheable {
-		base.db.records.put(base.transaction, h.key, cachedRecord{encoded: h.encoded(), decoded: rec})
+		base.db.records.put(&base.transaction, h.key, cachedRecord{encoded: h.encoded(), decoded: rec})
 	}
 	return rec, l.wrapCorrupt(h, err)
 }

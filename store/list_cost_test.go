@@ -37,10 +37,10 @@ func TestListCost(t *testing.T) {
 		if n := testing.AllocsPerRun(10, list); n > 50 {
 			t.Errorf("%v allocations, want at most 50", n)
 		}
-		before := r.base.bolt.Stats()
+		before := r.base.kv.CursorsOpened()
 		list()
-		after := r.base.bolt.Stats()
-		if n := after.GetCursorCount() - before.GetCursorCount(); n > 1 {
+		after := r.base.kv.CursorsOpened()
+		if n := after - before; n > 1 {
 			t.Errorf("%d cursors opened, want only the one that reads the page", n)
 		}
 	})

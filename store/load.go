@@ -10,6 +10,7 @@ import (
 
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/store/internal/checksum"
+	"github.com/tradepost-crm/tradepost/store/internal/kv"
 )
 
 // A Loader stages records for [DB.Load], which is several times faster than putting them one by one. Until then
@@ -54,7 +55,7 @@ func (l *Loader) Add(k RecordKey, encoded []byte) error {
 	if l.block == nil {
 		l.block = make([]byte, checksum.Size, loadBlockBytes+maxCachedRecordBytes)
 	}
-	if l.block = appendRow(l.block, l.tx.recordKey(k), encoded); len(l.block) < loadBlockBytes {
+	if l.block = kv.AppendRow(l.block, l.tx.recordKey(k), encoded); len(l.block) < loadBlockBytes {
 		return nil
 	}
 	return l.Flush()
@@ -93,25 +94,25 @@ func (db *DB) Load(validate func(*crm.Record) error) error {
 
 // recordsToLoad yields the key and the latest encoding of each staged record, in key order. They are valid until the
 // transaction ends.
-func (tx *Tx) recordsToLoad() iter.Seq2[item, error] {
-	return func(yield func(item, error) bool) {
+func (tx *Tx) recordsToLoad() iter.Seq2[kv.Item, error] {
+	return func(yield func(kv.Item, error) bool) {
 		parts, err := tx.loadParts()
 		if err != nil {
-			yield(item{}, tx.f.corruptError(bucketLoad.name, err))
+			yield(kv.Item{}, tx.f.kv.CorruptError(bucketLoad.name, err))
 			return
 		}
 		var last []byte
 		for heap.Init(&parts); len(parts) > 0; {
-			if it := parts[0].head; !bytes.Equal(it.key, last) {
-				if last = it.key; !yield(it, nil) {
+			if it := parts[0].head; !bytes.Equal(it.Key, last) {
+				if last = it.Key; !yield(it, nil) {
 					return
 				}
 			}
 			switch err := parts[0].next(); {
 			case err != nil:
-				yield(item{}, tx.f.corruptError(bucketLoad.name, err))
+				yield(kv.Item{}, tx.f.kv.CorruptError(bucketLoad.name, err))
 				return
-			case parts[0].head.key == nil:
+			case parts[0].head.Key == nil:
 				heap.Pop(&parts)
 			default:
 				heap.Fix(&parts, 0)
@@ -130,7 +131,7 @@ func (tx *Tx) loadParts() (parts minHeap[*partReader], err error) {
 			parts = append(parts, &partReader{number: len(parts)})
 		}
 		p := parts[len(parts)-1]
-		p.blocks = append(p.blocks, item{k, v})
+		p.blocks = append(p.blocks, kv.Item{Key: k, Value: v})
 		return nil
 	})
 	for _, p := range parts {
@@ -142,23 +143,23 @@ func (tx *Tx) loadParts() (parts minHeap[*partReader], err error) {
 // A partReader reads the records of one Loader.
 type partReader struct {
 	number int
-	head   item   // the current record; its key is nil at the end
-	rest   []byte // the rows after it in its block
-	blocks []item // the blocks after that one
+	head   kv.Item   // the current record; its key is nil at the end
+	rest   []byte    // the rows after it in its block
+	blocks []kv.Item // the blocks after that one
 }
 
 func (p *partReader) next() (err error) {
 	if len(p.rest) == 0 {
 		if len(p.blocks) == 0 {
-			p.head = item{}
+			p.head = kv.Item{}
 			return nil
 		}
-		if p.rest, err = checksum.Verify(p.blocks[0].key, p.blocks[0].value); err != nil {
-			return fmt.Errorf("block %x: %w", p.blocks[0].key, err)
+		if p.rest, err = checksum.Verify(p.blocks[0].Key, p.blocks[0].Value); err != nil {
+			return fmt.Errorf("block %x: %w", p.blocks[0].Key, err)
 		}
 		p.blocks = p.blocks[1:]
 	}
-	if p.head, p.rest = cutRow(p.rest); len(p.head.key) != recordKeySize {
+	if p.head, p.rest = kv.CutRow(p.rest); len(p.head.Key) != recordKeySize {
 		return errWrongLength
 	}
 	return nil
@@ -166,6 +167,6 @@ func (p *partReader) next() (err error) {
 
 // Less orders readers by their current key, and then the latest part first.
 func (p *partReader) Less(q *partReader) bool {
-	c := bytes.Compare(p.head.key, q.head.key)
+	c := bytes.Compare(p.head.Key, q.head.Key)
 	return c < 0 || c == 0 && p.number > q.number
 }

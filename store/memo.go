@@ -16,7 +16,7 @@ type memoEntry[T any] struct {
 // get returns the result of load, which must depend only on the contents of the file as t sees them. Errors
 // are not cached.
 func (m *memo[T]) get(t *transaction, load func() (T, error)) (T, error) {
-	if t.writable {
+	if t.Writable() {
 		return load()
 	}
 	version := t.fileVersion()
@@ -32,5 +32,5 @@ func (m *memo[T]) get(t *transaction, load func() (T, error)) (T, error) {
 
 // stateNumber returns a number from the state bucket, through its memo.
 func (tx *Tx) stateNumber(m *memo[uint64], name string) (uint64, error) {
-	return m.get(tx.transaction, func() (uint64, error) { return tx.number(bucketState, name) })
+	return m.get(&tx.transaction, func() (uint64, error) { return tx.number(bucketState, name) })
 }

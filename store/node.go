@@ -55,7 +55,7 @@ func (tx *Tx) Node(id crm.NodeID) (NodeState, bool, error) {
 	}
 	n, err := decodeNodeState(id, v)
 	if err != nil {
-		return n, false, tx.f.corruptError(fmt.Sprintf("node %d", id), err)
+		return n, false, tx.f.kv.CorruptError(fmt.Sprintf("node %d", id), err)
 	}
 	return n, true, nil
 }
@@ -74,7 +74,7 @@ func (tx *Tx) Nodes() iter.Seq2[NodeState, error] {
 		c := tx.topBucket(bucketNode).Cursor()
 		for k, _ := c.First(); k != nil; k, _ = c.Next() {
 			if len(k) != 4 {
-				yield(NodeState{}, tx.f.corruptError("node", errWrongLength))
+				yield(NodeState{}, tx.f.kv.CorruptError("node", errWrongLength))
 				return
 			}
 			n, _, err := tx.Node(crm.NodeID(binary.BigEndian.Uint32(k)))
@@ -116,7 +116,7 @@ func (tx *Tx) eraseOutcomeMessage(reviewItem *crm.Record) error {
 func (tx *Tx) decodeOutcome(k, v []byte) (crm.Outcome, error) {
 	o, err := decodeOutcome(v)
 	if err != nil {
-		return o, tx.f.corruptError(fmt.Sprintf("outcome %x", k), err)
+		return o, tx.f.kv.CorruptError(fmt.Sprintf("outcome %x", k), err)
 	}
 	return o, nil
 }
@@ -145,7 +145,7 @@ func (tx *Tx) outcomes(rng keyRange) iter.Seq2[crm.Outcome, error] {
 		for ; c.key != nil; c.next() {
 			v, err := checksum.Verify(c.key, c.value)
 			if err != nil {
-				yield(crm.Outcome{}, tx.f.corruptError("outcome", err))
+				yield(crm.Outcome{}, tx.f.kv.CorruptError("outcome", err))
 				return
 			}
 			o, err := tx.decodeOutcome(c.key, v)
@@ -186,7 +186,7 @@ func (tx *Tx) Staged() iter.Seq2[StagedItem, error] {
 		for k, v := c.First(); k != nil; k, v = c.Next() {
 			item, err := checksum.Verify(k, v)
 			if err != nil {
-				err = tx.f.corruptError(fmt.Sprintf("stage %x", k), fmt.Errorf("%w: %w", ErrStagingCorrupt, err))
+				err = tx.f.kv.CorruptError(fmt.Sprintf("stage %x", k), fmt.Errorf("%w: %w", ErrStagingCorrupt, err))
 			}
 			if !yield(StagedItem{k, item}, err) || err != nil {
 				return
@@ -200,7 +200,7 @@ type StagedItem struct{ Key, Item []byte }
 
 // HasStaged reports whether the key of any staged item begins with prefix.
 func (tx *Tx) HasStaged(prefix []byte) bool {
-	key, _ := tx.topBucket(bucketStage).seek(prefix)
+	key, _ := tx.topBucket(bucketStage).Seek(prefix)
 	return key != nil && bytes.HasPrefix(key, prefix)
 }
 

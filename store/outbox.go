@@ -76,7 +76,7 @@ func (tx *JournalTx) decodeEntry(k, v []byte) (Entry, error) {
 		e, err = decodeEntry(crm.Seq(binary.BigEndian.Uint64(k)), body)
 	}
 	if err != nil {
-		return e, tx.f.corruptError(fmt.Sprintf("mutation %x", k), err)
+		return e, tx.f.kv.CorruptError(fmt.Sprintf("mutation %x", k), err)
 	}
 	return e, nil
 }
@@ -132,7 +132,7 @@ func (tx *JournalTx) Depth() (Depth, error) {
 
 // Pending returns the number of entries in the outbox.
 func (tx *JournalTx) Pending() (int, error) {
-	d, err := tx.memos.depth.get(tx.transaction, tx.DepthCounters)
+	d, err := tx.memos.depth.get(&tx.transaction, tx.DepthCounters)
 	return d.Entries, err
 }
 
@@ -143,7 +143,7 @@ func (tx *JournalTx) DepthCounters() (Depth, error) {
 		return Depth{}, err
 	}
 	if len(v) != 16 {
-		return Depth{}, tx.f.corruptError("depth", errWrongLength)
+		return Depth{}, tx.f.kv.CorruptError("depth", errWrongLength)
 	}
 	return Depth{Entries: int(binary.BigEndian.Uint64(v)), Bytes: int(binary.BigEndian.Uint64(v[8:]))}, nil
 }

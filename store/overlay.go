@@ -135,7 +135,7 @@ func (tx *JournalTx) Overlay(e crm.EntityID, id crm.RecordID) (*crm.Record, erro
 func (tx *JournalTx) decodeOverlay(k RecordKey, v []byte) (*crm.Record, error) {
 	r, _, err := tx.decodeRecord(k, v)
 	if err != nil {
-		return nil, tx.f.corruptError("overlay "+k.String(), err)
+		return nil, tx.f.kv.CorruptError("overlay "+k.String(), err)
 	}
 	return r, nil
 }
@@ -150,7 +150,7 @@ func (tx *JournalTx) OverlayIntact() bool {
 
 // HasOverlay reports whether any record is in the overlay.
 func (tx *JournalTx) HasOverlay() bool {
-	has, _ := tx.memos.hasOverlay.get(tx.transaction, func() (bool, error) {
+	has, _ := tx.memos.hasOverlay.get(&tx.transaction, func() (bool, error) {
 		k, _ := tx.topBucket(bucketOverlay).Cursor().First()
 		return k != nil, nil
 	})
@@ -167,12 +167,12 @@ func (tx *JournalTx) hasOverlayForEntity(e crm.EntityID) bool {
 		return tx.HasOverlay()
 	}
 	key := entityKey(e)
-	k, _ := tx.topBucket(bucketOverlay).seek(key)
+	k, _ := tx.topBucket(bucketOverlay).Seek(key)
 	return bytes.HasPrefix(k, key)
 }
 
 func (tx *JournalTx) hasOverlay(k RecordKey) bool {
-	return tx.topBucket(bucketOverlay).has(tx.recordKey(k))
+	return tx.topBucket(bucketOverlay).Has(tx.recordKey(k))
 }
 
 // OverlayKeys yields the keys of all overlay records, ordered by entity and ID. Do not write to the
@@ -207,7 +207,7 @@ func (tx *JournalTx) overlayRecords(prefix []byte) iter.Seq2[*crm.Record, error]
 		c := newRowCursor(rowSource{bucket: tx.topBucket(bucketOverlay)}, prefixRange(prefix), false)
 		for ; c.key != nil; c.next() {
 			if len(c.key) != recordKeySize {
-				yield(nil, tx.f.corruptError("overlay", errWrongLength))
+				yield(nil, tx.f.kv.CorruptError("overlay", errWrongLength))
 				return
 			}
 			r, err := tx.decodeOverlay(recordKeyAt(c.key), c.value)
@@ -247,7 +247,7 @@ func (tx *JournalTx) replaceTouches(seq crm.Seq, old []RecordKey, keys map[Recor
 	list := make([]byte, 0, len(sorted)*recordKeySize)
 	for _, k := range sorted {
 		list = appendRecordKey(list, k)
-		if key := touchKey(k, seq); len(old) == 0 || !tx.topBucket(bucketTouch).has(key) {
+		if key := touchKey(k, seq); len(old) == 0 || !tx.topBucket(bucketTouch).Has(key) {
 			if err := tx.put(bucketTouch, key, nil); err != nil {
 				return err
 			}
@@ -274,7 +274,7 @@ func (tx *JournalTx) PendingFor(k RecordKey, since crm.Seq) iter.Seq2[crm.Seq, e
 		rng := keyRange{lo: append(key, seqKey(since+1)...), hi: prefixEnd(key)}
 		for c := newRowCursor(rowSource{bucket: tx.topBucket(bucketTouch)}, rng, false); c.key != nil; c.next() {
 			if len(c.key) != recordKeySize+8 {
-				yield(0, tx.f.corruptError("touch", errWrongLength))
+				yield(0, tx.f.kv.CorruptError("touch", errWrongLength))
 				return
 			}
 			if !yield(crm.Seq(binary.BigEndian.Uint64(c.key[recordKeySize:])), nil) {
@@ -288,7 +288,7 @@ func (tx *JournalTx) PendingFor(k RecordKey, since crm.Seq) iter.Seq2[crm.Seq, e
 func (tx *JournalTx) Touched(seq crm.Seq) ([]RecordKey, error) {
 	list := tx.get(bucketTouched, seqKey(seq))
 	if err := checkKeyList(nil, list); err != nil {
-		return nil, tx.f.corruptError("touched", err)
+		return nil, tx.f.kv.CorruptError("touched", err)
 	}
 	return decodeKeyList(list), nil
 }

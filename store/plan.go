@@ -6,6 +6,7 @@ import (
 
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/query"
+	"github.com/tradepost-crm/tradepost/store/internal/kv"
 )
 
 // A plan is a query plan for a list: a full scan, or ranges of one index.
@@ -110,7 +111,7 @@ func (l *lister) mostSelective(plans []plan) (best plan, rows int) {
 // A rowCounter steps through the base's rows of a plan.
 type rowCounter struct {
 	plan   *plan
-	bucket *table     // nil if the index has no rows
+	bucket *kv.Table  // nil if the index has no rows
 	ranges []keyRange // those not yet begun
 	cursor *rowCursor
 }

@@ -487,9 +487,9 @@ func (r *Reader) recordAt(m *merge) (*crm.Record, error) {
 	case m.inOverlay && m.holdsRecords:
 		return nil, nil
 	case m.inOverlay:
-		return nil, r.overlay.f.corruptError(m.key.String(), errDanglingRow)
+		return nil, r.overlay.f.kv.CorruptError(m.key.String(), errDanglingRow)
 	}
-	return nil, r.base.f.corruptError(m.key.String(), errDanglingRow)
+	return nil, r.base.f.kv.CorruptError(m.key.String(), errDanglingRow)
 }
 
 // bodyAt returns the encoding of the current live record of m, or nil if it is deleted in the overlay or
@@ -520,7 +520,7 @@ func (r *Reader) unscopedBodyAt(m *merge) ([]byte, error) {
 		}
 	}
 	if v == nil {
-		return nil, f.corruptError(m.key.String(), errDanglingRow)
+		return nil, f.kv.CorruptError(m.key.String(), errDanglingRow)
 	}
 	body, err := checksum.Verify(r.base.recordKey(m.key), v)
 	if err == nil && crm.IsEncodedTombstone(body) {
@@ -538,7 +538,7 @@ func (r *Reader) unscopedBodyAt(m *merge) ([]byte, error) {
 // corruptRecordError returns the error for a corrupt record in the overlay or the base.
 func (r *Reader) corruptRecordError(k RecordKey, overlay bool, err error) error {
 	if overlay {
-		return r.overlay.f.corruptError(k.String(), err)
+		return r.overlay.f.kv.CorruptError(k.String(), err)
 	}
 	return r.base.f.corruptRecordError(k, err)
 }

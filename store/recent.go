@@ -51,7 +51,7 @@ func (r *Reader) Recent(onlyTombstones bool, from *RecentPosition) iter.Seq2[*cr
 			}
 			rec, err := r.base.Record(k.Entity, k.ID)
 			if err == nil && rec == nil {
-				err = r.base.f.corruptError(k.String(), errDanglingRow)
+				err = r.base.f.kv.CorruptError(k.String(), errDanglingRow)
 			}
 			if rec, err = r.applyScope(rec, err); rec == nil && err == nil {
 				continue
@@ -177,7 +177,7 @@ func (r *Reader) pendingHistory(rec *crm.Record) (out []*crm.Record, committed *
 		}
 		m, err := crm.DecodeMutation(e.Bytes)
 		if err != nil {
-			return nil, nil, r.overlay.f.corruptError("outbox", err)
+			return nil, nil, r.overlay.f.kv.CorruptError("outbox", err)
 		}
 		next := state.WithMutation(m)
 		if state.Stamp != (crm.Stamp{}) && next.Stamp != state.Stamp {

@@ -8,19 +8,20 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/store/internal/boltfile"
 	"github.com/tradepost-crm/tradepost/store/internal/checksum"
+	"github.com/tradepost-crm/tradepost/store/internal/kv"
 )
 
 // Record returns the live record or its tombstone, or nil if there is neither.
 func (tx *Tx) Record(e crm.EntityID, id crm.RecordID) (*crm.Record, error) {
 	k := RecordKey{e, id}
 	if tx.sharesRecords {
-		if cached, _ := tx.db.records.get(tx.transaction, k); cached.decoded != nil {
+		if cached, _ := tx.db.records.get(&tx.transaction, k); cached.decoded != nil {
 			return cached.decoded, nil
 		}
 	}
 	s, err := tx.storedRecord(k)
 	if tx.sharesRecords && liveCount(s.record) > 0 && len(s.body) <= maxCachedRecordBytes {
-		tx.db.records.put(tx.transaction, k, cachedRecord{encoded: string(s.body), decoded: s.record})
+		tx.db.records.put(&tx.transaction, k, cachedRecord{encoded: string(s.body), decoded: s.record})
 	}
 	return s.record, err
 }
@@ -102,7 +103,7 @@ func (t *transaction) decodeRecord(k RecordKey, v []byte) (*crm.Record, []byte, 
 func (k RecordKey) String() string { return fmt.Sprintf("record %s of entity %d", k.ID, k.Entity) }
 
 // liveBucket returns the entity's bucket, nil if it has no records.
-func (tx *Tx) liveBucket(e crm.EntityID) *table {
+func (tx *Tx) liveBucket(e crm.EntityID) *kv.Table {
 	for _, l := range tx.live {
 		if l.entity == e {
 			return l.table
@@ -118,26 +119,29 @@ func (tx *Tx) liveBucket(e crm.EntityID) *table {
 // A liveTable is the opened bucket of one entity.
 type liveTable struct {
 	entity crm.EntityID
-	table  *table
+	table  *kv.Table
 }
 
-func (tx *Tx) cacheLiveBucket(e crm.EntityID, b *table) {
+func (tx *Tx) cacheLiveBucket(e crm.EntityID, b *kv.Table) {
 	// IDs increase over time, so inserts append and pages can be kept full.
 	b.FillPercent = boltfile.SequentialFillPercent
 	tx.live = append(tx.live, liveTable{e, b})
 }
 
-func (tx *Tx) makeLiveBucket(e crm.EntityID) (*table, error) {
+func (tx *Tx) makeLiveBucket(e crm.EntityID) (*kv.Table, error) {
 	if b := tx.liveBucket(e); b != nil {
 		return b, nil
 	}
 	b, err := tx.topBucket(bucketLive).CreateBucket(entityKey(e))
 	if err != nil {
-		return nil, tx.f.wrapError("write live", err)
+		return nil, tx.f.kv.WrapError("write live", err)
 	}
 	tx.cacheLiveBucket(e, b)
 	return b, nil
 }
+
+// recordsPerYield is the number of records between two yields of a bulk write. They take a few hundred microseconds.
+const recordsPerYield = 8
 
 // Put inserts or replaces a live or deleted record. It also moves the record's feed row to r.Stamp.Rev,
 // leaves a move-out marker if the territory changed, saves the replaced values for [Tx.History], and
@@ -147,7 +151,7 @@ func (tx *Tx) makeLiveBucket(e crm.EntityID) (*table, error) {
 // An unreadable record is replaced too. That takes time proportional to the file size and is counted in
 // [Stats]. If pages are corrupt, it fails with code corrupt.
 func (tx *Tx) Put(r *crm.Record) error {
-	tx.puts.yieldEvery(recordsPerYield)
+	tx.puts.YieldEvery(recordsPerYield)
 	k := RecordKey{r.Entity, r.ID}
 	old, from, err := tx.loadForReplace(k)
 	if err != nil {
@@ -235,7 +239,7 @@ func (tx *Tx) write(k RecordKey, r, old *crm.Record) error {
 		return err
 	}
 	if err := b.Put(k.ID[:], v); err != nil {
-		return tx.f.wrapError("write live", err)
+		return tx.f.kv.WrapError("write live", err)
 	}
 	if err := tx.addCount(k.Entity, 1); err != nil {
 		return err
@@ -267,7 +271,7 @@ func (tx *Tx) remove(k RecordKey, dead bool) error {
 	if dead {
 		return tx.delete(bucketDead, k.bytes())
 	}
-	return tx.f.wrapError("delete from live", tx.liveBucket(k.Entity).Delete(k.ID[:]))
+	return tx.f.kv.WrapError("delete from live", tx.liveBucket(k.Entity).Delete(k.ID[:]))
 }
 
 // Drop removes the record or tombstone without leaving a move-out marker, for a replica that is no longer
@@ -326,7 +330,7 @@ func (tx *Tx) dropRow(s space, key []byte) error {
 	k := recordKeyAt(key)
 	ok, err := tx.Drop(k.Entity, k.ID)
 	if err == nil && !ok {
-		err = tx.f.corruptError(s.bucket().name+" "+k.String(), errDanglingRow)
+		err = tx.f.kv.CorruptError(s.bucket().name+" "+k.String(), errDanglingRow)
 	}
 	return err
 }
@@ -336,7 +340,7 @@ func (tx *Tx) feedKeys(s space, rng keyRange) ([][]byte, error) {
 	var out [][]byte
 	for c := newRowCursor(rowSource{bucket: tx.rows.bucket(s, 0, 0)}, rng, false); c.key != nil; c.next() {
 		if len(c.key) != feedKeySize {
-			return nil, tx.f.corruptError(s.bucket().name, errWrongLength)
+			return nil, tx.f.kv.CorruptError(s.bucket().name, errWrongLength)
 		}
 		out = append(out, bytes.Clone(c.key))
 	}
@@ -353,7 +357,7 @@ func (tx *Tx) Scan(e crm.EntityID) iter.Seq2[*crm.Record, error] {
 		c := b.Cursor()
 		for k, v := c.First(); k != nil; k, v = c.Next() {
 			if len(k) != idSize {
-				yield(nil, tx.f.corruptError("live", errWrongLength))
+				yield(nil, tx.f.kv.CorruptError("live", errWrongLength))
 				return
 			}
 			s, err := tx.decode(RecordKey{e, crm.RecordID(k)}, v, false)

@@ -53,7 +53,7 @@ func (r cachedRecord) size() int {
 func (c *recordCache) get(t *transaction, k RecordKey) (cachedRecord, bool) {
 	c.mu.RLock()
 	defer c.mu.RUnlock()
-	if r, ok := c.records[k]; ok && !t.writable && r.since <= t.id {
+	if r, ok := c.records[k]; ok && !t.Writable() && r.since <= t.kv.ID() {
 		return r, true
 	}
 	return cachedRecord{}, false
@@ -63,7 +63,7 @@ func (c *recordCache) get(t *transaction, k RecordKey) (cachedRecord, bool) {
 func (c *recordCache) put(t *transaction, k RecordKey, r cachedRecord) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if t.writable || t.id < c.lastChange {
+	if t.Writable() || t.kv.ID() < c.lastChange {
 		return
 	}
 	c.remove(k)
@@ -73,7 +73,7 @@ func (c *recordCache) put(t *transaction, k RecordKey, r cachedRecord) {
 	if c.records == nil {
 		c.records = map[RecordKey]cachedRecord{}
 	}
-	r.since = t.id
+	r.since = t.kv.ID()
 	c.records[k] = r
 }
 
@@ -100,7 +100,7 @@ func (c *recordCache) invalidate(t *transaction) {
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.lastChange = t.id
+	c.lastChange = t.kv.ID()
 	if len(t.changed) > maxChanges { // the list is incomplete
 		c.records, c.bytes = nil, 0
 		return

@@ -32,7 +32,7 @@ func (tx *Tx) feedRecords(t crm.TerritoryID) iter.Seq2[RecordKey, error] {
 		c := newRowCursor(rowSource{bucket: tx.rows.bucket(spaceFeed, 0, 0)}, prefixRange(appendTerritory(nil, t)), false)
 		for ; c.key != nil; c.next() {
 			if len(c.key) != feedKeySize {
-				yield(RecordKey{}, tx.f.corruptError("feed", errWrongLength))
+				yield(RecordKey{}, tx.f.kv.CorruptError("feed", errWrongLength))
 				return
 			}
 			if !yield(recordKeyAt(c.key), nil) {
@@ -68,7 +68,7 @@ func (tx *Tx) DropBucket(t crm.TerritoryID, bucket byte) (int, error) {
 	}
 	n := len(readable) + len(unreadable)
 	for k := range inFeed {
-		if tx.liveValue(k) == nil && !tx.topBucket(bucketDead).has(tx.recordKey(k)) {
+		if tx.liveValue(k) == nil && !tx.topBucket(bucketDead).Has(tx.recordKey(k)) {
 			unreadable = append(unreadable, k)
 		}
 	}
@@ -220,7 +220,7 @@ func (t *transaction) checkRepairable() error {
 	if t.pagesChecked {
 		return nil
 	}
-	err := t.checkPages()
+	err := t.kv.CheckPages()
 	t.pagesChecked = err == nil
 	return err
 }

@@ -7,11 +7,9 @@ import (
 	"errors"
 	"slices"
 
-	bolt "go.etcd.io/bbolt"
-	berrors "go.etcd.io/bbolt/errors"
-
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/store/internal/boltfile"
+	"github.com/tradepost-crm/tradepost/store/internal/kv"
 )
 
 // A space is a kind of derived row, such as index entries or search words. Each space has its own
@@ -205,12 +203,12 @@ func (m *rowMaker) wordRows(out []row, e *crm.Entity, r *crm.Record) []row {
 // A rowTable manages the derived rows of one file. Changes are buffered until their bucket is read or the
 // transaction commits, and are then written in key order. bbolt splits pages only at commit, so each
 // out-of-order insert into a growing page would cost time proportional to the page's size. In a file with a
-// write-ahead log, changes go straight to the draft, which does the same.
+// write-ahead log, changes go straight to its buffer, which does the same.
 type rowTable struct {
-	t      *transaction
-	lists  map[rowBucket]*rowList
-	drafts []namedDraft // the buckets of the draft that have been written; a search is cheaper than building a path
-	err    error        // error from flushing a bucket before a read
+	t         *transaction
+	lists     map[rowBucket]*rowList
+	appenders []namedAppender // the buckets that have been written; a search is cheaper than building a path
+	err       error           // error from flushing a bucket before a read
 
 	dropped map[crm.EntityID]map[crm.RecordID]*droppedRecord // records whose rows are yet to be updated; see dropLater
 
@@ -233,16 +231,16 @@ func rowBucketOf(s space, e crm.EntityID, index uint16) rowBucket {
 	return rowBucket{s, index, e}
 }
 
-func (b rowBucket) path() bucketPath {
+func (b rowBucket) path() kv.Path {
 	if b.space != spaceIndex {
-		return bucketPath{top: b.space.bucket().top()}
+		return kv.Path{Top: b.space.bucket().top()}
 	}
-	return bucketPath{bucketIndex.top(), string(indexKey(b.entity, b.index))}
+	return kv.Path{Top: bucketIndex.top(), Nested: string(indexKey(b.entity, b.index))}
 }
 
 // A rowList is a bucket of rows with its buffered changes.
 type rowList struct {
-	table    *table // nil if the bucket is not open or does not exist
+	table    *kv.Table // nil if the bucket is not open or does not exist
 	buffered []rowChange
 }
 
@@ -250,19 +248,19 @@ type rowList struct {
 type rowChange struct {
 	keyHead  uint64 // first 8 bytes of key, for fast comparison
 	position uint32 // position in the buffer; the last change to a row wins
-	item
+	kv.Item
 }
 
 // sameRow reports whether both changes apply to the same row.
 func (c rowChange) sameRow(d rowChange) bool {
-	return c.keyHead == d.keyHead && bytes.Equal(c.key, d.key)
+	return c.keyHead == d.keyHead && bytes.Equal(c.Key, d.Key)
 }
 
 func compareChanges(a, b rowChange) int {
 	if a.keyHead != b.keyHead {
 		return cmp.Compare(a.keyHead, b.keyHead)
 	}
-	if c := bytes.Compare(a.key, b.key); c != 0 {
+	if c := bytes.Compare(a.Key, b.Key); c != 0 {
 		return c
 	}
 	return cmp.Compare(a.position, b.position)
@@ -294,7 +292,7 @@ func (t *rowTable) list(s space, e crm.EntityID, index uint16) *rowList {
 	return l
 }
 
-func (t *rowTable) open(name rowBucket) *table {
+func (t *rowTable) open(name rowBucket) *kv.Table {
 	if name.space != spaceIndex {
 		return t.t.topBucket(name.space.bucket())
 	}
@@ -303,7 +301,7 @@ func (t *rowTable) open(name rowBucket) *table {
 
 // bucket flushes and returns the bucket of the space for reading, or nil if it does not exist. For
 // spaceIndex, e and index select the bucket.
-func (t *rowTable) bucket(s space, e crm.EntityID, index uint16) *table {
+func (t *rowTable) bucket(s space, e crm.EntityID, index uint16) *kv.Table {
 	t.updateDroppedRows(rowBucketOf(s, e, index).entity)
 	l := t.list(s, e, index)
 	if len(l.buffered) > 0 {
@@ -333,7 +331,7 @@ func (t *rowTable) write(name rowBucket, l *rowList) (err error) {
 	if l.table == nil {
 		created, err := t.t.topBucket(bucketIndex).CreateBucket(indexKey(name.entity, name.index))
 		if err != nil {
-			return t.t.f.wrapError("write rows", err)
+			return t.t.f.kv.WrapError("write rows", err)
 		}
 		l.table = created
 	}
@@ -341,15 +339,15 @@ func (t *rowTable) write(name rowBucket, l *rowList) (err error) {
 		l.table.FillPercent = boltfile.SequentialFillPercent
 	}
 	slices.SortFunc(l.buffered, compareChanges)
-	err = l.table.writeSorted(l.lastChanges)
+	err = l.table.WriteSorted(l.lastChanges)
 	l.buffered = nil
-	return t.t.f.wrapError("write rows", err)
+	return t.t.f.kv.WrapError("write rows", err)
 }
 
 // lastChanges yields the last change to each row. The buffer must be sorted.
-func (l *rowList) lastChanges(yield func(item) bool) {
+func (l *rowList) lastChanges(yield func(kv.Item) bool) {
 	for i, c := range l.buffered {
-		if (i+1 == len(l.buffered) || !c.sameRow(l.buffered[i+1])) && !yield(c.item) {
+		if (i+1 == len(l.buffered) || !c.sameRow(l.buffered[i+1])) && !yield(c.Item) {
 			return
 		}
 	}
@@ -475,26 +473,26 @@ func (t *rowTable) applyRowDiff(e crm.EntityID, old, updated []row) error {
 
 // put adds or replaces a row. The caller must not modify its key afterward.
 func (t *rowTable) put(e crm.EntityID, r row) error {
-	if len(r.key) > bolt.MaxKeySize {
-		return t.t.f.wrapError("write rows", berrors.ErrKeyTooLarge)
+	if err := kv.CheckKey(r.key); err != nil {
+		return t.t.f.kv.WrapError("write rows", err)
 	}
-	if d := t.t.draft; d != nil {
-		d.write(t.draftOf(rowBucketOf(r.space, e, r.index)), opPut, r.key, r.value)
+	if t.t.kv.Logged() {
+		t.appender(rowBucketOf(r.space, e, r.index)).Put(r.key, r.value)
 		return nil
 	}
 	if r.value == nil {
 		r.value = []byte{}
 	}
-	t.list(r.space, e, r.index).enqueue(item{r.key, r.value})
+	t.list(r.space, e, r.index).enqueue(kv.Item{Key: r.key, Value: r.value})
 	return nil
 }
 
 func (t *rowTable) delete(e crm.EntityID, r row) {
-	switch d := t.t.draft; {
-	case d == nil:
-		t.list(r.space, e, r.index).enqueue(item{key: r.key})
-	case r.space == spaceWords: // searches are rare enough to step over deleted rows, so save the lookup of table.Delete
-		d.write(t.draftOf(rowBucket{space: r.space}), opDelete, r.key, nil)
+	switch {
+	case !t.t.kv.Logged():
+		t.list(r.space, e, r.index).enqueue(kv.Item{Key: r.key})
+	case r.space == spaceWords: // searches are rare enough to step over deleted rows, so save the lookup of Table.Delete
+		t.appender(rowBucket{space: r.space}).Delete(r.key)
 	default:
 		if b := t.list(r.space, e, r.index).table; b != nil {
 			t.err = errors.Join(t.err, b.Delete(r.key))
@@ -502,22 +500,22 @@ func (t *rowTable) delete(e crm.EntityID, r row) {
 	}
 }
 
-// draftOf returns a bucket of the transaction's draft for writing.
-func (t *rowTable) draftOf(name rowBucket) *bucketDraft {
-	i := slices.IndexFunc(t.drafts, func(d namedDraft) bool { return d.name == name })
+// appender returns a bucket for writing in a file with a write-ahead log.
+func (t *rowTable) appender(name rowBucket) kv.Appender {
+	i := slices.IndexFunc(t.appenders, func(a namedAppender) bool { return a.name == name })
 	if i < 0 {
-		i, t.drafts = len(t.drafts), append(t.drafts, namedDraft{name, t.t.draft.bucket(name.path())})
+		i, t.appenders = len(t.appenders), append(t.appenders, namedAppender{name, t.t.kv.Appender(name.path())})
 	}
-	return t.drafts[i].draft
+	return t.appenders[i].Appender
 }
 
-type namedDraft struct {
-	name  rowBucket
-	draft *bucketDraft
+type namedAppender struct {
+	name rowBucket
+	kv.Appender
 }
 
-func (l *rowList) enqueue(it item) {
-	l.buffered = append(l.buffered, rowChange{keyHead(it.key), uint32(len(l.buffered)), it})
+func (l *rowList) enqueue(it kv.Item) {
+	l.buffered = append(l.buffered, rowChange{keyHead(it.Key), uint32(len(l.buffered)), it})
 }
 
 // feedRow returns a row of one of the feedSpaces.
@@ -527,7 +525,7 @@ func (m *rowMaker) feedRow(s space, territory crm.TerritoryID, rev crm.Rev, k Re
 
 // clear removes all rows of a journal.
 func (t *rowTable) clear() error {
-	t.dropped, t.drafts, t.lists = nil, nil, nil
+	t.dropped, t.appenders, t.lists = nil, nil, nil
 	for _, b := range []bucket{bucketIndex, bucketRoots, bucketTombstoneLinks, bucketWords} {
 		if err := t.t.clearBucket(b); err != nil {
 			return err

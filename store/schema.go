@@ -58,7 +58,7 @@ func (tx *Tx) noteSchemaChange(e crm.EntityID) {
 
 // loadSchema loads the schema at the start of a transaction.
 func (tx *Tx) loadSchema() (err error) {
-	tx.rows = rowTable{t: tx.transaction}
+	tx.rows = rowTable{t: &tx.transaction}
 	if tx.schemaGeneration, err = tx.stateNumber(&tx.db.schemaGeneration, "schema"); err != nil {
 		return err
 	}
@@ -93,7 +93,7 @@ func (tx *Tx) buildSchema() (*crm.Schema, error) {
 	}
 	s, err := crm.SchemaOf(entities, fields, append(rules, permissions...)...)
 	if err != nil {
-		return nil, &crm.Error{Code: crm.CodeInvalid, Op: "build schema", Item: tx.f.path, Message: "the metadata records do not form a valid schema", Err: err}
+		return nil, &crm.Error{Code: crm.CodeInvalid, Op: "build schema", Item: tx.f.Path(), Message: "the metadata records do not form a valid schema", Err: err}
 	}
 	s.Attached = map[crm.EntityID][]*crm.Record{}
 	language, err := tx.Meta(metaSortLanguage)

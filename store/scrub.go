@@ -41,7 +41,7 @@ func (f *file) Scrub(ctx context.Context, from []byte, budget int) (next []byte,
 		return from, nil, err
 	}
 	defer t.Rollback()
-	s := &scrubStep{checker: checker{ctx: ctx, t: t}, budget: max(budget, 1)}
+	s := &scrubStep{checker: checker{ctx: ctx, t: &t}, budget: max(budget, 1)}
 	at := parseScrubPosition(from)
 	for err == nil && s.budget > 0 && at.phase != scrubDone {
 		at, err = s.runPhase(at)
@@ -142,7 +142,7 @@ func (s *scrubStep) checkEntries(at scrubPosition) (scrubPosition, error) {
 			top, rule = string(path[0]), bucketRuleOf(s.t.f.kind, path[0])
 		}
 		if isPacked(top) {
-			if err := checkBlock(k, v, rule); err != nil {
+			if err := rule.checkBlock(k, v); err != nil {
 				return s.reportf(bucket{name: top}, fmt.Sprintf("%x", k), "%v", err)
 			}
 			return s.ctx.Err()
@@ -160,7 +160,7 @@ func (s *scrubStep) checkEntries(at scrubPosition) (scrubPosition, error) {
 		next.phase = scrubEntriesCorrupt
 		return s.reportCorruptSubtree(path, keys, err)
 	}
-	switch err := s.t.walk(w); {
+	switch err := s.t.kv.Walk(w); {
 	case errors.Is(err, errBudgetExhausted):
 		return next, nil
 	case err != nil:
@@ -206,8 +206,8 @@ func (s *scrubStep) reportCorruptSubtree(path [][]byte, keys boltfile.KeyRange, 
 // position.
 func (s *scrubStep) checkDigests(at scrubPosition) (scrubPosition, error) {
 	next := scrubPosition{phase: scrubDone}
-	err := s.t.f.recoverCorruption(func() error {
-		tx := &Tx{transaction: s.t, rows: rowTable{t: s.t}} // skip loading the schema, which may be corrupt
+	err := s.t.f.kv.RecoverCorruption(func() error {
+		tx := &Tx{transaction: *s.t, rows: rowTable{t: s.t}} // skip loading the schema, which may be corrupt
 		t, ok := tx.firstTerritory(at.sum.territory)
 		if !ok {
 			return nil
@@ -245,7 +245,7 @@ func digestPosition(t crm.TerritoryID, digestBucket int) scrubPosition {
 func (tx *Tx) firstTerritory(t crm.TerritoryID) (crm.TerritoryID, bool) {
 	var first []byte
 	for _, b := range []bucket{bucketFeed, bucketDigest} {
-		k, _ := tx.topBucket(b).seek(appendTerritory(nil, t))
+		k, _ := tx.topBucket(b).Seek(appendTerritory(nil, t))
 		if len(k) >= 4 && (first == nil || bytes.Compare(k[:4], first) < 0) {
 			first = k[:4]
 		}

@@ -12,10 +12,9 @@ import (
 	"strings"
 	"testing"
 
-	bolt "go.etcd.io/bbolt"
-
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/store/internal/checksum"
+	"github.com/tradepost-crm/tradepost/store/internal/kv"
 )
 
 // scrubRound runs a full round of Scrub with the given budget and returns the findings and the number of
@@ -129,8 +128,8 @@ func checksummedValues(t *testing.T, f *file) (out []valueRef) {
 		if !r.checksummed {
 			continue
 		}
-		top := tx.bolt.Bucket(r.bucket.topLevelName())
-		at := func(b *bolt.Bucket, nested []byte) {
+		top := tx.topBucket(r.bucket)
+		at := func(b *kv.Table, nested []byte) {
 			_ = b.ForEach(func(k, v []byte) error {
 				if v != nil {
 					out = append(out, valueRef{r.bucket, nested, slices.Clone(k)})
@@ -147,9 +146,6 @@ func checksummedValues(t *testing.T, f *file) (out []valueRef) {
 // checkpoint moves everything to bbolt, so that a test can read it there.
 func checkpoint(t testing.TB, f *file) {
 	t.Helper()
-	if f.wal == nil {
-		return
-	}
 	if err := f.Checkpoint(); err != nil {
 		t.Fatal(err)
 	}
@@ -430,4 +426,23 @@ func FuzzPosition(f *testing.F) {
 			t.Errorf("%x parses to %+v, but to %+v after a round trip", b, p, reparsed)
 		}
 	})
+}
+
+func TestCheckBlock(t *testing.T) {
+	const block = "\x01a\x01x\x01b\x01y"
+	rule := bucketRuleOf(journalFile, bucketWords.topLevelName())
+	if err := rule.checkBlock([]byte("b"), []byte(block)); err != nil {
+		t.Error(err)
+	}
+	for name, damaged := range map[string]string{
+		"empty":          "",
+		"truncated":      block[:7],
+		"out of order":   "\x01c\x01x\x01b\x01y",
+		"other last key": "\x01a\x01x\x01c\x01y",
+		"invalid row":    "\x01a\x00\x01b\x01y",
+	} {
+		if rule.checkBlock([]byte("b"), []byte(damaged)) == nil {
+			t.Errorf("%s: no error", name)
+		}
+	}
 }

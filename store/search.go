@@ -430,7 +430,7 @@ func (r *Reader) topHits(best []candidate) ([]Hit, error) {
 		k := c.key
 		rec, err := r.Record(k.Entity, k.ID)
 		if err == nil && liveCount(rec) == 0 {
-			err = r.base.f.corruptError(k.String(), errDanglingRow)
+			err = r.base.f.kv.CorruptError(k.String(), errDanglingRow)
 		}
 		if err != nil {
 			return out, err

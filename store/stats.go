@@ -1,9 +1,6 @@
 package store
 
-import (
-	"os"
-	"time"
-)
+import "time"
 
 // CommitStats describes one commit.
 type CommitStats struct {
@@ -39,7 +36,7 @@ func (f *file) recordCommit(c CommitStats) {
 	f.stats.Lost += uint64(len(c.DiscardedCorrupt))
 	f.statsMu.Unlock()
 	for _, k := range c.DiscardedCorrupt {
-		f.opts.Logger.Warn("replaced or dropped an unreadable record", "path", f.path, "record", k.String())
+		f.opts.Logger.Warn("replaced or dropped an unreadable record", "path", f.Path(), "record", k.String())
 	}
 	if f.opts.OnCommit != nil {
 		f.opts.OnCommit(c)
@@ -51,18 +48,10 @@ func (f *file) Stats() Stats {
 	f.statsMu.Lock()
 	s := f.stats
 	f.statsMu.Unlock()
-	f.swapMu.RLock()
-	defer f.swapMu.RUnlock()
-	if f.bolt == nil {
-		return s
-	}
-	b := f.bolt.Stats()
-	s.FreePages, s.HeldPages, s.OpenReads = b.FreePageN, b.PendingPageN, b.OpenTxN
-	s.OldestRead, s.Freelist = f.readers.oldestAge(time.Now()), b.FreelistInuse
-	s.FreeBytes = int64(b.FreePageN+b.PendingPageN) * int64(f.pageSize)
-	if info, err := os.Stat(f.path); err == nil {
-		s.Bytes = info.Size()
-	}
+	k := f.kv.Stats()
+	s.Bytes, s.FreeBytes, s.Freelist = k.Bytes, k.FreeBytes, k.Freelist
+	s.FreePages, s.HeldPages = k.FreePages, k.HeldPages
+	s.OpenReads, s.OldestRead = k.OpenReads, k.OldestRead
 	return s
 }
 

@@ -8,22 +8,18 @@ import (
 	"iter"
 	"maps"
 
-	berrors "go.etcd.io/bbolt/errors"
-
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/store/internal/kv"
 )
-
-var errWrongLength = errors.New("wrong length")
 
 // A Tx is a transaction on the base file. It implements [crm.View] over the committed records. It belongs
 // to one goroutine. Values that it returns stay valid after it ends, unless documented otherwise.
 type Tx struct {
-	*transaction
+	transaction
 	db     *DB
 	reader Reader // a Reader without an overlay, used to implement crm.View
 
 	sharesRecords bool // see ShareRecords
-	copyable      bool // the bbolt transaction holds everything; see DB.BeginCopy
 
 	schema           *crm.Schema // the schema that all rows in this transaction match
 	schemaGeneration uint64      // number of times that the file's schema has changed; the key of the schema cache
@@ -34,11 +30,11 @@ type Tx struct {
 	lineage       *crm.Lineage // nil if it has not been read
 	live          []liveTable
 	rows          rowTable
-	puts          yielder
+	puts          kv.Yielder
 	scratch       []byte                             // scratch space for Put
 	sums          map[crm.TerritoryID]*territorySums // buffered digest changes by territory
 	counts        map[crm.EntityID]uint64            // counts changed and not yet written
-	historyTable  *table                             // the history bucket; nil if it is not open or does not exist
+	historyTable  *kv.Table                          // the history bucket; nil if it is not open or does not exist
 	historyGrowth int                                // bytes added to the history by this transaction
 	eventsAdded   int                                // events appended and not yet counted
 }
@@ -71,8 +67,8 @@ func (tx *Tx) Commit() error {
 		_ = tx.Rollback()
 		return err
 	}
-	tx.db.digests.noteChanged(maps.Keys(tx.sums), tx.id)
-	tx.db.records.invalidate(tx.transaction)
+	tx.db.digests.noteChanged(maps.Keys(tx.sums), tx.kv.ID())
+	tx.db.records.invalidate(&tx.transaction)
 	generation, schema := tx.schemaGeneration, tx.schema
 	if err := tx.commit(); err != nil {
 		return err
@@ -84,7 +80,7 @@ func (tx *Tx) Commit() error {
 // flush writes the buffered rows, digests and counts, and trims the history and the event log.
 func (tx *Tx) flush() error {
 	if !tx.Writable() {
-		return tx.f.wrapError("commit", berrors.ErrTxNotWritable)
+		return tx.f.kv.WrapError("commit", kv.ErrNotWritable)
 	}
 	return errors.Join(tx.Prepare(), tx.writeSums(), tx.writeCounts(), tx.trimHistory(), trimEvents(tx))
 }
@@ -135,7 +131,7 @@ func (tx *Tx) Refused(rec crm.RecordRef) (crm.RecordID, bool, error) {
 		return crm.RecordID{}, false, err
 	}
 	if len(v) != idSize {
-		return crm.RecordID{}, false, tx.f.corruptError("refused", errWrongLength)
+		return crm.RecordID{}, false, tx.f.kv.CorruptError("refused", errWrongLength)
 	}
 	return crm.RecordID(v), true, nil
 }
@@ -204,7 +200,7 @@ func (tx *Tx) storedCount(e crm.EntityID) (uint64, error) {
 		return 0, nil
 	}
 	if len(v) != 8 {
-		return 0, tx.f.corruptError(fmt.Sprintf("count of entity %d", e), errWrongLength)
+		return 0, tx.f.kv.CorruptError(fmt.Sprintf("count of entity %d", e), errWrongLength)
 	}
 	return binary.BigEndian.Uint64(v), nil
 }
@@ -237,19 +233,13 @@ func (tx *Tx) writeCounts() error {
 	return nil
 }
 
-// WriteTo writes the transaction's snapshot to w as a valid base file. The copy includes freed
-// pages with their old contents. If the file has a write-ahead log, tx must come from [DB.BeginCopy].
-func (tx *Tx) WriteTo(w io.Writer) (int64, error) {
-	if tx.snapshot != nil && !tx.copyable {
-		return 0, tx.f.wrapError("copy", errors.New("the latest commits are in the write-ahead log"))
-	}
-	n, err := tx.bolt.WriteTo(w)
-	return n, tx.f.wrapError("copy", err)
-}
-
 // Size returns the size of the file as the transaction sees it, in bytes.
-func (tx *Tx) Size() int64 { return tx.bolt.Size() }
+func (tx *Tx) Size() int64 { return tx.kv.Size() }
 
 // CommitNumber returns a number that changes with every commit. It restarts when the file is compacted or
 // replaced.
-func (tx *Tx) CommitNumber() int { return tx.id }
+func (tx *Tx) CommitNumber() int { return tx.kv.ID() }
+
+// WriteTo writes the transaction's snapshot to w as a valid base file. The copy includes freed
+// pages with their old contents. If the file has a write-ahead log, tx must come from [DB.BeginCopy].
+func (tx *Tx) WriteTo(w io.Writer) (int64, error) { return tx.kv.WriteTo(w) }

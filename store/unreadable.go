@@ -21,7 +21,7 @@ func (tx *JournalTx) UnreadableEntries() ([]Unreadable, error) {
 		c := tx.topBucket(location.bucket()).Cursor()
 		for k, v := c.First(); k != nil; k, v = c.Next() {
 			if len(k) != 8 {
-				return nil, tx.f.corruptError(location.bucket().name, errWrongLength)
+				return nil, tx.f.kv.CorruptError(location.bucket().name, errWrongLength)
 			}
 			if _, err := checksum.Verify(k, v); err == nil {
 				continue

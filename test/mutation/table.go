@@ -3,11 +3,11 @@ package mutation
 // Mutants are the bugs that the tests must find. docs/internals/testing.md lists them.
 var Mutants = []Mutant{
 	{
-		Name: "fsync removed", File: "store/wal.go", Package: "test/e2e", Test: "TestPowerCut_AtTheAcknowledgement",
+		Name: "fsync removed", File: "store/internal/kv/wal.go", Package: "test/e2e", Test: "TestPowerCut_AtTheAcknowledgement",
 		Old: "return syncData(active.file)", New: "return nil",
 	},
 	{
-		Name: "meta pages not rewritten after a failed fsync", File: "store/file.go", Package: "test/e2e", Test: "TestFailedSync_ThenACut",
+		Name: "meta pages not rewritten after a failed fsync", File: "store/internal/kv/file.go", Package: "test/e2e", Test: "TestFailedSync_ThenACut",
 		Old: "errors.Join(f.rewriteMetaPages(), f.sync(f.path))", New: "f.sync(f.path)",
 	},
 	{

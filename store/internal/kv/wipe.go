@@ -1,4 +1,4 @@
-package store
+package kv
 
 import (
 	"bytes"
@@ -18,25 +18,25 @@ const (
 )
 
 // Wipe overwrites the file's free pages with zeros and removes its write-ahead log, so that no bytes of previously
-// deleted data remain. Use it for files that are too large to compact (see [file.Compact]) while they are in use: it blocks
+// deleted data remain. Use it for files that are too large to compact (see [File.Compact]) while they are in use: it blocks
 // writers for one short step at a time and never blocks readers. If a reader still holds an older
 // snapshot, it fails with code unavailable and should be retried.
-func (f *file) Wipe(ctx context.Context) error {
+func (f *File) Wipe(ctx context.Context) error {
 	for at, more := 0, true; more; at += wipeStepPages {
 		err := ctx.Err()
 		if err == nil {
 			more, err = f.wipeStep(at)
 		}
 		if err != nil {
-			return f.wrapError("wipe", err)
+			return f.WrapError("wipe", err)
 		}
 	}
-	return f.wrapError("wipe", f.sync(f.path))
+	return f.WrapError("wipe", f.sync(f.path))
 }
 
 // wipeStep zeroes the free pages among the wipeStepPages pages that start at from, and reports whether
 // more pages remain.
-func (f *file) wipeStep(from int) (more bool, err error) {
+func (f *File) wipeStep(from int) (more bool, err error) {
 	f.writerMu.Lock()
 	defer f.writerMu.Unlock()
 	if err := f.ensureWritable("wipe"); err != nil {
@@ -90,7 +90,7 @@ func (f *file) wipeStep(from int) (more bool, err error) {
 
 // awaitReaders waits until no transaction can read a freed page. The caller must hold f.writerMu, so that
 // no more pages are freed and new readers cannot see the freed ones.
-func (f *file) awaitReaders() error {
+func (f *File) awaitReaders() error {
 	for deadline := time.Now().Add(wipeReaderTimeout); ; time.Sleep(time.Millisecond) {
 		b, err := f.beginBolt(true)
 		if err == nil {

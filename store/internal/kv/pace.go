@@ -1,4 +1,4 @@
-package store
+package kv
 
 import (
 	"os"
@@ -11,17 +11,15 @@ import (
 
 // Bulk writes share the cores and the disk with users' requests. This file keeps them from holding either for long.
 
-// Records and rows between two yields of a bulk write. Each takes a few hundred microseconds.
-const (
-	recordsPerYield = 8
-	rowsPerYield    = 256
-)
+// rowsPerYield is the number of rows between two yields of a bulk write. They take a few hundred microseconds.
+const rowsPerYield = 256
 
-// A yielder lets other goroutines run during a long loop. The scheduler preempts a goroutine only after 10 ms,
+// A Yielder lets other goroutines run during a long loop. The scheduler preempts a goroutine only after 10 ms,
 // and on a busy node with few cores, a request waits for several of those turns each time that it wakes up.
-type yielder struct{ calls int }
+type Yielder struct{ calls int }
 
-func (y *yielder) yieldEvery(calls int) {
+// YieldEvery yields the processor once in the given number of calls.
+func (y *Yielder) YieldEvery(calls int) {
 	if y.calls++; y.calls%calls == 0 {
 		runtime.Gosched()
 	}
@@ -80,7 +78,7 @@ const writebackEvery = 2 * time.Millisecond
 //
 // Those syncs use another descriptor, and their errors are ignored. Only Linux reports a failed write to every
 // descriptor, and thus still to bbolt.
-func (f *file) commitBolt(tx *bolt.Tx) error {
+func (f *File) commitBolt(tx *bolt.Tx) error {
 	if tx.DB().NoSync || runtime.GOOS != "linux" {
 		return tx.Commit()
 	}

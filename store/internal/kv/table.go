@@ -1,4 +1,4 @@
-package store
+package kv
 
 import (
 	"bytes"
@@ -8,15 +8,18 @@ import (
 
 	bolt "go.etcd.io/bbolt"
 	berrors "go.etcd.io/bbolt/errors"
+
+	"github.com/tradepost-crm/tradepost/store/internal/boltfile"
 )
 
-// A table is an opened bucket. In a file with a write-ahead log, it reads the transaction's buffers on top of
-// bbolt and writes to its draft.
-type table struct {
+// A Table is an opened bucket. In a file with a write-ahead log, it reads the transaction's buffers on top of
+// bbolt and writes to its draft. It, and the keys and values that it returns, are valid until the transaction ends.
+// Its errors are those of bbolt; see [File.WrapError].
+type Table struct {
 	FillPercent float64 // bbolt's FillPercent for later writes in a file without a write-ahead log; 0 for the default
 
-	t      *transaction
-	path   bucketPath
+	t      *Tx
+	path   Path
 	bolt   *bolt.Bucket // nil if only the buffers have the bucket, or if one of them has cleared it
 	packed bool         // bolt holds blocks of rows; see packed.go
 	cursor *bolt.Cursor // reused by lookups; bbolt's Get creates a cursor per call
@@ -26,30 +29,30 @@ type table struct {
 }
 
 // openTable returns the table for b, which is bbolt's part of the bucket and may be nil.
-func (t *transaction) openTable(path bucketPath, b *bolt.Bucket) *table {
-	var open *table
+func (t *Tx) openTable(path Path, b *bolt.Bucket) *Table {
+	var open *Table
 	if t.preallocUsed < len(t.prealloc) {
 		open = &t.prealloc[t.preallocUsed]
 		t.preallocUsed++
 	} else {
-		open = new(table)
+		open = new(Table)
 	}
-	open.t, open.path, open.bolt, open.packed = t, path, b, isPacked(path.top)
+	open.t, open.path, open.bolt, open.packed = t, path, b, t.f.format.isPacked(path.Top)
 	if t.snapshot == nil {
 		return open
 	}
 	active, frozen := t.activeBuffer(), t.snapshot.frozen
-	if active.cleared[path.top] || frozen.cleared[path.top] {
+	if active.cleared[path.Top] || frozen.cleared[path.Top] {
 		open.bolt = nil
 	}
-	if open.active = active.buckets[path]; !active.cleared[path.top] {
+	if open.active = active.buckets[path]; !active.cleared[path.Top] {
 		open.frozen = frozen.buckets[path]
 	}
 	return open
 }
 
 // layers returns the buffered writes, newest first. Each tree may be nil.
-func (t *table) layers() [2]*itemTree {
+func (t *Table) layers() [2]*itemTree {
 	if d := t.t.draft; d != nil {
 		return [2]*itemTree{d.items(t.path), t.frozen.items()}
 	}
@@ -57,25 +60,25 @@ func (t *table) layers() [2]*itemTree {
 }
 
 // Get returns the value of the key, nil if there is none.
-func (t *table) Get(key []byte) []byte {
+func (t *Table) Get(key []byte) []byte {
 	v, _ := t.lookup(t.layers(), key)
 	return v
 }
 
-// has reports whether the key exists.
-func (t *table) has(key []byte) bool {
+// Has reports whether the key exists.
+func (t *Table) Has(key []byte) bool {
 	_, ok := t.lookup(t.layers(), key)
 	return ok
 }
 
 // lookup finds the key in the layers or in bbolt.
-func (t *table) lookup(layers [2]*itemTree, key []byte) (value []byte, ok bool) {
+func (t *Table) lookup(layers [2]*itemTree, key []byte) (value []byte, ok bool) {
 	for _, tree := range layers {
 		if tree == nil {
 			continue
 		}
-		if it, ok := tree.Get(item{key: key}); ok {
-			return it.value, it.value != nil
+		if it, ok := tree.Get(Item{Key: key}); ok {
+			return it.Value, it.Value != nil
 		}
 	}
 	if k, v := t.seekBolt(key); k != nil && bytes.Equal(k, key) {
@@ -84,15 +87,15 @@ func (t *table) lookup(layers [2]*itemTree, key []byte) (value []byte, ok bool) 
 	return nil, false
 }
 
-// seek returns the first key >= key and its value.
-func (t *table) seek(key []byte) (k, v []byte) {
+// Seek returns the first key >= key and its value.
+func (t *Table) Seek(key []byte) (k, v []byte) {
 	if t.layers() == [2]*itemTree{} {
 		return t.seekBolt(key)
 	}
 	return t.Cursor().Seek(key)
 }
 
-func (t *table) seekBolt(key []byte) (k, v []byte) {
+func (t *Table) seekBolt(key []byte) (k, v []byte) {
 	if t.bolt == nil {
 		return nil, nil
 	}
@@ -106,26 +109,37 @@ func (t *table) seekBolt(key []byte) (k, v []byte) {
 }
 
 // Put sets a key. The caller must not modify value until the transaction ends.
-func (t *table) Put(key, value []byte) error {
+func (t *Table) Put(key, value []byte) error {
 	switch {
 	case t.t.draft == nil && t.packed:
-		return t.writeSorted(slices.Values([]item{{key, append([]byte{}, value...)}}))
+		return t.WriteSorted(slices.Values([]Item{{key, append([]byte{}, value...)}}))
 	case t.t.draft == nil:
 		return t.writableBolt(func(b *bolt.Bucket) error { return b.Put(key, value) })
-	case len(key) == 0: // a key that bbolt rejects would make every checkpoint fail
-		return berrors.ErrKeyRequired
-	case len(key) > bolt.MaxKeySize:
-		return berrors.ErrKeyTooLarge
+	}
+	if err := CheckKey(key); err != nil {
+		return err
 	}
 	t.write(opPut, key, value)
 	return nil
 }
 
+// CheckKey returns an error if key is empty or longer than 32 KiB. bbolt rejects such a key, so in the write-ahead
+// log it would make every checkpoint fail.
+func CheckKey(key []byte) error {
+	switch {
+	case len(key) == 0:
+		return berrors.ErrKeyRequired
+	case len(key) > bolt.MaxKeySize:
+		return berrors.ErrKeyTooLarge
+	}
+	return nil
+}
+
 // Delete removes a key, if it exists.
-func (t *table) Delete(key []byte) error {
+func (t *Table) Delete(key []byte) error {
 	switch {
 	case t.t.draft == nil && t.packed:
-		return t.writeSorted(slices.Values([]item{{key: key}}))
+		return t.WriteSorted(slices.Values([]Item{{Key: key}}))
 	case t.t.draft == nil:
 		return t.writableBolt(func(b *bolt.Bucket) error { return b.Delete(key) })
 	}
@@ -137,12 +151,12 @@ func (t *table) Delete(key []byte) error {
 	return nil
 }
 
-// writeSorted applies writes whose keys are ascending, in a file without a write-ahead log.
-func (t *table) writeSorted(writes iter.Seq[item]) error {
+// WriteSorted applies writes whose keys are ascending, in a file without a write-ahead log.
+func (t *Table) WriteSorted(writes iter.Seq[Item]) error {
 	return t.writableBolt(func(b *bolt.Bucket) error { return writeSorted(b, t.packed, writes) })
 }
 
-func (t *table) writableBolt(write func(*bolt.Bucket) error) error {
+func (t *Table) writableBolt(write func(*bolt.Bucket) error) error {
 	if !t.t.writable {
 		return berrors.ErrTxNotWritable
 	}
@@ -152,7 +166,7 @@ func (t *table) writableBolt(write func(*bolt.Bucket) error) error {
 	return write(t.bolt)
 }
 
-func (t *table) write(kind opKind, key, value []byte) {
+func (t *Table) write(kind opKind, key, value []byte) {
 	if t.draft == nil {
 		t.draft = t.t.draft.bucket(t.path)
 	}
@@ -160,14 +174,14 @@ func (t *table) write(kind opKind, key, value []byte) {
 }
 
 // Bucket opens a nested bucket. It returns nil if there is none.
-func (t *table) Bucket(name []byte) *table {
+func (t *Table) Bucket(name []byte) *Table {
 	var b *bolt.Bucket
 	if t.bolt != nil {
 		b = t.bolt.Bucket(name)
 	}
-	path := bucketPath{top: t.path.top}
+	path := Path{Top: t.path.Top}
 	if t.t.snapshot != nil {
-		path.nested = string(name)
+		path.Nested = string(name)
 	}
 	if open := t.t.openTable(path, b); open.bolt != nil || open.active != nil || open.frozen != nil {
 		return open
@@ -176,17 +190,17 @@ func (t *table) Bucket(name []byte) *table {
 }
 
 // CreateBucket creates a nested bucket, which must not exist.
-func (t *table) CreateBucket(name []byte) (*table, error) {
+func (t *Table) CreateBucket(name []byte) (*Table, error) {
 	var created *bolt.Bucket
 	var err error
 	if t.t.draft == nil {
 		err = t.writableBolt(func(b *bolt.Bucket) (err error) { created, err = b.CreateBucket(name); return err })
 	}
-	return t.t.openTable(bucketPath{t.path.top, string(name)}, created), err
+	return t.t.openTable(Path{t.path.Top, string(name)}, created), err
 }
 
 // ForEachBucket calls fn with the name of each nested bucket, in order.
-func (t *table) ForEachBucket(fn func(name []byte) error) error {
+func (t *Table) ForEachBucket(fn func(name []byte) error) error {
 	names := map[string]bool{}
 	if t.bolt != nil {
 		if err := t.bolt.ForEachBucket(func(name []byte) error { names[string(name)] = true; return nil }); err != nil {
@@ -196,8 +210,8 @@ func (t *table) ForEachBucket(fn func(name []byte) error) error {
 	if s := t.t.snapshot; s != nil {
 		for _, b := range []buffer{t.t.activeBuffer(), s.frozen} {
 			for path := range b.buckets {
-				if path.top == t.path.top && path.nested != "" && t.Bucket([]byte(path.nested)) != nil {
-					names[path.nested] = true
+				if path.Top == t.path.Top && path.Nested != "" && t.Bucket([]byte(path.Nested)) != nil {
+					names[path.Nested] = true
 				}
 			}
 		}
@@ -211,7 +225,7 @@ func (t *table) ForEachBucket(fn func(name []byte) error) error {
 }
 
 // ForEach calls fn for each key, in order, until it returns an error.
-func (t *table) ForEach(fn func(k, v []byte) error) (err error) {
+func (t *Table) ForEach(fn func(k, v []byte) error) (err error) {
 	c := t.Cursor()
 	for k, v := c.First(); k != nil && err == nil; k, v = c.Next() {
 		err = fn(k, v)
@@ -219,9 +233,9 @@ func (t *table) ForEach(fn func(k, v []byte) error) (err error) {
 	return err
 }
 
-// A cursor iterates over a table. Its methods return a nil key at the end. Do not write to the table while
+// A Cursor iterates over a table. Its methods return a nil key at the end. Do not write to the table while
 // iterating.
-type cursor interface {
+type Cursor interface {
 	First() (k, v []byte)
 	Last() (k, v []byte)
 	Seek(key []byte) (k, v []byte) // moves to the first key >= key
@@ -230,8 +244,8 @@ type cursor interface {
 }
 
 // Cursor returns a cursor that is not positioned yet.
-func (t *table) Cursor() cursor {
-	var c cursor = emptyCursor{}
+func (t *Table) Cursor() Cursor {
+	var c Cursor = emptyCursor{}
 	switch {
 	case t.bolt != nil && t.packed:
 		c = &packedCursor{blocks: t.bolt.Cursor()}
@@ -246,3 +260,22 @@ func (t *table) Cursor() cursor {
 	}
 	return c
 }
+
+// CopyTo copies the bucket and its nested buckets to the new file of [File.Rewrite].
+func (t *Table) CopyTo(w *boltfile.Writer) boltfile.BucketRef { return w.CopyBucket(t.bolt) }
+
+// An Appender writes to a bucket through the write-ahead log. It is cheaper than a Table, because it neither opens
+// nor reads the bucket. It copies keys and values. It is valid until the transaction ends or clears the bucket.
+type Appender struct {
+	draft  *draft
+	bucket *bucketDraft
+}
+
+// Appender returns an Appender, creating a nested bucket if necessary. The transaction must be [Tx.Logged].
+func (t *Tx) Appender(path Path) Appender { return Appender{t.draft, t.draft.bucket(path)} }
+
+// Put sets a key, which must pass [CheckKey].
+func (a Appender) Put(key, value []byte) { a.draft.write(a.bucket, opPut, key, value) }
+
+// Delete removes a key. Cursors have to step over it until the next checkpoint.
+func (a Appender) Delete(key []byte) { a.draft.write(a.bucket, opDelete, key, nil) }

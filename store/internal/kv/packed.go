@@ -1,11 +1,10 @@
-package store
+package kv
 
 import (
 	"bytes"
 	"encoding/binary"
 	"errors"
 	"iter"
-	"slices"
 
 	bolt "go.etcd.io/bbolt"
 
@@ -22,46 +21,42 @@ import (
 // maxBlockBytes is the size above which a block is split. Larger blocks make a lookup and a lone insert slower.
 const maxBlockBytes = 768
 
-// isPacked reports whether a top-level bucket, or the buckets nested in it, are packed.
-func isPacked(top string) bool { return slices.Contains(packedBuckets, top) }
-
-var packedBuckets = []string{bucketIndex.top(), bucketRoots.top(), bucketTombstoneLinks.top(), bucketWords.top(), bucketTouch.top()}
-
-func appendRow(block, key, value []byte) []byte {
+// AppendRow appends key_size:uvarint key value_size:uvarint value to a block.
+func AppendRow(block, key, value []byte) []byte {
 	block = append(binary.AppendUvarint(block, uint64(len(key))), key...)
 	return append(binary.AppendUvarint(block, uint64(len(value))), value...)
 }
 
-// cutRow decodes the first row of a block. The key is nil at the end of the block. A damaged row ends the block
+// CutRow decodes the first row of a block. The key is nil at the end of the block. A damaged row ends the block
 // too: packed rows are derived data, and a check finds those that are missing.
-func cutRow(block []byte) (it item, rest []byte) {
+func CutRow(block []byte) (it Item, rest []byte) {
 	key, rest, ok := cutSized(block)
 	if !ok || len(key) == 0 {
-		return item{}, nil
+		return Item{}, nil
 	}
 	value, rest, ok := cutSized(rest)
 	if !ok {
-		return item{}, nil
+		return Item{}, nil
 	}
-	return item{key, value}, rest
+	return Item{key, value}, rest
 }
 
-// checkBlock validates a block with the given bbolt key, and its rows unless rule is nil.
-func checkBlock(key, block []byte, rule *bucketRule) error {
-	var last item
+// CheckBlock validates a block with the given bbolt key, and its rows unless checkRow is nil.
+func CheckBlock(key, block []byte, checkRow func(k, v []byte) error) error {
+	var last Item
 	for len(block) > 0 {
-		it, rest := cutRow(block)
-		if bytes.Compare(it.key, last.key) <= 0 {
+		it, rest := CutRow(block)
+		if bytes.Compare(it.Key, last.Key) <= 0 {
 			return errors.New("a row of the block is damaged or out of order")
 		}
-		if rule != nil {
-			if err := rule.check(it.key, it.value); err != nil {
+		if checkRow != nil {
+			if err := checkRow(it.Key, it.Value); err != nil {
 				return err
 			}
 		}
 		last, block = it, rest
 	}
-	if !bytes.Equal(last.key, key) {
+	if !bytes.Equal(last.Key, key) {
 		return errors.New("the block does not end with the row that its key names")
 	}
 	return nil
@@ -95,9 +90,9 @@ func (c *packedCursor) Seek(key []byte) (k, v []byte) {
 
 func (c *packedCursor) Next() (k, v []byte) {
 	for {
-		if it, rest := cutRow(c.block[c.end:]); it.key != nil {
+		if it, rest := CutRow(c.block[c.end:]); it.Key != nil {
 			c.start, c.end = c.end, len(c.block)-len(rest)
-			return it.key, it.value
+			return it.Key, it.Value
 		}
 		c.start, c.end = 0, 0
 		if k, c.block = c.blocks.Next(); k == nil {
@@ -110,8 +105,8 @@ func (c *packedCursor) Prev() (k, v []byte) {
 	for {
 		before := c.block[:c.start]
 		c.end = 0
-		for it, rest := cutRow(before); it.key != nil; it, rest = cutRow(rest) {
-			k, v, c.start, c.end = it.key, it.value, c.end, len(before)-len(rest)
+		for it, rest := CutRow(before); it.Key != nil; it, rest = CutRow(rest) {
+			k, v, c.start, c.end = it.Key, it.Value, c.end, len(before)-len(rest)
 		}
 		if k != nil {
 			return k, v
@@ -124,18 +119,18 @@ func (c *packedCursor) Prev() (k, v []byte) {
 }
 
 // writeSorted applies writes to a bucket. Their keys must be ascending.
-func writeSorted(dst *bolt.Bucket, packed bool, writes iter.Seq[item]) (err error) {
+func writeSorted(dst *bolt.Bucket, packed bool, writes iter.Seq[Item]) (err error) {
 	m := blockMerger{dst: dst, cursor: dst.Cursor()}
-	var y yielder
+	var y Yielder
 	for it := range writes {
-		y.yieldEvery(rowsPerYield)
+		y.YieldEvery(rowsPerYield)
 		switch {
 		case packed:
 			err = m.write(it)
-		case it.value == nil:
-			err = dst.Delete(it.key)
+		case it.Value == nil:
+			err = dst.Delete(it.Key)
 		default:
-			err = dst.Put(it.key, it.value)
+			err = dst.Put(it.Key, it.Value)
 		}
 		if err != nil {
 			return err
@@ -152,23 +147,23 @@ type blockMerger struct {
 	open    bool
 	oldKey  []byte // key of the open block; nil if the writes come after all blocks
 	oldRows []byte // its rows that are not merged yet
-	rows    []item // the merged rows that are not written yet
+	rows    []Item // the merged rows that are not written yet
 	size    int    // their approximate encoded size
 	scratch []byte
 }
 
-func (m *blockMerger) write(it item) error {
-	if m.oldKey != nil && bytes.Compare(it.key, m.oldKey) > 0 {
+func (m *blockMerger) write(it Item) error {
+	if m.oldKey != nil && bytes.Compare(it.Key, m.oldKey) > 0 {
 		if err := m.closeBlock(); err != nil {
 			return err
 		}
 	}
 	if !m.open {
 		m.open = true
-		m.oldKey, m.oldRows = m.cursor.Seek(it.key)
+		m.oldKey, m.oldRows = m.cursor.Seek(it.Key)
 	}
-	for old, rest := cutRow(m.oldRows); old.key != nil; old, rest = cutRow(rest) {
-		order := bytes.Compare(old.key, it.key)
+	for old, rest := CutRow(m.oldRows); old.Key != nil; old, rest = CutRow(rest) {
+		order := bytes.Compare(old.Key, it.Key)
 		if order > 0 {
 			break
 		}
@@ -176,33 +171,33 @@ func (m *blockMerger) write(it item) error {
 			m.keep(old)
 		}
 	}
-	if it.value != nil {
+	if it.Value != nil {
 		m.keep(it)
 	}
 	return nil
 }
 
-func (m *blockMerger) keep(it item) {
-	m.rows, m.size = append(m.rows, it), m.size+2+len(it.key)+len(it.value)
+func (m *blockMerger) keep(it Item) {
+	m.rows, m.size = append(m.rows, it), m.size+2+len(it.Key)+len(it.Value)
 }
 
 // closeBlock replaces the open block with the merged rows, in blocks of about equal size.
 func (m *blockMerger) closeBlock() error {
-	for old, rest := cutRow(m.oldRows); old.key != nil; old, rest = cutRow(rest) {
+	for old, rest := CutRow(m.oldRows); old.Key != nil; old, rest = CutRow(rest) {
 		m.keep(old)
 	}
-	if m.oldKey != nil && (len(m.rows) == 0 || !bytes.Equal(m.rows[len(m.rows)-1].key, m.oldKey)) {
+	if m.oldKey != nil && (len(m.rows) == 0 || !bytes.Equal(m.rows[len(m.rows)-1].Key, m.oldKey)) {
 		if err := m.dst.Delete(m.oldKey); err != nil {
 			return err
 		}
 	}
 	blockSize, block := m.size/(m.size/maxBlockBytes+1), m.scratch[:0]
 	for i, it := range m.rows {
-		block = appendRow(block, it.key, it.value)
+		block = AppendRow(block, it.Key, it.Value)
 		if len(block) < blockSize && i < len(m.rows)-1 {
 			continue
 		}
-		if err := m.dst.Put(it.key, bytes.Clone(block)); err != nil {
+		if err := m.dst.Put(it.Key, bytes.Clone(block)); err != nil {
 			return err
 		}
 		block = block[:0]
@@ -211,24 +206,27 @@ func (m *blockMerger) closeBlock() error {
 	return nil
 }
 
-// A blockWriter writes a new packed bucket. Keys must be added in ascending order, and are not retained.
-type blockWriter struct {
+// A BlockWriter writes a new packed bucket. Keys must be added in ascending order, and are not retained.
+type BlockWriter struct {
 	tree           *boltfile.Tree
 	block, lastKey []byte
 }
 
-func (w *blockWriter) put(key, value []byte) {
+// NewBlockWriter returns a writer that adds blocks to tree. The caller must flush it before finishing the tree.
+func NewBlockWriter(tree *boltfile.Tree) *BlockWriter { return &BlockWriter{tree: tree} }
+
+// Put adds a row.
+func (w *BlockWriter) Put(key, value []byte) {
 	if len(w.block)+len(key)+len(value) > maxBlockBytes {
-		w.flush()
+		w.Flush()
 	}
-	w.block, w.lastKey = appendRow(w.block, key, value), append(w.lastKey[:0], key...)
+	w.block, w.lastKey = AppendRow(w.block, key, value), append(w.lastKey[:0], key...)
 }
 
-// flush writes the current block, if it has any rows, and returns the bucket's tree.
-func (w *blockWriter) flush() *boltfile.Tree {
+// Flush writes the current block, if it has any rows.
+func (w *BlockWriter) Flush() {
 	if len(w.block) > 0 {
 		w.tree.Put(w.lastKey, w.block)
 		w.block = w.block[:0]
 	}
-	return w.tree
 }

@@ -1,4 +1,4 @@
-package store
+package kv
 
 import (
 	"errors"
@@ -6,11 +6,13 @@ import (
 
 	bolt "go.etcd.io/bbolt"
 	berrors "go.etcd.io/bbolt/errors"
+
+	"github.com/tradepost-crm/tradepost/store/internal/boltfile"
 )
 
 // Close waits for open transactions and closes the file. Later calls do nothing. It first moves the
 // write-ahead log into the file. If that fails, the log stays for the next open, and nothing is lost.
-func (f *file) Close() error {
+func (f *File) Close() error {
 	f.writerMu.Lock()
 	defer f.writerMu.Unlock()
 	if w := f.wal; w != nil && f.bolt != nil && !f.opts.ReadOnly {
@@ -28,12 +30,13 @@ func (f *file) Close() error {
 	}
 	err := f.bolt.Close()
 	f.bolt = nil
-	return f.wrapError("close", err)
+	return f.WrapError("close", err)
 }
 
-// replace puts the verified file at newPath in place of this one.
-func (f *file) replace(newPath string) error {
-	return f.wrapError("replace", f.opts.Disk.runWithHooks(DiskReplace, f.path, func() error {
+// Replace puts the file at newPath in place of this one. It must be on the same volume, and the caller must have
+// verified it by opening and closing it. Replace waits for open transactions. A crash leaves either file.
+func (f *File) Replace(newPath string) error {
+	return f.WrapError("replace", f.opts.Disk.runWithHooks(DiskReplace, f.path, func() error {
 		if err := f.sync(newPath); err != nil {
 			return err
 		}
@@ -51,7 +54,7 @@ func (f *file) replace(newPath string) error {
 
 // swapFile replaces the open file with the one at newPath, which must be verified and synced. The caller
 // must hold f.writerMu, and neither file may have a write-ahead log.
-func (f *file) swapFile(newPath string) error {
+func (f *File) swapFile(newPath string) error {
 	f.swapMu.Lock()
 	defer f.swapMu.Unlock()
 	if f.bolt == nil {
@@ -62,9 +65,8 @@ func (f *file) swapFile(newPath string) error {
 	}
 	f.bolt = nil
 	renameErr := f.renameIntoPlace(newPath)
-	f.changes.reset()
-	if f.onSwap != nil {
-		f.onSwap()
+	if f.opts.OnSwap != nil {
+		f.opts.OnSwap()
 	}
 	db, err := f.open(f.path)
 	if err != nil {
@@ -77,25 +79,47 @@ func (f *file) swapFile(newPath string) error {
 
 // Compact rewrites the file without its free pages, so that no bytes of purged records remain. It blocks
 // writers throughout, and readers only while the files are swapped.
-func (f *file) Compact() error {
+func (f *File) Compact() error { return f.rewrite("compact", f.copyTo) }
+
+// Rewrite is like Compact, but build writes the new file. It may read the old one in read transactions, and must
+// finish the Writer with all buckets of the format and a copy of [FormatBucket]. If it fails or is interrupted, the
+// file is unchanged. op names the operation in errors.
+func (f *File) Rewrite(op string, build func(*boltfile.Writer) error) error {
+	return f.rewrite(op, func(path string) error {
+		file, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o600)
+		if err != nil {
+			return err
+		}
+		w := boltfile.NewWriter(file, boltfile.WriterOptions{MaxSize: f.opts.MaxSize, NoSync: f.opts.NoSync})
+		err = build(w)
+		w.Abort()
+		if err := errors.Join(err, file.Close()); err != nil {
+			return err
+		}
+		return f.sync(path)
+	})
+}
+
+// rewrite replaces the file with the one that write creates and syncs.
+func (f *File) rewrite(op string, write func(path string) error) error {
 	f.writerMu.Lock()
 	defer f.writerMu.Unlock()
-	if err := f.ensureWritable("compact"); err != nil {
+	if err := f.ensureWritable(op); err != nil {
 		return err
 	}
 	if err := f.stopLog(); err != nil {
-		return f.wrapError("compact", err)
+		return f.WrapError(op, err)
 	}
-	return f.wrapError("compact", f.opts.Disk.runWithHooks(DiskCompact, f.path, func() error {
+	return f.WrapError(op, f.opts.Disk.runWithHooks(DiskCompact, f.path, func() error {
 		path := f.path + ".compact"
-		if err := f.copyTo(path); err != nil {
+		if err := write(path); err != nil {
 			return errors.Join(err, os.Remove(path))
 		}
 		return f.swapFile(path)
 	}))
 }
 
-func (f *file) copyTo(path string) error {
+func (f *File) copyTo(path string) error {
 	f.swapMu.RLock()
 	defer f.swapMu.RUnlock()
 	if f.bolt == nil {
@@ -111,7 +135,7 @@ func (f *file) copyTo(path string) error {
 		return err
 	}
 	const txBytes = 16 << 20
-	err = f.recoverCorruption(func() error { return bolt.Compact(dst, f.bolt, txBytes) })
+	err = f.RecoverCorruption(func() error { return bolt.Compact(dst, f.bolt, txBytes) })
 	if err := errors.Join(err, dst.Close()); err != nil {
 		return err
 	}

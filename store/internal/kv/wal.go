@@ -1,4 +1,4 @@
-package store
+package kv
 
 import (
 	"cmp"
@@ -23,9 +23,9 @@ const DefaultCheckpointBytes = 8 << 20
 // There are two segments, each with a buffer. Commits go to the active one. When it is full the two change
 // roles, and the frozen one is checkpointed in the background.
 //
-// Except for current, the fields are protected by file.writerMu.
+// Except for current, the fields are protected by File.writerMu.
 type wal struct {
-	f       *file
+	f       *File
 	current atomic.Pointer[snapshot]
 
 	salt     uint64      // of the current records; 0 if the bbolt file is complete without the segments
@@ -51,13 +51,13 @@ func LogPaths(path string) [2]string { return [2]string{path + ".wal0", path + "
 
 // openLog loads the write-ahead log that a crash has left. If the file is to be used without one, it moves the
 // log's commits to bbolt.
-func (f *file) openLog() error {
+func (f *File) openLog() error {
 	w := &wal{f: f}
 	if err := w.load(); err != nil {
 		return err
 	}
 	switch {
-	case f.kind == journalFile || f.opts.WriteAheadLog || f.opts.ReadOnly && w.salt != 0:
+	case f.opts.WriteAheadLog || f.opts.ReadOnly && w.salt != 0:
 		f.wal = w
 	case w.salt != 0:
 		return w.stop()
@@ -66,7 +66,7 @@ func (f *file) openLog() error {
 }
 
 // stopLog makes the bbolt file complete by itself; see wal.stop. The caller must hold f.writerMu.
-func (f *file) stopLog() error {
+func (f *File) stopLog() error {
 	if f.wal == nil || f.bolt == nil || f.opts.ReadOnly {
 		return nil
 	}
@@ -97,7 +97,7 @@ func (w *wal) replay(d *draft, pos logPosition) (last int, err error) {
 		segment, err := w.readDurably(path)
 		if errors.Is(err, os.ErrNotExist) {
 			return 0, &crm.Error{Code: crm.CodeCorrupt, Op: "read write-ahead log", Item: w.f.path, Message: filepath.Base(path) +
-				" is missing; it holds the latest edits, so copy it from the original directory; if it is lost, this file is unusable: " + w.f.kind.remedy()}
+				" is missing; it holds the latest edits, so copy it from the original directory; if it is lost, this file is unusable: " + w.f.format.Remedy}
 		}
 		if err != nil {
 			return 0, err
@@ -106,12 +106,12 @@ func (w *wal) replay(d *draft, pos logPosition) (last int, err error) {
 	}
 	for last = pos.commit; records[last+1] != nil; last++ {
 		if !d.replay(records[last+1]) {
-			return 0, w.f.corruptError("write-ahead log", fmt.Errorf("commit %d is malformed", last+1))
+			return 0, w.f.CorruptError("write-ahead log", fmt.Errorf("commit %d is malformed", last+1))
 		}
 	}
 	for commit := range records {
 		if commit > last {
-			return 0, w.f.corruptError("write-ahead log", fmt.Errorf("commit %d is damaged or missing", last+1))
+			return 0, w.f.CorruptError("write-ahead log", fmt.Errorf("commit %d is damaged or missing", last+1))
 		}
 	}
 	return last, nil

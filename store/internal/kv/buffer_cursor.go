@@ -1,4 +1,4 @@
-package store
+package kv
 
 import (
 	"bytes"
@@ -8,15 +8,15 @@ import (
 
 // A bufferCursor iterates over buffered writes on top of the older contents of a bucket.
 type bufferCursor struct {
-	upper      btree.IterG[item]
+	upper      btree.IterG[Item]
 	upperValid bool
-	lower      cursor
-	lowerItem  item // its key is nil at the end
+	lower      Cursor
+	lowerItem  Item // its key is nil at the end
 	desc       bool
 	key        []byte // the current key
 }
 
-func newBufferCursor(writes *itemTree, lower cursor) *bufferCursor {
+func newBufferCursor(writes *itemTree, lower Cursor) *bufferCursor {
 	c := &bufferCursor{lower: lower}
 	c.upper.Init(writes, false)
 	return c
@@ -25,25 +25,25 @@ func newBufferCursor(writes *itemTree, lower cursor) *bufferCursor {
 func (c *bufferCursor) First() (k, v []byte) { return c.Seek(nil) }
 
 func (c *bufferCursor) Seek(key []byte) (k, v []byte) {
-	c.desc, c.upperValid = false, c.upper.Seek(item{key: key})
-	c.lowerItem.key, c.lowerItem.value = c.lower.Seek(key)
+	c.desc, c.upperValid = false, c.upper.Seek(Item{Key: key})
+	c.lowerItem.Key, c.lowerItem.Value = c.lower.Seek(key)
 	return c.settle()
 }
 
 func (c *bufferCursor) Last() (k, v []byte) {
 	c.desc, c.upperValid = true, c.upper.Last()
-	c.lowerItem.key, c.lowerItem.value = c.lower.Last()
+	c.lowerItem.Key, c.lowerItem.Value = c.lower.Last()
 	return c.settle()
 }
 
 // seekBefore moves to the last key < key.
 func (c *bufferCursor) seekBefore(key []byte) (k, v []byte) {
-	if c.desc = true; c.upper.Seek(item{key: key}) {
+	if c.desc = true; c.upper.Seek(Item{Key: key}) {
 		c.upperValid = c.upper.Prev()
 	} else {
 		c.upperValid = c.upper.Last()
 	}
-	c.lowerItem.key, c.lowerItem.value = seekBefore(c.lower, key)
+	c.lowerItem.Key, c.lowerItem.Value = SeekBefore(c.lower, key)
 	return c.settle()
 }
 
@@ -67,34 +67,34 @@ func (c *bufferCursor) Prev() (k, v []byte) {
 func (c *bufferCursor) settle() (k, v []byte) {
 	for c.upperValid {
 		it := c.upper.Item()
-		if order := bytes.Compare(c.lowerItem.key, it.key); c.lowerItem.key != nil && order != 0 && order > 0 == c.desc {
+		if order := bytes.Compare(c.lowerItem.Key, it.Key); c.lowerItem.Key != nil && order != 0 && order > 0 == c.desc {
 			break
 		}
-		if c.key = it.key; it.value != nil {
-			return it.key, it.value
+		if c.key = it.Key; it.Value != nil {
+			return it.Key, it.Value
 		}
 		c.skip()
 	}
-	c.key = c.lowerItem.key
-	return c.lowerItem.key, c.lowerItem.value
+	c.key = c.lowerItem.Key
+	return c.lowerItem.Key, c.lowerItem.Value
 }
 
 // skip moves both sides past the current key.
 func (c *bufferCursor) skip() {
-	if c.upperValid && bytes.Equal(c.upper.Item().key, c.key) {
+	if c.upperValid && bytes.Equal(c.upper.Item().Key, c.key) {
 		c.upperValid = c.desc && c.upper.Prev() || !c.desc && c.upper.Next()
 	}
 	switch {
-	case c.lowerItem.key == nil || !bytes.Equal(c.lowerItem.key, c.key):
+	case c.lowerItem.Key == nil || !bytes.Equal(c.lowerItem.Key, c.key):
 	case c.desc:
-		c.lowerItem.key, c.lowerItem.value = c.lower.Prev()
+		c.lowerItem.Key, c.lowerItem.Value = c.lower.Prev()
 	default:
-		c.lowerItem.key, c.lowerItem.value = c.lower.Next()
+		c.lowerItem.Key, c.lowerItem.Value = c.lower.Next()
 	}
 }
 
-// seekBefore moves c to the last key < key.
-func seekBefore(c cursor, key []byte) (k, v []byte) {
+// SeekBefore moves c to the last key < key.
+func SeekBefore(c Cursor, key []byte) (k, v []byte) {
 	if k, _ := c.Seek(key); k != nil {
 		return c.Prev()
 	}

@@ -1,4 +1,4 @@
-package store
+package kv
 
 import (
 	"cmp"
@@ -23,16 +23,16 @@ type logPosition struct {
 
 var logPositionKey = []byte("log")
 
-func (f *file) readLogPosition() (pos logPosition, err error) {
-	err = f.recoverCorruption(func() error {
+func (f *File) readLogPosition() (pos logPosition, err error) {
+	err = f.RecoverCorruption(func() error {
 		return f.bolt.View(func(tx *bolt.Tx) error {
-			v := tx.Bucket(bucketFormat.topLevelName()).Get(logPositionKey)
+			v := tx.Bucket([]byte(FormatBucket)).Get(logPositionKey)
 			if v == nil {
 				return nil
 			}
 			body, err := checksum.Verify(logPositionKey, v)
 			if err != nil || len(body) != 16 {
-				return f.corruptError("log position", checksum.ErrMismatch)
+				return f.CorruptError("log position", checksum.ErrMismatch)
 			}
 			pos = logPosition{binary.BigEndian.Uint64(body), int(binary.BigEndian.Uint64(body[8:]))}
 			return nil
@@ -43,7 +43,7 @@ func (f *file) readLogPosition() (pos logPosition, err error) {
 
 // Checkpoint moves the commits in the write-ahead log, if there is one, to the bbolt file. Writers continue
 // meanwhile. The file does this by itself as the log grows, and when it is closed.
-func (f *file) Checkpoint() error {
+func (f *File) Checkpoint() error {
 	w := f.wal
 	if w == nil {
 		return nil
@@ -60,11 +60,18 @@ func (f *file) Checkpoint() error {
 	if err != nil {
 		return err
 	}
-	return f.afterCheckpoint(func() error { return nil })
+	return f.AwaitCheckpoint()
 }
 
+// AwaitCheckpoint waits for the background checkpoint, and repeats one that has failed. Even after an error, none is
+// running. The file must have a write-ahead log, and the caller no open transaction.
+func (f *File) AwaitCheckpoint() error { return f.afterCheckpoint(func() error { return nil }) }
+
+// CheckpointRunning reports whether a background checkpoint may run during the writable transaction.
+func (t *Tx) CheckpointRunning() bool { return t.f.wal != nil && t.f.wal.running != nil }
+
 // afterCheckpoint waits for the background checkpoint, and then calls do with f.writerMu held and no frozen buffer.
-func (f *file) afterCheckpoint(do func() error) error {
+func (f *File) afterCheckpoint(do func() error) error {
 	f.wal.current.Load().background.wait()
 	f.writerMu.Lock()
 	defer f.writerMu.Unlock()
@@ -75,7 +82,7 @@ func (f *file) afterCheckpoint(do func() error) error {
 	if err == nil {
 		err = do()
 	}
-	return f.wrapError("checkpoint", err)
+	return f.WrapError("checkpoint", err)
 }
 
 // checkpointAll moves both buffers to bbolt. Later records will have the given salt.
@@ -133,9 +140,10 @@ func (w *wal) beginCheckpoint() {
 }
 
 // Throttle waits for the background checkpoint if the next one is already due. Bulk writers call it between
-// transactions, with none open. The log then never gets so far ahead that all commits must wait.
-func (j *Journal) Throttle() {
-	if s := j.wal.current.Load(); s.activeBytes >= j.wal.checkpointBytes() {
+// transactions, with none open. The log then never gets so far ahead that all commits must wait. The file
+// must have a write-ahead log.
+func (f *File) Throttle() {
+	if s := f.wal.current.Load(); s.activeBytes >= f.wal.checkpointBytes() {
 		s.background.wait()
 	}
 }
@@ -187,12 +195,12 @@ func (w *wal) settle(err error) error {
 //
 // It uses several transactions, because edits wait for the disk while it syncs one. Until the last, the buffer
 // hides the partial result from readers, and after a crash the log does: applying writes twice has the same result.
-func (f *file) writeCheckpoint(b buffer, pos logPosition, pace func(written int)) error {
+func (f *File) writeCheckpoint(b buffer, pos logPosition, pace func(written int)) error {
 	return f.opts.Disk.runWithHooks(DiskCheckpoint, f.path, func() error {
 		logBytes := int64(cmp.Or(f.opts.CheckpointBytes, DefaultCheckpointBytes))
 		w := checkpointWriter{f: f, pace: pace, maxPages: max(minCheckpointPages, logBytes/logBytesPerPage)}
 		defer w.rollback()
-		err := f.recoverCorruption(func() error { return w.write(b, pos) })
+		err := f.RecoverCorruption(func() error { return w.write(b, pos) })
 		if err != nil && w.tx != nil && f.commitVisible(w.id) {
 			return fmt.Errorf("%w: %w", errCheckpointUnsynced, err)
 		}
@@ -208,7 +216,7 @@ const (
 
 // A checkpointWriter holds the current transaction of a checkpoint.
 type checkpointWriter struct {
-	f        *file
+	f        *File
 	pace     func(written int)
 	maxPages int64
 	tx       *bolt.Tx // nil between transactions
@@ -225,7 +233,7 @@ func (w *checkpointWriter) write(b buffer, pos logPosition) error {
 			return err
 		}
 	}
-	var batch []item
+	var batch []Item
 	for _, path := range slices.SortedFunc(maps.Keys(b.buckets), comparePaths) {
 		for it := range b.buckets[path].inOrder {
 			if batch = append(batch, it); len(batch) < rowsPerYield {
@@ -242,34 +250,34 @@ func (w *checkpointWriter) write(b buffer, pos logPosition) error {
 		batch = batch[:0]
 	}
 	position := binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint64(nil, pos.salt), uint64(pos.commit))
-	if err := w.tx.Bucket(bucketFormat.topLevelName()).Put(logPositionKey, checksum.Add(logPositionKey, position)); err != nil {
+	if err := w.tx.Bucket([]byte(FormatBucket)).Put(logPositionKey, checksum.Add(logPositionKey, position)); err != nil {
 		return err
 	}
 	return w.commit()
 }
 
-func comparePaths(a, b bucketPath) int {
-	return cmp.Or(cmp.Compare(a.top, b.top), cmp.Compare(a.nested, b.nested))
+func comparePaths(a, b Path) int {
+	return cmp.Or(cmp.Compare(a.Top, b.Top), cmp.Compare(a.Nested, b.Nested))
 }
 
 // writeBatch applies ascending writes to a bucket, and begins the next transaction if this one is full.
-func (w *checkpointWriter) writeBatch(path bucketPath, writes []item) (err error) {
-	dst := w.tx.Bucket([]byte(path.top))
+func (w *checkpointWriter) writeBatch(path Path, writes []Item) (err error) {
+	dst := w.tx.Bucket([]byte(path.Top))
 	if dst == nil {
-		panic(missingBucket(path.top))
+		panic(missingBucket(path.Top))
 	}
-	if path.nested != "" {
-		if dst, err = dst.CreateBucketIfNotExists([]byte(path.nested)); err != nil {
+	if path.Nested != "" {
+		if dst, err = dst.CreateBucketIfNotExists([]byte(path.Nested)); err != nil {
 			return err
 		}
 	}
 	dst.FillPercent = boltfile.SequentialFillPercent // most keys end with a revision, a sequence number or an ID, which all increase
-	if err := writeSorted(dst, isPacked(path.top), slices.Values(writes)); err != nil {
+	if err := writeSorted(dst, w.f.format.isPacked(path.Top), slices.Values(writes)); err != nil {
 		return err
 	}
 	size := 0
 	for _, it := range writes {
-		size += len(it.key) + len(it.value)
+		size += len(it.Key) + len(it.Value)
 	}
 	if w.written += size; w.pace != nil {
 		w.pace(size)
@@ -313,22 +321,4 @@ func recreateBucket(tx *bolt.Tx, name []byte) error {
 		_, err = tx.CreateBucket(name)
 	}
 	return err
-}
-
-// UpdateAlone is like Update, but no checkpoint runs meanwhile. Use it if fn waits for goroutines that may be
-// beginning a transaction on the journal: a checkpoint that grows the file blocks those until fn has returned.
-func (j *Journal) UpdateAlone(fn func(*JournalTx) error) error {
-	for {
-		running := false
-		err := j.Update(func(tx *JournalTx) error {
-			if running = j.wal.running != nil; running {
-				return nil
-			}
-			return fn(tx)
-		})
-		if !running {
-			return err
-		}
-		_ = j.afterCheckpoint(func() error { return nil }) // even if it fails, none is running afterward
-	}
 }

@@ -1,4 +1,4 @@
-package store
+package kv
 
 import (
 	"errors"
@@ -39,7 +39,7 @@ import (
 // Pages tear at 512-byte sector boundaries. The meta data fits in one sector and has a checksum. A new
 // meta page without all of its data pages indicates a faulty disk, not a crash.
 //
-// That describes a commit of a base file and each transaction of a checkpoint. A commit of a journal appends to
+// That describes a commit without a write-ahead log and each transaction of a checkpoint. A logged commit appends to
 // one of its [LogPaths] and calls Sync for that file; a crash may keep any of the written sectors. With a Disk,
 // checkpoints run at the start of a writable transaction instead of in the background.
 //
@@ -63,7 +63,7 @@ const (
 	DiskCreate                       // creating a new file
 	DiskReplace                      // replacing the file with another
 	DiskCompact                      // compacting into a new file
-	DiskCheckpoint                   // moving a journal's write-ahead log into the file
+	DiskCheckpoint                   // moving the write-ahead log into the file
 )
 
 func (op DiskOp) String() string {
@@ -100,7 +100,7 @@ func (d *Disk) runWithHooks(op DiskOp, path string, run func() error) error {
 func (o *Options) usesSyncHook() bool { return !o.NoSync && o.Disk != nil && o.Disk.Sync != nil }
 
 // sync makes the file or directory at path durable.
-func (f *file) sync(path string) error {
+func (f *File) sync(path string) error {
 	switch {
 	case f.opts.NoSync:
 		return nil
@@ -116,7 +116,7 @@ func (f *file) sync(path string) error {
 
 // renameIntoPlace renames a synced file to f.path and syncs the directory. If that sync fails, the new
 // file is visible, but a crash may lose it along with everything written to it.
-func (f *file) renameIntoPlace(from string) error {
+func (f *File) renameIntoPlace(from string) error {
 	if err := os.Rename(from, f.path); err != nil {
 		return err
 	}

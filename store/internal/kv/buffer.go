@@ -1,4 +1,4 @@
-package store
+package kv
 
 import (
 	"bytes"
@@ -16,12 +16,12 @@ import (
 // A buffer holds committed writes that are in the write-ahead log but not yet in bbolt. It is immutable once
 // its transaction has committed; the next transaction shares the buckets that it does not change.
 type buffer struct {
-	buckets map[bucketPath]*bucketBuffer
+	buckets map[Path]*bucketBuffer
 	cleared map[string]bool // top-level buckets whose older contents are deleted, including nested buckets
 }
 
-// A bucketPath names a bucket. nested is empty for a top-level bucket.
-type bucketPath struct{ top, nested string }
+// A Path names a bucket. Nested is empty for a top-level bucket.
+type Path struct{ Top, Nested string }
 
 // A bucketBuffer holds the buffered writes of one bucket. Writes are only appended, and are sorted when the
 // bucket is first read. Most index buckets are not read before the next checkpoint, so an edit does not pay
@@ -33,13 +33,13 @@ type bucketBuffer struct {
 	sorted atomic.Pointer[itemTree] // all writes, once a reader has needed them
 }
 
-// An item is the latest write of a key.
-type item struct {
-	key   []byte
-	value []byte // nil if the key is deleted
+// An Item is a key with its value, or the latest write of a key.
+type Item struct {
+	Key   []byte
+	Value []byte // nil if the key is deleted
 }
 
-type itemTree = btree.BTreeG[item]
+type itemTree = btree.BTreeG[Item]
 
 // treeDegree keeps nodes small, because each transaction copies the nodes that it changes.
 const treeDegree = 8
@@ -50,7 +50,7 @@ var copyTreeMu sync.Mutex
 // copyTree returns a copy-on-write copy of t, or an empty tree if t is nil.
 func copyTree(t *itemTree) *itemTree {
 	if t == nil {
-		return btree.NewBTreeGOptions(func(a, b item) bool { return bytes.Compare(a.key, b.key) < 0 }, btree.Options{Degree: treeDegree, NoLocks: true})
+		return btree.NewBTreeGOptions(func(a, b Item) bool { return bytes.Compare(a.Key, b.Key) < 0 }, btree.Options{Degree: treeDegree, NoLocks: true})
 	}
 	copyTreeMu.Lock()
 	defer copyTreeMu.Unlock()
@@ -80,18 +80,18 @@ func applyOps(t *itemTree, ops []byte) {
 		kind, key, value, rest, _ := cutOp(ops)
 		switch ops = rest; kind {
 		case opPut:
-			t.SetHint(item{key, value}, &hint)
+			t.SetHint(Item{key, value}, &hint)
 		case opDelete:
-			t.SetHint(item{key: key}, &hint)
+			t.SetHint(Item{Key: key}, &hint)
 		case opUndo:
-			t.DeleteHint(item{key: key}, &hint)
+			t.DeleteHint(Item{Key: key}, &hint)
 		}
 	}
 }
 
 // inOrder yields the writes of a committed bucket in key order. It is cheaper than items if nothing has read the
 // bucket yet.
-func (b *bucketBuffer) inOrder(yield func(item) bool) {
+func (b *bucketBuffer) inOrder(yield func(Item) bool) {
 	if b.tree != nil || b.sorted.Load() != nil || len(b.unsorted) > minOpSize*radix.MaxKeys {
 		b.items().Scan(yield)
 		return
@@ -113,7 +113,7 @@ func (b *bucketBuffer) inOrder(yield func(item) bool) {
 		if kind == opDelete {
 			value = nil
 		}
-		if !yield(item{key, value}) {
+		if !yield(Item{key, value}) {
 			return
 		}
 	}
@@ -162,7 +162,7 @@ func cutSized(b []byte) (field, rest []byte, ok bool) {
 // transaction.
 type draft struct {
 	buffer
-	changed  map[bucketPath]*bucketDraft
+	changed  map[Path]*bucketDraft
 	selected *bucketDraft // bucket of the last operation in record
 	record   []byte       // starts with room for the record's header
 }
@@ -170,7 +170,7 @@ type draft struct {
 // A bucketDraft is a bucket that the draft has changed.
 type bucketDraft struct {
 	bucketBuffer
-	path     bucketPath
+	path     Path
 	ownsTree bool // tree is not shared with a committed version
 }
 
@@ -178,11 +178,11 @@ type bucketDraft struct {
 func newDraft(b buffer, scratch []byte) *draft {
 	d := &draft{
 		buffer:  buffer{maps.Clone(b.buckets), b.cleared},
-		changed: make(map[bucketPath]*bucketDraft, 32),
+		changed: make(map[Path]*bucketDraft, 32),
 		record:  append(scratch[:0], make([]byte, recordHeaderSize)...),
 	}
 	if d.buckets == nil {
-		d.buckets = map[bucketPath]*bucketBuffer{}
+		d.buckets = map[Path]*bucketBuffer{}
 	}
 	return d
 }
@@ -190,7 +190,7 @@ func newDraft(b buffer, scratch []byte) *draft {
 func (d *draft) isEmpty() bool { return len(d.record) == recordHeaderSize }
 
 // bucket returns the bucket for writing.
-func (d *draft) bucket(path bucketPath) *bucketDraft {
+func (d *draft) bucket(path Path) *bucketDraft {
 	if d.selected != nil && d.selected.path == path {
 		return d.selected
 	}
@@ -211,7 +211,7 @@ func (d *draft) bucket(path bucketPath) *bucketDraft {
 // write adds an opPut, opDelete or opUndo. It copies key and value.
 func (d *draft) write(b *bucketDraft, kind opKind, key, value []byte) {
 	if d.selected != b {
-		d.selected, d.record = b, appendOp(d.record, opBucket, b.path.top, b.path.nested)
+		d.selected, d.record = b, appendOp(d.record, opBucket, b.path.Top, b.path.Nested)
 	}
 	start := len(d.record)
 	d.record = appendOp(d.record, kind, key, value)
@@ -226,15 +226,15 @@ const minUnsortedGrowth = 1 << 10
 
 // clear deletes the contents of a top-level bucket.
 func (d *draft) clear(top string) {
-	maps.DeleteFunc(d.buckets, func(path bucketPath, _ *bucketBuffer) bool { return path.top == top })
-	maps.DeleteFunc(d.changed, func(path bucketPath, _ *bucketDraft) bool { return path.top == top })
+	maps.DeleteFunc(d.buckets, func(path Path, _ *bucketBuffer) bool { return path.Top == top })
+	maps.DeleteFunc(d.changed, func(path Path, _ *bucketDraft) bool { return path.Top == top })
 	cleared := map[string]bool{top: true}
 	maps.Copy(cleared, d.cleared)
 	d.cleared, d.selected, d.record = cleared, nil, appendOp(d.record, opClear, top, "")
 }
 
 // items is like bucketBuffer.items, and includes the draft's writes.
-func (d *draft) items(path bucketPath) *itemTree {
+func (d *draft) items(path Path) *itemTree {
 	b := d.changed[path]
 	if b == nil {
 		return d.buckets[path].items()
@@ -258,7 +258,7 @@ func (d *draft) replay(ops []byte) bool {
 		case !ok:
 			return false
 		case kind == opBucket:
-			b = d.bucket(bucketPath{string(key), string(value)})
+			b = d.bucket(Path{string(key), string(value)})
 		case kind == opClear:
 			d.clear(string(key))
 			b = nil

@@ -1,4 +1,4 @@
-package store
+package kv
 
 import (
 	"errors"
@@ -13,7 +13,7 @@ var errSyncInterrupted = errors.New("a sync was interrupted")
 
 // finalSync runs the last sync of an operation whose effect is already visible. If it fails, the file
 // rejects writes until it recovers.
-func (f *file) finalSync(sync func() error) error {
+func (f *File) finalSync(sync func() error) error {
 	f.writeErr = errSyncInterrupted
 	if f.writeErr = sync(); f.writeErr == nil {
 		return nil
@@ -23,7 +23,7 @@ func (f *file) finalSync(sync func() error) error {
 
 // markUnsynced handles a write that is visible but may not be durable. It makes the file reject writes,
 // logs an error, calls OnSyncFailure and returns an error with code unsynced.
-func (f *file) markUnsynced(cause error) error {
+func (f *File) markUnsynced(cause error) error {
 	f.writeErr = cause
 	f.syncFailed.Store(true)
 	f.opts.Logger.Error("ALARM: disk sync failed; writes are rejected until a sync succeeds", "file", f.path, "error", cause)
@@ -36,7 +36,7 @@ func (f *file) markUnsynced(cause error) error {
 
 // ensureWritable tries to recover from an earlier sync failure, if any, and returns an error if the file
 // still rejects writes. The caller must hold f.writerMu and have no open transaction.
-func (f *file) ensureWritable(op string) error {
+func (f *File) ensureWritable(op string) error {
 	if f.writeErr == nil {
 		return nil
 	}
@@ -52,7 +52,7 @@ func (f *file) ensureWritable(op string) error {
 // RecoverSync makes the file's visible state durable after a failed sync. If no sync has failed, it
 // returns immediately. Writers recover automatically, but code that only reads must call it before sending
 // the data elsewhere. It waits for open transactions, so the caller must have none.
-func (f *file) RecoverSync() error {
+func (f *File) RecoverSync() error {
 	if !f.syncFailed.Load() {
 		return nil
 	}
@@ -64,7 +64,7 @@ func (f *file) RecoverSync() error {
 // syncAndReopen syncs and reopens the file. The caller must hold f.writerMu. f.bolt is nil if an earlier
 // attempt or a file replacement failed partway. Reopening is needed because after a failed commit, bbolt
 // may reuse pages that readers of the previous state are still reading.
-func (f *file) syncAndReopen() error {
+func (f *File) syncAndReopen() error {
 	if errors.Is(f.writeErr, errSyncInterrupted) {
 		return f.writeErr
 	}
@@ -89,7 +89,7 @@ func (f *file) syncAndReopen() error {
 }
 
 // reopen makes the bbolt file durable and opens it again.
-func (f *file) reopen() error {
+func (f *File) reopen() error {
 	f.swapMu.Lock()
 	defer f.swapMu.Unlock()
 	if f.bolt != nil {
@@ -118,7 +118,7 @@ func (f *file) reopen() error {
 // the pages clean, so the next fsync succeeds without writing them (Rebello et al., "Can Applications
 // Recover from fsync Failures?", 2020). The data pages that a meta page refers to were synced before it
 // was written.
-func (f *file) rewriteMetaPages() error {
+func (f *File) rewriteMetaPages() error {
 	file, err := os.OpenFile(f.path, os.O_RDWR, 0)
 	if err != nil {
 		return err

@@ -1,4 +1,4 @@
-package store
+package kv
 
 import (
 	"errors"
@@ -12,9 +12,9 @@ import (
 	"github.com/tradepost-crm/tradepost/store/internal/boltfile"
 )
 
-// recoverCorruption runs fn and converts a panic inside bbolt or a fault on a mapped page into an error. Only a
+// RecoverCorruption runs fn and converts a panic inside bbolt or a fault on a mapped page into an error. Only a
 // corrupt file or a failing disk causes those. Other panics propagate.
-func (f *file) recoverCorruption(fn func() error) (err error) {
+func (f *File) RecoverCorruption(fn func() error) (err error) {
 	defer debug.SetPanicOnFault(debug.SetPanicOnFault(true))
 	defer func() {
 		r := recover()
@@ -26,29 +26,29 @@ func (f *file) recoverCorruption(fn func() error) (err error) {
 		if !fault && !bucketMissing && !panicInBolt() {
 			panic(r)
 		}
-		err = f.corruptError("page", &pagePanic{f, fmt.Sprint(r)})
+		err = f.CorruptError("page", &pagePanic{f, fmt.Sprint(r)})
 	}()
 	return fn()
 }
 
-// A pagePanic is a panic on a corrupt page that recoverCorruption recovered.
+// A pagePanic is a panic on a corrupt page that RecoverCorruption recovered.
 type pagePanic struct {
-	f       *file // the file that was being read
+	f       *File // the file that was being read
 	message string
 }
 
 func (recovered *pagePanic) Error() string { return recovered.message }
 
-// recoverCorruption is file.recoverCorruption for a transaction. When transactions of both files are nested, the innermost one
+// RecoverCorruption is File.RecoverCorruption for a transaction. When transactions of two files are nested, the innermost one
 // recovers the panic, although the corrupt page may be in the other file. Each enclosing transaction
 // therefore checks its own pages, so that the error names the right file.
-func (t *transaction) recoverCorruption(fn func() error) error {
-	err := t.f.recoverCorruption(fn)
+func (t *Tx) RecoverCorruption(fn func() error) error {
+	err := t.f.RecoverCorruption(fn)
 	recovered, panicked := errors.AsType[*pagePanic](err)
 	if !panicked || recovered.f == t.f || t.done {
 		return err
 	}
-	if ownErr := t.f.recoverCorruption(t.checkPages); crm.CodeOf(ownErr) == crm.CodeCorrupt {
+	if ownErr := t.f.RecoverCorruption(t.CheckPages); crm.CodeOf(ownErr) == crm.CodeCorrupt {
 		return ownErr
 	}
 	return err
@@ -76,22 +76,22 @@ func panicInBolt() bool {
 	}
 }
 
-// checkPages checks the page structure of the file as of the start of the transaction. The error has code corrupt,
+// CheckPages checks the page structure of the file as of the start of the transaction. The error has code corrupt,
 // unless the file cannot be opened.
-func (t *transaction) checkPages() error {
-	err := t.walk(boltfile.Visitor{})
+func (t *Tx) CheckPages() error {
+	err := t.Walk(boltfile.Visitor{})
 	if _, openFailed := errors.AsType[*crm.Error](err); err == nil || openFailed {
 		return err
 	}
-	return t.f.corruptError("page", err)
+	return t.f.CorruptError("page", err)
 }
 
-// walk runs [boltfile.Walk] on the bbolt file as of the start of the transaction. It is safe on corrupt pages. It
+// Walk runs [boltfile.Walk] on the bbolt file as of the start of the transaction. It is safe on corrupt pages. It
 // omits the commits that are only in the write-ahead log, and visits packed buckets block by block.
-func (t *transaction) walk(v boltfile.Visitor) error {
+func (t *Tx) Walk(v boltfile.Visitor) error {
 	r, err := os.Open(t.f.path)
 	if err != nil {
-		return t.f.wrapError("check", err)
+		return t.f.WrapError("check", err)
 	}
 	defer r.Close()
 	return boltfile.Walk(r, t.bolt, t.f.pageSize, v)
