@@ -338,7 +338,7 @@ func (b *build) writeTotals(sorters []rowSorter) error {
 		}
 	}
 	for k, added := range sums {
-		sum, err := b.tx.storedSum(k)
+		sum, err := b.tx.sums.stored(k)
 		if err != nil {
 			return err
 		}

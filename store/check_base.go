@@ -151,7 +151,7 @@ func (tx *Tx) flushSumsAndCounts() error {
 	if !tx.Writable() {
 		return nil
 	}
-	return errors.Join(tx.writeSums(), tx.writeCounts())
+	return errors.Join(tx.sums.flush(), tx.counts.flush())
 }
 
 func (c *baseCheck) checkCounts() error {

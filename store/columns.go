@@ -369,7 +369,7 @@ func (r *Reader) forEachRawRecord(ctx context.Context, e crm.EntityID, raw *crm.
 		if n%1024 == 0 && ctx.Err() != nil {
 			return ctx.Err()
 		}
-		if err := r.readRaw(m, raw); err != nil {
+		if err := m.readRaw(raw); err != nil {
 			return err
 		}
 		if raw.Deleted() {
@@ -387,8 +387,8 @@ func (r *Reader) forEachRawRecord(ctx context.Context, e crm.EntityID, raw *crm.
 }
 
 // readRaw loads the current record of m into raw. m must come from mergeRecords.
-func (r *Reader) readRaw(m *merge, raw *crm.Raw) error {
-	body, err := checksum.Verify(r.base.recordKey(m.key), m.value)
+func (m *merge) readRaw(raw *crm.Raw) error {
+	body, err := checksum.Verify(m.r.base.recordKey(m.key), m.value)
 	if err == nil {
 		err = raw.Reset(m.key.Entity, m.key.ID, body)
 	}
@@ -396,7 +396,7 @@ func (r *Reader) readRaw(m *merge, raw *crm.Raw) error {
 		err = errDanglingRow
 	}
 	if err != nil {
-		return r.corruptRecordError(m.key, m.inOverlay, err)
+		return m.r.corruptRecordError(m.key, m.inOverlay, err)
 	}
 	return nil
 }

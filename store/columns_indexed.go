@@ -166,7 +166,7 @@ func (p *partialTables) put(ctx context.Context, k RecordKey) (found bool, err e
 	if m.value == nil {
 		return false, nil
 	}
-	if err := p.rd.readRaw(&m, &p.raw); err != nil || p.raw.Deleted() {
+	if err := m.readRaw(&p.raw); err != nil || p.raw.Deleted() {
 		return false, err
 	}
 	p.tables.Put(k.Entity, k.ID, p.raw.Value)

@@ -2,6 +2,8 @@ package store
 
 import (
 	"bytes"
+	"encoding/binary"
+	"fmt"
 
 	"github.com/tradepost-crm/tradepost/crm"
 )
@@ -11,7 +13,7 @@ import (
 // record instead.
 func (r *Reader) Count(e crm.EntityID) (int, error) {
 	if !r.ShowsAll(e) {
-		return r.countVisible(r.mergeRecords(e, false, nil), 0)
+		return r.mergeRecords(e, false, nil).countVisible(0)
 	}
 	n, err := r.base.Count(e)
 	if r.overlay == nil || err != nil {
@@ -42,11 +44,67 @@ func (r *Reader) CountChildren(c crm.Child, parent crm.RecordID, limit int) (int
 	}
 	m := r.mergeRows(spaceIndex, c.Entity.ID, x.ID, prefixRange(crm.AppendKey(nil, crm.LinkValue(parent))))
 	if !r.ShowsAll(c.Entity.ID) {
-		return r.countVisible(m, limit)
+		return m.countVisible(limit)
 	}
 	n := 0
 	for n < limit && m.next() {
 		n++
 	}
 	return n, nil
+}
+
+// Count returns how many live records the entity has.
+func (tx *Tx) Count(e crm.EntityID) (int, error) { return tx.counts.get(e) }
+
+// A countTable manages the number of live records of each entity in one transaction.
+type countTable struct {
+	t       *transaction
+	changed map[crm.EntityID]uint64 // counts that are not written yet
+}
+
+func (c *countTable) get(e crm.EntityID) (int, error) {
+	if n, ok := c.changed[e]; ok {
+		return int(n), nil
+	}
+	n, err := c.stored(e)
+	return int(n), err
+}
+
+func (c *countTable) stored(e crm.EntityID) (uint64, error) {
+	v := c.t.get(bucketCount, entityKey(e))
+	if v == nil {
+		return 0, nil
+	}
+	if len(v) != 8 {
+		return 0, c.t.f.kv.CorruptError(fmt.Sprintf("count of entity %d", e), errWrongLength)
+	}
+	return binary.BigEndian.Uint64(v), nil
+}
+
+func (c *countTable) add(e crm.EntityID, delta int) error {
+	n, err := c.get(e)
+	if err != nil {
+		return err
+	}
+	if c.changed == nil {
+		c.changed = map[crm.EntityID]uint64{}
+	}
+	c.changed[e] = uint64(n + delta)
+	return nil
+}
+
+func (c *countTable) flush() error {
+	for e, n := range c.changed {
+		if n == 0 {
+			if err := c.t.delete(bucketCount, entityKey(e)); err != nil {
+				return err
+			}
+			continue
+		}
+		if err := c.t.put(bucketCount, entityKey(e), binary.BigEndian.AppendUint64(nil, n)); err != nil {
+			return err
+		}
+	}
+	c.changed = nil
+	return nil
 }

@@ -96,6 +96,8 @@ func (db *DB) BeginCopy() (*Tx, error) {
 // newTx loads the schema for t. It ends t on error.
 func (db *DB) newTx(t transaction) (*Tx, error) {
 	tx := &Tx{transaction: t, db: db}
+	shared := &tx.transaction
+	tx.rows.t, tx.sums.t, tx.counts.t, tx.history.t = shared, shared, shared, shared
 	tx.reader = Reader{base: tx}
 	if err := db.kv.RecoverCorruption(tx.loadSchema); err != nil {
 		_ = tx.Rollback()

@@ -130,64 +130,81 @@ func (s *territorySums) apply(bucket byte, b *Bucket) {
 	}
 }
 
-// sumDelta returns the buffered delta of a bucket for the caller to modify.
-func (tx *Tx) sumDelta(k digestBucketKey) *Bucket {
-	s := tx.sumsOf(k.territory)
+// A sumTable manages the digest buckets of one transaction.
+type sumTable struct {
+	t       *transaction
+	changed map[crm.TerritoryID]*territorySums
+}
+
+// delta returns the buffered delta of a bucket for the caller to modify.
+func (d *sumTable) delta(k digestBucketKey) *Bucket {
+	s := d.changesOf(k.territory)
 	if s.change[k.bucket] == sumUnchanged {
 		s.change[k.bucket], s.delta[k.bucket] = sumAdded, Bucket{}
 	}
 	return &s.delta[k.bucket]
 }
 
-func (tx *Tx) setSum(k digestBucketKey, b Bucket) {
-	s := tx.sumsOf(k.territory)
+func (d *sumTable) set(k digestBucketKey, b Bucket) {
+	s := d.changesOf(k.territory)
 	s.change[k.bucket], s.delta[k.bucket] = sumSet, b
 }
 
-func (tx *Tx) sumsOf(t crm.TerritoryID) *territorySums {
-	s := tx.sums[t]
+func (d *sumTable) changesOf(t crm.TerritoryID) *territorySums {
+	s := d.changed[t]
 	if s == nil {
-		if tx.sums == nil {
-			tx.sums = map[crm.TerritoryID]*territorySums{}
+		if d.changed == nil {
+			d.changed = map[crm.TerritoryID]*territorySums{}
 		}
 		s = new(territorySums)
-		tx.sums[t] = s
+		d.changed[t] = s
 	}
 	return s
 }
 
-func (tx *Tx) storedSum(k digestBucketKey) (Bucket, error) {
-	v := tx.get(bucketDigest, k.bytes())
+func (d *sumTable) stored(k digestBucketKey) (Bucket, error) {
+	v := d.t.get(bucketDigest, k.bytes())
 	if v == nil {
 		return Bucket{}, nil
 	}
 	s, ok := decodeBucket(v)
 	if !ok {
-		return s, tx.f.kv.CorruptError(fmt.Sprintf("digest of territory %d", k.territory), errWrongLength)
+		return s, d.t.f.kv.CorruptError(fmt.Sprintf("digest of territory %d", k.territory), errWrongLength)
 	}
 	return s, nil
+}
+
+// recordsPerBucket returns the average number of records per digest bucket of the territory.
+func (d *sumTable) recordsPerBucket(t crm.TerritoryID) uint64 {
+	n := uint64(0)
+	for b := range DigestBuckets {
+		if sum, err := d.stored(digestBucketKey{t, byte(b)}); err == nil {
+			n += sum.Count
+		}
+	}
+	return n / DigestBuckets
 }
 
 // digestUpdatesDisabled is set only by a benchmark, to measure the cost of digest updates.
 var digestUpdatesDisabled bool
 
-func (tx *Tx) addSum(k RecordKey, t crm.TerritoryID, body []byte) {
+func (d *sumTable) add(k RecordKey, t crm.TerritoryID, body []byte) {
 	if !digestUpdatesDisabled {
-		tx.sumDelta(digestBucketKey{t, k.digestBucket()}).add(recordHash(k, body))
+		d.delta(digestBucketKey{t, k.digestBucket()}).add(recordHash(k, body))
 	}
 }
 
-func (tx *Tx) subtractSum(k RecordKey, t crm.TerritoryID, body []byte) {
+func (d *sumTable) subtract(k RecordKey, t crm.TerritoryID, body []byte) {
 	if !digestUpdatesDisabled {
-		tx.sumDelta(digestBucketKey{t, k.digestBucket()}).subtract(recordHash(k, body))
+		d.delta(digestBucketKey{t, k.digestBucket()}).subtract(recordHash(k, body))
 	}
 }
 
-// writeSums writes the buffered digest changes.
-func (tx *Tx) writeSums() error {
-	for t, s := range tx.sums {
-		tx.topBucket(bucketDigest).FillPercent = boltfile.SequentialFillPercent // the rows have a fixed size and are replaced in place
-		if err := tx.addStoredSums(t, s); err != nil {
+// flush writes the buffered digest changes.
+func (d *sumTable) flush() error {
+	for t, s := range d.changed {
+		d.t.topBucket(bucketDigest).FillPercent = boltfile.SequentialFillPercent // the rows have a fixed size and are replaced in place
+		if err := d.addStored(t, s); err != nil {
 			return err
 		}
 		values := make([]byte, 0, s.changedCount()*bucketSize)
@@ -197,11 +214,11 @@ func (tx *Tx) writeSums() error {
 			}
 			var err error
 			if k := (digestBucketKey{t, byte(b)}); s.delta[b].Count == 0 {
-				err = tx.delete(bucketDigest, k.bytes())
+				err = d.t.delete(bucketDigest, k.bytes())
 			} else {
 				at := len(values)
 				values = s.delta[b].Append(values)
-				err = tx.put(bucketDigest, k.bytes(), values[at:len(values):len(values)])
+				err = d.t.put(bucketDigest, k.bytes(), values[at:len(values):len(values)])
 			}
 			if err != nil {
 				return err
@@ -225,9 +242,9 @@ func (s *territorySums) changedCount() int {
 // minSeekDistance is the minimum gap, in rows, at which the cursor seeks instead of stepping row by row.
 const minSeekDistance = 16
 
-// addStoredSums adds the stored sum to each delta, turning it into the bucket's new value.
-func (tx *Tx) addStoredSums(t crm.TerritoryID, s *territorySums) error {
-	c := tx.topBucket(bucketDigest).Cursor()
+// addStored adds the stored sum to each delta, turning it into the bucket's new value.
+func (d *sumTable) addStored(t crm.TerritoryID, s *territorySums) error {
+	c := d.t.topBucket(bucketDigest).Cursor()
 	var k, v []byte
 	last := -minSeekDistance // the bucket that the cursor last moved to
 	for b := range DigestBuckets {
@@ -247,7 +264,7 @@ func (tx *Tx) addStoredSums(t crm.TerritoryID, s *territorySums) error {
 		}
 		stored, ok := decodeBucket(v)
 		if !ok {
-			return tx.f.kv.CorruptError(fmt.Sprintf("digest of territory %d", t), errWrongLength)
+			return d.t.f.kv.CorruptError(fmt.Sprintf("digest of territory %d", t), errWrongLength)
 		}
 		s.delta[b].addBucket(stored)
 	}
@@ -266,7 +283,7 @@ func (tx *Tx) Buckets(t crm.TerritoryID) (*[DigestBuckets]Bucket, error) {
 		}
 		out[k[4]] = b
 	}
-	if s := tx.sums[t]; s != nil {
+	if s := tx.sums.changed[t]; s != nil {
 		for b := range out {
 			s.apply(byte(b), &out[b])
 		}
@@ -277,7 +294,7 @@ func (tx *Tx) Buckets(t crm.TerritoryID) (*[DigestBuckets]Bucket, error) {
 // Digest returns the digest of the territory's live records. Computing it takes about 20 µs, and digests
 // of committed states are cached.
 func (tx *Tx) Digest(t crm.TerritoryID) (Digest, error) {
-	cacheable := tx.sums[t] == nil
+	cacheable := tx.sums.changed[t] == nil
 	if cacheable {
 		if d, ok := tx.db.digests.get(t, tx.snapshotID()); ok {
 			return d, nil

@@ -8,7 +8,7 @@ func (r *Reader) Elements(e *crm.Entity, f *crm.Field) (map[string]int, error) {
 	out := map[string]int{}
 	l := lister{r: r}
 	for m := r.mergeRecords(e.ID, false, nil); m.next(); {
-		body, err := r.bodyAt(m)
+		body, err := m.body()
 		if err != nil {
 			return nil, err
 		}

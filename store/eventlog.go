@@ -36,7 +36,7 @@ func (tx *Tx) AppendEvent(ev *Event) error {
 }
 
 // trimEvents counts the new events and drops the oldest ones beyond the limit.
-func trimEvents(tx *Tx) error {
+func (tx *Tx) trimEvents() error {
 	if tx.eventsAdded == 0 {
 		return nil
 	}

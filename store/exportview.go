@@ -43,7 +43,7 @@ func (v ExportView) ScanAfter(e crm.EntityID, after crm.RecordID) iter.Seq2[*crm
 	return func(yield func(*crm.Record, error) bool) {
 		var rec crm.Record
 		for m := v.r.mergeRecords(e, false, after[:]); m.next(); {
-			body, err := v.r.bodyAt(m)
+			body, err := m.body()
 			if body != nil {
 				err = rec.Decode(e, m.key.ID, body)
 			} else if err == nil {

@@ -252,7 +252,7 @@ func dump(db *DB) (string, error) {
 				fmt.Fprintln(&b, t, e)
 			}
 		}
-		history := tx.history().Cursor()
+		history := tx.history.bucket().Cursor()
 		for key, row := history.First(); key != nil; key, row = history.Next() {
 			fmt.Fprintf(&b, "%x %x\n", key, row)
 		}

@@ -23,53 +23,60 @@ func historyKey(rev crm.Rev, k RecordKey) []byte {
 	return appendRecordKey(binary.BigEndian.AppendUint64(make([]byte, 0, historyKeySize), uint64(rev)), k)
 }
 
-// history returns the history bucket.
-func (tx *Tx) history() *kv.Table {
-	if tx.historyTable == nil {
-		tx.historyTable = tx.topBucket(bucketHistory)
-	}
-	return tx.historyTable
+// A historyTable manages the field history in one transaction.
+type historyTable struct {
+	t      *transaction
+	opened *kv.Table // nil until it is needed
+	growth int       // bytes added since the last trim
 }
 
-// recordHistory stores the values of old that r replaces, in a row keyed by r's revision. A record's
+// bucket returns the history bucket.
+func (h *historyTable) bucket() *kv.Table {
+	if h.opened == nil {
+		h.opened = h.t.topBucket(bucketHistory)
+	}
+	return h.opened
+}
+
+// add stores the values of old that r replaces, in a row keyed by r's revision. A record's
 // history rows form a chain: the record's revision locates the newest row, and the revision stored in each
 // row locates the previous one. Creating a record therefore writes no row, and rows are written in key
 // order.
-func (tx *Tx) recordHistory(k RecordKey, old, r *crm.Record) error {
+func (h *historyTable) add(k RecordKey, old, r *crm.Record) error {
 	switch {
 	case old == nil || old.Stamp == r.Stamp || r.Entity.Properties().NoHistory:
 		return nil
 	case old.Stamp.Rev >= r.Stamp.Rev, // old is from another timeline
 		r.Replaces(old),
 		r.ErasureRev() > old.Stamp.Rev && (r.Erased() || r.Entity == crm.EntityReview):
-		return tx.eraseHistory(k, old.Stamp.Rev)
+		return h.erase(k, old.Stamp.Rev)
 	}
-	if err := putHistory(tx, historyKey(r.Stamp.Rev, k), old.PartsReplacedBy(r)); err != nil || r.ErasureRev() <= old.Stamp.Rev {
+	if err := h.put(historyKey(r.Stamp.Rev, k), old.PartsReplacedBy(r)); err != nil || r.ErasureRev() <= old.Stamp.Rev {
 		return err
 	}
-	return eraseFieldHistory(tx, k, r, old.Stamp.Rev)
+	return h.eraseFields(k, r, old.Stamp.Rev)
 }
 
-func putHistory(tx *Tx, key []byte, replaced *crm.Record) error {
-	b := tx.history()
+func (h *historyTable) put(key []byte, replaced *crm.Record) error {
+	b := h.bucket()
 	b.FillPercent = boltfile.SequentialFillPercent
 	v := checksum.Fill(key, crm.AppendRecord(make([]byte, checksum.Size, 128), replaced))
-	tx.historyGrowth += len(key) + len(v)
-	return tx.f.kv.WrapError("write history", b.Put(key, v))
+	h.growth += len(key) + len(v)
+	return h.t.f.kv.WrapError("write history", b.Put(key, v))
 }
 
-// eraseFieldHistory removes the fields that were cleaned after a revision from r's history.
-func eraseFieldHistory(tx *Tx, k RecordKey, r *crm.Record, since crm.Rev) error {
+// eraseFields removes the fields that were cleaned after a revision from r's history.
+func (h *historyTable) eraseFields(k RecordKey, r *crm.Record, since crm.Rev) error {
 	isCleaned := func(c crm.Cell) bool { return r.CleanedRev(c.Field) > since }
 	rev := r.Stamp.Rev
-	for previous, err := range tx.History(r) {
+	for previous, err := range h.chain(r) {
 		if err != nil {
-			return tx.eraseHistoryByScan(map[RecordKey]bool{k: true})
+			return h.eraseByScan(map[RecordKey]bool{k: true})
 		}
 		if key := historyKey(rev, k); slices.ContainsFunc(previous.Cells, isCleaned) {
-			tx.historyGrowth -= len(key) + len(tx.history().Get(key))
+			h.growth -= len(key) + len(h.bucket().Get(key))
 			previous.Cells = slices.DeleteFunc(previous.Cells, isCleaned)
-			if err := putHistory(tx, key, previous); err != nil {
+			if err := h.put(key, previous); err != nil {
 				return err
 			}
 		}
@@ -78,23 +85,23 @@ func eraseFieldHistory(tx *Tx, k RecordKey, r *crm.Record, since crm.Rev) error 
 	return nil
 }
 
-// eraseHistory deletes the record's history up to rev.
-func (tx *Tx) eraseHistory(k RecordKey, rev crm.Rev) error {
-	b := tx.history()
+// erase deletes the record's history up to rev.
+func (h *historyTable) erase(k RecordKey, rev crm.Rev) error {
+	b := h.bucket()
 	for {
 		key := historyKey(rev, k)
 		v := b.Get(key)
 		if v == nil {
 			return nil
 		}
-		previous, err := tx.decodeHistory(key, v)
+		previous, err := decodeHistory(key, v)
 		if err != nil || previous.Stamp.Rev >= rev { // the chain is broken, so scan for the remaining rows
-			return tx.eraseHistoryByScan(map[RecordKey]bool{k: true})
+			return h.eraseByScan(map[RecordKey]bool{k: true})
 		}
 		rev = previous.Stamp.Rev
-		tx.historyGrowth -= len(key) + len(v)
+		h.growth -= len(key) + len(v)
 		if err := b.Delete(key); err != nil {
-			return tx.f.kv.WrapError("delete from history", err)
+			return h.t.f.kv.WrapError("delete from history", err)
 		}
 	}
 }
@@ -104,10 +111,7 @@ func (tx *Tx) eraseHistory(k RecordKey, rev crm.Rev) error {
 // stays when its survivor moves to another territory, and its history holds all of the record's former
 // values. It reads every tombstone and skips corrupt records.
 func (tx *Tx) EraseMergedHistory() (int, error) {
-	b := tx.history()
-	if b == nil {
-		return 0, nil
-	}
+	b := tx.history.bucket()
 	n := 0
 	for c := newRowCursor(rowSource{bucket: tx.topBucket(bucketDead)}, keyRange{}, false); len(c.key) == recordKeySize; c.next() {
 		k := recordKeyAt(c.key)
@@ -116,7 +120,7 @@ func (tx *Tx) EraseMergedHistory() (int, error) {
 			var survivor *crm.Record
 			if survivor, err = crm.Survivor(tx.Record, k.Entity, k.ID); survivor == nil && err == nil {
 				n++
-				err = tx.eraseHistory(k, r.Stamp.Rev)
+				err = tx.history.erase(k, r.Stamp.Rev)
 			}
 		}
 		if err != nil && crm.CodeOf(err) != crm.CodeCorrupt {
@@ -126,26 +130,26 @@ func (tx *Tx) EraseMergedHistory() (int, error) {
 	return n, nil
 }
 
-// eraseHistoryByScan deletes the history of records whose chain cannot be followed. It scans all keys.
-func (tx *Tx) eraseHistoryByScan(records map[RecordKey]bool) error {
-	return tx.dropHistory(func(key, _ []byte) (drop, more bool) {
+// eraseByScan deletes the history of records whose chain cannot be followed. It scans all keys.
+func (h *historyTable) eraseByScan(records map[RecordKey]bool) error {
+	return h.drop(func(key, _ []byte) (drop, more bool) {
 		return len(key) != historyKeySize || records[recordKeyAt(key)], true
 	})
 }
 
-// trimHistory deletes the oldest rows while the history exceeds its size limit.
-func (tx *Tx) trimHistory() error {
-	if tx.historyGrowth == 0 {
+// trim deletes the oldest rows while the history exceeds its size limit.
+func (h *historyTable) trim() error {
+	if h.growth == 0 {
 		return nil
 	}
-	stored, err := tx.number(bucketState, "history")
+	stored, err := h.t.number(bucketState, "history")
 	if err != nil {
 		return err
 	}
-	size := int(stored) + tx.historyGrowth
-	limit := cmp.Or(tx.f.opts.MaxHistoryBytes, DefaultMaxHistoryBytes)
+	size := int(stored) + h.growth
+	limit := cmp.Or(h.t.f.opts.MaxHistoryBytes, DefaultMaxHistoryBytes)
 	excess := size - limit
-	err = tx.dropHistory(func(key, v []byte) (drop, more bool) {
+	err = h.drop(func(key, v []byte) (drop, more bool) {
 		drop = excess > 0
 		excess -= len(key) + len(v)
 		return drop, drop
@@ -153,22 +157,22 @@ func (tx *Tx) trimHistory() error {
 	if err != nil {
 		return err
 	}
-	size = int(stored) + tx.historyGrowth
-	tx.historyGrowth = 0
-	return tx.setNumber(bucketState, "history", uint64(max(size, 0)))
+	size = int(stored) + h.growth
+	h.growth = 0
+	return h.t.setNumber(bucketState, "history", uint64(max(size, 0)))
 }
 
-// dropHistory passes the history rows to pick, oldest first. It deletes each row for which pick sets drop,
+// drop passes the history rows to pick, oldest first. It deletes each row for which pick sets drop,
 // and stops when more is false.
-func (tx *Tx) dropHistory(pick func(key, v []byte) (drop, more bool)) error {
-	b := tx.history()
+func (h *historyTable) drop(pick func(key, v []byte) (drop, more bool)) error {
+	b := h.bucket()
 	var keys [][]byte
 	c := b.Cursor()
 	for key, v := c.First(); key != nil; key, v = c.Next() {
 		drop, more := pick(key, v)
 		if drop {
 			keys = append(keys, bytes.Clone(key))
-			tx.historyGrowth -= len(key) + len(v)
+			h.growth -= len(key) + len(v)
 		}
 		if !more {
 			break
@@ -176,13 +180,13 @@ func (tx *Tx) dropHistory(pick func(key, v []byte) (drop, more bool)) error {
 	}
 	for _, key := range keys {
 		if err := b.Delete(key); err != nil {
-			return tx.f.kv.WrapError("delete from history", err)
+			return h.t.f.kv.WrapError("delete from history", err)
 		}
 	}
 	return nil
 }
 
-func (tx *Tx) decodeHistory(key, v []byte) (*crm.Record, error) {
+func decodeHistory(key, v []byte) (*crm.Record, error) {
 	body, err := checksum.Verify(key, v)
 	if err != nil {
 		return nil, err
@@ -195,21 +199,24 @@ func (tx *Tx) decodeHistory(key, v []byte) (*crm.Record, error) {
 // [crm.Record.PartsReplacedBy]. It goes back to the record's creation at most. The history may be incomplete:
 // the oldest rows are trimmed, a replica may receive several changes as one, and a re-bootstrapped replica
 // starts with none.
-func (tx *Tx) History(r *crm.Record) iter.Seq2[*crm.Record, error] {
+func (tx *Tx) History(r *crm.Record) iter.Seq2[*crm.Record, error] { return tx.history.chain(r) }
+
+// chain yields the rows of r, newest first.
+func (h *historyTable) chain(r *crm.Record) iter.Seq2[*crm.Record, error] {
 	return func(yield func(*crm.Record, error) bool) {
-		b, k := tx.history(), RecordKey{r.Entity, r.ID}
+		b, k := h.bucket(), RecordKey{r.Entity, r.ID}
 		for rev := r.Stamp.Rev; ; {
 			key := historyKey(rev, k)
 			v := b.Get(key)
 			if v == nil {
 				return
 			}
-			previous, err := tx.decodeHistory(key, v)
+			previous, err := decodeHistory(key, v)
 			if err == nil && previous.Stamp.Rev >= rev {
 				err = errDanglingRow
 			}
 			if err != nil {
-				yield(nil, tx.f.kv.CorruptError("history of "+k.String(), err))
+				yield(nil, h.t.f.kv.CorruptError("history of "+k.String(), err))
 				return
 			}
 			if !yield(previous, nil) {
@@ -224,7 +231,7 @@ func (tx *Tx) History(r *crm.Record) iter.Seq2[*crm.Record, error] {
 func (tx *Tx) ChangedAt(rev crm.Rev) []RecordKey {
 	var out []RecordKey
 	prefix := binary.BigEndian.AppendUint64(nil, uint64(rev))
-	for c := newRowCursor(rowSource{bucket: tx.history()}, prefixRange(prefix), false); len(c.key) == historyKeySize; c.next() {
+	for c := newRowCursor(rowSource{bucket: tx.history.bucket()}, prefixRange(prefix), false); len(c.key) == historyKeySize; c.next() {
 		out = append(out, recordKeyAt(c.key))
 	}
 	return out

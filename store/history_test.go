@@ -96,7 +96,7 @@ func TestHistory_DropWithCorruptRow(t *testing.T) {
 	valueRef{bucketHistory, nil, historyKey(9, k)}.flip(t, db.file)
 	update(t, db, func(tx *Tx) error { _, err := tx.Drop(k.Entity, k.ID); return err })
 	view(t, db, func(tx *Tx) error {
-		if key, _ := tx.history().Cursor().First(); key != nil || historySize(t, tx) != 0 {
+		if key, _ := tx.history.bucket().Cursor().First(); key != nil || historySize(t, tx) != 0 {
 			t.Errorf("after the drop the history holds %x, %d bytes", key, historySize(t, tx))
 		}
 		return nil
@@ -136,7 +136,7 @@ func TestHistory_Bounded(t *testing.T) {
 	}
 	view(t, db, func(tx *Tx) error {
 		size, rows := 0, 0
-		if err := tx.history().ForEach(func(k, v []byte) error { size, rows = size+len(k)+len(v), rows+1; return nil }); err != nil {
+		if err := tx.history.bucket().ForEach(func(k, v []byte) error { size, rows = size+len(k)+len(v), rows+1; return nil }); err != nil {
 			return err
 		}
 		if size > 2000 || size < 1500 || size != historySize(t, tx) {

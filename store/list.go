@@ -332,7 +332,7 @@ func (l *lister) load(m *merge) (h hit, ok bool, err error) {
 			return h, true, nil
 		}
 	}
-	if h.body, err = l.r.unscopedBodyAt(m); h.body == nil {
+	if h.body, err = m.unscopedBody(); h.body == nil {
 		return h, false, err
 	}
 	if h.cacheable = h.cacheable && len(h.body) <= maxCachedRecordBytes; h.cacheable {

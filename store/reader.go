@@ -176,7 +176,7 @@ func (r *Reader) Having(e *crm.Entity, f *crm.Field, v crm.Value) iter.Seq2[*crm
 	if v.IsNull() {
 		return func(func(*crm.Record, error) bool) {}
 	}
-	candidates := r.records(r.mergeRows(spaceIndex, e.ID, x.ID, prefixRange(crm.AppendKey(nil, v))))
+	candidates := r.mergeRows(spaceIndex, e.ID, x.ID, prefixRange(crm.AppendKey(nil, v))).records()
 	if !f.IsIdentifier() {
 		return candidates
 	}
@@ -207,7 +207,7 @@ func (r *Reader) Latest(e *crm.Entity, x crm.Index, limit crm.Value) iter.Seq2[*
 			group, last := slices.Clip(first.sortKey[:n]), newMerge(r, e.ID)
 			last.desc = true
 			last.add(spaceIndex, e.ID, x.ID, keyRange{group, prefixEnd(crm.AppendKey(group, limit))}, 0)
-			for rec, err := range r.records(last) {
+			for rec, err := range last.records() {
 				if !yield(rec, err) || err != nil {
 					return
 				}
@@ -224,17 +224,17 @@ func (r *Reader) Latest(e *crm.Entity, x crm.Index, limit crm.Value) iter.Seq2[*
 func (r *Reader) Deleted(c crm.Child, parent crm.RecordID) iter.Seq2[*crm.Record, error] {
 	m := r.mergeRows(spaceTombstoneLinks, 0, 0, prefixRange(tombstonePrefix(parent, c.Field.ID, c.Entity.ID)))
 	m.tombstones = true
-	return r.records(m)
+	return m.records()
 }
 
 // Under yields every live record whose Root is root, except root itself, ordered by entity and ID.
 func (r *Reader) Under(root crm.RecordID) iter.Seq2[*crm.Record, error] {
-	return r.records(r.mergeRows(spaceRoots, 0, 0, prefixRange(root[:])))
+	return r.mergeRows(spaceRoots, 0, 0, prefixRange(root[:])).records()
 }
 
 // Scan yields all live records of the entity in ID order.
 func (r *Reader) Scan(e *crm.Entity) iter.Seq2[*crm.Record, error] {
-	return r.records(r.mergeRecords(e.ID, false, nil))
+	return r.mergeRecords(e.ID, false, nil).records()
 }
 
 // Tombstones yields the committed tombstones of the entity in ID order.
@@ -251,10 +251,10 @@ func (r *Reader) Tombstones(e *crm.Entity) iter.Seq2[*crm.Record, error] {
 }
 
 // records yields the records that a merge finds.
-func (r *Reader) records(m *merge) iter.Seq2[*crm.Record, error] {
+func (m *merge) records() iter.Seq2[*crm.Record, error] {
 	return func(yield func(*crm.Record, error) bool) {
 		for m.next() {
-			rec, err := r.recordAt(m)
+			rec, err := m.record()
 			if err == nil && rec == nil {
 				continue
 			}
@@ -476,53 +476,53 @@ func (m *merge) shadowedByOverlay() bool {
 	return overlay.key != nil && idAt(overlay.key) == m.key.ID
 }
 
-// recordAt returns the current record of m, or nil if it is deleted in the overlay or not visible.
-func (r *Reader) recordAt(m *merge) (*crm.Record, error) {
-	rec, err := r.load(m)
+// record returns the current record of m, or nil if it is deleted in the overlay or not visible.
+func (m *merge) record() (*crm.Record, error) {
+	rec, err := m.decode()
 	switch {
 	case err != nil:
 		return nil, err
 	case rec != nil && rec.Deleted == m.tombstones:
-		return r.applyScope(rec, nil)
+		return m.r.applyScope(rec, nil)
 	case m.inOverlay && m.holdsRecords:
 		return nil, nil
 	case m.inOverlay:
-		return nil, r.overlay.f.kv.CorruptError(m.key.String(), errDanglingRow)
+		return nil, m.r.overlay.f.kv.CorruptError(m.key.String(), errDanglingRow)
 	}
-	return nil, r.base.f.kv.CorruptError(m.key.String(), errDanglingRow)
+	return nil, m.r.base.f.kv.CorruptError(m.key.String(), errDanglingRow)
 }
 
-// bodyAt returns the encoding of the current live record of m, or nil if it is deleted in the overlay or
+// body returns the encoding of the current live record of m, or nil if it is deleted in the overlay or
 // not visible. The result is valid until the transactions end.
-func (r *Reader) bodyAt(m *merge) ([]byte, error) {
-	body, err := r.unscopedBodyAt(m)
+func (m *merge) body() ([]byte, error) {
+	body, err := m.unscopedBody()
 	if body == nil {
 		return nil, err
 	}
-	if ok, err := r.isBodyVisible(m, body); !ok {
+	if ok, err := m.isBodyVisible(body); !ok {
 		return nil, err
 	}
 	return body, nil
 }
 
-// unscopedBodyAt is like bodyAt, but also returns a record that is not visible.
-func (r *Reader) unscopedBodyAt(m *merge) ([]byte, error) {
-	v, f := m.value, r.base.f
+// unscopedBody is like body, but also returns a record that is not visible.
+func (m *merge) unscopedBody() ([]byte, error) {
+	v, f := m.value, m.r.base.f
 	switch {
 	case m.inOverlay && !m.holdsRecords:
-		v, f = r.overlay.topBucket(bucketOverlay).Get(r.overlay.recordKey(m.key)), r.overlay.f
+		v, f = m.r.overlay.topBucket(bucketOverlay).Get(m.r.overlay.recordKey(m.key)), m.r.overlay.f
 	case m.inOverlay:
-		f = r.overlay.f
+		f = m.r.overlay.f
 	case !m.holdsRecords:
 		v = nil
-		if live := r.base.liveBucket(m.key.Entity); live != nil {
+		if live := m.r.base.liveBucket(m.key.Entity); live != nil {
 			v = live.Get(m.key.ID[:])
 		}
 	}
 	if v == nil {
 		return nil, f.kv.CorruptError(m.key.String(), errDanglingRow)
 	}
-	body, err := checksum.Verify(r.base.recordKey(m.key), v)
+	body, err := checksum.Verify(m.r.base.recordKey(m.key), v)
 	if err == nil && crm.IsEncodedTombstone(body) {
 		if m.inOverlay && m.holdsRecords {
 			return nil, nil
@@ -530,7 +530,7 @@ func (r *Reader) unscopedBodyAt(m *merge) ([]byte, error) {
 		err = errDanglingRow
 	}
 	if err != nil {
-		return nil, r.corruptRecordError(m.key, m.inOverlay, err)
+		return nil, m.r.corruptRecordError(m.key, m.inOverlay, err)
 	}
 	return body, nil
 }
@@ -545,15 +545,15 @@ func (r *Reader) corruptRecordError(k RecordKey, overlay bool, err error) error 
 
 var errDanglingRow = errors.New("a row refers to a record that does not exist")
 
-func (r *Reader) load(m *merge) (*crm.Record, error) {
+func (m *merge) decode() (*crm.Record, error) {
 	switch {
 	case m.inOverlay && m.holdsRecords:
-		return r.overlay.decodeOverlay(m.key, m.value)
+		return m.r.overlay.decodeOverlay(m.key, m.value)
 	case m.inOverlay:
-		return r.overlay.Overlay(m.key.Entity, m.key.ID)
+		return m.r.overlay.Overlay(m.key.Entity, m.key.ID)
 	case m.holdsRecords:
-		s, err := r.base.decode(m.key, m.value, false)
+		s, err := m.r.base.decode(m.key, m.value, false)
 		return s.record, err
 	}
-	return r.base.Record(m.key.Entity, m.key.ID)
+	return m.r.base.Record(m.key.Entity, m.key.ID)
 }

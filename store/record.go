@@ -173,7 +173,7 @@ func (tx *Tx) Put(r *crm.Record) error {
 	if err := tx.replaceRows(old.record, r); err != nil {
 		return err
 	}
-	if err := tx.recordHistory(k, old.record, r); err != nil {
+	if err := tx.history.add(k, old.record, r); err != nil {
 		return err
 	}
 	if erasesOutcome(r) {
@@ -241,10 +241,10 @@ func (tx *Tx) write(k RecordKey, r, old *crm.Record) error {
 	if err := b.Put(k.ID[:], v); err != nil {
 		return tx.f.kv.WrapError("write live", err)
 	}
-	if err := tx.addCount(k.Entity, 1); err != nil {
+	if err := tx.counts.add(k.Entity, 1); err != nil {
 		return err
 	}
-	tx.addSum(k, r.Territory, v[checksum.Size:])
+	tx.sums.add(k, r.Territory, v[checksum.Size:])
 	return nil
 }
 
@@ -259,8 +259,8 @@ func (tx *Tx) removeFromFeedAndTotals(k RecordKey, old storedRecord) error {
 		tx.rows.delete(0, tx.rows.feedRow(spaceTombstoneFeed, r.Territory, r.Stamp.Rev, k))
 		return nil
 	}
-	tx.subtractSum(k, r.Territory, old.body)
-	if err := tx.addCount(k.Entity, -1); err != nil {
+	tx.sums.subtract(k, r.Territory, old.body)
+	if err := tx.counts.add(k.Entity, -1); err != nil {
 		return err
 	}
 	tx.rows.delete(0, tx.rows.feedRow(spaceFeed, r.Territory, r.Stamp.Rev, k))
@@ -292,7 +292,7 @@ func (tx *Tx) Drop(e crm.EntityID, id crm.RecordID) (bool, error) {
 	if err := tx.remove(k, old.record.Deleted); err != nil {
 		return false, err
 	}
-	if err := tx.eraseHistory(k, old.record.Stamp.Rev); err != nil {
+	if err := tx.history.erase(k, old.record.Stamp.Rev); err != nil {
 		return false, err
 	}
 	tx.noteChange(k)

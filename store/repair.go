@@ -55,7 +55,7 @@ func (tx *Tx) DropBucket(t crm.TerritoryID, bucket byte) (int, error) {
 	if err != nil {
 		return 0, err
 	}
-	tx.setSum(at, Bucket{}) // discard the stored sum; it is reset again after the drops
+	tx.sums.set(at, Bucket{}) // discard the stored sum; it is reset again after the drops
 	var readable, unreadable []RecordKey
 	for _, k := range tx.recountAndListBucket(bucket) {
 		s, err := tx.storedRecord(k)
@@ -80,7 +80,7 @@ func (tx *Tx) DropBucket(t crm.TerritoryID, bucket byte) (int, error) {
 	if _, err := tx.removeUnreadable(unreadable...); err != nil {
 		return 0, err
 	}
-	tx.setSum(at, Bucket{})
+	tx.sums.set(at, Bucket{})
 	return n, nil
 }
 
@@ -104,10 +104,10 @@ func (tx *Tx) deleteBucketFeedRows(at digestBucketKey) (map[RecordKey]bool, erro
 // given digest bucket of any territory.
 func (tx *Tx) recountAndListBucket(bucket byte) []RecordKey {
 	var out []RecordKey
-	tx.counts = map[crm.EntityID]uint64{}
+	tx.counts.changed = map[crm.EntityID]uint64{}
 	countCursor := tx.topBucket(bucketCount).Cursor()
 	for k, _ := countCursor.First(); len(k) == 2; k, _ = countCursor.Next() {
-		tx.counts[crm.EntityID(binary.BigEndian.Uint16(k))] = 0
+		tx.counts.changed[crm.EntityID(binary.BigEndian.Uint16(k))] = 0
 	}
 	live := tx.topBucket(bucketLive)
 	c := live.Cursor()
@@ -115,7 +115,7 @@ func (tx *Tx) recountAndListBucket(bucket byte) []RecordKey {
 		e := crm.EntityID(binary.BigEndian.Uint16(name))
 		ids := live.Bucket(name).Cursor()
 		for id, _ := ids.First(); id != nil; id, _ = ids.Next() {
-			tx.counts[e]++
+			tx.counts.changed[e]++
 			if len(id) == idSize && id[idSize-1] == bucket {
 				out = append(out, RecordKey{e, crm.RecordID(id)})
 			}
@@ -140,7 +140,7 @@ func (tx *Tx) RecomputeDigests(t crm.TerritoryID) error {
 		sums[k.digestBucket()].add(recordHash(k, body))
 	}
 	for b, sum := range sums {
-		tx.setSum(digestBucketKey{t, byte(b)}, sum)
+		tx.sums.set(digestBucketKey{t, byte(b)}, sum)
 	}
 	return nil
 }
@@ -160,7 +160,7 @@ func (tx *Tx) removeUnreadable(unreadable ...RecordKey) (map[RecordKey]crm.Terri
 		set[k] = true
 	}
 	from := tx.deleteUnreadableFeedRows(set)
-	err := errors.Join(tx.rows.deleteUnreadableRows(set), tx.eraseHistoryByScan(set))
+	err := errors.Join(tx.rows.deleteUnreadableRows(set), tx.history.eraseByScan(set))
 	for _, k := range unreadable {
 		if err == nil {
 			err = tx.removeUnreadableValue(k, from[k])
@@ -197,7 +197,7 @@ func (tx *Tx) removeUnreadableValue(k RecordKey, t crm.TerritoryID) error {
 	if err := tx.remove(k, false); err != nil {
 		return err
 	}
-	if err := tx.addCount(k.Entity, -1); err != nil || t == 0 {
+	if err := tx.counts.add(k.Entity, -1); err != nil || t == 0 {
 		return err
 	}
 	sum := Bucket{}
@@ -209,7 +209,7 @@ func (tx *Tx) removeUnreadableValue(k RecordKey, t crm.TerritoryID) error {
 			sum.add(recordHash(other, body))
 		}
 	}
-	tx.setSum(digestBucketKey{t, k.digestBucket()}, sum)
+	tx.sums.set(digestBucketKey{t, k.digestBucket()}, sum)
 	return nil
 }
 

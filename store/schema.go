@@ -58,7 +58,6 @@ func (tx *Tx) noteSchemaChange(e crm.EntityID) {
 
 // loadSchema loads the schema at the start of a transaction.
 func (tx *Tx) loadSchema() (err error) {
-	tx.rows = rowTable{t: &tx.transaction}
 	if tx.schemaGeneration, err = tx.stateNumber(&tx.db.schemaGeneration, "schema"); err != nil {
 		return err
 	}

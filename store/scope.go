@@ -184,20 +184,20 @@ func (r *Reader) isVisible(k RecordKey, raw *crm.Raw) (bool, error) {
 }
 
 // isBodyVisible is like isVisible for an encoded record.
-func (r *Reader) isBodyVisible(m *merge, body []byte) (bool, error) {
-	if r.ShowsAll(m.key.Entity) {
+func (m *merge) isBodyVisible(body []byte) (bool, error) {
+	if m.r.ShowsAll(m.key.Entity) {
 		return true, nil
 	}
 	if err := m.raw.Reset(m.key.Entity, m.key.ID, body); err != nil {
-		return false, r.corruptRecordError(m.key, m.inOverlay, err)
+		return false, m.r.corruptRecordError(m.key, m.inOverlay, err)
 	}
-	return r.isVisible(m.key, &m.raw)
+	return m.r.isVisible(m.key, &m.raw)
 }
 
 // countVisible returns the number of visible records in m, up to limit. A limit of 0 counts all.
-func (r *Reader) countVisible(m *merge, limit int) (n int, err error) {
+func (m *merge) countVisible(limit int) (n int, err error) {
 	for (limit == 0 || n < limit) && m.next() {
-		body, err := r.bodyAt(m)
+		body, err := m.body()
 		if err != nil {
 			return n, err
 		}

@@ -207,7 +207,7 @@ func (s *scrubStep) reportCorruptSubtree(path [][]byte, keys boltfile.KeyRange, 
 func (s *scrubStep) checkDigests(at scrubPosition) (scrubPosition, error) {
 	next := scrubPosition{phase: scrubDone}
 	err := s.t.f.kv.RecoverCorruption(func() error {
-		tx := &Tx{transaction: *s.t, rows: rowTable{t: s.t}} // skip loading the schema, which may be corrupt
+		tx := &Tx{transaction: *s.t, rows: rowTable{t: s.t}, sums: sumTable{t: s.t}} // skip loading the schema, which may be corrupt
 		t, ok := tx.firstTerritory(at.sum.territory)
 		if !ok {
 			return nil
@@ -216,7 +216,7 @@ func (s *scrubStep) checkDigests(at scrubPosition) (scrubPosition, error) {
 		if t == at.sum.territory {
 			from = int(at.sum.bucket)
 		}
-		to := min(from+max(1, s.budget/int(tx.recordsPerBucket(t)+1)), DigestBuckets)
+		to := min(from+max(1, s.budget/int(tx.sums.recordsPerBucket(t)+1)), DigestBuckets)
 		next = digestPosition(t, to)
 		return s.checkSums(tx, t, from, to)
 	})
@@ -256,17 +256,6 @@ func (tx *Tx) firstTerritory(t crm.TerritoryID) (crm.TerritoryID, bool) {
 	return territoryAt(first), true
 }
 
-// recordsPerBucket returns the average number of records per digest bucket of the territory.
-func (tx *Tx) recordsPerBucket(t crm.TerritoryID) uint64 {
-	n := uint64(0)
-	for b := range DigestBuckets {
-		if sum, err := tx.storedSum(digestBucketKey{t, byte(b)}); err == nil {
-			n += sum.Count
-		}
-	}
-	return n / DigestBuckets
-}
-
 // checkSums compares the digest buckets [from, to) of t with the records listed in its feed.
 func (s *scrubStep) checkSums(tx *Tx, t crm.TerritoryID, from, to int) error {
 	var sums [DigestBuckets]Bucket
@@ -295,7 +284,7 @@ func (s *scrubStep) checkSums(tx *Tx, t crm.TerritoryID, from, to int) error {
 	s.budget -= 1 + walked/16
 	for b := from; b < to; b++ {
 		at := digestBucketKey{t, byte(b)}
-		if stored, err := tx.storedSum(at); err != nil || sums[b] != stored {
+		if stored, err := tx.sums.stored(at); err != nil || sums[b] != stored {
 			if err := s.reportSumMismatch(at); err != nil {
 				return err
 			}

@@ -66,7 +66,7 @@ func (r *Reader) SearchFor(q SearchQuery, entities []*crm.Entity, limit int) ([]
 	if limit <= 0 {
 		return nil, nil
 	}
-	wanted := r.entitySet(entities)
+	s := newSearcher(r, entities, limit)
 	phones, exactPhone := phoneAlternatives(q)
 	var words []term
 	for _, w := range splitWords(q.Text) {
@@ -80,14 +80,14 @@ func (r *Reader) SearchFor(q SearchQuery, entities []*crm.Entity, limit int) ([]
 		return nil, nil
 	}
 	words = words[:min(len(words), maxSearchWords)]
-	found, err := r.searchAlternatives(append(phones, words, []term{{nameEntry(q.Text) + wordEnd}}), wanted, limit)
+	found, err := s.searchAlternatives(append(phones, words, []term{{nameEntry(q.Text) + wordEnd}}))
 	if len(found) > 0 || phones != nil || err != nil {
 		return sameSpellingFirst(found, q.Text), err
 	}
 	for i, w := range words {
-		words[i] = append(w, r.fuzzyVariants(w[0])...)
+		words[i] = append(w, s.fuzzyVariants(w[0])...)
 	}
-	return r.searchAlternatives([][]term{words}, wanted, limit)
+	return s.searchAlternatives([][]term{words})
 }
 
 // sameSpellingFirst moves the hits whose title is text before those that differ in accents or punctuation.
@@ -101,30 +101,49 @@ func sameSpellingFirst(hits []Hit, text string) []Hit {
 	return hits
 }
 
+// A searcher runs one search.
+type searcher struct {
+	r      *Reader
+	wanted map[crm.EntityID]bool
+	limit  int // of the hits
+}
+
+// newSearcher returns a searcher of the entities, or of all if there are none.
+func newSearcher(r *Reader, entities []*crm.Entity, limit int) searcher {
+	if len(entities) == 0 {
+		entities = r.Schema().Entities
+	}
+	wanted := map[crm.EntityID]bool{}
+	for _, e := range entities {
+		wanted[e.ID] = true
+	}
+	return searcher{r, wanted, limit}
+}
+
 // searchAlternatives returns the best records that match all terms of at least one alternative.
-func (r *Reader) searchAlternatives(alternatives [][]term, wanted map[crm.EntityID]bool, limit int) ([]Hit, error) {
+func (s searcher) searchAlternatives(alternatives [][]term) ([]Hit, error) {
 	matches := newMatchList()
 	defer matches.release()
 	for _, words := range alternatives {
-		if err := r.matchAllTerms(words, wanted, matches); err != nil {
+		if err := s.matchAllTerms(words, matches); err != nil {
 			return nil, err
 		}
 	}
-	if r.scope != nil {
-		scores, err := r.rescoreVisible(*matches, alternatives, limit)
+	if s.r.scope != nil {
+		scores, err := s.rescoreVisible(*matches, alternatives)
 		if err != nil {
 			return nil, err
 		}
 		matches.clear()
 		matches.addAll(scores)
 	}
-	return r.topHits(matches.best(limit))
+	return s.topHits(matches.best(s.limit))
 }
 
 // rescoreVisible returns the best records that match on their visible fields, rescored on those
 // fields, because the index also contains words from hidden fields. Rescoring never raises a score, so it
 // stops once no remaining record can rank among the best limit records. It sorts candidates.
-func (r *Reader) rescoreVisible(candidates matchList, alternatives [][]term, limit int) (map[RecordKey]int, error) {
+func (s searcher) rescoreVisible(candidates matchList, alternatives [][]term) (map[RecordKey]int, error) {
 	slices.SortFunc(candidates, compareRank)
 	scores := map[RecordKey]int{}
 	for _, c := range candidates {
@@ -134,18 +153,18 @@ func (r *Reader) rescoreVisible(candidates matchList, alternatives [][]term, lim
 				betterCount++
 			}
 		}
-		if betterCount >= limit {
+		if betterCount >= s.limit {
 			break
 		}
-		rec, err := r.Record(k.Entity, k.ID)
+		rec, err := s.r.Record(k.Entity, k.ID)
 		if err != nil {
 			return nil, err
 		}
-		if liveCount(rec) > 0 && !r.scope.HidesFields(k.Entity) {
+		if liveCount(rec) > 0 && !s.r.scope.HidesFields(k.Entity) {
 			scores[k] = max(scores[k], c.score)
 			continue
 		}
-		rows := wordRowsOf(r.Schema().EntityByID(k.Entity), rec)
+		rows := wordRowsOf(s.r.Schema().EntityByID(k.Entity), rec)
 		for _, words := range alternatives {
 			if n := scoreTerms(words, rows); n > 0 {
 				scores[k] = max(scores[k], n)
@@ -159,44 +178,44 @@ func (r *Reader) rescoreVisible(candidates matchList, alternatives [][]term, lim
 type term []string
 
 // matchAllTerms adds the records that match every term to out.
-func (r *Reader) matchAllTerms(words []term, wanted map[crm.EntityID]bool, out *matchList) error {
+func (s searcher) matchAllTerms(words []term, out *matchList) error {
 	switch len(words) {
 	case 0:
 		return nil
 	case 1:
-		r.searchTerm(words[0], wanted, out)
+		s.searchTerm(words[0], out)
 		return nil
 	}
-	words = r.rarestFirst(words)
+	words = s.rarestFirst(words)
 	first := newMatchList()
 	defer first.release()
-	r.searchTerm(words[0], wanted, first)
+	s.searchTerm(words[0], first)
 	scores := first.bestScores()
 	for words = words[1:]; len(words) > 0 && len(scores) > maxDirectMatchRecords; words = words[1:] {
-		narrowed, ok := r.narrowByIndex(words[0], scores, len(scores)*wordRowsPerRecordMatch)
+		narrowed, ok := s.narrowByIndex(words[0], scores, len(scores)*wordRowsPerRecordMatch)
 		if !ok {
 			break
 		}
 		scores = narrowed
 	}
 	if len(words) > 0 {
-		if err := r.matchRecords(words, scores, out); err != nil {
+		if err := s.matchRecords(words, scores, out); err != nil {
 			return err
 		}
 	}
 	for ; len(words) > 0 && len(scores) > 0; words = words[1:] {
-		scores, _ = r.narrowByIndex(words[0], scores, math.MaxInt)
+		scores, _ = s.narrowByIndex(words[0], scores, math.MaxInt)
 	}
 	out.addAll(scores)
 	return nil
 }
 
 // rarestFirst sorts terms by the number of word index rows that they match, fewest first.
-func (r *Reader) rarestFirst(terms []term) []term {
+func (s searcher) rarestFirst(terms []term) []term {
 	rows := map[string]int{} // keyed by the original word
 	for _, t := range terms {
 		for _, w := range t {
-			for m := r.mergeRows(spaceWords, 0, 0, prefixRange([]byte(w))); rows[t[0]] < maxCountedRows && m.next(); {
+			for m := s.r.mergeRows(spaceWords, 0, 0, prefixRange([]byte(w))); rows[t[0]] < maxCountedRows && m.next(); {
 				rows[t[0]]++
 			}
 		}
@@ -206,23 +225,12 @@ func (r *Reader) rarestFirst(terms []term) []term {
 	})
 }
 
-func (r *Reader) entitySet(entities []*crm.Entity) map[crm.EntityID]bool {
-	if len(entities) == 0 {
-		entities = r.Schema().Entities
-	}
-	out := map[crm.EntityID]bool{}
-	for _, e := range entities {
-		out[e.ID] = true
-	}
-	return out
-}
-
 // searchTerm adds the first maxSearchRows rows of the term to out.
-func (r *Reader) searchTerm(t term, wanted map[crm.EntityID]bool, out *matchList) {
+func (s searcher) searchTerm(t term, out *matchList) {
 	n := 0
 	for _, word := range t {
-		for m := r.mergeRows(spaceWords, 0, 0, prefixRange([]byte(word))); n < maxSearchRows && m.next(); n++ {
-			if wanted[m.key.Entity] {
+		for m := s.r.mergeRows(spaceWords, 0, 0, prefixRange([]byte(word))); n < maxSearchRows && m.next(); n++ {
+			if s.wanted[m.key.Entity] {
 				out.add(m.key, rowScore(word, m.sortKey, m.value))
 			}
 		}
@@ -232,7 +240,7 @@ func (r *Reader) searchTerm(t term, wanted map[crm.EntityID]bool, out *matchList
 // narrowByIndex returns the records in scores that match the term, with the term's score added. It gives
 // up and returns false once it has skipped maxSkips rows of other records, so that its cost does
 // not depend on how common the term is.
-func (r *Reader) narrowByIndex(t term, scores map[RecordKey]int, maxSkips int) (map[RecordKey]int, bool) {
+func (s searcher) narrowByIndex(t term, scores map[RecordKey]int, maxSkips int) (map[RecordKey]int, bool) {
 	filter := &idFilter{skipsLeft: maxSkips}
 	for k := range scores {
 		filter.add(k.ID)
@@ -240,7 +248,7 @@ func (r *Reader) narrowByIndex(t term, scores map[RecordKey]int, maxSkips int) (
 	matches := newMatchList()
 	defer matches.release()
 	for _, word := range t {
-		m := r.mergeRows(spaceWords, 0, 0, prefixRange([]byte(word)))
+		m := s.r.mergeRows(spaceWords, 0, 0, prefixRange([]byte(word)))
 		for m.filter = filter; m.next(); {
 			if filter.skipsLeft == 0 {
 				return nil, false
@@ -315,14 +323,14 @@ func (f *idFilter) mayContain(id crm.RecordID) bool {
 
 // matchRecords removes records from scores until it has read maxDirectMatchBytes of text. It adds those that match
 // all terms to out, with the score of the terms added.
-func (r *Reader) matchRecords(terms []term, scores map[RecordKey]int, out *matchList) error {
+func (s searcher) matchRecords(terms []term, scores map[RecordKey]int, out *matchList) error {
 	size := 0
 	for k, previous := range scores {
-		rec, err := r.Record(k.Entity, k.ID)
+		rec, err := s.r.Record(k.Entity, k.ID)
 		if err != nil {
 			return err
 		}
-		e := r.Schema().EntityByID(k.Entity)
+		e := s.r.Schema().EntityByID(k.Entity)
 		if size += searchableBytes(e, rec); size > maxDirectMatchBytes {
 			break
 		}
@@ -424,18 +432,18 @@ func (l *matchList) best(limit int) (best []candidate) {
 	return best
 }
 
-func (r *Reader) topHits(best []candidate) ([]Hit, error) {
+func (s searcher) topHits(best []candidate) ([]Hit, error) {
 	var out []Hit
 	for _, c := range best {
 		k := c.key
-		rec, err := r.Record(k.Entity, k.ID)
+		rec, err := s.r.Record(k.Entity, k.ID)
 		if err == nil && liveCount(rec) == 0 {
-			err = r.base.f.kv.CorruptError(k.String(), errDanglingRow)
+			err = s.r.base.f.kv.CorruptError(k.String(), errDanglingRow)
 		}
 		if err != nil {
 			return out, err
 		}
-		e := r.Schema().EntityByID(k.Entity)
+		e := s.r.Schema().EntityByID(k.Entity)
 		out = append(out, Hit{e, rec, e.TitleOf(rec), c.score})
 	}
 	return out, nil

@@ -28,8 +28,9 @@ func TestSearchSkipsCommonWord(t *testing.T) {
 	put(t, db, all...)
 	read(t, db, openJournal(t), func(r *Reader) error {
 		var zebras matchList
-		r.searchTerm(term{"zebra"}, r.entitySet(nil), &zebras)
-		if _, ok := r.narrowByIndex(term{"ltd"}, zebras.bestScores(), rare*wordRowsPerRecordMatch); ok {
+		s := newSearcher(r, nil, 10)
+		s.searchTerm(term{"zebra"}, &zebras)
+		if _, ok := s.narrowByIndex(term{"ltd"}, zebras.bestScores(), rare*wordRowsPerRecordMatch); ok {
 			t.Error("all rows of the common word were read")
 		}
 		hits, err := r.Search("zebra ltd", nil, 10)

@@ -1,7 +1,6 @@
 package store
 
 import (
-	"encoding/binary"
 	"errors"
 	"fmt"
 	"io"
@@ -27,16 +26,17 @@ type Tx struct {
 	siteStale        bool        // a site record changed, so the sort language may have
 	schemaErr        error       // set if the changed metadata is not a valid schema; Commit returns it
 
-	lineage       *crm.Lineage // nil if it has not been read
-	live          []liveTable
-	rows          rowTable
-	puts          kv.Yielder
-	scratch       []byte                             // scratch space for Put
-	sums          map[crm.TerritoryID]*territorySums // buffered digest changes by territory
-	counts        map[crm.EntityID]uint64            // counts changed and not yet written
-	historyTable  *kv.Table                          // the history bucket; nil if it is not open or does not exist
-	historyGrowth int                                // bytes added to the history by this transaction
-	eventsAdded   int                                // events appended and not yet counted
+	// The data that is derived from the records. Commit completes it.
+	rows        rowTable
+	sums        sumTable
+	counts      countTable
+	history     historyTable
+	eventsAdded int // events appended and not yet counted
+
+	lineage *crm.Lineage // nil if it has not been read
+	live    []liveTable
+	puts    kv.Yielder
+	scratch []byte // scratch space for Put
 }
 
 var _ crm.View = (*Tx)(nil)
@@ -67,7 +67,7 @@ func (tx *Tx) Commit() error {
 		_ = tx.Rollback()
 		return err
 	}
-	tx.db.digests.noteChanged(maps.Keys(tx.sums), tx.kv.ID())
+	tx.db.digests.noteChanged(maps.Keys(tx.sums.changed), tx.kv.ID())
 	tx.db.records.invalidate(&tx.transaction)
 	generation, schema := tx.schemaGeneration, tx.schema
 	if err := tx.commit(); err != nil {
@@ -82,7 +82,7 @@ func (tx *Tx) flush() error {
 	if !tx.Writable() {
 		return tx.f.kv.WrapError("commit", kv.ErrNotWritable)
 	}
-	return errors.Join(tx.Prepare(), tx.writeSums(), tx.writeCounts(), tx.trimHistory(), trimEvents(tx))
+	return errors.Join(tx.Prepare(), tx.sums.flush(), tx.counts.flush(), tx.history.trim(), tx.trimEvents())
 }
 
 // Prepare does the part of Commit that can be slow even on a fast disk: it updates the derived rows, which
@@ -183,54 +183,6 @@ func (tx *Tx) SkipNumbers(e crm.EntityID, n int64) error {
 		return err
 	}
 	return tx.setNumber(bucketState, nextNumberKey(e), uint64(next+n))
-}
-
-// Count returns how many live records the entity has.
-func (tx *Tx) Count(e crm.EntityID) (int, error) {
-	if n, ok := tx.counts[e]; ok {
-		return int(n), nil
-	}
-	n, err := tx.storedCount(e)
-	return int(n), err
-}
-
-func (tx *Tx) storedCount(e crm.EntityID) (uint64, error) {
-	v := tx.get(bucketCount, entityKey(e))
-	if v == nil {
-		return 0, nil
-	}
-	if len(v) != 8 {
-		return 0, tx.f.kv.CorruptError(fmt.Sprintf("count of entity %d", e), errWrongLength)
-	}
-	return binary.BigEndian.Uint64(v), nil
-}
-
-func (tx *Tx) addCount(e crm.EntityID, delta int) error {
-	n, err := tx.Count(e)
-	if err != nil {
-		return err
-	}
-	if tx.counts == nil {
-		tx.counts = map[crm.EntityID]uint64{}
-	}
-	tx.counts[e] = uint64(n + delta)
-	return nil
-}
-
-func (tx *Tx) writeCounts() error {
-	for e, n := range tx.counts {
-		if n == 0 {
-			if err := tx.delete(bucketCount, entityKey(e)); err != nil {
-				return err
-			}
-			continue
-		}
-		if err := tx.put(bucketCount, entityKey(e), binary.BigEndian.AppendUint64(nil, n)); err != nil {
-			return err
-		}
-	}
-	tx.counts = nil
-	return nil
 }
 
 // Size returns the size of the file as the transaction sees it, in bytes.

@@ -20,7 +20,7 @@ type visibilityCache struct {
 	entries []*visibilityEntry // most recently used last
 }
 
-// A visibilityEntry holds the records that one actor can see at one readerState. It is immutable.
+// A visibilityEntry holds the records that one actor can see at one readerState. It is immutable once cached.
 type visibilityEntry struct {
 	actor        string
 	breakGlassID crm.RecordID // the actor's break-glass grant, if any
@@ -57,9 +57,9 @@ func (s *visibilityCache) visibleRecords(
 		invalidates := func(c change) bool { return rd.scope.VisibilityDependsOn(e, c.key.Entity) }
 		if cachedVisible, known := old.visible[e]; known && reusable && !slices.ContainsFunc(changes, invalidates) {
 			entry.visible[e] = slices.Clone(cachedVisible)
-			err = rd.markChanged(tables, entry.visible, e, changes)
+			err = entry.markChanged(rd, e, changes)
 		} else {
-			err = rd.markAll(ctx, tables, entry.visible, e)
+			err = entry.markAll(ctx, rd, e)
 		}
 		if err != nil {
 			return nil, err
@@ -101,7 +101,7 @@ func (s *visibilityCache) put(v *visibilityEntry) {
 }
 
 // markChanged updates visible for the entity's changed records.
-func (r *Reader) markChanged(tables *report.Tables, visible report.Visibility, e crm.EntityID, changes []change) error {
+func (v *visibilityEntry) markChanged(r *Reader, e crm.EntityID, changes []change) error {
 	for _, c := range changes {
 		if c.key.Entity != e {
 			continue
@@ -110,19 +110,19 @@ func (r *Reader) markChanged(tables *report.Tables, visible report.Visibility, e
 		if err != nil {
 			return err
 		}
-		tables.SetVisible(visible, e, c.key.ID, rec != nil)
+		v.tables.SetVisible(v.visible, e, c.key.ID, rec != nil)
 	}
 	return nil
 }
 
 // markAll fills in visible for all records of the entity.
-func (r *Reader) markAll(ctx context.Context, tables *report.Tables, visible report.Visibility, e crm.EntityID) error {
-	visible[e] = []bool{}
+func (v *visibilityEntry) markAll(ctx context.Context, r *Reader, e crm.EntityID) error {
+	v.visible[e] = []bool{}
 	var raw crm.Raw
 	return r.forEachRawRecord(ctx, e, &raw, func(id crm.RecordID) error {
 		ok, err := r.isVisible(RecordKey{e, id}, &raw)
 		if ok {
-			tables.SetVisible(visible, e, id, true)
+			v.tables.SetVisible(v.visible, e, id, true)
 		}
 		return err
 	})
