@@ -3,6 +3,8 @@ package store
 import (
 	"slices"
 	"unicode/utf8"
+
+	"github.com/tradepost-crm/tradepost/store/internal/fulltext"
 )
 
 const (
@@ -15,7 +17,7 @@ const (
 // Substitutions and insertions try only the letters that some indexed word has after the same prefix.
 func (s searcher) fuzzyVariants(word string) []string {
 	letters := []rune(word)
-	if len(letters) < minFuzzyLength || isUnspacedWord(word) { // there, thousands of letters can follow each one
+	if len(letters) < minFuzzyLength || fulltext.IsUnspacedWord(word) { // there, thousands of letters can follow each one
 		return nil
 	}
 	var out []string

@@ -9,6 +9,7 @@ import (
 
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/catalog"
+	"github.com/tradepost-crm/tradepost/store/internal/fulltext"
 )
 
 // typicalRecord returns a record of a built-in entity that belongs to an account. values alternates field
@@ -83,7 +84,7 @@ func BenchmarkRows(b *testing.B) {
 	}
 }
 
-// The splitter for ASCII text must agree with wordsOf, by which queries are split.
+// The splitter for ASCII text must agree with fulltext.WordsOf, by which queries are split.
 func FuzzWordSet(f *testing.F) {
 	var ascii []byte
 	for c := range byte(128) {
@@ -107,9 +108,9 @@ func FuzzWordSet(f *testing.F) {
 		s.addValue(v, nil)
 		var got, want []string
 		for _, r := range s.rows {
-			got = append(got, string(r.key[:len(r.key)-len(wordEnd)-recordKeySize]))
+			got = append(got, string(r.key[:len(r.key)-len(fulltext.WordEnd)-recordKeySize]))
 		}
-		for _, w := range wordsOf(v) {
+		for _, w := range fulltext.WordsOf(v) {
 			if !slices.Contains(want, w) {
 				want = append(want, w)
 			}

@@ -179,27 +179,6 @@ func (m *rowMaker) indexRow(index uint16, key []byte, id crm.RecordID) row {
 	return row{space: spaceIndex, index: index, key: m.keys.keep(append(key, id[:]...))}
 }
 
-var (
-	inTitle    = []byte{1}
-	notInTitle = []byte{0}
-)
-
-func (m *rowMaker) wordRows(out []row, e *crm.Entity, r *crm.Record) []row {
-	w := wordSet{keys: &m.keys, record: RecordKey{r.Entity, r.ID}, rows: out, heads: m.wordHeads[:0]}
-	addFields := func(title bool, value []byte) {
-		for _, f := range e.Fields {
-			if f.Search && slices.Contains(e.Title, f.Name) == title {
-				w.addValue(r.Value(f.ID), value)
-			}
-		}
-	}
-	w.addAll(nameWords(e, r), inTitle)
-	addFields(true, inTitle)
-	addFields(false, notInTitle)
-	m.wordHeads = w.heads
-	return w.rows
-}
-
 // A rowTable manages the derived rows of one file. Changes are buffered until their bucket is read or the
 // transaction commits, and are then written in key order. bbolt splits pages only at commit, so each
 // out-of-order insert into a growing page would cost time proportional to the page's size. In a file with a

@@ -10,6 +10,7 @@ import (
 	"sync"
 
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/store/internal/fulltext"
 )
 
 // A Hit is a record that a search found.
@@ -67,27 +68,19 @@ func (r *Reader) SearchFor(q SearchQuery, entities []*crm.Entity, limit int) ([]
 		return nil, nil
 	}
 	s := newSearcher(r, entities, limit)
-	phones, exactPhone := phoneAlternatives(q)
-	var words []term
-	for _, w := range splitWords(q.Text) {
-		t := term{w}
-		if !exactPhone && w[0] <= '9' {
-			t = append(t, phoneWordMarker+w)
-		}
-		words = append(words, t)
-	}
+	words, phones := fulltext.Query(q).Terms()
 	if len(words) == 0 {
 		return nil, nil
 	}
 	words = words[:min(len(words), maxSearchWords)]
-	found, err := s.searchAlternatives(append(phones, words, []term{{nameEntry(q.Text) + wordEnd}}))
+	found, err := s.searchAlternatives(append(phones, words, []fulltext.Term{{fulltext.NameEntry(q.Text) + fulltext.WordEnd}}))
 	if len(found) > 0 || phones != nil || err != nil {
 		return sameSpellingFirst(found, q.Text), err
 	}
 	for i, w := range words {
 		words[i] = append(w, s.fuzzyVariants(w[0])...)
 	}
-	return s.searchAlternatives([][]term{words})
+	return s.searchAlternatives([][]fulltext.Term{words})
 }
 
 // sameSpellingFirst moves the hits whose title is text before those that differ in accents or punctuation.
@@ -121,7 +114,7 @@ func newSearcher(r *Reader, entities []*crm.Entity, limit int) searcher {
 }
 
 // searchAlternatives returns the best records that match all terms of at least one alternative.
-func (s searcher) searchAlternatives(alternatives [][]term) ([]Hit, error) {
+func (s searcher) searchAlternatives(alternatives [][]fulltext.Term) ([]Hit, error) {
 	matches := newMatchList()
 	defer matches.release()
 	for _, words := range alternatives {
@@ -143,7 +136,7 @@ func (s searcher) searchAlternatives(alternatives [][]term) ([]Hit, error) {
 // rescoreVisible returns the best records that match on their visible fields, rescored on those
 // fields, because the index also contains words from hidden fields. Rescoring never raises a score, so it
 // stops once no remaining record can rank among the best limit records. It sorts candidates.
-func (s searcher) rescoreVisible(candidates matchList, alternatives [][]term) (map[RecordKey]int, error) {
+func (s searcher) rescoreVisible(candidates matchList, alternatives [][]fulltext.Term) (map[RecordKey]int, error) {
 	slices.SortFunc(candidates, compareRank)
 	scores := map[RecordKey]int{}
 	for _, c := range candidates {
@@ -174,11 +167,8 @@ func (s searcher) rescoreVisible(candidates matchList, alternatives [][]term) (m
 	return scores, nil
 }
 
-// A term is a query word followed by its variants, of which one must match. Each is matched as a prefix.
-type term []string
-
 // matchAllTerms adds the records that match every term to out.
-func (s searcher) matchAllTerms(words []term, out *matchList) error {
+func (s searcher) matchAllTerms(words []fulltext.Term, out *matchList) error {
 	switch len(words) {
 	case 0:
 		return nil
@@ -211,7 +201,7 @@ func (s searcher) matchAllTerms(words []term, out *matchList) error {
 }
 
 // rarestFirst sorts terms by the number of word index rows that they match, fewest first.
-func (s searcher) rarestFirst(terms []term) []term {
+func (s searcher) rarestFirst(terms []fulltext.Term) []fulltext.Term {
 	rows := map[string]int{} // keyed by the original word
 	for _, t := range terms {
 		for _, w := range t {
@@ -220,13 +210,13 @@ func (s searcher) rarestFirst(terms []term) []term {
 			}
 		}
 	}
-	return slices.SortedStableFunc(slices.Values(terms), func(a, b term) int {
+	return slices.SortedStableFunc(slices.Values(terms), func(a, b fulltext.Term) int {
 		return cmp.Or(cmp.Compare(rows[a[0]], rows[b[0]]), cmp.Compare(len(b[0]), len(a[0])))
 	})
 }
 
 // searchTerm adds the first maxSearchRows rows of the term to out.
-func (s searcher) searchTerm(t term, out *matchList) {
+func (s searcher) searchTerm(t fulltext.Term, out *matchList) {
 	n := 0
 	for _, word := range t {
 		for m := s.r.mergeRows(spaceWords, 0, 0, prefixRange([]byte(word))); n < maxSearchRows && m.next(); n++ {
@@ -240,7 +230,7 @@ func (s searcher) searchTerm(t term, out *matchList) {
 // narrowByIndex returns the records in scores that match the term, with the term's score added. It gives
 // up and returns false once it has skipped maxSkips rows of other records, so that its cost does
 // not depend on how common the term is.
-func (s searcher) narrowByIndex(t term, scores map[RecordKey]int, maxSkips int) (map[RecordKey]int, bool) {
+func (s searcher) narrowByIndex(t fulltext.Term, scores map[RecordKey]int, maxSkips int) (map[RecordKey]int, bool) {
 	filter := &idFilter{skipsLeft: maxSkips}
 	for k := range scores {
 		filter.add(k.ID)
@@ -323,7 +313,7 @@ func (f *idFilter) mayContain(id crm.RecordID) bool {
 
 // matchRecords removes records from scores until it has read maxDirectMatchBytes of text. It adds those that match
 // all terms to out, with the score of the terms added.
-func (s searcher) matchRecords(terms []term, scores map[RecordKey]int, out *matchList) error {
+func (s searcher) matchRecords(terms []fulltext.Term, scores map[RecordKey]int, out *matchList) error {
 	size := 0
 	for k, previous := range scores {
 		rec, err := s.r.Record(k.Entity, k.ID)
@@ -363,7 +353,7 @@ func wordRowsOf(e *crm.Entity, rec *crm.Record) []row {
 }
 
 // scoreTerms returns the score of a record with the given word rows, or 0 unless it matches all terms.
-func scoreTerms(terms []term, rows []row) (sum int) {
+func scoreTerms(terms []fulltext.Term, rows []row) (sum int) {
 	for _, t := range terms {
 		best := 0
 		for _, row := range rows {
@@ -383,10 +373,10 @@ func scoreTerms(terms []term, rows []row) (sum int) {
 
 // rowScore returns the score of a query word that is a prefix of the row's word.
 func rowScore(word string, key, value []byte) int {
-	if strings.HasPrefix(word, nameMarker) {
+	if strings.HasPrefix(word, fulltext.NameMarker) {
 		return scoreName
 	}
-	return score(bytes.Equal(value, inTitle), len(key) <= len(word)+len(wordEnd)+recordKeySize)
+	return score(bytes.Equal(value, inTitle), len(key) <= len(word)+len(fulltext.WordEnd)+recordKeySize)
 }
 
 func score(title, whole bool) int {

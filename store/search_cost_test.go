@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/store/internal/fulltext"
 )
 
 // TestSearchSkipsCommonWord checks that a search does not read all index rows of a word that is far more
@@ -29,8 +30,8 @@ func TestSearchSkipsCommonWord(t *testing.T) {
 	read(t, db, openJournal(t), func(r *Reader) error {
 		var zebras matchList
 		s := newSearcher(r, nil, 10)
-		s.searchTerm(term{"zebra"}, &zebras)
-		if _, ok := s.narrowByIndex(term{"ltd"}, zebras.bestScores(), rare*wordRowsPerRecordMatch); ok {
+		s.searchTerm(fulltext.Term{"zebra"}, &zebras)
+		if _, ok := s.narrowByIndex(fulltext.Term{"ltd"}, zebras.bestScores(), rare*wordRowsPerRecordMatch); ok {
 			t.Error("all rows of the common word were read")
 		}
 		hits, err := r.Search("zebra ltd", nil, 10)

@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/store/internal/fulltext"
 )
 
 func TestSearchRanks(t *testing.T) {
@@ -194,7 +195,7 @@ func naiveSearch(all []*crm.Record, text string) map[crm.RecordID]int {
 			}
 			sum += best
 		}
-		if name := r.Value(accountName).Str(); nameEntry(name) == nameEntry(text) {
+		if name := r.Value(accountName).Str(); fulltext.NameEntry(name) == fulltext.NameEntry(text) {
 			if sum = scoreName; strings.EqualFold(name, strings.TrimSpace(text)) {
 				sum++
 			}

@@ -1,4 +1,4 @@
-package store
+package fulltext
 
 import (
 	"slices"
@@ -52,7 +52,7 @@ func phoneSuffix(digits string) string {
 
 // phoneAlternatives returns the ways in which q can match a phone number, or nil if q is not one. exact
 // reports whether the country is known, so that the digit groups of other numbers must not match.
-func phoneAlternatives(q SearchQuery) (alternatives [][]term, exact bool) {
+func phoneAlternatives(q Query) (alternatives [][]Term, exact bool) {
 	p := crm.SplitPhone(q.Text)
 	extension := p.Extension()
 	if len(crm.PhoneDigits(p.Number)) < minPhoneDigits || p.Digits == "" || p.Label != "" && !strings.EqualFold(p.Label, "tel:") ||
@@ -60,33 +60,33 @@ func phoneAlternatives(q SearchQuery) (alternatives [][]term, exact bool) {
 		return nil, false
 	}
 	international := strings.TrimPrefix(q.Phone, "+")
-	var number term
+	var number Term
 	switch {
 	case q.PhoneComplete:
 		number = callerTerm(international)
 	case p.International:
 		number = append(callerTerm(p.Digits), phoneWordMarker+p.Digits)
 	case len(p.Digits) >= minPhoneDigits:
-		number = term{phoneSuffix(p.Digits)}
+		number = Term{phoneSuffix(p.Digits)}
 	default:
-		number = term{phoneSuffix(crm.PhoneDigits(p.Number))}
+		number = Term{phoneSuffix(crm.PhoneDigits(p.Number))}
 	}
 	if international != "" && !q.PhoneComplete {
 		number = append(number, phoneWordMarker+international)
 	}
-	alternatives = [][]term{{number}}
+	alternatives = [][]Term{{number}}
 	if extension != "" { // the person with that extension ranks above colleagues
-		alternatives = append(alternatives, []term{number, {extension + wordEnd}})
+		alternatives = append(alternatives, []Term{number, {extension + WordEnd}})
 	}
 	return alternatives, q.PhoneComplete || p.HasPlus()
 }
 
 // callerTerm matches the international number with the given digits, and the national numbers that it ends
 // with; see [crm.PhoneNumber.SameNumber].
-func callerTerm(digits string) term {
-	t := term{phoneSuffix(digits) + "+" + wordEnd}
+func callerTerm(digits string) Term {
+	t := Term{phoneSuffix(digits) + "+" + WordEnd}
 	for i := 0; i+crm.MinPhoneSuffix <= len(digits); i++ {
-		t = append(t, phoneSuffix(digits[i:])+wordEnd)
+		t = append(t, phoneSuffix(digits[i:])+WordEnd)
 	}
 	return t
 }
