@@ -1,7 +1,6 @@
 package store
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -186,16 +185,6 @@ func (c *checker) countRows() (int, error) {
 	indexes := c.t.topBucket(bucketIndex)
 	err := indexes.ForEachBucket(func(k []byte) error { return indexes.Bucket(k).ForEach(count) })
 	return n, err
-}
-
-// has reports whether the row is in the file with its value.
-func (t *rowTable) has(e crm.EntityID, r row) bool {
-	b := t.bucket(r.space, e, r.index)
-	if b == nil {
-		return false
-	}
-	k, v := b.Cursor().Seek(r.key)
-	return bytes.Equal(k, r.key) && bytes.Equal(v, r.value)
 }
 
 // CheckBoltFile verifies that bbolt can safely traverse the file at path, which must not be written meanwhile.

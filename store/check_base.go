@@ -34,7 +34,10 @@ func (c *baseCheck) run() error {
 	if err := c.tx.rows.flush(); err != nil {
 		return err
 	}
-	for _, step := range []func() error{c.t.kv.CheckPages, c.checkRecords, c.checkFeed, c.checkDigests, c.checkCounts, c.checkDerivedRows, c.checkOtherBuckets} {
+	steps := []func() error{
+		c.t.kv.CheckPages, c.checkRecords, c.checkFeed, c.checkDigests, c.checkCounts, c.checkDerivedRows, c.checkOtherBuckets,
+	}
+	for _, step := range steps {
 		if err := step(); err != nil {
 			return err
 		}

@@ -92,10 +92,3 @@ func collatorPool(lang string) *sync.Pool {
 	}
 	return pool.(*sync.Pool)
 }
-
-// CompareNames orders two names as a list of records would.
-func (r *Reader) CompareNames(a, b string) int {
-	e := r.base.Schema().EntityByID(crm.EntitySite)
-	key := func(s string) []byte { return appendSortKey(nil, e, e.FieldByID(crm.SiteName), crm.TextValue(s)) }
-	return bytes.Compare(key(a), key(b))
-}

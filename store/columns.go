@@ -8,7 +8,6 @@ import (
 
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/report"
-	"github.com/tradepost-crm/tradepost/store/internal/checksum"
 )
 
 // DefaultColumnBytes is the default memory limit of Columns.
@@ -382,21 +381,6 @@ func (r *Reader) forEachRawRecord(ctx context.Context, e crm.EntityID, raw *crm.
 		if err != nil {
 			return err
 		}
-	}
-	return nil
-}
-
-// readRaw loads the current record of m into raw. m must come from mergeRecords.
-func (m *merge) readRaw(raw *crm.Raw) error {
-	body, err := checksum.Verify(m.r.base.recordKey(m.key), m.value)
-	if err == nil {
-		err = raw.Reset(m.key.Entity, m.key.ID, body)
-	}
-	if err == nil && raw.Deleted() && !m.inOverlay {
-		err = errDanglingRow
-	}
-	if err != nil {
-		return m.r.corruptRecordError(m.key, m.inOverlay, err)
 	}
 	return nil
 }

@@ -2,7 +2,6 @@ package store
 
 import (
 	"os"
-	"sync"
 
 	"github.com/tradepost-crm/tradepost/crm"
 )
@@ -49,12 +48,6 @@ func (db *DB) View(fn func(*Tx) error) error {
 		return err
 	}
 	return tx.Finish(fn)
-}
-
-// Finish runs fn and rolls the transaction back. A damaged page results in an error with code corrupt.
-func (tx *Tx) Finish(fn func(*Tx) error) error {
-	defer tx.Rollback()
-	return tx.kv.RecoverCorruption(func() error { return fn(tx) })
 }
 
 // Update runs fn in a writable transaction. If fn returns nil and has not ended the transaction itself,
@@ -132,34 +125,4 @@ func (db *DB) resetCaches() {
 	db.schemas.reset()
 	db.digests.reset()
 	db.records.reset()
-}
-
-// A schemaCache keeps the schema of the newest committed generation.
-type schemaCache struct {
-	mu         sync.Mutex // protects the rest
-	generation uint64
-	schema     *crm.Schema
-}
-
-func (c *schemaCache) get(generation uint64) *crm.Schema {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	if c.generation == generation {
-		return c.schema
-	}
-	return nil
-}
-
-func (c *schemaCache) put(generation uint64, s *crm.Schema) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	if c.schema == nil || generation >= c.generation {
-		c.generation, c.schema = generation, s
-	}
-}
-
-func (c *schemaCache) reset() {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	c.generation, c.schema = 0, nil
 }

@@ -13,6 +13,29 @@
 // A [Reader] merges the base and the overlay into the view that users see. Its lists share a cache of
 // up to 16 MiB of records per base file.
 //
+// # Where to look
+//
+// Start with keys.go, which lists every bucket and its layout. Then follow a write from [Tx.Put] and a read from
+// [Reader.Record]. A name with * is a group of files.
+//
+//	Opening and committing   db, tx, journal; file* is what both files share
+//	Committed records        record*, schema, lineage, site, blob_owners
+//	Derived from records     rows* and collate (indexes, words), feed, digest, count, history, event*
+//	Replication state        node, outcome, idempotency, stage
+//	Pending edits            journal*
+//	Reading                  reader* (base and overlay), access* (permissions), subscribers
+//	Queries                  list*, search*, recent, columns* (reports)
+//	Bulk loading             load, rebuild*
+//	Corruption               check*, scrub, repair
+//
+// The layers below are in internal:
+//
+//	kv         transactions, the write-ahead log, checkpoints and compaction: all that makes a commit durable
+//	boltfile   validates and bulk-writes the pages of a bbolt file
+//	fulltext   splits values and queries into words
+//	checksum   protects stored values
+//	radix      sorts keys
+//
 // # Invariants
 //
 // At every commit of the base file:

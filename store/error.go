@@ -17,10 +17,6 @@ func (k fileKind) remedy() string {
 		"restore a backup if this is the only master, or if the masters have lost quorum (docs/operations/backup.md)"
 }
 
-// ErrStagingCorrupt is wrapped by the error for an unreadable item stored by [Tx.Stage]. The rest of the
-// file may be intact.
-var ErrStagingCorrupt = errors.New("unreadable staged catch-up data")
-
 // A CorruptRecordError is wrapped by the error for a corrupt live record or tombstone in the base. The
 // rest of the file may be intact.
 type CorruptRecordError struct {

@@ -172,3 +172,8 @@ func (tx *Tx) territoriesIn(spaces ...space) iter.Seq[crm.TerritoryID] {
 		}
 	}
 }
+
+// ChangesAfter is [Tx.ChangesAfter]. It omits pending edits, and is not limited to what the actor may see.
+func (r *Reader) ChangesAfter(since crm.Rev) iter.Seq2[FeedEntry, error] {
+	return r.base.ChangesAfter(since)
+}

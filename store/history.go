@@ -236,3 +236,82 @@ func (tx *Tx) ChangedAt(rev crm.Rev) []RecordKey {
 	}
 	return out
 }
+
+// History returns the values that each change to rec replaced, newest first, up to about 1,000 changes;
+// see [Tx.History]. rec must come from this Reader. The history of pending edits is reconstructed by
+// applying the outbox's mutations to the committed record.
+func (r *Reader) History(rec *crm.Record) ([]*crm.Record, error) {
+	if r.scope != nil {
+		return r.visibleHistory(rec)
+	}
+	var out []*crm.Record
+	committed := rec
+	if rec.Stamp.Rev == crm.Pending && r.overlay != nil {
+		var err error
+		if out, committed, err = r.pendingHistory(rec); committed == nil || err != nil {
+			return out, err
+		}
+	}
+	for previous, err := range r.base.History(committed) {
+		if err != nil || len(out) >= maxHistoryChanges {
+			return out, err
+		}
+		out = append(out, previous)
+	}
+	return out, nil
+}
+
+// visibleHistory returns the history of a record without the fields that the actor cannot see.
+func (r *Reader) visibleHistory(rec *crm.Record) ([]*crm.Record, error) {
+	rec, err := r.unrestrictedReader.Record(rec.Entity, rec.ID)
+	if rec == nil || err != nil {
+		return nil, err
+	}
+	history, err := r.unrestrictedReader.History(rec)
+	for _, previous := range history {
+		r.scope.StripHidden(previous)
+	}
+	return history, err
+}
+
+// pendingHistory returns the values that pending edits replaced, and the committed record, which is nil if
+// there is none.
+func (r *Reader) pendingHistory(rec *crm.Record) (out []*crm.Record, committed *crm.Record, err error) {
+	committed, err = r.base.Record(rec.Entity, rec.ID)
+	if err != nil {
+		return nil, nil, err
+	}
+	state := committed
+	if state == nil {
+		state = &crm.Record{Entity: rec.Entity, ID: rec.ID}
+	}
+	for seq, err := range r.overlay.PendingFor(RecordKey{rec.Entity, rec.ID}, 0) {
+		if err != nil {
+			return nil, nil, err
+		}
+		e, where, err := r.overlay.Entry(seq)
+		if err != nil {
+			return nil, nil, err
+		}
+		if where != InOutbox || e.Redacted {
+			continue
+		}
+		m, err := crm.DecodeMutation(e.Bytes)
+		if err != nil {
+			return nil, nil, r.overlay.f.kv.CorruptError("outbox", err)
+		}
+		next := state.WithMutation(m)
+		if state.Stamp != (crm.Stamp{}) && next.Stamp != state.Stamp {
+			out = append(out, state.PartsReplacedBy(next))
+		}
+		state = next
+	}
+	if previous := state.PartsReplacedBy(rec); len(previous.Cells) > 0 || previous.Deleted != rec.Deleted {
+		out = append(out, previous)
+	}
+	slices.Reverse(out)
+	return out, committed, nil
+}
+
+// ChangedAt returns the records that have a history row at rev.
+func (r *Reader) ChangedAt(rev crm.Rev) []RecordKey { return r.base.ChangedAt(rev) }

@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
 	"unicode"
 
 	"golang.org/x/text/unicode/norm"
@@ -92,7 +93,10 @@ func (tx *Tx) buildSchema() (*crm.Schema, error) {
 	}
 	s, err := crm.SchemaOf(entities, fields, append(rules, permissions...)...)
 	if err != nil {
-		return nil, &crm.Error{Code: crm.CodeInvalid, Op: "build schema", Item: tx.f.Path(), Message: "the metadata records do not form a valid schema", Err: err}
+		return nil, &crm.Error{
+			Code: crm.CodeInvalid, Op: "build schema", Item: tx.f.Path(),
+			Message: "the metadata records do not form a valid schema", Err: err,
+		}
 	}
 	s.Attached = map[crm.EntityID][]*crm.Record{}
 	language, err := tx.Meta(metaSortLanguage)
@@ -345,4 +349,34 @@ func (tx *Tx) scanTombstones(e crm.EntityID) iter.Seq2[*crm.Record, error] {
 			}
 		}
 	}
+}
+
+// A schemaCache keeps the schema of the newest committed generation.
+type schemaCache struct {
+	mu         sync.Mutex // protects the rest
+	generation uint64
+	schema     *crm.Schema
+}
+
+func (c *schemaCache) get(generation uint64) *crm.Schema {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.generation == generation {
+		return c.schema
+	}
+	return nil
+}
+
+func (c *schemaCache) put(generation uint64, s *crm.Schema) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.schema == nil || generation >= c.generation {
+		c.generation, c.schema = generation, s
+	}
+}
+
+func (c *schemaCache) reset() {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.generation, c.schema = 0, nil
 }

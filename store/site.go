@@ -1,6 +1,7 @@
 package store
 
 import (
+	"bytes"
 	"cmp"
 
 	"github.com/tradepost-crm/tradepost/crm"
@@ -69,4 +70,11 @@ func (db *DB) upgradeLanguage() error {
 		return err
 	}
 	return db.Update((*Tx).adoptSiteLanguage)
+}
+
+// CompareNames orders two names as a list of records would.
+func (r *Reader) CompareNames(a, b string) int {
+	e := r.base.Schema().EntityByID(crm.EntitySite)
+	key := func(s string) []byte { return appendSortKey(nil, e, e.FieldByID(crm.SiteName), crm.TextValue(s)) }
+	return bytes.Compare(key(a), key(b))
 }

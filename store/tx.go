@@ -13,6 +13,9 @@ import (
 
 // A Tx is a transaction on the base file. It implements [crm.View] over the committed records. It belongs
 // to one goroutine. Values that it returns stay valid after it ends, unless documented otherwise.
+//
+// Its methods are spread over many files because one commit must cover every kind of stored data, and each kind keeps
+// its accessors beside its encoding.
 type Tx struct {
 	transaction
 	db     *DB
@@ -57,6 +60,17 @@ func (tx *Tx) Timeline() (uint64, error) { return tx.stateNumber(&tx.db.timeline
 func (tx *Tx) SetTimeline(t uint64) error {
 	tx.lineage = nil
 	return tx.setNumber(bucketState, "timeline", t)
+}
+
+// stateNumber returns a number from the state bucket, through its memo.
+func (tx *Tx) stateNumber(m *memo[uint64], name string) (uint64, error) {
+	return m.get(&tx.transaction, func() (uint64, error) { return tx.number(bucketState, name) })
+}
+
+// Finish runs fn and rolls the transaction back. A damaged page results in an error with code corrupt.
+func (tx *Tx) Finish(fn func(*Tx) error) error {
+	defer tx.Rollback()
+	return tx.kv.RecoverCorruption(func() error { return fn(tx) })
 }
 
 // Commit makes the transaction durable and always ends it. On error, none of the writes are in the file.
@@ -123,23 +137,6 @@ func (tx *Tx) Deleted(c crm.Child, parent crm.RecordID) iter.Seq2[*crm.Record, e
 // Under yields every live record whose Root is root, except root itself, ordered by entity and ID. Do not
 // write to the transaction while iterating.
 func (tx *Tx) Under(root crm.RecordID) iter.Seq2[*crm.Record, error] { return tx.reader.Under(root) }
-
-// Refused returns the ID of the review item for the rejected creation of rec.
-func (tx *Tx) Refused(rec crm.RecordRef) (crm.RecordID, bool, error) {
-	v, err := tx.getChecksummed(bucketRefused, RecordKey(rec).bytes())
-	if err != nil || v == nil {
-		return crm.RecordID{}, false, err
-	}
-	if len(v) != idSize {
-		return crm.RecordID{}, false, tx.f.kv.CorruptError("refused", errWrongLength)
-	}
-	return crm.RecordID(v), true, nil
-}
-
-// SetRefused records that the creation of rec was rejected, along with the review item that explains why.
-func (tx *Tx) SetRefused(rec crm.RecordRef, reviewItem crm.RecordID) error {
-	return tx.putChecksummed(bucketRefused, RecordKey(rec).bytes(), reviewItem[:])
-}
 
 // TerritoryByCode returns the number of the territory with that code.
 func (tx *Tx) TerritoryByCode(code string) (crm.TerritoryID, bool, error) {

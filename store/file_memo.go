@@ -29,8 +29,3 @@ func (m *memo[T]) get(t *transaction, load func() (T, error)) (T, error) {
 	}
 	return value, err
 }
-
-// stateNumber returns a number from the state bucket, through its memo.
-func (tx *Tx) stateNumber(m *memo[uint64], name string) (uint64, error) {
-	return m.get(&tx.transaction, func() (uint64, error) { return tx.number(bucketState, name) })
-}

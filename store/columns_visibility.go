@@ -71,13 +71,6 @@ func (s *visibilityCache) visibleRecords(
 	return entry.visible, nil
 }
 
-func (r *Reader) breakGlassID() crm.RecordID {
-	if r.breakGlass == nil {
-		return crm.RecordID{}
-	}
-	return r.breakGlass.ID
-}
-
 func (s *visibilityCache) lookup(actor string) *visibilityEntry {
 	s.mu.Lock()
 	defer s.mu.Unlock()

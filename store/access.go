@@ -80,6 +80,13 @@ func (r *Reader) TerritoryLimit() access.TerritoryLimit { return r.limit }
 // BreakGlass returns the break-glass grant that gives the actor an extra role, or nil if there is none.
 func (r *Reader) BreakGlass() *crm.Record { return r.breakGlass }
 
+func (r *Reader) breakGlassID() crm.RecordID {
+	if r.breakGlass == nil {
+		return crm.RecordID{}
+	}
+	return r.breakGlass.ID
+}
+
 // maxCoverageScan limits the pending records that siteHoldsAllRecords scans. If there are more, access is
 // checked per record.
 const maxCoverageScan = 1000
@@ -181,31 +188,6 @@ func (r *Reader) applyScope(rec *crm.Record, err error) (*crm.Record, error) {
 // isVisible reports whether the record loaded in raw is visible.
 func (r *Reader) isVisible(k RecordKey, raw *crm.Raw) (bool, error) {
 	return r.scope.CanRead(access.Row{Entity: k.Entity, ID: k.ID, Territory: raw.Territory(), Value: raw.Peek})
-}
-
-// isBodyVisible is like isVisible for an encoded record.
-func (m *merge) isBodyVisible(body []byte) (bool, error) {
-	if m.r.ShowsAll(m.key.Entity) {
-		return true, nil
-	}
-	if err := m.raw.Reset(m.key.Entity, m.key.ID, body); err != nil {
-		return false, m.r.corruptRecordError(m.key, m.inOverlay, err)
-	}
-	return m.r.isVisible(m.key, &m.raw)
-}
-
-// countVisible returns the number of visible records in m, up to limit. A limit of 0 counts all.
-func (m *merge) countVisible(limit int) (n int, err error) {
-	for (limit == 0 || n < limit) && m.next() {
-		body, err := m.body()
-		if err != nil {
-			return n, err
-		}
-		if body != nil {
-			n++
-		}
-	}
-	return n, nil
 }
 
 // unrestricted returns the Reader without the actor's access restrictions.
