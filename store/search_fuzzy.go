@@ -55,7 +55,7 @@ func (s searcher) hasWordPrefix(prefix string) bool {
 // nextLetters returns the letters that follow prefix in words of the index.
 func (s searcher) nextLetters(prefix string) (out []string) {
 	rng := prefixRange([]byte(prefix))
-	rng.lo = append([]byte(prefix), 1) // skip the rows of the exact word prefix
+	rng.lo = append([]byte(prefix), 1) // skip the rows in which prefix is the whole word
 	for {
 		m := s.r.mergeRows(spaceWords, 0, 0, rng)
 		if !m.next() {

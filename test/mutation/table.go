@@ -88,7 +88,7 @@ var Mutants = []Mutant{
 	},
 	{
 		Name: "digest not updated", File: "store/digest.go", Package: "store", Test: "TestRandomChanges",
-		Old: "\t\ttx.sumDelta(digestBucketKey{t, k.digestBucket()}).add(recordHash(k, body))\n", New: "",
+		Old: "\t\td.delta(digestBucketKey{t, k.digestBucket()}).add(recordHash(k, body))\n", New: "",
 	},
 	{
 		Name: "timeline ignored by the feed", File: "syncproto/syncserver/feed.go", Package: "master", Test: "TestFeed_ReconnectResumesFromCursor",

@@ -77,7 +77,7 @@ func (f *File) swapFile(newPath string) error {
 	return renameErr
 }
 
-// Compact rewrites the file without its free pages, so that no bytes of purged records remain. It blocks
+// Compact rewrites the file without its free pages, so that no bytes of deleted data remain. It blocks
 // writers throughout, and readers only while the files are swapped.
 func (f *File) Compact() error { return f.rewrite("compact", f.copyTo) }
 
