@@ -28,8 +28,8 @@ const (
 
 func breakGlassEntity() *Entity {
 	return &Entity{ID: EntityBreakGlass, Name: "break_glass", Label: "Break-glass grant", Plural: "Break-glass grants",
+		Home: HomeShared, Scope: ScopeSite, System: true, Title: []string{"user", "role"},
 		properties: SystemProperties{AffectsDecisions: true},
-		Home:       HomeShared, Scope: ScopeSite, System: true, Title: []string{"user", "role"},
 		Fields: []*Field{
 			newField(BreakGlassUser, "user", "User", Text).with(required).with(ignoreCase).with(indexed).with(maxBytes(255)).with(immutable),
 			newField(BreakGlassRole, "role", "Role", Text).with(required).with(maxBytes(64)).with(immutable),

@@ -39,8 +39,8 @@ const ErasureSearchIdentifiers FieldID = 16
 
 func erasureEntities() []*Entity {
 	erasure := &Entity{ID: EntityErasure, Name: "erasure", Label: "Erasure", Plural: "Erasures",
+		Home: HomeShared, Scope: ScopeCompany, System: true, Title: []string{"requested_at"},
 		properties: SystemProperties{AffectsDecisions: true},
-		Home:       HomeShared, Scope: ScopeCompany, System: true, Title: []string{"requested_at"},
 		Fields: []*Field{
 			newField(ErasureRecords, "records", "Records", Choices).with(indexed),
 			newField(ErasureReason, "reason", "Reason", Text).with(maxBytes(500)),

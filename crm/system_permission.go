@@ -26,8 +26,8 @@ func permissionEntity() *Entity {
 		return newField(id, name, label, Choice).with(options("none", "own", "team", "territory", "all"))
 	}
 	return &Entity{ID: EntityPermission, Name: "permission", Label: "Permission", Plural: "Permissions",
+		Home: HomeShared, Scope: ScopeCompany, System: true, Title: []string{"role", "entity"},
 		properties: SystemProperties{AffectsDecisions: true},
-		Home:       HomeShared, Scope: ScopeCompany, System: true, Title: []string{"role", "entity"},
 		Fields: []*Field{
 			newField(PermissionRole, "role", "Role", Text).with(required).with(indexed).with(maxBytes(64)),
 			newField(PermissionEntity, "entity", "Object", Text).with(required).with(maxBytes(64)),

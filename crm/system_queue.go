@@ -4,7 +4,6 @@ package crm
 const (
 	EntityJobQueue  EntityID = 80 // the state of the queue; a second record has only QueueLastJob
 	EntityQueuedJob EntityID = 81
-	EntityWebhook   EntityID = 82
 )
 
 // Fields of the job queue's state.
@@ -32,19 +31,6 @@ const (
 	JobSnapshot FieldID = 28 // JSON: the blobs from which another master can continue the job
 )
 
-// Fields of a webhook.
-const (
-	WebhookName           FieldID = 16
-	WebhookURL            FieldID = 17
-	WebhookEvents         FieldID = 18 // patterns such as "account.*"
-	WebhookSecret         FieldID = 19
-	WebhookOldSecret      FieldID = 20
-	WebhookOldSecretUntil FieldID = 21
-	WebhookDisabled       FieldID = 22 // the reason; empty: enabled
-	WebhookCursorRev      FieldID = 23 // with WebhookCursorIndex, the position up to which events have been queued
-	WebhookCursorIndex    FieldID = 24
-)
-
 func jobQueueEntity() *Entity {
 	return privateEntity(EntityJobQueue, "job_queue", "Job queue", nil,
 		newField(QueueNode, "node", "Node", Integer), newField(QueueTimeline, "timeline", "Timeline", Integer),
@@ -66,13 +52,4 @@ func queuedJobEntity() *Entity {
 	e.properties.EventDepth = JobDepth                                                     // a workflow step saves its run in the same edit
 	e.properties.Placement = Placement{SubjectEntity: JobEntity, SubjectRecord: JobRecord} // so that branches can show it
 	return e
-}
-
-func webhookEntity() *Entity {
-	return privateEntity(EntityWebhook, "webhook", "Webhook", nil,
-		newField(WebhookName, "name", "Name", Text).with(unique), newField(WebhookURL, "url", "URL", Text).with(required).with(maxBytes(2000)),
-		newField(WebhookEvents, "events", "Events", Choices),
-		newField(WebhookSecret, "secret", "Secret", Encrypted), newField(WebhookOldSecret, "old_secret", "Previous secret", Encrypted),
-		newField(WebhookOldSecretUntil, "old_secret_until", "Previous secret expires", Instant), newField(WebhookDisabled, "disabled", "Disabled", Text),
-		newField(WebhookCursorRev, "cursor_rev", "Cursor revision", Integer), newField(WebhookCursorIndex, "cursor_index", "Cursor index", Integer))
 }

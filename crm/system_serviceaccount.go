@@ -17,8 +17,8 @@ const (
 
 func serviceAccountEntity() *Entity {
 	return &Entity{ID: EntityServiceAccount, Name: "service_account", Label: "Service account", Plural: "Service accounts",
+		Home: HomeShared, Scope: ScopeCompany, System: true, Title: []string{"name"},
 		properties: SystemProperties{AffectsDecisions: true},
-		Home:       HomeShared, Scope: ScopeCompany, System: true, Title: []string{"name"},
 		Fields: []*Field{
 			newField(ServiceAccountName, "name", "Name", Text).with(unique).with(ignoreCase).with(maxBytes(64)),
 			newField(ServiceAccountRoles, "roles", "Roles", Choices).with(required), newField(ServiceAccountSite, "site", "Site", Text).with(indexed),

@@ -1,0 +1,30 @@
+package crm
+
+// Fields of the metadata records.
+const (
+	MetaNumber     FieldID = 16
+	MetaName       FieldID = 17
+	MetaDefinition FieldID = 18 // JSON of Entity or Field
+	MetaEntity     FieldID = 19 // of a field: its entity's number
+)
+
+func entityEntity() *Entity {
+	return &Entity{ID: EntityEntity, Name: "entity", Label: "Object", Plural: "Objects",
+		Home: HomeShared, Scope: ScopeCompany, System: true, Title: []string{"name"},
+		properties: SystemProperties{AffectsDecisions: true},
+		Fields: []*Field{
+			newField(MetaNumber, "number", "Number", Integer).with(unique),
+			newField(MetaName, "name", "Name", Text).with(unique),
+			newField(MetaDefinition, "definition", "Definition", Text).with(required)}}
+}
+
+func fieldEntity() *Entity {
+	return &Entity{ID: EntityField, Name: "field", Label: "Field", Plural: "Fields",
+		Home: HomeShared, Scope: ScopeCompany, System: true, Title: []string{"name"},
+		properties: SystemProperties{AffectsDecisions: true},
+		Fields: []*Field{
+			newField(MetaNumber, "number", "Number", Integer).with(required),
+			newField(MetaName, "name", "Name", Text).with(required),
+			newField(MetaDefinition, "definition", "Definition", Text).with(required),
+			newField(MetaEntity, "entity", "Object", Integer).with(required).with(indexed)}}
+}

@@ -1,0 +1,60 @@
+package crm
+
+// Fields of a node.
+const (
+	NodeNumber   FieldID = 16 // NodeID, assigned by the masters
+	NodeSite     FieldID = 17 // site name
+	NodeRole     FieldID = 18 // master or replica
+	NodeSyncAddr FieldID = 19 // address of the sync port, if it can be dialed
+	NodeHTTPAddr FieldID = 20 // address of the HTTP port
+	NodeStatus   FieldID = 21 // active, removed
+	NodeCity     FieldID = 22
+	NodeRaftAddr FieldID = 23 // address of the Raft port of a master
+
+	NodeSuffrage  FieldID = 24 // masters only: voter (the default) or nonvoter
+	NodeAuditHead FieldID = 25 // tree head of its audit log, SIZE:ROOT
+	NodeLease     FieldID = 26 // leader only: signed time until which branches may rely on cached permissions
+	NodeProtocol  FieldID = 27 // newest protocol version that it supports; empty: not reported yet
+)
+
+func nodeEntity() *Entity {
+	return &Entity{ID: EntityNode, Name: "node", Label: "Node", Plural: "Nodes",
+		Home: HomeShared, Scope: ScopeCompany, System: true, Title: []string{"number"}, Fields: append([]*Field{
+			newField(NodeNumber, "number", "Number", Integer).with(autoNumbered),
+			newField(NodeSite, "site", "Site", Text).with(required).with(indexed),
+			newField(NodeRole, "role", "Role", Choice).with(required).with(options("master", "replica")),
+			newField(NodeSyncAddr, "sync_address", "Sync address", Text),
+			newField(NodeHTTPAddr, "http_address", "HTTP address", Text),
+			newField(NodeStatus, "status", "Status", Choice).with(options("active", "removed")),
+			newField(NodeCity, "city", "City", Text),
+			newField(NodeRaftAddr, "raft_address", "Raft address", Text),
+			newField(NodeSuffrage, "suffrage", "Voting status", Choice).with(options("voter", "nonvoter")),
+			newField(NodeAuditHead, "audit_head", "Audit log tree head", Text),
+			newField(NodeLease, "lease", "Lease", Text),
+			newField(NodeProtocol, "protocol", "Protocol", Integer)}, append(serviceFields(), rolloutFields()...)...)}
+}
+
+// Fields of a join token.
+const (
+	JoinTokenID     FieldID = 16
+	JoinTokenHash   FieldID = 17 // hex SHA-256; the secret itself is never stored
+	JoinTokenSite   FieldID = 18
+	JoinTokenRole   FieldID = 19
+	JoinTokenUntil  FieldID = 20
+	JoinTokenStatus FieldID = 21 // open, used, revoked
+	JoinTokenNode   FieldID = 22
+)
+
+func joinTokenEntity() *Entity {
+	return &Entity{ID: EntityJoinToken, Name: "join_token", Label: "Join token", Plural: "Join tokens",
+		Home: HomeHeadOffice, Scope: ScopeCompany, System: true, Title: []string{"token"},
+		properties: SystemProperties{AffectsDecisions: true},
+		Fields: []*Field{
+			newField(JoinTokenID, "token", "Token", Text).with(unique),
+			newField(JoinTokenHash, "hash", "Hash", Text).with(required),
+			newField(JoinTokenSite, "site", "Site", Text).with(required),
+			newField(JoinTokenRole, "role", "Role", Choice).with(required).with(options("master", "replica")),
+			newField(JoinTokenUntil, "until", "Valid until", Instant).with(required),
+			newField(JoinTokenStatus, "status", "Status", Choice).with(options("open", "used", "revoked")),
+			newField(JoinTokenNode, "node", "Node", Integer)}}
+}
