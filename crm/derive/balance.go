@@ -4,6 +4,8 @@ import (
 	"math/big"
 
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/decide"
+	"github.com/tradepost-crm/tradepost/crm/field"
 	"github.com/tradepost-crm/tradepost/crm/money"
 )
 
@@ -60,4 +62,83 @@ func (calc *calculator) sum(amounts []crm.Value) *big.Int {
 		sum.Add(sum, calc.round(toNumber(v)))
 	}
 	return sum
+}
+
+// updateBalances recomputes the balances of the invoices affected by the mutation.
+func updateBalances(d *decide.Draft) error {
+	var changed recomputeSet
+	for was, now := range d.Changes() {
+		switch e := entityOf(d, now); {
+		case e.name() == "invoice":
+			if e.fieldsChanged(was, now, []string{field.Status, field.Total}, balanceFields) {
+				changed.add(now.ID, e, 0)
+			}
+		case e.name() == "credit_note" && e.isChildOf("invoice"):
+			changed.addParent(d, e, was, now, []string{field.Status, field.Total})
+		case e.isPayment():
+			changed.addInvoiceOf(d, e, was, now)
+		}
+	}
+	for _, item := range changed.list {
+		if err := updateBalance(d, item); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// updateBalance sets an invoice's balance fields. While the invoice has no payments or credit notes,
+// entered values are kept. Entered paid and credited amounts count toward the balance; if the balance or
+// payment status is entered, nothing is derived.
+func updateBalance(d *decide.Draft, item *recomputeItem) error {
+	r, err := item.loadLive(d)
+	if r == nil || err != nil {
+		return err
+	}
+	b := BalanceInput{
+		Currency: currencyCode(item.e.value(r, field.Currency).Str()),
+		Total:    item.e.value(r, field.Total),
+		Void:     item.e.value(r, field.Status).Str() == "void",
+	}
+	payment, creditNote := item.e.entityNamed(d, "payment"), item.e.entityNamed(d, "credit_note")
+	for p, err := range item.e.children(d, r.ID, "payment") {
+		if err != nil {
+			return err
+		}
+		b.Payments = append(b.Payments, payment.value(p, field.Amount))
+	}
+	for c, err := range item.e.children(d, r.ID, "credit_note") {
+		if err != nil {
+			return err
+		}
+		if creditNote.value(c, field.Status).Str() == "issued" {
+			b.Credits = append(b.Credits, creditNote.value(c, field.Total))
+		}
+	}
+	transactions := len(b.Payments) + len(b.Credits)
+	if transactions > MaxLines && item.newChildren > 0 {
+		return d.Refuse(tooManyError(item.e, transactions, "payments and credit notes"))
+	}
+	entered := func(name string) bool { return transactions == 0 && item.e.hasEnteredValue(r, name) }
+	if transactions == 0 && b.Total.IsNull() && !item.e.anyDerived(r, balanceFields) {
+		return nil
+	}
+	if entered(field.Paid) {
+		b.Payments = []crm.Value{item.e.value(r, field.Paid)}
+	}
+	if entered(field.Credited) {
+		b.Credits = []crm.Value{item.e.value(r, field.Credited)}
+	}
+	var result Balance
+	if !entered(field.Balance) && !entered(field.PaymentStatus) {
+		if result, err = b.Balance(); err != nil {
+			return reject(d, item.e, r, err)
+		}
+	}
+	for i, v := range []crm.Value{result.Paid, result.Credited, result.Balance, crm.ChoiceValue(result.Status)} {
+		if !entered(balanceFields[i]) {
+			item.e.setDerived(d, r, balanceFields[i], v)
+		}
+	}
+	return nil
 }

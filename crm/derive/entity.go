@@ -205,3 +205,23 @@ func (e entity) checkRequired(r *crm.Record, required ...string) *crm.Error {
 	}
 	return nil
 }
+
+// isPayment reports whether e is the entity of payments, which belong to an account and may be allocated
+// to an invoice.
+func (e entity) isPayment() bool {
+	return e.name() == "payment" && e.isChildOf("account") && e.Field(field.Invoice) != nil && e.Field(field.Invoice).Target == "invoice"
+}
+
+// linkedRecord returns the target of the named link, or nil if there is none, or it is deleted, erased or
+// not on this node.
+func (e entity) linkedRecord(d *decide.Draft, r *crm.Record, name string) (*crm.Record, error) {
+	id := e.Row(r).Link(name)
+	if id.IsZero() || e.Field(name).Target == "" {
+		return nil, nil
+	}
+	target, err := d.Record(e.entityNamed(d, e.Field(name).Target).ID, id)
+	if target == nil || err != nil || target.Deleted || target.Erased() {
+		return nil, err
+	}
+	return target, nil
+}

@@ -34,20 +34,6 @@ func followConversions(d *decide.Draft) error {
 	return nil
 }
 
-// linkedRecord returns the target of the named link, or nil if there is none, or it is deleted, erased or
-// not on this node.
-func (e entity) linkedRecord(d *decide.Draft, r *crm.Record, name string) (*crm.Record, error) {
-	id := e.Row(r).Link(name)
-	if id.IsZero() || e.Field(name).Target == "" {
-		return nil, nil
-	}
-	target, err := d.Record(e.entityNamed(d, e.Field(name).Target).ID, id)
-	if target == nil || err != nil || target.Deleted || target.Erased() {
-		return nil, err
-	}
-	return target, nil
-}
-
 // passOptOuts copies the lead's opt-outs to the contact's fields of the same name, when the lead is
 // converted and whenever one is set afterward. The author's site need not hold the contact's territory: the
 // edit of the lead is accepted, so the opt-out must not be lost.

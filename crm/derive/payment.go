@@ -8,12 +8,6 @@ import (
 	"github.com/tradepost-crm/tradepost/crm/field"
 )
 
-// isPayment reports whether e is the entity of payments, which belong to an account and may be allocated
-// to an invoice.
-func (e entity) isPayment() bool {
-	return e.name() == "payment" && e.isChildOf("account") && e.Field(field.Invoice) != nil && e.Field(field.Invoice).Target == "invoice"
-}
-
 // ParentLinks returns the links to the records that a record of e belongs to: its parent, if it has one,
 // and for a payment also its invoice.
 func ParentLinks(e *crm.Entity) []*crm.Field {
