@@ -81,7 +81,7 @@ func (u deadlineUpdater) update(id crm.RecordID) error {
 	if state == "closed" {
 		return nil
 	}
-	level, err := u.slaFor(u.d, r)
+	level, err := (slaStep{u.entity, u.d}).slaFor(r)
 	if err != nil {
 		return err
 	}

@@ -12,7 +12,8 @@ import (
 	"github.com/tradepost-crm/tradepost/crm/money"
 )
 
-// An entity wraps a schema entity with helpers for Derive. Entity is nil if the schema lacks it.
+// An entity wraps a schema entity with helpers for Derive. Entity is nil if the schema lacks it. A derivation with
+// several helpers of its own embeds it in a type such as slaStep.
 type entity struct{ *crm.Entity }
 
 func entityOf(d *decide.Draft, r *crm.Record) entity { return entity{d.Schema().EntityByID(r.Entity)} }

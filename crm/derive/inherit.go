@@ -63,7 +63,7 @@ func inheritValues(d *decide.Draft) error {
 		switch {
 		case err != nil || in.Value.IsNull():
 		case e.isPayment():
-			err = e.setAccount(d, now, in.Value.Link())
+			err = (paymentStep{e, d}).setAccount(now, in.Value.Link())
 		default:
 			d.Set(now, in.Field, in.Value)
 		}

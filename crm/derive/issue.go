@@ -50,8 +50,8 @@ func hashContent(rows []crm.Row) map[string]string {
 // snapshotIssued stores a snapshot with each document that the mutation issues.
 func snapshotIssued(d *decide.Draft) error {
 	for was, now := range d.Changes() {
-		if e := entityOf(d, now); e.takesSnapshot() && e.becomesFinal(was, now) {
-			if err := e.storeSnapshot(d, was, now); err != nil {
+		if step := (issueStep{entityOf(d, now), d}); step.takesSnapshot() && step.becomesFinal(was, now) {
+			if err := step.storeSnapshot(was, now); err != nil {
 				return err
 			}
 		}
@@ -59,39 +59,45 @@ func snapshotIssued(d *decide.Draft) error {
 	return nil
 }
 
+// An issueStep takes the snapshots of the records of one entity in a draft.
+type issueStep struct {
+	entity
+	d *decide.Draft
+}
+
 // storeSnapshot prefers the snapshot that a branch took, which is in the edit or in the review item that the edit applies.
 // It refuses to issue a draft that differs from the branch's, unless package invariant reports that as a collision.
-func (e entity) storeSnapshot(d *decide.Draft, was, now *crm.Record) error {
-	printed, err := StoredSnapshot(e.Entity, now)
+func (step issueStep) storeSnapshot(was, now *crm.Record) error {
+	printed, err := StoredSnapshot(step.Entity, now)
 	if err != nil {
-		return reject(d, e, now, err)
+		return reject(step.d, step.entity, now, err)
 	}
-	f := e.Field(field.Snapshot)
-	supplied := printed != nil && d.SetByOp(now, f)
+	f := step.Field(field.Snapshot)
+	supplied := printed != nil && step.d.SetByOp(now, f)
 	if !supplied {
-		printed = reviewedSnapshot(d, now)
-	} else if was == nil || d.AtMaster() || d.Optimistic() { // only the masters compare, and only a branch's draft
+		printed = reviewedSnapshot(step.d, now)
+	} else if was == nil || step.d.AtMaster() || step.d.Optimistic() { // only the masters compare, and only a branch's draft
 		return nil
 	}
-	current, _, err := takeSnapshot(d.Before(), d, now, Seller{d.Mutation().Actor, d.Site()})
+	current, _, err := takeSnapshot(step.d.Before(), step.d, now, Seller{step.d.Mutation().Actor, step.d.Site()})
 	if err != nil {
 		return err
 	}
 	if printed == nil || printed.Texts == nil || printed.Addresses == nil {
-		d.Set(now, f.ID, current.Value())
+		step.d.Set(now, f.ID, current.Value())
 		return nil
 	}
-	changed, err := printed.differences(d, current)
+	changed, err := printed.differences(step.d, current)
 	if err != nil || supplied && len(changed) == 0 {
 		return err
 	}
 	if was != nil {
-		if err := e.checkDifferences(d, now, changed); err != nil {
+		if err := step.checkDifferences(now, changed); err != nil {
 			return err
 		}
 	}
-	printed.update(e.Row(now), current, changed)
-	d.Set(now, f.ID, printed.Value())
+	printed.update(step.Row(now), current, changed)
+	step.d.Set(now, f.ID, printed.Value())
 	return nil
 }
 
@@ -148,15 +154,15 @@ func keyHead(key string) string {
 }
 
 // checkDifferences refuses the mutation unless concurrent edits explain all the keys from Snapshot.differences.
-func (e entity) checkDifferences(d *decide.Draft, doc *crm.Record, keys []string) error {
-	explained, err := e.changedElsewhere(d, doc)
+func (step issueStep) checkDifferences(doc *crm.Record, keys []string) error {
+	explained, err := step.changedElsewhere(doc)
 	if err != nil || !slices.ContainsFunc(keys, func(key string) bool { return !explained[keyHead(key)] }) {
 		return err
 	}
 	var labels []string
 	for _, key := range keys {
-		f := e.Field(keyHead(key))
-		if line := e.entityNamed(d, e.Name+lineSuffix); f == nil && line.isLine() {
+		f := step.Field(keyHead(key))
+		if line := step.entityNamed(step.d, step.Name+lineSuffix); f == nil && line.isLine() {
 			f = line.Field(keyHead(key))
 		}
 		if f != nil && !slices.Contains(labels, f.Label) {
@@ -164,17 +170,17 @@ func (e entity) checkDifferences(d *decide.Draft, doc *crm.Record, keys []string
 		}
 	}
 	const format = "%s differs from the copy that the branch issued (%s); apply the earlier review items for it or correct the draft, then apply this item"
-	message := fmt.Sprintf(format, cmp.Or(e.TitleOf(doc), e.Label), strings.Join(labels, ", "))
-	return d.Refuse(&crm.Error{Code: crm.CodeInvariant, Item: e.Name, Message: message})
+	message := fmt.Sprintf(format, cmp.Or(step.TitleOf(doc), step.Label), strings.Join(labels, ", "))
+	return step.d.Refuse(&crm.Error{Code: crm.CodeInvariant, Item: step.Name, Message: message})
 }
 
 // changedElsewhere returns the names of the fields of a document and its lines that concurrent edits of its content may have
 // changed, directly or by derivation.
-func (e entity) changedElsewhere(d *decide.Draft, doc *crm.Record) (map[string]bool, error) {
+func (step issueStep) changedElsewhere(doc *crm.Record) (map[string]bool, error) {
 	records := []*crm.Record{doc}
-	if line := e.entityNamed(d, e.Name+lineSuffix); line.isLine() {
+	if line := step.entityNamed(step.d, step.Name+lineSuffix); line.isLine() {
 		child := crm.Child{Entity: line.Entity, Field: line.Field(line.Parent)}
-		for _, lines := range []iter.Seq2[*crm.Record, error]{d.Children(child, doc.ID), d.Deleted(child, doc.ID)} {
+		for _, lines := range []iter.Seq2[*crm.Record, error]{step.d.Children(child, doc.ID), step.d.Deleted(child, doc.ID)} {
 			for l, err := range lines {
 				if err != nil {
 					return nil, err
@@ -190,7 +196,7 @@ func (e entity) changedElsewhere(d *decide.Draft, doc *crm.Record) (map[string]b
 			if r.Deleted {
 				stamp = r.Stamp
 			}
-			if f := entityOf(d, r).FieldByID(c.Field); f != nil && slices.Contains(content, f.Name) && !d.Saw(stamp) {
+			if f := entityOf(step.d, r).FieldByID(c.Field); f != nil && slices.Contains(content, f.Name) && !step.d.Saw(stamp) {
 				names[f.Name], edited = true, edited || !stamp.Derived()
 			}
 		}

@@ -16,16 +16,16 @@ var personChildren = []string{"consent", "campaign_member"}
 // conversion's author had not seen or that arrive later.
 func followConversions(d *decide.Draft) error {
 	for was, now := range d.Changes() {
-		e := entityOf(d, now)
+		step := conversionStep{entityOf(d, now), d}
 		var err error
 		switch {
 		case now.Deleted:
-		case e.name() == "lead":
-			if err = e.passOptOuts(d, was, now); err == nil {
-				err = e.passChildren(d, was, now)
+		case step.name() == "lead":
+			if err = step.passOptOuts(was, now); err == nil {
+				err = step.passChildren(was, now)
 			}
-		case slices.Contains(personChildren, e.name()) && (was == nil || e.Row(was).Link(field.Lead) != e.Row(now).Link(field.Lead)):
-			err = e.followLead(d, now)
+		case slices.Contains(personChildren, step.name()) && (was == nil || step.Row(was).Link(field.Lead) != step.Row(now).Link(field.Lead)):
+			err = step.followLead(now)
 		}
 		if err != nil {
 			return err
@@ -34,19 +34,25 @@ func followConversions(d *decide.Draft) error {
 	return nil
 }
 
+// A conversionStep applies lead conversions to the records of one entity in a draft.
+type conversionStep struct {
+	entity
+	d *decide.Draft
+}
+
 // passOptOuts copies the lead's opt-outs to the contact's fields of the same name, when the lead is
 // converted and whenever one is set afterward. The author's site need not hold the contact's territory: the
 // edit of the lead is accepted, so the opt-out must not be lost.
-func (e entity) passOptOuts(d *decide.Draft, was, lead *crm.Record) error {
-	record, err := e.linkedRecord(d, lead, field.ConvertedContact)
+func (step conversionStep) passOptOuts(was, lead *crm.Record) error {
+	record, err := step.linkedRecord(step.d, lead, field.ConvertedContact)
 	if record == nil || err != nil {
 		return err
 	}
-	contact, isConversion := entityOf(d, record), isWritten(was, lead, e.Field(field.ConvertedContact))
-	for _, from := range e.Fields {
+	contact, isConversion := entityOf(step.d, record), isWritten(was, lead, step.Field(field.ConvertedContact))
+	for _, from := range step.Fields {
 		to, v := contact.Field(from.Name), lead.Value(from.ID)
 		if to != nil && to.Kind == from.Kind && to.IsOptOut(v) && !to.Stricter(record.Value(to.ID), v) && (isConversion || isWritten(was, lead, from)) {
-			d.Enter(record, to.ID, v)
+			step.d.Enter(record, to.ID, v)
 		}
 	}
 	return nil
@@ -64,22 +70,22 @@ func isWritten(was, now *crm.Record, f *crm.Field) bool {
 }
 
 // passChildren links the lead's children to its contact when the lead's converted_contact field changes.
-func (e entity) passChildren(d *decide.Draft, was, lead *crm.Record) error {
+func (step conversionStep) passChildren(was, lead *crm.Record) error {
 	var previous crm.RecordID
 	if was != nil {
-		previous = e.Row(was).Link(field.ConvertedContact)
+		previous = step.Row(was).Link(field.ConvertedContact)
 	}
-	if previous == e.Row(lead).Link(field.ConvertedContact) {
+	if previous == step.Row(lead).Link(field.ConvertedContact) {
 		return nil
 	}
-	children, err := e.recordsAbout(d, lead, personChildren...)
+	children, err := step.recordsAbout(step.d, lead, personChildren...)
 	if err != nil {
 		return err
 	}
 	for _, c := range children {
-		child := entityOf(d, c)
+		child := entityOf(step.d, c)
 		if id := child.Row(c).Link(field.Contact); id.IsZero() || id == previous {
-			if err := child.placeChild(d, c, lead); err != nil {
+			if err := (conversionStep{child, step.d}).placeChild(c, lead); err != nil {
 				return err
 			}
 		}
@@ -89,39 +95,39 @@ func (e entity) passChildren(d *decide.Draft, was, lead *crm.Record) error {
 
 // followLead calls placeChild for a child that is new, or that a merge or unmerge moved to another lead. A
 // child that already has a contact keeps it, unless the lead is no longer converted.
-func (e entity) followLead(d *decide.Draft, child *crm.Record) error {
-	lead, err := e.linkedRecord(d, child, field.Lead)
+func (step conversionStep) followLead(child *crm.Record) error {
+	lead, err := step.linkedRecord(step.d, child, field.Lead)
 	if lead == nil || err != nil {
 		return err
 	}
-	if !e.Row(child).Link(field.Contact).IsZero() && !entityOf(d, lead).Row(lead).Link(field.ConvertedContact).IsZero() {
+	if !step.Row(child).Link(field.Contact).IsZero() && !entityOf(step.d, lead).Row(lead).Link(field.ConvertedContact).IsZero() {
 		return nil
 	}
-	return e.placeChild(d, child, lead)
+	return step.placeChild(child, lead)
 }
 
 // placeChild links a child of the lead to the lead's converted contact and moves it to that contact's
 // territory. If there is no such contact, the child moves to the lead's territory. A contact that a user
 // entered is kept.
-func (e entity) placeChild(d *decide.Draft, child, lead *crm.Record) error {
-	if !e.isChildOf("contact") {
+func (step conversionStep) placeChild(child, lead *crm.Record) error {
+	if !step.isChildOf("contact") {
 		return nil
 	}
-	f := e.Field(e.Parent)
+	f := step.Field(step.Parent)
 	if c := child.Cell(f.ID); c != nil && !c.Value.IsNull() && !c.Stamp.Derived() {
 		return nil
 	}
-	contact, err := entityOf(d, lead).linkedRecord(d, lead, field.ConvertedContact)
+	contact, err := entityOf(step.d, lead).linkedRecord(step.d, lead, field.ConvertedContact)
 	if err != nil {
 		return err
 	}
 	person, link := lead, crm.Value{}
-	if contact != nil && d.Writable(contact) {
+	if contact != nil && step.d.Writable(contact) {
 		person, link = contact, crm.LinkValue(contact.ID)
 	}
-	moved, err := d.MoveToRootOf(child, person)
+	moved, err := step.d.MoveToRootOf(child, person)
 	if moved && err == nil {
-		d.Set(child, f.ID, link)
+		step.d.Set(child, f.ID, link)
 	}
 	return err
 }

@@ -31,7 +31,7 @@ func applyMessages(d *decide.Draft) error {
 		switch {
 		// An imported message without created_at has no known time.
 		case from == "company" && (!d.IsImport() || d.SetByOp(now, e.FieldByID(crm.FieldCreatedAt))):
-			caseEntity.recordResponse(d, c, now.Value(crm.FieldCreatedAt))
+			(slaStep{caseEntity, d}).recordResponse(c, now.Value(crm.FieldCreatedAt))
 		case from == "customer" && caseState(caseEntity.value(c, field.Status).Str()) == "waits":
 			caseEntity.setIfValid(d, c, field.Status, crm.ChoiceValue("assigned"))
 		}

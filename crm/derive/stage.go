@@ -12,14 +12,14 @@ import (
 // applyStageChanges keeps opportunities, their stage history and the stages consistent with each other.
 func applyStageChanges(d *decide.Draft) (err error) {
 	for was, now := range d.Changes() {
-		switch e := entityOf(d, now); {
+		switch step := (stageStep{entityOf(d, now), d}); {
 		case now.Deleted:
-		case e.name() == "opportunity":
-			err = e.applyStage(d, was, now)
-		case e.name() == "stage" && e.OptionSource && was != nil:
-			err = e.checkResultChange(d, was, now)
-		case e.name() == "stage_change" && e.isChildOf("opportunity") && was == nil:
-			err = e.resolveImportedStages(d, now)
+		case step.name() == "opportunity":
+			err = step.applyStage(was, now)
+		case step.name() == "stage" && step.OptionSource && was != nil:
+			err = step.checkResultChange(was, now)
+		case step.name() == "stage_change" && step.isChildOf("opportunity") && was == nil:
+			err = step.resolveImportedStages(now)
 		}
 		if err != nil {
 			return err
@@ -28,22 +28,28 @@ func applyStageChanges(d *decide.Draft) (err error) {
 	return nil
 }
 
-func (e entity) applyStage(d *decide.Draft, was, now *crm.Record) error {
-	if !e.fieldsChanged(was, now, []string{field.Stage, field.Pipeline, field.Probability, field.ForecastCategory}) {
+// A stageStep applies the rules of pipelines to the records of one entity in a draft.
+type stageStep struct {
+	entity
+	d *decide.Draft
+}
+
+func (step stageStep) applyStage(was, now *crm.Record) error {
+	if !step.fieldsChanged(was, now, []string{field.Stage, field.Pipeline, field.Probability, field.ForecastCategory}) {
 		return nil
 	}
-	if err := AssignStage(d, was, now); err != nil {
+	if err := AssignStage(step.d, was, now); err != nil {
 		return err
 	}
-	stage := e.compatibleField(field.Stage).Setting(e.value(now, field.Stage))
+	stage := step.compatibleField(field.Stage).Setting(step.value(now, field.Stage))
 	if stage == nil {
 		return nil
 	}
-	e.applyStageDefaults(d, now, stage)
-	if was == nil || e.value(was, field.Stage).IsNull() || e.value(was, field.Stage).Equal(stage.Value()) {
+	step.applyStageDefaults(now, stage)
+	if was == nil || step.value(was, field.Stage).IsNull() || step.value(was, field.Stage).Equal(stage.Value()) {
 		return nil
 	}
-	return e.recordStageChange(d, was, now)
+	return step.recordStageChange(was, now)
 }
 
 // AssignStage gives an opportunity a pipeline and one of its stages. It does nothing to other records, or when called
@@ -92,19 +98,19 @@ func AssignStage(d *decide.Draft, was, now *crm.Record) error {
 }
 
 // checkResultChange refuses to change the result of a stage that has opportunities, because they store a copy of it.
-func (e entity) checkResultChange(d *decide.Draft, was, now *crm.Record) error {
-	if was.Deleted || e.value(was, field.Result).Equal(e.value(now, field.Result)) {
+func (step stageStep) checkResultChange(was, now *crm.Record) error {
+	if was.Deleted || step.value(was, field.Result).Equal(step.value(now, field.Result)) {
 		return nil
 	}
-	stage := crm.SettingOf(e.Entity, was)
-	for _, c := range d.Schema().SettingFields(e.Entity) {
-		used, err := d.Uses(c, stage)
+	stage := crm.SettingOf(step.Entity, was)
+	for _, c := range step.d.Schema().SettingFields(step.Entity) {
+		used, err := step.d.Uses(c, stage)
 		if err != nil {
 			return err
 		}
 		if used {
 			const format = "the result of the stage %q cannot change while it has opportunities; move them to another stage first"
-			return d.Refuse(&crm.Error{Code: crm.CodeInvariant, Item: "result", Message: fmt.Sprintf(format, stage.Name)})
+			return step.d.Refuse(&crm.Error{Code: crm.CodeInvariant, Item: "result", Message: fmt.Sprintf(format, stage.Name)})
 		}
 	}
 	return nil
@@ -112,17 +118,17 @@ func (e entity) checkResultChange(d *decide.Draft, was, now *crm.Record) error {
 
 // resolveImportedStages makes an imported stage change refer to the stages of its opportunity's pipeline, if that has
 // stages with those names.
-func (e entity) resolveImportedStages(d *decide.Draft, r *crm.Record) error {
-	opportunity := e.entityNamed(d, "opportunity")
-	deal, err := d.Record(opportunity.ID, e.parent(r))
+func (step stageStep) resolveImportedStages(r *crm.Record) error {
+	opportunity := step.entityNamed(step.d, "opportunity")
+	deal, err := step.d.Record(opportunity.ID, step.parent(r))
 	if deal == nil || err != nil {
 		return err
 	}
-	stages := d.Schema().Settings("stage").In(opportunity.value(deal, field.Pipeline).Str())
+	stages := step.d.Schema().Settings("stage").In(opportunity.value(deal, field.Pipeline).Str())
 	for _, name := range []string{field.FromStage, field.ToStage} {
-		f, v := e.compatibleField(name), e.value(r, name)
+		f, v := step.compatibleField(name), step.value(r, name)
 		if stage := stages.Named(f.Display(v).Str()); stage != nil && stage.Key != v.Str() {
-			d.Set(r, f.ID, stage.Value())
+			step.d.Set(r, f.ID, stage.Value())
 		}
 	}
 	return nil
@@ -130,10 +136,10 @@ func (e entity) resolveImportedStages(d *decide.Draft, r *crm.Record) error {
 
 // recordStageChange creates a stage history record. The time in the previous stage is based on when users
 // made the changes, not on when the masters decided them.
-func (e entity) recordStageChange(d *decide.Draft, was, now *crm.Record) error {
-	change := e.entityNamed(d, "stage_change")
+func (step stageStep) recordStageChange(was, now *crm.Record) error {
+	change := step.entityNamed(step.d, "stage_change")
 	created := now.Cell(crm.FieldCreatedAt)
-	hasOtherHistory := d.Migrates(now) && created != nil && now.IsMigrated(created.Stamp) // which has the real times
+	hasOtherHistory := step.d.Migrates(now) && created != nil && now.IsMigrated(created.Stamp) // which has the real times
 	if !change.isChildOf("opportunity") || hasOtherHistory {
 		return nil
 	}
@@ -143,12 +149,12 @@ func (e entity) recordStageChange(d *decide.Draft, was, now *crm.Record) error {
 			cells = append(cells, crm.Input{Field: f.ID, Value: v})
 		}
 	}
-	since := e.Row(was).Cell(field.Stage).Stamp.HLC
-	addCell(field.FromStage, e.value(was, field.Stage))
-	addCell(field.StayedSeconds, crm.IntegerValue(max(0, d.Now().Millis()-since.Millis())/1000))
-	addCell(field.ToStage, e.value(now, field.Stage))
-	addCell(field.Amount, e.value(now, field.Amount))
-	return d.Create(change.Entity, d.NewID(now.ID, "stage"), cells...)
+	since := step.Row(was).Cell(field.Stage).Stamp.HLC
+	addCell(field.FromStage, step.value(was, field.Stage))
+	addCell(field.StayedSeconds, crm.IntegerValue(max(0, step.d.Now().Millis()-since.Millis())/1000))
+	addCell(field.ToStage, step.value(now, field.Stage))
+	addCell(field.Amount, step.value(now, field.Amount))
+	return step.d.Create(change.Entity, step.d.NewID(now.ID, "stage"), cells...)
 }
 
 // defaultCategories holds the forecast category of a stage that specifies none, by the stage's result.
@@ -156,15 +162,15 @@ var defaultCategories = map[string]string{crm.ResultOpen: "Pipeline", crm.Result
 
 // applyStageDefaults copies the result, probability and forecast category from the stage. Entered values are kept
 // while the opportunity is open.
-func (e entity) applyStageDefaults(d *decide.Draft, r *crm.Record, stage *crm.Setting) {
-	e.setIfValid(d, r, field.Result, crm.ChoiceValue(stage.Result))
+func (step stageStep) applyStageDefaults(r *crm.Record, stage *crm.Setting) {
+	step.setIfValid(step.d, r, field.Result, crm.ChoiceValue(stage.Result))
 	for _, name := range []string{field.Probability, field.ForecastCategory} {
-		v := entityOf(d, stage.Record).value(stage.Record, name)
+		v := entityOf(step.d, stage.Record).value(stage.Record, name)
 		if v.IsNull() && name == field.ForecastCategory {
 			v = crm.ChoiceValue(defaultCategories[stage.Result])
 		}
-		if !e.hasEnteredValue(r, name) || stage.Result != crm.ResultOpen && !v.IsNull() {
-			e.setIfValid(d, r, name, v)
+		if !step.hasEnteredValue(r, name) || stage.Result != crm.ResultOpen && !v.IsNull() {
+			step.setIfValid(step.d, r, name, v)
 		}
 	}
 }

@@ -16,46 +16,52 @@ import (
 // the invoice is a draft. An entered due date wins. A new invoice that has neither gets the default terms, unless it is imported.
 func updateDueDates(d *decide.Draft) error {
 	for was, now := range d.Changes() {
-		e := entityOf(d, now)
-		if e.name() != "invoice" || now.Deleted || e.compatibleField(field.DueDate) == nil {
+		step := dueDateStep{entityOf(d, now), d}
+		if step.name() != "invoice" || now.Deleted || step.compatibleField(field.DueDate) == nil {
 			continue
 		}
-		due := e.value(now, field.DueDate)
-		if terms := e.Field(field.PaymentTerms); terms != nil && e.becomesFinal(was, now) && e.issuedWithoutTerms(now) {
-			for _, f := range []*crm.Field{terms, e.Field(field.DueDate)} { // the customer's copy has none of the newer defaults
+		due := step.value(now, field.DueDate)
+		if terms := step.Field(field.PaymentTerms); terms != nil && step.becomesFinal(was, now) && step.issuedWithoutTerms(now) {
+			for _, f := range []*crm.Field{terms, step.Field(field.DueDate)} { // the customer's copy has none of the newer defaults
 				if c := now.Cell(f.ID); c != nil && c.Stamp.Derived() && !d.SetByOp(now, f) {
 					d.Set(now, f.ID, crm.Value{})
 				}
 			}
 			continue
 		}
-		if f := e.Field(field.PaymentTerms); was == nil && due.IsNull() && f != nil &&
+		if f := step.Field(field.PaymentTerms); was == nil && due.IsNull() && f != nil &&
 			now.Value(f.ID).IsNull() && !crm.IsImportIntent(d.Mutation().Intent) {
 			d.Set(now, f.ID, defaultTerms(d.Schema()))
 		}
 		switch {
-		case was != nil && e.value(was, field.Status).Str() != "draft":
-		case due.IsNull(), was != nil && e.dueDateFollowsTerms(d, was, now):
-			e.setIfValid(d, now, field.DueDate, e.dueDateByTerms(d, now))
+		case was != nil && step.value(was, field.Status).Str() != "draft":
+		case due.IsNull(), was != nil && step.dueDateFollowsTerms(was, now):
+			step.setIfValid(d, now, field.DueDate, step.dueDateByTerms(now))
 		}
 	}
 	return nil
 }
 
-// dueDateFollowsTerms reports whether the invoice's due date came from its previous terms, rather than
-// from a user or a default rule.
-func (e entity) dueDateFollowsTerms(d *decide.Draft, was, now *crm.Record) bool {
-	if e.hasEnteredValue(now, field.DueDate) || d.SetByOp(now, e.Field(field.DueDate)) {
-		return false
-	}
-	due, named := e.Row(now).Cell(field.DueDate), e.Field(field.PaymentTerms).Setting(e.Row(was).Value(field.PaymentTerms))
-	termsWereEdited := named != nil && named.Record.Stamp.Rev > due.Stamp.Rev
-	return termsWereEdited || due.Value.Equal(e.dueDateByTerms(d, was))
+// A dueDateStep applies payment terms to the records of one entity in a draft.
+type dueDateStep struct {
+	entity
+	d *decide.Draft
 }
 
-func (e entity) dueDateByTerms(d *decide.Draft, r *crm.Record) crm.Value {
-	invoice := e.Row(r)
-	return DueDate(termsText(d.Schema(), invoice.Value(field.PaymentTerms)), invoice.Value(field.InvoiceDate))
+// dueDateFollowsTerms reports whether the invoice's due date came from its previous terms, rather than
+// from a user or a default rule.
+func (step dueDateStep) dueDateFollowsTerms(was, now *crm.Record) bool {
+	if step.hasEnteredValue(now, field.DueDate) || step.d.SetByOp(now, step.Field(field.DueDate)) {
+		return false
+	}
+	due, named := step.Row(now).Cell(field.DueDate), step.Field(field.PaymentTerms).Setting(step.Row(was).Value(field.PaymentTerms))
+	termsWereEdited := named != nil && named.Record.Stamp.Rev > due.Stamp.Rev
+	return termsWereEdited || due.Value.Equal(step.dueDateByTerms(was))
+}
+
+func (step dueDateStep) dueDateByTerms(r *crm.Record) crm.Value {
+	invoice := step.Row(r)
+	return DueDate(termsText(step.d.Schema(), invoice.Value(field.PaymentTerms)), invoice.Value(field.InvoiceDate))
 }
 
 // DueDateOfNew returns the due date of a new invoice, given the values of its payment_terms and invoice_date. It is Null if the
