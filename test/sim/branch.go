@@ -55,7 +55,7 @@ type branchNode struct {
 	scrubCursors        [2][]byte          // scrub cursors of the base and the journal
 	copiedAt            time.Duration      // when its files were last copied
 	seqs                map[EditID]crm.Seq // current sequence number of each edit
-	retiredReason       string             // why an administrator decommissioned it, or ""
+	retired             bool               // an administrator has decommissioned it
 
 	position    Position // the last position added to the history
 	baseEmptied bool     // the base was emptied since that position
@@ -221,9 +221,6 @@ func (b *branchNode) sendHello(host string, e *endpoint, retry bool) {
 }
 
 func (b *branchNode) handleWelcome(host string, h *syncproto.Hello, f syncproto.Frame, sentAt time.Time, retry bool) {
-	if w, ok := f.(*syncproto.Welcome); ok && w.LastSeq >= h.NextSeq && len(w.ChainHistory) == 0 {
-		b.sim.history.NoHashHistory = append(b.sim.history.NoHashHistory, b.diskID)
-	}
 	session, err := b.rep.StartSession(h, f, sentAt)
 	b.journalEdits()
 	b.recordPosition()
@@ -449,9 +446,7 @@ func (b *branchNode) recordPosition() {
 		return
 	}
 	if p.Rev != b.position.Rev || p.Timeline != b.position.Timeline || p.Disk != b.position.Disk {
-		if !b.isCorrupt() {
-			p.Digests = b.digests()
-		}
+		p.Digests, p.Corrupt = b.digests(), len(b.unrepairedCorruptions()) > 0
 		b.tracef("is at %s", b.formatPosition())
 	}
 	if b.baseEmptied {

@@ -15,17 +15,17 @@ import (
 
 // A Corruption is an injected change to one record in a replica's base.
 type Corruption struct {
-	At                 time.Duration
-	Disk               DiskID
-	Record             store.RecordKey
-	Territory          crm.TerritoryID
-	Rev                crm.Rev       // revision that last changed the record
-	Timeline           uint64        // timeline of the base when it was corrupted
-	ChecksumsValid     bool          // checksums are valid, so only a comparison with the masters detects it
-	Missing            bool          // the record was removed
-	RepairedAt         time.Duration // when the base matched the committed state again; 0 if never
-	BaseRev            crm.Rev       // revision of the base when it was corrupted
-	UndetectableReason string        // why the replica could not have detected the corruption; "" if it must report an alarm
+	At             time.Duration
+	Disk           DiskID
+	Record         store.RecordKey
+	Territory      crm.TerritoryID
+	Rev            crm.Rev       // revision that last changed the record
+	Timeline       uint64        // timeline of the base when it was corrupted
+	ChecksumsValid bool          // checksums are valid, so only a comparison with the masters detects it
+	Missing        bool          // the record was removed
+	RepairedAt     time.Duration // when the base matched the committed state again; 0 if never
+	BaseRev        crm.Rev       // revision of the base when it was corrupted
+	Exemption      *Exemption    // why the replica may not have detected it; nil if it must raise an alarm
 }
 
 // An Alarm records a period during which a replica's status reported corruption or divergence.
@@ -227,7 +227,7 @@ func (b *branchNode) recordAlarm(a Alarm) {
 }
 
 // isRepaired reports whether the record and its territory's digest match the committed state. It also sets
-// c.UndetectableReason if the corruption may have disappeared before the replica could detect it.
+// c.Exemption if the corruption may have disappeared before the replica could detect it.
 func (b *branchNode) isRepaired(c *Corruption) (repaired bool) {
 	_, base := b.rep.Files()
 	err := base.View(func(tx *store.Tx) error {
@@ -270,17 +270,17 @@ func (b *branchNode) isRepaired(c *Corruption) (repaired bool) {
 		}
 		switch {
 		case b.emptiedAt > c.At:
-			c.UndetectableReason = "the base was re-bootstrapped"
+			c.Exemption = exemptDamageDownloadedAgain
 		case c.ChecksumsValid && (want == nil || want.Stamp.Rev > c.Rev):
-			c.UndetectableReason = "a later mutation replaced it"
+			c.Exemption = exemptDamageReplaced
 		case c.ChecksumsValid && id > c.Timeline && lineage.Clamp(crm.Version{Rev: c.Rev}, c.Timeline).Rev < c.Rev:
-			c.UndetectableReason = "a restore of the masters lost this version, so there was nothing to compare it with"
+			c.Exemption = exemptDamageBeforeRestore
 		case c.ChecksumsValid && granted:
-			c.UndetectableReason = "its territory was resent in full"
+			c.Exemption = exemptDamageDownloadedAgain
 		case c.Missing && id > c.Timeline:
-			c.UndetectableReason = "the masters were restored, and may have deleted it"
+			c.Exemption = exemptDamageBeforeRestore
 		case b.opening:
-			c.UndetectableReason = "the node crashed while replacing it"
+			c.Exemption = exemptDamageBeforeCrash
 		}
 		repaired = (r == nil) == (want == nil) && (r == nil || bytes.Equal(crm.AppendRecord(nil, r), crm.AppendRecord(nil, want))) &&
 			(!holds(c.Territory) || digest == t.Digest(c.Territory, rev))

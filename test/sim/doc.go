@@ -3,7 +3,7 @@
 // seed, so every failure can be reproduced.
 //
 // [Generate] creates a [Script] of edits and faults from a seed. [Template.Play] runs it and records a
-// [History]. [Invariants] are pure functions that check the history. The simulator drives the product
+// [History]. [Invariants] check the history. The simulator drives the product
 // through the same injection points that production uses: the clock, randomness, session frames, log
 // entries and disk hooks.
 //
@@ -13,6 +13,8 @@
 //
 // Scripts also contain business operations that collide; see scenarios. The checkers of I27 to I30 state what
 // must hold for them without using the product's own rules.
+//
+// A check accepts a violation only through one of the [Exemptions], which a sweep counts and caps.
 //
 // # Network model
 //

@@ -51,7 +51,7 @@ type Edit struct {
 	OpeningsBefore int                        // length of History.Openings when a branch acknowledged it; orders events of the same instant
 	Seq            crm.Seq                    // the sequence number at the time of the acknowledgment
 	RefusalCode    crm.Code                   // why it was not acknowledged
-	ExemptReason   string                     // why the edit is exempt from needing an outcome; "" if it must have one
+	Exemption      *Exemption                 // why the edit may lack an outcome; nil if it must have one
 	Numbers        []string                   // document numbers that the node assigned
 	Forged         bool                       // submitted by an impersonator of the node
 }
@@ -87,18 +87,6 @@ func screenOf(r *crm.Record, version crm.Version, at time.Duration) Screen {
 		}
 	}
 	return s
-}
-
-// Shows reports whether the screen shows the field value with the given stamp.
-func (s Screen) Shows(f crm.FieldID, stamp crm.Stamp) bool {
-	shownStamp, ok := s.Stamps[f]
-	return ok && sameAuthor(shownStamp, stamp)
-}
-
-// ShowsElem is like Shows for an element of a set.
-func (s Screen) ShowsElem(f crm.FieldID, elem string, stamp crm.Stamp) bool {
-	shownStamp, ok := s.Elems[f][elem]
-	return ok && sameAuthor(shownStamp, stamp)
 }
 
 // sameAuthor reports whether two stamps come from the same edit. Each script edit has its own actor.

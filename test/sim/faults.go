@@ -247,10 +247,11 @@ func (b *branchNode) rollBack() error {
 	}
 	for e := range sim.history.acked() {
 		if e.Disk == b.diskID && e.At >= b.copiedAt {
-			e.ExemptReason = "it was on a disk that was lost"
+			e.Exemption = exemptRolledBackEdit
 		}
 	}
 	b.diskID.Rollbacks++
+	sim.history.CopiedAt[b.diskID] = b.copiedAt
 	sim.scheduler.After(randomBetween(sim.rngs.For("operator"), 0, 5*time.Second), func() { sim.start(b.node) })
 	return nil
 }
@@ -277,6 +278,7 @@ func (b *branchNode) clone() error {
 		return err
 	}
 	c.clockOffset = b.clockOffset
+	sim.history.CopiedAt[c.diskID] = sim.scheduler.now
 	sim.branches = append(sim.branches, c)
 	sim.start(c.node)
 	return nil
@@ -378,7 +380,7 @@ func (sim *simulation) restoreMasters([]string) error {
 	for e := range sim.history.acked() {
 		d := sim.history.Timelines[len(sim.history.Timelines)-2].DecisionFor(e.ID)
 		if sim.history.Nodes[e.Node].Role == roleMaster && (d == nil || d.Rev > sim.model.StartRev) {
-			e.ExemptReason = "a master acknowledged it, and the masters were restored from a backup"
+			e.Exemption = exemptMasterEditAfterBackup
 		}
 	}
 	for _, m := range sim.masters {

@@ -2,7 +2,6 @@ package sim
 
 import (
 	"math/rand/v2"
-	"slices"
 	"time"
 )
 
@@ -22,7 +21,7 @@ func (g *generator) faults() {
 // journalCorruption adds corruption to a branch's journal in some scripts. The branch goes offline first,
 // because its outbox would otherwise usually be empty.
 func (g *generator) journalCorruption(r *rand.Rand) {
-	if r.IntN(5) > 0 || g.hasStep("copy") || g.hasStep("clone") {
+	if r.IntN(5) > 0 || g.script.hasStep("copy") || g.script.hasStep("clone") {
 		return // corruption in a copied disk would not be tracked
 	}
 	a, at := g.replica(r), 20*time.Second+randomUpTo(r, g.size.Length-40*time.Second)
@@ -32,11 +31,6 @@ func (g *generator) journalCorruption(r *rand.Rand) {
 		at += randomUpTo(r, 5*time.Second)
 	}
 	g.add(at+randomUpTo(r, 20*time.Second), "heal %s", a)
-}
-
-// hasStep reports whether the script has a step that begins with these words.
-func (g *generator) hasStep(words ...string) bool {
-	return slices.ContainsFunc(g.script.Steps, func(s Step) bool { return len(s.Words) >= len(words) && slices.Equal(s.Words[:len(words)], words) })
 }
 
 // faultCount returns the number of faults in the script.

@@ -23,7 +23,6 @@ type History struct {
 	Snapshots          []*Snapshot          // snapshots of node contents
 	ReportedOutcomes   []ReportedOutcome    // final outcomes reported to authors
 	Refusals           []Refusal            // nodes that were fenced, frozen or removed
-	NoHashHistory      []DiskID             // cloned or rolled-back disks whose Welcome had no hash-chain history
 	Corruptions        []*Corruption        // injected into replica bases
 	JournalCorruptions []*JournalCorruption // injected into replica journals
 	Alarms             []*Alarm             // raised by replicas
@@ -31,11 +30,14 @@ type History struct {
 	Purges             []Purge              // results of searching a replica's files after a purge was acknowledged
 	Nodes              map[crm.NodeID]Site  // name, site and role of every node
 
+	CopiedAt map[DiskID]time.Duration // when the files of a cloned or rolled-back disk were copied
+
 	FaultsClearedAt time.Duration // when the last fault was cleared
 	ConvergedAt     time.Duration // when all nodes had converged after that; 0 if never
 	PeakUsage       PeakUsage
 
 	Divergence string // what still differs if ConvergedAt is 0
+	Tally      *Tally // set by Violations
 }
 
 // A Site holds a node's name, site and role.
@@ -80,6 +82,7 @@ type Position struct {
 	SwitchingTimeline bool    // the base is switching timelines; the fields below refer to the new one
 	CommittedSeq      crm.Seq // the node's mutations are committed up to this sequence number
 	LastSeq           crm.Seq
+	Corrupt           bool                             // the base is known to be corrupt
 	Digests           map[crm.TerritoryID]store.Digest // by granted territory; nil if not read
 }
 
@@ -124,6 +127,8 @@ type Trim struct {
 	At    time.Duration
 	Rev   crm.Rev
 	Needs map[crm.NodeID]crm.Rev
+
+	CopiesNeed map[crm.NodeID]crm.Rev // the same for rolled-back, cloned and refused disks
 }
 
 // A Snapshot is the contents of a node at one point in time.
@@ -177,7 +182,7 @@ type Purge struct {
 	Disk        DiskID
 	Found       []EditID            // edits whose canaries were found in the files
 	FilesByEdit map[EditID][]string // the files that contain each canary
-	Allowed     map[EditID]bool     // edits whose canaries the node may hold
+	Allowed     map[EditID]bool     // edits that concern a record that the node holds
 }
 
 // PeakUsage is the peak resource usage of a run.

@@ -3,10 +3,9 @@ package sim
 import "fmt"
 
 // ackedSurvives checks I01: whenever a replica opens its files, each edit acknowledged on that disk is in
-// the outbox or the tail, or is committed. Edits lost in a disk rollback are exempt, because they belong
-// to a disk that no longer exists.
+// the outbox or the tail, or is committed. A rolled-back disk counts as another disk; I04 covers its edits.
 func ackedSurvives(h *History) error {
-	return checkEach(h.Openings, func(o Opening) error { return o.holdsAcked(h) })
+	return checkEach(h, h.Openings, func(o Opening) error { return o.holdsAcked(h) })
 }
 
 func ackedSurvivesLast(h *History) error {

@@ -11,26 +11,21 @@ import (
 // takesEffectOnce checks I02: no edit is committed twice, and every counter equals its initial value plus
 // the deltas of the edits that were not rejected. An effect could also be duplicated without a second
 // decision, if a batch were applied again. The sum detects that independently of the digests.
-//
-// Before protocol version 3, masters do not report which edits of a cloned or rolled-back disk they have.
-// Such nodes are exempt, because a duplicate edit is visible and a lost one would not be.
 func takesEffectOnce(h *History) error {
-	decisionCounts, noHistory := map[EditID]int{}, map[crm.NodeID]bool{}
-	for _, d := range h.NoHashHistory {
-		noHistory[d.Node] = true
-	}
+	decisionCounts := map[EditID]int{}
 	for t, lastRev := range h.survivingTimelines() {
 		for i := range t.Decisions {
 			d := &t.Decisions[i]
 			if d.Rev > lastRev || d.Edit == 0 {
 				continue
 			}
-			if decisionCounts[d.Edit]++; decisionCounts[d.Edit] > 1 && !noHistory[d.Node] {
+			h.countCase()
+			if decisionCounts[d.Edit]++; decisionCounts[d.Edit] > 1 {
 				return fmt.Errorf("edit %d is decided again at rev %d", d.Edit, d.Rev)
 			}
 		}
 	}
-	return checkEach(h.Snapshots, func(s *Snapshot) error { return s.checkCounters(h.Timeline(s.Timeline)) })
+	return checkEach(h, h.Snapshots, func(s *Snapshot) error { return s.checkCounters(h.Timeline(s.Timeline)) })
 }
 
 // counterField is the field of contacts that edits add to.

@@ -13,6 +13,7 @@ func keepsOrder(h *History) error {
 		newest := map[crm.NodeID]*Decision{}
 		for i := range t.Decisions {
 			d := &t.Decisions[i]
+			h.countCase()
 			if err := checkChained(newest[d.Node], d); err != nil {
 				return err
 			}

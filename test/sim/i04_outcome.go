@@ -7,8 +7,8 @@ import (
 )
 
 // hasOutcome checks I04: after convergence, each acknowledged edit is committed, its node reports that
-// outcome, and parked or rejected edits are in the review queue. Edits of a lost or refused disk have an
-// ExemptReason and are skipped.
+// outcome, and parked or rejected edits are in the review queue. I20, I22, I23 and I26 name particular
+// causes of a missing outcome, so they skip the edits that are exempted here.
 func hasOutcome(h *History) error {
 	if h.ConvergedAt == 0 {
 		return nil // reported by I25
@@ -18,23 +18,25 @@ func hasOutcome(h *History) error {
 		outcomes[o.Edit] = o
 	}
 	for e := range h.acked() {
-		if e.ExemptReason != "" {
-			continue
-		}
-		d := h.SurvivingDecision(e.ID)
-		if d == nil {
-			return fmt.Errorf("edit %d, acknowledged by %s %s, was never decided", e.ID, h.diskName(e.Disk), formatTime(e.At))
-		}
-		if o, reported := outcomes[e.ID]; h.Nodes[e.Node].Role == roleReplica {
-			if err := o.checkMatches(h.latestDecision(e.ID), reported); err != nil {
-				return err
-			}
-		}
-		if err := h.checkReviewItem(d); err != nil {
+		h.countCase()
+		if err := h.unless(e.Exemption, h.checkOutcome(e, outcomes)); err != nil {
 			return err
 		}
 	}
 	return nil
+}
+
+func (h *History) checkOutcome(e *Edit, outcomes map[EditID]ReportedOutcome) error {
+	d := h.SurvivingDecision(e.ID)
+	if d == nil {
+		return fmt.Errorf("edit %d, acknowledged by %s %s, was never decided", e.ID, h.diskName(e.Disk), formatTime(e.At))
+	}
+	if o, reported := outcomes[e.ID]; h.Nodes[e.Node].Role == roleReplica {
+		if err := o.checkMatches(h.latestDecision(e.ID), reported); err != nil {
+			return err
+		}
+	}
+	return h.checkReviewItem(d)
 }
 
 // latestDecision returns the last surviving decision on an edit. An edit resent from a rolled-back disk

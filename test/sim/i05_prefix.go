@@ -14,10 +14,10 @@ import (
 // territories granted to its site. Each snapshot must also contain exactly the model's records, byte for
 // byte.
 func isPrefix(h *History) error {
-	if err := checkEach(h.Positions, func(p Position) error { return p.checkDigests(h) }); err != nil {
+	if err := checkEach(h, h.Positions, func(p Position) error { return p.checkDigests(h) }); err != nil {
 		return err
 	}
-	return checkEach(h.Snapshots, func(s *Snapshot) error { return s.isPrefix(h) })
+	return checkEach(h, h.Snapshots, func(s *Snapshot) error { return s.isPrefix(h) })
 }
 
 func isPrefixLast(h *History) error {
@@ -28,6 +28,10 @@ func isPrefixLast(h *History) error {
 var emptyDigest = store.DigestOf(&[store.DigestBuckets]store.Bucket{})
 
 func (p Position) checkDigests(h *History) error {
+	return h.unless(exemptCorruptBase.when(p.Corrupt), p.compareDigests(h))
+}
+
+func (p Position) compareDigests(h *History) error {
 	if p.Digests == nil || p.Rev == 0 {
 		return nil
 	}

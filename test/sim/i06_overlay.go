@@ -11,7 +11,7 @@ import (
 // overlayMatches checks I06: in each snapshot, a replica's overlay equals the result of applying its
 // pending mutations to its base in order.
 func overlayMatches(h *History) error {
-	return checkEach(h.Snapshots, func(s *Snapshot) error { return s.overlayMatches(h) })
+	return checkEach(h, h.Snapshots, func(s *Snapshot) error { return s.overlayMatches(h) })
 }
 
 func (s *Snapshot) overlayMatches(h *History) error {

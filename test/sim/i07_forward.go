@@ -1,6 +1,9 @@
 package sim
 
-import "fmt"
+import (
+	"cmp"
+	"fmt"
+)
 
 // neverGoesBack checks I07: within a timeline, a disk's cursor and committed sequence number never
 // decrease, except in a re-bootstrap. Its latest sequence number never decreases at all. During a timeline
@@ -8,7 +11,7 @@ import "fmt"
 // new one.
 func neverGoesBack(h *History) error {
 	previous := map[DiskID]Position{}
-	return checkEach(h.Positions, func(p Position) error {
+	return checkEach(h, h.Positions, func(p Position) error {
 		prev, ok := previous[p.Disk]
 		previous[p.Disk] = p
 		if !ok {
@@ -33,15 +36,15 @@ func (p Position) checkProgress(h *History, prev Position) error {
 	regression := func(label string, from, to any) error {
 		return fmt.Errorf("%s %s: %s went back from %v to %v", h.diskName(p.Disk), formatTime(p.At), label, from, to)
 	}
+	exemption := cmp.Or(exemptReBootstrap.when(p.BaseEmptied), exemptRestoredMasters.when(p.Timeline != prev.Timeline))
 	switch {
 	case p.LastSeq < prev.LastSeq:
 		return regression("the newest edit", prev.LastSeq, p.LastSeq)
-	case p.BaseEmptied || p.Timeline != prev.Timeline:
-		return nil
 	case p.Rev < prev.Rev:
-		return regression("the cursor", prev.Rev, p.Rev)
-	case p.CommittedSeq < prev.CommittedSeq && !p.SwitchingTimeline:
-		return regression("the committed sequence number", prev.CommittedSeq, p.CommittedSeq)
+		return h.unless(exemption, regression("the cursor", prev.Rev, p.Rev))
+	case p.CommittedSeq < prev.CommittedSeq:
+		exemption = cmp.Or(exemption, exemptRestoredMasters.when(p.SwitchingTimeline))
+		return h.unless(exemption, regression("the committed sequence number", prev.CommittedSeq, p.CommittedSeq))
 	}
 	return nil
 }

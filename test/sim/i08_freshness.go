@@ -9,10 +9,9 @@ import (
 // readsAreFresh checks I08. A successful session read sees at least the revision in its session token and,
 // at the node that issued the token, the edit that the token names. A bounded read sees at least the
 // revision that all masters had reached MaxStale before the read. No more is required, because a replica
-// cannot know how far its own master lags. Simulated times have no monotonic clock reading, so a bounded
-// read is skipped if its node's clock changed within that period.
+// cannot know how far its own master lags.
 func readsAreFresh(h *History) error {
-	return checkEach(h.Reads, func(read Read) error { return read.checkFreshness(h) })
+	return checkEach(h, h.Reads, func(read Read) error { return read.checkFreshness(h) })
 }
 
 func readsAreFreshLast(h *History) error {
@@ -36,9 +35,10 @@ func (read Read) checkFreshness(h *History) error {
 			return fmt.Errorf("%s %s answered a session that has written %d without it", h.diskName(read.Disk), formatTime(read.At), token.Seq)
 		}
 	case crm.Bounded:
-		if read.Freshness.Rev < read.LowestMasterRev && !read.ClockChanged {
-			return fmt.Errorf("%s %s answered from rev %d, but %v earlier every master was at rev %d",
+		if read.Freshness.Rev < read.LowestMasterRev {
+			err := fmt.Errorf("%s %s answered from rev %d, but %v earlier every master was at rev %d",
 				h.diskName(read.Disk), formatTime(read.At), read.Freshness.Rev, read.Consistency.MaxStale, read.LowestMasterRev)
+			return h.unless(exemptClockChange.when(read.ClockChanged), err)
 		}
 	}
 	return nil

@@ -11,7 +11,7 @@ import (
 // such reads are linearizable. This relies on the simulated log; package master tests the part that
 // depends on Raft.
 func isLinearizable(h *History) error {
-	return checkEach(h.Reads, func(read Read) error { return read.isLinearizable(h) })
+	return checkEach(h, h.Reads, func(read Read) error { return read.isLinearizable(h) })
 }
 
 func isLinearizableLast(h *History) error {

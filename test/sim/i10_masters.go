@@ -23,7 +23,7 @@ func mastersEqual(h *History) error {
 			return fmt.Errorf("after entry %d master %d has %x and master %d has %x", m.Index, f.Master, f.Sum[:4], m.Master, m.Sum[:4])
 		}
 	}
-	return checkEach(h.ApplyResults, ApplyResult.checkAgainstModel)
+	return checkEach(h, h.ApplyResults, ApplyResult.checkAgainstModel)
 }
 
 func mastersEqualLast(h *History) error {

@@ -11,8 +11,7 @@ import (
 // It runs during the run, except while corruption is unrepaired, and on every node at the end.
 //
 // By the end, all corruption in a replica's base must be repaired, and never silently: the node's status
-// must raise an alarm first, or report that a record it replaced was corrupt. Undetectable corruption
-// is exempt: the base was lost, or a record with valid checksums was replaced before a digest comparison.
+// must raise an alarm first, or report that a record it replaced was corrupt.
 // The same applies to the journal, and an unreadable edit still gets an outcome (I04).
 //
 // There must be no alarm without corruption and no alarm about failing repairs. A replica may request only
@@ -23,16 +22,16 @@ func integrityHolds(h *History) error {
 			return fmt.Errorf("%s %s: %d findings, first %s", h.diskName(s.Disk), formatTime(s.At), len(s.Findings), s.Findings[0])
 		}
 	}
-	if err := checkEach(h.Corruptions, func(c *Corruption) error { return c.checkRepaired(h) }); err != nil {
+	if err := checkEach(h, h.Corruptions, func(c *Corruption) error { return c.checkRepaired(h) }); err != nil {
 		return err
 	}
-	if err := checkEach(h.JournalCorruptions, func(c *JournalCorruption) error { return c.checkRepaired(h) }); err != nil {
+	if err := checkEach(h, h.JournalCorruptions, func(c *JournalCorruption) error { return c.checkRepaired(h) }); err != nil {
 		return err
 	}
-	if err := checkEach(h.Alarms, func(a *Alarm) error { return a.checkCause(h) }); err != nil {
+	if err := checkEach(h, h.Alarms, func(a *Alarm) error { return a.checkCause(h) }); err != nil {
 		return err
 	}
-	return checkEach(h.RepairRequests, func(a RepairRequest) error { return a.checkSize(h) })
+	return checkEach(h, h.RepairRequests, func(a RepairRequest) error { return a.checkSize(h) })
 }
 
 func (c *Corruption) checkRepaired(h *History) error {
@@ -40,11 +39,12 @@ func (c *Corruption) checkRepaired(h *History) error {
 	switch {
 	case c.RepairedAt == 0 && atEnd:
 		return fmt.Errorf("%s was damaged on %s %s, and was not repaired", c.Record, h.diskName(c.Disk), formatTime(c.At))
-	case c.RepairedAt == 0 || c.UndetectableReason != "":
+	case c.RepairedAt == 0:
 		return nil
 	}
 	if !slices.ContainsFunc(h.Alarms, func(a *Alarm) bool { return a.covers(c) }) {
-		return fmt.Errorf("%s was damaged on %s %s and repaired %s without an alarm", c.Record, h.diskName(c.Disk), formatTime(c.At), formatTime(c.RepairedAt))
+		return h.unless(c.Exemption, fmt.Errorf("%s was damaged on %s %s and repaired %s without an alarm",
+			c.Record, h.diskName(c.Disk), formatTime(c.At), formatTime(c.RepairedAt)))
 	}
 	return nil
 }

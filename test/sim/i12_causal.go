@@ -9,40 +9,47 @@ import (
 )
 
 // causalEditWins checks I12: if the author of a committed edit had seen the field's current value, the new
-// value wins regardless of clocks, policies and other edits. Disallowed transitions are still parked, and a
-// derived status may advance from the new value: an order that was shipped while on hold is shipped once it is
-// confirmed again.
-//
-// Cases in which the node cannot prove what the author saw are exempt, at the cost of a spurious conflict
-// (docs/internals/design/0002-sync-verification.md). These are edits from a rolled-back or renumbered disk,
-// values seen before a restore of the masters that are not in the common part of both timelines, and values
-// of other nodes that a pending merge had copied.
+// value wins regardless of clocks, policies and other edits.
 func causalEditWins(h *History) error {
 	return h.eachFieldChange(func(c fieldChange) error {
-		if c.before == nil || c.edit.Disk.Rollbacks > 0 || c.decision.Seq != c.edit.Seq {
+		policy := c.field.ConflictPolicy()
+		if c.before == nil || policy == crm.AddWins || policy == crm.Counter || !h.hadSeen(c.edit, c.previous()) {
 			return nil
 		}
-		if !c.sawPrevious() || !c.provablySeen() {
+		h.countCase()
+		current := c.after.Value(c.field.ID)
+		if current.Equal(c.requested) {
 			return nil
 		}
-		if policy := c.field.ConflictPolicy(); policy == crm.AddWins || policy == crm.Counter {
-			return nil
-		}
-		if c.field.ConflictPolicy() == crm.Transition && !c.field.AllowsTransition(c.before.Value.Str(), c.requested.Str()) {
-			return nil
-		}
-		if current := c.after.Value(c.field.ID); !current.Equal(c.requested) && !c.advanced() {
-			return fmt.Errorf("edit %d of %s.%s overwrote the seen value %q, but at rev %d the field is %q instead of %q",
-				c.edit.ID, c.key, c.field.Name, c.before.Value, c.decision.Rev, current, c.requested)
-		}
-		return nil
+		err := fmt.Errorf("edit %d of %s.%s overwrote the seen value %q, but at rev %d the field is %q instead of %q",
+			c.edit.ID, c.key, c.field.Name, c.before.Value, c.decision.Rev, current, c.requested)
+		return h.unless(c.exemptionFromWinning(), err)
 	})
+}
+
+// exemptionFromWinning returns why the change may lose to a value that its author had seen, or nil. A node that
+// cannot prove what the author saw claims less (docs/internals/design/0002-sync-verification.md).
+func (c fieldChange) exemptionFromWinning() *Exemption {
+	switch shown := c.screen.Stamps[c.field.ID]; {
+	case c.field.ConflictPolicy() == crm.Transition && !c.field.AllowsTransition(c.before.Value.Str(), c.requested.Str()):
+		return exemptDisallowedTransition
+	case c.advanced():
+		return exemptDerivedStatus
+	case c.edit.Disk.Rollbacks > 0 || c.decision.Seq != c.edit.Seq:
+		return exemptSeenOnCopiedDisk
+	case !c.seenInCommonHistory():
+		return exemptSeenBeforeRestore
+	case shown.Rev == crm.Pending && shown.Node != c.edit.Node:
+		return exemptSeenInPendingMerge
+	case !c.screen.shows(c.previous()):
+		return exemptSeenIndirectly
+	}
+	return nil
 }
 
 // A fieldChange is the value that a committed edit requested for one field of a record that was live
 // before and after it. If several ops set the field, the last one counts.
 type fieldChange struct {
-	history   *History
 	timeline  *Timeline
 	decision  *Decision
 	edit      *Edit
@@ -56,8 +63,10 @@ type fieldChange struct {
 	after     *crm.Record
 }
 
-// sawPrevious reports whether the author's screen showed the previous value.
-func (c fieldChange) sawPrevious() bool { return c.screen.Shows(c.field.ID, c.before.Stamp) }
+// previous returns the write that set the field's previous value.
+func (c fieldChange) previous() write {
+	return write{record: c.key, field: c.field.ID, stamp: c.before.Stamp}
+}
 
 // advanced reports whether the decision derived a status that follows the requested one.
 func (c fieldChange) advanced() bool {
@@ -66,11 +75,9 @@ func (c fieldChange) advanced() bool {
 		c.field.AllowsTransition(c.requested.Str(), cell.Value.Str())
 }
 
-// provablySeen reports whether the masters can determine that the author saw the previous value.
-func (c fieldChange) provablySeen() bool {
-	if shown := c.screen.Stamps[c.field.ID]; shown.Rev == crm.Pending && shown.Node != c.edit.Node {
-		return false
-	}
+// seenInCommonHistory reports whether no restore of the masters has changed the revision at which the author
+// saw the previous value.
+func (c fieldChange) seenInCommonHistory() bool {
 	authorTimeline, l := c.decision.Mutation.Timeline, c.timeline.Lineage
 	if authorTimeline == 0 {
 		return len(l.Forks) == 0 // the mutation does not specify its timeline
@@ -81,25 +88,9 @@ func (c fieldChange) provablySeen() bool {
 	return authorTimeline == l.Timeline || c.before.Stamp.Rev <= c.timeline.lastCommonRev(authorTimeline)
 }
 
-// causallySeen reports whether the author had seen what shows looks for, either directly or
-// transitively through the author of the value on the screen.
-func (c fieldChange) causallySeen(shows func(Screen) bool) bool {
-	for screen := c.screen; ; {
-		if shows(screen) {
-			return true
-		}
-		e := c.history.Edit(editOfActor(screen.Stamps[c.field.ID].Actor))
-		if e == nil {
-			return false
-		}
-		screen = e.Screens[c.key]
-	}
-}
-
 // seenSuperseded reports whether the author saw, before a restore, a state in which the value with the
 // given stamp had already been replaced. The replacing edit is either not yet recommitted or was purged
-// from its branch, so the masters cannot determine whether its author had seen the value. See "Known limitations" in
-// docs/internals/testing.md.
+// from its branch, so the masters cannot determine whether its author had seen the value.
 func (c fieldChange) seenSuperseded(stamp crm.Stamp) bool {
 	t := c.screen.Version
 	return stamp.Rev <= min(t.Rev, c.timeline.lastCommonRev(uint64(t.Timeline)))
@@ -125,7 +116,7 @@ func (h *History) eachFieldChange(check func(fieldChange) error) error {
 			if d.Rev > lastRev || e == nil || !tookEffect(d) {
 				continue
 			}
-			if err := t.eachFieldChange(h, schema, d, e, check); err != nil {
+			if err := t.eachFieldChange(schema, d, e, check); err != nil {
 				return err
 			}
 		}
@@ -133,7 +124,7 @@ func (h *History) eachFieldChange(check func(fieldChange) error) error {
 	return nil
 }
 
-func (t *Timeline) eachFieldChange(h *History, schema *crm.Schema, d *Decision, e *Edit, check func(fieldChange) error) error {
+func (t *Timeline) eachFieldChange(schema *crm.Schema, d *Decision, e *Edit, check func(fieldChange) error) error {
 	for i, op := range d.Mutation.Ops {
 		k := recordOf(op)
 		before, after, entity := t.State(k, d.Rev-1), t.State(k, d.Rev), schema.EntityByID(op.Entity)
@@ -147,7 +138,6 @@ func (t *Timeline) eachFieldChange(h *History, schema *crm.Schema, d *Decision, 
 				continue
 			}
 			c := fieldChange{
-				history:   h,
 				timeline:  t,
 				decision:  d,
 				edit:      e,

@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"slices"
@@ -12,21 +13,17 @@ import (
 // losingValuesKept checks I13: when a committed edit conflicts with a value that its author had not seen,
 // the decision creates a review item that holds the losing value. An element is removed from a set only by
 // an author who had seen it. Initial values count like edited ones, and derived values do not count.
-//
-// Seeing is transitive: an author who saw a value has also seen what its author saw, even if that edit was
-// not accepted or was lost in a restore. A value that a restore brings back counts as seen by authors who
-// saw it replaced.
 func losingValuesKept(h *History) error {
 	return h.eachFieldChange(func(c fieldChange) error {
 		if c.before == nil || c.before.Value.IsNull() || c.before.Stamp.Derived() || c.field.ConflictPolicy() == crm.Counter {
 			return nil
 		}
+		h.countCase()
 		if c.field.ConflictPolicy() == crm.AddWins {
 			return c.checkRemovedElements(h)
 		}
 		current := c.after.Value(c.field.ID)
-		seen := c.causallySeen(func(s Screen) bool { return s.Shows(c.field.ID, c.before.Stamp) })
-		if seen || c.seenSuperseded(c.before.Stamp) || c.before.Value.Equal(c.requested) || c.seenConfirmed() {
+		if h.hadSeen(c.edit, c.previous()) || c.before.Value.Equal(c.requested) {
 			return nil
 		}
 		requested := c.requested
@@ -35,8 +32,10 @@ func losingValuesKept(h *History) error {
 		}
 		for _, v := range []crm.Value{c.before.Value, requested} {
 			if !v.Equal(current) && !c.decision.preservesValue(v) {
-				return fmt.Errorf("edit %d of %s.%s conflicted with %q at rev %d; the field is now %q, and %q was lost",
+				err := fmt.Errorf("edit %d of %s.%s conflicted with %q at rev %d; the field is now %q, and %q was lost",
 					c.edit.ID, c.key, c.field.Name, c.before.Value, c.decision.Rev, current, v)
+				replaced := exemptReplacedBeforeRestore.when(c.seenSuperseded(c.before.Stamp))
+				return h.unless(cmp.Or(replaced, exemptEqualValueSeen.when(c.seenConfirmed())), err)
 			}
 		}
 		return nil
@@ -60,18 +59,20 @@ func (c fieldChange) seenConfirmed() bool {
 func (c fieldChange) checkRemovedElements(h *History) error {
 	current := c.after.Value(c.field.ID).Set()
 	for i, elem := range c.before.Value.Set() {
-		if slices.Contains(current, elem) {
+		stamp := c.before.Elems[i]
+		if slices.Contains(current, elem) || h.hadSeen(c.edit, write{c.key, c.field.ID, elem, stamp}) {
 			continue
 		}
-		stamp := c.before.Elems[i]
-		seen := c.causallySeen(func(s Screen) bool { return s.ShowsElem(c.field.ID, elem, stamp) })
 		// A patch that lists an element which the branch already shows leaves its stamp as it is there, but adds
 		// it again at the masters if another node has removed it.
 		_, shown := c.screen.Elems[c.field.ID][elem]
 		adder := h.editOf(stamp)
 		readded := shown && adder != nil && adder.Node == c.edit.Node && adder.Disk == c.edit.Disk && adder.At <= c.screen.At
-		if !seen && !c.seenSuperseded(stamp) && !c.seenRemovedBeforeResend(h, stamp) && !readded {
-			return fmt.Errorf("edit %d removed %q from %s.%s at rev %d without having seen it", c.edit.ID, elem, c.key, c.field.Name, c.decision.Rev)
+		replaced := exemptReplacedBeforeRestore.when(c.seenSuperseded(stamp) || c.seenRemovedBeforeResend(h, stamp))
+		err := fmt.Errorf("edit %d removed %q from %s.%s at rev %d without having seen it",
+			c.edit.ID, elem, c.key, c.field.Name, c.decision.Rev)
+		if err := h.unless(cmp.Or(replaced, exemptEqualValueSeen.when(readded)), err); err != nil {
+			return err
 		}
 	}
 	return nil

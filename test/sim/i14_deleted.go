@@ -15,6 +15,7 @@ func deletedStayDeleted(h *History) error {
 		for i := range t.Decisions {
 			d := &t.Decisions[i]
 			for _, r := range d.Writes {
+				h.countCase()
 				before := t.State(keyOf(r), d.Rev-1)
 				if before == nil || !before.Deleted || r.Deleted || d.mayRestore(schema, t, before) {
 					continue

@@ -53,11 +53,16 @@ func (h *History) assignedNumbers() (map[string]EditID, error) {
 				numbers = append(numbers, decided.numbers()...)
 			}
 		}
-		for _, n := range numbers {
+		slices.Sort(numbers)
+		for _, n := range slices.Compact(numbers) {
+			h.countCase()
 			other := out[n]
 			usedTwice := other != 0 && other != e.ID && tookEffect(d) && tookEffect(h.SurvivingDecision(other))
-			if usedTwice && !h.repeatsDeletedNumber(n, h.Edit(other), e) {
-				return nil, fmt.Errorf("number %s is given to edits %d and %d", n, other, e.ID)
+			if usedTwice {
+				exemption := exemptNumberOfDeletedDocument.when(h.repeatsDeletedNumber(n, h.Edit(other), e))
+				if err := h.unless(exemption, fmt.Errorf("number %s is given to edits %d and %d", n, other, e.ID)); err != nil {
+					return nil, err
+				}
 			}
 			out[n] = e.ID
 		}
@@ -66,10 +71,9 @@ func (h *History) assignedNumbers() (map[string]EditID, error) {
 }
 
 // repeatsDeletedNumber reports whether two applied edits come from copies of one disk, and the first one's
-// document was deleted when the second was decided. The masters then see no duplicate. See "Known limitations"
-// in docs/internals/testing.md.
+// document was deleted when the second was decided. The masters then see no duplicate.
 func (h *History) repeatsDeletedNumber(number string, a, b *Edit) bool {
-	if a.Disk.Node != b.Disk.Node || a.Disk == b.Disk {
+	if !onCopiedDisks(a, b) {
 		return false
 	}
 	first, second := h.SurvivingDecision(a.ID), h.SurvivingDecision(b.ID)

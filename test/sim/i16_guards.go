@@ -19,6 +19,7 @@ func guardsHeld(h *History) error {
 				continue
 			}
 			for _, g := range d.Mutation.Guards {
+				h.countCase()
 				k := store.RecordKey{Entity: g.Entity, ID: g.Record}
 				if !guardHolds(g, t.State(k, d.Rev-1)) {
 					return fmt.Errorf("edit %d took effect at rev %d although its guard on %s did not hold", d.Edit, d.Rev, k)

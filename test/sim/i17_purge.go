@@ -14,7 +14,7 @@ import (
 // including free pages. A match may be left over from an earlier purge, and a leak can be missed if its
 // page was reused.
 func purgedDataGone(h *History) error {
-	return checkEach(h.Purges, func(p Purge) error { return p.checkNoLeaks(h) })
+	return checkEach(h, h.Purges, func(p Purge) error { return p.checkNoLeaks(h) })
 }
 
 func purgedDataGoneLast(h *History) error {
@@ -23,12 +23,25 @@ func purgedDataGoneLast(h *History) error {
 
 func (p Purge) checkNoLeaks(h *History) error {
 	for _, e := range p.Found {
-		if !p.Allowed[e] {
-			return fmt.Errorf("%s confirmed its purges, but %s %q is in its %s: edit %d wrote it into %s, which the node must not hold",
-				h.diskName(p.Disk), formatTime(p.At), e.Canary(), strings.Join(p.FilesByEdit[e], " and "), e, h.describeTargets(e))
+		h.countCase()
+		if p.Allowed[e] {
+			continue
+		}
+		err := fmt.Errorf("%s confirmed its purges, but %s %q is in its %s: edit %d wrote it into %s, which the node must not hold",
+			h.diskName(p.Disk), formatTime(p.At), e.Canary(), strings.Join(p.FilesByEdit[e], " and "), e, h.describeTargets(e))
+		if err := h.unless(p.exemption(h, h.Edit(e)), err); err != nil {
+			return err
 		}
 	}
 	return nil
+}
+
+// exemption returns why the node may keep the text of an edit whose values never entered a record, or nil.
+func (p Purge) exemption(h *History, e *Edit) *Exemption {
+	if d := h.SurvivingDecision(e.ID); d != nil {
+		return exemptOwnRefusedEdit.when(!d.Outcome.Applied() && e.Node == p.Disk.Node)
+	}
+	return exemptTornEdit.when(!e.Acked)
 }
 
 // affectsHeldRecord reports whether an op of an edit concerns a record that a node holds at rev. That is

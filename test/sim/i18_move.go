@@ -10,10 +10,9 @@ import (
 )
 
 // seenOnce checks I18: a reader sees each account that the node holds at that revision exactly once, both
-// in a list by name and in a scan by ID, even while accounts move between the node's territories. Accounts
-// with pending local edits are exempt, and so are reads from a corrupt base.
+// in a list by name and in a scan by ID, even while accounts move between the node's territories.
 func seenOnce(h *History) error {
-	return checkEach(h.Reads, func(read Read) error { return read.checkSeenOnce(h) })
+	return checkEach(h, h.Reads, func(read Read) error { return read.checkSeenOnce(h) })
 }
 
 func seenOnceLast(h *History) error {
@@ -21,8 +20,12 @@ func seenOnceLast(h *History) error {
 }
 
 func (read Read) checkSeenOnce(h *History) error {
+	return h.unless(exemptCorruptList.when(read.Corrupt), read.compareAccounts(h))
+}
+
+func (read Read) compareAccounts(h *History) error {
 	t := h.Timeline(read.Freshness.Timeline)
-	if read.Code != "" || read.Corrupt || t == nil || read.Scanned == nil {
+	if read.Code != "" || t == nil || read.Scanned == nil {
 		return nil
 	}
 	listed := slices.SortedFunc(slices.Values(read.Listed), compareIDs)
@@ -35,12 +38,13 @@ func (read Read) checkSeenOnce(h *History) error {
 	}
 	want := t.accounts(read.Freshness.Rev, t.grants(h.Nodes[read.Disk.Node].Site, read.Freshness.Rev))
 	for _, id := range symmetricDifference(want, listed) {
-		if read.Freshness.Pending > 0 && h.editedAccount(read.Disk.Node, id) {
-			continue
-		}
-		return fmt.Errorf("%s %s, rev %d, with %d edits pending: account %s is listed %v and held %v",
+		isPending := read.Freshness.Pending > 0 && h.editedAccount(read.Disk.Node, id)
+		err := fmt.Errorf("%s %s, rev %d, with %d edits pending: account %s is listed %v and held %v",
 			h.diskName(read.Disk), formatTime(read.At), read.Freshness.Rev,
 			read.Freshness.Pending, id, slices.Contains(listed, id), slices.Contains(want, id))
+		if err := h.unless(exemptPendingAccount.when(isPending), err); err != nil {
+			return err
+		}
 	}
 	return nil
 }

@@ -7,7 +7,8 @@ import "fmt"
 // rolled back or cloned.
 func noEditDroppedAsDuplicate(h *History) error {
 	for _, reported := range h.ReportedOutcomes {
-		if e := h.Edit(reported.Edit); reported.Decided && e.ExemptReason == "" && h.SurvivingDecision(reported.Edit) == nil {
+		h.countCase()
+		if e := h.Edit(reported.Edit); reported.Decided && e.Exemption == nil && h.SurvivingDecision(reported.Edit) == nil {
 			return fmt.Errorf("%s reports edit %d as committed with sequence number %d, but the masters never committed it",
 				h.diskName(reported.Disk), reported.Edit, reported.Seq)
 		}

@@ -16,9 +16,10 @@ const maxDelayAfterRejection = 3 * time.Minute
 // end of the faults and the thaw of its disk.
 func rejectionDoesNotBlock(h *History) error {
 	for e := range h.acked() {
-		if e.ExemptReason != "" {
+		if e.Exemption != nil {
 			continue
 		}
+		h.countCase()
 		d, from := h.SurvivingDecision(e.ID), max(e.At, h.FaultsClearedAt)
 		for _, r := range h.Refusals {
 			if r.Disk == e.Disk {

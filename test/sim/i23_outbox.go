@@ -14,9 +14,10 @@ func outboxKept(h *History) error {
 		return nil
 	}
 	for e := range h.acked() {
+		h.countCase()
 		d := h.SurvivingDecision(e.ID)
 		if d == nil {
-			if pos, ok := h.baseEmptiedAfter(e); ok && e.ExemptReason == "" {
+			if pos, ok := h.baseEmptiedAfter(e); ok && e.Exemption == nil {
 				return fmt.Errorf("edit %d was pending when %s started a re-bootstrap %s, and was never decided", e.ID, h.diskName(e.Disk), formatTime(pos.At))
 			}
 			continue

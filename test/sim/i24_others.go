@@ -11,17 +11,17 @@ import (
 
 // otherFieldsKept checks I24: fields that a mutation does not name keep their values, stamps and elements,
 // including fields that the author's schema lacks. Fields that were and still are derived may change.
-// So may an order's status, which its shipments determine. Merges and the review items of collisions are
-// exempt, a repair may close any review item, and an edit of a merged record applies to its survivor.
+// So may an order's status, which its shipments determine. The review items of collisions are derived
+// too, a repair may close any review item, and an edit of a merged record applies to its survivor.
 func otherFieldsKept(h *History) error {
 	for _, t := range h.Timelines {
 		for i := range t.Decisions {
 			d := &t.Decisions[i]
-			if slices.ContainsFunc(d.Writes, func(r *crm.Record) bool { return r.Entity == crm.EntityMerge }) {
-				continue
-			}
+			merges := slices.ContainsFunc(d.Writes, func(r *crm.Record) bool { return r.Entity == crm.EntityMerge })
 			for _, r := range d.Writes {
-				if err := d.checkOtherFields(t, t.State(keyOf(r), d.Rev-1), r); err != nil {
+				h.countCase()
+				err := d.checkOtherFields(t, t.State(keyOf(r), d.Rev-1), r)
+				if err := h.unless(exemptMergedFields.when(merges), err); err != nil {
 					return err
 				}
 			}

@@ -27,7 +27,7 @@ func converges(h *History) error {
 		return fmt.Errorf("the files of a node took %d bytes", h.PeakUsage.Bytes)
 	}
 	t := h.NewestTimeline()
-	return checkEach(h.Snapshots, func(s *Snapshot) error {
+	return checkEach(h, h.Snapshots, func(s *Snapshot) error {
 		if s.Final && (s.Timeline != t.ID || s.Rev != t.Head() || len(s.Pending) > 0) {
 			return fmt.Errorf("%s ends at rev %d of timeline %d with %d edits pending; the masters are at rev %d of %d",
 				h.diskName(s.Disk), s.Rev, s.Timeline, len(s.Pending), t.Head(), t.ID)

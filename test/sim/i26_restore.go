@@ -12,9 +12,10 @@ func recommittedAfterRestore(h *History) error {
 		for j := range t.Decisions {
 			d := &t.Decisions[j]
 			e := h.Edit(d.Edit)
-			if e == nil || d.Rev <= h.Timelines[i+1].StartRev || h.Nodes[d.Node].Role != "replica" || e.ExemptReason != "" {
+			if e == nil || d.Rev <= h.Timelines[i+1].StartRev || h.Nodes[d.Node].Role != "replica" || e.Exemption != nil {
 				continue
 			}
+			h.countCase()
 			if h.SurvivingDecision(d.Edit) == nil {
 				return fmt.Errorf("edit %d was decided at rev %d, the masters were restored to rev %d, "+
 					"and it was not decided again", d.Edit, d.Rev, h.Timelines[i+1].StartRev)

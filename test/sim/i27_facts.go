@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"slices"
@@ -12,10 +13,6 @@ import (
 
 // factsKept checks I27: every acknowledged fact is visible, or was superseded by an edit that had seen it,
 // or is named by an open review item. It follows each fact from its decision to the end of the run.
-//
-// A deletion, restore or merge must take effect or be named when it is decided, but is not followed further:
-// of a concurrent deletion and restore, the later arrival wins. See "Known limitations" in
-// docs/internals/testing.md.
 func factsKept(h *History) error {
 	final, decisions := h.finalState(), slices.Collect(h.survivingDecisions())
 	for i, d := range decisions {
@@ -24,7 +21,8 @@ func factsKept(h *History) error {
 			continue
 		}
 		for _, f := range factsOf(final.at(d.Rev), e, d) {
-			if err := f.follow(final, decisions[i:]); err != nil {
+			follow := func(s state) error { return f.follow(s, decisions[i:]) }
+			if err := final.checkAcrossCopies(exemptDeletionOnCopiedDisk, follow); err != nil {
 				return err
 			}
 		}
@@ -76,70 +74,98 @@ func (f fact) String() string {
 	return fmt.Sprintf("the value %q of %s.%s from edit %d", f.value, recordOf(f.op), f.field.Name, f.edit.ID)
 }
 
+// write returns the write that states the fact.
+func (f fact) write() write {
+	w := write{record: recordOf(f.op), stamp: crm.Stamp{Node: f.edit.Node, Actor: f.edit.ID.Actor()}}
+	if f.field != nil && f.field.Kind != crm.Choices && f.field.ConflictPolicy() != crm.Counter {
+		w.field = f.field.ID
+	}
+	return w
+}
+
 // follow checks the fact after each of the decisions, the first of which is its own.
 func (f fact) follow(final state, decisions []*Decision) error {
-	var item *crm.Record // the review item that last named the fact
+	var item *crm.Record     // the review item that last named the fact
+	var exemption *Exemption // the first reason why the fact may get lost
 	for i, d := range decisions {
 		s := final.at(d.Rev)
-		switch {
-		case f.isVisible(s):
-			if i == 0 && (f.field == nil || !f.isStored(s)) {
-				return nil
-			}
-			if i > 0 && (f.isSetAgainBy(s, d) || f.isMergedAwayBy(s, d) || f.isMergedWithEqualBy(s, d) || f.isLinkToItself(s)) {
-				return nil
-			}
+		visible := f.isVisible(s)
+		if visible {
 			item = nil
+		}
+		accountedFor := visible || item != nil && s.record(keyOf(item)) == item
+		if i > 0 && (!accountedFor || f.isReplacedBy(s, d, visible)) {
+			e := s.Edit(d.Edit)
+			if s.knew(e, f.write()) {
+				return nil
+			}
+			exemption = cmp.Or(exemption, exemptKnownToNode.when(s.nodeHad(e, f.edit)))
+		}
+		if exemption == nil {
+			exemption = f.exemptionAfter(s, d, visible)
+		}
+		if accountedFor {
 			continue
-		case i == 0 && f.isRepeated(s):
-			return nil
-		case i > 0 && (f.isSetAgainBy(s, d) && !f.isStored(s) || f.isDeletedBy(s, d)): // also while the record is hidden
-			return nil
-		case item != nil && s.record(keyOf(item)) == item:
-			continue
-		case i > 0 && (s.hadSeen(s.Edit(d.Edit), f.edit) || f.wasOnScreenOf(s.Edit(d.Edit))):
-			return nil
 		}
 		items := s.all(crm.EntityReview)
 		n := slices.IndexFunc(items, func(item *crm.Record) bool { return f.isNamedBy(s, item) })
 		if n < 0 {
-			return fmt.Errorf("%s is not visible after edit %d at rev %d, and no review item names it", f, d.Edit, d.Rev)
+			err := fmt.Errorf("%s is not visible after edit %d at rev %d, and no review item names it", f, d.Edit, d.Rev)
+			return s.unless(exemption, err)
 		}
 		item = items[n]
 	}
 	return nil
 }
 
-// wasOnScreenOf reports whether the page on which e was made showed the fact. The node may lack it all the same,
-// if its disk was rolled back while the page was open.
-func (f fact) wasOnScreenOf(e *Edit) bool {
-	return f.field != nil && e.Screens[recordOf(f.op)].Stamps[f.field.ID].Actor == f.edit.ID.Actor()
+// exemptionAfter returns why the fact may get lost in or after the decision d, or nil.
+func (f fact) exemptionAfter(s state, d *Decision, visible bool) *Exemption {
+	switch own := d == f.decision; {
+	case own && d.Outcome.Code == crm.CodeRedacted && len(d.reviewItems()) > 0:
+		return exemptUnreadableEdit
+	case f.field == nil:
+		return exemptConcurrentRestore.when(own && visible)
+	case own:
+		return exemptRepeatedValue.when(visible && !f.isStored(s) || f.isRepeated(s))
+	case visible && f.isMergedWithEqualBy(s, d):
+		return exemptRepeatedValue
+	}
+	return exemptLinkToItself.when(visible && f.isLinkToItself(s))
+}
+
+// isReplacedBy reports whether d replaces the fact without changing whether it is visible.
+func (f fact) isReplacedBy(s state, d *Decision, visible bool) bool {
+	if visible {
+		return f.isSetAgainBy(d) || f.isMergedAway(s)
+	}
+	return f.isSetAgainBy(d) && !f.isStored(s) || f.isDeletedBy(s, d)
 }
 
 // isStored reports whether the edit stored the value. If it did not, it repeated the fact of another edit,
 // or the value is derived.
 func (f fact) isStored(s state) bool {
-	return s.cell(s.resolve(recordOf(f.op)), f.field.Name).Stamp.Actor == f.edit.ID.Actor()
+	r := s.resolve(recordOf(f.op))
+	return r != nil && s.cell(r, f.field.Name).Stamp.Actor == f.edit.ID.Actor()
 }
 
-// isSetAgainBy reports whether d sets the fact's field for an author who had seen the fact. That supersedes it
-// even if the value stays the same, as it does when a link to a merged record leads to the survivor.
-func (f fact) isSetAgainBy(s state, d *Decision) bool {
-	return f.field != nil && d.Mutation != nil && tookEffect(d) && isSetLater(d.Mutation.Ops, f.op, f.field.ID) && s.hadSeen(s.Edit(d.Edit), f.edit)
+// isSetAgainBy reports whether d sets the fact's field. The value may stay the same, as it does when a link to a
+// merged record leads to the survivor.
+func (f fact) isSetAgainBy(d *Decision) bool {
+	return f.field != nil && d.Mutation != nil && tookEffect(d) && isSetLater(d.Mutation.Ops, f.op, f.field.ID)
 }
 
-// isDeletedBy reports whether d deletes the fact's record for an author who had seen the fact.
+// isDeletedBy reports whether d deletes the fact's record.
 func (f fact) isDeletedBy(s state, d *Decision) bool {
 	deletes := func(op crm.Op) bool { return op.Kind == crm.OpDelete && recordOf(op) == recordOf(f.op) }
 	r := s.record(recordOf(f.op))
-	return r != nil && r.Deleted && d.Mutation != nil && tookEffect(d) && slices.ContainsFunc(d.Mutation.Ops, deletes) && s.hadSeen(s.Edit(d.Edit), f.edit)
+	return r != nil && r.Deleted && d.Mutation != nil && tookEffect(d) && slices.ContainsFunc(d.Mutation.Ops, deletes)
 }
 
-// isMergedAwayBy reports whether d merges the fact's record into one with the same value, for an author who had
-// seen the fact. From then on, the value is the survivor's own.
-func (f fact) isMergedAwayBy(s state, d *Decision) bool {
-	before, k := s.at(s.rev-1), recordOf(f.op)
-	return f.field != nil && !f.isStored(s) && before.resolve(k) != nil && before.resolve(k).ID != s.resolve(k).ID && s.hadSeen(s.Edit(d.Edit), f.edit)
+// isMergedAway reports whether the last decision merged the fact's record into one with the same value. From then
+// on, the value is the survivor's own.
+func (f fact) isMergedAway(s state) bool {
+	before, after := s.at(s.rev-1).resolve(recordOf(f.op)), s.resolve(recordOf(f.op))
+	return f.field != nil && before != nil && after != nil && before.ID != after.ID && !f.isStored(s)
 }
 
 // isMergedWithEqualBy reports whether the merge d keeps another edit's stamp for the fact's value, from an edit
@@ -150,16 +176,17 @@ func (f fact) isMergedWithEqualBy(s state, d *Decision) bool {
 		return false
 	}
 	kept := s.cell(s.resolve(recordOf(f.op)), f.field.Name).Stamp
-	return f.isStored(before) && !f.isStored(s) && !s.hadSeen(s.Edit(d.Edit), s.editOf(kept))
+	return f.isStored(before) && !f.isStored(s) && !s.knew(s.Edit(d.Edit), write{stamp: kept})
 }
 
 // isLinkToItself reports whether the fact links two records that have since been merged. The merge clears the
 // link, so no later edit can hide it.
 func (f fact) isLinkToItself(s state) bool {
-	if f.field == nil || f.field.Kind != crm.Link || f.value.IsNull() || f.isStored(s) {
+	if f.field == nil || f.field.Kind != crm.Link || f.value.IsNull() {
 		return false
 	}
-	return s.resolve(recordOf(f.op)) == s.resolve(store.RecordKey{Entity: s.schema.Entity(f.field.Target).ID, ID: f.value.Link()})
+	target := s.resolve(store.RecordKey{Entity: s.schema.Entity(f.field.Target).ID, ID: f.value.Link()})
+	return s.resolve(recordOf(f.op)) == target && !f.isStored(s)
 }
 
 // isRepeated reports whether the edit left a live record unchanged, because it already had the value.
@@ -190,7 +217,7 @@ func (f fact) isHidden(s state, r *crm.Record) bool {
 		return true
 	}
 	for p := s.parent(r); p != nil; p = s.parent(p) {
-		if p.Deleted && !s.hadSeen(f.edit, s.editOf(p.Stamp)) {
+		if p.Deleted && !s.knew(f.edit, write{stamp: p.Stamp}) {
 			return true
 		}
 	}
@@ -218,7 +245,7 @@ func (f fact) isNamedBy(s state, item *crm.Record) bool {
 	}
 	code := crm.Code(item.Value(crm.ReviewCode).Str())
 	mentions := func(k store.RecordKey) bool { return strings.Contains(item.Value(crm.ReviewOps).Str(), k.ID.String()) }
-	if item.Cell(crm.FieldCreatedAt).Stamp.Rev == f.decision.Rev && (code == crm.CodeRedacted || slices.ContainsFunc(f.holders, mentions)) {
+	if item.Cell(crm.FieldCreatedAt).Stamp.Rev == f.decision.Rev && slices.ContainsFunc(f.holders, mentions) {
 		return true
 	}
 	var lost crm.Side

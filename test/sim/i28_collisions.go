@@ -20,12 +20,23 @@ func collisionsReported(h *History) error {
 	})
 	for _, subject := range []struct {
 		entity        crm.EntityID
-		contradiction func(*crm.Record) string
-	}{{catalog.Order, s.orderContradiction}, {catalog.Invoice, s.invoiceContradiction}, {catalog.Account, s.accountContradiction}} {
+		contradiction func(state, *crm.Record) string
+	}{
+		{catalog.Order, state.orderContradiction},
+		{catalog.Invoice, state.invoiceContradiction},
+		{catalog.Account, state.accountContradiction},
+	} {
 		for _, r := range s.all(subject.entity) {
-			what := subject.contradiction(r)
-			if what != "" && !slices.ContainsFunc(items, func(item *crm.Record) bool { return s.lists(item, r) }) {
-				return fmt.Errorf("%s, created by %s, %s, and no review item reports that", keyOf(r), r.Value(crm.FieldCreatedBy).Str(), what)
+			err := s.checkAcrossCopies(exemptCollisionOnCopiedDisk, func(s state) error {
+				what := subject.contradiction(s, r)
+				if what == "" || slices.ContainsFunc(items, func(item *crm.Record) bool { return s.lists(item, r) }) {
+					return nil
+				}
+				creator := r.Value(crm.FieldCreatedBy).Str()
+				return fmt.Errorf("%s, created by %s, %s, and no review item reports that", keyOf(r), creator, what)
+			})
+			if err != nil {
+				return err
 			}
 		}
 	}

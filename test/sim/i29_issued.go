@@ -27,6 +27,7 @@ func issuedUnchanged(h *History) error {
 			if doc == nil || before.status(doc) == "draft" {
 				continue
 			}
+			h.countCase()
 			if what := final.at(d.Rev).contentChange(d, old, r); what != "" {
 				return fmt.Errorf("%s is %s, and edit %d %s %s at rev %d", keyOf(doc), before.status(doc), d.Edit, what, keyOf(r), d.Rev)
 			}

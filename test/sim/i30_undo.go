@@ -25,6 +25,7 @@ func undoneOnce(h *History) error {
 		for _, op := range e.Ops {
 			k := recordOf(op)
 			for _, f := range changedFields(op, t.State(k, d.Rev-1), t.State(k, d.Rev)) {
+				h.countCase()
 				c := change{e.Undoes, k, f}
 				if first := undoneBy[c]; first != 0 && first != e.ID {
 					return fmt.Errorf("edit %d undid edit %d, and edit %d undoes it again in %s at rev %d", first, e.Undoes, e.ID, k, d.Rev)

@@ -64,10 +64,12 @@ var Invariants = []Invariant{
 	{"I30", "an undo takes effect once", undoneOnce, nil, ""},
 }
 
-// Violations returns an error for each invariant that the history violates.
+// Violations returns an error for each invariant that the history violates. It sets h.Tally.
 func Violations(h *History) []error {
 	var out []error
+	h.Tally = newTally()
 	for _, i := range Invariants {
+		h.Tally.invariant = i.Name
 		if err := i.Check(h); err != nil {
 			out = append(out, fmt.Errorf("%s, %s: %w", i.Name, i.Description, err))
 		}
@@ -96,9 +98,10 @@ func checkLast[T any](list []T, check func(T) error) error {
 	return check(list[len(list)-1])
 }
 
-// checkEach calls check with each element and returns the first error.
-func checkEach[T any](list []T, check func(T) error) error {
+// checkEach counts and checks each element, and returns the first error.
+func checkEach[T any](h *History, list []T, check func(T) error) error {
 	for _, x := range list {
+		h.countCase()
 		if err := check(x); err != nil {
 			return err
 		}

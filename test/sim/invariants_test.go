@@ -267,6 +267,9 @@ func TestInvariants_DetectViolations(t *testing.T) {
 			b.Reads[0].Listed, b.Reads[0].Scanned = b.Reads[0].Listed[1:], b.Reads[0].Scanned[1:]
 		}},
 		{"I19", "as an edit of node 3", func(b *historyBuilder) { b.m.DecisionFor(1).Node = nodeR2 }},
+		{"I19", "r1 does not hold territory 99", func(b *historyBuilder) {
+			b.m.State(recordOf(b.Edit(1).Ops[0]), b.m.DecisionFor(2).Rev).Territory = 99
+		}},
 		{"I19", "forged in the name of node 2", func(b *historyBuilder) { b.Edits[0].Forged = true }},
 		{"I19", "and edit 12 that it acknowledged", func(b *historyBuilder) {
 			b.Refusals = append(b.Refusals, Refusal{At: b.Edits[11].At, Disk: b.Edits[11].Disk, Code: crm.CodeFrozen})

@@ -307,7 +307,7 @@ func (m *masterNode) trim() {
 	if watermark == 0 {
 		return
 	}
-	m.sim.history.Trims = append(m.sim.history.Trims, Trim{At: m.sim.scheduler.now, Rev: watermark, Needs: m.sim.trimLimits(m.fsm.Applied())})
+	m.sim.history.Trims = append(m.sim.history.Trims, m.sim.trimAt(watermark, m.fsm.Applied()))
 	m.sim.check(onTrim)
 	m.sim.raftLog.Propose(m, fsm.TrimEntry{Rev: watermark}, func(fsm.ApplyResult, uint64, error) {})
 }

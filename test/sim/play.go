@@ -17,7 +17,8 @@ type Result struct {
 	Counts      map[string]int // event counts, by kind
 	VirtualTime time.Duration
 	History     *History
-	Err         error // the first violation, or nil
+	Tally       *Tally // nil if the run failed before its end
+	Err         error  // the first violation, or nil
 }
 
 // clearFaultsDelay is the time between a script's last step and the clearing of all faults.
@@ -44,6 +45,7 @@ func (t *Template) Play(s *Script, o Options) (*Result, error) {
 		Counts:      sim.counts,
 		VirtualTime: sim.scheduler.now,
 		History:     sim.history,
+		Tally:       sim.history.Tally,
 		Err:         sim.failure,
 	}
 	return r, sim.finish()
@@ -131,7 +133,7 @@ func (sim *simulation) takeFinalSnapshots() {
 		}
 	}
 	for _, b := range sim.branches {
-		if !b.up || b.retiredReason != "" || sim.failure != nil {
+		if !b.up || b.retired || sim.failure != nil {
 			continue
 		}
 		if err := b.snapshot(converged, true); err != nil {

@@ -73,6 +73,10 @@ func runScript(t *testing.T, script string) *Result {
 	r := mustPlay(t, mustTemplate(t), s)
 	if r.Err != nil {
 		t.Error(r.Err)
+		return r
+	}
+	for x, n := range r.Tally.Exempted {
+		t.Logf("%s exempted %d", x.Name, n)
 	}
 	return r
 }

@@ -173,10 +173,10 @@ func TestNeeds_PendingEdits(t *testing.T) {
 	entry := fsm.ReportsEntry{Reports: []fsm.NodeReport{{Node: b.id, Cursor: cursor, MinPendingSeenRev: 5}}}
 	sim.raftLog.Propose(sim.raftLog.leader, entry, func(fsm.ApplyResult, uint64, error) {})
 	sim.run(sim.scheduler.now + time.Second)
-	if got := sim.trimLimits(before)[b.id]; got != cursor {
+	if got := sim.trimAt(0, before).Needs[b.id]; got != cursor {
 		t.Errorf("trim limit before the report: got rev %d, want %d", got, cursor)
 	}
-	if got := sim.trimLimits(before + 1)[b.id]; got != 5 {
+	if got := sim.trimAt(0, before+1).Needs[b.id]; got != 5 {
 		t.Errorf("trim limit after the report: got rev %d, want 5", got)
 	}
 }

@@ -28,7 +28,7 @@ func (sim *simulation) clearFaults() {
 		if b.up && b.disk.syncFailed {
 			sim.crash(b.node, "a restart by an administrator", true)
 		}
-		if b.retiredReason == "" {
+		if !b.retired {
 			sim.start(b.node)
 		}
 		if b.isCorrupt() {
@@ -52,7 +52,7 @@ func (b *branchNode) resetSessions() {
 func (sim *simulation) recoverNodes() {
 	seen := map[crm.NodeID]bool{}
 	for _, b := range sim.branches {
-		if b.retiredReason == "" && !seen[b.id] {
+		if !b.retired && !seen[b.id] {
 			seen[b.id] = true
 			sim.drainDisks(b.id)
 		}
@@ -70,7 +70,7 @@ func (sim *simulation) recoverNodes() {
 func (sim *simulation) drainDisks(n crm.NodeID) {
 	var disks []*branchNode
 	for _, b := range sim.branches {
-		if b.id == n && b.retiredReason == "" {
+		if b.id == n && !b.retired {
 			disks = append(disks, b)
 		}
 	}
@@ -88,19 +88,18 @@ func (sim *simulation) drainDisks(n crm.NodeID) {
 	sim.recoveryAttempts[b.diskID]++
 	switch {
 	case code == crm.CodeRemoved || sim.recoveryAttempts[b.diskID] > maxRecoveryAttempts:
-		sim.crash(b.node, "a shutdown to abandon its disk", true)
-		b.abandonDisk("its disk was abandoned: " + string(code))
+		sim.fail("the runbook does not recover the edits of %s (refusal: %q)", b.name, code)
 	case code != "":
 		sim.thaw(b)
 	case b.session != nil && b.rep.Status().Outbox.Entries == 0:
 		b.collectOutcomes()
 		sim.crash(b.node, "a shutdown after draining its disk", true)
-		b.retiredReason = "its edits are committed"
+		b.retired = true
 		sim.drainDisks(n)
 	}
 }
 
-// maxRecoveryAttempts is how many times an administrator tries to recover a disk before abandoning it.
+// maxRecoveryAttempts is how many times an administrator tries to recover a disk before the run fails.
 const maxRecoveryAttempts = 10
 
 // refusalCode returns why a disk is refused, or "" if it never was or the refusal was lifted.
@@ -125,16 +124,4 @@ func (sim *simulation) thaw(b *branchNode) {
 		}
 	}
 	sim.raftLog.Propose(m, fsm.ThawEntry{Node: b.id, AtMillis: m.now().UnixMilli(), Actor: "administrator"}, func(fsm.ApplyResult, uint64, error) {})
-}
-
-// abandonDisk decommissions the disk and exempts its edits from the checks, because their outcomes can no
-// longer be queried.
-func (b *branchNode) abandonDisk(reason string) {
-	b.retiredReason = reason
-	b.tracef("is retired: %s", reason)
-	for e := range b.sim.history.acked() {
-		if e.Disk.Node == b.id && e.Disk.Copy == b.diskID.Copy {
-			e.ExemptReason = reason
-		}
-	}
 }

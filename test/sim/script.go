@@ -50,6 +50,13 @@ func (s *Script) String() string {
 	return b.String()
 }
 
+// hasStep reports whether the script has a step that contains all of the words.
+func (s *Script) hasStep(words ...string) bool {
+	return slices.ContainsFunc(s.Steps, func(step Step) bool {
+		return !slices.ContainsFunc(words, func(w string) bool { return !slices.Contains(step.Words, w) })
+	})
+}
+
 // EditCount returns the number of edit steps.
 func (s *Script) EditCount() (n int) {
 	for _, step := range s.Steps {

@@ -38,6 +38,9 @@ func TestSeeds(t *testing.T) {
 		t.Fatal(err)
 	}
 	fmt.Print(s)
+	if err := s.Tallies.CheckCaps(); err != nil {
+		t.Error(err)
+	}
 	for i, r := range s.Failed {
 		if i < *shrink && !*events {
 			shrunk, failure := Shrink(r.Script, r.Err, DefaultShrinkBudget, func(s *Script) error { return mustPlay(t, tpl, s).Err })
@@ -45,6 +48,36 @@ func TestSeeds(t *testing.T) {
 				r.Script.Seed, len(shrunk.Steps), len(r.Script.Steps), writeFailure(t, shrunk, failure), shrunk)
 		}
 	}
+}
+
+var (
+	search = flag.Bool("search", false, "run TestFirstFailure")
+	with   = flag.String("with", "", "search only the seeds that have a step with these words, such as clone")
+)
+
+// TestFirstFailure plays seeds in order until one fails. Package mutation reads its message.
+func TestFirstFailure(t *testing.T) {
+	if !*search {
+		t.Skip("no -search")
+	}
+	for i := range uint64(*seeds) {
+		s := Generate(*seed+i, DefaultSize)
+		if !s.hasStep(strings.Fields(*with)...) {
+			continue
+		}
+		if r := mustPlay(t, mustTemplate(t), s); r.Err != nil {
+			t.Fatalf("seeds needed: %d: %v", i+1, r.Err)
+		}
+	}
+}
+
+func mustRead(t testing.TB, path string) string {
+	t.Helper()
+	text, err := os.ReadFile(path)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return string(text)
 }
 
 func mustPlay(t testing.TB, tpl *Template, s *Script) *Result {
@@ -85,17 +118,8 @@ func TestFixedSeeds(t *testing.T) {
 	}
 	for _, path := range paths {
 		t.Run(strings.TrimSuffix(filepath.Base(path), ".txt"), func(t *testing.T) {
-			text, err := os.ReadFile(path)
-			if err != nil {
-				t.Fatal(err)
-			}
-			s, err := ParseScript(string(text))
-			if err != nil {
-				t.Fatal(err)
-			}
-			if r := mustPlay(t, mustTemplate(t), s); r.Err != nil {
-				t.Error(r.Err)
-			}
+			t.Parallel()
+			runScript(t, mustRead(t, path))
 		})
 	}
 }
@@ -125,9 +149,7 @@ func TestPlay_IsDeterministic(t *testing.T) {
 func scriptWith(verbs ...string) *Script {
 	for seed := uint64(1); ; seed++ {
 		s := Generate(seed, DefaultSize)
-		if !slices.ContainsFunc(verbs, func(verb string) bool {
-			return !slices.ContainsFunc(s.Steps, func(step Step) bool { return step.Words[0] == verb })
-		}) {
+		if !slices.ContainsFunc(verbs, func(verb string) bool { return !s.hasStep(verb) }) {
 			return s
 		}
 	}
@@ -156,11 +178,7 @@ func TestScript(t *testing.T) {
 	if *script == "" {
 		t.Skip("no -script")
 	}
-	text, err := os.ReadFile(*script)
-	if err != nil {
-		t.Fatal(err)
-	}
-	s, err := ParseScript(string(text))
+	s, err := ParseScript(mustRead(t, *script))
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -72,7 +72,7 @@ func newSimulation(seed uint64, dir string, o Options) *simulation {
 		dir:              dir,
 		counts:           map[string]int{},
 		recoveryAttempts: map[DiskID]int{},
-		history:          &History{Nodes: map[crm.NodeID]Site{}},
+		history:          &History{Nodes: map[crm.NodeID]Site{}, CopiedAt: map[DiskID]time.Duration{}},
 	}
 	sim.raftLog, sim.workload = &raftLog{sim: sim}, &workload{sim: sim, screens: map[screenKey][]Screen{}}
 	return sim
@@ -204,7 +204,7 @@ func (sim *simulation) startFailed(n *node, err error) {
 // startLater restarts an exited process after a delay, as a supervisor would.
 func (sim *simulation) startLater(n *node) {
 	sim.scheduler.After(randomBetween(sim.rngs.For("supervisor"), time.Second, 5*time.Second), func() {
-		if b := sim.branchOf(n); b == nil || b.retiredReason == "" {
+		if b := sim.branchOf(n); b == nil || !b.retired {
 			sim.start(n)
 		}
 	})
@@ -242,20 +242,25 @@ func (sim *simulation) close(n *node, orderly bool) {
 	}
 }
 
-// trimLimits returns, for each replica, the revision after which nothing may be trimmed. This is the lower
-// of its cursor and its minPendingSeenRev as logged up to index. Replicas that were rolled back, lost
-// their files or are refused as clones are omitted, because they get a full copy.
-func (sim *simulation) trimLimits(index uint64) map[crm.NodeID]crm.Rev {
-	out := map[crm.NodeID]crm.Rev{}
+// trimAt returns a trim up to rev, with the revision after which each running replica needs everything. This
+// is the lower of its cursor and its minPendingSeenRev as logged up to index.
+func (sim *simulation) trimAt(rev crm.Rev, index uint64) Trim {
+	t := Trim{At: sim.scheduler.now, Rev: rev, Needs: map[crm.NodeID]crm.Rev{}, CopiesNeed: map[crm.NodeID]crm.Rev{}}
 	for _, b := range sim.branches {
-		if s := b.position; b.up && sim.refusalCode(b.diskID) == "" && b.diskID == (DiskID{Node: b.id}) && s.Timeline == sim.model.ID && s.Rev > 0 {
-			out[b.id] = s.Rev
-			if low := sim.model.nodes[b.id].minPendingSeenRevAt(index); low > 0 {
-				out[b.id] = min(s.Rev, low)
-			}
+		need := b.position.Rev
+		if !b.up || b.position.Timeline != sim.model.ID || need == 0 {
+			continue
+		}
+		if low := sim.model.nodes[b.id].minPendingSeenRevAt(index); low > 0 {
+			need = min(need, low)
+		}
+		if sim.refusalCode(b.diskID) == "" && b.diskID == (DiskID{Node: b.id}) {
+			t.Needs[b.id] = need
+		} else {
+			t.CopiesNeed[b.id] = need
 		}
 	}
-	return out
+	return t
 }
 
 // run advances virtual time to until, or stops at a failure.
@@ -296,7 +301,7 @@ func (sim *simulation) divergence() string {
 		}
 	}
 	for _, b := range sim.branches {
-		if reason := b.divergence(sim.raftLog.leader.timeline(), head); reason != "" && b.retiredReason == "" {
+		if reason := b.divergence(sim.raftLog.leader.timeline(), head); reason != "" && !b.retired {
 			return b.name + " " + reason
 		}
 	}

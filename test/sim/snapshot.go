@@ -135,7 +135,7 @@ func (m *masterNode) snapshot(final, check bool) error {
 // collectOutcomes queries each branch for the outcomes of the edits that it acknowledged.
 func (sim *simulation) collectOutcomes() {
 	for _, b := range sim.branches {
-		if b.up && b.retiredReason == "" {
+		if b.up && !b.retired {
 			b.collectOutcomes()
 		}
 	}
@@ -240,12 +240,6 @@ func (b *branchNode) checkPurged() error {
 			if t.affectsHeldRecord(e.ID, op, b.position.Rev, held) {
 				p.Allowed[e.ID] = true
 			}
-		}
-		if d := b.sim.history.SurvivingDecision(e.ID); d != nil && !d.Outcome.Applied() && e.Node == b.diskID.Node {
-			p.Allowed[e.ID] = true // the node's own refused edit, whose values never entered a record
-		}
-		if !e.Acked && b.sim.history.SurvivingDecision(e.ID) == nil {
-			p.Allowed[e.ID] = true // the node crashed while saving the edit, so it belongs to no record
 		}
 	}
 	b.sim.history.Purges = append(b.sim.history.Purges, p)

@@ -15,12 +15,19 @@ type state struct {
 	*History
 	schema *crm.Schema
 	rev    crm.Rev
+
+	copiesAsOne bool // all copies of a disk count as having each other's edits, as the masters assume
 }
 
 // finalState returns the state at the end of the run.
-func (h *History) finalState() state { return state{h, h.schema(), h.NewestTimeline().Head()} }
+func (h *History) finalState() state {
+	return state{History: h, schema: h.schema(), rev: h.NewestTimeline().Head()}
+}
 
-func (s state) at(rev crm.Rev) state { return state{s.History, s.schema, rev} }
+func (s state) at(rev crm.Rev) state {
+	s.rev = rev
+	return s
+}
 
 // record returns the record or its tombstone, or nil.
 func (s state) record(k store.RecordKey) *crm.Record { return s.NewestTimeline().State(k, s.rev) }
@@ -117,30 +124,24 @@ func (h *History) survivingDecisions() iter.Seq[*Decision] {
 // editOf returns the script edit that made a stamp, or nil.
 func (h *History) editOf(s crm.Stamp) *Edit { return h.Edit(editOfActor(s.Actor)) }
 
-// hadSeen reports whether the node of edit e had the other edit when it accepted e. It relies on what the
-// simulator observed, not on what the mutation claims. A master has every edit that was decided before its
-// own. Changes that are not script edits, given as nil, count as seen. So do edits on another copy of
-// the node's disk, which the masters cannot tell apart; see "Known limitations" in docs/internals/testing.md.
-func (h *History) hadSeen(e, other *Edit) bool {
-	switch {
-	case e == nil || other == nil:
-		return true
-	case e.Node == other.Node && (other.At <= e.At || e.Disk != other.Disk):
-		return true
+// checkAcrossCopies counts and checks a case. It applies x if the case fails only because two copies of a disk
+// did not have each other's edits.
+func (s state) checkAcrossCopies(x *Exemption, check func(state) error) error {
+	s.countCase()
+	err := check(s)
+	if err == nil {
+		return nil
 	}
-	t, last := h.Timeline(e.NodeTimeline), e.NodeRev
-	if d := h.SurvivingDecision(e.ID); d != nil && h.Nodes[e.Node].Role == roleMaster {
-		t, last = h.NewestTimeline(), d.Rev
-	}
-	for ; t != nil; t, last = t.parent, min(last, t.StartRev) {
-		if d := t.DecisionFor(other.ID); d != nil && d.Rev <= last {
-			return true
-		}
-	}
-	return false
+	s.copiesAsOne = true
+	return s.unless(x.when(check(s) == nil), err)
+}
+
+// knew is hadSeen under the state's assumption about copied disks.
+func (s state) knew(e *Edit, w write) bool {
+	return s.hadSeen(e, w) || s.copiesAsOne && onCopiedDisks(e, s.editOf(w.stamp))
 }
 
 // concurrent reports whether neither of the edits that made two stamps had seen the other.
-func (h *History) concurrent(a, b crm.Stamp) bool {
-	return !h.hadSeen(h.editOf(a), h.editOf(b)) && !h.hadSeen(h.editOf(b), h.editOf(a))
+func (s state) concurrent(a, b crm.Stamp) bool {
+	return !s.knew(s.editOf(a), write{stamp: b}) && !s.knew(s.editOf(b), write{stamp: a})
 }

@@ -22,8 +22,9 @@ type Sweep struct {
 	VirtualTime time.Duration
 	WallTime    time.Duration
 	Counts      map[string]int // event counts, by kind
-	Hash        string         // SHA-256 of the traces' hashes, in the order of the seeds
-	Failed      []*Result      // results of the failed runs, in seed order
+	Tallies     Tallies
+	Hash        string    // SHA-256 of the traces' hashes, in the order of the seeds
+	Failed      []*Result // results of the failed runs, in seed order
 }
 
 // Sweep runs consecutive seeds starting at first, in parallel on GOMAXPROCS goroutines. It calls onFailure
@@ -73,6 +74,9 @@ func (s *Sweep) add(r *Result) {
 	for k, n := range r.Counts {
 		s.Counts[k] += n
 	}
+	if r.Tally != nil {
+		s.Tallies = append(s.Tallies, r.Tally)
+	}
 	if r.Err != nil {
 		s.Failed = append(s.Failed, r)
 	}
@@ -96,6 +100,7 @@ func (s *Sweep) String() string {
 	for _, g := range slices.Sorted(maps.Keys(groups)) {
 		fmt.Fprintf(&b, "%s: %s\n", g, strings.Join(groups[g], ", "))
 	}
+	b.WriteString(s.Tallies.String())
 	fmt.Fprintf(&b, "failed: %d\nhash of all traces: %s\n", len(s.Failed), s.Hash)
 	return b.String()
 }

@@ -1,0 +1,119 @@
+package sim
+
+// An Exemption is a kind of case that violates an invariant as stated, and that the simulator accepts. The script
+// testdata/exemptions/NAME.txt shows it. See docs/internals/design/0068-simulator-exemptions.md before adding one.
+type Exemption struct {
+	Name        string
+	Invariant   string  // such as I12
+	Limits      string  // the guarantee in DESIGN.md that has this exception, such as P5, or modelOnly
+	Cap         float64 // the highest share of the invariant's cases that it may exempt in a sweep, in percent
+	Description string
+}
+
+// modelOnly marks an exemption that makes up for a simplification in the simulator, and limits no guarantee.
+const modelOnly = "model"
+
+// Exemptions lists all exemptions, ordered by invariant.
+var Exemptions []*Exemption
+
+func newExemption(name, invariant, limits string, capPercent float64, description string) *Exemption {
+	x := &Exemption{name, invariant, limits, capPercent, description}
+	Exemptions = append(Exemptions, x)
+	return x
+}
+
+var (
+	exemptRolledBackEdit = newExemption("rolled-back-edit", "I04", "P3", 1,
+		"A branch's disk is replaced by an older copy. Later edits that it had not sent are lost, and it cannot "+
+			"show the outcomes of the others.")
+	exemptMasterEditAfterBackup = newExemption("master-edit-after-backup", "I04", "P3", 1,
+		"A restore of the masters loses the edits that were made at a master after the backup.")
+
+	exemptCorruptBase = newExemption("corrupt-base", "I05", "P6", 2,
+		"A corrupt base differs from the masters' data until it is repaired.")
+
+	exemptReBootstrap = newExemption("re-bootstrap", "I07", "P6", 0.1,
+		"A replica that has lost its base starts again from an empty one.")
+	exemptRestoredMasters = newExemption("restored-masters", "I07", "P6", 0.5,
+		"After a restore of the masters, a replica goes back to the restored data.")
+
+	exemptClockChange = newExemption("clock-change", "I08", modelOnly, 0.5,
+		"Simulated clocks have no monotonic reading, so a bounded read can be too stale after its node's clock was "+
+			"changed.")
+
+	exemptDamageReplaced = newExemption("damage-replaced", "I11", "P7", 10,
+		"A wrong record with valid checksums raises no alert if an edit replaces or removes it before the next "+
+			"digest comparison.")
+	exemptDamageDownloadedAgain = newExemption("damage-downloaded-again", "I11", "P7", 2,
+		"Damage that has not been found yet raises no alert if its territory is downloaded again in full.")
+	exemptDamageBeforeRestore = newExemption("damage-before-restore", "I11", "P7", 2,
+		"A wrong or missing record raises no alert if a restore of the masters leaves nothing to compare it with.")
+	exemptDamageBeforeCrash = newExemption("damage-before-crash", "I11", "P7", 2,
+		"A node that crashes just after it has replaced a damaged record raises no alert.")
+
+	exemptDisallowedTransition = newExemption("disallowed-transition", "I12", "P5", 2,
+		"A change of stage or status is parked if the transition from the current value is not allowed.")
+	exemptDerivedStatus = newExemption("derived-status", "I12", modelOnly, 0.2,
+		"The requested status applies, and the same decision advances it, as when a released order has already "+
+			"been shipped.")
+	exemptSeenOnCopiedDisk = newExemption("seen-on-copied-disk", "I12", "P5", 0.5,
+		"An edit from a rolled-back or cloned disk can conflict with a value that its author had seen. Both values "+
+			"are kept.")
+	exemptSeenBeforeRestore = newExemption("seen-before-restore", "I12", "P5", 0.5,
+		"An edit can conflict with a value that its author had seen before a restore of the masters. Both values "+
+			"are kept.")
+	exemptSeenInPendingMerge = newExemption("seen-in-pending-merge", "I12", "P5", 0.2,
+		"An edit can conflict with another site's value that a pending merge had copied. Both values are kept.")
+	exemptSeenIndirectly = newExemption("seen-indirectly", "I12", "P5", 0.2,
+		"An edit can conflict with a value that has come back, if its author saw only the value that had replaced "+
+			"it. Both values are kept.")
+
+	exemptReplacedBeforeRestore = newExemption("replaced-before-restore", "I13", "P4", 0.2,
+		"A restore of the masters can bring back a value or tag that had been replaced. An author who saw it "+
+			"replaced overwrites it without a conflict.")
+	exemptEqualValueSeen = newExemption("equal-value-seen", "I13", modelOnly, 0.2,
+		"The author saw the same value or tag, but under the stamp of another edit.")
+
+	exemptNumberOfDeletedDocument = newExemption("number-of-deleted-document", "I15", "P10", 0.2,
+		"A rolled-back or cloned disk can reuse the number of a document that has been deleted. Issued invoices "+
+			"and credit notes cannot be deleted.")
+
+	exemptOwnRefusedEdit = newExemption("own-refused-edit", "I17", "P8", 2,
+		"A branch keeps the text of its own edit that was not applied, even if it no longer holds the record.")
+	exemptTornEdit = newExemption("torn-edit", "I17", "P8", 0.2,
+		"Parts of an edit that a crash interrupted can stay in the journal's unused space.")
+
+	exemptPendingAccount = newExemption("pending-account", "I18", modelOnly, 15,
+		"A list includes the node's pending edits, which this check does not apply. I06 checks them.")
+	exemptCorruptList = newExemption("corrupt-list", "I18", "P6", 1,
+		"A list can lack a record that is missing from a corrupt base, until the base is repaired.")
+
+	exemptTrimBehindCopiedDisk = newExemption("trim-behind-copied-disk", "I21", modelOnly, 5,
+		"The masters do not know the cursor of a rolled-back, cloned or refused disk. It gets a full copy if it is "+
+			"too far behind.")
+
+	exemptMergedFields = newExemption("merged-fields", "I24", modelOnly, 2,
+		"A merge or unmerge changes fields that it does not name. I27 follows their values.")
+
+	exemptConcurrentRestore = newExemption("concurrent-restore", "I27", "P4", 1,
+		"Of concurrent deletions, restores and merges of one record, the last to arrive can win without a review "+
+			"item. No field value is lost.")
+	exemptUnreadableEdit = newExemption("unreadable-edit", "I27", "P3", 1,
+		"If an edit is corrupted or purged at its branch before it can be sent or resent, its review item does not "+
+			"have its values.")
+	exemptRepeatedValue = newExemption("repeated-value", "I27", modelOnly, 5,
+		"A field has one stamp. If an edit or a merge repeats its value, or the value is derived, only the edit "+
+			"with the stamp is followed.")
+	exemptLinkToItself = newExemption("link-to-itself", "I27", modelOnly, 0.1,
+		"A merge of two linked records clears the link.")
+	exemptKnownToNode = newExemption("known-to-node", "I27", "P4", 0.5,
+		"A deletion, merge or undo can remove a value without a review item if its node had the value, even though "+
+			"the author's page did not show it.")
+	exemptDeletionOnCopiedDisk = newExemption("deletion-on-copied-disk", "I27", "P13", 0.2,
+		"If one copy of a disk deletes a record and another edits a record below it, both edits apply without a "+
+			"review item.")
+
+	exemptCollisionOnCopiedDisk = newExemption("collision-on-copied-disk", "I28", "P13", 0.2,
+		"Edits on two copies of one disk do not count as concurrent, so a payment that both record is not "+
+			"reported.")
+)
