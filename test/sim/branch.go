@@ -35,7 +35,8 @@ type branchNode struct {
 	membership   syncserver.MembershipCache
 	session      *replica.SessionState // nil between sessions
 	conn         *endpoint
-	upstreamName string // name of the upstream node
+	catchUp      catchUp // of the current session
+	upstreamName string  // name of the upstream node
 
 	remainingHosts      []string // upstream nodes left to try in this round
 	backoff             time.Duration
@@ -239,6 +240,7 @@ func (b *branchNode) handleWelcome(host string, h *syncproto.Hello, f syncproto.
 		b.tryNextHost(err)
 	default:
 		b.session, b.upstreamName, b.backoff = session, host, backoffMin
+		b.catchUp = catchUp{}
 		if !h.Staged.IsZero() {
 			b.sim.count("other catch-ups resumed")
 		}
@@ -262,13 +264,15 @@ func (b *branchNode) send(frames ...syncproto.Frame) {
 
 func (b *branchNode) receive(f syncproto.Frame) {
 	if err := b.session.Receive(f); err != nil {
+		b.catchUp.mayDiscard = true
 		b.recordError("process a "+f.Kind().String(), err)
 		b.recordPosition()
 		b.endSession(err)
 		return
 	}
 	b.recordPosition()
-	if f.Kind() == syncproto.KindBatch {
+	if batch, ok := f.(*syncproto.Batch); ok {
+		b.catchUp.last = batch
 		b.scheduleMaintenance(0)
 	}
 	b.sendDue()
@@ -279,6 +283,7 @@ func (b *branchNode) sendDue() {
 	for b.session != nil {
 		frames, err := b.session.Poll()
 		b.recordRepairs(frames)
+		b.checkDurable(frames)
 		b.send(frames...)
 		if err != nil {
 			b.recordError("send", err)
@@ -301,6 +306,7 @@ func (b *branchNode) recordRepairs(frames []syncproto.Frame) {
 			for _, w := range f.Territories {
 				b.sim.history.RepairRequests = append(b.sim.history.RepairRequests, RepairRequest{b.sim.scheduler.now, b.diskID, w.Territory, w.Buckets.Len()})
 			}
+			b.catchUp.mayDiscard = true
 			b.sim.count("error repair requested")
 		}
 	}
@@ -338,6 +344,7 @@ func (b *branchNode) endSession(err error) {
 func (b *branchNode) disconnect() {
 	if b.session != nil {
 		b.session.End()
+		b.checkStaged()
 	}
 	if b.conn != nil {
 		b.conn.Close()

@@ -50,6 +50,7 @@ type disk struct {
 	wasFull      bool   // a write has failed with ENOSPC since the node started
 	failSyncFile string // file whose next sync fails, such as journal.db, or ""
 	syncFailed   bool   // a sync has failed; the file refuses writes until it is reopened
+	unsyncedFile string // file whose last sync failed, or ""
 	stall        time.Duration
 	crashPoint   *crashPoint
 	ops          int // number of commits and file swaps so far
@@ -110,9 +111,12 @@ func (d *disk) before(op store.DiskOp, path string) error {
 // sync replaces fsync. Written data counts as durable once it returns.
 func (d *disk) sync(path string) error {
 	if !d.dead && d.failSyncFile != "" && isPartOf(path, d.failSyncFile) {
-		d.failSyncFile, d.syncFailed = "", true
+		d.unsyncedFile, d.failSyncFile, d.syncFailed = d.failSyncFile, "", true
 		d.n.tracef("fails to sync %s", filepath.Base(path))
 		return syscall.EIO
+	}
+	if d.unsyncedFile != "" && isPartOf(path, d.unsyncedFile) {
+		d.unsyncedFile = ""
 	}
 	point := d.crashPoint
 	if d.dead || point == nil || !point.triggered {
@@ -167,7 +171,7 @@ func (d *disk) die(reason string, kill bool) {
 // applyCrash gives the affected file its post-crash contents and clears the disk's faults. The files must
 // be closed.
 func (d *disk) applyCrash() error {
-	d.wasFull = false
+	d.wasFull, d.unsyncedFile = false, ""
 	point := d.crashPoint
 	d.dead, d.stall, d.crashPoint, d.failSyncFile, d.syncFailed = false, 0, nil, "", false
 	switch {
