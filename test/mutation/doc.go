@@ -1,7 +1,7 @@
-// Package mutation injects bugs into Tradepost to check that its tests detect them. Each [Mutant] replaces
-// one snippet in one file at build time, using go's -overlay flag, and names the test that must then fail.
-// A snippet that does not occur exactly once in its file is an error, which keeps the table in sync with
-// the code.
+// Package mutation injects bugs into Tradepost to check that its tests detect them. Each [Mutant] replaces one
+// snippet in one function, and names the test that must then fail. Random seeds of the simulator must also find
+// the mutants of the replication core.
 //
-// Mutation testing is described by DeMillo, Lipton and Sayward in "Hints on test data selection" (1978).
+// All mutants are compiled into one [Build], using go's -overlay flag, and an environment variable selects one of
+// them at run time. See Untch, Offutt and Harrold, "Mutation analysis using mutant schemata" (1993).
 package mutation

@@ -2,14 +2,10 @@ package mutation
 
 import (
 	"bytes"
-	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
-	"os"
-	"os/exec"
-	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 )
 
@@ -22,14 +18,32 @@ type Mutant struct {
 	Package string // the test's package, relative to the repository root
 	Test    string // name of the test
 	Args    string // arguments for the test binary, separated by spaces
+
+	Fault        string // a verb of the simulator that exposes the bug; a search skips the seeds without it
+	NotSimulated string // why the simulator cannot find this mutant of the core
+}
+
+// core lists the path prefixes of the replication core.
+var core = []string{"crm/decide/", "crm/invariant/", "crm/stamp.go", "master/", "replica/"}
+
+// Simulated reports whether random seeds of the simulator must find the mutant.
+func (m Mutant) Simulated() bool {
+	inCore := slices.ContainsFunc(core, func(prefix string) bool { return strings.HasPrefix(m.File, prefix) })
+	return inCore && m.NotSimulated == ""
 }
 
 // Table returns the Markdown table of mutants that docs/internals/testing.md contains.
 func Table() string {
 	var b strings.Builder
-	b.WriteString("| Mutant | File | Test that must fail |\n|---|---|---|\n")
+	b.WriteString("| Mutant | File | Test that must fail | Random seeds must find it |\n|---|---|---|---|\n")
 	for _, m := range Mutants {
-		fmt.Fprintf(&b, "| %s | `%s` | `%s` in `%s` |\n", m.Name, m.File, m.Test, m.Package)
+		simulated := "No"
+		if m.Simulated() {
+			simulated = "Yes"
+		} else if m.NotSimulated != "" {
+			simulated += ": " + m.NotSimulated
+		}
+		fmt.Fprintf(&b, "| %s | `%s` | `%s` in `%s` | %s |\n", m.Name, m.File, m.Test, m.Package, simulated)
 	}
 	return b.String()
 }
@@ -49,32 +63,7 @@ var resultNames = [...]string{"survived", "caught", "skipped"}
 // String returns the result as one word.
 func (result Result) String() string { return resultNames[result] }
 
-// testTimeout is the time limit for a mutant's test.
-const testTimeout = "120s"
-
-// Run builds the test with the mutant applied, runs it, and returns the result and the test's output. It
-// writes temporary files to dir. An error means that the run was inconclusive: the snippet was not found,
-// the mutant does not compile, or the test timed out.
-func (m Mutant) Run(ctx context.Context, root, dir string) (result Result, output string, err error) {
-	overlay, err := m.overlay(root, dir)
-	if err != nil {
-		return Survived, "", fmt.Errorf("mutant %q: %w", m.Name, err)
-	}
-	args := []string{"test", "-vet=off", "-count=1", "-timeout", testTimeout, "-v", "-run", "^" + m.Test + "$", "./" + m.Package}
-	if m.Args != "" {
-		args = append(append(args, "-args"), strings.Fields(m.Args)...)
-	}
-	cmd := exec.CommandContext(ctx, "go", args...)
-	cmd.Dir = root
-	// Pass the overlay in GOFLAGS so that it also applies to a binary that the test builds. Clear
-	// TRADEPOST_TEST_BINARY, because a prebuilt binary would not contain the mutant.
-	cmd.Env = append(os.Environ(), "GOFLAGS="+os.Getenv("GOFLAGS")+" -overlay="+overlay, "TRADEPOST_TEST_BINARY=")
-	out, err := cmd.CombinedOutput()
-	result, err = m.classify(out, err)
-	return result, string(out), err
-}
-
-// classify interprets the output of `go test`. A panic counts as a test failure. A timeout does not,
+// classify interprets the output of a test binary. A panic counts as a test failure. A timeout does not,
 // because a busy machine can also cause one: the test must report the bug explicitly.
 func (m Mutant) classify(out []byte, runErr error) (Result, error) {
 	started := bytes.Contains(out, []byte("=== RUN   "+m.Test+"\n"))
@@ -93,28 +82,5 @@ func (m Mutant) classify(out []byte, runErr error) (Result, error) {
 
 var (
 	skipPattern = regexp.MustCompile(`(?m)^--- SKIP: `)
-	errNoRun    = errors.New("the mutant does not compile, or there is no such test")
+	errNoRun    = errors.New("there is no such test")
 )
-
-// overlay writes the mutated source file and an overlay file that substitutes it for the original. It
-// returns the overlay file's path.
-func (m Mutant) overlay(root, dir string) (string, error) {
-	path := filepath.Join(root, filepath.FromSlash(m.File))
-	source, err := os.ReadFile(path)
-	if err != nil {
-		return "", err
-	}
-	if n := strings.Count(string(source), m.Old); n != 1 {
-		return "", fmt.Errorf("%s contains the snippet %d times, want 1: update the mutant to match the source\n%s", m.File, n, m.Old)
-	}
-	mutated := filepath.Join(dir, "mutant.go")
-	if err := os.WriteFile(mutated, []byte(strings.Replace(string(source), m.Old, m.New, 1)), 0o600); err != nil {
-		return "", err
-	}
-	list, err := json.Marshal(map[string]map[string]string{"Replace": {path: mutated}})
-	if err != nil {
-		return "", err
-	}
-	name := filepath.Join(dir, "overlay.json")
-	return name, os.WriteFile(name, list, 0o600)
-}

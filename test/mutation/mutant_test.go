@@ -2,13 +2,30 @@ package mutation
 
 import (
 	"errors"
+	"flag"
 	"fmt"
 	"os"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
+	"testing/fstest"
 	"time"
 )
+
+var (
+	maxSeeds = flag.Int("max-seeds", 300, "number of seeds within which the simulator must find each mutant")
+	update   = flag.Bool("update", false, "rewrite the table of mutants in the documentation")
+)
+
+func mustBuild(t *testing.T, root string, mutants []Mutant) *Build {
+	t.Helper()
+	build, err := NewBuild(root, t.TempDir(), mutants)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return build
+}
 
 func repoRoot(t *testing.T) string {
 	t.Helper()
@@ -22,12 +39,13 @@ func repoRoot(t *testing.T) string {
 // TestMutants runs every mutant in the table in docs/internals/testing.md, and prints one line for each.
 func TestMutants(t *testing.T) {
 	if testing.Short() {
-		t.Skip("slow: each mutant is a build")
+		t.Skip("slow: builds and runs other tests")
 	}
+	build := mustBuild(t, repoRoot(t), Mutants)
 	for _, m := range Mutants {
 		t.Run(strings.ReplaceAll(m.Name, " ", "_"), func(t *testing.T) {
 			start := time.Now()
-			result, out, err := m.Run(t.Context(), repoRoot(t), t.TempDir())
+			result, out, err := build.Run(t.Context(), m)
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -42,13 +60,66 @@ func TestMutants(t *testing.T) {
 	}
 }
 
+// TestMutants_FoundByRandomSeeds prints how many seeds, counted from 1, each mutant of the core needs.
+func TestMutants_FoundByRandomSeeds(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow: builds and runs the simulator")
+	}
+	build, passes := mustBuild(t, repoRoot(t), Mutants), map[int]bool{}
+	for _, m := range Mutants {
+		if !m.Simulated() {
+			continue
+		}
+		t.Run(m.Name, func(t *testing.T) {
+			seed, failure, err := build.Search(t.Context(), m, 1, *maxSeeds)
+			if err != nil {
+				t.Fatal(err)
+			}
+			if seed == 0 {
+				t.Fatalf("the mutant survives %d seeds; strengthen a check or the generator", *maxSeeds)
+			}
+			fmt.Printf("mutant  %-48s needs %3d seeds: %.100s\n", m.Name, seed, failure)
+			if passes[seed] {
+				return
+			}
+			if _, failure, err := build.Search(t.Context(), Mutant{}, seed, seed); failure != "" || err != nil {
+				t.Fatalf("seed %d also fails without the mutant: %s %v", seed, failure, err)
+			}
+			passes[seed] = true
+		})
+	}
+}
+
+func TestBuild_RunsOnlyTheSelectedMutant(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow: builds a test")
+	}
+	root := t.TempDir()
+	err := os.CopyFS(root, fstest.MapFS{
+		"go.mod":      {Data: []byte("module example")},
+		"p/p.go":      {Data: []byte("package p; func add(a, b int) (sum int) { sum = a + b; return }")},
+		"p/p_test.go": {Data: []byte(`package p; import "testing"; func TestAdd(t *testing.T) { if add(2, 2) != 4 { t.Fail() } }`)},
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	mutants := []Mutant{
+		{Name: "minus", File: "p/p.go", Package: "p", Test: "TestAdd", Old: "a + b", New: "a - b"},
+		{Name: "times", File: "p/p.go", Package: "p", Test: "TestAdd", Old: "a + b", New: "a * b"},
+	}
+	build := mustBuild(t, root, mutants)
+	for i, want := range []Result{Caught, Survived} {
+		if got, out, err := build.Run(t.Context(), mutants[i]); got != want || err != nil {
+			t.Errorf("%s: got %v, %v, want %v\n%s", mutants[i].Name, got, err, want, out)
+		}
+	}
+}
+
 // TestMutants_SnippetsExist is a fast check that shows which mutants need updating after a code change.
 func TestMutants_SnippetsExist(t *testing.T) {
+	mustBuild(t, repoRoot(t), Mutants)
 	names := map[string]bool{}
 	for _, m := range Mutants {
-		if _, err := m.overlay(repoRoot(t), t.TempDir()); err != nil {
-			t.Errorf("%s: %v", m.Name, err)
-		}
 		if names[m.Name] || m.Old == m.New {
 			t.Errorf("%s: duplicate name, or the mutant changes nothing", m.Name)
 		}
@@ -57,12 +128,18 @@ func TestMutants_SnippetsExist(t *testing.T) {
 }
 
 func TestTable_IsInTheDocumentation(t *testing.T) {
-	page, err := os.ReadFile(filepath.Join(repoRoot(t), "docs", "internals", "testing.md"))
+	path := filepath.Join(repoRoot(t), "docs", "internals", "testing.md")
+	page, err := os.ReadFile(path)
 	if err != nil {
 		t.Fatal(err)
 	}
-	if !strings.Contains(string(page), Table()) {
-		t.Errorf("docs/internals/testing.md is out of date; it must contain this table:\n%s", Table())
+	got := regexp.MustCompile(`\| Mutant \| File .*\n(\|.*\n)*`).FindString(string(page))
+	if *update {
+		if err := os.WriteFile(path, []byte(strings.Replace(string(page), got, Table(), 1)), 0o644); err != nil {
+			t.Fatal(err)
+		}
+	} else if got != Table() {
+		t.Errorf("%s is out of date; run this test with -update", path)
 	}
 }
 

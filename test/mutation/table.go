@@ -20,7 +20,7 @@ var Mutants = []Mutant{
 	},
 	{
 		Name: "hidden fields exposed", File: "crm/access/role.go", Package: "server/httpapi", Test: "TestPermissions_EnforcedOnEveryChannel",
-		Old: "f == nil || !slices.Contains(g.denied[Read], f.ID) && !(hideAuthors", New: "f == nil || !(hideAuthors",
+		Old: "!slices.Contains(g.denied[Read], f.ID) && !hiddenAuthor", New: "!hiddenAuthor",
 	},
 	{
 		Name: "read quota not enforced", File: "app/audit.go", Package: "server/httpapi", Test: "TestReadQuota",
@@ -41,6 +41,7 @@ var Mutants = []Mutant{
 	{
 		Name: "edit shipped before it is durable", File: "replica/push.go", Package: "replica", Test: "TestSyncFailure_JournalHoldsEditsUntilRecovery",
 		Old: "if err := p.files.journal.RecoverSync(); err != nil {", New: "if err := error(nil); err != nil {",
+		Fault: "eio",
 	},
 	{
 		Name: "dedupe skipped", File: "master/fsm/push.go", Package: "master/fsm", Test: "TestFSM_AppliesEachMutationOnce",
@@ -53,6 +54,7 @@ var Mutants = []Mutant{
 	{
 		Name: "fork not detected", File: "master/fsm/push.go", Package: "master/fsm", Test: "TestFSM_FreezesAForkedNode",
 		Old: "case m.Prev != n.LastHash:", New: "case false:",
+		Fault: "clone",
 	},
 	{
 		Name: "old incarnation accepted", File: "master/fsm/push.go", Package: "master/fsm", Test: "TestFSM_FencesAnOldIncarnation",
@@ -61,10 +63,12 @@ var Mutants = []Mutant{
 	{
 		Name: "poison mutation evaluated", File: "master/fsm/push.go", Package: "master/fsm", Test: "TestDryRun_RejectsPoison",
 		Old: "case m.poison:", New: "case false:",
+		NotSimulated: "it needs an edit that kills the process",
 	},
 	{
 		Name: "crash marker not written", File: "master/fsm/dryrun.go", Package: "master/fsm", Test: "TestDryRun_RejectsPoison",
 		Old: "r.crashMarkers.setInFlight(marker)", New: "error(nil)",
+		NotSimulated: "it needs an edit that kills the process",
 	},
 	{
 		Name: "clamp to the receive time removed", File: "master/fsm/push.go", Package: "master/fsm", Test: "TestEffectiveHLC",
@@ -76,7 +80,7 @@ var Mutants = []Mutant{
 	},
 	{
 		Name: "losing value dropped", File: "crm/decide/conflict.go", Package: "crm/decide", Test: "TestDecide_NothingIsLost",
-		Old: "n := d.newFieldReview(\"conflict\", i, e, r, f, op)\n\td.completeReview(n,", New: "n := &crm.Record{}\n\td.completeReview(n,",
+		Old: "conflictSide(f, lostValue, lost))", New: "conflictSide(f, keptValue, lost))",
 	},
 	{
 		Name: "overlay not rebased", File: "replica/internal/rebase/incremental.go", Package: "replica", Test: "TestRebase_MastersChangeUnderPendingEdits",
@@ -106,14 +110,17 @@ var Mutants = []Mutant{
 	{
 		Name: "digest not compared", File: "replica/change_repair.go", Package: "replica", Test: "TestDigest_MismatchIsAlarmedAndRepaired",
 		Old: "if string(got[:len(want.Sum)]) == string(want.Sum[:]) && corrupt.IsEmpty() {", New: "if got != (store.Digest{}) {",
+		Fault: "tamper",
 	},
 	{
 		Name: "batch from before the repair applied", File: "replica/pull.go", Package: "syncproto/syncserver", Test: "TestRepair_DiscardsInFlightBatches",
 		Old: "case b.Repair != p.repairs.lastRequestNumber:", New: "case false:",
+		Fault: "flip",
 	},
 	{
 		Name: "pending repairs not persisted", File: "replica/repair_pending.go", Package: "syncproto/syncserver", Test: "TestRepair_SurvivesLostSessions",
 		Old: "return tx.SetMeta(metaPendingRepairs, v)", New: "return nil",
+		Fault: "flip",
 	},
 	{
 		Name: "digests sent for a territory that is not granted", File: "syncproto/syncserver/packer.go",
@@ -124,11 +131,13 @@ var Mutants = []Mutant{
 		Name: "cloned node ignores the point of divergence", File: "replica/renumber.go",
 		Package: "syncproto/syncserver", Test: "TestClone_PendingEditsTakeEffectOnce",
 		Old: "if mastersHashes[e.Chain] {", New: "if false && mastersHashes[e.Chain] {",
+		Fault: "clone",
 	},
 	{
 		Name: "clone's edit mistaken for a local edit", File: "replica/validate.go",
 		Package: "syncproto/syncserver", Test: "TestThaw_EditIsNotMistakenForClonesEdit",
 		Old: "return a.validateChain(own)", New: "_ = own",
+		Fault: "clone",
 	},
 	{
 		Name: "base version not resolved per field", File: "replica/commit_seen.go", Package: "replica", Test: "TestSeen_ResolvedPerField",
@@ -137,6 +146,7 @@ var Mutants = []Mutant{
 	{
 		Name: "edit acknowledged before the journal is written", File: "replica/commit.go", Package: "replica", Test: "TestCommit_DiskFullAcknowledgesNothing",
 		Old: "c.receipt, c.err = crm.Receipt{}, fmt.Errorf(\"save edit: %w\", err)", New: "c.err = nil",
+		Fault: "full",
 	},
 	{
 		Name: "revoked territory not purged", File: "replica/change_purge.go", Package: "replica", Test: "TestPurge_LostGrantLeavesNoByte",
@@ -145,10 +155,12 @@ var Mutants = []Mutant{
 	{
 		Name: "trimming ignores pending edits", File: "master/progress.go", Package: "master", Test: "TestReports_AndTrim",
 		Old: "if st.MinPendingSeenRev != 0 {", New: "if false {",
+		Fault: "trim",
 	},
 	{
 		Name: "corrupt edit treated as intact", File: "replica/salvage.go", Package: "syncproto/syncserver", Test: "TestSalvage_CorruptOutbox",
 		Old: "m.Seq == u.Seq && crm.Chain(m.Prev, u.Bytes) == chain:", New: "m.Seq == u.Seq:",
+		Fault: "rot",
 	},
 	{
 		Name: "deletion ignores changes that it had not seen", File: "crm/decide/deleted.go",

@@ -50,11 +50,9 @@ func (s *Script) String() string {
 	return b.String()
 }
 
-// hasStep reports whether the script has a step that contains all of the words.
-func (s *Script) hasStep(words ...string) bool {
-	return slices.ContainsFunc(s.Steps, func(step Step) bool {
-		return !slices.ContainsFunc(words, func(w string) bool { return !slices.Contains(step.Words, w) })
-	})
+// hasStep reports whether the script has a step with the verb.
+func (s *Script) hasStep(verb string) bool {
+	return slices.ContainsFunc(s.Steps, func(step Step) bool { return step.Words[0] == verb })
 }
 
 // EditCount returns the number of edit steps.

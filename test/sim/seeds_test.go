@@ -52,7 +52,7 @@ func TestSeeds(t *testing.T) {
 
 var (
 	search = flag.Bool("search", false, "run TestFirstFailure")
-	with   = flag.String("with", "", "search only the seeds that have a step with these words, such as clone")
+	with   = flag.String("with", "", "search only the seeds that have a step with this verb, such as clone")
 )
 
 // TestFirstFailure plays seeds in order until one fails. Package mutation reads its message.
@@ -62,11 +62,11 @@ func TestFirstFailure(t *testing.T) {
 	}
 	for i := range uint64(*seeds) {
 		s := Generate(*seed+i, DefaultSize)
-		if !s.hasStep(strings.Fields(*with)...) {
+		if *with != "" && !s.hasStep(*with) {
 			continue
 		}
 		if r := mustPlay(t, mustTemplate(t), s); r.Err != nil {
-			t.Fatalf("seeds needed: %d: %v", i+1, r.Err)
+			t.Fatalf("first failing seed: %d: %v", s.Seed, r.Err)
 		}
 	}
 }
