@@ -7,6 +7,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/internal/auth"
 	"github.com/tradepost-crm/tradepost/master/fsm"
 	"github.com/tradepost-crm/tradepost/master/raftnode"
 	"github.com/tradepost-crm/tradepost/store"
@@ -154,4 +155,12 @@ func (init Initial) requests(m *Master) []crm.Request {
 
 func (m *Master) createRequest(intent string, e crm.EntityID, cells []crm.Input) crm.Request {
 	return crm.Request{Actor: "cluster", Intent: intent, Ops: []crm.Op{{Kind: crm.OpCreate, Entity: e, Record: m.newRecordID(), Cells: cells}}}
+}
+
+// Seed fetches the database into cfg.Dir from one of the masters at the Raft addresses in peers. Call it before Open
+// on a master that has joined but never run. See [raftnode.Seed] for its errors.
+func Seed(ctx context.Context, cfg Config, peers []string) error {
+	cfg = cfg.withDefaults()
+	clientTLS := auth.ClientTLS(cfg.Node, cfg.CA.Cert, cfg.Now, auth.ExpectMaster, auth.ALPNRaft)
+	return raftnode.Seed(ctx, raftnode.Config{Dir: cfg.Dir, Dial: cfg.Dial, ClientTLS: clientTLS, Logger: cfg.Logger}, peers)
 }

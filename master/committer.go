@@ -393,3 +393,18 @@ func (m *Master) Await(ctx context.Context, seq crm.Seq) (o crm.Outcome, err err
 	})
 	return o, err
 }
+
+// Outcome returns the outcome of one of this master's own edits. ok is false if this master has not
+// applied the edit yet.
+func (m *Master) Outcome(seq crm.Seq) (o crm.Outcome, ok bool, err error) {
+	err = m.raftNode.DB().View(func(tx *store.Tx) error {
+		st, _, err := tx.Node(m.node)
+		if err != nil || st.LastSeq < seq {
+			return err
+		}
+		ok = true
+		o, err = decidedOutcome(tx, m.node, seq, nil)
+		return err
+	})
+	return o, ok, err
+}

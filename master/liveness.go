@@ -115,3 +115,11 @@ func (h peerHandler) Ask(ctx context.Context, kind syncproto.AskKind) (*syncprot
 	}
 	return h.leaderHandler.Ask(ctx, kind)
 }
+
+func (m *Master) askMaster(ctx context.Context, n crm.NodeID) (*syncproto.Answer, error) {
+	answer, err := m.links.to(n).Ask(ctx, syncproto.AskLeader)
+	if err == nil {
+		m.lastContacts.Record(n, m.now())
+	}
+	return answer, err
+}

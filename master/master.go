@@ -1,134 +1,27 @@
 package master
 
 import (
-	"cmp"
 	"context"
-	"crypto/rand"
 	"crypto/tls"
-	"encoding/binary"
 	"errors"
 	"fmt"
 	"hash/crc32"
-	"io"
 	"log/slog"
 	"net"
-	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
 
 	"github.com/tradepost-crm/tradepost/crm"
-	"github.com/tradepost-crm/tradepost/crm/decide"
 	"github.com/tradepost-crm/tradepost/internal/auth"
 	"github.com/tradepost-crm/tradepost/internal/concurrency"
 	"github.com/tradepost-crm/tradepost/internal/gossip"
-	"github.com/tradepost-crm/tradepost/internal/tracing"
 	"github.com/tradepost-crm/tradepost/master/fsm"
 	"github.com/tradepost-crm/tradepost/master/raftnode"
 	"github.com/tradepost-crm/tradepost/store"
 	"github.com/tradepost-crm/tradepost/syncproto"
 	"github.com/tradepost-crm/tradepost/syncproto/syncserver"
 )
-
-// Listener kinds that are passed to Config.Listen.
-const (
-	ListenSync = "sync" // for replicas, joining nodes and requests forwarded by other masters
-	ListenRaft = "raft" // for Raft traffic between masters
-)
-
-// A Config configures a Master.
-type Config struct {
-	Dir     string         // holds master.db and raft/
-	Node    *auth.NodeCert // certificate and key of this master
-	CA      *auth.CA       // the cluster CA, which signs the certificates of joining nodes
-	CAKey   []byte         // CA key as PKCS #8 DER, sent to joining masters; nil: no master can join through this one
-	City    string         // location of the master, for its node record
-	Country string         // ISO 3166 alpha-2, for the first site's record
-
-	// Business supplies derived fields, rules and duplicate detection. It must be the same at every master.
-	Business decide.MatchingBusiness
-
-	Listen func(kind string) (net.Listener, error)                  // opens ListenSync or ListenRaft, without TLS
-	Dial   func(ctx context.Context, addr string) (net.Conn, error) // connects to another master, without TLS
-
-	SyncAddress string // advertised host:port of the sync listener
-	RaftAddress string // advertised host:port of the Raft listener
-	HTTPAddress string // advertised host:port of the HTTP listener; may be ""
-
-	JoinedRaftAddress string // RaftAddress at the time this master joined; "" if unknown
-
-	Preset    string         // Raft timeouts: "single-region" (default) or "multi-region"
-	Volatile  bool           // for tests: keeps the Raft log in memory and skips fsync, so the master cannot restart
-	Protocol  uint16         // highest protocol version to negotiate and activate; default syncproto.MaxVersion; only tests set a higher one
-	Gossip    *gossip.Config // nil disables gossip
-	AuditHead func() string  // returns the tree head of this node's audit log as SIZE:ROOT; nil: no audit log
-
-	// MissingBuiltins returns the requests that add this release's built-in definitions to a schema that lacks
-	// them. If it is nil, none are added.
-	MissingBuiltins func(*crm.Schema) []crm.Request
-
-	// SendKeys sends a node the field encryption keys for the given territories, or for all territories if the
-	// slice is nil. SendKeys is nil if this master has no keys.
-	SendKeys func(ctx context.Context, c net.Conn, to crm.NodeID, territories []crm.TerritoryID) error
-	// KeyFingerprint is as in syncserver.Config.
-	KeyFingerprint func() uint64
-	// ServeJobs handles a connection that another master opened with [Master.DialJobs]. It may be nil.
-	ServeJobs func(context.Context, net.Conn)
-	// ServeFleet handles a node's health report or WAN probe. If it is nil, these are ignored.
-	ServeFleet func(ctx context.Context, c net.Conn, from crm.NodeID) error
-
-	// OnDemand suits a master that is closed while it is idle: it keeps its files small, at some cost in write
-	// throughput.
-	OnDemand bool
-
-	KeepDeleted time.Duration // minimum time for which deleted records stay restorable; default crm.DeletedRetention
-
-	Now     func() time.Time       // default time.Now
-	Rand    io.Reader              // default crypto/rand
-	Logger  *slog.Logger           // default: discards logs
-	Metrics *Metrics               // default: unregistered metrics
-	Tracer  *tracing.Tracer        // nil disables tracing
-	tune    func(*raftnode.Config) // set only by tests, to inject faults into the Raft node
-	Fatal   func(error)            // called when the master halts to protect its files, and must exit the process; if nil, Run returns the error
-}
-
-func (c Config) withDefaults() Config {
-	if c.Now == nil {
-		c.Now = time.Now
-	}
-	if c.Rand == nil {
-		c.Rand = rand.Reader
-	}
-	if c.Logger == nil {
-		c.Logger = slog.New(slog.DiscardHandler)
-	}
-	c.KeepDeleted = cmp.Or(c.KeepDeleted, crm.DeletedRetention)
-	c.Protocol = cmp.Or(c.Protocol, syncproto.MaxVersion)
-	if c.Metrics == nil {
-		c.Metrics = NewMetrics(nil)
-	}
-	return c
-}
-
-func (c Config) validate() error {
-	switch {
-	case c.Dir == "":
-		return errors.New("config: Dir is empty")
-	case c.Node == nil || c.CA == nil:
-		return errors.New("config: Node and CA must be set")
-	case c.Node.Identity.Role != auth.RoleMaster:
-		return fmt.Errorf("config: the certificate has role %s, want master", c.Node.Identity.Role)
-	case c.Business == nil:
-		return errors.New("config: Business must be set")
-	case c.Listen == nil || c.Dial == nil:
-		return errors.New("config: Listen and Dial must be set")
-	case c.SyncAddress == "" || c.RaftAddress == "":
-		return errors.New("config: SyncAddress and RaftAddress must be set")
-	case c.Protocol != 0 && c.Protocol < syncproto.MinVersion:
-		return fmt.Errorf("config: protocol %d is older than %d, the oldest supported version", c.Protocol, syncproto.MinVersion)
-	}
-	return nil
-}
 
 // A Master is a member of the Raft cluster that orders and commits edits. It serves replicas, joining
 // nodes and other masters on its sync port, and runs Raft on a second port. It is safe for concurrent use
@@ -320,117 +213,30 @@ func (m *Master) Close() error {
 	return errors.Join(errs...)
 }
 
-// accept serves connections to the sync port until ctx is done, and then waits for their handlers.
-func (m *Master) accept(ctx context.Context) error {
-	return syncserver.Acceptor{TLS: m.tls, Protocol: m.cfg.Protocol, Serve: m.serve, OnError: func(from net.Addr, err error) {
-		m.cfg.Metrics.handshakes.WithLabelValues("failed").Inc()
-		m.log.Debug("handshake failed", "from", from, "error", err)
-	}}.Accept(ctx, m.lis)
+// memberLoop reconciles the Raft configuration with the masters' node records, one step at a time, while
+// this master is the leader. Each step is derived from the current state, so it does not matter which
+// master was the leader when a node joined or was removed.
+func (m *Master) memberLoop(ctx context.Context) error {
+	return runEvery(ctx, reconcileInterval, func() {
+		if err := m.updateOwnNodeRecord(ctx); err != nil {
+			m.log.Debug("failed to update this master's node record", "error", err)
+		}
+		if _, _, self := m.raftNode.Leader(); !self {
+			return
+		}
+		ctx, cancel := context.WithTimeout(ctx, memberTimeout)
+		defer cancel()
+		if err := m.reconcileMembers(ctx); err != nil {
+			m.log.Debug("failed to reconcile the Raft configuration", "error", err)
+		}
+		if err := m.reconcileClusterVersion(ctx); err != nil {
+			m.log.Debug("failed to raise the cluster version", "error", err)
+		}
+		if err := m.reconcileBuiltins(ctx); err != nil {
+			m.log.Debug("failed to update the built-in catalog", "error", err)
+		}
+		if err := m.reconcileLease(ctx); err != nil {
+			m.log.Debug("failed to sign a lease", "error", err)
+		}
+	})
 }
-
-// serve dispatches a connection based on its ALPN protocol and the peer's certificate.
-func (m *Master) serve(ctx context.Context, c *tls.Conn, conn *syncproto.Conn) {
-	defer concurrency.Recover(m.log, m.fatal)
-	state := c.ConnectionState()
-	if state.NegotiatedProtocol == auth.ALPNJoin {
-		m.serveJoin(ctx, c, conn)
-		return
-	}
-	id, err := auth.PeerIdentity(state)
-	switch {
-	case err != nil:
-		m.log.Debug("peer has no valid identity", "from", c.RemoteAddr(), "error", err)
-	case state.NegotiatedProtocol == auth.ALPNKeys:
-		m.serveKeys(ctx, c, id)
-	case slices.Contains([]string{auth.ALPNFleet, auth.ALPNProbe, auth.ALPNOffer, auth.ALPNBlob, auth.ALPNAccess}, state.NegotiatedProtocol):
-		m.serveFleet(ctx, c, id)
-	case id.Role == auth.RoleMaster:
-		err := m.server.ServeLink(ctx, conn, id, peerHandler{leaderHandler{m}, crm.NodeID(id.Node)})
-		m.log.Debug("master disconnected", "node", id.Node, "error", err)
-	case state.NegotiatedProtocol == auth.ALPNLink:
-		err := m.server.ServeRelay(ctx, conn, id, upstream{m})
-		m.log.Debug("relay disconnected", "node", id.Node, "error", err)
-	default:
-		m.server.Serve(ctx, c, conn, id)
-	}
-}
-
-// serveKeys sends a node the field encryption keys that it is entitled to.
-func (m *Master) serveKeys(ctx context.Context, c *tls.Conn, id auth.Identity) {
-	if m.cfg.SendKeys == nil {
-		return
-	}
-	territories, err := m.server.KeyTerritories(id)
-	if err == nil {
-		err = m.cfg.SendKeys(ctx, c, crm.NodeID(id.Node), territories)
-	}
-	if err != nil {
-		m.log.Warn("failed to send field encryption keys", "node", id.Node, "error", err)
-	}
-}
-
-// serveFleet exchanges health reports or blobs with a cluster member, answers its WAN probe or access check, or receives
-// its offer of lost records.
-func (m *Master) serveFleet(ctx context.Context, c *tls.Conn, id auth.Identity) {
-	if m.cfg.ServeFleet == nil {
-		return
-	}
-	_, err := m.server.KeyTerritories(id)
-	if err == nil {
-		err = m.cfg.ServeFleet(ctx, c, crm.NodeID(id.Node))
-	}
-	if err != nil {
-		m.log.Debug("health report or probe failed", "node", id.Node, "error", err)
-	}
-}
-
-// newConn returns a Conn that is limited to this master's highest protocol version.
-func (m *Master) newConn(c net.Conn) *syncproto.Conn {
-	conn := syncproto.NewConn(c)
-	conn.SetMaxVersion(m.cfg.Protocol)
-	return conn
-}
-
-// nodeStatus returns the membership status of node n.
-func (m *Master) nodeStatus(n crm.NodeID) (syncserver.NodeStatus, error) {
-	return m.server.NodeStatus(n)
-}
-
-// nodeInfo returns this master's copy of a node's record, and whether it exists.
-func (m *Master) nodeInfo(n crm.NodeID) (syncserver.NodeInfo, bool) {
-	s, err := m.nodeStatus(n)
-	return s.Info, err == nil && s.InMembership
-}
-
-// sendRefusal sends the peer a final error. Delivery is best effort.
-func (m *Master) sendRefusal(conn *syncproto.Conn, reason error) {
-	m.log.Info("rejected peer", "error", reason)
-	conn.Send(syncserver.Refusal(reason))
-}
-
-// jitter returns a random duration below bound.
-func (m *Master) jitter(bound time.Duration) time.Duration {
-	var b [8]byte
-	m.fillRandom(b[:])
-	return time.Duration(binary.BigEndian.Uint64(b[:]) % uint64(bound))
-}
-
-// fillRandom fills b with random bytes. It panics on failure, because a master cannot run safely without
-// randomness.
-func (m *Master) fillRandom(b []byte) {
-	m.randMu.Lock()
-	defer m.randMu.Unlock()
-	if _, err := io.ReadFull(m.cfg.Rand, b); err != nil {
-		panic("master: read random bytes: " + err.Error())
-	}
-}
-
-func (m *Master) newRecordID() crm.RecordID {
-	m.randMu.Lock()
-	defer m.randMu.Unlock()
-	return crm.NewRecordID(m.now(), m.cfg.Rand)
-}
-
-func (m *Master) now() time.Time { return m.cfg.Now() }
-
-func (m *Master) nowMillis() int64 { return m.cfg.Now().UnixMilli() }

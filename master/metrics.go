@@ -1,16 +1,12 @@
 package master
 
 import (
-	"context"
-	"errors"
-	"strconv"
 	"time"
 
 	"github.com/hashicorp/raft"
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/tradepost-crm/tradepost/crm"
-	"github.com/tradepost-crm/tradepost/internal/auth"
 	"github.com/tradepost-crm/tradepost/internal/meter"
 	"github.com/tradepost-crm/tradepost/master/fsm"
 	"github.com/tradepost-crm/tradepost/master/raftnode"
@@ -177,56 +173,6 @@ func (m *Metrics) countReview(r *crm.Record) {
 	}
 }
 
-// updateGauges sets the gauges from this master's current state.
-func (m *Master) updateGauges() {
-	metrics := m.cfg.Metrics
-	leader, _, self := m.raftNode.Leader()
-	metrics.isLeader.Set(meter.BoolValue(self))
-	metrics.hasLeader.Set(meter.BoolValue(leader != ""))
-	if term, err := strconv.ParseFloat(m.raftNode.Stats()["term"], 64); err == nil {
-		metrics.term.Set(term)
-	}
-	metrics.protocol.Set(float64(m.cfg.Protocol))
-	metrics.appliedIndex.Set(float64(m.raftNode.Head()))
-	metrics.lagSeconds.Set(meter.SecondsSince(m.asOf(), m.now()))
-	metrics.sessions.Set(float64(len(m.server.Sessions())))
-	if err := errors.Join(m.updateReplicaGauges(), m.updateClusterGauges(), metrics.raft.UpdateGauges(m.raftNode)); err != nil {
-		m.log.Warn("failed to collect some metrics", "error", err)
-	}
-}
-
-// updateReplicaGauges sets the gauges for every active replica, including those that are offline or
-// connected to another node.
-func (m *Master) updateReplicaGauges() error {
-	list, err := m.Members(context.Background())
-	metrics := m.cfg.Metrics
-	for _, v := range []*prometheus.GaugeVec{metrics.peerLag, metrics.peerAge, metrics.peerFrozen} {
-		v.Reset() // drop the series of removed replicas
-	}
-	for _, r := range list {
-		if r.Role != auth.RoleReplica || !r.Active {
-			continue
-		}
-		metrics.peerLag.WithLabelValues(r.Site).Set(float64(r.LagRevs))
-		metrics.peerAge.WithLabelValues(r.Site).Set(meter.SecondsSince(r.LastSeen, m.now()))
-		metrics.peerFrozen.WithLabelValues(r.Site).Set(meter.BoolValue(r.Frozen != ""))
-	}
-	return errors.Join(err, m.updateLeaseGauges(list))
-}
-
-// updateClusterGauges sets the cluster-wide gauges from the committed state.
-func (m *Master) updateClusterGauges() error {
-	return m.raftNode.DB().View(func(tx *store.Tx) error {
-		b, err1 := syncserver.ReadBackupCoverage(tx)
-		clusterVersion, err2 := syncserver.ReadClusterVersion(tx)
-		lineage, err3 := tx.Lineage()
-		m.cfg.Metrics.backupTimestamp.Set(float64(b.TakenMillis) / 1000)
-		m.cfg.Metrics.clusterVersion.Set(float64(clusterVersion))
-		m.cfg.Metrics.timeline.Set(float64(lineage.Timeline))
-		return errors.Join(err1, err2, err3)
-	})
-}
-
 // countOpenReviews counts the open items in the review queue.
 func (m *Master) countOpenReviews() error {
 	open := 0
@@ -244,6 +190,3 @@ func (m *Master) countOpenReviews() error {
 	m.cfg.Metrics.openReviews.Set(float64(open))
 	return err
 }
-
-// RoundTrips returns the wan_rtt_seconds histograms, labeled by peer_site and proto.
-func (m *Master) RoundTrips() prometheus.ObserverVec { return m.cfg.Metrics.rtt }

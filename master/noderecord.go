@@ -59,3 +59,11 @@ func (m *Master) auditHeadToPublish(self syncserver.NodeInfo) string {
 	}
 	return cmp.Or(m.cfg.AuditHead(), self.AuditHead)
 }
+
+// setChoice commits a new value for a choice field of a node record.
+func (m *Master) setChoice(ctx context.Context, verb, actor string, n syncserver.NodeInfo, f crm.FieldID, value string) error {
+	cells := []crm.Input{{Field: f, Value: crm.ChoiceValue(value)}}
+	op := crm.Op{Kind: crm.OpPatch, Entity: crm.EntityNode, Record: n.Record, BaseVersion: n.RecordVersion, Cells: cells}
+	_, err := m.Commit(ctx, crm.Request{Actor: actor, Intent: "node." + verb, Ops: []crm.Op{op}})
+	return err
+}

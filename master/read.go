@@ -10,7 +10,6 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/master/raftnode"
 	"github.com/tradepost-crm/tradepost/store"
-	"github.com/tradepost-crm/tradepost/syncproto"
 	"github.com/tradepost-crm/tradepost/syncproto/syncserver"
 )
 
@@ -137,14 +136,6 @@ func (m *Master) askLeader(ctx context.Context) (crm.Rev, error) {
 	}
 	m.lag.observe(answer.Rev, requestedAt, m.raftNode.Head())
 	return answer.Rev, nil
-}
-
-func (m *Master) askMaster(ctx context.Context, n crm.NodeID) (*syncproto.Answer, error) {
-	answer, err := m.links.to(n).Ask(ctx, syncproto.AskLeader)
-	if err == nil {
-		m.lastContacts.Record(n, m.now())
-	}
-	return answer, err
 }
 
 func (m *Master) freshness(tx *store.Tx) (f crm.Freshness, err error) {

@@ -5,6 +5,7 @@ import (
 
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/internal/auth"
 	"github.com/tradepost-crm/tradepost/master/raftnode"
 	"github.com/tradepost-crm/tradepost/store"
 	"github.com/tradepost-crm/tradepost/syncproto/syncserver"
@@ -92,17 +93,17 @@ func (m *Master) Ready() error {
 	return nil
 }
 
-// Outcome returns the outcome of one of this master's own edits. ok is false if this master has not
-// applied the edit yet.
-func (m *Master) Outcome(seq crm.Seq) (o crm.Outcome, ok bool, err error) {
-	err = m.raftNode.DB().View(func(tx *store.Tx) error {
-		st, _, err := tx.Node(m.node)
-		if err != nil || st.LastSeq < seq {
-			return err
-		}
-		ok = true
-		o, err = decidedOutcome(tx, m.node, seq, nil)
-		return err
-	})
-	return o, ok, err
+// Leading reports whether this master believes that it is the leader.
+func (m *Master) Leading() bool {
+	_, _, self := m.raftNode.Leader()
+	return self
 }
+
+// FileStats returns statistics about the master's database file.
+func (m *Master) FileStats() store.Stats { return m.raftNode.DB().Stats() }
+
+// UsedBytes is [store.DB.UsedBytes] of the master's database.
+func (m *Master) UsedBytes() (int64, error) { return m.raftNode.DB().UsedBytes() }
+
+// CA returns the cluster's certificate authority, which issues extension codes.
+func (m *Master) CA() *auth.CA { return m.cfg.CA }

@@ -6,7 +6,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/internal/auth"
 	"github.com/tradepost-crm/tradepost/master/raftnode"
@@ -82,52 +81,4 @@ func (m *Master) activeMaster(ctx context.Context, op string, n crm.NodeID) (syn
 		err = &crm.Error{Code: crm.CodeInvalid, Op: op, Item: item, Message: "the node is a replica; only a master can vote"}
 	}
 	return info, err
-}
-
-// setChoice commits a new value for a choice field of a node record.
-func (m *Master) setChoice(ctx context.Context, verb, actor string, n syncserver.NodeInfo, f crm.FieldID, value string) error {
-	cells := []crm.Input{{Field: f, Value: crm.ChoiceValue(value)}}
-	op := crm.Op{Kind: crm.OpPatch, Entity: crm.EntityNode, Record: n.Record, BaseVersion: n.RecordVersion, Cells: cells}
-	_, err := m.Commit(ctx, crm.Request{Actor: actor, Intent: "node." + verb, Ops: []crm.Op{op}})
-	return err
-}
-
-// awaitPeers blocks until ok is true for the Raft configuration.
-func (m *Master) awaitPeers(ctx context.Context, ok func([]Peer) bool) error {
-	tick := time.NewTicker(reconcileInterval / 4)
-	defer tick.Stop()
-	for {
-		if peers, err := m.ListPeers(ctx); err != nil || ok(peers) {
-			return err
-		}
-		select {
-		case <-ctx.Done():
-			return ctx.Err()
-		case <-tick.C:
-		}
-	}
-}
-
-// demoteVoter demotes a voter whose node record says nonvoter. To demote itself, the leader transfers
-// leadership and leaves the change to its successor.
-func (m *Master) demoteVoter(ctx context.Context, n crm.NodeID) error {
-	// A new leader may not have applied the master's promotion yet.
-	if info, err := m.activeMaster(ctx, "demote", n); err != nil || info.Voter {
-		return err
-	}
-	if n == m.node {
-		return m.raftNode.TransferLeadership(ctx, "")
-	}
-	m.log.Info("demoting master to nonvoter", "node", n)
-	return m.raftNode.DemoteVoter(ctx, raftnode.ServerID(n))
-}
-
-// removeDeadVoter marks a dead voter as removed once another master has replaced it.
-func (m *Master) removeDeadVoter(ctx context.Context, health api.AutopilotState, membership *syncserver.Membership) error {
-	n := health.RemovableVoter()
-	if !membership.Nodes[n].Active {
-		return nil
-	}
-	m.log.Warn("removing a dead master that has been replaced", "node", n, "last_contact", health.Server(n).LastContact)
-	return m.setChoice(ctx, "remove", "cluster", membership.Nodes[n], crm.NodeStatus, "removed")
 }

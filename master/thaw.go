@@ -3,7 +3,6 @@ package master
 import (
 	"context"
 	"fmt"
-	"time"
 
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
@@ -12,12 +11,6 @@ import (
 	"github.com/tradepost-crm/tradepost/store"
 	"github.com/tradepost-crm/tradepost/syncproto/syncserver"
 )
-
-// Freeze blocks a node's edits from now on. It must be called on the leader.
-func (m *Master) Freeze(ctx context.Context, n crm.NodeID, reason string) error {
-	_, _, err := m.raftNode.Propose(ctx, fsm.FreezeEntry{Node: n, Reason: reason, AtMillis: m.nowMillis()})
-	return err
-}
 
 // Thaw admits the next of the node's disks that connects, regardless of its history. That disk's pending
 // edits are appended after the committed ones, and the node's other disks are fenced. On a follower it
@@ -68,12 +61,4 @@ func (m *Master) frozenNodes(tx *store.Tx) (out []api.FrozenNode, err error) {
 		out = append(out, api.FrozenNode{Node: st.Node, Site: n.Site, Reason: st.FrozenReason, Since: timeFromMillis(since)})
 	}
 	return out, nil
-}
-
-// timeFromMillis converts Unix milliseconds to a time. It returns the zero time for 0.
-func timeFromMillis(millis int64) time.Time {
-	if millis == 0 {
-		return time.Time{}
-	}
-	return time.UnixMilli(millis).UTC()
 }

@@ -23,12 +23,6 @@ func (m *Master) Scrub(ctx context.Context, from []byte, budget int) (next []byt
 	return next, len(findings), err
 }
 
-// FileStats returns statistics about the master's database file.
-func (m *Master) FileStats() store.Stats { return m.raftNode.DB().Stats() }
-
-// UsedBytes is [store.DB.UsedBytes] of the master's database.
-func (m *Master) UsedBytes() (int64, error) { return m.raftNode.DB().UsedBytes() }
-
 // CompactAndScrub erases from this master's files all data up to rev that has since been overwritten or
 // deleted. It truncates the Raft log, whose entries contain user data, and overwrites free space in the
 // database. Masters that lag behind the truncation point receive a snapshot instead. It does nothing if

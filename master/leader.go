@@ -1,0 +1,156 @@
+package master
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/internal/auth"
+	"github.com/tradepost-crm/tradepost/master/fsm"
+	"github.com/tradepost-crm/tradepost/store"
+	"github.com/tradepost-crm/tradepost/syncproto"
+	"github.com/tradepost-crm/tradepost/syncproto/syncserver"
+)
+
+// A leaderHandler serves leader-only requests from the local Raft node. Requests that other masters
+// forward arrive here, so they are never forwarded twice.
+type leaderHandler struct{ m *Master }
+
+// helloShards is the number of locks that serialize the handshakes of each node. Without them, two disks
+// of one node that connect at the same time could both be admitted from the same state.
+const helloShards = 1024
+
+// maxReadmissions limits how many lost admissions of a node are replayed at once.
+const maxReadmissions = 16
+
+// maxInFlightBytes limits the total bytes of mutations that the leader has in flight from all sources.
+// Each master and relay has its own backlog, and Raft limits only the number of entries.
+const maxInFlightBytes = 32 << 20
+
+// Handshake validates a Hello against the latest committed state. An error means that this master is not the
+// leader or cannot confirm that it is.
+func (l leaderHandler) Handshake(ctx context.Context, h *syncproto.Hello) (syncproto.Frame, error) {
+	lock := l.m.helloLocks[h.Node%helloShards]
+	select {
+	case lock <- struct{}{}:
+		defer func() { <-lock }()
+	case <-ctx.Done():
+		const message = "another handshake from this node is still in progress; nothing was changed"
+		item := fmt.Sprintf("node %d", h.Node)
+		return nil, &crm.Error{Code: crm.CodeUnavailable, Op: "handshake", Item: item, Message: message, Err: ctx.Err()}
+	}
+	if err := l.m.raftNode.AwaitReadIndex(ctx); err != nil {
+		return nil, err
+	}
+	s, result, err := l.m.server.Evaluate(h)
+	if err != nil {
+		return nil, err
+	}
+	if result.FreezeReason != "" {
+		return result.Answer, l.m.Freeze(ctx, h.Node, result.FreezeReason)
+	}
+	if result.AdmitReason != "" {
+		chainHistory := s.ChainHistory
+		// A restore may have lost some of the node's admissions. Repeat those admissions, so that the disk's
+		// new incarnation is at least as high as its previous one. Otherwise an older copy that was fenced
+		// could have a higher incarnation than this disk.
+		for n := 1; n < maxReadmissions && s.State.Incarnation+1 < h.Incarnation; n++ {
+			if s, err = l.m.admit(ctx, h.Node, result.AdmitReason, syncserver.Admission{}); err != nil {
+				return nil, err
+			}
+		}
+		if s, err = l.m.admit(ctx, h.Node, result.AdmitReason, result.Admission); err != nil {
+			return nil, err
+		}
+		s.ChainHistory = chainHistory
+		result.Answer = s.Welcome()
+	}
+	if _, ok := result.Answer.(*syncproto.Welcome); ok && s.Info.Role == auth.RoleReplica {
+		l.m.reports.add(h.Node, s.Cursor(h), h.MinPendingSeenRev, l.m.nowMillis())
+	}
+	return result.Answer, nil
+}
+
+// Submit appends the mutations to the Raft log, starting a new entry after each poison mutation. It
+// returns an error if this master is not the leader or has too many mutations in flight. If some mutations
+// are applied before one is rejected, the Reply covers those.
+func (l leaderHandler) Submit(ctx context.Context, s syncserver.Submission) (syncserver.Reply, error) {
+	size := int64(0)
+	for _, raw := range s.Mutations {
+		size += int64(len(raw))
+	}
+	defer l.m.inFlightBytes.Add(-size)
+	if l.m.inFlightBytes.Add(size) > maxInFlightBytes {
+		return syncserver.Reply{}, &crm.Error{Code: crm.CodeUnavailable, Op: "push", Message: "the leader is overloaded; nothing was changed"}
+	}
+	r, err := l.submitNextEntry(ctx, &s)
+	for err == nil && r.Logged() && len(s.Mutations) > 0 && r.LastSeq+1 == s.FirstSeq {
+		next, submitErr := l.submitNextEntry(ctx, &s)
+		switch {
+		case errors.Is(submitErr, syncserver.ErrOutcomeUnknown):
+			return syncserver.Reply{}, submitErr
+		case submitErr != nil:
+			return r, nil
+		}
+		next.Outcomes = append(r.Outcomes, next.Outcomes...)
+		r = next
+	}
+	return r, err
+}
+
+// submitNextEntry appends one Raft entry with as many mutations as it can hold, and leaves the rest in s.
+func (l leaderHandler) submitNextEntry(ctx context.Context, s *syncserver.Submission) (syncserver.Reply, error) {
+	now := l.m.nowMillis()
+	part, rest, err := l.m.dryRunner.NextEntry(*s, now)
+	if err != nil {
+		return syncserver.Reply{}, err
+	}
+	results, index, err := l.m.raftNode.Propose(ctx, fsm.PushOf(part, now))
+	if err != nil && len(results) == 0 {
+		return syncserver.Reply{}, err
+	}
+	l.m.raftNode.ScheduleCommitNotice(index)
+	*s = rest
+	return fsm.ReplyOf(part, index, results), nil
+}
+
+// Ask returns the revision that a linearizable read must wait for. A follower responds with code no_leader
+// and its own applied Raft index and revision.
+func (l leaderHandler) Ask(ctx context.Context, _ syncproto.AskKind) (*syncproto.Answer, error) {
+	err := l.m.raftNode.AwaitReadIndex(ctx)
+	a := &syncproto.Answer{Index: l.m.raftNode.FSM().Applied(), Rev: l.m.raftNode.Head()}
+	if err != nil {
+		a.Code, a.Message = crm.CodeOf(err), err.Error()
+	}
+	return a, nil
+}
+
+// admit assigns the next incarnation to a node's disk and returns the node's new state. An admission with an
+// unknown outcome is not proposed again, because the retry could be committed after another disk's admission
+// and fence that disk. Instead the disk sends another Hello, which identifies it.
+func (m *Master) admit(ctx context.Context, n crm.NodeID, reason string, admission syncserver.Admission) (s syncserver.NodeStatus, err error) {
+	e := fsm.AdmitEntry{Node: n, Nonce: admission, Reason: reason}
+	if admission == (syncserver.Admission{}) {
+		m.fillRandom(e.Nonce[:])
+	}
+	results, _, err := m.raftNode.Propose(ctx, e)
+	if err != nil {
+		return s, err
+	}
+	incarnation := results[0].Admitted
+	err = m.raftNode.WaitFor(ctx, "the node to be admitted", func(tx *store.Tx) (bool, error) {
+		s, err = m.server.MembershipCache().NodeStatus(tx, n)
+		return s.State.Incarnation >= incarnation, err
+	})
+	if err == nil {
+		err = s.CheckIncarnation(incarnation)
+	}
+	return s, err
+}
+
+// Freeze blocks a node's edits from now on. It must be called on the leader.
+func (m *Master) Freeze(ctx context.Context, n crm.NodeID, reason string) error {
+	_, _, err := m.raftNode.Propose(ctx, fsm.FreezeEntry{Node: n, Reason: reason, AtMillis: m.nowMillis()})
+	return err
+}

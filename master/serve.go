@@ -1,0 +1,78 @@
+package master
+
+import (
+	"context"
+	"crypto/tls"
+	"net"
+	"slices"
+
+	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/internal/auth"
+	"github.com/tradepost-crm/tradepost/internal/concurrency"
+	"github.com/tradepost-crm/tradepost/syncproto"
+	"github.com/tradepost-crm/tradepost/syncproto/syncserver"
+)
+
+// accept serves connections to the sync port until ctx is done, and then waits for their handlers.
+func (m *Master) accept(ctx context.Context) error {
+	return syncserver.Acceptor{TLS: m.tls, Protocol: m.cfg.Protocol, Serve: m.serve, OnError: func(from net.Addr, err error) {
+		m.cfg.Metrics.handshakes.WithLabelValues("failed").Inc()
+		m.log.Debug("handshake failed", "from", from, "error", err)
+	}}.Accept(ctx, m.lis)
+}
+
+// serve dispatches a connection based on its ALPN protocol and the peer's certificate.
+func (m *Master) serve(ctx context.Context, c *tls.Conn, conn *syncproto.Conn) {
+	defer concurrency.Recover(m.log, m.fatal)
+	state := c.ConnectionState()
+	if state.NegotiatedProtocol == auth.ALPNJoin {
+		m.serveJoin(ctx, c, conn)
+		return
+	}
+	id, err := auth.PeerIdentity(state)
+	switch {
+	case err != nil:
+		m.log.Debug("peer has no valid identity", "from", c.RemoteAddr(), "error", err)
+	case state.NegotiatedProtocol == auth.ALPNKeys:
+		m.serveKeys(ctx, c, id)
+	case slices.Contains([]string{auth.ALPNFleet, auth.ALPNProbe, auth.ALPNOffer, auth.ALPNBlob, auth.ALPNAccess}, state.NegotiatedProtocol):
+		m.serveFleet(ctx, c, id)
+	case id.Role == auth.RoleMaster:
+		err := m.server.ServeLink(ctx, conn, id, peerHandler{leaderHandler{m}, crm.NodeID(id.Node)})
+		m.log.Debug("master disconnected", "node", id.Node, "error", err)
+	case state.NegotiatedProtocol == auth.ALPNLink:
+		err := m.server.ServeRelay(ctx, conn, id, upstream{m})
+		m.log.Debug("relay disconnected", "node", id.Node, "error", err)
+	default:
+		m.server.Serve(ctx, c, conn, id)
+	}
+}
+
+// serveKeys sends a node the field encryption keys that it is entitled to.
+func (m *Master) serveKeys(ctx context.Context, c *tls.Conn, id auth.Identity) {
+	if m.cfg.SendKeys == nil {
+		return
+	}
+	territories, err := m.server.KeyTerritories(id)
+	if err == nil {
+		err = m.cfg.SendKeys(ctx, c, crm.NodeID(id.Node), territories)
+	}
+	if err != nil {
+		m.log.Warn("failed to send field encryption keys", "node", id.Node, "error", err)
+	}
+}
+
+// serveFleet exchanges health reports or blobs with a cluster member, answers its WAN probe or access check, or receives
+// its offer of lost records.
+func (m *Master) serveFleet(ctx context.Context, c *tls.Conn, id auth.Identity) {
+	if m.cfg.ServeFleet == nil {
+		return
+	}
+	_, err := m.server.KeyTerritories(id)
+	if err == nil {
+		err = m.cfg.ServeFleet(ctx, c, crm.NodeID(id.Node))
+	}
+	if err != nil {
+		m.log.Debug("health report or probe failed", "node", id.Node, "error", err)
+	}
+}
