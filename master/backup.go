@@ -67,7 +67,7 @@ func (m *Master) Backup(ctx context.Context, w io.Writer, content BackupContent)
 func (m *Master) catchUp(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, readTimeout)
 	defer cancel()
-	return m.awaitConsistency(ctx, crm.Consistency{Level: crm.Leader})
+	return m.reader.awaitConsistency(ctx, crm.Consistency{Level: crm.Leader})
 }
 
 // A ctxWriter fails once ctx ends, and keeps the error of its last write.

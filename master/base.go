@@ -5,51 +5,75 @@ import (
 	"context"
 	"encoding/binary"
 	"io"
+	"log/slog"
 	"maps"
 	"slices"
+	"sync"
 	"time"
 
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/internal/auth"
+	"github.com/tradepost-crm/tradepost/internal/gossip"
+	"github.com/tradepost-crm/tradepost/master/raftnode"
 	"github.com/tradepost-crm/tradepost/syncproto/syncserver"
 )
 
+// A base holds what all parts of a master share. Its fields do not change after Open.
+type base struct {
+	cfg      Config
+	id       auth.Identity
+	node     crm.NodeID
+	log      *slog.Logger
+	raftNode *raftnode.Node
+	server   *syncserver.Server
+	gossip   *gossip.Gossip // nil if gossip is disabled
+
+	randMu sync.Mutex // guards cfg.Rand
+}
+
 // nodeStatus returns the membership status of node n.
-func (m *Master) nodeStatus(n crm.NodeID) (syncserver.NodeStatus, error) {
-	return m.server.NodeStatus(n)
+func (b *base) nodeStatus(n crm.NodeID) (syncserver.NodeStatus, error) {
+	return b.server.NodeStatus(n)
 }
 
 // nodeInfo returns this master's copy of a node's record, and whether it exists.
-func (m *Master) nodeInfo(n crm.NodeID) (syncserver.NodeInfo, bool) {
-	s, err := m.nodeStatus(n)
+func (b *base) nodeInfo(n crm.NodeID) (syncserver.NodeInfo, bool) {
+	s, err := b.nodeStatus(n)
 	return s.Info, err == nil && s.InMembership
 }
 
 // jitter returns a random duration below bound.
-func (m *Master) jitter(bound time.Duration) time.Duration {
-	var b [8]byte
-	m.fillRandom(b[:])
-	return time.Duration(binary.BigEndian.Uint64(b[:]) % uint64(bound))
+func (b *base) jitter(bound time.Duration) time.Duration {
+	var buf [8]byte
+	b.fillRandom(buf[:])
+	return time.Duration(binary.BigEndian.Uint64(buf[:]) % uint64(bound))
 }
 
-// fillRandom fills b with random bytes. It panics on failure, because a master cannot run safely without
+// fillRandom fills buf with random bytes. It panics on failure, because a master cannot run safely without
 // randomness.
-func (m *Master) fillRandom(b []byte) {
-	m.randMu.Lock()
-	defer m.randMu.Unlock()
-	if _, err := io.ReadFull(m.cfg.Rand, b); err != nil {
+func (b *base) fillRandom(buf []byte) {
+	b.randMu.Lock()
+	defer b.randMu.Unlock()
+	if _, err := io.ReadFull(b.cfg.Rand, buf); err != nil {
 		panic("master: read random bytes: " + err.Error())
 	}
 }
 
-func (m *Master) newRecordID() crm.RecordID {
-	m.randMu.Lock()
-	defer m.randMu.Unlock()
-	return crm.NewRecordID(m.now(), m.cfg.Rand)
+func (b *base) newRecordID() crm.RecordID {
+	b.randMu.Lock()
+	defer b.randMu.Unlock()
+	return crm.NewRecordID(b.now(), b.cfg.Rand)
 }
 
-func (m *Master) now() time.Time { return m.cfg.Now() }
+func (b *base) newJoinToken() (auth.JoinToken, error) {
+	b.randMu.Lock()
+	defer b.randMu.Unlock()
+	return auth.NewJoinToken(b.cfg.Rand)
+}
 
-func (m *Master) nowMillis() int64 { return m.cfg.Now().UnixMilli() }
+func (b *base) now() time.Time { return b.cfg.Now() }
+
+func (b *base) nowMillis() int64 { return b.cfg.Now().UnixMilli() }
 
 // runEvery calls fn at interval d until ctx ends.
 func runEvery(ctx context.Context, d time.Duration, fn func()) error {

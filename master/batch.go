@@ -21,8 +21,8 @@ type batch struct {
 }
 
 func (c *committer) newBatch() (*batch, error) {
-	b := &batch{submission: syncserver.Submission{Node: c.m.node, Incarnation: c.incarnation, FirstSeq: c.nextSeq}, chain: c.chain}
-	err := c.m.raftNode.DB().View(func(tx *store.Tx) (err error) {
+	b := &batch{submission: syncserver.Submission{Node: c.node, Incarnation: c.incarnation, FirstSeq: c.nextSeq}, chain: c.chain}
+	err := c.raftNode.DB().View(func(tx *store.Tx) (err error) {
 		b.schema = tx.Schema()
 		if b.lineage, err = tx.Lineage(); err != nil {
 			return err
@@ -57,7 +57,7 @@ func (c *committer) fillBatch(b *batch, first *commitRequest) {
 			c.carriedOver = req
 			break
 		}
-		req.receipt = crm.Receipt{Node: c.m.node, Seq: c.nextSeq + crm.Seq(len(b.requests))}
+		req.receipt = crm.Receipt{Node: c.node, Seq: c.nextSeq + crm.Seq(len(b.requests))}
 		if !req.stage.CompareAndSwap(stageWaiting, stageSequenced) {
 			continue
 		}
@@ -69,16 +69,16 @@ func (c *committer) fillBatch(b *batch, first *commitRequest) {
 
 // prepare returns the request's ops as completed by Business.Prepare.
 func (c *committer) prepare(req crm.Request) (ops []crm.Op, err error) {
-	err = c.m.raftNode.DB().View(func(tx *store.Tx) (err error) {
-		ops, err = c.m.cfg.Business.Prepare(tx, req.Intent, req.Ops, req.UTCOffset.Date(crm.NewHLC(c.m.nowMillis()).Time()))
+	err = c.raftNode.DB().View(func(tx *store.Tx) (err error) {
+		ops, err = c.cfg.Business.Prepare(tx, req.Intent, req.Ops, req.UTCOffset.Date(crm.NewHLC(c.nowMillis()).Time()))
 		return err
 	})
 	return ops, err
 }
 
 func (c *committer) encode(b *batch, req *commitRequest) []byte {
-	m := req.request.Mutation(c.m.node, b.lineage)
-	m.Incarnation, m.Seq, m.Prev, m.HLC = c.incarnation, c.nextSeq+crm.Seq(len(b.requests)), b.chain, c.m.clock.Tick()
+	m := req.request.Mutation(c.node, b.lineage)
+	m.Incarnation, m.Seq, m.Prev, m.HLC = c.incarnation, c.nextSeq+crm.Seq(len(b.requests)), b.chain, c.clock.Tick()
 	m.Schema = b.schema.Version
 	m.SetKnownRev(b.knownRev)
 	return crm.AppendMutation(nil, m)
@@ -115,14 +115,14 @@ func (c *committer) outcomes(ctx context.Context, b *batch, r syncserver.Reply) 
 		return out, nil
 	}
 	last := b.submission.FirstSeq + crm.Seq(len(b.requests)) - 1
-	err := c.m.raftNode.WaitFor(ctx, "an edit's outcome", func(tx *store.Tx) (bool, error) {
-		st, _, err := tx.Node(c.m.node)
+	err := c.raftNode.WaitFor(ctx, "an edit's outcome", func(tx *store.Tx) (bool, error) {
+		st, _, err := tx.Node(c.node)
 		if err != nil || st.LastSeq < last {
 			return false, err
 		}
 		out = out[:0]
 		for i, req := range b.requests {
-			o, err := decidedOutcome(tx, c.m.node, b.submission.FirstSeq+crm.Seq(i), req.request.Ops)
+			o, err := decidedOutcome(tx, c.node, b.submission.FirstSeq+crm.Seq(i), req.request.Ops)
 			if err != nil {
 				return false, err
 			}

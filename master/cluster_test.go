@@ -347,7 +347,7 @@ func TestReports_AndTrim(t *testing.T) {
 		}
 		sendErr := b.conn.Send(&syncproto.Applied{Cursor: b.cursor, MinPendingSeenRev: 1}) // an op in its outbox refers to revision 1
 		time.Sleep(2 * reportInterval)
-		if err := m.trim(t.Context()); err != nil || sendErr != nil {
+		if err := m.progress.trim(t.Context()); err != nil || sendErr != nil {
 			t.Fatal(err, sendErr)
 		}
 		time.Sleep(time.Second) // wait for the bbolt commit
@@ -359,7 +359,7 @@ func TestReports_AndTrim(t *testing.T) {
 		}
 		time.Sleep(2 * reportInterval)
 		m.cfg.KeepDeleted = retention
-		if err := m.trim(t.Context()); err != nil {
+		if err := m.progress.trim(t.Context()); err != nil {
 			t.Fatal(err)
 		}
 		time.Sleep(time.Second)
@@ -367,7 +367,7 @@ func TestReports_AndTrim(t *testing.T) {
 			t.Error("a record cannot be restored a minute after it was deleted")
 		}
 		m.cfg.KeepDeleted = time.Nanosecond
-		if err := m.trim(t.Context()); err != nil {
+		if err := m.progress.trim(t.Context()); err != nil {
 			t.Fatal(err)
 		}
 		r.waitFor("the tombstone to be dropped", func() bool { return !tombstone() })

@@ -30,7 +30,10 @@ const leaderTimeout = 10 * time.Second
 // incarnation, so a mutation still in flight from an earlier process cannot take a sequence number that
 // this process assigns.
 type committer struct {
-	m       *Master
+	*base
+	upstream *upstream
+
+	clock   *syncproto.Clock
 	queue   chan *commitRequest
 	stopped chan struct{} // closed when run has returned
 
@@ -66,8 +69,15 @@ type commitResult struct {
 	err     error
 }
 
-func newCommitter(m *Master) *committer {
-	return &committer{m: m, queue: make(chan *commitRequest, commitQueueSize), stopped: make(chan struct{}), gathered: make(chan struct{}, 1)}
+func newCommitter(b *base, u *upstream) *committer {
+	return &committer{
+		base:     b,
+		upstream: u,
+		clock:    &syncproto.Clock{Now: b.cfg.Now},
+		queue:    make(chan *commitRequest, commitQueueSize),
+		stopped:  make(chan struct{}),
+		gathered: make(chan struct{}, 1),
+	}
 }
 
 // Commit submits an edit and waits for its outcome. If the error is nil, the edit is committed, a
@@ -79,41 +89,41 @@ func newCommitter(m *Master) *committer {
 //   - the code of the rule that the edit violates: nothing was changed. If the rejection was logged, the
 //     Receipt holds its Outcome.
 //   - no_leader, unavailable or too_large: nothing was changed.
-//   - timeout: ctx ended or the master stopped first. The edit may have been committed; [Master.Await]
+//   - timeout: ctx ended or the master stopped first. The edit may have been committed; Await
 //     returns its outcome.
-func (m *Master) Commit(ctx context.Context, req crm.Request) (crm.Receipt, error) {
-	m.committer.enter()
-	defer m.committer.leave()
-	start := m.now()
-	if err := m.precheck(ctx, req); err != nil {
+func (c *committer) Commit(ctx context.Context, req crm.Request) (crm.Receipt, error) {
+	c.enter()
+	defer c.leave()
+	start := c.now()
+	if err := c.precheck(ctx, req); err != nil {
 		return crm.Receipt{}, err
 	}
-	r, err := m.committer.commit(ctx, req)
+	r, err := c.commit(ctx, req)
 	if err != nil {
 		return r, err
 	}
-	trace := m.cfg.Tracer.ReportSave(ctx, tracing.Edit{Node: r.Node, Seq: r.Seq}, start)
-	meter.Observe(m.cfg.Metrics.ackDuration.WithLabelValues("cluster"), m.now().Sub(start), trace)
+	trace := c.cfg.Tracer.ReportSave(ctx, tracing.Edit{Node: r.Node, Seq: r.Seq}, start)
+	meter.Observe(c.cfg.Metrics.ackDuration.WithLabelValues("cluster"), c.now().Sub(start), trace)
 	return r, r.Outcome.Err(req.Intent)
 }
 
 // precheck rejects an invalid edit without a Raft round trip. Recently applied entries may not be
 // committed to the database yet, so a failed check is repeated once they are.
-func (m *Master) precheck(ctx context.Context, req crm.Request) error {
-	if _, err := m.Try(ctx, req); err == nil {
+func (c *committer) precheck(ctx context.Context, req crm.Request) error {
+	if _, err := c.Try(ctx, req); err == nil {
 		return nil
 	}
-	if err := m.raftNode.WaitRev(ctx, m.raftNode.Evaluated()); err != nil {
+	if err := c.raftNode.WaitRev(ctx, c.raftNode.Evaluated()); err != nil {
 		return err
 	}
-	_, err := m.Try(ctx, req)
+	_, err := c.Try(ctx, req)
 	return err
 }
 
 // Try evaluates an edit against the current state without changing anything. New records have no document
 // number yet. It returns the error of any rule that the edit violates.
-func (m *Master) Try(_ context.Context, req crm.Request) (dec crm.Decision, err error) {
-	err = m.raftNode.DB().View(func(tx *store.Tx) error {
+func (c *committer) Try(_ context.Context, req crm.Request) (dec crm.Decision, err error) {
+	err = c.raftNode.DB().View(func(tx *store.Tx) error {
 		tx.ShareRecords()
 		head, err := tx.Rev()
 		if err != nil {
@@ -123,20 +133,20 @@ func (m *Master) Try(_ context.Context, req crm.Request) (dec crm.Decision, err 
 		if err != nil {
 			return err
 		}
-		mut := req.Mutation(m.node, lineage)
-		now := crm.NewHLC(m.nowMillis())
+		mut := req.Mutation(c.node, lineage)
+		now := crm.NewHLC(c.nowMillis())
 		mut.Seq, mut.Schema, mut.HLC = crm.Seq(crm.Pending), tx.Schema().Version, now
-		if mut.Ops, err = m.cfg.Business.Prepare(tx, mut.Intent, mut.Ops, mut.UTCOffset.Date(now.Time())); err != nil {
+		if mut.Ops, err = c.cfg.Business.Prepare(tx, mut.Intent, mut.Ops, mut.UTCOffset.Date(now.Time())); err != nil {
 			return err
 		}
 		dec, err = decide.Decide(tx, mut, decide.Env{
 			Rev:      head + 1,
 			HLC:      now,
-			Site:     m.id.Site,
+			Site:     c.id.Site,
 			Home:     crm.HeadOffice,
 			AtMaster: true,
 			Lineage:  lineage,
-			Business: m.cfg.Business,
+			Business: c.cfg.Business,
 		})
 		if err != nil {
 			return err
@@ -205,11 +215,11 @@ func (c *committer) finish(ctx context.Context, pending *commitRequest, result c
 // awaitReadable returns once rev is committed to this master's store.
 func (c *committer) awaitReadable(ctx context.Context, rev crm.Rev) error {
 	for {
-		changed := c.m.raftNode.Changed()
-		if c.m.raftNode.Head() >= rev {
+		changed := c.raftNode.Changed()
+		if c.raftNode.Head() >= rev {
 			return nil
 		}
-		c.m.raftNode.RequestImmediateCommit()
+		c.raftNode.RequestImmediateCommit()
 		select {
 		case <-changed:
 		case <-ctx.Done():
@@ -259,15 +269,15 @@ func (c *committer) ensureAdmitted(ctx context.Context) error {
 	defer cancel()
 	h := &syncproto.Hello{
 		ProtoMin: syncproto.MinVersion,
-		ProtoMax: c.m.cfg.Protocol,
-		Cluster:  c.m.id.Cluster,
-		Node:     c.m.node,
+		ProtoMax: c.cfg.Protocol,
+		Cluster:  c.id.Cluster,
+		Node:     c.node,
 		NextSeq:  1,
-		Sent:     c.m.nowMillis(),
+		Sent:     c.nowMillis(),
 	}
 	var f syncproto.Frame
-	err := c.m.raftNode.Retry(ctx, func() (err error) {
-		f, err = upstream{c.m}.Handshake(ctx, h)
+	err := c.raftNode.Retry(ctx, func() (err error) {
+		f, err = c.upstream.Handshake(ctx, h)
 		return err
 	})
 	if err != nil {
@@ -276,7 +286,7 @@ func (c *committer) ensureAdmitted(ctx context.Context) error {
 	switch f := f.(type) {
 	case *syncproto.Welcome:
 		c.admitted, c.incarnation, c.nextSeq, c.chain = true, f.Incarnation, f.LastSeq+1, f.LastHash
-		return c.m.raftNode.WaitRev(ctx, f.Head)
+		return c.raftNode.WaitRev(ctx, f.Head)
 	case *syncproto.Frozen:
 		return &crm.Error{Code: crm.CodeFrozen, Op: "edit", Message: f.Reason}
 	case *syncproto.Busy:
@@ -306,9 +316,9 @@ func (c *committer) submit(ctx context.Context, b *batch) {
 	leaderWait, cancel := context.WithTimeout(ctx, leaderTimeout)
 	defer cancel()
 	for {
-		changed := c.m.raftNode.LeaderChanged()
-		c.m.raftNode.RequestImmediateCommit() // now, so that the commit overlaps with the delivery of the outcomes
-		r, err := upstream{c.m}.Submit(ctx, b.submission)
+		changed := c.raftNode.LeaderChanged()
+		c.raftNode.RequestImmediateCommit() // now, so that the commit overlaps with the delivery of the outcomes
+		r, err := c.upstream.Submit(ctx, b.submission)
 		maybeLogged = maybeLogged || errors.Is(err, syncserver.ErrOutcomeUnknown)
 		if err == nil {
 			if b = c.handleReply(ctx, b, r, maybeLogged); b == nil {
@@ -354,7 +364,7 @@ func (c *committer) handleReply(ctx context.Context, b *batch, r syncserver.Repl
 	case len(rest.requests) == 0:
 	case r.Frozen:
 		c.admitted = false
-		c.fail(rest, &crm.Error{Code: crm.CodeFrozen, Op: "edit", Message: syncserver.FrozenAdvice(c.m.node)}, maybeLogged)
+		c.fail(rest, &crm.Error{Code: crm.CodeFrozen, Op: "edit", Message: syncserver.FrozenAdvice(c.node)}, maybeLogged)
 	case !r.Logged() || len(done.requests) == 0:
 		c.admitted = false
 		c.fail(rest, &crm.Error{Code: crm.CodeFenced, Op: "edit", Message: "another process is running with this master's node ID"}, maybeLogged)
@@ -382,13 +392,13 @@ func (c *committer) sendOutcomes(ctx context.Context, b *batch, r syncserver.Rep
 
 // Await returns the outcome of one of this master's own mutations once it is applied and visible to this
 // master's readers. A rejection is an outcome, not an error: see [crm.Outcome.Err].
-func (m *Master) Await(ctx context.Context, seq crm.Seq) (o crm.Outcome, err error) {
-	err = m.raftNode.WaitFor(ctx, fmt.Sprintf("the outcome of edit %d", seq), func(tx *store.Tx) (bool, error) {
-		st, _, err := tx.Node(m.node)
+func (c *committer) Await(ctx context.Context, seq crm.Seq) (o crm.Outcome, err error) {
+	err = c.raftNode.WaitFor(ctx, fmt.Sprintf("the outcome of edit %d", seq), func(tx *store.Tx) (bool, error) {
+		st, _, err := tx.Node(c.node)
 		if err != nil || st.LastSeq < seq {
 			return false, err
 		}
-		o, err = decidedOutcome(tx, m.node, seq, nil)
+		o, err = decidedOutcome(tx, c.node, seq, nil)
 		return true, err
 	})
 	return o, err
@@ -396,14 +406,14 @@ func (m *Master) Await(ctx context.Context, seq crm.Seq) (o crm.Outcome, err err
 
 // Outcome returns the outcome of one of this master's own edits. ok is false if this master has not
 // applied the edit yet.
-func (m *Master) Outcome(seq crm.Seq) (o crm.Outcome, ok bool, err error) {
-	err = m.raftNode.DB().View(func(tx *store.Tx) error {
-		st, _, err := tx.Node(m.node)
+func (c *committer) Outcome(seq crm.Seq) (o crm.Outcome, ok bool, err error) {
+	err = c.raftNode.DB().View(func(tx *store.Tx) error {
+		st, _, err := tx.Node(c.node)
 		if err != nil || st.LastSeq < seq {
 			return err
 		}
 		ok = true
-		o, err = decidedOutcome(tx, m.node, seq, nil)
+		o, err = decidedOutcome(tx, c.node, seq, nil)
 		return err
 	})
 	return o, ok, err

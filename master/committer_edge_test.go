@@ -24,7 +24,7 @@ func gatherBatch(t *testing.T, a *committer, first *commitRequest) *batch {
 func TestCommitter_RejectsUndecodableRequest(t *testing.T) {
 	withCluster(t, 1, func(t *testing.T, r *testCluster) {
 		m := r.leader()
-		a := newCommitter(m.Master)
+		a := newCommitter(m.base, m.upstream)
 		if err := a.ensureAdmitted(t.Context()); err != nil {
 			t.Fatal(err)
 		}
@@ -50,7 +50,7 @@ func TestCommitter_RejectsUndecodableRequest(t *testing.T) {
 func TestCommitter_NeverReusesSequenceNumbers(t *testing.T) {
 	withCluster(t, 1, func(t *testing.T, r *testCluster) {
 		m := r.leader()
-		a := newCommitter(m.Master)
+		a := newCommitter(m.base, m.upstream)
 		if err := a.ensureAdmitted(t.Context()); err != nil {
 			t.Fatal(err)
 		}
@@ -79,7 +79,7 @@ func TestCommitter_ReportsOutcomesBeforeARejection(t *testing.T) {
 	withCluster(t, 3, func(t *testing.T, r *testCluster) {
 		for _, m := range []*testMaster{r.follower(), r.leader()} {
 			info, _ := m.nodeInfo(m.node)
-			a := newCommitter(m.Master)
+			a := newCommitter(m.base, m.upstream)
 			if err := a.ensureAdmitted(t.Context()); err != nil {
 				t.Fatal(err)
 			}
@@ -124,7 +124,7 @@ func TestBatch_Split(t *testing.T) {
 func TestCommitter_SetsTimeline(t *testing.T) {
 	withCluster(t, 1, func(t *testing.T, r *testCluster) {
 		m := r.leader()
-		a := newCommitter(m.Master)
+		a := newCommitter(m.base, m.upstream)
 		if err := a.ensureAdmitted(t.Context()); err != nil {
 			t.Fatal(err)
 		}

@@ -62,7 +62,7 @@ type Config struct {
 	SendKeys func(ctx context.Context, c net.Conn, to crm.NodeID, territories []crm.TerritoryID) error
 	// KeyFingerprint is as in syncserver.Config.
 	KeyFingerprint func() uint64
-	// ServeJobs handles a connection that another master opened with [Master.DialJobs]. It may be nil.
+	// ServeJobs handles a connection that another master opened with Master.DialJobs. It may be nil.
 	ServeJobs func(context.Context, net.Conn)
 	// ServeFleet handles a node's health report or WAN probe. If it is nil, these are ignored.
 	ServeFleet func(ctx context.Context, c net.Conn, from crm.NodeID) error

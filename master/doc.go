@@ -1,34 +1,36 @@
 // Package master implements the master cluster: a few nodes that use Raft to agree on the order of all
 // edits, and replicate the results to the branches.
 //
+// [Open] opens the files and starts Raft. [Master.Run] owns every goroutine and returns when its context ends.
 // An edit passes through a master like this:
 //
-//	session → upstream → propose → Raft → FSM.push → decide.Decide → store
-//	             ↘ syncserver.Link to the leader, on a follower
-//	store → commit to bbolt → session → replica
+//	committer, or a replica's session → upstream → (links, on a follower) → leaderHandler
+//	leaderHandler → raftnode → fsm → decide.Decide → store → sessions → replicas
 //
-// [Open] opens the files and starts Raft. [Master.Run] owns every goroutine and returns when its context
-// ends. The [FSM] (entry.go, fsm.go, evaluate.go) computes the committed state from a log of entries. The
-// raftNode (raft.go, raftfsm.go, snapshot.go, transport.go, watchdog.go) replicates that log among the
-// masters, and package raftlog stores it. The Master serves replicas and other masters (upstream.go,
-// package syncserver), joining nodes (join.go), and local readers and writers (read.go, committer.go,
-// changes.go).
+// Package fsm computes the committed state from a log of entries, raftnode replicates that log, and raftlog stores
+// it. Package autopilot assesses the masters' health, and syncserver runs the replicas' sessions.
+//
+// # Parts
+//
+// A [Master] consists of parts that each own their state, and share only a base. master.go connects them, and
+// serve.go routes connections to them.
+//
+//   - committer turns this master's own edits into mutations: committer.go, batch.go, gather.go.
+//   - upstream routes requests to the leader, where leaderHandler serves them: upstream.go, links.go, leader.go.
+//   - reader serves reads at each consistency level: read.go.
+//   - membership lists nodes (membership.go, peers.go), changes their records (jointoken.go, suffrage.go, removal.go,
+//     noderecord.go), checks that a change is safe (health.go, quorum.go) and applies it to Raft (reconcile.go).
+//   - joinServer issues certificates: join.go, renew.go.
+//   - liveness and progress track each node's last contact and cursor: liveness.go, progress.go, trim.go.
+//   - leaseSigner signs the replicas' offline leases: lease.go.
+//
+// The other files have operations on the whole master, such as bootstrap.go, backup.go, restore.go and upgrade.go.
 //
 // # Invariants
 //
-//   - The committed state is a function of the Raft log. It does not depend on clocks, randomness or map
-//     order.
-//   - The index of the last applied entry is written in the same database transaction as the entry's effects.
-//   - A mutation is applied once, no matter how often it is submitted.
 //   - A replica whose disk is missing its own latest committed edit gets a new incarnation before it can
 //     push, and every older copy is fenced.
 //   - A join token admits one node. One decision consumes the token and assigns the node ID.
 //
-// # Concurrency
-//
-// Raft applies entries in one goroutine. Readers see them once they are committed to the database, at most about
-// 20 ms later.
-//
-// Lock order: FSM.mu, then FSM.stateMu. links.mu, reports.mu and lag.mu are leaf locks: nothing blocks while
-// holding one.
+// links.mu, reports.mu, lag.mu and assessment.mu are leaf locks: nothing blocks while holding one.
 package master

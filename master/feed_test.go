@@ -343,7 +343,8 @@ func TestFeed_CatchUpInPartsIsAnExactPrefix(t *testing.T) {
 		cursor := sink.cursor
 		for i, n := range notes {
 			if i%2 == 0 && i > 0 {
-				_, err := m.Commit(t.Context(), crm.Request{Actor: "boss", Ops: []crm.Op{edittest.PatchOp(entityNote, n, noteText, crm.TextValue(fmt.Sprint(i)+text))}})
+				op := edittest.PatchOp(entityNote, n, noteText, crm.TextValue(fmt.Sprint(i)+text))
+				_, err := m.Commit(t.Context(), crm.Request{Actor: "boss", Ops: []crm.Op{op}})
 				if err != nil && crm.CodeOf(err) != crm.CodeDeleted {
 					t.Fatal(err)
 				}

@@ -26,7 +26,7 @@ func (m *Master) updateGauges() {
 	}
 	metrics.protocol.Set(float64(m.cfg.Protocol))
 	metrics.appliedIndex.Set(float64(m.raftNode.Head()))
-	metrics.lagSeconds.Set(meter.SecondsSince(m.asOf(), m.now()))
+	metrics.lagSeconds.Set(meter.SecondsSince(m.reader.asOf(), m.now()))
 	metrics.sessions.Set(float64(len(m.server.Sessions())))
 	if err := errors.Join(m.updateReplicaGauges(), m.updateClusterGauges(), metrics.raft.UpdateGauges(m.raftNode)); err != nil {
 		m.log.Warn("failed to collect some metrics", "error", err)
@@ -70,16 +70,16 @@ func (m *Master) RoundTrips() prometheus.ObserverVec { return m.cfg.Metrics.rtt 
 
 // updateLeaseGauges estimates the lease of each site from its replicas' last contact. The estimate is low by
 // up to one renewal interval. It ignores extensions, because only the replica knows whether it got a code.
-func (m *Master) updateLeaseGauges(members []Member) error {
+func (m *Master) updateLeaseGauges(list []Member) error {
 	metrics := m.cfg.Metrics
 	metrics.leaseRemaining.Reset()
 	metrics.leaseTerm.Reset()
 	return m.raftNode.DB().View(func(tx *store.Tx) error {
-		membership, err := m.server.MembershipCache().At(tx)
+		members, err := m.server.MembershipCache().At(tx)
 		if err != nil {
 			return err
 		}
-		newest, shortest := m.newestLease(membership), map[string]time.Duration{}
+		newest, shortest := m.leases.newestLease(members), map[string]time.Duration{}
 		sites := map[string]*crm.Record{}
 		for site, err := range tx.Scan(crm.EntitySite) {
 			if err != nil {
@@ -87,7 +87,7 @@ func (m *Master) updateLeaseGauges(members []Member) error {
 			}
 			sites[site.Value(crm.SiteName).Str()] = site
 		}
-		for _, r := range members {
+		for _, r := range list {
 			if r.Role != auth.RoleReplica || !r.Active || r.LastSeen.IsZero() || newest.Number == 0 || sites[r.Site] == nil {
 				continue
 			}

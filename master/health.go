@@ -32,14 +32,14 @@ func (a *assessment) update(s api.AutopilotState, term uint64) api.AutopilotStat
 
 // Health returns the current health of the masters. A follower asks the leader. The error has code
 // no_leader, or unavailable if the leader does not respond.
-func (m *Master) Health(ctx context.Context) (api.AutopilotState, error) {
+func (m *membership) Health(ctx context.Context) (api.AutopilotState, error) {
 	r, err := m.runOnLeader(ctx, operation{Op: opHealth})
 	return r.Health, err
 }
 
 // LocalHealth is like Health but never contacts another master. On a follower the error has code
 // no_leader.
-func (m *Master) LocalHealth(ctx context.Context) (api.AutopilotState, error) {
+func (m *membership) LocalHealth(ctx context.Context) (api.AutopilotState, error) {
 	term := m.raftNode.Term()
 	if !m.Leading() {
 		return api.AutopilotState{}, syncserver.NoLeaderError(opHealth)
@@ -48,11 +48,11 @@ func (m *Master) LocalHealth(ctx context.Context) (api.AutopilotState, error) {
 	if err != nil {
 		return api.AutopilotState{}, err
 	}
-	membership, err := m.Membership()
+	members, err := m.Membership()
 	if err != nil {
 		return api.AutopilotState{}, err
 	}
-	s, err := m.raftNode.Assess(ctx, term, policy, membership)
+	s, err := m.raftNode.Assess(ctx, term, policy, members)
 	if err != nil {
 		return s, err
 	}
@@ -60,7 +60,7 @@ func (m *Master) LocalHealth(ctx context.Context) (api.AutopilotState, error) {
 }
 
 // Policy returns this master's copy of the autopilot policy. It works without a leader.
-func (m *Master) Policy() (p api.AutopilotPolicy, err error) {
+func (m *membership) Policy() (p api.AutopilotPolicy, err error) {
 	err = m.raftNode.DB().View(func(tx *store.Tx) (err error) {
 		p, err = fsm.ReadPolicy(tx)
 		return err
@@ -71,7 +71,7 @@ func (m *Master) Policy() (p api.AutopilotPolicy, err error) {
 // SetPolicy sets the cluster's autopilot policy and returns once this master has applied it. It returns
 // the errors of Health, code invalid for a bad policy, and unavailable until the upgrade to this release
 // is finalized.
-func (m *Master) SetPolicy(ctx context.Context, p api.AutopilotPolicy) error {
+func (m *membership) SetPolicy(ctx context.Context, p api.AutopilotPolicy) error {
 	if err := p.Validate(); err != nil {
 		return err
 	}
@@ -80,7 +80,7 @@ func (m *Master) SetPolicy(ctx context.Context, p api.AutopilotPolicy) error {
 }
 
 // logPolicy appends a PolicyEntry to the Raft log and returns its Raft index.
-func (m *Master) logPolicy(ctx context.Context, p api.AutopilotPolicy) (uint64, error) {
+func (m *membership) logPolicy(ctx context.Context, p api.AutopilotPolicy) (uint64, error) {
 	_, index, err := m.raftNode.Propose(ctx, fsm.PolicyEntry(p))
 	return index, err
 }

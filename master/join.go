@@ -35,84 +35,91 @@ const (
 	maxJoins = 64
 )
 
+// A joinServer issues certificates to joining nodes, and renews those of members.
+type joinServer struct {
+	*base
+	committer *committer
+	reader    *reader
+
+	slots chan struct{} // semaphore with one slot per open connection
+}
+
 // serveJoin handles one join or certificate renewal request. A joining node is authenticated only by its
 // token.
-func (m *Master) serveJoin(ctx context.Context, c *tls.Conn, conn *syncproto.Conn) {
+func (s *joinServer) serveJoin(ctx context.Context, c *tls.Conn, conn *syncproto.Conn) {
 	select {
-	case m.joinSlots <- struct{}{}:
-		defer func() { <-m.joinSlots }()
+	case s.slots <- struct{}{}:
+		defer func() { <-s.slots }()
 	default:
-		m.cfg.Metrics.joins.WithLabelValues(string(crm.CodeUnavailable)).Inc()
+		s.cfg.Metrics.joins.WithLabelValues(string(crm.CodeUnavailable)).Inc()
 		return
 	}
 	defer time.AfterFunc(peer.MaxAnonymousTime, func() { c.NetConn().Close() }).Stop()
 	f, err := syncserver.ReceiveFirstFrame(c, conn)
 	if err != nil {
-		m.log.Debug("failed to read join request", "from", c.RemoteAddr(), "error", err)
+		s.log.Debug("failed to read join request", "from", c.RemoteAddr(), "error", err)
 		return
 	}
 	req, ok := f.(*syncproto.Join)
 	if !ok {
-		m.sendRefusal(conn, syncserver.UnexpectedFrameError(f))
+		s.sendRefusal(conn, syncserver.UnexpectedFrameError(f))
 		return
 	}
 	ctx, cancel := context.WithTimeout(ctx, joinTimeout)
 	defer cancel()
 	if req.Role == syncproto.RoleRenew {
-		renewed, err := m.renew(ctx, c.ConnectionState(), req)
+		renewed, err := s.renew(ctx, c.ConnectionState(), req)
 		if err != nil {
-			m.sendRefusal(conn, err)
+			s.sendRefusal(conn, err)
 		} else if err := conn.Send(renewed); err != nil {
-			m.log.Debug("failed to send renewed certificate", "error", err)
+			s.log.Debug("failed to send renewed certificate", "error", err)
 		}
 		return
 	}
-	joined, err := m.join(ctx, req)
+	joined, err := s.join(ctx, req)
 	if err != nil {
-		m.cfg.Metrics.joins.WithLabelValues(string(crm.CodeOf(err))).Inc()
-		m.sendRefusal(conn, err)
+		s.cfg.Metrics.joins.WithLabelValues(string(crm.CodeOf(err))).Inc()
+		s.sendRefusal(conn, err)
 		return
 	}
-	m.cfg.Metrics.joins.WithLabelValues("joined").Inc()
-	m.log.Info("node joined", "node", joined.Node, "role", req.Role, "site", joined.Site, "from", c.RemoteAddr())
+	s.cfg.Metrics.joins.WithLabelValues("joined").Inc()
+	s.log.Info("node joined", "node", joined.Node, "role", req.Role, "site", joined.Site, "from", c.RemoteAddr())
 	if err := conn.Send(joined); err != nil {
-		m.log.Debug("failed to send the join response", "node", joined.Node, "error", err)
+		s.log.Debug("failed to send the join response", "node", joined.Node, "error", err)
 	}
 }
 
 // join consumes the token and creates the node record in one mutation, so concurrent requests cannot share
 // a token. It then signs the node's certificate. A node that missed the response may repeat its request until
 // the token expires.
-func (m *Master) join(ctx context.Context, req *syncproto.Join) (*syncproto.Joined, error) {
+func (s *joinServer) join(ctx context.Context, req *syncproto.Join) (*syncproto.Joined, error) {
 	// Catch up with the leader first: this master may not have applied the token yet.
-	if rev, err := m.leaderRev(ctx); err != nil {
-		return nil, err
-	} else if err := m.raftNode.WaitRev(ctx, rev); err != nil {
+	if err := s.reader.awaitLeaderRev(ctx); err != nil {
 		return nil, err
 	}
-	plan, err := m.planJoin(req)
+	plan, err := s.planJoin(req)
 	if err != nil {
 		return nil, err
 	}
 	if plan.repeated {
-		return m.joinResponse(plan, req)
+		return s.joinResponse(plan, req)
 	}
 	// Sign a trial certificate, so that an invalid CSR does not consume the token.
-	trial := auth.Identity{Cluster: m.id.Cluster, Role: plan.role, Site: plan.site, Node: 1}
-	if _, err := m.cfg.CA.Sign(req.CSR, trial, m.now(), auth.NodeCertTTL); err != nil {
+	trial := auth.Identity{Cluster: s.id.Cluster, Role: plan.role, Site: plan.site, Node: 1}
+	if _, err := s.cfg.CA.Sign(req.CSR, trial, s.now(), auth.NodeCertTTL); err != nil {
 		return nil, wrapAuthError(err)
 	}
-	r, err := m.committer.commit(ctx, plan.request)
+	r, err := s.committer.commit(ctx, plan.request)
 	if err != nil {
 		return nil, err
 	}
 	if err := plan.checkOutcome(*r.Outcome); err != nil {
-		if again, planErr := m.planJoin(req); planErr == nil && again.repeated { // its previous request was still in progress
-			return m.joinResponse(again, req)
+		if again, planErr := s.planJoin(req); planErr == nil && again.repeated { // its previous request was still in progress
+			return s.joinResponse(again, req)
 		}
 		return nil, err
 	}
-	return m.joinResponse(plan, req)
+	return s.joinResponse(plan, req)
 }
 
 // A joinPlan is a validated join.
@@ -127,8 +134,8 @@ type joinPlan struct {
 }
 
 // planJoin validates a join request against the committed state.
-func (m *Master) planJoin(req *syncproto.Join) (plan joinPlan, err error) {
-	err = m.raftNode.DB().View(func(tx *store.Tx) error {
+func (s *joinServer) planJoin(req *syncproto.Join) (plan joinPlan, err error) {
+	err = s.raftNode.DB().View(func(tx *store.Tx) error {
 		tok, err := findToken(tx, req.TokenID)
 		if err != nil {
 			return err
@@ -139,10 +146,10 @@ func (m *Master) planJoin(req *syncproto.Join) (plan joinPlan, err error) {
 		if plan.nodeRecordID, plan.repeated, err = findJoinedNode(tx, plan.actor); err != nil {
 			return err
 		}
-		if err := m.checkToken(tok, req, plan.repeated); err != nil {
+		if err := s.checkToken(tok, req, plan.repeated); err != nil {
 			return err
 		}
-		membership, err := m.server.MembershipCache().At(tx)
+		members, err := s.server.MembershipCache().At(tx)
 		if err != nil {
 			return err
 		}
@@ -150,7 +157,7 @@ func (m *Master) planJoin(req *syncproto.Join) (plan joinPlan, err error) {
 		if plan.repeated {
 			return nil
 		}
-		if plan.nodeRecordID, err = m.newNodeRecordID(membership, plan.role, plan.site); err != nil {
+		if plan.nodeRecordID, err = s.newNodeRecordID(members, plan.role, plan.site); err != nil {
 			return err
 		}
 		version, err := tx.Version(tok)
@@ -193,7 +200,7 @@ func findToken(tx *store.Tx, id string) (*crm.Record, error) {
 
 // checkToken validates a join token; tok is nil if the ID is unknown. Only a caller that has the correct
 // secret learns why the token was rejected.
-func (m *Master) checkToken(tok *crm.Record, req *syncproto.Join, repeated bool) error {
+func (s *joinServer) checkToken(tok *crm.Record, req *syncproto.Join, repeated bool) error {
 	refuse := func(code crm.Code, message string) error {
 		return &crm.Error{Code: code, Op: "join", Item: "token " + truncateInput(req.TokenID), Message: message}
 	}
@@ -207,14 +214,14 @@ func (m *Master) checkToken(tok *crm.Record, req *syncproto.Join, repeated bool)
 		return refuse(CodeJoinRevoked, "the token was revoked; create a new one with `tradepost token create`")
 	case tok.Value(crm.JoinTokenStatus).Str() != "open" && !repeated:
 		return refuse(CodeJoinUsed, "the token was already used; create a new one with `tradepost token create`")
-	case m.now().After(expiresAt):
+	case s.now().After(expiresAt):
 		return refuse(CodeJoinExpired, fmt.Sprintf("the token expired at %s; create a new one with `tradepost token create`", expiresAt.Format(time.RFC3339)))
 	case tok.Value(crm.JoinTokenRole).Str() != string(role):
 		message := fmt.Sprintf("the token is for role %s, but the node requested role %s; "+
 			"join with the token's role, or create another token",
 			tok.Value(crm.JoinTokenRole).Str(), truncateInput(req.Role))
 		return refuse(CodeJoinRole, message)
-	case role == auth.RoleMaster && len(m.cfg.CAKey) == 0:
+	case role == auth.RoleMaster && len(s.cfg.CAKey) == 0:
 		return refuse(crm.CodeForbidden, "this master does not have the cluster's CA key; join through another master")
 	case role == auth.RoleMaster && (req.Raft == "" || req.Sync == ""):
 		return refuse(crm.CodeInvalid, "a master must advertise both a Raft address and a sync address")
@@ -233,13 +240,13 @@ func secretMatches(tok *crm.Record, req *syncproto.Join) bool {
 // newNodeRecordID returns the record ID for a new node. A replica's record ID is derived from its site and
 // the number of replicas that the site has had. Two replicas that join the site concurrently therefore get
 // the same ID, and the second join fails because the record exists.
-func (m *Master) newNodeRecordID(r *syncserver.Membership, role auth.Role, site string) (crm.RecordID, error) {
+func (s *joinServer) newNodeRecordID(r *syncserver.Membership, role auth.Role, site string) (crm.RecordID, error) {
 	if _, ok := r.Sites[site]; !ok {
 		const message = "the site no longer exists; create it again, or create a token for another site"
 		return crm.RecordID{}, &crm.Error{Code: crm.CodeNotFound, Op: "join", Item: site, Message: message}
 	}
 	if role == auth.RoleMaster {
-		return m.newRecordID(), nil
+		return s.newRecordID(), nil
 	}
 	if n, ok := r.ReplicaOf(site); ok {
 		return crm.RecordID{}, siteTakenError(site, n.Node)
@@ -296,9 +303,9 @@ func (plan joinPlan) checkOutcome(o crm.Outcome) error {
 }
 
 // joinResponse builds the response to a committed join.
-func (m *Master) joinResponse(plan joinPlan, req *syncproto.Join) (*syncproto.Joined, error) {
-	out := &syncproto.Joined{Cluster: m.id.Cluster, CACert: m.cfg.CA.Cert.Raw, Site: plan.site}
-	err := m.raftNode.DB().View(func(tx *store.Tx) (err error) {
+func (s *joinServer) joinResponse(plan joinPlan, req *syncproto.Join) (*syncproto.Joined, error) {
+	out := &syncproto.Joined{Cluster: s.id.Cluster, CACert: s.cfg.CA.Cert.Raw, Site: plan.site}
+	err := s.raftNode.DB().View(func(tx *store.Tx) (err error) {
 		rec, err := tx.Record(crm.EntityNode, plan.nodeRecordID)
 		if err != nil {
 			return err
@@ -307,27 +314,27 @@ func (m *Master) joinResponse(plan joinPlan, req *syncproto.Join) (*syncproto.Jo
 		if out.Timeline, err = tx.Timeline(); err != nil {
 			return err
 		}
-		membership, err := m.server.MembershipCache().At(tx)
+		members, err := s.server.MembershipCache().At(tx)
 		if err != nil {
 			return err
 		}
-		leader, _, _ := m.raftNode.Leader()
-		out.Masters = membership.CandidateAddresses(raftnode.NodeOf(leader), out.Node)
+		leader, _, _ := s.raftNode.Leader()
+		out.Masters = members.CandidateAddresses(raftnode.NodeOf(leader), out.Node)
 		return nil
 	})
 	if err != nil {
 		return nil, err
 	}
-	id := auth.Identity{Cluster: m.id.Cluster, Role: plan.role, Site: plan.site, Node: uint32(out.Node)}
-	if out.Cert, err = m.cfg.CA.Sign(req.CSR, id, m.now(), auth.NodeCertTTL); err != nil {
+	id := auth.Identity{Cluster: s.id.Cluster, Role: plan.role, Site: plan.site, Node: uint32(out.Node)}
+	if out.Cert, err = s.cfg.CA.Sign(req.CSR, id, s.now(), auth.NodeCertTTL); err != nil {
 		return nil, wrapAuthError(err)
 	}
-	if m.gossip != nil {
-		out.GossipKey = m.gossip.Key() // gossip carries only hints, so replicas get the key too
+	if s.gossip != nil {
+		out.GossipKey = s.gossip.Key() // gossip carries only hints, so replicas get the key too
 	}
 	if plan.role == auth.RoleMaster {
-		out.CAKey = m.cfg.CAKey
-		if err := m.addRaftPeers(out); err != nil {
+		out.CAKey = s.cfg.CAKey
+		if err := s.addRaftPeers(out); err != nil {
 			return nil, err
 		}
 	}
@@ -335,10 +342,10 @@ func (m *Master) joinResponse(plan joinPlan, req *syncproto.Join) (*syncproto.Jo
 }
 
 // addRaftPeers adds the Raft peers to the response for a new master.
-func (m *Master) addRaftPeers(out *syncproto.Joined) error {
-	servers, _, err := m.raftNode.Servers()
-	for _, s := range servers {
-		out.RaftPeers = append(out.RaftPeers, syncproto.RaftPeer{Node: raftnode.NodeOf(s.ID), Address: string(s.Address)})
+func (s *joinServer) addRaftPeers(out *syncproto.Joined) error {
+	servers, _, err := s.raftNode.Servers()
+	for _, srv := range servers {
+		out.RaftPeers = append(out.RaftPeers, syncproto.RaftPeer{Node: raftnode.NodeOf(srv.ID), Address: string(srv.Address)})
 	}
 	return err
 }
@@ -356,7 +363,7 @@ func truncateInput(s string) string {
 }
 
 // sendRefusal sends the peer a final error. Delivery is best effort.
-func (m *Master) sendRefusal(conn *syncproto.Conn, reason error) {
-	m.log.Info("rejected peer", "error", reason)
+func (s *joinServer) sendRefusal(conn *syncproto.Conn, reason error) {
+	s.log.Info("rejected peer", "error", reason)
 	conn.Send(syncserver.Refusal(reason))
 }

@@ -101,7 +101,7 @@ func TestJoin_TwoAtOnceForOneSite(t *testing.T) {
 		for _, js := range tokens {
 			key, keyErr := auth.NewKey()
 			csr, csrErr := auth.NewCSR(key)
-			p, err := m.planJoin(&syncproto.Join{TokenID: js.Token.ID, Secret: js.Token.Secret, CSR: csr, Role: "replica"})
+			p, err := m.joins.planJoin(&syncproto.Join{TokenID: js.Token.ID, Secret: js.Token.Secret, CSR: csr, Role: "replica"})
 			if err := errors.Join(keyErr, csrErr, err); err != nil {
 				t.Fatal(err)
 			}

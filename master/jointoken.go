@@ -16,20 +16,20 @@ import (
 
 // CreateToken creates a single-use token that lets one node with the given role join at site within ttl.
 // It returns the join token to pass to the new node.
-func (m *Master) CreateToken(ctx context.Context, actor, site string, role auth.Role, ttl time.Duration) (auth.JoinString, error) {
+func (m *membership) CreateToken(ctx context.Context, actor, site string, role auth.Role, ttl time.Duration) (auth.JoinString, error) {
 	joinString := auth.JoinString{CAPin: auth.Pin(m.cfg.CA.Cert)}
 	err := m.raftNode.DB().View(func(tx *store.Tx) error {
-		membership, err := m.server.MembershipCache().At(tx)
+		members, err := m.server.MembershipCache().At(tx)
 		if err != nil {
 			return err
 		}
 		leader, _, _ := m.raftNode.Leader()
-		joinString.Endpoints = membership.MasterAddresses(raftnode.NodeOf(leader))
-		if i := slices.Index(joinString.Endpoints, membership.Nodes[m.node].SyncAddr); i >= 0 {
+		joinString.Endpoints = members.MasterAddresses(raftnode.NodeOf(leader))
+		if i := slices.Index(joinString.Endpoints, members.Nodes[m.node].SyncAddr); i >= 0 {
 			joinString.Endpoints[i] = m.cfg.SyncAddress // a master that has just moved has not yet updated its record
 		}
 		joinString.Endpoints = joinString.Endpoints[:min(len(joinString.Endpoints), 16)]
-		return checkCanJoin(membership, site, role)
+		return checkCanJoin(members, site, role)
 	})
 	if err != nil {
 		return joinString, err
@@ -38,16 +38,13 @@ func (m *Master) CreateToken(ctx context.Context, actor, site string, role auth.
 		message := fmt.Sprintf("must be a positive duration such as 1h, got %s", ttl)
 		return joinString, &crm.Error{Code: crm.CodeInvalid, Op: "create token", Item: "ttl", Message: message}
 	}
-	m.randMu.Lock()
-	joinString.Token, err = auth.NewJoinToken(m.cfg.Rand)
-	m.randMu.Unlock()
-	if err != nil {
+	if joinString.Token, err = m.newJoinToken(); err != nil {
 		return joinString, err
 	}
 	if _, err := joinString.Encode(); err != nil {
 		return joinString, wrapAuthError(err)
 	}
-	_, err = m.Commit(ctx, m.tokenRequest(actor, site, role, joinString.Token, ttl))
+	_, err = m.committer.Commit(ctx, m.tokenRequest(actor, site, role, joinString.Token, ttl))
 	return joinString, err
 }
 
@@ -65,7 +62,7 @@ func checkCanJoin(r *syncserver.Membership, site string, role auth.Role) error {
 	return nil
 }
 
-func (m *Master) tokenRequest(actor, site string, role auth.Role, t auth.JoinToken, ttl time.Duration) crm.Request {
+func (m *membership) tokenRequest(actor, site string, role auth.Role, t auth.JoinToken, ttl time.Duration) crm.Request {
 	hash := t.Hash()
 	op := crm.Op{Kind: crm.OpCreate, Entity: crm.EntityJoinToken, Record: m.newRecordID(), Cells: []crm.Input{
 		{Field: crm.JoinTokenID, Value: crm.TextValue(t.ID)},

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"sync/atomic"
 
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/internal/auth"
@@ -15,7 +16,22 @@ import (
 
 // A leaderHandler serves leader-only requests from the local Raft node. Requests that other masters
 // forward arrive here, so they are never forwarded twice.
-type leaderHandler struct{ m *Master }
+type leaderHandler struct {
+	*base
+	progress *progress
+
+	dryRunner     *fsm.DryRunner             // set by Master.open
+	helloLocks    [helloShards]chan struct{} // locks, sharded by node, that are held while a Hello is validated
+	inFlightBytes atomic.Int64               // bytes of mutations that are in flight through the Raft log
+}
+
+func newLeaderHandler(b *base, p *progress) *leaderHandler {
+	l := &leaderHandler{base: b, progress: p}
+	for i := range l.helloLocks {
+		l.helloLocks[i] = make(chan struct{}, 1)
+	}
+	return l
+}
 
 // helloShards is the number of locks that serialize the handshakes of each node. Without them, two disks
 // of one node that connect at the same time could both be admitted from the same state.
@@ -30,8 +46,8 @@ const maxInFlightBytes = 32 << 20
 
 // Handshake validates a Hello against the latest committed state. An error means that this master is not the
 // leader or cannot confirm that it is.
-func (l leaderHandler) Handshake(ctx context.Context, h *syncproto.Hello) (syncproto.Frame, error) {
-	lock := l.m.helloLocks[h.Node%helloShards]
+func (l *leaderHandler) Handshake(ctx context.Context, h *syncproto.Hello) (syncproto.Frame, error) {
+	lock := l.helloLocks[h.Node%helloShards]
 	select {
 	case lock <- struct{}{}:
 		defer func() { <-lock }()
@@ -40,15 +56,15 @@ func (l leaderHandler) Handshake(ctx context.Context, h *syncproto.Hello) (syncp
 		item := fmt.Sprintf("node %d", h.Node)
 		return nil, &crm.Error{Code: crm.CodeUnavailable, Op: "handshake", Item: item, Message: message, Err: ctx.Err()}
 	}
-	if err := l.m.raftNode.AwaitReadIndex(ctx); err != nil {
+	if err := l.raftNode.AwaitReadIndex(ctx); err != nil {
 		return nil, err
 	}
-	s, result, err := l.m.server.Evaluate(h)
+	s, result, err := l.server.Evaluate(h)
 	if err != nil {
 		return nil, err
 	}
 	if result.FreezeReason != "" {
-		return result.Answer, l.m.Freeze(ctx, h.Node, result.FreezeReason)
+		return result.Answer, l.freeze(ctx, h.Node, result.FreezeReason)
 	}
 	if result.AdmitReason != "" {
 		chainHistory := s.ChainHistory
@@ -56,18 +72,18 @@ func (l leaderHandler) Handshake(ctx context.Context, h *syncproto.Hello) (syncp
 		// new incarnation is at least as high as its previous one. Otherwise an older copy that was fenced
 		// could have a higher incarnation than this disk.
 		for n := 1; n < maxReadmissions && s.State.Incarnation+1 < h.Incarnation; n++ {
-			if s, err = l.m.admit(ctx, h.Node, result.AdmitReason, syncserver.Admission{}); err != nil {
+			if s, err = l.admit(ctx, h.Node, result.AdmitReason, syncserver.Admission{}); err != nil {
 				return nil, err
 			}
 		}
-		if s, err = l.m.admit(ctx, h.Node, result.AdmitReason, result.Admission); err != nil {
+		if s, err = l.admit(ctx, h.Node, result.AdmitReason, result.Admission); err != nil {
 			return nil, err
 		}
 		s.ChainHistory = chainHistory
 		result.Answer = s.Welcome()
 	}
 	if _, ok := result.Answer.(*syncproto.Welcome); ok && s.Info.Role == auth.RoleReplica {
-		l.m.reports.add(h.Node, s.Cursor(h), h.MinPendingSeenRev, l.m.nowMillis())
+		l.progress.reports.add(h.Node, s.Cursor(h), h.MinPendingSeenRev, l.nowMillis())
 	}
 	return result.Answer, nil
 }
@@ -75,13 +91,13 @@ func (l leaderHandler) Handshake(ctx context.Context, h *syncproto.Hello) (syncp
 // Submit appends the mutations to the Raft log, starting a new entry after each poison mutation. It
 // returns an error if this master is not the leader or has too many mutations in flight. If some mutations
 // are applied before one is rejected, the Reply covers those.
-func (l leaderHandler) Submit(ctx context.Context, s syncserver.Submission) (syncserver.Reply, error) {
+func (l *leaderHandler) Submit(ctx context.Context, s syncserver.Submission) (syncserver.Reply, error) {
 	size := int64(0)
 	for _, raw := range s.Mutations {
 		size += int64(len(raw))
 	}
-	defer l.m.inFlightBytes.Add(-size)
-	if l.m.inFlightBytes.Add(size) > maxInFlightBytes {
+	defer l.inFlightBytes.Add(-size)
+	if l.inFlightBytes.Add(size) > maxInFlightBytes {
 		return syncserver.Reply{}, &crm.Error{Code: crm.CodeUnavailable, Op: "push", Message: "the leader is overloaded; nothing was changed"}
 	}
 	r, err := l.submitNextEntry(ctx, &s)
@@ -100,26 +116,26 @@ func (l leaderHandler) Submit(ctx context.Context, s syncserver.Submission) (syn
 }
 
 // submitNextEntry appends one Raft entry with as many mutations as it can hold, and leaves the rest in s.
-func (l leaderHandler) submitNextEntry(ctx context.Context, s *syncserver.Submission) (syncserver.Reply, error) {
-	now := l.m.nowMillis()
-	part, rest, err := l.m.dryRunner.NextEntry(*s, now)
+func (l *leaderHandler) submitNextEntry(ctx context.Context, s *syncserver.Submission) (syncserver.Reply, error) {
+	now := l.nowMillis()
+	part, rest, err := l.dryRunner.NextEntry(*s, now)
 	if err != nil {
 		return syncserver.Reply{}, err
 	}
-	results, index, err := l.m.raftNode.Propose(ctx, fsm.PushOf(part, now))
+	results, index, err := l.raftNode.Propose(ctx, fsm.PushOf(part, now))
 	if err != nil && len(results) == 0 {
 		return syncserver.Reply{}, err
 	}
-	l.m.raftNode.ScheduleCommitNotice(index)
+	l.raftNode.ScheduleCommitNotice(index)
 	*s = rest
 	return fsm.ReplyOf(part, index, results), nil
 }
 
 // Ask returns the revision that a linearizable read must wait for. A follower responds with code no_leader
 // and its own applied Raft index and revision.
-func (l leaderHandler) Ask(ctx context.Context, _ syncproto.AskKind) (*syncproto.Answer, error) {
-	err := l.m.raftNode.AwaitReadIndex(ctx)
-	a := &syncproto.Answer{Index: l.m.raftNode.FSM().Applied(), Rev: l.m.raftNode.Head()}
+func (l *leaderHandler) Ask(ctx context.Context, _ syncproto.AskKind) (*syncproto.Answer, error) {
+	err := l.raftNode.AwaitReadIndex(ctx)
+	a := &syncproto.Answer{Index: l.raftNode.FSM().Applied(), Rev: l.raftNode.Head()}
 	if err != nil {
 		a.Code, a.Message = crm.CodeOf(err), err.Error()
 	}
@@ -129,18 +145,18 @@ func (l leaderHandler) Ask(ctx context.Context, _ syncproto.AskKind) (*syncproto
 // admit assigns the next incarnation to a node's disk and returns the node's new state. An admission with an
 // unknown outcome is not proposed again, because the retry could be committed after another disk's admission
 // and fence that disk. Instead the disk sends another Hello, which identifies it.
-func (m *Master) admit(ctx context.Context, n crm.NodeID, reason string, admission syncserver.Admission) (s syncserver.NodeStatus, err error) {
+func (l *leaderHandler) admit(ctx context.Context, n crm.NodeID, reason string, admission syncserver.Admission) (s syncserver.NodeStatus, err error) {
 	e := fsm.AdmitEntry{Node: n, Nonce: admission, Reason: reason}
 	if admission == (syncserver.Admission{}) {
-		m.fillRandom(e.Nonce[:])
+		l.fillRandom(e.Nonce[:])
 	}
-	results, _, err := m.raftNode.Propose(ctx, e)
+	results, _, err := l.raftNode.Propose(ctx, e)
 	if err != nil {
 		return s, err
 	}
 	incarnation := results[0].Admitted
-	err = m.raftNode.WaitFor(ctx, "the node to be admitted", func(tx *store.Tx) (bool, error) {
-		s, err = m.server.MembershipCache().NodeStatus(tx, n)
+	err = l.raftNode.WaitFor(ctx, "the node to be admitted", func(tx *store.Tx) (bool, error) {
+		s, err = l.server.MembershipCache().NodeStatus(tx, n)
 		return s.State.Incarnation >= incarnation, err
 	})
 	if err == nil {
@@ -149,8 +165,8 @@ func (m *Master) admit(ctx context.Context, n crm.NodeID, reason string, admissi
 	return s, err
 }
 
-// Freeze blocks a node's edits from now on. It must be called on the leader.
-func (m *Master) Freeze(ctx context.Context, n crm.NodeID, reason string) error {
-	_, _, err := m.raftNode.Propose(ctx, fsm.FreezeEntry{Node: n, Reason: reason, AtMillis: m.nowMillis()})
+// freeze blocks a node's edits from now on. It must be called on the leader.
+func (l *leaderHandler) freeze(ctx context.Context, n crm.NodeID, reason string) error {
+	_, _, err := l.raftNode.Propose(ctx, fsm.FreezeEntry{Node: n, Reason: reason, AtMillis: l.nowMillis()})
 	return err
 }

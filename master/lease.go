@@ -11,6 +11,14 @@ import (
 	"github.com/tradepost-crm/tradepost/syncproto/syncserver"
 )
 
+// A leaseSigner signs the leases that let replicas accept edits while they are offline.
+type leaseSigner struct {
+	*base
+	committer *committer
+
+	last auth.Lease // the last lease that this master signed; owned by Master.reconcileLoop
+}
+
 // renewalInterval returns how often a lease of the given term is renewed. A branch that goes offline has
 // already used up to that much of its lease.
 func renewalInterval(term time.Duration) time.Duration { return min(term/8, 3*time.Hour) }
@@ -18,12 +26,12 @@ func renewalInterval(term time.Duration) time.Duration { return min(term/8, 3*ti
 // reconcileLease runs on the leader. It signs a new lease when one is due, when a site's lease duration
 // changes, or when a replica has joined. The lease is a field of this master's node record, so each branch
 // receives it in order with the permissions that it covers.
-func (m *Master) reconcileLease(ctx context.Context) error {
-	s, err := m.nodeStatus(m.node)
+func (l *leaseSigner) reconcileLease(ctx context.Context) error {
+	s, err := l.nodeStatus(l.node)
 	if err != nil || !s.InMembership || !s.Info.Active {
 		return err
 	}
-	next := auth.Lease{SignedAt: m.now(), HoursBySite: map[string]int{}, Anchors: map[crm.NodeID][]byte{}}
+	next := auth.Lease{SignedAt: l.now(), HoursBySite: map[string]int{}, Anchors: map[crm.NodeID][]byte{}}
 	term := next.Term("")
 	for name, site := range s.Membership.Sites {
 		if site.LeaseHours != 0 {
@@ -31,18 +39,18 @@ func (m *Master) reconcileLease(ctx context.Context) error {
 			term = min(term, next.Term(name))
 		}
 	}
-	last, replicas := m.signedLease, anchoredReplicas(s.Membership)
+	last, replicas := l.last, anchoredReplicas(s.Membership)
 	joined := slices.ContainsFunc(replicas, func(n crm.NodeID) bool { return last.Anchors[n] == nil })
 	if !joined && next.SignedAt.Sub(last.SignedAt).Abs() < renewalInterval(term) && maps.Equal(last.HoursBySite, next.HoursBySite) {
 		return nil
 	}
 	for _, n := range replicas {
-		if next.Anchors[n], err = m.cfg.CA.LeaseAnchor(auth.LeaseID{Node: n, SignedAt: next.SignedAt}); err != nil {
+		if next.Anchors[n], err = l.cfg.CA.LeaseAnchor(auth.LeaseID{Node: n, SignedAt: next.SignedAt}); err != nil {
 			return err
 		}
 	}
-	next.Number = max(last.NextNumber(next.SignedAt), m.newestLease(s.Membership).NextNumber(next.SignedAt))
-	signedLease, err := m.cfg.Node.SignLease(next)
+	next.Number = max(last.NextNumber(next.SignedAt), l.newestLease(s.Membership).NextNumber(next.SignedAt))
+	signedLease, err := l.cfg.Node.SignLease(next)
 	if err != nil {
 		return err
 	}
@@ -53,17 +61,17 @@ func (m *Master) reconcileLease(ctx context.Context) error {
 		BaseVersion: s.Info.RecordVersion,
 		Cells:       []crm.Input{{Field: crm.NodeLease, Value: crm.TextValue(signedLease)}},
 	}
-	_, err = m.Commit(ctx, crm.Request{Actor: "cluster", Intent: "lease.sign", Ops: []crm.Op{op}})
+	_, err = l.committer.Commit(ctx, crm.Request{Actor: "cluster", Intent: "lease.sign", Ops: []crm.Op{op}})
 	if err == nil {
-		m.signedLease = next
+		l.last = next
 	}
 	return err
 }
 
 // anchoredReplicas returns the replicas whose leases can be extended.
-func anchoredReplicas(membership *syncserver.Membership) (out []crm.NodeID) {
-	for _, id := range sortedKeys(membership.Nodes) {
-		if n := membership.Nodes[id]; n.Active && n.Role == auth.RoleReplica && len(out) < auth.MaxLeaseAnchors {
+func anchoredReplicas(members *syncserver.Membership) (out []crm.NodeID) {
+	for _, id := range sortedKeys(members.Nodes) {
+		if n := members.Nodes[id]; n.Active && n.Role == auth.RoleReplica && len(out) < auth.MaxLeaseAnchors {
 			out = append(out, id)
 		}
 	}
@@ -71,10 +79,10 @@ func anchoredReplicas(membership *syncserver.Membership) (out []crm.NodeID) {
 }
 
 // newestLease returns the newest lease in the masters' node records.
-func (m *Master) newestLease(membership *syncserver.Membership) (last auth.Lease) {
-	for _, n := range membership.Nodes {
-		if l, err := auth.ReadLease(n.Lease, m.cfg.CA.Cert); err == nil && l.Number > last.Number {
-			last = l
+func (l *leaseSigner) newestLease(members *syncserver.Membership) (last auth.Lease) {
+	for _, n := range members.Nodes {
+		if lease, err := auth.ReadLease(n.Lease, l.cfg.CA.Cert); err == nil && lease.Number > last.Number {
+			last = lease
 		}
 	}
 	return last

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"net"
 	"slices"
 	"sync"
 
@@ -19,7 +18,7 @@ import (
 
 // links holds this master's links to other masters, which are created on demand.
 type links struct {
-	m *Master
+	*base
 
 	mu     sync.Mutex // protects the fields below
 	byNode map[crm.NodeID]*syncserver.Link
@@ -32,8 +31,8 @@ func (ls *links) to(n crm.NodeID) *syncserver.Link {
 	defer ls.mu.Unlock()
 	link := ls.byNode[n]
 	if link == nil {
-		dial := func(ctx context.Context) (*syncproto.Conn, error) { return ls.m.dialMaster(ctx, n) }
-		link = &syncserver.Link{Name: string(raftnode.ServerID(n)), Logger: ls.m.log, Dial: dial}
+		dial := func(ctx context.Context) (*syncproto.Conn, error) { return ls.dialMaster(ctx, n) }
+		link = &syncserver.Link{Name: string(raftnode.ServerID(n)), Logger: ls.log, Dial: dial}
 		ls.byNode[n] = link
 		if ls.closed {
 			link.Close()
@@ -54,12 +53,12 @@ func (ls *links) close() {
 }
 
 // dialMaster opens a connection to another master's sync port.
-func (m *Master) dialMaster(ctx context.Context, to crm.NodeID) (*syncproto.Conn, error) {
-	n, ok := m.nodeInfo(to)
+func (ls *links) dialMaster(ctx context.Context, to crm.NodeID) (*syncproto.Conn, error) {
+	n, ok := ls.nodeInfo(to)
 	if !ok || n.SyncAddr == "" {
 		return nil, fmt.Errorf("node %d has no sync address", to)
 	}
-	raw, err := m.cfg.Dial(ctx, n.SyncAddr)
+	raw, err := ls.cfg.Dial(ctx, n.SyncAddr)
 	if err != nil {
 		return nil, err
 	}
@@ -69,16 +68,11 @@ func (m *Master) dialMaster(ctx context.Context, to crm.NodeID) (*syncproto.Conn
 		}
 		return auth.ExpectMaster(id)
 	}
-	c := tls.Client(raw, auth.ClientTLS(m.cfg.Node, m.cfg.CA.Cert, m.cfg.Now, expect, auth.ALPNSync))
+	c := tls.Client(raw, auth.ClientTLS(ls.cfg.Node, ls.cfg.CA.Cert, ls.cfg.Now, expect, auth.ALPNSync))
 	if err := c.HandshakeContext(ctx); err != nil {
 		return nil, errors.Join(err, c.Close())
 	}
-	return m.newConn(c), nil
-}
-
-// newConn returns a Conn that is limited to this master's highest protocol version.
-func (m *Master) newConn(c net.Conn) *syncproto.Conn {
 	conn := syncproto.NewConn(c)
-	conn.SetMaxVersion(m.cfg.Protocol)
-	return conn
+	conn.SetMaxVersion(ls.cfg.Protocol)
+	return conn, nil
 }

@@ -6,11 +6,9 @@ import (
 	"errors"
 	"fmt"
 	"hash/crc32"
-	"log/slog"
 	"net"
 	"sync"
 	"sync/atomic"
-	"time"
 
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/internal/auth"
@@ -19,7 +17,6 @@ import (
 	"github.com/tradepost-crm/tradepost/master/fsm"
 	"github.com/tradepost-crm/tradepost/master/raftnode"
 	"github.com/tradepost-crm/tradepost/store"
-	"github.com/tradepost-crm/tradepost/syncproto"
 	"github.com/tradepost-crm/tradepost/syncproto/syncserver"
 )
 
@@ -27,35 +24,29 @@ import (
 // nodes and other masters on its sync port, and runs Raft on a second port. It is safe for concurrent use
 // once Open has returned. Methods that write require Run to be running.
 type Master struct {
-	cfg             Config
-	id              auth.Identity
-	node            crm.NodeID
-	log             *slog.Logger
-	raftNode        *raftnode.Node
+	*base
+
+	// The exported methods of these parts belong to the master's API.
+	*committer
+	*reader
+	*membership
+	*liveness
+
+	links         *links
+	upstream      *upstream
+	leaderHandler *leaderHandler
+	progress      *progress
+	joins         *joinServer
+	leases        *leaseSigner
+
 	lis             net.Listener
 	tls             *tls.Config
-	gossip          *gossip.Gossip // nil if gossip is disabled
-	clock           *syncproto.Clock
-	committer       *committer
+	changes         store.Subscribers
 	catalogLock     chan struct{} // held while built-in definitions are added; receive to lock, send to unlock
 	builtinsVersion crm.Rev       // schema version known to have all built-in definitions; guarded by catalogLock
 	bootstrapping   atomic.Bool   // the cluster's initial records are incomplete
-	links           *links
-	server          *syncserver.Server
-	dryRunner       *fsm.DryRunner
-	helloLocks      [helloShards]chan struct{} // locks, sharded by node, that are held while a Hello is validated
-	inFlightBytes   atomic.Int64               // bytes of mutations that are in flight through the Raft log
-	reports         reports
-	changes         store.Subscribers
-	lag             lag
-	lastContacts    syncserver.Contacts
-	openedAt        time.Time
-	assessment      assessment
 	opened          atomic.Bool   // set when Open completes; Raft can call back earlier
-	joinSlots       chan struct{} // semaphore with one slot per open join connection
 	fatalErr        chan error    // capacity 1: the error that stopped the Raft node
-	signedLease     auth.Lease    // the last lease that this master signed; owned by memberLoop
-	randMu          sync.Mutex    // guards cfg.Rand
 }
 
 // Open opens the data files, starts Raft and listens on both ports. No requests are served until Run is
@@ -65,19 +56,33 @@ func Open(cfg Config) (*Master, error) {
 		return nil, fmt.Errorf("open master: %w", err)
 	}
 	cfg = cfg.withDefaults()
-	m := &Master{cfg: cfg, id: cfg.Node.Identity, node: crm.NodeID(cfg.Node.Identity.Node), log: cfg.Logger, openedAt: cfg.Now(),
-		clock: &syncproto.Clock{Now: cfg.Now}, catalogLock: make(chan struct{}, 1), joinSlots: make(chan struct{}, maxJoins), fatalErr: make(chan error, 1)}
-	m.catalogLock <- struct{}{}
-	for i := range m.helloLocks {
-		m.helloLocks[i] = make(chan struct{}, 1)
-	}
-	m.committer, m.links = newCommitter(m), newLinks(m)
+	m := newMaster(cfg)
 	if err := m.open(); err != nil {
 		return nil, fmt.Errorf("open master: %w", errors.Join(err, m.Close()))
 	}
 	cfg.Metrics.scrape.SetCallback(m.updateGauges)
 	m.opened.Store(true)
 	return m, nil
+}
+
+// newMaster connects the parts of a master, each after those that it uses. It does no I/O.
+func newMaster(cfg Config) *Master {
+	b := &base{cfg: cfg, id: cfg.Node.Identity, node: crm.NodeID(cfg.Node.Identity.Node), log: cfg.Logger}
+	m := &Master{base: b, catalogLock: make(chan struct{}, 1), fatalErr: make(chan error, 1)}
+	m.catalogLock <- struct{}{}
+	m.links = &links{base: b, byNode: map[crm.NodeID]*syncserver.Link{}}
+	m.liveness = &liveness{base: b, links: m.links, openedAt: cfg.Now()}
+	m.reader = &reader{base: b, liveness: m.liveness}
+	m.progress = &progress{base: b, links: m.links, liveness: m.liveness}
+	m.leaderHandler = newLeaderHandler(b, m.progress)
+	m.upstream = &upstream{base: b, leaderHandler: m.leaderHandler, links: m.links, liveness: m.liveness, reader: m.reader}
+	m.committer = newCommitter(b, m.upstream)
+	m.membership = &membership{
+		base: b, committer: m.committer, reader: m.reader, liveness: m.liveness, runOnLeader: m.runOnLeader,
+	}
+	m.joins = &joinServer{base: b, committer: m.committer, reader: m.reader, slots: make(chan struct{}, maxJoins)}
+	m.leases = &leaseSigner{base: b, committer: m.committer}
+	return m
 }
 
 func (m *Master) open() (err error) {
@@ -98,21 +103,26 @@ func (m *Master) open() (err error) {
 		return err
 	}
 	m.server = syncserver.New(m.sessionConfig())
-	m.dryRunner, err = fsm.OpenDryRunner(m.raftNode.FSM(), m.cfg.Dir, m.server.MembershipCache(), m.raftNode.Fail)
+	m.leaderHandler.dryRunner, err = fsm.OpenDryRunner(m.raftNode.FSM(), m.cfg.Dir, m.server.MembershipCache(), m.raftNode.Fail)
 	return err
 }
 
 func (m *Master) sessionConfig() syncserver.Config {
 	return syncserver.Config{
-		Cluster: m.id.Cluster, DB: m.raftNode.DB(), Protocol: m.cfg.Protocol, Upstream: upstream{m}, Head: m.raftNode.Head, Changed: m.raftNode.Changed,
+		Cluster:  m.id.Cluster,
+		DB:       m.raftNode.DB(),
+		Protocol: m.cfg.Protocol,
+		Upstream: m.upstream,
+		Head:     m.raftNode.Head,
+		Changed:  m.raftNode.Changed,
 		Leader: func() (crm.NodeID, bool) {
 			id, _, self := m.raftNode.Leader()
 			return raftnode.NodeOf(id), self
 		},
 		LeaderChanged:  m.raftNode.LeaderChanged,
-		HeadAge:        m.staleness,
-		OnProgress:     m.receiveReport,
-		OnCorruption:   func(err error) { m.raftNode.CheckCorruption(err) },
+		HeadAge:        m.reader.staleness,
+		OnProgress:     m.progress.receiveReport,
+		OnCorruption:   func(err error) { _ = m.raftNode.CheckCorruption(err) },
 		Now:            m.cfg.Now,
 		Jitter:         m.jitter,
 		Logger:         m.log,
@@ -124,13 +134,24 @@ func (m *Master) sessionConfig() syncserver.Config {
 
 func (m *Master) raftNodeConfig() raftnode.Config {
 	cfg := raftnode.Config{
-		Business: m.cfg.Business,
-		Dir:      m.cfg.Dir, ID: raftnode.ServerID(m.node), Site: m.id.Site, Address: m.cfg.RaftAddress,
-		Listen: func() (net.Listener, error) { return m.cfg.Listen(ListenRaft) }, Dial: m.cfg.Dial,
+		Business:  m.cfg.Business,
+		Dir:       m.cfg.Dir,
+		ID:        raftnode.ServerID(m.node),
+		Site:      m.id.Site,
+		Address:   m.cfg.RaftAddress,
+		Listen:    func() (net.Listener, error) { return m.cfg.Listen(ListenRaft) },
+		Dial:      m.cfg.Dial,
 		ServerTLS: auth.ServerTLS(m.cfg.Node, m.cfg.CA.Cert, m.cfg.Now, auth.ALPNRaft),
 		ClientTLS: auth.ClientTLS(m.cfg.Node, m.cfg.CA.Cert, m.cfg.Now, auth.ExpectMaster, auth.ALPNRaft),
-		Preset:    raftnode.TimingPreset(m.cfg.Preset), Volatile: m.cfg.Volatile, Protocol: m.cfg.Protocol, Now: m.cfg.Now, Logger: m.log,
-		Fatal: m.fatal, ServeCall: m.serveOperation, ServeJobs: m.cfg.ServeJobs, Observe: m.cfg.Metrics.observer(),
+		Preset:    raftnode.TimingPreset(m.cfg.Preset),
+		Volatile:  m.cfg.Volatile,
+		Protocol:  m.cfg.Protocol,
+		Now:       m.cfg.Now,
+		Logger:    m.log,
+		Fatal:     m.fatal,
+		ServeCall: m.serveOperation,
+		ServeJobs: m.cfg.ServeJobs,
+		Observe:   m.cfg.Metrics.observer(),
 	}
 	cfg.Observe.Outcome = traceDecisions(m.cfg.Tracer)
 	if m.cfg.OnDemand {
@@ -161,8 +182,10 @@ func (m *Master) fatal(err error) {
 func (m *Master) Run(ctx context.Context) error {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
-	loops := []func(context.Context) error{m.raftNode.Run, m.accept, m.committer.run, m.reportLoop, m.trimLoop,
-		m.memberLoop, m.lagLoop, m.contactLoop, m.changeLoop, m.awaitFailure}
+	loops := []func(context.Context) error{
+		m.raftNode.Run, m.accept, m.committer.run, m.progress.reportLoop, m.progress.trimLoop,
+		m.reconcileLoop, m.reader.lagLoop, m.liveness.contactLoop, m.changeLoop, m.awaitFailure,
+	}
 	if m.gossip != nil {
 		loops = append(loops, m.gossip.Run)
 	}
@@ -204,8 +227,8 @@ func (m *Master) Close() error {
 	if m.gossip != nil {
 		errs = append(errs, m.gossip.Close())
 	}
-	if m.dryRunner != nil {
-		errs = append(errs, m.dryRunner.Close())
+	if m.leaderHandler.dryRunner != nil {
+		errs = append(errs, m.leaderHandler.dryRunner.Close())
 	}
 	if m.raftNode != nil {
 		errs = append(errs, m.raftNode.Close())
@@ -213,12 +236,12 @@ func (m *Master) Close() error {
 	return errors.Join(errs...)
 }
 
-// memberLoop reconciles the Raft configuration with the masters' node records, one step at a time, while
-// this master is the leader. Each step is derived from the current state, so it does not matter which
-// master was the leader when a node joined or was removed.
-func (m *Master) memberLoop(ctx context.Context) error {
+// reconcileLoop keeps this master's node record current. On the leader, it also reconciles the Raft configuration,
+// the cluster version, the built-in catalog and the lease. Each step is derived from the current state, so it does
+// not matter which master was the leader before.
+func (m *Master) reconcileLoop(ctx context.Context) error {
 	return runEvery(ctx, reconcileInterval, func() {
-		if err := m.updateOwnNodeRecord(ctx); err != nil {
+		if err := m.membership.updateOwnNodeRecord(ctx); err != nil {
 			m.log.Debug("failed to update this master's node record", "error", err)
 		}
 		if _, _, self := m.raftNode.Leader(); !self {
@@ -226,7 +249,7 @@ func (m *Master) memberLoop(ctx context.Context) error {
 		}
 		ctx, cancel := context.WithTimeout(ctx, memberTimeout)
 		defer cancel()
-		if err := m.reconcileMembers(ctx); err != nil {
+		if err := m.membership.reconcileMembers(ctx); err != nil {
 			m.log.Debug("failed to reconcile the Raft configuration", "error", err)
 		}
 		if err := m.reconcileClusterVersion(ctx); err != nil {
@@ -235,7 +258,7 @@ func (m *Master) memberLoop(ctx context.Context) error {
 		if err := m.reconcileBuiltins(ctx); err != nil {
 			m.log.Debug("failed to update the built-in catalog", "error", err)
 		}
-		if err := m.reconcileLease(ctx); err != nil {
+		if err := m.leases.reconcileLease(ctx); err != nil {
 			m.log.Debug("failed to sign a lease", "error", err)
 		}
 	})

@@ -11,6 +11,18 @@ import (
 	"github.com/tradepost-crm/tradepost/syncproto/syncserver"
 )
 
+// A membership lists and changes the members of the cluster. The node records say what is wanted: a command only
+// edits them, and the leader then changes the Raft configuration to match; see reconcile.go.
+type membership struct {
+	*base
+	committer   *committer
+	reader      *reader
+	liveness    *liveness
+	runOnLeader func(context.Context, operation) (operationResult, error)
+
+	assessment assessment
+}
+
 // A Member is this master's view of a node in the cluster. Zero values mean unknown.
 type Member struct {
 	Node   crm.NodeID `json:"node"`
@@ -42,14 +54,14 @@ type Member struct {
 }
 
 // Members returns the nodes sorted by ID. It uses this master's local state, so it works without a leader.
-func (m *Master) Members(ctx context.Context) ([]Member, error) {
+func (m *membership) Members(ctx context.Context) ([]Member, error) {
 	var out []Member
 	err := m.raftNode.DB().View(func(tx *store.Tx) error {
-		membership, err := m.server.MembershipCache().At(tx)
+		members, err := m.server.MembershipCache().At(tx)
 		if err != nil {
 			return err
 		}
-		for _, id := range sortedKeys(membership.Nodes) {
+		for _, id := range sortedKeys(members.Nodes) {
 			s, err := m.server.MembershipCache().NodeStatus(tx, id)
 			if err != nil {
 				return err
@@ -82,7 +94,7 @@ func memberOf(s syncserver.NodeStatus) Member {
 	return out
 }
 
-func (m *Master) addRaftStatus(ctx context.Context, list []Member) error {
+func (m *membership) addRaftStatus(ctx context.Context, list []Member) error {
 	peers, err := m.ListPeers(ctx)
 	for i := range list {
 		for _, p := range peers {
@@ -94,8 +106,8 @@ func (m *Master) addRaftStatus(ctx context.Context, list []Member) error {
 	return err
 }
 
-func (m *Master) addSessionStatus(list []Member) {
-	head, contacts := m.raftNode.Head(), m.lastContacts.All()
+func (m *membership) addSessionStatus(list []Member) {
+	head, contacts := m.raftNode.Head(), m.liveness.lastContacts.All()
 	live := map[crm.NodeID]syncserver.SessionStatus{}
 	for _, s := range m.server.Sessions() {
 		live[s.Node] = s
@@ -122,7 +134,7 @@ func applySession(dst *Member, s syncserver.SessionStatus) {
 	dst.RecordsLeft = s.RecordsLeft
 }
 
-func (m *Master) addGossipStatus(list []Member) {
+func (m *membership) addGossipStatus(list []Member) {
 	if m.gossip == nil {
 		return
 	}
@@ -140,7 +152,7 @@ func (m *Master) addGossipStatus(list []Member) {
 }
 
 // Membership returns the cluster membership as this master knows it.
-func (m *Master) Membership() (*syncserver.Membership, error) {
+func (m *membership) Membership() (*syncserver.Membership, error) {
 	s, err := m.nodeStatus(m.node)
 	return s.Membership, err
 }

@@ -174,9 +174,9 @@ func (m *Metrics) countReview(r *crm.Record) {
 }
 
 // countOpenReviews counts the open items in the review queue.
-func (m *Master) countOpenReviews() error {
+func (m *Metrics) countOpenReviews(db *store.DB) error {
 	open := 0
-	err := m.raftNode.DB().View(func(tx *store.Tx) error {
+	err := db.View(func(tx *store.Tx) error {
 		for r, err := range tx.Scan(crm.EntityReview) {
 			if err != nil {
 				return err
@@ -187,6 +187,6 @@ func (m *Master) countOpenReviews() error {
 		}
 		return nil
 	})
-	m.cfg.Metrics.openReviews.Set(float64(open))
+	m.openReviews.Set(float64(open))
 	return err
 }

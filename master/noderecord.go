@@ -16,7 +16,7 @@ const auditHeadInterval = time.Hour
 // updateOwnNodeRecord updates this master's node record with its current addresses and the tree head of
 // its audit log. The record replicates to every branch, so the master cannot later rewrite its audit log
 // unnoticed. It does nothing while no leader is known.
-func (m *Master) updateOwnNodeRecord(ctx context.Context) error {
+func (m *membership) updateOwnNodeRecord(ctx context.Context) error {
 	n, listed := m.nodeInfo(m.node)
 	if id, _, _ := m.raftNode.Leader(); !listed || !n.Active || id == "" {
 		return nil
@@ -47,13 +47,13 @@ func (m *Master) updateOwnNodeRecord(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, memberTimeout)
 	defer cancel()
 	op := crm.Op{Kind: crm.OpPatch, Entity: crm.EntityNode, Record: n.Record, BaseVersion: n.RecordVersion, Cells: cells}
-	_, err := m.Commit(ctx, crm.Request{Actor: "cluster", Intent: "node.announce", Ops: []crm.Op{op}})
+	_, err := m.committer.Commit(ctx, crm.Request{Actor: "cluster", Intent: "node.announce", Ops: []crm.Op{op}})
 	return err
 }
 
 // auditHeadToPublish returns the current head of this master's audit log, or the last published head if
 // that is less than auditHeadInterval old.
-func (m *Master) auditHeadToPublish(self syncserver.NodeInfo) string {
+func (m *membership) auditHeadToPublish(self syncserver.NodeInfo) string {
 	if m.cfg.AuditHead == nil || m.cfg.Now().Sub(self.AuditReportedAt) < auditHeadInterval {
 		return self.AuditHead
 	}
@@ -61,9 +61,9 @@ func (m *Master) auditHeadToPublish(self syncserver.NodeInfo) string {
 }
 
 // setChoice commits a new value for a choice field of a node record.
-func (m *Master) setChoice(ctx context.Context, verb, actor string, n syncserver.NodeInfo, f crm.FieldID, value string) error {
+func (m *membership) setChoice(ctx context.Context, verb, actor string, n syncserver.NodeInfo, f crm.FieldID, value string) error {
 	cells := []crm.Input{{Field: f, Value: crm.ChoiceValue(value)}}
 	op := crm.Op{Kind: crm.OpPatch, Entity: crm.EntityNode, Record: n.Record, BaseVersion: n.RecordVersion, Cells: cells}
-	_, err := m.Commit(ctx, crm.Request{Actor: actor, Intent: "node." + verb, Ops: []crm.Op{op}})
+	_, err := m.committer.Commit(ctx, crm.Request{Actor: actor, Intent: "node." + verb, Ops: []crm.Op{op}})
 	return err
 }

@@ -49,7 +49,7 @@ func (m *Master) runOperation(ctx context.Context, o operation) (r operationResu
 	case opHealth:
 		r.Health, err = m.LocalHealth(ctx)
 	case opPolicy:
-		r.Index, err = m.logPolicy(ctx, o.Policy)
+		r.Index, err = m.membership.logPolicy(ctx, o.Policy)
 	case opFinalize:
 		r.Index, err = m.finalize(ctx)
 	case opManualFinalize:

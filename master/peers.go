@@ -25,7 +25,7 @@ type Peer struct {
 func (p Peer) Node() crm.NodeID { return raftnode.NodeOf(raft.ServerID(p.ID)) }
 
 // ListPeers returns this master's view of the Raft configuration. It works without a leader.
-func (m *Master) ListPeers(context.Context) ([]Peer, error) {
+func (m *membership) ListPeers(context.Context) ([]Peer, error) {
 	servers, stale, err := m.raftNode.Servers()
 	leader, _, _ := m.raftNode.Leader()
 	var peers []Peer
@@ -60,7 +60,7 @@ func notLeaderMessage(leader raft.ServerID) string {
 
 // TransferLeader transfers leadership to the voter with the given ID, or to any voter if id is "". On a
 // follower it returns an error with code no_leader that names the leader.
-func (m *Master) TransferLeader(ctx context.Context, id string) error {
+func (m *membership) TransferLeader(ctx context.Context, id string) error {
 	if leader, _, self := m.raftNode.Leader(); !self {
 		return &crm.Error{Code: crm.CodeNoLeader, Op: "transfer leadership", Message: notLeaderMessage(leader)}
 	}
@@ -75,7 +75,7 @@ func (m *Master) TransferLeader(ctx context.Context, id string) error {
 }
 
 // Suffrage maps each master in the Raft configuration to whether it votes.
-func (m *Master) Suffrage() (map[crm.NodeID]bool, error) {
+func (m *membership) Suffrage() (map[crm.NodeID]bool, error) {
 	servers, _, err := m.raftNode.Servers()
 	votes := map[crm.NodeID]bool{}
 	for _, s := range servers {
@@ -85,12 +85,12 @@ func (m *Master) Suffrage() (map[crm.NodeID]bool, error) {
 }
 
 // DialJobs opens a mutually authenticated, resumable stream to Config.ServeJobs of another master. It ends with ctx.
-func (m *Master) DialJobs(ctx context.Context, n crm.NodeID) (net.Conn, error) {
+func (m *membership) DialJobs(ctx context.Context, n crm.NodeID) (net.Conn, error) {
 	return m.raftNode.DialJobs(ctx, n)
 }
 
 // awaitPeers blocks until ok is true for the Raft configuration.
-func (m *Master) awaitPeers(ctx context.Context, ok func([]Peer) bool) error {
+func (m *membership) awaitPeers(ctx context.Context, ok func([]Peer) bool) error {
 	tick := time.NewTicker(reconcileInterval / 4)
 	defer tick.Stop()
 	for {
@@ -103,4 +103,10 @@ func (m *Master) awaitPeers(ctx context.Context, ok func([]Peer) bool) error {
 		case <-tick.C:
 		}
 	}
+}
+
+// Leading reports whether this master believes that it is the leader.
+func (m *membership) Leading() bool {
+	_, _, self := m.raftNode.Leader()
+	return self
 }

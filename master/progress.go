@@ -24,6 +24,15 @@ const (
 	reportsPerEntry = 4096
 )
 
+// A progress logs how far each replica has synced, and trims the tombstones that none of them needs.
+type progress struct {
+	*base
+	links    *links
+	liveness *liveness
+
+	reports reports
+}
+
 // reports buffers replica progress reports until the leader logs them or a follower forwards them to the
 // leader.
 type reports struct {
@@ -61,43 +70,43 @@ func (r *reports) take(oldestMillis int64) []fsm.NodeReport {
 // receiveReport buffers a report from another node. Its time is capped at the current time. Otherwise a
 // report from a node with a fast clock would look newer than all correct reports, which would be
 // discarded.
-func (m *Master) receiveReport(n crm.NodeID, cursor, minPendingSeenRev crm.Rev, seenMillis int64) {
-	now := m.now()
+func (p *progress) receiveReport(n crm.NodeID, cursor, minPendingSeenRev crm.Rev, seenMillis int64) {
+	now := p.now()
 	seenMillis = min(seenMillis, now.UnixMilli())
-	m.reports.add(n, cursor, minPendingSeenRev, seenMillis)
-	m.lastContacts.Record(n, now.Add(time.UnixMilli(seenMillis).Sub(now))) // keeps now's monotonic clock reading
+	p.reports.add(n, cursor, minPendingSeenRev, seenMillis)
+	p.liveness.lastContacts.Record(n, now.Add(time.UnixMilli(seenMillis).Sub(now))) // keeps now's monotonic clock reading
 }
 
 // reportLoop periodically appends the buffered reports to the Raft log or forwards them to the leader.
-func (m *Master) reportLoop(ctx context.Context) error {
+func (p *progress) reportLoop(ctx context.Context) error {
 	return runEvery(ctx, reportInterval, func() {
-		if err := m.countOpenReviews(); err != nil {
-			m.log.Warn("failed to count open review items", "error", err)
+		if err := p.cfg.Metrics.countOpenReviews(p.raftNode.DB()); err != nil {
+			p.log.Warn("failed to count open review items", "error", err)
 		}
-		m.bufferSessionReports()
-		list := m.reports.take(m.now().Add(-maxReportAge).UnixMilli())
-		if err := m.submitReports(ctx, list); err != nil {
-			m.log.Debug("failed to log replica reports", "error", err)
+		p.bufferSessionReports()
+		list := p.reports.take(p.now().Add(-maxReportAge).UnixMilli())
+		if err := p.submitReports(ctx, list); err != nil {
+			p.log.Debug("failed to log replica reports", "error", err)
 		}
 	})
 }
 
 // submitReports appends reports to the Raft log. A follower forwards them to the leader.
-func (m *Master) submitReports(ctx context.Context, list []fsm.NodeReport) error {
-	leader, _, self := m.raftNode.Leader()
+func (p *progress) submitReports(ctx context.Context, list []fsm.NodeReport) error {
+	leader, _, self := p.raftNode.Leader()
 	switch {
 	case len(list) == 0:
 		return nil
 	case !self && leader == "":
 		return syncserver.NoLeaderError("report")
 	case !self:
-		return m.links.to(raftnode.NodeOf(leader)).Report(ctx, toProtocolReports(list))
+		return p.links.to(raftnode.NodeOf(leader)).Report(ctx, toProtocolReports(list))
 	}
-	list, err := m.newerReports(list)
+	list, err := p.newerReports(list)
 	if err != nil || len(list) == 0 {
 		return err
 	}
-	_, _, err = m.raftNode.Propose(ctx, fsm.ReportsEntry{Reports: list})
+	_, _, err = p.raftNode.Propose(ctx, fsm.ReportsEntry{Reports: list})
 	return err
 }
 
@@ -112,9 +121,9 @@ func toProtocolReports(list []fsm.NodeReport) []syncproto.Report {
 // newerReports drops reports that are older than the logged one. The node may have reported more recently
 // through another master. Logging the old report could let the leader trim tombstones that the node still
 // needs. A logged report with a future time, from a leader with a fast clock, is always replaced.
-func (m *Master) newerReports(list []fsm.NodeReport) (out []fsm.NodeReport, err error) {
-	now := m.nowMillis()
-	err = m.raftNode.DB().View(func(tx *store.Tx) error {
+func (p *progress) newerReports(list []fsm.NodeReport) (out []fsm.NodeReport, err error) {
+	now := p.nowMillis()
+	err = p.raftNode.DB().View(func(tx *store.Tx) error {
 		for _, r := range list {
 			st, _, err := tx.Node(r.Node)
 			if err != nil {
@@ -131,8 +140,8 @@ func (m *Master) newerReports(list []fsm.NodeReport) (out []fsm.NodeReport, err 
 
 // bufferSessionReports buffers a report for every connected replica, so that idle replicas still count as
 // alive.
-func (m *Master) bufferSessionReports() {
-	for _, s := range m.server.Sessions() {
-		m.reports.add(s.Node, s.Applied, s.MinPendingSeenRev, s.LastSeen.UnixMilli())
+func (p *progress) bufferSessionReports() {
+	for _, s := range p.server.Sessions() {
+		p.reports.add(s.Node, s.Applied, s.MinPendingSeenRev, s.LastSeen.UnixMilli())
 	}
 }

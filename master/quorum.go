@@ -15,7 +15,7 @@ import (
 // CheckQuorumWithoutSelf returns nil if the other voters form a quorum without this master, and otherwise an
 // error with code guard_failed. It contacts each voter, because a voter that has just failed would still be
 // recorded as healthy.
-func (m *Master) CheckQuorumWithoutSelf(ctx context.Context) error {
+func (m *membership) CheckQuorumWithoutSelf(ctx context.Context) error {
 	voters, healthy, err := m.healthyVoters(ctx)
 	if quorum := len(voters)/2 + 1; err == nil && slices.Contains(voters, m.node) && len(healthy) < quorum {
 		message := fmt.Sprintf("the quorum would be lost: "+
@@ -29,7 +29,7 @@ func (m *Master) CheckQuorumWithoutSelf(ctx context.Context) error {
 
 // HandOver transfers leadership to the first successor that is a voter, responds and is caught up. It does
 // nothing on a follower. The error has code guard_failed if no successor qualifies.
-func (m *Master) HandOver(ctx context.Context, successors []crm.NodeID) error {
+func (m *membership) HandOver(ctx context.Context, successors []crm.NodeID) error {
 	if !m.Leading() {
 		return nil
 	}
@@ -46,7 +46,7 @@ func (m *Master) HandOver(ctx context.Context, successors []crm.NodeID) error {
 }
 
 // healthyVoters returns all voters, and the subset other than this master that respond and are caught up.
-func (m *Master) healthyVoters(ctx context.Context) (voters, healthy []crm.NodeID, err error) {
+func (m *membership) healthyVoters(ctx context.Context) (voters, healthy []crm.NodeID, err error) {
 	ctx, cancel := context.WithTimeout(ctx, memberTimeout)
 	defer cancel()
 	servers, _, err := m.raftNode.Servers()
@@ -63,7 +63,7 @@ func (m *Master) healthyVoters(ctx context.Context) (voters, healthy []crm.NodeI
 			continue
 		}
 		wg.Go(func() {
-			if a, err := m.askMaster(ctx, n); err == nil && a.Rev+maxVoterLag >= head {
+			if a, err := m.liveness.askMaster(ctx, n); err == nil && a.Rev+maxVoterLag >= head {
 				healthy[i] = n
 			}
 		})

@@ -20,30 +20,38 @@ const (
 	lagInterval = 2 * time.Second
 )
 
+// A reader serves reads at each consistency level, and tracks how far this master lags the leader.
+type reader struct {
+	*base
+	liveness *liveness
+
+	lag lag
+}
+
 // Read calls fn with a reader of a database snapshot that satisfies the requested consistency, and returns
 // that snapshot's freshness. The reader is valid until fn returns. Read returns the error from fn, an
 // error with code no_leader, or one with code stale if the consistency is not reached before ctx ends (5 s
 // if ctx has no deadline).
-func (m *Master) Read(ctx context.Context, consistency crm.Consistency, fn func(*store.Reader) error) (crm.Freshness, error) {
-	if err := m.awaitConsistency(ctx, consistency); err != nil {
+func (r *reader) Read(ctx context.Context, consistency crm.Consistency, fn func(*store.Reader) error) (crm.Freshness, error) {
+	if err := r.awaitConsistency(ctx, consistency); err != nil {
 		return crm.Freshness{}, err
 	}
 	var f crm.Freshness
-	err := m.raftNode.DB().View(func(tx *store.Tx) (err error) {
-		if f, err = m.freshness(tx); err != nil {
+	err := r.raftNode.DB().View(func(tx *store.Tx) (err error) {
+		if f, err = r.freshness(tx); err != nil {
 			return err
 		}
-		r, err := store.NewReader(tx, nil)
+		view, err := store.NewReader(tx, nil)
 		if err != nil {
 			return err
 		}
-		return fn(r)
+		return fn(view)
 	})
-	return f, m.raftNode.CheckCorruption(err)
+	return f, r.raftNode.CheckCorruption(err)
 }
 
 // awaitConsistency waits until this master's committed state satisfies the requested consistency.
-func (m *Master) awaitConsistency(ctx context.Context, consistency crm.Consistency) error {
+func (r *reader) awaitConsistency(ctx context.Context, consistency crm.Consistency) error {
 	switch consistency.Level {
 	case crm.Local, "":
 		return nil
@@ -59,20 +67,25 @@ func (m *Master) awaitConsistency(ctx context.Context, consistency crm.Consisten
 	}
 	switch {
 	case consistency.Level == crm.Session:
-		return m.awaitSession(ctx, consistency.Session)
-	case consistency.Level == crm.Bounded && m.now().Sub(m.asOf()) <= consistency.MaxStale:
+		return r.awaitSession(ctx, consistency.Session)
+	case consistency.Level == crm.Bounded && r.now().Sub(r.asOf()) <= consistency.MaxStale:
 		return nil
 	}
-	rev, err := m.leaderRev(ctx)
+	return r.awaitLeaderRev(ctx)
+}
+
+// awaitLeaderRev waits until this master has everything that was committed before the call.
+func (r *reader) awaitLeaderRev(ctx context.Context) error {
+	rev, err := r.leaderRev(ctx)
 	if err != nil {
 		return err
 	}
-	return m.raftNode.WaitRev(ctx, rev)
+	return r.raftNode.WaitRev(ctx, rev)
 }
 
 // awaitSession waits until this master has caught up with the session token.
-func (m *Master) awaitSession(ctx context.Context, at crm.SessionToken) error {
-	return m.raftNode.WaitFor(ctx, "the state that the session has seen", func(tx *store.Tx) (bool, error) {
+func (r *reader) awaitSession(ctx context.Context, at crm.SessionToken) error {
+	return r.raftNode.WaitFor(ctx, "the state that the session has seen", func(tx *store.Tx) (bool, error) {
 		timeline, err := tx.Timeline()
 		if err != nil {
 			return false, err
@@ -91,8 +104,8 @@ func (m *Master) awaitSession(ctx context.Context, at crm.SessionToken) error {
 }
 
 // LastEditTime returns when a node made the latest of its edits that this master has applied. It never decreases.
-func (m *Master) LastEditTime(n crm.NodeID) (at time.Time, err error) {
-	err = m.raftNode.DB().View(func(tx *store.Tx) error {
+func (r *reader) LastEditTime(n crm.NodeID) (at time.Time, err error) {
+	err = r.raftNode.DB().View(func(tx *store.Tx) error {
 		st, _, err := tx.Node(n)
 		at = st.LastHLC.Time()
 		return err
@@ -102,9 +115,9 @@ func (m *Master) LastEditTime(n crm.NodeID) (at time.Time, err error) {
 
 // leaderRev returns a revision at or above everything committed before the call. The error has code
 // no_leader or stale.
-func (m *Master) leaderRev(ctx context.Context) (rev crm.Rev, err error) {
-	err = m.raftNode.Retry(ctx, func() (err error) {
-		rev, err = m.askLeader(ctx)
+func (r *reader) leaderRev(ctx context.Context) (rev crm.Rev, err error) {
+	err = r.raftNode.Retry(ctx, func() (err error) {
+		rev, err = r.askLeader(ctx)
 		return err
 	})
 	if errors.Is(err, syncserver.ErrOutcomeUnknown) {
@@ -113,41 +126,41 @@ func (m *Master) leaderRev(ctx context.Context) (rev crm.Rev, err error) {
 	return rev, err
 }
 
-func (m *Master) askLeader(ctx context.Context) (crm.Rev, error) {
-	requestedAt := m.now()
-	id, _, self := m.raftNode.Leader()
+func (r *reader) askLeader(ctx context.Context) (crm.Rev, error) {
+	requestedAt := r.now()
+	id, _, self := r.raftNode.Leader()
 	if self {
-		err := m.raftNode.AwaitReadIndex(ctx)
-		rev := m.raftNode.Head()
+		err := r.raftNode.AwaitReadIndex(ctx)
+		rev := r.raftNode.Head()
 		if err == nil {
-			m.lag.observe(rev, requestedAt, m.raftNode.Head())
+			r.lag.observe(rev, requestedAt, r.raftNode.Head())
 		}
 		return rev, err
 	}
 	if id == "" {
 		return 0, syncserver.NoLeaderError("ask the leader")
 	}
-	answer, err := m.askMaster(ctx, raftnode.NodeOf(id))
+	answer, err := r.liveness.askMaster(ctx, raftnode.NodeOf(id))
 	if err != nil {
 		return 0, err
 	}
 	if answer.Code != "" {
 		return 0, &crm.Error{Code: answer.Code, Op: "ask the leader", Message: answer.Message}
 	}
-	m.lag.observe(answer.Rev, requestedAt, m.raftNode.Head())
+	r.lag.observe(answer.Rev, requestedAt, r.raftNode.Head())
 	return answer.Rev, nil
 }
 
-func (m *Master) freshness(tx *store.Tx) (f crm.Freshness, err error) {
+func (r *reader) freshness(tx *store.Tx) (f crm.Freshness, err error) {
 	if f.Rev, err = tx.Rev(); err != nil {
 		return f, err
 	}
 	if f.Timeline, err = tx.Timeline(); err != nil {
 		return f, err
 	}
-	st, _, err := tx.Node(m.node)
-	f.Node, f.Seq, f.AsOf = m.node, st.LastSeq, m.asOf()
-	leader, _, _ := m.raftNode.Leader()
+	st, _, err := tx.Node(r.node)
+	f.Node, f.Seq, f.AsOf = r.node, st.LastSeq, r.asOf()
+	leader, _, _ := r.raftNode.Leader()
 	f.Connected = leader != ""
 	return f, err
 }
@@ -187,21 +200,21 @@ func (l *lag) refreshAsOf(head crm.Rev) time.Time {
 
 // staleness returns how long ago this master was last known to be caught up, or 0 on the leader. A
 // partitioned master still serves its replicas, so they need to know how stale it is.
-func (m *Master) staleness() time.Duration {
-	if _, _, self := m.raftNode.Leader(); self {
+func (r *reader) staleness() time.Duration {
+	if _, _, self := r.raftNode.Leader(); self {
 		return 0
 	}
-	return max(time.Millisecond, m.now().Sub(m.asOf()))
+	return max(time.Millisecond, r.now().Sub(r.asOf()))
 }
 
-func (m *Master) asOf() time.Time { return m.lag.refreshAsOf(m.raftNode.Head()) }
+func (r *reader) asOf() time.Time { return r.lag.refreshAsOf(r.raftNode.Head()) }
 
 // lagLoop polls the leader so that this master knows how stale its reads are.
-func (m *Master) lagLoop(ctx context.Context) error {
+func (r *reader) lagLoop(ctx context.Context) error {
 	tick := time.NewTicker(lagInterval)
 	defer tick.Stop()
 	for {
-		m.measureLag(ctx)
+		r.measureLag(ctx)
 		select {
 		case <-ctx.Done():
 			return nil
@@ -210,14 +223,14 @@ func (m *Master) lagLoop(ctx context.Context) error {
 	}
 }
 
-func (m *Master) measureLag(ctx context.Context) {
+func (r *reader) measureLag(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, lagInterval)
 	defer cancel()
-	rev, err := m.askLeader(ctx)
+	rev, err := r.askLeader(ctx)
 	if err != nil {
-		m.log.Debug("failed to get the leader's revision", "error", err)
+		r.log.Debug("failed to get the leader's revision", "error", err)
 	} else {
-		m.cfg.Metrics.lagEntries.Set(float64(max(rev, m.raftNode.Head()) - m.raftNode.Head()))
+		r.cfg.Metrics.lagEntries.Set(float64(max(rev, r.raftNode.Head()) - r.raftNode.Head()))
 	}
 }
 
@@ -229,14 +242,14 @@ const recallTimeout = 2 * time.Second
 //
 // A follower may lag. If latest is true, Recall first catches up with the leader. If that takes more than
 // 2 seconds or there is no leader, it answers from this master's local state.
-func (m *Master) Recall(ctx context.Context, id crm.KeyID, latest bool) (record *crm.IdempotencyEntry, err error) {
-	if leader, _, _ := m.raftNode.Leader(); latest && leader != "" {
+func (r *reader) Recall(ctx context.Context, id crm.KeyID, latest bool) (record *crm.IdempotencyEntry, err error) {
+	if leader, _, _ := r.raftNode.Leader(); latest && leader != "" {
 		ctx, cancel := context.WithTimeout(ctx, recallTimeout)
 		defer cancel()
-		_ = m.awaitConsistency(ctx, crm.Consistency{Level: crm.Leader}) // a miss is safe: the state machine checks the key again
+		_ = r.awaitConsistency(ctx, crm.Consistency{Level: crm.Leader}) // a miss is safe: the state machine checks the key again
 	}
-	err = m.raftNode.DB().View(func(tx *store.Tx) error {
-		if record, err = tx.IdempotencyEntry(id, m.nowMillis()); record == nil {
+	err = r.raftNode.DB().View(func(tx *store.Tx) error {
+		if record, err = tx.IdempotencyEntry(id, r.nowMillis()); record == nil {
 			return err
 		}
 		o, stored, err := tx.Outcome(record.Node, record.Seq)
@@ -246,5 +259,5 @@ func (m *Master) Recall(ctx context.Context, id crm.KeyID, latest bool) (record 
 		record.Outcome = &o
 		return err
 	})
-	return record, m.raftNode.CheckCorruption(err)
+	return record, r.raftNode.CheckCorruption(err)
 }

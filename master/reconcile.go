@@ -23,7 +23,7 @@ const (
 	memberTimeout = 10 * time.Second
 )
 
-func (m *Master) reconcileMembers(ctx context.Context) error {
+func (m *membership) reconcileMembers(ctx context.Context) error {
 	servers, _, err := m.raftNode.Servers()
 	if err != nil {
 		return err
@@ -68,7 +68,7 @@ func (m *Master) reconcileMembers(ctx context.Context) error {
 
 // removeFromRaft removes a master from the Raft configuration. To remove itself, the leader transfers
 // leadership and leaves the removal to its successor.
-func (m *Master) removeFromRaft(ctx context.Context, n crm.NodeID) error {
+func (m *membership) removeFromRaft(ctx context.Context, n crm.NodeID) error {
 	m.log.Info("removing master from the Raft configuration", "node", n)
 	if n == m.node {
 		return m.raftNode.TransferLeadership(ctx, "")
@@ -78,7 +78,7 @@ func (m *Master) removeFromRaft(ctx context.Context, n crm.NodeID) error {
 
 // reconcilePeer makes at most one change to the Raft configuration, to bring a master's address and voting
 // status in line with its node record. It reports whether it attempted a change.
-func (m *Master) reconcilePeer(ctx context.Context, n syncserver.NodeInfo, server raft.Server, health api.AutopilotState) (changed bool, err error) {
+func (m *membership) reconcilePeer(ctx context.Context, n syncserver.NodeInfo, server raft.Server, health api.AutopilotState) (changed bool, err error) {
 	switch {
 	case server.ID != "" && server.Suffrage != raft.Voter && string(server.Address) != n.RaftAddr:
 		m.log.Info("updating the address of a nonvoter", "node", n.Node, "address", n.RaftAddr)
@@ -86,7 +86,7 @@ func (m *Master) reconcilePeer(ctx context.Context, n syncserver.NodeInfo, serve
 	case server.ID == "":
 		askCtx, cancel := context.WithTimeout(ctx, 2*reconcileInterval)
 		defer cancel()
-		if _, err := m.askMaster(askCtx, n.Node); err != nil {
+		if _, err := m.liveness.askMaster(askCtx, n.Node); err != nil {
 			return false, nil // not running yet; it may be fetching the database (see Seed)
 		}
 		m.log.Info("adding master as a nonvoter", "node", n.Node, "address", n.RaftAddr)
@@ -97,7 +97,7 @@ func (m *Master) reconcilePeer(ctx context.Context, n syncserver.NodeInfo, serve
 	case server.Suffrage == raft.Voter && !n.Voter && health.CheckDemotion(n.Node) == nil:
 		return true, m.demoteVoter(ctx, n.Node)
 	case server.Suffrage != raft.Voter && n.Voter && health.CanPromote(n.Node):
-		a, err := m.askMaster(ctx, n.Node)
+		a, err := m.liveness.askMaster(ctx, n.Node)
 		if err != nil || a.Rev+maxVoterLag < m.raftNode.Head() {
 			return false, nil // not caught up yet; check again next time
 		}
@@ -109,7 +109,7 @@ func (m *Master) reconcilePeer(ctx context.Context, n syncserver.NodeInfo, serve
 
 // demoteVoter demotes a voter whose node record says nonvoter. To demote itself, the leader transfers
 // leadership and leaves the change to its successor.
-func (m *Master) demoteVoter(ctx context.Context, n crm.NodeID) error {
+func (m *membership) demoteVoter(ctx context.Context, n crm.NodeID) error {
 	// A new leader may not have applied the master's promotion yet.
 	if info, err := m.activeMaster(ctx, "demote", n); err != nil || info.Voter {
 		return err
@@ -122,11 +122,11 @@ func (m *Master) demoteVoter(ctx context.Context, n crm.NodeID) error {
 }
 
 // removeDeadVoter marks a dead voter as removed once another master has replaced it.
-func (m *Master) removeDeadVoter(ctx context.Context, health api.AutopilotState, membership *syncserver.Membership) error {
+func (m *membership) removeDeadVoter(ctx context.Context, health api.AutopilotState, members *syncserver.Membership) error {
 	n := health.RemovableVoter()
-	if !membership.Nodes[n].Active {
+	if !members.Nodes[n].Active {
 		return nil
 	}
 	m.log.Warn("removing a dead master that has been replaced", "node", n, "last_contact", health.Server(n).LastContact)
-	return m.setChoice(ctx, "remove", "cluster", membership.Nodes[n], crm.NodeStatus, "removed")
+	return m.setChoice(ctx, "remove", "cluster", members.Nodes[n], crm.NodeStatus, "removed")
 }

@@ -63,9 +63,9 @@ func TestReports_TolerateFastClock(t *testing.T) {
 		node := crm.NodeID(b.cert.Identity.Node)
 		b.disconnect()
 		now := time.Now().UnixMilli()
-		m.receiveReport(node, 10, 5, now+3_600_000)
-		m.receiveReport(node, 11, 6, now)
-		list := m.reports.take(0)
+		m.progress.receiveReport(node, 10, 5, now+3_600_000)
+		m.progress.receiveReport(node, 11, 6, now)
+		list := m.progress.reports.take(0)
 		if want := (fsm.NodeReport{Node: node, Cursor: 11, MinPendingSeenRev: 6, SeenMillis: now}); len(list) != 1 || list[0] != want {
 			t.Errorf("pending reports = %+v, want only the one with the correct time", list)
 		}
@@ -73,7 +73,7 @@ func TestReports_TolerateFastClock(t *testing.T) {
 			{Node: node, Cursor: 10, MinPendingSeenRev: 5, SeenMillis: now + 3_600_000},
 			{Node: node, Cursor: 11, MinPendingSeenRev: 7, SeenMillis: now},
 		} {
-			if err := m.submitReports(t.Context(), []fsm.NodeReport{report}); err != nil {
+			if err := m.progress.submitReports(t.Context(), []fsm.NodeReport{report}); err != nil {
 				t.Fatal(err)
 			}
 			time.Sleep(time.Second) // wait for the bbolt commit
@@ -100,7 +100,7 @@ func TestReports_NewestWins(t *testing.T) {
 			{Node: node, Cursor: 10, MinPendingSeenRev: 5, SeenMillis: now + 1000},
 			{Node: node, Cursor: 10, MinPendingSeenRev: 0, SeenMillis: now + 900},
 		} {
-			if err := m.submitReports(t.Context(), []fsm.NodeReport{report}); err != nil {
+			if err := m.progress.submitReports(t.Context(), []fsm.NodeReport{report}); err != nil {
 				t.Fatal(err)
 			}
 			time.Sleep(time.Second) // wait for the bbolt commit
@@ -278,7 +278,7 @@ func TestNonvoter_FollowsAndServes(t *testing.T) {
 		}
 		r.awaitReport(crm.NodeID(b.cert.Identity.Node), rev, 0)
 
-		if _, err := r.leader().checkRemovable(joined.Node); err != nil {
+		if _, err := r.leader().membership.checkRemovable(joined.Node); err != nil {
 			t.Errorf("a nonvoter cannot be removed: %v", err)
 		}
 		info, _ := r.leader().nodeInfo(joined.Node)
@@ -299,7 +299,7 @@ func TestNonvoter_DoesNotReplaceAVoter(t *testing.T) {
 		}
 		nonvoter := r.start(&testMaster{cert: cert, dir: t.TempDir()}, 2)
 		r.waitFor("the nonvoter to follow", func() bool { return nonvoter.raftNode.Head() > 0 })
-		_, err = m.checkRemovable(1)
+		_, err = m.membership.checkRemovable(1)
 		wantCode(t, err, crm.CodeForbidden)
 	})
 }

@@ -15,7 +15,7 @@ import (
 
 // RemovePeer calls RemoveNode for the master with the given ID. The error has code guard_failed if no
 // healthy quorum would remain. Without a leader it returns the error from Health.
-func (m *Master) RemovePeer(ctx context.Context, id string) error {
+func (m *membership) RemovePeer(ctx context.Context, id string) error {
 	n, err := parsePeer("remove master", id)
 	if err != nil {
 		return err
@@ -34,7 +34,7 @@ func (m *Master) RemovePeer(ctx context.Context, id string) error {
 
 // checkCanLeave checks that the cluster keeps a healthy quorum without n. It waits for a leader, as the
 // removal itself would.
-func (m *Master) checkCanLeave(ctx context.Context, n crm.NodeID) error {
+func (m *membership) checkCanLeave(ctx context.Context, n crm.NodeID) error {
 	ctx, cancel := context.WithTimeout(ctx, leaderTimeout)
 	defer cancel()
 	return m.raftNode.Retry(ctx, func() error {
@@ -48,7 +48,7 @@ func (m *Master) checkCanLeave(ctx context.Context, n crm.NodeID) error {
 
 // RemoveNode removes a node from the cluster. A replica's session ends immediately, and the cluster never
 // receives its unsent edits. For a master, RemoveNode returns once it has left the Raft configuration.
-func (m *Master) RemoveNode(ctx context.Context, actor string, n crm.NodeID) error {
+func (m *membership) RemoveNode(ctx context.Context, actor string, n crm.NodeID) error {
 	info, err := m.checkRemovable(n)
 	if err != nil {
 		return err
@@ -61,7 +61,7 @@ func (m *Master) RemoveNode(ctx context.Context, actor string, n crm.NodeID) err
 }
 
 // checkRemovable returns the node's record, or an error if the node cannot be removed.
-func (m *Master) checkRemovable(n crm.NodeID) (syncserver.NodeInfo, error) {
+func (m *membership) checkRemovable(n crm.NodeID) (syncserver.NodeInfo, error) {
 	s, err := m.nodeStatus(n)
 	if err != nil {
 		return syncserver.NodeInfo{}, err
@@ -87,7 +87,7 @@ func (m *Master) checkRemovable(n crm.NodeID) (syncserver.NodeInfo, error) {
 
 // isSoleVoter reports whether n is a voter and no other active master is. It checks the Raft configuration
 // rather than the node records, because a master that has joined may not be running yet.
-func isSoleVoter(servers []raft.Server, membership *syncserver.Membership, n crm.NodeID) bool {
+func isSoleVoter(servers []raft.Server, members *syncserver.Membership, n crm.NodeID) bool {
 	isVoter := false
 	for _, s := range servers {
 		id := raftnode.NodeOf(s.ID)
@@ -95,14 +95,14 @@ func isSoleVoter(servers []raft.Server, membership *syncserver.Membership, n crm
 		case s.Suffrage != raft.Voter:
 		case id == n:
 			isVoter = true
-		case membership.Nodes[id].Active:
+		case members.Nodes[id].Active:
 			return false
 		}
 	}
 	return isVoter
 }
 
-func (m *Master) awaitRemoval(ctx context.Context, n crm.NodeID) error {
+func (m *membership) awaitRemoval(ctx context.Context, n crm.NodeID) error {
 	err := m.awaitPeers(ctx, func(peers []Peer) bool {
 		return !slices.ContainsFunc(peers, func(p Peer) bool { return p.ID == string(raftnode.ServerID(n)) })
 	})

@@ -26,7 +26,7 @@ func (m *Master) serve(ctx context.Context, c *tls.Conn, conn *syncproto.Conn) {
 	defer concurrency.Recover(m.log, m.fatal)
 	state := c.ConnectionState()
 	if state.NegotiatedProtocol == auth.ALPNJoin {
-		m.serveJoin(ctx, c, conn)
+		m.joins.serveJoin(ctx, c, conn)
 		return
 	}
 	id, err := auth.PeerIdentity(state)
@@ -38,10 +38,10 @@ func (m *Master) serve(ctx context.Context, c *tls.Conn, conn *syncproto.Conn) {
 	case slices.Contains([]string{auth.ALPNFleet, auth.ALPNProbe, auth.ALPNOffer, auth.ALPNBlob, auth.ALPNAccess}, state.NegotiatedProtocol):
 		m.serveFleet(ctx, c, id)
 	case id.Role == auth.RoleMaster:
-		err := m.server.ServeLink(ctx, conn, id, peerHandler{leaderHandler{m}, crm.NodeID(id.Node)})
+		err := m.server.ServeLink(ctx, conn, id, peerHandler{m.leaderHandler, m.liveness, crm.NodeID(id.Node)})
 		m.log.Debug("master disconnected", "node", id.Node, "error", err)
 	case state.NegotiatedProtocol == auth.ALPNLink:
-		err := m.server.ServeRelay(ctx, conn, id, upstream{m})
+		err := m.server.ServeRelay(ctx, conn, id, m.upstream)
 		m.log.Debug("relay disconnected", "node", id.Node, "error", err)
 	default:
 		m.server.Serve(ctx, c, conn, id)

@@ -60,7 +60,7 @@ func TestSession_RejectsInvalidHello(t *testing.T) {
 			}
 		}
 		for _, reason := range []string{"one", "two"} {
-			if _, err := m.admit(t.Context(), warsaw.hello().Node, reason, syncserver.Admission{}); err != nil {
+			if _, err := m.leaderHandler.admit(t.Context(), warsaw.hello().Node, reason, syncserver.Admission{}); err != nil {
 				t.Fatal(err)
 			}
 		}
@@ -211,7 +211,7 @@ func TestSession_FencedWhilePushing(t *testing.T) {
 		b := r.branch("warsaw", "Warsaw")
 		b.connect(m)
 		b.applyUntil(b.welcome.Head)
-		if _, err := m.admit(t.Context(), crm.NodeID(b.cert.Identity.Node), "test", syncserver.Admission{}); err != nil {
+		if _, err := m.leaderHandler.admit(t.Context(), crm.NodeID(b.cert.Identity.Node), "test", syncserver.Admission{}); err != nil {
 			t.Fatal(err)
 		}
 		b.push(1, b.mutation(createAccount(newID(), "late", "north")))
@@ -261,17 +261,17 @@ func TestPush_AnOverloadedLeaderIsBusy(t *testing.T) {
 		b, m := r.branch("warsaw", "Warsaw"), r.leader()
 		b.connect(m)
 		raw := b.mutation(createAccount(newID(), "acme", "north"))
-		m.inFlightBytes.Store(maxInFlightBytes)
+		m.leaderHandler.inFlightBytes.Store(maxInFlightBytes)
 		b.push(1, raw)
 		if busy := expectFrame[*syncproto.Busy](b); busy.RetryAfterMillis == 0 {
 			t.Errorf("Busy has no retry delay: %+v", busy)
 		}
-		m.inFlightBytes.Add(-int64(len(raw)))
+		m.leaderHandler.inFlightBytes.Add(-int64(len(raw)))
 		b.push(1, raw)
 		if p := expectFrame[*syncproto.Pushed](b); p.Seq != 1 {
 			t.Errorf("pushed up to %d, want 1", p.Seq)
 		}
-		if got := m.inFlightBytes.Load(); got != maxInFlightBytes-int64(len(raw)) {
+		if got := m.leaderHandler.inFlightBytes.Load(); got != maxInFlightBytes-int64(len(raw)) {
 			t.Errorf("%d bytes are still in flight", got)
 		}
 	})

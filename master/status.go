@@ -36,8 +36,8 @@ type Status struct {
 
 // Status returns this master's current status.
 func (m *Master) Status() Status {
-	s := Status{Cluster: m.id.Cluster, Site: m.id.Site, City: m.cfg.City, Node: m.node, Revision: m.raftNode.Head(), AsOf: m.asOf(),
-		Sessions: m.countLiveSessions(), Store: m.raftNode.DB().Stats()}
+	s := Status{Cluster: m.id.Cluster, Site: m.id.Site, City: m.cfg.City, Node: m.node, Revision: m.raftNode.Head(), AsOf: m.reader.asOf(),
+		Sessions: m.liveness.countLiveSessions(), Store: m.raftNode.DB().Stats()}
 	leader, _, self := m.raftNode.Leader()
 	s.Leader, s.IsLeader = raftnode.NodeOf(leader), self
 	stats := m.raftNode.Stats()
@@ -53,7 +53,7 @@ func (m *Master) Status() Status {
 	}
 	s.Ready = s.LastError == ""
 	err := m.raftNode.DB().View(func(tx *store.Tx) (err error) {
-		f, err := m.freshness(tx)
+		f, err := m.reader.freshness(tx)
 		if err != nil {
 			return err
 		}
@@ -91,12 +91,6 @@ func (m *Master) Ready() error {
 		return &crm.Error{Code: crm.CodeUnavailable, Op: "serve", Message: "the cluster is being created; try again in a few seconds"}
 	}
 	return nil
-}
-
-// Leading reports whether this master believes that it is the leader.
-func (m *Master) Leading() bool {
-	_, _, self := m.raftNode.Leader()
-	return self
 }
 
 // FileStats returns statistics about the master's database file.

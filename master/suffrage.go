@@ -19,14 +19,14 @@ const suffrageTimeout = 20 * time.Second
 // Promote makes a master a voter and returns once the change has taken effect. It is idempotent and works
 // on any master. The error has code not_found, invalid for a replica, no_leader, or timeout if the master
 // is not healthy yet. After a timeout, the master is promoted as soon as it is healthy.
-func (m *Master) Promote(ctx context.Context, actor string, n crm.NodeID) error {
+func (m *membership) Promote(ctx context.Context, actor string, n crm.NodeID) error {
 	return m.setSuffrage(ctx, "promote", actor, n, true)
 }
 
 // Demote makes a master a non-voting master, which still serves replicas. A leader transfers leadership first.
 // Demote otherwise behaves like Promote, and returns an error with code guard_failed if no healthy quorum
 // would remain.
-func (m *Master) Demote(ctx context.Context, actor string, n crm.NodeID) error {
+func (m *membership) Demote(ctx context.Context, actor string, n crm.NodeID) error {
 	health, err := m.Health(ctx)
 	if err != nil {
 		return err
@@ -39,7 +39,7 @@ func (m *Master) Demote(ctx context.Context, actor string, n crm.NodeID) error {
 
 // setSuffrage records in the master's node record whether it should be a voter. It then waits for the
 // leader to update the Raft configuration to match; see reconcilePeer.
-func (m *Master) setSuffrage(ctx context.Context, op, actor string, n crm.NodeID, wantVoter bool) error {
+func (m *membership) setSuffrage(ctx context.Context, op, actor string, n crm.NodeID, wantVoter bool) error {
 	ctx, cancel := context.WithTimeout(ctx, suffrageTimeout)
 	defer cancel()
 	info, err := m.activeMaster(ctx, op, n)
@@ -67,11 +67,8 @@ func (m *Master) setSuffrage(ctx context.Context, op, actor string, n crm.NodeID
 }
 
 // activeMaster catches up with the leader and returns the node record of an active master.
-func (m *Master) activeMaster(ctx context.Context, op string, n crm.NodeID) (syncserver.NodeInfo, error) {
-	rev, err := m.leaderRev(ctx)
-	if err == nil {
-		err = m.raftNode.WaitRev(ctx, rev)
-	}
+func (m *membership) activeMaster(ctx context.Context, op string, n crm.NodeID) (syncserver.NodeInfo, error) {
+	err := m.reader.awaitLeaderRev(ctx)
 	info, listed := m.nodeInfo(n)
 	switch item := fmt.Sprintf("node %d", n); {
 	case err != nil:

@@ -42,7 +42,7 @@ func (m *Master) Thaw(ctx context.Context, actor string, n crm.NodeID) error {
 
 // frozenNodes returns the active nodes that are frozen, sorted by ID.
 func (m *Master) frozenNodes(tx *store.Tx) (out []api.FrozenNode, err error) {
-	membership, err := m.server.MembershipCache().At(tx)
+	members, err := m.server.MembershipCache().At(tx)
 	if err != nil {
 		return nil, err
 	}
@@ -50,7 +50,7 @@ func (m *Master) frozenNodes(tx *store.Tx) (out []api.FrozenNode, err error) {
 		if err != nil {
 			return nil, err
 		}
-		n := membership.Nodes[st.Node]
+		n := members.Nodes[st.Node]
 		if st.FrozenReason == "" || !n.Active {
 			continue
 		}

@@ -64,7 +64,7 @@ func TestThaw_AdmitsOneDisk(t *testing.T) {
 		b.push(1, b.mutation(createAccount(newID(), "original", "north")))
 		expectFrame[*syncproto.Pushed](b)
 		b.disconnect()
-		if err := errors.Join(m.Freeze(t.Context(), b.hello().Node, "test"), m.Thaw(t.Context(), "ana", b.hello().Node)); err != nil {
+		if err := errors.Join(m.leaderHandler.freeze(t.Context(), b.hello().Node, "test"), m.Thaw(t.Context(), "ana", b.hello().Node)); err != nil {
 			t.Fatal(err)
 		}
 		var kinds [4]syncproto.Kind
@@ -73,7 +73,7 @@ func TestThaw_AdmitsOneDisk(t *testing.T) {
 			h := b.hello()
 			h.Chain = crm.ChainHash{byte(i)}
 			handshakes.Go(func() {
-				f, err := leaderHandler{m.Master}.Handshake(t.Context(), h)
+				f, err := m.leaderHandler.Handshake(t.Context(), h)
 				if err != nil {
 					t.Error(err)
 					return
@@ -98,7 +98,7 @@ func TestAdmit_NoTwoDisksGetOneIncarnation(t *testing.T) {
 		var wg sync.WaitGroup
 		for i := range incarnations {
 			wg.Go(func() {
-				s, err := m.admit(t.Context(), b.hello().Node, "test", syncserver.Admission{byte(i + 1)})
+				s, err := m.leaderHandler.admit(t.Context(), b.hello().Node, "test", syncserver.Admission{byte(i + 1)})
 				if err == nil {
 					incarnations[i] = s.State.Incarnation
 				} else if crm.CodeOf(err) != crm.CodeStale {

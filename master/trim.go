@@ -22,31 +22,31 @@ const (
 
 // trimLoop periodically drops the tombstones and move-out markers that every replica has already applied
 // and that the recycle bin no longer needs.
-func (m *Master) trimLoop(ctx context.Context) error {
+func (p *progress) trimLoop(ctx context.Context) error {
 	return runEvery(ctx, trimInterval, func() {
-		if err := m.trim(ctx); err != nil {
-			m.log.Debug("failed to trim tombstones", "error", err)
+		if err := p.trim(ctx); err != nil {
+			p.log.Debug("failed to trim tombstones", "error", err)
 		}
 	})
 }
 
-func (m *Master) trim(ctx context.Context) error {
-	if _, _, self := m.raftNode.Leader(); !self {
+func (p *progress) trim(ctx context.Context) error {
+	if _, _, self := p.raftNode.Leader(); !self {
 		return nil
 	}
 	var trimRev, trimmed crm.Rev
-	err := m.raftNode.DB().View(func(tx *store.Tx) (err error) {
+	err := p.raftNode.DB().View(func(tx *store.Tx) (err error) {
 		if trimmed, err = tx.TrimmedRev(); err != nil {
 			return err
 		}
-		membership, err := m.server.MembershipCache().At(tx)
+		members, err := p.server.MembershipCache().At(tx)
 		if err != nil {
 			return err
 		}
-		if trimRev, err = Watermark(tx, membership, m.now()); err != nil {
+		if trimRev, err = Watermark(tx, members, p.now()); err != nil {
 			return err
 		}
-		firstDeleted, err := tx.FirstRevDeletedAfter(m.now().Add(-m.cfg.KeepDeleted))
+		firstDeleted, err := tx.FirstRevDeletedAfter(p.now().Add(-p.cfg.KeepDeleted))
 		if firstDeleted > 0 {
 			trimRev = min(trimRev, firstDeleted-1)
 		}
@@ -55,8 +55,8 @@ func (m *Master) trim(ctx context.Context) error {
 	if err != nil || trimRev <= trimmed {
 		return err
 	}
-	m.log.Info("trimming tombstones and move-out markers", "up_to", trimRev)
-	_, _, err = m.raftNode.Propose(ctx, fsm.TrimEntry{Rev: trimRev})
+	p.log.Info("trimming tombstones and move-out markers", "up_to", trimRev)
+	_, _, err = p.raftNode.Propose(ctx, fsm.TrimEntry{Rev: trimRev})
 	return err
 }
 
@@ -64,12 +64,12 @@ func (m *Master) trim(ctx context.Context) error {
 // the lowest revision that any active, admitted replica has applied or may still refer to. The result is 0
 // while a replica is bootstrapping, because records that the replica has received but not yet applied may be
 // deleted in the meantime. Replicas that have been offline for longer than maxOfflineForTrim are ignored.
-func Watermark(tx *store.Tx, membership *syncserver.Membership, now time.Time) (crm.Rev, error) {
+func Watermark(tx *store.Tx, members *syncserver.Membership, now time.Time) (crm.Rev, error) {
 	trimRev, err := tx.Rev()
 	if err != nil {
 		return 0, err
 	}
-	for st, err := range recentReplicas(tx, membership, now) {
+	for st, err := range recentReplicas(tx, members, now) {
 		if err != nil {
 			return 0, err
 		}
@@ -83,10 +83,10 @@ func Watermark(tx *store.Tx, membership *syncserver.Membership, now time.Time) (
 
 // recentReplicas yields, in no particular order, the active replicas that have been admitted and have not
 // been offline for longer than maxOfflineForTrim.
-func recentReplicas(tx *store.Tx, membership *syncserver.Membership, now time.Time) iter.Seq2[store.NodeState, error] {
+func recentReplicas(tx *store.Tx, members *syncserver.Membership, now time.Time) iter.Seq2[store.NodeState, error] {
 	cutoff := now.Add(-maxOfflineForTrim).UnixMilli()
 	return func(yield func(store.NodeState, error) bool) {
-		for _, n := range membership.Nodes {
+		for _, n := range members.Nodes {
 			if !n.Active || n.Role != auth.RoleReplica {
 				continue
 			}

@@ -10,9 +10,15 @@ import (
 )
 
 // An upstream routes requests to the leader, which may be this master.
-type upstream struct{ m *Master }
+type upstream struct {
+	*base
+	leaderHandler *leaderHandler
+	links         *links
+	liveness      *liveness
+	reader        *reader
+}
 
-func (u upstream) Handshake(ctx context.Context, h *syncproto.Hello) (syncproto.Frame, error) {
+func (u *upstream) Handshake(ctx context.Context, h *syncproto.Hello) (syncproto.Frame, error) {
 	to, err := u.leader("connect")
 	if err != nil {
 		return nil, err
@@ -21,46 +27,44 @@ func (u upstream) Handshake(ctx context.Context, h *syncproto.Hello) (syncproto.
 }
 
 // Submit sends the submission to the leader.
-func (u upstream) Submit(ctx context.Context, s syncserver.Submission) (syncserver.Reply, error) {
+func (u *upstream) Submit(ctx context.Context, s syncserver.Submission) (syncserver.Reply, error) {
 	to, err := u.leader("submit edits")
 	if err != nil {
 		return syncserver.Reply{}, err
 	}
 	r, err := to.Submit(ctx, s)
 	if r.Fenced != 0 {
-		r.Fenced = max(r.Fenced, u.m.incarnation(s.Node)) // a reply from a remote leader does not include the incarnation
+		r.Fenced = max(r.Fenced, u.incarnation(s.Node)) // a reply from a remote leader does not include the incarnation
 	}
 	return r, err
 }
 
 // Ask returns this master's contacts, or the leader's revision. For the revision it retries until ctx ends.
-func (u upstream) Ask(ctx context.Context, kind syncproto.AskKind) (*syncproto.Answer, error) {
+func (u *upstream) Ask(ctx context.Context, kind syncproto.AskKind) (*syncproto.Answer, error) {
 	if kind == syncproto.AskContacts {
-		return u.m.Liveness().Answer(), nil
+		return u.liveness.Liveness().Answer(), nil
 	}
-	rev, err := u.m.leaderRev(ctx)
+	rev, err := u.reader.leaderRev(ctx)
 	return &syncproto.Answer{Rev: rev}, err
 }
 
 // leader returns the current leader. The error has code no_leader.
-func (u upstream) leader(op string) (syncserver.Upstream, error) {
-	id, _, self := u.m.raftNode.Leader()
+func (u *upstream) leader(op string) (syncserver.Upstream, error) {
+	id, _, self := u.raftNode.Leader()
 	switch {
 	case self:
-		return leaderHandler(u), nil
+		return u.leaderHandler, nil
 	case id == "":
 		return nil, syncserver.NoLeaderError(op)
 	}
-	return u.m.links.to(raftnode.NodeOf(id)), nil
+	return u.links.to(raftnode.NodeOf(id)), nil
 }
 
 // incarnation returns a node's incarnation according to this master's state.
-func (m *Master) incarnation(n crm.NodeID) crm.Incarnation {
-	s, err := m.nodeStatus(n)
+func (u *upstream) incarnation(n crm.NodeID) crm.Incarnation {
+	s, err := u.nodeStatus(n)
 	if err != nil {
 		return 0
 	}
 	return s.State.Incarnation
 }
-
-func newLinks(m *Master) *links { return &links{m: m, byNode: map[crm.NodeID]*syncserver.Link{}} }

@@ -17,6 +17,7 @@ import (
 	"github.com/tradepost-crm/tradepost/replica"
 	"github.com/tradepost-crm/tradepost/server/datadir"
 	"github.com/tradepost-crm/tradepost/syncproto/blobsync"
+	"github.com/tradepost-crm/tradepost/syncproto/syncserver"
 )
 
 // backlogBytes is the size of the outbox from which file transfers yield to edits.
@@ -151,9 +152,11 @@ func (n blobNode) masterCluster() (c blobsync.Cluster, err error) {
 }
 
 func (n blobNode) access(id crm.NodeID) (a blobsync.Access, err error) {
-	membership := n.master.Membership
+	var membership func() (*syncserver.Membership, error)
 	if n.replica != nil {
 		membership = n.replica.Membership
+	} else {
+		membership = n.master.Membership
 	}
 	members, err := membership()
 	if err != nil {

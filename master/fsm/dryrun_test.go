@@ -186,7 +186,8 @@ func TestDryRun_TimedOutDecisionKeepsCrashMarker(t *testing.T) {
 			time.Sleep(dryRunTimeout + time.Second)
 			return decide.Decide(v, m, e)
 		}
-		s := syncserver.Submission{Node: 1, Incarnation: 1, FirstSeq: 1, Mutations: [][]byte{w.Mutation(edittest.TerritoryOp("a")), w.Mutation(edittest.TerritoryOp("b"))}}
+		mutations := [][]byte{w.Mutation(edittest.TerritoryOp("a")), w.Mutation(edittest.TerritoryOp("b"))}
+		s := syncserver.Submission{Node: 1, Incarnation: 1, FirstSeq: 1, Mutations: mutations}
 		for range 2 {
 			_, _, err := r.NextEntry(s, 1)
 			wantCode(t, err, crm.CodeUnavailable)

@@ -40,7 +40,10 @@ func TestRaftNode_ForgetErasesOldEntries(t *testing.T) {
 		g := newRaftGroup(t, 3, func(_ int, c *Config) { c.Volatile = false })
 		c := edittest.FirstWriter()
 		g.mustCreateTerritories(c, 3, "a")
-		create := edittest.CreateOp(crm.EntityTerritory, map[crm.FieldID]crm.Value{crm.TerritoryCode: crm.TextValue("x"), crm.TerritoryName: crm.TextValue("Xylander")})
+		create := edittest.CreateOp(crm.EntityTerritory, map[crm.FieldID]crm.Value{
+			crm.TerritoryCode: crm.TextValue("x"),
+			crm.TerritoryName: crm.TextValue("Xylander"),
+		})
 		g.mustPropose(fsmtest.Push(c, c.Mutation(create)))
 		g.converge(1, 2, 3)
 		offline := g.nodes[g.leader().n%3+1]

@@ -75,7 +75,10 @@ func newFaultGroup(t *testing.T, o faultOptions) *faultGroup {
 			crm.NodeSite: crm.TextValue("hq"), crm.NodeRole: crm.ChoiceValue("master"), crm.NodeStatus: crm.ChoiceValue("active")}))))
 		c := &worker{Writer: &edittest.Writer{Node: crm.NodeID(i + 2), Incarnation: 1}, revs: map[crm.Seq]crm.Rev{}}
 		g.mustPropose(fsm.AdmitEntry{Node: c.Node, Nonce: [16]byte{byte(i + 1)}})
-		create := edittest.CreateOp(crm.EntitySite, map[crm.FieldID]crm.Value{crm.SiteName: crm.TextValue(fmt.Sprint("site ", i)), crm.SiteCity: crm.TextValue("0")})
+		create := edittest.CreateOp(crm.EntitySite, map[crm.FieldID]crm.Value{
+			crm.SiteName: crm.TextValue(fmt.Sprint("site ", i)),
+			crm.SiteCity: crm.TextValue("0"),
+		})
 		c.record = create.Record
 		g.mustPropose(fsmtest.Push(c.Writer, c.Mutation(create)))
 		g.workers = append(g.workers, c)

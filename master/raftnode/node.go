@@ -159,7 +159,8 @@ func (rn *Node) startRaft() error {
 		return err
 	}
 	snaps := &snapshots{fsm: rn.fsm, dir: rn.cfg.Dir, observe: rn.cfg.Observe}
-	rn.raft, err = raft.NewRaft(config, &installer{rn.fsm, snaps, log}, cache, &raftlog.VoteStore{StableStore: rn.log, Watch: rn.watch.watch}, snaps, rn.transport)
+	votes := &raftlog.VoteStore{StableStore: rn.log, Watch: rn.watch.watch}
+	rn.raft, err = raft.NewRaft(config, &installer{rn.fsm, snaps, log}, cache, votes, snaps, rn.transport)
 	if err != nil {
 		return errors.Join(err, rn.transport.Close())
 	}

@@ -463,7 +463,8 @@ func haltDivergedMaster(t *testing.T, onLeader bool) {
 	g.mustCreateTerritories(c, 1, "c")
 	g.waitFor("the diverged master to halt", func() bool { return len(diverged.failures()) > 0 })
 	head := diverged.Head()
-	if _, _, err := diverged.Propose(t.Context(), fsm.TrimEntry{Rev: 1}); onLeader && !errors.Is(err, syncserver.ErrOutcomeUnknown) && crm.CodeOf(err) != crm.CodeNoLeader {
+	_, _, err := diverged.Propose(t.Context(), fsm.TrimEntry{Rev: 1})
+	if onLeader && !errors.Is(err, syncserver.ErrOutcomeUnknown) && crm.CodeOf(err) != crm.CodeNoLeader {
 		t.Errorf("propose on a halted leader: %v", err)
 	}
 	g.kill(diverged)

@@ -70,19 +70,20 @@ type streamHooks struct {
 	serveJobs func(context.Context, net.Conn)
 }
 
-// newStream starts accepting connections. The caller must call closeAll. If c is nil, the stream serves
-// only Raft connections.
-func newStream(cfg Config, lis net.Listener, c *streamHooks) *stream {
-	if c == nil {
-		c = &streamHooks{
-			timeline:      func() (uint64, bool) { return 0, true },
-			isAbandoned:   func(uint64) bool { return false },
-			authorizePeer: func(crm.NodeID) error { return nil },
-			verifyPeer:    func(string, crm.NodeID) error { return nil },
-		}
+// newStream starts accepting connections. The caller must call closeAll.
+func newStream(cfg Config, lis net.Listener, hooks *streamHooks) *stream {
+	s := &stream{
+		addr:      cfg.Address,
+		lis:       lis,
+		dial:      cfg.Dial,
+		serverTLS: cfg.ServerTLS,
+		clientTLS: cfg.ClientTLS,
+		logger:    cfg.Logger,
+		hooks:     hooks,
+		resumable: peer.Server{Pooled: true},
+		accepted:  make(chan net.Conn),
+		conns:     map[*trackedConn]struct{}{},
 	}
-	s := &stream{addr: cfg.Address, lis: lis, dial: cfg.Dial, serverTLS: cfg.ServerTLS, clientTLS: cfg.ClientTLS, logger: cfg.Logger, hooks: c,
-		resumable: peer.Server{Pooled: true}, accepted: make(chan net.Conn), conns: map[*trackedConn]struct{}{}}
 	s.ctx, s.cancel = context.WithCancel(context.Background())
 	s.tasks.Go(s.acceptLoop)
 	return s
@@ -207,7 +208,7 @@ func (s *stream) handleConn(c *trackedConn) {
 
 // serve dispatches a connection by purpose, and returns when it is no longer needed.
 func (s *stream) serve(c *trackedConn, purpose byte) (err error) {
-	if purpose == connSeed && s.hooks.serveSeed != nil {
+	if purpose == connSeed {
 		return s.hooks.serveSeed(c) // it does its own authorization
 	}
 	if c.peer != 0 {
@@ -219,9 +220,9 @@ func (s *stream) serve(c *trackedConn, purpose byte) (err error) {
 		return writeResponse(c, err)
 	case err != nil:
 		return err
-	case purpose == connVote && s.hooks.recordVote != nil:
+	case purpose == connVote:
 		return s.handleVote(c)
-	case purpose == connEntry && s.hooks.logForwarded != nil:
+	case purpose == connEntry:
 		return s.handleEntry(c)
 	case purpose == connCall && s.hooks.serveCall != nil:
 		return s.handleCall(c)

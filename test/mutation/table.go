@@ -153,7 +153,7 @@ var Mutants = []Mutant{
 		Old: "if granted.writable(t) || c.hasDigest(t) {", New: "if granted.siteExists {",
 	},
 	{
-		Name: "trimming ignores pending edits", File: "master/progress.go", Package: "master", Test: "TestReports_AndTrim",
+		Name: "trimming ignores pending edits", File: "master/trim.go", Package: "master", Test: "TestReports_AndTrim",
 		Old: "if st.MinPendingSeenRev != 0 {", New: "if false {",
 		Fault: "trim",
 	},
