@@ -184,8 +184,7 @@ func (f *FSM) DB() *store.DB { return f.data }
 func (f *FSM) BeginCopy() (*store.Tx, error) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	if err := f.commit(); err != nil {
-		f.halt(err)
+	if err := f.commitOrHalt(); err != nil {
 		return nil, err
 	}
 	return f.data.BeginCopy()
@@ -247,6 +246,11 @@ func (f *FSM) Flush() error {
 	if f.haltErr != nil {
 		return ErrHalted
 	}
+	return f.commitOrHalt()
+}
+
+// commitOrHalt commits. A failure halts the FSM, because the evaluated entries are lost. The caller must hold mu.
+func (f *FSM) commitOrHalt() error {
 	err := f.commit()
 	if err != nil {
 		f.halt(err)

@@ -637,3 +637,35 @@ func wantCode(t *testing.T, err error, code crm.Code) {
 
 // The version that this binary supports, and a synthetic next one.
 const currentVersion, nextVersion = syncproto.MaxVersion, syncproto.MaxVersion + 1
+
+// A failed commit loses the evaluated entries, so no later entry may be applied on top of them.
+func TestFSM_HaltsAtFailedCommit(t *testing.T) {
+	for name, commit := range map[string]func(*FSM) error{
+		"flush":    (*FSM).Flush,
+		"copy":     func(f *FSM) error { return f.ViewCopy(func(*store.Tx) error { return nil }) },
+		"snapshot": func(f *FSM) error { return f.RecordSnapshot(raft.SnapshotMeta{Index: 2, Term: 1}) },
+		"replace":  func(f *FSM) error { return f.Replace("incoming.db") },
+	} {
+		t.Run(name, func(t *testing.T) {
+			var diskErr, fatal error
+			f, err := Open(Config{
+				Path:     filepath.Join(t.TempDir(), "master.db"),
+				Business: rule.Business{},
+				Store:    store.Options{Disk: &store.Disk{Sync: func(string) error { return diskErr }}},
+				Fatal:    func(err error) { fatal = err },
+			})
+			if err != nil {
+				t.Fatal(err)
+			}
+			defer f.Close()
+			f.Apply(1, 1, mustEncode(t, TimelineEntry{Timeline: 7, Cluster: "c1", Node: 1, Site: "hq"}))
+			diskErr = errors.New("the disk has failed")
+			if err := commit(f); err == nil || fatal == nil {
+				t.Errorf("the commit returned %v and reported %v, want an error for both", err, fatal)
+			}
+			if r := f.Apply(3, 1, mustEncode(t, TrimEntry{1})); !errors.Is(r.Err, ErrHalted) {
+				t.Errorf("the next entry: got %+v, want ErrHalted", r)
+			}
+		})
+	}
+}

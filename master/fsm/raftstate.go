@@ -58,7 +58,7 @@ func (f *FSM) RecordSnapshot(m raft.SnapshotMeta) error {
 	if err := f.begin(); err != nil {
 		return err
 	}
-	return f.commit()
+	return f.commitOrHalt()
 }
 
 // Replace atomically replaces the database with the file at path, and continues from its position.
@@ -68,8 +68,7 @@ func (f *FSM) Replace(path string) error {
 	if f.haltErr != nil {
 		return ErrHalted
 	}
-	if err := f.commit(); err != nil { // ends the open write transaction, and keeps the old state complete if the swap fails
-		f.halt(err)
+	if err := f.commitOrHalt(); err != nil { // ends the open write transaction, and keeps the old state complete if the swap fails
 		return err
 	}
 	if err := f.data.Replace(path); err != nil {
