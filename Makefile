@@ -112,7 +112,7 @@ test: web ## Run the fast Go and web tests
 test-smoke: build ## Run the end-to-end tests that CI runs
 	$(WITH_BINARY) $(GOTEST) -count 1 -run '^TestKill_Leader$$' ./test/e2e
 	$(GOTEST) -count 1 -run '^(TestSeeds|TestFixedSeeds|TestExemptions_AreReached)$$' ./test/sim -seed 1 -seeds 20
-	cd web && $(WITH_BINARY) $(IN_MEMORY) npm run test:browser -- --tags-filter smoke
+	cd web && $(WITH_BINARY) $(IN_MEMORY) npm run test:smoke
 
 test-e2e: e2e-programs test-web test-sdk ## Run the tests that use real processes, faults and the browser
 	$(WITH_BINARY) $(GOTEST) -count 1 -timeout 1h $(E2E_PACKAGES)

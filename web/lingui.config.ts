@@ -15,7 +15,7 @@ const signInExtractor: typeof extractor = {
 const pdfExtractor: typeof extractor = {
   match: (file) => file.endsWith(".go"),
   extract(file, code, onMessage) {
-    for (const [, id = ""] of code.matchAll(/\b[sS]ay\("([^"]+)"/g)) onMessage({ id, origin: [file, 0] });
+    for (const [, id = ""] of code.matchAll(/\b[sS]ay\(\s*"([^"]+)"/g)) onMessage({ id, origin: [file, 0] });
   },
 };
 

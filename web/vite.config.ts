@@ -2,11 +2,14 @@ import { readFile, writeFile } from "node:fs/promises";
 import { createRequire } from "node:module";
 import { join } from "node:path";
 import { promisify } from "node:util";
-import { brotliCompress } from "node:zlib";
+import { brotliCompress, constants } from "node:zlib";
 import { lingui } from "@lingui/vite-plugin";
 import react from "@vitejs/plugin-react";
 import { defineConfig, type Plugin } from "vite";
 import { splitCatalogs } from "./catalogs.ts";
+
+// The best quality, 11, takes longer than the rest of the build, so only `npm run build:release` asks for it.
+const brotliOptions = { params: { [constants.BROTLI_PARAM_QUALITY]: Number(process.env.BROTLI_QUALITY ?? 4) } };
 
 // brotliAssets writes a Brotli copy next to each asset, so the node does not have to compress it.
 const brotliAssets: Plugin = {
@@ -16,7 +19,7 @@ const brotliAssets: Plugin = {
     const names = Object.keys(bundle).filter((name) => /^assets\/.*\.(js|css|svg)$/.test(name));
     for (const name of names) {
       const file = join(dir, name);
-      await writeFile(`${file}.br`, await promisify(brotliCompress)(await readFile(file)));
+      await writeFile(`${file}.br`, await promisify(brotliCompress)(await readFile(file), brotliOptions));
     }
   },
 };
@@ -93,17 +96,19 @@ const commonParts =
 // receive none of the staff app's code.
 export default defineConfig(({ mode }) => ({
   base: "/app/",
-  plugins: [react(), lingui(), splitCatalogs(), gazetteer, phoneFormats, brotliAssets],
+  plugins: [react(), lingui({ failOnCompileError: true }), splitCatalogs(), gazetteer, phoneFormats, brotliAssets],
   build: {
     outDir: "dist",
     manifest: mode === "portal" ? ".vite/portal.json" : true, // test/size.test.ts reads each page's files from it
     reportCompressedSize: false,
+    chunkSizeWarningLimit: Infinity, // test/size.test.ts limits whole pages instead
     emptyOutDir: mode !== "portal",
     target: "es2023",
     cssTarget: ["chrome123", "firefox120", "safari17.5"], // these support light-dark(); the fallback that is generated for older browsers would lose the colors
     assetsInlineLimit: 0, // the Content-Security-Policy blocks data: scripts and fonts
     modulePreload: { polyfill: false },
     rolldownOptions: {
+      checks: { pluginTimings: false },
       input: mode === "portal" ? "portal.html" : "index.html",
       // Bundle widely shared code into a few files: many small files compress poorly and load slowly.
       output: {

@@ -50,6 +50,6 @@ test("each page loads at most 250 KiB of compressed JavaScript", () => {
     );
     return { page, KiB: Math.ceil([...files].reduce((sum, file) => sum + compressedKiB(file), 0)) };
   });
-  console.table(sizes);
+  console.table(sizes.toSorted((a, b) => b.KiB - a.KiB).slice(0, 5));
   expect(sizes.filter((s) => s.KiB > 250)).toEqual([]);
 });
