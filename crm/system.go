@@ -2,28 +2,9 @@ package crm
 
 import "slices"
 
-// The system entities exist before any metadata record and describe the
-// cluster itself. Their ids and field ids are part of the format.
-const (
-	EntityEntity         EntityID = 1 // metadata: an entity
-	EntityField          EntityID = 2 // metadata: a field
-	EntityTerritory      EntityID = 3
-	EntitySite           EntityID = 4
-	EntityNode           EntityID = 5
-	EntityReview         EntityID = 6 // conflicts, parked and rejected edits
-	EntityPurge          EntityID = 7 // a replica's receipt for dropping a territory's records
-	EntityJoinToken      EntityID = 8
-	EntityRule           EntityID = 9
-	EntityMerge          EntityID = 10 // a merge of two records
-	EntityPermission     EntityID = 11 // a role's permission on an entity
-	EntityCredential     EntityID = 12 // a user's sign-in credential
-	EntityServiceAccount EntityID = 13 // an API client with its own roles
-	EntityBreakGlass     EntityID = 15 // a temporary extra role for a user
-	EntityErasure        EntityID = 14 // an erasure of personal data, and which nodes have applied it
-)
-
-// systemEntities lists all system entities. A feature keeps the IDs, fields and properties of its own in one file. It
-// may use any ID below FirstCustomEntity that no other built-in entity has ever had.
+// systemEntities lists the system entities, which exist before any metadata record. Each has its ID, fields and
+// properties in one file. IDs are part of the storage format: a new entity takes any ID below FirstCustomEntity that no
+// built-in entity has ever had.
 func systemEntities() []*Entity {
 	single := []*Entity{
 		entityEntity(), fieldEntity(), ruleEntity(),

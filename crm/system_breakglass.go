@@ -2,6 +2,9 @@ package crm
 
 import "time"
 
+// EntityBreakGlass is a temporary extra role for a user.
+const EntityBreakGlass EntityID = 15
+
 // Fields of a break-glass grant, which gives a user a temporary extra role. Package access reads them.
 const (
 	BreakGlassUser       FieldID = 16 // email address

@@ -4,6 +4,9 @@ import (
 	"strconv"
 )
 
+// EntityCredential is a user's sign-in credential.
+const EntityCredential EntityID = 12
+
 // Fields of a credential, which authenticates a user. They are immutable: a password change creates a new
 // record and deletes the old one.
 const (

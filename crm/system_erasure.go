@@ -6,6 +6,9 @@ import (
 	"strings"
 )
 
+// EntityErasure is an erasure of personal data, and which nodes have applied it.
+const EntityErasure EntityID = 14
+
 // Fields of an erasure record. The record is replicated to every branch, so it must hold no personal data. Records are
 // listed as "entity:id".
 const (

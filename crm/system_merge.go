@@ -1,5 +1,8 @@
 package crm
 
+// EntityMerge is a merge of two records.
+const EntityMerge EntityID = 10
+
 // Fields of a merge record.
 const (
 	MergeEntity     FieldID = 16 // name of the entity of both records

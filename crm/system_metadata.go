@@ -1,5 +1,11 @@
 package crm
 
+// EntityEntity is the definition of an entity.
+const EntityEntity EntityID = 1
+
+// EntityField is the definition of a field.
+const EntityField EntityID = 2
+
 // Fields of the metadata records.
 const (
 	MetaNumber     FieldID = 16

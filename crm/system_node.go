@@ -1,5 +1,11 @@
 package crm
 
+// EntityNode is a master or a replica.
+const EntityNode EntityID = 5
+
+// EntityJoinToken is a token with which one node can join.
+const EntityJoinToken EntityID = 8
+
 // Fields of a node.
 const (
 	NodeNumber   FieldID = 16 // NodeID, assigned by the masters

@@ -1,5 +1,8 @@
 package crm
 
+// EntityPermission is a role's permission on an entity.
+const EntityPermission EntityID = 11
+
 // Fields of a permission, read by package access. There is one permission per role and entity.
 const (
 	PermissionRole          FieldID = 16 // role name

@@ -1,5 +1,8 @@
 package crm
 
+// EntityReview is a review item, such as a conflict or a parked or rejected edit.
+const EntityReview EntityID = 6
+
 // KindCollision is the kind of review item that reports concurrent edits which together break an
 // invariant that spans records, such as two credit notes that add up to more than their invoice.
 const KindCollision = "collision"

@@ -1,5 +1,8 @@
 package crm
 
+// EntityRule is a [Rule].
+const EntityRule EntityID = 9
+
 // Fields of a rule, read by [RuleOf].
 const (
 	RuleName       FieldID = 16

@@ -1,5 +1,8 @@
 package crm
 
+// EntityServiceAccount is an API client with its own roles.
+const EntityServiceAccount EntityID = 13
+
 // Fields of a service account, read by package access.
 const (
 	ServiceAccountName        FieldID = 16

@@ -1,5 +1,8 @@
 package crm
 
+// EntitySite is a branch or head office.
+const EntitySite EntityID = 4
+
 // Fields of a site.
 const (
 	SiteName        FieldID = 16

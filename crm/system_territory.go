@@ -1,5 +1,11 @@
 package crm
 
+// EntityTerritory is a set of records that sites are granted together.
+const EntityTerritory EntityID = 3
+
+// EntityPurge is a replica's receipt for dropping a territory's records.
+const EntityPurge EntityID = 7
+
 // Fields of a territory.
 const (
 	TerritoryCode   FieldID = 16

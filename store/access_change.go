@@ -3,6 +3,7 @@ package store
 import (
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/access"
+	"github.com/tradepost-crm/tradepost/crm/field"
 )
 
 // A VisibilityChange describes how a change to a record affects what a Reader's user can see.
@@ -65,7 +66,7 @@ func (r *Reader) previousVersion(current *crm.Record, visited map[crm.RecordRef]
 		return previous, nil
 	}
 	e := r.Schema().EntityByID(current.Entity) // the last change moved the record here, so find its previous territory
-	if f := e.Field("territory"); f != nil && !previous.Value(f.ID).IsNull() {
+	if f := e.Field(field.Territory); f != nil && !previous.Value(f.ID).IsNull() {
 		t, ok, err := r.TerritoryByCode(previous.Value(f.ID).Str())
 		if ok {
 			previous.Territory = t

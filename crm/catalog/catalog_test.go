@@ -63,7 +63,7 @@ func TestOps_RoundTripThroughMetadataRecords(t *testing.T) {
 		t.Errorf("got version %d, want 7, the revision of the newest record", got.Version)
 	}
 	want := mustSchema(t)
-	skip := cmpopts.IgnoreUnexported(crm.Entity{})
+	skip := cmpopts.IgnoreUnexported(crm.Entity{}, crm.Field{})
 	for _, name := range want.EntityNames() {
 		if diff := gocmp.Diff(want.Entity(name), got.Entity(name), skip, cmpopts.EquateEmpty()); diff != "" {
 			t.Errorf("%s (-want +got):\n%s", name, diff)
