@@ -26,7 +26,7 @@ ask a master shows the other nodes as unknown.
 
 RTT is measured by the node at --addr. The columns after LAST REPORT come from each node's
 last health report. Masters report every 10 seconds, and an idle replica every 30 minutes.
-For details on one node, use "tradepost node top".
+For details on one node, see the Site dashboard in Grafana.
 
 Keys: ` + liveKeyHelp,
 		Example: "  tradepost operator top\n  tradepost operator top --once --sort lag",
@@ -39,13 +39,13 @@ Keys: ` + liveKeyHelp,
 			return err
 		}
 		var previous fleetFrame
-		return showLive(cmd.Context(), c, view, func(ctx context.Context) (_ frame, err error) {
-			f := fleetFrame{At: c.Now()}
+		return showLive(cmd.Context(), c, view, func(ctx context.Context) (f fleetFrame, err error) {
+			f.At = c.Now()
 			if err := cl.Diagnostics().Status(ctx, &f.Status); err != nil {
-				return nil, err
+				return f, err
 			}
 			if f.Nodes, err = cl.Nodes().List(ctx); err != nil {
-				return nil, err
+				return f, err
 			}
 			f.Nodes = withoutRemoved(f.Nodes)
 			if !previous.At.IsZero() && f.At.After(previous.At) && f.Status.Revision >= previous.Status.Revision {
@@ -66,6 +66,7 @@ type fleetFrame struct {
 	Nodes              []api.Node `json:"nodes"`
 }
 
+// draw returns the header lines, the sorted table, and for each row whether to highlight it.
 func (f fleetFrame) draw(order string) (header []string, table *cli.Grid, highlight []bool) {
 	table = cli.NewGrid("node", "site", "city", "role", "state", "rtt ms", "last seen", "last report",
 		"req/s", "lag", "pending", "records", "disk free", "version")

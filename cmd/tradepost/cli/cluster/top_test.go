@@ -50,25 +50,10 @@ func TestTop_Screen(t *testing.T) {
 	}
 }
 
-func TestTop_RatesCoverLastInterval(t *testing.T) {
-	read := func(at time.Time, fast, total, sum int) *nodeCounters {
-		text := fmt.Sprintf("# TYPE H histogram\nH_bucket{L,le=\"0.1\"} %d\nH_bucket{L,le=\"1\"} %d\nH_count{L} %[2]d\nH_sum{L} %d\n", fast, total, sum)
-		const metric, labels = "tradepost_http_request_duration_seconds", `method="GET",route="/x",code_class="5xx"`
-		c, err := parseCounters([]byte(strings.NewReplacer("H", metric, "L", labels).Replace(text)), at)
-		must(t, err)
-		return c
-	}
-	got := read(noon.Add(2*time.Second), 1005, 1010, 13).frameSince(read(noon, 1000, 1000, 10)).Routes
-	want := routeLoad{Route: "GET /x", RequestsPerSecond: 5, ServerErrors: 5, MeanMillis: 300, P95Millis: 1000, Total: 1010}
-	if len(got) != 1 || got[0] != want {
-		t.Errorf("got %+v, want %+v", got, want)
-	}
-}
-
 func TestTop_NotLiveWhilePollHangs(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		start, got := time.Now(), ""
-		slow := func(context.Context) (frame, error) { return fleetFrame{At: <-time.After(20 * time.Second)}, nil }
+		slow := func(context.Context) (fleetFrame, error) { return fleetFrame{At: <-time.After(20 * time.Second)}, nil }
 		sendNextFrame(t.Context(), 5*time.Second, slow, func(m tea.Msg) { got += fmt.Sprintln(time.Since(start), m.(pollResult).err == nil) })
 		if want := "5s false\n20s true\n"; got != want {
 			t.Errorf("got %q, want %q", got, want)

@@ -16,12 +16,6 @@ import (
 	"github.com/tradepost-crm/tradepost/cmd/tradepost/cli"
 )
 
-// A frame is the data of one refresh of a live view. With -o json, the frame itself is printed as JSON.
-type frame interface {
-	// draw returns the header lines, the table sorted by sortOrder, and for each row whether to highlight it.
-	draw(sortOrder string) (header []string, table *cli.Grid, highlight []bool)
-}
-
 // A liveView holds the options of a command that refreshes its output until the user quits.
 type liveView struct {
 	sortOrders []string // available sort orders; the first is the default
@@ -41,7 +35,7 @@ func (v *liveView) register(cmd *cobra.Command) {
 
 // showLive displays the frames that poll returns. Rates need two samples, so non-interactive output shows
 // the second frame.
-func showLive(ctx context.Context, c *cli.Env, v liveView, poll func(context.Context) (frame, error)) error {
+func showLive(ctx context.Context, c *cli.Env, v liveView, poll func(context.Context) (fleetFrame, error)) error {
 	if !slices.Contains(v.sortOrders, v.sortOrder) {
 		return cli.UsageError("--sort", "invalid value %q: must be one of %s", v.sortOrder, strings.Join(v.sortOrders, ", "))
 	}
@@ -52,10 +46,10 @@ func showLive(ctx context.Context, c *cli.Env, v liveView, poll func(context.Con
 	if err != nil {
 		return err
 	}
-	pollAfterInterval := func(ctx context.Context) (frame, error) {
+	pollAfterInterval := func(ctx context.Context) (fleetFrame, error) {
 		select {
 		case <-ctx.Done():
-			return nil, ctx.Err()
+			return fleetFrame{}, ctx.Err()
 		case <-time.After(v.interval):
 			return poll(ctx)
 		}
@@ -75,7 +69,7 @@ func showLive(ctx context.Context, c *cli.Env, v liveView, poll func(context.Con
 	})
 }
 
-func runScreen(ctx context.Context, c *cli.Env, s topScreen, pollAfterInterval func(context.Context) (frame, error)) error {
+func runScreen(ctx context.Context, c *cli.Env, s topScreen, pollAfterInterval func(context.Context) (fleetFrame, error)) error {
 	var wg sync.WaitGroup
 	defer wg.Wait()
 	ctx, cancel := context.WithCancel(ctx)
@@ -98,7 +92,7 @@ const slowPollThreshold = 3 * time.Second
 // sendNextFrame calls pollAfterInterval and sends its result. If the call takes longer than timeout, it
 // first sends an error and keeps waiting. It does not cancel the call, because then no poll would ever
 // complete on a slow connection.
-func sendNextFrame(ctx context.Context, timeout time.Duration, pollAfterInterval func(context.Context) (frame, error), send func(tea.Msg)) {
+func sendNextFrame(ctx context.Context, timeout time.Duration, pollAfterInterval func(context.Context) (fleetFrame, error), send func(tea.Msg)) {
 	result := make(chan pollResult)
 	go func() {
 		f, err := pollAfterInterval(ctx)
@@ -115,7 +109,7 @@ func sendNextFrame(ctx context.Context, timeout time.Duration, pollAfterInterval
 
 // A pollResult is the result of one poll.
 type pollResult struct {
-	frame frame
+	frame fleetFrame
 	err   error
 }
 
@@ -123,7 +117,7 @@ type pollResult struct {
 // warning.
 type topScreen struct {
 	liveView
-	frame         frame
+	frame         fleetFrame
 	err           error
 	paused        bool
 	width, height int
