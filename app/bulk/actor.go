@@ -19,13 +19,11 @@ type actorNode struct {
 	lease   lease
 }
 
-func (j *Jobs) nodeFor(actor string) actorNode { return actorNode{app: j.cfg.App, actor: actor} }
-
 // nodeOf returns the node through which a running job makes its edits.
-func (j *Jobs) nodeOf(entry *jobEntry) actorNode {
-	j.mu.Lock()
-	defer j.mu.Unlock()
-	return actorNode{app: j.cfg.App, actor: entry.Actor, cluster: j.cluster, lease: j.leaseFor(entry)}
+func (rn *runner) nodeOf(entry *jobEntry) actorNode {
+	rn.table.mu.Lock()
+	defer rn.table.mu.Unlock()
+	return actorNode{app: rn.cfg.App, actor: entry.Actor, cluster: rn.cluster, lease: rn.leaseFor(entry)}
 }
 
 // inZone returns n with the time zone in which the job was started. It ignores an empty or unknown name.

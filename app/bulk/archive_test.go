@@ -66,7 +66,7 @@ func (n *testNode) wantRecordCounts(want map[string]int) {
 func failedTables(t *testing.T, j *Jobs, id int) map[string]string {
 	t.Helper()
 	var b bytes.Buffer
-	must(t, j.zipFailedRows(&b, id, bytes.NewReader(readJobFile(t, j, j.path(id, failedRowsFile)))))
+	must(t, j.zipFailedRows(&b, id, bytes.NewReader(readJobFile(t, j, j.files.path(id, failedRowsFile)))))
 	z, err := zip.NewReader(bytes.NewReader(b.Bytes()), int64(b.Len()))
 	must(t, err)
 	tables := map[string]string{}

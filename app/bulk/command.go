@@ -92,8 +92,8 @@ func (j *Jobs) execute(ctx context.Context, id int, cmd command) (api.Job, error
 		}
 		return api.Job{}, j.purgeDirectories(ctx)
 	}
-	job, err := j.update(id, cmd.Key, cmd.apply)
-	if _, r := j.lookup(id); err == nil && cmd.Verb == verbCancel && r.replicated() {
+	job, err := j.table.update(id, cmd.Key, cmd.apply)
+	if _, r := j.table.lookup(id); err == nil && cmd.Verb == verbCancel && r.replicated() {
 		job, err = j.Get(ctx, id, app.CommitTimeout) // the state to replicate is the stopped one
 	}
 	if err != nil {
@@ -166,17 +166,17 @@ func (e *jobEntry) enqueue(actor string) {
 func (e *jobEntry) markCanceled() { e.State, e.Error, e.RetryAt = api.JobStopped, nil, time.Time{} }
 
 func (j *Jobs) removeFinished(ctx context.Context, id int) error {
-	j.mu.Lock()
-	entry, err := j.find(id)
+	j.table.mu.Lock()
+	entry, err := j.table.find(id)
 	switch {
 	case err != nil:
 	case entry.State.Unfinished():
 		err = stateError(entry, "the job has not finished; cancel it first")
 	case !entry.replicated():
-		defer j.mu.Unlock()
-		return j.remove(entry)
+		defer j.table.mu.Unlock()
+		return j.table.remove(entry)
 	}
-	j.mu.Unlock()
+	j.table.mu.Unlock()
 	if err == nil {
 		err = j.cluster.deleteRecord(ctx, id)
 	}

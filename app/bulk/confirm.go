@@ -18,11 +18,11 @@ import (
 
 // appendTentativeResults durably appends a block of row results that the masters have not confirmed yet to
 // tentativeResultsFile, and returns the new size of the file.
-func (j *Jobs) appendTentativeResults(ctx context.Context, node importer.Node, entry *jobEntry, list []importer.Tentative) (size int64, err error) {
+func (rn *runner) appendTentativeResults(ctx context.Context, node importer.Node, entry *jobEntry, list []importer.Tentative) (size int64, err error) {
 	if len(list) == 0 {
 		return entry.TentativeResultsBytes, nil
 	}
-	if j.cluster != nil { // a master has the outcomes already, and the job's next holder could not look them up
+	if rn.cluster != nil { // a master has the outcomes already, and the job's next holder could not look them up
 		if list, err = importer.Unconfirmed(ctx, node, list); err != nil {
 			return 0, err
 		}
@@ -32,7 +32,7 @@ func (j *Jobs) appendTentativeResults(ctx context.Context, node importer.Node, e
 		return 0, err
 	}
 	writeBlockHeader(block.Bytes())
-	f, err := j.openForAppend(j.path(entry.ID, tentativeResultsFile), entry.TentativeResultsBytes)
+	f, err := rn.files.openForAppend(rn.files.path(entry.ID, tentativeResultsFile), entry.TentativeResultsBytes)
 	if err != nil {
 		return 0, err
 	}
@@ -44,23 +44,23 @@ func (j *Jobs) appendTentativeResults(ctx context.Context, node importer.Node, e
 // runs a second pass over the rows that they did not confirm. It returns importer.ErrOffline if the job
 // must wait for the masters or for an older pending job.
 func (s *stepRun) confirm(ctx context.Context) (err error) {
-	j, entry, run := s.Jobs, s.entry, &s.run
+	entry, run := s.entry, &s.run
 	run.From = entry.RetryOffset
-	j.mu.Lock()
-	err = j.save(entry) // the first pass must not be repeated once the second has begun
-	j.mu.Unlock()
+	s.table.mu.Lock()
+	err = s.table.save(entry) // the first pass must not be repeated once the second has begun
+	s.table.mu.Unlock()
 	if err != nil {
 		return err
 	}
-	if run.Retry, err = j.planRetry(ctx, entry, run.Node); err != nil {
+	if run.Retry, err = s.planRetry(ctx, entry, run.Node); err != nil {
 		return err
 	}
-	j.mu.Lock()
+	s.table.mu.Lock()
 	if entry.RetryOffset == 0 {
 		entry.addCounts(api.JobCounts{Pending: run.Retry.Rows() - entry.Counts.Pending})
 	}
-	olderPending := slices.ContainsFunc(j.entries, func(o *jobEntry) bool { return o.ID < entry.ID && o.State == api.JobPending && !o.IsCopy })
-	j.mu.Unlock()
+	olderPending := slices.ContainsFunc(s.table.entries, func(o *jobEntry) bool { return o.ID < entry.ID && o.State == api.JobPending && !o.IsCopy })
+	s.table.mu.Unlock()
 	if run.Retry.Rows() > 0 {
 		if olderPending { // this job's rows may link to records of the older job
 			return importer.ErrOffline
@@ -76,8 +76,8 @@ func (s *stepRun) confirm(ctx context.Context) (err error) {
 	if err != nil {
 		return err
 	}
-	j.mu.Lock()
-	defer j.mu.Unlock()
+	s.table.mu.Lock()
+	defer s.table.mu.Unlock()
 	entry.addCounts(api.JobCounts{Linked: -missing, Pending: -entry.Counts.Pending})
 	entry.TentativeResultsBytes = 0
 	return nil
@@ -85,17 +85,17 @@ func (s *stepRun) confirm(ctx context.Context) (err error) {
 
 // planRetry waits for the outcomes of the job's mutations, and returns the second pass that they
 // require. It returns importer.ErrOffline if the outcomes are not available yet.
-func (j *Jobs) planRetry(ctx context.Context, entry *jobEntry, node importer.Node) (*importer.Retry, error) {
+func (rn *runner) planRetry(ctx context.Context, entry *jobEntry, node importer.Node) (*importer.Retry, error) {
 	// Mutations are decided in order, so waiting for the newest one also waits for those of an interrupted
 	// second pass.
-	pos, err := j.position(ctx)
+	pos, err := rn.position(ctx)
 	if err != nil {
 		return nil, err
 	}
 	if _, err := importer.AwaitOutcome(ctx, node, pos.Seq); err != nil {
 		return nil, err
 	}
-	f, err := j.openFile(j.path(entry.ID, tentativeResultsFile), os.O_RDONLY)
+	f, err := rn.files.openFile(rn.files.path(entry.ID, tentativeResultsFile), os.O_RDONLY)
 	if err != nil {
 		return nil, diskError("import", err)
 	}
@@ -113,7 +113,7 @@ func (j *Jobs) planRetry(ctx context.Context, entry *jobEntry, node importer.Nod
 		if err != nil {
 			return nil, diskError("import", err)
 		}
-		if j.cluster == nil { // see appendTentativeResults
+		if rn.cluster == nil { // see appendTentativeResults
 			if list, err = importer.Unconfirmed(ctx, node, list); err != nil {
 				return nil, err
 			}
@@ -136,15 +136,15 @@ const keysCheckInterval = 250 * time.Millisecond
 
 // isWaitingForKeys reports whether the job's uploaded file cannot be read until the masters send the
 // encryption keys. A branch keeps the keys in memory only, so it has none after a restart.
-func (j *Jobs) isWaitingForKeys(entry *jobEntry) bool {
-	if j.cfg.CheckEncryption == nil || !entry.hasUpload() {
+func (fst *fileStore) isWaitingForKeys(entry *jobEntry) bool {
+	if fst.cfg.CheckEncryption == nil || !entry.hasUpload() {
 		return false
 	}
-	missing := j.cfg.CheckEncryption()
+	missing := fst.cfg.CheckEncryption()
 	if missing == nil {
 		return false
 	}
-	f, err := j.openUpload(entry.upload)
+	f, err := fst.openUpload(entry.upload)
 	if err == nil {
 		f.Close()
 	}
@@ -154,30 +154,30 @@ func (j *Jobs) isWaitingForKeys(entry *jobEntry) bool {
 // requeueOldestPending waits until the masters have decided the mutations of the oldest pending job, and
 // then queues that job again. It returns early if ctx is done. Newer pending jobs must wait, because their
 // rows may link to that job's records.
-func (j *Jobs) requeueOldestPending(ctx context.Context) {
-	j.mu.Lock()
-	i := slices.IndexFunc(j.entries, func(entry *jobEntry) bool { return entry.State == api.JobPending && !entry.IsCopy })
+func (rn *runner) requeueOldestPending(ctx context.Context) {
+	rn.table.mu.Lock()
+	i := slices.IndexFunc(rn.table.entries, func(entry *jobEntry) bool { return entry.State == api.JobPending && !entry.IsCopy })
 	if i < 0 {
-		j.mu.Unlock()
+		rn.table.mu.Unlock()
 		return
 	}
-	entry, seq := j.entries[i], j.entries[i].AwaitedSeq
-	j.mu.Unlock()
-	if _, err := j.trustedNode.Await(ctx, seq); err != nil && ctx.Err() != nil {
+	entry, seq := rn.table.entries[i], rn.table.entries[i].AwaitedSeq
+	rn.table.mu.Unlock()
+	if _, err := rn.trustedNode.Await(ctx, seq); err != nil && ctx.Err() != nil {
 		return // stop only if ctx is done; the job reports any other error when it runs
 	}
-	for j.isWaitingForKeys(entry) {
+	for rn.files.isWaitingForKeys(entry) {
 		select {
 		case <-time.After(keysCheckInterval):
 		case <-ctx.Done():
 			return
 		}
 	}
-	j.mu.Lock()
-	defer j.mu.Unlock()
+	rn.table.mu.Lock()
+	defer rn.table.mu.Unlock()
 	if entry.State == api.JobPending {
 		entry.State = api.JobWaiting
-		j.notifyChanged()
-		j.wakeScheduler()
+		rn.table.notifyChanged()
+		rn.table.wakeScheduler()
 	}
 }

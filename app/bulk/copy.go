@@ -45,29 +45,18 @@ func (r *replication) isBehind(s snapshot) bool {
 	return s.exists() && r.Version.Lease < s.Version.Lease
 }
 
-// startGeneration keeps the next snapshot from reusing segments. Save the job before releasing Jobs.mu.
+// startGeneration keeps the next snapshot from reusing segments. Save the job before releasing table.mu.
 func (r *replication) startGeneration() {
 	r.Generation = version{Lease: r.Version.Lease, Saves: r.Version.Saves + 1}
-}
-
-// markRewritten starts a generation of a job whose files are rewritten or truncated.
-func (j *Jobs) markRewritten(entry *jobEntry) error {
-	j.mu.Lock()
-	defer j.mu.Unlock()
-	if !entry.replicated() || entry.IsCopy {
-		return nil
-	}
-	entry.startGeneration()
-	return j.save(entry)
 }
 
 // updateCopy replaces this master's copy of a job with the snapshot in the job's record, if that is newer.
 func (c *cluster) updateCopy(ctx context.Context, id int) error {
 	_, s, err := c.jobRecord(ctx, id)
-	if _, r := c.lookup(id); err != nil || !r.isBehind(s) {
+	if _, r := c.table.lookup(id); err != nil || !r.isBehind(s) {
 		return err
 	}
-	next, err := c.readSnapshot(ctx, s)
+	next, err := c.files.readSnapshot(ctx, s)
 	if err != nil {
 		return err
 	}
@@ -77,25 +66,25 @@ func (c *cluster) updateCopy(ctx context.Context, id int) error {
 	}
 	defer unlock()
 	_, current, err := c.jobRecord(ctx, id) // the job may have been removed meanwhile
-	if _, r := c.lookup(id); err != nil || !current.exists() || !r.isBehind(s) {
+	if _, r := c.table.lookup(id); err != nil || !current.exists() || !r.isBehind(s) {
 		return err
 	}
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	if err := c.makeDir(c.path(id, "")); err != nil {
+	c.table.mu.Lock()
+	defer c.table.mu.Unlock()
+	if err := c.files.makeDir(c.files.path(id, "")); err != nil {
 		return diskError("copy job", err)
 	}
-	if err := c.save(next); err != nil {
+	if err := c.table.save(next); err != nil {
 		return err
 	}
-	c.entries = append(slices.DeleteFunc(c.entries, func(e *jobEntry) bool { return e.ID == id }), next)
-	sortByID(c.entries)
-	c.nextID = max(c.nextID, id+1)
-	c.notifyChanged()
+	c.table.entries = append(slices.DeleteFunc(c.table.entries, func(e *jobEntry) bool { return e.ID == id }), next)
+	sortByID(c.table.entries)
+	c.table.nextID = max(c.table.nextID, id+1)
+	c.table.notifyChanged()
 	if !next.State.Active() {
 		c.collectNeeded.Store(true)
 	}
-	return c.removeUnusedFiles(next)
+	return c.table.removeUnusedFiles(next)
 }
 
 // refresh updates the copy of a job for a request. It returns an error only if there is no earlier copy to use.
@@ -103,7 +92,7 @@ func (c *cluster) refresh(ctx context.Context, id int) error {
 	if c == nil {
 		return nil
 	}
-	if entry, _ := c.lookup(id); entry == nil {
+	if entry, _ := c.table.lookup(id); entry == nil {
 		return c.updateCopy(ctx, id)
 	}
 	ctx, cancel := context.WithTimeout(ctx, refreshTimeout)
@@ -119,7 +108,7 @@ func (c *cluster) copyNewJobs(ctx context.Context) error {
 	}
 	q, err := c.readQueue(ctx)
 	for id, rec := range q.records {
-		if entry, _ := c.lookup(id); err == nil && entry == nil && leaseOf(rec).Node != 0 {
+		if entry, _ := c.table.lookup(id); err == nil && entry == nil && leaseOf(rec).Node != 0 {
 			err = c.updateCopy(ctx, id)
 		}
 	}
@@ -129,11 +118,11 @@ func (c *cluster) copyNewJobs(ctx context.Context) error {
 // fetchBlobs downloads the blobs of a copy that this master lacks.
 func (c *cluster) fetchBlobs(ctx context.Context, s snapshot) error {
 	for _, id := range s.blobs() {
-		if !c.blobs().IsLocal(id) {
-			if err := c.checkFreeSpace(id.Size); err != nil {
+		if !c.files.blobs().IsLocal(id) {
+			if err := c.files.checkFreeSpace(id.Size); err != nil {
 				return err
 			}
-			if err := c.blobs().Fetch(ctx, id); err != nil {
+			if err := c.files.blobs().Fetch(ctx, id); err != nil {
 				return err
 			}
 		}
@@ -141,27 +130,15 @@ func (c *cluster) fetchBlobs(ctx context.Context, s snapshot) error {
 	return nil
 }
 
-// RetainedBlobs returns the blobs that this node must keep for jobs; see [blobsync.Config.Retained].
-func (j *Jobs) RetainedBlobs(ctx context.Context) (ids []blob.ID, err error) {
-	if j.cluster != nil {
-		q, err := j.cluster.readQueue(ctx)
-		if err != nil {
-			return nil, err
-		}
-		for _, rec := range q.records {
-			ids = append(ids, snapshotOf(rec, q.timeline).blobs()...)
-		}
+func (c *cluster) retainedBlobs(ctx context.Context) (ids []blob.ID, err error) {
+	q, err := c.readQueue(ctx)
+	if err != nil {
+		return nil, err
 	}
-	j.mu.Lock()
-	defer j.mu.Unlock()
-	for _, entry := range j.entries {
-		if entry.Source.exists() {
-			ids = append(ids, entry.Source.blobs()...)
-		} else if entry.hasUpload() {
-			ids = append(ids, entry.upload)
-		}
+	for _, rec := range q.records {
+		ids = append(ids, snapshotOf(rec, q.timeline).blobs()...)
 	}
-	return ids, nil
+	return append(ids, c.table.blobsInUse()...), nil
 }
 
 // collect deletes the blobs of removed jobs and replaced snapshots. They have personal data, so they do not wait for
@@ -171,7 +148,7 @@ func (c *cluster) collect(ctx context.Context) (errs error) {
 	if err != nil {
 		return err
 	}
-	for info, err := range c.blobs().Store().List(ctx) {
+	for info, err := range c.files.blobs().Store().List(ctx) {
 		if err != nil {
 			return err
 		}
@@ -182,7 +159,7 @@ func (c *cluster) collect(ctx context.Context) (errs error) {
 		rec, s, err := c.jobRecord(ctx, id)
 		replaced := number <= s.Number && (number > 0 || s.exists()) && !slices.Contains(s.blobs(), info.ID)
 		if rec != nil && (rec.Deleted || replaced) {
-			err = c.blobs().Delete(ctx, info.ID)
+			err = c.files.blobs().Delete(ctx, info.ID)
 		}
 		errs = errors.Join(errs, err)
 	}
@@ -197,7 +174,7 @@ func (c *cluster) purgeCopies(ctx context.Context) error {
 	}
 	purged := map[crm.NodeID]bool{c.self: true}
 	for _, id := range c.jobNumbers(q) {
-		_, r := c.lookup(id)
+		_, r := c.table.lookup(id)
 		holder, s := leaseOf(q.records[id]).Node, snapshotOf(q.records[id], q.timeline)
 		if !s.exists() && !r.Source.exists() {
 			continue
@@ -234,17 +211,17 @@ func (c *cluster) collectEarlierTimelines(ctx context.Context) error {
 		lineage, err = rd.Lineage()
 		return err
 	})
-	if _, shared := c.blobs().Store().(blobsync.SharedStore); err != nil || shared || len(lineage.Forks) == 0 {
+	if _, shared := c.files.blobs().Store().(blobsync.SharedStore); err != nil || shared || len(lineage.Forks) == 0 {
 		return err
 	}
-	retained, err := c.RetainedBlobs(ctx)
+	retained, err := c.retainedBlobs(ctx)
 	if err != nil {
 		return err
 	}
-	for info, err := range c.blobs().Store().List(ctx) {
+	for info, err := range c.files.blobs().Store().List(ctx) {
 		for _, fork := range lineage.Forks {
 			if _, _, ok := parseBlobOwner(fork.Timeline, info.ID.Owner); ok && !slices.Contains(retained, info.ID) {
-				err = c.blobs().Delete(ctx, info.ID)
+				err = c.files.blobs().Delete(ctx, info.ID)
 			}
 		}
 		if err != nil {

@@ -122,8 +122,8 @@ type editLog struct {
 
 // openEditLog opens the edit log and truncates a torn last block. It also returns the logged edits that
 // start at or after the byte offset from.
-func (j *Jobs) openEditLog(path string, from int64) (*editLog, []importer.Edit, error) {
-	f, err := j.openFile(path, os.O_RDWR|os.O_CREATE)
+func (fst *fileStore) openEditLog(path string, from int64) (*editLog, []importer.Edit, error) {
+	f, err := fst.openFile(path, os.O_RDWR|os.O_CREATE)
 	if err != nil {
 		return nil, nil, err
 	}

@@ -35,8 +35,8 @@ const (
 )
 
 // openFile opens a job file like os.OpenFile. New files are encrypted if Config.Keys is set.
-func (j *Jobs) openFile(path string, flag int) (*encryptedFile, error) {
-	return openWithKeys(path, flag, j.cfg.Keys)
+func (fst *fileStore) openFile(path string, flag int) (*encryptedFile, error) {
+	return openWithKeys(path, flag, fst.cfg.Keys)
 }
 
 func openWithKeys(path string, flag int, keys Keys) (*encryptedFile, error) {
@@ -52,8 +52,8 @@ func openWithKeys(path string, flag int, keys Keys) (*encryptedFile, error) {
 }
 
 // openForAppend truncates a job file to size bytes and opens it for appending.
-func (j *Jobs) openForAppend(path string, size int64) (*encryptedFile, error) {
-	f, err := j.openFile(path, os.O_RDWR|os.O_CREATE)
+func (fst *fileStore) openForAppend(path string, size int64) (*encryptedFile, error) {
+	f, err := fst.openFile(path, os.O_RDWR|os.O_CREATE)
 	if err != nil {
 		return nil, err
 	}

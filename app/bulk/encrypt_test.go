@@ -13,12 +13,12 @@ func TestFailedRows_LongCellIsEncrypted(t *testing.T) {
 	long := strings.Repeat("secret", 3000)
 	id := startImport(t, j, "external_id,name\nA,"+long+"\n", accountSpec)
 	waitForJob(t, j, id)
-	raw, err := os.ReadFile(j.path(id, failedRowsFile))
+	raw, err := os.ReadFile(j.files.path(id, failedRowsFile))
 	must(t, err)
 	if bytes.Contains(raw, []byte("secretsecret")) {
 		t.Error("the file of failed rows has plaintext")
 	}
-	if !bytes.Contains(readJobFile(t, j, j.path(id, failedRowsFile)), []byte(long)) {
+	if !bytes.Contains(readJobFile(t, j, j.files.path(id, failedRowsFile)), []byte(long)) {
 		t.Error("the cell cannot be read back")
 	}
 }
@@ -29,10 +29,10 @@ func TestPurge_SkipsEditLogWhoseKeyIsGone(t *testing.T) {
 	id := startImport(t, j, "external_id,name\nA,Acme\n", accountSpec)
 	waitForJob(t, j, id)
 	stop()
-	raw, err := os.ReadFile(j.path(id, editLogFile))
+	raw, err := os.ReadFile(j.files.path(id, editLogFile))
 	must(t, err)
 	raw[len(fileMagic)]++ // the key's ID
-	must(t, os.WriteFile(j.path(id, editLogFile), raw, 0o600))
+	must(t, os.WriteFile(j.files.path(id, editLogFile), raw, 0o600))
 	j.cfg.CheckEncryption = func() error { return os.ErrNotExist }
 	if j.Purge(t.Context()) == nil {
 		t.Error("the purge succeeded although the key may still arrive")

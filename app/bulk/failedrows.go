@@ -2,14 +2,17 @@ package bulk
 
 import (
 	"archive/zip"
+	"context"
 	"encoding/csv"
 	"io"
+	"os"
 	"path"
 	"slices"
 	"strconv"
 	"strings"
 
 	"github.com/tradepost-crm/tradepost/app/importer"
+	"github.com/tradepost-crm/tradepost/crm"
 )
 
 // failedRowsFile has one CSV table, with its header, for each step that has failed rows. checkpoint.StepEnds separates
@@ -27,12 +30,12 @@ type failedRowsWriter struct {
 }
 
 // openFailedRows truncates the file of failed rows to the checkpoint, and returns a writer for the current step.
-func (j *Jobs) openFailedRows(entry *jobEntry, p importer.FailedRowFormat) (*failedRowsWriter, error) {
+func (fst *fileStore) openFailedRows(entry *jobEntry, p importer.FailedRowFormat) (*failedRowsWriter, error) {
 	start, size := int64(0), entry.FailedRowsBytes
 	if n := entry.step(); n > 0 {
 		start = entry.StepEnds[n-1]
 	}
-	f, err := j.openForAppend(j.path(entry.ID, failedRowsFile), size)
+	f, err := fst.openForAppend(fst.path(entry.ID, failedRowsFile), size)
 	if err != nil {
 		return nil, err
 	}
@@ -81,14 +84,14 @@ func (r *failedRowsWriter) add(list []importer.Problem) (size int64, err error) 
 // zipFailedRows writes each table of a job's failed rows under the name of its source file, so that the archive can be
 // corrected and imported. A further table from the same file goes in a folder that is named after its entity.
 func (j *Jobs) zipFailedRows(w io.Writer, id int, tables io.Reader) error {
-	j.mu.Lock()
-	entry, err := j.find(id)
+	j.table.mu.Lock()
+	entry, err := j.table.find(id)
 	if err != nil {
-		j.mu.Unlock()
+		j.table.mu.Unlock()
 		return err
 	}
 	job, ends := cloneJob(&entry.Job), append(slices.Clone(entry.StepEnds), entry.FailedRowsBytes)
-	j.mu.Unlock()
+	j.table.mu.Unlock()
 	archive, taken, start := zip.NewWriter(w), map[string]bool{}, int64(0)
 	for i, end := range ends {
 		if end <= start {
@@ -109,4 +112,28 @@ func (j *Jobs) zipFailedRows(w io.Writer, id int, tables io.Reader) error {
 		taken[name], start = true, end
 	}
 	return archive.Close()
+}
+
+// FailedRows opens the file of failed rows, which may still be growing. For a mass update, it calls
+// disclose to format each record id, so that the caller can record the disclosure in the audit log.
+func (j *Jobs) FailedRows(ctx context.Context, id int, disclose func(entity string, id crm.RecordID) string) (io.ReadCloser, error) {
+	job, err := j.Get(ctx, id, 0)
+	if err != nil {
+		return nil, err
+	}
+	if !job.HasFailedRows {
+		return nil, &crm.Error{Code: crm.CodeNotFound, Item: "job " + strconv.Itoa(id), Message: "the job has no failed rows"}
+	}
+	if job.Mass != nil {
+		return j.massUpdateFailedRows(ctx, id, disclose)
+	}
+	return j.readFile(ctx, id, failedRowsFile)
+}
+
+// readFile opens a file of a job or of a copy for reading.
+func (j *Jobs) readFile(ctx context.Context, id int, name string) (io.ReadCloser, error) {
+	if _, r := j.table.lookup(id); r.Source.exists() {
+		return j.files.openSnapshotFile(ctx, r.Source, name)
+	}
+	return j.files.openFile(j.files.path(id, name), os.O_RDONLY)
 }

@@ -23,25 +23,11 @@ import (
 	"github.com/tradepost-crm/tradepost/internal/atomicfile"
 )
 
-// previewSampleRows is how many rows a preview analyzes to detect the file's formats.
-const previewSampleRows = 1000
-
-// Preview returns the expected outcome of the first n rows of a job's file. It reads only the start of the
-// file.
-func (j *Jobs) Preview(ctx context.Context, id int, spec api.ImportSpec, n int) (api.FileProfile, []api.PreviewRow, error) {
-	plan, node, err := j.analyze(ctx, id, spec, previewSampleRows)
-	if err != nil {
-		return api.FileProfile{}, nil, err
-	}
-	rows, err := plan.Preview(ctx, node, node.actor, n)
-	return plan.FileProfile, rows, err
-}
-
 // InvalidRows returns the header and up to n failed rows, after skipping the first skip rows. It returns
 // fewer if they exceed importer.MaxResponseBytes.
 func (j *Jobs) InvalidRows(ctx context.Context, id, skip, n int) (header []string, rows []api.InvalidRow, err error) {
-	j.mu.Lock()
-	entry, err := j.find(id)
+	j.table.mu.Lock()
+	entry, err := j.table.find(id)
 	if err == nil && entry.Mass != nil {
 		err = stateError(entry, "this job is a mass update and has no file")
 	} else if err == nil && entry.File.Archive {
@@ -51,7 +37,7 @@ func (j *Jobs) InvalidRows(ctx context.Context, id, skip, n int) (header []strin
 	if err == nil && entry.Profile != nil && entry.Profile.Delimiter != "" {
 		comma = []rune(entry.Profile.Delimiter)[0]
 	}
-	j.mu.Unlock()
+	j.table.mu.Unlock()
 	if err != nil {
 		return nil, nil, err
 	}
@@ -107,9 +93,9 @@ const (
 
 // Fix replaces cells of a job's file. The job must not have changed any records yet.
 func (j *Jobs) Fix(id int, cells []api.Correction) (api.Job, error) {
-	j.mu.Lock()
-	defer j.mu.Unlock()
-	entry, err := j.find(id)
+	j.table.mu.Lock()
+	defer j.table.mu.Unlock()
+	entry, err := j.table.find(id)
 	if err != nil {
 		return api.Job{}, err
 	}
@@ -120,7 +106,7 @@ func (j *Jobs) Fix(id int, cells []api.Correction) (api.Job, error) {
 		return api.Job{}, stateError(entry, "cells can be corrected only before the import, and this job is %s; "+
 			"correct and import its file of failed rows instead", entry.State)
 	}
-	fixes, err := j.loadFixes(id)
+	fixes, err := j.files.loadFixes(id)
 	if err != nil {
 		return api.Job{}, err
 	}
@@ -148,13 +134,13 @@ func (j *Jobs) Fix(id int, cells []api.Correction) (api.Job, error) {
 		return api.Job{}, &crm.Error{Code: crm.CodeTooLarge, Item: "cells", Message: message}
 	}
 	entry.plan = nil
-	return cloneJob(&entry.Job), diskError("correct cells", j.saveFixes(id, fixes))
+	return cloneJob(&entry.Job), diskError("correct cells", j.files.saveFixes(id, fixes))
 }
 
 // loadFixes returns the cells of a job's file that the user has corrected.
-func (j *Jobs) loadFixes(id int) (importer.Fixes, error) {
+func (fst *fileStore) loadFixes(id int) (importer.Fixes, error) {
 	fixes := importer.Fixes{}
-	f, err := j.openFile(j.path(id, fixesFile), os.O_RDONLY)
+	f, err := fst.openFile(fst.path(id, fixesFile), os.O_RDONLY)
 	if errors.Is(err, fs.ErrNotExist) {
 		return fixes, nil
 	}
@@ -165,9 +151,9 @@ func (j *Jobs) loadFixes(id int) (importer.Fixes, error) {
 	return fixes, diskError("read corrected cells", json.NewDecoder(f).Decode(&fixes))
 }
 
-func (j *Jobs) saveFixes(id int, fixes importer.Fixes) error {
-	path := j.path(id, fixesFile)
-	f, err := j.openFile(path+".new", os.O_RDWR|os.O_CREATE|os.O_TRUNC)
+func (fst *fileStore) saveFixes(id int, fixes importer.Fixes) error {
+	path := fst.path(id, fixesFile)
+	f, err := fst.openFile(path+".new", os.O_RDWR|os.O_CREATE|os.O_TRUNC)
 	if err != nil {
 		return err
 	}

@@ -25,7 +25,7 @@ func TestJobs_FixCells(t *testing.T) {
 	j, stop := node.startJobs(dir)
 	job, err := j.Upload(t.Context(), "file.csv", app.Caller{Actor: "ana"}, strings.NewReader(invalidRowsCSV))
 	must(t, err)
-	profile, rows, err := j.Preview(t.Context(), job.ID, lenientSpec, 2)
+	profile, rows, err := j.planner.Preview(t.Context(), job.ID, lenientSpec, 2)
 	must(t, err)
 	preview := []string{profile.Columns[0].MatchedBy, profile.Columns[4].MatchedBy, rows[0].Outcome, rows[1].Outcome}
 	if !cmp.Equal(preview, []string{"name", "alias", "created", "failed"}) {
@@ -79,7 +79,7 @@ func TestJobs_InvalidRowsOmitsPartialRow(t *testing.T) {
 	j, _ := node.startJobs(t.TempDir())
 	id := startImport(t, j, invalidRowsCSV, lenientSpec)
 	waitForJob(t, j, id)
-	f, err := j.openFile(j.path(id, failedRowsFile), os.O_RDWR)
+	f, err := j.files.openFile(j.files.path(id, failedRowsFile), os.O_RDWR)
 	must(t, err)
 	defer f.Close()
 	size, err := f.Seek(0, io.SeekEnd)

@@ -25,21 +25,21 @@ func (j *Jobs) replay(ctx context.Context, c app.Caller) (job api.Job, replayed 
 			return job, true, err
 		}
 	}
-	j.mu.Lock()
-	job, replayed, err = j.replayLocked(c.RequestKey())
-	j.mu.Unlock()
+	j.table.mu.Lock()
+	job, replayed, err = j.table.replayLocked(c.RequestKey())
+	j.table.mu.Unlock()
 	if replayed && err == nil && j.Holds(job.ID) { // the earlier attempt may have failed at this step
 		err = j.acknowledge(ctx, job.ID)
 	}
 	return job, replayed, err
 }
 
-func (j *Jobs) replayLocked(key *crm.RequestKey) (job api.Job, replayed bool, err error) {
-	now := j.cfg.Now()
+func (t *table) replayLocked(key *crm.RequestKey) (job api.Job, replayed bool, err error) {
+	now := t.cfg.Now()
 	if key == nil {
 		return job, false, nil
 	}
-	for _, entry := range j.entries {
+	for _, entry := range t.entries {
 		for _, used := range entry.idempotencyKeys {
 			if used.ID != key.ID || !now.Before(used.Expires) {
 				continue
@@ -54,32 +54,10 @@ func (j *Jobs) replayLocked(key *crm.RequestKey) (job api.Job, replayed bool, er
 }
 
 // recordIdempotencyKey adds the caller's key to a job that is about to be saved, and drops its expired keys.
-func (j *Jobs) recordIdempotencyKey(entry *jobEntry, key *crm.RequestKey) {
-	now := j.cfg.Now()
+func (t *table) recordIdempotencyKey(entry *jobEntry, key *crm.RequestKey) {
+	now := t.cfg.Now()
 	entry.idempotencyKeys = slices.DeleteFunc(slices.Clone(entry.idempotencyKeys), func(used usedKey) bool { return !now.Before(used.Expires) })
 	if key != nil {
 		entry.idempotencyKeys = append(entry.idempotencyKeys, usedKey{*key, now.Add(crm.IdempotencyKeyTTL).UTC()})
 	}
-}
-
-// add saves a new job, whose files are already written, and adds it to the list. If an earlier or
-// concurrent attempt of the request has created a job, add returns that job instead, and the caller must
-// remove the new files.
-func (j *Jobs) add(entry *jobEntry, c app.Caller) (api.Job, error) {
-	j.mu.Lock()
-	defer j.mu.Unlock()
-	if existing, replayed, err := j.replayLocked(c.RequestKey()); replayed {
-		if err == nil && existing.File.SHA256 != entry.File.SHA256 { // the request fingerprint does not cover the uploaded file
-			return api.Job{}, app.KeyReusedError()
-		}
-		return existing, err
-	}
-	j.recordIdempotencyKey(entry, c.RequestKey())
-	if err := j.save(entry); err != nil {
-		return api.Job{}, err
-	}
-	j.entries = append(j.entries, entry)
-	sortByID(j.entries)
-	j.wakeScheduler()
-	return cloneJob(&entry.Job), nil
 }

@@ -4,58 +4,56 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"slices"
 	"time"
 
 	"github.com/tradepost-crm/tradepost/app/importer"
-	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/internal/crashloop"
 )
 
 // runImport runs the setup and the steps of an import from the job's checkpoint.
-func (j *Jobs) runImport(ctx context.Context, entry *jobEntry) error {
-	if (entry.TentativeResultsBytes > 0 || j.cluster == nil && entry.step() > 0) && j.isWaitingForKeys(entry) {
+func (rn *runner) runImport(ctx context.Context, entry *jobEntry) error {
+	if (entry.TentativeResultsBytes > 0 || rn.cluster == nil && entry.step() > 0) && rn.files.isWaitingForKeys(entry) {
 		return importer.ErrOffline
 	}
-	plan, err := j.planOf(ctx, entry)
+	plan, err := rn.planner.planOf(ctx, entry)
 	if err != nil {
 		return err
 	}
 	defer plan.release()
-	run := importer.Run{Node: j.nodeOf(entry).inZone(entry.Spec.DefaultZone), Actor: entry.Actor, DryRun: entry.DryRun,
-		Logger: j.cfg.Logger, MayOverwrite: entry.Windows.predatesOrBelongsToJob}
+	run := importer.Run{Node: rn.nodeOf(entry).inZone(entry.Spec.DefaultZone), Actor: entry.Actor, DryRun: entry.DryRun,
+		Logger: rn.cfg.Logger, MayOverwrite: entry.Windows.predatesOrBelongsToJob}
 	if plan.SetUp != nil && !entry.SetupDone {
 		if err := plan.SetUp(ctx, run); err != nil {
 			return err
 		}
-		if err := j.saveProgress(ctx, entry, func() { entry.SetupDone = true }); err != nil {
+		if err := rn.table.saveProgress(ctx, entry, func() { entry.SetupDone = true }); err != nil {
 			return err
 		}
 	}
 	sums := map[int]importer.SumFunc{}
 	for _, planned := range plan.Steps[entry.step():] {
-		step, err := j.openStep(ctx, entry, planned)
+		step, err := rn.openStep(ctx, entry, planned)
 		if err == nil {
 			sums[entry.step()] = importer.SumsOf(step)
-			err = (&stepRun{Jobs: j, entry: entry, step: step, run: run}).execute(ctx)
+			err = (&stepRun{runner: rn, entry: entry, step: step, run: run}).execute(ctx)
 		}
 		if errors.Is(err, importer.ErrOffline) { // the sums are provisional, like the counts
-			return cmp.Or(j.sumAmounts(ctx, entry, plan.Steps[:entry.step()+1], sums), err)
+			return cmp.Or(rn.sumAmounts(ctx, entry, plan.Steps[:entry.step()+1], sums), err)
 		}
 		if err != nil {
 			return err // runJob saves the progress
 		}
 	}
-	return j.sumAmounts(ctx, entry, plan.Steps, sums)
+	return rn.sumAmounts(ctx, entry, plan.Steps, sums)
 }
 
 // sumAmounts sets the sums in the reconciliation of the steps. It opens the steps that are not in sums, which finished
 // before the job was interrupted.
-func (j *Jobs) sumAmounts(ctx context.Context, entry *jobEntry, steps []importer.PlannedStep, sums map[int]importer.SumFunc) error {
+func (rn *runner) sumAmounts(ctx context.Context, entry *jobEntry, steps []importer.PlannedStep, sums map[int]importer.SumFunc) error {
 	if entry.DryRun {
 		return nil
 	}
-	node := j.nodeFor(entry.Actor)
+	node := rn.nodeFor(entry.Actor)
 	schema, err := node.schema(ctx)
 	if err != nil {
 		return err
@@ -76,67 +74,37 @@ func (j *Jobs) sumAmounts(ctx context.Context, entry *jobEntry, steps []importer
 		if err != nil {
 			return err
 		}
-		j.mu.Lock()
+		rn.table.mu.Lock()
 		entry.Reconciliation[i].Sums = list
-		j.mu.Unlock()
+		rn.table.mu.Unlock()
 	}
 	return nil
 }
 
-// planOf returns the plan of a started import, which it makes again if it is not in memory.
-func (j *Jobs) planOf(ctx context.Context, entry *jobEntry) (*importPlan, error) {
-	if entry.plan != nil {
-		return entry.plan, nil
-	}
-	plan, err := j.plan(ctx, entry.ID, entry.Actor, entry.Spec, cmp.Or(entry.Plan, &api.ImportPlan{}))
-	if err != nil {
-		return nil, err
-	}
-	isSame := func(s importer.PlannedStep, r api.Reconciliation) bool {
-		return s.File == r.File && s.Entity == r.Entity
-	}
-	if !slices.EqualFunc(plan.Steps, entry.Reconciliation, isSame) {
-		return nil, stateError(entry, "the plan has changed since the import started; import the archive again, which creates no duplicates")
-	}
-	j.mu.Lock()
-	defer j.mu.Unlock()
-	entry.plan = plan
-	return plan, nil
-}
-
 // openStep opens the job's current step.
-func (j *Jobs) openStep(ctx context.Context, entry *jobEntry, planned importer.PlannedStep) (importer.Step, error) {
-	schema, err := j.nodeFor(entry.Actor).schema(ctx)
+func (rn *runner) openStep(ctx context.Context, entry *jobEntry, planned importer.PlannedStep) (importer.Step, error) {
+	schema, err := rn.nodeFor(entry.Actor).schema(ctx)
 	if err != nil {
 		return nil, err
 	}
 	step, err := planned.Open(ctx, schema)
 	if plan, ok := step.(*importer.Plan); ok && err == nil && !entry.DryRun {
-		err = j.checkEncryptionKeys(plan)
+		err = rn.planner.checkEncryptionKeys(plan)
 	}
 	if err != nil || entry.Offset > 0 {
 		return step, err
 	}
 	r := step.Reconciliation()
 	r.File, r.Entity = planned.File, planned.Entity
-	j.mu.Lock()
-	defer j.mu.Unlock()
+	rn.table.mu.Lock()
+	defer rn.table.mu.Unlock()
 	entry.Reconciliation[entry.step()] = r
 	return step, nil
 }
 
-// saveProgress saves a job after applying a change to its checkpoint.
-func (j *Jobs) saveProgress(ctx context.Context, entry *jobEntry, change func()) error {
-	j.mu.Lock()
-	defer j.mu.Unlock()
-	change()
-	crashloop.Progress(ctx)
-	return j.save(entry)
-}
-
 // A stepRun is the state of a running step.
 type stepRun struct {
-	*Jobs
+	*runner
 	entry *jobEntry
 	step  importer.Step
 	run   importer.Run
@@ -152,16 +120,16 @@ type stepRun struct {
 func (s *stepRun) execute(ctx context.Context) (err error) {
 	entry, run := s.entry, &s.run
 	if !entry.DryRun {
-		if s.edits, run.PriorEdits, err = s.openEditLog(s.path(entry.ID, editLogFile), entry.EditLogBytes); err != nil {
+		if s.edits, run.PriorEdits, err = s.files.openEditLog(s.files.path(entry.ID, editLogFile), entry.EditLogBytes); err != nil {
 			return diskError("import", err)
 		}
 		defer s.edits.f.Close()
 		s.replayedLogSize = s.edits.size
-		if err := s.markRewritten(entry); err != nil {
+		if err := s.table.markRewritten(entry); err != nil {
 			return err
 		}
 	}
-	if s.failedRows, err = s.openFailedRows(entry, s.step.FailedRowFormat()); err != nil {
+	if s.failedRows, err = s.files.openFailedRows(entry, s.step.FailedRowFormat()); err != nil {
 		return diskError("import", err)
 	}
 	defer s.failedRows.f.Close()
@@ -183,7 +151,7 @@ func (s *stepRun) execute(ctx context.Context) (err error) {
 			return err
 		}
 	}
-	return s.saveProgress(ctx, entry, func() {
+	return s.table.saveProgress(ctx, entry, func() {
 		entry.StepEnds, entry.Offset, entry.RetryOffset = append(entry.StepEnds, entry.FailedRowsBytes), 0, 0
 	})
 }
@@ -209,8 +177,8 @@ func (s *stepRun) addBatch(ctx context.Context, offset int64, results importer.R
 	if err != nil {
 		return diskError("import", err)
 	}
-	s.mu.Lock()
-	defer s.mu.Unlock()
+	s.table.mu.Lock()
+	defer s.table.mu.Unlock()
 	progress, hasNewFailures := &entry.Offset, failedBytes > entry.FailedRowsBytes
 	if s.run.Retry != nil {
 		progress = &entry.RetryOffset
@@ -225,7 +193,7 @@ func (s *stepRun) addBatch(ctx context.Context, offset int64, results importer.R
 	countRows(entry, results)
 	entry.HasFailedRows = entry.Counts.Failed+entry.Counts.Partial > 0
 	if hasNewFailures {
-		if err := s.checkStoredBytes(entry.Actor); err != nil {
+		if err := s.table.checkStoredBytes(entry.Actor); err != nil {
 			return err
 		}
 	}
@@ -234,5 +202,5 @@ func (s *stepRun) addBatch(ctx context.Context, offset int64, results importer.R
 	}
 	s.lastSave = time.Now()
 	crashloop.Progress(ctx)
-	return s.save(entry)
+	return s.table.save(entry)
 }

@@ -381,7 +381,7 @@ func TestJobs_PurgePausesRunningJob(t *testing.T) {
 	purged := make(chan error, 1)
 	b := &hookNode{testNode: node, afterFirstCommit: func() {
 		go func() { purged <- j.Purge(context.Background()) }()
-		for next, _ := j.nextRunnable(); next != nil; next, _ = j.nextRunnable() {
+		for next, _ := j.runner.nextRunnable(); next != nil; next, _ = j.runner.nextRunnable() {
 			runtime.Gosched()
 		}
 	}}
@@ -418,10 +418,10 @@ func TestJobs_CancelBeforeTheNodeIsReady(t *testing.T) {
 	j.setNode(unready)
 	job, err := j.Upload(t.Context(), "a.csv", app.Caller{Actor: "ana"}, strings.NewReader("external_id,name\nA,Acme\n"))
 	must(t, err)
-	plan, err := j.plan(t.Context(), job.ID, "ana", accountSpec, nil)
+	plan, err := j.planner.plan(t.Context(), job.ID, "ana", accountSpec, nil)
 	must(t, err)
 	unready.ready.Store(false)
-	_, err = j.update(job.ID, nil, func(entry *jobEntry) error {
+	_, err = j.table.update(job.ID, nil, func(entry *jobEntry) error {
 		entry.State, entry.Spec = api.JobWaiting, accountSpec
 		entry.setPlan(plan)
 		return nil
@@ -444,7 +444,7 @@ func TestImport_LongRows(t *testing.T) {
 	for name, row := range map[string]string{"long": "A," + strings.Repeat("x", 900<<10) + "\n", "wide": "A" + strings.Repeat(",", 300<<10) + "\n"} {
 		job, err := j.Upload(t.Context(), name+".csv", app.Caller{Actor: "ana"}, strings.NewReader("external_id,name\n"+strings.Repeat(row, 30)))
 		must(t, err)
-		plan, err := j.Analyze(t.Context(), job.ID, accountSpec)
+		plan, err := j.planner.Analyze(t.Context(), job.ID, accountSpec)
 		must(t, err)
 		batches, maxSize := 0, 0
 		must(t, plan.Run(t.Context(), importer.Run{Node: node, DryRun: true, OnBatchDone: func(_ int64, f importer.Results) error {
@@ -492,20 +492,20 @@ func TestJobs_OldFilesAreCleanedUp(t *testing.T) {
 	waitForJob(t, j, id)
 	stop()
 	must(t, os.Mkdir(filepath.Join(dir, "7"), 0o700)) // an interrupted upload
-	upload, err := j.blobs().Put(t.Context(), crm.RecordID{1}, strings.NewReader("Acme"))
-	j.entries[0].upload = upload // as if the node crashed at the end of the import
-	must(t, errors.Join(err, j.save(j.entries[0])))
+	upload, err := j.files.blobs().Put(t.Context(), crm.RecordID{1}, strings.NewReader("Acme"))
+	j.table.entries[0].upload = upload // as if the node crashed at the end of the import
+	must(t, errors.Join(err, j.table.save(j.table.entries[0])))
 	j, err = Open(j.cfg)
 	must(t, err)
 	if list := j.List(); len(list) != 1 || list[0].Counts.Created != 1 {
 		t.Errorf("jobs after a restart = %+v, want one job with 1 created", list)
 	}
-	for info := range j.blobs().Store().List(t.Context()) {
+	for info := range j.files.blobs().Store().List(t.Context()) {
 		t.Errorf("the upload %s of a finished import was not removed", info.ID)
 	}
 	must(t, os.RemoveAll(filepath.Join(dir, "blobs")))
 	j.cfg.Now = func() time.Time { return noon.Add(15 * 24 * time.Hour) }
-	j.removeExpired()
+	j.table.removeExpired()
 	if files, err := os.ReadDir(dir); err != nil || len(files) > 0 || len(j.List()) > 0 {
 		t.Errorf("after 15 days: got files %v and error %v, want no files or jobs", files, err)
 	}
@@ -513,8 +513,8 @@ func TestJobs_OldFilesAreCleanedUp(t *testing.T) {
 
 func TestEdits_TornBlock(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "edits")
-	j := &Jobs{cfg: Config{Keys: &keys}}
-	l, _, err := j.openEditLog(path, 0)
+	j := &Jobs{files: &fileStore{&Config{Keys: &keys}}}
+	l, _, err := j.files.openEditLog(path, 0)
 	must(t, err)
 	changes := []importer.Change{{Field: 20, Old: crm.Value{}, New: crm.TextValue("x")}}
 	first := []importer.Edit{{Entity: 16, Record: crm.RecordID{1}}, {Entity: 17, Record: crm.RecordID{2}, Changes: changes}}
@@ -527,7 +527,7 @@ func TestEdits_TornBlock(t *testing.T) {
 	must(t, err)
 	for end := fileHeaderSize + firstBlockSize; end <= int64(len(b)); end++ {
 		must(t, os.WriteFile(path, b[:end], 0o600))
-		l, got, err := j.openEditLog(path, 0)
+		l, got, err := j.files.openEditLog(path, 0)
 		must(t, err)
 		want := first
 		if end == int64(len(b)) {
@@ -543,8 +543,8 @@ func TestEdits_TornBlock(t *testing.T) {
 // The edit log can store a batch whose old values together exceed the maximum size of one block.
 func TestEdits_LongValues(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "edits")
-	j := &Jobs{cfg: Config{Keys: &keys}}
-	l, _, err := j.openEditLog(path, 0)
+	j := &Jobs{files: &fileStore{&Config{Keys: &keys}}}
+	l, _, err := j.files.openEditLog(path, 0)
 	must(t, err)
 	longValue := crm.TextValue(strings.Repeat("x", 1<<20))
 	edits := make([]importer.Edit, maxBlockSize>>20+1)
@@ -553,7 +553,7 @@ func TestEdits_LongValues(t *testing.T) {
 	}
 	must(t, l.add(edits))
 	must(t, l.f.Close())
-	l, got, err := j.openEditLog(path, 0)
+	l, got, err := j.files.openEditLog(path, 0)
 	must(t, err)
 	if len(got) != len(edits) {
 		t.Errorf("read back %d edits, want %d", len(got), len(edits))
@@ -576,8 +576,8 @@ func TestJobs_WithoutKeys(t *testing.T) {
 		t.Errorf("import without keys: got %v, want keys_missing for tax_id", err)
 	}
 	keysErr = nil
-	if plan, err := j.Analyze(t.Context(), job.ID, spec); err != nil || j.checkEncryptionKeys(plan) != nil {
-		t.Errorf("with keys: got errors %v and %v, want none", err, j.checkEncryptionKeys(plan))
+	if plan, err := j.planner.Analyze(t.Context(), job.ID, spec); err != nil || j.planner.checkEncryptionKeys(plan) != nil {
+		t.Errorf("with keys: got errors %v and %v, want none", err, j.planner.checkEncryptionKeys(plan))
 	}
 	keysErr = errors.New("no keys")
 	spec.Map = []string{"vat="}

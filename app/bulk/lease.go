@@ -28,7 +28,10 @@ type Masters interface {
 
 // A cluster keeps a master's jobs in the masters' queue, and snapshots of their files in the blob store.
 type cluster struct {
-	*Jobs
+	*env
+	table   *table
+	files   *fileStore
+	purger  *purger
 	masters Masters
 	self    crm.NodeID
 	changed chan struct{} // signaled when a run has ended
@@ -38,8 +41,11 @@ type cluster struct {
 }
 
 func newCluster(j *Jobs) *cluster {
-	return &cluster{Jobs: j, masters: j.cfg.Masters, self: j.cfg.App.Env().Self, changed: make(chan struct{}, 1),
-		fetchedAt: map[int]time.Time{}}
+	return &cluster{
+		env: j.env, table: j.table, files: j.files, purger: j.purger,
+		masters: j.cfg.Masters, self: j.cfg.App.Env().Self, changed: make(chan struct{}, 1),
+		fetchedAt: map[int]time.Time{},
+	}
 }
 
 var (
@@ -135,7 +141,7 @@ func (c *cluster) newNumber(ctx context.Context, lowest int) (n int, err error) 
 	return n, err
 }
 
-// values returns the values of a job's record. The caller must hold mu.
+// values returns the values of a job's record. The caller must hold table.mu.
 func (c *cluster) values(entry *jobEntry) queue.Values {
 	q := c.toQueued(entry)
 	v := queue.Spec{Group: queueGroup, Kind: q.Kind, Payload: q.Payload}.Values()
@@ -147,7 +153,7 @@ func (c *cluster) values(entry *jobEntry) queue.Values {
 // publish writes a job's state and snapshot to its record if they have changed, or if always is set. The error is
 // errLeaseLost if this master no longer holds the job.
 func (c *cluster) publish(ctx context.Context, entry *jobEntry, always bool) error {
-	unlock, err := c.lockJob(ctx, entry.ID)
+	unlock, err := c.table.lockJob(ctx, entry.ID)
 	if err != nil {
 		return err
 	}
@@ -168,10 +174,10 @@ func (c *cluster) publishLocked(ctx context.Context, entry *jobEntry, always boo
 	if !c.holdsLease(entry, rec) {
 		return errLeaseLost
 	}
-	c.mu.Lock()
+	c.table.mu.Lock()
 	values, active := c.values(entry), entry.State.Active()
 	changed := always || entry.running || entry.Version != prev.Version
-	c.mu.Unlock()
+	c.table.mu.Unlock()
 	next, snapshotErr := prev, error(nil)
 	if len(masters) == 1 {
 		next = snapshot{Timeline: prev.Timeline, Number: prev.Number}
@@ -208,8 +214,8 @@ func (c *cluster) publishLocked(ctx context.Context, entry *jobEntry, always boo
 
 // holdsLease reports whether this master may change a job's record, which may be nil.
 func (c *cluster) holdsLease(entry *jobEntry, rec *crm.Record) bool {
-	c.mu.Lock()
-	defer c.mu.Unlock()
+	c.table.mu.Lock()
+	defer c.table.mu.Unlock()
 	l := leaseOf(rec)
 	return !entry.IsCopy && (rec == nil || !rec.Deleted) && (l.Number < entry.Version.Lease || l == c.leaseFor(entry))
 }
@@ -220,7 +226,7 @@ func (c *cluster) replicate(ctx context.Context, id int) error {
 	if c == nil {
 		return nil
 	}
-	if entry, r := c.lookup(id); r.replicated() {
+	if entry, r := c.table.lookup(id); r.replicated() {
 		return c.publish(ctx, entry, true)
 	}
 	return nil

@@ -65,7 +65,7 @@ func (j *Jobs) StartMass(ctx context.Context, c app.Caller, req api.MassUpdate) 
 		massJob.MassUpdate = plan.ID.String()
 	}
 	job, err := j.create(ctx, "start mass update", c, api.Job{State: api.JobWaiting, Actor: c.Actor, Mass: massJob},
-		func(job *jobEntry, _ *reservation) error { return j.saveMassPlan(job.ID, plan) })
+		func(job *jobEntry, _ *reservation) error { return j.files.saveMassPlan(job.ID, plan) })
 	if err == nil {
 		j.cfg.App.ReportSecrets(c, secrets)
 		err = j.acknowledge(ctx, job.ID)
@@ -75,17 +75,17 @@ func (j *Jobs) StartMass(ctx context.Context, c app.Caller, req api.MassUpdate) 
 
 // saveMassPlan writes the plan of a mass update. The file is not encrypted, because a plan holds no values
 // of encrypted fields, and a branch that restarts offline would have no keys to read it with.
-func (j *Jobs) saveMassPlan(id int, plan *mass.Plan) error {
+func (fst *fileStore) saveMassPlan(id int, plan *mass.Plan) error {
 	var b bytes.Buffer
 	if err := gob.NewEncoder(&b).Encode(plan); err != nil {
 		return err
 	}
-	return diskError("save mass update", j.cfg.WriteFileAtomic(j.path(id, massPlanFile), b.Bytes()))
+	return diskError("save mass update", fst.cfg.WriteFileAtomic(fst.path(id, massPlanFile), b.Bytes()))
 }
 
-func (j *Jobs) loadMassPlan(id int) (*mass.Plan, error) {
+func (fst *fileStore) loadMassPlan(id int) (*mass.Plan, error) {
 	plan := &mass.Plan{}
-	b, err := os.ReadFile(j.path(id, massPlanFile))
+	b, err := os.ReadFile(fst.path(id, massPlanFile))
 	if err == nil {
 		err = gob.NewDecoder(bytes.NewReader(b)).Decode(plan)
 	}
@@ -93,37 +93,37 @@ func (j *Jobs) loadMassPlan(id int) (*mass.Plan, error) {
 }
 
 // runMassUpdate runs or resumes a mass update, and saves its progress.
-func (j *Jobs) runMassUpdate(ctx context.Context, entry *jobEntry) error {
-	plan, err := j.loadMassPlan(entry.ID)
+func (rn *runner) runMassUpdate(ctx context.Context, entry *jobEntry) error {
+	plan, err := rn.files.loadMassPlan(entry.ID)
 	if err != nil {
 		return err
 	}
 	var progress api.JobCounts
 	addProgress := func(n api.JobCounts) {
-		j.mu.Lock()
-		defer j.mu.Unlock()
+		rn.table.mu.Lock()
+		defer rn.table.mu.Unlock()
 		crashloop.Progress(ctx)
 		progress.Add(n)
 		entry.Counts = progress
 	}
 	err = plan.Run(ctx, mass.Run{
-		Node:     j.nodeOf(entry).inZone(plan.Zone),
-		Unscoped: j.trustedNode,
-		NewID:    j.cfg.App.NewID,
-		Logger:   j.cfg.Logger,
+		Node:     rn.nodeOf(entry).inZone(plan.Zone),
+		Unscoped: rn.trustedNode,
+		NewID:    rn.cfg.App.NewID,
+		Logger:   rn.cfg.Logger,
 		Progress: addProgress,
 	})
 	var skipped []api.SkippedRecord
-	caller, local := j.nodeFor(entry.Actor).caller(), crm.Consistency{Level: crm.Local}
-	_, readErr := j.cfg.App.Read(context.WithoutCancel(ctx), caller, local, func(rd *store.Reader) (err error) {
+	caller, local := rn.nodeFor(entry.Actor).caller(), crm.Consistency{Level: crm.Local}
+	_, readErr := rn.cfg.App.Read(context.WithoutCancel(ctx), caller, local, func(rd *store.Reader) (err error) {
 		skipped, err = plan.Problems(rd)
 		return err
 	})
-	j.mu.Lock()
+	rn.table.mu.Lock()
 	entry.Counts, entry.Mass.SkippedValues = mass.Count(plan.Targets)
 	entry.Skipped, entry.HasFailedRows = skipped, entry.Counts.Failed+entry.Mass.SkippedValues > 0
-	j.mu.Unlock()
-	if saveErr := cmp.Or(j.saveMassPlan(entry.ID, plan), j.markRewritten(entry)); saveErr != nil {
+	rn.table.mu.Unlock()
+	if saveErr := cmp.Or(rn.files.saveMassPlan(entry.ID, plan), rn.table.markRewritten(entry)); saveErr != nil {
 		return saveErr
 	}
 	if err != nil {
@@ -133,14 +133,14 @@ func (j *Jobs) runMassUpdate(ctx context.Context, entry *jobEntry) error {
 }
 
 // shrinkMassPlan reduces the plan of a finished mass update to the records that had problems.
-func (j *Jobs) shrinkMassPlan(id int) error {
-	plan, err := j.loadMassPlan(id)
+func (fst *fileStore) shrinkMassPlan(id int) error {
+	plan, err := fst.loadMassPlan(id)
 	if err != nil || plan.Request.Verb == "" {
 		return err
 	}
 	plan.Request = api.MassUpdate{Entity: plan.Request.Entity}
 	plan.Targets = slices.DeleteFunc(plan.Targets, func(t *mass.Target) bool { return t.Problems == nil })
-	return j.saveMassPlan(id, plan)
+	return fst.saveMassPlan(id, plan)
 }
 
 // massUpdateFailedRows returns all problems of a mass update as CSV. It calls disclose to format each
@@ -167,13 +167,13 @@ func (j *Jobs) massUpdateFailedRows(ctx context.Context, id int, disclose func(s
 // purgeMassPlan replaces the problem messages about records that the node no longer holds, since they may
 // quote field values. If the mass_update record was erased, it also clears the stored request except for
 // its verb and entity.
-func (j *Jobs) purgeMassPlan(ctx context.Context, entry *jobEntry) error {
-	plan, err := j.loadMassPlan(entry.ID)
+func (p *purger) purgeMassPlan(ctx context.Context, entry *jobEntry) error {
+	plan, err := p.files.loadMassPlan(entry.ID)
 	if err != nil {
 		return err
 	}
 	changed := false
-	err = j.readLocal(ctx, func(rd *store.Reader) error {
+	err = p.readLocal(ctx, func(rd *store.Reader) error {
 		updateRecord, err := rd.Record(catalog.MassUpdate, plan.ID)
 		if err != nil {
 			return err
@@ -201,8 +201,8 @@ func (j *Jobs) purgeMassPlan(ctx context.Context, entry *jobEntry) error {
 	if err != nil || !changed {
 		return err
 	}
-	if err := j.markRewritten(entry); err != nil {
+	if err := p.table.markRewritten(entry); err != nil {
 		return err
 	}
-	return j.saveMassPlan(entry.ID, plan)
+	return p.files.saveMassPlan(entry.ID, plan)
 }

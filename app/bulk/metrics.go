@@ -17,7 +17,7 @@ func newDurations() *prometheus.HistogramVec {
 
 // Metrics returns a collector for job counts and durations.
 func (j *Jobs) Metrics() prometheus.Collector {
-	return meter.NewScrape(j.durations, meter.NewFuncCollector("async_jobs", "Number of jobs stored on this node.", func(report meter.ReportFunc) {
+	return meter.NewScrape(j.runner.durations, meter.NewFuncCollector("async_jobs", "Number of jobs stored on this node.", func(report meter.ReportFunc) {
 		n := map[api.JobState]int{}
 		for _, job := range j.List() {
 			n[job.State]++

@@ -164,7 +164,7 @@ var keys keyring.Keeper
 // readJobFile returns the plaintext of a job file, and checks that it is encrypted on disk.
 func readJobFile(tb testing.TB, j *Jobs, path string) []byte {
 	tb.Helper()
-	f, err := j.openFile(path, os.O_RDONLY)
+	f, err := j.files.openFile(path, os.O_RDONLY)
 	must(tb, err)
 	defer f.Close()
 	b, err := io.ReadAll(f)
@@ -197,6 +197,6 @@ func (n *testNode) startJobs(dir string) (j *Jobs, stop func()) {
 
 // setNode replaces the node that j uses. Call it before creating any job.
 func (j *Jobs) setNode(n app.Node) {
-	j.cfg.App = app.New(app.Config{Node: n, Blobs: j.blobs()})
+	j.cfg.App = app.New(app.Config{Node: n, Blobs: j.files.blobs()})
 	j.trustedNode = j.cfg.App.TrustedNode(app.Job)
 }

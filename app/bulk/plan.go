@@ -1,6 +1,7 @@
 package bulk
 
 import (
+	"cmp"
 	"context"
 	"io"
 	"slices"
@@ -14,6 +15,19 @@ import (
 	"github.com/tradepost-crm/tradepost/store"
 )
 
+// A planner reads uploads to find the work of imports, and limits the memory that this takes.
+type planner struct {
+	*env
+	table     *table
+	files     *fileStore
+	workbooks importer.Limiter
+	planning  chan struct{} // has an element while an archive is planned, because its list of files can take 80 MiB
+}
+
+func newPlanner(e *env, t *table, files *fileStore) *planner {
+	return &planner{env: e, table: t, files: files, workbooks: importer.NewLimiter(), planning: make(chan struct{}, 1)}
+}
+
 // An importPlan is the work of an import job.
 type importPlan struct {
 	*importer.Import
@@ -22,11 +36,11 @@ type importPlan struct {
 }
 
 // Plan returns what importing a job's archive as the actor would do.
-func (j *Jobs) Plan(ctx context.Context, id int, actor string, spec api.ImportSpec) (api.ImportPlan, error) {
+func (p *planner) Plan(ctx context.Context, id int, actor string, spec api.ImportSpec) (api.ImportPlan, error) {
 	if spec.Entity != "" {
 		return api.ImportPlan{}, app.Invalid("entity", "only an archive has a plan, and it takes no entity")
 	}
-	plan, err := j.plan(ctx, id, actor, spec, nil)
+	plan, err := p.plan(ctx, id, actor, spec, nil)
 	if err != nil {
 		return api.ImportPlan{}, err
 	}
@@ -35,10 +49,10 @@ func (j *Jobs) Plan(ctx context.Context, id int, actor string, spec api.ImportSp
 
 // plan reads a job's upload, and checks that the actor may import it. started is the plan with which the
 // import was started, if it was; that of a single file is empty.
-func (j *Jobs) plan(ctx context.Context, id int, actor string, spec api.ImportSpec, started *api.ImportPlan) (*importPlan, error) {
-	node := j.nodeFor(actor).inZone(spec.DefaultZone)
+func (p *planner) plan(ctx context.Context, id int, actor string, spec api.ImportSpec, started *api.ImportPlan) (*importPlan, error) {
+	node := p.nodeFor(actor).inZone(spec.DefaultZone)
 	if spec.Entity != "" {
-		file, err := j.Analyze(ctx, id, spec)
+		file, err := p.Analyze(ctx, id, spec)
 		if err != nil {
 			return nil, err
 		}
@@ -47,7 +61,7 @@ func (j *Jobs) plan(ctx context.Context, id int, actor string, spec api.ImportSp
 		}
 		return &importPlan{file.Import(), file, func() {}}, err
 	}
-	upload, err := j.findUpload(id)
+	upload, err := p.findUpload(id)
 	if err != nil {
 		return nil, err
 	}
@@ -57,23 +71,23 @@ func (j *Jobs) plan(ctx context.Context, id int, actor string, spec api.ImportSp
 	if err := checkArchiveSpec(spec); err != nil {
 		return nil, err
 	}
-	env := importer.Env{App: j.cfg.App, Caller: node.caller(), Node: node, Site: j.cfg.Site, Spec: spec,
-		Resumed: started != nil, MediaType: j.cfg.MediaType}
+	env := importer.Env{App: p.cfg.App, Caller: node.caller(), Node: node, Site: p.cfg.Site, Spec: spec,
+		Resumed: started != nil, MediaType: p.cfg.MediaType}
 	if env.Resumed {
 		env.Spec.Answers, env.Settings = nil, started.Settings
 		for _, q := range started.Questions {
 			env.Spec.Answers = append(env.Spec.Answers, q.ID+"="+q.Answer)
 		}
-	} else if err := j.checkOnline(ctx); err != nil {
+	} else if err := p.checkOnline(ctx); err != nil {
 		return nil, err
 	}
 	select {
-	case j.planning <- struct{}{}:
-		defer func() { <-j.planning }()
+	case p.planning <- struct{}{}:
+		defer func() { <-p.planning }()
 	case <-ctx.Done():
 		return nil, ctx.Err()
 	}
-	content := &uploadReaderAt{jobs: j, id: upload.content}
+	content := &uploadReaderAt{files: p.files, id: upload.content}
 	defer content.release()
 	opened, err := importer.OpenArchive(upload.file, content, upload.Bytes)
 	if err != nil {
@@ -101,9 +115,9 @@ func checkArchiveSpec(s api.ImportSpec) error {
 }
 
 // checkOnline refuses an archive at an offline branch, where its import would pause after the first step.
-func (j *Jobs) checkOnline(ctx context.Context) error {
-	f, err := j.trustedNode.Read(ctx, app.Local, func(*store.Reader) error { return nil })
-	if err != nil || f.Connected || j.cfg.App.Env().Master {
+func (p *planner) checkOnline(ctx context.Context) error {
+	f, err := p.trustedNode.Read(ctx, app.Local, func(*store.Reader) error { return nil })
+	if err != nil || f.Connected || p.cfg.App.Env().Master {
 		return err
 	}
 	return &crm.Error{Code: crm.CodeUnavailable, Op: "import",
@@ -111,7 +125,7 @@ func (j *Jobs) checkOnline(ctx context.Context) error {
 }
 
 // checkStart returns an error if an import cannot start with its plan.
-func (j *Jobs) checkStart(plan *importPlan, dryRun bool) error {
+func (p *planner) checkStart(plan *importPlan, dryRun bool) error {
 	var unanswered []string
 	for _, q := range plan.Plan.Questions {
 		if q.Answer == "" {
@@ -124,7 +138,7 @@ func (j *Jobs) checkStart(plan *importPlan, dryRun bool) error {
 	case unanswered != nil:
 		return app.Invalid("answers", "answer these questions of the plan: %s", strings.Join(unanswered, ", "))
 	case !dryRun && plan.file != nil:
-		return j.checkEncryptionKeys(plan.file)
+		return p.checkEncryptionKeys(plan.file)
 	}
 	return nil
 }
@@ -148,8 +162,8 @@ func (e *jobEntry) setPlan(plan *importPlan) {
 }
 
 // Analyze reads a job's file and returns the plan for importing it with the given spec.
-func (j *Jobs) Analyze(ctx context.Context, id int, spec api.ImportSpec) (*importer.Plan, error) {
-	plan, _, err := j.analyze(ctx, id, spec, 0)
+func (p *planner) Analyze(ctx context.Context, id int, spec api.ImportSpec) (*importer.Plan, error) {
+	plan, _, err := p.analyze(ctx, id, spec, 0)
 	return plan, err
 }
 
@@ -158,23 +172,90 @@ var errArchive = &crm.Error{Code: importer.CodeFileType, Op: "import",
 
 // analyze analyzes up to maxRows rows of the file, or all rows if maxRows is 0. It also returns the node
 // scoped to the job's actor.
-func (j *Jobs) analyze(ctx context.Context, id int, spec api.ImportSpec, maxRows int) (*importer.Plan, actorNode, error) {
-	upload, err := j.findUpload(id)
-	node, file := j.nodeFor(upload.actor), upload.file
+func (p *planner) analyze(ctx context.Context, id int, spec api.ImportSpec, maxRows int) (*importer.Plan, actorNode, error) {
+	upload, err := p.findUpload(id)
+	node, file := p.nodeFor(upload.actor), upload.file
 	if err != nil {
 		return nil, node, err
 	}
 	if upload.Archive {
 		return nil, node, errArchive
 	}
-	file.MaxRows, file.Open = maxRows, func() (io.ReadCloser, error) { return j.openUpload(upload.content) }
-	if file.Fixes, err = j.loadFixes(id); err != nil {
+	file.MaxRows, file.Open = maxRows, func() (io.ReadCloser, error) { return p.files.openUpload(upload.content) }
+	if file.Fixes, err = p.files.loadFixes(id); err != nil {
 		return nil, node, err
 	}
 	schema, err := node.schema(ctx)
 	if err != nil {
 		return nil, node, err
 	}
-	plan, err := importer.Analyze(ctx, file, spec, schema, j.cfg.Site)
+	plan, err := importer.Analyze(ctx, file, spec, schema, p.cfg.Site)
 	return plan, node, err
+}
+
+// previewSampleRows is how many rows a preview analyzes to detect the file's formats.
+const previewSampleRows = 1000
+
+// Preview returns the expected outcome of the first n rows of a job's file. It reads only the start of the
+// file.
+func (p *planner) Preview(ctx context.Context, id int, spec api.ImportSpec, n int) (api.FileProfile, []api.PreviewRow, error) {
+	plan, node, err := p.analyze(ctx, id, spec, previewSampleRows)
+	if err != nil {
+		return api.FileProfile{}, nil, err
+	}
+	rows, err := plan.Preview(ctx, node, node.actor, n)
+	return plan.FileProfile, rows, err
+}
+
+// planOf returns the plan of a started import, which it makes again if it is not in memory.
+func (p *planner) planOf(ctx context.Context, entry *jobEntry) (*importPlan, error) {
+	if entry.plan != nil {
+		return entry.plan, nil
+	}
+	plan, err := p.plan(ctx, entry.ID, entry.Actor, entry.Spec, cmp.Or(entry.Plan, &api.ImportPlan{}))
+	if err != nil {
+		return nil, err
+	}
+	isSame := func(s importer.PlannedStep, r api.Reconciliation) bool {
+		return s.File == r.File && s.Entity == r.Entity
+	}
+	if !slices.EqualFunc(plan.Steps, entry.Reconciliation, isSame) {
+		return nil, stateError(entry, "the plan has changed since the import started; import the archive again, which creates no duplicates")
+	}
+	p.table.mu.Lock()
+	defer p.table.mu.Unlock()
+	entry.plan = plan
+	return plan, nil
+}
+
+func (p *planner) findUpload(id int) (jobUpload, error) {
+	p.table.mu.Lock()
+	defer p.table.mu.Unlock()
+	entry, err := p.table.find(id)
+	switch {
+	case err != nil:
+		return jobUpload{}, err
+	case entry.Mass != nil:
+		return jobUpload{}, stateError(entry, "this job is a mass update and has no file")
+	case !entry.isOpen() || !entry.hasUpload():
+		return jobUpload{}, stateError(entry, "the import has finished, so its file was deleted; upload the file again")
+	}
+	file := importer.File{Name: entry.File.Name, UploadedAt: entry.CreatedAt, Limiter: p.workbooks}
+	return jobUpload{entry.File, file, entry.upload, entry.Actor}, nil
+}
+
+// checkEncryptionKeys rejects an import that sets an encrypted field while the node has no keys, because
+// every row would fail.
+func (p *planner) checkEncryptionKeys(plan *importer.Plan) error {
+	field := plan.EncryptedField()
+	if field == "" || p.cfg.CheckEncryption == nil {
+		return nil
+	}
+	err := p.cfg.CheckEncryption()
+	if err == nil {
+		return nil
+	}
+	const message = "the field is encrypted, and this node has no keys until it is online; " +
+		"import the file then, or ignore the column"
+	return &crm.Error{Code: crm.CodeOf(err), Op: "import", Item: field, Message: message, Err: err}
 }

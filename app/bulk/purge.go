@@ -30,39 +30,24 @@ func (j *Jobs) Purge(ctx context.Context) error {
 	return j.cluster.purgeCopies(ctx)
 }
 
-func (j *Jobs) purgeDirectories(ctx context.Context) error {
-	j.mu.Lock()
-	j.activePurges++
-	list := slices.Clone(j.entries)
-	for _, entry := range list {
-		if entry.cancel != nil {
-			entry.cancel(errPausedForPurge)
-			entry.cancel = nil // from now on, Cancel treats it as not running
+func (j *Jobs) purgeDirectories(ctx context.Context) (errs error) {
+	j.runner.whilePaused(func(list []*jobEntry) {
+		for _, entry := range list {
+			if err := j.purgeJob(ctx, entry.ID); !errors.Is(err, fs.ErrNotExist) { // or else the job was removed
+				errs = errors.Join(errs, err)
+			}
 		}
-	}
-	j.mu.Unlock()
-	j.filesMu.Lock()
-	var errs []error
-	for _, entry := range list {
-		if err := j.purgeJob(ctx, entry.ID); !errors.Is(err, fs.ErrNotExist) { // a missing file means that the job was removed
-			errs = append(errs, err)
-		}
-	}
-	j.filesMu.Unlock()
-	j.mu.Lock()
-	defer j.mu.Unlock()
-	j.activePurges--
-	j.wakeScheduler()
-	return errors.Join(errs...)
+	})
+	return errs
 }
 
 func (j *Jobs) purgeJob(ctx context.Context, id int) error {
-	unlock, err := j.lockJob(ctx, id)
+	unlock, err := j.table.lockJob(ctx, id)
 	if err != nil {
 		return err
 	}
 	defer unlock()
-	entry, r := j.lookup(id)
+	entry, r := j.table.lookup(id)
 	if entry == nil || r.Source.exists() {
 		return nil
 	}
@@ -71,30 +56,37 @@ func (j *Jobs) purgeJob(ctx context.Context, id int) error {
 			return err
 		}
 	}
-	if err := j.purgeFiles(ctx, entry); err != nil || r.IsCopy || !r.replicated() {
+	if err := j.purger.purgeFiles(ctx, entry); err != nil || r.IsCopy || !r.replicated() {
 		return err
 	}
 	return j.cluster.publishLocked(ctx, entry, false)
 }
 
+// A purger removes from a job the data of records that the node no longer holds.
+type purger struct {
+	*env
+	table *table
+	files *fileStore
+}
+
 // purgeFiles purges a job's directory. The caller must have locked the job. A generation starts before each rewrite,
 // so that the next snapshot replaces the old values even after a crash.
-func (j *Jobs) purgeFiles(ctx context.Context, entry *jobEntry) error {
-	if err := j.purgeSkippedList(ctx, entry); err != nil {
+func (p *purger) purgeFiles(ctx context.Context, entry *jobEntry) error {
+	if err := p.purgeSkippedList(ctx, entry); err != nil {
 		return err
 	}
 	if entry.Mass != nil {
-		return j.purgeMassPlan(ctx, entry)
+		return p.purgeMassPlan(ctx, entry)
 	}
-	if err := j.purgeFailedRows(ctx, entry); err != nil {
+	if err := p.purgeFailedRows(ctx, entry); err != nil {
 		return err
 	}
-	path := j.path(entry.ID, editLogFile)
+	path := p.files.path(entry.ID, editLogFile)
 	if _, err := os.Stat(path); errors.Is(err, fs.ErrNotExist) {
 		return nil
 	}
-	hasClusterKeys := j.cfg.CheckEncryption != nil && j.cfg.CheckEncryption() == nil
-	l, _, err := j.openEditLog(path, entry.EditLogBytes)
+	hasClusterKeys := p.cfg.CheckEncryption != nil && p.cfg.CheckEncryption() == nil
+	l, _, err := p.files.openEditLog(path, entry.EditLogBytes)
 	if hasClusterKeys && crm.CodeOf(err) == fieldcrypt.CodeNoKeys {
 		return nil // nobody can read it: a process without the cluster's keys wrote it with a temporary key
 	}
@@ -104,7 +96,7 @@ func (j *Jobs) purgeFiles(ctx context.Context, entry *jobEntry) error {
 	defer l.f.Close()
 	purged := map[store.RecordKey]bool{}
 	err = l.forEachBlock(func(edits []importer.Edit, _ int64) error {
-		return j.readLocal(ctx, func(rd *store.Reader) error {
+		return p.readLocal(ctx, func(rd *store.Reader) error {
 			for _, e := range edits {
 				if k := (store.RecordKey{Entity: e.Entity, ID: e.Record}); e.Changes != nil && !purged[k] {
 					held, err := holdsRecord(rd, e.Entity, e.Record)
@@ -122,15 +114,10 @@ func (j *Jobs) purgeFiles(ctx context.Context, entry *jobEntry) error {
 	if err != nil || len(purged) == 0 {
 		return err
 	}
-	if err := j.markRewritten(entry); err != nil {
+	if err := p.table.markRewritten(entry); err != nil {
 		return err
 	}
-	return j.rewriteWithout(l, path, purged)
-}
-
-func (j *Jobs) readLocal(ctx context.Context, fn func(*store.Reader) error) error {
-	_, err := j.trustedNode.Read(ctx, crm.Consistency{Level: crm.Local}, fn)
-	return err
+	return p.files.rewriteWithout(l, path, purged)
 }
 
 // holdsRecord reports whether the record (or its survivor, after a merge) is on this node and was never erased.
@@ -148,12 +135,12 @@ const purgedMessage = "the record is no longer at this node"
 
 // purgeSkippedList removes the title and reason from each entry of a job's Skipped list whose record the
 // node no longer holds.
-func (j *Jobs) purgeSkippedList(ctx context.Context, entry *jobEntry) error {
-	j.mu.Lock()
+func (p *purger) purgeSkippedList(ctx context.Context, entry *jobEntry) error {
+	p.table.mu.Lock()
 	skipped := slices.Clone(entry.Skipped)
-	j.mu.Unlock()
+	p.table.mu.Unlock()
 	changed := false
-	err := j.readLocal(ctx, func(rd *store.Reader) error {
+	err := p.readLocal(ctx, func(rd *store.Reader) error {
 		for i, l := range skipped {
 			id, err := crm.ParseRecordID(l.ID)
 			e := rd.Schema().Entity(l.Entity)
@@ -173,12 +160,12 @@ func (j *Jobs) purgeSkippedList(ctx context.Context, entry *jobEntry) error {
 	if err != nil || !changed {
 		return err
 	}
-	j.mu.Lock()
-	defer j.mu.Unlock()
+	p.table.mu.Lock()
+	defer p.table.mu.Unlock()
 	if entry.Skipped = skipped; entry.replicated() {
 		entry.startGeneration() // earlier segments have the list too
 	}
-	return j.save(entry)
+	return p.table.save(entry)
 }
 
 // failedRowsErased replaces the message of a failed row, which may quote it.
@@ -186,18 +173,18 @@ const failedRowsErased = "the failed rows were deleted when a person was erased;
 
 // purgeFailedRows deletes the failed rows of a finished import if a person was erased after its upload. The rows belong
 // to no record and an erasure names no person, so a node cannot tell which of them to keep.
-func (j *Jobs) purgeFailedRows(ctx context.Context, entry *jobEntry) error {
-	erasedAt, err := j.lastRequestedErasure(ctx)
+func (p *purger) purgeFailedRows(ctx context.Context, entry *jobEntry) error {
+	erasedAt, err := p.lastRequestedErasure(ctx)
 	if err != nil {
 		return err
 	}
-	j.mu.Lock()
-	defer j.mu.Unlock()
+	p.table.mu.Lock()
+	defer p.table.mu.Unlock()
 	finished := entry.State == api.JobDone || entry.State == api.JobUndone
 	if !finished || !entry.HasFailedRows || erasedAt.Before(entry.CreatedAt.Truncate(time.Millisecond)) {
 		return nil
 	}
-	if err := os.Remove(j.path(entry.ID, failedRowsFile)); err != nil && !errors.Is(err, fs.ErrNotExist) {
+	if err := os.Remove(p.files.path(entry.ID, failedRowsFile)); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}
 	for i := range entry.Failures {
@@ -206,14 +193,14 @@ func (j *Jobs) purgeFailedRows(ctx context.Context, entry *jobEntry) error {
 	if entry.HasFailedRows, entry.FailedRowsBytes = false, 0; entry.replicated() {
 		entry.startGeneration()
 	}
-	err = j.save(entry)
+	err = p.table.save(entry)
 	entry.HasFailedRows = err != nil // so that the next purge saves again
 	return err
 }
 
 // lastRequestedErasure returns when a user last erased a person, or the zero time. Retention rules do not count.
-func (j *Jobs) lastRequestedErasure(ctx context.Context) (last time.Time, err error) {
-	err = j.readLocal(ctx, func(rd *store.Reader) error {
+func (p *purger) lastRequestedErasure(ctx context.Context) (last time.Time, err error) {
+	err = p.readLocal(ctx, func(rd *store.Reader) error {
 		for erasure, err := range rd.Scan(rd.Schema().EntityByID(crm.EntityErasure)) {
 			if err != nil {
 				return err
@@ -249,8 +236,8 @@ func (l *editLog) forEachBlock(fn func([]importer.Edit, int64) error) error {
 
 // rewriteWithout rewrites the edit log without the changes to the given records. Blocks keep their
 // offsets, because job.json refers to them.
-func (j *Jobs) rewriteWithout(l *editLog, path string, purged map[store.RecordKey]bool) (err error) {
-	f, err := j.openFile(path+".new", os.O_RDWR|os.O_CREATE|os.O_TRUNC)
+func (fst *fileStore) rewriteWithout(l *editLog, path string, purged map[store.RecordKey]bool) (err error) {
+	f, err := fst.openFile(path+".new", os.O_RDWR|os.O_CREATE|os.O_TRUNC)
 	if err != nil {
 		return err
 	}

@@ -15,24 +15,24 @@ import (
 )
 
 // queueID returns a job's ID in the queue. The masters share their job numbers, and each branch has its own.
-func (j *Jobs) queueID(id int) crm.RecordID {
-	if j.cluster != nil {
+func (e *env) queueID(id int) crm.RecordID {
+	if e.cfg.Masters != nil {
 		return queueGroup.Derive(fmt.Sprint(id))
 	}
-	return queueGroup.Derive(fmt.Sprint(id, " at ", j.cfg.App.Env().Self))
+	return queueGroup.Derive(fmt.Sprint(id, " at ", e.cfg.App.Env().Self))
 }
 
-func (j *Jobs) leaseFor(entry *jobEntry) lease {
-	return lease{entry.ID, j.cfg.App.Env().Self, entry.Version.Lease}
+func (e *env) leaseFor(entry *jobEntry) lease {
+	return lease{entry.ID, e.cfg.App.Env().Self, entry.Version.Lease}
 }
 
 // isQueued reports whether the job is part of the queue. Uploads and dry runs change no records, and are not.
 func (e *jobEntry) isQueued() bool { return e.State != api.JobUploaded && !e.DryRun }
 
-// toQueued returns a job as the queue lists it. The caller must hold mu.
-func (j *Jobs) toQueued(entry *jobEntry) api.QueuedJob {
-	q := api.QueuedJob{ID: j.queueID(entry.ID).String(), Kind: "import", Group: queueGroup.String(), State: api.QueuedDone,
-		Time: cmp.Or(entry.RetryAt, entry.UpdatedAt).Truncate(time.Millisecond), Payload: queue.JSON(j.leaseFor(entry)),
+// toQueued returns a job as the queue lists it. The caller must hold table.mu.
+func (e *env) toQueued(entry *jobEntry) api.QueuedJob {
+	q := api.QueuedJob{ID: e.queueID(entry.ID).String(), Kind: "import", Group: queueGroup.String(), State: api.QueuedDone,
+		Time: cmp.Or(entry.RetryAt, entry.UpdatedAt).Truncate(time.Millisecond), Payload: queue.JSON(e.leaseFor(entry)),
 		Attempts: slices.Clone(entry.Attempts), Progress: &api.QueuedJobProgress{Done: entry.Counts.Rows()}}
 	if entry.Mass != nil {
 		q.Kind, q.Progress.Total = "mass_update", entry.Mass.Matched
@@ -64,9 +64,9 @@ func (q Queue) local() (list []api.QueuedJob, numbers []int) {
 	if q.Jobs == nil {
 		return nil, nil
 	}
-	q.Jobs.mu.Lock()
-	defer q.Jobs.mu.Unlock()
-	for _, entry := range slices.Backward(q.Jobs.entries) {
+	q.Jobs.table.mu.Lock()
+	defer q.Jobs.table.mu.Unlock()
+	for _, entry := range slices.Backward(q.Jobs.table.entries) {
 		if entry.isQueued() {
 			list, numbers = append(list, q.Jobs.toQueued(entry)), append(numbers, entry.ID)
 		}

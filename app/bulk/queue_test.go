@@ -18,10 +18,10 @@ import (
 // waitForAttempts waits until n attempts of a job have ended.
 func waitForAttempts(t *testing.T, j *Jobs, id, n int) api.Job {
 	t.Helper()
-	entry, _ := j.lookup(id)
-	j.mu.Lock()
-	defer j.mu.Unlock()
-	must(t, j.await(t.Context(), func() bool { return len(entry.Attempts) >= n }))
+	entry, _ := j.table.lookup(id)
+	j.table.mu.Lock()
+	defer j.table.mu.Unlock()
+	must(t, j.table.await(t.Context(), func() bool { return len(entry.Attempts) >= n }))
 	return cloneJob(&entry.Job)
 }
 

@@ -23,18 +23,18 @@ func (e *jobEntry) isOpen() bool {
 // uploads cannot jointly exceed the quota.
 type reservation struct {
 	actor string
-	bytes int64 // protected by Jobs.mu
+	bytes int64 // protected by table.mu
 }
 
 // usage returns an actor's number of open jobs, and the bytes of their uploads and failed rows. The actor "" stands
 // for all. The caller must hold mu.
-func (j *Jobs) usage(actor string) (open int, bytes int64) {
-	for r := range j.reservations {
+func (t *table) usage(actor string) (open int, bytes int64) {
+	for r := range t.reservations {
 		if actor == "" || r.actor == actor {
 			open, bytes = open+1, bytes+r.bytes
 		}
 	}
-	for _, entry := range j.entries {
+	for _, entry := range t.entries {
 		if actor != "" && entry.Actor != actor {
 			continue
 		}
@@ -48,13 +48,13 @@ func (j *Jobs) usage(actor string) (open int, bytes int64) {
 const quotaAdvice = "remove jobs that you no longer need, in the import history or with `tradepost job remove`"
 
 // checkOpenJobs returns a CodeQuota error if the actor may not create another job. The caller must hold mu.
-func (j *Jobs) checkOpenJobs(actor string) error {
-	if open, _ := j.usage(""); j.cfg.MaxTotalJobs > 0 && open >= j.cfg.MaxTotalJobs {
+func (t *table) checkOpenJobs(actor string) error {
+	if open, _ := t.usage(""); t.cfg.MaxTotalJobs > 0 && open >= t.cfg.MaxTotalJobs {
 		message := fmt.Sprintf("your organization has reached its quota of uploads, dry runs and unfinished jobs (%d); %s",
-			j.cfg.MaxTotalJobs, quotaAdvice)
+			t.cfg.MaxTotalJobs, quotaAdvice)
 		return &crm.Error{Code: api.CodeOrgQuota, Item: "jobs", Message: message}
 	}
-	if open, _ := j.usage(actor); open < maxOpenJobs {
+	if open, _ := t.usage(actor); open < maxOpenJobs {
 		return nil
 	}
 	message := fmt.Sprintf("you have %d uploads, dry runs and unfinished jobs, which is the limit; %s",
@@ -63,33 +63,33 @@ func (j *Jobs) checkOpenJobs(actor string) error {
 }
 
 // checkStoredBytes returns a CodeQuota error if the actor's files exceed the quota. The caller must hold mu.
-func (j *Jobs) checkStoredBytes(actor string) error {
-	if _, bytes := j.usage(""); j.cfg.MaxTotalBytes > 0 && bytes > j.cfg.MaxTotalBytes {
+func (t *table) checkStoredBytes(actor string) error {
+	if _, bytes := t.usage(""); t.cfg.MaxTotalBytes > 0 && bytes > t.cfg.MaxTotalBytes {
 		message := fmt.Sprintf("your organization's uploads and failed rows exceed its quota of %d MiB; %s",
-			j.cfg.MaxTotalBytes>>20, quotaAdvice)
+			t.cfg.MaxTotalBytes>>20, quotaAdvice)
 		return &crm.Error{Code: api.CodeOrgQuota, Item: "storage", Message: message}
 	}
-	if _, bytes := j.usage(actor); bytes <= j.cfg.MaxActorBytes {
+	if _, bytes := t.usage(actor); bytes <= t.cfg.MaxActorBytes {
 		return nil
 	}
 	message := fmt.Sprintf("your uploads and failed rows exceed the limit of %d MiB; %s",
-		j.cfg.MaxActorBytes>>20, quotaAdvice)
+		t.cfg.MaxActorBytes>>20, quotaAdvice)
 	return &crm.Error{Code: CodeQuota, Item: actor, Message: message}
 }
 
 // A quotaReader charges the bytes of an upload to a reservation, and fails when they exceed the quota.
 type quotaReader struct {
 	io.Reader
-	jobs        *Jobs
+	table       *table
 	reservation *reservation
 }
 
 func (r quotaReader) Read(p []byte) (int, error) {
 	n, err := r.Reader.Read(p)
-	r.jobs.mu.Lock()
-	defer r.jobs.mu.Unlock()
+	r.table.mu.Lock()
+	defer r.table.mu.Unlock()
 	r.reservation.bytes += int64(n)
-	if err := r.jobs.checkStoredBytes(r.reservation.actor); err != nil {
+	if err := r.table.checkStoredBytes(r.reservation.actor); err != nil {
 		return 0, err
 	}
 	return n, err

@@ -60,7 +60,7 @@ func TestJobs_LongRowsInResponses(t *testing.T) {
 	file := "external_id,name\n" + strings.Repeat("A,"+long+"\n", 5)
 	job, err := j.Upload(t.Context(), "a.csv", app.Caller{Actor: "ana"}, strings.NewReader(file))
 	must(t, err)
-	if _, rows, err := j.Preview(t.Context(), job.ID, accountSpec, previewRows); err != nil || len(rows) != 3 {
+	if _, rows, err := j.planner.Preview(t.Context(), job.ID, accountSpec, previewRows); err != nil || len(rows) != 3 {
 		t.Errorf("preview: got %d rows and %v, want 3", len(rows), err)
 	}
 	_, err = j.Start(t.Context(), job.ID, app.Caller{Actor: "ana"}, accountSpec, true)

@@ -15,7 +15,7 @@ import (
 // failRestoredJobs permanently fails the jobs from another timeline, except those that had finished when the backup was
 // taken. Their files describe edits that the store may not have. A restore requires a restart, so only Open calls it.
 func (c *cluster) failRestoredJobs(ctx context.Context) error {
-	if len(c.entries) == 0 {
+	if len(c.table.entries) == 0 {
 		return nil
 	}
 	var lineage crm.Lineage
@@ -26,7 +26,7 @@ func (c *cluster) failRestoredJobs(ctx context.Context) error {
 		c.cfg.Logger.Warn("cannot check the timeline of jobs until they run", "error", err)
 		return nil
 	}
-	for _, entry := range c.entries {
+	for _, entry := range c.table.entries {
 		if entry.Timeline == lineage.Timeline {
 			continue
 		}
@@ -35,7 +35,7 @@ func (c *cluster) failRestoredJobs(ctx context.Context) error {
 			entry.abandon(c.self, c.cfg.Now().UTC())
 			c.cfg.Logger.Warn("job failed because the cluster was restored", "job", entry.ID)
 		}
-		if err := c.save(entry); err != nil {
+		if err := c.table.save(entry); err != nil {
 			return err
 		}
 	}

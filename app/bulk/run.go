@@ -8,6 +8,8 @@ import (
 	"sync"
 	"time"
 
+	"github.com/prometheus/client_golang/prometheus"
+
 	"github.com/tradepost-crm/tradepost/app"
 	"github.com/tradepost-crm/tradepost/app/archive"
 	"github.com/tradepost-crm/tradepost/app/importer"
@@ -18,38 +20,38 @@ import (
 	"github.com/tradepost-crm/tradepost/store"
 )
 
-func sortByID(list []*jobEntry) {
-	slices.SortFunc(list, func(a, b *jobEntry) int { return a.ID - b.ID })
+// A runner runs one job at a time.
+type runner struct {
+	*env
+	table     *table
+	files     *fileStore
+	planner   *planner
+	cluster   *cluster // nil at a branch
+	durations *prometheus.HistogramVec
+
+	filesMu      sync.Mutex // held while the running job or a purge writes job files; lock before table.mu
+	activePurges int        // no job runs while there are any; protected by table.mu
 }
 
-func deleteEntry(list []*jobEntry, entry *jobEntry) []*jobEntry {
-	return slices.DeleteFunc(list, func(o *jobEntry) bool { return o == entry })
-}
-
-// Run runs the jobs one at a time until ctx is done. An interrupted job resumes after the next Open.
-func (j *Jobs) Run(ctx context.Context) error {
-	if j.cluster != nil {
-		var reconciler sync.WaitGroup
-		defer reconciler.Wait()
-		reconciler.Go(func() { j.cluster.run(ctx) })
-	}
+// runAll runs the jobs that are due until ctx is done.
+func (rn *runner) runAll(ctx context.Context) error {
 	cleanupTicker := time.NewTicker(cleanupInterval)
 	defer cleanupTicker.Stop()
-	j.removeExpired()
+	rn.table.removeExpired()
 	for ctx.Err() == nil {
-		entry, recheck := j.nextRunnable()
-		if entry != nil && j.waitReady(ctx) {
-			j.runJob(ctx, entry)
+		entry, recheck := rn.nextRunnable()
+		if entry != nil && rn.waitReady(ctx) {
+			rn.runJob(ctx, entry)
 			continue
 		}
 		watchCtx, stop := context.WithCancel(ctx)
 		var watcher sync.WaitGroup
-		watcher.Go(func() { j.requeueOldestPending(watchCtx) })
+		watcher.Go(func() { rn.requeueOldestPending(watchCtx) })
 		select {
-		case <-j.wake:
+		case <-rn.table.wake:
 		case <-recheck:
 		case <-cleanupTicker.C:
-			j.removeExpired()
+			rn.table.removeExpired()
 		case <-ctx.Done():
 		}
 		stop()
@@ -60,13 +62,13 @@ func (j *Jobs) Run(ctx context.Context) error {
 
 // nextRunnable returns the oldest job that is ready to run. If there is none but a job is waiting for a retry, recheck
 // says when to ask again.
-func (j *Jobs) nextRunnable() (next *jobEntry, recheck <-chan time.Time) {
-	j.mu.Lock()
-	defer j.mu.Unlock()
-	for _, entry := range j.entries {
+func (rn *runner) nextRunnable() (next *jobEntry, recheck <-chan time.Time) {
+	rn.table.mu.Lock()
+	defer rn.table.mu.Unlock()
+	for _, entry := range rn.table.entries {
 		switch {
-		case !j.mayRun(entry):
-		case entry.RetryAt.After(j.cfg.Now()):
+		case !rn.mayRun(entry):
+		case entry.RetryAt.After(rn.cfg.Now()):
 			recheck = time.After(time.Second) // the wall clock may jump
 		default:
 			return entry, nil
@@ -75,20 +77,20 @@ func (j *Jobs) nextRunnable() (next *jobEntry, recheck <-chan time.Time) {
 	return nil, recheck
 }
 
-func (j *Jobs) mayRun(entry *jobEntry) bool {
-	return entry.State.Active() && !entry.IsCopy && j.activePurges == 0
+func (rn *runner) mayRun(entry *jobEntry) bool {
+	return entry.State.Active() && !entry.IsCopy && rn.activePurges == 0
 }
 
 // waitReady waits until a job can see everything that its earlier runs did. After startup, a replica may still
 // be bootstrapping. A master may have edits in its Raft log that it has not applied yet, and a job that
 // missed them would repeat them.
-func (j *Jobs) waitReady(ctx context.Context) bool {
+func (rn *runner) waitReady(ctx context.Context) bool {
 	consistency := app.Local
-	if j.cfg.App.Env().Master {
+	if rn.cfg.App.Env().Master {
 		consistency = crm.Consistency{Level: crm.Leader}
 	}
 	for ctx.Err() == nil {
-		_, err := j.trustedNode.Read(ctx, consistency, func(*store.Reader) error { return nil })
+		_, err := rn.trustedNode.Read(ctx, consistency, func(*store.Reader) error { return nil })
 		if !slices.Contains([]crm.Code{crm.CodeUnavailable, crm.CodeNoLeader, crm.CodeStale, crm.CodeTimeout}, app.ErrorOf(err).Code) {
 			return ctx.Err() == nil
 		}
@@ -100,30 +102,24 @@ func (j *Jobs) waitReady(ctx context.Context) bool {
 	return false
 }
 
-// position returns the node's current position, including the sequence number of its newest edit.
-func (j *Jobs) position(ctx context.Context) (crm.SessionToken, error) {
-	f, err := j.trustedNode.Read(ctx, crm.Consistency{Level: crm.Local}, func(*store.Reader) error { return nil })
-	return f.SessionToken, err
-}
-
 // runJob runs a job until it finishes or cannot continue.
-func (j *Jobs) runJob(ctx context.Context, entry *jobEntry) {
+func (rn *runner) runJob(ctx context.Context, entry *jobEntry) {
 	jobCtx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
-	j.filesMu.Lock()
-	defer j.filesMu.Unlock()
-	j.mu.Lock()
-	if !j.mayRun(entry) { // the job was canceled or taken over, or a purge began, during waitReady
-		j.mu.Unlock()
+	rn.filesMu.Lock()
+	defer rn.filesMu.Unlock()
+	rn.table.mu.Lock()
+	if !rn.mayRun(entry) { // the job was canceled or taken over, or a purge began, during waitReady
+		rn.table.mu.Unlock()
 		return
 	}
-	runFn, finalState := j.runImport, api.JobDone
+	runFn, finalState := rn.runImport, api.JobDone
 	if entry.Mass != nil {
-		runFn = j.runMassUpdate
+		runFn = rn.runMassUpdate
 	}
 	switch entry.State {
 	case api.JobUndoing:
-		runFn, finalState = j.runUndo, api.JobUndone
+		runFn, finalState = rn.runUndo, api.JobUndone
 	case api.JobWaiting:
 		entry.State = api.JobRunning
 	}
@@ -131,25 +127,25 @@ func (j *Jobs) runJob(ctx context.Context, entry *jobEntry) {
 	work := crashloop.Work{Name: fmt.Sprint("the import or mass update ", entry.ID), Version: string(queue.JSON(entry.Attempts)),
 		Resume: fmt.Sprintf("run `tradepost job resume %d`", entry.ID)}
 	doneBefore := entry.Counts.Rows() + entry.UndoneBlocks
-	j.notifyChanged()
-	j.mu.Unlock()
+	rn.table.notifyChanged()
+	rn.table.mu.Unlock()
 	start := time.Now()
-	attempt := api.JobAttempt{At: j.cfg.Now().UTC().Truncate(time.Millisecond), Node: j.cfg.App.Env().Self}
-	err := j.openWindow(jobCtx, entry)
+	attempt := api.JobAttempt{At: rn.cfg.Now().UTC().Truncate(time.Millisecond), Node: rn.cfg.App.Env().Self}
+	err := rn.openWindow(jobCtx, entry)
 	if err == nil {
-		err = j.cluster.replicate(jobCtx, entry.ID)
+		err = rn.cluster.replicate(jobCtx, entry.ID)
 	}
 	if err == nil {
-		err = j.cfg.App.Env().Background.Do(jobCtx, work, func(ctx context.Context) error { return runFn(ctx, entry) })
+		err = rn.cfg.App.Env().Background.Do(jobCtx, work, func(ctx context.Context) error { return runFn(ctx, entry) })
 	}
-	if cerr := j.closeWindow(context.WithoutCancel(ctx), entry); err == nil {
+	if cerr := rn.closeWindow(context.WithoutCancel(ctx), entry); err == nil {
 		err = cerr
 	}
-	j.mu.Lock()
-	defer j.mu.Unlock()
-	defer j.notifyChanged()
-	if j.cluster != nil {
-		defer signal(j.cluster.changed)
+	rn.table.mu.Lock()
+	defer rn.table.mu.Unlock()
+	defer rn.table.notifyChanged()
+	if rn.cluster != nil {
+		defer signal(rn.cluster.changed)
 	}
 	attempt.DurationMillis = time.Since(start).Milliseconds()
 	entry.cancel, entry.running, entry.DurationMillis = nil, false, entry.DurationMillis+attempt.DurationMillis
@@ -168,27 +164,27 @@ func (j *Jobs) runJob(ctx context.Context, entry *jobEntry) {
 		if entry.File.Archive && !entry.SetupDone {
 			entry.plan = nil // a part of its setup may exist
 		}
-		if err := j.save(entry); err != nil {
-			j.cfg.Logger.Warn("cannot save job; it will resume from its last checkpoint", "job", entry.ID, "error", err)
+		if err := rn.table.save(entry); err != nil {
+			rn.cfg.Logger.Warn("cannot save job; it will resume from its last checkpoint", "job", entry.ID, "error", err)
 		}
 		return
 	case errors.Is(err, importer.ErrOffline):
 		entry.State = api.JobPending
 	default:
-		entry.fail(err, j.cfg.Now().UTC())
+		entry.fail(err, rn.cfg.Now().UTC())
 		attempt.Error = fmt.Sprintf("%s; run `tradepost job show %d`", app.ErrorOf(err).Code, entry.ID) // the message may quote field values
 	}
 	entry.Attempts = appendAttempt(entry.Attempts, attempt)
-	j.durations.WithLabelValues(string(entry.State)).Observe(entry.Duration().Seconds())
-	entry.UpdatedAt = j.cfg.Now().UTC()
-	j.cfg.Logger.Info("job ended", "job", entry.ID, "state", entry.State, "file", entry.File.Name,
+	rn.durations.WithLabelValues(string(entry.State)).Observe(entry.Duration().Seconds())
+	entry.UpdatedAt = rn.cfg.Now().UTC()
+	rn.cfg.Logger.Info("job ended", "job", entry.ID, "state", entry.State, "file", entry.File.Name,
 		"rows", entry.Counts.Rows(), "failed", entry.Counts.Failed, "pending", entry.Counts.Pending,
 		"took", entry.Duration(), "error", err)
-	if err = j.save(entry); err == nil {
-		err = j.removeUnusedFiles(entry)
+	if err = rn.table.save(entry); err == nil {
+		err = rn.table.removeUnusedFiles(entry)
 	}
 	if err != nil {
-		j.cfg.Logger.Error("cannot update job files", "job", entry.ID, "error", err)
+		rn.cfg.Logger.Error("cannot update job files", "job", entry.ID, "error", err)
 	}
 }
 
@@ -205,33 +201,33 @@ func (e *jobEntry) fail(err error, now time.Time) {
 }
 
 // openWindow starts a new seqWindow, so that the actor's following edits are attributed to the job.
-func (j *Jobs) openWindow(ctx context.Context, entry *jobEntry) error {
-	if err := j.closeWindow(ctx, entry); err != nil { // a crash may have left one open
+func (rn *runner) openWindow(ctx context.Context, entry *jobEntry) error {
+	if err := rn.closeWindow(ctx, entry); err != nil { // a crash may have left one open
 		return err
 	}
-	pos, err := j.position(ctx)
+	pos, err := rn.position(ctx)
 	if err != nil {
 		return err
 	}
-	j.mu.Lock()
-	defer j.mu.Unlock()
+	rn.table.mu.Lock()
+	defer rn.table.mu.Unlock()
 	if entry.replicated() && entry.Timeline != pos.Timeline { // failRestoredJobs had no store to compare with
 		return entry.restoredError()
 	}
 	entry.Windows = append(entry.Windows, seqWindow{Node: pos.Node, Actor: entry.Actor, First: pos.Seq + 1, Rev: pos.Rev, Undo: entry.State == api.JobUndoing})
-	return j.save(entry)
+	return rn.table.save(entry)
 }
 
-func (j *Jobs) closeWindow(ctx context.Context, entry *jobEntry) error {
+func (rn *runner) closeWindow(ctx context.Context, entry *jobEntry) error {
 	if len(entry.Windows) == 0 || !entry.Windows[len(entry.Windows)-1].isOpen() {
 		return nil
 	}
-	pos, err := j.position(ctx)
+	pos, err := rn.position(ctx)
 	if err != nil {
 		return err
 	}
-	j.mu.Lock()
-	defer j.mu.Unlock()
+	rn.table.mu.Lock()
+	defer rn.table.mu.Unlock()
 	last := &entry.Windows[len(entry.Windows)-1]
 	last.Last, entry.AwaitedSeq = max(pos.Seq, last.First), pos.Seq
 	entry.EndTimeline, entry.EndRev = pos.Timeline, pos.Rev
@@ -243,8 +239,8 @@ func (j *Jobs) closeWindow(ctx context.Context, entry *jobEntry) error {
 const checkpointInterval = time.Second
 
 // runUndo reverts the job's edits, newest first.
-func (j *Jobs) runUndo(ctx context.Context, entry *jobEntry) error {
-	edits, _, err := j.openEditLog(j.path(entry.ID, editLogFile), entry.EditLogBytes)
+func (rn *runner) runUndo(ctx context.Context, entry *jobEntry) error {
+	edits, _, err := rn.files.openEditLog(rn.files.path(entry.ID, editLogFile), entry.EditLogBytes)
 	if err != nil {
 		return diskError("undo", err)
 	}
@@ -255,14 +251,14 @@ func (j *Jobs) runUndo(ctx context.Context, entry *jobEntry) error {
 	}
 	undoWindows := slices.DeleteFunc(slices.Clone(entry.Windows), func(win seqWindow) bool { return !win.Undo })
 	var skipped []api.SkippedRecord
-	u := importer.Undo{Node: j.nodeOf(entry), Actor: entry.Actor, IsOwn: entry.Windows.contains, IsByUndo: undoWindows.contains,
-		IsRestored: j.laterUndoWindows(entry).contains,
+	u := importer.Undo{Node: rn.nodeOf(entry), Actor: entry.Actor, IsOwn: entry.Windows.contains, IsByUndo: undoWindows.contains,
+		IsRestored: rn.table.laterUndoWindows(entry).contains,
 		OnSkip: func(entity string, id crm.RecordID, title, reason string) {
 			skipped = append(skipped, api.SkippedRecord{Entity: entity, ID: id.String(), Title: title, Reason: reason})
 		}}
 	revert := u.Revert
 	if entry.Plan != nil && entry.Plan.ArchiveID != "" {
-		revert = (&archive.Undo{Undo: u, App: j.cfg.App, ArchiveID: entry.Plan.ArchiveID, StartRev: entry.Windows[0].Rev}).Revert
+		revert = (&archive.Undo{Undo: u, App: rn.cfg.App, ArchiveID: entry.Plan.ArchiveID, StartRev: entry.Windows[0].Rev}).Revert
 	}
 	lastSave := time.Now()
 	for entry.UndoneBlocks < len(blocks) {
@@ -275,7 +271,7 @@ func (j *Jobs) runUndo(ctx context.Context, entry *jobEntry) error {
 		if err != nil {
 			return err
 		}
-		j.mu.Lock()
+		rn.table.mu.Lock()
 		entry.Undo.Deleted += n.Deleted
 		entry.Undo.Restored += n.Restored
 		entry.Undo.Skipped += n.Skipped
@@ -284,9 +280,9 @@ func (j *Jobs) runUndo(ctx context.Context, entry *jobEntry) error {
 		if time.Since(lastSave) > checkpointInterval {
 			lastSave = time.Now()
 			crashloop.Progress(ctx)
-			err = j.save(entry)
+			err = rn.table.save(entry)
 		}
-		j.mu.Unlock()
+		rn.table.mu.Unlock()
 		if err != nil {
 			return err
 		}
@@ -295,10 +291,10 @@ func (j *Jobs) runUndo(ctx context.Context, entry *jobEntry) error {
 }
 
 // laterUndoWindows returns the windows in which newer jobs were undone.
-func (j *Jobs) laterUndoWindows(entry *jobEntry) (out seqWindows) {
-	j.mu.Lock()
-	defer j.mu.Unlock()
-	for _, other := range j.entries {
+func (t *table) laterUndoWindows(entry *jobEntry) (out seqWindows) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	for _, other := range t.entries {
 		for _, win := range other.Windows {
 			if other.ID > entry.ID && win.Undo && !win.isOpen() {
 				out = append(out, win)
@@ -306,4 +302,25 @@ func (j *Jobs) laterUndoWindows(entry *jobEntry) (out seqWindows) {
 		}
 	}
 	return out
+}
+
+// whilePaused interrupts the running job, and calls purge with all jobs while none runs.
+func (rn *runner) whilePaused(purge func([]*jobEntry)) {
+	rn.table.mu.Lock()
+	rn.activePurges++
+	list := slices.Clone(rn.table.entries)
+	for _, entry := range list {
+		if entry.cancel != nil {
+			entry.cancel(errPausedForPurge)
+			entry.cancel = nil // from now on, Cancel treats it as not running
+		}
+	}
+	rn.table.mu.Unlock()
+	rn.filesMu.Lock()
+	purge(list)
+	rn.filesMu.Unlock()
+	rn.table.mu.Lock()
+	defer rn.table.mu.Unlock()
+	rn.activePurges--
+	rn.table.wakeScheduler()
 }

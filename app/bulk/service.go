@@ -142,7 +142,7 @@ func (s Service) Analyze(ctx context.Context, c *app.Call, in Input[api.ImportRe
 	if err := setDefaultZone(ctx, c, &in.Body.ImportSpec); err != nil {
 		return api.FileProfile{}, err
 	}
-	plan, err := s.Jobs.Analyze(ctx, in.Job, in.Body.ImportSpec)
+	plan, err := s.Jobs.planner.Analyze(ctx, in.Job, in.Body.ImportSpec)
 	if err == nil {
 		_, err = c.App.Read(ctx, c.Caller, app.Local, plan.CheckPermission)
 	}
@@ -163,7 +163,7 @@ func (s Service) Plan(ctx context.Context, c *app.Call, in Input[api.ImportReque
 	if err := setDefaultZone(ctx, c, &in.Body.ImportSpec); err != nil {
 		return out, err
 	}
-	return s.Jobs.Plan(ctx, in.Job, c.Actor, in.Body.ImportSpec)
+	return s.Jobs.planner.Plan(ctx, in.Job, c.Actor, in.Body.ImportSpec)
 }
 
 // Limits on the rows of a file that one call returns.
@@ -180,7 +180,7 @@ func (s Service) Preview(ctx context.Context, c *app.Call, in Input[api.ImportRe
 	if err := s.authorize(ctx, c, in.ID); err != nil {
 		return out, err
 	}
-	out.Profile, out.Items, err = s.Jobs.Preview(ctx, in.Job, in.Body.ImportSpec, previewRows)
+	out.Profile, out.Items, err = s.Jobs.planner.Preview(ctx, in.Job, in.Body.ImportSpec, previewRows)
 	for _, row := range out.Items {
 		if !row.Existing.IsZero() {
 			c.Disclose(in.Body.Entity, row.Existing)

@@ -117,18 +117,18 @@ func (c *cluster) writeSnapshot(ctx context.Context, entry *jobEntry, prev snaps
 	}
 	var files [len(dataFiles)]*encryptedFile
 	var seg segment
-	c.mu.Lock()
+	c.table.mu.Lock()
 	next := snapshot{Timeline: prev.Timeline, Number: prev.Number + 1, Version: entry.Version, Generation: entry.Generation}
 	if entry.isOpen() && entry.Undo == nil && !entry.Abandoned {
 		next.Upload = entry.upload
 	}
 	state, err := entry.encode()
 	for i := 0; i < len(files) && err == nil; i++ {
-		if files[i], seg.Ends[i], err = c.openDataFile(entry, dataFiles[i]); files[i] != nil {
+		if files[i], seg.Ends[i], err = c.files.openDataFile(entry, dataFiles[i]); files[i] != nil {
 			defer files[i].Close() // it stays readable if the job removes or replaces it
 		}
 	}
-	c.mu.Unlock()
+	c.table.mu.Unlock()
 	if err != nil {
 		return prev, err
 	}
@@ -139,16 +139,16 @@ func (c *cluster) writeSnapshot(ctx context.Context, entry *jobEntry, prev snaps
 	}
 	content, err := encryptReader(io.MultiReader(parts...), c.cfg.Keys)
 	if err == nil && next.Upload != prev.Upload && next.Upload != (blob.ID{}) {
-		err = c.blobs().Replicate(ctx, next.Upload)
+		err = c.files.blobs().Replicate(ctx, next.Upload)
 	}
 	if err == nil {
-		seg.Blob, err = c.blobs().Put(ctx, blobOwner(next.Timeline, entry.ID, next.Number), content)
+		seg.Blob, err = c.files.blobs().Put(ctx, blobOwner(next.Timeline, entry.ID, next.Number), content)
 	}
 	if err != nil {
 		return prev, err
 	}
-	if err := c.blobs().Replicate(ctx, seg.Blob); err != nil {
-		c.deleteBlob(seg.Blob)
+	if err := c.files.blobs().Replicate(ctx, seg.Blob); err != nil {
+		c.files.deleteBlob(seg.Blob)
 		return prev, err
 	}
 	seg.StateBytes = int64(len(state))
@@ -157,13 +157,13 @@ func (c *cluster) writeSnapshot(ctx context.Context, entry *jobEntry, prev snaps
 }
 
 // openDataFile returns a file and the bytes of it that a resumed job would use, or nil if it is missing or empty. The
-// caller must hold mu.
-func (j *Jobs) openDataFile(entry *jobEntry, name string) (f *encryptedFile, size int64, err error) {
-	path := j.path(entry.ID, name)
+// caller must hold table.mu.
+func (fst *fileStore) openDataFile(entry *jobEntry, name string) (f *encryptedFile, size int64, err error) {
+	path := fst.path(entry.ID, name)
 	if info, err := os.Stat(path); errors.Is(err, fs.ErrNotExist) || err == nil && info.Size() == 0 {
 		return nil, 0, nil
 	}
-	if f, err = j.openFile(path, os.O_RDONLY); err != nil {
+	if f, err = fst.openFile(path, os.O_RDONLY); err != nil {
 		return nil, 0, err
 	}
 	switch size, err = f.Seek(0, io.SeekEnd); name {
@@ -176,9 +176,9 @@ func (j *Jobs) openDataFile(entry *jobEntry, name string) (f *encryptedFile, siz
 }
 
 // readSnapshot returns the job in a snapshot, as a copy without files.
-func (j *Jobs) readSnapshot(ctx context.Context, s snapshot) (*jobEntry, error) {
+func (fst *fileStore) readSnapshot(ctx context.Context, s snapshot) (*jobEntry, error) {
 	last := s.Segments[len(s.Segments)-1]
-	content, err := j.openBlob(ctx, last.Blob)
+	content, err := fst.openBlob(ctx, last.Blob)
 	if err != nil {
 		return nil, err
 	}
@@ -201,7 +201,7 @@ type snapshotFile struct {
 }
 
 // openSnapshotFile opens one of dataFiles.
-func (j *Jobs) openSnapshotFile(ctx context.Context, s snapshot, name string) (io.ReadCloser, error) {
+func (fst *fileStore) openSnapshotFile(ctx context.Context, s snapshot, name string) (io.ReadCloser, error) {
 	f, file := &snapshotFile{}, slices.Index(dataFiles[:], name)
 	for i, seg := range s.Segments {
 		starts, skip := s.starts(i), seg.StateBytes
@@ -211,7 +211,7 @@ func (j *Jobs) openSnapshotFile(ctx context.Context, s snapshot, name string) (i
 		for earlier := range file {
 			skip += seg.Ends[earlier] - starts[earlier]
 		}
-		content, err := j.openBlob(ctx, seg.Blob)
+		content, err := fst.openBlob(ctx, seg.Blob)
 		if err == nil {
 			f.segments = append(f.segments, content)
 			_, err = io.CopyN(io.Discard, content, skip)
@@ -244,21 +244,21 @@ func (f *snapshotFile) Close() (err error) {
 }
 
 // extractFiles writes the files of a snapshot to a job's directory.
-func (j *Jobs) extractFiles(ctx context.Context, id int, s snapshot) error {
+func (fst *fileStore) extractFiles(ctx context.Context, id int, s snapshot) error {
 	for i, size := range s.starts(len(s.Segments)) {
 		if size == 0 {
 			continue
 		}
-		keys := j.cfg.Keys
+		keys := fst.cfg.Keys
 		if dataFiles[i] == massPlanFile { // see saveMassPlan
 			keys = nil
 		}
-		content, err := j.openSnapshotFile(ctx, s, dataFiles[i])
+		content, err := fst.openSnapshotFile(ctx, s, dataFiles[i])
 		if err != nil {
 			return err
 		}
 		defer content.Close()
-		f, err := openWithKeys(j.path(id, dataFiles[i]), os.O_RDWR|os.O_CREATE|os.O_TRUNC, keys)
+		f, err := openWithKeys(fst.path(id, dataFiles[i]), os.O_RDWR|os.O_CREATE|os.O_TRUNC, keys)
 		if err != nil {
 			return err
 		}
@@ -267,5 +267,5 @@ func (j *Jobs) extractFiles(ctx context.Context, id int, s snapshot) error {
 			return err
 		}
 	}
-	return atomicfile.SyncDir(j.path(id, ""))
+	return atomicfile.SyncDir(fst.path(id, ""))
 }

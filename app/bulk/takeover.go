@@ -94,9 +94,9 @@ func (c *cluster) readQueue(ctx context.Context) (queueState, error) {
 // over keep their order.
 func (c *cluster) jobNumbers(q queueState) []int {
 	ids := slices.Collect(maps.Keys(q.records))
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	for _, entry := range c.entries {
+	c.table.mu.Lock()
+	defer c.table.mu.Unlock()
+	for _, entry := range c.table.entries {
 		if entry.replicated() && q.records[entry.ID] == nil {
 			ids = append(ids, entry.ID)
 		}
@@ -110,11 +110,11 @@ func (c *cluster) maintainQueue(ctx context.Context, q queueState) (err error) {
 		err = c.reassign(ctx, q.records)
 	}
 	highest := 0
-	c.mu.Lock()
-	if len(c.entries) > 0 {
-		highest = c.entries[len(c.entries)-1].ID
+	c.table.mu.Lock()
+	if len(c.table.entries) > 0 {
+		highest = c.table.entries[len(c.table.entries)-1].ID
 	}
-	c.mu.Unlock()
+	c.table.mu.Unlock()
 	if highest > q.lastNumber {
 		err = errors.Join(err, c.reserveNumbers(ctx, highest))
 	}
@@ -124,7 +124,7 @@ func (c *cluster) maintainQueue(ctx context.Context, q queueState) (err error) {
 // maintainJobs maintains the jobs that this master holds.
 func (c *cluster) maintainJobs(ctx context.Context, q queueState) (errs error) {
 	for _, id := range c.jobNumbers(q) {
-		if entry, r := c.lookup(id); r.replicated() && !r.IsCopy {
+		if entry, r := c.table.lookup(id); r.replicated() && !r.IsCopy {
 			if err := c.maintain(ctx, entry); !errors.Is(err, errLeaseLost) { // see follow
 				errs = errors.Join(errs, err)
 			}
@@ -186,7 +186,7 @@ func (c *cluster) reassign(ctx context.Context, records map[int]*crm.Record) err
 
 // follow takes the next step that makes this master's files agree with a job's record.
 func (c *cluster) follow(ctx context.Context, id int) error {
-	entry, r := c.lookup(id)
+	entry, r := c.table.lookup(id)
 	rec, s, err := c.jobRecord(ctx, id)
 	switch l := leaseOf(rec); {
 	case err != nil:
@@ -219,16 +219,16 @@ func (c *cluster) follow(ctx context.Context, id int) error {
 
 func (c *cluster) hasBlobs(ctx context.Context, s snapshot) bool {
 	return !slices.ContainsFunc(s.blobs(), func(id blob.ID) bool {
-		ok, _ := c.blobs().Has(ctx, id) // a blob that cannot be read is of no use either
+		ok, _ := c.files.blobs().Has(ctx, id) // a blob that cannot be read is of no use either
 		return !ok
 	})
 }
 
 // claim takes the lease of a job that has no holder, or whose lease a restore has undone. rec may be nil.
 func (c *cluster) claim(ctx context.Context, entry *jobEntry, rec *crm.Record) error {
-	c.mu.Lock()
+	c.table.mu.Lock()
 	v, r, l := c.values(entry), entry.replication, leaseOf(rec)
-	c.mu.Unlock()
+	c.table.mu.Unlock()
 	if !c.hasBlobs(ctx, r.Source) {
 		return nil
 	}
@@ -244,35 +244,35 @@ func (c *cluster) claim(ctx context.Context, entry *jobEntry, rec *crm.Record) e
 
 // maintain publishes the changes of a job that this master holds, or deletes it if it has expired.
 func (c *cluster) maintain(ctx context.Context, entry *jobEntry) error {
-	c.mu.Lock()
-	expired, finished := c.isExpired(entry), !entry.isOpen()
-	c.mu.Unlock()
+	c.table.mu.Lock()
+	expired, finished := c.table.isExpired(entry), !entry.isOpen()
+	c.table.mu.Unlock()
 	if err := c.publish(ctx, entry, false); err != nil {
 		return err
 	}
 	if expired {
 		return c.deleteRecord(ctx, entry.ID)
 	}
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	if !finished || entry.IsCopy || !slices.Contains(c.entries, entry) {
+	c.table.mu.Lock()
+	defer c.table.mu.Unlock()
+	if !finished || entry.IsCopy || !slices.Contains(c.table.entries, entry) {
 		return nil
 	}
-	return c.dropUnusedUpload(entry) // only now, because a successor with an earlier state would need it
+	return c.table.dropUnusedUpload(entry) // only now, because a successor with an earlier state would need it
 }
 
 // release turns a job into a copy if its lease is older than the given one, and waits until it is not running here.
 func (c *cluster) release(ctx context.Context, id, lease int) error {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	entry, _ := c.find(id)
+	c.table.mu.Lock()
+	defer c.table.mu.Unlock()
+	entry, _ := c.table.find(id)
 	if entry == nil || entry.Version.Lease >= lease {
 		return nil
 	}
 	if entry.IsCopy = true; entry.cancel != nil {
 		entry.cancel(errLeaseLost)
 	}
-	return c.await(ctx, func() bool { return !entry.running })
+	return c.table.await(ctx, func() bool { return !entry.running })
 }
 
 // releaseAndLock calls release, and locks the job.
@@ -280,7 +280,7 @@ func (c *cluster) releaseAndLock(ctx context.Context, id, lease int) (unlock fun
 	if err := c.release(ctx, id, lease); err != nil {
 		return nil, err
 	}
-	return c.lockJob(ctx, id)
+	return c.table.lockJob(ctx, id)
 }
 
 // discard removes this master's files of a job that was deleted from the queue.
@@ -291,10 +291,10 @@ func (c *cluster) discard(ctx context.Context, id int) error {
 	}
 	defer unlock()
 	c.collectNeeded.Store(true)
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	if entry, _ := c.find(id); entry != nil {
-		return c.remove(entry)
+	c.table.mu.Lock()
+	defer c.table.mu.Unlock()
+	if entry, _ := c.table.find(id); entry != nil {
+		return c.table.remove(entry)
 	}
 	return nil
 }
@@ -313,23 +313,23 @@ func (c *cluster) adopt(ctx context.Context, job queue.Job) error {
 		return err
 	}
 	defer unlock()
-	entry, r := c.lookup(l.Job)
+	entry, r := c.table.lookup(l.Job)
 	if r.Version.Lease >= l.Number {
 		return copyErr
 	}
 	if copyErr == nil && r.Source.exists() {
 		if copyErr = c.fetchBlobs(ctx, r.Source); copyErr == nil {
-			copyErr = c.extractFiles(ctx, l.Job, r.Source)
+			copyErr = c.files.extractFiles(ctx, l.Job, r.Source)
 		}
 	}
 	if entry == nil || copyErr != nil { // a master that has the files claims the job
 		return errors.Join(copyErr, c.changeLease(ctx, l.Job, l, lostValues(job, c.self, c.cfg.Now().UTC())))
 	}
-	if err := c.purgeFiles(ctx, entry); err != nil { // the job still needs a holder, so that it can fail or be removed
+	if err := c.purger.purgeFiles(ctx, entry); err != nil { // the job still needs a holder, so that it can fail or be removed
 		c.cfg.Logger.Error("cannot purge job files", "job", entry.ID, "error", err)
 	}
-	c.mu.Lock()
-	defer c.mu.Unlock()
+	c.table.mu.Lock()
+	defer c.table.mu.Unlock()
 	entry.IsCopy, entry.Source, entry.Version.Lease = false, snapshot{}, l.Number
 	entry.startGeneration()
 	if last := len(entry.Windows) - 1; last >= 0 && entry.Windows[last].isOpen() {
@@ -344,7 +344,7 @@ func (c *cluster) adopt(ctx context.Context, job queue.Job) error {
 	if entry.State.Unfinished() {
 		c.cfg.Logger.Info("job taken over", "job", entry.ID, "rows", entry.Counts.Rows())
 	}
-	c.notifyChanged()
-	c.wakeScheduler()
-	return c.save(entry)
+	c.table.notifyChanged()
+	c.table.wakeScheduler()
+	return c.table.save(entry)
 }

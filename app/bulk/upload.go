@@ -1,6 +1,7 @@
 package bulk
 
 import (
+	"bufio"
 	"cmp"
 	"context"
 	"crypto/sha256"
@@ -8,9 +9,11 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"strings"
 	"sync"
 	"time"
 
+	"github.com/tradepost-crm/tradepost/app"
 	"github.com/tradepost-crm/tradepost/app/importer"
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
@@ -28,7 +31,7 @@ const (
 	deleteTimeout = 10 * time.Second
 )
 
-func (j *Jobs) blobs() *blobsync.Replicator { return j.cfg.App.Env().Blobs }
+func (fst *fileStore) blobs() *blobsync.Replicator { return fst.cfg.App.Env().Blobs }
 
 func (e *jobEntry) hasUpload() bool { return e.upload != blob.ID{} }
 
@@ -41,10 +44,10 @@ func (j *Jobs) storeUpload(ctx context.Context, entry *jobEntry, owner crm.Recor
 		return err
 	}
 	hash := sha256.New()
-	plaintext := &uploadReader{Reader: io.TeeReader(r, hash), ctx: ctx, jobs: j}
+	plaintext := &uploadReader{Reader: io.TeeReader(r, hash), ctx: ctx, files: j.files}
 	content, err := encryptReader(plaintext, j.cfg.Keys)
 	if err == nil {
-		entry.upload, err = j.blobs().Put(ctx, owner, content)
+		entry.upload, err = j.files.blobs().Put(ctx, owner, content)
 	}
 	entry.File.Bytes, entry.File.SHA256 = plaintext.size, hex.EncodeToString(hash.Sum(nil))
 	return err
@@ -65,20 +68,20 @@ func (c *cluster) checkSharedKey() error {
 type uploadReader struct {
 	io.Reader
 	ctx           context.Context
-	jobs          *Jobs
+	files         *fileStore
 	size, checked int64 // bytes read, and bytes for which the disk has room
 }
 
 func (r *uploadReader) Read(p []byte) (int, error) {
 	if r.size >= r.checked {
-		if err := cmp.Or(r.ctx.Err(), r.jobs.checkFreeSpace(spaceCheckBytes)); err != nil {
+		if err := cmp.Or(r.ctx.Err(), r.files.checkFreeSpace(spaceCheckBytes)); err != nil {
 			return 0, err
 		}
 		r.checked += spaceCheckBytes
 	}
 	n, err := r.Reader.Read(p)
 	r.size += int64(n)
-	if limit := r.jobs.cfg.MaxFileBytes; r.size > limit {
+	if limit := r.files.cfg.MaxFileBytes; r.size > limit {
 		return 0, &crm.Error{Code: crm.CodeTooLarge, Message: fmt.Sprintf("the file is larger than %d MiB; import it in parts", limit>>20)}
 	}
 	return n, err
@@ -92,27 +95,11 @@ type jobUpload struct {
 	actor   string
 }
 
-func (j *Jobs) findUpload(id int) (jobUpload, error) {
-	j.mu.Lock()
-	defer j.mu.Unlock()
-	entry, err := j.find(id)
-	switch {
-	case err != nil:
-		return jobUpload{}, err
-	case entry.Mass != nil:
-		return jobUpload{}, stateError(entry, "this job is a mass update and has no file")
-	case !entry.isOpen() || !entry.hasUpload():
-		return jobUpload{}, stateError(entry, "the import has finished, so its file was deleted; upload the file again")
-	}
-	file := importer.File{Name: entry.File.Name, UploadedAt: entry.CreatedAt, Limiter: j.workbooks}
-	return jobUpload{entry.File, file, entry.upload, entry.Actor}, nil
-}
-
 // An uploadReaderAt reads the plaintext of an upload at any offset. It opens the blob on demand, so that a plan holds
 // no file while it waits. It does not verify the blob's hash; each member of an archive has a checksum.
 type uploadReaderAt struct {
-	jobs *Jobs
-	id   blob.ID
+	files *fileStore
+	id    blob.ID
 
 	mu      sync.Mutex
 	content blob.Reader // nil while it is closed
@@ -142,13 +129,13 @@ func (u *uploadReaderAt) ReadAt(p []byte, offset int64) (int, error) {
 }
 
 func (u *uploadReaderAt) open() error {
-	content, err := u.jobs.blobs().Open(context.Background(), u.id) // see openUpload
+	content, err := u.files.blobs().Open(context.Background(), u.id) // see openUpload
 	if err != nil {
 		return err
 	}
 	head, err := io.ReadAll(io.NewSectionReader(content, 0, fileHeaderSize))
 	if err == nil {
-		u.cipher, err = parseHeader(head, u.jobs.cfg.Keys)
+		u.cipher, err = parseHeader(head, u.files.cfg.Keys)
 	}
 	if err != nil {
 		return errors.Join(err, content.Close())
@@ -167,17 +154,17 @@ func (u *uploadReaderAt) release() {
 }
 
 // openUpload returns the plaintext of an upload. It has no context, because a plan outlives the request that made it.
-func (j *Jobs) openUpload(id blob.ID) (io.ReadCloser, error) {
-	return j.openBlob(context.Background(), id)
+func (fst *fileStore) openUpload(id blob.ID) (io.ReadCloser, error) {
+	return fst.openBlob(context.Background(), id)
 }
 
 // openBlob returns the plaintext of an upload or a segment. A master downloads it first if needed.
-func (j *Jobs) openBlob(ctx context.Context, id blob.ID) (io.ReadCloser, error) {
-	content, err := j.blobs().Open(ctx, id)
+func (fst *fileStore) openBlob(ctx context.Context, id blob.ID) (io.ReadCloser, error) {
+	content, err := fst.blobs().Open(ctx, id)
 	if err != nil {
 		return nil, err
 	}
-	plaintext, err := decryptReader(content, j.cfg.Keys)
+	plaintext, err := decryptReader(content, fst.cfg.Keys)
 	if err != nil {
 		return nil, errors.Join(err, content.Close())
 	}
@@ -188,23 +175,36 @@ func (j *Jobs) openBlob(ctx context.Context, id blob.ID) (io.ReadCloser, error) 
 }
 
 // deleteBlob deletes a blob, if id is not zero. After a failure, the blob is collected later.
-func (j *Jobs) deleteBlob(id blob.ID) {
+func (fst *fileStore) deleteBlob(id blob.ID) {
 	if id == (blob.ID{}) {
 		return
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), deleteTimeout)
 	defer cancel()
-	if err := j.blobs().Delete(ctx, id); err != nil {
-		j.cfg.Logger.Warn("cannot delete an import file; it will be collected later", "error", err)
+	if err := fst.blobs().Delete(ctx, id); err != nil {
+		fst.cfg.Logger.Warn("cannot delete an import file; it will be collected later", "error", err)
 	}
 }
 
-// dropUnusedUpload deletes the upload of a job that has finished. The caller must hold mu.
-func (j *Jobs) dropUnusedUpload(entry *jobEntry) error {
-	if entry.isOpen() || !entry.hasUpload() {
-		return nil
+// Upload stores a file as a new job. It rejects a file that has an unsupported type, is too large,
+// exceeds the caller's quota, or would fill the node's data disk.
+func (j *Jobs) Upload(ctx context.Context, name string, c app.Caller, r io.Reader) (api.Job, error) {
+	name = name[strings.LastIndexAny(name, `/\`)+1:]
+	if name == "" || len(name) > 255 {
+		return api.Job{}, &crm.Error{Code: crm.CodeInvalid, Op: "upload", Item: "name", Message: "a file name is required, such as customers.csv"}
 	}
-	j.deleteBlob(entry.upload)
-	entry.upload = blob.ID{}
-	return j.save(entry)
+	body := bufio.NewReaderSize(r, importer.HeadBytes)
+	head, _ := body.Peek(importer.HeadBytes) // storeUpload will get the same read error and report it
+	file := api.JobFile{Name: name, Archive: importer.IsArchive(name, head)}
+	if err := importer.CheckFileType(name, head); err != nil && !file.Archive {
+		return api.Job{}, err
+	}
+	release := func() {}
+	defer func() { release() }()
+	job := api.Job{State: api.JobUploaded, Actor: c.Actor, File: file}
+	return j.create(ctx, "upload", c, job, func(entry *jobEntry, reserved *reservation) error {
+		owner := blobOwner(entry.Timeline, entry.ID, 0)
+		release = j.files.blobs().Hold(owner)
+		return j.storeUpload(ctx, entry, owner, quotaReader{body, j.table, reserved})
+	})
 }
