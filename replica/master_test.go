@@ -5,6 +5,7 @@ import (
 	"errors"
 	"io"
 	"net"
+	"os"
 	"path/filepath"
 	"slices"
 	"sync"
@@ -59,22 +60,28 @@ const (
 // site lisbon, which is granted both.
 func newScriptedMaster(tb testing.TB) *scriptedMaster {
 	tb.Helper()
-	db, err := store.Open(filepath.Join(tb.TempDir(), "master.db"), store.Options{NoSync: true})
-	if err != nil {
+	initialMaster.once.Do(func() { initialMaster.file, initialMaster.seq = buildInitialMaster(tb) })
+	path := filepath.Join(tb.TempDir(), "master.db")
+	if err := os.WriteFile(path, initialMaster.file, 0o600); err != nil {
 		tb.Fatal(err)
 	}
-	tb.Cleanup(func() { _ = db.Close() })
-	m := &scriptedMaster{
-		tb:         tb,
-		db:         db,
-		timeline:   1,
-		masterNode: 1,
-		states:     map[crm.NodeID]*store.NodeState{},
-		site:       map[crm.NodeID]string{replicaNode: lisbon},
-		changed:    make(chan struct{}),
-		now:        time.Now,
-	}
-	if err := db.Update(func(tx *store.Tx) error { return tx.SetTimeline(m.timeline) }); err != nil {
+	m := openScriptedMaster(tb, path)
+	m.seq = initialMaster.seq
+	return m
+}
+
+// initialMaster is the state that every scriptedMaster starts from. Installing the catalog costs more than most tests.
+var initialMaster struct {
+	once sync.Once
+	file []byte
+	seq  crm.Seq
+}
+
+func buildInitialMaster(tb testing.TB) (file []byte, seq crm.Seq) {
+	tb.Helper()
+	m := openScriptedMaster(tb, filepath.Join(tb.TempDir(), "master.db"))
+	m.now = func() time.Time { return time.Date(2000, 1, 1, 0, 0, 0, 0, time.UTC) } // when a synctest bubble starts
+	if err := m.db.Update(func(tx *store.Tx) error { return tx.SetTimeline(m.timeline) }); err != nil {
 		tb.Fatal(err)
 	}
 	for _, req := range append(catalog.Requests("setup"), catalog.PipelineRequest("setup")) {
@@ -84,7 +91,34 @@ func newScriptedMaster(tb testing.TB) *scriptedMaster {
 	m.edit(create(crm.EntityTerritory, "territory south", text(crm.TerritoryCode, "south"), text(crm.TerritoryName, "South")))
 	m.edit(create(crm.EntitySite, "site lisbon", crm.Input{Field: crm.SiteName, Value: crm.TextValue(lisbon)},
 		crm.Input{Field: crm.SiteTerritories, Value: crm.ChoicesValue("north", "south")}, crm.Input{Field: crm.SiteHome, Value: crm.TextValue("north")}))
-	return m
+	file, err := os.ReadFile(m.db.Path())
+	if err != nil {
+		tb.Fatal(err)
+	}
+	return file, m.seq
+}
+
+// growBytes is the step by which the files of tests grow. With the default, copying or searching a file would mostly
+// read zeros.
+const growBytes = 128 << 10
+
+func openScriptedMaster(tb testing.TB, path string) *scriptedMaster {
+	tb.Helper()
+	db, err := store.Open(path, store.Options{NoSync: true, GrowBytes: growBytes})
+	if err != nil {
+		tb.Fatal(err)
+	}
+	tb.Cleanup(func() { _ = db.Close() })
+	return &scriptedMaster{
+		tb:         tb,
+		db:         db,
+		timeline:   1,
+		masterNode: 1,
+		states:     map[crm.NodeID]*store.NodeState{},
+		site:       map[crm.NodeID]string{replicaNode: lisbon},
+		changed:    make(chan struct{}),
+		now:        time.Now,
+	}
 }
 
 func (m *scriptedMaster) head() (rev crm.Rev) {

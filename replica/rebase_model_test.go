@@ -108,8 +108,9 @@ func modelRules() (ops []crm.Op) {
 
 func modelConfig(dir string, now func() time.Time) Config {
 	return Config{Business: rule.Business{},
-		Dir: dir, ID: ID{Cluster: "acme", Site: lisbon, Node: replicaNode}, Now: now, SliceSize: 2, Store: store.Options{NoSync: true},
-		Dial: func(context.Context, string) (net.Conn, error) { return nil, errors.New("network is unreachable") }, Masters: func() []string { return nil }}
+		Dir: dir, ID: ID{Cluster: "acme", Site: lisbon, Node: replicaNode}, Now: now, SliceSize: 2,
+		Store: store.Options{NoSync: true, GrowBytes: growBytes},
+		Dial:  func(context.Context, string) (net.Conn, error) { return nil, errors.New("network is unreachable") }, Masters: func() []string { return nil }}
 }
 
 func copyFile(t testing.TB, from, to string) {
@@ -132,7 +133,7 @@ func (f modelFiles) open(t *testing.T, rt rapid.TB) *model {
 	for _, name := range []string{"master.db", "base.db", "journal.db"} {
 		copyFile(t, filepath.Join(f.dir, name), filepath.Join(dir, name))
 	}
-	db, err := store.Open(filepath.Join(dir, "master.db"), store.Options{NoSync: true})
+	db, err := store.Open(filepath.Join(dir, "master.db"), store.Options{NoSync: true, GrowBytes: growBytes})
 	if err != nil {
 		t.Fatal(err)
 	}

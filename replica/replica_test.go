@@ -53,7 +53,7 @@ func open(t *testing.T, m *scriptedMaster, dir string, edits ...func(*Config)) *
 	t.Helper()
 	c := Config{Business: rule.Business{},
 		Dir: dir, ID: ID{Cluster: "acme", Site: lisbon, Node: replicaNode}, Dial: m.dial, Masters: func() []string { return []string{"master:1"} },
-		Rand: &seededReader{source: rand.NewChaCha8([32]byte{})}}
+		Rand: &seededReader{source: rand.NewChaCha8([32]byte{})}, Store: store.Options{GrowBytes: growBytes}}
 	for _, edit := range edits {
 		edit(&c)
 	}
