@@ -33,13 +33,13 @@ type announcement struct {
 // publish makes the edit unless it was already made in the given session. A failed edit is retried on the
 // next call. Waiting for the next session could take weeks, and would block a relay's downstream nodes or
 // a cluster upgrade.
-func (a *announcement) publish(ctx context.Context, state *SessionState) error {
-	if state == nil || state == a.session {
+func (a *announcement) publish(ctx context.Context, session *SessionState) error {
+	if session == nil || session == a.session {
 		return nil
 	}
 	done, err := a.edit(ctx)
 	if done && err == nil {
-		a.session = state
+		a.session = session
 	}
 	return err
 }
@@ -53,11 +53,11 @@ func (an *announcer) run(ctx context.Context) error {
 	address, version := announcement{edit: an.relayAddress}, announcement{edit: an.protocol}
 	var auditHeadAnnouncedAt time.Time
 	for {
-		state := an.state.currentLink().sessionState
-		if err := address.publish(ctx, state); err != nil {
+		session := an.state.currentLink().sessionState
+		if err := address.publish(ctx, session); err != nil {
 			an.cfg.Logger.Warn("failed to announce the relay address", "error", err)
 		}
-		if err := version.publish(ctx, state); err != nil {
+		if err := version.publish(ctx, session); err != nil {
 			an.cfg.Logger.Warn("failed to announce the protocol version", "error", err)
 		}
 		if now := an.cfg.Now(); now.Sub(auditHeadAnnouncedAt) >= auditHeadInterval {

@@ -69,18 +69,21 @@ func (r *Replica) checkOnce(ctx context.Context) (findings []Finding, caughtUp b
 	}
 	defer j.Rollback()
 	err = r.files.base.View(func(tx *store.Tx) error {
-		k := &check{cfg: &r.cfg, files: r.files, j: j, tx: tx, served: r.state.position()}
+		c := &check{cfg: &r.cfg, files: r.files, j: j, tx: tx, served: r.state.position()}
 		p, err := readPosition(tx)
-		if err != nil || p.timeline == k.served.timeline && p.rev > k.served.rev || r.files.barrier.isJournalBehind() {
+		if err != nil || p.timeline == c.served.timeline && p.rev > c.served.rev || r.files.barrier.isJournalBehind() {
 			return err
 		}
 		caughtUp = true
-		for _, step := range []func(context.Context) error{k.checkFiles, k.checkPosition, k.checkTerritories, k.checkChain, k.checkOverlay} {
+		steps := []func(context.Context) error{
+			c.checkFiles, c.checkPosition, c.checkTerritories, c.checkChain, c.checkOverlay,
+		}
+		for _, step := range steps {
 			if err := step(ctx); err != nil {
 				return err
 			}
 		}
-		findings = k.findings
+		findings = c.findings
 		return nil
 	})
 	return findings, caughtUp, err

@@ -206,18 +206,18 @@ func chainAt(j *store.JournalTx, id *store.Identity, seq crm.Seq) (crm.ChainHash
 }
 
 // recordWelcome records the start of a session and the state reported in its Welcome.
-func (hs *handshaker) recordWelcome(state *SessionState, w *syncproto.Welcome, sentAt time.Time) {
+func (hs *handshaker) recordWelcome(s *SessionState, w *syncproto.Welcome, sentAt time.Time) {
 	offset, rtt := syncproto.Offset(w.HelloSent, w.Received, w.Sent, hs.cfg.Now().UnixMilli())
 	hs.state.setTimeline(w.Timeline)
 	hs.state.updateLink(func(l *link) {
-		l.sessionState, l.lastError, l.backupRev, l.protocolVersion = state, nil, w.BackupRev, w.Proto
+		l.sessionState, l.lastError, l.backupRev, l.protocolVersion = s, nil, w.BackupRev, w.Proto
 		if lineage, err := lineageOf(w); err == nil {
 			l.lineage = lineage
 		}
 		l.masters = w.Masters
 		l.heads, l.transfer.ackedSeq = nil, w.LastSeq
 	})
-	state.recordUpstream(w.Head, sentAt, w.AgeMillis, offset, rtt)
+	s.recordUpstream(w.Head, sentAt, w.AgeMillis, offset, rtt)
 	notify(hs.wake.maintain) // the tail may have been trimmed
 }
 

@@ -172,7 +172,14 @@ func (l *lossReport) recordLoss(schema *crm.Schema, old, current *crm.Record, wi
 	if e == nil || old.Entity == crm.EntityReview || old.Entity == crm.EntityPurge {
 		return
 	}
-	loss := Loss{Kind: "edit", Entity: e.Name, Record: old.ID.String(), Actor: old.Stamp.Actor, Node: old.Stamp.Node, At: old.Stamp.HLC.Time().UTC()}
+	loss := Loss{
+		Kind:   "edit",
+		Entity: e.Name,
+		Record: old.ID.String(),
+		Actor:  old.Stamp.Actor,
+		Node:   old.Stamp.Node,
+		At:     old.Stamp.HLC.Time().UTC(),
+	}
 	if old.Deleted {
 		if isLost(old.Stamp) && current != nil && !current.Deleted {
 			loss.Kind = "deletion"

@@ -147,9 +147,18 @@ func (p *pull) recordWritten(c *change) {
 // takeChange empties the buffered part and returns it as a change.
 func (p *pull) takeChange() *change {
 	defer p.discardPart()
-	return &change{applier: p.applier, batches: p.batches, batch: p.batches[len(p.batches)-1], items: p.part,
-		fullTerritories: p.fullTerritories, resentBuckets: p.resentBuckets,
-		outcomes: p.outcomes, requestedBuckets: p.repairs.requested, protocolVersion: p.protocolVersion, tracksDownstream: p.tracksDownstream}
+	return &change{
+		applier:          p.applier,
+		batches:          p.batches,
+		batch:            p.batches[len(p.batches)-1],
+		items:            p.part,
+		fullTerritories:  p.fullTerritories,
+		resentBuckets:    p.resentBuckets,
+		outcomes:         p.outcomes,
+		requestedBuckets: p.repairs.requested,
+		protocolVersion:  p.protocolVersion,
+		tracksDownstream: p.tracksDownstream,
+	}
 }
 
 func (p *pull) add(b *syncproto.Batch) {

@@ -56,8 +56,11 @@ func (pg *purger) purgeReceiptRequest(p purge) crm.Request {
 	id[6], id[8] = id[6]&0x0f|0x80, id[8]&0x3f|0x80 // UUIDv8, RFC 9562 §5.8
 	return crm.Request{Actor: fmt.Sprintf("node-%d", pg.cfg.ID.Node), Intent: "territory.purged", Ops: []crm.Op{{
 		Kind: crm.OpCreate, Entity: crm.EntityPurge, Record: id, Cells: []crm.Input{
-			{Field: crm.PurgeSite, Value: crm.TextValue(pg.cfg.ID.Site)}, {Field: crm.PurgeNode, Value: crm.IntegerValue(int64(pg.cfg.ID.Node))},
-			{Field: crm.PurgeTerritory, Value: crm.TextValue(p.Code)}, {Field: crm.PurgeRev, Value: crm.IntegerValue(int64(p.Rev))},
-			{Field: crm.PurgeCount, Value: crm.IntegerValue(int64(p.Count))}, {Field: crm.PurgeRemaining, Value: crm.IntegerValue(0)},
+			{Field: crm.PurgeSite, Value: crm.TextValue(pg.cfg.ID.Site)},
+			{Field: crm.PurgeNode, Value: crm.IntegerValue(int64(pg.cfg.ID.Node))},
+			{Field: crm.PurgeTerritory, Value: crm.TextValue(p.Code)},
+			{Field: crm.PurgeRev, Value: crm.IntegerValue(int64(p.Rev))},
+			{Field: crm.PurgeCount, Value: crm.IntegerValue(int64(p.Count))},
+			{Field: crm.PurgeRemaining, Value: crm.IntegerValue(0)},
 		}}}}
 }

@@ -75,7 +75,13 @@ func (r *Replica) openRelay() (err error) {
 	if r.cfg.Relay == nil {
 		return nil
 	}
-	rl := &relay{cfg: &r.cfg, state: r.state, repairer: r.repairer, dialer: r.dialer, reports: map[crm.NodeID]syncproto.Report{}}
+	rl := &relay{
+		cfg:      &r.cfg,
+		state:    r.state,
+		repairer: r.repairer,
+		dialer:   r.dialer,
+		reports:  map[crm.NodeID]syncproto.Report{},
+	}
 	if rl.lis, err = rl.cfg.Relay.Listen(); err != nil {
 		return fmt.Errorf("listen for replicas at %s: %w", rl.cfg.Relay.Address, err)
 	}

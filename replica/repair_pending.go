@@ -30,8 +30,12 @@ func readPendingRepairs(tx *store.Tx) ([]pendingRepair, error) {
 	v, err := tx.Meta(metaPendingRepairs)
 	var out []pendingRepair
 	for ; len(v) >= pendingRepairSize; v = v[pendingRepairSize:] {
-		out = append(out, pendingRepair{territory: crm.TerritoryID(binary.BigEndian.Uint32(v)), detectedAtMillis: int64(binary.BigEndian.Uint64(v[4:])),
-			stuck: v[12] == 1, buckets: syncproto.BucketSet(v[13:pendingRepairSize])})
+		out = append(out, pendingRepair{
+			territory:        crm.TerritoryID(binary.BigEndian.Uint32(v)),
+			detectedAtMillis: int64(binary.BigEndian.Uint64(v[4:])),
+			stuck:            v[12] == 1,
+			buckets:          syncproto.BucketSet(v[13:pendingRepairSize]),
+		})
 	}
 	return out, err
 }

@@ -48,8 +48,15 @@ func decodeStagedItem(s store.StagedItem) (syncproto.Item, error) {
 	if len(s.Key) > stagedKeySize {
 		t = crm.TerritoryID(binary.BigEndian.Uint32(s.Key[stagedKeySize:]))
 	}
-	return syncproto.Item{Territory: t, Kind: syncproto.ItemKind(s.Item[0]), Partial: s.Item[1] == 1, Rev: crm.Rev(binary.BigEndian.Uint64(s.Item[2:])),
-		Entity: crm.EntityID(binary.BigEndian.Uint16(s.Key)), ID: crm.RecordID(s.Key[2:stagedKeySize]), Body: s.Item[stagedHeaderSize:]}, nil
+	return syncproto.Item{
+		Territory: t,
+		Kind:      syncproto.ItemKind(s.Item[0]),
+		Partial:   s.Item[1] == 1,
+		Rev:       crm.Rev(binary.BigEndian.Uint64(s.Item[2:])),
+		Entity:    crm.EntityID(binary.BigEndian.Uint16(s.Key)),
+		ID:        crm.RecordID(s.Key[2:stagedKeySize]),
+		Body:      s.Item[stagedHeaderSize:],
+	}, nil
 }
 
 // latestItems yields the last item with each key, in key order. A key is a record, or its move out of one

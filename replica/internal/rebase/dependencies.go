@@ -101,7 +101,9 @@ func (tv *trackingView) Under(root crm.RecordID) iter.Seq2[*crm.Record, error] {
 	return tv.trackSet(underRootID(root), tv.records, tv.Reader.Under(root))
 }
 
-func (tv *trackingView) trackSet(set crm.RecordID, records map[store.RecordKey]*crm.Record, list iter.Seq2[*crm.Record, error]) iter.Seq2[*crm.Record, error] {
+func (tv *trackingView) trackSet(
+	set crm.RecordID, records map[store.RecordKey]*crm.Record, list iter.Seq2[*crm.Record, error],
+) iter.Seq2[*crm.Record, error] {
 	return func(yield func(*crm.Record, error) bool) {
 		tv.deps[readKey(set)] = true
 		for rec, err := range list {
@@ -163,7 +165,9 @@ func affectedSubjects(business decide.Business, e *crm.Entity, old, updated *crm
 		return out
 	}
 	for _, f := range business.ParentLinks(e) {
-		if a, b := linkOf(old, f), linkOf(updated, f); a != b || e.Owned || !a.IsZero() && (old == nil || updated == nil || old.Deleted != updated.Deleted) {
+		a, b := linkOf(old, f), linkOf(updated, f)
+		existenceChanged := old == nil || updated == nil || old.Deleted != updated.Deleted
+		if a != b || e.Owned || !a.IsZero() && existenceChanged {
 			out = appendSubjects(out, childrenID, a, b)
 		}
 	}
