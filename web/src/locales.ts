@@ -1,5 +1,5 @@
-import { loadErrorTexts } from "./api/errorText";
 import { i18n, type Messages } from "@lingui/core";
+import { loadErrorTexts } from "./api/errorText";
 
 // languages maps each supported language to its native name.
 export const languages = { en: "English", fr: "Français", es: "Español", sk: "Slovenčina" } as const;

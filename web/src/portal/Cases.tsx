@@ -1,8 +1,8 @@
 import { i18n } from "@lingui/core";
-import { Alert, Button, Stack, Text, Textarea, TextInput, Title } from "@mantine/core";
+import { Button, Stack, Text, Textarea, TextInput, Title } from "@mantine/core";
 import { type FormEvent, useState } from "react";
-import { callApi, errorMessage, listPath, type PortalError, refetchAll, useFetch } from "./api";
-import { RecordList, RecordView } from "./components";
+import { callApi, listPath, type PortalError, refetchAll, useFetch } from "./api";
+import { FailureAlert, RecordList, RecordView } from "./components";
 import { useDraftText } from "./drafts";
 import { formatDate, formatDateTime, statusLabel } from "./format";
 import { navigate } from "./navigation";
@@ -75,11 +75,7 @@ function NewCase({ me }: { me: Customer }) {
           value={text}
           onChange={(e) => setText(e.currentTarget.value)}
         />
-        {failure && (
-          <Alert color="red" role="alert">
-            {errorMessage(failure)}
-          </Alert>
-        )}
+        <FailureAlert failure={failure} />
         <Button type="submit" loading={busy}>
           {i18n.t("Send")}
         </Button>
@@ -138,11 +134,7 @@ function Case({ me, id }: { me: Customer; id: string }) {
                 value={text}
                 onChange={(e) => setText(e.currentTarget.value)}
               />
-              {failure && (
-                <Alert color="red" role="alert">
-                  {errorMessage(failure)}
-                </Alert>
-              )}
+              <FailureAlert failure={failure} />
               <Button type="submit" loading={busy} w="fit-content">
                 {i18n.t("Send")}
               </Button>

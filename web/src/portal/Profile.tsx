@@ -1,8 +1,8 @@
 import { i18n } from "@lingui/core";
-import { Alert, Button, Fieldset, PasswordInput, Stack, Text, TextInput, Title } from "@mantine/core";
+import { Button, Fieldset, PasswordInput, Stack, Text, TextInput, Title } from "@mantine/core";
 import { type FormEvent, useState } from "react";
 import { callApi, errorMessage, type Item, type PortalError, refetchAll } from "./api";
-import { RecordView } from "./components";
+import { FailureAlert, RecordView } from "./components";
 import type { Address } from "./format";
 import type { Customer } from "./types";
 
@@ -87,11 +87,7 @@ function ProfileForm({ contact }: { contact: Item }) {
             email: String(contact.email ?? ""),
           })}
         </Text>
-        {failure && !fields.some(([name]) => name === failure.item) && (
-          <Alert color="red" role="alert">
-            {errorMessage(failure)}
-          </Alert>
-        )}
+        {failure && !fields.some(([name]) => name === failure.item) && <FailureAlert failure={failure} />}
         {saved && <Text role="status">{i18n.t("Saved.")}</Text>}
         <Button type="submit" loading={busy}>
           {i18n.t("Save")}

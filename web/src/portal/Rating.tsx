@@ -1,7 +1,8 @@
 import { i18n } from "@lingui/core";
-import { Alert, Button, Stack, Text, Textarea } from "@mantine/core";
+import { Button, Stack, Text, Textarea } from "@mantine/core";
 import { useRef, useState } from "react";
-import { callApi, errorMessage, listPath, type PortalError, refetchAll, useFetch } from "./api";
+import { callApi, listPath, type PortalError, refetchAll, useFetch } from "./api";
+import { FailureAlert } from "./components";
 import type { Customer } from "./types";
 
 // Rating lets a customer rate an order or a case once.
@@ -60,11 +61,7 @@ export function Rating({ me, entity, id }: { me: Customer; entity: "order" | "ca
           </Button>
         </>
       )}
-      {failure && (
-        <Alert color="red" role="alert">
-          {errorMessage(failure)}
-        </Alert>
-      )}
+      <FailureAlert failure={failure} />
     </Stack>
   );
 }

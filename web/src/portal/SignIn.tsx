@@ -1,7 +1,8 @@
 import { i18n } from "@lingui/core";
 import { Alert, Button, PasswordInput, Stack, Text, TextInput, Title } from "@mantine/core";
 import { type FormEvent, useState } from "react";
-import { callApi, errorMessage, type PortalError } from "./api";
+import { callApi, type PortalError } from "./api";
+import { FailureAlert } from "./components";
 import type { Customer, PortalInfo } from "./types";
 
 // linkTokenFromUrl returns the token of the sign-in link that opened this page, or null. The token is
@@ -43,11 +44,7 @@ export function SignIn({ about, onSignIn }: { about: PortalInfo; onSignIn: (me: 
       <Title order={1} size="h2">
         {i18n.t("Your orders and invoices")}
       </Title>
-      {failure && (
-        <Alert color="red" role="alert">
-          {errorMessage(failure)}
-        </Alert>
-      )}
+      <FailureAlert failure={failure} />
       {link ? (
         <Button size="md" loading={busy} onClick={() => signIn({ link })}>
           {i18n.t("Sign in")}

@@ -1,13 +1,17 @@
 import { i18n } from "@lingui/core";
 import { Alert, Anchor, Button, Stack, Table, Text, Title } from "@mantine/core";
 import { type ReactNode, useState } from "react";
-import { errorMessage, type Item, listPath, useFetch } from "./api";
+import { errorMessage, type Item, listPath, type PortalError, useFetch } from "./api";
 import { formatMoney, formatNumber, moneyOf } from "./format";
 import { linkProps } from "./navigation";
 
 // pageSize is the number of records that "Show more" adds.
 const pageSize = 30;
 const maxRows = 1000;
+
+// FailureAlert shows the error of a request, if there is one.
+export const FailureAlert = ({ failure }: { failure?: PortalError }) =>
+  failure && <Alert color="red">{errorMessage(failure)}</Alert>;
 
 interface RecordListProps {
   entity: string;
@@ -27,11 +31,7 @@ export function RecordList({ entity, query, title, emptyText, basePath, row }: R
       <Title order={1} size="h2">
         {title}
       </Title>
-      {failure && (
-        <Alert color="red" role="alert">
-          {errorMessage(failure)}
-        </Alert>
-      )}
+      <FailureAlert failure={failure} />
       {data?.items.length === 0 && <Text py="md">{emptyText}</Text>}
       <div>
         {data?.items.map((item) => {
@@ -71,11 +71,7 @@ export function RecordView({
       <Anchor {...linkProps(back[0])} underline="always" className="no-print" w="fit-content">
         {back[1]}
       </Anchor>
-      {failure && !data && (
-        <Alert color="red" role="alert">
-          {errorMessage(failure)}
-        </Alert>
-      )}
+      {failure && !data && <FailureAlert failure={failure} />}
       {data && children(data)}
     </Stack>
   );

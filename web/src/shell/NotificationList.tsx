@@ -1,6 +1,7 @@
 import { i18n } from "@lingui/core";
-import { Alert, Button, Group, Title } from "@mantine/core";
+import { Button, Group, Title } from "@mantine/core";
 import { useMarkRead, useNotifications } from "../api/notifications";
+import { ErrorAlert } from "../ui/ErrorAlert";
 import { EmptyState, RowsSkeleton } from "../ui/Panel";
 import { Rows } from "../ui/Rows";
 import { Tag } from "../ui/Tag";
@@ -29,7 +30,7 @@ export function NotificationList({ onOpen }: { onOpen: () => void }) {
           </Button>
         )}
       </Group>
-      {failure && <Alert color="red">{failure.message}</Alert>}
+      <ErrorAlert error={failure} />
       {!items && !error && <RowsSkeleton />}
       {items?.length === 0 && (
         <EmptyState

@@ -1,7 +1,8 @@
 import { i18n } from "@lingui/core";
-import { Alert, Anchor, Stack, Title } from "@mantine/core";
+import { Alert, Anchor, Stack } from "@mantine/core";
 import { Link, Outlet, useRouterState } from "@tanstack/react-router";
 import { useSession } from "../api/currentUser";
+import { PageHeader } from "../ui/Panel";
 import { settingsPages } from "../ui/settingsPages";
 
 // SettingsGuard renders a settings page if the user has the required privilege, and otherwise explains how
@@ -14,7 +15,7 @@ export function SettingsGuard() {
   if (!page?.privilege || session.privileges?.includes(page.privilege)) return <Outlet />;
   return (
     <Stack maw={720}>
-      <Title order={1}>{page.label}</Title>
+      <PageHeader title={page.label} />
       <Alert color="blue" title={i18n.t("You do not have access to this page")}>
         {i18n.t("Contact an administrator. In an emergency, you can request an additional role for one hour.")}{" "}
         <Anchor component={Link} to="/admin/break-glass" inherit underline="always">

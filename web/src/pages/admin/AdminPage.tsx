@@ -4,6 +4,7 @@ import { Link } from "@tanstack/react-router";
 import { useState } from "react";
 import { useSession } from "../../api/currentUser";
 import { Icon } from "../../ui/Icon";
+import { PageHeader } from "../../ui/Panel";
 import { settingsGroups, settingsPagesFor } from "../../ui/settingsPages";
 import classes from "./admin.module.css";
 
@@ -19,7 +20,7 @@ export function AdminPage() {
   });
   return (
     <Stack maw={1100}>
-      <Title order={1}>{i18n.t("Settings")}</Title>
+      <PageHeader title={i18n.t("Settings")} />
       <TextInput
         maw={420}
         label={i18n.t("Search settings")}

@@ -1,5 +1,5 @@
 import { i18n } from "@lingui/core";
-import { Alert, Anchor, Badge, Button, Card, Group, Modal, Stack, Text, Title } from "@mantine/core";
+import { Anchor, Badge, Button, Card, Group, Modal, Stack, Text, Title } from "@mantine/core";
 import { useDisclosure } from "@mantine/hooks";
 import { useMutation } from "@tanstack/react-query";
 import { Link } from "@tanstack/react-router";
@@ -13,10 +13,11 @@ import {
   type ServiceAccount,
   useServiceAccounts,
 } from "../../api/serviceAccounts";
+import { ErrorAlert } from "../../ui/ErrorAlert";
 import { formatDate } from "../../ui/format";
 import { HeadOfficeNotice, useIsMaster } from "../../ui/HeadOffice";
 import { Icon } from "../../ui/Icon";
-import { EmptyState } from "../../ui/Panel";
+import { EmptyState, PageHeader } from "../../ui/Panel";
 import { Secret } from "../../ui/Secret";
 import { NewApiKeyDialog } from "./NewApiKeyDialog";
 
@@ -27,19 +28,21 @@ export function ApiKeysPage() {
   const [isDialogOpen, dialog] = useDisclosure();
   return (
     <Stack maw={860}>
-      <Group justify="space-between">
-        <Title order={1}>{i18n.t("API keys")}</Title>
-        <Button onClick={dialog.open} disabled={!isMaster} leftSection={<Icon name="plus" />}>
-          {i18n.t("New API key")}
-        </Button>
-      </Group>
+      <PageHeader
+        title={i18n.t("API keys")}
+        actions={
+          <Button onClick={dialog.open} disabled={!isMaster} leftSection={<Icon name="plus" />}>
+            {i18n.t("New API key")}
+          </Button>
+        }
+      />
       <Text maw={720}>
         {i18n.t(
           "Integrations such as a web store or ERP connect with an API key. Give each its own key, so you can limit or deactivate it without affecting the others.",
         )}
       </Text>
       <HeadOfficeNotice />
-      {accounts.error && <Alert color="red">{accounts.error.message}</Alert>}
+      <ErrorAlert error={accounts.error} />
       {accounts.data?.length === 0 && (
         <EmptyState
           icon="shield"
@@ -145,11 +148,7 @@ function ServiceAccountCard({ account: serviceAccount, disabled }: { account: Se
         title={dialogText?.title}
       >
         <Text mb="sm">{dialogText?.description}</Text>
-        {mutation.error && (
-          <Alert color="red" role="alert" mb="sm">
-            {mutation.error.message}
-          </Alert>
-        )}
+        <ErrorAlert error={mutation.error} mb="sm" />
         <Button
           data-autofocus
           loading={mutation.isPending}

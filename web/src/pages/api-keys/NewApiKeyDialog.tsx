@@ -5,6 +5,7 @@ import { useState } from "react";
 import { rolesIn, usePermissions } from "../../api/permissions";
 import { addServiceAccount } from "../../api/serviceAccounts";
 import { useSites } from "../../api/sites";
+import { ErrorAlert } from "../../ui/ErrorAlert";
 import { Secret } from "../../ui/Secret";
 
 // NewApiKeyDialog creates a service account and shows its API key once.
@@ -76,11 +77,7 @@ export function NewApiKeyDialog({ onClose }: { onClose: () => void }) {
               onChange={setAddresses}
             />
             <NumberInput label={i18n.t("Expires after (days)")} min={1} max={366} value={days} onChange={setDays} />
-            {createAccount.error && (
-              <Alert color="red" role="alert">
-                {createAccount.error.message}
-              </Alert>
-            )}
+            <ErrorAlert error={createAccount.error} />
             <Button type="submit" loading={createAccount.isPending} disabled={name.trim() === "" || roles.length === 0}>
               {i18n.t("Create API key")}
             </Button>

@@ -1,18 +1,5 @@
 import { i18n } from "@lingui/core";
-import {
-  Alert,
-  Anchor,
-  Autocomplete,
-  Badge,
-  Button,
-  Group,
-  Pill,
-  Select,
-  Stack,
-  Table,
-  Text,
-  Title,
-} from "@mantine/core";
+import { Alert, Anchor, Autocomplete, Badge, Button, Group, Pill, Select, Stack, Table, Text } from "@mantine/core";
 import { useMutation } from "@tanstack/react-query";
 import { Link, useNavigate, useSearch } from "@tanstack/react-router";
 import { type AuditEvent, type AuditQuery, useAuditEvents, useVerifyAuditLog } from "../../api/audit";
@@ -22,7 +9,9 @@ import { useItem, useSchema } from "../../api/hooks";
 import { useUserName } from "../../api/records";
 import { useUsers } from "../../api/users";
 import { DateInput } from "../../ui/DateInput";
+import { ErrorAlert } from "../../ui/ErrorAlert";
 import { formatDateTime } from "../../ui/format";
+import { PageHeader } from "../../ui/Panel";
 import { titleOf } from "../../ui/title";
 import { describeEvent } from "./describeEvent";
 
@@ -66,7 +55,7 @@ export function AuditPage() {
   const list = events.data?.pages.flatMap((page) => page.items) ?? [];
   return (
     <Stack>
-      <Title order={1}>{i18n.t("Audit log")}</Title>
+      <PageHeader title={i18n.t("Audit log")} />
       <AuditHeader query={query} />
       <Group align="end">
         <Autocomplete
@@ -114,7 +103,7 @@ export function AuditPage() {
           onRemove={() => updateSearch({ record: undefined, entity: undefined })}
         />
       )}
-      {events.error && <Alert color="red">{events.error.message}</Alert>}
+      <ErrorAlert error={events.error} />
       {events.data && list.length === 0 && <Text>{i18n.t("No matching events on this node.")}</Text>}
       {list.length > 0 && <EventTable list={list} />}
       {events.hasNextPage && (
@@ -253,11 +242,7 @@ function AuditHeader({ query }: { query: AuditQuery }) {
           {i18n.t("Export")}
         </Button>
       </Group>
-      {error && (
-        <Alert color="red" role="alert">
-          {error.message}
-        </Alert>
-      )}
+      <ErrorAlert error={error} />
       {verification && (
         <Alert color={verification.finding ? "red" : "green"} role="status">
           {verification.finding ??

@@ -1,5 +1,5 @@
 import { i18n } from "@lingui/core";
-import { Alert, Anchor, Badge, Button, Card, Group, Stack, Table, Text, Title } from "@mantine/core";
+import { Anchor, Badge, Button, Card, Group, Stack, Table, Text, Title } from "@mantine/core";
 import { useMutation, useQuery } from "@tanstack/react-query";
 import { Link } from "@tanstack/react-router";
 import { callApi, fetchPage, get } from "../../api/client";
@@ -7,7 +7,9 @@ import { useHasPrivilege, useSession } from "../../api/currentUser";
 import { queryClient } from "../../api/hooks";
 import { useUserName } from "../../api/records";
 import type { Item } from "../../api/types";
+import { ErrorAlert } from "../../ui/ErrorAlert";
 import { formatDateTime, numberLocale } from "../../ui/format";
+import { PageHeader } from "../../ui/Panel";
 import { RequestForm } from "./RequestForm";
 
 const useBreakGlassRequests = () =>
@@ -24,14 +26,14 @@ export function BreakGlassPage() {
   const isAdmin = useHasPrivilege("administer");
   return (
     <Stack maw={860}>
-      <Title order={1}>{i18n.t("Break-glass access")}</Title>
+      <PageHeader title={i18n.t("Break-glass access")} />
       <Text maw={720}>
         {i18n.t(
           "Request an additional role when an urgent task needs more permissions than you have. Access lasts up to one hour, requires approval from another user, and is reviewed afterward.",
         )}
       </Text>
       <RequestForm />
-      {requests.error && <Alert color="red">{requests.error.message}</Alert>}
+      <ErrorAlert error={requests.error} />
       {requests.data?.map((item) => (
         <RequestCard key={item.id} item={item} />
       ))}
@@ -89,11 +91,7 @@ function RequestCard({ item }: { item: Item }) {
         {item.unapproved === true && (
           <Text size="sm">{i18n.t("Granted without approval because the branch was offline.")}</Text>
         )}
-        {update.error && (
-          <Alert color="red" role="alert">
-            {update.error.message}
-          </Alert>
-        )}
+        <ErrorAlert error={update.error} />
         <Group gap="xs">
           {state === "pending" && canApprove && !isRequester && (
             <Button size="xs" loading={update.isPending} onClick={() => update.mutate("approve")}>
@@ -150,7 +148,7 @@ function ReadVolumes() {
           "The number of different records that each user accessed on this node. An unusually high number can indicate data theft.",
         )}
       </Text>
-      {unblock.error && <Alert color="red">{unblock.error.message}</Alert>}
+      <ErrorAlert error={unblock.error} />
       {volumes.data?.length === 0 && <Text>{i18n.t("No records were viewed this hour.")}</Text>}
       {volumes.data && volumes.data.length > 0 && (
         <Table aria-labelledby="read-volumes">

@@ -1,9 +1,10 @@
 import { i18n } from "@lingui/core";
-import { Alert, Autocomplete, Button, Card, Group, NumberInput, Stack, Textarea, TextInput } from "@mantine/core";
+import { Autocomplete, Button, Card, Group, NumberInput, Stack, Textarea, TextInput } from "@mantine/core";
 import { useMutation } from "@tanstack/react-query";
 import { useState } from "react";
 import { callApi } from "../../api/client";
 import { queryClient } from "../../api/hooks";
+import { ErrorAlert } from "../../ui/ErrorAlert";
 
 // The role input suggests this fixed list, because the user may not be allowed to list the existing roles.
 // Other roles can be typed in.
@@ -78,11 +79,7 @@ export function RequestForm() {
             value={reason}
             onChange={(e) => setReason(e.currentTarget.value)}
           />
-          {request.error && (
-            <Alert color="red" role="alert">
-              {request.error.message}
-            </Alert>
-          )}
+          <ErrorAlert error={request.error} />
           <Group>
             <Button type="submit" loading={request.isPending} disabled={!role.trim() || !reason.trim()}>
               {i18n.t("Submit request")}

@@ -1,23 +1,14 @@
 import { i18n } from "@lingui/core";
-import {
-  ActionIcon,
-  Alert,
-  Button,
-  Group,
-  MultiSelect,
-  SegmentedControl,
-  Select,
-  Skeleton,
-  Text,
-  Title,
-} from "@mantine/core";
+import { ActionIcon, Button, Group, MultiSelect, SegmentedControl, Select, Skeleton, Text } from "@mantine/core";
 import { useLocalStorage, useMediaQuery } from "@mantine/hooks";
 import { Link, useNavigate, useSearch } from "@tanstack/react-router";
 import { useEffect, useRef } from "react";
 import { useSchema } from "../../api/hooks";
 import { browserTimeZone } from "../../api/timeZone";
 import type { Schema } from "../../api/types";
+import { ErrorAlert } from "../../ui/ErrorAlert";
 import { dateFormat } from "../../ui/format";
+import { PageHeader } from "../../ui/Panel";
 import classes from "./calendar.module.css";
 import { addPeriods, dayOf, startOfDay, type View, views, visibleDays } from "./days";
 import { EntryList } from "./EntryList";
@@ -94,23 +85,25 @@ function Calendar({ schema }: { schema: Schema }) {
   const zone = browserTimeZone();
   return (
     <div className={classes.page}>
-      <Group justify="space-between">
-        <Title order={1} aria-live="polite">
-          {periodTitle(view, days, date)}
-        </Title>
-        <Button
-          renderRoot={(props) => (
-            <Link
-              to="/$entity/$id"
-              params={{ entity: "activity", id: "new" }}
-              search={meetingDefaults(date, 9 * 60) as never}
-              {...props}
-            />
-          )}
-        >
-          {i18n.t("New")}
-        </Button>
-      </Group>
+      <div aria-live="polite">
+        <PageHeader
+          title={periodTitle(view, days, date)}
+          actions={
+            <Button
+              renderRoot={(props) => (
+                <Link
+                  to="/$entity/$id"
+                  params={{ entity: "activity", id: "new" }}
+                  search={meetingDefaults(date, 9 * 60) as never}
+                  {...props}
+                />
+              )}
+            >
+              {i18n.t("New")}
+            </Button>
+          }
+        />
+      </div>
       <Group gap="xs">
         <ActionIcon
           variant="default"
@@ -166,7 +159,7 @@ function Calendar({ schema }: { schema: Schema }) {
           onChange={setSourceKeys}
         />
       </Group>
-      {entryQuery.error && <Alert color="red">{entryQuery.error.message}</Alert>}
+      <ErrorAlert error={entryQuery.error} />
       <MoveContext value={move}>
         {view === "month" ? (
           <Month {...{ days, date, entries }} />

@@ -1,5 +1,5 @@
 import { i18n } from "@lingui/core";
-import { Alert, Button, Group, Paper, SegmentedControl, Stack, Text, Textarea, TextInput, Title } from "@mantine/core";
+import { Button, Group, Paper, SegmentedControl, Stack, Text, Textarea, TextInput, Title } from "@mantine/core";
 import { useMutation } from "@tanstack/react-query";
 import { useRef, useState } from "react";
 import { callEvents } from "../../api/calls";
@@ -8,6 +8,7 @@ import { mutate, newID, type Op } from "../../api/records";
 import type { Api, Item } from "../../api/types";
 import { DateInput } from "../../ui/DateInput";
 import { useDraft } from "../../ui/draft";
+import { ErrorAlert } from "../../ui/ErrorAlert";
 import { Input } from "../../ui/Input";
 import { toDateTimeLocal } from "../../ui/inputValue";
 import { callStatus, notesOp } from "./reported";
@@ -169,11 +170,7 @@ export function CallNote({ number, caller, reported }: { number: string; caller?
             {statusMessage}
           </Text>
         </Group>
-        {save.error && (
-          <Alert color="red" role="alert">
-            {save.error.message}
-          </Alert>
-        )}
+        <ErrorAlert error={save.error} />
       </Stack>
     </Paper>
   );

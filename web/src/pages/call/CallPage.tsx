@@ -1,5 +1,5 @@
 import { i18n } from "@lingui/core";
-import { Alert, Anchor, Button, Group, NavLink, Paper, Skeleton, Text, TextInput, Title } from "@mantine/core";
+import { Anchor, Box, Button, Group, NavLink, Paper, Skeleton, Text, TextInput } from "@mantine/core";
 import { useQuery } from "@tanstack/react-query";
 import { Link, useNavigate, useRouterState } from "@tanstack/react-router";
 import { useEffect, useState } from "react";
@@ -8,6 +8,7 @@ import { useItem } from "../../api/hooks";
 import type { RecordRef } from "../../api/types";
 import { CustomerSummary } from "../../ui/CustomerSummary";
 import { ErrorAlert } from "../../ui/ErrorAlert";
+import { PageHeader } from "../../ui/Panel";
 import { type Caller, CallNote } from "./CallNote";
 import css from "./call.module.css";
 import { parsePhoneNumber } from "./number";
@@ -50,35 +51,37 @@ function Call({ number, activity }: { number: string; activity: string }) {
   }, [caller?.title, number]);
   return (
     <>
-      <Group justify="space-between" mb="md" align="end">
-        <Title order={1}>
-          {caller ? caller.title : number ? (callers.isLoading ? number : withoutCaller) : withoutNumber}
-        </Title>
-        <form
-          onSubmit={(e) => {
-            e.preventDefault();
-            navigate({
-              href: `/call?number=${encodeURIComponent(input.trim())}${activity && `&activity=${activity}`}`,
-            });
-          }}
-        >
-          <Group gap="xs">
-            <TextInput
-              type="tel"
-              aria-label={i18n.t("Phone number")}
-              placeholder={i18n.t("Phone number")}
-              autoFocus={!number}
-              value={input}
-              onChange={(e) => setInput(e.currentTarget.value)}
-            />
-            <Button type="submit" variant="default">
-              {i18n.t("Look up")}
-            </Button>
-          </Group>
-        </form>
-      </Group>
+      <Box mb="md">
+        <PageHeader
+          title={caller ? caller.title : number ? (callers.isLoading ? number : withoutCaller) : withoutNumber}
+          actions={
+            <form
+              onSubmit={(e) => {
+                e.preventDefault();
+                navigate({
+                  href: `/call?number=${encodeURIComponent(input.trim())}${activity && `&activity=${activity}`}`,
+                });
+              }}
+            >
+              <Group gap="xs">
+                <TextInput
+                  type="tel"
+                  aria-label={i18n.t("Phone number")}
+                  placeholder={i18n.t("Phone number")}
+                  autoFocus={!number}
+                  value={input}
+                  onChange={(e) => setInput(e.currentTarget.value)}
+                />
+                <Button type="submit" variant="default">
+                  {i18n.t("Look up")}
+                </Button>
+              </Group>
+            </form>
+          }
+        />
+      </Box>
       {!number && <Text c="dimmed">{i18n.t("Enter a phone number to look up the caller.")}</Text>}
-      {callers.error && <Alert color="red">{callers.error.message}</Alert>}
+      <ErrorAlert error={callers.error} />
       {number && callers.isPending && <Skeleton height={320} aria-label={i18n.t("Loading")} />}
       {matches.length > 1 && (
         <Paper withBorder p="xs" mb="md" component="nav" aria-label={i18n.t("Records with this number")}>

@@ -174,7 +174,7 @@ function MailServerForm({ status: { provider, node_address, ...saved } }: { stat
               />
             </SimpleGrid>
           </details>
-          {save.error && <Alert color="red">{sentenceOf(save.error)}</Alert>}
+          {save.error && <ErrorAlert error={sentenceOf(save.error)} />}
           <Group>
             <Button type="submit" loading={save.isPending}>
               {i18n.t("Save and send test email")}

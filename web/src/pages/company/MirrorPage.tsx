@@ -1,5 +1,5 @@
 import { i18n } from "@lingui/core";
-import { Alert, Badge, Button, Card, Group, SimpleGrid, Stack, Text, Textarea, TextInput } from "@mantine/core";
+import { Badge, Button, Card, Group, SimpleGrid, Stack, Text, Textarea, TextInput } from "@mantine/core";
 import { useMutation, useQuery } from "@tanstack/react-query";
 import { type ChangeEvent, useState } from "react";
 import { callApi, get, Problem } from "../../api/client";
@@ -59,7 +59,7 @@ function MirrorProgress({ status }: { status: Status }) {
             <Text size="sm">{i18n.t("Rows copied: {rows, number}", { rows: status.rows_copied })}</Text>
           )}
         </Group>
-        {status.error && <Alert color="red">{capitalize(serverText(status.error))}</Alert>}
+        {status.error && <ErrorAlert error={capitalize(serverText(status.error))} />}
         {status.warnings?.map((warning) => (
           <Text key={warning} size="sm">
             {capitalize(serverText(warning))}
@@ -128,7 +128,7 @@ function MirrorForm({ status: { url, schema, service_account, ca_certificate } }
             label={i18n.t("CA certificate")}
             description={i18n.t("Only if a private authority issued the server's certificate")}
           />
-          {save.error && <Alert color="red">{capitalize(problem?.text ?? save.error.message)}</Alert>}
+          {save.error && <ErrorAlert error={capitalize(problem?.text ?? save.error.message)} />}
           <Group>
             <Button type="submit" loading={save.isPending}>
               {i18n.t("Save and copy")}

@@ -1,5 +1,5 @@
 import { i18n } from "@lingui/core";
-import { Alert, Button, Group, Menu, Select, Skeleton, Stack, Text } from "@mantine/core";
+import { Button, Group, Menu, Select, Skeleton, Stack, Text } from "@mantine/core";
 import { useLocalStorage } from "@mantine/hooks";
 import { useMutation } from "@tanstack/react-query";
 import { useNavigate, useParams, useSearch } from "@tanstack/react-router";
@@ -19,6 +19,7 @@ import {
   useSavedReports,
 } from "../../api/reports";
 import { Deferred } from "../../ui/Deferred";
+import { ErrorAlert } from "../../ui/ErrorAlert";
 import { Icon } from "../../ui/Icon";
 import { notifySaveError } from "../../ui/notifySaveError";
 import { PageHeader } from "../../ui/Panel";
@@ -134,11 +135,7 @@ export function DashboardPage() {
           </Deferred>
         }
       />
-      {dashboardQuery.error && (
-        <Alert color="red" title={i18n.t("Could not load the dashboard")}>
-          {dashboardQuery.error.message}
-        </Alert>
-      )}
+      <ErrorAlert error={dashboardQuery.error} title={i18n.t("Could not load the dashboard")} />
       {dashboard ? (
         <Cards key={selectedID} dashboard={dashboard} editing={editing} currency={pageCurrency} />
       ) : (
@@ -234,7 +231,7 @@ function Cards({
           {i18n.t("Drag a widget or use its arrows to reorder it. Changes are saved automatically.")}
         </Text>
       )}
-      {arrange.error && <Alert color="red">{arrange.error.message}</Alert>}
+      <ErrorAlert error={arrange.error} />
       {coverageStated && <BasisNote text={[...coverages][0]} />}
       <ul className={classes.grid} aria-label={i18n.t("Widgets")}>
         {cards.map((card, i) => (

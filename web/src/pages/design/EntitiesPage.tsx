@@ -1,11 +1,12 @@
 import { i18n } from "@lingui/core";
-import { Anchor, Badge, Button, Group, Modal, Select, Stack, Table, TextInput, Title } from "@mantine/core";
+import { Anchor, Badge, Button, Modal, Select, Stack, Table, TextInput, Title } from "@mantine/core";
 import { Link, useNavigate } from "@tanstack/react-router";
 import { useState } from "react";
 import { useRawSchema, useSchema } from "../../api/hooks";
 import type { Entity } from "../../api/types";
 import { firstCustomId } from "../../shell/menu";
 import { HeadOfficeNotice, useIsMaster } from "../../ui/HeadOffice";
+import { PageHeader } from "../../ui/Panel";
 import { FormButtons } from "./FormButtons";
 import { scopeLabel, toApiName } from "./labels";
 import { useSchemaProposal } from "./Review";
@@ -21,10 +22,10 @@ export function EntitiesPage() {
     .sort((a, b) => collator.compare(a.label, b.label));
   return (
     <Stack maw={1000}>
-      <Group justify="space-between">
-        <Title order={1}>{i18n.t("Objects")}</Title>
-        {editable && <Button onClick={() => setCreating(true)}>{i18n.t("New object")}</Button>}
-      </Group>
+      <PageHeader
+        title={i18n.t("Objects")}
+        actions={editable && <Button onClick={() => setCreating(true)}>{i18n.t("New object")}</Button>}
+      />
       <HeadOfficeNotice />
       <EntityTable title={i18n.t("Custom objects")} entities={entities.filter((e) => e.id >= firstCustomId)} />
       <EntityTable title={i18n.t("Standard objects")} entities={entities.filter((e) => e.id < firstCustomId)} />

@@ -1,12 +1,14 @@
 import { i18n } from "@lingui/core";
-import { Alert, Anchor, Badge, Button, Group, Skeleton, Stack, Table, Tabs, Text, Title } from "@mantine/core";
+import { Anchor, Badge, Button, Group, Skeleton, Stack, Table, Tabs, Text } from "@mantine/core";
 import { Link, useParams } from "@tanstack/react-router";
 import { Suspense, useState } from "react";
 import { useEntity, useRawSchema } from "../../api/hooks";
 import type { Entity, Field } from "../../api/types";
 import { firstCustomId } from "../../shell/menu";
+import { ErrorAlert } from "../../ui/ErrorAlert";
 import { HeadOfficeNotice, useIsMaster } from "../../ui/HeadOffice";
 import { lazy } from "../../ui/lazy";
+import { PageHeader } from "../../ui/Panel";
 import { kindLabel, propertyLabel } from "./labels";
 import { useSchemaProposal } from "./Review";
 import { TranslationsEditor } from "./Translations";
@@ -21,7 +23,7 @@ export function EntityPage() {
   const localized = useEntity(name);
   const entity = rawSchema.data?.entities.find((e) => e.name === name);
   if (rawSchema.data && !entity) {
-    return <Alert color="red">{i18n.t("Object {name} not found.", { name })}</Alert>;
+    return <ErrorAlert error={i18n.t("Object {name} not found.", { name })} />;
   }
   if (!entity || !localized) return <Skeleton height={240} aria-label={i18n.t("Loading")} />;
   return <EntityEditor key={name} entity={entity} localized={localized} />;
@@ -35,30 +37,28 @@ function EntityEditor({ entity, localized }: { entity: Entity; localized: Entity
       <Anchor component={Link} to="/admin/entities" size="sm">
         {i18n.t("Objects")}
       </Anchor>
-      <Group justify="space-between">
-        <Title order={1}>{localized.plural}</Title>
-        <Group gap="xs">
-          {!entity.retired && (
-            <Button component={Link} to={`/${entity.name}`} variant="default">
-              {i18n.t("View records")}
-            </Button>
-          )}
-          {editable && entity.id >= firstCustomId && (
-            <Button
-              variant="default"
-              onClick={() => propose({ name: entity.name, retired: !entity.retired }, () => {})}
-            >
-              {entity.retired ? i18n.t("Reactivate") : i18n.t("Deactivate")}
-            </Button>
-          )}
-        </Group>
-      </Group>
+      <PageHeader
+        title={localized.plural}
+        actions={
+          <>
+            {!entity.retired && (
+              <Button component={Link} to={`/${entity.name}`} variant="default">
+                {i18n.t("View records")}
+              </Button>
+            )}
+            {editable && entity.id >= firstCustomId && (
+              <Button
+                variant="default"
+                onClick={() => propose({ name: entity.name, retired: !entity.retired }, () => {})}
+              >
+                {entity.retired ? i18n.t("Reactivate") : i18n.t("Deactivate")}
+              </Button>
+            )}
+          </>
+        }
+      />
       <HeadOfficeNotice />
-      {formError && (
-        <Alert color="red" role="alert">
-          {formError.text}
-        </Alert>
-      )}
+      <ErrorAlert error={formError?.text} />
       <Tabs defaultValue="fields" keepMounted={false}>
         <Tabs.List>
           <Tabs.Tab value="fields">{i18n.t("Fields")}</Tabs.Tab>
@@ -99,11 +99,7 @@ function FieldsTab({ entity, localized, editable }: { entity: Entity; localized:
           {i18n.t("New field")}
         </Button>
       )}
-      {formError && (
-        <Alert color="red" role="alert">
-          {formError.text}
-        </Alert>
-      )}
+      <ErrorAlert error={formError?.text} />
       <Table.ScrollContainer minWidth={640} scrollAreaProps={{ viewportProps: { tabIndex: 0 } }}>
         <Table verticalSpacing="xs" aria-label={i18n.t("Fields")}>
           <Table.Thead>

@@ -1,6 +1,5 @@
 import { i18n } from "@lingui/core";
 import {
-  Alert,
   Button,
   Checkbox,
   Collapse,
@@ -15,6 +14,7 @@ import {
 import { useState } from "react";
 import { useSchema } from "../../api/hooks";
 import type { Entity, Field, Kind } from "../../api/types";
+import { ErrorAlert } from "../../ui/ErrorAlert";
 import { FormButtons } from "./FormButtons";
 import { kindLabel, propertyLabel, toApiName } from "./labels";
 import { OptionsEditor } from "./Options";
@@ -106,9 +106,7 @@ export function FieldForm({ entity, field, onClose }: { entity: Entity; field?: 
       >
         <Stack>
           {formError && !propertiesWithInlineErrors.includes(formError.property) && (
-            <Alert color="red" role="alert">
-              {formError.text}
-            </Alert>
+            <ErrorAlert error={formError.text} />
           )}
           <TextInput
             label={propertyLabel("label")}

@@ -1,9 +1,10 @@
 import { i18n } from "@lingui/core";
-import { ActionIcon, Alert, Button, Group, Paper, Stack, Table, Text, TextInput, Title } from "@mantine/core";
+import { ActionIcon, Button, Group, Paper, Stack, Table, Text, TextInput, Title } from "@mantine/core";
 import { useSessionStorage } from "@mantine/hooks";
 import { useState } from "react";
 import { useRecords } from "../../api/lists";
 import type { Entity, Item } from "../../api/types";
+import { ErrorAlert } from "../../ui/ErrorAlert";
 import { Icon } from "../../ui/Icon";
 import { Tab, TabBar } from "../../ui/Panel";
 import { Value } from "../../ui/Value";
@@ -74,11 +75,7 @@ export function LayoutEditor({
   const items = records.data?.pages.flatMap((p) => p.items).slice(0, 3) ?? [];
   return (
     <Stack>
-      {formError && (
-        <Alert color="red" role="alert">
-          {formError.text}
-        </Alert>
-      )}
+      <ErrorAlert error={formError?.text} />
       <TabBar label={i18n.t("Layouts")}>
         {(Object.keys(partTitles) as Part[]).map((name) => (
           <Tab key={name} active={name === part} onClick={() => setPart(name)}>

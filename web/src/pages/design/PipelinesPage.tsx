@@ -11,7 +11,6 @@ import {
   Table,
   Text,
   TextInput,
-  Title,
 } from "@mantine/core";
 import { notifications } from "@mantine/notifications";
 import { useMutation, useQuery } from "@tanstack/react-query";
@@ -25,6 +24,7 @@ import { ErrorAlert } from "../../ui/ErrorAlert";
 import { ActionDialog } from "../../ui/form/ActionDialog";
 import { HeadOfficeNotice } from "../../ui/HeadOffice";
 import { Icon } from "../../ui/Icon";
+import { PageHeader } from "../../ui/Panel";
 import { mayFollow } from "../../ui/stages";
 import { useUnsavedWarning } from "../../ui/unsavedChanges";
 import {
@@ -57,7 +57,7 @@ export function PipelinesPage() {
   });
   return (
     <Stack maw={1000}>
-      <Title order={1}>{i18n.t("Pipelines")}</Title>
+      <PageHeader title={i18n.t("Pipelines")} />
       <HeadOfficeNotice reason="" />
       <ErrorAlert error={pipelines.error ?? stages.error} />
       {stage &&

@@ -8,6 +8,7 @@ import { type RuleDefinition, type RuleTestResult, testRule } from "../../api/de
 import { queryClient, useSchema } from "../../api/hooks";
 import { createRecord, etagOf, updateRecord } from "../../api/records";
 import type { Item } from "../../api/types";
+import { ErrorAlert } from "../../ui/ErrorAlert";
 import { InputLink } from "../../ui/InputLink";
 import { BasisNote, coverageText } from "../../ui/report/Coverage";
 import { ExpressionInput } from "./ExpressionInput";
@@ -85,9 +86,7 @@ export function RuleForm({ rule, onClose }: { rule?: Item; onClose: () => void }
       >
         <Stack>
           {problem && !errorPosition && !properties.some((propertyName) => propertyName === problem.item) && (
-            <Alert color="red" role="alert">
-              {problem.message}
-            </Alert>
+            <ErrorAlert error={problem} />
           )}
           <TextInput
             label={i18n.t("Name")}

@@ -1,12 +1,14 @@
 import { i18n } from "@lingui/core";
-import { Alert, Button, Group, Stack, Switch, Table, Text, Title } from "@mantine/core";
+import { Button, Stack, Switch, Table, Text } from "@mantine/core";
 import { notifications } from "@mantine/notifications";
 import { useState } from "react";
 import { queryClient, useSchema } from "../../api/hooks";
 import { useRecords } from "../../api/lists";
 import { etagOf, updateRecord } from "../../api/records";
 import type { Item } from "../../api/types";
+import { ErrorAlert } from "../../ui/ErrorAlert";
 import { HeadOfficeNotice, useIsMaster } from "../../ui/HeadOffice";
+import { PageHeader } from "../../ui/Panel";
 import { RuleForm } from "./RuleForm";
 import { ruleKinds } from "./rules";
 
@@ -28,12 +30,12 @@ export function RulesPage() {
   };
   return (
     <Stack maw={1100}>
-      <Group justify="space-between">
-        <Title order={1}>{i18n.t("Rules")}</Title>
-        {editable && <Button onClick={() => setEditing("new")}>{i18n.t("New rule")}</Button>}
-      </Group>
+      <PageHeader
+        title={i18n.t("Rules")}
+        actions={editable && <Button onClick={() => setEditing("new")}>{i18n.t("New rule")}</Button>}
+      />
       <HeadOfficeNotice />
-      {rules.error && <Alert color="red">{rules.error.message}</Alert>}
+      <ErrorAlert error={rules.error} />
       {rules.isSuccess && items.length === 0 && (
         <Text>{i18n.t("No rules yet. For example, add a rule that requires an amount on won opportunities.")}</Text>
       )}

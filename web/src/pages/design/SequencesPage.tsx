@@ -1,12 +1,14 @@
 import { i18n } from "@lingui/core";
-import { Alert, Anchor, Button, Stack, Table, Text, TextInput, Title } from "@mantine/core";
+import { Anchor, Button, Stack, Table, Text, TextInput } from "@mantine/core";
 import { Link } from "@tanstack/react-router";
 import { useState } from "react";
 import { applyDesign } from "../../api/design";
 import { useSchema } from "../../api/hooks";
 import type { Entity, Field } from "../../api/types";
+import { ErrorAlert } from "../../ui/ErrorAlert";
 import { ActionDialog } from "../../ui/form/ActionDialog";
 import { HeadOfficeNotice, useIsMaster } from "../../ui/HeadOffice";
+import { PageHeader } from "../../ui/Panel";
 
 const formatOf = (field: Field) => field.number_format ?? `${field.series}-{000000}`;
 
@@ -29,7 +31,7 @@ export function SequencesPage() {
     .flatMap((entity) => entity.fields.filter((f) => f.series && !f.retired).map((field) => ({ entity, field })));
   return (
     <Stack maw={800}>
-      <Title order={1}>{i18n.t("Number sequences")}</Title>
+      <PageHeader title={i18n.t("Number sequences")} />
       <Text>
         {i18n.t(
           "Each site numbers its records without gaps, even offline, for example {example}. To start a new sequence, add a text field with an auto-number prefix.",
@@ -38,7 +40,7 @@ export function SequencesPage() {
       </Text>
       <HeadOfficeNotice reason="" />
       {edited && <FormatDialog {...edited} onClose={() => setEdited(undefined)} />}
-      {schema.error && <Alert color="red">{schema.error.message}</Alert>}
+      <ErrorAlert error={schema.error} />
       <Table aria-label={i18n.t("Number sequences")}>
         <Table.Thead>
           <Table.Tr>

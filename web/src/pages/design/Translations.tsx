@@ -1,8 +1,9 @@
 import { i18n } from "@lingui/core";
-import { Alert, Button, Group, Stack, Table, Text, TextInput } from "@mantine/core";
+import { Button, Group, Stack, Table, Text, TextInput } from "@mantine/core";
 import { useState } from "react";
 import type { Entity } from "../../api/types";
 import { firstCustomId } from "../../shell/menu";
+import { ErrorAlert } from "../../ui/ErrorAlert";
 import { useSchemaProposal } from "./Review";
 
 const languages = ["en", "fr", "es", "sk"];
@@ -35,11 +36,7 @@ export function TranslationsEditor({ entity, editable }: { entity: Entity; edita
   };
   return (
     <Stack>
-      {formError && (
-        <Alert color="red" role="alert">
-          {formError.text}
-        </Alert>
-      )}
+      <ErrorAlert error={formError?.text} />
       <Group>
         <TextInput
           label={i18n.t("Singular label")}

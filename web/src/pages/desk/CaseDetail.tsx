@@ -1,5 +1,5 @@
 import { i18n } from "@lingui/core";
-import { Alert, Button, Group, Select, Skeleton, Text, Title } from "@mantine/core";
+import { Button, Group, Select, Skeleton, Text, Title } from "@mantine/core";
 import { useMutation, useQuery } from "@tanstack/react-query";
 import { useLayoutEffect, useRef, useState } from "react";
 import { fetchPage } from "../../api/client";
@@ -8,6 +8,7 @@ import { etagOf, type Fields, mutate, mutateOnce, newID, type Op, useUsers } fro
 import type { Item, RecordRef } from "../../api/types";
 import { Avatar } from "../../ui/Avatar";
 import { useDraft } from "../../ui/draft";
+import { ErrorAlert } from "../../ui/ErrorAlert";
 import { FieldValue, RelativeDate } from "../../ui/FieldValue";
 import { splitSubject } from "../../ui/form/ActivityComposer";
 import { mentionedUsers } from "../../ui/form/mentions";
@@ -81,7 +82,7 @@ export function CaseDetail({ id, me }: { id: string; me?: RecordRef }) {
       queryClient.invalidateQueries({ queryKey: ["list", "message"] });
     },
   });
-  if (item.error && !item.data) return <Alert color="red">{item.error.message}</Alert>;
+  if (item.error && !item.data) return <ErrorAlert error={item.error} />;
   if (!item.data || !entity) return <Skeleton height={320} aria-label={i18n.t("Loading")} />;
   const supportCase = toOpenCase(item.data);
   const isOpen = ["new", "assigned", "pending"].includes(String(supportCase.status));
@@ -185,11 +186,7 @@ export function CaseDetail({ id, me }: { id: string; me?: RecordRef }) {
         {reassigning && <ReassignSelect onChoose={(fields) => updateCase.mutate({ fields })} />}
       </div>
       <Conversation supportCase={supportCase} />
-      {updateCase.error && (
-        <Alert color="red" role="alert" m="sm" flex="none">
-          {updateCase.error.message}
-        </Alert>
-      )}
+      <ErrorAlert error={updateCase.error} m="sm" flex="none" />
       {isOpen && (
         <ReplyForm
           supportCase={supportCase}

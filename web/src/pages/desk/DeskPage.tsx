@@ -1,11 +1,12 @@
 import { i18n } from "@lingui/core";
-import { Alert, Button } from "@mantine/core";
+import { Button } from "@mantine/core";
 import { useNavigate, useSearch } from "@tanstack/react-router";
 import { useEffect, useLayoutEffect, useRef, useState } from "react";
 import { useSession } from "../../api/currentUser";
 import { useEntity, useItem } from "../../api/hooks";
 import type { RecordRef } from "../../api/types";
 import { CustomerSummary } from "../../ui/CustomerSummary";
+import { ErrorAlert } from "../../ui/ErrorAlert";
 import { NewButton } from "../../ui/form/NewButton";
 import { Icon } from "../../ui/Icon";
 import { EmptyState, PageHeader, RowsSkeleton, Tab, TabBar } from "../../ui/Panel";
@@ -78,7 +79,7 @@ export function DeskPage() {
           </Tab>
         ))}
       </TabBar>
-      {list.error && !list.data && <Alert color="red">{list.error.message}</Alert>}
+      {list.error && !list.data && <ErrorAlert error={list.error} />}
       <div className={css.desk} data-chosen={search.case ? true : undefined}>
         <div className={css.list}>
           {list.data ? (

@@ -1,13 +1,15 @@
 import { i18n } from "@lingui/core";
-import { Alert, AspectRatio, Badge, Button, Stack, Table, Text, Title } from "@mantine/core";
+import { AspectRatio, Badge, Button, Stack, Table, Text } from "@mantine/core";
 import { Suspense, useState } from "react";
 import { useHasPrivilege } from "../../api/currentUser";
 import { type FleetNode, useFleet } from "../../api/fleet";
 import { useStatus } from "../../api/hooks";
 import { formatTrafficToday, progressRows } from "../../shell/syncProgress";
 import { pendingChanges } from "../../shell/syncStatus";
+import { ErrorAlert } from "../../ui/ErrorAlert";
 import { numberLocale } from "../../ui/format";
 import { lazy } from "../../ui/lazy";
+import { PageHeader } from "../../ui/Panel";
 import { formatRelativeTime } from "../../ui/relativeTime";
 import { locateCity } from "./cities";
 import { NodeDetails, TrafficByDay } from "./Details";
@@ -42,8 +44,8 @@ export function FleetPage() {
   const toggleSelected = (node: number) => setSelected(selected === node ? undefined : node);
   return (
     <Stack className={css.page}>
-      <Title order={1}>{i18n.t("Sync status")}</Title>
-      {fleet.error && <Alert color="red">{fleet.error.message}</Alert>}
+      <PageHeader title={i18n.t("Sync status")} />
+      <ErrorAlert error={fleet.error} />
       {currentNode && <div role="status">{fleetSummary(nodes, currentNode, pending)}</div>}
       {nodes.length > 0 && (
         <Suspense fallback={<AspectRatio ratio={960 / 395} />}>

@@ -1,8 +1,9 @@
 import { i18n } from "@lingui/core";
-import { Alert, Button, FileButton, Group, SimpleGrid, Stack, Table, Text, Title } from "@mantine/core";
+import { Button, FileButton, Group, SimpleGrid, Stack, Table, Text, Title } from "@mantine/core";
 import { useQuery } from "@tanstack/react-query";
 import { useState } from "react";
 import { get } from "../../api/client";
+import { ErrorAlert } from "../../ui/ErrorAlert";
 import { type MetricChange, type Phase, type Plan, parsePlan, type SiteRoles, siteRolesOf } from "./plan";
 import { coastlines, height, placeMarkers, width } from "./world";
 
@@ -31,7 +32,7 @@ export function Placement() {
         </FileButton>
       </Group>
       {openedFile && !plan && (
-        <Alert color="red">{i18n.t("{name} is not a valid placement plan.", { name: openedFile.name })}</Alert>
+        <ErrorAlert error={i18n.t("{name} is not a valid placement plan.", { name: openedFile.name })} />
       )}
       {!openedFile && applied?.plan && (
         <Text role="status">

@@ -10,6 +10,7 @@ import { useEntity } from "../../api/hooks";
 import { useUpdates } from "../../api/notifications";
 import { useOpenReviewCount } from "../../shell/Navigation";
 import { Deferred } from "../../ui/Deferred";
+import { ErrorAlert } from "../../ui/ErrorAlert";
 import { NewButton, newLabel } from "../../ui/form/NewButton";
 import { dateFormat } from "../../ui/format";
 import { Icon } from "../../ui/Icon";
@@ -125,7 +126,7 @@ function Updates() {
   const { data: updates, error } = useUpdates();
   return (
     <Panel title={i18n.t("Changes on my accounts")}>
-      {error && <Alert color="red">{error.message}</Alert>}
+      <ErrorAlert error={error} />
       {!updates && !error && <RowsSkeleton />}
       {updates?.length === 0 && (
         <EmptyState

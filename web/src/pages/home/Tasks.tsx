@@ -1,11 +1,12 @@
 import { i18n } from "@lingui/core";
-import { Alert, Button, Checkbox } from "@mantine/core";
+import { Button, Checkbox } from "@mantine/core";
 import { useMutation, useQuery } from "@tanstack/react-query";
 import { useState } from "react";
 import { get } from "../../api/client";
 import { queryClient } from "../../api/hooks";
 import { updateRecord } from "../../api/records";
 import type { Api } from "../../api/types";
+import { ErrorAlert } from "../../ui/ErrorAlert";
 import { RelativeDate } from "../../ui/FieldValue";
 import { NewButton } from "../../ui/form/NewButton";
 import { Icon } from "../../ui/Icon";
@@ -62,7 +63,7 @@ export function Tasks({ owner }: { owner?: string }) {
         </NewButton>
       }
     >
-      {error && <Alert color="red">{error.message}</Alert>}
+      <ErrorAlert error={error} />
       {!data && !error && <RowsSkeleton />}
       {data && todos.length === 0 && (
         <EmptyState

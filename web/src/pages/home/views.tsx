@@ -1,5 +1,5 @@
 import { i18n } from "@lingui/core";
-import { Alert, Anchor, Skeleton } from "@mantine/core";
+import { Anchor, Skeleton } from "@mantine/core";
 import { useQuery } from "@tanstack/react-query";
 import { Link } from "@tanstack/react-router";
 import { fetchPage } from "../../api/client";
@@ -7,6 +7,7 @@ import { useSession } from "../../api/currentUser";
 import { useEntity } from "../../api/hooks";
 import { amountField, useTotals } from "../../api/totals";
 import type { Money } from "../../api/types";
+import { ErrorAlert } from "../../ui/ErrorAlert";
 import { LeftOut, Sum } from "../../ui/FieldValue";
 import { allOf } from "../../ui/filter/text";
 import { numberLocale } from "../../ui/format";
@@ -108,7 +109,7 @@ export function ViewList(props: Props) {
         </Anchor>
       }
     >
-      {error && <Alert color="red">{error.message}</Alert>}
+      <ErrorAlert error={error} />
       {!data && !error && <RowsSkeleton />}
       {data?.items.length === 0 && (
         <EmptyState
@@ -157,7 +158,7 @@ export function Pipeline({ owner }: { owner?: string }) {
         </Anchor>
       }
     >
-      {error && <Alert color="red">{error.message}</Alert>}
+      <ErrorAlert error={error} />
       {!totals && !error && <RowsSkeleton />}
       {totals && groups.length === 0 && (
         <EmptyState

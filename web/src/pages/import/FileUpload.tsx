@@ -1,9 +1,10 @@
 import { i18n } from "@lingui/core";
-import { Alert, Button, FileButton, Group, Paper, Progress, Stack, Text } from "@mantine/core";
+import { Button, FileButton, Group, Paper, Progress, Stack, Text } from "@mantine/core";
 import { useMutation } from "@tanstack/react-query";
 import { fromEvent } from "file-selector";
 import { type DragEvent, useEffect, useRef, useState } from "react";
 import { type Job, uploadImportFile } from "../../api/imports";
+import { ErrorAlert } from "../../ui/ErrorAlert";
 import classes from "./import.module.css";
 import { type PickedFile, packFiles } from "./packFiles";
 import { importText } from "./settings";
@@ -91,9 +92,11 @@ export function FileUpload({ onUploaded }: { onUploaded: (job: Job) => void }) {
         </Stack>
       )}
       {failed && (
-        <Alert color="red" mt="md" title={name && i18n.t("Could not upload {name}", { name })}>
-          {importText(uploadFile.error.message)}
-        </Alert>
+        <ErrorAlert
+          error={importText(uploadFile.error.message)}
+          mt="md"
+          title={name && i18n.t("Could not upload {name}", { name })}
+        />
       )}
     </Paper>
   );

@@ -1,9 +1,10 @@
 import { i18n } from "@lingui/core";
-import { Alert, Anchor, Badge, CloseButton, Table, Text, Title } from "@mantine/core";
+import { Anchor, Badge, CloseButton, Table, Text, Title } from "@mantine/core";
 import { useMutation } from "@tanstack/react-query";
 import { Link } from "@tanstack/react-router";
 import { deleteJob, isActive, type Job, rowsRead, useJobs } from "../../api/imports";
 import { useUserName } from "../../api/records";
+import { ErrorAlert } from "../../ui/ErrorAlert";
 import { numberLocale } from "../../ui/format";
 import { formatRelativeTime } from "../../ui/relativeTime";
 import { sourceName } from "./labels";
@@ -15,14 +16,14 @@ export function ImportHistory() {
   const { entityLabel } = useSchemaLabels();
   const userName = useUserName();
   const remove = useMutation({ mutationFn: deleteJob });
-  if (jobs.error) return <Alert color="red">{jobs.error.message}</Alert>;
+  if (jobs.error) return <ErrorAlert error={jobs.error} />;
   if (!jobs.data?.length) return null;
   return (
     <section>
       <Title order={2} mb="xs">
         {i18n.t("Import history")}
       </Title>
-      {remove.error && <Alert color="red">{remove.error.message}</Alert>}
+      <ErrorAlert error={remove.error} />
       <Table.ScrollContainer minWidth={640} scrollAreaProps={{ viewportProps: { tabIndex: 0 } }}>
         <Table aria-label={i18n.t("Import history")}>
           <Table.Thead>

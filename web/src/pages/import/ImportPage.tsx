@@ -1,6 +1,7 @@
 import { i18n } from "@lingui/core";
-import { Stack, Title } from "@mantine/core";
+import { Stack } from "@mantine/core";
 import { useNavigate, useSearch } from "@tanstack/react-router";
+import { PageHeader } from "../../ui/Panel";
 import { FileUpload } from "./FileUpload";
 import { ImportHistory } from "./ImportHistory";
 import { emptySettings, saveDraft } from "./settings";
@@ -11,7 +12,7 @@ export function ImportPage() {
   const navigate = useNavigate();
   return (
     <Stack>
-      <Title order={1}>{i18n.t("Import")}</Title>
+      <PageHeader title={i18n.t("Import")} />
       <FileUpload
         onUploaded={(job) => {
           if (entity && !job.file?.archive) saveDraft(job.id, entity, emptySettings);

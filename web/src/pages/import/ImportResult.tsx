@@ -6,6 +6,7 @@ import { useState } from "react";
 import { fetchBlob } from "../../api/download";
 import { deleteJob, failedRowsUrl, type Job, runJobAction, startJob, uploadImportFile } from "../../api/imports";
 import type { Entity } from "../../api/types";
+import { ErrorAlert } from "../../ui/ErrorAlert";
 import { ActionDialog } from "../../ui/form/ActionDialog";
 import { pluralOf } from "../../ui/labels";
 import { Panel } from "../../ui/Panel";
@@ -46,7 +47,7 @@ export function ImportResult({ job, entity, setup }: Props) {
         </Alert>
       )}
       {job.state === "undone" ? <UndoSummary job={job} /> : <RowCounts job={job} />}
-      {error && <Alert color="red">{importText(error.message)}</Alert>}
+      {error && <ErrorAlert error={importText(error.message)} />}
       <Group>
         {entity && job.state !== "undone" && (
           <Button renderRoot={(props) => <Link to="/$entity" params={{ entity: entity.name }} {...props} />}>
@@ -135,7 +136,7 @@ function FailedRows({ job, setup }: Props) {
       }
       actions={actions}
     >
-      {fixErrors.error && <Alert color="red">{importText(fixErrors.error.message)}</Alert>}
+      {fixErrors.error && <ErrorAlert error={importText(fixErrors.error.message)} />}
       <ShortTable label={i18n.t("Errors")} headings={[i18n.t("Source"), i18n.t("Reason")]}>
         {failures.map(({ file, line, error }) => (
           <Table.Tr key={`${file} ${line} ${error}`}>

@@ -1,10 +1,12 @@
 import { i18n } from "@lingui/core";
-import { Alert, Anchor, Group, Skeleton, Stack, Text, Title } from "@mantine/core";
+import { Anchor, Group, Skeleton, Stack, Text } from "@mantine/core";
 import { Link, useParams } from "@tanstack/react-router";
 import { useState } from "react";
 import { useSchema } from "../../api/hooks";
 import { isActive, type Job, useJob } from "../../api/imports";
 import type { Schema } from "../../api/types";
+import { ErrorAlert } from "../../ui/ErrorAlert";
+import { PageHeader } from "../../ui/Panel";
 import { ImportResult } from "./ImportResult";
 import { JobProgress } from "./JobProgress";
 import { MappingStep } from "./MappingStep";
@@ -20,10 +22,9 @@ export function JobPage() {
   if (job.data && schema.data) return <ImportWizard key={job.data.id} job={job.data} schema={schema.data} />;
   if (!job.error) return <Skeleton height={300} aria-label={i18n.t("Loading")} />;
   return (
-    <Alert color="red" title={i18n.t("Could not load the import")}>
-      <Text size="sm">{job.error.message}</Text>
+    <ErrorAlert error={job.error} title={i18n.t("Could not load the import")}>
       <Anchor renderRoot={(props) => <Link to="/import" {...props} />}>{i18n.t("All imports")}</Anchor>
-    </Alert>
+    </ErrorAlert>
   );
 }
 
@@ -51,7 +52,7 @@ function ImportWizard({ job, schema }: { job: Job; schema: Schema }) {
         <Anchor size="sm" renderRoot={(props) => <Link to="/import" {...props} />}>
           {i18n.t("All imports")}
         </Anchor>
-        <Title order={1}>{i18n.t("Import {name}", { name: job.file?.name })}</Title>
+        <PageHeader title={i18n.t("Import {name}", { name: job.file?.name })} />
         <Group component="ol" gap="lg" p={0} m={0} style={{ listStyle: "none" }}>
           {stepLabels.map((name, i) => (
             <Text

@@ -2,6 +2,7 @@ import { i18n } from "@lingui/core";
 import { Alert, Button, Group, Progress, Stack, Text } from "@mantine/core";
 import { useMutation } from "@tanstack/react-query";
 import { type Job, rowsRead, runJobAction, totalRows } from "../../api/imports";
+import { ErrorAlert } from "../../ui/ErrorAlert";
 import { numberLocale } from "../../ui/format";
 import { FileCounts } from "./Reconciliation";
 import { importText } from "./settings";
@@ -41,7 +42,7 @@ export function JobProgress({ job }: { job: Job }) {
         <Text size="sm">{i18n.t("You can leave this page. The import continues in the background.")}</Text>
       )}
       {job.error && <Alert color="yellow">{importText(job.error.message)}</Alert>}
-      {cancel.error && <Alert color="red">{cancel.error.message}</Alert>}
+      <ErrorAlert error={cancel.error} />
       {job.file?.archive && !undoing && <FileCounts job={job} />}
     </Stack>
   );

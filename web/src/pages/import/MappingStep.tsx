@@ -5,6 +5,7 @@ import { useMutation } from "@tanstack/react-query";
 import { useEffect, useState } from "react";
 import { type FileProfile, type Job, startJob, useFileAnalysis, useImportPreview } from "../../api/imports";
 import type { Entity, Schema } from "../../api/types";
+import { ErrorAlert } from "../../ui/ErrorAlert";
 import { pluralOf } from "../../ui/labels";
 import { ColumnTable } from "./ColumnTable";
 import { TextFileOptions } from "./FormatOptions";
@@ -85,9 +86,10 @@ export function MappingStep({ job, schema, entity, setup, onChange, onChecked }:
         </Text>
       )}
       {analysis.error && (
-        <Alert color="red" title={i18n.t("The file cannot be imported into the selected object")}>
-          {importText(analysis.error.message)}
-        </Alert>
+        <ErrorAlert
+          error={importText(analysis.error.message)}
+          title={i18n.t("The file cannot be imported into the selected object")}
+        />
       )}
       {analysis.isFetching && (
         <>
@@ -187,13 +189,13 @@ function MappingForm({ job, schema, entity, setup, analysis, onChange, onChecked
       {duplicates.length > 0 ? (
         <Alert color="orange">{i18n.t("Two columns are mapped to the same field. Change or skip one of them.")}</Alert>
       ) : preview.error ? (
-        <Alert color="red">{importText(preview.error.message)}</Alert>
+        <ErrorAlert error={importText(preview.error.message)} />
       ) : preview.data ? (
         <ImportPreview schema={schema} entity={entity} rows={preview.data.items} />
       ) : (
         <Skeleton height={200} />
       )}
-      {validate.error && <Alert color="red">{importText(validate.error.message)}</Alert>}
+      {validate.error && <ErrorAlert error={importText(validate.error.message)} />}
       <Group>
         <Button disabled={Boolean(invalid)} loading={validate.isPending} onClick={() => validate.mutate()}>
           {i18n.t("Validate all rows")}

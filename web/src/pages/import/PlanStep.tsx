@@ -1,5 +1,5 @@
 import { i18n } from "@lingui/core";
-import { Alert, Button, Group, Skeleton, Stack, Text } from "@mantine/core";
+import { Button, Group, Skeleton, Stack, Text } from "@mantine/core";
 import { useDebouncedValue } from "@mantine/hooks";
 import { useMutation } from "@tanstack/react-query";
 import { useState } from "react";
@@ -7,6 +7,7 @@ import { Problem } from "../../api/client";
 import { type ImportPlan, type Job, startJob, useImportPlan } from "../../api/imports";
 import { browserTimeZone } from "../../api/timeZone";
 import { useDraft } from "../../ui/draft";
+import { ErrorAlert } from "../../ui/ErrorAlert";
 import classes from "./import.module.css";
 import { sourceName } from "./labels";
 import { OmittedFiles, PlannedFiles, PlannedSettings, PlanWarnings } from "./PlanDetails";
@@ -61,10 +62,7 @@ export function PlanStep({ job }: { job: Job }) {
       )}
       <Stack gap="xs" className={classes.startBar}>
         {error && (
-          <Alert color="red">
-            {refusedId && `${refusedId.replace(/^\w+:/, "")}: `}
-            {importText(error.message)}
-          </Alert>
+          <ErrorAlert error={[refusedId?.replace(/^\w+:/, ""), importText(error.message)].filter(Boolean).join(": ")} />
         )}
         <Group gap="xs">
           <Button disabled={!canStart} loading={start.isPending} onClick={() => start.mutate()}>

@@ -4,6 +4,7 @@ import { useMutation } from "@tanstack/react-query";
 import { type Job, runJobAction, startJob, useInvalidRows } from "../../api/imports";
 import type { Entity, Schema } from "../../api/types";
 import { useDraft } from "../../ui/draft";
+import { ErrorAlert } from "../../ui/ErrorAlert";
 import { type CellEdit, InvalidRows } from "./InvalidRows";
 import { RowCounts } from "./RowCounts";
 import { type ImportSettings, importText, savePreset, toImportSpec } from "./settings";
@@ -75,7 +76,7 @@ export function ValidationStep({ job, entity, setup, onChange, onBack }: Props) 
           onEdits={(to) => draft.put({ etag: "", typed: { cells: JSON.stringify(to) }, before: {} })}
         />
       )}
-      {error && <Alert color="red">{importText(error.message)}</Alert>}
+      {error && <ErrorAlert error={importText(error.message)} />}
       <Group>
         {edited ? (
           <Button loading={revalidate.isPending} onClick={() => revalidate.mutate()}>

@@ -1,5 +1,5 @@
 import { i18n } from "@lingui/core";
-import { Alert, Button, Group, Stack } from "@mantine/core";
+import { Button, Group, Stack } from "@mantine/core";
 import { useDebouncedValue } from "@mantine/hooks";
 import { useMutation } from "@tanstack/react-query";
 import { type FormEvent, useState } from "react";
@@ -7,6 +7,7 @@ import { queryClient } from "../../api/hooks";
 import { etagOf, updateRecord } from "../../api/records";
 import type { Field, Item } from "../../api/types";
 import { useDraft } from "../../ui/draft";
+import { ErrorAlert } from "../../ui/ErrorAlert";
 import { Input } from "../../ui/Input";
 import { type InputValue, toApiValue, toInputValue, validateInput } from "../../ui/inputValue";
 import { inGroup } from "../../ui/stages";
@@ -78,7 +79,7 @@ export function CellForm({ entity, field, item, onClose }: Props) {
             }}
           />
         )}
-        {save.error && <Alert color="red">{save.error.message}</Alert>}
+        <ErrorAlert error={save.error} />
         <Group gap="xs" justify="flex-end">
           <Button size="xs" variant="default" onClick={close}>
             {i18n.t("Cancel")}

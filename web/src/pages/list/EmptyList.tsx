@@ -1,9 +1,10 @@
 import { i18n } from "@lingui/core";
-import { Alert, Button, Group, Text } from "@mantine/core";
+import { Button, Group } from "@mantine/core";
 import { Link } from "@tanstack/react-router";
 import { Problem } from "../../api/client";
 import { useCanCreate, useCanImport } from "../../api/currentUser";
 import type { Entity } from "../../api/types";
+import { ErrorAlert } from "../../ui/ErrorAlert";
 import { NewButton } from "../../ui/form/NewButton";
 import { iconOf } from "../../ui/Icon";
 import { EmptyState } from "../../ui/Panel";
@@ -65,11 +66,7 @@ export function EmptyList({
 export function ListError({ error, onRetry, onReset }: { error: Error; onRetry: () => void; onReset?: () => void }) {
   const item = error instanceof Problem && error.item;
   return (
-    <Alert color="red" title={i18n.t("Could not load the list")}>
-      <Text size="sm">
-        {item && `${item}: `}
-        {error.message}
-      </Text>
+    <ErrorAlert error={item ? `${item}: ${error.message}` : error.message} title={i18n.t("Could not load the list")}>
       <Group mt="sm">
         <Button size="xs" variant="default" onClick={onRetry}>
           {i18n.t("Try again")}
@@ -80,6 +77,6 @@ export function ListError({ error, onRetry, onReset }: { error: Error; onRetry: 
           </Button>
         )}
       </Group>
-    </Alert>
+    </ErrorAlert>
   );
 }

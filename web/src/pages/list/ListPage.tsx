@@ -1,5 +1,5 @@
 import { i18n } from "@lingui/core";
-import { ActionIcon, Alert, Button, Menu, NativeSelect, Skeleton } from "@mantine/core";
+import { ActionIcon, Button, Menu, NativeSelect, Skeleton } from "@mantine/core";
 import { useDisclosure, useLocalStorage, useMediaQuery } from "@mantine/hooks";
 import { Link, useParams } from "@tanstack/react-router";
 import { Suspense, useMemo } from "react";
@@ -9,6 +9,7 @@ import { useRows } from "../../api/lists";
 import { useTotals } from "../../api/totals";
 import type { Entity, Schema } from "../../api/types";
 import { Deferred } from "../../ui/Deferred";
+import { ErrorAlert } from "../../ui/ErrorAlert";
 import { fieldsOf, pathsOf } from "../../ui/filter/paths";
 import { allOf, quoted, searchFilter } from "../../ui/filter/text";
 import { NewButton } from "../../ui/form/NewButton";
@@ -52,11 +53,12 @@ export function ListPage() {
   const entity = useEntity(name);
   if (entity && schema.data) return <List key={name} schema={schema.data} entity={entity} />;
   if (schema.isPending) return <Skeleton height={400} />;
-  if (schema.error) return <Alert color="red">{schema.error.message}</Alert>;
+  if (schema.error) return <ErrorAlert error={schema.error} />;
   return (
-    <Alert color="red" title={i18n.t("List “{name}” not found", { name })}>
-      {i18n.t("Select another list from the menu, or ask an administrator for access.")}
-    </Alert>
+    <ErrorAlert
+      error={i18n.t("Select another list from the menu, or ask an administrator for access.")}
+      title={i18n.t("List “{name}” not found", { name })}
+    />
   );
 }
 

@@ -1,9 +1,10 @@
 import { i18n } from "@lingui/core";
-import { Alert, Button, Text } from "@mantine/core";
+import { Button, Text } from "@mantine/core";
 import { notifications } from "@mantine/notifications";
 import { useMutation } from "@tanstack/react-query";
 import { queryClient } from "../../api/hooks";
 import { type MassResult, undoMassUpdate } from "../../api/mass";
+import { ErrorAlert } from "../../ui/ErrorAlert";
 
 // notifyMassResult reports the result of a mass update or delete and offers to undo it, even if it was
 // interrupted.
@@ -41,7 +42,7 @@ function MassNotification({ entity, result }: { entity: string; result: MassResu
   return (
     <>
       {result.failed > 0 && <Text size="sm">{notChangedMessage(result.failed, result.reason)}</Text>}
-      {undo.error && <Alert color="red">{undo.error.message}</Alert>}
+      <ErrorAlert error={undo.error} />
       {result.id && (
         <Button size="compact-sm" variant="light" mt={4} loading={undo.isPending} onClick={() => undo.mutate()}>
           {i18n.t("Undo")}

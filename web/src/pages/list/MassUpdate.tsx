@@ -1,5 +1,5 @@
 import { i18n } from "@lingui/core";
-import { Alert, Button, Group, Select, Stack, Text } from "@mantine/core";
+import { Button, Group, Select, Stack, Text } from "@mantine/core";
 import { useQuery } from "@tanstack/react-query";
 import { type FormEvent, useState } from "react";
 import { type MassTarget, previewMassDelete } from "../../api/mass";
@@ -113,11 +113,7 @@ interface FooterProps {
 
 const Footer = ({ mutation, disabled, color, children }: FooterProps) => (
   <>
-    {mutation.error && (
-      <Alert color="red" title={mutation.progress}>
-        {mutation.error.message}
-      </Alert>
-    )}
+    <ErrorAlert error={mutation.error} title={mutation.progress} />
     <Group justify="flex-end">
       {mutation.isPending && (
         <Text size="sm" role="status">

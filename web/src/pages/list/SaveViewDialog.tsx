@@ -1,8 +1,9 @@
 import { i18n } from "@lingui/core";
-import { Alert, Button, Checkbox, Group, Modal, Stack, Text, TextInput } from "@mantine/core";
+import { Button, Checkbox, Group, Modal, Stack, Text, TextInput } from "@mantine/core";
 import { type FormEvent, useState } from "react";
 import type { Entity } from "../../api/types";
 import { useSaveView, type View } from "../../api/views";
+import { ErrorAlert } from "../../ui/ErrorAlert";
 import type { ListParams } from "./params";
 import { paramsToView } from "./views";
 
@@ -47,7 +48,7 @@ export function SaveViewDialog({ entity, params, existingView, onSaved, onClose 
           {view.group !== (params.board || params.group) && (
             <Text size="sm">{i18n.t("This view will open as a table.")}</Text>
           )}
-          {save.error && <Alert color="red">{save.error.message}</Alert>}
+          <ErrorAlert error={save.error} />
           <Group justify="flex-end">
             <Button type="submit" loading={save.isPending}>
               {i18n.t("Save")}

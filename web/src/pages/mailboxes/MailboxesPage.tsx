@@ -110,7 +110,7 @@ function MailboxPanel({ mailbox }: { mailbox: Mailbox }) {
             {i18n.t("Stored: {stored} · Skipped: {skipped} · Refused: {refused} · Remaining: {remaining}", status)}
           </Text>
         )}
-        {status?.error && <Alert color="red">{status.error}</Alert>}
+        <ErrorAlert error={status?.error} />
       </Stack>
       <Suspense>{dialog === "edit" && <MailboxDialog mailbox={mailbox} onClose={close} />}</Suspense>
       {dialog === "resync" && (

@@ -1,5 +1,5 @@
 import { i18n } from "@lingui/core";
-import { Alert, Badge, Button, FileButton, Group, Stack, Table, Text } from "@mantine/core";
+import { Badge, Button, FileButton, Group, Stack, Table, Text } from "@mantine/core";
 import { useMutation } from "@tanstack/react-query";
 import { type ReactNode, useState } from "react";
 import { callApi } from "../../api/client";
@@ -13,7 +13,7 @@ import { EmptyState, PageHeader, Panel, RowsSkeleton } from "../../ui/Panel";
 
 const refresh = () => queryClient.invalidateQueries({ queryKey: installedPluginsKey });
 
-const ErrorAlert = ({ error }: { error: Error | null }) => error && <Alert color="red">{error.message}</Alert>;
+const ErrorAlert = ({ error }: { error: Error | null }) => error && <ErrorAlert error={error} />;
 
 // PluginsPage lists, installs, disables and removes plug-ins.
 export function PluginsPage() {
@@ -79,11 +79,7 @@ function PluginCard({ plugin, readOnly }: { plugin: Plugin; readOnly: boolean })
     <Panel title={plugin.name} note={plugin.version} actions={status}>
       <Stack gap="xs">
         <Details plugin={plugin} />
-        {plugin.last_error && (
-          <Alert color="red" title={i18n.t("Last failure on this server")}>
-            {plugin.last_error}
-          </Alert>
-        )}
+        <ErrorAlert error={plugin.last_error} title={i18n.t("Last failure on this server")} />
         <ErrorAlert error={toggle.error} />
         <Group gap="xs">
           <Button

@@ -4,6 +4,7 @@ import { useMutation } from "@tanstack/react-query";
 import { useEffect, useState } from "react";
 import { queryClient } from "../../api/hooks";
 import { type Choice, erasePerson, type PersonMatch } from "../../api/privacy";
+import { ErrorAlert } from "../../ui/ErrorAlert";
 import { ErasurePreview, RecordLink } from "./Preview";
 
 type Props = {
@@ -111,11 +112,7 @@ export function ErasureForm({ found, onExport, onClose }: Props) {
           </Group>
         </>
       )}
-      {error && (
-        <Alert color="red" role="alert">
-          {error.message}
-        </Alert>
-      )}
+      <ErrorAlert error={error} />
     </Stack>
   );
 }

@@ -19,8 +19,10 @@ import { useState } from "react";
 import { saveBlob } from "../../api/download";
 import { useSchema } from "../../api/hooks";
 import { type Choice, exportPerson, findPeople, type PersonMatch, useErasures, useRetention } from "../../api/privacy";
+import { ErrorAlert } from "../../ui/ErrorAlert";
 import { formatDate, numberLocale } from "../../ui/format";
 import { HeadOfficeNotice } from "../../ui/HeadOffice";
+import { PageHeader } from "../../ui/Panel";
 import { toCsv } from "./csv";
 import { ErasureForm } from "./Erase";
 import { ReceiptCard } from "./ReceiptCard";
@@ -30,7 +32,7 @@ export function PrivacyPage() {
   const erasures = useErasures();
   return (
     <Stack maw={860}>
-      <Title order={1}>{i18n.t("Privacy")}</Title>
+      <PageHeader title={i18n.t("Privacy")} />
       <Text maw={720}>
         {i18n.t("Handle requests to access or erase personal data. Verify the identity of the requester first.")}
       </Text>
@@ -114,11 +116,7 @@ function PersonSearch() {
             </Button>
           </Group>
         </form>
-        {error && (
-          <Alert color="red" role="alert">
-            {error.message}
-          </Alert>
-        )}
+        <ErrorAlert error={error} />
         <div role="status">{find.data?.items.length === 0 && <Text>{i18n.t("No results")}</Text>}</div>
         {erased && (
           <Alert color="green" role="status">
@@ -215,7 +213,7 @@ function RetentionRules() {
       <Title order={2} size="h4" id="retention">
         {i18n.t("Data retention")}
       </Title>
-      {retention.error && <Alert color="red">{retention.error.message}</Alert>}
+      <ErrorAlert error={retention.error} />
       {retention.data && retention.data.length > 0 && (
         <Table aria-labelledby="retention">
           <Table.Thead>

@@ -1,11 +1,12 @@
 import { i18n } from "@lingui/core";
-import { Alert, Button, Group, Modal, Radio, Stack, TextInput } from "@mantine/core";
+import { Button, Group, Modal, Radio, Stack, TextInput } from "@mantine/core";
 import { useMutation, useQuery } from "@tanstack/react-query";
 import { useNavigate } from "@tanstack/react-router";
 import { useState } from "react";
 import { callApi, get } from "../../api/client";
 import { queryClient } from "../../api/hooks";
 import type { Api, Item } from "../../api/types";
+import { ErrorAlert } from "../../ui/ErrorAlert";
 
 type Match = Api["LeadMatch"];
 
@@ -87,11 +88,7 @@ function ConvertDialog({ lead, onClose }: { lead: Item; onClose: () => void }) {
             value={opportunityName}
             onChange={(e) => setOpportunityName(e.currentTarget.value)}
           />
-          {convert.error && (
-            <Alert color="red" role="alert">
-              {convert.error.message}
-            </Alert>
-          )}
+          <ErrorAlert error={convert.error} />
           <Group justify="end">
             <Button variant="default" onClick={onClose}>
               {i18n.t("Cancel")}

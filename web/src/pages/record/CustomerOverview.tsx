@@ -1,7 +1,8 @@
 import { i18n } from "@lingui/core";
-import { Alert, Text } from "@mantine/core";
+import { Text } from "@mantine/core";
 import { useState } from "react";
 import { type OrderSummary, type Section, useOverview } from "../../api/overview";
+import { ErrorAlert } from "../../ui/ErrorAlert";
 import { LeftOut, Sum } from "../../ui/FieldValue";
 import { RowsSkeleton } from "../../ui/Panel";
 import { eventsOf } from "./events";
@@ -50,7 +51,7 @@ export function CustomerFigures({ entity, id }: Props) {
 export function CustomerTimeline({ entity, id }: Props) {
   const [limit, setLimit] = useState(initialLimit);
   const { data, error } = useOverview(entity, id, limit);
-  if (error && !data) return <Alert color="red">{error.message}</Alert>;
+  if (error && !data) return <ErrorAlert error={error} />;
   if (!data) return <RowsSkeleton rows={6} />;
   return (
     <EventList

@@ -9,6 +9,7 @@ import { downloadFile } from "../../api/download";
 import { queryClient, useEntity } from "../../api/hooks";
 import { createdKey, etagOf, updateRecord } from "../../api/records";
 import type { Entity, Item } from "../../api/types";
+import { ErrorAlert } from "../../ui/ErrorAlert";
 import { FieldValue, hasValue } from "../../ui/FieldValue";
 import { fieldsNamed } from "../../ui/labels";
 import { RecordChip } from "../../ui/RecordChip";
@@ -146,11 +147,7 @@ export function DocumentProgress({ document, item, lineEntity, canEdit, busy }: 
           {String(item.approval_reason ?? "")}
         </Alert>
       )}
-      {runAction.error && (
-        <Alert color="red" role="alert">
-          {runAction.error.message}
-        </Alert>
-      )}
+      <ErrorAlert error={runAction.error} />
       <RelatedDocuments document={document} item={item} />
       {dialog === "issue" && <IssueDialog entity={document.name} item={item} onClose={() => setDialog(undefined)} />}
       {(dialog === "pay" || dialog === "refund") && (

@@ -8,6 +8,7 @@ import { serverText } from "../../api/errorText";
 import { queryClient } from "../../api/hooks";
 import { revertEdit, useSiteName, useUserName } from "../../api/records";
 import type { Api, Entity } from "../../api/types";
+import { ErrorAlert } from "../../ui/ErrorAlert";
 import { formatDate, formatDateTime } from "../../ui/format";
 import { textOf } from "../../ui/Value";
 import css from "./record.module.css";
@@ -55,7 +56,7 @@ export function History({ entity, id }: { entity: Entity; id: string }) {
     mutationFn: revertEdit,
     onSettled: () => queryClient.invalidateQueries({ queryKey: ["item", entity.name, id] }),
   });
-  if (history.error) return <Alert color="red">{history.error.message}</Alert>;
+  if (history.error) return <ErrorAlert error={history.error} />;
   if (!history.data) return <Skeleton height={120} aria-label={i18n.t("Loading")} />;
   const technicalFields = entity.name === "activity" ? ["html", "message_id", "thread", "references"] : ["snapshot"];
   const entries = history.data.items.filter((entry) => !technicalFields.includes(entry.field ?? ""));
@@ -65,7 +66,7 @@ export function History({ entity, id }: { entity: Entity; id: string }) {
   };
   return (
     <Stack gap="sm" component="ol" p={0} m={0} style={{ listStyle: "none" }}>
-      {undoEdit.error && <Alert color="red">{undoEdit.error.message}</Alert>}
+      <ErrorAlert error={undoEdit.error} />
       {undoEdit.data?.skipped?.map((skippedChange) => (
         <Alert key={skippedChange.message + skippedChange.field} color="yellow">
           {serverText(skippedChange.message)}

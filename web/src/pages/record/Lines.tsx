@@ -1,23 +1,12 @@
 import { i18n } from "@lingui/core";
-import {
-  Alert,
-  Button,
-  Group,
-  Kbd,
-  Paper,
-  ScrollArea,
-  Skeleton,
-  Table,
-  Text,
-  Title,
-  VisuallyHidden,
-} from "@mantine/core";
+import { Button, Group, Kbd, Paper, ScrollArea, Skeleton, Table, Text, Title, VisuallyHidden } from "@mantine/core";
 import { type KeyboardEvent, useEffect, useRef, useState } from "react";
 import { flushSync } from "react-dom";
 import { queryClient, useCompanyCurrency, useItem } from "../../api/hooks";
 import { mutate } from "../../api/records";
 import type { Entity, Field, Item, Money } from "../../api/types";
 import { useDraft } from "../../ui/draft";
+import { ErrorAlert } from "../../ui/ErrorAlert";
 import { isLocked } from "../../ui/issued";
 import { Value } from "../../ui/Value";
 import { useChildren } from "./document";
@@ -38,7 +27,7 @@ interface Props {
 // Lines shows and edits the lines of a saved document.
 export function Lines(props: Props) {
   const { data, error } = useChildren(props.lineEntity.name, props.document.name, props.item.id);
-  if (error && !data) return <Alert color="red">{error.message}</Alert>;
+  if (error && !data) return <ErrorAlert error={error} />;
   if (!data) return <Skeleton height={160} aria-label={i18n.t("Loading")} />;
   return <LoadedLines {...props} items={data} />;
 }

@@ -5,6 +5,7 @@ import { useState } from "react";
 import { queryClient, useItem } from "../../api/hooks";
 import { mergeRecordInto } from "../../api/records";
 import type { Entity, Field, Item } from "../../api/types";
+import { ErrorAlert } from "../../ui/ErrorAlert";
 import { InputLink } from "../../ui/InputLink";
 import { textOf } from "../../ui/Value";
 import { isEditable } from "./editing";
@@ -99,7 +100,7 @@ export function MergeDialog({ entity, item, title, onClose }: Props) {
                 </Table.Tbody>
               </Table>
             )}
-            {mergeRecords.error && <Alert color="red">{mergeRecords.error.message}</Alert>}
+            <ErrorAlert error={mergeRecords.error} />
             <Button onClick={() => mergeRecords.mutate()} loading={mergeRecords.isPending}>
               {i18n.t("Merge")}
             </Button>

@@ -13,6 +13,7 @@ import { newLabel } from "../../ui/form/NewButton";
 import { Input } from "../../ui/Input";
 import { type InputValue, isEmpty, toApiValue, toDateTimeLocal, toInputValue } from "../../ui/inputValue";
 import { fieldsNamed } from "../../ui/labels";
+import { PageHeader } from "../../ui/Panel";
 import css from "../../ui/parts.module.css";
 import { childrenQuery, lineEntityOf } from "./document";
 import { LinesEditor } from "./Lines";
@@ -180,7 +181,7 @@ function NewDocumentForm({ entity, lineEntity }: { entity: Entity; lineEntity: E
 
   return (
     <Stack gap="md" onKeyDown={onKeyDown}>
-      <Title order={1}>{newLabel(entity)}</Title>
+      <PageHeader title={newLabel(entity)} />
       <Paper component="section" withBorder radius="lg" p="md" aria-label={entity.label}>
         <FormContext value={{ entity: entity.name, account: typed.account as RecordRef | null }}>
           <div className={css.form}>{fields.map((f, i) => renderInput(f, i === 0))}</div>

@@ -4,6 +4,7 @@ import { useNavigate, useParams, useSearch } from "@tanstack/react-router";
 import { useState } from "react";
 import { useEntity, useSchema } from "../../api/hooks";
 import type { Entity, RecordRef } from "../../api/types";
+import { ErrorAlert } from "../../ui/ErrorAlert";
 import { newLabel } from "../../ui/form/NewButton";
 import { NewRecordForm } from "../../ui/form/NewRecordForm";
 import { PageHeader } from "../../ui/Panel";
@@ -13,7 +14,7 @@ export function NewPage() {
   const schema = useSchema();
   const entity = useEntity(name);
   if (schema.data && !entity) {
-    return <Alert color="red">{i18n.t("There is no object named {name}.", { name })}</Alert>;
+    return <ErrorAlert error={i18n.t("There is no object named {name}.", { name })} />;
   }
   if (!entity) return <Skeleton height={240} aria-label={i18n.t("Loading")} />;
   return <NewRecord key={name} entity={entity} />;

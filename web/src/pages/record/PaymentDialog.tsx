@@ -1,9 +1,10 @@
 import { i18n } from "@lingui/core";
-import { Alert, Button, Group, Modal, Stack } from "@mantine/core";
+import { Button, Group, Modal, Stack } from "@mantine/core";
 import { type FormEvent, useState } from "react";
 import { queryClient, useEntity } from "../../api/hooks";
 import { createOrUpdate, newID } from "../../api/records";
 import type { Item, Money } from "../../api/types";
+import { ErrorAlert } from "../../ui/ErrorAlert";
 import { type FieldErrors, serverErrors, validateFields } from "../../ui/form/errors";
 import { overpaymentCheck } from "../../ui/form/overpayment";
 import { Input } from "../../ui/Input";
@@ -88,11 +89,7 @@ export function PaymentDialog({ invoice, refund, onClose }: Props) {
               error={errors[f.name]}
             />
           ))}
-          {errors[""] && (
-            <Alert color="red" role="alert">
-              {errors[""]}
-            </Alert>
-          )}
+          <ErrorAlert error={errors[""]} />
           <Group justify="end">
             <Button variant="default" onClick={onClose}>
               {i18n.t("Cancel")}

@@ -1,10 +1,11 @@
 import { i18n } from "@lingui/core";
-import { Alert, Button, Group, Text } from "@mantine/core";
+import { Button, Group, Text } from "@mantine/core";
 import { useMutation, useQuery } from "@tanstack/react-query";
 import { callApi, get } from "../../api/client";
 import { queryClient } from "../../api/hooks";
 import type { Plugin } from "../../api/plugins";
 import type { Api } from "../../api/types";
+import { ErrorAlert } from "../../ui/ErrorAlert";
 import { Panel, RowsSkeleton } from "../../ui/Panel";
 import css from "../../ui/parts.module.css";
 import { Rows } from "../../ui/Rows";
@@ -44,7 +45,7 @@ function PluginPanel({ panel, id, lineEntity }: { panel: Feature; id: string; li
   return (
     <Panel title={panel.label}>
       {isPending && <RowsSkeleton rows={1} />}
-      {error && <Alert color="red">{error.message}</Alert>}
+      <ErrorAlert error={error} />
       {data?.items.length === 0 && <span className={css.muted}>{i18n.t("Nothing to show")}</span>}
       <Rows>
         {data?.items.map((row, i) => (
@@ -82,11 +83,7 @@ function Actions({ actions, id }: { actions: Feature[]; id: string }) {
           </Button>
         ))}
       </Group>
-      {run.error && (
-        <Alert color="red" mt="xs">
-          {run.error.message}
-        </Alert>
-      )}
+      <ErrorAlert error={run.error} mt="xs" />
     </Panel>
   );
 }

@@ -1,10 +1,11 @@
 import { i18n } from "@lingui/core";
-import { Alert, Button, Group, Paper, Stack, Text, Textarea, TextInput, Title } from "@mantine/core";
+import { Button, Group, Paper, Stack, Text, Textarea, TextInput, Title } from "@mantine/core";
 import { useMutation, useQuery } from "@tanstack/react-query";
 import { callApi, fetchPage } from "../../api/client";
 import { queryClient, useEntity } from "../../api/hooks";
 import { mutateOnce, newID } from "../../api/records";
 import { useDraft } from "../../ui/draft";
+import { ErrorAlert } from "../../ui/ErrorAlert";
 import { formatDateTime } from "../../ui/format";
 
 // PortalInvite invites a contact to the portal. It shows the invitation link if the server does not email
@@ -82,11 +83,7 @@ export function PortalMessages({ id }: { id: string }) {
           value={text}
           onChange={(e) => draft.typeMessage(bodyField, e.currentTarget.value)}
         />
-        {send.error && (
-          <Alert color="red" role="alert">
-            {send.error.message}
-          </Alert>
-        )}
+        <ErrorAlert error={send.error} />
         <Button w="fit-content" disabled={text.trim() === ""} loading={send.isPending} onClick={() => send.mutate()}>
           {i18n.t("Send to customer")}
         </Button>

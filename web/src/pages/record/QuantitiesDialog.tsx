@@ -1,5 +1,5 @@
 import { i18n } from "@lingui/core";
-import { Alert, Button, Checkbox, Group, Loader, Modal, Stack, Table, Text, TextInput } from "@mantine/core";
+import { Button, Checkbox, Group, Loader, Modal, Stack, Table, Text, TextInput } from "@mantine/core";
 import { useQuery } from "@tanstack/react-query";
 import { useNavigate } from "@tanstack/react-router";
 import { type FormEvent, useState } from "react";
@@ -221,11 +221,7 @@ export function QuantitiesDialog({ document, item, lines, action, onClose }: Pro
             <Text size="sm">{i18n.t("An issued document cannot be changed.")}</Text>
           )}
           <ErrorAlert error={credits.error} />
-          {errorMessage && (
-            <Alert color="red" role="alert">
-              {errorMessage}
-            </Alert>
-          )}
+          <ErrorAlert error={errorMessage} />
           <Group justify="end">
             <Button variant="default" onClick={onClose}>
               {i18n.t("Cancel")}

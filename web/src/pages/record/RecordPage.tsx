@@ -1,5 +1,5 @@
 import { i18n } from "@lingui/core";
-import { Alert, Button, Skeleton, Stack, Text, Title } from "@mantine/core";
+import { Alert, Box, Button, Skeleton, Stack, Text } from "@mantine/core";
 import { useMutation } from "@tanstack/react-query";
 import { useParams } from "@tanstack/react-router";
 import { type KeyboardEvent, Suspense, useEffect, useState } from "react";
@@ -14,10 +14,12 @@ import type { Entity, Item, RecordRef } from "../../api/types";
 import { recordVisit } from "../../shell/recent";
 import { Deferred } from "../../ui/Deferred";
 import { useDraft } from "../../ui/draft";
+import { ErrorAlert } from "../../ui/ErrorAlert";
 import { FormContext } from "../../ui/form/context";
 import { billingDocumentOf, isLocked, withLockedFields } from "../../ui/issued";
 import { fieldsNamed } from "../../ui/labels";
 import { lazy } from "../../ui/lazy";
+import { PageHeader } from "../../ui/Panel";
 import { titleOf } from "../../ui/title";
 import { CustomerFigures } from "./CustomerOverview";
 import { lineEntityOf } from "./document";
@@ -47,16 +49,12 @@ export function RecordPage() {
   const schema = useSchema();
   const entity = useEntity(name);
   const item = useItem(name, id);
-  if (schema.data && !entity) return <Alert color="red">{i18n.t("There is no object named {name}.", { name })}</Alert>;
+  if (schema.data && !entity) return <ErrorAlert error={i18n.t("There is no object named {name}.", { name })} />;
   if (item.error instanceof Problem && item.error.code === "deleted" && entity)
     return <DeletedRecordNotice key={id} entity={entity} id={id} />;
   const inaccessible = item.error instanceof Problem && [403, 404, 410].includes(item.error.status);
   if (item.error && (inaccessible || !item.data))
-    return (
-      <Alert color="red" title={i18n.t("Could not load this record")}>
-        {item.error.message}
-      </Alert>
-    );
+    return <ErrorAlert error={item.error} title={i18n.t("Could not load this record")} />;
   if (!entity || !item.data) return <Skeleton height={240} aria-label={i18n.t("Loading")} />;
   return <RecordView key={id} entity={entity} item={item.data} />;
 }
@@ -147,11 +145,7 @@ function RecordView({ entity: definition, item }: { entity: Entity; item: Item }
         {entity.name === "campaign" && <CampaignPanels entity={entity} campaign={item} canEdit={canEdit} />}
         {runs.map((run) => run.state === "approval" && <ApprovalBanner key={run.id} item={item} run={run} />)}
       </Suspense>
-      {error && (
-        <Alert color="red" title={i18n.t("Could not load files and conflicts")}>
-          {error.message}
-        </Alert>
-      )}
+      <ErrorAlert error={error} title={i18n.t("Could not load files and conflicts")} />
       {reviews
         .filter((review) => !review.field)
         .map((review) => (
@@ -200,9 +194,9 @@ function DeletedRecordNotice({ entity, id }: { entity: Entity; id: string }) {
   });
   return (
     <>
-      <Title order={1} mb="md">
-        {entity.label}
-      </Title>
+      <Box mb="md">
+        <PageHeader title={entity.label} />
+      </Box>
       <Alert title={i18n.t("This record was deleted")} role="status">
         <Text size="sm" mb="sm">
           {i18n.t("You can restore it and its related records within 60 days of deletion.")}

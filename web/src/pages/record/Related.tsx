@@ -1,10 +1,11 @@
 import { i18n } from "@lingui/core";
-import { Accordion, Alert, Group, Text } from "@mantine/core";
+import { Accordion, Group, Text } from "@mantine/core";
 import { useQuery } from "@tanstack/react-query";
 import { fetchPage } from "../../api/client";
 import { useItem, useSchema } from "../../api/hooks";
 import type { Section } from "../../api/overview";
 import type { Entity, Field, Item, RecordRef } from "../../api/types";
+import { ErrorAlert } from "../../ui/ErrorAlert";
 import { NewButton } from "../../ui/form/NewButton";
 import { numberLocale } from "../../ui/format";
 import { Panel, RowsSkeleton } from "../../ui/Panel";
@@ -94,7 +95,7 @@ function RelatedList({ entity, field, id, title }: Relation & { id: string; titl
     .filter((f) => ["account", "contact"].includes(f.name) && !f.read_only && parent?.[f.name])
     .map((f) => [f.name, parent?.[f.name]]);
   const prefill = { ...Object.fromEntries(customer), [field.name]: { id, title } };
-  if (list.error) return <Alert color="red">{list.error.message}</Alert>;
+  if (list.error) return <ErrorAlert error={list.error} />;
   if (!list.data) return <RowsSkeleton rows={1} />;
   return (
     <>

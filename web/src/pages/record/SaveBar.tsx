@@ -1,5 +1,6 @@
 import { i18n } from "@lingui/core";
-import { Alert, Button, Group, Kbd, Paper, Text } from "@mantine/core";
+import { Button, Group, Kbd, Paper, Text } from "@mantine/core";
+import { ErrorAlert } from "../../ui/ErrorAlert";
 import css from "./record.module.css";
 
 interface Props {
@@ -15,11 +16,7 @@ interface Props {
 export function SaveBar({ onSave, onDiscard, saving, draftStored, error, label = i18n.t("Save") }: Props) {
   return (
     <Paper className={css.bar} withBorder shadow="md" p="xs">
-      {error && (
-        <Alert color="red" p="xs" mb="xs" role="alert">
-          {error}
-        </Alert>
-      )}
+      <ErrorAlert error={error} p="xs" mb="xs" />
       <Group gap="sm">
         <Button type={onSave ? "button" : "submit"} onClick={onSave} loading={saving}>
           {label}

@@ -1,9 +1,10 @@
 import { i18n } from "@lingui/core";
-import { Alert, Anchor, Button, Group, Text } from "@mantine/core";
+import { Anchor, Button, Group, Text } from "@mantine/core";
 import { useDebouncedValue } from "@mantine/hooks";
 import { useStatus } from "../../api/hooks";
 import { pendingFieldIds, type RecordReview, useUserName } from "../../api/records";
 import type { Item } from "../../api/types";
+import { ErrorAlert } from "../../ui/ErrorAlert";
 import { formatRelativeTime } from "../../ui/relativeTime";
 import type { Editing } from "./editing";
 
@@ -46,11 +47,7 @@ export function SaveStatus({ item, locked, editing, reviews }: Props) {
           {i18n.t("Undo")}
         </Button>
       )}
-      {editing.undoError && (
-        <Alert color="red" p="xs" w="100%" title={i18n.t("Could not undo")}>
-          {editing.undoError}
-        </Alert>
-      )}
+      <ErrorAlert error={editing.undoError} p="xs" w="100%" title={i18n.t("Could not undo")} />
     </Group>
   );
 }

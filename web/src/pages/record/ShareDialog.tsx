@@ -1,11 +1,12 @@
 import { i18n } from "@lingui/core";
-import { Alert, Button, Checkbox, CloseButton, Group, Modal, Stack, Text } from "@mantine/core";
+import { Button, Checkbox, CloseButton, Group, Modal, Stack, Text } from "@mantine/core";
 import { useMutation, useQuery } from "@tanstack/react-query";
 import { useState } from "react";
 import { fetchPage } from "../../api/client";
 import { queryClient } from "../../api/hooks";
 import { createRecord, etagOf, removeRecord, useUserName } from "../../api/records";
 import type { Entity } from "../../api/types";
+import { ErrorAlert } from "../../ui/ErrorAlert";
 import { InputLink } from "../../ui/InputLink";
 
 interface Props {
@@ -77,7 +78,7 @@ export function ShareDialog({ entity, id, title, onClose }: Props) {
             "Child records are shared too. Sharing does not sync the record to branches that do not already have it.",
           )}
         </Text>
-        {error && <Alert color="red">{error.message}</Alert>}
+        <ErrorAlert error={error} />
         <Button onClick={() => addShare.mutate()} disabled={!user} loading={addShare.isPending}>
           {i18n.t("Share")}
         </Button>

@@ -1,6 +1,7 @@
 import { i18n } from "@lingui/core";
 import { Alert, Text } from "@mantine/core";
 import type { Entity, Item } from "../../api/types";
+import { ErrorAlert } from "../../ui/ErrorAlert";
 import { Value } from "../../ui/Value";
 import css from "./lines.module.css";
 import type { LinesState } from "./useLines";
@@ -37,11 +38,7 @@ export function LineAlerts({ editor }: { editor: LinesState }) {
           <Text size="sm">{editor.approval}</Text>
         </Alert>
       )}
-      {error && (
-        <Alert color="red" mt="sm" role="alert">
-          {error}
-        </Alert>
-      )}
+      <ErrorAlert error={error} mt="sm" />
     </>
   );
 }

@@ -1,11 +1,12 @@
 import { i18n } from "@lingui/core";
-import { Alert, Button, Group, Modal, Skeleton, Stack, Text } from "@mantine/core";
+import { Button, Group, Modal, Skeleton, Stack, Text } from "@mantine/core";
 import { useInfiniteQuery, useMutation } from "@tanstack/react-query";
 import { useState } from "react";
 import { get } from "../../api/client";
 import { queryClient } from "../../api/hooks";
 import { restoreDeletedRecord, useUserName } from "../../api/records";
 import type { Api } from "../../api/types";
+import { ErrorAlert } from "../../ui/ErrorAlert";
 import { formatDate } from "../../ui/format";
 
 type DeletedRecord = Api["DeletedRecord"];
@@ -35,7 +36,7 @@ export function RecycleBin({ entity, onClose }: { entity: string; onClose: () =>
         {restoreRecord.isSuccess && i18n.t("Restored: {title}", { title: restoreRecord.variables.title })}
       </Text>
       <Stack gap="sm">
-        {bin.error && <Alert color="red">{bin.error.message}</Alert>}
+        <ErrorAlert error={bin.error} />
         {bin.isPending && <Skeleton height={80} aria-label={i18n.t("Loading")} />}
         {bin.isSuccess && items.length === 0 && !bin.hasNextPage && <Text>{i18n.t("The recycle bin is empty.")}</Text>}
         {items.map((record) => (
@@ -51,7 +52,7 @@ export function RecycleBin({ entity, onClose }: { entity: string; onClose: () =>
                 {record.merged_into && i18n.t("Restoring this record undoes the merge.")}
               </Text>
               {restoreRecord.error && restoreRecord.variables.id === record.id && (
-                <Alert color="red">{restoreRecord.error.message}</Alert>
+                <ErrorAlert error={restoreRecord.error} />
               )}
             </Stack>
             <Button

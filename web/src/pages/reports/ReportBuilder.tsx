@@ -1,9 +1,10 @@
 import { i18n } from "@lingui/core";
-import { Alert, Grid, Paper, Select, Skeleton, Stack, TextInput } from "@mantine/core";
+import { Grid, Paper, Select, Skeleton, Stack, TextInput } from "@mantine/core";
 import { Suspense } from "react";
 import { Problem } from "../../api/client";
 import { reportProperties, type SavedReport } from "../../api/reports";
 import type { Entity, Schema } from "../../api/types";
+import { ErrorAlert } from "../../ui/ErrorAlert";
 import { pathsOf } from "../../ui/filter/paths";
 import { pluralOf } from "../../ui/labels";
 import { formatGroups, formatMeasures, parseGroups, parseMeasures, splitTopLevel } from "../../ui/report/measures";
@@ -174,7 +175,7 @@ export function ReportBuilder({ schema, report, entityLocked, error, onChange }:
         </Grid.Col>
         {error && !invalidParam && (
           <Grid.Col span={12}>
-            <Alert color="red">{error.message}</Alert>
+            <ErrorAlert error={error} />
           </Grid.Col>
         )}
       </Grid>

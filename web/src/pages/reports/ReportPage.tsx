@@ -1,11 +1,13 @@
 import { i18n } from "@lingui/core";
-import { Alert, Anchor, Button, Group, Paper, SegmentedControl, Skeleton, Stack, Text, Title } from "@mantine/core";
+import { Anchor, Button, Paper, SegmentedControl, Skeleton, Stack, Text } from "@mantine/core";
 import { useDebouncedValue } from "@mantine/hooks";
 import { Link, useParams } from "@tanstack/react-router";
 import { useMemo, useState } from "react";
 import { useSchema } from "../../api/hooks";
 import { type ChartType, type SavedReport, useReportResult, useSavedReports } from "../../api/reports";
 import type { Schema } from "../../api/types";
+import { ErrorAlert } from "../../ui/ErrorAlert";
+import { PageHeader } from "../../ui/Panel";
 import { AsOf } from "../../ui/report/AsOf";
 import { parseGroups } from "../../ui/report/measures";
 import { displayName } from "../../ui/report/names";
@@ -34,12 +36,14 @@ export function ReportPage() {
   if (saved && schema) return <Report key={id} schema={schema} saved={saved} />;
   if (!schema || reports.isPending) return <Skeleton height={400} />;
   return (
-    <Alert color="red" title={i18n.t("Report not found")}>
-      {reports.error?.message ?? i18n.t("It was deleted or has not been shared with you.")}{" "}
+    <ErrorAlert
+      error={reports.error ?? i18n.t("It was deleted or has not been shared with you.")}
+      title={i18n.t("Report not found")}
+    >
       <Anchor component={Link} to="/reports">
         {i18n.t("All reports")}
       </Anchor>
-    </Alert>
+    </ErrorAlert>
   );
 }
 
@@ -57,19 +61,21 @@ function Report({ schema, saved }: { schema: Schema; saved: SavedReport }) {
   const name = saved.name ? displayName(saved) : i18n.t("New report");
   return (
     <Stack gap="md">
-      <Group justify="space-between">
-        <Title order={1}>{name}</Title>
-        <Group gap="xs">
-          {!showBuilder && (
-            <Button variant="default" onClick={() => setEditing(true)}>
-              {i18n.t("Edit")}
-            </Button>
-          )}
-          <ReportExportMenu path="reports/file" query={{ ...definition, title: name }} name={name} />
-          {saved.id && <Schedules target={{ kind: "report", id: saved.id }} />}
-          <SaveMenu schema={schema} saved={saved} draft={draft} changed={changed} />
-        </Group>
-      </Group>
+      <PageHeader
+        title={name}
+        actions={
+          <>
+            {!showBuilder && (
+              <Button variant="default" onClick={() => setEditing(true)}>
+                {i18n.t("Edit")}
+              </Button>
+            )}
+            <ReportExportMenu path="reports/file" query={{ ...definition, title: name }} name={name} />
+            {saved.id && <Schedules target={{ kind: "report", id: saved.id }} />}
+            <SaveMenu schema={schema} saved={saved} draft={draft} changed={changed} />
+          </>
+        }
+      />
       {showBuilder && (
         <ReportBuilder
           schema={schema}

@@ -1,12 +1,12 @@
 import { i18n } from "@lingui/core";
-import { Anchor, Button, Group, Paper, Skeleton, Stack, Table, Text, TextInput, Title } from "@mantine/core";
+import { Anchor, Button, Paper, Skeleton, Stack, Table, Text, TextInput, Title } from "@mantine/core";
 import { Link } from "@tanstack/react-router";
 import { useState } from "react";
 import { useSession } from "../../api/currentUser";
 import { useSchema } from "../../api/hooks";
 import { type SavedReport, useSavedReports } from "../../api/reports";
 import { pluralOf } from "../../ui/labels";
-import { EmptyState } from "../../ui/Panel";
+import { EmptyState, PageHeader } from "../../ui/Panel";
 import { displayName } from "../../ui/report/names";
 
 // ReportsPage lists the saved reports, with the user's own first.
@@ -18,10 +18,10 @@ export function ReportsPage() {
   const matches = (reports.data ?? []).filter(matchesSearch);
   return (
     <Stack gap="md">
-      <Group justify="space-between">
-        <Title order={1}>{i18n.t("Reports")}</Title>
-        <Button renderRoot={(props) => <Link to="/reports/new" {...props} />}>{i18n.t("New report")}</Button>
-      </Group>
+      <PageHeader
+        title={i18n.t("Reports")}
+        actions={<Button renderRoot={(props) => <Link to="/reports/new" {...props} />}>{i18n.t("New report")}</Button>}
+      />
       <TextInput
         maw={320}
         size="sm"

@@ -1,5 +1,5 @@
 import { i18n } from "@lingui/core";
-import { Alert, Button, Checkbox, Group, Menu, Modal, Stack, Textarea, TextInput } from "@mantine/core";
+import { Button, Checkbox, Group, Menu, Modal, Stack, Textarea, TextInput } from "@mantine/core";
 import { useDisclosure } from "@mantine/hooks";
 import { useNavigate } from "@tanstack/react-router";
 import { type FormEvent, useState } from "react";
@@ -13,6 +13,7 @@ import {
   useSaveReport,
 } from "../../api/reports";
 import type { Schema } from "../../api/types";
+import { ErrorAlert } from "../../ui/ErrorAlert";
 import { Icon } from "../../ui/Icon";
 import { notifySaveError } from "../../ui/notifySaveError";
 import { displayName } from "../../ui/report/names";
@@ -163,7 +164,7 @@ function DetailsForm(props: {
           checked={shared}
           onChange={(e) => setShared(e.currentTarget.checked)}
         />
-        {error && <Alert color="red">{error}</Alert>}
+        <ErrorAlert error={error} />
         <Group justify="flex-end">
           <Button type="submit" loading={busy}>
             {i18n.t("Save")}

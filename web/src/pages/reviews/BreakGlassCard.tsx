@@ -1,9 +1,10 @@
 import { i18n } from "@lingui/core";
-import { Alert, Button, Card, Group, Stack, Text } from "@mantine/core";
+import { Button, Card, Group, Stack, Text } from "@mantine/core";
 import { useSession } from "../../api/currentUser";
 import { useUserName } from "../../api/records";
 import { useBreakGlassAction } from "../../api/reviews";
 import type { Item } from "../../api/types";
+import { ErrorAlert } from "../../ui/ErrorAlert";
 import { formatDate } from "../../ui/format";
 
 // BreakGlassCard shows a pending request for break-glass access. The requester can withdraw it; other
@@ -25,11 +26,7 @@ export function BreakGlassCard({ request }: { request: Item }) {
       <Stack gap="sm">
         <Text>{text}</Text>
         {isRequester && <Text size="sm">{i18n.t("Another user must approve this request.")}</Text>}
-        {update.error && (
-          <Alert color="red" role="alert">
-            {update.error.message}
-          </Alert>
-        )}
+        <ErrorAlert error={update.error} />
         <Group gap="xs">
           {!isRequester && (
             <Button

@@ -1,7 +1,8 @@
 import { i18n } from "@lingui/core";
-import { Alert, Anchor, Button, Card, Group, Stack, Text } from "@mantine/core";
+import { Anchor, Button, Card, Group, Stack, Text } from "@mantine/core";
 import { Link } from "@tanstack/react-router";
 import { type AgendaItem, useCompleteActivity } from "../../api/reviews";
+import { ErrorAlert } from "../../ui/ErrorAlert";
 import { dueLabel } from "./labels";
 
 // DueCard shows a case or task that is overdue or due soon.
@@ -40,7 +41,7 @@ export function DueCard({ item }: { item: AgendaItem }) {
           </Button>
         )}
       </Group>
-      {complete.error && <Alert color="red">{complete.error.message}</Alert>}
+      <ErrorAlert error={complete.error} />
     </Card>
   );
 }

@@ -1,10 +1,11 @@
 import { i18n } from "@lingui/core";
-import { Alert, Anchor, Button, Card, Group, Stack, Text, TextInput } from "@mantine/core";
+import { Anchor, Button, Card, Group, Stack, Text, TextInput } from "@mantine/core";
 import { Link } from "@tanstack/react-router";
 import { useState } from "react";
 import { useStatus } from "../../api/hooks";
 import { useOrderApproval } from "../../api/reviews";
 import type { Item } from "../../api/types";
+import { ErrorAlert } from "../../ui/ErrorAlert";
 
 // OrderCard lets head office approve or reject an order that exceeds the available stock or credit.
 export function OrderCard({ order }: { order: Item }) {
@@ -32,11 +33,7 @@ export function OrderCard({ order }: { order: Item }) {
         {canApprove ? (
           <>
             <TextInput label={i18n.t("Reason")} value={reason} onChange={(e) => setReason(e.currentTarget.value)} />
-            {setApproval.error && (
-              <Alert color="red" role="alert">
-                {setApproval.error.message}
-              </Alert>
-            )}
+            <ErrorAlert error={setApproval.error} />
             <Group gap="xs">
               <Button
                 size="xs"

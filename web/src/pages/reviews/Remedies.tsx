@@ -1,8 +1,9 @@
 import { i18n } from "@lingui/core";
-import { Alert, Anchor, Button, Group, Stack, Text } from "@mantine/core";
+import { Anchor, Button, Group, Stack, Text } from "@mantine/core";
 import { Link } from "@tanstack/react-router";
 import { useSchema } from "../../api/hooks";
 import { type RelatedRecord, type ReviewItem, useResolveReviews } from "../../api/reviews";
+import { ErrorAlert } from "../../ui/ErrorAlert";
 import { remedyLabel } from "./labels";
 
 // Remedies shows the records that a review item involves, and a button for each edit that resolves it.
@@ -41,11 +42,7 @@ export function Remedies({ item }: { item: ReviewItem }) {
           </Button>
         ))}
       </Group>
-      {resolve.error && (
-        <Alert color="red" role="alert">
-          {resolve.error.message}
-        </Alert>
-      )}
+      <ErrorAlert error={resolve.error} />
     </Stack>
   );
 }

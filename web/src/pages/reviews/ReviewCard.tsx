@@ -1,11 +1,12 @@
 import { i18n } from "@lingui/core";
-import { Alert, Anchor, Badge, Button, Card, Checkbox, Group, Paper, SimpleGrid, Stack, Text } from "@mantine/core";
+import { Anchor, Badge, Button, Card, Checkbox, Group, Paper, SimpleGrid, Stack, Text } from "@mantine/core";
 import { Link } from "@tanstack/react-router";
 import { useState } from "react";
 import { useEntity, useItem } from "../../api/hooks";
 import { useSiteName, useUserName } from "../../api/records";
 import { type Op, type ReviewAction, type ReviewItem, type Side, useResolveReviews } from "../../api/reviews";
 import type { Entity, Field } from "../../api/types";
+import { ErrorAlert } from "../../ui/ErrorAlert";
 import { formatDateTime } from "../../ui/format";
 import { Input } from "../../ui/Input";
 import { type InputValue, toApiValue, toInputValue, validateInput } from "../../ui/inputValue";
@@ -92,11 +93,7 @@ export function ReviewCard({ item, similar }: { item: ReviewItem; similar: Revie
         {item.kind === "collision" && !item.actions?.length && (
           <Text size="sm">{i18n.t("Someone who can edit these records must resolve this item.")}</Text>
         )}
-        {resolve.error && (
-          <Alert color="red" role="alert">
-            {resolve.error.message}
-          </Alert>
-        )}
+        <ErrorAlert error={resolve.error} />
         {similar.length > 0 && (
           <Checkbox
             size="sm"

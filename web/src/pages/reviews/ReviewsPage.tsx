@@ -1,8 +1,10 @@
 import { i18n } from "@lingui/core";
-import { Alert, Stack, Text, Title } from "@mantine/core";
+import { Stack, Text, Title } from "@mantine/core";
 import { useHotkeys } from "@mantine/hooks";
 import { type ReactNode, useRef } from "react";
 import { useDueItems, useOrdersAwaitingApproval, usePendingBreakGlass, useReviewItems } from "../../api/reviews";
+import { ErrorAlert } from "../../ui/ErrorAlert";
+import { PageHeader } from "../../ui/Panel";
 import { BreakGlassCard } from "./BreakGlassCard";
 import { DueCard } from "./DueCard";
 import { isSimilar } from "./labels";
@@ -44,8 +46,8 @@ export function ReviewsPage() {
       .map((dueItem) => <DueCard key={dueItem.kind + dueItem.id} item={dueItem} />);
   return (
     <Stack maw={800} ref={list}>
-      <Title order={1}>{i18n.t("Needs review")}</Title>
-      {error && <Alert color="red">{error.message}</Alert>}
+      <PageHeader title={i18n.t("Needs review")} />
+      <ErrorAlert error={error} />
       {itemCount > 0 && (
         <Text size="sm">{i18n.t("Press J or K to move between items, and Enter to go to their actions.")}</Text>
       )}

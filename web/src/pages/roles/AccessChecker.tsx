@@ -1,10 +1,11 @@
 import { i18n } from "@lingui/core";
-import { Alert, Card, Group, Select, Stack, Table, Text, Title } from "@mantine/core";
+import { Card, Group, Select, Stack, Table, Text, Title } from "@mantine/core";
 import { useSearch } from "@tanstack/react-router";
 import { useState } from "react";
 import { useSchema } from "../../api/hooks";
 import { type AccessExplanation, type AccessReason, useAccessExplanation } from "../../api/permissions";
 import { useUsers } from "../../api/users";
+import { ErrorAlert } from "../../ui/ErrorAlert";
 import { InputLink } from "../../ui/InputLink";
 import { labelOf } from "../../ui/labels";
 import { actionLabel } from "./labels";
@@ -60,7 +61,7 @@ export function AccessChecker() {
             />
           </div>
         </Group>
-        {explanation.error && <Alert color="red">{explanation.error.message}</Alert>}
+        <ErrorAlert error={explanation.error} />
         <div aria-live="polite">
           {explanation.data && record && entityDefinition && (
             <AccessResult explanation={explanation.data} userName={userName} entity={entityDefinition} />

@@ -1,5 +1,5 @@
 import { i18n } from "@lingui/core";
-import { Alert, Anchor, Button, Checkbox, Group, Select, Stack, Table, Text, Title } from "@mantine/core";
+import { Anchor, Button, Checkbox, Group, Select, Stack, Table, Text } from "@mantine/core";
 import { useMutation } from "@tanstack/react-query";
 import { Link, useParams, useSearch } from "@tanstack/react-router";
 import { useState } from "react";
@@ -7,8 +7,10 @@ import { queryClient, useSchema } from "../../api/hooks";
 import { actions, anyEntity, type Permission, usePermissions } from "../../api/permissions";
 import { mutate, type Op } from "../../api/records";
 import { useUsers } from "../../api/users";
+import { ErrorAlert } from "../../ui/ErrorAlert";
 import { HeadOfficeNotice, useIsMaster } from "../../ui/HeadOffice";
 import { pluralOf } from "../../ui/labels";
+import { PageHeader } from "../../ui/Panel";
 import { useUnsavedWarning } from "../../ui/unsavedChanges";
 import { followsParent, isForPerUserEntity, updatePermission } from "./childPermissions";
 import { computeEffects } from "./effects";
@@ -26,7 +28,7 @@ export function RolePage() {
   const { role = "" } = useParams({ strict: false }) as { role?: string };
   const { from } = useSearch({ strict: false }) as { from?: string };
   const permissions = usePermissions();
-  if (!permissions.data) return permissions.error ? <Alert color="red">{permissions.error.message}</Alert> : null;
+  if (!permissions.data) return permissions.error ? <ErrorAlert error={permissions.error} /> : null;
   const saved = permissions.data.filter((p) => p.role === role);
   const initial =
     saved.length > 0
@@ -83,7 +85,7 @@ function RoleForm(props: { role: string; permissions: Permission[]; saved: Permi
         <Anchor component={Link} to="/admin/roles" size="sm">
           {i18n.t("Roles and permissions")}
         </Anchor>
-        <Title order={1}>{role}</Title>
+        <PageHeader title={role} />
         <Text>{roleDescription(role)}</Text>
       </div>
       <HeadOfficeNotice />
@@ -151,11 +153,7 @@ function RoleForm(props: { role: string; permissions: Permission[]; saved: Permi
             entities.find((e) => e.name === entity)?.fields.find((f) => f.name === field)?.label ?? field
           }
         >
-          {save.error && (
-            <Alert color="red" role="alert">
-              {save.error.message}
-            </Alert>
-          )}
+          <ErrorAlert error={save.error} />
           <Group>
             <Button loading={save.isPending} disabled={!isMaster} onClick={() => save.mutate()}>
               {i18n.t("Save role")}

@@ -1,12 +1,14 @@
 import { i18n } from "@lingui/core";
-import { Alert, Anchor, Badge, Button, Group, Modal, Select, Stack, Table, TextInput, Title } from "@mantine/core";
+import { Alert, Anchor, Badge, Button, Group, Modal, Select, Stack, Table, TextInput } from "@mantine/core";
 import { useDisclosure } from "@mantine/hooks";
 import { Link, useNavigate } from "@tanstack/react-router";
 import { useState } from "react";
 import { rolesIn, usePermissions } from "../../api/permissions";
 import { useUsers } from "../../api/users";
+import { ErrorAlert } from "../../ui/ErrorAlert";
 import { HeadOfficeNotice, useIsMaster } from "../../ui/HeadOffice";
 import { Icon } from "../../ui/Icon";
+import { PageHeader } from "../../ui/Panel";
 import { AccessChecker } from "./AccessChecker";
 import { roleDescription } from "./labels";
 
@@ -22,14 +24,16 @@ export function RolesPage() {
   const usersWithoutRole = activeUsers.filter((u) => !u.roles.some((role) => roles.includes(role)));
   return (
     <Stack maw={960}>
-      <Group justify="space-between">
-        <Title order={1}>{i18n.t("Roles and permissions")}</Title>
-        <Button onClick={dialog.open} disabled={!isMaster} leftSection={<Icon name="plus" />}>
-          {i18n.t("New role")}
-        </Button>
-      </Group>
+      <PageHeader
+        title={i18n.t("Roles and permissions")}
+        actions={
+          <Button onClick={dialog.open} disabled={!isMaster} leftSection={<Icon name="plus" />}>
+            {i18n.t("New role")}
+          </Button>
+        }
+      />
       <HeadOfficeNotice />
-      {permissions.error && <Alert color="red">{permissions.error.message}</Alert>}
+      <ErrorAlert error={permissions.error} />
       {permissions.data && usersWithoutRole.length > 0 && (
         <Alert color="yellow">
           {i18n.t("These users have no role, and so no access: {names}", {

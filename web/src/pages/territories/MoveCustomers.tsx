@@ -7,6 +7,7 @@ import { useReport } from "../../api/lists";
 import { massUpdate } from "../../api/mass";
 import type { Site, Territory } from "../../api/sites";
 import type { User } from "../../api/users";
+import { ErrorAlert } from "../../ui/ErrorAlert";
 
 interface Props {
   territories: Territory[];
@@ -83,11 +84,7 @@ export function MoveCustomers({ territories, sites, users, customerCount }: Prop
               })}
           </Text>
         )}
-        {move.error && (
-          <Alert color="red" role="alert">
-            {move.error.message}
-          </Alert>
-        )}
+        <ErrorAlert error={move.error} />
         {move.data && (
           <Alert color={move.data.failed > 0 ? "orange" : "green"} role="status">
             {i18n.t("{n, plural, one {# record updated} other {# records updated}}", { n: move.data.changed })}{" "}

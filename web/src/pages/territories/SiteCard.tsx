@@ -18,6 +18,7 @@ import { callApi } from "../../api/client";
 import { queryClient } from "../../api/hooks";
 import type { Site, Territory } from "../../api/sites";
 import type { User } from "../../api/users";
+import { ErrorAlert } from "../../ui/ErrorAlert";
 import { TimeZoneSelect } from "../../ui/TimeZoneSelect";
 
 const defaultLeaseHours = 30 * 24; // how long a site can work offline by default
@@ -165,11 +166,7 @@ export function SiteCard({ site, territories, users, customerCount, disabled }: 
             })}
           </Text>
         )}
-        {save.error && (
-          <Alert color="red" role="alert">
-            {save.error.message}
-          </Alert>
-        )}
+        <ErrorAlert error={save.error} />
         {!unchanged && (
           <Group>
             <Button loading={save.isPending} onClick={() => save.mutate()}>

@@ -1,5 +1,5 @@
 import { i18n } from "@lingui/core";
-import { Alert, Button, Card, Group, Stack, Table, Text, TextInput, Title } from "@mantine/core";
+import { Button, Card, Group, Stack, Table, Text, TextInput, Title } from "@mantine/core";
 import { useMutation } from "@tanstack/react-query";
 import { useState } from "react";
 import { callApi } from "../../api/client";
@@ -7,8 +7,10 @@ import { queryClient, useStatus } from "../../api/hooks";
 import { useReport } from "../../api/lists";
 import { useSites, useTerritories } from "../../api/sites";
 import { useUsers } from "../../api/users";
+import { ErrorAlert } from "../../ui/ErrorAlert";
 import { numberLocale } from "../../ui/format";
 import { HeadOfficeNotice, useIsMaster } from "../../ui/HeadOffice";
+import { PageHeader } from "../../ui/Panel";
 import { TerritoryName } from "../../ui/Value";
 import { MoveCustomers } from "./MoveCustomers";
 import { SiteCard } from "./SiteCard";
@@ -41,14 +43,14 @@ export function TerritoriesPage() {
   );
   return (
     <Stack maw={960}>
-      <Title order={1}>{i18n.t("Territories")}</Title>
+      <PageHeader title={i18n.t("Territories")} />
       <Text maw={720}>
         {i18n.t(
           "A territory is a group of customers and their related records that sync together. Each site stores only the territories assigned to it.",
         )}
       </Text>
       <HeadOfficeNotice />
-      {error && <Alert color="red">{error.message}</Alert>}
+      <ErrorAlert error={error} />
       <Title order={2} size="h4">
         {i18n.t("Territories")}
       </Title>

@@ -9,6 +9,7 @@ import { updateRecord } from "../../api/records";
 import type { Entity } from "../../api/types";
 import { type User, useUsers } from "../../api/users";
 import { RecordDependents } from "../../ui/Dependents";
+import { ErrorAlert } from "../../ui/ErrorAlert";
 import { numberLocale } from "../../ui/format";
 import { pluralOf } from "../../ui/labels";
 
@@ -105,11 +106,7 @@ export function DeactivationForm({ user }: { user: User }) {
           />
         </>
       )}
-      {setActiveAndReassign.error && (
-        <Alert color="red" role="alert">
-          {setActiveAndReassign.error.message}
-        </Alert>
-      )}
+      <ErrorAlert error={setActiveAndReassign.error} />
       {setActiveAndReassign.data && setActiveAndReassign.data.n > 0 && (
         <Alert color="orange">
           {i18n.t("{n, plural, one {# record was} other {# records were}} skipped: {reason}", {

@@ -1,10 +1,11 @@
 import { i18n } from "@lingui/core";
-import { Alert, Button, Group, SimpleGrid, TextInput } from "@mantine/core";
+import { Button, Group, SimpleGrid, TextInput } from "@mantine/core";
 import { useMutation } from "@tanstack/react-query";
 import { useState } from "react";
 import { queryClient } from "../../api/hooks";
 import { updateRecord } from "../../api/records";
 import type { User } from "../../api/users";
+import { ErrorAlert } from "../../ui/ErrorAlert";
 import { useIsMaster } from "../../ui/HeadOffice";
 import { TimeZoneSelect } from "../../ui/TimeZoneSelect";
 
@@ -36,11 +37,7 @@ export function RegionalSettings({ user }: { user: User }) {
           disabled={!isMaster}
         />
       </SimpleGrid>
-      {save.error && (
-        <Alert color="red" role="alert">
-          {save.error.message}
-        </Alert>
-      )}
+      <ErrorAlert error={save.error} />
       {(timeZone !== user.timeZone || locale !== user.locale) && (
         <Group>
           <Button loading={save.isPending} onClick={() => save.mutate()}>

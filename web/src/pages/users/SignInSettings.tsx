@@ -1,11 +1,12 @@
 import { i18n } from "@lingui/core";
-import { Alert, Badge, Button, Group, Modal, Text } from "@mantine/core";
+import { Badge, Button, Group, Modal, Text } from "@mantine/core";
 import { notifications } from "@mantine/notifications";
 import { useMutation } from "@tanstack/react-query";
 import { useState } from "react";
 import { callApi } from "../../api/client";
 import { queryClient } from "../../api/hooks";
 import { type Invitation, invite, type SignInStatus, type User } from "../../api/users";
+import { ErrorAlert } from "../../ui/ErrorAlert";
 import { formatDate } from "../../ui/format";
 import { formatRelativeTime } from "../../ui/relativeTime";
 import { Secret } from "../../ui/Secret";
@@ -78,11 +79,7 @@ export function SignInSettings({ user, signIn }: { user: User; signIn?: SignInSt
       </Group>
       <Modal opened={actionToConfirm !== undefined} onClose={() => setActionToConfirm(undefined)} title={title}>
         <Text mb="sm">{description}</Text>
-        {runAction.error && (
-          <Alert color="red" role="alert" mb="sm">
-            {runAction.error.message}
-          </Alert>
-        )}
+        <ErrorAlert error={runAction.error} mb="sm" />
         <Button
           data-autofocus
           loading={runAction.isPending}

@@ -1,5 +1,5 @@
 import { i18n } from "@lingui/core";
-import { Alert, Anchor, Badge, Button, Card, Group, Stack, Text, Title } from "@mantine/core";
+import { Anchor, Badge, Button, Card, Group, Stack, Text, Title } from "@mantine/core";
 import { useMutation } from "@tanstack/react-query";
 import { Link, useParams } from "@tanstack/react-router";
 import { type ReactNode, useState } from "react";
@@ -7,7 +7,9 @@ import { useHasPrivilege } from "../../api/currentUser";
 import { queryClient } from "../../api/hooks";
 import { updateRecord } from "../../api/records";
 import { type User, useSignIns, useUsers } from "../../api/users";
+import { ErrorAlert } from "../../ui/ErrorAlert";
 import { HeadOfficeNotice, useIsMaster } from "../../ui/HeadOffice";
+import { PageHeader } from "../../ui/Panel";
 import { AccessFields, type UserAccess } from "./AccessFields";
 import { DeactivationForm } from "./DeactivationForm";
 import { RegionalSettings } from "./RegionalSettings";
@@ -23,8 +25,8 @@ export function UserPage() {
   if (!user) {
     return users.data || users.error ? (
       <Stack>
-        <Title order={1}>{i18n.t("Users")}</Title>
-        <Alert color="red">{users.error?.message ?? i18n.t("User not found.")}</Alert>
+        <PageHeader title={i18n.t("Users")} />
+        <ErrorAlert error={users.error ?? i18n.t("User not found.")} />
       </Stack>
     ) : null;
   }
@@ -34,10 +36,10 @@ export function UserPage() {
         <Anchor component={Link} to="/admin/users" size="sm">
           {i18n.t("Users")}
         </Anchor>
-        <Group gap="sm">
-          <Title order={1}>{user.name || user.email}</Title>
-          {!user.active && <Badge color="gray">{i18n.t("Deactivated")}</Badge>}
-        </Group>
+        <PageHeader
+          title={user.name || user.email}
+          note={!user.active && <Badge color="gray">{i18n.t("Deactivated")}</Badge>}
+        />
         <Text>{[user.email, user.title].filter(Boolean).join(" · ")}</Text>
       </div>
       <HeadOfficeNotice />
@@ -100,11 +102,7 @@ function AccessForm({ user }: { user: User }) {
   return (
     <>
       <AccessFields value={access} onChange={setAccess} disabled={!isMaster} />
-      {save.error && (
-        <Alert color="red" role="alert">
-          {save.error.message}
-        </Alert>
-      )}
+      <ErrorAlert error={save.error} />
       <Group>
         <Button disabled={unchanged || !isMaster} loading={save.isPending} onClick={() => save.mutate()}>
           {i18n.t("Save")}

@@ -1,11 +1,13 @@
 import { i18n } from "@lingui/core";
-import { Alert, Anchor, Badge, Button, Group, Select, Stack, Table, Text, TextInput, Title } from "@mantine/core";
+import { Anchor, Badge, Button, Group, Select, Stack, Table, Text, TextInput } from "@mantine/core";
 import { useDisclosure } from "@mantine/hooks";
 import { Link, useSearch } from "@tanstack/react-router";
 import { useState } from "react";
 import { type SignInStatus, type User, useSignIns, useUsers } from "../../api/users";
+import { ErrorAlert } from "../../ui/ErrorAlert";
 import { HeadOfficeNotice, useIsMaster } from "../../ui/HeadOffice";
 import { Icon } from "../../ui/Icon";
+import { PageHeader } from "../../ui/Panel";
 import { formatRelativeTime } from "../../ui/relativeTime";
 import { InviteDialog } from "./InviteDialog";
 import { signInMethodOf } from "./signInMethod";
@@ -23,14 +25,16 @@ export function UsersPage() {
   );
   return (
     <Stack>
-      <Group justify="space-between">
-        <Title order={1}>{i18n.t("Users")}</Title>
-        <Button onClick={dialog.open} disabled={!isMaster} leftSection={<Icon name="plus" />}>
-          {i18n.t("Invite users")}
-        </Button>
-      </Group>
+      <PageHeader
+        title={i18n.t("Users")}
+        actions={
+          <Button onClick={dialog.open} disabled={!isMaster} leftSection={<Icon name="plus" />}>
+            {i18n.t("Invite users")}
+          </Button>
+        }
+      />
       <HeadOfficeNotice />
-      {users.error && <Alert color="red">{users.error.message}</Alert>}
+      <ErrorAlert error={users.error} />
       <Group align="end">
         <TextInput
           flex="1 1 14rem"

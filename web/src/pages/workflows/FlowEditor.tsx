@@ -1,11 +1,12 @@
 import { i18n } from "@lingui/core";
-import { ActionIcon, Alert, Button, Menu, Stack } from "@mantine/core";
+import { ActionIcon, Button, Menu, Stack } from "@mantine/core";
 import { useHotkeys } from "@mantine/hooks";
 import { useEffect, useState } from "react";
 import type { Problem } from "../../api/client";
 import { useEntity } from "../../api/hooks";
 import type { Entity } from "../../api/types";
 import type { Definition, Step } from "../../api/workflows";
+import { ErrorAlert } from "../../ui/ErrorAlert";
 import { FormDialog } from "../../ui/form/FormDialog";
 import { Icon } from "../../ui/Icon";
 import { MoreMenu } from "../../ui/MoreMenu";
@@ -129,7 +130,7 @@ export function FlowEditor({ entity, definition, problem, onChange }: Props) {
             ) : (
               <TriggerForm entity={entity} trigger={definition.trigger} onChange={onChange} />
             )}
-            {open === invalid && <Alert color="red">{error}</Alert>}
+            {open === invalid && <ErrorAlert error={error} />}
             <Button ms="auto" onClick={close}>
               {i18n.t("Done")}
             </Button>

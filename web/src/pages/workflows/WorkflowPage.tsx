@@ -40,7 +40,7 @@ export function WorkflowPage() {
       <>
         <PageHeader title={saved?.definition.label ?? saved?.definition.name ?? i18n.t("Workflow")} />
         <MasterOnly>
-          <Alert color="red">{workflows.error?.message ?? i18n.t("This item does not exist or was deleted.")}</Alert>
+          <ErrorAlert error={workflows.error ?? i18n.t("This item does not exist or was deleted.")} />
         </MasterOnly>
         {saved && entity && <Flow entity={entity} definition={saved.definition} />}
       </>
@@ -174,7 +174,7 @@ function Editor({ saved, initial }: { saved?: Workflow; initial: Definition }) {
               onChange={change}
             />
           ) : (
-            <Alert color="red">{i18n.t("There is no object named {name}.", { name: definition.entity })}</Alert>
+            <ErrorAlert error={i18n.t("There is no object named {name}.", { name: definition.entity })} />
           )}
         </Stack>
       )}

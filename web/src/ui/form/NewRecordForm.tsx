@@ -1,5 +1,5 @@
 import { i18n } from "@lingui/core";
-import { Alert, Button, Group, Stack, Text, Title } from "@mantine/core";
+import { Button, Group, Stack, Text, Title } from "@mantine/core";
 import { useQuery } from "@tanstack/react-query";
 import { type SyntheticEvent, useRef, useState } from "react";
 import { flushSync } from "react-dom";
@@ -10,6 +10,7 @@ import { createdKey, createOrUpdate, type Fields, newID } from "../../api/record
 import type { Entity, Field, Money, RecordRef } from "../../api/types";
 import { isoDate } from "../dates";
 import { useDraft } from "../draft";
+import { ErrorAlert } from "../ErrorAlert";
 import { Input } from "../Input";
 import { type InputValue, isEmpty, isMultiline, toApiValue, toDateTimeLocal, toInputValue } from "../inputValue";
 import { fieldsNamed } from "../labels";
@@ -195,11 +196,7 @@ export function NewRecordForm({
               </section>
             ))}
           <PossibleDuplicates entity={entity} typed={typed} />
-          {errors[""] && (
-            <Alert color="red" p="xs" role="alert">
-              {errors[""]}
-            </Alert>
-          )}
+          <ErrorAlert error={errors[""]} p="xs" />
           {!draft.persisted && (
             <Text size="sm">{i18n.t("This draft is too large to keep in the browser. Save it before you leave.")}</Text>
           )}

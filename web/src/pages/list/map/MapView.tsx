@@ -1,8 +1,9 @@
 import { i18n } from "@lingui/core";
-import { Alert, Anchor, Button, Group, Select, Skeleton, Text, Title, UnstyledButton } from "@mantine/core";
+import { Anchor, Button, Group, Select, Skeleton, Text, Title, UnstyledButton } from "@mantine/core";
 import { Suspense, useState } from "react";
 import { useRecords } from "../../../api/lists";
 import type { Entity, Field } from "../../../api/types";
+import { ErrorAlert } from "../../../ui/ErrorAlert";
 import { LeftOut } from "../../../ui/FieldValue";
 import { allOf, quoted } from "../../../ui/filter/text";
 import { numberLocale } from "../../../ui/format";
@@ -30,7 +31,7 @@ export default function MapView({ entity, field, filter }: Props) {
   const numericFields = entity.fields.filter((f) => !f.retired && (f.kind === "decimal" || f.kind === "integer"));
   const measureField = numericFields.find((f) => f.name === measureName);
   const { places, unrated, error } = usePlaces(entity.name, field, filter, measureField);
-  if (error) return <Alert color="red">{error.message}</Alert>;
+  if (error) return <ErrorAlert error={error} />;
   if (!places) return <Skeleton flex={1} />;
   const placeKey = (p: Place) => `${p.city}\n${p.country}`;
   const selected = places.find((p) => placeKey(p) === selectedKey);
@@ -142,7 +143,7 @@ function PlaceRecords({ entity, field, filter, measureField, place, onBack }: Pl
         {i18n.t("{count, plural, one {# record} other {# records}}", { count: place.count })}
         {measureField && ` · ${measureField.label}: ${formatSums(measureField, place)}`}
       </Text>
-      {records.error && <Alert color="red">{records.error.message}</Alert>}
+      <ErrorAlert error={records.error} />
       <ul className={classes.rows}>
         {records.data?.pages
           .flatMap((p) => p.items)
