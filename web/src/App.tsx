@@ -7,6 +7,8 @@ import { Suspense, useEffect } from "react";
 import { queryClient } from "./api/hooks";
 import { router } from "./router";
 import { useDensity } from "./shell/preferences";
+import { QuickCreateContext } from "./ui/form/context";
+import { QuickCreate } from "./ui/form/NewButton";
 import { lazy } from "./ui/lazy";
 import { themes } from "./ui/theme";
 
@@ -28,7 +30,9 @@ export function App() {
           <Suspense>
             <Notifications />
           </Suspense>
-          <LocalizedRouter />
+          <QuickCreateContext value={QuickCreate}>
+            <LocalizedRouter />
+          </QuickCreateContext>
         </QueryClientProvider>
       </MantineProvider>
     </I18nProvider>

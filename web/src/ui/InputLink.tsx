@@ -9,8 +9,8 @@ import type { Entity, RecordRef } from "../api/types";
 import { recentVisits } from "../shell/recent";
 import { Avatar, IconTile } from "./Avatar";
 import { belongsToAccount, findCandidates, titleValues } from "./form/candidates";
-import { FormContext } from "./form/context";
-import { hasOwnForm, QuickCreate } from "./form/NewButton";
+import { FormContext, QuickCreateContext } from "./form/context";
+import { hasOwnForm } from "./form/newRecord";
 import css from "./parts.module.css";
 
 interface Props {
@@ -32,6 +32,7 @@ const createOption = "create";
 export function InputLink({ target, value, onChange, ...common }: Props) {
   const entity = useEntity(target);
   const form = useContext(FormContext);
+  const QuickCreate = useContext(QuickCreateContext);
   const session = useSession().data;
   const [text, setText] = useState(value?.title ?? "");
   const [open, setOpen] = useState(false);
@@ -114,7 +115,7 @@ export function InputLink({ target, value, onChange, ...common }: Props) {
           </>
         )}
       />
-      {newTitle !== undefined && entity && (
+      {newTitle !== undefined && entity && QuickCreate && (
         <Suspense>
           <QuickCreate
             entity={entity}

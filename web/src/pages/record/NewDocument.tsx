@@ -9,7 +9,7 @@ import type { Entity, Field, Item, Money, RecordRef } from "../../api/types";
 import { useDraft } from "../../ui/draft";
 import { FormContext } from "../../ui/form/context";
 import { type FieldErrors, validateFields } from "../../ui/form/errors";
-import { newLabel } from "../../ui/form/NewButton";
+import { newLabel } from "../../ui/form/newRecord";
 import { Input } from "../../ui/Input";
 import { type InputValue, isEmpty, toApiValue, toDateTimeLocal, toInputValue } from "../../ui/inputValue";
 import { fieldsNamed } from "../../ui/labels";

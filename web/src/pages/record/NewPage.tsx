@@ -5,8 +5,8 @@ import { useState } from "react";
 import { useEntity, useSchema } from "../../api/hooks";
 import type { Entity, RecordRef } from "../../api/types";
 import { ErrorAlert } from "../../ui/ErrorAlert";
-import { newLabel } from "../../ui/form/NewButton";
 import { NewRecordForm } from "../../ui/form/NewRecordForm";
+import { newLabel } from "../../ui/form/newRecord";
 import { PageHeader } from "../../ui/Panel";
 
 export function NewPage() {

@@ -1,6 +1,6 @@
 import { FormDialog } from "./FormDialog";
-import { newLabel } from "./NewButton";
 import { NewRecordForm, type NewRecordProps } from "./NewRecordForm";
+import { newLabel } from "./newRecord";
 
 // QuickCreate creates a record in a dialog. Closing the dialog keeps the draft.
 export const QuickCreate = ({ onClose, onCreated, ...form }: NewRecordProps & { onClose: () => void }) => (
