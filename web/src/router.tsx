@@ -4,279 +4,154 @@ import { SettingsGuard } from "./shell/SettingsGuard";
 import { Shell } from "./shell/Shell";
 import { lazy } from "./ui/lazy";
 
-const lazyPage = <Name extends string>(load: () => Promise<Record<NoInfer<Name>, ComponentType>>, name: Name) =>
-  lazy<ComponentType>(async () => ({ default: (await load())[name] }));
-
 const root = createRootRoute({ component: Shell });
 
 // Settings pages check the user's privileges before they render.
 const settingsParentRoute = createRoute({ getParentRoute: () => root, id: "administration", component: SettingsGuard });
 
-// Each page is a separate chunk, loaded on first use.
+// pagesOf returns a function that makes the route options of a page. Each page is a separate chunk, loaded on first use.
+const pagesOf =
+  <Parent,>(parent: Parent) =>
+  <Path extends string, Name extends string>(
+    path: Path,
+    load: () => Promise<Record<NoInfer<Name>, ComponentType>>,
+    name: Name,
+  ) => ({
+    getParentRoute: () => parent,
+    path,
+    component: lazy<ComponentType>(async () => ({ default: (await load())[name] })),
+  });
+
+const page = pagesOf(root);
+const settingsPage = pagesOf(settingsParentRoute);
+
+type Search = Record<string, unknown>;
+
+// textParams declares optional search parameters. The router parses a value such as 2026 as JSON, so they are converted
+// back to text.
+const textParams =
+  <Name extends string>(...names: Name[]) =>
+  (search: Search) => {
+    const params: Partial<Record<Name, string>> = {};
+    for (const name of names) if (search[name] !== undefined) params[name] = String(search[name] ?? "");
+    return params;
+  };
+
+// anyParams is for pages whose parameters are not fixed, such as the initial values of a record's fields.
+const anyParams = (search: Search) => search;
+
 const settingsRoutes = [
+  createRoute(settingsPage("/admin", () => import("./pages/admin/AdminPage"), "AdminPage")),
+  createRoute(settingsPage("/admin/company", () => import("./pages/company/CompanyPage"), "CompanyPage")),
+  createRoute(settingsPage("/admin/rates", () => import("./pages/company/RatesPage"), "RatesPage")),
+  createRoute(settingsPage("/admin/users", () => import("./pages/users/UsersPage"), "UsersPage")),
+  createRoute(settingsPage("/admin/users/$id", () => import("./pages/users/UserPage"), "UserPage")),
   createRoute({
-    getParentRoute: () => settingsParentRoute,
-    path: "/admin",
-    component: lazyPage(() => import("./pages/admin/AdminPage"), "AdminPage"),
+    ...settingsPage("/admin/roles", () => import("./pages/roles/RolesPage"), "RolesPage"),
+    validateSearch: textParams("user"),
   }),
   createRoute({
-    getParentRoute: () => settingsParentRoute,
-    path: "/admin/company",
-    component: lazyPage(() => import("./pages/company/CompanyPage"), "CompanyPage"),
+    ...settingsPage("/admin/roles/$role", () => import("./pages/roles/RolePage"), "RolePage"),
+    validateSearch: textParams("from"),
   }),
+  createRoute(
+    settingsPage("/admin/territories", () => import("./pages/territories/TerritoriesPage"), "TerritoriesPage"),
+  ),
+  createRoute(settingsPage("/admin/plugins", () => import("./pages/plugins/PluginsPage"), "PluginsPage")),
+  createRoute(settingsPage("/admin/tokens", () => import("./pages/api-keys/ApiKeysPage"), "ApiKeysPage")),
+  createRoute(settingsPage("/admin/workflows", () => import("./pages/workflows/WorkflowsPage"), "WorkflowsPage")),
   createRoute({
-    getParentRoute: () => settingsParentRoute,
-    path: "/admin/rates",
-    component: lazyPage(() => import("./pages/company/RatesPage"), "RatesPage"),
+    ...settingsPage("/admin/workflows/$name", () => import("./pages/workflows/WorkflowPage"), "WorkflowPage"),
+    validateSearch: textParams("template"),
   }),
+  createRoute(settingsPage("/admin/webhooks", () => import("./pages/webhooks/WebhooksPage"), "WebhooksPage")),
+  createRoute(settingsPage("/admin/phone", () => import("./pages/inbound/PhoneLinesPage"), "PhoneLinesPage")),
+  createRoute(settingsPage("/admin/forms", () => import("./pages/inbound/WebFormsPage"), "WebFormsPage")),
+  createRoute(settingsPage("/admin/export", () => import("./pages/export/ExportPage"), "ExportPage")),
+  createRoute(settingsPage("/admin/refusals", () => import("./pages/inbound/RefusalsPage"), "RefusalsPage")),
+  createRoute(settingsPage("/admin/email", () => import("./pages/company/MailServerPage"), "MailServerPage")),
+  createRoute(settingsPage("/admin/mirror", () => import("./pages/company/MirrorPage"), "MirrorPage")),
+  createRoute(settingsPage("/admin/mailboxes", () => import("./pages/mailboxes/MailboxesPage"), "MailboxesPage")),
+  createRoute(settingsPage("/admin/jobs", () => import("./pages/jobs/JobsPage"), "JobsPage")),
   createRoute({
-    getParentRoute: () => settingsParentRoute,
-    path: "/admin/users",
-    component: lazyPage(() => import("./pages/users/UsersPage"), "UsersPage"),
+    ...settingsPage("/admin/audit", () => import("./pages/audit/AuditPage"), "AuditPage"),
+    validateSearch: textParams("actor", "record", "entity", "kind", "from", "to"),
   }),
-  createRoute({
-    getParentRoute: () => settingsParentRoute,
-    path: "/admin/users/$id",
-    component: lazyPage(() => import("./pages/users/UserPage"), "UserPage"),
-  }),
-  createRoute({
-    getParentRoute: () => settingsParentRoute,
-    path: "/admin/roles",
-    component: lazyPage(() => import("./pages/roles/RolesPage"), "RolesPage"),
-  }),
-  createRoute({
-    getParentRoute: () => settingsParentRoute,
-    path: "/admin/roles/$role",
-    component: lazyPage(() => import("./pages/roles/RolePage"), "RolePage"),
-  }),
-  createRoute({
-    getParentRoute: () => settingsParentRoute,
-    path: "/admin/territories",
-    component: lazyPage(() => import("./pages/territories/TerritoriesPage"), "TerritoriesPage"),
-  }),
-  createRoute({
-    getParentRoute: () => settingsParentRoute,
-    path: "/admin/plugins",
-    component: lazyPage(() => import("./pages/plugins/PluginsPage"), "PluginsPage"),
-  }),
-  createRoute({
-    getParentRoute: () => settingsParentRoute,
-    path: "/admin/tokens",
-    component: lazyPage(() => import("./pages/api-keys/ApiKeysPage"), "ApiKeysPage"),
-  }),
-  createRoute({
-    getParentRoute: () => settingsParentRoute,
-    path: "/admin/workflows",
-    component: lazyPage(() => import("./pages/workflows/WorkflowsPage"), "WorkflowsPage"),
-  }),
-  createRoute({
-    getParentRoute: () => settingsParentRoute,
-    path: "/admin/workflows/$name",
-    component: lazyPage(() => import("./pages/workflows/WorkflowPage"), "WorkflowPage"),
-  }),
-  createRoute({
-    getParentRoute: () => settingsParentRoute,
-    path: "/admin/webhooks",
-    component: lazyPage(() => import("./pages/webhooks/WebhooksPage"), "WebhooksPage"),
-  }),
-  createRoute({
-    getParentRoute: () => settingsParentRoute,
-    path: "/admin/phone",
-    component: lazyPage(() => import("./pages/inbound/PhoneLinesPage"), "PhoneLinesPage"),
-  }),
-  createRoute({
-    getParentRoute: () => settingsParentRoute,
-    path: "/admin/forms",
-    component: lazyPage(() => import("./pages/inbound/WebFormsPage"), "WebFormsPage"),
-  }),
-  createRoute({
-    getParentRoute: () => settingsParentRoute,
-    path: "/admin/export",
-    component: lazyPage(() => import("./pages/export/ExportPage"), "ExportPage"),
-  }),
-  createRoute({
-    getParentRoute: () => settingsParentRoute,
-    path: "/admin/refusals",
-    component: lazyPage(() => import("./pages/inbound/RefusalsPage"), "RefusalsPage"),
-  }),
-  createRoute({
-    getParentRoute: () => settingsParentRoute,
-    path: "/admin/email",
-    component: lazyPage(() => import("./pages/company/MailServerPage"), "MailServerPage"),
-  }),
-  createRoute({
-    getParentRoute: () => settingsParentRoute,
-    path: "/admin/mirror",
-    component: lazyPage(() => import("./pages/company/MirrorPage"), "MirrorPage"),
-  }),
-  createRoute({
-    getParentRoute: () => settingsParentRoute,
-    path: "/admin/mailboxes",
-    component: lazyPage(() => import("./pages/mailboxes/MailboxesPage"), "MailboxesPage"),
-  }),
-  createRoute({
-    getParentRoute: () => settingsParentRoute,
-    path: "/admin/jobs",
-    component: lazyPage(() => import("./pages/jobs/JobsPage"), "JobsPage"),
-  }),
-  createRoute({
-    getParentRoute: () => settingsParentRoute,
-    path: "/admin/audit",
-    component: lazyPage(() => import("./pages/audit/AuditPage"), "AuditPage"),
-  }),
-  createRoute({
-    getParentRoute: () => settingsParentRoute,
-    path: "/admin/break-glass",
-    component: lazyPage(() => import("./pages/break-glass/BreakGlassPage"), "BreakGlassPage"),
-  }),
-  createRoute({
-    getParentRoute: () => settingsParentRoute,
-    path: "/admin/privacy",
-    component: lazyPage(() => import("./pages/privacy/PrivacyPage"), "PrivacyPage"),
-  }),
-  createRoute({
-    getParentRoute: () => settingsParentRoute,
-    path: "/admin/entities",
-    component: lazyPage(() => import("./pages/design/EntitiesPage"), "EntitiesPage"),
-  }),
-  createRoute({
-    getParentRoute: () => settingsParentRoute,
-    path: "/admin/entities/$entity",
-    component: lazyPage(() => import("./pages/design/EntityPage"), "EntityPage"),
-  }),
-  createRoute({
-    getParentRoute: () => settingsParentRoute,
-    path: "/admin/rules",
-    component: lazyPage(() => import("./pages/design/RulesPage"), "RulesPage"),
-  }),
-  createRoute({
-    getParentRoute: () => settingsParentRoute,
-    path: "/admin/pipelines",
-    component: lazyPage(() => import("./pages/design/PipelinesPage"), "PipelinesPage"),
-  }),
-  createRoute({
-    getParentRoute: () => settingsParentRoute,
-    path: "/admin/taxes",
-    component: lazyPage(() => import("./pages/taxes/TaxesPage"), "TaxesPage"),
-  }),
-  createRoute({
-    getParentRoute: () => settingsParentRoute,
-    path: "/admin/series",
-    component: lazyPage(() => import("./pages/design/SequencesPage"), "SequencesPage"),
-  }),
+  createRoute(settingsPage("/admin/break-glass", () => import("./pages/break-glass/BreakGlassPage"), "BreakGlassPage")),
+  createRoute(settingsPage("/admin/privacy", () => import("./pages/privacy/PrivacyPage"), "PrivacyPage")),
+  createRoute(settingsPage("/admin/entities", () => import("./pages/design/EntitiesPage"), "EntitiesPage")),
+  createRoute(settingsPage("/admin/entities/$entity", () => import("./pages/design/EntityPage"), "EntityPage")),
+  createRoute(settingsPage("/admin/rules", () => import("./pages/design/RulesPage"), "RulesPage")),
+  createRoute(settingsPage("/admin/pipelines", () => import("./pages/design/PipelinesPage"), "PipelinesPage")),
+  createRoute(settingsPage("/admin/taxes", () => import("./pages/taxes/TaxesPage"), "TaxesPage")),
+  createRoute(settingsPage("/admin/series", () => import("./pages/design/SequencesPage"), "SequencesPage")),
 ];
 
 const pageRoutes = [
   ...(import.meta.env.DEV
-    ? [
-        createRoute({
-          getParentRoute: () => root,
-          path: "/gallery",
-          component: lazyPage(() => import("./pages/gallery/GalleryPage"), "GalleryPage"),
-        }),
-      ]
+    ? [createRoute(page("/gallery", () => import("./pages/gallery/GalleryPage"), "GalleryPage"))]
     : []),
+  createRoute(page("/", () => import("./pages/home/HomePage"), "HomePage")),
+  createRoute(page("/reviews", () => import("./pages/reviews/ReviewsPage"), "ReviewsPage")),
+  createRoute(page("/fleet", () => import("./pages/fleet/FleetPage"), "FleetPage")),
+  createRoute(page("/dashboards", () => import("./pages/dashboards/DashboardPage"), "DashboardPage")),
   createRoute({
-    getParentRoute: () => root,
-    path: "/",
-    component: lazyPage(() => import("./pages/home/HomePage"), "HomePage"),
+    ...page("/dashboards/$id", () => import("./pages/dashboards/DashboardPage"), "DashboardPage"),
+    validateSearch: ({ edit }): { edit?: true } => (edit ? { edit: true } : {}),
+  }),
+  createRoute(page("/reports", () => import("./pages/reports/ReportsPage"), "ReportsPage")),
+  createRoute({
+    ...page("/reports/$id", () => import("./pages/reports/ReportPage"), "ReportPage"),
+    validateSearch: anyParams,
   }),
   createRoute({
-    getParentRoute: () => root,
-    path: "/reviews",
-    component: lazyPage(() => import("./pages/reviews/ReviewsPage"), "ReviewsPage"),
+    ...page("/insights", () => import("./pages/insights/InsightsPage"), "InsightsPage"),
+    validateSearch: anyParams,
   }),
   createRoute({
-    getParentRoute: () => root,
-    path: "/fleet",
-    component: lazyPage(() => import("./pages/fleet/FleetPage"), "FleetPage"),
+    ...page("/insights/$tab", () => import("./pages/insights/InsightsPage"), "InsightsPage"),
+    validateSearch: anyParams,
   }),
   createRoute({
-    getParentRoute: () => root,
-    path: "/dashboards",
-    component: lazyPage(() => import("./pages/dashboards/DashboardPage"), "DashboardPage"),
+    ...page("/emails", () => import("./pages/email/InboxPage"), "InboxPage"),
+    validateSearch: textParams("view", "mailbox", "q", "email"),
   }),
   createRoute({
-    getParentRoute: () => root,
-    path: "/dashboards/$id",
-    component: lazyPage(() => import("./pages/dashboards/DashboardPage"), "DashboardPage"),
+    ...page("/desk", () => import("./pages/desk/DeskPage"), "DeskPage"),
+    validateSearch: textParams("queue", "case"),
+  }),
+  createRoute(page("/call", () => import("./pages/call/CallPage"), "CallPage")),
+  createRoute({
+    ...page("/message_template/new", () => import("./pages/templates/TemplatePage"), "TemplatePage"),
+    validateSearch: textParams("from"),
+  }),
+  createRoute(page("/message_template/$id", () => import("./pages/templates/TemplatePage"), "TemplatePage")),
+  createRoute({
+    ...page("/quote/new", () => import("./pages/record/NewDocument"), "NewDocument"),
+    validateSearch: anyParams,
   }),
   createRoute({
-    getParentRoute: () => root,
-    path: "/reports",
-    component: lazyPage(() => import("./pages/reports/ReportsPage"), "ReportsPage"),
+    ...page("/order/new", () => import("./pages/record/NewDocument"), "NewDocument"),
+    validateSearch: anyParams,
   }),
   createRoute({
-    getParentRoute: () => root,
-    path: "/reports/$id",
-    component: lazyPage(() => import("./pages/reports/ReportPage"), "ReportPage"),
-  }),
-  ...["/insights", "/insights/$tab"].map((path) =>
-    createRoute({
-      getParentRoute: () => root,
-      path,
-      component: lazyPage(() => import("./pages/insights/InsightsPage"), "InsightsPage"),
-    }),
-  ),
-  createRoute({
-    getParentRoute: () => root,
-    path: "/emails",
-    component: lazyPage(() => import("./pages/email/InboxPage"), "InboxPage"),
+    ...page("/agenda", () => import("./pages/calendar/CalendarPage"), "CalendarPage"),
+    validateSearch: textParams("view", "date"),
   }),
   createRoute({
-    getParentRoute: () => root,
-    path: "/desk",
-    component: lazyPage(() => import("./pages/desk/DeskPage"), "DeskPage"),
+    ...page("/import", () => import("./pages/import/ImportPage"), "ImportPage"),
+    validateSearch: textParams("entity"),
+  }),
+  createRoute(page("/import/$id", () => import("./pages/import/JobPage"), "JobPage")),
+  createRoute({
+    ...page("/$entity", () => import("./pages/list/ListPage"), "ListPage"),
+    validateSearch: textParams("view", "filter", "sort", "fields", "q", "board", "pipeline", "group"),
   }),
   createRoute({
-    getParentRoute: () => root,
-    path: "/call",
-    component: lazyPage(() => import("./pages/call/CallPage"), "CallPage"),
+    ...page("/$entity/new", () => import("./pages/record/NewPage"), "NewPage"),
+    validateSearch: anyParams,
   }),
-  ...["/message_template/new", "/message_template/$id"].map((path) =>
-    createRoute({
-      getParentRoute: () => root,
-      path,
-      component: lazyPage(() => import("./pages/templates/TemplatePage"), "TemplatePage"),
-    }),
-  ),
-  ...["/quote/new", "/order/new"].map((path) =>
-    createRoute({
-      getParentRoute: () => root,
-      path,
-      component: lazyPage(() => import("./pages/record/NewDocument"), "NewDocument"),
-    }),
-  ),
-  createRoute({
-    getParentRoute: () => root,
-    path: "/agenda",
-    component: lazyPage(() => import("./pages/calendar/CalendarPage"), "CalendarPage"),
-  }),
-  createRoute({
-    getParentRoute: () => root,
-    path: "/import",
-    component: lazyPage(() => import("./pages/import/ImportPage"), "ImportPage"),
-  }),
-  createRoute({
-    getParentRoute: () => root,
-    path: "/import/$id",
-    component: lazyPage(() => import("./pages/import/JobPage"), "JobPage"),
-  }),
-  createRoute({
-    getParentRoute: () => root,
-    path: "/$entity",
-    component: lazyPage(() => import("./pages/list/ListPage"), "ListPage"),
-  }),
-  createRoute({
-    getParentRoute: () => root,
-    path: "/$entity/new",
-    component: lazyPage(() => import("./pages/record/NewPage"), "NewPage"),
-  }),
-  createRoute({
-    getParentRoute: () => root,
-    path: "/$entity/$id",
-    component: lazyPage(() => import("./pages/record/RecordPage"), "RecordPage"),
-  }),
+  createRoute(page("/$entity/$id", () => import("./pages/record/RecordPage"), "RecordPage")),
 ];
 
 export const router = createRouter({

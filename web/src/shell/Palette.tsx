@@ -196,7 +196,7 @@ function useRecordSearch(query: string): { choices: Choice[]; busy: boolean; err
         label: r.title,
         icon: iconOf(r.entity),
         detail: entity && labelOf(entity),
-        run: () => navigate({ to: `/${r.entity}/${r.id}` }),
+        run: () => navigate({ to: "/$entity/$id", params: { entity: r.entity, id: r.id } }),
       };
     }),
   };
@@ -218,7 +218,7 @@ function useCommands(onShowShortcuts: () => void, onRecycleBin: (entity: string)
       ...rest,
       id: [to, view, board, recycleBin].join(),
       run: async () => {
-        await navigate({ to, search: { view, board } as never });
+        await navigate({ to, search: { view, board } });
         if (recycleBin) onRecycleBin(recycleBin);
       },
     }),

@@ -1,7 +1,8 @@
 import { i18n } from "@lingui/core";
-import { Alert, Anchor, Stack } from "@mantine/core";
-import { Link, Outlet, useRouterState } from "@tanstack/react-router";
+import { Alert, Stack } from "@mantine/core";
+import { Outlet, useRouterState } from "@tanstack/react-router";
 import { useSession } from "../api/currentUser";
+import { AnchorLink } from "../ui/links";
 import { PageHeader } from "../ui/Panel";
 import { settingsPages } from "../ui/settingsPages";
 
@@ -18,9 +19,9 @@ export function SettingsGuard() {
       <PageHeader title={page.label} />
       <Alert color="blue" title={i18n.t("You do not have access to this page")}>
         {i18n.t("Contact an administrator. In an emergency, you can request an additional role for one hour.")}{" "}
-        <Anchor component={Link} to="/admin/break-glass" inherit underline="always">
+        <AnchorLink to="/admin/break-glass" inherit underline="always">
           {i18n.t("Break-glass access")}
-        </Anchor>
+        </AnchorLink>
       </Alert>
     </Stack>
   );

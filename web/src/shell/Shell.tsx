@@ -90,7 +90,8 @@ export function Shell() {
     if (command === "openPalette") openPalette();
     else if (command === "showShortcuts") shortcutsDialog.open();
     else if (command !== "new") navigate({ to: command as string });
-    else if (entity && schema.data?.entities.some((e) => e.name === entity)) navigate({ to: `/${entity}/new` });
+    else if (entity && schema.data?.entities.some((e) => e.name === entity))
+      navigate({ to: "/$entity/new", params: { entity } });
   });
   return (
     <AppShell

@@ -23,14 +23,14 @@ interface RowProps {
 export const Rows = ({ children }: { children: ReactNode }) => <ul className={css.rows}>{children}</ul>;
 
 export function Row({ start, title, to, detail, end, onOpen }: RowProps) {
-  const [path, query] = to.split("?");
+  const [path = "", query] = to.split("?");
   return (
     <li className={css.row}>
       {start}
       <div className={css.rowMain}>
         <Link
           to={path}
-          search={Object.fromEntries(new URLSearchParams(query)) as never}
+          search={Object.fromEntries(new URLSearchParams(query))}
           className={`${css.rowTitle} ${css.truncate}`}
           title={title}
           onClick={onOpen}

@@ -1,10 +1,10 @@
 import { i18n } from "@lingui/core";
 import { Anchor } from "@mantine/core";
-import { Link } from "@tanstack/react-router";
 import type { Field, Money } from "../api/types";
 import { formatAddress } from "./address";
 import { formatDate, formatDateTime, numberFormat } from "./format";
 import { Logo } from "./Logo";
+import { AnchorLink } from "./links";
 import { Phone } from "./Phone";
 import { telURI } from "./telURI";
 import { territoryLookup, useLookup } from "./useLookup";
@@ -39,16 +39,16 @@ export function Value({ field, value, links }: { field: Field; value: unknown; l
       );
     case "link":
       return (
-        <Anchor
+        <AnchorLink
           inherit
-          component={Link}
           to="/$entity/$id"
-          params={
-            { entity: field.target, id: typeof value === "object" ? (value as { id: string }).id : value } as never
-          }
+          params={{
+            entity: field.target ?? "",
+            id: typeof value === "object" ? (value as { id: string }).id : String(value),
+          }}
         >
           {text}
-        </Anchor>
+        </AnchorLink>
       );
     default:
       return text;

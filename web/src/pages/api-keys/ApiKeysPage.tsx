@@ -1,8 +1,7 @@
 import { i18n } from "@lingui/core";
-import { Anchor, Badge, Button, Card, Group, Modal, Stack, Text, Title } from "@mantine/core";
+import { Badge, Button, Card, Group, Modal, Stack, Text, Title } from "@mantine/core";
 import { useDisclosure } from "@mantine/hooks";
 import { useMutation } from "@tanstack/react-query";
-import { Link } from "@tanstack/react-router";
 import { useState } from "react";
 import { useHasPrivilege } from "../../api/currentUser";
 import {
@@ -17,6 +16,7 @@ import { ErrorAlert } from "../../ui/ErrorAlert";
 import { formatDate } from "../../ui/format";
 import { HeadOfficeNotice, useIsMaster } from "../../ui/HeadOffice";
 import { Icon } from "../../ui/Icon";
+import { AnchorLink } from "../../ui/links";
 import { EmptyState, PageHeader } from "../../ui/Panel";
 import { Secret } from "../../ui/Secret";
 import { NewApiKeyDialog } from "./NewApiKeyDialog";
@@ -131,14 +131,9 @@ function ServiceAccountCard({ account: serviceAccount, disabled }: { account: Se
             </>
           )}
           {canAudit && (
-            <Anchor
-              component={Link}
-              to="/admin/audit"
-              search={{ actor: `service_account:${serviceAccount.name}` } as never}
-              size="sm"
-            >
+            <AnchorLink to="/admin/audit" search={{ actor: `service_account:${serviceAccount.name}` }} size="sm">
               {i18n.t("View audit log")}
-            </Anchor>
+            </AnchorLink>
           )}
         </Group>
       </Stack>

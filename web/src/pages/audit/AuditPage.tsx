@@ -1,7 +1,7 @@
 import { i18n } from "@lingui/core";
 import { Alert, Anchor, Autocomplete, Badge, Button, Group, Pill, Select, Stack, Table, Text } from "@mantine/core";
 import { useMutation } from "@tanstack/react-query";
-import { Link, useNavigate, useSearch } from "@tanstack/react-router";
+import { useNavigate, useSearch } from "@tanstack/react-router";
 import { type AuditEvent, type AuditQuery, useAuditEvents, useVerifyAuditLog } from "../../api/audit";
 import { downloadFile } from "../../api/download";
 import { useFleet } from "../../api/fleet";
@@ -11,6 +11,7 @@ import { useUsers } from "../../api/users";
 import { DateInput } from "../../ui/DateInput";
 import { ErrorAlert } from "../../ui/ErrorAlert";
 import { formatDateTime } from "../../ui/format";
+import { AnchorLink } from "../../ui/links";
 import { PageHeader } from "../../ui/Panel";
 import { titleOf } from "../../ui/title";
 import { describeEvent } from "./describeEvent";
@@ -39,10 +40,10 @@ function filterOfType(type: string | undefined): AuditQuery {
 // AuditPage shows this node's audit log: who viewed, changed, exported or revealed which records, and
 // when.
 export function AuditPage() {
-  const search = useSearch({ strict: false }) as AuditSearchParams;
+  const search = useSearch({ from: "/administration/admin/audit" });
   const navigate = useNavigate();
   const updateSearch = (patch: AuditSearchParams) =>
-    navigate({ to: ".", search: { ...search, ...patch } as never, replace: true, resetScroll: false });
+    navigate({ to: ".", search: { ...search, ...patch }, replace: true, resetScroll: false });
   const query: AuditQuery = {
     actor: search.actor,
     record: search.record,
@@ -176,16 +177,15 @@ function EventTable({ list }: { list: AuditEvent[] }) {
                 </Badge>
               )}
               {event.entity && event.records?.length === 1 && (
-                <Anchor
-                  component={Link}
+                <AnchorLink
                   to="/admin/audit"
-                  search={{ record: event.records[0]?.id, entity: event.entity } as never}
+                  search={{ record: event.records[0]?.id, entity: event.entity }}
                   size="sm"
                   underline="always"
                   aria-label={i18n.t("View audit log for {what}", { what: event.records[0]?.title })}
                 >
                   {i18n.t("View audit log")}
-                </Anchor>
+                </AnchorLink>
               )}
               {event.reason && (
                 <Text size="sm" hiddenFrom="md">

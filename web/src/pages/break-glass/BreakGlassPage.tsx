@@ -1,7 +1,6 @@
 import { i18n } from "@lingui/core";
-import { Anchor, Badge, Button, Card, Group, Stack, Table, Text, Title } from "@mantine/core";
+import { Badge, Button, Card, Group, Stack, Table, Text, Title } from "@mantine/core";
 import { useMutation, useQuery } from "@tanstack/react-query";
-import { Link } from "@tanstack/react-router";
 import { callApi, fetchPage, get } from "../../api/client";
 import { useHasPrivilege, useSession } from "../../api/currentUser";
 import { queryClient } from "../../api/hooks";
@@ -9,6 +8,7 @@ import { useUserName } from "../../api/records";
 import type { Item } from "../../api/types";
 import { ErrorAlert } from "../../ui/ErrorAlert";
 import { formatDateTime, numberLocale } from "../../ui/format";
+import { AnchorLink } from "../../ui/links";
 import { PageHeader } from "../../ui/Panel";
 import { RequestForm } from "./RequestForm";
 
@@ -104,14 +104,13 @@ function RequestCard({ item }: { item: Item }) {
             </Button>
           )}
           {canAudit && (state === "active" || state === "ended") && (
-            <Anchor
-              component={Link}
+            <AnchorLink
               to="/admin/audit"
-              search={{ actor: String(item.user), from: String(item.created_at).slice(0, 10) } as never}
+              search={{ actor: String(item.user), from: String(item.created_at).slice(0, 10) }}
               size="sm"
             >
               {i18n.t("View audit log")}
-            </Anchor>
+            </AnchorLink>
           )}
         </Group>
       </Stack>

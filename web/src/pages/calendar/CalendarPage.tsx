@@ -1,13 +1,14 @@
 import { i18n } from "@lingui/core";
 import { ActionIcon, Button, Group, MultiSelect, SegmentedControl, Select, Skeleton, Text } from "@mantine/core";
 import { useLocalStorage, useMediaQuery } from "@mantine/hooks";
-import { Link, useNavigate, useSearch } from "@tanstack/react-router";
+import { useNavigate, useSearch } from "@tanstack/react-router";
 import { useEffect, useRef } from "react";
 import { useSchema } from "../../api/hooks";
 import { browserTimeZone } from "../../api/timeZone";
 import type { Schema } from "../../api/types";
 import { ErrorAlert } from "../../ui/ErrorAlert";
 import { dateFormat } from "../../ui/format";
+import { ButtonLink } from "../../ui/links";
 import { PageHeader } from "../../ui/Panel";
 import classes from "./calendar.module.css";
 import { addPeriods, dayOf, startOfDay, type View, views, visibleDays } from "./days";
@@ -31,7 +32,7 @@ interface CalendarParams {
 const readImmediately = { getInitialValueInEffect: false };
 
 function Calendar({ schema }: { schema: Schema }) {
-  const params = useSearch({ strict: false }) as CalendarParams;
+  const params = useSearch({ from: "/agenda" });
   const navigate = useNavigate();
   const isNarrowScreen = useMediaQuery("(max-width: 48em)", undefined, readImmediately);
   const [preferredView, setPreferredView] = useLocalStorage<View>({
@@ -49,7 +50,7 @@ function Calendar({ schema }: { schema: Schema }) {
     defaultValue: "mine",
     ...readImmediately,
   });
-  const view = params.view && views.includes(params.view) ? params.view : preferredView;
+  const view = views.find((v) => v === params.view) ?? preferredView;
   const date = /^\d{4}-\d\d-\d\d$/.test(String(params.date)) ? String(params.date) : dayOf(new Date());
   const days = visibleDays(view, date);
   const sources = calendarSources(schema);
@@ -65,7 +66,7 @@ function Calendar({ schema }: { schema: Schema }) {
   const entries = rescheduledEntries.toSorted((a, b) => (a.startsAt?.getTime() ?? 0) - (b.startsAt?.getTime() ?? 0));
   const updateParams = (to: CalendarParams) => {
     if (to.view) setPreferredView(to.view);
-    navigate({ to: "/agenda", search: { view, date, ...to } as never, replace: true, resetScroll: false });
+    navigate({ to: "/agenda", search: { view, date, ...to }, replace: true, resetScroll: false });
   };
   useShortcuts((key) => {
     const shortcutView = views[Number(key) - 1];
@@ -75,9 +76,9 @@ function Calendar({ schema }: { schema: Schema }) {
     else if (key === "ArrowRight") updateParams({ date: addPeriods(view, date, 1) });
     else if (key === "c")
       navigate({
-        to: "/$entity/$id",
-        params: { entity: "activity", id: "new" },
-        search: meetingDefaults(date, 9 * 60) as never,
+        to: "/$entity/new",
+        params: { entity: "activity" },
+        search: meetingDefaults(date, 9 * 60),
       });
     else return false;
     return true;
@@ -89,18 +90,9 @@ function Calendar({ schema }: { schema: Schema }) {
         <PageHeader
           title={periodTitle(view, days, date)}
           actions={
-            <Button
-              renderRoot={(props) => (
-                <Link
-                  to="/$entity/$id"
-                  params={{ entity: "activity", id: "new" }}
-                  search={meetingDefaults(date, 9 * 60) as never}
-                  {...props}
-                />
-              )}
-            >
+            <ButtonLink to="/$entity/new" params={{ entity: "activity" }} search={meetingDefaults(date, 9 * 60)}>
               {i18n.t("New")}
-            </Button>
+            </ButtonLink>
           }
         />
       </div>

@@ -50,7 +50,7 @@ function DayCell({ day, outsideMonth, entries }: { day: string; outsideMonth: bo
   const [cell, isDragOver] = useDayDropTarget<HTMLTableCellElement>(day);
   const name = formatDate(day, { day: "numeric", month: "long" });
   const visibleEntries = entries.length > maxEntriesPerDay ? entries.slice(0, maxEntriesPerDay - 1) : entries;
-  const search = { view: "day", date: day } as never;
+  const search = { view: "day", date: day };
   return (
     <td ref={cell} data-other={outsideMonth || undefined} data-over={isDragOver}>
       <div className={classes.dayHead}>
@@ -67,9 +67,9 @@ function DayCell({ day, outsideMonth, entries }: { day: string; outsideMonth: bo
           {startOfDay(day).getDate()}
         </Link>
         <Link
-          to="/$entity/$id"
-          params={{ entity: "activity", id: "new" }}
-          search={meetingDefaults(day, 9 * 60) as never}
+          to="/$entity/new"
+          params={{ entity: "activity" }}
+          search={meetingDefaults(day, 9 * 60)}
           className={classes.add}
           aria-label={i18n.t("New event on {name}", { name })}
         >

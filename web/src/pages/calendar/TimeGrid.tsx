@@ -55,7 +55,7 @@ function DayHeader({ day, entries }: { day: string; entries: Entry[] }) {
     <div ref={cell} className={classes.headDay} data-over={isDragOver}>
       <Link
         to="/agenda"
-        search={{ view: "day", date: day } as never}
+        search={{ view: "day", date: day }}
         className={classes.number}
         aria-current={day === dayOf(new Date()) ? "date" : undefined}
       >
@@ -83,9 +83,9 @@ function DayColumn({ day, businessHours, entries }: { day: string; businessHours
     const offsetY = event.clientY - event.currentTarget.getBoundingClientRect().top;
     const minutes = Math.floor(((offsetY / hourHeight) * 60) / 30) * 30;
     navigate({
-      to: "/$entity/$id",
-      params: { entity: "activity", id: "new" },
-      search: meetingDefaults(day, minutes) as never,
+      to: "/$entity/new",
+      params: { entity: "activity" },
+      search: meetingDefaults(day, minutes),
     });
   };
   return (

@@ -1,13 +1,14 @@
 import { i18n } from "@lingui/core";
-import { Anchor, Box, Button, Group, NavLink, Paper, Skeleton, Text, TextInput } from "@mantine/core";
+import { Box, Button, Group, NavLink, Paper, Skeleton, Text, TextInput } from "@mantine/core";
 import { useQuery } from "@tanstack/react-query";
-import { Link, useNavigate, useRouterState } from "@tanstack/react-router";
+import { useNavigate, useRouterState } from "@tanstack/react-router";
 import { useEffect, useState } from "react";
 import { get } from "../../api/client";
 import { useItem } from "../../api/hooks";
 import type { RecordRef } from "../../api/types";
 import { CustomerSummary } from "../../ui/CustomerSummary";
 import { ErrorAlert } from "../../ui/ErrorAlert";
+import { AnchorLink, ButtonLink } from "../../ui/links";
 import { PageHeader } from "../../ui/Panel";
 import { type Caller, CallNote } from "./CallNote";
 import css from "./call.module.css";
@@ -118,9 +119,9 @@ function CallerSummary({ caller }: { caller: Caller }) {
   if (caller.entity === "lead") {
     return (
       <Paper withBorder p="md">
-        <Anchor component={Link} to="/$entity/$id" params={{ entity: "lead", id: caller.id } as never}>
+        <AnchorLink to="/$entity/$id" params={{ entity: "lead", id: caller.id }}>
           {caller.title}
-        </Anchor>
+        </AnchorLink>
       </Paper>
     );
   }
@@ -136,16 +137,9 @@ function CallerSummary({ caller }: { caller: Caller }) {
 
 function UnknownCaller({ number }: { number: string }) {
   const createButton = (entity: string, label: string) => (
-    <Button
-      key={entity}
-      variant="default"
-      component={Link}
-      to="/$entity/new"
-      params={{ entity } as never}
-      search={{ phone: number } as never}
-    >
+    <ButtonLink key={entity} variant="default" to="/$entity/new" params={{ entity }} search={{ phone: number }}>
       {label}
-    </Button>
+    </ButtonLink>
   );
   return (
     <Paper withBorder p="md">

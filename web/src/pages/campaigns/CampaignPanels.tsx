@@ -1,7 +1,6 @@
 import { i18n } from "@lingui/core";
-import { Alert, Anchor, Button, Code, Group, SimpleGrid, Stack, Text } from "@mantine/core";
+import { Alert, Button, Code, Group, SimpleGrid, Stack, Text } from "@mantine/core";
 import { useMutation } from "@tanstack/react-query";
-import { Link } from "@tanstack/react-router";
 import { useState } from "react";
 import { callApi } from "../../api/client";
 import { serverText } from "../../api/errorText";
@@ -12,6 +11,7 @@ import { ErrorAlert } from "../../ui/ErrorAlert";
 import { ActionDialog } from "../../ui/form/ActionDialog";
 import { useIsMaster } from "../../ui/HeadOffice";
 import { fieldsNamed } from "../../ui/labels";
+import { AnchorLink } from "../../ui/links";
 import { Panel, RowsSkeleton } from "../../ui/Panel";
 import { BasisNote, coverageText } from "../../ui/report/Coverage";
 import { textOf } from "../../ui/Value";
@@ -88,9 +88,9 @@ function ListLink({ entity }: { entity: string }) {
   const plural = useEntity(entity)?.plural;
   return (
     plural && (
-      <Anchor component={Link} size="sm" to={`/${entity}`}>
+      <AnchorLink size="sm" to="/$entity" params={{ entity }}>
         {plural}
-      </Anchor>
+      </AnchorLink>
     )
   );
 }

@@ -1,8 +1,7 @@
-import { Anchor } from "@mantine/core";
-import { Link } from "@tanstack/react-router";
 import type { ReactNode } from "react";
 import { useEntity } from "../../api/hooks";
 import { numberFormat } from "../../ui/format";
+import { AnchorLink } from "../../ui/links";
 import css from "./campaign.module.css";
 
 // A Drilldown is the list of the records behind a count.
@@ -20,9 +19,9 @@ export function Fact(props: { label: string; list?: Drilldown; indent?: boolean;
     <div className={css.fact} data-indent={indent}>
       <dt>
         {list && children !== 0 ? (
-          <Anchor component={Link} inherit to={`/${list.entity}`} search={{ filter: list.filter } as never}>
+          <AnchorLink inherit to="/$entity" params={{ entity: list.entity }} search={{ filter: list.filter }}>
             {label}
-          </Anchor>
+          </AnchorLink>
         ) : (
           label
         )}

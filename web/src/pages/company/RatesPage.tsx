@@ -1,19 +1,6 @@
 import { i18n } from "@lingui/core";
-import {
-  Alert,
-  Anchor,
-  Button,
-  Card,
-  Fieldset,
-  Group,
-  Select,
-  SimpleGrid,
-  Stack,
-  Text,
-  TextInput,
-} from "@mantine/core";
+import { Alert, Button, Card, Fieldset, Group, Select, SimpleGrid, Stack, Text, TextInput } from "@mantine/core";
 import { useMutation, useQuery } from "@tanstack/react-query";
-import { Link } from "@tanstack/react-router";
 import { useMemo, useState } from "react";
 import { fetchPage } from "../../api/client";
 import { queryClient, useCompanyCurrency, useEntity } from "../../api/hooks";
@@ -25,6 +12,7 @@ import { HeadOfficeNotice, useIsMaster } from "../../ui/HeadOffice";
 import { Input } from "../../ui/Input";
 import { parseNumber } from "../../ui/inputValue";
 import { fieldsNamed } from "../../ui/labels";
+import { AnchorLink } from "../../ui/links";
 import { PageHeader, Panel, RowsSkeleton } from "../../ui/Panel";
 import { Row, Rows } from "../../ui/Rows";
 import { textOf } from "../../ui/Value";
@@ -58,9 +46,9 @@ export function RatesPage() {
         <Panel
           title={i18n.t("Latest rates")}
           actions={
-            <Anchor component={Link} to="/exchange_rate" size="sm" lh="1.5rem">
+            <AnchorLink to="/$entity" params={{ entity: "exchange_rate" }} size="sm" lh="1.5rem">
               {i18n.t("View all")}
-            </Anchor>
+            </AnchorLink>
           }
         >
           <Rows>

@@ -49,9 +49,10 @@ export function DashboardPage() {
     getInitialValueInEffect: false,
   });
   const dashboardQuery = useDashboard(selectedID, currency);
-  const { edit } = useSearch({ strict: false }) as { edit?: boolean };
+  const edit = Boolean(useSearch({ strict: false }).edit);
   const navigate = useNavigate();
-  const openDashboard = (to: string, edit?: true) => navigate({ to: `/dashboards/${to}`, search: { edit } as never });
+  const openDashboard = (to: string, edit?: true) =>
+    navigate({ to: "/dashboards/$id", params: { id: to }, search: { edit } });
   const createFromCards = useMutation({
     mutationFn: async (source: { name: string; cards: Card[] }) => {
       const placements = source.cards.map((c, i) => ({ report: c.report.id, position: i + 1, width: c.width }));

@@ -1,13 +1,13 @@
 import { draggable, dropTargetForElements } from "@atlaskit/pragmatic-drag-and-drop/element/adapter";
 import { i18n } from "@lingui/core";
-import { ActionIcon, Anchor, Group, Skeleton, Text } from "@mantine/core";
-import { Link } from "@tanstack/react-router";
+import { ActionIcon, Group, Skeleton, Text } from "@mantine/core";
 import { useEffect, useRef, useState } from "react";
 import { Problem } from "../../api/client";
 import type { Op } from "../../api/records";
 import { type Card, removeCardOps, updateCardOps } from "../../api/reports";
 import { Deferred } from "../../ui/Deferred";
 import { Icon, type IconName } from "../../ui/Icon";
+import { AnchorLink } from "../../ui/links";
 import { displayName } from "../../ui/report/names";
 import { ReportView } from "../../ui/report/ReportView";
 import { positionBefore } from "./arrange";
@@ -47,15 +47,15 @@ export function ReportCard({ cards, index, editing, currency, coverageStated, on
     >
       <Group justify="space-between" gap="xs" mb={2} align="flex-start">
         <h2 className={classes.name}>
-          <Anchor
-            component={Link}
-            to={`/reports/${card.report.id}`}
-            search={{ currency: card.report.currency } as never}
+          <AnchorLink
+            to="/reports/$id"
+            params={{ id: card.report.id }}
+            search={{ currency: card.report.currency }}
             inherit
             c="inherit"
           >
             {name}
-          </Anchor>
+          </AnchorLink>
         </h2>
         {editing && (
           <Group gap={3} wrap="nowrap" role="group" aria-label={i18n.t("Arrange “{name}”", { name })}>

@@ -1,11 +1,12 @@
 import { i18n } from "@lingui/core";
-import { Anchor, Badge, Button, Modal, Select, Stack, Table, TextInput, Title } from "@mantine/core";
-import { Link, useNavigate } from "@tanstack/react-router";
+import { Badge, Button, Modal, Select, Stack, Table, TextInput, Title } from "@mantine/core";
+import { useNavigate } from "@tanstack/react-router";
 import { useState } from "react";
 import { useRawSchema, useSchema } from "../../api/hooks";
 import type { Entity } from "../../api/types";
 import { firstCustomId } from "../../shell/menu";
 import { HeadOfficeNotice, useIsMaster } from "../../ui/HeadOffice";
+import { AnchorLink } from "../../ui/links";
 import { PageHeader } from "../../ui/Panel";
 import { FormButtons } from "./FormButtons";
 import { scopeLabel, toApiName } from "./labels";
@@ -54,9 +55,9 @@ function EntityTable({ title, entities }: { title: string; entities: Entity[] })
           {entities.map((e) => (
             <Table.Tr key={e.name}>
               <Table.Td>
-                <Anchor component={Link} to={`/admin/entities/${e.name}`}>
+                <AnchorLink to="/admin/entities/$entity" params={{ entity: e.name }}>
                   {e.plural}
-                </Anchor>{" "}
+                </AnchorLink>{" "}
                 {e.retired && (
                   <Badge color="gray" variant="light" tt="none">
                     {i18n.t("Inactive")}
@@ -102,7 +103,7 @@ function NewEntityDialog({ onClose }: { onClose: () => void }) {
         ...(shared ? { home: "shared" } : {}),
         fields: shared ? [nameField] : [nameField, { name: parent, kind: "link", target: parent }],
       },
-      () => navigate({ to: `/admin/entities/${name}` }),
+      () => navigate({ to: "/admin/entities/$entity", params: { entity: name } }),
     );
   };
   return (

@@ -1,6 +1,6 @@
 import { i18n } from "@lingui/core";
-import { Anchor, Badge, Button, Group, Skeleton, Stack, Table, Tabs, Text } from "@mantine/core";
-import { Link, useParams } from "@tanstack/react-router";
+import { Badge, Button, Group, Skeleton, Stack, Table, Tabs, Text } from "@mantine/core";
+import { useParams } from "@tanstack/react-router";
 import { Suspense, useState } from "react";
 import { useEntity, useRawSchema } from "../../api/hooks";
 import type { Entity, Field } from "../../api/types";
@@ -8,6 +8,7 @@ import { firstCustomId } from "../../shell/menu";
 import { ErrorAlert } from "../../ui/ErrorAlert";
 import { HeadOfficeNotice, useIsMaster } from "../../ui/HeadOffice";
 import { lazy } from "../../ui/lazy";
+import { AnchorLink, ButtonLink } from "../../ui/links";
 import { PageHeader } from "../../ui/Panel";
 import { kindLabel, propertyLabel } from "./labels";
 import { useSchemaProposal } from "./Review";
@@ -18,7 +19,7 @@ const LayoutEditor = lazy(() => import("./Layout").then((m) => ({ default: m.Lay
 
 // EntityPage edits an entity's fields, layout and labels.
 export function EntityPage() {
-  const { entity: name = "" } = useParams({ strict: false });
+  const { entity: name } = useParams({ from: "/administration/admin/entities/$entity" });
   const rawSchema = useRawSchema();
   const localized = useEntity(name);
   const entity = rawSchema.data?.entities.find((e) => e.name === name);
@@ -34,17 +35,17 @@ function EntityEditor({ entity, localized }: { entity: Entity; localized: Entity
   const { propose, formError, review } = useSchemaProposal();
   return (
     <Stack maw={1100}>
-      <Anchor component={Link} to="/admin/entities" size="sm">
+      <AnchorLink to="/admin/entities" size="sm">
         {i18n.t("Objects")}
-      </Anchor>
+      </AnchorLink>
       <PageHeader
         title={localized.plural}
         actions={
           <>
             {!entity.retired && (
-              <Button component={Link} to={`/${entity.name}`} variant="default">
+              <ButtonLink to="/$entity" params={{ entity: entity.name }} variant="default">
                 {i18n.t("View records")}
-              </Button>
+              </ButtonLink>
             )}
             {editable && entity.id >= firstCustomId && (
               <Button

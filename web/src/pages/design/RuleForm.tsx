@@ -1,7 +1,6 @@
 import { i18n } from "@lingui/core";
-import { Alert, Anchor, Button, Group, List, Modal, Select, Stack, Switch, Text, TextInput } from "@mantine/core";
+import { Alert, Button, Group, List, Modal, Select, Stack, Switch, Text, TextInput } from "@mantine/core";
 import { notifications } from "@mantine/notifications";
-import { Link } from "@tanstack/react-router";
 import { useState } from "react";
 import { Problem } from "../../api/client";
 import { type RuleDefinition, type RuleTestResult, testRule } from "../../api/design";
@@ -10,6 +9,7 @@ import { createRecord, etagOf, updateRecord } from "../../api/records";
 import type { Item } from "../../api/types";
 import { ErrorAlert } from "../../ui/ErrorAlert";
 import { InputLink } from "../../ui/InputLink";
+import { AnchorLink } from "../../ui/links";
 import { BasisNote, coverageText } from "../../ui/report/Coverage";
 import { ExpressionInput } from "./ExpressionInput";
 import { ruleKinds } from "./rules";
@@ -212,9 +212,15 @@ function TestResult({ result, entity }: { result: RuleTestResult; entity: string
       <List size="sm">
         {result.examples.map((example) => (
           <List.Item key={example.id}>
-            <Anchor component={Link} to={`/${entity}/${example.id}`} target="_blank" inherit underline="always">
+            <AnchorLink
+              to="/$entity/$id"
+              params={{ entity, id: example.id }}
+              target="_blank"
+              inherit
+              underline="always"
+            >
               {example.title || example.id}
-            </Anchor>
+            </AnchorLink>
             : {example.message.replace(/^[\w.]+: /, "")}
           </List.Item>
         ))}

@@ -1,6 +1,5 @@
 import { i18n } from "@lingui/core";
-import { Anchor, Button, Stack, Table, Text, TextInput } from "@mantine/core";
-import { Link } from "@tanstack/react-router";
+import { Button, Stack, Table, Text, TextInput } from "@mantine/core";
 import { useState } from "react";
 import { applyDesign } from "../../api/design";
 import { useSchema } from "../../api/hooks";
@@ -8,6 +7,7 @@ import type { Entity, Field } from "../../api/types";
 import { ErrorAlert } from "../../ui/ErrorAlert";
 import { ActionDialog } from "../../ui/form/ActionDialog";
 import { HeadOfficeNotice, useIsMaster } from "../../ui/HeadOffice";
+import { AnchorLink } from "../../ui/links";
 import { PageHeader } from "../../ui/Panel";
 
 const formatOf = (field: Field) => field.number_format ?? `${field.series}-{000000}`;
@@ -54,9 +54,9 @@ export function SequencesPage() {
           {numberedFields.map(({ entity, field }) => (
             <Table.Tr key={field.series}>
               <Table.Th scope="row">
-                <Anchor component={Link} to={`/admin/entities/${entity.name}`} inherit>
+                <AnchorLink to="/admin/entities/$entity" params={{ entity: entity.name }} inherit>
                   {entity.label}
-                </Anchor>
+                </AnchorLink>
               </Table.Th>
               <Table.Td>{field.label}</Table.Td>
               <Table.Td>{formatOf(field)}</Table.Td>

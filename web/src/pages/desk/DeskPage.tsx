@@ -31,7 +31,7 @@ const inQueue = (c: OpenCase, queue: string | undefined, me: string | undefined)
 
 // DeskPage is the help desk. It lists the open cases by due date next to the selected case.
 export function DeskPage() {
-  const search = useSearch({ strict: false }) as DeskSearch;
+  const search = useSearch({ from: "/desk" });
   const navigate = useNavigate();
   const list = useOpenCases();
   const me = useSession().data?.user;
@@ -43,8 +43,7 @@ export function DeskPage() {
   const selectedID = search.case ?? (cases.find((c) => c.id === lastSelectedID) ?? cases[0])?.id;
   if (selectedID !== lastSelectedID) setLastSelectedID(selectedID);
   const selected = useItem("case", selectedID ?? "").data;
-  const updateSearch = (next: DeskSearch) =>
-    navigate({ to: "/desk", search: { ...search, ...next } as never, replace: true });
+  const updateSearch = (next: DeskSearch) => navigate({ to: "/desk", search: { ...search, ...next }, replace: true });
   useEffect(() => {
     document.title = `${i18n.t("Help desk")} · Tradepost`;
   }, []);

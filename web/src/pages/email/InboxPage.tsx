@@ -1,7 +1,7 @@
 import { i18n } from "@lingui/core";
 import { Button, Group, NativeSelect } from "@mantine/core";
 import { useQuery } from "@tanstack/react-query";
-import { Link, useNavigate, useSearch } from "@tanstack/react-router";
+import { useNavigate, useSearch } from "@tanstack/react-router";
 import { mailboxesQuery } from "../../api/email";
 import { useEntity, useItem } from "../../api/hooks";
 import { useRecords } from "../../api/lists";
@@ -11,6 +11,7 @@ import { RelativeDate } from "../../ui/FieldValue";
 import { allOf, quoted, searchFilter } from "../../ui/filter/text";
 import { Icon } from "../../ui/Icon";
 import { fieldsNamed } from "../../ui/labels";
+import { ButtonLink } from "../../ui/links";
 import { EmptyState, PageHeader, RowsSkeleton, Tab, TabBar } from "../../ui/Panel";
 import css from "../desk/desk.module.css";
 import { QuickSearch } from "../list/QuickSearch";
@@ -24,12 +25,11 @@ const listedFields =
 
 // InboxPage lists the emails that the user can see, next to the conversation of the selected one.
 export function InboxPage() {
-  const search = useSearch({ strict: false }) as InboxSearch;
-  const { view = "inbox", mailbox = "" } = search;
-  const q = String(search.q ?? "");
+  const search = useSearch({ from: "/emails" });
+  const { view = "inbox", mailbox = "", q = "" } = search;
   const navigate = useNavigate();
   const update = (next: InboxSearch) =>
-    navigate({ to: "/emails", search: { ...search, email: undefined, ...next } as never, replace: true });
+    navigate({ to: "/emails", search: { ...search, email: undefined, ...next }, replace: true });
   const activity = useEntity("activity");
   const visible = (names: string[]) => (activity ? fieldsNamed(activity, names).map((f) => f.name) : []);
   const mailboxes = useQuery(mailboxesQuery).data ?? [];
@@ -56,9 +56,9 @@ export function InboxPage() {
       <PageHeader
         title={i18n.t("Emails")}
         actions={
-          <Button component={Link} to="/admin/mailboxes" variant="default" leftSection={<Icon name="gear" />}>
+          <ButtonLink to="/admin/mailboxes" variant="default" leftSection={<Icon name="gear" />}>
             {i18n.t("Mailboxes")}
-          </Button>
+          </ButtonLink>
         }
       />
       <TabBar label={i18n.t("Views")}>

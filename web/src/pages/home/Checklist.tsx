@@ -2,7 +2,7 @@ import { i18n } from "@lingui/core";
 import { Button, CloseButton, Group, Paper, Text } from "@mantine/core";
 import { useLocalStorage } from "@mantine/hooks";
 import { useQuery } from "@tanstack/react-query";
-import { Link, useLocation, useNavigate } from "@tanstack/react-router";
+import { useLocation, useNavigate } from "@tanstack/react-router";
 import { get } from "../../api/client";
 import { hasRecords } from "../../api/company";
 import { currentActor } from "../../api/currentUser";
@@ -10,6 +10,7 @@ import { useRemainingSteps } from "../../shell/preferences";
 import { IconTile } from "../../ui/Avatar";
 import { ErrorAlert } from "../../ui/ErrorAlert";
 import type { IconName } from "../../ui/Icon";
+import { ButtonLink } from "../../ui/links";
 import { Panel } from "../../ui/Panel";
 import { Row, Rows } from "../../ui/Rows";
 
@@ -72,9 +73,9 @@ export function Checklist() {
       note={i18n.t("{done} of {total} done", { done: done.filter(Boolean).length, total: done.length })}
       actions={
         <>
-          <Button variant="default" size="xs" component={Link} to="/import">
+          <ButtonLink variant="default" size="xs" to="/import">
             {i18n.t("Move from another CRM")}
-          </Button>
+          </ButtonLink>
           <Button variant="default" size="xs" onClick={() => setHidden(true)}>
             {i18n.t("Hide")}
           </Button>
@@ -105,9 +106,9 @@ export function NextStep() {
   const step = steps().find(({ to }) => to === next);
   if (!step || isHome) return null;
   const open = () => {
-    const [to, query] = step.to.split("?");
+    const [to = "", query] = step.to.split("?");
     setRemaining(later);
-    navigate({ to, search: Object.fromEntries(new URLSearchParams(query)) as never });
+    navigate({ to, search: Object.fromEntries(new URLSearchParams(query)) });
   };
   return (
     <Paper withBorder p="xs" mb="sm">

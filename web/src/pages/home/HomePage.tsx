@@ -1,8 +1,7 @@
 import { i18n } from "@lingui/core";
-import { Alert, Anchor, Button, SegmentedControl, Stack } from "@mantine/core";
+import { Alert, Button, SegmentedControl, Stack } from "@mantine/core";
 import { useLocalStorage } from "@mantine/hooks";
 import { useQuery } from "@tanstack/react-query";
-import { Link } from "@tanstack/react-router";
 import { Suspense } from "react";
 import { letterheadQuery } from "../../api/company";
 import { useHasPrivilege, useSession } from "../../api/currentUser";
@@ -16,6 +15,7 @@ import { newLabel } from "../../ui/form/newRecord";
 import { dateFormat } from "../../ui/format";
 import { Icon } from "../../ui/Icon";
 import { lazy } from "../../ui/lazy";
+import { AnchorLink } from "../../ui/links";
 import { EmptyState, PageHeader, Panel, RowsSkeleton } from "../../ui/Panel";
 import { Rows } from "../../ui/Rows";
 import { PageCoverage } from "../../ui/report/Coverage";
@@ -115,9 +115,9 @@ function ReviewNotice() {
   return (
     count > 0 && (
       <Alert color="orange" py="xs" icon={<Icon name="review" />}>
-        <Anchor component={Link} to="/reviews" inherit c="inherit" underline="always">
+        <AnchorLink to="/reviews" inherit c="inherit" underline="always">
           {i18n.t("{count, plural, one {# change needs review} other {# changes need review}}", { count })}
-        </Anchor>
+        </AnchorLink>
       </Alert>
     )
   );

@@ -1,5 +1,5 @@
 import { i18n } from "@lingui/core";
-import { Anchor, Skeleton } from "@mantine/core";
+import { Skeleton } from "@mantine/core";
 import { useQuery } from "@tanstack/react-query";
 import { Link } from "@tanstack/react-router";
 import { fetchPage } from "../../api/client";
@@ -13,6 +13,7 @@ import { allOf } from "../../ui/filter/text";
 import { numberLocale } from "../../ui/format";
 import { iconOf } from "../../ui/Icon";
 import { choiceLabel, fieldsNamed } from "../../ui/labels";
+import { AnchorLink } from "../../ui/links";
 import { EmptyState, Panel, RowsSkeleton } from "../../ui/Panel";
 import { presetsOf } from "../../ui/presets";
 import { RecordRow, Rows } from "../../ui/Rows";
@@ -47,7 +48,7 @@ function useView({ source, owner }: Props) {
     },
     link: (more = "") => ({
       to: `/${entity.name}`,
-      search: { view: preset.id, filter: [ownerFilter, more].filter(Boolean).join(" && ") || undefined } as never,
+      search: { view: preset.id, filter: [ownerFilter, more].filter(Boolean).join(" && ") || undefined },
     }),
   };
 }
@@ -104,9 +105,9 @@ export function ViewList(props: Props) {
     <Panel
       title={title}
       actions={
-        <Anchor component={Link} {...view.link()} size="sm" lh="1.5rem" aria-label={`${i18n.t("View all")}: ${title}`}>
+        <AnchorLink {...view.link()} size="sm" lh="1.5rem" aria-label={`${i18n.t("View all")}: ${title}`}>
           {i18n.t("View all")}
-        </Anchor>
+        </AnchorLink>
       }
     >
       <ErrorAlert error={error} />
@@ -147,15 +148,9 @@ export function Pipeline({ owner }: { owner?: string }) {
     <Panel
       title={owner ? i18n.t("My pipeline") : i18n.t("Open opportunities by stage")}
       actions={
-        <Anchor
-          component={Link}
-          to={to}
-          search={{ ...(search as object), board: "stage" } as never}
-          size="sm"
-          lh="1.5rem"
-        >
+        <AnchorLink to={to} search={{ ...(search as object), board: "stage" }} size="sm" lh="1.5rem">
           {i18n.t("Open board")}
-        </Anchor>
+        </AnchorLink>
       }
     >
       <ErrorAlert error={error} />

@@ -1,11 +1,11 @@
 import { i18n } from "@lingui/core";
-import { Anchor, Badge, CloseButton, Table, Text, Title } from "@mantine/core";
+import { Badge, CloseButton, Table, Text, Title } from "@mantine/core";
 import { useMutation } from "@tanstack/react-query";
-import { Link } from "@tanstack/react-router";
 import { deleteJob, isActive, type Job, rowsRead, useJobs } from "../../api/imports";
 import { useUserName } from "../../api/records";
 import { ErrorAlert } from "../../ui/ErrorAlert";
 import { numberLocale } from "../../ui/format";
+import { AnchorLink } from "../../ui/links";
 import { formatRelativeTime } from "../../ui/relativeTime";
 import { sourceName } from "./labels";
 import { useSchemaLabels } from "./parts";
@@ -40,9 +40,9 @@ export function ImportHistory() {
             {jobs.data.map((job) => (
               <Table.Tr key={job.id}>
                 <Table.Th scope="row">
-                  <Anchor renderRoot={(props) => <Link to="/import/$id" params={{ id: String(job.id) }} {...props} />}>
+                  <AnchorLink to="/import/$id" params={{ id: String(job.id) }}>
                     {job.file?.name}
-                  </Anchor>
+                  </AnchorLink>
                 </Table.Th>
                 <Table.Td>{job.plan ? sourceName(job.plan.source_system) : entityLabel(job.spec?.entity)}</Table.Td>
                 <Table.Td>

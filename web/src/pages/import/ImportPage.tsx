@@ -8,7 +8,7 @@ import { emptySettings, saveDraft } from "./settings";
 
 // ImportPage accepts a file to import and lists previous imports.
 export function ImportPage() {
-  const { entity = "" } = useSearch({ strict: false }) as { entity?: string };
+  const { entity = "" } = useSearch({ from: "/import" });
   const navigate = useNavigate();
   return (
     <Stack>

@@ -1,7 +1,7 @@
 import { i18n } from "@lingui/core";
-import { Alert, Anchor, Button, Group, List, Stack, Table, Text, Title } from "@mantine/core";
+import { Alert, Button, Group, List, Stack, Table, Text, Title } from "@mantine/core";
 import { useMutation } from "@tanstack/react-query";
-import { Link, useNavigate } from "@tanstack/react-router";
+import { useNavigate } from "@tanstack/react-router";
 import { useState } from "react";
 import { fetchBlob } from "../../api/download";
 import { deleteJob, failedRowsUrl, type Job, runJobAction, startJob, uploadImportFile } from "../../api/imports";
@@ -9,6 +9,7 @@ import type { Entity } from "../../api/types";
 import { ErrorAlert } from "../../ui/ErrorAlert";
 import { ActionDialog } from "../../ui/form/ActionDialog";
 import { pluralOf } from "../../ui/labels";
+import { AnchorLink, ButtonLink } from "../../ui/links";
 import { Panel } from "../../ui/Panel";
 import { JobStatus } from "./ImportHistory";
 import { OmittedFiles, PlannedSettings, PlanWarnings } from "./PlanDetails";
@@ -50,9 +51,9 @@ export function ImportResult({ job, entity, setup }: Props) {
       {error && <ErrorAlert error={importText(error.message)} />}
       <Group>
         {entity && job.state !== "undone" && (
-          <Button renderRoot={(props) => <Link to="/$entity" params={{ entity: entity.name }} {...props} />}>
+          <ButtonLink to="/$entity" params={{ entity: entity.name }}>
             {i18n.t("View {plural}", { plural: pluralOf(entity) })}
-          </Button>
+          </ButtonLink>
         )}
         {job.state === "stopped" && (
           <Button variant="default" loading={resume.isPending} onClick={() => resume.mutate()}>
@@ -170,17 +171,9 @@ function UndoSummary({ job }: { job: Job }) {
           <List>
             {job.skipped?.map((skippedRecord) => (
               <List.Item key={skippedRecord.id}>
-                <Anchor
-                  renderRoot={(props) => (
-                    <Link
-                      to="/$entity/$id"
-                      params={{ entity: skippedRecord.entity, id: skippedRecord.id }}
-                      {...props}
-                    />
-                  )}
-                >
+                <AnchorLink to="/$entity/$id" params={{ entity: skippedRecord.entity, id: skippedRecord.id }}>
                   {skippedRecord.title || i18n.t("Untitled")}
-                </Anchor>
+                </AnchorLink>
                 <Text span>: {importText(skippedRecord.reason)}</Text>
               </List.Item>
             ))}

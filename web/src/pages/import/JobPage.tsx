@@ -1,11 +1,12 @@
 import { i18n } from "@lingui/core";
-import { Anchor, Group, Skeleton, Stack, Text } from "@mantine/core";
-import { Link, useParams } from "@tanstack/react-router";
+import { Group, Skeleton, Stack, Text } from "@mantine/core";
+import { useParams } from "@tanstack/react-router";
 import { useState } from "react";
 import { useSchema } from "../../api/hooks";
 import { isActive, type Job, useJob } from "../../api/imports";
 import type { Schema } from "../../api/types";
 import { ErrorAlert } from "../../ui/ErrorAlert";
+import { AnchorLink } from "../../ui/links";
 import { PageHeader } from "../../ui/Panel";
 import { ImportResult } from "./ImportResult";
 import { JobProgress } from "./JobProgress";
@@ -16,14 +17,14 @@ import { ValidationStep } from "./ValidationStep";
 
 // JobPage guides an import through its steps: mapping, validation and result, or plan and result for an archive.
 export function JobPage() {
-  const { id = "" } = useParams({ strict: false });
+  const { id } = useParams({ from: "/import/$id" });
   const job = useJob(id);
   const schema = useSchema();
   if (job.data && schema.data) return <ImportWizard key={job.data.id} job={job.data} schema={schema.data} />;
   if (!job.error) return <Skeleton height={300} aria-label={i18n.t("Loading")} />;
   return (
     <ErrorAlert error={job.error} title={i18n.t("Could not load the import")}>
-      <Anchor renderRoot={(props) => <Link to="/import" {...props} />}>{i18n.t("All imports")}</Anchor>
+      <AnchorLink to="/import">{i18n.t("All imports")}</AnchorLink>
     </ErrorAlert>
   );
 }
@@ -49,9 +50,9 @@ function ImportWizard({ job, schema }: { job: Job; schema: Schema }) {
   return (
     <Stack>
       <div>
-        <Anchor size="sm" renderRoot={(props) => <Link to="/import" {...props} />}>
+        <AnchorLink size="sm" to="/import">
           {i18n.t("All imports")}
-        </Anchor>
+        </AnchorLink>
         <PageHeader title={i18n.t("Import {name}", { name: job.file?.name })} />
         <Group component="ol" gap="lg" p={0} m={0} style={{ listStyle: "none" }}>
           {stepLabels.map((name, i) => (

@@ -34,7 +34,7 @@ export function PlanStep({ job }: { job: Job }) {
   const canStart = !isUpdating && planning.isSuccess && unanswered === 0 && plan?.files.some((f) => f.entity);
   const error = planning.error ?? start.error;
   // One answer can make another obsolete, whose question is then no longer on the page.
-  const refusedId = error instanceof Problem && error.item in answers && error.item;
+  const refusedId = error instanceof Problem && error.item in answers ? error.item : undefined;
   let status = i18n.t("The import sends no email and starts no workflows.");
   if (unanswered > 0) status = i18n.t("Questions without an answer: {n}", { n: unanswered });
   if (isUpdating) status = i18n.t("Analyzing the files…");

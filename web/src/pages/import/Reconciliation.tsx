@@ -1,8 +1,8 @@
 import { i18n } from "@lingui/core";
-import { Anchor, Progress, Table } from "@mantine/core";
-import { Link } from "@tanstack/react-router";
+import { Progress, Table } from "@mantine/core";
 import { isActive, type Job, totalRows } from "../../api/imports";
 import type { Api } from "../../api/types";
+import { AnchorLink } from "../../ui/links";
 import { Panel } from "../../ui/Panel";
 import { Tag } from "../../ui/Tag";
 import { formatDecimal, formatMoney } from "../../ui/Value";
@@ -127,9 +127,9 @@ export function Differences({ job }: { job: Job }) {
         {[...replaced, ...job.skipped.filter((s) => !s.code)].map(({ entity, id, title, field, code, reason }) => (
           <Table.Tr key={`${id} ${field} ${reason}`}>
             <Table.Td>
-              <Anchor inherit renderRoot={(props) => <Link to="/$entity/$id" params={{ entity, id }} {...props} />}>
+              <AnchorLink inherit to="/$entity/$id" params={{ entity, id }}>
                 {title || i18n.t("Untitled")}
-              </Anchor>
+              </AnchorLink>
             </Table.Td>
             <Table.Td>{fieldLabel(entity, field)}</Table.Td>
             <Table.Td>

@@ -25,7 +25,7 @@ export function DrillChart({ entity, height = 280, children, ...props }: Props) 
         <ChartCanvas
           {...props}
           height={height}
-          onOpen={({ filter }) => navigate({ to: `/${entity}`, search: { filter } as never })}
+          onOpen={({ filter }) => navigate({ to: "/$entity", params: { entity }, search: { filter } })}
         />
       </Suspense>
       {children && (

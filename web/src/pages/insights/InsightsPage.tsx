@@ -11,7 +11,7 @@ import { useSetting } from "./useAnalysis";
 
 // InsightsPage shows one analysis at a time. The as-of date and the source apply to all of them.
 export function InsightsPage() {
-  const { tab } = useParams({ strict: false }) as { tab?: string };
+  const { tab } = useParams({ strict: false });
   const navigate = useNavigate();
   const [asOf, setAsOf] = useSetting("as_of");
   const [source] = useSetting("source");
@@ -23,7 +23,7 @@ export function InsightsPage() {
   );
   const current = visible.find((t) => t.id === tab) ?? visible[0];
   const search = { as_of: asOf || undefined, source: source || undefined };
-  const open = (id: string) => navigate({ to: `/insights/${id}`, search: search as never });
+  const open = (id: string) => navigate({ to: "/insights/$tab", params: { tab: id }, search: search });
   return (
     <Stack gap="sm">
       <PageHeader

@@ -1,7 +1,6 @@
 import { i18n } from "@lingui/core";
 import {
   Alert,
-  Anchor,
   Button,
   Checkbox,
   FileInput,
@@ -14,7 +13,6 @@ import {
   TextInput,
 } from "@mantine/core";
 import { useMutation, useQuery } from "@tanstack/react-query";
-import { Link } from "@tanstack/react-router";
 import { useState } from "react";
 import { callApi, getWithRevision } from "../../api/client";
 import { useHasPrivilege } from "../../api/currentUser";
@@ -23,6 +21,7 @@ import type { Api } from "../../api/types";
 import { ErrorAlert } from "../../ui/ErrorAlert";
 import { pathOptions } from "../../ui/filter/allPaths";
 import { fieldsOf, nestedField, partsOf } from "../../ui/filter/paths";
+import { AnchorLink } from "../../ui/links";
 import { EmptyState, Panel } from "../../ui/Panel";
 import { BasisNote, coverageText } from "../../ui/report/Coverage";
 import { Analysis } from "./Analysis";
@@ -111,9 +110,9 @@ function TablePanel({ table, onReplace }: { table: Table; onReplace?: () => void
   const joinable = useJoinable();
   const title = entity?.label ?? table.name;
   const listLink = (name: string, text: string, filter?: string) => (
-    <Anchor size="sm" component={Link} to={`/${name}`} search={{ filter } as never}>
+    <AnchorLink size="sm" to="/$entity" params={{ entity: name }} search={{ filter }}>
       {text}
-    </Anchor>
+    </AnchorLink>
   );
   return (
     <Panel

@@ -6,12 +6,12 @@ import { sourceOf } from "./source";
 
 // useSetting keeps a setting of an analysis in the URL, so that it survives a drill-down and can be shared.
 export function useSetting(name: string, initial = ""): [string, (value: string) => void] {
-  const search = useSearch({ strict: false }) as Record<string, unknown>;
+  const search = useSearch({ strict: false });
   const navigate = useNavigate();
   const set = (value: string) =>
     navigate({
       to: ".",
-      search: ((old: object) => ({ ...old, [name]: value === initial ? undefined : value })) as never,
+      search: (old: object) => ({ ...old, [name]: value === initial ? undefined : value }),
       replace: true,
       resetScroll: false,
     });

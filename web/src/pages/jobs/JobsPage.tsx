@@ -1,8 +1,7 @@
 import { i18n } from "@lingui/core";
-import { Anchor, Button, Stack, Text } from "@mantine/core";
+import { Button, Stack, Text } from "@mantine/core";
 import { useDisclosure } from "@mantine/hooks";
 import { useQuery } from "@tanstack/react-query";
-import { Link } from "@tanstack/react-router";
 import { callApi, get } from "../../api/client";
 import { useEntity } from "../../api/hooks";
 import { isActive, type Job, rowsRead, runJobAction, totalRows } from "../../api/imports";
@@ -11,6 +10,7 @@ import { useUserName } from "../../api/records";
 import { ErrorAlert } from "../../ui/ErrorAlert";
 import { ActionDialog } from "../../ui/form/ActionDialog";
 import { numberFormat } from "../../ui/format";
+import { AnchorLink } from "../../ui/links";
 import { EmptyState, PageHeader, Panel, RowsSkeleton } from "../../ui/Panel";
 import { Rows } from "../../ui/Rows";
 import { JobStatus } from "../import/ImportHistory";
@@ -121,9 +121,9 @@ function LocalJob({ job }: { job: Job }) {
         </Text>
       ))}
       {!job.mass && (
-        <Anchor component={Link} to={`/import/${job.id}`} inherit>
+        <AnchorLink to="/import/$id" params={{ id: String(job.id) }} inherit>
           {i18n.t("Open import")}
-        </Anchor>
+        </AnchorLink>
       )}
     </LogEntry>
   );

@@ -1,12 +1,12 @@
 import { i18n } from "@lingui/core";
 import { Button, Group } from "@mantine/core";
-import { Link } from "@tanstack/react-router";
 import { Problem } from "../../api/client";
 import { useCanCreate, useCanImport } from "../../api/currentUser";
 import type { Entity } from "../../api/types";
 import { ErrorAlert } from "../../ui/ErrorAlert";
 import { NewButton } from "../../ui/form/NewButton";
 import { iconOf } from "../../ui/Icon";
+import { ButtonLink } from "../../ui/links";
 import { EmptyState } from "../../ui/Panel";
 import classes from "./list.module.css";
 
@@ -52,9 +52,9 @@ export function EmptyList({
         <EmptyState icon={iconOf(entity.name)} title={i18n.t("No records yet.")} hint={hint}>
           <NewButton entity={entity.name}>{i18n.t("Create record")}</NewButton>
           {canImport && (
-            <Button variant="default" component={Link} to="/import" search={{ entity: entity.name } as never}>
+            <ButtonLink variant="default" to="/import" search={{ entity: entity.name }}>
               {i18n.t("Import")}
-            </Button>
+            </ButtonLink>
           )}
         </EmptyState>
       )}

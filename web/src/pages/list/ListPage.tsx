@@ -48,7 +48,7 @@ const FilterChips = lazy(() => import("./FilterChips").then((m) => ({ default: m
 const FilterPanel = lazy(() => import("../../ui/filter/FilterPanel").then((m) => ({ default: m.FilterPanel })));
 
 export function ListPage() {
-  const { entity: name = "" } = useParams({ strict: false });
+  const { entity: name } = useParams({ from: "/$entity" });
   const schema = useSchema();
   const entity = useEntity(name);
   if (entity && schema.data) return <List key={name} schema={schema.data} entity={entity} />;
@@ -258,9 +258,7 @@ function List({ schema, entity }: { schema: Schema; entity: Entity }) {
                 {canImport && (
                   <Menu.Item
                     leftSection={<Icon name="upload" />}
-                    component={Link}
-                    to="/import"
-                    search={{ entity: entity.name } as never}
+                    renderRoot={(props) => <Link to="/import" search={{ entity: entity.name }} {...props} />}
                   >
                     {i18n.t("Import")}
                   </Menu.Item>

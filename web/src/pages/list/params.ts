@@ -29,7 +29,7 @@ export type UpdateParams = (patch: Partial<ListParams>, replace?: boolean) => vo
 // useListParams returns the list's URL state and a function that changes it. Unless replace is true, a
 // change adds a history entry, so the browser's back button reverts it.
 export function useListParams(): [ListParams, UpdateParams] {
-  const search = useSearch({ strict: false }) as Record<string, unknown>;
+  const search = useSearch({ strict: false });
   const navigate = useNavigate();
   const text = JSON.stringify(search);
   const params = useMemo(() => parseParams(JSON.parse(text)), [text]);
@@ -37,7 +37,7 @@ export function useListParams(): [ListParams, UpdateParams] {
     (patch, replace = false) => {
       navigate({
         to: ".",
-        search: ((old: Record<string, unknown>) => toSearchParams({ ...parseParams(old), ...patch })) as never,
+        search: (old: Record<string, unknown>) => toSearchParams({ ...parseParams(old), ...patch }),
         replace,
         resetScroll: false,
       });

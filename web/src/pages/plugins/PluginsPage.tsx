@@ -1,3 +1,4 @@
+import { ErrorAlert } from "../../ui/ErrorAlert";
 import { i18n } from "@lingui/core";
 import { Badge, Button, FileButton, Group, Stack, Table, Text } from "@mantine/core";
 import { useMutation } from "@tanstack/react-query";
@@ -12,8 +13,6 @@ import { Icon } from "../../ui/Icon";
 import { EmptyState, PageHeader, Panel, RowsSkeleton } from "../../ui/Panel";
 
 const refresh = () => queryClient.invalidateQueries({ queryKey: installedPluginsKey });
-
-const ErrorAlert = ({ error }: { error: Error | null }) => error && <ErrorAlert error={error} />;
 
 // PluginsPage lists, installs, disables and removes plug-ins.
 export function PluginsPage() {

@@ -1,10 +1,10 @@
 import { i18n } from "@lingui/core";
-import { Anchor, Button, Checkbox, Mark, Stack, Text } from "@mantine/core";
-import { Link } from "@tanstack/react-router";
+import { Button, Checkbox, Mark, Stack, Text } from "@mantine/core";
 import { type ReactNode, useState } from "react";
 import { useSchema } from "../../api/hooks";
 import type { Choice, ErasureMatch, ErasureOutcome } from "../../api/privacy";
 import { formatDate, numberLocale } from "../../ui/format";
+import { AnchorLink } from "../../ui/links";
 
 // reasonText says why a match is not removed by default.
 export const reasonText = (code: NonNullable<ErasureMatch["code"]>) =>
@@ -139,9 +139,15 @@ export function RecordLink({ record }: { record: { entity: string; id: string; t
   const text = [entity?.label ?? record.entity, title].filter(Boolean).join(": ");
   if (!entity) return text;
   return (
-    <Anchor component={Link} to={`/${record.entity}/${record.id}`} target="_blank" inherit underline="always">
+    <AnchorLink
+      to="/$entity/$id"
+      params={{ entity: record.entity, id: record.id }}
+      target="_blank"
+      inherit
+      underline="always"
+    >
       {text}
-    </Anchor>
+    </AnchorLink>
   );
 }
 

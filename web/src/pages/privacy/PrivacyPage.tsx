@@ -1,20 +1,6 @@
 import { i18n } from "@lingui/core";
-import {
-  Alert,
-  Anchor,
-  Badge,
-  Button,
-  Card,
-  Checkbox,
-  Group,
-  Stack,
-  Table,
-  Text,
-  TextInput,
-  Title,
-} from "@mantine/core";
+import { Alert, Badge, Button, Card, Checkbox, Group, Stack, Table, Text, TextInput, Title } from "@mantine/core";
 import { useMutation } from "@tanstack/react-query";
-import { Link } from "@tanstack/react-router";
 import { useState } from "react";
 import { saveBlob } from "../../api/download";
 import { useSchema } from "../../api/hooks";
@@ -22,6 +8,7 @@ import { type Choice, exportPerson, findPeople, type PersonMatch, useErasures, u
 import { ErrorAlert } from "../../ui/ErrorAlert";
 import { formatDate, numberLocale } from "../../ui/format";
 import { HeadOfficeNotice } from "../../ui/HeadOffice";
+import { AnchorLink } from "../../ui/links";
 import { PageHeader } from "../../ui/Panel";
 import { toCsv } from "./csv";
 import { ErasureForm } from "./Erase";
@@ -48,12 +35,12 @@ export function PrivacyPage() {
       ))}
       <RetentionRules />
       <Group>
-        <Anchor component={Link} to="/consent">
+        <AnchorLink to="/$entity" params={{ entity: "consent" }}>
           {i18n.t("Consents")}
-        </Anchor>
-        <Anchor component={Link} to="/processing">
+        </AnchorLink>
+        <AnchorLink to="/$entity" params={{ entity: "processing" }}>
           {i18n.t("Records of processing activities (GDPR Article 30)")}
-        </Anchor>
+        </AnchorLink>
       </Group>
     </Stack>
   );
@@ -242,9 +229,9 @@ function RetentionRules() {
           </Table.Tbody>
         </Table>
       )}
-      <Anchor component={Link} to="/retention_rule" size="sm">
+      <AnchorLink to="/$entity" params={{ entity: "retention_rule" }} size="sm">
         {i18n.t("Edit retention rules")}
-      </Anchor>
+      </AnchorLink>
     </Stack>
   );
 }

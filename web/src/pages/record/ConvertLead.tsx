@@ -50,7 +50,7 @@ function ConvertDialog({ lead, onClose }: { lead: Item; onClose: () => void }) {
       if (!writeResult) return;
       queryClient.invalidateQueries({ queryKey: ["item", "lead", lead.id] });
       const created = writeResult.records?.find((r) => r?.entity === "opportunity") ?? writeResult.records?.[0];
-      if (created) navigate({ to: "/$entity/$id", params: { entity: created.entity, id: created.id } as never });
+      if (created) navigate({ to: "/$entity/$id", params: { entity: created.entity, id: created.id } });
     },
   });
   const matchPicker = (label: string, candidates: Match[] | undefined, value: string, onSelect: (id: string) => void) =>

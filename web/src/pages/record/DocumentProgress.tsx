@@ -86,7 +86,7 @@ export function DocumentProgress({ document, item, lineEntity, canEdit, busy }: 
       const id = created.records?.[0]?.id;
       if (id) {
         queryClient.setQueryData(createdKey(id), created);
-        navigate({ to: "/$entity/$id", params: { entity: "order", id } as never });
+        navigate({ to: "/$entity/$id", params: { entity: "order", id } });
       }
     },
     onSuccess: refresh,

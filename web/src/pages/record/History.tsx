@@ -1,7 +1,6 @@
 import { i18n } from "@lingui/core";
-import { Alert, Anchor, Badge, Button, Group, Skeleton, Stack, Text } from "@mantine/core";
+import { Alert, Badge, Button, Group, Skeleton, Stack, Text } from "@mantine/core";
 import { useMutation, useQuery } from "@tanstack/react-query";
-import { Link } from "@tanstack/react-router";
 import { get } from "../../api/client";
 import { useHasPrivilege } from "../../api/currentUser";
 import { serverText } from "../../api/errorText";
@@ -10,6 +9,7 @@ import { revertEdit, useSiteName, useUserName } from "../../api/records";
 import type { Api, Entity } from "../../api/types";
 import { ErrorAlert } from "../../ui/ErrorAlert";
 import { formatDate, formatDateTime } from "../../ui/format";
+import { AnchorLink } from "../../ui/links";
 import { textOf } from "../../ui/Value";
 import css from "./record.module.css";
 
@@ -116,9 +116,9 @@ export function History({ entity, id }: { entity: Entity; id: string }) {
       ))}
       {canAudit && (
         <Text component="li" size="sm" className={css.event}>
-          <Anchor component={Link} to="/admin/audit" search={{ record: id, entity: entity.name } as never}>
+          <AnchorLink to="/admin/audit" search={{ record: id, entity: entity.name }}>
             {i18n.t("View audit log")}
-          </Anchor>
+          </AnchorLink>
         </Text>
       )}
       {history.data.since && (

@@ -46,7 +46,7 @@ export function NewDocument() {
 }
 
 function NewDocumentForm({ entity, lineEntity }: { entity: Entity; lineEntity: Entity }) {
-  const prefill = useSearch({ strict: false }) as Record<string, unknown>;
+  const prefill = useSearch({ strict: false });
   const navigate = useNavigate();
   const source = (prefill.opportunity as RecordRef | undefined)?.id; // each opportunity has its own draft
   const draftKey = [entity.name, "new", source].filter(Boolean).join("/");
@@ -157,7 +157,7 @@ function NewDocumentForm({ entity, lineEntity }: { entity: Entity; lineEntity: E
       draft.drop();
       linesDraft.drop();
       queryClient.setQueryData(createdKey(id), written);
-      navigate({ to: "/$entity/$id", params: { entity: entity.name, id } as never, replace: true });
+      navigate({ to: "/$entity/$id", params: { entity: entity.name, id }, replace: true });
     } catch (error) {
       editor.showError(error);
       setSaving(false);

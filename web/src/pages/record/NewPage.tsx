@@ -10,7 +10,7 @@ import { newLabel } from "../../ui/form/newRecord";
 import { PageHeader } from "../../ui/Panel";
 
 export function NewPage() {
-  const { entity: name = "" } = useParams({ strict: false });
+  const { entity: name } = useParams({ from: "/$entity/new" });
   const schema = useSchema();
   const entity = useEntity(name);
   if (schema.data && !entity) {
@@ -21,7 +21,7 @@ export function NewPage() {
 }
 
 function NewRecord({ entity }: { entity: Entity }) {
-  const prefill = useSearch({ strict: false }) as Record<string, unknown>;
+  const prefill = useSearch({ from: "/$entity/new" });
   const navigate = useNavigate();
   const [previous, setPrevious] = useState<RecordRef>();
   return (

@@ -154,7 +154,7 @@ export function QuantitiesDialog({ document, item, lines, action, onClose }: Pro
         const createdID = written.records?.[0]?.id;
         if (createdID && action !== "ship") {
           queryClient.setQueryData(createdKey(createdID), written);
-          navigate({ to: "/$entity/$id", params: { entity: spec.creates, id: createdID } as never });
+          navigate({ to: "/$entity/$id", params: { entity: spec.creates, id: createdID } });
         }
       }
       await Promise.all([

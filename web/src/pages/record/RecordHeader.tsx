@@ -1,7 +1,6 @@
 import { i18n } from "@lingui/core";
-import { ActionIcon, Anchor, Button, Group, Menu, Text, Title } from "@mantine/core";
+import { ActionIcon, Button, Group, Menu, Text, Title } from "@mantine/core";
 import { useMutation } from "@tanstack/react-query";
-import { Link } from "@tanstack/react-router";
 import { type ReactNode, Suspense, useState } from "react";
 import { useBookmarked } from "../../api/bookmarks";
 import { useCanCreate } from "../../api/currentUser";
@@ -16,6 +15,7 @@ import { FieldValue, hasValue } from "../../ui/FieldValue";
 import { Icon } from "../../ui/Icon";
 import { fieldsNamed } from "../../ui/labels";
 import { lazy } from "../../ui/lazy";
+import { AnchorLink, ButtonLink } from "../../ui/links";
 import { statusField } from "../../ui/Rows";
 import { Star } from "../../ui/Star";
 import { isRefundDue } from "../../ui/status";
@@ -77,9 +77,9 @@ export function RecordHeader({ entity, item, title, locked, onEdit, status, acti
         <Avatar entity={entity.name} title={title} size={40} />
         <div className={css.name}>
           <Group gap={2} className={css.breadcrumb}>
-            <Anchor component={Link} to={`/${entity.name}`} size="xs" c="dimmed" lh="1.5rem">
+            <AnchorLink to="/$entity" params={{ entity: entity.name }} size="xs" c="dimmed" lh="1.5rem">
               {entity.plural}
-            </Anchor>
+            </AnchorLink>
             <Star
               title={title}
               starred={favorites.has(item.id)}
@@ -112,9 +112,9 @@ export function RecordHeader({ entity, item, title, locked, onEdit, status, acti
             />
           )}
           {entity.name === "case" && (
-            <Button component={Link} to="/desk" search={{ case: item.id } as never}>
+            <ButtonLink to="/desk" search={{ case: item.id }}>
               {i18n.t("Open in help desk")}
-            </Button>
+            </ButtonLink>
           )}
         </Group>
         <Group gap="xs">

@@ -45,7 +45,7 @@ const StageBar = lazy(() => import("./StageBar").then((m) => ({ default: m.Stage
 const ReviewCard = lazy(() => import("../reviews/ReviewCard").then((m) => ({ default: m.ReviewCard })));
 
 export function RecordPage() {
-  const { entity: name = "", id = "" } = useParams({ strict: false });
+  const { entity: name, id } = useParams({ from: "/$entity/$id" });
   const schema = useSchema();
   const entity = useEntity(name);
   const item = useItem(name, id);

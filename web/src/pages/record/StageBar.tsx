@@ -1,7 +1,6 @@
 import { i18n } from "@lingui/core";
 import { Button, Chip, Group, Stack, TextInput } from "@mantine/core";
 import { useMutation } from "@tanstack/react-query";
-import { Link } from "@tanstack/react-router";
 import { useState } from "react";
 import { useCanCreate } from "../../api/currentUser";
 import type { Fields } from "../../api/records";
@@ -11,6 +10,7 @@ import { useDraft } from "../../ui/draft";
 import { FormDialog } from "../../ui/form/FormDialog";
 import { optionsOf } from "../../ui/inputValue";
 import { choiceLabel, fieldsNamed } from "../../ui/labels";
+import { ButtonLink } from "../../ui/links";
 import { notifySaveError } from "../../ui/notifySaveError";
 import { StepBar } from "../../ui/StepBar";
 import { inGroup } from "../../ui/stages";
@@ -102,16 +102,13 @@ export function DealActions(props: Props) {
         </Button>
       )}
       {result !== "lost" && canQuote && (
-        <Button
+        <ButtonLink
           variant={result === "won" ? "filled" : "default"}
-          component={Link}
           to="/quote/new"
-          search={
-            { account: deal.account, contact: deal.contact, opportunity: { id: deal.id, title: deal.name } } as never
-          }
+          search={{ account: deal.account, contact: deal.contact, opportunity: { id: deal.id, title: deal.name } }}
         >
           {i18n.t("Create quote")}
-        </Button>
+        </ButtonLink>
       )}
       {losing && lost && reasonField && (
         <FormDialog title={i18n.t("Mark as lost")} onClose={() => setLosing(false)}>

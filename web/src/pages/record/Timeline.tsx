@@ -1,7 +1,6 @@
 import { i18n } from "@lingui/core";
-import { Anchor, Button, Checkbox, Chip, Group } from "@mantine/core";
+import { Button, Checkbox, Chip, Group } from "@mantine/core";
 import { useMutation } from "@tanstack/react-query";
-import { Link } from "@tanstack/react-router";
 import { Suspense, useState } from "react";
 import { useCanCreate } from "../../api/currentUser";
 import { queryClient, useEntity } from "../../api/hooks";
@@ -13,6 +12,7 @@ import { ActivityComposer } from "../../ui/form/ActivityComposer";
 import { activityIconOf, iconOf } from "../../ui/Icon";
 import { choiceLabel } from "../../ui/labels";
 import { lazy } from "../../ui/lazy";
+import { AnchorLink } from "../../ui/links";
 import { EmptyState } from "../../ui/Panel";
 import { RecordLink } from "../../ui/RecordLink";
 import { isOverdue } from "../../ui/status";
@@ -80,15 +80,14 @@ export function EventList({ parentEntity, id, events: ownEvents, more, onMore }:
         </Button>
       )}
       {!onMore && more && (
-        <Anchor
-          component={Link}
+        <AnchorLink
           size="sm"
           to="/$entity"
-          params={{ entity: "activity" } as never}
-          search={{ filter: `${parentEntity} == "${id}"`, sort: "-at" } as never}
+          params={{ entity: "activity" }}
+          search={{ filter: `${parentEntity} == "${id}"`, sort: "-at" }}
         >
           {i18n.t("View all activities")}
-        </Anchor>
+        </AnchorLink>
       )}
     </section>
   );

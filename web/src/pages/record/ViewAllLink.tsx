@@ -1,5 +1,4 @@
-import { Anchor } from "@mantine/core";
-import { Link } from "@tanstack/react-router";
+import { AnchorLink } from "../../ui/links";
 
 // ViewAllLink links to the list of an entity's records whose linkField refers to the given record.
 export const ViewAllLink = ({
@@ -13,15 +12,14 @@ export const ViewAllLink = ({
   id: string;
   children: string;
 }) => (
-  <Anchor
-    component={Link}
+  <AnchorLink
     size="sm"
     lh="1.5rem"
     display="inline-block"
     to="/$entity"
-    params={{ entity } as never}
-    search={{ filter: `${linkField} == "${id}"` } as never}
+    params={{ entity }}
+    search={{ filter: `${linkField} == "${id}"` }}
   >
     {children}
-  </Anchor>
+  </AnchorLink>
 );

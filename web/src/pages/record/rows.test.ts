@@ -1,5 +1,6 @@
 import { i18n } from "@lingui/core";
 import { expect, test } from "vitest";
+import type { Entity } from "../../api/types";
 import { hasForeignPrice, isBlank, opsOf, parsePastedRows, rowsOf, sheetOf } from "./rows";
 
 i18n.loadAndActivate({ locale: "en", messages: {} });
@@ -28,7 +29,7 @@ test("lines keep their order, and only changes are sent", () => {
     name: "order_line",
     fields: [field("line_number", "integer"), field("quantity"), field("discount"), field("description", "text")],
   };
-  const { ops } = opsOf({ document: "order", id: "o", line: line as never, currency: "EUR" }, items, { typed });
+  const { ops } = opsOf({ document: "order", id: "o", line: line as Entity, currency: "EUR" }, items, { typed });
   expect(ops).toEqual([
     { op: "patch", entity: "order_line", record: "b", etag: "t", fields: { line_number: 1 } },
     {
@@ -47,7 +48,8 @@ test("a typed or pasted price keeps its currency when the document has another",
   const draft = {
     typed,
     type: (f: { name: string }, value: unknown) => Object.assign(typed, { [f.name]: value }),
-  } as never;
+    drop() {},
+  };
   sheetOf([], draft, "EUR").add([{ unit_price: "100" }, ...(parsePastedRows("Net\t1\t900 JPY") ?? [])]);
   const foreignIn = (currency: string) =>
     sheetOf([], draft, currency).rows.map((row) => hasForeignPrice(row, currency));

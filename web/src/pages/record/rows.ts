@@ -41,7 +41,7 @@ export interface Sheet {
   move: (row: Row, offset: number) => void;
 }
 
-export function sheetOf(items: Item[], draft: DraftState, currency: string): Sheet {
+export function sheetOf(items: Item[], draft: Pick<DraftState, "typed" | "type" | "drop">, currency: string): Sheet {
   const rows = rowsOf(items, draft);
   const setOrder = (keys: string[]) => draft.type(draftField("order"), keys);
   const type: Sheet["type"] = (row, name, typed) => {

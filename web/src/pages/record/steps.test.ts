@@ -4,6 +4,8 @@ import { stepsOf } from "./steps";
 
 i18n.loadAndActivate({ locale: "en", messages: {} });
 
+const record = (fields: object) => ({ id: "1", entity: "", etag: "", ...fields });
+
 test.each([
   ["quote", { status: "draft" }, ["order", "send", "print"]],
   ["order", { status: "draft" }, ["confirm"]],
@@ -19,11 +21,11 @@ test.each([
   ["invoice", { status: "void", balance: { amount: "-5" } }, ["refund", "print"]],
   ["order", { status: "cancelled" }, []],
 ])("%s %o offers the actions %o", (entity, item, actions) => {
-  expect(stepsOf(entity, item as never).actions).toEqual(actions);
+  expect(stepsOf(entity, record(item)).actions).toEqual(actions);
 });
 
 test.each(["invoice", "credit_note"])("a void %s has no step left", (entity) => {
-  expect(stepsOf(entity, { status: "void" } as never)).toEqual({
+  expect(stepsOf(entity, record({ status: "void" }))).toEqual({
     steps: ["Draft", "Voided"].map((label) => ({ label, state: "done" })),
     actions: ["print"],
   });
@@ -37,6 +39,6 @@ test.each([
   ["all", ["settled", "settled"], "done"],
 ])("an order that is invoiced %s, with invoices %j, has the payment state %s", (invoice_status, payments, want) => {
   const invoices = payments.map((payment_status) => ({ status: "issued", payment_status }));
-  const { steps } = stepsOf("order", { status: "confirmed", invoice_status } as never, invoices as never);
+  const { steps } = stepsOf("order", record({ status: "confirmed", invoice_status }), invoices.map(record));
   expect(steps.at(-1)).toEqual({ label: "Paid", state: want });
 });

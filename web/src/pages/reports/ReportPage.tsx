@@ -1,12 +1,13 @@
 import { i18n } from "@lingui/core";
-import { Anchor, Button, Paper, SegmentedControl, Skeleton, Stack, Text } from "@mantine/core";
+import { Button, Paper, SegmentedControl, Skeleton, Stack, Text } from "@mantine/core";
 import { useDebouncedValue } from "@mantine/hooks";
-import { Link, useParams } from "@tanstack/react-router";
+import { useParams } from "@tanstack/react-router";
 import { useMemo, useState } from "react";
 import { useSchema } from "../../api/hooks";
 import { type ChartType, type SavedReport, useReportResult, useSavedReports } from "../../api/reports";
 import type { Schema } from "../../api/types";
 import { ErrorAlert } from "../../ui/ErrorAlert";
+import { AnchorLink, ButtonLink } from "../../ui/links";
 import { PageHeader } from "../../ui/Panel";
 import { AsOf } from "../../ui/report/AsOf";
 import { parseGroups } from "../../ui/report/measures";
@@ -29,7 +30,7 @@ const newReport: SavedReport = {
 
 // ReportPage shows a report's live result. The builder of a saved report opens on request.
 export function ReportPage() {
-  const { id = "" } = useParams({ strict: false });
+  const { id } = useParams({ from: "/reports/$id" });
   const schema = useSchema().data;
   const reports = useSavedReports();
   const saved = id === "" || id === "new" ? newReport : reports.data?.find((r) => r.id === id);
@@ -40,9 +41,7 @@ export function ReportPage() {
       error={reports.error ?? i18n.t("It was deleted or has not been shared with you.")}
       title={i18n.t("Report not found")}
     >
-      <Anchor component={Link} to="/reports">
-        {i18n.t("All reports")}
-      </Anchor>
+      <AnchorLink to="/reports">{i18n.t("All reports")}</AnchorLink>
     </ErrorAlert>
   );
 }
@@ -119,9 +118,9 @@ function Report({ schema, saved }: { schema: Schema; saved: SavedReport }) {
         </Stack>
       </Paper>
       <div>
-        <Button variant="subtle" size="xs" renderRoot={(props) => <Link to="/reports" {...props} />}>
+        <ButtonLink variant="subtle" size="xs" to="/reports">
           {i18n.t("All reports")}
-        </Button>
+        </ButtonLink>
       </div>
     </Stack>
   );

@@ -1,11 +1,11 @@
 import { i18n } from "@lingui/core";
-import { Anchor, Button, Paper, Skeleton, Stack, Table, Text, TextInput, Title } from "@mantine/core";
-import { Link } from "@tanstack/react-router";
+import { Paper, Skeleton, Stack, Table, Text, TextInput, Title } from "@mantine/core";
 import { useState } from "react";
 import { useSession } from "../../api/currentUser";
 import { useSchema } from "../../api/hooks";
 import { type SavedReport, useSavedReports } from "../../api/reports";
 import { pluralOf } from "../../ui/labels";
+import { AnchorLink, ButtonLink } from "../../ui/links";
 import { EmptyState, PageHeader } from "../../ui/Panel";
 import { displayName } from "../../ui/report/names";
 
@@ -20,7 +20,11 @@ export function ReportsPage() {
     <Stack gap="md">
       <PageHeader
         title={i18n.t("Reports")}
-        actions={<Button renderRoot={(props) => <Link to="/reports/new" {...props} />}>{i18n.t("New report")}</Button>}
+        actions={
+          <ButtonLink to="/reports/$id" params={{ id: "new" }}>
+            {i18n.t("New report")}
+          </ButtonLink>
+        }
       />
       <TextInput
         maw={320}
@@ -69,9 +73,9 @@ function ReportList({ title, reports }: { title: string; reports: SavedReport[] 
           {reports.map((r) => (
             <Table.Tr key={r.id}>
               <Table.Td>
-                <Anchor component={Link} to={`/reports/${r.id}`} size="sm">
+                <AnchorLink to="/reports/$id" params={{ id: r.id }} size="sm">
                   {displayName(r)}
-                </Anchor>
+                </AnchorLink>
               </Table.Td>
               <Table.Td>{entityLabel(r.entity)}</Table.Td>
               <Table.Td visibleFrom="sm">{r.description}</Table.Td>

@@ -41,7 +41,7 @@ export function SaveMenu({ schema, saved, draft, changed }: Props) {
   };
   const onSaved = (id: string) => {
     dialog.close();
-    navigate({ to: `/reports/${id}`, search: {} as never });
+    navigate({ to: "/reports/$id", params: { id }, search: {} });
   };
   return (
     <>
@@ -112,7 +112,7 @@ function AddToDashboard({ report }: { report: string }) {
           key={d.id}
           onClick={() =>
             arrange.mutate(addCardOps(d.id, { report, position: Date.now() / 1000, width: 2 }), {
-              onSuccess: () => navigate({ to: `/dashboards/${d.id}` }),
+              onSuccess: () => navigate({ to: "/dashboards/$id", params: { id: d.id } }),
               onError: notifySaveError,
             })
           }

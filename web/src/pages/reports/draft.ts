@@ -9,7 +9,7 @@ export type UpdateDraft = (patch: Partial<SavedReport>) => void;
 // useReportDraft returns the report being edited, a function that updates it, and whether it has unsaved
 // changes. The changes are kept in the URL, so that a reload or the back button loses nothing.
 export function useReportDraft(saved: SavedReport): [SavedReport, UpdateDraft, boolean] {
-  const search = useSearch({ strict: false }) as DraftParams;
+  const search = useSearch({ strict: false });
   const navigate = useNavigate();
   const searchJson = JSON.stringify(search);
   const draft = useMemo(() => applyChanges(saved, JSON.parse(searchJson)), [saved, searchJson]);
@@ -17,11 +17,11 @@ export function useReportDraft(saved: SavedReport): [SavedReport, UpdateDraft, b
     (patch) => {
       navigate({
         to: ".",
-        search: ((old: DraftParams) => {
+        search: (old: DraftParams) => {
           const next = { ...applyChanges(saved, old), ...patch };
           const changed = reportProperties.filter((f) => String(next[f] ?? "") !== String(saved[f] ?? ""));
           return Object.fromEntries(changed.map((f) => [f, String(next[f] ?? "")]));
-        }) as never,
+        },
         replace: true,
         resetScroll: false,
       });

@@ -1,8 +1,8 @@
 import { i18n } from "@lingui/core";
-import { Anchor, Button, Card, Group, Stack, Text } from "@mantine/core";
-import { Link } from "@tanstack/react-router";
+import { Button, Card, Group, Stack, Text } from "@mantine/core";
 import { type AgendaItem, useCompleteActivity } from "../../api/reviews";
 import { ErrorAlert } from "../../ui/ErrorAlert";
+import { AnchorLink, ButtonLink } from "../../ui/links";
 import { dueLabel } from "./labels";
 
 // DueCard shows a case or task that is overdue or due soon.
@@ -12,23 +12,18 @@ export function DueCard({ item }: { item: AgendaItem }) {
     <Card component="article" withBorder data-item={item.id} tabIndex={-1} aria-label={item.title}>
       <Group justify="space-between" wrap="nowrap">
         <Stack gap={0} style={{ overflowWrap: "anywhere" }}>
-          <Anchor component={Link} to={`/${item.entity}/${item.id}`} underline="always">
+          <AnchorLink to="/$entity/$id" params={{ entity: item.entity, id: item.id }} underline="always">
             {item.title}
-          </Anchor>
+          </AnchorLink>
           <Text size="sm">
             {item.account && `${item.account} · `}
             {dueLabel(item)}
           </Text>
         </Stack>
         {item.entity === "case" ? (
-          <Button
-            size="xs"
-            variant="default"
-            flex="none"
-            renderRoot={(props) => <Link to="/desk" search={{ case: item.id } as never} {...props} />}
-          >
+          <ButtonLink size="xs" variant="default" flex="none" to="/desk" search={{ case: item.id }}>
             {i18n.t("View case")}
-          </Button>
+          </ButtonLink>
         ) : (
           <Button
             size="xs"

@@ -1,11 +1,11 @@
 import { i18n } from "@lingui/core";
-import { Anchor, Button, Card, Group, Stack, Text, TextInput } from "@mantine/core";
-import { Link } from "@tanstack/react-router";
+import { Button, Card, Group, Stack, Text, TextInput } from "@mantine/core";
 import { useState } from "react";
 import { useStatus } from "../../api/hooks";
 import { useOrderApproval } from "../../api/reviews";
 import type { Item } from "../../api/types";
 import { ErrorAlert } from "../../ui/ErrorAlert";
+import { AnchorLink } from "../../ui/links";
 
 // OrderCard lets head office approve or reject an order that exceeds the available stock or credit.
 export function OrderCard({ order }: { order: Item }) {
@@ -24,9 +24,9 @@ export function OrderCard({ order }: { order: Item }) {
     >
       <Stack gap="sm">
         <Text>
-          <Anchor component={Link} to={`/order/${order.id}`} underline="always">
+          <AnchorLink to="/$entity/$id" params={{ entity: "order", id: order.id }} underline="always">
             {i18n.t("Order {number}", { number })}
-          </Anchor>{" "}
+          </AnchorLink>{" "}
           {customer && `(${customer}) `}
           {i18n.t("is pending approval.")} {String(order.shortfall ?? "")}
         </Text>

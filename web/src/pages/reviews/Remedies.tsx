@@ -1,9 +1,9 @@
 import { i18n } from "@lingui/core";
-import { Anchor, Button, Group, Stack, Text } from "@mantine/core";
-import { Link } from "@tanstack/react-router";
+import { Button, Group, Stack, Text } from "@mantine/core";
 import { useSchema } from "../../api/hooks";
 import { type RelatedRecord, type ReviewItem, useResolveReviews } from "../../api/reviews";
 import { ErrorAlert } from "../../ui/ErrorAlert";
+import { AnchorLink } from "../../ui/links";
 import { remedyLabel } from "./labels";
 
 // Remedies shows the records that a review item involves, and a button for each edit that resolves it.
@@ -23,9 +23,15 @@ export function Remedies({ item }: { item: ReviewItem }) {
         <Group gap="xs">
           <Text size="sm">{i18n.t("Related records")}</Text>
           {related.map((r) => (
-            <Anchor key={r.record} component={Link} to={`/${r.entity}/${r.record}`} size="sm" underline="always">
+            <AnchorLink
+              key={r.record}
+              to="/$entity/$id"
+              params={{ entity: r.entity, id: r.record }}
+              size="sm"
+              underline="always"
+            >
               {nameOf(r)}
-            </Anchor>
+            </AnchorLink>
           ))}
         </Group>
       )}

@@ -1,6 +1,5 @@
 import { i18n } from "@lingui/core";
-import { Anchor, Badge, Button, Card, Checkbox, Group, Paper, SimpleGrid, Stack, Text } from "@mantine/core";
-import { Link } from "@tanstack/react-router";
+import { Badge, Button, Card, Checkbox, Group, Paper, SimpleGrid, Stack, Text } from "@mantine/core";
 import { useState } from "react";
 import { useEntity, useItem } from "../../api/hooks";
 import { useSiteName, useUserName } from "../../api/records";
@@ -10,6 +9,7 @@ import { ErrorAlert } from "../../ui/ErrorAlert";
 import { formatDateTime } from "../../ui/format";
 import { Input } from "../../ui/Input";
 import { type InputValue, toApiValue, toInputValue, validateInput } from "../../ui/inputValue";
+import { AnchorLink } from "../../ui/links";
 import { inGroup } from "../../ui/stages";
 import { useValueText } from "../../ui/useValueText";
 import { actionLabel, describeReview, kindLabel, rejectedField } from "./labels";
@@ -118,9 +118,14 @@ export function ReviewCard({ item, similar }: { item: ReviewItem; similar: Revie
             </Button>
           ))}
           {item.entity && item.record && item.title && (
-            <Anchor component={Link} to={`/${item.entity}/${item.record}`} size="sm" underline="always">
+            <AnchorLink
+              to="/$entity/$id"
+              params={{ entity: item.entity, id: item.record }}
+              size="sm"
+              underline="always"
+            >
               {i18n.t("Open record")}
-            </Anchor>
+            </AnchorLink>
           )}
         </Group>
       </Stack>

@@ -12,7 +12,7 @@ import { actionLabel } from "./labels";
 
 // AccessChecker shows what a user can do with a record and which roles allow it.
 export function AccessChecker() {
-  const initialUser = (useSearch({ strict: false }) as { user?: string }).user ?? null;
+  const initialUser = useSearch({ from: "/administration/admin/roles" }).user ?? null;
   const [user, setUser] = useState(initialUser);
   const [entity, setEntity] = useState("account");
   const [record, setRecord] = useState<{ id: string; title: string } | null>(null);

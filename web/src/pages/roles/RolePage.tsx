@@ -1,7 +1,7 @@
 import { i18n } from "@lingui/core";
-import { Anchor, Button, Checkbox, Group, Select, Stack, Table, Text } from "@mantine/core";
+import { Button, Checkbox, Group, Select, Stack, Table, Text } from "@mantine/core";
 import { useMutation } from "@tanstack/react-query";
-import { Link, useParams, useSearch } from "@tanstack/react-router";
+import { useParams, useSearch } from "@tanstack/react-router";
 import { useState } from "react";
 import { queryClient, useSchema } from "../../api/hooks";
 import { actions, anyEntity, type Permission, usePermissions } from "../../api/permissions";
@@ -10,6 +10,7 @@ import { useUsers } from "../../api/users";
 import { ErrorAlert } from "../../ui/ErrorAlert";
 import { HeadOfficeNotice, useIsMaster } from "../../ui/HeadOffice";
 import { pluralOf } from "../../ui/labels";
+import { AnchorLink } from "../../ui/links";
 import { PageHeader } from "../../ui/Panel";
 import { useUnsavedWarning } from "../../ui/unsavedChanges";
 import { followsParent, isForPerUserEntity, updatePermission } from "./childPermissions";
@@ -25,8 +26,8 @@ const fixedAccessEntities = ["territory", "site", "node", "review", "merge"];
 // RolePage edits a role's permissions as a table of entities and actions. Before saving, it shows which
 // users gain or lose access.
 export function RolePage() {
-  const { role = "" } = useParams({ strict: false }) as { role?: string };
-  const { from } = useSearch({ strict: false }) as { from?: string };
+  const { role } = useParams({ from: "/administration/admin/roles/$role" });
+  const { from } = useSearch({ from: "/administration/admin/roles/$role" });
   const permissions = usePermissions();
   if (!permissions.data) return permissions.error ? <ErrorAlert error={permissions.error} /> : null;
   const saved = permissions.data.filter((p) => p.role === role);
@@ -82,9 +83,9 @@ function RoleForm(props: { role: string; permissions: Permission[]; saved: Permi
   return (
     <Stack pb={ops.length > 0 ? 120 : 0}>
       <div>
-        <Anchor component={Link} to="/admin/roles" size="sm">
+        <AnchorLink to="/admin/roles" size="sm">
           {i18n.t("Roles and permissions")}
-        </Anchor>
+        </AnchorLink>
         <PageHeader title={role} />
         <Text>{roleDescription(role)}</Text>
       </div>

@@ -1,13 +1,14 @@
 import { i18n } from "@lingui/core";
-import { Alert, Anchor, Badge, Button, Group, Modal, Select, Stack, Table, TextInput } from "@mantine/core";
+import { Alert, Badge, Button, Group, Modal, Select, Stack, Table, TextInput } from "@mantine/core";
 import { useDisclosure } from "@mantine/hooks";
-import { Link, useNavigate } from "@tanstack/react-router";
+import { useNavigate } from "@tanstack/react-router";
 import { useState } from "react";
 import { rolesIn, usePermissions } from "../../api/permissions";
 import { useUsers } from "../../api/users";
 import { ErrorAlert } from "../../ui/ErrorAlert";
 import { HeadOfficeNotice, useIsMaster } from "../../ui/HeadOffice";
 import { Icon } from "../../ui/Icon";
+import { AnchorLink } from "../../ui/links";
 import { PageHeader } from "../../ui/Panel";
 import { AccessChecker } from "./AccessChecker";
 import { roleDescription } from "./labels";
@@ -55,9 +56,9 @@ export function RolesPage() {
               <Table.Tr key={role}>
                 <Table.Td>
                   <Group gap="xs">
-                    <Anchor component={Link} to={`/admin/roles/${encodeURIComponent(role)}`} fw={500}>
+                    <AnchorLink to="/admin/roles/$role" params={{ role }} fw={500}>
                       {role}
-                    </Anchor>
+                    </AnchorLink>
                     {permissions.data?.some((permission) => permission.role === role && permission.requireMfa) && (
                       <Badge variant="default" tt="none">
                         {i18n.t("2FA required")}
@@ -96,8 +97,9 @@ function NewRoleDialog({ roles, onClose }: { roles: string[]; onClose: () => voi
           e.preventDefault();
           if (!nameTaken)
             navigate({
-              to: `/admin/roles/${encodeURIComponent(normalizedName)}`,
-              search: (from ? { from } : {}) as never,
+              to: "/admin/roles/$role",
+              params: { role: normalizedName },
+              search: from ? { from } : {},
             });
         }}
       >

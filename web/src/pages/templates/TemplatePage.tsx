@@ -26,7 +26,7 @@ const fieldNames = ["name", "language", "entity", "subject", "body"];
 // TemplatePage edits one translation of a template. A new one starts as a copy of the one in the parameter from.
 export function TemplatePage() {
   const { id = "" } = useParams({ strict: false });
-  const { from = "" } = useSearch({ strict: false }) as { from?: string };
+  const from = useSearch({ from: "/message_template/new", shouldThrow: false })?.from ?? "";
   const entity = useEntity("message_template");
   const canCreate = useCanCreate()("message_template");
   const { data: item, error, isLoading } = useItem("message_template", id || from);
@@ -66,13 +66,14 @@ function Editor(props: { entity: Entity; saved?: Item; initial: Record<string, u
         : createRecord(entity.name, fields));
       await refresh();
       draft.dropSent(sent);
-      if (!saved) await navigate({ to: `/${entity.name}/${(record as Item).id}`, replace: true });
+      if (!saved)
+        await navigate({ to: "/$entity/$id", params: { entity: entity.name, id: (record as Item).id }, replace: true });
     },
   });
   const [deleting, setDeleting] = useState(false);
   const remove = async (item: Item) => {
     await removeRecord(entity.name, item.id, etagOf(item));
-    await navigate({ to: `/${entity.name}` }).then(refresh);
+    await navigate({ to: "/$entity", params: { entity: entity.name } }).then(refresh);
   };
   const objects = (useSchema().data?.entities ?? []).filter(
     (e) => hasRecipient(e.name) || e.id >= firstCustomId || e.name === value("entity"),
@@ -173,15 +174,16 @@ function Translations({ of, isNew }: { of: Item; isNew: boolean }) {
   return (
     <TabBar label={i18n.t("Translations")}>
       {translations?.map((t) => (
-        <Tab key={t.id} active={!isNew && t.id === of.id} onClick={() => navigate({ to: `/message_template/${t.id}` })}>
+        <Tab
+          key={t.id}
+          active={!isNew && t.id === of.id}
+          onClick={() => navigate({ to: "/message_template/$id", params: { id: t.id } })}
+        >
           {languageName(String(t.language ?? ""))}
         </Tab>
       ))}
       {canCreate && canEdit && (
-        <Tab
-          active={isNew}
-          onClick={() => navigate({ to: "/message_template/new" as string, search: { from: of.id } as never })}
-        >
+        <Tab active={isNew} onClick={() => navigate({ to: "/message_template/new", search: { from: of.id } })}>
           {i18n.t("Add translation")}
         </Tab>
       )}

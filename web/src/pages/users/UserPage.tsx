@@ -1,7 +1,7 @@
 import { i18n } from "@lingui/core";
-import { Anchor, Badge, Button, Card, Group, Stack, Text, Title } from "@mantine/core";
+import { Badge, Button, Card, Group, Stack, Text, Title } from "@mantine/core";
 import { useMutation } from "@tanstack/react-query";
-import { Link, useParams } from "@tanstack/react-router";
+import { useParams } from "@tanstack/react-router";
 import { type ReactNode, useState } from "react";
 import { useHasPrivilege } from "../../api/currentUser";
 import { queryClient } from "../../api/hooks";
@@ -9,6 +9,7 @@ import { updateRecord } from "../../api/records";
 import { type User, useSignIns, useUsers } from "../../api/users";
 import { ErrorAlert } from "../../ui/ErrorAlert";
 import { HeadOfficeNotice, useIsMaster } from "../../ui/HeadOffice";
+import { AnchorLink } from "../../ui/links";
 import { PageHeader } from "../../ui/Panel";
 import { AccessFields, type UserAccess } from "./AccessFields";
 import { DeactivationForm } from "./DeactivationForm";
@@ -17,7 +18,7 @@ import { SignInSettings } from "./SignInSettings";
 
 // UserPage lets an administrator manage one user.
 export function UserPage() {
-  const { id = "" } = useParams({ strict: false });
+  const { id } = useParams({ from: "/administration/admin/users/$id" });
   const users = useUsers();
   const signIns = useSignIns();
   const user = users.data?.find((u) => u.id === id);
@@ -33,9 +34,9 @@ export function UserPage() {
   return (
     <Stack maw={860}>
       <div>
-        <Anchor component={Link} to="/admin/users" size="sm">
+        <AnchorLink to="/admin/users" size="sm">
           {i18n.t("Users")}
-        </Anchor>
+        </AnchorLink>
         <PageHeader
           title={user.name || user.email}
           note={!user.active && <Badge color="gray">{i18n.t("Deactivated")}</Badge>}
@@ -59,13 +60,13 @@ export function UserPage() {
       </Section>
       <Group>
         {canAudit && (
-          <Anchor component={Link} to="/admin/audit" search={{ actor: user.email } as never}>
+          <AnchorLink to="/admin/audit" search={{ actor: user.email }}>
             {i18n.t("View audit log")}
-          </Anchor>
+          </AnchorLink>
         )}
-        <Anchor component={Link} to={`/user/${user.id}`}>
+        <AnchorLink to="/$entity/$id" params={{ entity: "user", id: user.id }}>
           {i18n.t("View full profile")}
-        </Anchor>
+        </AnchorLink>
       </Group>
     </Stack>
   );
@@ -107,9 +108,9 @@ function AccessForm({ user }: { user: User }) {
         <Button disabled={unchanged || !isMaster} loading={save.isPending} onClick={() => save.mutate()}>
           {i18n.t("Save")}
         </Button>
-        <Anchor component={Link} to="/admin/roles" search={{ user: user.id } as never} size="sm">
+        <AnchorLink to="/admin/roles" search={{ user: user.id }} size="sm">
           {i18n.t("Check record access")}
-        </Anchor>
+        </AnchorLink>
       </Group>
     </>
   );

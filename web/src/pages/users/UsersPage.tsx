@@ -1,12 +1,13 @@
 import { i18n } from "@lingui/core";
-import { Anchor, Badge, Button, Group, Select, Stack, Table, Text, TextInput } from "@mantine/core";
+import { Badge, Button, Group, Select, Stack, Table, Text, TextInput } from "@mantine/core";
 import { useDisclosure } from "@mantine/hooks";
-import { Link, useSearch } from "@tanstack/react-router";
+import { useSearch } from "@tanstack/react-router";
 import { useState } from "react";
 import { type SignInStatus, type User, useSignIns, useUsers } from "../../api/users";
 import { ErrorAlert } from "../../ui/ErrorAlert";
 import { HeadOfficeNotice, useIsMaster } from "../../ui/HeadOffice";
 import { Icon } from "../../ui/Icon";
+import { AnchorLink } from "../../ui/links";
 import { PageHeader } from "../../ui/Panel";
 import { formatRelativeTime } from "../../ui/relativeTime";
 import { InviteDialog } from "./InviteDialog";
@@ -89,9 +90,9 @@ function UserRow({ user, signIn }: { user: User; signIn?: SignInStatus }) {
   return (
     <Table.Tr>
       <Table.Td style={{ overflowWrap: "anywhere" }}>
-        <Anchor component={Link} to={`/admin/users/${user.id}`} fw={500}>
+        <AnchorLink to="/admin/users/$id" params={{ id: user.id }} fw={500}>
           {user.name || user.email}
-        </Anchor>
+        </AnchorLink>
         <Text size="sm" c="dimmed">
           {user.email}
         </Text>

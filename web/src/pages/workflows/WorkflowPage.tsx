@@ -1,7 +1,7 @@
 import { i18n } from "@lingui/core";
-import { Alert, Anchor, Button, Group, Stack, Text, Textarea, TextInput } from "@mantine/core";
+import { Alert, Button, Group, Stack, Text, Textarea, TextInput } from "@mantine/core";
 import { useMutation } from "@tanstack/react-query";
-import { Link, useNavigate, useParams, useSearch } from "@tanstack/react-router";
+import { useNavigate, useParams, useSearch } from "@tanstack/react-router";
 import { Suspense, useState } from "react";
 import { Problem } from "../../api/client";
 import { useEntity, useSchema } from "../../api/hooks";
@@ -11,6 +11,7 @@ import { type Definition, saveWorkflow, useTemplates, useWorkflows, type Workflo
 import { ErrorAlert } from "../../ui/ErrorAlert";
 import { useIsMaster } from "../../ui/HeadOffice";
 import { lazy } from "../../ui/lazy";
+import { AnchorLink } from "../../ui/links";
 import { PageHeader, RowsSkeleton, Tab, TabBar } from "../../ui/Panel";
 import { confirmDiscard, useUnsavedWarning } from "../../ui/unsavedChanges";
 import { MasterOnly } from "../jobs/MasterOnly";
@@ -26,7 +27,7 @@ const Versions = lazy(() => import("./Versions").then((m) => ({ default: m.Versi
 
 // WorkflowPage edits a workflow at a master, and shows it at a branch.
 export function WorkflowPage() {
-  const { name } = useParams({ strict: false });
+  const { name } = useParams({ from: "/administration/admin/workflows/$name" });
   const isMaster = useIsMaster();
   const schema = useSchema().data;
   const workflows = useWorkflows();
@@ -48,8 +49,7 @@ export function WorkflowPage() {
   };
   return (
     <Stack gap="sm">
-      <Anchor
-        component={Link}
+      <AnchorLink
         to="/admin/workflows"
         activeOptions={{ exact: true }}
         size="xs"
@@ -59,7 +59,7 @@ export function WorkflowPage() {
         mb={-10}
       >
         {i18n.t("Workflows")}
-      </Anchor>
+      </AnchorLink>
       {content()}
     </Stack>
   );
@@ -68,7 +68,7 @@ export function WorkflowPage() {
 const blank: Definition = { name: "", entity: "lead", trigger: { type: "created" }, steps: [] };
 
 function NewWorkflow() {
-  const search: { template?: string } = useSearch({ strict: false });
+  const search = useSearch({ from: "/administration/admin/workflows/$name" });
   const templates = useTemplates();
   if (!templates.data) return templates.error ? <ErrorAlert error={templates.error} /> : <RowsSkeleton />;
   const template = templates.data.find((t) => t.name === search.template);
@@ -99,7 +99,13 @@ function Editor({ saved, initial }: { saved?: Workflow; initial: Definition }) {
       await saveWorkflow({ definition, base_version: baseVersion, enabled });
       await refreshPolled();
       if (saved) edit(undefined);
-      else await navigate({ to: `/admin/workflows/${definition.name}`, replace: true, ignoreBlocker: true });
+      else
+        await navigate({
+          to: "/admin/workflows/$name",
+          params: { name: definition.name },
+          replace: true,
+          ignoreBlocker: true,
+        });
     },
     onError: (failure) => {
       setError(failure);

@@ -1,7 +1,7 @@
 import { i18n } from "@lingui/core";
 import { Button, Checkbox, FileButton, Group, Menu, Stack, Textarea } from "@mantine/core";
 import { useDisclosure } from "@mantine/hooks";
-import { Link, useNavigate } from "@tanstack/react-router";
+import { useNavigate } from "@tanstack/react-router";
 import { type ReactNode, useState } from "react";
 import { callApi } from "../../api/client";
 import { useEntity } from "../../api/hooks";
@@ -19,6 +19,7 @@ import { ErrorAlert } from "../../ui/ErrorAlert";
 import { ActionDialog } from "../../ui/form/ActionDialog";
 import { useIsMaster } from "../../ui/HeadOffice";
 import { Icon, iconOf } from "../../ui/Icon";
+import { ButtonLink } from "../../ui/links";
 import { MoreMenu } from "../../ui/MoreMenu";
 import { notifySaveError } from "../../ui/notifySaveError";
 import { EmptyState, PageHeader, Panel, RowsSkeleton } from "../../ui/Panel";
@@ -44,9 +45,9 @@ export function WorkflowsPage() {
               <Button variant="default" onClick={importDialog.open}>
                 {i18n.t("Import YAML")}
               </Button>
-              <Button component={Link} to={`/admin/workflows/${newWorkflow}`} leftSection={<Icon name="plus" />}>
+              <ButtonLink to="/admin/workflows/$name" params={{ name: newWorkflow }} leftSection={<Icon name="plus" />}>
                 {i18n.t("New workflow")}
-              </Button>
+              </ButtonLink>
             </>
           )
         }
@@ -134,7 +135,7 @@ function ImportDialog({ onClose }: { onClose: () => void }) {
   const save = async () => {
     const { definition } = await saveWorkflow({ yaml, enabled: false, base_version: replace ? undefined : 0 });
     await refreshPolled();
-    await navigate({ to: `/admin/workflows/${definition.name}` });
+    await navigate({ to: "/admin/workflows/$name", params: { name: definition.name } });
   };
   return (
     <ActionDialog title={i18n.t("Import YAML")} label={i18n.t("Save as disabled")} action={save} onClose={onClose}>

@@ -19,14 +19,16 @@ export function useQuickCreate(): [(entity: Entity, prefill?: Fields) => void, R
   const [form, setForm] = useState<{ entity: Entity; prefill?: Fields }>();
   const start = (entity: Entity, prefill?: Fields) =>
     hasOwnForm(entity.name)
-      ? navigate({ to: `/${entity.name}/new`, search: prefill as never })
+      ? navigate({ to: "/$entity/new", params: { entity: entity.name }, search: prefill })
       : setForm({ entity, prefill });
   const dialog = form && (
     <Suspense>
       <QuickCreate
         {...form}
         draftKey={`${form.entity.name}/new`}
-        onCreated={({ id }) => form.prefill || navigate({ to: `/${form.entity.name}/${id}` })}
+        onCreated={({ id }) =>
+          form.prefill || navigate({ to: "/$entity/$id", params: { entity: form.entity.name, id } })
+        }
         onClose={() => setForm(undefined)}
       />
     </Suspense>

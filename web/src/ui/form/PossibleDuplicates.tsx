@@ -1,11 +1,11 @@
 import { i18n } from "@lingui/core";
-import { Alert, Anchor, List } from "@mantine/core";
+import { Alert, List } from "@mantine/core";
 import { useDebouncedValue } from "@mantine/hooks";
 import { useQuery } from "@tanstack/react-query";
-import { Link } from "@tanstack/react-router";
 import { callApi } from "../../api/client";
 import type { Entity } from "../../api/types";
 import { type InputValue, isEmpty, toApiValue, validateInput } from "../inputValue";
+import { AnchorLink } from "../links";
 
 const checkedEntities = new Set(["account", "contact", "lead"]); // entities with duplicate detection
 
@@ -33,14 +33,17 @@ export function PossibleDuplicates({ entity, typed }: { entity: Entity; typed: R
       {matches.length > 0 && (
         <Alert color="yellow" title={i18n.t("Possible duplicates")} p="sm">
           <List size="sm">
-            {matches.slice(0, 5).map(({ records: [record], reasons }) => (
-              <List.Item key={record?.id}>
-                <Anchor component={Link} to="/$entity/$id" params={{ entity: entity.name, id: record?.id } as never}>
-                  {record?.title}
-                </Anchor>
-                {` – ${reasons.join(", ")}`}
-              </List.Item>
-            ))}
+            {matches.slice(0, 5).map(
+              ({ records: [record], reasons }) =>
+                record && (
+                  <List.Item key={record.id}>
+                    <AnchorLink to="/$entity/$id" params={{ entity: entity.name, id: record.id }}>
+                      {record.title}
+                    </AnchorLink>
+                    {` – ${reasons.join(", ")}`}
+                  </List.Item>
+                ),
+            )}
           </List>
         </Alert>
       )}

@@ -1,8 +1,8 @@
 import { i18n } from "@lingui/core";
 import { Anchor, Table } from "@mantine/core";
-import { Link } from "@tanstack/react-router";
 import { type ReactNode, Suspense, useState } from "react";
 import { lazy } from "../lazy";
+import { AnchorLink } from "../links";
 import { type DrillDown, drillDownOf, formatValue, groupLabel, type Shape } from "./shape";
 
 export const RecordsDialog = lazy(() => import("./RecordsDialog").then((m) => ({ default: m.RecordsDialog })));
@@ -96,14 +96,8 @@ export function DrillDownLink({
       </>
     );
   return (
-    <Anchor
-      component={Link}
-      to="/$entity"
-      params={{ entity } as never}
-      search={(filter ? { filter } : {}) as never}
-      inherit
-    >
+    <AnchorLink to="/$entity" params={{ entity }} search={filter ? { filter } : {}} inherit>
       {children}
-    </Anchor>
+    </AnchorLink>
   );
 }

@@ -78,7 +78,7 @@ function ReportBody(props: { shape: Shape; entity: string; chartType: ChartType;
   const openRecords = (row: Row) => {
     const target = drillDownOf(shape, row, shape.measures[0]);
     if (target.lookup) setLookup(target.lookup);
-    else navigate({ to: `/${entity}`, search: { filter: target.filter } as never });
+    else navigate({ to: "/$entity", params: { entity }, search: { filter: target.filter } });
   };
   if (chartType === "number") return <BigNumber entity={entity} shape={shape} />;
   if (chartType === "pivot") return <Pivot entity={entity} shape={shape} label={name} />;
