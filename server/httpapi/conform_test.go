@@ -2,6 +2,7 @@ package httpapi
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/json"
 	"flag"
 	"fmt"
@@ -19,7 +20,6 @@ import (
 	"github.com/danielgtaylor/huma/v2"
 	"github.com/santhosh-tekuri/jsonschema/v6"
 
-	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/catalog"
 )
 
@@ -95,23 +95,38 @@ var cachedContract struct {
 	*contract
 }
 
-// genericContract returns a cached contract in which {entity} routes keep their generic types, so that it
-// is valid for any schema.
+// genericContract returns the cached contract of genericOpenAPI.
 func genericContract(s *Server) *contract {
-	cachedContract.Do(func() {
-		d := openAPIBuilder{newRegistry(), map[string]*huma.PathItem{}}
-		for _, r := range slices.Concat(s.routes(), s.portalOnlyRoutes()) {
-			if r.id != "" {
-				d.add(r.method, r.prefix+r.path, d.operation(&r))
-			}
-			if r.id != "" && r.allow == staffAndCustomers && r.prefix == "" {
-				d.add(r.method, portalPath+r.path, d.operation(&r))
-			}
-		}
-		d.finishTypes()
-		cachedContract.contract = newContract(&huma.OpenAPI{Paths: d.paths, Components: &huma.Components{Schemas: d.types}})
-	})
+	cachedContract.Do(func() { cachedContract.contract = newContract(genericOpenAPI(s)) })
 	return cachedContract.contract
+}
+
+// genericOpenAPI returns the document that is valid for any schema: the entity is a path parameter, and records
+// keep their generic types. It includes the portal's copies of the routes that customers may call.
+func genericOpenAPI(s *Server) *huma.OpenAPI {
+	d := newOpenAPIBuilder()
+	entity := &huma.Param{In: "path", Name: "entity", Required: true, Description: "Such as account", Schema: text}
+	summary := strings.NewReplacer("{entity} records", "records", "{entity}", "record")
+	add := func(r route) {
+		op := d.operation(&r)
+		if strings.Contains(r.path, "{entity}") {
+			op.Summary, op.Tags = summary.Replace(r.summary), []string{cmp.Or(r.tag, "records")}
+			op.Parameters = slices.Insert(op.Parameters, 0, entity)
+		}
+		d.add(r.method, r.prefix+r.path, op)
+	}
+	for _, r := range slices.Concat(s.routes(), s.portalOnlyRoutes()) {
+		if r.id == "" {
+			continue
+		}
+		add(r)
+		if r.allow == staffAndCustomers && r.prefix == "" {
+			r.prefix, r.id, r.tag = portalPath, "portal_"+r.id, "portal"
+			add(r)
+		}
+	}
+	d.finishTypes()
+	return d.document()
 }
 
 // check validates one response. It ignores routes that the document does not describe, such as pages.
@@ -206,11 +221,15 @@ func TestOpenAPI_NothingUntyped(t *testing.T) {
 
 var update = flag.Bool("update", false, "rewrite docs/api/openapi.json")
 
-// docs/api/openapi.json is the document without entities. The web app's types are generated from it.
+// docs/api/openapi.json is the generic document. The web app's types are generated from it.
 func TestOpenAPI_Published(t *testing.T) {
 	const file = "../../docs/api/openapi.json"
-	want, err := json.MarshalIndent(newTestServer(t, nil).server.openAPI(new(crm.Schema)), "", " ")
+	want, err := json.MarshalIndent(genericOpenAPI(newTestServer(t, nil).server.Server), "", " ")
 	must(t, err)
+	var doc map[string]any
+	must(t, json.Unmarshal(want, &doc))
+	checkReferences(t, doc, doc)
+	checkOperations(t, doc)
 	if want = append(want, '\n'); *update {
 		must(t, os.WriteFile(file, want, 0o644))
 	}

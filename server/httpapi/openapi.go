@@ -35,7 +35,7 @@ var fixedTags = []*huma.Tag{
 	{Name: "webhooks", Description: "Signed requests to other systems for committed changes. Only masters serve these routes."},
 	{Name: "mirror", Description: "A copy of the records in PostgreSQL, for BI tools. Only masters serve these routes."},
 	{Name: "access", Description: "Sessions, credentials and tokens"},
-	{Name: "portal", Description: "Signing in to the customer portal"},
+	{Name: "portal", Description: "The customer portal"},
 	{Name: "privacy", Description: "Data protection and the audit log"},
 	{Name: "nodes", Description: "This node and the others"},
 	{Name: "masters", Description: "Raft, upgrades and backups"},
@@ -45,7 +45,7 @@ var fixedTags = []*huma.Tag{
 
 // openAPI returns the OpenAPI document for a schema.
 func (s *Server) openAPI(schema *crm.Schema) any {
-	d := openAPIBuilder{newRegistry(), map[string]*huma.PathItem{}}
+	d := newOpenAPIBuilder()
 	var perEntity []route
 	for _, r := range slices.Concat(s.routes(), s.portalOnlyRoutes()) {
 		switch {
@@ -57,38 +57,46 @@ func (s *Server) openAPI(schema *crm.Schema) any {
 		}
 	}
 	d.finishTypes()
-	tags := slices.Clone(fixedTags)
+	doc := d.document()
 	for _, e := range schema.Entities {
 		if !e.Retired {
-			tags = append(tags, &huma.Tag{Name: entityTag(e), Description: e.Plural})
+			doc.Tags = append(doc.Tags, &huma.Tag{Name: entityTag(e), Description: e.Plural})
 			d.addEntity(e, perEntity)
 		}
 	}
-	version := api.Version
 	if schema.Version > 0 { // custom entities and fields change the document
-		version += "+schema." + strconv.FormatUint(uint64(schema.Version), 10)
+		doc.Info.Version += "+schema." + strconv.FormatUint(uint64(schema.Version), 10)
 	}
+	return doc
+}
+
+type openAPIBuilder struct {
+	types huma.Registry
+	paths map[string]*huma.PathItem
+}
+
+func newOpenAPIBuilder() openAPIBuilder {
+	return openAPIBuilder{newRegistry(), map[string]*huma.PathItem{}}
+}
+
+// document returns a document that shares the builder's paths and types.
+func (d openAPIBuilder) document() *huma.OpenAPI {
 	problem := &huma.Response{
 		Description: "An error (RFC 9457)",
 		Content:     content("application/problem+json", ref("Problem")),
 	}
 	return &huma.OpenAPI{
 		OpenAPI: "3.1.0",
-		Info: &huma.Info{Title: "Tradepost", Version: version,
+		Info: &huma.Info{Title: "Tradepost", Version: api.Version,
 			Description: "The API of one node. Records replicate between nodes automatically, and every response reports how fresh its data is."},
 		Servers:  []*huma.Server{{URL: "/"}},
 		Security: []map[string][]string{{"bearer": {}}},
-		Tags:     tags,
+		Tags:     slices.Clone(fixedTags),
 		Paths:    d.paths,
 		Components: &huma.Components{Schemas: d.types, Parameters: sharedParams, Headers: freshnessHeaders,
 			Responses:       map[string]*huma.Response{"Problem": problem},
 			SecuritySchemes: map[string]*huma.SecurityScheme{"bearer": {Type: "http", Scheme: "bearer"}}},
 	}
-}
-
-type openAPIBuilder struct {
-	types huma.Registry
-	paths map[string]*huma.PathItem
 }
 
 // add adds an operation unless its method and path are already in use. A fixed path therefore takes

@@ -131,7 +131,13 @@ func (d openAPIBuilder) finishTypes() {
 	value.Description = "The value of a field. Decimals and dates are strings; a link is an id, or an object if it was expanded."
 	schemas["Value"] = value
 	schemas["Encrypted"] = object(map[string]*huma.Schema{"encrypted": {Type: "boolean", Enum: []any{true}}}, "encrypted")
-	schemas["Fields"] = &huma.Schema{Type: "object", Description: "Values by field name; null clears a field", AdditionalProperties: ref("Value")}
+	change := object(map[string]*huma.Schema{"add": ref("Value"), "remove": listOf(text)})
+	change.Description = "In an update: the amount to add to a counter, or the choices to add and remove"
+	schemas["Fields"] = &huma.Schema{
+		Type:                 "object",
+		Description:          "Values by field name; null clears a field",
+		AdditionalProperties: anyOf(ref("Value"), change),
+	}
 	schemas["Record"] = &huma.Schema{
 		Type: "object",
 		Description: "A record of any entity. " +
