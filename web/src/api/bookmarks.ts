@@ -1,19 +1,19 @@
 import { useMutation, useQuery } from "@tanstack/react-query";
 import { useCallback } from "react";
 import { notifySaveError } from "../ui/notifySaveError";
-import { callApi, get } from "./client";
+import { api } from "./client";
 import { queryClient } from "./hooks";
 
 // A BookmarkList is one of the user's personal lists of records.
 export type BookmarkList = "favorite" | "follow";
 
 const keyOf = (list: BookmarkList) => ["list", list, "mine"];
-const paths = { favorite: "favorites", follow: "follows" } as const;
+const paths = { favorite: "/favorites", follow: "/follows" } as const;
 
 export const useBookmarks = (list: BookmarkList) =>
   useQuery({
     queryKey: keyOf(list),
-    queryFn: async ({ signal }) => (await get(paths[list], {}, signal)).items,
+    queryFn: async ({ signal }) => (await api.get(paths[list], { signal })).items,
   });
 
 // useBookmarked returns the IDs of an entity's records in a list, including a change that is being saved, and a
@@ -23,8 +23,8 @@ export function useBookmarked(list: BookmarkList, entity: string) {
   const { mutate, isPending, variables } = useMutation({
     mutationFn: ({ id, add }: { id: string; add: boolean }): Promise<unknown> =>
       add
-        ? callApi("POST", paths[list], { body: { entity, record: id } })
-        : callApi("DELETE", `${paths[list]}/${entity}/${id}`),
+        ? api.post(paths[list], { body: { entity, record: id } })
+        : api.delete(`${paths[list]}/{entity}/{id}`, { path: { entity, id } }),
     onSuccess: () => queryClient.invalidateQueries({ queryKey: keyOf(list) }),
     onError: notifySaveError,
   });

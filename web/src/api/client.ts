@@ -1,9 +1,9 @@
+import type { Middleware } from "openapi-fetch";
 import { gapDetector } from "./changes";
 import { errorText, loadErrorTexts } from "./errorText";
-import { startAttempt } from "./idempotency";
 import { isUnattended, markSignedIn, reauthenticator } from "./reauth";
+import { createApi, type JsonResponse, type Operations, type Options } from "./request";
 import { roamingSite } from "./roaming";
-import type { Method, Result } from "./routes";
 import { dropRefusedTimeZone, timeZoneHeaders } from "./timeZone";
 import type { Api } from "./types";
 
@@ -25,75 +25,57 @@ export class Problem extends Error {
   }
 }
 
-type Params = Record<string, string | number | boolean | undefined>;
+export const unreachable = () => new Problem(0, "unreachable", "The server is not responding.");
 
-function apiUrl(path: string, params: Params = {}): string {
-  const query = new URLSearchParams();
-  for (const [name, value] of Object.entries(params)) {
-    if (value !== undefined && value !== "") query.set(name, String(value));
-  }
-  const text = query.toString();
-  return `/api/v1/${path}${text ? `?${text}` : ""}`;
-}
-
-// callApi sends a request to the node that served this page. If the node is down, it throws a Problem with
-// code "unreachable". If the session has expired or step-up authentication is required, the shell prompts
-// the user and the request is retried.
-export async function callApi<M extends Method, Path extends string>(
-  method: M,
-  path: Path,
-  options: {
-    params?: Params;
-    body?: unknown;
-    etag?: string; // the record's ETag, sent as If-Match
-    signal?: AbortSignal;
-    onHeaders?: (headers: Headers) => void; // called on success only
-  } = {},
-): Promise<Result<M, Path>> {
-  const isBlob = options.body instanceof Blob; // file content; any other body is JSON
-  const url = apiUrl(path, options.params);
-  const attempt = startAttempt(method, url, options.etag, options.body);
-  const reauthenticate = reauthenticator();
-  let response: Response;
-  let text: string;
-  try {
-    response = await fetch(url, {
-      method,
-      credentials: "same-origin",
-      headers: {
-        ...attempt.headers,
-        ...timeZoneHeaders(),
-        ...(options.body === undefined
-          ? {}
-          : { "Content-Type": isBlob ? "application/octet-stream" : "application/json" }),
-        ...(roamingSite ? { "Tradepost-Site": roamingSite } : {}),
-        ...(method === "GET" && isUnattended() ? { "Tradepost-Unattended": "1" } : {}),
-        ...(options.etag ? { "If-Match": `"${options.etag}"` } : {}),
-      },
-      body: isBlob ? (options.body as Blob) : JSON.stringify(options.body),
-      signal: options.signal,
-    });
-    text = await response.text();
-  } catch (error) {
-    if (options.signal?.aborted) throw error;
-    throw new Problem(0, "unreachable", "The server is not responding.");
-  }
-  attempt.recordResponse(response.status, response.headers);
-  if (response.status === 204) return undefined as Result<M, Path>;
-  if (response.ok) {
+// sessionState tells the node about the user's time zone, site and activity, and records what a success shows.
+const sessionState: Middleware = {
+  onRequest({ request: { method, headers } }) {
+    for (const [name, value] of Object.entries(timeZoneHeaders())) headers.set(name, value);
+    if (roamingSite) headers.set("Tradepost-Site", roamingSite);
+    if (method === "GET" && isUnattended()) headers.set("Tradepost-Unattended", "1");
+  },
+  onResponse({ request, response }) {
+    if (!response.ok || response.status === 204) return;
     markSignedIn();
-    if (method === "GET") gapDetector.recordResponse(response.headers);
-    options.onHeaders?.(response.headers);
-    return (text ? JSON.parse(text) : undefined) as Result<M, Path>;
-  }
-  await loadErrorTexts();
-  const apiError = parseProblem(response, text);
-  if (apiError.code === "node_restarting") throw new Problem(0, "unreachable", "The server is not responding.");
-  if (dropRefusedTimeZone(apiError)) return callApi(method, path, options);
-  const reason = response.status === 401 ? "ended" : apiError.code === "step_up_required" ? "stepUp" : undefined;
-  if (reason && !/^session\b/.test(path) && (await reauthenticate(reason))) return callApi(method, path, options);
-  throw apiError;
+    if (request.method === "GET") gapDetector.recordResponse(response.headers);
+  },
+};
+
+// recovery resends a request after the user has authenticated again, or without a time zone that the node refused.
+// It throws any other error response as a Problem.
+function recovery(resend: () => Promise<Response>): Middleware {
+  const reauthenticate = reauthenticator();
+  return {
+    async onResponse({ response, schemaPath }) {
+      if (response.ok) return;
+      await loadErrorTexts();
+      const problem = parseProblem(response, await response.text());
+      if (problem.code === "node_restarting") throw unreachable();
+      if (dropRefusedTimeZone(problem)) return resend();
+      const reason = response.status === 401 ? "ended" : problem.code === "step_up_required" ? "stepUp" : undefined;
+      if (reason && !/^\/session\b/.test(schemaPath) && (await reauthenticate(reason))) return resend();
+      throw problem;
+    },
+  };
 }
+
+// api sends requests to the node that served this page. If the node is down, it throws a Problem with code
+// "unreachable".
+export const api = createApi("/api/v1", { unreachable, middleware: (resend) => [recovery(resend), sessionState] });
+
+// Reads maps the paths of the GET routes to their operations.
+export type Reads = Operations<"/api/v1", "get">;
+
+// Query is the query parameters of a GET route.
+export type Query<Path extends keyof Reads> = NonNullable<Reads[Path]["parameters"]["query"]>;
+
+type Posts = Operations<"/api/v1", "post">;
+
+// PostBody is the body of a POST route.
+export type PostBody<Path extends keyof Posts> = Options<Posts[Path]>["body"];
+
+// ifMatch returns the header that names the record version that the user saw, if there is one.
+export const ifMatch = (etag?: string) => (etag ? { "If-Match": `"${etag}"` } : {});
 
 export function parseProblem(response: Response, text: string): Problem {
   const retryAfter = Number(response.headers.get("Retry-After") ?? 0);
@@ -105,9 +87,6 @@ export function parseProblem(response: Response, text: string): Problem {
   }
 }
 
-export const get = <Path extends string>(path: Path, params?: Params, signal?: AbortSignal) =>
-  callApi("GET", path, { params, signal });
-
 // WithRevision is a response with the cluster revision that it reflects.
 export interface WithRevision<T> {
   data: T;
@@ -115,30 +94,21 @@ export interface WithRevision<T> {
   asOf?: string; // absent if the node has never reached a master
 }
 
-export async function getWithRevision<Path extends string>(
-  path: Path,
-  params?: Params,
-  signal?: AbortSignal,
-): Promise<WithRevision<Result<"GET", Path>>> {
-  let revision = { rev: 0, asOf: undefined as string | undefined };
-  const onHeaders = (headers: Headers) => {
-    const token = headers.get("Tradepost-Session-Token") ?? "";
-    revision = { rev: Number(token.split(".")[1]), asOf: headers.get("Tradepost-As-Of") ?? undefined };
-  };
-  const data = await callApi("GET", path, { params, signal, onHeaders });
-  return { data, ...revision };
+export async function withRevision<T>(response: JsonResponse<T>): Promise<WithRevision<T>> {
+  const [, rev] = response.headers.get("Tradepost-Session-Token")?.split(".") ?? [];
+  return { data: await response.json(), rev: Number(rev), asOf: response.headers.get("Tradepost-As-Of") ?? undefined };
 }
 
 const defaultPageSize = 50;
 
 // fetchPage returns one page of an entity's records. Parameters include filter, sort, fields, expand,
 // limit and cursor. If the server ends the page early because of long texts, it fetches the rest.
-export async function fetchPage(entity: string, params: Params, signal?: AbortSignal) {
-  const page = await get(entity, params, signal);
-  const limit = Number(params.limit ?? defaultPageSize);
+export async function fetchPage(entity: string, query: Query<"/{entity}">, signal?: AbortSignal) {
+  const page = await api.get("/{entity}", { path: { entity }, query, signal });
+  const limit = query.limit ?? defaultPageSize;
   while (page.next && page.items.length < limit) {
     const remainder = { offset: undefined, cursor: page.next, limit: limit - page.items.length };
-    const rest = await get(entity, { ...params, ...remainder }, signal);
+    const rest = await api.get("/{entity}", { path: { entity }, query: { ...query, ...remainder }, signal });
     page.items.push(...rest.items);
     page.next = rest.next;
   }

@@ -1,6 +1,6 @@
 import { useQuery } from "@tanstack/react-query";
 import { setUserLocale } from "../ui/format";
-import { get } from "./client";
+import { api } from "./client";
 import { queryClient } from "./hooks";
 import type { Api } from "./types";
 
@@ -14,7 +14,7 @@ export type Session = Api["Session"];
 export const sessionQuery = {
   queryKey: ["session"],
   queryFn: async () => {
-    const session = await get("session");
+    const session = await api.get("/session");
     setUserLocale(session.locale);
     return session;
   },

@@ -1,4 +1,4 @@
-import { callApi } from "./client";
+import { api } from "./client";
 import { queryClient } from "./hooks";
 import type { Api } from "./types";
 
@@ -14,7 +14,7 @@ export interface EntityDesign {
 export type SchemaChange = Api["SchemadiffChange"];
 
 const postSchema = (entities: EntityDesign[], dry_run?: boolean) =>
-  callApi("POST", "schema", { params: { dry_run }, body: { entities } });
+  api.post("/schema", { query: { dry_run }, body: { entities } });
 
 // previewDesign returns the changes that a design would make, and what uses the things that it retires.
 export const previewDesign = (design: EntityDesign) => postSchema([design], true);
@@ -31,4 +31,4 @@ export type RuleDefinition = Required<Omit<Api["TestRuleRequest"], "record" | "l
 export type RuleTestResult = Api["TestRuleResult"];
 
 export const testRule = (rule: RuleDefinition, sample: { record?: string; last?: number }) =>
-  callApi("POST", "rules/test", { body: { ...rule, ...sample } });
+  api.post("/rules/test", { body: { ...rule, ...sample } });

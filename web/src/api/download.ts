@@ -1,35 +1,20 @@
-import { parseProblem } from "./client";
-import { loadErrorTexts } from "./errorText";
-import { reauthenticator } from "./reauth";
-import { timeZoneHeaders } from "./timeZone";
+import { api, type Query } from "./client";
+import { queryString } from "./request";
 
-// downloadFile saves the response to a GET request as a file.
-export async function downloadFile(path: string, params: Record<string, string>, name: string): Promise<void> {
-  saveBlob(await fetchBlob(path, params), name);
-}
+// saveAs returns a function that saves a response as a file.
+export const saveAs = (name: string) => async (response: Response) => saveBlob(await response.blob(), name);
+
+// downloadPdf saves the PDF of a sales document.
+export const downloadPdf = (entity: string, id: string, title: string) =>
+  api
+    .getResponse(`/${entity as "quote" | "order" | "invoice" | "credit_note"}/{id}/pdf`, { path: { id } })
+    .then(saveAs(`${title}.pdf`));
 
 // downloadArchive lets the browser stream the complete archive to disk. The page cannot see the response to that
 // request, so a dry run comes first and throws any refusal.
-export async function downloadArchive(params: Record<string, string>): Promise<void> {
-  await fetchBlob("export", { ...params, dry_run: "true" });
-  saveUrl(`/api/v1/export?${new URLSearchParams(params)}`, "");
-}
-
-// fetchBlob returns the body of a GET response, prompting the user to reauthenticate if necessary.
-export async function fetchBlob(path: string, params: Record<string, string> = {}): Promise<Blob> {
-  const reauthenticate = reauthenticator();
-  const response = await fetch(`/api/v1/${path}?${new URLSearchParams(params)}`, {
-    credentials: "same-origin",
-    headers: timeZoneHeaders(),
-  });
-  if (!response.ok) {
-    await loadErrorTexts();
-    const apiError = parseProblem(response, await response.text());
-    const reason = response.status === 401 ? "ended" : apiError.code === "step_up_required" ? "stepUp" : undefined;
-    if (reason && (await reauthenticate(reason))) return fetchBlob(path, params);
-    throw apiError;
-  }
-  return response.blob();
+export async function downloadArchive(query: Query<"/export">): Promise<void> {
+  await api.getResponse("/export", { query: { ...query, dry_run: true } });
+  saveUrl(`/api/v1/export?${queryString(query)}`, "");
 }
 
 // saveBlob makes the browser download a blob under the given name.

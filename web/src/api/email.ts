@@ -1,5 +1,5 @@
 import { queryOptions, useQuery } from "@tanstack/react-query";
-import { callApi, get } from "./client";
+import { api } from "./client";
 import { attachFile, retryWhileUnreachable } from "./files";
 import { queryClient } from "./hooks";
 import { removeRecord } from "./records";
@@ -17,7 +17,7 @@ export type EmailTarget = { entity: string; record: string; reply_all?: boolean 
 export const proposalQuery = (target: EmailTarget) =>
   queryOptions({
     queryKey: ["item", target.entity, target.record, "compose", target.reply_all],
-    queryFn: ({ signal }) => get("emails/compose", target, signal),
+    queryFn: ({ signal }) => api.get("/emails/compose", { query: target, signal }),
     gcTime: 0, // never start from an outdated address
     meta: { dependsOn: ["contact", "lead", "user"] },
   });
@@ -25,7 +25,7 @@ export const proposalQuery = (target: EmailTarget) =>
 export const useEmail = (id: string) =>
   useQuery({
     queryKey: ["item", "activity", id, "email"],
-    queryFn: ({ signal }) => get(`emails/${id}`, {}, signal),
+    queryFn: ({ signal }) => api.get("/emails/{id}", { path: { id }, signal }),
     meta: { dependsOn: ["file"] },
     refetchInterval: (query) => pollTransfers(query.state.data?.attachments),
   });
@@ -33,7 +33,7 @@ export const useEmail = (id: string) =>
 // Mailboxes produce no change events.
 export const mailboxesQuery = queryOptions({
   queryKey: ["mailboxes"],
-  queryFn: async ({ signal }) => (await get("mailboxes", {}, signal)).items,
+  queryFn: async ({ signal }) => (await api.get("/mailboxes", { signal })).items,
   staleTime: 0,
 });
 
@@ -42,12 +42,12 @@ export const refreshEmails = () =>
 
 // sendEmail queues an email with all of its files, or not at all. onProgress gets the fraction that is uploaded.
 export async function sendEmail(email: Api["NewEmail"], files: File[], onProgress: (fraction: number) => void) {
-  const { id } = await callApi("POST", "emails", { body: { ...email, draft: files.length > 0 } });
+  const { id } = await api.post("/emails", { body: { ...email, draft: files.length > 0 } });
   if (files.length === 0) return;
   try {
     for (const [i, file] of files.entries())
       await attachFile("activity", id, file, (fraction) => onProgress((i + fraction) / files.length));
-    await retryWhileUnreachable(() => callApi("POST", `emails/${id}/send`));
+    await retryWhileUnreachable(() => api.post("/emails/{id}/send", { path: { id } }));
   } catch (error) {
     await removeRecord("activity", id, "").catch(() => {}); // at worst, a draft stays on the timeline
     throw error;

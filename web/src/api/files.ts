@@ -1,4 +1,4 @@
-import { callApi, Problem } from "./client";
+import { api, Problem } from "./client";
 import { queryClient } from "./hooks";
 import { sidebarKey } from "./sidebar";
 
@@ -15,11 +15,17 @@ export async function attachFile(
   onProgress: (fraction: number) => void,
 ): Promise<void> {
   const metadata = { name: file.name, size: file.size, modified_at: new Date(file.lastModified).toISOString() };
-  let upload = await retryWhileUnreachable(() => callApi("POST", `${entity}/${id}/files`, { body: metadata }));
+  let upload = await retryWhileUnreachable(() =>
+    api.post("/{entity}/{id}/files", { path: { entity, id }, body: metadata }),
+  );
   while (!upload.done) {
     const { offset } = upload;
     const uploadChunk = () =>
-      callApi("PUT", `file/${upload.id}/content`, { params: { offset }, body: file.slice(offset, offset + chunkSize) });
+      api.put("/file/{id}/content", {
+        path: { id: upload.id },
+        query: { offset },
+        body: file.slice(offset, offset + chunkSize),
+      });
     upload = await retryWhileUnreachable(uploadChunk);
     onProgress(upload.offset / file.size);
   }

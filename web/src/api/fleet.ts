@@ -1,5 +1,5 @@
 import { useQuery } from "@tanstack/react-query";
-import { get } from "./client";
+import { api } from "./client";
 import type { Api } from "./types";
 
 // A FleetNode is a cluster node as seen by the node that serves this page.
@@ -17,6 +17,6 @@ export const useFleet = ({ live = false } = {}) =>
   useQuery({
     queryKey: ["fleet"],
     queryFn: async ({ signal }) =>
-      (await get("nodes", {}, AbortSignal.any([signal, AbortSignal.timeout(timeoutMs)]))).items,
+      (await api.get("/nodes", { signal: AbortSignal.any([signal, AbortSignal.timeout(timeoutMs)]) })).items,
     refetchInterval: live && 4_000, // a node is unreachable after 25 s, which must show within 30 s
   });

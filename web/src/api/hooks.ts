@@ -1,6 +1,6 @@
 import { QueryClient, queryOptions, useQuery } from "@tanstack/react-query";
 import { localizeSchema } from "../ui/labels";
-import { get, Problem } from "./client";
+import { api, Problem } from "./client";
 import type { Entity } from "./types";
 
 export const queryClient = new QueryClient({
@@ -16,7 +16,7 @@ export const queryClient = new QueryClient({
   },
 });
 
-export const schemaQuery = { queryKey: ["schema"], queryFn: () => get("schema") };
+export const schemaQuery = { queryKey: ["schema"], queryFn: () => api.get("/schema") };
 
 export const useSchema = () => useQuery({ ...schemaQuery, select: localizeSchema });
 
@@ -36,7 +36,7 @@ export const useCompanyCurrency = (): string =>
 export const useStatus = () =>
   useQuery({
     queryKey: ["status"],
-    queryFn: ({ signal }) => get("status", {}, signal),
+    queryFn: ({ signal }) => api.get("/status", { signal }),
     refetchInterval: ({ state: { data } }) => {
       const reconnecting = data?.connected === false && data.sync?.state !== "offline";
       return reconnecting || data?.sync?.state === "catching_up" ? 1_000 : 5_000;
@@ -47,7 +47,7 @@ export const useStatus = () =>
 const itemQuery = (entity: string, id: string) =>
   queryOptions({
     queryKey: ["item", entity, id],
-    queryFn: ({ signal }) => get(`${entity}/${id}`, { expand: "*" }, signal),
+    queryFn: ({ signal }) => api.get("/{entity}/{id}", { path: { entity, id }, query: { expand: "*" }, signal }),
   });
 
 export const useItem = (entity: string, id: string) => useQuery({ ...itemQuery(entity, id), enabled: id !== "" });

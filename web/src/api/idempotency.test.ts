@@ -1,17 +1,18 @@
 import { expect, onTestFinished, test, vi } from "vitest";
-import { callApi as askPortal } from "../portal/api";
-import { callApi } from "./client";
+import { api as portalApi } from "../portal/api";
+import { api } from "./client";
 
 // stubNode answers each request with the next status, where 0 is a lost response. It returns an array that
 // collects the idempotency key of each request.
 function stubNode(...statuses: number[]) {
   const keys: (string | null)[] = [];
-  vi.stubGlobal("fetch", async (_: string, init: RequestInit) => {
-    keys.push(new Headers(init.headers).get("Idempotency-Key"));
+  vi.stubGlobal("fetch", async (request: Request) => {
+    keys.push(request.headers.get("Idempotency-Key"));
     const status = statuses.shift();
     if (!status) throw new TypeError("network error");
     return new Response("{}", { status, headers: status < 300 ? { "Tradepost-Saved": "local" } : {} });
   });
+  vi.stubGlobal("location", new URL("http://localhost"));
   vi.useFakeTimers({ toFake: ["Date"] });
   onTestFinished(() => {
     vi.unstubAllGlobals();
@@ -21,8 +22,9 @@ function stubNode(...statuses: number[]) {
 }
 
 const saveByClient = {
-  app: (name: string) => callApi("POST", "account", { body: { name } }).catch(() => {}),
-  portal: (name: string) => askPortal("POST", "account", { name }).catch(() => {}),
+  app: (name: string) => api.post("/{entity}", { path: { entity: "account" }, body: { name } }).catch(() => {}),
+  portal: (name: string) =>
+    portalApi.post("/{entity}", { path: { entity: "account" }, body: { name } }).catch(() => {}),
 };
 
 for (const [name, save] of Object.entries(saveByClient)) {
@@ -45,6 +47,6 @@ for (const [name, save] of Object.entries(saveByClient)) {
 
 test("a read has no key", async () => {
   const keys = stubNode(200);
-  await callApi("GET", "account");
+  await api.get("/{entity}", { path: { entity: "account" } });
   expect(keys).toEqual([null]);
 });

@@ -1,4 +1,5 @@
 // This module assigns idempotency keys to the writes of the app and the portal. See docs/api/README.md.
+import type { Middleware } from "openapi-fetch";
 
 // A write repeated after this many milliseconds counts as a new write.
 const retryWindowMs = 15 * 60_000;
@@ -15,6 +16,18 @@ export interface Attempt {
   // recordResponse forgets the idempotency key if the response shows the outcome of the write. Call it only
   // after the response body has been read.
   recordResponse(status: number, headers?: Headers): void;
+}
+
+// idempotency is the middleware of one attempt to send a request with the given body.
+export function idempotency(body: unknown): Middleware {
+  let attempt: Attempt;
+  return {
+    onRequest({ request: { method, url, headers } }) {
+      attempt = startAttempt(method, url, headers.get("If-Match"), body);
+      for (const [name, value] of Object.entries(attempt.headers)) headers.set(name, value);
+    },
+    onResponse: ({ response }) => attempt.recordResponse(response.status, response.headers),
+  };
 }
 
 // startAttempt returns the idempotency headers for a request, which is identified by method and

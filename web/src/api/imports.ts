@@ -1,5 +1,5 @@
 import { keepPreviousData, useQuery } from "@tanstack/react-query";
-import { callApi, get, Problem } from "./client";
+import { api, Problem, unreachable } from "./client";
 import { queryClient } from "./hooks";
 import { startAttempt } from "./idempotency";
 import { reauthenticator } from "./reauth";
@@ -36,7 +36,7 @@ export const rowsRead = (job: Job) =>
 export const useJobs = () =>
   useQuery({
     queryKey: ["jobs"],
-    queryFn: async ({ signal }) => (await get("jobs", {}, signal)).items.filter((job) => !job.mass),
+    queryFn: async ({ signal }) => (await api.get("/jobs", { signal })).items.filter((job) => !job.mass),
     refetchInterval: (query) => pollInterval(query.state.data ?? [], 1_000),
     staleTime: 0,
   });
@@ -45,7 +45,7 @@ export const useJobs = () =>
 export const useJob = (id: string) =>
   useQuery({
     queryKey: ["jobs", Number(id)],
-    queryFn: ({ signal }) => get(`jobs/${id}`, {}, signal),
+    queryFn: ({ signal }) => api.get("/jobs/{id}", { path: { id: Number(id) }, signal }),
     refetchInterval: (query) => pollInterval(query.state.data ? [query.state.data] : [], 500),
     staleTime: 0,
   });
@@ -65,7 +65,7 @@ export async function uploadImportFile(
     for (const [header, value] of Object.entries(uploadAttempt.headers)) request.setRequestHeader(header, value);
     request.upload.onprogress = (e) => onProgress(e.total > 0 ? e.loaded / e.total : 0);
     request.onload = () => resolve({ status: request.status, text: request.responseText });
-    request.onerror = () => reject(new Problem(0, "unreachable", "The server is not responding."));
+    request.onerror = () => reject(unreachable());
     request.onabort = () => reject(new DOMException("stopped", "AbortError"));
     signal.addEventListener("abort", () => request.abort());
     request.send(file);
@@ -84,7 +84,11 @@ export const useFileAnalysis = (id: number, entity: string, encoding: string, de
   useQuery({
     queryKey: ["jobs", id, "analysis", entity, encoding, delimiter],
     queryFn: ({ signal }) =>
-      callApi("POST", `jobs/${id}/analyze`, { body: { entity, encoding, delimiter, ignore_unmapped: true }, signal }),
+      api.post("/jobs/{id}/analyze", {
+        path: { id },
+        body: { entity, encoding, delimiter, ignore_unmapped: true },
+        signal,
+      }),
     enabled: enabled && entity !== "",
     staleTime: Number.POSITIVE_INFINITY,
   });
@@ -98,7 +102,7 @@ export type ImportQuestion = Api["ImportQuestion"];
 export const useImportPlan = (id: number, spec: ImportSpec) =>
   useQuery({
     queryKey: ["jobs", id, "plan", spec],
-    queryFn: ({ signal }) => callApi("POST", `jobs/${id}/plan`, { body: spec, signal }),
+    queryFn: ({ signal }) => api.post("/jobs/{id}/plan", { path: { id }, body: spec, signal }),
     staleTime: Number.POSITIVE_INFINITY,
     gcTime: 0,
   });
@@ -109,7 +113,7 @@ export type PreviewRow = Api["PreviewRow"];
 export const useImportPreview = (id: number, spec: ImportSpec, enabled: boolean) =>
   useQuery({
     queryKey: ["jobs", id, "preview", spec],
-    queryFn: ({ signal }) => callApi("POST", `jobs/${id}/preview`, { body: spec, signal }),
+    queryFn: ({ signal }) => api.post("/jobs/{id}/preview", { path: { id }, body: spec, signal }),
     enabled,
     placeholderData: keepPreviousData,
   });
@@ -120,7 +124,7 @@ export type InvalidRow = Api["InvalidRow"];
 export const useInvalidRows = (job: Job) =>
   useQuery({
     queryKey: ["jobs", job.id, "cells", job.updated_at, job.state],
-    queryFn: ({ signal }) => get(`jobs/${job.id}/cells`, { limit: 200 }, signal),
+    queryFn: ({ signal }) => api.get("/jobs/{id}/cells", { path: { id: job.id }, query: { limit: 200 }, signal }),
     enabled: job.failed_rows && !isActive(job),
     placeholderData: keepPreviousData,
   });
@@ -139,15 +143,15 @@ export async function startJob(
   dryRun: boolean,
   fixes: CellCorrection[] = [],
 ): Promise<Job> {
-  if (fixes.length > 0) await callApi("PUT", `jobs/${id}/cells`, { body: { cells: fixes } });
-  return cacheJob(await callApi("POST", `jobs/${id}/start`, { body: { ...spec, dry_run: dryRun } }));
+  if (fixes.length > 0) await api.put("/jobs/{id}/cells", { path: { id }, body: { cells: fixes } });
+  return cacheJob(await api.post("/jobs/{id}/start", { path: { id }, body: { ...spec, dry_run: dryRun } }));
 }
 
 export const runJobAction = async (id: number, action: "cancel" | "resume" | "undo") =>
-  cacheJob(await callApi("POST", `jobs/${id}/${action}`));
+  cacheJob(await api.post(`/jobs/{id}/${action}`, { path: { id } }));
 
 export async function deleteJob(id: number): Promise<void> {
-  await callApi("DELETE", `jobs/${id}`);
+  await api.delete("/jobs/{id}", { path: { id } });
   queryClient.removeQueries({ queryKey: ["jobs", id] });
   await queryClient.invalidateQueries({ queryKey: ["jobs"], exact: true });
 }

@@ -1,7 +1,7 @@
 import { keepPreviousData, queryOptions, useInfiniteQuery, useQueries, useQuery } from "@tanstack/react-query";
 import { useCallback, useMemo, useState } from "react";
 import { allOf } from "../ui/filter/text";
-import { fetchPage, get } from "./client";
+import { api, fetchPage } from "./client";
 import type { Api, Item, Page } from "./types";
 
 export interface ListParams {
@@ -112,7 +112,7 @@ export const useReport = (
 ) =>
   useQuery({
     queryKey: ["list", params.entity, "report", params],
-    queryFn: ({ signal }) => get("reports", params, signal),
+    queryFn: ({ signal }) => api.get("/reports", { query: params, signal }),
     meta: { aggregate: true }, // see PageCoverage
     placeholderData: keepPreviousData,
     enabled,

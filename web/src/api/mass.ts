@@ -1,4 +1,4 @@
-import { callApi, get, Problem } from "./client";
+import { api, type PostBody, Problem } from "./client";
 import { serverText } from "./errorText";
 import { isActive, type Job } from "./imports";
 import { etagOf, type Fields } from "./records";
@@ -32,12 +32,15 @@ const toMassResult = (job: Job): MassResult => ({
 
 // runMassJob starts the job of a mass update and polls it until it ends or has to wait for the masters. If
 // the node becomes unreachable, runMassJob throws, but the job keeps running on the node.
-async function runMassJob(body: object, onProgress?: (result: MassResult) => void): Promise<MassResult> {
-  let job = await callApi("POST", "mass-updates", { body });
+async function runMassJob(
+  body: PostBody<"/mass-updates">,
+  onProgress?: (result: MassResult) => void,
+): Promise<MassResult> {
+  let job = await api.post("/mass-updates", { body });
   for (;;) {
     onProgress?.(toMassResult(job));
     if (!isActive(job)) break;
-    job = await get(`jobs/${job.id}`, { timeout: "500ms" });
+    job = await api.get("/jobs/{id}", { path: { id: job.id }, query: { timeout: "500ms" } });
   }
   if (job.state === "stopped") {
     throw new Problem(0, job.error?.code ?? "timeout", job.error?.message ?? "The job was canceled.");
@@ -49,7 +52,7 @@ const selectionOf = ({ entity, chosen, filter }: MassTarget) =>
   chosen ? { entity, records: chosen.map((it) => ({ id: it.id, etag: etagOf(it) })) } : { entity, filter };
 
 export const previewMassDelete = (target: MassTarget) =>
-  callApi("POST", "mass-updates/preview", { body: { verb: "delete", ...selectionOf(target) } });
+  api.post("/mass-updates/preview", { body: { verb: "delete", ...selectionOf(target) } });
 
 // massUpdate sets fields of many records, or deletes the records if fields is undefined.
 export const massUpdate = (
@@ -62,6 +65,6 @@ export const massUpdate = (
 // undoMassUpdate reverts a mass update. It first waits for the update's job, which may still be changing
 // records after a lost connection.
 export async function undoMassUpdate({ job, id }: MassResult): Promise<MassResult> {
-  while (isActive(await get(`jobs/${job}`, { timeout: "500ms" })));
+  while (isActive(await api.get("/jobs/{id}", { path: { id: job }, query: { timeout: "500ms" } })));
   return runMassJob({ verb: "undo", id });
 }

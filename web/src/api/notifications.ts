@@ -1,5 +1,5 @@
 import { useMutation, useQuery } from "@tanstack/react-query";
-import { callApi, get } from "./client";
+import { api } from "./client";
 import { queryClient } from "./hooks";
 import type { Api } from "./types";
 
@@ -12,7 +12,7 @@ const pollMs = 30_000;
 export const useUnreadCount = () =>
   useQuery({
     queryKey: ["list", "notification_state", "count"],
-    queryFn: async ({ signal }) => (await get("notifications/count", {}, signal)).unread,
+    queryFn: async ({ signal }) => (await api.get("/notifications/count", { signal })).unread,
     staleTime: pollMs / 2,
     refetchInterval: pollMs,
   });
@@ -21,7 +21,7 @@ export const useNotifications = () =>
   useQuery({
     queryKey: ["list", "notification_state", "all"],
     queryFn: async ({ signal }) => {
-      const { items } = await get("notifications", {}, signal);
+      const { items } = await api.get("/notifications", { signal });
       queryClient.setQueryData(["list", "notification_state", "count"], items.filter((n) => n.unread).length);
       return items;
     },
@@ -30,7 +30,7 @@ export const useNotifications = () =>
 
 export const useMarkRead = () =>
   useMutation({
-    mutationFn: (keys: string[]) => callApi("POST", "notifications/read", { body: { keys } }),
+    mutationFn: (keys: string[]) => api.post("/notifications/read", { body: { keys } }),
     onSuccess: () => queryClient.invalidateQueries({ queryKey: ["list", "notification_state"] }),
   });
 
@@ -38,6 +38,6 @@ export const useMarkRead = () =>
 export const useUpdates = () =>
   useQuery({
     queryKey: ["list", "account", "updates"],
-    queryFn: async ({ signal }) => (await get("updates", {}, signal)).items,
+    queryFn: async ({ signal }) => (await api.get("/updates", { signal })).items,
     staleTime: pollMs / 2,
   });

@@ -1,5 +1,5 @@
 import { useQuery } from "@tanstack/react-query";
-import { get } from "./client";
+import { api } from "./client";
 import type { Api, Item } from "./types";
 
 export type Section<T = Item> = Omit<Api["RecordSection"], "items"> & { items: T[] };
@@ -12,7 +12,7 @@ export type Overview = Api["Overview"];
 export const useOverview = (entity: "account" | "contact", id: string, limit: number) =>
   useQuery({
     queryKey: ["item", entity, id, "overview", limit],
-    queryFn: ({ signal }) => get(`${entity}/${id}/overview`, { limit }, signal),
+    queryFn: ({ signal }) => api.get(`/${entity}/{id}/overview`, { path: { id }, query: { limit }, signal }),
     placeholderData: (old) => old,
     meta: {
       dependsOn: ["contact", "opportunity", "order", "invoice", "case", "feedback", "activity", "shipment", "payment"],

@@ -1,4 +1,4 @@
-import { callApi } from "./client";
+import { api } from "./client";
 
 // supportsPasskeys is false if the node is opened by IP address, because passkeys are bound to a domain
 // name.
@@ -8,8 +8,8 @@ export const supportsPasskeys = () =>
 
 // getPasskeyAssertion prompts for one of the user's passkeys and returns the assertion to send to the
 // node.
-export async function getPasskeyAssertion(): Promise<unknown> {
-  const { publicKey } = await callApi("POST", "session/passkey");
+export async function getPasskeyAssertion(): Promise<Record<string, unknown>> {
+  const { publicKey } = await api.post("/session/passkey");
   const credential = await navigator.credentials.get({
     publicKey: PublicKeyCredential.parseRequestOptionsFromJSON(publicKey),
   });

@@ -1,5 +1,5 @@
 import { useQuery } from "@tanstack/react-query";
-import { get } from "./client";
+import { api } from "./client";
 import type { Api, Item } from "./types";
 import { fetchAll } from "./users";
 
@@ -52,6 +52,7 @@ export type AccessExplanation = Api["AccessExplanation"];
 export const useAccessExplanation = (user: string, entity: string, record: string) =>
   useQuery({
     queryKey: ["list", "permission", "why", user, entity, record],
-    queryFn: ({ signal }) => get(`user/${user}/permissions`, { entity, record }, signal),
+    queryFn: ({ signal }) =>
+      api.get("/user/{id}/permissions", { path: { id: user }, query: { entity, record }, signal }),
     enabled: user !== "" && record !== "",
   });

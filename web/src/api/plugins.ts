@@ -1,5 +1,5 @@
 import { useQuery } from "@tanstack/react-query";
-import { get } from "./client";
+import { api } from "./client";
 import type { Api } from "./types";
 
 export type Plugin = Api["Plugin"];
@@ -10,6 +10,6 @@ export const installedPluginsKey = ["plugins", "installed"];
 export const useInstalledPlugins = (maxAge = 60_000) =>
   useQuery({
     queryKey: installedPluginsKey,
-    queryFn: async ({ signal }) => (await get("plugins", undefined, signal)).items,
+    queryFn: async ({ signal }) => (await api.get("/plugins", { signal })).items,
     staleTime: maxAge,
   });

@@ -1,13 +1,13 @@
 import { useDebouncedValue } from "@mantine/hooks";
 import { keepPreviousData, useQuery } from "@tanstack/react-query";
-import { callApi } from "./client";
+import { api } from "./client";
 import type { Op } from "./records";
 import type { Item } from "./types";
 
 // previewMutation returns the records as an edit would leave them, including computed totals. Nothing is
 // saved.
 export const previewMutation = async (ops: Op[], signal?: AbortSignal): Promise<Item[]> =>
-  (await callApi("POST", "mutations/preview", { body: { ops }, signal })).records;
+  (await api.post("/mutations/preview", { body: { ops }, signal })).records;
 
 // useMutationPreview previews an edit as the user types. It keeps the last result until a newer one
 // arrives.

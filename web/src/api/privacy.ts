@@ -1,5 +1,5 @@
 import { useQuery } from "@tanstack/react-query";
-import { callApi, fetchPage, get } from "./client";
+import { api, fetchPage } from "./client";
 import type { Api } from "./types";
 
 // A PersonMatch is a contact or lead that may belong to the data subject.
@@ -13,20 +13,22 @@ export type PersonalData = Api["DisclosureExport"];
 
 const recordRefs = (people: PersonMatch[]) => people.map((p) => `${p.entity}:${p.id}`);
 
-export const findPeople = (q: string) => get("privacy/find", { q });
+export const findPeople = (q: string) => api.get("/privacy/find", { query: { q } });
 
 // A Choice is what a user has decided in the preview of an erasure.
 export type Choice = { select: string[]; exclude: string[] };
 
 export const exportPerson = (people: PersonMatch[], choice?: Choice) =>
-  get("privacy/export", {
-    records: recordRefs(people).join(),
-    select: choice?.select.join(),
-    exclude: choice?.exclude.join(),
+  api.get("/privacy/export", {
+    query: {
+      records: recordRefs(people).join(),
+      select: choice?.select.join(),
+      exclude: choice?.exclude.join(),
+    },
   });
 
 export const erasePerson = (people: PersonMatch[], options: Omit<Api["ErasureRequest"], "records">) =>
-  callApi("POST", "privacy/erase", { body: { records: recordRefs(people), reason: "", ...options } });
+  api.post("/privacy/erase", { body: { records: recordRefs(people), reason: "", ...options } });
 
 export const useErasures = () =>
   useQuery({
@@ -38,12 +40,12 @@ export const useErasures = () =>
 export const useReceipt = (id: string) =>
   useQuery({
     queryKey: ["list", "erasure", "receipt", id],
-    queryFn: ({ signal }) => get("privacy/receipt", { id }, signal),
+    queryFn: ({ signal }) => api.get("/privacy/receipt", { query: { id }, signal }),
     refetchInterval: (query) => (query.state.data?.pending ? 10_000 : false),
   });
 
 export const useRetention = () =>
   useQuery({
     queryKey: ["list", "retention_rule", "due"],
-    queryFn: async ({ signal }) => (await get("privacy/retention", {}, signal)).items,
+    queryFn: async ({ signal }) => (await api.get("/privacy/retention", { signal })).items,
   });

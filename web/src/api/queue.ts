@@ -1,5 +1,5 @@
 import { useInfiniteQuery, useMutation, useQuery } from "@tanstack/react-query";
-import { callApi, get } from "./client";
+import { api } from "./client";
 import { queryClient } from "./hooks";
 import type { Api } from "./types";
 
@@ -29,11 +29,11 @@ export const useLog = <T>(key: string, state: string, fetchPage: PageFetcher<T>)
   });
 
 export const useQueueStatus = () =>
-  useQuery({ ...polled("status"), queryFn: ({ signal }) => get("job-queue", {}, signal) });
+  useQuery({ ...polled("status"), queryFn: ({ signal }) => api.get("/job-queue", { signal }) });
 
-export const retryJob = (id: string) => callApi("POST", `job-queue/jobs/${id}/retry`);
+export const retryJob = (id: string) => api.post("/job-queue/jobs/{job}/retry", { path: { job: id } });
 
 export type Webhook = Api["Webhook"];
 
 export const useWebhooks = () =>
-  useQuery({ ...polled("webhooks"), queryFn: async ({ signal }) => (await get("webhooks", {}, signal)).items });
+  useQuery({ ...polled("webhooks"), queryFn: async ({ signal }) => (await api.get("/webhooks", { signal })).items });

@@ -1,8 +1,7 @@
 import { useQuery } from "@tanstack/react-query";
-import { get } from "./client";
+import { api } from "./client";
+import { entityOf } from "./records";
 import type { Api, Item } from "./types";
-
-const entityOf = (item: Item) => String(item._entity ?? item.entity);
 
 export const recordWorkflowsKey = (item: Item) => ["item", entityOf(item), item.id, "workflows"];
 
@@ -19,7 +18,7 @@ function pollInterval(item: Item, runs: Api["WorkflowRun"][] = []): number | fal
 export function useRecordWorkflows(item: Item): Api["RecordWorkflows"] {
   const { data } = useQuery({
     queryKey: recordWorkflowsKey(item),
-    queryFn: ({ signal }) => get("workflow-runs", { entity: entityOf(item), record: item.id }, signal),
+    queryFn: ({ signal }) => api.get("/workflow-runs", { query: { entity: entityOf(item), record: item.id }, signal }),
     refetchInterval: (query) => pollInterval(item, query.state.data?.runs),
     staleTime: 0,
     meta: { dependsOn: ["activity"] }, // an approval request is a task

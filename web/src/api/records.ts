@@ -1,6 +1,6 @@
 import { i18n } from "@lingui/core";
 import { useQuery } from "@tanstack/react-query";
-import { callApi, fetchPage, get, Problem } from "./client";
+import { api, fetchPage, ifMatch, Problem } from "./client";
 import { serverText } from "./errorText";
 import type { Api, Entity, Item } from "./types";
 
@@ -12,9 +12,12 @@ export type Fields = Record<string, unknown>;
 // createdKey is the query key under which a create response is cached for the new record's page.
 export const createdKey = (id: string) => ["written", id];
 
+export const entityOf = (item: Item): string => String(item._entity ?? item.entity);
+
 export const etagOf = (item: Item): string => String(item._etag ?? item.etag);
 
-export const createRecord = (entity: string, fields: Fields) => callApi("POST", entity, { body: fields });
+export const createRecord = (entity: string, fields: Fields) =>
+  api.post("/{entity}", { path: { entity }, body: fields });
 
 // newID returns a UUIDv7, like the IDs that nodes generate. It avoids crypto.randomUUID, which is only
 // available over TLS.
@@ -46,24 +49,22 @@ export async function createOrUpdate(entity: Entity, id: string, fields: Fields)
 }
 
 export const updateRecord = (entity: string, id: string, etag: string, fields: Fields) =>
-  callApi("PATCH", `${entity}/${id}`, { body: fields, etag });
+  api.patch("/{entity}/{id}", { path: { entity, id }, body: fields, header: ifMatch(etag) });
 
 export const removeRecord = (entity: string, id: string, etag: string) =>
-  callApi("DELETE", `${entity}/${id}`, { etag });
+  api.delete("/{entity}/{id}", { path: { entity, id }, header: ifMatch(etag) });
 
 // mergeRecordInto merges the source record into the target, copying the fields in fieldsToCopy from the
 // source.
 export const mergeRecordInto = (entity: string, source: string, target: string, fieldsToCopy: string[]) =>
-  callApi("POST", `${entity}/${source}/merge`, { body: { into: target, take: fieldsToCopy } });
+  api.post("/{entity}/{id}/merge", { path: { entity, id: source }, body: { into: target, take: fieldsToCopy } });
 
 export const restoreDeletedRecord = (entity: string, id: string) =>
-  callApi("POST", `${entity}/${id}/restore`, { body: {} });
+  api.post("/{entity}/{id}/restore", { path: { entity, id } });
 
 // revertEdit undoes one edit. Values that others have changed since are skipped.
 export const revertEdit = (edit: { node: number; seq: number }) =>
-  callApi("POST", "undo", {
-    body: { node: edit.node, seq: edit.seq },
-  });
+  api.post("/undo", { body: { node: edit.node, seq: edit.seq } });
 
 // undoOrThrow is like revertEdit, but throws an error with the reasons if any value was skipped.
 export async function undoOrThrow(edit: WriteResult): Promise<void> {
@@ -72,12 +73,12 @@ export async function undoOrThrow(edit: WriteResult): Promise<void> {
 }
 
 export const revealField = (entity: string, id: string, field: string, reason: string) =>
-  callApi("POST", `${entity}/${id}/reveal`, { body: { field, reason } });
+  api.post("/{entity}/{id}/reveal", { path: { entity, id }, body: { field, reason } });
 
 export type Op = Omit<Api["CrmOpJSON"], "fields"> & { fields?: Fields };
 
 // mutate edits several records atomically.
-export const mutate = (intent: string, ops: Op[]) => callApi("POST", "mutations", { body: { intent, ops } });
+export const mutate = (intent: string, ops: Op[]) => api.post("/mutations", { body: { intent, ops } });
 
 // mutateOnce applies createOp, which creates a record with a given ID, and otherOps in one mutation. If
 // the record already exists, as on a retry after a lost connection, it applies only otherOps.
@@ -118,13 +119,13 @@ export function pendingFieldIds(item: Item): Set<number> | undefined {
 export type RecordReview = Api["ReviewItem"];
 
 export const resolveReview = (review: string, action: string) =>
-  callApi("POST", `reviews/${review}/resolve`, { body: { action } });
+  api.post("/reviews/{id}/resolve", { path: { id: review }, body: { action } });
 
 // useSiteName returns a function that maps a node ID to the name of its site.
 export function useSiteName(): (node: number | undefined) => string {
   const nodes = useQuery({
     queryKey: ["nodes", "sites"],
-    queryFn: ({ signal }) => get("nodes", {}, signal),
+    queryFn: ({ signal }) => api.get("/nodes", { signal }),
     staleTime: 600_000,
   });
   return (node) => (node ? (nodes.data?.items.find((n) => n.node === node)?.site ?? `#${node}`) : "");

@@ -1,6 +1,6 @@
 import { keepPreviousData, useMutation, useQuery } from "@tanstack/react-query";
 import { quoted } from "../ui/filter/text";
-import { callApi, fetchPage, get, getWithRevision, type WithRevision } from "./client";
+import { api, fetchPage, type WithRevision, withRevision } from "./client";
 import { queryClient } from "./hooks";
 import {
   createOrUpdate,
@@ -49,7 +49,8 @@ const savedReportsKey = ["list", "saved_report", "all"];
 export const useReportResult = (params: ReportParams) =>
   useQuery({
     queryKey: ["list", params.entity, "result", params],
-    queryFn: ({ signal }) => getWithRevision("reports", { ...params, expand: "*" }, signal),
+    queryFn: async ({ signal }) =>
+      withRevision(await api.getResponse("/reports", { query: { ...params, expand: "*" }, signal })),
     placeholderData: keepPreviousData,
     enabled: params.entity !== "",
     retry: false,
@@ -58,13 +59,13 @@ export const useReportResult = (params: ReportParams) =>
 export const useSavedReports = () =>
   useQuery({
     queryKey: savedReportsKey,
-    queryFn: async ({ signal }) => (await get("reports/saved", {}, signal)).items,
+    queryFn: async ({ signal }) => (await api.get("/reports/saved", { signal })).items,
   });
 
 export const useDashboards = () =>
   useQuery({
     queryKey: ["list", "dashboard", "all"],
-    queryFn: async ({ signal }) => (await get("dashboards", {}, signal)).items,
+    queryFn: async ({ signal }) => (await api.get("/dashboards", { signal })).items,
   });
 
 const dashboardKey = (id: string) => ["list", "dashboard_card", id];
@@ -80,7 +81,8 @@ const dashboardDependsOn = (entity: string, response?: WithRevision<{ cards: Car
 export const useDashboard = (id: string, currency: string) =>
   useQuery({
     queryKey: [...dashboardKey(id), currency],
-    queryFn: ({ signal }) => getWithRevision(`dashboards/${id}`, { currency }, signal),
+    queryFn: async ({ signal }) =>
+      withRevision(await api.getResponse("/dashboards/{id}", { path: { id }, query: { currency }, signal })),
     meta: { dependsOn: dashboardDependsOn },
     enabled: id !== "",
   });
@@ -174,7 +176,7 @@ export const updateCardOps = (card: string, fields: Partial<CardPlacement>): Op[
 export const removeCardOps = (card: string): Op[] => [{ op: "delete", entity: "dashboard_card", record: card }];
 
 export const removeDashboard = async (id: string) => {
-  await callApi("DELETE", `dashboard/${id}`);
+  await api.delete("/{entity}/{id}", { path: { entity: "dashboard", id } });
   await queryClient.invalidateQueries({ queryKey: ["list", "dashboard", "all"] });
 };
 
@@ -201,7 +203,7 @@ const schedulesKey = (target: ScheduleTarget) => ["list", "report_schedule", tar
 export const useEmailStatus = () =>
   useQuery({
     queryKey: ["mails"],
-    queryFn: ({ signal }) => get("reports/mail", {}, signal),
+    queryFn: ({ signal }) => api.get("/reports/mail", { signal }),
   });
 
 export const useSchedules = (target: ScheduleTarget, createdBy: string) =>

@@ -1,5 +1,5 @@
 import { useMutation, useQuery } from "@tanstack/react-query";
-import { callApi, fetchPage, get, Problem } from "./client";
+import { api, fetchPage, Problem } from "./client";
 import { queryClient } from "./hooks";
 import type { Api, Item } from "./types";
 
@@ -20,7 +20,7 @@ export type AgendaItem = Api["AgendaItem"];
 export const useReviewItems = () =>
   useQuery({
     queryKey: ["list", "review"],
-    queryFn: ({ signal }) => get("reviews", { limit: 100 }, signal),
+    queryFn: ({ signal }) => api.get("/reviews", { query: { limit: 100 }, signal }),
   });
 
 const dueSoonMs = 3_600_000; // a case counts as due soon this long before its deadline
@@ -30,7 +30,7 @@ export const useDueItems = () =>
   useQuery({
     queryKey: ["list", "case", "late"],
     queryFn: async ({ signal }) => {
-      const { items } = await get("agenda", {}, signal);
+      const { items } = await api.get("/agenda", { signal });
       return items.filter(
         (item) => item.overdue || (item.entity === "case" && Date.parse(item.due) - Date.now() < dueSoonMs),
       );
@@ -41,7 +41,8 @@ export const useDueItems = () =>
 
 export const useCompleteActivity = () =>
   useMutation({
-    mutationFn: (activity: string) => callApi("PATCH", `activity/${activity}`, { body: { done: true } }),
+    mutationFn: (activity: string) =>
+      api.patch("/{entity}/{id}", { path: { entity: "activity", id: activity }, body: { done: true } }),
     onSuccess: () => queryClient.invalidateQueries({ queryKey: ["list", "case", "late"] }),
   });
 
@@ -70,7 +71,10 @@ export const useResolveReviews = () =>
   useMutation({
     mutationFn: async ({ ids, action: chosen, record, fields }: Resolution) => {
       for (const id of ids)
-        await callApi("POST", `reviews/${id}/resolve`, { body: { action: chosen, record, ...(fields && { fields }) } });
+        await api.post("/reviews/{id}/resolve", {
+          path: { id },
+          body: { action: chosen, record, ...(fields && { fields }) },
+        });
     },
     onSettled: () => queryClient.invalidateQueries({ queryKey: ["list", "review"] }),
   });
@@ -94,7 +98,7 @@ export const usePendingBreakGlass = () =>
 export const useBreakGlassAction = () =>
   useMutation({
     mutationFn: ({ id, verb }: { id: string; verb: "approve" | "end" }) =>
-      callApi("POST", `break-glass/${id}/${verb}`, { body: {} }),
+      api.post(`/break-glass/{id}/${verb}`, { path: { id } }),
     onSettled: () => queryClient.invalidateQueries({ queryKey: ["list", "break_glass"] }),
   });
 
@@ -102,7 +106,7 @@ export const useBreakGlassAction = () =>
 export const useOrderApproval = () =>
   useMutation({
     mutationFn: ({ order, approval, reason }: { order: Item; approval: "approved" | "refused"; reason: string }) =>
-      callApi("POST", "mutations", {
+      api.post("/mutations", {
         body: {
           intent: approval === "approved" ? "order.approve" : "order.reject",
           ops: [
@@ -114,7 +118,15 @@ export const useOrderApproval = () =>
               fields: { approval, approval_reason: reason || null },
             },
           ],
-          guards: [{ kind: "equals", entity: "order", record: order.id, field: "shortfall", value: order.shortfall }],
+          guards: [
+            {
+              kind: "equals",
+              entity: "order",
+              record: order.id,
+              field: "shortfall",
+              value: order.shortfall as Api["Value"],
+            },
+          ],
         },
       }),
     onSettled: () => queryClient.invalidateQueries({ queryKey: ["list", "order"] }),

@@ -1,5 +1,5 @@
 import { useQuery } from "@tanstack/react-query";
-import { get } from "./client";
+import { api } from "./client";
 import type { Api } from "./types";
 
 // An Attachment is a file attached to a record.
@@ -23,7 +23,7 @@ export function useSidebar(entity: string, id: string): SidebarData & { error: E
     isPending,
   } = useQuery({
     queryKey: sidebarKey(entity, id),
-    queryFn: ({ signal }) => get(`${entity}/${id}/sidebar`, {}, signal),
+    queryFn: ({ signal }) => api.get("/{entity}/{id}/sidebar", { path: { entity, id }, signal }),
     meta: { dependsOn: ["file", entity] }, // the record may have moved to another territory
     refetchInterval: (query) => pollTransfers(query.state.data?.files),
   });

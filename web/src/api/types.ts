@@ -25,6 +25,14 @@ export type WithItems<T> = T extends object
     : { [K in keyof T]: WithItems<T[K]> }
   : T;
 
+// WithFields allows any values in the maps of field values within the generated type T. The right type of each value
+// depends on the schema at run time.
+export type WithFields<T> = T extends object
+  ? [string, components["schemas"]["Value"]] extends [keyof T, T[keyof T]]
+    ? Record<string, unknown>
+    : { [K in keyof T]: WithFields<T[K]> }
+  : T;
+
 export type Schema = Api["Schema"];
 export type Entity = Api["EntitySchema"];
 export type Field = Api["FieldSchema"];

@@ -1,5 +1,5 @@
 import { useQuery } from "@tanstack/react-query";
-import { callApi, fetchPage, get } from "./client";
+import { api, fetchPage } from "./client";
 import { queryClient } from "./hooks";
 import type { Api, Item } from "./types";
 
@@ -60,14 +60,15 @@ export const useSignIns = () =>
   useQuery({
     queryKey: ["list", "user", "sign-ins"],
     queryFn: async ({ signal }) =>
-      new Map((await get("sign-ins", {}, signal)).items.map((signIn) => [signIn.user, signIn])),
+      new Map((await api.get("/sign-ins", { signal })).items.map((signIn) => [signIn.user, signIn])),
     refetchInterval: 60_000, // sessions produce no change events
   });
 
 export type Invitation = Api["Invitation"];
 
 export const invite = async (user: string, resetCredentials: boolean, sendEmail = false): Promise<Invitation> => {
-  const invitation = await callApi("POST", `user/${user}/invitation`, {
+  const invitation = await api.post("/user/{id}/invitation", {
+    path: { id: user },
     body: { reset_credentials: resetCredentials, send_email: sendEmail },
   });
   queryClient.invalidateQueries({ queryKey: ["list", "user"] });

@@ -1,5 +1,5 @@
 import { useMutation, useQuery } from "@tanstack/react-query";
-import { callApi, get } from "./client";
+import { api } from "./client";
 import { queryClient } from "./hooks";
 import type { Api } from "./types";
 
@@ -11,16 +11,19 @@ const viewsKey = ["list", "saved_view", "views"];
 export const useViews = () =>
   useQuery({
     queryKey: viewsKey,
-    queryFn: async ({ signal }) => (await get("views", {}, signal)).items ?? [],
+    queryFn: async ({ signal }) => (await api.get("/views", { signal })).items ?? [],
   });
 
 const invalidateViews = () => queryClient.invalidateQueries({ queryKey: viewsKey });
 
 export const useSaveView = () =>
   useMutation({
-    mutationFn: (view: Omit<View, "id" | "owner">) => callApi("POST", "views", { body: view }),
+    mutationFn: (view: Omit<View, "id" | "owner">) => api.post("/views", { body: view }),
     onSuccess: invalidateViews,
   });
 
 export const useRemoveView = () =>
-  useMutation({ mutationFn: (id: string) => callApi("DELETE", `saved_view/${id}`), onSuccess: invalidateViews });
+  useMutation({
+    mutationFn: (id: string) => api.delete("/{entity}/{id}", { path: { entity: "saved_view", id } }),
+    onSuccess: invalidateViews,
+  });

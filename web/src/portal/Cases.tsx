@@ -1,7 +1,7 @@
 import { i18n } from "@lingui/core";
 import { Button, Stack, Text, Textarea, TextInput, Title } from "@mantine/core";
 import { type FormEvent, useState } from "react";
-import { callApi, listPath, type PortalError, refetchAll, useFetch } from "./api";
+import { api, type PortalError, refetchAll, useRecords } from "./api";
 import { FailureAlert, RecordList, RecordView } from "./components";
 import { useDraftText } from "./drafts";
 import { formatDate, formatDateTime, statusLabel } from "./format";
@@ -45,7 +45,7 @@ function NewCase({ me }: { me: Customer }) {
     setFailure(undefined);
     try {
       const supportCase = { subject, description: text, contact: me.id, order };
-      const { record } = await callApi("POST", "case", supportCase);
+      const { record } = await api.post("/{entity}", { path: { entity: "case" }, body: supportCase });
       setSubject("");
       setText("");
       navigate(record ? `help/${record.id}` : "help");
@@ -87,7 +87,7 @@ function NewCase({ me }: { me: Customer }) {
 const closedStatuses = ["closed", "rejected", "duplicate"];
 
 function Case({ me, id }: { me: Customer; id: string }) {
-  const messages = useFetch(listPath("message", { filter: `case=="${id}"`, sort: "created_at", limit: 1000 })).data;
+  const messages = useRecords("message", { filter: `case=="${id}"`, sort: "created_at", limit: 1000 }).data;
   const [text, setText] = useDraftText(`answer.${id}`);
   const [busy, setBusy] = useState(false);
   const [failure, setFailure] = useState<PortalError>();
@@ -95,14 +95,14 @@ function Case({ me, id }: { me: Customer; id: string }) {
     event.preventDefault();
     setBusy(true);
     setFailure(undefined);
-    await callApi("POST", "message", { case: id, body: text }).then(() => {
+    await api.post("/{entity}", { path: { entity: "message" }, body: { case: id, body: text } }).then(() => {
       setText("");
       refetchAll();
     }, setFailure);
     setBusy(false);
   };
   return (
-    <RecordView path={`case/${id}`} back={["help", i18n.t("All requests")]}>
+    <RecordView entity="case" id={id} back={["help", i18n.t("All requests")]}>
       {(supportCase) => (
         <>
           <div>

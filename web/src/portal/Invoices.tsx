@@ -1,6 +1,6 @@
 import { i18n } from "@lingui/core";
 import { Button, Stack, Table, Title } from "@mantine/core";
-import { type Item, listPath, useFetch } from "./api";
+import { type Item, useRecords } from "./api";
 import { PropertyTable, RecordList, RecordView } from "./components";
 import { formatDate, formatMoney, statusLabel } from "./format";
 import { TitleWithDetail } from "./Orders";
@@ -29,7 +29,7 @@ export function Invoices({ id }: { id?: string }) {
 
 // UnallocatedPayments lists the customer's payments that are not applied to an invoice yet.
 function UnallocatedPayments() {
-  const { data } = useFetch(listPath("payment", { filter: "invoice==null", sort: "-payment_date", limit: 1000 }));
+  const { data } = useRecords("payment", { filter: "invoice==null", sort: "-payment_date", limit: 1000 });
   if (!data?.items.length) return null;
   return (
     <Stack gap="xs" mt="lg">
@@ -52,7 +52,7 @@ function UnallocatedPayments() {
 
 function Invoice({ id }: { id: string }) {
   return (
-    <RecordView path={`invoice/${id}`} back={["invoices", i18n.t("All invoices")]}>
+    <RecordView entity="invoice" id={id} back={["invoices", i18n.t("All invoices")]}>
       {(invoice) => (
         <>
           <Title order={1} size="h2">

@@ -1,7 +1,7 @@
 import { i18n } from "@lingui/core";
 import { Anchor, Text, Title } from "@mantine/core";
 import { formatAddress } from "../ui/address";
-import { listPath, useFetch } from "./api";
+import { useRecords } from "./api";
 import { LineItems, PropertyTable, RecordList, RecordView } from "./components";
 import { formatDate, formatMoney, statusLabel } from "./format";
 import { linkProps } from "./navigation";
@@ -36,9 +36,9 @@ export function TitleWithDetail({ name, detail }: { name: string; detail: string
 }
 
 function Order({ me, id }: { me: Customer; id: string }) {
-  const shipments = useFetch(listPath("shipment", { filter: `order=="${id}"`, sort: "shipped_date" })).data?.items;
+  const shipments = useRecords("shipment", { filter: `order=="${id}"`, sort: "shipped_date" }).data?.items;
   return (
-    <RecordView path={`order/${id}`} back={["orders", i18n.t("All orders")]}>
+    <RecordView entity="order" id={id} back={["orders", i18n.t("All orders")]}>
       {(order) => (
         <>
           <Title order={1} size="h2">

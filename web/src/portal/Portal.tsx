@@ -15,7 +15,7 @@ import {
 } from "@mantine/core";
 import { useEffect, useState } from "react";
 import { Logo } from "../ui/Logo";
-import { callApi, errorMessage, onSessionEnd, type PortalError, watchChanges } from "./api";
+import { api, errorMessage, onSessionEnd, type PortalError, watchChanges } from "./api";
 import { Cases } from "./Cases";
 import { clearDrafts } from "./drafts";
 import { Invoices } from "./Invoices";
@@ -69,12 +69,12 @@ function Layout({ about }: { about: PortalInfo }) {
   const [failure, setFailure] = useState<PortalError>();
   useEffect(() => {
     onSessionEnd(() => setMe(null));
-    callApi("GET", "session").then(setMe, (f: PortalError) => (f.status === 401 ? setMe(null) : setFailure(f)));
+    api.get("/session").then(setMe, (f: PortalError) => (f.status === 401 ? setMe(null) : setFailure(f)));
   }, []);
   const signOut = async () => {
     setFailure(undefined);
     try {
-      await callApi("DELETE", "session");
+      await api.delete("/session");
     } catch (error) {
       if ((error as PortalError).status !== 401) return setFailure(error as PortalError); // sign-out failed, so the customer is still signed in
     }

@@ -1,7 +1,7 @@
 import { i18n } from "@lingui/core";
 import { Button, Fieldset, PasswordInput, Stack, Text, TextInput, Title } from "@mantine/core";
 import { type FormEvent, useState } from "react";
-import { callApi, errorMessage, type Item, type PortalError, refetchAll } from "./api";
+import { api, errorMessage, type Item, type PortalError, refetchAll } from "./api";
 import { FailureAlert, RecordView } from "./components";
 import type { Address } from "./format";
 import type { Customer } from "./types";
@@ -9,7 +9,7 @@ import type { Customer } from "./types";
 export function Profile({ me }: { me: Customer }) {
   return (
     <>
-      <RecordView path={`contact/${me.id}`} back={["orders", i18n.t("Orders")]}>
+      <RecordView entity="contact" id={me.id} back={["orders", i18n.t("Orders")]}>
         {(contact) => <ProfileForm contact={contact} />}
       </RecordView>
       <PasswordForm />
@@ -44,13 +44,13 @@ function ProfileForm({ contact }: { contact: Item }) {
     setSaved(false);
     const patch: Record<string, unknown> = Object.fromEntries(Object.entries(edits).map(([k, v]) => [k, v || null]));
     if (Object.keys(addressEdits).length > 0) patch.mailing_address = address;
-    await (Object.keys(patch).length > 0 ? callApi("PATCH", `contact/${contact.id}`, patch) : Promise.resolve()).then(
-      () => {
-        refetchAll();
-        setSaved(true);
-      },
-      setFailure,
-    );
+    await (Object.keys(patch).length > 0
+      ? api.patch("/{entity}/{id}", { path: { entity: "contact", id: contact.id }, body: patch })
+      : Promise.resolve()
+    ).then(() => {
+      refetchAll();
+      setSaved(true);
+    }, setFailure);
     setBusy(false);
   };
   return (
@@ -104,7 +104,7 @@ function PasswordForm() {
   const save = async (event: FormEvent) => {
     event.preventDefault();
     setFailure(undefined);
-    await callApi("POST", "password", { password }).then(() => {
+    await api.post("/password", { body: { password } }).then(() => {
       setPassword("");
       setSaved(true);
     }, setFailure);

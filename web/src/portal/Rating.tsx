@@ -1,13 +1,13 @@
 import { i18n } from "@lingui/core";
 import { Button, Stack, Text, Textarea } from "@mantine/core";
 import { useRef, useState } from "react";
-import { callApi, listPath, type PortalError, refetchAll, useFetch } from "./api";
+import { api, type PortalError, refetchAll, useRecords } from "./api";
 import { FailureAlert } from "./components";
 import type { Customer } from "./types";
 
 // Rating lets a customer rate an order or a case once.
 export function Rating({ me, entity, id }: { me: Customer; entity: "order" | "case"; id: string }) {
-  const ratings = useFetch(listPath("feedback", { filter: `${entity}=="${id}"`, limit: 1 })).data?.items;
+  const ratings = useRecords("feedback", { filter: `${entity}=="${id}"`, limit: 1 }).data?.items;
   const [score, setScore] = useState(0);
   const [comment, setComment] = useState("");
   const [busy, setBusy] = useState(false);
@@ -27,7 +27,9 @@ export function Rating({ me, entity, id }: { me: Customer; entity: "order" | "ca
     setFailure(undefined);
     givenAt.current ||= new Date().toISOString();
     const feedback = { kind: "csat", score, comment: comment || null, given_at: givenAt.current };
-    await callApi("POST", "feedback", { ...feedback, contact: me.id, [entity]: id }).then(refetchAll, setFailure);
+    await api
+      .post("/{entity}", { path: { entity: "feedback" }, body: { ...feedback, contact: me.id, [entity]: id } })
+      .then(refetchAll, setFailure);
     setBusy(false);
   };
   return (

@@ -1,7 +1,7 @@
 import { i18n } from "@lingui/core";
 import { Alert, Button, PasswordInput, Stack, Text, TextInput, Title } from "@mantine/core";
 import { type FormEvent, useState } from "react";
-import { callApi, type PortalError } from "./api";
+import { api, type PortalError } from "./api";
 import { FailureAlert } from "./components";
 import type { Customer, PortalInfo } from "./types";
 
@@ -28,13 +28,13 @@ export function SignIn({ about, onSignIn }: { about: PortalInfo; onSignIn: (me: 
     runRequest(async () => {
       window.history.replaceState(null, "", window.location.pathname);
       setLink(null);
-      onSignIn(await callApi("POST", "session", credentials));
+      onSignIn(await api.post("/session", { body: credentials }));
     });
   const submit = (event: FormEvent) => {
     event.preventDefault();
     if (byPassword) return signIn({ email, password });
     return runRequest(async () => {
-      await callApi("POST", "link", { email, language: i18n.locale });
+      await api.post("/link", { body: { email, language: i18n.locale } });
       setLinkSent(true);
     });
   };

@@ -1,8 +1,8 @@
 import { i18n } from "@lingui/core";
+import type { Middleware } from "openapi-fetch";
 import { useEffect, useState, useSyncExternalStore } from "react";
 import { gapDetector, listenForChanges } from "../api/changes";
-import { startAttempt } from "../api/idempotency";
-import type { Method, Result } from "../api/routes";
+import { createApi, type Operations, type Options } from "../api/request";
 
 // A PortalError is an error returned by the portal API.
 export class PortalError extends Error {
@@ -39,58 +39,49 @@ export function onSessionEnd(callback: () => void) {
   sessionEndCallback = callback;
 }
 
-type PortalResult<M extends Method, Path extends string> = Result<M, Path, "/portal/api/v1/">;
+const responses: Middleware = {
+  async onResponse({ request, response, schemaPath }) {
+    if (request.method === "GET") gapDetector.recordResponse(response.headers);
+    if (response.ok) return;
+    const text = await response.text();
+    const problem = text.startsWith("{") ? JSON.parse(text) : {};
+    if (response.status === 401 && schemaPath !== "/session") sessionEndCallback();
+    throw new PortalError(response.status, problem.code ?? "internal", problem.detail ?? "", problem.item);
+  },
+};
 
-export async function callApi<M extends Method, Path extends string>(
-  method: M,
-  path: Path,
-  body?: unknown,
-): Promise<PortalResult<M, Path>> {
-  const attempt = startAttempt(method, path, body);
-  let response: Response;
-  let text: string;
-  try {
-    response = await fetch(`/portal/api/v1/${path}`, {
-      method,
-      headers: { ...attempt.headers, ...(body === undefined ? {} : { "Content-Type": "application/json" }) },
-      body: body === undefined ? undefined : JSON.stringify(body),
-    });
-    text = await response.text();
-  } catch {
-    throw new PortalError(0, "unreachable", "");
-  }
-  attempt.recordResponse(response.status, response.headers);
-  if (method === "GET") gapDetector.recordResponse(response.headers);
-  if (response.ok) return (text ? JSON.parse(text) : undefined) as PortalResult<M, Path>;
-  const problem = text.startsWith("{") ? JSON.parse(text) : {};
-  if (response.status === 401 && path !== "session") sessionEndCallback();
-  throw new PortalError(response.status, problem.code ?? "internal", problem.detail ?? "", problem.item);
-}
+// api sends requests to the portal API. It throws a PortalError.
+export const api = createApi("/portal/api/v1", {
+  unreachable: () => new PortalError(0, "unreachable", ""),
+  middleware: () => [responses],
+});
 
-// useFetch fetches a path and refetches it after each change. It keeps the previous data while refetching.
-export function useFetch<Path extends string>(path: Path): { data?: PortalResult<"GET", Path>; failure?: PortalError } {
+// useFetch sends the request that key identifies, and repeats it after each change. It keeps the previous data while
+// refetching.
+function useFetch<T>(key: string, request: () => Promise<T>): { data?: T; failure?: PortalError } {
   const currentGeneration = useSyncExternalStore(subscribe, () => generation);
-  const [state, setState] = useState<{ path: string; data?: PortalResult<"GET", Path>; failure?: PortalError }>({
-    path,
-  });
-  // biome-ignore lint/correctness/useExhaustiveDependencies: a new generation triggers the refetch
+  const [state, setState] = useState<{ key: string; data?: T; failure?: PortalError }>({ key });
+  // biome-ignore lint/correctness/useExhaustiveDependencies: only a new key or generation triggers the refetch
   useEffect(() => {
     let active = true;
-    callApi("GET", path).then(
-      (data) => active && setState({ path, data }),
-      (failure: PortalError) =>
-        active && setState((old) => (old.path === path ? { ...old, failure } : { path, failure })),
+    request().then(
+      (data) => active && setState({ key, data }),
+      (failure: PortalError) => active && setState((old) => (old.key === key ? { ...old, failure } : { key, failure })),
     );
     return () => {
       active = false;
     };
-  }, [path, currentGeneration]);
-  return state.path === path ? state : {};
+  }, [key, currentGeneration]);
+  return state.key === key ? state : {};
 }
 
-// listPath returns the path that lists an entity's records with the given query parameters.
-export const listPath = (entity: string, params: Record<string, string | number>): `${string}?${string}` =>
-  `${entity}?${new URLSearchParams(Object.entries(params).map(([k, v]) => [k, `${v}`]))}`;
+export type ListQuery = Options<Operations<"/portal/api/v1", "get">["/{entity}"]>["query"];
+
+export const useRecords = (entity: string, query: ListQuery) =>
+  useFetch(JSON.stringify([entity, query]), () => api.get("/{entity}", { path: { entity }, query }));
+
+export const useRecord = (entity: string, id: string) =>
+  useFetch(`${entity}/${id}`, () => api.get("/{entity}/{id}", { path: { entity, id } }));
 
 // watchChanges refetches data on each change event until the returned function is called.
 export function watchChanges(): () => void {

@@ -1,7 +1,7 @@
 import { i18n } from "@lingui/core";
 import { Alert, Anchor, Button, Stack, Table, Text, Title } from "@mantine/core";
 import { type ReactNode, useState } from "react";
-import { errorMessage, type Item, listPath, type PortalError, useFetch } from "./api";
+import { errorMessage, type Item, type ListQuery, type PortalError, useRecord, useRecords } from "./api";
 import { formatMoney, formatNumber, moneyOf } from "./format";
 import { linkProps } from "./navigation";
 
@@ -15,7 +15,7 @@ export const FailureAlert = ({ failure }: { failure?: PortalError }) =>
 
 interface RecordListProps {
   entity: string;
-  query: Record<string, string>;
+  query: ListQuery;
   title: string;
   emptyText: string; // text for an empty list
   basePath: string;
@@ -25,7 +25,7 @@ interface RecordListProps {
 // RecordList shows records as links to their pages.
 export function RecordList({ entity, query, title, emptyText, basePath, row }: RecordListProps) {
   const [limit, setLimit] = useState(pageSize);
-  const { data, failure } = useFetch(listPath(entity, { ...query, limit }));
+  const { data, failure } = useRecords(entity, { ...query, limit });
   return (
     <Stack gap="xs" mt="lg">
       <Title order={1} size="h2">
@@ -57,15 +57,17 @@ export function RecordList({ entity, query, title, emptyText, basePath, row }: R
 
 // RecordView loads a record and shows its page or an error.
 export function RecordView({
-  path,
+  entity,
+  id,
   back,
   children,
 }: {
-  path: `${string}/${string}`; // "<entity>/<id>"
+  entity: string;
+  id: string;
   back: [string, string];
   children: (item: Item) => ReactNode;
 }) {
-  const { data, failure } = useFetch(path);
+  const { data, failure } = useRecord(entity, id);
   return (
     <Stack mt="lg">
       <Anchor {...linkProps(back[0])} underline="always" className="no-print" w="fit-content">
@@ -100,7 +102,7 @@ export function PropertyTable({ rows }: { rows: [label: string, value: string][]
 // LineItems shows the line items and totals of a document.
 export function LineItems({ entity, document }: { entity: string; document: Item }) {
   const query = { filter: `${entity}=="${document.id}"`, sort: "line_number", limit: maxRows, expand: "product" };
-  const { data } = useFetch(listPath(`${entity}_line`, query));
+  const { data } = useRecords(`${entity}_line`, query);
   if (!data) return null;
   const charges: [string, unknown][] = [
     [i18n.t("Shipping"), document.freight],

@@ -2,13 +2,13 @@ import "../trustedTypes";
 import "@mantine/core/styles.layer.css";
 import "./portal.css";
 import { createRoot } from "react-dom/client";
-import { callApi } from "./api";
+import { api } from "./api";
 import { activateLanguage, preferredLanguage } from "./language";
 import { Portal } from "./Portal";
 import type { PortalInfo } from "./types";
 
 const [about] = await Promise.all([
-  callApi("GET", "about").catch((): PortalInfo => ({ company: "", mail: false })),
+  api.get("/about").catch((): PortalInfo => ({ company: "", mail: false })),
   activateLanguage(preferredLanguage()),
 ]);
 document.title = about.company || document.title;

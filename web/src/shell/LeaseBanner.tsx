@@ -2,7 +2,7 @@ import { i18n } from "@lingui/core";
 import { Alert, Button, Group, Stack, Text, TextInput } from "@mantine/core";
 import { useMutation } from "@tanstack/react-query";
 import { type FormEvent, useState } from "react";
-import { callApi } from "../api/client";
+import { api } from "../api/client";
 import { queryClient } from "../api/hooks";
 import { type Lease, leaseSentence } from "./syncStatus";
 
@@ -29,7 +29,7 @@ export function LeaseBanner({ lease }: { lease: Lease }) {
 function ExtensionForm({ leaseId, onDone }: { leaseId: string; onDone: () => void }) {
   const [code, setCode] = useState("");
   const extend = useMutation({
-    mutationFn: () => callApi("POST", "status/lease/extend", { body: { code } }),
+    mutationFn: () => api.post("/status/lease/extend", { body: { code } }),
     onSuccess: () => {
       onDone();
       void queryClient.invalidateQueries(); // reads failed while the branch was locked

@@ -4,7 +4,7 @@ import { useQuery } from "@tanstack/react-query";
 import { Link, useRouterState } from "@tanstack/react-router";
 import { memo, type ReactNode } from "react";
 import { useBookmarks } from "../api/bookmarks";
-import { get } from "../api/client";
+import { api } from "../api/client";
 import { useSession } from "../api/currentUser";
 import { useSchema } from "../api/hooks";
 import { Avatar } from "../ui/Avatar";
@@ -17,7 +17,8 @@ import classes from "./shell.module.css";
 export const useOpenReviewCount = () =>
   useQuery({
     queryKey: ["list", "review", "open"],
-    queryFn: ({ signal }) => get("reports", { entity: "review", measure: "count", filter: 'status == "open"' }, signal),
+    queryFn: ({ signal }) =>
+      api.get("/reports", { query: { entity: "review", measure: "count", filter: 'status == "open"' }, signal }),
     select: (report) => Number(report.rows[0]?.[0] ?? 0),
   });
 

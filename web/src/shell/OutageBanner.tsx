@@ -3,7 +3,7 @@ import { Loader } from "@mantine/core";
 import { useQuery } from "@tanstack/react-query";
 import { useLocation } from "@tanstack/react-router";
 import { useEffect } from "react";
-import { get, Problem } from "../api/client";
+import { api, Problem } from "../api/client";
 import { queryClient, useStatus } from "../api/hooks";
 import { roamingSite } from "../api/roaming";
 import { alternativeNode } from "./failover";
@@ -16,7 +16,7 @@ export function OutageBanner() {
   const { error } = useStatus();
   const { data: discovery } = useQuery({
     queryKey: ["discovery"],
-    queryFn: ({ signal }) => get("discovery", { role: "application", site: roamingSite }, signal),
+    queryFn: ({ signal }) => api.get("/discovery", { query: { role: "application", site: roamingSite }, signal }),
     refetchInterval: 10_000,
     retry: false,
   });

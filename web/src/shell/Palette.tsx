@@ -5,7 +5,7 @@ import { createSpotlight, Spotlight } from "@mantine/spotlight";
 import { keepPreviousData, useQuery } from "@tanstack/react-query";
 import { useNavigate } from "@tanstack/react-router";
 import { type KeyboardEvent, Suspense, useEffect, useRef, useState } from "react";
-import { get } from "../api/client";
+import { api } from "../api/client";
 import { useCanCreate, useCanImport, useSession } from "../api/currentUser";
 import { useSchema } from "../api/hooks";
 import type { Api } from "../api/types";
@@ -178,7 +178,7 @@ function useRecordSearch(query: string): { choices: Choice[]; busy: boolean; err
   const { data: session } = useSession();
   const search = useQuery({
     queryKey: ["search", query],
-    queryFn: ({ signal }) => get("search", { q: query, limit: 8 }, signal),
+    queryFn: ({ signal }) => api.get("/search", { query: { q: query, limit: 8 }, signal }),
     enabled: query.length > 1,
     placeholderData: keepPreviousData,
     staleTime: 10_000,

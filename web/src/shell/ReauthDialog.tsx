@@ -2,7 +2,7 @@ import { i18n } from "@lingui/core";
 import { Anchor, Button, Group, Modal, PasswordInput, Stack, Text, TextInput } from "@mantine/core";
 import { useWindowEvent } from "@mantine/hooks";
 import { type FormEvent, useState } from "react";
-import { callApi, get, Problem } from "../api/client";
+import { api, type PostBody, Problem } from "../api/client";
 import type { Session } from "../api/currentUser";
 import { queryClient } from "../api/hooks";
 import { getPasskeyAssertion, supportsPasskeys } from "../api/passkey";
@@ -42,11 +42,11 @@ function ReauthForm({ ended, onSuccess }: { ended: boolean; onSuccess: () => voi
       setError(i18n.t("Your role requires two-factor authentication. Set it up in the other tab, then return here."));
     else onSuccess();
   };
-  const authenticate = async (getCredentials: () => Promise<unknown>) => {
+  const authenticate = async (getCredentials: () => Promise<PostBody<"/session/confirm">>) => {
     setBusy(true);
     setError("");
     try {
-      handleSession(await callApi("POST", ended ? "session" : "session/confirm", { body: await getCredentials() }));
+      handleSession(await api.post(ended ? "/session" : "/session/confirm", { body: await getCredentials() }));
     } catch (e) {
       if (e instanceof Problem && e.code === "second_factor_required" && code === undefined) setCode("");
       else setError(errorText(e));
@@ -60,7 +60,7 @@ function ReauthForm({ ended, onSuccess }: { ended: boolean; onSuccess: () => voi
     authenticate(async () => ({ email, password, ...(code ? { code } : {}) }));
   };
   useWindowEvent("focus", () => {
-    if (ended) get("session").then(handleSession, () => {});
+    if (ended) api.get("/session").then(handleSession, () => {});
   });
 
   return (

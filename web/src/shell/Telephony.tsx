@@ -5,7 +5,7 @@ import { useQuery } from "@tanstack/react-query";
 import { useRouter } from "@tanstack/react-router";
 import { useCallback, useEffect, useRef, useState } from "react";
 import { type Call, callEvents, callPath } from "../api/calls";
-import { callApi, get } from "../api/client";
+import { api } from "../api/client";
 import { useSchema } from "../api/hooks";
 import { ActionDialog } from "../ui/form/ActionDialog";
 import { Phone } from "../ui/Phone";
@@ -71,7 +71,8 @@ export function Telephony() {
   const open = useOpenCall();
   const [number, setNumber] = useState<string>();
   const [dialed, setDialed] = useState<Call>();
-  const line = useQuery({ queryKey: ["dialer"], queryFn: ({ signal }) => get("calls/dialer", {}, signal) }).data?.line;
+  const line = useQuery({ queryKey: ["dialer"], queryFn: ({ signal }) => api.get("/calls/dialer", { signal }) }).data
+    ?.line;
   useEffect(() => {
     // Every tab gets the event. The first to take the lock opens the call, so the tab in use goes first.
     const onCall = async (event: Event) => {
@@ -107,7 +108,7 @@ export function Telephony() {
     <ActionDialog
       title={i18n.t("Outgoing call")}
       label={i18n.t("Start call")}
-      action={() => callApi("POST", "calls", { body: { number } }).then(setDialed)}
+      action={() => api.post("/calls", { body: { number } }).then(setDialed)}
       onClose={() => setNumber(undefined)}
     >
       <b>

@@ -2,7 +2,7 @@ import { i18n } from "@lingui/core";
 import { Button, Divider, Popover, Stack, Text, UnstyledButton, VisuallyHidden } from "@mantine/core";
 import { useDisclosure } from "@mantine/hooks";
 import { Suspense } from "react";
-import { callApi, Problem } from "../api/client";
+import { api, Problem } from "../api/client";
 import { currentActor, useSession } from "../api/currentUser";
 import { clearRoamingSite } from "../api/roaming";
 import { Avatar } from "../ui/Avatar";
@@ -79,7 +79,7 @@ function MenuButton(props: {
 
 export async function signOut() {
   try {
-    await callApi("DELETE", "session");
+    await api.delete("/session");
   } catch (error) {
     if (!(error instanceof Problem && error.status === 401)) {
       const { notifications } = await import("@mantine/notifications");

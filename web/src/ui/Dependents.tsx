@@ -1,7 +1,7 @@
 import { i18n } from "@lingui/core";
 import { Alert, List, Loader, Text } from "@mantine/core";
 import { useQuery } from "@tanstack/react-query";
-import { get } from "../api/client";
+import { api } from "../api/client";
 import { useHasPrivilege } from "../api/currentUser";
 import { useEntity } from "../api/hooks";
 import type { Api } from "../api/types";
@@ -63,7 +63,7 @@ interface Target {
 export function RecordDependents({ entity, record, name, exceptOwned }: Target & { exceptOwned?: boolean }) {
   const { data, error, isLoading } = useQuery({
     queryKey: ["dependents", entity, record],
-    queryFn: ({ signal }) => get("schema/dependents", { entity, record }, signal),
+    queryFn: ({ signal }) => api.get("/schema/dependents", { query: { entity, record }, signal }),
     enabled: useHasPrivilege("administer"),
     gcTime: 0,
   });

@@ -2,7 +2,7 @@ import { i18n } from "@lingui/core";
 import { useMutation } from "@tanstack/react-query";
 
 // useDownload runs a download in a given format and shows a notification if it fails.
-export const useDownload = (download: (format: string) => Promise<void>) =>
+export const useDownload = <Format = void>(download: (format: Format) => Promise<void>) =>
   useMutation({
     mutationFn: download,
     onError: async (error) =>

@@ -3,7 +3,8 @@ import { Alert, Anchor, Autocomplete, Badge, Button, Group, Pill, Select, Stack,
 import { useMutation } from "@tanstack/react-query";
 import { useNavigate, useSearch } from "@tanstack/react-router";
 import { type AuditEvent, type AuditQuery, useAuditEvents, useVerifyAuditLog } from "../../api/audit";
-import { downloadFile } from "../../api/download";
+import { api } from "../../api/client";
+import { saveAs } from "../../api/download";
 import { useFleet } from "../../api/fleet";
 import { useItem, useSchema } from "../../api/hooks";
 import { useUserName } from "../../api/records";
@@ -34,7 +35,7 @@ const startOfDay = (day: string | undefined, offsetDays: number) => {
 
 function filterOfType(type: string | undefined): AuditQuery {
   if (type === "refused") return { outcome: "any" };
-  return type === "send.elsewhere" ? { action: type } : { kind: type };
+  return type === "send.elsewhere" ? { action: type } : { kind: type as AuditQuery["kind"] }; // the node validates it
 }
 
 // AuditPage shows this node's audit log: who viewed, changed, exported or revealed which records, and
@@ -208,10 +209,7 @@ function AuditHeader({ query }: { query: AuditQuery }) {
   const { data: nodes = [] } = useFleet();
   const verify = useVerifyAuditLog();
   const download = useMutation({
-    mutationFn: () => {
-      const params = Object.entries(query).filter(([, value]) => value) as [string, string][];
-      return downloadFile("audit/export", Object.fromEntries(params), "audit.jsonl");
-    },
+    mutationFn: () => api.getResponse("/audit/export", { query }).then(saveAs("audit.jsonl")),
   });
   const currentNode = nodes.find((n) => n.self);
   const otherNodes = nodes.filter((n) => !n.self && n.http_address && n.status === "active");

@@ -1,7 +1,7 @@
 import { i18n } from "@lingui/core";
 import { Badge, Button, Card, Group, Stack, Table, Text, Title } from "@mantine/core";
 import { useMutation, useQuery } from "@tanstack/react-query";
-import { callApi, fetchPage, get } from "../../api/client";
+import { api, fetchPage } from "../../api/client";
 import { useHasPrivilege, useSession } from "../../api/currentUser";
 import { queryClient } from "../../api/hooks";
 import { useUserName } from "../../api/records";
@@ -56,7 +56,7 @@ function RequestCard({ item }: { item: Item }) {
   const canApprove = useHasPrivilege("approve");
   const canAudit = useHasPrivilege("audit");
   const update = useMutation({
-    mutationFn: (verb: "approve" | "end") => callApi("POST", `break-glass/${item.id}/${verb}`),
+    mutationFn: (verb: "approve" | "end") => api.post(`/break-glass/{id}/${verb}`, { path: { id: item.id } }),
     onSettled: () => queryClient.invalidateQueries({ queryKey: ["list", "break_glass"] }),
   });
   const state = stateOf(item);
@@ -124,11 +124,11 @@ function ReadVolumes() {
   const userNameOf = useUserName();
   const volumes = useQuery({
     queryKey: ["anomalies"],
-    queryFn: async ({ signal }) => (await get("anomalies", {}, signal)).items,
+    queryFn: async ({ signal }) => (await api.get("/anomalies", { signal })).items,
     refetchInterval: 30_000,
   });
   const unblock = useMutation({
-    mutationFn: (actor: string) => callApi("POST", `anomalies/${encodeURIComponent(actor)}/unblock`),
+    mutationFn: (actor: string) => api.post("/anomalies/{actor}/unblock", { path: { actor } }),
     onSettled: () => queryClient.invalidateQueries({ queryKey: ["anomalies"] }),
   });
   const labels = {

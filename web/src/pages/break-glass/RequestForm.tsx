@@ -2,7 +2,7 @@ import { i18n } from "@lingui/core";
 import { Autocomplete, Button, Card, Group, NumberInput, Stack, Textarea, TextInput } from "@mantine/core";
 import { useMutation } from "@tanstack/react-query";
 import { useState } from "react";
-import { callApi } from "../../api/client";
+import { api } from "../../api/client";
 import { queryClient } from "../../api/hooks";
 import { ErrorAlert } from "../../ui/ErrorAlert";
 
@@ -19,7 +19,7 @@ export function RequestForm() {
   const [minutes, setMinutes] = useState<string | number>(60);
   const request = useMutation({
     mutationFn: () =>
-      callApi("POST", "break-glass", {
+      api.post("/break-glass", {
         body: { role: role.trim(), reason, ...(ticket ? { ticket } : {}), minutes: Number(minutes) || 60 },
       }),
     onSuccess: () => {

@@ -3,7 +3,7 @@ import { Box, Button, Group, NavLink, Paper, Skeleton, Text, TextInput } from "@
 import { useQuery } from "@tanstack/react-query";
 import { useNavigate, useRouterState } from "@tanstack/react-router";
 import { useEffect, useState } from "react";
-import { get } from "../../api/client";
+import { api } from "../../api/client";
 import { useItem } from "../../api/hooks";
 import type { RecordRef } from "../../api/types";
 import { CustomerSummary } from "../../ui/CustomerSummary";
@@ -20,7 +20,10 @@ const useCallers = (number: string) =>
   useQuery({
     queryKey: ["list", "contact", "calls", number],
     queryFn: async ({ signal }) => {
-      const results = await get("search", { q: number, entity: "contact,account,lead", limit: 10 }, signal);
+      const results = await api.get("/search", {
+        query: { q: number, entity: "contact,account,lead", limit: 10 },
+        signal,
+      });
       return results.items.sort((a, b) => entityRank(a) - entityRank(b));
     },
     enabled: number.replace(/\D/g, "").length > 2,

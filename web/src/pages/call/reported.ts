@@ -1,12 +1,12 @@
 import { i18n } from "@lingui/core";
-import { callApi, get } from "../../api/client";
+import { api } from "../../api/client";
 import { etagOf, type Fields, type Op } from "../../api/records";
 import type { Api, Item } from "../../api/types";
 
 // notesOp returns the op that appends notes to a call that a phone line reported, and links the call to the caller.
 export async function notesOp(id: string, notes: string, fields: Fields, caller?: Api["SearchHit"]): Promise<Op> {
-  await callApi("POST", `calls/${id}/claim`);
-  const call = await get(`activity/${id}`);
+  await api.post("/calls/{id}/claim", { path: { id } });
+  const call = await api.get("/{entity}/{id}", { path: { entity: "activity", id } });
   const links: Fields = {};
   if (caller && call[caller.entity] !== caller.id) {
     for (const name of ["account", "contact", "lead"]) if (call[name]) links[name] = null;

@@ -2,7 +2,7 @@ import { i18n } from "@lingui/core";
 import { Alert, Button, Code, Group, SimpleGrid, Stack, Text } from "@mantine/core";
 import { useMutation } from "@tanstack/react-query";
 import { useState } from "react";
-import { callApi } from "../../api/client";
+import { api } from "../../api/client";
 import { serverText } from "../../api/errorText";
 import { useEntity } from "../../api/hooks";
 import { pendingFieldIds } from "../../api/records";
@@ -119,8 +119,9 @@ function AudienceCount({ campaign }: { campaign: Item }) {
 // CampaignActions are the buttons that test, send, pause, resume and cancel a campaign.
 export function CampaignActions({ campaign }: { campaign: Item }) {
   const [dialog, setDialog] = useState<"test" | "send" | "cancel">();
-  const path = `campaign/${campaign.id}` as const;
-  const pause = useMutation({ mutationFn: () => callApi("POST", `${path}/pause`).then(refreshCampaign) });
+  const pause = useMutation({
+    mutationFn: () => api.post("/campaign/{id}/pause", { path: { id: campaign.id } }).then(refreshCampaign),
+  });
   const onClose = () => setDialog(undefined);
   if (isFinished(campaign)) return null;
   return (
@@ -151,7 +152,7 @@ export function CampaignActions({ campaign }: { campaign: Item }) {
         <ActionDialog
           title={i18n.t("Cancel campaign")}
           label={i18n.t("Stop sending")}
-          action={() => callApi("POST", `${path}/cancel`).then(refreshCampaign)}
+          action={() => api.post("/campaign/{id}/cancel", { path: { id: campaign.id } }).then(refreshCampaign)}
           onClose={onClose}
         >
           {i18n.t("The remaining recipients are skipped, and the campaign cannot be resumed.")}

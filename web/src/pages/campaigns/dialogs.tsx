@@ -1,7 +1,7 @@
 import { i18n } from "@lingui/core";
 import { Fieldset, NumberInput, Select, Stack, Text, TextInput } from "@mantine/core";
 import { useState } from "react";
-import { callApi } from "../../api/client";
+import { api } from "../../api/client";
 import { useSession } from "../../api/currentUser";
 import { useEntity, useSchema } from "../../api/hooks";
 import { etagOf, updateRecord } from "../../api/records";
@@ -142,7 +142,7 @@ export function TestDialog({ campaign, onClose }: Props) {
     <ActionDialog
       title={i18n.t("Send test")}
       label={i18n.t("Send test")}
-      action={() => callApi("POST", `campaign/${campaign.id}/test`, { body: { to } }).then(refreshCampaign)}
+      action={() => api.post("/campaign/{id}/test", { path: { id: campaign.id }, body: { to } }).then(refreshCampaign)}
       onClose={onClose}
     >
       <TextInput
@@ -161,7 +161,8 @@ export function SendDialog({ campaign, onClose }: Props) {
   const planned = new Date(String(campaign.send_at));
   const [at, setAt] = useState(!campaign.started_at && planned > new Date() ? toDateTimeLocal(planned) : "");
   const audience = useAudience(campaign).data;
-  const send = () => callApi("POST", `campaign/${campaign.id}/send`, { body: at ? { at: new Date(at).toJSON() } : {} });
+  const send = () =>
+    api.post("/campaign/{id}/send", { path: { id: campaign.id }, body: at ? { at: new Date(at).toJSON() } : {} });
   return (
     <ActionDialog
       title={String(campaign.name)}

@@ -1,5 +1,5 @@
 import { useQuery } from "@tanstack/react-query";
-import { fetchPage, get } from "../../api/client";
+import { api, fetchPage } from "../../api/client";
 import { queryClient } from "../../api/hooks";
 import type { Item } from "../../api/types";
 
@@ -8,7 +8,7 @@ export const refreshCampaign = () => queryClient.invalidateQueries({ queryKey: [
 export const useAudience = ({ id, audience, filter, exclude, purpose, started_at }: Item) =>
   useQuery({
     queryKey: ["campaign audience", id, audience, filter, exclude, purpose],
-    queryFn: ({ signal }) => get(`campaign/${id}/audience`, {}, signal),
+    queryFn: ({ signal }) => api.get("/campaign/{id}/audience", { path: { id }, signal }),
     enabled: !started_at,
     staleTime: 0,
   });
@@ -17,7 +17,7 @@ export const useAudience = ({ id, audience, filter, exclude, purpose, started_at
 export const useResults = ({ id, status }: Item) =>
   useQuery({
     queryKey: ["item", "campaign", id, "results"],
-    queryFn: ({ signal }) => get(`campaign/${id}/results`, {}, signal),
+    queryFn: ({ signal }) => api.get("/campaign/{id}/results", { path: { id }, signal }),
     staleTime: 0,
     refetchInterval: ({ state }) => Math.max(status === "sending" ? 2_000 : 30_000, (state.data?.members ?? 0) / 2),
   });

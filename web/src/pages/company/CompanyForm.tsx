@@ -15,7 +15,7 @@ import {
 import { useMutation } from "@tanstack/react-query";
 import countryToCurrency from "country-to-currency";
 import { useMemo, useState } from "react";
-import { get, Problem } from "../../api/client";
+import { api, Problem } from "../../api/client";
 import type { Api } from "../../api/types";
 import { Dependents } from "../../ui/Dependents";
 import { ErrorAlert } from "../../ui/ErrorAlert";
@@ -57,7 +57,9 @@ export function CompanyForm({ company, disabled }: { company: Company; disabled?
     mutationFn: () =>
       save(false).catch(async (error) => {
         if (!(error instanceof Problem && error.item === "confirm_currency")) throw error;
-        setDependents((await get("schema/dependents", { entity: "exchange_rate", field: "base" })).items);
+        setDependents(
+          (await api.get("/schema/dependents", { query: { entity: "exchange_rate", field: "base" } })).items,
+        );
       }),
   });
   useUnsavedWarning(!isSetup && draft !== undefined && !submit.isPending);

@@ -14,7 +14,7 @@ import {
 } from "@mantine/core";
 import { useMutation, useQuery } from "@tanstack/react-query";
 import { type ChangeEvent, useState } from "react";
-import { callApi, get, Problem } from "../../api/client";
+import { api, Problem } from "../../api/client";
 import { currentActor } from "../../api/currentUser";
 import { queryClient } from "../../api/hooks";
 import type { Api } from "../../api/types";
@@ -37,7 +37,7 @@ const sentenceOf = (error: Error) =>
 export function MailServerPage() {
   const { data, error } = useQuery({
     queryKey: ["mail-server"],
-    queryFn: ({ signal }) => get("mail-server", {}, signal),
+    queryFn: ({ signal }) => api.get("/mail-server", { signal }),
   });
   const isMaster = useIsMaster();
   if (!data) return error ? <ErrorAlert error={error} /> : <RowsSkeleton />;
@@ -73,7 +73,7 @@ function MailServerForm({ status: { provider, node_address, ...saved } }: { stat
   // The session, the composer and report schedules all show whether there is a server.
   const reload = () => queryClient.invalidateQueries().then(() => setDraft(undefined));
   const save = useMutation({
-    mutationFn: () => callApi("PUT", "mail-server", { body: { ...values, test_to: address } }).then(reload),
+    mutationFn: () => api.put("/mail-server", { body: { ...values, test_to: address } }).then(reload),
   });
   useUnsavedWarning(draft !== undefined && !save.isPending);
   const input = (name: Exclude<keyof Input, "branches">) => ({
@@ -197,7 +197,7 @@ function MailServerForm({ status: { provider, node_address, ...saved } }: { stat
         <ActionDialog
           title={i18n.t("Remove the mail server?")}
           label={i18n.t("Remove")}
-          action={() => callApi("DELETE", "mail-server").then(reload)}
+          action={() => api.delete("/mail-server").then(reload)}
           onClose={() => setRemoving(false)}
         >
           <Text size="sm">{i18n.t("Email will no longer be sent through {server}.", { server: saved.server })}</Text>

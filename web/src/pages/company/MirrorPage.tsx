@@ -2,7 +2,7 @@ import { i18n } from "@lingui/core";
 import { Badge, Button, Card, Group, SimpleGrid, Stack, Text, Textarea, TextInput } from "@mantine/core";
 import { useMutation, useQuery } from "@tanstack/react-query";
 import { type ChangeEvent, useState } from "react";
-import { callApi, get, Problem } from "../../api/client";
+import { api, Problem } from "../../api/client";
 import { serverText } from "../../api/errorText";
 import { queryClient } from "../../api/hooks";
 import type { Api } from "../../api/types";
@@ -23,7 +23,7 @@ export function MirrorPage() {
   const isMaster = useIsMaster();
   const { data, error } = useQuery({
     queryKey,
-    queryFn: ({ signal }) => get("mirror", {}, signal),
+    queryFn: ({ signal }) => api.get("/mirror", { signal }),
     enabled: isMaster === true,
     refetchInterval: (query) => (query.state.data?.url ? 2000 : false),
   });
@@ -75,7 +75,7 @@ function MirrorForm({ status: { url, schema, service_account, ca_certificate } }
   const [removing, setRemoving] = useState(false);
   const values: Input = { url, schema, service_account, ca_certificate, ...draft };
   const reload = () => queryClient.invalidateQueries({ queryKey }).then(() => setDraft(undefined));
-  const save = useMutation({ mutationFn: () => callApi("PUT", "mirror", { body: values }).then(reload) });
+  const save = useMutation({ mutationFn: () => api.put("/mirror", { body: values }).then(reload) });
   useUnsavedWarning(draft !== undefined && !save.isPending);
   const problem = save.error instanceof Problem ? save.error : undefined;
   const input = (name: keyof Input) => ({
@@ -145,7 +145,7 @@ function MirrorForm({ status: { url, schema, service_account, ca_certificate } }
         <ActionDialog
           title={i18n.t("Remove the mirror?")}
           label={i18n.t("Remove")}
-          action={() => callApi("DELETE", "mirror").then(reload)}
+          action={() => api.delete("/mirror").then(reload)}
           onClose={() => setRemoving(false)}
         >
           <Text size="sm">{i18n.t("The tables stay in PostgreSQL. Changes and erasures no longer reach them.")}</Text>

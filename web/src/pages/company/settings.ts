@@ -1,5 +1,5 @@
 import { useQuery } from "@tanstack/react-query";
-import { callApi } from "../../api/client";
+import { api, ifMatch } from "../../api/client";
 import { letterheadQuery } from "../../api/company";
 import { queryClient, useCompanyCurrency, useSchema, useStatus } from "../../api/hooks";
 import { etagOf } from "../../api/records";
@@ -69,7 +69,7 @@ export async function saveCompany(
     letterhead: fields,
     confirm_currency: confirmCurrency,
   };
-  await callApi("PATCH", "company-settings", { body, etag: letterhead ? etagOf(letterhead) : undefined });
+  await api.patch("/company-settings", { body, header: ifMatch(letterhead ? etagOf(letterhead) : undefined) });
   // The letterhead goes last, because the setup ends when there is one.
   for (const queryKey of [["schema"], ["list", "site"], ["list", "letterhead"]])
     await queryClient.invalidateQueries({ queryKey });

@@ -4,6 +4,7 @@ import { useLocalStorage } from "@mantine/hooks";
 import { useMutation } from "@tanstack/react-query";
 import { useNavigate, useParams, useSearch } from "@tanstack/react-router";
 import { useState } from "react";
+import { api } from "../../api/client";
 import { useSession } from "../../api/currentUser";
 import { useCompanyCurrency } from "../../api/hooks";
 import { useReport } from "../../api/lists";
@@ -100,8 +101,9 @@ export function DashboardPage() {
             {hasAmounts && <CurrencySelect currency={currency} onChange={setCurrency} />}
             {dashboard && (
               <ReportExportMenu
-                path={`dashboards/${selectedID}/file`}
-                query={{ currency }}
+                request={(query) =>
+                  api.getResponse("/dashboards/{id}/file", { path: { id: selectedID }, query: { ...query, currency } })
+                }
                 name={displayName(dashboard)}
               />
             )}

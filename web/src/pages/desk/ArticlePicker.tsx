@@ -2,7 +2,7 @@ import { i18n } from "@lingui/core";
 import { Button, Group, TextInput } from "@mantine/core";
 import { useDebouncedValue } from "@mantine/hooks";
 import { useState } from "react";
-import { get } from "../../api/client";
+import { api } from "../../api/client";
 import { useArticles } from "./cases";
 
 // ArticlePicker searches the knowledge base and inserts an article into the reply.
@@ -12,7 +12,9 @@ export function ArticlePicker({ onInsert }: { onInsert: (body: string) => void }
   const [query] = useDebouncedValue(search.trim(), 150);
   const articles = useArticles(query, open);
   const insert = async (id: string) => {
-    const article = await get(`article/${id}`, { fields: "body" }).catch(() => undefined);
+    const article = await api
+      .get("/{entity}/{id}", { path: { entity: "article", id }, query: { fields: "body" } })
+      .catch(() => undefined);
     if (article?.body) onInsert(String(article.body));
     setSearch("");
     setOpen(false);

@@ -1,5 +1,5 @@
 import { useQuery } from "@tanstack/react-query";
-import { fetchPage, get } from "../../api/client";
+import { api, fetchPage } from "../../api/client";
 import type { Item, RecordRef } from "../../api/types";
 import { openCases } from "../../ui/status";
 
@@ -59,7 +59,7 @@ export const useArticles = (query: string, enabled: boolean) =>
   useQuery({
     queryKey: ["list", "article", "insert", query],
     queryFn: async ({ signal }) => {
-      if (query) return (await get("search", { q: query, entity: "article", limit: 8 }, signal)).items;
+      if (query) return (await api.get("/search", { query: { q: query, entity: "article", limit: 8 }, signal })).items;
       const response = await fetchPage(
         "article",
         { filter: 'status == "published"', fields: "title", limit: 8 },

@@ -1,7 +1,7 @@
 import { i18n } from "@lingui/core";
 import { useQuery } from "@tanstack/react-query";
 import { useState } from "react";
-import { callApi } from "../../api/client";
+import { api } from "../../api/client";
 import { proposalQuery } from "../../api/email";
 import { useEntity, useItem } from "../../api/hooks";
 import { useOfflineNotice } from "../email/Delivery";
@@ -42,7 +42,7 @@ export function useReplyChannel(caseID: string, contactID = "") {
     replyTo,
     hint: `${i18n.t("This reply is emailed to {recipients}.", { recipients: [...to, ...cc].join(", ") })} ${offlineNotice ?? ""}`,
     sendEmail: (text: string) =>
-      callApi("POST", "emails", {
+      api.post("/emails", {
         body: { entity: target.entity, record: target.record, from, to, cc, subject, html: toHtml(text) + signature },
       }),
   };

@@ -14,7 +14,7 @@ import {
 } from "@mantine/core";
 import { useMutation, useQuery } from "@tanstack/react-query";
 import { type SyntheticEvent, useState } from "react";
-import { get } from "../../api/client";
+import { api } from "../../api/client";
 import {
   type EmailDraft,
   type EmailTarget,
@@ -96,7 +96,7 @@ function Form({ target, proposal, onClose }: Props & { proposal: EmailDraft }) {
   const offlineNotice = useOfflineNotice();
 
   const applyTemplate = useMutation({
-    mutationFn: (template: string) => get("emails/compose", { ...target, template }),
+    mutationFn: (template: string) => api.get("/emails/compose", { query: { ...target, template } }),
     onSuccess: ({ subject, html = "", missing = [] }) => {
       const kept = email.html === templateHtml ? "" : email.html; // a template replaces only another, unedited one
       change({ html: kept + html, missing, ...(subject && { subject }) });

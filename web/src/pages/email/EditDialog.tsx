@@ -1,7 +1,7 @@
 import { i18n } from "@lingui/core";
 import { TextInput } from "@mantine/core";
 import { useSetState } from "@mantine/hooks";
-import { callApi } from "../../api/client";
+import { api } from "../../api/client";
 import { type Email, refreshEmails, useEmail } from "../../api/email";
 import { ErrorAlert } from "../../ui/ErrorAlert";
 import { ActionDialog } from "../../ui/form/ActionDialog";
@@ -24,7 +24,7 @@ function Form({ email, onClose }: { email: Email; onClose: () => void }) {
     subject: email.subject,
     html: email.html + (email.quoted_html ?? ""),
   });
-  const save = () => callApi("PUT", `emails/${email.id}`, { body }).then(refreshEmails);
+  const save = () => api.put("/emails/{id}", { path: { id: email.id }, body }).then(refreshEmails);
   return (
     <ActionDialog title={i18n.t("Edit email")} label={i18n.t("Save")} action={save} onClose={onClose}>
       <div className={css.envelope}>

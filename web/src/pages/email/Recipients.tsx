@@ -2,7 +2,7 @@ import { TagsInput } from "@mantine/core";
 import { useDebouncedValue } from "@mantine/hooks";
 import { useQuery } from "@tanstack/react-query";
 import { useState } from "react";
-import { fetchPage, get } from "../../api/client";
+import { api, fetchPage } from "../../api/client";
 import { useSchema } from "../../api/hooks";
 import { formatAddress, splitAddresses } from "./addresses";
 
@@ -46,7 +46,7 @@ export function Recipients({ onChange, ...props }: Props) {
 }
 
 async function findAddresses(entity: string, q: string, signal: AbortSignal): Promise<string[]> {
-  const hits = (await get("search", { q, entity, limit: 5 }, signal)).items;
+  const hits = (await api.get("/search", { query: { q, entity, limit: 5 }, signal })).items;
   if (hits.length === 0) return [];
   const filter = `id in ${JSON.stringify(hits.map((hit) => hit.id))}`;
   const { items } = await fetchPage(entity, { filter, fields: "email" }, signal);

@@ -30,7 +30,7 @@ function ExportForm() {
   const [reveal, setReveal] = useState(false);
   const [reason, setReason] = useState("");
   const download = useMutation({
-    mutationFn: () => downloadArchive({ ...(territory && { territory }), ...(reveal && { reveal: "true", reason }) }),
+    mutationFn: () => downloadArchive({ ...(territory && { territory }), ...(reveal && { reveal, reason }) }),
   });
   return (
     <form

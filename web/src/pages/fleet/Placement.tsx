@@ -2,7 +2,7 @@ import { i18n } from "@lingui/core";
 import { Button, FileButton, Group, SimpleGrid, Stack, Table, Text, Title } from "@mantine/core";
 import { useQuery } from "@tanstack/react-query";
 import { useState } from "react";
-import { get } from "../../api/client";
+import { api } from "../../api/client";
 import { ErrorAlert } from "../../ui/ErrorAlert";
 import { type MetricChange, type Phase, type Plan, parsePlan, type SiteRoles, siteRolesOf } from "./plan";
 import { coastlines, height, placeMarkers, width } from "./world";
@@ -14,7 +14,7 @@ export function Placement() {
     file && setOpenedFile({ name: file.name, plan: parsePlan(await file.text()) });
   const { data: applied } = useQuery({
     queryKey: ["list", "node", "placement"], // the plan is stored in a node record
-    queryFn: ({ signal }) => get("placement", {}, signal),
+    queryFn: ({ signal }) => api.get("/placement", { signal }),
   });
   const plan = openedFile ? openedFile.plan : applied?.plan;
   return (

@@ -3,7 +3,7 @@ import { Button, CloseButton, Group, Paper, Text } from "@mantine/core";
 import { useLocalStorage } from "@mantine/hooks";
 import { useQuery } from "@tanstack/react-query";
 import { useLocation, useNavigate } from "@tanstack/react-router";
-import { get } from "../../api/client";
+import { api } from "../../api/client";
 import { hasRecords } from "../../api/company";
 import { currentActor } from "../../api/currentUser";
 import { useRemainingSteps } from "../../shell/preferences";
@@ -27,7 +27,7 @@ const steps = (): Step[] => [
     to: "/admin/email",
     icon: "mail",
     title: i18n.t("Set up email"),
-    isDone: async () => !!(await get("session")).mail,
+    isDone: async () => !!(await api.get("/session")).mail,
   },
   {
     to: "/admin/users?invite=yes",

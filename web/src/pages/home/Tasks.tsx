@@ -2,7 +2,7 @@ import { i18n } from "@lingui/core";
 import { Button, Checkbox } from "@mantine/core";
 import { useMutation, useQuery } from "@tanstack/react-query";
 import { useState } from "react";
-import { get } from "../../api/client";
+import { api } from "../../api/client";
 import { queryClient } from "../../api/hooks";
 import { updateRecord } from "../../api/records";
 import type { Api } from "../../api/types";
@@ -23,7 +23,7 @@ const initialRows = 7;
 export function Tasks({ owner }: { owner?: string }) {
   const { data, error } = useQuery({
     queryKey: ["list", "activity", "agenda", owner],
-    queryFn: async ({ signal }) => (await get("agenda", { user: owner }, signal)).items,
+    queryFn: async ({ signal }) => (await api.get("/agenda", { query: { user: owner }, signal })).items,
     meta: { dependsOn: ["case"] },
   });
   const [showAll, setShowAll] = useState(false);

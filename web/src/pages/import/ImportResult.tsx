@@ -3,7 +3,7 @@ import { Alert, Button, Group, List, Stack, Table, Text, Title } from "@mantine/
 import { useMutation } from "@tanstack/react-query";
 import { useNavigate } from "@tanstack/react-router";
 import { useState } from "react";
-import { fetchBlob } from "../../api/download";
+import { api } from "../../api/client";
 import { deleteJob, failedRowsUrl, type Job, runJobAction, startJob, uploadImportFile } from "../../api/imports";
 import type { Entity } from "../../api/types";
 import { ErrorAlert } from "../../ui/ErrorAlert";
@@ -107,7 +107,7 @@ function FailedRows({ job, setup }: Props) {
   const fileName = `${name.replace(/\.[a-z]{1,5}$/i, "")} (2).${archive ? "zip" : "csv"}`;
   const fixErrors = useMutation({
     mutationFn: async () => {
-      const rows = await fetchBlob(`jobs/${job.id}/failed`);
+      const rows = await (await api.getResponse("/jobs/{id}/failed", { path: { id: job.id } })).blob();
       const retryJob = await uploadImportFile(rows, fileName, () => {}, new AbortController().signal);
       saveDraft(retryJob.id, job.spec?.entity ?? "", setup);
       return startJob(retryJob.id, job.spec, true);

@@ -2,7 +2,7 @@ import { i18n } from "@lingui/core";
 import { Button, Code, Menu, MultiSelect, NativeSelect, Stack, Text, TextInput } from "@mantine/core";
 import { useQuery } from "@tanstack/react-query";
 import { useState } from "react";
-import { callApi, fetchPage, get } from "../../api/client";
+import { api, fetchPage } from "../../api/client";
 import { polled, refreshPolled } from "../../api/queue";
 import { useUserName, useUsers } from "../../api/records";
 import { useSites } from "../../api/sites";
@@ -19,7 +19,10 @@ import { Secret } from "../../ui/Secret";
 type Line = Api["PhoneLine"];
 
 const useLines = () =>
-  useQuery({ ...polled("phone-lines"), queryFn: async ({ signal }) => (await get("phone-lines", {}, signal)).items });
+  useQuery({
+    ...polled("phone-lines"),
+    queryFn: async ({ signal }) => (await api.get("/phone-lines", { signal })).items,
+  });
 
 // PhoneLinesPage manages the connections to phone providers.
 export function PhoneLinesPage() {
@@ -92,7 +95,7 @@ export function PhoneLinesPage() {
         <ActionDialog
           title={i18n.t("Delete {name}", { name: deleting })}
           label={i18n.t("Delete")}
-          action={() => callApi("DELETE", `phone-lines/${deleting}`).then(refreshPolled)}
+          action={() => api.delete("/phone-lines/{name}", { path: { name: deleting } }).then(refreshPolled)}
           onClose={() => setDeleting("")}
         >
           {i18n.t("The records that it created are kept.")}
@@ -127,7 +130,7 @@ function LineDialog({
   });
   const save = async () => {
     if (isNew && lines.some((l) => l.name === line.name)) throw new Error(i18n.t("This item already exists."));
-    onSaved(await callApi("POST", "phone-lines", { body: line }));
+    onSaved(await api.post("/phone-lines", { body: line }));
     await refreshPolled();
   };
   return (

@@ -1,7 +1,7 @@
 import { i18n } from "@lingui/core";
 import { Stack, Table, Text } from "@mantine/core";
 import { useQuery } from "@tanstack/react-query";
-import { get } from "../../api/client";
+import { api } from "../../api/client";
 import { polled } from "../../api/queue";
 import { ErrorAlert } from "../../ui/ErrorAlert";
 import { RelativeDate } from "../../ui/FieldValue";
@@ -12,7 +12,7 @@ import { EmptyState, PageHeader, RowsSkeleton } from "../../ui/Panel";
 export function RefusalsPage() {
   const { data, error, isPending } = useQuery({
     ...polled("refusals"),
-    queryFn: ({ signal }) => get("channel-refusals", {}, signal),
+    queryFn: ({ signal }) => api.get("/channel-refusals", { signal }),
   });
   const scope = i18n.t("This list covers this node since it started. Earlier refusals are in the audit log.");
   const channels: Record<string, string> = {

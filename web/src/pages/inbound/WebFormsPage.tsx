@@ -2,7 +2,7 @@ import { i18n } from "@lingui/core";
 import { Anchor, Button, Menu, MultiSelect, NativeSelect, SimpleGrid, Stack, Textarea } from "@mantine/core";
 import { useQuery } from "@tanstack/react-query";
 import { useState } from "react";
-import { fetchPage, get } from "../../api/client";
+import { api, fetchPage } from "../../api/client";
 import { queryClient, useEntity, useSchema } from "../../api/hooks";
 import { createRecord, etagOf, removeRecord, updateRecord } from "../../api/records";
 import { useTerritories } from "../../api/sites";
@@ -100,7 +100,7 @@ export function WebFormsPage() {
 function EmbedDialog({ form, onClose }: { form: Item; onClose: () => void }) {
   const { data, error } = useQuery({
     queryKey: [...queryKey, form.id],
-    queryFn: ({ signal }) => get("web-forms/embed", { name: String(form.name) }, signal),
+    queryFn: ({ signal }) => api.get("/web-forms/embed", { query: { name: String(form.name) }, signal }),
   });
   return (
     <FormDialog title={String(form.title)} onClose={onClose}>
@@ -143,12 +143,12 @@ function EditDialog({ entity, form, onClose }: { entity: Entity; form?: Item; on
   };
   const set = (name: string, value: InputValue) =>
     setChanges({ ...changes, ...(name === "creates" ? startValues(String(value)) : { [name]: value }) });
-  const creates = String(values.creates);
+  const creates = values.creates === "case" ? "case" : "lead";
   const entities = useSchema().data?.entities;
   const territories = useTerritories().data ?? [];
   const allowed = useQuery({
     queryKey: ["list", "field", "form", creates],
-    queryFn: ({ signal }) => get("web-forms/fields", { creates }, signal),
+    queryFn: ({ signal }) => api.get("/web-forms/fields", { query: { creates }, signal }),
   });
   const options = allowed.data?.items.map(({ entity, name }) => ({
     value: name,

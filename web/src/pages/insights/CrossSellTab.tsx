@@ -1,7 +1,7 @@
 import { i18n } from "@lingui/core";
 import { NativeSelect, Text } from "@mantine/core";
 import { useQuery } from "@tanstack/react-query";
-import { get } from "../../api/client";
+import { api } from "../../api/client";
 import type { Api } from "../../api/types";
 import { EmptyState, Panel } from "../../ui/Panel";
 import { DrillDownLink } from "../../ui/report/ReportTable";
@@ -24,7 +24,7 @@ export function CrossSellTab() {
   const [confidence, setConfidence] = useSetting("confidence", "0.25");
   const [maxItems, setMaxItems] = useSetting("max_items", "2");
   const [sort, setSort] = useSetting("sort", "support");
-  const rules = useAnalysis("analytics/rules", { support, confidence, sort, max_items: maxItems, lift: 1, source });
+  const rules = useAnalysis("/analytics/rules", { support, confidence, sort, max_items: maxItems, lift: "1", source });
   const documents = useSource(source, rules.data?.data);
   return (
     <>
@@ -128,11 +128,15 @@ function Rules({ result }: { result: Api["AssociationRules"] }) {
 
 // SuggestionQuality tests on a quarter, because a month has too few orders at many branches.
 function SuggestionQuality() {
-  const { data, error } = useAnalysis("analytics/suggestions/on-demand", {
+  const { data, error } = useAnalysis("/analytics/suggestions/on-demand", {
     test_days: 90,
     source: useSetting("source")[0],
   });
-  const saved = useQuery({ queryKey: ["suggestions"], queryFn: () => get("analytics/suggestions"), staleTime: 0 }).data;
+  const saved = useQuery({
+    queryKey: ["suggestions"],
+    queryFn: () => api.get("/analytics/suggestions"),
+    staleTime: 0,
+  }).data;
   const { backtest, account_backtest: byAccount, note } = data?.data ?? {};
   const details = [
     byAccount &&

@@ -1,7 +1,7 @@
 import { i18n } from "@lingui/core";
 import { Stack, Text } from "@mantine/core";
 import { useQuery } from "@tanstack/react-query";
-import { get } from "../../api/client";
+import { api } from "../../api/client";
 import { LeftOut } from "../../ui/FieldValue";
 import { describeSegment, modelLabel, segmentLabel } from "../../ui/filter/segments";
 import { formatDate } from "../../ui/format";
@@ -18,7 +18,7 @@ export default function CustomerPanel({ id }: { id: string }) {
   const paths = usePaths("account");
   const { data } = useQuery({
     queryKey: ["customer scores", id],
-    queryFn: ({ signal }) => get(`analytics/customers/${id}/scores`, {}, signal),
+    queryFn: ({ signal }) => api.get("/analytics/customers/{id}/scores", { path: { id }, signal }),
     staleTime: 0,
     meta: { dependsOn: ["account", "order", "invoice", "credit_note"] },
   });

@@ -19,12 +19,12 @@ export default function CustomerValueTab() {
   const [filter, setFilter] = useSetting("filter");
   const [limit, onMore] = useCustomerLimit();
   const settings = { filter, source: model ? "" : source, horizon: model ? "" : horizon };
-  const query = useAnalysis("analytics/customer-value", {
+  const query = useAnalysis("/analytics/customer-value", {
     ...settings,
     model,
     limit,
     segment: show === "risk" ? "At risk" : "",
-    backtest: "true",
+    backtest: true,
   });
   const { entity } = useSource(settings.source, query.data?.data);
   const periodOf = (days: number) => i18n.t("Next {days} days", { days });

@@ -23,7 +23,7 @@ export default function ForecastTab() {
   const [period, setPeriod] = useSetting("period", "month");
   const [filter, setFilter] = useSetting("filter");
   const [model, setModel] = useSetting("model");
-  const query = useAnalysis("analytics/forecast", model ? { model } : { measure, period, filter, source });
+  const query = useAnalysis("/analytics/forecast", model ? { model } : { measure, period, filter, source });
   const documents = useSource(model ? "" : source, query.data?.data);
   const measures = { revenue: i18n.t("Revenue"), orders: documents.plural };
   const periods = { day: i18n.t("Day"), week: i18n.t("Week"), month: i18n.t("Month") };

@@ -19,7 +19,7 @@ export default function FunnelTab() {
   const [pipeline, setPipeline] = useSetting("pipeline", names[0]);
   const [from, setFrom] = useSetting("from");
   const [filter, setFilter] = useSetting("filter");
-  const query = useAnalysis("analytics/funnel", { pipeline, from, filter });
+  const query = useAnalysis("/analytics/funnel", { pipeline, from, filter });
   return (
     <>
       <Settings>

@@ -1,7 +1,7 @@
 import { i18n } from "@lingui/core";
 import { Group, MultiSelect, NativeSelect, Text, TextInput } from "@mantine/core";
 import { useState } from "react";
-import { callApi } from "../../api/client";
+import { api } from "../../api/client";
 import { useEntity, useSchema } from "../../api/hooks";
 import { refreshPolled } from "../../api/queue";
 import type { Api } from "../../api/types";
@@ -36,7 +36,7 @@ export function ModelDialog({
   const names = list.kinds.find((k) => k.name === kind)?.settings ?? [];
   const save = async () => {
     if (!initial.name && list.items.some((m) => m.name === name)) throw new Error(i18n.t("This item already exists."));
-    await callApi("POST", "analytics/models", { body: { name, kind, schedule, settings } });
+    await api.post("/analytics/models", { body: { name, kind, schedule, settings } });
     await refreshPolled();
   };
   return (

@@ -2,7 +2,7 @@ import { i18n } from "@lingui/core";
 import { Alert, Button, Group, Menu, Stack, Text } from "@mantine/core";
 import { useMutation } from "@tanstack/react-query";
 import { useState } from "react";
-import { callApi } from "../../api/client";
+import { api } from "../../api/client";
 import { refreshPolled } from "../../api/queue";
 import type { Api } from "../../api/types";
 import { ErrorAlert } from "../../ui/ErrorAlert";
@@ -23,7 +23,7 @@ export default function ModelsTab() {
   const [editing, setEditing] = useState<Api["ModelDefinition"]>();
   const [deleting, setDeleting] = useState("");
   const refit = useMutation({
-    mutationFn: (name: string) => callApi("POST", `analytics/models/${name}/refit`).then(refreshPolled),
+    mutationFn: (name: string) => api.post("/analytics/models/{name}/refit", { path: { name } }).then(refreshPolled),
   });
   if (!data) return error ? <ErrorAlert error={error} /> : <RowsSkeleton />;
   return (
@@ -72,7 +72,7 @@ export default function ModelsTab() {
         <ActionDialog
           title={i18n.t("Delete {name}", { name: modelLabel(deleting) })}
           label={i18n.t("Delete")}
-          action={() => callApi("DELETE", `analytics/models/${deleting}`).then(refreshPolled)}
+          action={() => api.delete("/analytics/models/{name}", { path: { name: deleting } }).then(refreshPolled)}
           onClose={() => setDeleting("")}
         >
           {i18n.t("Its parameters and history are deleted. Records are not changed.")}

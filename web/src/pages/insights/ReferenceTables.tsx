@@ -14,7 +14,7 @@ import {
 } from "@mantine/core";
 import { useMutation, useQuery } from "@tanstack/react-query";
 import { useState } from "react";
-import { callApi, getWithRevision } from "../../api/client";
+import { api, withRevision } from "../../api/client";
 import { useHasPrivilege } from "../../api/currentUser";
 import { queryClient, schemaQuery, useEntity, useSchema } from "../../api/hooks";
 import type { Api } from "../../api/types";
@@ -47,7 +47,7 @@ export function ReferenceTables() {
   const [result, setResult] = useState<Api["ReferenceImport"]>();
   const query = useQuery({
     queryKey: ["analysis", "reference-tables"],
-    queryFn: ({ signal }) => getWithRevision("analytics/reference-tables", {}, signal),
+    queryFn: ({ signal }) => api.getResponse("/analytics/reference-tables", { signal }).then(withRevision),
     staleTime: 0,
     refetchOnWindowFocus: false,
   });
@@ -177,7 +177,7 @@ function ImportDialog({
   const [name, setName] = useState(table?.name ?? "");
   const [key, setKey] = useState("");
   const [joins, setJoins] = useState([...joinNames.keys()]);
-  const [decimals, setDecimals] = useState<string | null>(null);
+  const [decimals, setDecimals] = useState<"point" | "comma" | null>(null);
   const [keepFirst, setKeepFirst] = useState(false);
   const existing = useEntity(name);
   // Each join of an entity needs its own name.
@@ -187,10 +187,11 @@ function ImportDialog({
     return `${joinNames.get(path) ?? (isFirst ? name : `${field}_${name}`)}=${path}`;
   };
   const upload = useMutation({
-    mutationFn: () =>
-      callApi("PUT", `analytics/reference-tables/${name}`, {
-        body: file,
-        params: { key, join: joins.map(named).join(","), decimals: decimals ?? "", keep_first: keepFirst },
+    mutationFn: (body: File) =>
+      api.put("/analytics/reference-tables/{name}", {
+        path: { name },
+        body,
+        query: { key, join: joins.map(named).join(","), decimals: decimals ?? undefined, keep_first: keepFirst },
       }),
     onSuccess: onImported,
   });
@@ -200,7 +201,7 @@ function ImportDialog({
       <form
         onSubmit={(e) => {
           e.preventDefault();
-          upload.mutate();
+          if (file) upload.mutate(file);
         }}
       >
         <Stack gap="sm">

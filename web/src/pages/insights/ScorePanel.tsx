@@ -1,7 +1,7 @@
 import { i18n } from "@lingui/core";
 import { Text } from "@mantine/core";
 import { useQuery } from "@tanstack/react-query";
-import { get } from "../../api/client";
+import { api } from "../../api/client";
 import type { Item } from "../../api/types";
 import { modelLabel } from "../../ui/filter/segments";
 import { Panel } from "../../ui/Panel";
@@ -15,7 +15,7 @@ export default function ScorePanel({ entity, item }: { entity: string; item: Ite
   const paths = usePaths(entity);
   const { data } = useQuery({
     queryKey: ["scores", item.id, item.etag],
-    queryFn: ({ signal }) => get("analytics/record-scores", { entity, id: item.id }, signal),
+    queryFn: ({ signal }) => api.get("/analytics/record-scores", { query: { entity, id: item.id }, signal }),
     placeholderData: (previous, query) => (query?.queryKey[1] === item.id ? previous : undefined),
     staleTime: 0,
     meta: { dependsOn: ["account", "contact"] },

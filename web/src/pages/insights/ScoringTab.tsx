@@ -49,7 +49,7 @@ export default function ScoringTab() {
 
 function Ranking({ params }: { params: Record<string, string> }) {
   const [limit, setLimit] = useState(10);
-  const query = useAnalysis("analytics/scores", { ...params, limit });
+  const query = useAnalysis("/analytics/scores", { ...params, limit });
   const paths = usePaths(query.data?.data.entity ?? "");
   return (
     <Analysis query={query}>

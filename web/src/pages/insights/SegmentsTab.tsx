@@ -35,12 +35,12 @@ export default function SegmentsTab() {
   const prefix = `${method}/${clusters}/`; // other settings have other segments
   const segment = selection.startsWith(prefix) ? selection.slice(prefix.length) : "";
   const settings = { filter, source: model ? "" : source, ...(method === "clusters" && { clusters, fields }) };
-  const query = useAnalysis(kind === "rfm" ? "analytics/rfm" : "analytics/clusters", {
+  const query = useAnalysis(kind === "rfm" ? "/analytics/rfm" : "/analytics/clusters", {
     ...settings,
     model,
     segment,
     limit,
-    backtest: "true",
+    backtest: true,
   });
   const { entity } = useSource(settings.source, query.data?.data);
   const select = ({ name }: Api["Segment"]) => setSelection(name === segment ? "" : prefix + name);

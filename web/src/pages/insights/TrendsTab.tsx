@@ -34,7 +34,7 @@ export default function TrendsTab() {
   const [compare, setCompare] = useSetting("compare", "previous");
   const [model, setModel] = useSetting("model");
   const [filter, setFilter] = useSetting(byLine ? "line_filter" : "filter");
-  const query = useAnalysis("analytics/trends", {
+  const query = useAnalysis("/analytics/trends", {
     by,
     days,
     compare,

@@ -1,13 +1,13 @@
 import { i18n } from "@lingui/core";
 import { useQuery } from "@tanstack/react-query";
-import { get } from "../../api/client";
+import { api } from "../../api/client";
 import { polled } from "../../api/queue";
 import type { Api } from "../../api/types";
 
 export const useModels = () =>
   useQuery({
     ...polled("models"),
-    queryFn: ({ signal }) => get("analytics/models", {}, signal),
+    queryFn: ({ signal }) => api.get("/analytics/models", { signal }),
     refetchInterval: ({ state }) => (state.data?.items.some((m) => m.pending) ? 1_000 : 60_000),
   });
 

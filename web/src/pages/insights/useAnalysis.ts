@@ -1,7 +1,8 @@
 import { keepPreviousData, useQuery } from "@tanstack/react-query";
 import { useNavigate, useSearch } from "@tanstack/react-router";
 import { useState } from "react";
-import { getWithRevision } from "../../api/client";
+import { api, type Query, type Reads, type WithRevision, withRevision } from "../../api/client";
+import type { Result } from "../../api/request";
 import { sourceOf } from "./source";
 
 // useSetting keeps a setting of an analysis in the URL, so that it survives a drill-down and can be shared.
@@ -18,13 +19,22 @@ export function useSetting(name: string, initial = ""): [string, (value: string)
   return [String(search[name] ?? initial), set];
 }
 
-// useAnalysis requests a path such as "analytics/forecast" with the page's as-of date. An analysis reads many records,
+type AnalysisPath = { [Path in keyof Reads]: "as_of" extends keyof Query<Path> ? Path : never }[keyof Reads &
+  `/analytics/${string}`];
+
+// Settings allows text for each parameter, because settings come from the URL. The node validates them.
+type Settings<Params> = { [Name in keyof Params]: Params[Name] | string };
+
+// useAnalysis requests a path such as "/analytics/forecast" with the page's as-of date. An analysis reads many records,
 // so it runs when its tab opens instead of after every change.
-export function useAnalysis<Path extends string>(path: Path, settings: Parameters<typeof getWithRevision>[1] = {}) {
-  const params = { as_of: useSetting("as_of")[0], ...settings };
+export function useAnalysis<Path extends AnalysisPath>(path: Path, settings: Settings<Query<Path>>) {
+  const query: object = { as_of: useSetting("as_of")[0], ...settings };
   return useQuery({
-    queryKey: ["analysis", path, params],
-    queryFn: ({ signal }) => getWithRevision(path, params, signal),
+    queryKey: ["analysis", path, query],
+    queryFn: async ({ signal }) =>
+      (await withRevision<unknown>(await api.getResponse<AnalysisPath>(path, { query, signal }))) as WithRevision<
+        Result<Reads[Path]>
+      >,
     placeholderData: keepPreviousData,
     staleTime: 0,
     refetchOnWindowFocus: false,

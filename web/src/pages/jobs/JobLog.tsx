@@ -1,6 +1,6 @@
 import { i18n } from "@lingui/core";
 import { Code, Text } from "@mantine/core";
-import { callApi, get } from "../../api/client";
+import { api } from "../../api/client";
 import { type QueuedJob, retryJob } from "../../api/queue";
 import { numberFormat } from "../../ui/format";
 import { Tag } from "../../ui/Tag";
@@ -43,7 +43,6 @@ export function progressText({ done, total }: { done: number; total?: number }):
 
 // JobLog lists the masters' jobs, or only the deliveries of a webhook.
 export function JobLog({ webhook, emptyHint }: { webhook?: string; emptyHint: string }) {
-  const path = webhook ? (`webhooks/${webhook}/deliveries` as const) : "job-queue/jobs";
   const titleOf = (job: QueuedJob) => {
     const source = [kindLabels()[job.kind] ?? job.kind, job.group_name];
     const payload = job.payload as { type?: string } | null;
@@ -51,8 +50,12 @@ export function JobLog({ webhook, emptyHint }: { webhook?: string; emptyHint: st
   };
   return (
     <Log<QueuedJob>
-      name={path}
-      fetchPage={(params, signal) => get(path, params, signal)}
+      name={webhook ? `webhooks/${webhook}` : "jobs"}
+      fetchPage={(query, signal) =>
+        webhook
+          ? api.get("/webhooks/{name}/deliveries", { path: { name: webhook }, query, signal })
+          : api.get("/job-queue/jobs", { query, signal })
+      }
       states={stateLabels()}
       emptyHint={emptyHint}
     >
@@ -66,7 +69,10 @@ function JobEntry({ job, title }: { job: QueuedJob; title: string }) {
   const time = formatTime(job.time);
   const error = attempts.at(-1)?.error;
   // Stopping a run also closes its approval tasks.
-  const cancelPath = job.kind === "workflow" ? `workflow-runs/${id}/stop` : `job-queue/jobs/${id}/cancel`;
+  const cancel = () =>
+    job.kind === "workflow"
+      ? api.post("/workflow-runs/{run}/stop", { path: { run: id } })
+      : api.post("/job-queue/jobs/{job}/cancel", { path: { job: id } });
   const notes = [
     state === "waiting" ? i18n.t("Scheduled for {time}", { time }) : time,
     attempts.length > 0 && i18n.t("Attempts: {n}", { n: attempts.length }),
@@ -89,7 +95,7 @@ function JobEntry({ job, title }: { job: QueuedJob; title: string }) {
         <>
           {retryLabel && <RequestButton request={() => retryJob(id)}>{retryLabel}</RequestButton>}
           {(state === "waiting" || state === "failed") && (
-            <RequestButton request={() => callApi("POST", cancelPath)}>{i18n.t("Cancel")}</RequestButton>
+            <RequestButton request={cancel}>{i18n.t("Cancel")}</RequestButton>
           )}
         </>
       }

@@ -2,7 +2,7 @@ import { i18n } from "@lingui/core";
 import { Button, Stack, Text } from "@mantine/core";
 import { useDisclosure } from "@mantine/hooks";
 import { useQuery } from "@tanstack/react-query";
-import { callApi, get } from "../../api/client";
+import { api } from "../../api/client";
 import { useEntity } from "../../api/hooks";
 import { isActive, type Job, rowsRead, runJobAction, totalRows } from "../../api/imports";
 import { polled, refreshPolled, useQueueStatus } from "../../api/queue";
@@ -60,7 +60,7 @@ function Queue() {
         <ActionDialog
           title={i18n.t("Pause queue")}
           label={i18n.t("Pause queue")}
-          action={() => callApi("POST", "job-queue/pause").then(refreshPolled)}
+          action={() => api.post("/job-queue/pause").then(refreshPolled)}
           onClose={pauseDialog.close}
         >
           {i18n.t("Webhooks, workflows, and scheduled reports wait until you resume the queue.")}
@@ -71,7 +71,7 @@ function Queue() {
 }
 
 function LocalJobs() {
-  const jobs = useQuery({ ...polled("local"), queryFn: ({ signal }) => get("jobs", {}, signal) });
+  const jobs = useQuery({ ...polled("local"), queryFn: ({ signal }) => api.get("/jobs", { signal }) });
   return (
     <Panel title={i18n.t("Imports and mass updates on this node")}>
       <ErrorAlert error={jobs.error} />

@@ -1,7 +1,7 @@
 import { i18n } from "@lingui/core";
 import { Alert, Group } from "@mantine/core";
 import type { ReactNode } from "react";
-import { callApi } from "../../api/client";
+import { api } from "../../api/client";
 import { useQueueStatus } from "../../api/queue";
 import { HeadOfficeNotice, useIsMaster } from "../../ui/HeadOffice";
 import { RequestButton } from "./Log";
@@ -26,7 +26,7 @@ function PausedNotice() {
     <Alert color="orange" title={i18n.t("The job queue is paused")}>
       <Group justify="space-between">
         {i18n.t("Reason: {reason}", { reason })}
-        <RequestButton request={() => callApi("POST", "job-queue/resume")}>{i18n.t("Resume")}</RequestButton>
+        <RequestButton request={() => api.post("/job-queue/resume")}>{i18n.t("Resume")}</RequestButton>
       </Group>
     </Alert>
   );

@@ -3,7 +3,7 @@ import { Button, Group, Modal, Stack, Text, TextInput } from "@mantine/core";
 import { notifications } from "@mantine/notifications";
 import { useMutation, useQuery } from "@tanstack/react-query";
 import { useState } from "react";
-import { callApi } from "../../api/client";
+import { api } from "../../api/client";
 import { ErrorAlert } from "../../ui/ErrorAlert";
 import { hasPdf } from "./entities";
 import { emptyText, LetterText, mergeText, savePdf } from "./LetterText";
@@ -15,14 +15,14 @@ export function FaxDialog(props: { entity: string; record: string; title: string
   const [typedNumber, setTypedNumber] = useState<string>();
   const proposal = useQuery({
     queryKey: ["trial", "fax", entity, record],
-    queryFn: ({ signal }) => callApi("POST", "faxes/preview", { body: { entity, record, html: "<p></p>" }, signal }),
+    queryFn: ({ signal }) => api.post("/faxes/preview", { body: { entity, record, html: "<p></p>" }, signal }),
     retry: false,
     gcTime: 0,
   });
   const number = typedNumber ?? proposal.data?.number ?? "";
   const fax = useMutation({
-    mutationFn: (path: "faxes" | "faxes/preview") =>
-      callApi("POST", path, { body: { entity, record, number, ...mergeText(text) } }),
+    mutationFn: (path: "/faxes" | "/faxes/preview") =>
+      api.post(path, { body: { entity, record, number, ...mergeText(text) } }),
     onSuccess: (result) => {
       if (result.pdf) return savePdf(result.pdf, title);
       notifications.show({ message: i18n.t("Fax to {number} queued", { number: result.number }) });
@@ -54,10 +54,10 @@ export function FaxDialog(props: { entity: string; record: string; title: string
         )}
         <ErrorAlert error={fax.error ?? proposal.error} />
         <Group justify="end" gap="xs">
-          <Button variant="default" disabled={!ready} onClick={() => fax.mutate("faxes/preview")}>
+          <Button variant="default" disabled={!ready} onClick={() => fax.mutate("/faxes/preview")}>
             {i18n.t("Preview")}
           </Button>
-          <Button disabled={!ready || !number} loading={fax.isPending} onClick={() => fax.mutate("faxes")}>
+          <Button disabled={!ready || !number} loading={fax.isPending} onClick={() => fax.mutate("/faxes")}>
             {i18n.t("Send fax")}
           </Button>
         </Group>

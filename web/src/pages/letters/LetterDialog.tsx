@@ -2,7 +2,7 @@ import { i18n } from "@lingui/core";
 import { Alert, Anchor, Button, Group, Modal, NativeSelect, Stack, Text } from "@mantine/core";
 import { useMutation } from "@tanstack/react-query";
 import { useState } from "react";
-import { callApi } from "../../api/client";
+import { api } from "../../api/client";
 import { serverText } from "../../api/errorText";
 import type { Api } from "../../api/types";
 import { ErrorAlert } from "../../ui/ErrorAlert";
@@ -19,16 +19,16 @@ interface Props {
 export function LetterDialog({ selection, name, onClose }: Props) {
   const [text, setText] = useState(emptyText);
   const [side, setSide] = useState("");
-  const body = { ...selection, ...mergeText(text), window: side || undefined };
+  const body = { ...selection, ...mergeText(text), window: (["left", "right"] as const).find((s) => s === side) };
   const merge = useMutation({
-    mutationFn: (request: { path: "letters" | "letters/preview"; body: unknown }) =>
-      callApi("POST", request.path, { body: request.body }),
+    mutationFn: (request: { path: "/letters" | "/letters/preview"; body: typeof body }) =>
+      api.post(request.path, { body: request.body }),
     onSuccess: ({ pdf }) => pdf && savePdf(pdf, name),
   });
   const result = JSON.stringify(merge.variables?.body) === JSON.stringify(body) ? merge.data : undefined;
-  const logged = merge.variables?.path === "letters" && merge.data?.pdf;
+  const logged = merge.variables?.path === "/letters" && merge.data?.pdf;
   const single = selection.records?.length === 1;
-  const button = (path: "letters" | "letters/preview") => ({
+  const button = (path: "/letters" | "/letters/preview") => ({
     onClick: () => merge.mutate({ path, body }),
     disabled: !mergeText(text) || merge.isPending,
     loading: merge.isPending && merge.variables.path === path,
@@ -70,10 +70,10 @@ export function LetterDialog({ selection, name, onClose }: Props) {
           <ErrorAlert error={merge.error} />
           <Outcome entity={selection.entity} result={result} />
           <Group justify="end" gap="xs">
-            <Button variant="default" {...button("letters/preview")}>
+            <Button variant="default" {...button("/letters/preview")}>
               {i18n.t("Preview")}
             </Button>
-            <Button {...button("letters")}>{single ? i18n.t("Create letter") : i18n.t("Create letters")}</Button>
+            <Button {...button("/letters")}>{single ? i18n.t("Create letter") : i18n.t("Create letters")}</Button>
           </Group>
         </Stack>
       )}

@@ -1,7 +1,8 @@
 import { i18n } from "@lingui/core";
 import { Button, Menu } from "@mantine/core";
 import { Suspense, useState } from "react";
-import { downloadFile } from "../../api/download";
+import { api, type Query } from "../../api/client";
+import { saveAs } from "../../api/download";
 import { lazy } from "../../ui/lazy";
 import { useDownload } from "../../ui/useDownload";
 import { hasRecipient } from "../letters/entities";
@@ -21,12 +22,14 @@ export function ExportMenu({ query, name, selected }: Props) {
   const n = selected.length;
   const { entity, sort } = query;
   const [merging, setMerging] = useState(false);
-  const download = useDownload(async (format: string) => {
+  const download = useDownload(async (format: Query<"/export">["format"]) => {
     if (n > maxSelected)
       throw new Error(i18n.t("Select up to {max} records, or filter the list and select all.", { max: maxSelected }));
     const filter = n > 0 ? `id in ${JSON.stringify(selected)}` : query.filter;
     const fields = ["id", query.fields].filter(Boolean).join(","); // an import of the file matches records by ID
-    await downloadFile("export", { ...query, fields, filter, format, titles: "true" }, `${name}.${format}`);
+    await api
+      .getResponse("/export", { query: { ...query, fields, filter, format, titles: true } })
+      .then(saveAs(`${name}.${format}`));
   });
   return (
     <>

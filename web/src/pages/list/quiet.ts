@@ -1,5 +1,5 @@
 import { useQueries } from "@tanstack/react-query";
-import { get } from "../../api/client";
+import { api } from "../../api/client";
 import type { Item } from "../../api/types";
 import { isoDate } from "../../ui/dates";
 import { isOpenDeal } from "../../ui/status";
@@ -23,11 +23,10 @@ export function useQuietDeals(items: Item[]): string[] {
       queryKey: ["list", "activity", "quiet", since, chunk],
       queryFn: async ({ signal }: { signal: AbortSignal }) => {
         const filter = `opportunity in ${JSON.stringify(chunk)} && at >= date("${since}")`;
-        const { rows } = await get(
-          "reports",
-          { entity: "activity", group: "opportunity", measure: "count", filter },
+        const { rows } = await api.get("/reports", {
+          query: { entity: "activity", group: "opportunity", measure: "count", filter },
           signal,
-        );
+        });
         return chunk.filter((id) => !rows.some(([active]) => active === id));
       },
     })),

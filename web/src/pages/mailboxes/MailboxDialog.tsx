@@ -1,7 +1,7 @@
 import { i18n } from "@lingui/core";
 import { Alert, Checkbox, MultiSelect, NativeSelect, SimpleGrid, TextInput } from "@mantine/core";
 import { useSetState } from "@mantine/hooks";
-import { callApi } from "../../api/client";
+import { api } from "../../api/client";
 import { currentActor, useHasPrivilege } from "../../api/currentUser";
 import { type Mailbox, mailboxesQuery } from "../../api/email";
 import { queryClient, useItem } from "../../api/hooks";
@@ -35,8 +35,8 @@ export function MailboxDialog({ mailbox, onClose }: { mailbox?: Mailbox; onClose
   const isPersonal = settings.kind === "personal";
   const save = async () => {
     const body = { ...withoutUnused(settings), connection };
-    if (mailbox) await callApi("PUT", `mailboxes/${encodeURIComponent(mailbox.address)}`, { body });
-    else await callApi("POST", "mailboxes", { body });
+    if (mailbox) await api.put("/mailboxes/{address}", { path: { address: mailbox.address }, body });
+    else await api.post("/mailboxes", { body });
     await queryClient.invalidateQueries(mailboxesQuery);
   };
   return (

@@ -3,7 +3,7 @@ import { Alert, Button, Menu, Stack, Text } from "@mantine/core";
 import { useDisclosure } from "@mantine/hooks";
 import { useQuery } from "@tanstack/react-query";
 import { Suspense, useEffect, useState } from "react";
-import { callApi } from "../../api/client";
+import { api } from "../../api/client";
 import { useSession } from "../../api/currentUser";
 import { type Mailbox, mailboxesQuery } from "../../api/email";
 import { queryClient, useItem } from "../../api/hooks";
@@ -75,7 +75,6 @@ function Mailboxes() {
 
 function MailboxPanel({ mailbox }: { mailbox: Mailbox }) {
   const { address, status, kind = "personal", visibility = "full" } = mailbox;
-  const path = `mailboxes/${encodeURIComponent(address)}` as const;
   const [dialog, setDialog] = useState<"edit" | "resync" | "remove">();
   const close = () => setDialog(undefined);
   const refresh = () => queryClient.invalidateQueries(mailboxesQuery);
@@ -117,7 +116,7 @@ function MailboxPanel({ mailbox }: { mailbox: Mailbox }) {
         <ActionDialog
           title={address}
           label={i18n.t("Sync again")}
-          action={() => callApi("POST", `${path}/resync`).then(refresh)}
+          action={() => api.post("/mailboxes/{address}/resync", { path: { address } }).then(refresh)}
           onClose={close}
         >
           {i18n.t(
@@ -129,7 +128,7 @@ function MailboxPanel({ mailbox }: { mailbox: Mailbox }) {
         <ActionDialog
           title={address}
           label={i18n.t("Remove")}
-          action={() => callApi("DELETE", path).then(refresh)}
+          action={() => api.delete("/mailboxes/{address}", { path: { address } }).then(refresh)}
           onClose={close}
         >
           {i18n.t("Tradepost stops using this mailbox. Its email stays on timelines and on the mail server.")}

@@ -1,12 +1,12 @@
-import { ErrorAlert } from "../../ui/ErrorAlert";
 import { i18n } from "@lingui/core";
 import { Badge, Button, FileButton, Group, Stack, Table, Text } from "@mantine/core";
 import { useMutation } from "@tanstack/react-query";
 import { type ReactNode, useState } from "react";
-import { callApi } from "../../api/client";
+import { api } from "../../api/client";
 import { queryClient, useEntity } from "../../api/hooks";
 import { installedPluginsKey, type Plugin, useInstalledPlugins } from "../../api/plugins";
 import type { Api } from "../../api/types";
+import { ErrorAlert } from "../../ui/ErrorAlert";
 import { FormDialog } from "../../ui/form/FormDialog";
 import { HeadOfficeNotice, useIsMaster } from "../../ui/HeadOffice";
 import { Icon } from "../../ui/Icon";
@@ -19,7 +19,7 @@ export function PluginsPage() {
   const plugins = useInstalledPlugins(0);
   const isMaster = useIsMaster();
   const inspect = useMutation({
-    mutationFn: (file: File) => callApi("POST", "plugins", { body: file, params: { dry_run: true } }),
+    mutationFn: (file: File) => api.post("/plugins", { body: file, query: { dry_run: true } }),
   });
   const replaced = plugins.data?.find((p) => p.name === inspect.data?.name);
   const chooseFile = (
@@ -52,7 +52,7 @@ export function PluginsPage() {
         <Confirm
           title={`${inspect.data.name} ${inspect.data.version}`}
           label={i18n.t("Install")}
-          action={() => callApi("POST", "plugins", { body: inspect.variables })}
+          action={() => api.post("/plugins", { body: inspect.variables })}
           onClose={inspect.reset}
         >
           <Details plugin={inspect.data} />
@@ -66,7 +66,7 @@ export function PluginsPage() {
 function PluginCard({ plugin, readOnly }: { plugin: Plugin; readOnly: boolean }) {
   const [removing, setRemoving] = useState(false);
   const toggle = useMutation({
-    mutationFn: () => callApi("PATCH", `plugins/${plugin.name}`, { body: { enabled: !plugin.enabled } }),
+    mutationFn: () => api.patch("/plugins/{name}", { path: { name: plugin.name }, body: { enabled: !plugin.enabled } }),
     onSuccess: refresh,
   });
   const status = (
@@ -99,7 +99,7 @@ function PluginCard({ plugin, readOnly }: { plugin: Plugin; readOnly: boolean })
         <Confirm
           title={plugin.name}
           label={i18n.t("Remove")}
-          action={() => callApi("DELETE", `plugins/${plugin.name}`)}
+          action={() => api.delete("/plugins/{name}", { path: { name: plugin.name } })}
           onClose={() => setRemoving(false)}
         >
           <Text>{i18n.t("The plug-in stops running. Its objects, fields, and records are kept.")}</Text>

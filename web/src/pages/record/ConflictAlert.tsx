@@ -1,8 +1,8 @@
 import { i18n } from "@lingui/core";
 import { Alert, Button, Group, Text } from "@mantine/core";
 import { useQuery } from "@tanstack/react-query";
-import { get } from "../../api/client";
-import { useUserName } from "../../api/records";
+import { api } from "../../api/client";
+import { entityOf, useUserName } from "../../api/records";
 import type { Field, Item } from "../../api/types";
 import { formatDate } from "../../ui/format";
 import { type InputValue, toApiValue, validateInput } from "../../ui/inputValue";
@@ -25,8 +25,9 @@ export function ConflictAlert({ field, item, before, enteredValue, onAcceptCurre
   const currentValue = item[field.name];
   const userName = useUserName();
   const history = useQuery({
-    queryKey: ["item", String(item._entity ?? item.entity), item.id, "history"],
-    queryFn: ({ signal }) => get(`${item._entity ?? item.entity}/${item.id}/history`, {}, signal),
+    queryKey: ["item", String(entityOf(item)), item.id, "history"],
+    queryFn: ({ signal }) =>
+      api.get("/{entity}/{id}/history", { path: { entity: entityOf(item), id: item.id }, signal }),
   });
   const lastChange = history.data?.items.find((s) => s.field === field.name);
   const author = userName(lastChange?.by ?? item.updated_by);

@@ -3,7 +3,7 @@ import { Button, Group, Modal, Radio, Stack, TextInput } from "@mantine/core";
 import { useMutation, useQuery } from "@tanstack/react-query";
 import { useNavigate } from "@tanstack/react-router";
 import { useState } from "react";
-import { callApi, get } from "../../api/client";
+import { api } from "../../api/client";
 import { queryClient } from "../../api/hooks";
 import type { Api, Item } from "../../api/types";
 import { ErrorAlert } from "../../ui/ErrorAlert";
@@ -27,7 +27,7 @@ function ConvertDialog({ lead, onClose }: { lead: Item; onClose: () => void }) {
   const navigate = useNavigate();
   const matches = useQuery({
     queryKey: ["item", "lead", lead.id, "matches"],
-    queryFn: ({ signal }) => get(`lead/${lead.id}/matches`, {}, signal),
+    queryFn: ({ signal }) => api.get("/lead/{id}/matches", { path: { id: lead.id }, signal }),
   });
   const [account, setAccount] = useState("");
   const [contact, setContact] = useState("");
@@ -44,7 +44,7 @@ function ConvertDialog({ lead, onClose }: { lead: Item; onClose: () => void }) {
         contact: contact || matches.data?.contacts[0]?.id || createNew,
         ...(name ? { opportunity: { name } } : { no_opportunity: true }),
       };
-      return callApi("POST", `lead/${lead.id}/convert`, { body });
+      return api.post("/lead/{id}/convert", { path: { id: lead.id }, body });
     },
     onSuccess: (writeResult) => {
       if (!writeResult) return;

@@ -3,9 +3,9 @@ import { Alert, Button, Group, Stack, Text } from "@mantine/core";
 import { useMutation } from "@tanstack/react-query";
 import { useNavigate } from "@tanstack/react-router";
 import { useState } from "react";
-import { callApi } from "../../api/client";
+import { api } from "../../api/client";
 import { useCanCreate } from "../../api/currentUser";
-import { downloadFile } from "../../api/download";
+import { downloadPdf } from "../../api/download";
 import { queryClient, useEntity } from "../../api/hooks";
 import { createdKey, etagOf, updateRecord } from "../../api/records";
 import type { Entity, Item } from "../../api/types";
@@ -82,7 +82,7 @@ export function DocumentProgress({ document, item, lineEntity, canEdit, busy }: 
     mutationFn: async (action: Action) => {
       const status = statusByAction[action];
       if (status) return updateRecord(document.name, item.id, etagOf(item), { status });
-      const created = await callApi("POST", `quote/${item.id}/order`, { body: {} });
+      const created = await api.post("/quote/{id}/order", { path: { id: item.id }, body: {} });
       const id = created.records?.[0]?.id;
       if (id) {
         queryClient.setQueryData(createdKey(id), created);
@@ -91,8 +91,8 @@ export function DocumentProgress({ document, item, lineEntity, canEdit, busy }: 
     },
     onSuccess: refresh,
   });
-  const pdfPath = `${document.name}/${item.id}/pdf`;
-  const download = useDownload(() => downloadFile(pdfPath, {}, `${titleOf(document, item)}.pdf`));
+
+  const download = useDownload(() => downloadPdf(document.name, item.id, titleOf(document, item)));
   if (steps.length === 0) return null;
   const handlerFor = (action: Action) =>
     action in statusByAction || action === "order" ? () => runAction.mutate(action) : () => setDialog(action);
@@ -111,11 +111,11 @@ export function DocumentProgress({ document, item, lineEntity, canEdit, busy }: 
                 key={action}
                 variant="default"
                 component="a"
-                href={`/api/v1/${pdfPath}`}
+                href={`/api/v1/${document.name}/${item.id}/pdf`}
                 loading={download.isPending}
                 onClick={(event) => {
                   event.preventDefault(); // so that an error is shown on this page
-                  download.mutate("pdf");
+                  download.mutate();
                 }}
               >
                 {actionLabels.print()}

@@ -1,7 +1,7 @@
 import { i18n } from "@lingui/core";
 import { Alert, Badge, Button, Group, Skeleton, Stack, Text } from "@mantine/core";
 import { useMutation, useQuery } from "@tanstack/react-query";
-import { get } from "../../api/client";
+import { api } from "../../api/client";
 import { useHasPrivilege } from "../../api/currentUser";
 import { serverText } from "../../api/errorText";
 import { queryClient } from "../../api/hooks";
@@ -47,7 +47,7 @@ const kindLabel = (kind: string): string =>
 export function History({ entity, id }: { entity: Entity; id: string }) {
   const history = useQuery({
     queryKey: ["item", entity.name, id, "history"],
-    queryFn: ({ signal }) => get(`${entity.name}/${id}/history`, {}, signal),
+    queryFn: ({ signal }) => api.get("/{entity}/{id}/history", { path: { entity: entity.name, id }, signal }),
   });
   const siteName = useSiteName();
   const userName = useUserName();

@@ -2,7 +2,7 @@ import { i18n } from "@lingui/core";
 import { Alert, Loader, Stack, Text } from "@mantine/core";
 import { useQuery } from "@tanstack/react-query";
 import { useState } from "react";
-import { get } from "../../api/client";
+import { api } from "../../api/client";
 import { queryClient, useEntity, useItem } from "../../api/hooks";
 import { etagOf, mutate, type Op, updateRecord } from "../../api/records";
 import { useSidebar } from "../../api/sidebar";
@@ -37,7 +37,7 @@ const messages = (): Record<string, string> => ({
 export function useIssueWarnings(entity: string, id: string, enabled = true) {
   const { data, error, isLoading, refetch } = useQuery({
     queryKey: ["warnings", entity, id],
-    queryFn: ({ signal }) => get(`${entity as "invoice"}/${id}/warnings`, {}, signal),
+    queryFn: ({ signal }) => api.get(`/${entity as "invoice"}/{id}/warnings`, { path: { id }, signal }),
     enabled,
     gcTime: 0,
   });

@@ -2,7 +2,7 @@ import { i18n } from "@lingui/core";
 import { Button, Group, Paper, Skeleton, Stack, Text, Title } from "@mantine/core";
 import { useNavigate, useRouterState, useSearch } from "@tanstack/react-router";
 import { type KeyboardEvent, useEffect, useEffectEvent, useState } from "react";
-import { get } from "../../api/client";
+import { api } from "../../api/client";
 import { fetchItem, queryClient, useCompanyCurrency, useEntity, useSchema } from "../../api/hooks";
 import { createdKey, mutate, newID, type Op } from "../../api/records";
 import type { Entity, Field, Item, Money, RecordRef } from "../../api/types";
@@ -93,7 +93,9 @@ function NewDocumentForm({ entity, lineEntity }: { entity: Entity; lineEntity: E
   // copyFromAccount copies the addresses, payment terms, currency and price book of an account into the
   // draft.
   const copyFromAccount = async (accountID: string) => {
-    const account = await get(`account/${accountID}`).catch(() => undefined);
+    const account = await api
+      .get("/{entity}/{id}", { path: { entity: "account", id: accountID } })
+      .catch(() => undefined);
     for (const f of allFields.filter((f) => account && accountFieldNames.includes(f.name)))
       draft.type(f, toInputValue(f, account?.[f.name] ?? defaults[f.name]), newID());
   };

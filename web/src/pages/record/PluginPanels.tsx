@@ -1,7 +1,7 @@
 import { i18n } from "@lingui/core";
 import { Button, Group, Text } from "@mantine/core";
 import { useMutation, useQuery } from "@tanstack/react-query";
-import { callApi, get } from "../../api/client";
+import { api } from "../../api/client";
 import { queryClient } from "../../api/hooks";
 import type { Plugin } from "../../api/plugins";
 import type { Api } from "../../api/types";
@@ -38,7 +38,10 @@ function PluginPanel({ panel, id, lineEntity }: { panel: Feature; id: string; li
   const { data, error, isPending } = useQuery({
     queryKey: ["plugin-panel", id, panel.plugin, panel.name],
     queryFn: ({ signal }) =>
-      get(`plugins/${panel.plugin}/panels/${panel.name}/${panel.entity}/${id}`, undefined, signal),
+      api.get("/plugins/{name}/panels/{panel}/{entity}/{id}", {
+        path: { name: panel.plugin, panel: panel.name, entity: panel.entity, id },
+        signal,
+      }),
     meta: { dependsOn: [panel.entity, lineEntity] },
     staleTime: 0, // the plug-in may read other entities too
   });
@@ -65,7 +68,9 @@ function PluginPanel({ panel, id, lineEntity }: { panel: Feature; id: string; li
 function Actions({ actions, id }: { actions: Feature[]; id: string }) {
   const run = useMutation({
     mutationFn: (a: Feature) =>
-      callApi("POST", `plugins/${a.plugin}/actions/${a.name}/${a.entity}/${id}`, { body: {} }),
+      api.post("/plugins/{name}/actions/{action}/{entity}/{id}", {
+        path: { name: a.plugin, action: a.name, entity: a.entity, id },
+      }),
     onSuccess: () => void queryClient.invalidateQueries({ queryKey: ["plugin-panel", id] }),
   });
   return (

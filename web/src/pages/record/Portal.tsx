@@ -1,7 +1,7 @@
 import { i18n } from "@lingui/core";
 import { Button, Group, Paper, Stack, Text, Textarea, TextInput, Title } from "@mantine/core";
 import { useMutation, useQuery } from "@tanstack/react-query";
-import { callApi, fetchPage } from "../../api/client";
+import { api, fetchPage } from "../../api/client";
 import { queryClient, useEntity } from "../../api/hooks";
 import { mutateOnce, newID } from "../../api/records";
 import { useDraft } from "../../ui/draft";
@@ -11,7 +11,7 @@ import { formatDateTime } from "../../ui/format";
 // PortalInvite invites a contact to the portal. It shows the invitation link if the server does not email
 // it.
 export function PortalInvite({ id }: { id: string }) {
-  const invite = useMutation({ mutationFn: () => callApi("POST", `contact/${id}/invitation`, { body: {} }) });
+  const invite = useMutation({ mutationFn: () => api.post("/contact/{id}/invitation", { path: { id } }) });
   return (
     <Group gap="sm" align="end">
       <Button variant="default" loading={invite.isPending} onClick={() => invite.mutate()}>

@@ -2,7 +2,7 @@ import { i18n } from "@lingui/core";
 import { Combobox, TextInput, useCombobox } from "@mantine/core";
 import { useDebouncedValue } from "@mantine/hooks";
 import { keepPreviousData, useQuery } from "@tanstack/react-query";
-import { get } from "../../api/client";
+import { api } from "../../api/client";
 import type { Api } from "../../api/types";
 
 export type Product = Api["RecordRef"];
@@ -17,7 +17,7 @@ interface Props {
 }
 
 const findProducts = async (q: string, signal?: AbortSignal): Promise<Product[]> =>
-  (await get("search", { q, entity: "product", limit: 8 }, signal)).items;
+  (await api.get("/search", { query: { q, entity: "product", limit: 8 }, signal })).items;
 
 // ProductCell is the input in which the user searches for a line's product by name or code. If the user
 // selects no product, the text becomes the line's description.

@@ -3,7 +3,7 @@ import { Button, Checkbox, Group, Loader, Modal, Stack, Table, Text, TextInput }
 import { useQuery } from "@tanstack/react-query";
 import { useNavigate } from "@tanstack/react-router";
 import { type FormEvent, useState } from "react";
-import { callApi, fetchPage } from "../../api/client";
+import { api, fetchPage } from "../../api/client";
 import { queryClient, useEntity } from "../../api/hooks";
 import { createdKey, mutate, newID, type Op } from "../../api/records";
 import type { Item } from "../../api/types";
@@ -148,9 +148,8 @@ export function QuantitiesDialog({ document, item, lines, action, onClose }: Pro
           fields: extraFields,
           ...(action === "invoice" && { shipped: shippedOnly }),
         };
-        const path =
-          action === "credit" ? (`invoice/${item.id}/credit` as const) : (`order/${item.id}/${action}` as const);
-        const written = await callApi("POST", path, { body });
+        const route = action === "credit" ? "/invoice/{id}/credit" : (`/order/{id}/${action}` as const);
+        const written = await api.post(route, { path: { id: item.id }, body });
         const createdID = written.records?.[0]?.id;
         if (createdID && action !== "ship") {
           queryClient.setQueryData(createdKey(createdID), written);

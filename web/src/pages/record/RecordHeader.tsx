@@ -4,7 +4,7 @@ import { useMutation } from "@tanstack/react-query";
 import { type ReactNode, Suspense, useState } from "react";
 import { useBookmarked } from "../../api/bookmarks";
 import { useCanCreate } from "../../api/currentUser";
-import { downloadFile } from "../../api/download";
+import { downloadPdf } from "../../api/download";
 import { queryClient } from "../../api/hooks";
 import { etagOf, removeRecord } from "../../api/records";
 import { useSidebar } from "../../api/sidebar";
@@ -58,9 +58,7 @@ export function RecordHeader({ entity, item, title, locked, onEdit, status, acti
   const [follows, setFollow] = useBookmarked("follow", entity.name);
   const canFollow = useCanCreate()("follow");
   const canWriteLetter = useCanCreate()("activity") && hasRecipient(entity.name);
-  const download = useDownload((format) =>
-    downloadFile(`${entity.name}/${item.id}/${format}`, {}, `${title}.${format}`),
-  );
+  const download = useDownload(() => downloadPdf(entity.name, item.id, title));
   const { territory } = useSidebar(entity.name, item.id);
   const following = follows.has(item.id);
   const fulfilled = entity.name === "order" && Boolean(item.shipment_status || item.invoice_status);
@@ -145,9 +143,7 @@ export function RecordHeader({ entity, item, title, locked, onEdit, status, acti
               </ActionIcon>
             </Menu.Target>
             <Menu.Dropdown>
-              {hasPdf(entity.name) && (
-                <Menu.Item onClick={() => download.mutate("pdf")}>{i18n.t("Download PDF")}</Menu.Item>
-              )}
+              {hasPdf(entity.name) && <Menu.Item onClick={() => download.mutate()}>{i18n.t("Download PDF")}</Menu.Item>}
               {canWriteLetter && (
                 <>
                   <Menu.Item onClick={() => setDialog("letter")}>{i18n.t("Write letter")}…</Menu.Item>

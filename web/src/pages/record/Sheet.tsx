@@ -2,7 +2,7 @@ import { i18n } from "@lingui/core";
 import { ActionIcon, Group, Table, Text, TextInput } from "@mantine/core";
 import { type ClipboardEvent, type KeyboardEvent, memo, type Ref, useImperativeHandle, useRef } from "react";
 import { flushSync } from "react-dom";
-import { fetchPage, get } from "../../api/client";
+import { api, fetchPage } from "../../api/client";
 import { previewMutation } from "../../api/preview";
 import { etagOf, type Op } from "../../api/records";
 import type { Entity, Field, Item, Money } from "../../api/types";
@@ -84,7 +84,9 @@ export function Sheet({ ref, lineEntity, document: name, id, currency, documentO
     if (!hasField("unit_price")) return;
     const fields = { [name]: id, product: product.id, quantity: "1" };
     const [productRecord, previewResult] = await Promise.all([
-      get(`product/${product.id}`, { fields: "unit_price" }).catch(() => undefined),
+      api
+        .get("/{entity}/{id}", { path: { entity: "product", id: product.id }, query: { fields: "unit_price" } })
+        .catch(() => undefined),
       previewMutation([...documentOps, { op: "create", entity: lineEntity.name, fields }]).catch(() => []),
     ]);
     const listPrice = productRecord?.unit_price as Money | undefined;

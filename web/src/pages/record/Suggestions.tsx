@@ -2,7 +2,7 @@ import { i18n } from "@lingui/core";
 import { Button, Text } from "@mantine/core";
 import { useQuery } from "@tanstack/react-query";
 import { Link } from "@tanstack/react-router";
-import { get } from "../../api/client";
+import { api } from "../../api/client";
 import type { Api } from "../../api/types";
 import { Panel } from "../../ui/Panel";
 import css from "../../ui/parts.module.css";
@@ -15,7 +15,7 @@ type Suggestion = Api["Suggestion"];
 function useSuggestions(target: { account?: string; products?: string }, limit: number) {
   const { data } = useQuery({
     queryKey: ["suggestions", target, limit],
-    queryFn: ({ signal }) => get("analytics/suggestions", { ...target, limit }, signal),
+    queryFn: ({ signal }) => api.get("/analytics/suggestions", { query: { ...target, limit }, signal }),
     enabled: Boolean(target.account || target.products),
     placeholderData: (previous) => (target.products ? previous : undefined), // keeps the Save button in place
     meta: { dependsOn: ["order", "order_line", "invoice", "product"] },

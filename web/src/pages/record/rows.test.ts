@@ -1,6 +1,7 @@
 import { i18n } from "@lingui/core";
 import { expect, test } from "vitest";
 import type { Entity } from "../../api/types";
+import type { InputValue } from "../../ui/inputValue";
 import { hasForeignPrice, isBlank, opsOf, parsePastedRows, rowsOf, sheetOf } from "./rows";
 
 i18n.loadAndActivate({ locale: "en", messages: {} });
@@ -44,10 +45,10 @@ test("lines keep their order, and only changes are sent", () => {
 });
 
 test("a typed or pasted price keeps its currency when the document has another", () => {
-  const typed: Record<string, unknown> = {};
+  const typed: Record<string, InputValue> = {};
   const draft = {
     typed,
-    type: (f: { name: string }, value: unknown) => Object.assign(typed, { [f.name]: value }),
+    type: (f: { name: string }, value: InputValue) => Object.assign(typed, { [f.name]: value }),
     drop() {},
   };
   sheetOf([], draft, "EUR").add([{ unit_price: "100" }, ...(parsePastedRows("Net\t1\t900 JPY") ?? [])]);

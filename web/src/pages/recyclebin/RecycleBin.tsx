@@ -2,7 +2,7 @@ import { i18n } from "@lingui/core";
 import { Button, Group, Modal, Skeleton, Stack, Text } from "@mantine/core";
 import { useInfiniteQuery, useMutation } from "@tanstack/react-query";
 import { useState } from "react";
-import { get } from "../../api/client";
+import { api } from "../../api/client";
 import { queryClient } from "../../api/hooks";
 import { restoreDeletedRecord, useUserName } from "../../api/records";
 import type { Api } from "../../api/types";
@@ -21,7 +21,8 @@ export function RecycleBin({ entity, onClose }: { entity: string; onClose: () =>
   };
   const bin = useInfiniteQuery({
     queryKey: ["list", entity, "bin"],
-    queryFn: ({ pageParam: cursor, signal }) => get("recycle-bin", { entity, cursor, limit: 50 }, signal),
+    queryFn: ({ pageParam: cursor, signal }) =>
+      api.get("/recycle-bin", { query: { entity, cursor, limit: 50 }, signal }),
     initialPageParam: "",
     getNextPageParam: (last) => last.next,
   });

@@ -3,6 +3,7 @@ import { Button, Paper, SegmentedControl, Skeleton, Stack, Text } from "@mantine
 import { useDebouncedValue } from "@mantine/hooks";
 import { useParams } from "@tanstack/react-router";
 import { useMemo, useState } from "react";
+import { api } from "../../api/client";
 import { useSchema } from "../../api/hooks";
 import { type ChartType, type SavedReport, useReportResult, useSavedReports } from "../../api/reports";
 import type { Schema } from "../../api/types";
@@ -69,7 +70,10 @@ function Report({ schema, saved }: { schema: Schema; saved: SavedReport }) {
                 {i18n.t("Edit")}
               </Button>
             )}
-            <ReportExportMenu path="reports/file" query={{ ...definition, title: name }} name={name} />
+            <ReportExportMenu
+              request={(query) => api.getResponse("/reports/file", { query: { ...definition, ...query, title: name } })}
+              name={name}
+            />
             {saved.id && <Schedules target={{ kind: "report", id: saved.id }} />}
             <SaveMenu schema={schema} saved={saved} draft={draft} changed={changed} />
           </>

@@ -3,7 +3,7 @@ import { Alert, Paper, Text } from "@mantine/core";
 import { useDebouncedValue } from "@mantine/hooks";
 import { keepPreviousData, useQuery } from "@tanstack/react-query";
 import { Suspense } from "react";
-import { callApi } from "../../api/client";
+import { api } from "../../api/client";
 import type { Api } from "../../api/types";
 import { ErrorAlert } from "../../ui/ErrorAlert";
 import { lazy } from "../../ui/lazy";
@@ -17,7 +17,7 @@ export function TextPreview({ request }: { request: Api["MergePreviewRequest"] }
   const [body] = useDebouncedValue(JSON.stringify(request), 300);
   const { data, error } = useQuery({
     queryKey: ["trial", "merge", body],
-    queryFn: ({ signal }) => callApi("POST", "message_template/preview", { body: JSON.parse(body), signal }),
+    queryFn: ({ signal }) => api.post("/message_template/preview", { body: JSON.parse(body), signal }),
     placeholderData: keepPreviousData,
     retry: false,
     gcTime: 0,

@@ -14,7 +14,7 @@ import {
 } from "@mantine/core";
 import { useMutation } from "@tanstack/react-query";
 import { useState } from "react";
-import { callApi } from "../../api/client";
+import { api } from "../../api/client";
 import { queryClient } from "../../api/hooks";
 import type { Site, Territory } from "../../api/sites";
 import type { User } from "../../api/users";
@@ -68,7 +68,8 @@ export function SiteCard({ site, territories, users, customerCount, disabled }: 
     Number(leaseHours) === (site.lease ?? defaultLeaseHours);
   const save = useMutation({
     mutationFn: () =>
-      callApi("PATCH", `sites/${encodeURIComponent(site.name)}`, {
+      api.patch("/sites/{site}", {
+        path: { site: site.name },
         body: {
           grant: added,
           revoke: removed,

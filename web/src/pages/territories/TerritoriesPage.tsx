@@ -2,7 +2,7 @@ import { i18n } from "@lingui/core";
 import { Button, Card, Group, Stack, Table, Text, TextInput, Title } from "@mantine/core";
 import { useMutation } from "@tanstack/react-query";
 import { useState } from "react";
-import { callApi } from "../../api/client";
+import { api } from "../../api/client";
 import { queryClient, useStatus } from "../../api/hooks";
 import { useReport } from "../../api/lists";
 import { useSites, useTerritories } from "../../api/sites";
@@ -121,7 +121,7 @@ function NewTerritoryForm() {
     .replace(/[^a-z0-9]+/g, "-")
     .replace(/^-|-$/g, "");
   const add = useMutation({
-    mutationFn: () => callApi("POST", "territories", { body: { code, name: name.trim() } }),
+    mutationFn: () => api.post("/territories", { body: { code, name: name.trim() } }),
     onSuccess: () => setName(""),
     onSettled: () => queryClient.invalidateQueries({ queryKey: ["list", "territory"] }),
   });

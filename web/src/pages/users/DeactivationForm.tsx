@@ -2,7 +2,7 @@ import { i18n } from "@lingui/core";
 import { Alert, Button, Group, List, Select, Text } from "@mantine/core";
 import { useMutation, useQuery } from "@tanstack/react-query";
 import { useState } from "react";
-import { get } from "../../api/client";
+import { api } from "../../api/client";
 import { queryClient, useSchema } from "../../api/hooks";
 import { massUpdate } from "../../api/mass";
 import { updateRecord } from "../../api/records";
@@ -33,7 +33,7 @@ function useOwnedCounts(user: User) {
       Promise.all(
         entities.map(async (entity): Promise<OwnedCount> => {
           const query = { entity: entity.name, measure: "count", filter: `owner == "${user.id}"` };
-          return { entity, count: Number((await get("reports", query, signal)).rows[0]?.[0] ?? 0) };
+          return { entity, count: Number((await api.get("/reports", { query, signal })).rows[0]?.[0] ?? 0) };
         }),
       ),
     select: (list) => list.filter((owned) => owned.count > 0),

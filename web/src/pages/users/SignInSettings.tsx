@@ -3,7 +3,7 @@ import { Badge, Button, Group, Modal, Text } from "@mantine/core";
 import { notifications } from "@mantine/notifications";
 import { useMutation } from "@tanstack/react-query";
 import { useState } from "react";
-import { callApi } from "../../api/client";
+import { api } from "../../api/client";
 import { queryClient } from "../../api/hooks";
 import { type Invitation, invite, type SignInStatus, type User } from "../../api/users";
 import { ErrorAlert } from "../../ui/ErrorAlert";
@@ -27,12 +27,12 @@ export function SignInSettings({ user, signIn }: { user: User; signIn?: SignInSt
   const runAction = useMutation({
     mutationFn: async (action: Action) => {
       if (action === "invite" || action === "reset") setLink(await invite(user.id, action === "reset"));
-      else if (action === "token") setToken((await callApi("POST", `user/${user.id}/token`)).token);
+      else if (action === "token") setToken((await api.post("/user/{id}/token", { path: { id: user.id } })).token);
       else if (action === "revoke") {
-        await callApi("DELETE", `user/${user.id}/token`);
+        await api.delete("/user/{id}/token", { path: { id: user.id } });
         notifySuccess(i18n.t("API token revoked."));
       } else {
-        await callApi("POST", `user/${user.id}/sign-out`);
+        await api.post("/user/{id}/sign-out", { path: { id: user.id } });
         notifySuccess(i18n.t("{name} was signed out everywhere.", { name: user.name }));
       }
     },

@@ -2,7 +2,7 @@ import { i18n } from "@lingui/core";
 import { Alert, Button, Code, Group, Menu, Stack, Switch, Text } from "@mantine/core";
 import { useDisclosure } from "@mantine/hooks";
 import { useState } from "react";
-import { callApi } from "../../api/client";
+import { api } from "../../api/client";
 import { refreshPolled, useQueueAction, useWebhooks, type Webhook } from "../../api/queue";
 import { ErrorAlert } from "../../ui/ErrorAlert";
 import { ActionDialog } from "../../ui/form/ActionDialog";
@@ -95,7 +95,6 @@ interface PanelProps {
 
 function WebhookPanel({ webhook, showLog, onShowLog, onSaved }: PanelProps) {
   const { name, events, disabled } = webhook;
-  const path = `webhooks/${name}` as const;
   const [dialog, setDialog] = useState<"edit" | "replay" | "rotate" | "delete">();
   const [replayed, setReplayed] = useState<number>();
   const toggle = useQueueAction();
@@ -108,7 +107,11 @@ function WebhookPanel({ webhook, showLog, onShowLog, onSaved }: PanelProps) {
           <Switch
             label={i18n.t("Enabled")}
             checked={!disabled}
-            onChange={() => toggle.mutate(() => callApi("PATCH", path, { body: { enabled: Boolean(disabled) } }))}
+            onChange={() =>
+              toggle.mutate(() =>
+                api.patch("/webhooks/{name}", { path: { name }, body: { enabled: Boolean(disabled) } }),
+              )
+            }
           />
           <MoreMenu name={name}>
             <Menu.Item onClick={() => setDialog("edit")}>{i18n.t("Edit")}</Menu.Item>
@@ -155,7 +158,7 @@ function WebhookPanel({ webhook, showLog, onShowLog, onSaved }: PanelProps) {
         <ActionDialog
           title={name}
           label={i18n.t("Rotate secret")}
-          action={() => callApi("POST", `${path}/rotate-secret`).then(onSaved)}
+          action={() => api.post("/webhooks/{name}/rotate-secret", { path: { name } }).then(onSaved)}
           onClose={close}
         >
           {i18n.t("For 24 hours, requests are signed with both the old and the new secret.")}
@@ -165,7 +168,7 @@ function WebhookPanel({ webhook, showLog, onShowLog, onSaved }: PanelProps) {
         <ActionDialog
           title={i18n.t("Delete {name}", { name })}
           label={i18n.t("Delete")}
-          action={() => callApi("DELETE", path).then(refreshPolled)}
+          action={() => api.delete("/webhooks/{name}", { path: { name } }).then(refreshPolled)}
           onClose={close}
         >
           {i18n.t("Its delivery log is deleted too, and queued deliveries are not sent.")}

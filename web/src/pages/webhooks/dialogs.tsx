@@ -1,7 +1,7 @@
 import { i18n } from "@lingui/core";
 import { Checkbox, TagsInput, TextInput } from "@mantine/core";
 import { useState } from "react";
-import { callApi } from "../../api/client";
+import { api } from "../../api/client";
 import { useSchema } from "../../api/hooks";
 import { refreshPolled, type Webhook } from "../../api/queue";
 import { browsableEntities } from "../../shell/menu";
@@ -22,8 +22,9 @@ export function WebhookDialog({ webhook, onSaved, onClose }: Props) {
   const [events, setEvents] = useState(webhook?.events ?? []);
   const entities = [...browsableEntities(useSchema().data?.entities ?? []).map((e) => e.name), "*"];
   const save = async () => {
-    if (webhook) await callApi("PATCH", `webhooks/${webhook.name}`, { body: { url, events } }).then(onSaved);
-    else await callApi("POST", "webhooks", { body: { name, url, events } }).then(onSaved);
+    if (webhook)
+      await api.patch("/webhooks/{name}", { path: { name: webhook.name }, body: { url, events } }).then(onSaved);
+    else await api.post("/webhooks", { body: { name, url, events } }).then(onSaved);
     await refreshPolled();
   };
   return (
@@ -73,7 +74,7 @@ export function ReplayDialog({
   const [all, setAll] = useState(false);
   const replay = async () => {
     const body = { all, since: since ? new Date(since).toISOString() : undefined };
-    onQueued((await callApi("POST", `webhooks/${name}/replay`, { body })).queued);
+    onQueued((await api.post("/webhooks/{name}/replay", { path: { name }, body })).queued);
     await refreshPolled();
   };
   return (

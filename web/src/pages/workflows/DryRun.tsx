@@ -2,7 +2,7 @@ import { i18n } from "@lingui/core";
 import { Alert, Stack, Text } from "@mantine/core";
 import { useMutation } from "@tanstack/react-query";
 import { useState } from "react";
-import { callApi, Problem } from "../../api/client";
+import { api, Problem } from "../../api/client";
 import type { Entity, RecordRef } from "../../api/types";
 import type { Definition } from "../../api/workflows";
 import { ErrorAlert } from "../../ui/ErrorAlert";
@@ -25,7 +25,7 @@ export function DryRun({ entity, definition, onClose }: Props) {
   const [record, setRecord] = useState<RecordRef | null>(null);
   const run = useMutation({
     mutationFn: (id: string) =>
-      callApi("POST", "workflow-runs/dry-run", {
+      api.post("/workflow-runs/dry-run", {
         body: { definition: { ...definition, name: definition.name || "unnamed" }, record: id },
       }),
     onError: (error) => error instanceof Problem && cardOf(error.item) && onClose(error),

@@ -1,13 +1,14 @@
 import { i18n } from "@lingui/core";
 import { Switch } from "@mantine/core";
-import { callApi } from "../../api/client";
+import { api } from "../../api/client";
 import { useQueueAction } from "../../api/queue";
 import type { Workflow } from "../../api/workflows";
 import { notifySaveError } from "../../ui/notifySaveError";
 
 export function EnabledSwitch({ workflow: { definition, disabled } }: { workflow: Workflow }) {
   const action = useQueueAction();
-  const toggle = () => callApi("POST", `workflows/${definition.name}/${disabled ? "enable" : "disable"}`);
+  const toggle = () =>
+    api.post(`/workflows/{name}/${disabled ? "enable" : "disable"}`, { path: { name: definition.name } });
   return (
     <Switch
       label={i18n.t("Enabled")}

@@ -3,7 +3,7 @@ import { i18n } from "@lingui/core";
 import { Alert, Button, Group, Text } from "@mantine/core";
 import { useMutation } from "@tanstack/react-query";
 import { useState } from "react";
-import { callApi } from "../../api/client";
+import { api } from "../../api/client";
 import { queryClient, useEntity } from "../../api/hooks";
 import { recordWorkflowsKey } from "../../api/recordWorkflows";
 import type { Api, Item } from "../../api/types";
@@ -16,10 +16,10 @@ import { Rows } from "../../ui/Rows";
 import { RunEntry } from "./RunEntry";
 
 // useRequest sends a button press or a decision, and confirms it, because the run history may be out of view.
-const useRequest = (item: Item, path: string, title: string) =>
+const useRequest = <Body,>(item: Item, title: string, send: (body: Body) => Promise<unknown>) =>
   useMutation({
-    mutationFn: async ({ body, message }: { body: object; message: string }) => {
-      await callApi("POST", path, { body });
+    mutationFn: async ({ body, message }: { body: Body; message: string }) => {
+      await send(body);
       const { notifications } = await import("@mantine/notifications");
       notifications.show({ title, message });
     },
@@ -28,7 +28,9 @@ const useRequest = (item: Item, path: string, title: string) =>
   });
 
 export function WorkflowButton({ item, button }: { item: Item; button: Api["WorkflowButton"] }) {
-  const start = useRequest(item, `workflows/${button.workflow}/start`, button.label);
+  const start = useRequest(item, button.label, (body: { record: string }) =>
+    api.post("/workflows/{name}/start", { path: { name: button.workflow }, body }),
+  );
   return (
     <Button
       variant="default"
@@ -66,7 +68,9 @@ function CoveredValues({ values }: { values: Api["WorkflowValue"][] }) {
 
 // ApprovalBanner lets an approver decide, and tells other users who can.
 export function ApprovalBanner({ item, run }: { item: Item; run: Run }) {
-  const request = useRequest(item, `workflow-runs/${run.id}/decision`, run.label);
+  const request = useRequest(item, run.label, (body: Api["WorkflowDecision"]) =>
+    api.post("/workflow-runs/{run}/decision", { path: { run: run.id }, body }),
+  );
   if (!run.approval) return null;
   const { subject, body, values = [], fingerprint, approvers, can_decide: canDecide } = run.approval;
   const decide = (decision: Api["WorkflowDecision"]["decision"]) =>

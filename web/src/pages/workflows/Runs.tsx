@@ -2,7 +2,7 @@ import { i18n } from "@lingui/core";
 import { Alert, Button } from "@mantine/core";
 import { useDisclosure } from "@mantine/hooks";
 import { useState } from "react";
-import { callApi, get } from "../../api/client";
+import { api } from "../../api/client";
 import { refreshPolled, retryJob } from "../../api/queue";
 import type { Run } from "../../api/workflows";
 import { ActionDialog } from "../../ui/form/ActionDialog";
@@ -13,11 +13,10 @@ import { RunEntry } from "./RunEntry";
 
 // Runs lists, stops and retries the runs of a workflow.
 export function Runs({ name }: { name: string }) {
-  const path = `workflows/${name}/runs` as const;
   const [isStopping, stopDialog] = useDisclosure();
   const [stopped, setStopped] = useState<number>();
   const stopAll = async () => {
-    setStopped((await callApi("POST", `workflows/${name}/stop`)).stopped);
+    setStopped((await api.post("/workflows/{name}/stop", { path: { name } })).stopped);
     await refreshPolled();
   };
   return (
@@ -35,8 +34,8 @@ export function Runs({ name }: { name: string }) {
         </Alert>
       )}
       <Log<Run>
-        name={path}
-        fetchPage={(params, signal) => get(path, params, signal)}
+        name={`workflows/${name}/runs`}
+        fetchPage={(query, signal) => api.get("/workflows/{name}/runs", { path: { name }, query, signal })}
         states={{
           active: i18n.t("Active"),
           failed: i18n.t("Failed"),
@@ -70,5 +69,9 @@ export function Runs({ name }: { name: string }) {
 function RunAction({ run: { id, state } }: { run: Run }) {
   if (state === "done" || state === "stopped") return null;
   if (state === "failed") return <RequestButton request={() => retryJob(id)}>{i18n.t("Retry")}</RequestButton>;
-  return <RequestButton request={() => callApi("POST", `workflow-runs/${id}/stop`)}>{i18n.t("Stop")}</RequestButton>;
+  return (
+    <RequestButton request={() => api.post("/workflow-runs/{run}/stop", { path: { run: id } })}>
+      {i18n.t("Stop")}
+    </RequestButton>
+  );
 }

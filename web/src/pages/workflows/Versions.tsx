@@ -2,7 +2,7 @@ import { i18n } from "@lingui/core";
 import { Button, Group, NativeSelect } from "@mantine/core";
 import { useQuery } from "@tanstack/react-query";
 import { useState } from "react";
-import { get } from "../../api/client";
+import { api } from "../../api/client";
 import { useEntity } from "../../api/hooks";
 import { useUserName } from "../../api/records";
 import { type Definition, exportWorkflow, type Workflow } from "../../api/workflows";
@@ -16,7 +16,7 @@ export function Versions({ workflow, onLoad }: { workflow: Workflow; onLoad: (de
   const { name } = workflow.definition;
   const { data: versions = [workflow], error } = useQuery({
     queryKey: ["workflow-versions", name, workflow.saved_at],
-    queryFn: async ({ signal }) => (await get(`workflows/${name}/versions`, {}, signal)).items,
+    queryFn: async ({ signal }) => (await api.get("/workflows/{name}/versions", { path: { name }, signal })).items,
   });
   const [selected, setSelected] = useState<number>();
   const shown = versions.find((v) => v.version === selected) ?? workflow;

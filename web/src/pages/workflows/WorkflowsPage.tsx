@@ -3,7 +3,7 @@ import { Button, Checkbox, FileButton, Group, Menu, Stack, Textarea } from "@man
 import { useDisclosure } from "@mantine/hooks";
 import { useNavigate } from "@tanstack/react-router";
 import { type ReactNode, useState } from "react";
-import { callApi } from "../../api/client";
+import { api } from "../../api/client";
 import { useEntity } from "../../api/hooks";
 import { refreshPolled } from "../../api/queue";
 import {
@@ -104,7 +104,7 @@ function Actions({ workflow }: { workflow: Workflow }) {
         <ActionDialog
           title={i18n.t("Delete {name}", { name: label })}
           label={i18n.t("Delete")}
-          action={() => callApi("DELETE", `workflows/${name}`).then(refreshPolled)}
+          action={() => api.delete("/workflows/{name}", { path: { name } }).then(refreshPolled)}
           onClose={deleteDialog.close}
         >
           {i18n.t("Its versions and runs are deleted too. To keep them, disable the workflow instead.")}

@@ -1,7 +1,7 @@
 import { i18n } from "@lingui/core";
 import { useQuery } from "@tanstack/react-query";
 import { useMemo } from "react";
-import { get } from "../../api/client";
+import { api } from "../../api/client";
 import { useEntity, useSchema } from "../../api/hooks";
 import type { Api, Field } from "../../api/types";
 import { formatDate } from "../format";
@@ -104,7 +104,7 @@ export function segmentLabel(text: string, segments: Segment[], paths: Field[]):
 export const useSegments = (enabled = true) =>
   useQuery({
     queryKey: ["analysis", "segments"],
-    queryFn: ({ signal }) => get("analytics/segments", {}, signal),
+    queryFn: ({ signal }) => api.get("/analytics/segments", { signal }),
     select: (list) => list.items,
     staleTime: 0,
     enabled,

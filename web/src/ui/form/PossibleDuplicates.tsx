@@ -2,7 +2,7 @@ import { i18n } from "@lingui/core";
 import { Alert, List } from "@mantine/core";
 import { useDebouncedValue } from "@mantine/hooks";
 import { useQuery } from "@tanstack/react-query";
-import { callApi } from "../../api/client";
+import { api } from "../../api/client";
 import type { Entity } from "../../api/types";
 import { type InputValue, isEmpty, toApiValue, validateInput } from "../inputValue";
 import { AnchorLink } from "../links";
@@ -22,7 +22,11 @@ export function PossibleDuplicates({ entity, typed }: { entity: Entity; typed: R
   const duplicates = useQuery({
     queryKey: ["list", entity.name, "duplicates", debouncedFieldsJson],
     queryFn: ({ signal }) =>
-      callApi("POST", `${entity.name}/duplicates`, { body: JSON.parse(debouncedFieldsJson), signal }),
+      api.post("/{entity}/duplicates", {
+        path: { entity: entity.name },
+        body: JSON.parse(debouncedFieldsJson),
+        signal,
+      }),
     enabled: checkedEntities.has(entity.name) && debouncedFieldsJson !== "{}",
     placeholderData: (old) => old,
     retry: false,

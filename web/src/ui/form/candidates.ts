@@ -1,4 +1,4 @@
-import { fetchPage, get } from "../../api/client";
+import { api, fetchPage } from "../../api/client";
 import type { Entity, Item, RecordRef } from "../../api/types";
 import { allOf, searchFilter } from "../filter/text";
 import { fieldsNamed } from "../labels";
@@ -39,7 +39,9 @@ export async function findCandidates(
     return ids.flatMap((id) => items.filter((item) => item.id === id));
   };
   const search = async () => {
-    const ids = (await get("search", { q: text, entity: entity.name, limit }, signal)).items.map((hit) => hit.id);
+    const ids = (await api.get("/search", { query: { q: text, entity: entity.name, limit }, signal })).items.map(
+      (hit) => hit.id,
+    );
     return byIDs([...new Set([...ranking.recent.filter((id) => ids.includes(id)), ...ids])]);
   };
   const groups = await Promise.all([

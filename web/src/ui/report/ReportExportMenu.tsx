@@ -1,14 +1,20 @@
 import { i18n } from "@lingui/core";
 import { Button, Menu } from "@mantine/core";
-import { downloadFile } from "../../api/download";
+import { saveAs } from "../../api/download";
 import { useDownload } from "../useDownload";
 
+type Format = "pdf" | "csv";
+
+interface Props {
+  name: string; // file name without the extension
+  request: (query: { format: Format; language: string }) => Promise<Response>;
+}
+
 // ReportExportMenu downloads a report or dashboard as a file, in the app's language.
-export function ReportExportMenu({ path, query = {}, name }: { path: string; query?: object; name: string }) {
-  const download = useDownload((format: string) => {
-    const params = Object.entries({ ...query, format, language: i18n.locale }).filter(([, text]) => text);
-    return downloadFile(path, Object.fromEntries(params), `${name}.${format}`);
-  });
+export function ReportExportMenu({ name, request }: Props) {
+  const download = useDownload((format: Format) =>
+    request({ format, language: i18n.locale }).then(saveAs(`${name}.${format}`)),
+  );
   return (
     <Menu shadow="md">
       <Menu.Target>
