@@ -360,7 +360,7 @@ func TestBusiness_DerivedFieldsNeverConflict(t *testing.T) {
 	fx.want("order/o", "total=7.00_EUR")
 	fx.mustAccept(fx.doAs(5, seen, "delete order/o"))
 
-	fx.rules = nil // decide without derivations, like an older master
+	fx.rules = withoutDerivations{}
 	fx.mustAccept(fx.do("create order/p account=acme order_date=2026-01-05", "create order_line/4 order=p quantity=1 unit_price=1_EUR"))
 	seen = fx.headRev()
 	fx.mustAccept(fx.doAs(2, seen, "edit order/p total=1_EUR"))
@@ -388,7 +388,7 @@ func TestBusiness_RejectsInvalidDocuments(t *testing.T) {
 // is not rejected for an error that it did not introduce.
 func TestBusiness_AllowsFixingInvalidDocument(t *testing.T) {
 	fx := newFixture(t)
-	fx.rules = nil
+	fx.rules = withoutDerivations{}
 	fx.mustAccept(fx.do("create order/o account=acme order_date=2026-01-05 total=9_EUR",
 		"create order_line/1 order=o quantity=1 unit_price=1_EUR", "create order_line/2 order=o quantity=1 unit_price=2_EUR",
 		"create order_line/3 order=o quantity=1 unit_price=3_USD", "create order_line/4 order=o quantity=1 unit_price=4_USD"))
@@ -425,3 +425,9 @@ func BenchmarkBusiness_EditLine(b *testing.B) {
 		})
 	}
 }
+
+// withoutDerivations stores records as they are entered, like the import of a complete archive.
+type withoutDerivations struct{ derive.Business }
+
+func (withoutDerivations) Derive(*decide.Draft) error   { return nil }
+func (withoutDerivations) Validate(*decide.Draft) error { return nil }
