@@ -8,6 +8,7 @@ import (
 
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/decide"
+	"github.com/tradepost-crm/tradepost/crm/derive"
 )
 
 // A memoryView is a crm.View that holds what a master has committed.
@@ -15,7 +16,7 @@ type memoryView struct {
 	tb          testing.TB
 	now         time.Time
 	schema      *crm.Schema
-	business    decide.Business // if nil, no derived values are computed
+	business    decide.Business
 	records     map[crm.RecordID]*crm.Record
 	byEntity    map[crm.EntityID][]crm.RecordID
 	children    map[childKey][]crm.RecordID
@@ -31,7 +32,7 @@ type childKey struct {
 }
 
 func newMemoryView(tb testing.TB, territories ...string) *memoryView {
-	m := &memoryView{tb: tb, now: testEnd, schema: builtIn(),
+	m := &memoryView{tb: tb, now: testEnd, schema: builtIn(), business: withoutDerivations{},
 		records: map[crm.RecordID]*crm.Record{}, byEntity: map[crm.EntityID][]crm.RecordID{}, children: map[childKey][]crm.RecordID{},
 		unique: map[string]crm.RecordID{}, territories: map[string]crm.TerritoryID{}, rev: 1}
 	for i, code := range territories {
@@ -171,3 +172,9 @@ func (m *memoryView) TerritoryByCode(code string) (crm.TerritoryID, bool, error)
 }
 
 func (m *memoryView) NextNumber(crm.EntityID) (int64, error) { return 1, nil }
+
+// withoutDerivations stores records as the generator wrote them.
+type withoutDerivations struct{ derive.Business }
+
+func (withoutDerivations) Derive(*decide.Draft) error   { return nil }
+func (withoutDerivations) Validate(*decide.Draft) error { return nil }
