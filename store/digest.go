@@ -177,8 +177,9 @@ func (d *sumTable) stored(k digestBucketKey) (Bucket, error) {
 // recordsPerBucket returns the average number of records per digest bucket of the territory.
 func (d *sumTable) recordsPerBucket(t crm.TerritoryID) uint64 {
 	n := uint64(0)
-	for b := range DigestBuckets {
-		if sum, err := d.stored(digestBucketKey{t, byte(b)}); err == nil {
+	prefix, c := appendTerritory(nil, t), d.t.topBucket(bucketDigest).Cursor()
+	for k, v := c.Seek(prefix); bytes.HasPrefix(k, prefix); k, v = c.Next() {
+		if sum, ok := decodeBucket(v); ok && len(k) == len(prefix)+1 {
 			n += sum.Count
 		}
 	}

@@ -287,8 +287,8 @@ func wordLayout(e *crm.Entity) string {
 	return string(b)
 }
 
-// rowVersion is the version of the code that derives rows from records: rows*.go, fulltext, and the index keys and
-// search words of package crm. Increment it when that code produces different rows, so that files rebuild
+// rowVersion is the version of the code that derives rows from records: rows*.go, fulltext, and the index
+// keys and search words of package crm. Increment it when that code produces different rows, so that files rebuild
 // their rows when opened.
 const rowVersion = 5
 
