@@ -178,21 +178,15 @@ func TestJournalRemedyKeepsTheFile(t *testing.T) {
 // and any change to its contents must be detected.
 func TestFlippedBytes(t *testing.T) {
 	path := createSmallBase(t)
-	original, err := os.ReadFile(path)
-	if err != nil {
-		t.Fatal(err)
-	}
 	want := contents(t, path)
 	rnd := rand.New(rand.NewPCG(1, 4))
-	flipped := filepath.Join(t.TempDir(), "flipped.db")
 	detected, used := 0, usedBytes(t, path)
 	for range 600 {
-		b := bytes.Clone(original)
-		b[rnd.Int64N(used)] ^= 1 << rnd.IntN(8)
-		if err := os.WriteFile(flipped, b, 0o600); err != nil {
-			t.Fatal(err)
-		}
-		if got, ok := tryContents(t, flipped); !ok {
+		at, bit := rnd.Int64N(used), rnd.IntN(8)
+		flipBit(t, path, at, bit)
+		got, ok := tryContents(t, path)
+		flipBit(t, path, at, bit)
+		if !ok {
 			detected++
 		} else if got != want {
 			t.Fatalf("a flip went unnoticed:\n%s\nwant\n%s", got, want)
@@ -200,6 +194,22 @@ func TestFlippedBytes(t *testing.T) {
 	}
 	if detected < 50 {
 		t.Errorf("only %d of 600 flips were detected", detected)
+	}
+}
+
+// flipBit flips one bit of a file in place. A second call restores it.
+func flipBit(t *testing.T, path string, at int64, bit int) {
+	t.Helper()
+	f, err := os.OpenFile(path, os.O_RDWR, 0)
+	if err != nil {
+		t.Fatal(err)
+	}
+	var b [1]byte
+	_, readErr := f.ReadAt(b[:], at)
+	b[0] ^= 1 << bit
+	_, err = f.WriteAt(b[:], at)
+	if err := errors.Join(readErr, err, f.Close()); err != nil {
+		t.Fatal(err)
 	}
 }
 

@@ -191,8 +191,8 @@ func compareWithModel(t *testing.T, db *DB, m *model) {
 		for _, territory := range []crm.TerritoryID{crm.Shared, 16, 17, 18, 19} {
 			for _, since := range []crm.Rev{0, m.rev / 2, m.rev} {
 				got, err := collect(tx.Feed(territory, since))
-				if diff := cmp.Diff(m.feed(territory, since), got); diff != "" || err != nil {
-					t.Fatalf("Feed(%d, %d): %v %s", territory, since, err, diff)
+				if want := m.feed(territory, since); !slices.Equal(got, want) || err != nil { // cmp is slow
+					t.Fatalf("Feed(%d, %d): %v %s", territory, since, err, cmp.Diff(want, got))
 				}
 			}
 		}

@@ -69,9 +69,12 @@ func TestRecordCache_FollowsSnapshots(t *testing.T) {
 func TestRecordCache_IsBounded(t *testing.T) {
 	var c recordCache
 	encoded := strings.Repeat("x", maxCachedRecordBytes)
-	for n := range 2 * maxRecordCacheBytes / len(encoded) {
-		c.put(new(transaction), RecordKey{entityAccount, recordID(n)}, cachedRecord{encoded: encoded})
-	}
+	view(t, openBase(t), func(tx *Tx) error {
+		for n := range 2 * maxRecordCacheBytes / len(encoded) {
+			c.put(&tx.transaction, RecordKey{entityAccount, recordID(n)}, cachedRecord{encoded: encoded})
+		}
+		return nil
+	})
 	if held := len(c.records) * len(encoded); held > maxRecordCacheBytes || held < maxRecordCacheBytes*9/10 {
 		t.Errorf("the cache holds %d bytes, want nearly %d", held, maxRecordCacheBytes)
 	}

@@ -10,6 +10,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 
 	"github.com/tradepost-crm/tradepost/crm"
@@ -41,6 +42,27 @@ func scrubRound(t testing.TB, f *file, budget int) (all []Finding, steps int) {
 // populatedBase returns a base with records, tombstones and markers in three territories, plus one of each
 // other kind of entry.
 func populatedBase(t *testing.T) *DB {
+	t.Helper()
+	populated.once.Do(func() {
+		view(t, buildPopulatedBase(t), func(tx *Tx) error { _, err := tx.WriteTo(&populated.image); return err })
+	})
+	if populated.image.Len() == 0 {
+		t.Fatal("an earlier test failed to build the file")
+	}
+	path := filepath.Join(t.TempDir(), "base.db")
+	if err := os.WriteFile(path, populated.image.Bytes(), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	return openBaseAt(t, path)
+}
+
+// populated holds the file that populatedBase copies, because building it takes 300 commits.
+var populated struct {
+	once  sync.Once
+	image bytes.Buffer
+}
+
+func buildPopulatedBase(t *testing.T) *DB {
 	db := openBaseWithSchema(t)
 	rnd := rand.New(rand.NewPCG(1, 7))
 	for rev := crm.Rev(2); rev < 300; rev++ {
@@ -273,34 +295,21 @@ func TestScrubComparesDigests(t *testing.T) {
 // TestScrubOfCorruptPages flips bits in the pages of an open file, as a failing disk would. The round must
 // finish, and if it finds nothing, all records and feeds must be unchanged.
 func TestScrubOfCorruptPages(t *testing.T) {
-	path := filepath.Join(t.TempDir(), "base.db")
 	db := populatedBase(t)
 	if err := db.Compact(); err != nil {
 		t.Fatal(err)
 	}
 	want := dumpRecords(t, db)
-	copyFile(t, db.Path(), path)
-	original, err := os.ReadFile(path)
-	if err != nil {
-		t.Fatal(err)
-	}
-	db.Close()
 	rnd := rand.New(rand.NewPCG(1, 9))
-	found, pages, used := 0, 0, usedBytes(t, path)
+	found, pages, used := 0, 0, int64(0)
+	view(t, db, func(tx *Tx) error { used = tx.Size(); return nil })
 	for range 300 {
-		db := openBaseAt(t, path)
-		w, err := os.OpenFile(path, os.O_WRONLY, 0)
-		if err != nil {
-			t.Fatal(err)
-		}
 		at := 2*page + rnd.Int64N(used-2*page)
 		if rnd.IntN(2) == 0 { // the start of a page, which holds its structure
 			at = at/page*page + rnd.Int64N(64)
 		}
-		if _, err := w.WriteAt([]byte{original[at] ^ 1<<rnd.IntN(8)}, at); err != nil {
-			t.Fatal(err)
-		}
-		w.Close()
+		bit := rnd.IntN(8)
+		flipBit(t, db.Path(), at, bit)
 		findings, _ := scrubRound(t, db.file, 500)
 		if len(findings) > 0 {
 			found++
@@ -310,10 +319,7 @@ func TestScrubOfCorruptPages(t *testing.T) {
 		if slices.ContainsFunc(findings, func(f Finding) bool { return f.Bucket == "page" }) {
 			pages++
 		}
-		db.Close()
-		if err := os.WriteFile(path, original, 0o600); err != nil {
-			t.Fatal(err)
-		}
+		flipBit(t, db.Path(), at, bit)
 	}
 	if found < 100 || pages < 50 {
 		t.Errorf("detected %d of 300 bit flips, %d as page corruption; want at least 100 and 50", found, pages)
