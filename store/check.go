@@ -6,7 +6,7 @@ import (
 	"fmt"
 
 	"github.com/tradepost-crm/tradepost/crm"
-	"github.com/tradepost-crm/tradepost/store/internal/boltfile"
+	"github.com/tradepost-crm/tradepost/store/boltfile"
 )
 
 // A Finding is a problem found by Check or Scrub.
@@ -186,6 +186,3 @@ func (c *checker) countRows() (int, error) {
 	err := indexes.ForEachBucket(func(k []byte) error { return indexes.Bucket(k).ForEach(count) })
 	return n, err
 }
-
-// CheckBoltFile verifies that bbolt can safely traverse the file at path, which must not be written meanwhile.
-func CheckBoltFile(path string) error { return boltfile.Check(path) }

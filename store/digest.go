@@ -10,7 +10,7 @@ import (
 	"sync"
 
 	"github.com/tradepost-crm/tradepost/crm"
-	"github.com/tradepost-crm/tradepost/store/internal/boltfile"
+	"github.com/tradepost-crm/tradepost/store/boltfile"
 )
 
 // A Digest is a hash of all live records of a territory. Two files with equal digests hold the same

@@ -28,13 +28,13 @@
 //	Bulk loading             load, rebuild*
 //	Corruption               check*, scrub, repair
 //
-// The layers below are in internal:
+// The layers below are separate packages:
 //
-//	kv         transactions, the write-ahead log, checkpoints and compaction: all that makes a commit durable
-//	boltfile   validates and bulk-writes the pages of a bbolt file
-//	fulltext   splits values and queries into words
-//	checksum   protects stored values
-//	radix      sorts keys
+//	internal/kv         transactions, the write-ahead log, checkpoints and compaction: all that makes a commit durable
+//	internal/fulltext   splits values and queries into words
+//	internal/checksum   protects stored values
+//	internal/radix      sorts keys
+//	boltfile            validates and bulk-writes the pages of any bbolt file
 //
 // # Invariants
 //

@@ -15,7 +15,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/tradepost-crm/tradepost/crm"
-	"github.com/tradepost-crm/tradepost/store/internal/boltfile"
+	"github.com/tradepost-crm/tradepost/store/boltfile"
 	"github.com/tradepost-crm/tradepost/store/internal/checksum"
 	"github.com/tradepost-crm/tradepost/store/internal/kv"
 )

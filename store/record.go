@@ -6,7 +6,7 @@ import (
 	"iter"
 
 	"github.com/tradepost-crm/tradepost/crm"
-	"github.com/tradepost-crm/tradepost/store/internal/boltfile"
+	"github.com/tradepost-crm/tradepost/store/boltfile"
 	"github.com/tradepost-crm/tradepost/store/internal/checksum"
 	"github.com/tradepost-crm/tradepost/store/internal/kv"
 )

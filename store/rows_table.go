@@ -8,7 +8,7 @@ import (
 	"slices"
 
 	"github.com/tradepost-crm/tradepost/crm"
-	"github.com/tradepost-crm/tradepost/store/internal/boltfile"
+	"github.com/tradepost-crm/tradepost/store/boltfile"
 	"github.com/tradepost-crm/tradepost/store/internal/kv"
 )
 

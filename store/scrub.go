@@ -10,7 +10,7 @@ import (
 	"slices"
 
 	"github.com/tradepost-crm/tradepost/crm"
-	"github.com/tradepost-crm/tradepost/store/internal/boltfile"
+	"github.com/tradepost-crm/tradepost/store/boltfile"
 	"github.com/tradepost-crm/tradepost/store/internal/checksum"
 )
 

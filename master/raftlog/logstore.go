@@ -15,7 +15,7 @@ import (
 	"github.com/hashicorp/raft-wal/metadb"
 	bolt "go.etcd.io/bbolt"
 
-	"github.com/tradepost-crm/tradepost/store"
+	"github.com/tradepost-crm/tradepost/store/boltfile"
 )
 
 // A Store holds Raft's log and stable storage. No implementation allows gaps, so Raft drops the whole log
@@ -69,7 +69,7 @@ func checkMetaFile(path string) error {
 		return nil
 	}
 	corrupt := func(err error) error { return fmt.Errorf("open raft log %s: %w: %w", path, ErrCorrupt, err) }
-	if err := store.CheckBoltFile(path); errors.As(err, new(*fs.PathError)) {
+	if err := boltfile.Check(path); errors.As(err, new(*fs.PathError)) {
 		return err
 	} else if err != nil {
 		return corrupt(err)

@@ -9,7 +9,7 @@ import (
 	"strings"
 
 	"github.com/tradepost-crm/tradepost/crm"
-	"github.com/tradepost-crm/tradepost/store/internal/boltfile"
+	"github.com/tradepost-crm/tradepost/store/boltfile"
 )
 
 // RecoverCorruption runs fn and converts a panic inside bbolt or a fault on a mapped page into an error. Only a

@@ -9,7 +9,7 @@ import (
 	bolt "go.etcd.io/bbolt"
 	berrors "go.etcd.io/bbolt/errors"
 
-	"github.com/tradepost-crm/tradepost/store/internal/boltfile"
+	"github.com/tradepost-crm/tradepost/store/boltfile"
 )
 
 // A Table is an opened bucket. In a file with a write-ahead log, it reads the transaction's buffers on top of
