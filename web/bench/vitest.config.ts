@@ -5,7 +5,7 @@ export default defineConfig({
   test: {
     root: fileURLToPath(new URL("..", import.meta.url)),
     include: ["bench/*.bench.ts"],
-    globalSetup: "bench/office.ts",
+    globalSetup: fileURLToPath(new URL("office.ts", import.meta.url)),
     testTimeout: 600_000,
     hookTimeout: 900_000,
     disableConsoleIntercept: true,
