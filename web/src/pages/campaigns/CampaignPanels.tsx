@@ -1,7 +1,7 @@
 import { i18n } from "@lingui/core";
 import { Alert, Button, Code, Group, SimpleGrid, Stack, Text } from "@mantine/core";
 import { useMutation } from "@tanstack/react-query";
-import { useState } from "react";
+import { Suspense, useState } from "react";
 import { api } from "../../api/client";
 import { serverText } from "../../api/errorText";
 import { useEntity } from "../../api/hooks";
@@ -11,14 +11,19 @@ import { ErrorAlert } from "../../ui/ErrorAlert";
 import { ActionDialog } from "../../ui/form/ActionDialog";
 import { useIsMaster } from "../../ui/HeadOffice";
 import { fieldsNamed } from "../../ui/labels";
+import { lazy } from "../../ui/lazy";
 import { AnchorLink } from "../../ui/links";
 import { Panel, RowsSkeleton } from "../../ui/Panel";
 import { BasisNote, coverageText } from "../../ui/report/Coverage";
 import { textOf } from "../../ui/Value";
-import { AudienceDialog, EmailDialog, SendDialog, TestDialog } from "./dialogs";
 import { Fact, Facts, SkipReasons } from "./Facts";
 import { refreshCampaign, useAudience } from "./queries";
 import { Results } from "./Results";
+
+const AudienceDialog = lazy(() => import("./dialogs").then((m) => ({ default: m.AudienceDialog })));
+const EmailDialog = lazy(() => import("./dialogs").then((m) => ({ default: m.EmailDialog })));
+const SendDialog = lazy(() => import("./dialogs").then((m) => ({ default: m.SendDialog })));
+const TestDialog = lazy(() => import("./dialogs").then((m) => ({ default: m.TestDialog })));
 
 interface Props {
   entity: Entity;
@@ -78,8 +83,10 @@ export function CampaignPanels({ entity, campaign, canEdit }: Props) {
           </Group>
         </Panel>
       </SimpleGrid>
-      {dialog === "audience" && <AudienceDialog {...dialogProps} />}
-      {dialog === "email" && <EmailDialog {...dialogProps} />}
+      <Suspense>
+        {dialog === "audience" && <AudienceDialog {...dialogProps} />}
+        {dialog === "email" && <EmailDialog {...dialogProps} />}
+      </Suspense>
     </Stack>
   );
 }
@@ -146,8 +153,10 @@ export function CampaignActions({ campaign }: { campaign: Item }) {
           </Button>
         </>
       )}
-      {dialog === "test" && <TestDialog campaign={campaign} onClose={onClose} />}
-      {dialog === "send" && <SendDialog campaign={campaign} onClose={onClose} />}
+      <Suspense>
+        {dialog === "test" && <TestDialog campaign={campaign} onClose={onClose} />}
+        {dialog === "send" && <SendDialog campaign={campaign} onClose={onClose} />}
+      </Suspense>
       {dialog === "cancel" && (
         <ActionDialog
           title={i18n.t("Cancel campaign")}
