@@ -1,13 +1,13 @@
 import { i18n } from "@lingui/core";
 import { Badge, Button, FileButton, Group, Stack, Table, Text } from "@mantine/core";
 import { useMutation } from "@tanstack/react-query";
-import { type ReactNode, useState } from "react";
+import { useState } from "react";
 import { api } from "../../api/client";
 import { queryClient, useEntity } from "../../api/hooks";
 import { installedPluginsKey, type Plugin, useInstalledPlugins } from "../../api/plugins";
 import type { Api } from "../../api/types";
 import { ErrorAlert } from "../../ui/ErrorAlert";
-import { FormDialog } from "../../ui/form/FormDialog";
+import { ActionDialog } from "../../ui/form/ActionDialog";
 import { HeadOfficeNotice, useIsMaster } from "../../ui/HeadOffice";
 import { Icon } from "../../ui/Icon";
 import { EmptyState, PageHeader, Panel, RowsSkeleton } from "../../ui/Panel";
@@ -49,15 +49,15 @@ export function PluginsPage() {
         <PluginCard key={plugin.name} plugin={plugin} readOnly={!isMaster} />
       ))}
       {inspect.isSuccess && (
-        <Confirm
+        <ActionDialog
           title={`${inspect.data.name} ${inspect.data.version}`}
           label={i18n.t("Install")}
-          action={() => api.post("/plugins", { body: inspect.variables })}
+          action={() => api.post("/plugins", { body: inspect.variables }).then(refresh)}
           onClose={inspect.reset}
         >
           <Details plugin={inspect.data} />
           {replaced && <Text>{i18n.t("This replaces version {version}.", { version: replaced.version })}</Text>}
-        </Confirm>
+        </ActionDialog>
       )}
     </Stack>
   );
@@ -96,14 +96,14 @@ function PluginCard({ plugin, readOnly }: { plugin: Plugin; readOnly: boolean })
         </Group>
       </Stack>
       {removing && (
-        <Confirm
+        <ActionDialog
           title={plugin.name}
           label={i18n.t("Remove")}
-          action={() => api.delete("/plugins/{name}", { path: { name: plugin.name } })}
+          action={() => api.delete("/plugins/{name}", { path: { name: plugin.name } }).then(refresh)}
           onClose={() => setRemoving(false)}
         >
           <Text>{i18n.t("The plug-in stops running. Its objects, fields, and records are kept.")}</Text>
-        </Confirm>
+        </ActionDialog>
       )}
     </Panel>
   );
@@ -152,31 +152,5 @@ function EntityRow({
       <Table.Td>{labels(write)}</Table.Td>
       <Table.Td>{features.filter(Boolean).join(", ") || "–"}</Table.Td>
     </Table.Tr>
-  );
-}
-
-function Confirm(props: {
-  title: string;
-  label: string;
-  action: () => Promise<unknown>;
-  onClose: () => void;
-  children: ReactNode;
-}) {
-  const run = useMutation({ mutationFn: () => props.action().then(refresh), onSuccess: props.onClose });
-  return (
-    <FormDialog title={props.title} onClose={props.onClose}>
-      <Stack gap="sm">
-        {props.children}
-        <ErrorAlert error={run.error} />
-        <Group justify="flex-end">
-          <Button variant="default" disabled={run.isPending} onClick={props.onClose}>
-            {i18n.t("Cancel")}
-          </Button>
-          <Button loading={run.isPending} onClick={() => run.mutate()}>
-            {props.label}
-          </Button>
-        </Group>
-      </Stack>
-    </FormDialog>
   );
 }
