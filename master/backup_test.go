@@ -75,10 +75,10 @@ func TestBackup_WithoutLeader(t *testing.T) {
 				other.stop()
 			}
 		}
-		time.Sleep(time.Hour)
+		time.Sleep(time.Minute)
 		_, delayed := r.saveBackup(m)
-		if delayed.Rev != rev || delayed.CreatedAt.Sub(original.CreatedAt).Abs() > 10*time.Minute {
-			t.Errorf("backup after an hour without a leader = %+v, want about the same as %+v", delayed, original)
+		if delayed.Rev != rev || delayed.CreatedAt.Sub(original.CreatedAt).Abs() > 10*time.Second {
+			t.Errorf("backup after a minute without a leader = %+v, want about the same as %+v", delayed, original)
 		}
 	})
 }

@@ -55,7 +55,9 @@ func TestJoin_Refusals(t *testing.T) {
 			t.Errorf("wrong pin: %q (%v)", got, err)
 		}
 
-		time.Sleep(2 * time.Hour)
+		js, err = r.leader().CreateToken(t.Context(), "admin", "warsaw", auth.RoleReplica, time.Minute)
+		wantCode(t, err, "")
+		time.Sleep(time.Minute + time.Second)
 		_, _, err = r.join(js, auth.RoleReplica, nil)
 		wantCode(t, err, CodeJoinExpired)
 	})

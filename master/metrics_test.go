@@ -22,7 +22,7 @@ func TestMetrics_CoverOfflineReplicas(t *testing.T) {
 		for range 5 {
 			r.commit(m, createAccount(newID(), "Fjord AS", "north"))
 		}
-		time.Sleep(time.Hour)
+		time.Sleep(10 * time.Minute)
 		got := map[string]float64{}
 		families, err := reg.Gather()
 		if err != nil {
@@ -40,8 +40,8 @@ func TestMetrics_CoverOfflineReplicas(t *testing.T) {
 		if lag := got["tradepost_replication_peer_lag_entries"]; lag < 5 || lag > float64(m.raftNode.Head()-at)+5 {
 			t.Errorf("lag = %v for a replica at revision %d of %d", lag, at, m.raftNode.Head())
 		}
-		if age := got["tradepost_replication_peer_age_seconds"]; age < 3600 || age > 3700 {
-			t.Errorf("age = %v s, want about an hour", age)
+		if age := got["tradepost_replication_peer_age_seconds"]; age < 600 || age > 700 {
+			t.Errorf("age = %v s, want about ten minutes", age)
 		}
 		if frozen, ok := got["tradepost_node_frozen"]; !ok || frozen != 0 {
 			t.Errorf("tradepost_node_frozen = %v (present: %v), want 0", frozen, ok)

@@ -9,6 +9,8 @@ import (
 	"math/rand/v2"
 	"net"
 	"path/filepath"
+	"slices"
+	"sync"
 	"testing"
 	"time"
 
@@ -59,6 +61,26 @@ const (
 
 var branchID = auth.Identity{Cluster: "c1", Role: auth.RoleReplica, Site: "lisbon", Node: uint32(branchNode)}
 
+// testCatalog returns the requests that define the built-in entities. With -short, these are only the entities that
+// the tests edit and those that they link to: installing, syncing and checking the rest would take most of the time.
+var testCatalog = sync.OnceValue(func() []crm.Request {
+	if !testing.Short() {
+		return catalog.Requests("setup")
+	}
+	needed := map[string]bool{"account": true, "contact": true}
+	var ops []crm.Op
+	for _, e := range slices.Backward(catalog.Entities()) { // an entity follows those that it links to
+		if !needed[e.Name] {
+			continue
+		}
+		for _, f := range e.Fields {
+			needed[f.Target] = true
+		}
+		ops = append(crm.MetadataOps(e), ops...)
+	}
+	return []crm.Request{{Ops: ops}}
+})
+
 func newFixture(t testing.TB) *fixture { return newFixtureOn(t, nil) }
 
 // newFixtureOn returns a fixture with the master's store on the given disk.
@@ -83,7 +105,7 @@ func newFixtureOn(t testing.TB, disk *store.Disk) *fixture {
 	t.Cleanup(func() { _ = w.fsm.Close() })
 	w.startServer()
 	w.apply(fsm.TimelineEntry{Timeline: 7, Cluster: "c1", Node: 1, ReceivedMillis: w.clock.UnixMilli(), Site: "hq", Sync: "m1:7300"})
-	for _, req := range catalog.Requests("setup") {
+	for _, req := range testCatalog() {
 		w.commitAtMaster(req.Ops...)
 	}
 	w.commitAtMaster(w.create(crm.EntityTerritory, crm.TerritoryCode, crm.TextValue("north"), crm.TerritoryName, crm.TextValue("North")))
@@ -271,7 +293,8 @@ func (w *fixture) recordFrame(direction string, f syncproto.Frame) {
 	if err != nil {
 		w.t.Fatal(err)
 	}
-	fmt.Fprintf(w.trace, "%d %s %x\n", w.clock.UnixMilli(), direction, raw)
+	fmt.Fprintf(w.trace, "%d %s %d\n", w.clock.UnixMilli(), direction, len(raw))
+	w.trace.Write(raw)
 	w.log = append(w.log, direction+f.Kind().String())
 }
 

@@ -87,7 +87,7 @@ func newTree(t *testing.T, seed byte) *tree {
 	t.Cleanup(func() { _ = w.fsm.Close() })
 	w.startServer()
 	w.apply(fsm.TimelineEntry{Timeline: 7, Cluster: "c1", Node: 1, ReceivedMillis: w.clock.UnixMilli(), Site: "hq", Sync: "m1:7400"})
-	for _, req := range catalog.Requests("setup") {
+	for _, req := range testCatalog() {
 		w.commitAtMaster(req.Ops...)
 	}
 	for _, code := range []string{"north", "south", "west", "east"} {

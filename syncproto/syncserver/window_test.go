@@ -14,8 +14,6 @@ import (
 // immediately.
 func TestSessionMachine_CoalescesBatchesForSlowReplica(t *testing.T) {
 	w := newFixture(t)
-	w.must(w.connect())
-	w.must(w.pump())
 	commitAccounts := func(items int) {
 		for remaining := items; remaining > 0; remaining -= 250 {
 			var ops []crm.Op
@@ -25,6 +23,9 @@ func TestSessionMachine_CoalescesBatchesForSlowReplica(t *testing.T) {
 			w.commitAtMaster(ops...)
 		}
 	}
+	commitAccounts(2000) // a large bootstrap opens the window
+	w.must(w.connect())
+	w.must(w.pump())
 	due := func() (batches []*syncproto.Batch) {
 		act, err := w.serverSession.Poll()
 		w.must(err)
