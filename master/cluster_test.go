@@ -84,7 +84,15 @@ func TestCluster_FollowerCommitsItsOwnEdits(t *testing.T) {
 func TestCluster_FollowersDoNotWaitForTheCommitTimeout(t *testing.T) {
 	const commitTimeout = 50 * time.Millisecond // of the single-region preset
 	withCluster(t, 3, func(t *testing.T, r *testCluster) {
-		for range 5 {
+		var checkpoints sync.WaitGroup
+		defer checkpoints.Wait()
+		for i := range 5 {
+			if i%2 == 1 { // an entry without edits enters the log before the edit is committed
+				checkpoints.Go(func() {
+					time.Sleep(time.Millisecond)
+					r.leader().Checkpoint(t.Context())
+				})
+			}
 			rev := r.commit(r.leader(), createAccount(newID(), "Fjord AS", "north"))
 			committedAt := time.Now()
 			for _, m := range r.masters {

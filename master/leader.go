@@ -126,7 +126,7 @@ func (l *leaderHandler) submitNextEntry(ctx context.Context, s *syncserver.Submi
 	if err != nil && len(results) == 0 {
 		return syncserver.Reply{}, err
 	}
-	l.raftNode.ScheduleCommitNotice(index)
+	l.raftNode.ScheduleCommitNotice()
 	*s = rest
 	return fsm.ReplyOf(part, index, results), nil
 }

@@ -43,7 +43,8 @@ type Node struct {
 	watch           *watchdog
 	leaderObserver  *raft.Observer
 	leaderEvents    chan raft.Observation
-	committedEdits  chan uint64 // holds the index of the last entry with edits; see commitNoticeLoop
+	committedEdits  chan uint64  // holds the log's last index as of the last commit of edits; see commitNoticeLoop
+	pushesInFlight  atomic.Int64 // proposals of edits in progress
 
 	closing     chan struct{}
 	closeOnce   sync.Once

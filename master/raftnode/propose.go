@@ -85,6 +85,10 @@ func (rn *Node) Propose(ctx context.Context, e fsm.Entry) ([]fsm.MutationResult,
 	if err != nil {
 		return nil, 0, err
 	}
+	if _, isPush := e.(fsm.PushEntry); isPush {
+		rn.pushesInFlight.Add(1)
+		defer rn.pushesInFlight.Add(-1)
+	}
 	start := rn.cfg.Now()
 	f, err := await(ctx, rn, func() raft.ApplyFuture { return rn.raft.Apply(b, proposeTimeout) })
 	if err != nil {
