@@ -70,6 +70,8 @@ type Config struct {
 	// OnDemand suits a master that is closed while it is idle: it keeps its files small, at some cost in write
 	// throughput.
 	OnDemand bool
+	// GrowBytes is the step by which the Raft log and the database grow, unless OnDemand is set. 0: 64 and 16 MiB.
+	GrowBytes int
 
 	KeepDeleted time.Duration // minimum time for which deleted records stay restorable; default crm.DeletedRetention
 

@@ -154,6 +154,7 @@ func (m *Master) raftNodeConfig() raftnode.Config {
 		Observe:   m.cfg.Metrics.observer(),
 	}
 	cfg.Observe.Outcome = traceDecisions(m.cfg.Tracer)
+	cfg.GrowBytes = m.cfg.GrowBytes
 	if m.cfg.OnDemand {
 		cfg.GrowBytes, cfg.TrailingLogs, cfg.SnapshotThreshold = 1<<20, 4096, 1024
 		// Large write buffers in many masters make garbage collection slow. The size varies by cluster, so that masters

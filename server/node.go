@@ -237,7 +237,7 @@ func (n *Node) open() error {
 		n.workflows.App = n.app
 		webhooks := webhook.Sender{App: n.app, Transport: egress.Transport(config.Prefixes(n.settings.EgressAllow))}
 		n.queue = queue.NewRunner(n.app, n.master, &n.workflows, webhooks)
-		n.queue.MaxRunning = n.env.Quota.Jobs
+		n.queue.MaxRunning, n.queue.PollInterval = n.env.Quota.Jobs, n.env.QueuePollInterval
 		n.queue.AddTasks(n.reports.MailTask(), privacy.RetentionTask(), privacy.ErasureTask(), webform.ConsentTask(),
 			privacy.ReencryptTask(n.app, n.id.Site), sales.DeadlinesTask(), email.SendTask(n.master.LastEditTime), campaign.Task(), n.analytics.FitTask())
 		n.queue.AddService(email.Receiver{Files: records.Files{DetectType: http.DetectContentType}, Campaigns: campaign.Responses{App: n.app}.Record}.Run)

@@ -40,7 +40,7 @@ func (n *Node) openMaster(cert *auth.NodeCert) error {
 	}
 	n.master, err = master.Open(master.Config{
 		Business:          rule.Business{},
-		JoinedRaftAddress: joinedAddr, OnDemand: n.env.Hosted,
+		JoinedRaftAddress: joinedAddr, OnDemand: n.env.Hosted, GrowBytes: n.env.GrowBytes,
 
 		Dir: n.settings.Dir, Node: cert, CA: ca, CAKey: key, City: n.settings.City, Country: n.settings.Country,
 		Listen: func(kind string) (net.Listener, error) { return n.env.Listen(listen[kind]) }, Dial: n.env.Dial,
@@ -91,6 +91,7 @@ func (n *Node) bootstrap(ctx context.Context) error {
 		}
 		return err
 	}
+	n.keySync.fetchMissing(ctx)
 	n.log().Info("cluster bootstrapped", "cluster", n.id.Cluster)
 	id := n.id
 	id.Bootstrap = false

@@ -1,6 +1,7 @@
 package queue
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"sync"
@@ -55,6 +56,8 @@ type Masters interface {
 type Runner struct {
 	// MaxRunning limits the jobs that run at once, in all groups together. 0 means no limit. Set it before Run.
 	MaxRunning int
+	// PollInterval is the time between checks for new and due jobs. 0 means one second. Set it before Run.
+	PollInterval time.Duration
 
 	active   atomic.Int64 // number of running jobs
 	app      *app.App
@@ -117,7 +120,8 @@ func (r *Runner) call() *app.Call {
 func (r *Runner) Run(ctx context.Context) error {
 	r.stopping = ctx.Done()
 	defer r.workers.Wait()
-	tick := time.NewTicker(pollInterval)
+	r.PollInterval = cmp.Or(r.PollInterval, pollInterval)
+	tick := time.NewTicker(r.PollInterval)
 	defer tick.Stop()
 	for {
 		polling := false
@@ -169,7 +173,7 @@ func (r *Runner) setAssigned(ctx context.Context, assigned bool) {
 		ctx, r.unassign = context.WithCancel(ctx)
 		r.assignment = ctx
 		for _, t := range r.tasks {
-			r.workers.Go(func() { t.keepScanning(ctx, r.call()) })
+			r.workers.Go(func() { t.keepScanning(ctx, r.call(), r.PollInterval) })
 		}
 		for _, serve := range r.services {
 			r.workers.Go(func() { concurrency.RestartOnPanic(ctx, r.app.Env().Logger, func() { serve(ctx, r.app) }) })

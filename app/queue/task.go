@@ -80,11 +80,11 @@ func (t Task) Spec(key string, payload []byte, due time.Time) Spec {
 }
 
 // keepScanning queues the task's work until ctx ends.
-func (t Task) keepScanning(ctx context.Context, c *app.Call) {
+func (t Task) keepScanning(ctx context.Context, c *app.Call, interval time.Duration) {
 	scan := t.NewScanner()
 	var last time.Time
 	for {
-		delay := pollInterval
+		delay := interval
 		if now := c.App.Now(); now.Sub(last).Abs() >= t.Interval && c.App.Ready() == nil {
 			last = now
 			err := findWork(ctx, c, "the scan for "+t.Kind+" jobs", func(ctx context.Context) error { return t.enqueue(ctx, c, scan) })

@@ -49,6 +49,9 @@ type Env struct {
 	Passwords *auth.Passwords  // hashes the passwords of users and portal customers; hosted nodes share one limit
 	Trials    crashloop.Trials // hosted nodes share it, because they crash together
 
+	GrowBytes         int           // step by which a master's files are preallocated; 0: the default of package master
+	QueuePollInterval time.Duration // how often a master looks for background work; 0: every second
+
 	WrapNode func(app.Node) app.Node // wraps the master or replica below the app, so that tests can inject faults
 
 	InterpretPlugins bool // run plug-ins in the interpreter even if the compiler is available

@@ -33,11 +33,13 @@ func WithEnv(env config.Env) Option {
 	return func(_ *config.Settings, e *config.Env) { *e = env }
 }
 
-// Env returns the default environment of a node. It discards logs and hashes passwords cheaply.
+// Env returns the default environment of a node. It discards logs, keeps files small and hashes passwords cheaply.
+// In real time, it also reconnects and starts queued jobs sooner.
 func Env() config.Env {
 	env := config.Env{Logger: slog.New(slog.DiscardHandler), Version: "v1-test", Passwords: auth.InsecureTestPasswords()}
+	env.GrowBytes = 1 << 20
 	if virtualHost == nil {
-		env.MaxBackoff = 20 * time.Millisecond
+		env.MaxBackoff, env.QueuePollInterval = 20*time.Millisecond, 50*time.Millisecond
 	} else {
 		useHost(&env, virtualHost)
 	}
