@@ -36,7 +36,7 @@ func check(oldSchema, newSchema *crm.Schema) error {
 			if old != nil {
 				before = old.FieldByID(f.ID)
 			}
-			if before != nil && len(diffMembers(membersOf(before), membersOf(f))) == 0 {
+			if before != nil && sameDefinition(before, f) {
 				continue
 			}
 			if err := checkField(newSchema, before, f); err != nil {

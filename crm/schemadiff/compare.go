@@ -32,16 +32,18 @@ func (p *planner) compare(after *crm.Schema) {
 
 func (p *planner) compareEntity(old, e *crm.Entity) (ops []crm.Op) {
 	for _, f := range e.Fields {
+		oldField := old.FieldByID(f.ID)
+		if oldField != nil && sameDefinition(oldField, f) {
+			continue
+		}
 		op := crm.MetadataOps(&crm.Entity{ID: e.ID, Name: e.Name, Fields: []*crm.Field{f}})[1]
 		before := Members{}
-		if oldField := old.FieldByID(f.ID); oldField != nil {
+		if oldField != nil {
 			before, op = membersOf(oldField), asUpdate(op)
 			p.addFieldPreconditions(old, oldField, f)
 		}
-		if after := membersOf(f); len(diffMembers(before, after)) > 0 {
-			p.plan.Changes = append(p.plan.Changes, changeOf(e.Name, f.Name, before, after))
-			ops = append(ops, op)
-		}
+		p.plan.Changes = append(p.plan.Changes, changeOf(e.Name, f.Name, before, membersOf(f)))
+		ops = append(ops, op)
 	}
 	if before, after := membersOf(old), membersOf(e); len(diffMembers(before, after)) > 0 {
 		p.addEntityPreconditions(old, e)

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"encoding/json"
 	"maps"
+	"reflect"
 	"slices"
 
 	"github.com/tradepost-crm/tradepost/crm"
@@ -12,6 +13,11 @@ import (
 // declaredIndexLimit is the exclusive upper bound on the IDs of explicitly declared indexes. Higher IDs
 // belong to indexes derived from the fields.
 const declaredIndexLimit = 0x4000
+
+// sameDefinition reports whether two fields have equal members. Most fields of a plan are copies, and are not encoded.
+func sameDefinition(a, b *crm.Field) bool {
+	return reflect.DeepEqual(a, b) || len(diffMembers(membersOf(a), membersOf(b))) == 0
+}
 
 // membersOf returns the definition of an entity or field, without the members that have default values.
 func membersOf(v any) Members {
