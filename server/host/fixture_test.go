@@ -22,13 +22,19 @@ import (
 	"github.com/tradepost-crm/tradepost/client"
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/internal/auth"
 	"github.com/tradepost-crm/tradepost/server"
 	"github.com/tradepost-crm/tradepost/server/config"
 	"github.com/tradepost-crm/tradepost/test/e2e"
 	"github.com/tradepost-crm/tradepost/test/testport"
 )
 
-var quiet = config.Env{Logger: slog.New(slog.DiscardHandler), MaxBackoff: 100 * time.Millisecond}
+var quiet = config.Env{
+	Logger:     slog.New(slog.DiscardHandler),
+	MaxBackoff: 100 * time.Millisecond,
+	Passwords:  auth.InsecureTestPasswords(),
+	GrowBytes:  1 << 20,
+}
 
 // loopback reaches every host name at 127.0.0.1, and follows no redirect.
 var loopback = &http.Client{CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
