@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"net/http"
 	"path/filepath"
 	"sync"
 	"testing"
@@ -29,6 +30,7 @@ type Node struct {
 	Settings config.Settings
 	Env      config.Env
 
+	http    *http.Client
 	stop    func()
 	link    link
 	backend backend
@@ -37,7 +39,7 @@ type Node struct {
 // Start runs the node in s.Dir until the test ends. It does not wait until the node is ready.
 func Start(t testing.TB, s config.Settings, options ...Option) *Node {
 	t.Helper()
-	n := &Node{}
+	n := &Node{http: newHTTPClient()}
 	n.Settings, n.Env = configure(s, Env(), options)
 	n.start(t)
 	return n
@@ -53,6 +55,7 @@ func (n *Node) start(t testing.TB) {
 	done := make(chan error, 1)
 	go func() { done <- errors.Join(node.Run(ctx), node.Close()) }()
 	n.stop = sync.OnceFunc(func() {
+		n.http.CloseIdleConnections() // a request after a restart must not reuse one
 		cancel()
 		if err := <-done; err != nil {
 			t.Errorf("node %d failed: %v", node.Identity().Node, err)
@@ -61,7 +64,7 @@ func (n *Node) start(t testing.TB) {
 	t.Cleanup(n.stop)
 	token, err := node.AdminToken()
 	Must(t, err)
-	n.Node, n.Client = node, &client.Client{BaseURL: "http://" + node.HTTPAddr(), Token: token}
+	n.Node, n.Client = node, &client.Client{BaseURL: "http://" + node.HTTPAddr(), Token: token, HTTP: n.http}
 }
 
 // Stop shuts the node down, unless it has stopped already.
@@ -128,7 +131,7 @@ func (n *Node) ClientOf(t testing.TB, user string) *client.Client {
 	t.Helper()
 	token, err := n.Client.Users().CreateToken(t.Context(), "user", user)
 	Must(t, err)
-	return &client.Client{BaseURL: n.Client.BaseURL, Token: token.Token}
+	return &client.Client{BaseURL: n.Client.BaseURL, Token: token.Token, HTTP: n.http}
 }
 
 // CatchUp waits until the node has the masters' edits.

@@ -63,8 +63,15 @@ func configure(s config.Settings, env config.Env, options []Option) (config.Sett
 }
 
 // NewMaster starts the only master of a new cluster at the site hq, and waits until it is ready. The cluster has
-// nothing but the built-in definitions.
+// nothing but the built-in definitions. It is a copy, so it may share its ID, keys and admin token with others.
 func NewMaster(t testing.TB, options ...Option) *Node {
+	t.Helper()
+	s, env := configure(Settings(t), Env(), options)
+	return startFromTemplate(t, s, env)
+}
+
+// InitMaster is like [NewMaster], but creates a cluster with its own ID and keys, which takes longer.
+func InitMaster(t testing.TB, options ...Option) *Node {
 	t.Helper()
 	s, env := configure(Settings(t), Env(), options)
 	_, err := server.Init(t.Context(), server.InitOptions{Settings: s, Site: "hq"}, env)

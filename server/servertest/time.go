@@ -65,6 +65,14 @@ func PassTime(d time.Duration) {
 	<-time.After(d)
 }
 
+// newHTTPClient returns a client that shares no connections with parallel tests.
+func newHTTPClient() *http.Client {
+	if virtualHost != nil {
+		return http.DefaultClient
+	}
+	return &http.Client{Transport: &http.Transport{}}
+}
+
 func useHost(env *config.Env, host *simnet.Host) {
 	port := func(addr string) string { return addr[strings.LastIndex(addr, ":")+1:] }
 	env.Dial, env.WaitForGossipTimers = host.Dial, true

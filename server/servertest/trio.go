@@ -32,8 +32,9 @@ func NewTrio(t testing.TB) *Trio {
 	for i := range m.Settings {
 		m.Settings[i] = Settings(t)
 	}
-	_, err := server.Init(t.Context(), server.InitOptions{Settings: m.Settings[0], Site: "hq"}, Env())
-	Must(t, err)
+	first := NewMaster(t)
+	first.Stop()
+	m.Settings[0] = first.Settings
 	m.Start(0)
 	for i := 1; i < len(m.Nodes); i++ {
 		token, err := m.Nodes[0].Client.JoinTokens().Create(t.Context(), "hq", "master", time.Hour)

@@ -22,6 +22,8 @@ func runPairTest(t *testing.T, test func(*pairTest)) {
 	sink := smtpsink.New(t, nil, false, nil)
 	servertest.InVirtualTime(t, func(t *testing.T) {
 		hq, branch := servertest.NewPair(t)
+		branch.Create(t, "account", api.Fields{"name": "Acme"}) // without an address or orders
+		branch.Sync(t, hq)
 		test(&pairTest{t, hq, branch, sink})
 	})
 }

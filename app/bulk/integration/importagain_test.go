@@ -122,6 +122,8 @@ func TestImport_NeverReplacesANewerVersion(t *testing.T) {
 func TestImport_AgainAfterUndo(t *testing.T) {
 	servertest.InVirtualTime(t, func(t *testing.T) {
 		master, branch := servertest.NewPair(t)
+		branch.Create(t, "account", api.Fields{"name": "Acme"}) // no undo may remove it
+		branch.Sync(t, master)
 		files := []struct {
 			entity, rows    string
 			created, linked int

@@ -77,7 +77,7 @@ func TestImport_ArchiveUsesTheOwnersTerritory(t *testing.T) {
 			t.Errorf("got the warnings %s", got)
 		}
 		branch.CatchUp(t)
-		branch.WantColumn(t, "account", `name != "Acme"`, "name", "Hers")
+		branch.WantColumn(t, "account", "", "name", "Hers")
 		branch.WantColumn(t, "contact", "", "last_name", "Alone", "At hers")
 		master.WantColumn(t, "user", "roles != null", "name", "Kari")
 	})

@@ -1,0 +1,97 @@
+package servertest
+
+import (
+	"errors"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"sync"
+	"testing"
+	"testing/fstest"
+	"time"
+
+	"github.com/tradepost-crm/tradepost/app"
+	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/server/config"
+	"github.com/tradepost-crm/tradepost/server/datadir"
+	"github.com/tradepost-crm/tradepost/store"
+)
+
+// templates holds the files of stopped, empty masters. Copying them is much faster than creating a cluster.
+var templates = struct {
+	sync.Mutex
+	files map[templateKey]fstest.MapFS
+}{files: map[templateKey]fstest.MapFS{}}
+
+// A templateKey is the part of a configuration that a new cluster stores.
+type templateKey struct {
+	createdAt     time.Time
+	city, country string
+	protocol      uint16
+}
+
+// startFromTemplate starts a copy of a cluster that was created in the last minutes on the clock of env.
+func startFromTemplate(t testing.TB, s config.Settings, env config.Env) *Node {
+	t.Helper()
+	createdAt := env.Now().UTC().Truncate(10 * time.Minute).Add(-time.Minute)
+	for name, file := range template(t, templateKey{createdAt, s.City, s.Country, env.Protocol}) {
+		path := s.Path(name)
+		Must(t, errors.Join(os.MkdirAll(filepath.Dir(path), 0o700), os.WriteFile(path, file.Data, file.Mode)))
+	}
+	Must(t, datadir.SaveNetwork(s))
+	n := Start(t, s, WithEnv(env))
+	Eventually(t, n.App().Ready)
+	n.announceAddresses(t)
+	return n
+}
+
+func template(t testing.TB, key templateKey) fstest.MapFS {
+	t.Helper()
+	templates.Lock()
+	defer templates.Unlock()
+	if files := templates.files[key]; files != nil {
+		return files
+	}
+	n := InitMaster(t, WithClock(NewClock(key.createdAt)), func(s *config.Settings, env *config.Env) {
+		s.City, s.Country, env.Protocol = key.city, key.country, key.protocol
+	})
+	n.Stop()
+	dir, files := os.DirFS(n.Settings.Dir), fstest.MapFS{}
+	Must(t, fs.WalkDir(dir, ".", func(name string, entry fs.DirEntry, err error) error {
+		if err != nil || entry.IsDir() {
+			return err
+		}
+		info, err := entry.Info()
+		if err != nil {
+			return err
+		}
+		data, err := fs.ReadFile(dir, name)
+		files[name] = &fstest.MapFile{Data: data, Mode: info.Mode()}
+		return err
+	}))
+	templates.files[key] = files
+	return files
+}
+
+// announceAddresses replaces the template's addresses in the node record, which the master would do a second later.
+func (n *Node) announceAddresses(t testing.TB) {
+	t.Helper()
+	advertise, listen := n.Settings.Advertise, n.Settings.Listen
+	op := crm.Op{Kind: crm.OpPatch, Entity: crm.EntityNode, Cells: []crm.Input{
+		{Field: crm.NodeSyncAddr, Value: crm.TextValue(config.Advertised(advertise.Sync, listen.Sync))},
+		{Field: crm.NodeHTTPAddr, Value: crm.TextValue(config.Advertised(advertise.HTTP, listen.HTTP))},
+		{Field: crm.NodeRaftAddr, Value: crm.TextValue(config.Advertised(advertise.Raft, listen.Raft))},
+	}}
+	_, err := n.Backend().Read(t.Context(), app.Local, func(rd *store.Reader) error {
+		for rec, err := range rd.Scan(rd.Schema().EntityByID(crm.EntityNode)) {
+			if err != nil {
+				return err
+			}
+			op.Record, op.BaseVersion = rec.ID, rd.Version(rec)
+		}
+		return nil
+	})
+	Must(t, err)
+	_, err = n.Backend().Commit(t.Context(), crm.Request{Actor: app.ClusterActor, Intent: "node.announce", Ops: []crm.Op{op}})
+	Must(t, err)
+}
