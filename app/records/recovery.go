@@ -8,6 +8,7 @@ import (
 	"github.com/tradepost-crm/tradepost/app"
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/derive"
 	"github.com/tradepost-crm/tradepost/crm/lostdata"
 )
 
@@ -29,10 +30,12 @@ func (r *Recovery) plan(rd *app.Reader) ([]*lostdata.Item, error) {
 		return nil, err
 	}
 	encryptor := rd.App.Env().Keys.Encryptor(rd.Reader, "")
-	return lostdata.Plan(rd.Reader, lostdata.Input{Offers: r.Offers(), Erased: erased, CanDecrypt: func(rec *crm.Record, f crm.FieldID, v crm.Value) bool {
+	canDecrypt := func(rec *crm.Record, f crm.FieldID, v crm.Value) bool {
 		_, err := encryptor.Decrypt(rec, f, v)
 		return err == nil
-	}})
+	}
+	in := lostdata.Input{Offers: r.Offers(), Erased: erased, CanDecrypt: canDecrypt, IsDerived: derive.IsOutput}
+	return lostdata.Plan(rd.Reader, in)
 }
 
 // List returns what the branches offer and the masters lack.

@@ -9,7 +9,6 @@ import (
 	"strings"
 
 	"github.com/tradepost-crm/tradepost/crm"
-	"github.com/tradepost-crm/tradepost/crm/derive"
 	"github.com/tradepost-crm/tradepost/crm/field"
 )
 
@@ -28,6 +27,8 @@ type Input struct {
 	Erased []string              // persons who were erased in any timeline, as "entity:id"
 	// CanDecrypt reports whether the master has the key for an encrypted value of the record.
 	CanDecrypt func(*crm.Record, crm.FieldID, crm.Value) bool
+	// IsDerived reports whether the business rules compute the field, so that its saved value is not needed.
+	IsDerived func(*crm.Entity, *crm.Field) bool
 }
 
 // A Branch is an active replica, as the masters' own records describe it.
@@ -277,7 +278,7 @@ func (p *planner) creation(c *Change) (*Change, error) {
 		if f == nil || cell.Value.IsNull() || f.ReadOnly && !f.Historical && !f.Internal {
 			continue
 		}
-		if cell.Stamp.Derived() && derive.IsOutput(s.e, f) && !slices.Contains(eventFields, f.Name) {
+		if cell.Stamp.Derived() && p.in.IsDerived(s.e, f) && !slices.Contains(eventFields, f.Name) {
 			continue
 		}
 		c.Fields = append(c.Fields, Value{Field: f, Saved: cell.Value})

@@ -38,11 +38,22 @@ func isCore(pkg string) bool {
 
 func TestLayers_CoreImportsNoBusiness(t *testing.T) {
 	business := []string{"crm/catalog", "crm/dedupe", "crm/derive", "crm/invariant", "crm/rule", "crm/sales"}
-	forEachImport(t, func(file, pkg, imported string) {
-		if isCore(pkg) && slices.Contains(business, strings.TrimPrefix(imported, module)) {
-			t.Errorf("%s imports %s: use the decide.Business that server passes in", file, imported)
+	graph := loadImportGraph(t)
+	if !slices.Contains(graph.linkedBy("server"), "crm/derive") {
+		t.Error("the check misses that server links crm/derive")
+	}
+	for pkg := range graph {
+		if !isCore(pkg) {
+			continue
 		}
-	})
+		for _, linked := range graph.linkedBy(pkg) {
+			for _, dep := range graph[linked] {
+				if slices.Contains(business, dep) {
+					t.Errorf("%s links %s through %s: use the decide.Business that server passes in", pkg, dep, linked)
+				}
+			}
+		}
+	}
 }
 
 func TestLayers_CoreNamesNoFeature(t *testing.T) {

@@ -130,21 +130,43 @@ func TestLayers_Folders(t *testing.T) {
 	}
 }
 
-func TestLayers_ClientLinksNoServerCode(t *testing.T) {
-	deps := map[string][]string{}
-	forEachImport(t, func(_, pkg, imported string) { deps[module+pkg] = append(deps[module+pkg], imported) })
-	linked := []string{module + "client"}
+// An importGraph holds the direct imports of each package. Paths in this module are relative to its root.
+type importGraph map[string][]string
+
+func loadImportGraph(t *testing.T) importGraph {
+	g := importGraph{}
+	forEachImport(t, func(_, pkg, imported string) {
+		if dep := strings.TrimPrefix(imported, module); !slices.Contains(g[pkg], dep) {
+			g[pkg] = append(g[pkg], dep)
+		}
+	})
+	return g
+}
+
+// linkedBy returns pkg and everything that it imports, directly or through other packages of this module.
+func (g importGraph) linkedBy(pkg string) []string {
+	linked := []string{pkg}
 	for i := 0; i < len(linked); i++ {
-		for _, dep := range deps[linked[i]] {
-			if serverOnlyDeps.MatchString(dep) {
-				t.Errorf("the client links %s through %s", dep, linked[i])
-			}
+		for _, dep := range g[linked[i]] {
 			if !slices.Contains(linked, dep) {
 				linked = append(linked, dep)
 			}
 		}
 	}
-	if !slices.Contains(linked, module+"crm") {
+	return linked
+}
+
+func TestLayers_ClientLinksNoServerCode(t *testing.T) {
+	graph := loadImportGraph(t)
+	linked := graph.linkedBy("client")
+	for _, pkg := range linked {
+		for _, dep := range graph[pkg] {
+			if serverOnlyDeps.MatchString(dep) {
+				t.Errorf("the client links %s through %s", dep, pkg)
+			}
+		}
+	}
+	if !slices.Contains(linked, "crm") {
 		t.Errorf("the client's imports were not found: %v", linked)
 	}
 }
