@@ -15,7 +15,7 @@ var Mutants = []Mutant{
 		Old: "if err := f.f.Sync(); err != nil {", New: "if err := error(nil); err != nil {",
 	},
 	{
-		Name: "records returned without an audit entry", File: "app/encode.go", Package: "server/httpapi", Test: "TestAudit_EveryRoute",
+		Name: "records returned without an audit entry", File: "app/read_json.go", Package: "server/httpapi", Test: "TestAudit_EveryRoute",
 		Old: "v.disclose(e, r)", New: "_ = r.ID",
 	},
 	{
