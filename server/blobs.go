@@ -12,6 +12,7 @@ import (
 	"github.com/tradepost-crm/tradepost/internal/auth"
 	"github.com/tradepost-crm/tradepost/internal/blob"
 	"github.com/tradepost-crm/tradepost/internal/blob/s3blob"
+	"github.com/tradepost-crm/tradepost/internal/concurrency"
 	"github.com/tradepost-crm/tradepost/internal/meter"
 	"github.com/tradepost-crm/tradepost/internal/peer"
 	"github.com/tradepost-crm/tradepost/replica"
@@ -45,7 +46,7 @@ func (n blobNode) open() (err error) {
 // moveToBucket moves the content that a master stored before it had a bucket.
 func (n blobNode) moveToBucket(ctx context.Context) error {
 	bucket, ok := n.blobs.Store().(*s3blob.Store)
-	for ; ok; ok = sleep(ctx, time.Minute) {
+	for ; ok; ok = concurrency.Sleep(ctx, time.Minute) {
 		moved, err := bucket.MoveLocal(ctx)
 		if moved > 0 {
 			n.log().Info("moved file content to the bucket", "bucket", bucket.String(), "files", moved)
@@ -62,7 +63,7 @@ func (n blobNode) moveToBucket(ctx context.Context) error {
 // branch at which a file was attached has since reported that it has nothing to send, or if there is no such branch.
 func (n blobNode) markMissing(ctx context.Context) error {
 	startedAt := n.env.Now() // an earlier report may be from before a restore
-	for suspected := map[blob.ID]bool{}; sleep(ctx, missingCheckInterval); {
+	for suspected := map[blob.ID]bool{}; concurrency.Sleep(ctx, missingCheckInterval); {
 		earlier := suspected
 		if suspected = map[blob.ID]bool{}; !n.master.Leading() {
 			continue

@@ -10,6 +10,7 @@ import (
 
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/internal/blob"
+	"github.com/tradepost-crm/tradepost/internal/concurrency"
 	"github.com/tradepost-crm/tradepost/server/datadir"
 	"github.com/tradepost-crm/tradepost/syncproto/blobsync"
 )
@@ -32,7 +33,7 @@ func (s blobScrubber) Run(ctx context.Context) error {
 			s.log.Warn("scrub step failed", "file", s.fileName, "error", err)
 			next = time.Now().Add(scrubSaveInterval)
 		}
-		if !sleep(ctx, time.Until(next)) || ctx.Err() != nil {
+		if !concurrency.Sleep(ctx, time.Until(next)) || ctx.Err() != nil {
 			return nil
 		}
 	}
@@ -55,7 +56,7 @@ func (s blobScrubber) round(ctx context.Context) error {
 	var read int64
 	for _, id := range left {
 		readTime := time.Duration(float64(read) / float64(s.maxBytesPerSecond) * float64(time.Second))
-		if !sleep(ctx, max(s.roundDuration/time.Duration(total+1), readTime)) {
+		if !concurrency.Sleep(ctx, max(s.roundDuration/time.Duration(total+1), readTime)) {
 			return ctx.Err()
 		}
 		var err error

@@ -19,6 +19,7 @@ import (
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/internal/auth"
+	"github.com/tradepost-crm/tradepost/internal/concurrency"
 	"github.com/tradepost-crm/tradepost/internal/peer"
 	"github.com/tradepost-crm/tradepost/internal/platform"
 	"github.com/tradepost-crm/tradepost/store"
@@ -73,7 +74,7 @@ func (f *fleetSync) runAtMaster(ctx context.Context) {
 	n := f.node
 	var reportedAt time.Time
 	var reportedBlocker string
-	for ok := true; ok; ok = sleep(ctx, time.Second) {
+	for ok := true; ok; ok = concurrency.Sleep(ctx, time.Second) {
 		blocker := n.commands.drainWaitReason() // a change is reported at once, because an admin is waiting
 		if blocker == reportedBlocker && n.env.Now().Sub(reportedAt) < n.nodeReports.masterInterval() {
 			continue

@@ -12,6 +12,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/internal/concurrency"
 	"github.com/tradepost-crm/tradepost/internal/fieldcrypt"
 	"github.com/tradepost-crm/tradepost/internal/fieldcrypt/keyring"
 	"github.com/tradepost-crm/tradepost/server/config"
@@ -44,7 +45,7 @@ func (g *gossipKeyring) Run(ctx context.Context) error {
 		if err := g.install(); err != nil {
 			g.node.log().Warn("failed to install gossip keys; keeping the previous ones", "error", err)
 		}
-		if !sleep(ctx, keyPollInterval) {
+		if !concurrency.Sleep(ctx, keyPollInterval) {
 			return nil
 		}
 	}

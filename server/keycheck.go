@@ -10,6 +10,7 @@ import (
 	"github.com/tradepost-crm/tradepost/app/privacy"
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/internal/concurrency"
 	"github.com/tradepost-crm/tradepost/internal/fieldcrypt"
 	"github.com/tradepost-crm/tradepost/server/datadir"
 	"github.com/tradepost-crm/tradepost/server/recovery"
@@ -41,7 +42,7 @@ func (k *keyChecker) Run(ctx context.Context) error {
 	if n.env.Hosted {
 		minPause = minHostedKeyCheckPause
 	}
-	for ok := true; ok; ok = sleep(ctx, keyPollInterval) {
+	for ok := true; ok; ok = concurrency.Sleep(ctx, keyPollInterval) {
 		ring, start := n.keys.Ring(), time.Now()
 		if ring == checkedRing && start.Before(next) {
 			continue

@@ -10,6 +10,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/tradepost-crm/tradepost/internal/concurrency"
 	"github.com/tradepost-crm/tradepost/internal/meter"
 	"github.com/tradepost-crm/tradepost/server/datadir"
 	"github.com/tradepost-crm/tradepost/store"
@@ -95,28 +96,17 @@ func (s *scrubber) stepInterval(stepsPerRound int) time.Duration {
 func (s *scrubber) wait(ctx context.Context, pause time.Duration) bool {
 	const sampleInterval = time.Second
 	start := time.Now()
-	if !sleep(ctx, pause-sampleInterval) {
+	if !concurrency.Sleep(ctx, pause-sampleInterval) {
 		return false
 	}
 	for {
 		before := s.stats().Commits
-		if !sleep(ctx, sampleInterval) {
+		if !concurrency.Sleep(ctx, sampleInterval) {
 			return false
 		}
 		if s.stats().Commits-before < busyCommitsPerSecond || time.Since(start) > pause+maxScrubDelay {
 			return true
 		}
-	}
-}
-
-func sleep(ctx context.Context, d time.Duration) bool {
-	t := time.NewTimer(d)
-	defer t.Stop()
-	select {
-	case <-ctx.Done():
-		return false
-	case <-t.C:
-		return true
 	}
 }
 

@@ -12,6 +12,7 @@ import (
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/internal/auth"
+	"github.com/tradepost-crm/tradepost/internal/concurrency"
 	"github.com/tradepost-crm/tradepost/internal/meter"
 	"github.com/tradepost-crm/tradepost/master"
 	"github.com/tradepost-crm/tradepost/replica"
@@ -88,7 +89,7 @@ func (m *syncMonitor) Run(ctx context.Context) error {
 	n := m.node
 	defer m.save()
 	var alert stallAlert
-	for savedAt, wasOffline, wasCurrent := time.Now(), true, false; sleep(ctx, time.Second); {
+	for savedAt, wasOffline, wasCurrent := time.Now(), true, false; concurrency.Sleep(ctx, time.Second); {
 		m.trafficDays()
 		status := m.status()
 		// A power cut often follows the loss of the link.
@@ -157,7 +158,7 @@ func (m *siteMonitor) Run(ctx context.Context) error {
 	var saver sync.WaitGroup
 	defer saver.Wait()
 	saver.Go(func() { m.file.keepSaved(ctx, m.node.nodeReports.replicaReports) })
-	for sleep(ctx, siteSampleInterval) {
+	for concurrency.Sleep(ctx, siteSampleInterval) {
 		if err := m.observe(ctx); err != nil {
 			m.node.log().Debug("failed to observe the replicas; will retry", "error", err)
 		}

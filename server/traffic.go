@@ -14,6 +14,7 @@ import (
 
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/internal/atomicfile"
+	"github.com/tradepost-crm/tradepost/internal/concurrency"
 	"github.com/tradepost-crm/tradepost/internal/traffic"
 )
 
@@ -70,7 +71,7 @@ func (f statsFile[T]) load() (items []T) {
 // keepSaved saves the current items, if there are any, every statsSaveInterval and when ctx ends.
 func (f statsFile[T]) keepSaved(ctx context.Context, current func() []T) {
 	for running := true; running; {
-		running = sleep(ctx, statsSaveInterval)
+		running = concurrency.Sleep(ctx, statsSaveInterval)
 		f.save(current())
 	}
 }

@@ -1,4 +1,5 @@
-// Package concurrency limits how many operations each caller has in progress, and contains their panics.
+// Package concurrency limits how many operations each caller has in progress, contains their panics, and pauses
+// background loops.
 package concurrency
 
 import (
