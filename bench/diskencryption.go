@@ -15,7 +15,7 @@ import (
 
 	"github.com/tradepost-crm/tradepost/internal/auth"
 	"github.com/tradepost-crm/tradepost/internal/fscrypt"
-	"github.com/tradepost-crm/tradepost/server"
+	"github.com/tradepost-crm/tradepost/server/diskcrypt"
 )
 
 const (
@@ -145,10 +145,10 @@ func (eb *encryptionBench) bootstrap(ctx context.Context, site string, encrypted
 		err = eb.admit(ctx, s, auth.RoleReplica, site, env)
 	}
 	if err == nil && encrypted {
-		err = poll(ctx, func() error { return server.EnableDiskEncryption(ctx, s, env) }) // retry until the new cluster has generated its keys
+		err = poll(ctx, func() error { return diskcrypt.Enable(ctx, s, env) }) // retry until the new cluster has generated its keys
 	}
 	if err == nil && encrypted {
-		err = server.AwaitDiskUnlock(ctx, s, env)
+		err = diskcrypt.AwaitUnlock(ctx, s, env)
 	}
 	if err != nil {
 		return nil, 0, err

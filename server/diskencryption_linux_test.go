@@ -30,6 +30,8 @@ import (
 	"github.com/tradepost-crm/tradepost/internal/peer"
 	"github.com/tradepost-crm/tradepost/server"
 	"github.com/tradepost-crm/tradepost/server/config"
+	"github.com/tradepost-crm/tradepost/server/datadir"
+	"github.com/tradepost-crm/tradepost/server/diskcrypt"
 	"github.com/tradepost-crm/tradepost/server/servertest"
 )
 
@@ -127,25 +129,25 @@ func TestDiskEncryption(t *testing.T) {
 	account := branch.Create(t, "account", api.Fields{"name": "Zanzibar Winery"})
 	contract := attachRandom(t, branch, "account", account, 100)
 	secrets := []string{"Zanzibar Winery", "Marrakesh Carpets", "Timbuktu Books", string(contract.content)}
-	if err := server.EnableDiskEncryption(ctx, branch.Settings, servertest.Env()); crm.CodeOf(err) != crm.CodeLocked {
+	if err := diskcrypt.Enable(ctx, branch.Settings, servertest.Env()); crm.CodeOf(err) != crm.CodeLocked {
 		t.Errorf("enable encryption on a running node: got %v, want locked", err)
 	}
 	branch.Stop()
 	s := branch.Settings
 	s.Dir = filepath.Join(d.root, "lisbon")
-	must(t, server.CopyTree(branch.Settings.Dir, s.Dir))
+	must(t, datadir.CopyTree(branch.Settings.Dir, s.Dir))
 	if len(d.find(t, "Zanzibar Winery")) == 0 {
 		t.Fatal("the unencrypted disk should contain the customer's name")
 	}
 
 	must(t, os.MkdirAll(filepath.Join(s.Dir, "encrypted.new", "base.db"), 0o700)) // left by an interrupted attempt
-	must(t, server.EnableDiskEncryption(ctx, s, servertest.Env()))
-	if unencrypted, err := server.PlaintextFiles(s.Dir); err != nil || len(unencrypted) > 0 {
+	must(t, diskcrypt.Enable(ctx, s, servertest.Env()))
+	if unencrypted, err := diskcrypt.PlaintextFiles(s.Dir); err != nil || len(unencrypted) > 0 {
 		t.Errorf("unencrypted files remain: %s, %v", unencrypted, err)
 	}
 	must(t, os.WriteFile(filepath.Join(s.Dir, "journal.db"), []byte("Timbuktu Books"), 0o600)) // left by an attempt that was interrupted at a later stage
-	must(t, server.EnableDiskEncryption(ctx, s, servertest.Env()))
-	if err := server.EnableDiskEncryption(ctx, s, servertest.Env()); crm.CodeOf(err) != crm.CodeInvalid {
+	must(t, diskcrypt.Enable(ctx, s, servertest.Env()))
+	if err := diskcrypt.Enable(ctx, s, servertest.Env()); crm.CodeOf(err) != crm.CodeInvalid {
 		t.Errorf("enable encryption twice: got %v, want invalid", err)
 	}
 	wantLocked := func(when string) {
@@ -171,11 +173,11 @@ func TestDiskEncryption(t *testing.T) {
 	}
 	wantLocked("after enabling encryption,")
 
-	_, disclosedID, err := server.RecoveryKeyID(s.Dir) // start a recovery, but never enter the key because the node is back online
+	_, disclosedID, err := diskcrypt.RecoveryKeyID(s.Dir) // start a recovery, but never enter the key because the node is back online
 	must(t, err)
 	withStaleMaster := s
 	withStaleMaster.Masters = []string{startStaleMaster(t, master)}
-	must(t, server.AwaitDiskUnlock(ctx, withStaleMaster, servertest.Env()))
+	must(t, diskcrypt.AwaitUnlock(ctx, withStaleMaster, servertest.Env()))
 	runUntilRestart(t, master, s)
 	branch = servertest.Start(t, s) // without fetching the key again
 	must(t, blob.Verify(ctx, branch.Blobs().Store(), contract.ID))
@@ -183,7 +185,7 @@ func TestDiskEncryption(t *testing.T) {
 	awaitRotation := func(keyID fscrypt.KeyID) {
 		t.Helper()
 		servertest.Eventually(t, func() error {
-			if _, currentID, err := server.RecoveryKeyID(s.Dir); err != nil || currentID == keyID {
+			if _, currentID, err := diskcrypt.RecoveryKeyID(s.Dir); err != nil || currentID == keyID {
 				return errors.Join(err, errors.New("the disclosed disk key has not been rotated"))
 			}
 			return nil
@@ -199,7 +201,7 @@ func TestDiskEncryption(t *testing.T) {
 	branch.Stop()
 	wantLocked("after stopping,")
 
-	nodeID, keyID, err := server.RecoveryKeyID(s.Dir)
+	nodeID, keyID, err := diskcrypt.RecoveryKeyID(s.Dir)
 	must(t, err)
 	nodes, _, err := master.Client.Records().Page(ctx, "node", client.Query{Filter: `role == "replica"`})
 	must(t, err)
@@ -211,17 +213,17 @@ func TestDiskEncryption(t *testing.T) {
 	key, err := fscrypt.ParseKey(recoveryKey.Key)
 	must(t, err)
 	master.Stop()
-	if err := server.UnlockDisk(ctx, s, servertest.Env()); crm.CodeOf(err) != crm.CodeUnavailable {
+	if err := diskcrypt.Unlock(ctx, s, servertest.Env()); crm.CodeOf(err) != crm.CodeUnavailable {
 		t.Errorf("unlock without a master: got %v, want unavailable", err)
 	}
-	if err := server.UnlockDiskWithKey(s.Dir, fscrypt.Key{1}); crm.CodeOf(err) != fscrypt.CodeInvalidKey {
+	if err := diskcrypt.UnlockWithKey(s.Dir, fscrypt.Key{1}); crm.CodeOf(err) != fscrypt.CodeInvalidKey {
 		t.Errorf("unlock with the wrong key: got %v, want an invalid key error", err)
 	}
-	must(t, server.UnlockDiskWithKey(s.Dir, key))
+	must(t, diskcrypt.UnlockWithKey(s.Dir, key))
 	if found, err := server.CheckDir(ctx, s.Dir, ""); err != nil || len(found) > 0 {
 		t.Errorf("CheckDir on the unlocked directory found %v, %v", found, err)
 	}
-	must(t, server.AwaitDiskUnlock(ctx, s, servertest.Env()))
+	must(t, diskcrypt.AwaitUnlock(ctx, s, servertest.Env()))
 	branch = servertest.Start(t, s)
 	found, _, err := branch.Client.Records().Page(ctx, "account", client.Query{Filter: `name in ["Zanzibar Winery", "Marrakesh Carpets"]`})
 	if err != nil || len(found.Items) != 2 {
@@ -232,11 +234,11 @@ func TestDiskEncryption(t *testing.T) {
 	branch.Stop()
 
 	master = servertest.Start(t, master.Settings)
-	must(t, server.AwaitDiskUnlock(ctx, s, servertest.Env()))
+	must(t, diskcrypt.AwaitUnlock(ctx, s, servertest.Env()))
 	branch = servertest.Start(t, s)
 	awaitRotation(keyID)
 	branch.Stop()
-	if err := server.UnlockDiskWithKey(s.Dir, key); crm.CodeOf(err) != fscrypt.CodeInvalidKey {
+	if err := diskcrypt.UnlockWithKey(s.Dir, key); crm.CodeOf(err) != fscrypt.CodeInvalidKey {
 		t.Errorf("the recovery key is still accepted after rotation: %v", err)
 	}
 
@@ -244,10 +246,10 @@ func TestDiskEncryption(t *testing.T) {
 	must(t, err)
 	_, err = master.Client.Nodes().RemoveReplica(ctx, crm.NodeID(number), client.Wait(api.MaxWait))
 	must(t, err)
-	if err := server.UnlockDisk(ctx, s, servertest.Env()); crm.CodeOf(err) != crm.CodeUnavailable || !strings.Contains(err.Error(), "removed") {
+	if err := diskcrypt.Unlock(ctx, s, servertest.Env()); crm.CodeOf(err) != crm.CodeUnavailable || !strings.Contains(err.Error(), "removed") {
 		t.Errorf("unlock a removed node: got %v, want unavailable", err)
 	}
-	_, keyID, err = server.RecoveryKeyID(s.Dir)
+	_, keyID, err = diskcrypt.RecoveryKeyID(s.Dir)
 	must(t, err)
 	if _, err := master.Client.Nodes().RecoveryKey(ctx, nodes.Items[0].ID, keyID.String(), "the thief called"); crm.CodeOf(err) != crm.CodeRemoved {
 		t.Errorf("recovery key for a removed node: got %v, want removed", err)

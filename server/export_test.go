@@ -32,12 +32,7 @@ const (
 	MissingCheckInterval = missingCheckInterval
 )
 
-var (
-	CopyTree            = copyTree
-	EachRecord          = eachRecord
-	PlaintextFiles      = plaintextFiles
-	WithKeysFromMasters = withKeysFromMasters
-)
+var EachRecord = eachRecord
 
 func MailConfig(s config.Settings) app.MailConfig { return (&Node{settings: s}).mailConfig() }
 

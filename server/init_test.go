@@ -11,6 +11,7 @@ import (
 	"github.com/tradepost-crm/tradepost/server"
 	"github.com/tradepost-crm/tradepost/server/config"
 	"github.com/tradepost-crm/tradepost/server/datadir"
+	"github.com/tradepost-crm/tradepost/server/diskcrypt"
 	"github.com/tradepost-crm/tradepost/server/recovery"
 )
 
@@ -55,7 +56,7 @@ func TestOlderDirectory_IsRefusedAndUnchanged(t *testing.T) {
 		return b.String()
 	}
 	before := archive()
-	errs := map[string]error{"encrypt": server.EnableDiskEncryption(ctx, s, config.Env{})}
+	errs := map[string]error{"encrypt": diskcrypt.Enable(ctx, s, config.Env{})}
 	_, errs["open"] = server.Open(s, config.Env{})
 	_, errs["check"] = server.CheckDir(ctx, s.Dir, "")
 	_, errs["promote"] = recovery.Promote(ctx, s, config.Env{})

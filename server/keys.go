@@ -20,8 +20,8 @@ import (
 	"github.com/tradepost-crm/tradepost/internal/fieldcrypt"
 	"github.com/tradepost-crm/tradepost/internal/fieldcrypt/keyring"
 	"github.com/tradepost-crm/tradepost/internal/peer"
-	"github.com/tradepost-crm/tradepost/server/config"
 	"github.com/tradepost-crm/tradepost/server/datadir"
+	"github.com/tradepost-crm/tradepost/server/diskcrypt"
 	"github.com/tradepost-crm/tradepost/store"
 )
 
@@ -146,11 +146,11 @@ func (k *keySync) Run(ctx context.Context) error {
 			} else {
 				now := n.env.Now()
 				fetchedFrom, fetchedAt, diskKeyCheckedAt = source, now, now
-				n.rotateDiskKey()
+				diskcrypt.RotateKey(n.settings.Dir, n.id.Node, n.keys.Ring(), n.env)
 			}
 		} else if now := n.env.Now(); now.Sub(diskKeyCheckedAt) >= keyFetchInterval { // a new root becomes active some time after it arrives
 			diskKeyCheckedAt = now
-			n.rotateDiskKey()
+			diskcrypt.RotateKey(n.settings.Dir, n.id.Node, n.keys.Ring(), n.env)
 		}
 		if request != nil {
 			close(request)
@@ -279,21 +279,14 @@ func (n *Node) otherMasterAddrs(ctx context.Context) (out []string) {
 	return out
 }
 
+// fetchFrom requests this node's keys from the node at addr: first the territory and disk keys, then the gossip keys.
 func (k *keySync) fetchFrom(ctx context.Context, addr string) error {
 	n := k.node
-	return fetchKeys(ctx, addr, k.clientTLS, n.env, n.keys, n.gossipKeys.keys)
-}
-
-// fetchKeys requests this node's keys from the node at addr, which cfg authenticates: first the territory
-// and disk keys, then the gossip keys.
-func fetchKeys(ctx context.Context, addr string, cfg *tls.Config, env config.Env, keyrings ...*keyring.Keeper) error {
-	return peer.Exchange(ctx, env.Dial, addr, cfg, func(c *peer.Stream) error {
-		for _, k := range keyrings {
-			if err := k.Fetch(c); err != nil {
-				return err
-			}
+	return peer.Exchange(ctx, n.env.Dial, addr, k.clientTLS, func(c *peer.Stream) error {
+		if err := n.keys.Fetch(c); err != nil {
+			return err
 		}
-		return nil
+		return n.gossipKeys.keys.Fetch(c)
 	})
 }
 

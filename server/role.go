@@ -18,6 +18,7 @@ import (
 	"github.com/tradepost-crm/tradepost/replica"
 	"github.com/tradepost-crm/tradepost/server/config"
 	"github.com/tradepost-crm/tradepost/server/datadir"
+	"github.com/tradepost-crm/tradepost/server/diskcrypt"
 )
 
 func (n *Node) openMaster(cert *auth.NodeCert) error {
@@ -286,5 +287,16 @@ func expectUpstream(n *Node) func(auth.Identity) error {
 			return auth.ExpectMaster(id)
 		}
 		return n.replica.VerifyUpstream(id, n.upstreamAddr())
+	}
+}
+
+// lockDisk removes the key from the kernel after the node has closed its files. It keeps the key during a
+// restart, because only masters provide it and a replica behind a relay may be unable to reach a master.
+func (n *Node) lockDisk() {
+	if n.commands.restarting {
+		return
+	}
+	if err := diskcrypt.LockOnClose(n.settings.Dir); err != nil {
+		n.log().Warn("failed to lock the encrypted directory", "error", err)
 	}
 }

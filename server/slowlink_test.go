@@ -27,6 +27,7 @@ import (
 	"github.com/tradepost-crm/tradepost/master"
 	"github.com/tradepost-crm/tradepost/server"
 	"github.com/tradepost-crm/tradepost/server/config"
+	"github.com/tradepost-crm/tradepost/server/diskcrypt"
 	"github.com/tradepost-crm/tradepost/server/servertest"
 )
 
@@ -169,7 +170,7 @@ func testBranchExchanges(t *testing.T, l *slowLink, rate int64, resets bool) {
 	}
 	ship.Stop()
 	l.await("disk key", 5*time.Minute, func() bool {
-		return server.WithKeysFromMasters(ctx, l.settings, ship.Identity(), l.env.WithDefaults(), func(*fieldcrypt.Ring) error { return nil }) == nil
+		return diskcrypt.WithKeysFromMasters(ctx, l.settings, ship.Identity(), l.env.WithDefaults(), func(*fieldcrypt.Ring) error { return nil }) == nil
 	})
 }
 

@@ -13,8 +13,8 @@ import (
 	"github.com/tradepost-crm/tradepost/cmd/tradepost/cli/cluster"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/internal/fscrypt"
-	"github.com/tradepost-crm/tradepost/server"
 	"github.com/tradepost-crm/tradepost/server/config"
+	"github.com/tradepost-crm/tradepost/server/diskcrypt"
 )
 
 func encryptionCommand(c *cli.Env) *cobra.Command {
@@ -50,7 +50,7 @@ The file system must support encryption, such as ext4 with the encrypt feature. 
 command does not support masters; use full-disk encryption for them.`,
 		Example: `  tradepost node encryption enable --dir /var/lib/tradepost`,
 	}, func(cmd *cobra.Command, s config.Settings) error {
-		if err := server.EnableDiskEncryption(cmd.Context(), s, nodeEnv(c, s)); err != nil {
+		if err := diskcrypt.Enable(cmd.Context(), s, nodeEnv(c, s)); err != nil {
 			return err
 		}
 		return cli.PrintDone(c, "encrypted", s.Dir)
@@ -72,11 +72,11 @@ key, it continues immediately.
 When the replica is back online, its key is rotated and the recovery key stops working.`,
 		Example: `  tradepost node encryption unlock --dir /var/lib/tradepost`,
 	}, func(cmd *cobra.Command, s config.Settings) error {
-		n, lock, err := server.RecoveryKeyID(s.Dir)
+		n, lock, err := diskcrypt.RecoveryKeyID(s.Dir)
 		if err != nil {
 			return err
 		}
-		err = server.UnlockDisk(cmd.Context(), s, nodeEnv(c, s))
+		err = diskcrypt.Unlock(cmd.Context(), s, nodeEnv(c, s))
 		if err == nil {
 			return cli.PrintDone(c, "unlocked", s.Dir)
 		}
@@ -101,7 +101,7 @@ func promptForRecoveryKey(c *cli.Env, dir string) error {
 	for lines.Scan() {
 		key, err := fscrypt.ParseKey(lines.Text())
 		if err == nil {
-			err = server.UnlockDiskWithKey(dir, key)
+			err = diskcrypt.UnlockWithKey(dir, key)
 		}
 		if crm.CodeOf(err) != fscrypt.CodeInvalidKey || !c.StdinTTY {
 			return err
@@ -122,7 +122,7 @@ automatically when it stops. Use this command after "tradepost node encryption u
 or if the node was killed.`,
 		Example: `  tradepost node encryption lock --dir /var/lib/tradepost`,
 	}, func(_ *cobra.Command, s config.Settings) error {
-		if err := server.LockDisk(s.Dir); err != nil {
+		if err := diskcrypt.Lock(s.Dir); err != nil {
 			return err
 		}
 		return cli.PrintDone(c, "locked", s.Dir)

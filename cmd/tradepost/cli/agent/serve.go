@@ -14,6 +14,7 @@ import (
 	"github.com/tradepost-crm/tradepost/server"
 	"github.com/tradepost-crm/tradepost/server/config"
 	"github.com/tradepost-crm/tradepost/server/datadir"
+	"github.com/tradepost-crm/tradepost/server/diskcrypt"
 )
 
 // restartIfRequested re-executes the binary if runErr, the error that the node stopped with, is
@@ -26,7 +27,7 @@ func restartIfRequested(ctx context.Context, c *cli.Env, dir string, runErr erro
 	if ctx.Err() == nil { // do not restart if a shutdown signal arrived in the meantime
 		err = fmt.Errorf("restart the process: %w", c.Restart())
 	}
-	if lockErr := server.LockDisk(dir); crm.CodeOf(lockErr) != crm.CodeNotFound {
+	if lockErr := diskcrypt.Lock(dir); crm.CodeOf(lockErr) != crm.CodeNotFound {
 		return errors.Join(err, lockErr)
 	}
 	return err
@@ -77,7 +78,7 @@ Addresses default to those passed to init or join.`,
 		if err := server.Seed(cmd.Context(), s, env); err != nil {
 			return err
 		}
-		if err := server.AwaitDiskUnlock(cmd.Context(), s, env); err != nil {
+		if err := diskcrypt.AwaitUnlock(cmd.Context(), s, env); err != nil {
 			return err
 		}
 		n, err := server.Open(s, env)

@@ -1,10 +1,9 @@
-package server
+package diskcrypt
 
 import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"io/fs"
 	"os"
 	"path/filepath"
@@ -24,11 +23,11 @@ var encryptedPatterns = []string{"journal.db*", "base.db*", datadir.BlobsDir, re
 	"*.scrub", "audit", "audit.damaged-*", "jobs", "lease.json", "plugins.json", "sessions.json", "tokens.json",
 	"uses.json"}
 
-// EnableDiskEncryption creates the encrypted directory of the replica in s.Dir and moves any existing
+// Enable creates the encrypted directory of the replica in s.Dir and moves any existing
 // customer data into it. The replica must be stopped, and a master must be reachable. It is safe to
 // interrupt: the old files stay in use until the encrypted directory is complete, and calling it again
 // finishes the work.
-func EnableDiskEncryption(ctx context.Context, s config.Settings, env config.Env) (err error) {
+func Enable(ctx context.Context, s config.Settings, env config.Env) (err error) {
 	const op = "enable disk encryption"
 	env = env.WithDefaults()
 	id, err := datadir.ReadIdentity(s.Dir)
@@ -51,7 +50,7 @@ func EnableDiskEncryption(ctx context.Context, s config.Settings, env config.Env
 	if err != nil {
 		return err
 	}
-	unencrypted, err := plaintextFiles(s.Dir)
+	unencrypted, err := PlaintextFiles(s.Dir)
 	if err != nil {
 		return err
 	}
@@ -75,7 +74,7 @@ func EnableDiskEncryption(ctx context.Context, s config.Settings, env config.Env
 func createEncryptedDir(ctx context.Context, s config.Settings, id datadir.Identity, names []string, env config.Env) (*fscrypt.Dir, error) {
 	var keyID fscrypt.KeyID
 	var key fscrypt.Key
-	err := withKeysFromMasters(ctx, s, id, env, func(ring *fieldcrypt.Ring) (err error) {
+	err := WithKeysFromMasters(ctx, s, id, env, func(ring *fieldcrypt.Ring) (err error) {
 		keyID, key, err = newDiskKey(ring, id.Node, 1, env.Now())
 		return err
 	})
@@ -87,7 +86,7 @@ func createEncryptedDir(ctx context.Context, s config.Settings, id datadir.Ident
 		return nil, err
 	}
 	for _, name := range names {
-		if err := copyTree(filepath.Join(s.Dir, name), filepath.Join(staging.Path, name)); err != nil {
+		if err := datadir.CopyTree(filepath.Join(s.Dir, name), filepath.Join(staging.Path, name)); err != nil {
 			return nil, errors.Join(fmt.Errorf("failed to enable disk encryption; the node is unchanged: %w", err), staging.Discard())
 		}
 	}
@@ -101,8 +100,8 @@ func createEncryptedDir(ctx context.Context, s config.Settings, id datadir.Ident
 	return encDir, nil
 }
 
-// plaintextFiles returns the names of the unencrypted files in dir that belong in the encrypted directory.
-func plaintextFiles(dir string) (names []string, err error) {
+// PlaintextFiles returns the names of the unencrypted files in dir that belong in the encrypted directory.
+func PlaintextFiles(dir string) (names []string, err error) {
 	for _, pattern := range encryptedPatterns {
 		matches, err := filepath.Glob(filepath.Join(dir, pattern))
 		if err != nil {
@@ -113,34 +112,6 @@ func plaintextFiles(dir string) (names []string, err error) {
 		}
 	}
 	return names, nil
-}
-
-// copyTree durably copies a file, or a directory and its contents.
-func copyTree(from, to string) error {
-	return filepath.WalkDir(from, func(path string, d fs.DirEntry, err error) error {
-		if err != nil {
-			return err
-		}
-		rel, err := filepath.Rel(from, path)
-		if err != nil {
-			return err
-		}
-		target := filepath.Join(to, rel)
-		if d.IsDir() {
-			return errors.Join(os.Mkdir(target, 0o700), atomicfile.SyncDir(filepath.Dir(target)))
-		}
-		in, err := os.Open(path)
-		if err != nil {
-			return err
-		}
-		defer in.Close()
-		out, err := os.OpenFile(target, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
-		if err != nil {
-			return err
-		}
-		_, err = io.Copy(out, in)
-		return errors.Join(err, out.Sync(), out.Close(), atomicfile.SyncDir(filepath.Dir(target)))
-	})
 }
 
 // wipe overwrites a file, or every file in a directory, with zeros and then removes it.

@@ -1,4 +1,4 @@
-package server
+package diskcrypt
 
 import (
 	"crypto/rand"
@@ -28,5 +28,12 @@ func TestNewDiskKey(t *testing.T) {
 	rotatedRing, err := ring.AddRoot(rand.Reader, now)
 	if keyID, _, err2 := newDiskKey(rotatedRing, 7, 1, now); errors.Join(err, err2) != nil || keyID == originalID {
 		t.Errorf("key ID %s is unchanged after rotating all keys; %v", keyID, errors.Join(err, err2))
+	}
+}
+
+func must(tb testing.TB, err error) {
+	tb.Helper()
+	if err != nil {
+		tb.Fatal(err)
 	}
 }

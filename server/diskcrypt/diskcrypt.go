@@ -1,4 +1,6 @@
-package server
+// Package diskcrypt manages the encrypted directory of a replica: it creates, unlocks and locks the directory, and
+// rotates its key. The key comes from a master or from an operator. Package fscrypt makes the system calls.
+package diskcrypt
 
 import (
 	"context"
@@ -17,6 +19,7 @@ import (
 	"github.com/tradepost-crm/tradepost/internal/fieldcrypt"
 	"github.com/tradepost-crm/tradepost/internal/fieldcrypt/keyring"
 	"github.com/tradepost-crm/tradepost/internal/fscrypt"
+	"github.com/tradepost-crm/tradepost/internal/peer"
 	"github.com/tradepost-crm/tradepost/internal/platform"
 	"github.com/tradepost-crm/tradepost/server/config"
 	"github.com/tradepost-crm/tradepost/server/datadir"
@@ -50,9 +53,9 @@ func newDiskKey(ring *fieldcrypt.Ring, n crm.NodeID, generation uint32, now time
 	}
 }
 
-// withKeysFromMasters fetches the keys of the node in s.Dir from each master in turn and calls use with
+// WithKeysFromMasters fetches the keys of the node in s.Dir from each master in turn and calls use with
 // them, until use returns nil. A master that has been offline may not have the newest keys yet.
-func withKeysFromMasters(ctx context.Context, s config.Settings, id datadir.Identity, env config.Env, use func(*fieldcrypt.Ring) error) error {
+func WithKeysFromMasters(ctx context.Context, s config.Settings, id datadir.Identity, env config.Env, use func(*fieldcrypt.Ring) error) error {
 	ca, err := auth.LoadCACert(s.Dir)
 	if err != nil {
 		return err
@@ -67,7 +70,8 @@ func withKeysFromMasters(ctx context.Context, s config.Settings, id datadir.Iden
 		if err != nil {
 			return err
 		}
-		err = fetchKeys(ctx, addr, auth.ClientTLS(cert, ca, env.Now, auth.ExpectMaster, auth.ALPNKeys), env, keys)
+		clientTLS := auth.ClientTLS(cert, ca, env.Now, auth.ExpectMaster, auth.ALPNKeys)
+		err = peer.Exchange(ctx, env.Dial, addr, clientTLS, func(c *peer.Stream) error { return keys.Fetch(c) })
 		if err == nil && len(keys.Ring().Roots()) > 0 {
 			if err = use(keys.Ring()); err == nil {
 				return nil
@@ -102,17 +106,17 @@ func lockReplicaFiles(op, dir string) (release func(), err error) {
 	return func() { f.Close(); releaseDir() }, nil
 }
 
-// AwaitDiskUnlock blocks until the data of the node in s.Dir is readable. It returns immediately if disk
+// AwaitUnlock blocks until the data of the node in s.Dir is readable. It returns immediately if disk
 // encryption is disabled. Otherwise it waits until a master provides the key or an operator enters a
-// recovery key with [UnlockDiskWithKey].
-func AwaitDiskUnlock(ctx context.Context, s config.Settings, env config.Env) error {
+// recovery key with [UnlockWithKey].
+func AwaitUnlock(ctx context.Context, s config.Settings, env config.Env) error {
 	env = env.WithDefaults()
-	if unencrypted, err := plaintextFiles(s.Dir); err == nil && len(unencrypted) > 0 && fscrypt.DataPath(s.Dir) != s.Dir {
+	if unencrypted, err := PlaintextFiles(s.Dir); err == nil && len(unencrypted) > 0 && fscrypt.DataPath(s.Dir) != s.Dir {
 		env.Logger.Warn("found unencrypted customer data; stop the node and run tradepost node encryption enable again to remove it", "files", unencrypted)
 	}
 	var warnedAt time.Time
 	for {
-		err := UnlockDisk(ctx, s, env)
+		err := Unlock(ctx, s, env)
 		if err == nil || crm.CodeOf(err) != crm.CodeUnavailable {
 			return err
 		}
@@ -130,10 +134,10 @@ func AwaitDiskUnlock(ctx context.Context, s config.Settings, env config.Env) err
 	}
 }
 
-// UnlockDisk unlocks the encrypted directory of the node in s.Dir with a key from a master. It does
+// Unlock unlocks the encrypted directory of the node in s.Dir with a key from a master. It does
 // nothing if there is no such directory or it is already unlocked. The error has code unavailable if no
 // master provides the key.
-func UnlockDisk(ctx context.Context, s config.Settings, env config.Env) error {
+func Unlock(ctx context.Context, s config.Settings, env config.Env) error {
 	env = env.WithDefaults()
 	encDir, err := fscrypt.Find(s.Dir, replaceFile)
 	if encDir == nil || err != nil {
@@ -150,7 +154,7 @@ func UnlockDisk(ctx context.Context, s config.Settings, env config.Env) error {
 		return err
 	}
 	var key fscrypt.Key
-	err = withKeysFromMasters(ctx, s, id, env, func(ring *fieldcrypt.Ring) error {
+	err = WithKeysFromMasters(ctx, s, id, env, func(ring *fieldcrypt.Ring) error {
 		k, ok := ring.DiskKey(id.Node, fieldcrypt.RootID(encDir.KeyID().Root), encDir.KeyID().Generation)
 		if key = k; !ok {
 			return fmt.Errorf("the master does not have disk key %s; "+
@@ -165,8 +169,8 @@ func UnlockDisk(ctx context.Context, s config.Settings, env config.Env) error {
 	return encDir.Unlock(key)
 }
 
-// UnlockDiskWithKey unlocks the encrypted directory of the node in dir with a recovery key.
-func UnlockDiskWithKey(dir string, key fscrypt.Key) error {
+// UnlockWithKey unlocks the encrypted directory of the node in dir with a recovery key.
+func UnlockWithKey(dir string, key fscrypt.Key) error {
 	encDir, err := findEncryptedDir("unlock disk", dir)
 	if err != nil {
 		return err
@@ -192,8 +196,8 @@ func RecoveryKeyID(dir string) (crm.NodeID, fscrypt.KeyID, error) {
 	return id.Node, encDir.KeyID(), encDir.MarkDisclosed()
 }
 
-// LockDisk removes the key of the encrypted directory in dir from the kernel. The node must be stopped.
-func LockDisk(dir string) error {
+// Lock removes the key of the encrypted directory in dir from the kernel. The node must be stopped.
+func Lock(dir string) error {
 	const op = "lock disk"
 	encDir, err := findEncryptedDir(op, dir)
 	if err != nil {
@@ -207,6 +211,16 @@ func LockDisk(dir string) error {
 	return encDir.Lock()
 }
 
+// LockOnClose is [Lock] for the node itself, once it has closed its files. It does nothing if disk encryption is
+// disabled.
+func LockOnClose(dir string) error {
+	encDir, err := fscrypt.Find(dir, replaceFile)
+	if encDir != nil && err == nil {
+		err = encDir.Lock()
+	}
+	return err
+}
+
 func findEncryptedDir(op, dir string) (*fscrypt.Dir, error) {
 	encDir, err := fscrypt.Find(dir, replaceFile)
 	if encDir == nil && err == nil {
@@ -216,46 +230,31 @@ func findEncryptedDir(op, dir string) (*fscrypt.Dir, error) {
 	return encDir, err
 }
 
-// lockDisk removes the key from the kernel after the node has closed its files. It keeps the key during a
-// restart, because only masters provide it and a replica behind a relay may be unable to reach a master.
-func (n *Node) lockDisk() {
-	if n.commands.restarting {
-		return
-	}
-	encDir, err := fscrypt.Find(n.settings.Dir, replaceFile)
-	if encDir != nil && err == nil {
-		err = encDir.Lock()
-	}
-	if err != nil {
-		n.log().Warn("failed to lock the encrypted directory", "error", err)
-	}
-}
-
-// rotateDiskKey replaces the disk key if it may have been disclosed as a recovery key, or is derived from
-// an old root key.
-func (n *Node) rotateDiskKey() {
-	encDir, err := fscrypt.Find(n.settings.Dir, replaceFile)
+// RotateKey replaces the disk key if it may have been disclosed as a recovery key, or is derived from
+// an old root key. It logs a failure, which the next call retries.
+func RotateKey(dir string, node crm.NodeID, ring *fieldcrypt.Ring, env config.Env) {
+	encDir, err := fscrypt.Find(dir, replaceFile)
 	if encDir == nil && err == nil {
 		return
 	}
-	ring := n.keys.Ring()
 	var previousID fscrypt.KeyID
 	if err == nil {
 		previousID = encDir.KeyID()
-		previousKey, ok := ring.DiskKey(n.id.Node, fieldcrypt.RootID(previousID.Root), previousID.Generation)
-		root := ring.ActiveGlobalRoot(n.env.Now())
+		previousKey, ok := ring.DiskKey(node, fieldcrypt.RootID(previousID.Root), previousID.Generation)
+		root := ring.ActiveGlobalRoot(env.Now())
 		if !ok || root == nil || uint32(root.ID) == previousID.Root && !encDir.KeyDisclosed() {
 			return // no rotation is needed, or the keys came from a relay, which has no disk keys
 		}
 		var nextID fscrypt.KeyID
 		var key fscrypt.Key
-		if nextID, key, err = newDiskKey(ring, n.id.Node, previousID.Generation+1, n.env.Now()); err == nil {
+		if nextID, key, err = newDiskKey(ring, node, previousID.Generation+1, env.Now()); err == nil {
 			err = encDir.Rekey(previousKey, nextID, key)
 		}
 	}
 	if err != nil {
-		n.log().Warn("failed to rotate the disk key", "key_id", previousID, "error", err)
+		env.Logger.Warn("failed to rotate the disk key", "key_id", previousID, "error", err)
 		return
 	}
-	n.log().Info("rotated the disk key; earlier recovery keys are no longer valid", "previous_key_id", previousID, "key_id", encDir.KeyID())
+	env.Logger.Info("rotated the disk key; earlier recovery keys are no longer valid",
+		"previous_key_id", previousID, "key_id", encDir.KeyID())
 }
