@@ -14,6 +14,7 @@ import (
 	"github.com/tradepost-crm/tradepost/internal/audit"
 	"github.com/tradepost-crm/tradepost/internal/meter"
 	"github.com/tradepost-crm/tradepost/internal/platform"
+	"github.com/tradepost-crm/tradepost/server/webcert"
 	"github.com/tradepost-crm/tradepost/store"
 )
 
@@ -117,10 +118,8 @@ func ProcessMetrics(dir string) []prometheus.Collector {
 func (m nodeMetrics) reportCertificateExpiry(report meter.ReportFunc) {
 	report(float64(m.n.cert.ExpiresAt().Unix()), "node")
 	report(float64(m.n.ca.NotAfter.Unix()), "ca")
-	if web, ok := m.n.listener.(tlsListener); ok {
-		if cert, err := web.cert.getCertificate(nil); err == nil && cert.Leaf != nil {
-			report(float64(cert.Leaf.NotAfter.Unix()), "web")
-		}
+	if at, ok := webcert.Expiry(m.n.listener); ok {
+		report(float64(at.Unix()), "web")
 	}
 }
 

@@ -54,6 +54,7 @@ import (
 	"github.com/tradepost-crm/tradepost/server/config"
 	"github.com/tradepost-crm/tradepost/server/datadir"
 	"github.com/tradepost-crm/tradepost/server/httpapi"
+	"github.com/tradepost-crm/tradepost/server/webcert"
 	"github.com/tradepost-crm/tradepost/syncproto/blobsync"
 )
 
@@ -255,7 +256,7 @@ func (n *Node) open() error {
 		return &crm.Error{Code: crm.CodeUnavailable, Op: "listen", Item: n.settings.Listen.HTTP, Err: err,
 			Message: "cannot listen on the HTTP address; choose another with --http"}
 	}
-	if n.listener, err = WithWebTLS(n.listener, n.settings, n.log()); err != nil {
+	if n.listener, err = webcert.Wrap(n.listener, n.settings, n.log()); err != nil {
 		return err
 	}
 	n.accounts = accounts.New(accounts.Service{

@@ -13,12 +13,13 @@ import (
 	"github.com/tradepost-crm/tradepost/server"
 	"github.com/tradepost-crm/tradepost/server/config"
 	"github.com/tradepost-crm/tradepost/server/servertest"
+	"github.com/tradepost-crm/tradepost/test/certtest"
 )
 
 func TestWeb(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
-	roots := server.WriteWebCert(t, dir, 1)
+	roots := certtest.WriteWebCert(t, dir, 1)
 	s := servertest.Settings(t)
 	s.WebCert, s.WebKey = filepath.Join(dir, "web.crt"), filepath.Join(dir, "web.key")
 	_, err := server.Init(t.Context(), server.InitOptions{Settings: s, Site: "hq"}, servertest.Env())

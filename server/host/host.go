@@ -34,10 +34,10 @@ import (
 	"github.com/tradepost-crm/tradepost/internal/auth"
 	"github.com/tradepost-crm/tradepost/internal/fieldcrypt/keyring"
 	"github.com/tradepost-crm/tradepost/master"
-	"github.com/tradepost-crm/tradepost/server"
 	"github.com/tradepost-crm/tradepost/server/config"
 	"github.com/tradepost-crm/tradepost/server/datadir"
 	"github.com/tradepost-crm/tradepost/server/httpapi"
+	"github.com/tradepost-crm/tradepost/server/webcert"
 )
 
 // tendInterval is how often the host measures open organizations, closes idle ones and opens those with due work.
@@ -140,7 +140,7 @@ func (h *Host) listen() (err error) {
 	if h.base, err = url.Parse(strings.ToLower(cmp.Or(strings.TrimRight(s.WebAddress, "/"), "http://localhost:"+port))); err != nil {
 		return err
 	}
-	h.web, err = server.WithWebTLS(h.web, *s, h.env.Logger)
+	h.web, err = webcert.Wrap(h.web, *s, h.env.Logger)
 	return err
 }
 

@@ -1,4 +1,6 @@
-package server
+// Package webcert serves the HTTP port over TLS. It reloads the certificate when its files change, for example after
+// a renewal.
+package webcert
 
 import (
 	"crypto/tls"
@@ -12,12 +14,11 @@ import (
 	"github.com/tradepost-crm/tradepost/server/config"
 )
 
-// webCertCheckInterval is the minimum interval between checks for changes to the web certificate files.
-const webCertCheckInterval = 10 * time.Second
+// checkInterval is the minimum interval between checks for changes to the web certificate files.
+const checkInterval = 10 * time.Second
 
-// A webCert is the certificate of the HTTP port. It is reloaded when its files change, for example after a
-// renewal.
-type webCert struct {
+// A reloader holds the certificate that it last loaded from its files.
+type reloader struct {
 	certFile, keyFile string
 	log               *slog.Logger
 
@@ -27,12 +28,12 @@ type webCert struct {
 	checkedAt        time.Time
 }
 
-// WithWebTLS wraps lis in TLS 1.3 if the settings specify a certificate.
-func WithWebTLS(lis net.Listener, s config.Settings, log *slog.Logger) (net.Listener, error) {
+// Wrap wraps lis in TLS 1.3 if the settings specify a certificate.
+func Wrap(lis net.Listener, s config.Settings, log *slog.Logger) (net.Listener, error) {
 	if s.WebCert == "" {
 		return lis, nil
 	}
-	c := &webCert{certFile: s.WebCert, keyFile: s.WebKey, log: log}
+	c := &reloader{certFile: s.WebCert, keyFile: s.WebKey, log: log}
 	if err := c.load(); err != nil {
 		return lis, config.Invalid("web_cert", "%v", err)
 	}
@@ -42,13 +43,23 @@ func WithWebTLS(lis net.Listener, s config.Settings, log *slog.Logger) (net.List
 // A tlsListener is a listener that exposes the certificate it presents.
 type tlsListener struct {
 	net.Listener
-	cert *webCert
+	cert *reloader
 }
 
-func (c *webCert) getCertificate(*tls.ClientHelloInfo) (*tls.Certificate, error) {
+// Expiry returns when the certificate of a listener from [Wrap] expires. ok is false if lis does not use TLS.
+func Expiry(lis net.Listener) (at time.Time, ok bool) {
+	if web, ok := lis.(tlsListener); ok {
+		if cert, err := web.cert.getCertificate(nil); err == nil && cert.Leaf != nil {
+			return cert.Leaf.NotAfter, true
+		}
+	}
+	return time.Time{}, false
+}
+
+func (c *reloader) getCertificate(*tls.ClientHelloInfo) (*tls.Certificate, error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if time.Since(c.checkedAt) >= webCertCheckInterval {
+	if time.Since(c.checkedAt) >= checkInterval {
 		if err := c.load(); err != nil {
 			c.log.Warn("failed to load the new web certificate; keeping the previous one", "error", err)
 		}
@@ -57,7 +68,7 @@ func (c *webCert) getCertificate(*tls.ClientHelloInfo) (*tls.Certificate, error)
 }
 
 // load reads the files if they have changed. The caller must hold mu unless c is not shared yet.
-func (c *webCert) load() error {
+func (c *reloader) load() error {
 	c.checkedAt = time.Now()
 	filesVersion := ""
 	for _, path := range []string{c.certFile, c.keyFile} {

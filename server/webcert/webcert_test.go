@@ -1,0 +1,43 @@
+package webcert
+
+import (
+	"log/slog"
+	"os"
+	"path/filepath"
+	"testing"
+	"time"
+
+	"github.com/tradepost-crm/tradepost/test/certtest"
+)
+
+func TestWeb_NewCertificate(t *testing.T) {
+	dir := t.TempDir()
+	certtest.WriteWebCert(t, dir, 1)
+	c := &reloader{certFile: filepath.Join(dir, "web.crt"), keyFile: filepath.Join(dir, "web.key"), log: slog.New(slog.DiscardHandler)}
+	must(t, c.load())
+	serial := func() int64 {
+		c.checkedAt = time.Time{}
+		loaded, err := c.getCertificate(nil)
+		must(t, err)
+		return loaded.Leaf.SerialNumber.Int64()
+	}
+	certtest.WriteWebCert(t, dir, 2222)
+	if got := serial(); got != 2222 {
+		t.Errorf("got serial number %d, want 2222", got)
+	}
+	must(t, os.WriteFile(c.certFile, []byte("half a certif"), 0o600))
+	if got := serial(); got != 2222 {
+		t.Errorf("with a corrupt certificate file: got serial number %d, want 2222", got)
+	}
+	must(t, os.Remove(c.keyFile))
+	if got := serial(); got != 2222 {
+		t.Errorf("with a missing key file: got serial number %d, want 2222", got)
+	}
+}
+
+func must(tb testing.TB, err error) {
+	tb.Helper()
+	if err != nil {
+		tb.Fatal(err)
+	}
+}
