@@ -3,7 +3,6 @@ package server
 import (
 	"context"
 	"crypto/sha256"
-	"errors"
 	"fmt"
 	"net/http"
 	"slices"
@@ -131,26 +130,6 @@ func (n *Node) authenticate(header string) (string, error) {
 		err = n.checkTokenSite(t)
 	}
 	return t.Actor, err
-}
-
-// check verifies the store and, if that is intact, the encrypted values in it.
-func (n *Node) check(ctx context.Context) ([]api.Finding, error) {
-	findings, err := n.checkStore(ctx)
-	if err != nil || len(findings) > 0 {
-		return findings, err
-	}
-	unreadable, err := n.keyChecker.findings(ctx)
-	damage, contentErr := n.blobs.Check(ctx)
-	return append(append(findings, unreadable...), contentFindings(damage)...), errors.Join(err, contentErr)
-}
-
-func (n *Node) checkStore(ctx context.Context) ([]api.Finding, error) {
-	if n.master != nil {
-		findings, err := n.master.Check(ctx)
-		return masterFindings(findings), err
-	}
-	findings, err := n.replica.Check(ctx)
-	return replicaFindings(findings), err
 }
 
 func (n *Node) outbox(ctx context.Context) ([]api.OutboxEntry, error) {

@@ -1,17 +1,10 @@
 package server
 
 import (
-	"crypto/x509"
-	"os"
-	"path/filepath"
-
 	"github.com/prometheus/client_golang/prometheus"
-	"golang.org/x/mod/sumdb/note"
 
 	"github.com/tradepost-crm/tradepost/internal/audit"
 	"github.com/tradepost-crm/tradepost/internal/auth"
-	"github.com/tradepost-crm/tradepost/internal/fscrypt"
-	"github.com/tradepost-crm/tradepost/server/datadir"
 )
 
 // openAudit opens the node's audit log, which is signed with the node's key.
@@ -63,27 +56,4 @@ func (n *Node) auditHeadFunc() func() string {
 		}
 		return ""
 	}
-}
-
-func (n *Node) verifyAudit() (audit.VerifyResult, string, error) {
-	return VerifyAudit(n.settings.Dir, n.ca, audit.VerifyOptions{})
-}
-
-// VerifyAudit verifies the audit log of the node in dir, which may be running, and returns the signer's
-// identity. It sets opts.Signers from the node's certificate, which ca must have issued.
-func VerifyAudit(dir string, ca *x509.Certificate, opts audit.VerifyOptions) (v audit.VerifyResult, signer string, err error) {
-	cert, err := os.ReadFile(filepath.Join(dir, "node.crt"))
-	if err != nil {
-		return v, "", datadir.Errorf("verify audit log", dir, "%v", err)
-	}
-	verifier, err := auth.NoteVerifier(cert, ca)
-	if err != nil {
-		return v, "", err
-	}
-	if err := fscrypt.CheckUnlocked(dir); err != nil {
-		return v, "", err
-	}
-	opts.Signers = note.VerifierList(verifier)
-	v, err = audit.Verify(filepath.Join(fscrypt.DataPath(dir), "audit"), opts)
-	return v, verifier.Name(), err
 }

@@ -22,6 +22,7 @@ import (
 	"github.com/tradepost-crm/tradepost/internal/blob/s3blob"
 	"github.com/tradepost-crm/tradepost/server"
 	"github.com/tradepost-crm/tradepost/server/datadir"
+	"github.com/tradepost-crm/tradepost/server/integrity"
 	"github.com/tradepost-crm/tradepost/server/recovery"
 	"github.com/tradepost-crm/tradepost/server/servertest"
 	"github.com/tradepost-crm/tradepost/syncproto/blobsync"
@@ -62,7 +63,7 @@ func TestBlobDamage_ScrubReplacesContent(t *testing.T) {
 		branch.Stop()
 		s := branch.Settings
 		changed.corrupt(t, branch, 100)
-		changed.wantFinding(t, func(ctx context.Context) ([]api.Finding, error) { return server.CheckDir(ctx, s.Dir, t.TempDir()) })
+		changed.wantFinding(t, func(ctx context.Context) ([]api.Finding, error) { return integrity.CheckDir(ctx, s.Dir, t.TempDir()) })
 		truncated.corrupt(t, branch, 10)
 		s.Scrub.Every = time.Minute
 		branch = servertest.Start(t, s)

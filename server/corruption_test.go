@@ -17,6 +17,7 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/catalog"
 	"github.com/tradepost-crm/tradepost/server"
+	"github.com/tradepost-crm/tradepost/server/integrity"
 	"github.com/tradepost-crm/tradepost/server/servertest"
 	"github.com/tradepost-crm/tradepost/store"
 )
@@ -110,11 +111,11 @@ func TestCheckDir_AfterACrash(t *testing.T) {
 		must(t, j.Update(func(tx *store.JournalTx) error { return tx.SetMeta("test", []byte("only in the log")) }))
 		dir := cloneDir(t, replica.Settings.Dir)
 		must(t, j.Close())
-		if findings, err := server.CheckDir(t.Context(), dir, t.TempDir()); err != nil || len(findings) > 0 {
+		if findings, err := integrity.CheckDir(t.Context(), dir, t.TempDir()); err != nil || len(findings) > 0 {
 			t.Errorf("CheckDir = %v, %v, want no findings", findings, err)
 		}
 		must(t, os.Remove(filepath.Join(dir, "journal.db.wal1")))
-		_, err = server.CheckDir(t.Context(), dir, t.TempDir())
+		_, err = integrity.CheckDir(t.Context(), dir, t.TempDir())
 		if e, ok := errors.AsType[*crm.Error](err); !ok || e.Code != crm.CodeCorrupt || !strings.HasPrefix(e.Message, "journal.db.wal1 is missing") {
 			t.Errorf("without a segment of the log: got %v, want a message that names it", err)
 		}
@@ -131,7 +132,7 @@ func testCheckDirNamesTheBucket(t *testing.T) {
 	replica.Stop()
 	dir := cloneDir(t, replica.Settings.Dir)
 	corruptAccount(t, filepath.Join(dir, "base.db"))
-	findings, err := server.CheckDir(t.Context(), dir, t.TempDir())
+	findings, err := integrity.CheckDir(t.Context(), dir, t.TempDir())
 	must(t, err)
 	kinds := map[string]bool{}
 	for _, f := range findings {

@@ -32,6 +32,7 @@ import (
 	"github.com/tradepost-crm/tradepost/server/config"
 	"github.com/tradepost-crm/tradepost/server/datadir"
 	"github.com/tradepost-crm/tradepost/server/diskcrypt"
+	"github.com/tradepost-crm/tradepost/server/integrity"
 	"github.com/tradepost-crm/tradepost/server/servertest"
 )
 
@@ -220,7 +221,7 @@ func TestDiskEncryption(t *testing.T) {
 		t.Errorf("unlock with the wrong key: got %v, want an invalid key error", err)
 	}
 	must(t, diskcrypt.UnlockWithKey(s.Dir, key))
-	if found, err := server.CheckDir(ctx, s.Dir, ""); err != nil || len(found) > 0 {
+	if found, err := integrity.CheckDir(ctx, s.Dir, ""); err != nil || len(found) > 0 {
 		t.Errorf("CheckDir on the unlocked directory found %v, %v", found, err)
 	}
 	must(t, diskcrypt.AwaitUnlock(ctx, s, servertest.Env()))

@@ -12,6 +12,7 @@ import (
 	"github.com/tradepost-crm/tradepost/server/config"
 	"github.com/tradepost-crm/tradepost/server/datadir"
 	"github.com/tradepost-crm/tradepost/server/diskcrypt"
+	"github.com/tradepost-crm/tradepost/server/integrity"
 	"github.com/tradepost-crm/tradepost/server/recovery"
 )
 
@@ -58,7 +59,7 @@ func TestOlderDirectory_IsRefusedAndUnchanged(t *testing.T) {
 	before := archive()
 	errs := map[string]error{"encrypt": diskcrypt.Enable(ctx, s, config.Env{})}
 	_, errs["open"] = server.Open(s, config.Env{})
-	_, errs["check"] = server.CheckDir(ctx, s.Dir, "")
+	_, errs["check"] = integrity.CheckDir(ctx, s.Dir, "")
 	_, errs["promote"] = recovery.Promote(ctx, s, config.Env{})
 	_, errs["restore"] = recovery.Restore(ctx, s, "snapshot.db", config.Env{})
 	for op, err := range errs {

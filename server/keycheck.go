@@ -2,8 +2,6 @@ package server
 
 import (
 	"context"
-	"fmt"
-	"path/filepath"
 	"sync/atomic"
 	"time"
 
@@ -12,8 +10,7 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/internal/concurrency"
 	"github.com/tradepost-crm/tradepost/internal/fieldcrypt"
-	"github.com/tradepost-crm/tradepost/server/datadir"
-	"github.com/tradepost-crm/tradepost/server/recovery"
+	"github.com/tradepost-crm/tradepost/server/integrity"
 )
 
 const (
@@ -106,35 +103,5 @@ func (k *keyChecker) findings(ctx context.Context) ([]api.Finding, error) {
 	if crm.CodeOf(err) == crm.CodeUnavailable {
 		return nil, nil // the node has no data yet
 	}
-	return encryptionFindings(report), err
-}
-
-// checkMasterKeys verifies that the stopped master in dir can decrypt its encrypted values.
-func checkMasterKeys(ctx context.Context, dir string) ([]api.Finding, error) {
-	ring, ringErr := datadir.ReadKeyring(dir)
-	report, err := recovery.VerifyEncryptedFile(ctx, filepath.Join(dir, "master.db"), ring)
-	if err == nil && report.Unreadable() > 0 {
-		err = ringErr
-	}
-	if err != nil {
-		return nil, err
-	}
-	return encryptionFindings(report), nil
-}
-
-func encryptionFindings(r fieldcrypt.Report) (out []api.Finding) {
-	const kind = "encryption"
-	for _, key := range r.MissingKeys() {
-		out = append(out, api.Finding{Kind: kind, Item: key, Message: "the key is missing; stop a master and run `tradepost operator key import`"})
-	}
-	if r.Corrupt > 0 {
-		message := fmt.Sprintf("the encrypted value is corrupt (%d in total); enter it again", r.Corrupt)
-		out = append(out, api.Finding{Kind: kind, Item: r.FirstCorrupt, Message: message})
-	}
-	if r.Orphaned > 0 {
-		out = append(out, api.Finding{Kind: kind, Item: fmt.Sprintf("encrypted values: %d", r.Orphaned),
-			Message: "the masters lack their key, which this node has only in memory; " +
-				"do not restart this node, and run `tradepost operator key import` on a master"})
-	}
-	return out
+	return integrity.EncryptionFindings(report), err
 }

@@ -17,6 +17,7 @@ import (
 	"github.com/tradepost-crm/tradepost/internal/fieldcrypt/keyring"
 	"github.com/tradepost-crm/tradepost/server"
 	"github.com/tradepost-crm/tradepost/server/datadir"
+	"github.com/tradepost-crm/tradepost/server/integrity"
 	"github.com/tradepost-crm/tradepost/server/recovery"
 	"github.com/tradepost-crm/tradepost/server/servertest"
 )
@@ -100,7 +101,7 @@ func TestLostKeys_BackupOlderThanFirstValue(t *testing.T) {
 			t.Errorf("encrypt with a key that the masters lack: got %v, want keys_missing", err)
 		}
 		hq.Stop()
-		if findings, err := server.CheckDir(ctx, s.Dir, ""); err != nil || len(findings) != 1 || findings[0].Kind != "encryption" {
+		if findings, err := integrity.CheckDir(ctx, s.Dir, ""); err != nil || len(findings) != 1 || findings[0].Kind != "encryption" {
 			t.Errorf("CheckDir = %v, %v, want an encryption finding", findings, err)
 		}
 

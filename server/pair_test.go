@@ -21,6 +21,7 @@ import (
 	"github.com/tradepost-crm/tradepost/server"
 	"github.com/tradepost-crm/tradepost/server/config"
 	"github.com/tradepost-crm/tradepost/server/datadir"
+	"github.com/tradepost-crm/tradepost/server/integrity"
 	"github.com/tradepost-crm/tradepost/server/servertest"
 )
 
@@ -97,7 +98,7 @@ func testTamperedAuditLog(t *testing.T, dir string) {
 	forged := slices.Clone(original)
 	forged[len(forged)/2] ^= 1
 	must(t, os.WriteFile(path, forged, 0o600))
-	found, err := server.CheckDir(t.Context(), dir, t.TempDir())
+	found, err := integrity.CheckDir(t.Context(), dir, t.TempDir())
 	if err != nil || len(found) != 1 || found[0].Kind != "audit" {
 		t.Errorf("CheckDir = %+v, %v, want one audit finding", found, err)
 	}
@@ -185,7 +186,7 @@ func testUnauthorized(t *testing.T, n *servertest.Node) {
 
 func testCheckDir(t *testing.T, master, replica string) {
 	for _, dir := range []string{master, replica} {
-		found, err := server.CheckDir(t.Context(), dir, t.TempDir())
+		found, err := integrity.CheckDir(t.Context(), dir, t.TempDir())
 		if err != nil || len(found) > 0 {
 			t.Errorf("CheckDir(%s) = %v, %v, want no findings", dir, found, err)
 		}
@@ -197,19 +198,19 @@ func testCheckDir(t *testing.T, master, replica string) {
 	id := mustIdentity(t, replica)
 	wrongSite := datadir.Identity{Cluster: id.Cluster, Role: auth.RoleReplica, Site: "hq", Node: id.Node}
 	must(t, datadir.WriteIdentity(other, wrongSite))
-	found, err := server.CheckDir(t.Context(), other, t.TempDir())
+	found, err := integrity.CheckDir(t.Context(), other, t.TempDir())
 	if err != nil || !slices.ContainsFunc(found, func(f api.Finding) bool { return f.Kind == "base/live" && f.Item == "iberia" }) {
 		t.Errorf("territory not granted to the site: got %v, %v, want a base/live finding for iberia", found, err)
 	}
 	for _, name := range []string{"base.db", "journal.db"} {
 		incompleteDir := cloneDir(t, replica)
 		must(t, os.Remove(filepath.Join(incompleteDir, name)))
-		if _, err := server.CheckDir(t.Context(), incompleteDir, t.TempDir()); crm.CodeOf(err) != crm.CodeCorrupt || !strings.Contains(err.Error(), name) {
+		if _, err := integrity.CheckDir(t.Context(), incompleteDir, t.TempDir()); crm.CodeOf(err) != crm.CodeCorrupt || !strings.Contains(err.Error(), name) {
 			t.Errorf("%s missing: got %v, want a corrupt error that names the file", name, err)
 		}
 		truncatedDir := cloneDir(t, replica)
 		must(t, os.Truncate(filepath.Join(truncatedDir, name), 20_000))
-		if _, err := server.CheckDir(t.Context(), truncatedDir, t.TempDir()); crm.CodeOf(err) != crm.CodeCorrupt {
+		if _, err := integrity.CheckDir(t.Context(), truncatedDir, t.TempDir()); crm.CodeOf(err) != crm.CodeCorrupt {
 			t.Errorf("%s truncated: got %v, want corrupt", name, err)
 		}
 		if after := fileSizes(t, truncatedDir); after[name] != 20_000 {

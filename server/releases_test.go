@@ -25,6 +25,7 @@ import (
 	"github.com/tradepost-crm/tradepost/internal/fieldcrypt/keyring"
 	"github.com/tradepost-crm/tradepost/server"
 	"github.com/tradepost-crm/tradepost/server/config"
+	"github.com/tradepost-crm/tradepost/server/integrity"
 	"github.com/tradepost-crm/tradepost/server/recovery"
 	"github.com/tradepost-crm/tradepost/server/servertest"
 )
@@ -81,7 +82,7 @@ func TestReleases_DirectoriesOpen(t *testing.T) {
 
 		for _, n := range []*servertest.Node{branch, hq} {
 			n.Stop()
-			if findings, err := server.CheckDir(t.Context(), n.Settings.Dir, t.TempDir()); err != nil || len(findings) > 0 {
+			if findings, err := integrity.CheckDir(t.Context(), n.Settings.Dir, t.TempDir()); err != nil || len(findings) > 0 {
 				t.Errorf("check of the %s: %v, %v", n.Identity().Role, findings, err)
 			}
 			// A node that cannot read its audit log starts a new one, and passes the check.

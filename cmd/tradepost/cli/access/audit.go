@@ -20,8 +20,8 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/internal/audit"
 	"github.com/tradepost-crm/tradepost/internal/auth"
-	"github.com/tradepost-crm/tradepost/server"
 	"github.com/tradepost-crm/tradepost/server/datadir"
+	"github.com/tradepost-crm/tradepost/server/integrity"
 )
 
 func auditCommand(c *cli.Env) *cobra.Command {
@@ -329,7 +329,7 @@ func fetchPublishedHeads(ctx context.Context, c *cli.Env, id crm.NodeID) ([]audi
 }
 
 func verifyLog(dir string, ca *x509.Certificate, opts audit.VerifyOptions) (verifyResult, error) {
-	v, signer, err := server.VerifyAudit(dir, ca, opts)
+	v, signer, err := integrity.VerifyAudit(dir, ca, opts)
 	if err == nil && v.Finding != nil {
 		err = v.Finding.Err()
 	}

@@ -11,7 +11,7 @@ import (
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/cmd/tradepost/cli"
 	"github.com/tradepost-crm/tradepost/crm"
-	"github.com/tradepost-crm/tradepost/server"
+	"github.com/tradepost-crm/tradepost/server/integrity"
 )
 
 type checkOutput struct {
@@ -98,7 +98,7 @@ func (output checkOutput) write(w io.Writer) {
 
 func runConsistencyChecks(ctx context.Context, c *cli.Env, dir string) ([]api.Finding, error) {
 	if dir != "" {
-		return server.CheckDir(ctx, dir, "")
+		return integrity.CheckDir(ctx, dir, "")
 	}
 	cl, err := c.Client()
 	if err != nil {

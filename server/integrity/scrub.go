@@ -1,4 +1,4 @@
-package server
+package integrity
 
 import (
 	"context"
@@ -12,8 +12,10 @@ import (
 
 	"github.com/tradepost-crm/tradepost/internal/concurrency"
 	"github.com/tradepost-crm/tradepost/internal/meter"
+	"github.com/tradepost-crm/tradepost/server/config"
 	"github.com/tradepost-crm/tradepost/server/datadir"
 	"github.com/tradepost-crm/tradepost/store"
+	"github.com/tradepost-crm/tradepost/syncproto/blobsync"
 )
 
 const (
@@ -34,7 +36,7 @@ const (
 // It spreads each round over many small steps.
 type scrubber struct {
 	fileName          string
-	step              func(ctx context.Context, from []byte, budget int) (next []byte, findings int, err error)
+	step              ScrubStep
 	stats             func() store.Stats // returns the file's statistics
 	roundDuration     time.Duration      // target duration of a round
 	maxBytesPerSecond int64              // read rate limit
@@ -121,32 +123,44 @@ func (s *scrubber) savePosition(position []byte) {
 	}
 }
 
-// scrubbers returns the loops that scrub the node's files, or nil if scrubbing is disabled.
-func (n *Node) scrubbers() (loops []func(context.Context) error) {
-	if n.settings.Scrub.Every == 0 {
-		return nil
-	}
-	roundEnd := newScrubRoundGauge()
-	n.registry.MustRegister(roundEnd)
-	newScrubber := func(name string) *scrubber {
-		return &scrubber{fileName: name, roundDuration: n.settings.Scrub.Every, maxBytesPerSecond: int64(n.settings.Scrub.MBPerSecond) << 20,
-			positionFile: n.settings.DataPath(name + ".scrub"), log: n.log(), roundEndGauge: roundEnd.WithLabelValues(name)}
-	}
-	add := func(name string, step func(context.Context, []byte, int) ([]byte, int, error), stats func() store.Stats) {
-		s := newScrubber(name)
-		s.step, s.stats = step, stats
-		loops = append(loops, s.Run)
-	}
-	loops = append(loops, blobScrubber{newScrubber(datadir.BlobsDir), n.blobs}.Run)
-	if n.master != nil {
-		add("master", n.master.Scrub, n.master.FileStats)
-		return loops
-	}
-	add("journal", n.replica.ScrubJournal, func() store.Stats { journal, _ := n.replica.FileStats(); return journal })
-	add("base", n.replica.ScrubBase, func() store.Stats { _, base := n.replica.FileStats(); return base })
-	return loops
+// A ScrubStep verifies up to budget entries of a database from a position, which is empty at the start of a round. It
+// returns the next position, which is empty at the end, and the number of findings.
+type ScrubStep func(ctx context.Context, from []byte, budget int) (next []byte, findings int, err error)
+
+// Scrubbers creates the loops that verify a node's files in repeated rounds. Each runs until its context ends.
+type Scrubbers struct {
+	settings config.Settings
+	log      *slog.Logger
+	roundEnd *prometheus.GaugeVec
 }
 
-func newScrubRoundGauge() *prometheus.GaugeVec {
-	return meter.Gauges("scrub_round_timestamp_seconds", "Unix time when the last scrub round completed, or when scrubbing started if none has.", "db")
+// NewScrubbers registers the scrubbers' metric. s.Scrub.Every must be positive.
+func NewScrubbers(s config.Settings, registry prometheus.Registerer, log *slog.Logger) *Scrubbers {
+	roundEnd := meter.Gauges("scrub_round_timestamp_seconds",
+		"Unix time when the last scrub round completed, or when scrubbing started if none has.", "db")
+	registry.MustRegister(roundEnd)
+	return &Scrubbers{s, log, roundEnd}
+}
+
+// Database returns the loop for a database. name labels its metric and names its position file.
+func (s *Scrubbers) Database(name string, step ScrubStep, stats func() store.Stats) func(context.Context) error {
+	db := s.newScrubber(name)
+	db.step, db.stats = step, stats
+	return db.Run
+}
+
+// Blobs returns the loop for file content.
+func (s *Scrubbers) Blobs(blobs *blobsync.Replicator) func(context.Context) error {
+	return blobScrubber{s.newScrubber(datadir.BlobsDir), blobs}.Run
+}
+
+func (s *Scrubbers) newScrubber(name string) *scrubber {
+	return &scrubber{
+		fileName:          name,
+		roundDuration:     s.settings.Scrub.Every,
+		maxBytesPerSecond: int64(s.settings.Scrub.MBPerSecond) << 20,
+		positionFile:      s.settings.DataPath(name + ".scrub"),
+		log:               s.log,
+		roundEndGauge:     s.roundEnd.WithLabelValues(name),
+	}
 }

@@ -1,17 +1,14 @@
-package server
+package integrity
 
 import (
 	"bytes"
 	"context"
 	"os"
 	"slices"
-	"strings"
 	"time"
 
-	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/internal/blob"
 	"github.com/tradepost-crm/tradepost/internal/concurrency"
-	"github.com/tradepost-crm/tradepost/server/datadir"
 	"github.com/tradepost-crm/tradepost/syncproto/blobsync"
 )
 
@@ -77,28 +74,4 @@ func (s blobScrubber) verify(ctx context.Context, id blob.ID) (int64, error) {
 		return 0, err
 	}
 	return id.Size, s.blobs.Verify(ctx, id)
-}
-
-func contentFindings(damage blobsync.Damage) (findings []api.Finding) {
-	for id, reason := range damage {
-		findings = append(findings, api.Finding{Kind: "content", Item: id.Owner.String(), Message: reason + "; see docs/operations/files.md"})
-	}
-	slices.SortFunc(findings, func(a, b api.Finding) int { return strings.Compare(a.Item, b.Item) })
-	return findings
-}
-
-// checkContent verifies the file content of the stopped node in dir.
-func checkContent(ctx context.Context, dir string) ([]api.Finding, error) {
-	blobs, err := datadir.LastBlobs(dir)
-	if err != nil {
-		return nil, err
-	}
-	local := datadir.Blobs(dir)
-	damage, err := blobsync.CheckStore(ctx, blobs, local, func(ctx context.Context, id blob.ID) error {
-		if datadir.PathExists(local.Path(id)) { // opening it through a bucket would move it there
-			return blob.Verify(ctx, local, id)
-		}
-		return blob.Verify(ctx, blobs, id)
-	})
-	return contentFindings(damage), err
 }

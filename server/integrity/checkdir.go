@@ -1,4 +1,6 @@
-package server
+// Package integrity finds damage in a node's files. [CheckDir] checks a stopped node at once, and [Scrubbers] check a
+// running one in the background. Checks of both kinds of node describe damage as [api.Finding] values.
+package integrity
 
 import (
 	"context"
@@ -18,13 +20,16 @@ import (
 	"github.com/tradepost-crm/tradepost/crm/rule"
 	"github.com/tradepost-crm/tradepost/internal/audit"
 	"github.com/tradepost-crm/tradepost/internal/auth"
+	"github.com/tradepost-crm/tradepost/internal/blob"
 	"github.com/tradepost-crm/tradepost/internal/fscrypt"
 	"github.com/tradepost-crm/tradepost/replica"
 	"github.com/tradepost-crm/tradepost/server/datadir"
+	"github.com/tradepost-crm/tradepost/server/recovery"
 	"github.com/tradepost-crm/tradepost/store"
+	"github.com/tradepost-crm/tradepost/syncproto/blobsync"
 )
 
-// CheckDir runs the integrity checks of a running [Node] on the files of a stopped one. It does not modify
+// CheckDir runs the integrity checks of a running node on the files of a stopped one. It does not modify
 // them. Because opening a replica repairs what it can, a replica's files are first copied to a directory
 // under tempDir. If tempDir is "", CheckDir uses the node's encrypted directory if there is one, or else
 // the system's temporary directory.
@@ -93,37 +98,13 @@ func checkMasterFile(ctx context.Context, path string) (out []api.Finding, err e
 	}
 	err = db.View(func(tx *store.Tx) error {
 		findings, err := tx.Check(ctx)
-		out = masterFindings(findings)
+		out = MasterFindings(findings)
 		return err
 	})
 	if err := errors.Join(err, db.Close()); err != nil || len(out) > 0 {
 		return out, err
 	}
 	return checkMasterKeys(ctx, filepath.Dir(path))
-}
-
-func masterFindings(findings []store.Finding) []api.Finding {
-	out := make([]api.Finding, 0, len(findings))
-	for _, f := range findings {
-		out = append(out, toAPIFinding("master", f))
-	}
-	return out
-}
-
-func toAPIFinding(file string, f store.Finding) api.Finding {
-	out := api.Finding{Kind: file + "/" + f.Bucket, Item: f.Item, Message: f.Detail, Territory: f.Territory}
-	if f.Territory != 0 {
-		out.Bucket = &f.DigestBucket
-	}
-	return out
-}
-
-func replicaFindings(findings []replica.Finding) []api.Finding {
-	out := make([]api.Finding, 0, len(findings))
-	for _, f := range findings {
-		out = append(out, toAPIFinding(f.File, f.Finding))
-	}
-	return out
 }
 
 // checkReplicaFiles keeps both files open while it copies them. This prevents a node from starting and
@@ -166,7 +147,7 @@ func checkReplicaCopy(ctx context.Context, id datadir.Identity, dir string) ([]a
 		return nil, err
 	}
 	findings, err := r.Check(ctx)
-	return replicaFindings(findings), errors.Join(err, r.Close())
+	return ReplicaFindings(findings), errors.Join(err, r.Close())
 }
 
 func copyFile(from, to string) error {
@@ -181,4 +162,33 @@ func copyFile(from, to string) error {
 	}
 	_, err = io.Copy(out, in)
 	return errors.Join(err, out.Close())
+}
+
+// checkContent verifies the file content of the stopped node in dir.
+func checkContent(ctx context.Context, dir string) ([]api.Finding, error) {
+	blobs, err := datadir.LastBlobs(dir)
+	if err != nil {
+		return nil, err
+	}
+	local := datadir.Blobs(dir)
+	damage, err := blobsync.CheckStore(ctx, blobs, local, func(ctx context.Context, id blob.ID) error {
+		if datadir.PathExists(local.Path(id)) { // opening it through a bucket would move it there
+			return blob.Verify(ctx, local, id)
+		}
+		return blob.Verify(ctx, blobs, id)
+	})
+	return ContentFindings(damage), err
+}
+
+// checkMasterKeys verifies that the stopped master in dir can decrypt its encrypted values.
+func checkMasterKeys(ctx context.Context, dir string) ([]api.Finding, error) {
+	ring, ringErr := datadir.ReadKeyring(dir)
+	report, err := recovery.VerifyEncryptedFile(ctx, filepath.Join(dir, "master.db"), ring)
+	if err == nil && report.Unreadable() > 0 {
+		err = ringErr
+	}
+	if err != nil {
+		return nil, err
+	}
+	return EncryptionFindings(report), nil
 }
