@@ -26,7 +26,7 @@ FEATURE_PACKAGES = ./app/campaign ./app/channel ./app/queue ./app/webhook ./app/
 E2E_PACKAGES = $(FEATURE_PACKAGES) ./test/e2e ./test/lossyfs ./internal/backup ./internal/blob/s3blob ./configs/monitoring ./server ./server/httpapi ./cmd/tradepost
 E2E_PROGRAMS = chromium prometheus promtool minio dovecot dkimverify pdftotext nft ip tc ss bridge vde_switch wirefilter rsync duckdb pg_ctlcluster isql
 # Packages whose goroutines share state.
-RACE_PACKAGES = $(FEATURE_PACKAGES) ./master/... ./replica/... ./syncproto/syncserver ./syncproto/blobsync ./internal/peer ./internal/gossip ./app/bulk ./internal/audit ./server ./server/host
+RACE_PACKAGES = $(FEATURE_PACKAGES) ./master/... ./replica/... ./syncproto/syncserver ./syncproto/blobsync ./internal/peer ./internal/gossip ./app/bulk ./internal/audit ./server ./server/integrity ./server/monitor ./server/host
 # Their tests that drive state machines from one goroutine. The race detector only makes them ten times slower.
 SEQUENTIAL_TESTS = ^Test(Admission|Adversary|Clone|Feed|FSM|Grants|Intake|Outcomes|RebaseAffected|Repair|Salvage|SessionMachine|Tree)_
 # End-to-end tests run this binary instead of building their own.

@@ -72,7 +72,7 @@ func (n blobNode) markMissing(ctx context.Context) error {
 		isLost := func(id blob.ID, attached crm.Stamp) bool {
 			author := members.Nodes[attached.Node]
 			isBranch := author.Active && author.Role == auth.RoleReplica
-			suspected[id] = !isBranch || n.nodeReports.upToDateRev(attached.Node, startedAt) >= attached.Rev
+			suspected[id] = !isBranch || n.nodeReports.UpToDateRev(attached.Node, startedAt) >= attached.Rev
 			return suspected[id] && earlier[id]
 		}
 		if err == nil {

@@ -19,6 +19,7 @@ import (
 	"github.com/tradepost-crm/tradepost/internal/backup"
 	"github.com/tradepost-crm/tradepost/internal/fieldcrypt/keyring"
 	"github.com/tradepost-crm/tradepost/server/config"
+	"github.com/tradepost-crm/tradepost/server/monitor"
 	"github.com/tradepost-crm/tradepost/syncproto/blobsync"
 )
 
@@ -26,9 +27,7 @@ import (
 // private parts that they need.
 
 const (
-	CodeSyncStalled      = codeSyncStalled
 	KeyFetchInterval     = keyFetchInterval
-	MaxReportInterval    = maxReportInterval
 	MissingCheckInterval = missingCheckInterval
 )
 
@@ -71,13 +70,16 @@ func (n *Node) SendOffer(ctx context.Context, copies []lostdata.Copy) error {
 	return offerSender{n}.send(ctx, copies)
 }
 
-func (n *Node) TrafficDays() []api.TrafficDay { return n.syncMonitor.trafficDays() }
+func (n *Node) TrafficDays() []api.TrafficDay { return n.syncMonitor.TrafficDays() }
 
-func (n *Node) SyncStatus() (status api.SyncStatus) { return n.syncMonitor.status() }
+func (n *Node) SyncStatus() (status api.SyncStatus) { return n.syncMonitor.Status() }
 
-func (n *Node) TrafficTotal() (received, sent int64) { return n.syncMonitor.traffic.Total() }
+func (n *Node) TrafficTotal() (received, sent int64) { return n.traffic.Total() }
 
-func (n *Node) SavedAsOf() time.Time { return newSyncMonitor(n).savedAsOf }
+func (n *Node) SavedAsOf() time.Time {
+	c := monitor.Config{Dir: n.settings.Dir, Logger: n.log()}
+	return monitor.NewReplica(c, n.replica, n.blobs, n.traffic).SavedAsOf()
+}
 
 func (n *Node) NewBackupScheduler(s backup.Settings) (*backup.Scheduler, error) {
 	return backup.NewScheduler(n.backupConfig(s, backup.NewMetrics(prometheus.NewRegistry())))
@@ -87,12 +89,12 @@ func (n *Node) ExchangeReports(ctx context.Context, addr string) error {
 	return n.fleetSync.exchange(ctx, addr, replyAges)
 }
 
-func (n *Node) OverdueNodes(at time.Time) []crm.NodeID { return n.nodeReports.overdue(at, true) }
+func (n *Node) OverdueNodes(at time.Time) []crm.NodeID { return n.nodeReports.Overdue(at, true) }
 
 // ReportTimes returns when the cached health reports were made.
 func (n *Node) ReportTimes() (times []time.Time) {
-	for _, r := range n.nodeReports.list(time.Now(), false) {
-		times = append(times, r.reportedAt)
+	for _, r := range n.nodeReports.List(time.Now(), false) {
+		times = append(times, r.ReportedAt)
 	}
 	return times
 }

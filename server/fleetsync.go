@@ -1,18 +1,12 @@
 package server
 
 import (
-	"bufio"
-	"compress/gzip"
 	"context"
-	"encoding/json"
-	"errors"
 	"fmt"
 	"io"
 	"io/fs"
-	"maps"
 	"net"
 	"path/filepath"
-	"slices"
 	"sync/atomic"
 	"time"
 
@@ -22,6 +16,7 @@ import (
 	"github.com/tradepost-crm/tradepost/internal/concurrency"
 	"github.com/tradepost-crm/tradepost/internal/peer"
 	"github.com/tradepost-crm/tradepost/internal/platform"
+	"github.com/tradepost-crm/tradepost/server/monitor"
 	"github.com/tradepost-crm/tradepost/store"
 )
 
@@ -37,15 +32,8 @@ const (
 	replyReports replyKind = 'r' // whole reports
 )
 
-const (
-	// refreshTimeout is how long a client of a replica waits for the other nodes' reports.
-	refreshTimeout = 2 * time.Second
-	// maxExchangeSize is the maximum size of one message, in bytes of JSON.
-	maxExchangeSize = 8 << 20
-	// maxReportSize is the maximum size of one report, in bytes of JSON. Larger reports are dropped to keep
-	// forwarded messages small.
-	maxReportSize = 6 << 10
-)
+// refreshTimeout is how long a client of a replica waits for the other nodes' reports.
+const refreshTimeout = 2 * time.Second
 
 // A fleetSync exchanges status reports with other nodes. A replica receives the other nodes' reports only
 // when a client needs them. Otherwise its idle traffic would grow by a report for every node.
@@ -57,7 +45,7 @@ type fleetSync struct {
 	// sentState passes the sync state in the last report to Run. Refreshes and rollouts send reports too, and the
 	// state can change during the handshake.
 	sentState      atomic.Pointer[api.SyncState]
-	exchangeMillis atomic.Int64 // see statusReport.ExchangeMillis
+	exchangeMillis atomic.Int64 // see monitor.Report.ExchangeMillis
 }
 
 // Run reports this node's status to the upstream node or to the other masters, until ctx ends.
@@ -76,7 +64,7 @@ func (f *fleetSync) runAtMaster(ctx context.Context) {
 	var reportedBlocker string
 	for ok := true; ok; ok = concurrency.Sleep(ctx, time.Second) {
 		blocker := n.commands.drainWaitReason() // a change is reported at once, because an admin is waiting
-		if blocker == reportedBlocker && n.env.Now().Sub(reportedAt) < n.nodeReports.masterInterval() {
+		if blocker == reportedBlocker && n.env.Now().Sub(reportedAt) < n.nodeReports.MasterInterval() {
 			continue
 		}
 		reportedAt, reportedBlocker = n.env.Now(), blocker
@@ -119,7 +107,7 @@ func (f *fleetSync) runAtReplica(ctx context.Context) {
 				schedule.reported.state = *sent
 			}
 			c := f.condition()
-			received, sent := n.syncMonitor.traffic.Total()
+			received, sent := n.traffic.Total()
 			if schedule.due(c, received+sent, n.env.Now()) && try(&reportRetry, replyAges) {
 				schedule.record(c, received+sent, n.env.Now())
 			}
@@ -132,8 +120,8 @@ func (f *fleetSync) condition() condition {
 	n := f.node
 	s := n.replica.Status()
 	return condition{
-		upstream: n.keySync.source(), state: n.syncMonitor.status().State, ready: s.Ready, diverged: len(s.Diverged) > 0,
-		drainBlocker: n.commands.drainWaitReason(), downstream: n.nodeReports.downstreamStates(n.env.Now()),
+		upstream: n.keySync.source(), state: n.syncMonitor.Status().State, ready: s.Ready, diverged: len(s.Diverged) > 0,
+		drainBlocker: n.commands.drainWaitReason(), downstream: n.nodeReports.DownstreamStates(n.env.Now()),
 	}
 }
 
@@ -180,7 +168,7 @@ func (f *fleetSync) exchange(ctx context.Context, addr string, reply replyKind) 
 		if err != nil {
 			return err
 		}
-		if err := writeReports(c, sent); err != nil {
+		if err := monitor.WriteReports(c, sent); err != nil {
 			return err
 		}
 		list, err := f.receive(ctx, c, crm.NodeID(id.Node))
@@ -188,9 +176,9 @@ func (f *fleetSync) exchange(ctx context.Context, addr string, reply replyKind) 
 			return err
 		}
 		if reply == replyAges {
-			n.nodeReports.mergeAges(list, n.id.Node, n.env.Now())
+			n.nodeReports.MergeAges(list, n.id.Node, n.env.Now())
 		} else {
-			n.nodeReports.merge(list, crm.NodeID(id.Node), n.id.Node, false, n.env.Now())
+			n.nodeReports.Merge(list, crm.NodeID(id.Node), n.id.Node, false, n.env.Now())
 		}
 		f.sentState.Store(&sent[len(sent)-1].Health.Sync.State)
 		f.exchangeMillis.Store(time.Since(start).Milliseconds())
@@ -210,10 +198,10 @@ func (f *fleetSync) serve(ctx context.Context, c net.Conn, from crm.NodeID) erro
 		return err
 	}
 	n := f.node
-	n.nodeReports.merge(list, from, n.id.Node, true, n.env.Now())
+	n.nodeReports.Merge(list, from, n.id.Node, true, n.env.Now())
 	switch replyKind(reply[0]) {
 	case replyAges:
-		return writeReports(c, append(n.nodeReports.ages(n.env.Now()), statusReport{Node: n.id.Node}))
+		return monitor.WriteReports(c, append(n.nodeReports.Ages(n.env.Now()), monitor.Report{Node: n.id.Node}))
 	case replyReports:
 		f.refresh(ctx, peer.Timeout/2) // a relay may have only the ages
 		return f.sendAll(ctx, c, from)
@@ -222,11 +210,11 @@ func (f *fleetSync) serve(ctx context.Context, c net.Conn, from crm.NodeID) erro
 }
 
 // reports returns the reports of all other nodes or only of downstream nodes, and last that of this node.
-func (f *fleetSync) reports(ctx context.Context, onlyDownstream bool) ([]statusReport, error) {
+func (f *fleetSync) reports(ctx context.Context, onlyDownstream bool) ([]monitor.Report, error) {
 	n := f.node
 	ownHealth, err := n.health(ctx)
 	now := n.env.Now()
-	return append(n.nodeReports.list(now, onlyDownstream), statusReport{Node: n.id.Node, AtMillis: now.UnixMilli(),
+	return append(n.nodeReports.List(now, onlyDownstream), monitor.Report{Node: n.id.Node, AtMillis: now.UnixMilli(),
 		ExchangeMillis: f.exchangeMillis.Load(), Health: ownHealth}), err
 }
 
@@ -236,27 +224,21 @@ func (f *fleetSync) sendAll(ctx context.Context, c io.Writer, to crm.NodeID) err
 	if err != nil {
 		return err
 	}
-	if isReplica := f.node.nodeReports.health(to).Upstream != ""; isReplica {
+	if isReplica := f.node.nodeReports.Health(to).Upstream != ""; isReplica {
 		for i := range list {
 			list[i].Health.Traffic = nil
 		}
 	}
-	return writeReports(c, list)
+	return monitor.WriteReports(c, list)
 }
 
-func writeReports(c io.Writer, list []statusReport) error {
-	w := bufio.NewWriter(c) // each of gzip's small writes would be a packet
-	z := gzip.NewWriter(w)
-	return errors.Join(json.NewEncoder(z).Encode(list), z.Close(), w.Flush())
-}
-
-func (f *fleetSync) receive(ctx context.Context, c io.Reader, from crm.NodeID) ([]statusReport, error) {
+func (f *fleetSync) receive(ctx context.Context, c io.Reader, from crm.NodeID) ([]monitor.Report, error) {
 	known, err := f.knownNodes(ctx)
 	if err != nil {
 		return nil, err
 	}
 	known[from] = true
-	list, err := readReports(c, known)
+	list, err := monitor.ReadReports(c, known)
 	if err != nil {
 		return nil, fmt.Errorf("read status reports: %w", err)
 	}
@@ -279,39 +261,6 @@ func (f *fleetSync) knownNodes(ctx context.Context) (map[crm.NodeID]bool, error)
 		return nil
 	})
 	return known, err
-}
-
-// readReports decodes the reports one at a time to limit memory use, because a peer can send reports for
-// any number of made-up nodes. It keeps only the last report of each known node.
-func readReports(c io.Reader, known map[crm.NodeID]bool) ([]statusReport, error) {
-	z, err := gzip.NewReader(c)
-	if err != nil {
-		return nil, err
-	}
-	z.Multistream(false) // otherwise the reader would wait for a second gzip stream
-	d := json.NewDecoder(io.LimitReader(z, maxExchangeSize))
-	if _, err := d.Token(); err != nil {
-		return nil, err
-	}
-	latest := map[crm.NodeID]statusReport{}
-	for d.More() {
-		var text json.RawMessage
-		if err := d.Decode(&text); err != nil {
-			return nil, err
-		}
-		if len(text) > maxReportSize {
-			continue
-		}
-		var report statusReport
-		if err := json.Unmarshal(text, &report); err != nil {
-			return nil, err
-		}
-		if known[report.Node] {
-			latest[report.Node] = report
-		}
-	}
-	_, err = d.Token()
-	return slices.Collect(maps.Values(latest)), err
 }
 
 // health returns this node's health report.

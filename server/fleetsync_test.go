@@ -9,7 +9,7 @@ import (
 
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
-	"github.com/tradepost-crm/tradepost/server"
+	"github.com/tradepost-crm/tradepost/server/monitor"
 	"github.com/tradepost-crm/tradepost/server/servertest"
 )
 
@@ -46,7 +46,7 @@ func testFleetBothNodesReport(t *testing.T) {
 func TestFleet_ReplicaFetchesReportsOnDemand(t *testing.T) {
 	servertest.InVirtualTime(t, func(t *testing.T) {
 		hq, lisbon := newPair(t)
-		time.Sleep(3*server.MaxReportInterval + 2*time.Minute) // virtual time
+		time.Sleep(3*monitor.MaxReportInterval + 2*time.Minute) // virtual time
 		if list := lisbon.ReportTimes(); len(list) > 0 {
 			t.Errorf("the idle replica has the reports %+v, want none", list)
 		}
@@ -60,7 +60,7 @@ func TestFleet_ReplicaFetchesReportsOnDemand(t *testing.T) {
 				t.Errorf("the report of node %d is %s old", m.Node, age)
 			}
 		}
-		if got := lisbon.OverdueNodes(time.Now().Add(3*server.MaxReportInterval + time.Second)); !slices.Equal(got, []crm.NodeID{hq.Identity().Node}) {
+		if got := lisbon.OverdueNodes(time.Now().Add(3*monitor.MaxReportInterval + time.Second)); !slices.Equal(got, []crm.NodeID{hq.Identity().Node}) {
 			t.Errorf("overdue after three missed reports: got %v, want the master", got)
 		}
 	})

@@ -39,7 +39,7 @@ func (n *Node) discoveryHints(fleet discovery.Fleet, site string) map[crm.NodeID
 // nodes, which are already stale when they arrive. A client gets a node's readiness from that node.
 func (n *Node) nodeProblems() map[crm.NodeID]string {
 	out := map[crm.NodeID]string{}
-	for _, id := range n.nodeReports.overdue(n.env.Now(), n.master == nil) {
+	for _, id := range n.nodeReports.Overdue(n.env.Now(), n.master == nil) {
 		out[id] = "no recent status report"
 	}
 	for _, g := range n.gossipMembers() {

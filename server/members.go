@@ -32,20 +32,20 @@ func (n *Node) members(ctx context.Context) ([]appfleet.Member, error) {
 	liveness := n.liveness(ctx)
 	refresh.Wait()
 	now := n.env.Now()
-	for _, report := range n.nodeReports.ages(now) {
+	for _, report := range n.nodeReports.Ages(now) {
 		m := byNode[report.Node]
-		m.Node, m.LastSeen = report.Node, slices.MaxFunc([]time.Time{m.LastSeen, now.Add(-report.age())}, time.Time.Compare)
+		m.Node, m.LastSeen = report.Node, slices.MaxFunc([]time.Time{m.LastSeen, now.Add(-report.Age())}, time.Time.Compare)
 		byNode[report.Node] = m
 	}
-	for _, report := range n.nodeReports.list(now, false) {
+	for _, report := range n.nodeReports.List(now, false) {
 		m := byNode[report.Node]
-		m.Node, m.Status, m.LastReport = report.Node, &report.Health, report.reportedAt
+		m.Node, m.Status, m.LastReport = report.Node, &report.Health, report.ReportedAt
 		byNode[report.Node] = m
 	}
-	observed := n.siteMonitor.observed()
+	observed := n.siteMonitor.Observed()
 	for id, m := range byNode {
 		m = withLiveness(m, liveness)
-		m.Sync = syncstate.Remote(m.Reachability, n.nodeReports.health(id).Sync, observed[id].status)
+		m.Sync = syncstate.Remote(m.Reachability, n.nodeReports.Health(id).Sync, observed[id].Status)
 		byNode[id] = m
 	}
 	ownHealth, healthErr := n.health(ctx)

@@ -49,11 +49,13 @@ import (
 	"github.com/tradepost-crm/tradepost/internal/peer"
 	"github.com/tradepost-crm/tradepost/internal/probe"
 	"github.com/tradepost-crm/tradepost/internal/tracing"
+	"github.com/tradepost-crm/tradepost/internal/traffic"
 	"github.com/tradepost-crm/tradepost/master"
 	"github.com/tradepost-crm/tradepost/replica"
 	"github.com/tradepost-crm/tradepost/server/config"
 	"github.com/tradepost-crm/tradepost/server/datadir"
 	"github.com/tradepost-crm/tradepost/server/httpapi"
+	"github.com/tradepost-crm/tradepost/server/monitor"
 	"github.com/tradepost-crm/tradepost/server/webcert"
 	"github.com/tradepost-crm/tradepost/syncproto/blobsync"
 )
@@ -100,12 +102,13 @@ type Node struct {
 	gossipKeys         gossipKeyring
 	backups            *backup.Scheduler
 	rollouts           rolloutAgent
-	nodeReports        reportCache
+	nodeReports        monitor.ReportCache
 	fleetSync          fleetSync
-	syncMonitor        *syncMonitor // replicas only
-	siteMonitor        *siteMonitor // masters only
-	streams            peer.Server  // of the exchanges on the sync port
-	offers             offerStore   // masters only
+	syncMonitor        *monitor.Replica // replicas only
+	traffic            *traffic.Counter // with other nodes; replicas only
+	siteMonitor        *monitor.Master  // masters only
+	streams            peer.Server      // of the exchanges on the sync port
+	offers             offerStore       // masters only
 	commands           commandRunner
 	app                *app.App
 	plugins            *plugin.Host
@@ -133,11 +136,9 @@ func Open(s config.Settings, env config.Env) (*Node, error) {
 	n.fleetSync.refreshes = make(chan chan struct{})
 	n.offers.now, n.offers.offers = env.Now, map[crm.NodeID]offer{}
 	n.env.Logger = env.Logger.With("node", id.Node, "site", id.Site)
-	if id.Role == auth.RoleMaster {
-		n.siteMonitor = newSiteMonitor(n)
-	} else {
-		n.syncMonitor = newSyncMonitor(n)
-		n.env.Dial = n.syncMonitor.traffic.Dialer(env.Dial)
+	if id.Role != auth.RoleMaster {
+		n.traffic = new(traffic.Counter)
+		n.env.Dial = n.traffic.Dialer(env.Dial)
 	}
 	if !env.Hosted {
 		n.registry.MustRegister(ProcessMetrics(s.Dir)...)
@@ -213,6 +214,7 @@ func (n *Node) open() error {
 		n.workflows.Plugins = n.plugins
 		n.registry.MustRegister(n.plugins.Metrics())
 		n.app = app.New(n.appConfig())
+		n.openMonitor()
 		err = n.openProber()
 	}
 	if err == nil && !n.env.NoHTTP {

@@ -27,7 +27,7 @@ type operator struct {
 // UpgradeStatus returns the upgrade status, with the binary version that each node has reported.
 func (o operator) UpgradeStatus(ctx context.Context) (upgrade.Status, error) {
 	versions := map[crm.NodeID]string{o.n.id.Node: o.n.env.Version}
-	for _, report := range o.n.nodeReports.list(o.n.env.Now(), false) {
+	for _, report := range o.n.nodeReports.List(o.n.env.Now(), false) {
 		versions[report.Node] = report.Health.Version
 	}
 	s, err := o.Master.UpgradeStatus(ctx)

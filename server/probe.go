@@ -28,7 +28,7 @@ func (n *Node) openProber() (err error) {
 		g, c.RTTHistogram = n.master.Gossip(), n.master.RoundTrips()
 	} else {
 		c.RTTHistogram = n.replica.RoundTrips()
-		c.Busy = func() bool { return n.syncMonitor.status().State == api.SyncCatchingUp }
+		c.Busy = func() bool { return n.syncMonitor.Status().State == api.SyncCatchingUp }
 	}
 	if g != nil {
 		c.Gossip = g

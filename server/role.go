@@ -112,7 +112,7 @@ func (n *Node) relayConfig(cert *auth.NodeCert, ca *x509.Certificate) *replica.R
 		if err != nil {
 			return nil, err
 		}
-		return n.syncMonitor.traffic.Listener(l), nil
+		return n.traffic.Listener(l), nil
 	}
 	return &replica.Relay{
 		Listen:         listen,
@@ -224,6 +224,7 @@ func (n *Node) gossipConfig() (*gossip.Config, error) {
 		Logger:        n.env.Logger,
 		Bind:          n.settings.Listen.Gossip,
 		Advertise:     n.settings.Advertise.Gossip,
+		Traffic:       n.traffic,
 		SkipProbeWait: !n.env.WaitForGossipTimers,
 		Meta: gossip.Meta{
 			Node:     uint32(n.id.Node),
@@ -235,9 +236,6 @@ func (n *Node) gossipConfig() (*gossip.Config, error) {
 	}
 	if n.servesReplicas() {
 		c.Meta.SyncAddr = config.Advertised(n.settings.Advertise.Sync, n.settings.Listen.Sync)
-	}
-	if n.syncMonitor != nil {
-		c.Traffic = &n.syncMonitor.traffic.Counter
 	}
 	if n.env.ListenPacket == nil {
 		return c, nil

@@ -10,6 +10,7 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/master"
 	"github.com/tradepost-crm/tradepost/server/httpapi"
+	"github.com/tradepost-crm/tradepost/server/monitor"
 	"github.com/tradepost-crm/tradepost/store"
 )
 
@@ -187,9 +188,10 @@ func (r *rolloutAgent) health(ctx context.Context) (rollout.Health, error) {
 	}
 	ownHealth, err := n.health(ctx)
 	hashes := n.master.Checkpoints()
-	for _, report := range append(n.nodeReports.list(n.env.Now(), false), statusReport{Node: n.id.Node, Health: ownHealth, reportedAt: ownHealth.Clock}) {
+	own := monitor.Report{Node: n.id.Node, Health: ownHealth, ReportedAt: ownHealth.Clock}
+	for _, report := range append(n.nodeReports.List(n.env.Now(), false), own) {
 		if report.AgeMillis <= max(rolloutReportTTL, 3*reportInterval(report.ExchangeMillis)).Milliseconds() {
-			h.NodeStatus[report.Node] = rolloutStatusOf(report.Health, report.reportedAt, hashes)
+			h.NodeStatus[report.Node] = rolloutStatusOf(report.Health, report.ReportedAt, hashes)
 		}
 	}
 	return h, err

@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/tradepost-crm/tradepost/client/api"
+	"github.com/tradepost-crm/tradepost/server/monitor"
 )
 
 // Every exchange outside the sync session opens a connection, which costs several kilobytes. The types in this file
@@ -80,11 +81,11 @@ func (s *reportSchedule) due(c condition, bytes int64, now time.Time) bool {
 		return false
 	}
 	progressed := bytes-s.bytes >= progressReportBytes && age >= progressReportInterval
-	return c != s.reported || progressed || age >= maxReportInterval
+	return c != s.reported || progressed || age >= monitor.MaxReportInterval
 }
 
 // record records a report that has arrived.
 func (s *reportSchedule) record(c condition, bytes int64, now time.Time) {
 	s.reported, s.reportedAt, s.bytes = c, now, bytes
-	s.interval = min(max(3*s.interval, baseReportInterval), maxReportInterval)
+	s.interval = min(max(3*s.interval, monitor.BaseReportInterval), monitor.MaxReportInterval)
 }

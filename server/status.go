@@ -8,7 +8,20 @@ import (
 	"github.com/tradepost-crm/tradepost/internal/fscrypt"
 	"github.com/tradepost-crm/tradepost/master"
 	"github.com/tradepost-crm/tradepost/replica"
+	"github.com/tradepost-crm/tradepost/server/monitor"
 )
+
+func (n *Node) openMonitor() {
+	c := monitor.Config{
+		Node: n.id.Node, Site: n.id.Site, Dir: n.settings.Dir,
+		RaiseAlert: n.app.RaiseAlert, Now: n.env.Now, Logger: n.log(),
+	}
+	if n.master != nil {
+		n.siteMonitor = monitor.NewMaster(c, n.master, &n.nodeReports)
+	} else {
+		n.syncMonitor = monitor.NewReplica(c, n.replica, n.blobs, n.traffic)
+	}
+}
 
 // Status returns the node's current status.
 func (n *Node) Status(ctx context.Context) (api.Status, error) {
@@ -23,7 +36,7 @@ func (n *Node) Status(ctx context.Context) (api.Status, error) {
 	} else {
 		r := n.replica.Status()
 		fillReplicaStatus(&s, r)
-		s.Sync, s.Traffic = n.syncMonitor.status(), n.syncMonitor.trafficDays()
+		s.Sync, s.Traffic = n.syncMonitor.Status(), n.syncMonitor.TrafficDays()
 		s.Relay = n.relayStatus(r.Relay)
 		if encDir, err := fscrypt.Find(n.settings.Dir, nil); encDir != nil && err == nil {
 			s.DiskEncryption = encDir.KeyID().String()
@@ -38,7 +51,7 @@ func (n *Node) Status(ctx context.Context) (api.Status, error) {
 	n.keyChecker.fillStatus(&s)
 	s.GossipKey = n.gossipKeys.activeSince()
 	if s.AsOf.IsZero() && s.ReplicaStatus != nil && s.Cursor > 0 {
-		s.AsOf = n.syncMonitor.savedAsOf
+		s.AsOf = n.syncMonitor.SavedAsOf()
 	}
 	if !s.AsOf.IsZero() {
 		s.LagSeconds = max(0, n.env.Now().Sub(s.AsOf).Seconds())

@@ -15,6 +15,7 @@ import (
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/server"
+	"github.com/tradepost-crm/tradepost/server/monitor"
 	"github.com/tradepost-crm/tradepost/server/servertest"
 	"github.com/tradepost-crm/tradepost/store"
 )
@@ -228,7 +229,7 @@ func syncStateMetric(t *testing.T, n *servertest.Node) (state string) {
 func countStallAlerts(t *testing.T, n *servertest.Node) (count int) {
 	_, err := n.Backend().Read(t.Context(), crm.Consistency{}, func(rd *store.Reader) error {
 		return server.EachRecord(rd, crm.EntityReview, func(rec *crm.Record) {
-			if rec.Value(crm.ReviewCode).Str() == string(server.CodeSyncStalled) {
+			if rec.Value(crm.ReviewCode).Str() == string(monitor.CodeSyncStalled) {
 				count++
 			}
 		})

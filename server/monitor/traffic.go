@@ -1,4 +1,4 @@
-package server
+package monitor
 
 import (
 	"cmp"
@@ -8,6 +8,7 @@ import (
 	"io/fs"
 	"log/slog"
 	"os"
+	"path/filepath"
 	"slices"
 	"sync"
 	"time"
@@ -27,7 +28,7 @@ const (
 
 // A trafficLog holds a replica's traffic with other nodes by day. It is safe for concurrent use.
 type trafficLog struct {
-	traffic.Counter
+	*traffic.Counter
 
 	mu             sync.Mutex       // protects the fields below
 	days           []api.TrafficDay // oldest first
@@ -54,6 +55,10 @@ func (l *trafficLog) update(now time.Time) []api.TrafficDay {
 type statsFile[T any] struct {
 	path string
 	log  *slog.Logger
+}
+
+func newStatsFile[T any](c Config, name string) statsFile[T] {
+	return statsFile[T]{filepath.Join(c.Dir, name), c.Logger}
 }
 
 func (f statsFile[T]) load() (items []T) {

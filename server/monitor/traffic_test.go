@@ -1,4 +1,4 @@
-package server
+package monitor
 
 import (
 	"context"
@@ -7,10 +7,11 @@ import (
 	"time"
 
 	"github.com/tradepost-crm/tradepost/client/api"
+	"github.com/tradepost-crm/tradepost/internal/traffic"
 )
 
 func TestTrafficLog_KeepsAMonthOfDays(t *testing.T) {
-	var l trafficLog
+	l := trafficLog{Counter: new(traffic.Counter)}
 	dial := l.Dialer(func(context.Context, string) (net.Conn, error) { return nil, net.ErrClosed })
 	var days []api.TrafficDay
 	for hour := range 40 * 24 {

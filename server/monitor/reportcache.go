@@ -1,4 +1,4 @@
-package server
+package monitor
 
 import (
 	"fmt"
@@ -12,19 +12,19 @@ import (
 )
 
 const (
-	// baseReportInterval is the base interval between status exchanges. Each known node adds
+	// BaseReportInterval is the base interval between status exchanges. Each known node adds
 	// reportIntervalPerNode to it.
-	baseReportInterval    = 10 * time.Second
+	BaseReportInterval    = 10 * time.Second
 	reportIntervalPerNode = 100 * time.Millisecond
-	// maxReportInterval is the longest interval between a replica's status exchanges. It is long because an
+	// MaxReportInterval is the longest interval between a replica's status exchanges. It is long because an
 	// exchange costs as much as five minutes of heartbeats.
-	maxReportInterval = 30 * time.Minute
+	MaxReportInterval = 30 * time.Minute
 	// reportRetention is how long a node's last report is kept.
 	reportRetention = 30 * 24 * time.Hour
 )
 
-// A statusReport is a node's report of its own health.
-type statusReport struct {
+// A Report is a node's report of its own health.
+type Report struct {
 	// ExchangeMillis is how long the node's previous exchange took, which limits how often it can report.
 	ExchangeMillis int64 `json:"exchange_ms,omitempty"`
 
@@ -33,59 +33,59 @@ type statusReport struct {
 	AgeMillis int64          `json:"age"`         // milliseconds since the report was created, as estimated by the node that forwards it
 	Health    api.NodeHealth `json:"health,omitzero"`
 
-	reportedAt     time.Time // when the report was created, by this node's clock
+	ReportedAt     time.Time `json:"-"` // when the report was created, by this node's clock
 	fromDownstream bool      // received from a downstream node, directly or through a relay
 }
 
-// age returns the report's age, within bounds that a forged value cannot overflow.
-func (r statusReport) age() time.Duration {
+// Age returns the report's age, within bounds that a forged value cannot overflow.
+func (r Report) Age() time.Duration {
 	return time.Duration(min(max(0, r.AgeMillis), 2*reportRetention.Milliseconds())) * time.Millisecond
 }
 
-// A reportCache holds the latest status report of each other node. It is informational only and is never
-// used to admit or reject a node.
-type reportCache struct {
+// A ReportCache holds the latest status report of each other node. It is informational only and is never
+// used to admit or reject a node. The zero value is empty, and it is safe for concurrent use.
+type ReportCache struct {
 	mu     sync.Mutex // protects the maps
-	byNode map[crm.NodeID]statusReport
+	byNode map[crm.NodeID]Report
 	latest map[crm.NodeID]time.Time // when each node last reported; a replica may not have that report
 }
 
-// merge stores the reports that peer sent to this node (self). fromDownstream says whether peer is a
+// Merge stores the reports that peer sent to this node (self). fromDownstream says whether peer is a
 // downstream node. A forwarded report is accepted only if it is newer than the stored one, so passing a
 // report between nodes does not make it look recent. Timestamps are capped at now, because a forged future
 // timestamp would block all later genuine reports.
-func (c *reportCache) merge(list []statusReport, peer, self crm.NodeID, fromDownstream bool, now time.Time) {
+func (c *ReportCache) Merge(list []Report, peer, self crm.NodeID, fromDownstream bool, now time.Time) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.byNode == nil {
-		c.byNode = map[crm.NodeID]statusReport{}
+		c.byNode = map[crm.NodeID]Report{}
 	}
 	for _, report := range list {
 		report.AtMillis = min(report.AtMillis, now.UnixMilli())
 		if report.Node == self || report.Node != peer && report.AtMillis <= c.byNode[report.Node].AtMillis {
 			continue
 		}
-		report.reportedAt, report.fromDownstream = now.Add(-report.age()), fromDownstream
+		report.ReportedAt, report.fromDownstream = now.Add(-report.Age()), fromDownstream
 		c.byNode[report.Node] = report
-		c.recordTime(report.Node, report.reportedAt)
+		c.recordTime(report.Node, report.ReportedAt)
 	}
 	c.expire(now)
 }
 
-// mergeAges stores the times of the reports in list, which an upstream node's ages returned.
-func (c *reportCache) mergeAges(list []statusReport, self crm.NodeID, now time.Time) {
+// MergeAges stores the times of the reports in list, which an upstream node's Ages returned.
+func (c *ReportCache) MergeAges(list []Report, self crm.NodeID, now time.Time) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	for _, report := range list {
 		if report.Node != self {
-			c.recordTime(report.Node, now.Add(-report.age()))
+			c.recordTime(report.Node, now.Add(-report.Age()))
 		}
 	}
 	c.expire(now)
 }
 
 // recordTime records that a node reported at the given time. The caller must hold mu.
-func (c *reportCache) recordTime(node crm.NodeID, at time.Time) {
+func (c *ReportCache) recordTime(node crm.NodeID, at time.Time) {
 	if c.latest == nil {
 		c.latest = map[crm.NodeID]time.Time{}
 	}
@@ -95,50 +95,50 @@ func (c *reportCache) recordTime(node crm.NodeID, at time.Time) {
 }
 
 // expire drops what is older than reportRetention. The caller must hold mu.
-func (c *reportCache) expire(now time.Time) {
-	maps.DeleteFunc(c.byNode, func(_ crm.NodeID, report statusReport) bool { return now.Sub(report.reportedAt) > reportRetention })
+func (c *ReportCache) expire(now time.Time) {
+	maps.DeleteFunc(c.byNode, func(_ crm.NodeID, report Report) bool { return now.Sub(report.ReportedAt) > reportRetention })
 	maps.DeleteFunc(c.latest, func(_ crm.NodeID, at time.Time) bool { return now.Sub(at) > reportRetention })
 }
 
-// ages returns the age of each other node's last report, sorted by node ID. Only Node and AgeMillis are set.
-func (c *reportCache) ages(now time.Time) []statusReport {
+// Ages returns the age of each other node's last report, sorted by node ID. Only Node and AgeMillis are set.
+func (c *ReportCache) Ages(now time.Time) []Report {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	var out []statusReport
+	var out []Report
 	for _, id := range slices.Sorted(maps.Keys(c.latest)) {
-		out = append(out, statusReport{Node: id, AgeMillis: max(0, now.Sub(c.latest[id])).Milliseconds()})
+		out = append(out, Report{Node: id, AgeMillis: max(0, now.Sub(c.latest[id])).Milliseconds()})
 	}
 	return out
 }
 
-// list returns the reports of other nodes, sorted by node ID. If onlyDownstream is true, it returns only
+// List returns the reports of other nodes, sorted by node ID. If onlyDownstream is true, it returns only
 // those of the nodes that this one serves.
-func (c *reportCache) list(now time.Time, onlyDownstream bool) []statusReport {
+func (c *ReportCache) List(now time.Time, onlyDownstream bool) []Report {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	var out []statusReport
+	var out []Report
 	for _, id := range slices.Sorted(maps.Keys(c.byNode)) {
 		if report := c.byNode[id]; report.fromDownstream || !onlyDownstream {
-			report.AgeMillis = max(0, now.Sub(report.reportedAt)).Milliseconds()
+			report.AgeMillis = max(0, now.Sub(report.ReportedAt)).Milliseconds()
 			out = append(out, report)
 		}
 	}
 	return out
 }
 
-// upToDateRev returns the revision at which a replica had nothing to send, if its last report says so and was created
+// UpToDateRev returns the revision at which a replica had nothing to send, if its last report says so and was created
 // after since. Otherwise it returns 0.
-func (c *reportCache) upToDateRev(node crm.NodeID, since time.Time) crm.Rev {
+func (c *ReportCache) UpToDateRev(node crm.NodeID, since time.Time) crm.Rev {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if report := c.byNode[node]; report.Health.Sync.State == api.SyncUpToDate && report.reportedAt.After(since) {
+	if report := c.byNode[node]; report.Health.Sync.State == api.SyncUpToDate && report.ReportedAt.After(since) {
 		return report.Health.Verified
 	}
 	return 0
 }
 
-// health returns a node's last report, which is zero if there is none.
-func (c *reportCache) health(node crm.NodeID) api.NodeHealth {
+// Health returns a node's last report, which is zero if there is none.
+func (c *ReportCache) Health(node crm.NodeID) api.NodeHealth {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return c.byNode[node].Health
@@ -146,64 +146,64 @@ func (c *reportCache) health(node crm.NodeID) api.NodeHealth {
 
 // A savedReport is a report as a master keeps it across restarts.
 type savedReport struct {
-	Report     statusReport `json:"report"`
-	ReportedAt time.Time    `json:"reported_at"`
+	Report     Report    `json:"report"`
+	ReportedAt time.Time `json:"reported_at"`
 }
 
 // replicaReports returns the reports of replicas, which may be offline for long and cannot always repeat them.
-func (c *reportCache) replicaReports() (out []savedReport) {
+func (c *ReportCache) replicaReports() (out []savedReport) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	for _, report := range c.byNode {
 		if report.Health.Upstream != "" {
-			out = append(out, savedReport{report, report.reportedAt})
+			out = append(out, savedReport{report, report.ReportedAt})
 		}
 	}
 	return out
 }
 
 // restore fills an empty cache with the result of replicaReports.
-func (c *reportCache) restore(list []savedReport) {
+func (c *ReportCache) restore(list []savedReport) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.byNode = map[crm.NodeID]statusReport{}
+	c.byNode = map[crm.NodeID]Report{}
 	for _, saved := range list {
-		saved.Report.reportedAt = saved.ReportedAt
+		saved.Report.ReportedAt = saved.ReportedAt
 		c.byNode[saved.Report.Node] = saved.Report
 		c.recordTime(saved.Report.Node, saved.ReportedAt)
 	}
 }
 
-// masterInterval returns the interval between a master's reports.
-func (c *reportCache) masterInterval() time.Duration {
+// MasterInterval returns the interval between a master's reports.
+func (c *ReportCache) MasterInterval() time.Duration {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return c.minInterval()
 }
 
-// downstreamStates returns a text that changes with the sync state of any downstream node.
-func (c *reportCache) downstreamStates(now time.Time) string {
+// DownstreamStates returns a text that changes with the sync state of any downstream node.
+func (c *ReportCache) DownstreamStates(now time.Time) string {
 	var b []byte
-	for _, report := range c.list(now, true) {
+	for _, report := range c.List(now, true) {
 		b = fmt.Appendln(b, report.Node, report.Health.Sync.State)
 	}
 	return string(b)
 }
 
 // minInterval returns the interval between a master's reports. The caller must hold mu.
-func (c *reportCache) minInterval() time.Duration {
-	return baseReportInterval + time.Duration(len(c.latest))*reportIntervalPerNode
+func (c *ReportCache) minInterval() time.Duration {
+	return BaseReportInterval + time.Duration(len(c.latest))*reportIntervalPerNode
 }
 
-// overdue returns the nodes that have missed three reports. isReplica says whether this node is a replica,
+// Overdue returns the nodes that have missed three reports. isReplica says whether this node is a replica,
 // which learns of a master's reports only at its own interval.
-func (c *reportCache) overdue(now time.Time, isReplica bool) (out []crm.NodeID) {
+func (c *ReportCache) Overdue(now time.Time, isReplica bool) (out []crm.NodeID) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	for id, at := range c.latest {
 		interval := c.minInterval()
 		if h := c.byNode[id].Health; isReplica || h.Upstream != "" || h.LastError != "" {
-			interval = maxReportInterval
+			interval = MaxReportInterval
 		}
 		if now.Sub(at) > 3*interval {
 			out = append(out, id)

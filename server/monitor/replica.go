@@ -1,0 +1,102 @@
+package monitor
+
+import (
+	"context"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/tradepost-crm/tradepost/app/fleet/syncstate"
+	"github.com/tradepost-crm/tradepost/client/api"
+	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/internal/concurrency"
+	"github.com/tradepost-crm/tradepost/internal/traffic"
+	"github.com/tradepost-crm/tradepost/replica"
+	"github.com/tradepost-crm/tradepost/syncproto/blobsync"
+)
+
+// maxLag is how old a connected replica's data may be before it counts as behind. That happens without a backlog
+// if its upstream has no contact with the leader.
+const maxLag = time.Minute
+
+// A Replica tracks a replica's own sync status and traffic.
+type Replica struct {
+	cfg     Config
+	replica *replica.Replica
+	blobs   *blobsync.Replicator
+	traffic trafficLog
+	file    statsFile[api.TrafficDay]
+
+	asOfFile  statsFile[time.Time]
+	savedAsOf time.Time
+
+	mu      sync.Mutex // protects history, and keeps the samples in order
+	history syncstate.History
+}
+
+// NewReplica returns a monitor of r with the statistics saved in c.Dir. counter counts r's traffic with other nodes.
+func NewReplica(c Config, r *replica.Replica, blobs *blobsync.Replicator, counter *traffic.Counter) *Replica {
+	m := &Replica{cfg: c, replica: r, blobs: blobs, file: newStatsFile[api.TrafficDay](c, "traffic.json")}
+	m.traffic.Counter, m.traffic.days = counter, m.file.load()
+	m.asOfFile = newStatsFile[time.Time](c, "synced.json")
+	if saved := m.asOfFile.load(); len(saved) > 0 {
+		m.savedAsOf = saved[0]
+	}
+	return m
+}
+
+// Status takes a sample and returns the current status.
+func (m *Replica) Status() (status api.SyncStatus) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	r := m.replica.Status()
+	s := syncstate.Sample{
+		At: m.cfg.Now(), Connected: r.Connected, RTT: r.RTT, Cursor: r.Cursor,
+		Failed: slices.Contains([]crm.Code{replica.CodeSilent, crm.CodeFrozen, crm.CodeFenced, crm.CodeRemoved}, r.Code),
+		Behind: r.Cursor < r.Revision || r.SwitchingTimeline || len(r.Diverged) > 0 || r.AsOf.IsZero() || r.LagSeconds > maxLag.Seconds(),
+	}
+	t, files := r.Transfer, m.blobs.Status()
+	s.Behind = s.Behind || r.Outbox.Entries > t.EditsLeft // the outcomes of acknowledged edits have not arrived
+	s.Records = syncstate.Queue{Left: int64(t.RecordsLeft), Done: t.RecordsReceived}
+	s.Edits = syncstate.Queue{Left: int64(t.EditsLeft), Done: t.EditsSent}
+	s.Downloads, s.Uploads = api.FileBacklog(files.Download), api.FileBacklog(files.Upload)
+	s.ProgressAt, s.BytesIn, s.BytesOut = t.ProgressAt, t.BytesIn+files.Received, t.BytesOut+files.Sent
+	status, m.history = syncstate.Next(m.history, s)
+	return status
+}
+
+// SavedAsOf returns when the data was last current before this start, or zero if unknown. It is for display only.
+func (m *Replica) SavedAsOf() time.Time { return m.savedAsOf }
+
+// TrafficDays returns the traffic of up to 31 days in UTC, oldest first.
+func (m *Replica) TrafficDays() []api.TrafficDay { return m.traffic.update(m.cfg.Now()) }
+
+func (m *Replica) save() {
+	m.file.save(m.TrafficDays())
+	if asOf := m.replica.Status().AsOf; !asOf.IsZero() {
+		m.asOfFile.save([]time.Time{asOf})
+	}
+}
+
+// Run takes a sample every second until ctx ends.
+func (m *Replica) Run(ctx context.Context) error {
+	defer m.save()
+	var alert stallAlert
+	for savedAt, wasOffline, wasCurrent := time.Now(), true, false; concurrency.Sleep(ctx, time.Second); {
+		m.TrafficDays()
+		status := m.Status()
+		// A power cut often follows the loss of the link.
+		offline, current := status.State == api.SyncOffline, wasCurrent || status.State == api.SyncUpToDate
+		if offline != wasOffline || current != wasCurrent || time.Since(savedAt) >= statsSaveInterval {
+			m.save()
+			savedAt, wasOffline, wasCurrent = time.Now(), offline, current
+		}
+		if stalled := status.Stalled; alert.due(len(stalled) > 0, m.cfg.Now()) {
+			raiseStallAlert(m.cfg, m.cfg.Node, m.cfg.Site, stalled)
+			if err := m.blobs.Status().LastError; err != nil {
+				m.cfg.Logger.Warn("the last file transfer failed", "error", err)
+			}
+		}
+	}
+	return nil
+}

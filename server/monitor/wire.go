@@ -1,0 +1,61 @@
+package monitor
+
+import (
+	"bufio"
+	"compress/gzip"
+	"encoding/json"
+	"errors"
+	"io"
+	"maps"
+	"slices"
+
+	"github.com/tradepost-crm/tradepost/crm"
+)
+
+const (
+	// maxExchangeSize is the maximum size of one message, in bytes of JSON.
+	maxExchangeSize = 8 << 20
+	// maxReportSize is the maximum size of one report, in bytes of JSON. Larger reports are dropped to keep
+	// forwarded messages small.
+	maxReportSize = 6 << 10
+)
+
+// WriteReports writes list as a gzipped JSON array.
+func WriteReports(c io.Writer, list []Report) error {
+	w := bufio.NewWriter(c) // each of gzip's small writes would be a packet
+	z := gzip.NewWriter(w)
+	return errors.Join(json.NewEncoder(z).Encode(list), z.Close(), w.Flush())
+}
+
+// ReadReports decodes the reports one at a time to limit memory use, because a peer can send reports for
+// any number of made-up nodes. It keeps only the last report of each known node.
+func ReadReports(c io.Reader, known map[crm.NodeID]bool) ([]Report, error) {
+	z, err := gzip.NewReader(c)
+	if err != nil {
+		return nil, err
+	}
+	z.Multistream(false) // otherwise the reader would wait for a second gzip stream
+	d := json.NewDecoder(io.LimitReader(z, maxExchangeSize))
+	if _, err := d.Token(); err != nil {
+		return nil, err
+	}
+	latest := map[crm.NodeID]Report{}
+	for d.More() {
+		var text json.RawMessage
+		if err := d.Decode(&text); err != nil {
+			return nil, err
+		}
+		if len(text) > maxReportSize {
+			continue
+		}
+		var report Report
+		if err := json.Unmarshal(text, &report); err != nil {
+			return nil, err
+		}
+		if known[report.Node] {
+			latest[report.Node] = report
+		}
+	}
+	_, err = d.Token()
+	return slices.Collect(maps.Values(latest)), err
+}
