@@ -13,7 +13,6 @@ import (
 	"github.com/tradepost-crm/tradepost/internal/atomicfile"
 	"github.com/tradepost-crm/tradepost/internal/auth"
 	"github.com/tradepost-crm/tradepost/internal/fieldcrypt"
-	"github.com/tradepost-crm/tradepost/internal/meter"
 	"github.com/tradepost-crm/tradepost/master"
 	"github.com/tradepost-crm/tradepost/server/datadir"
 )
@@ -78,23 +77,4 @@ func (o operator) RotateGossipKey() error {
 		}
 		return r.AddRoot(o.n.env.Rand, now.Add(gossipKeyActivationDelay))
 	})
-}
-
-// registerAutopilotMetrics exports the health of the masters. Only the leader knows it, so followers omit
-// the metrics instead of reporting 0.
-func (n *Node) registerAutopilotMetrics() {
-	healthy := meter.Gauges("autopilot_healthy", "1 if every master keeps up with the leader. Reported by the leader only.")
-	tolerance := meter.Gauges("autopilot_failure_tolerance", "Number of voters that can fail without loss of quorum. Reported by the leader only.")
-	scrape := meter.NewScrape(healthy, tolerance)
-	scrape.SetCallback(func() {
-		s, err := n.master.LocalHealth(context.Background())
-		if err != nil {
-			healthy.Reset()
-			tolerance.Reset()
-			return
-		}
-		healthy.WithLabelValues().Set(meter.BoolValue(s.Healthy))
-		tolerance.WithLabelValues().Set(float64(s.FailureTolerance))
-	})
-	n.registry.MustRegister(scrape)
 }

@@ -9,40 +9,12 @@ import (
 	"os"
 	"path/filepath"
 
-	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/internal/atomicfile"
-	"github.com/tradepost-crm/tradepost/internal/blob"
 	"github.com/tradepost-crm/tradepost/master"
 	"github.com/tradepost-crm/tradepost/server/datadir"
 	"github.com/tradepost-crm/tradepost/server/recovery"
-	"github.com/tradepost-crm/tradepost/store"
-	"github.com/tradepost-crm/tradepost/syncproto/blobsync"
 )
-
-// WriteSnapshot writes a master's database and file content to w; see [master.Master.Backup].
-func (n *Node) WriteSnapshot(ctx context.Context, w io.Writer) error {
-	ctx, release := context.WithCancel(ctx)
-	defer release()
-	list := func(tx *store.Tx) ([]blob.ID, error) { return holdFiles(ctx, n.blobs, tx) }
-	_, err := n.master.Backup(ctx, w, master.BackupContent{List: list, Open: n.blobs.OpenForBackup})
-	return err
-}
-
-// holdFiles returns the content that a database needs, and keeps it from being collected until ctx ends.
-func holdFiles(ctx context.Context, blobs *blobsync.Replicator, tx *store.Tx) ([]blob.ID, error) {
-	files, err := recovery.NeededFiles(tx)
-	owners := make([]crm.RecordID, len(files))
-	for i, id := range files {
-		owners[i] = id.Owner
-	}
-	context.AfterFunc(ctx, blobs.Hold(owners...))
-	return files, err
-}
-
-func (n *Node) announceBackup(ctx context.Context, info api.BackupInfo) error {
-	return n.master.AnnounceBackup(ctx, master.BackupInfo(info))
-}
 
 // SaveBackup creates a backup file at path from the output of write. It writes a temporary file, syncs and
 // verifies it, and only then renames it, so a file at path is always a complete backup. It does not

@@ -4,7 +4,6 @@ import (
 	"context"
 	"crypto/tls"
 	"crypto/x509"
-	"errors"
 	"net"
 	"os"
 	"path/filepath"
@@ -192,17 +191,6 @@ func (k *keySync) fetchMissing(ctx context.Context) {
 	}
 }
 
-// upstreamAddr returns the address of the node that this replica is connected to, or "" if there is none.
-func (n *Node) upstreamAddr() string {
-	if n.replica == nil {
-		return ""
-	}
-	if s := n.replica.Status(); s.Connected {
-		return s.Master
-	}
-	return ""
-}
-
 // fetch requests keys from the upstream node or, on a master, from the other masters. The leader creates
 // the first root key if no master has one and the cluster is new.
 func (k *keySync) fetch(ctx context.Context, upstream string) error {
@@ -257,28 +245,6 @@ func (k *keySync) keysLost(ctx context.Context) (bool, error) {
 	return k.lost, err
 }
 
-func (n *Node) otherMasterAddrs(ctx context.Context) (out []string) {
-	_, err := n.backend().Read(ctx, crm.Consistency{Level: crm.Local}, func(r *store.Reader) error {
-		out = out[:0]
-		for rec, err := range r.Scan(r.Schema().EntityByID(crm.EntityNode)) {
-			if err != nil {
-				return err
-			}
-			isCurrentMaster := rec.Value(crm.NodeRole).Str() == string(auth.RoleMaster) &&
-				rec.Value(crm.NodeStatus).Str() != "removed"
-			isOtherMaster := isCurrentMaster && crm.NodeID(rec.Value(crm.NodeNumber).Int()) != n.id.Node
-			if addr := rec.Value(crm.NodeSyncAddr).Str(); isOtherMaster && addr != "" {
-				out = append(out, addr)
-			}
-		}
-		return nil
-	})
-	if err != nil {
-		return nil
-	}
-	return out
-}
-
 // fetchFrom requests this node's keys from the node at addr: first the territory and disk keys, then the gossip keys.
 func (k *keySync) fetchFrom(ctx context.Context, addr string) error {
 	n := k.node
@@ -330,49 +296,6 @@ func (k *keySync) recordErased(persons []string) error {
 		return nil
 	}
 	return atomicfile.Write(k.node.settings.Path(datadir.ErasedFile), []byte(strings.Join(all, "\n")+"\n"), 0o600)
-}
-
-// ImportKeys imports keys from [keyring.ReadEscrow] into the master in dir, which must be stopped. It omits
-// the keys of records that the master's database lists as erased.
-func ImportKeys(dir string, exported *fieldcrypt.Ring) error {
-	const op = "import keys"
-	id, err := datadir.ReadIdentity(dir)
-	if err != nil {
-		return err
-	}
-	if id.Role != auth.RoleMaster {
-		return datadir.Errorf(op, dir, "a replica does not store keys; import them on a master")
-	}
-	release, err := datadir.Lock(op, dir)
-	if err != nil {
-		return err
-	}
-	defer release()
-	var erased []crm.RecordRef
-	if path := filepath.Join(dir, "master.db"); !datadir.Missing(path) {
-		db, err := store.Open(path, store.Options{ReadOnly: true})
-		if err != nil {
-			return err
-		}
-		err = db.View(func(tx *store.Tx) error {
-			for rec, err := range tx.Scan(crm.EntityErasure) {
-				if err != nil {
-					return err
-				}
-				erased = append(erased, tx.Schema().KeysToDestroy(rec)...)
-			}
-			return nil
-		})
-		if err := errors.Join(err, db.Close()); err != nil {
-			return err
-		}
-	}
-	k, err := openMasterKeys(dir, datadir.KeyringFile, time.Now)
-	if err != nil {
-		return err
-	}
-	err = k.Update(func(r *fieldcrypt.Ring) (*fieldcrypt.Ring, error) { return r.Import(exported).Puncture(erased...), nil })
-	return errors.Join(err, datadir.ChownExisting(dir, datadir.KeyringFile, keyring.KeyFile))
 }
 
 func openMasterKeys(dir, name string, now func() time.Time) (*keyring.Keeper, error) {

@@ -10,16 +10,13 @@ import (
 	"maps"
 	"net"
 	"reflect"
-	"strings"
 	"sync"
 	"time"
 
-	"github.com/tradepost-crm/tradepost/app/records"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/lostdata"
 	"github.com/tradepost-crm/tradepost/internal/auth"
 	"github.com/tradepost-crm/tradepost/internal/peer"
-	"github.com/tradepost-crm/tradepost/server/datadir"
 )
 
 // The auth.ALPNOffer protocol: the client sends an offerHeader. The server responds with one byte, offerWanted or
@@ -186,14 +183,4 @@ func (s *offerStore) copies() map[crm.NodeID][]lostdata.Copy {
 		out[node] = o.copies
 	}
 	return out
-}
-
-func (n *Node) dataRecovery() *records.Recovery {
-	return &records.Recovery{Offers: n.offers.copies, Erased: func() (subjects []string, err error) {
-		persons, err := datadir.ReadErased(n.settings)
-		for _, person := range persons {
-			subjects = append(subjects, strings.Split(person, ",")...)
-		}
-		return subjects, err
-	}}
 }

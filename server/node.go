@@ -455,3 +455,28 @@ func ReadAdminToken(dir string) (string, error) {
 }
 
 func (n *Node) log() *slog.Logger { return n.env.Logger }
+
+// purgeOutsideStore removes the data of purged or erased records that is kept outside the store: blobs, job files,
+// field encryption keys and portal credentials. A node that is not ready yet skips the keys and credentials. That is
+// safe, because only a ready node acknowledges an erasure, and it removes them first.
+func (n *Node) purgeOutsideStore(ctx context.Context) error {
+	if n.replica != nil && n.keys.Ring().Empty() { // the replica has just started, and needs the keys to decrypt job files
+		if err := n.keySync.fetch(ctx, n.upstreamAddr()); err != nil { // not fatal: the node may have no job files
+			n.log().Debug("failed to fetch field encryption keys", "error", err)
+		}
+	}
+	if n.keys != nil && n.backend().Ready() == nil {
+		if err := n.keySync.applyErasures(ctx); err != nil {
+			return err
+		}
+	}
+	if n.portal != nil && n.backend().Ready() == nil {
+		if err := n.portal.RevokeFormerCustomers(ctx); err != nil {
+			return err
+		}
+	}
+	if err := n.blobs.Collect(ctx); err != nil || n.jobs == nil {
+		return err
+	}
+	return n.jobs.Purge(ctx)
+}

@@ -1,12 +1,10 @@
 package server
 
 import (
-	"context"
 	"crypto/sha256"
 	"fmt"
 	"net/http"
 	"slices"
-	"time"
 
 	"github.com/tradepost-crm/tradepost/app"
 	"github.com/tradepost-crm/tradepost/app/bulk"
@@ -15,17 +13,13 @@ import (
 	"github.com/tradepost-crm/tradepost/app/channel/webform"
 	"github.com/tradepost-crm/tradepost/app/company"
 	appfleet "github.com/tradepost-crm/tradepost/app/fleet"
-	"github.com/tradepost-crm/tradepost/app/privacy"
 	"github.com/tradepost-crm/tradepost/app/records"
 	"github.com/tradepost-crm/tradepost/app/reports"
 	"github.com/tradepost-crm/tradepost/app/template"
-	"github.com/tradepost-crm/tradepost/client/api"
-	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/internal/atomicfile"
 	"github.com/tradepost-crm/tradepost/internal/auth"
 	"github.com/tradepost-crm/tradepost/server/config"
 	"github.com/tradepost-crm/tradepost/server/httpapi"
-	"github.com/tradepost-crm/tradepost/store"
 	"github.com/tradepost-crm/tradepost/web"
 )
 
@@ -115,60 +109,4 @@ func (n *Node) jobsConfig() bulk.Config {
 		c.Masters = n.master
 	}
 	return c
-}
-
-func (n *Node) purger() *privacy.Purger {
-	return &privacy.Purger{Node: n.API(), Self: n.id.Node, Purge: n.purgeOutsideStore, Compact: n.master.CompactAndScrub, Logger: n.log()}
-}
-
-func (n *Node) authenticate(header string) (string, error) {
-	t, err := n.tokens.Find(header)
-	if err == nil {
-		err = n.checkNotRevoked(t)
-	}
-	if err == nil {
-		err = n.checkTokenSite(t)
-	}
-	return t.Actor, err
-}
-
-func (n *Node) outbox(ctx context.Context) ([]api.OutboxEntry, error) {
-	entries, err := n.replica.Outbox(ctx)
-	if err != nil {
-		return nil, err
-	}
-	var schema *crm.Schema
-	_, err = n.replica.Read(ctx, crm.Consistency{Level: crm.Local}, func(r *store.Reader) error {
-		schema = r.Schema()
-		return nil
-	})
-	out := make([]api.OutboxEntry, 0, len(entries))
-	for _, e := range entries {
-		m := e.Mutation
-		out = append(out, api.OutboxEntry{Seq: m.Seq, At: e.At, Actor: m.Actor, Intent: m.Intent, Bytes: e.Bytes, Ops: crm.FormatOps(schema, m.Ops)})
-	}
-	return out, err
-}
-
-func (n *Node) createToken(ctx context.Context, site, role string, ttl time.Duration) (api.JoinToken, error) {
-	if n.env.Hosted && auth.Role(role).AssignedRole() == auth.RoleMaster { // its edits would bypass the quotas
-		const message = "only your provider can add a master to a hosted organization; " +
-			"add a replica, or ask to move to your own server"
-		return api.JoinToken{}, &crm.Error{Code: crm.CodeForbidden, Item: "role", Message: message}
-	}
-	joinString, err := n.master.CreateToken(ctx, "admin", site, auth.Role(role), ttl)
-	if err != nil {
-		return api.JoinToken{}, err
-	}
-	text, err := joinString.Encode()
-	return api.JoinToken{ID: joinString.Token.ID, Token: text, Site: site, Role: role, ExpiresAt: n.env.Now().Add(ttl).UTC()}, err
-}
-
-func (n *Node) peers(ctx context.Context) ([]api.Peer, error) {
-	list, err := n.master.ListPeers(ctx)
-	out := make([]api.Peer, 0, len(list))
-	for _, p := range list {
-		out = append(out, api.Peer{ID: p.ID, Address: p.Address, Suffrage: p.Suffrage, Leader: p.Leader, Stale: p.Stale})
-	}
-	return out, err
 }

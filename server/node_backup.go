@@ -11,6 +11,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/fleet/backupset"
 	"github.com/tradepost-crm/tradepost/internal/backup"
@@ -21,6 +22,7 @@ import (
 	"github.com/tradepost-crm/tradepost/server/datadir"
 	"github.com/tradepost-crm/tradepost/server/recovery"
 	"github.com/tradepost-crm/tradepost/store"
+	"github.com/tradepost-crm/tradepost/syncproto/blobsync"
 )
 
 // backupWorkDir is the subdirectory of the data directory in which a master assembles a backup.
@@ -117,4 +119,28 @@ func checkBackupSpace(dir string, databaseBytes int64) error {
 		"free up space, and until then run `tradepost operator snapshot save` on another machine",
 		requiredBytes>>20)
 	return &crm.Error{Code: crm.CodeDiskFull, Op: "back up", Item: dir, Message: message}
+}
+
+// WriteSnapshot writes a master's database and file content to w; see [master.Master.Backup].
+func (n *Node) WriteSnapshot(ctx context.Context, w io.Writer) error {
+	ctx, release := context.WithCancel(ctx)
+	defer release()
+	list := func(tx *store.Tx) ([]blob.ID, error) { return holdFiles(ctx, n.blobs, tx) }
+	_, err := n.master.Backup(ctx, w, master.BackupContent{List: list, Open: n.blobs.OpenForBackup})
+	return err
+}
+
+// holdFiles returns the content that a database needs, and keeps it from being collected until ctx ends.
+func holdFiles(ctx context.Context, blobs *blobsync.Replicator, tx *store.Tx) ([]blob.ID, error) {
+	files, err := recovery.NeededFiles(tx)
+	owners := make([]crm.RecordID, len(files))
+	for i, id := range files {
+		owners[i] = id.Owner
+	}
+	context.AfterFunc(ctx, blobs.Hold(owners...))
+	return files, err
+}
+
+func (n *Node) announceBackup(ctx context.Context, info api.BackupInfo) error {
+	return n.master.AnnounceBackup(ctx, master.BackupInfo(info))
 }

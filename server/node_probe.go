@@ -14,7 +14,6 @@ import (
 	"github.com/tradepost-crm/tradepost/internal/atomicfile"
 	"github.com/tradepost-crm/tradepost/internal/auth"
 	"github.com/tradepost-crm/tradepost/internal/flow"
-	"github.com/tradepost-crm/tradepost/internal/peer"
 	"github.com/tradepost-crm/tradepost/internal/probe"
 	"github.com/tradepost-crm/tradepost/store"
 )
@@ -47,16 +46,6 @@ func (n *Node) ProbeWAN(ctx context.Context) error {
 	return err
 }
 
-func (n *Node) uplinkAddrs(ctx context.Context) []string {
-	if n.master != nil {
-		return n.otherMasterAddrs(ctx)
-	}
-	if upstream := n.upstreamAddr(); upstream != "" {
-		return []string{upstream}
-	}
-	return nil
-}
-
 // probeTimeout is how long a probe waits for a connection, or for more bytes on it.
 const probeTimeout = 15 * time.Second
 
@@ -72,27 +61,6 @@ func (n *Node) dialProbe(ctx context.Context, addr string) (net.Conn, error) {
 		return nil, errors.Join(err, raw.Close())
 	}
 	return c, nil
-}
-
-// servePeer serves a connection from another node that negotiated auth.ALPNFleet, auth.ALPNProbe,
-// auth.ALPNBlob, auth.ALPNOffer or auth.ALPNAccess.
-func (n *Node) servePeer(ctx context.Context, c net.Conn, from crm.NodeID) error {
-	protocol := c.(*tls.Conn).ConnectionState().NegotiatedProtocol
-	switch protocol {
-	case auth.ALPNBlob:
-		return n.blobs.Serve(ctx, c, from)
-	case auth.ALPNProbe:
-		return n.prober.Serve(ctx, c, uint32(from))
-	}
-	return n.streams.Serve(ctx, c, peer.Caller{Node: uint32(from), Protocol: protocol}, func(s *peer.Stream) error {
-		switch protocol {
-		case auth.ALPNAccess:
-			return accessChecker{n}.serve(ctx, s)
-		case auth.ALPNOffer:
-			return n.offers.serve(s, from)
-		}
-		return n.fleetSync.serve(ctx, s, from)
-	})
 }
 
 // locations returns the locations of nodes and sites. A node's location is its own city, or else its

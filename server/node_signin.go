@@ -90,3 +90,14 @@ func (n *Node) checkNotRevoked(t auth.TokenEntry) error {
 	}
 	return err
 }
+
+func (n *Node) authenticate(header string) (string, error) {
+	t, err := n.tokens.Find(header)
+	if err == nil {
+		err = n.checkNotRevoked(t)
+	}
+	if err == nil {
+		err = n.checkTokenSite(t)
+	}
+	return t.Actor, err
+}

@@ -2,13 +2,18 @@ package server
 
 import (
 	"context"
+	"io/fs"
+	"path/filepath"
 	"time"
 
 	"github.com/tradepost-crm/tradepost/client/api"
+	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/internal/fscrypt"
+	"github.com/tradepost-crm/tradepost/internal/platform"
 	"github.com/tradepost-crm/tradepost/master"
 	"github.com/tradepost-crm/tradepost/replica"
 	"github.com/tradepost-crm/tradepost/server/monitor"
+	"github.com/tradepost-crm/tradepost/store"
 )
 
 func (n *Node) openMonitor() {
@@ -130,3 +135,57 @@ func (n *Node) relayStatus(r *replica.RelayStatus) *api.RelayStatus {
 }
 
 func milliseconds(d time.Duration) float64 { return float64(d.Microseconds()) / 1000 }
+
+// health returns this node's health report.
+func (n *Node) health(ctx context.Context) (api.NodeHealth, error) {
+	s, err := n.Status(ctx)
+	if err != nil {
+		return api.NodeHealth{}, err
+	}
+	health := api.NodeHealth{Version: s.Version, NotReady: s.NotReady, LagSeconds: s.LagSeconds, CertificateExpiresAt: n.cert.ExpiresAt().UTC()}
+	health.Clock = n.env.Now().UTC().Truncate(time.Second)
+	health.DrainBlockers = n.commands.drainWaitReason()
+	if r := s.ReplicaStatus; r != nil {
+		health.Connected, health.Upstream, health.UpstreamRTTMillis, health.LastError = r.Connected, r.Master, r.RTTMillis, string(r.Code)
+		health.Pending, health.OldestPending, health.Diverged = r.Outbox.Entries, r.Outbox.Oldest, len(r.Diverged) > 0
+		health.Verified, health.Sync, health.Traffic = r.Verified, r.Sync, r.Traffic
+		if r.Lease != nil {
+			health.Lease, health.LeaseSeconds = r.Lease.State, r.Lease.RemainingSeconds
+		}
+	} else {
+		health.IsLeader = s.IsLeader
+		if hashes := n.master.Checkpoints(); len(hashes) > 0 {
+			health.StateHashIndex, health.StateHash = hashes[len(hashes)-1].RaftIndex, hashes[len(hashes)-1].Sum
+		}
+	}
+	health.Requests = n.prober.RequestRate()
+	if health.DiskFree, err = platform.FreeBytes(n.settings.Dir); err != nil {
+		return health, err
+	}
+	err = filepath.WalkDir(n.settings.Dir, func(_ string, d fs.DirEntry, err error) error {
+		if err == nil && d.Type().IsRegular() {
+			if info, statErr := d.Info(); statErr == nil {
+				health.DiskUsed += info.Size()
+			}
+		}
+		return nil // files may be removed during the walk
+	})
+	if err != nil || n.backend().Ready() != nil {
+		return health, err
+	}
+	_, err = n.backend().Read(ctx, crm.Consistency{Level: crm.Local}, func(r *store.Reader) error {
+		health.Records = 0
+		for _, e := range r.Schema().Entities {
+			if e.System {
+				continue
+			}
+			count, err := r.Count(e.ID)
+			if err != nil {
+				return err
+			}
+			health.Records += count
+		}
+		return nil
+	})
+	return health, err
+}
