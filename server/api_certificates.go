@@ -34,7 +34,7 @@ func (p peering) Certificates() ([]api.Certificate, error) {
 }
 
 func (p peering) RotateCertificate(ctx context.Context) error {
-	err := p.n.certRenewer().renew(ctx)
+	err := newCertRenewer(p.n).renew(ctx)
 	if err == nil || p.n.master != nil || crm.CodeOf(err) == crm.CodeRemoved {
 		return err
 	}

@@ -22,7 +22,7 @@ type certRenewer struct {
 	env         config.Env
 }
 
-func (n *Node) certRenewer() *certRenewer {
+func newCertRenewer(n *Node) *certRenewer {
 	r := &certRenewer{cert: n.cert, ca: n.ca, dir: n.settings.Dir, masterAddrs: n.masterAddrs, env: n.env}
 	if n.replica != nil { // the masters may have moved since the node joined
 		r.masterAddrs = n.replica.Upstreams

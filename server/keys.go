@@ -36,19 +36,20 @@ type keySync struct {
 	fetchRequests chan chan struct{}
 }
 
-// openKeys opens the keyrings. A master stores them in files. A replica fetches them from its upstream
+// open opens the keyrings. A master stores them in files. A replica fetches them from its upstream
 // node and keeps them in memory only, so that a stolen disk cannot be decrypted.
-func (n *Node) openKeys(cert *auth.NodeCert, ca *x509.Certificate) (err error) {
-	n.keySync.openedAt, n.keySync.fetchRequests = n.env.Now(), make(chan chan struct{})
+func (k *keySync) open(cert *auth.NodeCert, ca *x509.Certificate) (err error) {
+	n := k.node
+	k.openedAt, k.fetchRequests = n.env.Now(), make(chan chan struct{})
 	if n.gossipKeys.keys, err = openGossipKeys(n.settings, n.id.Role == auth.RoleMaster, n.env.Now); err != nil {
 		return err
 	}
 	if n.id.Role == auth.RoleMaster {
-		n.keySync.clientTLS = auth.ClientTLS(cert, ca, n.env.Now, auth.ExpectMaster, auth.ALPNKeys)
+		k.clientTLS = auth.ClientTLS(cert, ca, n.env.Now, auth.ExpectMaster, auth.ALPNKeys)
 		n.keys, err = openMasterKeys(n.settings.Dir, datadir.KeyringFile, n.env.Now)
 		return err
 	}
-	n.keySync.clientTLS = auth.ClientTLS(cert, ca, n.env.Now, expectUpstream(n), auth.ALPNKeys)
+	k.clientTLS = auth.ClientTLS(cert, ca, n.env.Now, expectUpstream(n), auth.ALPNKeys)
 	n.keys, err = keyring.Open(keyring.Config{Now: n.env.Now, KeepOrphans: true})
 	return err
 }

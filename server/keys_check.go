@@ -44,7 +44,7 @@ func (k *keyChecker) Run(ctx context.Context) error {
 		if ring == checkedRing && start.Before(next) {
 			continue
 		}
-		if at := n.dataPosition(); ring != checkedRing || at != checkedAt {
+		if at := k.dataPosition(); ring != checkedRing || at != checkedAt {
 			report, err := k.verify(ctx, ring)
 			if err != nil {
 				n.log().Debug("failed to verify encrypted values; will retry", "error", err)
@@ -65,7 +65,8 @@ type dataPosition struct {
 	rev      crm.Rev
 }
 
-func (n *Node) dataPosition() dataPosition {
+func (k *keyChecker) dataPosition() dataPosition {
+	n := k.node
 	if n.master != nil {
 		s := n.master.Status()
 		return dataPosition{s.Timeline, s.Revision}

@@ -70,14 +70,14 @@ type leaseFile struct {
 	Suspension *suspension `json:"suspension,omitempty"`
 }
 
-func (n *Node) openLease(ca *x509.Certificate) error {
+func openLease(n *Node) (*lease, error) {
 	rejected := meter.Counters("leases_refused_total",
 		"Leases that this node rejected as forged, replayed or expired.", "code")
 	l := &lease{
 		path:              n.settings.DataPath("lease.json"),
 		node:              n.id.Node,
 		site:              n.id.Site,
-		ca:                ca,
+		ca:                n.ca,
 		replica:           n.replica,
 		auditLog:          n.audit,
 		now:               n.env.Now,
@@ -86,7 +86,7 @@ func (n *Node) openLease(ca *x509.Certificate) error {
 		rejectedLeases:    meter.InitSeries(rejected, auth.CodeLeaseInvalid, auth.CodeLeaseReplayed, auth.CodeLeaseExpired),
 	}
 	if err := l.load(); err != nil {
-		return err
+		return nil, err
 	}
 	n.registry.MustRegister(l.rejectedLeases, prometheus.NewGaugeFunc(prometheus.GaugeOpts{Namespace: "tradepost", Name: "lease_seconds",
 		Help: "Time for which this node can keep using its cached permissions without contact with a master. Below 0, the node is read-only."},
@@ -96,9 +96,8 @@ func (n *Node) openLease(ca *x509.Certificate) error {
 			}
 			return math.Inf(1)
 		}))
-	n.lease = l
 	l.refresh()
-	return nil
+	return l, nil
 }
 
 // load reads the lease file. A corrupt file is treated as missing: the masters' node records also contain

@@ -205,14 +205,14 @@ func (m nodeMetrics) countUnannouncedAuditEntries(rd *store.Reader) (map[string]
 	})
 }
 
-// registerAutopilotMetrics exports the health of the masters. Only the leader knows it, so followers omit
+// registerAutopilot exports the health of the masters. Only the leader knows it, so followers omit
 // the metrics instead of reporting 0.
-func (n *Node) registerAutopilotMetrics() {
+func (m nodeMetrics) registerAutopilot() {
 	healthy := meter.Gauges("autopilot_healthy", "1 if every master keeps up with the leader. Reported by the leader only.")
 	tolerance := meter.Gauges("autopilot_failure_tolerance", "Number of voters that can fail without loss of quorum. Reported by the leader only.")
 	scrape := meter.NewScrape(healthy, tolerance)
 	scrape.SetCallback(func() {
-		s, err := n.master.LocalHealth(context.Background())
+		s, err := m.n.master.LocalHealth(context.Background())
 		if err != nil {
 			healthy.Reset()
 			tolerance.Reset()
@@ -221,5 +221,5 @@ func (n *Node) registerAutopilotMetrics() {
 		healthy.WithLabelValues().Set(meter.BoolValue(s.Healthy))
 		tolerance.WithLabelValues().Set(float64(s.FailureTolerance))
 	})
-	n.registry.MustRegister(scrape)
+	m.n.registry.MustRegister(scrape)
 }

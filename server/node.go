@@ -185,14 +185,14 @@ func (n *Node) open() error {
 		}
 		n.anomalyDetector = anomaly.New(n.settings.ReadQuota)
 	}
-	if err := n.openKeys(cert, ca); err != nil {
+	if err := n.keySync.open(cert, ca); err != nil {
 		return err
 	}
 	if n.id.Role == auth.RoleMaster {
 		err = n.openMaster(cert)
 	} else {
 		if err = n.openReplica(cert, ca); err == nil {
-			err = n.openLease(ca)
+			n.lease, err = openLease(n)
 		}
 	}
 	if err == nil {
@@ -328,7 +328,7 @@ func (n *Node) loops() (loops []func(context.Context) error) {
 	} else {
 		loops = append(loops, n.replica.Run, n.lease.Run, accessChecker{n}.Run, n.syncMonitor.Run, offerSender{n}.Run, n.reports.RunAtBranch)
 	}
-	loops = append(loops, n.certRenewer().Run, n.keySync.Run, n.keyChecker.Run, n.gossipKeys.Run, n.plugins.Run, n.blobs.Run)
+	loops = append(loops, newCertRenewer(n).Run, n.keySync.Run, n.keyChecker.Run, n.gossipKeys.Run, n.plugins.Run, n.blobs.Run)
 	loops = append(loops, n.scrubbers()...)
 	if n.gossip != nil {
 		loops = append(loops, n.gossip.Run)

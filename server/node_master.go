@@ -66,7 +66,7 @@ func (n *Node) openMaster(cert *auth.NodeCert) error {
 		Fatal:   n.env.Fatal,
 	})
 	if err == nil {
-		n.registerAutopilotMetrics()
+		nodeMetrics{n}.registerAutopilot()
 	}
 	return err
 }
