@@ -112,6 +112,9 @@ func smokeOptions() options {
 }
 
 // A bench holds the options and results of one section.
+//
+// Its methods are spread over one file for each measurement. Like a [testing.B], it only gives them their options and
+// collects their results; each measurement keeps its own state.
 type bench struct {
 	options
 	dir   string // temporary directory for all files of the section

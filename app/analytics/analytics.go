@@ -12,6 +12,9 @@ import (
 )
 
 // A Service runs analyses. It is safe for concurrent use.
+//
+// Its methods are spread over the files of the analyses, which have no state of their own and build on each other.
+// What they share is in the columns and in the model cache, which are separate types.
 type Service struct {
 	App     *app.App
 	Columns *store.Columns // shared with reports

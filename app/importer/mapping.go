@@ -41,6 +41,9 @@ func (t target) path() string {
 }
 
 // A mapping maps the columns of a file to fields.
+//
+// Its methods are spread over one file for each way to match or read a column. They cannot be separate types,
+// because each rule must see which columns and fields the earlier rules have taken.
 type mapping struct {
 	schema           *crm.Schema
 	entity           *crm.Entity

@@ -108,6 +108,9 @@ type Problem struct {
 }
 
 // A runner is the state of a Run in progress.
+//
+// Its methods are spread over one file for each step that a batch passes through; batch.go runs them in order. The
+// steps update the same items and caches in place, so none of them can own that state.
 type runner struct {
 	Run
 	*Plan

@@ -37,6 +37,9 @@ const (
 )
 
 // A Server serves the HTTP API of one node.
+//
+// Its methods are spread over one file for each area of the API, so that a route is declared beside its handlers.
+// Most of those files only bind routes to the use cases in [Config], and have no state of their own.
 type Server struct {
 	cfg         Config
 	log         *slog.Logger
