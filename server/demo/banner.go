@@ -12,7 +12,7 @@ import (
 
 // writeBanner writes the sign-in links and the commands to try at the first branch. r is the zero
 // value if the nodes are not registered as contexts.
-func (c *Cluster) writeBanner(w io.Writer, r contextRegistration) {
+func (c console) writeBanner(r contextRegistration) {
 	var b strings.Builder
 	branch := c.Branches()[0]
 	if c.opts.SignInLinks {
@@ -54,7 +54,7 @@ and turn it back on to watch your edit sync.
 		fmt.Fprintf(&b, "\nThese commands go to %s. Use --context %s for another node.\n", branch.Name, r.added[0].Name)
 	}
 	b.WriteString("\nStop with Ctrl-C.\n")
-	io.WriteString(w, b.String())
+	io.WriteString(c.out, b.String())
 }
 
 var shellSafeWord = regexp.MustCompile(`^[\w./-]+$`)

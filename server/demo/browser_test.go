@@ -74,11 +74,12 @@ func TestSignInLinks_WorkAtTwoNodesAndOffline(t *testing.T) {
 		want         string
 	}{
 		{contextRegistration{}, "export TRADEPOST_ADDR=" + branch.URL()},
-		{contextRegistration{added: c.nodeContexts(), changedCurrent: true}, "  tradepost wan cut sydney\n"},
-		{contextRegistration{added: c.nodeContexts(), prefix: "demo-"}, "  tradepost --context demo-sydney wan cut sydney\n"},
+		{contextRegistration{added: console{Cluster: c}.nodeContexts(), changedCurrent: true}, "  tradepost wan cut sydney\n"},
+		{contextRegistration{added: console{Cluster: c}.nodeContexts(), prefix: "demo-"}, "  tradepost --context demo-sydney wan cut sydney\n"},
 	} {
 		var banner strings.Builder
-		if c.writeBanner(&banner, tc.registration); !strings.Contains(banner.String(), tc.want) {
+		console{c, &banner}.writeBanner(tc.registration)
+		if !strings.Contains(banner.String(), tc.want) {
 			t.Errorf("the banner lacks %q:\n%s", tc.want, &banner)
 		}
 	}

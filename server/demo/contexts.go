@@ -16,7 +16,7 @@ import (
 const tempDirPrefix = "tradepost-dev-"
 
 // nodeContexts returns a CLI context for each node, named after the node.
-func (c *Cluster) nodeContexts() (nodes []contexts.Context) {
+func (c console) nodeContexts() (nodes []contexts.Context) {
 	for _, m := range c.Members() {
 		nodes = append(nodes, contexts.Context{Name: m.Name, Addr: m.URL(), TokenFile: m.tokenFile()})
 	}

@@ -35,21 +35,28 @@ func Run(ctx context.Context, o Options, env config.Env, w io.Writer) (err error
 	}
 	defer func() { err = errors.Join(err, c.Close()) }()
 	fmt.Fprintf(w, "Ready after %s. Data directory: %s\n\n", formatDuration(time.Since(start)), c.dir)
-	if err := c.writeNodeTable(ctx, w); err != nil {
+	term := console{c, w}
+	if err := term.writeNodeTable(ctx); err != nil {
 		return err
 	}
 	if o.Story {
 		fmt.Fprintln(w)
 		return Story(ctx, c, w)
 	}
-	return c.serve(ctx, w)
+	return term.serve(ctx)
+}
+
+// A console presents a cluster to the user of `tradepost dev`.
+type console struct {
+	*Cluster
+	out io.Writer
 }
 
 // clientPause is how long a simulated client waits before it creates the next account.
 const clientPause = 500 * time.Millisecond
 
 // serve runs the simulated clients and provisions nodes for rollouts until ctx is done or a node fails.
-func (c *Cluster) serve(ctx context.Context, w io.Writer) (err error) {
+func (c console) serve(ctx context.Context) (err error) {
 	load, err := c.NewLoad(ctx, c.opts.Clients)
 	if err != nil {
 		return err
@@ -58,40 +65,41 @@ func (c *Cluster) serve(ctx context.Context, w io.Writer) (err error) {
 	if c.opts.ContextsFile != "" {
 		if registered, err = registerContexts(c.opts.ContextsFile, c.nodeContexts(), c.Branches()[0].Name); err != nil {
 			// The demo works without contexts: the banner then shows the variables to set.
-			fmt.Fprintf(w, "\nCannot add the nodes as CLI contexts: %v\n", errors.Join(err, registered.remove()))
+			fmt.Fprintf(c.out, "\nCannot add the nodes as CLI contexts: %v\n", errors.Join(err, registered.remove()))
 			registered = contextRegistration{}
 		}
 		defer func() { err = errors.Join(err, registered.remove()) }()
 	}
-	c.writeBanner(w, registered)
+	c.writeBanner(registered)
 	ctx, cancel := context.WithCancel(ctx)
 	var workers sync.WaitGroup
 	defer workers.Wait()
 	defer cancel()
-	workers.Go(func() { c.Provision(ctx, w) })
+	workers.Go(func() { c.Provision(ctx, c.out) })
 	if len(c.opts.Clients) > 0 {
 		workers.Go(func() { load.Run(ctx, clientPause) })
-		workers.Go(func() { load.ReportAfterRollouts(ctx, w) })
+		workers.Go(func() { load.ReportAfterRollouts(ctx, c.out) })
 	}
 	return c.Run(ctx)
 }
 
 // writeNodeTable writes a table with one row per node.
-func (c *Cluster) writeNodeTable(ctx context.Context, w io.Writer) error {
+func (c console) writeNodeTable(ctx context.Context) error {
 	leader, err := c.Leader(ctx)
 	if err != nil {
 		return err
 	}
-	fmt.Fprintf(w, "%-16s %-8s %-16s %10s  %-28s %s\n", "NODE", "ROLE", "CITY", "RTT", "ADDRESS", "TOKEN FILE")
+	fmt.Fprintf(c.out, "%-16s %-8s %-16s %10s  %-28s %s\n", "NODE", "ROLE", "CITY", "RTT", "ADDRESS", "TOKEN FILE")
 	for _, m := range c.Members() {
 		n, err := m.Node()
 		if err != nil {
 			return err
 		}
 		rtt := c.net.Matrix().RTT(m.Location.Name, leader.Location.Name)
-		fmt.Fprintf(w, "%-16s %-8s %-16s %10s  %-28s %s\n", m.Name, m.Role, m.Location.City, formatDuration(rtt), "http://"+n.HTTPAddr(), m.tokenFile())
+		fmt.Fprintf(c.out, "%-16s %-8s %-16s %10s  %-28s %s\n",
+			m.Name, m.Role, m.Location.City, formatDuration(rtt), "http://"+n.HTTPAddr(), m.tokenFile())
 	}
-	fmt.Fprintf(w, "RTT is the round-trip time to the leader, %s.\n", leader.Name)
+	fmt.Fprintf(c.out, "RTT is the round-trip time to the leader, %s.\n", leader.Name)
 	return nil
 }
 
