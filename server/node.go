@@ -153,7 +153,18 @@ func Open(s config.Settings, env config.Env) (*Node, error) {
 	return n, nil
 }
 
+// open opens the node's parts, each after those that it uses.
 func (n *Node) open() error {
+	for _, step := range []func() error{n.openSecurity, n.openStorage, n.openApp, n.openServices, n.openHTTP} {
+		if err := step(); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// openSecurity opens the certificates, tokens, audit log and keys, and the tracer, which later parts log through.
+func (n *Node) openSecurity() error {
 	ca, err := auth.LoadCACert(n.settings.Dir)
 	if err != nil {
 		return err
@@ -185,13 +196,15 @@ func (n *Node) open() error {
 		}
 		n.anomalyDetector = anomaly.New(n.settings.ReadQuota)
 	}
-	if err := n.keySync.open(cert, ca); err != nil {
-		return err
-	}
+	return n.keySync.open(cert, ca)
+}
+
+// openStorage opens the master or replica, its file content and its backups.
+func (n *Node) openStorage() (err error) {
 	if n.id.Role == auth.RoleMaster {
-		err = n.openMaster(cert)
+		err = n.openMaster(n.cert)
 	} else {
-		if err = n.openReplica(cert, ca); err == nil {
+		if err = n.openReplica(n.cert, n.ca); err == nil {
 			n.lease, err = openLease(n)
 		}
 	}
@@ -202,28 +215,35 @@ func (n *Node) open() error {
 		n.storage = &storageMeter{master: n.master, now: n.env.Now}
 		err = n.openBackups()
 	}
+	return err
+}
+
+// openApp creates the application layer with its plug-ins, then the sync monitor, the prober and the bulk jobs.
+func (n *Node) openApp() (err error) {
 	var versions *plugin.Versions
-	if err == nil && n.replica != nil {
-		versions, err = plugin.OpenVersions(n.settings.DataPath("plugins.json"))
+	if n.replica != nil {
+		if versions, err = plugin.OpenVersions(n.settings.DataPath("plugins.json")); err != nil {
+			return err
+		}
 	}
-	if err == nil {
-		n.background = crashloop.Open(crashloop.Config{Path: n.settings.Path("crashes"), Trials: n.env.Trials, Now: n.env.Now,
-			Logger: n.log(), Alert: func(code crm.Code, message string) { n.app.RaiseAlert(code, message) }})
-		n.plugins = plugin.NewHost(plugin.Config{Node: n.backend(), Blobs: n.blobs, Versions: versions,
-			Interpret: n.env.InterpretPlugins, Hosted: n.env.Hosted, Logger: n.log(), Now: n.env.Now, Rand: n.env.Rand})
-		n.workflows.Plugins = n.plugins
-		n.registry.MustRegister(n.plugins.Metrics())
-		n.app = app.New(n.appConfig())
-		n.openMonitor()
-		err = n.openProber()
-	}
+	n.background = crashloop.Open(crashloop.Config{Path: n.settings.Path("crashes"), Trials: n.env.Trials, Now: n.env.Now,
+		Logger: n.log(), Alert: func(code crm.Code, message string) { n.app.RaiseAlert(code, message) }})
+	n.plugins = plugin.NewHost(plugin.Config{Node: n.backend(), Blobs: n.blobs, Versions: versions,
+		Interpret: n.env.InterpretPlugins, Hosted: n.env.Hosted, Logger: n.log(), Now: n.env.Now, Rand: n.env.Rand})
+	n.workflows.Plugins = n.plugins
+	n.registry.MustRegister(n.plugins.Metrics())
+	n.app = app.New(n.appConfig())
+	n.openMonitor()
+	err = n.openProber()
 	if err == nil && !n.env.NoHTTP {
 		n.jobs, err = bulk.Open(n.jobsConfig())
 		n.jobsLoaded.Store(err == nil)
 	}
-	if err != nil {
-		return err
-	}
+	return err
+}
+
+// openServices creates the reports and analyses, and a master's job queue.
+func (n *Node) openServices() (err error) {
 	var columnBytes int64
 	if n.env.Hosted {
 		columnBytes = hostedColumnBytes
@@ -248,6 +268,10 @@ func (n *Node) open() error {
 		n.queue.AddService(n.mirror.Run)
 		n.registry.MustRegister(n.queue.Metrics(), n.mirror.Metrics())
 	}
+	return nil
+}
+
+func (n *Node) openHTTP() (err error) {
 	if n.env.NoHTTP {
 		return nil
 	}
@@ -273,7 +297,7 @@ func (n *Node) open() error {
 	}
 	api := n.apiConfig()
 	api.Rollouts = n.rollouts.open(n)
-	api.Sign = cert.SignStatement
+	api.Sign = n.cert.SignStatement
 	n.http, err = httpapi.New(api)
 	return err
 }
