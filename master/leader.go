@@ -123,10 +123,10 @@ func (l *leaderHandler) submitNextEntry(ctx context.Context, s *syncserver.Submi
 		return syncserver.Reply{}, err
 	}
 	results, index, err := l.raftNode.Propose(ctx, fsm.PushOf(part, now))
+	l.raftNode.ScheduleCommitNotice() // also after an error: an earlier edit may have left its notice to this one
 	if err != nil && len(results) == 0 {
 		return syncserver.Reply{}, err
 	}
-	l.raftNode.ScheduleCommitNotice()
 	*s = rest
 	return fsm.ReplyOf(part, index, results), nil
 }
