@@ -95,9 +95,9 @@ type FieldProperties struct {
 	// keeps the greater one.
 	Monotonic bool
 
-	// TiedToParent means that the value holds only under the record's parent. A merge does not copy it to a survivor
-	// with another parent.
-	TiedToParent bool
+	// TiedTo names a link field, and means that the value holds only for the linked record. A merge does not copy it to
+	// a survivor that links to another one.
+	TiedTo string
 
 	// FollowsSource lets a migration skip the transitions from a value that a migration set.
 	FollowsSource bool

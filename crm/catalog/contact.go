@@ -43,6 +43,6 @@ func contact() *crm.Entity {
 			encrypted(42, "national_id", "National ID", indexed, maxBytes(40),
 				alias("National id number", "Identity number", "Personal number", "Social security number", "SSN")),
 			yesNo(73, "portal", "Portal access", alias("Portal user", "IsPortalEnabled"),
-				declare(crm.FieldProperties{TiedToParent: true})), // access to one account must not open another
+				declare(crm.FieldProperties{TiedTo: "account"})), // access to one account must not open another
 		}}
 }

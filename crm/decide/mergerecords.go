@@ -173,7 +173,9 @@ func (mg *merger) fillSurvivor(e *crm.Entity, source, survivor *crm.Record) erro
 			}
 			continue
 		case properties.Monotonic && crm.Compare(sourceCell.Value, survivorValue) > 0:
-		case !survivorValue.IsNull(), properties.TiedToParent && e.Row(source).Link(e.Parent) != e.Row(survivor).Link(e.Parent):
+		case !survivorValue.IsNull():
+			continue
+		case properties.TiedTo != "" && e.Row(source).Link(properties.TiedTo) != e.Row(survivor).Link(properties.TiedTo):
 			continue
 		case f.Target == e.Name && (sourceCell.Value.Link() == survivor.ID || sourceCell.Value.Link() == source.ID):
 			continue
