@@ -34,7 +34,7 @@ WITH_BINARY = TRADEPOST_TEST_BINARY=$(CURDIR)/tradepost
 
 .PHONY: help demo setup build release image web web-release sdk clean screenshots bench bench-quick bench-web
 .PHONY: test test-smoke test-e2e test-slow test-all test-web test-sdk test-security e2e-programs race mutants fuzz sim
-.PHONY: check check-web check-sdk format lint tidy deadcode layers dashboards
+.PHONY: check check-web check-sdk generate format lint tidy deadcode layers dashboards
 
 help: ## List the main targets
 	@awk -F ':.*## ' '/^[a-z0-9-]+:.*## / { printf "  make %-14s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
@@ -167,6 +167,12 @@ check-web: web-release
 
 check-sdk: sdk
 	cd client/ts && npm run check
+
+# Each file is written by the test that checks it. The catalog is first, because the others compile its field names.
+generate: web/node_modules/.package-lock.json ## Update field names, labels, the API description and the reference
+	$(GOTEST) ./crm/catalog -run '^Test(FieldNames_AreCurrent|Entities_IDsNeverChange)$$' -update
+	$(GOTEST) ./server/httpapi ./cmd/tradepost -run '^Test(OpenAPI_Published|Labels_Published|Reference)$$' -update
+	cd web && npm run types && npm run extract
 
 format: web/node_modules/.package-lock.json ## Format the Go and TypeScript code
 	$(TOOL) golangci-lint fmt
