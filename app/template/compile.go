@@ -21,33 +21,15 @@ const (
 // Compiled is a parsed template. It does not depend on the schema, and is safe for concurrent use.
 type Compiled struct {
 	locale  locale.Locale
-	subject text
+	subject Text
 	body    []segment
-	fields  []*placeholder
-}
-
-// A placeholder is one merge field.
-type placeholder struct {
-	in          string // "subject" or "body"
-	name        string // the path as written
-	path        []string
-	fallback    string
-	hasFallback bool
-}
-
-// A text is unescaped text with merge fields.
-type text []part
-
-// A part is a literal followed by a merge field, which may be nil.
-type part struct {
-	literal string
-	field   *placeholder
+	fields  []*Field
 }
 
 // A segment is markup followed by the text of an element or of an attribute.
 type segment struct {
 	markup    string
-	text      text
+	text      Text
 	attribute string // "" for the text of an element
 }
 
@@ -109,36 +91,30 @@ func (c *Compiled) addTag(tag html.Token) error {
 
 func (c *Compiled) add(s segment, source string) (err error) {
 	s.text, err = c.parseText("body", source)
+	for _, p := range s.text {
+		if p.Field != nil && s.attribute == "href" {
+			p.Field.inURL = true
+		}
+	}
 	c.body = append(c.body, s)
 	return err
 }
 
-func (c *Compiled) parseText(in, source string) (t text, err error) {
-	for source != "" {
-		literal, rest, found := strings.Cut(source, "{{")
-		if !found {
-			return append(t, part{literal: literal}), nil
+// parseText is like [Parse], but refuses expressions.
+func (c *Compiled) parseText(item, source string) (Text, error) {
+	t, err := Parse(item, source)
+	for _, p := range t {
+		if p.Field == nil {
+			continue
 		}
-		inner, after, closed := strings.Cut(rest, "}}")
-		if !closed || strings.Contains(inner, "{{") {
-			return nil, app.Invalid(in, "the merge field %q has no closing }}; add it, or give the whole field the same formatting", app.Truncate("{{"+inner))
-		}
-		name, fallback, hasFallback := strings.Cut(inner, "|")
-		f := &placeholder{
-			in:          in,
-			name:        strings.TrimSpace(name),
-			fallback:    strings.Trim(strings.TrimSpace(fallback), `"`),
-			hasFallback: hasFallback,
-		}
-		if f.path = strings.Split(f.name, "."); len(f.path) > maxPathLength || slices.Contains(f.path, "") {
-			return nil, app.Invalid(in,
+		if !p.Field.IsPath() {
+			return nil, app.Invalid(item,
 				"%q is not a merge field; write up to %d names with dots between them, such as {{ account.name }}",
-				app.Truncate("{{"+inner+"}}"), maxPathLength)
+				app.Truncate("{{ "+p.Field.Source+" }}"), maxPathLength)
 		}
-		if c.fields = append(c.fields, f); len(c.fields) > maxFields {
-			return nil, app.Invalid(in, "a template can have at most %d merge fields", maxFields)
+		if c.fields = append(c.fields, p.Field); len(c.fields) > maxFields {
+			return nil, tooManyFields(item)
 		}
-		t, source = append(t, part{literal, f}), after
 	}
-	return t, nil
+	return t, err
 }

@@ -23,7 +23,7 @@ var namedRoots = map[string]root{"recipient": rootRecipient, "sender": rootSende
 
 // split returns the root of the field for a record of e, and the path from there. e must have all its fields, so
 // that the meaning of a path does not depend on permissions.
-func (f *placeholder) split(e *crm.Entity) (root, []string) {
+func (f *Field) split(e *crm.Entity) (root, []string) {
 	first, rest := f.path[0], f.path[1:]
 	switch r, named := namedRoots[first]; {
 	case named:
@@ -35,6 +35,15 @@ func (f *placeholder) split(e *crm.Entity) (root, []string) {
 		return rootRecipient, rest
 	}
 	return rootRecord, f.path
+}
+
+// FromRecord returns the names by which a path leads from a record of e, or nil if it starts at another record.
+func (f *Field) FromRecord(e *crm.Entity) []string {
+	from, path := f.split(e)
+	if from == rootRecord || from == rootRecipient && slices.Contains(recipientEntities, e.Name) {
+		return path
+	}
+	return nil
 }
 
 var addressParts = []string{"street", "city", "state", "postal_code", "country"}
@@ -61,15 +70,18 @@ func (c *Compiled) Check(rd Schemas, e *crm.Entity) error {
 			}
 			if err := f.check(rd, e); err != nil {
 				problem := app.ErrorOf(err)
-				message := fmt.Sprintf("merge field {{ %s }}: %s%s", app.Truncate(f.name), problem.Message, advice)
-				return &crm.Error{Code: problem.Code, Item: f.in, Message: message}
+				message := fmt.Sprintf("merge field {{ %s }}: %s%s", app.Truncate(f.Source), problem.Message, advice)
+				return &crm.Error{Code: problem.Code, Item: f.item, Message: message}
 			}
 		}
 	}
 	return nil
 }
 
-func (f *placeholder) check(rd Schemas, e *crm.Entity) error {
+// Check is like [Compiled.Check] for one path, and for a caller from whom nothing in the schema is hidden.
+func (f *Field) Check(s *crm.Schema, e *crm.Entity) error { return f.check(unscoped{s}, e) }
+
+func (f *Field) check(rd Schemas, e *crm.Entity) error {
 	switch from, path := f.split(e); from {
 	case rootRecipient:
 		err := checkPath(rd, recipientEntities[0], path)

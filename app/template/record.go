@@ -62,32 +62,37 @@ var recipientEntities = []string{"contact", "lead", "account"}
 // Addressee returns the recipient of a message about r. A contact, lead or account is its own recipient. For another
 // record it is the first that rd sees of its contact, lead, primary contact role, account, and the recipient for its
 // parent, such as the invoice of a credit note. It returns the zero Row if there is none.
-func Addressee(rd *store.Reader, r crm.Row) (to crm.Row, err error) {
+func Addressee(rd *store.Reader, r crm.Row) (crm.Row, error) {
+	return (&Scope{Reader: rd}).addressee(r)
+}
+
+func (s *Scope) addressee(r crm.Row) (to crm.Row, err error) {
 	for depth := 0; r.Exists() && depth < maxPathLength; depth++ {
 		if slices.Contains(recipientEntities, r.Entity.Name) {
 			return r, nil
 		}
-		if r, err = towardAddressee(rd, r); err != nil {
+		if r, err = s.towardAddressee(r); err != nil {
 			break
 		}
 	}
 	return crm.Row{}, err
 }
 
-func towardAddressee(rd *store.Reader, r crm.Row) (crm.Row, error) {
-	roles, err := Children(rd, r, "contact_role")
+func (s *Scope) towardAddressee(r crm.Row) (crm.Row, error) {
+	roles, err := Children(s.Reader, r, "contact_role")
 	if err != nil {
 		return crm.Row{}, err
 	}
 	var primary crm.Row
 	if i := slices.IndexFunc(roles, func(role crm.Row) bool { return role.Value(field.Primary).Bool() || len(roles) == 1 }); i >= 0 {
 		primary = roles[i]
+		s.read(primary, field.Primary)
 	}
 	for _, link := range []struct {
 		from  crm.Row
 		field string
 	}{{r, field.Contact}, {r, field.Lead}, {primary, field.Contact}, {r, field.Account}, {r, r.Entity.Parent}} {
-		if next, err := Linked(rd, link.from, link.field); err != nil || next.Exists() {
+		if next, err := s.follow(link.from, link.field); err != nil || next.Exists() {
 			return next, err
 		}
 	}
@@ -117,6 +122,10 @@ func Letterhead(rd *store.Reader) (crm.Row, error) {
 	if err != nil {
 		return crm.Row{}, err
 	}
+	return letterheadOf(rd, sender)
+}
+
+func letterheadOf(rd *store.Reader, sender crm.Row) (crm.Row, error) {
 	letterheads, err := all(rd, "letterhead")
 	for _, site := range []string{cmp.Or(sender.Text(field.Site), rd.Site()), ""} {
 		for _, l := range letterheads {

@@ -1,4 +1,4 @@
-// Package template fills in the merge fields of message templates.
+// Package template fills in the merge fields of emails, letters, campaigns and workflows.
 //
 // A merge field is {{ PATH }} or {{ PATH | FALLBACK }}. A path is a field of the record, such as total, or follows
 // links, such as account.owner.name. It can also start with one of these names:
@@ -11,6 +11,9 @@
 //	ENTITY      the record itself, as in quote.number
 //
 // A path that ends at a record gives its title, and so does "name" for a record without such a field.
+//
+// [Parse] finds the fields, a [Scope] resolves paths, and a [Formatter] writes the values. [Compile] combines them
+// for HTML. Parse also accepts an expression instead of a path, for a caller that evaluates it.
 package template
 
 import (

@@ -40,7 +40,7 @@ func awaitApproval(x *execution) (result string, err error) {
 		if result == resultApproved {
 			err = saveApproval(x)
 		}
-		m := message{kind: "note", key: "outcome", subject: x.step.labeled(outcomeLabels[result]), body: template{{text: a.By}}}
+		m := message{kind: "note", key: "outcome", subject: x.step.labeled(outcomeLabels[result]), body: mergeText{{text: a.By}}}
 		return result, cmp.Or(err, m.add(x, 1, note), completeTasks(x.rd, x.req, x.run, *x.state))
 	case len(x.to) == 0:
 		return "", stepError("no approver is an active user who can read the record; add one")
@@ -161,7 +161,7 @@ func reviewOf(v viewer, x *execution) (r review, err error) {
 		return r, err
 	}
 	if r.record, err = r.rd.Record(x.record.Entity, x.record.ID); r.record != nil {
-		r.cells, err = coveredCells(r.scope, x.step.coverage.paths)
+		r.cells, err = coveredCells(r.scope, x.step.coverage)
 	} else { // the viewer has only break-glass access
 		r.record = x.record
 	}

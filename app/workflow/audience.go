@@ -100,22 +100,12 @@ func (a audience) check(s scope, c cell) error {
 }
 
 // checkPart is like check for all that a part of a template reveals.
-func (a audience) checkPart(s scope, part templatePart, asText bool) error {
+func (a audience) checkPart(s scope, part textPart, asText bool) error {
 	cells, err := part.reveals(s, asText)
 	for _, c := range cells {
 		err = cmp.Or(err, a.check(s, c))
 	}
 	return err
-}
-
-// reveals returns the cells that the part reads. In a text, a link also reveals the title of its record.
-func (part templatePart) reveals(s scope, asText bool) ([]cell, error) {
-	cells, err := s.cellsOf(part.expr.Paths())
-	if err != nil || !asText || part.field == nil || len(cells) == 0 {
-		return cells, err
-	}
-	title, err := titleCells(s.rd, cells[len(cells)-1])
-	return append(cells, title...), err
 }
 
 // titleCells returns the cells that make up the title of the record that a cell links to, if any.
@@ -134,44 +124,64 @@ func titleCells(rd *store.Reader, link cell) (out []cell, err error) {
 	return out, err
 }
 
-// render fills in a template, with hiddenText for each expression that reads a value hidden from some of the audience.
-func (a audience) render(s scope, t template) (string, error) {
+// mask returns t with hiddenText for each merge field that reads a value hidden from some of the audience.
+func (a audience) mask(s scope, t mergeText) (mergeText, error) {
 	t = slices.Clone(t)
 	for i, part := range t {
 		if err := a.checkPart(s, part, true); crm.CodeOf(err) == api.CodeWorkflowStep {
-			t[i] = templatePart{text: hiddenText}
+			t[i] = textPart{text: hiddenText}
 		} else if err != nil {
-			return "", err
+			return nil, err
 		}
 	}
-	return s.render(t, s.display)
+	return t, nil
+}
+
+// render masks a message and fills it in.
+func (a audience) render(s scope, t mergeText) (string, error) {
+	t, err := a.mask(s, t)
+	if err != nil {
+		return "", err
+	}
+	return s.renderMessage(t)
 }
 
 // restrictValues keeps hidden values out of those that a step sets on r. The text of a new activity is a message, so it
 // gets hiddenText. Any other field fails the step, because a placeholder would be stored as data, and so does
 // an activity that is to be sent.
-func restrictValues(x *execution, r *crm.Record) error {
+func restrictValues(x *execution, r *crm.Record) (err error) {
 	for _, set := range x.step.set {
 		if set.value.isConstant() {
 			continue
 		}
 		a, isText := audienceOfCell(x.scope, cell{x.step.target, set.field, r}), set.field.Kind == crm.Text
-		if isText && x.step.Type == "create" && r.Entity == catalog.Activity && !x.rd.Row(r).Has(field.Delivery) {
-			text, err := a.render(x.scope, set.value)
-			v, parseErr := set.field.ParseText(text)
-			if err = cmp.Or(err, parseErr); err != nil {
-				return err
+		isNewActivityText := isText && x.step.Type == "create" && r.Entity == catalog.Activity
+		if isNewActivityText && !x.rd.Row(r).Has(field.Delivery) {
+			set.value, err = a.mask(x.scope, set.value)
+		} else {
+			for _, part := range set.value {
+				err = cmp.Or(err, a.checkPart(x.scope, part, isText))
 			}
-			x.values[set.field.ID] = v
-			continue
 		}
-		for _, part := range set.value {
-			if err := a.checkPart(x.scope, part, isText); err != nil {
-				return err
-			}
+		if err == nil && isNewActivityText {
+			x.values[set.field.ID], err = activityText(x.scope, r, set)
+		}
+		if err != nil {
+			return err
 		}
 	}
 	return nil
+}
+
+// activityText evaluates a text field of a new activity. Its subject and body are a message, and the rest is data.
+func activityText(s scope, activity *crm.Record, a assignment) (crm.Value, error) {
+	if a.field.Name != field.Subject && a.field.Name != field.Body {
+		return s.valueOf(a)
+	}
+	s, readerErr := s.forReaderOf(activity)
+	text, err := s.renderMessage(a.value)
+	v, parseErr := a.field.ParseText(text)
+	return v, cmp.Or(readerErr, err, parseErr)
 }
 
 // draftOf returns the record that a step would create, in the territory that decides who can read it.

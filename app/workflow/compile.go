@@ -85,7 +85,7 @@ type step struct {
 	target        *crm.Entity
 	set           []assignment
 	to            []recipientSource
-	subject, body template
+	subject, body mergeText
 	duration      duration
 	condition     *rule.Expr
 	coverage      coverage // of an approval
@@ -268,7 +268,7 @@ func (c *compiler) compileStep(item string, s *step) {
 	for _, text := range s.To {
 		s.to = append(s.to, c.compileRecipient(item+".to", text, s.Type == "email"))
 	}
-	s.subject, s.body = c.compileTemplate(item+".subject", s.Subject), c.compileTemplate(item+".body", s.Body)
+	s.subject, s.body = c.compileText(item+".subject", s.Subject), c.compileText(item+".body", s.Body)
 	s.condition = c.compileCondition(item+".condition", s.Condition, false)
 }
 

@@ -25,6 +25,7 @@ var (
 // A coverage is what an approval step covers, in addition to the record's lines.
 type coverage struct {
 	paths   []*query.Path // until the run ends
+	parts   []textPart    // likewise: merge fields that are not among the paths, such as those of the recipient
 	lasting []string      // names of the record's own fields that stay covered afterward
 }
 
@@ -39,7 +40,14 @@ func (p *program) coverageOf(schema *crm.Schema, approval *step) (c coverage) {
 			}
 		}
 	}
-	add(true, slices.Concat(approval.subject, approval.body).paths()...)
+	addText := func(lasting bool, texts ...mergeText) {
+		for _, part := range slices.Concat(texts...) {
+			if add(lasting, part.paths()...); part.field != nil && part.paths() == nil {
+				c.parts = append(c.parts, part)
+			}
+		}
+	}
+	addText(true, approval.subject, approval.body)
 	conditions := p.condition.Paths()
 	for _, f := range p.entity.ActiveFields() {
 		path, isAmount := &query.Path{Entity: p.entity, Field: f}, f.Money && !slices.Contains(resultingAmounts, f.Name)
@@ -54,13 +62,13 @@ func (p *program) coverageOf(schema *crm.Schema, approval *step) (c coverage) {
 	for _, path := range slices.Sorted(maps.Keys(p.steps)) {
 		s := p.steps[path]
 		if later[path] {
-			add(false, slices.Concat(s.subject, s.body).paths()...)
+			addText(false, s.subject, s.body)
 			add(false, s.outsideAddresses()...)
 			if beforeWait[path] { // a branch after a wait is there to notice changes
 				add(false, s.condition.Paths()...)
 			}
 			for _, a := range s.set {
-				add(false, a.value.paths()...)
+				addText(false, a.value)
 			}
 		} else if p.reachableFrom(path)[approval.path] {
 			conditions = append(conditions, s.condition.Paths()...)
@@ -110,9 +118,15 @@ func lineCells(s scope) (out []cell, err error) {
 	return out, err
 }
 
-// coveredCells returns the distinct cells of paths and of the record's lines that the scope's Reader shows.
-func coveredCells(s scope, paths []*query.Path) (out []cell, err error) {
-	cells, err := s.cellsOf(paths)
+// coveredCells returns the distinct cells of a coverage and of the record's lines that the scope's Reader shows.
+func coveredCells(s scope, covered coverage) (out []cell, err error) {
+	cells, err := s.cellsOf(covered.paths)
+	for _, part := range covered.parts {
+		read, readErr := part.reveals(s, true)
+		// The letterhead can depend on the node, and the approver's branch must get the same cells as the masters.
+		read = slices.DeleteFunc(read, func(c cell) bool { return c.entity.Name == "letterhead" })
+		cells, err = append(cells, read...), cmp.Or(err, readErr)
+	}
 	for _, c := range cells {
 		isSame := func(o cell) bool { return o.isOf(c.record) && o.field.ID == c.field.ID }
 		isData := c.record != nil && c.field.ID >= crm.FirstField && c.field.Kind != crm.Encrypted

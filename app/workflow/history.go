@@ -219,9 +219,13 @@ func describeApproval(v viewer, j queue.Job, state runState, out *api.WorkflowRu
 		}
 		out.Approval.Approvers = append(out.Approval.Approvers, name)
 	}
+	user, err := userByEmail(v.rd, v.actor)
+	if err != nil {
+		return err
+	}
 	// The subject has the current values that the viewer may see. The task's could be outdated or edited.
 	a := out.Approval
-	if a.Subject, a.Body, err = renderFor(v.scoped, x); err != nil {
+	if a.Subject, a.Body, err = renderFor(v.scoped, x.forReader(user), x.step); err != nil {
 		return err
 	}
 	r, err := reviewOf(v, x)

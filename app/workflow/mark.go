@@ -95,6 +95,6 @@ func reportFirst(x *execution, marks []mark) (left []mark, err error) {
 	}
 	x.step = &step{path: "reset"}
 	x.activity, err = activityDefaults(x.scope)
-	m := message{kind: "note", key: f.Name, subject: template{{text: "No longer approved, but could not be reset: " + f.Label}}}
+	m := message{kind: "note", key: f.Name, subject: mergeText{{text: "No longer approved, but could not be reset: " + f.Label}}}
 	return marks[1:], cmp.Or(err, m.add(x, 1, mentionOwner(x.scope)))
 }

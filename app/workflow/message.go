@@ -57,14 +57,14 @@ func activityDefaults(s scope) (queue.Values, error) {
 // A message describes an activity that a step creates.
 type message struct {
 	kind, key     string // see effectID for the key
-	subject, body template
+	subject, body mergeText
 }
 
 func (s *step) message(kind, key string) message { return message{kind, key, s.subject, s.body} }
 
 // labeled returns the step's subject after a label.
-func (s *step) labeled(label string) template {
-	return slices.Concat(template{{text: label + ": "}}, s.subject)
+func (s *step) labeled(label string) mergeText {
+	return slices.Concat(mergeText{{text: label + ": "}}, s.subject)
 }
 
 // add creates one of up to count activities, without the values that some of its readers may not see.
@@ -72,12 +72,13 @@ func (m message) add(x *execution, count int, named map[string]crm.Value) error 
 	e := x.rd.Schema().EntityByID(catalog.Activity)
 	named[field.Kind] = crm.ChoiceValue(m.kind)
 	draft, err := draftOf(x, e, activityValues(x.rd, named))
-	subject, subjectErr := audienceOfCell(x.scope, cell{e, e.Field(field.Subject), draft}).render(x.scope, m.subject)
-	body, bodyErr := audienceOfCell(x.scope, cell{e, e.Field(field.Body), draft}).render(x.scope, m.body)
+	s, readerErr := x.forReaderOf(draft)
+	subject, subjectErr := audienceOfCell(x.scope, cell{e, e.Field(field.Subject), draft}).render(s, m.subject)
+	body, bodyErr := audienceOfCell(x.scope, cell{e, e.Field(field.Body), draft}).render(s, m.body)
 	named[field.Subject], named[field.Body] = crm.TextValue(subjectLine(subject)), crm.TextValue(clip(body, maxBodyBytes/count))
 	x.subject, x.body = subjectLine(subject), body // for a dry run
 	x.req.Ops = append(x.req.Ops, x.createOp(e, effectID(x.run, x.step.path, m.key), activityValues(x.rd, named)))
-	return cmp.Or(err, subjectErr, bodyErr)
+	return cmp.Or(err, readerErr, subjectErr, bodyErr)
 }
 
 func notify(x *execution) (result string, err error) {
@@ -138,22 +139,26 @@ func mailKey(run crm.RecordID, r recipient) string {
 // composeEmail returns the step's email for one recipient. A user gets only the values that they may see.
 // Anyone else gets the whole text or no email.
 func composeEmail(x *execution, r recipient) (mail.Message, error) {
-	m := mail.Message{To: []string{r.address}, Subject: x.subject, Text: x.body}
+	m := mail.Message{To: []string{r.address}}
 	user, err := userByEmail(x.rd, r.address)
 	if user == nil {
-		return m, cmp.Or(err, checkAddress(x, r.address))
+		s := x.forReader(r.record)
+		subject, subjectErr := s.renderMessage(x.step.subject)
+		body, bodyErr := s.renderMessage(x.step.body)
+		m.Subject, m.Text = subjectLine(subject), body
+		return m, cmp.Or(err, subjectErr, bodyErr, checkAddress(x, r.address))
 	}
 	rd, err := x.rd.As(x.rd.Row(user).Text(field.Email), access.Read, x.now)
 	if err == nil {
-		m.Subject, m.Text, err = renderFor(rd, x)
+		m.Subject, m.Text, err = renderFor(rd, x.forReader(user), x.step)
 	}
 	return m, err
 }
 
 // renderFor returns the step's subject and body for the user of a Reader.
-func renderFor(rd *store.Reader, x *execution) (subject, body string, err error) {
-	subject, err = audienceOfReader(rd).render(x.scope, x.step.subject)
-	body, bodyErr := audienceOfReader(rd).render(x.scope, x.step.body)
+func renderFor(rd *store.Reader, s scope, st *step) (subject, body string, err error) {
+	subject, err = audienceOfReader(rd).render(s, st.subject)
+	body, bodyErr := audienceOfReader(rd).render(s, st.body)
 	return subjectLine(subject), body, cmp.Or(err, bodyErr)
 }
 

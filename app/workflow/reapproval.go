@@ -27,7 +27,7 @@ type grant struct {
 func isOutdated(x *execution) (bool, error) {
 	lines := linesOf(x.rd.Schema(), x.entity)
 	for _, g := range x.state.Grants {
-		cells, err := coveredCells(x.scope, x.program.steps[g.Step].coverage.paths)
+		cells, err := coveredCells(x.scope, x.program.steps[g.Step].coverage)
 		if err != nil {
 			return false, err
 		}
@@ -58,7 +58,7 @@ func isMisrouted(x *execution, start baseline) (bool, error) {
 			continue
 		}
 		holds, holdsErr := x.holds(condition)
-		cells, cellsErr := coveredCells(x.scope, condition.Paths())
+		cells, cellsErr := coveredCells(x.scope, coverage{paths: condition.Paths()})
 		changed, err := start.differs(x.scope, cells, x.program.Name)
 		if err = cmp.Or(err, holdsErr, cellsErr); err != nil || changed && holds != (done.Result == resultTrue) {
 			return true, err
@@ -224,7 +224,7 @@ func findOutdated(t *trigger, p *program, ev store.Event) (*outdatedApproval, er
 			paths = append(paths, &query.Path{Entity: p.entity, Field: f})
 		}
 	}
-	cells, cellsErr := coveredCells(a.scope, paths)
+	cells, cellsErr := coveredCells(a.scope, coverage{paths: paths})
 	changed, err := cmp.Or(a.Revoked, &a.baseline).differs(a.scope, cells, p.Name)
 	if err = cmp.Or(err, cellsErr); err != nil || !changed {
 		return nil, err

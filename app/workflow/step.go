@@ -47,8 +47,8 @@ func (x *execution) resolve() (err error) {
 			return err
 		}
 	}
-	subject, subjectErr := x.render(x.step.subject, x.display)
-	body, bodyErr := x.render(x.step.body, x.display)
+	subject, subjectErr := x.renderMessage(x.step.subject)
+	body, bodyErr := x.renderMessage(x.step.body)
 	x.subject, x.body = subjectLine(subject), body
 	x.to, err = recipientsOf(x.scope, x.step)
 	x.disclose(x.record.Entity, x.record.ID)

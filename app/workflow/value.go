@@ -9,9 +9,8 @@ import (
 
 	"github.com/tradepost-crm/tradepost/app"
 	"github.com/tradepost-crm/tradepost/crm"
-	"github.com/tradepost-crm/tradepost/crm/money"
-	"github.com/tradepost-crm/tradepost/crm/query"
 	"github.com/tradepost-crm/tradepost/crm/rule"
+	"github.com/tradepost-crm/tradepost/internal/locale"
 	"github.com/tradepost-crm/tradepost/store"
 )
 
@@ -40,58 +39,10 @@ func (d duration) after(t time.Time) time.Time {
 	return t.Add(d.rest)
 }
 
-// maxRenderedBytes limits a template with its expressions filled in.
-const maxRenderedBytes = 512 << 10
-
-// A template is text with expressions.
-type template []templatePart
-
-type templatePart struct {
-	text  string
-	expr  *rule.Expr // nil for text
-	field *crm.Field // set if the expression is a single field
-}
-
-func (c *compiler) compileTemplate(item, text string) (t template) {
-	for text != "" {
-		before, rest, found := strings.Cut(text, "{{")
-		if before != "" {
-			t = append(t, templatePart{text: before})
-		}
-		source, after, closed := strings.Cut(rest, "}}")
-		if !found || !c.require(closed, item, "{{ has no closing }}") {
-			break
-		}
-		c.expressions++
-		if !c.require(c.expressions <= maxExpressions, item, "a workflow can have at most %d expressions in {{ }}", maxExpressions) {
-			break
-		}
-		x, err := rule.CompileExtended(c.schema, c.entity, source)
-		if !c.check(item, err) || !c.require(!x.ReadsPrevious(), item, previousNotAllowed) {
-			break
-		}
-		part := templatePart{expr: x}
-		if p, err := query.ParsePath(c.schema, c.entity, strings.TrimSpace(source)); err == nil {
-			part.field = p.Field
-		}
-		t, text = append(t, part), after
-	}
-	return t
-}
-
-func (t template) paths() (out []*query.Path) {
-	for _, part := range t {
-		out = append(out, part.expr.Paths()...)
-	}
-	return out
-}
-
-func (t template) isConstant() bool { return len(t) == 0 || len(t) == 1 && t[0].expr == nil }
-
 // An assignment gives a field its value.
 type assignment struct {
 	field   *crm.Field
-	value   template
+	value   mergeText
 	fromNow *duration // replaces value
 }
 
@@ -101,7 +52,7 @@ func (c *compiler) compileAssignment(item string, f *crm.Field, text string) ass
 		c.check(item, err)
 		return assignment{field: f, fromNow: &d}
 	}
-	t := c.compileTemplate(item, text)
+	t := c.compileText(item, text)
 	if t.isConstant() && !namesUser(f, text) {
 		v, err := f.ParseText(text)
 		c.check(item, err)
@@ -119,9 +70,10 @@ type scope struct {
 	rd     *store.Reader
 	entity *crm.Entity
 	record *crm.Record
-	was    *crm.Record // for a changed trigger
-	now    time.Time   // in the workflow's time zone
-	audit  *app.Call   // its audit entry gets the records that expressions read; may be nil
+	was    *crm.Record   // for a changed trigger
+	now    time.Time     // in the workflow's time zone
+	audit  *app.Call     // its audit entry gets the records that expressions read; may be nil
+	locale locale.Locale // of the reader of a message; "": that of the record's owner
 }
 
 func (s scope) disclose(e crm.EntityID, id crm.RecordID) {
@@ -164,62 +116,24 @@ func (s scope) holds(x *rule.Expr) (bool, error) {
 	return v.Bool(), err
 }
 
-// render fills in a template. format is [scope.display] or [inputText].
-func (s scope) render(t template, format func(*crm.Field, crm.Value) (string, error)) (string, error) {
-	var b strings.Builder
-	for _, part := range t {
-		if b.WriteString(part.text); part.expr != nil {
-			v, err := s.evaluate(part.expr)
-			if err != nil {
-				return "", err
-			}
-			text, err := format(part.field, v)
-			if err != nil {
-				return "", err
-			}
-			if b.WriteString(text); b.Len() > maxRenderedBytes {
-				return "", rule.ErrCostLimit
-			}
-		}
-	}
-	return b.String(), nil
-}
-
-// inputText formats a value so that crm.Field.ParseText reads it.
-func inputText(_ *crm.Field, v crm.Value) (string, error) { return v.String(), nil }
-
-// display formats a value for people. f may be nil.
-func (s scope) display(f *crm.Field, v crm.Value) (string, error) {
-	switch {
-	case v.Kind() == crm.Instant:
-		return v.Time().In(s.now.Location()).Format("2006-01-02 15:04 MST"), nil
-	case v.Kind() == crm.Decimal && v.Currency() != "" && f == nil:
-		return v.Rat().FloatString(int(money.MinorDigits(v.Currency()))) + " " + v.Currency(), nil
-	case v.Kind() == crm.Choices:
-		return strings.Join(v.Set(), ", "), nil
-	case v.Kind() == crm.Link && f != nil && s.rd.Schema().Entity(f.Target) != nil:
-		s.disclose(s.rd.Schema().Entity(f.Target).ID, v.Link())
-		title, err := s.rd.Title(s.rd.Schema().Entity(f.Target).ID, v.Link())
-		return cmp.Or(title, v.String()), err
-	}
-	return v.String(), nil
-}
-
+// valueOf evaluates an assignment as data, which is the same in every locale.
 func (s scope) valueOf(a assignment) (crm.Value, error) {
-	f, format := a.field, inputText
+	f := a.field
 	switch {
 	case a.fromNow != nil && f.Kind == crm.Date:
 		return crm.DateValue(a.fromNow.after(s.now)), nil
 	case a.fromNow != nil:
 		return crm.InstantValue(a.fromNow.after(s.now)), nil
-	case f.Kind == crm.Text:
-		format = s.display
-	case len(a.value) == 1 && a.value[0].expr != nil && (f.Kind == crm.Address || f.Kind == crm.Choices): // text would lose the parts
-		if v, err := s.evaluate(a.value[0].expr); err != nil || v.Kind() == f.Kind {
-			return v, err
+	case a.value.isOneField() && (f.Kind == crm.Address || f.Kind == crm.Choices): // text would lose the parts
+		if v, err := s.partValue(a.value[0], false); err != nil || v.Kind() == f.Kind {
+			return v.Value, err
 		}
 	}
-	text, err := s.render(a.value, format)
+	render := s.renderInput
+	if f.Kind == crm.Text {
+		render = s.renderData
+	}
+	text, err := render(a.value)
 	if err != nil {
 		return crm.Value{}, err
 	}

@@ -11,7 +11,7 @@ const CodeWorkflowStep crm.Code = "workflow_step_failed"
 
 // A WorkflowDefinition says when a workflow runs and what it does. docs/administration/workflows.md describes it.
 //
-// A condition is a CEL expression over the record. A template is text in which {{ EXPRESSION }} stands for a value. A
+// A condition is a CEL expression over the record. A template is text with merge fields, such as {{ name }}. A
 // duration has the units d, h, m and s, as in 3d or 1d9h.
 type WorkflowDefinition struct {
 	Name        string          `json:"name" yaml:"name"`                       // 1 to 64 lowercase letters, digits and hyphens

@@ -149,7 +149,7 @@ func TestWorkflow_OutputRevealsNoHiddenField(t *testing.T) {
 	w := servertest.NewStandalone(t)
 	_, service := w.AddUser(t, "service", "hq")
 	_, manager := w.AddUser(t, "manager", "hq")
-	const text, full, masked = `"{{ account }} {{ account.annual_revenue * 2 }}"`, "Borealis 1554.00 EUR", "Borealis [hidden]"
+	const text, full, masked = `"{{ account }} {{ account.annual_revenue * 2 }}"`, "Borealis €1,554.00", "Borealis [hidden]"
 	w.ApplyWorkflow(t, strings.ReplaceAll(`{name: tell, entity: contact, trigger: {type: created}, steps: [
 		{type: notify, to: ["role:manager"], subject: TEXT, body: TEXT}, {type: create, entity: activity, set: {subject: TEXT, body: TEXT}},
 		{type: email, to: [email, "role:manager"], subject: TEXT, body: TEXT},
@@ -181,7 +181,7 @@ func TestWorkflow_OutputRevealsNoHiddenField(t *testing.T) {
 		subject: "{{ name }} {{ amount }} {{ account.exists(order, payment_terms != null) }} {{ account.exists(contact) }}"}]}`)
 	deal := w.Create(t, "opportunity", api.Fields{"name": "Ovens", "account": account, "amount": "5 EUR"})
 	servertest.AwaitRuns(t, w.Client, "opportunity", deal, "deal done notify")
-	w.WantColumn(t, "activity", "opportunity != null", "subject", "Ovens [hidden] [hidden] true")
+	w.WantColumn(t, "activity", "opportunity != null", "subject", "Ovens [hidden] [hidden] Yes")
 }
 
 func TestWorkflow_RevokedApprovalResetsMarksAndKeepsAsking(t *testing.T) {

@@ -241,7 +241,8 @@ func TestWorkflow_Templates(t *testing.T) {
 	late := w.Create(t, "case", api.Fields{"subject": "Late", "contact": contact})
 	servertest.AwaitRuns(t, w.Client, "case", late, "escalate-case done update notify")
 	w.Patch(t, "case", late, api.Fields{"status": "closed"})
-	today := w.App().Now().UTC().Format(time.DateOnly)
+	now := w.App().Now().UTC()
+	today, dueDate := now.Format(time.DateOnly), now.Format("January 2, 2006")
 	invoice := w.Create(t, "invoice", api.Fields{"account": account, "contact": contact, "invoice_date": today, "due_date": today, "currency": "EUR"})
 	w.Create(t, "invoice_line", api.Fields{"invoice": invoice, "quantity": "2", "unit_price": "50.00 EUR"})
 	w.Patch(t, "invoice", invoice, api.Fields{"status": "issued"})
@@ -250,7 +251,7 @@ func TestWorkflow_Templates(t *testing.T) {
 		t.Errorf("got %+v, want the request for feedback", m)
 	}
 	w.Advance(t, 2*day)
-	if m := w.Mail.Next(t); !strings.Contains(m.Text, today+", and 100.00 EUR is still unpaid") {
+	if m := w.Mail.Next(t); !strings.Contains(m.Text, dueDate+", and €100.00 is still unpaid") {
 		t.Errorf("got %+v, want the reminder", m)
 	}
 	servertest.AwaitRuns(t, w.Client, "invoice", invoice, "remind-overdue-invoice waiting email wait")

@@ -12,7 +12,7 @@ steps:
     to: [contact]
     subject: How did we do on case {{ number }}?
     body: |
-      Hello,
+      Dear {{ recipient.name | customer }},
 
       We have closed your case {{ number }}: {{ subject }}.
       How satisfied are you with our help? Please reply with a score from 1 (poor) to 5 (excellent).

@@ -12,7 +12,7 @@ steps:
     to: [contact]
     subject: Invoice {{ number }} is overdue
     body: |
-      Hello,
+      Dear {{ recipient.name | customer }},
 
       Invoice {{ number }} was due on {{ due_date }}, and {{ balance }} is still unpaid.
       If you have already paid it, please ignore this message.
