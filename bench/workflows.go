@@ -100,7 +100,7 @@ func (b *bench) measureIdleTimers(ctx context.Context, n workflowNode) error {
 		return err
 	}
 	err := poll(ctx, func() error {
-		page, err := n.api.JobQueue().List(ctx, client.JobQuery{State: api.QueuedDone})
+		page, err := n.api.Jobs().List(ctx, client.JobQuery{State: api.QueuedDone})
 		if i := slices.IndexFunc(page.Items, func(j api.QueuedJob) bool { return j.Kind == "workflow_scan" }); i >= 0 {
 			timers = page.Items[i].Progress.Done
 			return nil

@@ -47,3 +47,21 @@ func (im Imports) Start(ctx context.Context, id int, spec api.ImportSpec, dryRun
 	q := request{method: "POST", idempotent: true, path: path("jobs", strconv.Itoa(id), "start"), body: body}
 	return fetch[api.Job](ctx, im.c.withoutTimeout(), q)
 }
+
+// List returns all imports in the list of jobs, newest first.
+func (im Imports) List(ctx context.Context) (imports []api.Job, err error) {
+	for q := (JobQuery{Kind: api.JobKindImport}); ; {
+		page, err := im.c.Jobs().List(ctx, q)
+		if err != nil {
+			return nil, err
+		}
+		for _, job := range page.Items {
+			if job.Bulk != nil {
+				imports = append(imports, *job.Bulk)
+			}
+		}
+		if q.Cursor = page.Next; q.Cursor == "" {
+			return imports, nil
+		}
+	}
+}

@@ -10,12 +10,24 @@ import (
 	"github.com/tradepost-crm/tradepost/client/api"
 )
 
-// Jobs manages the node's imports and mass updates.
+// Jobs manages background jobs. Only administrators see more than their own imports and mass updates. A method that
+// takes a number applies only to those two kinds.
 type Jobs struct{ c *Client }
 
-// List returns the jobs of the node, newest first.
-func (j Jobs) List(ctx context.Context) ([]api.Job, error) {
-	return getItems[api.Job](ctx, j.c, request{method: "GET", path: path("jobs")})
+// A JobQuery selects a page of jobs.
+type JobQuery struct {
+	State  api.QueuedJobState // "": all
+	Kind   string             // such as "report"; "": all
+	Cursor string             // Next of the previous page
+}
+
+func (q JobQuery) values() url.Values {
+	return url.Values{"state": {string(q.State)}, "kind": {q.Kind}, "cursor": {q.Cursor}}
+}
+
+// List returns up to 50 jobs: imports and mass updates, and then the others, each latest first.
+func (j Jobs) List(ctx context.Context, q JobQuery) (api.QueuedJobList, error) {
+	return fetch[api.QueuedJobList](ctx, j.c, request{method: "GET", path: path("jobs"), query: q.values()})
 }
 
 // Await waits until a job is no longer active or the timeout expires, and returns the job.
@@ -24,10 +36,29 @@ func (j Jobs) Await(ctx context.Context, id int, timeout time.Duration) (api.Job
 	return fetch[api.Job](ctx, j.c, q)
 }
 
-// Control applies an action to a job: "cancel", "resume" or "undo".
-func (j Jobs) Control(ctx context.Context, id int, action string) (api.Job, error) {
-	q := request{method: "POST", idempotent: action != "cancel", path: path("jobs", strconv.Itoa(id), action)}
-	return fetch[api.Job](ctx, j.c, q)
+// Cancel stops a job, or dismisses a failed one. Its changes remain.
+func (j Jobs) Cancel(ctx context.Context, id string) error {
+	return j.c.Do(ctx, "POST", path("jobs", id, "cancel"), nil, nil)
+}
+
+// Retry runs a job now and restarts its retry schedule. An import or mass update continues as its own user.
+func (j Jobs) Retry(ctx context.Context, id string) error { return j.retry(ctx, id, nil) }
+
+// TakeOver is like Retry, but the remaining edits are made as the caller.
+func (j Jobs) TakeOver(ctx context.Context, id int) error {
+	return j.retry(ctx, strconv.Itoa(id), url.Values{"take_over": {"true"}})
+}
+
+func (j Jobs) retry(ctx context.Context, id string, query url.Values) error {
+	_, err := strconv.Atoi(id)
+	keepsKeys := err == nil // only imports and mass updates recognize a repeated request
+	_, err = j.c.do(ctx, request{method: "POST", idempotent: keepsKeys, path: path("jobs", id, "retry"), query: query}, nil)
+	return err
+}
+
+// Undo queues the undo of an import.
+func (j Jobs) Undo(ctx context.Context, id int) (api.Job, error) {
+	return fetch[api.Job](ctx, j.c, request{method: "POST", idempotent: true, path: path("jobs", strconv.Itoa(id), "undo")})
 }
 
 // Remove deletes a job that is not running.
@@ -45,4 +76,19 @@ func (j Jobs) FailedRows(ctx context.Context, id int, w io.Writer) error {
 	defer resp.Body.Close()
 	_, err = io.Copy(w, resp.Body)
 	return err
+}
+
+// QueueStatus returns the status of the queue.
+func (j Jobs) QueueStatus(ctx context.Context) (api.QueueStatus, error) {
+	return fetch[api.QueueStatus](ctx, j.c, request{method: "GET", path: path("job-queue")})
+}
+
+// PauseQueue stops starting outbound jobs.
+func (j Jobs) PauseQueue(ctx context.Context) (api.QueueStatus, error) {
+	return fetch[api.QueueStatus](ctx, j.c, request{method: "POST", path: path("job-queue", "pause")})
+}
+
+// ResumeQueue lets jobs run again after PauseQueue or a restore.
+func (j Jobs) ResumeQueue(ctx context.Context) (api.QueueStatus, error) {
+	return fetch[api.QueueStatus](ctx, j.c, request{method: "POST", path: path("job-queue", "resume")})
 }

@@ -57,9 +57,6 @@ func (c *Client) Gossip() Gossip { return Gossip{c} }
 // Imports returns the operations on imports.
 func (c *Client) Imports() Imports { return Imports{c} }
 
-// JobQueue returns the operations on the job queue.
-func (c *Client) JobQueue() JobQueue { return JobQueue{c} }
-
 // Jobs returns the operations on jobs.
 func (c *Client) Jobs() Jobs { return Jobs{c} }
 

@@ -242,7 +242,7 @@ func testKeyJobs(t *testing.T, n *servertest.Node) {
 		{"start", func(c *client.Client) (api.Job, error) {
 			return c.Imports().Start(ctx, id, api.ImportSpec{Entity: "account"}, false)
 		}},
-		{"undo", func(c *client.Client) (api.Job, error) { return c.Jobs().Control(ctx, id, "undo") }},
+		{"undo", func(c *client.Client) (api.Job, error) { return c.Jobs().Undo(ctx, id) }},
 	}
 	attempt := func(i int) {
 		job, err := steps[i].call(n.Client.WithIdempotencyKey(steps[i].key))

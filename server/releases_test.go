@@ -73,7 +73,7 @@ func TestReleases_DirectoriesOpen(t *testing.T) {
 		servertest.AwaitRuns(t, hq.Client, "case", hq.Create(t, "case", api.Fields{"subject": "Late"}), "log done create")
 		for n, id := range map[*servertest.Node]int{hq: r.Import, branch: r.BranchImport} {
 			servertest.AwaitJob(t, n.Jobs(), id)
-			_, err := n.Client.Jobs().Control(t.Context(), id, "undo")
+			_, err := n.Client.Jobs().Undo(t.Context(), id)
 			must(t, err)
 			servertest.AwaitJob(t, n.Jobs(), id)
 		}

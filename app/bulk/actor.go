@@ -42,7 +42,7 @@ func (n actorNode) Read(ctx context.Context, consistency crm.Consistency, fn fun
 	return n.app.Read(ctx, n.caller(), consistency, func(rd *store.Reader) error {
 		if len(rd.Schema().Entities) == 0 {
 			const message = "this user no longer has access to any records; " +
-				"have another user resume the job, or ask an administrator"
+				"an administrator can continue the job with `tradepost job retry --take-over`"
 			return &crm.Error{Code: crm.CodeForbidden, Item: n.actor, Message: message}
 		}
 		return fn(rd)

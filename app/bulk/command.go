@@ -20,8 +20,7 @@ type command struct {
 }
 
 const (
-	verbResume = "resume"
-	verbRetry  = "retry" // like resume, but the job keeps its actor
+	verbRetry  = "retry" // the job keeps its actor unless the command has one
 	verbUndo   = "undo"
 	verbCancel = "cancel"
 	verbRemove = "remove"
@@ -30,9 +29,14 @@ const (
 
 var errCanceled = errors.New("canceled")
 
-// Resume continues a job that is stopped or waiting for a retry. Its remaining edits are made as the caller.
-func (j *Jobs) Resume(ctx context.Context, id int, c app.Caller) (api.Job, error) {
-	return j.control(ctx, id, command{verbResume, c.Actor, c.RequestKey()})
+// Retry continues a job that is stopped or waiting for a retry, as the job's own user.
+func (j *Jobs) Retry(ctx context.Context, id int, c app.Caller) (api.Job, error) {
+	return j.control(ctx, id, command{Verb: verbRetry, Key: c.RequestKey()})
+}
+
+// TakeOver is like Retry, but the remaining edits are made as the caller.
+func (j *Jobs) TakeOver(ctx context.Context, id int, c app.Caller) (api.Job, error) {
+	return j.control(ctx, id, command{verbRetry, c.Actor, c.RequestKey()})
 }
 
 // Undo queues the undo of an import. To undo a mass update, start a separate job with [Jobs.StartMass].
@@ -119,11 +123,11 @@ func (cmd command) apply(entry *jobEntry) error {
 		return entry.restoredError()
 	}
 	switch cmd.Verb {
-	case verbResume, verbRetry:
+	case verbRetry:
 		if entry.State == api.JobStopped || !entry.RetryAt.IsZero() {
 			entry.enqueue(cmp.Or(cmd.Actor, entry.Actor))
-		} else if cmd.Verb == verbResume || !entry.State.Unfinished() {
-			return stateError(entry, "only a stopped job can be resumed; this one is %s", entry.State)
+		} else if cmd.Actor != "" || !entry.State.Unfinished() {
+			return stateError(entry, "only a stopped job can be retried; this one is %s", entry.State)
 		}
 	case verbUndo:
 		if entry.Mass != nil {

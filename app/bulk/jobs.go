@@ -142,7 +142,7 @@ func (j *Jobs) Start(ctx context.Context, id int, c app.Caller, spec api.ImportS
 	}
 	job, err := j.table.update(id, c.RequestKey(), func(entry *jobEntry) error {
 		if entry.State != api.JobUploaded && !(entry.DryRun && entry.State == api.JobDone) {
-			return stateError(entry, "the import was already started; use `tradepost job resume` to continue a stopped job")
+			return stateError(entry, "the import was already started; use `tradepost job retry` to continue a stopped job")
 		}
 		entry.checkpoint, entry.Counts, entry.Reasons, entry.Failures, entry.HasFailedRows, entry.Error = checkpoint{}, api.JobCounts{}, nil, nil, false, nil
 		entry.Actor, entry.Spec, entry.DryRun, entry.Skipped = c.Actor, spec, dryRun, nil

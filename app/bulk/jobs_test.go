@@ -273,7 +273,7 @@ func TestJobs_CancelAndResume(t *testing.T) {
 	if got.State != api.JobStopped || got.Error != nil || got.Counts.Created == 0 || got.Counts.Created == 5000 {
 		t.Fatalf("after Cancel: got state %s, error %v, counts %+v; want stopped partway without an error", got.State, got.Error, got.Counts)
 	}
-	_, err = j.Resume(t.Context(), id, app.Caller{Actor: "ana"})
+	_, err = j.TakeOver(t.Context(), id, app.Caller{Actor: "ana"})
 	must(t, err)
 	if got := waitForJob(t, j, id); got.State != api.JobDone || got.Counts != (api.JobCounts{Created: 5000}) {
 		t.Errorf("after Resume: got state %s, error %v, counts %+v; want done with 5000 created", got.State, got.Error, got.Counts)
@@ -318,7 +318,7 @@ func TestJobs_UndoResumes(t *testing.T) {
 			stop()
 			j, _ = node.startJobs(crashDir)
 		} else {
-			_, err = j.Resume(t.Context(), id, app.Caller{Actor: "ana"})
+			_, err = j.TakeOver(t.Context(), id, app.Caller{Actor: "ana"})
 			must(t, err)
 		}
 		want := api.ImportUndoResult{Deleted: 498, Restored: 1, Skipped: 1}

@@ -120,7 +120,7 @@ func TestImport_LinksToLaterRowsResume(t *testing.T) {
 			if job := waitForJob(t, j, id); job.State != api.JobStopped {
 				t.Fatalf("job = %+v, want it stopped", job)
 			}
-			_, err := j.Resume(t.Context(), id, app.Caller{Actor: "ana"})
+			_, err := j.TakeOver(t.Context(), id, app.Caller{Actor: "ana"})
 			must(t, err)
 			if got, want := waitForJob(t, j, id).Counts, (api.JobCounts{Created: 5, Updated: 1, Failed: 1}); got != want {
 				t.Errorf("got %+v, want %+v", got, want)

@@ -4,6 +4,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strconv"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -32,7 +33,7 @@ func TestQueue_BacksOffAndThenFails(t *testing.T) {
 		synctest.Wait()
 		j.cfg.Now = time.Now
 		node.beforeCommit = func() error { return &crm.Error{Code: crm.CodeUnavailable, Message: "cannot store Acme"} }
-		q, admin := Queue{j}, &app.Call{App: j.cfg.App, Caller: app.Caller{Actor: "admin"}}
+		q, admin := Service{Jobs: j}, &app.Call{App: j.cfg.App, Caller: app.Caller{Actor: "system"}}
 		only := func(state api.QueuedJobState) api.QueuedJob {
 			t.Helper()
 			page, err := q.List(t.Context(), admin, queue.ListInput{State: string(state)})
@@ -57,12 +58,12 @@ func TestQueue_BacksOffAndThenFails(t *testing.T) {
 			t.Errorf("got delays %v, want %v", delays, want)
 		}
 
-		in := queue.JobID{Job: j.queueID(id)}
+		in := RetryInput{Ref: Ref{strconv.Itoa(id)}}
 		_, err := q.Retry(t.Context(), admin, in)
 		must(t, err)
 		waitForAttempts(t, j, id, 8)
 		only(api.QueuedWaiting)
-		_, err = q.Cancel(t.Context(), admin, in)
+		_, err = q.Cancel(t.Context(), admin, in.Ref)
 		must(t, err)
 		only(api.QueuedCanceled)
 

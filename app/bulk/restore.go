@@ -31,7 +31,7 @@ func (c *cluster) failRestoredJobs(ctx context.Context) error {
 			continue
 		}
 		entry.Timeline = lineage.Timeline
-		if entry.isQueued() && !entry.Abandoned && !entry.finishedIn(lineage) {
+		if isQueued(&entry.Job) && !entry.Abandoned && !entry.finishedIn(lineage) {
 			entry.abandon(c.self, c.cfg.Now().UTC())
 			c.cfg.Logger.Warn("job failed because the cluster was restored", "job", entry.ID)
 		}

@@ -125,7 +125,7 @@ func (rn *runner) runJob(ctx context.Context, entry *jobEntry) {
 	}
 	entry.cancel, entry.running, entry.Error, entry.RetryAt = cancel, true, nil, time.Time{}
 	work := crashloop.Work{Name: fmt.Sprint("the import or mass update ", entry.ID), Version: string(queue.JSON(entry.Attempts)),
-		Resume: fmt.Sprintf("run `tradepost job resume %d`", entry.ID)}
+		Resume: fmt.Sprintf("run `tradepost job retry %d`", entry.ID)}
 	doneBefore := entry.Counts.Rows() + entry.UndoneBlocks
 	rn.table.notifyChanged()
 	rn.table.mu.Unlock()
@@ -193,7 +193,7 @@ func (rn *runner) runJob(ctx context.Context, entry *jobEntry) {
 func (e *jobEntry) fail(err error, now time.Time) {
 	failures := e.FailedAttempts
 	e.State, e.plan = api.JobStopped, nil
-	if delay := queue.Backoff(err, failures, now); delay > 0 && e.isQueued() && app.ErrorOf(err).Code != crm.CodeInternal {
+	if delay := queue.Backoff(err, failures, now); delay > 0 && isQueued(&e.Job) && app.ErrorOf(err).Code != crm.CodeInternal {
 		e.enqueue(e.Actor)
 		e.RetryAt = now.Add(delay)
 	}

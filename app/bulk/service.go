@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"io"
-	"slices"
 	"strconv"
 	"time"
 
@@ -22,11 +21,13 @@ import (
 type Service struct {
 	Jobs    *Jobs
 	Sources dependency.Sources
+	// Cancelers replace queue.Cancel for the kinds of job that must clean up.
+	Cancelers map[string]func(context.Context, *app.Call, crm.RecordID) error
 }
 
-// An ID identifies a job. It is the input of the use cases that act on one job.
+// An ID identifies an import or mass update.
 type ID struct {
-	Job int `path:"id" doc:"Number of the job"`
+	Job int `path:"id" doc:"Number of the import or mass update"`
 }
 
 // Input is an ID with a request body.
@@ -46,7 +47,7 @@ func (s Service) authorize(ctx context.Context, c *app.Call, id ID) error {
 	}
 	restricted, err := c.App.IsRestricted(ctx, c.Actor)
 	if restricted {
-		err = &crm.Error{Code: crm.CodeNotFound, Item: strconv.Itoa(id.Job), Message: "you have no such job; run `tradepost job list` to see your jobs"}
+		err = noSuchJob(strconv.Itoa(id.Job))
 	}
 	return err
 }
@@ -68,18 +69,6 @@ func (s Service) authorizeEdits(ctx context.Context, c *app.Call, id ID) error {
 // is "".
 func checkImport(ctx context.Context, c *app.Call, entity string) error {
 	return c.ReadAt(ctx, app.Local, func(rd *app.Reader) error { return importer.CheckPermission(rd.Reader, entity) })
-}
-
-// List returns the jobs, newest first.
-func (s Service) List(ctx context.Context, c *app.Call, _ app.None) (out api.Items[api.Job], err error) {
-	restricted, err := c.App.IsRestricted(ctx, c.Actor)
-	if err == nil {
-		out.Items = slices.DeleteFunc(s.Jobs.List(), func(j api.Job) bool { return restricted && j.Actor != c.Actor })
-	}
-	for _, job := range out.Items {
-		auditDisclosedRecords(c, job.Skipped)
-	}
-	return out, err
 }
 
 // UploadInput is the input of Upload.
@@ -276,29 +265,6 @@ func (s Service) StartMass(ctx context.Context, c *app.Call, in api.MassUpdate) 
 		c.AddCost(job.Mass.Matched)
 	}
 	return job, err
-}
-
-// Cancel stops a job.
-func (s Service) Cancel(ctx context.Context, c *app.Call, in ID) (api.Job, error) {
-	if err := s.authorize(ctx, c, in); err != nil {
-		return api.Job{}, err
-	}
-	return s.Jobs.Cancel(ctx, in.Job)
-}
-
-// Resume continues a stopped job.
-func (s Service) Resume(ctx context.Context, c *app.Call, in ID) (api.Job, error) {
-	if err := s.authorizeEdits(ctx, c, in); err != nil {
-		return api.Job{}, err
-	}
-	job, err := s.Jobs.Get(ctx, in.Job, 0)
-	if err == nil && job.Mass == nil && job.Undo == nil {
-		err = checkImport(ctx, c, job.Spec.Entity)
-	}
-	if err != nil {
-		return api.Job{}, err
-	}
-	return s.Jobs.Resume(ctx, in.Job, c.Caller)
 }
 
 // Undo reverts what a job did.

@@ -153,7 +153,7 @@ func (t *table) update(id int, key *crm.RequestKey, edit func(*jobEntry) error) 
 
 // save writes job.json.
 func (t *table) save(entry *jobEntry) error {
-	if t.cfg.Masters != nil && entry.isQueued() && !entry.IsCopy {
+	if t.cfg.Masters != nil && isQueued(&entry.Job) && !entry.IsCopy {
 		entry.Version = version{Lease: max(entry.Version.Lease, 1), Saves: entry.Version.Saves + 1}
 	}
 	b, err := entry.encode()

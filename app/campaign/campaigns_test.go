@@ -231,10 +231,10 @@ func TestCampaign_WaitsForTheServerTheLimitAndPauses(t *testing.T) {
 		servertest.PassTime(18 * time.Second)
 		c.wantState(id, "sending", "", "pending:4 sent:2")
 
-		c.ok(c.hq.Client.JobQueue().Pause(c.Context()))
+		c.ok(c.hq.Client.Jobs().PauseQueue(c.Context()))
 		servertest.PassTime(30 * time.Second)
 		c.ok(c.hq.Client.Campaigns().Pause(c.Context(), id, 0))
-		c.ok(c.hq.Client.JobQueue().Resume(c.Context()))
+		c.ok(c.hq.Client.Jobs().ResumeQueue(c.Context()))
 		servertest.PassTime(30 * time.Second)
 		c.wantState(id, "paused", "", "pending:4 sent:2")
 

@@ -199,11 +199,11 @@ func TestEmail_IsSentAtMostOnce(t *testing.T) {
 	if n := notified.Items; len(n) != 2 || n[0].Kind != "undelivered" {
 		t.Errorf("got %+v, want notifications of the failed and the unknown email", n)
 	}
-	_, err := e.Client.JobQueue().Pause(ctx)
+	_, err := e.Client.Jobs().PauseQueue(ctx)
 	must(t, err)
-	jobs, err := e.Client.JobQueue().List(ctx, client.JobQuery{State: api.QueuedWaiting, Kind: "email"})
+	jobs, err := e.Client.Jobs().List(ctx, client.JobQuery{State: api.QueuedWaiting, Kind: "email"})
 	must(t, err)
-	must(t, e.Client.JobQueue().Cancel(ctx, jobs.Items[0].ID))
+	must(t, e.Client.Jobs().Cancel(ctx, jobs.Items[0].ID))
 	e.awaitDelivery(later, "failed", "canceled")
 
 	e.wantCode("")(e.sales.Records().Patch(ctx, "activity", lost, "", api.Fields{"delivery": "queued"}, 0)) // the state after a crash during the transfer
@@ -211,7 +211,7 @@ func TestEmail_IsSentAtMostOnce(t *testing.T) {
 	_, err = e.sales.Emails().Cancel(ctx, canceled)
 	must(t, err)
 	e.wantCode(crm.CodeForbidden)(e.Client.Records().Patch(ctx, "activity", lost, "", api.Fields{"recipients": "eve@evil.test"}, 0))
-	_, err = e.Client.JobQueue().Resume(ctx)
+	_, err = e.Client.Jobs().ResumeQueue(ctx)
 	must(t, err)
 	e.awaitDelivery(lost, "unknown", "")
 	if n := sink.UnreadCount(); n != 1 {

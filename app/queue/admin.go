@@ -51,7 +51,7 @@ func allowTimeline(ctx context.Context, c *app.Call, intent string, timeline fun
 // ListInput is the input of List.
 type ListInput struct {
 	State string `query:"state" doc:"waiting, done, failed or canceled"`
-	Kind  string `query:"kind" doc:"Only jobs of this kind, such as webhook, report or retention"`
+	Kind  string `query:"kind" doc:"Only jobs of this kind, such as import, webhook or report"`
 	records.Paging
 }
 
@@ -63,22 +63,13 @@ func (in ListInput) CheckState() error {
 	return nil
 }
 
-// List returns a page of jobs, latest first.
-func List(ctx context.Context, c *app.Call, in ListInput) (out api.QueuedJobList, err error) {
-	err = Read(ctx, c, func(rd *store.Reader) error {
-		out, err = ListGroup(rd, crm.RecordID{}, in)
-		return err
-	})
-	return out, err
-}
-
-// ListGroup is like List for the jobs of one group, or of all if group is zero.
-func ListGroup(rd *store.Reader, group crm.RecordID, in ListInput) (api.QueuedJobList, error) {
-	state := api.QueuedJobState(in.State)
+// List returns a page of the jobs that match both f and in, latest first.
+func List(rd *store.Reader, f Filter, in ListInput) (api.QueuedJobList, error) {
 	if err := in.CheckState(); err != nil {
 		return api.QueuedJobList{}, err
 	}
-	page, err := Find(rd, Filter{Group: group, Kind: in.Kind, State: state, Limit: in.Limit, Cursor: in.Cursor, LatestFirst: true})
+	f.Kind, f.State, f.Limit, f.Cursor, f.LatestFirst = in.Kind, api.QueuedJobState(in.State), in.Limit, in.Cursor, true
+	page, err := Find(rd, f)
 	out := api.QueuedJobList{Items: []api.QueuedJob{}, Next: page.Next}
 	for _, rec := range page.Records {
 		item := Job{rec}.ToAPI()
@@ -109,19 +100,14 @@ func groupName(rd *store.Reader, j Job) (string, error) {
 	return "", nil
 }
 
-// JobID is the input of a use case about one job.
-type JobID struct {
-	Job crm.RecordID `path:"job" doc:"ID of the job"`
-}
-
 // Retry makes a job due now, whatever its state, and restarts its retry schedule.
-func Retry(ctx context.Context, c *app.Call, in JobID) (app.None, error) {
-	return app.None{}, setState(ctx, c, "job.retry", in.Job, api.QueuedWaiting)
+func Retry(ctx context.Context, c *app.Call, id crm.RecordID) error {
+	return setState(ctx, c, "job.retry", id, api.QueuedWaiting)
 }
 
 // Cancel cancels a waiting or failed job. A running attempt is interrupted within a second, and what it has done stays.
-func Cancel(ctx context.Context, c *app.Call, in JobID) (app.None, error) {
-	return app.None{}, setState(ctx, c, "job.cancel", in.Job, api.QueuedCanceled)
+func Cancel(ctx context.Context, c *app.Call, id crm.RecordID) error {
+	return setState(ctx, c, "job.cancel", id, api.QueuedCanceled)
 }
 
 func setState(ctx context.Context, c *app.Call, intent string, id crm.RecordID, state api.QueuedJobState) error {
@@ -131,7 +117,7 @@ func setState(ctx context.Context, c *app.Call, intent string, id crm.RecordID, 
 		case err != nil:
 			return err
 		case rec == nil || rec.Deleted:
-			return &crm.Error{Code: crm.CodeNotFound, Item: id.String(), Message: "no such job; run `tradepost job queue list`"}
+			return &crm.Error{Code: crm.CodeNotFound, Item: id.String(), Message: "no such job; run `tradepost job list`"}
 		case state == api.QueuedCanceled && Job{rec}.State() == api.QueuedDone:
 			return app.Invalid(id.String(), "the job is done, so it cannot be canceled")
 		}

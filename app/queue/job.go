@@ -148,7 +148,7 @@ func (j Job) ToAPI() api.QueuedJob {
 func (j Job) asWork() crashloop.Work {
 	q := j.ToAPI()
 	w := crashloop.Work{Name: fmt.Sprintf("the %s job %s", q.Kind, q.ID), Version: fmt.Sprint(q.Time.UnixNano()),
-		Resume: "run it under Settings > Jobs, or with `tradepost job queue retry`"}
+		Resume: "run it under Settings > Jobs, or with `tradepost job retry`"}
 	if retried := j.Failures() == 0 && len(q.Attempts) > 0 && q.Attempts[len(q.Attempts)-1].Error != ""; !retried {
 		w.Group = fmt.Sprintf("each %s job of the group %s", q.Kind, q.Group)
 	}
@@ -159,6 +159,7 @@ func (j Job) asWork() crashloop.Work {
 type Filter struct {
 	Group        crm.RecordID
 	Kind         string
+	ExceptKinds  []string
 	Subject      crm.RecordID
 	State        api.QueuedJobState
 	Since, Until time.Time // inclusive bounds of the job's time
@@ -175,6 +176,9 @@ func Find(rd *store.Reader, f Filter) (page store.Page, err error) {
 	}
 	if f.Kind != "" {
 		conditions = append(conditions, fmt.Sprintf("kind == %q", f.Kind))
+	}
+	for _, kind := range f.ExceptKinds {
+		conditions = append(conditions, fmt.Sprintf("kind != %q", kind))
 	}
 	if !f.Subject.IsZero() {
 		conditions = append(conditions, fmt.Sprintf("record == %q", f.Subject))

@@ -48,7 +48,7 @@ func TestTasks_QueueNothingWithoutWork(t *testing.T) {
 		m.Create(t, "service_level", api.Fields{"code": "standard", "respond_minutes": 60})
 		m.Create(t, "case", api.Fields{"subject": "Late"})
 		servertest.PassTime(2 * time.Minute)
-		if page, err := m.Client.JobQueue().List(t.Context(), client.JobQuery{}); err != nil || len(page.Items) > 0 {
+		if page, err := m.Client.Jobs().List(t.Context(), client.JobQuery{}); err != nil || len(page.Items) > 0 {
 			t.Errorf("got %+v, %v, want no jobs", page.Items, err)
 		}
 	})
@@ -59,7 +59,7 @@ func TestTasks_ReportIsRetriedOnlyIfCertainlyUnsent(t *testing.T) {
 	servertest.InVirtualTime(t, func(t *testing.T) {
 		_, startLater := newScheduleTest(t, sink, "ana", "later", "silent")
 		m := startLater()
-		must(t, m.Client.JobQueue().Retry(t.Context(), m.AwaitQueuedJob(t, "report", api.QueuedFailed).ID))
+		must(t, m.Client.Jobs().Retry(t.Context(), m.AwaitQueuedJob(t, "report", api.QueuedFailed).ID))
 		servertest.PassTime(2 * time.Minute)
 		for state, want := range map[api.QueuedJobState]string{api.QueuedDone: "ana 1", api.QueuedWaiting: "later 3", api.QueuedFailed: "silent 2"} {
 			if j := m.AwaitQueuedJob(t, "report", state); fmt.Sprint(j.GroupName, " ", len(j.Attempts)) != want {
@@ -140,11 +140,11 @@ func TestTasks_RecoveryHoldsOnlyOutboundWork(t *testing.T) {
 		must(t, err)
 		m = startLater()
 		m.AwaitQueuedJob(t, "retention", api.QueuedDone)
-		must(t, m.Client.JobQueue().Cancel(t.Context(), m.AwaitQueuedJob(t, "report", api.QueuedWaiting).ID))
+		must(t, m.Client.Jobs().Cancel(t.Context(), m.AwaitQueuedJob(t, "report", api.QueuedWaiting).ID))
 		if servertest.PassTime(2 * time.Minute); sink.UnreadCount() > 0 {
 			t.Fatal("a report was sent while the queue was paused")
 		}
-		_, err = m.Client.JobQueue().Resume(t.Context())
+		_, err = m.Client.Jobs().ResumeQueue(t.Context())
 		must(t, err)
 		if servertest.PassTime(2 * time.Minute); sink.UnreadCount() != 1 {
 			t.Errorf("got %d emails, want only the one that was not canceled", sink.UnreadCount())
@@ -190,7 +190,7 @@ func TestJobQueue_InterruptsAttempts(t *testing.T) {
 		masters.deposed.Store(false)
 		wantRunning(2)
 		for range 2 {
-			must(t, m.Client.JobQueue().Cancel(t.Context(), m.AwaitQueuedJob(t, "test", api.QueuedWaiting).ID))
+			must(t, m.Client.Jobs().Cancel(t.Context(), m.AwaitQueuedJob(t, "test", api.QueuedWaiting).ID))
 		}
 		wantRunning(0)
 	})
@@ -243,7 +243,7 @@ func TestJobQueue_SuspendsAJobAfterCrashes(t *testing.T) {
 			if must(t, err); len(alerts.Items) != 1 {
 				t.Errorf("got %d alerts, want 1", len(alerts.Items))
 			}
-			must(t, m.Client.JobQueue().Retry(t.Context(), job.ID))
+			must(t, m.Client.Jobs().Retry(t.Context(), job.ID))
 			if servertest.PassTime(5 * time.Second); starts.Load() != 1 {
 				t.Error("a retry did not resume the job")
 			}

@@ -229,7 +229,7 @@ func Deliveries(ctx context.Context, c *app.Call, in DeliveriesInput) (out api.Q
 	err = queue.Read(ctx, c, func(rd *store.Reader) error {
 		hook, err := in.find(rd)
 		if err == nil {
-			out, err = queue.ListGroup(rd, hook.ID, in.ListInput)
+			out, err = queue.List(rd, queue.Filter{Group: hook.ID}, in.ListInput)
 		}
 		return err
 	})

@@ -164,7 +164,7 @@ func TestWebhook_RetriesThenDisablesAndReplays(t *testing.T) {
 	w.awaitDelivery("sync", api.QueuedDone, 11)
 	w.Advance(t, 15*24*time.Hour)
 	servertest.Eventually(t, func() error {
-		if page, err := w.Client.JobQueue().List(t.Context(), client.JobQuery{}); err != nil || len(page.Items) > 0 {
+		if page, err := w.Client.Jobs().List(t.Context(), client.JobQuery{}); err != nil || len(page.Items) > 0 {
 			return fmt.Errorf("got %+v, %v, want no jobs after 15 days", page, err)
 		}
 		return nil
@@ -221,7 +221,7 @@ func TestWebhook_BadReceiversDoNotAffectOthers(t *testing.T) {
 	for _, name := range []string{"sync", "hangs", "metadata"} {
 		must(t, w.Client.Webhooks().Remove(t.Context(), name))
 	}
-	if page, err := w.Client.JobQueue().List(t.Context(), client.JobQuery{}); err != nil || len(page.Items) > 0 {
+	if page, err := w.Client.Jobs().List(t.Context(), client.JobQuery{}); err != nil || len(page.Items) > 0 {
 		t.Errorf("got %d jobs, %v, want none after their webhooks are removed", len(page.Items), err)
 	}
 }
@@ -234,13 +234,13 @@ func TestJobQueue_IsPausedAfterARecovery(t *testing.T) {
 	w.Node = servertest.Start(t, w.Settings)
 	servertest.Eventually(t, w.App().Ready)
 	w.newLead()
-	must(t, w.Client.JobQueue().Cancel(t.Context(), w.awaitDelivery("sync", api.QueuedWaiting, 0).ID))
+	must(t, w.Client.Jobs().Cancel(t.Context(), w.awaitDelivery("sync", api.QueuedWaiting, 0).ID))
 	second := w.newLead()
 	w.awaitDelivery("sync", api.QueuedWaiting, 0)
-	if s, err := w.Client.JobQueue().Status(t.Context()); err != nil || !strings.Contains(s.Paused, "restored") || s.Waiting != 1 {
+	if s, err := w.Client.Jobs().QueueStatus(t.Context()); err != nil || !strings.Contains(s.Paused, "restored") || s.Waiting != 1 {
 		t.Fatalf("got %+v, %v, want a paused queue with one job", s, err)
 	}
-	_, err = w.Client.JobQueue().Resume(t.Context())
+	_, err = w.Client.Jobs().ResumeQueue(t.Context())
 	if must(t, err); w.next().Data.Record != second {
 		t.Error("the canceled delivery was sent")
 	}
@@ -292,7 +292,7 @@ func TestWorkflow_FailedStepChangesNothingAndCanBeRetried(t *testing.T) {
 	}
 	w.WantColumn(t, "contact", "", "department", "")
 	w.Patch(t, "contact", invalid, api.Fields{"title": "a@example.com"})
-	must(t, w.Client.JobQueue().Retry(t.Context(), run.ID))
+	must(t, w.Client.Jobs().Retry(t.Context(), run.ID))
 	servertest.AwaitRuns(t, w.Client, "contact", invalid, "copy done wait update branch:true webhook")
 	if r := w.next(); r.Type != "workflow.copy" || r.Data.Record != invalid || !r.signedWith(w.secret) {
 		t.Errorf("got %s, want a signed call for the contact", r.body)

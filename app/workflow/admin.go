@@ -309,6 +309,15 @@ func StopRun(ctx context.Context, c *app.Call, in RunID) (app.None, error) {
 	})
 }
 
+// Cancelers returns, by kind of job, the functions that must replace queue.Cancel. A run has approval tasks to close.
+func Cancelers() map[string]func(context.Context, *app.Call, crm.RecordID) error {
+	cancelRun := func(ctx context.Context, c *app.Call, id crm.RecordID) error {
+		_, err := StopRun(ctx, c, RunID{Run: id})
+		return err
+	}
+	return map[string]func(context.Context, *app.Call, crm.RecordID) error{kindRun: cancelRun}
+}
+
 func stop(rd *store.Reader, req *crm.Request, j queue.Job, now time.Time) error {
 	j.Update(rd, req, queue.InState(api.QueuedCanceled, now))
 	return completeTasks(rd, req, j.ID, payloadOf[runState](j))

@@ -7,7 +7,7 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 )
 
-// A QueuedJobState is the state of a job in the masters' queue.
+// A QueuedJobState is the state of a job of any kind.
 type QueuedJobState string
 
 // The states of a queued job.
@@ -18,9 +18,9 @@ const (
 	QueuedCanceled QueuedJobState = "canceled"
 )
 
-// A QueuedJob is a job in the masters' queue, such as the delivery of one event to one webhook.
+// A QueuedJob is an entry in the list of jobs, such as an import or the delivery of one event to one webhook.
 type QueuedJob struct {
-	ID        string             `json:"id"` // for a delivery, also its webhook-id header
+	ID        string             `json:"id"` // the number of an import or mass update; for a delivery, its webhook-id header
 	Kind      string             `json:"kind"`
 	Group     string             `json:"group"`                // for a delivery, the ID of the webhook
 	GroupName string             `json:"group_name,omitempty"` // in a list, the name of the job's webhook, workflow, report or dashboard
@@ -29,7 +29,14 @@ type QueuedJob struct {
 	Payload   json.RawMessage    `json:"payload"`
 	Attempts  []JobAttempt       `json:"attempts,omitempty"` // the last 20, oldest first
 	Progress  *QueuedJobProgress `json:"progress,omitempty"`
+	Bulk      *Job               `json:"bulk,omitempty"` // the details of an import or mass update, if the node has them
 }
+
+// The kinds of job that have a number and a [Job].
+const (
+	JobKindImport     = "import"
+	JobKindMassUpdate = "mass_update"
+)
 
 // QueuedJobProgress says how much of a long job is done, in records or rows.
 type QueuedJobProgress struct {
@@ -45,7 +52,7 @@ type JobAttempt struct {
 	Error          string     `json:"error,omitempty"` // empty if it succeeded
 }
 
-// A QueuedJobList is a page of jobs, latest first.
+// A QueuedJobList is a page of jobs.
 type QueuedJobList struct {
 	Items []QueuedJob `json:"items"`
 	Next  string      `json:"next,omitempty"`

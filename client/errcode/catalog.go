@@ -255,7 +255,7 @@ var Catalog = []Group{
 		{"newer_data", 0, ExitFailed, "The master has newer records than the backup.",
 			"Follow the message to keep them, or pass `--discard-newer-records`."},
 		{"workflow_step_failed", 422, ExitFailed, "A workflow step cannot be carried out for its record.",
-			"Correct the cause that the message names, then retry the run with `tradepost job queue retry`."},
+			"Correct the cause that the message names, then retry the run with `tradepost job retry`."},
 		{"email_malformed", 422, ExitFailed, "A received email could not be read completely.",
 			"Read the original on the mail server."},
 		{"email_sender_limit", 429, ExitFailed, "One sender has opened too many cases by email in an hour.",

@@ -442,7 +442,7 @@ func (b *inputFixture) removeJobs(ch inputChannel) {
 	if !strings.HasPrefix(ch.name, "import") {
 		return
 	}
-	jobs, err := b.staff.Jobs().List(b.t.Context())
+	jobs, err := b.staff.Imports().List(b.t.Context())
 	must(b.t, err)
 	for _, job := range jobs {
 		must(b.t, b.staff.Jobs().Remove(b.t.Context(), job.ID))

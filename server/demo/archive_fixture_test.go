@@ -159,7 +159,7 @@ func (c *cell) load(archive []byte) api.Job {
 
 func (c *cell) undo(job api.Job) api.Job {
 	c.t.Helper()
-	return c.finish(c.Jobs().Control(c.ctx, job.ID, "undo"))
+	return c.finish(c.Jobs().Undo(c.ctx, job.ID))
 }
 
 // view returns what the API shows of every record, by entity and ID, and optionally of its history.

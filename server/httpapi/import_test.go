@@ -96,7 +96,7 @@ func TestImport_PermissionAppliesToEveryStep(t *testing.T) {
 	m.do(t, "system", "PATCH", "/api/v1/permission/"+permission, `{"import":"none"}`, 200)
 	for _, step := range [][3]string{
 		{"POST", "/analyze", `{"entity":"contact"}`}, {"POST", "/preview", `{"entity":"contact"}`}, {"POST", "/start", `{"entity":"contact"}`},
-		{"POST", "/plan", "{}"}, {"PUT", "/cells", `{"cells":[]}`}, {"GET", "/cells", ""}, {"POST", "/resume", ""},
+		{"POST", "/plan", "{}"}, {"PUT", "/cells", `{"cells":[]}`}, {"GET", "/cells", ""}, {"POST", "/retry", ""},
 	} {
 		m.do(t, clerk, step[0], job+step[1], step[2], 403)
 	}

@@ -3,12 +3,13 @@ package httpapi
 import (
 	"github.com/tradepost-crm/tradepost/app"
 	"github.com/tradepost-crm/tradepost/app/bulk"
+	"github.com/tradepost-crm/tradepost/app/workflow"
 )
 
 func (s *Server) jobRoutes() []route {
-	j := bulk.Service{Jobs: s.cfg.Jobs, Sources: s.dependencySources()}
+	j := bulk.Service{Jobs: s.cfg.Jobs, Sources: s.dependencySources(), Cancelers: workflow.Cancelers()}
 	routes := withTag("jobs",
-		newRoute("GET /api/v1/jobs", "list_jobs", staff, app.AuditRead, handleCall(j.List), "List jobs, newest first", whileDrained),
+		newRoute("GET /api/v1/jobs", "list_jobs", staff, app.AuditRead, handleCall(j.List), "List jobs of all kinds", whileDrained),
 		newRoute("POST /api/v1/jobs", "upload_import", staff, app.AuditAction,
 			handleCall(j.Upload), "Upload a file to import", created, noDeadline, idempotent),
 		newRoute("POST /api/v1/mass-updates", "start_mass_update", staff, app.AuditAction,
@@ -16,7 +17,8 @@ func (s *Server) jobRoutes() []route {
 			accepted, idempotent, scansEntity),
 		newRoute("POST /api/v1/mass-updates/preview", "preview_mass_update", staff, app.AuditRead,
 			handleCall(j.PreviewMass), "Count the records that a mass update would change", scansEntity),
-		newRoute("GET /api/v1/jobs/{id}", "get_job", staff, app.AuditRead, handleCall(j.Get), "Get the progress of a job", whileDrained),
+		newRoute("GET /api/v1/jobs/{id}", "get_job", staff, app.AuditRead,
+			handleCall(j.Get), "Get the progress of an import or mass update", whileDrained),
 		newRoute("DELETE /api/v1/jobs/{id}", "remove_job", staff, app.AuditAction,
 			handleCall(j.Remove), "Remove a job that is not running; its records are kept"),
 		newRoute("POST /api/v1/jobs/{id}/analyze", "analyze_import", staff, app.AuditAction,
@@ -32,8 +34,11 @@ func (s *Server) jobRoutes() []route {
 		newRoute("POST /api/v1/jobs/{id}/start", "start_import", staff, app.AuditAction,
 			handleCall(j.Start), "Start an import, or a dry run", accepted, noDeadline, idempotent, parsesUpload),
 		newRoute("POST /api/v1/jobs/{id}/cancel", "cancel_job", staff, app.AuditAction,
-			handleCall(j.Cancel), "Cancel a job; changes made so far are kept", accepted, whileDrained),
-		newRoute("POST /api/v1/jobs/{id}/resume", "resume_job", staff, app.AuditAction, handleCall(j.Resume), "Resume a stopped job", accepted, idempotent),
+			handleCall(j.Cancel), "Cancel a job; changes made so far are kept", whileDrained),
+		newRoute("POST /api/v1/jobs/{id}/retry", "retry_job", staff, app.AuditAction,
+			handleCall(j.Retry), "Continue a failed, canceled or waiting job now", idempotent),
+		newRoute("GET /api/v1/job-queue", "job_queue_status", admins, app.AuditRead,
+			handleCall(j.QueueStatus), "Get the status of the job queue"),
 		newRoute("POST /api/v1/jobs/{id}/undo", "undo_job", staff, app.AuditAction, handleCall(j.Undo), "Undo an import", accepted, idempotent),
 		newRoute("GET /api/v1/jobs/{id}/failed", "download_failed_rows", staff, app.AuditRead, handleStream(func(x *exchange, in bulk.ID) error {
 			mediaType, write, err := j.FailedRows(x.ctx(), &x.call, in)
@@ -46,12 +51,5 @@ func (s *Server) jobRoutes() []route {
 	for i, r := range routes {
 		routes[i].handler = r.onlyIf(j.Jobs != nil, "import", "a node that runs jobs")
 	}
-	q := bulk.Queue{Jobs: s.cfg.Jobs}
-	return append(routes, withTag("jobs",
-		newRoute("GET /api/v1/job-queue", "job_queue_status", admins, app.AuditRead, handleCall(q.Status), "Get the status of the job queue"),
-		newRoute("GET /api/v1/job-queue/jobs", "list_queued_jobs", admins, app.AuditRead, handleCall(q.List), "List queued jobs, latest first"),
-		newRoute("POST /api/v1/job-queue/jobs/{job}/retry", "retry_queued_job", admins, app.AuditAction, handleCall(q.Retry), "Run a queued job now"),
-		newRoute("POST /api/v1/job-queue/jobs/{job}/cancel", "cancel_queued_job", admins, app.AuditAction,
-			handleCall(q.Cancel), "Cancel a waiting, running or failed job"),
-	)...)
+	return routes
 }

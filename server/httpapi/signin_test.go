@@ -571,7 +571,7 @@ func TestSignIn_StepUpForPermissionChanges(t *testing.T) {
 		{"POST", "/api/v1/service_account", `{"name":"back-door","roles":["admin"],"token_hash":"x","until":"` + until + `"}`},
 		{"POST", "/api/v1/permission", `{"role":"sales","entity":"lead","read":"all"}`},
 		{"DELETE", "/api/v1/user/" + s.ana, ""},
-		{"POST", "/api/v1/jobs/1/start", `{"entity":"account"}`}, {"POST", "/api/v1/jobs/1/resume", ""}, {"POST", "/api/v1/jobs/1/undo", ""},
+		{"POST", "/api/v1/jobs/1/start", `{"entity":"account"}`}, {"POST", "/api/v1/jobs/1/retry", ""}, {"POST", "/api/v1/jobs/1/undo", ""},
 	} {
 		browser.want(t, attempt[0], attempt[1], attempt[2], 403, "step_up_required")
 	}

@@ -130,7 +130,7 @@ func (n *Node) AwaitQueuedJob(t testing.TB, kind string, state api.QueuedJobStat
 	t.Helper()
 	var page api.QueuedJobList
 	Eventually(t, func() (err error) {
-		if page, err = n.Client.JobQueue().List(t.Context(), client.JobQuery{Kind: kind, State: state}); err == nil && len(page.Items) == 0 {
+		if page, err = n.Client.Jobs().List(t.Context(), client.JobQuery{Kind: kind, State: state}); err == nil && len(page.Items) == 0 {
 			err = fmt.Errorf("no %s job is %s", kind, state)
 		}
 		return err
@@ -143,7 +143,7 @@ func (n *Node) AwaitQueuedJobs(t testing.TB, kind string, state api.QueuedJobSta
 	t.Helper()
 	Eventually(t, func() error {
 		var page api.QueuedJobList
-		err := n.Client.Do(t.Context(), "GET", "/api/v1/job-queue/jobs?limit=1000&state="+string(state), nil, &page)
+		err := n.Client.Do(t.Context(), "GET", "/api/v1/jobs?limit=1000&state="+string(state), nil, &page)
 		if got := len(slices.DeleteFunc(page.Items, func(j api.QueuedJob) bool { return j.Kind != kind })); got != want || err != nil {
 			return fmt.Errorf("got %d %s jobs of the kind %s, %v, want %d", got, state, kind, err, want)
 		}

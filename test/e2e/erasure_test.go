@@ -374,12 +374,12 @@ func isInRecord(ref string) bool { return !strings.HasPrefix(ref, "file:") }
 
 // checkLists searches what the API derives from records or stores next to them.
 func (x *erasureTest) checkLists(node *client.Client, remaining map[*identifier][]string) {
-	paths := strings.Fields("recycle-bin notifications updates audit audit/export jobs job-queue/jobs channel-refusals mailboxes")
-	jobs, err := node.Jobs().List(x.ctx)
+	paths := strings.Fields("recycle-bin notifications updates audit audit/export jobs channel-refusals mailboxes")
+	jobs, err := node.Jobs().List(x.ctx, client.JobQuery{})
 	must(x.t, err)
-	for _, job := range jobs {
-		if job.HasFailedRows {
-			paths = append(paths, fmt.Sprintf("jobs/%d/failed", job.ID))
+	for _, job := range jobs.Items {
+		if job.Bulk != nil && job.Bulk.HasFailedRows {
+			paths = append(paths, fmt.Sprintf("jobs/%s/failed", job.ID))
 		}
 	}
 	for page := (api.EventPage{HasMore: node == x.master}); page.HasMore; {

@@ -188,7 +188,7 @@ func (n *migrationNode) killAtFirst(entity string) {
 // awaitImport waits for the only job, which must succeed.
 func (n *migrationNode) awaitImport() (job api.Job) {
 	must(n.t, awaitEvery(n.ctx, 200*time.Millisecond, "the end of the import", func() (bool, error) {
-		jobs, err := n.api.Jobs().List(n.ctx)
+		jobs, err := n.api.Imports().List(n.ctx)
 		if len(jobs) == 0 {
 			return false, err
 		}

@@ -143,7 +143,7 @@ func TestWorkflow_SurvivesKillsAndPartitions(t *testing.T) {
 			}
 		}
 		must(t, Await(ctx, "the assignment of the queue", func() (bool, error) {
-			s, err := clientOf(leader).JobQueue().Status(ctx)
+			s, err := clientOf(leader).Jobs().QueueStatus(ctx)
 			return err == nil && s.Node == wantNode, err
 		}))
 		for i := range editsPerKill {

@@ -333,5 +333,6 @@ test("a branch links to head office for workflows, webhooks and jobs, and lists 
     .locator("summary", { hasText: /Mass update · Leads.*1 of 1/ })
     .first()
     .click();
+  expect(await page.getByRole("button", { name: "Pause queue" }).count()).toBe(0);
   await checkState(page, "jobs-branch");
 });

@@ -358,7 +358,7 @@ func TestImport_Online(t *testing.T) {
 		rows, want := numberedAccounts("I", 10)
 		job := servertest.ImportCSV(t, j, accountImport, rows)
 		servertest.WantJob(t, j, job, api.JobStopped, api.JobCounts{Created: 10, Pending: 10})
-		_, err := j.Resume(t.Context(), job.ID, app.Caller{Actor: "test"})
+		_, err := j.TakeOver(t.Context(), job.ID, app.Caller{Actor: "test"})
 		must(t, err)
 		servertest.WantJob(t, j, servertest.AwaitJob(t, j, job.ID),
 			api.JobDone, api.JobCounts{Created: 9, Failed: 1}, "4 already_exists")

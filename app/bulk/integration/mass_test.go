@@ -274,7 +274,7 @@ func testMassResumed(t *testing.T, branch *servertest.Node) {
 	job, err := j.StartMass(t.Context(), caller, descriptionUpdate("R"))
 	must(t, err)
 	wantMassUpdate(t, servertest.AwaitJob(t, j, job.ID), api.JobStopped, api.JobCounts{})
-	_, err = j.Resume(t.Context(), job.ID, caller)
+	_, err = j.TakeOver(t.Context(), job.ID, caller)
 	must(t, err)
 	wantMassUpdate(t, servertest.AwaitJob(t, j, job.ID), api.JobDone, api.JobCounts{Updated: 3})
 	branch.WantCount(t, "account", descriptionUpdate("R").Filter, 0)

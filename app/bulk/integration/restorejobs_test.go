@@ -56,16 +56,17 @@ func TestRestore_Jobs(t *testing.T) {
 				}
 			}
 			servertest.Eventually(t, func() error {
-				if s, err := hq.Client.JobQueue().Status(ctx); s.Failed != 4 {
+				if s, err := hq.Client.Jobs().QueueStatus(ctx); s.Failed != 4 {
 					return fmt.Errorf("got %+v, %v, want 4 failed jobs", s, err)
 				}
 				return nil
 			})
-			if err := hq.Client.JobQueue().Retry(ctx, awaitQueued(t, hq, "import", api.QueuedFailed).ID); crm.CodeOf(err) != crm.CodeInvalid {
+			if err := hq.Client.Jobs().Retry(ctx, awaitQueued(t, hq, "import", api.QueuedFailed).ID); crm.CodeOf(err) != crm.CodeInvalid {
 				t.Errorf("retry: got %v, want invalid", err)
 			}
-			for _, verb := range []string{"resume", "undo"} {
-				if _, err := hq.Client.Jobs().Control(ctx, unfinished.ID, verb); crm.CodeOf(err) != crm.CodeInvalid {
+			_, undoErr := hq.Client.Jobs().Undo(ctx, unfinished.ID)
+			for verb, err := range map[string]error{"take over": hq.Client.Jobs().TakeOver(ctx, unfinished.ID), "undo": undoErr} {
+				if crm.CodeOf(err) != crm.CodeInvalid {
 					t.Errorf("%s: got %v, want invalid", verb, err)
 				}
 			}

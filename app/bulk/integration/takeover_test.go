@@ -20,7 +20,7 @@ import (
 func awaitQueued(t *testing.T, n *servertest.Node, kind string, state api.QueuedJobState) (job api.QueuedJob) {
 	t.Helper()
 	servertest.Eventually(t, func() error {
-		page, err := n.Client.JobQueue().List(t.Context(), client.JobQuery{State: state})
+		page, err := n.Client.Jobs().List(t.Context(), client.JobQuery{State: state})
 		for _, job = range page.Items {
 			if job.Kind == kind {
 				return nil
@@ -83,7 +83,7 @@ func TestTakeover_Import(t *testing.T) {
 	servertest.InVirtualTime(t, func(t *testing.T) {
 		const rows = 3000 // two batches
 		m, ctx := servertest.NewTrio(t), t.Context()
-		_, err := m.Nodes[0].Client.JobQueue().Pause(ctx)
+		_, err := m.Nodes[0].Client.Jobs().PauseQueue(ctx)
 		must(t, err)
 		cursor := feedCursor(t, m.Nodes[0])
 		job := startAccountImport(t, m.Nodes[0].Client, rows)
@@ -114,7 +114,7 @@ func TestTakeover_Import(t *testing.T) {
 		}
 		wantEvents(t, m.Nodes[1], cursor, "created", job.Actor, rows-2)
 
-		_, err = m.Nodes[0].Client.Jobs().Control(ctx, job.ID, "undo")
+		_, err = m.Nodes[0].Client.Jobs().Undo(ctx, job.ID)
 		must(t, err)
 		if got := servertest.AwaitJob(t, m.Nodes[0].Jobs(), job.ID); got.State != api.JobUndone || *got.Undo != (api.ImportUndoResult{Deleted: rows - 2}) {
 			t.Errorf("got %s with %+v, want the rows of both holders deleted", got.State, got.Undo)
@@ -180,11 +180,11 @@ func TestTakeover_ByAMasterWithoutTheFiles(t *testing.T) {
 		blockBlobs(t, m.Settings[0])
 		job := startAccountImport(t, m.Nodes[1].Client, 2500)
 		id := awaitQueued(t, m.Nodes[0], "import", api.QueuedWaiting).ID
-		must(t, m.Nodes[0].Client.JobQueue().Cancel(ctx, id))
+		must(t, m.Nodes[0].Client.Jobs().Cancel(ctx, id))
 		awaitQueued(t, m.Nodes[2], "import", api.QueuedCanceled)
 		m.Kill(1)
 		must(t, os.Remove(m.Settings[0].DataPath("blobs", "partial")))
-		servertest.Eventually(t, func() error { return m.Nodes[0].Client.JobQueue().Retry(ctx, id) })
+		servertest.Eventually(t, func() error { return m.Nodes[0].Client.Jobs().Retry(ctx, id) })
 		wantTakenOver(t, m.Nodes[0], m.Nodes[1], "import", 2500)
 		servertest.WantJob(t, m.Nodes[0].Jobs(), servertest.AwaitJob(t, m.Nodes[0].Jobs(), job.ID),
 			api.JobDone, api.JobCounts{Created: 2498, Failed: 2}, "2 invalid", "2501 invalid")
@@ -306,9 +306,9 @@ func TestJobQueue_AtAnOfflineBranch(t *testing.T) {
 		if *job.Progress != (api.QueuedJobProgress{Done: 5, Total: 5}) {
 			t.Errorf("got progress %+v, want 5 of 5", job.Progress)
 		}
-		must(t, branch.Client.JobQueue().Cancel(t.Context(), job.ID))
+		must(t, branch.Client.Jobs().Cancel(t.Context(), job.ID))
 		awaitQueued(t, branch, "import", api.QueuedCanceled)
-		must(t, branch.Client.JobQueue().Retry(t.Context(), job.ID))
+		must(t, branch.Client.Jobs().Retry(t.Context(), job.ID))
 		servertest.Start(t, master.Settings)
 		awaitQueued(t, branch, "import", api.QueuedDone)
 	})

@@ -119,7 +119,7 @@ func TestWorkflow_ButtonAndApprovalAtAnOfflineBranch(t *testing.T) {
 
 		// A branch that skips its own checks cannot start a run on a record of another territory.
 		foreign := master.Create(t, "lead", api.Fields{"last_name": "Holm"})
-		jobs, err := master.Client.JobQueue().List(ctx, client.JobQuery{State: api.QueuedCanceled})
+		jobs, err := master.Client.Jobs().List(ctx, client.JobQuery{State: api.QueuedCanceled})
 		must(t, err)
 		forged := queue.Values{crm.RequestWorkflow: crm.TextValue(jobs.Items[0].Group), crm.RequestRecord: crm.TextValue(foreign)}
 		forgedOp := forged.Op(crm.OpCreate, crm.EntityWorkflowRequest, branch.App().NewID())
@@ -152,11 +152,11 @@ func TestWorkflow_LoopsAreStopped(t *testing.T) {
 	w.WantColumn(t, "lead", "", "title", "ax", "bxx")
 
 	w.ApplyWorkflow(t, `{name: timer, entity: contact, trigger: {type: date, field: updated_at, offset: -1h}, steps: [{type: update, set: {title: "{{ title }}x"}}]}`)
-	_, err := w.Client.JobQueue().Pause(t.Context())
+	_, err := w.Client.Jobs().PauseQueue(t.Context())
 	must(t, err)
 	contact := w.Create(t, "contact", api.Fields{"last_name": "Timer"})
 	w.Advance(t, time.Second)
-	_, err = w.Client.JobQueue().Resume(t.Context())
+	_, err = w.Client.Jobs().ResumeQueue(t.Context())
 	must(t, err)
 	servertest.AwaitRuns(t, w.Client, "contact", contact, "timer done update", "timer stopped")
 }
@@ -196,9 +196,9 @@ func TestWorkflow_ScheduleRunsOncePerRecord(t *testing.T) {
 	w.AwaitQueuedJobs(t, "workflow", api.QueuedDone, 260)
 	w.WantColumn(t, "contact", "department != null", "department", slices.Repeat([]string{"xx"}, 130)...)
 
-	next, err := w.Client.JobQueue().List(t.Context(), client.JobQuery{State: api.QueuedWaiting, Kind: "workflow_scan"})
+	next, err := w.Client.Jobs().List(t.Context(), client.JobQuery{State: api.QueuedWaiting, Kind: "workflow_scan"})
 	must(t, err)
-	must(t, w.Client.JobQueue().Cancel(t.Context(), next.Items[0].ID))
+	must(t, w.Client.Jobs().Cancel(t.Context(), next.Items[0].ID))
 	w.AwaitQueuedJobs(t, "workflow", api.QueuedFailed, 1) // reports that the workflow is disabled
 	_, err = w.Client.Workflows().Enable(t.Context(), "daily")
 	must(t, err)

@@ -36,7 +36,10 @@ export const rowsRead = (job: Job) =>
 export const useJobs = () =>
   useQuery({
     queryKey: ["jobs"],
-    queryFn: async ({ signal }) => (await api.get("/jobs", { signal })).items.filter((job) => !job.mass),
+    queryFn: async ({ signal }) =>
+      (await api.get("/jobs", { query: { kind: "import", limit: 1000 }, signal })).items.flatMap(
+        (job) => job.bulk ?? [],
+      ),
     refetchInterval: (query) => pollInterval(query.state.data ?? [], 1_000),
     staleTime: 0,
   });
@@ -147,8 +150,11 @@ export async function startJob(
   return cacheJob(await api.post("/jobs/{id}/start", { path: { id }, body: { ...spec, dry_run: dryRun } }));
 }
 
-export const runJobAction = async (id: number, action: "cancel" | "resume" | "undo") =>
-  cacheJob(await api.post(`/jobs/{id}/${action}`, { path: { id } }));
+export async function runJobAction(id: number, action: "cancel" | "retry" | "undo"): Promise<Job> {
+  if (action === "undo") return cacheJob(await api.post("/jobs/{id}/undo", { path: { id } }));
+  await api.post(`/jobs/{id}/${action}`, { path: { id: String(id) } });
+  return cacheJob(await api.get("/jobs/{id}", { path: { id } }));
+}
 
 export async function deleteJob(id: number): Promise<void> {
   await api.delete("/jobs/{id}", { path: { id } });

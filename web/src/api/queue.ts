@@ -31,7 +31,9 @@ export const useLog = <T>(key: string, state: string, fetchPage: PageFetcher<T>)
 export const useQueueStatus = () =>
   useQuery({ ...polled("status"), queryFn: ({ signal }) => api.get("/job-queue", { signal }) });
 
-export const retryJob = (id: string) => api.post("/job-queue/jobs/{job}/retry", { path: { job: id } });
+export const retryJob = (id: string) => api.post("/jobs/{id}/retry", { path: { id } });
+
+export const cancelJob = (id: string) => api.post("/jobs/{id}/cancel", { path: { id } });
 
 export type Webhook = Api["Webhook"];
 

@@ -168,7 +168,7 @@ func JobQueueStatus(ctx context.Context, cl *client.Client, s api.Status) *api.Q
 	if s.MasterStatus == nil {
 		return nil
 	}
-	q, err := cl.JobQueue().Status(ctx)
+	q, err := cl.Jobs().QueueStatus(ctx)
 	if err != nil {
 		return nil
 	}
@@ -194,7 +194,7 @@ func JobQueueFindings(q *api.QueueStatus) (out []preflight.Finding) {
 			Check:    "failed jobs",
 			Severity: preflight.Warning,
 			Detail:   count + " failed",
-			Remedy:   "Run tradepost job queue list --state failed, and retry or cancel each job.",
+			Remedy:   "Run tradepost job list --state failed, and retry or cancel each job.",
 		})
 	}
 	return out

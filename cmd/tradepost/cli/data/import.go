@@ -11,6 +11,7 @@ import (
 	"io/fs"
 	"path/filepath"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
@@ -244,7 +245,7 @@ func startImport(ctx context.Context, c *cli.Env, cl *client.Client, o *importFl
 
 // warnIfResumable prints a note if a stopped import of the same file could be resumed instead.
 func warnIfResumable(ctx context.Context, c *cli.Env, cl *client.Client, job api.Job) error {
-	list, err := cl.Jobs().List(ctx)
+	list, err := cl.Imports().List(ctx)
 	for _, old := range list {
 		if old.ID != job.ID && !job.DryRun && old.State == api.JobStopped && old.File.SHA256 == job.File.SHA256 && sameSpec(old.Spec, job.Spec) {
 			c.Note("an earlier import of this file stopped after %d rows; starting over (pass --resume to continue instead)", old.Counts.Rows())
@@ -266,7 +267,7 @@ func sameSpec(a, b api.ImportSpec) bool {
 
 // resumeImport resumes the most recent interrupted import of the file.
 func resumeImport(ctx context.Context, c *cli.Env, cl *client.Client, o *importFlags, name string) (api.Job, error) {
-	list, err := cl.Jobs().List(ctx)
+	list, err := cl.Imports().List(ctx)
 	if err != nil {
 		return api.Job{}, err
 	}
@@ -287,7 +288,10 @@ func resumeImport(ctx context.Context, c *cli.Env, cl *client.Client, o *importF
 		return api.Job{}, cli.UsageError("--resume", "the import was started with a different entity or flags; "+
 			"repeat the original command, or omit --resume to start over")
 	}
-	return cl.Jobs().Control(ctx, list[i].ID, "resume")
+	if err := cl.Jobs().TakeOver(ctx, list[i].ID); err != nil {
+		return api.Job{}, err
+	}
+	return cl.Jobs().Await(ctx, list[i].ID, 0)
 }
 
 func hashFile(c *cli.Env, name string) (string, error) {
@@ -351,7 +355,7 @@ func waitForJob(ctx context.Context, c *cli.Env, cl *client.Client, job api.Job)
 	for job.State.Active() {
 		next, err := cl.Jobs().Await(ctx, job.ID, progressInterval)
 		if ctx.Err() != nil {
-			if _, err := cl.Jobs().Control(context.WithoutCancel(ctx), job.ID, "cancel"); err != nil {
+			if err := cl.Jobs().Cancel(context.WithoutCancel(ctx), strconv.Itoa(job.ID)); err != nil {
 				return job, err
 			}
 			ctx = context.WithoutCancel(ctx)
@@ -361,7 +365,7 @@ func waitForJob(ctx context.Context, c *cli.Env, cl *client.Client, job api.Job)
 			return job, err
 		}
 		if job = next; !job.RetryAt.IsZero() {
-			how := fmt.Sprintf("run `tradepost job resume %d`", job.ID)
+			how := fmt.Sprintf("run `tradepost job retry %d`", job.ID)
 			if job.Mass == nil && job.Undo == nil {
 				how += " or repeat the import with --resume"
 			}

@@ -16,31 +16,15 @@ import (
 
 func jobCommand(c *cli.Env) *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "job", Short: "Manage imports, mass updates and the job queue",
-		Long: `List, cancel and resume imports and mass updates, and undo imports.
+		Use: "job", Short: "Manage imports, mass updates and other background jobs",
+		Long: `List, cancel and retry background jobs, and undo imports.
 
-A job belongs to the node on which it was started. The node keeps it for 14 days after it
-ends.`,
-	}
-	list := &cobra.Command{
-		Use: "list", Short: "List the node's jobs, newest first", Args: cli.WantArgs(),
-		Example: `  tradepost job list`,
-	}
-	list.RunE = func(cmd *cobra.Command, _ []string) error {
-		cl, err := c.Client()
-		if err != nil {
-			return err
-		}
-		items, err := cl.Jobs().List(cmd.Context())
-		if err != nil {
-			return err
-		}
-		output := jobListOutput{SchemaVersion: cli.SchemaVersion, Jobs: append([]api.Job{}, items...)}
-		return c.Print(output, output.write)
+Users see their own imports and mass updates. Administrators see all jobs of the masters at
+a master, and a branch's jobs at that branch. A job is kept for 14 days after it ends.`,
 	}
 	remove := &cobra.Command{
 		Use:     "remove JOB",
-		Short:   "Remove an inactive job and its files, but keep its records",
+		Short:   "Remove an inactive import or mass update, but keep its records",
 		Args:    cli.WantArgs("JOB"),
 		Example: "  tradepost job remove 7",
 	}
@@ -64,80 +48,139 @@ ends.`,
 		}
 		return cl.Jobs().FailedRows(cmd.Context(), id, c.Stdout)
 	}
-	cli.CommandGroup(cmd, list, remove, failedRows, jobQueueCommand(c),
-		jobActionCommand(c, "show", "Show the status and failures of a job", "", false),
-		jobActionCommand(c, "cancel", "Stop a job without reverting its changes", "", true),
-		jobActionCommand(c, "resume", "Resume a stopped job", "", true),
-		jobActionCommand(c, "undo", "Revert an import", `Revert an import. Records that it created are deleted, and records that it updated get
-their previous values. Records that were changed since, or that newer records link to, are
-skipped and listed. The users, pipelines, stages, options and fields that the import of
-another CRM's export created are kept.`, true))
-	return cmd
+	return cli.CommandGroup(cmd, jobListCommand(c), jobShowCommand(c), jobCancelCommand(c), jobRetryCommand(c),
+		jobUndoCommand(c), remove, failedRows, jobQueueCommand(c))
 }
 
-// jobActionCommand returns a command that performs action on a job and waits for the job to end. If
-// mutates is false, the command only shows the job.
-func jobActionCommand(c *cli.Env, action, short, long string, mutates bool) *cobra.Command {
-	cmd := &cobra.Command{Use: action + " JOB", Short: short, Long: long, Args: cli.WantArgs("JOB"), Example: "  tradepost job " + action + " 7"}
-	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		api, id, err := parseJobArg(c, args[0])
+// jobVerb returns a command that acts on one job.
+func jobVerb(c *cli.Env, verb, short string, run func(context.Context, *client.Client, string) error) *cobra.Command {
+	return &cobra.Command{
+		Use: verb + " JOB", Short: short, Args: cli.WantArgs("JOB"), Example: "  tradepost job " + verb + " 7",
+		RunE: cli.WithClient(c, func(ctx context.Context, cl *client.Client, args []string) error {
+			return run(ctx, cl, args[0])
+		}),
+	}
+}
+
+func jobShowCommand(c *cli.Env) *cobra.Command {
+	const short = "Show the status and failures of an import or mass update"
+	return jobVerb(c, "show", short, func(ctx context.Context, cl *client.Client, id string) error {
+		number, err := parseJobNumber(id)
 		if err != nil {
 			return err
 		}
-		if action == "undo" {
-			if err := c.Confirm(fmt.Sprintf("revert all changes made by job %d", id)); err != nil {
-				return err
-			}
-		}
-		job, err := runJobAction(cmd.Context(), c, api, id, action, mutates)
+		job, err := cl.Jobs().Await(ctx, number, 0)
 		if err != nil {
 			return err
 		}
 		return printJob(c, job)
-	}
+	})
+}
+
+func jobCancelCommand(c *cli.Env) *cobra.Command {
+	const short = "Stop a job without reverting its changes"
+	return jobVerb(c, "cancel", short, func(ctx context.Context, cl *client.Client, id string) error {
+		if err := cl.Jobs().Cancel(ctx, id); err != nil {
+			return err
+		}
+		return cli.PrintDone(c, "canceled", "job "+id)
+	})
+}
+
+func jobRetryCommand(c *cli.Env) *cobra.Command {
+	const short = "Continue a failed, canceled or waiting job now"
+	var takeOver bool
+	cmd := jobVerb(c, "retry", short, func(ctx context.Context, cl *client.Client, id string) error {
+		number, err := parseJobNumber(id)
+		if !takeOver {
+			err = cl.Jobs().Retry(ctx, id)
+		} else if err == nil {
+			err = cl.Jobs().TakeOver(ctx, number)
+		}
+		if err != nil {
+			return err
+		}
+		if number == 0 { // only an import or mass update has a result to wait for
+			return cli.PrintDone(c, "queued", "job "+id)
+		}
+		job, err := cl.Jobs().Await(ctx, number, 0)
+		if err != nil {
+			return err
+		}
+		return printWhenEnded(ctx, c, cl, job)
+	})
+	cmd.Flags().BoolVar(&takeOver, "take-over", false, "continue another user's import or mass update with your permissions")
 	return cmd
+}
+
+func jobUndoCommand(c *cli.Env) *cobra.Command {
+	cmd := jobVerb(c, "undo", "Revert an import", func(ctx context.Context, cl *client.Client, id string) error {
+		number, err := parseJobNumber(id)
+		if err != nil {
+			return err
+		}
+		if err := c.Confirm("revert all changes made by job " + id); err != nil {
+			return err
+		}
+		job, err := cl.Jobs().Undo(ctx, number)
+		if err != nil {
+			return err
+		}
+		return printWhenEnded(ctx, c, cl, job)
+	})
+	cmd.Long = `Revert an import. Records that it created are deleted, and records that it updated get
+their previous values. Records that were changed since, or that newer records link to, are
+skipped and listed. The users, pipelines, stages, options and fields that the import of
+another CRM's export created are kept.`
+	return cmd
+}
+
+func printWhenEnded(ctx context.Context, c *cli.Env, cl *client.Client, job api.Job) error {
+	job, err := waitForJob(ctx, c, cl, job)
+	if err != nil {
+		return err
+	}
+	return printJob(c, job)
+}
+
+func parseJobNumber(text string) (int, error) {
+	number, err := strconv.Atoi(text)
+	if err != nil {
+		return 0, cli.UsageError(text, "this is not the number of an import or mass update; run `tradepost job list`")
+	}
+	return number, nil
 }
 
 // parseJobArg parses a job number and returns it with a client for the node.
 func parseJobArg(c *cli.Env, text string) (*client.Client, int, error) {
-	id, err := strconv.Atoi(text)
+	id, err := parseJobNumber(text)
 	if err != nil {
-		return nil, 0, cli.UsageError(text, "invalid job number; run `tradepost job list`")
+		return nil, 0, err
 	}
 	api, err := c.Client()
 	return api, id, err
 }
 
-func runJobAction(ctx context.Context, c *cli.Env, cl *client.Client, id int, action string, mutates bool) (api.Job, error) {
-	if !mutates {
-		return cl.Jobs().Await(ctx, id, 0)
+func bulkSource(j api.Job) (entity, source string) {
+	if j.Mass != nil {
+		return j.Mass.Entity, "(mass " + string(j.Mass.Verb) + ")"
 	}
-	job, err := cl.Jobs().Control(ctx, id, action)
-	if err != nil {
-		return job, err
-	}
-	return waitForJob(ctx, c, cl, job)
+	return j.Spec.Entity, j.File.Name
 }
 
-type jobListOutput struct {
-	SchemaVersion int       `json:"schema_version"`
-	Jobs          []api.Job `json:"jobs"`
+func bulkState(j api.Job) string {
+	if j.DryRun {
+		return string(j.State) + " (dry run)"
+	}
+	return string(j.State)
 }
 
-func (output jobListOutput) write(w io.Writer) {
+func writeJobSummary(w io.Writer, j api.Job) {
 	g := cli.NewGrid("job", "state", "entity", "file", "rows", "failed", "pending", "started by", "updated")
 	g.RightAligned = []int{0, 4, 5, 6}
-	for _, j := range output.Jobs {
-		entity, source := j.Spec.Entity, j.File.Name
-		if j.Mass != nil {
-			entity, source = j.Mass.Entity, "(mass "+string(j.Mass.Verb)+")"
-		}
-		state := string(j.State)
-		if j.DryRun {
-			state += " (dry run)"
-		}
-		g.Add(j.ID, state, entity, source, j.Counts.Rows(), j.Counts.Failed, j.Counts.Pending, j.Actor, j.UpdatedAt.Format(time.DateTime))
-	}
+	entity, source := bulkSource(j)
+	n, updated := j.Counts, j.UpdatedAt.Format(time.DateTime)
+	g.Add(j.ID, bulkState(j), entity, source, n.Rows(), n.Failed, n.Pending, j.Actor, updated)
 	g.Render(w)
 }
 
@@ -152,7 +195,7 @@ func printJob(c *cli.Env, job api.Job) error {
 }
 
 func (output jobOutput) write(w io.Writer) {
-	jobListOutput{Jobs: []api.Job{output.Job}}.write(w)
+	writeJobSummary(w, output.Job)
 	if output.Error != nil {
 		state := "stopped"
 		if !output.RetryAt.IsZero() {

@@ -24,7 +24,7 @@ func massCommand(c *cli.Env) *cobra.Command {
 		Long: `Update, delete or restore all records that match a filter or a saved view. This also works
 offline, and can be undone later on the same node or another one.
 
-The node runs the change as a job. Press Ctrl-C to stop it, and run "tradepost job resume"
+The node runs the change as a job. Press Ctrl-C to stop it, and run "tradepost job retry"
 to continue. The exit code is 1 if any record fails.`,
 	}, massVerbCommand(c, "patch"), massVerbCommand(c, "delete"), massVerbCommand(c, "restore"), massList(c), massUndo(c))
 }
@@ -120,7 +120,7 @@ func runMassUpdate(ctx context.Context, c *cli.Env, cl *client.Client, m api.Mas
 	}
 	switch n := job.Counts; {
 	case job.State == api.JobStopped:
-		c.Note("processed %d of %d records; run `tradepost job resume %d` to continue", n.Rows(), job.Mass.Matched, job.ID)
+		c.Note("processed %d of %d records; run `tradepost job retry %d` to continue", n.Rows(), job.Mass.Matched, job.ID)
 		return cmp.Or(job.Error.Err(), error(&crm.Error{Code: crm.CodeTimeout, Op: "mass update", Message: cli.InterruptedMessage}))
 	case n.Failed > 0:
 		message := fmt.Sprintf("%d of %d records failed; run `tradepost job failed %d` to list them",

@@ -98,7 +98,7 @@ func webhookList(c *cli.Env) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			status, err := cl.JobQueue().Status(ctx)
+			status, err := cl.Jobs().QueueStatus(ctx)
 			if err != nil {
 				return err
 			}

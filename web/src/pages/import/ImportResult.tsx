@@ -28,9 +28,9 @@ interface Props {
 export function ImportResult({ job, entity, setup }: Props) {
   const navigate = useNavigate();
   const [confirmingUndo, setConfirmingUndo] = useState(false);
-  const resume = useMutation({ mutationFn: () => runJobAction(job.id, "resume") });
+  const retry = useMutation({ mutationFn: () => runJobAction(job.id, "retry") });
   const remove = useMutation({ mutationFn: () => deleteJob(job.id), onSuccess: () => navigate({ to: "/import" }) });
-  const error = resume.error ?? remove.error;
+  const error = retry.error ?? remove.error;
   return (
     <Stack maw={1100}>
       {job.state === "done" && <JobStatus job={job} />}
@@ -56,8 +56,8 @@ export function ImportResult({ job, entity, setup }: Props) {
           </ButtonLink>
         )}
         {job.state === "stopped" && (
-          <Button variant="default" loading={resume.isPending} onClick={() => resume.mutate()}>
-            {i18n.t("Resume")}
+          <Button variant="default" loading={retry.isPending} onClick={() => retry.mutate()}>
+            {i18n.t("Retry")}
           </Button>
         )}
         {job.state !== "undone" && (

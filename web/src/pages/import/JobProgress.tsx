@@ -35,7 +35,7 @@ export function JobProgress({ job }: { job: Job }) {
           {job.file?.archive && currentFile && ` · ${currentFile}`}
         </Text>
         <Button variant="default" size="xs" loading={cancel.isPending} onClick={() => cancel.mutate()}>
-          {i18n.t("Stop")}
+          {i18n.t("Cancel")}
         </Button>
       </Group>
       {!job.dry_run && (

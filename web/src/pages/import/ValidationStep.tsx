@@ -39,19 +39,19 @@ export function ValidationStep({ job, entity, setup, onChange, onBack }: Props) 
     mutationFn: () => startJob(job.id, job.spec, false),
     onSuccess: () => savePreset(job.id, entity.name, profile.columns, setup),
   });
-  const resume = useMutation({ mutationFn: () => runJobAction(job.id, "resume") });
+  const retry = useMutation({ mutationFn: () => runJobAction(job.id, "retry") });
   const counts = job.counts;
   const importCount = counts.created + counts.updated;
   const edited = cells.length > 0;
-  const error = revalidate.error ?? runImport.error ?? resume.error;
+  const error = revalidate.error ?? runImport.error ?? retry.error;
   if (job.state === "stopped") {
     return (
       <Stack align="flex-start">
         <Alert color="orange" title={i18n.t("Validation stopped")}>
           {importText(job.error?.message ?? "")}
         </Alert>
-        <Button loading={resume.isPending} onClick={() => resume.mutate()}>
-          {i18n.t("Resume")}
+        <Button loading={retry.isPending} onClick={() => retry.mutate()}>
+          {i18n.t("Retry")}
         </Button>
       </Stack>
     );

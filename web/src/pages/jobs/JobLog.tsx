@@ -1,9 +1,14 @@
 import { i18n } from "@lingui/core";
 import { Code, Text } from "@mantine/core";
 import { api } from "../../api/client";
-import { type QueuedJob, retryJob } from "../../api/queue";
+import { useEntity } from "../../api/hooks";
+import type { Job } from "../../api/imports";
+import { cancelJob, type QueuedJob, retryJob } from "../../api/queue";
+import { useUserName } from "../../api/records";
 import { numberFormat } from "../../ui/format";
+import { AnchorLink } from "../../ui/links";
 import { Tag } from "../../ui/Tag";
+import { JobStatus } from "../import/ImportHistory";
 import { Log, RequestButton } from "./Log";
 import { formatTime, LogEntry } from "./LogEntry";
 
@@ -34,14 +39,14 @@ const kindLabels = (): Record<string, string> => ({
   reencrypt: i18n.t("Re-encryption"),
 });
 
-export function progressText({ done, total }: { done: number; total?: number }): string {
+function progressText({ done, total }: { done: number; total?: number }): string {
   const { format } = numberFormat();
   return total
     ? i18n.t("{done} of {total}", { done: format(done), total: format(total) })
     : i18n.t("Processed: {done}", { done: format(done) });
 }
 
-// JobLog lists the masters' jobs, or only the deliveries of a webhook.
+// JobLog lists all jobs, or only the deliveries of a webhook.
 export function JobLog({ webhook, emptyHint }: { webhook?: string; emptyHint: string }) {
   const titleOf = (job: QueuedJob) => {
     const source = [kindLabels()[job.kind] ?? job.kind, job.group_name];
@@ -54,7 +59,7 @@ export function JobLog({ webhook, emptyHint }: { webhook?: string; emptyHint: st
       fetchPage={(query, signal) =>
         webhook
           ? api.get("/webhooks/{name}/deliveries", { path: { name: webhook }, query, signal })
-          : api.get("/job-queue/jobs", { query, signal })
+          : api.get("/jobs", { query, signal })
       }
       states={stateLabels()}
       emptyHint={emptyHint}
@@ -65,21 +70,20 @@ export function JobLog({ webhook, emptyHint }: { webhook?: string; emptyHint: st
 }
 
 function JobEntry({ job, title }: { job: QueuedJob; title: string }) {
-  const { id, state, attempts = [] } = job;
+  const { id, state, bulk, attempts = [] } = job;
+  const userName = useUserName();
+  const entity = useEntity(bulk?.mass?.entity ?? "");
+  const isStopped = state === "failed" || state === "canceled";
   const time = formatTime(job.time);
-  const error = attempts.at(-1)?.error;
-  // Stopping a run also closes its approval tasks.
-  const cancel = () =>
-    job.kind === "workflow"
-      ? api.post("/workflow-runs/{run}/stop", { path: { run: id } })
-      : api.post("/job-queue/jobs/{job}/cancel", { path: { job: id } });
+  const error = bulk?.error?.message ?? attempts.at(-1)?.error;
   const notes = [
-    state === "waiting" ? i18n.t("Scheduled for {time}", { time }) : time,
+    state === "waiting" && (!bulk || bulk.retry_at) ? i18n.t("Scheduled for {time}", { time }) : time,
+    bulk && userName(bulk.actor),
     attempts.length > 0 && i18n.t("Attempts: {n}", { n: attempts.length }),
     job.progress && progressText(job.progress),
   ];
   const retryLabels = {
-    waiting: error && i18n.t("Run now"), // without an error, the job is meant to wait
+    waiting: (bulk ? bulk.retry_at : error) && i18n.t("Run now"), // without an error, the job is meant to wait
     failed: i18n.t("Retry"),
     canceled: i18n.t("Retry"),
     done: job.kind === "webhook" && i18n.t("Send again"),
@@ -87,19 +91,22 @@ function JobEntry({ job, title }: { job: QueuedJob; title: string }) {
   const retryLabel = retryLabels[state];
   return (
     <LogEntry
-      title={title}
-      state={<Tag color={stateColors[state]}>{stateLabels()[state]}</Tag>}
+      title={[title, entity?.plural, bulk?.file?.name].filter(Boolean).join(" · ")}
+      state={
+        bulk && !isStopped ? <JobStatus job={bulk} /> : <Tag color={stateColors[state]}>{stateLabels()[state]}</Tag>
+      }
       note={notes.filter(Boolean).join(" · ")}
       error={error}
       actions={
         <>
           {retryLabel && <RequestButton request={() => retryJob(id)}>{retryLabel}</RequestButton>}
-          {(state === "waiting" || state === "failed") && (
-            <RequestButton request={cancel}>{i18n.t("Cancel")}</RequestButton>
+          {(state === "waiting" || state === "failed") && bulk?.state !== "uploaded" && (
+            <RequestButton request={() => cancelJob(id)}>{i18n.t("Cancel")}</RequestButton>
           )}
         </>
       }
     >
+      {bulk && <BulkDetails job={bulk} />}
       <ol>
         {attempts.map((attempt) => (
           <li key={attempt.at}>
@@ -114,7 +121,25 @@ function JobEntry({ job, title }: { job: QueuedJob; title: string }) {
           </li>
         ))}
       </ol>
-      <Code block>{JSON.stringify({ id, payload: job.payload }, null, 2)}</Code>
+      {!bulk && <Code block>{JSON.stringify({ id, payload: job.payload }, null, 2)}</Code>}
     </LogEntry>
+  );
+}
+
+function BulkDetails({ job }: { job: Job }) {
+  return (
+    <>
+      {i18n.t("Created: {created} · Updated: {updated} · Failed: {failed}", job.counts)}
+      {[...new Set(job.skipped?.map((record) => record.reason))].map((reason) => (
+        <Text key={reason} size="xs">
+          {reason}
+        </Text>
+      ))}
+      {!job.mass && (
+        <AnchorLink to="/import/$id" params={{ id: String(job.id) }} inherit>
+          {i18n.t("Open import")}
+        </AnchorLink>
+      )}
+    </>
   );
 }

@@ -130,9 +130,12 @@ export function TemplateInput({
     onDropdownOpen: (): void => combobox.focusSearchInput(),
     onDropdownClose: () => setSearch(""),
   });
-  const choices = [...useReadableFields(entity).map(toChoice), { value: "id", label: i18n.t("This record") }].filter(
-    (c) => c.label.toLowerCase().includes(search.toLowerCase()),
-  );
+  const choices = [
+    ...useReadableFields(entity).map(toChoice),
+    { value: "id", label: i18n.t("This record") },
+    { value: "recipient", label: i18n.t("Recipient") },
+    { value: "today", label: i18n.t("Today") },
+  ].filter((c) => c.label.toLowerCase().includes(search.toLowerCase()));
   const insert = (name: string) => {
     const head = `${value.slice(0, input.current?.selectionStart)}{{ ${name} }}`;
     flushSync(() => onChange(head + value.slice(input.current?.selectionEnd)));
@@ -145,6 +148,13 @@ export function TemplateInput({
       <Textarea
         ref={input}
         label={label}
+        description={
+          rows > 1 &&
+          i18n.t("To replace an empty value, add text after a bar: {example}", {
+            example: "{{ recipient.first_name | … }}",
+          })
+        }
+        inputWrapperOrder={["label", "input", "description"]}
         placeholder={placeholder}
         value={value}
         onChange={(e) => onChange(e.currentTarget.value)}

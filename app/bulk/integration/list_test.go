@@ -1,0 +1,59 @@
+package integration
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"testing"
+
+	"github.com/tradepost-crm/tradepost/client"
+	"github.com/tradepost-crm/tradepost/client/api"
+	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/server/servertest"
+)
+
+func TestJobs_OneList(t *testing.T) {
+	n, ctx := servertest.NewStandalone(t), t.Context()
+	_, manager := n.AddUser(t, "manager", "hq")
+	n.ApplyWorkflow(t, `{name: ask, entity: lead, trigger: {type: created},
+		steps: [{type: approval, to: ["role:manager"], subject: Keep}]}`)
+	for _, actor := range []string{"system", "manager@example.com"} {
+		servertest.ImportAs(t, n.Jobs(), actor, api.ImportSpec{Entity: "account"}, "name\n"+actor+"\n")
+		lead := n.Create(t, "lead", api.Fields{"last_name": actor})
+		servertest.AwaitRuns(t, n.Client, "lead", lead, "ask approval")
+	}
+	list := func(c *client.Client, limit int, cursor string) (names []string) {
+		for {
+			var page api.QueuedJobList
+			must(t, c.Do(ctx, "GET", fmt.Sprintf("/api/v1/jobs?limit=%d&cursor=%s", limit, cursor), nil, &page))
+			if len(page.Items) > limit {
+				t.Errorf("got %d jobs, want at most %d", len(page.Items), limit)
+			}
+			for _, job := range page.Items {
+				names = append(names, cmp.Or(job.GroupName, job.ID))
+			}
+			if cursor = page.Next; cursor == "" {
+				return names
+			}
+		}
+	}
+	for limit := 1; limit <= 5; limit++ {
+		if got, want := list(n.Client, limit, ""), []string{"2", "1", "ask", "ask"}; !slices.Equal(got, want) {
+			t.Errorf("pages of %d: got %v, want %v", limit, got, want)
+		}
+	}
+	if got := append(list(manager, 5, ""), list(manager, 5, "q")...); !slices.Equal(got, []string{"2"}) {
+		t.Errorf("the manager sees %v, want only their import", got)
+	}
+
+	run := n.AwaitQueuedJob(t, "workflow", api.QueuedWaiting).ID
+	for _, id := range []string{"1", run} {
+		for _, err := range []error{manager.Jobs().Cancel(ctx, id), manager.Jobs().Retry(ctx, id)} {
+			if crm.CodeOf(err) != crm.CodeNotFound {
+				t.Errorf("the manager changes job %s: got %v, want not found", id, err)
+			}
+		}
+	}
+	must(t, n.Client.Jobs().Cancel(ctx, run))
+	n.WantColumn(t, "activity", "done == true", "subject", "Keep")
+}
