@@ -141,9 +141,7 @@ func (s Service) Cancel(ctx context.Context, c *app.Call, in Ref) (none app.None
 	case queued != nil:
 		return none, queue.Cancel(ctx, c, queued.ID)
 	}
-	if err = s.authorize(ctx, c, id); err == nil {
-		_, err = s.Jobs.Cancel(ctx, id.Job)
-	}
+	_, err = s.Jobs.Cancel(ctx, id.Job)
 	return none, err
 }
 
@@ -164,14 +162,7 @@ func (s Service) Retry(ctx context.Context, c *app.Call, in RetryInput) (none ap
 	case queued != nil:
 		return none, queue.Retry(ctx, c, queued.ID)
 	}
-	if err := s.authorizeEdits(ctx, c, id); err != nil {
-		return none, err
-	}
-	job, err := s.Jobs.Get(ctx, id.Job, 0)
-	if err == nil && job.Mass == nil && job.Undo == nil {
-		err = checkImport(ctx, c, job.Spec.Entity)
-	}
-	if err != nil {
+	if err := s.checkRetry(ctx, c, id); err != nil {
 		return none, err
 	}
 	retry := s.Jobs.Retry
@@ -182,8 +173,21 @@ func (s Service) Retry(ctx context.Context, c *app.Call, in RetryInput) (none ap
 	return none, err
 }
 
+// checkRetry requires a recent sign-in of an administrator, like authorizeEdits. Anyone else must still be
+// permitted to import.
+func (s Service) checkRetry(ctx context.Context, c *app.Call, id ID) error {
+	if restricted, err := c.App.IsRestricted(ctx, c.Actor); err != nil || !restricted {
+		return cmp.Or(err, c.RequireRecentSession(c.App.Now()))
+	}
+	job, err := s.Jobs.Get(ctx, id.Job, 0)
+	if err != nil || job.Mass != nil || job.Undo != nil {
+		return err
+	}
+	return checkImport(ctx, c, job.Spec.Entity)
+}
+
 // locate returns a job's record if the masters' queue controls the job and the caller may change it. That includes an
-// import that no master holds. Otherwise it returns the number of an import or mass update, which is not yet authorized.
+// import that no master holds. Otherwise it returns the number of an import or mass update that the caller may see.
 func (s Service) locate(ctx context.Context, c *app.Call, ref Ref) (ID, *queue.Job, error) {
 	number, err := strconv.Atoi(ref.Job)
 	isBulk, recordID := err == nil, s.Jobs.queueID(number)
@@ -205,7 +209,9 @@ func (s Service) locate(ctx context.Context, c *app.Call, ref Ref) (ID, *queue.J
 		return ID{}, nil, err
 	case job.Record != nil && !job.Deleted && (job.Group() != queueGroup || leaseOf(job.Record).Node == 0):
 		return ID{}, &job, c.RequireRecentSession(c.App.Now())
-	case isBulk:
+	case isBulk && restricted:
+		return ID{number}, nil, s.authorize(ctx, c, ID{number})
+	case isBulk: // an administrator's command must not wait for this master to copy the job
 		return ID{number}, nil, nil
 	}
 	return ID{}, nil, noSuchJob(ref.Job)
