@@ -37,6 +37,11 @@ func (f *Field) split(e *crm.Entity) (root, []string) {
 	return rootRecord, f.path
 }
 
+// NamesRecipient reports whether the field is a path that starts with the word recipient. f may be nil.
+func (f *Field) NamesRecipient() bool {
+	return f != nil && f.IsPath() && namedRoots[f.path[0]] == rootRecipient
+}
+
 // FromRecord returns the names by which a path leads from a record of e, or nil if it starts at another record.
 func (f *Field) FromRecord(e *crm.Entity) []string {
 	from, path := f.split(e)

@@ -59,6 +59,11 @@ func all(rd *store.Reader, entity string) (records []crm.Row, err error) {
 
 var recipientEntities = []string{"contact", "lead", "account"}
 
+// CanReceive reports whether r is a user, contact, lead or account.
+func CanReceive(r crm.Row) bool {
+	return r.Exists() && (r.Entity.Name == "user" || slices.Contains(recipientEntities, r.Entity.Name))
+}
+
 // Addressee returns the recipient of a message about r. A contact, lead or account is its own recipient. For another
 // record it is the first that rd sees of its contact, lead, primary contact role, account, and the recipient for its
 // parent, such as the invoice of a credit note. It returns the zero Row if there is none.

@@ -17,6 +17,8 @@ type Scope struct {
 	Entity *crm.Entity // of the record, with its hidden fields
 	Record crm.Row     // as Reader shows it
 	Now    time.Time   // in the time zone that decides the date
+	// Recipient, if it exists, replaces the [Addressee] in paths that start with recipient, but not with contact.
+	Recipient crm.Row
 	// SenderField names the record's link to the sender. If it is empty, the sender is the user of Reader.
 	SenderField string
 	// OnRecord, if not nil, gets each record on a path.
@@ -55,7 +57,10 @@ func (s *Scope) resolve(f *Field) (v Value, target *crm.Row, err error) {
 	if from == rootToday {
 		return Value{Value: crm.DateValue(s.Now)}, nil, nil
 	}
-	r, err := s.root(from)
+	r := s.Recipient
+	if !r.Exists() || !f.NamesRecipient() {
+		r, err = s.root(from)
+	}
 	for ; err == nil && r.Exists(); path = path[1:] {
 		if s.OnRecord != nil {
 			s.OnRecord(r)
@@ -80,6 +85,10 @@ func (s *Scope) valueAt(r crm.Row, path []string) Value {
 	switch f, v := r.Field(path[0]), r.Display(path[0]); {
 	case f == nil && path[0] == field.Name:
 		return s.title(r)
+	case f == nil && path[0] == field.FirstName && r.Entity.Name == "user": // a user has only a full name
+		return s.title(r)
+	case f != nil && f.Kind.Opaque(): // the path may have passed its check for another kind of recipient
+		return Value{}
 	case f != nil && f.ID == crm.FieldIDField:
 		return Value{Value: crm.LinkValue(r.Record.ID)}
 	case len(path) == 1:

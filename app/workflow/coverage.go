@@ -26,6 +26,7 @@ var (
 type coverage struct {
 	paths   []*query.Path // until the run ends
 	parts   []textPart    // likewise: merge fields that are not among the paths, such as those of the recipient
+	emails  []*step       // likewise: what these steps say about recipients other than users
 	lasting []string      // names of the record's own fields that stay covered afterward
 }
 
@@ -64,6 +65,9 @@ func (p *program) coverageOf(schema *crm.Schema, approval *step) (c coverage) {
 		if later[path] {
 			addText(false, s.subject, s.body)
 			add(false, s.outsideAddresses()...)
+			if s.Type == "email" {
+				c.emails = append(c.emails, s)
+			}
 			if beforeWait[path] { // a branch after a wait is there to notice changes
 				add(false, s.condition.Paths()...)
 			}
@@ -127,6 +131,10 @@ func coveredCells(s scope, covered coverage) (out []cell, err error) {
 		read = slices.DeleteFunc(read, func(c cell) bool { return c.entity.Name == "letterhead" })
 		cells, err = append(cells, read...), cmp.Or(err, readErr)
 	}
+	for _, email := range covered.emails {
+		read, readErr := recipientCells(s, email)
+		cells, err = append(cells, read...), cmp.Or(err, readErr)
+	}
 	for _, c := range cells {
 		isSame := func(o cell) bool { return o.isOf(c.record) && o.field.ID == c.field.ID }
 		isData := c.record != nil && c.field.ID >= crm.FirstField && c.field.Kind != crm.Encrypted
@@ -136,6 +144,28 @@ func coveredCells(s scope, covered coverage) (out []cell, err error) {
 	}
 	lines, linesErr := lineCells(s)
 	return append(out, lines...), cmp.Or(err, linesErr)
+}
+
+// recipientCells returns the cells that an email step merges from its recipients other than users.
+func recipientCells(s scope, email *step) (out []cell, err error) {
+	for _, path := range email.outsideAddresses() {
+		address, err := s.cellsOf([]*query.Path{path})
+		if err != nil {
+			return nil, err
+		}
+		to := s.forEmailTo(address[len(address)-1].record)
+		for _, part := range slices.Concat(email.subject, email.body) {
+			if !part.field.NamesRecipient() {
+				continue
+			}
+			read, err := part.reveals(to, true)
+			if err != nil {
+				return nil, err
+			}
+			out = append(out, read...)
+		}
+	}
+	return out, nil
 }
 
 // fingerprintOf identifies the values of cells within a run.

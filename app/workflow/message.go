@@ -58,9 +58,12 @@ func activityDefaults(s scope) (queue.Values, error) {
 type message struct {
 	kind, key     string // see effectID for the key
 	subject, body mergeText
+	sentTo        *recipient // set if the activity is the copy of an email
 }
 
-func (s *step) message(kind, key string) message { return message{kind, key, s.subject, s.body} }
+func (s *step) message(kind, key string) message {
+	return message{kind: kind, key: key, subject: s.subject, body: s.body}
+}
 
 // labeled returns the step's subject after a label.
 func (s *step) labeled(label string) mergeText {
@@ -73,6 +76,9 @@ func (m message) add(x *execution, count int, named map[string]crm.Value) error 
 	named[field.Kind] = crm.ChoiceValue(m.kind)
 	draft, err := draftOf(x, e, activityValues(x.rd, named))
 	s, readerErr := x.forReaderOf(draft)
+	if m.sentTo != nil {
+		s = x.forEmailTo(m.sentTo.record)
+	}
 	subject, subjectErr := audienceOfCell(x.scope, cell{e, e.Field(field.Subject), draft}).render(s, m.subject)
 	body, bodyErr := audienceOfCell(x.scope, cell{e, e.Field(field.Body), draft}).render(s, m.body)
 	named[field.Subject], named[field.Body] = crm.TextValue(subjectLine(subject)), crm.TextValue(clip(body, maxBodyBytes/count))
@@ -139,18 +145,17 @@ func mailKey(run crm.RecordID, r recipient) string {
 // composeEmail returns the step's email for one recipient. A user gets only the values that they may see.
 // Anyone else gets the whole text or no email.
 func composeEmail(x *execution, r recipient) (mail.Message, error) {
-	m := mail.Message{To: []string{r.address}}
+	m, s := mail.Message{To: []string{r.address}}, x.forEmailTo(r.record)
 	user, err := userByEmail(x.rd, r.address)
 	if user == nil {
-		s := x.forReader(r.record)
 		subject, subjectErr := s.renderMessage(x.step.subject)
 		body, bodyErr := s.renderMessage(x.step.body)
 		m.Subject, m.Text = subjectLine(subject), body
-		return m, cmp.Or(err, subjectErr, bodyErr, checkAddress(x, r.address))
+		return m, cmp.Or(err, subjectErr, bodyErr, checkAddress(s, x.step, r.address))
 	}
 	rd, err := x.rd.As(x.rd.Row(user).Text(field.Email), access.Read, x.now)
 	if err == nil {
-		m.Subject, m.Text, err = renderFor(rd, x.forReader(user), x.step)
+		m.Subject, m.Text, err = renderFor(rd, s.forReader(user), x.step)
 	}
 	return m, err
 }
@@ -234,20 +239,24 @@ func sendOnce(ctx context.Context, a *queue.Attempt, x *execution, emails map[re
 	}), failure)
 }
 
-// logEmail puts the email on the timeline. It has no direction, so it does not count as the first response to a case.
+// logEmail puts the first recipient's email on the timeline. It has no direction, so it does not count as the
+// first response to a case.
 func logEmail(x *execution) (result string, err error) {
 	e := x.rd.Schema().EntityByID(catalog.Activity)
 	readers := audienceOfCell(x.scope, cell{e, e.Field(field.Recipients), nil})
-	var sent, shown []string
+	var sent []recipient
+	var shown []string
 	for _, r := range x.to {
 		if key := mailKey(x.run, r); x.state.Mail[key] == mailSent {
-			sent, x.state.Mail[key] = append(sent, r.address), mailLogged
+			sent, x.state.Mail[key] = append(sent, r), mailLogged
 			shown = append(shown, r.addressFor(x.scope, readers))
 		}
 	}
 	if len(sent) > 0 {
 		to := crm.TextValue(clip(strings.Join(shown, ", "), maxRecipientsBytes))
-		err = x.step.message("email", sent[0]).add(x, 1, map[string]crm.Value{field.Recipients: to, field.Done: crm.BoolValue(true)})
+		m := x.step.message("email", sent[0].address)
+		m.sentTo = &sent[0]
+		err = m.add(x, 1, map[string]crm.Value{field.Recipients: to, field.Done: crm.BoolValue(true)})
 	}
 	switch {
 	case slices.Contains(slices.Collect(maps.Values(x.state.Mail)), mailUnknown):

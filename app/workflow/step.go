@@ -47,10 +47,14 @@ func (x *execution) resolve() (err error) {
 			return err
 		}
 	}
-	subject, subjectErr := x.renderMessage(x.step.subject)
-	body, bodyErr := x.renderMessage(x.step.body)
-	x.subject, x.body = subjectLine(subject), body
 	x.to, err = recipientsOf(x.scope, x.step)
+	s := x.scope
+	if x.step.Type == "email" && len(x.to) > 0 {
+		s = s.forEmailTo(x.to[0].record)
+	}
+	subject, subjectErr := s.renderMessage(x.step.subject)
+	body, bodyErr := s.renderMessage(x.step.body)
+	x.subject, x.body = subjectLine(subject), body
 	x.disclose(x.record.Entity, x.record.ID)
 	for _, r := range x.to {
 		if r.record != nil {

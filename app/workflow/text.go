@@ -78,6 +78,9 @@ func (part textPart) paths() []*query.Path {
 
 // reveals returns the cells that the part reads. In a text, a link also reveals the title of its record.
 func (part textPart) reveals(s scope, asText bool) ([]cell, error) {
+	if s.recipient.Exists() && part.expr == nil && part.field.NamesRecipient() {
+		part.path = nil // it assumes that the record is its own recipient
+	}
 	cells, err := s.cellsOf(part.paths())
 	switch {
 	case err != nil || part.field == nil:
@@ -95,7 +98,10 @@ func (part textPart) reveals(s scope, asText bool) ([]cell, error) {
 // pathScope returns the scope of paths. No user sends a workflow's messages, so the sender is the record's owner.
 func (s scope) pathScope() *template.Scope {
 	e := s.rd.FullSchema().EntityByID(s.entity.ID)
-	return &template.Scope{Reader: s.rd, Entity: e, Record: s.rd.Row(s.record), Now: s.now, SenderField: field.Owner}
+	return &template.Scope{
+		Reader: s.rd, Entity: e, Record: s.rd.Row(s.record), Now: s.now,
+		Recipient: s.recipient, SenderField: field.Owner,
+	}
 }
 
 func resolvePath(s *template.Scope, f *template.Field, asText bool) (template.Value, error) {
@@ -141,6 +147,14 @@ func (s scope) display(f *crm.Field, v crm.Value) (string, error) {
 func (s scope) forReader(r *crm.Record) scope {
 	s.locale = locale.Parse(s.rd.Row(r).Text(field.Locale))
 	return s
+}
+
+// forEmailTo returns the scope of an email to an address that comes from r, which may be nil.
+func (s scope) forEmailTo(r *crm.Record) scope {
+	if to := s.rd.Row(r); template.CanReceive(to) {
+		s.recipient = to
+	}
+	return s.forReader(r)
 }
 
 // forReaderOf returns the scope of an activity's text. An email is for the record's recipient, and any other

@@ -67,13 +67,14 @@ func namesUser(f *crm.Field, text string) bool {
 
 // A scope is what expressions are evaluated against. It is valid as long as its Reader is.
 type scope struct {
-	rd     *store.Reader
-	entity *crm.Entity
-	record *crm.Record
-	was    *crm.Record   // for a changed trigger
-	now    time.Time     // in the workflow's time zone
-	audit  *app.Call     // its audit entry gets the records that expressions read; may be nil
-	locale locale.Locale // of the reader of a message; "": that of the record's owner
+	rd        *store.Reader
+	entity    *crm.Entity
+	record    *crm.Record
+	was       *crm.Record   // for a changed trigger
+	now       time.Time     // in the workflow's time zone
+	audit     *app.Call     // its audit entry gets the records that expressions read; may be nil
+	locale    locale.Locale // of the reader of a message; "": that of the record's owner
+	recipient crm.Row       // of an email step; if it does not exist, the record decides
 }
 
 func (s scope) disclose(e crm.EntityID, id crm.RecordID) {

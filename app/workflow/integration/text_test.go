@@ -50,3 +50,32 @@ func TestWorkflow_RecipientFieldsAreMaskedAndApproved(t *testing.T) {
 		t.Errorf("approval after a change of the recipient: got %v, want a conflict", err)
 	}
 }
+
+func TestWorkflow_EmailGreetsItsReader(t *testing.T) {
+	w := servertest.NewStandalone(t)
+	owner, _ := w.AddUser(t, "manager", "hq")
+	w.ApplyWorkflow(t, `{name: tell, entity: lead, trigger: {type: created}, steps: [
+		{type: email, to: [owner, email], subject: "Hello {{ recipient.first_name }}: {{ first_name }}", body: Hi}]}`)
+	lead := w.Create(t, "lead", api.Fields{"first_name": "Ana", "last_name": "Roy", "email": "roy@example.com", "owner": owner})
+	servertest.AwaitRuns(t, w.Client, "lead", lead, "tell done email")
+	for _, want := range []string{"Hello manager: Ana", "Hello Ana: Ana"} {
+		if got := w.Mail.Next(t).Subject; got != want {
+			t.Errorf("got %q, want %q", got, want)
+		}
+	}
+	w.WantColumn(t, "activity", "", "subject", "Hello manager: Ana")
+}
+
+func TestWorkflow_ApprovalCoversTheReaderOfAnEmail(t *testing.T) {
+	w := servertest.NewStandalone(t)
+	_, manager := w.AddUser(t, "manager", "hq")
+	account := w.Create(t, "account", api.Fields{"name": "Borealis"})
+	boss := w.Create(t, "contact", api.Fields{"last_name": "Roy", "account": account, "email": "roy@example.com"})
+	w.ApplyWorkflow(t, `{name: ask, entity: contact, trigger: {type: created}, steps: [
+		{type: approval, to: ["role:manager"], subject: Send},
+		{type: email, to: [reports_to], subject: "Hello {{ recipient.first_name }}", body: Hi}]}`)
+	contact := w.Create(t, "contact", api.Fields{"last_name": "Lee", "account": account, "reports_to": boss})
+	run := servertest.AwaitRuns(t, manager, "contact", contact, "ask approval")[0]
+	w.Patch(t, "contact", boss, api.Fields{"first_name": "Ana"})
+	servertest.WantCode(t, approveAsSeen(t, manager, run), crm.CodeConflict)
+}
