@@ -30,6 +30,11 @@ func (j Jobs) List(ctx context.Context, q JobQuery) (api.QueuedJobList, error) {
 	return fetch[api.QueuedJobList](ctx, j.c, request{method: "GET", path: path("jobs"), query: q.values()})
 }
 
+// Status returns a job of any kind, as List does.
+func (j Jobs) Status(ctx context.Context, id string) (api.QueuedJob, error) {
+	return fetch[api.QueuedJob](ctx, j.c, request{method: "GET", path: path("jobs", id, "status")})
+}
+
 // Await waits until a job is no longer active or the timeout expires, and returns the job.
 func (j Jobs) Await(ctx context.Context, id int, timeout time.Duration) (api.Job, error) {
 	q := request{method: "GET", path: path("jobs", strconv.Itoa(id)), query: url.Values{"timeout": {timeout.String()}}}

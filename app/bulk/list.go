@@ -60,13 +60,13 @@ func (s Service) List(ctx context.Context, c *app.Call, in queue.ListInput) (out
 func (s Service) listBulk(ctx context.Context, c *app.Call, in queue.ListInput, onlyOwn bool) (api.QueuedJobList, error) {
 	out := api.QueuedJobList{Items: []api.QueuedJob{}}
 	from, err := strconv.Atoi(cmp.Or(in.Cursor, "0"))
-	if err != nil {
+	if err != nil || from < 0 {
 		return out, app.Invalid("cursor", "%q is not a cursor of this node; start from the first page", app.Truncate(in.Cursor))
 	}
 	jobs, err := s.Jobs.listed(ctx)
 	for _, number := range slices.Backward(slices.Sorted(maps.Keys(jobs))) {
 		job := jobs[number]
-		visible := !onlyOwn || job.Bulk != nil && job.Bulk.Actor == c.Actor
+		visible := !onlyOwn || isOwn(c, job)
 		matches := (in.State == "" || in.State == string(job.State)) && (in.Kind == "" || in.Kind == job.Kind)
 		if !visible || !matches || from != 0 && number > from {
 			continue
@@ -81,6 +81,8 @@ func (s Service) listBulk(ctx context.Context, c *app.Call, in queue.ListInput, 
 	}
 	return out, err
 }
+
+func isOwn(c *app.Call, job api.QueuedJob) bool { return job.Bulk != nil && job.Bulk.Actor == c.Actor }
 
 // listed returns the imports and mass updates by number. The state of a job that this master does not hold comes from
 // the queue, because its copy may be older or missing.
@@ -128,6 +130,38 @@ func (s Service) QueueStatus(ctx context.Context, c *app.Call, in app.None) (api
 // A Ref identifies a job of any kind.
 type Ref struct {
 	Job string `path:"id" doc:"ID of the job in the list of jobs"`
+}
+
+// Status returns one job as List does, or a crm.CodeNotFound error if the caller's list does not have it.
+func (s Service) Status(ctx context.Context, c *app.Call, in Ref) (out api.QueuedJob, err error) {
+	restricted, err := c.App.IsRestricted(ctx, c.Actor)
+	if err != nil {
+		return out, err
+	}
+	if number, err := strconv.Atoi(in.Job); err == nil {
+		jobs, err := s.Jobs.listed(ctx)
+		job, found := jobs[number]
+		if !found || restricted && !isOwn(c, job) {
+			return out, cmp.Or(err, noSuchJob(in.Job))
+		}
+		if job.Bulk != nil {
+			auditDisclosedRecords(c, job.Bulk.Skipped)
+		}
+		return job, nil
+	}
+	id, err := app.ParseID("id", in.Job)
+	if err != nil || restricted || !c.App.Env().Master {
+		return out, cmp.Or(err, noSuchJob(in.Job))
+	}
+	err = queue.Read(ctx, c, func(rd *store.Reader) error {
+		rec, err := rd.Record(crm.EntityQueuedJob, id)
+		if rec == nil || rec.Deleted {
+			return cmp.Or(err, noSuchJob(in.Job))
+		}
+		out, err = queue.ListItem(rd, queue.Job{Record: rec})
+		return err
+	})
+	return out, err
 }
 
 // Cancel stops a job, or dismisses a failed one. Its changes remain.

@@ -72,13 +72,20 @@ func List(rd *store.Reader, f Filter, in ListInput) (api.QueuedJobList, error) {
 	page, err := Find(rd, f)
 	out := api.QueuedJobList{Items: []api.QueuedJob{}, Next: page.Next}
 	for _, rec := range page.Records {
-		item := Job{rec}.ToAPI()
-		if item.GroupName, err = groupName(rd, Job{rec}); err != nil {
+		item, err := ListItem(rd, Job{rec})
+		if err != nil {
 			return out, err
 		}
 		out.Items = append(out.Items, item)
 	}
 	return out, err
+}
+
+// ListItem returns a job as [List] does.
+func ListItem(rd *store.Reader, j Job) (item api.QueuedJob, err error) {
+	item = j.ToAPI()
+	item.GroupName, err = groupName(rd, j)
+	return item, err
 }
 
 // groupName returns the title of the record that a job belongs to, or "" if there is none.

@@ -480,3 +480,12 @@ func TestWorkbookRoundTrip(t *testing.T) {
 		t.Errorf("JSON lines: %s", lines)
 	}
 }
+
+func TestJobCommands_OtherKinds(t *testing.T) {
+	const id = "01900000-0000-7000-8000-000000000001"
+	d := newTestNode(t)
+	wantContains(t, tradepost(t, d, "", "job", "show", id).stderr, "no such job")
+	for _, verb := range []string{"undo", "failed", "remove"} {
+		wantContains(t, tradepost(t, d, "", "job", verb, id).stderr, "only to an import or mass update")
+	}
+}

@@ -19,6 +19,8 @@ func (s *Server) jobRoutes() []route {
 			handleCall(j.PreviewMass), "Count the records that a mass update would change", scansEntity),
 		newRoute("GET /api/v1/jobs/{id}", "get_job", staff, app.AuditRead,
 			handleCall(j.Get), "Get the progress of an import or mass update", whileDrained),
+		newRoute("GET /api/v1/jobs/{id}/status", "get_job_status", staff, app.AuditRead,
+			handleCall(j.Status), "Get the status of a job of any kind", whileDrained),
 		newRoute("DELETE /api/v1/jobs/{id}", "remove_job", staff, app.AuditAction,
 			handleCall(j.Remove), "Remove a job that is not running; its records are kept"),
 		newRoute("POST /api/v1/jobs/{id}/analyze", "analyze_import", staff, app.AuditAction,

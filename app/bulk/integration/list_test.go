@@ -48,12 +48,19 @@ func TestJobs_OneList(t *testing.T) {
 
 	run := n.AwaitQueuedJob(t, "workflow", api.QueuedWaiting).ID
 	for _, id := range []string{"1", run} {
-		for _, err := range []error{manager.Jobs().Cancel(ctx, id), manager.Jobs().Retry(ctx, id)} {
+		if job, err := n.Client.Jobs().Status(ctx, id); job.ID != id || err != nil {
+			t.Errorf("status of job %s: got %+v, %v", id, job, err)
+		}
+		_, statusErr := manager.Jobs().Status(ctx, id)
+		for _, err := range []error{statusErr, manager.Jobs().Cancel(ctx, id), manager.Jobs().Retry(ctx, id)} {
 			if crm.CodeOf(err) != crm.CodeNotFound {
-				t.Errorf("the manager changes job %s: got %v, want not found", id, err)
+				t.Errorf("the manager uses job %s: got %v, want not found", id, err)
 			}
 		}
 	}
+	servertest.WantCode(t, manager.Jobs().TakeOver(ctx, 1), crm.CodeNotFound)
+	_, err := manager.Jobs().Status(ctx, "2")
+	must(t, err)
 	must(t, n.Client.Jobs().Cancel(ctx, run))
 	n.WantColumn(t, "activity", "done == true", "subject", "Keep")
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/tradepost-crm/tradepost/client"
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/cmd/tradepost/cli"
+	"github.com/tradepost-crm/tradepost/crm"
 )
 
 func jobCommand(c *cli.Env) *cobra.Command {
@@ -63,18 +64,35 @@ func jobVerb(c *cli.Env, verb, short string, run func(context.Context, *client.C
 }
 
 func jobShowCommand(c *cli.Env) *cobra.Command {
-	const short = "Show the status and failures of an import or mass update"
+	const short = "Show the status and failures of a job"
 	return jobVerb(c, "show", short, func(ctx context.Context, cl *client.Client, id string) error {
-		number, err := parseJobNumber(id)
+		details, err := bulkDetails(ctx, cl, id)
 		if err != nil {
 			return err
 		}
-		job, err := cl.Jobs().Await(ctx, number, 0)
+		if details != nil {
+			return printJob(c, *details)
+		}
+		job, err := cl.Jobs().Status(ctx, id)
 		if err != nil {
 			return err
 		}
-		return printJob(c, job)
+		output := queuedJobOutput{cli.SchemaVersion, job}
+		return c.Print(output, output.write)
 	})
+}
+
+// bulkDetails returns nil if the job is not an import or mass update, or if the node cannot get its files.
+func bulkDetails(ctx context.Context, cl *client.Client, id string) (*api.Job, error) {
+	number, err := strconv.Atoi(id)
+	if err != nil {
+		return nil, nil
+	}
+	job, err := cl.Jobs().Await(ctx, number, 0)
+	if code := crm.CodeOf(err); code == crm.CodeFileUnavailable || code == crm.CodeNotFound {
+		return nil, nil
+	}
+	return &job, err
 }
 
 func jobCancelCommand(c *cli.Env) *cobra.Command {
@@ -83,7 +101,14 @@ func jobCancelCommand(c *cli.Env) *cobra.Command {
 		if err := cl.Jobs().Cancel(ctx, id); err != nil {
 			return err
 		}
-		return cli.PrintDone(c, "canceled", "job "+id)
+		job, err := cl.Jobs().Status(ctx, id)
+		if err != nil {
+			return err
+		}
+		if job.Bulk == nil || job.State == api.QueuedCanceled && job.Bulk.State.Active() { // an old copy never ends
+			return cli.PrintDone(c, "canceled", "job "+id)
+		}
+		return printWhenEnded(ctx, c, cl, *job.Bulk)
 	})
 }
 
@@ -100,14 +125,14 @@ func jobRetryCommand(c *cli.Env) *cobra.Command {
 		if err != nil {
 			return err
 		}
-		if number == 0 { // only an import or mass update has a result to wait for
-			return cli.PrintDone(c, "queued", "job "+id)
-		}
-		job, err := cl.Jobs().Await(ctx, number, 0)
+		job, err := bulkDetails(ctx, cl, id)
 		if err != nil {
 			return err
 		}
-		return printWhenEnded(ctx, c, cl, job)
+		if job == nil { // there is no result to wait for
+			return cli.PrintDone(c, "queued", "job "+id)
+		}
+		return printWhenEnded(ctx, c, cl, *job)
 	})
 	cmd.Flags().BoolVar(&takeOver, "take-over", false, "continue another user's import or mass update with your permissions")
 	return cmd
@@ -146,7 +171,8 @@ func printWhenEnded(ctx context.Context, c *cli.Env, cl *client.Client, job api.
 func parseJobNumber(text string) (int, error) {
 	number, err := strconv.Atoi(text)
 	if err != nil {
-		return 0, cli.UsageError(text, "this is not the number of an import or mass update; run `tradepost job list`")
+		return 0, cli.UsageError(text, "this applies only to an import or mass update, which has a number in "+
+			"`tradepost job list`; other jobs can be shown, canceled and retried")
 	}
 	return number, nil
 }

@@ -82,6 +82,18 @@ func (output queuedJobsOutput) write(w io.Writer) {
 	}
 }
 
+type queuedJobOutput struct {
+	SchemaVersion int `json:"schema_version"`
+	api.QueuedJob
+}
+
+func (output queuedJobOutput) write(w io.Writer) {
+	queuedJobsOutput{QueuedJobList: api.QueuedJobList{Items: []api.QueuedJob{output.QueuedJob}}}.write(w)
+	for i, attempt := range output.Attempts {
+		fmt.Fprintf(w, "attempt %d: %q\n", i+1, cmp.Or(attempt.Error, "ok"))
+	}
+}
+
 func formatQueuedProgress(p *api.QueuedJobProgress) string {
 	switch {
 	case p == nil:
