@@ -18,7 +18,7 @@ export function preferredLanguage(): Language {
 const catalogs = import.meta.glob<{ messages: Messages }>("../../internal/i18n/app/*.po");
 
 // loadCatalog returns the messages of a language.
-export async function loadCatalog(language: Language): Promise<Messages> {
+async function loadCatalog(language: Language): Promise<Messages> {
   const load = catalogs[`../../internal/i18n/app/${language}.po`];
   if (!load) throw new Error(`no message catalog for ${language}`);
   return (await load()).messages;

@@ -1,7 +1,7 @@
 import { expect } from "vitest";
 import type { Cluster } from "./cluster";
 
-export interface CaughtMail {
+interface CaughtMail {
   number: number;
   from: string;
   to: string[]; // the envelope recipients

@@ -5,7 +5,7 @@ import { api } from "./client";
 import { queryClient } from "./hooks";
 
 // A BookmarkList is one of the user's personal lists of records.
-export type BookmarkList = "favorite" | "follow";
+type BookmarkList = "favorite" | "follow";
 
 const keyOf = (list: BookmarkList) => ["list", list, "mine"];
 const paths = { favorite: "/favorites", follow: "/follows" } as const;

@@ -11,7 +11,7 @@ const pendingWrites = new Map<string, { key: string; sentAt: number }>();
 const randomKey = () =>
   Array.from(crypto.getRandomValues(new Uint8Array(16)), (b) => b.toString(16).padStart(2, "0")).join("");
 
-export interface Attempt {
+interface Attempt {
   headers: Record<string, string>;
   // recordResponse forgets the idempotency key if the response shows the outcome of the write. Call it only
   // after the response body has been read.

@@ -13,7 +13,7 @@ export type ImportColumn = Api["ImportColumn"];
 // A FileProfile is the result of analyzing an import file.
 export type FileProfile = Api["FileProfile"];
 
-export type JobCounts = Api["JobCounts"];
+type JobCounts = Api["JobCounts"];
 
 // A Job is an import or a mass update. An import has no spec until it starts; a mass update has no file
 // and no spec.

@@ -2,7 +2,7 @@ import { useSyncExternalStore } from "react";
 
 // A ReauthReason is why the user must authenticate again: "ended" if the session has ended, or "stepUp" if
 // the last authentication is too old for the requested action.
-export type ReauthReason = "ended" | "stepUp";
+type ReauthReason = "ended" | "stepUp";
 
 interface Prompt {
   reason: ReauthReason;

@@ -130,7 +130,7 @@ export const useRemoveReport = () =>
     onSuccess: () => queryClient.invalidateQueries({ queryKey: savedReportsKey }),
   });
 
-export interface CardPlacement {
+interface CardPlacement {
   report: string;
   position: number;
   width: number;

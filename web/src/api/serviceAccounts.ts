@@ -55,7 +55,7 @@ const invalidateAndReturn = <T>(result: T): T => {
 
 const daysFromNow = (days: number) => new Date(Date.now() + days * msPerDay).toISOString();
 
-export interface NewServiceAccount {
+interface NewServiceAccount {
   name: string;
   roles: string[];
   site: string;

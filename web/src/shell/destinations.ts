@@ -8,7 +8,7 @@ import { settingsPagesFor } from "../ui/settingsPages";
 import { browsableEntities } from "./menu";
 
 // A Destination is a page that the command palette can open.
-export interface Destination {
+interface Destination {
   to: string;
   label: string;
   icon: IconName;

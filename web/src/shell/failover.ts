@@ -3,7 +3,7 @@ import type { Api } from "../api/types";
 export type Endpoint = Api["DiscoveryEndpoint"];
 
 // A DiscoveryResponse lists the nodes available to this user, best first.
-export type DiscoveryResponse = Pick<Api["DiscoveryResponse"], "node" | "site" | "refusal" | "nodes">;
+type DiscoveryResponse = Pick<Api["DiscoveryResponse"], "node" | "site" | "refusal" | "nodes">;
 
 // alternativeNode returns another node to suggest to the user, or undefined. If the current node is
 // unreachable, that is the best other node with a URL. Otherwise the node must also rank above the current

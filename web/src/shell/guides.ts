@@ -4,7 +4,7 @@ import { settingsPages } from "../ui/settingsPages";
 import type { Screen } from "./screens";
 
 // A Guide is the short help article for a screen.
-export interface Guide {
+interface Guide {
   screen: Screen;
   label: string;
   steps: string[];

@@ -1,5 +1,5 @@
 // A Visit is a recently viewed record.
-export interface Visit {
+interface Visit {
   entity: string;
   id: string;
   title: string;

@@ -2,7 +2,7 @@ import { useLocalStorage } from "@mantine/hooks";
 import { useEffect, useRef } from "react";
 
 // A Command is the action of a shortcut: it opens a page or a dialog.
-export type Command = "openPalette" | "showShortcuts" | "new" | `/${string}`;
+type Command = "openPalette" | "showShortcuts" | "new" | `/${string}`;
 
 // goToKeys maps the key pressed after "g" to a page.
 export const goToKeys: Record<string, Command> = {

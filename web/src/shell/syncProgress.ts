@@ -14,7 +14,7 @@ export const syncLabel = (state: Sync["state"]): string =>
   })[state];
 
 // formatTimeLeft formats an estimate. It rounds, because the estimate is not precise.
-export function formatTimeLeft(seconds: number): string {
+function formatTimeLeft(seconds: number): string {
   if (seconds < 60) return i18n.t("less than a minute");
   const [unit, size]: [string, number] = seconds < 5400 ? ["minute", 60] : ["hour", 3600];
   const time = Math.round(seconds / size).toLocaleString(i18n.locale, { style: "unit", unit, unitDisplay: "long" });

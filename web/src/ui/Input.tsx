@@ -8,7 +8,7 @@ import { InputLookup } from "./InputLookup";
 import { InputMoney } from "./InputMoney";
 import { type InputValue, isMultiline, optionsOf } from "./inputValue";
 
-export interface InputProps {
+interface InputProps {
   field: Field;
   value: InputValue;
   onChange: (value: InputValue) => void;

@@ -3,7 +3,7 @@ import type { Privilege } from "../api/currentUser";
 import type { IconName } from "./Icon";
 
 // A SettingsPage describes one page under Settings.
-export interface SettingsPage {
+interface SettingsPage {
   to: string;
   group: "general" | "people" | "records" | "system";
   icon: IconName;

@@ -71,7 +71,7 @@ export interface Span {
   to: number;
 }
 
-export interface Lane {
+interface Lane {
   lane: number;
   lanes: number;
 }

@@ -10,7 +10,7 @@ import { addDays, dayOf, shiftTime } from "./days";
 import type { Entry } from "./entries";
 
 // A Move shifts an entry by a number of days and minutes.
-export type Move = (entry: Entry, days: number, minutes: number) => void;
+type Move = (entry: Entry, days: number, minutes: number) => void;
 
 export const MoveContext = createContext<Move>(() => {});
 

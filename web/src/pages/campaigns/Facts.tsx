@@ -5,7 +5,7 @@ import { AnchorLink } from "../../ui/links";
 import css from "./campaign.module.css";
 
 // A Drilldown is the list of the records behind a count.
-export interface Drilldown {
+interface Drilldown {
   entity: string;
   filter?: string;
 }

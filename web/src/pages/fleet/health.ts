@@ -3,7 +3,7 @@ import type { FleetNode } from "../../api/fleet";
 import { syncLabel } from "../../shell/syncProgress";
 import { formatDate, formatDateTime } from "../../ui/format";
 
-export interface Health {
+interface Health {
   text: string;
   advice?: string; // suggested action
   color: "red" | "yellow" | "gray" | "green";

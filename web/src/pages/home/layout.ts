@@ -7,7 +7,7 @@ export interface ViewRef {
 }
 
 // A HomeLayout lists what a role sees on the home page, besides tasks, updates and review items.
-export interface HomeLayout {
+interface HomeLayout {
   tiles: ViewRef[];
   lists: ViewRef[];
   pipeline?: boolean;

@@ -89,7 +89,7 @@ export function toImportSpec(entity: Entity, setup: ImportSettings, profile: Fil
 
 const fieldOf = (entity: Entity, name: string) => entity.fields.find((f) => f.name === name);
 
-export interface MappingTarget {
+interface MappingTarget {
   value: string; // field path
   label: string;
   field: Field;

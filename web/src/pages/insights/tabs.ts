@@ -3,7 +3,7 @@ import type { ComponentType } from "react";
 import { lazy } from "../../ui/lazy";
 
 // An InsightTab is the page at /insights/{id}.
-export interface InsightTab {
+interface InsightTab {
   id: string;
   label: () => string;
   needs: string[]; // the entities or fields that the user must be able to read; {sale} is order or invoice

@@ -1,6 +1,6 @@
 import type { Field } from "../../api/types";
 
-export type Direction = "ascending" | "descending" | "none";
+type Direction = "ascending" | "descending" | "none";
 
 export const sortable = (field: Field) => !["choices", "address", "encrypted"].includes(field.kind);
 

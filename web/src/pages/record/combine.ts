@@ -36,7 +36,7 @@ function combineText(before: string, mine: string, theirs: string): string | und
 
 // A TextChange replaces the characters in the range [from, to) with text. The range covers whole words, so
 // that a merge never mixes parts of two words.
-export interface TextChange {
+interface TextChange {
   from: number;
   to: number;
   text: string;

@@ -3,7 +3,7 @@ import { useCallback, useState } from "react";
 import { attachFile } from "../../api/files";
 
 // Upload is a file that is being uploaded.
-export interface Upload {
+interface Upload {
   key: string;
   file: File;
   progress: number; // from 0 to 1

@@ -8,7 +8,7 @@ import { browsableEntities } from "../../shell/menu";
 import { fieldsOf } from "../../ui/filter/paths";
 import { dateFormat, numberFormat } from "../../ui/format";
 
-export interface Choice {
+interface Choice {
   value: string;
   label: string;
 }

@@ -6,7 +6,7 @@ import type { Entity, Field, Schema } from "../../api/types";
 import { fieldsOf, nestedField, partsOf, pathsOf, referenceColumns } from "./paths";
 
 // A Path is a field that a picker offers. Two links lead to thousands, so most are listed only during a search.
-export type Path = Field & { searchOnly?: boolean };
+type Path = Field & { searchOnly?: boolean };
 
 // behindLinks returns the paths of the entities that are the given number of links away.
 function behindLinks(schema: Schema, entity: Entity, links: number, paths: (e: Entity) => Field[]): Field[] {

@@ -7,7 +7,7 @@ import { titleFieldNames, titleOf } from "../title";
 import { textOf } from "../Value";
 
 // A Candidate is a record that a picker offers.
-export interface Candidate extends RecordRef {
+interface Candidate extends RecordRef {
   detail: string; // tells it apart from records with the same title
 }
 

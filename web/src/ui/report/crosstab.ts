@@ -2,7 +2,7 @@ import { groupLabel, type Header, type Row, type Shape } from "./shape";
 
 // A Crosstab has the first group as rows and the second as columns. Values are identified by key, because
 // names may not be unique.
-export interface Crosstab {
+interface Crosstab {
   columns: { key: string; name: string }[];
   lines: { key: string; name: string; cells: (Row | undefined)[] }[];
 }
