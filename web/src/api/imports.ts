@@ -150,10 +150,12 @@ export async function startJob(
   return cacheJob(await api.post("/jobs/{id}/start", { path: { id }, body: { ...spec, dry_run: dryRun } }));
 }
 
-export async function runJobAction(id: number, action: "cancel" | "retry" | "undo"): Promise<Job> {
-  if (action === "undo") return cacheJob(await api.post("/jobs/{id}/undo", { path: { id } }));
-  await api.post(`/jobs/{id}/${action}`, { path: { id: String(id) } });
-  return cacheJob(await api.get("/jobs/{id}", { path: { id } }));
+export async function runJobAction(id: number, action: "cancel" | "retry" | "undo"): Promise<void> {
+  if (action === "undo") cacheJob(await api.post("/jobs/{id}/undo", { path: { id } }));
+  else await api.post(`/jobs/{id}/${action}`, { path: { id: String(id) } });
+  await Promise.all(
+    [["jobs", id], ["jobs"]].map((queryKey) => queryClient.invalidateQueries({ queryKey, exact: true })),
+  );
 }
 
 export async function deleteJob(id: number): Promise<void> {

@@ -30,7 +30,7 @@ export function ActionDialog({ title, label, action, color, width, onClose, chil
           {children}
           <ErrorAlert error={run.error} />
           <Group justify="flex-end" gap="xs">
-            <Button variant="default" onClick={onClose}>
+            <Button variant="default" disabled={run.isPending} onClick={onClose}>
               {i18n.t("Cancel")}
             </Button>
             <Button type="submit" color={color} loading={run.isPending}>
