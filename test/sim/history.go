@@ -38,6 +38,8 @@ type History struct {
 
 	Divergence string // what still differs if ConvergedAt is 0
 	Tally      *Tally // set by Violations
+
+	finalSchema *crm.Schema // cached by schema
 }
 
 // A Site holds a node's name, site and role.

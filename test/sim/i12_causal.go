@@ -181,14 +181,19 @@ func isSetLater(later []crm.Op, op crm.Op, f crm.FieldID) bool {
 	return false
 }
 
-// schema returns the newest schema, with the stages that define an opportunity's transitions. Fields are only ever added.
+// schema returns the schema at the end of the run, with the stages that define an opportunity's transitions.
+// Fields are only ever added.
 func (h *History) schema() *crm.Schema {
+	if h.finalSchema != nil {
+		return h.finalSchema
+	}
 	t := h.NewestTimeline()
 	s := newMemView()
 	for _, k := range t.Keys() {
 		if r := t.State(k, t.Head()); r != nil && (isMetadata(k.Entity) || k.Entity == catalog.Stage || k.Entity == catalog.Pipeline) {
-			s.put(r)
+			s.store(r)
 		}
 	}
-	return s.Schema()
+	h.finalSchema = s.Schema()
+	return h.finalSchema
 }

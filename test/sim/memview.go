@@ -32,16 +32,12 @@ func newMemView() *memView {
 // memViewOf returns a view of the records.
 func memViewOf(records iter.Seq[*crm.Record]) *memView {
 	view := newMemView()
-	var rest []*crm.Record
-	for r := range records {
-		if isMetadata(r.Entity) {
-			view.put(r)
-		} else {
-			rest = append(rest, r)
-		}
+	all := slices.Collect(records)
+	for _, r := range all {
+		view.store(r)
 	}
-	for _, r := range rest {
-		view.put(r)
+	for _, r := range all { // in a second pass, so that the schema is built only once
+		view.index(r)
 	}
 	return view
 }
@@ -68,30 +64,43 @@ func (view *memView) clone() *memView {
 
 // put inserts or replaces a record.
 func (view *memView) put(r *crm.Record) {
-	k := keyOf(r)
-	if old := view.records[k]; old != nil {
+	if old := view.records[keyOf(r)]; old != nil {
 		view.unindex(old)
-	} else {
+	}
+	view.store(r)
+	view.index(r)
+	if isMetadata(r.Entity) {
+		return
+	}
+	if e := view.Schema().EntityByID(r.Entity); e != nil && e.OptionSource {
+		view.schema = nil
+	}
+}
+
+// store is the part of put that does not need the schema.
+func (view *memView) store(r *crm.Record) {
+	k := keyOf(r)
+	if view.records[k] == nil {
 		at, _ := slices.BinarySearchFunc(view.ids[r.Entity], r.ID, compareIDs)
 		view.ids[r.Entity] = slices.Insert(view.ids[r.Entity], at, r.ID)
 	}
 	view.records[k] = r
 	switch r.Entity {
-	case crm.EntityEntity, crm.EntityField:
-		view.schema = nil
-		return
-	case crm.EntityRule, crm.EntityPermission:
+	case crm.EntityEntity, crm.EntityField, crm.EntityRule, crm.EntityPermission:
 		view.schema = nil
 	case crm.EntityTerritory:
 		view.highestNumber[r.Entity] = max(view.highestNumber[r.Entity], r.Value(crm.TerritoryNumber).Int())
 	case crm.EntityNode:
 		view.highestNumber[r.Entity] = max(view.highestNumber[r.Entity], r.Value(crm.NodeNumber).Int())
 	}
+}
+
+func (view *memView) index(r *crm.Record) {
+	if isMetadata(r.Entity) {
+		return
+	}
 	for key := range view.uniqueKeys(r) {
 		view.idsByUniqueKey[key] = r.ID
-	}
-	if e := view.Schema().EntityByID(r.Entity); e != nil && e.OptionSource {
-		view.schema = nil
 	}
 }
 
