@@ -92,7 +92,7 @@ var (
 		"The masters do not know the cursor of a rolled-back, cloned or refused disk. It gets a full copy if it is "+
 			"too far behind.")
 
-	exemptMergedFields = newExemption("merged-fields", "I24", modelOnly, 2,
+	exemptMergedFields = newExemption("merged-fields", "I24", modelOnly, 3,
 		"A merge or unmerge changes fields that it does not name. I27 follows their values.")
 
 	exemptConcurrentRestore = newExemption("concurrent-restore", "I27", "P4", 1,
@@ -107,8 +107,8 @@ var (
 	exemptLinkToItself = newExemption("link-to-itself", "I27", modelOnly, 0.1,
 		"A merge of two linked records clears the link.")
 	exemptKnownToNode = newExemption("known-to-node", "I27", "P4", 0.5,
-		"A deletion, merge or undo can remove a value without a review item if its node had the value, even though "+
-			"the author's page did not show it.")
+		"A value can be removed without a review item if the author's node had it, even though the page did not "+
+			"show it. I13 allows an edit of the field to do so only in its own two cases.")
 	exemptDeletionOnCopiedDisk = newExemption("deletion-on-copied-disk", "I27", "P13", 0.2,
 		"If one copy of a disk deletes a record and another edits a record below it, both edits apply without a "+
 			"review item.")
