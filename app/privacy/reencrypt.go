@@ -5,6 +5,7 @@ import (
 	"context"
 	"math"
 	"slices"
+	"sync"
 	"time"
 
 	"github.com/tradepost-crm/tradepost/app"
@@ -85,12 +86,12 @@ func (re reencryptor) run(ctx context.Context, a *queue.Attempt) error {
 func (re reencryptor) findStale(ctx context.Context, since crm.Rev, enough int) (stale []crm.RecordRef, _ crm.Rev, _ error) {
 	var changed []crm.RecordRef
 	f, err := re.node.Read(ctx, app.Local, func(r *store.Reader) error {
-		entities := encryptedEntities(r.Schema())
+		entities := sync.OnceValue(func() []crm.EntityID { return encryptedEntities(r.Schema()) }) // most scans find no change
 		for c, err := range r.ChangesAfter(since) {
 			if err != nil {
 				return err
 			}
-			if !c.Deleted && (c.Entity != crm.EntityCredential || since == 0) && slices.Contains(entities, c.Entity) {
+			if !c.Deleted && (c.Entity != crm.EntityCredential || since == 0) && slices.Contains(entities(), c.Entity) {
 				changed = append(changed, crm.RecordRef{Entity: c.Entity, ID: c.ID})
 			}
 		}

@@ -101,17 +101,24 @@ func (t Task) keepScanning(ctx context.Context, c *app.Call, interval time.Durat
 	}
 }
 
-func (t Task) enqueue(ctx context.Context, c *app.Call, scan Scanner) error {
-	busy := false
-	err := Read(ctx, c, func(rd *store.Reader) error {
-		if n, err := rd.Count(crm.EntityQueuedJob); n == 0 || !t.Serial {
+// busy reports whether a serial task has a job that is waiting or running.
+func (t Task) busy(ctx context.Context, c *app.Call) (busy bool, err error) {
+	if !t.Serial {
+		return false, nil
+	}
+	err = Read(ctx, c, func(rd *store.Reader) error {
+		if n, err := rd.Count(crm.EntityQueuedJob); n == 0 {
 			return err
 		}
 		page, err := Find(rd, Filter{Group: t.group(), State: api.QueuedWaiting, Limit: 1})
 		busy = len(page.Records) > 0
 		return err
 	})
-	if busy || err != nil {
+	return busy, err
+}
+
+func (t Task) enqueue(ctx context.Context, c *app.Call, scan Scanner) error {
+	if busy, err := t.busy(ctx, c); busy || err != nil {
 		return err
 	}
 	work, err := scan(ctx, c)
