@@ -45,7 +45,7 @@ func testFleetBothNodesReport(t *testing.T) {
 // which nodes still report.
 func TestFleet_ReplicaFetchesReportsOnDemand(t *testing.T) {
 	servertest.InVirtualTime(t, func(t *testing.T) {
-		hq, lisbon := newPair(t)
+		hq, lisbon := newPair(t, withIdleQueue)
 		time.Sleep(3*monitor.MaxReportInterval + 2*time.Minute) // virtual time
 		if list := lisbon.ReportTimes(); len(list) > 0 {
 			t.Errorf("the idle replica has the reports %+v, want none", list)

@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/prometheus/client_golang/prometheus/testutil/promlint"
 
@@ -45,6 +46,9 @@ func newPair(t *testing.T, options ...servertest.Option) (master, replica *serve
 	})
 	return master, replica
 }
+
+// withIdleQueue saves CPU time in a test that awaits no queued job and lets much virtual time pass.
+func withIdleQueue(_ *config.Settings, env *config.Env) { env.QueuePollInterval = time.Minute }
 
 func TestPair(t *testing.T) {
 	t.Parallel()

@@ -28,6 +28,7 @@ import (
 	"github.com/tradepost-crm/tradepost/server/integrity"
 	"github.com/tradepost-crm/tradepost/server/recovery"
 	"github.com/tradepost-crm/tradepost/server/servertest"
+	"github.com/tradepost-crm/tradepost/syncproto/blobsync"
 )
 
 var pinRelease = flag.Bool("pin", false, "write testdata/releases/VERSION.zip")
@@ -248,6 +249,9 @@ func writeReleaseSample(t *testing.T, dir string) {
 	_, err = branch.Client.Files().Attach(ctx, "account", r.Account, terms, strings.NewReader(sampleAttachment))
 	must(t, err)
 	awaitVerifiedSync(t, branch)
+	for _, id := range branch.StoredBlobs(t) { // content follows its edit, and the backup must have it
+		hq.AwaitBlob(t, id, blobsync.Available)
+	}
 
 	key, err := age.GenerateX25519Identity()
 	must(t, err)

@@ -127,6 +127,7 @@ func testRestoreNeverReusesNumbers(t *testing.T) {
 			issued[kind+number] = true
 		}
 		m.Stop()
+		servertest.PassTime(2 * time.Second) // a restore skips one more number for each second since the backup
 		_, err := recovery.Restore(t.Context(), s, backup, config.Env{Logger: servertest.Env().Logger, Now: time.Now})
 		must(t, err)
 	}

@@ -60,6 +60,7 @@ func withSlowLink(t *testing.T, test func(*testing.T, *slowLink)) {
 
 func (l *slowLink) host(site, ip string) (config.Settings, config.Env) {
 	host, s, env := l.network.Host(site, ip), config.Default(), servertest.Env()
+	withIdleQueue(&s, &env)
 	s.Dir, s.Listen = l.t.TempDir(), config.Addresses{HTTP: "127.0.0.1:7300", Sync: ip + ":7400", Raft: ip + ":7401"}
 	port := func(addr string) string { return addr[strings.LastIndex(addr, ":")+1:] }
 	env.Dial, env.WaitForGossipTimers = host.Dial, true

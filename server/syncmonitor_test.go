@@ -66,7 +66,7 @@ func newLinkedPair(t *testing.T) (hq, branch *servertest.Node, l *branchLink) {
 		l.conns = append(l.conns, c)
 		return c, nil
 	}
-	hq, branch = newPair(t, servertest.WithEnv(env))
+	hq, branch = newPair(t, servertest.WithEnv(env), withIdleQueue)
 	return hq, branch, l
 }
 

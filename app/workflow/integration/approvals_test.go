@@ -171,7 +171,8 @@ func TestWorkflow_OutputRevealsNoHiddenField(t *testing.T) {
 	w.WantColumn(t, "activity", "", "body", masked, masked, masked, masked)
 	must(t, approveAsSeen(t, service, servertest.AwaitRuns(t, service, "contact", contact, "tell approval notify create email")[0]))
 	const failed = "tell failed notify create email approval:approved"
-	servertest.WantRunError(t, servertest.AwaitRuns(t, w.Client, "contact", contact, failed)[0], "account.annual_revenue is hidden from users with the role service")
+	failedRun := servertest.AwaitRuns(t, w.Client, "contact", contact, failed)[0]
+	servertest.WantRunError(t, failedRun, "account.annual_revenue is hidden from users with the role service")
 	servertest.WantRunError(t, servertest.AwaitRuns(t, service, "contact", contact, failed)[0], "an administrator can see")
 	w.WantColumn(t, "contact", "", "department", "")
 	w.WantColumn(t, "activity", "", "subject", masked, masked, masked, masked, "Approved: "+masked)
