@@ -519,7 +519,7 @@ func testRecoveryRefusesForgedOffers(t *testing.T) {
 					if err != nil {
 						return err
 					}
-					if rec.Entity != crm.EntityNode { // the masters update these in the background
+					if rec.Entity != crm.EntityNode && rec.Entity != crm.EntityErasure { // nodes update these in the background
 						latest = max(latest, rec.Stamp.Rev)
 					}
 				}
