@@ -606,6 +606,7 @@ export function builtinLabels() {
   i18n.t({ id: "choice/Done", message: "Done" });
   i18n.t({ id: "choice/Draft", message: "Draft" });
   i18n.t({ id: "choice/Draining", message: "Draining" });
+  i18n.t({ id: "choice/Due on receipt", message: "Due on receipt" });
   i18n.t({ id: "choice/Duplicate", message: "Duplicate" });
   i18n.t({ id: "choice/Economic buyer", message: "Economic buyer" });
   i18n.t({ id: "choice/Email", message: "Email" });
@@ -651,6 +652,9 @@ export function builtinLabels() {
   i18n.t({ id: "choice/Most likely", message: "Most likely" });
   i18n.t({ id: "choice/NPS", message: "NPS" });
   i18n.t({ id: "choice/Negotiation", message: "Negotiation" });
+  i18n.t({ id: "choice/Net 14", message: "Net 14" });
+  i18n.t({ id: "choice/Net 30", message: "Net 30" });
+  i18n.t({ id: "choice/Net 60", message: "Net 60" });
   i18n.t({ id: "choice/Neutral", message: "Neutral" });
   i18n.t({ id: "choice/New", message: "New" });
   i18n.t({ id: "choice/No answer", message: "No answer" });
