@@ -67,7 +67,7 @@ func configure(s config.Settings, env config.Env, options []Option) (config.Sett
 func NewMaster(t testing.TB, options ...Option) *Node {
 	t.Helper()
 	s, env := configure(Settings(t), Env(), options)
-	return startFromTemplate(t, s, env)
+	return startFromTemplate(t, s, env, nil)
 }
 
 // InitMaster is like [NewMaster], but creates a cluster with its own ID and keys, which takes longer.

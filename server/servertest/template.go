@@ -17,7 +17,7 @@ import (
 	"github.com/tradepost-crm/tradepost/store"
 )
 
-// templates holds the files of stopped, empty masters. Copying them is much faster than creating a cluster.
+// templates holds the files of stopped masters. Copying them is much faster than creating a cluster.
 var templates = struct {
 	sync.Mutex
 	files map[templateKey]fstest.MapFS
@@ -25,16 +25,27 @@ var templates = struct {
 
 // A templateKey is the part of a configuration that a new cluster stores.
 type templateKey struct {
+	seed          *Seed
 	createdAt     time.Time
 	city, country string
 	protocol      uint16
 }
 
+// A Seed is data that many tests start with. Fill creates it once, and each test gets a copy.
+type Seed struct{ Fill func(testing.TB, *Node) }
+
+// NewMaster is like the function [NewMaster], but the cluster has the seed's data.
+func (seed *Seed) NewMaster(t testing.TB, options ...Option) *Node {
+	t.Helper()
+	s, env := configure(Settings(t), Env(), options)
+	return startFromTemplate(t, s, env, seed)
+}
+
 // startFromTemplate starts a copy of a cluster that was created in the last minutes on the clock of env.
-func startFromTemplate(t testing.TB, s config.Settings, env config.Env) *Node {
+func startFromTemplate(t testing.TB, s config.Settings, env config.Env, seed *Seed) *Node {
 	t.Helper()
 	createdAt := env.Now().UTC().Truncate(10 * time.Minute).Add(-time.Minute)
-	for name, file := range template(t, templateKey{createdAt, s.City, s.Country, env.Protocol}) {
+	for name, file := range template(t, templateKey{seed, createdAt, s.City, s.Country, env.Protocol}) {
 		path := s.Path(name)
 		Must(t, errors.Join(os.MkdirAll(filepath.Dir(path), 0o700), os.WriteFile(path, file.Data, file.Mode)))
 	}
@@ -55,6 +66,9 @@ func template(t testing.TB, key templateKey) fstest.MapFS {
 	n := InitMaster(t, WithClock(NewClock(key.createdAt)), func(s *config.Settings, env *config.Env) {
 		s.City, s.Country, env.Protocol = key.city, key.country, key.protocol
 	})
+	if key.seed != nil {
+		key.seed.Fill(t, n)
+	}
 	n.Stop()
 	dir, files := os.DirFS(n.Settings.Dir), fstest.MapFS{}
 	Must(t, fs.WalkDir(dir, ".", func(name string, entry fs.DirEntry, err error) error {
