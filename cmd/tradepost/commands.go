@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"slices"
 
 	"github.com/spf13/cobra"
 
@@ -17,7 +18,7 @@ import (
 // run executes one command line and returns the exit code.
 func run(ctx context.Context, process *cli.Process, args []string) int {
 	c := &cli.Env{Process: process, Version: buildVersion()}
-	root := rootCommand(c)
+	root := rootCommand(c, args...)
 	root.SetArgs(args)
 	root.SetIn(process.Stdin)
 	root.SetOut(process.Stdout)
@@ -30,8 +31,9 @@ func run(ctx context.Context, process *cli.Process, args []string) int {
 	return cli.ExitCode(err)
 }
 
-// rootCommand returns the whole command tree, grouped as --help shows it.
-func rootCommand(c *cli.Env) *cobra.Command {
+// rootCommand returns the whole command tree, grouped as --help shows it. If args start with a data command, which
+// scripts call in loops, it omits the later groups to start faster.
+func rootCommand(c *cli.Env, args ...string) *cobra.Command {
 	root := c.Root()
 	addGroup := func(id, title string, commands []*cobra.Command) {
 		root.AddGroup(&cobra.Group{ID: id, Title: title})
@@ -44,6 +46,11 @@ func rootCommand(c *cli.Env) *cobra.Command {
 	root.SetCompletionCommandGroupID("start")
 	root.SetHelpCommandGroupID("start") // otherwise the hidden help command adds an empty section to --help
 	addGroup("data", "Data Commands:", append(data.Commands(c), analyze.Command(c), channel.Command(c)))
+	if slices.ContainsFunc(root.Commands(), func(cmd *cobra.Command) bool {
+		return cmd.GroupID == "data" && len(args) > 0 && cmd.Name() == args[0]
+	}) {
+		return root
+	}
 	addGroup("access", "Access Control Commands:", access.Commands(c))
 	addGroup("cluster", "Cluster Management Commands:", cluster.Commands(c, agent.RaftRecoverCommand(c)))
 	addGroup("agent", "Server Commands:", agent.Commands(c))
