@@ -8,31 +8,14 @@ import (
 	"testing"
 	"time"
 
-	"golang.org/x/mod/sumdb/note"
-
 	"github.com/tradepost-crm/tradepost/client"
 	"github.com/tradepost-crm/tradepost/cmd/tradepost/cli"
-	"github.com/tradepost-crm/tradepost/crm/catalog"
-	"github.com/tradepost-crm/tradepost/internal/audit"
 	"github.com/tradepost-crm/tradepost/internal/audit/anomaly"
 )
 
-// enableAudit starts a new HTTP server for the node, with an audit log and the default read quotas. It
-// adds the user ana@example.com and returns a function that runs a command as that user.
-func (d *testNode) enableAudit(t *testing.T) func(...string) result {
+// addAna adds the user ana@example.com and returns a function that runs a command as that user.
+func (d *testNode) addAna(t *testing.T) func(...string) result {
 	t.Helper()
-	key, _, err := note.GenerateKey(nil, "test")
-	must(t, err)
-	signer, err := note.NewSigner(key)
-	must(t, err)
-	d.audit, err = audit.Open(audit.Config{Dir: t.TempDir(), Signer: signer})
-	must(t, err)
-	t.Cleanup(func() { d.audit.Close() })
-	d.anomalies = anomaly.New(anomaly.DefaultPolicy())
-	d.serve()
-	for _, req := range catalog.RoleRequests("system") {
-		d.mustCommit(req)
-	}
 	mustRun(t, d, "user", "add", "ana@example.com", "--name", "Ana Reis", "--role", "admin")
 	token := filepath.Join(t.TempDir(), "ana.token")
 	must(t, os.WriteFile(token, []byte(mustRun(t, d, "user", "token", "ana@example.com")), 0o600))
@@ -41,8 +24,9 @@ func (d *testNode) enableAudit(t *testing.T) func(...string) result {
 
 // TestBreakGlassLifecycle requests, approves and ends break-glass access.
 func TestBreakGlassLifecycle(t *testing.T) {
+	t.Parallel()
 	d := newTestNode(t)
-	runAsAna := d.enableAudit(t)
+	runAsAna := d.addAna(t)
 	request := runAsAna("role", "break-glass", "request", "service", "Rui is ill", "--ticket", "4711", "--minutes", "30")
 	if request.code != cli.ExitOK {
 		t.Fatalf("break-glass request failed: exit %d\n%s", request.code, request.stderr)
@@ -66,9 +50,10 @@ func TestBreakGlassLifecycle(t *testing.T) {
 // Normal work must not trigger an alert or block a user. The test imports real customer data and simulates
 // a busy call center: 30 calls an hour, plus browsing lists.
 func TestAnomaly_NormalWorkRaisesNoAlert(t *testing.T) {
+	t.Parallel()
 	dir := copyDataset(t, "northwind")
 	d := newTestNode(t)
-	runAsAna := d.enableAudit(t)
+	runAsAna := d.addAna(t)
 	runImportCommands(t, d, dir, importDocCommands(t, "Northwind"))
 	api := &client.Client{BaseURL: d.url, Token: strings.TrimSpace(string(readFile(t, d.tokenFile)))}
 	var accountIDs []string
@@ -78,9 +63,7 @@ func TestAnomaly_NormalWorkRaisesNoAlert(t *testing.T) {
 	}
 	maxViewed := 0
 	for hour := range 2 {
-		d.mu.Lock()
-		d.now = d.now.Truncate(time.Hour).Add(time.Hour)
-		d.mu.Unlock()
+		d.clock.Advance(d.clock.Now().Truncate(time.Hour).Add(time.Hour).Sub(d.clock.Now()))
 		mustRunAsAna := func(args ...string) {
 			t.Helper()
 			if r := runAsAna(args...); r.code != cli.ExitOK {
@@ -96,7 +79,7 @@ func TestAnomaly_NormalWorkRaisesNoAlert(t *testing.T) {
 		for _, entity := range []string{"account", "order", "contact", "product"} {
 			mustRunAsAna("record", "list", entity, "--limit", "50")
 		}
-		for _, s := range d.anomalies.Usages(d.clock()) {
+		for _, s := range d.App().Env().Anomalies.Usages(d.clock.Now()) {
 			if s.Actor == "ana@example.com" {
 				maxViewed = max(maxViewed, s.Viewed)
 				if s.Action != anomaly.Allow {

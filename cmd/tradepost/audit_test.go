@@ -11,6 +11,7 @@ import (
 
 	"golang.org/x/mod/sumdb/note"
 
+	"github.com/tradepost-crm/tradepost/client"
 	"github.com/tradepost-crm/tradepost/cmd/tradepost/cli"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/internal/audit"
@@ -73,6 +74,7 @@ func issueNodeCredentials(t *testing.T, ca *auth.CA, dir string, id auth.Identit
 }
 
 func TestAudit_Query(t *testing.T) {
+	t.Parallel()
 	dir := newAuditDir(t)
 	out := mustRun(t, nil, "audit", "query", "--dir", dir, "--record", crm.RecordID{7}.String())
 	wantContains(t, out, "ana", "open", crm.RecordID{7}.String())
@@ -95,6 +97,7 @@ func TestAudit_Query(t *testing.T) {
 // TestAudit_Proof checks that an auditor needs only ca.crt to verify a proof, and that tampering with the
 // log is detected, including against a previously recorded tree head.
 func TestAudit_Proof(t *testing.T) {
+	t.Parallel()
 	dir, auditor := newAuditDir(t), t.TempDir()
 	proof, ca := filepath.Join(auditor, "proof.txt"), filepath.Join(auditor, "shop.crt")
 	text := mustRun(t, nil, "audit", "prove", "3", "--dir", dir)
@@ -127,8 +130,10 @@ func TestAudit_Proof(t *testing.T) {
 // TestAudit_PublishedHeads checks that a validly signed log is rejected if it contradicts a published tree
 // head, even if a matching head was published later.
 func TestAudit_PublishedHeads(t *testing.T) {
-	dir, d := newAuditDir(t), newTestNode(t) // has one replica, node 1
-	writeNodeOneIdentity(t, dir)
+	t.Parallel()
+	dir, d := newAuditDir(t), newTestNode(t)
+	d.addStoppedBranch()
+	writeBranchIdentity(t, dir)
 	publish := d.publishHead
 	r := tradepost(t, d, "", "audit", "verify", "--dir", dir, "--published")
 	if r.code != cli.ExitFailed || !strings.Contains(r.stderr, "has not published a tree head") {
@@ -146,31 +151,38 @@ func TestAudit_PublishedHeads(t *testing.T) {
 	}
 }
 
-// writeNodeOneIdentity makes dir the data directory of node 1, the replica that is registered in every
-// testNode.
-func writeNodeOneIdentity(t *testing.T, dir string) {
+// writeBranchIdentity makes dir the data directory of the replica of addStoppedBranch.
+func writeBranchIdentity(t *testing.T, dir string) {
 	t.Helper()
 	must(t, os.WriteFile(filepath.Join(dir, "node.json"),
-		[]byte(`{"format":2,"cluster":"shop","role":"replica","site":"lisbon","node":1,"masters":["hq:7400"]}`), 0o600))
+		[]byte(`{"format":2,"cluster":"shop","role":"replica","site":"lisbon","node":2,"masters":["hq:7400"]}`), 0o600))
 }
 
-// publishHead publishes h as the audit log tree head of node 1.
+// publishHead publishes h as the audit log tree head of node 2.
 func (d *testNode) publishHead(h audit.Head) {
-	d.mustCommit(crm.Request{Actor: "cluster", Intent: "node.announce", Ops: []crm.Op{{Kind: crm.OpPatch, Entity: crm.EntityNode, Record: crm.RecordID{2},
-		BaseVersion: crm.Version{Rev: crm.Pending - 1}, Cells: []crm.Input{{Field: crm.NodeAuditHead, Value: crm.TextValue(h.String())}}}}})
+	nodes, _, err := d.Client.Records().Page(d.tb.Context(), "node", client.Query{Filter: `site == "lisbon"`})
+	must(d.tb, err)
+	op := crm.Op{Kind: crm.OpPatch, Entity: crm.EntityNode, BaseVersion: crm.Version{Rev: crm.Pending - 1}}
+	op.Cells = []crm.Input{{Field: crm.NodeAuditHead, Value: crm.TextValue(h.String())}}
+	op.Record, err = crm.ParseRecordID(nodes.Items[0].ID)
+	must(d.tb, err)
+	_, err = d.Backend().Commit(d.tb.Context(), crm.Request{Actor: "cluster", Intent: "node.announce", Ops: []crm.Op{op}})
+	must(d.tb, err)
 }
 
 // TestAudit_Cosign checks that an auditor with ca.crt can see which sites cosigned a proof, and that a
 // node cosigns only if the proof is consistent with every published tree head.
 func TestAudit_Cosign(t *testing.T) {
+	t.Parallel()
 	ca, err := auth.NewCA("shop", noon, rand.Reader)
 	must(t, err)
 	lisbon, sameSite, hq, auditor := t.TempDir(), t.TempDir(), t.TempDir(), t.TempDir()
-	n := issueNodeCredentials(t, ca, lisbon, auth.Identity{Cluster: "shop", Role: auth.RoleReplica, Site: "lisbon", Node: 1})
-	issueNodeCredentials(t, ca, sameSite, auth.Identity{Cluster: "shop", Role: auth.RoleReplica, Site: "lisbon", Node: 2})
+	n := issueNodeCredentials(t, ca, lisbon, auth.Identity{Cluster: "shop", Role: auth.RoleReplica, Site: "lisbon", Node: 2})
+	issueNodeCredentials(t, ca, sameSite, auth.Identity{Cluster: "shop", Role: auth.RoleReplica, Site: "lisbon", Node: 4})
 	issueNodeCredentials(t, ca, hq, auth.Identity{Cluster: "shop", Role: auth.RoleMaster, Site: "hq", Node: 3})
-	writeNodeOneIdentity(t, lisbon)
+	writeBranchIdentity(t, lisbon)
 	d := newTestNode(t)
+	d.addStoppedBranch()
 	d.publishHead(appendReads(t, lisbon, n))
 	appendReads(t, lisbon, n) // these entries are not published yet
 
@@ -181,9 +193,9 @@ func TestAudit_Cosign(t *testing.T) {
 	save(mustRun(t, d, "audit", "prove", "15", "--dir", lisbon, "--published"))
 	wantContains(t, verifyProof(), "signed only by the node itself")
 	save(mustRun(t, d, "audit", "cosign", proof, "--dir", sameSite))
-	wantContains(t, verifyProof(), "spiffe://shop/replica/lisbon/2 (same site)")
+	wantContains(t, verifyProof(), "spiffe://shop/replica/lisbon/4 (same site)")
 	save(mustRun(t, d, "audit", "cosign", proof, "--dir", hq))
-	wantContains(t, verifyProof(), "spiffe://shop/replica/lisbon/2 (same site); spiffe://shop/master/hq/3 (site hq)")
+	wantContains(t, verifyProof(), "spiffe://shop/replica/lisbon/4 (same site); spiffe://shop/master/hq/3 (site hq)")
 	t.Logf("with the proof and ca.crt only:\n%s", verifyProof())
 
 	save(mustRun(t, d, "audit", "prove", "3", "--dir", lisbon, "--published"))

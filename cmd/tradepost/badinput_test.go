@@ -3,23 +3,16 @@ package main
 import (
 	"bytes"
 	"cmp"
-	"context"
 	"encoding/csv"
 	"encoding/json"
-	"errors"
 	"fmt"
-	"log/slog"
 	"maps"
-	"net"
 	"net/http"
 	"net/http/cookiejar"
-	"os"
-	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/tradepost-crm/tradepost/client"
@@ -27,10 +20,8 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/access"
 	"github.com/tradepost-crm/tradepost/crm/catalog"
-	"github.com/tradepost-crm/tradepost/fleet/wan"
-	"github.com/tradepost-crm/tradepost/internal/simnet"
 	"github.com/tradepost-crm/tradepost/server"
-	"github.com/tradepost-crm/tradepost/server/config"
+	"github.com/tradepost-crm/tradepost/server/servertest"
 	"github.com/tradepost-crm/tradepost/store"
 )
 
@@ -38,7 +29,7 @@ import (
 // through every channel that can write the field. All channels must return the same code and store
 // nothing. With -short, it tests only the first value of each kind of fault, alternating between create
 // and update, plus two fields that the portal can write.
-func TestBadInput(t *testing.T) { synctest.Test(t, testBadInput) }
+func TestBadInput(t *testing.T) { servertest.InVirtualTime(t, testBadInput) }
 
 func testBadInput(t *testing.T) {
 	b := newInputFixture(t)
@@ -106,54 +97,18 @@ type inputFixture struct {
 	serial        int
 }
 
-// newInputFixture runs a single master in virtual time, on a simulated loopback interface. It replaces
-// http.DefaultTransport, so the test must not be parallel.
+// newInputFixture runs a single master.
 func newInputFixture(t *testing.T) *inputFixture {
-	network := simnet.New(simnet.Config{Matrix: wan.Uniform(0, "local"), LocalRTT: time.Millisecond})
-	host, transport := network.Host("local", "127.0.0.1"), http.DefaultTransport
-	t.Cleanup(func() {
-		http.DefaultTransport = transport
-		network.Close()
-	})
-	http.DefaultTransport = &http.Transport{DialContext: func(ctx context.Context, _, addr string) (net.Conn, error) { return host.Dial(ctx, addr) }}
-	port := func(addr string) string { return addr[strings.LastIndex(addr, ":")+1:] }
-	listen := func(addr string) (net.Listener, error) { return host.Listen(port(addr)) }
-	env := config.Env{Logger: slog.New(slog.DiscardHandler), WaitForGossipTimers: true, Dial: host.Dial, Listen: listen, ListenHTTP: listen,
-		ListenPacket: func(addr string) (net.PacketConn, error) { return host.ListenPacket(port(addr)) }}
-	settings := config.Default()
-	settings.Dir = filepath.Join(t.TempDir(), "hq")
-	settings.Listen = config.Addresses{HTTP: "127.0.0.1:7300", Sync: "127.0.0.1:7400", Raft: "127.0.0.1:7401"}
-	_, err := server.Init(t.Context(), server.InitOptions{Settings: settings, Site: "hq"}, env)
-	must(t, err)
-	node, err := server.Open(settings, env)
-	must(t, err)
-	done := make(chan error, 1)
-	go func() { done <- errors.Join(node.Run(t.Context()), node.Close()) }()
-	t.Cleanup(func() { must(t, <-done) })
-	token, err := node.AdminToken()
-	must(t, err)
-	d := &testNode{url: "http://" + node.HTTPAddr(), tokenFile: filepath.Join(t.TempDir(), "token")}
-	must(t, os.WriteFile(d.tokenFile, []byte(token), 0o600))
-	staff := &client.Client{BaseURL: d.url, Token: token}
-	b := &inputFixture{t: t, node: node, cliNode: d, ids: map[string]string{}, acceptCache: map[string]bool{}, staff: staff}
-	// A new master creates its first encryption keys up to a second after it is ready.
-	for start := time.Now(); ; <-time.After(100 * time.Millisecond) { // in virtual time
-		keys, err := b.staff.Keys().Status(t.Context())
-		if err == nil && keys.Ready {
-			break
-		}
-		if time.Since(start) > time.Minute {
-			t.Fatalf("the master has no keys: %v", err)
-		}
-	}
-	_, err = b.staff.Sites().Add(t.Context(), api.NewSite{Name: "other"}, 0)
+	n := servertest.NewMaster(t)
+	b := &inputFixture{t: t, node: n.Node, cliNode: targetOf(n), ids: map[string]string{}, acceptCache: map[string]bool{}, staff: n.Client}
+	_, err := b.staff.Sites().Add(t.Context(), api.NewSite{Name: "other"}, 0)
 	must(t, err)
 	b.schema, err = b.staff.Schema().Get(t.Context())
 	must(t, err)
 
 	jar, err := cookiejar.New(nil)
 	must(t, err)
-	b.portal = &client.Client{BaseURL: d.url + "/portal", HTTP: &http.Client{Jar: jar}}
+	b.portal = &client.Client{BaseURL: n.Client.BaseURL + "/portal", HTTP: &http.Client{Jar: jar}}
 	var invitation api.Invitation
 	b.post(b.staff, "contact/"+b.recordID("contact")+"/invitation", struct{}{}, &invitation)
 	_, link, _ := strings.Cut(invitation.Path, "#link=")

@@ -3,6 +3,7 @@ package main
 import "testing"
 
 func TestCampaignCreate_EmptyPurposeNeedsNoConsent(t *testing.T) {
+	t.Parallel()
 	d := newTestNode(t)
 	createRecord(t, d, "contact", "last_name=Reis", "email=reis@example.com")
 	mustRun(t, d, "channel", "campaign", "create", "News")

@@ -11,6 +11,7 @@ import (
 
 // The documented commands import the data set at one node of a real cluster, and another node has the totals.
 func TestClassicModels(t *testing.T) {
+	t.Parallel()
 	for _, at := range []string{"leader", "branch"} {
 		t.Run(at, func(t *testing.T) {
 			dir := copyDataset(t, "classicmodels")

@@ -1,16 +1,22 @@
 package main
 
 import (
+	"context"
 	"encoding/json"
-	"errors"
 	"os"
 	"path/filepath"
 	"strings"
+	"sync/atomic"
 	"testing"
+	"time"
 
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/cmd/tradepost/cli"
-	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/internal/auth"
+	"github.com/tradepost-crm/tradepost/server"
+	"github.com/tradepost-crm/tradepost/server/config"
+	"github.com/tradepost-crm/tradepost/server/httpapi"
+	"github.com/tradepost-crm/tradepost/server/servertest"
 )
 
 // wantContains reports an error for each substring that out does not contain.
@@ -24,6 +30,7 @@ func wantContains(t *testing.T, out string, substrings ...string) {
 }
 
 func TestRecordLifecycle(t *testing.T) {
+	t.Parallel()
 	d := newTestNode(t)
 	var w cli.EditOutput
 	created := mustRun(t, d, "record", "create", "account",
@@ -60,6 +67,7 @@ func TestRecordLifecycle(t *testing.T) {
 }
 
 func TestRecordListReportsTruncation(t *testing.T) {
+	t.Parallel()
 	d := newTestNode(t)
 	for _, name := range []string{"A", "B", "C"} {
 		mustRun(t, d, "record", "create", "account", "name="+name)
@@ -75,6 +83,7 @@ func TestRecordListReportsTruncation(t *testing.T) {
 }
 
 func TestConfirm(t *testing.T) {
+	t.Parallel()
 	d := newTestNode(t)
 	var w cli.EditOutput
 	must(t, json.Unmarshal([]byte(mustRun(t, d, "record", "create", "account", "name=Acme", "-o", "json")), &w))
@@ -91,11 +100,12 @@ func TestConfirm(t *testing.T) {
 }
 
 func TestConflicts(t *testing.T) {
+	t.Parallel()
 	d, account, conflict := newPopulatedNode(t)
 	wantContains(t, mustRun(t, d, "record", "get", "account", account), "+351 21 222 2222", conflict)
 	wantContains(t, mustRun(t, d, "review", "show", conflict), "account Acme", "field    Phone (phone)",
-		"kept     +351 21 222 2222, by bo, at node 9, 21 November 2026",
-		"lost     +351 21 111 1111, by ana, at ", "--action use_other|keep_current|dismiss")
+		"kept     +351 21 222 2222, by bo, at lisbon (node 2), 21 November 2026",
+		"lost     +351 21 111 1111, by admin, at ", "--action use_other|keep_current|dismiss")
 	if r := tradepost(t, d, "", "review", "list", "--detailed-exitcode"); r.code != cli.ExitNeedsReview || r.stderr != "" {
 		t.Errorf("--detailed-exitcode with an open conflict: exit %d\n%s", r.code, r.stderr)
 	}
@@ -109,6 +119,7 @@ func TestConflicts(t *testing.T) {
 }
 
 func TestGrants(t *testing.T) {
+	t.Parallel()
 	d, _, _ := newPopulatedNode(t)
 	mustRun(t, d, "territory", "add", "nordic")
 	mustRun(t, d, "territory", "grant", "lisbon", "nordic")
@@ -128,58 +139,23 @@ func TestGrants(t *testing.T) {
 	}
 }
 
-func TestOperatorCommands(t *testing.T) {
-	d := newTestNode(t)
-	if out := mustRun(t, d, "token", "create", "--site", "lisbon"); out != "tpj1.secret\n" {
-		t.Errorf("got %q, want only the join token", out)
-	}
-	wantContains(t, mustRun(t, d, "operator", "raft", "list-peers"), "10.0.0.1:7401", "voter")
-	mustRun(t, d, "operator", "raft", "remove-peer", "2", "--yes")
-	mustRun(t, d, "operator", "raft", "transfer-leader")
-	mustRun(t, d, "wan", "cut", "tokyo")
-	wantContains(t, mustRun(t, d, "wan", "show"), "255.5 ms", "offline")
-	mustRun(t, d, "wan", "heal")
-	wantContains(t, mustRun(t, d, "wan", "show"), "online")
-	wantContains(t, mustRun(t, d, "status"), "ready", "yes", "replica 3 at lisbon", "80.0 ms")
-	d.mu.Lock()
-	d.notReadyErr = errors.New("no master was heard yet")
-	d.mu.Unlock()
-	r := tradepost(t, d, "", "status", "--detailed-exitcode")
-	if r.code != cli.ExitNeedsReview || !strings.Contains(r.stdout, "no: no master was heard yet") {
-		t.Errorf("status of a node that is not ready: exit %d\n%s", r.code, r.stdout)
-	}
-	wantContains(t, mustRun(t, d, "node", "outbox", "list"), "account.patch", "1m0s")
-	wantContains(t, mustRun(t, d, "node", "check"), "all consistency checks passed")
-	wantContains(t, mustRun(t, d, "node", "list"), "lisbon", "unknown")
-	mustRun(t, d, "node", "thaw", "1", "--yes")
-	mustRun(t, d, "node", "thaw", "lisbon", "--yes")
-	if r := tradepost(t, d, "", "node", "thaw", "porto", "--yes"); r.code != cli.ExitUsage || !strings.Contains(r.stderr, "no node has this number") {
-		t.Errorf("thaw an unknown node: exit %d\n%s", r.code, r.stderr)
-	}
-}
-
 func TestNodeRemove(t *testing.T) {
-	d := newTestNode(t) // has one replica, node 1
-	d.mustCommit(crm.Request{Actor: "system", Intent: "node.create", Ops: []crm.Op{{
-		Kind: crm.OpCreate, Entity: crm.EntityNode, Record: crm.RecordID{8},
-		Cells: []crm.Input{
-			{Field: crm.NodeSite, Value: crm.TextValue("hq")},
-			{Field: crm.NodeRole, Value: crm.ChoiceValue("master")},
-			{Field: crm.NodeStatus, Value: crm.ChoiceValue("active")},
-		},
-	}}})
-	mustRun(t, d, "node", "remove", "1", "--yes")
+	t.Parallel()
+	d := newTestNode(t)
+	d.addStoppedBranch()
+	mustRun(t, d, "node", "remove", "2", "--yes")
 	wantContains(t, mustRun(t, d, "node", "list"), "removed")
-	if r := tradepost(t, d, "", "node", "remove", "1", "--yes"); r.code != cli.ExitFailed || !strings.Contains(r.stderr, "already removed") {
+	if r := tradepost(t, d, "", "node", "remove", "2", "--yes"); r.code != cli.ExitFailed || !strings.Contains(r.stderr, "already removed") {
 		t.Errorf("remove an already removed node: exit %d\n%s", r.code, r.stderr)
 	}
-	if r := tradepost(t, d, "", "node", "remove", "2", "--yes"); r.code != cli.ExitUsage || !strings.Contains(r.stderr, "remove-peer node-2") {
+	if r := tradepost(t, d, "", "node", "remove", "1", "--yes"); r.code != cli.ExitUsage || !strings.Contains(r.stderr, "remove-peer node-1") {
 		t.Errorf("remove a master: exit %d\n%s", r.code, r.stderr)
 	}
 }
 
 // TestNextCommand checks that init repeats only the flags that the data directory does not store.
 func TestNextCommand(t *testing.T) {
+	t.Parallel()
 	dir := filepath.Join(t.TempDir(), "a node")
 	r := tradepost(t, nil, "", "init", "--site", "hq", "--dir", dir, "--sync", "hq1.example:7400", "--city", "São Paulo", "--public-metrics")
 	want := "Next: tradepost serve --dir '" + dir + "' --city 'São Paulo' --public-metrics\n"
@@ -189,6 +165,7 @@ func TestNextCommand(t *testing.T) {
 }
 
 func TestReportHasTotals(t *testing.T) {
+	t.Parallel()
 	d := newTestNode(t)
 	runImport(t, d, cli.ExitOK, "account", tempCSV(t, "external_id,name\nA,Acme\nB,Bolt\n"))
 	orders := tempCSV(t, "external_id,order_date,freight,account\n"+
@@ -204,6 +181,7 @@ func TestReportHasTotals(t *testing.T) {
 
 // TestReportNamesLinks checks that a table shows the titles of linked records, and JSON shows their IDs.
 func TestReportNamesLinks(t *testing.T) {
+	t.Parallel()
 	d := newTestNode(t)
 	runImport(t, d, cli.ExitOK, "account", tempCSV(t, "external_id,name\nA,Acme\n"))
 	runImport(t, d, cli.ExitOK, "order", tempCSV(t, "external_id,order_date,freight,account\n1,2026-01-05,10 EUR,A\n"))
@@ -216,6 +194,7 @@ func TestReportNamesLinks(t *testing.T) {
 // TestReportOfSeveralCurrencies checks that there is no totals row, because amounts in different
 // currencies cannot be added.
 func TestReportOfSeveralCurrencies(t *testing.T) {
+	t.Parallel()
 	d := newTestNode(t)
 	runImport(t, d, cli.ExitOK, "account", tempCSV(t, "external_id,name\nA,Acme\n"))
 	runImport(t, d, cli.ExitOK, "order", tempCSV(t, "external_id,order_date,freight,account\n1,2026-01-05,10 EUR,A\n2,2026-01-31,250 JPY,A\n"))
@@ -227,6 +206,7 @@ func TestReportOfSeveralCurrencies(t *testing.T) {
 }
 
 func TestEnvironment(t *testing.T) {
+	t.Parallel()
 	d := newTestNode(t)
 	withEnv := func(name, value string) func(*cli.Process) {
 		return func(w *cli.Process) {
@@ -265,6 +245,7 @@ func TestEnvironment(t *testing.T) {
 }
 
 func TestCompletion(t *testing.T) {
+	t.Parallel()
 	d, _, _ := newPopulatedNode(t)
 	for _, c := range []struct{ args, want string }{
 		{"record list ac", "account"},
@@ -291,6 +272,7 @@ func TestCompletion(t *testing.T) {
 }
 
 func TestLookupsEscapeValues(t *testing.T) {
+	t.Parallel()
 	d := newTestNode(t)
 	hostile := "a\"b\\c\n<&>' || true"
 	raw, err := json.Marshal(api.Fields{"name": "Acme", "external_id": hostile})
@@ -300,4 +282,83 @@ func TestLookupsEscapeValues(t *testing.T) {
 	}
 	mustRun(t, d, "record", "create", "contact", "last_name=Nansen", "account.external_id="+hostile)
 	wantContains(t, mustRun(t, d, "record", "list", "contact"), "Nansen", "Acme")
+}
+
+func TestRaftCommands(t *testing.T) {
+	servertest.InVirtualTime(t, func(t *testing.T) {
+		masters := servertest.NewTrio(t)
+		d, third := targetOf(masters.Nodes[0]), masters.Settings[2].Listen.Raft
+		wantContains(t, mustRun(t, d, "operator", "raft", "list-peers"), third, "voter")
+		masters.Nodes[2].Stop()
+		mustRun(t, d, "operator", "raft", "remove-peer", "node-3", "--yes")
+		if out := mustRun(t, d, "operator", "raft", "list-peers"); strings.Contains(out, third) {
+			t.Errorf("the removed master is still listed:\n%s", out)
+		}
+		mustRun(t, d, "operator", "raft", "transfer-leader")
+		if masters.Leader() == 0 {
+			t.Error("the first master still leads")
+		}
+	})
+}
+
+// withWAN gives a node the controls of one simulated link, as `tradepost dev` does.
+func withWAN(_ *config.Settings, env *config.Env) {
+	var cut atomic.Bool
+	env.WAN = &httpapi.WAN{
+		Links: func(context.Context) ([]api.SimulatedLink, error) {
+			return []api.SimulatedLink{{A: "lisbon", B: "tokyo", RTTMillis: 255.5, Bytes: 1024, Cut: cut.Load()}}, nil
+		},
+		Cut:  func(_ context.Context, site string) error { cut.Store(site == "tokyo"); return nil },
+		Heal: func(context.Context, string) error { cut.Store(false); return nil },
+	}
+}
+
+func TestOperatorCommands(t *testing.T) {
+	t.Parallel()
+	d := newTestNode(t, withWAN)
+	mustRun(t, d, "wan", "cut", "tokyo")
+	wantContains(t, mustRun(t, d, "wan", "show"), "255.5 ms", "offline")
+	mustRun(t, d, "wan", "heal")
+	wantContains(t, mustRun(t, d, "wan", "show"), "online")
+
+	mustRun(t, d, "site", "add", "faro")
+	if out := mustRun(t, d, "token", "create", "--site", "faro"); !strings.HasPrefix(out, "tpj1.") || len(strings.Fields(out)) != 1 {
+		t.Errorf("got %q, want only the join token", out)
+	}
+	branch := d.addBranch("lisbon")
+	wantContains(t, mustRun(t, branch, "status"), "ready", "yes", "replica 2 at lisbon", "online, connected to")
+	branch.Disconnect(t)
+	branch.Create(t, "account", api.Fields{"name": "Acme"})
+	aMinuteLater := func(p *cli.Process) { p.Now = func() time.Time { return d.clock.Now().Add(time.Minute) } }
+	wantContains(t, runWithProcess(t, branch, aMinuteLater, "", "node", "outbox", "list").stdout, "account.create", "1m0s")
+	wantContains(t, mustRun(t, branch, "node", "check"), "all consistency checks passed")
+	wantContains(t, mustRun(t, branch, "node", "list"), "lisbon", "unknown")
+	for _, node := range []string{"2", "lisbon"} {
+		mustRun(t, d, "node", "thaw", node, "--yes")
+	}
+	if r := tradepost(t, d, "", "node", "thaw", "porto", "--yes"); r.code != cli.ExitUsage || !strings.Contains(r.stderr, "no node has this number") {
+		t.Errorf("thaw an unknown node: exit %d\n%s", r.code, r.stderr)
+	}
+}
+
+func TestStatus_BranchWithoutData(t *testing.T) {
+	t.Parallel()
+	d, settings := newTestNode(t), servertest.Settings(t)
+	mustRun(t, d, "site", "add", "lisbon")
+	token := strings.TrimSpace(mustRun(t, d, "token", "create", "--site", "lisbon"))
+	_, err := server.Join(t.Context(), settings, auth.RoleReplica, token, d.Env)
+	must(t, err)
+	d.Stop()
+	branch := targetOf(servertest.Start(t, settings, servertest.WithEnv(d.Env)))
+	r := tradepost(t, branch, "", "status", "--detailed-exitcode")
+	if r.code != cli.ExitNeedsReview || !strings.Contains(r.stdout, "no: ") {
+		t.Errorf("status of a node that is not ready: exit %d\n%s%s", r.code, r.stdout, r.stderr)
+	}
+}
+
+func TestStatus_ShowsRoundTripTime(t *testing.T) {
+	servertest.InVirtualTime(t, func(t *testing.T) {
+		_, branch := servertest.NewPair(t)
+		wantContains(t, mustRun(t, targetOf(branch), "status"), ", RTT ", " ms")
+	})
 }

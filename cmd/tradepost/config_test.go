@@ -12,6 +12,7 @@ import (
 )
 
 func TestConfig_Origins(t *testing.T) {
+	t.Parallel()
 	file := filepath.Join(t.TempDir(), "tradepost.yaml")
 	must(t, os.WriteFile(file, []byte("dir: here\ncity: Porto\nscrub:\n  every: 24h\n"), 0o600))
 	var listing cli.Listing[agent.SettingOutput]
@@ -46,6 +47,7 @@ func TestConfig_Origins(t *testing.T) {
 // Every default and enum value in the JSON Schema is valid, and a file that lists the defaults changes
 // nothing.
 func TestConfig_SchemaMatchesSettings(t *testing.T) {
+	t.Parallel()
 	type schema struct {
 		Default    any
 		Enum       []string
@@ -88,6 +90,7 @@ func TestConfig_SchemaMatchesSettings(t *testing.T) {
 // A running node does not reload its configuration, so only the dry run prevents a restart with a broken
 // configuration.
 func TestServe_DryRunRejectsInvalidConfig(t *testing.T) {
+	t.Parallel()
 	dir := t.TempDir()
 	file := filepath.Join(dir, "tradepost.yaml")
 	for text, wantErr := range map[string]string{

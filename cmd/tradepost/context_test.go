@@ -69,6 +69,7 @@ func TestContext_Precedence(t *testing.T) {
 }
 
 func TestContext_Commands(t *testing.T) {
+	t.Parallel()
 	path := filepath.Join(t.TempDir(), "tradepost", "contexts.yaml")
 	for _, step := range []struct {
 		line string

@@ -10,6 +10,7 @@ import (
 
 // TestCurrenciesPage runs the currency commands in docs/user-guide/sales.md.
 func TestCurrenciesPage(t *testing.T) {
+	t.Parallel()
 	d := newTestNode(t)
 	mustRun(t, d, "record", "create", "account", "name=Acme", "external_id=ACME")
 	for number, total := range map[string]string{"1": "100 EUR", "2": "100 USD", "3": "7 AUD"} {

@@ -20,6 +20,7 @@ import (
 
 // TestCustomizePage runs docs/administration/customization.md from top to bottom.
 func TestCustomizePage(t *testing.T) {
+	t.Parallel()
 	d := newTestNode(t)
 	mustRun(t, d, "record", "create", "account", "name=Acme", "external_id=ACME")
 	page := string(readFile(t, "../../docs/administration/customization.md"))
@@ -69,6 +70,7 @@ func TestCustomizePage(t *testing.T) {
 }
 
 func TestCustomizeErrors(t *testing.T) {
+	t.Parallel()
 	d := newTestNode(t)
 	mustRun(t, d, "schema", "entity", "add", "machine", "serial")
 	for line, want := range map[string]string{
@@ -118,6 +120,7 @@ func TestCustomizeErrors(t *testing.T) {
 
 // TestEntityJSONOutput checks the JSON output of the schema commands.
 func TestEntityJSONOutput(t *testing.T) {
+	t.Parallel()
 	d := newTestNode(t)
 	mustRun(t, d, "schema", "entity", "add", "machine", "serial")
 	var all cli.Listing[data.EntityOutput]

@@ -99,6 +99,7 @@ func runImportCommands(t *testing.T, d *testNode, dir string, commands [][]strin
 }
 
 func TestNorthwind(t *testing.T) {
+	t.Parallel()
 	dir := copyDataset(t, "northwind")
 	d := newTestNode(t)
 	commands := importDocCommands(t, "Northwind")
@@ -134,6 +135,7 @@ func reportRow(t *testing.T, d *testNode, args ...string) string {
 }
 
 func TestMaven(t *testing.T) {
+	t.Parallel()
 	dir := copyDataset(t, "maven-crm")
 	d := newTestNode(t)
 	runImportCommands(t, d, dir, importDocCommands(t, "Maven CRM"))
@@ -195,6 +197,7 @@ func sampleOnlineRetail(t *testing.T) (dir string, rows []retailRow) {
 
 // One command creates accounts, products, orders and order lines from a flat file.
 func TestOnlineRetail(t *testing.T) {
+	t.Parallel()
 	dir, rows := sampleOnlineRetail(t)
 	d := newTestNode(t)
 	commands := importDocCommands(t, "Online Retail")

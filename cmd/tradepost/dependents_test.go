@@ -6,6 +6,7 @@ import (
 )
 
 func TestDependents_ShownBeforeRetiring(t *testing.T) {
+	t.Parallel()
 	d := newTestNode(t)
 	mustRun(t, d, "record", "create", "saved_view", "name=Hot", "entity=lead", `filter=rating == "hot"`)
 	wantContains(t, mustRun(t, d, "schema", "dependents", "lead", "--field", "rating"), `saved view "Hot"`)

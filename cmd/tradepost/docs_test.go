@@ -5,11 +5,11 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
-	"slices"
 	"strings"
 	"testing"
 
 	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
 
 	"github.com/tradepost-crm/tradepost/cmd/tradepost/cli"
 )
@@ -42,21 +42,22 @@ func docSection(t *testing.T, page, heading string) string {
 // TestDocumentedCommands checks that every command line in the docs and in help examples uses existing
 // commands, flags and arguments.
 func TestDocumentedCommands(t *testing.T) {
-	count := 0
+	t.Parallel()
+	root, count := commandTree(), 0
 	for _, page := range markdownFiles(t) {
 		lines := commandLines(shellBlocks(string(readFile(t, page))))
 		count += len(lines)
 		for _, line := range lines {
-			checkCommandLine(t, page, line)
+			checkCommandLine(t, root, page, line)
 		}
 	}
-	walkCommands(commandTree(), func(cmd *cobra.Command) {
+	walkCommands(root, func(cmd *cobra.Command) {
 		lines := commandLines(cmd.Example)
 		if cmd.Example != "" && len(lines) == 0 {
 			t.Errorf("%s: the example contains no tradepost command", cmd.CommandPath())
 		}
 		for _, line := range lines {
-			checkCommandLine(t, cmd.CommandPath()+" --help", line)
+			checkCommandLine(t, root, cmd.CommandPath()+" --help", line)
 		}
 	})
 	if count < 25 {
@@ -98,19 +99,20 @@ func commandLines(block string) [][]string {
 }
 
 // checkCommandLine reports an error unless the command tree accepts the command line.
-func checkCommandLine(t *testing.T, source string, words []string) {
+func checkCommandLine(t *testing.T, root *cobra.Command, source string, words []string) {
 	t.Helper()
 	line := "tradepost " + strings.Join(words, " ")
-	if r := tradepost(t, nil, "", append(slices.Clone(words), "--help")...); r.code != cli.ExitOK {
-		t.Errorf("%s: %s: %s", source, line, r.stderr)
-		return
-	}
-	cmd, rest, err := commandTree().Find(words)
+	cmd, rest, err := root.Find(words)
 	if err != nil || cmd.HasSubCommands() && !isRunnableGroup(cmd) {
 		t.Errorf("%s: %s: no such command, %v", source, line, err)
 		return
 	}
-	must(t, cmd.ParseFlags(rest)) // cannot fail, because the --help run parsed the same flags
+	cmd.InitDefaultHelpFlag()
+	defer resetFlags(t, cmd.Flags())
+	if err := cmd.ParseFlags(rest); err != nil {
+		t.Errorf("%s: %s: %v", source, line, err)
+		return
+	}
 	if err := cmd.ValidateArgs(cmd.Flags().Args()); err != nil {
 		t.Errorf("%s: %s: %v", source, line, err)
 	}
@@ -128,12 +130,13 @@ var commandMention = regexp.MustCompile("`tradepost ([a-z][^`]*)`")
 // TestMentionedCommands checks that every command mentioned in a message, comment or doc exists. It does
 // not validate arguments.
 func TestMentionedCommands(t *testing.T) {
-	count := 0
+	t.Parallel()
+	root, count := commandTree(), 0
 	must(t, filepath.WalkDir("../..", func(path string, d fs.DirEntry, err error) error {
 		if err != nil {
 			return err
 		}
-		if d.IsDir() && (d.Name() == "testdata" || len(d.Name()) > 2 && strings.HasPrefix(d.Name(), ".")) {
+		if d.IsDir() && (d.Name() == "testdata" || d.Name() == "node_modules" || len(d.Name()) > 2 && strings.HasPrefix(d.Name(), ".")) {
 			return fs.SkipDir
 		}
 		if filepath.Ext(path) != ".go" && filepath.Ext(path) != ".md" {
@@ -145,7 +148,7 @@ func TestMentionedCommands(t *testing.T) {
 		}
 		for _, m := range commandMention.FindAllStringSubmatch(string(b), -1) {
 			count++
-			cmd, rest, err := commandTree().Find(strings.Fields(m[1]))
+			cmd, rest, err := root.Find(strings.Fields(m[1]))
 			valid := err == nil
 			if valid && cmd.HasSubCommands() && len(rest) > 0 {
 				valid = isRunnableGroup(cmd) && (strings.HasPrefix(rest[0], "-") || cmd.Args(cmd, rest[:1]) == nil)
@@ -159,4 +162,17 @@ func TestMentionedCommands(t *testing.T) {
 	if count < 15 {
 		t.Errorf("only %d commands are mentioned", count)
 	}
+}
+
+// resetFlags forgets a parsed command line, which is much faster than building another command tree.
+func resetFlags(t *testing.T, flags *pflag.FlagSet) {
+	flags.Visit(func(f *pflag.Flag) {
+		if list, ok := f.Value.(pflag.SliceValue); ok {
+			must(t, list.Replace(nil))
+		} else {
+			_ = f.Value.Set(f.DefValue) // some flags do not accept their empty default
+		}
+		f.Changed = false
+	})
+	must(t, flags.Parse([]string{"--"}))
 }

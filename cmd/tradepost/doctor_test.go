@@ -37,6 +37,7 @@ func runChecks(t *testing.T, command, settings string) []preflight.Finding {
 }
 
 func TestPreflight_UnreadableKey(t *testing.T) {
+	t.Parallel()
 	findings := runChecks(t, "node preflight", "listen: {http: '127.0.0.1:0', sync: '127.0.0.1:0', raft: '127.0.0.1:0'}\nweb_cert: gone.crt\nweb_key: gone.key")
 	if severityOf(findings, "settings") != preflight.Failure {
 		t.Errorf("got findings %+v, want the settings check to fail", findings)
@@ -46,6 +47,7 @@ func TestPreflight_UnreadableKey(t *testing.T) {
 // The packaged config suggests this setup: listening on all interfaces, with a certificate for a host
 // name.
 func TestDoctor_ReachesANodeWithACertificate(t *testing.T) {
+	t.Parallel()
 	server := httptest.NewTLSServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { fmt.Fprint(w, `{"ready": true}`) }))
 	defer server.Close()
 	cert := filepath.Join(t.TempDir(), "web.crt")

@@ -9,6 +9,7 @@ import (
 )
 
 func TestDuplicate(t *testing.T) {
+	t.Parallel()
 	d := newTestNode(t)
 	mustRun(t, d, "territory", "add", "iberia")
 	create := func(args ...string) (id, stderr string) {

@@ -14,6 +14,7 @@ import (
 // TestOnlyMainTouchesTheProcess checks that only main.go imports os or os/signal, so that tests can run
 // every command in memory.
 func TestOnlyMainTouchesTheProcess(t *testing.T) {
+	t.Parallel()
 	var files []string
 	for _, pattern := range []string{"*.go", "cli/*.go", "cli/*/*.go"} {
 		matches, err := filepath.Glob(pattern)
@@ -35,6 +36,7 @@ func TestOnlyMainTouchesTheProcess(t *testing.T) {
 }
 
 func TestUsageErrors(t *testing.T) {
+	t.Parallel()
 	d := newTestNode(t)
 	file := filepath.Join(t.TempDir(), "a.csv")
 	must(t, os.WriteFile(file, []byte("name,nonsense\nAcme,1\n"), 0o600))
@@ -128,6 +130,7 @@ func TestUsageErrors(t *testing.T) {
 }
 
 func TestUnreachable(t *testing.T) {
+	t.Parallel()
 	r := tradepost(t, nil, "", "status", "--addr", "127.0.0.1:1")
 	if r.code != cli.ExitUnavailable || !strings.Contains(r.stderr, "[unavailable]") || !strings.Contains(r.stderr, "TRADEPOST_ADDR") {
 		t.Errorf("unreachable node: exit %d\n%s", r.code, r.stderr)
@@ -140,7 +143,7 @@ func TestUnreachable(t *testing.T) {
 		t.Errorf("want the hint for a host:\n%s", r.stderr)
 	}
 	d := newTestNode(t)
-	d.failAtCommit = d.commits + 1
+	d.failEdit(1)
 	if r := tradepost(t, d, "", "record", "create", "account", "name=Acme"); r.code != cli.ExitUnavailable || strings.Contains(r.stderr, "TRADEPOST_ADDR") {
 		t.Errorf("an error from a reachable node must not include the address hint: exit %d\n%s", r.code, r.stderr)
 	}

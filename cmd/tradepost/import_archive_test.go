@@ -22,6 +22,7 @@ func tempFolder(t *testing.T, files ...string) string {
 }
 
 func TestImportFolder_AsksBeforeChangingAnything(t *testing.T) {
+	t.Parallel()
 	d := newTestNode(t)
 	dir := tempFolder(t, "Opportunity.csv", "Id,Name,StageName,Amount,SystemModstamp\n006A,Kiln,Prospecting,100,2024-03-04 09:00:00\n")
 	withTTY := func(p *cli.Process) { p.StdinTTY = true }
@@ -46,6 +47,7 @@ func TestImportFolder_AsksBeforeChangingAnything(t *testing.T) {
 }
 
 func TestImportFolder_FailedRowsCanBeCorrected(t *testing.T) {
+	t.Parallel()
 	d := newTestNode(t)
 	dir := tempFolder(t, "Account.csv", "Id,Name,SystemModstamp\n001A,Acme,2024-03-04 09:00:00\n001B,,2024-03-04 09:00:00\n")
 	if r := tradepost(t, d, "", "import", dir+"/"); r.code != cli.ExitFailed || !strings.Contains(r.stdout, "Account.csv:3") {

@@ -16,9 +16,7 @@ import (
 func newTestNodeAfter(t *testing.T, d *testNode) *testNode {
 	t.Helper()
 	other := newTestNode(t)
-	other.mu.Lock()
-	defer other.mu.Unlock()
-	other.now = d.clock()
+	other.clock.Advance(d.clock.Now().Sub(other.clock.Now()))
 	return other
 }
 
@@ -50,6 +48,7 @@ func wantExportedRows(t *testing.T, d *testNode, entity, fields, filter, want st
 }
 
 func TestImport_KeysAreExact(t *testing.T) {
+	t.Parallel()
 	d := newTestNode(t)
 	accounts, contacts := "Id,Name\n", "Id,last_name,AccountId\n"
 	for i, c := range "0123456789abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ" {
@@ -68,6 +67,7 @@ func TestImport_KeysAreExact(t *testing.T) {
 }
 
 func TestImport_FieldThatIgnoresCase(t *testing.T) {
+	t.Parallel()
 	d := newTestNode(t)
 	mustRun(t, d, "schema", "field", "add", "account", "handle", "--unique")
 	importCounting(t, d, api.JobCounts{Created: 2}, "account", "handle,name\nbar,One\nBAR,Two\n", "--key", "handle")
@@ -80,6 +80,7 @@ func TestImport_FieldThatIgnoresCase(t *testing.T) {
 }
 
 func TestImport_LinksByName(t *testing.T) {
+	t.Parallel()
 	d := newTestNode(t)
 	importCounting(t, d, api.JobCounts{Created: 3}, "account", "external_id,name\n1,Bar AG\n2,Acme\n3,ACME\n")
 	for i, c := range []struct{ name, want string }{{"Bar AG", "1"}, {"BAR  ag", "1"}, {"Bär AG", ""}, {"Acme", "2"}, {"ACME", "3"}, {"acme", ""}} {
@@ -102,6 +103,7 @@ func TestImport_LinksByName(t *testing.T) {
 }
 
 func TestImport_KeyOfAMergedRecord(t *testing.T) {
+	t.Parallel()
 	d := newTestNode(t)
 	mustRun(t, d, "record", "create", "account", "external_id=A", "name=Alpha")
 	const file = "external_id,name,parent\nC,Gamma,\nB,Beta,C\n"
@@ -127,6 +129,7 @@ func TestImport_KeyOfAMergedRecord(t *testing.T) {
 }
 
 func TestImport_CreatedAt(t *testing.T) {
+	t.Parallel()
 	d := newTestNode(t)
 	const file = "external_id,subject,status,CreatedDate\n1,Old,closed,2015-03-02T08:00:00Z\n2,Future,new,2999-01-01T00:00:00Z\n3,Undated,new,\n"
 	importCounting(t, d, api.JobCounts{Created: 2, Failed: 1}, "case", file, "--dry-run")
@@ -140,6 +143,7 @@ func TestImport_CreatedAt(t *testing.T) {
 }
 
 func TestImport_StageHistory(t *testing.T) {
+	t.Parallel()
 	d := newTestNode(t)
 	importCounting(t, d, api.JobCounts{Created: 1}, "opportunity", "external_id,name,stage\nD1,Deal,Closed Won\n")
 	const header = "external_id,opportunity,from_stage,to_stage,created_at,stayed_seconds\n"
@@ -150,6 +154,7 @@ func TestImport_StageHistory(t *testing.T) {
 }
 
 func TestImport_JoinedColumns(t *testing.T) {
+	t.Parallel()
 	d := newTestNode(t)
 	const accounts = "Id,First,Last,Line 1,Line 2,Zip+4,Town,Time,Day\n" +
 		"1,Ana,Silva,Main St 1,Floor 2,12345,Rome,21:30:00,14/03/2015\n" +
@@ -168,8 +173,9 @@ func TestImport_JoinedColumns(t *testing.T) {
 }
 
 func TestBirthDateIsNotInTheFuture(t *testing.T) {
+	t.Parallel()
 	d := newTestNode(t)
-	born := func(days int) string { return "birthdate=" + d.clock().AddDate(0, 0, days).Format("2006-01-02") }
+	born := func(days int) string { return "birthdate=" + d.clock.Now().AddDate(0, 0, days).Format("2006-01-02") }
 	mustRun(t, d, "record", "create", "contact", "last_name=Silva", born(-2))
 	for _, args := range [][]string{{"create", "contact", "last_name=Berg"}, {"update", "contact", exportedRows(t, d, "contact", "id", "")}} {
 		r := tradepost(t, d, "", append(append([]string{"record"}, args...), born(2))...)
@@ -178,6 +184,7 @@ func TestBirthDateIsNotInTheFuture(t *testing.T) {
 }
 
 func TestImport_EditedExport(t *testing.T) {
+	t.Parallel()
 	d := newTestNode(t)
 	mustRun(t, d, "record", "create", "account", "name=Acme")
 	mustRun(t, d, "record", "create", "account", "name=Bolt", "external_id=B")
@@ -199,6 +206,7 @@ func TestImport_EditedExport(t *testing.T) {
 }
 
 func TestImport_AgainKeepsAutomaticValues(t *testing.T) {
+	t.Parallel()
 	d := newTestNode(t)
 	mustRun(t, d, "record", "create", "account", "external_id=A", "name=Acme", "payment_terms=Net 30")
 	const header = "external_id,account,invoice_date,number,status,payment_terms,total\n"
@@ -213,6 +221,7 @@ func TestImport_AgainKeepsAutomaticValues(t *testing.T) {
 }
 
 func TestImport_ExplainsMissingParent(t *testing.T) {
+	t.Parallel()
 	d := newTestNode(t)
 	name := tempCSV(t, "external_id,name,parent\nA,Acme,B\nB,Bolt,A\nC,Cog,C\nD,Dock,E\nE,Elm,\nF,Fir,X\n")
 	r := tradepost(t, d, "", "import", "account", name)
@@ -221,8 +230,9 @@ func TestImport_ExplainsMissingParent(t *testing.T) {
 }
 
 func TestNationalPhoneNumberInFiltersAndLinks(t *testing.T) {
+	t.Parallel()
 	d := newTestNode(t)
-	mustRun(t, d, "site", "add", "lisbon", "--city", "Lisbon", "--country", "PT")
+	mustRun(t, d, "site", "update", "hq", "--city", "Lisbon", "--country", "PT")
 	importCounting(t, d, api.JobCounts{Created: 3}, "account", "external_id,name,phone\nP1,Phone 1,+351 21 234 5678\nP2,Phone 2,+34 912 345 678\nP3,Phone 3,\n")
 	for filter, want := range map[string]string{`phone == "21 234 5678"`: "P1", `phone in ["212345678", "912345678"]`: "P1", `phone != "212345678"`: "P2\nP3"} {
 		wantExportedRows(t, d, "account", "external_id", filter, want)

@@ -9,6 +9,7 @@ import (
 )
 
 func TestImportFirstSpreadsheet(t *testing.T) {
+	t.Parallel()
 	d := newTestNode(t)
 	importCounting(t, d, api.JobCounts{Created: 2}, "user", "external_id,name,email\nU1,Ida Holm,ida@example.com\nU2,Jon Ek,jon@example.com\n")
 	importCounting(t, d, api.JobCounts{Created: 3}, "account", "external_id,name\nA1,Acme\nB1,Bolt\nB2,Bolt\n")
@@ -44,6 +45,7 @@ Wren,,,,,
 }
 
 func TestImportCompaniesWithPeople(t *testing.T) {
+	t.Parallel()
 	d := newTestNode(t)
 	importCounting(t, d, api.JobCounts{Created: 3}, "user", "name,email\nConor Daly,c@example.com\nJon Ek,j@example.com\nJon Oak,o@example.com\n")
 	const old, kept = "019b76da-a801-7329-adab-29a127995651", "019b76da-a801-7329-adab-29a127995652"

@@ -9,6 +9,7 @@ import (
 )
 
 func TestImportPreset_CustomObjectsLinesAndUsers(t *testing.T) {
+	t.Parallel()
 	d := newTestNode(t)
 	mustRun(t, d, "record", "create", "user", "name=Ann Oak", "email=ann@example.com")
 	dir := tempFolder(t,
@@ -43,6 +44,7 @@ func TestImportPreset_CustomObjectsLinesAndUsers(t *testing.T) {
 }
 
 func TestImportPreset_DataverseTables(t *testing.T) {
+	t.Parallel()
 	const account, contact, deal = "aaaaaaaa-0000-0000-0000-000000000001", "aaaaaaaa-0000-0000-0000-000000000002", "d1"
 	d := newTestNode(t)
 	mustRun(t, d, "import", tempFolder(t,
@@ -59,6 +61,7 @@ func TestImportPreset_DataverseTables(t *testing.T) {
 }
 
 func TestImportPreset_InvalidValueKeepsTheRecord(t *testing.T) {
+	t.Parallel()
 	d := newTestNode(t)
 	file := tempCSV(t, "Id,Name,Phone,Website,ParentId,SystemModstamp\n001A,Acme,n/a,no site,,\n001B,B,,,001C,\n001C,C,,,001B,\n")
 	for _, want := range []api.JobCounts{{Created: 3, Partial: 2}, {Unchanged: 3, Partial: 2}} {
@@ -69,12 +72,14 @@ func TestImportPreset_InvalidValueKeepsTheRecord(t *testing.T) {
 }
 
 func TestImportPreset_RefusesOneIDInTwoFiles(t *testing.T) {
+	t.Parallel()
 	d := newTestNode(t)
 	dir := tempFolder(t, "Task.csv", "Id,Subject,SystemModstamp\nX,A,\n", "Note.csv", "Id,Title,SystemModstamp\nX,B,\n")
 	wantContains(t, tradepost(t, d, "", "import", dir).stderr, `Task.csv and Note.csv both have the ID "X"`)
 }
 
 func TestImportPreset_SystemsWithEqualNumbers(t *testing.T) {
+	t.Parallel()
 	d := newTestNode(t)
 	mustRun(t, d, "import", tempFolder(t, "companies.csv", "Record ID,Company name,Company owner\n1,Hub,Ann Oak\n",
 		"users.csv", "First Name,Last Name,Email\nAnn,Oak,ann@example.com\n"))
@@ -88,6 +93,7 @@ func TestImportPreset_SystemsWithEqualNumbers(t *testing.T) {
 }
 
 func TestImportPreset_GuessesNoResult(t *testing.T) {
+	t.Parallel()
 	d := newTestNode(t)
 	dir := tempFolder(t, "deals.csv", "Record ID,Deal Name,Deal Stage\n1,A,Not won\n2,B,Closed_Won\n")
 	wantContains(t, tradepost(t, d, "", "import", dir).stderr, "stage_result:Not won")
@@ -99,6 +105,7 @@ func TestImportPreset_GuessesNoResult(t *testing.T) {
 }
 
 func TestImportPreset_PrivateRecordsAndWiderFields(t *testing.T) {
+	t.Parallel()
 	d := newTestNode(t)
 	export := func(seats string) string { // without a signature
 		return tempFolder(t, "Opportunity.csv", "Id,Name,IsPrivate,Seats__c\n006A,A,0,"+seats+"\n006B,B,1,0\n",
@@ -112,6 +119,7 @@ func TestImportPreset_PrivateRecordsAndWiderFields(t *testing.T) {
 }
 
 func TestImportPreset_RatesAndAbsentRecords(t *testing.T) {
+	t.Parallel()
 	d := newTestNode(t)
 	mustRun(t, d, "schema", "field", "edit", "exchange_rate", "base", "--default", "NOK")
 	load := func(deals string) string {
@@ -132,6 +140,7 @@ func TestImportPreset_RatesAndAbsentRecords(t *testing.T) {
 }
 
 func TestImportPreset_AsksForTheCodeOfAnUnknownCurrency(t *testing.T) {
+	t.Parallel()
 	d := newTestNode(t)
 	dir := tempFolder(t, "Opportunities.csv", "(Do Not Modify) Opportunity,(Do Not Modify) Row Checksum,Topic,Status,Est. Revenue,Currency\n"+
 		"d1,x,Pump,Open,2200,Norsk krone\n")

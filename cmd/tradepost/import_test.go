@@ -51,6 +51,7 @@ func runImport(t *testing.T, d *testNode, code int, args ...string) data.ImportO
 }
 
 func TestImportOnlyInvalidRowsFail(t *testing.T) {
+	t.Parallel()
 	d := newTestNode(t)
 	var b strings.Builder
 	b.WriteString("external_id,name,employees,rating,email\n")
@@ -95,6 +96,7 @@ func TestImportOnlyInvalidRowsFail(t *testing.T) {
 
 // A row that only the node can reject must not fail the other rows in its batch.
 func TestImportBisects(t *testing.T) {
+	t.Parallel()
 	d := newTestNode(t)
 	mustRun(t, d, "record", "create", "product", "code=P3", "name=Taken")
 	var b strings.Builder
@@ -110,8 +112,9 @@ func TestImportBisects(t *testing.T) {
 }
 
 func TestImportOffline(t *testing.T) {
-	d := newTestNode(t)
-	d.offline = true
+	t.Parallel()
+	d := newTestNode(t).addBranch("lisbon")
+	d.Disconnect(t)
 	out := mustRun(t, d, "import", "account", tempCSV(t, "external_id,name\nA,Acme\nB,Bolt\n"))
 	if !strings.Contains(out, "confirmed by the masters): 2; run `tradepost job show 1`") {
 		t.Errorf("offline import: want 2 pending rows, got\n%s", out)
@@ -137,6 +140,7 @@ func TestImportOffline(t *testing.T) {
 }
 
 func TestImportModes(t *testing.T) {
+	t.Parallel()
 	d := newTestNode(t)
 	first := tempCSV(t, "external_id,name,phone\nA,Acme,+47 22 12 34 56\nB,Bolt,\n")
 	second := tempCSV(t, "external_id,name,phone\nA,Acme,NULL\nB,Bolt,\nC,Cog,\n")
@@ -165,6 +169,7 @@ func TestImportModes(t *testing.T) {
 }
 
 func TestImportWithoutKey(t *testing.T) {
+	t.Parallel()
 	d := newTestNode(t)
 	name := tempCSV(t, "name\nAcme\nAcme\n")
 	if got := runImport(t, d, cli.ExitOK, "account", name).JobCounts; got != (api.JobCounts{Created: 2}) {
@@ -177,6 +182,7 @@ func TestImportWithoutKey(t *testing.T) {
 
 // An import that is interrupted at any commit can be resumed without creating duplicates.
 func TestImportResumes(t *testing.T) {
+	t.Parallel()
 	var b strings.Builder
 	b.WriteString("external_id,name,employees\n")
 	for i := range 450 {
@@ -188,7 +194,7 @@ func TestImportResumes(t *testing.T) {
 	}
 	for failAt := 1; failAt <= 5; failAt++ {
 		d := newTestNode(t)
-		d.commits, d.failAtCommit = 0, failAt
+		d.failEdit(failAt)
 		name := tempCSV(t, b.String())
 		r := tradepost(t, d, "", "import", "account", name)
 		if r.code != cli.ExitUnavailable || !strings.Contains(r.stderr, "--resume") {
@@ -218,6 +224,7 @@ func TestImportResumes(t *testing.T) {
 }
 
 func TestImportResumeRefusesAChangedFile(t *testing.T) {
+	t.Parallel()
 	d := newTestNode(t)
 	var b strings.Builder
 	b.WriteString("external_id,name\n")
@@ -225,7 +232,7 @@ func TestImportResumeRefusesAChangedFile(t *testing.T) {
 		fmt.Fprintf(&b, "K%d,Account %d\n", i, i)
 	}
 	name := tempCSV(t, b.String())
-	d.commits, d.failAtCommit = 0, 2
+	d.failEdit(2)
 	if r := tradepost(t, d, "", "import", "account", name); r.code != cli.ExitUnavailable {
 		t.Fatalf("interrupted import: got exit %d, want 69", r.code)
 	}
@@ -241,6 +248,7 @@ func TestImportResumeRefusesAChangedFile(t *testing.T) {
 }
 
 func TestImportLinks(t *testing.T) {
+	t.Parallel()
 	d := newTestNode(t)
 	runImport(t, d, cli.ExitOK, "account", tempCSV(t, "external_id,name\nA,Acme\nB,Bolt\nC,Bolt\n"))
 	name := tempCSV(t, "external_id,last_name,Company\n1,Nansen,Acme\n2,Amundsen,Bolt\n3,Sverdrup,Nobody\n4,Hansen,\n")
@@ -258,6 +266,7 @@ func TestImportLinks(t *testing.T) {
 
 // A trade show list contains existing contacts under different external IDs.
 func TestImportDetectsDuplicates(t *testing.T) {
+	t.Parallel()
 	d := newTestNode(t)
 	runImport(t, d, cli.ExitOK, "contact", tempCSV(t, "external_id,first_name,last_name,email\nA,Ana,Silva,ana@example.com\nB,Rui,Costa,rui@example.com\n"))
 	tradeShow := tempCSV(t, "external_id,first_name,last_name,email\nF1,ANA,Silva,Ana@example.com\nF2,Eva,Dias,eva@example.com\n")
@@ -271,6 +280,7 @@ func TestImportDetectsDuplicates(t *testing.T) {
 
 // A row can link to an earlier row in the same file, even the one directly before it.
 func TestImportLinksWithinAFile(t *testing.T) {
+	t.Parallel()
 	d := newTestNode(t)
 	name := tempCSV(t, "external_id,name,parent,Owned by\nA,Acme,,\nB,Bolt,A,\nC,Cog,B,\nD,Dock,,cog\n")
 	if got := runImport(t, d, cli.ExitOK, "account", name, "--map", "Owned by=").JobCounts; got != (api.JobCounts{Created: 4}) {
@@ -283,6 +293,7 @@ func TestImportLinksWithinAFile(t *testing.T) {
 }
 
 func TestImportAddresses(t *testing.T) {
+	t.Parallel()
 	d := newTestNode(t)
 	runImport(t, d, cli.ExitOK, "account", tempCSV(t, "external_id;name;Street;City;Zip;Country\nA;Acme;Karl Johans gate 1;Oslo;0154;Norway\n"))
 	runImport(t, d, cli.ExitOK, "account", tempCSV(t, "external_id,City\nA,Bergen\n"))
@@ -293,6 +304,7 @@ func TestImportAddresses(t *testing.T) {
 }
 
 func TestExportRoundTrip(t *testing.T) {
+	t.Parallel()
 	d := newTestNode(t)
 	mustRun(t, d, "record", "create", "account", "external_id=A", "name==1+1 \"quoted\", with comma",
 		"phone=+47 22 12 34 56", "tags=a,b", "account_number=NULL",
@@ -326,6 +338,7 @@ func TestExportRoundTrip(t *testing.T) {
 }
 
 func TestExportEscapesFormulas(t *testing.T) {
+	t.Parallel()
 	b, err := os.ReadFile(filepath.Join(sharedDataDir, "abuse", "csv-injection", "payloads.json"))
 	if err != nil {
 		t.Skip("the CSV injection payloads are not available")
@@ -363,6 +376,7 @@ func TestExportEscapesFormulas(t *testing.T) {
 }
 
 func TestJobList_MarksDryRuns(t *testing.T) {
+	t.Parallel()
 	d, file := newTestNode(t), tempCSV(t, "name\nAcme\n")
 	runImport(t, d, cli.ExitOK, "account", file, "--dry-run")
 	runImport(t, d, cli.ExitOK, "account", file)
@@ -373,6 +387,7 @@ func TestJobList_MarksDryRuns(t *testing.T) {
 
 // TestJobCommands lists, undoes and removes an import job.
 func TestJobCommands(t *testing.T) {
+	t.Parallel()
 	d := newTestNode(t)
 	got := runImport(t, d, cli.ExitOK, "account", tempCSV(t, "external_id,name\nA,Acme\nB,Bolt\n"))
 	if out := mustRun(t, d, "job", "list"); !strings.Contains(out, "done") || !strings.Contains(out, "file.csv") {
@@ -400,6 +415,7 @@ func TestJobCommands(t *testing.T) {
 
 // The failed rows alone would be ambiguous, and the second import has none of the flags of the first.
 func TestImportFailedRowsKeepTheirFormats(t *testing.T) {
+	t.Parallel()
 	d := newTestNode(t)
 	mustRun(t, d, "record", "create", "account", "external_id=A", "name=Acme")
 	for _, c := range []struct {
@@ -428,6 +444,7 @@ func TestImportFailedRowsKeepTheirFormats(t *testing.T) {
 
 // An import prints a note about the encoding that it detected if the detection may be wrong.
 func TestImportDetectsFormats(t *testing.T) {
+	t.Parallel()
 	d := newTestNode(t)
 	mustRun(t, d, "record", "create", "account", "external_id=A", "name=Acme")
 	for _, c := range []struct {
@@ -453,6 +470,7 @@ func TestImportDetectsFormats(t *testing.T) {
 
 // Exporting and importing a workbook changes nothing. The test also covers export as JSON lines.
 func TestWorkbookRoundTrip(t *testing.T) {
+	t.Parallel()
 	d := newTestNode(t)
 	mustRun(t, d, "record", "create", "account", "external_id=A", "name==1+1", "annual_revenue=-12.505 EUR",
 		"number_of_employees=1200", "billing_address.city=Oslo", "billing_address.postal_code=0154", "tags=a,b")

@@ -9,6 +9,7 @@ import (
 )
 
 func TestImportIssuedInvoices(t *testing.T) {
+	t.Parallel()
 	d := newTestNode(t)
 	acme := createRecordID(t, d, "account", "name=Acme")
 	invoices := tempCSV(t, "external_id,number,account,status,invoice_date,total\n"+
@@ -19,10 +20,10 @@ func TestImportIssuedInvoices(t *testing.T) {
 	first, second := runImport(t, d, cli.ExitOK, "invoice", invoices), runImport(t, d, cli.ExitOK, "invoice_line", lines)
 	wantContains(t, mustRun(t, d, "record", "list", "invoice", "--fields", "number,total"), "30 EUR", "5.00 EUR")
 
-	seq := d.lastSeq()
+	seq := d.edits.Load()
 	runImport(t, d, cli.ExitOK, "invoice", tempCSV(t, "external_id,status,invoice_date,total\nI1,issued,2020-01-05,30 EUR\n"))
 	runImport(t, d, cli.ExitOK, "invoice_line", lines)
-	if d.lastSeq() != seq {
+	if d.edits.Load() != seq {
 		t.Error("importing the same rows again made an edit")
 	}
 	for _, row := range []string{"L1,I1,9,10 EUR\n", "L4,I1,1,10 EUR\n"} {
@@ -37,6 +38,7 @@ func TestImportIssuedInvoices(t *testing.T) {
 
 // No retention rule holds the invoice, so the erasure removes the person from it although it is issued.
 func TestEraseMentionInIssuedInvoice(t *testing.T) {
+	t.Parallel()
 	d := newTestNode(t)
 	acme := createRecordID(t, d, "account", "name=Acme")
 	anna := createRecordID(t, d, "contact", "first_name=Anna", "last_name=Xylander", "email=anna@x.example", "account="+acme)
@@ -49,6 +51,7 @@ func TestEraseMentionInIssuedInvoice(t *testing.T) {
 }
 
 func TestImportedLineKeepsItsProductName(t *testing.T) {
+	t.Parallel()
 	d := newTestNode(t)
 	acme, product := createRecordID(t, d, "account", "name=Acme"), createRecordID(t, d, "product", "name=Heater", "code=H")
 	first := runImport(t, d, cli.ExitOK, "invoice", tempCSV(t, "external_id,account,status,invoice_date,total\nI1,"+acme+",issued,2020-01-05,30 EUR\n"))
@@ -60,6 +63,7 @@ func TestImportedLineKeepsItsProductName(t *testing.T) {
 }
 
 func TestIssuingPrintsWarnings(t *testing.T) {
+	t.Parallel()
 	d := newTestNode(t)
 	createRecordID(t, d, "letterhead", "name=Seller")
 	acme := "account=" + createRecordID(t, d, "account", "name=Acme")

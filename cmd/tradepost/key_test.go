@@ -13,6 +13,7 @@ import (
 )
 
 func TestKeys(t *testing.T) {
+	t.Parallel()
 	d := newTestNode(t)
 	wantContains(t, mustRun(t, d, "operator", "key", "status"), "UTC  active")
 	wantContains(t, mustRun(t, d, "operator", "key", "rotate"), "UTC  active", "UTC  pending")
@@ -40,43 +41,49 @@ func TestKeys(t *testing.T) {
 }
 
 func TestNodeDecommission(t *testing.T) {
+	t.Parallel()
 	d := newTestNode(t)
 	mustRun(t, d, "record", "create", "account", "name=Acme", "external_id=A")
 	mustRun(t, d, "territory", "add", "iberia")
 	mustRun(t, d, "territory", "add", "nordic")
 	mustRun(t, d, "site", "add", "lisbon", "--territories", "iberia,nordic")
+	d.AddPusher(t, "lisbon")
 	mustRun(t, d, "territory", "revoke", "lisbon", "nordic", "--yes") // the node has not received this change
-	if r := tradepost(t, d, "", "node", "decommission", "1", "--yes"); r.code != cli.ExitFailed || !strings.Contains(r.stderr, "tradepost node drain 1") {
+	if r := tradepost(t, d, "", "node", "decommission", "2", "--yes"); r.code != cli.ExitFailed || !strings.Contains(r.stderr, "tradepost node drain 2") {
 		t.Errorf("decommission an undrained node: got %+v, want a drain hint", r)
 	}
-	wantContains(t, mustRun(t, d, "node", "decommission", "1", "--force", "--yes"), "certificate is no longer accepted")
-	if r := tradepost(t, d, "", "node", "decommission", "1", "--force", "--yes"); r.code == cli.ExitOK {
+	wantContains(t, mustRun(t, d, "node", "decommission", "2", "--force", "--yes"), "certificate is no longer accepted")
+	if r := tradepost(t, d, "", "node", "decommission", "2", "--force", "--yes"); r.code == cli.ExitOK {
 		t.Errorf("second decommission succeeded, want an error: %s", r.stdout)
 	}
 	// The theft is discovered after the removal.
-	wantContains(t, mustRun(t, d, "node", "decommission", "1", "--stolen", "--yes"),
+	wantContains(t, mustRun(t, d, "node", "decommission", "2", "--stolen", "--yes"),
 		"certificate is no longer accepted", "lisbon", "iberia, nordic", "new password", "operator key export")
 	wantContains(t, mustRun(t, d, "node", "list"), "removed")
 	wantContains(t, mustRun(t, d, "operator", "key", "status"), "UTC  pending")
 }
 
-// TestRecordReveal checks that a node without an audit log does not reveal encrypted fields.
+// TestRecordReveal checks that only encrypted fields are revealed, and only while the audit log works.
 func TestRecordReveal(t *testing.T) {
+	t.Parallel()
 	d := newTestNode(t)
-	mustRun(t, d, "record", "create", "contact", "last_name=Silva")
+	mustRun(t, d, "record", "create", "contact", "last_name=Silva", "national_id=AB123456")
 	var list struct{ Items []struct{ ID string } }
 	must(t, json.Unmarshal([]byte(mustRun(t, d, "record", "list", "contact", "-o", "json")), &list))
 	contact := list.Items[0].ID
-	r := tradepost(t, d, "", "record", "reveal", "contact", contact, "national_id", "--reason", "curious")
-	if r.code == cli.ExitOK || !strings.Contains(r.stderr, "cannot be revealed because this node has no audit log") {
-		t.Errorf("reveal without an audit log: exit %d\n%s%s", r.code, r.stdout, r.stderr)
-	}
+	reveal := []string{"record", "reveal", "contact", contact, "national_id", "--reason", "curious"}
+	wantContains(t, mustRun(t, d, reveal...), "AB123456")
 	if r := tradepost(t, d, "", "record", "reveal", "contact", contact, "last_name", "--reason", "curious"); !strings.Contains(r.stderr, "not encrypted") {
 		t.Errorf("reveal an unencrypted field: exit %d\n%s", r.code, r.stderr)
+	}
+	must(t, d.App().Env().Audit.Close())
+	if r := tradepost(t, d, "", reveal...); r.stdout != "" || !strings.Contains(r.stderr, "audit_unavailable") {
+		t.Errorf("reveal without an audit log: exit %d\n%s%s", r.code, r.stdout, r.stderr)
 	}
 }
 
 func TestFieldAdd_Encrypted(t *testing.T) {
+	t.Parallel()
 	d := newTestNode(t)
 	mustRun(t, d, "schema", "field", "add", "contact", "passport", "--kind", "encrypted", "--indexed")
 	wantContains(t, mustRun(t, d, "schema", "entity", "show", "contact"), "passport", "encrypted")

@@ -17,6 +17,7 @@ func createRecord(t *testing.T, d *testNode, args ...string) api.Record {
 }
 
 func TestLeadConvert(t *testing.T) {
+	t.Parallel()
 	d := newTestNode(t)
 	costa := createRecord(t, d, "account", "name=Costa")
 	lead := createRecord(t, d, "lead", "first_name=Rui", "last_name=Costa", "company=Costa Lda")

@@ -21,12 +21,13 @@ func wantSubstrings(t *testing.T, out string, words ...string) {
 
 // TestMassUpdate_ViewUpdateAndUndo follows the workflow in docs/user-guide/records.md.
 func TestMassUpdate_ViewUpdateAndUndo(t *testing.T) {
+	t.Parallel()
 	d := newTestNode(t)
 	for _, name := range []string{"Alta", "Bolt", "Coal"} {
 		mustRun(t, d, "record", "create", "account", "name="+name, "industry=Mining", "tags=old")
 	}
 	mustRun(t, d, "record", "view", "save", "account", "Mines", "--filter", `industry == "Mining"`, "--fields", "name,tags", "--sort", "-name", "--shared")
-	wantSubstrings(t, mustRun(t, d, "record", "view", "list"), "Mines", "ana")
+	wantSubstrings(t, mustRun(t, d, "record", "view", "list"), "Mines", "admin")
 	listed := mustRun(t, d, "record", "list", "account", "--view", "mines", "--filter", `name != "Bolt"`)
 	if strings.Index(listed, "Coal") > strings.Index(listed, "Alta") || strings.Contains(listed, "Bolt") || strings.Contains(listed, "INDUSTRY") {
 		t.Errorf("view has the wrong rows, order or columns:\n%s", listed)
@@ -63,13 +64,14 @@ func TestMassUpdate_ViewUpdateAndUndo(t *testing.T) {
 }
 
 func TestRecycleBinHistoryAndUndo(t *testing.T) {
+	t.Parallel()
 	d := newTestNode(t)
 	var created cli.EditOutput
 	must(t, json.Unmarshal([]byte(mustRun(t, d, "record", "create", "account", "name=Acme", "-o", "json")), &created))
 	id := created.Record.ID
 	mustRun(t, d, "record", "update", "account", id, "name=Acme Lda")
 	mustRun(t, d, "record", "delete", "account", id, "--yes")
-	wantSubstrings(t, mustRun(t, d, "record", "list-deleted"), "Acme Lda", "ana", "2027-01-20")
+	wantSubstrings(t, mustRun(t, d, "record", "list-deleted"), "Acme Lda", "admin", "2027-01-20")
 	wantSubstrings(t, mustRun(t, d, "record", "list-deleted", "account", "--filter", `name == "Acme"`), "ENTITY")
 	wantSubstrings(t, mustRun(t, d, "undo"), "1 record reverted", "Acme Lda", "restored")
 	wantSubstrings(t, mustRun(t, d, "record", "history", "account", id), "restored", "deleted", "changed", "Acme Lda", "created")

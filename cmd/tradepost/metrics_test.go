@@ -9,6 +9,7 @@ import (
 )
 
 func TestMetricsCommands(t *testing.T) {
+	t.Parallel()
 	dir := filepath.Join(t.TempDir(), "new")
 	for _, c := range []struct {
 		args []string

@@ -26,6 +26,7 @@ func writeOfficeList(t *testing.T, text string) (list, plan string) {
 }
 
 func TestOfficePlan_OutputMatchesDocs(t *testing.T) {
+	t.Parallel()
 	list, plan := writeOfficeList(t, string(readFile(t, "../../docs/operations/offices.csv")))
 	out := mustRun(t, nil, "plan", list, "--save", plan)
 	if !strings.Contains(string(readFile(t, "../../docs/operations/placement.md")), "$ tradepost plan offices.csv\n"+out+"```") {
@@ -40,6 +41,7 @@ func TestOfficePlan_OutputMatchesDocs(t *testing.T) {
 }
 
 func TestOfficePlan_BadInputWritesNothing(t *testing.T) {
+	t.Parallel()
 	const good = "city,people\nLisbon,5\nPorto,5\nMadrid,5\n"
 	for _, tc := range []struct {
 		text, flag string
@@ -68,6 +70,7 @@ func TestOfficePlan_BadInputWritesNothing(t *testing.T) {
 }
 
 func TestOfficePlan_SpecKnowsEveryCity(t *testing.T) {
+	t.Parallel()
 	r := tradepost(t, nil, "{worth: 1, roles: [{name: web}], sites: [{name: Lisbon}], clients: [{name: Porto, demand: {web: 1}}]}", "plan", "-")
 	if !strings.Contains(r.stdout, "100 % estimated") {
 		t.Errorf("exit %d\n%s%s", r.code, r.stdout, r.stderr)

@@ -4,13 +4,11 @@ import (
 	"archive/tar"
 	"bytes"
 	"compress/gzip"
-	"context"
 	"crypto/sha256"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
-	"log/slog"
 	"os"
 	"path/filepath"
 	"slices"
@@ -20,14 +18,13 @@ import (
 
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/cmd/tradepost/cli"
-	"github.com/tradepost-crm/tradepost/server"
 	"github.com/tradepost-crm/tradepost/server/config"
 	"github.com/tradepost-crm/tradepost/server/debugbundle"
+	"github.com/tradepost-crm/tradepost/server/servertest"
 	"github.com/tradepost-crm/tradepost/test/leakscan"
 )
 
-// masterOnlyCommands need a real master, which a testNode is not. TestOperator checks their JSON output,
-// and TestEveryListHasJSON checks the rest.
+// TestOperator checks the JSON output of masterOnlyCommands, and TestEveryListHasJSON checks the rest.
 var masterOnlyCommands = []string{
 	"operator autopilot get", "operator autopilot state",
 	"operator gossip list", "operator gossip members",
@@ -36,30 +33,11 @@ var masterOnlyCommands = []string{
 	"export mirror status",
 }
 
-// startSingleMaster runs a single-master cluster. It returns a testNode with only the address and token
-// set, and the data directory.
+// startSingleMaster runs a single-master cluster on the real clock, and also returns its data directory.
 func startSingleMaster(t *testing.T) (*testNode, string) {
 	t.Helper()
-	s, env := config.Default(), config.Env{Logger: slog.New(slog.DiscardHandler)}
-	s.Dir, s.City = t.TempDir(), "Amsterdam"
-	s.Listen = config.Addresses{HTTP: "127.0.0.1:0", Sync: "127.0.0.1:0", Raft: "127.0.0.1:0"}
-	s.Advertise.Sync = "127.0.0.1:1" // a join token needs a port; nothing connects to it
-	_, err := server.Init(t.Context(), server.InitOptions{Settings: s, Site: "hq"}, env)
-	must(t, err)
-	n, err := server.Open(s, env)
-	must(t, err)
-	done := make(chan error, 1)
-	go func() { done <- errors.Join(n.Run(t.Context()), n.Close()) }()
-	t.Cleanup(func() { must(t, <-done) })
-	ctx, cancel := context.WithTimeout(t.Context(), 3*time.Minute)
-	defer cancel()
-	for tick := time.Tick(20 * time.Millisecond); ; <-tick {
-		status, err := n.Status(ctx)
-		must(t, errors.Join(err, ctx.Err()))
-		if status.Ready && status.FieldEncryption {
-			return &testNode{url: "http://" + n.HTTPAddr(), tokenFile: filepath.Join(s.Dir, "admin.token")}, s.Dir
-		}
-	}
+	n := servertest.NewMaster(t, func(s *config.Settings, _ *config.Env) { s.City = "Amsterdam" })
+	return targetOf(n), n.Settings.Dir
 }
 
 func TestOperator(t *testing.T) {

@@ -6,6 +6,7 @@ import (
 )
 
 func TestUnallocatedPayment_ReducesTheAccountBalance(t *testing.T) {
+	t.Parallel()
 	d := newTestNode(t)
 	acme := createRecord(t, d, "account", "name=Acme", "external_id=ACME").ID
 	createRecord(t, d, "invoice", "account="+acme, "number=I-1", "invoice_date=2026-10-01", "due_date=2026-11-01", "total=100 EUR", "status=issued")

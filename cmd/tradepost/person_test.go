@@ -9,6 +9,7 @@ import (
 )
 
 func TestPersonNeedsNameOrEmail(t *testing.T) {
+	t.Parallel()
 	d := newTestNode(t)
 	mustRun(t, d, "record", "create", "lead", "email=kim@example.com")
 	lead := exportedRows(t, d, "lead", "id", "")

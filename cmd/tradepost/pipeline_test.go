@@ -8,6 +8,7 @@ import (
 )
 
 func TestPipelines_NamesSurviveARename(t *testing.T) {
+	t.Parallel()
 	d := newTestNode(t)
 	importCounting(t, d, api.JobCounts{Created: 1}, "pipeline", "external_id,name\nR,Renewals\n")
 	importCounting(t, d, api.JobCounts{Created: 2}, "stage", "external_id,pipeline,name,position\n1,R,Due,1\n2,R,Proposal,2\n")
@@ -41,6 +42,7 @@ func TestPipelines_NamesSurviveARename(t *testing.T) {
 }
 
 func TestImport_VendorStages(t *testing.T) {
+	t.Parallel()
 	d := newTestNode(t)
 	importCounting(t, d, api.JobCounts{Updated: 1}, "stage", "id,name\n"+catalog.ProposalStage.String()+",Offer\n", "--key", "id")
 	importCounting(t, d, api.JobCounts{Created: 1}, "stage", "pipeline,name\nSales,Needs Analysis\n")

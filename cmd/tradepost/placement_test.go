@@ -10,6 +10,7 @@ import (
 )
 
 func TestPlacement_OutputMatchesDocs(t *testing.T) {
+	t.Parallel()
 	page, err := os.ReadFile("../../docs/operations/placement.md")
 	must(t, err)
 	blocks := strings.Split(string(page), "```")
@@ -29,6 +30,7 @@ func TestPlacement_OutputMatchesDocs(t *testing.T) {
 }
 
 func TestPlacement_WarnsOfAnEditedPlan(t *testing.T) {
+	t.Parallel()
 	name := filepath.Join(t.TempDir(), "plan.json")
 	mustRun(t, nil, "plan", "../../docs/operations/fleet.yaml", "--fleet", "file", "--save", name)
 	text, err := os.ReadFile(name)

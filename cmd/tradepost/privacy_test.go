@@ -12,7 +12,6 @@ import (
 
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/cmd/tradepost/cli"
-	"github.com/tradepost-crm/tradepost/crm/catalog"
 )
 
 // createRecordID creates a record and returns its ID.
@@ -25,10 +24,9 @@ func createRecordID(t *testing.T, d *testNode, args ...string) string {
 
 // TestPrivacyLifecycle covers a data subject request: find, export, erase, and verify the receipt.
 func TestPrivacyLifecycle(t *testing.T) {
+	t.Parallel()
 	d, dir := newTestNode(t), t.TempDir()
-	d.signer = newNodeCredentials(t, dir)
-	d.mustCommit(catalog.PrivacyRequest("system"))
-	mustRun(t, d, "territory", "add", "iberia")
+	d.addBranch("iberia").Stop()
 	acme := createRecordID(t, d, "account", "name=Acme", "territory=iberia", "description=Ask Anna Xylander, anna@x.example or +351 21 000 0100")
 	mustRun(t, d, "record", "update", "account", acme, "phone=+351 21 999 9999")
 	anna := createRecordID(t, d, "contact", "first_name=Anna", "last_name=Xylander", "email=anna@x.example", "phone=+351210000100", "account="+acme)
@@ -91,11 +89,11 @@ func TestPrivacyLifecycle(t *testing.T) {
 		t.Errorf("updating an erased contact was not rejected: %s", r.stderr)
 	}
 
-	receipt, ca := filepath.Join(dir, "receipt.txt"), filepath.Join(dir, "ca.crt")
+	receipt, ca := filepath.Join(dir, "receipt.txt"), d.Settings.Path("ca.crt")
 	text := mustRun(t, d, "privacy", "receipt", result.Item.Erasures[0])
-	wantContains(t, text, "node 1 (lisbon, replica): erasure not yet confirmed", "retained until 2036-01-05", "asked by letter", "state: pending at 1 of")
+	wantContains(t, text, "node 2 (iberia, replica): erasure not yet confirmed", "retained until 2036-01-05", "asked by letter", "state: pending at 2 of")
 	must(t, os.WriteFile(receipt, []byte(text), 0o600))
-	wantContains(t, mustRun(t, nil, "privacy", "receipt", "--verify", receipt, "--ca", ca), "signed by spiffe://shop/", "pending")
+	wantContains(t, mustRun(t, nil, "privacy", "receipt", "--verify", receipt, "--ca", ca), "signed by spiffe://"+d.Identity().Cluster, "pending")
 	must(t, os.WriteFile(receipt, []byte(strings.Replace(text, "erasure not yet confirmed", "erasure confirmed", 1)), 0o600))
 	if r := tradepost(t, nil, "", "privacy", "receipt", "--verify", receipt, "--ca", ca); r.code == cli.ExitOK {
 		t.Error("a tampered receipt was accepted")
@@ -105,10 +103,8 @@ func TestPrivacyLifecycle(t *testing.T) {
 
 // The privacy commands require a role with permission to create erasures.
 func TestPrivacy_RequiresErasurePermission(t *testing.T) {
+	t.Parallel()
 	d := newTestNode(t)
-	for _, req := range append(catalog.RoleRequests("system"), catalog.PrivacyRequest("system")) {
-		d.mustCommit(req)
-	}
 	anna := createRecordID(t, d, "contact", "first_name=Anna", "last_name=Xylander")
 	for role, allowed := range map[string]bool{"sales": false, "auditor": false, "data_protection": true} {
 		mustRun(t, d, "user", "add", role+"@example.com", "--name", role, "--role", role)

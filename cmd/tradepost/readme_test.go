@@ -14,6 +14,7 @@ import (
 const readmePath = "../../README.md"
 
 func TestREADME_Length(t *testing.T) {
+	t.Parallel()
 	if n := bytes.Count(readFile(t, readmePath), []byte("\n")); n > 150 {
 		t.Errorf("README.md has %d lines, want at most 150", n)
 	}
@@ -22,6 +23,7 @@ func TestREADME_Length(t *testing.T) {
 // TestREADME_WalkThrough runs the README's offline walk-through in a shell, exactly as printed, against
 // the demo cluster.
 func TestREADME_WalkThrough(t *testing.T) {
+	t.Parallel()
 	section := docSection(t, readmePath, "Go offline in two minutes")
 	_, message, _ := strings.Cut(section, "\n```text\n")
 	message, _, found := strings.Cut(message, "\n```")

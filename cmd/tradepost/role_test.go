@@ -8,15 +8,12 @@ import (
 	"testing"
 
 	"github.com/tradepost-crm/tradepost/cmd/tradepost/cli"
-	"github.com/tradepost-crm/tradepost/crm/catalog"
 )
 
 // TestRoleLifecycle creates a role, checks its effect on a user, and then deactivates the user.
 func TestRoleLifecycle(t *testing.T) {
+	t.Parallel()
 	d := newTestNode(t)
-	for _, req := range catalog.RoleRequests("system") {
-		d.mustCommit(req)
-	}
 	acme := strings.Fields(mustRun(t, d, "record", "create", "account", "name=Acme", "annual_revenue=5000 EUR", "rating=hot"))[1]
 	mustRun(t, d, "role", "set", "interns", "account", "--read", "all", "--edit", "all", "--hide", "annual_revenue", "--read-only", "rating")
 	wantContains(t, tradepost(t, d, "", "role", "set", "interns", "lead", "--hide", "phone").stderr, "would deny everything")

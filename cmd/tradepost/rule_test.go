@@ -10,6 +10,7 @@ import (
 )
 
 func TestRuleLifecycle(t *testing.T) {
+	t.Parallel()
 	d := newTestNode(t)
 	mustRun(t, d, "record", "create", "account", "name=Acme")
 	mustRun(t, d, "record", "create", "opportunity", "name=Old", "account.name=Acme", "stage=Closed Won")

@@ -47,3 +47,9 @@ func mustRun(tb testing.TB, d *testNode, args ...string) string {
 	}
 	return r.stdout
 }
+
+// A result is the exit code and output of a command.
+type result struct {
+	code           int
+	stdout, stderr string
+}

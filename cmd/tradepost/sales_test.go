@@ -8,6 +8,7 @@ import (
 )
 
 func TestSalesDocumentConversion(t *testing.T) {
+	t.Parallel()
 	d := newTestNode(t)
 	acme := createRecord(t, d, "account", "name=Acme").ID
 	quote := createRecord(t, d, "quote", "account="+acme, "number=Q-1", "quote_date=2026-11-01").ID

@@ -7,15 +7,12 @@ import (
 	"testing"
 
 	"github.com/tradepost-crm/tradepost/cmd/tradepost/cli"
-	"github.com/tradepost-crm/tradepost/crm/catalog"
 )
 
 // TestServiceAccountLifecycle creates, disables, enables, rotates and removes a service account.
 func TestServiceAccountLifecycle(t *testing.T) {
+	t.Parallel()
 	d := newTestNode(t)
-	for _, req := range catalog.RoleRequests("system") {
-		d.mustCommit(req)
-	}
 	mustRun(t, d, "record", "create", "account", "name=Acme", "annual_revenue=5000 EUR")
 	mustRun(t, d, "role", "set", "erp", "account", "--read", "all", "--only", "name")
 	file := filepath.Join(t.TempDir(), "erp.token")

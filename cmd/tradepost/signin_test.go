@@ -25,6 +25,7 @@ func signIn(t *testing.T, d *testNode, credentials string) {
 // TestSignInLifecycle covers a user from invitation to signing out everywhere. A password is typed or
 // piped in, and never passed as an argument.
 func TestSignInLifecycle(t *testing.T) {
+	t.Parallel()
 	d := newTestNode(t)
 	mustRun(t, d, "user", "add", "ana@example.com", "--name", "Ana Reis")
 	link := strings.TrimSpace(mustRun(t, d, "user", "invite", "ana@example.com"))

@@ -8,8 +8,9 @@ import (
 )
 
 func TestSiteRemove_RefusedWhileInUse(t *testing.T) {
-	d := newTestNode(t) // has a replica at lisbon
-	mustRun(t, d, "site", "add", "lisbon")
+	t.Parallel()
+	d := newTestNode(t)
+	d.addStoppedBranch()
 	mustRun(t, d, "role", "set", "interns", "account", "--read", "all")
 	mustRun(t, d, "user", "add", "bo@example.com", "--name", "Bo", "--role", "interns", "--site", "lisbon")
 	mustRun(t, d, "user", "service-account", "add", "erp", "--role", "interns", "--site", "lisbon")

@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/spf13/cobra"
 	"go.yaml.in/yaml/v3"
@@ -38,6 +39,7 @@ func commandTree() *cobra.Command {
 // TestHelp checks that every command has a summary and every runnable command has an example. TestReference
 // checks the full text against docs/reference/cli.md.
 func TestHelp(t *testing.T) {
+	t.Parallel()
 	walkCommands(commandTree(), func(cmd *cobra.Command) {
 		if cmd.Short == "" || strings.HasSuffix(cmd.Short, ".") {
 			t.Errorf("%s: summary %q is empty or ends with a period", cmd.CommandPath(), cmd.Short)
@@ -51,6 +53,7 @@ func TestHelp(t *testing.T) {
 }
 
 func TestEmptyArgumentIsUsageError(t *testing.T) {
+	t.Parallel()
 	for name, args := range map[string][]string{
 		"TOKEN-ID": {"token", "revoke", ""},
 		"ID":       {"record", "get", "account", ""},
@@ -64,6 +67,7 @@ func TestEmptyArgumentIsUsageError(t *testing.T) {
 }
 
 func TestTree_TopLevelIsSmallAndGrouped(t *testing.T) {
+	t.Parallel()
 	root := commandTree()
 	root.InitDefaultCompletionCmd()
 	visible := slices.DeleteFunc(slices.Clone(root.Commands()), func(cmd *cobra.Command) bool { return cmd.Hidden })
@@ -83,6 +87,7 @@ func TestTree_TopLevelIsSmallAndGrouped(t *testing.T) {
 }
 
 func TestVersionFlag(t *testing.T) {
+	t.Parallel()
 	if got, want := mustRun(t, nil, "--version"), mustRun(t, nil, "version"); got != want {
 		t.Errorf("--version printed %q, want %q", got, want)
 	}
@@ -91,7 +96,7 @@ func TestVersionFlag(t *testing.T) {
 // newPopulatedNode returns a node with one of everything that a command can list or show.
 func newPopulatedNode(t *testing.T) (d *testNode, account, conflict string) {
 	t.Helper()
-	d = newTestNode(t)
+	d = newTestNode(t, withWAN)
 	mustRun(t, d, "territory", "add", "iberia", "--name", "Spain and Portugal")
 	mustRun(t, d, "import", "product", tempCSV(t, "code,name\nT1,Tea\n"))
 	mustRun(t, d, "site", "add", "lisbon", "--city", "Lisbon", "--territories", "iberia", "--default-territory", "iberia")
@@ -100,7 +105,7 @@ func newPopulatedNode(t *testing.T) (d *testNode, account, conflict string) {
 	mustRun(t, d, "schema", "rule", "add", "named", "--entity", "account", "--expression", "name != null")
 	var created cli.EditOutput
 	createdJSON := mustRun(t, d, "record", "create", "account",
-		"name=Acme", "external_id=ACME", "phone=+351 21 000 0000", "-o", "json")
+		"name=Acme", "external_id=ACME", "phone=+351 21 000 0000", "territory=iberia", "-o", "json")
 	must(t, json.Unmarshal([]byte(createdJSON), &created))
 	account = created.Record.ID
 	baseVersion := created.Record.ETag
@@ -121,7 +126,8 @@ func (d *testNode) createConflict(account, baseVersion string) {
 	version, err := crm.ParseVersion(baseVersion)
 	must(d.tb, err)
 	e := d.schema().Entity("account")
-	d.commitRemote(crm.Request{Actor: "bo", Intent: "account.patch", Ops: []crm.Op{{
+	d.clock.Advance(time.Second)
+	d.AddPusher(d.tb, "lisbon").Push(d.tb, crm.Request{Actor: "bo", Intent: "account.patch", Ops: []crm.Op{{
 		Kind: crm.OpPatch, Entity: e.ID, Record: id, BaseVersion: version,
 		Cells: []crm.Input{{Field: e.Field("phone").ID, Value: crm.PhoneValue("+351 21 222 2222")}},
 	}}})
@@ -144,6 +150,7 @@ func readFile(tb testing.TB, name string) []byte {
 // TestEveryListHasJSON checks that every command that lists or shows something supports JSON and YAML
 // output with a schema_version.
 func TestEveryListHasJSON(t *testing.T) {
+	t.Parallel()
 	d, account, conflict := newPopulatedNode(t)
 	plan := filepath.Join(t.TempDir(), "plan.json")
 	mustRun(t, d, "plan", "../../fleet/planner/testdata/fleet.yaml", "--save", plan)
@@ -185,6 +192,10 @@ func TestEveryListHasJSON(t *testing.T) {
 			return
 		}
 		count++
+		d := d
+		if path == "node outbox list" {
+			d = d.addBranch("porto")
+		}
 		line := append(strings.Fields(path), args[path]...)
 		var v map[string]any
 		out := mustRun(t, d, append(line, "-o", "json")...)

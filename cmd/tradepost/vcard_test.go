@@ -58,6 +58,7 @@ END:VCARD
 `
 
 func TestImportCards(t *testing.T) {
+	t.Parallel()
 	d := newTestNode(t)
 	name := tempFile(t, "people.vcf", peopleVCards)
 	r := tradepost(t, d, "", "import", "account", name)
@@ -85,7 +86,9 @@ func TestImportCards(t *testing.T) {
 // Two replicas that auto-create a linked account with the same name must use different IDs, because
 // neither may have access to the other's record. A repeated import on one replica finds its own record.
 func TestImportCreatesSeparateLinksPerReplica(t *testing.T) {
-	lisbon, porto := newTestNode(t), newTestNodeAt(t, "porto")
+	t.Parallel()
+	hq := newTestNode(t)
+	lisbon, porto := hq.addBranch("lisbon"), hq.addBranch("porto")
 	name := tempFile(t, "ann.vcf", "BEGIN:VCARD\nN:Berg;Ann\nORG:Acme\nEND:VCARD\n")
 	importAndGetAccountID := func(d *testNode) string {
 		runImport(t, d, cli.ExitOK, "contact", name, "--create-links", "account")
@@ -111,6 +114,7 @@ func TestImportCreatesSeparateLinksPerReplica(t *testing.T) {
 
 // Fields that a vCard omits keep their values. An address or a name is replaced as a whole.
 func TestImportCardsKeepsOmittedFields(t *testing.T) {
+	t.Parallel()
 	d := newTestNode(t)
 	mustRun(t, d, "record", "create", "contact", "external_id=ann", "first_name=Ann", "middle_name=Mari", "last_name=Berg", "phone=+47 22 12 34 56",
 		"mailing_address.city=Oslo", "mailing_address.state=Oslo", "description=likes tea")
@@ -136,6 +140,7 @@ func TestImportCardsKeepsOmittedFields(t *testing.T) {
 
 // An invalid value in an optional column is skipped and does not fail a row that has a key.
 func TestImportSkipsInvalidOptionalValues(t *testing.T) {
+	t.Parallel()
 	d := newTestNode(t)
 	mustRun(t, d, "record", "create", "account", "external_id=A", "name=Acme", "phone=+47 22 12 34 56")
 	name := tempCSV(t, "external_id,name,Phone?\nA,Acme AS,none\nB,,none\n")
@@ -161,6 +166,7 @@ func TestImportSkipsInvalidOptionalValues(t *testing.T) {
 // Importing an export into the same node changes nothing. Importing it into another node and exporting it
 // again produces the same file.
 func TestExportCardsRoundTrip(t *testing.T) {
+	t.Parallel()
 	d, other := newTestNode(t), newTestNode(t)
 	mustRun(t, d, "record", "create", "account", "external_id=A", "name=Acme; Sons, Ltd",
 		"phone=+47 22 12 34 56", "website=https://example.com/a,b", "tags=a,b",
@@ -212,6 +218,7 @@ func sortedCards(s string) []string {
 }
 
 func TestCardsForTheWrongEntity(t *testing.T) {
+	t.Parallel()
 	d := newTestNode(t)
 	events := tempFile(t, "calendar.ics", "BEGIN:VEVENT\nDTSTART:20261121T090000Z\nEND:VEVENT\n")
 	for _, c := range []struct {
@@ -239,6 +246,7 @@ func TestCardsForTheWrongEntity(t *testing.T) {
 
 // TestDocumentedCards runs the vCard and calendar commands in docs/user-guide/import.md.
 func TestDocumentedCards(t *testing.T) {
+	t.Parallel()
 	d := newTestNode(t)
 	dir := t.TempDir()
 	must(t, os.WriteFile(filepath.Join(dir, "people.vcf"), []byte(strings.Replace(peopleVCards, "nobody knows", "+47 22 12 34 56", 1)), 0o600))
@@ -255,6 +263,7 @@ func TestDocumentedCards(t *testing.T) {
 
 // --zone applies to a calendar time without a time zone, and to no other.
 func TestImportCalendarInZone(t *testing.T) {
+	t.Parallel()
 	d := newTestNode(t)
 	name := tempFile(t, "calendar.ics", "BEGIN:VEVENT\nUID:floating\nDTSTART:20260701T090000\nEND:VEVENT\nBEGIN:VEVENT\nUID:utc\nDTSTART:20260701T090000Z\nEND:VEVENT\n")
 	runImport(t, d, cli.ExitOK, "activity", name, "--zone", "Asia/Kathmandu")
@@ -263,13 +272,14 @@ func TestImportCalendarInZone(t *testing.T) {
 }
 
 func TestImportCardsResumes(t *testing.T) {
+	t.Parallel()
 	var b strings.Builder
 	for i := range 250 {
 		fmt.Fprintf(&b, "BEGIN:VCARD\nN:Berg %d\nTEL:%d\nEND:VCARD\n", i, i*100) // the first phone number is invalid
 	}
 	d := newTestNode(t)
 	name := tempFile(t, "people.vcf", b.String())
-	d.commits, d.failAtCommit = 0, 2
+	d.failEdit(2)
 	if r := tradepost(t, d, "", "import", "contact", name); r.code != cli.ExitUnavailable || !strings.Contains(r.stderr, "processed 0 of 250 rows") {
 		t.Fatalf("interrupted import: exit %d\n%s", r.code, r.stderr)
 	}
@@ -279,6 +289,7 @@ func TestImportCardsResumes(t *testing.T) {
 }
 
 func TestCardEncodings(t *testing.T) {
+	t.Parallel()
 	toUTF16LE := func(s string) string {
 		var b strings.Builder
 		for _, c := range utf16.Encode([]rune(s)) {
@@ -304,6 +315,7 @@ func TestCardEncodings(t *testing.T) {
 
 // Every file in the public corpora is imported. Importing the resulting export must change nothing.
 func TestCorporaRoundTrip(t *testing.T) {
+	t.Parallel()
 	d := newTestNode(t)
 	for _, c := range []struct{ corpus, ext, entity, format string }{
 		{"vcard", ".vcf", "account", "vcard"}, {"vcard", ".vcf", "contact", "vcard"}, {"ical", ".ics", "activity", "ical"},
