@@ -1,11 +1,10 @@
-package bulk
+package bulk_test
 
 import (
 	"archive/zip"
 	"bytes"
 	"errors"
 	"io/fs"
-	"os"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -14,8 +13,10 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/tradepost-crm/tradepost/app"
+	"github.com/tradepost-crm/tradepost/app/bulk"
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/server/servertest"
 	"github.com/tradepost-crm/tradepost/store"
 )
 
@@ -29,7 +30,7 @@ var smallExport = map[string]string{
 	"Attachments/00PA": "first", "Attachments/00PB": "second",
 }
 
-func startSmallExport(t *testing.T, j *Jobs) (api.Job, error) {
+func startSmallExport(t *testing.T, j *bulk.Jobs) (api.Job, error) {
 	t.Helper()
 	files := fstest.MapFS{}
 	for name, content := range smallExport {
@@ -43,7 +44,7 @@ func startSmallExport(t *testing.T, j *Jobs) (api.Job, error) {
 	return j.Start(t.Context(), job.ID, app.Caller{Actor: "ana"}, api.ImportSpec{Zone: "UTC"}, false)
 }
 
-func importSmallExport(t *testing.T, j *Jobs) api.Job {
+func importSmallExport(t *testing.T, j *bulk.Jobs) api.Job {
 	t.Helper()
 	job, err := startSmallExport(t, j)
 	must(t, err)
@@ -52,7 +53,7 @@ func importSmallExport(t *testing.T, j *Jobs) api.Job {
 
 func (n *testNode) wantRecordCounts(want map[string]int) {
 	n.tb.Helper()
-	_, err := n.Read(n.tb.Context(), app.Local, func(rd *store.Reader) error {
+	_, err := n.Backend().Read(n.tb.Context(), app.Local, func(rd *store.Reader) error {
 		for entity, count := range want {
 			if got, err := rd.Count(rd.Schema().Entity(entity).ID); got != count {
 				n.tb.Errorf("got %d %s records, %v; want %d", got, entity, err, count)
@@ -63,10 +64,10 @@ func (n *testNode) wantRecordCounts(want map[string]int) {
 	must(n.tb, err)
 }
 
-func failedTables(t *testing.T, j *Jobs, id int) map[string]string {
+func failedTables(t *testing.T, j *bulk.Jobs, id int) map[string]string {
 	t.Helper()
 	var b bytes.Buffer
-	must(t, j.zipFailedRows(&b, id, bytes.NewReader(readJobFile(t, j, j.files.path(id, failedRowsFile)))))
+	must(t, j.ZipFailedRows(&b, id, bytes.NewReader(readJobFile(t, j, j.Path(id, bulk.FailedRowsFile)))))
 	z, err := zip.NewReader(bytes.NewReader(b.Bytes()), int64(b.Len()))
 	must(t, err)
 	tables := map[string]string{}
@@ -78,14 +79,9 @@ func failedTables(t *testing.T, j *Jobs, id int) map[string]string {
 	return tables
 }
 
-func newMasterNode(t *testing.T) *testNode {
-	node := newTestNode(t)
-	node.master = true
-	return node
-}
-
 func TestArchive_RunsAgainAndIsUndone(t *testing.T) {
-	node := newMasterNode(t)
+	t.Parallel()
+	node := newTestNode(t)
 	j, _ := node.startJobs(t.TempDir())
 	// An undo keeps the user.
 	for _, counts := range []api.JobCounts{{Created: 6, Unchanged: 1, Failed: 3}, {Created: 5, Unchanged: 2, Failed: 3}} {
@@ -98,9 +94,9 @@ func TestArchive_RunsAgainAndIsUndone(t *testing.T) {
 				t.Errorf("failed rows of %s: got %q, want a header and %s", name, got, want)
 			}
 		}
-		edits := node.seq
-		if again := importSmallExport(t, j); again.Counts != (api.JobCounts{Unchanged: 7, Failed: 3}) || node.seq != edits {
-			t.Errorf("second import: got %+v and %d edits", again.Counts, node.seq-edits)
+		edits := node.edits
+		if again := importSmallExport(t, j); again.Counts != (api.JobCounts{Unchanged: 7, Failed: 3}) || node.edits != edits {
+			t.Errorf("second import: got %+v and %d edits", again.Counts, node.edits-edits)
 		}
 		node.wantRecordCounts(map[string]int{"user": 1, "account": 2, "contact": 1, "file": 2})
 		_, err := j.Undo(t.Context(), job.ID, app.Caller{Actor: "ana"})
@@ -111,20 +107,21 @@ func TestArchive_RunsAgainAndIsUndone(t *testing.T) {
 }
 
 func TestArchive_ResumesAfterACrashAtEachEdit(t *testing.T) {
-	reference := newMasterNode(t)
+	t.Parallel()
+	reference := newTestNode(t)
 	j, _ := reference.startJobs(t.TempDir())
-	first := reference.seq
+	first := reference.edits
 	want := importSmallExport(t, j)
 	wantFailed := failedTables(t, j, want.ID)
-	for killAt := first; killAt < reference.seq; killAt++ {
-		for applied := range crm.Seq(2) { // whether the edit took effect before the crash
-			node, dir, crashDir := newMasterNode(t), t.TempDir(), filepath.Join(t.TempDir(), "jobs")
+	for killAt := first; killAt < reference.edits; killAt++ {
+		for applied := range 2 { // whether the edit took effect before the crash
+			node, dir, crashDir := newTestNode(t), t.TempDir(), filepath.Join(t.TempDir(), "jobs")
 			j, stop := node.startJobs(dir)
 			node.beforeCommit = func() error {
-				if node.seq == killAt {
-					must(t, os.CopyFS(crashDir, os.DirFS(dir)))
+				if node.edits == killAt {
+					must(t, node.saveCrash(crashDir, dir))
 				}
-				if node.seq >= killAt+applied {
+				if node.edits >= killAt+applied {
 					return errors.New("killed")
 				}
 				return nil
@@ -132,20 +129,23 @@ func TestArchive_ResumesAfterACrashAtEachEdit(t *testing.T) {
 			id := importSmallExport(t, j).ID
 			stop()
 			node.beforeCommit = nil
-			j, _ = node.startJobs(crashDir)
+			j = node.startAfterCrash(crashDir)
 			got := waitForJob(t, j, id)
 			if diff := cmp.Diff(want.Reconciliation, got.Reconciliation); diff != "" || got.State != api.JobDone {
 				t.Fatalf("crash at edit %d+%d: %s, %v\n%s", killAt-first, applied, got.State, got.Error, diff)
 			}
-			if diff := cmp.Diff(wantFailed, failedTables(t, j, id)); diff != "" || node.seq != reference.seq {
-				t.Errorf("crash at edit %d+%d: %d edits, want %d\n%s", killAt-first, applied, node.seq, reference.seq, diff)
+			if diff := cmp.Diff(wantFailed, failedTables(t, j, id)); diff != "" || node.edits != reference.edits {
+				t.Errorf("crash at edit %d+%d: %d edits, want %d\n%s", killAt-first, applied, node.edits, reference.edits, diff)
 			}
 		}
 	}
 }
 
 func TestArchive_IsRefusedAtAnOfflineBranch(t *testing.T) {
-	j, _ := newTestNode(t).startJobs(t.TempDir())
+	t.Parallel()
+	_, branch := servertest.NewPair(t)
+	branch.Disconnect(t)
+	j := branch.Jobs()
 	if _, err := startSmallExport(t, j); crm.CodeOf(err) != crm.CodeUnavailable {
 		t.Errorf("got %v, want unavailable", err)
 	}

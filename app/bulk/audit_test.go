@@ -1,11 +1,8 @@
-package bulk
+package bulk_test
 
 import (
-	"path/filepath"
 	"testing"
 	"time"
-
-	"golang.org/x/mod/sumdb/note"
 
 	"github.com/tradepost-crm/tradepost/app"
 	"github.com/tradepost-crm/tradepost/client/api"
@@ -16,21 +13,16 @@ import (
 // An import writes an audit entry before each edit, and makes no edit that it cannot log. The entry has the
 // time of the import, even if the file sets created_at.
 func TestJobs_AreAudited(t *testing.T) {
-	privateKey, _, err := note.GenerateKey(nil, "node-4.example")
-	must(t, err)
-	signer, err := note.NewSigner(privateKey)
-	must(t, err)
-	dir := filepath.Join(t.TempDir(), "audit")
-	log, err := audit.Open(audit.Config{Dir: dir, Signer: signer})
-	must(t, err)
+	t.Parallel()
 	node := newTestNode(t)
+	log := node.App().Env().Audit
+	before := log.Head().Size
 	node.beforeCommit = func() error {
-		if log.Head().Size == 0 {
+		if log.Head().Size == before {
 			t.Error("an edit was applied before its audit entry was written")
 		}
 		return nil
 	}
-	node.audit = log
 	j, _ := node.startJobs(t.TempDir())
 	start := time.Now().Truncate(time.Millisecond)
 	id := startImport(t, j, "external_id,name,created_at\nA,Acme,2015-03-02T08:00:00Z\nB,Bolt,2015-03-02T08:00:00Z\n", accountSpec)
@@ -40,12 +32,12 @@ func TestJobs_AreAudited(t *testing.T) {
 	if got := node.accounts()["Acme"].Value(crm.FieldCreatedAt).Time(); got.Year() != 2015 {
 		t.Errorf("created_at = %v, want the time in the file", got)
 	}
-	_, err = j.Undo(t.Context(), id, app.Caller{Actor: "ana"})
+	_, err := j.Undo(t.Context(), id, app.Caller{Actor: "ana"})
 	must(t, err)
 	waitForJob(t, j, id)
 	must(t, log.Close())
 	var actions []string
-	for entry, err := range audit.Read(dir, audit.Query{}) {
+	for entry, err := range log.Read(audit.Query{Actor: "ana"}) {
 		must(t, err)
 		actions = append(actions, entry.Actor+" "+entry.Action)
 		if entry.Time.Before(start) || entry.Time.After(time.Now()) {

@@ -1,4 +1,4 @@
-package bulk
+package bulk_test
 
 import (
 	"io"
@@ -9,6 +9,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/tradepost-crm/tradepost/app"
+	"github.com/tradepost-crm/tradepost/app/bulk"
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 )
@@ -20,12 +21,13 @@ var lenientSpec = api.ImportSpec{Entity: "account", IgnoreUnmapped: true}
 // A user previews a file, corrects cells in place and imports it. No record changes before the import, and
 // the corrections survive a restart.
 func TestJobs_FixCells(t *testing.T) {
+	t.Parallel()
 	node := newTestNode(t)
 	dir := t.TempDir()
 	j, stop := node.startJobs(dir)
 	job, err := j.Upload(t.Context(), "file.csv", app.Caller{Actor: "ana"}, strings.NewReader(invalidRowsCSV))
 	must(t, err)
-	profile, rows, err := j.planner.Preview(t.Context(), job.ID, lenientSpec, 2)
+	profile, rows, err := j.Planner().Preview(t.Context(), job.ID, lenientSpec, 2)
 	must(t, err)
 	preview := []string{profile.Columns[0].MatchedBy, profile.Columns[4].MatchedBy, rows[0].Outcome, rows[1].Outcome}
 	if !cmp.Equal(preview, []string{"name", "alias", "created", "failed"}) {
@@ -75,11 +77,12 @@ func TestJobs_FixCells(t *testing.T) {
 
 // Reading failed rows while the job writes them must not return a partial row.
 func TestJobs_InvalidRowsOmitsPartialRow(t *testing.T) {
+	t.Parallel()
 	node := newTestNode(t)
 	j, _ := node.startJobs(t.TempDir())
 	id := startImport(t, j, invalidRowsCSV, lenientSpec)
 	waitForJob(t, j, id)
-	f, err := j.files.openFile(j.files.path(id, failedRowsFile), os.O_RDWR)
+	f, err := j.OpenFile(j.Path(id, bulk.FailedRowsFile), os.O_RDWR)
 	must(t, err)
 	defer f.Close()
 	size, err := f.Seek(0, io.SeekEnd)

@@ -1,4 +1,4 @@
-package bulk
+package bulk_test
 
 import (
 	"bytes"
@@ -18,6 +18,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/tradepost-crm/tradepost/app"
+	"github.com/tradepost-crm/tradepost/app/bulk"
 	"github.com/tradepost-crm/tradepost/app/importer"
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
@@ -25,7 +26,7 @@ import (
 )
 
 // waitForJob waits for a job to end.
-func waitForJob(tb testing.TB, j *Jobs, id int) api.Job {
+func waitForJob(tb testing.TB, j *bulk.Jobs, id int) api.Job {
 	tb.Helper()
 	job, err := j.Get(tb.Context(), id, time.Minute)
 	must(tb, err)
@@ -36,7 +37,7 @@ func waitForJob(tb testing.TB, j *Jobs, id int) api.Job {
 }
 
 // startImport uploads a file and starts its import.
-func startImport(tb testing.TB, j *Jobs, content string, spec api.ImportSpec) int {
+func startImport(tb testing.TB, j *bulk.Jobs, content string, spec api.ImportSpec) int {
 	tb.Helper()
 	job, err := j.Upload(tb.Context(), "file.csv", app.Caller{Actor: "ana"}, strings.NewReader(content))
 	must(tb, err)
@@ -49,6 +50,7 @@ var accountSpec = api.ImportSpec{Entity: "account"}
 
 // An import resumes after the node is killed at any edit. No record is created or counted twice.
 func TestJobs_ResumeAfterKill(t *testing.T) {
+	t.Parallel()
 	var b strings.Builder
 	b.WriteString("external_id,name,employees,parent\n")
 	for i := range 2500 { // two batches
@@ -66,7 +68,7 @@ func TestJobs_ResumeAfterKill(t *testing.T) {
 		edits := 0
 		node.beforeCommit = func() error {
 			if edits++; edits == killAt {
-				must(t, os.CopyFS(crashDir, os.DirFS(dir)))
+				must(t, node.saveCrash(crashDir, dir))
 			}
 			if edits >= killAt {
 				return errors.New("killed")
@@ -79,7 +81,7 @@ func TestJobs_ResumeAfterKill(t *testing.T) {
 		}
 		stop()
 		node.beforeCommit = nil
-		j, _ = node.startJobs(crashDir)
+		j = node.startAfterCrash(crashDir)
 		got := waitForJob(t, j, id)
 		if want := (api.JobCounts{Created: 2497, Failed: 3, Linked: 7}); got.State != api.JobDone || got.Counts != want {
 			t.Errorf("killed at edit %d: %s %+v, want %+v", killAt, got.State, got.Counts, want)
@@ -87,7 +89,7 @@ func TestJobs_ResumeAfterKill(t *testing.T) {
 		if n := len(node.accounts()); n != 2504 {
 			t.Errorf("killed at edit %d: got %d accounts, want 2504", killAt, n)
 		}
-		f := readJobFile(t, j, filepath.Join(crashDir, fmt.Sprint(id), failedRowsFile))
+		f := readJobFile(t, j, filepath.Join(crashDir, fmt.Sprint(id), bulk.FailedRowsFile))
 		if n := strings.Count(string(f), "\n"); n != 4 {
 			t.Errorf("killed at edit %d: failed rows file has %d lines, want 4", killAt, n)
 		}
@@ -95,6 +97,7 @@ func TestJobs_ResumeAfterKill(t *testing.T) {
 }
 
 func TestJobs_PanicStopsOnlyTheJob(t *testing.T) {
+	t.Parallel()
 	node := newTestNode(t)
 	j, _ := node.startJobs(t.TempDir())
 	var panicked atomic.Bool
@@ -114,6 +117,7 @@ func TestJobs_PanicStopsOnlyTheJob(t *testing.T) {
 
 // An undo reverts creates and updates, but keeps later edits by users.
 func TestJobs_Undo(t *testing.T) {
+	t.Parallel()
 	node := newTestNode(t)
 	j, _ := node.startJobs(t.TempDir())
 	waitForJob(t, j, startImport(t, j, "external_id,name,phone\nA,Acme,+47 22 12 34 56\nB,Bolt,+47 22 12 34 57\n", accountSpec))
@@ -163,11 +167,12 @@ func TestJobs_Undo(t *testing.T) {
 // Another node may undo an imported change of a counter from the record's history, before it learns that the
 // import was undone. The change is subtracted once.
 func TestJobs_UndoOfCounterTakesEffectOnce(t *testing.T) {
+	t.Parallel()
 	node := newTestNode(t)
 	j, _ := node.startJobs(t.TempDir())
 	var contact *crm.Record
 	points := func() (cell crm.Cell) {
-		_, err := node.Read(t.Context(), crm.Consistency{}, func(rd *store.Reader) error {
+		_, err := node.Backend().Read(t.Context(), crm.Consistency{}, func(rd *store.Reader) error {
 			e := rd.Schema().Entity("contact")
 			for rec, err := range rd.Scan(e) {
 				must(t, err)
@@ -197,25 +202,28 @@ func TestJobs_UndoOfCounterTakesEffectOnce(t *testing.T) {
 
 // A hookNode runs a callback after the first edit of an import.
 type hookNode struct {
-	*testNode
+	app.Node
 	once             sync.Once
 	afterFirstCommit func()
 }
 
 func (n *hookNode) Commit(ctx context.Context, req crm.Request) (crm.Receipt, error) {
-	r, err := n.testNode.Commit(ctx, req)
-	n.once.Do(n.afterFirstCommit)
+	r, err := n.Node.Commit(ctx, req)
+	if req.Actor != app.ClusterActor {
+		n.once.Do(n.afterFirstCommit)
+	}
 	return r, err
 }
 
 // A user may keep working during their import. An undo reverts the import, but not their manual edits.
 func TestJobs_UndoKeepsActorsManualEdits(t *testing.T) {
+	t.Parallel()
 	node := newTestNode(t)
 	node.edit(crm.Request{Actor: "bo", Ops: []crm.Op{{Kind: crm.OpCreate, Entity: 16, Record: crm.RecordID{1}, Cells: []crm.Input{
 		{Field: accountFieldID(node, "external_id"), Value: crm.TextValue("A")}, {Field: accountFieldID(node, "name"), Value: crm.TextValue("Acme")}}}}})
 	j, _ := node.startJobs(t.TempDir())
 	phone := accountFieldID(node, "phone")
-	j.setNode(&hookNode{testNode: node, afterFirstCommit: func() {
+	node.Wrap(&hookNode{Node: node.Backend(), afterFirstCommit: func() {
 		for _, name := range []string{"Acme", "Bolt"} {
 			rec := node.accounts()[name]
 			cells := []crm.Input{{Field: phone, Value: crm.PhoneValue("+47 99 99 99 99")}}
@@ -239,7 +247,7 @@ func TestJobs_UndoKeepsActorsManualEdits(t *testing.T) {
 }
 
 func accountFieldID(node *testNode, name string) (id crm.FieldID) {
-	_, err := node.Read(context.Background(), crm.Consistency{}, func(rd *store.Reader) error {
+	_, err := node.Backend().Read(context.Background(), crm.Consistency{}, func(rd *store.Reader) error {
 		id = rd.Schema().Entity("account").Field(name).ID
 		return nil
 	})
@@ -248,6 +256,7 @@ func accountFieldID(node *testNode, name string) (id crm.FieldID) {
 }
 
 func TestJobs_CancelAndResume(t *testing.T) {
+	t.Parallel()
 	node := newTestNode(t)
 	j, _ := node.startJobs(t.TempDir())
 	var b strings.Builder
@@ -282,6 +291,7 @@ func TestJobs_CancelAndResume(t *testing.T) {
 
 // An interrupted or killed undo resumes, and counts each record once.
 func TestJobs_UndoResumes(t *testing.T) {
+	t.Parallel()
 	for _, killed := range []bool{false, true} {
 		node := newTestNode(t)
 		dir, crashDir := t.TempDir(), filepath.Join(t.TempDir(), "jobs")
@@ -304,7 +314,7 @@ func TestJobs_UndoResumes(t *testing.T) {
 				return nil
 			}
 			if edits == 3 {
-				must(t, os.CopyFS(crashDir, os.DirFS(dir)))
+				must(t, node.saveCrash(crashDir, dir))
 			}
 			return errors.New("killed")
 		}
@@ -316,7 +326,7 @@ func TestJobs_UndoResumes(t *testing.T) {
 		node.beforeCommit = nil
 		if killed {
 			stop()
-			j, _ = node.startJobs(crashDir)
+			j = node.startAfterCrash(crashDir)
 		} else {
 			_, err = j.TakeOver(t.Context(), id, app.Caller{Actor: "ana"})
 			must(t, err)
@@ -335,11 +345,12 @@ func TestJobs_UndoResumes(t *testing.T) {
 // A purge removes the old values of records that left the node from the job files. The other records can
 // still be undone.
 func TestJobs_Purge(t *testing.T) {
+	t.Parallel()
 	dropRecord := func(node *testNode, acme *crm.Record) {
-		must(t, node.base.Update(func(tx *store.Tx) error {
+		node.EditStore(t, func(tx *store.Tx) error {
 			_, err := tx.Drop(acme.Entity, acme.ID)
 			return err
-		}))
+		})
 	}
 	eraseRecord := func(node *testNode, acme *crm.Record) {
 		erase := crm.Op{Kind: crm.OpCreate, Entity: crm.EntityErasure, Record: crm.RecordID{9}, Cells: []crm.Input{
@@ -352,13 +363,15 @@ func TestJobs_Purge(t *testing.T) {
 		erased := i == 1
 		node := newTestNode(t)
 		dir := t.TempDir()
-		j, _ := node.startJobs(dir)
+		j, stop := node.startJobs(dir)
 		waitForJob(t, j, startImport(t, j, "external_id,name,phone\nA,Acme,+47 11 11 11 11\nB,Bolt,+47 22 22 22 22\n", accountSpec))
 		id := startImport(t, j, "external_id,name,phone\nA,Acme,\nB,Bolt,\nC,Cog,\n", accountSpec)
 		waitForJob(t, j, id)
+		stop()
 		remove(node, node.accounts()["Acme"])
+		j, _ = node.startJobs(dir)
 		must(t, j.Purge(t.Context()))
-		b := readJobFile(t, j, filepath.Join(dir, fmt.Sprint(id), editLogFile))
+		b := readJobFile(t, j, filepath.Join(dir, fmt.Sprint(id), bulk.EditLogFile))
 		if bytes.Contains(b, []byte("11 11 11 11")) || !bytes.Contains(b, []byte("22 22 22 22")) {
 			t.Errorf("edit log = %q", b)
 		}
@@ -376,16 +389,17 @@ func TestJobs_Purge(t *testing.T) {
 
 // A running job pauses during a purge and then resumes.
 func TestJobs_PurgePausesRunningJob(t *testing.T) {
+	t.Parallel()
 	node := newTestNode(t)
 	j, _ := node.startJobs(t.TempDir())
 	purged := make(chan error, 1)
-	b := &hookNode{testNode: node, afterFirstCommit: func() {
+	b := &hookNode{Node: node.Backend(), afterFirstCommit: func() {
 		go func() { purged <- j.Purge(context.Background()) }()
-		for next, _ := j.runner.nextRunnable(); next != nil; next, _ = j.runner.nextRunnable() {
+		for j.HasRunnable() {
 			runtime.Gosched()
 		}
 	}}
-	j.setNode(b)
+	node.Wrap(b)
 	id := startImport(t, j, "external_id,name\n"+strings.Repeat("A,Acme\nB,Bolt\nA,Ajax\n", 50), accountSpec)
 	if got := waitForJob(t, j, id); got.State != api.JobDone || got.Counts.Rows() != 150 {
 		t.Errorf("got state %s, counts %+v, error %v; want done with 150 rows", got.State, got.Counts, got.Error)
@@ -395,7 +409,7 @@ func TestJobs_PurgePausesRunningJob(t *testing.T) {
 
 // An unreadyNode refuses reads until it is ready, like a replica that is bootstrapping.
 type unreadyNode struct {
-	*testNode
+	app.Node
 	readAttempted chan struct{}
 	once          sync.Once
 	ready         atomic.Bool
@@ -403,7 +417,7 @@ type unreadyNode struct {
 
 func (unready *unreadyNode) Read(ctx context.Context, consistency crm.Consistency, fn func(*store.Reader) error) (crm.Freshness, error) {
 	if unready.ready.Load() {
-		return unready.testNode.Read(ctx, consistency, fn)
+		return unready.Node.Read(ctx, consistency, fn)
 	}
 	unready.once.Do(func() { close(unready.readAttempted) })
 	return crm.Freshness{}, &crm.Error{Code: crm.CodeUnavailable}
@@ -411,22 +425,14 @@ func (unready *unreadyNode) Read(ctx context.Context, consistency crm.Consistenc
 
 // A job that is canceled while waiting for the node never starts.
 func TestJobs_CancelBeforeTheNodeIsReady(t *testing.T) {
+	t.Parallel()
 	node := newTestNode(t)
-	unready := &unreadyNode{testNode: node, readAttempted: make(chan struct{})}
+	unready := &unreadyNode{Node: node.Backend(), readAttempted: make(chan struct{})}
 	unready.ready.Store(true)
-	j, _ := node.startJobs(t.TempDir())
-	j.setNode(unready)
+	j, _ := node.startJobs(t.TempDir(), node.through(unready))
 	job, err := j.Upload(t.Context(), "a.csv", app.Caller{Actor: "ana"}, strings.NewReader("external_id,name\nA,Acme\n"))
 	must(t, err)
-	plan, err := j.planner.plan(t.Context(), job.ID, "ana", accountSpec, nil)
-	must(t, err)
-	unready.ready.Store(false)
-	_, err = j.table.update(job.ID, nil, func(entry *jobEntry) error {
-		entry.State, entry.Spec = api.JobWaiting, accountSpec
-		entry.setPlan(plan)
-		return nil
-	})
-	must(t, err)
+	must(t, j.StartAfter(t.Context(), job.ID, accountSpec, func() { unready.ready.Store(false) }))
 	<-unready.readAttempted
 	_, err = j.Cancel(t.Context(), job.ID)
 	must(t, err)
@@ -439,15 +445,16 @@ func TestJobs_CancelBeforeTheNodeIsReady(t *testing.T) {
 
 // Memory use depends on the batch size and not on the file, however long or wide its rows are.
 func TestImport_LongRows(t *testing.T) {
+	t.Parallel()
 	node := newTestNode(t)
 	j, _ := node.startJobs(t.TempDir())
 	for name, row := range map[string]string{"long": "A," + strings.Repeat("x", 900<<10) + "\n", "wide": "A" + strings.Repeat(",", 300<<10) + "\n"} {
 		job, err := j.Upload(t.Context(), name+".csv", app.Caller{Actor: "ana"}, strings.NewReader("external_id,name\n"+strings.Repeat(row, 30)))
 		must(t, err)
-		plan, err := j.planner.Analyze(t.Context(), job.ID, accountSpec)
+		plan, err := j.Planner().Analyze(t.Context(), job.ID, accountSpec)
 		must(t, err)
 		batches, maxSize := 0, 0
-		must(t, plan.Run(t.Context(), importer.Run{Node: node, DryRun: true, OnBatchDone: func(_ int64, f importer.Results) error {
+		must(t, plan.Run(t.Context(), importer.Run{Node: node.Backend(), DryRun: true, OnBatchDone: func(_ int64, f importer.Results) error {
 			size := 0
 			for _, p := range f.Problems {
 				size += 16 * len(p.Cells)
@@ -465,19 +472,26 @@ func TestImport_LongRows(t *testing.T) {
 }
 
 func TestJobs_UploadsAreBounded(t *testing.T) {
+	t.Parallel()
 	node := newTestNode(t)
 	dir := t.TempDir()
 	j, _ := node.startJobs(dir)
-	j.cfg.MaxFileBytes = 10
+	j.Config().MaxFileBytes = 10
 	if _, err := j.Upload(t.Context(), "a.csv", app.Caller{Actor: "ana"}, strings.NewReader("name\nAcme AS\n")); crm.CodeOf(err) != crm.CodeTooLarge {
 		t.Errorf("oversized upload: got %v, want code too_large", err)
 	}
-	j.cfg.MinFreeBytes = 1 << 60
+	j.Config().MinFreeBytes = 1 << 60
 	if _, err := j.Upload(t.Context(), "a.csv", app.Caller{Actor: "ana"}, strings.NewReader("name\n")); crm.CodeOf(err) != crm.CodeDiskFull {
 		t.Errorf("upload to a full disk: got %v, want code disk_full", err)
 	}
+	must(t, fs.WalkDir(os.DirFS(node.blobsDir()), ".", func(path string, d fs.DirEntry, err error) error {
+		if err == nil && !d.IsDir() {
+			t.Errorf("a refused upload left the blob %s", path)
+		}
+		return err
+	}))
 	must(t, fs.WalkDir(os.DirFS(dir), ".", func(path string, d fs.DirEntry, err error) error {
-		if path != "." && !(strings.HasPrefix(path, "blobs") && d.IsDir()) {
+		if path != "." {
 			t.Errorf("a refused upload left %s", path)
 		}
 		return err
@@ -485,6 +499,7 @@ func TestJobs_UploadsAreBounded(t *testing.T) {
 }
 
 func TestJobs_OldFilesAreCleanedUp(t *testing.T) {
+	t.Parallel()
 	node := newTestNode(t)
 	dir := t.TempDir()
 	j, stop := node.startJobs(dir)
@@ -492,82 +507,30 @@ func TestJobs_OldFilesAreCleanedUp(t *testing.T) {
 	waitForJob(t, j, id)
 	stop()
 	must(t, os.Mkdir(filepath.Join(dir, "7"), 0o700)) // an interrupted upload
-	upload, err := j.files.blobs().Put(t.Context(), crm.RecordID{1}, strings.NewReader("Acme"))
-	j.table.entries[0].upload = upload // as if the node crashed at the end of the import
-	must(t, errors.Join(err, j.table.save(j.table.entries[0])))
-	j, err = Open(j.cfg)
+	upload, err := node.Blobs().Put(t.Context(), crm.RecordID{1}, strings.NewReader("Acme"))
+	must(t, errors.Join(err, j.SetUpload(id, upload))) // as if the node crashed at the end of the import
+	j, err = bulk.Open(*j.Config())
 	must(t, err)
 	if list := j.List(); len(list) != 1 || list[0].Counts.Created != 1 {
 		t.Errorf("jobs after a restart = %+v, want one job with 1 created", list)
 	}
-	for info := range j.files.blobs().Store().List(t.Context()) {
+	for info := range node.Blobs().Store().List(t.Context()) {
 		t.Errorf("the upload %s of a finished import was not removed", info.ID)
 	}
-	must(t, os.RemoveAll(filepath.Join(dir, "blobs")))
-	j.cfg.Now = func() time.Time { return noon.Add(15 * 24 * time.Hour) }
-	j.table.removeExpired()
+	j.Config().Now = func() time.Time { return time.Now().Add(15 * 24 * time.Hour) }
+	j.RemoveExpired()
 	if files, err := os.ReadDir(dir); err != nil || len(files) > 0 || len(j.List()) > 0 {
 		t.Errorf("after 15 days: got files %v and error %v, want no files or jobs", files, err)
 	}
 }
 
-func TestEdits_TornBlock(t *testing.T) {
-	path := filepath.Join(t.TempDir(), "edits")
-	j := &Jobs{files: &fileStore{&Config{Keys: &keys}}}
-	l, _, err := j.files.openEditLog(path, 0)
-	must(t, err)
-	changes := []importer.Change{{Field: 20, Old: crm.Value{}, New: crm.TextValue("x")}}
-	first := []importer.Edit{{Entity: 16, Record: crm.RecordID{1}}, {Entity: 17, Record: crm.RecordID{2}, Changes: changes}}
-	second := []importer.Edit{{Entity: 16, Record: crm.RecordID{3}}}
-	must(t, l.add(first))
-	firstBlockSize := l.size
-	must(t, l.add(second))
-	must(t, l.f.Close())
-	b, err := os.ReadFile(path)
-	must(t, err)
-	for end := fileHeaderSize + firstBlockSize; end <= int64(len(b)); end++ {
-		must(t, os.WriteFile(path, b[:end], 0o600))
-		l, got, err := j.files.openEditLog(path, 0)
-		must(t, err)
-		want := first
-		if end == int64(len(b)) {
-			want = append(want[:2:2], second...)
-		}
-		if diff := cmp.Diff(want, got, cmp.Comparer(crm.Value.Equal)); diff != "" {
-			t.Errorf("truncated at %d: %s", end, diff)
-		}
-		must(t, l.f.Close())
-	}
-}
-
-// The edit log can store a batch whose old values together exceed the maximum size of one block.
-func TestEdits_LongValues(t *testing.T) {
-	path := filepath.Join(t.TempDir(), "edits")
-	j := &Jobs{files: &fileStore{&Config{Keys: &keys}}}
-	l, _, err := j.files.openEditLog(path, 0)
-	must(t, err)
-	longValue := crm.TextValue(strings.Repeat("x", 1<<20))
-	edits := make([]importer.Edit, maxBlockSize>>20+1)
-	for i := range edits {
-		edits[i] = importer.Edit{Entity: 16, Record: crm.RecordID{byte(i)}, Changes: []importer.Change{{Field: 20, Old: longValue}}}
-	}
-	must(t, l.add(edits))
-	must(t, l.f.Close())
-	l, got, err := j.files.openEditLog(path, 0)
-	must(t, err)
-	if len(got) != len(edits) {
-		t.Errorf("read back %d edits, want %d", len(got), len(edits))
-	}
-	must(t, l.f.Close())
-}
-
 // A file with a column for an encrypted field is rejected while the node has no keys. It is accepted
 // without that column, or once the keys are available.
 func TestJobs_WithoutKeys(t *testing.T) {
+	t.Parallel()
 	node := newTestNode(t)
 	keysErr := error(&crm.Error{Code: "keys_missing", Message: "no keys"})
-	node.checkEncryption = func() error { return keysErr }
-	j, _ := node.startJobs(t.TempDir())
+	j, _ := node.startJobs(t.TempDir(), func(c *bulk.Config) { c.CheckEncryption = func() error { return keysErr } })
 	job, err := j.Upload(t.Context(), "file.csv", app.Caller{Actor: "ana"}, strings.NewReader("name,vat\nAcme,PT500000000\n"))
 	must(t, err)
 	spec := api.ImportSpec{Entity: "account", Map: []string{"vat=tax_id"}}
@@ -576,8 +539,8 @@ func TestJobs_WithoutKeys(t *testing.T) {
 		t.Errorf("import without keys: got %v, want keys_missing for tax_id", err)
 	}
 	keysErr = nil
-	if plan, err := j.planner.Analyze(t.Context(), job.ID, spec); err != nil || j.planner.checkEncryptionKeys(plan) != nil {
-		t.Errorf("with keys: got errors %v and %v, want none", err, j.planner.checkEncryptionKeys(plan))
+	if plan, err := j.Planner().Analyze(t.Context(), job.ID, spec); err != nil || j.Planner().CheckEncryptionKeys(plan) != nil {
+		t.Errorf("with keys: got errors %v and %v, want none", err, j.Planner().CheckEncryptionKeys(plan))
 	}
 	keysErr = errors.New("no keys")
 	spec.Map = []string{"vat="}
@@ -591,7 +554,7 @@ func TestJobs_WithoutKeys(t *testing.T) {
 // A restartedMaster simulates a master with an unapplied edit in its Raft log. The edit is applied by the
 // first read at leader consistency.
 type restartedMaster struct {
-	*testNode
+	app.Node
 	apply func()
 }
 
@@ -599,23 +562,18 @@ func (r restartedMaster) Read(ctx context.Context, consistency crm.Consistency, 
 	if consistency.Level == crm.Leader {
 		r.apply()
 	}
-	return r.testNode.Read(ctx, consistency, fn)
+	return r.Node.Read(ctx, consistency, fn)
 }
 
 // After a crash, a job at a master must see the edits that it had already sent. Otherwise it would repeat
 // them.
 func TestJobs_MasterAppliesItsLogFirst(t *testing.T) {
+	t.Parallel()
 	const rows = "external_id,name\nA,Acme\n"
 	node := newTestNode(t)
 	previousJobs, _ := node.startJobs(t.TempDir())
 	apply := sync.OnceFunc(func() { waitForJob(t, previousJobs, startImport(t, previousJobs, rows, accountSpec)) })
-	cfg := previousJobs.cfg
-	cfg.Dir, cfg.App = t.TempDir(), app.New(app.Config{Node: restartedMaster{node, apply}, Blobs: cfg.App.Env().Blobs, Master: true})
-	j, err := Open(cfg)
-	must(t, err)
-	var running sync.WaitGroup
-	running.Go(func() { j.Run(t.Context()) })
-	t.Cleanup(running.Wait)
+	j, _ := node.startJobs(t.TempDir(), node.through(restartedMaster{node.Backend(), apply}))
 	if got := waitForJob(t, j, startImport(t, j, rows, accountSpec)); got.Counts != (api.JobCounts{Unchanged: 1}) {
 		t.Errorf("counts are %+v, want the row unchanged", got.Counts)
 	}

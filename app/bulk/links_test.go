@@ -1,4 +1,4 @@
-package bulk
+package bulk_test
 
 import (
 	"errors"
@@ -9,6 +9,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/tradepost-crm/tradepost/app"
+	"github.com/tradepost-crm/tradepost/app/bulk"
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 )
@@ -28,7 +29,7 @@ func (n *testNode) parents() map[string]string {
 }
 
 // wantFailures checks a job's failed rows. want has a part of each row's message, by line.
-func wantFailures(t *testing.T, j *Jobs, id int, want map[int]string) {
+func wantFailures(t *testing.T, j *bulk.Jobs, id int, want map[int]string) {
 	t.Helper()
 	_, rows, err := j.InvalidRows(t.Context(), id, 0, 100)
 	must(t, err)
@@ -44,6 +45,7 @@ func wantFailures(t *testing.T, j *Jobs, id int, want map[int]string) {
 
 // The order of rows does not matter, and a preview and a dry run predict the result.
 func TestImport_LinksToLaterRows(t *testing.T) {
+	t.Parallel()
 	const id1, id2 = "0190a000-0000-7000-8000-000000000001", "0190a000-0000-7000-8000-000000000002"
 	byName := []string{"parent=parent.name"}
 	for _, c := range []struct {
@@ -88,7 +90,7 @@ func TestImport_LinksToLaterRows(t *testing.T) {
 				if !dryRun {
 					break
 				}
-				_, rows, err := j.planner.Preview(t.Context(), job.ID, c.spec, 1)
+				_, rows, err := j.Planner().Preview(t.Context(), job.ID, c.spec, 1)
 				must(t, err)
 				if len(rows) != 1 || rows[0].Line != 2 || (rows[0].Outcome == "failed") != (c.failed[2] != "") {
 					t.Errorf("preview of the first row: %+v", rows)
@@ -104,6 +106,7 @@ func TestImport_LinksToLaterRows(t *testing.T) {
 // An import with postponed rows resumes after any edit, the last row with a key wins, and an undo deletes
 // children before their parents.
 func TestImport_LinksToLaterRowsResume(t *testing.T) {
+	t.Parallel()
 	const file = "external_id,name,parent\n1,Old,2\n2,B,3\n6,F,X\n1,A,\n3,C,4\n4,D,\n5,E,2\n"
 	for stopAt := 1; stopAt <= 5; stopAt++ {
 		t.Run(fmt.Sprint(stopAt), func(t *testing.T) {
@@ -140,6 +143,7 @@ func TestImport_LinksToLaterRowsResume(t *testing.T) {
 
 // A row that is refused only when it is saved leaves no linked record, unless another row needs it.
 func TestImport_RefusedRowCreatesNoLink(t *testing.T) {
+	t.Parallel()
 	node := newTestNode(t)
 	j, _ := node.startJobs(t.TempDir())
 	spec := api.ImportSpec{Entity: "contact", Map: []string{"firm=account.name", "group=account.parent.name"}, CreateLinks: []string{"account"}}

@@ -1,90 +1,91 @@
-package bulk
+package bulk_test
 
 import (
-	"os"
 	"path/filepath"
 	"slices"
 	"strconv"
 	"strings"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/tradepost-crm/tradepost/app"
+	"github.com/tradepost-crm/tradepost/app/bulk"
 	"github.com/tradepost-crm/tradepost/app/queue"
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/server/servertest"
 )
 
 // waitForAttempts waits until n attempts of a job have ended.
-func waitForAttempts(t *testing.T, j *Jobs, id, n int) api.Job {
+func waitForAttempts(t *testing.T, j *bulk.Jobs, id, n int) api.Job {
 	t.Helper()
-	entry, _ := j.table.lookup(id)
-	j.table.mu.Lock()
-	defer j.table.mu.Unlock()
-	must(t, j.table.await(t.Context(), func() bool { return len(entry.Attempts) >= n }))
-	return cloneJob(&entry.Job)
+	job, err := j.AwaitAttempts(t.Context(), id, n)
+	must(t, err)
+	return job
 }
 
 func TestQueue_BacksOffAndThenFails(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		node := newTestNode(t)
-		j, _ := node.startJobs(t.TempDir())
-		synctest.Wait()
-		j.cfg.Now = time.Now
-		node.beforeCommit = func() error { return &crm.Error{Code: crm.CodeUnavailable, Message: "cannot store Acme"} }
-		q, admin := Service{Jobs: j}, &app.Call{App: j.cfg.App, Caller: app.Caller{Actor: "system"}}
-		only := func(state api.QueuedJobState) api.QueuedJob {
-			t.Helper()
-			page, err := q.List(t.Context(), admin, queue.ListInput{State: string(state)})
-			if len(page.Items) != 1 {
-				t.Fatalf("got %+v, %v, want one %s job", page, err, state)
-			}
-			return page.Items[0]
+	t.Parallel()
+	node, clock := newTestNode(t), &servertest.ManualClock{Start: time.Now().Truncate(time.Second)}
+	j, _ := node.startJobs(t.TempDir(), func(c *bulk.Config) { c.Now = clock.Now })
+	node.beforeCommit = func() error { return &crm.Error{Code: crm.CodeUnavailable, Message: "cannot store Acme"} }
+	q, admin := bulk.Service{Jobs: j}, &app.Call{App: j.Config().App, Caller: app.Caller{Actor: "system"}}
+	only := func(state api.QueuedJobState) api.QueuedJob {
+		t.Helper()
+		page, err := q.List(t.Context(), admin, queue.ListInput{State: string(state)})
+		if len(page.Items) != 1 {
+			t.Fatalf("got %+v, %v, want one %s job", page, err, state)
 		}
-		id := startImport(t, j, "external_id,name\nA,Acme\n", accountSpec)
-		if job := waitForAttempts(t, j, id, 1); job.Error == nil || time.Until(only(api.QueuedWaiting).Time) != 5*time.Second {
-			t.Errorf("got %+v, want an error and a retry in 5 s", job)
+		return page.Items[0]
+	}
+	id := startImport(t, j, "external_id,name\nA,Acme\n", accountSpec)
+	if job := waitForAttempts(t, j, id, 1); job.Error == nil || only(api.QueuedWaiting).Time.Sub(clock.Now()) != 5*time.Second {
+		t.Errorf("got %+v, want an error and a retry in 5 s", job)
+	}
+	for n := 1; n < 7; n++ {
+		waitForAttempts(t, j, id, n)
+		clock.Advance(only(api.QueuedWaiting).Time.Sub(clock.Now()))
+		j.Wake()
+	}
+	actor := waitForAttempts(t, j, id, 7).Actor
+	var delays []time.Duration
+	attempts := only(api.QueuedFailed).Attempts
+	for i, a := range attempts[1:] {
+		if delays = append(delays, a.At.Sub(attempts[i].At)); strings.Contains(a.Error, "Acme") {
+			t.Errorf("the queue quotes a field value: %s", a.Error)
 		}
-		actor := waitForAttempts(t, j, id, 7).Actor
-		var delays []time.Duration
-		attempts := only(api.QueuedFailed).Attempts
-		for i, a := range attempts[1:] {
-			if delays = append(delays, a.At.Sub(attempts[i].At)); strings.Contains(a.Error, "Acme") {
-				t.Errorf("the queue quotes a field value: %s", a.Error)
-			}
-		}
-		if want := []time.Duration{5 * time.Second, time.Minute, 5 * time.Minute, 30 * time.Minute, 2 * time.Hour, 8 * time.Hour}; !slices.Equal(delays, want) {
-			t.Errorf("got delays %v, want %v", delays, want)
-		}
+	}
+	if want := []time.Duration{5 * time.Second, time.Minute, 5 * time.Minute, 30 * time.Minute, 2 * time.Hour, 8 * time.Hour}; !slices.Equal(delays, want) {
+		t.Errorf("got delays %v, want %v", delays, want)
+	}
 
-		in := RetryInput{Ref: Ref{strconv.Itoa(id)}}
-		_, err := q.Retry(t.Context(), admin, in)
-		must(t, err)
-		waitForAttempts(t, j, id, 8)
-		only(api.QueuedWaiting)
-		_, err = q.Cancel(t.Context(), admin, in.Ref)
-		must(t, err)
-		only(api.QueuedCanceled)
+	in := bulk.RetryInput{Ref: bulk.Ref{Job: strconv.Itoa(id)}}
+	_, err := q.Retry(t.Context(), admin, in)
+	must(t, err)
+	waitForAttempts(t, j, id, 8)
+	only(api.QueuedWaiting)
+	_, err = q.Cancel(t.Context(), admin, in.Ref)
+	must(t, err)
+	only(api.QueuedCanceled)
 
-		node.beforeCommit = nil
-		_, err = q.Retry(t.Context(), admin, in)
-		must(t, err)
-		if job := waitForJob(t, j, id); job.Actor != actor || *only(api.QueuedDone).Progress != (api.QueuedJobProgress{Done: 1, Total: 1}) {
-			t.Errorf("got %+v, want one row imported as %s", job, actor)
-		}
-		if _, err = q.Retry(t.Context(), admin, in); crm.CodeOf(err) != crm.CodeInvalid {
-			t.Errorf("retry of a finished import: got %v, want invalid", err)
-		}
-	})
+	node.beforeCommit = nil
+	_, err = q.Retry(t.Context(), admin, in)
+	must(t, err)
+	if job := waitForJob(t, j, id); job.Actor != actor || *only(api.QueuedDone).Progress != (api.QueuedJobProgress{Done: 1, Total: 1}) {
+		t.Errorf("got %+v, want one row imported as %s", job, actor)
+	}
+	if _, err = q.Retry(t.Context(), admin, in); crm.CodeOf(err) != crm.CodeInvalid {
+		t.Errorf("retry of a finished import: got %v, want invalid", err)
+	}
 }
 
 // A row of an interrupted batch is not applied again over a user's later edit.
 func TestJobs_ResumeKeepsLaterEdits(t *testing.T) {
+	t.Parallel()
 	node := newTestNode(t)
 	dir, crashDir := t.TempDir(), filepath.Join(t.TempDir(), "jobs")
 	j, stop := node.startJobs(dir)
-	node.beforeCommit = func() error { return os.CopyFS(crashDir, os.DirFS(dir)) }
+	node.beforeCommit = func() error { return node.saveCrash(crashDir, dir) }
 	id := waitForJob(t, j, startImport(t, j, "external_id,name\nA,Acme\nB,Bolt\n", accountSpec)).ID
 	stop()
 	node.beforeCommit = nil
@@ -97,7 +98,7 @@ func TestJobs_ResumeKeepsLaterEdits(t *testing.T) {
 		Cells:       []crm.Input{{Field: accountFieldID(node, "name"), Value: crm.TextValue("Apex")}},
 	}
 	node.edit(crm.Request{Actor: "bo", Ops: []crm.Op{rename}})
-	j, _ = node.startJobs(crashDir)
+	j = node.startAfterCrash(crashDir)
 	job, want := waitForJob(t, j, id), api.JobCounts{Created: 1, Failed: 1}
 	if node.accounts()["Apex"] == nil || job.Counts != want || job.Failures[0].Code != crm.CodeConflict {
 		t.Errorf("got %+v, want the edit kept and its row reported as a conflict", job)

@@ -1,4 +1,4 @@
-package bulk
+package bulk_test
 
 import (
 	"bytes"
@@ -29,7 +29,7 @@ import (
 func (n *testNode) export(entity string, opts importer.ExportOptions) []byte {
 	n.tb.Helper()
 	var b bytes.Buffer
-	_, err := n.Read(context.Background(), crm.Consistency{}, func(rd *store.Reader) error {
+	_, err := n.Backend().Read(context.Background(), crm.Consistency{}, func(rd *store.Reader) error {
 		w, err := importer.NewWriter(&b, rd.Schema().Entity(entity), opts, func() *store.Reader { return rd })
 		if err != nil {
 			return err
@@ -75,6 +75,7 @@ func hostileStrings(t *testing.T) (out []string) {
 // exceptions are NFC normalization, normalized line endings inside a cell, and the noncharacter U+FFFE,
 // which a workbook cannot hold.
 func TestExport_RoundTrip(t *testing.T) {
+	t.Parallel()
 	texts, csvOpts := hostileStrings(t), importer.ExportOptions{Format: importer.CSV}
 	for _, c := range []struct {
 		entity string
@@ -122,7 +123,7 @@ func TestExport_RoundTrip(t *testing.T) {
 func (n *testNode) createRecords(entity string, texts []string) {
 	n.tb.Helper()
 	var e *crm.Entity
-	_, err := n.Read(context.Background(), crm.Consistency{}, func(rd *store.Reader) error { e = rd.Schema().Entity(entity); return nil })
+	_, err := n.Backend().Read(context.Background(), crm.Consistency{}, func(rd *store.Reader) error { e = rd.Schema().Entity(entity); return nil })
 	must(n.tb, err)
 	var ops []crm.Op
 	for i, text := range texts {

@@ -3,6 +3,7 @@ package bulk
 import "testing"
 
 func TestSnapshot_ReusesSegments(t *testing.T) {
+	t.Parallel()
 	const batches, batchBytes = 10_000, 30_000
 	var s snapshot
 	var sizes fileSizes
