@@ -1,4 +1,4 @@
-package httpapi
+package httpapi_test
 
 import (
 	"crypto/rand"
@@ -14,6 +14,7 @@ import (
 
 // The test clock is at noon on Saturday, 2026-11-21, in London, which is 21:00 in Tokyo.
 func TestAgenda(t *testing.T) {
+	t.Parallel()
 	s := newTestServer(t, nil)
 	calendarID := s.mustCreate(t, "calendar", api.Fields{"name": "London", "hours": "Mon-Fri 09:00-17:00", "time_zone": "Europe/London"}).Item.ID
 	s.mustCreate(t, "service_level", api.Fields{"code": "standard", "calendar": calendarID, "respond_minutes": 120, "resolve_minutes": 480 * 10})
@@ -78,15 +79,14 @@ func TestAgenda(t *testing.T) {
 
 // Items due today are listed even if there are more overdue items than the agenda's limit.
 func TestAgenda_ShowsTodayDespiteOverdueItems(t *testing.T) {
+	t.Parallel()
 	s := newTestServer(t, nil)
 	for day, subject := range map[string]string{"2025-01-01": "Old", "2026-11-21": "Today"} {
 		n := 1
 		if subject == "Old" {
 			n = maxOverdueItems + 1
 		}
-		for range n {
-			s.mustCreate(t, "activity", api.Fields{"kind": "task", "subject": subject, "at": "2025-01-01T00:00:00Z", "due_date": day})
-		}
+		s.createMany(n, "activity", `{"kind":"task","subject":"`+subject+`","body":"%d","at":"2025-01-01T00:00:00Z","due_date":"`+day+`"}`)
 	}
 	agenda, err := s.client.Records().Agenda(t.Context(), "", "", 0)
 	must(t, err)
@@ -97,6 +97,7 @@ func TestAgenda_ShowsTodayDespiteOverdueItems(t *testing.T) {
 
 // An agenda for all users does not scan completed tasks or other activities.
 func TestAgenda_ScansOnlyOpenTasks(t *testing.T) {
+	t.Parallel()
 	s := newTestServer(t, nil)
 	e := schemaOf(t, s).Entity("activity")
 	var ops []crm.Op
@@ -125,7 +126,7 @@ func TestAgenda_ScansOnlyOpenTasks(t *testing.T) {
 			ops = nil
 		}
 	}
-	c := &app.Call{App: s.server.cfg.App, Caller: app.Caller{Actor: "ana"}, Consistency: app.Local}
+	c := &app.Call{App: s.App(), Caller: app.Caller{Actor: "ana"}, Consistency: app.Local}
 	agenda, err := app.Query(t.Context(), c, func(rd *app.Reader) (api.Items[api.AgendaItem], error) { return sales.Agenda(rd, sales.AgendaInput{}) })
 	must(t, err)
 	if len(agenda.Items) != 20 || c.RecordsScanned > 40 {

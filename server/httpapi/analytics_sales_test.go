@@ -1,4 +1,4 @@
-package httpapi
+package httpapi_test
 
 import (
 	"encoding/json"
@@ -76,6 +76,7 @@ func (s salesAnalysisTest) wantDrillDown(entity string, periods ...api.SalesPeri
 }
 
 func TestInsights_RevenueExcludesTax(t *testing.T) {
+	t.Parallel()
 	s := newSalesAnalysisTest(t)
 	for month := range 12 {
 		s.add("order", `{"account":%q,"order_date":%q,"status":"open","total":"120 EUR","tax_amount":"20 EUR"}`,
@@ -93,6 +94,7 @@ func TestInsights_RevenueExcludesTax(t *testing.T) {
 }
 
 func TestForecast_UsesCompletePeriodsOfVisibleOrders(t *testing.T) {
+	t.Parallel()
 	s := newSalesAnalysisTest(t)
 	s.wantErrors(map[string]string{"forecast": "at least 8 complete months", "trends": "insufficient_data"})
 	s.order(s.acme, "2020-03-01", "open", 7) // before a long gap
@@ -134,6 +136,7 @@ func TestForecast_UsesCompletePeriodsOfVisibleOrders(t *testing.T) {
 	})
 	s.ana = "sam@example.com"
 	s.goOnline()
+	s.use(s.hq)
 	s.add("user", `{"name":"Sam","email":%q,"roles":["shipping"],"site":"lisbon"}`, s.ana)
 	s.wantErrors(map[string]string{"forecast": "unknown_field", "trends": "unknown_field", "funnel": "opportunity"})
 	if s.get("analytics/forecast?measure=orders", &now); now.History[12].Value != 3 {
@@ -142,6 +145,7 @@ func TestForecast_UsesCompletePeriodsOfVisibleOrders(t *testing.T) {
 }
 
 func TestFunnel_EveryCountDrillsDownToItsOpportunities(t *testing.T) {
+	t.Parallel()
 	s := newSalesAnalysisTest(t)
 	short := s.add("pipeline", `{"name":"Short"}`)
 	names := map[rune]string{'p': "Prospecting", 'q': "Qualification", 'n': "Needs Analysis", 'W': "Closed Won", 'L': "Closed Lost"}
@@ -186,6 +190,7 @@ func TestFunnel_EveryCountDrillsDownToItsOpportunities(t *testing.T) {
 }
 
 func TestTrends_RanksChangesAndDrillsDown(t *testing.T) {
+	t.Parallel()
 	s := newSalesAnalysisTest(t)
 	rope, tent := s.add("product", `{"code":"R","name":"Rope"}`), s.add("product", `{"code":"T","name":"Tent"}`)
 	for _, o := range []struct {

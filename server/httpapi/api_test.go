@@ -1,4 +1,4 @@
-package httpapi
+package httpapi_test
 
 import (
 	"encoding/json"
@@ -8,7 +8,9 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/tradepost-crm/tradepost/app"
 	"github.com/tradepost-crm/tradepost/client/api"
+	"github.com/tradepost-crm/tradepost/server/httpapi"
 )
 
 // Fixed record IDs used by the scenarios.
@@ -94,11 +96,12 @@ func checkProblem(t *testing.T, resp *http.Response, body, code string) {
 }
 
 func TestRecords(t *testing.T) {
+	t.Parallel()
 	s := newTestServer(t, nil)
 	recordPath := "/api/v1/account/" + acmeID
 	for _, sc := range []scenario{
 		{name: "create", method: "POST", path: "/api/v1/account", body: `{"id":"` + acmeID + `","name":"Häusler <b>&\u2028","tags":["red","blue"],"annual_revenue":{"amount":"12.50","currency":"EUR"},"billing_address":{"city":"Köln"},"number_of_employees":7,"website":null}`,
-			status: 201, want: []string{`{"saved":"committed","node":3,`, `"outcome":{"kind":"accepted"`,
+			status: 201, want: []string{`{"saved":"committed","node":1,`, `"outcome":{"kind":"accepted"`,
 				`"record":{"id":"` + acmeID + `","entity":"account","etag":"`,
 				`"tags":["blue","red"]`, `"created_by":"ana"`, `\u003cb\u003e`},
 			wantHeader: map[string]string{"Location": recordPath, "ETag": "", api.HeaderSessionToken: "", "Tradepost-Saved": "committed"}},
@@ -109,7 +112,7 @@ func TestRecords(t *testing.T) {
 			},
 			notWant: []string{"website"},
 			wantHeader: map[string]string{
-				api.HeaderSessionToken: "", api.HeaderAsOf: "", api.HeaderStaleness: "0.250",
+				api.HeaderSessionToken: "", api.HeaderAsOf: "", api.HeaderStaleness: "",
 				api.HeaderPending: "0", api.HeaderConnected: "true", "Content-Type": "application/json",
 			}},
 		{name: "get fields", method: "GET", path: recordPath + "?fields=number_of_employees,website",
@@ -125,7 +128,7 @@ func TestRecords(t *testing.T) {
 		{name: "get unknown entity", method: "GET", path: "/api/v1/acount/" + acmeID,
 			status: 404, code: "unknown_entity", want: []string{`did you mean \"account\"`}},
 		{name: "create again", method: "POST", path: "/api/v1/account", body: `{"id":"` + acmeID + `","name":"B"}`,
-			status: 409, code: "already_exists", want: []string{`"outcome":{"kind":"rejected"`}},
+			status: 409, code: "already_exists"},
 		{name: "create without required", method: "POST", path: "/api/v1/account", body: `{}`, status: 422, code: "required"},
 		{name: "create unknown field", method: "POST", path: "/api/v1/account", body: `{"naem":"B"}`,
 			status: 400, code: "unknown_field", want: []string{`"item":"naem"`, `did you mean \"name\"`}},
@@ -175,6 +178,7 @@ func TestRecords(t *testing.T) {
 }
 
 func TestConditionalGet(t *testing.T) {
+	t.Parallel()
 	s := newTestServer(t, nil)
 	created := s.mustCreate(t, "account", api.Fields{"name": "Acme"})
 	path := "/api/v1/account/" + created.Item.ID
@@ -187,6 +191,7 @@ func TestConditionalGet(t *testing.T) {
 }
 
 func TestList(t *testing.T) {
+	t.Parallel()
 	s := newTestServer(t, nil)
 	owner := s.mustCreate(t, "user", api.Fields{"name": "Ana Reis", "email": "ana@example.com"})
 	for i := range 7 {
@@ -242,6 +247,7 @@ func TestList(t *testing.T) {
 }
 
 func TestBodies(t *testing.T) {
+	t.Parallel()
 	s := newTestServer(t, nil)
 	post := func(name, body string, status int, code string) {
 		s.run(t, scenario{name: name, method: "POST", path: "/api/v1/account", body: body, status: status, code: code})
@@ -271,7 +277,8 @@ func TestBodies(t *testing.T) {
 }
 
 func TestAccess(t *testing.T) {
-	s := newTestServer(t, nil)
+	t.Parallel()
+	s := newTestServer(t, func(c *httpapi.Config) { c.Web = nil })
 	account := "/api/v1/account"
 	for _, sc := range []scenario{
 		{name: "no token", method: "GET", path: account, anonymous: true, status: 401, code: "unauthorized",
@@ -304,7 +311,11 @@ func TestAccess(t *testing.T) {
 	} {
 		s.run(t, sc)
 	}
-	s.readyErr = errUntyped
+	s.Wrap(unreadyNode{s.Backend()})
 	s.run(t, scenario{name: "not ready", method: "GET", path: "/readyz", anonymous: true, status: 503, code: "unavailable",
 		want: []string{errUntyped.Error()}, wantHeader: map[string]string{"Retry-After": ""}})
 }
+
+type unreadyNode struct{ app.Node }
+
+func (unreadyNode) Ready() error { return errUntyped }

@@ -1,4 +1,4 @@
-package httpapi
+package httpapi_test
 
 import (
 	"encoding/json"
@@ -10,7 +10,6 @@ import (
 
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm/access"
-	"github.com/tradepost-crm/tradepost/internal/audit"
 )
 
 // createdID returns the record ID in the response to an edit.
@@ -25,9 +24,8 @@ func createdID(t *testing.T, response string) string {
 
 // Only roles with audit permission can read the audit log, which lists each read and edit once.
 func TestAudit(t *testing.T) {
+	t.Parallel()
 	s := newSignInServer(t)
-	s.log = openAudit(t, t.TempDir())
-	s.restartWithAuthenticator(t)
 	for _, role := range []string{"manager", "auditor", "data_protection"} {
 		s.do(t, "system", "POST", "/api/v1/user", fmt.Sprintf(`{"name":%q,"email":"%s@example.com","roles":[%q],"site":"lisbon"}`, role, role, role), 201)
 	}
@@ -38,7 +36,7 @@ func TestAudit(t *testing.T) {
 	browser.want(t, "GET", "/api/v1/session", "", 200, "")
 	browser.want(t, "DELETE", "/api/v1/product/"+account, "", 404, "")
 	browser.want(t, "GET", "/api/v1/export?entity=contact", "", 200, "")
-	must(t, s.log.Write(audit.Entry{Time: s.clock(), Actor: "system", Action: "test"})) // flushes the earlier entries to disk
+	s.flushAudit()
 
 	for actor, want := range map[string]int{
 		"ana": 403, "manager": 403, "auditor": 200, "data_protection": 200, "rui": 200,
@@ -49,8 +47,8 @@ func TestAudit(t *testing.T) {
 		}
 		for _, path := range []string{"/api/v1/audit", "/api/v1/audit/verify", "/api/v1/audit/export"} {
 			status, response := s.request(actor, "GET", path, "")
-			if want == 200 && path != "/api/v1/audit" { // the test node has no audit verification, and the export needs a recent sign-in, which a token is not
-				want := map[string]string{"/api/v1/audit/verify": "not_found", "/api/v1/audit/export": "step_up_required"}[path]
+			if want == 200 && path == "/api/v1/audit/export" { // the export needs a recent sign-in, which a token is not
+				const want = "step_up_required"
 				if !strings.Contains(response, want) {
 					t.Errorf("%s %s: got %s, want %s", actor, path, response, want)
 				}
@@ -106,6 +104,7 @@ func TestAudit(t *testing.T) {
 
 // The API explains which permission allows or denies each action on a record.
 func TestExplainPermissions(t *testing.T) {
+	t.Parallel()
 	s := newSignInServer(t)
 	s.do(t, "system", "PATCH", "/api/v1/user/"+s.ana, `{"team":"north"}`, 200)
 	s.do(t, "system", "POST", "/api/v1/user", `{"name":"Tom","email":"tom@example.com","roles":["sales"],"site":"lisbon","team":"north"}`, 201)
@@ -136,6 +135,7 @@ func TestExplainPermissions(t *testing.T) {
 }
 
 func TestSignIns(t *testing.T) {
+	t.Parallel()
 	s := newSignInServer(t)
 	browser := s.webClient()
 	browser.signIn(t, "ana")
@@ -156,6 +156,7 @@ func TestSignIns(t *testing.T) {
 
 // The session lists the user's administrative privileges.
 func TestSession_ListsPrivileges(t *testing.T) {
+	t.Parallel()
 	s := newSignInServer(t)
 	for name, want := range map[string]string{"ana": "", "rui": `"privileges":["administer","audit","approve","erase"]`} {
 		browser := s.webClient()
@@ -169,6 +170,7 @@ func TestSession_ListsPrivileges(t *testing.T) {
 
 // A request that shows a record without changing it is listed under that record.
 func TestAudit_ListsEveryDisclosure(t *testing.T) {
+	t.Parallel()
 	s, _ := newAuditedServer(t)
 	result := s.mustCreate(t, "contact", api.Fields{"last_name": "Ortega"})
 	id := result.Item.ID

@@ -1,18 +1,19 @@
-package httpapi
+package httpapi_test
 
 import (
 	"encoding/json"
 	"fmt"
 	"slices"
 	"testing"
+	"time"
 
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/internal/audit"
-	"github.com/tradepost-crm/tradepost/internal/audit/anomaly"
 )
 
 func TestReusedID_QuotaAndAuditLog(t *testing.T) {
+	t.Parallel()
 	m := newRBACServer(t)
 	id := crm.RecordID{}.Derive
 	m.createAs(t, "system", "user", id("rui"), `"name":"Rui","email":"rui@example.com","roles":["admin"],"site":"lisbon"`)
@@ -30,28 +31,25 @@ func TestReusedID_QuotaAndAuditLog(t *testing.T) {
 		"export?entity=case&filter=subject==%22Broken%22&fields=account,contact&titles=true":    {"account", "contact"},
 		"contact/" + same + "/overview":                                                         {"contact"},
 	} {
-		dir, detector := t.TempDir(), anomaly.New(anomaly.DefaultPolicy())
-		log := openAudit(t, dir)
-		m.restart(func(c *setup) { c.Core.Audit, c.Core.Anomalies = log, detector })
+		m.advance(time.Hour) // starts a new quota period
+		m.skipAuditEntries()
 		m.do(t, "rui@example.com", "GET", "/api/v1/"+path, "", 200)
-		must(t, log.Write(audit.Entry{Time: m.clock(), Action: "flush"}))
 
 		logged := map[string]bool{}
-		for e, err := range audit.Read(dir, audit.Query{Actor: "rui@example.com"}) {
-			must(t, err)
+		for e := range m.auditEntries(audit.Query{Actor: "rui@example.com"}) {
 			var line struct{ Records []string }
 			must(t, json.Unmarshal(e.AppendLine(nil), &line))
 			for _, r := range line.Records {
 				logged[r] = true
 			}
 		}
-		if u := detector.Usages(m.clock())[0]; u.Viewed+u.Exported != len(logged) || len(logged) < len(want) || logged[same] {
+		if u := m.App().Env().Anomalies.Usages(m.clock())[0]; u.Viewed+u.Exported != len(logged) || len(logged) < len(want) || logged[same] {
 			t.Errorf("%s: the quota counts %d records, and the log has %v", path, u.Viewed+u.Exported, logged)
 		}
 		for _, entity := range []string{"account", "contact", "product"} {
 			var events api.AuditEventList
 			must(t, json.Unmarshal([]byte(m.do(t, "system", "GET", "/api/v1/audit?actor=rui@example.com&entity="+entity+"&record="+same, "", 200)), &events))
-			if found := len(events.Items) > 0; found != slices.Contains(want, entity) || found != logged[entity+":"+same] {
+			if found := len(m.newEvents(events)) > 0; found != slices.Contains(want, entity) || found != logged[entity+":"+same] {
 				t.Errorf("%s: got %d entries for the %s and the records %v, want those of %v", path, len(events.Items), entity, logged, want)
 			}
 		}
@@ -59,8 +57,8 @@ func TestReusedID_QuotaAndAuditLog(t *testing.T) {
 }
 
 func TestReusedID_AuditLogOfEdits(t *testing.T) {
+	t.Parallel()
 	m := newRBACServer(t)
-	m.restart(func(c *setup) { c.Core.Audit = openAudit(t, t.TempDir()) })
 	same := m.createAs(t, "system", "account", crm.RecordID{}.Derive("same"), `"name":"Acme"`)
 	m.do(t, "system", "POST", "/api/v1/mutations", `{"ops":[{"op":"create","entity":"lead","fields":{"last_name":"Reis"}},
 		{"op":"create","entity":"product","record":"`+same+`","fields":{"name":"Rope","code":"R1"}}]}`, 201)

@@ -1,4 +1,4 @@
-package httpapi
+package httpapi_test
 
 import (
 	"bufio"
@@ -14,41 +14,25 @@ import (
 	"testing"
 	"time"
 
-	"golang.org/x/mod/sumdb/note"
-
 	"github.com/tradepost-crm/tradepost/app"
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/internal/audit"
+	"github.com/tradepost-crm/tradepost/server/httpapi"
 	"github.com/tradepost-crm/tradepost/store"
 )
 
-// openAudit opens an audit log with a new signing key.
-func openAudit(tb testing.TB, dir string) *audit.Log {
-	tb.Helper()
-	key, _, err := note.GenerateKey(nil, "test")
-	must(tb, err)
-	signer, err := note.NewSigner(key)
-	must(tb, err)
-	l, err := audit.Open(audit.Config{Dir: dir, Signer: signer})
-	must(tb, err)
-	tb.Cleanup(func() { l.Close() })
-	return l
-}
-
-// newAuditedServer starts a test server with an audit log. closeAndReadLog closes the log and returns its
+// newAuditedServer starts a test server. closeAndReadLog closes its audit log and returns its
 // entries by request ID.
 func newAuditedServer(t *testing.T) (s *testServer, closeAndReadLog func() map[string][]audit.Entry) {
 	t.Helper()
-	dir := t.TempDir()
-	l := openAudit(t, dir)
-	s = newTestServer(t, func(c *setup) { c.Core.Audit = l })
+	s = newTestServer(t, nil)
+	s.skipAuditEntries()
 	return s, func() map[string][]audit.Entry {
 		t.Helper()
-		must(t, l.Close())
+		defer func() { must(t, s.App().Env().Audit.Close()) }()
 		out := map[string][]audit.Entry{}
-		for f, err := range audit.Read(dir, audit.Query{}) {
-			must(t, err)
+		for f := range s.auditEntries(audit.Query{}) {
 			e := f.Entry
 			e.Records = slices.Clone(e.Records)
 			out[e.Request] = append(out[e.Request], e)
@@ -90,6 +74,7 @@ var recordIDPattern = regexp.MustCompile(`"id": ?"([0-9a-f]{8}-[0-9a-f-]{27})"`)
 // This test compares the audit log with the record IDs in the body of each response, so it fails if a use
 // case returns a record without logging it. Every denied request must be logged too.
 func TestAudit_EveryRoute(t *testing.T) {
+	t.Parallel()
 	s, closeAndReadLog := newAuditedServer(t)
 	create := func(entity string, fields api.Fields) string { return s.mustCreate(t, entity, fields).Item.ID }
 	post := func(path, body string) {
@@ -109,7 +94,7 @@ func TestAudit_EveryRoute(t *testing.T) {
 	post("/api/v1/follows", `{"entity":"contact","record":"`+contact+`"}`)
 	_, err := s.client.Records().Delete(t.Context(), "lead", create("lead", api.Fields{"last_name": "Gone", "company": "Gone"}), "", 0)
 	must(t, err)
-	s.run(t, scenario{name: "rejected", method: "POST", path: "/api/v1/account", body: `{"id":"` + account + `","name":"Again"}`, status: 409})
+	s.reject("ana", `{"op":"create","entity":"account","record":"`+account+`","fields":{"name":"Again"}}`)
 	_, upload := s.send(t, scenario{method: "POST", path: "/api/v1/account/" + account + "/files", body: `{"name":"a.txt","size":2}`})
 	contentPath := "/api/v1/file/" + recordIDPattern.FindStringSubmatch(upload)[1] + "/content?offset=0"
 	s.run(t, scenario{name: "file", method: "PUT", path: contentPath, body: "hi", status: 200})
@@ -138,39 +123,39 @@ func TestAudit_EveryRoute(t *testing.T) {
 		"undo":             `{"dry_run":true}`,
 	}
 	responses := map[string]string{}
-	for i, rt := range s.server.routes() {
+	for i, rt := range s.server.APIRoutes() {
 		s.advance(time.Second)
 		if i%50 == 49 { // the audit log would aggregate further anonymous requests in the same minute
 			s.advance(time.Minute)
 		}
-		segment, _, _ := strings.Cut(strings.TrimPrefix(rt.path, "/api/v1/"), "/")
+		segment, _, _ := strings.Cut(strings.TrimPrefix(rt.Path, "/api/v1/"), "/")
 		id := cmp.Or(ids[segment], account)
-		if rt.method == "DELETE" {
+		if rt.Method == "DELETE" {
 			id = missingID
 		}
-		path, request := strings.NewReplacer("{entity}", "account", "{id}", id, "{node}", "7").Replace(rt.path), strconv.Itoa(i)
-		_, responses[request] = s.requestWithBody(t, rt.method, path+queries[rt.id], cmp.Or(bodies[rt.id], "{}"), request, s.token)
-		if rt.allow != anyone {
-			if status, _ := s.request(t, rt.method, path, "denied-"+request, "wrong"); status != http.StatusUnauthorized {
-				t.Errorf("%s %s without a token: got status %d, want 401", rt.method, rt.path, status)
+		path, request := strings.NewReplacer("{entity}", "account", "{id}", id, "{node}", "7").Replace(rt.Path), strconv.Itoa(i)
+		_, responses[request] = s.requestWithBody(t, rt.Method, path+queries[rt.ID], cmp.Or(bodies[rt.ID], "{}"), request, s.token)
+		if rt.Allow != httpapi.Anyone {
+			if status, _ := s.request(t, rt.Method, path, "denied-"+request, "tp_wrong"); status != http.StatusUnauthorized {
+				t.Errorf("%s %s without a token: got status %d, want 401", rt.Method, rt.Path, status)
 			}
 		}
 	}
 	entries, disclosing := closeAndReadLog(), map[string]bool{}
-	for i, rt := range s.server.routes() {
-		pattern, request := rt.method+" "+rt.path, strconv.Itoa(i)
+	for i, rt := range s.server.APIRoutes() {
+		pattern, request := rt.Method+" "+rt.Path, strconv.Itoa(i)
 		denied := entries["denied-"+request]
 		deniedOnce := len(denied) == 1 && denied[0].Outcome == "unauthorized"
-		if rt.allow != anyone && (!deniedOnce || denied[0].Actor != "" || denied[0].Route != pattern) {
+		if rt.Allow != httpapi.Anyone && (!deniedOnce || denied[0].Actor != "" || denied[0].Route != pattern) {
 			t.Errorf("%s without a token logged %+v", pattern, denied)
 		}
 		logged := entries[request]
-		attributed := len(logged) > 0 && (logged[0].Actor == "ana" || rt.allow == anyone)
-		if rt.audit != app.AuditDenials && (!attributed || logged[0].Route != pattern || logged[0].Action == "") {
+		attributed := len(logged) > 0 && (logged[0].Actor == "ana" || rt.Allow == httpapi.Anyone)
+		if rt.Audit != app.AuditDenials && (!attributed || logged[0].Route != pattern || logged[0].Action == "") {
 			t.Errorf("%s: missing or wrong audit entry: %+v", pattern, logged)
 		}
 		for _, m := range recordIDPattern.FindAllStringSubmatch(responses[request], -1) {
-			disclosing[rt.id] = true
+			disclosing[rt.ID] = true
 			id, err := crm.ParseRecordID(m[1])
 			must(t, err)
 			if !slices.ContainsFunc(logged, func(e audit.Entry) bool {
@@ -194,6 +179,7 @@ func TestAudit_EveryRoute(t *testing.T) {
 
 // An edit is logged with its records before it is applied. A rejection adds a second entry.
 func TestAudit_LogsEditsBeforeApplying(t *testing.T) {
+	t.Parallel()
 	s, closeAndReadLog := newAuditedServer(t)
 	account := s.mustCreate(t, "account", api.Fields{"name": "Acme"}).Item.ID
 	if _, err := s.client.Records().Create(t.Context(), "account", api.Fields{"id": account, "name": "Acme"}, 0); crm.CodeOf(err) != crm.CodeExists {
@@ -212,10 +198,11 @@ func TestAudit_LogsEditsBeforeApplying(t *testing.T) {
 
 // If the audit log is unavailable, the node serves no reads and applies no edits.
 func TestAudit_FailsClosed(t *testing.T) {
+	t.Parallel()
 	s, closeAndReadLog := newAuditedServer(t)
 	account := s.mustCreate(t, "account", api.Fields{"name": "Acme"}).Item.ID
 	freshness := func() crm.Freshness {
-		f, err := s.testNode.Read(t.Context(), crm.Consistency{Level: crm.Local}, func(*store.Reader) error { return nil })
+		f, err := s.Backend().Read(t.Context(), crm.Consistency{Level: crm.Local}, func(*store.Reader) error { return nil })
 		must(t, err)
 		return f
 	}
@@ -241,6 +228,7 @@ func TestAudit_FailsClosed(t *testing.T) {
 
 // Anonymous requests cannot fill the disk, but the audit log still records their address and count.
 func TestAudit_AggregatesAnonymousFlood(t *testing.T) {
+	t.Parallel()
 	s, closeAndReadLog := newAuditedServer(t)
 	const flood, others = 5000, 1000
 	request := func(addr string) {
@@ -267,16 +255,5 @@ func TestAudit_AggregatesAnonymousFlood(t *testing.T) {
 	}
 	if entries > 500 || maxRows < flood/4 { // the requests may span two one-minute aggregation periods
 		t.Errorf("%d requests logged %d entries; the largest counts %d requests", flood+others, entries, maxRows)
-	}
-}
-
-// A handler that flushes before it writes sends its own status.
-func TestExchange_Flush(t *testing.T) {
-	recorder := httptest.NewRecorder()
-	w := &exchange{ResponseWriter: recorder}
-	w.WriteHeader(http.StatusAccepted)
-	must(t, http.NewResponseController(w).Flush())
-	if recorder.Code != http.StatusAccepted || !recorder.Flushed {
-		t.Errorf("got status %d and flushed = %t, want 202 and true", recorder.Code, recorder.Flushed)
 	}
 }

@@ -1,4 +1,4 @@
-package httpapi
+package httpapi_test
 
 import (
 	"encoding/json"
@@ -10,24 +10,23 @@ import (
 	"github.com/tradepost-crm/tradepost/app"
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
-	"github.com/tradepost-crm/tradepost/internal/audit"
 )
 
-// startAudit gives the server an empty audit log. events returns the events that an auditor gets for a query.
+// startAudit ignores the audit log so far. events returns the events that an auditor gets for a query.
 func startAudit(t *testing.T, m *permissionMatrix) (events func(query string) []api.AuditEvent) {
-	log := openAudit(t, t.TempDir())
-	m.restart(func(c *setup) { c.Core.Audit = log })
+	m.skipAuditEntries()
 	return func(query string) []api.AuditEvent {
 		t.Helper()
-		must(t, log.Write(audit.Entry{Time: m.clock(), Action: "flush"}))
+		m.flushAudit()
 		var out api.AuditEventList
 		must(t, json.Unmarshal([]byte(m.do(t, "aud@example.com", "GET", "/api/v1/audit?"+query, "", 200)), &out))
-		return out.Items
+		return m.newEvents(out)
 	}
 }
 
 func newMessageServer(t *testing.T) (m *permissionMatrix, account, contact, invoice string) {
 	m, _, account, contact = newDocumentServer(t)
+	m.setMailServer("127.0.0.1:1") // the job queue does not run
 	m.create(t, "system", "user", `{"name":"Aud","email":"aud@example.com","roles":["auditor"],"site":"lisbon"}`)
 	m.do(t, "system", "PATCH", "/api/v1/contact/"+contact, `{"email":"zoe@acme.example"}`, 200)
 	return m, account, contact, m.create(t, "system", "invoice", `{"account":%q,"contact":%q,"invoice_date":"2026-03-05","currency":"EUR"}`, account, contact)
@@ -130,15 +129,16 @@ func TestAudit_ShowsWhoSentAnInvoiceElsewhere(t *testing.T) {
 }
 
 func TestAudit_StoresNoIdentifiersFromRequests(t *testing.T) {
+	t.Parallel()
 	s, closeAndReadLog := newAuditedServer(t)
 	for _, path := range []string{"zoe@acme.example", "zoe/" + missingID, "search?q=zoe", "export?entity=zoe", "privacy/find?q=zoe", "contact?filter=zoe"} {
-		for _, token := range []string{s.token, "wrong"} {
+		for _, token := range []string{s.token, "tp_wrong"} {
 			s.request(t, "GET", "/api/v1/"+path, "", token)
 		}
 	}
 	s.requestWithBody(t, "POST", "/api/v1/mutations",
 		`{"intent":"zoe@acme.example, +33 1 23 45 67 89","ops":[{"op":"create","entity":"account","fields":{"name":"zoe"}}]}`, "", s.token)
-	a := s.server.cfg.App
+	a := s.App()
 	a.RecordRefusal("form", "contact", crm.CodeUnknownField, "unknown input zoe", false)
 	call := app.Call{App: a, Caller: app.Caller{Actor: "ana"}, Reason: "asked by zoe@acme.example"}
 	call.BeginAudit(app.Operation{Policy: app.AuditAction}, a.Now())

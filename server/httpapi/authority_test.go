@@ -1,9 +1,8 @@
-package httpapi
+package httpapi_test
 
 import (
 	"encoding/base64"
 	"encoding/json"
-	"net/netip"
 	"slices"
 	"strings"
 	"testing"
@@ -11,29 +10,13 @@ import (
 
 	"github.com/tradepost-crm/tradepost/app"
 	"github.com/tradepost-crm/tradepost/app/privacy"
+	"github.com/tradepost-crm/tradepost/client"
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/access"
-	"github.com/tradepost-crm/tradepost/internal/mail"
 	"github.com/tradepost-crm/tradepost/store"
 	"github.com/tradepost-crm/tradepost/test/smtpsink"
 )
-
-// lisbonBranch is the replica that every testNode has a record of.
-const lisbonBranch = crm.NodeID(1)
-
-// addMasters creates the node records up to testNodeID, as masters.
-func (n *testNode) addMasters() {
-	for number := lisbonBranch + 1; number <= testNodeID; number++ {
-		cells := []crm.Input{
-			{Field: crm.NodeSite, Value: crm.TextValue("hq")},
-			{Field: crm.NodeRole, Value: crm.ChoiceValue("master")},
-			{Field: crm.NodeStatus, Value: crm.ChoiceValue("active")},
-		}
-		op := crm.Op{Kind: crm.OpCreate, Entity: crm.EntityNode, Record: crm.RecordID{2, byte(number)}, Cells: cells}
-		n.mustCommit(crm.Request{Actor: "system", Intent: "node.create", Ops: []crm.Op{op}})
-	}
-}
 
 // A twoTerritories is a master with the admin Ana, and one account each in Lisbon and Oslo.
 type twoTerritories struct {
@@ -47,13 +30,7 @@ const anaEmail = "ana@example.com"
 
 func newTwoTerritories(t *testing.T) *twoTerritories {
 	m := &twoTerritories{permissionMatrix: newRBACServer(t), t: t, sink: smtpsink.New(t, nil, false, nil)}
-	m.addMasters()
-	m.restart(func(c *setup) {
-		c.Core.Self = testNodeID
-		c.Core.Mail.Provider = &mail.Sender{Settings: mail.Settings{Server: m.sink.Addr,
-			From: "Acme <service@example.com>", Plain: true},
-			AllowedNetworks: []netip.Prefix{netip.MustParsePrefix("127.0.0.1/32")}}
-	})
+	m.setMailServer(m.sink.Addr)
 	m.editAt(testNodeID, "system", "create", "territory", "", api.Fields{"code": "osl", "name": "Oslo"})
 	m.ana = m.create(t, "system", "user", `{"name":"Ana","email":%q,"roles":["admin"],"site":"lisbon"}`, anaEmail)
 	m.create(t, "system", "account", `{"name":"Near","territory":"lis"}`)
@@ -67,23 +44,21 @@ func (m *twoTerritories) ops(verb, entity, id string, fields api.Fields) []crm.O
 	for name, raw := range fields.JSON() {
 		op.Fields[name] = raw
 	}
-	var ops []crm.Op
-	must(m.t, m.base.View(func(tx *store.Tx) (err error) { ops, err = crm.ParseOps(tx.Schema(), []crm.OpJSON{op}); return err }))
-	ops[0].BaseVersion = crm.Version{Timeline: uint32(testLineage.Timeline), Rev: 1 << 30}
+	ops := m.parseOps(string(mustMarshal(op)))
 	return ops
 }
 
-// editAt applies an edit that the node sent in the name of the actor, and returns the record's ID. It skips
-// the limits on what a branch may write, because the limits on what it causes to run must hold without them.
+// editAt applies an edit that the node sent in the name of the actor, and returns the record's ID.
 func (m *twoTerritories) editAt(node crm.NodeID, actor, verb, entity, id string, fields api.Fields) string {
 	m.t.Helper()
 	if id == "" {
-		id = m.server.cfg.App.NewID().String()
+		id = m.App().NewID().String()
 	}
-	ops := m.ops(verb, entity, id, fields)
-	m.seq++
-	out, err := m.decide(&crm.Mutation{Node: node, Seq: m.seq, Timeline: testLineage.Timeline, Actor: actor, HLC: crm.NewHLC(m.now.UnixMilli()), Ops: ops})
-	if must(m.t, err); out.Kind != crm.Accepted {
+	req, commit := crm.Request{Actor: actor, Intent: "test", Ops: m.ops(verb, entity, id, fields)}, m.mustCommit
+	if node == lisbonBranch {
+		commit = m.push
+	}
+	if out := commit(req); out.Kind != crm.Accepted {
 		m.t.Fatalf("%s %s: %+v", verb, entity, out)
 	}
 	return id
@@ -101,7 +76,7 @@ func (m *twoTerritories) schedule(node crm.NodeID, actor string) (report, schedu
 func (m *twoTerritories) wantMailed(want ...string) {
 	m.t.Helper()
 	m.advance(24 * time.Hour)
-	must(m.t, m.server.cfg.Reports.SendDue(m.t.Context(), map[crm.RecordID]time.Time{}))
+	must(m.t, m.server.Config().Reports.SendDue(m.t.Context(), map[crm.RecordID]time.Time{}))
 	var got []string
 	for m.sink.UnreadCount() > 0 {
 		for _, encoded := range m.sink.Next(m.t).Files {
@@ -117,13 +92,14 @@ func (m *twoTerritories) wantMailed(want ...string) {
 
 // A report that was scheduled at a branch has only that branch's territories, whoever the branch claims to be.
 func TestSchedule_LimitedToAuthoringBranch(t *testing.T) {
+	t.Parallel()
 	for _, actor := range []string{anaEmail, "admin", app.ClusterActor} {
 		t.Run(actor, func(t *testing.T) {
 			m := newTwoTerritories(t)
 			m.schedule(lisbonBranch, actor)
 			m.wantMailed("Near")
 			m.wantMailed("Near") // the master has now edited the schedule to record the run
-			m.editAt(testNodeID, "system", "patch", "node", crm.RecordID{2}.String(), api.Fields{"status": "removed"})
+			m.editAt(testNodeID, "system", "patch", "node", m.branchRecord(), api.Fields{"status": "removed"})
 			m.wantMailed()
 		})
 	}
@@ -131,6 +107,7 @@ func TestSchedule_LimitedToAuthoringBranch(t *testing.T) {
 
 // A branch cannot redirect a schedule of head office, even in the name of its author.
 func TestSchedule_ChangedAtBranch(t *testing.T) {
+	t.Parallel()
 	for name, change := range map[string]func(m *twoTerritories, report, schedule string){
 		"recipients": func(m *twoTerritories, _, schedule string) {
 			m.editAt(lisbonBranch, anaEmail, "patch", "report_schedule", schedule, api.Fields{"to": "thief@example.com"})
@@ -163,6 +140,7 @@ func TestSchedule_ChangedAtBranch(t *testing.T) {
 // A retention rule erases only in the territories of the node where it was written, and only while its author
 // may erase.
 func TestRetention_RunsWithAuthorsAuthority(t *testing.T) {
+	t.Parallel()
 	for _, c := range []struct {
 		name string
 		node crm.NodeID
@@ -176,10 +154,13 @@ func TestRetention_RunsWithAuthorsAuthority(t *testing.T) {
 		t.Run(c.name, func(t *testing.T) {
 			m := newTwoTerritories(t)
 			rule := api.Fields{"name": "All", "entity": "account", "months": 1, "action": "delete", "active": true}
-			m.editAt(c.node, anaEmail, "create", "retention_rule", "", rule)
+			id := m.editAt(testNodeID, anaEmail, "create", "retention_rule", "", rule)
+			if c.node == lisbonBranch {
+				m.attributeToBranch(m.Record(t, "retention_rule", id))
+			}
 			m.do(t, "system", "PATCH", "/api/v1/user/"+m.ana, `{"roles":["`+c.role+`"]}`, 200)
-			m.advance(365 * 24 * time.Hour)
-			edits, err := privacy.PlanRetention(t.Context(), m.server.cfg.App, app.Local)
+			m.advance(100 * 24 * time.Hour)
+			edits, err := privacy.PlanRetention(t.Context(), m.App(), app.Local)
 			must(t, err)
 			for _, req := range edits {
 				m.mustCommit(req)
@@ -194,9 +175,10 @@ func TestRetention_RunsWithAuthorsAuthority(t *testing.T) {
 
 // Deferred work that was defined at a branch writes only that branch's territories, also at a master.
 func TestDeferredCaller_Write(t *testing.T) {
+	t.Parallel()
 	m := newTwoTerritories(t)
 	near, far := m.create(t, "system", "account", `{"name":"A","territory":"lis"}`), m.create(t, "system", "account", `{"name":"B","territory":"osl"}`)
-	newID := m.server.cfg.App.NewID().String()
+	newID := m.App().NewID().String()
 	for _, c := range []struct {
 		verb, entity, id string
 		fields           api.Fields
@@ -208,8 +190,8 @@ func TestDeferredCaller_Write(t *testing.T) {
 		{"create", "account", newID, api.Fields{"name": "D", "territory": "osl"}, crm.CodeTerritory},
 		{"patch", "user", m.ana, api.Fields{"roles": []string{"sales"}}, crm.CodeTerritory},
 	} {
-		caller := app.DeferredCaller(access.Author{Actor: anaEmail, Node: lisbonBranch})
-		_, err := m.server.cfg.App.Commit(t.Context(), caller, crm.Request{Intent: "test", Ops: m.ops(c.verb, c.entity, c.id, c.fields)})
+		caller := app.DeferredCaller(access.Author{Actor: anaEmail, Node: m.remote().ID})
+		_, err := m.App().Commit(t.Context(), caller, crm.Request{Intent: "test", Ops: m.ops(c.verb, c.entity, c.id, c.fields)})
 		if (err == nil) != (c.want == "") || err != nil && crm.CodeOf(err) != c.want {
 			t.Errorf("%s %s %v: got %v, want %q", c.verb, c.entity, c.fields, err, c.want)
 		}
@@ -217,8 +199,8 @@ func TestDeferredCaller_Write(t *testing.T) {
 }
 
 func TestCreate_BranchUserAtMasterUsesOwnSite(t *testing.T) {
+	t.Parallel()
 	m := newRBACServer(t)
-	m.restart(func(c *setup) { c.Core.Master, c.Core.Site = true, "hq" })
 	m.do(t, "system", "POST", "/api/v1/territories", `{"code":"osl","name":"Oslo"}`, 201)
 	m.do(t, "system", "POST", "/api/v1/sites", `{"name":"oslo","territories":["osl"]}`, 201)
 	m.create(t, "system", "user", `{"name":"Kari","email":"kari@example.com","roles":["sales"],"site":"oslo"}`)
@@ -231,8 +213,26 @@ func TestCreate_BranchUserAtMasterUsesOwnSite(t *testing.T) {
 		Intent: "account" + crm.IntentImportSuffix,
 		Ops:    territories.ops("create", "account", imported.String(), api.Fields{"name": "Imported"}),
 	}
-	_, err := m.server.cfg.App.Commit(t.Context(), app.Caller{Actor: "kari@example.com", Channel: app.Job}, req)
+	_, err := m.App().Commit(t.Context(), app.Caller{Actor: "kari@example.com", Channel: app.Job}, req)
 	must(t, err)
 	m.do(t, "ola@example.com", "GET", "/api/v1/account/"+imported.String(), "", 200)
 	m.create(t, "kari@example.com", "activity", `{"kind":"task","subject":"No customer","at":"2026-03-02T09:00:00Z"}`)
+}
+
+// branchRecord returns the ID of the node record of lisbonBranch.
+func (m *twoTerritories) branchRecord() string {
+	nodes, _, err := m.client.Records().Page(m.t.Context(), "node", client.Query{Filter: `site == "lisbon"`})
+	must(m.t, err)
+	return nodes.Items[0].ID
+}
+
+// attributeToBranch rewrites a company setting as if lisbonBranch had written it. The masters refuse such an edit, but
+// the limits on what it causes to run must hold without that check.
+func (m *twoTerritories) attributeToBranch(r *crm.Record) {
+	r = r.Clone()
+	r.Stamp.Node = m.remote().ID
+	for i := range r.Cells {
+		r.Cells[i].Stamp.Node = r.Stamp.Node
+	}
+	m.editStore(func(tx *store.Tx) error { return tx.Put(r) })
 }

@@ -1,4 +1,4 @@
-package httpapi
+package httpapi_test
 
 import (
 	"encoding/json"
@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/tradepost-crm/tradepost/client/api"
+	"github.com/tradepost-crm/tradepost/server/httpapi"
 )
 
 // invoice adds an invoice with one line for each product, and returns its ID.
@@ -33,6 +34,7 @@ func (s salesAnalysisTest) finishDocument(entity, id, status string, euros int, 
 }
 
 func TestInsights_UseInvoicesNetOfCreditNotes(t *testing.T) {
+	t.Parallel()
 	s := newSalesAnalysisTest(t)
 	tea, other := s.add("product", `{"name":"Tea"}`), s.add("account", `{"name":"Other"}`)
 	s.add("exchange_rate", `{"base":"EUR","currency":"USD","valid_from":"2020-01-01","rate":"2"}`)
@@ -78,6 +80,7 @@ func TestInsights_UseInvoicesNetOfCreditNotes(t *testing.T) {
 
 // Every route that is measured as a report must say what it covers. The data has invoices and no orders.
 func TestAggregates_StateTheirBasis(t *testing.T) {
+	t.Parallel()
 	s := newSalesAnalysisTest(t)
 	tea, cups := s.add("product", `{"name":"Tea"}`), s.add("product", `{"name":"Cups"}`)
 	for i := range 60 {
@@ -95,26 +98,26 @@ func TestAggregates_StateTheirBasis(t *testing.T) {
 	complete := strings.NewReplacer("campaign/{id}", "campaign/"+campaign, "dashboards/{id}", "dashboards/"+dashboard,
 		"/reports", "/reports?entity=invoice", "/tags", "/tags?entity=account", "/scores", "/scores?entity=opportunity&fields=amount")
 	var checked []string
-	for _, r := range s.server.routes() {
-		if r.queryKind != "report" {
+	for _, r := range s.server.APIRoutes() {
+		if r.QueryKind != "report" {
 			continue
 		}
-		checked = append(checked, r.id)
-		if r.allow == admins { // their results are partial only at a branch
-			if !r.outputType.Implements(reflect.TypeFor[interface{ Covers() *api.Coverage }]()) {
-				t.Errorf("the result of %s does not embed api.Basis", r.path)
+		checked = append(checked, r.ID)
+		if r.Allow == httpapi.Admins { // their results are partial only at a branch
+			if !r.OutputType.Implements(reflect.TypeFor[interface{ Covers() *api.Coverage }]()) {
+				t.Errorf("the result of %s does not embed api.Basis", r.Path)
 			}
 			continue
 		}
-		path := complete.Replace(r.path)
-		status, body := s.request(s.ana, r.method, path, "")
+		path := complete.Replace(r.Path)
+		status, body := s.request(s.ana, r.Method, path, "")
 		if status != 200 || !strings.Contains(body, `"coverage":{"territories":[{"code":"lis","name":"Lisbon"}],"limited_by":"role"}`) {
 			t.Errorf("%s does not state its coverage; see app.Reader.Basis: %.400s", path, body)
 		}
-		if r.outputType.Implements(reflect.TypeFor[interface{ SalesSource() string }]()) && !strings.Contains(body, `"source":"invoices"`) {
+		if r.OutputType.Implements(reflect.TypeFor[interface{ SalesSource() string }]()) && !strings.Contains(body, `"source":"invoices"`) {
 			t.Errorf("%s does not state its source: %.400s", path, body)
 		}
-		if _, body := s.request("system", r.method, path, ""); strings.Contains(body, `"coverage":{`) {
+		if _, body := s.request("system", r.Method, path, ""); strings.Contains(body, `"coverage":{`) {
 			t.Errorf("%s is complete, but states a coverage: %.400s", path, body)
 		}
 	}
@@ -124,6 +127,7 @@ func TestAggregates_StateTheirBasis(t *testing.T) {
 }
 
 func TestReport_CoverageNamesTheOwners(t *testing.T) {
+	t.Parallel()
 	s := newSalesAnalysisTest(t)
 	for _, level := range []string{"own", "team"} {
 		s.ana = level + "@example.com"

@@ -1,4 +1,4 @@
-package httpapi
+package httpapi_test
 
 import (
 	"encoding/json"
@@ -9,6 +9,7 @@ import (
 
 // An invoice and its credit notes inherit the owner of the order, which must not keep billing from deleting them.
 func TestBilling_DeletesDraftsOnly(t *testing.T) {
+	t.Parallel()
 	m := newRBACServer(t)
 	for _, role := range []string{"sales", "billing"} {
 		m.do(t, "system", "POST", "/api/v1/user", fmt.Sprintf(`{"name":%q,"email":"%[1]s@example.com","roles":[%[1]q],"site":"lisbon"}`, role), 201)
@@ -45,6 +46,7 @@ func TestBilling_DeletesDraftsOnly(t *testing.T) {
 }
 
 func TestBilling_ErasureRecordCannotBypassRetention(t *testing.T) {
+	t.Parallel()
 	m := newRBACServer(t)
 	const fields = `{"requested_at":"2026-11-01T00:00:00Z","records":["invoice:01890f3e-7c5a-7d2b-8e4f-0123456789ab"]}`
 	mutation := `{"intent":"person.erase","ops":[{"op":"create","entity":"erasure","fields":` + fields + `}]}`

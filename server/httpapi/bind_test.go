@@ -1,4 +1,4 @@
-package httpapi
+package httpapi_test
 
 import (
 	"cmp"
@@ -7,6 +7,7 @@ import (
 )
 
 func TestBind_Refuses(t *testing.T) {
+	t.Parallel()
 	s := newTestServer(t, nil)
 	const mutations = "/api/v1/mutations"
 	for _, sc := range []scenario{

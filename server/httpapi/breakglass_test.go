@@ -1,4 +1,4 @@
-package httpapi
+package httpapi_test
 
 import (
 	"encoding/json"
@@ -13,10 +13,8 @@ import (
 
 // Break-glass access needs a second user's approval, and its use is marked in the audit log.
 func TestBreakGlass(t *testing.T) {
+	t.Parallel()
 	m := newRBACServer(t)
-	dir := t.TempDir()
-	m.now = time.Now()
-	m.restart(func(c *setup) { c.Core.Self, c.Core.Audit, c.Core.Now = testNodeID, openAudit(t, dir), time.Now })
 	for _, role := range []string{"service", "manager", "auditor"} {
 		m.do(t, "system", "POST", "/api/v1/user", fmt.Sprintf(`{"name":%q,"email":"%s@example.com","roles":[%q],"site":"lisbon"}`, role, role, role), 201)
 	}
@@ -37,7 +35,7 @@ func TestBreakGlass(t *testing.T) {
 	m.do(t, service, "GET", "/api/v1/opportunity", "", 404)
 	m.do(t, service, "POST", "/api/v1/break-glass/"+id+"/approve", "", 403)
 	m.do(t, service, "PATCH", "/api/v1/break_glass/"+id, `{"approved_by":"manager@example.com"}`, 403)
-	m.do(t, service, "POST", "/api/v1/mutations", `{"ops":[{"op":"create","entity":"break_glass","fields":{"user":"service@example.com","role":"sales","reason":"x","until":"`+time.Now().Add(time.Minute).UTC().Format(time.RFC3339)+`","unapproved":true}}]}`, 403)
+	m.do(t, service, "POST", "/api/v1/mutations", `{"ops":[{"op":"create","entity":"break_glass","fields":{"user":"service@example.com","role":"sales","reason":"x","until":"`+m.clock().Add(time.Minute).UTC().Format(time.RFC3339)+`","unapproved":true}}]}`, 403)
 	m.do(t, manager, "POST", "/api/v1/break-glass/"+id+"/approve", "", 200)
 
 	r := httptest.NewRequest("GET", "/api/v1/opportunity", nil)
@@ -47,10 +45,8 @@ func TestBreakGlass(t *testing.T) {
 	if w.Code != 200 || !strings.HasPrefix(w.Header().Get("Tradepost-Break-Glass"), "sales; until=") {
 		t.Errorf("with break-glass access: got %d %v, want 200 with the Tradepost-Break-Glass header", w.Code, w.Header())
 	}
-	must(t, m.setup.Core.Audit.Close())
 	marked := 0
-	for f, err := range audit.Read(dir, audit.Query{Actor: service}) {
-		must(t, err)
+	for f := range m.auditEntries(audit.Query{Actor: service}) {
 		if strings.HasPrefix(f.Reason, "break-glass "+id) {
 			marked++
 		}
@@ -58,7 +54,6 @@ func TestBreakGlass(t *testing.T) {
 	if marked != 1 {
 		t.Errorf("got %d audit events marked as break-glass, want 1", marked)
 	}
-	m.restart(func(c *setup) { c.Core.Audit = nil })
 	reviewQueue := m.do(t, "auditor@example.com", "GET", "/api/v1/reviews", "", 200)
 	const wantApproval = "approved by manager@example.com: No salesperson is available"
 	if !strings.Contains(reviewQueue, `"code":"break_glass"`) || !strings.Contains(reviewQueue, wantApproval) {
@@ -67,7 +62,7 @@ func TestBreakGlass(t *testing.T) {
 	m.do(t, service, "POST", "/api/v1/break-glass/"+id+"/end", "", 200)
 	m.do(t, service, "GET", "/api/v1/opportunity", "", 404)
 
-	m.goOffline() // simulates an offline branch
+	m.goOffline()
 	requestAccess(service, `{"role":"admin","reason":"The branch is offline"}`, 403)
 	requestAccess(service, `{"role":"sales","reason":"The branch is offline"}`, 201)
 	m.do(t, service, "GET", "/api/v1/opportunity", "", 200)

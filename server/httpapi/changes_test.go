@@ -1,4 +1,4 @@
-package httpapi
+package httpapi_test
 
 import (
 	"bufio"
@@ -10,9 +10,11 @@ import (
 	"testing"
 	"time"
 
+	"github.com/tradepost-crm/tradepost/app"
 	"github.com/tradepost-crm/tradepost/client"
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/server/httpapi"
 )
 
 // A changeStream is one open stream of changes.
@@ -68,6 +70,7 @@ func (stream *changeStream) want(event string) {
 }
 
 func TestChanges(t *testing.T) {
+	t.Parallel()
 	s := newTestServer(t, nil)
 	allChanges := s.listen(t, "/api/v1/changes", "")
 	allChanges.want("ready {}")
@@ -86,34 +89,36 @@ func TestChanges(t *testing.T) {
 	user := s.mustCreate(t, "user", api.Fields{"name": "Ana", "email": "ana@example.com"})
 	userChanges.want(`change {"entity":"user","id":"` + user.Item.ID + `","rev":` + revOf(t, user.Item.ETag) + `}`)
 
-	staleStream := s.listen(t, "/api/v1/changes", allChanges.lastID)
+	s.listen(t, "/api/v1/changes", allChanges.lastID).want(change + `}`) // missed changes are replayed
+	staleStream := s.listen(t, "/api/v1/changes", "1.1.1.1")             // of another timeline
 	staleStream.want(`reload {"reason":"changes were missed while the stream was disconnected"}`)
 	staleStream.want("")
 
 	s.goOffline()
-	_, err := s.client.Records().Patch(t.Context(), "user", user.Item.ID, "", api.Fields{"name": "Anna"}, 0)
+	pendingChanges := s.listen(t, "/api/v1/changes?entity=account", "")
+	pendingChanges.want("ready {}")
+	_, err := s.client.Records().Patch(t.Context(), "account", created.Item.ID, "", api.Fields{"name": "Apex"}, 0)
 	must(t, err)
-	userChanges.want(`change {"entity":"user","id":"` + user.Item.ID + `"}`)
+	pendingChanges.want(`change {"entity":"account","id":"` + created.Item.ID + `"}`)
 	s.run(t, scenario{name: "unknown entity", method: "GET", path: "/api/v1/changes?entity=zebra", status: 404, code: "unknown_entity"})
 }
 
 // A client that is too slow gets a reload event instead of a stream with gaps.
 func TestChanges_Overflow(t *testing.T) {
+	t.Parallel()
 	s := newTestServer(t, nil)
+	subscriptions := s.watchSubscriptions()
 	stream := s.listen(t, "/api/v1/changes", "")
 	stream.want("ready {}")
-	s.mu.Lock()
-	for w := range s.watchers {
-		close(w)
-		delete(s.watchers, w)
-	}
-	s.mu.Unlock()
+	drop := <-subscriptions
+	drop()
 	stream.want(`reload {"reason":"the client could not keep up with the changes"}`)
 	stream.want("")
 }
 
 func TestChanges_Heartbeat(t *testing.T) {
-	s := newTestServer(t, func(c *setup) { c.HeartbeatInterval = time.Millisecond })
+	t.Parallel()
+	s := newTestServer(t, func(c *httpapi.Config) { c.HeartbeatInterval = time.Millisecond })
 	stream := s.listen(t, "/api/v1/changes", "")
 	stream.want("ready {}")
 	stream.want("comment")
@@ -121,14 +126,16 @@ func TestChanges_Heartbeat(t *testing.T) {
 }
 
 func TestClient_Changes(t *testing.T) {
+	t.Parallel()
 	s := newTestServer(t, nil)
+	subscriptions := s.watchSubscriptions()
 	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()
 	var created client.EditResult
 	started := make(chan struct{})
 	go func() {
 		defer close(started)
-		s.waitFor(func() bool { return len(s.watchers) > 0 })
+		<-subscriptions
 		created = s.mustCreate(t, "account", api.Fields{"name": "Acme"})
 	}()
 	for ev, err := range s.client.Records().Watch(ctx, "account", "user") {
@@ -148,7 +155,9 @@ func TestClient_Changes(t *testing.T) {
 
 // On cancellation, Run ends open streams, finishes requests and returns.
 func TestRun(t *testing.T) {
+	t.Parallel()
 	s := newTestServer(t, nil)
+	subscriptions := s.watchSubscriptions()
 	ctx, cancel := context.WithCancel(t.Context())
 	ln, err := net.Listen("tcp", "127.0.0.1:0")
 	must(t, err)
@@ -169,7 +178,7 @@ func TestRun(t *testing.T) {
 			}
 		}
 	}()
-	s.waitFor(func() bool { return len(s.watchers) > 0 })
+	<-subscriptions
 	s.mustCreate(t, "account", api.Fields{"name": "Acme"})
 	<-streamOpen
 	cancel()
@@ -189,3 +198,25 @@ func TestRun(t *testing.T) {
 type closedListener struct{ net.Listener }
 
 func (closedListener) Accept() (net.Conn, error) { return nil, net.ErrClosed }
+
+// A watchedNode reports each subscription of an HTTP request, as a function that drops it.
+type watchedNode struct {
+	app.Node
+	subscriptions chan func()
+}
+
+func (n watchedNode) Subscribe(ctx context.Context) <-chan crm.Change {
+	if ctx.Value(http.ServerContextKey) == nil {
+		return n.Node.Subscribe(ctx)
+	}
+	ctx, drop := context.WithCancel(ctx)
+	changes := n.Node.Subscribe(ctx)
+	n.subscriptions <- drop
+	return changes
+}
+
+func (s *testServer) watchSubscriptions() <-chan func() {
+	n := watchedNode{s.Backend(), make(chan func(), 8)}
+	s.Wrap(n)
+	return n.subscriptions
+}

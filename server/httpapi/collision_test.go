@@ -1,4 +1,4 @@
-package httpapi
+package httpapi_test
 
 import (
 	"encoding/json"
@@ -14,6 +14,7 @@ import (
 
 // Each role sees the part of a collision that it can read, and can apply the remedies that it may edit.
 func TestCollision_RolesAndRemedies(t *testing.T) {
+	t.Parallel()
 	m := newRBACServer(t)
 	for _, role := range []string{"manager", "billing", "shipping"} {
 		m.do(t, "system", "POST", "/api/v1/user", fmt.Sprintf(`{"name":%q,"email":"%[1]s@example.com","roles":[%[1]q],"site":"lisbon"}`, role), 201)
@@ -41,11 +42,8 @@ func TestCollision_RolesAndRemedies(t *testing.T) {
 		Kind: crm.OpPatch, Entity: catalog.Order, Record: orderID, BaseVersion: crm.Version{Rev: crm.Pending - 1},
 		Cells: []crm.Input{{Field: 21, Value: crm.ChoiceValue("cancelled")}},
 	}
-	_, err = m.decide(&crm.Mutation{
-		Node: 99, Seq: 1, Timeline: testLineage.Timeline, KnownRev: 1,
-		Actor: "clerk", HLC: crm.NewHLC(m.clock().UnixMilli()), Ops: []crm.Op{cancelOrder},
-	})
-	must(t, err)
+	m.remote().KnownRev = 1
+	m.push(crm.Request{Actor: "clerk", Ops: []crm.Op{cancelOrder}})
 
 	itemFor := func(role, record string, related int, actions ...string) api.ReviewItem {
 		t.Helper()
@@ -81,6 +79,7 @@ func TestCollision_RolesAndRemedies(t *testing.T) {
 
 // A cancellation is final, unless its author had not seen that the order was invoiced or shipped.
 func TestCollision_UndoOfCancellation(t *testing.T) {
+	t.Parallel()
 	m := newRBACServer(t)
 	account := createdID(t, m.do(t, "system", "POST", "/api/v1/account", `{"name":"Acme"}`, 201))
 	for i, c := range []struct {
@@ -99,12 +98,9 @@ func TestCollision_UndoOfCancellation(t *testing.T) {
 			Kind: crm.OpPatch, Entity: catalog.Order, Record: id, BaseVersion: crm.Version{Rev: crm.Pending - 1},
 			Cells: []crm.Input{{Field: 21, Value: crm.ChoiceValue("cancelled")}},
 		}
-		_, err = m.decide(&crm.Mutation{
-			Node: 99, Seq: crm.Seq(i + 1), Timeline: testLineage.Timeline, KnownRev: 1,
-			Actor: "clerk", HLC: crm.NewHLC(m.clock().UnixMilli()), Ops: []crm.Op{cancelOrder},
-		})
-		must(t, err)
-		result := m.do(t, "system", "POST", "/api/v1/undo", fmt.Sprintf(`{"node":99,"seq":%d}`, i+1), 200)
+		m.remote().KnownRev = 1
+		m.push(crm.Request{Actor: "clerk", Ops: []crm.Op{cancelOrder}})
+		result := m.do(t, "system", "POST", "/api/v1/undo", fmt.Sprintf(`{"node":%d,"seq":%d}`, lisbonBranch, i+1), 200)
 		if got := m.do(t, "system", "GET", "/api/v1/order/"+order, "", 200); !strings.Contains(got, `"status":"`+c.want+`"`) {
 			t.Errorf("after %q: the undo returned %s and left %s, want the status %s", c.action, result, got, c.want)
 		}

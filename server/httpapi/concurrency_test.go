@@ -1,4 +1,4 @@
-package httpapi
+package httpapi_test
 
 import (
 	"context"
@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/server/httpapi"
 )
 
 // A stalledClient stops reading after the start of a successful response, until ctx ends.
@@ -77,6 +78,7 @@ func bearerRequest(token, method, path, body string) func() *http.Request {
 }
 
 func TestConcurrencyLimit_PortalStreams(t *testing.T) {
+	t.Parallel()
 	s := newPortalFixture(t)
 	streamOf := func(contact string) func() *http.Request {
 		browser := s.signedInCustomer(t, s.ids[contact])
@@ -92,13 +94,13 @@ func TestConcurrencyLimit_PortalStreams(t *testing.T) {
 }
 
 func TestConcurrencyLimit(t *testing.T) {
+	t.Parallel()
 	const admin = "admin@example.com"
 	m := newImportServer(t, "admin")
-	useRealTokens(t, m)
 	serviceAccount := newServiceClient(t, m, "bi", `,"roles":["auditor"]`).token
 	job := m.upload(t, admin, "name\nAcme\n")
-	l := m.server.concurrency
-	for _, limit := range []*concurrencyLimit{l.parses, l.exports, l.reports, l.queries} {
+	l := m.server.Limits()
+	for _, limit := range []*httpapi.ConcurrencyLimit{l.Parses, l.Exports, l.Reports, l.Queries} {
 		limit.Timeout = 0
 	}
 	for _, c := range []struct {
@@ -118,7 +120,7 @@ func TestConcurrencyLimit(t *testing.T) {
 		})
 	}
 
-	l.nodeParses.Timeout = 0
+	l.NodeParses.Timeout = 0
 	for i, actor := range []string{"a", "b", "c", "d", "e"} {
 		if status, _ := m.stall(t, bearerRequest(actor, "POST", job+"/analyze", `{"entity":"account"}`)()); (status == 429) != (i == 4) {
 			t.Errorf("caller %d that reads an import file: got %d, want 429 only for the fifth", i+1, status)
@@ -127,20 +129,21 @@ func TestConcurrencyLimit(t *testing.T) {
 }
 
 func TestConcurrencyLimit_SlowClientHoldsNoProcessorOfAHost(t *testing.T) {
+	t.Parallel()
 	m := newRBACServer(t)
-	m.restart(func(s *setup) { s.Hosted = true })
-	for path, l := range map[string]*concurrencyLimit{
-		"/api/v1/account": m.server.concurrency.queries,
-		"/api/v1/reports?entity=account&measure=count": m.server.concurrency.reports,
+	m.reconfigure(func(s *httpapi.Config) { s.Hosted = true })
+	for path, l := range map[string]*httpapi.ConcurrencyLimit{
+		"/api/v1/account": m.server.Limits().Queries,
+		"/api/v1/reports?entity=account&measure=count": m.server.Limits().Reports,
 	} {
-		l.Timeout, l.processors.Timeout, l.processors.Running = 0, 0, 1
+		l.Timeout, l.Processors().Timeout, l.Processors().Running = 0, 0, 1
 		want := func(step string, wantStatus int) {
 			t.Helper()
 			if status, _ := m.stall(t, bearerRequest("system", "GET", path, "")()); status != wantStatus {
 				t.Fatalf("%s, %s: got %d, want %d", path, step, status, wantStatus)
 			}
 		}
-		release, err := l.acquireProcessor(t.Context())
+		release, err := l.AcquireProcessor(t.Context())
 		must(t, err)
 		want("while another request computes", 429)
 		release()
@@ -153,6 +156,7 @@ func TestConcurrencyLimit_SlowClientHoldsNoProcessorOfAHost(t *testing.T) {
 
 // A page that asks for many reports at once gets all of them.
 func TestConcurrencyLimit_ReportsWaitForTheirTurn(t *testing.T) {
+	t.Parallel()
 	m := newRBACServer(t)
 	var requests sync.WaitGroup
 	for range 40 {
@@ -167,6 +171,7 @@ func TestConcurrencyLimit_ReportsWaitForTheirTurn(t *testing.T) {
 }
 
 func TestDashboard_CardLimit(t *testing.T) {
+	t.Parallel()
 	m := newRBACServer(t)
 	report := m.create(t, "system", "saved_report", `{"name":"Accounts","entity":"account","measure":"count"}`)
 	dashboard := m.create(t, "system", "dashboard", `{"name":"Large"}`)

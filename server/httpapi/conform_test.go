@@ -1,8 +1,7 @@
-package httpapi
+package httpapi_test
 
 import (
 	"bytes"
-	"cmp"
 	"encoding/json"
 	"flag"
 	"fmt"
@@ -17,16 +16,16 @@ import (
 	"sync/atomic"
 	"testing"
 
-	"github.com/danielgtaylor/huma/v2"
 	"github.com/santhosh-tekuri/jsonschema/v6"
 
 	"github.com/tradepost-crm/tradepost/crm/catalog"
+	"github.com/tradepost-crm/tradepost/server/httpapi"
 )
 
 // A validatingServer fails the test if a response does not match the OpenAPI document. Every test in this
 // package uses one.
 type validatingServer struct {
-	*Server
+	*httpapi.Server
 	tb          testing.TB
 	checkCounts sync.Map // route and status → *atomic.Int32
 }
@@ -95,43 +94,15 @@ var cachedContract struct {
 	*contract
 }
 
-// genericContract returns the cached contract of genericOpenAPI.
-func genericContract(s *Server) *contract {
-	cachedContract.Do(func() { cachedContract.contract = newContract(genericOpenAPI(s)) })
+// genericContract returns the cached contract of httpapi.GenericOpenAPI.
+func genericContract(s *httpapi.Server) *contract {
+	cachedContract.Do(func() { cachedContract.contract = newContract(httpapi.GenericOpenAPI(s)) })
 	return cachedContract.contract
-}
-
-// genericOpenAPI returns the document that is valid for any schema: the entity is a path parameter, and records
-// keep their generic types. It includes the portal's copies of the routes that customers may call.
-func genericOpenAPI(s *Server) *huma.OpenAPI {
-	d := newOpenAPIBuilder()
-	entity := &huma.Param{In: "path", Name: "entity", Required: true, Description: "Such as account", Schema: text}
-	summary := strings.NewReplacer("{entity} records", "records", "{entity}", "record")
-	add := func(r route) {
-		op := d.operation(&r)
-		if strings.Contains(r.path, "{entity}") {
-			op.Summary, op.Tags = summary.Replace(r.summary), []string{cmp.Or(r.tag, "records")}
-			op.Parameters = slices.Insert(op.Parameters, 0, entity)
-		}
-		d.add(r.method, r.prefix+r.path, op)
-	}
-	for _, r := range slices.Concat(s.routes(), s.portalOnlyRoutes()) {
-		if r.id == "" {
-			continue
-		}
-		add(r)
-		if r.allow == staffAndCustomers && r.prefix == "" {
-			r.prefix, r.id, r.tag = portalPath, "portal_"+r.id, "portal"
-			add(r)
-		}
-	}
-	d.finishTypes()
-	return d.document()
 }
 
 // check validates one response. It ignores routes that the document does not describe, such as pages.
 func (c *contract) check(method, path string, status int, media string, body []byte) error {
-	location := []string{"paths", path, strings.ToLower(method), "responses", strconv.Itoa(status), "content", mediaJSON, "schema"}
+	location := []string{"paths", path, strings.ToLower(method), "responses", strconv.Itoa(status), "content", httpapi.MediaJSON, "schema"}
 	switch {
 	case !hasJSONPath(c.doc, location[:3]...):
 		return nil
@@ -139,9 +110,9 @@ func (c *contract) check(method, path string, status int, media string, body []b
 		location = []string{"components", "schemas", "Problem"}
 	case !hasJSONPath(c.doc, location[:5]...):
 		return fmt.Errorf("status %d is not declared", status)
-	case (media == mediaJSON) != hasJSONPath(c.doc, location...):
+	case (media == httpapi.MediaJSON) != hasJSONPath(c.doc, location...):
 		return fmt.Errorf("media type %q is not declared", media)
-	case media != mediaJSON:
+	case media != httpapi.MediaJSON:
 		return nil
 	}
 	for i, part := range location {
@@ -162,23 +133,25 @@ func (c *contract) check(method, path string, status int, media string, body []b
 
 // Records with a value in every field match their entity's OpenAPI types.
 func TestOpenAPI_EntityTypes(t *testing.T) {
+	t.Parallel()
 	m := newPermissionMatrix(t)
-	c := newContract(m.server.openAPI(m.schema))
+	c := newContract(m.server.OpenAPI(m.schema))
 	for _, e := range catalog.Entities() {
 		for _, query := range []string{"", "?expand=*"} {
 			path := "/api/v1/" + e.Name
-			if err := c.check("GET", path, http.StatusOK, mediaJSON, []byte(m.do(t, "system", "GET", path+query, "", 200))); err != nil {
+			if err := c.check("GET", path, http.StatusOK, httpapi.MediaJSON, []byte(m.do(t, "system", "GET", path+query, "", 200))); err != nil {
 				t.Errorf("%s%s: %v", path, query, err)
 			}
 		}
 	}
-	if err := c.check("GET", "/api/v1/account", http.StatusOK, mediaJSON, []byte(m.do(t, "system", "GET", "/api/v1/contact", "", 200))); err == nil {
+	if err := c.check("GET", "/api/v1/account", http.StatusOK, httpapi.MediaJSON, []byte(m.do(t, "system", "GET", "/api/v1/contact", "", 200))); err == nil {
 		t.Error("a contact list validates as an account list")
 	}
 }
 
 // No operation takes or returns a value of unknown shape, except where another standard defines it.
 func TestOpenAPI_NothingUntyped(t *testing.T) {
+	t.Parallel()
 	doc := newTestServer(t, nil).document(t)
 	var walk func(location string, schema any)
 	walk = func(location string, schema any) {
@@ -211,7 +184,7 @@ func TestOpenAPI_NothingUntyped(t *testing.T) {
 	for path, item := range doc["paths"].(map[string]any) {
 		for method, op := range item.(map[string]any) {
 			for _, part := range append(slices.Collect(maps.Values(jsonAt(op, "responses").(map[string]any))), jsonAt(op, "requestBody")) {
-				if schema := jsonAt(part, "content", mediaJSON, "schema"); schema != nil {
+				if schema := jsonAt(part, "content", httpapi.MediaJSON, "schema"); schema != nil {
 					walk(method+" "+path, schema)
 				}
 			}
@@ -223,8 +196,9 @@ var update = flag.Bool("update", false, "rewrite docs/api/openapi.json")
 
 // docs/api/openapi.json is the generic document. The web app's types are generated from it.
 func TestOpenAPI_Published(t *testing.T) {
+	t.Parallel()
 	const file = "../../docs/api/openapi.json"
-	want, err := json.MarshalIndent(genericOpenAPI(newTestServer(t, nil).server.Server), "", " ")
+	want, err := json.MarshalIndent(httpapi.GenericOpenAPI(newTestServer(t, nil).server.Server), "", " ")
 	must(t, err)
 	var doc map[string]any
 	must(t, json.Unmarshal(want, &doc))

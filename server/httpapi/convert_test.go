@@ -1,4 +1,4 @@
-package httpapi
+package httpapi_test
 
 import (
 	"strings"
@@ -10,6 +10,7 @@ import (
 
 // Converting a lead copies its data to the new records, and works only once.
 func TestConvert(t *testing.T) {
+	t.Parallel()
 	s := newTestServer(t, nil)
 	lead := s.mustCreate(t, "lead", api.Fields{
 		"first_name": "Rui", "last_name": "Costa", "company": "Costa Lda",
@@ -48,6 +49,7 @@ func TestConvert(t *testing.T) {
 
 // A lead that matches existing records can be converted into them. Only their empty fields are filled.
 func TestConvert_IntoExistingRecords(t *testing.T) {
+	t.Parallel()
 	s := newTestServer(t, nil)
 	existingAccount := s.mustCreate(t, "account", api.Fields{"name": "Mar e Terra, S.A.", "phone": "+351 22 1"}).Item
 	s.mustCreate(t, "account", api.Fields{"name": "Terra"})
@@ -91,6 +93,7 @@ func TestConvert_IntoExistingRecords(t *testing.T) {
 }
 
 func TestConvert_Refuses(t *testing.T) {
+	t.Parallel()
 	s := newTestServer(t, nil)
 	lead := s.mustCreate(t, "lead", api.Fields{"last_name": "Costa"}).Item
 	path := "/api/v1/lead/" + lead.ID + "/convert"

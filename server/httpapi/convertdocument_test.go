@@ -1,4 +1,4 @@
-package httpapi
+package httpapi_test
 
 import (
 	"testing"
@@ -11,6 +11,7 @@ import (
 // A quote converts to an order, shipments, invoices and a credit note, and the lines are copied at each
 // step.
 func TestConvertDocument(t *testing.T) {
+	t.Parallel()
 	s := newTestServer(t, nil)
 	acme := s.mustCreate(t, "account", api.Fields{"name": "Acme"}).Item.ID
 	net := s.mustCreate(t, "product", api.Fields{"code": "NET", "name": "Tuna net"}).Item.ID
@@ -95,6 +96,7 @@ func TestConvertDocument(t *testing.T) {
 }
 
 func TestConvertDocument_Refuses(t *testing.T) {
+	t.Parallel()
 	s := newTestServer(t, nil)
 	acme := s.mustCreate(t, "account", api.Fields{"name": "Acme"}).Item.ID
 	order := s.mustCreate(t, "order", api.Fields{"account": acme, "order_date": "2026-11-01", "status": "confirmed"}).Item.ID

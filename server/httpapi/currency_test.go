@@ -1,4 +1,4 @@
-package httpapi
+package httpapi_test
 
 import (
 	"encoding/json"
@@ -29,6 +29,7 @@ func newEuroServer(t *testing.T) *testServer {
 }
 
 func TestAmounts_ListsAndReportsCompareValues(t *testing.T) {
+	t.Parallel()
 	s := newEuroServer(t)
 	must(t, applySpec(t, s.client, "opportunity", `{"name": "fee", "kind": "decimal", "money": true, "indexed": true}`))
 	for name, amount := range map[string]any{"a": "16000 JPY", "b": "500", "c": "300 KWD", "d": "7000 AUD", "e": nil} {
@@ -79,6 +80,7 @@ func TestAmounts_ListsAndReportsCompareValues(t *testing.T) {
 }
 
 func TestAmounts_RulesCompareValues(t *testing.T) {
+	t.Parallel()
 	s := newEuroServer(t)
 	account := s.mustCreate(t, "account", api.Fields{"name": "Acme", "credit_limit": "900"}).Item.ID
 	for _, condition := range []string{`amount < 900`, `!(amount * 2 > 1800)`, `-amount > "-270 KWD"`, `amount < account.credit_limit`} {
@@ -95,6 +97,7 @@ func TestAmounts_RulesCompareValues(t *testing.T) {
 }
 
 func TestAmounts_CursorAndIndexFollowRates(t *testing.T) {
+	t.Parallel()
 	s := newTestServer(t, nil)
 	must(t, applySpec(t, s.client, "exchange_rate", `{"name": "base", "default": "EUR"}`))
 	must(t, applySpec(t, s.client, "opportunity", `{"name": "fee", "kind": "decimal", "money": true, "indexed": true}`))
@@ -113,6 +116,7 @@ func TestAmounts_CursorAndIndexFollowRates(t *testing.T) {
 }
 
 func TestAmounts_NeedISOCurrencies(t *testing.T) {
+	t.Parallel()
 	s := newTestServer(t, nil)
 	for field, status := range map[string]int{`"credit_limit": "5 EUX"`: 400, `"currency": "€"`: 400, `"currency": "XCG"`: 201} {
 		s.run(t, scenario{name: field, method: "POST", path: "/api/v1/account", body: `{"name": "A", ` + field + `}`, status: status})
@@ -120,6 +124,7 @@ func TestAmounts_NeedISOCurrencies(t *testing.T) {
 }
 
 func TestAmounts_CurrencyChangeConvertsLines(t *testing.T) {
+	t.Parallel()
 	s := newEuroServer(t)
 	account := s.mustCreate(t, "account", api.Fields{"name": "Acme"}).Item.ID
 	order := s.mustCreate(t, "order", api.Fields{"account": account, "number": "1", "order_date": "2026-01-05", "freight": "5"}).Item.ID

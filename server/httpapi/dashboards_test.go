@@ -1,7 +1,8 @@
-package httpapi
+package httpapi_test
 
 import (
 	"encoding/json"
+	"slices"
 	"testing"
 	"time"
 
@@ -13,9 +14,10 @@ import (
 
 // A report is validated when it is saved, and a dashboard returns it with its results.
 func TestDashboard(t *testing.T) {
+	t.Parallel()
 	s := newTestServer(t, nil)
 	acme := s.mustCreate(t, "account", api.Fields{"name": "Acme", "industry": "Mining"}).Item.ID
-	now := s.now
+	now := s.clock()
 	month := time.Date(now.Year(), now.Month(), 1, 0, 0, 0, 0, time.UTC)
 	for day, amount := range map[time.Time]string{month: "100 EUR", month.AddDate(0, 0, -1): "30 EUR", month.AddDate(-1, 0, 0): "7 EUR"} {
 		s.mustCreate(t, "opportunity", api.Fields{"name": "x", "account": acme, "amount": amount, "close_date": day.Format(time.DateOnly)})
@@ -45,6 +47,7 @@ func TestDashboard(t *testing.T) {
 	must(t, err)
 	saved, err := s.client.Reports().List(t.Context())
 	must(t, err)
+	saved = slices.DeleteFunc(saved, func(r api.SavedReport) bool { return r.Shared }) // the built-in ones
 	if len(saved) != 1 || saved[0].Period != report.Period || saved[0].Owner != "ana" {
 		t.Fatalf("got saved reports %+v, want ana's one report", saved)
 	}

@@ -1,4 +1,4 @@
-package httpapi
+package httpapi_test
 
 import (
 	"fmt"
@@ -12,20 +12,21 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/catalog"
 	"github.com/tradepost-crm/tradepost/internal/audit"
+	"github.com/tradepost-crm/tradepost/server/httpapi"
 )
 
 // enableDemo gives ana and rui sign-in links, and returns the variable that the demo's WAN switch sets.
 func enableDemo(t *testing.T, s *signInServer) (online *bool) {
 	t.Helper()
 	online = new(true)
-	s.setup.Demo = &Demo{Users: map[string]crm.RecordID{}, Online: func() bool { return *online }, SetOnline: func(v bool) error { *online = v; return nil }}
-	s.setup.Demo.Satellite = func() bool { return false }
+	demo := &httpapi.Demo{Users: map[string]crm.RecordID{}, Online: func() bool { return *online }, SetOnline: func(v bool) error { *online = v; return nil }}
+	demo.Satellite = func() bool { return false }
 	for key, user := range map[string]string{"ana-key": s.ana, "rui-key": s.rui} {
 		id, err := crm.ParseRecordID(user)
 		must(t, err)
-		s.setup.Demo.Users[key] = id
+		demo.Users[key] = id
 	}
-	s.restartWithAuthenticator(t)
+	s.reconfigure(func(c *httpapi.Config) { c.Demo = demo })
 	return online
 }
 
@@ -50,6 +51,7 @@ func sendFromLoopback(t *testing.T, s *signInServer, status int, pattern, body s
 }
 
 func TestDemo_RoutesAreAbsentByDefault(t *testing.T) {
+	t.Parallel()
 	s := newSignInServer(t)
 	for _, pattern := range []string{"GET /demo/signin?key=", "GET /demo/wan", "PUT /demo/wan"} {
 		sendFromLoopback(t, s, 404, pattern, "", nil)
@@ -57,9 +59,10 @@ func TestDemo_RoutesAreAbsentByDefault(t *testing.T) {
 }
 
 func TestDemo_ExplainsAStaleLinkInPlainText(t *testing.T) {
+	t.Parallel()
 	s := newSignInServer(t)
 	enableDemo(t, s)
-	r, w := httptest.NewRequest("GET", "http://127.0.0.1:8403"+DemoSignInPath+"?key=stale", nil), httptest.NewRecorder()
+	r, w := httptest.NewRequest("GET", "http://127.0.0.1:8403"+httpapi.DemoSignInPath+"?key=stale", nil), httptest.NewRecorder()
 	r.RemoteAddr = "127.0.0.1:4000"
 	r.Header.Set("Accept", "text/html,*/*")
 	s.server.Server.ServeHTTP(w, r)
@@ -71,6 +74,7 @@ func TestDemo_ExplainsAStaleLinkInPlainText(t *testing.T) {
 }
 
 func TestDemo_RefusesWrongKeysAndRemoteRequests(t *testing.T) {
+	t.Parallel()
 	s := newSignInServer(t)
 	online := enableDemo(t, s)
 	for _, key := range []string{"", "ana", "ana-key2", s.ana} {
@@ -97,6 +101,7 @@ func TestDemo_RefusesWrongKeysAndRemoteRequests(t *testing.T) {
 }
 
 func TestDemo_SessionNeedsNoSecondFactorOrReauthentication(t *testing.T) {
+	t.Parallel()
 	s := newSignInServer(t)
 	enableDemo(t, s)
 	s.do(t, "system", "PATCH", "/api/v1/permission/"+catalog.PermissionID("admin", "*").String(), `{"require_mfa":true}`, 200)
@@ -107,16 +112,15 @@ func TestDemo_SessionNeedsNoSecondFactorOrReauthentication(t *testing.T) {
 }
 
 func TestDemo_IsAudited(t *testing.T) {
-	s, dir := newSignInServer(t), t.TempDir()
-	s.log = openAudit(t, dir)
+	t.Parallel()
+	s := newSignInServer(t)
+	s.skipAuditEntries()
 	enableDemo(t, s)
 	sendFromLoopback(t, s, 401, "GET /demo/signin?key=wrong", "", nil)
 	session := sendFromLoopback(t, s, 302, "GET /demo/signin?key=ana-key", "", nil)
 	sendFromLoopback(t, s, 204, "PUT /demo/wan", `{"online":false}`, session)
-	must(t, s.log.Close())
 	var got []string
-	for f, err := range audit.Read(dir, audit.Query{}) {
-		must(t, err)
+	for f := range s.auditEntries(audit.Query{}) {
 		got = append(got, strings.TrimSpace(fmt.Sprintf("%s %s %s", f.Entry.Actor, f.Entry.Action, f.Entry.Outcome)))
 	}
 	if want := []string{"demo.signin unauthorized", "ana@example.com demo.signin", "ana@example.com demo.wan"}; !slices.Equal(got, want) {

@@ -1,4 +1,4 @@
-package httpapi
+package httpapi_test
 
 import (
 	"encoding/json"
@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/internal/audit"
@@ -15,6 +16,7 @@ import (
 // Whatever identifies records in a response is in the audit log and counts against the quota. Aggregates
 // do not.
 func TestDisclosures_AreAuditedAndCounted(t *testing.T) {
+	t.Parallel()
 	m := newRBACServer(t)
 	m.do(t, "system", "POST", "/api/v1/user", `{"name":"Rui","email":"rui@example.com","roles":["admin"],"site":"lisbon"}`, 201)
 	var accounts, contacts []string
@@ -40,14 +42,11 @@ func TestDisclosures_AreAuditedAndCounted(t *testing.T) {
 		"export?" + ofContacts + "fields=account&titles=true":                      slices.Concat(accounts, contacts),
 		"export?" + ofContacts + "format=vcard":                                    slices.Concat(accounts, contacts),
 	} {
-		dir, detector := t.TempDir(), anomaly.New(anomaly.DefaultPolicy())
-		log := openAudit(t, dir)
-		m.restart(func(c *setup) { c.Core.Audit, c.Core.Anomalies = log, detector })
+		m.advance(time.Hour) // starts a new quota period
+		m.skipAuditEntries()
 		m.do(t, "rui@example.com", "GET", "/api/v1/"+path, "", 200)
-		must(t, log.Write(audit.Entry{Time: m.clock(), Action: "flush"}))
 		var logged []string
-		for e, err := range audit.Read(dir, audit.Query{}) {
-			must(t, err)
+		for e := range m.auditEntries(audit.Query{}) {
 			for _, r := range e.Records {
 				logged = append(logged, r.ID.String())
 			}
@@ -56,7 +55,7 @@ func TestDisclosures_AreAuditedAndCounted(t *testing.T) {
 			t.Errorf("%s: the audit log has %d records, want %d", path, len(logged), len(want))
 		}
 		counted := 0
-		for _, u := range detector.Usages(m.clock()) {
+		for _, u := range m.App().Env().Anomalies.Usages(m.clock()) {
 			counted += u.Viewed + u.Exported
 		}
 		if counted != len(want) {
@@ -64,9 +63,8 @@ func TestDisclosures_AreAuditedAndCounted(t *testing.T) {
 		}
 	}
 
-	m.restart(func(c *setup) {
-		c.Core.Audit, c.Core.Anomalies = openAudit(t, t.TempDir()), anomaly.New(anomaly.Policy{Records: 2, Exports: 2})
-	})
+	m.advance(time.Hour)
+	m.setReadQuota(anomaly.Policy{Records: 2, Exports: 2})
 	for _, path := range []string{"reports?", "reports/file?format=csv&"} {
 		status, response := m.request("rui@example.com", "GET", "/api/v1/"+path+ofContacts+"group=email", "")
 		if status != 429 || strings.Contains(response, "p01@") {
@@ -78,8 +76,8 @@ func TestDisclosures_AreAuditedAndCounted(t *testing.T) {
 // A mutation's intent is only a label. It neither names the action nor gives the edit the treatment of an
 // import.
 func TestMutations_ServerNamesTheAction(t *testing.T) {
+	t.Parallel()
 	m := newRBACServer(t)
-	m.restart(func(c *setup) { c.Core.Audit = openAudit(t, t.TempDir()) })
 	const account, lead = `{"op":"create","entity":"account","fields":{"name":"Acme"}}`, `{"op":"create","entity":"lead","fields":{"last_name":"Reis"}}`
 	for _, c := range []struct{ intent, ops, action string }{
 		{"view.save", account, "account.create"},

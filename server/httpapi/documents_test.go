@@ -1,4 +1,4 @@
-package httpapi
+package httpapi_test
 
 import (
 	"bytes"
@@ -93,7 +93,7 @@ func TestDocumentPDF(t *testing.T) {
 
 	credit := m.create(t, "system", "credit_note", `{"invoice":%q,"credit_date":"2026-03-06"}`, invoice)
 	file := m.do(t, "system", "GET", "/api/v1/credit_note/"+credit+"/pdf?language=en", "", 200)
-	wantTexts(t, pdfPages(t, "credit", []byte(file))[0], "Pueblo, CO 81001", "Zoé Roy", "Original invoice|March 5, 2026")
+	wantTexts(t, pdfPages(t, "credit", []byte(file))[0], "Pueblo, CO 81001", "Zoé Roy", "Original invoice|INV-000001|March 5, 2026")
 	if !strings.Contains(file, "/MediaBox [0 0 612.00 792.00]") {
 		t.Error("a letterhead in the US does not use Letter paper")
 	}
@@ -121,9 +121,7 @@ func TestMailMerge(t *testing.T) {
 	m.create(t, letterWriter, "message_template", `{"name":"Hello","language":"fr","subject":"Nouvelles","body":%q}`,
 		`<p>Chère <b>{{ recipient.first_name }}</b>,</p><ol><li><p><i>un</i> <u>deux</u></p><ul><li>trois</li></ul></li><li><a href="https://a.example/x">lien</a></li></ol><script>x</script><p>`+strings.Repeat("Du texte. ", 400)+`</p><p>שלום <b>עולם</b></p>`)
 	m.do(t, letterWriter, "POST", "/api/v1/views", `{"entity":"contact","name":"Sorted","sort":"last_name"}`, 201)
-	dir := t.TempDir()
-	log := openAudit(t, dir)
-	m.restart(func(c *setup) { c.Core.Audit = log })
+	m.skipAuditEntries()
 	run := func(path, body string) (out api.MailMerge) {
 		must(t, json.Unmarshal([]byte(m.do(t, letterWriter, "POST", "/api/v1/"+path, body, 200)), &out))
 		return out
@@ -143,8 +141,7 @@ func TestMailMerge(t *testing.T) {
 	wantTexts(t, pages[1], "69001 Lyon", "Nouvelles|Chère|Zoé|,|1.|un", "•|trois|2.|lien (a.example/x)|Du texte.", "1 / 2")
 	wantTexts(t, m.do(t, "system", "GET", "/api/v1/activity", "", 200), `"items":[]`)
 	exported := false
-	for e, err := range audit.Read(dir, audit.Query{}) {
-		must(t, err)
+	for e := range m.auditEntries(audit.Query{}) {
 		exported = exported || e.Kind == "export" && slices.ContainsFunc(e.Records, func(r audit.Record) bool { return r.ID.String() == zoe })
 	}
 	if !exported {
@@ -188,7 +185,7 @@ func TestFax(t *testing.T) {
 	must(t, json.Unmarshal([]byte(m.do(t, letterWriter, "POST", "/api/v1/faxes", `{"entity":"quote","record":"`+quote+`"}`, 201)), &fax))
 	activity := m.do(t, letterWriter, "GET", "/api/v1/activity/"+fax.Activity, "", 200)
 	wantTexts(t, activity, `"kind":"fax"`, `"delivery":"queued"`, `"number":"+33`, quote, contact)
-	wantTexts(t, m.do(t, letterWriter, "GET", "/api/v1/activity/"+fax.Activity+"/files", "", 200), `"name":"Devis.pdf`, "application/pdf")
+	wantTexts(t, m.do(t, letterWriter, "GET", "/api/v1/activity/"+fax.Activity+"/files", "", 200), `"name":"Devis QUO-000001.pdf`, "application/pdf")
 
 	letter := `{"entity":"lead","html":"Hi {{ last_name }}","record":"` + m.create(t, "system", "lead", `{"last_name":"Lee","territory":"lis"}`) + `"`
 	wantTexts(t, m.do(t, letterWriter, "POST", "/api/v1/message_template/preview", letter+`}`, 200), "Hi Lee")

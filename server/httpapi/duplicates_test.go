@@ -1,4 +1,4 @@
-package httpapi
+package httpapi_test
 
 import (
 	"strings"
@@ -12,6 +12,7 @@ import (
 // A user enters a duplicate account, gets a warning, finds the pair and merges it. The old ID still works
 // for reads, edits and unmerging.
 func TestDuplicates(t *testing.T) {
+	t.Parallel()
 	s := newTestServer(t, nil)
 	ctx := t.Context()
 	original := s.mustCreate(t, "account", api.Fields{"name": "Acme Lda", "phone": "+351 21 000 01 00"})

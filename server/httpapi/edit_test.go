@@ -1,7 +1,8 @@
-package httpapi
+package httpapi_test
 
 import (
 	"encoding/json"
+	"fmt"
 	"reflect"
 	"strings"
 	"testing"
@@ -11,10 +12,12 @@ import (
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/catalog"
+	"github.com/tradepost-crm/tradepost/server/servertest"
 )
 
 // The ops of a mutation, such as an order and its lines, are applied atomically.
 func TestMutations(t *testing.T) {
+	t.Parallel()
 	s := newTestServer(t, nil)
 	s.mustCreate(t, "account", api.Fields{"id": acmeID, "name": "Acme", "tags": []string{"red"}})
 	order := `{"op":"create","entity":"order","record":"` + orderID + `","fields":{"account":"` + acmeID + `","order_date":"2026-11-21","number":"X-1"}}`
@@ -59,6 +62,7 @@ func TestMutations(t *testing.T) {
 
 // A preview computes an order's totals exactly as saving would, but saves nothing.
 func TestMutations_Preview(t *testing.T) {
+	t.Parallel()
 	s := newTestServer(t, nil)
 	s.mustCreate(t, "account", api.Fields{"id": acmeID, "name": "Acme"})
 	ops := func(discount string) string {
@@ -75,6 +79,7 @@ func TestMutations_Preview(t *testing.T) {
 
 // A stale record version is not an error: the edit is merged field by field.
 func TestConcurrentEdits(t *testing.T) {
+	t.Parallel()
 	s := newTestServer(t, nil)
 	created := s.mustCreate(t, "account", api.Fields{"name": "Acme", "rating": "cold"})
 	id, version := created.Item.ID, created.Item.ETag
@@ -132,11 +137,11 @@ func entityByID(t *testing.T, s *testServer, id crm.EntityID) *crm.Entity {
 
 // A rejected edit can be reapplied once the cause is fixed.
 func TestReview_Apply(t *testing.T) {
+	t.Parallel()
 	s := newTestServer(t, nil)
-	first := s.mustCreate(t, "user", api.Fields{"name": "Ana", "email": "ana@example.com"})
-	_, err := s.client.Records().Create(t.Context(), "user", api.Fields{"name": "Anna", "email": "ANA@example.com"}, 0)
-	if crm.CodeOf(err) != crm.CodeDuplicateKey || client.OutcomeOf(err) == nil || client.OutcomeOf(err).Kind != "rejected" {
-		t.Fatalf("duplicate email: got %v with outcome %+v, want a duplicate_key rejection", err, client.OutcomeOf(err))
+	first := s.mustCreate(t, "account", api.Fields{"name": "Ana", "external_id": "A"})
+	if o := s.reject("ana", `{"op":"create","entity":"account","fields":{"name":"Anna","external_id":"A"}}`); o.Code != crm.CodeDuplicateKey {
+		t.Fatalf("duplicate key: got %+v, want a duplicate_key rejection", o)
 	}
 	list, err := s.client.Reviews().Page(t.Context(), client.ReviewQuery{Status: "open", Kind: "rejected"})
 	must(t, err)
@@ -144,12 +149,12 @@ func TestReview_Apply(t *testing.T) {
 	if len(list.Items) != 1 || len(a.Ops) != 1 || a.Ops[0].Op != "create" || strings.Join(a.Actions, " ") != "apply dismiss" {
 		t.Fatalf("review queue: %+v", list.Items)
 	}
-	_, err = s.client.Records().Patch(t.Context(), "user", first.Item.ID, "", api.Fields{"email": "ana.old@example.com"}, 0)
+	_, err = s.client.Records().Patch(t.Context(), "account", first.Item.ID, "", api.Fields{"external_id": "B"}, 0)
 	must(t, err)
 	result, err := s.client.Reviews().Resolve(t.Context(), a.ID, "apply", 0)
 	must(t, err)
 	if result.Items[0].Text("name") != "Anna" || result.Items[1].Text("status") != "resolved" {
-		t.Errorf("after apply: got %s, want the new user and a resolved item", result.Records)
+		t.Errorf("after apply: got %s, want the new account and a resolved item", result.Records)
 	}
 	resolvedItem, err := s.client.Reviews().Get(t.Context(), a.ID)
 	must(t, err)
@@ -176,10 +181,10 @@ func TestReview_Apply(t *testing.T) {
 }
 
 func TestReview_Dismiss(t *testing.T) {
+	t.Parallel()
 	s := newTestServer(t, nil)
-	_, err := s.client.Records().Create(t.Context(), "account", api.Fields{}, 0)
-	if crm.CodeOf(err) != crm.CodeRequired {
-		t.Fatal(err)
+	if o := s.reject("ana", `{"op":"create","entity":"account","fields":{"rating":"hot"}}`); o.Code != crm.CodeRequired {
+		t.Fatal(o)
 	}
 	list, err := s.client.Reviews().Page(t.Context(), client.ReviewQuery{})
 	must(t, err)
@@ -193,6 +198,7 @@ func TestReview_Dismiss(t *testing.T) {
 // An edit at an offline branch is saved locally and visible immediately. Its status changes to "committed"
 // once the masters have committed it.
 func TestSavedHere(t *testing.T) {
+	t.Parallel()
 	s := newTestServer(t, nil)
 	created := s.mustCreate(t, "account", api.Fields{"name": "Acme"})
 	s.goOffline()
@@ -221,7 +227,7 @@ func TestSavedHere(t *testing.T) {
 		}
 		results <- out
 	}()
-	s.waitFor(func() bool { return len(s.pending) == 3 })
+	s.awaitOutbox(3)
 	s.goOnline()
 	if out := <-results; out.Saved != "committed" || out.Outcome == nil || out.Outcome.Kind != "accepted" {
 		t.Errorf("edit with wait: got %+v, want committed and accepted", out.WriteResult)
@@ -234,6 +240,7 @@ func TestSavedHere(t *testing.T) {
 }
 
 func TestItem_RoundTrip(t *testing.T) {
+	t.Parallel()
 	in := `{"_entity":"field","_etag":"10-3","entity":16,"id":"` + acmeID + `","name":"x","set":["a","b"],` +
 		`"sum":{"amount":"1.50","currency":"EUR"},"owner":{"id":"` + missingID + `","title":"Ana"},` +
 		`"place":{"city":"Köln","country":"DE"},"none":null}`
@@ -256,5 +263,34 @@ func TestItem_RoundTrip(t *testing.T) {
 	must(t, json.Unmarshal(out, &decoded))
 	if !reflect.DeepEqual(decoded, record) {
 		t.Errorf("%+v round-trips to %+v", record, decoded)
+	}
+}
+
+func (s *testServer) awaitOutbox(want int) {
+	servertest.Eventually(s.tb, func() error {
+		if got := s.Replica().Status().Outbox.Entries; got < want {
+			return fmt.Errorf("the outbox has %d edits, want %d", got, want)
+		}
+		return nil
+	})
+}
+
+// A caller that waits for the masters gets the outcome of a rejected edit with the error.
+func TestWait_ReportsRejection(t *testing.T) {
+	t.Parallel()
+	s := newTestServer(t, nil)
+	s.goOffline()
+	account := api.Fields{"name": "Acme", "external_id": "A"}
+	s.hq.Create(t, "account", account)
+	result := make(chan error, 1)
+	go func() {
+		_, err := s.client.Records().Create(t.Context(), "account", account, servertest.WaitCommitted)
+		result <- err
+	}()
+	s.awaitOutbox(1)
+	s.goOnline()
+	err := <-result
+	if o := client.OutcomeOf(err); crm.CodeOf(err) != crm.CodeDuplicateKey || o == nil || o.Kind != "rejected" {
+		t.Errorf("got %v with outcome %+v, want a duplicate_key rejection", err, o)
 	}
 }

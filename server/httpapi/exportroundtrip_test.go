@@ -1,4 +1,4 @@
-package httpapi
+package httpapi_test
 
 import (
 	"context"
@@ -19,12 +19,13 @@ import (
 
 // An actorNode reads as one user, like the node of an import job.
 type actorNode struct {
-	*testServer
+	app.Node
+	s     *testServer
 	actor string
 }
 
 func (n actorNode) Read(ctx context.Context, c crm.Consistency, fn func(*store.Reader) error) (crm.Freshness, error) {
-	return n.server.cfg.App.Read(ctx, app.Caller{Actor: n.actor}, c, fn)
+	return n.s.App().Read(ctx, app.Caller{Actor: n.actor}, c, fn)
 }
 
 func (n actorNode) schema(t *testing.T) (schema *crm.Schema) {
@@ -37,8 +38,8 @@ func (n actorNode) schema(t *testing.T) (schema *crm.Schema) {
 // wantUnchanged checks that importing a file would change nothing, and returns the number of rows.
 func (n actorNode) wantUnchanged(t *testing.T, entity, name, content string) int {
 	t.Helper()
-	file := importer.File{Name: name, UploadedAt: n.clock(), Open: func() (io.ReadCloser, error) { return io.NopCloser(strings.NewReader(content)), nil }}
-	plan, err := importer.Analyze(t.Context(), file, api.ImportSpec{Entity: entity}, n.schema(t), "lisbon")
+	file := importer.File{Name: name, UploadedAt: n.s.clock(), Open: func() (io.ReadCloser, error) { return io.NopCloser(strings.NewReader(content)), nil }}
+	plan, err := importer.Analyze(t.Context(), file, api.ImportSpec{Entity: entity}, n.schema(t), "hq")
 	if err != nil {
 		t.Errorf("%s imports %s: %v", n.actor, name, err)
 		return 0
@@ -53,6 +54,7 @@ func (n actorNode) wantUnchanged(t *testing.T, entity, name, content string) int
 
 // Importing an unedited export changes nothing, for every built-in role and every entity that it may export.
 func TestExport_ImportChangesNothing(t *testing.T) {
+	t.Parallel()
 	m := newRBACServer(t)
 	company, err := sample.NewCompany(1, 4, []sample.Site{{Name: "lisbon", Country: "PT", Territory: "lis"}}, "lisbon", noon)
 	must(t, err)
@@ -73,7 +75,7 @@ func TestExport_ImportChangesNothing(t *testing.T) {
 		}
 	}
 	for _, actor := range actors {
-		n, rows := actorNode{m.testServer, actor}, 0
+		n, rows := actorNode{m.Backend(), m.testServer, actor}, 0
 		for _, e := range catalog.Entities() {
 			files := map[string]string{"csv": ".csv"}
 			switch e.Name {
@@ -100,6 +102,7 @@ func TestExport_ImportChangesNothing(t *testing.T) {
 // Links to ambiguous, hidden and deleted records survive a round trip, as do values that a file cannot
 // hold exactly.
 func TestExport_ImportKeepsDifficultValues(t *testing.T) {
+	t.Parallel()
 	const rui = "rui@example.com"
 	m := newRBACServer(t)
 	m.create(t, "system", "permission", `{"role":"clerk","entity":"contact","read":"all","edit":"all","export":"all","import":"all"}`)
@@ -112,17 +115,17 @@ func TestExport_ImportKeepsDifficultValues(t *testing.T) {
 	for name, id := range accounts {
 		m.create(t, "system", "contact", `{"last_name":%q,"account":%q,"description":"a\r\nb","tags":["x;y"],"mailing_address":{"street":"Rua 1\r\n2B","city":"Porto "}}`, name, id)
 	}
-	n := actorNode{m.testServer, rui}
 	deleted, err := crm.ParseRecordID(accounts["Deleted"])
 	must(t, err)
-	must(t, m.base.Update(func(tx *store.Tx) error { // a delete would also remove the contact or its link
+	m.editStore(func(tx *store.Tx) error { // a delete would also remove the contact or its link
 		rec, err := tx.Record(catalog.Account, deleted)
 		if err != nil {
 			return err
 		}
 		rec.Deleted = true
 		return tx.Put(rec)
-	}))
+	})
+	n := actorNode{m.Backend(), m.testServer, rui}
 	for format, name := range map[string]string{"csv": "c.csv", "xlsx": "c.xlsx", "vcard": "c.vcf", "csv&fields=id,last_name,account": "list.csv"} {
 		file := m.do(t, rui, "GET", "/api/v1/export?entity=contact&titles=true&format="+format, "", 200)
 		if rows := n.wantUnchanged(t, "contact", name, file); rows != len(accounts) {

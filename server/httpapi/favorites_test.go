@@ -1,4 +1,4 @@
-package httpapi
+package httpapi_test
 
 import (
 	"fmt"
@@ -9,6 +9,7 @@ import (
 )
 
 func TestFavorites_HiddenRecordIsLikeMissing(t *testing.T) {
+	t.Parallel()
 	m := newRBACServer(t)
 	id := crm.RecordID{}.Derive
 	m.do(t, "system", "POST", "/api/v1/territories", `{"code":"osl","name":"Oslo"}`, 201)
@@ -29,6 +30,7 @@ func TestFavorites_HiddenRecordIsLikeMissing(t *testing.T) {
 }
 
 func TestFavorites_OnlyForOneself(t *testing.T) {
+	t.Parallel()
 	m := newRBACServer(t)
 	m.create(t, "system", "user", `{"name":"Ana","email":"ana@example.com","roles":["sales"],"site":"lisbon"}`)
 	account := m.create(t, "ana@example.com", "account", `{"name":"Acme"}`)
@@ -38,6 +40,7 @@ func TestFavorites_OnlyForOneself(t *testing.T) {
 }
 
 func TestReusedID_RemoveFavorite(t *testing.T) {
+	t.Parallel()
 	m := newRBACServer(t)
 	id := crm.RecordID{}.Derive("same")
 	same := m.createAs(t, "system", "account", id, `"name":"Acme"`)

@@ -1,4 +1,4 @@
-package httpapi
+package httpapi_test
 
 import (
 	"fmt"
@@ -6,11 +6,13 @@ import (
 	"testing"
 
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/server/config"
 )
 
 func TestFiles_QuotaPerCaller(t *testing.T) {
+	t.Parallel()
 	m := newRBACServer(t)
-	m.restart(func(c *setup) { c.Core.MaxFileBytes = 4 << 30 })
+	m.restart(func(s *config.Settings, _ *config.Env) { s.FileMB = 4 << 10 })
 	id := crm.RecordID{}.Derive
 	m.createAs(t, "system", "user", id("rui"), `"name":"Rui","email":"rui@example.com","roles":["admin"],"site":"lisbon"`)
 	account := m.createAs(t, "system", "account", id("account"), `"name":"Acme"`)

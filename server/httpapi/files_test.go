@@ -1,4 +1,4 @@
-package httpapi
+package httpapi_test
 
 import (
 	"bytes"
@@ -10,12 +10,15 @@ import (
 
 	"github.com/tradepost-crm/tradepost/client"
 	"github.com/tradepost-crm/tradepost/client/api"
+	"github.com/tradepost-crm/tradepost/server/config"
+	"github.com/tradepost-crm/tradepost/server/httpapi"
 )
 
 // An upload is chunked and resumable, the file is listed only when it is complete, and a browser cannot
 // execute it.
 func TestFiles(t *testing.T) {
-	s := newTestServer(t, func(c *setup) { c.Core.MaxFileBytes = 1 << 20 })
+	t.Parallel()
+	s := newTestServer(t, nil, func(s *config.Settings, _ *config.Env) { s.FileMB = 1 })
 	account := s.mustCreate(t, "account", api.Fields{"name": "Harbour"}).Item.ID
 	content := []byte("<script>alert(1)</script>" + strings.Repeat("tide ", 30_000))
 	info := client.FileInfo{Name: "Größe \"1\".html", Size: int64(len(content)), ModifiedAt: noon}
@@ -55,7 +58,7 @@ func TestFiles(t *testing.T) {
 	defer resp.Body.Close()
 	wantHeaders := map[string]string{
 		"Content-Type":            "application/octet-stream",
-		"Content-Security-Policy": sandboxPolicy,
+		"Content-Security-Policy": httpapi.SandboxPolicy,
 		"X-Content-Type-Options":  "nosniff",
 		"Content-Disposition":     "attachment; filename*=utf-8''Gr%C3%B6%C3%9Fe%20%221%22.html",
 	}
@@ -80,6 +83,7 @@ func TestFiles(t *testing.T) {
 
 // An upload resumes only for the same file, so that parts of different files are never mixed.
 func TestFiles_ResumeOnlySameFile(t *testing.T) {
+	t.Parallel()
 	s := newTestServer(t, nil)
 	account := s.mustCreate(t, "account", api.Fields{"name": "Harbour"}).Item.ID
 	begin := func(info map[string]any) string {
@@ -101,6 +105,7 @@ func TestFiles_ResumeOnlySameFile(t *testing.T) {
 
 // Read access to a record allows reading its files, and edit access allows attaching and deleting them.
 func TestFiles_InheritRecordPermissions(t *testing.T) {
+	t.Parallel()
 	m := newRBACServer(t)
 	const ownRecordsOnly = `{"role":"sole","entity":"*","read":"own","create":"own","edit":"own","delete":"own",` +
 		`"export":"none","reveal":"none"}`
@@ -156,6 +161,7 @@ func TestFiles_InheritRecordPermissions(t *testing.T) {
 }
 
 func TestFiles_WrongSize(t *testing.T) {
+	t.Parallel()
 	s := newTestServer(t, nil)
 	files := "/api/v1/account/" + s.mustCreate(t, "account", api.Fields{"name": "Acme"}).Item.ID + "/files"
 	s.run(t, scenario{name: "empty", method: "POST", path: files, body: `{"name":"a.txt","size":0}`, status: 400, code: "invalid"})

@@ -2,25 +2,19 @@ package httpapi
 
 import (
 	"bytes"
-	"encoding/base64"
 	"encoding/json"
-	"errors"
-	"io/fs"
-	"log/slog"
 	"net/http"
 	"os"
 	"path/filepath"
 	"strings"
 	"testing"
-	"unicode/utf8"
 
-	"github.com/tradepost-crm/tradepost/client"
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 )
 
-// hostileInputs is the path of an optional corpus of hostile inputs outside the repository.
-const hostileInputs = "../../../shared/data/abuse"
+// HostileInputs is the path of an optional corpus of hostile inputs outside the repository.
+const HostileInputs = "../../../shared/data/abuse"
 
 // parseObject rejects input that encoding/json would reject or alter, and returns all other input
 // unchanged.
@@ -83,59 +77,22 @@ func FuzzHeaders(f *testing.F) {
 	})
 }
 
-// Each string of the Big List of Naughty Strings either round-trips unchanged or is rejected with a client
-// error.
-func TestNaughtyStrings(t *testing.T) {
-	raw, err := os.ReadFile(filepath.Join(hostileInputs, "blns", "blns.base64.json"))
-	if errors.Is(err, fs.ErrNotExist) {
-		t.Skip("the corpus of hostile inputs is not installed")
-	}
-	must(t, err)
-	var list []string
-	must(t, json.Unmarshal(raw, &list))
-	s := newTestServer(t, nil)
-	valid, stored := 0, 0
-	for _, encoded := range list {
-		text, err := base64.StdEncoding.DecodeString(encoded)
-		must(t, err)
-		valid += boolToInt(utf8.Valid(text)) // the corpus splits long strings, even inside a character
-		created, err := s.client.Records().Create(t.Context(), "account", api.Fields{"name": "x", "description": string(text)}, 0)
-		if err != nil {
-			if code := crm.CodeOf(err); code != crm.CodeInvalid && code != crm.CodeTooLarge {
-				t.Errorf("%q: %v", text, err)
-			}
-			continue
-		}
-		stored++
-		it, _, err := s.client.Records().Get(t.Context(), "account", created.Item.ID, client.ReadOptions{})
-		must(t, err)
-		if got, want := it.Text("description"), strings.TrimSpace(string(text)); got != want {
-			t.Errorf("%q came back as %q", want, got)
-		}
-	}
-	if stored < valid*9/10 {
-		t.Errorf("only %d of %d were stored", stored, valid)
-	}
-}
-
-func boolToInt(b bool) int {
-	if b {
-		return 1
-	}
-	return 0
-}
-
 // In the JSON test suite, n_ files must be rejected, y_ files that hold an object must be accepted, and
 // nothing may panic.
 func TestJSONSuite(t *testing.T) {
-	files, err := filepath.Glob(filepath.Join(hostileInputs, "json", "test_parsing", "*.json"))
-	must(t, err)
+	t.Parallel()
+	files, err := filepath.Glob(filepath.Join(HostileInputs, "json", "test_parsing", "*.json"))
+	if err != nil {
+		t.Fatal(err)
+	}
 	if len(files) == 0 {
 		t.Skip("the corpus of hostile inputs is not installed")
 	}
 	for _, file := range files {
 		body, err := os.ReadFile(file)
-		must(t, err)
+		if err != nil {
+			t.Fatal(err)
+		}
 		_, got := parseObject(body)
 		name := filepath.Base(file)
 		var object map[string]any
@@ -143,27 +100,5 @@ func TestJSONSuite(t *testing.T) {
 		if strings.HasPrefix(name, "n_") && got == nil || mustAccept && got != nil {
 			t.Errorf("%s: wrongly accepted or rejected: error = %v", name, got)
 		}
-	}
-}
-
-func logTo(b *strings.Builder) *slog.Logger { return slog.New(slog.NewTextHandler(b, nil)) }
-
-// benchmarkGet benchmarks GET requests to url over one connection.
-func benchmarkGet(b *testing.B, url, token string) {
-	client := &http.Client{Transport: &http.Transport{}}
-	defer client.CloseIdleConnections()
-	r, err := http.NewRequest("GET", url, nil)
-	must(b, err)
-	if token != "" {
-		r.Header.Set("Authorization", "Bearer "+token)
-	}
-	var sink bytes.Buffer
-	for b.Loop() {
-		resp, err := client.Do(r)
-		must(b, err)
-		sink.Reset()
-		_, err = sink.ReadFrom(resp.Body)
-		must(b, err)
-		must(b, resp.Body.Close())
 	}
 }

@@ -1,4 +1,4 @@
-package httpapi
+package httpapi_test
 
 import (
 	"encoding/json"
@@ -10,6 +10,7 @@ import (
 // A failed edit discloses nothing about a record that its author cannot see. Right and wrong guesses at
 // the record's values both get not_found.
 func TestMutations_ErrorsDoNotRevealHiddenRecords(t *testing.T) {
+	t.Parallel()
 	m := newRBACServer(t)
 	create := func(entity, fields string) string {
 		var w struct{ Record struct{ ID string } }

@@ -16,6 +16,7 @@ import (
 )
 
 func TestConcurrency_HostedNodeLimitsLargeEdits(t *testing.T) {
+	t.Parallel()
 	for _, c := range []struct {
 		hosted    bool
 		bodyBytes int
@@ -37,6 +38,7 @@ func TestConcurrency_HostedNodeLimitsLargeEdits(t *testing.T) {
 }
 
 func TestConcurrency_HostedNodeChargesReports(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		limiter, err := newRateLimiter(0, prometheus.NewRegistry())
 		if err != nil {

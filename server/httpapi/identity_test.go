@@ -1,4 +1,4 @@
-package httpapi
+package httpapi_test
 
 import (
 	"fmt"
@@ -16,6 +16,7 @@ func (m *permissionMatrix) createAs(t *testing.T, actor, entity string, id crm.R
 }
 
 func TestLinks_HiddenTargetIsLikeMissing(t *testing.T) {
+	t.Parallel()
 	m := newRBACServer(t)
 	id := crm.RecordID{}.Derive
 	m.do(t, "system", "POST", "/api/v1/territories", `{"code":"osl","name":"Oslo"}`, 201)
@@ -37,6 +38,7 @@ func TestLinks_HiddenTargetIsLikeMissing(t *testing.T) {
 }
 
 func TestReusedID_TitlesAndFavorites(t *testing.T) {
+	t.Parallel()
 	m := newRBACServer(t)
 	id := crm.RecordID{}.Derive
 	same := m.createAs(t, "system", "account", id("same"), `"name":"Acme"`)
@@ -53,6 +55,7 @@ func TestReusedID_TitlesAndFavorites(t *testing.T) {
 }
 
 func TestConvertLead_AvoidsAccountWithItsID(t *testing.T) {
+	t.Parallel()
 	m := newRBACServer(t)
 	leadID := crm.RecordID{}.Derive("lead")
 	lead := m.createAs(t, "system", "lead", leadID, `"last_name":"Reis","company":"Acme"`)
@@ -63,6 +66,7 @@ func TestConvertLead_AvoidsAccountWithItsID(t *testing.T) {
 }
 
 func TestReusedID_ReviewFilter(t *testing.T) {
+	t.Parallel()
 	m := newRBACServer(t)
 	id := crm.RecordID{}.Derive
 	same := m.createAs(t, "system", "account", id("same"), `"name":"Acme"`)

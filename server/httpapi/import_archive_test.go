@@ -1,4 +1,4 @@
-package httpapi
+package httpapi_test
 
 import (
 	"archive/zip"
@@ -12,6 +12,7 @@ import (
 )
 
 func TestImport_ArchiveHasTheCallersPermissions(t *testing.T) {
+	t.Parallel()
 	const sales, clerk, at = "sales@example.com", "clerk@example.com", ",2024-03-04 09:00:00\n"
 	m := newImportServer(t, "sales", "clerk")
 	m.create(t, "system", "permission", `{"role":"clerk","entity":"*","read":"all","create":"all","edit":"all"}`)

@@ -1,35 +1,23 @@
-package httpapi
+package httpapi_test
 
 import (
-	"context"
 	"encoding/json"
 	"fmt"
-	"log/slog"
 	"net/http/httptest"
 	"os"
 	"strings"
-	"sync"
 	"testing"
 
-	"github.com/tradepost-crm/tradepost/app/bulk"
 	"github.com/tradepost-crm/tradepost/client/api"
 )
 
-// newImportServer returns a server that runs jobs, with the users ROLE@example.com.
+// newImportServer returns a server with the users ROLE@example.com.
 func newImportServer(t *testing.T, roles ...string) *permissionMatrix {
 	m := newRBACServer(t)
 	for _, role := range roles {
 		user := fmt.Sprintf(`{"name":%q,"email":"%[1]s@example.com","roles":[%[1]q],"team":"north","site":"lisbon"}`, role)
 		m.do(t, "system", "POST", "/api/v1/user", user, 201)
 	}
-	j, err := bulk.Open(bulk.Config{Dir: t.TempDir(), App: m.server.cfg.App, Now: m.clock, Logger: slog.New(slog.DiscardHandler), MinFreeBytes: 1,
-		WriteFileAtomic: func(path string, b []byte) error { return os.WriteFile(path, b, 0o600) }})
-	must(t, err)
-	m.restart(func(c *setup) { c.Jobs = j })
-	ctx, cancel := context.WithCancel(t.Context())
-	var running sync.WaitGroup
-	running.Go(func() { j.Run(ctx) })
-	t.Cleanup(func() { cancel(); running.Wait() })
 	return m
 }
 
@@ -50,8 +38,8 @@ func (b unreadBody) Read([]byte) (int, error) {
 }
 
 func TestImport_ReadOnlyCallersCannotUpload(t *testing.T) {
+	t.Parallel()
 	m := newImportServer(t, "auditor", "shipping", "data_protection", "admin", "manager", "sales", "service", "billing")
-	useRealTokens(t, m)
 	serviceAccount := newServiceClient(t, m, "bi", `,"roles":["auditor"]`)
 	for _, token := range []string{serviceAccount.token, "auditor@example.com", "shipping@example.com", "data_protection@example.com"} {
 		r, w := httptest.NewRequest("POST", "/api/v1/jobs?name=a.xlsx", unreadBody{t}), httptest.NewRecorder()
@@ -66,6 +54,7 @@ func TestImport_ReadOnlyCallersCannotUpload(t *testing.T) {
 }
 
 func TestImport_PermissionAppliesToEveryStep(t *testing.T) {
+	t.Parallel()
 	const clerk = "clerk@example.com"
 	m := newImportServer(t, "clerk")
 	m.create(t, "system", "permission", `{"role":"clerk","entity":"*","read":"all","create":"all","edit":"all"}`)
@@ -104,6 +93,7 @@ func TestImport_PermissionAppliesToEveryStep(t *testing.T) {
 }
 
 func TestImport_UploadQuota(t *testing.T) {
+	t.Parallel()
 	m := newImportServer(t, "sales", "billing")
 	var last string
 	for range 50 {

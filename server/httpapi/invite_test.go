@@ -1,34 +1,20 @@
-package httpapi
+package httpapi_test
 
 import (
 	"encoding/json"
 	"fmt"
-	"net/netip"
 	"regexp"
 	"strings"
 	"testing"
 
-	"github.com/tradepost-crm/tradepost/app"
 	"github.com/tradepost-crm/tradepost/client/api"
-	"github.com/tradepost-crm/tradepost/internal/mail"
 	"github.com/tradepost-crm/tradepost/test/smtpsink"
 )
-
-// newSinkSender returns a sender that delivers to sink.
-func newSinkSender(sink *smtpsink.Sink) *mail.Sender {
-	return &mail.Sender{
-		Settings:        mail.Settings{Server: sink.Addr, From: "Acme <service@example.com>", Plain: true},
-		AllowedNetworks: []netip.Prefix{netip.MustParsePrefix("127.0.0.1/32")},
-	}
-}
 
 // enableMail configures the node to send email, and returns the sink that receives it.
 func (s *signInServer) enableMail(t *testing.T) *smtpsink.Sink {
 	sink := smtpsink.New(t, nil, false, nil)
-	sender := newSinkSender(sink)
-	s.restart(func(c *setup) {
-		c.Core.Mail = app.MailConfig{Provider: sender, WebAddress: "https://lisbon.example.com"}
-	})
+	s.setMailServer(sink.Addr)
 	return sink
 }
 
@@ -36,6 +22,7 @@ var linkSecret = regexp.MustCompile(`https://lisbon\.example\.com/\S+#\w+=(\w+)\
 
 // A user invited by email signs in with the link in the message. The link is not returned to the inviter.
 func TestInvite_ByEmail(t *testing.T) {
+	t.Parallel()
 	s := newSignInServer(t)
 	invite := func(want int) string {
 		return s.do(t, "system", "POST", "/api/v1/user/"+s.ana+"/invitation", `{"send_email":true}`, want)
@@ -63,4 +50,11 @@ func TestInvite_ByEmail(t *testing.T) {
 	if response := invite(502); !strings.Contains(response, "no such person") {
 		t.Errorf("unknown recipient: got %s, want the mail server's error", response)
 	}
+}
+
+func (s *testServer) setMailServer(addr string) {
+	s.tb.Helper()
+	server := api.MailServer{Server: addr, From: "Acme <service@example.com>"}
+	_, err := s.hq.Client.Company().SetMailServer(s.tb.Context(), api.MailServerInput{MailServer: server, WebAddress: "https://lisbon.example.com"})
+	must(s.tb, err)
 }

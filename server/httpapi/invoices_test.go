@@ -1,4 +1,4 @@
-package httpapi
+package httpapi_test
 
 import (
 	"bytes"
@@ -10,6 +10,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/tradepost-crm/tradepost/client"
 	"github.com/tradepost-crm/tradepost/client/api"
 )
 
@@ -100,6 +101,10 @@ func TestInvoice_LineTax(t *testing.T) {
 	m, _, account, _ := newDocumentServer(t)
 	m.create(t, "system", "tax_rate", `{"name":"Reduced","rate":"5.5","is_default":true}`)
 	m.create(t, "system", "tax_rate", `{"name":"Standard","rate":"20","is_default":true}`)
+	for term, err := range m.client.Records().List(t.Context(), "payment_term", client.Query{Filter: "is_default == true"}) {
+		must(t, err)
+		m.Patch(t, "payment_term", term.ID, api.Fields{"is_default": false}) // so that the invoice has no due date
+	}
 	invoice := m.create(t, "system", "invoice", `{"account":%q,"invoice_date":"2026-03-05","currency":"JPY"}`, account)
 	const newLine = `{"invoice":%q,"quantity":"1","unit_price":"1000 JPY"}`
 	line := "/api/v1/invoice_line/" + m.create(t, "system", "invoice_line", newLine, invoice)
@@ -121,7 +126,7 @@ func TestInvoice_LineTax(t *testing.T) {
 	}
 	m.do(t, "system", "PATCH", line, `{"tax_code":"Standart"}`, 400)
 	m.do(t, "system", "POST", "/api/v1/payment_term", `{"name":"Net 45","days":30}`, 400)
-	terms := m.create(t, "system", "payment_term", `{"name":"Net 30","days":30}`)
+	terms := m.create(t, "system", "payment_term", `{"name":"Net 31","days":31}`)
 	m.do(t, "system", "PATCH", "/api/v1/payment_term/"+terms, `{"name":"Net 45","days":45}`, 400)
 	wantTexts(t, m.do(t, "system", "GET", "/api/v1/invoice/"+invoice+"/warnings", "", 200), "line_tax", "due_date")
 

@@ -1,4 +1,4 @@
-package httpapi
+package httpapi_test
 
 import (
 	"cmp"
@@ -12,6 +12,7 @@ import (
 // The web app translates built-in labels from a list that must be regenerated manually. See
 // web/scripts/builtin-labels.mjs.
 func TestSchema_EveryLabelIsInTheApp(t *testing.T) {
+	t.Parallel()
 	list, err := os.ReadFile("../../web/src/ui/builtinLabels.ts")
 	must(t, err)
 	type labeled struct{ Label, Value string }

@@ -1,4 +1,4 @@
-package httpapi
+package httpapi_test
 
 import (
 	"net/http"
@@ -6,25 +6,28 @@ import (
 	"testing"
 
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/server/httpapi"
 )
 
 // A locked node serves only the routes needed to operate and repair it.
 func TestLocked(t *testing.T) {
+	t.Parallel()
 	m := newRBACServer(t)
 	m.do(t, "system", "POST", "/api/v1/account", `{"id":"`+acmeID+`","name":"Acme","territory":"lis"}`, 201)
-	m.server.cfg.CheckUnlocked = func() error { return &crm.Error{Code: crm.CodeLeaseLocked, Message: "lease expired"} }
+	m.useBranch()
+	m.server.Config().CheckUnlocked = func() error { return &crm.Error{Code: crm.CodeLeaseLocked, Message: "lease expired"} }
 	served := 0
-	for _, r := range m.server.routes() {
-		if r.allow == anyone {
+	for _, r := range m.server.APIRoutes() {
+		if r.Allow == httpapi.Anyone {
 			continue
 		}
-		path := strings.NewReplacer("{entity}", "account", "{node}", "3", "{id}", acmeID).Replace(r.path)
-		status, response := m.request("system", r.method, path, "{}")
+		path := strings.NewReplacer("{entity}", "account", "{node}", "3", "{id}", acmeID).Replace(r.Path)
+		status, response := m.request("system", r.Method, path, "{}")
 		locked := status == http.StatusServiceUnavailable && strings.Contains(response, `"code":"lease_locked"`)
-		if locked == r.has(whileLocked) || strings.Contains(response, "Acme") {
-			t.Errorf("%s %s: unexpected response from a locked node: %d %s", r.method, r.path, status, response)
+		if locked == r.Has(httpapi.WhileLocked) || strings.Contains(response, "Acme") {
+			t.Errorf("%s %s: unexpected response from a locked node: %d %.300q", r.Method, r.Path, status, response)
 		}
-		if r.has(whileLocked) {
+		if r.Has(httpapi.WhileLocked) {
 			served++
 		}
 	}

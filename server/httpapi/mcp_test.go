@@ -1,4 +1,4 @@
-package httpapi
+package httpapi_test
 
 import (
 	"encoding/json"
@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/modelcontextprotocol/go-sdk/mcp"
 	"golang.org/x/oauth2"
@@ -15,6 +16,7 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/internal/audit"
 	"github.com/tradepost-crm/tradepost/internal/audit/anomaly"
+	"github.com/tradepost-crm/tradepost/server/httpapi"
 )
 
 // An mcpServer has a service account named assistant that can read and edit the name and description of the
@@ -27,7 +29,6 @@ type mcpServer struct {
 
 func newMCPServer(t *testing.T) *mcpServer {
 	s := &mcpServer{permissionMatrix: newRBACServer(t), t: t}
-	useRealTokens(t, s.permissionMatrix)
 	s.do(t, "system", "POST", "/api/v1/territories", `{"code":"osl","name":"Oslo"}`, 201)
 	s.do(t, "system", "POST", "/api/v1/permission", `{"role":"assistant","entity":"account","read":"territory","create":"territory","edit":"territory","only":["name","description","territory"]}`, 201)
 	s.visible = s.addAccount(`"name":"Acme","territory":"lis","website":"https://secret.example"`)
@@ -72,8 +73,9 @@ func (s *mcpServer) call(tool, arguments, want string) string {
 }
 
 func TestMCP_Permissions(t *testing.T) {
+	t.Parallel()
 	s := newMCPServer(t)
-	s.restart(func(c *setup) { c.MCPWriters = []string{"assistant"} })
+	s.reconfigure(func(c *httpapi.Config) { c.MCPWriters = []string{"assistant"} })
 	s.do(t, "system", "PATCH", "/api/v1/account/"+s.visible, `{"description":"Anvils","website":"https://new.secret.example"}`, 200)
 	entityList := s.call("list_entities", "", `"account"`)
 	accountSchema := s.call("describe_entity", `"entity":"account"`, `"description"`)
@@ -98,6 +100,7 @@ func TestMCP_Permissions(t *testing.T) {
 }
 
 func TestMCP_WritesNeedTheSetting(t *testing.T) {
+	t.Parallel()
 	s := newMCPServer(t)
 	wantTools := func(want int) {
 		t.Helper()
@@ -116,7 +119,7 @@ func TestMCP_WritesNeedTheSetting(t *testing.T) {
 	}
 	const id = "01890f3e-7c5a-7d2b-8e4f-0123456789ab"
 	const create, update = `"entity":"account","id":"` + id + `","values":{"name":"Globex","territory":"lis"}`, `VISIBLE,"values":{"name":"Renamed"}`
-	s.restart(func(c *setup) { c.MCPWriters = []string{"another"} })
+	s.reconfigure(func(c *httpapi.Config) { c.MCPWriters = []string{"another"} })
 	wantTools(9)
 	s.call("create_record", create, `"code":"forbidden"`)
 	s.call("update_record", update, `"code":"forbidden"`)
@@ -124,7 +127,7 @@ func TestMCP_WritesNeedTheSetting(t *testing.T) {
 	s.call("preview_change", `"entity":"account","values":{"name":"Globex","territory":"lis"}`, "Globex")
 	s.call("run_report", `"entity":"account","group":"name"`, `[["Acme",1]]`)
 
-	s.restart(func(c *setup) { c.MCPWriters = []string{"assistant"} })
+	s.reconfigure(func(c *httpapi.Config) { c.MCPWriters = []string{"assistant"} })
 	wantTools(11)
 	s.call("create_record", create, id)
 	s.call("create_record", create, `"code":"`+string(crm.CodeExists))
@@ -133,9 +136,10 @@ func TestMCP_WritesNeedTheSetting(t *testing.T) {
 }
 
 func TestMCP_RefusesAdministration(t *testing.T) {
+	t.Parallel()
 	s := newMCPServer(t)
 	s.key = newServiceClient(t, s.permissionMatrix, "root", `,"roles":["admin"]`).token
-	s.restart(func(c *setup) { c.MCPWriters = []string{"root"} })
+	s.reconfigure(func(c *httpapi.Config) { c.MCPWriters = []string{"root"} })
 	s.call("list_records", `"entity":"service_account"`, `"code":"forbidden"`)
 	s.call("run_report", `"entity":"permission"`, `"code":"forbidden"`)
 	s.call("search", `"entity":"site","query":"oslo"`, `"code":"forbidden"`)
@@ -145,22 +149,22 @@ func TestMCP_RefusesAdministration(t *testing.T) {
 }
 
 func TestMCP_AuditLog(t *testing.T) {
-	s, dir := newMCPServer(t), t.TempDir()
-	log := openAudit(t, dir)
-	s.restart(func(c *setup) { c.Core.Audit = log })
+	t.Parallel()
+	s := newMCPServer(t)
+	s.skipAuditEntries()
 	s.post(s.key, listToolsMessage)
 	s.call("search", `"query":"acme"`, "Acme")
 	s.call("get_record", "HIDDEN", `"code":"not_found"`)
 	s.call("get_record", `"entity":7`, `"code":"invalid"`)
 	s.call("update_record", `VISIBLE,"values":{"name":"Renamed"}`, `"code":"forbidden"`)
-	s.restart(func(c *setup) { c.Core.Audit, c.MCPWriters = log, []string{"assistant"} })
+	s.reconfigure(func(c *httpapi.Config) { c.MCPWriters = []string{"assistant"} })
 	s.call("update_record", `VISIBLE,"values":{"name":"Renamed"}`, s.visible)
-	must(t, log.Close())
+	entries := s.auditEntries(audit.Query{Actor: "service_account:assistant"})
+	must(t, s.App().Env().Audit.Close())
 	s.call("search", `"query":"renamed"`, `"code":"`+string(audit.CodeUnavailable))
 
 	var got []string
-	for e, err := range audit.Read(dir, audit.Query{Actor: "service_account:assistant"}) {
-		must(t, err)
+	for e := range entries {
 		words := strings.Fields(e.Route + " " + e.Kind + " " + e.Action + " " + e.Outcome)
 		for _, r := range e.Records {
 			words = append(words, r.ID.String())
@@ -175,6 +179,7 @@ func TestMCP_AuditLog(t *testing.T) {
 }
 
 func TestMCP_BoundsAndReadQuota(t *testing.T) {
+	t.Parallel()
 	s := newMCPServer(t)
 	for i := range 30 {
 		s.addAccount(fmt.Sprintf(`"name":"Customer %d","territory":"lis","description":%q`, i, strings.Repeat("text ", 1000)))
@@ -184,10 +189,9 @@ func TestMCP_BoundsAndReadQuota(t *testing.T) {
 	if n := strings.Count(s.call("list_records", `"entity":"account"`, `"next"`), `"etag"`); n != 20 {
 		t.Errorf("got %d records by default, want 20", n)
 	}
-	s.restart(func(c *setup) {
-		c.Core.Audit, c.Core.Self, c.Core.Anomalies = openAudit(t, t.TempDir()), testNodeID, anomaly.New(anomaly.Policy{Records: 5, ServiceAccounts: 5})
-		c.MCPWriters = []string{"assistant"}
-	})
+	s.advance(time.Hour)
+	s.setReadQuota(anomaly.Policy{Records: 5, ServiceAccounts: 5})
+	s.reconfigure(func(c *httpapi.Config) { c.MCPWriters = []string{"assistant"} })
 	s.call("list_records", `"entity":"account","limit":100`, `"code":"too_large"`)
 	s.call("get_record", "VISIBLE", "Acme") // the result that was not sent used none of the quota
 	s.call("search", `"query":"customer"`, `"code":"read_quota_exceeded"`)
@@ -195,8 +199,9 @@ func TestMCP_BoundsAndReadQuota(t *testing.T) {
 }
 
 func TestMCP_ConcurrencyLimits(t *testing.T) {
+	t.Parallel()
 	s := newMCPServer(t)
-	for tool, limit := range map[string]*concurrencyLimit{"run_report": s.server.concurrency.reports, "list_records": s.server.concurrency.queries} {
+	for tool, limit := range map[string]*httpapi.ConcurrencyLimit{"run_report": s.server.Limits().Reports, "list_records": s.server.Limits().Queries} {
 		limit.Running, limit.Waiting = 1, 0
 		must(t, limit.Do(t.Context(), crm.FoldCase("service_account:assistant"), func() error {
 			s.call(tool, `"entity":"account"`, `"code":"concurrency_limit"`)
@@ -207,6 +212,7 @@ func TestMCP_ConcurrencyLimits(t *testing.T) {
 }
 
 func TestMCP_RefusedRequests(t *testing.T) {
+	t.Parallel()
 	s := newMCPServer(t)
 	want := func(key, body string, code crm.Code) {
 		t.Helper()
@@ -220,10 +226,12 @@ func TestMCP_RefusedRequests(t *testing.T) {
 	want(s.key, strings.Repeat(" ", api.MaxBody)+listToolsMessage, crm.CodeTooLarge)
 	s.server.Serving().SetRestarting(true)
 	want(s.key, listToolsMessage, api.CodeRestarting)
-	s.restart(func(c *setup) { c.RateLimit = 1 })
+	s.reconfigure(func(c *httpapi.Config) { c.RateLimit = 1 })
 	s.call("get_record", "VISIBLE", "Acme")
 	want(s.key, listToolsMessage, api.CodeRateLimited)
-	s.restart(func(c *setup) { c.CheckUnlocked = func() error { return &crm.Error{Code: crm.CodeLeaseLocked} } })
+	s.reconfigure(func(c *httpapi.Config) {
+		c.CheckUnlocked = func() error { return &crm.Error{Code: crm.CodeLeaseLocked} }
+	})
 	want(s.key, listToolsMessage, crm.CodeLeaseLocked)
 
 	browser := newSignInServer(t).webClient()

@@ -1,4 +1,4 @@
-package httpapi
+package httpapi_test
 
 import (
 	"encoding/json"
@@ -13,8 +13,8 @@ import (
 
 // The owner of a VIP record is notified, at most once per hour, when another user opens it.
 func TestVIP(t *testing.T) {
+	t.Parallel()
 	m := newRBACServer(t)
-	m.restart(func(c *setup) { c.Core.Self = testNodeID })
 	ids := map[string]string{}
 	create := func(name, entity, fields string) {
 		var w struct{ Record struct{ ID string } }
@@ -41,9 +41,8 @@ func TestVIP(t *testing.T) {
 // A user who pastes a secret key into a field gets a warning and a review item. Other users are not
 // notified.
 func TestSecrets(t *testing.T) {
+	t.Parallel()
 	m := newRBACServer(t)
-	dir := t.TempDir()
-	m.restart(func(c *setup) { c.Core.Audit, c.Core.Self = openAudit(t, dir), testNodeID })
 	for _, name := range []string{"ana", "rui"} {
 		m.do(t, "system", "POST", "/api/v1/user", fmt.Sprintf(`{"name":%q,"email":"%s@example.com","roles":["sales"],"site":"lisbon"}`, name, name), 201)
 	}
@@ -62,8 +61,8 @@ func TestSecrets(t *testing.T) {
 	if otherNotices := m.do(t, "rui@example.com", "GET", "/api/v1/reviews?kind=notice", "", 200); !strings.Contains(otherNotices, `{"items":[]}`) {
 		t.Errorf("unexpected notices for another user: %s", otherNotices)
 	}
-	must(t, m.setup.Core.Audit.Close())
-	files, err := filepath.Glob(filepath.Join(dir, "*"))
+	m.Stop()
+	files, err := filepath.Glob(m.Settings.DataPath("audit", "*"))
 	must(t, err)
 	for _, file := range files {
 		if b, err := os.ReadFile(file); err != nil || strings.Contains(string(b), key) {

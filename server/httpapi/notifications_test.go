@@ -1,4 +1,4 @@
-package httpapi
+package httpapi_test
 
 import (
 	"encoding/json"
@@ -58,6 +58,7 @@ func (m team) wantList(t *testing.T, path string, want ...string) (keys []string
 }
 
 func TestNotifications_MentionsAndAssignmentsByOthers(t *testing.T) {
+	t.Parallel()
 	m := newTeam(t)
 	mention := fmt.Sprintf(`"mentions":[%q]`, m.anaID)
 	m.log(t, rui, "Please call", mention)
@@ -73,6 +74,7 @@ func TestNotifications_MentionsAndAssignmentsByOthers(t *testing.T) {
 }
 
 func TestNotifications_NeverRevealAHiddenRecord(t *testing.T) {
+	t.Parallel()
 	m := newTeam(t)
 	m.do(t, "system", "POST", "/api/v1/territories", `{"code":"osl","name":"Oslo"}`, 201)
 	m.account = m.create(t, "system", "account", `{"name":"Hidden","territory":"osl"}`)
@@ -82,8 +84,9 @@ func TestNotifications_NeverRevealAHiddenRecord(t *testing.T) {
 }
 
 func TestNotifications_ReminderIsDueUntilTheTaskIsDone(t *testing.T) {
+	t.Parallel()
 	m := newTeam(t)
-	now := m.now.UTC()
+	now := m.clock().UTC()
 	remindAt, dueDate := now.Add(time.Hour).Format(time.RFC3339), now.AddDate(0, 0, 3).Format(time.DateOnly)
 	task := m.log(t, ana, "Send samples", fmt.Sprintf(`"kind":"task","remind_at":%q,"due_date":%q`, remindAt, dueDate))
 	m.wantList(t, "notifications")
@@ -96,6 +99,7 @@ func TestNotifications_ReminderIsDueUntilTheTaskIsDone(t *testing.T) {
 }
 
 func TestNotifications_FollowedRecord(t *testing.T) {
+	t.Parallel()
 	m := newTeam(t)
 	m.log(t, rui, "Before", `"kind":"note"`)
 	m.wantList(t, "updates")
@@ -118,6 +122,7 @@ func TestNotifications_FollowedRecord(t *testing.T) {
 }
 
 func TestNotifications_ValuesDerivedFromOwnEditsAreNotReported(t *testing.T) {
+	t.Parallel()
 	m := newTeam(t)
 	deal := m.create(t, ana, "opportunity", `{"name":"Ropes","account":%q}`, m.account)
 	m.do(t, ana, "POST", "/api/v1/follows", fmt.Sprintf(`{"entity":"opportunity","record":%q}`, deal), 200)
@@ -127,6 +132,7 @@ func TestNotifications_ValuesDerivedFromOwnEditsAreNotReported(t *testing.T) {
 }
 
 func TestNotifications_ReadMarks(t *testing.T) {
+	t.Parallel()
 	m := newTeam(t)
 	mention := fmt.Sprintf(`"mentions":[%q]`, m.anaID)
 	markRead := func(key string, status int) {

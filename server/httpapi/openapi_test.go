@@ -1,4 +1,4 @@
-package httpapi
+package httpapi_test
 
 import (
 	"encoding/json"
@@ -17,6 +17,7 @@ import (
 // every path parameter is described, every route is included, and every live entity has its paths, even
 // one that was just created.
 func TestOpenAPI(t *testing.T) {
+	t.Parallel()
 	s := newTestServer(t, nil)
 	before := s.document(t)
 	boat := &crm.Entity{ID: 200, Name: "boat", Label: "Boat", Plural: "Boats", Home: crm.HomeRoot, Title: []string{"name"}, Fields: []*crm.Field{
@@ -39,16 +40,16 @@ func TestOpenAPI(t *testing.T) {
 	checkReferences(t, doc, doc)
 	checkOperations(t, doc)
 	paths := jsonAt(doc, "paths").(map[string]any)
-	for _, r := range s.server.routes() {
-		if strings.Contains(r.path, "{entity}") {
+	for _, r := range s.server.APIRoutes() {
+		if strings.Contains(r.Path, "{entity}") {
 			for _, e := range schemaOf(t, s).Entities {
-				path := strings.Replace(r.path, "{entity}", e.Name, 1)
-				if !hasJSONPath(doc, "paths", path, strings.ToLower(r.method)) {
-					t.Errorf("%s %s is not described", r.method, path)
+				path := strings.Replace(r.Path, "{entity}", e.Name, 1)
+				if !hasJSONPath(doc, "paths", path, strings.ToLower(r.Method)) {
+					t.Errorf("%s %s is not described", r.Method, path)
 				}
 			}
-		} else if r.id != "" && !hasJSONPath(doc, "paths", r.path, strings.ToLower(r.method)) {
-			t.Errorf("%s %s is not described", r.method, r.path)
+		} else if r.ID != "" && !hasJSONPath(doc, "paths", r.Path, strings.ToLower(r.Method)) {
+			t.Errorf("%s %s is not described", r.Method, r.Path)
 		}
 	}
 	if len(paths) < 60 {
@@ -154,10 +155,11 @@ func checkOperations(t *testing.T, doc map[string]any) {
 }
 
 func TestSchema(t *testing.T) {
+	t.Parallel()
 	s := newTestServer(t, nil)
 	got := schemaOf(t, s)
 	var want *crm.Schema
-	_, err := s.Read(t.Context(), crm.Consistency{Level: crm.Local}, func(rd *store.Reader) error { want = rd.Schema().Public(); return nil })
+	_, err := s.Backend().Read(t.Context(), crm.Consistency{Level: crm.Local}, func(rd *store.Reader) error { want = rd.Schema().Public(); return nil })
 	must(t, err)
 	if got.Version != want.Version || len(got.Entities) != len(want.Entities) {
 		t.Fatalf("schema %d with %d entities, want %d with %d", got.Version, len(got.Entities), want.Version, len(want.Entities))

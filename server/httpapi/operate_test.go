@@ -1,8 +1,7 @@
-package httpapi
+package httpapi_test
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"strings"
@@ -13,13 +12,19 @@ import (
 	"github.com/tradepost-crm/tradepost/client"
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/server/httpapi"
+	"github.com/tradepost-crm/tradepost/server/servertest"
 )
 
 // If a node does not offer an operation, the error says which node does.
 func TestOperate_NotOffered(t *testing.T) {
+	t.Parallel()
 	s := newTestServer(t, nil)
+	s.run(t, scenario{name: "outbox", method: "GET", path: "/api/v1/outbox",
+		status: 404, code: "not_found", want: []string{"not available on this node; use "}})
+	s.goOffline()
 	patterns := []string{
-		"GET outbox", "GET check", "GET raft/peers", "DELETE raft/peers/x", "POST raft/peers/transfer",
+		"GET raft/peers", "DELETE raft/peers/x", "POST raft/peers/transfer",
 		"POST nodes/1/thaw", "GET wan", "POST wan",
 	}
 	for _, pattern := range patterns {
@@ -29,100 +34,58 @@ func TestOperate_NotOffered(t *testing.T) {
 	}
 	s.run(t, scenario{name: "join token", method: "POST", path: "/api/v1/tokens", body: `{"site":"Porto","role":"replica"}`,
 		status: 403, code: "forbidden", want: []string{"against a master"}})
-	s.run(t, scenario{name: "status", method: "GET", path: "/api/v1/status", status: 200, want: []string{`"site":"Lisbon"`}})
-	s.run(t, scenario{name: "nodes", method: "GET", path: "/api/v1/nodes", status: 200, want: []string{`"node":1`, `"site":"Lisbon"`}})
+	s.run(t, scenario{name: "status", method: "GET", path: "/api/v1/status", status: 200, want: []string{`"site":"lisbon"`}})
+	s.run(t, scenario{name: "nodes", method: "GET", path: "/api/v1/nodes", status: 200, want: []string{`"node":1`, `"site":"lisbon"`}})
 	if nodes, err := s.client.Nodes().List(t.Context()); err != nil || nodes[0].State != "" {
 		t.Errorf("nodes without gossip: got %+v, %v, want an empty state", nodes, err)
 	}
 }
 
-// fakeOperations implements the node operations of Config and records the calls.
-type fakeOperations struct{ calls []string }
-
-func (p *fakeOperations) recordCall(words ...string) error {
-	p.calls = append(p.calls, strings.Join(words, " "))
-	return nil
-}
-
-func (p *fakeOperations) config(c *setup) {
-	c.Fleet.Members = func(context.Context) ([]fleet.Member, error) {
-		return []fleet.Member{{
-			Node:         1,
-			State:        "alive",
-			RTT:          1500 * time.Microsecond,
-			Since:        noon,
-			LastSeen:     noon.Add(-time.Minute),
-			FrozenReason: "two disks",
-			FrozenSince:  noon,
-		}}, nil
-	}
-	c.Outbox = func(context.Context) ([]api.OutboxEntry, error) {
-		ops := []crm.OpJSON{{Op: "create", Entity: "account", Record: acmeID}}
-		return []api.OutboxEntry{{Seq: 7, At: noon, Actor: "ana", Intent: "account.create", Bytes: 90, Ops: ops}}, nil
-	}
-	c.CheckIntegrity = func(context.Context) ([]api.Finding, error) { return nil, nil }
-	c.CreateJoinToken = func(_ context.Context, site, role string, ttl time.Duration) (api.JoinToken, error) {
-		return api.JoinToken{ID: "t1", Token: "tpj1.x", Site: site, Role: role, ExpiresAt: noon.Add(ttl)}, nil
-	}
-	c.Thaw = func(_ context.Context, actor string, n crm.NodeID) error {
-		return p.recordCall(actor, "thaws", fmt.Sprint(n))
-	}
-	c.Peers = &Peers{
-		List: func(context.Context) ([]api.Peer, error) {
-			return []api.Peer{{ID: "node-1", Address: "a:1", Suffrage: "voter", Leader: true}}, nil
-		},
-		Remove:             func(_ context.Context, id string) error { return p.recordCall("remove", id) },
-		TransferLeadership: func(_ context.Context, id string) error { return p.recordCall("transfer", id) },
-	}
-	c.WAN = &WAN{
-		Links: func(context.Context) ([]api.SimulatedLink, error) {
-			return []api.SimulatedLink{{A: "a", B: "b", RTTMillis: 80, Cut: true, Bytes: 5}}, nil
-		},
-		Cut:  func(_ context.Context, site string) error { return p.recordCall("cut", site) },
-		Heal: func(_ context.Context, site string) error { return p.recordCall("heal", site) },
-	}
-}
-
 func TestOperate(t *testing.T) {
-	var p fakeOperations
-	s := newTestServer(t, p.config)
+	t.Parallel()
+	var calls []string
+	record := func(words ...any) { calls = append(calls, strings.TrimSpace(fmt.Sprintln(words...))) }
+	link := api.SimulatedLink{A: "a", B: "b", RTTMillis: 80, Cut: true, Bytes: 5}
+	s := newTestServer(t, func(c *httpapi.Config) {
+		peers, thaw := *c.Peers, c.Thaw
+		c.Thaw = func(ctx context.Context, actor string, n crm.NodeID) error {
+			record(actor, "thaws", n)
+			return thaw(ctx, actor, n)
+		}
+		c.Peers.Remove = func(ctx context.Context, id string) error { record("remove", id); return peers.Remove(ctx, id) }
+		c.Peers.TransferLeadership = func(ctx context.Context, id string) error {
+			record("transfer", id)
+			return peers.TransferLeadership(ctx, id)
+		}
+		c.WAN = &httpapi.WAN{
+			Links: func(context.Context) ([]api.SimulatedLink, error) { return []api.SimulatedLink{link}, nil },
+			Cut:   func(_ context.Context, site string) error { record("cut", site); return nil },
+			Heal:  func(_ context.Context, site string) error { record("heal", site); return nil },
+		}
+	})
 	ctx, c := t.Context(), s.client
 	var status struct{ Site string }
 	must(t, c.Diagnostics().Status(ctx, &status))
-	nodes, err := c.Nodes().List(ctx)
-	must(t, err)
-	outbox, err := c.Diagnostics().Outbox(ctx)
-	must(t, err)
 	findings, err := c.Diagnostics().Check(ctx)
 	must(t, err)
 	peers, err := c.Raft().Peers(ctx)
 	must(t, err)
-	token, err := c.JoinTokens().Create(ctx, "Porto", "replica", 2*time.Hour)
+	token, err := c.JoinTokens().Create(ctx, "lisbon", "replica", 2*time.Hour)
 	must(t, err)
 	links, err := c.SimulatedWAN().Links(ctx)
 	must(t, err)
-	for _, err := range []error{
-		c.Raft().RemovePeer(ctx, "node/2"),
-		c.Raft().TransferLeader(ctx, "node-3"),
-		c.Nodes().Thaw(ctx, 7),
-		c.SimulatedWAN().Cut(ctx, "Porto"),
-		c.SimulatedWAN().Heal(ctx, ""),
-	} {
-		must(t, err)
-	}
-	node := nodes[0]
-	got, err := json.Marshal([]any{
-		status, node.State, node.RTTMillis, *node.LastSeenSeconds >= 60, node.FrozenReason, node.FrozenSince,
-		outbox, findings, peers, token, links, p.calls,
+	servertest.WantCode(t, c.Raft().RemovePeer(ctx, "node/2"), crm.CodeInvalid)
+	servertest.WantCode(t, c.Raft().TransferLeader(ctx, "node-3"), crm.CodeNotFound)
+	servertest.WantCode(t, c.Nodes().Thaw(ctx, 7), crm.CodeNotFound)
+	must(t, c.SimulatedWAN().Cut(ctx, "Porto"))
+	must(t, c.SimulatedWAN().Heal(ctx, ""))
+	got := mustMarshal([]any{
+		status, findings, peers, token.ID != "", token.Token[:5], token.Site, token.Role, token.ExpiresAt.Sub(s.clock()).Hours(), links, calls,
 	})
-	must(t, err)
-	want := `[{"Site":"Lisbon"},"alive",1.5,true,"two disks","2026-11-21T12:00:00Z",` +
-		`[{"seq":7,"at":"2026-11-21T12:00:00Z","actor":"ana","intent":"account.create","bytes":90,"ops":[{"op":"create","entity":"account","record":"` + acmeID + `"}]}],[],` +
-		`[{"id":"node-1","address":"a:1","suffrage":"voter","leader":true}],` +
-		`{"id":"t1","token":"tpj1.x","site":"Porto","role":"replica","expires_at":"2026-11-21T14:00:00Z"},` +
-		`[{"a":"a","b":"b","rtt_ms":80,"cut":true,"bytes":5}],` +
-		`["remove node/2","transfer node-3","ana thaws 7","cut Porto","heal "]]`
-	if string(got) != want {
+	want := `[{"Site":"hq"},[],[{"id":"node-1","address":"` + peers[0].Address + `","suffrage":"voter","leader":true}],` +
+		`true,"tpj1.","lisbon","replica",2,[{"a":"a","b":"b","rtt_ms":80,"cut":true,"bytes":5}],` +
+		`["remove node/2","transfer node-3","ana thaws 7","cut Porto","heal"]]`
+	if string(got) != want || !strings.HasPrefix(peers[0].Address, "127.0.0.1:") {
 		t.Errorf("got  %s\nwant %s", got, want)
 	}
 	for _, sc := range []scenario{
@@ -142,7 +105,8 @@ func TestOperate(t *testing.T) {
 }
 
 func TestOperate_PropagatesErrors(t *testing.T) {
-	s := newTestServer(t, func(c *setup) {
+	t.Parallel()
+	s := newTestServer(t, func(c *httpapi.Config) {
 		c.CreateJoinToken = func(context.Context, string, string, time.Duration) (api.JoinToken, error) {
 			return api.JoinToken{}, &crm.Error{Code: crm.CodeNoLeader, Message: "no cluster leader"}
 		}
@@ -162,6 +126,7 @@ func TestOperate_PropagatesErrors(t *testing.T) {
 }
 
 func TestClient_Errors(t *testing.T) {
+	t.Parallel()
 	s := newTestServer(t, nil)
 	unreachable := &client.Client{BaseURL: "http://127.0.0.1:1", Token: s.token}
 	if err := unreachable.Diagnostics().Ready(t.Context()); crm.CodeOf(err) != crm.CodeUnavailable {
@@ -188,6 +153,7 @@ func TestClient_Errors(t *testing.T) {
 }
 
 func TestClient_ListAndReport(t *testing.T) {
+	t.Parallel()
 	s := newTestServer(t, nil)
 	for range 25 {
 		s.mustCreate(t, "account", api.Fields{"name": "Acme", "rating": "hot"})
@@ -237,4 +203,33 @@ func TestClient_ListAndReport(t *testing.T) {
 	if page.Count == nil || *page.Count != 25 {
 		t.Errorf("got count %v, want 25", page.Count)
 	}
+}
+
+func TestOperate_Outbox(t *testing.T) {
+	t.Parallel()
+	s := newTestServer(t, nil)
+	s.goOffline()
+	edit := s.mustCreate(t, "account", api.Fields{"id": acmeID, "name": "Acme"})
+	outbox, err := s.client.Diagnostics().Outbox(t.Context())
+	must(t, err)
+	if len(outbox) != 1 || outbox[0].Seq != edit.Seq || !outbox[0].At.Equal(s.clock()) || outbox[0].Bytes == 0 {
+		t.Errorf("got %+v, want edit %d with its time and size", outbox, edit.Seq)
+	}
+	wantTexts(t, string(mustMarshal(outbox)), `"actor":"ana","intent":"account.create"`, `"op":"create","entity":"account","record":"`+acmeID)
+}
+
+func TestOperate_ListsAFrozenNode(t *testing.T) {
+	t.Parallel()
+	frozen := fleet.Member{
+		Node: 1, State: "alive", RTT: 1500 * time.Microsecond, Since: noon, LastSeen: noon.Add(-time.Minute),
+		FrozenReason: "two disks", FrozenSince: noon,
+	}
+	s := newTestServer(t, func(c *httpapi.Config) {
+		c.Fleet.Members = func(context.Context) ([]fleet.Member, error) { return []fleet.Member{frozen}, nil }
+	})
+	nodes, err := s.client.Nodes().List(t.Context())
+	must(t, err)
+	n := nodes[0]
+	got := mustMarshal([]any{n.State, n.RTTMillis, *n.LastSeenSeconds >= 60, n.FrozenReason, n.FrozenSince})
+	wantTexts(t, string(got), `["alive",1.5,true,"two disks","2026-11-21T12:00:00Z"]`)
 }

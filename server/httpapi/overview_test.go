@@ -1,23 +1,19 @@
-package httpapi
+package httpapi_test
 
 import (
 	"fmt"
-	"iter"
 	"net/http/httptest"
 	"testing"
 	"time"
 
 	"github.com/tradepost-crm/tradepost/client/api"
-	"github.com/tradepost-crm/tradepost/crm"
-	"github.com/tradepost-crm/tradepost/crm/decide"
-	"github.com/tradepost-crm/tradepost/crm/rule"
 	"github.com/tradepost-crm/tradepost/server/demo/sample"
-	"github.com/tradepost-crm/tradepost/store"
 )
 
 // An account overview has everything that a customer may ask about on a call. The test clock is at noon on
 // 2026-11-21.
 func TestOverview(t *testing.T) {
+	t.Parallel()
 	s := newTestServer(t, nil)
 	account := s.mustCreate(t, "account", api.Fields{
 		"name":             "Acme",
@@ -50,7 +46,7 @@ func TestOverview(t *testing.T) {
 	for i, f := range []api.Fields{
 		{"due_date": "2026-11-20", "total": "30 EUR"},
 		{"due_date": "2026-12-20", "total": "12.50 EUR"},
-		{"total": "7 USD"},
+		{"due_date": "2026-12-20", "total": "7 USD"},
 		{"total": "100 EUR", "status": "draft"},
 	} {
 		f["account"], f["invoice_date"], f["number"] = account, "2026-10-01", fmt.Sprint("I-", i+1)
@@ -119,10 +115,14 @@ func TestOverview(t *testing.T) {
 
 // A customer who pays in dollars owes 42.50 EUR and 7 USD on 2026-11-21.
 func TestOverview_AddsUpCurrencies(t *testing.T) {
+	t.Parallel()
 	s := newTestServer(t, nil)
 	account := s.mustCreate(t, "account", api.Fields{"name": "Acme", "currency": "USD"}).Item.ID
 	ana := s.mustCreate(t, "contact", api.Fields{"last_name": "Silva", "account": account}).Item.ID
-	for i, f := range []api.Fields{{"due_date": "2026-11-20", "total": "30 EUR"}, {"total": "12.50 EUR"}, {"total": "7 USD"}} {
+	for i, f := range []api.Fields{
+		{"due_date": "2026-11-20", "total": "30 EUR"},
+		{"due_date": "2026-12-20", "total": "12.50 EUR"}, {"due_date": "2026-12-20", "total": "7 USD"},
+	} {
 		f["account"], f["contact"], f["invoice_date"], f["number"], f["status"] = account, ana, "2026-10-01", fmt.Sprint("I-", i+1), "issued"
 		s.mustCreate(t, "invoice", f)
 	}
@@ -148,6 +148,7 @@ func TestOverview_AddsUpCurrencies(t *testing.T) {
 
 // The won stages of another pipeline may have the names of open stages.
 func TestOverview_NewWonStageKeepsOpenDeals(t *testing.T) {
+	t.Parallel()
 	s := newTestServer(t, nil)
 	account := s.mustCreate(t, "account", api.Fields{"name": "Acme"}).Item.ID
 	for name, stages := range map[string]map[string]string{"Retail": {"Prospecting": "open"}, "Fitting": {"Fitted": "won", "Prospecting": "won"}} {
@@ -165,52 +166,20 @@ func TestOverview_NewWonStageKeepsOpenDeals(t *testing.T) {
 }
 
 func TestOverview_Refuses(t *testing.T) {
+	t.Parallel()
 	s := newTestServer(t, nil)
 	s.run(t, scenario{name: "unknown account", method: "GET", path: "/api/v1/account/" + missingID + "/overview", status: 404, code: "not_found"})
 	s.run(t, scenario{name: "limit too high", method: "GET", path: "/api/v1/account/" + missingID + "/overview?limit=101", status: 400, code: "invalid"})
 }
 
-// fillWith applies sample requests in batches until it has written at least the given number of records,
+// fillWith commits sample requests until it has written at least the given number of records,
 // or the requests run out.
-func (d *testNode) fillWith(data *sample.Data, records int) {
-	next, stop := iter.Pull(data.All())
-	defer stop()
-	written, hasMore := 0, true
-	for written < records && hasMore {
-		must(d.tb, d.base.Update(func(tx *store.Tx) error {
-			rev, err := tx.Rev()
-			for n := 0; err == nil && n < 500; n++ {
-				req, ok := next()
-				if hasMore = ok; !ok {
-					break
-				}
-				m := req.Mutation(remoteNodeID, testLineage)
-				d.seq++
-				rev++
-				m.Seq, m.HLC = d.seq, crm.NewHLC(d.now.UnixMilli())
-				dec, decideErr := decide.Decide(tx, m, decide.Env{
-					Rev:      rev,
-					HLC:      m.HLC,
-					Home:     testTerritory,
-					AtMaster: true,
-					Lineage:  testLineage,
-					Business: rule.Business{},
-				})
-				if err = decideErr; err == nil && dec.Outcome.Kind != crm.Accepted {
-					err = fmt.Errorf("%s: %s", req.Intent, dec.Outcome.Message)
-				}
-				for _, r := range dec.Writes {
-					if err == nil {
-						err = tx.Put(r)
-					}
-				}
-				written += len(dec.Writes)
-			}
-			if err == nil {
-				err = tx.SetRev(rev)
-			}
-			return err
-		}))
+func (s *testServer) fillWith(data *sample.Data, records int) {
+	for req := range data.All() {
+		s.mustCommit(req)
+		if records -= len(req.Ops); records <= 0 {
+			return
+		}
 	}
 }
 

@@ -1,4 +1,4 @@
-package httpapi
+package httpapi_test
 
 import (
 	"net/http/httptest"
@@ -6,14 +6,14 @@ import (
 	"testing"
 	"time"
 
+	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm/catalog"
+	"github.com/tradepost-crm/tradepost/server/config"
 )
 
-// serveAs starts a server under the given host name, to simulate another node with the same records.
+// serveAs serves the current node under the given host name.
 func (s *signInServer) serveAs(t *testing.T, name string) string {
 	t.Helper()
-	s.dir = t.TempDir()
-	s.restartWithAuthenticator(t)
 	server := httptest.NewTLSServer(s.server)
 	t.Cleanup(server.Close)
 	return strings.Replace(server.URL, "127.0.0.1", name+".tradepost.example", 1)
@@ -24,8 +24,9 @@ func (s *signInServer) serveAs(t *testing.T, name string) string {
 func TestPasskey_WorksAtEveryNode(t *testing.T) {
 	b := newBrowser(t)
 	s := newSignInServer(t)
-	s.domain = "tradepost.example"
-	hq, lisbon := s.serveAs(t, "hq"), s.serveAs(t, "lisbon")
+	domain := func(s *config.Settings, _ *config.Env) { s.SignIn.Domain = "tradepost.example" }
+	s.restart(domain)
+	hq := s.serveAs(t, "hq")
 	b.call("WebAuthn.enable", nil, nil)
 	authenticatorOptions := map[string]any{
 		"protocol":                    "ctap2",
@@ -44,6 +45,8 @@ func TestPasskey_WorksAtEveryNode(t *testing.T) {
 	b.eval(`document.getElementById("add-passkey").click()`)
 	b.waitUntil(`document.getElementById("credentials").innerText.includes("Passkey")`)
 
+	s.useBranch(domain)
+	lisbon := s.serveAs(t, "lisbon")
 	b.open(lisbon + "/signin/account")
 	b.waitUntil(`location.pathname === "/signin" && document.readyState === "complete"`) // no session exists at this node
 	b.eval(`document.getElementById("passkey").click()`)
@@ -52,7 +55,8 @@ func TestPasskey_WorksAtEveryNode(t *testing.T) {
 
 	// If the role requires MFA, a password alone gives no access and cannot add another factor.
 	s.advance(time.Second)
-	s.do(t, "system", "PATCH", "/api/v1/permission/"+catalog.PermissionID("sales", "*").String(), `{"require_mfa":true}`, 200)
+	s.hq.Patch(t, "permission", catalog.PermissionID("sales", "*").String(), api.Fields{"require_mfa": true})
+	s.Sync(t, s.hq)
 	s.advance(time.Second)
 	thief := s.webClient()
 	thief.signIn(t, "ana")

@@ -1,4 +1,4 @@
-package httpapi
+package httpapi_test
 
 import (
 	"encoding/json"
@@ -17,6 +17,8 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/catalog"
 	"github.com/tradepost-crm/tradepost/crm/query"
+	"github.com/tradepost-crm/tradepost/server/httpapi"
+	"github.com/tradepost-crm/tradepost/server/servertest"
 	"github.com/tradepost-crm/tradepost/store"
 )
 
@@ -56,15 +58,14 @@ var (
 	volatilePattern = regexp.MustCompile(`[0-9a-f]{8}-[0-9a-f-]{27}|"_?etag":"[^"]*"|"next":"[^"]*"`)
 )
 
-// newRBACServer starts a test server with the built-in roles plus those in extraRoles, and a Lisbon site
-// that holds all data. A bearer token is simply the actor's name.
+// newRBACServer starts a test server with the built-in roles plus those in extraRoles.
 func newRBACServer(t *testing.T, extraRoles ...crm.Request) *permissionMatrix {
 	m := &permissionMatrix{ids: map[string]crm.RecordID{}, permissions: map[string]map[string]crm.Op{}, mismatchesByChannel: map[string]int{}}
-	m.testServer = newTestServer(t, func(c *setup) {
-		c.Authenticate = func(h string) (string, error) { return strings.TrimPrefix(h, "Bearer "), nil }
-	})
-	for _, req := range append(catalog.RoleRequests("system"), extraRoles...) {
+	m.testServer = newTestServer(t, nil)
+	for _, req := range extraRoles {
 		m.mustCommit(req)
+	}
+	for _, req := range append(catalog.RoleRequests("system"), extraRoles...) {
 		for _, op := range req.Ops {
 			role, entity := op.Cells[0].Value.Str(), op.Cells[1].Value.Str()
 			if m.permissions[role] == nil {
@@ -73,8 +74,6 @@ func newRBACServer(t *testing.T, extraRoles ...crm.Request) *permissionMatrix {
 			m.permissions[role][entity] = op
 		}
 	}
-	m.do(t, "system", "POST", "/api/v1/sites", `{"name":"lisbon","territories":["lis"]}`, 201)
-	m.do(t, "system", "POST", "/api/v1/team", `{"name":"north"}`, 201)
 	return m
 }
 
@@ -91,13 +90,21 @@ func newPermissionMatrix(t *testing.T) *permissionMatrix {
 	_, body := m.request("system", "GET", `/api/v1/user?filter=name+%3D%3D+"sales"`, "")
 	var users struct{ Items []struct{ ID string } }
 	must(t, json.Unmarshal([]byte(body), &users))
-	_, err := m.server.cfg.App.Read(t.Context(), app.Caller{Actor: "system"}, app.Local, func(rd *store.Reader) error { m.schema = rd.Schema(); return nil })
+	_, err := m.App().Read(t.Context(), app.Caller{Actor: "system"}, app.Local, func(rd *store.Reader) error { m.schema = rd.Schema(); return nil })
 	must(t, err)
 	for _, e := range catalog.Entities() {
 		m.createMarkedRecord(t, m.schema.Entity(e.Name), users.Items[0].ID)
 	}
+	var edits []crm.Request
 	for _, v := range m.fields {
-		m.rejectEdit(t, v)
+		edits = append(edits, m.failingEdit(t, v))
+	}
+	for batch := range slices.Chunk(edits, 100) {
+		for i, outcome := range m.remote().Push(t, batch...) {
+			if outcome.Kind != crm.Rejected {
+				t.Fatalf("%+v: got %+v, want a rejection", batch[i].Ops, outcome)
+			}
+		}
 	}
 	m.fields = slices.DeleteFunc(m.fields, func(v *markedField) bool { // drop fields whose value was recomputed from records created later
 		_, response := m.request("system", "GET", m.path(v.entity), "")
@@ -168,22 +175,18 @@ func (m *permissionMatrix) createMarkedRecord(t *testing.T, e *crm.Entity, owner
 	}
 }
 
-// rejectEdit makes the masters reject an edit of the field, so that its value appears in the review queue.
-func (m *permissionMatrix) rejectEdit(t *testing.T, v *markedField) {
+// failingEdit returns an edit of the field that the masters reject, so that its value appears in the review queue.
+func (m *permissionMatrix) failingEdit(t *testing.T, v *markedField) crm.Request {
 	t.Helper()
 	parsed, err := v.field.ParseJSON(mustMarshal(v.value))
 	must(t, err)
 	id := m.ids[v.entity.Name]
 	cells := []crm.Input{{Field: v.field.ID, Value: parsed}}
-	receipt, err := m.Commit(t.Context(), crm.Request{
+	return crm.Request{
 		Actor:  "system",
 		Intent: "test",
 		Guards: []crm.Guard{{Kind: crm.GuardAbsent, Entity: v.entity.ID, Record: id}},
 		Ops:    []crm.Op{{Kind: crm.OpPatch, Entity: v.entity.ID, Record: id, Cells: cells}},
-	})
-	must(t, err)
-	if receipt.Outcome.Kind != crm.Rejected {
-		t.Fatalf("%s.%s: got %+v, want a rejection", v.entity.Name, v.field.Name, receipt.Outcome)
 	}
 }
 
@@ -204,7 +207,7 @@ func (m *permissionMatrix) newMarkedField(e *crm.Entity, f *crm.Field) *markedFi
 	}
 	number := fmt.Sprint(7_100_000 + n)
 	v := &markedField{entity: e, field: f, value: word, marker: word}
-	fixedValues := map[string]any{"payment_term.days": 30,
+	fixedValues := map[string]any{"payment_term.days": 30, "web_form.form_fields": "last_name", "web_form.hourly_limit": 10,
 		"exchange_rate.base": "EUR", "exchange_rate.currency": "USD", "share.entity": "account",
 		"share.record": m.ids["account"].String(), "dismissed_duplicate.entity": "account",
 		"dismissed_duplicate.record": m.ids["account"].String(), "dismissed_duplicate.other": m.ids["account"].String(),
@@ -498,7 +501,7 @@ func (m *permissionMatrix) checkField(role string, v *markedField, canRead bool)
 	}
 	if f.Kind == crm.Decimal || f.Kind == crm.Integer {
 		sum := url.Values{"entity": {e.Name}, "measure": {"sum(" + f.Name + ")"}}
-		if e.OptionSource { // the built-in settings have values too
+		if e.OptionSource || e.Name == "retention_rule" { // the built-in settings have values too
 			sum.Set("group", "name")
 		}
 		request("sum", "/api/v1/reports", sum, v.marker)
@@ -557,6 +560,7 @@ func mustMarshal(v any) json.RawMessage {
 
 // Every way to read or edit a field enforces the permission records.
 func TestPermissions_EnforcedOnEveryChannel(t *testing.T) {
+	t.Parallel()
 	if testing.Short() {
 		t.Skip("slow")
 	}
@@ -591,6 +595,7 @@ func TestPermissions_EnforcedOnEveryChannel(t *testing.T) {
 // A record that a user cannot see appears in no list, count or message. The accounts belong to the user,
 // the user's team, the site's territory and another territory.
 func TestPermissions_HideOtherUsersRecords(t *testing.T) {
+	t.Parallel()
 	levels := []string{"own", "team", "territory", "all"}
 	var permissions []crm.Request
 	for _, level := range levels {
@@ -621,6 +626,8 @@ func TestPermissions_HideOtherUsersRecords(t *testing.T) {
 		return r.ID
 	}
 	m.do(t, "system", "POST", "/api/v1/territories", `{"code":"osl","name":"Oslo"}`, 201)
+	m.do(t, "system", "POST", "/api/v1/sites", `{"name":"oslo","territories":["osl"]}`, 201)
+	pushers := map[string]*servertest.Pusher{"lis": m.remote(), "osl": m.AddPusher(t, "oslo")}
 	userByLevel := map[string]string{}
 	for _, level := range levels {
 		create("team", fmt.Sprintf(`{"name":%q}`, level))
@@ -663,7 +670,7 @@ func TestPermissions_HideOtherUsersRecords(t *testing.T) {
 			create("favorite", fmt.Sprintf(`{"entity":"account","record":%q,"user":"%s@example.com","owner":%q}`, accountID, level, userByLevel[level]))
 			deletedID := create("contact", fmt.Sprintf(`{"last_name":"%s for %s","account":%q}`, word, level, accountID))
 			m.do(t, "system", "DELETE", "/api/v1/contact/"+deletedID, "", 200)
-			m.request("system", "POST", "/api/v1/contact", contact) // rejected as a duplicate
+			pushers[territory].Push(t, crm.Request{Actor: "system", Ops: m.parseOps(`{"op":"create","entity":"contact","fields":` + contact + `}`)}) // a duplicate
 		}
 	}
 	namePattern := regexp.MustCompile(`zr[a-d]{4} for (\w+)`)
@@ -726,6 +733,7 @@ func TestPermissions_HideOtherUsersRecords(t *testing.T) {
 
 // A self-service customer sees only their own and their company's records, and can open a case.
 func TestPermissions_Customer(t *testing.T) {
+	t.Parallel()
 	m := newRBACServer(t)
 	create := func(actor, entity, fields string) string {
 		var w api.WriteResult
@@ -766,6 +774,7 @@ func TestPermissions_Customer(t *testing.T) {
 
 // The change stream reports only records that the user can see.
 func TestPermissions_FilterChangeStream(t *testing.T) {
+	t.Parallel()
 	m := newRBACServer(t)
 	m.do(t, "system", "POST", "/api/v1/territories", `{"code":"osl","name":"Oslo"}`, 201)
 	m.do(t, "system", "POST", "/api/v1/user", `{"name":"Ana","email":"ana@example.com","roles":["shipping"],"site":"lisbon"}`, 201)
@@ -782,6 +791,7 @@ func TestPermissions_FilterChangeStream(t *testing.T) {
 
 // A user who loses access to a record gets one move-out event and nothing more. Other users get no event.
 func TestPermissions_ChangeStreamReportsLostAccess(t *testing.T) {
+	t.Parallel()
 	m := newRBACServer(t)
 	ids := map[string]string{}
 	create := func(name, entity, fields string) {
@@ -836,11 +846,10 @@ func TestPermissions_ChangeStreamReportsLostAccess(t *testing.T) {
 
 // Deactivating a user immediately ends their open streams and exports.
 func TestPermissions_DeactivationEndsOpenRequests(t *testing.T) {
+	t.Parallel()
 	m := newRBACServer(t)
 	m.do(t, "system", "POST", "/api/v1/user", `{"id":"`+acmeID+`","name":"Ana","email":"ana@example.com","roles":["manager"],"site":"lisbon"}`, 201)
-	for i := range query.MaxLimit + 1 {
-		m.do(t, "system", "POST", "/api/v1/account", fmt.Sprintf(`{"name":"A%d","territory":"lis"}`, i), 201)
-	}
+	m.createMany(query.MaxLimit+1, "account", `{"name":"A%d","territory":"lis"}`)
 	m.token = "ana@example.com"
 	ana := m.listen(t, "/api/v1/changes?entity=contact", "")
 	ana.want("ready {}")
@@ -887,25 +896,25 @@ func (w *interruptingRecorder) Write(b []byte) (int, error) {
 
 // Routes that operate the node or expose all records require all permissions.
 func TestPermissions_AdminRoutes(t *testing.T) {
+	t.Parallel()
 	m := newRBACServer(t)
 	for _, role := range []string{"sales", "admin"} {
 		m.do(t, "system", "POST", "/api/v1/user", fmt.Sprintf(`{"name":%q,"email":"%s@example.com","roles":[%q]}`, role, role, role), 201)
 	}
-	for _, r := range m.server.routes() {
-		if r.allow != admins {
+	for _, r := range m.server.APIRoutes() {
+		if r.Allow != httpapi.Admins {
 			continue
 		}
-		path := strings.NewReplacer("{node}", "3", "{id}", "3").Replace(r.path)
-		status, response := m.request("sales@example.com", r.method, path, "{}")
+		path := strings.NewReplacer("{node}", "3", "{id}", "3").Replace(r.Path)
+		status, response := m.request("sales@example.com", r.Method, path, "{}")
 		if status != http.StatusForbidden || !strings.Contains(response, "ask an administrator") {
-			t.Errorf("%s %s as a salesperson: got %d %s, want 403", r.method, path, status, response)
+			t.Errorf("%s %s as a salesperson: got %d %s, want 403", r.Method, path, status, response)
 		}
-		status, response = m.request("admin@example.com", r.method, path, "{}")
-		masterOnly := strings.Contains(response, "can only be managed at a master") // this server is not one
-		if r.has(needsRecentLogin) != strings.Contains(response, `"code":"step_up_required"`) {
-			t.Errorf("%s %s with an admin's token: %s", r.method, path, response)
-		} else if status == http.StatusForbidden && !r.has(needsRecentLogin) && !masterOnly {
-			t.Errorf("%s %s is forbidden for an admin: %s", r.method, path, response)
+		status, response = m.request("admin@example.com", r.Method, path, "{}")
+		if r.Has(httpapi.NeedsRecentLogin) != strings.Contains(response, `"code":"step_up_required"`) {
+			t.Errorf("%s %s with an admin's token: %s", r.Method, path, response)
+		} else if status == http.StatusForbidden && !r.Has(httpapi.NeedsRecentLogin) {
+			t.Errorf("%s %s is forbidden for an admin: %s", r.Method, path, response)
 		}
 	}
 }

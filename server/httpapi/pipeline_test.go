@@ -1,4 +1,4 @@
-package httpapi
+package httpapi_test
 
 import (
 	"strings"
@@ -10,6 +10,7 @@ import (
 
 // The history has only entered values, which are those that undo and conflict detection cover.
 func TestPipeline_MoveEntersTheStage(t *testing.T) {
+	t.Parallel()
 	s := newRBACServer(t)
 	for _, name := range []string{"Fitting", "Repairs"} {
 		s.mustCreate(t, "stage", api.Fields{"name": "Visit", "pipeline": s.mustCreate(t, "pipeline", api.Fields{"name": name}).Item.ID})
@@ -25,6 +26,7 @@ func TestPipeline_MoveEntersTheStage(t *testing.T) {
 }
 
 func TestPipeline_TemplateShowsTheCurrentName(t *testing.T) {
+	t.Parallel()
 	s := newRBACServer(t)
 	body := `{"entity":"opportunity","html":"In {{ stage }}","record":"` + s.create(t, "system", "opportunity", `{"name":"Ovens"}`) + `"}`
 	s.do(t, "system", "PATCH", "/api/v1/stage/"+catalog.ProspectingStage.String(), `{"name":"Visit"}`, 200)
@@ -34,6 +36,7 @@ func TestPipeline_TemplateShowsTheCurrentName(t *testing.T) {
 }
 
 func TestPipeline_OrderingAQuoteWinsItsOpenDeal(t *testing.T) {
+	t.Parallel()
 	s := newRBACServer(t)
 	account := s.create(t, "system", "account", `{"name":"Ovens Ltd"}`)
 	for stage, want := range map[string]string{
@@ -53,6 +56,7 @@ func TestPipeline_OrderingAQuoteWinsItsOpenDeal(t *testing.T) {
 }
 
 func TestPipeline_Next30DaysIncludeDay30(t *testing.T) {
+	t.Parallel()
 	s := newRBACServer(t)
 	for _, day := range []string{"2026-11-20", "2026-11-21", "2026-12-21", "2026-12-22"} {
 		s.create(t, "system", "opportunity", `{"name":"Ovens","close_date":%q}`, day)

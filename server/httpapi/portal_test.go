@@ -1,11 +1,10 @@
-package httpapi
+package httpapi_test
 
 import (
 	"context"
 	"encoding/json"
 	"fmt"
 	"net/http"
-	"path/filepath"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -15,33 +14,12 @@ import (
 	"github.com/tradepost-crm/tradepost/app/identity"
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/internal/auth"
-	"github.com/tradepost-crm/tradepost/test/smtpsink"
+	"github.com/tradepost-crm/tradepost/server/httpapi"
 )
-
-// enablePortal enables the customer portal and returns its credential store.
-func (m *permissionMatrix) enablePortal(t *testing.T) *auth.CustomerKeys {
-	t.Helper()
-	dir := t.TempDir()
-	sessions, err := auth.LoadSessions(dir, 30*time.Minute, 12*time.Hour)
-	must(t, err)
-	keys := &auth.CustomerKeys{Dir: filepath.Join(dir, "customers")}
-	m.setup.Access.Portal = identity.NewPortal(identity.PortalConfig{
-		Node:      m.testNode,
-		Sessions:  sessions,
-		Keys:      keys,
-		Passwords: auth.InsecureTestPasswords(),
-		Now:       m.clock,
-	})
-	m.restart(nil)
-	return keys
-}
 
 // signedInCustomer returns the browser of a contact who is signed in to the portal.
 func (m *permissionMatrix) signedInCustomer(t *testing.T, contact string) *webClient {
 	t.Helper()
-	if m.setup.Access.Portal == nil {
-		m.enablePortal(t)
-	}
 	browser := (&signInServer{permissionMatrix: m}).webClient()
 	browser.want(t, "POST", "/portal/api/v1/session", fmt.Sprintf(`{"link":%q}`, m.invite(t, contact)), 201, contact)
 	return browser
@@ -68,7 +46,7 @@ type portalFixture struct {
 
 func newPortalFixture(t *testing.T) *portalFixture {
 	s := &portalFixture{signInServer: newSignInServer(t), ids: map[string]string{}}
-	s.keys = s.enablePortal(t)
+	s.keys = &auth.CustomerKeys{Dir: s.Settings.DataPath("portal", "customers")}
 	for _, company := range []string{"Acme", "Bolt"} {
 		account := fmt.Sprintf(
 			`{"name":%q,"territory":"lis","credit_limit":{"amount":"7","currency":"EUR"},"description":"pays late"}`,
@@ -101,19 +79,11 @@ func (s *portalFixture) createNamed(t *testing.T, name, entity, fields string) s
 	return w.Record.ID
 }
 
-// runMailer enables email and starts the worker that sends the sign-in links that customers request.
-func (s *portalFixture) runMailer(t *testing.T) *smtpsink.Sink {
-	sink := s.enableMail(t)
-	done := make(chan struct{})
-	go func() { defer close(done); s.server.cfg.Accounts.Run(t.Context()) }()
-	t.Cleanup(func() { <-done })
-	return sink
-}
-
 // A customer signs in with a single-use link from an email, and afterward with a password.
 func TestPortal_SignIn(t *testing.T) {
+	t.Parallel()
 	s := newPortalFixture(t)
-	sink := s.runMailer(t)
+	sink := s.enableMail(t)
 	eva := s.ids["EvaAcme"]
 	link := func() string { return linkSecret.FindStringSubmatch(sink.Next(t).Text)[1] }
 	browser := s.webClient()
@@ -182,6 +152,7 @@ func trimRequestID(problem string) string {
 // A customer's session and password stop working as soon as the contact is deleted or merged, loses portal
 // access, or gets a new email address.
 func TestPortal_RevokesAccessImmediately(t *testing.T) {
+	t.Parallel()
 	for name, revoke := range map[string]func(t *testing.T, s *portalFixture, id string){
 		"deleted": func(t *testing.T, s *portalFixture, id string) {
 			s.do(t, "system", "DELETE", "/api/v1/contact/"+id, "", 200)
@@ -210,37 +181,38 @@ func TestPortal_RevokesAccessImmediately(t *testing.T) {
 
 // A customer session works only for customer routes under /portal. A staff session does not work there.
 func TestPortal_EveryRoute(t *testing.T) {
+	t.Parallel()
 	s := newPortalFixture(t)
 	eva, ana := s.signedInCustomer(t, s.ids["EvaAcme"]), s.webClient()
 	ana.signIn(t, "ana")
 	portalPatterns := map[string]bool{}
-	for _, r := range s.server.portalRoutes(s.server.routes()) {
-		portalPatterns[r.method+" "+r.path] = true
+	for _, r := range s.server.PortalRoutes() {
+		portalPatterns[r.Method+" "+r.Path] = true
 	}
 	const issued = `{"account":%q,"status":"issued","invoice_date":"2026-11-20","total":"9 EUR"}`
 	invoice := s.createNamed(t, "invoice", "invoice", fmt.Sprintf(issued, s.ids["Acme"]))
 	s.createNamed(t, "credit_note", "credit_note", `{"invoice":"`+invoice+`","status":"issued","credit_date":"2026-11-20","total":"1 EUR"}`)
 	documents := strings.NewReplacer("invoice/{id}", "invoice/"+invoice, "credit_note/{id}", "credit_note/"+s.ids["credit_note"])
 	customerRouteCount := 0
-	for _, r := range s.server.routes() {
-		path := strings.NewReplacer("{entity}", "order", "{id}", s.ids["Acme order"], "{node}", "3", "{actor}", "ana").Replace(documents.Replace(r.path))
-		if status, response := eva.request(r.method, path, "{}"); r.allow != anyone && status != http.StatusUnauthorized {
-			t.Errorf("%s %s with a customer's session: %d %.200s", r.method, path, status, response)
+	for _, r := range s.server.APIRoutes() {
+		path := strings.NewReplacer("{entity}", "order", "{id}", s.ids["Acme order"], "{node}", "3", "{actor}", "ana").Replace(documents.Replace(r.Path))
+		if status, response := eva.request(r.Method, path, "{}"); r.Allow != httpapi.Anyone && status != http.StatusUnauthorized {
+			t.Errorf("%s %s with a customer's session: %d %.200s", r.Method, path, status, response)
 		}
-		if r.method == "DELETE" && r.path == "/api/v1/session" || r.path == "/api/v1/changes" {
+		if r.Method == "DELETE" && r.Path == "/api/v1/session" || r.Path == "/api/v1/changes" {
 			continue // the first would end the session, and the second would block the test
 		}
-		status, response := eva.request(r.method, "/portal"+path, "{}")
+		status, response := eva.request(r.Method, "/portal"+path, "{}")
 		exists := status != http.StatusNotFound && status != http.StatusMethodNotAllowed
-		inPortal := portalPatterns[r.method+" "+r.path] ||
-			portalPatterns[r.method+" /api/v1/{entity}/{id}"] || portalPatterns[r.method+" /api/v1/{entity}"]
-		if exists && !inPortal || r.allow == staffAndCustomers && !exists {
-			t.Errorf("%s /portal%s is wrongly exposed or missing: %d %.200s", r.method, path, status, response)
+		inPortal := portalPatterns[r.Method+" "+r.Path] ||
+			portalPatterns[r.Method+" /api/v1/{entity}/{id}"] || portalPatterns[r.Method+" /api/v1/{entity}"]
+		if exists && !inPortal || r.Allow == httpapi.StaffAndCustomers && !exists {
+			t.Errorf("%s /portal%s is wrongly exposed or missing: %d %.200s", r.Method, path, status, response)
 		}
-		if r.allow == staffAndCustomers {
+		if r.Allow == httpapi.StaffAndCustomers {
 			customerRouteCount++
-			if status, response := ana.request(r.method, "/portal"+path, "{}"); status != http.StatusUnauthorized {
-				t.Errorf("%s /portal%s with a staff session: %d %.200s", r.method, path, status, response)
+			if status, response := ana.request(r.Method, "/portal"+path, "{}"); status != http.StatusUnauthorized {
+				t.Errorf("%s /portal%s with a staff session: %d %.200s", r.Method, path, status, response)
 			}
 		}
 	}
@@ -251,6 +223,7 @@ func TestPortal_EveryRoute(t *testing.T) {
 
 // No response, count or error reveals other customers' records or internal notes.
 func TestPortal_Hostile(t *testing.T) {
+	t.Parallel()
 	s := newPortalFixture(t)
 	eva := s.signedInCustomer(t, s.ids["EvaAcme"])
 	get := func(path string) string {
@@ -323,6 +296,7 @@ func TestPortal_Hostile(t *testing.T) {
 
 // Messages between a customer and staff record their sender and update the case's status.
 func TestPortal_Case(t *testing.T) {
+	t.Parallel()
 	s := newPortalFixture(t)
 	eva := s.signedInCustomer(t, s.ids["EvaAcme"])
 	var w struct{ Record struct{ ID string } }
@@ -348,6 +322,7 @@ func TestPortal_Case(t *testing.T) {
 
 // A customer cannot link to another customer's record, or distinguish it from a missing one.
 func TestPortal_LinksOnlyToOwnRecords(t *testing.T) {
+	t.Parallel()
 	s := newPortalFixture(t)
 	eva := s.signedInCustomer(t, s.ids["EvaAcme"])
 	const missingID = "01890f3e-7c5a-7d2b-8e4f-0123456789ab"
@@ -383,6 +358,7 @@ func TestPortal_LinksOnlyToOwnRecords(t *testing.T) {
 
 // Customers cannot see draft documents or their lines.
 func TestPortal_Drafts(t *testing.T) {
+	t.Parallel()
 	s := newPortalFixture(t)
 	eva := s.signedInCustomer(t, s.ids["EvaAcme"])
 	for entity, status := range map[string]string{"order": "open", "invoice": "issued"} {
@@ -407,6 +383,7 @@ func TestPortal_Drafts(t *testing.T) {
 // Inviting a customer again does not revive a stolen session or password that went unused while portal
 // access was disabled.
 func TestPortal_ReinviteRevokesOldCredentials(t *testing.T) {
+	t.Parallel()
 	s := newPortalFixture(t)
 	id := s.ids["EvaAcme"]
 	thief := s.signedInCustomer(t, id)
@@ -420,6 +397,7 @@ func TestPortal_ReinviteRevokesOldCredentials(t *testing.T) {
 // A user who may not grant portal access cannot get a link for a contact who already has it. The link
 // would let the user act as that customer.
 func TestPortal_InviteRequiresPermission(t *testing.T) {
+	t.Parallel()
 	s := newPortalFixture(t)
 	s.invite(t, s.ids["EvaAcme"])
 	s.createNamed(t, "", "permission", `{"role":"typist","entity":"contact","read":"all","edit":"all","fixed":["portal"]}`)
@@ -430,6 +408,7 @@ func TestPortal_InviteRequiresPermission(t *testing.T) {
 // A former customer's credentials, which include the email address, are deleted from disk even if the
 // customer never returns.
 func TestPortal_DeletesFormerCustomersCredentials(t *testing.T) {
+	t.Parallel()
 	s := newPortalFixture(t)
 	s.invite(t, s.ids["EvaAcme"])
 	s.invite(t, s.ids["RuiAcme"])
@@ -437,7 +416,7 @@ func TestPortal_DeletesFormerCustomersCredentials(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		ctx, cancel := context.WithTimeout(t.Context(), time.Hour+time.Second)
 		defer cancel()
-		must(t, accounts.New(*s.server.cfg.Accounts).Run(ctx)) // a new service, so that its queue is created inside the synctest bubble
+		must(t, accounts.New(*s.server.Config().Accounts).Run(ctx)) // a new service, so that its queue is created inside the synctest bubble
 	})
 	if remaining, err := s.keys.Customers(); err != nil || len(remaining) != 1 || remaining[0] != s.ids["RuiAcme"] {
 		t.Errorf("got credentials for %v, %v, want only Rui's", remaining, err)

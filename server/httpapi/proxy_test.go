@@ -7,6 +7,7 @@ import (
 )
 
 func TestProxies(t *testing.T) {
+	t.Parallel()
 	trusted := trustedProxies{netip.MustParsePrefix("10.1.0.0/24"), netip.MustParsePrefix("2001:db8:1::/48")}
 	for _, c := range []struct {
 		peer         string

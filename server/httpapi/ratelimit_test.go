@@ -1,4 +1,4 @@
-package httpapi
+package httpapi_test
 
 import (
 	"context"
@@ -9,18 +9,16 @@ import (
 	"testing"
 	"time"
 
-	"github.com/prometheus/client_golang/prometheus"
-
 	"github.com/tradepost-crm/tradepost/app"
+	"github.com/tradepost-crm/tradepost/server/httpapi"
 )
 
 // A client that exceeds its rate limit must wait. Other clients are not affected.
 func TestRateLimit(t *testing.T) {
+	t.Parallel()
 	const perSecond = 50 // records per second
 	s := newSignInServer(t)
-	var err error
-	s.server.limiter, err = newRateLimiter(perSecond, prometheus.NewRegistry())
-	must(t, err)
+	s.reconfigure(func(c *httpapi.Config) { c.RateLimit = perSecond })
 	get := func(actor, address, path string) *httptest.ResponseRecorder {
 		r := httptest.NewRequest("GET", path, nil)
 		r.RemoteAddr = address + ":4000"
@@ -33,7 +31,7 @@ func TestRateLimit(t *testing.T) {
 	}
 	exhaust := func(actor, address, path string) {
 		t.Helper()
-		for range 60 * perSecond / costRequest {
+		for range 60 * perSecond / httpapi.CostRequest {
 			if w := get(actor, address, path); w.Code >= 500 || w.Code == 429 && !strings.Contains(w.Body.String(), `"code":"rate_limited"`) {
 				t.Fatalf("%s: got %d %s, want success or rate_limited", path, w.Code, w.Body)
 			}
@@ -55,19 +53,19 @@ func TestRateLimit(t *testing.T) {
 	// An export without results and a canceled read are still charged.
 	wantLimited := func(actor, description string) {
 		t.Helper()
-		if wait := s.server.limiter.actors.RetryAfter(actor, s.clock()); wait == 0 {
+		if wait := s.server.RetryAfter(actor); wait == 0 {
 			t.Errorf("%s was not charged", description)
 		}
 	}
 	s.advance(time.Hour)
-	s.server.limiter.actors.Spend("rui@example.com", 60*perSecond-costRequest-1, s.clock())
+	s.server.ChargeActor("rui@example.com", 60*perSecond-httpapi.CostRequest-1)
 	if w := get("rui@example.com", clientAddr, "/api/v1/export?entity=user&filter=name.contains(%22nobody%22)"); w.Code != 200 {
 		t.Fatalf("empty export: got %d %s, want 200", w.Code, w.Body)
 	}
 	wantLimited("rui@example.com", "an empty export")
-	x := &exchange{server: s.server.Server, route: &route{method: "GET"}, call: app.Call{App: s.server.cfg.App, Caller: app.Caller{Actor: "ana@example.com"}}}
-	must(t, s.server.limiter.admit(x))
-	err = x.call.Read(t.Context(), func(*app.Reader) error {
+	call, err := s.server.AdmitRead("ana@example.com")
+	must(t, err)
+	err = call.Read(t.Context(), func(*app.Reader) error {
 		s.advance(time.Second)
 		return context.Canceled
 	})
@@ -76,8 +74,8 @@ func TestRateLimit(t *testing.T) {
 	}
 	wantLimited("ana@example.com", "a canceled report")
 	s.advance(time.Hour)
-	s.server.limiter.actors.Spend("ana@example.com", 1<<30, s.clock())
-	s.server.limiter.anonymous.Spend(clientAddr, 1<<30, s.clock())
+	s.server.ChargeActor("ana@example.com", 1<<30)
+	s.server.ChargeAddress(clientAddr, 1<<30)
 	for _, c := range []struct {
 		actor, address, path string
 		want                 int

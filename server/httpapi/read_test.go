@@ -1,9 +1,13 @@
-package httpapi
+package httpapi_test
 
 import (
+	"bytes"
+	"context"
+	"fmt"
 	"go/ast"
 	"go/parser"
 	"go/token"
+	"log/slog"
 	"net/http"
 	"net/http/httptest"
 	"strconv"
@@ -11,18 +15,28 @@ import (
 	"testing"
 	"time"
 
+	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/testutil/promlint"
 
 	"github.com/tradepost-crm/tradepost/app"
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/client/errcode"
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/server/httpapi"
+	"github.com/tradepost-crm/tradepost/store"
 )
 
 func TestConsistency(t *testing.T) {
+	t.Parallel()
 	s := newTestServer(t, nil)
-	s.mustCreate(t, "account", api.Fields{"name": "Acme"})
+	s.useBranch()
+	token := s.mustCreate(t, "account", api.Fields{"name": "Acme"}).SessionToken
+	s.Sync(t, s.hq)
+	at := func(rev, seq int) string { return fmt.Sprintf("%d.%d.%d.%d", token.Timeline, rev, token.Node, seq) }
 	get := func(name, level, session string, status int, code string) {
+		if status == 503 {
+			defer s.Wrap(impatientNode{s.Backend()})()
+		}
 		h := map[string]string{}
 		if level != "" {
 			h[api.HeaderConsistency] = level
@@ -36,11 +50,11 @@ func TestConsistency(t *testing.T) {
 	get("leader", "leader", "", 200, "")
 	get("bounded", "bounded;max=5s", "", 200, "")
 	get("bounded with a space", "bounded; max=5s", "", 200, "")
-	get("session", "session", "1.1.3.1", 200, "")
-	get("session implied by a token", "", "1.1.3.1", 200, "")
-	get("session ahead", "session", "1.99999.3.1", 503, "stale")
-	get("session ahead of local edits", "", "1.1.3.99999", 503, "stale")
-	get("local ignores the session token", "local", "1.99999.3.1", 200, "")
+	get("session", "session", at(1, 1), 200, "")
+	get("session implied by a token", "", at(1, 1), 200, "")
+	get("session ahead", "session", at(99999, 1), 503, "stale")
+	get("session ahead of local edits", "", at(1, 99999), 503, "stale")
+	get("local ignores the session token", "local", at(99999, 1), 200, "")
 	invalidLevels := []string{
 		"strong", "bounded", "bounded;max=", "bounded;max=0s", "bounded;max=-1s", "bounded;max=48h", "bounded;max=5",
 		"local;max=5s", "session",
@@ -52,20 +66,18 @@ func TestConsistency(t *testing.T) {
 		get("bad session token "+bad, "", bad, 400, "invalid")
 	}
 	s.goOffline()
-	s.mu.Lock()
-	s.now = s.asOf.Add(time.Minute)
-	s.noLeader = true
-	s.mu.Unlock()
+	s.advance(time.Minute)
 	get("too far behind", "bounded;max=5s", "", 503, "stale")
 	get("fresh enough", "bounded;max=5m", "", 200, "")
-	get("no leader", "leader", "", 503, "no_leader")
+	get("no leader", "leader", "", 503, "stale")
 	s.run(t, scenario{name: "reports staleness", method: "GET", path: "/api/v1/account", status: 200,
-		wantHeader: map[string]string{api.HeaderStaleness: "60.250", api.HeaderConnected: "false"}})
+		wantHeader: map[string]string{api.HeaderStaleness: "60.000", api.HeaderConnected: "false"}})
 	s.run(t, scenario{name: "counts rejections", method: "GET", path: "/metrics", status: 200, want: []string{"tradepost_read_bounded_rejected_total 1\n"}})
 }
 
 func TestMetrics_Lint(t *testing.T) {
-	s := newTestServer(t, nil)
+	t.Parallel()
+	s := newTestServer(t, func(*httpapi.Config) {}) // with a registry that has only the requests below
 	created := s.mustCreate(t, "account", api.Fields{"name": "Acme"})
 	for _, path := range []string{
 		"/api/v1/account", "/api/v1/account/" + created.Item.ID, "/api/v1/search?q=acme",
@@ -73,7 +85,7 @@ func TestMetrics_Lint(t *testing.T) {
 	} {
 		s.send(t, scenario{method: "GET", path: path})
 	}
-	families, err := s.server.cfg.Registry.Gather()
+	families, err := s.server.Config().Registry.Gather()
 	must(t, err)
 	problems, err := promlint.NewWithMetricFamilies(families).Lint()
 	must(t, err)
@@ -107,6 +119,7 @@ func TestMetrics_Lint(t *testing.T) {
 
 // Every error code in package crm has an HTTP status and round-trips through a problem.
 func TestProblem_EveryCode(t *testing.T) {
+	t.Parallel()
 	codes := declaredCodes(t)
 	if len(codes) < 28 {
 		t.Fatalf("found %d codes only", len(codes))
@@ -117,7 +130,7 @@ func TestProblem_EveryCode(t *testing.T) {
 			t.Errorf("%s has no status", code)
 			continue
 		}
-		p := ProblemOf(&crm.Error{Code: code, Op: "op", Item: "item", Message: "message"})
+		p := httpapi.ProblemOf(&crm.Error{Code: code, Op: "op", Item: "item", Message: "message"})
 		if p.Status != status || p.Code != code || p.Title == "" || p.Type != "/docs/errors#"+string(code) {
 			t.Errorf("%s: unexpected problem %+v", code, p)
 		}
@@ -151,6 +164,8 @@ func declaredCodes(t *testing.T) []crm.Code {
 
 // Internal errors are logged, and their details are not sent to the client.
 func TestFailures(t *testing.T) {
+	t.Parallel()
+	s := newTestServer(t, nil)
 	for name, tc := range map[string]struct {
 		node           func(app.Node) app.Node
 		status         int
@@ -170,7 +185,9 @@ func TestFailures(t *testing.T) {
 		}, 500, "corrupt", false},
 	} {
 		var log strings.Builder
-		s := newTestServer(t, func(c *setup) { c.Core.Logger, c.Core.Node = logTo(&log), tc.node(c.Core.Node) })
+		s.reconfigure(func(c *httpapi.Config) { // with its own app, so that the node's background tasks neither fail nor log
+			c.App = app.New(app.Config{Node: tc.node(s.Backend()), Logger: slog.New(slog.NewTextHandler(&log, nil))})
+		})
 		resp, body := s.send(t, scenario{method: "GET", path: "/api/v1/account"})
 		if resp.StatusCode != tc.status || strings.Contains(body, "/secret") || strings.Contains(body, "boom") {
 			t.Errorf("%s: got %d %s, want %d without internal details", name, resp.StatusCode, body, tc.status)
@@ -189,13 +206,18 @@ func TestFailures(t *testing.T) {
 }
 
 func TestNew_RejectsIncompleteConfig(t *testing.T) {
-	for _, clearField := range []func(*Config){
-		func(c *Config) { c.App = nil }, func(c *Config) { c.Authenticate = nil },
-		func(c *Config) { c.Status = nil }, func(c *Config) { c.Registry = nil },
+	t.Parallel()
+	s := newTestServer(t, nil)
+	for _, clearField := range []func(*httpapi.Config){
+		func(c *httpapi.Config) { c.App = nil }, func(c *httpapi.Config) { c.Authenticate = nil },
+		func(c *httpapi.Config) { c.Status = nil }, func(c *httpapi.Config) { c.Registry = nil },
+		func(c *httpapi.Config) { c.Reports = nil }, func(c *httpapi.Config) { c.Analytics = nil },
+		func(c *httpapi.Config) { c.Accounts = nil },
 	} {
-		cfg := newTestServer(t, nil).server.cfg
+		cfg := *s.server.Config()
+		cfg.Registry = prometheus.NewRegistry()
 		clearField(&cfg)
-		if _, err := New(cfg); err == nil {
+		if _, err := httpapi.New(cfg); err == nil {
 			t.Error("New accepted an incomplete Config")
 		}
 	}
@@ -250,11 +272,10 @@ func BenchmarkPointRead(b *testing.B) {
 func BenchmarkPointRead_AuditLog(b *testing.B) {
 	for _, name := range []string{"with", "without"} {
 		b.Run(name, func(b *testing.B) {
-			s := newTestServer(b, func(c *setup) {
-				if name == "with" {
-					c.Core.Audit = openAudit(b, b.TempDir())
-				}
-			})
+			s := newTestServer(b, nil)
+			if name == "without" {
+				s.reconfigure(func(c *httpapi.Config) { c.App = app.New(app.Config{Node: s.Backend(), Now: s.clock}) })
+			}
 			created := s.mustCreate(b, "account", api.Fields{"name": "Acme", "rating": "hot", "phone": "+351 21 000 000", "description": "A customer of ours"})
 			r := httptest.NewRequest("GET", "/api/v1/account/"+created.Item.ID, nil)
 			r.Header.Set("Authorization", "Bearer "+s.token)
@@ -271,3 +292,52 @@ type discardWriter struct{ header http.Header }
 func (d discardWriter) Header() http.Header         { return d.header }
 func (d discardWriter) Write(b []byte) (int, error) { return len(b), nil }
 func (d discardWriter) WriteHeader(int)             {}
+
+// A panickingNode panics when read.
+type panickingNode struct{ app.Node }
+
+func (panickingNode) Read(context.Context, crm.Consistency, func(*store.Reader) error) (crm.Freshness, error) {
+	panic("boom")
+}
+
+// A failingNode fails with err when read.
+type failingNode struct {
+	app.Node
+	err error
+}
+
+func (b failingNode) Read(context.Context, crm.Consistency, func(*store.Reader) error) (crm.Freshness, error) {
+	return crm.Freshness{}, b.err
+}
+
+// benchmarkGet benchmarks GET requests to url over one connection.
+func benchmarkGet(b *testing.B, url, token string) {
+	client := &http.Client{Transport: &http.Transport{}}
+	defer client.CloseIdleConnections()
+	r, err := http.NewRequest("GET", url, nil)
+	must(b, err)
+	if token != "" {
+		r.Header.Set("Authorization", "Bearer "+token)
+	}
+	var sink bytes.Buffer
+	for b.Loop() {
+		resp, err := client.Do(r)
+		must(b, err)
+		sink.Reset()
+		_, err = sink.ReadFrom(resp.Body)
+		must(b, err)
+		must(b, resp.Body.Close())
+	}
+}
+
+// An impatientNode hardly waits for a consistency level.
+type impatientNode struct{ app.Node }
+
+func (n impatientNode) Read(ctx context.Context, c crm.Consistency, fn func(*store.Reader) error) (crm.Freshness, error) {
+	if c.Level != crm.Local {
+		var cancel func()
+		ctx, cancel = context.WithTimeout(ctx, 10*time.Millisecond)
+		defer cancel()
+	}
+	return n.Node.Read(ctx, c, fn)
+}

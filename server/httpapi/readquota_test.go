@@ -1,32 +1,42 @@
-package httpapi
+package httpapi_test
 
 import (
-	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"net/http/httptest"
 	"strings"
 	"testing"
 
+	"github.com/tradepost-crm/tradepost/app"
+	"github.com/tradepost-crm/tradepost/client"
 	"github.com/tradepost-crm/tradepost/client/api"
+	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/internal/audit/anomaly"
+	"github.com/tradepost-crm/tradepost/server/config"
+	"github.com/tradepost-crm/tradepost/server/httpapi"
+	"github.com/tradepost-crm/tradepost/server/servertest"
 )
 
-// flushAlerts writes the server's queued alerts to the review queue.
+// flushAlerts waits until the alerts so far are in the review queue. They are committed in order.
 func (s *testServer) flushAlerts(t *testing.T) {
 	t.Helper()
-	canceledCtx, cancel := context.WithCancel(t.Context())
-	cancel()
-	must(t, s.server.cfg.App.Run(canceledCtx))
+	s.App().RaiseAlert(crm.CodeInternal, "flush")
+	servertest.Eventually(t, func() error {
+		page, _, err := s.client.Records().Page(t.Context(), "review", client.Query{Filter: `message == "flush"`})
+		if err == nil && len(page.Items) == 0 {
+			err = errors.New("the alerts are still queued")
+		}
+		return err
+	})
 }
 
 // A user who exceeds the read quota is blocked before the response is sent, and auditors get an alert. An
 // administrator can unblock the user.
 func TestReadQuota(t *testing.T) {
+	t.Parallel()
 	m := newRBACServer(t)
-	m.restart(func(c *setup) {
-		c.Core.Audit, c.Core.Self, c.Core.Anomalies = openAudit(t, t.TempDir()), testNodeID, anomaly.New(anomaly.Policy{Records: 20, Exports: 20})
-	})
+	m.setReadQuota(anomaly.Policy{Records: 20, Exports: 20})
 	for _, role := range []string{"sales", "auditor", "admin"} {
 		m.do(t, "system", "POST", "/api/v1/user", fmt.Sprintf(`{"name":%q,"email":"%s@example.com","roles":[%q],"site":"lisbon"}`, role, role, role), 201)
 	}
@@ -74,11 +84,12 @@ func TestReadQuota(t *testing.T) {
 func BenchmarkAnomalyDetection(b *testing.B) {
 	for _, detectAnomalies := range []bool{false, true, false, true} {
 		b.Run(fmt.Sprintf("detection=%v", detectAnomalies), func(b *testing.B) {
-			s := newTestServer(b, func(c *setup) {
+			s := newTestServer(b, nil)
+			s.mustCreate(b, "user", api.Fields{"name": "Ana", "email": "ana@example.com", "roles": []string{"admin"}})
+			s.reconfigure(func(c *httpapi.Config) {
 				c.Authenticate = func(string) (string, error) { return "ana@example.com", nil }
-				c.Core.Audit = openAudit(b, b.TempDir())
-				if detectAnomalies {
-					c.Core.Anomalies = anomaly.New(anomaly.DefaultPolicy())
+				if !detectAnomalies {
+					c.App = app.New(app.Config{Node: s.Backend(), Audit: c.App.Env().Audit, Now: s.clock})
 				}
 			})
 			for i := range 50 {
@@ -93,4 +104,8 @@ func BenchmarkAnomalyDetection(b *testing.B) {
 			}
 		})
 	}
+}
+
+func (s *testServer) setReadQuota(p anomaly.Policy) {
+	s.restart(func(s *config.Settings, _ *config.Env) { s.ReadQuota = p })
 }

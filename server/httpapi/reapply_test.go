@@ -1,4 +1,4 @@
-package httpapi
+package httpapi_test
 
 import (
 	"encoding/json"
@@ -33,17 +33,13 @@ func newRejectedSale(t *testing.T) rejectedSale {
 	account := createdID(t, s.do(t, "system", "POST", "/api/v1/account", `{"name":"Acme","territory":"lis"}`, 201))
 	order := fmt.Sprintf(`{"account":%q,"order_date":"2026-11-20","number":"X-1"}`, account)
 	s.do(t, "system", "POST", "/api/v1/order", order, 201)
-	reject := func(actor, ops string) {
-		t.Helper()
-		s.do(t, actor, "POST", "/api/v1/mutations", `{"ops":[`+ops+`]}`, 409)
-	}
-	reject(salesAuthor, fmt.Sprintf(`{"op":"create","entity":"order","record":%q,"fields":%s},
+	s.reject(salesAuthor, fmt.Sprintf(`{"op":"create","entity":"order","record":%q,"fields":%s},
 		{"op":"create","entity":"order_line","record":%q,"fields":{"order":%[1]q,"quantity":"1","unit_price":"7 EUR"}}`, orderID, order, rejectedLineID))
-	reject(salesAuthor, fmt.Sprintf(`{"op":"patch","entity":"order","record":%q,"fields":{"status":"confirmed"}}`, orderID))
+	s.reject(salesAuthor, fmt.Sprintf(`{"op":"patch","entity":"order","record":%q,"fields":{"status":"confirmed"}}`, orderID))
 	createInvoice := fmt.Sprintf(
 		`{"op":"create","entity":"invoice","record":%q,"fields":{"account":%q,"order":%q,"invoice_date":"2026-11-20"}}`,
 		rejectedInvoiceID, account, orderID)
-	reject(billingAuthor, createInvoice)
+	s.reject(billingAuthor, createInvoice)
 	for _, item := range s.openItems(t) {
 		switch {
 		case item.Entity == "invoice":
@@ -68,6 +64,7 @@ func (s rejectedSale) resolve(t *testing.T, actor, item, body string, status int
 }
 
 func TestReview_ApplyNamesTheItemToApplyFirst(t *testing.T) {
+	t.Parallel()
 	s := newRejectedSale(t)
 	wantRefused := func(want string) {
 		t.Helper()
@@ -85,6 +82,7 @@ func TestReview_ApplyNamesTheItemToApplyFirst(t *testing.T) {
 
 // The sales role can confirm only the orders of its own team, and billing can edit any invoice.
 func TestReview_ApplyKeepsTheAuthorAsOwner(t *testing.T) {
+	t.Parallel()
 	s := newRejectedSale(t)
 	s.resolve(t, salesReviewer, s.orderItem, `{"action":"apply","fields":{"number":"X-2"}}`, 200)
 	s.resolve(t, billingReviewer, s.invoiceItem, `{"action":"apply"}`, 200)
@@ -106,6 +104,7 @@ func TestReview_ApplyKeepsTheAuthorAsOwner(t *testing.T) {
 
 // Without dependent items, one edit both creates the order and assigns it.
 func TestReview_ApplyOfOneItemKeepsTheAuthorAsOwner(t *testing.T) {
+	t.Parallel()
 	s := newRejectedSale(t)
 	for _, item := range s.openItems(t) {
 		if item.ID != s.orderItem {

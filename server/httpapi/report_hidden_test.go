@@ -1,4 +1,4 @@
-package httpapi
+package httpapi_test
 
 import (
 	"net/url"
@@ -7,6 +7,7 @@ import (
 
 // The first run of a selective report uses an index, which includes hidden records.
 func TestReport_DoesNotConfirmAHiddenName(t *testing.T) {
+	t.Parallel()
 	const ana = "ana@example.com"
 	firstReport := func(hiddenName string) string {
 		m := newRBACServer(t)

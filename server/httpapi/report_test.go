@@ -1,4 +1,4 @@
-package httpapi
+package httpapi_test
 
 import (
 	"encoding/json"
@@ -16,6 +16,7 @@ import (
 // Amounts are converted at the exchange rate of the order date, unless the report names another date
 // field.
 func TestReport_InOneCurrency(t *testing.T) {
+	t.Parallel()
 	s := newTestServer(t, nil)
 	acme := s.mustCreate(t, "account", api.Fields{"name": "Acme"}).Item.ID
 	for day, rate := range map[string]string{"2026-10-01": "1.25", "2026-11-01": "2"} {
@@ -47,6 +48,7 @@ func TestReport_InOneCurrency(t *testing.T) {
 }
 
 func TestReport_SaysHowManyRowsItOmits(t *testing.T) {
+	t.Parallel()
 	s := newTestServer(t, nil)
 	for n := 0; n < reports.MaxRows+2; {
 		m := api.MutationRequest{Intent: "test"}
@@ -67,6 +69,7 @@ func TestReport_SaysHowManyRowsItOmits(t *testing.T) {
 }
 
 func TestReport_SavesAndExportsFormulas(t *testing.T) {
+	t.Parallel()
 	s := newTestServer(t, nil)
 	for name, days := range map[string][]string{"Acme": {"2026-01-05", "2026-03-02", "2026-03-09", "2026-03-10"}, "Bolt": {"2026-01-12", "2026-02-03"}} {
 		account := s.mustCreate(t, "account", api.Fields{"name": name}).Item.ID

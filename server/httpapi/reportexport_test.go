@@ -1,4 +1,4 @@
-package httpapi
+package httpapi_test
 
 import (
 	"encoding/json"
@@ -17,6 +17,7 @@ func (m *permissionMatrix) create(t *testing.T, actor, entity, format string, ar
 
 // A dashboard export has the cards in order, and only the data that the user may export.
 func TestDashboardFile(t *testing.T) {
+	t.Parallel()
 	const ana, rui = "ana@example.com", "rui@example.com"
 	m := newRBACServer(t)
 	m.create(t, "system", "permission", `{"role":"analyst","entity":"*","read":"all"}`)
@@ -50,6 +51,7 @@ func TestDashboardFile(t *testing.T) {
 // A report grouped by name discloses as much as a list, so a user who may export only their own records
 // cannot export a report that includes other records.
 func TestReportFile_RequiresExportPermission(t *testing.T) {
+	t.Parallel()
 	const sam = "sam@example.com"
 	m := newRBACServer(t)
 	id := m.create(t, "system", "user", `{"name":"Sam","email":%q,"roles":["sales"],"site":"lisbon"}`, sam)

@@ -1,4 +1,4 @@
-package httpapi
+package httpapi_test
 
 import (
 	"fmt"
@@ -7,7 +7,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/tradepost-crm/tradepost/app"
 	"github.com/tradepost-crm/tradepost/client"
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
@@ -17,13 +16,10 @@ import (
 // A scheduled report is sent once per day by one node, and only once after downtime. A failed delivery is
 // retried.
 func TestSchedule(t *testing.T) {
+	t.Parallel()
 	sink := smtpsink.New(t, nil, false, nil)
-	sender := newSinkSender(sink)
-	s := newTestServer(t, func(c *setup) {
-		c.Core.Audit = openAudit(t, t.TempDir())
-		c.Core.Self, c.Core.Mail = testNodeID, app.MailConfig{Provider: sender, WebAddress: "https://lisbon.example.com"}
-	})
-	s.addMasters()
+	s := newTestServer(t, nil)
+	s.setMailServer(sink.Addr)
 	report := s.mustCreate(t, "saved_report", api.Fields{"name": "Accounts", "entity": "account", "measure": "count"}).Item.ID
 	for _, invalidFields := range []api.Fields{{"hour": 24}, {"time_zone": "Lisbon/Europe"}, {"to": "ana"}, {"to": " , "}, {"report": nil}} {
 		fields := api.Fields{"report": report, "every": "day", "to": "ana@example.com"}
@@ -41,10 +37,8 @@ func TestSchedule(t *testing.T) {
 	})
 	wantSent := func(elapsed time.Duration, want int) {
 		t.Helper()
-		s.mu.Lock()
-		s.now = s.now.Add(elapsed)
-		s.mu.Unlock()
-		must(t, s.server.cfg.Reports.SendDue(t.Context(), map[crm.RecordID]time.Time{}))
+		s.advance(elapsed)
+		must(t, s.server.Config().Reports.SendDue(t.Context(), map[crm.RecordID]time.Time{}))
 		for range want {
 			if l := sink.Next(t); l.Subject != "Accounts" || len(l.Files) != 1 || !strings.Contains(l.Text, "https://lisbon.example.com/app/reports/"+report) {
 				t.Errorf("unexpected email: %+v", l)
@@ -58,16 +52,17 @@ func TestSchedule(t *testing.T) {
 	wantSent(24*time.Hour, 2)
 	wantSent(time.Minute, 0)
 	wantSent(5*24*time.Hour, 2)
-	s.restart(func(c *setup) { c.Core.Self = 8 })
+	s.useBranch()
 	wantSent(24*time.Hour, 0)
-	s.restart(func(c *setup) { c.Core.Self, sender.Server = testNodeID, "127.0.0.1:1" })
+	s.use(s.hq)
+	s.setMailServer("127.0.0.1:1")
 	wantSent(0, 0)
 	page, _, err := s.client.Records().Page(t.Context(), "report_schedule", client.Query{})
 	must(t, err)
 	if page.Items[0].Text("last_error") == "" {
 		t.Error("the schedule does not record the failed delivery")
 	}
-	sender.Server = sink.Addr
+	s.setMailServer(sink.Addr)
 	wantSent(0, 2)
 
 	s.advance(time.Hour)
@@ -81,17 +76,13 @@ func TestSchedule(t *testing.T) {
 func newMailServer(t *testing.T) (m *permissionMatrix, users []string, sendNextDay func() (subjects []string, err error)) {
 	sink := smtpsink.New(t, nil, false, nil)
 	m = newRBACServer(t)
-	m.addMasters()
-	sender := newSinkSender(sink)
-	m.restart(func(c *setup) { c.Core.Self, c.Core.Mail.Provider = testNodeID, sender })
+	m.setMailServer(sink.Addr)
 	for _, name := range []string{"ana", "rui"} {
 		users = append(users, m.create(t, "system", "user", `{"name":%q,"email":"%s@example.com","roles":["admin"],"site":"lisbon"}`, name, name))
 	}
 	return m, users, func() (subjects []string, err error) {
-		m.mu.Lock()
-		m.now = m.now.Add(24 * time.Hour)
-		m.mu.Unlock()
-		err = m.server.cfg.Reports.SendDue(t.Context(), map[crm.RecordID]time.Time{})
+		m.advance(24 * time.Hour)
+		err = m.server.Config().Reports.SendDue(t.Context(), map[crm.RecordID]time.Time{})
 		for sink.UnreadCount() > 0 {
 			subjects = append(subjects, sink.Next(t).Subject)
 		}
@@ -104,6 +95,7 @@ var dailyScheduleFormat = `{%q:%q,"every":"day","to":"rui@example.com","format":
 
 // A report whose author was deactivated is not sent, and does not block other reports.
 func TestSchedule_AuthorDeactivated(t *testing.T) {
+	t.Parallel()
 	m, users, sendNextDay := newMailServer(t)
 	for _, name := range []string{"ana", "rui"} {
 		email := name + "@example.com"
@@ -119,6 +111,7 @@ func TestSchedule_AuthorDeactivated(t *testing.T) {
 // A schedule stops if another user changes its report or dashboard. Otherwise that user could receive data
 // with the schedule owner's permissions.
 func TestSchedule_ChangedByAnother(t *testing.T) {
+	t.Parallel()
 	const ana, rui = "ana@example.com", "rui@example.com"
 	m, _, sendNextDay := newMailServer(t)
 	report := m.create(t, rui, "saved_report", `{"name":"Accounts","entity":"account","measure":"count","shared":true}`)
@@ -144,12 +137,13 @@ func TestSchedule_ChangedByAnother(t *testing.T) {
 }
 
 func TestSchedule_FollowsAUsersNewEmail(t *testing.T) {
+	t.Parallel()
 	m := newTwoTerritories(t)
 	_, schedule := m.schedule(testNodeID, anaEmail)
 	m.editAt(testNodeID, anaEmail, "patch", "report_schedule", schedule, api.Fields{"to": anaEmail})
 	m.do(t, "system", "PATCH", "/api/v1/user/"+m.ana, `{"email":"reis@example.com"}`, 200)
 	m.advance(24 * time.Hour)
-	must(t, m.server.cfg.Reports.SendDue(t.Context(), map[crm.RecordID]time.Time{}))
+	must(t, m.server.Config().Reports.SendDue(t.Context(), map[crm.RecordID]time.Time{}))
 	if got := fmt.Sprint(m.sink.Next(t).To); !strings.Contains(got, "reis@example.com") {
 		t.Errorf("the report went to %s, want the new address", got)
 	}

@@ -1,4 +1,4 @@
-package httpapi
+package httpapi_test
 
 import (
 	"context"
@@ -21,6 +21,7 @@ const machineSpec = `{"entities":[{"name":"machine","fields":[{"name":"serial","
 
 // A custom entity is usable through every part of the API as soon as it is created.
 func TestSchemaChange(t *testing.T) {
+	t.Parallel()
 	s := newTestServer(t, nil)
 	a := s.mustCreate(t, "account", api.Fields{"name": "Acme"}).Item.ID
 	for _, sc := range []scenario{
@@ -84,6 +85,7 @@ func TestSchemaChange(t *testing.T) {
 
 // The first segment of every API path and web app page is a reserved entity name.
 func TestSchemaChange_ReservedNames(t *testing.T) {
+	t.Parallel()
 	s := newTestServer(t, nil)
 	schema := schemaOf(t, s)
 	wantReserved := func(segment, source string) {
@@ -91,15 +93,15 @@ func TestSchemaChange_ReservedNames(t *testing.T) {
 			t.Errorf("%s begins with %q, which is not a reserved entity name: add it to crm/schemadiff/names.go", source, segment)
 		}
 	}
-	for _, r := range s.server.routes() {
-		if rest, ok := strings.CutPrefix(r.path, "/api/v1/"); ok && rest[0] != '{' {
+	for _, r := range s.server.APIRoutes() {
+		if rest, ok := strings.CutPrefix(r.Path, "/api/v1/"); ok && rest[0] != '{' {
 			segment, _, _ := strings.Cut(rest, "/")
-			wantReserved(segment, r.path)
+			wantReserved(segment, r.Path)
 		}
 	}
 	pages, err := os.ReadFile("../../web/src/router.tsx")
 	must(t, err)
-	found := regexp.MustCompile(`path: "/([a-z_]+)`).FindAllStringSubmatch(string(pages), -1)
+	found := regexp.MustCompile(`\(\s*"/([a-z_]+)`).FindAllStringSubmatch(string(pages), -1)
 	if len(found) < 2 {
 		t.Fatal("no pages were found in router.tsx")
 	}
@@ -110,6 +112,7 @@ func TestSchemaChange_ReservedNames(t *testing.T) {
 
 // The kind of a field cannot be changed, even by editing its metadata record directly.
 func TestSchemaChange_FieldKindIsImmutable(t *testing.T) {
+	t.Parallel()
 	s := newTestServer(t, nil)
 	schema := schemaOf(t, s)
 	f := *schema.Entity("account").Field("name")
@@ -145,8 +148,9 @@ func (c *racingNode) Commit(ctx context.Context, req crm.Request) (crm.Receipt, 
 
 // Two admins who add a field concurrently get different field IDs.
 func TestSchemaChange_ConcurrentFields(t *testing.T) {
+	t.Parallel()
 	s := newTestServer(t, nil)
-	s.restart(func(c *setup) { c.Core.Node = &racingNode{s.testNode, 1} })
+	s.Wrap(&racingNode{s.Backend(), 1})
 	s.run(t, scenario{name: "add", method: "POST", path: "/api/v1/schema", body: `{"entities":[{"name":"contact","fields":[{"name":"badge"}]}]}`, status: 200})
 	e := schemaOf(t, s).Entity("contact")
 	if e.Field("badge") == nil || e.Field("other_0") == nil || e.Field("badge").ID == e.Field("other_0").ID {
@@ -156,6 +160,7 @@ func TestSchemaChange_ConcurrentFields(t *testing.T) {
 
 // A rule can be tested against one record, the newest records or all records.
 func TestRule_TestAgainstRecords(t *testing.T) {
+	t.Parallel()
 	s := newTestServer(t, nil)
 	s.mustCreate(t, "account", api.Fields{"name": "Old", "phone": "5550 0100"})
 	good := s.mustCreate(t, "account", api.Fields{"name": "Acme", "phone": "5550 0100"}).Item.ID

@@ -1,4 +1,4 @@
-package httpapi
+package httpapi_test
 
 import (
 	"net/http"
@@ -9,6 +9,7 @@ import (
 
 // Every response, including errors, has the security headers.
 func TestSecurityHeaders(t *testing.T) {
+	t.Parallel()
 	s := newSignInServer(t)
 	for path, status := range map[string]int{
 		"/signin": 200, "/signin/page.js": 200, "/api/reference": 200, "/livez": 200, "/openapi.json": 200,
@@ -36,6 +37,7 @@ func TestSecurityHeaders(t *testing.T) {
 }
 
 func TestSecurityHeaders_RestrictOtherOrigins(t *testing.T) {
+	t.Parallel()
 	s := newSignInServer(t)
 	for _, pattern := range []string{"GET /signin", "GET /api/v1/account", "OPTIONS /api/v1/account", "TRACE /api/v1/account"} {
 		method, path, _ := strings.Cut(pattern, " ")
@@ -55,13 +57,14 @@ func TestSecurityHeaders_RestrictOtherOrigins(t *testing.T) {
 }
 
 func TestSessionCookie(t *testing.T) {
+	t.Parallel()
 	s := newSignInServer(t)
 	w := httptest.NewRecorder()
 	credentials := strings.NewReader(`{"email":"ana@example.com","password":"` + testPassword + `"}`)
 	s.server.ServeHTTP(w, httptest.NewRequest("POST", "https://crm.example/api/v1/session", credentials))
 	c, err := http.ParseSetCookie(w.Header().Get("Set-Cookie"))
 	must(t, err)
-	if c.Name != "__Host-session" || !c.Secure || !c.HttpOnly || c.SameSite != http.SameSiteLaxMode || c.Path != "/" || c.Domain != "" {
+	if c.Name != s.cookieName("session") || !c.Secure || !c.HttpOnly || c.SameSite != http.SameSiteLaxMode || c.Path != "/" || c.Domain != "" {
 		t.Errorf("got %s, want a __Host- cookie with Secure, HttpOnly and SameSite=Lax", c)
 	}
 	if len(c.Value) < 26 || strings.Contains(w.Body.String(), c.Value) { // 26 base32 characters hold 128 bits

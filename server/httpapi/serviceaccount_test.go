@@ -1,4 +1,4 @@
-package httpapi
+package httpapi_test
 
 import (
 	"crypto/rand"
@@ -13,24 +13,6 @@ import (
 	"github.com/tradepost-crm/tradepost/internal/audit"
 	"github.com/tradepost-crm/tradepost/internal/auth"
 )
-
-// useRealTokens makes the server validate "tp_" tokens like a real node, so that only service accounts'
-// API keys are accepted.
-func useRealTokens(t *testing.T, m *permissionMatrix) {
-	t.Helper()
-	tokens, err := auth.LoadTokens(t.TempDir())
-	must(t, err)
-	m.setup.Access.ServiceAccountUses, err = auth.LoadUsageLog(t.TempDir())
-	must(t, err)
-	m.setup.Authenticate = func(h string) (string, error) {
-		if actor := strings.TrimPrefix(h, "Bearer "); !strings.HasPrefix(actor, "tp_") {
-			return actor, nil
-		}
-		_, actor, err := tokens.Check(h)
-		return actor, err
-	}
-	m.restart(nil)
-}
 
 // A serviceClient is an API client that authenticates as a service account.
 type serviceClient struct {
@@ -81,11 +63,9 @@ func (apiClient *serviceClient) want(t *testing.T, name, remoteAddr string, stat
 const allowedAddr, deniedAddr = "10.1.2.3:4711", "203.0.113.9:4711"
 
 func TestServiceAccount(t *testing.T) {
+	t.Parallel()
 	m := newRBACServer(t)
-	useRealTokens(t, m)
-	dir := t.TempDir()
-	log := openAudit(t, dir)
-	m.restart(func(c *setup) { c.Core.Audit = log })
+	m.skipAuditEntries()
 	m.do(t, "system", "POST", "/api/v1/account", `{"name":"Acme","territory":"lis","credit_limit":{"amount":"7","currency":"EUR"}}`, 201)
 	m.do(t, "system", "POST", "/api/v1/permission", `{"role":"erp","entity":"account","read":"all","only":["name"]}`, 201)
 	apiClient := newServiceClient(t, m, "erp", `,"roles":["erp"],"addresses":["10.1.0.0/16"]`)
@@ -128,7 +108,7 @@ func TestServiceAccount(t *testing.T) {
 
 	set(`{"started":"2020-01-01T00:00:00Z","idle_days":1}`)
 	apiClient.want(t, "used today", allowedAddr, 200, "Acme")
-	m.server.cfg.Accounts.ServiceAccountUses, _ = auth.LoadUsageLog(t.TempDir()) // simulates a node that the account has never used
+	m.server.Config().Accounts.ServiceAccountUses, _ = auth.LoadUsageLog(t.TempDir()) // simulates a node that the account has never used
 	apiClient.want(t, "idle", allowedAddr, 401, "idle for too long")
 	set(fmt.Sprintf(`{"started":%q}`, m.clock().Format(time.RFC3339)))
 	apiClient.want(t, "enabled again", allowedAddr, 200, "Acme")
@@ -138,10 +118,8 @@ func TestServiceAccount(t *testing.T) {
 	m.do(t, "system", "DELETE", "/api/v1/service_account/"+apiClient.id, "", 200)
 	apiClient.want(t, "removed", allowedAddr, 401, "unknown bearer token")
 
-	must(t, log.Close())
 	eventCounts := map[string]int{}
-	for f, err := range audit.Read(dir, audit.Query{Actor: "service_account:erp"}) {
-		must(t, err)
+	for f := range m.auditEntries(audit.Query{Actor: "service_account:erp"}) {
 		eventCounts[f.Action+" "+f.Outcome+" "+f.Reason]++
 	}
 	if eventCounts["list  "] != 7 || eventCounts["list unauthorized from 203.0.113.9"] != 1 || eventCounts["list unauthorized from 10.1.2.3"] != 4 {
@@ -150,6 +128,7 @@ func TestServiceAccount(t *testing.T) {
 }
 
 func TestServiceAccount_Invalid(t *testing.T) {
+	t.Parallel()
 	m := newRBACServer(t)
 	expiry := m.clock().AddDate(0, 0, 30).Format(time.RFC3339)
 	for name, fields := range map[string]string{

@@ -1,20 +1,16 @@
-package httpapi
+package httpapi_test
 
 import (
 	"fmt"
 	"strings"
-	"sync"
 	"testing"
 	"time"
-
-	"github.com/tradepost-crm/tradepost/app/accounts"
 )
 
 func TestSetup_LinkWorksOnce(t *testing.T) {
-	s := &signInServer{dir: t.TempDir(), permissionMatrix: newRBACServer(t)}
-	s.restartWithAuthenticator(t)
-	first := &accounts.Setup{App: s.server.cfg.App, Authenticator: s.setup.Access.Authenticator, Site: "lisbon"}
-	s.restart(func(c *setup) { c.Access.Setup = first })
+	t.Parallel()
+	s := &signInServer{permissionMatrix: newRBACServer(t)}
+	first := s.server.Config().Accounts.Setup
 	browser := s.webClient()
 	use := func(link, email, password string, status int, text string) {
 		t.Helper()
@@ -37,6 +33,7 @@ func TestSetup_LinkWorksOnce(t *testing.T) {
 }
 
 func TestPasswordReset(t *testing.T) {
+	t.Parallel()
 	s := newSignInServer(t)
 	request := func(user string, status int) {
 		t.Helper()
@@ -47,9 +44,6 @@ func TestPasswordReset(t *testing.T) {
 	s.do(t, "system", "POST", "/api/v1/letterhead", `{"name":"Lisbon branch","site":"lisbon"}`, 201)
 	s.do(t, "system", "POST", "/api/v1/letterhead", `{"name":"Harbor Tools"}`, 201)
 	s.do(t, "system", "POST", "/api/v1/user", `{"name":"Eva","email":"passwordless@example.com","site":"lisbon"}`, 201)
-	var wg sync.WaitGroup
-	t.Cleanup(wg.Wait)
-	wg.Go(func() { s.server.cfg.Accounts.Run(t.Context()) })
 	// Requests are handled in order, so the next email shows that those before it sent none.
 	reset := func(user string) (signIn string) {
 		t.Helper()

@@ -1,4 +1,4 @@
-package httpapi
+package httpapi_test
 
 import (
 	"context"
@@ -6,7 +6,6 @@ import (
 	"encoding/base64"
 	"encoding/json"
 	"fmt"
-	"log/slog"
 	"net/http"
 	"net/http/httptest"
 	"strings"
@@ -19,14 +18,14 @@ import (
 	"golang.org/x/crypto/argon2"
 
 	"github.com/tradepost-crm/tradepost/app"
-	"github.com/tradepost-crm/tradepost/app/bulk"
 	"github.com/tradepost-crm/tradepost/app/identity"
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/catalog"
 	"github.com/tradepost-crm/tradepost/internal/audit"
 	"github.com/tradepost-crm/tradepost/internal/auth"
-	"github.com/tradepost-crm/tradepost/internal/fieldcrypt/keyring"
+	"github.com/tradepost-crm/tradepost/server/config"
+	"github.com/tradepost-crm/tradepost/server/httpapi"
 	"github.com/tradepost-crm/tradepost/store"
 )
 
@@ -35,17 +34,12 @@ const testPassword = "gravel umbrella sonata"
 // A signInServer is a test server where the salesperson ana and the admin rui can sign in.
 type signInServer struct {
 	*permissionMatrix
-	dir      string
-	domain   string     // passkey domain
-	log      *audit.Log // nil: no audit log
-	ana, rui string     // user IDs
+	ana, rui string // user IDs
 }
 
 func newSignInServer(t *testing.T) *signInServer {
 	t.Helper()
-	s := &signInServer{dir: t.TempDir()}
-	s.permissionMatrix = newRBACServer(t)
-	s.restartWithAuthenticator(t)
+	s := &signInServer{permissionMatrix: newRBACServer(t)}
 	for name, id := range map[string]*string{"ana": &s.ana, "rui": &s.rui} {
 		role := map[string]string{"ana": "sales", "rui": "admin"}[name]
 		user := fmt.Sprintf(`{"name":%q,"email":"%s@example.com","roles":[%q],"site":"lisbon"}`, name, name, role)
@@ -57,35 +51,6 @@ func newSignInServer(t *testing.T) *signInServer {
 		s.do(t, "system", "POST", "/api/v1/user/"+*id+"/password", `{"password":"`+testPassword+`"}`, 204)
 	}
 	return s
-}
-
-// restartWithAuthenticator restarts the server with a new authenticator, as a node does at startup.
-func (s *signInServer) restartWithAuthenticator(t *testing.T) {
-	t.Helper()
-	sessions, err := auth.LoadSessions(s.dir, 30*time.Minute, 12*time.Hour)
-	must(t, err)
-	s.setup.Core.Audit = s.log
-	if s.setup.Core.Keys == nil {
-		s.setup.Core.Keys, err = keyring.Open(keyring.Config{Now: s.clock})
-		must(t, err)
-		must(t, s.setup.Core.Keys.AddRoot())
-	}
-	s.setup.Access.Authenticator = identity.New(identity.Config{
-		Node:      app.New(s.setup.Core).TrustedNode(app.SignIn),
-		Sessions:  sessions,
-		Keys:      s.setup.Core.Keys,
-		Domain:    s.domain,
-		Passwords: auth.InsecureTestPasswords(),
-		Now:       s.clock,
-	})
-	s.setup.Authenticate = func(h string) (string, error) {
-		actor, ok := strings.CutPrefix(h, "Bearer ")
-		if !ok {
-			return "", &auth.Error{Code: auth.CodeTokenMissing, Msg: "no token"}
-		}
-		return actor, nil
-	}
-	s.restart(nil)
 }
 
 // seenGeneration returns the cell that a new credential of the user needs.
@@ -140,27 +105,28 @@ func (browser *webClient) signIn(t *testing.T, name string) {
 }
 
 func TestSignIn(t *testing.T) {
+	t.Parallel()
 	s := newSignInServer(t)
 	browser := s.webClient()
 	browser.want(t, "GET", "/api/v1/account", "", 401, "auth/token_missing")
 	browser.want(t, "POST", "/api/v1/session", `{"email":"ana@example.com","password":"wrong"}`, 401, "incorrect")
 	browser.want(t, "POST", "/api/v1/session", `{"email":"nobody@example.com","password":"wrong"}`, 401, "incorrect")
 	browser.signIn(t, "ana")
-	if browser.cookies["__Host-session"] == "" {
+	if browser.cookies[s.cookieName("session")] == "" {
 		t.Fatalf("no session cookie in %v", browser.cookies)
 	}
 	browser.want(t, "GET", "/api/v1/session", "", 200, `"method":"password"`)
 	browser.want(t, "GET", "/api/v1/account", "", 200, `"items"`)
 	browser.want(t, "GET", "/api/v1/check", "", 403, "forbidden") // the sales role does not allow this route
-	first := browser.cookies["__Host-session"]
-	s.restartWithAuthenticator(t) // the session survives a restart
+	first := browser.cookies[s.cookieName("session")]
+	s.restart() // the session survives a restart
 	browser.want(t, "GET", "/api/v1/account", "", 200, `"items"`)
 	browser.signIn(t, "ana")
-	if browser.cookies["__Host-session"] == first {
+	if browser.cookies[s.cookieName("session")] == first {
 		t.Error("the session secret was not rotated")
 	}
 	old := s.webClient()
-	old.cookies["__Host-session"] = first
+	old.cookies[s.cookieName("session")] = first
 	old.want(t, "GET", "/api/v1/account", "", 401, auth.CodeSessionUnknown)
 	s.advance(29 * time.Minute)
 	browser.want(t, "GET", "/api/v1/session", "", 200, "")
@@ -173,6 +139,7 @@ func TestSignIn(t *testing.T) {
 
 // Admin actions require a recent sign-in, and reauthenticating rotates the session secret.
 func TestSignIn_StepUp(t *testing.T) {
+	t.Parallel()
 	s := newSignInServer(t)
 	browser := s.webClient()
 	browser.signIn(t, "rui")
@@ -180,10 +147,10 @@ func TestSignIn_StepUp(t *testing.T) {
 	browser.want(t, "POST", reset, "", 204, "")
 	s.advance(app.RecentLoginWindow)
 	browser.want(t, "POST", reset, "", 403, "step_up_required")
-	before := browser.cookies["__Host-session"]
+	before := browser.cookies[s.cookieName("session")]
 	browser.want(t, "POST", "/api/v1/session/confirm", `{"password":"wrong"}`, 401, "incorrect")
 	browser.want(t, "POST", "/api/v1/session/confirm", `{"password":"`+testPassword+`"}`, 200, `"authenticated_at"`)
-	if browser.cookies["__Host-session"] == before {
+	if browser.cookies[s.cookieName("session")] == before {
 		t.Error("the session secret was not rotated")
 	}
 	browser.want(t, "POST", reset, "", 204, "")
@@ -192,6 +159,7 @@ func TestSignIn_StepUp(t *testing.T) {
 // Disclosing or erasing personal data requires a recent sign-in, even for a user with an API token.
 // Service accounts and the operator are exempt.
 func TestSignIn_StepUpForPersonalData(t *testing.T) {
+	t.Parallel()
 	s := newSignInServer(t)
 	response := s.do(t, "system", "POST", "/api/v1/contact", `{"last_name":"Rocha"}`, 201)
 	var contact api.WriteResult
@@ -223,7 +191,7 @@ func TestSignIn_StepUpForPersonalData(t *testing.T) {
 			} {
 				_, response := request()
 				stepUpRequired := strings.Contains(response, `"code":"step_up_required"`)
-				if want := !c.fresh && (credential == "token" || credential == "session" && browser.cookies["__Host-session"] != ""); stepUpRequired != want {
+				if want := !c.fresh && (credential == "token" || credential == "session" && browser.cookies[s.cookieName("session")] != ""); stepUpRequired != want {
 					t.Errorf("%s %s with a %s, fresh %v: %s", action.method, action.path, credential, c.fresh, response)
 				}
 			}
@@ -234,6 +202,7 @@ func TestSignIn_StepUpForPersonalData(t *testing.T) {
 // If a role requires MFA, a new session has no access until the user has set up a second factor, and a
 // password alone is never enough. Existing sessions keep working.
 func TestSignIn_RequireMFA(t *testing.T) {
+	t.Parallel()
 	s := newSignInServer(t)
 	before, browser := s.webClient(), s.webClient()
 	before.signIn(t, "ana")
@@ -276,6 +245,7 @@ func TestSignIn_RequireMFA(t *testing.T) {
 // A password change or a global sign-out revokes earlier sessions and tokens. Only the browser that
 // changed the password stays signed in.
 func TestSignIn_RevokesOtherSessions(t *testing.T) {
+	t.Parallel()
 	s := newSignInServer(t)
 	current, otherBrowser := s.webClient(), s.webClient()
 	current.signIn(t, "ana")
@@ -294,6 +264,7 @@ func TestSignIn_RevokesOtherSessions(t *testing.T) {
 // Once an authenticator app is added, sign-in requires a code. Each code and each recovery code works
 // once.
 func TestSignIn_AuthenticatorApp(t *testing.T) {
+	t.Parallel()
 	s := newSignInServer(t)
 	browser := s.webClient()
 	browser.signIn(t, "ana")
@@ -326,6 +297,7 @@ func TestSignIn_AuthenticatorApp(t *testing.T) {
 
 // An invitation sets a password once.
 func TestSignIn_Invitation(t *testing.T) {
+	t.Parallel()
 	s := newSignInServer(t)
 	invite := func(body string) string {
 		var invitation api.Invitation
@@ -351,6 +323,7 @@ func TestSignIn_Invitation(t *testing.T) {
 // Password guessing is throttled with increasing delays, but the user can still sign in from a known
 // address.
 func TestSignIn_ThrottlesGuesses(t *testing.T) {
+	t.Parallel()
 	s := newSignInServer(t)
 	s.webClient().signIn(t, "ana")
 	guess := func(address string) int {
@@ -377,9 +350,10 @@ func TestSignIn_ThrottlesGuesses(t *testing.T) {
 
 // No role can read credentials through any route, or write them through the record API.
 func TestCredentials_Hidden(t *testing.T) {
+	t.Parallel()
 	s := newSignInServer(t)
 	var secrets []string
-	_, err := s.Read(t.Context(), crm.Consistency{}, func(rd *store.Reader) error {
+	_, err := s.Backend().Read(t.Context(), crm.Consistency{}, func(rd *store.Reader) error {
 		for r, err := range rd.Scan(rd.Schema().EntityByID(crm.EntityCredential)) {
 			must(t, err)
 			secrets = append(secrets, r.ID.String(), r.Value(crm.CredentialSecret).Str())
@@ -390,7 +364,7 @@ func TestCredentials_Hidden(t *testing.T) {
 	if len(secrets) != 4 {
 		t.Fatalf("got %q, want the IDs and secrets of two credentials", secrets)
 	}
-	for user, allowed := range map[string]bool{s.ana: true, s.rui: false} { // as if pushed by a branch
+	for user, allowed := range map[string]bool{s.ana: true, s.rui: false} {
 		op := crm.Op{
 			Kind:   crm.OpCreate,
 			Entity: crm.EntityCredential,
@@ -401,10 +375,9 @@ func TestCredentials_Hidden(t *testing.T) {
 				s.seenGeneration(t, user),
 			},
 		}
-		receipt, err := s.Commit(t.Context(), crm.Request{Actor: "ana@example.com", Intent: "test", Ops: []crm.Op{op}})
-		must(t, err)
-		if receipt.Outcome.Applied() != allowed {
-			t.Errorf("ana creates a credential for %s: %v", user, receipt.Outcome)
+		outcome := s.push(crm.Request{Actor: "ana@example.com", Intent: "test", Ops: []crm.Op{op}})
+		if outcome.Applied() != allowed {
+			t.Errorf("ana creates a credential for %s: %v", user, outcome)
 		}
 	}
 	for _, actor := range []string{"system", "rui@example.com", "ana@example.com"} {
@@ -443,6 +416,7 @@ func TestCredentials_Hidden(t *testing.T) {
 
 // Users can sign in and change their passwords at an offline branch.
 func TestSignIn_Offline(t *testing.T) {
+	t.Parallel()
 	s := newSignInServer(t)
 	s.goOffline()
 	browser := s.webClient()
@@ -464,19 +438,16 @@ func TestSignIn_Offline(t *testing.T) {
 
 // The audit log records sign-ins, sign-outs, failed attempts with their address, and credential changes.
 func TestSignIn_IsAudited(t *testing.T) {
+	t.Parallel()
 	s := newSignInServer(t)
-	dir := t.TempDir()
-	s.log = openAudit(t, dir)
-	s.restartWithAuthenticator(t)
+	s.skipAuditEntries()
 	browser := s.webClient()
 	browser.want(t, "POST", "/api/v1/session", `{"email":"ana@example.com","password":"wrong"}`, 401, "")
 	browser.signIn(t, "ana")
 	browser.want(t, "POST", "/api/v1/credentials", `{"kind":"password","password":"ladder quartz violin"}`, 201, "")
 	browser.want(t, "DELETE", "/api/v1/session", "", 204, "")
-	must(t, s.log.Close())
 	var got []string
-	for f, err := range audit.Read(dir, audit.Query{}) {
-		must(t, err)
+	for f := range s.auditEntries(audit.Query{}) {
 		e := f.Entry
 		subject := ""
 		if len(e.Records) > 0 && e.Records[0].String() == "user:"+s.ana {
@@ -498,10 +469,11 @@ func TestSignIn_IsAudited(t *testing.T) {
 
 // Malformed input causes no internal error and never creates a session.
 func TestSignIn_BadInput(t *testing.T) {
+	t.Parallel()
 	s := newSignInServer(t)
 	browser := s.webClient()
 	browser.want(t, "POST", "/api/v1/session/passkey", "", 200, `"challenge"`)
-	challenge := browser.cookies["__Host-challenge"]
+	challenge := browser.cookies[s.cookieName("challenge")]
 	for _, c := range []struct {
 		body   string
 		status int
@@ -513,14 +485,14 @@ func TestSignIn_BadInput(t *testing.T) {
 	} {
 		w := s.webClient()
 		w.address = "203.0.113.9"
-		w.cookies["__Host-challenge"] = challenge
-		if status, body := w.request("POST", "/api/v1/session", c.body); status != c.status || w.cookies["__Host-session"] != "" {
+		w.cookies[s.cookieName("challenge")] = challenge
+		if status, body := w.request("POST", "/api/v1/session", c.body); status != c.status || w.cookies[s.cookieName("session")] != "" {
 			t.Errorf("%.80s: %d %s, want %d", c.body, status, body, c.status)
 		}
 	}
 	for _, forged := range []string{"x", strings.Repeat("A", 26), strings.Repeat("A", 4000), "../../etc/passwd"} {
 		w := s.webClient()
-		w.cookies["__Host-session"] = forged
+		w.cookies[s.cookieName("session")] = forged
 		w.want(t, "GET", "/api/v1/account", "", 401, auth.CodeSessionUnknown)
 	}
 	credentials := strings.NewReader(`{"email":"ana@example.com","password":"` + testPassword + `"}`)
@@ -539,7 +511,7 @@ func TestSignIn_BadInput(t *testing.T) {
 		"javascript:alert(1)":  "/signin/account",
 		"/a\tb":                "/signin/account",
 	} {
-		if got := safeRedirectPath(path); got != want {
+		if got := httpapi.SafeRedirectPath(path); got != want {
 			t.Errorf("next=%q redirects to %q", path, got)
 		}
 	}
@@ -547,6 +519,7 @@ func TestSignIn_BadInput(t *testing.T) {
 
 // Changing roles or permissions requires a recent sign-in on every route.
 func TestSignIn_StepUpForPermissionChanges(t *testing.T) {
+	t.Parallel()
 	s := newSignInServer(t)
 	browser := s.webClient()
 	browser.signIn(t, "rui")
@@ -554,15 +527,6 @@ func TestSignIn_StepUpForPermissionChanges(t *testing.T) {
 	browser.want(t, "PATCH", "/api/v1/user/"+s.ana, addRole, 200, "manager")
 	s.advance(app.RecentLoginWindow)
 	browser.want(t, "PATCH", "/api/v1/user/"+s.ana, `{"title":"Director"}`, 200, "Director")
-	jobRunner, err := bulk.Open(bulk.Config{
-		Dir:             t.TempDir(),
-		App:             s.server.cfg.App,
-		Now:             s.clock,
-		Logger:          slog.New(slog.DiscardHandler),
-		WriteFileAtomic: func(string, []byte) error { return nil },
-	})
-	must(t, err)
-	s.restart(func(c *setup) { c.Jobs = jobRunner })
 	until := s.clock().AddDate(0, 1, 0).Format(time.RFC3339)
 	for _, attempt := range [][3]string{
 		{"PATCH", "/api/v1/user/" + s.ana, `{"roles":["admin"]}`},
@@ -584,6 +548,7 @@ func TestSignIn_StepUpForPermissionChanges(t *testing.T) {
 // A session that was revoked by a password change cannot be restored by undoing or editing the sign-out
 // time.
 func TestSignIn_RevocationCannotBeUndone(t *testing.T) {
+	t.Parallel()
 	s := newSignInServer(t)
 	current, thief := s.webClient(), s.webClient()
 	current.signIn(t, "ana")
@@ -600,6 +565,7 @@ func TestSignIn_RevocationCannotBeUndone(t *testing.T) {
 
 // Signing in to one's own account does not reset the limit on guesses at other accounts.
 func TestSignIn_Spray(t *testing.T) {
+	t.Parallel()
 	s := newSignInServer(t)
 	attempts := 0
 	for i := range 40 {
@@ -618,6 +584,7 @@ func TestSignIn_Spray(t *testing.T) {
 
 // If a recovery code is used concurrently, as after phishing, only one sign-in succeeds.
 func TestSignIn_RecoveryRace(t *testing.T) {
+	t.Parallel()
 	s := newSignInServer(t)
 	browser := s.webClient()
 	browser.signIn(t, "ana")
@@ -645,7 +612,7 @@ func TestSignIn_RecoveryRace(t *testing.T) {
 }
 
 // A readOnlyNode rejects edits, like a branch whose lease has expired.
-type readOnlyNode struct{ *testNode }
+type readOnlyNode struct{ app.Node }
 
 func (readOnlyNode) Commit(context.Context, crm.Request) (crm.Receipt, error) {
 	return crm.Receipt{}, &crm.Error{Code: crm.CodeLeaseExpired, Message: "lease expired"}
@@ -653,6 +620,7 @@ func (readOnlyNode) Commit(context.Context, crm.Request) (crm.Receipt, error) {
 
 // A password with outdated hash parameters works even if the node cannot save a new hash.
 func TestSignIn_ReadOnly(t *testing.T) {
+	t.Parallel()
 	s := newSignInServer(t)
 	salt := []byte("0123456789abcdef")
 	text := base64.RawStdEncoding.EncodeToString
@@ -669,28 +637,27 @@ func TestSignIn_ReadOnly(t *testing.T) {
 		},
 	}
 	s.mustCommit(crm.Request{Actor: "system", Intent: "test", Ops: []crm.Op{addPassword}})
-	sessions, err := auth.LoadSessions(s.dir, 30*time.Minute, 12*time.Hour)
-	must(t, err)
-	s.server.cfg.Accounts.Authenticator = identity.New(identity.Config{
-		Node:      readOnlyNode{s.testNode},
-		Sessions:  sessions,
-		Passwords: auth.NewPasswords(1),
-		Now:       s.clock,
-	})
+	s.restart(func(_ *config.Settings, env *config.Env) { env.Passwords = auth.NewPasswords(1) })
+	s.Wrap(readOnlyNode{s.Backend()})
 	s.webClient().want(t, "POST", "/api/v1/session", `{"email":"ana@example.com","password":"ladder quartz violin"}`, 201, "ana")
 }
 
 // An open change stream does not keep an idle session alive.
 func TestSignIn_ChangeStreamDoesNotExtendSession(t *testing.T) {
+	t.Parallel()
 	s := newSignInServer(t)
 	browser := s.webClient()
 	browser.signIn(t, "ana")
 	r := httptest.NewRequest("GET", "https://lisbon.example.com/api/v1/changes", nil)
-	r.AddCookie(&http.Cookie{Name: "__Host-session", Value: browser.cookies["__Host-session"]})
+	r.AddCookie(&http.Cookie{Name: s.cookieName("session"), Value: browser.cookies[s.cookieName("session")]})
 	s.advance(20 * time.Minute)
-	must(t, s.server.recheckAccess(&route{allow: staff}, r))
+	must(t, s.server.RecheckStaff(r))
 	s.advance(10 * time.Minute)
-	if err := s.server.recheckAccess(&route{allow: staff}, r); crm.CodeOf(err) != crm.CodeUnauthorized {
+	if err := s.server.RecheckStaff(r); crm.CodeOf(err) != crm.CodeUnauthorized {
 		t.Errorf("after 30 idle minutes: got %v, want unauthorized", err)
 	}
+}
+
+func (s *testServer) cookieName(name string) string {
+	return "__Host-" + name + s.server.Config().CookieSuffix
 }

@@ -1,4 +1,4 @@
-package httpapi
+package httpapi_test
 
 import (
 	"strings"
@@ -6,6 +6,7 @@ import (
 )
 
 func TestSidebar_ShowsTheTerritoryOfAChildRecord(t *testing.T) {
+	t.Parallel()
 	m := newImportServer(t, "sales")
 	account := m.create(t, "system", "account", `{"name":"Acme","territory":"lis"}`)
 	contact := m.create(t, "system", "contact", `{"last_name":"Reis","account":%q}`, account)

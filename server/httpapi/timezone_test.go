@@ -1,4 +1,4 @@
-package httpapi
+package httpapi_test
 
 import (
 	"bytes"
@@ -13,21 +13,14 @@ import (
 	"github.com/tradepost-crm/tradepost/client"
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
-	"github.com/tradepost-crm/tradepost/crm/catalog"
 )
 
 // newYearServer returns a server of the site "hq" at 08:00 on Friday, January 1, 2027, in Sydney. It is
-// still 2026 in UTC. A bearer token is the name of its actor.
+// still 2026 in UTC.
 func newYearServer(t *testing.T) *testServer {
-	s := newTestServer(t, func(c *setup) {
-		c.Core.Site = "hq"
-		c.Authenticate = func(h string) (string, error) { return strings.TrimPrefix(h, "Bearer "), nil }
-	})
+	s := newTestServer(t, nil)
 	s.client.Token = "admin"
 	s.advance(time.Date(2026, 12, 31, 21, 0, 0, 0, time.UTC).Sub(s.clock()))
-	for _, req := range catalog.RoleRequests("system") {
-		s.mustCommit(req)
-	}
 	return s
 }
 
@@ -39,6 +32,7 @@ func (s *testServer) clientInZone(actor, zone string) *client.Client {
 }
 
 func TestTimeZone_DatesDocuments(t *testing.T) {
+	t.Parallel()
 	s := newYearServer(t)
 	account := s.mustCreate(t, "account", api.Fields{"name": "Acme"}).Item.ID
 	s.mustCreate(t, "rule", api.Fields{"name": "first contact", "entity": "opportunity", "kind": "default",
@@ -63,7 +57,8 @@ func TestTimeZone_DatesDocuments(t *testing.T) {
 	wantDate("admin", "Australia/Sydney", "2027-01-01")
 	wantDate("site@example.com", "", "2027-01-01")
 	wantDate("site@example.com", "UTC", "2026-12-31")
-	must(t, s.addSite("hq", "Asia/Kolkata"))
+	_, err := s.client.Sites().Update(t.Context(), "hq", api.SiteChange{SiteSettings: api.SiteSettings{TimeZone: new("Asia/Kolkata")}}, 0)
+	must(t, err)
 	wantDate("admin", "", "2027-01-01")
 	wantDate("own@example.com", "", "2026-12-31")
 
@@ -77,8 +72,10 @@ func TestTimeZone_DatesDocuments(t *testing.T) {
 
 // The role "shipping" may not read letterheads, and still gets their fiscal year.
 func TestTimeZone_Reports(t *testing.T) {
+	t.Parallel()
 	s := newYearServer(t)
 	s.mustCreate(t, "letterhead", api.Fields{"name": "Harbor", "fiscal_year_start": "july"})
+	must(t, s.addSite("tokyo", "Asia/Tokyo"))
 	s.mustCreate(t, "letterhead", api.Fields{"name": "Harbor Japan", "site": "tokyo", "fiscal_year_start": "april"})
 	s.mustCreate(t, "user", api.Fields{"name": "A", "email": "a@example.com", "roles": []string{"shipping"},
 		"time_zone": "Australia/Sydney", "locale": "ar-EG"})
@@ -108,6 +105,7 @@ func TestTimeZone_Reports(t *testing.T) {
 }
 
 func TestTimeZone_ListsAndAgenda(t *testing.T) {
+	t.Parallel()
 	s := newYearServer(t)
 	s.mustCreate(t, "activity", api.Fields{"kind": "task", "subject": "Call", "at": "2026-12-31T20:00:00Z", "due_date": "2026-12-31"})
 	for zone, isNextDay := range map[string]bool{"Australia/Sydney": true, "": false} {
@@ -124,6 +122,7 @@ func TestTimeZone_ListsAndAgenda(t *testing.T) {
 
 // A workbook has local times with their UTC offsets.
 func TestTimeZone_WorkbookExport(t *testing.T) {
+	t.Parallel()
 	s := newYearServer(t)
 	for _, at := range []string{"2026-04-04T16:30:00Z", "2026-12-31T20:00:00Z"} {
 		s.mustCreate(t, "activity", api.Fields{"kind": "call", "subject": "Call", "at": at})

@@ -1,4 +1,4 @@
-package httpapi
+package httpapi_test
 
 import (
 	"fmt"
@@ -9,7 +9,6 @@ import (
 	"github.com/tradepost-crm/tradepost/client"
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
-	"github.com/tradepost-crm/tradepost/store"
 )
 
 // wantText fails the test unless the record's fields, joined by spaces, equal text.
@@ -27,6 +26,7 @@ func (s *testServer) wantText(t *testing.T, entity, id, text string, fields ...s
 }
 
 func TestUndo_ByReceiptAndLastEdit(t *testing.T) {
+	t.Parallel()
 	s := newTestServer(t, nil)
 	created := s.mustCreate(t, "account", api.Fields{"name": "Acme", "phone": "112", "tags": []string{"old"}})
 	id := created.Item.ID
@@ -65,6 +65,7 @@ func TestUndo_ByReceiptAndLastEdit(t *testing.T) {
 
 // Undoing a create deletes the record. Undoing a delete restores the record and its children.
 func TestUndo_CreateAndDelete(t *testing.T) {
+	t.Parallel()
 	s := newTestServer(t, nil)
 	account := s.mustCreate(t, "account", api.Fields{"name": "Acme"}).Item.ID
 	order := s.mustCreate(t, "order", api.Fields{"account": account, "order_date": "2026-01-01"}).Item.ID
@@ -93,6 +94,7 @@ func TestUndo_CreateAndDelete(t *testing.T) {
 
 // Undoing a merge restores both records and their links.
 func TestUndo_MergeRestoresLinks(t *testing.T) {
+	t.Parallel()
 	s := newTestServer(t, nil)
 	survivor := s.mustCreate(t, "account", api.Fields{"name": "Acme"}).Item.ID
 	duplicate := s.mustCreate(t, "account", api.Fields{"name": "ACME", "phone": "112"}).Item.ID
@@ -109,6 +111,7 @@ func TestUndo_MergeRestoresLinks(t *testing.T) {
 
 // Undoing and redoing a merge preserves counters and deletes neither record.
 func TestUndo_Merge(t *testing.T) {
+	t.Parallel()
 	s := newTestServer(t, nil)
 	duplicate := s.mustCreate(t, "contact", api.Fields{"last_name": "Gone", "points": 5, "tags": []string{"a"}}).Item.ID
 	survivor := s.mustCreate(t, "contact", api.Fields{"last_name": "Kept", "points": 3, "tags": []string{"b"}}).Item.ID
@@ -140,6 +143,7 @@ func TestUndo_Merge(t *testing.T) {
 
 // Values copied by a merge keep their original authors, but do not count as those authors' last edit.
 func TestUndo_AfterAMerge(t *testing.T) {
+	t.Parallel()
 	s := newTestServer(t, nil)
 	duplicate := s.mustCreate(t, "account", api.Fields{"name": "Gone", "phone": "112"}).Item.ID
 	survivor := s.mustCreate(t, "account", api.Fields{"name": "Kept"}).Item.ID
@@ -152,6 +156,9 @@ func TestUndo_AfterAMerge(t *testing.T) {
 	must(t, err)
 	version, err := crm.ParseVersion(last.Item.ETag)
 	must(t, err)
+	_, err = s.hq.Client.Sites().Add(t.Context(), api.NewSite{Name: "porto", Territories: []string{"lis"}}, 0)
+	must(t, err)
+	s.pusher = s.AddPusher(t, "porto") // lisbon is for the branch below
 	s.commitRemote(version, crm.MergeOp(16, id, into, version))
 
 	for _, request := range []api.UndoRequest{{DryRun: true}, {Node: last.Node, Seq: last.Seq, DryRun: true}} {
@@ -174,6 +181,7 @@ func TestUndo_AfterAMerge(t *testing.T) {
 // A lead conversion cannot be undone, because a converted lead cannot return to "new". The account is kept
 // too.
 func TestUndo_RejectsLeadConversion(t *testing.T) {
+	t.Parallel()
 	s := newTestServer(t, nil)
 	lead := s.mustCreate(t, "lead", api.Fields{"last_name": "Sousa", "company": "Sousa Lda"}).Item.ID
 	created, err := s.client.Leads().Convert(t.Context(), lead, api.ConvertLeadRequest{}, 0)
@@ -190,20 +198,14 @@ func TestUndo_RejectsLeadConversion(t *testing.T) {
 // If a user's last edit changed a rule, undo fails instead of reverting the edit before it. That earlier
 // edit can still be undone by its ID, even after the masters' own writes.
 func TestUndo_AfterSystemRecordEdit(t *testing.T) {
+	t.Parallel()
 	s := newTestServer(t, nil)
 	acme := s.mustCreate(t, "account", api.Fields{"name": "Acme"})
 	s.mustCreate(t, "rule", api.Fields{"name": "seven", "entity": "account", "kind": "validation", "expression": `name != "Seven"`, "message": "No"})
 	if _, err := s.client.Records().Undo(t.Context(), api.UndoRequest{}, 0); crm.CodeOf(err) != crm.CodeNotFound || !strings.Contains(err.Error(), "rules") {
 		t.Errorf("undoing a rule change: got %v, want not_found mentioning rules", err)
 	}
-	must(t, s.base.Update(func(tx *store.Tx) error {
-		rev, err := tx.Rev()
-		must(t, err)
-		stamp := crm.Stamp{Rev: rev + 1, Node: testNodeID, Actor: "cluster"}
-		clusterRecord := &crm.Record{Entity: crm.EntityTerritory, ID: crm.RecordID{9}, Territory: crm.Shared, Stamp: stamp}
-		must(t, tx.Put(clusterRecord))
-		return tx.SetRev(rev + 1)
-	}))
+	s.remote() // the masters write its node record
 	result, err := s.client.Records().Undo(t.Context(), api.UndoRequest{Node: acme.Node, Seq: acme.Seq, DryRun: true}, 0)
 	if err != nil || len(result.Reverted) != 1 {
 		t.Errorf("undoing the earlier edit: got %+v, %v, want one reverted change", result, err)

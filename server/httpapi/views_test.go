@@ -1,4 +1,4 @@
-package httpapi
+package httpapi_test
 
 import (
 	"encoding/json"
@@ -15,6 +15,7 @@ import (
 
 // A view is validated like a list query when it is saved, and can then be used to list records.
 func TestViews(t *testing.T) {
+	t.Parallel()
 	s := newTestServer(t, nil)
 	for _, row := range [][3]string{{"Acme", "Mining", "100"}, {"Bolt", "Banking", "30"}, {"Coal", "Mining", "900"}, {"Dust", "Banking", "70"}} {
 		s.mustCreate(t, "account", api.Fields{"name": row[0], "industry": row[1], "number_of_employees": json.Number(row[2]), "description": "x"})
@@ -92,12 +93,13 @@ func TestViews(t *testing.T) {
 // saveViewAsOtherUser saves a view as another user at this node.
 func (s *testServer) saveViewAsOtherUser(t *testing.T, name string, shared bool) {
 	t.Helper()
-	call := &app.Call{App: s.server.cfg.App, Caller: app.Caller{Actor: "bo"}, Consistency: app.Local}
+	call := &app.Call{App: s.App(), Caller: app.Caller{Actor: "bo"}, Consistency: app.Local}
 	_, err := records.SaveView(t.Context(), call, api.View{Name: name, Entity: "account", Shared: shared})
 	must(t, err)
 }
 
 func TestFavoritesAndTags(t *testing.T) {
+	t.Parallel()
 	s := newTestServer(t, nil)
 	acme := s.mustCreate(t, "account", api.Fields{"name": "Acme", "tags": []string{"vip", "old"}}).Item.ID
 	s.mustCreate(t, "account", api.Fields{"name": "Bolt", "tags": []string{"vip"}})
@@ -152,6 +154,7 @@ func TestFavoritesAndTags(t *testing.T) {
 }
 
 func TestHistory(t *testing.T) {
+	t.Parallel()
 	s := newTestServer(t, nil)
 	created := s.mustCreate(t, "account", api.Fields{"name": "Acme", "phone": "112"})
 	id := created.Item.ID

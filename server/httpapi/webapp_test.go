@@ -1,9 +1,12 @@
-package httpapi
+package httpapi_test
 
 import (
 	"strings"
 	"testing"
 	"testing/fstest"
+
+	"github.com/tradepost-crm/tradepost/app"
+	"github.com/tradepost-crm/tradepost/server/httpapi"
 )
 
 // appFiles returns files laid out like a Vite build.
@@ -16,7 +19,8 @@ func appFiles() fstest.MapFS {
 }
 
 func TestApp(t *testing.T) {
-	s := newTestServer(t, func(cfg *setup) { cfg.Web, cfg.Core.Rand = appFiles(), constantRand{} })
+	t.Parallel()
+	s := newTestServer(t, withAppFiles)
 	page := []string{`content="paWlpaWlpaWlpaWlpaWlpQ"`}
 	brotli := map[string]string{"Accept-Encoding": "gzip, deflate, br, zstd"}
 	for _, sc := range []scenario{
@@ -47,7 +51,8 @@ func TestApp(t *testing.T) {
 
 // The Content-Security-Policy allows style sheets by nonce, and only for the HTML page.
 func TestApp_Policy(t *testing.T) {
-	s := newTestServer(t, func(cfg *setup) { cfg.Web, cfg.Core.Rand = appFiles(), constantRand{} })
+	t.Parallel()
+	s := newTestServer(t, withAppFiles)
 	for path, want := range map[string]string{
 		"/app/":         "style-src 'self' 'nonce-paWlpaWlpaWlpaWlpaWlpQ'; ",
 		"/app/icon.svg": "style-src 'self'; ",
@@ -63,7 +68,13 @@ func TestApp_Policy(t *testing.T) {
 }
 
 func TestApp_NotBuilt(t *testing.T) {
-	s := newTestServer(t, func(cfg *setup) { cfg.Web = fstest.MapFS{".keep": {}} })
+	t.Parallel()
+	s := newTestServer(t, func(cfg *httpapi.Config) { cfg.Web = fstest.MapFS{".keep": {}} })
 	s.run(t, scenario{name: "start", method: "GET", path: "/app/", anonymous: true,
 		status: 404, code: "not_found", want: []string{"built without the web app"}})
+}
+
+// withAppFiles serves appFiles with a constant nonce.
+func withAppFiles(c *httpapi.Config) {
+	c.Web, c.App = appFiles(), app.New(app.Config{Node: c.App.TrustedNode(app.System), Rand: constantRand{}})
 }
