@@ -5,10 +5,7 @@ import (
 	"errors"
 	"fmt"
 
-	"github.com/prometheus/client_golang/prometheus"
-
 	"github.com/tradepost-crm/tradepost/internal/audit"
-	"github.com/tradepost-crm/tradepost/server/httpapi"
 )
 
 const (
@@ -54,9 +51,7 @@ func (k *fixture) compareAuditing(ctx context.Context, log *audit.Log) (err erro
 	}()
 	const clientCount = 16
 	for i, auditLog := range []*audit.Log{log, nil} {
-		api, err := httpapi.New(httpapi.Config{App: k.app(auditLog), Registry: prometheus.NewRegistry(),
-			Authenticate: func(string) (string, error) { return "bench", nil },
-			Status:       emptyStatus})
+		api, err := newAPIServer(k.app(auditLog))
 		if err != nil {
 			return err
 		}

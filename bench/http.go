@@ -16,6 +16,8 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/tradepost-crm/tradepost/app"
+	"github.com/tradepost-crm/tradepost/app/accounts"
+	"github.com/tradepost-crm/tradepost/app/analytics"
 	"github.com/tradepost-crm/tradepost/app/records"
 	"github.com/tradepost-crm/tradepost/app/reports"
 	"github.com/tradepost-crm/tradepost/client/api"
@@ -32,9 +34,7 @@ func (k *fixture) measureHTTPPointReads(ctx context.Context) (err error) {
 	if !k.selected(opPointHTTP) {
 		return nil
 	}
-	api, err := httpapi.New(httpapi.Config{App: k.app(nil), Registry: prometheus.NewRegistry(),
-		Authenticate: func(string) (string, error) { return "bench", nil },
-		Status:       emptyStatus})
+	api, err := newAPIServer(k.app(nil))
 	if err != nil {
 		return err
 	}
@@ -188,3 +188,17 @@ func (k *fixture) app(log *audit.Log) *app.App {
 
 // emptyStatus serves an empty /api/v1/status, which no workload reads.
 func emptyStatus(context.Context) (api.Status, error) { return api.Status{}, nil }
+
+// newAPIServer returns an HTTP API that accepts any token.
+func newAPIServer(a *app.App) (*httpapi.Server, error) {
+	reporter := reports.New(a, 0)
+	return httpapi.New(httpapi.Config{
+		App:          a,
+		Reports:      reporter,
+		Analytics:    analytics.New(a, reporter.Columns()),
+		Accounts:     accounts.New(accounts.Service{App: a}),
+		Authenticate: func(string) (string, error) { return "bench", nil },
+		Status:       emptyStatus,
+		Registry:     prometheus.NewRegistry(),
+	})
+}

@@ -7,11 +7,8 @@ import (
 	"math/rand/v2"
 	"time"
 
-	"github.com/prometheus/client_golang/prometheus"
-
 	"github.com/tradepost-crm/tradepost/crm/catalog"
 	"github.com/tradepost-crm/tradepost/crm/report"
-	"github.com/tradepost-crm/tradepost/server/httpapi"
 	"github.com/tradepost-crm/tradepost/store"
 )
 
@@ -59,9 +56,7 @@ func (k *fixture) measureOverview(ctx context.Context) (err error) {
 	if !k.selected(opOverview) {
 		return nil
 	}
-	api, err := httpapi.New(httpapi.Config{App: k.app(nil), Registry: prometheus.NewRegistry(),
-		Authenticate: func(string) (string, error) { return "bench", nil },
-		Status:       emptyStatus})
+	api, err := newAPIServer(k.app(nil))
 	if err != nil {
 		return err
 	}

@@ -31,8 +31,8 @@ import (
 	"github.com/tradepost-crm/tradepost/internal/tracing"
 )
 
-// Config configures a Server. App, Authenticate, Status and Registry are required. If an optional
-// operation is nil, its routes return not_found.
+// Config configures a Server. App, Reports, Analytics, Accounts, Authenticate, Status and Registry are required.
+// If an optional operation is nil, its routes return not_found.
 type Config struct {
 	Hosted bool         // the node shares its process with other organizations
 	Quota  api.OrgQuota // of a hosted node
@@ -40,10 +40,10 @@ type Config struct {
 	App       *app.App
 	Workflows *workflow.Engine // nil: workflows cannot be managed
 	Plugins   *plugin.Host
-	Mirror    *mirror.Service    // nil at a replica
-	Reports   *reports.Service   // nil: a service with the default cache
-	Analytics *analytics.Service // nil: a service that shares the cache of Reports
-	Accounts  *accounts.Service  // nil: sign-in is disabled
+	Mirror    *mirror.Service // nil at a replica
+	Reports   *reports.Service
+	Analytics *analytics.Service
+	Accounts  *accounts.Service
 	Jobs      *bulk.Jobs
 	Documents document.Renderer
 	Fleet     fleet.Service
@@ -145,6 +145,12 @@ func (c Config) validate() error {
 	switch {
 	case c.App == nil:
 		return errors.New("httpapi: Config.App is nil")
+	case c.Reports == nil:
+		return errors.New("httpapi: Config.Reports is nil")
+	case c.Analytics == nil:
+		return errors.New("httpapi: Config.Analytics is nil")
+	case c.Accounts == nil:
+		return errors.New("httpapi: Config.Accounts is nil")
 	case c.Authenticate == nil:
 		return errors.New("httpapi: Config.Authenticate is nil")
 	case c.Status == nil:

@@ -18,11 +18,8 @@ import (
 	"time"
 
 	"github.com/tradepost-crm/tradepost/app"
-	"github.com/tradepost-crm/tradepost/app/accounts"
-	"github.com/tradepost-crm/tradepost/app/analytics"
 	"github.com/tradepost-crm/tradepost/app/channel/phone"
 	"github.com/tradepost-crm/tradepost/app/channel/webform"
-	"github.com/tradepost-crm/tradepost/app/reports"
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 )
@@ -66,16 +63,6 @@ func New(cfg Config) (*Server, error) {
 		return nil, err
 	}
 	cfg.HeartbeatInterval = cmp.Or(cfg.HeartbeatInterval, 15*time.Second)
-	if cfg.Reports == nil {
-		cfg.Reports = reports.New(cfg.App, 0)
-	}
-	if cfg.Analytics == nil {
-		cfg.Analytics = analytics.New(cfg.App, cfg.Reports.Columns())
-		cfg.App.SetSegmentResolver(cfg.Analytics.ResolveSegment)
-	}
-	if cfg.Accounts == nil {
-		cfg.Accounts = accounts.New(accounts.Service{App: cfg.App})
-	}
 	env := cfg.App.Env()
 	s := &Server{
 		cfg:             cfg,
