@@ -670,7 +670,8 @@ func TestPermissions_HideOtherUsersRecords(t *testing.T) {
 			create("favorite", fmt.Sprintf(`{"entity":"account","record":%q,"user":"%s@example.com","owner":%q}`, accountID, level, userByLevel[level]))
 			deletedID := create("contact", fmt.Sprintf(`{"last_name":"%s for %s","account":%q}`, word, level, accountID))
 			m.do(t, "system", "DELETE", "/api/v1/contact/"+deletedID, "", 200)
-			pushers[territory].Push(t, crm.Request{Actor: "system", Ops: m.parseOps(`{"op":"create","entity":"contact","fields":` + contact + `}`)}) // a duplicate
+			duplicate := m.parseOps(`{"op":"create","entity":"contact","fields":` + contact + `}`)
+			pushers[territory].Push(t, crm.Request{Actor: "system", Ops: duplicate})
 		}
 	}
 	namePattern := regexp.MustCompile(`zr[a-d]{4} for (\w+)`)

@@ -191,7 +191,8 @@ func TestSignIn_StepUpForPersonalData(t *testing.T) {
 			} {
 				_, response := request()
 				stepUpRequired := strings.Contains(response, `"code":"step_up_required"`)
-				if want := !c.fresh && (credential == "token" || credential == "session" && browser.cookies[s.cookieName("session")] != ""); stepUpRequired != want {
+				hasSession := credential == "session" && browser.cookies[s.cookieName("session")] != ""
+				if want := !c.fresh && (credential == "token" || hasSession); stepUpRequired != want {
 					t.Errorf("%s %s with a %s, fresh %v: %s", action.method, action.path, credential, c.fresh, response)
 				}
 			}
