@@ -3,6 +3,7 @@ package mailserver
 import (
 	"io"
 	"strings"
+	"time"
 
 	"github.com/emersion/go-imap/v2/imapserver"
 	"github.com/emersion/go-imap/v2/imapserver/imapmemserver"
@@ -76,3 +77,18 @@ func (s *smtpSession) Data(r io.Reader) (err error) {
 
 func (s *smtpSession) Reset()        { s.message = Message{} }
 func (s *smtpSession) Logout() error { return nil }
+
+// Idle polls for updates. The library's version misses a message that arrives just before the IDLE command, which the
+// client then finds only after its timeout.
+func (s *imapSession) Idle(w *imapserver.UpdateWriter, stop <-chan struct{}) error {
+	for tick := time.Tick(50 * time.Millisecond); ; {
+		if err := s.Poll(w, true); err != nil {
+			return err
+		}
+		select {
+		case <-stop:
+			return nil
+		case <-tick:
+		}
+	}
+}
