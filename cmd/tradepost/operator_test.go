@@ -115,7 +115,7 @@ func checkDebugBundleHasNoSecrets(t *testing.T, d *testNode, dir string) {
 	}
 	// These strings must be found, which proves that the scan covers documents, metrics and compressed
 	// profiles.
-	allowed := []string{"Allowedville", "tradepost_autopilot_healthy 1", "memberLoop"}
+	allowed := []string{"Allowedville", "tradepost_autopilot_healthy 1", "commitLoop"}
 	for _, text := range slices.Concat(canaries, allowed) {
 		report, err := leakscan.NewSearch(text).ScanDirs(files)
 		if err != nil || report.Files != len(m.Files)+1 || (len(report.Found) > 0) != slices.Contains(allowed, text) {
