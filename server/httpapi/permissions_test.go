@@ -501,8 +501,8 @@ func (m *permissionMatrix) checkField(role string, v *markedField, canRead bool)
 	}
 	if f.Kind == crm.Decimal || f.Kind == crm.Integer {
 		sum := url.Values{"entity": {e.Name}, "measure": {"sum(" + f.Name + ")"}}
-		if e.OptionSource || e.Name == "retention_rule" { // the built-in settings have values too
-			sum.Set("group", "name")
+		if e.OptionSource || e.Name == "retention_rule" || e.Name == "dashboard_card" { // built-in records have values too
+			sum.Set("group", "id")
 		}
 		request("sum", "/api/v1/reports", sum, v.marker)
 	}
