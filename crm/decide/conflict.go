@@ -309,6 +309,27 @@ func (d *decider) restoreOp(op *crm.Op) crm.Op {
 	return crm.Op{Kind: crm.OpRestore, Entity: op.Entity, Record: op.Record, BaseVersion: crm.Version{Timeline: uint32(d.m.Timeline)}}
 }
 
+// checkConcurrentRestore handles a restore whose node did not have the last deletion or restore of r. It reports the
+// deletion that the restore overrides. If r has already been restored, it records that this author wants r too, so that
+// a deletion by the first author is a conflict.
+func (d *decider) checkConcurrentRestore(i int, e *crm.Entity, r *crm.Record, op *crm.Op) {
+	switch {
+	case d.env.Rev == crm.Pending || e.System || e.Secret:
+	case r.Deleted && !d.nodeHad(r.Stamp):
+		message := fmt.Sprintf("%s was restored by someone who had not seen its latest deletion; "+
+			"delete it again if you still want to", e.TitleOf(r))
+		remedy := d.restoreOp(op)
+		remedy.Kind = crm.OpDelete
+		item := d.newReview("conflict", i, r)
+		d.setSubject(item, op)
+		d.completeReview(item, crm.CodeDeleted, message, crm.Value{}, crm.Value{})
+		d.setField(item, crm.ReviewOps, opsValue(d.Schema(), []crm.Op{remedy}))
+		d.raiseOutcome(crm.Merged, "", "")
+	case !r.Deleted && !d.nodeHadRestore(r):
+		d.setDerived(r, crm.FieldCombinedRev, crm.IntegerValue(int64(d.env.Rev)))
+	}
+}
+
 // restore undeletes a record and the records that were deleted with it. Entered is set to this revision,
 // because a replica bootstrapped since the deletion never had the record.
 func (d *decider) restore(e *crm.Entity, r *crm.Record) error {

@@ -144,7 +144,7 @@ func (kn *knowledge) noteCombined(r *crm.Record, f *crm.Field) {
 }
 
 // nodeHadCombined reports whether the author's node had received all concurrent changes that were combined in r's
-// counters and sets.
+// counters and sets, and all concurrent restores of r.
 func (kn *knowledge) nodeHadCombined(r *crm.Record) bool { return combinedRev(r) <= kn.knownRev() }
 
 func combinedRev(r *crm.Record) crm.Rev { return crm.Rev(r.Value(crm.FieldCombinedRev).Int()) }

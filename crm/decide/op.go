@@ -65,6 +65,7 @@ func (d *decider) applyOp(i int, op *crm.Op) error {
 	case crm.OpDelete:
 		return d.delete(i, e, r, op)
 	case crm.OpRestore:
+		d.checkConcurrentRestore(i, e, r, op)
 		return d.restore(e, r)
 	}
 	if r.Deleted {

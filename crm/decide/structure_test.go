@@ -265,6 +265,36 @@ func TestDelete_UnseenRestore(t *testing.T) {
 	}
 }
 
+// Two nodes restore a record, and the first deletes it again without having the other's restore.
+func TestRestore_ConcurrentWithDeletion(t *testing.T) {
+	type edit struct {
+		node crm.NodeID
+		kind crm.OpKind
+	}
+	for name, c := range map[string]struct {
+		edits   []edit
+		deleted bool
+		items   int
+	}{
+		"RestoreArrivesLast":  {[]edit{{1, crm.OpRestore}, {1, crm.OpDelete}, {2, crm.OpRestore}}, false, 1},
+		"DeletionArrivesLast": {[]edit{{1, crm.OpRestore}, {2, crm.OpRestore}, {1, crm.OpDelete}}, true, 1},
+		"NoDeletion":          {[]edit{{1, crm.OpRestore}, {2, crm.OpRestore}}, false, 0},
+		"OneNode":             {[]edit{{1, crm.OpRestore}, {1, crm.OpDelete}, {1, crm.OpRestore}}, false, 0},
+	} {
+		t.Run(name, func(t *testing.T) {
+			view := structureView(t)
+			wantOutcome(t, view.decide(t, 1, 10, seenOp(crm.OpDelete, 16, twin)), crm.Accepted, "")
+			view.known = view.rev
+			for _, e := range c.edits {
+				view.decide(t, e.node, 20, seenOp(e.kind, 16, twin))
+			}
+			if items, deleted := len(view.openItems()), view.records[twin].Deleted; items != c.items || deleted != c.deleted {
+				t.Errorf("got %d review items and deleted %v, want %d and %v", items, deleted, c.items, c.deleted)
+			}
+		})
+	}
+}
+
 func TestMerge_UnseenEditOfSurvivor(t *testing.T) {
 	for arrival, edit := range map[string]int{"EditFirst": 0, "MergeFirst": 1} {
 		t.Run(arrival, func(t *testing.T) {

@@ -96,8 +96,8 @@ var (
 		"A merge or unmerge changes fields that it does not name. I27 follows their values.")
 
 	exemptConcurrentRestore = newExemption("concurrent-restore", "I27", "P4", 1,
-		"Of concurrent deletions, restores and merges of one record, the last to arrive can win without a review "+
-			"item. No field value is lost.")
+		"A deletion, restore or merge that changed nothing, or that involves a merged or parent record, can be "+
+			"reversed by a concurrent one without a review item. No field value is lost.")
 	exemptUnreadableEdit = newExemption("unreadable-edit", "I27", "P3", 1,
 		"If an edit is corrupted or purged at its branch before it can be sent or resent, its review item does not "+
 			"have its values.")

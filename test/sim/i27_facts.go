@@ -124,13 +124,31 @@ func (f fact) exemptionAfter(s state, d *Decision, visible bool) *Exemption {
 	case own && d.Outcome.Code == crm.CodeRedacted && len(d.reviewItems()) > 0:
 		return exemptUnreadableEdit
 	case f.field == nil:
-		return exemptConcurrentRestore.when(own && visible)
+		return exemptConcurrentRestore.when(!visible && f.isVisible(s.at(f.decision.Rev)) && !f.isReversedBy(s, d))
 	case own:
 		return exemptRepeatedValue.when(visible && !f.isStored(s) || f.isRepeated(s))
 	case visible && f.isMergedWithEqualBy(s, d):
 		return exemptRepeatedValue
 	}
 	return exemptLinkToItself.when(visible && f.isLinkToItself(s))
+}
+
+// isReversedBy reports whether d restores the record that the fact deleted, or deletes the record that it restored.
+func (f fact) isReversedBy(s state, d *Decision) bool {
+	k := recordOf(f.op)
+	before, after := s.at(s.rev-1).record(k), s.record(k)
+	if before == nil || before.Merged() || after.Merged() || before.Deleted == after.Deleted {
+		return false
+	}
+	has := func(kind crm.OpKind) bool {
+		return slices.ContainsFunc(d.Mutation.Ops, func(op crm.Op) bool { return op.Kind == kind && recordOf(op) == k })
+	}
+	if f.op.Kind == crm.OpDelete {
+		return has(crm.OpRestore) && s.editOf(before.Stamp) == f.edit
+	}
+	mark := before.Cell(crm.FieldRestored)
+	isLastRestore := f.op.Kind == crm.OpRestore && mark != nil && mark.Stamp.Rev <= f.decision.Rev
+	return isLastRestore && has(crm.OpDelete) && s.editOf(s.at(f.decision.Rev).record(k).Stamp) == f.edit
 }
 
 // isReplacedBy reports whether d replaces the fact without changing whether it is visible.
@@ -205,7 +223,8 @@ func (f fact) isVisible(s state) bool {
 	case f.op.Kind == crm.OpDelete:
 		return r == nil || r.Deleted
 	case f.op.Kind == crm.OpRestore:
-		return !f.isHidden(s, r) && r.ID == f.op.Record || r != nil && r == s.at(s.rev-1).record(recordOf(f.op)) && !r.Deleted
+		before := s.at(s.rev - 1).record(recordOf(f.op))
+		return r != nil && r.ID == f.op.Record && (!f.isHidden(s, r) || before != nil && !before.Deleted && !r.Deleted)
 	}
 	return r != nil && r == s.resolve(store.RecordKey{Entity: f.op.Entity, ID: f.op.MergeSurvivorID()})
 }
@@ -254,6 +273,10 @@ func (f fact) isNamedBy(s state, item *crm.Record) bool {
 	}
 	if code != crm.CodeDeleted && code != crm.CodeInvariant {
 		return false
+	}
+	if f.op.Kind == crm.OpDelete && code == crm.CodeDeleted && mentions(recordOf(f.op)) &&
+		strings.Contains(item.Value(crm.ReviewOps).Str(), `"delete"`) {
+		return true
 	}
 	for _, k := range f.holders {
 		for r := s.resolve(k); r != nil && f.isHidden(s, r); r = s.parent(r) {
