@@ -52,6 +52,7 @@ type branchNode struct {
 	seenAbandoned       int                // last observed count of abandoned edits
 	seenStagedRev       crm.Rev            // last observed staged revision
 	clockJump           time.Duration      // clock jump to apply during the next handshake
+	interruptions       int                // how many more sessions break in the middle of a catch-up
 	emptiedAt           time.Duration      // when its base was last emptied
 	scrubCursors        [2][]byte          // scrub cursors of the base and the journal
 	copiedAt            time.Duration      // when its files were last copied
@@ -274,6 +275,9 @@ func (b *branchNode) receive(f syncproto.Frame) {
 	if batch, ok := f.(*syncproto.Batch); ok {
 		b.catchUp.last = batch
 		b.scheduleMaintenance(0)
+		if !batch.Final {
+			b.receivedPart()
+		}
 	}
 	b.sendDue()
 }

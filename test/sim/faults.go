@@ -116,6 +116,15 @@ func (sim *simulation) replay(words []string) error {
 	})(sim, words)
 }
 
+// receivedPart breaks the session at its second part of a catch-up, if an interruption is due. The first part is
+// always written at once, but the second may still be buffered.
+func (b *branchNode) receivedPart() {
+	if b.catchUp.parts++; b.catchUp.parts == 2 && b.interruptions > 0 {
+		b.interruptions--
+		b.endSession(errors.New("connection reset"))
+	}
+}
+
 // impersonate uses a replica's certificate to act as another node in two ways: with the victim's ID in the
 // Hello, and with its own Hello followed by edits in the victim's name.
 func (sim *simulation) impersonate(words []string) error {
@@ -303,6 +312,47 @@ func (sim *simulation) injectProposalFault(words []string) error {
 		return fmt.Errorf("unknown proposal fault %q", words[0])
 	}
 	sim.raftLog.faults = append(sim.raftLog.faults, f)
+	return nil
+}
+
+// overtake logs a pending edit of the branch as if the pushes before it had been lost. It is the first edit after
+// the masters' last one that does not continue their chain.
+func (b *branchNode) overtake() error {
+	leader, known := b.sim.raftLog.leader, b.sim.model.nodes[b.id]
+	if leader == nil || b.isCorrupt() {
+		return nil
+	}
+	var s Snapshot
+	journal, _ := b.rep.Files()
+	if err := journal.View(s.readPending); err != nil {
+		return err
+	}
+	i := slices.IndexFunc(s.Pending, func(m *crm.Mutation) bool { return m.Seq > known.lastSeq && m.Prev != known.hash })
+	if i >= 0 && b.disk.unsyncedFile == "" {
+		m := s.Pending[i]
+		encoded := [][]byte{crm.AppendMutation(nil, m)}
+		push := syncserver.Submission{Node: b.id, Incarnation: m.Incarnation, FirstSeq: m.Seq, Mutations: encoded}
+		leader.submitAsLeader(push, func(syncserver.Reply, error) {})
+	}
+	return nil
+}
+
+// repeatOldPush logs the last push of an incarnation that has since ended a second time, as if it had been delayed.
+func (sim *simulation) repeatOldPush([]string) error {
+	leader := sim.raftLog.leader
+	if leader == nil {
+		return nil
+	}
+	for _, logged := range slices.Backward(sim.raftLog.entries) {
+		e, err := fsm.DecodeEntry(logged.bytes)
+		if err != nil {
+			return err
+		}
+		if push, ok := e.(fsm.PushEntry); ok && push.Incarnation < sim.model.nodes[push.Node].incarnation {
+			sim.raftLog.Propose(leader, push, func(fsm.ApplyResult, uint64, error) {})
+			break
+		}
+	}
 	return nil
 }
 

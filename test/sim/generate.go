@@ -51,6 +51,7 @@ func Generate(seed uint64, size Size) *Script {
 	g.reads()
 	g.faults()
 	g.contests()
+	g.followUps()
 	slices.SortStableFunc(g.script.Steps, func(a, b Step) int { return int(a.At - b.At) })
 	return g.script
 }

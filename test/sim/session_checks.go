@@ -18,6 +18,7 @@ func (b *branchNode) checkDurable(outgoing []syncproto.Frame) {
 // A catchUp is what a branch has received in one session.
 type catchUp struct {
 	last       *syncproto.Batch
+	parts      int  // batches that were not final
 	mayDiscard bool // the branch has refused a frame or requested a repair
 }
 

@@ -35,6 +35,7 @@ func init() {
 		"reset":       {"A B", 2, true, (*simulation).reset},
 		"half-open":   {"A B", 2, true, (*simulation).halfOpen},
 		"replay":      {"REPLICA NUMBER", 2, true, (*simulation).replay},
+		"interrupt":   {"REPLICA", 1, true, onBranch(func(b *branchNode) error { b.interruptions = 3; return nil })},
 		"impersonate": {"REPLICA NUMBER AS", 3, true, (*simulation).impersonate},
 
 		"kill":       {"NODE", 1, true, onNode(func(n *node) { n.sim.crash(n, "a kill", true) })},
@@ -59,6 +60,8 @@ func init() {
 
 		"elect":    {"", 0, true, func(sim *simulation, _ []string) error { sim.raftLog.Elect(nil); return nil }},
 		"log":      {"lost|ambiguous|twice|late", 1, true, (*simulation).injectProposalFault},
+		"overtake": {"REPLICA", 1, true, onBranch((*branchNode).overtake)},
+		"old-push": {"", 0, true, (*simulation).repeatOldPush},
 		"lag":      {"MASTER MILLIS", 2, true, (*simulation).lag},
 		"activate": {"VERSION", 1, false, (*simulation).activate},
 		"relay":    {"REPLICA", 1, false, (*simulation).enableRelay},
