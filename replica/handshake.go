@@ -174,14 +174,17 @@ func (hs *handshaker) compareHistory(j *store.JournalTx, id *store.Identity, h *
 		return renumber(j, id, w, hs.state.position())
 	}
 	if w.LastSeq == 0 {
-		return nil, nil
+		return hs.closeGap(j, id, w)
 	}
 	hash, known, err := chainAt(j, id, w.LastSeq)
 	if crm.CodeOf(err) == crm.CodeCorrupt && w.Incarnation == h.Incarnation {
 		return nil, hs.repairer.tolerateCorruption(err) // the masters verify the hash against the next edit
 	}
-	if err != nil || !known || hash == w.LastHash {
+	if err != nil {
 		return nil, err
+	}
+	if !known || hash == w.LastHash {
+		return hs.closeGap(j, id, w)
 	}
 	hasLaterEdits := w.LastSeq+1 < id.NextSeq
 	switch {
@@ -194,6 +197,14 @@ func (hs *handshaker) compareHistory(j *store.JournalTx, id *store.Identity, h *
 	message := fmt.Sprintf("edit %d on this disk differs from the masters' edit with that number "+
 		"because the disk was rolled back or copied; an admin must choose which history to keep", w.LastSeq)
 	return nil, &crm.Error{Code: crm.CodeFrozen, Op: "connect", Item: fmt.Sprintf("node %d", id.Node), Message: message}
+}
+
+// closeGap renumbers the edits that the masters lack if their history ends in a gap of this disk's.
+func (hs *handshaker) closeGap(j *store.JournalTx, id *store.Identity, w *syncproto.Welcome) (*renumbering, error) {
+	if inGap, err := endsInGap(j, id, w); !inGap || err != nil {
+		return nil, hs.repairer.tolerateCorruption(err)
+	}
+	return renumberFrom(j, id, w, hs.state.position(), w.LastSeq+1)
 }
 
 // chainAt returns the chain hash after the local mutation seq, and whether it is known.

@@ -3,7 +3,6 @@ package replica
 import (
 	"errors"
 	"fmt"
-	"iter"
 	"log/slog"
 	"time"
 
@@ -55,6 +54,9 @@ func (p *push) nextPushes(now time.Time) (out []syncproto.Frame, err error) {
 	}
 	for p.retryAt.IsZero() && len(p.inFlight) < maxInFlightPushes && p.window.Open() && p.nextSeq <= p.state.position().lastSeq {
 		f, fl, err := p.buildPush()
+		if errors.Is(err, errNothingToPush) {
+			break
+		}
 		if crm.CodeOf(err) == crm.CodeCorrupt {
 			return out, p.repairer.tolerateCorruption(err) // later entries are chained to the unreadable one
 		}
@@ -128,21 +130,30 @@ func (p *push) nextToSend(j *store.JournalTx) (next crm.Seq, prevHash crm.ChainH
 	if where != store.Nowhere {
 		return p.nextSeq, prevHash, nil
 	}
-	for _, entries := range []iter.Seq2[store.Entry, error]{j.Tail(p.nextSeq), j.Outbox(p.nextSeq)} {
-		for e, err := range entries {
-			if err != nil || !p.follows(e, prevHash) {
-				return 0, prevHash, errors.Join(err, missingEditError(p.nextSeq))
-			}
-			return e.Seq, prevHash, nil
-		}
+	e, found, err := entryAfter(j, p.nextSeq)
+	if err != nil || found && follows(e, p.cfg.ID.Node, prevHash) {
+		return e.Seq, prevHash, err
 	}
-	return 0, prevHash, missingEditError(p.nextSeq)
+	id, err := j.Identity()
+	switch {
+	case err != nil:
+	case id.Chain == prevHash || len(p.inFlight) > 0:
+		err = errNothingToPush
+	case p.nextSeq != p.startSeq+1: // the masters now have everything before a gap, so a handshake can close it
+		err = &crm.Error{Code: crm.CodeUnavailable, Op: "push", Message: "reconnecting to renumber the remaining edits"}
+	default:
+		err = missingEditError(p.nextSeq)
+	}
+	return 0, prevHash, err
 }
 
+// errNothingToPush means that the next Seq is in a gap, and that no mutation after it can be sent yet.
+var errNothingToPush = errors.New("no edit follows the skipped sequence numbers")
+
 // follows reports whether e is chained to prevHash.
-func (p *push) follows(e store.Entry, prevHash crm.ChainHash) bool {
+func follows(e store.Entry, node crm.NodeID, prevHash crm.ChainHash) bool {
 	if e.Redacted {
-		return e.Chain == crm.Redacted{Node: p.cfg.ID.Node, Seq: e.Seq, Prev: prevHash}.Renumbered().After
+		return e.Chain == crm.Redacted{Node: node, Seq: e.Seq, Prev: prevHash}.Renumbered().After
 	}
 	m, err := crm.DecodeMutation(e.Bytes)
 	return err == nil && m.Prev == prevHash

@@ -1,6 +1,7 @@
 package replica
 
 import (
+	"cmp"
 	"fmt"
 	"iter"
 	"slices"
@@ -31,6 +32,13 @@ func renumber(j *store.JournalTx, id *store.Identity, w *syncproto.Welcome, at p
 	if err != nil {
 		return nil, err
 	}
+	return renumberFrom(j, id, w, at, firstUnsent)
+}
+
+// renumberFrom is renumber for a known result of firstUnsentSeq.
+func renumberFrom(
+	j *store.JournalTx, id *store.Identity, w *syncproto.Welcome, at position, firstUnsent crm.Seq,
+) (_ *renumbering, err error) {
 	var lostEdits []unsentEdit
 	if at.isSwitching() {
 		lostEdits, err = lostInRestore(j, id.Node, firstUnsent, at.rev)
@@ -46,6 +54,13 @@ func renumber(j *store.JournalTx, id *store.Identity, w *syncproto.Welcome, at p
 	}
 	renumbered = append(lostEdits, renumbered...)
 	next, chain := max(w.LastSeq+1, id.NextSeq), w.LastHash
+	firstSkipped := id.NextSeq
+	if len(renumbered) > 0 {
+		firstSkipped = renumbered[0].Seq
+	}
+	if err := recordGap(j, firstSkipped, next); err != nil {
+		return nil, err
+	}
 	out := &renumbering{oldLastSeq: id.NextSeq - 1, mastersLastSeq: w.LastSeq, alreadySent: alreadySent, newSeqs: map[crm.Seq]crm.Seq{}}
 	s := seqMapper{newSeqs: out.newSeqs, lastSharedSeq: max(firstUnsent, 1) - 1, created: map[crm.RecordRef]bool{}}
 	for i, m := range renumbered {
@@ -65,6 +80,44 @@ func renumber(j *store.JournalTx, id *store.Identity, w *syncproto.Welcome, at p
 	id.NextSeq, id.Chain = next+crm.Seq(len(renumbered)), chain
 	out.newLastSeq = id.NextSeq - 1
 	return out, nil
+}
+
+// metaGapBefore returns the journal key of the first Seq that renumbering skipped before next: 8 bytes. The numbers
+// in such a gap are unused, or belong to another copy of the disk.
+func metaGapBefore(next crm.Seq) string { return fmt.Sprintf("replica/gap/%d", next) }
+
+// recordGap records that this disk has no mutations from first up to, but not including, next.
+func recordGap(j *store.JournalTx, first, next crm.Seq) error {
+	adjacent, err := getNumber(j, metaGapBefore(first))
+	if err != nil {
+		return err
+	}
+	return setNumber(j, metaGapBefore(next), cmp.Or(adjacent, uint64(first)))
+}
+
+// endsInGap reports whether restored masters have lost mutations of another disk copy, to which the later mutations
+// of this disk are chained. This disk cannot resend them, so it must chain its own again.
+func endsInGap(j *store.JournalTx, id *store.Identity, w *syncproto.Welcome) (bool, error) {
+	e, found, err := entryAfter(j, w.LastSeq)
+	next, chained := id.NextSeq, id.Chain == w.LastHash
+	if found {
+		next, chained = e.Seq, follows(e, id.Node, w.LastHash)
+	}
+	if err != nil || chained || next == w.LastSeq+1 {
+		return false, err
+	}
+	first, err := getNumber(j, metaGapBefore(next))
+	return first != 0 && crm.Seq(first) <= w.LastSeq+1, err
+}
+
+// entryAfter returns the first entry of the journal after seq.
+func entryAfter(j *store.JournalTx, seq crm.Seq) (_ store.Entry, found bool, _ error) {
+	for _, entries := range []iter.Seq2[store.Entry, error]{j.Tail(seq), j.Outbox(seq)} {
+		for e, err := range entries {
+			return e, err == nil, err
+		}
+	}
+	return store.Entry{}, false, nil
 }
 
 // metaRenumbered is the journal key of the masters' last Seq for this node at the time of renumbering: 8
