@@ -136,10 +136,11 @@ func confirm(
 }
 
 // hasOrphans reports whether any outbox mutation in (since, last] must be redacted: it contains erased data, or
-// it was applied and refers to a record that is not on this node. The second case happens when a record
-// moves out before its creation is confirmed. The base never had the record, so nothing else triggers a
-// scan of the tail.
+// it refers to a record that is not on this node, and was applied or has its review item elsewhere. The second case
+// happens when a record moves out before its creation is confirmed. The base never had the record, so nothing else
+// triggers a scan of the tail.
 func hasOrphans(j *store.JournalTx, tx *store.Tx, node crm.NodeID, since, last crm.Seq) (bool, error) {
+	var inReview map[mutationID]bool // read on first use
 	for e, err := range j.Outbox(since) {
 		if err != nil || e.Seq > last {
 			return false, err
@@ -154,6 +155,14 @@ func hasOrphans(j *store.JournalTx, tx *store.Tx, node crm.NodeID, since, last c
 		}
 		if applied := o.Kind == 0 || o.Applied(); hasErasedData || orphan && applied || err != nil {
 			return err == nil, err
+		}
+		if orphan && inReview == nil {
+			if inReview, err = editsInReview(tx); err != nil && crm.CodeOf(err) != crm.CodeCorrupt {
+				return false, err
+			}
+		}
+		if orphan && !inReview[mutationID{node, e.Seq}] {
+			return true, nil
 		}
 	}
 	return false, nil

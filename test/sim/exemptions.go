@@ -78,8 +78,6 @@ var (
 		"A rolled-back or cloned disk can reuse the number of a document that has been deleted. Issued invoices "+
 			"and credit notes cannot be deleted.")
 
-	exemptOwnRefusedEdit = newExemption("own-refused-edit", "I17", "P8", 2,
-		"A branch keeps the text of its own edit that was not applied, even if it no longer holds the record.")
 	exemptTornEdit = newExemption("torn-edit", "I17", "P8", 0.2,
 		"Parts of an edit that a crash interrupted can stay in the journal's unused space.")
 

@@ -29,19 +29,12 @@ func (p Purge) checkNoLeaks(h *History) error {
 		}
 		err := fmt.Errorf("%s confirmed its purges, but %s %q is in its %s: edit %d wrote it into %s, which the node must not hold",
 			h.diskName(p.Disk), formatTime(p.At), e.Canary(), strings.Join(p.FilesByEdit[e], " and "), e, h.describeTargets(e))
-		if err := h.unless(p.exemption(h, h.Edit(e)), err); err != nil {
+		interrupted := !h.Edit(e).Acked && h.SurvivingDecision(e) == nil
+		if err := h.unless(exemptTornEdit.when(interrupted), err); err != nil {
 			return err
 		}
 	}
 	return nil
-}
-
-// exemption returns why the node may keep the text of an edit whose values never entered a record, or nil.
-func (p Purge) exemption(h *History, e *Edit) *Exemption {
-	if d := h.SurvivingDecision(e.ID); d != nil {
-		return exemptOwnRefusedEdit.when(!d.Outcome.Applied() && e.Node == p.Disk.Node)
-	}
-	return exemptTornEdit.when(!e.Acked)
 }
 
 // affectsHeldRecord reports whether an op of an edit concerns a record that a node holds at rev. That is
