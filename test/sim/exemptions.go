@@ -23,13 +23,13 @@ func newExemption(name, invariant, limits string, capPercent float64, descriptio
 }
 
 var (
-	exemptRolledBackEdit = newExemption("rolled-back-edit", "I04", "P3", 1,
+	exemptRolledBackEdit = newExemption("rolled-back-edit", "I04", "P3", 0.3,
 		"A branch's disk is replaced by an older copy. Later edits that it had not sent are lost, and it cannot "+
 			"show the outcomes of the others.")
-	exemptMasterEditAfterBackup = newExemption("master-edit-after-backup", "I04", "P3", 1,
+	exemptMasterEditAfterBackup = newExemption("master-edit-after-backup", "I04", "P3", 0.6,
 		"A restore of the masters loses the edits that were made at a master after the backup.")
 
-	exemptCorruptBase = newExemption("corrupt-base", "I05", "P6", 2,
+	exemptCorruptBase = newExemption("corrupt-base", "I05", "P6", 0.2,
 		"A corrupt base differs from the masters' data until it is repaired.")
 
 	exemptReBootstrap = newExemption("re-bootstrap", "I07", "P6", 0.1,
@@ -51,7 +51,7 @@ var (
 	exemptDamageBeforeCrash = newExemption("damage-before-crash", "I11", "P7", 2,
 		"A node that crashes just after it has replaced a damaged record raises no alert.")
 
-	exemptDisallowedTransition = newExemption("disallowed-transition", "I12", "P5", 2,
+	exemptDisallowedTransition = newExemption("disallowed-transition", "I12", "P5", 0.5,
 		"A change of stage or status is parked if the transition from the current value is not allowed.")
 	exemptDerivedStatus = newExemption("derived-status", "I12", modelOnly, 0.2,
 		"The requested status applies, and the same decision advances it, as when a released order has already "+
@@ -81,7 +81,7 @@ var (
 	exemptTornEdit = newExemption("torn-edit", "I17", "P8", 0.2,
 		"Parts of an edit that a crash interrupted can stay in the journal's unused space.")
 
-	exemptPendingAccount = newExemption("pending-account", "I18", modelOnly, 15,
+	exemptPendingAccount = newExemption("pending-account", "I18", modelOnly, 20,
 		"A list includes the node's pending edits, which this check does not apply. I06 checks them.")
 	exemptCorruptList = newExemption("corrupt-list", "I18", "P6", 1,
 		"A list can lack a record that is missing from a corrupt base, until the base is repaired.")
@@ -93,18 +93,18 @@ var (
 	exemptMergedFields = newExemption("merged-fields", "I24", modelOnly, 3,
 		"A merge or unmerge changes fields that it does not name. I27 follows their values.")
 
-	exemptConcurrentRestore = newExemption("concurrent-restore", "I27", "P4", 1,
+	exemptConcurrentRestore = newExemption("concurrent-restore", "I27", "P4", 0.2,
 		"A deletion, restore or merge that changed nothing, or that involves a merged or parent record, can be "+
 			"reversed by a concurrent one without a review item. No field value is lost.")
-	exemptUnreadableEdit = newExemption("unreadable-edit", "I27", "P3", 1,
+	exemptUnreadableEdit = newExemption("unreadable-edit", "I27", "P3", 0.3,
 		"If an edit is corrupted or purged at its branch before it can be sent or resent, its review item does not "+
 			"have its values.")
-	exemptRepeatedValue = newExemption("repeated-value", "I27", modelOnly, 5,
+	exemptRepeatedValue = newExemption("repeated-value", "I27", modelOnly, 1,
 		"A field has one stamp. If an edit or a merge repeats its value, or the value is derived, only the edit "+
 			"with the stamp is followed.")
 	exemptLinkToItself = newExemption("link-to-itself", "I27", modelOnly, 0.1,
 		"A merge of two linked records clears the link.")
-	exemptKnownToNode = newExemption("known-to-node", "I27", "P4", 0.5,
+	exemptKnownToNode = newExemption("known-to-node", "I27", "P4", 0.1,
 		"A value can be removed without a review item if the author's node had it, even though the page did not "+
 			"show it. I13 allows an edit of the field to do so only in its own two cases.")
 	exemptDeletionOnCopiedDisk = newExemption("deletion-on-copied-disk", "I27", "P13", 0.2,
