@@ -463,6 +463,11 @@ func (b *branchNode) recordPosition() {
 	if b.baseEmptied {
 		b.emptiedAt = p.At
 	}
+	for id, seq := range b.seqs {
+		if e := b.sim.history.Edit(id); seq == p.CommittedSeq && e != nil && e.Acked && e.Disk == p.Disk {
+			p.CommittedEdit = id
+		}
+	}
 	b.position, b.baseEmptied = p, false
 	b.sim.history.Positions = append(b.sim.history.Positions, p)
 	b.sim.history.PeakUsage.Outbox = max(b.sim.history.PeakUsage.Outbox, s.Outbox.Entries)

@@ -83,6 +83,7 @@ type Position struct {
 	Rev               crm.Rev // as seen by readers
 	SwitchingTimeline bool    // the base is switching timelines; the fields below refer to the new one
 	CommittedSeq      crm.Seq // the node's mutations are committed up to this sequence number
+	CommittedEdit     EditID  // this disk's own edit with that number; 0 if there is none
 	LastSeq           crm.Seq
 	Corrupt           bool                             // the base is known to be corrupt
 	Digests           map[crm.TerritoryID]store.Digest // by granted territory; nil if not read

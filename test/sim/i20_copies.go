@@ -1,6 +1,9 @@
 package sim
 
-import "fmt"
+import (
+	"fmt"
+	"slices"
+)
 
 // noEditDroppedAsDuplicate checks I20: if a node reports an edit as committed, then that edit was
 // committed, and not a different one with the same sequence number. The two can differ after a disk is
@@ -13,5 +16,18 @@ func noEditDroppedAsDuplicate(h *History) error {
 				h.diskName(reported.Disk), reported.Edit, reported.Seq)
 		}
 	}
-	return nil
+	return checkEach(h, h.Positions, func(p Position) error { return p.checkCommittedEdit(h) })
+}
+
+// checkCommittedEdit checks the same during the run, because a later thaw can correct the node's mistake.
+func (p Position) checkCommittedEdit(h *History) error {
+	decided := func(t *Timeline) bool {
+		d := t.DecisionFor(p.CommittedEdit)
+		return d != nil && d.At <= p.At
+	}
+	if p.CommittedEdit == 0 || slices.ContainsFunc(h.Timelines, decided) {
+		return nil
+	}
+	return fmt.Errorf("%s %s shows edit %d as committed before the masters have it",
+		h.diskName(p.Disk), formatTime(p.At), p.CommittedEdit)
 }

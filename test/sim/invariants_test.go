@@ -275,6 +275,7 @@ func TestInvariants_DetectViolations(t *testing.T) {
 			b.Refusals = append(b.Refusals, Refusal{At: b.Edits[11].At, Disk: b.Edits[11].Disk, Code: crm.CodeFrozen})
 		}},
 		{"I20", "but the masters never committed it", func(b *historyBuilder) { b.removeDecision(6) }},
+		{"I20", "before the masters have it", func(b *historyBuilder) { b.Positions[0].CommittedEdit = 1 }},
 		{"I21", "r1 needs everything after rev 3", func(b *historyBuilder) { b.Trims[0].Rev = 4 }},
 		{"I22", "is not decided by", func(b *historyBuilder) { b.m.DecisionFor(12).At += time.Hour }},
 		{"I23", "was never decided", func(b *historyBuilder) {
