@@ -11,6 +11,7 @@ import (
 	"github.com/tradepost-crm/tradepost/crm/decide"
 	"github.com/tradepost-crm/tradepost/internal/meter"
 	"github.com/tradepost-crm/tradepost/internal/tracing"
+	"github.com/tradepost-crm/tradepost/master/fsm"
 	"github.com/tradepost-crm/tradepost/master/raftnode"
 	"github.com/tradepost-crm/tradepost/store"
 	"github.com/tradepost-crm/tradepost/syncproto"
@@ -133,6 +134,10 @@ func (c *committer) Try(_ context.Context, req crm.Request) (dec crm.Decision, e
 		if err != nil {
 			return err
 		}
+		home, err := fsm.MasterHome(tx, c.id.Site)
+		if err != nil {
+			return err
+		}
 		mut := req.Mutation(c.node, lineage)
 		now := crm.NewHLC(c.nowMillis())
 		mut.Seq, mut.Schema, mut.HLC = crm.Seq(crm.Pending), tx.Schema().Version, now
@@ -143,7 +148,7 @@ func (c *committer) Try(_ context.Context, req crm.Request) (dec crm.Decision, e
 			Rev:      head + 1,
 			HLC:      now,
 			Site:     c.id.Site,
-			Home:     crm.HeadOffice,
+			Home:     home,
 			AtMaster: true,
 			Lineage:  lineage,
 			Business: c.cfg.Business,

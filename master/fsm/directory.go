@@ -1,6 +1,7 @@
 package fsm
 
 import (
+	"cmp"
 	"slices"
 
 	"github.com/tradepost-crm/tradepost/crm"
@@ -82,6 +83,16 @@ func newMember(r *crm.Record, s site) *member {
 		m.writable = func(t crm.TerritoryID) bool { return t == crm.Shared || slices.Contains(s.granted, t) }
 	}
 	return m
+}
+
+// MasterHome returns the territory of the records that a master at the named site creates outside any account.
+func MasterHome(tx *store.Tx, siteName string) (crm.TerritoryID, error) {
+	r, err := crm.SiteByName(tx, siteName)
+	if r == nil {
+		return crm.HeadOffice, err
+	}
+	s, err := readSite(tx, r)
+	return cmp.Or(s.home, crm.HeadOffice), err
 }
 
 func readSites(tx *store.Tx) (map[string]site, error) {
