@@ -7,6 +7,17 @@ linters:
   default: none
   enable: [errcheck, govet, ineffassign, lll, nolintlint, staticcheck, unused]
   settings:
+    errcheck:
+      exclude-functions:
+        # Deferred cleanup, after the result is known.
+        - (*go.etcd.io/bbolt.Tx).Rollback
+        - (*github.com/tradepost-crm/tradepost/store/internal/kv.Tx).Rollback
+        - (*github.com/tradepost-crm/tradepost/store.transaction).Rollback
+        - (*github.com/tradepost-crm/tradepost/app/importer.fileTable).release
+        # A failed response cannot be reported to the client.
+        - (*github.com/tradepost-crm/tradepost/server/httpapi.exchange).Write
+        # Never fails.
+        - (*math/rand/v2.ChaCha8).Read
     lll:
       line-length: 160 # the limit; aim for 120
       tab-width: 4

@@ -365,5 +365,5 @@ func truncateInput(s string) string {
 // sendRefusal sends the peer a final error. Delivery is best effort.
 func (s *joinServer) sendRefusal(conn *syncproto.Conn, reason error) {
 	s.log.Info("rejected peer", "error", reason)
-	conn.Send(syncserver.Refusal(reason))
+	_ = conn.Send(syncserver.Refusal(reason)) // the peer may have left
 }

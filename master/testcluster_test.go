@@ -477,7 +477,7 @@ func (b *branch) listen() {
 			if h, ok := f.(*syncproto.Heartbeat); ok {
 				if !h.Reply && !b.ignoreHeartbeats {
 					h.T2, h.T3, h.Reply = time.Now().UnixMilli(), time.Now().UnixMilli(), true
-					conn.Send(h)
+					_ = conn.Send(h)
 				}
 				continue
 			}

@@ -51,8 +51,8 @@ func (f *files) isOverlayCurrent(p position) (current bool) {
 		if err != nil {
 			return err
 		}
-		for range j.Tail(p.decidedSeq) { // confirmed, but not decided according to the base
-			return nil
+		for _, err := range j.Tail(p.decidedSeq) { // confirmed, but not decided according to the base
+			return err
 		}
 		decided, err := rebase.Pending(j, 0, p.decidedSeq)
 		current = len(decided) == 0 && rb.IsCurrent() && j.OverlayIntact()

@@ -85,7 +85,7 @@ func overWAN(t *testing.T, kbps int64) (config.Env, *simnet.Network) {
 	branch, hq, env := network.Host("branch", "branch"), network.Host("hq", "127.0.0.1"), servertest.Env()
 	var wg sync.WaitGroup
 	t.Cleanup(func() { network.Close(); wg.Wait() })
-	pipe := func(to, from net.Conn) { wg.Go(func() { io.Copy(to, from); to.Close(); from.Close() }) }
+	pipe := func(to, from net.Conn) { wg.Go(func() { _, _ = io.Copy(to, from); to.Close(); from.Close() }) }
 	forward := func(l net.Listener, addr string) {
 		for outer, err := l.Accept(); err == nil; outer, err = l.Accept() {
 			if inner, err := servertest.Env().Dial(t.Context(), addr); err != nil {

@@ -56,7 +56,7 @@ func TestEvents_ListEachOfflineEditOnceAcrossARestart(t *testing.T) {
 		var follower sync.WaitGroup
 		pages := master.Client.Events().Follow(t.Context(), client.EventQuery{After: feed.cursor})
 		follower.Go(func() {
-			for page := range pages {
+			for page := range pages { //nolint:errcheck // the events received are checked below
 				for _, ev := range page.Items {
 					if followed = append(followed, ev.Type); ev.Type == "restored" {
 						return

@@ -1,10 +1,10 @@
 package server
 
 import (
-	appfleet "github.com/tradepost-crm/tradepost/app/fleet"
 	"testing"
 	"time"
 
+	appfleet "github.com/tradepost-crm/tradepost/app/fleet"
 	"github.com/tradepost-crm/tradepost/internal/gossip"
 )
 

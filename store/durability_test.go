@@ -505,7 +505,7 @@ func TestOpenSyncsVisibleCommit(t *testing.T) {
 	db := openWithDisk(t, path, d)
 	kill = true
 	func() {
-		defer func() { recover() }()
+		defer func() { _ = recover() }()
 		_ = db.Update(func(tx *Tx) error { return tx.Put(account(1, 16, 1, "A")) })
 	}()
 	if err := db.Close(); err != nil {

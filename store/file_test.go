@@ -224,7 +224,7 @@ func tryContents(t *testing.T, path string) (string, bool) {
 	err = db.View(func(tx *Tx) (err error) { findings, err = tx.Check(context.Background()); return err })
 	if err != nil || len(findings) > 0 {
 		// Reading a corrupt file may fail but must not panic.
-		dump(db)
+		_, _ = dump(db)
 		return "", false
 	}
 	s, err := dump(db)

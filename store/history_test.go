@@ -42,7 +42,10 @@ func TestHistory(t *testing.T) {
 		if got := pastNames(t, tx, third); !slices.Equal(got, []string{"Acme Lda", "Acme"}) {
 			t.Errorf("got past names %q, want Acme Lda, Acme", got)
 		}
-		for previous := range tx.History(third) {
+		for previous, err := range tx.History(third) {
+			if err != nil {
+				return err
+			}
 			if previous.Cell(accountCity) != nil {
 				t.Error("the history includes the unchanged city")
 			}

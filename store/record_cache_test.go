@@ -32,9 +32,13 @@ func TestRecordCache_FollowsSnapshots(t *testing.T) {
 	}
 	put(t, db, withCode(2, "first"))
 	view(t, db, func(old *Tx) error {
-		wantCode("first")(old)
+		if err := wantCode("first")(old); err != nil {
+			t.Fatal(err)
+		}
 		put(t, db, withCode(3, "second"))
-		wantCode("first")(old)
+		if err := wantCode("first")(old); err != nil {
+			t.Fatal(err)
+		}
 		view(t, db, wantCode("second"))
 		return wantCode("first")(old)
 	})
@@ -42,7 +46,9 @@ func TestRecordCache_FollowsSnapshots(t *testing.T) {
 		if err := tx.Put(withCode(4, "rolled back")); err != nil {
 			return err
 		}
-		wantCode("rolled back")(tx)
+		if err := wantCode("rolled back")(tx); err != nil {
+			t.Fatal(err)
+		}
 		return tx.Rollback()
 	})
 	put(t, db, account(2, 16, 4, "Zebra"))

@@ -295,8 +295,8 @@ const rowVersion = 5
 // rowLayout returns a fingerprint of everything that determines a file's rows.
 func rowLayout(s *crm.Schema) uint64 {
 	h := fnv.New64a()
-	binary.Write(h, binary.BigEndian, uint32(rowVersion))
-	fmt.Fprintln(h, unicode.Version, norm.Version) // they determine the search words
+	_ = binary.Write(h, binary.BigEndian, uint32(rowVersion)) // writing to a hash cannot fail
+	fmt.Fprintln(h, unicode.Version, norm.Version)            // they determine the search words
 	for _, e := range s.Entities {
 		fmt.Fprintf(h, "%d %s\n", e.ID, entityLayout(e))
 	}

@@ -213,7 +213,7 @@ func TestConn_ReportsDeadlineError(t *testing.T) {
 		a, b := net.Pipe()
 		defer b.Close()
 		c := NewConn(a)
-		a.SetDeadline(time.Now().Add(time.Second))
+		_ = a.SetDeadline(time.Now().Add(time.Second))
 		if _, err := c.Receive(); !errors.Is(err, os.ErrDeadlineExceeded) {
 			t.Errorf("receive: %v", err)
 		}
@@ -221,7 +221,7 @@ func TestConn_ReportsDeadlineError(t *testing.T) {
 		if !errors.Is(first, os.ErrDeadlineExceeded) || !strings.Contains(first.Error(), "send pushed") {
 			t.Errorf("send: %v", first)
 		}
-		a.SetDeadline(time.Time{})
+		_ = a.SetDeadline(time.Time{})
 		if err := c.Send(&Pushed{}); err != first {
 			t.Errorf("Send after a failure: got %v, want the first error", err)
 		}
@@ -355,7 +355,7 @@ func TestConn_SurvivesCorruptInput(t *testing.T) {
 		for range 1 + rng.IntN(4) {
 			b[rng.IntN(len(b))] ^= 1 << rng.IntN(8)
 		}
-		receiveAll(NewConn(readOnlyTransport{bytes.NewReader(b)}))
+		_, _ = receiveAll(NewConn(readOnlyTransport{bytes.NewReader(b)}))
 	}
 }
 
@@ -386,11 +386,11 @@ func TestConn_RefusesWiderWindow(t *testing.T) {
 // Neither a 2 MiB length prefix without data nor a decompression bomb allocates much memory.
 func TestConn_BoundsMemory(t *testing.T) {
 	prefixOnly := compressed(t, binary.AppendUvarint(nil, MaxFrame))
-	if got := allocated(func() { receiveAll(NewConn(readOnlyTransport{bytes.NewReader(prefixOnly)})) }); got > 2<<20 {
+	if got := allocated(func() { _, _ = receiveAll(NewConn(readOnlyTransport{bytes.NewReader(prefixOnly)})) }); got > 2<<20 {
 		t.Errorf("a length prefix without data allocated %d bytes", got)
 	}
 	bomb := compressed(t, make([]byte, 64<<20))
-	if got := allocated(func() { receiveAll(NewConn(readOnlyTransport{bytes.NewReader(bomb)})) }); got > 4<<20 {
+	if got := allocated(func() { _, _ = receiveAll(NewConn(readOnlyTransport{bytes.NewReader(bomb)})) }); got > 4<<20 {
 		t.Errorf("a %d-byte decompression bomb allocated %d bytes", len(bomb), got)
 	}
 }

@@ -514,7 +514,8 @@ func TestJobs_OldFilesAreCleanedUp(t *testing.T) {
 	if list := j.List(); len(list) != 1 || list[0].Counts.Created != 1 {
 		t.Errorf("jobs after a restart = %+v, want one job with 1 created", list)
 	}
-	for info := range node.Blobs().Store().List(t.Context()) {
+	for info, err := range node.Blobs().Store().List(t.Context()) {
+		must(t, err)
 		t.Errorf("the upload %s of a finished import was not removed", info.ID)
 	}
 	j.Config().Now = func() time.Time { return time.Now().Add(15 * 24 * time.Hour) }

@@ -22,7 +22,7 @@ func storedZIP(edit func(*zip.FileHeader), files ...string) string {
 			edit(header)
 		}
 		w, _ := z.CreateRaw(header)
-		io.WriteString(w, files[1])
+		_, _ = io.WriteString(w, files[1])
 	}
 	z.Close()
 	return b.String()
@@ -53,7 +53,7 @@ func TestOpenArchive_NamesMembers(t *testing.T) {
 	var compressedPart strings.Builder
 	z := zip.NewWriter(&compressedPart)
 	w, _ := z.Create("deals.zip")
-	io.WriteString(w, storedZIP(nil, "export/deals.csv", "1"))
+	_, _ = io.WriteString(w, storedZIP(nil, "export/deals.csv", "1"))
 	must(t, z.Close())
 	for want, content := range map[string]string{
 		"a.csv=1 files/b.zip=2": storedZIP(nil, "x/", "", "./x/y/a.csv", "1", `x\y\files\b.zip`, "2", "__MACOSX/x/a", "", "x/.DS_Store", ""),

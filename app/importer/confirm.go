@@ -156,11 +156,11 @@ func outcomeError(o crm.Outcome) error {
 
 // pendingSeqs returns the sequence numbers of the pending mutations that set values of the record. The
 // receiver may be nil.
-func (existing *existingRecord) pendingSeqs() (seqs []crm.Seq) {
-	if existing == nil {
+func (c *existingRecord) pendingSeqs() (seqs []crm.Seq) {
+	if c == nil {
 		return nil
 	}
-	for _, cell := range existing.Cells {
+	for _, cell := range c.Cells {
 		if s := cell.Stamp; s.Rev == crm.Pending && !s.Derived() && !slices.Contains(seqs, s.Seq) {
 			seqs = append(seqs, s.Seq)
 		}

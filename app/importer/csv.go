@@ -78,7 +78,7 @@ func csvError(name string, line, column int, format string, args ...any) error {
 
 // decode converts r to UTF-8. A byte order mark overrides the named encoding.
 func decode(name string, r io.Reader, encodingName string) (io.Reader, error) {
-	var e encoding.Encoding = encoding.Nop
+	e := encoding.Nop
 	if encodingName != "" {
 		var err error
 		if e, err = ianaindex.IANA.Encoding(encodingName); err != nil || e == nil {

@@ -33,7 +33,7 @@ func itemsOf(t *testing.T, p *Plan) (items []*item) {
 	t.Helper()
 	table, closeTable, err := p.open(t.Context())
 	must(t, err)
-	defer closeTable()
+	defer func() { _ = closeTable() }()
 	for {
 		row, err := table.next()
 		if errors.Is(err, io.EOF) {

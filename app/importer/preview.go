@@ -30,7 +30,7 @@ func (p *Plan) Preview(ctx context.Context, node Node, actor string, n int) ([]a
 	if err != nil {
 		return nil, err
 	}
-	defer close()
+	defer func() { _ = close() }()
 	if p.hierarchy.hasForwardLinks { // the first rows may link to any that were analyzed
 		t.limit(max(n, p.Rows))
 	} else {

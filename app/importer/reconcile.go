@@ -214,7 +214,7 @@ func (p *Plan) sums(ctx context.Context, node Node) ([]api.AmountSum, error) {
 	if err != nil {
 		return nil, err
 	}
-	defer close()
+	defer func() { _ = close() }()
 	for last := false; !last; {
 		var drafts []*draft
 		for size := 0; len(drafts) < batchRows && size < batchBytes; {

@@ -27,7 +27,7 @@ func TestReorder_ReleasesRowsWhoseLinksWereRead(t *testing.T) {
 	must(t, err)
 	table, closeFile, err := p.open(t.Context())
 	must(t, err)
-	defer closeFile()
+	defer func() { _ = closeFile() }()
 	next, padding := table.next, strings.Repeat("x", rowBytes)
 	table.next = func() (fileRow, error) {
 		row, err := next()

@@ -148,7 +148,7 @@ func (p *Plan) Run(ctx context.Context, run Run) error {
 	if err != nil {
 		return err
 	}
-	defer close()
+	defer func() { _ = close() }()
 	p.hierarchy.reorder(t)
 	r := p.newRunner(run)
 	ctx, cancel := context.WithCancel(ctx)

@@ -144,10 +144,10 @@ func (o *overviewWriter) writeTotalBalance(sums map[string]receivable) {
 	o.out = app.AppendValue(append(o.out, `,"rates_since":`...), crm.DateDays(oldestRateDay))
 }
 
-// addConverted converts sum to the currency named by to, using the factor f, and adds it to total. It
+// addConverted converts sum to the currency named by to, using the factor f, and adds it to r. It
 // returns false on overflow.
-func (total *receivable) addConverted(f money.Factor, sum receivable, to string) bool {
-	for i, part := range total.parts() {
+func (r *receivable) addConverted(f money.Factor, sum receivable, to string) bool {
+	for i, part := range r.parts() {
 		v, fits := f.Convert(*sum.parts()[i], to)
 		next, sumFits := crm.Add(*part, v)
 		if !fits || !sumFits {

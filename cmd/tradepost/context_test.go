@@ -27,7 +27,7 @@ func TestContext_Precedence(t *testing.T) {
 		s := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 			requests <- name + " " + strings.TrimPrefix(r.Header.Get("Authorization"), "Bearer ")
 			w.Header().Set("Content-Type", "application/json")
-			w.Write([]byte(`{"items":[]}`))
+			_, _ = w.Write([]byte(`{"items":[]}`))
 		}))
 		t.Cleanup(s.Close)
 		must(t, os.WriteFile(name+".token", []byte(name+"-token\n"), 0o600))

@@ -106,7 +106,8 @@ func (s *Scope) checkOp(
 	if op.Entity == crm.EntityWorkflowRequest && op.Kind == crm.OpCreate && r == nil { // authorized when it is processed
 		return nil, nil, nil
 	}
-	a, ok, e := actionOf(op), true, s.view.Schema().EntityByID(op.Entity)
+	var ok bool
+	a, e := actionOf(op), s.view.Schema().EntityByID(op.Entity)
 	switch {
 	case r != nil:
 		if ok, err = s.May(a, r); !ok && err == nil {

@@ -67,9 +67,9 @@ func (view *memView) sortedRecords(keep func(*crm.Record) bool) iter.Seq2[*crm.R
 }
 
 func (view *memView) Lookup(e *crm.Entity, f *crm.Field, v crm.Value) (crm.RecordID, bool, error) {
-	for r := range view.sortedRecords(func(r *crm.Record) bool { return r.Entity == e.ID && !r.Deleted }) {
+	for r, err := range view.sortedRecords(func(r *crm.Record) bool { return r.Entity == e.ID && !r.Deleted }) {
 		if f.EqualityKey(r.Value(f.ID)) == f.EqualityKey(v) {
-			return r.ID, true, nil
+			return r.ID, true, err
 		}
 	}
 	return crm.RecordID{}, false, nil
@@ -189,7 +189,7 @@ func create(e crm.EntityID, id crm.RecordID, cells ...crm.Input) crm.Op {
 
 func (view *memView) reviews(kind string) []*crm.Record {
 	var out []*crm.Record
-	for r := range view.sortedRecords(func(r *crm.Record) bool {
+	for r := range view.sortedRecords(func(r *crm.Record) bool { //nolint:errcheck // never fails
 		return r.Entity == crm.EntityReview && r.Value(crm.ReviewKind).Str() == kind
 	}) {
 		out = append(out, r)

@@ -21,7 +21,7 @@ func (view *memView) erasureOp(id crm.RecordID, field crm.FieldID, contacts ...c
 // dump returns the encoding of all records.
 func (view *memView) dump() []byte {
 	var out []byte
-	for r := range view.sortedRecords(func(*crm.Record) bool { return true }) {
+	for r := range view.sortedRecords(func(*crm.Record) bool { return true }) { //nolint:errcheck // never fails
 		out = crm.AppendRecord(out, r)
 	}
 	return out

@@ -66,8 +66,8 @@ func (state clusterState) clone() clusterState {
 }
 
 // values returns the record's current values.
-func (b *memView) values() map[string]bool {
-	r := b.records[simRecord]
+func (view *memView) values() map[string]bool {
+	r := view.records[simRecord]
 	out := map[string]bool{r.Value(simText).Str(): true}
 	for _, e := range r.Value(simTags).Set() {
 		out[e] = true
@@ -76,9 +76,9 @@ func (b *memView) values() map[string]bool {
 }
 
 // losingValues returns the losing values in the review queue.
-func (b *memView) losingValues(tb testing.TB) map[string]bool {
+func (view *memView) losingValues(tb testing.TB) map[string]bool {
 	out := map[string]bool{}
-	for _, n := range slices.Concat(b.reviews("conflict"), b.reviews("parked")) {
+	for _, n := range slices.Concat(view.reviews("conflict"), view.reviews("parked")) {
 		var s crm.Side
 		mustUnmarshal(tb, n.Value(crm.ReviewLost).Str(), &s)
 		out[strings.Trim(string(s.Value), `"`)] = true

@@ -37,8 +37,8 @@ func (s suggestOnly) Match(draft *Draft, r *crm.Record, eligible func(*crm.Recor
 
 // Having yields the live records of e whose field f had the value v before the mutation; see
 // [crm.View]. The field must be indexed.
-func (draft *Draft) Having(e *crm.Entity, f *crm.Field, v crm.Value) iter.Seq2[*crm.Record, error] {
-	return draft.d.View.Having(e, f, v)
+func (dr *Draft) Having(e *crm.Entity, f *crm.Field, v crm.Value) iter.Seq2[*crm.Record, error] {
+	return dr.d.View.Having(e, f, v)
 }
 
 // matchDuplicates checks whether another node concurrently created a duplicate of a new record. A certain

@@ -5,16 +5,16 @@ import "github.com/tradepost-crm/tradepost/crm"
 // Violation returns the error that aborts the mutation because the new state r violates the rule. If the
 // author's node knew the rule, the mutation is rejected. If the rule is newer, the whole mutation is
 // parked, and can be reapplied unchanged or corrected.
-func (t *Draft) Violation(rule *crm.Rule, r *crm.Record, why *crm.Error) error {
-	authorSchema := t.d.env.Lineage.Clamp(crm.Version{Rev: t.d.m.Schema}, t.d.m.Timeline).Rev
+func (dr *Draft) Violation(rule *crm.Rule, r *crm.Record, why *crm.Error) error {
+	authorSchema := dr.d.env.Lineage.Clamp(crm.Version{Rev: dr.d.m.Schema}, dr.d.m.Timeline).Rev
 	return &rejection{reason: *why, rule: rule, authorSchema: authorSchema, record: r}
 }
 
 // Park makes the error of [Draft.Violation] park a branch's mutation instead of rejecting it. Use it
 // if the cause is a change that the author may not have seen.
-func (t *Draft) Park(refusal error) error {
+func (dr *Draft) Park(refusal error) error {
 	if rej, ok := asRejection(refusal); ok && rej.rule != nil { // [crm.Outcome.Applied] relies on the code
-		rej.parked = !t.AtMaster()
+		rej.parked = !dr.AtMaster()
 	}
 	return refusal
 }

@@ -71,7 +71,7 @@ func (view *memView) online(t *testing.T, atMaster bool, ops ...crm.Op) crm.Deci
 
 func (view *memView) openItems() []*crm.Record {
 	var out []*crm.Record
-	for r := range view.sortedRecords(func(r *crm.Record) bool { return r.Value(crm.ReviewStatus).Str() == "open" }) {
+	for r := range view.sortedRecords(func(r *crm.Record) bool { return r.Value(crm.ReviewStatus).Str() == "open" }) { //nolint:errcheck // never fails
 		out = append(out, r)
 	}
 	return out

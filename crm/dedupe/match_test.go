@@ -190,8 +190,8 @@ func TestFind_BestFirst(t *testing.T) {
 func (b *memIndex) source(e *crm.Entity, count int) Source {
 	return Source{Entity: e, Count: count, Scan: b.where(func(r *crm.Record) bool { return r.Entity == e.ID }),
 		Record: func(e crm.EntityID, id crm.RecordID) (*crm.Record, error) {
-			for r := range b.where(func(r *crm.Record) bool { return r.Entity == e && r.ID == id }) {
-				return r, nil
+			for r, err := range b.where(func(r *crm.Record) bool { return r.Entity == e && r.ID == id }) {
+				return r, err
 			}
 			return nil, nil
 		}}

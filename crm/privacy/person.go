@@ -50,12 +50,12 @@ func Find(r Records, text string) ([]*crm.Record, error) {
 }
 
 // forEachPerson calls fn for each contact and lead, except empty tombstones.
-func (r Records) forEachPerson(fn func(*crm.Entity, *crm.Record)) error {
-	for rec, err := range r.All {
+func (v Records) forEachPerson(fn func(*crm.Entity, *crm.Record)) error {
+	for rec, err := range v.All {
 		if err != nil {
 			return err
 		}
-		if e := r.Schema().EntityByID(rec.Entity); e != nil && slices.Contains(personEntities, e.Name) && !(rec.Deleted && len(rec.Cells) <= 1) {
+		if e := v.Schema().EntityByID(rec.Entity); e != nil && slices.Contains(personEntities, e.Name) && !(rec.Deleted && len(rec.Cells) <= 1) {
 			fn(e, rec)
 		}
 	}

@@ -24,7 +24,8 @@ func (c *converter) adjustRounding(ops []crm.Op) ([]crm.Op, error) {
 	if !c.sameTerms(ops[0].Draft()) {
 		return ops, nil
 	}
-	want, ok := total, true
+	want := total
+	var ok bool
 	for _, r := range c.earlierDocs {
 		same, err := c.samePrices(r)
 		if err != nil {

@@ -224,7 +224,8 @@ func (s *segmentReader) containsEntry(number int64) bool {
 				return true
 			}
 		}
-		if s.readBatch(); len(s.unreadBatch) == 0 {
+		_ = s.readBatch() // entries can be read after a checksum error
+		if len(s.unreadBatch) == 0 {
 			return false
 		}
 	}

@@ -75,7 +75,7 @@ func TestPasswords_SharesTakeTurns(t *testing.T) {
 		var wg sync.WaitGroup
 		for _, name := range []string{"a", "a", "a", "b", "c"} {
 			wg.Go(func() {
-				shares[name].withTurn(t.Context(), func() {
+				_ = shares[name].withTurn(t.Context(), func() {
 					started <- name
 					<-finish
 				})
@@ -100,7 +100,7 @@ func TestPasswords_ShareIsChargedOnlyForItsHashes(t *testing.T) {
 		share := p.Share(concurrency.NewBudget(100 * time.Millisecond))
 		delayOf := func(hash time.Duration) time.Duration {
 			start := time.Now()
-			share.withTurn(t.Context(), func() { <-time.After(hash) })
+			_ = share.withTurn(t.Context(), func() { <-time.After(hash) })
 			return time.Since(start) - hash
 		}
 		for range 3 {
@@ -123,7 +123,7 @@ func TestPasswords_ShareKeepsTheHeapBelowItsGoal(t *testing.T) {
 	runtime.GC()
 	share := NewPasswords(1).Share(nil)
 	for i := range 8 {
-		share.withTurn(t.Context(), func() {
+		_ = share.withTurn(t.Context(), func() {
 			if _, used, goal := heapSizes(); used+size > goal {
 				t.Errorf("hash %d grows the heap to %d MiB, past its goal of %d MiB", i, (used+size)>>20, goal>>20)
 			}

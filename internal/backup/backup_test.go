@@ -257,7 +257,7 @@ func TestRun_MastersShareATarget(t *testing.T) {
 		var running sync.WaitGroup
 		run := func(s *testMaster, d time.Duration) {
 			ctx, cancel := context.WithTimeout(t.Context(), d)
-			running.Go(func() { defer cancel(); s.Run(ctx) })
+			running.Go(func() { defer cancel(); _ = s.Run(ctx) })
 		}
 		a, b := newTestMaster(t, settings, "tp-1", 1), newTestMaster(t, settings, "tp-1", 2)
 		run(a, 210*time.Minute)

@@ -61,7 +61,7 @@ func TestLimiter_Budget(t *testing.T) {
 		l := &Limiter{Running: 1, Timeout: time.Minute, Budget: NewBudget(100 * time.Millisecond)}
 		delayOf := func(work time.Duration) (delay time.Duration) {
 			start := time.Now()
-			l.Do(t.Context(), "", func() error {
+			_ = l.Do(t.Context(), "", func() error {
 				defer l.Budget.Charge(time.Now())
 				delay = time.Since(start)
 				<-time.After(work)

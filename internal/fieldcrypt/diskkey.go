@@ -46,11 +46,11 @@ func (r *Ring) nodeDiskSeed(x *Root, n crm.NodeID) []byte {
 
 // withDiskSeed returns a copy of x with the given disk seed, or x itself if it already has one or seed is
 // nil.
-func (x *Root) withDiskSeed(seed []byte) *Root {
-	if x.diskSeed != nil || seed == nil {
-		return x
+func (r *Root) withDiskSeed(seed []byte) *Root {
+	if r.diskSeed != nil || seed == nil {
+		return r
 	}
-	y := *x
+	y := *r
 	y.diskSeed = seed
 	return &y
 }

@@ -274,7 +274,7 @@ func FuzzDecode(f *testing.F) {
 		if decoded, err := Decode(r.Encode()); err != nil || !bytes.Equal(decoded.Encode(), r.Encode()) {
 			t.Fatalf("encoding does not round-trip: %v", err)
 		}
-		r.Decrypt(17, 41, crm.EncryptedValue(value))
+		_, _ = r.Decrypt(17, 41, crm.EncryptedValue(value)) // must not panic
 	})
 }
 

@@ -152,8 +152,8 @@ func noKeysError(op string, t crm.TerritoryID) error {
 }
 
 // aead returns the cipher for a record's values.
-func (root *Root) aead(territoryKey [keySize]byte, ref crm.RecordRef) (cipher.AEAD, error) {
-	recordKey, ok := root.tree.key(leafOf(ref))
+func (r *Root) aead(territoryKey [keySize]byte, ref crm.RecordRef) (cipher.AEAD, error) {
+	recordKey, ok := r.tree.key(leafOf(ref))
 	if !ok {
 		const message = "the record was erased and its keys were destroyed: " +
 			"its encrypted fields can no longer be read or written"
@@ -176,8 +176,8 @@ type indexedField struct {
 }
 
 // indexKey derives a field's blind index key from the territory key.
-func (root *Root) indexKey(territoryKey [keySize]byte, field indexedField) [keySize]byte {
-	return root.cachedKey(field, func() [keySize]byte { return prf(territoryKey[:], "mark", uint64(field.entity), uint64(field.field)) })
+func (r *Root) indexKey(territoryKey [keySize]byte, field indexedField) [keySize]byte {
+	return r.cachedKey(field, func() [keySize]byte { return prf(territoryKey[:], "mark", uint64(field.entity), uint64(field.field)) })
 }
 
 func blindIndexOf(key [keySize]byte, folded string) BlindIndex {

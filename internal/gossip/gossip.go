@@ -50,7 +50,7 @@ func Open(cfg Config) (*Gossip, error) {
 	}
 	if err := g.ownAnnouncement.validate(); err != nil {
 		if cfg.Transport == nil {
-			transport.Shutdown()
+			_ = transport.Shutdown()
 		}
 		return nil, fmt.Errorf("open gossip: %w", err)
 	}
@@ -97,7 +97,7 @@ func (g *Gossip) start() (*memberlist.Memberlist, error) {
 	g.transport.start()
 	list, err := memberlist.Create(g.memberlistCfg)
 	if err != nil {
-		g.transport.Shutdown()
+		_ = g.transport.Shutdown()
 		return nil, fmt.Errorf("start gossip: %w", err)
 	}
 	g.mu.Lock()

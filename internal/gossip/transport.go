@@ -153,7 +153,7 @@ func (t *PacketTransport) DialAddressTimeout(to memberlist.Address, timeout time
 		conn.Close()
 		return nil, err
 	}
-	s.SetDeadline(time.Now().Add(timeout))
+	_ = s.SetDeadline(time.Now().Add(timeout))
 	return s, nil
 }
 

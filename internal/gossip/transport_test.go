@@ -82,8 +82,8 @@ func TestPacketTransport_BoundsStreams(t *testing.T) {
 		for s := range client.open {
 			s.Close()
 		}
-		server.Shutdown()
-		client.Shutdown()
+		_ = server.Shutdown()
+		_ = client.Shutdown()
 	})
 }
 
@@ -95,7 +95,7 @@ func TestStream_BoundsBytes(t *testing.T) {
 		t.Fatal(err)
 	}
 	go func() {
-		io.CopyN(remote, zeros{}, maxStreamBytes+1)
+		_, _ = io.CopyN(remote, zeros{}, maxStreamBytes+1)
 		remote.Close()
 	}()
 	n, err := io.Copy(io.Discard, s)
@@ -103,7 +103,7 @@ func TestStream_BoundsBytes(t *testing.T) {
 		t.Errorf("read %d bytes, %v; want %d and %v", n, err, maxStreamBytes, errStreamTooLong)
 	}
 	s.Close()
-	transport.Shutdown()
+	_ = transport.Shutdown()
 }
 
 type zeros struct{}
@@ -122,9 +122,9 @@ func TestPacketTransport_ShutdownAfterFailedWrite(t *testing.T) {
 		if _, err := s.Write([]byte("nobody reads this")); err == nil {
 			t.Fatal("write without a reader succeeded, want a deadline error")
 		}
-		client.Shutdown()
+		_ = client.Shutdown()
 		(<-n.hosts["a:1"].conns).Close()
-		server.Shutdown()
+		_ = server.Shutdown()
 	})
 }
 
@@ -133,7 +133,7 @@ func TestPacketTransport_ErrorsAfterShutdown(t *testing.T) {
 		n := newFakeNet(oneWayDelay)
 		a := n.transport("a:1")
 		a.start()
-		a.Shutdown()
+		_ = a.Shutdown()
 		if _, err := a.WriteTo([]byte("x"), "b:1"); err != net.ErrClosed {
 			t.Errorf("WriteTo: %v, want %v", err, net.ErrClosed)
 		}

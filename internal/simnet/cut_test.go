@@ -21,17 +21,17 @@ func TestCut_HoldsUntilHeal(t *testing.T) {
 		client, server := connPair(t, n)
 		write(t, client, "on its way, ")
 		time.Sleep(39 * ms)
-		n.Cut("oslo", "pune")
+		must(t, n.Cut("oslo", "pune"))
 		write(t, client, "during the cut, ")
-		server.SetReadDeadline(time.Now().Add(10 * time.Second))
+		must(t, server.SetReadDeadline(time.Now().Add(10*time.Second)))
 		_, err := server.Read(make([]byte, 1))
 		wantErr(t, err, os.ErrDeadlineExceeded)
-		server.SetReadDeadline(time.Time{})
+		must(t, server.SetReadDeadline(time.Time{}))
 		if got := n.Bytes("oslo", "pune"); got != 0 {
 			t.Errorf("counted %d bytes over a cut link", got)
 		}
 		start := time.Now()
-		n.Heal("oslo", "pune")
+		must(t, n.Heal("oslo", "pune"))
 		write(t, client, "after it")
 		read(t, server, "on its way, during the cut, after it")
 		wantElapsed(t, start, 40*ms)
@@ -49,7 +49,7 @@ func TestCut_KeepsDeliveredData(t *testing.T) {
 		client, server := connPair(t, n)
 		write(t, client, "arrived")
 		time.Sleep(80 * ms)
-		n.Cut("oslo", "pune")
+		must(t, n.Cut("oslo", "pune"))
 		time.Sleep(time.Hour)
 		read(t, server, "arrived")
 		n.HealAll()
@@ -61,12 +61,12 @@ func TestCut_KeepsDeliveredData(t *testing.T) {
 func TestCut_BackPressure(t *testing.T) {
 	runInVirtualTime(t, Config{StallTimeout: time.Hour}, func(t *testing.T, n *Network) {
 		client, server := connPair(t, n)
-		n.Cut("oslo", "pune")
+		must(t, n.Cut("oslo", "pune"))
 		start := time.Now()
 		go func() {
 			time.Sleep(time.Minute)
-			n.Heal("pune", "oslo")
-			io.Copy(io.Discard, server)
+			must(t, n.Heal("pune", "oslo"))
+			_, _ = io.Copy(io.Discard, server)
 		}()
 		write(t, client, strings.Repeat("x", windowSize+1))
 		wantElapsed(t, start, time.Minute+80*ms)
@@ -77,9 +77,9 @@ func TestCut_BandwidthAfterHeal(t *testing.T) {
 	runInVirtualTime(t, Config{Bandwidth: 100_000}, func(t *testing.T, n *Network) {
 		client, server := connPair(t, n)
 		write(t, client, strings.Repeat("x", 500_000))
-		n.Cut("oslo", "pune")
+		must(t, n.Cut("oslo", "pune"))
 		time.Sleep(time.Second)
-		n.Heal("oslo", "pune")
+		must(t, n.Heal("oslo", "pune"))
 		start := time.Now()
 		read(t, server, strings.Repeat("x", 500_000))
 		wantElapsed(t, start, 5*time.Second+40*ms)
@@ -89,7 +89,7 @@ func TestCut_BandwidthAfterHeal(t *testing.T) {
 func TestCutOneWay(t *testing.T) {
 	runInVirtualTime(t, Config{}, func(t *testing.T, n *Network) {
 		client, server := connPair(t, n)
-		n.CutOneWay("oslo", "pune")
+		must(t, n.CutOneWay("oslo", "pune"))
 		start := time.Now()
 		write(t, server, "this way is open")
 		read(t, client, "this way is open")
@@ -97,27 +97,27 @@ func TestCutOneWay(t *testing.T) {
 		write(t, client, "this is not")
 		time.Sleep(time.Second)
 		start = time.Now()
-		n.Heal("oslo", "pune")
+		must(t, n.Heal("oslo", "pune"))
 		read(t, server, "this is not")
 		wantElapsed(t, start, 40*ms)
 	})
 }
 
 func TestCut_StallTimeout(t *testing.T) {
-	both := func(n *Network) { n.Cut("oslo", "pune") }
-	for name, cut := range map[string]func(*Network){
+	both := func(t *testing.T, n *Network) { must(t, n.Cut("oslo", "pune")) }
+	for name, cut := range map[string]func(*testing.T, *Network){
 		"both ways":       both,
-		"data":            func(n *Network) { n.CutOneWay("oslo", "pune") },
-		"acknowledgments": func(n *Network) { n.CutOneWay("pune", "oslo") },
+		"data":            func(t *testing.T, n *Network) { must(t, n.CutOneWay("oslo", "pune")) },
+		"acknowledgments": func(t *testing.T, n *Network) { must(t, n.CutOneWay("pune", "oslo")) },
 	} {
 		t.Run(name, func(t *testing.T) {
 			runInVirtualTime(t, Config{}, func(t *testing.T, n *Network) {
 				client, server := connPair(t, n)
-				cut(n)
+				cut(t, n)
 				time.Sleep(time.Minute)
 				start := time.Now()
 				write(t, client, "x")
-				client.SetReadDeadline(start.Add(20 * time.Second))
+				must(t, client.SetReadDeadline(start.Add(20*time.Second)))
 				_, err := client.Read(make([]byte, 1))
 				wantErr(t, err, syscall.ECONNRESET)
 				wantElapsed(t, start, 15*time.Second)
@@ -136,9 +136,9 @@ func TestCut_StallTimeoutBeforeHeal(t *testing.T) {
 	runInVirtualTime(t, Config{StallTimeout: time.Second}, func(t *testing.T, n *Network) {
 		client, server := connPair(t, n)
 		write(t, client, "on its way")
-		n.Cut("oslo", "pune")
+		must(t, n.Cut("oslo", "pune"))
 		time.Sleep(time.Second)
-		n.Heal("oslo", "pune")
+		must(t, n.Heal("oslo", "pune"))
 		_, err := server.Read(make([]byte, 1))
 		wantErr(t, err, syscall.ECONNRESET)
 	})
@@ -148,10 +148,10 @@ func TestCut_StallClockRestarts(t *testing.T) {
 	runInVirtualTime(t, Config{}, func(t *testing.T, n *Network) {
 		client, server := connPair(t, n)
 		for range 10 {
-			n.Cut("oslo", "pune")
+			must(t, n.Cut("oslo", "pune"))
 			write(t, client, "x")
 			time.Sleep(14 * time.Second)
-			n.Heal("oslo", "pune")
+			must(t, n.Heal("oslo", "pune"))
 			read(t, server, "x")
 		}
 	})
@@ -161,7 +161,7 @@ func TestIsolate(t *testing.T) {
 	runInVirtualTime(t, Config{DialTimeout: time.Second}, func(t *testing.T, n *Network) {
 		listen(t, n.Host("pune", "p"))
 		listen(t, n.Host("oslo", "o"))
-		n.Isolate("Oslo")
+		must(t, n.Isolate("Oslo"))
 		dial(t, n.Host("oslo", "o2"), "o:7000")
 		dial(t, n.Host("lima", "l"), "p:7000")
 		for from, to := range map[string]string{"pune": "o:7000", "lima": "o:7000", "oslo": "p:7000"} {
@@ -170,7 +170,7 @@ func TestIsolate(t *testing.T) {
 			wantErr(t, err, syscall.ETIMEDOUT)
 			wantElapsed(t, start, time.Second)
 		}
-		n.HealSite("oslo")
+		must(t, n.HealSite("oslo"))
 		dial(t, n.Host("lima", "l"), "o:7000")
 	})
 }
@@ -180,7 +180,7 @@ func TestCut_Dial(t *testing.T) {
 		runInVirtualTime(t, Config{}, func(t *testing.T, n *Network) {
 			listen(t, n.Host("pune", "p"))
 			o := n.Host("oslo", "o")
-			n.CutOneWay(dir[0], dir[1])
+			must(t, n.CutOneWay(dir[0], dir[1]))
 			ctx, cancel := context.WithTimeout(t.Context(), 3*time.Second)
 			defer cancel()
 			start := time.Now()
@@ -204,9 +204,9 @@ func TestCut_DialResumesAfterHeal(t *testing.T) {
 		start := time.Now()
 		go func() {
 			time.Sleep(20 * ms)
-			n.Cut("oslo", "pune")
+			must(t, n.Cut("oslo", "pune"))
 			time.Sleep(5 * time.Second)
-			n.Heal("oslo", "pune")
+			must(t, n.Heal("oslo", "pune"))
 		}()
 		dial(t, n.Host("oslo", "o"), "p:7000")
 		wantElapsed(t, start, 5100*ms)
@@ -218,7 +218,7 @@ func TestLinks(t *testing.T) {
 	runInVirtualTime(t, Config{Matrix: mustParse(t, asymmetric+"oslo,lima,200\nlima,pune,300\n")}, func(t *testing.T, n *Network) {
 		client, _ := connPair(t, n)
 		write(t, client, "hello")
-		n.CutOneWay("pune", "oslo")
+		must(t, n.CutOneWay("pune", "oslo"))
 		want := []Link{{A: "oslo", B: "pune", RTT: 110 * ms, BytesAB: 5, CutBA: true}}
 		if diff := cmp.Diff(want, n.Links()); diff != "" {
 			t.Errorf("links (-want +got):\n%s", diff)

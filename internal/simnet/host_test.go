@@ -47,7 +47,7 @@ func TestDial_BadAddress(t *testing.T) {
 func TestDial_Canceled(t *testing.T) {
 	runInVirtualTime(t, Config{}, func(t *testing.T, n *Network) {
 		l := listen(t, n.Host("pune", "p"))
-		go l.Accept()
+		go func() { _, _ = l.Accept() }()
 		ctx, cancel := context.WithCancel(t.Context())
 		start := time.Now()
 		time.AfterFunc(50*ms, cancel)
@@ -145,14 +145,14 @@ func TestCrash(t *testing.T) {
 func TestCrash_BehindACut(t *testing.T) {
 	runInVirtualTime(t, Config{}, func(t *testing.T, n *Network) {
 		client, _ := connPair(t, n)
-		n.Cut("oslo", "pune")
+		must(t, n.Cut("oslo", "pune"))
 		n.Host("pune", "p").Crash()
-		client.SetReadDeadline(time.Now().Add(time.Hour))
+		must(t, client.SetReadDeadline(time.Now().Add(time.Hour)))
 		_, err := client.Read(make([]byte, 1))
 		wantErr(t, err, os.ErrDeadlineExceeded)
-		client.SetReadDeadline(time.Time{})
+		must(t, client.SetReadDeadline(time.Time{}))
 		start := time.Now()
-		n.Heal("oslo", "pune")
+		must(t, n.Heal("oslo", "pune"))
 		_, err = client.Read(make([]byte, 1))
 		wantErr(t, err, syscall.ECONNRESET)
 		wantElapsed(t, start, 40*ms)
@@ -166,9 +166,9 @@ func TestCrash_ResetDelayedByCut(t *testing.T) {
 		start := time.Now()
 		n.Host("pune", "p").Crash()
 		time.Sleep(20 * ms)
-		n.CutOneWay("pune", "oslo")
+		must(t, n.CutOneWay("pune", "oslo"))
 		time.Sleep(time.Second)
-		n.Heal("pune", "oslo")
+		must(t, n.Heal("pune", "oslo"))
 		_, err := client.Read(make([]byte, 1))
 		wantErr(t, err, syscall.ECONNRESET)
 		wantElapsed(t, start, 1060*ms)
@@ -233,7 +233,7 @@ func TestCrash_Busy(t *testing.T) {
 				}
 				go func() {
 					defer c.Close()
-					io.Copy(c, c)
+					_, _ = io.Copy(c, c)
 				}()
 			}
 		}()
@@ -241,8 +241,8 @@ func TestCrash_Busy(t *testing.T) {
 			c := dial(t, n.Host("oslo", "o"), "p:7000")
 			go func() {
 				defer c.Close()
-				go c.Write(make([]byte, 4*windowSize))
-				io.Copy(io.Discard, c)
+				go func() { _, _ = c.Write(make([]byte, 4*windowSize)) }()
+				_, _ = io.Copy(io.Discard, c)
 			}()
 		}
 		time.Sleep(time.Second)

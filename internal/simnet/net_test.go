@@ -20,6 +20,13 @@ const ms = time.Millisecond
 // asymmetric has a delay of 80 ms from oslo to pune and 30 ms from pune to oslo.
 const asymmetric = "from,to,rtt_ms\noslo,pune,160\npune,oslo,60\n"
 
+func must(tb testing.TB, err error) {
+	tb.Helper()
+	if err != nil {
+		tb.Fatal(err)
+	}
+}
+
 func mustParse(tb testing.TB, text string) *wan.Matrix {
 	tb.Helper()
 	m, err := wan.ParseMatrix(strings.NewReader(text), "test.csv")
@@ -158,7 +165,7 @@ func TestConn_Bandwidth(t *testing.T) {
 	runInVirtualTime(t, Config{Bandwidth: 1_000_000}, func(t *testing.T, n *Network) {
 		client, server := connPair(t, n)
 		start := time.Now()
-		go client.Write(make([]byte, 1_000_000))
+		go func() { _, _ = client.Write(make([]byte, 1_000_000)) }()
 		if _, err := io.ReadFull(server, make([]byte, 1_000_000)); err != nil {
 			t.Fatal(err)
 		}
@@ -188,15 +195,15 @@ func TestConn_Window(t *testing.T) {
 		start := time.Now()
 		write(t, client, strings.Repeat("x", windowSize))
 		wantElapsed(t, start, 0)
-		client.SetWriteDeadline(start.Add(time.Hour))
+		must(t, client.SetWriteDeadline(start.Add(time.Hour)))
 		k, err := client.Write([]byte("one too many"))
 		wantErr(t, err, os.ErrDeadlineExceeded)
 		if k != 0 {
 			t.Errorf("wrote %d bytes into a full window", k)
 		}
 		wantElapsed(t, start, time.Hour)
-		client.SetWriteDeadline(time.Time{})
-		go io.Copy(io.Discard, server)
+		must(t, client.SetWriteDeadline(time.Time{}))
+		go func() { _, _ = io.Copy(io.Discard, server) }()
 		start = time.Now()
 		write(t, client, "fits")
 		wantElapsed(t, start, 40*ms)
@@ -208,7 +215,7 @@ func TestConn_ThroughputIsOneWindowPerRoundTrip(t *testing.T) {
 		client, server := connPair(t, n)
 		start := time.Now()
 		go func() {
-			client.Write(make([]byte, 10*windowSize))
+			_, _ = client.Write(make([]byte, 10*windowSize))
 			client.Close()
 		}()
 		got, err := io.Copy(io.Discard, server)
@@ -227,7 +234,7 @@ func TestConn_LossKeepsOrder(t *testing.T) {
 			start := time.Now()
 			go func() {
 				for i := 0; i < size; i += 100 {
-					client.Write(pattern(i, 100))
+					_, _ = client.Write(pattern(i, 100))
 				}
 				client.Close()
 			}()
@@ -309,7 +316,7 @@ func TestConn_WritesDoNotInterleave(t *testing.T) {
 		done := make(chan bool)
 		for i := range writers {
 			go func() {
-				client.Write([]byte(strings.Repeat(string(rune('a'+i)), size)))
+				_, _ = client.Write([]byte(strings.Repeat(string(rune('a'+i)), size)))
 				done <- true
 			}()
 		}
@@ -335,7 +342,7 @@ func TestConn_Deadline(t *testing.T) {
 	runInVirtualTime(t, Config{}, func(t *testing.T, n *Network) {
 		client, server := connPair(t, n)
 		start := time.Now()
-		client.SetReadDeadline(start.Add(time.Second))
+		must(t, client.SetReadDeadline(start.Add(time.Second)))
 		_, err := client.Read(make([]byte, 1))
 		var timeout net.Error
 		if !errors.As(err, &timeout) || !timeout.Timeout() {
@@ -344,10 +351,10 @@ func TestConn_Deadline(t *testing.T) {
 		wantElapsed(t, start, time.Second)
 		write(t, client, "reading timed out, writing did not")
 
-		client.SetDeadline(time.Now().Add(-1))
+		must(t, client.SetDeadline(time.Now().Add(-1)))
 		_, err = client.Write([]byte("x"))
 		wantErr(t, err, os.ErrDeadlineExceeded)
-		client.SetDeadline(time.Time{})
+		must(t, client.SetDeadline(time.Time{}))
 		write(t, server, "again")
 		read(t, client, "again")
 	})
@@ -360,7 +367,7 @@ func TestConn_DeadlineMovedWhileReading(t *testing.T) {
 		go func() { _, err := client.Read(make([]byte, 1)); errs <- err }()
 		synctest.Wait()
 		start := time.Now()
-		client.SetReadDeadline(start.Add(3 * time.Second))
+		must(t, client.SetReadDeadline(start.Add(3*time.Second)))
 		wantErr(t, <-errs, os.ErrDeadlineExceeded)
 		wantElapsed(t, start, 3*time.Second)
 	})
@@ -384,7 +391,7 @@ func TestConn_Addresses(t *testing.T) {
 func TestNetwork_IdleHourCostsNothing(t *testing.T) {
 	runInVirtualTime(t, Config{}, func(t *testing.T, n *Network) {
 		client, server := connPair(t, n)
-		go io.Copy(server, server)
+		go func() { _, _ = io.Copy(server, server) }()
 		time.Sleep(1000 * time.Hour)
 		write(t, client, "still there")
 		read(t, client, "still there")
@@ -402,7 +409,7 @@ func TestNetwork_CloseUnblocksAllCalls(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		n.Cut("oslo", "lima")
+		must(t, n.Cut("oslo", "lima"))
 		errs := make(chan error)
 		go func() { _, err := client.Read(make([]byte, 1)); errs <- err }()
 		go func() { _, err := server.Write(make([]byte, 2*windowSize)); errs <- err }()

@@ -36,7 +36,7 @@ func receiveAll(tb testing.TB, c net.PacketConn) []string {
 	var got []string
 	buf := make([]byte, maxPacket)
 	for {
-		c.SetReadDeadline(time.Now().Add(time.Second))
+		_ = c.SetReadDeadline(time.Now().Add(time.Second))
 		n, _, err := c.ReadFrom(buf)
 		if err != nil {
 			wantErr(tb, err, os.ErrDeadlineExceeded)
@@ -58,7 +58,7 @@ func TestPacket_OneWay(t *testing.T) {
 		}
 		wantElapsed(t, start, 80*ms)
 		sendTo(t, b, from, "x")
-		a.ReadFrom(buf)
+		_, _, _ = a.ReadFrom(buf)
 		wantElapsed(t, start, 110*ms)
 		if got := n.Bytes("oslo", "pune"); got != 6 {
 			t.Errorf("counted %d bytes, want 6", got)
@@ -99,7 +99,7 @@ func TestPacket_CutLoses(t *testing.T) {
 		time.Sleep(40 * ms)
 		sendTo(t, a, b.LocalAddr(), "on its way")
 		time.Sleep(20 * ms)
-		n.CutOneWay("oslo", "pune")
+		must(t, n.CutOneWay("oslo", "pune"))
 		sendTo(t, a, b.LocalAddr(), "into the hole")
 		n.HealAll()
 		sendTo(t, a, b.LocalAddr(), "after")
@@ -143,10 +143,10 @@ func TestPacket_QueueIsBounded(t *testing.T) {
 func TestPacket_WriteDeadline(t *testing.T) {
 	runInVirtualTime(t, Config{}, func(t *testing.T, n *Network) {
 		a, b := packetConns(t, n)
-		a.SetWriteDeadline(time.Now())
+		_ = a.SetWriteDeadline(time.Now())
 		_, err := a.WriteTo(nil, b.LocalAddr())
 		wantErr(t, err, os.ErrDeadlineExceeded)
-		a.SetDeadline(time.Time{})
+		_ = a.SetDeadline(time.Time{})
 		sendTo(t, a, b.LocalAddr(), "x")
 	})
 }

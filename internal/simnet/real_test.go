@@ -16,7 +16,7 @@ func TestRealTime_RoundTrip(t *testing.T) {
 	n := New(Config{Matrix: wan.Uniform(20*ms, "oslo", "pune")})
 	defer n.Close()
 	client, server := connPair(t, n)
-	go io.Copy(server, server)
+	go func() { _, _ = io.Copy(server, server) }()
 	best := time.Hour
 	for range 10 {
 		start := time.Now()
@@ -38,7 +38,7 @@ func BenchmarkConn_NoDelay(b *testing.B) {
 	n := New(Config{Matrix: wan.Uniform(0, "oslo", "pune")})
 	defer n.Close()
 	client, server := connPair(b, n)
-	go io.Copy(io.Discard, server)
+	go func() { _, _ = io.Copy(io.Discard, server) }()
 	buf := make([]byte, 64<<10)
 	b.SetBytes(int64(len(buf)))
 	for b.Loop() {

@@ -20,12 +20,12 @@ func TestShapedSite_DeliversPacketsUntilItIsReset(t *testing.T) {
 			t.Fatal(err)
 		}
 		start := time.Now()
-		near.Write(make([]byte, 100*mss))
+		_, _ = near.Write(make([]byte, 100*mss))
 		far, _ := lis.Accept()
 		if _, err := io.ReadFull(far, make([]byte, 3*mss)); err != nil || time.Since(start) != 4*time.Second {
 			t.Errorf("three packets took %v, want 4s; error %v", time.Since(start), err)
 		}
-		n.ResetSite("Tokyo")
+		must(t, n.ResetSite("Tokyo"))
 		if _, err := far.Read(make([]byte, 1)); !errors.Is(err, syscall.ECONNRESET) {
 			t.Errorf("read after the reset: %v", err)
 		}

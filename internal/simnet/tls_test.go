@@ -23,7 +23,7 @@ func TestTLS_HandshakeRoundTrips(t *testing.T) {
 			if err != nil {
 				return
 			}
-			io.Copy(c, c)
+			_, _ = io.Copy(c, c)
 			c.Close()
 		}()
 		c := tls.Client(dial(t, n.Host("oslo", "o"), "p:7000"), &tls.Config{RootCAs: pool, ServerName: "p", MinVersion: tls.VersionTLS13})

@@ -117,7 +117,7 @@ func TestExport_CountsDroppedSpans(t *testing.T) {
 				t.Errorf("%s %v", r.URL, r.Header)
 			}
 			w.WriteHeader(c.status)
-			io.WriteString(w, c.body)
+			_, _ = io.WriteString(w, c.body)
 		}))
 		defer collector.Close()
 		var log bytes.Buffer

@@ -13,7 +13,7 @@ func TestCounter_EstimatesPackets(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		near, far := net.Pipe()
 		defer near.Close()
-		go io.Copy(far, far)
+		go func() { _, _ = io.Copy(far, far) }()
 		var counter Counter
 		c, err := counter.Dialer(func(context.Context, string) (net.Conn, error) { return near, nil })(t.Context(), "")
 		if err != nil {

@@ -42,8 +42,8 @@ func TestFSM_KeysExpireByLogTime(t *testing.T) {
 	if d := b.pushWithKey(c, 1, end-1, edittest.TerritoryOp("three")); d.Kind != crm.Rejected || d.Code != crm.CodeKeyInUse || b.seqForKey(1) != 1 {
 		t.Errorf("just before the key expires: %+v, held by edit %d", d, b.seqForKey(1))
 	}
-	for item := range b.tx.Scan(crm.EntityReview) {
-		t.Errorf("a retry created a review item: %v", item)
+	for item, err := range b.tx.Scan(crm.EntityReview) {
+		t.Errorf("a retry created a review item: %v, %v", item, err)
 	}
 	if d := b.pushWithKey(c, 1, end, edittest.TerritoryOp("three")); d.Kind != crm.Accepted || b.seqForKey(1) != 4 {
 		t.Errorf("when the key has expired: %+v, held by edit %d", d, b.seqForKey(1))

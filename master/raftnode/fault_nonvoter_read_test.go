@@ -30,7 +30,7 @@ func TestVerify_NonvoterDoesNotCount(t *testing.T) {
 			t.Fatal(err)
 		}
 		g.mustAgree(1, 2, 3, 4)
-		go old.TransferLeadership(t.Context(), ServerID(2))
+		go func() { _ = old.TransferLeadership(t.Context(), ServerID(2)) }()
 		waitForState := func(s raft.RaftState) {
 			for next.raft.State() != s {
 				time.Sleep(100 * time.Microsecond)

@@ -188,9 +188,9 @@ func TestVerifier_IgnoresTruncatedEntries(t *testing.T) {
 					ctx, cancel := context.WithTimeout(context.Background(), time.Second)
 					defer cancel()
 					if i == 3 && round%2 == 0 {
-						old.Propose(ctx, fsm.StateEntry{}) // a checkpoint that is never replicated
+						_, _, _ = old.Propose(ctx, fsm.StateEntry{}) // a checkpoint that is never replicated
 					} else {
-						old.Propose(ctx, fsm.FreezeEntry{Node: 9, Reason: fmt.Sprint(i)})
+						_, _, _ = old.Propose(ctx, fsm.FreezeEntry{Node: 9, Reason: fmt.Sprint(i)})
 					}
 				})
 			}

@@ -56,7 +56,7 @@ func TestVerify_ReturnsWhenMasterIsRemoved(t *testing.T) {
 		case err := <-ended:
 			t.Logf("verification: %v; removal: %v", err, removal)
 		case <-time.After(time.Minute):
-			old.raft.Shutdown().Error() // otherwise close would block too
+			_ = old.raft.Shutdown().Error() // otherwise close would block too
 			t.Error("verification is still waiting for a removed master")
 		}
 	})

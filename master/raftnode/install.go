@@ -52,7 +52,7 @@ func readInstallMarker(dir string) (fsm.Position, error) {
 	if err != nil {
 		return fsm.Position{}, err
 	}
-	return fsm.Position{binary.BigEndian.Uint64(b), binary.BigEndian.Uint64(b[8:])}, nil
+	return fsm.Position{Index: binary.BigEndian.Uint64(b), Term: binary.BigEndian.Uint64(b[8:])}, nil
 }
 
 func removeInstallMarker(dir string) error {

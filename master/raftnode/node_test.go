@@ -106,7 +106,7 @@ func (g *raftGroup) config(l *groupNode) Config {
 func (l *groupNode) run(t *testing.T) {
 	ctx, cancel := context.WithCancel(context.Background())
 	var running sync.WaitGroup
-	running.Go(func() { l.Node.Run(ctx) })
+	running.Go(func() { _ = l.Node.Run(ctx) })
 	var once sync.Once
 	l.stop = func() {
 		once.Do(func() {
@@ -333,7 +333,7 @@ func TestRaftNode_TransfersLeadershipToNewVoter(t *testing.T) {
 			t.Fatal(err)
 		}
 		time.AfterFunc(300*time.Millisecond, g.net.HealAll)
-		go old.AddVoter(t.Context(), ServerID(4), raftAddress(4))
+		go func() { _ = old.AddVoter(t.Context(), ServerID(4), raftAddress(4)) }()
 		g.waitFor("the leader to list the new voter", func() bool {
 			servers, _, err := old.Servers()
 			return err == nil && servers[3].Suffrage == raft.Voter

@@ -54,7 +54,7 @@ and turn it back on to watch your edit sync.
 		fmt.Fprintf(&b, "\nThese commands go to %s. Use --context %s for another node.\n", branch.Name, r.added[0].Name)
 	}
 	b.WriteString("\nStop with Ctrl-C.\n")
-	io.WriteString(c.out, b.String())
+	_, _ = io.WriteString(c.out, b.String())
 }
 
 var shellSafeWord = regexp.MustCompile(`^[\w./-]+$`)

@@ -60,7 +60,7 @@ func ownRoutes(h *Host) http.Handler {
 		metrics = a.authenticated(metrics)
 	}
 	mux.Handle("GET /metrics", metrics)
-	mux.HandleFunc("GET /healthz", func(w http.ResponseWriter, _ *http.Request) { io.WriteString(w, "ok\n") })
+	mux.HandleFunc("GET /healthz", func(w http.ResponseWriter, _ *http.Request) { _, _ = io.WriteString(w, "ok\n") })
 	mux.HandleFunc("/", func(w http.ResponseWriter, r *http.Request) {
 		message := fmt.Sprintf("this server hosts organizations; use your organization's address, %s://NAME.%s",
 			h.base.Scheme, h.base.Host)
@@ -95,14 +95,14 @@ func (a admin) handler(op operation) http.HandlerFunc {
 			a.host.env.Logger.Info("operator request", "method", r.Method, "path", r.URL.RequestURI(), "from", r.RemoteAddr, "result", cmp.Or[any](err, "ok"))
 		}
 		if err != nil {
-			io.Copy(io.Discard, r.Body) // otherwise a client that is uploading sees only a closed connection
+			_, _ = io.Copy(io.Discard, r.Body) // otherwise a client that is uploading sees only a closed connection
 			sendError(w, r, err)
 		} else if file, ok := out.(archive); ok {
 			defer os.Remove(string(file))
 			http.ServeFile(w, r, string(file))
 		} else {
 			w.Header().Set("Content-Type", "application/json")
-			json.NewEncoder(w).Encode(out)
+			_ = json.NewEncoder(w).Encode(out) // the client may have left
 		}
 	}
 }

@@ -34,7 +34,7 @@ func TestLifecycle(t *testing.T) {
 	defer stream.Body.Close()
 	wantCode(t, errOf(h.Delete(ctx, "acme")), api.CodeOrgState)
 	must(h.Suspend(ctx, "acme"))
-	io.Copy(io.Discard, stream.Body) // returns only if the stream has ended
+	_, _ = io.Copy(io.Discard, stream.Body) // returns only if the stream has ended
 	h.stop()
 	h.start()
 	wantCode(t, getAccount(t, c, id), api.CodeOrgSuspended)

@@ -232,7 +232,7 @@ func TestPanic_StopsOnlyItsOrganization(t *testing.T) {
 			h.panicIn.Store(&function)
 			runNode(t, office, quiet)
 			await(t, "the organization to fail", func() bool {
-				addAccount(t, broken)
+				_, _ = addAccount(t, broken)
 				return h.org("acme").State == api.OrgFailed
 			})
 			must(addAccount(t, healthy))
@@ -277,7 +277,7 @@ func TestQuotas(t *testing.T) {
 	var wg sync.WaitGroup
 	for i := range 8 {
 		wg.Go(func() {
-			c.Records().Create(ctx, "user", api.Fields{"name": "Rui", "email": fmt.Sprint(i, "@example.com"), "roles": []string{"sales"}}, 0)
+			_, _ = c.Records().Create(ctx, "user", api.Fields{"name": "Rui", "email": fmt.Sprint(i, "@example.com"), "roles": []string{"sales"}}, 0)
 		})
 	}
 	if wg.Wait(); h.advance(0, "acme").Usage.Users != 3 {

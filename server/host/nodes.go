@@ -78,7 +78,7 @@ func splice(a, b net.Conn) {
 	var wg sync.WaitGroup
 	for from, to := range map[net.Conn]net.Conn{a: b, b: a} {
 		wg.Go(func() {
-			io.Copy(to, from)
+			_, _ = io.Copy(to, from)
 			to.Close()
 		})
 	}
@@ -88,8 +88,8 @@ func splice(a, b net.Conn) {
 // readServerName returns the server name in c's ClientHello, or "", and a connection that repeats the bytes read.
 func readServerName(c net.Conn) (name string, _ net.Conn) {
 	var hello bytes.Buffer
-	c.SetReadDeadline(time.Now().Add(peer.MaxAnonymousTime))
-	defer c.SetReadDeadline(time.Time{})
+	_ = c.SetReadDeadline(time.Now().Add(peer.MaxAnonymousTime))
+	defer func() { _ = c.SetReadDeadline(time.Time{}) }()
 	_ = tls.Server(&filteredConn{c, io.TeeReader(flow.Watch(c, helloTimeout), &hello), io.Discard},
 		&tls.Config{GetConfigForClient: func(h *tls.ClientHelloInfo) (*tls.Config, error) {
 			name = h.ServerName

@@ -122,7 +122,7 @@ func sendError(w http.ResponseWriter, r *http.Request, err error) {
 	}
 	w.Header().Set("Content-Type", "application/problem+json")
 	w.WriteHeader(p.Status)
-	json.NewEncoder(w).Encode(p)
+	_ = json.NewEncoder(w).Encode(p) // the client may have left
 }
 
 var (
@@ -155,5 +155,5 @@ func (p page) send(w http.ResponseWriter) {
 	if p.Err != nil {
 		w.WriteHeader(httpapi.ProblemOf(p.Err).Status)
 	}
-	pageTemplate().Execute(w, p)
+	_ = pageTemplate().Execute(w, p) // the status is already sent
 }

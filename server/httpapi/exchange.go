@@ -190,7 +190,7 @@ func (x *exchange) sendJSON(status int, body []byte) {
 	b.endValue("Content-Length")
 	b.copyTo(x.Header())
 	x.WriteHeader(status)
-	x.sendBody(body)
+	_ = x.sendBody(body) // the client may have left
 }
 
 // sendBody writes the whole body of the response, which can wait for a slow client.

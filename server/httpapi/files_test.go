@@ -125,7 +125,8 @@ func TestFiles_InheritRecordPermissions(t *testing.T) {
 	otherAccount := create("system", "/api/v1/account", `{"name":"Others"}`)
 	attach := func(actor, account string, want int) (out api.UploadStatus) {
 		t.Helper()
-		json.Unmarshal([]byte(m.do(t, actor, "POST", "/api/v1/account/"+account+"/files", `{"name":"a.txt","size":5}`, want)), &out)
+		// A denial has another shape.
+		_ = json.Unmarshal([]byte(m.do(t, actor, "POST", "/api/v1/account/"+account+"/files", `{"name":"a.txt","size":5}`, want)), &out)
 		return out
 	}
 	file := attach("sole@example.com", owned, 201)

@@ -156,7 +156,8 @@ func (d openAPIBuilder) finishTypes() {
 	schemas["RolloutRequest"].Properties["plan"] = plan
 	schemas["CrmOpJSON"].Required = []string{"op", "entity"}
 	schemas["SavedReport"].Required = append(schemas["SavedReport"].Required, "id")
-	for _, owner := range []string{"AccessExplanation", "AccessReason", "DisclosureExport", "DisclosureExportedRecord"} { // the lists in these types are never nil
+	// The lists in these types are never nil.
+	for _, owner := range []string{"AccessExplanation", "AccessReason", "DisclosureExport", "DisclosureExportedRecord"} {
 		for _, p := range schemas[owner].Properties {
 			p.Nullable = false
 		}

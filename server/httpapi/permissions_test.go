@@ -415,7 +415,7 @@ func (m *permissionMatrix) checkRoles(roles ...string) {
 		}
 		_, schema := m.probe(role, "schema", "GET", "/api/v1/schema", "")
 		var visibleSchema api.Schema
-		json.Unmarshal([]byte(schema), &visibleSchema)
+		_ = json.Unmarshal([]byte(schema), &visibleSchema) // stays empty if the role is denied
 		for _, path := range []string{
 			"/openapi.json", "/api/v1/recycle-bin",
 			"/api/v1/duplicates?entity=account", "/api/v1/duplicates?entity=contact",

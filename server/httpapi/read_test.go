@@ -254,7 +254,7 @@ func BenchmarkPointRead(b *testing.B) {
 	b.Run("tradepost", func(b *testing.B) { benchmarkGet(b, s.url+"/api/v1/account/"+created.Item.ID, s.token) })
 	baseline := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 		w.Header().Set("Content-Type", "application/json")
-		w.Write(created.Record)
+		_, _ = w.Write(created.Record)
 	}))
 	defer baseline.Close()
 	b.Run("bare", func(b *testing.B) { benchmarkGet(b, baseline.URL, "") })

@@ -59,12 +59,12 @@ func connect(t *testing.T, r *Replicator) *rawClient {
 	must(t, err)
 	c := &rawClient{t, conn, bufio.NewReader(conn), make(chan error, 1)}
 	go func() { c.served <- r.Serve(t.Context(), flow.Watch(accepted, 0), 2); close(c.served) }()
-	t.Cleanup(func() { network.Close(); <-c.served })
+	t.Cleanup(func() { network.Close(); <-c.served }) //nolint:errcheck // only waits for the exit
 	return c
 }
 
 func (c *rawClient) send(kind frameKind, body []byte) {
-	c.conn.Write(frame{kind, 1, 0, body}.append(nil))
+	_, _ = c.conn.Write(frame{kind, 1, 0, body}.append(nil))
 }
 
 func (c *rawClient) await(kind frameKind) frame {
@@ -151,7 +151,7 @@ func TestMalformedFramesEndTheSession(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			c := connect(t, newServer(t))
 			c.offer()
-			c.conn.Write(f.append(nil))
+			_, _ = c.conn.Write(f.append(nil))
 			if err := <-c.served; crm.CodeOf(err) != crm.CodeInvalid {
 				t.Errorf("%s: got %v", name, err)
 			}

@@ -55,7 +55,7 @@ func TestAcceptor_SurvivesFileDescriptorExhaustion(t *testing.T) {
 		done := make(chan error, 1)
 		start := time.Now()
 		go func() { done <- acceptor.Accept(ctx, lis) }()
-		client.Write([]byte("no handshake at all")) // returns when the connection is served
+		_, _ = client.Write([]byte("no handshake at all")) // returns when the connection is served
 		if took := time.Since(start); took != 3*acceptRetryDelay {
 			t.Errorf("the connection was accepted after %v", took)
 		}

@@ -176,7 +176,7 @@ func (s *serverFixture) openSession(ctx context.Context, wg *sync.WaitGroup, inc
 			switch f := f.(type) {
 			case *syncproto.Heartbeat:
 				if f.Reply = true; alive {
-					conn.Send(f) // if this fails, Receive fails too
+					_ = conn.Send(f) // if this fails, Receive fails too
 				}
 			case *syncproto.Refused:
 				ended <- f.Code

@@ -58,10 +58,10 @@ func (c *downstreamSet) recordSent(b *syncproto.Batch) {
 
 // mayServeSince returns an upper bound on the revision since which the relay has been allowed to serve the
 // node.
-func (r *Membership) mayServeSince(relay, n crm.NodeID) crm.Rev {
-	a, b := r.Nodes[relay], r.Nodes[n]
+func (m *Membership) mayServeSince(relay, n crm.NodeID) crm.Rev {
+	a, b := m.Nodes[relay], m.Nodes[n]
 	since := max(a.ChangedRev, b.ChangedRev)
-	for _, s := range []SiteInfo{r.Sites[a.Site], r.Sites[b.Site]} {
+	for _, s := range []SiteInfo{m.Sites[a.Site], m.Sites[b.Site]} {
 		since = max(since, s.ChangedRev)
 		for _, g := range s.Grants {
 			since = max(since, g.Rev)

@@ -97,7 +97,7 @@ func (s *Server) serveLink(ctx context.Context, conn *syncproto.Conn, id auth.Id
 	})
 	hellos, sem := make(chan *syncproto.Hello, maxLinkRequests), make(chan struct{}, maxLinkRequests)
 	s.spawn(&work, func() { s.handshakeInOrder(ctx, conn, up, hellos) })
-	s.spawn(&work, func() { conn.ReportReceiving(ctx) }) // if this fails, Receive fails too
+	s.spawn(&work, func() { _ = conn.ReportReceiving(ctx) }) // if this fails, Receive fails too
 	for {
 		f, err := conn.Receive()
 		if err != nil {
@@ -122,7 +122,7 @@ func (s *Server) serveLink(ctx context.Context, conn *syncproto.Conn, id auth.Id
 		s.spawn(&work, func() {
 			defer func() { <-sem }()
 			if a := answerLink(ctx, up, f); a != nil {
-				conn.Send(a) // if this fails, Receive fails too
+				_ = conn.Send(a) // if this fails, Receive fails too
 			}
 		})
 	}
@@ -169,7 +169,7 @@ func sendInOrder(ctx context.Context, conn *syncproto.Conn, answers <-chan chan 
 		case answer := <-answers:
 			select {
 			case f := <-answer:
-				conn.Send(f) // if this fails, Receive fails too
+				_ = conn.Send(f) // if this fails, Receive fails too
 			case <-ctx.Done():
 				return
 			}

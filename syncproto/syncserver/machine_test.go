@@ -254,7 +254,7 @@ func (w *fixture) admit(n crm.NodeID, reason string, nonce syncserver.Admission)
 	w.t.Helper()
 	e := fsm.AdmitEntry{Node: n, Nonce: nonce, Reason: reason}
 	if nonce == (syncserver.Admission{}) {
-		w.rand.Read(e.Nonce[:])
+		_, _ = w.rand.Read(e.Nonce[:])
 	}
 	w.apply(e)
 }
@@ -426,7 +426,7 @@ func TestSessionMachine_Converges(t *testing.T) {
 	w.must(w.connect())
 	w.must(w.advance(time.Second))
 	w.checkConverged()
-	w.branch.Maintain(t.Context())
+	_, _ = w.branch.Maintain(t.Context())
 
 	w.disconnect()
 	seq := w.commit(w.account("made offline"))

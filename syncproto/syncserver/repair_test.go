@@ -821,15 +821,15 @@ func TestRepair_DropsCorruptTombstone(t *testing.T) {
 }
 
 // reopenMaster restarts the master on another store file.
-func (m *fixture) reopenMaster(path string) {
-	m.t.Helper()
-	m.must(m.fsm.Close())
+func (w *fixture) reopenMaster(path string) {
+	w.t.Helper()
+	w.must(w.fsm.Close())
 	var err error
-	m.fsm, err = fsm.Open(fsm.Config{Business: rule.Business{}, Path: path, Store: store.Options{NoSync: true}, Now: m.now})
-	m.must(err)
-	machine := m.fsm
-	m.t.Cleanup(func() { _ = machine.Close() })
-	m.startServer()
+	w.fsm, err = fsm.Open(fsm.Config{Business: rule.Business{}, Path: path, Store: store.Options{NoSync: true}, Now: w.now})
+	w.must(err)
+	machine := w.fsm
+	w.t.Cleanup(func() { _ = machine.Close() })
+	w.startServer()
 }
 
 // A record on the master itself is corrupt, which is detected when the record changes. Replicas that

@@ -59,7 +59,7 @@ func (s *Server) Serve(ctx context.Context, c net.Conn, conn *syncproto.Conn, id
 	if !s.handshakes.allow(crm.NodeID(id.Node), s.cfg.Now()) {
 		s.cfg.Observe.Handshake(syncproto.KindBusy)
 		s.cfg.Observe.Refused(crm.CodeUnavailable)
-		sendFirstReply(c, conn, s.Busy(errHandshakeRate))
+		_ = sendFirstReply(c, conn, s.Busy(errHandshakeRate)) // the connection ends either way
 		return
 	}
 	first, err := ReceiveFirstFrame(c, conn)
@@ -70,7 +70,7 @@ func (s *Server) Serve(ctx context.Context, c net.Conn, conn *syncproto.Conn, id
 	}
 	h, ok := first.(*syncproto.Hello)
 	if !ok {
-		sendFirstReply(c, conn, Refusal(s.countRefusal(UnexpectedFrameError(first))))
+		_ = sendFirstReply(c, conn, Refusal(s.countRefusal(UnexpectedFrameError(first)))) // the connection ends either way
 		return
 	}
 	f := s.handshake(ctx, h, id)
@@ -79,7 +79,7 @@ func (s *Server) Serve(ctx context.Context, c net.Conn, conn *syncproto.Conn, id
 	w, ok := f.(*syncproto.Welcome)
 	if !ok {
 		log.Info("replica handshake rejected", "node", id.Node, "site", id.Site, "reply", f.Kind())
-		sendFirstReply(c, conn, f)
+		_ = sendFirstReply(c, conn, f) // the connection ends either way
 		return
 	}
 	if err := sendFirstReply(c, conn, w); err != nil {
@@ -257,7 +257,7 @@ func (sess *session) handleRepair(f *syncproto.Repair) {
 // handleAsk replies with the revision that the replica must reach for a consistent read.
 func (sess *session) handleAsk(ctx context.Context, q *syncproto.Ask) {
 	a, err := sess.srv.cfg.Upstream.Ask(ctx, q.What)
-	sess.conn.Send(AnswerTo(q, a, err)) // if this fails, receive fails too
+	_ = sess.conn.Send(AnswerTo(q, a, err)) // if this fails, receive fails too
 }
 
 // watchTimeouts ends the session when it reaches its maximum age or is idle. A session is idle if the replica
@@ -524,7 +524,7 @@ func (sess *session) submit(ctx context.Context, sub Submission) (Reply, error) 
 // refuse sends the replica the reason for ending the session. Delivery is best effort.
 func (sess *session) refuse(reason error) error {
 	sess.srv.cfg.Logger.Info("replica rejected", "node", sess.node, "error", reason)
-	sess.conn.Send(Refusal(reason))
+	_ = sess.conn.Send(Refusal(reason)) // the replica may have left
 	return errors.Join(errRejected, reason)
 }
 

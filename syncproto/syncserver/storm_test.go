@@ -187,7 +187,7 @@ func (c *testClient) read(ctx context.Context) {
 		if b, ok := f.(*syncproto.Batch); ok {
 			select {
 			case c.batches <- b:
-				c.conn.Send(&syncproto.Applied{Batches: math.MaxUint64}) // if this fails, Receive fails too
+				_ = c.conn.Send(&syncproto.Applied{Batches: math.MaxUint64}) // if this fails, Receive fails too
 			case <-ctx.Done():
 				return
 			}

@@ -225,7 +225,7 @@ func (w *tree) evaluateHello(via *peer, h *syncproto.Hello) (syncproto.Frame, er
 	}
 	if result.AdmitReason != "" {
 		e := fsm.AdmitEntry{Node: h.Node, Reason: result.AdmitReason}
-		w.rand.Read(e.Nonce[:])
+		_, _ = w.rand.Read(e.Nonce[:])
 		w.apply(e)
 		s, err = w.srv.NodeStatus(h.Node)
 		w.must(err)

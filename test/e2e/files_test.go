@@ -68,7 +68,7 @@ func (s *fileSet) await(description string, ok func() (bool, error)) {
 
 func (s *fileSet) attach(p *Process, size int) error {
 	content := make([]byte, size)
-	s.random.Read(content)
+	_, _ = s.random.Read(content)
 	c, err := p.Client()
 	if err != nil {
 		return err

@@ -27,7 +27,7 @@ func TestHost_KilledDuringCommands(t *testing.T) {
 	check(err)
 	h, err := NewHost(bin, t.TempDir())
 	check(err)
-	defer h.Stop()
+	defer func() { _ = h.Stop() }()
 	check(h.Start(ctx))
 	var output string
 	org := func(command string) (err error) {

@@ -109,7 +109,7 @@ func TestNetns_Rate(t *testing.T) {
 	defer s.Close()
 	start := time.Now()
 	var wg sync.WaitGroup
-	wg.Go(func() { c.Write(make([]byte, 100_000)) })
+	wg.Go(func() { _, _ = c.Write(make([]byte, 100_000)) })
 	for n := 0; n < 100_000; {
 		k, err := s.Read(make([]byte, 32<<10))
 		must(t, err)
@@ -297,7 +297,7 @@ func pauseLeader(ctx context.Context, t *testing.T, c *Cluster, b *branch) {
 	must(t, oldLeader.cmd.Process.Signal(syscall.SIGSTOP))
 	pauseEnd := time.After(*stopFor)
 	resume := sync.OnceValue(func() error { return oldLeader.cmd.Process.Signal(syscall.SIGCONT) })
-	defer resume()
+	defer func() { _ = resume() }()
 	start := time.Now()
 	newLeader, err := otherMasters.Leader(ctx)
 	must(t, err)

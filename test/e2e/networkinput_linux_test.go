@@ -194,7 +194,7 @@ func TestMailbox_SuspendedAfterCrashes(t *testing.T) {
 	h, err := NewHost(bin, t.TempDir())
 	must(t, err)
 	allowLoopback(t, h)
-	defer h.Stop()
+	defer func() { _ = h.Stop() }()
 	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
 	defer cancel()
 	must(t, h.Start(ctx))

@@ -47,7 +47,7 @@ func runParserCases(t *testing.T, configure func(*Host), cases []parserCase) {
 	if configure != nil {
 		configure(h)
 	}
-	defer h.Stop()
+	defer func() { _ = h.Stop() }()
 	must(t, h.Start(t.Context()))
 	target, other := createUnlimitedOrg(t, h, "target"), createUnlimitedOrg(t, h, "other")
 	table := fmt.Sprintf("%-44s %8s %8s %15s", "input", "peak MiB", "time", "slowest answer")

@@ -123,7 +123,7 @@ func TestProxy_Rate(t *testing.T) {
 	withVirtualProxy(t, Faults{Up: Link{Rate: 10_000, Burst: 1000}}, func(t *testing.T, p *Proxy, client, server net.Conn) {
 		start := time.Now()
 		text := strings.Repeat("x", 21_000)
-		go client.Write([]byte(text))
+		go func() { _, _ = client.Write([]byte(text)) }()
 		read(t, server, text)
 		wantElapsed(t, start, 2*time.Second)
 		write(t, server, "the other way is not narrow")

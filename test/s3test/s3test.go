@@ -71,8 +71,8 @@ func (s *Server) Start() {
 		s.t.Fatal(err)
 	}
 	exited := make(chan struct{})
-	go func() { cmd.Wait(); close(exited) }()
-	s.Stop = func() { cmd.Process.Kill(); <-exited }
+	go func() { _ = cmd.Wait(); close(exited) }()
+	s.Stop = func() { _ = cmd.Process.Kill(); <-exited }
 	for limit := time.After(time.Minute); !s.acceptsWrites(); {
 		select {
 		case <-exited:

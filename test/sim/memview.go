@@ -231,8 +231,8 @@ func (view *memView) where(e crm.EntityID, holds func(*crm.Record) bool) iter.Se
 func (view *memView) Under(root crm.RecordID) iter.Seq2[*crm.Record, error] {
 	return func(yield func(*crm.Record, error) bool) {
 		for _, e := range slices.Sorted(maps.Keys(view.ids)) {
-			for r := range view.where(e, func(r *crm.Record) bool { return !r.Deleted && r.Root == root && r.ID != root }) {
-				if !yield(r, nil) {
+			for r, err := range view.where(e, func(r *crm.Record) bool { return !r.Deleted && r.Root == root && r.ID != root }) {
+				if !yield(r, err) {
 					return
 				}
 			}

@@ -143,36 +143,36 @@ func (b *branchNode) leaderRev(callback func(*syncproto.Answer, error)) {
 }
 
 // serveRelay handles a request forwarded by a relay, as syncserver.ServeRelay does.
-func (v *server) serveRelay(relay auth.Identity, f syncproto.Frame, callback func(syncproto.Frame)) {
+func (s *server) serveRelay(relay auth.Identity, f syncproto.Frame, callback func(syncproto.Frame)) {
 	switch f := f.(type) {
 	case *syncproto.Hello:
 		respond := func(a syncproto.Frame, err error) {
 			if err != nil {
-				a = v.srv.Busy(err)
+				a = s.srv.Busy(err)
 			}
 			callback(a)
 		}
-		if err := v.srv.AuthorizeRelay(relay, f.Node); err != nil {
+		if err := s.srv.AuthorizeRelay(relay, f.Node); err != nil {
 			respond(nil, err)
 			return
 		}
-		v.upstream.handshake(f, respond)
+		s.upstream.handshake(f, respond)
 	case *syncproto.Forward:
-		s, err := syncserver.SubmissionFromForward(f)
+		sub, err := syncserver.SubmissionFromForward(f)
 		if err == nil {
-			err = v.srv.AuthorizeRelay(relay, s.Node)
+			err = s.srv.AuthorizeRelay(relay, sub.Node)
 		}
 		if err != nil {
 			callback(syncserver.ToForwarded(f.ID, syncserver.Reply{}, err))
 			return
 		}
-		v.upstream.submit(s, func(r syncserver.Reply, err error) { callback(syncserver.ToForwarded(f.ID, r, err)) })
+		s.upstream.submit(sub, func(r syncserver.Reply, err error) { callback(syncserver.ToForwarded(f.ID, r, err)) })
 	case *syncproto.Ask:
-		v.upstream.leaderRev(func(a *syncproto.Answer, err error) { callback(syncserver.AnswerTo(f, a, err)) })
+		s.upstream.leaderRev(func(a *syncproto.Answer, err error) { callback(syncserver.AnswerTo(f, a, err)) })
 	case *syncproto.Reports:
-		m := v.sim.masterOf(v.node)
+		m := s.sim.masterOf(s.node)
 		for _, r := range f.Reports {
-			if m != nil && v.srv.AuthorizeRelay(relay, r.Node) == nil {
+			if m != nil && s.srv.AuthorizeRelay(relay, r.Node) == nil {
 				m.bufferReport(r.Node, r.Cursor, r.MinPendingSeenRev, r.SeenMillis)
 			}
 		}

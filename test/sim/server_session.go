@@ -22,14 +22,14 @@ type serverSession struct {
 }
 
 // accept serves an incoming stream.
-func (v *server) accept(peer string, e *endpoint) {
-	s := &serverSession{server: v, peer: v.sim.node(peer), conn: e}
-	generation := v.generation
-	e.OnFrame = func(f syncproto.Frame) { v.runWhenReady(generation, func() { s.receive(f) }) }
-	e.OnClose = func(err error) { v.runWhenReady(generation, func() { s.finish(err.Error()) }) }
-	v.after(handshakeTimeout, func() {
-		if s.hello == nil {
-			s.finish("handshake timed out")
+func (s *server) accept(peer string, e *endpoint) {
+	sess := &serverSession{server: s, peer: s.sim.node(peer), conn: e}
+	generation := s.generation
+	e.OnFrame = func(f syncproto.Frame) { s.runWhenReady(generation, func() { sess.receive(f) }) }
+	e.OnClose = func(err error) { s.runWhenReady(generation, func() { sess.finish(err.Error()) }) }
+	s.after(handshakeTimeout, func() {
+		if sess.hello == nil {
+			sess.finish("handshake timed out")
 		}
 	})
 }

@@ -26,7 +26,7 @@ func (t *Trace) Addf(at time.Duration, node, format string, args ...any) {
 	line = append(fmt.Appendf(line, format, args...), '\n')
 	t.sum.Write(line)
 	if t.out != nil {
-		t.out.Write(line)
+		_, _ = t.out.Write(line) // the copy is only for debugging
 	}
 }
 

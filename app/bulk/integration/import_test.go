@@ -213,7 +213,7 @@ func startJobService(t *testing.T, branch *servertest.Node, dir string, beforeCo
 	ctx, cancel := context.WithCancel(context.WithValue(t.Context(), lockstepKey{}, true))
 	done := make(chan error)
 	go func() { done <- j.Run(ctx) }()
-	stop = sync.OnceFunc(func() { cancel(); <-done; unwrap() })
+	stop = sync.OnceFunc(func() { cancel(); <-done; unwrap() }) //nolint:errcheck // only waits for the exit
 	t.Cleanup(stop)
 	return j, stop
 }

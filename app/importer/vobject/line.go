@@ -80,7 +80,7 @@ func (s *scanner) next() (line, error) {
 		case softBreak:
 			text, err = s.appendPhysicalLine(&l, text[:len(text)-1])
 		case lookahead[0] == ' ' || lookahead[0] == '\t':
-			s.r.Discard(1)
+			_, _ = s.r.Discard(1) // the byte is already buffered
 			s.offset++
 			text, err = s.appendPhysicalLine(&l, text)
 		case isBase64 && continuesBase64(lookahead):

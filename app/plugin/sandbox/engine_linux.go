@@ -8,6 +8,6 @@ func allowsExecutableMemory() bool {
 	if err != nil {
 		return false
 	}
-	defer unix.Munmap(page)
+	defer func() { _ = unix.Munmap(page) }()
 	return unix.Mprotect(page, unix.PROT_READ|unix.PROT_EXEC) == nil
 }

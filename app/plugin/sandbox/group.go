@@ -49,7 +49,7 @@ func (g *Group) enforceLimit(grown *process) {
 	for !g.fits() {
 		victim := slices.MinFunc(slices.Collect(maps.Keys(g.sizes)), g.evictionOrder)
 		victim.module.wasEvicted.Store(true)
-		victim.stop(errEvicted)
+		_ = victim.stop(errEvicted)
 	}
 }
 

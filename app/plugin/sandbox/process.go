@@ -114,10 +114,10 @@ func (p *process) watch(timeout time.Duration, done <-chan struct{}) {
 		case <-done:
 			return
 		case <-deadline:
-			p.stop(errUnresponsive)
+			_ = p.stop(errUnresponsive)
 		case <-time.After(memoryCheckInterval):
 			if residentBytes(p.cmd.Process.Pid) > maxProcessMemory {
-				p.stop(errProcessMemory)
+				_ = p.stop(errProcessMemory)
 			}
 			p.module.group.enforceLimit(p)
 		}

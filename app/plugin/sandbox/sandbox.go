@@ -144,11 +144,11 @@ func (m *Module) load(ctx context.Context) (*process, error) {
 		}
 		return nil, err
 	}
-	keepRunning := context.AfterFunc(ctx, func() { p.stop(errExited) })
+	keepRunning := context.AfterFunc(ctx, func() { _ = p.stop(errExited) })
 	r := p.send(request{Engine: m.engine}, loadTimeout)
 	switch {
 	case !keepRunning():
-		p.stop(errExited)
+		_ = p.stop(errExited)
 		return nil, context.Cause(ctx)
 	case r.Failure != nil:
 		return nil, p.stop(r.Failure)
@@ -159,7 +159,7 @@ func (m *Module) load(ctx context.Context) (*process, error) {
 // Close ends the module's process. No other method may be running.
 func (m *Module) Close() {
 	if m.process != nil {
-		m.process.stop(errExited)
+		_ = m.process.stop(errExited)
 	}
 }
 

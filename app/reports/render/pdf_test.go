@@ -51,7 +51,7 @@ func pageText(t *testing.T, title string, fonts pdf.Fonts) string {
 	}
 	for _, stream := range bytes.Split(file.Bytes(), []byte("\nstream\n"))[1:] {
 		if r, err := zlib.NewReader(bytes.NewReader(stream)); err == nil {
-			io.Copy(&text, r)
+			_, _ = io.Copy(&text, r)
 		}
 	}
 	return strings.ReplaceAll(text.String(), "\x00", "")

@@ -82,6 +82,7 @@ func render(d grafana.Dashboard) ([]byte, error) {
 	p, tags := pages[d.Name], []string{"tradepost"}
 	menu := dashboard.NewDashboardLinkBuilder("Tradepost").Type(dashboard.DashboardLinkTypeDashboards).
 		Tags(tags).Icon("dashboard").AsDropdown(true).KeepTime(true)
+	//nolint:staticcheck // SA1019: Grafana 10.4 cannot read the v2 schema that replaces this one
 	b := dashboard.NewDashboardBuilder("Tradepost / "+d.Title).Uid("tradepost-"+d.Name).Description(d.Description).Tags(tags).
 		Tooltip(dashboard.DashboardCursorSyncCrosshair).Refresh("1m").Time("now-3h", "now").Variables(p.variables()).
 		Link(menu)

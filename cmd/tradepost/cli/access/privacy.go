@@ -267,7 +267,7 @@ With --verify, check a receipt on any machine that has the cluster's ca.crt.`,
 		if err != nil {
 			return err
 		}
-		return c.Print(cli.NewDetail(r), func(w io.Writer) { io.WriteString(w, r.Signed) })
+		return c.Print(cli.NewDetail(r), func(w io.Writer) { _, _ = io.WriteString(w, r.Signed) })
 	}
 	return cmd
 }

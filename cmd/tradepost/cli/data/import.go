@@ -351,7 +351,7 @@ func printFileProfile(c *cli.Env, job api.Job, name string) {
 func waitForJob(ctx context.Context, c *cli.Env, cl *client.Client, job api.Job) (api.Job, error) {
 	rows, lastNote := totalRows(job), time.Now()
 	bar := progressBar(c, rows)
-	defer bar.Finish()
+	defer func() { _ = bar.Finish() }()
 	for job.State.Active() {
 		next, err := cl.Jobs().Await(ctx, job.ID, progressInterval)
 		if ctx.Err() != nil {
@@ -373,7 +373,7 @@ func waitForJob(ctx context.Context, c *cli.Env, cl *client.Client, job api.Job)
 				job.Counts.Rows(), rows, job.ID, job.RetryAt.Local().Format(time.TimeOnly), how)
 			return job, job.Error.Err()
 		}
-		bar.Set(job.Counts.Rows())
+		_ = bar.Set(job.Counts.Rows())
 		if !c.StderrTTY && job.File.Archive && job.State == api.JobRunning && time.Since(lastNote) > progressNoteInterval {
 			c.Note("processed %d of %d rows", job.Counts.Rows(), rows)
 			lastNote = time.Now()
