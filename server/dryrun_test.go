@@ -21,7 +21,7 @@ func TestTry_UsesTheHomeTerritoryOfTheMastersSite(t *testing.T) {
 	must(t, err)
 	saved := hq.Record(t, "account", hq.Create(t, "account", api.Fields{"name": "Acme"}))
 
-	schema, err := crm.NewSchema(1, catalog.Entities())
+	schema, err := crm.NewSchema(1, catalog.Entities()...)
 	must(t, err)
 	name := schema.Entity("account").Input("name", crm.TextValue("Globex"))
 	op := crm.Op{Kind: crm.OpCreate, Entity: catalog.Account, Record: crm.RecordID{1}, Cells: []crm.Input{name}}
