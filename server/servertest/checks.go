@@ -2,9 +2,7 @@ package servertest
 
 import (
 	"context"
-	"encoding/json"
 	"fmt"
-	"net/http"
 	"slices"
 	"testing"
 	"time"
@@ -58,16 +56,10 @@ func (n *Node) WantAuditEvent(t testing.TB, action, id string) {
 	t.Helper()
 	_, err := n.Client.Records().Create(t.Context(), "account", api.Fields{"name": action}, 0) // an edit makes the earlier entries durable
 	Must(t, err)
-	req, err := http.NewRequestWithContext(t.Context(), "GET", n.Client.BaseURL+"/api/v1/audit?action="+action+"&record="+id, nil)
-	Must(t, err)
-	req.Header.Set("Authorization", "Bearer "+n.Client.Token)
-	resp, err := http.DefaultClient.Do(req)
-	Must(t, err)
-	defer resp.Body.Close()
 	var events api.AuditEventList
-	Must(t, json.NewDecoder(resp.Body).Decode(&events))
+	Must(t, n.Client.Do(t.Context(), "GET", "/api/v1/audit?action="+action+"&record="+id, nil, &events))
 	if len(events.Items) == 0 {
-		t.Errorf("the audit log has no entry %q for record %s (%s)", action, id, resp.Status)
+		t.Errorf("the audit log has no entry %q for record %s", action, id)
 	}
 }
 
