@@ -30,5 +30,5 @@ func CompareStampsNewestFirst(a, b Stamp) int {
 // FieldCombinedRev is the system cell that holds the latest revision whose change to a counter or set was
 // combined with a concurrent one. The field then has the stamp of the later change only, so a deletion by
 // that change's node needs this revision to tell that it had not seen the other. The second of two
-// concurrent restores also sets it, because it changes nothing else.
+// concurrent restores also sets it, because it replaces the first one's FieldRestored.
 const FieldCombinedRev FieldID = 10

@@ -153,9 +153,7 @@ func (d *decider) resolveConcurrent(i int, e *crm.Entity, r *crm.Record, f *crm.
 	message := fmt.Sprintf("Two people changed the %s field of %s without seeing each other's edit; the %s was kept",
 		f.Label, e.TitleOf(r), winner)
 	d.completeReview(n, crm.CodeConflict, message, conflictSide(f, keptValue, kept), conflictSide(f, lostValue, lost))
-	d.setField(n, crm.ReviewActor, crm.TextValue(lost.Actor))
-	d.setField(n, crm.ReviewNode, crm.IntegerValue(int64(lost.Node)))
-	d.setField(n, crm.ReviewSeq, crm.IntegerValue(int64(lost.Seq)))
+	d.setLoser(n, lost)
 	d.raiseOutcome(crm.Merged, "", "")
 	return nil
 }
@@ -311,7 +309,7 @@ func (d *decider) restoreOp(op *crm.Op) crm.Op {
 
 // checkConcurrentRestore handles a restore whose node did not have the last deletion or restore of r. It reports the
 // deletion that the restore overrides. If r has already been restored, it records that this author wants r too, so that
-// a deletion by the first author is a conflict.
+// a deletion is a conflict unless its node had both restores.
 func (d *decider) checkConcurrentRestore(i int, e *crm.Entity, r *crm.Record, op *crm.Op) {
 	switch {
 	case d.env.Rev == crm.Pending || e.System || e.Secret:
@@ -324,9 +322,12 @@ func (d *decider) checkConcurrentRestore(i int, e *crm.Entity, r *crm.Record, op
 		d.setSubject(item, op)
 		d.completeReview(item, crm.CodeDeleted, message, crm.Value{}, crm.Value{})
 		d.setField(item, crm.ReviewOps, opsValue(d.Schema(), []crm.Op{remedy}))
+		d.setLoser(item, r.Stamp)
 		d.raiseOutcome(crm.Merged, "", "")
 	case !r.Deleted && !d.nodeHadRestore(r):
-		d.setDerived(r, crm.FieldCombinedRev, crm.IntegerValue(int64(d.env.Rev)))
+		combined := max(combinedRev(r), r.Cell(crm.FieldRestored).Stamp.Rev)
+		d.setDerived(r, crm.FieldCombinedRev, crm.IntegerValue(int64(combined)))
+		d.markRestored(d.edit(r))
 	}
 }
 

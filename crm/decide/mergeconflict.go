@@ -38,9 +38,7 @@ func (mg *merger) reportMergeConflicts(e *crm.Entity, source, before, survivor *
 			"check that the right value was kept", e.TitleOf(survivor), f.Label)
 		mg.completeReview(item, crm.CodeConflict, message,
 			conflictSide(f, kept.Value, kept.Stamp), conflictSide(f, lost.Value, lost.Stamp))
-		mg.setField(item, crm.ReviewActor, crm.TextValue(lost.Stamp.Actor))
-		mg.setField(item, crm.ReviewNode, crm.IntegerValue(int64(lost.Stamp.Node)))
-		mg.setField(item, crm.ReviewSeq, crm.IntegerValue(int64(lost.Stamp.Seq)))
+		mg.setLoser(item, lost.Stamp)
 		mg.raiseOutcome(crm.Merged, "", "")
 		if err := mg.checkReviewBytes(); err != nil {
 			return err

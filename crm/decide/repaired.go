@@ -49,6 +49,7 @@ func (x *structureCheck) closeItemsAbout(e *crm.Entity, r *crm.Record) error {
 			repaired := false
 			if err == nil && x.working[item.Ref()] == nil && item.Value(crm.ReviewStatus).Str() == "open" {
 				repaired, err = x.isRepaired(item)
+				repaired = repaired || x.isDeletedAgain(item, r)
 			}
 			if err != nil {
 				return err
@@ -64,7 +65,7 @@ func (x *structureCheck) closeItemsAbout(e *crm.Entity, r *crm.Record) error {
 // isRepaired reports whether item is about a deletion or a cycle, and none of its records still has that problem.
 func (x *structureCheck) isRepaired(item *crm.Record) (bool, error) {
 	invariant := item.Value(crm.ReviewInvariant).Str()
-	if invariant != invariantCycle && invariant != invariantDeletedParent && !offersOnlyRestore(item) {
+	if invariant != invariantCycle && invariant != invariantDeletedParent && !offersOnly(item, crm.OpRestore) {
 		return false, nil
 	}
 	var deleted *crm.Record // the item's subject, if it is still deleted
@@ -92,12 +93,18 @@ func (x *structureCheck) isRepaired(item *crm.Record) (bool, error) {
 	return true, nil
 }
 
-// offersOnlyRestore reports whether item is about a deletion whose author had not seen the record's latest
-// changes. Unlike a parked edit of a deleted record, such an item contains no field values.
-func offersOnlyRestore(item *crm.Record) bool {
+// isDeletedAgain reports whether item offers to delete r, and an author whose node had the item has done so.
+func (x *structureCheck) isDeletedAgain(item, r *crm.Record) bool {
+	return isRestorable(r) && item.Value(crm.ReviewRecord).Str() == r.ID.String() &&
+		item.Stamp.Rev <= x.knownRev() && offersOnly(item, crm.OpDelete)
+}
+
+// offersOnly reports whether item is about a conflict with a deletion, and has a single op of this kind. Unlike a
+// parked edit of a deleted record, an item that offers a restore or a deletion contains no field values.
+func offersOnly(item *crm.Record, kind crm.OpKind) bool {
 	var ops []crm.OpJSON
 	return item.Value(crm.ReviewCode).Str() == string(crm.CodeDeleted) && json.Unmarshal([]byte(item.Value(crm.ReviewOps).Str()), &ops) == nil &&
-		len(ops) == 1 && ops[0].Op == crm.OpRestore.String()
+		len(ops) == 1 && ops[0].Op == kind.String()
 }
 
 // hasSoundLinks reports whether the live record r is not part of a cycle, has no deleted ancestor, and does not

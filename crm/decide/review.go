@@ -37,6 +37,13 @@ func (rl *reviewList) newReview(kind string, opIndex int, subject *crm.Record) *
 	return n
 }
 
+// setLoser attributes a review item to the edit that lost the conflict.
+func (rl *reviewList) setLoser(item *crm.Record, lost crm.Stamp) {
+	rl.setField(item, crm.ReviewActor, crm.TextValue(lost.Actor))
+	rl.setField(item, crm.ReviewNode, crm.IntegerValue(int64(lost.Node)))
+	rl.setField(item, crm.ReviewSeq, crm.IntegerValue(int64(lost.Seq)))
+}
+
 // placeReviews gives each review item the final root and territory of its record, so that a replica holds
 // either both or neither.
 func (rl *reviewList) placeReviews() {

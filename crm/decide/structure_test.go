@@ -295,6 +295,39 @@ func TestRestore_ConcurrentWithDeletion(t *testing.T) {
 	}
 }
 
+// Node 1 and then node 2 restore a record. One of them deletes it when it has received only the first restore.
+func TestDelete_AfterTwoRestores(t *testing.T) {
+	for node, want := range map[crm.NodeID]int{1: 1, 2: 0} {
+		view := structureView(t)
+		view.decide(t, 1, 10, seenOp(crm.OpDelete, 16, twin))
+		view.known = view.rev
+		view.decide(t, 1, 20, seenOp(crm.OpRestore, 16, twin))
+		view.decide(t, 2, 20, seenOp(crm.OpRestore, 16, twin))
+		view.known++
+		view.decide(t, node, 30, seenOp(crm.OpDelete, 16, twin))
+		if got := len(view.openItems()); got != want {
+			t.Errorf("deletion by node %d: got %d review items, want %d", node, got, want)
+		}
+	}
+}
+
+func TestRestore_ItemNamesDeleterUntilDeletedAgain(t *testing.T) {
+	view := structureView(t)
+	view.known = view.rev
+	view.decide(t, 1, 10, seenOp(crm.OpDelete, 16, twin))
+	for _, kind := range []crm.OpKind{crm.OpRestore, crm.OpDelete, crm.OpRestore} {
+		view.decide(t, 2, 20, seenOp(kind, 16, twin))
+	}
+	if items := view.openItems(); len(items) != 1 || items[0].Value(crm.ReviewActor).Str() != "user1" {
+		t.Fatalf("got the review items %v, want one for user1", items)
+	}
+	view.known = view.rev
+	view.decide(t, 1, 30, seenOp(crm.OpDelete, 16, twin))
+	if items := view.openItems(); len(items) != 0 {
+		t.Errorf("%d review items are still open", len(items))
+	}
+}
+
 func TestMerge_UnseenEditOfSurvivor(t *testing.T) {
 	for arrival, edit := range map[string]int{"EditFirst": 0, "MergeFirst": 1} {
 		t.Run(arrival, func(t *testing.T) {
