@@ -188,11 +188,16 @@ func clearCompactionMarker(b metaTx, expected []byte) error {
 // redactOrphans redacts the decided mutations in the tail that contain erased data or are orphans. An
 // orphan changes a record that is no longer on this node, and contains that record's values. Sequence
 // numbers are kept, so that masters restored from an older backup can continue the chain. Mutations that
-// restored masters have lost are not redacted, because they must still be resent.
+// restored masters have lost are not redacted, because they must still be resent. Nor is a rejected mutation
+// whose values are in a review item on this node anyway.
 func (pg *purger) redactOrphans() error {
 	return pg.files.journal.Update(func(j *store.JournalTx) error {
 		return pg.files.base.View(func(tx *store.Tx) error {
 			p, err := readPosition(tx)
+			if err != nil {
+				return err
+			}
+			rejected, err := editsInReview(tx, isUnchangedRejection)
 			if err != nil {
 				return err
 			}
@@ -208,7 +213,7 @@ func (pg *purger) redactOrphans() error {
 				if err != nil {
 					return err
 				}
-				if orphan || hasErasedData {
+				if hasErasedData || orphan && !rejected[mutationID{pg.cfg.ID.Node, e.Seq}] {
 					orphans = append(orphans, e.Seq)
 				}
 			}
@@ -256,7 +261,7 @@ func redactionReasons(tx *store.Tx, e store.Entry) (orphan, hasErasedData bool, 
 // because the message names the record. On a relay this includes the outcomes of downstream nodes.
 func (pg *purger) dropOutcomeMessages() error {
 	err := pg.files.base.Update(func(tx *store.Tx) error {
-		editsInReview, err := editsInReview(tx)
+		editsInReview, err := editsInReview(tx, nil)
 		if err != nil {
 			return err
 		}
@@ -306,12 +311,21 @@ type mutationID struct {
 	seq  crm.Seq
 }
 
-// editsInReview returns the mutations that have a review item on this node.
-func editsInReview(tx *store.Tx) (map[mutationID]bool, error) {
+// isUnchangedRejection reports whether a review item is about a rejected edit, and has not been resolved or erased.
+func isUnchangedRejection(item *crm.Record) bool {
+	kind := item.Cell(crm.ReviewKind)
+	return kind != nil && kind.Value.Str() == "rejected" && kind.Stamp.Rev == item.Stamp.Rev
+}
+
+// editsInReview returns the mutations that have a matching review item on this node. A nil match accepts every item.
+func editsInReview(tx *store.Tx, match func(item *crm.Record) bool) (map[mutationID]bool, error) {
 	out := map[mutationID]bool{}
 	for rec, err := range tx.Scan(crm.EntityReview) {
 		if err != nil {
 			return nil, err
+		}
+		if match != nil && !match(rec) {
+			continue
 		}
 		out[mutationID{crm.NodeID(rec.Value(crm.ReviewNode).Int()), crm.Seq(rec.Value(crm.ReviewSeq).Int())}] = true
 	}

@@ -157,7 +157,7 @@ func hasOrphans(j *store.JournalTx, tx *store.Tx, node crm.NodeID, since, last c
 			return err == nil, err
 		}
 		if orphan && inReview == nil {
-			if inReview, err = editsInReview(tx); err != nil && crm.CodeOf(err) != crm.CodeCorrupt {
+			if inReview, err = editsInReview(tx, nil); err != nil && crm.CodeOf(err) != crm.CodeCorrupt {
 				return false, err
 			}
 		}

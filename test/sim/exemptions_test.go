@@ -32,6 +32,22 @@ func TestExemptions_AreReached(t *testing.T) {
 	}
 }
 
+// A purge must not redact a rejected creation whose review item is at the branch, or a restore loses its values.
+func TestExemptions_RejectedCreationStaysReadable(t *testing.T) {
+	r := runScript(t, `seed 1
+1 edit r1 1 add contact/c0 1000 ; make account/x territory=north
+3 isolate r1
+4 edit hq 2 spend contact/c0 1000
+5 edit r1 3 make contact/x account=account/a0 ; spend contact/c0 1000
+6 backup m1
+7 heal r1
+40 edit hq 4 set account/x territory east
+200 recover`)
+	if r.Err == nil && r.Tally.Exempted[exemptUnreadableEdit] > 0 {
+		t.Error("the edit was resent without its values")
+	}
+}
+
 func TestExemptions_AreDocumented(t *testing.T) {
 	const path = "../../docs/internals/exemptions.md"
 	table := "| Exemption | Invariant | Limits | Cap | What is accepted |\n|---|---|---|--:|---|\n"
