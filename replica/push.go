@@ -152,6 +152,9 @@ var errNothingToPush = errors.New("no edit follows the skipped sequence numbers"
 
 // follows reports whether e is chained to prevHash.
 func follows(e store.Entry, node crm.NodeID, prevHash crm.ChainHash) bool {
+	if e.Redacted && e.Prev != (crm.ChainHash{}) {
+		return e.Prev == prevHash
+	}
 	if e.Redacted {
 		return e.Chain == crm.Redacted{Node: node, Seq: e.Seq, Prev: prevHash}.Renumbered().After
 	}
