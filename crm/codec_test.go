@@ -116,3 +116,15 @@ func FuzzDecodeLineage(f *testing.F) {
 		}
 	})
 }
+
+func TestMutation_Gap(t *testing.T) {
+	m := sampleMutation(sampleTimeline)
+	m.Gap = SeqRange{7, m.Seq - 1}
+	if got, err := DecodeMutation(AppendMutation([]byte{1}, m)[1:]); err != nil || got.Gap != m.Gap {
+		t.Errorf("got %+v, %v; want the gap %v", got, err, m.Gap)
+	}
+	m.Gap = m.Gap.Extend(SeqRange{9, m.Seq})
+	if _, err := DecodeMutation(AppendMutation(nil, m)); err == nil {
+		t.Error("decoded a mutation that is in its own gap")
+	}
+}

@@ -58,6 +58,33 @@ type Mutation struct {
 	Guards      []Guard
 	Key         *RequestKey // nil: the request had no idempotency key
 	Result      Result      // encoded only with a Key
+
+	// Gap holds the node's earlier mutations that may come from another copy of its disk. The author's replica had
+	// them only if KnownRev covers them. It is zero unless the disk was rolled back or cloned.
+	Gap SeqRange
+}
+
+// mutationHasGap is set in the first byte of an encoded Mutation if Gap follows the intent.
+const mutationHasGap = 0x80
+
+// A SeqRange is the sequence numbers from First to Last, inclusive. The zero value is empty.
+type SeqRange struct{ First, Last Seq }
+
+// IsEmpty reports whether r contains no sequence number.
+func (r SeqRange) IsEmpty() bool { return r.First == 0 || r.Last < r.First }
+
+// Contains reports whether seq is in r.
+func (r SeqRange) Contains(seq Seq) bool { return !r.IsEmpty() && r.First <= seq && seq <= r.Last }
+
+// Extend returns the smallest range that contains both r and other.
+func (r SeqRange) Extend(other SeqRange) SeqRange {
+	switch {
+	case other.IsEmpty():
+		return r
+	case r.IsEmpty():
+		return other
+	}
+	return SeqRange{min(r.First, other.First), max(r.Last, other.Last)}
 }
 
 // OpKind says what an op does. Numbers are stored and sent: never renumber.
@@ -141,6 +168,7 @@ type Guard struct {
 
 // AppendMutation appends the canonical encoding of m. See docs/internals/storage-format.md.
 func AppendMutation(dst []byte, m *Mutation) []byte {
+	start := len(dst)
 	dst = binary.BigEndian.AppendUint64(append(dst, mutationEncodingVersion), m.Timeline)
 	dst = binary.AppendUvarint(dst, uint64(m.Node))
 	dst = binary.AppendUvarint(dst, uint64(m.Incarnation))
@@ -152,6 +180,11 @@ func AppendMutation(dst []byte, m *Mutation) []byte {
 	dst = binary.AppendUvarint(dst, uint64(m.KnownRev))
 	dst = binary.AppendVarint(dst, int64(m.UTCOffset))
 	dst = appendString(dst, m.Intent)
+	if !m.Gap.IsEmpty() {
+		dst[start] |= mutationHasGap
+		dst = binary.AppendUvarint(dst, uint64(m.Gap.First))
+		dst = binary.AppendUvarint(dst, uint64(m.Gap.Last))
+	}
 	dst = binary.AppendUvarint(dst, uint64(len(m.Ops)))
 	for i := range m.Ops {
 		dst = appendOp(dst, &m.Ops[i])
@@ -193,11 +226,17 @@ func DecodeMutation(b []byte) (*Mutation, error) {
 		return nil, fmt.Errorf("mutation: %w: %d bytes is more than %d", errCorrupt, len(b), MaxMutation)
 	}
 	d := decoder{s: string(b)}
-	d.checkMutationVersion()
+	hasGap := d.mutationVersion()&mutationHasGap != 0
 	m := &Mutation{Timeline: d.uint64(), Node: NodeID(d.uint32()), Incarnation: Incarnation(d.uint32()), Seq: Seq(d.uvarint())}
 	copy(m.Prev[:], d.take(len(m.Prev)))
 	m.HLC, m.Actor, m.Schema = HLC(d.uint64()), d.string(), Rev(d.uvarint())
 	m.KnownRev, m.UTCOffset, m.Intent = Rev(d.uvarint()), d.utcOffset(), d.string()
+	if hasGap {
+		m.Gap = SeqRange{Seq(d.uvarint()), Seq(d.uvarint())}
+		if m.Gap.IsEmpty() || m.Gap.Last >= m.Seq {
+			d.fail("gap from %d to %d before edit %d", m.Gap.First, m.Gap.Last, m.Seq)
+		}
+	}
 	m.Ops = d.ops(m)
 	m.Guards = d.guards()
 	if len(d.s) > 0 {
@@ -210,14 +249,16 @@ func DecodeMutation(b []byte) (*Mutation, error) {
 	return m, nil
 }
 
-func (d *decoder) checkMutationVersion() {
-	switch v := d.byte(); v {
-	case mutationEncodingVersion:
+func (d *decoder) mutationVersion() byte {
+	v := d.byte()
+	switch v {
+	case mutationEncodingVersion, mutationEncodingVersion | mutationHasGap:
 	case redactedMarker:
 		d.fail("the content was redacted")
 	default:
 		d.fail("encoding version %d is not %d", v, mutationEncodingVersion)
 	}
+	return v
 }
 
 func (d *decoder) utcOffset() UTCOffset {

@@ -21,7 +21,8 @@ type writer struct {
 	cfg           *Config
 	clock         *syncproto.Clock
 	identity      store.Identity
-	baseRev       crm.Rev // revision of the base
+	baseRev       crm.Rev      // revision of the base
+	missing       crm.SeqRange // see missingOwnEdits
 	savedCount    int
 	lowestSeenRev crm.Rev // lowest BaseVersion.Rev of the saved mutations; 0 if there is none
 	changed       []crm.Change
@@ -43,10 +44,14 @@ func (cm *committer) newWriter(j *store.JournalTx, tx *store.Tx) (*writer, error
 	if err != nil {
 		return nil, err
 	}
+	missing, err := missingOwnEdits(j, tx)
+	if err != nil {
+		return nil, err
+	}
 	baseRev, err := tx.Rev()
 	return &writer{
 		cfg: cm.cfg, clock: cm.clock,
-		rebaser: rb, j: j, tx: tx, view: rb.Reader(), identity: id, baseRev: baseRev,
+		rebaser: rb, j: j, tx: tx, view: rb.Reader(), identity: id, baseRev: baseRev, missing: missing,
 	}, err
 }
 
@@ -81,7 +86,7 @@ type evaluation struct {
 func (w *writer) evaluate(req crm.Request) (result evaluation, refusal, failure error) {
 	m := req.Mutation(w.identity.Node, w.rebaser.Lineage())
 	m.Incarnation, m.Seq, m.Prev = w.identity.Incarnation, w.identity.NextSeq, w.identity.Chain
-	m.HLC, m.Schema, m.KnownRev = w.clock.Tick(), w.view.Schema().Version, w.baseRev
+	m.HLC, m.Schema, m.KnownRev, m.Gap = w.clock.Tick(), w.view.Schema().Version, w.baseRev, w.missing
 	if m.Ops, failure = w.cfg.Business.Prepare(w.view, m.Intent, m.Ops, m.UTCOffset.Date(m.HLC.Time())); failure != nil {
 		refusal, failure = splitError(failure)
 		return result, refusal, failure
@@ -149,6 +154,7 @@ func (w *writer) checkIdempotencyKey(c *commit) error {
 // larger on the wire than any other edit can be.
 func (w *writer) checkSize(m *crm.Mutation, encoded []byte) error {
 	size, limit := w.sizeWithNumbers(m, encoded), crm.EditLimit(w.view.Schema(), m.Intent, m.Ops)
+	limit = min(limit, crm.MaxMutation-renumberingRoom)
 	switch {
 	case size > limit:
 		message := fmt.Sprintf("the edit is %d bytes, over the limit of %d; split it into smaller edits", size, limit)

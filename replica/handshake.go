@@ -144,7 +144,7 @@ func (hs *handshaker) reconcileHistory(h *syncproto.Hello, w *syncproto.Welcome)
 		}
 		if renumbered != nil {
 			id.Incarnation = 0 // request a new incarnation for the new sequence numbers
-			return errors.Join(j.SetIdentity(id), setNumber(j, metaRenumbered, uint64(w.LastSeq)), renameIssuer(j, id, w.Incarnation))
+			return errors.Join(j.SetIdentity(id), renameIssuer(j, id, w.Incarnation))
 		}
 		id.Incarnation, id.Timeline = w.Incarnation, w.Timeline
 		if err := hs.repairer.tolerateCorruption(hs.pruneTail(j, w)); err != nil {

@@ -30,11 +30,11 @@ func (r *Replica) Read(ctx context.Context, consistency crm.Consistency, fn func
 			return err
 		}
 		if j.HasOverlay() { // only the versions of pending records have an incarnation
-			missingEdits, err := missingOwnEdits(j, tx)
+			missing, err := missingOwnEdits(j, tx)
 			if err != nil {
 				return err
 			}
-			if missingEdits {
+			if missing.Last != 0 {
 				rd.OmitIncarnation()
 			}
 		}

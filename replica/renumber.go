@@ -2,6 +2,7 @@ package replica
 
 import (
 	"cmp"
+	"encoding/binary"
 	"fmt"
 	"iter"
 	"slices"
@@ -61,6 +62,10 @@ func renumberFrom(
 	if err := recordGap(j, firstSkipped, next); err != nil {
 		return nil, err
 	}
+	missing := crm.SeqRange{First: max(firstUnsent, 1), Last: w.LastSeq}
+	if err := recordMissing(j, missing, at.decidedSeq); err != nil {
+		return nil, err
+	}
 	out := &renumbering{oldLastSeq: id.NextSeq - 1, mastersLastSeq: w.LastSeq, alreadySent: alreadySent, newSeqs: map[crm.Seq]crm.Seq{}}
 	s := seqMapper{newSeqs: out.newSeqs, lastSharedSeq: max(firstUnsent, 1) - 1, created: map[crm.RecordRef]bool{}}
 	for i, m := range renumbered {
@@ -68,6 +73,7 @@ func renumberFrom(
 		s.trackCreatedRecords(&m.Mutation)
 	}
 	for i := range renumbered {
+		renumbered[i].Gap = renumbered[i].Gap.Extend(missing)
 		if chain, err = appendRenumbered(j, &renumbered[i], s, chain); err != nil {
 			return nil, err
 		}
@@ -120,20 +126,49 @@ func entryAfter(j *store.JournalTx, seq crm.Seq) (_ store.Entry, found bool, _ e
 	return store.Entry{}, false, nil
 }
 
-// metaRenumbered is the journal key of the masters' last Seq for this node at the time of renumbering: 8
-// bytes.
-const metaRenumbered = "replica/renumbered"
+// Journal keys of the range of this node's Seqs that the masters had from another copy of the disk at the time of
+// renumbering: 8 bytes each.
+const (
+	metaDiverged   = "replica/diverged"   // the first
+	metaRenumbered = "replica/renumbered" // the last
+)
 
-// missingOwnEdits reports whether the masters may have edits from this node, made before renumbering, that
-// are neither in the base nor pending. A record version that includes this node's Seq would then wrongly
-// claim that the reader saw them.
-func missingOwnEdits(j *store.JournalTx, tx *store.Tx) (bool, error) {
-	renumberedAt, err := getNumber(j, metaRenumbered)
-	if err != nil || renumberedAt == 0 {
-		return false, err
+// recordMissing stores that range. It extends the range of an earlier renumbering that the base has not passed.
+func recordMissing(j *store.JournalTx, missing crm.SeqRange, decided crm.Seq) error {
+	earlier, err := readMissing(j)
+	if err != nil {
+		return err
 	}
-	decided, err := getNumber(tx, metaDecided)
-	return decided < renumberedAt, err
+	if decided < earlier.Last {
+		missing.First = min(missing.First, earlier.First)
+	}
+	if err := setNumber(j, metaDiverged, uint64(missing.First)); err != nil {
+		return err
+	}
+	return setNumber(j, metaRenumbered, uint64(missing.Last))
+}
+
+func readMissing(j *store.JournalTx) (crm.SeqRange, error) {
+	last, err := getNumber(j, metaRenumbered)
+	if err != nil || last == 0 {
+		return crm.SeqRange{}, err
+	}
+	first, err := getNumber(j, metaDiverged)
+	return crm.SeqRange{First: crm.Seq(first), Last: crm.Seq(last)}, err
+}
+
+// missingOwnEdits returns the range of the last renumbering until the base has passed it, and then zero. Until then,
+// the masters may have edits from this node that are neither in the base nor pending. A record version that includes
+// this node's Seq would wrongly claim that the reader saw them.
+func missingOwnEdits(j *store.JournalTx, tx *store.Tx) (crm.SeqRange, error) {
+	missing, err := readMissing(j)
+	if err != nil || missing.Last == 0 {
+		return crm.SeqRange{}, err
+	}
+	if decided, err := getNumber(tx, metaDecided); err != nil || crm.Seq(decided) >= missing.Last {
+		return crm.SeqRange{}, err
+	}
+	return missing, nil
 }
 
 // firstUnsentSeq returns the Seq of the first local edit that the masters do not have, or 0 if the chain
@@ -166,6 +201,9 @@ type renumbering struct {
 	alreadySent                            []crm.Seq           // outbox entries that the masters are assumed to have
 	newSeqs                                map[crm.Seq]crm.Seq // old Seq → new Seq
 }
+
+// renumberingRoom is the number of bytes that a mutation leaves free for a Gap and a longer Seq.
+const renumberingRoom = 3 * binary.MaxVarintLen64
 
 // appendRenumbered appends m under its new number and returns the chain hash after it.
 func appendRenumbered(j *store.JournalTx, m *unsentEdit, s seqMapper, prev crm.ChainHash) (crm.ChainHash, error) {

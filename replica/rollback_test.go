@@ -8,6 +8,7 @@ import (
 
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/catalog"
+	"github.com/tradepost-crm/tradepost/store"
 )
 
 // withJournal returns a copy of dir whose journal comes from another directory.
@@ -105,6 +106,37 @@ func TestRollback_MissingOwnEditsCountAsUnseen(t *testing.T) {
 		c.wantSameAs(m)
 		c.wantConsistent()
 	})
+}
+
+// An edit that is made after the renumbering, but before the other copy's edits arrive, is concurrent with them too.
+func TestRollback_DeletionCollidesWithMissingOwnRestore(t *testing.T) {
+	bubble(t, func(t *testing.T) {
+		m := newScriptedMaster(t)
+		m.edit(account("acme", text(accTerritory, "north")))
+		b := start(t, m, t.TempDir())
+		old := copyFiles(t, b.dir)
+		deletion := crm.Op{Kind: crm.OpDelete, Entity: catalog.Account, Record: id("acme"), BaseVersion: b.version("acme")}
+		b.commit(deletion)
+		b.commit(crm.Op{Kind: crm.OpRestore, Entity: catalog.Account, Record: id("acme")})
+		synctest.Wait()
+		b.stop()
+
+		m.set(func() { m.holdFeed, m.busyReplies = true, 1<<20 })
+		c := start(t, m, old)
+		time.Sleep(time.Minute)
+		seq := c.commit(deletion)
+		m.set(func() { m.holdFeed, m.busyReplies = false, 0 })
+		time.Sleep(time.Hour)
+		synctest.Wait()
+		c.want(c.outcome(seq), "parked deleted")
+	})
+}
+
+func TestFollows_EntryRedactedAfterRenumbering(t *testing.T) {
+	e := store.Entry{Seq: 9, Prev: crm.ChainHash{1}, Chain: crm.ChainHash{2}, Redacted: true}
+	if !follows(e, replicaNode, e.Prev) || follows(e, replicaNode, crm.ChainHash{3}) {
+		t.Error("the entry must follow its previous hash, and no other")
+	}
 }
 
 // rolledBackDir simulates restoring an old disk backup. It returns a copy of a node's directory after one

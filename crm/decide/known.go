@@ -81,7 +81,7 @@ func (kn *knowledge) sawValue(cur *crm.Cell, op *crm.Op) bool {
 
 // nodeSaw implements [Draft.Saw].
 func (kn *knowledge) nodeSaw(s crm.Stamp) bool {
-	return s.Node == kn.m.Node || s.Rev == crm.Pending || s.Rev <= kn.knownRev()
+	return s.Node == kn.m.Node && !kn.m.Gap.Contains(s.Seq) || s.Rev == crm.Pending || s.Rev <= kn.knownRev()
 }
 
 // nodeHad reports whether the author's node had received the edit with stamp s. An op's record version covers
@@ -98,10 +98,12 @@ func (kn *knowledge) markRestored(r *crm.Record) {
 	}
 }
 
-// nodeHadRestore reports whether the author's node had the last restore or unmerge of r, if there was one.
+// nodeHadRestore reports whether the author's node had the last restore or unmerge of r, if there was one. The mark
+// has no Seq, so it counts as part of the mutation's gap.
 func (kn *knowledge) nodeHadRestore(r *crm.Record) bool {
 	c := r.Cell(crm.FieldRestored)
-	return c == nil || kn.nodeSaw(crm.Stamp{Rev: c.Stamp.Rev, Node: crm.NodeID(c.Value.Int())})
+	return c == nil || c.Stamp.Rev == kn.env.Rev ||
+		kn.nodeSaw(crm.Stamp{Rev: c.Stamp.Rev, Node: crm.NodeID(c.Value.Int()), Seq: kn.m.Gap.First})
 }
 
 // nodeHadValue is like nodeHad for a value of r. A merge gives the values that it copies its own revision. If the

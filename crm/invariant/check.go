@@ -140,7 +140,9 @@ func (c *checker) checkSubject(s *subject) error {
 		}
 		before, after := inv.breaches(c.before, was), inv.breaches(c.after, s.record)
 		worse, unchanged := compare(before, after)
-		covered := slices.ContainsFunc(inv.coveredBy, func(name string) bool { return slices.Contains(reported, name) })
+		// closeRepaired cannot tell two copies of a disk apart, so each of their breaches gets its own item.
+		covered := c.Mutation().Gap.IsEmpty() &&
+			slices.ContainsFunc(inv.coveredBy, func(name string) bool { return slices.Contains(reported, name) })
 		worse = slices.DeleteFunc(worse, func(b breach) bool {
 			return covered || inv.byEdits && !c.isCollision(b) || b.undoable && c.Mutation().Intent == crm.IntentImportUndo
 		})
