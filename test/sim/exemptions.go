@@ -100,18 +100,13 @@ var (
 		"If an edit is corrupted or purged at its branch before it can be sent or resent, its review item does not "+
 			"have its values.")
 	exemptRepeatedValue = newExemption("repeated-value", "I27", modelOnly, 1,
-		"A field has one stamp. If an edit or a merge repeats its value, or the value is derived, only the edit "+
-			"with the stamp is followed.")
+		"A field has one stamp. If an edit or a merge repeats its value, or the value is derived at once, only "+
+			"the edit with the stamp is followed.")
+	exemptDerivedValue = newExemption("derived-value", "I27", modelOnly, 2,
+		"A derived value replaces an entered one, as when a confirmed order is shipped. It is followed instead.")
 	exemptLinkToItself = newExemption("link-to-itself", "I27", modelOnly, 0.1,
 		"A merge of two linked records clears the link.")
 	exemptKnownToNode = newExemption("known-to-node", "I27", "P4", 0.1,
-		"A value can be removed without a review item if the author's node had it, even though the page did not "+
-			"show it. I13 allows an edit of the field to do so only in its own two cases.")
-	exemptDeletionOnCopiedDisk = newExemption("deletion-on-copied-disk", "I27", "P13", 0.2,
-		"If one copy of a disk deletes a record and another edits a record below it, both edits apply without a "+
-			"review item.")
-
-	exemptCollisionOnCopiedDisk = newExemption("collision-on-copied-disk", "I28", "P13", 0.2,
-		"Edits on two copies of one disk do not count as concurrent, so a payment that both record is not "+
-			"reported.")
+		"A deletion, merge or undo can remove a value without a review item if the author's node had it, even "+
+			"though the page did not show it.")
 )

@@ -109,7 +109,7 @@ type Read struct {
 	MinRev          crm.Rev  // for a leader read, the latest revision that any client had seen when it started
 	LowestMasterRev crm.Rev  // for a bounded read, the lowest revision of any master MaxStale before the read
 	ClockChanged    bool     // the node's clock changed recently, so the node cannot measure staleness
-	Corrupt         bool     // the base is known to be corrupt
+	Corrupt         bool     // the base is known to lack a record
 	RenumberedSeq   crm.Seq  // for a session read, the token's sequence number after renumbering
 
 	Listed  []crm.RecordID // accounts from a list sorted by name

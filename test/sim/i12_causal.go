@@ -129,7 +129,7 @@ func (t *Timeline) eachFieldChange(schema *crm.Schema, d *Decision, e *Edit, che
 		k := recordOf(op)
 		before, after, entity := t.State(k, d.Rev-1), t.State(k, d.Rev), schema.EntityByID(op.Entity)
 		staysLive := before != nil && !before.Deleted && after != nil && !after.Deleted
-		setsFields := op.Kind == crm.OpPatch || op.Kind == crm.OpTransition
+		setsFields := op.Kind == crm.OpPatch || op.Kind == crm.OpTransition || op.Kind == crm.OpSetRemove
 		if !staysLive || entity == nil || !setsFields || t.repeatsUndo(d, op) {
 			continue
 		}

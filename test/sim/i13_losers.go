@@ -23,7 +23,7 @@ func losingValuesKept(h *History) error {
 			return c.checkRemovedElements(h)
 		}
 		current := c.after.Value(c.field.ID)
-		if h.hadSeen(c.edit, c.previous()) || c.before.Value.Equal(c.requested) {
+		if h.sawOnPage(c.edit, c.previous()) || c.before.Value.Equal(c.requested) {
 			return nil
 		}
 		requested := c.requested
@@ -34,12 +34,17 @@ func losingValuesKept(h *History) error {
 			if !v.Equal(current) && !c.decision.preservesValue(v) {
 				err := fmt.Errorf("edit %d of %s.%s conflicted with %q at rev %d; the field is now %q, and %q was lost",
 					c.edit.ID, c.key, c.field.Name, c.before.Value, c.decision.Rev, current, v)
-				replaced := exemptReplacedBeforeRestore.when(c.seenSuperseded(c.before.Stamp))
-				return h.unless(cmp.Or(replaced, exemptEqualValueSeen.when(c.seenConfirmed())), err)
+				return h.unless(c.exemptionFromKeeping(), err)
 			}
 		}
 		return nil
 	})
+}
+
+// exemptionFromKeeping returns why the change may overwrite a value that its page did not show, or nil.
+func (c fieldChange) exemptionFromKeeping() *Exemption {
+	replaced := exemptReplacedBeforeRestore.when(c.seenSuperseded(c.before.Stamp))
+	return cmp.Or(replaced, exemptEqualValueSeen.when(c.seenConfirmed()))
 }
 
 // seenConfirmed reports whether the author saw the previous value under the stamp of a later edit that set it again,
@@ -55,12 +60,12 @@ func (c fieldChange) seenConfirmed() bool {
 	})
 }
 
-// checkRemovedElements checks that a patch removes only set elements that its author had seen.
+// checkRemovedElements checks that an op removes only set elements that its author had seen.
 func (c fieldChange) checkRemovedElements(h *History) error {
 	current := c.after.Value(c.field.ID).Set()
 	for i, elem := range c.before.Value.Set() {
 		stamp := c.before.Elems[i]
-		if slices.Contains(current, elem) || h.hadSeen(c.edit, write{c.key, c.field.ID, elem, stamp}) {
+		if slices.Contains(current, elem) || h.sawOnPage(c.edit, write{c.key, c.field.ID, elem, stamp}) {
 			continue
 		}
 		// A patch that lists an element which the branch already shows leaves its stamp as it is there, but adds

@@ -21,8 +21,8 @@ func factsKept(h *History) error {
 			continue
 		}
 		for _, f := range factsOf(final.at(d.Rev), e, d) {
-			follow := func(s state) error { return f.follow(s, decisions[i:]) }
-			if err := final.checkAcrossCopies(exemptDeletionOnCopiedDisk, follow); err != nil {
+			h.countCase()
+			if err := f.follow(final, decisions[i:]); err != nil {
 				return err
 			}
 		}
@@ -86,22 +86,35 @@ func (f fact) write() write {
 // follow checks the fact after each of the decisions, the first of which is its own.
 func (f fact) follow(final state, decisions []*Decision) error {
 	var item *crm.Record     // the review item that last named the fact
-	var exemption *Exemption // the first reason why the fact may get lost
+	var exemption *Exemption // why the fact may get lost, since it was last intact
+	derived := false
 	for i, d := range decisions {
 		s := final.at(d.Rev)
 		visible := f.isVisible(s)
 		if visible {
 			item = nil
 		}
+		if visible && !derived && f.isDerived(s) {
+			derived = true
+			s.countExempted(exemptDerivedValue)
+		}
 		accountedFor := visible || item != nil && s.record(keyOf(item)) == item
 		if i > 0 && (!accountedFor || f.isReplacedBy(s, d, visible)) {
 			e := s.Edit(d.Edit)
-			if s.knew(e, f.write()) {
+			if f.wasKnownTo(s, e) || !accountedFor && e.Screens[recordOf(f.op)].shows(f.write()) {
 				return nil
 			}
-			exemption = cmp.Or(exemption, exemptKnownToNode.when(s.nodeHad(e, f.edit)))
+			if s.nodeHad(e, f.edit) {
+				if c := f.overwriteIn(s, d); c == nil {
+					exemption = cmp.Or(exemption, exemptKnownToNode)
+				} else if c.exemptionFromKeeping() != nil {
+					return nil // I13 counts it
+				}
+			}
 		}
-		if exemption == nil {
+		if visible && (f.field == nil || f.isStored(s)) {
+			exemption = nil
+		} else if exemption == nil {
 			exemption = f.exemptionAfter(s, d, visible)
 		}
 		if accountedFor {
@@ -116,6 +129,36 @@ func (f fact) follow(final state, decisions []*Decision) error {
 		item = items[n]
 	}
 	return nil
+}
+
+// wasKnownTo reports whether the author of e had seen the fact, and a disk of the author's node had it.
+func (f fact) wasKnownTo(s state, e *Edit) bool {
+	return s.hadSeen(e, f.write()) && (s.nodeHad(e, f.edit) || onCopiedDisks(e, f.edit))
+}
+
+// overwriteIn returns the field change with which d overwrote the fact, or nil.
+func (f fact) overwriteIn(s state, d *Decision) (found *fieldChange) {
+	if !f.isSetAgainBy(d) || f.isStored(s) {
+		return nil
+	}
+	w := f.write()
+	_ = s.eachFieldChange(func(c fieldChange) error { // the callback never fails
+		if c.decision == d && c.key == w.record && c.field == f.field && c.before != nil && sameAuthor(c.before.Stamp, w.stamp) {
+			found = &c
+		}
+		return nil
+	})
+	return found
+}
+
+// isDerived reports whether a different, derived value has taken the place of the fact's.
+func (f fact) isDerived(s state) bool {
+	r := s.resolve(recordOf(f.op))
+	if f.field == nil || r == nil {
+		return false
+	}
+	c := r.Cell(f.field.ID)
+	return c != nil && c.Stamp.Derived() && !c.Value.Equal(f.value)
 }
 
 // exemptionAfter returns why the fact may get lost in or after the decision d, or nil.
@@ -146,9 +189,12 @@ func (f fact) isReversedBy(s state, d *Decision) bool {
 	if f.op.Kind == crm.OpDelete {
 		return has(crm.OpRestore) && s.editOf(before.Stamp) == f.edit
 	}
-	mark := before.Cell(crm.FieldRestored)
-	isLastRestore := f.op.Kind == crm.OpRestore && mark != nil && mark.Stamp.Rev <= f.decision.Rev
-	return isLastRestore && has(crm.OpDelete) && s.editOf(s.at(f.decision.Rev).record(k).Stamp) == f.edit
+	for rev := f.decision.Rev; rev < s.rev; rev++ {
+		if r := s.at(rev).record(k); r == nil || r.Deleted {
+			return false // d reverses a later restore
+		}
+	}
+	return f.op.Kind == crm.OpRestore && has(crm.OpDelete) && s.editOf(s.at(f.decision.Rev).record(k).Stamp) == f.edit
 }
 
 // isReplacedBy reports whether d replaces the fact without changing whether it is visible.
@@ -194,7 +240,7 @@ func (f fact) isMergedWithEqualBy(s state, d *Decision) bool {
 		return false
 	}
 	kept := s.cell(s.resolve(recordOf(f.op)), f.field.Name).Stamp
-	return f.isStored(before) && !f.isStored(s) && !s.knew(s.Edit(d.Edit), write{stamp: kept})
+	return f.isStored(before) && !f.isStored(s) && !s.hadSeen(s.Edit(d.Edit), write{stamp: kept})
 }
 
 // isLinkToItself reports whether the fact links two records that have since been merged. The merge clears the
@@ -223,10 +269,18 @@ func (f fact) isVisible(s state) bool {
 	case f.op.Kind == crm.OpDelete:
 		return r == nil || r.Deleted
 	case f.op.Kind == crm.OpRestore:
-		before := s.at(s.rev - 1).record(recordOf(f.op))
-		return r != nil && r.ID == f.op.Record && (!f.isHidden(s, r) || before != nil && !before.Deleted && !r.Deleted)
+		return r != nil && r.ID == f.op.Record && !r.Deleted && (!f.isHidden(s, r) || f.changedNothing(s))
 	}
 	return r != nil && r == s.resolve(store.RecordKey{Entity: f.op.Entity, ID: f.op.MergeSurvivorID()})
+}
+
+// changedNothing reports whether the fact's decision found its record live, and at most marked it as restored.
+func (f fact) changedNothing(s state) bool {
+	before, after := s.at(f.decision.Rev-1).record(recordOf(f.op)), s.at(f.decision.Rev).record(recordOf(f.op))
+	changed := func(c crm.Cell) bool {
+		return c.Stamp.Rev == f.decision.Rev && c.Field != crm.FieldRestored && c.Field != crm.FieldCombinedRev
+	}
+	return before != nil && !before.Deleted && !after.Deleted && !slices.ContainsFunc(after.Cells, changed)
 }
 
 // isHidden reports whether r is missing or deleted, or is below a record whose deletion the fact's author had
@@ -236,7 +290,7 @@ func (f fact) isHidden(s state, r *crm.Record) bool {
 		return true
 	}
 	for p := s.parent(r); p != nil; p = s.parent(p) {
-		if p.Deleted && !s.knew(f.edit, write{stamp: p.Stamp}) {
+		if p.Deleted && !s.hadSeen(f.edit, write{stamp: p.Stamp}) {
 			return true
 		}
 	}
@@ -274,8 +328,7 @@ func (f fact) isNamedBy(s state, item *crm.Record) bool {
 	if code != crm.CodeDeleted && code != crm.CodeInvariant {
 		return false
 	}
-	if f.op.Kind == crm.OpDelete && code == crm.CodeDeleted && mentions(recordOf(f.op)) &&
-		strings.Contains(item.Value(crm.ReviewOps).Str(), `"delete"`) {
+	if f.op.Kind == crm.OpDelete && code == crm.CodeDeleted && offersDeletion(item, f.op.Record) {
 		return true
 	}
 	for _, k := range f.holders {
@@ -289,4 +342,11 @@ func (f fact) isNamedBy(s state, item *crm.Record) bool {
 		}
 	}
 	return false
+}
+
+// offersDeletion reports whether one of a review item's ops deletes the record.
+func offersDeletion(item *crm.Record, id crm.RecordID) bool {
+	var ops []crm.OpJSON
+	deletes := func(op crm.OpJSON) bool { return op.Op == crm.OpDelete.String() && op.Record == id.String() }
+	return json.Unmarshal([]byte(item.Value(crm.ReviewOps).Str()), &ops) == nil && slices.ContainsFunc(ops, deletes)
 }

@@ -27,16 +27,11 @@ func collisionsReported(h *History) error {
 		{catalog.Account, state.accountContradiction},
 	} {
 		for _, r := range s.all(subject.entity) {
-			err := s.checkAcrossCopies(exemptCollisionOnCopiedDisk, func(s state) error {
-				what := subject.contradiction(s, r)
-				if what == "" || slices.ContainsFunc(items, func(item *crm.Record) bool { return s.lists(item, r) }) {
-					return nil
-				}
+			h.countCase()
+			what := subject.contradiction(s, r)
+			if what != "" && !slices.ContainsFunc(items, func(item *crm.Record) bool { return s.lists(item, r) }) {
 				creator := r.Value(crm.FieldCreatedBy).Str()
 				return fmt.Errorf("%s, created by %s, %s, and no review item reports that", keyOf(r), creator, what)
-			})
-			if err != nil {
-				return err
 			}
 		}
 	}

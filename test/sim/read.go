@@ -85,7 +85,8 @@ func (b *branchNode) tryRead(p *pendingRead) bool {
 		b.sendDue() // the read may have found corruption that needs a repair
 		return b.failIfExpired(p, readErrorCode(err))
 	}
-	read.At, read.Corrupt = b.sim.scheduler.now, b.isCorrupt()
+	read.At = b.sim.scheduler.now
+	read.Corrupt = slices.ContainsFunc(b.unrepairedCorruptions(), func(c *Corruption) bool { return c.Missing })
 	if consistency.Level == crm.Bounded {
 		read.LowestMasterRev, read.ClockChanged = b.sim.lowestHeadAt(read.At-consistency.MaxStale), b.clockSetAt > read.At-consistency.MaxStale-readTimeout
 	}

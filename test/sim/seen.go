@@ -22,6 +22,11 @@ func (h *History) hadSeen(e *Edit, w write) bool {
 	if e == nil || w.field == 0 || e.Screens[w.record].Stamps == nil {
 		return h.nodeHad(e, h.editOf(w.stamp))
 	}
+	return h.sawOnPage(e, w)
+}
+
+// sawOnPage is hadSeen for checks that require a page as evidence.
+func (h *History) sawOnPage(e *Edit, w write) bool {
 	for ; e != nil; e = h.editOf(e.Screens[w.record].Stamps[w.field]) {
 		if e.Screens[w.record].shows(w) {
 			return true

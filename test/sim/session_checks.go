@@ -26,7 +26,8 @@ type catchUp struct {
 // received. On a link that keeps breaking, the catch-up would never finish.
 func (b *branchNode) checkStaged() {
 	part := b.catchUp.last
-	if part == nil || part.Final || b.catchUp.mayDiscard || b.disk.full || b.disk.syncFailed || b.isCorrupt() {
+	cannotStore := b.disk.full || b.disk.syncFailed || len(b.unrepairedCorruptions()) > 0
+	if part == nil || part.Final || b.catchUp.mayDiscard || cannotStore {
 		return
 	}
 	if staged := b.rep.Status().StagedRev; staged < part.Upto.Rev {

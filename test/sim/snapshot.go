@@ -44,22 +44,17 @@ func recordsIn(tx *store.Tx) (live, tombstones []*crm.Record, err error) {
 // the run converged. If check is set, it also runs the integrity check, which costs several full reads of
 // the files.
 func (b *branchNode) snapshot(final, check bool) error {
-	if b.rep.Status().Cursor == 0 || b.isCorrupt() && !final {
+	if b.rep.Status().Cursor == 0 || len(b.unrepairedCorruptions()) > 0 && !final {
 		return nil // the base is empty or corrupt
 	}
 	s := &Snapshot{At: b.sim.scheduler.now, Disk: b.diskID, Final: final, Role: roleReplica}
+	baseOnly := len(b.unrepairedJournalCorruptions()) > 0 && !final
 	err := b.disk.withoutCrash(func() error { // like any read, it first tries to update a journal that is behind
-		return b.rep.ViewFiles(func(j *store.JournalTx, tx *store.Tx) (err error) {
-			if s.Base, s.Tombstones, err = recordsIn(tx); err != nil {
-				return err
-			}
-			if s.Rev, err = tx.Rev(); err != nil {
-				return err
-			}
-			if s.Timeline, err = tx.Timeline(); err != nil {
-				return err
-			}
-			if s.Lineage, err = tx.Lineage(); err != nil {
+		if _, base := b.rep.Files(); baseOnly {
+			return base.View(s.readBase)
+		}
+		return b.rep.ViewFiles(func(j *store.JournalTx, tx *store.Tx) error {
+			if err := s.readBase(tx); err != nil {
 				return err
 			}
 			return s.readPending(j)
@@ -68,7 +63,7 @@ func (b *branchNode) snapshot(final, check bool) error {
 	if err != nil {
 		return fmt.Errorf("read %s: %w", b.name, err)
 	}
-	if check {
+	if check && !baseOnly {
 		findings, err := b.rep.Check(context.Background())
 		if err != nil {
 			return fmt.Errorf("check %s: %w", b.name, err)
@@ -79,6 +74,21 @@ func (b *branchNode) snapshot(final, check bool) error {
 	}
 	b.sim.history.Snapshots = append(b.sim.history.Snapshots, s)
 	return nil
+}
+
+// readBase reads a replica's base.
+func (s *Snapshot) readBase(tx *store.Tx) (err error) {
+	if s.Base, s.Tombstones, err = recordsIn(tx); err != nil {
+		return err
+	}
+	if s.Rev, err = tx.Rev(); err != nil {
+		return err
+	}
+	if s.Timeline, err = tx.Timeline(); err != nil {
+		return err
+	}
+	s.Lineage, err = tx.Lineage()
+	return err
 }
 
 // readPending reads the pending mutations and the overlay.

@@ -15,8 +15,6 @@ type state struct {
 	*History
 	schema *crm.Schema
 	rev    crm.Rev
-
-	copiesAsOne bool // all copies of a disk count as having each other's edits, as the masters assume
 }
 
 // finalState returns the state at the end of the run.
@@ -124,24 +122,7 @@ func (h *History) survivingDecisions() iter.Seq[*Decision] {
 // editOf returns the script edit that made a stamp, or nil.
 func (h *History) editOf(s crm.Stamp) *Edit { return h.Edit(editOfActor(s.Actor)) }
 
-// checkAcrossCopies counts and checks a case. It applies x if the case fails only because two copies of a disk
-// did not have each other's edits.
-func (s state) checkAcrossCopies(x *Exemption, check func(state) error) error {
-	s.countCase()
-	err := check(s)
-	if err == nil {
-		return nil
-	}
-	s.copiesAsOne = true
-	return s.unless(x.when(check(s) == nil), err)
-}
-
-// knew is hadSeen under the state's assumption about copied disks.
-func (s state) knew(e *Edit, w write) bool {
-	return s.hadSeen(e, w) || s.copiesAsOne && onCopiedDisks(e, s.editOf(w.stamp))
-}
-
 // concurrent reports whether neither of the edits that made two stamps had seen the other.
 func (s state) concurrent(a, b crm.Stamp) bool {
-	return !s.knew(s.editOf(a), write{stamp: b}) && !s.knew(s.editOf(b), write{stamp: a})
+	return !s.hadSeen(s.editOf(a), write{stamp: b}) && !s.hadSeen(s.editOf(b), write{stamp: a})
 }

@@ -31,10 +31,14 @@ func (h *History) unless(x *Exemption, violation error) error {
 	if x == nil || violation == nil {
 		return violation
 	}
+	h.countExempted(x)
+	return nil
+}
+
+func (h *History) countExempted(x *Exemption) {
 	if h.Tally != nil {
 		h.Tally.Exempted[x]++
 	}
-	return nil
 }
 
 // when returns x if the condition holds, and otherwise nil.
