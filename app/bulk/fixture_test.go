@@ -17,8 +17,8 @@ import (
 	"github.com/tradepost-crm/tradepost/store"
 )
 
-// A testNode is a node on which a test opens its own jobs, so that it can stop and reopen them. The tests in the
-// directory integration use the jobs that the node itself runs.
+// A testNode is a node on which a test opens its own jobs, so that it can stop and reopen them. Tests without one
+// use the jobs that the node itself runs.
 type testNode struct {
 	*servertest.Node
 	tb testing.TB

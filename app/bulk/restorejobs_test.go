@@ -1,4 +1,4 @@
-package integration
+package bulk_test
 
 import (
 	"fmt"

@@ -1,5 +1,4 @@
-// Package integration tests imports and mass updates on real nodes.
-package integration
+package bulk_test
 
 import (
 	"context"
@@ -381,11 +380,4 @@ func TestImport_Online(t *testing.T) {
 		}
 		wantNames(t, "J", map[string]string{"J0": "Held J0", "J1": "Jarrah", "J2": "Juniper"})
 	})
-}
-
-func must(tb testing.TB, err error) {
-	tb.Helper()
-	if err != nil {
-		tb.Fatal(err)
-	}
 }
