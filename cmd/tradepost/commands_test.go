@@ -15,7 +15,6 @@ import (
 	"github.com/tradepost-crm/tradepost/internal/auth"
 	"github.com/tradepost-crm/tradepost/server"
 	"github.com/tradepost-crm/tradepost/server/config"
-	"github.com/tradepost-crm/tradepost/server/httpapi"
 	"github.com/tradepost-crm/tradepost/server/servertest"
 )
 
@@ -304,7 +303,7 @@ func TestRaftCommands(t *testing.T) {
 // withWAN gives a node the controls of one simulated link, as `tradepost dev` does.
 func withWAN(_ *config.Settings, env *config.Env) {
 	var cut atomic.Bool
-	env.WAN = &httpapi.WAN{
+	env.WAN = &config.WAN{
 		Links: func(context.Context) ([]api.SimulatedLink, error) {
 			return []api.SimulatedLink{{A: "lisbon", B: "tokyo", RTTMillis: 255.5, Bytes: 1024, Cut: cut.Load()}}, nil
 		},

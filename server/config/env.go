@@ -12,7 +12,6 @@ import (
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/internal/auth"
 	"github.com/tradepost-crm/tradepost/internal/crashloop"
-	"github.com/tradepost-crm/tradepost/server/httpapi"
 )
 
 // Env holds a node's external dependencies. Zero fields select the real clock, network and so on.
@@ -27,8 +26,8 @@ type Env struct {
 	WaitForGossipTimers bool // wait for gossip's timers on shutdown; a synctest bubble must end with none pending
 	NoHTTP              bool // disables HTTP, because a node in virtual time has no real port
 
-	WAN        *httpapi.WAN  // controls the simulated WAN; nil in production
-	Demo       *httpapi.Demo // sign-in links and the web app's WAN switch for `tradepost dev`; nil in production
+	WAN        *WAN          // controls the simulated WAN; nil in production
+	Demo       *Demo         // sign-in links and the web app's WAN switch for `tradepost dev`; nil in production
 	MaxBackoff time.Duration // longest wait before a replica reconnects; 0: the default of package replica
 	Version    string        // build version, reported in metrics
 

@@ -10,6 +10,7 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/internal/auth"
 	"github.com/tradepost-crm/tradepost/internal/simnet"
+	"github.com/tradepost-crm/tradepost/server/config"
 	"github.com/tradepost-crm/tradepost/server/demo/sample"
 	"github.com/tradepost-crm/tradepost/server/httpapi"
 )
@@ -33,8 +34,8 @@ func (m *Member) signInLink(user sample.User) string {
 }
 
 // demoRoutes returns the configuration of the node's demo routes.
-func (m *Member) demoRoutes() *httpapi.Demo {
-	d := &httpapi.Demo{Users: map[string]crm.RecordID{}}
+func (m *Member) demoRoutes() *config.Demo {
+	d := &config.Demo{Users: map[string]crm.RecordID{}}
 	for user, key := range m.c.signInKeys {
 		d.Users[key] = user.ID
 	}

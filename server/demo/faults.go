@@ -10,7 +10,7 @@ import (
 
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
-	"github.com/tradepost-crm/tradepost/server/httpapi"
+	"github.com/tradepost-crm/tradepost/server/config"
 )
 
 // Cut disconnects the named node's city from all other cities.
@@ -59,8 +59,8 @@ func (c *Cluster) ApplyFaultBetween(a, b string, fault func(a, b string) error) 
 }
 
 // wanControls returns the hooks through which the HTTP API controls the simulated WAN.
-func (c *Cluster) wanControls() *httpapi.WAN {
-	return &httpapi.WAN{
+func (c *Cluster) wanControls() *config.WAN {
+	return &config.WAN{
 		Links:     func(context.Context) ([]api.SimulatedLink, error) { return c.links(), nil },
 		Cut:       func(_ context.Context, site string) error { return c.Cut(site) },
 		Satellite: func(_ context.Context, site string) error { return c.Satellite(site) },

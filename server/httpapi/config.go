@@ -29,6 +29,7 @@ import (
 	"github.com/tradepost-crm/tradepost/internal/backup"
 	"github.com/tradepost-crm/tradepost/internal/probe"
 	"github.com/tradepost-crm/tradepost/internal/tracing"
+	"github.com/tradepost-crm/tradepost/server/config"
 )
 
 // Config configures a Server. App, Reports, Analytics, Accounts, Authenticate, Status and Registry are required.
@@ -66,13 +67,13 @@ type Config struct {
 	Masters         Masters
 	Peering         Peering
 	Backups         *Backups
-	WAN             *WAN
+	WAN             *config.WAN
 	Prober          *probe.Prober
 	Rollouts        *Rollouts
 	Recovery        *records.Recovery
 
-	Demo         *Demo  // nil: the demo routes do not exist
-	CookieSuffix string // appended to cookie names; must differ between nodes that share a host name
+	Demo         *config.Demo // nil: the demo routes do not exist
+	CookieSuffix string       // appended to cookie names; must differ between nodes that share a host name
 
 	Version    string   // the release that the MCP endpoint reports
 	MCPWriters []string // names of the service accounts that may use the MCP write tools
@@ -103,14 +104,6 @@ type Peers struct {
 	List               func(ctx context.Context) ([]api.Peer, error)
 	Remove             func(ctx context.Context, id string) error
 	TransferLeadership func(ctx context.Context, id string) error // an empty id lets Raft choose the new leader
-}
-
-// WAN holds the operations on a simulated WAN.
-type WAN struct {
-	Links     func(ctx context.Context) ([]api.SimulatedLink, error)
-	Cut       func(ctx context.Context, site string) error
-	Satellite func(ctx context.Context, site string) error
-	Heal      func(ctx context.Context, site string) error // restores a site's links; an empty site restores all links
 }
 
 // Masters manages voters, cluster versions and the gossip key. These operations work on any master, not only

@@ -13,19 +13,6 @@ import (
 // DemoSignInPath is the path of a demo sign-in link. The query parameter "key" holds the secret.
 const DemoSignInPath = "/demo/signin"
 
-// Demo configures the routes that exist only in `tradepost dev`: sign-in links, the link to the mail catcher,
-// simulated calls, and the WAN switch. They serve only requests from this machine and are not in the OpenAPI document.
-type Demo struct {
-	Users     map[string]crm.RecordID // user IDs, keyed by the secret in each user's sign-in link
-	Online    func() bool             // reports whether this branch's WAN is up; nil at a master
-	SetOnline func(online bool) error // restores or cuts this branch's WAN; nil at a master
-
-	Satellite    func() bool         // reports whether this branch is on a satellite link; nil at a master
-	SetSatellite func(on bool) error // nil at a master
-
-	MailCatcher string // secret URL of the mail catcher; optional
-}
-
 // demoWAN is the state of the web app's switches for the branch's link. A request may omit one.
 type demoWAN struct {
 	Online    *bool `json:"online"`
@@ -41,11 +28,11 @@ func (s *Server) demoRoutes() []route {
 		newRoute("POST /demo/call", "", staff, app.AuditAction, handleCall(s.phone.Simulate), "")}
 	if d.SetOnline != nil {
 		routes = append(routes,
-			newRoute("GET /demo/wan", "", staff, app.AuditDenials, handle(d.showWAN), "", whileLocked),
-			newRoute("PUT /demo/wan", "", staff, app.AuditAction, handleNoResult(d.setWAN), "", whileLocked))
+			newRoute("GET /demo/wan", "", staff, app.AuditDenials, handle(s.showDemoWAN), "", whileLocked),
+			newRoute("PUT /demo/wan", "", staff, app.AuditAction, handleNoResult(s.setDemoWAN), "", whileLocked))
 	}
 	if d.MailCatcher != "" {
-		routes = append(routes, newRoute("GET /demo/mail", "", staff, app.AuditDenials, handleStream(d.openMailCatcher), ""))
+		routes = append(routes, newRoute("GET /demo/mail", "", staff, app.AuditDenials, handleStream(s.openMailCatcher), ""))
 	}
 	for i, r := range routes {
 		routes[i].serve = func(x *exchange) error {
@@ -97,16 +84,18 @@ func (s *Server) isDemoSession(method string) bool {
 	return s.cfg.Demo != nil && method == identity.MethodDemo
 }
 
-func (d *Demo) openMailCatcher(x *exchange, _ app.None) error {
-	http.Redirect(x, x.r, d.MailCatcher, http.StatusFound)
+func (s *Server) openMailCatcher(x *exchange, _ app.None) error {
+	http.Redirect(x, x.r, s.cfg.Demo.MailCatcher, http.StatusFound)
 	return nil
 }
 
-func (d *Demo) showWAN(*exchange, app.None) (demoWAN, error) {
+func (s *Server) showDemoWAN(*exchange, app.None) (demoWAN, error) {
+	d := s.cfg.Demo
 	return demoWAN{Online: new(d.Online()), Satellite: new(d.Satellite())}, nil
 }
 
-func (d *Demo) setWAN(_ *exchange, in demoWAN) error {
+func (s *Server) setDemoWAN(_ *exchange, in demoWAN) error {
+	d := s.cfg.Demo
 	if in.Satellite != nil {
 		if err := d.SetSatellite(*in.Satellite); err != nil || in.Online == nil {
 			return err

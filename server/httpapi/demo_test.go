@@ -12,6 +12,7 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/catalog"
 	"github.com/tradepost-crm/tradepost/internal/audit"
+	"github.com/tradepost-crm/tradepost/server/config"
 	"github.com/tradepost-crm/tradepost/server/httpapi"
 )
 
@@ -19,7 +20,7 @@ import (
 func enableDemo(t *testing.T, s *signInServer) (online *bool) {
 	t.Helper()
 	online = new(true)
-	demo := &httpapi.Demo{Users: map[string]crm.RecordID{}, Online: func() bool { return *online }, SetOnline: func(v bool) error { *online = v; return nil }}
+	demo := &config.Demo{Users: map[string]crm.RecordID{}, Online: func() bool { return *online }, SetOnline: func(v bool) error { *online = v; return nil }}
 	demo.Satellite = func() bool { return false }
 	for key, user := range map[string]string{"ana-key": s.ana, "rui-key": s.rui} {
 		id, err := crm.ParseRecordID(user)

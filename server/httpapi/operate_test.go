@@ -12,6 +12,7 @@ import (
 	"github.com/tradepost-crm/tradepost/client"
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/server/config"
 	"github.com/tradepost-crm/tradepost/server/httpapi"
 	"github.com/tradepost-crm/tradepost/server/servertest"
 )
@@ -57,7 +58,7 @@ func TestOperate(t *testing.T) {
 			record("transfer", id)
 			return peers.TransferLeadership(ctx, id)
 		}
-		c.WAN = &httpapi.WAN{
+		c.WAN = &config.WAN{
 			Links: func(context.Context) ([]api.SimulatedLink, error) { return []api.SimulatedLink{link}, nil },
 			Cut:   func(_ context.Context, site string) error { record("cut", site); return nil },
 			Heal:  func(_ context.Context, site string) error { record("heal", site); return nil },

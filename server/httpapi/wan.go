@@ -12,10 +12,11 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/fleet/wan"
 	"github.com/tradepost-crm/tradepost/internal/probe"
+	"github.com/tradepost-crm/tradepost/server/config"
 )
 
 func (s *Server) wanRoutes() []route {
-	p, w := s.cfg.Prober, cmp.Or(s.cfg.WAN, new(WAN))
+	p, w := s.cfg.Prober, cmp.Or(s.cfg.WAN, new(config.WAN))
 	proberOnly := func(h handler) handler { return h.onlyIf(p != nil, "measure the WAN", "a node of a cluster") }
 	simulatedOnly := func(h handler) handler {
 		return h.onlyIf(s.cfg.WAN != nil, "wan", "a node started by tradepost dev, which simulates the WAN")
@@ -45,7 +46,7 @@ func (s *Server) wanRoutes() []route {
 		newRoute("GET /api/v1/wan", "list_simulated_links", admins, app.AuditRead,
 			simulatedOnly(handleList(w.Links)), "List the links of the simulated WAN", whileLocked),
 		newRoute("POST /api/v1/wan", "change_simulated_wan", admins, app.AuditAction,
-			simulatedOnly(handleNoResult(w.change)), "Cut or heal the simulated WAN", whileLocked),
+			simulatedOnly(handleNoResult(s.changeWAN)), "Cut or heal the simulated WAN", whileLocked),
 	)
 }
 
@@ -115,7 +116,8 @@ func (s *Server) wanBeacon(x *exchange, in api.Beacon) error {
 	return s.cfg.Prober.RecordBrowserRTTs(x.ctx(), x.r.Header.Get(api.HeaderSite), x.call.Address, in.RTTMillis)
 }
 
-func (w *WAN) change(x *exchange, in api.WanChange) error {
+func (s *Server) changeWAN(x *exchange, in api.WanChange) error {
+	w := s.cfg.WAN
 	switch {
 	case in.Action == "cut" && in.Site != "":
 		return w.Cut(x.ctx(), in.Site)
