@@ -93,28 +93,8 @@ func writeDebugBundle(ctx context.Context, c *cli.Env, name string, sources []de
 	})
 }
 
-// allowlists maps each JSON file of a debug bundle to space-separated patterns for the keys whose string
-// values are not redacted; see [debugbundle.Document]. Error messages are not listed, because they may
-// quote record data.
-var allowlists = map[string]string{
-	"machine/version.json": "version go platform",
-	"machine/settings.json": "dir listen.* advertise.* masters raft_timing city country " +
-		"log_level log_format *.every sign_in.idle_timeout sign_in.max_age",
-	"machine/checks.json": "check severity detail remedy",
-	"node/status.json": "role site city cluster version gossip_key as_of backup_at raft.* master candidates.address " +
-		"relay.address code lease.state lease.warning outbox.oldest sync.* traffic.date diverged_since",
-	"node/nodes.json": "id site role status city *_address state since frozen_since thawed version services.* sync.* " +
-		"health.sync.* health.traffic.date health.version health.upstream health.last_error " +
-		"health.oldest_pending health.lease health.certificate_expires_at",
-	"node/raft.json":         "id address suffrage",
-	"node/autopilot.json":    "contact_limit policy.* servers.*",
-	"node/upgrade.json":      "nodes.site nodes.version",
-	"node/gossip.json":       "members.* keys.id keys.state keys.from",
-	"node/certificates.json": "kind site serial expires_at",
-}
-
 func jsonSource[T any](name string, read func(context.Context) (T, error)) debugbundle.Source {
-	return debugbundle.Document(name, allowlists[name], read)
+	return debugbundle.Document(name, debugbundle.Allowlists[name], read)
 }
 
 func machineSources(c *cli.Env, s config.Settings) []debugbundle.Source {

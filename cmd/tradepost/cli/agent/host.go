@@ -40,7 +40,7 @@ own subdomain of --web-address, and its own data, keys and users. Manage them wi
 			return err
 		}
 		defer h.Close()
-		return runSupervised(cmd.Context(), c, h.Run, func(context.Context) (api.Status, error) {
+		return cli.RunSupervised(cmd.Context(), c, h.Run, func(context.Context) (api.Status, error) {
 			return api.Status{Ready: true, Role: "host", Site: h.Addresses().HTTP}, nil
 		})
 	}

@@ -103,7 +103,7 @@ func runNode(ctx context.Context, c *cli.Env, n *server.Node) error {
 			fmt.Fprintf(c.Stdout, "Sign in at %s\n", link)
 		}
 	})
-	return runSupervised(ctx, c, n.Run, n.Status)
+	return cli.RunSupervised(ctx, c, n.Run, n.Status)
 }
 
 // nodeEnv returns the clock, logger and fatal error handler for a node that runs in this process.

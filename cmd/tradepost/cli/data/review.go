@@ -84,27 +84,11 @@ func fetchReviewItems(ctx context.Context, cl *client.Client, filter client.Revi
 	}
 }
 
-// reviewSubject names the item's record, and the documents that its edit would create: a customer may have a copy of those.
-func reviewSubject(item api.ReviewItem) string {
-	names := []string{strings.TrimSpace(item.Entity + " " + item.Title)}
-	for _, op := range item.Ops {
-		var number string
-		switch {
-		case json.Unmarshal(op.Fields["number"], &number) != nil || number == "":
-		case op.Record != item.Record:
-			names = append(names, op.Entity+" "+number)
-		case item.Title == "":
-			names[0] = op.Entity + " " + number
-		}
-	}
-	return strings.Join(names, ", ")
-}
-
 func reviewGrid(items []api.ReviewItem) *cli.Grid {
 	g := cli.NewGrid("id", "kind", "created", "record", "field", "message")
 	g.NoTruncate = true
 	for _, item := range items {
-		g.Add(item.ID, item.Kind, item.CreatedAt.UTC().Format("2006-01-02 15:04"), reviewSubject(item), item.Field, item.Message)
+		g.Add(item.ID, item.Kind, item.CreatedAt.UTC().Format("2006-01-02 15:04"), cli.ReviewSubject(item), item.Field, item.Message)
 	}
 	return g
 }
@@ -159,7 +143,7 @@ func openReviewIDs(ctx context.Context, api *client.Client, _ []string) []string
 // writeReviewItem writes the details of a review item.
 func writeReviewItem(w io.Writer, item api.ReviewItem, nodes []api.Node) {
 	printLine := func(format string, args ...any) { fmt.Fprintln(w, cli.Sanitize(fmt.Sprintf(format, args...))) }
-	subject := reviewSubject(item)
+	subject := cli.ReviewSubject(item)
 	printLine("%s, %s: %s", item.Kind, item.Status, item.Message)
 	printLine("  record   %s (%s)", subject, item.Record)
 	for _, r := range item.Related {

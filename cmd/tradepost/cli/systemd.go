@@ -1,4 +1,4 @@
-package agent
+package cli
 
 import (
 	"cmp"
@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"github.com/tradepost-crm/tradepost/client/api"
-	"github.com/tradepost-crm/tradepost/cmd/tradepost/cli"
 )
 
 const (
@@ -20,9 +19,9 @@ const (
 	statusInterval    = 10 * time.Second
 )
 
-// runSupervised runs a node or host and, under systemd, reports its status with sd_notify(3). It never sends
+// RunSupervised runs a node or host and, under systemd, reports its status with sd_notify(3). It never sends
 // STOPPING, because the process may re-execute a newer binary.
-func runSupervised(ctx context.Context, c *cli.Env, run func(context.Context) error, status func(context.Context) (api.Status, error)) error {
+func RunSupervised(ctx context.Context, c *Env, run func(context.Context) error, status func(context.Context) (api.Status, error)) error {
 	socket, _ := c.LookupEnv("NOTIFY_SOCKET")
 	if socket == "" {
 		return run(ctx)
@@ -57,7 +56,7 @@ func keepNotifying(ctx context.Context, interval time.Duration, status func(cont
 		}
 		wait := readyPollInterval
 		if readySent = readySent || s.Ready || time.Since(start) >= readyTimeout; readySent {
-			notify("READY=1\nWATCHDOG=1\nSTATUS=" + s.Role + " at " + s.Site + ": " + cli.Sanitize(cmp.Or(s.NotReady, "serving")))
+			notify("READY=1\nWATCHDOG=1\nSTATUS=" + s.Role + " at " + s.Site + ": " + Sanitize(cmp.Or(s.NotReady, "serving")))
 			wait = interval
 		}
 		select {

@@ -1,4 +1,4 @@
-package data
+package cli
 
 import (
 	"encoding/json"
@@ -14,7 +14,7 @@ func TestReviewSubject_HasTheNumberOfAnUnsavedDocument(t *testing.T) {
 		"invoice INV-7":              {Entity: "invoice", Record: "i", Ops: ops},
 		"order ORD-1, invoice INV-7": {Entity: "order", Record: "o", Title: "ORD-1", Ops: ops},
 	} {
-		if got := reviewSubject(item); got != want {
+		if got := ReviewSubject(item); got != want {
 			t.Errorf("got %q, want %q", got, want)
 		}
 	}

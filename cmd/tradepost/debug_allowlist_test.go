@@ -1,4 +1,4 @@
-package agent
+package main
 
 import (
 	"cmp"
@@ -14,6 +14,7 @@ import (
 	"github.com/tradepost-crm/tradepost/cmd/tradepost/cli"
 	"github.com/tradepost-crm/tradepost/fleet/upgrade"
 	"github.com/tradepost-crm/tradepost/server/config"
+	"github.com/tradepost-crm/tradepost/server/debugbundle"
 	"github.com/tradepost-crm/tradepost/server/preflight"
 )
 
@@ -36,7 +37,7 @@ func TestAllowlistedKeysExist(t *testing.T) {
 		"node/gossip.json":       jsonKeys("", reflect.TypeFor[api.GossipStatus]()),
 		"node/certificates.json": jsonKeys("", reflect.TypeFor[api.Certificate]()),
 	}
-	for file, allowed := range allowlists {
+	for file, allowed := range debugbundle.Allowlists {
 		for pattern := range strings.FieldsSeq(allowed) {
 			if !slices.ContainsFunc(keys[file], func(key string) bool { ok, _ := path.Match(pattern, key); return ok }) {
 				t.Errorf("%s: %q matches none of the keys %q", file, pattern, keys[file])
