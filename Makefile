@@ -104,8 +104,9 @@ setup: build ## Create and run your own, empty CRM
 	./tradepost serve --log-level warn
 
 # The fast tier. A test that is slow, measures wall-clock time, or needs more than Go skips itself under -short.
+# All of test/e2e would, so it is not built.
 test: web ## Run the fast Go and web tests
-	$(GOTEST) -short $(PACKAGES)
+	$(GOTEST) -short $$($(GO) list $(PACKAGES) | grep -v /test/e2e)
 	cd web && npm test
 
 # The end-to-end selection that CI runs: one kill test, 20 simulator seeds, the seeds that once failed, and six browser flows.

@@ -25,7 +25,7 @@ import (
 	"github.com/tradepost-crm/tradepost/internal/auth"
 	"github.com/tradepost-crm/tradepost/server"
 	"github.com/tradepost-crm/tradepost/server/config"
-	"github.com/tradepost-crm/tradepost/test/e2e"
+	"github.com/tradepost-crm/tradepost/server/servertest"
 	"github.com/tradepost-crm/tradepost/test/testport"
 )
 
@@ -68,9 +68,12 @@ func wantCode(t *testing.T, err error, code crm.Code) {
 
 func await(t *testing.T, description string, ok func() bool) {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
-	defer cancel()
-	check(t, e2e.Await(ctx, description, func() (bool, error) { return ok(), nil }))
+	servertest.Eventually(t, func() error {
+		if !ok() {
+			return fmt.Errorf("timed out waiting for %s", description)
+		}
+		return nil
+	})
 }
 
 func slow(t *testing.T) {
