@@ -32,10 +32,11 @@ type Source struct {
 	read func(context.Context) (content []byte, redacted []string, err error)
 }
 
-// Document returns a source for a JSON file. allowed is a space-separated list of the JSON object members
+// Document returns a source for a JSON file. Its entry in [Allowlists] names the JSON object members
 // whose strings are kept. Each is a dotted path without array indexes, in which * matches anything, for
 // example "role health.version raft.*".
-func Document[T any](name, allowed string, read func(context.Context) (T, error)) Source {
+func Document[T any](name string, read func(context.Context) (T, error)) Source {
+	allowed := Allowlists[name]
 	return Source{name, func(ctx context.Context) ([]byte, []string, error) {
 		v, err := read(ctx)
 		if err != nil {

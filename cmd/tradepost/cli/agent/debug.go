@@ -93,21 +93,17 @@ func writeDebugBundle(ctx context.Context, c *cli.Env, name string, sources []de
 	})
 }
 
-func jsonSource[T any](name string, read func(context.Context) (T, error)) debugbundle.Source {
-	return debugbundle.Document(name, debugbundle.Allowlists[name], read)
-}
-
 func machineSources(c *cli.Env, s config.Settings) []debugbundle.Source {
 	return []debugbundle.Source{
-		jsonSource("machine/version.json", func(context.Context) (cli.VersionOutput, error) { return cli.BuildInfo(c), nil }),
-		jsonSource("machine/settings.json", func(context.Context) (map[string]any, error) {
+		debugbundle.Document("machine/version.json", func(context.Context) (cli.VersionOutput, error) { return cli.BuildInfo(c), nil }),
+		debugbundle.Document("machine/settings.json", func(context.Context) (map[string]any, error) {
 			values := map[string]any{}
 			for _, x := range s.List() {
 				values[x.Key] = x.Value()
 			}
 			return values, nil
 		}),
-		jsonSource("machine/checks.json", func(ctx context.Context) ([]preflight.Finding, error) { return preflightMachine(c, s).Check(ctx), nil }),
+		debugbundle.Document("machine/checks.json", func(ctx context.Context) ([]preflight.Finding, error) { return preflightMachine(c, s).Check(ctx), nil }),
 	}
 }
 
@@ -116,17 +112,17 @@ func nodeSources(cl *client.Client, duration time.Duration) []debugbundle.Source
 		return debugbundle.Verbatim("node/"+kind+".pprof", func(ctx context.Context) ([]byte, error) { return cl.Diagnostics().Profile(ctx, kind, duration) })
 	}
 	return []debugbundle.Source{
-		jsonSource("node/status.json",
+		debugbundle.Document("node/status.json",
 			func(ctx context.Context) (s api.Status, err error) {
 				err = cl.Diagnostics().Status(ctx, &s)
 				return s, err
 			}),
-		jsonSource("node/nodes.json", cl.Nodes().List),
-		jsonSource("node/raft.json", cl.Raft().Peers),
-		jsonSource("node/autopilot.json", cl.Raft().Autopilot),
-		jsonSource("node/upgrade.json", cl.Upgrades().Status),
-		jsonSource("node/gossip.json", cl.Gossip().Status),
-		jsonSource("node/certificates.json", cl.Certificates().List),
+		debugbundle.Document("node/nodes.json", cl.Nodes().List),
+		debugbundle.Document("node/raft.json", cl.Raft().Peers),
+		debugbundle.Document("node/autopilot.json", cl.Raft().Autopilot),
+		debugbundle.Document("node/upgrade.json", cl.Upgrades().Status),
+		debugbundle.Document("node/gossip.json", cl.Gossip().Status),
+		debugbundle.Document("node/certificates.json", cl.Certificates().List),
 		profile("goroutine"), profile("heap"),
 		debugbundle.Verbatim("node/metrics-before.txt", cl.Diagnostics().Metrics), profile("cpu"),
 		debugbundle.Verbatim("node/metrics-after.txt", cl.Diagnostics().Metrics),
