@@ -1,7 +1,7 @@
 version: "2"
 
 run:
-  build-tags: [grafana]
+  build-tags: [e2e, grafana]
 
 linters:
   default: none

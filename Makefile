@@ -116,7 +116,7 @@ test-smoke: build ## Run the end-to-end tests that CI runs
 	cd web && $(WITH_BINARY) $(IN_MEMORY) npm run test:smoke
 
 test-e2e: e2e-programs test-web test-sdk ## Run the tests that use real processes, faults and the browser
-	$(WITH_BINARY) $(GOTEST) -count 1 -timeout 1h $(E2E_PACKAGES)
+	$(WITH_BINARY) $(GOTEST) -tags e2e -count 1 -timeout 1h $(E2E_PACKAGES)
 	cd test/oidc && $(GOTEST) -count 1 ./...
 
 # Every test. Each commit gets its own simulator seeds. The simulator does not depend on the clock,
@@ -187,7 +187,7 @@ tidy:
 
 # The exported functions of the SDK and the plug-in kit are for other people's programs.
 deadcode: ## Find Go functions that nothing calls
-	@unused=$$($(TOOL) deadcode -test -tags grafana $(PACKAGES)) && ! echo "$$unused" | grep -Ev '^(client/[^/]*:|app/plugin/kit/|$$)'
+	@unused=$$($(TOOL) deadcode -test -tags e2e,grafana $(PACKAGES)) && ! echo "$$unused" | grep -Ev '^(client/[^/]*:|app/plugin/kit/|$$)'
 
 layers:
 	$(GOTEST) -run 'TestLayers|TestPackageDocs' ./test/repo

@@ -41,7 +41,7 @@ func checkGolden(t *testing.T, path string, want []byte) {
 		writeFile(t, path, want)
 	}
 	if !bytes.Equal(readFile(t, path), want) {
-		t.Errorf("%s is out of date: run go test ./configs/monitoring -update, twice if the catalog changes", path)
+		t.Errorf("%s is out of date: run go test ./configs/monitoring -tags e2e -update, twice if the catalog changes", path)
 	}
 }
 

@@ -1,3 +1,5 @@
+//go:build e2e
+
 package monitoring
 
 import (
@@ -286,8 +288,6 @@ func (l *liveCluster) testCatalog(t *testing.T) {
 }
 
 type query struct{ expr, legend string }
-
-type object = map[string]any
 
 var catalog = sync.OnceValue(Catalog)
 

@@ -23,6 +23,8 @@ type ruleCase struct {
 
 type caseSeries struct{ Name, Firing, Silent string }
 
+type object = map[string]any
+
 func loadCases(t *testing.T) []ruleCase {
 	return mustDecodeYAML[[]ruleCase](readFile(t, "testdata/cases.yaml"))
 }
