@@ -1,4 +1,4 @@
-package rule
+package rule_test
 
 import (
 	"encoding/json"
@@ -10,6 +10,7 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/catalog"
 	"github.com/tradepost-crm/tradepost/crm/decide"
+	"github.com/tradepost-crm/tradepost/crm/rule"
 	"github.com/tradepost-crm/tradepost/store"
 )
 
@@ -66,7 +67,7 @@ func (fx *fixture) decide(ops ...crm.Op) (out crm.Outcome) {
 			HLC:      crm.NewHLC(int64(fx.seq) * 1000),
 			Home:     crm.FirstTerritory,
 			AtMaster: true,
-			Business: Business{},
+			Business: rule.Business{},
 		})
 		out = dec.Outcome
 		for _, r := range dec.Writes {
@@ -394,7 +395,7 @@ func BenchmarkBusiness_TenRules(b *testing.B) {
 			m := &crm.Mutation{Node: 1, Seq: 1 << 20, Actor: "ana", Schema: fx.schema().Version, Ops: []crm.Op{op}}
 			fx.read(func(tx *store.Tx) error {
 				for b.Loop() {
-					dec, err := decide.Decide(tx, m, decide.Env{Rev: 1 << 20, HLC: 1, Home: crm.FirstTerritory, Business: Business{}})
+					dec, err := decide.Decide(tx, m, decide.Env{Rev: 1 << 20, HLC: 1, Home: crm.FirstTerritory, Business: rule.Business{}})
 					if err != nil || dec.Outcome.Kind != crm.Accepted {
 						b.Fatal(dec.Outcome, err)
 					}

@@ -1,4 +1,4 @@
-package rule
+package rule_test
 
 import (
 	"os"
@@ -8,6 +8,7 @@ import (
 
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/catalog"
+	"github.com/tradepost-crm/tradepost/crm/rule"
 )
 
 // TestDocs_Examples checks that each example in docs/administration/rules.md evaluates to the documented result.
@@ -41,7 +42,7 @@ func TestDocs_Examples(t *testing.T) {
 		"name":            crm.TextValue("Acme"),
 		"billing_address": crm.AddressValue(crm.PostalAddress{City: "Łódź"}),
 	}))
-	records := Records{
+	records := rule.Records{
 		Now:    record(opportunity.ID, otherID, now),
 		Was:    record(opportunity.ID, otherID, was),
 		Linked: func(crm.EntityID, crm.RecordID) (*crm.Record, error) { return acme, nil },
@@ -52,7 +53,7 @@ func TestDocs_Examples(t *testing.T) {
 		t.Fatalf("found only %d rows", len(rows))
 	}
 	for _, row := range rows {
-		x, err := Compile(schema, opportunity, row[1])
+		x, err := rule.Compile(schema, opportunity, row[1])
 		if err != nil {
 			t.Errorf("%s: %v", row[1], err)
 			continue

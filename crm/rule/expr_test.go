@@ -1,4 +1,4 @@
-package rule
+package rule_test
 
 import (
 	"strings"
@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/rule"
 )
 
 func newField(id crm.FieldID, name string, k crm.Kind, edits ...func(*crm.Field)) *crm.Field {
@@ -64,7 +65,7 @@ func record(e crm.EntityID, id crm.RecordID, values map[crm.FieldID]crm.Value) *
 }
 
 // sampleRecords returns a deal that changed from open to won, and its account.
-func sampleRecords() Records {
+func sampleRecords() rule.Records {
 	day := crm.DateValue(time.Date(2026, 1, 31, 0, 0, 0, 0, time.UTC))
 	values := map[crm.FieldID]crm.Value{16: crm.TextValue("Häusler  renewal"), 17: crm.LinkValue(acmeID), 18: crm.ChoiceValue("won"),
 		19: crm.DecimalValue(150050, 2, "EUR"), 20: crm.DecimalValue(15, 2, ""), 21: day, 22: crm.InstantValue(time.Date(2026, 1, 31, 10, 0, 0, 0, time.UTC)),
@@ -75,7 +76,7 @@ func sampleRecords() Records {
 	was := record(101, otherID, values)
 	address := crm.AddressValue(crm.PostalAddress{City: "Łódź", Country: "Poland"})
 	account := record(100, acmeID, map[crm.FieldID]crm.Value{16: crm.TextValue("ACME Ltd"), 17: address})
-	return Records{Now: now, Was: was, Linked: func(_ crm.EntityID, id crm.RecordID) (*crm.Record, error) {
+	return rule.Records{Now: now, Was: was, Linked: func(_ crm.EntityID, id crm.RecordID) (*crm.Record, error) {
 		if id == acmeID {
 			return account, nil
 		}
@@ -152,7 +153,7 @@ func TestExpr_Value(t *testing.T) {
 		``:                                       `!1:1`,
 	} {
 		t.Run(text, func(t *testing.T) {
-			x, err := Compile(schema, deal, text)
+			x, err := rule.Compile(schema, deal, text)
 			if message, wantErr := strings.CutPrefix(want, "!"); wantErr {
 				if err == nil || !strings.Contains(err.Error(), message) || crm.CodeOf(err) == crm.CodeInternal {
 					t.Fatalf("error %v (%s), want %s", err, crm.CodeOf(err), message)

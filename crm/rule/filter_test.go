@@ -1,4 +1,4 @@
-package rule
+package rule_test
 
 import (
 	"fmt"
@@ -8,6 +8,7 @@ import (
 
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/query"
+	"github.com/tradepost-crm/tradepost/crm/rule"
 )
 
 // sampleValues has only a few values of each kind, so that comparisons often match.
@@ -85,10 +86,10 @@ func randomFilter(r *rand.Rand, schema *crm.Schema, e *crm.Entity, depth int) st
 // on random records. It reports whether text is a valid filter.
 func checkAgreesWithFilter(t *testing.T, schema *crm.Schema, e *crm.Entity, text string, r *rand.Rand) bool {
 	filter, err := query.Parse(schema, e, text)
-	if err != nil || filter == nil || len(text) > MaxLength {
+	if err != nil || filter == nil || len(text) > rule.MaxLength {
 		return false
 	}
-	x, err := CompileCondition(schema, e, text)
+	x, err := rule.CompileCondition(schema, e, text)
 	if err != nil {
 		t.Fatalf("the filter %s does not compile as a rule condition: %v", text, err)
 	}
@@ -108,7 +109,7 @@ func checkAgreesWithFilter(t *testing.T, schema *crm.Schema, e *crm.Entity, text
 			target, _ := linked(0, rec.Value(p.Link.From.Field.ID).Link())
 			return p.Value(target)
 		})
-		if got, err := x.Holds(Records{Now: rec, Linked: linked}); err != nil || got != want {
+		if got, err := x.Holds(rule.Records{Now: rec, Linked: linked}); err != nil || got != want {
 			t.Fatalf("%s: rule returned %v (%v), filter returned %v, for %v", text, got, err, want, rec.Cells)
 		}
 	}
@@ -141,7 +142,7 @@ func FuzzCompile(f *testing.F) {
 	}
 	f.Fuzz(func(t *testing.T, text string, seed uint64) {
 		checkAgreesWithFilter(t, schema, deal, text, rand.New(rand.NewPCG(seed, 1)))
-		x, err := Compile(schema, deal, text)
+		x, err := rule.Compile(schema, deal, text)
 		if err != nil {
 			if crm.CodeOf(err) == crm.CodeInternal {
 				t.Fatalf("%q: %v has no code", text, err)
@@ -150,7 +151,7 @@ func FuzzCompile(f *testing.F) {
 		}
 		first, err := x.Value(sampleRecords())
 		second, _ := x.Value(sampleRecords())
-		if err != nil && err != ErrCostLimit || !first.Equal(second) {
+		if err != nil && err != rule.ErrCostLimit || !first.Equal(second) {
 			t.Fatalf("%q: evaluated to %v, then %v (error %v), want equal results", text, first, second, err)
 		}
 	})

@@ -1,4 +1,4 @@
-package rule
+package rule_test
 
 import (
 	"fmt"
@@ -7,33 +7,34 @@ import (
 	"time"
 
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/rule"
 )
 
 // TestCompile_Hostile checks that denial-of-service expressions are rejected or compiled quickly.
 func TestCompile_Hostile(t *testing.T) {
 	schema, deal := testSchema(t)
-	half := MaxLength / 2
+	half := rule.MaxLength / 2
 	for name, text := range map[string]string{
 		"parentheses": strings.Repeat("(", half) + strings.Repeat(")", half),
-		"open":        strings.Repeat("(", MaxLength),
-		"not":         strings.Repeat("!", MaxLength-4) + "done",
-		"minus":       strings.Repeat("-", MaxLength-6) + "amount",
+		"open":        strings.Repeat("(", rule.MaxLength),
+		"not":         strings.Repeat("!", rule.MaxLength-4) + "done",
+		"minus":       strings.Repeat("-", rule.MaxLength-6) + "amount",
 		"lists":       strings.Repeat("[", half) + strings.Repeat("]", half),
-		"ternary":     strings.Repeat("done?1:", MaxLength/8) + "2",
+		"ternary":     strings.Repeat("done?1:", rule.MaxLength/8) + "2",
 		"sum":         strings.Repeat("1+", half-1) + "1",
-		"or":          strings.Repeat("done||", MaxLength/6-1) + "done",
+		"or":          strings.Repeat("done||", rule.MaxLength/6-1) + "done",
 		"points":      "name" + strings.Repeat(".a", half-2),
-		"calls":       strings.Repeat("size(", MaxLength/6) + "name" + strings.Repeat(")", 600),
-		"quotes":      strings.Repeat(`"`, MaxLength),
-		"text":        `name == "` + strings.Repeat("x", MaxLength-20) + `"`,
-		"loops":       strings.Repeat("tags.all(a,", MaxLength/12) + "done" + strings.Repeat(")", 300),
+		"calls":       strings.Repeat("size(", rule.MaxLength/6) + "name" + strings.Repeat(")", 600),
+		"quotes":      strings.Repeat(`"`, rule.MaxLength),
+		"text":        `name == "` + strings.Repeat("x", rule.MaxLength-20) + `"`,
+		"loops":       strings.Repeat("tags.all(a,", rule.MaxLength/12) + "done" + strings.Repeat(")", 300),
 		"maps":        strings.Repeat("{1:", half/2) + "1" + strings.Repeat("}", half/2),
-		"members":     strings.Repeat("1 in[", MaxLength/6) + strings.Repeat("]", 600),
+		"members":     strings.Repeat("1 in[", rule.MaxLength/6) + strings.Repeat("]", 600),
 		"garbage":     strings.Repeat("a ? b ( [ \x00 ", 300),
 		"long":        strings.Repeat("x", 1<<20),
 	} {
 		start := time.Now()
-		x, err := Compile(schema, deal, text)
+		x, err := rule.Compile(schema, deal, text)
 		if err == nil {
 			_, err = x.Value(sampleRecords())
 		}
@@ -53,19 +54,19 @@ func TestExpr_LongRecords(t *testing.T) {
 	longText := strings.Repeat("Ää", crm.MaxText/4)
 	r := record(deal.ID, otherID, map[crm.FieldID]crm.Value{16: crm.TextValue(longText), 24: crm.ChoicesValue(tags...), 33: crm.TextValue(longText[2:])})
 	for text, want := range map[string]error{
-		`tags.all(t, !name.contains(t))`:                                        ErrCostLimit,
-		`tags.all(t, name != "x")`:                                              ErrCostLimit,
-		`[name].exists(t, ` + strings.Repeat("t == reason || ", 250) + `false)`: ErrCostLimit,
-		strings.Repeat("name == reason || ", 200) + "done":                      ErrCostLimit,
-		strings.Repeat("tags != was.tags || ", 200) + "done":                    ErrCostLimit,
+		`tags.all(t, !name.contains(t))`:                                        rule.ErrCostLimit,
+		`tags.all(t, name != "x")`:                                              rule.ErrCostLimit,
+		`[name].exists(t, ` + strings.Repeat("t == reason || ", 250) + `false)`: rule.ErrCostLimit,
+		strings.Repeat("name == reason || ", 200) + "done":                      rule.ErrCostLimit,
+		strings.Repeat("tags != was.tags || ", 200) + "done":                    rule.ErrCostLimit,
 		`tags.exists(t, t == "tag1000")`:                                        nil, `name.contains(reason) && size(name) > 10`: nil,
 	} {
-		x, err := Compile(schema, deal, text)
+		x, err := rule.Compile(schema, deal, text)
 		if err != nil {
 			t.Fatal(err)
 		}
 		start := time.Now()
-		v, err := x.Value(Records{Now: r, Was: r})
+		v, err := x.Value(rule.Records{Now: r, Was: r})
 		if elapsed := time.Since(start); !testing.Short() && elapsed > time.Second || err != want || err == nil && !v.Bool() {
 			t.Errorf("%.60s: got %v, %v after %s, want error %v within 1s", text, v, err, elapsed, want)
 		}
@@ -81,13 +82,13 @@ func TestExpr_LongText(t *testing.T) {
 		strings.Repeat(`reason.contains("a") || `, 20) + `reason.contains("refund")`:  nil,
 		`[` + strings.Repeat(`"a", `, 20) + `"refund"].exists(w, reason.contains(w))`: nil,
 		`(name + " " + reason).contains("refund")`:                                    nil,
-		`(reason + reason + reason).contains("refund")`:                               ErrCostLimit,
+		`(reason + reason + reason).contains("refund")`:                               rule.ErrCostLimit,
 	} {
-		x, err := Compile(schema, deal, text)
+		x, err := rule.Compile(schema, deal, text)
 		if err != nil {
 			t.Fatal(err)
 		}
-		if holds, err := x.Holds(Records{Now: r}); err != want || holds != (want == nil) {
+		if holds, err := x.Holds(rule.Records{Now: r}); err != want || holds != (want == nil) {
 			t.Errorf("%.60s: got %t, %v, want error %v", text, holds, err, want)
 		}
 	}

@@ -1,4 +1,4 @@
-package config
+package config_test
 
 import (
 	"math"
@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/server/config"
 )
 
 // Every sample configuration loads and is valid.
@@ -18,7 +19,7 @@ func TestSettings_Samples(t *testing.T) {
 		t.Fatalf("got sample files %v, %v, want at least 2", files, err)
 	}
 	for _, f := range append(files, "../../configs/packaging/tradepost.yaml") {
-		s := Default()
+		s := config.Default()
 		if err := s.LoadFile(f); err != nil {
 			t.Errorf("%s: %v", f, err)
 		}
@@ -42,35 +43,35 @@ func TestSettings_BadInput(t *testing.T) {
 			if err := os.WriteFile(path, []byte(c.text), 0o600); err != nil {
 				t.Fatal(err)
 			}
-			s := Default()
+			s := config.Default()
 			err := s.LoadFile(path)
 			if crm.CodeOf(err) != crm.CodeInvalid || !strings.Contains(err.Error(), c.want) || !strings.Contains(err.Error(), path) {
 				t.Fatalf("got %v, want %q and the file's name", err, c.want)
 			}
 		})
 	}
-	for item, edit := range map[string]func(*Settings){
-		"dir":                 func(s *Settings) { s.Dir = "" },
-		"raft_timing":         func(s *Settings) { s.RaftTiming = "moon" },
-		"log_level":           func(s *Settings) { s.LogLevel = "loud" },
-		"log_format":          func(s *Settings) { s.LogFormat = "xml" },
-		"listen.http":         func(s *Settings) { s.Listen.HTTP = "nowhere" },
-		"advertise.raft":      func(s *Settings) { s.Advertise.Raft = "a:b:c" },
-		"listen.sync":         func(s *Settings) { s.Listen.Sync = "127.0.0.1:99999" },
-		"listen.raft":         func(s *Settings) { s.Listen.Raft = "127.0.0.1:-1" },
-		"mcp_writers":         func(s *Settings) { s.MCPWriters = []string{"*"} },
-		"trusted_proxies":     func(s *Settings) { s.TrustedProxies = []string{"proxy.example"} },
-		"egress_allow":        func(s *Settings) { s.EgressAllow = []string{"lan"} },
-		"rate_limit":          func(s *Settings) { s.RateLimit = 5 },
-		"company.color":       func(s *Settings) { s.Company.Color = "red;}" },
-		"web_address":         func(s *Settings) { s.WebAddress = "lisbon.example.com" },
-		"host.mail: server":   func(s *Settings) { s.WebAddress, s.Host.Mail.Server = "http://a", "mail" },
-		"audit_mb":            func(s *Settings) { s.AuditMB = 5 },
-		"file_mb":             func(s *Settings) { s.FileMB = 5000 },
-		"scrub.every":         func(s *Settings) { s.Scrub.Every = time.Second },
-		"scrub.mb_per_second": func(s *Settings) { s.Scrub.MBPerSecond = 0 },
+	for item, edit := range map[string]func(*config.Settings){
+		"dir":                 func(s *config.Settings) { s.Dir = "" },
+		"raft_timing":         func(s *config.Settings) { s.RaftTiming = "moon" },
+		"log_level":           func(s *config.Settings) { s.LogLevel = "loud" },
+		"log_format":          func(s *config.Settings) { s.LogFormat = "xml" },
+		"listen.http":         func(s *config.Settings) { s.Listen.HTTP = "nowhere" },
+		"advertise.raft":      func(s *config.Settings) { s.Advertise.Raft = "a:b:c" },
+		"listen.sync":         func(s *config.Settings) { s.Listen.Sync = "127.0.0.1:99999" },
+		"listen.raft":         func(s *config.Settings) { s.Listen.Raft = "127.0.0.1:-1" },
+		"mcp_writers":         func(s *config.Settings) { s.MCPWriters = []string{"*"} },
+		"trusted_proxies":     func(s *config.Settings) { s.TrustedProxies = []string{"proxy.example"} },
+		"egress_allow":        func(s *config.Settings) { s.EgressAllow = []string{"lan"} },
+		"rate_limit":          func(s *config.Settings) { s.RateLimit = 5 },
+		"company.color":       func(s *config.Settings) { s.Company.Color = "red;}" },
+		"web_address":         func(s *config.Settings) { s.WebAddress = "lisbon.example.com" },
+		"host.mail: server":   func(s *config.Settings) { s.WebAddress, s.Host.Mail.Server = "http://a", "mail" },
+		"audit_mb":            func(s *config.Settings) { s.AuditMB = 5 },
+		"file_mb":             func(s *config.Settings) { s.FileMB = 5000 },
+		"scrub.every":         func(s *config.Settings) { s.Scrub.Every = time.Second },
+		"scrub.mb_per_second": func(s *config.Settings) { s.Scrub.MBPerSecond = 0 },
 	} {
-		s := Default()
+		s := config.Default()
 		edit(&s)
 		if err := s.Validate(); err == nil || !strings.Contains(err.Error(), item) {
 			t.Errorf("invalid %s: got %v, want an error that names the setting", item, err)
@@ -83,7 +84,7 @@ func TestSettings_Precedence(t *testing.T) {
 	if err := os.WriteFile(path, []byte("city: Oslo\ncountry: NO\n"), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	s := Default()
+	s := config.Default()
 	if err := s.LoadFile(path); err != nil {
 		t.Fatal(err)
 	}
@@ -94,11 +95,11 @@ func TestSettings_Precedence(t *testing.T) {
 }
 
 func TestTraces_Refused(t *testing.T) {
-	for _, bad := range []Traces{
+	for _, bad := range []config.Traces{
 		{Sample: 10}, {Sample: -1}, {Sample: math.NaN()},
 		{Endpoint: "collector:4318"}, {Endpoint: "grpc://collector:4317"}, {Endpoint: "https://ana:secret@collector"},
 	} {
-		s := Default()
+		s := config.Default()
 		s.Traces = bad
 		if err := s.Validate(); err == nil || !strings.Contains(err.Error(), "traces.") || strings.Contains(err.Error(), "secret") {
 			t.Errorf("%+v: got %v, want a traces error that does not reveal the secret", bad, err)
