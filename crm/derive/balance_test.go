@@ -1,10 +1,11 @@
-package derive
+package derive_test
 
 import (
 	"strings"
 	"testing"
 
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/derive"
 )
 
 func TestBill_Balance(t *testing.T) {
@@ -29,7 +30,7 @@ func TestBill_Balance(t *testing.T) {
 		{total: "-30_EUR", payments: "-10_EUR", paid: "-10.00 EUR", balance: "-20.00 EUR", status: "partly_paid"},
 		{payments: "10_JPY", paid: "10 JPY"},
 	} {
-		b := BalanceInput{Void: c.void, Payments: amounts(c.payments), Credits: amounts(c.credits)}
+		b := derive.BalanceInput{Void: c.void, Payments: amounts(c.payments), Credits: amounts(c.credits)}
 		if c.total != "" {
 			b.Total = amounts(c.total)[0]
 		}
@@ -38,7 +39,7 @@ func TestBill_Balance(t *testing.T) {
 			t.Errorf("%+v: got paid %v, balance %v, status %s, error %v", c, got.Paid, got.Balance, got.Status, err)
 		}
 	}
-	b := BalanceInput{Total: parseDecimal(t, "1 EUR"), Payments: amounts("1_USD")}
+	b := derive.BalanceInput{Total: parseDecimal(t, "1 EUR"), Payments: amounts("1_USD")}
 	if _, err := b.Balance(); crm.CodeOf(err) != crm.CodeInvalid {
 		t.Errorf("payment in another currency: got error %v, want code invalid", err)
 	}

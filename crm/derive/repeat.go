@@ -8,6 +8,7 @@ import (
 	"github.com/tradepost-crm/tradepost/crm/businesshours"
 	"github.com/tradepost-crm/tradepost/crm/decide"
 	"github.com/tradepost-crm/tradepost/crm/field"
+	"github.com/tradepost-crm/tradepost/crm/recurrence"
 )
 
 // repeatTasks creates the next occurrence when a recurring task is completed. Its ID is derived from the
@@ -47,7 +48,7 @@ func (step repeatStep) anchorSeries(was, now *crm.Record) {
 	changed := func(name string) bool {
 		return was == nil || !was.Merged() && !step.value(was, name).Equal(step.value(now, name))
 	}
-	following, ok := nextOccurrence(due.Time(), frequency, due.Time())
+	following, ok := recurrence.Next(due.Time(), frequency, due.Time())
 	switch {
 	case !first.IsNull() && changed(field.RepeatFrom): // entered by a user
 	case first.IsNull() || original.IsNull() || changed(field.Repeat) || ok && !following.After(original.Time()):
@@ -75,7 +76,7 @@ func (step repeatStep) createNext(r *crm.Record) error {
 		first, original = due, due
 	}
 	yesterday := zone.Date(time.UnixMilli(step.d.Now().Millis())).AddDate(0, 0, -1)
-	date, ok := nextOccurrence(first.Time(), frequency, slices.MaxFunc([]time.Time{due.Time(), original.Time(), yesterday}, time.Time.Compare))
+	date, ok := recurrence.Next(first.Time(), frequency, slices.MaxFunc([]time.Time{due.Time(), original.Time(), yesterday}, time.Time.Compare))
 	if until := step.value(r, field.RepeatUntil); !ok || !until.IsNull() && date.After(until.Time()) {
 		return nil
 	}
@@ -124,36 +125,4 @@ func (step repeatStep) ownerTimeZone(r *crm.Record) (businesshours.Zone, error) 
 		return fallback, nil // an API client can store any text in the field
 	}
 	return zone, nil
-}
-
-// nextOccurrence returns the earliest date after the given one in the series that starts on first. Dates are
-// midnight in UTC. It reports false if the frequency is unknown or the date is after the year 9999.
-func nextOccurrence(first time.Time, frequency string, after time.Time) (time.Time, bool) {
-	days, months := int(crm.DateValue(after).Int()-crm.DateValue(first).Int()), 12*(after.Year()-first.Year())+int(after.Month()-first.Month())
-	occurrence, elapsedPeriods := func(n int) time.Time { return first.AddDate(0, 0, n) }, days
-	switch frequency {
-	case "daily", "workdays":
-	case "weekly":
-		occurrence, elapsedPeriods = func(n int) time.Time { return first.AddDate(0, 0, 7*n) }, days/7
-	case "monthly":
-		occurrence, elapsedPeriods = func(n int) time.Time { return addMonths(first, n) }, months
-	case "yearly":
-		occurrence, elapsedPeriods = func(n int) time.Time { return addMonths(first, 12*n) }, months/12
-	default:
-		return first, false
-	}
-	for n := max(0, elapsedPeriods); ; n++ {
-		next := occurrence(n)
-		weekend := next.Weekday() == time.Saturday || next.Weekday() == time.Sunday
-		if next.After(after) && (frequency != "workdays" || !weekend) {
-			return next, next.Year() <= 9999
-		}
-	}
-}
-
-// addMonths returns the same day n months later, or the last day of that month if it is shorter.
-func addMonths(t time.Time, n int) time.Time {
-	first := time.Date(t.Year(), t.Month()+time.Month(n), 1, 0, 0, 0, 0, time.UTC)
-	last := first.AddDate(0, 1, -1).Day()
-	return first.AddDate(0, 0, min(t.Day(), last)-1)
 }

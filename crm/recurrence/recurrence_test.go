@@ -1,4 +1,4 @@
-package derive
+package recurrence
 
 import (
 	"testing"
@@ -9,7 +9,7 @@ import (
 
 // The next occurrence of a long-overdue task is found quickly, and falls on the same day as if every
 // occurrence had been completed.
-func TestNextOccurrence(t *testing.T) {
+func TestNext(t *testing.T) {
 	day := func(s string) time.Time {
 		at, err := time.Parse(time.DateOnly, s)
 		if err != nil {
@@ -33,7 +33,7 @@ func TestNextOccurrence(t *testing.T) {
 		{"9999-12-31", "daily", ""},
 		{"2026-12-18", "", ""},
 	} {
-		next, ok := nextOccurrence(day(c[0]), c[1], day(max(c[0], yesterday.Format(time.DateOnly))))
+		next, ok := Next(day(c[0]), c[1], day(max(c[0], yesterday.Format(time.DateOnly))))
 		if got := next.Format(time.DateOnly); ok != (c[2] != "") || ok && got != c[2] {
 			t.Errorf("due on %s, %s: %s, %v, want %s", c[0], c[1], got, ok, c[2])
 		}
@@ -43,7 +43,7 @@ func TestNextOccurrence(t *testing.T) {
 	}
 	start := time.Now()
 	for range crm.MaxOps {
-		nextOccurrence(day("1001-01-01"), "daily", yesterday)
+		Next(day("1001-01-01"), "daily", yesterday)
 	}
 	if elapsed := time.Since(start); elapsed > time.Second {
 		t.Errorf("%d overdue tasks took %v, want at most 1s", crm.MaxOps, elapsed)
