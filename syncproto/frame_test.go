@@ -161,7 +161,7 @@ func TestBucketSums(t *testing.T) {
 	}
 }
 
-func TestTables(t *testing.T) { golden(t, "frames.golden", DocTables()) }
+func TestTables(t *testing.T) { golden(t, "frames.golden", docTables()) }
 
 func golden(t *testing.T, name, got string) {
 	t.Helper()

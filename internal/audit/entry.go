@@ -2,10 +2,8 @@ package audit
 
 import (
 	"encoding/hex"
-	"encoding/json"
 	"fmt"
 	"strconv"
-	"strings"
 	"time"
 	"unicode/utf8"
 
@@ -105,41 +103,4 @@ func appendEscaped(dst []byte, s string) []byte {
 		}
 	}
 	return dst
-}
-
-// ParseLine parses the output of [Entry.AppendLine].
-func ParseLine(line []byte) (Entry, error) {
-	var in struct {
-		Time                                                         time.Time
-		Actor, Kind, Action, Route, Entity, Request, Outcome, Reason string
-		Records                                                      []string
-		Rows                                                         int
-	}
-	if err := json.Unmarshal(line, &in); err != nil {
-		return Entry{}, fmt.Errorf("read audit entry: %w", err)
-	}
-	e := Entry{
-		Time:    in.Time,
-		Actor:   in.Actor,
-		Kind:    in.Kind,
-		Action:  in.Action,
-		Route:   in.Route,
-		Entity:  in.Entity,
-		Rows:    in.Rows,
-		Request: in.Request,
-		Outcome: in.Outcome,
-		Reason:  in.Reason,
-	}
-	for _, text := range in.Records {
-		colon := strings.LastIndexByte(text, ':')
-		if colon < 0 {
-			return Entry{}, fmt.Errorf("read audit entry: the record %q has no entity", text)
-		}
-		id, err := crm.ParseRecordID(text[colon+1:])
-		if err != nil {
-			return Entry{}, fmt.Errorf("read audit entry: %w", err)
-		}
-		e.Records = append(e.Records, Record{text[:colon], id})
-	}
-	return e, nil
 }

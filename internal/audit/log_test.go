@@ -481,14 +481,6 @@ func TestEntry_Line(t *testing.T) {
 	if string(line) != want {
 		t.Errorf("got\n%s\nwant\n%s", line, want)
 	}
-	parsed, err := ParseLine(line)
-	must(t, err)
-	if !bytes.Equal(parsed.AppendLine(nil), line) {
-		t.Errorf("after a round trip: %s", parsed.AppendLine(nil))
-	}
-	if _, err := ParseLine([]byte(`{"records":["account:x"]}`)); err == nil {
-		t.Error("ParseLine accepted an invalid ID")
-	}
 }
 
 // FuzzRead checks that decoding terminates on any input, and that decoded entries survive a round trip.

@@ -5,9 +5,9 @@ import (
 	"strings"
 )
 
-// DocTables generates the Markdown tables in docs/internals/protocol.md from the codec. They list the
+// docTables generates the Markdown tables in docs/internals/protocol.md from the codec. They list the
 // fields of every frame in wire order.
-func DocTables() string {
+func docTables() string {
 	var b strings.Builder
 	for k := Kind(1); int(k) < len(kindNames); k++ {
 		c := codec{mode: describing, kind: k}
