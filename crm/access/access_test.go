@@ -3,8 +3,10 @@ package access_test
 import (
 	"encoding/json"
 	"fmt"
+	"os"
 	"path/filepath"
 	"strings"
+	"sync"
 	"testing"
 
 	"github.com/tradepost-crm/tradepost/crm"
@@ -26,14 +28,37 @@ type fixture struct {
 
 type fields map[string]any
 
+// initialState is what every fixture starts from. Installing the catalog costs more than most tests.
+var initialState struct {
+	once sync.Once
+	file []byte
+	seq  crm.Seq
+}
+
 func newFixture(tb testing.TB) *fixture {
 	tb.Helper()
-	db, err := store.Open(filepath.Join(tb.TempDir(), "master.db"), store.Options{NoSync: true})
+	initialState.once.Do(func() { initialState.file, initialState.seq = buildInitialState(tb) })
+	path := filepath.Join(tb.TempDir(), "master.db")
+	if err := os.WriteFile(path, initialState.file, 0o600); err != nil {
+		tb.Fatal(err)
+	}
+	return openFixture(tb, path, initialState.seq)
+}
+
+func openFixture(tb testing.TB, path string, seq crm.Seq) *fixture {
+	tb.Helper()
+	db, err := store.Open(path, store.Options{NoSync: true, GrowBytes: 128 << 10})
 	if err != nil {
 		tb.Fatal(err)
 	}
 	tb.Cleanup(func() { db.Close() })
-	fx := &fixture{TB: tb, db: db, env: decide.Env{Home: crm.FirstTerritory, AtMaster: true, Business: rule.Business{}}}
+	env := decide.Env{Home: crm.FirstTerritory, AtMaster: true, Business: rule.Business{}}
+	return &fixture{TB: tb, db: db, seq: seq, env: env}
+}
+
+func buildInitialState(tb testing.TB) (file []byte, seq crm.Seq) {
+	tb.Helper()
+	fx := openFixture(tb, filepath.Join(tb.TempDir(), "master.db"), 0)
 	for _, req := range append(catalog.Requests("cluster"), catalog.RoleRequests("cluster")...) {
 		fx.assertAccepted(fx.decide("cluster", 0, req.Ops...))
 	}
@@ -50,7 +75,11 @@ func newFixture(tb testing.TB) *fixture {
 	fx.addUser("mate", fields{"roles": []string{"sales"}, "team": "north"})
 	fx.addUser("rival", fields{"roles": []string{"sales"}, "team": "south"})
 	fx.assertAccepted(fx.editAs("cluster", "patch", "user", "sales", fields{"team": "North"}))
-	return fx
+	file, err := os.ReadFile(fx.db.Path())
+	if err != nil {
+		tb.Fatal(err)
+	}
+	return file, fx.seq
 }
 
 func (fx *fixture) addUser(name string, in fields) {

@@ -4,8 +4,10 @@ import (
 	"cmp"
 	"crypto/sha256"
 	"fmt"
+	"os"
 	"path/filepath"
 	"strings"
+	"sync"
 	"testing"
 
 	"github.com/tradepost-crm/tradepost/crm"
@@ -34,12 +36,49 @@ type fixture struct {
 
 func newFixture(tb testing.TB, custom ...*crm.Entity) *fixture {
 	tb.Helper()
-	db, err := store.Open(filepath.Join(tb.TempDir(), "master.db"), store.Options{NoSync: true})
+	path := filepath.Join(tb.TempDir(), "master.db")
+	if len(custom) > 0 {
+		fx := openFixture(tb, path, 0)
+		fx.install(custom...)
+		return fx
+	}
+	initialState.once.Do(func() {
+		fx := openFixture(tb, path+".initial", 0)
+		fx.install()
+		file, err := os.ReadFile(fx.db.Path())
+		if err != nil {
+			tb.Fatal(err)
+		}
+		initialState.file, initialState.seq = file, fx.seq
+	})
+	if err := os.WriteFile(path, initialState.file, 0o600); err != nil {
+		tb.Fatal(err)
+	}
+	return openFixture(tb, path, initialState.seq)
+}
+
+// initialState is what fixtures without custom entities start from. Installing the catalog costs more than most tests.
+var initialState struct {
+	once sync.Once
+	file []byte
+	seq  crm.Seq
+}
+
+func openFixture(tb testing.TB, path string, seq crm.Seq) *fixture {
+	tb.Helper()
+	db, err := store.Open(path, store.Options{NoSync: true, GrowBytes: 128 << 10})
 	if err != nil {
 		tb.Fatal(err)
 	}
 	tb.Cleanup(func() { db.Close() })
-	fx := &fixture{TB: tb, db: db, rules: derive.Business{}, fixedIDs: map[string]crm.RecordID{}}
+	fx := &fixture{TB: tb, db: db, seq: seq, rules: derive.Business{}, fixedIDs: map[string]crm.RecordID{}}
+	fx.view(func(tx *store.Tx) { fx.schema = tx.Schema() })
+	return fx
+}
+
+// install defines the custom entities and the built-in ones with other names, and creates the account acme.
+func (fx *fixture) install(custom ...*crm.Entity) {
+	fx.Helper()
 	var steps [][]crm.Op
 	defined := map[string]bool{}
 	for _, e := range append(custom, catalog.Entities()...) {
@@ -56,7 +95,6 @@ func newFixture(tb testing.TB, custom ...*crm.Entity) *fixture {
 		fx.mustAccept(fx.decide(1, crm.Pending, ops...))
 	}
 	fx.mustAccept(fx.do("create account/acme name=Acme"))
-	return fx
 }
 
 func idOf(name string) crm.RecordID {
