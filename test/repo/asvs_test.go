@@ -14,7 +14,7 @@ const asvsRequirements = 253
 // Every requirement that is met names tests that exist, and the summary agrees with the rows.
 func TestDocs_ASVS(t *testing.T) {
 	declared := map[string]bool{}
-	declaration := regexp.MustCompile(`(?m)^func ((?:Test|Fuzz)\w+)\(`)
+	declaration := regexp.MustCompile(`\nfunc ((?:Test|Fuzz)\w+)\(`)
 	for _, file := range repoFiles(t, "_test.go") {
 		for _, m := range declaration.FindAllStringSubmatch(readFile(t, file), -1) {
 			declared[m[1]] = true

@@ -181,11 +181,18 @@ func topLevelNames(f *ast.File) (names []string) {
 	return names
 }
 
+// syntaxCache holds the files that parseSource has parsed. Tests must not change them.
+var syntaxCache = map[string]*ast.File{}
+
 func parseSource(t *testing.T, file string) *ast.File {
 	t.Helper()
+	if f := syntaxCache[file]; f != nil {
+		return f
+	}
 	f, err := parser.ParseFile(token.NewFileSet(), file, nil, parser.SkipObjectResolution)
 	if err != nil {
 		t.Fatal(err)
 	}
+	syntaxCache[file] = f
 	return f
 }

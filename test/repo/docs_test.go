@@ -19,6 +19,18 @@ func readFile(t *testing.T, path string) string {
 	return string(b)
 }
 
+// linesWith returns the lines of the text that contain substr. A regular expression without a literal prefix is too
+// slow to run over all of the source.
+func linesWith(text, substr string) string {
+	var found strings.Builder
+	for line := range strings.Lines(text) {
+		if strings.Contains(line, substr) {
+			found.WriteString(line)
+		}
+	}
+	return found.String()
+}
+
 // docPages returns the Markdown files in the repository root and under docs/.
 func docPages(t *testing.T) []string {
 	t.Helper()
@@ -94,7 +106,7 @@ func checkTestCommand(args []string) error {
 	return nil
 }
 
-var testName = regexp.MustCompile(`(?m)^func (Test\w+)\(`)
+var testName = regexp.MustCompile(`\nfunc (Test\w+)\(`)
 
 // TestDocs_TestNames checks that the tests named in the docs exist.
 func TestDocs_TestNames(t *testing.T) {

@@ -17,7 +17,7 @@ var codeConstant = regexp.MustCompile(`(?m)^\s*(?:const )?[cC]ode\w+\s+(?:(?:crm
 func TestErrorCatalog(t *testing.T) {
 	declared := map[crm.Code]bool{}
 	forEachSource(t, func(file, _ string) {
-		for _, m := range codeConstant.FindAllStringSubmatch(readFile(t, file), -1) {
+		for _, m := range codeConstant.FindAllStringSubmatch(linesWith(readFile(t, file), `= "`), -1) {
 			declared[crm.Code(m[1]+m[2])] = true
 		}
 	})

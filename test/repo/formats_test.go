@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"flag"
 	"go/ast"
-	"go/parser"
 	"go/token"
 	"go/types"
 	"os"
@@ -159,10 +158,7 @@ type typeDecl struct {
 
 func (l *fieldLister) parse(pkg string) {
 	for _, file := range l.files[pkg] {
-		f, err := parser.ParseFile(token.NewFileSet(), file, nil, parser.SkipObjectResolution)
-		if err != nil {
-			l.t.Fatal(err)
-		}
+		f := parseSource(l.t, file)
 		for _, d := range f.Decls {
 			if d, ok := d.(*ast.GenDecl); ok && d.Tok == token.TYPE {
 				for _, spec := range d.Specs {

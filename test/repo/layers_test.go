@@ -199,11 +199,7 @@ func TestLayers_CommitsGoThroughApp(t *testing.T) {
 		if slices.Contains([]string{"app", "replica", "master", "test"}, topFolder(pkg)) || pkg == "server/demo" {
 			return
 		}
-		f, err := parser.ParseFile(token.NewFileSet(), file, nil, parser.SkipObjectResolution)
-		if err != nil {
-			t.Fatal(err)
-		}
-		ast.Inspect(f, func(n ast.Node) bool {
+		ast.Inspect(parseSource(t, file), func(n ast.Node) bool {
 			if call, ok := n.(*ast.CallExpr); ok && len(call.Args) == 2 {
 				if sel, ok := call.Fun.(*ast.SelectorExpr); ok && sel.Sel.Name == "Commit" {
 					t.Errorf("%s calls Node.Commit: use app.Write", file)
@@ -224,11 +220,7 @@ func TestEgress(t *testing.T) {
 	clientNames := []string{"Client", "Transport", "DefaultClient", "DefaultTransport", "Get", "Head", "Post", "PostForm"}
 	used := map[string]bool{}
 	forEachSource(t, func(file, _ string) {
-		f, err := parser.ParseFile(token.NewFileSet(), file, nil, 0)
-		if err != nil {
-			t.Fatal(err)
-		}
-		ast.Inspect(f, func(n ast.Node) bool {
+		ast.Inspect(parseSource(t, file), func(n ast.Node) bool {
 			if _, ok := n.(*ast.StarExpr); ok { // a pointer type refers to a client created elsewhere
 				return false
 			}

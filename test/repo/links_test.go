@@ -84,12 +84,21 @@ func resolveLink(page, link string) (string, error) {
 	if _, err := os.Stat(file); err != nil || u.Fragment == "" || path.Ext(file) != ".md" {
 		return file, err
 	}
-	text, err := os.ReadFile(file)
-	if err == nil && !slices.Contains(anchors(string(text)), u.Fragment) {
-		err = fmt.Errorf("%s has no such heading", file)
+	if anchorCache[file] == nil {
+		text, err := os.ReadFile(file)
+		if err != nil {
+			return file, err
+		}
+		anchorCache[file] = anchors(string(text))
 	}
-	return file, err
+	if !slices.Contains(anchorCache[file], u.Fragment) {
+		return file, fmt.Errorf("%s has no such heading", file)
+	}
+	return file, nil
 }
+
+// anchorCache holds the anchors of each file that resolveLink has read.
+var anchorCache = map[string][]string{}
 
 func TestMarkdown_LinksAndAnchors(t *testing.T) {
 	const text = "# Back up & restore\n[a](a.md#x) ![b](b.png \"title\") `[c](c.md)` <img src=\"d.png\">\n" +
@@ -130,11 +139,7 @@ func TestDocs_PathsInCodeExist(t *testing.T) {
 	files := repoFiles(t, ".go", ".ts", ".tsx", ".js", ".html", ".po", ".json", ".yaml", ".yml", ".golden", ".txt",
 		".sh", ".service", "Makefile", "Containerfile")
 	for _, file := range files {
-		text := readFile(t, file)
-		if !strings.Contains(text, "docs/") {
-			continue
-		}
-		for _, m := range docsPath.FindAllStringSubmatch(text, -1) {
+		for _, m := range docsPath.FindAllStringSubmatch(linesWith(readFile(t, file), "docs/"), -1) {
 			found++
 			if _, err := resolveLink(".", m[1]); err != nil {
 				t.Errorf("%s mentions %s: %v", file, m[1], err)
@@ -150,6 +155,13 @@ func TestDocs_PathsInCodeExist(t *testing.T) {
 // README.md of their own directory instead.
 func TestDocs_IndexLinksEveryPage(t *testing.T) {
 	const mainIndex, designIndex = "docs/README.md", "docs/internals/design/README.md"
+	linked := map[string][]string{} // by index
+	for _, index := range []string{mainIndex, designIndex} {
+		for _, link := range links(readFile(t, index)) {
+			file, _ := resolveLink(index, link) // TestDocs_LinksResolve reports broken links
+			linked[index] = append(linked[index], file, path.Join(file, "README.md"))
+		}
+	}
 	for _, page := range repoFiles(t, ".md") {
 		if !strings.HasPrefix(page, "docs/") || page == mainIndex {
 			continue
@@ -158,11 +170,7 @@ func TestDocs_IndexLinksEveryPage(t *testing.T) {
 		if path.Dir(page) == path.Dir(designIndex) && page != designIndex {
 			index = designIndex
 		}
-		linked := slices.ContainsFunc(links(readFile(t, index)), func(link string) bool {
-			file, _ := resolveLink(index, link) // TestDocs_LinksResolve reports broken links
-			return file == page || path.Join(file, "README.md") == page
-		})
-		if !linked {
+		if !slices.Contains(linked[index], page) {
 			t.Errorf("%s does not link to %s", index, page)
 		}
 	}
