@@ -21,7 +21,7 @@ import (
 // that benchmarks measure CPU time.
 func benchReplica(b *testing.B, sync bool) *Replica {
 	b.Helper()
-	m := newScriptedMaster(b)
+	m := newCatalogMaster(b)
 	m.edit(account("acme", text(accTerritory, "north")))
 	r, err := Open(Config{
 		Business: rule.Business{},
@@ -199,7 +199,7 @@ func BenchmarkBootstrap(b *testing.B) {
 // which the scripted feed cannot produce.
 func bootstrap(b *testing.B, definitions, items []syncproto.Item, itemsPerPart int) time.Duration {
 	b.Helper()
-	m := newScriptedMaster(b)
+	m := newCatalogMaster(b)
 	r, err := Open(Config{Business: rule.Business{},
 		Dir: b.TempDir(), ID: ID{Cluster: "acme", Site: lisbon, Node: replicaNode}, Dial: m.dial, Masters: func() []string { return nil }})
 	if err != nil {
@@ -229,7 +229,7 @@ func bootstrap(b *testing.B, definitions, items []syncproto.Item, itemsPerPart i
 // bootstrapItems returns the items for the built-in definitions and for n activities.
 func bootstrapItems(b *testing.B, n int) (definitions, items []syncproto.Item) {
 	b.Helper()
-	m := newScriptedMaster(b)
+	m := newCatalogMaster(b)
 	m.view(func(tx *store.Tx) {
 		for _, e := range []crm.EntityID{crm.EntityEntity, crm.EntityField} {
 			for rec, err := range tx.Scan(e) {

@@ -11,7 +11,7 @@ import (
 // A branch shows the totals of pending edits as the masters will compute them.
 func TestBusiness_DerivesTotalsForPendingEdits(t *testing.T) {
 	bubble(t, func(t *testing.T) {
-		m := newScriptedMaster(t)
+		m := newCatalogMaster(t)
 		m.edit(account("acme", text(accTerritory, "north")))
 		b := start(t, m, t.TempDir())
 		total := func() string { return b.record(catalog.Order, "order 1").Value(29).String() }

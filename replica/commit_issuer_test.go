@@ -34,7 +34,7 @@ func TestIssuer_OnlyTheFirstReplicaUsesThePlainSiteName(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			bubble(t, func(t *testing.T) {
-				m := newScriptedMaster(t)
+				m := newCatalogMaster(t)
 				m.edit(account("acme", text(accTerritory, "north")))
 				addEarlierNodes(m, c.earlierSites...)
 				b := start(t, m, t.TempDir())
@@ -49,7 +49,7 @@ func TestIssuer_OldOrEmptyDiskReusesNoNumber(t *testing.T) {
 	for disk, series := range map[string]string{"old copy": "ORD-LISBON.7.1", "empty": "ORD-LISBON.7.2"} {
 		t.Run(disk, func(t *testing.T) {
 			bubble(t, func(t *testing.T) {
-				m := newScriptedMaster(t)
+				m := newCatalogMaster(t)
 				m.edit(account("acme", text(accTerritory, "north")))
 				addEarlierNodes(m, "a", "b", "c", "d", "e", "f")
 				b := start(t, m, t.TempDir())

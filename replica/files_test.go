@@ -96,7 +96,7 @@ func (b *branch) wantSwitchCompletes(m *scriptedMaster) {
 	b.t.Helper()
 	m.set(func() { m.busyReplies = 0 })
 	m.heal()
-	time.Sleep(time.Hour)
+	time.Sleep(manyRetries())
 	synctest.Wait()
 	b.wantEditsVisible()
 	b.want(b.Status().SwitchingTimeline, false)
@@ -138,7 +138,7 @@ func TestBarrier_JournalCommitFails(t *testing.T) {
 				b.want(b.files.barrier.isJournalBehind(), true)
 				b.wantEditsVisible()
 				b.wantRefused(crm.CodeDiskFull, account("no room", text(accTerritory, "north")))
-				time.Sleep(time.Hour)
+				time.Sleep(manyRetries())
 				synctest.Wait()
 				b.wantEditsVisible()
 				b.want(b.Status().Timeline, uint64(2))
@@ -173,7 +173,7 @@ func TestBarrier_BatchOnFullDisk(t *testing.T) {
 		}
 		wantBatchVisible()
 		full.Store(false)
-		time.Sleep(time.Hour)
+		time.Sleep(manyRetries())
 		synctest.Wait()
 		wantBatchVisible()
 		b.want(b.Status().Connected, true)
@@ -194,7 +194,7 @@ func TestBarrier_FullBaseKeepsCursor(t *testing.T) {
 		synctest.Wait()
 		b.want(b.Status().Cursor, at)
 		full.Store(false)
-		time.Sleep(time.Hour)
+		time.Sleep(manyRetries())
 		synctest.Wait()
 		b.want(b.Status().Cursor, m.head())
 		b.wantConsistent()
@@ -223,7 +223,7 @@ func TestBarrier_CorruptEditIsListed(t *testing.T) {
 		b.corruptJournal("tail", bitFlip{0, -1})
 		m.set(func() { m.down, m.holdFeed, m.busyReplies = false, false, 0 })
 		b.run(m)
-		time.Sleep(time.Hour)
+		time.Sleep(manyRetries())
 		synctest.Wait()
 		b.want(b.Status().SwitchingTimeline, false)
 		b.want([]string{b.field("new", accName), b.field("old", accDescription)}, []string{"-", "ours"})
@@ -247,7 +247,7 @@ func TestBarrier_CorruptEditAndCorruptBase(t *testing.T) {
 		b.corruptJournal("tail", bitFlip{0, -1})
 		m.set(func() { m.down, m.holdFeed, m.busyReplies = false, false, 0 })
 		b.run(m)
-		time.Sleep(time.Hour)
+		time.Sleep(manyRetries())
 		synctest.Wait()
 		b.commit(account("after", text(accTerritory, "north")))
 		synctest.Wait()
@@ -385,4 +385,12 @@ func TestBarrier_RestartOnFullDisk(t *testing.T) {
 		c.run(m)
 		c.wantSwitchCompletes(m)
 	})
+}
+
+// manyRetries returns a span of virtual time in which a replica retries a failing session several times.
+func manyRetries() time.Duration {
+	if testing.Short() {
+		return 3 * time.Minute
+	}
+	return time.Hour
 }

@@ -18,6 +18,7 @@ import (
 	"github.com/tradepost-crm/tradepost/crm/rule"
 	"github.com/tradepost-crm/tradepost/store"
 	"github.com/tradepost-crm/tradepost/syncproto"
+	"github.com/tradepost-crm/tradepost/test/edittest"
 )
 
 // A scriptedMaster is a master for tests. It exchanges real frames over net.Pipe, runs decide.Decide on a
@@ -56,35 +57,56 @@ const (
 	replicaNode = crm.NodeID(7)
 )
 
-// newScriptedMaster returns a master with the built-in catalog, the territories north and south, and the
-// site lisbon, which is granted both.
+// newScriptedMaster is like newCatalogMaster, but with -short it has only accounts, contacts and the entities that they
+// link to: syncing and checking the rest of the catalog would take most of the time.
 func newScriptedMaster(tb testing.TB) *scriptedMaster {
 	tb.Helper()
-	initialMaster.once.Do(func() { initialMaster.file, initialMaster.seq = buildInitialMaster(tb) })
+	if !testing.Short() {
+		return newCatalogMaster(tb)
+	}
+	return smallMaster.open(tb)
+}
+
+// newCatalogMaster returns a master with the built-in catalog, the territories north and south, and the
+// site lisbon, which is granted both.
+func newCatalogMaster(tb testing.TB) *scriptedMaster {
+	tb.Helper()
+	return catalogMaster.open(tb)
+}
+
+// An initialMaster is a state that scripted masters start from. Building it costs more than most tests.
+type initialMaster struct {
+	setup []crm.Request
+	once  sync.Once
+	file  []byte
+	seq   crm.Seq
+}
+
+var (
+	catalogMaster = initialMaster{setup: append(catalog.Requests("setup"), catalog.PipelineRequest("setup"))}
+	smallMaster   = initialMaster{setup: []crm.Request{edittest.DefineEntities(catalog.Entities(), "account", "contact")}}
+)
+
+func (s *initialMaster) open(tb testing.TB) *scriptedMaster {
+	tb.Helper()
+	s.once.Do(func() { s.file, s.seq = s.build(tb) })
 	path := filepath.Join(tb.TempDir(), "master.db")
-	if err := os.WriteFile(path, initialMaster.file, 0o600); err != nil {
+	if err := os.WriteFile(path, s.file, 0o600); err != nil {
 		tb.Fatal(err)
 	}
 	m := openScriptedMaster(tb, path)
-	m.seq = initialMaster.seq
+	m.seq = s.seq
 	return m
 }
 
-// initialMaster is the state that every scriptedMaster starts from. Installing the catalog costs more than most tests.
-var initialMaster struct {
-	once sync.Once
-	file []byte
-	seq  crm.Seq
-}
-
-func buildInitialMaster(tb testing.TB) (file []byte, seq crm.Seq) {
+func (s *initialMaster) build(tb testing.TB) (file []byte, seq crm.Seq) {
 	tb.Helper()
 	m := openScriptedMaster(tb, filepath.Join(tb.TempDir(), "master.db"))
 	m.now = func() time.Time { return time.Date(2000, 1, 1, 0, 0, 0, 0, time.UTC) } // when a synctest bubble starts
 	if err := m.db.Update(func(tx *store.Tx) error { return tx.SetTimeline(m.timeline) }); err != nil {
 		tb.Fatal(err)
 	}
-	for _, req := range append(catalog.Requests("setup"), catalog.PipelineRequest("setup")) {
+	for _, req := range s.setup {
 		m.edit(req.Ops...)
 	}
 	m.edit(create(crm.EntityTerritory, "territory north", text(crm.TerritoryCode, "north"), text(crm.TerritoryName, "North")))

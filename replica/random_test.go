@@ -27,7 +27,11 @@ type scenario struct {
 }
 
 func TestReplica_RandomScenarios(t *testing.T) {
-	for seed := range uint64(8) {
+	seeds := 8
+	if testing.Short() {
+		seeds = 2
+	}
+	for seed := range uint64(seeds) {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
 			bubble(t, func(t *testing.T) {
 				s := &scenario{t: t, rnd: rand.New(rand.NewPCG(seed, 1)), m: newScriptedMaster(t), created: map[crm.Seq]string{}, southGranted: true}

@@ -59,7 +59,7 @@ type modelFiles struct {
 
 func newModelFiles(t *testing.T) modelFiles {
 	t.Helper()
-	m := newScriptedMaster(t)
+	m := newCatalogMaster(t)
 	for i := range 3 {
 		m.edit(account(fmt.Sprint("account ", i), text(accTerritory, "north")))
 	}

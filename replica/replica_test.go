@@ -316,7 +316,7 @@ func TestReplica_CrashBetweenBaseAndJournal(t *testing.T) {
 
 func TestCommit_RefusesWhatTheMasterWould(t *testing.T) {
 	bubble(t, func(t *testing.T) {
-		m := newScriptedMaster(t)
+		m := newCatalogMaster(t)
 		m.edit(account("acme", text(accTerritory, "north")))
 		fresh := open(t, m, t.TempDir())
 		fresh.wantRefused(crm.CodeUnavailable, account("too soon"))
@@ -349,7 +349,7 @@ func TestCommit_RefusesWhatTheMasterWould(t *testing.T) {
 
 func TestSeries_GaplessAfterRefusals(t *testing.T) {
 	bubble(t, func(t *testing.T) {
-		m := newScriptedMaster(t)
+		m := newCatalogMaster(t)
 		m.edit(account("acme", text(accTerritory, "north")))
 		m.edit(orderOp("old", "acme", text(18, "ORD-LISBON-000041")))
 		addEarlierNodes(m, "porto", "faro", "braga", "evora", "beja", "lisbon-2")

@@ -94,7 +94,7 @@ func TestTimeline_EditsStayVisibleWhenSyncFails(t *testing.T) {
 		b.want(b.Status().Connected, false)
 		b.want(b.field("after", accName), "after")
 		disk.failing.Store(false)
-		time.Sleep(time.Hour)
+		time.Sleep(manyRetries())
 		synctest.Wait()
 		b.want(b.field("after", accName), "after")
 		b.want(b.Status().SwitchingTimeline, false)

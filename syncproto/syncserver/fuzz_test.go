@@ -14,7 +14,6 @@ import (
 	"github.com/tradepost-crm/tradepost/crm/catalog"
 	"github.com/tradepost-crm/tradepost/crm/rule"
 	"github.com/tradepost-crm/tradepost/replica"
-	"github.com/tradepost-crm/tradepost/store"
 	"github.com/tradepost-crm/tradepost/syncproto"
 	"github.com/tradepost-crm/tradepost/syncproto/syncserver"
 )
@@ -183,7 +182,7 @@ func FuzzBranchTalk(f *testing.F) {
 			Business: rule.Business{},
 			Dir:      dir,
 			ID:       replica.ID{Cluster: "c1", Site: "lisbon", Node: branchNode},
-			Store:    store.Options{NoSync: true},
+			Store:    storeOptions,
 			Now:      w.now,
 			Rand:     rand.NewChaCha8([32]byte{2}),
 			Masters:  func() []string { return nil },

@@ -9,7 +9,6 @@ import (
 	"math/rand/v2"
 	"net"
 	"path/filepath"
-	"slices"
 	"sync"
 	"testing"
 	"time"
@@ -23,6 +22,7 @@ import (
 	"github.com/tradepost-crm/tradepost/store"
 	"github.com/tradepost-crm/tradepost/syncproto"
 	"github.com/tradepost-crm/tradepost/syncproto/syncserver"
+	"github.com/tradepost-crm/tradepost/test/edittest"
 )
 
 // A fixture is one master and one replica whose session state machines run on the test's goroutine. Its
@@ -61,24 +61,16 @@ const (
 
 var branchID = auth.Identity{Cluster: "c1", Role: auth.RoleReplica, Site: "lisbon", Node: uint32(branchNode)}
 
+// storeOptions makes files grow in small steps. With the default, copying a file would mostly copy zeros.
+var storeOptions = store.Options{NoSync: true, GrowBytes: 128 << 10}
+
 // testCatalog returns the requests that define the built-in entities. With -short, these are only the entities that
 // the tests edit and those that they link to: installing, syncing and checking the rest would take most of the time.
 var testCatalog = sync.OnceValue(func() []crm.Request {
 	if !testing.Short() {
 		return catalog.Requests("setup")
 	}
-	needed := map[string]bool{"account": true, "contact": true}
-	var ops []crm.Op
-	for _, e := range slices.Backward(catalog.Entities()) { // an entity follows those that it links to
-		if !needed[e.Name] {
-			continue
-		}
-		for _, f := range e.Fields {
-			needed[f.Target] = true
-		}
-		ops = append(crm.MetadataOps(e), ops...)
-	}
-	return []crm.Request{{Ops: ops}}
+	return []crm.Request{edittest.DefineEntities(catalog.Entities(), "account", "contact")}
 })
 
 func newFixture(t testing.TB) *fixture { return newFixtureOn(t, nil) }
@@ -98,7 +90,7 @@ func newFixtureOn(t testing.TB, disk *store.Disk) *fixture {
 	path := filepath.Join(t.TempDir(), "master.db")
 	var err error
 	w.fsm, err = fsm.Open(fsm.Config{Business: rule.Business{},
-		Path: path, Store: store.Options{NoSync: true, Disk: disk}, Now: w.now})
+		Path: path, Store: store.Options{NoSync: true, GrowBytes: storeOptions.GrowBytes, Disk: disk}, Now: w.now})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -121,7 +113,7 @@ func newFixtureOn(t testing.TB, disk *store.Disk) *fixture {
 		Business: rule.Business{},
 		Dir:      w.dir,
 		ID:       replica.ID{Cluster: "c1", Site: "lisbon", Node: branchNode},
-		Store:    store.Options{NoSync: true},
+		Store:    storeOptions,
 		Now:      w.now,
 		Rand:     w.rand,
 		Masters:  func() []string { return nil },

@@ -66,7 +66,7 @@ func (m *repairFixture) open() {
 		Business: rule.Business{},
 		Dir:      m.dir,
 		ID:       replica.ID{Cluster: "c1", Site: m.id.Site, Node: crm.NodeID(m.id.Node)},
-		Store:    store.Options{NoSync: true},
+		Store:    storeOptions,
 		Now:      m.now,
 		Rand:     m.rand,
 		Logger:   slog.New(slog.NewTextHandler(&m.log, nil)),
@@ -117,7 +117,7 @@ func (m *repairFixture) updateStore(fn func(*store.Tx) error) {
 	m.t.Helper()
 	m.disconnect()
 	m.must(m.branch.Close())
-	db, err := store.Open(filepath.Join(m.dir, "base.db"), store.Options{NoSync: true})
+	db, err := store.Open(filepath.Join(m.dir, "base.db"), storeOptions)
 	m.must(err)
 	m.must(db.Update(fn))
 	m.must(db.Close())
@@ -201,6 +201,10 @@ func liveBucket(tx *bolt.Tx, e crm.EntityID) *bolt.Bucket {
 
 // Each kind of corruption in the base is detected, and only the buckets that differ are resent.
 func TestRepair_ResendsOnlyMismatchedBuckets(t *testing.T) {
+	accounts := 300
+	if testing.Short() {
+		accounts = 40
+	}
 	withWrongName := func(r *crm.Record) *crm.Record {
 		r = r.Clone()
 		r.Cell(accName).Value = crm.TextValue("not what the masters say")
@@ -261,7 +265,7 @@ func TestRepair_ResendsOnlyMismatchedBuckets(t *testing.T) {
 		}, true, 0, 1},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
-			m := newRepairFixture(t, 300)
+			m := newRepairFixture(t, accounts)
 			r := m.firstAccount()
 			tt.corrupt(m, r)
 			if tt.scrub && m.scrub() == 0 {
@@ -825,7 +829,7 @@ func (w *fixture) reopenMaster(path string) {
 	w.t.Helper()
 	w.must(w.fsm.Close())
 	var err error
-	w.fsm, err = fsm.Open(fsm.Config{Business: rule.Business{}, Path: path, Store: store.Options{NoSync: true}, Now: w.now})
+	w.fsm, err = fsm.Open(fsm.Config{Business: rule.Business{}, Path: path, Store: storeOptions, Now: w.now})
 	w.must(err)
 	machine := w.fsm
 	w.t.Cleanup(func() { _ = machine.Close() })
@@ -933,8 +937,12 @@ func TestRepair_TriggeredByCheck(t *testing.T) {
 // After random corruption, edits on both sides, disconnects and restarts, the replica converges with the
 // master and loses nothing.
 func TestRepair_ConvergesAfterRandomFaults(t *testing.T) {
+	seeds := 6
+	if testing.Short() {
+		seeds = 2
+	}
 	repairs := 0
-	for seed := range byte(6) {
+	for seed := range byte(seeds) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			m := newRepairFixture(t, 60)
 			m.rand = rand.NewChaCha8([32]byte{seed, 1})
@@ -982,7 +990,7 @@ func TestRepair_ConvergesAfterRandomFaults(t *testing.T) {
 			repairs += strings.Count(m.log.String(), "territory repaired")
 		})
 	}
-	if t.Logf("%d repairs", repairs); repairs < 6 {
+	if t.Logf("%d repairs", repairs); repairs < seeds {
 		t.Errorf("only %d repairs", repairs)
 	}
 }

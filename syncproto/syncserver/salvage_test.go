@@ -375,7 +375,7 @@ func TestSalvage_DecidedEditsInOutbox(t *testing.T) {
 		m.commit(m.account(name))
 	}
 	journal := filepath.Join(m.copyDir(m.dir), "journal.db")
-	closed, err := store.OpenJournal(journal, store.Options{NoSync: true}) // moves the write-ahead log into the file
+	closed, err := store.OpenJournal(journal, storeOptions) // moves the write-ahead log into the file
 	m.must(err)
 	m.must(closed.Close())
 	m.must(m.connect())

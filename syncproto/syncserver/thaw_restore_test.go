@@ -42,7 +42,7 @@ func (w *fixture) saveBackup() string {
 func (w *fixture) restore(path string) {
 	w.t.Helper()
 	w.disconnect()
-	db, err := store.Open(path, store.Options{NoSync: true})
+	db, err := store.Open(path, storeOptions)
 	w.must(err)
 	w.must(db.Update(func(tx *store.Tx) error {
 		timeline, err := tx.Timeline()

@@ -45,7 +45,7 @@ func (b backup) openRestored(t testing.TB, now func() time.Time) *fsm.FSM {
 	t.Helper()
 	path := filepath.Join(t.TempDir(), "restored.db")
 	copyFile(t, path, b.path)
-	db, err := store.Open(path, store.Options{NoSync: true})
+	db, err := store.Open(path, storeOptions)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -59,7 +59,7 @@ func (b backup) openRestored(t testing.TB, now func() time.Time) *fsm.FSM {
 	if err := errors.Join(err, db.Close()); err != nil {
 		t.Fatal(err)
 	}
-	machine, err := fsm.Open(fsm.Config{Business: rule.Business{}, Path: path, Store: store.Options{NoSync: true}, Now: now})
+	machine, err := fsm.Open(fsm.Config{Business: rule.Business{}, Path: path, Store: storeOptions, Now: now})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -80,7 +80,7 @@ func newTree(t *testing.T, seed byte) *tree {
 	}
 	path := filepath.Join(t.TempDir(), "master.db")
 	var err error
-	w.fsm, err = fsm.Open(fsm.Config{Business: rule.Business{}, Path: path, Store: store.Options{NoSync: true}, Now: w.now})
+	w.fsm, err = fsm.Open(fsm.Config{Business: rule.Business{}, Path: path, Store: storeOptions, Now: w.now})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -119,7 +119,7 @@ func (p *peer) open() {
 		Business:  rule.Business{},
 		Dir:       p.dir,
 		ID:        replica.ID{Cluster: "c1", Site: p.id.Site, Node: crm.NodeID(p.id.Node)},
-		Store:     store.Options{NoSync: true},
+		Store:     storeOptions,
 		Now:       p.w.now,
 		Rand:      p.w.rand,
 		PartItems: 5,
