@@ -35,20 +35,27 @@ var porcupineOps = flags.Int("porcupine-ops", 4000, "number of operations in eac
 // backward. A bounded read must not be staler than requested.
 func TestReads_MeetConsistencyLevels(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		h := runClients(t, *seed, *porcupineOps, false)
+		ops := *porcupineOps
+		if testing.Short() {
+			ops = min(ops, 1200)
+		}
+		h := runClients(t, *seed, ops, false)
 		if res := h.linearizable(30 * time.Second); res != porcupine.Ok {
 			t.Errorf("porcupine result = %s, want Ok", res)
 		}
 		for _, err := range h.violations() {
 			t.Error(err)
 		}
-		h.report(t)
+		h.report(t, ops)
 	})
 }
 
 // With all reads served from local state regardless of the requested level, every checker must report a
 // violation.
 func TestReads_TheCheckersCanFail(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow: runs a second history, only to test the checkers")
+	}
 	synctest.Test(t, func(t *testing.T) {
 		h := runClients(t, *seed, min(*porcupineOps, 1500), true)
 		if res := h.linearizable(30 * time.Second); res != porcupine.Illegal {
@@ -216,7 +223,7 @@ func (h *history) missedWrites(read clientOp, revs map[int][]crm.Rev) (found []e
 	return found
 }
 
-func (h *history) report(t *testing.T) {
+func (h *history) report(t *testing.T, ops int) {
 	t.Helper()
 	n, unknown := map[crm.Level]int{}, 0
 	for _, v := range h.ops {
@@ -227,7 +234,7 @@ func (h *history) report(t *testing.T) {
 	}
 	t.Logf("operations %v, %d writes of unknown outcome; failed %v; faults %v", n, unknown, h.failed, h.faults)
 	for _, l := range []crm.Level{levelWrite, crm.Leader, crm.Session, crm.Bounded} {
-		if n[l] < *porcupineOps/50 {
+		if n[l] < ops/50 {
 			t.Errorf("only %d operations of level %s were checked", n[l], l)
 		}
 	}

@@ -95,10 +95,14 @@ func (load *workload) check(masters ...*testMaster) {
 
 // No edit fails while leadership moves between masters and workers write to all of them.
 func TestTransfer_UnderLoad(t *testing.T) {
+	transfers, interval := 12, 2*time.Second
+	if testing.Short() {
+		transfers, interval = 3, time.Second/2
+	}
 	withCluster(t, 3, func(t *testing.T, r *testCluster) {
 		load := r.startWorkers(30*time.Millisecond, r.masters[0], r.masters[1], r.masters[2])
-		for i := range 12 {
-			time.Sleep(2 * time.Second)
+		for i := range transfers {
+			time.Sleep(interval)
 			to := r.masters[i%3]
 			if to.Leading() {
 				to = r.masters[(i+1)%3]

@@ -78,7 +78,7 @@ func sameResult(a, b *report.Result) bool {
 // TestColumns_RandomChanges applies random changes to the base, overlay, schema and files. After each one
 // it checks reports on the latest snapshot and on an older one that is still open.
 func TestColumns_RandomChanges(t *testing.T) {
-	for seed := range uint64(4) {
+	for seed := range uint64(rounds(4)) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			rnd := rand.New(rand.NewPCG(seed, 2))
 			db, j, m, c := openBaseWithSchema(t), openJournal(t), newModel(), NewColumns(0)

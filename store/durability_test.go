@@ -388,7 +388,7 @@ func TestPowerLoss(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for rev := crm.Rev(2); rev < 30; rev++ {
+	for rev := crm.Rev(2); commits < rounds(28); rev++ {
 		a := account(int(rev)%7, 16, rev, fmt.Sprintf("Account %d", rev))
 		update(t, db, func(tx *Tx) error {
 			for i := range rnd.IntN(40) {

@@ -181,7 +181,7 @@ func TestFlippedBytes(t *testing.T) {
 	want := contents(t, path)
 	rnd := rand.New(rand.NewPCG(1, 4))
 	detected, used := 0, usedBytes(t, path)
-	for range 600 {
+	for range rounds(600) {
 		at, bit := rnd.Int64N(used), rnd.IntN(8)
 		flipBit(t, path, at, bit)
 		got, ok := tryContents(t, path)
@@ -192,8 +192,8 @@ func TestFlippedBytes(t *testing.T) {
 			t.Fatalf("a flip went unnoticed:\n%s\nwant\n%s", got, want)
 		}
 	}
-	if detected < 50 {
-		t.Errorf("only %d of 600 flips were detected", detected)
+	if detected < rounds(50) {
+		t.Errorf("only %d of %d flips were detected", detected, rounds(600))
 	}
 }
 

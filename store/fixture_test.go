@@ -249,3 +249,11 @@ func fileSize(t testing.TB, path string) int64 {
 	}
 	return info.Size()
 }
+
+// rounds returns how often a randomized test repeats: n times, or a quarter of that with -short.
+func rounds(n int) int {
+	if testing.Short() {
+		return n / 4
+	}
+	return n
+}

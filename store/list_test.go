@@ -171,7 +171,7 @@ func TestListAgainstSortedSlice(t *testing.T) {
 				if seed == 5 {
 					useInMemoryRows(t, r)
 				}
-				for range 150 {
+				for range rounds(150) {
 					fx.compareList(t, r, filters[rnd.IntN(len(filters))], sorts[rnd.IntN(len(sorts))], 1+rnd.IntN(30))
 				}
 				return nil

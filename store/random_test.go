@@ -104,7 +104,7 @@ func randomRecord(rnd *rand.Rand, rev crm.Rev, n int) *crm.Record {
 // compares them after each one, then rebuilds the file in another order and
 // compares the digests.
 func TestRandomChanges(t *testing.T) {
-	for seed := range uint64(4) {
+	for seed := range uint64(rounds(4)) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			rnd := rand.New(rand.NewPCG(seed, 1))
 			db, m := openBaseWithSchema(t), newModel()

@@ -303,7 +303,7 @@ func TestScrubOfCorruptPages(t *testing.T) {
 	rnd := rand.New(rand.NewPCG(1, 9))
 	found, pages, used := 0, 0, int64(0)
 	view(t, db, func(tx *Tx) error { used = tx.Size(); return nil })
-	for range 300 {
+	for range rounds(300) {
 		at := 2*page + rnd.Int64N(used-2*page)
 		if rnd.IntN(2) == 0 { // the start of a page, which holds its structure
 			at = at/page*page + rnd.Int64N(64)
@@ -321,8 +321,9 @@ func TestScrubOfCorruptPages(t *testing.T) {
 		}
 		flipBit(t, db.Path(), at, bit)
 	}
-	if found < 100 || pages < 50 {
-		t.Errorf("detected %d of 300 bit flips, %d as page corruption; want at least 100 and 50", found, pages)
+	if found < rounds(100) || pages < rounds(50) {
+		t.Errorf("detected %d of %d bit flips, %d as page corruption; want at least %d and %d",
+			found, rounds(300), pages, rounds(100), rounds(50))
 	}
 }
 

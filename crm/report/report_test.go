@@ -384,8 +384,12 @@ func mayBeRounded(row string) bool {
 }
 
 func TestRandomReports(t *testing.T) {
+	seeds := 60
+	if testing.Short() {
+		seeds = 15
+	}
 	compared := 0
-	for seed := range uint64(60) {
+	for seed := range uint64(seeds) {
 		g := generator{rand.New(rand.NewPCG(seed, 7))}
 		ds := randomDataset(t, g)
 		for range 10 {
@@ -399,8 +403,8 @@ func TestRandomReports(t *testing.T) {
 			}
 		}
 	}
-	if compared < 300 {
-		t.Errorf("only %d of 600 reports were compared exactly", compared)
+	if compared < 5*seeds {
+		t.Errorf("only %d of %d reports were compared exactly", compared, 10*seeds)
 	}
 }
 

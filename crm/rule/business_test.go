@@ -360,10 +360,14 @@ func TestBusiness_EnforcesCostLimits(t *testing.T) {
 	fx.wantFailure(fx.create("deal", "a", fields{"name": "A", "tags": tags}), "rejected rule", tooSlow)
 	fx.wantAccepted(fx.create("deal", "a", fields{"name": "A", "tags": tags[:3]}))
 	fx.wantAccepted(fx.patch("rule", "long", fields{"expression": longExpr, "active": false}))
-	for i := range 8 {
-		fx.wantAccepted(fx.rule(fmt.Sprint("big", i), "validation", "", "pieces in ["+strings.Repeat("1, ", 1340)+"1] || done || true", ""))
+	list := strings.Repeat("1, ", 1340)
+	if testing.Short() {
+		list = fmt.Sprintf("%*s", len(list), "1, ") // as many bytes, but quick to parse
 	}
-	overLimit := fx.rule("big", "validation", "", "pieces in ["+strings.Repeat("1, ", 1340)+"1]", "")
+	for i := range 8 {
+		fx.wantAccepted(fx.rule(fmt.Sprint("big", i), "validation", "", "pieces in ["+list+"1] || done || true", ""))
+	}
+	overLimit := fx.rule("big", "validation", "", "pieces in ["+list+"1]", "")
 	fx.wantFailure(overLimit, "rejected too_large", "the maximum is 100 rules and 32768 bytes")
 	fx.wantAccepted(fx.rule("text", "computed", "reason", strings.Repeat(`name + `, 30)+`""`, ""))
 	fx.wantAccepted(fx.create("deal", "b", fields{"name": strings.Repeat("x", 10_000)}))

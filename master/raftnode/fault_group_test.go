@@ -136,6 +136,14 @@ func (g *faultGroup) candidates() (list []*Node) {
 	return list
 }
 
+// heavyLoadPause is the pause between a worker's edits in the tests of catching up under load.
+func heavyLoadPause() time.Duration {
+	if testing.Short() {
+		return 200 * time.Millisecond
+	}
+	return 20 * time.Millisecond
+}
+
 // startWorkers runs all workers until stop is called. stop waits for them.
 func (g *faultGroup) startWorkers(pause time.Duration) (stop func()) {
 	ctx, cancel := context.WithCancel(context.Background())

@@ -60,7 +60,11 @@ func stopDivergedMaster(t *testing.T, onLeader, log bool) {
 			}
 		})
 	}
-	stop := g.startWorkers(200 * time.Millisecond)
+	pause := 200 * time.Millisecond
+	if testing.Short() {
+		pause = time.Second
+	}
+	stop := g.startWorkers(pause)
 	defer stop()
 	g.waitFor("the diverged master to stop", func() bool { return len(diverged.failures()) > 0 })
 	if took := time.Since(since); took > interval+2*pollTick+pollTimeout {
@@ -167,7 +171,7 @@ func TestIssue612_AFollowerIsNeverWedged(t *testing.T) {
 		if _, err := leader.transport.AppendEntriesPipeline(peerID, peerAddr); err != raft.ErrPipelineReplicationNotSupported {
 			t.Errorf("AppendEntriesPipeline: got %v, want ErrPipelineReplicationNotSupported", err)
 		}
-		stop := g.startWorkers(20 * time.Millisecond)
+		stop := g.startWorkers(heavyLoadPause())
 		defer stop()
 		for name, do := range map[string]func(){
 			"a disk that hangs": func() {

@@ -19,7 +19,7 @@ var (
 // seedCount is -seeds, but at most 2 under -short.
 func seedCount() int {
 	if testing.Short() {
-		return min(*seeds, 2)
+		return min(*seeds, 1)
 	}
 	return *seeds
 }

@@ -47,7 +47,7 @@ func TestSnapshots_UnderLoad(t *testing.T) {
 				leader := g.leader()
 				offline = leader.n%3 + 1
 				g.crash(offline, true)
-				stop := g.startWorkers(20 * time.Millisecond)
+				stop := g.startWorkers(heavyLoadPause())
 				defer stop()
 				time.Sleep(10 * time.Second)
 				g.restart(offline)
@@ -80,7 +80,7 @@ func crashWhileInstalling(t *testing.T) {
 	offline := g.leader().n%3 + 1
 	disk := g.disks[offline]
 	g.crash(offline, true)
-	stop := g.startWorkers(20 * time.Millisecond)
+	stop := g.startWorkers(heavyLoadPause())
 	time.Sleep(10 * time.Second)
 	stop()
 	time.Sleep(5 * time.Second)

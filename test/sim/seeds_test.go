@@ -157,7 +157,11 @@ func scriptWith(verbs ...string) *Script {
 
 // Every generated script must contain enough faults and edits to be useful.
 func TestGenerate_InjectsEnoughFaults(t *testing.T) {
-	for seed := range uint64(200) {
+	scripts := 200
+	if testing.Short() {
+		scripts = 20
+	}
+	for seed := range uint64(scripts) {
 		s := Generate(seed, DefaultSize)
 		faults := 0
 		for _, step := range s.Steps {
