@@ -42,7 +42,7 @@ func (s *testServer) listen(t *testing.T, path, lastID string) *changeStream {
 }
 
 // next returns the next event as "name data", "comment" for a heartbeat and ""
-// at the end.
+// at the end. It skips changes of node records, in which a master may publish its audit head at any time.
 func (stream *changeStream) next() string {
 	stream.t.Helper()
 	name := ""
@@ -54,7 +54,9 @@ func (stream *changeStream) next() string {
 		case "id":
 			stream.lastID = value
 		case "data":
-			return name + " " + value
+			if !strings.HasPrefix(value, `{"entity":"node",`) {
+				return name + " " + value
+			}
 		case ":":
 			return "comment"
 		}
