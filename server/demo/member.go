@@ -61,6 +61,9 @@ func (m *Member) env(h *simnet.Host) config.Env {
 	}
 	env.Fatal = m.c.fail
 	env.WAN = m.c.wanControls()
+	if m.c.opts.Virtual {
+		env.GrowBytes = 1 << 20 // simulations start many masters with little data
+	}
 	if m.c.opts.SignInLinks {
 		env.Demo, env.MaxBackoff = m.demoRoutes(), 2*time.Second // reconnect quickly, because a user is waiting for the branch to come back online
 	}

@@ -1,7 +1,6 @@
 package demo
 
 import (
-	"log/slog"
 	"math"
 	"strings"
 	"testing"
@@ -11,7 +10,6 @@ import (
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/fleet/wan"
 	"github.com/tradepost-crm/tradepost/internal/probe"
-	"github.com/tradepost-crm/tradepost/server/config"
 )
 
 // The nodes' probes measure the latency and bandwidth that the simulator was configured with.
@@ -32,7 +30,7 @@ func TestProbes_MeasureTheSimulatedWAN(t *testing.T) {
 			Bandwidth:     bandwidth,
 			ProbeInterval: probe.DefaultEvery,
 		}
-		c, err := New(ctx, options, config.Env{Logger: slog.New(slog.DiscardHandler)})
+		c, err := New(ctx, options, idleQueueEnv)
 		check(err)
 		defer func() { check(c.Close()) }()
 		workstation := c.NewWorkstation(c.Branches()[0])

@@ -13,6 +13,9 @@ import (
 	"github.com/tradepost-crm/tradepost/server/config"
 )
 
+// idleQueueEnv saves CPU time in a test that awaits no queued job and lets much virtual time pass.
+var idleQueueEnv = config.Env{Logger: slog.New(slog.DiscardHandler), QueuePollInterval: time.Minute}
+
 func TestSatellite_BranchCatchesUpAcrossResets(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		check := func(err error) {
@@ -22,7 +25,7 @@ func TestSatellite_BranchCatchesUpAcrossResets(t *testing.T) {
 			}
 		}
 		ctx := t.Context()
-		c, err := New(ctx, Options{Masters: 1, Cities: []string{"Tokyo"}, Dir: t.TempDir(), Virtual: true}, config.Env{Logger: slog.New(slog.DiscardHandler)})
+		c, err := New(ctx, Options{Masters: 1, Cities: []string{"Tokyo"}, Dir: t.TempDir(), Virtual: true}, idleQueueEnv)
 		check(err)
 		defer func() { check(c.Close()) }()
 		workstation := c.NewWorkstation(c.Masters()[0])
@@ -86,7 +89,7 @@ func TestSatellite_BranchCatchesUpAcrossResets(t *testing.T) {
 // Another master would cost new key and health exchanges, and would not have the branch's partial uploads.
 func TestSatellite_BranchKeepsItsUpstream(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c, err := New(t.Context(), Options{Cities: []string{"Tokyo"}, Dir: t.TempDir(), Virtual: true}, config.Env{Logger: slog.New(slog.DiscardHandler)})
+		c, err := New(t.Context(), Options{Cities: []string{"Tokyo"}, Dir: t.TempDir(), Virtual: true}, idleQueueEnv)
 		if err != nil {
 			t.Fatal(err)
 		}
