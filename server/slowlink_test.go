@@ -136,6 +136,9 @@ func randomBytes(n int) []byte {
 func TestSlowLink_BranchExchanges(t *testing.T) {
 	for rate, resets := range map[int64]bool{2400: false, 16_000: true} {
 		t.Run(fmt.Sprint(rate), func(t *testing.T) {
+			if testing.Short() && !resets {
+				t.Skip("slow: the link with resets runs the same exchanges")
+			}
 			withSlowLink(t, func(t *testing.T, l *slowLink) { testBranchExchanges(t, l, rate, resets) })
 		})
 	}

@@ -75,7 +75,11 @@ func median(samples []int64) int64 { return slices.Sorted(slices.Values(samples)
 // Package demo measures a whole cluster for longer.
 func TestTraffic_IdleHalfHour(t *testing.T) {
 	servertest.InVirtualTime(t, func(t *testing.T) {
-		_, branch := newPair(t)
+		var options []servertest.Option
+		if testing.Short() {
+			options = append(options, withIdleQueue)
+		}
+		_, branch := newPair(t, options...)
 		total := func() int64 {
 			received, sent := branch.TrafficTotal()
 			return received + sent
@@ -208,7 +212,11 @@ func TestTraffic_BusyCluster(t *testing.T) {
 			}
 			return median(sizes)
 		}
-		for _, level := range []crm.Level{crm.Session, crm.Bounded, crm.Leader} {
+		levels := []crm.Level{crm.Session, crm.Bounded, crm.Leader}
+		if testing.Short() {
+			levels = levels[:1]
+		}
+		for _, level := range levels {
 			edit(310, 250*time.Millisecond)
 			if level == crm.Session {
 				idle := perHeartbeat(func() { time.Sleep(10 * time.Second) })

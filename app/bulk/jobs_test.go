@@ -61,7 +61,11 @@ func TestJobs_ResumeAfterKill(t *testing.T) {
 		fmt.Fprintf(&b, "K%d,Account %d,%s,Group %d\n", i, i, employees, i%7)
 	}
 	spec := api.ImportSpec{Entity: "account", Map: []string{"parent=parent.name"}, CreateLinks: []string{"parent"}}
-	for killAt := 1; killAt <= 25; killAt += 4 {
+	killPoints := []int{1, 5, 9, 13, 17, 21, 25}
+	if testing.Short() {
+		killPoints = []int{5, 25} // one in each batch
+	}
+	for _, killAt := range killPoints {
 		node := newTestNode(t)
 		dir, crashDir := t.TempDir(), filepath.Join(t.TempDir(), "jobs")
 		j, stop := node.startJobs(dir)
@@ -448,8 +452,11 @@ func TestImport_LongRows(t *testing.T) {
 	t.Parallel()
 	node := newTestNode(t)
 	j, _ := node.startJobs(t.TempDir())
-	for name, row := range map[string]string{"long": "A," + strings.Repeat("x", 900<<10) + "\n", "wide": "A" + strings.Repeat(",", 300<<10) + "\n"} {
-		job, err := j.Upload(t.Context(), name+".csv", app.Caller{Actor: "ana"}, strings.NewReader("external_id,name\n"+strings.Repeat(row, 30)))
+	for name, rows := range map[string]string{ // each would exceed the limit below as one batch
+		"long": strings.Repeat("A,"+strings.Repeat("x", 900<<10)+"\n", 30),
+		"wide": strings.Repeat("A"+strings.Repeat(",", 300<<10)+"\n", 6),
+	} {
+		job, err := j.Upload(t.Context(), name+".csv", app.Caller{Actor: "ana"}, strings.NewReader("external_id,name\n"+rows))
 		must(t, err)
 		plan, err := j.Planner().Analyze(t.Context(), job.ID, accountSpec)
 		must(t, err)

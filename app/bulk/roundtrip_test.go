@@ -51,8 +51,8 @@ func (n *testNode) export(entity string, opts importer.ExportOptions) []byte {
 // hostileStrings returns strings that are known to break programs.
 func hostileStrings(t *testing.T) (out []string) {
 	raw, err := os.ReadFile("../../../shared/data/abuse/blns/blns.base64.json")
-	if errors.Is(err, fs.ErrNotExist) {
-		t.Log("the hostile input corpus is not available; using a small built-in set")
+	if testing.Short() || errors.Is(err, fs.ErrNotExist) {
+		t.Log("using a small built-in set instead of the hostile input corpus")
 		return []string{
 			"=1+1", "'=1+1", "''", "\"quoted\", and; more", "two\nlines", "Ω≈ç√∫", "-1", "+47", "@SUM(A1)",
 			"\t tab", "NULL", "0042", "1e5", "{{7*7}}", "<b>", "田中さん", "\u202eright to left",

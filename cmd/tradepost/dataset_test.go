@@ -197,6 +197,9 @@ func sampleOnlineRetail(t *testing.T) (dir string, rows []retailRow) {
 
 // One command creates accounts, products, orders and order lines from a flat file.
 func TestOnlineRetail(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow: imports thousands of order lines")
+	}
 	t.Parallel()
 	dir, rows := sampleOnlineRetail(t)
 	d := newTestNode(t)

@@ -192,7 +192,11 @@ func TestImportResumes(t *testing.T) {
 		}
 		fmt.Fprintf(&b, "K%d,Account %d,%s\n", i, i, employees)
 	}
-	for failAt := 1; failAt <= 5; failAt++ {
+	commits := []int{1, 2, 3, 4, 5}
+	if testing.Short() {
+		commits = []int{1, 4}
+	}
+	for _, failAt := range commits {
 		d := newTestNode(t)
 		d.failEdit(failAt)
 		name := tempCSV(t, b.String())

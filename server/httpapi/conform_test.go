@@ -152,7 +152,7 @@ func TestOpenAPI_EntityTypes(t *testing.T) {
 // No operation takes or returns a value of unknown shape, except where another standard defines it.
 func TestOpenAPI_NothingUntyped(t *testing.T) {
 	t.Parallel()
-	doc := newTestServer(t, nil).document(t)
+	doc := parseDocument(t, builtinDocument(t))
 	var walk func(location string, schema any)
 	walk = func(location string, schema any) {
 		s, _ := schema.(map[string]any)

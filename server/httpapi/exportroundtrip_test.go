@@ -69,7 +69,13 @@ func TestExport_ImportChangesNothing(t *testing.T) {
 		m.create(t, "system", "user", `{"name":%q,"email":"%[1]s@example.com","roles":[%[1]q],"site":"lisbon"}`, role)
 	}
 	m.create(t, "service@example.com", "case", `{"subject":"Late","account":%q}`, m.create(t, "system", "account", `{"name":"Acme","territory":"lis"}`))
-	for _, permissions := range m.permissions {
+	if testing.Short() {
+		actors = actors[:2]
+	}
+	for role, permissions := range m.permissions {
+		if testing.Short() && role != "sales" && role != "admin" {
+			continue
+		}
 		for _, op := range permissions { // some roles may export more than they may import
 			m.do(t, "system", "PATCH", "/api/v1/permission/"+op.Record.String(), `{"import":"all"}`, 200)
 		}

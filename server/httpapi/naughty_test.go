@@ -30,7 +30,10 @@ func TestNaughtyStrings(t *testing.T) {
 	must(t, json.Unmarshal(raw, &list))
 	s := newTestServer(t, nil)
 	valid, stored := 0, 0
-	for _, encoded := range list {
+	for i, encoded := range list {
+		if testing.Short() && i%8 != 0 {
+			continue
+		}
 		text, err := base64.StdEncoding.DecodeString(encoded)
 		must(t, err)
 		valid += boolToInt(utf8.Valid(text)) // the corpus splits long strings, even inside a character

@@ -5,6 +5,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 
 	"github.com/tradepost-crm/tradepost/app/records"
@@ -19,15 +20,16 @@ import (
 func TestOpenAPI(t *testing.T) {
 	t.Parallel()
 	s := newTestServer(t, nil)
-	before := s.document(t)
+	_, before := s.send(t, scenario{method: "GET", path: "/openapi.json"})
 	boat := &crm.Entity{ID: 200, Name: "boat", Label: "Boat", Plural: "Boats", Home: crm.HomeRoot, Title: []string{"name"}, Fields: []*crm.Field{
 		{ID: 16, Name: "name", Label: "Name", Kind: crm.Text, Required: true, Indexed: true},
 		{ID: 17, Name: "sails", Label: "Sails", Kind: crm.Choice, Options: []crm.Option{{Value: "one"}, {Value: "two"}}},
 		{ID: 18, Name: "trips", Label: "Trips", Kind: crm.Integer, Policy: crm.Counter},
 	}}
 	s.mustCommit(crm.Request{Actor: "admin", Intent: "entity.create", Ops: crm.MetadataOps(boat)})
-	doc := s.document(t)
-	if hasJSONPath(before, "paths", "/api/v1/boat") || !hasJSONPath(doc, "paths", "/api/v1/boat", "post") {
+	_, after := s.send(t, scenario{method: "GET", path: "/openapi.json"})
+	doc := parseDocument(t, after)
+	if strings.Contains(before, `"/api/v1/boat"`) || !hasJSONPath(doc, "paths", "/api/v1/boat", "post") {
 		t.Error("the new entity is not described")
 	}
 	sailsTypes := jsonAt(doc, "components", "schemas", "boat", "properties", "sails", "anyOf").([]any)
@@ -73,9 +75,22 @@ func schemaOf(t *testing.T, s *testServer) *crm.Schema {
 	return schema
 }
 
-func (s *testServer) document(t *testing.T) map[string]any {
+var cachedDocument struct {
+	sync.Once
+	body string
+}
+
+// builtinDocument returns the OpenAPI document of a new cluster. It has megabytes, so tests share it.
+func builtinDocument(t *testing.T) string {
 	t.Helper()
-	_, body := s.send(t, scenario{method: "GET", path: "/openapi.json"})
+	cachedDocument.Do(func() {
+		_, cachedDocument.body = newTestServer(t, nil).send(t, scenario{method: "GET", path: "/openapi.json"})
+	})
+	return cachedDocument.body
+}
+
+func parseDocument(t *testing.T, body string) map[string]any {
+	t.Helper()
 	var doc map[string]any
 	must(t, json.Unmarshal([]byte(body), &doc))
 	if doc["openapi"] != "3.1.0" || jsonAt(doc, "info", "title") == nil || jsonAt(doc, "info", "version") == nil {

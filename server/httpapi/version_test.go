@@ -55,7 +55,7 @@ func TestVersion_MatchesOpenAPIPattern(t *testing.T) {
 	s.goOffline()
 	edited, err := s.client.Records().Patch(t.Context(), "account", created.Item.ID, created.Item.ETag, api.Fields{"rating": "hot"}, 0)
 	must(t, err)
-	_, doc := s.send(t, scenario{method: "GET", path: "/openapi.json"})
+	doc := builtinDocument(t)
 	found := regexp.MustCompile(`"pattern":"(\^\[0-9a-z\][^"]*)"`).FindStringSubmatch(doc)
 	if found == nil {
 		t.Fatal("the document has no pattern for record versions")

@@ -47,7 +47,7 @@ func TestETag_FromAnotherBranchDoesNotCoverPendingEdits(t *testing.T) {
 						t.Fatal(errors.Join(err, env.close()))
 					}
 				}
-				must(env.runLines(ctx, "cluster branches=lisbon,porto rtt=80ms",
+				must(env.runLines(ctx, "cluster masters=1 branches=lisbon,porto rtt=80ms",
 					`create hq account/acme name="Acme" territory=key-accounts phone="+351 21 000 0000"`,
 					"converge",
 					"cut lisbon", "cut porto",

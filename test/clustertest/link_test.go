@@ -27,7 +27,11 @@ var resettingLink = Link{Kbps: 16, Resets: true}
 
 func TestProgress_LinkWithResets(t *testing.T) {
 	t.Parallel()
-	runTrial(t, LinkTrial{Link: resettingLink, Records: 2000, Edits: 1500, FileBytes: 200_000, Limit: 6 * time.Minute})
+	trial := LinkTrial{Link: resettingLink, Records: 2000, Edits: 1500, FileBytes: 200_000, Limit: 6 * time.Minute}
+	if testing.Short() { // shorter connections, so that smaller transfers still need more than one
+		trial.ConnBytes, trial.Records, trial.Edits, trial.FileBytes = 34_000, 700, 700, 70_000
+	}
+	runTrial(t, trial)
 }
 
 // Each edit takes the link for longer than any timeout.
