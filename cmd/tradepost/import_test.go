@@ -134,8 +134,8 @@ func TestImportOffline(t *testing.T) {
 	if out := mustRun(t, d, "job", "undo", "1", "--yes"); !strings.Contains(out, "2 deleted") || strings.Contains(out, "pending") {
 		t.Errorf("job undo: want 2 deleted and none pending, got\n%s", out)
 	}
-	if out := mustRun(t, d, "job", "cancel", "2"); !strings.Contains(out, "stopped") {
-		t.Errorf("job cancel: want a stopped job, got\n%s", out)
+	if out := mustRun(t, d, "job", "cancel", "2"); !strings.Contains(out, "canceled") {
+		t.Errorf("job cancel: want a canceled job, got\n%s", out)
 	}
 }
 

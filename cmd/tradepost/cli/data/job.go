@@ -195,10 +195,14 @@ func bulkSource(j api.Job) (entity, source string) {
 }
 
 func bulkState(j api.Job) string {
-	if j.DryRun {
-		return string(j.State) + " (dry run)"
+	state := string(j.State)
+	if j.State == api.JobStopped && j.Error == nil {
+		state = string(api.QueuedCanceled)
 	}
-	return string(j.State)
+	if j.DryRun {
+		return state + " (dry run)"
+	}
+	return state
 }
 
 func writeJobSummary(w io.Writer, j api.Job) {

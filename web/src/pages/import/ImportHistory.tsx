@@ -100,7 +100,7 @@ function statusOf(job: Job): [string, string] {
     case "undone":
       return [i18n.t("Undone"), "gray"];
     case "stopped":
-      return [i18n.t("Stopped"), "orange"];
+      return [job.error ? i18n.t("Stopped") : i18n.t("Canceled"), "orange"];
     default:
       return job.counts.failed > 0 ? [i18n.t("Completed with errors"), "orange"] : [i18n.t("Completed"), "green"];
   }

@@ -35,7 +35,7 @@ export function ImportResult({ job, entity, setup }: Props) {
     <Stack maw={1100}>
       {job.state === "done" && <JobStatus job={job} />}
       {job.state === "stopped" && (
-        <Alert color="orange" title={i18n.t("Import stopped")}>
+        <Alert color="orange" title={job.error ? i18n.t("Import stopped") : i18n.t("Canceled")}>
           {importText(job.error?.message ?? i18n.t("Changes made before it stopped are kept."))}
         </Alert>
       )}
