@@ -91,7 +91,7 @@ func newCommitter(b *base, u *upstream) *committer {
 //     Receipt holds its Outcome.
 //   - no_leader, unavailable or too_large: nothing was changed.
 //   - timeout: ctx ended or the master stopped first. The edit may have been committed; Await
-//     returns its outcome.
+//     returns the outcome for the Receipt's Seq.
 func (c *committer) Commit(ctx context.Context, req crm.Request) (crm.Receipt, error) {
 	c.enter()
 	defer c.leave()
@@ -206,6 +206,9 @@ var errStopped = errors.New("this master is stopping")
 // finish waits until the decision is readable. It runs in the caller's goroutine, so the committer can
 // submit the next batch meanwhile.
 func (c *committer) finish(ctx context.Context, pending *commitRequest, result commitResult) (crm.Receipt, error) {
+	if crm.CodeOf(result.err) == crm.CodeTimeout {
+		return pending.receipt, result.err
+	}
 	if result.err != nil {
 		return crm.Receipt{}, result.err
 	}

@@ -17,13 +17,20 @@ type actorNode struct {
 
 	cluster *cluster // if not nil, edits are conditional on lease
 	lease   lease
+
+	onSubmit func(crm.Seq) // if not nil, called for each edit, even if its outcome is unknown
 }
 
 // nodeOf returns the node through which a running job makes its edits.
 func (rn *runner) nodeOf(entry *jobEntry) actorNode {
 	rn.table.mu.Lock()
 	defer rn.table.mu.Unlock()
-	return actorNode{app: rn.cfg.App, actor: entry.Actor, cluster: rn.cluster, lease: rn.leaseFor(entry)}
+	onSubmit := func(seq crm.Seq) {
+		rn.table.mu.Lock()
+		defer rn.table.mu.Unlock()
+		entry.submittedSeq = max(entry.submittedSeq, seq)
+	}
+	return actorNode{app: rn.cfg.App, actor: entry.Actor, cluster: rn.cluster, lease: rn.leaseFor(entry), onSubmit: onSubmit}
 }
 
 // inZone returns n with the time zone in which the job was started. It ignores an empty or unknown name.
@@ -57,7 +64,10 @@ func (n actorNode) schema(ctx context.Context) (schema *crm.Schema, err error) {
 	return schema, err
 }
 
-func (n actorNode) Commit(ctx context.Context, req crm.Request) (crm.Receipt, error) {
+func (n actorNode) Commit(ctx context.Context, req crm.Request) (receipt crm.Receipt, err error) {
+	if n.onSubmit != nil {
+		defer func() { n.onSubmit(receipt.Seq) }()
+	}
 	if n.cluster != nil {
 		return n.cluster.commitUnder(ctx, n.lease, n.caller(), req)
 	}

@@ -3,7 +3,6 @@ package bulk
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"time"
 
@@ -26,8 +25,6 @@ const (
 	verbRemove = "remove"
 	verbPurge  = "purge" // applies to all jobs of the holder
 )
-
-var errCanceled = errors.New("canceled")
 
 // Retry continues a job that is stopped or waiting for a retry, as the job's own user.
 func (j *Jobs) Retry(ctx context.Context, id int, c app.Caller) (api.Job, error) {
@@ -149,7 +146,7 @@ func (cmd command) apply(entry *jobEntry) error {
 		case !entry.State.Unfinished() && entry.State != api.JobStopped:
 			return stateError(entry, "the job is not running; it is %s", entry.State)
 		case entry.cancel != nil:
-			entry.cancel(errCanceled)
+			entry.cancelRun()
 		default:
 			entry.markCanceled()
 		}

@@ -3,6 +3,7 @@ package bulk
 import (
 	"context"
 	"slices"
+	"time"
 
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
@@ -19,6 +20,10 @@ type jobEntry struct {
 	idempotencyKeys []usedKey
 	plan            *importPlan             // nil if the upload must be planned again
 	cancel          context.CancelCauseFunc // nil unless the job is running and can be interrupted
+
+	inBatch      bool        // the run may have made edits that it has not counted yet
+	cancelTimer  *time.Timer // not nil if a cancel waits for the end of the batch
+	submittedSeq crm.Seq     // the run's newest edit, which the node may not have applied yet
 }
 
 // A checkpoint is a job's progress. It refers only to durable data.

@@ -29,7 +29,11 @@ type testNode struct {
 
 func newTestNode(tb testing.TB) *testNode {
 	tb.Helper()
-	n := &testNode{Node: servertest.NewMaster(tb), tb: tb}
+	return asTestNode(tb, servertest.NewMaster(tb))
+}
+
+func asTestNode(tb testing.TB, node *servertest.Node) *testNode {
+	n := &testNode{Node: node, tb: tb}
 	n.Wrap(servertest.BeforeEdit(n.Backend(), func() error {
 		if n.beforeCommit != nil {
 			if err := n.beforeCommit(); err != nil {

@@ -139,6 +139,11 @@ func (s *stepRun) execute(ctx context.Context) (err error) {
 	if entry.TentativeResultsBytes > 0 {
 		run.FirstPendingSeq = entry.Windows[0].First
 	}
+	if len(run.PriorEdits) > 0 { // they are not logged again
+		if err := s.table.beginBatch(ctx, entry); err != nil {
+			return err
+		}
+	}
 	initialLogSize := entry.EditLogBytes
 	if err := s.step.Run(ctx, *run); err != nil {
 		return err
@@ -159,6 +164,9 @@ func (s *stepRun) execute(ctx context.Context) (err error) {
 func (s *stepRun) log(ctx context.Context, list []importer.Edit) error {
 	if s.edits == nil {
 		return nil
+	}
+	if err := s.table.beginBatch(ctx, s.entry); err != nil {
+		return err
 	}
 	if err := s.edits.add(list); err != nil {
 		return diskError("import", err)
@@ -192,6 +200,9 @@ func (s *stepRun) addBatch(ctx context.Context, offset int64, results importer.R
 	}
 	countRows(entry, results)
 	entry.HasFailedRows = entry.Counts.Failed+entry.Counts.Partial > 0
+	if err := entry.endBatch(); err != nil {
+		return err
+	}
 	if hasNewFailures {
 		if err := s.table.checkStoredBytes(entry.Actor); err != nil {
 			return err

@@ -1,6 +1,7 @@
 package bulk
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -152,14 +153,14 @@ func (rn *runner) runJob(ctx context.Context, entry *jobEntry) {
 	if entry.Counts.Rows()+entry.UndoneBlocks > doneBefore {
 		entry.FailedAttempts = 0
 	}
-	switch cause := context.Cause(jobCtx); {
+	switch cause := cmp.Or(entry.endBatch(), context.Cause(jobCtx)); {
 	case entry.IsCopy || errors.Is(err, errLeaseLost):
 		entry.IsCopy, entry.plan = true, nil
 		return
 	case err == nil:
 		entry.State, entry.plan = finalState, nil
-	case cause == errCanceled:
-		entry.State, entry.plan, attempt.Error = api.JobStopped, nil, cause.Error()
+	case cause == errCanceled || errors.Is(err, errCanceled):
+		entry.State, entry.plan, attempt.Error = api.JobStopped, nil, errCanceled.Error()
 	case cause != nil: // it resumes after the purge, or on the next start
 		if entry.File.Archive && !entry.SetupDone {
 			entry.plan = nil // a part of its setup may exist
@@ -229,7 +230,9 @@ func (rn *runner) closeWindow(ctx context.Context, entry *jobEntry) error {
 	rn.table.mu.Lock()
 	defer rn.table.mu.Unlock()
 	last := &entry.Windows[len(entry.Windows)-1]
-	last.Last, entry.AwaitedSeq = max(pos.Seq, last.First), pos.Seq
+	// A master can apply an edit after its Commit was interrupted or timed out, so pos may not include it.
+	last.Last = max(pos.Seq, entry.submittedSeq, last.First)
+	entry.AwaitedSeq, entry.submittedSeq = pos.Seq, 0
 	entry.EndTimeline, entry.EndRev = pos.Timeline, pos.Rev
 	return nil
 }
@@ -266,6 +269,9 @@ func (rn *runner) runUndo(ctx context.Context, entry *jobEntry) error {
 		if err != nil {
 			return diskError("undo", err)
 		}
+		if err := rn.table.beginBatch(ctx, entry); err != nil {
+			return err
+		}
 		skipped = nil
 		n, err := revert(ctx, list)
 		if err != nil {
@@ -277,7 +283,7 @@ func (rn *runner) runUndo(ctx context.Context, entry *jobEntry) error {
 		entry.Undo.Skipped += n.Skipped
 		entry.Skipped = append(entry.Skipped, skipped[:min(len(skipped), maxSkipped-len(entry.Skipped))]...)
 		entry.UndoneBlocks++
-		if time.Since(lastSave) > checkpointInterval {
+		if err = entry.endBatch(); err == nil && time.Since(lastSave) > checkpointInterval {
 			lastSave = time.Now()
 			crashloop.Progress(ctx)
 			err = rn.table.save(entry)
