@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"testing"
 
@@ -44,14 +45,12 @@ func TestJobs_CancelCountsTheCurrentBatch(t *testing.T) {
 	hq, branch := servertest.NewPair(t)
 	for i, n := range []*servertest.Node{branch, hq} {
 		branch.Sync(t, hq)
-		node := asTestNode(t, n)
+		node := &testNode{Node: n, tb: t}
 		j, _ := node.startJobs(t.TempDir())
-		node.beforeCommit = func() (err error) {
-			if node.edits == 1 {
-				_, err = j.Cancel(t.Context(), j.List()[0].ID)
-			}
+		n.Wrap(servertest.BeforeEdit(n.Backend(), sync.OnceValue(func() error {
+			_, err := j.Cancel(t.Context(), j.List()[0].ID)
 			return err
-		}
+		})))
 		job := waitForJob(t, j, startImport(t, j, twoBatchFile(fmt.Sprint(i, "-")), accountSpec))
 		if job.State != api.JobStopped || job.Error != nil || job.Counts.Created != 110 || job.Counts.Updated != 0 {
 			t.Errorf("node %d: got %s, %v, %+v; want it canceled with 110 created", i, job.State, job.Error, job.Counts)

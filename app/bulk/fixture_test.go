@@ -29,11 +29,7 @@ type testNode struct {
 
 func newTestNode(tb testing.TB) *testNode {
 	tb.Helper()
-	return asTestNode(tb, servertest.NewMaster(tb))
-}
-
-func asTestNode(tb testing.TB, node *servertest.Node) *testNode {
-	n := &testNode{Node: node, tb: tb}
+	n := &testNode{Node: servertest.NewMaster(tb), tb: tb}
 	n.Wrap(servertest.BeforeEdit(n.Backend(), func() error {
 		if n.beforeCommit != nil {
 			if err := n.beforeCommit(); err != nil {
