@@ -30,7 +30,10 @@ type testNode struct {
 func newTestNode(tb testing.TB) *testNode {
 	tb.Helper()
 	n := &testNode{Node: servertest.NewMaster(tb), tb: tb}
+	var mu sync.Mutex // an import sends several edits at once
 	n.Wrap(servertest.BeforeEdit(n.Backend(), func() error {
+		mu.Lock()
+		defer mu.Unlock()
 		if n.beforeCommit != nil {
 			if err := n.beforeCommit(); err != nil {
 				return err
