@@ -1,5 +1,5 @@
 import { i18n } from "@lingui/core";
-import { Badge, CloseButton, Table, Text, Title } from "@mantine/core";
+import { CloseButton, Table, Text, Title } from "@mantine/core";
 import { useMutation } from "@tanstack/react-query";
 import { deleteJob, isActive, type Job, rowsRead, useJobs } from "../../api/imports";
 import { useUserName } from "../../api/records";
@@ -7,6 +7,7 @@ import { ErrorAlert } from "../../ui/ErrorAlert";
 import { numberLocale } from "../../ui/format";
 import { AnchorLink } from "../../ui/links";
 import { formatRelativeTime } from "../../ui/relativeTime";
+import { Tag } from "../../ui/Tag";
 import { sourceName } from "./labels";
 import { useSchemaLabels } from "./parts";
 
@@ -75,11 +76,7 @@ export function ImportHistory() {
 
 export function JobStatus({ job }: { job: Job }) {
   const [text, color] = statusOf(job);
-  return (
-    <Badge variant="dot" color={color} tt="none" miw="max-content">
-      {text}
-    </Badge>
-  );
+  return <Tag color={color}>{text}</Tag>;
 }
 
 function statusOf(job: Job): [string, string] {
