@@ -77,7 +77,7 @@ web: web/dist/index.html
 
 web/node_modules/.package-lock.json: web/package-lock.json | require-node
 	@echo "Installing the web app's packages"
-	@cd web && npm ci --no-audit --no-fund --loglevel=error >/dev/null
+	@cd web && npm ci --no-audit --no-fund --no-update-notifier --loglevel=error >/dev/null
 
 web/dist/index.html: web/node_modules/.package-lock.json docs/api/openapi.json $(shell find web/src internal/i18n web/public web/index.html web/*.ts web/*.json -type f 2>/dev/null)
 	@echo "Building the web app"
