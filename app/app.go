@@ -7,7 +7,6 @@ import (
 	"io"
 	"log/slog"
 	"net/netip"
-	"sync"
 	"time"
 
 	"github.com/tradepost-crm/tradepost/crm"
@@ -54,7 +53,7 @@ type Config struct {
 type App struct {
 	cfg               Config
 	alerts            chan crm.Op // review items that Run has yet to commit
-	failing           sync.Map    // by message, when AlertFailing last raised it
+	failing           dailyLimit  // of AlertFailing
 	anonymousRequests anonymousCounter
 	visits            vipVisitTracker
 	refusals          refusalLog

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 	"sync"
+	"sync/atomic"
 )
 
 // Policy is the conflict resolution policy for concurrent edits of one field.
@@ -288,15 +289,21 @@ type Schema struct {
 
 	settings map[string]Settings // by entity
 
-	compiled sync.Map
+	// compiled holds a *sync.Map. With a field of that type, the compiler would generate the map's generic
+	// implementation again for each package that uses a Schema.
+	compiled atomic.Value
 }
 
 // Compiled returns the result of compile for the key, cached on the schema. compile may run more than once
 // if the first calls are concurrent.
 func (s *Schema) Compiled(key any, compile func(*Schema) any) any {
-	v, ok := s.compiled.Load(key)
+	if s.compiled.Load() == nil {
+		s.compiled.CompareAndSwap(nil, new(sync.Map))
+	}
+	cache := s.compiled.Load().(*sync.Map)
+	v, ok := cache.Load(key)
 	if !ok {
-		v, _ = s.compiled.LoadOrStore(key, compile(s))
+		v, _ = cache.LoadOrStore(key, compile(s))
 	}
 	return v
 }

@@ -36,8 +36,8 @@ type Root struct {
 	Exported        bool              // a key export contains the root; masters only
 	Orphaned        bool              // the masters do not have the root, so it only decrypts; replicas only, see Ring.Adopt
 
-	seed          []byte    // masters only; territory keys are derived from it
-	keyCache      *sync.Map // cache of territory keys (by territory) and blind index keys (by indexedField)
+	seed          []byte // masters only; territory keys are derived from it
+	keyCache      keyCache
 	territoryKeys map[crm.TerritoryID][keySize]byte
 	tree          tree
 	diskSeed      []byte // see DiskKey; kept after the root is dropped
@@ -57,6 +57,13 @@ func (r *Root) territoryKey(t crm.TerritoryID) ([keySize]byte, bool) {
 		return k, ok
 	}
 	return r.cachedKey(t, func() [keySize]byte { return prf(r.seed, "territory", uint64(t)) }), true
+}
+
+// A keyCache holds territory keys by territory, and blind index keys by indexedField. It is a *sync.Map behind an
+// interface, so that the compiler does not generate the map's generic implementation for each importer.
+type keyCache interface {
+	Load(name any) (key any, ok bool)
+	LoadOrStore(name, key any) (actual any, loaded bool)
 }
 
 // cachedKey returns the named derived key, computing it on first use.

@@ -39,7 +39,11 @@ type Item struct {
 	Value []byte // nil if the key is deleted
 }
 
-type itemTree = btree.BTreeG[Item]
+// An itemTree holds items in key order. It hides the type of its B-tree from importers: the compiler would generate
+// all methods of that generic type again for each package that can reach it through fields or method signatures.
+type itemTree struct{ btree any }
+
+func btreeOf(t *itemTree) *btree.BTreeG[Item] { return t.btree.(*btree.BTreeG[Item]) }
 
 // treeDegree keeps nodes small, because each transaction copies the nodes that it changes.
 const treeDegree = 8
@@ -50,11 +54,12 @@ var copyTreeMu sync.Mutex
 // copyTree returns a copy-on-write copy of t, or an empty tree if t is nil.
 func copyTree(t *itemTree) *itemTree {
 	if t == nil {
-		return btree.NewBTreeGOptions(func(a, b Item) bool { return bytes.Compare(a.Key, b.Key) < 0 }, btree.Options{Degree: treeDegree, NoLocks: true})
+		less := func(a, b Item) bool { return bytes.Compare(a.Key, b.Key) < 0 }
+		return &itemTree{btree.NewBTreeGOptions(less, btree.Options{Degree: treeDegree, NoLocks: true})}
 	}
 	copyTreeMu.Lock()
 	defer copyTreeMu.Unlock()
-	return t.Copy()
+	return &itemTree{btreeOf(t).Copy()}
 }
 
 // items returns the writes of a committed bucket in key order, or nil if there are none. b may be nil.
@@ -74,7 +79,8 @@ func (b *bucketBuffer) items() *itemTree {
 	return t
 }
 
-func applyOps(t *itemTree, ops []byte) {
+func applyOps(tree *itemTree, ops []byte) {
+	t := btreeOf(tree)
 	var hint btree.PathHint
 	for len(ops) > 0 {
 		kind, key, value, rest, _ := cutOp(ops)
@@ -93,7 +99,7 @@ func applyOps(t *itemTree, ops []byte) {
 // bucket yet.
 func (b *bucketBuffer) inOrder(yield func(Item) bool) {
 	if b.tree != nil || b.sorted.Load() != nil || len(b.unsorted) > minOpSize*radix.MaxKeys {
-		b.items().Scan(yield)
+		btreeOf(b.items()).Scan(yield)
 		return
 	}
 	ops := make([]radix.Span, 0, len(b.unsorted)/typicalRowOpSize) // where each operation begins, and where its key is

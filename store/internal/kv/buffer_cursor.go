@@ -18,7 +18,7 @@ type bufferCursor struct {
 
 func newBufferCursor(writes *itemTree, lower Cursor) *bufferCursor {
 	c := &bufferCursor{lower: lower}
-	c.upper.Init(writes, false)
+	c.upper.Init(btreeOf(writes), false)
 	return c
 }
 

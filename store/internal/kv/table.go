@@ -77,7 +77,7 @@ func (t *Table) lookup(layers [2]*itemTree, key []byte) (value []byte, ok bool) 
 		if tree == nil {
 			continue
 		}
-		if it, ok := tree.Get(Item{Key: key}); ok {
+		if it, ok := btreeOf(tree).Get(Item{Key: key}); ok {
 			return it.Value, it.Value != nil
 		}
 	}
@@ -254,7 +254,7 @@ func (t *Table) Cursor() Cursor {
 	}
 	layers := t.layers()
 	for _, tree := range slices.Backward(layers[:]) {
-		if tree != nil && tree.Len() > 0 {
+		if tree != nil && btreeOf(tree).Len() > 0 {
 			c = newBufferCursor(tree, c)
 		}
 	}
