@@ -124,44 +124,58 @@ type handler struct {
 	serve      func(*exchange) error
 }
 
-// handle returns a handler for a function that needs access to the HTTP exchange, for example for cookies.
-func handle[In, Out any](fn func(*exchange, In) (Out, error)) handler {
-	h := handleStream(func(x *exchange, in In) error {
+// newHandler returns a handler that calls fn with a pointer to the bound input. It sends the result unless outputType
+// is nil. It is neither generic nor inlined, so that it is compiled once instead of once for each route.
+//
+//go:noinline
+func newHandler(inputType, outputType reflect.Type, fn func(x *exchange, in any) (any, error)) handler {
+	b := binderFor(inputType)
+	return handler{input: b, outputType: outputType, serve: func(x *exchange) error {
+		in := reflect.New(inputType)
+		if err := b.bind(x, in.Elem()); err != nil {
+			return err
+		}
+		if outputType == nil {
+			_, err := fn(x, in.Interface())
+			return err
+		}
 		start := x.server.now()
-		out, err := fn(x, in)
+		out, err := fn(x, in.Interface())
 		x.observeQuery(start, err)
 		if err != nil {
 			return err
 		}
 		return x.sendResult(out)
+	}}
+}
+
+// handle returns a handler for a function that needs access to the HTTP exchange, for example for cookies.
+func handle[In, Out any](fn func(*exchange, In) (Out, error)) handler {
+	return newHandler(reflect.TypeFor[In](), reflect.TypeFor[Out](), func(x *exchange, in any) (any, error) {
+		return fn(x, *in.(*In))
 	})
-	h.outputType = reflect.TypeFor[Out]()
-	return h
 }
 
 // handleStream returns a handler for a function that writes its own response in one of the given media
 // types.
 func handleStream[In any](fn func(*exchange, In) error, media ...string) handler {
-	b := binderFor(reflect.TypeFor[In]())
-	return handler{input: b, mediaTypes: media, serve: func(x *exchange) error {
-		var in In
-		if err := b.bind(x, reflect.ValueOf(&in).Elem()); err != nil {
-			return err
-		}
-		return fn(x, in)
-	}}
+	return newHandler(reflect.TypeFor[In](), nil, func(x *exchange, in any) (any, error) {
+		return nil, fn(x, *in.(*In))
+	}).withMediaTypes(media...)
 }
 
 // handleCall returns a handler for a use case that takes an app.Call.
 func handleCall[In, Out any](fn func(context.Context, *app.Call, In) (Out, error)) handler {
-	return handle(func(x *exchange, in In) (Out, error) { return fn(x.ctx(), &x.call, in) })
+	return newHandler(reflect.TypeFor[In](), reflect.TypeFor[Out](), func(x *exchange, in any) (any, error) {
+		return fn(x.ctx(), &x.call, *in.(*In))
+	})
 }
 
 // handleRead returns a handler for a use case that runs in a single read transaction. kind is its label in
 // the query metrics.
 func handleRead[In, Out any](kind string, fn func(*app.Reader, In) (Out, error)) handler {
-	return handle(func(x *exchange, in In) (Out, error) {
-		return app.Query(x.ctx(), &x.call, func(rd *app.Reader) (Out, error) { return fn(rd, in) })
+	return newHandler(reflect.TypeFor[In](), reflect.TypeFor[Out](), func(x *exchange, in any) (any, error) {
+		return app.Query(x.ctx(), &x.call, func(rd *app.Reader) (any, error) { return fn(rd, *in.(*In)) })
 	}).withQueryMetrics(kind)
 }
 
