@@ -31,7 +31,7 @@ var outcomeLabels = map[string]string{resultApproved: "Approved", resultRejected
 // awaitApproval makes sure that each current approver has an open task. Later it completes the tasks and notifies the
 // record's owner of the outcome. The result is "" until then.
 func awaitApproval(x *execution) (result string, err error) {
-	a := cmp.Or(x.state.Approval, &approval{Until: x.step.duration.after(x.now).UTC().Truncate(time.Millisecond)})
+	a := cmp.Or(x.state.Approval, &approval{Until: x.step.duration.After(x.now).UTC().Truncate(time.Millisecond)})
 	switch {
 	case a.Decision != "" || !x.now.Before(a.Until):
 		result = cmp.Or(a.Decision, resultExpired)

@@ -18,6 +18,7 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/access"
 	"github.com/tradepost-crm/tradepost/crm/field"
+	"github.com/tradepost-crm/tradepost/crm/recurrence"
 	"github.com/tradepost-crm/tradepost/crm/rule"
 )
 
@@ -69,7 +70,7 @@ type program struct {
 	zone      *time.Location
 	condition *rule.Expr    // of the trigger; nil: every record
 	fields    []crm.FieldID // that a changed trigger watches, or the one field of a date trigger
-	offset    duration
+	offset    recurrence.Duration
 	schedule  cron.Schedule
 	steps     map[string]*step // by path
 
@@ -86,7 +87,7 @@ type step struct {
 	set           []assignment
 	to            []recipientSource
 	subject, body mergeText
-	duration      duration
+	duration      recurrence.Duration
 	condition     *rule.Expr
 	coverage      coverage // of an approval
 }
@@ -258,7 +259,7 @@ func (c *compiler) compileStep(item string, s *step) {
 		var err error
 		s.duration, err = parseDuration(cmp.Or(s.Duration, defaultApprovalTimeout))
 		c.check(item+".duration", err)
-		c.require(s.duration.days > 0 || s.duration.rest > 0, item+".duration", "the duration must be positive")
+		c.require(s.duration.IsPositive(), item+".duration", "the duration must be positive")
 	}
 	for _, name := range slices.Sorted(maps.Keys(s.Set)) {
 		if f := c.writableField(item+".set."+name, s.target, name); c.err == nil {

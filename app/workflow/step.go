@@ -100,7 +100,7 @@ func (x *execution) execute(ctx context.Context, plugins Plugins) (until time.Ti
 		ops, err = plugins.ActionOps(ctx, x.rd, actorOf(x.program.Name), s.Plugin, s.Action, x.entity, x.record)
 		x.req.Ops = append(x.req.Ops, ops...)
 	case "wait":
-		until = s.duration.after(x.now)
+		until = s.duration.After(x.now)
 	case "branch":
 		var holds bool
 		if holds, err = x.holds(s.condition); holds {

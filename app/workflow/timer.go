@@ -9,6 +9,7 @@ import (
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/query"
+	"github.com/tradepost-crm/tradepost/crm/recurrence"
 	"github.com/tradepost-crm/tradepost/store"
 )
 
@@ -28,7 +29,7 @@ func (p *program) dueAt(r *crm.Record) time.Time {
 	if v.Kind() == crm.Date {
 		at = crm.StartOfDay(v, p.zone)
 	}
-	if at = p.offset.after(at.In(p.zone)); at.Year() >= 9999 { // a placeholder for "never", which a job's time may not hold
+	if at = p.offset.After(at.In(p.zone)); at.Year() >= 9999 { // a placeholder for "never", which a job's time may not hold
 		return time.Time{}
 	}
 	return at
@@ -97,18 +98,12 @@ type scanState struct {
 	Visited int       `json:"visited,omitempty"`
 }
 
-// nextScheduled returns the next time of the schedule, or zero if there is none. It skips the second occurrence of a time
-// of day that the end of daylight saving time repeats.
+// nextScheduled returns the next time of the schedule, or zero if there is none.
 func (p *program) nextScheduled(now time.Time) time.Time {
 	if p.schedule == nil {
 		return time.Time{}
 	}
-	now = now.In(p.zone)
-	next := p.schedule.Next(now)
-	for !next.IsZero() && next.Format(time.DateTime) <= now.Format(time.DateTime) {
-		next = p.schedule.Next(next)
-	}
-	return next
+	return recurrence.NextTime(p.schedule, now.In(p.zone))
 }
 
 func scanID(workflow crm.RecordID) crm.RecordID { return workflow.Derive("scan") }

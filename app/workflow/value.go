@@ -2,48 +2,22 @@ package workflow
 
 import (
 	"cmp"
-	"regexp"
-	"strconv"
 	"strings"
 	"time"
 
 	"github.com/tradepost-crm/tradepost/app"
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/recurrence"
 	"github.com/tradepost-crm/tradepost/crm/rule"
 	"github.com/tradepost-crm/tradepost/internal/locale"
 	"github.com/tradepost-crm/tradepost/store"
 )
 
-// A duration counts days on the calendar, so that a change of daylight saving time keeps the time of day.
-type duration struct {
-	days int
-	rest time.Duration
-}
-
-var durationSyntax = regexp.MustCompile(`^([+-]?)(?:(\d{1,4})d)?((?:\d{1,5}[hms]){0,3})$`)
-
-func parseDuration(text string) (d duration, err error) {
-	m := durationSyntax.FindStringSubmatch(text)
-	if m == nil || m[2]+m[3] == "" {
-		return d, app.Invalid("duration", "%q is not a duration such as 30m, 4h, 3d or 1d9h", app.Truncate(text))
-	}
-	d.days, _ = strconv.Atoi(m[1] + m[2]) // 0 if there are none
-	d.rest, err = time.ParseDuration(m[1] + cmp.Or(m[3], "0s"))
-	return d, err
-}
-
-func (d duration) after(t time.Time) time.Time {
-	if d.days != 0 { // AddDate could move a time within the hour that a clock change repeats
-		t = t.AddDate(0, 0, d.days)
-	}
-	return t.Add(d.rest)
-}
-
 // An assignment gives a field its value.
 type assignment struct {
 	field   *crm.Field
 	value   mergeText
-	fromNow *duration // replaces value
+	fromNow *recurrence.Duration // replaces value
 }
 
 func (c *compiler) compileAssignment(item string, f *crm.Field, text string) assignment {
@@ -122,9 +96,9 @@ func (s scope) valueOf(a assignment) (crm.Value, error) {
 	f := a.field
 	switch {
 	case a.fromNow != nil && f.Kind == crm.Date:
-		return crm.DateValue(a.fromNow.after(s.now)), nil
+		return crm.DateValue(a.fromNow.After(s.now)), nil
 	case a.fromNow != nil:
-		return crm.InstantValue(a.fromNow.after(s.now)), nil
+		return crm.InstantValue(a.fromNow.After(s.now)), nil
 	case a.value.isOneField() && (f.Kind == crm.Address || f.Kind == crm.Choices): // text would lose the parts
 		if v, err := s.partValue(a.value[0], false); err != nil || v.Kind() == f.Kind {
 			return v.Value, err
@@ -146,4 +120,12 @@ func (s scope) valueOf(a assignment) (crm.Value, error) {
 		return crm.Value{}, cmp.Or(err, app.Invalid(f.Name, "no user has the address %s", app.Truncate(text)))
 	}
 	return crm.LinkValue(user.ID), nil
+}
+
+func parseDuration(text string) (recurrence.Duration, error) {
+	d, ok := recurrence.ParseDuration(text)
+	if !ok {
+		return d, app.Invalid("duration", "%q is not a duration such as 30m, 4h, 3d or 1d9h", app.Truncate(text))
+	}
+	return d, nil
 }

@@ -1,4 +1,4 @@
-// Package recurrence computes the dates of a recurring task.
+// Package recurrence computes the dates of recurring tasks, and the times of schedules and delays.
 package recurrence
 
 import (
