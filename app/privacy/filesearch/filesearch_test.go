@@ -1,4 +1,4 @@
-package privacy
+package filesearch
 
 import (
 	"archive/zip"
@@ -35,8 +35,8 @@ func TestFileSearch(t *testing.T) {
 		"binary":           {"\x00\x01\x02", "unsearched"},
 		"beyond the limit": {zipped(t, strings.Repeat(" ", 4*searchWindow)+"Zoë Li"), "unsearched"},
 	} {
-		s, got := &fileSearch{matcher: m, room: 3 * searchWindow}, "clean"
-		if err := s.search(strings.NewReader(c.content), int64(len(c.content))); s.best != nil {
+		got := "clean"
+		if best, err := Find(m, strings.NewReader(c.content), int64(len(c.content)), 3*searchWindow); best != nil {
 			got = "found"
 		} else if err != nil {
 			got = "unsearched"
