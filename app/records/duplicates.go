@@ -3,7 +3,6 @@ package records
 import (
 	"cmp"
 	"context"
-	"iter"
 	"slices"
 	"strings"
 
@@ -33,10 +32,10 @@ func ListDuplicates(ctx context.Context, c *app.Call, in DuplicatesInput) (api.D
 			return out, err
 		}
 		rd.RecordsScanned += n
-		pairs := dedupe.Scan(dedupe.Source{
+		pairs := dedupe.Scan(ctx, dedupe.Source{
 			Entity:          e,
 			Count:           n,
-			Scan:            untilCanceled(ctx, rd.Scan(e)),
+			Scan:            rd.Scan(e),
 			Record:          rd.Record,
 			DismissalEntity: rd.Schema().Entity("dismissed_duplicate"),
 		})
@@ -47,20 +46,6 @@ func ListDuplicates(ctx context.Context, c *app.Call, in DuplicatesInput) (api.D
 		}
 		return out, err
 	})
-}
-
-// untilCanceled yields from records, and stops with the context's error when ctx is canceled.
-func untilCanceled(ctx context.Context, records iter.Seq2[*crm.Record, error]) iter.Seq2[*crm.Record, error] {
-	return func(yield func(*crm.Record, error) bool) {
-		for r, err := range records {
-			if err == nil {
-				err = ctx.Err()
-			}
-			if !yield(r, err) || err != nil {
-				return
-			}
-		}
-	}
 }
 
 // topPairs returns up to limit of the highest-ranked pairs, and the total number of pairs.

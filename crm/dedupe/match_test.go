@@ -1,6 +1,7 @@
 package dedupe
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"iter"
@@ -222,7 +223,7 @@ func TestScan_FindsEachPairOnce(t *testing.T) {
 	}
 	for _, count := range []int{len(b.records), maxKeys} {
 		got := map[string]bool{}
-		for p, err := range Scan(b.source(e, count)) {
+		for p, err := range Scan(t.Context(), b.source(e, count)) {
 			k := p.A.ID.String() + p.B.ID.String()
 			if err != nil || got[k] {
 				t.Fatalf("Scan repeated pair %s or failed: %v", k, err)
@@ -232,5 +233,25 @@ func TestScan_FindsEachPairOnce(t *testing.T) {
 		if len(got) != len(want) {
 			t.Errorf("count %d: %d pairs, want %d", count, len(got), len(want))
 		}
+	}
+}
+
+// Comparing all records is slow and holds a read transaction open, so it must stop when the request is canceled.
+func TestScan_StopsOnCancel(t *testing.T) {
+	ctx, cancel := context.WithCancel(t.Context())
+	defer cancel()
+	readCount := 0
+	records := func(yield func(*crm.Record, error) bool) {
+		for readCount < 100 && yield(&crm.Record{}, nil) {
+			readCount++
+			cancel()
+		}
+	}
+	var last error
+	for _, err := range Scan(ctx, Source{Entity: newMemIndex(t).schema.Entity("contact"), Scan: records}) {
+		last = err
+	}
+	if readCount != 1 || !errors.Is(last, context.Canceled) {
+		t.Errorf("read %d records with error %v, want 1 and context.Canceled", readCount, last)
 	}
 }

@@ -2,6 +2,7 @@ package dedupe
 
 import (
 	"cmp"
+	"context"
 	"hash/fnv"
 	"iter"
 	"math"
@@ -55,8 +56,8 @@ type blockingKey struct {
 
 // Scan yields each pair of likely duplicates once, in no particular order. It compares only records that
 // share a name, email, phone number, registration number or address, so it takes linear time instead of
-// quadratic. It skips pairs that a user has unmerged or dismissed.
-func Scan(s Source) iter.Seq2[Pair, error] {
+// quadratic. It skips pairs that a user has unmerged or dismissed. It stops reading records when ctx is canceled.
+func Scan(ctx context.Context, s Source) iter.Seq2[Pair, error] {
 	return func(yield func(Pair, error) bool) {
 		c := pairScanner{Source: s, yield: yield, overusedKeys: map[uint64]bool{}}
 		passes := uint64(s.Count*keysPerRecord/maxKeys + 1)
@@ -65,7 +66,7 @@ func Scan(s Source) iter.Seq2[Pair, error] {
 			if pass == passes-1 {
 				to = math.MaxUint64
 			}
-			keys, err := s.keys(from, to)
+			keys, err := s.keys(ctx, from, to)
 			if err != nil {
 				yield(Pair{}, err)
 				return
@@ -78,10 +79,10 @@ func Scan(s Source) iter.Seq2[Pair, error] {
 }
 
 // keys returns the sorted keys whose hash is in (from, to].
-func (s Source) keys(from, to uint64) ([]blockingKey, error) {
+func (s Source) keys(ctx context.Context, from, to uint64) ([]blockingKey, error) {
 	var out []blockingKey
 	for r, err := range s.Scan {
-		if err != nil {
+		if err := cmp.Or(err, ctx.Err()); err != nil {
 			return nil, err
 		}
 		for _, h := range keysOf(featuresOf(s.Entity, r)) {

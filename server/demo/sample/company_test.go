@@ -186,7 +186,8 @@ func TestCompany_DefaultSize(t *testing.T) {
 	t.Run("NoDuplicates", func(t *testing.T) {
 		for _, name := range dedupe.Entities {
 			e := builtIn().Entity(name)
-			for pair, err := range dedupe.Scan(dedupe.Source{Entity: e, Count: len(m.byEntity[e.ID]), Scan: m.yieldAll(m.byEntity[e.ID]), Record: m.Record}) {
+			source := dedupe.Source{Entity: e, Count: len(m.byEntity[e.ID]), Scan: m.yieldAll(m.byEntity[e.ID]), Record: m.Record}
+			for pair, err := range dedupe.Scan(t.Context(), source) {
 				t.Errorf("%s: %+v, %v", name, pair, err)
 			}
 		}
