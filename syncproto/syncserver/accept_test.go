@@ -1,4 +1,4 @@
-package syncserver
+package syncserver_test
 
 import (
 	"context"
@@ -11,6 +11,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/tradepost-crm/tradepost/syncproto/syncserver"
 )
 
 // An exhaustedListener simulates running out of file descriptors: its first calls to Accept fail with
@@ -46,7 +48,7 @@ func TestAcceptor_SurvivesFileDescriptorExhaustion(t *testing.T) {
 		lis.conns <- server
 		var mu sync.Mutex
 		var failures []error
-		acceptor := Acceptor{TLS: &tls.Config{}, OnError: func(_ net.Addr, err error) {
+		acceptor := syncserver.Acceptor{TLS: &tls.Config{}, OnError: func(_ net.Addr, err error) {
 			mu.Lock()
 			defer mu.Unlock()
 			failures = append(failures, err)
@@ -56,7 +58,7 @@ func TestAcceptor_SurvivesFileDescriptorExhaustion(t *testing.T) {
 		start := time.Now()
 		go func() { done <- acceptor.Accept(ctx, lis) }()
 		_, _ = client.Write([]byte("no handshake at all")) // returns when the connection is served
-		if took := time.Since(start); took != 3*acceptRetryDelay {
+		if took := time.Since(start); took != 3*100*time.Millisecond {
 			t.Errorf("the connection was accepted after %v", took)
 		}
 		client.Close()

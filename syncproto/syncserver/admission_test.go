@@ -1,4 +1,4 @@
-package syncserver
+package syncserver_test
 
 import (
 	"testing"
@@ -6,11 +6,12 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/store"
 	"github.com/tradepost-crm/tradepost/syncproto"
+	"github.com/tradepost-crm/tradepost/syncproto/syncserver"
 )
 
 // A disk is copied during a catch-up. The copy sends edit 25 and stages more data, and then the original is admitted.
 func TestEvaluate_FencesACopyThatStagedMore(t *testing.T) {
-	s := NodeStatus{InMembership: true, Admitted: true, Info: NodeInfo{Active: true},
+	s := syncserver.NodeStatus{InMembership: true, Admitted: true, Info: syncserver.NodeInfo{Active: true},
 		State: store.NodeState{Incarnation: 1, LastSeq: 25, LastHash: crm.ChainHash{25}}}
 	original := syncproto.Hello{Incarnation: 1, NextSeq: 25, Chain: crm.ChainHash{24}, Cursor: 192,
 		Staged: syncproto.Checkpoint{Since: 302, AsOf: 302, Upto: syncproto.EndOfRev(302)}}

@@ -123,7 +123,7 @@ func TestBackPressure(t *testing.T) {
 		}
 		runtime.GC()
 		before, peak, start, slowest := heapNow(), uint64(0), time.Now(), time.Duration(0)
-		release := s.srv.FillBacklog(128 << 10) // new sessions send little, so it would take thousands to fill it
+		release := fillBacklog(t, s.srv, 128<<10) // new sessions send little, so it would take thousands to fill it
 		disk.delay.Store(int64(2 * time.Second))
 		s.offline.Store(false)
 		for i := range edits - offline {

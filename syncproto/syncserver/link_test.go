@@ -1,4 +1,4 @@
-package syncserver
+package syncserver_test
 
 import (
 	"context"
@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/tradepost-crm/tradepost/syncproto"
+	"github.com/tradepost-crm/tradepost/syncproto/syncserver"
 )
 
 // An upstream node that stops reading must not block a call beyond the caller's deadline.
@@ -18,13 +19,13 @@ func TestLink_TimesOutWhenPeerStopsReading(t *testing.T) {
 		client, server := net.Pipe()
 		defer server.Close()
 		dial := func(context.Context) (*syncproto.Conn, error) { return syncproto.NewConn(client), nil }
-		link := &Link{Name: "node-9", Logger: slog.New(slog.DiscardHandler), Dial: dial}
+		link := &syncserver.Link{Name: "node-9", Logger: slog.New(slog.DiscardHandler), Dial: dial}
 		defer link.Close()
 		ctx, cancel := context.WithTimeout(t.Context(), 3*time.Second)
 		defer cancel()
 		start := time.Now()
 		_, err := link.Ask(ctx, syncproto.AskLeader)
-		if took := time.Since(start); took > 5*time.Second || !errors.Is(err, ErrOutcomeUnknown) {
+		if took := time.Since(start); took > 5*time.Second || !errors.Is(err, syncserver.ErrOutcomeUnknown) {
 			t.Errorf("the call took %v: %v", took, err)
 		}
 	})
@@ -32,14 +33,15 @@ func TestLink_TimesOutWhenPeerStopsReading(t *testing.T) {
 
 func TestLink_ClosedOrUnreachableIsDefiniteFailure(t *testing.T) {
 	refused := errors.New("refused")
-	link := &Link{Name: "node-9", Logger: slog.New(slog.DiscardHandler), Dial: func(context.Context) (*syncproto.Conn, error) { return nil, refused }}
-	_, err := link.Submit(t.Context(), Submission{})
-	if !errors.Is(err, refused) || errors.Is(err, ErrOutcomeUnknown) || !IsTransient(err) {
+	link := &syncserver.Link{Name: "node-9", Logger: slog.New(slog.DiscardHandler),
+		Dial: func(context.Context) (*syncproto.Conn, error) { return nil, refused }}
+	_, err := link.Submit(t.Context(), syncserver.Submission{})
+	if !errors.Is(err, refused) || errors.Is(err, syncserver.ErrOutcomeUnknown) || !syncserver.IsTransient(err) {
 		t.Errorf("unreachable: %v", err)
 	}
 	link.Close()
-	_, err = link.Submit(t.Context(), Submission{})
-	if !errors.Is(err, net.ErrClosed) || errors.Is(err, ErrOutcomeUnknown) {
+	_, err = link.Submit(t.Context(), syncserver.Submission{})
+	if !errors.Is(err, net.ErrClosed) || errors.Is(err, syncserver.ErrOutcomeUnknown) {
 		t.Errorf("closed: %v", err)
 	}
 }
@@ -48,7 +50,7 @@ func TestLink_ClosedOrUnreachableIsDefiniteFailure(t *testing.T) {
 // to another one.
 func TestLink_CloseDoesNotWaitForADial(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		link := &Link{Name: "node-9", Logger: slog.New(slog.DiscardHandler), Dial: func(ctx context.Context) (*syncproto.Conn, error) {
+		link := &syncserver.Link{Name: "node-9", Logger: slog.New(slog.DiscardHandler), Dial: func(ctx context.Context) (*syncproto.Conn, error) {
 			<-ctx.Done()
 			return nil, ctx.Err()
 		}}
@@ -60,7 +62,7 @@ func TestLink_CloseDoesNotWaitForADial(t *testing.T) {
 		synctest.Wait()
 		start := time.Now()
 		link.Close()
-		if err := <-failed; errors.Is(err, ErrOutcomeUnknown) || !IsTransient(err) {
+		if err := <-failed; errors.Is(err, syncserver.ErrOutcomeUnknown) || !syncserver.IsTransient(err) {
 			t.Errorf("the call: %v", err)
 		}
 		if took := time.Since(start); took > 0 {

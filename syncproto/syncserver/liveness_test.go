@@ -1,19 +1,21 @@
-package syncserver
+package syncserver_test
 
 import (
 	"testing"
 	"time"
 
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/syncproto/syncserver"
 )
 
 func TestLiveness_Reachable(t *testing.T) {
 	now := time.Unix(1_800_000_000, 0)
 	contacts := map[crm.NodeID]time.Time{1: now.Add(-24 * time.Second), 2: now.Add(-25 * time.Second)}
-	running, started, stale := Liveness{now, time.Hour, contacts}, Liveness{now, time.Second, contacts}, Liveness{LastContact: contacts}
+	running, started, stale := syncserver.Liveness{now, time.Hour, contacts},
+		syncserver.Liveness{now, time.Second, contacts}, syncserver.Liveness{LastContact: contacts}
 	for _, tt := range []struct {
 		name             string
-		view             Liveness
+		view             syncserver.Liveness
 		node             crm.NodeID
 		reachable, known bool
 	}{
@@ -33,14 +35,14 @@ func TestLiveness_Reachable(t *testing.T) {
 // A contact does not become newer while two masters pass it back and forth.
 func TestContacts_EchoKeepsAge(t *testing.T) {
 	lastContact := time.Unix(1_800_000_000, 0)
-	var masters [2]Contacts
+	var masters [2]syncserver.Contacts
 	masters[0].Record(7, lastContact)
 	now := lastContact
 	for i := range 100 {
 		askedAt := now
 		now = now.Add(900 * time.Microsecond)
-		masters[(i+1)%2].Merge(LivenessOf(Liveness{At: now, LastContact: masters[i%2].All()}.Answer(), askedAt))
-		masters[(i+1)%2].Merge(LivenessOf(Liveness{At: now, LastContact: masters[i%2].All()}.Answer(), now))
+		masters[(i+1)%2].Merge(syncserver.LivenessOf(syncserver.Liveness{At: now, LastContact: masters[i%2].All()}.Answer(), askedAt))
+		masters[(i+1)%2].Merge(syncserver.LivenessOf(syncserver.Liveness{At: now, LastContact: masters[i%2].All()}.Answer(), now))
 	}
 	for i := range masters {
 		if early := lastContact.Sub(masters[i].All()[7]); early < 0 || early > 2*time.Millisecond {

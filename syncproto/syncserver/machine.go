@@ -103,7 +103,7 @@ func (m *SessionMachine) startNextPush(act Action) (Action, error) {
 	for m.submission == nil && len(m.queuedPushes) > 0 {
 		var p queuedPush
 		p, m.queuedPushes = takePushes(m.queuedPushes)
-		next, err := m.in.beginPush(p, m.clockOffset.estimateMillis())
+		next, err := m.in.beginPush(p, m.clockOffset.EstimateMillis())
 		m.submission = next.Submit
 		act.Send, act.Submit = append(act.Send, next.Send...), next.Submit
 		if err != nil {
@@ -120,7 +120,7 @@ func (m *SessionMachine) HandleReply(r Reply, err error) (Action, error) {
 		m.submission, m.retryAt = m.in.retry(*m.submission), m.srv.cfg.Now().Add(resubmitDelay)
 		return Action{}, nil
 	}
-	act, err := m.in.handleReply(r, err, m.clockOffset.estimateMillis())
+	act, err := m.in.handleReply(r, err, m.clockOffset.EstimateMillis())
 	m.submission = act.Submit
 	if err != nil {
 		return act, m.srv.countRefusal(err)

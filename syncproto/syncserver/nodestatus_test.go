@@ -1,4 +1,4 @@
-package syncserver
+package syncserver_test
 
 import (
 	"testing"
@@ -6,12 +6,13 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/store"
 	"github.com/tradepost-crm/tradepost/syncproto"
+	"github.com/tradepost-crm/tradepost/syncproto/syncserver"
 )
 
 // Without a leader, a lagging master rejects a replica that is ahead of it, because its Welcome would
 // carry a stale LastSeq.
 func TestNodeStatus_EvaluateLocallyRejectsReplicaAhead(t *testing.T) {
-	s := NodeStatus{Timeline: 1, Head: 205, Admitted: true, State: store.NodeState{Node: 4, Incarnation: 1, LastSeq: 31}}
+	s := syncserver.NodeStatus{Timeline: 1, Head: 205, Admitted: true, State: store.NodeState{Node: 4, Incarnation: 1, LastSeq: 31}}
 	for _, c := range []struct {
 		cursor, staged crm.Rev
 		want           crm.Code

@@ -17,7 +17,7 @@ type progress struct {
 	recordsLeft       int     // from the last Batch
 	quiet             bool    // see SessionStatus.Quiet
 	lastSeen          time.Time
-	clockOffset       offsetEstimator
+	clockOffset       syncproto.OffsetEstimator
 }
 
 func newProgress(h *syncproto.Hello, w *syncproto.Welcome, now time.Time) progress {
@@ -27,7 +27,7 @@ func newProgress(h *syncproto.Hello, w *syncproto.Welcome, now time.Time) progre
 	}
 	// Until the first heartbeat reply, estimate the offset from the Hello. Its transit time makes the
 	// replica's clock look slower than it is.
-	p.clockOffset.setInitial(w.Received - h.Sent)
+	p.clockOffset.SetInitial(w.Received - h.Sent)
 	return p
 }
 
@@ -46,6 +46,6 @@ func (p *progress) recordApplied(f *syncproto.Applied) (valid bool) {
 // round-trip time.
 func (p *progress) recordHeartbeat(f *syncproto.Heartbeat, now time.Time) (rtt time.Duration) {
 	ahead, rtt := syncproto.Offset(f.T1, f.T2, f.T3, now.UnixMilli())
-	p.clockOffset.addSample(-ahead, rtt)
+	p.clockOffset.AddSample(-ahead, rtt)
 	return rtt
 }

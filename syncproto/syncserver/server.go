@@ -103,7 +103,7 @@ type Server struct {
 	backlog      backlog
 	handshakes   handshakeLimiter
 	inboundLinks inboundLinks
-	slots        slots
+	slots        concurrency.Semaphore
 
 	hellos helloCache
 
@@ -121,7 +121,7 @@ func New(cfg Config) *Server {
 	cfg.Protocol = cmp.Or(cfg.Protocol, syncproto.MaxVersion)
 	cfg.PartSize = cmp.Or(cfg.PartSize, defaultPartSize)
 	cfg.Observe = cfg.Observe.withDefaults()
-	return &Server{cfg: cfg, sessions: map[crm.NodeID]*session{}}
+	return &Server{cfg: cfg, sessions: map[crm.NodeID]*session{}, slots: concurrency.Semaphore{Size: maxCatchUps}}
 }
 
 // MembershipCache returns the server's cache of the cluster membership.

@@ -347,17 +347,27 @@ func cutPart(frames []syncproto.Frame) (others, part []syncproto.Frame) {
 	return frames, nil
 }
 
+const (
+	// maxCatchUps is how many sessions may read and send a catch-up part concurrently. Each buffers up to
+	// Config.PartSize, twice that during encoding, and they share the disk with sessions that are up to date.
+	// A session acquires a slot for each part, so that all replicas take turns during a reconnect storm.
+	maxCatchUps = 16
+	// maxSlotHoldTime is the longest time that a session holds a slot for one part, so that a replica on a
+	// slow link does not block faster ones.
+	maxSlotHoldTime = 5 * time.Second
+)
+
 // acquireSlot waits for a catch-up slot if the session is catching up, and answers heartbeats meanwhile.
 // The slot is released automatically after maxSlotHoldTime.
 func (sess *session) acquireSlot(ctx context.Context) (release func(), err error) {
 	if !sess.out.catchingUp() {
 		return func() {}, nil
 	}
-	s := sess.srv.slots.acquire()
-	releaseSlot := func() { sess.srv.slots.release(s) }
+	s := sess.srv.slots.Acquire()
+	releaseSlot := func() { sess.srv.slots.Release(s) }
 	for {
 		select {
-		case <-s.granted:
+		case <-s.Granted():
 			releaseTimer := time.AfterFunc(maxSlotHoldTime, releaseSlot)
 			return func() { releaseTimer.Stop(); releaseSlot() }, nil
 		case <-ctx.Done():
@@ -500,7 +510,7 @@ func (sess *session) handlePush(ctx context.Context, p queuedPush) error {
 }
 
 func (sess *session) clockOffsetMillis() (ms int64) {
-	sess.withProgress(func(p *progress) { ms = p.clockOffset.estimateMillis() })
+	sess.withProgress(func(p *progress) { ms = p.clockOffset.EstimateMillis() })
 	return ms
 }
 
@@ -542,8 +552,8 @@ func (sess *session) status() SessionStatus {
 		RecordsLeft:       p.recordsLeft,
 		Quiet:             p.quiet,
 	}
-	if q, ok := p.clockOffset.fastest(); ok {
-		out.RTT, out.Offset = q.rtt, q.offset
+	if q, ok := p.clockOffset.Fastest(); ok {
+		out.RTT, out.Offset = q.RTT, q.Offset
 	}
 	return out
 }
