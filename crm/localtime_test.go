@@ -1,9 +1,11 @@
-package crm
+package crm_test
 
 import (
 	"bytes"
 	"testing"
 	"time"
+
+	"github.com/tradepost-crm/tradepost/crm"
 )
 
 func TestStartOfDay(t *testing.T) {
@@ -27,18 +29,18 @@ func TestStartOfDay(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if got := StartOfDay(DateValue(date), zone).Format(time.RFC3339); got != tc.want {
+		if got := crm.StartOfDay(crm.DateValue(date), zone).Format(time.RFC3339); got != tc.want {
 			t.Errorf("%s in %s starts at %s, want %s", tc.date, tc.zone, got, tc.want)
 		}
 	}
 }
 
 func TestMutation_UTCOffset(t *testing.T) {
-	for _, key := range []*RequestKey{nil, {ID: KeyID{1}}} {
-		for offset, valid := range map[UTCOffset]bool{0: true, 660: true, -210: true, maxUTCOffset + 1: false, -maxUTCOffset - 1: false} {
-			raw := AppendMutation(nil, Request{UTCOffset: offset, Key: key}.Mutation(1, Lineage{}))
-			got, err := DecodeMutation(raw)
-			if (err == nil) != valid || valid && (got.UTCOffset != offset || !bytes.Equal(AppendMutation(nil, got), raw)) {
+	for _, key := range []*crm.RequestKey{nil, {ID: crm.KeyID{1}}} {
+		for offset, valid := range map[crm.UTCOffset]bool{0: true, 660: true, -210: true, 24*60 + 1: false, -24*60 - 1: false} {
+			raw := crm.AppendMutation(nil, crm.Request{UTCOffset: offset, Key: key}.Mutation(1, crm.Lineage{}))
+			got, err := crm.DecodeMutation(raw)
+			if (err == nil) != valid || valid && (got.UTCOffset != offset || !bytes.Equal(crm.AppendMutation(nil, got), raw)) {
 				t.Errorf("offset %d decodes as %+v, %v", offset, got, err)
 			}
 		}

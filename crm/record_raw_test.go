@@ -1,26 +1,28 @@
-package crm
+package crm_test
 
 import (
 	"bytes"
-	"slices"
+	"math"
 	"testing"
 
 	"pgregory.net/rapid"
+
+	"github.com/tradepost-crm/tradepost/crm"
 )
 
 // assertSameFields fails unless raw and r agree on set fields, unset fields and system fields without cells.
 func assertSameFields(t interface {
 	Helper()
 	Fatalf(string, ...any)
-}, raw *Raw, r *Record) {
+}, raw *crm.Raw, r *crm.Record) {
 	t.Helper()
-	fields := []FieldID{FieldUpdatedAt, FieldUpdatedBy, FieldIDField, 1, 40, 1<<16 - 1}
+	fields := []crm.FieldID{crm.FieldUpdatedAt, crm.FieldUpdatedBy, crm.FieldIDField, 1, 40, 1<<16 - 1}
 	for _, c := range r.Cells {
 		fields = append(fields, c.Field, c.Field+1, c.Field-1)
 	}
 	for _, f := range fields {
 		got, want := raw.Value(f), r.Value(f)
-		if !bytes.Equal(AppendValue(nil, got), AppendValue(nil, want)) {
+		if !bytes.Equal(crm.AppendValue(nil, got), crm.AppendValue(nil, want)) {
 			t.Fatalf("field %d is %v, want %v", f, got, want)
 		}
 	}
@@ -33,24 +35,24 @@ func assertSameFields(t interface {
 }
 
 // genRecord generates records with up to 12 fields and 3 stamps.
-func genRecord() *rapid.Generator[*Record] {
-	return rapid.Custom(func(t *rapid.T) *Record {
-		var stamps []Stamp
+func genRecord() *rapid.Generator[*crm.Record] {
+	return rapid.Custom(func(t *rapid.T) *crm.Record {
+		var stamps []crm.Stamp
 		for i := range rapid.IntRange(1, 3).Draw(t, "stamps") {
-			stamps = append(stamps, Stamp{
-				Rev:   Rev(rapid.Uint64Range(0, 1<<40).Draw(t, "rev")),
-				HLC:   HLC(rapid.Uint64().Draw(t, "hlc")),
+			stamps = append(stamps, crm.Stamp{
+				Rev:   crm.Rev(rapid.Uint64Range(0, 1<<40).Draw(t, "rev")),
+				HLC:   crm.HLC(rapid.Uint64().Draw(t, "hlc")),
 				Node:  3,
-				Seq:   Seq(i),
+				Seq:   crm.Seq(i),
 				Actor: rapid.SampledFrom([]string{"", "ann", "bo"}).Draw(t, "actor"),
 			})
 		}
-		stamp := func() Stamp { return rapid.SampledFrom(stamps).Draw(t, "stamp") }
-		r := &Record{Entity: 17, ID: rid(1), Territory: 20, Schema: 4, Entered: 9, Stamp: stamp(), Deleted: rapid.Bool().Draw(t, "deleted")}
-		r.Root = rapid.SampledFrom([]RecordID{{}, rid(1), rid(2)}).Draw(t, "root")
+		stamp := func() crm.Stamp { return rapid.SampledFrom(stamps).Draw(t, "stamp") }
+		r := &crm.Record{Entity: 17, ID: rid(1), Territory: 20, Schema: 4, Entered: 9, Stamp: stamp(), Deleted: rapid.Bool().Draw(t, "deleted")}
+		r.Root = rapid.SampledFrom([]crm.RecordID{{}, rid(1), rid(2)}).Draw(t, "root")
 		for _, f := range rapid.SliceOfNDistinct(rapid.Uint16Range(1, 400), 0, 12, rapid.ID).Draw(t, "fields") {
-			c := Cell{Field: FieldID(f), Stamp: stamp()}
-			if k := Kind(rapid.IntRange(0, 13).Draw(t, "kind")); k != Null {
+			c := crm.Cell{Field: crm.FieldID(f), Stamp: stamp()}
+			if k := crm.Kind(rapid.IntRange(0, 13).Draw(t, "kind")); k != crm.Null {
 				c.Value = genValue(k).Draw(t, "value")
 			}
 			for range c.Value.Set() {
@@ -63,10 +65,10 @@ func genRecord() *rapid.Generator[*Record] {
 }
 
 func TestRaw_MatchesDecodedRecord(t *testing.T) {
-	var raw Raw // reused, as in a scan
+	var raw crm.Raw // reused, as in a scan
 	rapid.Check(t, func(t *rapid.T) {
 		r := genRecord().Draw(t, "record")
-		b := AppendRecord(nil, r)
+		b := crm.AppendRecord(nil, r)
 		if err := raw.Reset(r.Entity, r.ID, b); err != nil {
 			t.Fatal(err)
 		}
@@ -76,9 +78,9 @@ func TestRaw_MatchesDecodedRecord(t *testing.T) {
 }
 
 func TestRaw_Damage(t *testing.T) {
-	r := &Record{ID: rid(1), Cells: []Cell{{Field: 16, Value: TextValue("Acme")}, {Field: 17, Value: IntegerValue(4)}}}
-	encoded := AppendRecord(nil, r)
-	var raw Raw
+	r := &crm.Record{ID: rid(1), Cells: []crm.Cell{{Field: 16, Value: crm.TextValue("Acme")}, {Field: 17, Value: crm.IntegerValue(4)}}}
+	encoded := crm.AppendRecord(nil, r)
+	var raw crm.Raw
 	for n := range encoded {
 		if raw.Reset(16, rid(1), encoded[:n]) == nil {
 			t.Errorf("the first %d of %d bytes decoded as a record", n, len(encoded))
@@ -103,11 +105,11 @@ func TestRaw_Damage(t *testing.T) {
 }
 
 func FuzzRaw(f *testing.F) {
-	f.Add(AppendRecord(nil, sampleRecord()))
+	f.Add(crm.AppendRecord(nil, sampleRecord()))
 	f.Fuzz(func(t *testing.T, in []byte) {
-		var raw Raw
+		var raw crm.Raw
 		rawErr := raw.Reset(16, rid(1), in)
-		r, err := DecodeRecord(16, rid(1), in)
+		r, err := crm.DecodeRecord(16, rid(1), in)
 		if err == nil {
 			if rawErr != nil {
 				t.Fatalf("Reset rejected a valid record: %v", rawErr)
@@ -115,8 +117,8 @@ func FuzzRaw(f *testing.F) {
 			assertSameFields(t, &raw, r)
 			return
 		}
-		for _, c := range slices.Clone(raw.cells) {
-			raw.Value(c.field)
+		for id := range math.MaxUint16 + 1 {
+			raw.Value(crm.FieldID(id))
 		}
 	})
 }
@@ -124,7 +126,7 @@ func FuzzRaw(f *testing.F) {
 func BenchmarkRaw(b *testing.B) {
 	r, buf := benchRecord(b)
 	b.ReportAllocs()
-	var raw Raw
+	var raw crm.Raw
 	for b.Loop() {
 		if err := raw.Reset(r.Entity, r.ID, buf); err != nil {
 			b.Fatal(err)

@@ -1,19 +1,21 @@
-package crm
+package crm_test
 
 import (
 	"fmt"
 	"strings"
 	"testing"
+
+	"github.com/tradepost-crm/tradepost/crm"
 )
 
 func TestLayoutOf(t *testing.T) {
 	e := testEntities()[0]
 	fieldByName(e, "phone").Retired = true
-	e.Layout = &Layout{Page: []Section{{"Top", []string{"code", "phone"}}, {"Gone", []string{"phone"}}}, Hidden: []string{"points"}}
+	e.Layout = &crm.Layout{Page: []crm.Section{{"Top", []string{"code", "phone"}}, {"Gone", []string{"phone"}}}, Hidden: []string{"points"}}
 	if err := e.Finish(); err != nil {
 		t.Fatal(err)
 	}
-	got := LayoutOf(e, Layout{})
+	got := crm.LayoutOf(e, crm.Layout{})
 	if s := strings.Join(got.List, " "); s != "name rating main_contact territory points legal_name" {
 		t.Errorf("unexpected list columns: %s", s)
 	}
@@ -28,11 +30,11 @@ func TestLayoutOf(t *testing.T) {
 func TestLayoutOf_EmptyPartsComeFromTheFallback(t *testing.T) {
 	e := testEntities()[0]
 	fieldByName(e, "phone").Retired = true
-	e.Layout = &Layout{List: []string{"name", "code"}}
+	e.Layout = &crm.Layout{List: []string{"name", "code"}}
 	if err := e.Finish(); err != nil {
 		t.Fatal(err)
 	}
-	got := LayoutOf(e, Layout{List: []string{"rating"}, Header: []string{"phone", "points"}})
+	got := crm.LayoutOf(e, crm.Layout{List: []string{"rating"}, Header: []string{"phone", "points"}})
 	if s := fmt.Sprint(got.List, got.Header, got.Card); s != "[name code] [points] [code]" {
 		t.Errorf("got list, header and card %s", s)
 	}

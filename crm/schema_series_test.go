@@ -1,9 +1,11 @@
-package crm
+package crm_test
 
 import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/tradepost-crm/tradepost/crm"
 )
 
 func TestNumbering(t *testing.T) {
@@ -16,12 +18,12 @@ func TestNumbering(t *testing.T) {
 		"{000}/{YYYY}":      "042/2026 INV-YORK-042/2026",
 		"YORK-{0}":          "YORK-42 YORK-YORK-42",
 	} {
-		f := &Field{Series: "INV", NumberFormat: format}
+		f := &crm.Field{Series: "INV", NumberFormat: format}
 		if got := f.Numbering("").Format(42, day).Str() + " " + f.Numbering("YORK").Format(42, day).Str(); got != want {
 			t.Errorf("%q gives %s, want %s", format, got, want)
 		}
 		// Numbers cannot collide if a node with another format can tell who issued them.
-		other := &Field{Series: "INV", NumberFormat: "X{0}"}
+		other := &crm.Field{Series: "INV", NumberFormat: "X{0}"}
 		for _, issuer := range []string{"", "YORK", "NEW-YORK", "YORK-2026", "YORK.7"} {
 			number := f.Numbering(issuer).Format(42, day).Str()
 			site, _ := other.SiteOfNumber(number)
@@ -31,7 +33,7 @@ func TestNumbering(t *testing.T) {
 		}
 	}
 	for _, format := range []string{"INV", "INV-YORK-{000000}", "{0}-{0}", "{0}-{YYYY}", "INV-{DD}{0}", "inv{0}"} {
-		if IsNumberFormat(format) {
+		if crm.IsNumberFormat(format) {
 			t.Errorf("%q is accepted", format)
 		}
 	}

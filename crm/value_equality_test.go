@@ -1,15 +1,17 @@
-package crm
+package crm_test
 
 import (
 	"testing"
 	"unicode"
+
+	"github.com/tradepost-crm/tradepost/crm"
 )
 
 func TestField_EqualityKey(t *testing.T) {
-	unique, ignoring := &Field{Kind: Text, Unique: true}, &Field{Kind: Text, Unique: true, IgnoreCase: true}
-	email, plain := &Field{Kind: Email}, &Field{Kind: Text}
+	unique, ignoring := &crm.Field{Kind: crm.Text, Unique: true}, &crm.Field{Kind: crm.Text, Unique: true, IgnoreCase: true}
+	email, plain := &crm.Field{Kind: crm.Email}, &crm.Field{Kind: crm.Text}
 	for _, c := range []struct {
-		field *Field
+		field *crm.Field
 		a, b  string
 		equal bool
 	}{
@@ -25,7 +27,7 @@ func TestField_EqualityKey(t *testing.T) {
 		{email, "\u212aim@example.com", "kim@example.com", false},
 		{plain, "Bär", "BAR", true},
 	} {
-		if got := c.field.EqualityKey(TextValue(c.a)) == c.field.EqualityKey(TextValue(c.b)); got != c.equal {
+		if got := c.field.EqualityKey(crm.TextValue(c.a)) == c.field.EqualityKey(crm.TextValue(c.b)); got != c.equal {
 			t.Errorf("%+v: %q equals %q is %t, want %t", *c.field, c.a, c.b, got, c.equal)
 		}
 	}
@@ -34,8 +36,8 @@ func TestField_EqualityKey(t *testing.T) {
 // A lookup reads the index by folded text, so it would miss a value for which this does not hold.
 func TestFoldCase_KeepsTheIndexKey(t *testing.T) {
 	for r := range unicode.MaxRune {
-		if s := string(r); FoldCase(s) != s && FoldText(FoldCase(s)) != FoldText(s) {
-			t.Errorf("%U: FoldText gives %q, but %q after FoldCase", r, FoldText(s), FoldText(FoldCase(s)))
+		if s := string(r); crm.FoldCase(s) != s && crm.FoldText(crm.FoldCase(s)) != crm.FoldText(s) {
+			t.Errorf("%U: FoldText gives %q, but %q after FoldCase", r, crm.FoldText(s), crm.FoldText(crm.FoldCase(s)))
 		}
 	}
 }

@@ -1,6 +1,10 @@
-package crm
+package crm_test
 
-import "testing"
+import (
+	"testing"
+
+	"github.com/tradepost-crm/tradepost/crm"
+)
 
 func TestSplitPhone(t *testing.T) {
 	for text, want := range map[string][2]string{
@@ -15,7 +19,7 @@ func TestSplitPhone(t *testing.T) {
 		"030 901820 DW 5":                 {"", "5"},
 		"no number":                       {},
 	} {
-		if p := SplitPhone(text); [2]string{p.E164(), p.Extension()} != want || p.Label+p.Number+p.Rest != text {
+		if p := crm.SplitPhone(text); [2]string{p.E164(), p.Extension()} != want || p.Label+p.Number+p.Rest != text {
 			t.Errorf("SplitPhone(%q) = %+v with extension %q, want %q", text, p, p.Extension(), want)
 		}
 	}

@@ -1,4 +1,4 @@
-package company
+package company_test
 
 import (
 	"bytes"
@@ -10,8 +10,14 @@ import (
 	"testing"
 	"time"
 
+	"github.com/tradepost-crm/tradepost/app/company"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/catalog"
+)
+
+const (
+	maxLogoSide = 1024
+	startOfScan = "\xff\xda" // a JPEG marker
 )
 
 func TestValidateLogo(t *testing.T) {
@@ -28,7 +34,7 @@ func TestValidateLogo(t *testing.T) {
 	validate := func(logo string) error {
 		cells := []crm.Input{{Field: catalog.LetterheadLogo, Value: crm.TextValue(logo)}}
 		op := crm.Op{Kind: crm.OpPatch, Entity: catalog.Letterhead, Cells: cells}
-		return ValidateLogo(nil, &crm.Request{Ops: []crm.Op{op}}, time.Time{})
+		return company.ValidateLogo(nil, &crm.Request{Ops: []crm.Op{op}}, time.Time{})
 	}
 	valid, svg := encode(maxLogoSide), []byte(`<svg onload="alert(1)"/>`)
 	if err := validate(url("png", valid)); err != nil {
@@ -63,7 +69,7 @@ func FuzzDecodeLogo(f *testing.F) {
 	}
 	f.Fuzz(func(t *testing.T, content []byte) {
 		for _, format := range []string{"png", "jpeg"} {
-			logo, err := DecodeLogo("data:image/" + format + ";base64," + base64.StdEncoding.EncodeToString(content))
+			logo, err := company.DecodeLogo("data:image/" + format + ";base64," + base64.StdEncoding.EncodeToString(content))
 			if err == nil && max(logo.Bounds().Dx(), logo.Bounds().Dy()) > maxLogoSide {
 				t.Errorf("decoded an image of %v", logo.Bounds())
 			}

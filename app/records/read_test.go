@@ -1,4 +1,4 @@
-package records
+package records_test
 
 import (
 	"encoding/json"
@@ -8,13 +8,14 @@ import (
 	"testing"
 
 	"github.com/tradepost-crm/tradepost/app"
+	"github.com/tradepost-crm/tradepost/app/records"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/store"
 )
 
 // Only the long text that a list returns can end its page early.
 func TestList_LongText(t *testing.T) {
-	const records, size = 30, 100_000
+	const count, size = 30, 100_000
 	must := func(err error) {
 		if t.Helper(); err != nil {
 			t.Fatal(err)
@@ -40,7 +41,7 @@ func TestList_LongText(t *testing.T) {
 		return nil
 	}))
 	must(db.Update(func(tx *store.Tx) error {
-		for n := range byte(records) {
+		for n := range byte(count) {
 			put(tx, e.ID, crm.RecordID{1, n}, crm.Cell{Field: 16, Value: crm.TextValue(strings.Repeat(`"`, size))})
 		}
 		return nil
@@ -48,18 +49,18 @@ func TestList_LongText(t *testing.T) {
 	must(db.View(func(tx *store.Tx) error {
 		r, err := store.NewReader(tx, nil)
 		must(err)
-		for p, want := range map[Projection][]int{{}: {21, 9}, {Fields: "id"}: {records}, {Truncate: 100}: {records}} {
+		for p, want := range map[records.Projection][]int{{}: {21, 9}, {Fields: "id"}: {count}, {Truncate: 100}: {count}} {
 			var got []int
-			for in := (ListInput{Entity: "note", Projection: p}); got == nil || in.Cursor != ""; {
-				out, err := List(&app.Reader{Reader: r, Call: new(app.Call)}, in)
+			for in := (records.ListInput{Entity: "note", Projection: p}); got == nil || in.Cursor != ""; {
+				out, err := records.List(&app.Reader{Reader: r, Call: new(app.Call)}, in)
 				must(err)
 				var page struct {
 					Items []struct{}
 					Next  string
 					Count int
 				}
-				if must(json.Unmarshal(out, &page)); page.Count != records {
-					t.Errorf("%+v: got count %d, want %d", p, page.Count, records)
+				if must(json.Unmarshal(out, &page)); page.Count != count {
+					t.Errorf("%+v: got count %d, want %d", p, page.Count, count)
 				}
 				got, in.Cursor = append(got, len(page.Items)), page.Next
 			}

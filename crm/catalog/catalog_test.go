@@ -1,4 +1,4 @@
-package catalog
+package catalog_test
 
 import (
 	"cmp"
@@ -13,13 +13,14 @@ import (
 	"github.com/google/go-cmp/cmp/cmpopts"
 
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/catalog"
 )
 
 var update = flag.Bool("update", false, "rewrite the golden files")
 
 func mustSchema(tb testing.TB) *crm.Schema {
 	tb.Helper()
-	s, err := crm.NewSchema(0, Entities()...)
+	s, err := crm.NewSchema(0, catalog.Entities()...)
 	if err != nil {
 		tb.Fatal(err)
 	}
@@ -55,7 +56,7 @@ func metadataRecords(ops []crm.Op) (entities, fields []*crm.Record) {
 }
 
 func TestOps_RoundTripThroughMetadataRecords(t *testing.T) {
-	got, err := crm.SchemaOf(metadataRecords(Ops()))
+	got, err := crm.SchemaOf(metadataRecords(catalog.Ops()))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -73,7 +74,7 @@ func TestOps_RoundTripThroughMetadataRecords(t *testing.T) {
 
 func TestRequests_EveryPrefixIsASchemaAndFits(t *testing.T) {
 	var ops []crm.Op
-	for _, req := range Requests("admin") {
+	for _, req := range catalog.Requests("admin") {
 		ops = append(ops, req.Ops...)
 		if _, err := crm.SchemaOf(metadataRecords(ops)); err != nil {
 			t.Errorf("after %d ops: %v", len(ops), err)
@@ -83,7 +84,7 @@ func TestRequests_EveryPrefixIsASchemaAndFits(t *testing.T) {
 			t.Errorf("%v: request has %d bytes, want at most 3/4 of the %d-byte mutation limit", req.Ops[0].Cells[1].Value, size, crm.MaxEdit)
 		}
 	}
-	if !slices.EqualFunc(ops, Ops(), func(a, b crm.Op) bool { return a.Record == b.Record && a.Kind == b.Kind }) {
+	if !slices.EqualFunc(ops, catalog.Ops(), func(a, b crm.Op) bool { return a.Record == b.Record && a.Kind == b.Kind }) {
 		t.Error("Requests and Ops differ")
 	}
 }
@@ -92,7 +93,7 @@ func TestRequests_EveryPrefixIsASchemaAndFits(t *testing.T) {
 // breaks every existing cluster.
 func TestEntities_IDsNeverChange(t *testing.T) {
 	var b strings.Builder
-	for _, e := range Entities() {
+	for _, e := range catalog.Entities() {
 		fmt.Fprintf(&b, "%d %s\n", e.ID, e.Name)
 		for _, f := range e.Fields {
 			fmt.Fprintf(&b, "  %d %s %s%s\n", f.ID, f.Name, f.Kind, describeTraits(f))
@@ -160,7 +161,7 @@ func TestEntities_RootsLeadToAnAccountOrLead(t *testing.T) {
 		for root.Parent != "" {
 			root = s.Entity(root.Field(root.Parent).Target)
 		}
-		if root.ID != Account && root.ID != Lead && root.ID != MassUpdate { // a mass update stays in the territory where it was created
+		if root.ID != catalog.Account && root.ID != catalog.Lead && root.ID != catalog.MassUpdate { // a mass update stays in the territory where it was created
 			t.Errorf("%s has the root %s, want account, lead or mass_update", e.Name, root.Name)
 		}
 	}
@@ -209,10 +210,10 @@ func checkTransitions(t *testing.T, e *crm.Entity, f *crm.Field, options map[str
 }
 
 func TestEntities_ReturnsCopies(t *testing.T) {
-	a := Entities()
+	a := catalog.Entities()
 	a[0].Fields[0].Name = "changed"
 	a[0].Fields[0].Aliases[0] = "changed"
-	if f := Entities()[0].Fields[0]; f.Name == "changed" || f.Aliases[0] == "changed" {
+	if f := catalog.Entities()[0].Fields[0]; f.Name == "changed" || f.Aliases[0] == "changed" {
 		t.Error("Entities returned a field shared with an earlier call, want a copy")
 	}
 }

@@ -1,10 +1,11 @@
-package catalog
+package catalog_test
 
 import (
 	"strings"
 	"testing"
 
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/catalog"
 )
 
 func TestMatchHeader_SpellingsAreUnambiguous(t *testing.T) {
@@ -12,17 +13,9 @@ func TestMatchHeader_SpellingsAreUnambiguous(t *testing.T) {
 		if e.System {
 			continue
 		}
-		fieldByHeader := map[string]*crm.Field{}
 		for _, f := range e.Fields {
 			for _, s := range append([]string{f.Name, f.Label}, f.Aliases...) {
-				if normalizeHeader(s) == "" {
-					t.Errorf("%s.%s: spelling %q has no letter", e.Name, f.Name, s)
-				}
-				if other := fieldByHeader[normalizeHeader(s)]; other != nil && other != f {
-					t.Errorf("%s: %q matches both %s and %s", e.Name, s, other.Name, f.Name)
-				}
-				fieldByHeader[normalizeHeader(s)] = f
-				if got, ok := MatchHeader(e, strings.ToUpper(s)); !ok || got != f {
+				if got, ok := catalog.MatchHeader(e, strings.ToUpper(s)); !ok || got != f {
 					t.Errorf("%s: %q is matched to %+v, want %s", e.Name, s, got, f.Name)
 				}
 			}
@@ -33,12 +26,15 @@ func TestMatchHeader_SpellingsAreUnambiguous(t *testing.T) {
 func TestMatchHeader_NoRedundantAliases(t *testing.T) {
 	for _, e := range mustSchema(t).Entities {
 		for _, f := range e.Fields {
-			seen := map[string]bool{normalizeHeader(f.Name): true, normalizeHeader(f.Label): true}
-			for _, a := range f.Aliases {
-				if seen[normalizeHeader(a)] {
+			for i, a := range f.Aliases {
+				earlier := &crm.Field{ID: crm.FirstField, Name: f.Name, Label: f.Label, Kind: crm.Text, Aliases: f.Aliases[:i]}
+				alone := &crm.Entity{ID: e.ID, Name: e.Name, Label: e.Label, Home: crm.HomeShared, Fields: []*crm.Field{earlier}}
+				if err := alone.Finish(); err != nil {
+					t.Fatal(err)
+				}
+				if got, _ := catalog.MatchHeader(alone, a); got == earlier {
 					t.Errorf("%s.%s: alias %q is redundant", e.Name, f.Name, a)
 				}
-				seen[normalizeHeader(a)] = true
 			}
 		}
 	}
@@ -64,7 +60,7 @@ func TestMatchHeader(t *testing.T) {
 		for pair := range strings.SplitSeq(headers, ";") {
 			header, want, _ := strings.Cut(pair, "=")
 			got := ""
-			if f, ok := MatchHeader(e, header); ok {
+			if f, ok := catalog.MatchHeader(e, header); ok {
 				got = f.Name
 			}
 			if got != want {
@@ -78,28 +74,28 @@ func TestMatchPart(t *testing.T) {
 	s := mustSchema(t)
 	for _, tc := range []struct {
 		entity, header, field string
-		part                  AddressPart
+		part                  catalog.AddressPart
 	}{
-		{"account", "BillingStreet", "billing_address", Street},
-		{"account", "BillingPostalCode", "billing_address", PostalCode},
-		{"account", "billing_address_country", "billing_address", Country},
-		{"account", "ShippingState/Province", "shipping_address", State},
-		{"account", "City", "billing_address", City},
-		{"account", "State/Region", "billing_address", State},
-		{"account", "Country/Region", "billing_address", Country},
-		{"account", "Address", "billing_address", Street},
-		{"account", "addressLine2", "billing_address", Street},
+		{"account", "BillingStreet", "billing_address", catalog.Street},
+		{"account", "BillingPostalCode", "billing_address", catalog.PostalCode},
+		{"account", "billing_address_country", "billing_address", catalog.Country},
+		{"account", "ShippingState/Province", "shipping_address", catalog.State},
+		{"account", "City", "billing_address", catalog.City},
+		{"account", "State/Region", "billing_address", catalog.State},
+		{"account", "Country/Region", "billing_address", catalog.Country},
+		{"account", "Address", "billing_address", catalog.Street},
+		{"account", "addressLine2", "billing_address", catalog.Street},
 		{"account", "Industry", "", ""},
 		{"account", "Velocity", "", ""},
-		{"contact", "MailingCity", "mailing_address", City},
-		{"contact", "Postal Code", "mailing_address", PostalCode},
-		{"order", "ShipRegion", "shipping_address", State},
-		{"order", "ShipCountry", "shipping_address", Country},
-		{"order", "ShipAddress", "shipping_address", Street},
+		{"contact", "MailingCity", "mailing_address", catalog.City},
+		{"contact", "Postal Code", "mailing_address", catalog.PostalCode},
+		{"order", "ShipRegion", "shipping_address", catalog.State},
+		{"order", "ShipCountry", "shipping_address", catalog.Country},
+		{"order", "ShipAddress", "shipping_address", catalog.Street},
 		{"order", "Region", "", ""},
 		{"activity", "City", "", ""},
 	} {
-		f, part, ok := MatchAddressPart(s.Entity(tc.entity), tc.header)
+		f, part, ok := catalog.MatchAddressPart(s.Entity(tc.entity), tc.header)
 		got := ""
 		if ok {
 			got = f.Name
@@ -113,9 +109,10 @@ func TestMatchPart(t *testing.T) {
 func TestPart_Put(t *testing.T) {
 	var a crm.PostalAddress
 	for _, in := range []struct {
-		part AddressPart
+		part catalog.AddressPart
 		s    string
-	}{{Street, "54, rue Royale"}, {Street, ""}, {Street, "2e étage"}, {City, "Nantes"}, {State, "Loire"}, {PostalCode, "44000"}, {Country, "France"}} {
+	}{{catalog.Street, "54, rue Royale"}, {catalog.Street, ""}, {catalog.Street, "2e étage"}, {catalog.City, "Nantes"},
+		{catalog.State, "Loire"}, {catalog.PostalCode, "44000"}, {catalog.Country, "France"}} {
 		in.part.Put(&a, in.s)
 	}
 	want := crm.PostalAddress{Street: "54, rue Royale\n2e étage", City: "Nantes", State: "Loire", PostalCode: "44000", Country: "France"}

@@ -1,14 +1,16 @@
-package catalog
+package catalog_test
 
 import (
 	"slices"
 	"testing"
+
+	"github.com/tradepost-crm/tradepost/crm/catalog"
 )
 
 // crm.LayoutOf drops an unknown field silently, so a typo would only make a column disappear.
 func TestDefaultLayout_NamesEachFieldOnce(t *testing.T) {
-	for _, e := range Entities() {
-		l := DefaultLayout(e.ID)
+	for _, e := range catalog.Entities() {
+		l := catalog.DefaultLayout(e.ID)
 		page := slices.Clone(l.Hidden)
 		for _, s := range l.Page {
 			page = append(page, s.Fields...)

@@ -1,4 +1,4 @@
-package catalog
+package catalog_test
 
 import (
 	"slices"
@@ -6,20 +6,21 @@ import (
 	"testing"
 
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/catalog"
 )
 
 // An older cluster receives the missing definitions once and keeps its customizations.
 func TestMissing(t *testing.T) {
 	var ops []crm.Op
-	for _, e := range Entities() {
+	for _, e := range catalog.Entities() {
 		switch e.ID {
-		case Lead, Quote, QuoteLine, Payment, Consent, CampaignMember:
+		case catalog.Lead, catalog.Quote, catalog.QuoteLine, catalog.Payment, catalog.Consent, catalog.CampaignMember:
 			continue // added in a later version
-		case Order:
+		case catalog.Order:
 			e.Fields = slices.DeleteFunc(e.Fields, func(f *crm.Field) bool { return f.ID > 33 })
 			e.Fields[2].Label = "Our number"
 			e.Fields = append(e.Fields, &crm.Field{ID: 900, Name: "subtotal", Label: "Own subtotal", Kind: crm.Text})
-		case Activity:
+		case catalog.Activity:
 			e.Fields = slices.DeleteFunc(e.Fields, func(f *crm.Field) bool { return f.Target == "lead" || f.Target == "quote" })
 			e.Indexes = e.Indexes[:1]
 		}
@@ -37,12 +38,12 @@ func TestMissing(t *testing.T) {
 		s.Permissions = []*crm.Record{{}}
 		return s
 	}
-	for _, req := range UpgradeRequests(schema()) {
+	for _, req := range catalog.UpgradeRequests(schema()) {
 		ops = append(ops, req.Ops...)
 		schema()
 	}
 	s := schema()
-	if remaining := UpgradeRequests(s); len(remaining) > 0 {
+	if remaining := catalog.UpgradeRequests(s); len(remaining) > 0 {
 		t.Errorf("got %d requests after the upgrade, want 0; first op: %+v", len(remaining), remaining[0].Ops[0])
 	}
 	for _, name := range []string{"lead.status", "quote.total", "quote_line.quote", "order.tax_amount", "order.quote", "activity.lead"} {
@@ -51,16 +52,17 @@ func TestMissing(t *testing.T) {
 			t.Errorf("%s is still missing", name)
 		}
 	}
-	for _, x := range activity().Indexes {
+	for _, x := range mustSchema(t).EntityByID(catalog.Activity).Indexes {
 		if !slices.ContainsFunc(s.Entity("activity").Indexes, func(o crm.Index) bool { return o.ID == x.ID }) {
 			t.Errorf("activities have no index on %v", x.Fields)
 		}
 	}
 	order := s.Entity("order")
-	if order.Field("number").Label != "Our number" || order.Field("subtotal").ID != 900 || s.Entity("payment").ID != 500 || s.EntityByID(Payment) != nil {
+	if order.Field("number").Label != "Our number" || order.Field("subtotal").ID != 900 ||
+		s.Entity("payment").ID != 500 || s.EntityByID(catalog.Payment) != nil {
 		t.Error("the admin's customizations were changed")
 	}
-	if remaining := UpgradeRequests(mustSchema(t)); len(remaining) > 0 {
+	if remaining := catalog.UpgradeRequests(mustSchema(t)); len(remaining) > 0 {
 		t.Errorf("a new cluster lacks %+v", remaining[0].Ops[0])
 	}
 }
@@ -68,13 +70,13 @@ func TestMissing(t *testing.T) {
 // A custom entity may have taken the next free ID, which a later built-in entity also uses.
 func TestMissing_IDAlreadyInUse(t *testing.T) {
 	addedLater := map[string]bool{}
-	for _, e := range Entities() {
-		addedLater[e.Name] = e.ID >= Lead
+	for _, e := range catalog.Entities() {
+		addedLater[e.Name] = e.ID >= catalog.Lead
 	}
-	for _, usedID := range []crm.EntityID{Lead, Quote, Invoice} {
+	for _, usedID := range []crm.EntityID{catalog.Lead, catalog.Quote, catalog.Invoice} {
 		var ops []crm.Op
-		for _, e := range Entities() {
-			if e.ID >= Lead {
+		for _, e := range catalog.Entities() {
+			if e.ID >= catalog.Lead {
 				continue
 			}
 			e.Fields = slices.DeleteFunc(e.Fields, func(f *crm.Field) bool { return addedLater[f.Target] })
@@ -89,17 +91,17 @@ func TestMissing_IDAlreadyInUse(t *testing.T) {
 			t.Fatal(err)
 		}
 		s.Permissions = []*crm.Record{{}}
-		for _, req := range UpgradeRequests(s) {
+		for _, req := range catalog.UpgradeRequests(s) {
 			ops = append(ops, req.Ops...)
 			if s, err = crm.SchemaOf(metadataRecords(ops)); err != nil {
 				t.Fatalf("entity ID %d in use: %v", usedID, err)
 			}
 			s.Permissions = []*crm.Record{{}}
 		}
-		if remaining := UpgradeRequests(s); len(remaining) > 0 {
+		if remaining := catalog.UpgradeRequests(s); len(remaining) > 0 {
 			t.Errorf("entity ID %d in use: got %d requests after the upgrade, want 0", usedID, len(remaining))
 		}
-		if s.EntityByID(usedID).Name != "boat" || (s.Entity("payment") == nil) != (usedID == Invoice) {
+		if s.EntityByID(usedID).Name != "boat" || (s.Entity("payment") == nil) != (usedID == catalog.Invoice) {
 			t.Errorf("entity ID %d in use: got entity %s and payment entity %v, "+
 				"want boat, and payment unless invoice was skipped",
 				usedID, s.EntityByID(usedID).Name, s.Entity("payment"))

@@ -1,9 +1,10 @@
-package decide
+package decide_test
 
 import (
 	"testing"
 
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/decide"
 )
 
 // A node may create notices only in its own name, and they are stored with the record that they are about.
@@ -19,7 +20,7 @@ func TestDecide_NodeNotices(t *testing.T) {
 			txt(crm.ReviewRecord, a.String()),
 			txt(crm.ReviewMessage, "somebody has looked at it"),
 			crm.Input{Field: crm.ReviewNode, Value: crm.IntegerValue(node)})
-		return view.decideIn(t, 2, Env{HLC: 2, Home: north}, op)
+		return view.decideIn(t, 2, decide.Env{HLC: 2, Home: north}, op)
 	}
 	wantOutcome(t, notify(2, 2, crm.KindNotice), crm.Accepted, "")
 	if n := view.records[rid(2)]; n.Territory != south || n.Root != a {

@@ -1,15 +1,16 @@
-package decide
+package decide_test
 
 import (
 	"testing"
 
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/decide"
 )
 
 func TestDecide_BackdatesOnlyNewRecords(t *testing.T) {
 	const now = 5000
 	at := func(ms int64) crm.Input { return crm.Input{Field: crm.FieldCreatedAt, Value: crm.InstantMillis(ms)} }
-	env := Env{HLC: crm.NewHLC(now), Home: north, Business: noopBusiness{}}
+	env := decide.Env{HLC: crm.NewHLC(now), Home: north, Business: noopBusiness{}}
 	view := newMemView(t)
 	wantOutcome(t, view.decideIn(t, 1, env, create(16, rid(9), txt(16, "First"))), crm.Accepted, "")
 	wantOutcome(t, view.decideIn(t, 1, env, create(16, rid(1), at(1000), txt(16, "Acme"))), crm.Accepted, "")

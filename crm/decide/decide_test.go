@@ -1,4 +1,4 @@
-package decide
+package decide_test
 
 import (
 	"bytes"
@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/decide"
 )
 
 // A memView is an in-memory View that decisions are tested against.
@@ -128,10 +129,10 @@ func (view *memView) NextNumber(crm.EntityID) (int64, error) { return 100, nil }
 // decide decides a mutation from node at time hlc, and stores its writes.
 func (view *memView) decide(tb testing.TB, node crm.NodeID, hlc crm.HLC, ops ...crm.Op) crm.Decision {
 	tb.Helper()
-	return view.decideIn(tb, node, Env{HLC: hlc, Home: north}, ops...)
+	return view.decideIn(tb, node, decide.Env{HLC: hlc, Home: north}, ops...)
 }
 
-func (view *memView) decideIn(tb testing.TB, node crm.NodeID, env Env, ops ...crm.Op) crm.Decision {
+func (view *memView) decideIn(tb testing.TB, node crm.NodeID, env decide.Env, ops ...crm.Op) crm.Decision {
 	tb.Helper()
 	view.lastSeq[node]++
 	view.rev++
@@ -155,7 +156,7 @@ func (view *memView) decideIn(tb testing.TB, node crm.NodeID, env Env, ops ...cr
 		tb.Fatal(err)
 	}
 	before := view.encoded()
-	d, err := Decide(view, decodedMutation, env)
+	d, err := decide.Decide(view, decodedMutation, env)
 	if err != nil {
 		tb.Fatal(err)
 	}
@@ -370,32 +371,32 @@ func TestDecide_RejectionsAreAtomic(t *testing.T) {
 	for _, c := range []struct {
 		name string
 		code crm.Code
-		env  Env
+		env  decide.Env
 		ops  []crm.Op
 	}{
-		{"Required", crm.CodeRequired, Env{}, []crm.Op{create(16, rid(9), crm.Input{Field: 18, Value: crm.PhoneValue("12345")})}},
-		{"ClearRequired", crm.CodeRequired, Env{}, []crm.Op{patch(16, a, 1, crm.Input{Field: 16, Value: crm.Value{}})}},
-		{"UnknownField", crm.CodeUnknownField, Env{}, []crm.Op{patch(16, a, 1, txt(999, "x"))}},
-		{"UnknownEntity", crm.CodeUnknownEntity, Env{}, []crm.Op{create(999, rid(9))}},
-		{"SystemField", crm.CodeReadOnly, Env{}, []crm.Op{patch(16, a, 1, txt(crm.FieldCreatedBy, "me"))}},
-		{"WrongValueKind", crm.CodeInvalid, Env{}, []crm.Op{patch(16, a, 1, crm.Input{Field: 16, Value: crm.IntegerValue(3)})}},
-		{"UnknownOption", crm.CodeInvalid, Env{}, []crm.Op{patch(16, a, 1, crm.Input{Field: 23, Value: crm.ChoiceValue("cold")})}},
-		{"Exists", crm.CodeExists, Env{}, []crm.Op{create(16, a, txt(16, "again"))}},
-		{"TombstoneExpired", crm.CodeDeleted, Env{}, []crm.Op{patch(16, rid(77), 1, txt(16, "x"))}},
-		{"NeverExisted", crm.CodeNotFound, Env{}, []crm.Op{patch(16, rid(77), 0, txt(16, "x"))}},
-		{"LostByARestore", crm.CodeNotFound, Env{Lineage: twiceRestored}, []crm.Op{patch(16, rid(77), 500, txt(16, "x"))}},
-		{"LinkToMissingRecord", crm.CodeNotFound, Env{}, []crm.Op{create(19, rid(9), crm.Input{Field: 16, Value: crm.LinkValue(rid(77))})}},
-		{"UniqueValueTaken", crm.CodeDuplicateKey, Env{}, []crm.Op{create(16, rid(9), txt(16, "b"), txt(22, "code-1"))}},
-		{"UniqueValueTwiceInOneMutation", crm.CodeDuplicateKey, Env{}, []crm.Op{
+		{"Required", crm.CodeRequired, decide.Env{}, []crm.Op{create(16, rid(9), crm.Input{Field: 18, Value: crm.PhoneValue("12345")})}},
+		{"ClearRequired", crm.CodeRequired, decide.Env{}, []crm.Op{patch(16, a, 1, crm.Input{Field: 16, Value: crm.Value{}})}},
+		{"UnknownField", crm.CodeUnknownField, decide.Env{}, []crm.Op{patch(16, a, 1, txt(999, "x"))}},
+		{"UnknownEntity", crm.CodeUnknownEntity, decide.Env{}, []crm.Op{create(999, rid(9))}},
+		{"SystemField", crm.CodeReadOnly, decide.Env{}, []crm.Op{patch(16, a, 1, txt(crm.FieldCreatedBy, "me"))}},
+		{"WrongValueKind", crm.CodeInvalid, decide.Env{}, []crm.Op{patch(16, a, 1, crm.Input{Field: 16, Value: crm.IntegerValue(3)})}},
+		{"UnknownOption", crm.CodeInvalid, decide.Env{}, []crm.Op{patch(16, a, 1, crm.Input{Field: 23, Value: crm.ChoiceValue("cold")})}},
+		{"Exists", crm.CodeExists, decide.Env{}, []crm.Op{create(16, a, txt(16, "again"))}},
+		{"TombstoneExpired", crm.CodeDeleted, decide.Env{}, []crm.Op{patch(16, rid(77), 1, txt(16, "x"))}},
+		{"NeverExisted", crm.CodeNotFound, decide.Env{}, []crm.Op{patch(16, rid(77), 0, txt(16, "x"))}},
+		{"LostByARestore", crm.CodeNotFound, decide.Env{Lineage: twiceRestored}, []crm.Op{patch(16, rid(77), 500, txt(16, "x"))}},
+		{"LinkToMissingRecord", crm.CodeNotFound, decide.Env{}, []crm.Op{create(19, rid(9), crm.Input{Field: 16, Value: crm.LinkValue(rid(77))})}},
+		{"UniqueValueTaken", crm.CodeDuplicateKey, decide.Env{}, []crm.Op{create(16, rid(9), txt(16, "b"), txt(22, "code-1"))}},
+		{"UniqueValueTwiceInOneMutation", crm.CodeDuplicateKey, decide.Env{}, []crm.Op{
 			create(16, rid(8), txt(16, "b"), txt(22, "n")),
 			create(16, rid(9), txt(16, "b"), txt(22, "n")),
 		}},
-		{"TerritoryNotHeldBySite", crm.CodeTerritory, Env{Writable: func(t crm.TerritoryID) bool { return t == south }},
+		{"TerritoryNotHeldBySite", crm.CodeTerritory, decide.Env{Writable: func(t crm.TerritoryID) bool { return t == south }},
 			[]crm.Op{patch(16, a, 1, txt(16, "x"))}},
-		{"SystemRecordFromReplica", crm.CodeForbidden, Env{}, []crm.Op{create(crm.EntitySite, rid(9), txt(crm.SiteName, "lisbon"))}},
-		{"NoOps", crm.CodeInvalid, Env{}, nil},
-		{"SecondOpFails", crm.CodeNotFound, Env{}, []crm.Op{patch(16, a, 1, txt(16, "first")), patch(16, rid(77), 0, txt(16, "x"))}},
-		{"SetAddOnText", crm.CodeInvalid, Env{}, []crm.Op{{Kind: crm.OpSetAdd, Entity: 16, Record: a, Cells: []crm.Input{txt(16, "x")}}}},
+		{"SystemRecordFromReplica", crm.CodeForbidden, decide.Env{}, []crm.Op{create(crm.EntitySite, rid(9), txt(crm.SiteName, "lisbon"))}},
+		{"NoOps", crm.CodeInvalid, decide.Env{}, nil},
+		{"SecondOpFails", crm.CodeNotFound, decide.Env{}, []crm.Op{patch(16, a, 1, txt(16, "first")), patch(16, rid(77), 0, txt(16, "x"))}},
+		{"SetAddOnText", crm.CodeInvalid, decide.Env{}, []crm.Op{{Kind: crm.OpSetAdd, Entity: 16, Record: a, Cells: []crm.Input{txt(16, "x")}}}},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			view := newMemView(t)
@@ -520,7 +521,7 @@ func TestDecide_AccountMovesWithItsTree(t *testing.T) {
 
 func TestDecide_RecordWithoutAccountUsesHomeTerritory(t *testing.T) {
 	view := newMemView(t)
-	view.decideIn(t, 1, Env{HLC: 1, Home: south}, create(17, rid(4), txt(16, "Ann")))
+	view.decideIn(t, 1, decide.Env{HLC: 1, Home: south}, create(17, rid(4), txt(16, "Ann")))
 	if got := view.records[rid(4)].Territory; got != south {
 		t.Fatalf("got territory %d, want %d", got, south)
 	}
@@ -544,7 +545,7 @@ func TestDecide_Guards(t *testing.T) {
 		{crm.Guard{Kind: crm.GuardAtMost, Entity: 16, Record: a, Field: 20, Value: crm.DecimalValue(9, 0, "")}, false},
 	} {
 		m := &crm.Mutation{Node: 1, Seq: 9, Ops: []crm.Op{patch(16, a, 1, txt(16, "z"))}, Guards: []crm.Guard{c.g}}
-		d, err := Decide(view, m, Env{Business: noopBusiness{}, Rev: 9, HLC: 9, Home: north})
+		d, err := decide.Decide(view, m, decide.Env{Business: noopBusiness{}, Rev: 9, HLC: 9, Home: north})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -599,11 +600,11 @@ func TestDecide_OptimisticResultMatchesMasters(t *testing.T) {
 	now := time.Date(2026, 11, 21, 9, 0, 0, 0, time.UTC)
 	op := create(16, a, txt(16, "Acme"), crm.Input{Field: 19, Value: crm.ChoicesValue("x")})
 	m := &crm.Mutation{Node: 7, Seq: 1, HLC: crm.NewHLC(now.UnixMilli()), Actor: "ann", Ops: []crm.Op{op}}
-	optimistic, err := Decide(view, m, Env{Business: noopBusiness{}, Rev: crm.Pending, HLC: m.HLC, Home: north})
+	optimistic, err := decide.Decide(view, m, decide.Env{Business: noopBusiness{}, Rev: crm.Pending, HLC: m.HLC, Home: north})
 	if err != nil {
 		t.Fatal(err)
 	}
-	decided, err := Decide(view, m, Env{Business: noopBusiness{}, Rev: 8, HLC: m.HLC, Home: north})
+	decided, err := decide.Decide(view, m, decide.Env{Business: noopBusiness{}, Rev: 8, HLC: m.HLC, Home: north})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -621,7 +622,7 @@ func TestDecide_OptimisticResultMatchesMasters(t *testing.T) {
 func TestDecide_RejectsInvalidSchema(t *testing.T) {
 	e := &crm.Entity{ID: 40, Name: "visit", Label: "Visit", Plural: "Visits", Home: crm.HomeRoot, Title: []string{"where"}, Fields: []*crm.Field{
 		{ID: 16, Name: "where", Label: "Where", Kind: crm.Text}, {ID: 17, Name: "account", Label: "Account", Kind: crm.Link, Target: "account"}}}
-	admin := Env{HLC: 5, Home: north, AtMaster: true}
+	admin := decide.Env{HLC: 5, Home: north, AtMaster: true}
 	view := newMemView(t)
 	wantOutcome(t, view.decideIn(t, 1, admin, crm.MetadataOps(e)...), crm.Accepted, "")
 	e.Fields[1].Target = "nothing"

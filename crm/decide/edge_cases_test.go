@@ -1,4 +1,4 @@
-package decide
+package decide_test
 
 import (
 	"slices"
@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/decide"
 )
 
 func TestDecide_IgnoresSeqOfAnotherNode(t *testing.T) {
@@ -25,7 +26,7 @@ func TestDecide_RestoreLeavesTheAccountWhereItWas(t *testing.T) {
 	view.decide(t, 1, 1, create(16, a, txt(16, "x")), create(19, o, crm.Input{Field: 16, Value: crm.LinkValue(a)}))
 	view.decide(t, 1, 2, crm.Op{Kind: crm.OpDelete, Entity: 16, Record: a, BaseVersion: crm.Version{Rev: 1}})
 	restore := crm.Op{Kind: crm.OpRestore, Entity: 16, Record: a, BaseVersion: crm.Version{Rev: 2}}
-	wantOutcome(t, view.decideIn(t, 2, Env{HLC: 3, Home: south}, restore), crm.Accepted, "")
+	wantOutcome(t, view.decideIn(t, 2, decide.Env{HLC: 3, Home: south}, restore), crm.Accepted, "")
 	if got := view.records[a].Territory; got != north {
 		t.Fatalf("the account came back in territory %d, its order is in %d", got, view.records[o].Territory)
 	}
@@ -37,7 +38,7 @@ func TestDecide_RejectsRestoreIntoUnheldTerritory(t *testing.T) {
 	view.decide(t, 1, 1, create(16, a, txt(16, "x"), txt(17, "north")), create(17, c, txt(16, "Ann"), crm.Input{Field: 17, Value: crm.LinkValue(a)}))
 	view.decide(t, 1, 2, crm.Op{Kind: crm.OpDelete, Entity: 17, Record: c, BaseVersion: crm.Version{Rev: 1}})
 	view.decide(t, 1, 3, patch(16, a, 1, txt(17, "south")))
-	env := Env{HLC: 4, Home: north, Writable: func(id crm.TerritoryID) bool { return id == north }}
+	env := decide.Env{HLC: 4, Home: north, Writable: func(id crm.TerritoryID) bool { return id == north }}
 	restore := crm.Op{Kind: crm.OpRestore, Entity: 17, Record: c, BaseVersion: crm.Version{Rev: 2}}
 	wantOutcome(t, view.decideIn(t, 2, env, restore), crm.Rejected, crm.CodeTerritory)
 }
@@ -107,8 +108,8 @@ func TestDecide_ParentCycleIsMovedOnce(t *testing.T) {
 	p, q, top := rid(2), rid(3), rid(4)
 	view.decide(t, 1, 1, create(30, p), create(30, q, crm.Input{Field: 16, Value: crm.LinkValue(p)}))
 	view.decide(t, 1, 2, patch(30, p, 1, crm.Input{Field: 16, Value: crm.LinkValue(q)}))
-	view.decideIn(t, 1, Env{HLC: 3, Home: south}, create(30, top))
-	wantOutcome(t, view.decideIn(t, 1, Env{HLC: 4, Home: south}, patch(30, p, 2, crm.Input{Field: 16, Value: crm.LinkValue(top)})), crm.Accepted, "")
+	view.decideIn(t, 1, decide.Env{HLC: 3, Home: south}, create(30, top))
+	wantOutcome(t, view.decideIn(t, 1, decide.Env{HLC: 4, Home: south}, patch(30, p, 2, crm.Input{Field: 16, Value: crm.LinkValue(top)})), crm.Accepted, "")
 	if view.records[p].Territory != south || view.records[q].Territory != south {
 		t.Fatalf("got territories %d and %d, want both south", view.records[p].Territory, view.records[q].Territory)
 	}
@@ -140,7 +141,7 @@ func TestDecide_ProtectsReviewItemsAndPurgeReceipts(t *testing.T) {
 		"edit a purge receipt":    patch(crm.EntityPurge, rid(7), seen, crm.Input{Field: crm.PurgeCount, Value: crm.IntegerValue(1)}),
 	} {
 		view.records[rid(7)] = &crm.Record{Entity: crm.EntityPurge, ID: rid(7), Territory: crm.HeadOffice, Stamp: crm.Stamp{Rev: 1}}
-		d := view.decideIn(t, 2, Env{HLC: 4, Home: north, Writable: func(id crm.TerritoryID) bool { return id == north }}, op)
+		d := view.decideIn(t, 2, decide.Env{HLC: 4, Home: north, Writable: func(id crm.TerritoryID) bool { return id == north }}, op)
 		if d.Outcome.Kind != crm.Rejected || !slices.Contains([]crm.Code{crm.CodeForbidden, crm.CodeReadOnly}, d.Outcome.Code) {
 			t.Errorf("%s: %v %q", name, d.Outcome.Kind, d.Outcome.Code)
 		}
@@ -174,7 +175,7 @@ func TestDecide_MovesAllDescendants(t *testing.T) {
 	view := newMemView(t)
 	view.schema = schema
 	view.decide(t, 1, 1, create(30, rid(2)), create(30, rid(3), link(16, rid(2))), create(30, rid(4), link(16, rid(3))))
-	view.decideIn(t, 1, Env{HLC: 2, Home: south}, create(30, rid(5)))
+	view.decideIn(t, 1, decide.Env{HLC: 2, Home: south}, create(30, rid(5)))
 	view.decide(t, 1, 3, patch(30, rid(2), 1, crm.Input{Field: 16, Value: crm.LinkValue(rid(5))}))
 	for _, id := range []crm.RecordID{rid(2), rid(3), rid(4)} {
 		if got := view.records[id].Territory; got != south {
@@ -188,7 +189,7 @@ func TestDecide_ReviewItemStoresVersions(t *testing.T) {
 	for timeline, want := range map[uint64]string{0: `"etag":"1204.4000"`, 35: `"etag":"z-1204-12.4000"`} {
 		view := newMemView(t)
 		m := sampleMutation(timeline)
-		d, err := Decide(view, m, Env{Business: noopBusiness{}, Rev: 2, HLC: m.HLC, Home: north, Lineage: crm.Lineage{Timeline: timeline}})
+		d, err := decide.Decide(view, m, decide.Env{Business: noopBusiness{}, Rev: 2, HLC: m.HLC, Home: north, Lineage: crm.Lineage{Timeline: timeline}})
 		if err != nil || d.Outcome.Kind != crm.Rejected {
 			t.Fatalf("%+v, %v", d.Outcome, err)
 		}
@@ -232,7 +233,7 @@ func TestDecide_AnEditOfAnEarlierTimeline(t *testing.T) {
 		op := patch(16, a, c.seen, field)
 		op.BaseVersion.Timeline = uint32(c.timeline)
 		m := &crm.Mutation{Timeline: c.timeline, Node: 2, Incarnation: 1, Seq: 1, HLC: 3, Actor: "ann", Ops: []crm.Op{op}}
-		d, err := Decide(view, m, Env{Business: noopBusiness{}, Rev: 3, HLC: 3, Home: north,
+		d, err := decide.Decide(view, m, decide.Env{Business: noopBusiness{}, Rev: 3, HLC: 3, Home: north,
 			Lineage: crm.Lineage{Timeline: 20, Forks: []crm.Fork{{Timeline: 10, Rev: 1}}}})
 		if err != nil || d.Outcome.Kind != c.want {
 			t.Errorf("%s: %v (%s), %v, want %v", c.name, d.Outcome.Kind, d.Outcome.Message, err, c.want)

@@ -1,4 +1,4 @@
-package decide
+package decide_test
 
 import (
 	"bytes"
@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/decide"
 )
 
 // erasureOp returns the op that creates an erasure of the contacts.
@@ -27,7 +28,7 @@ func (view *memView) dump() []byte {
 	return out
 }
 
-func atMaster(hlc crm.HLC) Env { return Env{HLC: hlc, Home: north, AtMaster: true} }
+func atMaster(hlc crm.HLC) decide.Env { return decide.Env{HLC: hlc, Home: north, AtMaster: true} }
 
 // The erased contact was merged, appears in the review queue and is an account's main contact.
 func TestErase_LeavesNoPersonalData(t *testing.T) {
@@ -59,12 +60,12 @@ func TestErase_LeavesNoPersonalData(t *testing.T) {
 			patch(17, unlinked, 1, txt(16, "Otto Xylander")),
 			patch(16, account, 4, txt(16, "Acme Ltd")),
 		}
-		wantOutcome(t, view.decideIn(t, 4, Env{HLC: 50, Home: north}, edits...), crm.Merged, crm.CodeErased)
+		wantOutcome(t, view.decideIn(t, 4, decide.Env{HLC: 50, Home: north}, edits...), crm.Merged, crm.CodeErased)
 		if view.records[account].Value(16).Str() != "Acme Ltd" {
 			t.Error("the edit of another record was not applied")
 		}
 		delete(view.records, unlinked) // as if its tombstone had expired
-		wantOutcome(t, view.decideIn(t, 5, Env{HLC: 50, Home: north}, patch(17, unlinked, 1, txt(16, "Otto Xylander"))), crm.Rejected, crm.CodeDeleted)
+		wantOutcome(t, view.decideIn(t, 5, decide.Env{HLC: 50, Home: north}, patch(17, unlinked, 1, txt(16, "Otto Xylander"))), crm.Rejected, crm.CodeDeleted)
 		if got := view.dump(); bytes.Contains(got, []byte("Xylander")) {
 			t.Error("a late edit brought the name back")
 		}
@@ -75,7 +76,7 @@ func TestErase_LeavesNoPersonalData(t *testing.T) {
 		wantOutcome(t, view.decideIn(t, 1, atMaster(61), restore), crm.Rejected, crm.CodeErased)
 	})
 	t.Run("NodeAcknowledgesOnlyForItself", func(t *testing.T) {
-		site := Env{HLC: 70, Home: north}
+		site := decide.Env{HLC: 70, Home: north}
 		ack := func(n string) crm.Op {
 			cells := []crm.Input{{Field: crm.ErasureAcknowledged, Value: crm.ChoicesValue(n)}}
 			return crm.Op{Kind: crm.OpSetAdd, Entity: crm.EntityErasure, Record: rid(9), Cells: cells}
@@ -88,7 +89,7 @@ func TestErase_LeavesNoPersonalData(t *testing.T) {
 	})
 	t.Run("ErasureRecordIsImmutable", func(t *testing.T) { // not even an administrator can change an erasure
 		createOp := view.erasureOp(rid(7), crm.ErasureRecords, anna)
-		wantOutcome(t, view.decideIn(t, 4, Env{HLC: 80, Home: north}, createOp), crm.Rejected, crm.CodeForbidden)
+		wantOutcome(t, view.decideIn(t, 4, decide.Env{HLC: 80, Home: north}, createOp), crm.Rejected, crm.CodeForbidden)
 		createOp.Cells = append(createOp.Cells, crm.Input{Field: crm.ErasureAcknowledged, Value: crm.ChoicesValue("4")})
 		ack := crm.Input{Field: crm.ErasureAcknowledged, Value: crm.ChoicesValue("5")}
 		for _, op := range []crm.Op{

@@ -1,4 +1,4 @@
-package decide
+package decide_test
 
 import (
 	"fmt"
@@ -7,6 +7,7 @@ import (
 
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/catalog"
+	"github.com/tradepost-crm/tradepost/crm/decide"
 )
 
 // noopBusiness is a Business that does nothing.
@@ -22,22 +23,24 @@ func (noopBusiness) TimestampDependencies(*crm.Schema) []crm.EntityID { return n
 
 func (noopBusiness) Builtins() crm.Builtins { return catalog.Builtins() }
 
-func (noopBusiness) InboundSite(*Draft) (string, bool, error) { return "", false, nil }
+func (noopBusiness) InboundSite(*decide.Draft) (string, bool, error) { return "", false, nil }
 
-func (noopBusiness) Derive(*Draft) error { return nil }
+func (noopBusiness) Derive(*decide.Draft) error { return nil }
 
-func (noopBusiness) Validate(*Draft) error { return nil }
+func (noopBusiness) Validate(*decide.Draft) error { return nil }
 
-func (noopBusiness) AllowsTransition(*Draft, *crm.Record, *crm.Field, crm.Value) bool { return false }
+func (noopBusiness) AllowsTransition(*decide.Draft, *crm.Record, *crm.Field, crm.Value) bool {
+	return false
+}
 
-func (noopBusiness) ReachesBeyondSite(*crm.Schema, string) bool    { return false }
-func (noopBusiness) MayDisclose(*Draft, *crm.Record) (bool, error) { return true, nil }
+func (noopBusiness) ReachesBeyondSite(*crm.Schema, string) bool           { return false }
+func (noopBusiness) MayDisclose(*decide.Draft, *crm.Record) (bool, error) { return true, nil }
 
-func (noopBusiness) Derives(*Draft, *crm.Record, *crm.Field) (bool, error) { return false, nil }
+func (noopBusiness) Derives(*decide.Draft, *crm.Record, *crm.Field) (bool, error) { return false, nil }
 
 func (view *memView) fill(tb testing.TB, node crm.NodeID, id crm.RecordID, cells ...crm.Input) crm.Decision {
 	tb.Helper()
-	env := Env{HLC: crm.NewHLC(1000), Home: north}
+	env := decide.Env{HLC: crm.NewHLC(1000), Home: north}
 	return view.decideIn(tb, node, env, crm.Op{Kind: crm.OpFill, Entity: 16, Record: id, Cells: cells})
 }
 

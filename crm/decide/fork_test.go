@@ -1,4 +1,4 @@
-package decide
+package decide_test
 
 import (
 	"fmt"
@@ -10,6 +10,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/decide"
 )
 
 // A sim models masters that are occasionally restored from backups, and branches that edit one record
@@ -101,7 +102,7 @@ func (sm *sim) apply(state clusterState, raw []byte, rev crm.Rev) crm.Decision {
 	if err != nil {
 		sm.Fatal(err)
 	}
-	d, err := Decide(state, m, Env{Business: noopBusiness{}, Rev: rev, HLC: m.HLC, Home: north, Lineage: state.lineage})
+	d, err := decide.Decide(state, m, decide.Env{Business: noopBusiness{}, Rev: rev, HLC: m.HLC, Home: north, Lineage: state.lineage})
 	if err != nil {
 		sm.Fatal(err)
 	}

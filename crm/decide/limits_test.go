@@ -1,4 +1,4 @@
-package decide
+package decide_test
 
 import (
 	"fmt"
@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/decide"
 )
 
 // A mutation over the limits is rejected, and its review item stays within them.
@@ -33,7 +34,7 @@ func TestDecide_Bounds(t *testing.T) {
 			}
 		}),
 	} {
-		d, err := Decide(newMemView(t), m, Env{Business: noopBusiness{}, Rev: 1, Home: north})
+		d, err := decide.Decide(newMemView(t), m, decide.Env{Business: noopBusiness{}, Rev: 1, Home: north})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -58,7 +59,7 @@ func TestDecide_SetsAreBounded(t *testing.T) {
 		}
 		return crm.Input{Field: 19, Value: crm.ChoicesValue(names...)}
 	}
-	env := Env{HLC: 10, Home: north}
+	env := decide.Env{HLC: 10, Home: north}
 	wantOutcome(t, view.decideIn(t, 1, env, create(16, rid(1), txt(16, "a"), txt(17, "north"))), crm.Accepted, "")
 	add := func(from, to int) crm.Op {
 		return crm.Op{Kind: crm.OpSetAdd, Entity: 16, Record: rid(1), Cells: []crm.Input{members(from, to)}}
@@ -81,7 +82,7 @@ func TestDecide_ReviewItemsAreBounded(t *testing.T) {
 		late.Cells = append(late.Cells, txt(16, fmt.Sprint(i)))
 	}
 	m := &crm.Mutation{Node: 2, Incarnation: 1, Seq: 1, Actor: "user2", Ops: []crm.Op{late}}
-	d, err := Decide(view, m, Env{Business: noopBusiness{}, Rev: 2, HLC: 10, Home: north})
+	d, err := decide.Decide(view, m, decide.Env{Business: noopBusiness{}, Rev: 2, HLC: 10, Home: north})
 	if err != nil {
 		t.Fatal(err)
 	}

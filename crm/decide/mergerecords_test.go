@@ -1,4 +1,4 @@
-package decide
+package decide_test
 
 import (
 	"encoding/json"
@@ -8,11 +8,12 @@ import (
 	"testing"
 
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/decide"
 	"github.com/tradepost-crm/tradepost/crm/history"
 )
 
 // envAt returns the Env for a decision at time hlc.
-func envAt(hlc crm.HLC) Env { return Env{HLC: hlc, Home: north} }
+func envAt(hlc crm.HLC) decide.Env { return decide.Env{HLC: hlc, Home: north} }
 
 func withBaseRev(op crm.Op, rev crm.Rev) crm.Op { op.BaseVersion = crm.Version{Rev: rev}; return op }
 
@@ -284,14 +285,14 @@ func TestMerge_Refused(t *testing.T) {
 // nameMatcher is a Matcher of accounts by name.
 type nameMatcher struct{ certain bool }
 
-func (s nameMatcher) Match(t *Draft, r *crm.Record, eligible func(*crm.Record) bool) (out []Match, err error) {
+func (s nameMatcher) Match(t *decide.Draft, r *crm.Record, eligible func(*crm.Record) bool) (out []decide.Match, err error) {
 	e := t.Schema().EntityByID(r.Entity)
 	for m, err := range t.Having(e, e.Field("name"), r.Value(16)) {
 		if err != nil {
 			return nil, err
 		}
 		if eligible(m) {
-			out = append(out, Match{m, s.certain, "same name"})
+			out = append(out, decide.Match{m, s.certain, "same name"})
 		}
 	}
 	return out, nil
@@ -476,9 +477,9 @@ func TestMerge_UndoThatMovesItsMergeRecord(t *testing.T) {
 // fixedMatcher is a Matcher that reports one fixed record as a certain duplicate.
 type fixedMatcher struct{ id crm.RecordID }
 
-func (a fixedMatcher) Match(t *Draft, r *crm.Record, _ func(*crm.Record) bool) ([]Match, error) {
+func (a fixedMatcher) Match(t *decide.Draft, r *crm.Record, _ func(*crm.Record) bool) ([]decide.Match, error) {
 	found, err := t.Record(r.Entity, a.id)
-	return []Match{{found, true, "same name"}}, err
+	return []decide.Match{{found, true, "same name"}}, err
 }
 
 // If an automatic merge fails, the edit must still apply.
@@ -544,7 +545,7 @@ func TestMerge_ReturnsReadErrors(t *testing.T) {
 		"unmerge from a merged record": withBaseRev(crm.Op{Kind: crm.OpRestore, Entity: 16, Record: rid(2)}, view.rev),
 	} {
 		m := &crm.Mutation{Node: 1, Incarnation: 1, Seq: view.lastSeq[1] + 1, HLC: 200, Actor: "user1", Ops: []crm.Op{op}}
-		d, err := Decide(failingView{view, crm.MergeID(16, rid(1))}, m, Env{Business: noopBusiness{}, HLC: 200, Home: north, Rev: view.rev + 1})
+		d, err := decide.Decide(failingView{view, crm.MergeID(16, rid(1))}, m, decide.Env{Business: noopBusiness{}, HLC: 200, Home: north, Rev: view.rev + 1})
 		if !errors.Is(err, errRead) {
 			t.Errorf("%s: got %+v, %v; want the read error", name, d.Outcome, err)
 		}

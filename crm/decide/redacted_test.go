@@ -1,10 +1,11 @@
-package decide
+package decide_test
 
 import (
 	"strings"
 	"testing"
 
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/decide"
 )
 
 // A redacted mutation keeps its sequence number and its place in the hash chain, and is rejected with an
@@ -14,7 +15,7 @@ func TestDecideRedacted(t *testing.T) {
 	a := rid(1)
 	view.decide(t, 1, 1, create(16, a, txt(16, "Acme")))
 	redacted := sampleRedacted
-	d, err := DecideRedacted(view, redacted, Env{Business: noopBusiness{}, Rev: 2, HLC: 9, Home: south})
+	d, err := decide.DecideRedacted(view, redacted, decide.Env{Business: noopBusiness{}, Rev: 2, HLC: 9, Home: south})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -37,7 +38,7 @@ func TestDecideRedacted(t *testing.T) {
 	if _, err := crm.DecodeRecord(n.Entity, n.ID, crm.AppendRecord(nil, n)); err != nil {
 		t.Errorf("the review item cannot be stored: %v", err)
 	}
-	second, err := DecideRedacted(view, redacted, Env{Business: noopBusiness{}, Rev: 2, HLC: 9, Home: south})
+	second, err := decide.DecideRedacted(view, redacted, decide.Env{Business: noopBusiness{}, Rev: 2, HLC: 9, Home: south})
 	if err != nil || second.Writes[0].ID != n.ID {
 		t.Errorf("two masters created different review items: %s and %s, %v", n.ID, second.Writes[0].ID, err)
 	}

@@ -1,10 +1,11 @@
-package decide
+package decide_test
 
 import (
 	"strings"
 	"testing"
 
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/decide"
 )
 
 // decideWithSchema decides ops whose author had the given schema version.
@@ -13,7 +14,7 @@ func (view *memView) decideWithSchema(tb testing.TB, schema crm.Rev, ops ...crm.
 	view.lastSeq[2]++
 	view.rev++
 	m := &crm.Mutation{Node: 2, Incarnation: 1, Seq: view.lastSeq[2], HLC: crm.NewHLC(int64(view.rev) * 1000), Actor: "ana", Schema: schema, Ops: ops}
-	d, err := Decide(view, m, Env{Business: noopBusiness{}, Rev: view.rev, HLC: m.HLC, Home: north})
+	d, err := decide.Decide(view, m, decide.Env{Business: noopBusiness{}, Rev: view.rev, HLC: m.HLC, Home: north})
 	if err != nil {
 		tb.Fatal(err)
 	}

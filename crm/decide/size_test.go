@@ -1,4 +1,4 @@
-package decide
+package decide_test
 
 import (
 	"encoding/json"
@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/decide"
 )
 
 // Each set element stores a stamp with its author's name, so a record with small values can still be too
@@ -28,7 +29,7 @@ func TestDecide_NoRecordOutgrowsAFrame(t *testing.T) {
 		view.rev++
 		m := &crm.Mutation{Node: 2, Incarnation: 1, Seq: crm.Seq(i + 4000), Actor: actorName(i), Ops: []crm.Op{
 			{Kind: crm.OpSetAdd, Entity: 16, Record: rid(1), Cells: []crm.Input{{Field: 19, Value: crm.ChoicesValue(fmt.Sprint("tag", i))}}}}}
-		d, err := Decide(view, m, Env{Business: noopBusiness{}, Rev: view.rev, HLC: crm.HLC(i), Home: north})
+		d, err := decide.Decide(view, m, decide.Env{Business: noopBusiness{}, Rev: view.rev, HLC: crm.HLC(i), Home: north})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -67,7 +68,7 @@ func TestDecide_RejectionItemFitsInFrame(t *testing.T) {
 	for i := range 300 {
 		ops = append(ops, patch(30, rid(i), 0, clear...))
 	}
-	d := view.decideIn(t, 1, Env{Home: north}, ops...)
+	d := view.decideIn(t, 1, decide.Env{Home: north}, ops...)
 	wantOutcome(t, d, crm.Rejected, crm.CodeNotFound)
 	if size := len(crm.AppendRecord(nil, d.Writes[0])); size > crm.MaxEncodedRecord || d.Writes[0].Value(crm.ReviewMessage).IsNull() {
 		t.Errorf("the review item takes %d bytes: %s", size, d.Writes[0].Value(crm.ReviewMessage).Str())
@@ -92,15 +93,21 @@ func TestDecide_ConflictItemFitsInFrame(t *testing.T) {
 	}
 	view.records[r.ID], view.rev = r, 5
 	editAt := func(baseRev crm.Rev) crm.Decision {
-		return view.decideIn(t, 2, Env{HLC: 9, Home: north}, patch(e.ID, r.ID, baseRev, crm.Input{Field: crm.FirstField, Value: crm.TextValue(text.Str()[1:])}))
+		return view.decideIn(t, 2, decide.Env{HLC: 9, Home: north},
+			patch(e.ID, r.ID, baseRev, crm.Input{Field: crm.FirstField, Value: crm.TextValue(text.Str()[1:])}))
 	}
 	wantOutcome(t, editAt(1), crm.Rejected, crm.CodeTooLarge)
 	wantOutcome(t, editAt(5), crm.Accepted, "")
 }
 
-func TestConflictSide_DoesNotExpandMarkup(t *testing.T) {
+func TestDecide_ConflictItemDoesNotExpandMarkup(t *testing.T) {
 	text := strings.Repeat("<&>", 1000) + `\u003c \<`
-	side := conflictSide(&crm.Field{Kind: crm.Text}, crm.TextValue(text), crm.Stamp{}).Str()
+	view := newMemView(t)
+	view.schema.EntityByID(16).FieldByID(16).Max = len(text)
+	view.decide(t, 3, 1, create(16, rid(1), txt(16, "start")))
+	wantOutcome(t, view.decide(t, 1, 100, patch(16, rid(1), 1, txt(16, text))), crm.Accepted, "")
+	wantOutcome(t, view.decide(t, 2, 200, patch(16, rid(1), 1, txt(16, "later"))), crm.Merged, "")
+	side := view.reviews("conflict")[0].Value(crm.ReviewLost).Str()
 	var got struct{ Value string }
 	if err := json.Unmarshal([]byte(side), &got); err != nil || got.Value != text || len(side) > len(text)+100 {
 		t.Errorf("got %d bytes for a text of %d, %v: %s", len(side), len(text), err, side[len(side)-60:])

@@ -1,4 +1,4 @@
-package decide
+package decide_test
 
 import (
 	"slices"
@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/decide"
 )
 
 // The entities that structureView adds, and its records.
@@ -66,7 +67,7 @@ func (view *memView) online(t *testing.T, atMaster bool, ops ...crm.Op) crm.Deci
 	for i := range ops {
 		ops[i].BaseVersion = crm.Version{Rev: view.rev}
 	}
-	return view.decideIn(t, 3, Env{HLC: 50, Home: north, AtMaster: atMaster}, ops...)
+	return view.decideIn(t, 3, decide.Env{HLC: 50, Home: north, AtMaster: atMaster}, ops...)
 }
 
 func (view *memView) openItems() []*crm.Record {

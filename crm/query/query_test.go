@@ -1,4 +1,4 @@
-package query
+package query_test
 
 import (
 	"math/rand/v2"
@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/query"
 )
 
 func newField(id crm.FieldID, name string, k crm.Kind, edits ...func(*crm.Field)) *crm.Field {
@@ -44,7 +45,7 @@ var (
 )
 
 // sampleValue returns the value at p for a deal that has most fields set, or for its account.
-func sampleValue(p *Path) crm.Value {
+func sampleValue(p *query.Path) crm.Value {
 	deal := map[string]crm.Value{
 		"name": crm.TextValue("Häusler  renewal"), "account": crm.LinkValue(acmeID), "stage": crm.ChoiceValue("won"),
 		"amount": crm.DecimalValue(150050, 2, "EUR"), "discount": crm.DecimalValue(15, 2, ""), "close_date": day("2026-01-31"),
@@ -94,7 +95,7 @@ func TestMatch(t *testing.T) {
 		{`stage == "lost" || stage == "won" && done`, true}, {`(stage == "lost" || stage == "won") && !done`, false}, {`!(done && stage == "lost")`, true},
 		{`address.city == null`, true}, {`id == "X"`, true},
 	} {
-		x, err := Parse(schema, deal, c.text)
+		x, err := query.Parse(schema, deal, c.text)
 		if err != nil {
 			t.Errorf("%s: %v", c.text, err)
 			continue
@@ -125,7 +126,7 @@ func TestCanonicalText(t *testing.T) {
 		`amount > "€ 5"`:                      `amount > "5 EUR"`,
 		`"red" in account.tags && site==null`: `"red" in account.tags && site == null`,
 	} {
-		x, err := Parse(schema, deal, text)
+		x, err := query.Parse(schema, deal, text)
 		if err != nil {
 			t.Errorf("%s: %v", text, err)
 			continue
@@ -139,8 +140,8 @@ func TestCanonicalText(t *testing.T) {
 func TestParseErrors(t *testing.T) {
 	schema, deal := testSchema(t)
 	nestedFilter := func(n int) string { return strings.Repeat("(", n) + "done" + strings.Repeat(")", n) }
-	if _, err := Parse(schema, deal, nestedFilter(MaxDepth)); err != nil {
-		t.Errorf("%d parentheses: %v", MaxDepth, err)
+	if _, err := query.Parse(schema, deal, nestedFilter(query.MaxDepth)); err != nil {
+		t.Errorf("%d parentheses: %v", query.MaxDepth, err)
 	}
 	for _, c := range []struct {
 		text string
@@ -208,12 +209,12 @@ func TestParseErrors(t *testing.T) {
 		{`pieces == - stage`, crm.CodeInvalid, `expected a number after -`},
 		{`pieces == 12abc`, crm.CodeInvalid, `invalid number`},
 		{`package == 1`, crm.CodeInvalid, `reserved word`},
-		{nestedFilter(MaxDepth + 1), crm.CodeInvalid, `1:65: more than 64 levels`},
-		{strings.Repeat("!", MaxDepth+1) + "done", crm.CodeInvalid, `more than 64 levels`},
-		{strings.Repeat(" ", MaxLength) + "done", crm.CodeTooLarge, `the limit is 8192`},
+		{nestedFilter(query.MaxDepth + 1), crm.CodeInvalid, `1:65: more than 64 levels`},
+		{strings.Repeat("!", query.MaxDepth+1) + "done", crm.CodeInvalid, `more than 64 levels`},
+		{strings.Repeat(" ", query.MaxLength) + "done", crm.CodeTooLarge, `the limit is 8192`},
 		{"done" + strings.Repeat("||done", 1300), crm.CodeTooLarge, `in canonical form`},
 	} {
-		_, err := Parse(schema, deal, c.text)
+		_, err := query.Parse(schema, deal, c.text)
 		if err == nil || crm.CodeOf(err) != c.code || !strings.Contains(err.Error(), c.want) {
 			t.Errorf("%.80s: %v (%s), want %s with %q", c.text, err, crm.CodeOf(err), c.code, c.want)
 		}
@@ -222,7 +223,7 @@ func TestParseErrors(t *testing.T) {
 
 func TestBounds(t *testing.T) {
 	schema, deal := testSchema(t)
-	opNames := map[Op]string{Eq: "==", In: "in", Lt: "<", Le: "<=", Gt: ">", Ge: ">=", Prefix: "prefix"}
+	opNames := map[query.Op]string{query.Eq: "==", query.In: "in", query.Lt: "<", query.Le: "<=", query.Gt: ">", query.Ge: ">=", query.Prefix: "prefix"}
 	for text, want := range map[string]string{
 		``:                                "",
 		`stage == "won" && discount > 1`:  "stage==won discount>1",
@@ -236,7 +237,7 @@ func TestBounds(t *testing.T) {
 		`account.name == "x" && address.city == "y" && name != "x"`:               "",
 		`pieces in [3, 1] && email == null && has(site)`:                          "piecesin3,1",
 	} {
-		x, err := Parse(schema, deal, text)
+		x, err := query.Parse(schema, deal, text)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -256,14 +257,14 @@ func TestBounds(t *testing.T) {
 
 func TestSortAndFields(t *testing.T) {
 	_, deal := testSchema(t)
-	keys, err := ParseSort(deal, " -close_date, name")
-	if err != nil || len(keys) != 2 || keys[0] != (Key{deal.Field("close_date"), true}) || keys[1] != (Key{deal.Field("name"), false}) {
+	keys, err := query.ParseSort(deal, " -close_date, name")
+	if err != nil || len(keys) != 2 || keys[0] != (query.Key{deal.Field("close_date"), true}) || keys[1] != (query.Key{deal.Field("name"), false}) {
 		t.Errorf("ParseSort = %v, %v; want -close_date, name", keys, err)
 	}
-	if keys, err := ParseSort(deal, " "); err != nil || keys != nil {
+	if keys, err := query.ParseSort(deal, " "); err != nil || keys != nil {
 		t.Errorf("ParseSort of blank text = %v, %v; want no keys", keys, err)
 	}
-	fields, err := ParseFields(deal, "stage,name,stage")
+	fields, err := query.ParseFields(deal, "stage,name,stage")
 	if err != nil || len(fields) != 2 || fields[0].Name != "stage" || fields[1].Name != "name" {
 		t.Errorf("ParseFields = %v, %v; want stage, name", fields, err)
 	}
@@ -273,15 +274,15 @@ func TestSortAndFields(t *testing.T) {
 		"name,-name":       "listed twice",
 		"name,,stage":      `1:6: deal has no field ""`,
 	} {
-		if _, err := ParseSort(deal, text); err == nil || !strings.Contains(err.Error(), want) {
+		if _, err := query.ParseSort(deal, text); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("sort %s: %v, want %s", text, err, want)
 		}
 	}
-	if _, err := ParseFields(deal, "name, stag"); err == nil || crm.CodeOf(err) != crm.CodeUnknownField || !strings.Contains(err.Error(), `1:7`) {
+	if _, err := query.ParseFields(deal, "name, stag"); err == nil || crm.CodeOf(err) != crm.CodeUnknownField || !strings.Contains(err.Error(), `1:7`) {
 		t.Errorf("ParseFields = %v, want unknown_field at 1:7", err)
 	}
 	for limit, want := range map[int]int{0: 50, -1: 50, 20: 20, 5000: 1000} {
-		if got := (List{Limit: limit}).PageSize(); got != want {
+		if got := (query.List{Limit: limit}).PageSize(); got != want {
 			t.Errorf("page size of limit %d is %d, want %d", limit, got, want)
 		}
 	}
@@ -289,7 +290,7 @@ func TestSortAndFields(t *testing.T) {
 
 func TestPath(t *testing.T) {
 	schema, deal := testSchema(t)
-	p, err := ParsePath(schema, deal, "account.billing_address.city")
+	p, err := query.ParsePath(schema, deal, "account.billing_address.city")
 	if err != nil || p.Link.From.Field != deal.Field("account") || p.Entity.Name != "account" || p.Part != "city" || p.Kind() != crm.Text {
 		t.Fatalf("ParsePath = %+v, %v; want the city of the linked account", p, err)
 	}
@@ -300,17 +301,17 @@ func TestPath(t *testing.T) {
 	if !p.Value(nil).IsNull() {
 		t.Error("Value(nil) is not null")
 	}
-	if _, err := ParsePath(schema, deal, "acount.name"); crm.CodeOf(err) != crm.CodeUnknownField {
+	if _, err := query.ParsePath(schema, deal, "acount.name"); crm.CodeOf(err) != crm.CodeUnknownField {
 		t.Errorf("unknown link: %v", err)
 	}
-	if _, err := ParsePath(schema, deal, ""); crm.CodeOf(err) != crm.CodeUnknownField {
+	if _, err := query.ParsePath(schema, deal, ""); crm.CodeOf(err) != crm.CodeUnknownField {
 		t.Errorf("empty path: %v", err)
 	}
 }
 
 // randomGetter returns a getter of random values of every kind. It draws from a small pool that includes
 // the filter's literals, so that comparisons often match.
-func randomGetter(x *Expr, r *rand.Rand) func(*Path) crm.Value {
+func randomGetter(x *query.Expr, r *rand.Rand) func(*query.Path) crm.Value {
 	pool := map[crm.Kind][]crm.Value{
 		crm.Text: {crm.TextValue("Acme"), crm.TextValue("b"), crm.TextValue("ça va")}, crm.Choice: {crm.ChoiceValue("won"), crm.ChoiceValue("open")},
 		crm.Integer: {crm.IntegerValue(0), crm.IntegerValue(-5), crm.IntegerValue(1 << 62)}, crm.Bool: {crm.BoolValue(true), crm.BoolValue(false)},
@@ -319,8 +320,8 @@ func randomGetter(x *Expr, r *rand.Rand) func(*Path) crm.Value {
 		crm.Choices: {crm.ChoicesValue("red"), crm.ChoicesValue("red", "Blue")}, crm.Link: {crm.LinkValue(acmeID), crm.LinkValue(otherID)},
 		crm.Phone: {crm.PhoneValue("+351 123 4567"), crm.PhoneValue("123")}, crm.Email: {crm.EmailValue("a@b.c")}, crm.URL: {crm.URLValue("https://a.b")},
 	}
-	var collect func(*Node)
-	collect = func(n *Node) {
+	var collect func(*query.Node)
+	collect = func(n *query.Node) {
 		for _, v := range n.Values {
 			pool[v.Kind()] = append(pool[v.Kind()], v)
 		}
@@ -329,10 +330,10 @@ func randomGetter(x *Expr, r *rand.Rand) func(*Path) crm.Value {
 		}
 	}
 	if x != nil {
-		collect(x.root)
+		collect(x.Root())
 	}
 	picked := map[string]crm.Value{}
-	return func(p *Path) crm.Value {
+	return func(p *query.Path) crm.Value {
 		v, ok := picked[p.String()]
 		if vals := pool[p.Kind()]; !ok && len(vals) > 0 && r.IntN(5) > 0 {
 			v = vals[r.IntN(len(vals))]
@@ -354,14 +355,14 @@ func FuzzParse(f *testing.F) {
 		f.Add(s, uint64(1))
 	}
 	f.Fuzz(func(t *testing.T, text string, seed uint64) {
-		x, err := Parse(schema, deal, text)
+		x, err := query.Parse(schema, deal, text)
 		if err != nil {
 			if code := crm.CodeOf(err); code == crm.CodeInternal {
 				t.Fatalf("%q: %v has no code", text, err)
 			}
 			return
 		}
-		reparsed, err := Parse(schema, deal, x.String())
+		reparsed, err := query.Parse(schema, deal, x.String())
 		if err != nil {
 			t.Fatalf("%q: canonical text %q: %v", text, x, err)
 		}
@@ -380,20 +381,20 @@ func FuzzParse(f *testing.F) {
 }
 
 // checkBounds checks that a matching record is within every bound, comparing index keys as the store does.
-func checkBounds(t *testing.T, x *Expr, get func(*Path) crm.Value) {
+func checkBounds(t *testing.T, x *query.Expr, get func(*query.Path) crm.Value) {
 	if !x.Match(get) {
 		return
 	}
 	for _, b := range x.Bounds() {
-		v := get(&Path{Field: b.Field})
+		v := get(&query.Path{Field: b.Field})
 		if !withinBound(b, v) {
 			t.Fatalf("%q matches %s = %q, which is outside the bound %d %v", x, b.Field.Name, v, b.Op, b.Values)
 		}
 	}
 }
 
-func withinBound(b Bound, v crm.Value) bool {
-	if b.Op == Prefix {
+func withinBound(b query.Bound, v crm.Value) bool {
+	if b.Op == query.Prefix {
 		prefix := crm.AppendTextPrefix(nil, b.Field.Kind, b.Values[0].Str())
 		return strings.HasPrefix(string(crm.AppendKey(nil, v)), string(prefix))
 	}
@@ -405,7 +406,7 @@ func withinBound(b Bound, v crm.Value) bool {
 		for _, w := range b.Values {
 			bound := string(crm.AppendKey(nil, w))
 			c := strings.Compare(key, bound)
-			inclusive, isUpper, isLower := b.Op != Lt && b.Op != Gt, b.Op == Lt || b.Op == Le, b.Op == Gt || b.Op == Ge
+			inclusive, isUpper, isLower := b.Op != query.Lt && b.Op != query.Gt, b.Op == query.Lt || b.Op == query.Le, b.Op == query.Gt || b.Op == query.Ge
 			if c == 0 && inclusive || c < 0 && isUpper || c > 0 && isLower {
 				return true
 			}
@@ -416,15 +417,15 @@ func withinBound(b Bound, v crm.Value) bool {
 
 func BenchmarkMatch(b *testing.B) {
 	schema, deal := testSchema(b)
-	x, err := Parse(schema, deal, `stage == "won" && amount >= 1000 && pieces < 0`)
+	x, err := query.Parse(schema, deal, `stage == "won" && amount >= 1000 && pieces < 0`)
 	if err != nil {
 		b.Fatal(err)
 	}
-	values := map[*Path]crm.Value{}
+	values := map[*query.Path]crm.Value{}
 	for _, p := range x.Paths() {
 		values[p] = sampleValue(p)
 	}
-	get := func(p *Path) crm.Value { return values[p] }
+	get := func(p *query.Path) crm.Value { return values[p] }
 	for b.Loop() {
 		if !x.Match(get) {
 			b.Fatal("no match")

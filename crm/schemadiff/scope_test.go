@@ -1,15 +1,16 @@
-package schemadiff
+package schemadiff_test
 
 import (
 	"strings"
 	"testing"
 
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/schemadiff"
 )
 
 func TestNew_Scope(t *testing.T) {
 	s := builtinSchema(t)
-	p, err := New(s, parseSpec(t, `{"entities": [{"name": "machine"}, {"name": "till", "scope": "site"},
+	p, err := schemadiff.New(s, parseSpec(t, `{"entities": [{"name": "machine"}, {"name": "till", "scope": "site"},
 		{"name": "discount", "scope": "company", "fields": [{"name": "account", "kind": "link"}]}]}`))
 	if err != nil {
 		t.Fatal(err)
@@ -31,7 +32,7 @@ func TestNew_Scope(t *testing.T) {
 		`{"name": "till", "fields": [{"name": "site", "retired": true}]}`: "text field named site",
 		`{"name": "machine", "scope": "world"}`:                           "not territory, site or company",
 	} {
-		if _, err := New(s, parseSpec(t, `{"entities": [`+entity+`]}`)); err == nil || !strings.Contains(err.Error(), want) {
+		if _, err := schemadiff.New(s, parseSpec(t, `{"entities": [`+entity+`]}`)); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: got %v, want an error with %q", entity, err, want)
 		}
 	}

@@ -1,4 +1,4 @@
-package schemadiff
+package schemadiff_test
 
 import (
 	"encoding/json"
@@ -8,6 +8,7 @@ import (
 
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/catalog"
+	"github.com/tradepost-crm/tradepost/crm/schemadiff"
 )
 
 func builtinSchema(t *testing.T) *crm.Schema {
@@ -19,9 +20,9 @@ func builtinSchema(t *testing.T) *crm.Schema {
 	return s
 }
 
-func parseSpec(t *testing.T, text string) Spec {
+func parseSpec(t *testing.T, text string) schemadiff.Spec {
 	t.Helper()
-	var spec Spec
+	var spec schemadiff.Spec
 	if err := json.Unmarshal([]byte(text), &spec); err != nil {
 		t.Fatal(err)
 	}
@@ -29,7 +30,7 @@ func parseSpec(t *testing.T, text string) Spec {
 }
 
 // schemaAfter returns the schema that results from the plan's ops, built only from the metadata records.
-func schemaAfter(t *testing.T, s *crm.Schema, p *Plan) *crm.Schema {
+func schemaAfter(t *testing.T, s *crm.Schema, p *schemadiff.Plan) *crm.Schema {
 	t.Helper()
 	entities, fields := map[crm.RecordID]*crm.Record{}, map[crm.RecordID]*crm.Record{}
 	write := func(op crm.Op) {
@@ -94,7 +95,7 @@ const machinesSpec = `{"entities": [
 
 func TestPlan(t *testing.T) {
 	s := builtinSchema(t)
-	p, err := New(s, parseSpec(t, machinesSpec))
+	p, err := schemadiff.New(s, parseSpec(t, machinesSpec))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -115,40 +116,41 @@ func TestPlan(t *testing.T) {
 	if f := newSchema.Entity("contact").Field("badge"); f.ID != crm.FirstCustomField || f.Label != "Badge" {
 		t.Errorf("got badge field %+v, want the first custom field ID and the label Badge", f)
 	}
-	if replanned, err := New(newSchema, parseSpec(t, machinesSpec)); err != nil || len(replanned.Changes)+len(replanned.Steps) > 0 {
+	if replanned, err := schemadiff.New(newSchema, parseSpec(t, machinesSpec)); err != nil || len(replanned.Changes)+len(replanned.Steps) > 0 {
 		t.Errorf("applying the spec twice: got %+v, %v; want no changes", replanned, err)
 	}
-	out, err := json.Marshal(Export(newSchema, catalog.Entities()))
+	out, err := json.Marshal(schemadiff.Export(newSchema, catalog.Entities()))
 	if err != nil {
 		t.Fatal(err)
 	}
-	p, err = New(s, parseSpec(t, string(out)))
+	p, err = schemadiff.New(s, parseSpec(t, string(out)))
 	if err != nil {
 		t.Fatalf("%v in %s", err, out)
 	}
-	if spec := Export(schemaAfter(t, s, p), catalog.Entities()); len(spec.Entities) != 3 {
+	if spec := schemadiff.Export(schemaAfter(t, s, p), catalog.Entities()); len(spec.Entities) != 3 {
 		t.Errorf("second export: got %+v, want 3 entities", spec)
 	}
-	if replanned, err := New(newSchema, parseSpec(t, string(out))); err != nil || len(replanned.Changes) > 0 {
+	if replanned, err := schemadiff.New(newSchema, parseSpec(t, string(out))); err != nil || len(replanned.Changes) > 0 {
 		t.Errorf("applying the export changes the schema: %+v, %v", replanned, err)
 	}
 }
 
 // TestSteps uses a spec that is too large for one mutation and has entities that link to each other.
 func TestSteps(t *testing.T) {
-	var spec Spec
+	var spec schemadiff.Spec
 	for _, name := range []string{"alpha", "beta", "gamma", "delta"} {
-		e := Entity{Name: name, Want: Members{}}
+		e := schemadiff.Entity{Name: name, Want: schemadiff.Members{}}
 		for i := range 150 {
-			e.Fields = append(e.Fields, Field{Name: "field_" + strings.Repeat("x", i%9) + string(rune('a'+i%26)) + string(rune('a'+i/26)), Want: Members{}})
+			e.Fields = append(e.Fields, schemadiff.Field{Name: "field_" + strings.Repeat("x",
+				i%9) + string(rune('a'+i%26)) + string(rune('a'+i/26)), Want: schemadiff.Members{}})
 		}
-		next := Field{Name: "next", Want: Members{}}
+		next := schemadiff.Field{Name: "next", Want: schemadiff.Members{}}
 		next.Want.Set("target", map[string]string{"alpha": "beta", "beta": "alpha", "gamma": "delta", "delta": "account"}[name])
 		e.Fields = append(e.Fields, next)
 		spec.Entities = append(spec.Entities, e)
 	}
 	s := builtinSchema(t)
-	p, err := New(s, spec)
+	p, err := schemadiff.New(s, spec)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -165,7 +167,7 @@ func TestSteps(t *testing.T) {
 
 func TestNew_RejectsInvalidSpecs(t *testing.T) {
 	s := builtinSchema(t)
-	p, err := New(s, parseSpec(t, machinesSpec))
+	p, err := schemadiff.New(s, parseSpec(t, machinesSpec))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -206,10 +208,10 @@ func TestNew_RejectsInvalidSpecs(t *testing.T) {
 		{`{"name":"machine","layout":{"page":[{"label":"A","fields":["serial"]},{"label":"B","fields":["serial"]}]}}`, "machine", "once"},
 		{`{"name":"machine","layout":{"columns":[]}}`, "machine", "is not valid"},
 	} {
-		var spec Spec
+		var spec schemadiff.Spec
 		err := json.Unmarshal([]byte(`{"entities":[`+tt.spec+`]}`), &spec)
 		if err == nil {
-			_, err = New(s, spec)
+			_, err = schemadiff.New(s, spec)
 		}
 		e, ok := err.(*crm.Error)
 		if !ok || e.Item != tt.item || !strings.Contains(e.Message, tt.want) {
@@ -221,7 +223,7 @@ func TestNew_RejectsInvalidSpecs(t *testing.T) {
 // TestChange edits, retires and restores definitions, and checks the preconditions of each change.
 func TestChange(t *testing.T) {
 	s := builtinSchema(t)
-	p, err := New(s, parseSpec(t, machinesSpec))
+	p, err := schemadiff.New(s, parseSpec(t, machinesSpec))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -236,7 +238,7 @@ func TestChange(t *testing.T) {
 		{`{"name":"machine","fields":[{"name":"status","options":["running","scrapped","sold"]}]}`,
 			"change", "options: running | scrapped → running | scrapped | sold", ""},
 	} {
-		p, err := New(s, parseSpec(t, `{"entities":[`+tt.spec+`]}`))
+		p, err := schemadiff.New(s, parseSpec(t, `{"entities":[`+tt.spec+`]}`))
 		if err != nil || len(p.Changes) != 1 {
 			t.Errorf("%s: got %+v, %v; want one change", tt.spec, p, err)
 			continue

@@ -1,4 +1,4 @@
-package blob
+package blob_test
 
 import (
 	"errors"
@@ -10,11 +10,12 @@ import (
 	"testing"
 
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/internal/blob"
 )
 
 const content = "signed contract"
 
-var contentID = IDOf(crm.ImportedID("file", "1"), []byte(content))
+var contentID = blob.IDOf(crm.ImportedID("file", "1"), []byte(content))
 
 func must(t *testing.T, err error) {
 	t.Helper()
@@ -23,7 +24,7 @@ func must(t *testing.T, err error) {
 	}
 }
 
-func list(t *testing.T, s Store) (ids []ID) {
+func list(t *testing.T, s blob.Store) (ids []blob.ID) {
 	t.Helper()
 	for info, err := range s.List(t.Context()) {
 		must(t, err)
@@ -33,7 +34,7 @@ func list(t *testing.T, s Store) (ids []ID) {
 }
 
 func TestPartialBlobResumesAndIsListedOnlyWhenComplete(t *testing.T) {
-	dir := Dir(filepath.Join(t.TempDir(), "blobs"))
+	dir := blob.Dir(filepath.Join(t.TempDir(), "blobs"))
 	p, err := dir.Staging().Open(contentID.String())
 	must(t, err)
 	_, err = io.WriteString(p, content[:6])
@@ -44,7 +45,7 @@ func TestPartialBlobResumesAndIsListedOnlyWhenComplete(t *testing.T) {
 	p, err = dir.Staging().Open(contentID.String())
 	must(t, err)
 	_, err = io.WriteString(p, content[p.Size():])
-	must(t, errors.Join(err, p.Commit(t.Context(), dir, contentID), Verify(t.Context(), dir, contentID)))
+	must(t, errors.Join(err, p.Commit(t.Context(), dir, contentID), blob.Verify(t.Context(), dir, contentID)))
 	if got := list(t, dir); len(got) != 1 || got[0] != contentID {
 		t.Fatalf("listed %v", got)
 	}
@@ -56,7 +57,7 @@ func TestPartialBlobResumesAndIsListedOnlyWhenComplete(t *testing.T) {
 
 func TestWrongContentIsRefusedAndDetected(t *testing.T) {
 	for _, wrong := range []string{"", content[:6], strings.ToUpper(content)} {
-		dir := Dir(t.TempDir())
+		dir := blob.Dir(t.TempDir())
 		wantCorrupt := func(op string, err error) {
 			if crm.CodeOf(err) != crm.CodeCorrupt {
 				t.Errorf("%s %q: %v", op, wrong, err)
@@ -73,6 +74,6 @@ func TestWrongContentIsRefusedAndDetected(t *testing.T) {
 		}
 		must(t, dir.Put(t.Context(), contentID, strings.NewReader(content)))
 		must(t, os.WriteFile(dir.Path(contentID), []byte(wrong), 0o600))
-		wantCorrupt("verify", Verify(t.Context(), dir, contentID))
+		wantCorrupt("verify", blob.Verify(t.Context(), dir, contentID))
 	}
 }

@@ -1,4 +1,4 @@
-package flow
+package flow_test
 
 import (
 	"errors"
@@ -9,11 +9,13 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/tradepost-crm/tradepost/internal/flow"
 )
 
 // transfer sends size bytes through w over a link with a first-in, first-out queue. It returns when the last
 // acknowledgment arrives, and the longest time that other traffic would have waited in the queue.
-func transfer(w *Window, now time.Time, size, rate int, rtt time.Duration) (end time.Time, queue time.Duration) {
+func transfer(w *flow.Window, now time.Time, size, rate int, rtt time.Duration) (end time.Time, queue time.Duration) {
 	type ack struct {
 		n  int
 		at time.Time
@@ -34,8 +36,8 @@ func transfer(w *Window, now time.Time, size, rate int, rtt time.Duration) (end 
 	return now, queue
 }
 
-func newWindow() *Window {
-	return &Window{Delay: 400 * time.Millisecond, MinChunk: 1 << 10, MaxChunk: 256 << 10}
+func newWindow() *flow.Window {
+	return &flow.Window{Delay: 400 * time.Millisecond, MinChunk: 1 << 10, MaxChunk: 256 << 10}
 }
 
 func TestWindow_FillsTheLinkWithAShortQueue(t *testing.T) {
@@ -67,7 +69,7 @@ func TestConn_TimeoutCountsBytes(t *testing.T) {
 	for name, tc := range map[string]struct {
 		perSecond int
 		want      error
-	}{"slow": {2 * MinRate, nil}, "trickling": {1, ErrStalled}, "silent": {0, ErrStalled}} {
+	}{"slow": {2 * flow.MinRate, nil}, "trickling": {1, flow.ErrStalled}, "silent": {0, flow.ErrStalled}} {
 		synctest.Test(t, func(t *testing.T) {
 			near, far := net.Pipe()
 			var peer sync.WaitGroup
@@ -80,7 +82,7 @@ func TestConn_TimeoutCountsBytes(t *testing.T) {
 					}
 				}
 			})
-			c := Watch(near, 10*time.Second)
+			c := flow.Watch(near, 10*time.Second)
 			<-time.After(time.Minute) // time outside Read and Write does not count
 			start := time.Now()
 			_, err := io.ReadFull(c, make([]byte, 100_000))
@@ -92,7 +94,7 @@ func TestConn_TimeoutCountsBytes(t *testing.T) {
 }
 
 func TestMeter_FollowsTheRate(t *testing.T) {
-	var m Meter
+	var m flow.Meter
 	now := time.Unix(1e9, 0)
 	m.Add(0, now)
 	for _, step := range []struct{ seconds, rate int64 }{{5, 1000}, {600, 50}} {

@@ -1,4 +1,4 @@
-package fscrypt
+package fscrypt_test
 
 import (
 	"bytes"
@@ -7,17 +7,18 @@ import (
 	"testing"
 
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/internal/fscrypt"
 )
 
 // TestKey checks that a recovery key round-trips, and that a wrong or transposed digit is detected and
 // attributed to its group.
 func TestKey(t *testing.T) {
 	for range 50 {
-		var k Key
+		var k fscrypt.Key
 		rand.Read(k[:])
 		text := k.String()
 		for _, form := range []string{text, strings.ReplaceAll(text, "-", " ") + "\r\n", strings.ReplaceAll(text, "-", "")} {
-			if got, err := ParseKey(form); err != nil || got != k {
+			if got, err := fscrypt.ParseKey(form); err != nil || got != k {
 				t.Fatalf("%q: %v", form, err)
 			}
 		}
@@ -28,34 +29,34 @@ func TestKey(t *testing.T) {
 			wrong := []byte(text)
 			wrong[i] = '0' + (wrong[i]-'0'+1)%10
 			group := "group " + string(rune('1'+i/7))
-			if _, err := ParseKey(string(wrong)); crm.CodeOf(err) != CodeInvalidKey || !strings.Contains(err.Error(), group) {
+			if _, err := fscrypt.ParseKey(string(wrong)); crm.CodeOf(err) != fscrypt.CodeInvalidKey || !strings.Contains(err.Error(), group) {
 				t.Fatalf("%s for %s: %v", wrong, text, err)
 			}
 			if i%7 < 5 {
 				wrong := []byte(text)
 				wrong[i], wrong[i+1] = wrong[i+1], wrong[i]
-				_, err := ParseKey(string(wrong))
+				_, err := fscrypt.ParseKey(string(wrong))
 				changed := !bytes.Equal(wrong, []byte(text))
-				if changed && (crm.CodeOf(err) != CodeInvalidKey || !strings.Contains(err.Error(), group)) {
+				if changed && (crm.CodeOf(err) != fscrypt.CodeInvalidKey || !strings.Contains(err.Error(), group)) {
 					t.Fatalf("%s for %s: %v", wrong, text, err)
 				}
 			}
 		}
 	}
 	for _, text := range []string{"", "12", "O" + strings.Repeat("0", 47), strings.Repeat("0", 54), strings.Repeat("720896", 8)} {
-		if _, err := ParseKey(text); crm.CodeOf(err) != CodeInvalidKey {
+		if _, err := fscrypt.ParseKey(text); crm.CodeOf(err) != fscrypt.CodeInvalidKey {
 			t.Errorf("%q: %v", text, err)
 		}
 	}
 }
 
 func TestKeyID(t *testing.T) {
-	want := KeyID{3735928559, 12}
-	if got, err := ParseKeyID(" " + want.String() + "\n"); err != nil || got != want {
+	want := fscrypt.KeyID{3735928559, 12}
+	if got, err := fscrypt.ParseKeyID(" " + want.String() + "\n"); err != nil || got != want {
 		t.Errorf("ParseKeyID = %v, %v; want %v", got, err, want)
 	}
 	for _, text := range []string{"", "1", "0-1", "1-0", "1-2-3", "4294967296-1", "x-1"} {
-		if got, err := ParseKeyID(text); crm.CodeOf(err) != crm.CodeInvalid {
+		if got, err := fscrypt.ParseKeyID(text); crm.CodeOf(err) != crm.CodeInvalid {
 			t.Errorf("%q: %v %v", text, got, err)
 		}
 	}

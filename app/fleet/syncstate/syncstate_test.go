@@ -1,4 +1,4 @@
-package syncstate
+package syncstate_test
 
 import (
 	"fmt"
@@ -7,18 +7,19 @@ import (
 	"testing"
 	"time"
 
+	"github.com/tradepost-crm/tradepost/app/fleet/syncstate"
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 )
 
 // run takes a sample every second for ten minutes. It returns the changes of state, and the last status.
-func run(fill func(second int64, s *Sample)) (changes []string, status api.SyncStatus) {
-	var h History
+func run(fill func(second int64, s *syncstate.Sample)) (changes []string, status api.SyncStatus) {
+	var h syncstate.History
 	last := ""
 	for i := range int64(600) {
-		s := Sample{At: time.Unix(1e9+i, 0), Connected: true, RTT: 700 * time.Millisecond}
+		s := syncstate.Sample{At: time.Unix(1e9+i, 0), Connected: true, RTT: 700 * time.Millisecond}
 		fill(i, &s)
-		status, h = Next(h, s)
+		status, h = syncstate.Next(h, s)
 		if state := strings.Join(append([]string{string(status.State)}, status.Stalled...), " "); state != last {
 			last, changes = state, append(changes, fmt.Sprint(i, " ", state))
 		}
@@ -29,36 +30,36 @@ func run(fill func(second int64, s *Sample)) (changes []string, status api.SyncS
 func TestNext_States(t *testing.T) {
 	for _, c := range []struct {
 		name, want string
-		fill       func(int64, *Sample)
+		fill       func(int64, *syncstate.Sample)
 	}{
-		{"idle with resets", "0 up_to_date", func(i int64, s *Sample) { s.Connected = i%30 < 24 }},
-		{"never connected", "0 offline", func(_ int64, s *Sample) { s.Connected = false }},
-		{"progress with resets", "0 catching_up, 500 up_to_date", func(i int64, s *Sample) {
-			s.Connected, s.Records = i%30 < 24, Queue{max(0, 500-i), i}
+		{"idle with resets", "0 up_to_date", func(i int64, s *syncstate.Sample) { s.Connected = i%30 < 24 }},
+		{"never connected", "0 offline", func(_ int64, s *syncstate.Sample) { s.Connected = false }},
+		{"progress with resets", "0 catching_up, 500 up_to_date", func(i int64, s *syncstate.Sample) {
+			s.Connected, s.Records = i%30 < 24, syncstate.Queue{max(0, 500-i), i}
 		}},
-		{"timeout", "0 up_to_date, 10 offline", func(i int64, s *Sample) { s.Connected, s.Failed = i < 10, i >= 10 }},
-		{"an outage is no stall", "0 catching_up, 24 offline, 500 catching_up", func(i int64, s *Sample) {
+		{"timeout", "0 up_to_date, 10 offline", func(i int64, s *syncstate.Sample) { s.Connected, s.Failed = i < 10, i >= 10 }},
+		{"an outage is no stall", "0 catching_up, 24 offline, 500 catching_up", func(i int64, s *syncstate.Sample) {
 			s.Connected, s.Edits.Left = i < 10 || i >= 500, 3
 		}},
-		{"bytes without progress", "0 catching_up, 120 stalled records", func(i int64, s *Sample) {
+		{"bytes without progress", "0 catching_up, 120 stalled records", func(i int64, s *syncstate.Sample) {
 			s.Connected, s.Behind, s.BytesIn = i%30 < 24, true, 8000*i
 		}},
-		{"a stall outlasts a reconnect delay, but not an outage", "0 catching_up, 120 stalled edits, 451 offline", func(i int64, s *Sample) {
+		{"a stall outlasts a reconnect delay, but not an outage", "0 catching_up, 120 stalled edits, 451 offline", func(i int64, s *syncstate.Sample) {
 			s.Connected, s.Edits.Left = i <= 120 || i%60 == 0 && i <= 360, 1
 		}},
-		{"one large record", "0 catching_up", func(_ int64, s *Sample) { s.Records.Left, s.ProgressAt = 1, s.At }},
-		{"a record that never fits a connection", "0 catching_up, 173 stalled records", func(i int64, s *Sample) {
+		{"one large record", "0 catching_up", func(_ int64, s *syncstate.Sample) { s.Records.Left, s.ProgressAt = 1, s.At }},
+		{"a record that never fits a connection", "0 catching_up, 173 stalled records", func(i int64, s *syncstate.Sample) {
 			if s.Connected, s.Records.Left = i%30 < 24, 1; s.Connected {
 				s.ProgressAt = s.At
 			}
 		}},
-		{"edits stall while records arrive", "0 catching_up, 120 stalled edits", func(i int64, s *Sample) {
+		{"edits stall while records arrive", "0 catching_up, 120 stalled edits", func(i int64, s *syncstate.Sample) {
 			s.Edits.Left, s.Cursor, s.ProgressAt = 1, crm.Rev(i), s.At
 		}},
-		{"uploads stall alone, then move", "0 catching_up, 120 stalled uploads, 301 catching_up", func(i int64, s *Sample) {
+		{"uploads stall alone, then move", "0 catching_up, 120 stalled uploads, 301 catching_up", func(i int64, s *syncstate.Sample) {
 			s.Uploads, s.Edits.Done = api.FileBacklog{Files: 1, Bytes: 1e6 - max(0, i-300)}, i
 		}},
-		{"files wait for records", "0 catching_up", func(i int64, s *Sample) { s.Downloads.Files, s.Records = 1, Queue{1000 - i, i} }},
+		{"files wait for records", "0 catching_up", func(i int64, s *syncstate.Sample) { s.Downloads.Files, s.Records = 1, syncstate.Queue{1000 - i, i} }},
 	} {
 		if got, _ := run(c.fill); !slices.Equal(got, strings.Split(c.want, ", ")) {
 			t.Errorf("%s: got %q, want %s", c.name, got, c.want)
@@ -67,10 +68,10 @@ func TestNext_States(t *testing.T) {
 }
 
 func TestNext_EstimatesTheSlowerDirection(t *testing.T) {
-	_, got := run(func(i int64, s *Sample) {
-		s.Records, s.BytesIn = Queue{4000, 40 * i}, 8000*i  // 100 s
-		s.Downloads.Files, s.Downloads.Bytes = 1, 1_600_000 // then 200 s
-		s.Edits, s.BytesOut = Queue{500, 10 * i}, 2000*i    // meanwhile 50 s
+	_, got := run(func(i int64, s *syncstate.Sample) {
+		s.Records, s.BytesIn = syncstate.Queue{4000, 40 * i}, 8000*i // 100 s
+		s.Downloads.Files, s.Downloads.Bytes = 1, 1_600_000          // then 200 s
+		s.Edits, s.BytesOut = syncstate.Queue{500, 10 * i}, 2000*i   // meanwhile 50 s
 	})
 	if got.RemainingSeconds < 294 || got.RemainingSeconds > 306 || got.BytesPerSecond/200 != 40 {
 		t.Errorf("got %+v, want 300 s at 8000 B/s", got)
@@ -78,7 +79,7 @@ func TestNext_EstimatesTheSlowerDirection(t *testing.T) {
 }
 
 func TestNext_EstimateIgnoresFilesThatNeededNoTransfer(t *testing.T) {
-	_, got := run(func(i int64, s *Sample) {
+	_, got := run(func(i int64, s *syncstate.Sample) {
 		s.Uploads.Files, s.Uploads.Bytes, s.BytesOut = 1, 100_000_000-50_000*i, 8000*i
 	})
 	if want := got.Uploads.Bytes / 8000; got.RemainingSeconds < want*98/100 {
@@ -100,7 +101,7 @@ func TestRemote(t *testing.T) {
 		{api.ReachabilityUnknown, api.SyncUpToDate, "", ""},
 	} {
 		var got api.SyncState
-		if s := Remote(c.reachability, api.SyncStatus{State: c.reported}, api.SyncStatus{State: c.observed, Records: 1}); s != nil {
+		if s := syncstate.Remote(c.reachability, api.SyncStatus{State: c.reported}, api.SyncStatus{State: c.observed, Records: 1}); s != nil {
 			got = s.State
 		}
 		if got != c.want {

@@ -1,10 +1,11 @@
-package preset
+package preset_test
 
 import (
 	"slices"
 	"strings"
 	"testing"
 
+	"github.com/tradepost-crm/tradepost/app/importer/preset"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/catalog"
 )
@@ -16,18 +17,18 @@ func TestPresets_NameExistingFields(t *testing.T) {
 		t.Fatal(err)
 	}
 	forPlanning := []string{"login", "position", "currency", "record"}
-	for _, p := range All() {
+	for _, p := range preset.All() {
 		tables := slices.Clone(p.Tables)
 		for _, table := range p.Tables {
 			tables = append(tables, table.Also...)
 		}
 		for _, table := range tables {
-			if slices.Contains([]string{Custom, Lookup, FileVersion, FileLink}, table.Entity) {
+			if slices.Contains([]string{preset.Custom, preset.Lookup, preset.FileVersion, preset.FileLink}, table.Entity) {
 				continue
 			}
 			for _, f := range table.Fields {
 				name, lookup, _ := strings.Cut(strings.TrimPrefix(f.Path, "first_name+"), ".")
-				if _, isDefined := Definitions()[name]; isDefined || slices.Contains(forPlanning, name) {
+				if _, isDefined := preset.Definitions()[name]; isDefined || slices.Contains(forPlanning, name) {
 					continue
 				}
 				field := schema.Entity(table.Entity).Field(name)
@@ -36,7 +37,7 @@ func TestPresets_NameExistingFields(t *testing.T) {
 					continue
 				}
 				for _, s := range f.Sources {
-					if _, err := field.ParseText(s.Value); err != nil && s.Convert != Lookup {
+					if _, err := field.ParseText(s.Value); err != nil && s.Convert != preset.Lookup {
 						t.Errorf("%s: %s: %v", p.Name, table.Entity, err)
 					}
 				}
@@ -66,10 +67,10 @@ func TestBinding_Values(t *testing.T) {
 			"opportunity", "external_id=ab result=won amount=7 owner=cd"},
 	} {
 		header, cells := strings.Split(c.header, ","), strings.Split(c.row, ",")
-		p := Detect(header)
+		p := preset.Detect(header)
 		table := p.Recognize(c.file, header, cells)
 		if table == nil {
-			table = &Table{}
+			table = &preset.Table{}
 		}
 		if table.Entity != c.entity {
 			t.Errorf("%s: got the entity %q, want %q", c.file, table.Entity, c.entity)

@@ -1,4 +1,4 @@
-package render
+package render_test
 
 import (
 	"bytes"
@@ -11,6 +11,7 @@ import (
 
 	"codeberg.org/go-fonts/dejavu/dejavumathtexgyre"
 
+	"github.com/tradepost-crm/tradepost/app/reports/render"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/internal/pdf"
 )
@@ -26,15 +27,15 @@ func TestSheet_PDFOfAnyText(t *testing.T) {
 	for rest := []rune(allRunes.String()); len(rest) > 0; rest = rest[min(64, len(rest)):] {
 		texts = append(texts, string(rest[:min(64, len(rest))]))
 	}
-	s := &Sheet{Title: texts[0], Headers: texts[:2], Kinds: []crm.Kind{crm.Text, crm.Text}, Totals: []Cell{{Text: texts[0]}, {Text: texts[1]}}}
+	s := &render.Sheet{Title: texts[0], Headers: texts[:2], Kinds: []crm.Kind{crm.Text, crm.Text}, Totals: []render.Cell{{Text: texts[0]}, {Text: texts[1]}}}
 	for i, text := range texts {
-		s.Rows = append(s.Rows, []Cell{{Text: text}, {Text: texts[len(texts)-1-i]}})
+		s.Rows = append(s.Rows, []render.Cell{{Text: text}, {Text: texts[len(texts)-1-i]}})
 	}
 	for i, title := range texts[:6] {
 		if s.Title = title; i > 0 {
 			s.Rows = s.Rows[:6]
 		}
-		f := File{Title: title, Footer: texts[0], Sheets: []*Sheet{s, ErrorSheet(title, title)}}
+		f := render.File{Title: title, Footer: texts[0], Sheets: []*render.Sheet{s, render.ErrorSheet(title, title)}}
 		var b bytes.Buffer
 		if err := f.PDF(&b); err != nil || b.Len() == 0 {
 			t.Errorf("title %q: got %d bytes and error %v, want a PDF", title, b.Len(), err)
@@ -46,7 +47,7 @@ func TestSheet_PDFOfAnyText(t *testing.T) {
 func pageText(t *testing.T, title string, fonts pdf.Fonts) string {
 	t.Helper()
 	var file, text bytes.Buffer
-	if err := (&File{Title: title, Fonts: fonts}).PDF(&file); err != nil {
+	if err := (&render.File{Title: title, Fonts: fonts}).PDF(&file); err != nil {
 		t.Fatal(err)
 	}
 	for _, stream := range bytes.Split(file.Bytes(), []byte("\nstream\n"))[1:] {

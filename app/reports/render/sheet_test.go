@@ -1,4 +1,4 @@
-package render
+package render_test
 
 import (
 	"bytes"
@@ -6,13 +6,14 @@ import (
 	"testing"
 	"time"
 
+	"github.com/tradepost-crm/tradepost/app/reports/render"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/catalog"
 	"github.com/tradepost-crm/tradepost/crm/report"
 	"github.com/tradepost-crm/tradepost/internal/i18n"
 )
 
-func newTestSheet(t *testing.T, language string) *Sheet {
+func newTestSheet(t *testing.T, language string) *render.Sheet {
 	t.Helper()
 	schema, err := crm.NewSchema(1, catalog.Entities()...)
 	if err != nil {
@@ -33,11 +34,11 @@ func newTestSheet(t *testing.T, language string) *Sheet {
 	}
 	result.Rows = [][]crm.Value{row("=Häusler, Łódź", 1200, 123456789), row("Žilina", 1, -50)}
 	result.Totals = []crm.Value{{}, {}, {}, crm.IntegerValue(1201), crm.DecimalValue(123456739, 2, "EUR")}
-	return New("", def, result, nil, i18n.AppTexts(language), func(*crm.Field, crm.RecordID) string { return "" })
+	return render.New("", def, result, nil, i18n.AppTexts(language), func(*crm.Field, crm.RecordID) string { return "" })
 }
 
-func newTestFile(sheets ...*Sheet) *File {
-	return &File{Title: "Sales & more", Footer: Footer(42, time.Date(2026, 12, 1, 9, 30, 0, 0, time.UTC), i18n.AppTexts("en")), Sheets: sheets}
+func newTestFile(sheets ...*render.Sheet) *render.File {
+	return &render.File{Title: "Sales & more", Footer: render.Footer(42, time.Date(2026, 12, 1, 9, 30, 0, 0, time.UTC), i18n.AppTexts("en")), Sheets: sheets}
 }
 
 func TestSheet_CSV(t *testing.T) {
@@ -54,7 +55,7 @@ func TestSheet_CSV(t *testing.T) {
 
 func TestSheet_NotesOmittedRows(t *testing.T) {
 	result := &report.Result{Omitted: 7, Unrated: []report.Unrated{{Records: 1}, {Records: 2}}}
-	got := New("", &report.Report{}, result, nil, i18n.AppTexts("es"), nil).Note
+	got := render.New("", &report.Report{}, result, nil, i18n.AppTexts("es"), nil).Note
 	if want := "Filas adicionales incluidas solo en el total: 7. Registros excluidos por falta de tipo de cambio: 3."; got != want {
 		t.Errorf("Note = %q, want %q", got, want)
 	}

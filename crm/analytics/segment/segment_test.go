@@ -1,4 +1,4 @@
-package segment
+package segment_test
 
 import (
 	"math"
@@ -10,16 +10,17 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/analytics"
 	"github.com/tradepost-crm/tradepost/crm/analytics/purchase"
+	"github.com/tradepost-crm/tradepost/crm/analytics/segment"
 )
 
 func TestRFMFollowsTheTieRule(t *testing.T) {
 	rng := rand.New(rand.NewPCG(1, 2))
-	for n := MinCustomers; n < 200; n += 7 {
+	for n := segment.MinCustomers; n < 200; n += 7 {
 		customers := make([]purchase.Customer, n)
 		for i := range customers {
 			customers[i] = purchase.Customer{Last: rng.Int32N(20), Orders: 1 + rng.Int32N(3), Revenue: float64(rng.IntN(500) - 20)}
 		}
-		m, err := FitRFM(customers, 20)
+		m, err := segment.FitRFM(customers, 20)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -40,8 +41,8 @@ func TestRFMFollowsTheTieRule(t *testing.T) {
 }
 
 // threeTypes returns customers whose type is their index modulo 3.
-func threeTypes(revenues [3]float64) Population {
-	p := Population{AsOf: 400, Fields: []Field{{Name: "industry"}, {Name: "constant"}, {Name: "missing"}, {Name: "name"}}}
+func threeTypes(revenues [3]float64) segment.Population {
+	p := segment.Population{AsOf: 400, Fields: []segment.Field{{Name: "industry"}, {Name: "constant"}, {Name: "missing"}, {Name: "name"}}}
 	for i := range 90 {
 		f, kind := p.Fields, i%3
 		p.Customers = append(p.Customers, purchase.Customer{
@@ -58,9 +59,9 @@ func threeTypes(revenues [3]float64) Population {
 }
 
 func TestClustersAreDescribedAndKeepTheirNames(t *testing.T) {
-	fit := func(p Population, previous *Clusters, want ...int) *Clusters {
+	fit := func(p segment.Population, previous *segment.Clusters, want ...int) *segment.Clusters {
 		t.Helper()
-		m, err := FitClusters(t.Context(), p, 3, previous)
+		m, err := segment.FitClusters(t.Context(), p, 3, previous)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -87,7 +88,7 @@ func TestClustersNeedDifferentCustomers(t *testing.T) {
 	outlier := make([]purchase.Customer, 100)
 	outlier[0].Revenue = 1
 	for _, customers := range [][]purchase.Customer{nil, outlier[:1], outlier[1:], outlier} {
-		if _, err := FitClusters(t.Context(), Population{Customers: customers}, 2, nil); crm.CodeOf(err) != analytics.CodeInsufficientData {
+		if _, err := segment.FitClusters(t.Context(), segment.Population{Customers: customers}, 2, nil); crm.CodeOf(err) != analytics.CodeInsufficientData {
 			t.Errorf("%d customers: %v", len(customers), err)
 		}
 	}
@@ -101,7 +102,7 @@ func TestBacktestUsesOnlyEarlierOrders(t *testing.T) {
 				log.Account, log.Day, log.Total = append(log.Account, uint32(i%40)), append(log.Day, day), append(log.Total, 10)
 			}
 		}
-		b, err := RunBacktest(log, nil, 300, 90, func(p Population) (Model, error) { return FitRFM(p.Customers, p.AsOf) })
+		b, err := segment.RunBacktest(log, nil, 300, 90, func(p segment.Population) (segment.Model, error) { return segment.FitRFM(p.Customers, p.AsOf) })
 		if err != nil || b.Baseline != 0.25 || (b.Brier > b.Baseline) != swap {
 			t.Errorf("swap %v: %+v, %v", swap, b, err)
 		}

@@ -1,4 +1,4 @@
-package mention
+package mention_test
 
 import (
 	"slices"
@@ -7,21 +7,22 @@ import (
 	"unicode/utf8"
 
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/privacy/mention"
 )
 
-func annLee() *Matcher {
-	m := NewMatcher(slices.Concat(OfName("Ann", "Beth", "Lee"), OfName("Zoë", "", "O'Müller"), OfName("伟", "", "王"),
-		OfName("太郎", "", "山田"), OfName("Анна", "", "Иванова"), OfName("e", "", "t"), OfName("Kim", "", "Roe"),
-		OfName("하은", "", "김"), OfValue(crm.EmailValue("ann@x.example")), OfValue(crm.EmailValue("info@x.example")),
-		OfValue(crm.PhoneValue("+351 21 000 0100")), OfValue(crm.PhoneValue("+61855571234")),
-		OfValue(crm.AddressValue(crm.PostalAddress{Street: "14 Kiln Lane", City: "Perth", PostalCode: "6000"}))))
+func annLee() *mention.Matcher {
+	m := mention.NewMatcher(slices.Concat(mention.OfName("Ann", "Beth", "Lee"), mention.OfName("Zoë", "", "O'Müller"), mention.OfName("伟", "", "王"),
+		mention.OfName("太郎", "", "山田"), mention.OfName("Анна", "", "Иванова"), mention.OfName("e", "", "t"), mention.OfName("Kim", "", "Roe"),
+		mention.OfName("하은", "", "김"), mention.OfValue(crm.EmailValue("ann@x.example")), mention.OfValue(crm.EmailValue("info@x.example")),
+		mention.OfValue(crm.PhoneValue("+351 21 000 0100")), mention.OfValue(crm.PhoneValue("+61855571234")),
+		mention.OfValue(crm.AddressValue(crm.PostalAddress{Street: "14 Kiln Lane", City: "Perth", PostalCode: "6000"}))))
 	m.AddOthers(colleagues)
 	return m
 }
 
-var colleagues = slices.Concat(OfName("Mary Ann", "", "Lee"), OfName("Bob", "", "Lee"), OfName("Kim", "", "Roe"),
-	OfName("伟明", "", "王"), OfTitle("Ann Lee Consulting"), OfValue(crm.EmailValue("ann.lee@y.example")),
-	OfValue(crm.PhoneValue("08 5557 1234")), OfValue(crm.PhoneValue("+44 20 7946 0100")))
+var colleagues = slices.Concat(mention.OfName("Mary Ann", "", "Lee"), mention.OfName("Bob", "", "Lee"), mention.OfName("Kim", "", "Roe"),
+	mention.OfName("伟明", "", "王"), mention.OfTitle("Ann Lee Consulting"), mention.OfValue(crm.EmailValue("ann.lee@y.example")),
+	mention.OfValue(crm.PhoneValue("08 5557 1234")), mention.OfValue(crm.PhoneValue("+44 20 7946 0100")))
 
 // In the results, # stands for a certain match and ? for an uncertain one. An empty result means no match.
 var examples = map[string]string{
@@ -69,8 +70,8 @@ var examples = map[string]string{
 func TestFind(t *testing.T) {
 	m := annLee()
 	for text, want := range examples {
-		got := Replace(text, slices.DeleteFunc(m.Find(text), func(m Match) bool { return m.Doubt != "" }), "#")
-		if got = Replace(got, m.Find(got), "?"); got != want && (want != "" || got != text) {
+		got := mention.Replace(text, slices.DeleteFunc(m.Find(text), func(m mention.Match) bool { return m.Doubt != "" }), "#")
+		if got = mention.Replace(got, m.Find(got), "?"); got != want && (want != "" || got != text) {
 			t.Errorf("%q: got %q, want %q", text, got, want)
 		}
 	}
@@ -84,23 +85,24 @@ func TestFind_Context(t *testing.T) {
 }
 
 func TestFind_GroupsRepeatedMatches(t *testing.T) {
+	const want = 50
 	text := strings.Repeat("ann@x.example ", 1000)
-	if got := annLee().Find(text); len(got) != maxSeparateMatches || Replace(text, got, "#") != strings.Repeat("# ", 1000) {
-		t.Errorf("got %d matches, want %d that cover all occurrences", len(got), maxSeparateMatches)
+	if got := annLee().Find(text); len(got) != want || mention.Replace(text, got, "#") != strings.Repeat("# ", 1000) {
+		t.Errorf("got %d matches, want %d that cover all occurrences", len(got), want)
 	}
 }
 
 func TestAddOthers_SharesEveryFormOfAnAddress(t *testing.T) {
 	m := annLee()
-	m.AddOthers(OfValue(crm.AddressValue(crm.PostalAddress{Street: "14 Kiln Lane", City: "Perth"})))
-	if got := m.Find("14 Kiln Lane, 6000 Perth"); len(got) != 1 || got[0].Doubt != Shared {
+	m.AddOthers(mention.OfValue(crm.AddressValue(crm.PostalAddress{Street: "14 Kiln Lane", City: "Perth"})))
+	if got := m.Find("14 Kiln Lane, 6000 Perth"); len(got) != 1 || got[0].Doubt != mention.Shared {
 		t.Errorf("got %+v, want one shared match", got)
 	}
 }
 
 func TestMask(t *testing.T) {
 	const text = "Ann Lee <ann@x.example> met Mary Ann Lee (020 7946 0100), x@z.example and +1 202 555 0100 on 2026-01-05"
-	k := NewMasker(annLee())
+	k := mention.NewMasker(annLee())
 	k.AddText(text)
 	k.AddOthers(colleagues)
 	if got, want := k.Mask(text, "#"), "Ann Lee <ann@x.example> met # (#), # and # on 2026-01-05"; got != want {
@@ -115,7 +117,7 @@ func FuzzFind(f *testing.F) {
 	m := annLee()
 	f.Fuzz(func(t *testing.T, text string) {
 		matches := m.Find(text)
-		got := Replace(text, matches, "\x00")
+		got := mention.Replace(text, matches, "\x00")
 		if utf8.ValidString(text) && !utf8.ValidString(got) || strings.Count(got, "\x00") < len(matches) {
 			t.Errorf("%q became %q after %d matches", text, got, len(matches))
 		}

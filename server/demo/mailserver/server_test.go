@@ -1,4 +1,4 @@
-package mailserver
+package mailserver_test
 
 import (
 	"io"
@@ -12,6 +12,7 @@ import (
 	"github.com/emersion/go-imap/v2/imapclient"
 
 	"github.com/tradepost-crm/tradepost/internal/mail"
+	"github.com/tradepost-crm/tradepost/server/demo/mailserver"
 )
 
 func must(t *testing.T, err error) {
@@ -21,8 +22,8 @@ func must(t *testing.T, err error) {
 	}
 }
 
-func start(t *testing.T) *Server {
-	s, err := Start()
+func start(t *testing.T) *mailserver.Server {
+	s, err := mailserver.Start()
 	must(t, err)
 	t.Cleanup(s.Close)
 	return s
@@ -59,7 +60,8 @@ func TestSpecialAddressesAnswerToTheSendersInbox(t *testing.T) {
 
 func TestCatcherShowsAndAnswersMail(t *testing.T) {
 	s := start(t)
-	sent, err := s.Send(Draft{From: "ann@a.example", To: "Žofia <zofia@b.example>", Subject: "Offer", Text: "Hello", HTML: "<b>Hello</b><script>x</script>",
+	sent, err := s.Send(mailserver.Draft{From: "ann@a.example", To: "Žofia <zofia@b.example>",
+		Subject: "Offer", Text: "Hello", HTML: "<b>Hello</b><script>x</script>",
 		Attachments: []mail.Attachment{{Name: "offer.pdf", Type: "application/pdf", Data: []byte("%PDF")}}})
 	must(t, err)
 	read := func(r *http.Response, err error) string {
