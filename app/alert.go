@@ -54,28 +54,10 @@ func (a *App) AlertDisabled(req *crm.Request, message string) {
 // AlertFailing raises an alert about an automation that stays enabled but cannot run. Until the node restarts, it
 // repeats a message at most once in 24 hours. The message must not contain customer data.
 func (a *App) AlertFailing(message string) {
-	if a.failing.allow(message, a.Now()) {
+	if last, ok := a.failing.Load(message); !ok || a.Now().Sub(last.(time.Time)) >= 24*time.Hour {
+		a.failing.Store(message, a.Now())
 		a.RaiseAlert(codeAutomationStopped, message)
 	}
-}
-
-// A dailyLimit allows each message once in 24 hours. The zero value is ready and safe for concurrent use.
-type dailyLimit struct {
-	mu   sync.Mutex
-	last map[string]time.Time
-}
-
-func (l *dailyLimit) allow(message string, now time.Time) bool {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	if last, ok := l.last[message]; ok && now.Sub(last) < 24*time.Hour {
-		return false
-	}
-	if l.last == nil {
-		l.last = map[string]time.Time{}
-	}
-	l.last[message] = now
-	return true
 }
 
 // Notify adds a notice about a record to a user's review queue, like [App.RaiseAlert]. It ignores other actors.

@@ -13,6 +13,7 @@ import (
 	"github.com/tradepost-crm/tradepost/crm/access"
 	"github.com/tradepost-crm/tradepost/internal/audit"
 	"github.com/tradepost-crm/tradepost/internal/audit/anomaly"
+	"github.com/tradepost-crm/tradepost/internal/concurrency"
 	"github.com/tradepost-crm/tradepost/internal/crashloop"
 	"github.com/tradepost-crm/tradepost/internal/fieldcrypt/keyring"
 	"github.com/tradepost-crm/tradepost/store"
@@ -52,8 +53,8 @@ type Config struct {
 // An App reads and writes the records of one node. It is safe for concurrent use.
 type App struct {
 	cfg               Config
-	alerts            chan crm.Op // review items that Run has yet to commit
-	failing           dailyLimit  // of AlertFailing
+	alerts            chan crm.Op     // review items that Run has yet to commit
+	failing           concurrency.Map // by message, when AlertFailing last raised it
 	anonymousRequests anonymousCounter
 	visits            vipVisitTracker
 	refusals          refusalLog

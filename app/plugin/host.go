@@ -11,7 +11,6 @@ import (
 	"log/slog"
 	"slices"
 	"strings"
-	"sync"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -21,6 +20,7 @@ import (
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/internal/blob"
+	"github.com/tradepost-crm/tradepost/internal/concurrency"
 	"github.com/tradepost-crm/tradepost/internal/meter"
 	"github.com/tradepost-crm/tradepost/store"
 	"github.com/tradepost-crm/tradepost/syncproto/blobsync"
@@ -48,9 +48,9 @@ type Config struct {
 type Host struct {
 	cfg        Config
 	modules    moduleCache
-	installing chan struct{} // has an element during Install
-	lastErrors sync.Map      // string by package hash
-	delayed    sync.Map      // has the blob.ID of each package for which a call has waited in vain
+	installing chan struct{}   // has an element during Install
+	lastErrors concurrency.Map // string by package hash
+	delayed    concurrency.Map // has the blob.ID of each package for which a call has waited in vain
 	calls      *prometheus.CounterVec
 }
 

@@ -11,6 +11,7 @@ import (
 	"github.com/tradepost-crm/tradepost/app"
 	"github.com/tradepost-crm/tradepost/app/queue"
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/internal/concurrency"
 	"github.com/tradepost-crm/tradepost/store"
 )
 
@@ -27,7 +28,7 @@ type Engine struct {
 	App     *app.App // for alerts; set it before the queue runs
 	Plugins Plugins
 
-	cursors sync.Map // of unsavedCursor, by workflow ID
+	cursors concurrency.Map // of unsavedCursor, by workflow ID
 	// assigning serializes assign steps. Guards keep the turns correct without it, but most edits would be rejected.
 	assigning sync.Mutex
 }

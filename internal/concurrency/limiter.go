@@ -1,5 +1,5 @@
 // Package concurrency limits how many operations each caller has in progress, contains their panics, and pauses
-// background loops.
+// background loops. It also has a semaphore and a concurrent map.
 package concurrency
 
 import (

@@ -12,10 +12,10 @@ import (
 	"io"
 	"maps"
 	"slices"
-	"sync"
 	"time"
 
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/internal/concurrency"
 )
 
 // A RootID identifies a root key. It is random and never 0.
@@ -36,8 +36,8 @@ type Root struct {
 	Exported        bool              // a key export contains the root; masters only
 	Orphaned        bool              // the masters do not have the root, so it only decrypts; replicas only, see Ring.Adopt
 
-	seed          []byte // masters only; territory keys are derived from it
-	keyCache      keyCache
+	seed          []byte           // masters only; territory keys are derived from it
+	keyCache      *concurrency.Map // cache of territory keys (by territory) and blind index keys (by indexedField)
 	territoryKeys map[crm.TerritoryID][keySize]byte
 	tree          tree
 	diskSeed      []byte // see DiskKey; kept after the root is dropped
@@ -57,13 +57,6 @@ func (r *Root) territoryKey(t crm.TerritoryID) ([keySize]byte, bool) {
 		return k, ok
 	}
 	return r.cachedKey(t, func() [keySize]byte { return prf(r.seed, "territory", uint64(t)) }), true
-}
-
-// A keyCache holds territory keys by territory, and blind index keys by indexedField. It is a *sync.Map behind an
-// interface, so that the compiler does not generate the map's generic implementation for each importer.
-type keyCache interface {
-	Load(name any) (key any, ok bool)
-	LoadOrStore(name, key any) (actual any, loaded bool)
 }
 
 // cachedKey returns the named derived key, computing it on first use.
@@ -165,7 +158,7 @@ func (r *Ring) AddRoot(rand io.Reader, from time.Time, only ...crm.TerritoryID) 
 		ActiveFrom:      from.UnixMilli(),
 		OnlyTerritories: only,
 		seed:            b[4 : 4+keySize],
-		keyCache:        &sync.Map{},
+		keyCache:        &concurrency.Map{},
 		tree:            tree{{key: [keySize]byte(b[4+keySize:])}},
 	}
 	root.diskSeed = deriveDiskSeed(root.seed)
@@ -458,7 +451,7 @@ func Decode(b []byte) (*Ring, error) {
 			Orphaned:        j.Orphaned,
 			seed:            j.Seed,
 			diskSeed:        j.DiskSeed,
-			keyCache:        &sync.Map{},
+			keyCache:        &concurrency.Map{},
 			territoryKeys:   map[crm.TerritoryID][keySize]byte{},
 		}
 		t, ok := decodeTree(j.Tree)

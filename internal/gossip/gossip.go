@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net"
 	"sync"
 	"time"
 
@@ -22,8 +23,8 @@ type Gossip struct {
 
 	mu              sync.Mutex // protects what follows; never held while calling memberlist
 	ownAnnouncement announcement
-	list            *memberlist.Memberlist // nil until Run
-	startedOrClosed bool                   // Run or Close was called
+	list            protocol // nil until Run
+	startedOrClosed bool     // Run or Close was called
 }
 
 // Open validates cfg and binds the sockets, unless cfg provides a transport. It starts no goroutines: call
@@ -90,7 +91,7 @@ func (g *Gossip) Run(ctx context.Context) error {
 	return nil
 }
 
-func (g *Gossip) start() (*memberlist.Memberlist, error) {
+func (g *Gossip) start() (protocol, error) {
 	if !g.markStartedOrClosed() {
 		return nil, errAlreadyRun
 	}
@@ -125,7 +126,7 @@ func (g *Gossip) Close() error {
 
 // leave notifies the other nodes that this one is leaving. memberlist does not report whether a node died
 // or left, so the leaving flag is announced first.
-func (g *Gossip) leave(list *memberlist.Memberlist) {
+func (g *Gossip) leave(list protocol) {
 	timeout := 4 * g.memberlistCfg.GossipInterval
 	g.mu.Lock()
 	g.ownAnnouncement.Leaving = true
@@ -141,7 +142,7 @@ func (g *Gossip) leave(list *memberlist.Memberlist) {
 // waitForMemberlistExit waits until memberlist's goroutines have ended. Shutdown stops all of them
 // immediately except the prober, which finishes its current probe, and those waiting to report a failed
 // indirect probe. Both end within the interval of a probe that started just before Shutdown.
-func (g *Gossip) waitForMemberlistExit(list *memberlist.Memberlist) {
+func (g *Gossip) waitForMemberlistExit(list protocol) {
 	if known, _ := g.members.counts(g.cfg.Name); g.cfg.SkipProbeWait || known == 0 {
 		return
 	}
@@ -191,4 +192,15 @@ func (g *Gossip) Stats() Stats {
 		StreamsRefused:  g.transport.refusedStreams.Load(),
 		Errors:          g.stats.errors.Load(),
 	}
+}
+
+// protocol is the part of [memberlist.Memberlist] that a Gossip uses. With the concrete type, the compiler would
+// generate its generic B-tree again for each package that can reach a Gossip.
+type protocol interface {
+	Join(addrs []string) (int, error)
+	UpdateNode(timeout time.Duration) error
+	Leave(timeout time.Duration) error
+	Shutdown() error
+	Ping(node string, addr net.Addr) (time.Duration, error)
+	GetHealthScore() int
 }

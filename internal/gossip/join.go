@@ -4,8 +4,6 @@ import (
 	"context"
 	"slices"
 	"time"
-
-	"github.com/hashicorp/memberlist"
 )
 
 const (
@@ -17,7 +15,7 @@ const (
 // keepJoined joins other nodes until ctx ends. On each tick, it uses the current member table to decide
 // which addresses to try. memberlist stops contacting dead nodes after a minute, so a longer partition
 // heals only because both sides keep retrying.
-func (g *Gossip) keepJoined(ctx context.Context, list *memberlist.Memberlist) {
+func (g *Gossip) keepJoined(ctx context.Context, list protocol) {
 	ticker := time.NewTicker(joinInterval)
 	defer ticker.Stop()
 	var lastAttempt time.Time // when addresses were last tried
@@ -44,7 +42,7 @@ func (g *Gossip) keepJoined(ctx context.Context, list *memberlist.Memberlist) {
 
 // join tries up to maxJoinAddresses addresses of missing nodes, starting at offset, and returns the offset
 // to start at next time.
-func (g *Gossip) join(ctx context.Context, list *memberlist.Memberlist, offset int) int {
+func (g *Gossip) join(ctx context.Context, list protocol, offset int) int {
 	var seeds []string
 	if g.cfg.Seeds != nil {
 		seeds = g.cfg.Seeds(ctx)

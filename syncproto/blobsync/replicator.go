@@ -16,6 +16,7 @@ import (
 
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/internal/blob"
+	"github.com/tradepost-crm/tradepost/internal/concurrency"
 )
 
 // waitTimeout is how long a caller waits for a transfer that makes no progress.
@@ -29,7 +30,7 @@ type Replicator struct {
 	holds    holds
 	tracker  tracker
 	traffic  traffic
-	sessions sync.Map // the inbound *session of each crm.NodeID
+	sessions concurrency.Map // the inbound *session of each crm.NodeID
 
 	appends    [64]sync.Mutex // serialize the writes to a client's upload, by owner
 	refreshing sync.Mutex     // keeps an older Cluster from replacing a newer one

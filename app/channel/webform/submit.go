@@ -8,7 +8,6 @@ import (
 	"net/url"
 	"slices"
 	"strings"
-	"sync"
 	"time"
 	"unicode/utf8"
 
@@ -22,6 +21,7 @@ import (
 	"github.com/tradepost-crm/tradepost/crm/catalog"
 	"github.com/tradepost-crm/tradepost/crm/field"
 	"github.com/tradepost-crm/tradepost/internal/auth"
+	"github.com/tradepost-crm/tradepost/internal/concurrency"
 	"github.com/tradepost-crm/tradepost/store"
 )
 
@@ -41,7 +41,7 @@ const (
 // A Service accepts the submissions at one node. It is safe for concurrent use.
 type Service struct {
 	addresses auth.Throttle
-	forms     sync.Map // *rate.Limiter by formLimit
+	forms     concurrency.Map // *rate.Limiter by formLimit
 	writer    channel.Writer
 }
 
