@@ -2,13 +2,17 @@ package bulk_test
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"testing"
+	"testing/synctest"
 
 	"github.com/tradepost-crm/tradepost/client"
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/fleet/discovery"
 	"github.com/tradepost-crm/tradepost/server/servertest"
 )
 
@@ -63,4 +67,27 @@ func TestJobs_OneList(t *testing.T) {
 	must(t, err)
 	must(t, n.Client.Jobs().Cancel(ctx, run))
 	n.WantColumn(t, "activity", "done == true", "subject", "Keep")
+}
+
+func TestJobs_RetryAtADrainedNode(t *testing.T) {
+	servertest.InVirtualTime(t, func(t *testing.T) {
+		master, branch := servertest.NewPair(t)
+		for _, n := range []*servertest.Node{master, branch} {
+			repair := n.Wrap(servertest.BeforeEdit(n.Backend(), func() error { return errors.New("broken") }))
+			job := servertest.ImportCSV(t, n.Jobs(), accountImport, "name\n"+n.Identity().Site+"\n")
+			repair()
+			synctest.Wait() // the node has applied its own record
+			n.HTTP().Serving().ApplyNodeRecord(discovery.Node{Drain: discovery.Command{Rev: 1}})
+			err := n.Client.Jobs().Retry(t.Context(), fmt.Sprint(job.ID))
+			if n == branch {
+				if !strings.Contains(fmt.Sprint(err), "tradepost node resume") {
+					t.Errorf("at the branch: got %v, want the advice to resume it", err)
+				}
+				n.HTTP().Serving().ApplyNodeRecord(discovery.Node{})
+				err = n.Client.Jobs().Retry(t.Context(), fmt.Sprint(job.ID))
+			}
+			must(t, err)
+			servertest.WantJob(t, n.Jobs(), servertest.AwaitJob(t, n.Jobs(), job.ID), api.JobDone, api.JobCounts{Created: 1})
+		}
+	})
 }

@@ -22,7 +22,7 @@ func (s *Server) jobRoutes() []route {
 		newRoute("GET /api/v1/jobs/{id}/status", "get_job_status", staff, app.AuditRead,
 			handleCall(j.Status), "Get the status of a job of any kind", whileDrained),
 		newRoute("DELETE /api/v1/jobs/{id}", "remove_job", staff, app.AuditAction,
-			handleCall(j.Remove), "Remove a job that is not running; its records are kept"),
+			handleCall(j.Remove), "Remove a job that is not running; its records are kept", whileDrained),
 		newRoute("POST /api/v1/jobs/{id}/analyze", "analyze_import", staff, app.AuditAction,
 			handleCall(j.Analyze), "Analyze the file and map its columns to fields", noDeadline, parsesUpload),
 		newRoute("POST /api/v1/jobs/{id}/plan", "plan_import", staff, app.AuditAction,
@@ -38,10 +38,11 @@ func (s *Server) jobRoutes() []route {
 		newRoute("POST /api/v1/jobs/{id}/cancel", "cancel_job", staff, app.AuditAction,
 			handleCall(j.Cancel), "Cancel a job; changes made so far are kept", whileDrained),
 		newRoute("POST /api/v1/jobs/{id}/retry", "retry_job", staff, app.AuditAction,
-			handleCall(j.Retry), "Continue a failed, canceled or waiting job now", idempotent),
+			handleCall(j.Retry), "Continue a failed, canceled or waiting job now", idempotent, continuesJob),
 		newRoute("GET /api/v1/job-queue", "job_queue_status", admins, app.AuditRead,
 			handleCall(j.QueueStatus), "Get the status of the job queue"),
-		newRoute("POST /api/v1/jobs/{id}/undo", "undo_job", staff, app.AuditAction, handleCall(j.Undo), "Undo an import", accepted, idempotent),
+		newRoute("POST /api/v1/jobs/{id}/undo", "undo_job", staff, app.AuditAction,
+			handleCall(j.Undo), "Undo an import", accepted, idempotent, continuesJob),
 		newRoute("GET /api/v1/jobs/{id}/failed", "download_failed_rows", staff, app.AuditRead, handleStream(func(x *exchange, in bulk.ID) error {
 			mediaType, write, err := j.FailedRows(x.ctx(), &x.call, in)
 			if err != nil {

@@ -58,6 +58,9 @@ const (
 	// an admin route that edits customer data; unlike other admin routes, it is rejected while the node is
 	// drained, to keep the outbox empty
 	editsCustomerData
+	// makes an existing job edit records. A drained master serves it. A drained branch does not, because it may be
+	// removed at any time, and edits in its outbox would be lost.
+	continuesJob
 	excludedFromDemand // not counted in the request rates that the placement planner uses
 	parsesUpload       // reads an import file; see concurrencyLimits
 	scansEntity        // may examine every record of an entity, so it is limited like a report

@@ -93,6 +93,13 @@ func (s *Server) serveClient(x *exchange) error {
 		s.serving.writesInProgress.Add(1)
 		defer s.serving.writesInProgress.Add(-1)
 	}
+	if self := s.serving.self.Load(); rt.has(continuesJob) && self.Drain.Issued() && !s.serving.restarting.Load() {
+		if s.cfg.App.Env().Master {
+			return rt.serve(x)
+		}
+		const format = "a drained branch makes no edits; run `tradepost node resume %d`, and then try again"
+		return &crm.Error{Code: crm.CodeGuard, Item: "job " + r.PathValue("id"), Message: fmt.Sprintf(format, self.Node)}
+	}
 	role := discovery.Platform
 	if x.call.Session != "" || rt.prefix == portalPath {
 		role = discovery.Application
