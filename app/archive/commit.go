@@ -20,6 +20,7 @@ type row struct {
 
 	stored   *crm.Record   // the record here, which commit updates; nil if there is none
 	versions []*crm.Record // the states that commit has yet to store, in order
+	unsent   bool          // the row is logged, but commit has stored none of its versions
 	skipped  string        // why it is not imported
 	err      error         // why it failed
 	notice   error         // how it differs from the archive, although it is imported
@@ -50,6 +51,7 @@ func (b *batcher) log(rows []*row) error {
 		if r.versions == nil {
 			continue
 		}
+		r.unsent = true
 		ref := r.versions[0].Ref()
 		if _, ok := b.logged[ref]; ok {
 			continue
@@ -103,6 +105,12 @@ func (b *batcher) results(e *crm.Entity, rows []*row) (out importer.Results) {
 		}
 	}
 	return out
+}
+
+// reportFailure reports the rows that a batch stored before it failed, in this run or an earlier one.
+func (b *batcher) reportFailure(rows []*row) {
+	unsent := func(r *row) bool { return r.unsent }
+	b.run.OnBatchFailed(b.results(nil, slices.DeleteFunc(slices.Clone(rows), unsent)).JobCounts)
 }
 
 // Limits on the mutations of an import. They delay the edits of users.
@@ -223,7 +231,7 @@ func send(ctx context.Context, node importer.Node, writes []write) error {
 		}
 		for _, w := range writes {
 			w.result.Stamp.Rev = receipt.Outcome.Rev
-			w.stored, w.err = w.result, nil
+			w.stored, w.unsent, w.err = w.result, false, nil
 		}
 		return nil
 	}

@@ -207,6 +207,7 @@ func (r *partReader) store(ctx context.Context, b *batcher, rows []*row) error {
 	}
 	for _, group := range r.commitOrder(rows) {
 		if err := commit(ctx, b.run.Node, group); err != nil {
+			b.reportFailure(rows)
 			return err
 		}
 	}

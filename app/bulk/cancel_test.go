@@ -59,6 +59,30 @@ func TestJobs_CancelCountsTheCurrentBatch(t *testing.T) {
 	}
 }
 
+func TestJobs_FailureCountsTheSavedRows(t *testing.T) {
+	t.Parallel()
+	node := newTestNode(t)
+	j, _ := node.startJobs(t.TempDir())
+	limit := node.edits + 1
+	node.beforeCommit = func() error {
+		if node.edits >= limit {
+			return errors.New("broken")
+		}
+		return nil
+	}
+	id := startImport(t, j, twoBatchFile("K"), accountSpec)
+	for _, moreEdits := range []int{0, 1, 1} {
+		job, want := waitForJob(t, j, id), api.JobCounts{Created: len(node.accounts())}
+		if job.Error == nil || want.Created == 0 || job.Counts != want || job.Reconciliation[0].Counts != want {
+			t.Errorf("got %+v and %+v, %v; want a failure with %+v", job.Counts, job.Reconciliation, job.Error, want)
+		}
+		limit += moreEdits
+		_, err := j.Retry(t.Context(), id, app.Caller{Actor: "ana"})
+		must(t, err)
+	}
+	servertest.WantJob(t, j, waitForJob(t, j, id), api.JobDone, api.JobCounts{Created: 110, Updated: 1})
+}
+
 // A lateEditNode fails its second edit after submitting it, and reports an earlier position until lateSeq is cleared.
 type lateEditNode struct {
 	app.Node

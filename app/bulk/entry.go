@@ -41,6 +41,9 @@ type checkpoint struct {
 	RetryOffset           int64   `json:"retried"`       // like Offset, but for the second pass
 	AwaitedSeq            crm.Seq `json:"awaits"`        // the node's newest mutation when the job last ran; a pending job waits for its outcome
 
+	// What the batch after Offset stored before it failed. The job's counts include it until the batch is done.
+	FailedBatch api.JobCounts `json:"failed_batch,omitzero"`
+
 	// The node's position at the end of the last run.
 	EndTimeline uint64  `json:"end_timeline"`
 	EndRev      crm.Rev `json:"end_rev"`

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/tradepost-crm/tradepost/app/importer"
+	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/internal/crashloop"
 )
 
@@ -98,6 +99,7 @@ func (rn *runner) openStep(ctx context.Context, entry *jobEntry, planned importe
 	r.File, r.Entity = planned.File, planned.Entity
 	rn.table.mu.Lock()
 	defer rn.table.mu.Unlock()
+	r.Counts.Add(entry.FailedBatch)
 	entry.Reconciliation[entry.step()] = r
 	return step, nil
 }
@@ -136,6 +138,7 @@ func (s *stepRun) execute(ctx context.Context) (err error) {
 	run.From, s.lastSave = entry.Offset, time.Now()
 	run.Log = func(list []importer.Edit) error { return s.log(ctx, list) }
 	run.OnBatchDone = func(offset int64, results importer.Results) error { return s.addBatch(ctx, offset, results) }
+	run.OnBatchFailed = s.countFailedBatch
 	if entry.TentativeResultsBytes > 0 {
 		run.FirstPendingSeq = entry.Windows[0].First
 	}
@@ -174,15 +177,32 @@ func (s *stepRun) log(ctx context.Context, list []importer.Edit) error {
 	return s.cluster.publishBatch(ctx, s.entry)
 }
 
+// countFailedBatch counts the records that a batch stored before it failed. A later attempt can fail before it has
+// found them all, so no count decreases.
+func (s *stepRun) countFailedBatch(stored api.JobCounts) {
+	if s.run.Retry != nil { // the first pass has counted these rows
+		return
+	}
+	s.table.mu.Lock()
+	defer s.table.mu.Unlock()
+	earlier := s.entry.FailedBatch
+	s.entry.setFailedBatch(api.JobCounts{
+		Created: max(earlier.Created, stored.Created),
+		Updated: max(earlier.Updated, stored.Updated),
+		Linked:  max(earlier.Linked, stored.Linked),
+	})
+}
+
 // addBatch stores the results of a batch, and advances the checkpoint of the current pass to offset.
 func (s *stepRun) addBatch(ctx context.Context, offset int64, results importer.Results) error {
 	entry := s.entry
 	pendingBytes, err := s.appendTentativeResults(context.WithoutCancel(ctx), s.run.Node, entry, results.Tentative)
-	if err != nil {
-		return diskError("import", err)
+	var failedBytes int64
+	if err == nil {
+		failedBytes, err = s.failedRows.add(results.Problems)
 	}
-	failedBytes, err := s.failedRows.add(results.Problems)
 	if err != nil {
+		s.countFailedBatch(results.JobCounts)
 		return diskError("import", err)
 	}
 	s.table.mu.Lock()

@@ -30,6 +30,7 @@ func countRows(entry *jobEntry, results importer.Results) {
 	if j.File.Archive {
 		file = j.Reconciliation[entry.step()].File
 	}
+	entry.setFailedBatch(api.JobCounts{})
 	j.Counts.Add(results.JobCounts)
 	results.AddTo(&j.Reconciliation[entry.step()])
 	for _, p := range results.Problems {
@@ -67,6 +68,14 @@ func addDifferences(j *api.Job, list []api.SkippedRecord) {
 func (e *jobEntry) addCounts(n api.JobCounts) {
 	e.Counts.Add(n)
 	e.Reconciliation[e.step()].Counts.Add(n)
+}
+
+// setFailedBatch replaces the counts of the failed batch, also in the totals.
+func (e *jobEntry) setFailedBatch(n api.JobCounts) {
+	change := n
+	change.Subtract(e.FailedBatch)
+	e.addCounts(change)
+	e.FailedBatch = n
 }
 
 func countReason(j *api.Job, code crm.Code, subject string) {

@@ -210,7 +210,7 @@ func (l *attachmentList) flush(ctx context.Context, run Run, batch []*attachment
 			if err := r.plan(rd); err != nil {
 				return err
 			}
-			if r.created = r.values != nil || logged[r.id]; r.values != nil {
+			if r.created = r.values == nil && logged[r.id]; r.values != nil {
 				missing = append(missing, r)
 			}
 			if r.values != nil && !logged[r.id] {
@@ -226,12 +226,13 @@ func (l *attachmentList) flush(ctx context.Context, run Run, batch []*attachment
 	if err == nil {
 		err = l.create(ctx, run, missing)
 	}
-	if err != nil {
-		return err
-	}
 	var results Results
 	for _, r := range batch {
 		r.addTo(&results)
+	}
+	if err != nil {
+		run.OnBatchFailed(results.JobCounts)
+		return err
 	}
 	return run.OnBatchDone(batch[len(batch)-1].row.end, results)
 }
@@ -353,7 +354,11 @@ func (l *attachmentList) create(ctx context.Context, run Run, rows []*attachment
 		for _, r := range rows {
 			req.Ops = append(req.Ops, r.op())
 		}
-		return commitAndAwait(ctx, run.Node, req)
+		err := commitAndAwait(ctx, run.Node, req)
+		for _, r := range rows {
+			r.created = err == nil
+		}
+		return err
 	}, func(r *attachmentRow, err error) error {
 		if code := crm.CodeOf(err); code == app.CodeFileQuota || code == api.CodeOrgQuota {
 			return err // every further row would fail too, and a stopped job can be resumed

@@ -29,12 +29,38 @@ func (r *runner) resetBatch() {
 	r.results.sums = amountSums{}
 }
 
-// flush processes the batch and reports its results. If the node fails, no results are reported. The
+// flush processes the batch and reports its results. If the node fails, it reports only what was stored. The
 // resumed import then uses the edit log to recognize the edits that were already applied.
 func (r *runner) flush(ctx context.Context) error {
 	if len(r.items) == 0 {
 		return nil
 	}
+	if err := r.processLevels(ctx); err != nil {
+		if !r.DryRun {
+			r.OnBatchFailed(r.storedCounts())
+		}
+		return err
+	}
+	err := r.OnBatchDone(r.items[len(r.items)-1].row.end, r.results)
+	r.resetBatch()
+	return err
+}
+
+// storedCounts counts the records that the batch has stored so far.
+func (b *batch) storedCounts() api.JobCounts {
+	n := api.JobCounts{Linked: b.results.Linked}
+	for _, it := range b.items {
+		switch outcomeOf(it) {
+		case Created:
+			n.Created++
+		case Updated:
+			n.Updated++
+		}
+	}
+	return n
+}
+
+func (r *runner) processLevels(ctx context.Context) error {
 	for _, items := range r.levels {
 		if err := r.process(ctx, items); err != nil {
 			return err
@@ -48,9 +74,7 @@ func (r *runner) flush(ctx context.Context) error {
 		}
 		r.updateCaches(items)
 	}
-	err := r.OnBatchDone(r.items[len(r.items)-1].row.end, r.results)
-	r.resetBatch()
-	return err
+	return nil
 }
 
 // process determines the changes for the rows of a level and commits them.

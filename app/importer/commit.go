@@ -86,7 +86,8 @@ func (r *runner) commit(ctx context.Context, steps []*step) error {
 				if err := groupCtx.Err(); err != nil {
 					return err
 				}
-				if err := concurrency.CatchPanic(r.Logger, func() error { return r.sendAll(groupCtx, chunk) }); err != nil {
+				// The failure of another mutation does not interrupt this one, whose outcome would then be unknown.
+				if err := concurrency.CatchPanic(r.Logger, func() error { return r.sendAll(ctx, chunk) }); err != nil {
 					return err
 				}
 			}

@@ -176,14 +176,12 @@ func (r *runner) commitWithTargets(ctx context.Context, steps []*step) error {
 			return err
 		}
 	}
-	if err := r.commit(ctx, steps); err != nil {
-		return err
-	}
+	err := r.commit(ctx, steps)
 	for _, nt := range targets {
 		if nt.created || r.DryRun {
 			r.countLinkTarget(nt.step.edit, nt.seqs)
 			r.linkTargets[nt.key()] = []candidate{{nt.id, nt.value}}
 		}
 	}
-	return nil
+	return err
 }

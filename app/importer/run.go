@@ -62,6 +62,9 @@ type Run struct {
 	Log func([]Edit) error
 	// OnBatchDone is called with the results of each batch. By then, every row up to offset has an outcome.
 	OnBatchDone func(offset int64, results Results) error
+	// OnBatchFailed is called instead if the run ends within a batch, unless it is a dry run. Only Created,
+	// Updated and Linked are valid: they count what the batch has stored. A resumed run counts that again.
+	OnBatchFailed func(stored api.JobCounts)
 }
 
 // An Edit is the creation or update of one record.
