@@ -71,6 +71,9 @@ func (s *stepRun) confirm(ctx context.Context) (err error) {
 		if err := s.step.Run(ctx, *run); err != nil {
 			return err
 		}
+		if err := run.Retry.DismissRetried(ctx, *run, s.cfg.App.Env().Self, entry.Windows.contains); err != nil {
+			return err
+		}
 	}
 	missing, err := run.Retry.CountMissingLinkTargets(ctx, run.Node)
 	if err != nil {

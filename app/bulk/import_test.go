@@ -187,6 +187,7 @@ func TestImport_MasterChangedMeanwhile(t *testing.T) {
 		j := servertest.Start(t, branch.Settings).Jobs()
 		servertest.WantJob(t, j, servertest.AwaitJob(t, j, revoked.ID),
 			api.JobDone, api.JobCounts{Failed: 2}, "2 forbidden", "3 forbidden")
+		master.WantColumn(t, "review", `actor == "bob@example.com"`, "status", "open") // the rows have no items of their own
 		servertest.WantJob(t, j, servertest.AwaitJob(t, j, merged.ID),
 			api.JobDone, api.JobCounts{Created: 1, Updated: 2, Partial: 1}, "2 duplicate_key")
 		got := accountNames(t, master, "")
@@ -292,6 +293,8 @@ func TestImport_Online(t *testing.T) {
 		job := servertest.ImportCSV(t, branch.Jobs(), spec, "external_id,last_name,firm\nQ0,Berg,H0\nQ1,Dahl,H1\nQ2,Lund,H2\n")
 		servertest.WantJob(t, branch.Jobs(), job, api.JobDone, api.JobCounts{Created: 2, Failed: 1, Linked: 2}, "3 duplicate_key")
 		wantNames(t, "H", map[string]string{"H0": "H0", "H1": "Held H1", "H2": "H2"})
+		branch.WantColumn(t, "review", `intent == "contact.import"`, "status", "dismissed", "open")
+		branch.WantColumn(t, "review", `intent == "contact.import" && status == "open"`, "entity", "contact")
 	})
 	t.Run("FailedRowCreatesNoLink", func(t *testing.T) {
 		spec := api.ImportSpec{Entity: "contact", Map: []string{"firm=account.external_id", "firm=account.name"}, CreateLinks: []string{"account"}}

@@ -18,8 +18,9 @@ type Retry struct {
 	firstPassCounts map[int]api.JobCounts // by line: what the first pass counted
 	merged          map[int]bool          // by line: the masters merged the row's record into a duplicate
 	linkTargets     []Tentative
-	logged          map[editKey]bool      // whether an edit is already in the edit log; tracked only for unconfirmed records
-	retriedIDs      map[crm.RecordID]bool // ids of the retried rows read so far
+	rowsBySeq       map[crm.Seq][]crm.RecordRef // the records of the rows that depend on each mutation of the first pass
+	logged          map[editKey]bool            // whether an edit is already in the edit log; tracked only for unconfirmed records
+	retriedIDs      map[crm.RecordID]bool       // ids of the retried rows read so far
 }
 
 type editKey struct {
@@ -30,11 +31,15 @@ type editKey struct {
 // NewRetry returns a Retry for the rows that [Unconfirmed] returned.
 func NewRetry(unconfirmed []Tentative) *Retry {
 	r := &Retry{firstPassCounts: map[int]api.JobCounts{}, merged: map[int]bool{}, logged: map[editKey]bool{}, retriedIDs: map[crm.RecordID]bool{}}
+	r.rowsBySeq = map[crm.Seq][]crm.RecordRef{}
 	for _, t := range unconfirmed {
 		if t.Line == 0 {
 			r.linkTargets = append(r.linkTargets, t)
 		} else {
 			r.firstPassCounts[t.Line], r.merged[t.Line] = t.Counts, t.Merged
+			for _, seq := range t.Seqs {
+				r.rowsBySeq[seq] = append(r.rowsBySeq[seq], crm.RecordRef{Entity: t.Entity, ID: t.Record})
+			}
 		}
 		r.logged[editKey{t.Record, true}], r.logged[editKey{t.Record, false}] = false, false
 	}

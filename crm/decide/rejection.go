@@ -98,7 +98,7 @@ func (d *decider) rejectedDecision(rej *rejection) (crm.Decision, error) {
 	d.setField(item, crm.ReviewInternal, crm.InternalValues(d.Schema(), ops))
 	d.setField(item, crm.ReviewDependsOn, crm.LinkValue(rej.dependsOn))
 	if len(d.m.Ops) > 0 {
-		d.setSubject(item, d.firstOpOn(rej.record))
+		d.setSubject(item, d.subjectOp(rej.record))
 	}
 	if err := placeRejection(d, item, rej); err != nil {
 		return crm.Decision{}, err
@@ -135,8 +135,12 @@ func (d *decider) rejectedDecision(rej *rejection) (crm.Decision, error) {
 	return dec, nil
 }
 
-// firstOpOn returns the first op on r, or the mutation's first op if there is none.
-func (d *decider) firstOpOn(r *crm.Record) *crm.Op {
+// subjectOp returns the op that a rejection is about: the first op on r, which may be nil, or else the first of all.
+// For an import it is the last, because its rows follow the records that are created for their links.
+func (d *decider) subjectOp(r *crm.Record) *crm.Op {
 	i := slices.IndexFunc(d.m.Ops, func(op crm.Op) bool { return r != nil && op.Ref() == r.Ref() })
+	if i < 0 && strings.HasSuffix(d.m.Intent, crm.IntentImportSuffix) {
+		i = len(d.m.Ops) - 1
+	}
 	return &d.m.Ops[max(i, 0)]
 }
