@@ -100,8 +100,13 @@ func (l Locale) Date(t time.Time) string {
 	if l == English || l == "en-US" || l == "en-CA" || l == "en-PH" { // the month comes first
 		name = "en-US"
 	}
-	if calendar := calendars()[name]; calendar != nil {
-		return calendar.FmtDateLong(t)
+	calendar := calendars()[name]
+	if calendar == nil {
+		return t.Format(time.DateOnly)
 	}
-	return t.Format(time.DateOnly)
+	date := calendar.FmtDateLong(t)
+	if name == "fr" && t.Day() == 1 { // French requires this ordinal, which the CLDR pattern lacks
+		return "1er" + strings.TrimPrefix(date, "1")
+	}
+	return date
 }

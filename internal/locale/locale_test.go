@@ -26,6 +26,19 @@ func TestFormats(t *testing.T) {
 	}
 }
 
+func TestDate_FirstOfTheMonth(t *testing.T) {
+	first := time.Date(2026, 3, 1, 0, 0, 0, 0, time.UTC)
+	for l, want := range map[Locale]string{
+		"fr":    "1er mars 2026, 11 mars 2026",
+		"fr-CA": "1er mars 2026, 11 mars 2026",
+		"en-GB": "1 March 2026, 11 March 2026",
+	} {
+		if got := l.Date(first) + ", " + l.Date(first.AddDate(0, 0, 10)); got != want {
+			t.Errorf("%s: got %q, want %q", l, got, want)
+		}
+	}
+}
+
 func TestMoney_NeverRounds(t *testing.T) {
 	for want, v := range map[string]crm.Value{
 		"$92,233,720,368,547,758.07": crm.DecimalValue(1<<63-1, 2, "USD"),
