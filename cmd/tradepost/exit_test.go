@@ -113,6 +113,7 @@ func TestUsageErrors(t *testing.T) {
 		{"node check --dir /does/not/exist", "no node in this directory"},
 		{"schema field update account rating --required", "update: no such command"},
 		{"report order --mesure count", "--mesure: no such flag"},
+		{"help job retyr", "retyr: no such command"},
 		{"wan cut", "SITE: missing required argument"},
 	} {
 		r := tradepost(t, d, "", strings.Fields(c.args)...)
@@ -125,6 +126,17 @@ func TestUsageErrors(t *testing.T) {
 		}
 		if r.stdout != "" {
 			t.Errorf("tradepost %s: unexpected stdout with an error:\n%s", c.args, r.stdout)
+		}
+	}
+}
+
+func TestHelp_AsACommand(t *testing.T) {
+	t.Parallel()
+	for _, line := range []string{"help", "help job", "help job retry", "node help drain", "help import account"} {
+		withFlag := strings.Replace(line, "help", "", 1) + " --help"
+		got, want := mustRun(t, nil, strings.Fields(line)...), mustRun(t, nil, strings.Fields(withFlag)...)
+		if got != want {
+			t.Errorf("tradepost %s: got\n%s\nwant\n%s", line, got, want)
 		}
 	}
 }

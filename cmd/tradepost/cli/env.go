@@ -229,17 +229,33 @@ func invalidTokenRune(r rune) bool { return r <= ' ' || r > '~' }
 const RunnableGroupAnnotation = "runs-alone"
 
 // CommandGroup adds children to cmd as subcommands and returns cmd. Without arguments, cmd prints its
-// help. An unknown subcommand is a usage error.
+// help, and with "help COMMAND", that of a subcommand. An unknown subcommand is a usage error.
 func CommandGroup(cmd *cobra.Command, children ...*cobra.Command) *cobra.Command {
 	cmd.Args = cobra.ArbitraryArgs
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		if len(args) == 0 {
 			return cmd.Help()
 		}
+		if args[0] == "help" { // not a command, because cobra lists one with this name even if it is hidden
+			return printHelp(cmd, args[1:])
+		}
 		return unknownCommandError(cmd, args[0])
 	}
 	cmd.AddCommand(children...)
 	return cmd
+}
+
+// printHelp prints what --help prints for the command at a path below group.
+func printHelp(group *cobra.Command, path []string) error {
+	cmd, rest, err := group.Find(path)
+	if err != nil {
+		return UsageError("help", "%s", err)
+	}
+	if _, runnable := cmd.Annotations[RunnableGroupAnnotation]; len(rest) > 0 && cmd.HasSubCommands() && !runnable {
+		return unknownCommandError(cmd, rest[0])
+	}
+	cmd.InitDefaultHelpFlag()
+	return cmd.Help()
 }
 
 func unknownCommandError(group *cobra.Command, name string) error {
