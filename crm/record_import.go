@@ -69,7 +69,7 @@ func (r *Record) ImportUndone() bool {
 	return c != nil && c.Stamp.Edit() == r.Stamp.Edit()
 }
 
-// Replaces reports whether r was created anew after old, an earlier record with its ID; see [Record.ImportUndone].
+// Replaces reports whether r was created again after old, an earlier record with its ID; see [Record.ImportUndone].
 func (r *Record) Replaces(old *Record) bool {
 	was, now := old.Cell(FieldCreatedAt), r.Cell(FieldCreatedAt)
 	return was != nil && now != nil && was.Stamp.Edit() != now.Stamp.Edit()

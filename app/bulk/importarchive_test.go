@@ -71,8 +71,8 @@ func TestImport_ArchiveUsesTheOwnersTerritory(t *testing.T) {
 		master, branch := servertest.NewPair(t)
 		master.Create(t, "user", api.Fields{"name": "Kari", "email": "kari@example.com", "site": "lisbon", "roles": []string{"sales"}})
 		job := importArchive(t, master, "User.csv", "Id,Name,Email,SystemModstamp\n005K,Kari,kari@example.com,\n005O,Ola,ola@example.com,\n",
-			"Account.csv", "Id,Name,OwnerId\n001K,Hers,005K\n001O,His,005O\n",
-			"Contact.csv", "Id,LastName,AccountId,OwnerId\n003A,Alone,,005K\n003B,At hers,001K,005O\n003C,At his,001O,005K\n")
+			"Account.csv", "Id,Name,OwnerId\n001K,Hers,005K\n001O,Other,005O\n",
+			"Contact.csv", "Id,LastName,AccountId,OwnerId\n003A,Alone,,005K\n003B,At hers,001K,005O\n003C,At other,001O,005K\n")
 		if got := fmt.Sprint(job.Plan.Warnings); !strings.Contains(got, "stay at head office (Ola)") {
 			t.Errorf("got the warnings %s", got)
 		}

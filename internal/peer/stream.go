@@ -34,7 +34,7 @@ type Stream struct {
 	first     net.Conn // identifies the peer; may be closed
 	isClient  bool
 	timeout   time.Duration                        // of each connection; 0 means none
-	reconnect func(context.Context) (*link, error) // returns the next connection, after the greetings
+	reconnect func(context.Context) (*link, error) // returns the next connection, after the handshake
 	ctx       context.Context                      // ends with the stream; its cause is the stream's error
 	cancel    context.CancelCauseFunc
 

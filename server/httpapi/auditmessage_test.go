@@ -34,7 +34,7 @@ func newMessageServer(t *testing.T) (m *permissionMatrix, account, contact, invo
 
 func TestAudit_ReadingEmailIsReadingTheCustomer(t *testing.T) {
 	m, account, contact, _ := newMessageServer(t)
-	stranger := m.create(t, "system", "contact", `{"last_name":"Other","account":%q}`, account)
+	unrelated := m.create(t, "system", "contact", `{"last_name":"Other","account":%q}`, account)
 	email := m.create(t, "system", "activity", `{"kind":"email","subject":"Quokka","body":"Private","at":"2026-01-01T10:00:00Z","contact":%q}`, contact)
 	m.create(t, "system", "permission", `{"role":"intern","entity":"activity","read":"all","export":"all","hidden":["contact"]}`)
 	m.create(t, "system", "permission", `{"role":"intern","entity":"account","read":"all"}`)
@@ -48,7 +48,7 @@ func TestAudit_ReadingEmailIsReadingTheCustomer(t *testing.T) {
 			"search?q=Quokka", "export?entity=activity&fields=body", "reports?entity=activity&group=subject"} {
 			events := startAudit(t, m)
 			m.do(t, actor, "GET", "/api/v1/"+path, "", 200)
-			for id, want := range map[string]bool{account: true, contact: true, stranger: false} {
+			for id, want := range map[string]bool{account: true, contact: true, unrelated: false} {
 				if got := len(events("actor="+actor+"&record="+id)) > 0; got != want {
 					t.Errorf("%s, %s: logged for %s: got %t, want %t", actor, path, id, got, want)
 				}

@@ -1,6 +1,6 @@
 // Package upstream chooses the master or relay that a replica connects to.
 //
-// A [Selector] measures the round-trip time (RTT) to each candidate, and is told how each session went. It ranks the
+// A [Selector] measures the round-trip time (RTT) to each candidate, and receives each session's result. It ranks the
 // candidates for the next session, and says when the current one should end. It never opens or ends a session itself.
 package upstream
 
