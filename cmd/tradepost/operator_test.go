@@ -96,8 +96,9 @@ func checkDebugBundleHasNoSecrets(t *testing.T, d *testNode, dir string) {
 	mustRun(t, d, "search", canaries[4])
 	password, config, bundle := filepath.Join(dir, "mail.password"), filepath.Join(dir, "tradepost.yaml"), filepath.Join(t.TempDir(), "debug.tar.gz")
 	must(t, os.WriteFile(password, []byte(canaries[3]), 0o600))
-	must(t, os.WriteFile(config, fmt.Appendf(nil,
-		"dir: %s\ncity: Allowedville\nweb_address: https://hq.example.com\nhost:\n  mail: {server: 'mail.example.com:587', from: %s, user: %s, password_file: %s}\n", dir, canaries[1], canaries[2], password), 0o600))
+	const settings = "dir: %s\ncity: Allowedville\nweb_address: https://hq.example.com\n" +
+		"host:\n  mail: {server: 'mail.example.com:587', from: %s, user: %s, password_file: %s}\n"
+	must(t, os.WriteFile(config, fmt.Appendf(nil, settings, dir, canaries[1], canaries[2], password), 0o600))
 	canaries = append(canaries, strings.TrimSpace(string(readFile(t, d.tokenFile))), strings.TrimSpace(mustRun(t, d, "token", "create", "--site", "hq")))
 	for _, key := range []string{"ca.key", "node.key"} {
 		canaries = append(canaries, strings.Split(string(readFile(t, filepath.Join(dir, key))), "\n")[2])

@@ -43,7 +43,8 @@ func TestReference(t *testing.T) {
 }
 
 func cliReference(t *testing.T, page *strings.Builder) {
-	fmt.Fprintf(page, "# CLI reference\n\nThis page contains the `--help` of every command. The flags of the first section apply to all of them.\n\n```text\n%s```\n",
+	fmt.Fprintf(page, "# CLI reference\n\nThis page contains the `--help` of every command. "+
+		"The flags of the first section apply to all of them.\n\n```text\n%s```\n",
 		mustRun(t, nil, "--help"))
 	walkCommands(commandTree(), func(cmd *cobra.Command) {
 		path := strings.Fields(cmd.CommandPath())[1:]

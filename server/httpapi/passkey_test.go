@@ -41,7 +41,8 @@ func TestPasskey_WorksAtEveryNode(t *testing.T) {
 	b.open(hq + "/signin")
 	b.waitUntil(`document.readyState === "complete" && document.getElementById("signin")`)
 	b.eval(`{ const f = document.getElementById("signin"); f.email.value = "ana@example.com"; f.password.value = "` + testPassword + `"; f.requestSubmit(); }`)
-	b.waitUntil(`location.pathname === "/signin/account" && document.getElementById("actor").textContent === "ana@example.com" && !document.querySelector("main").hidden`)
+	b.waitUntil(`location.pathname === "/signin/account" &&
+		document.getElementById("actor").textContent === "ana@example.com" && !document.querySelector("main").hidden`)
 	b.eval(`document.getElementById("add-passkey").click()`)
 	b.waitUntil(`document.getElementById("credentials").innerText.includes("Passkey")`)
 

@@ -151,7 +151,8 @@ func TestBackPressure(t *testing.T) {
 			t.Errorf("%d decisions, want %d", got, branches*edits)
 		}
 		growth := int64(peak) - int64(before)
-		t.Logf("%d branches with %d KiB each: slowest acknowledgment %v, %d edits waited after %v, %d pushes rejected, live heap at most %d MiB more with both ends, all decided after %v",
+		t.Logf("%d branches with %d KiB each: slowest acknowledgment %v, %d edits waited after %v, "+
+			"%d pushes rejected, live heap at most %d MiB more with both ends, all decided after %v",
 			branches, edits*size>>10, slowest, waiting, (edits-offline)*time.Second, busy, growth>>20, time.Since(start).Round(time.Second))
 		if slowest > 100*time.Millisecond {
 			t.Errorf("an edit was acknowledged after %v", slowest)

@@ -61,7 +61,9 @@ func TestNetns_LeaderCutOff(t *testing.T) {
 		healedAt := time.Now()
 		awaitFollower(ctx, t, oldLeader)
 		reads.await(ctx, t, oldLeader.Name)
-		t.Logf("%s cut off (direction %d, from all nodes: %v): %s became leader after %v, edits were committed after %v, the old leader rejoined %v after the heal", oldLeader.Name, cut.direction, cut.fromAllNodes,
+		t.Logf("%s cut off (direction %d, from all nodes: %v): %s became leader after %v, "+
+			"edits were committed after %v, the old leader rejoined %v after the heal",
+			oldLeader.Name, cut.direction, cut.fromAllNodes,
 			newLeader.Name, electionTime.Round(time.Millisecond), commitTime.Round(time.Millisecond), time.Since(healedAt).Round(time.Millisecond))
 	}
 	reads.stop()
