@@ -12,14 +12,14 @@ export function useIsMaster(): boolean | undefined {
 
 // HeadOfficeNotice explains on a replica that the page is read-only, and links to the same page on a
 // master.
-export function HeadOfficeNotice({ reason }: { reason?: string }) {
+export function HeadOfficeNotice({ title, reason }: { title?: string; reason?: string }) {
   const isMaster = useIsMaster();
   const { data: nodes = [] } = useFleet();
   if (isMaster !== false) return null;
   const master = nodes.find((n) => n.role === "master" && n.http_address && n.reachability !== "unreachable");
   const { protocol, pathname, search } = window.location;
   return (
-    <Alert color="blue" title={i18n.t("These settings are managed at head office")}>
+    <Alert color="blue" title={title ?? i18n.t("These settings are managed at head office")}>
       {reason ??
         i18n.t(
           "They are read-only at branches, so that someone with access to a branch server cannot grant themselves permissions.",

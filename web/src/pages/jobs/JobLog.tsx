@@ -5,12 +5,12 @@ import { useEntity } from "../../api/hooks";
 import type { Job } from "../../api/imports";
 import { cancelJob, type QueuedJob, retryJob } from "../../api/queue";
 import { useUserName } from "../../api/records";
-import { numberFormat } from "../../ui/format";
 import { AnchorLink } from "../../ui/links";
 import { Tag } from "../../ui/Tag";
 import { JobStatus } from "../import/ImportHistory";
 import { Log, RequestButton } from "./Log";
 import { formatTime, LogEntry } from "./LogEntry";
+import { currentError, progressText } from "./summary";
 
 const stateLabels = () => ({
   waiting: i18n.t("Queued"),
@@ -38,13 +38,6 @@ const kindLabels = (): Record<string, string> => ({
   consent_email: i18n.t("Consent confirmation"),
   reencrypt: i18n.t("Re-encryption"),
 });
-
-function progressText({ done, total }: { done: number; total?: number }): string {
-  const { format } = numberFormat();
-  return total
-    ? i18n.t("{done} of {total}", { done: format(done), total: format(total) })
-    : i18n.t("Processed: {done}", { done: format(done) });
-}
 
 // JobLog lists all jobs, or only the deliveries of a webhook.
 export function JobLog({ webhook, emptyHint }: { webhook?: string; emptyHint: string }) {
@@ -75,12 +68,12 @@ function JobEntry({ job, title }: { job: QueuedJob; title: string }) {
   const entity = useEntity(bulk?.mass?.entity ?? "");
   const isStopped = state === "failed" || state === "canceled";
   const time = formatTime(job.time);
-  const error = bulk?.error?.message ?? attempts.at(-1)?.error;
+  const error = currentError(job);
   const notes = [
     state === "waiting" && (!bulk || bulk.retry_at) ? i18n.t("Scheduled for {time}", { time }) : time,
     bulk && userName(bulk.actor),
     attempts.length > 0 && i18n.t("Attempts: {n}", { n: attempts.length }),
-    job.progress && progressText(job.progress),
+    job.progress && progressText(job.kind, job.progress),
   ];
   const retryLabels = {
     waiting: (bulk ? bulk.retry_at : error) && i18n.t("Run now"), // without an error, the job is meant to wait
@@ -110,7 +103,7 @@ function JobEntry({ job, title }: { job: QueuedJob; title: string }) {
       <ol>
         {attempts.map((attempt) => (
           <li key={attempt.at}>
-            {attempt.error ?? i18n.t("Completed")}
+            {attempt.error === "canceled" ? i18n.t("Canceled") : (attempt.error ?? i18n.t("Completed"))}
             <Text size="xs" c="dimmed">
               {i18n.t("{time} on node {node}, {ms} ms", {
                 time: formatTime(attempt.at),

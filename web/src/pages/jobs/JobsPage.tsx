@@ -5,16 +5,22 @@ import { api } from "../../api/client";
 import { refreshPolled, useQueueStatus } from "../../api/queue";
 import { ActionDialog } from "../../ui/form/ActionDialog";
 import { numberFormat } from "../../ui/format";
-import { useIsMaster } from "../../ui/HeadOffice";
+import { HeadOfficeNotice, useIsMaster } from "../../ui/HeadOffice";
 import { PageHeader, Panel } from "../../ui/Panel";
 import { JobLog } from "./JobLog";
-import { MasterOnly } from "./MasterOnly";
+import { PausedNotice } from "./MasterOnly";
 
 // JobsPage shows the jobs of the masters, or those of this branch.
 export const JobsPage = () => (
   <Stack maw={960}>
     <PageHeader title={i18n.t("Jobs")} />
-    <MasterOnly />
+    <HeadOfficeNotice
+      title={i18n.t("This page shows only the jobs of this branch")}
+      reason={i18n.t(
+        "Imports and mass updates that were started here are listed below. All other jobs run at head office.",
+      )}
+    />
+    <PausedNotice />
     <Queue />
   </Stack>
 );

@@ -19,7 +19,8 @@ export function MasterOnly({ children }: { children?: ReactNode }) {
   );
 }
 
-function PausedNotice() {
+// PausedNotice warns if the queue is paused.
+export function PausedNotice() {
   const reason = useQueueStatus().data?.paused;
   if (!reason) return null;
   return (
