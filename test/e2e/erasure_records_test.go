@@ -260,7 +260,7 @@ func (e *employer) addOwnRecords(p *individual) {
 	}
 }
 
-// addMentions mentions the person in a note, and in three other kinds of records that are not theirs.
+// addMentions mentions the person in a note, and in three other entities that are not theirs.
 func (e *employer) addMentions(p *individual) {
 	e.note(e.sentence(p.textForms()...))
 	text, markup := e.sentence(e.pick(p.textForms()), p.email), "<p>"+e.sentence(p.htmlForms()...)+"</p>"
