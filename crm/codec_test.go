@@ -143,3 +143,17 @@ func TestMutation_Gap(t *testing.T) {
 		t.Error("decoded a mutation that is in its own gap")
 	}
 }
+
+func TestMutation_Original(t *testing.T) {
+	m := sampleMutation(sampleTimeline)
+	m.Original = crm.Original{m.Seq - 1, crm.ChainHash{1, 15: 2}}
+	for _, m.Gap = range []crm.SeqRange{{}, {7, 8}} {
+		if got, err := crm.DecodeMutation(crm.AppendMutation(nil, m)); err != nil || got.Original != m.Original || got.Gap != m.Gap {
+			t.Errorf("got %+v, %v; want %+v", got, err, m)
+		}
+	}
+	m.Original.Seq = m.Seq
+	if _, err := crm.DecodeMutation(crm.AppendMutation(nil, m)); err == nil {
+		t.Error("decoded a mutation that is its own original")
+	}
+}

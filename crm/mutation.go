@@ -62,10 +62,23 @@ type Mutation struct {
 	// Gap holds the node's earlier mutations that may come from another copy of its disk. The author's replica had
 	// them only if KnownRev covers them. It is zero unless the disk was rolled back or cloned.
 	Gap SeqRange
+
+	// Original is zero unless the mutation was renumbered.
+	Original Original
 }
 
-// mutationHasGap is set in the first byte of an encoded Mutation if Gap follows the intent.
-const mutationHasGap = 0x80
+// An Original identifies a mutation as it was first saved. It is the same on every copy of a disk, however each
+// copy has renumbered the mutation.
+type Original struct {
+	Seq   Seq
+	Chain ChainHash // the node's chain hash after the mutation
+}
+
+// These flags in the first byte of an encoded Mutation say which optional fields follow the intent.
+const (
+	mutationHasGap      = 0x80
+	mutationHasOriginal = 0x40
+)
 
 // A SeqRange is the sequence numbers from First to Last, inclusive. The zero value is empty.
 type SeqRange struct{ First, Last Seq }
@@ -185,6 +198,10 @@ func AppendMutation(dst []byte, m *Mutation) []byte {
 		dst = binary.AppendUvarint(dst, uint64(m.Gap.First))
 		dst = binary.AppendUvarint(dst, uint64(m.Gap.Last))
 	}
+	if m.Original.Seq != 0 {
+		dst[start] |= mutationHasOriginal
+		dst = append(binary.AppendUvarint(dst, uint64(m.Original.Seq)), m.Original.Chain[:]...)
+	}
 	dst = binary.AppendUvarint(dst, uint64(len(m.Ops)))
 	for i := range m.Ops {
 		dst = appendOp(dst, &m.Ops[i])
@@ -226,15 +243,22 @@ func DecodeMutation(b []byte) (*Mutation, error) {
 		return nil, fmt.Errorf("mutation: %w: %d bytes is more than %d", errCorrupt, len(b), MaxMutation)
 	}
 	d := decoder{s: string(b)}
-	hasGap := d.mutationVersion()&mutationHasGap != 0
+	version := d.mutationVersion()
 	m := &Mutation{Timeline: d.uint64(), Node: NodeID(d.uint32()), Incarnation: Incarnation(d.uint32()), Seq: Seq(d.uvarint())}
 	copy(m.Prev[:], d.take(len(m.Prev)))
 	m.HLC, m.Actor, m.Schema = HLC(d.uint64()), d.string(), Rev(d.uvarint())
 	m.KnownRev, m.UTCOffset, m.Intent = Rev(d.uvarint()), d.utcOffset(), d.string()
-	if hasGap {
+	if version&mutationHasGap != 0 {
 		m.Gap = SeqRange{Seq(d.uvarint()), Seq(d.uvarint())}
 		if m.Gap.IsEmpty() || m.Gap.Last >= m.Seq {
 			d.fail("gap from %d to %d before edit %d", m.Gap.First, m.Gap.Last, m.Seq)
+		}
+	}
+	if version&mutationHasOriginal != 0 {
+		m.Original.Seq = Seq(d.uvarint())
+		copy(m.Original.Chain[:], d.take(len(m.Original.Chain)))
+		if m.Original.Seq == 0 || m.Original.Seq >= m.Seq {
+			d.fail("edit %d was renumbered from %d", m.Seq, m.Original.Seq)
 		}
 	}
 	m.Ops = d.ops(m)
@@ -251,9 +275,9 @@ func DecodeMutation(b []byte) (*Mutation, error) {
 
 func (d *decoder) mutationVersion() byte {
 	v := d.byte()
-	switch v {
-	case mutationEncodingVersion, mutationEncodingVersion | mutationHasGap:
-	case redactedMarker:
+	switch {
+	case v&^(mutationHasGap|mutationHasOriginal) == mutationEncodingVersion:
+	case v == redactedMarker:
 		d.fail("the content was redacted")
 	default:
 		d.fail("encoding version %d is not %d", v, mutationEncodingVersion)

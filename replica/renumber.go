@@ -23,7 +23,7 @@ import (
 //   - The outbox of a disk copy may hold mutations that were sent after the copy was made. The masters'
 //     chain hashes identify them; they keep their numbers, and the feed confirms them. If the hashes are
 //     missing or do not go back far enough, all mutations are resent, because a repeated edit is visible
-//     and a lost one is not.
+//     and a lost one is not. So are those that another copy renumbered; the masters recognize their Original.
 //   - If two disks had sessions at the same time, a batch may have reported a Seq as decided that belonged
 //     to the other disk. This disk's mutation with that Seq is in the tail and becomes pending again.
 //   - During a timeline switch the base still shows edits that the restored masters lost. They are resent,
@@ -202,8 +202,8 @@ type renumbering struct {
 	newSeqs                                map[crm.Seq]crm.Seq // old Seq → new Seq
 }
 
-// renumberingRoom is the number of bytes that a mutation leaves free for a Gap and a longer Seq.
-const renumberingRoom = 3 * binary.MaxVarintLen64
+// renumberingRoom is the number of bytes that a mutation leaves free for a Gap, an Original and a longer Seq.
+const renumberingRoom = 4*binary.MaxVarintLen64 + len(crm.ChainHash{})
 
 // appendRenumbered appends m under its new number and returns the chain hash after it.
 func appendRenumbered(j *store.JournalTx, m *unsentEdit, s seqMapper, prev crm.ChainHash) (crm.ChainHash, error) {
@@ -244,7 +244,7 @@ func lostInRestore(j *store.JournalTx, node crm.NodeID, firstUnsent crm.Seq, for
 	return nil, nil
 }
 
-// decodeEdits decodes the mutations in entries.
+// decodeEdits decodes the mutations in entries, and sets the Original of those that were never renumbered.
 func decodeEdits(entries iter.Seq2[store.Entry, error], node crm.NodeID) (out []unsentEdit, err error) {
 	for e, err := range entries {
 		if err != nil {
@@ -258,6 +258,7 @@ func decodeEdits(entries iter.Seq2[store.Entry, error], node crm.NodeID) (out []
 		if err != nil {
 			return nil, fmt.Errorf("journal entry %d: %w", e.Seq, err)
 		}
+		m.Original = cmp.Or(m.Original, crm.Original{Seq: e.Seq, Chain: e.Chain})
 		out = append(out, unsentEdit{*m, e.SavedAtMillis, false})
 	}
 	return out, nil

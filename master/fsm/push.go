@@ -102,11 +102,17 @@ func (f *FSM) checkDuplicate(n *store.NodeState, m *mutation, atMillis int64) (M
 	if known && m.chainHash != hash {
 		return f.freezeOnFork(n, m, atMillis)
 	}
-	o, stored, err := f.tx.Outcome(m.Node, m.Seq)
-	if !stored {
-		o = crm.Outcome{Node: m.Node, Seq: m.Seq, Kind: crm.Accepted}
-	}
+	o, err := f.outcome(m.Node, m.Seq)
 	return MutationResult{Outcome: o, Duplicate: true}, err
+}
+
+// outcome returns the outcome of a decided mutation. That of an accepted one is not stored.
+func (f *FSM) outcome(node crm.NodeID, seq crm.Seq) (crm.Outcome, error) {
+	o, stored, err := f.tx.Outcome(node, seq)
+	if !stored {
+		o = crm.Outcome{Node: node, Seq: seq, Kind: crm.Accepted}
+	}
+	return o, err
 }
 
 // decideNext applies the mutation that follows n.LastSeq. It consumes the next revision regardless of the
@@ -116,7 +122,7 @@ func (f *FSM) decideNext(n *store.NodeState, e PushEntry, m *mutation, sender *m
 	if err != nil {
 		return MutationResult{}, err
 	}
-	dec, err := f.decideIdempotent(m, env, sender, e.ReceivedMillis)
+	dec, err := f.decideOnce(m, env, sender, e.ReceivedMillis)
 	if err != nil {
 		return MutationResult{}, err
 	}

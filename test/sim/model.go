@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"cmp"
 	"iter"
 	"maps"
 	"slices"
@@ -35,7 +36,8 @@ type modelNode struct {
 	nonce              [16]byte
 	hashes             map[crm.Seq]crm.ChainHash
 	outcomes           map[crm.Seq]crm.Outcome
-	minPendingSeenRevs []minPendingSeenRev // as reported by the node, in log order
+	originals          map[crm.ChainHash]crm.Outcome // by the chain hash before any renumbering
+	minPendingSeenRevs []minPendingSeenRev           // as reported by the node, in log order
 }
 
 // A minPendingSeenRev is the lowest revision that the authors of a node's pending edits had seen, as of a
@@ -84,7 +86,12 @@ func (m *model) forkTimeline(timeline uint64) {
 }
 
 func newModelNode(inc crm.Incarnation, last crm.Seq, hash crm.ChainHash, hlc crm.HLC) *modelNode {
-	return &modelNode{incarnation: inc, lastSeq: last, hash: hash, hlc: hlc, hashes: map[crm.Seq]crm.ChainHash{}, outcomes: map[crm.Seq]crm.Outcome{}}
+	return &modelNode{
+		incarnation: inc, lastSeq: last, hash: hash, hlc: hlc,
+		hashes:    map[crm.Seq]crm.ChainHash{},
+		outcomes:  map[crm.Seq]crm.Outcome{},
+		originals: map[crm.ChainHash]crm.Outcome{},
+	}
 }
 
 // A member is a node's record combined with its site's grants.
@@ -203,15 +210,22 @@ func (m *model) applyNext(at time.Duration, index uint64, n *modelNode, nodeInfo
 	if err != nil {
 		panic("sim: in-memory view failed: " + err.Error())
 	}
+	if mut.redacted == nil {
+		m.edits[mut.chainAfter] = editOfActor(mut.Actor)
+	}
+	edit, original := m.edits[mut.chainAfter], cmp.Or(mut.Original.Chain, mut.chainAfter)
+	if first, repeated := n.originals[original]; repeated { // it only uses up a sequence number and a revision
+		dec = crm.Decision{Outcome: crm.Outcome{Node: mut.Node, Seq: mut.Seq, Rev: env.Rev, Kind: first.Kind, Code: first.Code}}
+		edit, mut.Ops, mut.Guards = 0, nil, nil
+	} else if mut.redacted == nil {
+		n.originals[original] = dec.Outcome
+	}
 	for _, r := range dec.Writes {
 		m.memView.put(r)
 	}
 	maps.Copy(m.lastNumbers, dec.Numbers)
 	for _, r := range dec.Refused {
 		m.memView.refused[r.Record] = r.ReviewItem
-	}
-	if mut.redacted == nil {
-		m.edits[mut.chainAfter] = editOfActor(mut.Actor)
 	}
 	n.lastSeq, n.hash, n.hlc = mut.Seq, mut.chainAfter, env.HLC
 	n.hashes[mut.Seq], n.outcomes[mut.Seq] = n.hash, dec.Outcome
@@ -223,7 +237,7 @@ func (m *model) applyNext(at time.Duration, index uint64, n *modelNode, nodeInfo
 		Incarnation: n.incarnation,
 		Seq:         mut.Seq,
 		Chain:       mut.chainAfter,
-		Edit:        m.edits[mut.chainAfter],
+		Edit:        edit,
 		Mutation:    mut.Mutation,
 		Outcome:     dec.Outcome,
 		Writes:      dec.Writes,

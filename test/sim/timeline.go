@@ -39,7 +39,7 @@ type Decision struct {
 	Incarnation crm.Incarnation
 	Seq         crm.Seq
 	Chain       crm.ChainHash // the node's chain hash after the mutation
-	Edit        EditID        // 0 if it is not a script edit
+	Edit        EditID        // 0 if it is not a script edit, or a repeat without effect
 	Mutation    *crm.Mutation
 	Outcome     crm.Outcome
 	Writes      []*crm.Record // the resulting records
