@@ -110,7 +110,7 @@ func allocateNumbers(t *testing.T, m *servertest.Node, name string) map[string]s
 }
 
 // Records created after the backup are lost, but their numbers are already in use on printed documents, in
-// certificates and on replicas. No number is reused, even after a second restore from the same backup.
+// certificates and on replicas. No number is reused, even after more restores from the same backup.
 func TestRestore_NeverReusesNumbers(t *testing.T) {
 	servertest.InVirtualTime(t, testRestoreNeverReusesNumbers)
 }
@@ -118,19 +118,32 @@ func TestRestore_NeverReusesNumbers(t *testing.T) {
 func testRestoreNeverReusesNumbers(t *testing.T) {
 	s, backup := newStoppedMaster(t)
 	issued := map[string]bool{}
-	for _, name := range []string{"lost", "lost-as-well", "kept"} {
+	now := time.Now()
+	allocate := func(name string) {
 		m := servertest.Start(t, s)
 		for kind, number := range allocateNumbers(t, m, name) {
 			if issued[kind+number] {
-				t.Errorf("%s %s was reused", kind, number)
+				t.Errorf("%s: %s %s was reused", name, kind, number)
 			}
 			issued[kind+number] = true
 		}
 		m.Stop()
-		servertest.PassTime(2 * time.Second) // a restore skips one more number for each second since the backup
-		_, err := recovery.Restore(t.Context(), s, backup, config.Env{Logger: servertest.Env().Logger, Now: time.Now})
+	}
+	restoreAt := func(clock time.Time) {
+		env := config.Env{Logger: servertest.Env().Logger, Now: func() time.Time { return clock }}
+		_, err := recovery.Restore(t.Context(), s, backup, env)
 		must(t, err)
 	}
+	allocate("original")
+	restoreAt(now)
+	allocate("restored")
+	restoreAt(now)
+	allocate("same-second")
+	must(t, os.WriteFile(s.Path("master.db"), make([]byte, 1<<16), 0o600))
+	restoreAt(now.Add(time.Hour))
+	allocate("unreadable-database")
+	restoreAt(now)
+	allocate("clock-behind")
 }
 
 // A join token that was unused at the time of the backup may have been used since, so a restore

@@ -23,6 +23,7 @@ type Fork struct {
 	Node          crm.NodeID  // the master that remains
 	Voter         raft.Server // its entry in the Raft configuration
 	BackupTakenAt time.Time   // zero if the database does not come from a backup
+	Replaced      Counters    // of the database that the restored one replaces; zero if it is lost
 	Now           time.Time
 	Rand          io.Reader
 }
@@ -58,6 +59,7 @@ func (f Fork) Apply(tx *store.Tx) (Restored, error) {
 		func() error { return f.setServers(tx) },
 		func() error { return f.setBackup(tx, rev) },
 		func() error { return f.skipNumbers(tx) },
+		func() error { return f.Replaced.raise(tx, f.Node) },
 		func() error { return f.writeFirstRevision(tx, &result) },
 	} {
 		if err := step(); err != nil {
@@ -146,11 +148,14 @@ const metaSkippedNumbers = "skipped"
 // minSkippedNumbers is the minimum count of numbers that a restore skips in each series.
 const minSkippedNumbers = 10_000
 
+// seqsPerNumber is how many of the master's sequence numbers a restore skips for each skipped number.
+const seqsPerNumber = 1000
+
 // skipNumbers skips the document, node and territory numbers that the masters may have issued after the
 // restored data ends. Those numbers must not be reused, because they appear on documents, in certificates and
 // in replicas' data. Their count is unknown, so skipNumbers skips minSkippedNumbers plus one for each second
-// since the data ends. A later restore from the same data therefore skips more, which also covers the numbers
-// issued between the two restores.
+// since the data ends. A later restore from the same data therefore skips more. That estimate fails if the clock
+// is behind or numbers were issued faster, so Apply also continues after f.Replaced.
 //
 // It also skips this node's sequence numbers, because they identify review items that a branch may be
 // about to dismiss. Other masters rejoin with new node IDs, so their sequence numbers are never reused.
@@ -170,7 +175,8 @@ func (f Fork) skipNumbers(tx *store.Tx) error {
 	if err != nil {
 		return err
 	}
-	state.LastSeq += crm.Seq(n) * 1000
+	n = max(n, f.Replaced.skipped-skipped)
+	state.LastSeq += crm.Seq(n) * seqsPerNumber
 	return errors.Join(advanceToStart(tx), tx.SetNode(state), tx.SkipNumbers(crm.EntityNode, n), tx.SkipNumbers(crm.EntityTerritory, n),
 		tx.SetMeta(metaSkippedNumbers, binary.BigEndian.AppendUint64(nil, uint64(skipped+n))))
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/tradepost-crm/tradepost/internal/auth"
 	"github.com/tradepost-crm/tradepost/internal/backup"
 	"github.com/tradepost-crm/tradepost/master"
+	"github.com/tradepost-crm/tradepost/master/fsm"
 	"github.com/tradepost-crm/tradepost/server/config"
 	"github.com/tradepost-crm/tradepost/server/datadir"
 	"github.com/tradepost-crm/tradepost/store"
@@ -57,7 +58,12 @@ func restore(ctx context.Context, s config.Settings, backupPath string, open bac
 		defer files.Close()
 		open = files.Open
 	}
-	swap, err := StageFiles(ctx, s, id, master.Restoration{From: backupPath, Size: b.Size, BackupTakenAt: b.CreatedAt}, env)
+	restoration := master.Restoration{From: backupPath, Size: b.Size, BackupTakenAt: b.CreatedAt}
+	if restoration.Replaced, err = readCounters(s.Path("master.db"), id.Node); err != nil {
+		// A damaged database is a reason for a restore, so it must not prevent one.
+		env.Logger.Warn("cannot read which numbers the previous database issued; estimating them from the clock", "error", err)
+	}
+	swap, err := StageFiles(ctx, s, id, restoration, env)
 	if err != nil {
 		return datadir.Restored{}, err
 	}
@@ -66,6 +72,22 @@ func restore(ctx context.Context, s config.Settings, backupPath string, open bac
 	}
 	swap.BackupSHA256 = b.SHA256
 	return commitSwap(s, swap, env)
+}
+
+// readCounters is [fsm.ReadCounters] for the database at path, which may be missing.
+func readCounters(path string, node crm.NodeID) (c fsm.Counters, err error) {
+	if datadir.Missing(path) {
+		return c, nil
+	}
+	db, err := store.Open(path, store.Options{ReadOnly: true})
+	if err != nil {
+		return c, err
+	}
+	err = db.View(func(tx *store.Tx) (err error) {
+		c, err = fsm.ReadCounters(tx, node)
+		return err
+	})
+	return c, errors.Join(err, db.Close())
 }
 
 // Promote makes the master in s.Dir the cluster's only master, using the data that it already has. It is
