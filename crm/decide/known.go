@@ -160,5 +160,9 @@ func (kn *knowledge) authorSaw(s crm.Stamp, op *crm.Op) bool {
 	if kn.redirectMerge != nil {
 		s = originalStamp(kn.redirectMerge, s)
 	}
-	return s.SeenBy(kn.m.Node, kn.baseVersion(op)) && kn.unseenMergeOf(s) == nil || s.Node == kn.m.Node && s.Seq == kn.m.Seq
+	version := kn.baseVersion(op)
+	if kn.m.Gap.Contains(s.Seq) { // the version's Seq does not cover the edits of another copy of the disk
+		version.Seq = 0
+	}
+	return s.SeenBy(kn.m.Node, version) && kn.unseenMergeOf(s) == nil || s.Node == kn.m.Node && s.Seq == kn.m.Seq
 }
