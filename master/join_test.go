@@ -57,7 +57,7 @@ func TestJoin_Refusals(t *testing.T) {
 
 		js, err = r.leader().CreateToken(t.Context(), "admin", "warsaw", auth.RoleReplica, time.Minute)
 		wantCode(t, err, "")
-		time.Sleep(time.Minute + time.Second)
+		time.Sleep(time.Minute + time.Second) // the token expires
 		_, _, err = r.join(js, auth.RoleReplica, nil)
 		wantCode(t, err, CodeJoinExpired)
 	})
@@ -197,7 +197,7 @@ func TestSeed_AMasterJoins(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		time.Sleep(10 * time.Second)
+		time.Sleep(10 * time.Second) // time in which the leader could add the master
 		peers, err := r.leader().ListPeers(t.Context())
 		if err != nil || len(peers) != 2 {
 			t.Errorf("a master that is not running is in the Raft configuration: %v, %v", peers, err)

@@ -123,10 +123,10 @@ func TestRollback_DeletionCollidesWithMissingOwnRestore(t *testing.T) {
 
 		m.set(func() { m.holdFeed, m.busyReplies = true, 1<<20 })
 		c := start(t, m, old)
-		time.Sleep(time.Minute)
+		time.Sleep(time.Minute) // the node renumbers and reconnects
 		seq := c.commit(deletion)
 		m.set(func() { m.holdFeed, m.busyReplies = false, 0 })
-		time.Sleep(time.Hour)
+		time.Sleep(time.Hour) // the node retries the declined push
 		synctest.Wait()
 		c.want(c.outcome(seq), "parked deleted")
 	})

@@ -49,7 +49,7 @@ func TestSnapshots_UnderLoad(t *testing.T) {
 				g.crash(offline, true)
 				stop := g.startWorkers(heavyLoadPause())
 				defer stop()
-				time.Sleep(10 * time.Second)
+				time.Sleep(10 * time.Second) // the offline master falls behind the log
 				g.restart(offline)
 				scenario(g, leader.n, offline, &installs)
 				head := g.leader().Evaluated()
@@ -81,7 +81,7 @@ func crashWhileInstalling(t *testing.T) {
 	disk := g.disks[offline]
 	g.crash(offline, true)
 	stop := g.startWorkers(heavyLoadPause())
-	time.Sleep(10 * time.Second)
+	time.Sleep(10 * time.Second) // the offline master falls behind the log
 	stop()
 	time.Sleep(5 * time.Second)
 	reached := make(chan struct{})

@@ -469,7 +469,7 @@ func haltDivergedMaster(t *testing.T, onLeader bool) {
 	}
 	g.kill(diverged)
 	g.mustCreateTerritories(c, 1, "d")
-	time.Sleep(30 * time.Second)
+	time.Sleep(30 * time.Second) // let the remaining masters compare their states
 	for n, l := range g.nodes {
 		if errs := l.failures(); n != diverged.n && len(errs) > 0 {
 			t.Errorf("healthy node %d failed: %v", n, errs)
