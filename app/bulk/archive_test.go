@@ -14,6 +14,7 @@ import (
 
 	"github.com/tradepost-crm/tradepost/app"
 	"github.com/tradepost-crm/tradepost/app/bulk"
+	"github.com/tradepost-crm/tradepost/app/bulk/internal/jobfile"
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/server/servertest"
@@ -67,7 +68,12 @@ func (n *testNode) wantRecordCounts(want map[string]int) {
 func failedTables(t *testing.T, j *bulk.Jobs, id int) map[string]string {
 	t.Helper()
 	var b bytes.Buffer
-	must(t, j.ZipFailedRows(&b, id, bytes.NewReader(readJobFile(t, j, j.Path(id, bulk.FailedRowsFile)))))
+	job, err := j.Get(t.Context(), id, 0)
+	must(t, err)
+	owner := &app.Call{Caller: app.Caller{Actor: job.Actor}}
+	_, write, err := bulk.Service{Jobs: j}.FailedRows(t.Context(), owner, bulk.ID{Job: id})
+	must(t, err)
+	must(t, write(&b))
 	z, err := zip.NewReader(bytes.NewReader(b.Bytes()), int64(b.Len()))
 	must(t, err)
 	tables := map[string]string{}
@@ -134,6 +140,7 @@ func TestArchive_ResumesAfterACrashAtEachEdit(t *testing.T) {
 			if diff := cmp.Diff(want.Reconciliation, got.Reconciliation); diff != "" || got.State != api.JobDone {
 				t.Fatalf("crash at edit %d+%d: %s, %v\n%s", killAt-first, applied, got.State, got.Error, diff)
 			}
+			node.readJobFile(jobfile.Path(crashDir, id, jobfile.FailedRows)) // checks that it is encrypted
 			if diff := cmp.Diff(wantFailed, failedTables(t, j, id)); diff != "" || node.edits != reference.edits {
 				t.Errorf("crash at edit %d+%d: %d edits, want %d\n%s", killAt-first, applied, node.edits, reference.edits, diff)
 			}

@@ -51,7 +51,7 @@ func TestJobs_AreAudited(t *testing.T) {
 		t.Errorf("audit log = %q", actions)
 	}
 	unaudited := startImport(t, j, "external_id,name\nC,Cog\n", accountSpec)
-	if got := waitForAttempts(t, j, unaudited, 1); got.State != api.JobWaiting || got.Error.Code != audit.CodeUnavailable {
+	if got := node.waitForAttempts(j, unaudited, 1); got.State != api.JobWaiting || got.Error.Code != audit.CodeUnavailable {
 		t.Errorf("with the audit log closed: got state %s and error %+v, want waiting with audit_unavailable", got.State, got.Error)
 	}
 	if node.accounts()["Cog"] != nil {

@@ -11,13 +11,15 @@ import (
 	"slices"
 	"time"
 
+	"github.com/tradepost-crm/tradepost/app/bulk/internal/editlog"
+	"github.com/tradepost-crm/tradepost/app/bulk/internal/jobfile"
 	"github.com/tradepost-crm/tradepost/app/importer"
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 )
 
 // appendTentativeResults durably appends a block of row results that the masters have not confirmed yet to
-// tentativeResultsFile, and returns the new size of the file.
+// jobfile.TentativeResults, and returns the new size of the file.
 func (rn *runner) appendTentativeResults(ctx context.Context, node importer.Node, entry *jobEntry, list []importer.Tentative) (size int64, err error) {
 	if len(list) == 0 {
 		return entry.TentativeResultsBytes, nil
@@ -31,8 +33,8 @@ func (rn *runner) appendTentativeResults(ctx context.Context, node importer.Node
 	if err := gob.NewEncoder(block).Encode(list); err != nil {
 		return 0, err
 	}
-	writeBlockHeader(block.Bytes())
-	f, err := rn.files.openForAppend(rn.files.path(entry.ID, tentativeResultsFile), entry.TentativeResultsBytes)
+	editlog.WriteBlockHeader(block.Bytes())
+	f, err := rn.files.openForAppend(rn.files.path(entry.ID, jobfile.TentativeResults), entry.TentativeResultsBytes)
 	if err != nil {
 		return 0, err
 	}
@@ -65,7 +67,7 @@ func (s *stepRun) confirm(ctx context.Context) (err error) {
 		if olderPending { // this job's rows may link to records of the older job
 			return importer.ErrOffline
 		}
-		if err := s.edits.forEachBlock(func(list []importer.Edit, _ int64) error { run.Retry.MarkLogged(list); return nil }); err != nil {
+		if err := s.edits.ForEachBlock(func(list []importer.Edit, _ int64) error { run.Retry.MarkLogged(list); return nil }); err != nil {
 			return diskError("import", err)
 		}
 		if err := s.step.Run(ctx, *run); err != nil {
@@ -98,7 +100,7 @@ func (rn *runner) planRetry(ctx context.Context, entry *jobEntry, node importer.
 	if _, err := importer.AwaitOutcome(ctx, node, pos.Seq); err != nil {
 		return nil, err
 	}
-	f, err := rn.files.openFile(rn.files.path(entry.ID, tentativeResultsFile), os.O_RDONLY)
+	f, err := rn.files.openFile(rn.files.path(entry.ID, jobfile.TentativeResults), os.O_RDONLY)
 	if err != nil {
 		return nil, diskError("import", err)
 	}
@@ -106,7 +108,7 @@ func (rn *runner) planRetry(ctx context.Context, entry *jobEntry, node importer.
 	var all []importer.Tentative
 	for r := bufio.NewReader(io.LimitReader(f, entry.TentativeResultsBytes)); ; {
 		var list []importer.Tentative
-		body, err := readBlock(r)
+		body, err := editlog.ReadBlock(r)
 		if errors.Is(err, io.EOF) {
 			return importer.NewRetry(all), nil
 		}

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/tradepost-crm/tradepost/app/bulk/internal/jobfile"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/internal/blob"
 	"github.com/tradepost-crm/tradepost/store"
@@ -16,20 +17,14 @@ import (
 // refreshTimeout limits how long a request waits for a newer copy of a job that this master already has.
 const refreshTimeout = 2 * time.Second
 
-// A version orders the states of a job across masters. It is zero for a job that is not in the masters' queue.
-type version struct {
-	Lease int `json:"lease"` // number of the lease under which the state was written
-	Saves int `json:"saves"` // how often a holder has written job.json
-}
-
 // A replication is the part of job.json that only masters use.
 type replication struct {
-	Version version `json:"version"`
+	Version jobfile.Version `json:"version"`
 	// Generation changes when a file is rewritten or truncated. Within one generation, files only grow.
-	Generation version `json:"generation"`
-	IsCopy     bool    `json:"copy"` // this master does not hold the job
+	Generation jobfile.Version `json:"generation"`
+	IsCopy     bool            `json:"copy"` // this master does not hold the job
 	// Source has the files of a copy. It is zero if the directory has them, because this master was the last holder.
-	Source snapshot `json:"source,omitzero"`
+	Source jobfile.Snapshot `json:"source,omitzero"`
 
 	Timeline  uint64 `json:"timeline"`            // in which the files were written
 	Abandoned bool   `json:"abandoned,omitempty"` // a restore has invalidated the checkpoint
@@ -38,16 +33,16 @@ type replication struct {
 func (r *replication) replicated() bool { return r.Version.Lease > 0 }
 
 // isBehind reports whether s is newer than what this master has.
-func (r *replication) isBehind(s snapshot) bool {
-	if r.Source.exists() {
-		return s.exists() && (r.Source.Timeline != s.Timeline || r.Source.Number < s.Number)
+func (r *replication) isBehind(s jobfile.Snapshot) bool {
+	if r.Source.Exists() {
+		return s.Exists() && (r.Source.Timeline != s.Timeline || r.Source.Number < s.Number)
 	}
-	return s.exists() && r.Version.Lease < s.Version.Lease
+	return s.Exists() && r.Version.Lease < s.Version.Lease
 }
 
 // startGeneration keeps the next snapshot from reusing segments. Save the job before releasing table.mu.
 func (r *replication) startGeneration() {
-	r.Generation = version{Lease: r.Version.Lease, Saves: r.Version.Saves + 1}
+	r.Generation = jobfile.Version{Lease: r.Version.Lease, Saves: r.Version.Saves + 1}
 }
 
 // updateCopy replaces this master's copy of a job with the snapshot in the job's record, if that is newer.
@@ -66,7 +61,7 @@ func (c *cluster) updateCopy(ctx context.Context, id int) error {
 	}
 	defer unlock()
 	_, current, err := c.jobRecord(ctx, id) // the job may have been removed meanwhile
-	if _, r := c.table.lookup(id); err != nil || !current.exists() || !r.isBehind(s) {
+	if _, r := c.table.lookup(id); err != nil || !current.Exists() || !r.isBehind(s) {
 		return err
 	}
 	c.table.mu.Lock()
@@ -116,8 +111,8 @@ func (c *cluster) copyNewJobs(ctx context.Context) error {
 }
 
 // fetchBlobs downloads the blobs of a copy that this master lacks.
-func (c *cluster) fetchBlobs(ctx context.Context, s snapshot) error {
-	for _, id := range s.blobs() {
+func (c *cluster) fetchBlobs(ctx context.Context, s jobfile.Snapshot) error {
+	for _, id := range s.Blobs() {
 		if !c.files.blobs().IsLocal(id) {
 			if err := c.files.checkFreeSpace(id.Size); err != nil {
 				return err
@@ -136,7 +131,7 @@ func (c *cluster) retainedBlobs(ctx context.Context) (ids []blob.ID, err error) 
 		return nil, err
 	}
 	for _, rec := range q.records {
-		ids = append(ids, snapshotOf(rec, q.timeline).blobs()...)
+		ids = append(ids, snapshotOf(rec, q.timeline).Blobs()...)
 	}
 	return append(ids, c.table.blobsInUse()...), nil
 }
@@ -157,7 +152,7 @@ func (c *cluster) collect(ctx context.Context) (errs error) {
 			continue
 		}
 		rec, s, err := c.jobRecord(ctx, id)
-		replaced := number <= s.Number && (number > 0 || s.exists()) && !slices.Contains(s.blobs(), info.ID)
+		replaced := number <= s.Number && (number > 0 || s.Exists()) && !slices.Contains(s.Blobs(), info.ID)
 		if rec != nil && (rec.Deleted || replaced) {
 			err = c.files.blobs().Delete(ctx, info.ID)
 		}
@@ -176,7 +171,7 @@ func (c *cluster) purgeCopies(ctx context.Context) error {
 	for _, id := range c.jobNumbers(q) {
 		_, r := c.table.lookup(id)
 		holder, s := leaseOf(q.records[id]).Node, snapshotOf(q.records[id], q.timeline)
-		if !s.exists() && !r.Source.exists() {
+		if !s.Exists() && !r.Source.Exists() {
 			continue
 		}
 		if holder == 0 {
@@ -193,7 +188,7 @@ func (c *cluster) purgeCopies(ctx context.Context) error {
 			return err
 		}
 		rec, s, err := c.jobRecord(ctx, id)
-		if err == nil && s.exists() && (s.Version.Lease != leaseOf(rec).Number || leaseOf(rec).Node != holder) {
+		if err == nil && s.Exists() && (s.Version.Lease != leaseOf(rec).Number || leaseOf(rec).Node != holder) {
 			err = errLeaseLost // the snapshot is not from the master that has purged its jobs
 		}
 		if err := errors.Join(err, c.updateCopy(ctx, id)); err != nil {

@@ -4,11 +4,14 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"io"
 	"os"
 	"path/filepath"
-	"strconv"
 	"time"
 
+	"github.com/tradepost-crm/tradepost/app/bulk/internal/editlog"
+	"github.com/tradepost-crm/tradepost/app/bulk/internal/jobfile"
+	"github.com/tradepost-crm/tradepost/app/importer"
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/internal/atomicfile"
@@ -16,21 +19,36 @@ import (
 	"github.com/tradepost-crm/tradepost/internal/platform"
 )
 
-// The files of a job.
-const (
-	stateFile            = "job.json"
-	editLogFile          = "edits"
-	failedRowsFile       = "failed.csv"
-	tentativeResultsFile = "pending"
-	fixesFile            = "fixes"
-	massPlanFile         = "plan"
-)
-
 // A fileStore reads and writes the directories and blobs of jobs. Its callers coordinate their access to a job.
 type fileStore struct{ cfg *Config }
 
 func (fst *fileStore) path(id int, name string) string {
-	return filepath.Join(fst.cfg.Dir, strconv.Itoa(id), name)
+	return jobfile.Path(fst.cfg.Dir, id, name)
+}
+
+// openFile opens a job file like os.OpenFile. New files are encrypted if Config.Keys is set.
+func (fst *fileStore) openFile(path string, flag int) (*jobfile.File, error) {
+	return jobfile.Open(path, flag, fst.cfg.Keys)
+}
+
+// openForAppend truncates a job file to size bytes and opens it for appending.
+func (fst *fileStore) openForAppend(path string, size int64) (*jobfile.File, error) {
+	f, err := fst.openFile(path, os.O_RDWR|os.O_CREATE)
+	if err != nil {
+		return nil, err
+	}
+	if err := f.Truncate(size); err != nil {
+		return nil, errors.Join(err, f.Close())
+	}
+	if _, err := f.Seek(size, io.SeekStart); err != nil {
+		return nil, errors.Join(err, f.Close())
+	}
+	return f, nil
+}
+
+// openEditLog opens a job's edit log, and returns the edits after its checkpoint.
+func (fst *fileStore) openEditLog(entry *jobEntry) (*editlog.Log, []importer.Edit, error) {
+	return editlog.Open(fst.path(entry.ID, jobfile.EditLog), entry.EditLogBytes, fst.cfg.Keys)
 }
 
 // stateVersion is the version of job.json.
@@ -55,7 +73,7 @@ func (e *jobEntry) encode() ([]byte, error) {
 }
 
 func (fst *fileStore) loadJob(id int) (*jobEntry, error) {
-	b, err := os.ReadFile(fst.path(id, stateFile))
+	b, err := os.ReadFile(fst.path(id, jobfile.State))
 	if err != nil {
 		return nil, err
 	}

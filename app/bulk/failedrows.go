@@ -11,16 +11,17 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/tradepost-crm/tradepost/app/bulk/internal/jobfile"
 	"github.com/tradepost-crm/tradepost/app/importer"
 	"github.com/tradepost-crm/tradepost/crm"
 )
 
-// failedRowsFile has one CSV table, with its header, for each step that has failed rows. checkpoint.StepEnds separates
+// jobfile.FailedRows has one CSV table, with its header, for each step that has failed rows. checkpoint.StepEnds separates
 // them.
 
 // A failedRowsWriter writes failed rows to a CSV file that can be corrected and imported.
 type failedRowsWriter struct {
-	f             *encryptedFile
+	f             *jobfile.File
 	csv           *csv.Writer
 	columns       []int
 	headerWritten bool
@@ -35,7 +36,7 @@ func (fst *fileStore) openFailedRows(entry *jobEntry, p importer.FailedRowFormat
 	if n := entry.step(); n > 0 {
 		start = entry.StepEnds[n-1]
 	}
-	f, err := fst.openForAppend(fst.path(entry.ID, failedRowsFile), size)
+	f, err := fst.openForAppend(fst.path(entry.ID, jobfile.FailedRows), size)
 	if err != nil {
 		return nil, err
 	}
@@ -127,12 +128,12 @@ func (j *Jobs) FailedRows(ctx context.Context, id int, disclose func(entity stri
 	if job.Mass != nil {
 		return j.massUpdateFailedRows(ctx, id, disclose)
 	}
-	return j.readFile(ctx, id, failedRowsFile)
+	return j.readFile(ctx, id, jobfile.FailedRows)
 }
 
 // readFile opens a file of a job or of a copy for reading.
 func (j *Jobs) readFile(ctx context.Context, id int, name string) (io.ReadCloser, error) {
-	if _, r := j.table.lookup(id); r.Source.exists() {
+	if _, r := j.table.lookup(id); r.Source.Exists() {
 		return j.files.openSnapshotFile(ctx, r.Source, name)
 	}
 	return j.files.openFile(j.files.path(id, name), os.O_RDONLY)

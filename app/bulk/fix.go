@@ -17,6 +17,7 @@ import (
 	"golang.org/x/text/encoding/unicode"
 	"golang.org/x/text/transform"
 
+	"github.com/tradepost-crm/tradepost/app/bulk/internal/jobfile"
 	"github.com/tradepost-crm/tradepost/app/importer"
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
@@ -140,7 +141,7 @@ func (j *Jobs) Fix(id int, cells []api.Correction) (api.Job, error) {
 // loadFixes returns the cells of a job's file that the user has corrected.
 func (fst *fileStore) loadFixes(id int) (importer.Fixes, error) {
 	fixes := importer.Fixes{}
-	f, err := fst.openFile(fst.path(id, fixesFile), os.O_RDONLY)
+	f, err := fst.openFile(fst.path(id, jobfile.Fixes), os.O_RDONLY)
 	if errors.Is(err, fs.ErrNotExist) {
 		return fixes, nil
 	}
@@ -152,7 +153,7 @@ func (fst *fileStore) loadFixes(id int) (importer.Fixes, error) {
 }
 
 func (fst *fileStore) saveFixes(id int, fixes importer.Fixes) error {
-	path := fst.path(id, fixesFile)
+	path := fst.path(id, jobfile.Fixes)
 	f, err := fst.openFile(path+".new", os.O_RDWR|os.O_CREATE|os.O_TRUNC)
 	if err != nil {
 		return err

@@ -9,7 +9,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/tradepost-crm/tradepost/app"
-	"github.com/tradepost-crm/tradepost/app/bulk"
+	"github.com/tradepost-crm/tradepost/app/bulk/internal/jobfile"
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 )
@@ -27,7 +27,7 @@ func TestJobs_FixCells(t *testing.T) {
 	j, stop := node.startJobs(dir)
 	job, err := j.Upload(t.Context(), "file.csv", app.Caller{Actor: "ana"}, strings.NewReader(invalidRowsCSV))
 	must(t, err)
-	profile, rows, err := j.Planner().Preview(t.Context(), job.ID, lenientSpec, 2)
+	profile, rows, err := j.Preview(t.Context(), job.ID, lenientSpec, 2)
 	must(t, err)
 	preview := []string{profile.Columns[0].MatchedBy, profile.Columns[4].MatchedBy, rows[0].Outcome, rows[1].Outcome}
 	if !cmp.Equal(preview, []string{"name", "alias", "created", "failed"}) {
@@ -79,10 +79,11 @@ func TestJobs_FixCells(t *testing.T) {
 func TestJobs_InvalidRowsOmitsPartialRow(t *testing.T) {
 	t.Parallel()
 	node := newTestNode(t)
-	j, _ := node.startJobs(t.TempDir())
+	dir := t.TempDir()
+	j, _ := node.startJobs(dir)
 	id := startImport(t, j, invalidRowsCSV, lenientSpec)
 	waitForJob(t, j, id)
-	f, err := j.OpenFile(j.Path(id, bulk.FailedRowsFile), os.O_RDWR)
+	f, err := jobfile.Open(jobfile.Path(dir, id, jobfile.FailedRows), os.O_RDWR, node.Keys())
 	must(t, err)
 	defer f.Close()
 	size, err := f.Seek(0, io.SeekEnd)

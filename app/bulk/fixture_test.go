@@ -5,13 +5,17 @@ import (
 	"context"
 	"errors"
 	"io"
+	"net/http"
 	"os"
 	"sync"
 	"testing"
 
 	"github.com/tradepost-crm/tradepost/app"
 	"github.com/tradepost-crm/tradepost/app/bulk"
+	"github.com/tradepost-crm/tradepost/app/bulk/internal/jobfile"
+	"github.com/tradepost-crm/tradepost/app/records"
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/internal/atomicfile"
 	"github.com/tradepost-crm/tradepost/server/datadir"
 	"github.com/tradepost-crm/tradepost/server/servertest"
 	"github.com/tradepost-crm/tradepost/store"
@@ -51,16 +55,27 @@ func (n *testNode) edit(req crm.Request) {
 	must(n.tb, err)
 }
 
-// startJobs opens the jobs in dir and runs them until the test ends or stop is called.
-func (n *testNode) startJobs(dir string, options ...func(*bulk.Config)) (j *bulk.Jobs, stop func()) {
+// openJobs opens the jobs in dir without running them.
+func (n *testNode) openJobs(dir string, options ...func(*bulk.Config)) *bulk.Jobs {
 	n.tb.Helper()
-	cfg := *n.Jobs().Config()
-	cfg.Dir, cfg.Masters, cfg.MinFreeBytes = dir, nil, 1
+	cfg := bulk.Config{
+		Dir: dir, App: n.App(), Site: n.Identity().Site, Now: n.Env.Now, Logger: n.Env.Logger, MinFreeBytes: 1,
+		Keys: n.Keys(), CheckEncryption: n.Keys().CheckCanEncrypt,
+		MediaType:       records.Files{DetectType: http.DetectContentType}.MediaType,
+		WriteFileAtomic: func(path string, b []byte) error { return atomicfile.Write(path, b, 0o600) },
+	}
 	for _, option := range options {
 		option(&cfg)
 	}
 	j, err := bulk.Open(cfg)
 	must(n.tb, err)
+	return j
+}
+
+// startJobs opens the jobs in dir and runs them until the test ends or stop is called.
+func (n *testNode) startJobs(dir string, options ...func(*bulk.Config)) (j *bulk.Jobs, stop func()) {
+	n.tb.Helper()
+	j = n.openJobs(dir, options...)
 	ctx, cancel := context.WithCancel(context.Background())
 	var running sync.WaitGroup
 	running.Go(func() { _ = j.Run(ctx) })
@@ -110,9 +125,10 @@ func (n *testNode) accounts() map[string]*crm.Record {
 }
 
 // readJobFile returns the plaintext of a job file, and checks that it is encrypted on disk.
-func readJobFile(tb testing.TB, j *bulk.Jobs, path string) []byte {
+func (n *testNode) readJobFile(path string) []byte {
+	tb := n.tb
 	tb.Helper()
-	f, err := j.OpenFile(path, os.O_RDONLY)
+	f, err := jobfile.Open(path, os.O_RDONLY, n.Keys())
 	must(tb, err)
 	defer f.Close()
 	b, err := io.ReadAll(f)

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"time"
 
+	"github.com/tradepost-crm/tradepost/app/bulk/internal/editlog"
 	"github.com/tradepost-crm/tradepost/app/importer"
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/internal/crashloop"
@@ -111,7 +112,7 @@ type stepRun struct {
 	step  importer.Step
 	run   importer.Run
 
-	edits           *editLog // nil in a dry run
+	edits           *editlog.Log // nil in a dry run
 	replayedLogSize int64
 	failedRows      *failedRowsWriter
 	lastSave        time.Time
@@ -122,11 +123,11 @@ type stepRun struct {
 func (s *stepRun) execute(ctx context.Context) (err error) {
 	entry, run := s.entry, &s.run
 	if !entry.DryRun {
-		if s.edits, run.PriorEdits, err = s.files.openEditLog(s.files.path(entry.ID, editLogFile), entry.EditLogBytes); err != nil {
+		if s.edits, run.PriorEdits, err = s.files.openEditLog(entry); err != nil {
 			return diskError("import", err)
 		}
-		defer s.edits.f.Close()
-		s.replayedLogSize = s.edits.size
+		defer s.edits.Close()
+		s.replayedLogSize = s.edits.Size()
 		if err := s.table.markRewritten(entry); err != nil {
 			return err
 		}
@@ -171,7 +172,7 @@ func (s *stepRun) log(ctx context.Context, list []importer.Edit) error {
 	if err := s.table.beginBatch(ctx, s.entry); err != nil {
 		return err
 	}
-	if err := s.edits.add(list); err != nil {
+	if err := s.edits.Add(list); err != nil {
 		return diskError("import", err)
 	}
 	return s.cluster.publishBatch(ctx, s.entry)
@@ -213,10 +214,10 @@ func (s *stepRun) addBatch(ctx context.Context, offset int64, results importer.R
 	}
 	*progress, entry.FailedRowsBytes, entry.TentativeResultsBytes = offset, failedBytes, pendingBytes
 	if s.edits != nil {
-		if s.edits.size > max(entry.EditLogBytes, s.replayedLogSize) {
+		if s.edits.Size() > max(entry.EditLogBytes, s.replayedLogSize) {
 			crashloop.Progress(ctx)
 		}
-		entry.EditLogBytes = s.edits.size
+		entry.EditLogBytes = s.edits.Size()
 	}
 	countRows(entry, results)
 	entry.HasFailedRows = entry.Counts.Failed+entry.Counts.Partial > 0

@@ -13,6 +13,8 @@ import (
 	"time"
 
 	"github.com/tradepost-crm/tradepost/app"
+	"github.com/tradepost-crm/tradepost/app/bulk/internal/jobfile"
+	"github.com/tradepost-crm/tradepost/app/importer"
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/internal/blob"
@@ -22,8 +24,8 @@ import (
 type Config struct {
 	Dir  string // created on the first upload
 	App  *app.App
-	Site string // name of this node's site
-	Keys Keys   // encrypts the job files; nil stores them as plaintext
+	Site string       // name of this node's site
+	Keys jobfile.Keys // encrypts the job files; nil stores them as plaintext
 	// Masters is nil at a branch.
 	Masters Masters
 	// CheckEncryption returns an error if the node cannot encrypt field values right now. It may be nil.
@@ -126,6 +128,26 @@ func (j *Jobs) Get(ctx context.Context, id int, timeout time.Duration) (api.Job,
 // stateError returns the error for an action that the job's state does not allow.
 func stateError(entry *jobEntry, format string, args ...any) error {
 	return &crm.Error{Code: crm.CodeInvalid, Item: "job " + strconv.Itoa(entry.ID), Message: fmt.Sprintf(format, args...)}
+}
+
+// Analyze reads a job's file and returns the plan for importing it with the given spec.
+func (j *Jobs) Analyze(ctx context.Context, id int, spec api.ImportSpec) (*importer.Plan, error) {
+	plan, _, err := j.planner.analyze(ctx, id, spec, 0)
+	return plan, err
+}
+
+// previewSampleRows is how many rows a preview analyzes to detect the file's formats.
+const previewSampleRows = 1000
+
+// Preview returns the expected outcome of the first n rows of a job's file. It reads only the start of the
+// file.
+func (j *Jobs) Preview(ctx context.Context, id int, spec api.ImportSpec, n int) (api.FileProfile, []api.PreviewRow, error) {
+	plan, node, err := j.planner.analyze(ctx, id, spec, previewSampleRows)
+	if err != nil {
+		return api.FileProfile{}, nil, err
+	}
+	rows, err := plan.Preview(ctx, node, node.actor, n)
+	return plan.FileProfile, rows, err
 }
 
 // Start queues the import of a job's file, or a dry run of it.

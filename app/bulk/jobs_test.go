@@ -3,12 +3,12 @@ package bulk_test
 import (
 	"bytes"
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"io/fs"
 	"os"
 	"path/filepath"
-	"runtime"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -19,9 +19,11 @@ import (
 
 	"github.com/tradepost-crm/tradepost/app"
 	"github.com/tradepost-crm/tradepost/app/bulk"
+	"github.com/tradepost-crm/tradepost/app/bulk/internal/jobfile"
 	"github.com/tradepost-crm/tradepost/app/importer"
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/internal/blob"
 	"github.com/tradepost-crm/tradepost/store"
 )
 
@@ -93,7 +95,7 @@ func TestJobs_ResumeAfterKill(t *testing.T) {
 		if n := len(node.accounts()); n != 2504 {
 			t.Errorf("killed at edit %d: got %d accounts, want 2504", killAt, n)
 		}
-		f := readJobFile(t, j, filepath.Join(crashDir, fmt.Sprint(id), bulk.FailedRowsFile))
+		f := node.readJobFile(filepath.Join(crashDir, fmt.Sprint(id), jobfile.FailedRows))
 		if n := strings.Count(string(f), "\n"); n != 4 {
 			t.Errorf("killed at edit %d: failed rows file has %d lines, want 4", killAt, n)
 		}
@@ -208,13 +210,13 @@ func TestJobs_UndoOfCounterTakesEffectOnce(t *testing.T) {
 type hookNode struct {
 	app.Node
 	once             sync.Once
-	afterFirstCommit func()
+	afterFirstCommit func(context.Context)
 }
 
 func (n *hookNode) Commit(ctx context.Context, req crm.Request) (crm.Receipt, error) {
 	r, err := n.Node.Commit(ctx, req)
 	if req.Actor != app.ClusterActor {
-		n.once.Do(n.afterFirstCommit)
+		n.once.Do(func() { n.afterFirstCommit(ctx) })
 	}
 	return r, err
 }
@@ -227,7 +229,7 @@ func TestJobs_UndoKeepsActorsManualEdits(t *testing.T) {
 		{Field: accountFieldID(node, "external_id"), Value: crm.TextValue("A")}, {Field: accountFieldID(node, "name"), Value: crm.TextValue("Acme")}}}}})
 	j, _ := node.startJobs(t.TempDir())
 	phone := accountFieldID(node, "phone")
-	node.Wrap(&hookNode{Node: node.Backend(), afterFirstCommit: func() {
+	node.Wrap(&hookNode{Node: node.Backend(), afterFirstCommit: func(context.Context) {
 		for _, name := range []string{"Acme", "Bolt"} {
 			rec := node.accounts()[name]
 			cells := []crm.Input{{Field: phone, Value: crm.PhoneValue("+47 99 99 99 99")}}
@@ -375,7 +377,7 @@ func TestJobs_Purge(t *testing.T) {
 		remove(node, node.accounts()["Acme"])
 		j, _ = node.startJobs(dir)
 		must(t, j.Purge(t.Context()))
-		b := readJobFile(t, j, filepath.Join(dir, fmt.Sprint(id), bulk.EditLogFile))
+		b := node.readJobFile(filepath.Join(dir, fmt.Sprint(id), jobfile.EditLog))
 		if bytes.Contains(b, []byte("11 11 11 11")) || !bytes.Contains(b, []byte("22 22 22 22")) {
 			t.Errorf("edit log = %q", b)
 		}
@@ -397,11 +399,9 @@ func TestJobs_PurgePausesRunningJob(t *testing.T) {
 	node := newTestNode(t)
 	j, _ := node.startJobs(t.TempDir())
 	purged := make(chan error, 1)
-	b := &hookNode{Node: node.Backend(), afterFirstCommit: func() {
+	b := &hookNode{Node: node.Backend(), afterFirstCommit: func(ctx context.Context) {
 		go func() { purged <- j.Purge(context.Background()) }()
-		for j.HasRunnable() {
-			runtime.Gosched()
-		}
+		<-ctx.Done() // the purge has interrupted the job
 	}}
 	node.Wrap(b)
 	id := startImport(t, j, "external_id,name\n"+strings.Repeat("A,Acme\nB,Bolt\nA,Ajax\n", 50), accountSpec)
@@ -432,17 +432,15 @@ func TestJobs_CancelBeforeTheNodeIsReady(t *testing.T) {
 	t.Parallel()
 	node := newTestNode(t)
 	unready := &unreadyNode{Node: node.Backend(), readAttempted: make(chan struct{})}
-	unready.ready.Store(true)
-	j, _ := node.startJobs(t.TempDir(), node.through(unready))
-	job, err := j.Upload(t.Context(), "a.csv", app.Caller{Actor: "ana"}, strings.NewReader("external_id,name\nA,Acme\n"))
-	must(t, err)
-	must(t, j.StartAfter(t.Context(), job.ID, accountSpec, func() { unready.ready.Store(false) }))
+	dir := t.TempDir()
+	id := startImport(t, node.openJobs(dir), "external_id,name\nA,Acme\n", accountSpec)
+	j, _ := node.startJobs(dir, node.through(unready))
 	<-unready.readAttempted
-	_, err = j.Cancel(t.Context(), job.ID)
+	_, err := j.Cancel(t.Context(), id)
 	must(t, err)
 	unready.ready.Store(true)
 	waitForJob(t, j, startImport(t, j, "external_id,name\nB,Bolt\n", accountSpec))
-	if got, err := j.Get(t.Context(), job.ID, 0); err != nil || got.State != api.JobStopped || len(node.accounts()) != 1 {
+	if got, err := j.Get(t.Context(), id, 0); err != nil || got.State != api.JobStopped || len(node.accounts()) != 1 {
 		t.Errorf("got state %s, %d accounts, error %v; want stopped and 1 account", got.State, len(node.accounts()), err)
 	}
 }
@@ -458,7 +456,7 @@ func TestImport_LongRows(t *testing.T) {
 	} {
 		job, err := j.Upload(t.Context(), name+".csv", app.Caller{Actor: "ana"}, strings.NewReader("external_id,name\n"+rows))
 		must(t, err)
-		plan, err := j.Planner().Analyze(t.Context(), job.ID, accountSpec)
+		plan, err := j.Analyze(t.Context(), job.ID, accountSpec)
 		must(t, err)
 		batches, maxSize := 0, 0
 		must(t, plan.Run(t.Context(), importer.Run{Node: node.Backend(), DryRun: true, OnBatchDone: func(_ int64, f importer.Results) error {
@@ -482,13 +480,12 @@ func TestJobs_UploadsAreBounded(t *testing.T) {
 	t.Parallel()
 	node := newTestNode(t)
 	dir := t.TempDir()
-	j, _ := node.startJobs(dir)
-	j.Config().MaxFileBytes = 10
+	j, _ := node.startJobs(dir, func(c *bulk.Config) { c.MaxFileBytes = 10 })
+	full := node.openJobs(dir, func(c *bulk.Config) { c.MinFreeBytes = 1 << 60 })
 	if _, err := j.Upload(t.Context(), "a.csv", app.Caller{Actor: "ana"}, strings.NewReader("name\nAcme AS\n")); crm.CodeOf(err) != crm.CodeTooLarge {
 		t.Errorf("oversized upload: got %v, want code too_large", err)
 	}
-	j.Config().MinFreeBytes = 1 << 60
-	if _, err := j.Upload(t.Context(), "a.csv", app.Caller{Actor: "ana"}, strings.NewReader("name\n")); crm.CodeOf(err) != crm.CodeDiskFull {
+	if _, err := full.Upload(t.Context(), "a.csv", app.Caller{Actor: "ana"}, strings.NewReader("name\n")); crm.CodeOf(err) != crm.CodeDiskFull {
 		t.Errorf("upload to a full disk: got %v, want code disk_full", err)
 	}
 	must(t, fs.WalkDir(os.DirFS(node.blobsDir()), ".", func(path string, d fs.DirEntry, err error) error {
@@ -515,9 +512,9 @@ func TestJobs_OldFilesAreCleanedUp(t *testing.T) {
 	stop()
 	must(t, os.Mkdir(filepath.Join(dir, "7"), 0o700)) // an interrupted upload
 	upload, err := node.Blobs().Put(t.Context(), crm.RecordID{1}, strings.NewReader("Acme"))
-	must(t, errors.Join(err, j.SetUpload(id, upload))) // as if the node crashed at the end of the import
-	j, err = bulk.Open(*j.Config())
 	must(t, err)
+	setUpload(t, jobfile.Path(dir, id, jobfile.State), upload) // as if the node crashed at the end of the import
+	j = node.openJobs(dir)
 	if list := j.List(); len(list) != 1 || list[0].Counts.Created != 1 {
 		t.Errorf("jobs after a restart = %+v, want one job with 1 created", list)
 	}
@@ -525,8 +522,10 @@ func TestJobs_OldFilesAreCleanedUp(t *testing.T) {
 		must(t, err)
 		t.Errorf("the upload %s of a finished import was not removed", info.ID)
 	}
-	j.Config().Now = func() time.Time { return time.Now().Add(15 * 24 * time.Hour) }
-	j.RemoveExpired()
+	j = node.openJobs(dir, func(c *bulk.Config) { c.Now = func() time.Time { return time.Now().Add(15 * 24 * time.Hour) } })
+	canceled, cancel := context.WithCancel(t.Context())
+	cancel()
+	_ = j.Run(canceled) // it begins by removing the expired jobs
 	if files, err := os.ReadDir(dir); err != nil || len(files) > 0 || len(j.List()) > 0 {
 		t.Errorf("after 15 days: got files %v and error %v, want no files or jobs", files, err)
 	}
@@ -538,7 +537,8 @@ func TestJobs_WithoutKeys(t *testing.T) {
 	t.Parallel()
 	node := newTestNode(t)
 	keysErr := error(&crm.Error{Code: "keys_missing", Message: "no keys"})
-	j, _ := node.startJobs(t.TempDir(), func(c *bulk.Config) { c.CheckEncryption = func() error { return keysErr } })
+	checkKeys := func(c *bulk.Config) { c.CheckEncryption = func() error { return keysErr } }
+	j, _ := node.startJobs(t.TempDir(), checkKeys)
 	job, err := j.Upload(t.Context(), "file.csv", app.Caller{Actor: "ana"}, strings.NewReader("name,vat\nAcme,PT500000000\n"))
 	must(t, err)
 	spec := api.ImportSpec{Entity: "account", Map: []string{"vat=tax_id"}}
@@ -547,9 +547,8 @@ func TestJobs_WithoutKeys(t *testing.T) {
 		t.Errorf("import without keys: got %v, want keys_missing for tax_id", err)
 	}
 	keysErr = nil
-	if plan, err := j.Planner().Analyze(t.Context(), job.ID, spec); err != nil || j.Planner().CheckEncryptionKeys(plan) != nil {
-		t.Errorf("with keys: got errors %v and %v, want none", err, j.Planner().CheckEncryptionKeys(plan))
-	}
+	withKeys := node.openJobs(t.TempDir(), checkKeys)
+	startImport(t, withKeys, "name,vat\nBolt,PT500000000\n", spec)
 	keysErr = errors.New("no keys")
 	spec.Map = []string{"vat="}
 	_, err = j.Start(t.Context(), job.ID, app.Caller{Actor: "ana"}, spec, false)
@@ -585,4 +584,18 @@ func TestJobs_MasterAppliesItsLogFirst(t *testing.T) {
 	if got := waitForJob(t, j, startImport(t, j, rows, accountSpec)); got.Counts != (api.JobCounts{Unchanged: 1}) {
 		t.Errorf("counts are %+v, want the row unchanged", got.Counts)
 	}
+}
+
+// setUpload replaces the upload in a job's state file.
+func setUpload(t *testing.T, path string, upload blob.ID) {
+	t.Helper()
+	b, err := os.ReadFile(path)
+	must(t, err)
+	var state map[string]json.RawMessage
+	must(t, json.Unmarshal(b, &state))
+	state["upload"], err = json.Marshal(upload)
+	must(t, err)
+	b, err = json.Marshal(state)
+	must(t, err)
+	must(t, os.WriteFile(path, b, 0o600))
 }

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/tradepost-crm/tradepost/app"
+	"github.com/tradepost-crm/tradepost/app/bulk/internal/jobfile"
 	"github.com/tradepost-crm/tradepost/app/queue"
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
@@ -101,7 +102,7 @@ func (c *cluster) record(ctx context.Context, id crm.RecordID) (rec *crm.Record,
 }
 
 // jobRecord is like record for a job's number, and also returns the job's snapshot.
-func (c *cluster) jobRecord(ctx context.Context, id int) (rec *crm.Record, s snapshot, err error) {
+func (c *cluster) jobRecord(ctx context.Context, id int) (rec *crm.Record, s jobfile.Snapshot, err error) {
 	f, err := c.trustedNode.Read(ctx, app.Local, func(rd *store.Reader) error {
 		rec, err = rd.Record(crm.EntityQueuedJob, c.queueID(id))
 		return err
@@ -180,11 +181,11 @@ func (c *cluster) publishLocked(ctx context.Context, entry *jobEntry, always boo
 	c.table.mu.Unlock()
 	next, snapshotErr := prev, error(nil)
 	if len(masters) == 1 {
-		next = snapshot{Timeline: prev.Timeline, Number: prev.Number}
+		next = jobfile.Snapshot{Timeline: prev.Timeline, Number: prev.Number}
 	} else if changed {
 		next, snapshotErr = c.writeSnapshot(ctx, entry, prev) // the queue shows the job's state even after an error
 	}
-	if next.Number != prev.Number || next.exists() != prev.exists() {
+	if next.Number != prev.Number || next.Exists() != prev.Exists() {
 		if values[crm.JobSnapshot] = crm.TextValue(string(queue.JSON(next))); !active {
 			defer c.collectNeeded.Store(true)
 		}

@@ -90,7 +90,7 @@ func TestImport_LinksToLaterRows(t *testing.T) {
 				if !dryRun {
 					break
 				}
-				_, rows, err := j.Planner().Preview(t.Context(), job.ID, c.spec, 1)
+				_, rows, err := j.Preview(t.Context(), job.ID, c.spec, 1)
 				must(t, err)
 				if len(rows) != 1 || rows[0].Line != 2 || (rows[0].Outcome == "failed") != (c.failed[2] != "") {
 					t.Errorf("preview of the first row: %+v", rows)

@@ -14,6 +14,7 @@ import (
 	"strings"
 
 	"github.com/tradepost-crm/tradepost/app"
+	"github.com/tradepost-crm/tradepost/app/bulk/internal/jobfile"
 	"github.com/tradepost-crm/tradepost/app/mass"
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
@@ -80,12 +81,12 @@ func (fst *fileStore) saveMassPlan(id int, plan *mass.Plan) error {
 	if err := gob.NewEncoder(&b).Encode(plan); err != nil {
 		return err
 	}
-	return diskError("save mass update", fst.cfg.WriteFileAtomic(fst.path(id, massPlanFile), b.Bytes()))
+	return diskError("save mass update", fst.cfg.WriteFileAtomic(fst.path(id, jobfile.MassPlan), b.Bytes()))
 }
 
 func (fst *fileStore) loadMassPlan(id int) (*mass.Plan, error) {
 	plan := &mass.Plan{}
-	b, err := os.ReadFile(fst.path(id, massPlanFile))
+	b, err := os.ReadFile(fst.path(id, jobfile.MassPlan))
 	if err == nil {
 		err = gob.NewDecoder(bytes.NewReader(b)).Decode(plan)
 	}
@@ -147,7 +148,7 @@ func (fst *fileStore) shrinkMassPlan(id int) error {
 // record id.
 func (j *Jobs) massUpdateFailedRows(ctx context.Context, id int, disclose func(string, crm.RecordID) string) (io.ReadCloser, error) {
 	var plan mass.Plan
-	f, err := j.readFile(ctx, id, massPlanFile)
+	f, err := j.readFile(ctx, id, jobfile.MassPlan)
 	if err == nil {
 		err = errors.Join(gob.NewDecoder(f).Decode(&plan), f.Close())
 	}

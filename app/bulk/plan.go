@@ -52,7 +52,7 @@ func (p *planner) Plan(ctx context.Context, id int, actor string, spec api.Impor
 func (p *planner) plan(ctx context.Context, id int, actor string, spec api.ImportSpec, started *api.ImportPlan) (*importPlan, error) {
 	node := p.nodeFor(actor).inZone(spec.DefaultZone)
 	if spec.Entity != "" {
-		file, err := p.Analyze(ctx, id, spec)
+		file, _, err := p.analyze(ctx, id, spec, 0)
 		if err != nil {
 			return nil, err
 		}
@@ -161,12 +161,6 @@ func (e *jobEntry) setPlan(plan *importPlan) {
 	}
 }
 
-// Analyze reads a job's file and returns the plan for importing it with the given spec.
-func (p *planner) Analyze(ctx context.Context, id int, spec api.ImportSpec) (*importer.Plan, error) {
-	plan, _, err := p.analyze(ctx, id, spec, 0)
-	return plan, err
-}
-
 var errArchive = &crm.Error{Code: importer.CodeFileType, Op: "import",
 	Message: "this is a ZIP archive; import it without naming an entity, or extract the file that you need"}
 
@@ -191,20 +185,6 @@ func (p *planner) analyze(ctx context.Context, id int, spec api.ImportSpec, maxR
 	}
 	plan, err := importer.Analyze(ctx, file, spec, schema, p.cfg.Site)
 	return plan, node, err
-}
-
-// previewSampleRows is how many rows a preview analyzes to detect the file's formats.
-const previewSampleRows = 1000
-
-// Preview returns the expected outcome of the first n rows of a job's file. It reads only the start of the
-// file.
-func (p *planner) Preview(ctx context.Context, id int, spec api.ImportSpec, n int) (api.FileProfile, []api.PreviewRow, error) {
-	plan, node, err := p.analyze(ctx, id, spec, previewSampleRows)
-	if err != nil {
-		return api.FileProfile{}, nil, err
-	}
-	rows, err := plan.Preview(ctx, node, node.actor, n)
-	return plan.FileProfile, rows, err
 }
 
 // planOf returns the plan of a started import, which it makes again if it is not in memory.

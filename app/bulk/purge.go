@@ -1,20 +1,18 @@
 package bulk
 
 import (
-	"bufio"
 	"context"
 	"errors"
 	"io/fs"
 	"os"
-	"path/filepath"
 	"slices"
 	"time"
 
 	"github.com/tradepost-crm/tradepost/app"
+	"github.com/tradepost-crm/tradepost/app/bulk/internal/jobfile"
 	"github.com/tradepost-crm/tradepost/app/importer"
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
-	"github.com/tradepost-crm/tradepost/internal/atomicfile"
 	"github.com/tradepost-crm/tradepost/internal/fieldcrypt"
 	"github.com/tradepost-crm/tradepost/store"
 )
@@ -48,7 +46,7 @@ func (j *Jobs) purgeJob(ctx context.Context, id int) error {
 	}
 	defer unlock()
 	entry, r := j.table.lookup(id)
-	if entry == nil || r.Source.exists() {
+	if entry == nil || r.Source.Exists() {
 		return nil
 	}
 	if r.IsCopy { // it may name records that this master has yet to apply
@@ -81,21 +79,21 @@ func (p *purger) purgeFiles(ctx context.Context, entry *jobEntry) error {
 	if err := p.purgeFailedRows(ctx, entry); err != nil {
 		return err
 	}
-	path := p.files.path(entry.ID, editLogFile)
+	path := p.files.path(entry.ID, jobfile.EditLog)
 	if _, err := os.Stat(path); errors.Is(err, fs.ErrNotExist) {
 		return nil
 	}
 	hasClusterKeys := p.cfg.CheckEncryption != nil && p.cfg.CheckEncryption() == nil
-	l, _, err := p.files.openEditLog(path, entry.EditLogBytes)
+	l, _, err := p.files.openEditLog(entry)
 	if hasClusterKeys && crm.CodeOf(err) == fieldcrypt.CodeNoKeys {
 		return nil // nobody can read it: a process without the cluster's keys wrote it with a temporary key
 	}
 	if err != nil {
 		return err
 	}
-	defer l.f.Close()
+	defer l.Close()
 	purged := map[store.RecordKey]bool{}
-	err = l.forEachBlock(func(edits []importer.Edit, _ int64) error {
+	err = l.ForEachBlock(func(edits []importer.Edit, _ int64) error {
 		return p.readLocal(ctx, func(rd *store.Reader) error {
 			for _, e := range edits {
 				if k := (store.RecordKey{Entity: e.Entity, ID: e.Record}); e.Changes != nil && !purged[k] {
@@ -117,7 +115,7 @@ func (p *purger) purgeFiles(ctx context.Context, entry *jobEntry) error {
 	if err := p.table.markRewritten(entry); err != nil {
 		return err
 	}
-	return p.files.rewriteWithout(l, path, purged)
+	return l.RewriteWithout(purged)
 }
 
 // holdsRecord reports whether the record (or its survivor, after a merge) is on this node and was never erased.
@@ -184,7 +182,7 @@ func (p *purger) purgeFailedRows(ctx context.Context, entry *jobEntry) error {
 	if !finished || !entry.HasFailedRows || erasedAt.Before(entry.CreatedAt.Truncate(time.Millisecond)) {
 		return nil
 	}
-	if err := os.Remove(p.files.path(entry.ID, failedRowsFile)); err != nil && !errors.Is(err, fs.ErrNotExist) {
+	if err := os.Remove(p.files.path(entry.ID, jobfile.FailedRows)); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}
 	for i := range entry.Failures {
@@ -213,57 +211,4 @@ func (p *purger) lastRequestedErasure(ctx context.Context) (last time.Time, err 
 		return nil
 	})
 	return last, err
-}
-
-// forEachBlock calls fn with the edits of each block and the block's size in bytes.
-func (l *editLog) forEachBlock(fn func([]importer.Edit, int64) error) error {
-	blocks, err := l.blockOffsets()
-	for i, offset := range blocks {
-		if err != nil {
-			break
-		}
-		end := l.size
-		if i+1 < len(blocks) {
-			end = blocks[i+1]
-		}
-		var edits []importer.Edit
-		if edits, err = l.readAt(offset); err == nil {
-			err = fn(edits, end-offset)
-		}
-	}
-	return err
-}
-
-// rewriteWithout rewrites the edit log without the changes to the given records. Blocks keep their
-// offsets, because job.json refers to them.
-func (fst *fileStore) rewriteWithout(l *editLog, path string, purged map[store.RecordKey]bool) (err error) {
-	f, err := fst.openFile(path+".new", os.O_RDWR|os.O_CREATE|os.O_TRUNC)
-	if err != nil {
-		return err
-	}
-	defer func() { err = errors.Join(err, f.Close()) }()
-	dst := bufio.NewWriter(f)
-	err = l.forEachBlock(func(edits []importer.Edit, size int64) error {
-		edits = slices.DeleteFunc(edits, func(e importer.Edit) bool {
-			return e.Changes != nil && purged[store.RecordKey{Entity: e.Entity, ID: e.Record}]
-		})
-		block, _ := appendBlock(nil, edits)
-		block = append(block, make([]byte, int(size)-len(block))...)
-		writeBlockHeader(block)
-		_, err := dst.Write(block)
-		return err
-	})
-	if err == nil {
-		err = dst.Flush()
-	}
-	if err == nil {
-		err = f.Sync()
-	}
-	if err == nil {
-		err = os.Rename(f.Name(), path)
-	}
-	if err == nil {
-		err = atomicfile.SyncDir(filepath.Dir(path))
-	}
-	return err
 }

@@ -1,6 +1,7 @@
 package bulk_test
 
 import (
+	"fmt"
 	"path/filepath"
 	"slices"
 	"strconv"
@@ -16,20 +17,32 @@ import (
 	"github.com/tradepost-crm/tradepost/server/servertest"
 )
 
-// waitForAttempts waits until n attempts of a job have ended.
-func waitForAttempts(t *testing.T, j *bulk.Jobs, id, n int) api.Job {
-	t.Helper()
-	job, err := j.AwaitAttempts(t.Context(), id, n)
-	must(t, err)
+// waitForAttempts waits until want attempts of a job have ended.
+func (n *testNode) waitForAttempts(j *bulk.Jobs, id, want int) (job api.Job) {
+	n.tb.Helper()
+	admin := &app.Call{App: n.App(), Caller: app.Caller{Actor: "system"}}
+	servertest.Eventually(n.tb, func() error {
+		page, err := bulk.Service{Jobs: j}.List(n.tb.Context(), admin, queue.ListInput{Kind: api.JobKindImport})
+		must(n.tb, err)
+		for _, queued := range page.Items {
+			if job = *queued.Bulk; job.ID == id && len(queued.Attempts) >= want {
+				return nil
+			}
+		}
+		return fmt.Errorf("got %+v, want %d attempts of job %d", page.Items, want, id)
+	})
 	return job
 }
 
 func TestQueue_BacksOffAndThenFails(t *testing.T) {
-	t.Parallel()
+	servertest.InVirtualTime(t, testBackoff)
+}
+
+func testBackoff(t *testing.T) {
 	node, clock := newTestNode(t), &servertest.ManualClock{Start: time.Now().Truncate(time.Second)}
 	j, _ := node.startJobs(t.TempDir(), func(c *bulk.Config) { c.Now = clock.Now })
 	node.beforeCommit = func() error { return &crm.Error{Code: crm.CodeUnavailable, Message: "cannot store Acme"} }
-	q, admin := bulk.Service{Jobs: j}, &app.Call{App: j.Config().App, Caller: app.Caller{Actor: "system"}}
+	q, admin := bulk.Service{Jobs: j}, &app.Call{App: node.App(), Caller: app.Caller{Actor: "system"}}
 	only := func(state api.QueuedJobState) api.QueuedJob {
 		t.Helper()
 		page, err := q.List(t.Context(), admin, queue.ListInput{State: string(state)})
@@ -39,15 +52,14 @@ func TestQueue_BacksOffAndThenFails(t *testing.T) {
 		return page.Items[0]
 	}
 	id := startImport(t, j, "external_id,name\nA,Acme\n", accountSpec)
-	if job := waitForAttempts(t, j, id, 1); job.Error == nil || only(api.QueuedWaiting).Time.Sub(clock.Now()) != 5*time.Second {
+	if job := node.waitForAttempts(j, id, 1); job.Error == nil || only(api.QueuedWaiting).Time.Sub(clock.Now()) != 5*time.Second {
 		t.Errorf("got %+v, want an error and a retry in 5 s", job)
 	}
 	for n := 1; n < 7; n++ {
-		waitForAttempts(t, j, id, n)
+		node.waitForAttempts(j, id, n)
 		clock.Advance(only(api.QueuedWaiting).Time.Sub(clock.Now()))
-		j.Wake()
 	}
-	actor := waitForAttempts(t, j, id, 7).Actor
+	actor := node.waitForAttempts(j, id, 7).Actor
 	var delays []time.Duration
 	attempts := only(api.QueuedFailed).Attempts
 	for i, a := range attempts[1:] {
@@ -62,7 +74,7 @@ func TestQueue_BacksOffAndThenFails(t *testing.T) {
 	in := bulk.RetryInput{Ref: bulk.Ref{Job: strconv.Itoa(id)}}
 	_, err := q.Retry(t.Context(), admin, in)
 	must(t, err)
-	waitForAttempts(t, j, id, 8)
+	node.waitForAttempts(j, id, 8)
 	only(api.QueuedWaiting)
 	_, err = q.Cancel(t.Context(), admin, in.Ref)
 	must(t, err)

@@ -23,8 +23,7 @@ func (r stalledReader) Read([]byte) (int, error) {
 
 func TestQuota_CountsUploadsInProgress(t *testing.T) {
 	t.Parallel()
-	j, _ := newTestNode(t).startJobs(t.TempDir())
-	j.Config().MaxActorBytes = 3 * importer.HeadBytes
+	j, _ := newTestNode(t).startJobs(t.TempDir(), func(c *bulk.Config) { c.MaxActorBytes = 3 * importer.HeadBytes })
 	file := strings.Repeat("x", 2*importer.HeadBytes)
 	upload := func(actor string, r io.Reader) error {
 		_, err := j.Upload(t.Context(), "a.csv", app.Caller{Actor: actor}, r)
@@ -49,8 +48,7 @@ func TestQuota_CountsUploadsInProgress(t *testing.T) {
 // The file of failed rows can be far larger than the upload.
 func TestQuota_StopsAnImportWithTooManyFailedRows(t *testing.T) {
 	t.Parallel()
-	j, _ := newTestNode(t).startJobs(t.TempDir())
-	j.Config().MaxActorBytes = 100_000
+	j, _ := newTestNode(t).startJobs(t.TempDir(), func(c *bulk.Config) { c.MaxActorBytes = 100_000 })
 	job := waitForJob(t, j, startImport(t, j, "external_id,name\n"+strings.Repeat("A\n", 10_000), accountSpec))
 	if job.State != api.JobStopped || job.Error == nil || job.Error.Code != bulk.CodeQuota || job.Counts.Failed > 2000 {
 		t.Errorf("got state %s and error %v after %d failed rows, want %s after the first batch", job.State, job.Error, job.Counts.Failed, bulk.CodeQuota)
@@ -64,7 +62,7 @@ func TestJobs_LongRowsInResponses(t *testing.T) {
 	file := "external_id,name\n" + strings.Repeat("A,"+long+"\n", 5)
 	job, err := j.Upload(t.Context(), "a.csv", app.Caller{Actor: "ana"}, strings.NewReader(file))
 	must(t, err)
-	if _, rows, err := j.Planner().Preview(t.Context(), job.ID, accountSpec, bulk.PreviewRows); err != nil || len(rows) != 3 {
+	if _, rows, err := j.Preview(t.Context(), job.ID, accountSpec, bulk.PreviewRows); err != nil || len(rows) != 3 {
 		t.Errorf("preview: got %d rows and %v, want 3", len(rows), err)
 	}
 	_, err = j.Start(t.Context(), job.ID, app.Caller{Actor: "ana"}, accountSpec, true)

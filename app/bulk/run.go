@@ -243,12 +243,12 @@ const checkpointInterval = time.Second
 
 // runUndo reverts the job's edits, newest first.
 func (rn *runner) runUndo(ctx context.Context, entry *jobEntry) error {
-	edits, _, err := rn.files.openEditLog(rn.files.path(entry.ID, editLogFile), entry.EditLogBytes)
+	edits, _, err := rn.files.openEditLog(entry)
 	if err != nil {
 		return diskError("undo", err)
 	}
-	defer edits.f.Close()
-	blocks, err := edits.blockOffsets()
+	defer edits.Close()
+	blocks, err := edits.BlockOffsets()
 	if err != nil {
 		return diskError("undo", err)
 	}
@@ -265,7 +265,7 @@ func (rn *runner) runUndo(ctx context.Context, entry *jobEntry) error {
 	}
 	lastSave := time.Now()
 	for entry.UndoneBlocks < len(blocks) {
-		list, err := edits.readAt(blocks[len(blocks)-1-entry.UndoneBlocks])
+		list, err := edits.EditsAt(blocks[len(blocks)-1-entry.UndoneBlocks])
 		if err != nil {
 			return diskError("undo", err)
 		}

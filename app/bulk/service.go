@@ -131,7 +131,7 @@ func (s Service) Analyze(ctx context.Context, c *app.Call, in Input[api.ImportRe
 	if err := setDefaultZone(ctx, c, &in.Body.ImportSpec); err != nil {
 		return api.FileProfile{}, err
 	}
-	plan, err := s.Jobs.planner.Analyze(ctx, in.Job, in.Body.ImportSpec)
+	plan, err := s.Jobs.Analyze(ctx, in.Job, in.Body.ImportSpec)
 	if err == nil {
 		_, err = c.App.Read(ctx, c.Caller, app.Local, plan.CheckPermission)
 	}
@@ -157,8 +157,8 @@ func (s Service) Plan(ctx context.Context, c *app.Call, in Input[api.ImportReque
 
 // Limits on the rows of a file that one call returns.
 const (
-	previewRows    = 20
-	maxInvalidRows = 500
+	PreviewRows    = 20
+	MaxInvalidRows = 500
 )
 
 // Preview returns the expected outcome of the first rows of an import.
@@ -169,7 +169,7 @@ func (s Service) Preview(ctx context.Context, c *app.Call, in Input[api.ImportRe
 	if err := s.authorize(ctx, c, in.ID); err != nil {
 		return out, err
 	}
-	out.Profile, out.Items, err = s.Jobs.planner.Preview(ctx, in.Job, in.Body.ImportSpec, previewRows)
+	out.Profile, out.Items, err = s.Jobs.Preview(ctx, in.Job, in.Body.ImportSpec, PreviewRows)
 	for _, row := range out.Items {
 		if !row.Existing.IsZero() {
 			c.Disclose(in.Body.Entity, row.Existing)
@@ -193,7 +193,7 @@ func (s Service) InvalidRows(ctx context.Context, c *app.Call, in InvalidRowsInp
 	if err := s.authorize(ctx, c, in.ID); err != nil {
 		return out, err
 	}
-	out.Header, out.Items, err = s.Jobs.InvalidRows(ctx, in.Job, max(in.From-1, 0), cmp.Or(in.Limit, maxInvalidRows))
+	out.Header, out.Items, err = s.Jobs.InvalidRows(ctx, in.Job, max(in.From-1, 0), cmp.Or(in.Limit, MaxInvalidRows))
 	return out, err
 }
 

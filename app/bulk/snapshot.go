@@ -12,88 +12,22 @@ import (
 	"os"
 	"slices"
 
+	"github.com/tradepost-crm/tradepost/app/bulk/internal/jobfile"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/internal/atomicfile"
 	"github.com/tradepost-crm/tradepost/internal/blob"
 )
 
-// dataFiles are the files of a job besides job.json, in the order in which a segment has them.
-var dataFiles = [...]string{massPlanFile, fixesFile, editLogFile, failedRowsFile, tentativeResultsFile}
-
-// fileSizes has the bytes of plaintext of each of dataFiles.
-type fileSizes [len(dataFiles)]int64
-
-func (s fileSizes) total() (n int64) {
-	for _, size := range s {
-		n += size
-	}
-	return n
-}
-
-// A snapshot names the blobs from which any master can rebuild a job's directory. It is a field of the job's record.
-type snapshot struct {
-	Timeline   uint64    `json:"timeline"`
-	Number     int       `json:"number"` // counts the job's snapshots in the timeline
-	Version    version   `json:"version"`
-	Generation version   `json:"generation"`
-	Upload     blob.ID   `json:"upload,omitzero"`
-	Segments   []segment `json:"segments,omitempty"` // none at a single master
-}
-
-// A segment is an encrypted blob with job.json, followed by what each file has gained since the previous segment.
-type segment struct {
-	Blob       blob.ID   `json:"blob"`
-	StateBytes int64     `json:"state_bytes"`
-	Ends       fileSizes `json:"ends"`
-}
-
 // snapshotOf returns the snapshot in a job's record, which may be nil. One from before a restore does not count,
 // because backups omit its blobs.
-func snapshotOf(rec *crm.Record, timeline uint64) (s snapshot) {
+func snapshotOf(rec *crm.Record, timeline uint64) (s jobfile.Snapshot) {
 	if rec != nil && !rec.Deleted {
 		_ = json.Unmarshal([]byte(rec.Value(crm.JobSnapshot).Str()), &s) // empty before the first snapshot
 	}
 	if s.Timeline != timeline {
-		return snapshot{Timeline: timeline}
+		return jobfile.Snapshot{Timeline: timeline}
 	}
 	return s
-}
-
-func (s snapshot) exists() bool { return len(s.Segments) > 0 }
-
-func (s snapshot) blobs() (ids []blob.ID) {
-	if s.Upload != (blob.ID{}) {
-		ids = append(ids, s.Upload)
-	}
-	for _, seg := range s.Segments {
-		ids = append(ids, seg.Blob)
-	}
-	return ids
-}
-
-// starts returns the offsets in the files at which segment i begins.
-func (s snapshot) starts(i int) fileSizes {
-	if i == 0 {
-		return fileSizes{}
-	}
-	return s.Segments[i-1].Ends
-}
-
-// reusable returns how many segments the next snapshot keeps. Its new segment replaces the rest, so that each has more
-// than twice the bytes of the next, and their number is logarithmic in the size of the files.
-func (s snapshot) reusable(generation version, sizes fileSizes) int {
-	n := len(s.Segments)
-	for i, end := range s.starts(n) {
-		if generation != s.Generation || sizes[i] < end || dataFiles[i] == massPlanFile && sizes[i] != end {
-			return 0
-		}
-	}
-	for ; n > 0; n-- {
-		if start, end := s.starts(n-1).total(), s.starts(n).total(); end-start > 2*(sizes.total()-end) {
-			break
-		}
-	}
-	return n
 }
 
 // blobOwner returns the owner of the blob that a snapshot of a job adds. The upload has number 0.
@@ -111,20 +45,20 @@ func parseBlobOwner(timeline uint64, owner crm.RecordID) (job, number int, ok bo
 }
 
 // writeSnapshot returns the snapshot that follows prev, once a majority of the masters has its blobs.
-func (c *cluster) writeSnapshot(ctx context.Context, entry *jobEntry, prev snapshot) (snapshot, error) {
+func (c *cluster) writeSnapshot(ctx context.Context, entry *jobEntry, prev jobfile.Snapshot) (jobfile.Snapshot, error) {
 	if err := c.checkSharedKey(); err != nil {
 		return prev, err
 	}
-	var files [len(dataFiles)]*encryptedFile
-	var seg segment
+	var files [len(jobfile.DataFiles)]*jobfile.File
+	var seg jobfile.Segment
 	c.table.mu.Lock()
-	next := snapshot{Timeline: prev.Timeline, Number: prev.Number + 1, Version: entry.Version, Generation: entry.Generation}
+	next := jobfile.Snapshot{Timeline: prev.Timeline, Number: prev.Number + 1, Version: entry.Version, Generation: entry.Generation}
 	if entry.isOpen() && entry.Undo == nil && !entry.Abandoned {
 		next.Upload = entry.upload
 	}
 	state, err := entry.encode()
 	for i := 0; i < len(files) && err == nil; i++ {
-		if files[i], seg.Ends[i], err = c.files.openDataFile(entry, dataFiles[i]); files[i] != nil {
+		if files[i], seg.Ends[i], err = c.files.openDataFile(entry, jobfile.DataFiles[i]); files[i] != nil {
 			defer files[i].Close() // it stays readable if the job removes or replaces it
 		}
 	}
@@ -132,12 +66,12 @@ func (c *cluster) writeSnapshot(ctx context.Context, entry *jobEntry, prev snaps
 	if err != nil {
 		return prev, err
 	}
-	kept := prev.reusable(next.Generation, seg.Ends)
+	kept := prev.Reusable(next.Generation, seg.Ends)
 	parts := []io.Reader{bytes.NewReader(state)}
-	for i, start := range prev.starts(kept) {
+	for i, start := range prev.Starts(kept) {
 		parts = append(parts, io.NewSectionReader(files[i], start, seg.Ends[i]-start))
 	}
-	content, err := encryptReader(io.MultiReader(parts...), c.cfg.Keys)
+	content, err := jobfile.EncryptReader(io.MultiReader(parts...), c.cfg.Keys)
 	if err == nil && next.Upload != prev.Upload && next.Upload != (blob.ID{}) {
 		err = c.files.blobs().Replicate(ctx, next.Upload)
 	}
@@ -158,7 +92,7 @@ func (c *cluster) writeSnapshot(ctx context.Context, entry *jobEntry, prev snaps
 
 // openDataFile returns a file and the bytes of it that a resumed job would use, or nil if it is missing or empty. The
 // caller must hold table.mu.
-func (fst *fileStore) openDataFile(entry *jobEntry, name string) (f *encryptedFile, size int64, err error) {
+func (fst *fileStore) openDataFile(entry *jobEntry, name string) (f *jobfile.File, size int64, err error) {
 	path := fst.path(entry.ID, name)
 	if info, err := os.Stat(path); errors.Is(err, fs.ErrNotExist) || err == nil && info.Size() == 0 {
 		return nil, 0, nil
@@ -167,16 +101,16 @@ func (fst *fileStore) openDataFile(entry *jobEntry, name string) (f *encryptedFi
 		return nil, 0, err
 	}
 	switch size, err = f.Seek(0, io.SeekEnd); name {
-	case failedRowsFile:
+	case jobfile.FailedRows:
 		size = min(size, entry.FailedRowsBytes)
-	case tentativeResultsFile:
+	case jobfile.TentativeResults:
 		size = min(size, entry.TentativeResultsBytes)
 	}
 	return f, size, err
 }
 
 // readSnapshot returns the job in a snapshot, as a copy without files.
-func (fst *fileStore) readSnapshot(ctx context.Context, s snapshot) (*jobEntry, error) {
+func (fst *fileStore) readSnapshot(ctx context.Context, s jobfile.Snapshot) (*jobEntry, error) {
 	last := s.Segments[len(s.Segments)-1]
 	content, err := fst.openBlob(ctx, last.Blob)
 	if err != nil {
@@ -200,11 +134,11 @@ type snapshotFile struct {
 	segments []io.Closer
 }
 
-// openSnapshotFile opens one of dataFiles.
-func (fst *fileStore) openSnapshotFile(ctx context.Context, s snapshot, name string) (io.ReadCloser, error) {
-	f, file := &snapshotFile{}, slices.Index(dataFiles[:], name)
+// openSnapshotFile opens one of jobfile.DataFiles.
+func (fst *fileStore) openSnapshotFile(ctx context.Context, s jobfile.Snapshot, name string) (io.ReadCloser, error) {
+	f, file := &snapshotFile{}, slices.Index(jobfile.DataFiles[:], name)
 	for i, seg := range s.Segments {
-		starts, skip := s.starts(i), seg.StateBytes
+		starts, skip := s.Starts(i), seg.StateBytes
 		if starts[file] == seg.Ends[file] {
 			continue
 		}
@@ -237,28 +171,28 @@ func (f *snapshotFile) Read(p []byte) (int, error) {
 }
 
 func (f *snapshotFile) Close() (err error) {
-	for _, segment := range f.segments {
-		err = errors.Join(err, segment.Close())
+	for _, seg := range f.segments {
+		err = errors.Join(err, seg.Close())
 	}
 	return err
 }
 
 // extractFiles writes the files of a snapshot to a job's directory.
-func (fst *fileStore) extractFiles(ctx context.Context, id int, s snapshot) error {
-	for i, size := range s.starts(len(s.Segments)) {
+func (fst *fileStore) extractFiles(ctx context.Context, id int, s jobfile.Snapshot) error {
+	for i, size := range s.Starts(len(s.Segments)) {
 		if size == 0 {
 			continue
 		}
 		keys := fst.cfg.Keys
-		if dataFiles[i] == massPlanFile { // see saveMassPlan
+		if jobfile.DataFiles[i] == jobfile.MassPlan { // see saveMassPlan
 			keys = nil
 		}
-		content, err := fst.openSnapshotFile(ctx, s, dataFiles[i])
+		content, err := fst.openSnapshotFile(ctx, s, jobfile.DataFiles[i])
 		if err != nil {
 			return err
 		}
 		defer content.Close()
-		f, err := openWithKeys(fst.path(id, dataFiles[i]), os.O_RDWR|os.O_CREATE|os.O_TRUNC, keys)
+		f, err := jobfile.Open(fst.path(id, jobfile.DataFiles[i]), os.O_RDWR|os.O_CREATE|os.O_TRUNC, keys)
 		if err != nil {
 			return err
 		}

@@ -12,6 +12,7 @@ import (
 	"sync"
 
 	"github.com/tradepost-crm/tradepost/app"
+	"github.com/tradepost-crm/tradepost/app/bulk/internal/jobfile"
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/internal/blob"
@@ -154,13 +155,13 @@ func (t *table) update(id int, key *crm.RequestKey, edit func(*jobEntry) error) 
 // save writes job.json.
 func (t *table) save(entry *jobEntry) error {
 	if t.cfg.Masters != nil && isQueued(&entry.Job) && !entry.IsCopy {
-		entry.Version = version{Lease: max(entry.Version.Lease, 1), Saves: entry.Version.Saves + 1}
+		entry.Version = jobfile.Version{Lease: max(entry.Version.Lease, 1), Saves: entry.Version.Saves + 1}
 	}
 	b, err := entry.encode()
 	if err != nil {
 		return err
 	}
-	return diskError("save job", t.cfg.WriteFileAtomic(t.files.path(entry.ID, stateFile), b))
+	return diskError("save job", t.cfg.WriteFileAtomic(t.files.path(entry.ID, jobfile.State), b))
 }
 
 // saveProgress saves a job after applying a change to its checkpoint.
@@ -234,12 +235,12 @@ func signal(c chan<- struct{}) {
 }
 
 func (t *table) remove(entry *jobEntry) error {
-	if err := os.Remove(t.files.path(entry.ID, stateFile)); err != nil { // if the rest fails, loadAll removes the directory
+	if err := os.Remove(t.files.path(entry.ID, jobfile.State)); err != nil { // if the rest fails, loadAll removes the directory
 		return diskError("remove job", err)
 	}
 	t.entries = deleteEntry(t.entries, entry)
 	t.files.deleteBlob(entry.upload)
-	return diskError("remove job", os.RemoveAll(filepath.Dir(t.files.path(entry.ID, stateFile))))
+	return diskError("remove job", os.RemoveAll(filepath.Dir(t.files.path(entry.ID, jobfile.State))))
 }
 
 func deleteEntry(list []*jobEntry, entry *jobEntry) []*jobEntry {
@@ -268,14 +269,14 @@ func (t *table) isExpired(entry *jobEntry) bool {
 func (t *table) removeUnusedFiles(entry *jobEntry) error {
 	var names []string
 	switch {
-	case entry.Source.exists():
-		names = dataFiles[:]
+	case entry.Source.Exists():
+		names = jobfile.DataFiles[:]
 	case entry.State == api.JobDone && entry.Mass != nil:
 		return t.files.shrinkMassPlan(entry.ID)
 	case entry.State == api.JobDone && !entry.DryRun:
-		names = []string{fixesFile, tentativeResultsFile}
+		names = []string{jobfile.Fixes, jobfile.TentativeResults}
 	case entry.State == api.JobUndone:
-		names = []string{fixesFile, tentativeResultsFile, editLogFile}
+		names = []string{jobfile.Fixes, jobfile.TentativeResults, jobfile.EditLog}
 	}
 	for _, name := range names {
 		if err := os.Remove(t.files.path(entry.ID, name)); err != nil && !errors.Is(err, fs.ErrNotExist) {
@@ -303,8 +304,8 @@ func (t *table) blobsInUse() (ids []blob.ID) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	for _, entry := range t.entries {
-		if entry.Source.exists() {
-			ids = append(ids, entry.Source.blobs()...)
+		if entry.Source.Exists() {
+			ids = append(ids, entry.Source.Blobs()...)
 		} else if entry.hasUpload() {
 			ids = append(ids, entry.upload)
 		}

@@ -11,6 +11,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/tradepost-crm/tradepost/app/bulk/internal/jobfile"
 	"github.com/tradepost-crm/tradepost/app/queue"
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
@@ -200,7 +201,7 @@ func (c *cluster) follow(ctx context.Context, id int) error {
 			return c.release(ctx, id, l.Number+1)
 		}
 		return nil
-	case l.Node == 0 && !c.hasBlobs(ctx, s) && (entry == nil || r.Source.exists() || r.isBehind(s)):
+	case l.Node == 0 && !c.hasBlobs(ctx, s) && (entry == nil || r.Source.Exists() || r.isBehind(s)):
 		if time.Since(c.fetchedAt[id]) < lostFetchInterval {
 			return nil
 		}
@@ -217,8 +218,8 @@ func (c *cluster) follow(ctx context.Context, id int) error {
 	return c.fetchBlobs(ctx, r.Source)
 }
 
-func (c *cluster) hasBlobs(ctx context.Context, s snapshot) bool {
-	return !slices.ContainsFunc(s.blobs(), func(id blob.ID) bool {
+func (c *cluster) hasBlobs(ctx context.Context, s jobfile.Snapshot) bool {
+	return !slices.ContainsFunc(s.Blobs(), func(id blob.ID) bool {
 		ok, _ := c.files.blobs().Has(ctx, id) // a blob that cannot be read is of no use either
 		return !ok
 	})
@@ -317,7 +318,7 @@ func (c *cluster) adopt(ctx context.Context, job queue.Job) error {
 	if r.Version.Lease >= l.Number {
 		return copyErr
 	}
-	if copyErr == nil && r.Source.exists() {
+	if copyErr == nil && r.Source.Exists() {
 		if copyErr = c.fetchBlobs(ctx, r.Source); copyErr == nil {
 			copyErr = c.files.extractFiles(ctx, l.Job, r.Source)
 		}
@@ -330,7 +331,7 @@ func (c *cluster) adopt(ctx context.Context, job queue.Job) error {
 	}
 	c.table.mu.Lock()
 	defer c.table.mu.Unlock()
-	entry.IsCopy, entry.Source, entry.Version.Lease = false, snapshot{}, l.Number
+	entry.IsCopy, entry.Source, entry.Version.Lease = false, jobfile.Snapshot{}, l.Number
 	entry.startGeneration()
 	if last := len(entry.Windows) - 1; last >= 0 && entry.Windows[last].isOpen() {
 		entry.Windows[last].LastRev = rev

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/tradepost-crm/tradepost/app"
+	"github.com/tradepost-crm/tradepost/app/bulk/internal/jobfile"
 	"github.com/tradepost-crm/tradepost/app/importer"
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
@@ -21,7 +22,7 @@ import (
 	"github.com/tradepost-crm/tradepost/syncproto/blobsync"
 )
 
-// An upload is a blob in the format of an encryptedFile. No record owns it, so a branch neither sends nor
+// An upload is a blob in the format of a jobfile.File. No record owns it, so a branch neither sends nor
 // receives it, and a backup omits it.
 
 const (
@@ -45,7 +46,7 @@ func (j *Jobs) storeUpload(ctx context.Context, entry *jobEntry, owner crm.Recor
 	}
 	hash := sha256.New()
 	plaintext := &uploadReader{Reader: io.TeeReader(r, hash), ctx: ctx, files: j.files}
-	content, err := encryptReader(plaintext, j.cfg.Keys)
+	content, err := jobfile.EncryptReader(plaintext, j.cfg.Keys)
 	if err == nil {
 		entry.upload, err = j.files.blobs().Put(ctx, owner, content)
 	}
@@ -101,9 +102,9 @@ type uploadReaderAt struct {
 	files *fileStore
 	id    blob.ID
 
-	mu      sync.Mutex
-	content blob.Reader // nil while it is closed
-	cipher  fileCipher
+	mu        sync.Mutex
+	content   blob.Reader // nil while it is closed
+	plaintext io.ReaderAt
 }
 
 func (u *uploadReaderAt) ReadAt(p []byte, offset int64) (int, error) {
@@ -117,12 +118,8 @@ func (u *uploadReaderAt) ReadAt(p []byte, offset int64) (int, error) {
 			return 0, diskError("import", err)
 		}
 	}
-	position := offset
-	if u.cipher.block != nil {
-		position += fileHeaderSize
-	}
-	n, err := u.content.ReadAt(p, position)
-	if u.cipher.crypt(p[:n], p[:n], offset); err != io.EOF {
+	n, err := u.plaintext.ReadAt(p, offset)
+	if err != io.EOF {
 		err = diskError("import", err)
 	}
 	return n, err
@@ -133,11 +130,7 @@ func (u *uploadReaderAt) open() error {
 	if err != nil {
 		return err
 	}
-	head, err := io.ReadAll(io.NewSectionReader(content, 0, fileHeaderSize))
-	if err == nil {
-		u.cipher, err = parseHeader(head, u.files.cfg.Keys)
-	}
-	if err != nil {
+	if u.plaintext, err = jobfile.DecryptReaderAt(content, u.files.cfg.Keys); err != nil {
 		return errors.Join(err, content.Close())
 	}
 	u.content = content
@@ -164,7 +157,7 @@ func (fst *fileStore) openBlob(ctx context.Context, id blob.ID) (io.ReadCloser, 
 	if err != nil {
 		return nil, err
 	}
-	plaintext, err := decryptReader(content, fst.cfg.Keys)
+	plaintext, err := jobfile.DecryptReader(content, fst.cfg.Keys)
 	if err != nil {
 		return nil, errors.Join(err, content.Close())
 	}

@@ -53,7 +53,7 @@ var (
 		"job/consent":           "app/channel/webform.confirmation",
 		"job/import":            "app/bulk.lease",
 		"job/progress":          "client/api.QueuedJobProgress",
-		"job/snapshot":          "app/bulk.snapshot",
+		"job/snapshot":          "app/bulk/internal/jobfile.Snapshot",
 		"job/task":              "app/queue.workPayload",
 		"job/webhook":           "client/api.WebhookPayload",
 		"job/workflow-run":      "app/workflow.runState",

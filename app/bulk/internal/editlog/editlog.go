@@ -1,4 +1,6 @@
-package bulk
+// Package editlog stores the edits of an import, so that it can be resumed and undone. The log is a sequence of blocks.
+// Each is written and fsynced before its edits are applied. docs/internals/storage-format.md describes the layout.
+package editlog
 
 import (
 	"bufio"
@@ -8,13 +10,15 @@ import (
 	"hash/crc32"
 	"io"
 	"os"
+	"path/filepath"
+	"slices"
 
+	"github.com/tradepost-crm/tradepost/app/bulk/internal/jobfile"
 	"github.com/tradepost-crm/tradepost/app/importer"
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/internal/atomicfile"
+	"github.com/tradepost-crm/tradepost/store"
 )
-
-// The edit log is a sequence of blocks. Each is written and fsynced before its edits are applied.
-// docs/internals/storage-format.md describes the layout.
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 
@@ -42,12 +46,12 @@ func appendBlock(dst []byte, edits []importer.Edit) ([]byte, []importer.Edit) {
 			dst = crm.AppendValue(crm.AppendValue(binary.AppendUvarint(dst, uint64(c.Field)), c.Old), c.New)
 		}
 	}
-	writeBlockHeader(dst[at:])
+	WriteBlockHeader(dst[at:])
 	return dst, edits
 }
 
-// writeBlockHeader fills in a block's length and checksum.
-func writeBlockHeader(block []byte) {
+// WriteBlockHeader fills in a block's length and checksum, which are its first 8 bytes.
+func WriteBlockHeader(block []byte) {
 	body := block[8:]
 	binary.BigEndian.PutUint32(block, uint32(len(body)))
 	binary.BigEndian.PutUint32(block[4:], crc32.Checksum(body, castagnoli))
@@ -55,9 +59,9 @@ func writeBlockHeader(block []byte) {
 
 var errTornBlock = errors.New("incomplete or corrupt block")
 
-// readBlock reads the next block. It returns io.EOF after the last one, and errTornBlock for a block that
+// ReadBlock reads the next block. It returns io.EOF after the last one, and errTornBlock for a block that
 // a crash left incomplete. None of a torn block's edits were applied.
-func readBlock(r io.Reader) ([]byte, error) {
+func ReadBlock(r io.Reader) ([]byte, error) {
 	var head [8]byte
 	if _, err := io.ReadFull(r, head[:]); errors.Is(err, io.ErrUnexpectedEOF) {
 		return nil, errTornBlock
@@ -113,21 +117,22 @@ func decodeBlock(b []byte) (out []importer.Edit, err error) {
 	return out, err
 }
 
-// An editLog is a job's edits file, open for appending.
-type editLog struct {
-	f    *encryptedFile
+// A Log is a job's edits file, open for appending.
+type Log struct {
+	f    *jobfile.File
+	keys jobfile.Keys
 	size int64
 	buf  []byte
 }
 
-// openEditLog opens the edit log and truncates a torn last block. It also returns the logged edits that
+// Open opens the edit log and truncates a torn last block. It also returns the logged edits that
 // start at or after the byte offset from.
-func (fst *fileStore) openEditLog(path string, from int64) (*editLog, []importer.Edit, error) {
-	f, err := fst.openFile(path, os.O_RDWR|os.O_CREATE)
+func Open(path string, from int64, keys jobfile.Keys) (*Log, []importer.Edit, error) {
+	f, err := jobfile.Open(path, os.O_RDWR|os.O_CREATE, keys)
 	if err != nil {
 		return nil, nil, err
 	}
-	l := &editLog{f: f, size: from}
+	l := &Log{f: f, keys: keys, size: from}
 	priorEdits, err := l.readRemaining()
 	if err == nil {
 		err = f.Truncate(l.size)
@@ -141,12 +146,12 @@ func (fst *fileStore) openEditLog(path string, from int64) (*editLog, []importer
 	return l, priorEdits, nil
 }
 
-func (l *editLog) readRemaining() (out []importer.Edit, err error) {
+func (l *Log) readRemaining() (out []importer.Edit, err error) {
 	if _, err := l.f.Seek(l.size, io.SeekStart); err != nil {
 		return nil, err
 	}
 	for r := bufio.NewReader(l.f); ; {
-		body, err := readBlock(r)
+		body, err := ReadBlock(r)
 		if errors.Is(err, io.EOF) || errors.Is(err, errTornBlock) {
 			return out, nil
 		}
@@ -162,8 +167,14 @@ func (l *editLog) readRemaining() (out []importer.Edit, err error) {
 	}
 }
 
-// add writes the edits durably.
-func (l *editLog) add(edits []importer.Edit) error {
+// Size returns the bytes of the complete blocks.
+func (l *Log) Size() int64 { return l.size }
+
+// Close closes the file.
+func (l *Log) Close() error { return l.f.Close() }
+
+// Add writes the edits durably.
+func (l *Log) Add(edits []importer.Edit) error {
 	for len(edits) > 0 {
 		l.buf, edits = appendBlock(l.buf[:0], edits)
 		if _, err := l.f.Write(l.buf); err != nil {
@@ -174,8 +185,8 @@ func (l *editLog) add(edits []importer.Edit) error {
 	return l.f.Sync()
 }
 
-// blockOffsets returns the offsets of the complete blocks.
-func (l *editLog) blockOffsets() (out []int64, err error) {
+// BlockOffsets returns the offsets of the complete blocks.
+func (l *Log) BlockOffsets() (out []int64, err error) {
 	var head [8]byte
 	for at := int64(0); at+8 <= l.size; {
 		if _, err := l.f.ReadAt(head[:], at); err != nil {
@@ -187,10 +198,65 @@ func (l *editLog) blockOffsets() (out []int64, err error) {
 	return out, nil
 }
 
-func (l *editLog) readAt(offset int64) ([]importer.Edit, error) {
-	body, err := readBlock(io.NewSectionReader(l.f, offset, l.size-offset))
+// EditsAt returns the edits of the block at one of BlockOffsets.
+func (l *Log) EditsAt(offset int64) ([]importer.Edit, error) {
+	body, err := ReadBlock(io.NewSectionReader(l.f, offset, l.size-offset))
 	if err != nil {
 		return nil, fmt.Errorf("%s at %d: %w", l.f.Name(), offset, err)
 	}
 	return decodeBlock(body)
+}
+
+// ForEachBlock calls fn with the edits of each block and the block's size in bytes.
+func (l *Log) ForEachBlock(fn func([]importer.Edit, int64) error) error {
+	blocks, err := l.BlockOffsets()
+	for i, offset := range blocks {
+		if err != nil {
+			break
+		}
+		end := l.size
+		if i+1 < len(blocks) {
+			end = blocks[i+1]
+		}
+		var edits []importer.Edit
+		if edits, err = l.EditsAt(offset); err == nil {
+			err = fn(edits, end-offset)
+		}
+	}
+	return err
+}
+
+// RewriteWithout rewrites the edit log without the changes to the given records. Blocks keep their
+// offsets, because job.json refers to them. l keeps reading the old content.
+func (l *Log) RewriteWithout(purged map[store.RecordKey]bool) (err error) {
+	path := l.f.Name()
+	f, err := jobfile.Open(path+".new", os.O_RDWR|os.O_CREATE|os.O_TRUNC, l.keys)
+	if err != nil {
+		return err
+	}
+	defer func() { err = errors.Join(err, f.Close()) }()
+	dst := bufio.NewWriter(f)
+	err = l.ForEachBlock(func(edits []importer.Edit, size int64) error {
+		edits = slices.DeleteFunc(edits, func(e importer.Edit) bool {
+			return e.Changes != nil && purged[store.RecordKey{Entity: e.Entity, ID: e.Record}]
+		})
+		block, _ := appendBlock(nil, edits)
+		block = append(block, make([]byte, int(size)-len(block))...)
+		WriteBlockHeader(block)
+		_, err := dst.Write(block)
+		return err
+	})
+	if err == nil {
+		err = dst.Flush()
+	}
+	if err == nil {
+		err = f.Sync()
+	}
+	if err == nil {
+		err = os.Rename(f.Name(), path)
+	}
+	if err == nil {
+		err = atomicfile.SyncDir(filepath.Dir(path))
+	}
+	return err
 }

@@ -1,4 +1,4 @@
-package bulk
+package jobfile
 
 import (
 	"bytes"
@@ -19,55 +19,37 @@ type Keys interface {
 	FileKey(id uint32) (uint32, [32]byte, error)
 }
 
-// An encryptedFile is a file whose content is encrypted with AES-256-CTR, so that it supports random
+// A File is a file whose content is encrypted with AES-256-CTR, so that it supports random
 // access, truncation and appending. Its plaintext header holds a magic number, the key id and an 8-byte
 // random nonce. A file without the magic number is unencrypted, as written by a node without keys.
-type encryptedFile struct {
+type File struct {
 	*os.File
 	fileCipher
 	headerSize int64
 	pos        int64 // current offset, excluding the header
 }
 
+// The header of an encrypted file starts with Magic.
 const (
-	fileMagic      = "\x00tpj"
-	fileHeaderSize = 16 // bytes
+	Magic      = "\x00tpj"
+	HeaderSize = 16 // bytes
 )
 
-// openFile opens a job file like os.OpenFile. New files are encrypted if Config.Keys is set.
-func (fst *fileStore) openFile(path string, flag int) (*encryptedFile, error) {
-	return openWithKeys(path, flag, fst.cfg.Keys)
-}
-
-func openWithKeys(path string, flag int, keys Keys) (*encryptedFile, error) {
+// Open opens a job file like os.OpenFile. A new file is encrypted unless keys is nil.
+func Open(path string, flag int, keys Keys) (*File, error) {
 	f, err := os.OpenFile(path, flag, 0o600)
 	if err != nil {
 		return nil, err
 	}
-	ef := &encryptedFile{File: f}
+	ef := &File{File: f}
 	if err := ef.initCipher(keys); err != nil {
 		return nil, errors.Join(err, f.Close())
 	}
 	return ef, nil
 }
 
-// openForAppend truncates a job file to size bytes and opens it for appending.
-func (fst *fileStore) openForAppend(path string, size int64) (*encryptedFile, error) {
-	f, err := fst.openFile(path, os.O_RDWR|os.O_CREATE)
-	if err != nil {
-		return nil, err
-	}
-	if err := f.Truncate(size); err != nil {
-		return nil, errors.Join(err, f.Close())
-	}
-	if _, err := f.Seek(size, io.SeekStart); err != nil {
-		return nil, errors.Join(err, f.Close())
-	}
-	return f, nil
-}
-
-func (ef *encryptedFile) initCipher(keys Keys) error {
-	var head [fileHeaderSize]byte
+func (ef *File) initCipher(keys Keys) error {
+	var head [HeaderSize]byte
 	n, err := ef.File.ReadAt(head[:], 0)
 	if err != nil && !errors.Is(err, io.EOF) {
 		return err
@@ -84,7 +66,7 @@ func (ef *encryptedFile) initCipher(keys Keys) error {
 	if ef.fileCipher, err = parseHeader(header, keys); err != nil || ef.block == nil {
 		return err
 	}
-	ef.headerSize = fileHeaderSize
+	ef.headerSize = HeaderSize
 	_, err = ef.Seek(0, io.SeekStart)
 	return err
 }
@@ -103,12 +85,12 @@ func newHeader(keys Keys) ([]byte, error) {
 	id, _, err := keys.FileKey(0)
 	var nonce [8]byte
 	rand.Read(nonce[:])
-	return append(binary.BigEndian.AppendUint32([]byte(fileMagic), id), nonce[:]...), err
+	return append(binary.BigEndian.AppendUint32([]byte(Magic), id), nonce[:]...), err
 }
 
 // parseHeader returns the cipher of a file that starts with head.
 func parseHeader(head []byte, keys Keys) (fileCipher, error) {
-	if len(head) < fileHeaderSize || string(head[:4]) != fileMagic {
+	if len(head) < HeaderSize || string(head[:4]) != Magic {
 		return fileCipher{}, nil
 	}
 	if keys == nil {
@@ -139,8 +121,8 @@ func (c fileCipher) crypt(dst, src []byte, pos int64) {
 	c.streamAt(pos).XORKeyStream(dst, src)
 }
 
-// encryptReader returns the bytes of a new encryptedFile with the given content.
-func encryptReader(plaintext io.Reader, keys Keys) (io.Reader, error) {
+// EncryptReader returns the bytes of a new File with the given content.
+func EncryptReader(plaintext io.Reader, keys Keys) (io.Reader, error) {
 	header, err := newHeader(keys)
 	if err != nil || header == nil {
 		return plaintext, err
@@ -152,9 +134,9 @@ func encryptReader(plaintext io.Reader, keys Keys) (io.Reader, error) {
 	return io.MultiReader(bytes.NewReader(header), cipher.StreamReader{S: c.streamAt(0), R: plaintext}), nil
 }
 
-// decryptReader reverses encryptReader.
-func decryptReader(file io.Reader, keys Keys) (io.Reader, error) {
-	head, err := io.ReadAll(io.LimitReader(file, fileHeaderSize))
+// DecryptReader reverses EncryptReader.
+func DecryptReader(file io.Reader, keys Keys) (io.Reader, error) {
+	head, err := io.ReadAll(io.LimitReader(file, HeaderSize))
 	if err != nil {
 		return nil, err
 	}
@@ -165,20 +147,44 @@ func decryptReader(file io.Reader, keys Keys) (io.Reader, error) {
 	return cipher.StreamReader{S: c.streamAt(0), R: file}, nil
 }
 
-func (ef *encryptedFile) Read(p []byte) (int, error) {
+// DecryptReaderAt is like DecryptReader, for random access. Offsets must not be negative.
+func DecryptReaderAt(file io.ReaderAt, keys Keys) (io.ReaderAt, error) {
+	head, err := io.ReadAll(io.NewSectionReader(file, 0, HeaderSize))
+	if err != nil {
+		return nil, err
+	}
+	c, err := parseHeader(head, keys)
+	if c.block == nil {
+		return file, err
+	}
+	return decryptingReaderAt{file, c}, nil
+}
+
+type decryptingReaderAt struct {
+	file io.ReaderAt
+	fileCipher
+}
+
+func (r decryptingReaderAt) ReadAt(p []byte, pos int64) (int, error) {
+	n, err := r.file.ReadAt(p, HeaderSize+pos)
+	r.crypt(p[:n], p[:n], pos)
+	return n, err
+}
+
+func (ef *File) Read(p []byte) (int, error) {
 	n, err := ef.File.Read(p)
 	ef.crypt(p[:n], p[:n], ef.pos)
 	ef.pos += int64(n)
 	return n, err
 }
 
-func (ef *encryptedFile) ReadAt(p []byte, pos int64) (int, error) {
+func (ef *File) ReadAt(p []byte, pos int64) (int, error) {
 	n, err := ef.File.ReadAt(p, ef.headerSize+pos)
 	ef.crypt(p[:n], p[:n], pos)
 	return n, err
 }
 
-func (ef *encryptedFile) Write(p []byte) (int, error) {
+func (ef *File) Write(p []byte) (int, error) {
 	b := make([]byte, len(p))
 	ef.crypt(b, p, ef.pos)
 	n, err := ef.File.Write(b)
@@ -187,7 +193,7 @@ func (ef *encryptedFile) Write(p []byte) (int, error) {
 }
 
 // Seek implements io.Seeker with offsets that exclude the header.
-func (ef *encryptedFile) Seek(offset int64, whence int) (int64, error) {
+func (ef *File) Seek(offset int64, whence int) (int64, error) {
 	if whence == io.SeekStart {
 		offset += ef.headerSize
 	}
@@ -196,15 +202,15 @@ func (ef *encryptedFile) Seek(offset int64, whence int) (int64, error) {
 	return ef.pos, err
 }
 
-func (ef *encryptedFile) Truncate(size int64) error { return ef.File.Truncate(ef.headerSize + size) }
+func (ef *File) Truncate(size int64) error { return ef.File.Truncate(ef.headerSize + size) }
 
 // WriteString, ReadFrom and WriteTo override the methods of os.File, which would bypass the cipher.
 
-func (ef *encryptedFile) WriteString(s string) (int, error) { return ef.Write([]byte(s)) }
+func (ef *File) WriteString(s string) (int, error) { return ef.Write([]byte(s)) }
 
-func (ef *encryptedFile) ReadFrom(r io.Reader) (int64, error) {
+func (ef *File) ReadFrom(r io.Reader) (int64, error) {
 	return io.Copy(struct{ io.Writer }{ef}, r)
 }
-func (ef *encryptedFile) WriteTo(w io.Writer) (int64, error) {
+func (ef *File) WriteTo(w io.Writer) (int64, error) {
 	return io.Copy(w, struct{ io.Reader }{ef})
 }
