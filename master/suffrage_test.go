@@ -119,7 +119,7 @@ func TestUpgrade_HeldUntilFinalized(t *testing.T) {
 				t.Fatalf("with master %d at %d: %+v, %v", n, version, s, err)
 			}
 		}
-		wantCode(t, os.WriteFile(filepath.Join(r.masters[2].dir, HoldFile), nil, 0o600), "")
+		wantCode(t, os.WriteFile(filepath.Join(r.masters[2].dir, upgrade.HoldFile), nil, 0o600), "")
 		step(1, nextVersion, upgrade.Rolling)
 		wantCode(t, r.masters[0].Finalize(t.Context()), crm.CodeGuard)
 		step(2, nextVersion, upgrade.Rolling)

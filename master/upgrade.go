@@ -19,16 +19,11 @@ import (
 	"github.com/tradepost-crm/tradepost/syncproto/syncserver"
 )
 
-// HoldFile is the name of a file in a master's directory that prevents upgrades from being finalized
-// automatically. It is a file rather than a setting or a log entry, because an older binary would reject an
-// unknown setting or entry.
-const HoldFile = "upgrade.hold"
-
 // versionTimeout limits how long a master may take to report its supported version.
 const versionTimeout = 5 * time.Second
 
 func hasHoldFile(dir string) (bool, error) {
-	_, err := os.Stat(filepath.Join(dir, HoldFile))
+	_, err := os.Stat(filepath.Join(dir, upgrade.HoldFile))
 	if errors.Is(err, fs.ErrNotExist) {
 		return false, nil
 	}
@@ -88,7 +83,7 @@ func (m *Master) versionOf(ctx context.Context, srv raft.Server) (n upgrade.Node
 	return n, err
 }
 
-// Finalize activates the highest version that all masters support, even if a HoldFile exists. This cannot
+// Finalize activates the highest version that all masters support, even if a hold file exists. This cannot
 // be undone. It does nothing if that version is already active. It returns the errors of Health and
 // [upgrade.Status.CheckFinalize].
 func (m *Master) Finalize(ctx context.Context) error {

@@ -2,16 +2,10 @@ package server
 
 import (
 	"context"
-	"errors"
-	"io/fs"
-	"os"
-	"path/filepath"
 	"time"
 
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/fleet/upgrade"
-	"github.com/tradepost-crm/tradepost/internal/atomicfile"
-	"github.com/tradepost-crm/tradepost/internal/auth"
 	"github.com/tradepost-crm/tradepost/internal/fieldcrypt"
 	"github.com/tradepost-crm/tradepost/master"
 	"github.com/tradepost-crm/tradepost/server/datadir"
@@ -36,27 +30,7 @@ func (o operator) UpgradeStatus(ctx context.Context) (upgrade.Status, error) {
 	return s, err
 }
 
-func (o operator) Hold(hold bool) error { return HoldUpgrade(o.n.settings.Dir, hold) }
-
-// HoldUpgrade sets whether the master in dir requires upgrades to be finalized manually. The master may be
-// running, even with an older binary. The error has code invalid if dir does not belong to a master.
-func HoldUpgrade(dir string, hold bool) error {
-	id, err := datadir.ReadIdentity(dir)
-	if err != nil {
-		return err
-	}
-	if id.Role != auth.RoleMaster {
-		return datadir.Errorf("hold upgrade", dir, "the directory belongs to a replica; only masters finalize upgrades")
-	}
-	path := filepath.Join(dir, master.HoldFile)
-	if hold {
-		return atomicfile.Write(path, nil, 0o644)
-	}
-	if err := os.Remove(path); err != nil && !errors.Is(err, fs.ErrNotExist) {
-		return err
-	}
-	return atomicfile.SyncDir(dir)
-}
+func (o operator) Hold(hold bool) error { return datadir.HoldUpgrade(o.n.settings.Dir, hold) }
 
 // RotateGossipKey creates a new gossip key now. The key goes through the same phases as in a monthly
 // rotation.

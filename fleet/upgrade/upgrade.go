@@ -14,6 +14,11 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 )
 
+// HoldFile is the name of a file in a master's directory that prevents upgrades from being finalized
+// automatically. It is a file rather than a setting or a log entry, because an older binary would reject an
+// unknown setting or entry.
+const HoldFile = "upgrade.hold"
+
 // A Status is a master's view of the versions in its cluster.
 type Status struct {
 	Active uint16 `json:"active"` // the cluster version under which the masters apply mutations

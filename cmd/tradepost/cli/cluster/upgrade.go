@@ -13,7 +13,7 @@ import (
 	"github.com/tradepost-crm/tradepost/cmd/tradepost/cli"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/fleet/upgrade"
-	"github.com/tradepost-crm/tradepost/server"
+	"github.com/tradepost-crm/tradepost/server/datadir"
 	"github.com/tradepost-crm/tradepost/server/preflight"
 	"github.com/tradepost-crm/tradepost/syncproto"
 )
@@ -173,7 +173,7 @@ This works even if the master runs a version that does not support holds.`,
 			}
 		}
 		if dir != "" {
-			err = server.HoldUpgrade(dir, !release)
+			err = datadir.HoldUpgrade(dir, !release)
 		} else {
 			err = api.Upgrades().Hold(ctx, !release)
 		}
