@@ -1,4 +1,5 @@
-// Package integration tests models and reference tables on real nodes.
+// Package integration tests models, reference tables and plug-ins on real nodes. These suites are small, so they share
+// one test binary.
 package integration
 
 import (

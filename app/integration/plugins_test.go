@@ -1,4 +1,3 @@
-// Package integration tests plug-ins on real nodes.
 package integration
 
 import (
@@ -391,11 +390,4 @@ func createAccountAs(t *testing.T, n *servertest.Node, c app.Caller, name string
 		req.Intent, req.Ops = "test", []crm.Op{{Kind: crm.OpCreate, Entity: e.ID, Record: n.App().NewID(), Cells: cells}}
 		return nil
 	})
-}
-
-func must(tb testing.TB, err error) {
-	tb.Helper()
-	if err != nil {
-		tb.Fatal(err)
-	}
 }
