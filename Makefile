@@ -104,9 +104,10 @@ setup: build ## Create and run your own, empty CRM
 	./tradepost serve --log-level warn
 
 # The fast tier. A test that is slow, measures wall-clock time, or needs more than Go skips itself under -short.
-# All of test/e2e would, so it is not built.
+# All of test/e2e and test/orlib would, so they are not built. Nor is a package that no test imports.
+IF_TESTED = {{if or .TestGoFiles .XTestGoFiles}}{{.ImportPath}}{{end}}
 test: web ## Run the fast Go and web tests
-	$(GOTEST) -short $$($(GO) list $(PACKAGES) | grep -v /test/e2e)
+	$(GOTEST) -short $$($(GO) list -f '$(IF_TESTED)' $(PACKAGES) | grep -Ev '/test/(e2e|orlib)')
 	cd web && npm test
 
 # The end-to-end selection that CI runs: one kill test, 20 simulator seeds, the seeds that once failed, and six browser flows.
