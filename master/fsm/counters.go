@@ -27,20 +27,36 @@ type seriesCounter struct {
 
 // ReadCounters returns the counters in the database of the given master. If some are unreadable, it returns the
 // others along with the error.
-func ReadCounters(tx *store.Tx, node crm.NodeID) (Counters, error) {
-	skipped, skippedErr := skippedNumbers(tx)
-	state, _, nodeErr := tx.Node(node)
-	c := Counters{skipped: skipped, lastSeq: state.LastSeq, next: map[crm.EntityID]int64{}}
-	errs := []error{skippedErr, nodeErr}
+func ReadCounters(db *store.DB, node crm.NodeID) (Counters, error) {
+	c := Counters{next: map[crm.EntityID]int64{}}
+	var errs []error
+	// A corrupt page ends the transaction that reads it, so each counter has its own.
+	read := func(fn func(*store.Tx) error) { errs = append(errs, db.View(fn)) }
+	var entities []*crm.Entity
+	read(func(tx *store.Tx) (err error) {
+		entities = tx.Schema().Entities
+		c.skipped, err = skippedNumbers(tx)
+		return err
+	})
+	read(func(tx *store.Tx) error {
+		state, _, err := tx.Node(node)
+		c.lastSeq = state.LastSeq
+		return err
+	})
 	for _, e := range []crm.EntityID{crm.EntityNode, crm.EntityTerritory} {
-		next, err := tx.NextNumber(e)
-		c.next[e], errs = next, append(errs, err)
+		read(func(tx *store.Tx) (err error) {
+			c.next[e], err = tx.NextNumber(e)
+			return err
+		})
 	}
-	for _, e := range tx.Schema().Entities {
+	for _, e := range entities {
 		for _, f := range e.Fields {
 			if f.Series != "" {
-				last, err := lastNumber(tx, e, f)
-				c.series, errs = append(c.series, seriesCounter{e, f, last}), append(errs, err)
+				read(func(tx *store.Tx) error {
+					last, err := lastNumber(tx, e, f)
+					c.series = append(c.series, seriesCounter{e, f, last})
+					return err
+				})
 			}
 		}
 	}

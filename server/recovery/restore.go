@@ -83,10 +83,7 @@ func readCounters(path string, node crm.NodeID) (c fsm.Counters, err error) {
 	if err != nil {
 		return c, err
 	}
-	err = db.View(func(tx *store.Tx) (err error) {
-		c, err = fsm.ReadCounters(tx, node)
-		return err
-	})
+	c, err = fsm.ReadCounters(db, node)
 	return c, errors.Join(err, db.Close())
 }
 
