@@ -74,6 +74,20 @@ type Original struct {
 	Chain ChainHash // the node's chain hash after the mutation
 }
 
+func appendOriginal(dst []byte, o Original) []byte {
+	return append(binary.AppendUvarint(dst, uint64(o.Seq)), o.Chain[:]...)
+}
+
+// original reads the Original of the mutation that now has the number seq.
+func (d *decoder) original(seq Seq) Original {
+	o := Original{Seq: Seq(d.uvarint())}
+	copy(o.Chain[:], d.take(len(o.Chain)))
+	if o.Seq == 0 || o.Seq >= seq {
+		d.fail("edit %d was renumbered from %d", seq, o.Seq)
+	}
+	return o
+}
+
 // These flags in the first byte of an encoded Mutation say which optional fields follow the intent.
 const (
 	mutationHasGap      = 0x80
@@ -200,7 +214,7 @@ func AppendMutation(dst []byte, m *Mutation) []byte {
 	}
 	if m.Original.Seq != 0 {
 		dst[start] |= mutationHasOriginal
-		dst = append(binary.AppendUvarint(dst, uint64(m.Original.Seq)), m.Original.Chain[:]...)
+		dst = appendOriginal(dst, m.Original)
 	}
 	dst = binary.AppendUvarint(dst, uint64(len(m.Ops)))
 	for i := range m.Ops {
@@ -255,11 +269,7 @@ func DecodeMutation(b []byte) (*Mutation, error) {
 		}
 	}
 	if version&mutationHasOriginal != 0 {
-		m.Original.Seq = Seq(d.uvarint())
-		copy(m.Original.Chain[:], d.take(len(m.Original.Chain)))
-		if m.Original.Seq == 0 || m.Original.Seq >= m.Seq {
-			d.fail("edit %d was renumbered from %d", m.Seq, m.Original.Seq)
-		}
+		m.Original = d.original(m.Seq)
 	}
 	m.Ops = d.ops(m)
 	m.Guards = d.guards()

@@ -21,6 +21,12 @@ type Redacted struct {
 	Seq         Seq
 	Prev        ChainHash // chain hash of the node's previous mutation
 	After       ChainHash // chain hash of the original mutation
+	Original    Original  // zero unless the mutation was renumbered
+}
+
+// Header returns the part of the mutation that r retains.
+func (r Redacted) Header() *Mutation {
+	return &Mutation{Node: r.Node, Incarnation: r.Incarnation, Seq: r.Seq, Prev: r.Prev, Original: r.Original}
 }
 
 // redactedMarker is the first byte of an encoded Redacted, where a mutation has its encoding version.
@@ -31,15 +37,19 @@ func AppendRedacted(dst []byte, r Redacted) []byte {
 	dst = binary.AppendUvarint(append(dst, redactedMarker), uint64(r.Node))
 	dst = binary.AppendUvarint(dst, uint64(r.Incarnation))
 	dst = binary.AppendUvarint(dst, uint64(r.Seq))
-	return append(append(dst, r.Prev[:]...), r.After[:]...)
+	dst = append(append(dst, r.Prev[:]...), r.After[:]...)
+	if r.Original.Seq != 0 {
+		dst = appendOriginal(dst, r.Original)
+	}
+	return dst
 }
 
 // Renumbered returns r with a new After hash and no incarnation, for use when its node has renumbered its
 // edits. The hash depends only on Node, Prev and the new Seq, so the node can later determine which edit
 // the placeholder follows.
 func (r Redacted) Renumbered() Redacted {
-	r.Incarnation, r.After = 0, ChainHash{}
-	r.After = Chain(r.Prev, AppendRedacted(nil, r))
+	r.Incarnation = 0
+	r.After = Chain(r.Prev, AppendRedacted(nil, Redacted{Node: r.Node, Seq: r.Seq, Prev: r.Prev}))
 	return r
 }
 
@@ -55,6 +65,9 @@ func DecodeRedacted(b []byte) (Redacted, error) {
 	r := Redacted{Node: NodeID(d.uint32()), Incarnation: Incarnation(d.uint32()), Seq: Seq(d.uvarint())}
 	copy(r.Prev[:], d.take(len(r.Prev)))
 	copy(r.After[:], d.take(len(r.After)))
+	if len(d.s) > 0 {
+		r.Original = d.original(r.Seq)
+	}
 	if r.Node == 0 || r.Seq == 0 {
 		d.fail("edit %d of node %d", r.Seq, r.Node)
 	}

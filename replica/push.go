@@ -168,7 +168,9 @@ func redactedPlaceholder(j *store.JournalTx, e store.Entry, prevHash crm.ChainHa
 	if err != nil {
 		return nil, err
 	}
-	return crm.AppendRedacted(nil, crm.Redacted{Node: id.Node, Incarnation: id.Incarnation, Seq: e.Seq, Prev: prevHash, After: e.Chain}), nil
+	return crm.AppendRedacted(nil, crm.Redacted{
+		Node: id.Node, Incarnation: id.Incarnation, Seq: e.Seq, Prev: prevHash, After: e.Chain, Original: e.Original,
+	}), nil
 }
 
 // missingEditError returns the error for an edit that the masters need and this node no longer has.

@@ -213,7 +213,10 @@ func appendRenumbered(j *store.JournalTx, m *unsentEdit, s seqMapper, prev crm.C
 	s.remap(&m.Mutation, prev)
 	if m.redacted {
 		chain := crm.Redacted{Node: m.Node, Seq: m.Seq, Prev: prev}.Renumbered().After
-		return chain, j.Append(store.Entry{Seq: m.Seq, SavedAtMillis: m.savedAtMillis, Chain: chain, Prev: prev, Rev: crm.Pending, Redacted: true})
+		return chain, j.Append(store.Entry{
+			Seq: m.Seq, SavedAtMillis: m.savedAtMillis, Chain: chain, Prev: prev, Original: m.Original,
+			Rev: crm.Pending, Redacted: true,
+		})
 	}
 	if err := putIdempotencyKey(j, &m.Mutation, m.savedAtMillis); err != nil { // the key record refers to the edit by Seq
 		return prev, err
@@ -227,7 +230,7 @@ func appendRenumbered(j *store.JournalTx, m *unsentEdit, s seqMapper, prev crm.C
 type unsentEdit struct {
 	crm.Mutation
 	savedAtMillis int64
-	redacted      bool // if set, only Node and Seq are known
+	redacted      bool // if set, only Node, Seq and Original are known
 }
 
 // lostInRestore returns the mutations in the tail that the restored masters lack: those from firstUnsent
@@ -250,16 +253,14 @@ func decodeEdits(entries iter.Seq2[store.Entry, error], node crm.NodeID) (out []
 		if err != nil {
 			return nil, err
 		}
-		if e.Redacted {
-			out = append(out, unsentEdit{crm.Mutation{Node: node, Seq: e.Seq}, e.SavedAtMillis, true})
-			continue
-		}
-		m, err := crm.DecodeMutation(e.Bytes)
-		if err != nil {
-			return nil, fmt.Errorf("journal entry %d: %w", e.Seq, err)
+		m := &crm.Mutation{Node: node, Seq: e.Seq, Original: e.Original}
+		if !e.Redacted {
+			if m, err = crm.DecodeMutation(e.Bytes); err != nil {
+				return nil, fmt.Errorf("journal entry %d: %w", e.Seq, err)
+			}
 		}
 		m.Original = cmp.Or(m.Original, crm.Original{Seq: e.Seq, Chain: e.Chain})
-		out = append(out, unsentEdit{*m, e.SavedAtMillis, false})
+		out = append(out, unsentEdit{*m, e.SavedAtMillis, e.Redacted})
 	}
 	return out, nil
 }

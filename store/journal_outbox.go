@@ -25,6 +25,7 @@ type Entry struct {
 	SavedAtMillis int64         // when the edit was acknowledged as saved locally, in Unix milliseconds
 	Chain         crm.ChainHash // chain hash after this mutation
 	Prev          crm.ChainHash // redacted entries only: chain hash before this mutation, or zero if unknown
+	Original      crm.Original  // redacted entries only: zero unless the mutation is known to have been renumbered
 	Rev           crm.Rev       // the masters committed the mutation at or before this revision; 0 in the outbox, unless the entry is redacted
 	Bytes         []byte        // the encoded crm.Mutation, never empty; nil if redacted
 	Redacted      bool          // the mutation was removed because it was corrupt or this node is no longer allowed to hold it
@@ -49,12 +50,19 @@ func (location EntryLocation) bucket() bucket {
 
 const entryFixedSize = 8 + 16 + 8 + 16
 
+// entryOriginalSize is the size of an Original in place of the mutation. It starts with 0, which no mutation does.
+const entryOriginalSize = 1 + 8 + 16
+
 func (e Entry) encode() []byte {
 	b := make([]byte, 0, entryFixedSize+len(e.Bytes))
 	b = binary.BigEndian.AppendUint64(b, uint64(e.SavedAtMillis))
 	b = append(b, e.Chain[:]...)
 	b = binary.BigEndian.AppendUint64(b, uint64(e.Rev))
 	b = append(b, e.Prev[:]...)
+	if e.Redacted && e.Original.Seq != 0 {
+		b = binary.BigEndian.AppendUint64(append(b, 0), uint64(e.Original.Seq))
+		return append(b, e.Original.Chain[:]...)
+	}
 	return append(b, e.Bytes...)
 }
 
@@ -62,8 +70,17 @@ func decodeEntry(seq crm.Seq, b []byte) (Entry, error) {
 	if len(b) < entryFixedSize {
 		return Entry{}, errWrongLength
 	}
-	return Entry{Seq: seq, SavedAtMillis: int64(binary.BigEndian.Uint64(b)), Chain: crm.ChainHash(b[8:24]), Rev: crm.Rev(binary.BigEndian.Uint64(b[24:])),
-		Prev: crm.ChainHash(b[32:48]), Bytes: append([]byte(nil), b[entryFixedSize:]...), Redacted: len(b) == entryFixedSize}, nil
+	e := Entry{
+		Seq: seq, SavedAtMillis: int64(binary.BigEndian.Uint64(b)), Chain: crm.ChainHash(b[8:24]),
+		Rev: crm.Rev(binary.BigEndian.Uint64(b[24:])), Prev: crm.ChainHash(b[32:48]),
+	}
+	if rest := b[entryFixedSize:]; len(rest) == entryOriginalSize && rest[0] == 0 {
+		e.Original = crm.Original{Seq: crm.Seq(binary.BigEndian.Uint64(rest[1:])), Chain: crm.ChainHash(rest[9:])}
+	} else {
+		e.Bytes = append([]byte(nil), rest...)
+	}
+	e.Redacted = len(e.Bytes) == 0
+	return e, nil
 }
 
 func (tx *JournalTx) decodeEntry(k, v []byte) (Entry, error) {
@@ -243,7 +260,7 @@ func (tx *JournalTx) putTail(e Entry, rev crm.Rev) error {
 }
 
 // Redact removes the mutation from a tail entry because this node is no longer allowed to hold it. Seq,
-// SavedAtMillis, Rev and both hashes stay, so that the hash chain can still be verified. It reports whether the
+// SavedAtMillis, Rev, Original and both hashes stay, so that the hash chain can still be verified. It reports whether the
 // entry is in the tail, and is idempotent. Call [Journal.Compact] afterward to remove the bytes from the
 // file.
 func (tx *JournalTx) Redact(seq crm.Seq) (bool, error) {
@@ -252,9 +269,9 @@ func (tx *JournalTx) Redact(seq crm.Seq) (bool, error) {
 		return false, err
 	}
 	if m, err := crm.DecodeMutation(e.Bytes); err == nil {
-		e.Prev = m.Prev
+		e.Prev, e.Original = m.Prev, m.Original
 	}
-	e.Bytes = nil
+	e.Bytes, e.Redacted = nil, true
 	return true, tx.putChecksummed(bucketTail, seqKey(seq), e.encode())
 }
 

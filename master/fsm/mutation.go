@@ -16,7 +16,7 @@ const (
 // A mutation is one crm.Mutation of a push, or the placeholder for one whose content was purged at its
 // branch.
 type mutation struct {
-	*crm.Mutation               // if redacted, only the node, sequence number and previous hash are set
+	*crm.Mutation               // if redacted, only its Header
 	redacted      *crm.Redacted // nil unless the mutation is redacted
 	poison        bool          // it has either prefix byte
 	opaque        bool          // it has the opaqueMark prefix
@@ -49,8 +49,7 @@ func readRedacted(raw []byte) (*mutation, error) {
 	if err != nil {
 		return nil, err
 	}
-	m := &crm.Mutation{Node: redacted.Node, Incarnation: redacted.Incarnation, Seq: redacted.Seq, Prev: redacted.Prev}
-	return &mutation{Mutation: m, redacted: &redacted, raw: raw, chainHash: redacted.After}, nil
+	return &mutation{Mutation: redacted.Header(), redacted: &redacted, raw: raw, chainHash: redacted.After}, nil
 }
 
 // errorItem describes the mutation for the Item field of a crm.Error.

@@ -36,4 +36,9 @@ func TestFSM_DecidesRenumberedMutationOnce(t *testing.T) {
 	b.mustApply(pushFrom(c, crm.AppendRedacted(nil, redacted)))
 	c.PrevHash = redacted.After
 	push("intact copy of a redacted edit", crm.Original{Seq: c.Seq, Chain: c.PrevHash}, "three", crm.Accepted)
+
+	redacted.Seq, redacted.Prev, redacted.After, redacted.Original = c.Seq+1, c.PrevHash, crm.ChainHash{4}, accepted
+	if got := b.mustApply(pushFrom(c, crm.AppendRedacted(nil, redacted)))[0]; got.Kind != crm.Accepted {
+		t.Errorf("redacted copy of an accepted edit: got %+v, want accepted", got)
+	}
 }
