@@ -2,6 +2,7 @@ package sim
 
 import (
 	"cmp"
+	"fmt"
 	"iter"
 	"maps"
 	"slices"
@@ -36,8 +37,14 @@ type modelNode struct {
 	nonce              [16]byte
 	hashes             map[crm.Seq]crm.ChainHash
 	outcomes           map[crm.Seq]crm.Outcome
-	originals          map[crm.ChainHash]crm.Outcome // by the chain hash before any renumbering
-	minPendingSeenRevs []minPendingSeenRev           // as reported by the node, in log order
+	originals          map[crm.ChainHash]firstDecision // by each chain hash that the mutation has had
+	minPendingSeenRevs []minPendingSeenRev             // as reported by the node, in log order
+}
+
+// A firstDecision is the outcome that repeats of an edit get.
+type firstDecision struct {
+	crm.Outcome
+	edit EditID
 }
 
 // A minPendingSeenRev is the lowest revision that the authors of a node's pending edits had seen, as of a
@@ -90,7 +97,7 @@ func newModelNode(inc crm.Incarnation, last crm.Seq, hash crm.ChainHash, hlc crm
 		incarnation: inc, lastSeq: last, hash: hash, hlc: hlc,
 		hashes:    map[crm.Seq]crm.ChainHash{},
 		outcomes:  map[crm.Seq]crm.Outcome{},
-		originals: map[crm.ChainHash]crm.Outcome{},
+		originals: map[crm.ChainHash]firstDecision{},
 	}
 }
 
@@ -178,8 +185,7 @@ func decodePushed(raw []byte) (pushedMutation, error) {
 		return pushedMutation{mut, nil, crm.Chain(mut.Prev, raw)}, nil
 	}
 	redacted, err := crm.DecodeRedacted(raw)
-	header := &crm.Mutation{Node: redacted.Node, Incarnation: redacted.Incarnation, Seq: redacted.Seq, Prev: redacted.Prev}
-	return pushedMutation{header, &redacted, redacted.After}, err
+	return pushedMutation{redacted.Header(), &redacted, redacted.After}, err
 }
 
 func (p pushedMutation) decide(v crm.View, env decide.Env) (crm.Decision, error) {
@@ -215,10 +221,15 @@ func (m *model) applyNext(at time.Duration, index uint64, n *modelNode, nodeInfo
 	}
 	edit, original := m.edits[mut.chainAfter], cmp.Or(mut.Original.Chain, mut.chainAfter)
 	if first, repeated := n.originals[original]; repeated { // it only uses up a sequence number and a revision
+		if known := mut.redacted == nil || edit != 0; known && edit != first.edit {
+			panic(fmt.Sprintf("sim: edit %d has the Original of edit %d", edit, first.edit))
+		}
+		n.originals[mut.chainAfter] = first
 		dec = crm.Decision{Outcome: crm.Outcome{Node: mut.Node, Seq: mut.Seq, Rev: env.Rev, Kind: first.Kind, Code: first.Code}}
 		edit, mut.Ops, mut.Guards = 0, nil, nil
 	} else if mut.redacted == nil {
-		n.originals[original] = dec.Outcome
+		first = firstDecision{dec.Outcome, edit}
+		n.originals[original], n.originals[mut.chainAfter] = first, first
 	}
 	for _, r := range dec.Writes {
 		m.memView.put(r)
