@@ -348,7 +348,7 @@ func (b *branchNode) endSession(err error) {
 func (b *branchNode) disconnect() {
 	if b.session != nil {
 		b.session.End()
-		b.checkStaged()
+		b.recordCatchUp()
 	}
 	if b.conn != nil {
 		b.conn.Close()

@@ -17,6 +17,7 @@ type History struct {
 	StateHashes        []StateHash          // state hashes of masters
 	Positions          []Position           // every change of a replica's position
 	Openings           []Opening            // every start of a replica
+	CatchUps           []InterruptedCatchUp // sessions that ended between the parts of a catch-up
 	Reads              []Read               // reads at replicas
 	Heads              []Head               // every commit at a master
 	Trims              []Trim               // trims, with what replicas still needed
@@ -148,6 +149,9 @@ type Snapshot struct {
 	Pending    []*crm.Mutation // by Seq
 	Overlay    []*crm.Record   // overlay records, as readers see them
 	Findings   []string        // from the node's integrity check
+
+	BaseCorrupt, JournalCorrupt bool  // the file has unrepaired corruption
+	BaseErr, JournalErr         error // why the file could not be read
 }
 
 // Records yields the live records of the base.

@@ -17,7 +17,9 @@ func isPrefix(h *History) error {
 	if err := checkEach(h, h.Positions, func(p Position) error { return p.checkDigests(h) }); err != nil {
 		return err
 	}
-	return checkEach(h, h.Snapshots, func(s *Snapshot) error { return s.isPrefix(h) })
+	return checkEach(h, h.Snapshots, func(s *Snapshot) error {
+		return h.unless(exemptCorruptBase.when(s.BaseCorrupt), s.isPrefix(h))
+	})
 }
 
 func isPrefixLast(h *History) error {
@@ -59,6 +61,9 @@ func (p Position) compareDigests(h *History) error {
 }
 
 func (s *Snapshot) isPrefix(h *History) error {
+	if s.BaseErr != nil {
+		return fmt.Errorf("%s %s cannot read its base: %w", h.diskName(s.Disk), formatTime(s.At), s.BaseErr)
+	}
 	t := h.TimelineAt(s.Timeline, s.Rev)
 	if t == nil {
 		return fmt.Errorf("%s follows timeline %d, which does not exist", h.diskName(s.Disk), s.Timeline)

@@ -2,6 +2,7 @@ package sim
 
 import (
 	"bytes"
+	"cmp"
 	"fmt"
 	"slices"
 
@@ -11,10 +12,15 @@ import (
 // overlayMatches checks I06: in each snapshot, a replica's overlay equals the result of applying its
 // pending mutations to its base in order.
 func overlayMatches(h *History) error {
-	return checkEach(h, h.Snapshots, func(s *Snapshot) error { return s.overlayMatches(h) })
+	return checkEach(h, h.Snapshots, func(s *Snapshot) error {
+		return h.unless(exemptCorruptOverlay.when(s.BaseCorrupt || s.JournalCorrupt), s.overlayMatches(h))
+	})
 }
 
 func (s *Snapshot) overlayMatches(h *History) error {
+	if err := cmp.Or(s.JournalErr, s.BaseErr); err != nil {
+		return fmt.Errorf("%s %s cannot read its files: %w", h.diskName(s.Disk), formatTime(s.At), err)
+	}
 	if s.Role != "replica" || s.Rev == 0 || len(s.Pending) == 0 && len(s.Overlay) == 0 {
 		return nil
 	}

@@ -8,7 +8,7 @@ import (
 
 // integrityHolds checks I11: a node's integrity check finds nothing. That check recomputes digests, index
 // rows, counters and checksums from the records, and on a replica also the outbox chain and the overlay.
-// It runs during the run, except while corruption is unrepaired, and on every node at the end.
+// It runs on every node at the end.
 //
 // By the end, all corruption in a replica's base must be repaired, and never silently: the node's status
 // must raise an alarm first, or report that a record it replaced was corrupt.

@@ -26,6 +26,9 @@ func converges(h *History) error {
 	case h.PeakUsage.Bytes > maxBytes:
 		return fmt.Errorf("the files of a node took %d bytes", h.PeakUsage.Bytes)
 	}
+	if err := checkEach(h, h.CatchUps, func(c InterruptedCatchUp) error { return c.checkStaged(h) }); err != nil {
+		return err
+	}
 	t := h.NewestTimeline()
 	return checkEach(h, h.Snapshots, func(s *Snapshot) error {
 		if s.Final && (s.Timeline != t.ID || s.Rev != t.Head() || len(s.Pending) > 0) {
@@ -34,4 +37,14 @@ func converges(h *History) error {
 		}
 		return nil
 	})
+}
+
+// checkStaged checks that the branch stored the parts that it received. Otherwise, on a link that keeps breaking, the
+// catch-up would never finish.
+func (c InterruptedCatchUp) checkStaged(h *History) error {
+	if c.StagedRev >= c.ReceivedRev {
+		return nil
+	}
+	return h.unless(c.Exemption, fmt.Errorf("%s received a catch-up as far as rev %d, but stored it only up to rev %d",
+		h.diskName(c.Disk), c.ReceivedRev, c.StagedRev))
 }

@@ -87,7 +87,7 @@ func (f fact) write() write {
 func (f fact) follow(final state, decisions []*Decision) error {
 	var item *crm.Record     // the review item that last named the fact
 	var exemption *Exemption // why the fact may get lost, since it was last intact
-	derived := false
+	derived, overridden := false, false
 	for i, d := range decisions {
 		s := final.at(d.Rev)
 		visible := f.isVisible(s)
@@ -97,6 +97,12 @@ func (f fact) follow(final state, decisions []*Decision) error {
 		if visible && !derived && f.isDerived(s) {
 			derived = true
 			s.countExempted(exemptDerivedValue)
+		}
+		if visible && !overridden && f.isRedundantAndHidden(s) {
+			overridden = true
+			if i == 0 || !f.wasKnownTo(s, s.Edit(d.Edit)) {
+				s.countExempted(exemptConcurrentRestore)
+			}
 		}
 		accountedFor := visible || item != nil && s.record(keyOf(item)) == item
 		if i > 0 && (!accountedFor || f.isReplacedBy(s, d, visible)) {
@@ -269,9 +275,15 @@ func (f fact) isVisible(s state) bool {
 	case f.op.Kind == crm.OpDelete:
 		return r == nil || r.Deleted
 	case f.op.Kind == crm.OpRestore:
-		return r != nil && r.ID == f.op.Record && !r.Deleted && (!f.isHidden(s, r) || f.changedNothing(s))
+		return r != nil && r.ID == f.op.Record && !r.Deleted && (!f.isHidden(s, r) || f.isRedundantAndHidden(s))
 	}
 	return r != nil && r == s.resolve(store.RecordKey{Entity: f.op.Entity, ID: f.op.MergeSurvivorID()})
+}
+
+// isRedundantAndHidden reports whether the fact is a restore that changed nothing, and its record is now hidden. If
+// only a parent is deleted, the record keeps its values, so the fact is still followed.
+func (f fact) isRedundantAndHidden(s state) bool {
+	return f.op.Kind == crm.OpRestore && f.isHidden(s, s.resolve(recordOf(f.op))) && f.changedNothing(s)
 }
 
 // changedNothing reports whether the fact's decision found its record live, and at most marked it as restored.

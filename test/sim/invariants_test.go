@@ -291,6 +291,9 @@ func TestInvariants_DetectViolations(t *testing.T) {
 		}},
 		{"I25", "nodes still differ: r1 is slow", func(b *historyBuilder) { b.ConvergedAt, b.Divergence = 0, "r1 is slow" }},
 		{"I25", "convergence took", func(b *historyBuilder) { b.ConvergedAt += time.Hour }},
+		{"I25", "stored it only up to rev 2", func(b *historyBuilder) {
+			b.CatchUps = []InterruptedCatchUp{{ReceivedRev: 3, StagedRev: 2}}
+		}},
 		{"I25", "ends at rev", func(b *historyBuilder) { b.Snapshots[1].Rev-- }},
 		{"I25", "frames were in flight", func(b *historyBuilder) { b.PeakUsage.Frames = maxFrames + 1 }},
 		{"I25", "the files of a node", func(b *historyBuilder) { b.PeakUsage.Bytes = maxBytes + 1 }},

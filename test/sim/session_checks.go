@@ -3,6 +3,7 @@ package sim
 import (
 	"slices"
 
+	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/syncproto"
 )
 
@@ -22,15 +23,24 @@ type catchUp struct {
 	mayDiscard bool // the branch has refused a frame or requested a repair
 }
 
-// checkStaged fails the run if a session has ended and the node has not stored the parts of a catch-up that it
-// received. On a link that keeps breaking, the catch-up would never finish.
-func (b *branchNode) checkStaged() {
+// An InterruptedCatchUp is the progress of a catch-up when its session ended.
+type InterruptedCatchUp struct {
+	Disk                   DiskID
+	ReceivedRev, StagedRev crm.Rev
+	Exemption              *Exemption // why the branch may have stored less than it received, or nil
+}
+
+// recordCatchUp records the catch-up that the end of a session has interrupted, if there is one.
+func (b *branchNode) recordCatchUp() {
 	part := b.catchUp.last
-	cannotStore := b.disk.full || b.disk.syncFailed || len(b.unrepairedCorruptions()) > 0
-	if part == nil || part.Final || b.catchUp.mayDiscard || cannotStore {
+	if part == nil || part.Final {
 		return
 	}
-	if staged := b.rep.Status().StagedRev; staged < part.Upto.Rev {
-		b.sim.fail("%s received a catch-up as far as rev %d, but stored it only up to rev %d", b.name, part.Upto.Rev, staged)
-	}
+	cannotStore := b.disk.full || b.disk.syncFailed || len(b.unrepairedCorruptions()) > 0
+	b.sim.history.CatchUps = append(b.sim.history.CatchUps, InterruptedCatchUp{
+		Disk:        b.diskID,
+		ReceivedRev: part.Upto.Rev,
+		StagedRev:   b.rep.Status().StagedRev,
+		Exemption:   exemptDiscardedCatchUp.when(cannotStore || b.catchUp.mayDiscard),
+	})
 }

@@ -44,15 +44,15 @@ func recordsIn(tx *store.Tx) (live, tombstones []*crm.Record, err error) {
 // the run converged. If check is set, it also runs the integrity check, which costs several full reads of
 // the files.
 func (b *branchNode) snapshot(final, check bool) error {
-	if b.rep.Status().Cursor == 0 || len(b.unrepairedCorruptions()) > 0 && !final {
-		return nil // the base is empty or corrupt
+	if b.rep.Status().Cursor == 0 {
+		return nil // the base is empty
 	}
 	s := &Snapshot{At: b.sim.scheduler.now, Disk: b.diskID, Final: final, Role: roleReplica}
-	baseOnly := len(b.unrepairedJournalCorruptions()) > 0 && !final
+	if b.isCorrupt() && !final {
+		b.snapshotCorrupt(s)
+		return nil
+	}
 	err := b.disk.withoutCrash(func() error { // like any read, it first tries to update a journal that is behind
-		if _, base := b.rep.Files(); baseOnly {
-			return base.View(s.readBase)
-		}
 		return b.rep.ViewFiles(func(j *store.JournalTx, tx *store.Tx) error {
 			if err := s.readBase(tx); err != nil {
 				return err
@@ -63,7 +63,7 @@ func (b *branchNode) snapshot(final, check bool) error {
 	if err != nil {
 		return fmt.Errorf("read %s: %w", b.name, err)
 	}
-	if check && !baseOnly {
+	if check {
 		findings, err := b.rep.Check(context.Background())
 		if err != nil {
 			return fmt.Errorf("check %s: %w", b.name, err)
@@ -74,6 +74,15 @@ func (b *branchNode) snapshot(final, check bool) error {
 	}
 	b.sim.history.Snapshots = append(b.sim.history.Snapshots, s)
 	return nil
+}
+
+// snapshotCorrupt completes and records the snapshot of a replica with unrepaired corruption. It reads the files
+// directly, so that the replica must find the corruption itself.
+func (b *branchNode) snapshotCorrupt(s *Snapshot) {
+	journal, base := b.rep.Files()
+	s.BaseCorrupt, s.JournalCorrupt = len(b.unrepairedCorruptions()) > 0, len(b.unrepairedJournalCorruptions()) > 0
+	s.BaseErr, s.JournalErr = base.View(s.readBase), journal.View(s.readPending)
+	b.sim.history.Snapshots = append(b.sim.history.Snapshots, s)
 }
 
 // readBase reads a replica's base.
