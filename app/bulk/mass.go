@@ -32,7 +32,7 @@ func (j *Jobs) StartMass(ctx context.Context, c app.Caller, req api.MassUpdate) 
 		return existing, err
 	}
 	for _, job := range j.List() {
-		// Refuse to undo a running mass update, because the undo would miss the records that it changes later.
+		// The undo would wait in the queue until that job has changed all of its records.
 		if req.Verb == api.MassUndo && job.Mass != nil && job.State.Active() && strings.EqualFold(job.Mass.MassUpdate, req.ID) {
 			message := fmt.Sprintf("job %d is still working on this mass update; wait for it, or cancel it first", job.ID)
 			return api.Job{}, &crm.Error{Code: crm.CodeConflict, Item: req.ID, Message: message}
@@ -121,6 +121,7 @@ func (rn *runner) runMassUpdate(ctx context.Context, entry *jobEntry) error {
 		return err
 	})
 	rn.table.mu.Lock()
+	entry.Mass.Matched = len(plan.Targets) // an undo can find more
 	entry.Counts, entry.Mass.SkippedValues = mass.Count(plan.Targets)
 	entry.Skipped, entry.HasFailedRows = skipped, entry.Counts.Failed+entry.Mass.SkippedValues > 0
 	rn.table.mu.Unlock()

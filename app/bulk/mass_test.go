@@ -13,6 +13,7 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"time"
 
 	"github.com/tradepost-crm/tradepost/app"
 	"github.com/tradepost-crm/tradepost/app/bulk"
@@ -318,4 +319,73 @@ func TestMassUpdate_OfflineThenOnline(t *testing.T) {
 		master.WantCount(t, "mass_update", `status == "done" && changed == 6 && refused == 1`, 1)
 		master.WantCount(t, "mass_update", `status == "undone"`, 1)
 	})
+}
+
+// An undo covers the batches that the masters had not decided when it was requested.
+func TestMassUpdate_UndoWithUndecidedBatch(t *testing.T) {
+	caller := app.Caller{Actor: "test"}
+	// start runs a mass update of one batch, and calls hook just before the branch saves that batch.
+	start := func(t *testing.T, branch *servertest.Node, hook func(undo api.MassUpdate)) api.Job {
+		importOldAccounts(t, branch, "A", 3)
+		reached, resume := make(chan struct{}), make(chan struct{})
+		defer close(resume)
+		pause := sync.OnceFunc(func() { close(reached); <-resume })
+		t.Cleanup(branch.Wrap(batchHookNode{branch.Backend(), pause}))
+		job, err := branch.Jobs().StartMass(t.Context(), caller, descriptionUpdate("A"))
+		must(t, err)
+		<-reached
+		hook(undoOf(job))
+		return job
+	}
+	for name, run := range map[string]func(t *testing.T, master, branch *servertest.Node){
+		"saved after the undo": func(t *testing.T, master, branch *servertest.Node) {
+			job := start(t, branch, func(undo api.MassUpdate) { servertest.RunMassUpdate(t, master.Client, undo) })
+			wantMassUpdate(t, servertest.AwaitJob(t, branch.Jobs(), job.ID), api.JobDone, api.JobCounts{Skipped: 3})
+		},
+		"pending at an offline branch": func(t *testing.T, master, branch *servertest.Node) {
+			job := start(t, branch, func(undo api.MassUpdate) {
+				branch.Disconnect(t)
+				servertest.RunMassUpdate(t, master.Client, undo)
+			})
+			servertest.PassTime(time.Second)
+			branch.WantCount(t, "account", `description == "new"`, 3)
+			branch.Reconnect(t)
+			wantMassUpdate(t, servertest.AwaitJob(t, branch.Jobs(), job.ID), api.JobDone, api.JobCounts{Skipped: 3})
+		},
+		"decided while the undo is queued": func(t *testing.T, _, branch *servertest.Node) {
+			dir := t.TempDir()
+			j, stop := startJobService(t, branch, dir, nil)
+			stop()
+			job := start(t, branch, func(undo api.MassUpdate) {
+				_, err := j.StartMass(t.Context(), caller, undo)
+				must(t, err)
+			})
+			wantMassUpdate(t, servertest.AwaitJob(t, branch.Jobs(), job.ID), api.JobDone, api.JobCounts{Updated: 3})
+			j, _ = startJobService(t, branch, dir, nil)
+			wantMassUpdate(t, servertest.AwaitJob(t, j, 1), api.JobDone, api.JobCounts{Updated: 3})
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			servertest.InVirtualTime(t, func(t *testing.T) {
+				master, branch := servertest.NewPair(t)
+				run(t, master, branch)
+				branch.Sync(t, master)
+				master.WantCount(t, "account", `description == "old"`, 3)
+				master.WantCount(t, "mass_update", `status == "undone"`, 1)
+			})
+		})
+	}
+}
+
+// A batchHookNode calls hook before it commits a batch of a mass update.
+type batchHookNode struct {
+	app.Node
+	hook func()
+}
+
+func (n batchHookNode) Commit(ctx context.Context, req crm.Request) (crm.Receipt, error) {
+	if req.Intent == "mass.patch" && len(req.Ops) > 1 {
+		n.hook()
+	}
+	return n.Node.Commit(ctx, req)
 }

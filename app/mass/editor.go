@@ -183,6 +183,32 @@ func selectUndo(rd *store.Reader, req api.MassUpdate) (*Plan, error) {
 	})
 }
 
+// addLateParts adds to an undo the records of the parts that have arrived since it was selected. They fail if they
+// change privileges, because step-up authentication was checked without them.
+func (p *Plan) addLateParts(rd *store.Reader) error {
+	late, err := selectUndo(rd, api.MassUpdate{ID: p.ID.String()})
+	if err != nil {
+		return err
+	}
+	known := map[crm.RecordID]bool{}
+	for _, t := range p.Targets {
+		known[t.Part] = true
+	}
+	late.Targets = slices.DeleteFunc(late.Targets, func(t *Target) bool { return known[t.Part] })
+	privileged, err := late.ChangesPrivileges(rd)
+	if err != nil {
+		return err
+	}
+	if privileged {
+		const message = "the mass update changed this record after the undo was requested; undo it again"
+		for _, t := range late.Targets {
+			t.fail(&crm.Error{Code: crm.CodeConflict, Message: message})
+		}
+	}
+	p.Targets = append(p.Targets, late.Targets...)
+	return nil
+}
+
 // eachPart calls fn with each part of a mass update and the records that it lists.
 func eachPart(rd *store.Reader, massUpdate crm.RecordID, fn func(part *crm.Record, records []crm.RecordID) error) error {
 	e, err := app.EntityOf(rd.Schema(), partEntity)

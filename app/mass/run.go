@@ -1,6 +1,7 @@
 package mass
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"log/slog"
@@ -47,6 +48,9 @@ type runner struct {
 // remain pending: call it again once the masters have decided them, and it retries the batches that they
 // rejected. After any other error, or a crash, calling it again resumes the run without repeating any
 // change.
+//
+// An undo covers every batch, wherever it is still pending: the masters reject those that arrive after the status
+// "undone", and the undo looks for the others once that status is committed.
 func (p *Plan) Run(ctx context.Context, run Run) error {
 	r := runner{p, run}
 	undo := p.Request.Verb == api.MassUndo
@@ -63,34 +67,98 @@ func (p *Plan) Run(ctx context.Context, run Run) error {
 	}
 	counts, _ := Count(p.Targets)
 	run.Progress(counts)
-	if !undo {
-		if err := r.writeMassUpdateRecord(ctx, nil); err != nil {
-			return err
-		}
+	finish := r.update
+	if undo {
+		finish = r.undo
 	}
-	g, groupCtx := errgroup.WithContext(ctx)
-	g.SetLimit(maxInFlight)
-	for _, batch := range p.batches() {
-		g.Go(func() error {
-			return concurrency.CatchPanic(run.Logger, func() error { return r.processBatch(groupCtx, batch) })
-		})
-	}
-	if err := g.Wait(); err != nil {
+	if err := finish(ctx); err != nil {
 		return err
 	}
-	counts, _ = Count(p.Targets)
-	finalValues := map[string]crm.Value{field.Status: crm.ChoiceValue("undone")}
-	if !undo {
-		finalValues = map[string]crm.Value{
-			field.Status:  crm.ChoiceValue("done"),
-			field.Changed: crm.IntegerValue(int64(counts.Updated)),
-			field.Refused: crm.IntegerValue(int64(counts.Failed)),
-		}
+	if counts, _ = Count(p.Targets); counts.Pending > 0 {
+		return importer.ErrOffline
 	}
-	if err := r.writeMassUpdateRecord(ctx, finalValues); err != nil || counts.Pending == 0 {
+	return nil
+}
+
+// update changes the queued targets, and stores the counts in the mass_update record.
+func (r runner) update(ctx context.Context) error {
+	if err := r.writeMassUpdateRecord(ctx, nil); err != nil {
+		return err
+	}
+	if err := r.processBatches(ctx); err != nil {
+		return err
+	}
+	counts, _ := Count(r.Targets)
+	return r.writeMassUpdateRecord(ctx, map[string]crm.Value{
+		field.Status:  crm.ChoiceValue("done"),
+		field.Changed: crm.IntegerValue(int64(counts.Updated)),
+		field.Refused: crm.IntegerValue(int64(counts.Failed)),
+	})
+}
+
+// undo reverts the queued targets, marks the mass update as undone, and reverts the parts that have arrived since the
+// selection. It returns importer.ErrOffline if more can arrive.
+func (r runner) undo(ctx context.Context) error {
+	if err := r.processBatches(ctx); err != nil {
+		return err
+	}
+	if err := r.writeMassUpdateRecord(ctx, map[string]crm.Value{field.Status: crm.ChoiceValue("undone")}); err != nil {
+		return err
+	}
+	committed := false
+	err := readLocal(ctx, r.run.Node, func(rd *store.Reader) error {
+		_, massUpdate, err := app.LiveRecord(rd, massUpdateEntity, r.ID)
+		if err != nil {
+			return err
+		}
+		committed = massUpdate.Stamp.Rev != crm.Pending
+		return r.addLateParts(rd)
+	})
+	if err != nil {
+		return err
+	}
+	if err := r.processBatches(ctx); err != nil || committed {
 		return err
 	}
 	return importer.ErrOffline
+}
+
+// processBatches processes all queued targets.
+func (r runner) processBatches(ctx context.Context) error {
+	g, ctx := errgroup.WithContext(ctx)
+	g.SetLimit(maxInFlight)
+	for _, batch := range r.batches() {
+		g.Go(func() error {
+			return concurrency.CatchPanic(r.run.Logger, func() error { return r.processBatch(ctx, batch) })
+		})
+	}
+	return g.Wait()
+}
+
+// statusGuards returns the guards that reject an edit of an update if an undo is decided first.
+func (r runner) statusGuards(e *crm.Entity, massUpdate *crm.Record) []crm.Guard {
+	status := e.Field(field.Status)
+	if r.Request.Verb == api.MassUndo || status == nil { // nil if the field is hidden from the user
+		return nil
+	}
+	return []crm.Guard{{Kind: crm.GuardEquals, Entity: e.ID, Record: r.ID, Field: status.ID, Value: massUpdate.Value(status.ID)}}
+}
+
+// errStatusChanged means that an edit was rejected by its statusGuards, and must be built again.
+var errStatusChanged = errors.New("the status of the mass update has changed")
+
+// explainRejection returns errStatusChanged if that is the cause of an edit's error, and otherwise the error.
+func (r runner) explainRejection(ctx context.Context, guards []crm.Guard, rejection error) error {
+	if crm.CodeOf(rejection) != crm.CodeGuard || guards == nil {
+		return rejection
+	}
+	return cmp.Or(readLocal(ctx, r.run.Node, func(rd *store.Reader) error {
+		_, massUpdate, err := app.LiveRecord(rd, massUpdateEntity, r.ID)
+		if err == nil && !massUpdate.Value(guards[0].Field).Equal(guards[0].Value) {
+			return errStatusChanged
+		}
+		return err
+	}), rejection)
 }
 
 // batches groups the queued targets. In an undo, each batch holds the records of one part.
@@ -214,34 +282,54 @@ func (r runner) setStatusAfterApply(rd *store.Reader, t *Target) error {
 	return nil
 }
 
-// processBatch builds and commits the ops of one batch, and reports its progress.
-func (r runner) processBatch(ctx context.Context, batch []*Target) error {
-	if err := ctx.Err(); err != nil {
-		return err
-	}
-	var ed editor
+// A batchEdit holds what the edits of one batch are built from.
+type batchEdit struct {
+	editor editor
+	ops    map[*Target][]crm.Op
+	guards []crm.Guard
+}
+
+// commitBatch builds and commits the ops of a batch's queued targets.
+func (r runner) commitBatch(ctx context.Context, batch []*Target) error {
+	b := batchEdit{ops: map[*Target][]crm.Op{}}
 	var targets []*Target
-	ops := map[*Target][]crm.Op{}
-	err := readLocal(ctx, r.run.Node, func(rd *store.Reader) (err error) {
-		if _, _, err = app.LiveRecord(rd, massUpdateEntity, r.ID); err != nil { // without the mass_update record, every part would be refused
+	err := readLocal(ctx, r.run.Node, func(rd *store.Reader) error {
+		e, massUpdate, err := app.LiveRecord(rd, massUpdateEntity, r.ID)
+		if err != nil { // without the mass_update record, every part would be refused
 			return err
 		}
-		if ed, err = r.newEditor(rd, batch); err != nil {
+		b.guards = r.statusGuards(e, massUpdate)
+		if b.editor, err = r.newEditor(rd, batch); err != nil {
 			return err
 		}
 		for _, t := range batch {
-			if ops[t], err = ed.ops(rd, t); err != nil {
+			if !t.Status.queued() {
+				continue
+			}
+			if b.ops[t], err = b.editor.ops(rd, t); err != nil {
 				return err
 			}
-			if ops[t] != nil {
+			if b.ops[t] != nil {
 				targets = append(targets, t)
 			}
 		}
 		return nil
 	})
-	if err == nil {
-		err = r.commitBisect(ctx, ed, ops, targets, true)
+	if err != nil {
+		return err
 	}
+	if err = r.commitBisect(ctx, b, targets, true); errors.Is(err, errStatusChanged) {
+		return r.commitBatch(ctx, batch)
+	}
+	return err
+}
+
+// processBatch commits one batch, and reports its progress.
+func (r runner) processBatch(ctx context.Context, batch []*Target) error {
+	if err := ctx.Err(); err != nil {
+		return err
+	}
+	err := r.commitBatch(ctx, batch)
 	counts, _ := Count(batch)
 	r.run.Progress(counts)
 	return err
@@ -249,41 +337,41 @@ func (r runner) processBatch(ctx context.Context, batch []*Target) error {
 
 // commitBisect commits the targets in one edit. If that is refused it tries each half, so that only the
 // offending records fail. last is true if these are the batch's final targets.
-func (r runner) commitBisect(ctx context.Context, ed editor, ops map[*Target][]crm.Op, targets []*Target, last bool) error {
+func (r runner) commitBisect(ctx context.Context, b batchEdit, targets []*Target, last bool) error {
 	var all []crm.Op
 	for _, t := range targets {
-		all = append(all, ops[t]...)
+		all = append(all, b.ops[t]...)
 	}
-	if all = append(all, ed.partOps(targets, last, r.run.NewID)...); len(all) == 0 {
+	if all = append(all, b.editor.partOps(targets, last, r.run.NewID)...); len(all) == 0 {
 		return nil
 	}
-	err := r.commit(ctx, all, targets)
+	err := r.commit(ctx, all, b.guards, targets)
 	switch code := crm.CodeOf(err); {
 	case len(targets) == 0, !api.IsRecordError(code) && code != crm.CodeForbidden && code != crm.CodeTerritory:
 		return err
 	case len(targets) == 1:
 		targets[0].fail(err)
-		return r.commitBisect(ctx, ed, ops, nil, last)
+		return r.commitBisect(ctx, b, nil, last)
 	}
 	half := len(targets) / 2
-	if err := r.commitBisect(ctx, ed, ops, targets[:half], false); err != nil {
+	if err := r.commitBisect(ctx, b, targets[:half], false); err != nil {
 		return err
 	}
-	return r.commitBisect(ctx, ed, ops, targets[half:], last)
+	return r.commitBisect(ctx, b, targets[half:], last)
 }
 
 // commit makes one edit, and sets the status of its targets unless it is refused. While the node is
 // connected it waits for the outcome.
-func (r runner) commit(ctx context.Context, ops []crm.Op, targets []*Target) error {
+func (r runner) commit(ctx context.Context, ops []crm.Op, guards []crm.Guard, targets []*Target) error {
 	if err := ctx.Err(); err != nil {
 		return err
 	}
 	intent := "mass." + string(r.Request.Verb)
 	// Do not let ctx cancel the commit: an interrupted edit may still be applied, and would be missing from
 	// the counts.
-	receipt, err := r.run.Node.Commit(context.WithoutCancel(ctx), crm.Request{Intent: intent, Ops: ops})
+	receipt, err := r.run.Node.Commit(context.WithoutCancel(ctx), crm.Request{Intent: intent, Ops: ops, Guards: guards})
 	if err != nil {
-		return err
+		return r.explainRejection(ctx, guards, err)
 	}
 	o := receipt.Outcome
 	if o == nil {
@@ -293,7 +381,7 @@ func (r runner) commit(ctx context.Context, ops []crm.Op, targets []*Target) err
 		}
 	}
 	if err := app.RejectionError(intent, o); err != nil {
-		return err
+		return r.explainRejection(ctx, guards, err)
 	}
 	for _, t := range targets {
 		t.Status, t.Node, t.Seq = Pending, receipt.Node, receipt.Seq
@@ -311,6 +399,7 @@ func (r runner) commit(ctx context.Context, ops []crm.Op, targets []*Target) err
 // record unless it exists. Once the record's status is "undone", the status is never overwritten.
 func (r runner) writeMassUpdateRecord(ctx context.Context, values map[string]crm.Value) error {
 	var op crm.Op
+	var guards []crm.Guard
 	err := readLocal(ctx, r.run.Node, func(rd *store.Reader) error {
 		e, massUpdate, err := app.LiveRecord(rd, massUpdateEntity, r.ID)
 		if crm.CodeOf(err) == crm.CodeNotFound && values == nil {
@@ -324,6 +413,7 @@ func (r runner) writeMassUpdateRecord(ctx context.Context, values map[string]crm
 		if err != nil {
 			return err
 		}
+		guards = r.statusGuards(e, massUpdate)
 		maps.DeleteFunc(values, func(name string, v crm.Value) bool {
 			old := rd.Row(massUpdate).Value(name)
 			return old.Equal(v) || name == "status" && old.Str() == "undone"
@@ -334,5 +424,8 @@ func (r runner) writeMassUpdateRecord(ctx context.Context, values map[string]crm
 	if err != nil || op.Cells == nil {
 		return err
 	}
-	return r.commit(ctx, []crm.Op{op}, nil)
+	if err = r.commit(ctx, []crm.Op{op}, guards, nil); errors.Is(err, errStatusChanged) {
+		return r.writeMassUpdateRecord(ctx, values)
+	}
+	return err
 }
