@@ -141,10 +141,34 @@ func loadPair(rd *app.Reader, first app.Ref, item, second string) (e *crm.Entity
 	return e, a, b, err
 }
 
+// checkUnedited returns crm.CodeConflict if rec has a value that the version etag does not cover. An empty etag
+// covers all. param is the name of its parameter, for error messages.
+func checkUnedited(rd *app.Reader, rec *crm.Record, param, etag string) error {
+	current := rd.Version(rec)
+	if etag == "" || etag == current.String() {
+		return nil
+	}
+	seen, err := crm.ParseVersion(etag)
+	if err != nil {
+		return app.WithParam(param, err)
+	}
+	unseen := func(c crm.Cell) bool { return !c.Stamp.Derived() && !c.Stamp.SeenBy(seen.Node, seen) }
+	if seen.Timeline == current.Timeline && !slices.ContainsFunc(rec.Cells, unseen) {
+		return nil
+	}
+	const message = "a record has changed since you compared them; check the values and merge again"
+	return &crm.Error{Code: crm.CodeConflict, Message: message}
+}
+
 // Merge merges a record into another, and returns the survivor.
 func Merge(ctx context.Context, c *app.Call, in Input[api.MergeRequest]) (app.Written, error) {
 	return c.WriteOne(ctx, func(rd *app.Reader, ed *app.Edit) error {
 		e, source, survivor, err := loadPair(rd, in.Ref, "into", in.Body.Into)
+		if err != nil {
+			return err
+		}
+		// The decision reports only the discarded values that this node did not have.
+		err = cmp.Or(checkUnedited(rd, source, "etag", in.Body.ETag), checkUnedited(rd, survivor, "into_etag", in.Body.IntoETag))
 		if err != nil {
 			return err
 		}

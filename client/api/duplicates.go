@@ -19,6 +19,9 @@ type DuplicateList struct {
 type MergeRequest struct {
 	Into string   `json:"into" format:"uuid" doc:"The surviving record"`
 	Take []string `json:"take,omitempty" doc:"Fields to copy from the merged record. Fields that are empty in the surviving record are always copied."`
+
+	ETag     string `json:"etag,omitempty" doc:"Version of the merged record that the user compared. The merge is refused if it has been edited since."`
+	IntoETag string `json:"into_etag,omitempty" doc:"Like etag, for the surviving record"`
 }
 
 // A DismissDuplicateRequest marks two similar records as not duplicates.

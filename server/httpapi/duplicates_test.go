@@ -99,3 +99,23 @@ func TestDuplicates(t *testing.T) {
 	s.run(t, scenario{name: "merge op", method: "POST", path: "/api/v1/mutations", status: 200, want: []string{`"records":[null]`},
 		body: `{"ops":[{"op":"merge","entity":"account","record":"` + duplicate.Item.ID + `","into":"` + original.Item.ID + `"}]}`})
 }
+
+// A merge must not discard a value that was entered after its author had compared the records.
+func TestMerge_RefusesEditedRecords(t *testing.T) {
+	t.Parallel()
+	s := newTestServer(t, nil)
+	source := s.mustCreate(t, "account", api.Fields{"name": "Acme"}).Item
+	survivor := s.mustCreate(t, "account", api.Fields{"name": "Acme Lda"}).Item
+	merge := func(want scenario) {
+		want.method, want.path = "POST", "/api/v1/account/"+source.ID+"/merge"
+		want.body = `{"into":"` + survivor.ID + `","etag":"` + source.ETag + `","into_etag":"` + survivor.ETag + `"}`
+		s.run(t, want)
+	}
+	for id, etag := range map[string]*string{source.ID: &source.ETag, survivor.ID: &survivor.ETag} {
+		edited, err := s.client.Records().Patch(t.Context(), "account", id, "", api.Fields{"description": id}, 0)
+		must(t, err)
+		merge(scenario{name: "outdated version", status: 409, code: "conflict"})
+		*etag = edited.Item.ETag
+	}
+	merge(scenario{name: "current versions", status: 200})
+}

@@ -55,9 +55,12 @@ export const removeRecord = (entity: string, id: string, etag: string) =>
   api.delete("/{entity}/{id}", { path: { entity, id }, header: ifMatch(etag) });
 
 // mergeRecordInto merges the source record into the target, copying the fields in fieldsToCopy from the
-// source.
-export const mergeRecordInto = (entity: string, source: string, target: string, fieldsToCopy: string[]) =>
-  api.post("/{entity}/{id}/merge", { path: { entity, id: source }, body: { into: target, take: fieldsToCopy } });
+// source. It fails if either record has been edited since it was loaded.
+export const mergeRecordInto = (entity: string, source: Item, target: Item, fieldsToCopy: string[]) =>
+  api.post("/{entity}/{id}/merge", {
+    path: { entity, id: source.id },
+    body: { into: target.id, take: fieldsToCopy, etag: etagOf(source), into_etag: etagOf(target) },
+  });
 
 export const restoreDeletedRecord = (entity: string, id: string) =>
   api.post("/{entity}/{id}/restore", { path: { entity, id } });

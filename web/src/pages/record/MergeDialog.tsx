@@ -24,7 +24,8 @@ export function MergeDialog({ entity, item, title, onClose }: Props) {
   const [fieldsFromDuplicate, setFieldsFromDuplicate] = useState<Set<string>>(new Set());
   const duplicate = useItem(entity.name, selectedDuplicate?.id ?? "").data;
   const mergeRecords = useMutation({
-    mutationFn: () => mergeRecordInto(entity.name, selectedDuplicate?.id ?? "", item.id, [...fieldsFromDuplicate]),
+    mutationFn: (source: Item) => mergeRecordInto(entity.name, source, item, [...fieldsFromDuplicate]),
+    onError: () => queryClient.invalidateQueries({ queryKey: ["item", entity.name] }),
     onSuccess: async () => {
       await queryClient.invalidateQueries({ queryKey: ["item", entity.name] });
       onClose();
@@ -101,7 +102,7 @@ export function MergeDialog({ entity, item, title, onClose }: Props) {
               </Table>
             )}
             <ErrorAlert error={mergeRecords.error} />
-            <Button onClick={() => mergeRecords.mutate()} loading={mergeRecords.isPending}>
+            <Button onClick={() => mergeRecords.mutate(duplicate)} loading={mergeRecords.isPending}>
               {i18n.t("Merge")}
             </Button>
             <Text size="sm" c="dimmed">
