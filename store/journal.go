@@ -3,7 +3,6 @@ package store
 import (
 	"encoding/binary"
 	"fmt"
-	"sync"
 
 	"github.com/tradepost-crm/tradepost/crm"
 )
@@ -12,8 +11,7 @@ import (
 // safe for concurrent use.
 type Journal struct {
 	*file
-	layouts layoutCache
-	memos   journalMemos
+	memos journalMemos
 }
 
 // journalMemos holds the values that every read needs.
@@ -21,22 +19,6 @@ type journalMemos struct {
 	identity   memo[Identity]
 	depth      memo[Depth]
 	hasOverlay memo[bool]
-}
-
-// A layoutCache caches the rowLayout fingerprint of the most recently used schema.
-type layoutCache struct {
-	mu     sync.Mutex // protects the fields below
-	schema *crm.Schema
-	layout uint64
-}
-
-func (c *layoutCache) get(s *crm.Schema) uint64 {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	if c.schema != s {
-		c.schema, c.layout = s, rowLayout(s)
-	}
-	return c.layout
 }
 
 // OpenJournal opens the journal file at path and creates it if there is none.
@@ -104,7 +86,7 @@ func (j *Journal) Begin(writable bool) (*JournalTx, error) {
 	if err != nil {
 		return nil, err
 	}
-	tx := &JournalTx{transaction: t, layouts: &j.layouts, memos: &j.memos}
+	tx := &JournalTx{transaction: t, memos: &j.memos}
 	tx.rows = rowTable{t: &tx.transaction}
 	return tx, nil
 }
@@ -113,7 +95,6 @@ func (j *Journal) Begin(writable bool) (*JournalTx, error) {
 // return stay valid after it ends.
 type JournalTx struct {
 	transaction
-	layouts        *layoutCache
 	memos          *journalMemos
 	layout         uint64 // rowLayout fingerprint of the schema that the overlay's rows were built for; 0 if not read yet
 	overlayChanged bool   // this transaction changed the overlay

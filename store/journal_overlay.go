@@ -100,7 +100,7 @@ func (tx *JournalTx) rowsCurrent(s *crm.Schema) (bool, error) {
 			return false, err
 		}
 	}
-	return tx.layout == tx.layouts.get(s), nil
+	return tx.layout == rowLayout(s), nil
 }
 
 func (tx *JournalTx) rebuildRows(s *crm.Schema) error {
@@ -115,7 +115,7 @@ func (tx *JournalTx) rebuildRows(s *crm.Schema) error {
 			return err
 		}
 	}
-	tx.layout = tx.layouts.get(s)
+	tx.layout = rowLayout(s)
 	return tx.setNumber(bucketJournalState, "layout", tx.layout)
 }
 

@@ -9,7 +9,6 @@ import (
 	"maps"
 	"slices"
 	"strconv"
-	"strings"
 	"sync"
 	"unicode"
 
@@ -75,42 +74,19 @@ func (tx *Tx) loadSchema() (err error) {
 }
 
 func (tx *Tx) buildSchema() (*crm.Schema, error) {
-	entities, err := collect(tx.Scan(crm.EntityEntity))
+	d, err := readDefinitions(tx)
 	if err != nil {
 		return nil, err
 	}
-	fields, err := collect(tx.Scan(crm.EntityField))
-	if err != nil {
-		return nil, err
-	}
-	rules, err := collect(tx.Scan(crm.EntityRule))
-	if err != nil {
-		return nil, err
-	}
-	permissions, err := collect(tx.Scan(crm.EntityPermission))
-	if err != nil {
-		return nil, err
-	}
-	s, err := crm.SchemaOf(entities, fields, append(rules, permissions...)...)
-	if err != nil {
-		return nil, &crm.Error{
-			Code: crm.CodeInvalid, Op: "build schema", Item: tx.f.Path(),
-			Message: "the metadata records do not form a valid schema", Err: err,
-		}
-	}
-	s.Attached = map[crm.EntityID][]*crm.Record{}
-	language, err := tx.Meta(metaSortLanguage)
-	if err != nil {
-		return nil, err
-	}
+	attached := map[crm.EntityID][]*crm.Record{}
 	var settings []*crm.Record
-	for _, e := range s.Entities {
+	for _, e := range d.schema.Entities {
 		if e.ID.Properties().AttachedToSchema {
-			if s.Attached[e.ID], err = collect(tx.Scan(e.ID)); err != nil {
+			if attached[e.ID], err = collect(tx.Scan(e.ID)); err != nil {
 				return nil, err
 			}
 		}
-		if e.SortLanguage = string(language); e.OptionSource {
+		if e.OptionSource {
 			records, err := collect(tx.Scan(e.ID))
 			if err != nil {
 				return nil, err
@@ -118,7 +94,9 @@ func (tx *Tx) buildSchema() (*crm.Schema, error) {
 			settings = append(settings, records...)
 		}
 	}
-	return s.WithSettings(settings), nil
+	s := d.withSettings(settings)
+	s.Attached = attached
+	return s, nil
 }
 
 func collect[T any](seq iter.Seq2[T, error]) ([]T, error) {
@@ -147,13 +125,17 @@ func (tx *Tx) reloadSchema() error {
 
 // reindexAll rewrites the file's rows from one schema to another.
 func (tx *Tx) reindexAll(old, updated *crm.Schema) error {
+	before, after := definitionsOf(old).entityLayouts, definitionsOf(updated).entityLayouts
 	for _, e := range updated.Entities {
+		if before[e.ID] == after[e.ID] {
+			continue
+		}
 		if err := tx.reindex(e.ID, old.EntityByID(e.ID), e); err != nil {
 			return err
 		}
 	}
 	for _, e := range old.Entities {
-		if updated.EntityByID(e.ID) == nil {
+		if updated.EntityByID(e.ID) == nil && before[e.ID] != "" {
 			if err := tx.reindex(e.ID, e, nil); err != nil {
 				return err
 			}
@@ -165,9 +147,6 @@ func (tx *Tx) reindexAll(old, updated *crm.Schema) error {
 // reindex rewrites the rows of the entity's records from one definition to
 // another, either of which may be nil.
 func (tx *Tx) reindex(id crm.EntityID, old, updated *crm.Entity) error {
-	if entityLayout(old) == entityLayout(updated) {
-		return nil
-	}
 	rerankedFields := fieldsWithChangedRank(old, updated)
 	old, updated = layoutDiff(old, updated)
 	for r, err := range tx.scanWithTombstones(id) {
@@ -247,31 +226,30 @@ func fieldsWithChangedRank(old, updated *crm.Entity) []crm.FieldID {
 }
 
 // entityLayout encodes the parts of a definition that determine a record's rows.
-func entityLayout(e *crm.Entity) string {
-	if e == nil {
-		return ""
-	}
-	return indexesLayout(e) + wordLayout(e)
-}
+func entityLayout(e *crm.Entity) string { return indexesLayout(e) + wordLayout(e) }
 
 func indexesLayout(e *crm.Entity) string {
-	var b strings.Builder
+	b := make([]byte, 0, 1024)
 	for _, x := range e.Indexes {
-		b.WriteString(indexLayout(e, x))
+		b = appendIndexLayout(b, e, x)
 	}
-	return b.String()
+	return string(b)
 }
 
-func indexLayout(e *crm.Entity, x crm.Index) string {
-	s := "index " + strconv.Itoa(int(x.ID))
-	if isSparse(e, e.Field(x.Fields[0])) {
-		s += " sparse"
-	}
-	for _, name := range x.Fields {
+func indexLayout(e *crm.Entity, x crm.Index) string { return string(appendIndexLayout(nil, e, x)) }
+
+func appendIndexLayout(b []byte, e *crm.Entity, x crm.Index) []byte {
+	b = strconv.AppendInt(append(b, "index "...), int64(x.ID), 10)
+	for i, name := range x.Fields {
 		f := e.Field(name)
-		s += " " + strconv.Itoa(int(f.ID)) + ":" + f.Kind.String() + collationOf(e, f)
+		if i == 0 && isSparse(e, f) {
+			b = append(b, " sparse"...)
+		}
+		b = strconv.AppendInt(append(b, ' '), int64(f.ID), 10)
+		b = append(append(b, ':'), f.Kind.String()...)
+		b = append(b, collationOf(e, f)...)
 	}
-	return s
+	return b
 }
 
 func wordLayout(e *crm.Entity) string {
@@ -293,12 +271,14 @@ func wordLayout(e *crm.Entity) string {
 const rowVersion = 5
 
 // rowLayout returns a fingerprint of everything that determines a file's rows.
-func rowLayout(s *crm.Schema) uint64 {
+func rowLayout(s *crm.Schema) uint64 { return definitionsOf(s).rowLayout }
+
+func hashLayouts(byEntity map[crm.EntityID]string) uint64 {
 	h := fnv.New64a()
 	_ = binary.Write(h, binary.BigEndian, uint32(rowVersion)) // writing to a hash cannot fail
 	fmt.Fprintln(h, unicode.Version, norm.Version)            // they determine the search words
-	for _, e := range s.Entities {
-		fmt.Fprintf(h, "%d %s\n", e.ID, entityLayout(e))
+	for _, id := range slices.Sorted(maps.Keys(byEntity)) {
+		fmt.Fprintf(h, "%d %s\n", id, byEntity[id])
 	}
 	return h.Sum64()
 }

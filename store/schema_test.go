@@ -61,6 +61,32 @@ func TestSchemaChangeRebuildsRows(t *testing.T) {
 	search("hausler", 1)
 }
 
+func TestSchema_SharesOnlyEqualDefinitions(t *testing.T) {
+	build := func(language string, records []*crm.Record) (s *crm.Schema) {
+		db := openBase(t)
+		if err := db.Update(func(tx *Tx) error { return tx.SetMeta(metaSortLanguage, []byte(language)) }); err != nil {
+			t.Fatal(err)
+		}
+		put(t, db, records...)
+		view(t, db, func(tx *Tx) error { s = tx.Schema(); return nil })
+		return s
+	}
+	first, relabeled := build("en", metadataRecords(3, accountEntity())), accountEntity()
+	relabeled.Fields[0].Label = "Company"
+	if s := build("sv", metadataRecords(3, accountEntity())); s.Entity("account").SortLanguage != "sv" {
+		t.Error("the schema has the sort language of another file")
+	}
+	if s := build("en", metadataRecords(4, accountEntity())); s.Version != 4 {
+		t.Errorf("got version %d, want 4", s.Version)
+	}
+	if s := build("en", metadataRecords(3, relabeled)); s.Entity("account").Fields[0].Label != "Company" {
+		t.Error("the schema has the label of another file")
+	}
+	if s := build("en", metadataRecords(3, accountEntity())); definitionsOf(s) != definitionsOf(first) {
+		t.Error("equal records were decoded twice")
+	}
+}
+
 // TestSchemaChangesAtRandom checks that the rows match the records after each random schema change.
 func TestSchemaChangesAtRandom(t *testing.T) {
 	db := openBaseWithSchema(t)
