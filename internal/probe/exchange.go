@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/tradepost-crm/tradepost/fleet/wan"
+	"github.com/tradepost-crm/tradepost/internal/gzippool"
 )
 
 // Size limits, in bytes of JSON.
@@ -140,13 +141,11 @@ func (p *Prober) send(w io.Writer, h messageHeader, reports []report) error {
 		h.ImportSerial = current.Serial
 	}
 	buffered := bufio.NewWriter(w) // gzip makes many small writes, and each would become a packet
-	z := gzip.NewWriter(buffered)
-	lines := json.NewEncoder(z)
-	err := lines.Encode(h)
+	lines := []any{h}
 	for _, r := range reports {
-		err = cmp.Or(err, lines.Encode(r))
+		lines = append(lines, r)
 	}
-	return cmp.Or(err, z.Close(), buffered.Flush())
+	return cmp.Or(gzippool.WriteJSON(buffered, lines...), buffered.Flush())
 }
 
 // receive reads a message from a node and stores the parts that its trust level permits.

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/tradepost-crm/tradepost/fleet/wan"
+	"github.com/tradepost-crm/tradepost/internal/gzippool"
 )
 
 const (
@@ -160,8 +161,7 @@ func (p *Prober) save() error {
 	s.Links, s.Reports = slices.Clone(s.Links), maps.Clone(s.Reports)
 	p.mu.Unlock()
 	var b bytes.Buffer
-	z := gzip.NewWriter(&b)
-	if err := errors.Join(json.NewEncoder(z).Encode(stateFile{s, p.demand.buckets(p.cfg.Now())}), z.Close()); err != nil {
+	if err := gzippool.WriteJSON(&b, stateFile{s, p.demand.buckets(p.cfg.Now())}); err != nil {
 		return err
 	}
 	return p.cfg.WriteFileAtomic(p.cfg.StateFile, b.Bytes())

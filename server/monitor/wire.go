@@ -10,6 +10,7 @@ import (
 	"slices"
 
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/internal/gzippool"
 )
 
 const (
@@ -23,8 +24,7 @@ const (
 // WriteReports writes list as a gzipped JSON array.
 func WriteReports(c io.Writer, list []Report) error {
 	w := bufio.NewWriter(c) // each of gzip's small writes would be a packet
-	z := gzip.NewWriter(w)
-	return errors.Join(json.NewEncoder(z).Encode(list), z.Close(), w.Flush())
+	return errors.Join(gzippool.WriteJSON(w, list), w.Flush())
 }
 
 // ReadReports decodes the reports one at a time to limit memory use, because a peer can send reports for
