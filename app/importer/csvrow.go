@@ -49,6 +49,7 @@ func (s *csvReader) peek(i int) (csvLine, error) {
 		}
 		l.end += int64(len(part))
 		if l.tooLong = l.end-s.last.end > maxRowBytes; !l.tooLong {
+			text.Grow(len(part)) // doubles the capacity, unlike Write
 			text.Write(part)
 		}
 	}

@@ -395,9 +395,11 @@ func (m *mapping) match(header, key string) (t target, matchedBy string) {
 	return t, "alias"
 }
 
+var separatorRemover = strings.NewReplacer(" ", "", "_", "", "-", "")
+
 // normalizeName folds a name and removes its word separators.
 func normalizeName(name string) string {
-	return strings.NewReplacer(" ", "", "_", "", "-", "").Replace(crm.FoldText(name))
+	return separatorRemover.Replace(crm.FoldText(name))
 }
 
 func (m *mapping) matchAlias(header string) (target, bool) {

@@ -111,8 +111,9 @@ func (r *fileRow) setTyped(column int) {
 
 // nextNonEmpty returns the next non-empty row. Spreadsheets often end with empty rows.
 func nextNonEmpty(next func() (fileRow, error)) (fileRow, error) {
+	hasText := func(cell string) bool { return strings.TrimSpace(cell) != "" }
 	for {
-		if row, err := next(); err != nil || row.malformed != "" || strings.TrimSpace(strings.Join(row.cells, "")) != "" {
+		if row, err := next(); err != nil || row.malformed != "" || slices.ContainsFunc(row.cells, hasText) {
 			return row, err
 		}
 	}

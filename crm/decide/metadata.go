@@ -81,7 +81,7 @@ func metadataRecordsOf(s *crm.Schema) map[metaKey]*crm.Record {
 			continue
 		}
 		for _, op := range crm.MetadataOps(e) {
-			r := &crm.Record{Entity: op.Entity, ID: op.Record}
+			r := &crm.Record{Entity: op.Entity, ID: op.Record, Cells: make([]crm.Cell, 0, len(op.Cells))}
 			for _, c := range op.Cells {
 				r.SetCell(crm.Cell{Field: c.Field, Value: c.Value})
 			}

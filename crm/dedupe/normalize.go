@@ -109,6 +109,8 @@ func NormalizeIdentifier(s string) string {
 	}, crm.FoldText(s))
 }
 
+var streetAbbreviations = strings.NewReplacer("strasse", "str", "straße", "str", "street", "st", "avenue", "ave", "road", "rd")
+
 // NormalizeAddress returns the normalized street followed by the postal code, or by the city if there is
 // no postal code. It returns "" if either part is missing, except that a street with a comma is treated as
 // a full address.
@@ -117,8 +119,7 @@ func NormalizeAddress(a crm.PostalAddress) string {
 	if locality == "" {
 		locality = NormalizeIdentifier(a.City)
 	}
-	abbreviations := strings.NewReplacer("strasse", "str", "straße", "str", "street", "st", "avenue", "ave", "road", "rd")
-	street := NormalizeName(abbreviations.Replace(strings.ToLower(a.Street)))
+	street := NormalizeName(streetAbbreviations.Replace(strings.ToLower(a.Street)))
 	if street == "" || locality == "" && !strings.ContainsAny(a.Street, ",\n") {
 		return ""
 	}
