@@ -1,13 +1,13 @@
 package servertest
 
 import (
+	"bytes"
 	"errors"
 	"io/fs"
 	"os"
 	"path/filepath"
 	"sync"
 	"testing"
-	"testing/fstest"
 	"time"
 
 	"github.com/tradepost-crm/tradepost/app"
@@ -20,8 +20,14 @@ import (
 // templates holds the files of stopped masters. Copying them is much faster than creating a cluster.
 var templates = struct {
 	sync.Mutex
-	files map[templateKey]fstest.MapFS
-}{files: map[templateKey]fstest.MapFS{}}
+	files map[templateKey]map[string]templateFile
+}{files: map[templateKey]map[string]templateFile{}}
+
+type templateFile struct {
+	data []byte // without the zeros at the end, which are most of a preallocated file
+	size int64
+	mode fs.FileMode
+}
 
 // A templateKey is the part of a configuration that a new cluster stores.
 type templateKey struct {
@@ -47,7 +53,8 @@ func startFromTemplate(t testing.TB, s config.Settings, env config.Env, seed *Se
 	createdAt := env.Now().UTC().Truncate(10 * time.Minute).Add(-time.Minute)
 	for name, file := range template(t, templateKey{seed, createdAt, s.City, s.Country, env.Protocol}) {
 		path := s.Path(name)
-		Must(t, errors.Join(os.MkdirAll(filepath.Dir(path), 0o700), os.WriteFile(path, file.Data, file.Mode)))
+		Must(t, errors.Join(os.MkdirAll(filepath.Dir(path), 0o700), os.WriteFile(path, file.data, file.mode)))
+		Must(t, os.Truncate(path, file.size))
 	}
 	Must(t, datadir.SaveNetwork(s))
 	n := Start(t, s, WithEnv(env))
@@ -56,7 +63,7 @@ func startFromTemplate(t testing.TB, s config.Settings, env config.Env, seed *Se
 	return n
 }
 
-func template(t testing.TB, key templateKey) fstest.MapFS {
+func template(t testing.TB, key templateKey) map[string]templateFile {
 	t.Helper()
 	templates.Lock()
 	defer templates.Unlock()
@@ -70,7 +77,7 @@ func template(t testing.TB, key templateKey) fstest.MapFS {
 		key.seed.Fill(t, n)
 	}
 	n.Stop()
-	dir, files := os.DirFS(n.Settings.Dir), fstest.MapFS{}
+	dir, files := os.DirFS(n.Settings.Dir), map[string]templateFile{}
 	Must(t, fs.WalkDir(dir, ".", func(name string, entry fs.DirEntry, err error) error {
 		if err != nil || entry.IsDir() {
 			return err
@@ -80,7 +87,7 @@ func template(t testing.TB, key templateKey) fstest.MapFS {
 			return err
 		}
 		data, err := fs.ReadFile(dir, name)
-		files[name] = &fstest.MapFile{Data: data, Mode: info.Mode()}
+		files[name] = templateFile{bytes.TrimRight(data, "\x00"), info.Size(), info.Mode()}
 		return err
 	}))
 	templates.files[key] = files
