@@ -2,6 +2,7 @@ package httpapi_test
 
 import (
 	"bytes"
+	"crypto/sha256"
 	"encoding/json"
 	"flag"
 	"fmt"
@@ -72,6 +73,12 @@ type contract struct {
 	mu       sync.Mutex
 	doc      any
 	compiler *jsonschema.Compiler
+	results  map[checkedBody]error // large responses, such as the schema, recur in many tests
+}
+
+type checkedBody struct {
+	schema *jsonschema.Schema
+	hash   [sha256.Size]byte
 }
 
 func newContract(doc any) *contract {
@@ -79,7 +86,7 @@ func newContract(doc any) *contract {
 	if err != nil {
 		panic(err)
 	}
-	c := &contract{compiler: jsonschema.NewCompiler()}
+	c := &contract{compiler: jsonschema.NewCompiler(), results: map[checkedBody]error{}}
 	if c.doc, err = jsonschema.UnmarshalJSON(bytes.NewReader(text)); err == nil {
 		err = c.compiler.AddResource("openapi.json", c.doc)
 	}
@@ -124,11 +131,16 @@ func (c *contract) check(method, path string, status int, media string, body []b
 	if err != nil {
 		return err
 	}
+	key := checkedBody{schema, sha256.Sum256(body)}
+	if err, ok := c.results[key]; ok {
+		return err
+	}
 	value, err := jsonschema.UnmarshalJSON(bytes.NewReader(body))
 	if err != nil {
 		return err
 	}
-	return schema.Validate(value)
+	c.results[key] = schema.Validate(value)
+	return c.results[key]
 }
 
 // Records with a value in every field match their entity's OpenAPI types.

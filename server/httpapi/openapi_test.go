@@ -20,7 +20,7 @@ import (
 func TestOpenAPI(t *testing.T) {
 	t.Parallel()
 	s := newTestServer(t, nil)
-	_, before := s.send(t, scenario{method: "GET", path: "/openapi.json"})
+	before := builtinDocument(t)
 	boat := &crm.Entity{ID: 200, Name: "boat", Label: "Boat", Plural: "Boats", Home: crm.HomeRoot, Title: []string{"name"}, Fields: []*crm.Field{
 		{ID: 16, Name: "name", Label: "Name", Kind: crm.Text, Required: true, Indexed: true},
 		{ID: 17, Name: "sails", Label: "Sails", Kind: crm.Choice, Options: []crm.Option{{Value: "one"}, {Value: "two"}}},
@@ -41,10 +41,10 @@ func TestOpenAPI(t *testing.T) {
 	}
 	checkReferences(t, doc, doc)
 	checkOperations(t, doc)
-	paths := jsonAt(doc, "paths").(map[string]any)
+	paths, entities := jsonAt(doc, "paths").(map[string]any), schemaOf(t, s).Entities
 	for _, r := range s.server.APIRoutes() {
 		if strings.Contains(r.Path, "{entity}") {
-			for _, e := range schemaOf(t, s).Entities {
+			for _, e := range entities {
 				path := strings.Replace(r.Path, "{entity}", e.Name, 1)
 				if !hasJSONPath(doc, "paths", path, strings.ToLower(r.Method)) {
 					t.Errorf("%s %s is not described", r.Method, path)
