@@ -92,9 +92,6 @@ func (d *decider) assign(i int, e *crm.Entity, r *crm.Record, op *crm.Op, in crm
 	case cur != nil && d.builtins.Field(e, f).Monotonic && crm.Compare(in.Value, cur.Value) < 0 && d.sawValue(cur, op):
 		return reject(crm.CodeForbidden, f.Name, "a sign-out or password change cannot be undone: sign in again")
 	case cur == nil || d.sawValue(cur, op):
-		if cur != nil && d.mayHaveSeenLostValue(r, cur, op) {
-			d.reportRestoredValue(i, e, r, f, *cur, in.Value, op)
-		}
 		d.put(r, f.ID, in.Value)
 		return nil
 	}
@@ -159,20 +156,6 @@ func (d *decider) resolveConcurrent(i int, e *crm.Entity, r *crm.Record, f *crm.
 	d.setLoser(n, lost)
 	d.raiseOutcome(crm.Merged, "", "")
 	return nil
-}
-
-// reportRestoredValue keeps cur, which v replaces, as a conflict. cur may have lost a conflict before a restore of the
-// masters, which then discarded the review item that held it.
-func (d *decider) reportRestoredValue(i int, e *crm.Entity, r *crm.Record, f *crm.Field, cur crm.Cell, v crm.Value, op *crm.Op) {
-	if e.System || e.Secret || cur.Value.IsNull() || cur.Stamp.Derived() {
-		return
-	}
-	item := d.newFieldReview("conflict", i, e, r, f, op)
-	message := fmt.Sprintf("%s of %s was changed by someone who may not have seen the value from the restored backup",
-		f.Label, e.TitleOf(r))
-	d.completeReview(item, crm.CodeConflict, message, conflictSide(f, v, d.stamp), conflictSide(f, cur.Value, cur.Stamp))
-	d.setLoser(item, cur.Stamp)
-	d.raiseOutcome(crm.Merged, "", "")
 }
 
 // keepExisting handles a fill of a field that already has a value, which always wins. If the author had

@@ -79,18 +79,6 @@ func (kn *knowledge) sawValue(cur *crm.Cell, op *crm.Op) bool {
 	return ownMerge && named(cur) && !named(m.Cell(cur.Field+crm.PriorCellsOffset))
 }
 
-// mayHaveSeenLostValue reports whether op's author saw a change to the working copy r that a restore of the masters has
-// lost, and that may have replaced cur. A version does not say which fields had changed, so once r has been edited since
-// the restore, that edit is assumed to be the lost one. Only the masters check this.
-func (kn *knowledge) mayHaveSeenLostValue(r *crm.Record, cur *crm.Cell, op *crm.Op) bool {
-	version := kn.baseVersion(op)
-	if version.Rev == op.BaseVersion.Rev || kn.env.Rev == crm.Pending {
-		return false
-	}
-	stored, named := kn.original(r), cur.Stamp.Node == kn.m.Node && cur.Stamp.Seq == version.Seq
-	return stored != nil && max(stored.Stamp.Rev, cur.Stamp.Rev) <= version.Rev && !named
-}
-
 // nodeSaw implements [Draft.Saw].
 func (kn *knowledge) nodeSaw(s crm.Stamp) bool {
 	return s.Node == kn.m.Node && !kn.m.Gap.Contains(s.Seq) || s.Rev == crm.Pending || s.Rev <= kn.knownRev()

@@ -73,8 +73,8 @@ var (
 
 	exemptReplacedBeforeRestore = newExemption("replaced-before-restore", "I13", "P4", 0.1,
 		"A restore of the masters can bring back a value or tag that had been replaced. An author who saw it "+
-			"replaced removes the tag without a conflict. The same holds for a value if its record has changed since the "+
-			"restore, or the page was open during it. The value is then only in the history, even if it had lost a conflict.")
+			"replaced overwrites it without a conflict. It stays in the history, but a review item that held it "+
+			"before the restore does not return.")
 	exemptEqualValueSeen = newExemption("equal-value-seen", "I13", modelOnly, 0.1,
 		"The author saw the same value or tag, but under the stamp of another edit.")
 

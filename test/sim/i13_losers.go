@@ -43,17 +43,8 @@ func losingValuesKept(h *History) error {
 
 // exemptionFromKeeping returns why the change may overwrite a value that its page did not show, or nil.
 func (c fieldChange) exemptionFromKeeping() *Exemption {
-	replaced := exemptReplacedBeforeRestore.when(c.seenSuperseded(c.before.Stamp) && !c.provesLostEdit())
+	replaced := exemptReplacedBeforeRestore.when(c.seenSuperseded(c.before.Stamp))
 	return cmp.Or(replaced, exemptEqualValueSeen.when(c.seenConfirmed()))
-}
-
-// provesLostEdit reports whether the masters can tell that they lack an edit which the author saw: the change was made
-// before a restore, its page showed a value that was committed after the backup, and the record is still as restored.
-func (c fieldChange) provesLostEdit() bool {
-	earlier := uint64(c.screen.Version.Timeline)
-	backup, shown := c.timeline.lastCommonRev(earlier), c.screen.Stamps[c.field.ID].Rev
-	return c.decision.Mutation.Timeline == earlier && shown > backup && shown != crm.Pending &&
-		!c.key.Entity.IsSystem() && c.timeline.State(c.key, c.decision.Rev-1).Stamp.Rev <= backup
 }
 
 // seenConfirmed reports whether the author saw the previous value under the stamp of a later edit that set it again,
