@@ -280,7 +280,7 @@ func TestImportCardsResumes(t *testing.T) {
 	d := newTestNode(t)
 	name := tempFile(t, "people.vcf", b.String())
 	d.failEdit(2)
-	if r := tradepost(t, d, "", "import", "contact", name); r.code != cli.ExitUnavailable || !strings.Contains(r.stderr, "processed 0 of 250 rows") {
+	if r := tradepost(t, d, "", "import", "contact", name); r.code != cli.ExitUnavailable || !strings.Contains(r.stderr, "processed 50 of 250 rows") {
 		t.Fatalf("interrupted import: exit %d\n%s", r.code, r.stderr)
 	}
 	if got := runImport(t, d, cli.ExitFailed, "contact", name, "--resume").JobCounts; got != (api.JobCounts{Created: 250, Partial: 1}) {

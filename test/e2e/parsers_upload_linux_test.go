@@ -155,7 +155,7 @@ func TestParsers_Requests(t *testing.T) {
 		{"JPEG scans", logo("jpeg", scans), "too complex"},
 		{"CEL depth", rule(rep("[", 2000) + rep("]", 2000)), "nested more than"},
 		{"CEL loops", rule(rep("[1,2,3,4,5,6,7,8,9].all(a,", 12) + "true" + rep(")", 12)), "nested loops"},
-		{"CEL expressions in a workflow", postJSON("workflows", api.Fields{"yaml": workflow}), "200 expressions"},
+		{"CEL expressions in a workflow", postJSON("workflows", api.Fields{"yaml": workflow}), "200 merge fields"},
 		{"filter depth", get("account?filter=", rep("(", 8000)), "64 levels"},
 		{"report formula depth", get("reports?entity=account&measure=", rep("(", 8000)), "64 levels"},
 		{"merge field expansion", letters(1, rep(`"`, 16_000), rep("{{description}}", 200)), "longer than 64 KiB"},
