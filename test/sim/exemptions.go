@@ -32,7 +32,7 @@ var (
 	exemptCorruptBase = newExemption("corrupt-base", "I05", "P6", 0.1,
 		"A corrupt base differs from the masters' data until it is repaired.")
 
-	exemptCorruptOverlay = newExemption("corrupt-overlay", "I06", "P6", 1,
+	exemptCorruptOverlay = newExemption("corrupt-overlay", "I06", "P6", 0.2,
 		"Pending edits can be unreadable, or show a wrong result, until a corrupt journal or base is repaired.")
 
 	exemptReBootstrap = newExemption("re-bootstrap", "I07", "P6", 0.1,
@@ -97,7 +97,7 @@ var (
 	exemptMergedFields = newExemption("merged-fields", "I24", modelOnly, 3,
 		"A merge or unmerge changes fields that it does not name. I27 follows their values.")
 
-	exemptDiscardedCatchUp = newExemption("discarded-catch-up", "I25", "P14", 1,
+	exemptDiscardedCatchUp = newExemption("discarded-catch-up", "I25", "P14", 0.3,
 		"A branch downloads parts of a catch-up again if its disk fails, its base is corrupt, or it refuses a frame.")
 
 	exemptConcurrentRestore = newExemption("concurrent-restore", "I27", "P4", 0.1,
