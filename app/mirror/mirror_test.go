@@ -147,3 +147,67 @@ func TestBatch_CopiesAgainWhenEventsAreGone(t *testing.T) {
 		return err
 	}))
 }
+
+func TestCheckpoint_RetriesFailedTables(t *testing.T) {
+	var cp checkpoint
+	start, cause := time.Unix(1e9, 0), &crm.Error{Message: "duplicate"}
+	for _, c := range []struct{ after, pause time.Duration }{{0, 5 * time.Second}, {time.Minute, time.Minute}, {time.Hour, 5 * time.Minute}} {
+		now := start.Add(c.after)
+		cp.fail("lead", cause, false, now)
+		if cp.retry(now.Add(c.pause-1), false); !cp.paused("lead") {
+			t.Errorf("after %v: retried before %v", c.after, c.pause)
+		}
+		if cp.retry(now.Add(c.pause+1), false); cp.paused("lead") {
+			t.Errorf("after %v: not retried after %v", c.after, c.pause)
+		}
+	}
+	if cp.retry(start, true); cp.firstFailure() != "lead: duplicate" {
+		t.Errorf("during the copy: got %q, want the failure", cp.firstFailure())
+	}
+	clear(cp.Copying)
+	if cp.retry(start, true); cp.firstFailure() != "" {
+		t.Errorf("after the copy: got %q, want no failure", cp.firstFailure())
+	}
+}
+
+func TestAppendRow_MatchesPgx(t *testing.T) {
+	id, at := crm.RecordID{1, 15: 2}, time.Date(1999, 12, 31, 23, 59, 58, 5e6, time.UTC)
+	cases := []struct {
+		value crm.Value
+		oid   uint32
+		want  any
+	}{
+		{crm.LinkValue(id), pgtype.UUIDOID, pgtype.UUID{Bytes: id, Valid: true}}, // the ID
+		{crm.IntegerValue(-7), pgtype.Int8OID, int64(-7)},
+		{crm.Value{}, pgtype.TextOID, nil},
+		{crm.BoolValue(true), pgtype.BoolOID, true},
+		{crm.InstantValue(at), pgtype.TimestamptzOID, at},
+		{crm.LinkValue(crm.RecordID{9}), pgtype.UUIDOID, pgtype.UUID{Bytes: [16]byte{9}, Valid: true}},
+		{crm.ChoicesValue("a", "bc"), pgtype.TextArrayOID, []string{"a", "bc"}},
+	}
+	rec, tab := &crm.Record{ID: id}, table{columns: make([]column, len(cases))}
+	for i, c := range cases {
+		f := &crm.Field{ID: crm.FirstField + crm.FieldID(i), Kind: c.value.Kind()}
+		tab.columns[i].Field, tab.columns[i].Kind = f, f.Kind
+		if !c.value.IsNull() {
+			rec.SetCell(crm.Cell{Field: f.ID, Value: c.value})
+		}
+	}
+	r := row(tab.appendRow(nil, rec))
+	if r.id() != id {
+		t.Errorf("got ID %v, want %v", r.id(), id)
+	}
+	for i, c := range cases {
+		want, err := pgtype.NewMap().Encode(c.oid, pgx.BinaryFormatCode, c.want, nil)
+		if got := r.values()[i]; err != nil || string(got) != string(want) || (got == nil) != (c.want == nil) {
+			t.Errorf("%v: got %x, want %x, %v", c.want, got, want, err)
+		}
+	}
+}
+
+func TestShorten_KeepsLongNamesDistinct(t *testing.T) {
+	name := strings.Repeat("x", 63)
+	if a, b := shorten(name+"a"), shorten(name+"b"); a == b || len(a) != 63 || shorten(name) != name {
+		t.Errorf("got %q, %q and %q", a, b, shorten(name))
+	}
+}
