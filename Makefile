@@ -106,8 +106,14 @@ setup: build ## Create and run your own, empty CRM
 # The fast tier. A test that is slow, measures wall-clock time, or needs more than Go skips itself under -short.
 # All of test/e2e and test/orlib would, so they are not built. Nor is a package that no test imports.
 IF_TESTED = {{if or .TestGoFiles .XTestGoFiles}}{{.ImportPath}}{{end}}
+# One compiler, linker or test runs per core. If each also used every core, their threads would mostly wait for each other.
+CORES = $(shell nproc 2>/dev/null || getconf _NPROCESSORS_ONLN)
+HALF_THE_CORES = GOMAXPROCS=$$((($(CORES) + 1) / 2))
+# Freed memory stays mapped until the system needs it, which saves page faults. Other tiers measure memory use.
+KEEP_MEMORY = GODEBUG=madvdontneed=0
 test: web ## Run the fast Go and web tests
-	$(GOTEST) -short $$($(GO) list -f '$(IF_TESTED)' $(PACKAGES) | grep -Ev '/test/(e2e|orlib)')
+	$(HALF_THE_CORES) $(KEEP_MEMORY) $(GOTEST) -p $(CORES) -parallel $(CORES) -short \
+	  $$($(GO) list -f '$(IF_TESTED)' $(PACKAGES) | grep -Ev '/test/(e2e|orlib)')
 	cd web && npm test
 
 # The end-to-end selection that CI runs: one kill test, 20 simulator seeds, the seeds that once failed, and six browser flows.
