@@ -209,7 +209,7 @@ func startJobService(t *testing.T, branch *servertest.Node, dir string, beforeCo
 		WriteFileAtomic: func(path string, b []byte) error { return atomicfile.Write(path, b, 0o600) },
 	})
 	must(t, err)
-	unwrap := branch.Wrap(lockstepNode{branch.Backend(), beforeCommit})
+	unwrap := branch.Wrap(lockstepNode{Node: branch.Backend(), beforeCommit: beforeCommit})
 	ctx, cancel := context.WithCancel(context.WithValue(t.Context(), lockstepKey{}, true))
 	done := make(chan error)
 	go func() { done <- j.Run(ctx) }()
@@ -218,12 +218,14 @@ func startJobService(t *testing.T, branch *servertest.Node, dir string, beforeCo
 	return j, stop
 }
 
+// lockstepJobs returns the branch's own jobs, and sends their imports through a lockstepNode until the test ends.
+// Imports cannot use startJobService, because a branch deletes uploads that none of its own jobs needs.
 func lockstepJobs(t *testing.T, branch *servertest.Node, beforeCommit func(crm.Request) error) *bulk.Jobs {
-	j, _ := startJobService(t, branch, t.TempDir(), beforeCommit)
-	return j
+	t.Cleanup(branch.Wrap(lockstepNode{Node: branch.Backend(), beforeCommit: beforeCommit}))
+	return branch.Jobs()
 }
 
-// lockstepKey marks the contexts whose commits a lockstepNode affects.
+// lockstepKey marks the contexts whose commits a lockstepNode affects, in addition to those of imports.
 type lockstepKey struct{}
 
 // A lockstepNode waits for each outcome before Commit returns. This can happen at a branch that is close
@@ -234,7 +236,7 @@ type lockstepNode struct {
 }
 
 func (n lockstepNode) Commit(ctx context.Context, req crm.Request) (crm.Receipt, error) {
-	if ctx.Value(lockstepKey{}) == nil {
+	if ctx.Value(lockstepKey{}) == nil && !strings.HasSuffix(req.Intent, ".import") {
 		return n.Node.Commit(ctx, req)
 	}
 	if n.beforeCommit != nil {
@@ -306,7 +308,11 @@ func TestImport_Online(t *testing.T) {
 	})
 	t.Run("RejectedRowCreatesNoLink", func(t *testing.T) {
 		spec := api.ImportSpec{Entity: "account", Map: []string{"group=parent.external_id", "group=parent.name"}, CreateLinks: []string{"parent"}}
-		for prefix, j := range map[string]*bulk.Jobs{"S": branch.Jobs(), "T": lockstepJobs(t, branch, nil)} {
+		for _, prefix := range []string{"S", "T"} {
+			j := branch.Jobs()
+			if prefix == "T" {
+				j = lockstepJobs(t, branch, nil)
+			}
 			occupyKeyAtMaster(t, master, branch, prefix+"0")
 			occupyKeyAtMaster(t, master, branch, prefix+"1")
 			rows := strings.ReplaceAll("external_id,name,group\n#0,Ash,#8\n#1,Elm,#9\n#2,Fir #,#9\n", "#", prefix)

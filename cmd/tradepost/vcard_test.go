@@ -280,8 +280,11 @@ func TestImportCardsResumes(t *testing.T) {
 	d := newTestNode(t)
 	name := tempFile(t, "people.vcf", b.String())
 	d.failEdit(2)
-	if r := tradepost(t, d, "", "import", "contact", name); r.code != cli.ExitUnavailable || !strings.Contains(r.stderr, "processed 50 of 250 rows") {
-		t.Fatalf("interrupted import: exit %d\n%s", r.code, r.stderr)
+	r := tradepost(t, d, "", "import", "contact", name)
+	// The import sends several edits at once, so the number that precede the failure varies.
+	want := fmt.Sprintf("processed %s of 250 rows", reportRow(t, d, "report", "contact"))
+	if r.code != cli.ExitUnavailable || !strings.Contains(r.stderr, want) {
+		t.Fatalf("interrupted import: exit %d, want %q in:\n%s", r.code, want, r.stderr)
 	}
 	if got := runImport(t, d, cli.ExitFailed, "contact", name, "--resume").JobCounts; got != (api.JobCounts{Created: 250, Partial: 1}) {
 		t.Errorf("resumed import: %+v", got)
