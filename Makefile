@@ -21,7 +21,7 @@ LESS_GC = GOGC=400
 # `make lint` runs vet.
 GOTEST = $(IN_MEMORY) $(LESS_GC) $(GO) test -vet=off
 # Packages that test a feature on real nodes.
-FEATURE_PACKAGES = ./app/bulk/... ./app/campaign ./app/channel ./app/queue ./app/webhook ./app/integration ./app/workflow/integration
+FEATURE_PACKAGES = ./app/bulk/... ./app/campaign ./app/channel ./app/queue ./app/webhook ./app/integration
 # Packages with tests that need real processes, root or other programs.
 E2E_PACKAGES = $(FEATURE_PACKAGES) ./test/e2e ./test/lossyfs ./internal/backup ./internal/blob/s3blob ./configs/monitoring ./server ./server/httpapi ./cmd/tradepost
 E2E_PROGRAMS = chromium prometheus promtool minio dovecot dkimverify pdftotext nft ip tc ss bridge vde_switch wirefilter rsync duckdb pg_ctlcluster isql

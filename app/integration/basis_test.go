@@ -1,5 +1,5 @@
-// Package integration tests models, reference tables and plug-ins on real nodes. These suites are small, so they share
-// one test binary.
+// Package integration tests workflows, approvals, models, reference tables and plug-ins on real nodes. These suites
+// run faster than a node links, so they share one test binary.
 package integration
 
 import (

@@ -301,7 +301,7 @@ func TestWorkflow_DocumentedExample(t *testing.T) {
 	for _, role := range strings.Fields("sales service billing shipping auditor data_protection") {
 		w.AddUser(t, role, "hq")
 	}
-	page, err := os.ReadFile("../../../docs/administration/workflows.md")
+	page, err := os.ReadFile("../../docs/administration/workflows.md")
 	must(t, err)
 	_, example, _ := strings.Cut(string(page), "```yaml")
 	example, _, _ = strings.Cut(example, "```")

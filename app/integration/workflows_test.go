@@ -1,4 +1,3 @@
-// Package integration tests workflows and approvals on real nodes.
 package integration
 
 import (
@@ -366,12 +365,5 @@ func TestWorkflow_InvalidDefinitions(t *testing.T) {
 		if e := app.ErrorOf(err); e.Code != crm.CodeInvalid || e.Item != c.item {
 			t.Errorf("%s: got %v, want an error about %s", text, err, c.item)
 		}
-	}
-}
-
-func must(tb testing.TB, err error) {
-	tb.Helper()
-	if err != nil {
-		tb.Fatal(err)
 	}
 }
