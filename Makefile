@@ -105,6 +105,7 @@ setup: build ## Create and run your own, empty CRM
 
 # The fast tier. A test that is slow, measures wall-clock time, or needs more than Go skips itself under -short.
 # All of test/e2e and test/orlib would, so they are not built. Nor is a package that no test imports.
+# test/hostile attacks whole clusters, and is part of test-smoke.
 IF_TESTED = {{if or .TestGoFiles .XTestGoFiles}}{{.ImportPath}}{{end}}
 # One compiler, linker or test runs per core. If each also used every core, their threads would mostly wait for each other.
 CORES = $(shell nproc 2>/dev/null || getconf _NPROCESSORS_ONLN)
@@ -113,13 +114,16 @@ HALF_THE_CORES = GOMAXPROCS=$$((($(CORES) + 1) / 2))
 KEEP_MEMORY = GODEBUG=madvdontneed=0
 test: web ## Run the fast Go and web tests
 	$(HALF_THE_CORES) $(KEEP_MEMORY) $(GOTEST) -p $(CORES) -parallel $(CORES) -short \
-	  $$($(GO) list -f '$(IF_TESTED)' $(PACKAGES) | grep -Ev '/test/(e2e|orlib)')
+	  $$($(GO) list -f '$(IF_TESTED)' $(PACKAGES) | grep -Ev '/test/(e2e|orlib|hostile)')
 	cd web && npm test
 
-# The end-to-end selection that CI runs: one kill test, 20 simulator seeds, the seeds that once failed, and six browser flows.
+# The end-to-end selection that CI runs: one kill test, 20 simulator seeds, the seeds that once failed, the attacks by
+# a hostile branch and role, the README's walk-through, and six browser flows.
 test-smoke: build ## Run the end-to-end tests that CI runs
 	$(WITH_BINARY) $(GOTEST) -count 1 -run '^TestKill_Leader$$' ./test/e2e
 	$(GOTEST) -count 1 -run '^(TestSeeds|TestFixedSeeds|TestExemptions_AreReached)$$' ./test/sim -seed 1 -seeds 20
+	$(GOTEST) -count 1 -short ./test/hostile
+	$(GOTEST) -count 1 -run '^TestREADME_WalkThrough$$' ./cmd/tradepost
 	cd web && $(WITH_BINARY) $(IN_MEMORY) npm run test:smoke
 
 test-e2e: e2e-programs test-web test-sdk ## Run the tests that use real processes, faults and the browser

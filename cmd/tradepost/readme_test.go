@@ -23,6 +23,9 @@ func TestREADME_Length(t *testing.T) {
 // TestREADME_WalkThrough runs the README's offline walk-through in a shell, exactly as printed, against
 // the demo cluster.
 func TestREADME_WalkThrough(t *testing.T) {
+	if testing.Short() {
+		t.Skip("runs the demo cluster in a real process")
+	}
 	t.Parallel()
 	section := docSection(t, readmePath, "Go offline in two minutes")
 	_, message, _ := strings.Cut(section, "\n```text\n")
@@ -71,11 +74,7 @@ func startDemo(t *testing.T) (shell func(command string) string) {
 	env := slices.DeleteFunc(os.Environ(), func(v string) bool { return strings.HasPrefix(v, "TRADEPOST_") })
 	env = append(env, "HOME="+dir, "XDG_CONFIG_HOME="+filepath.Join(dir, "config"), "TMPDIR="+dir)
 
-	args := []string{"dev", "--http-port", "0"}
-	if testing.Short() {
-		args = append(args, "--accounts", "3") // starts faster, and the first account is the same
-	}
-	dev := exec.CommandContext(t.Context(), "./tradepost", args...)
+	dev := exec.CommandContext(t.Context(), "./tradepost", "dev", "--http-port", "0")
 	dev.Dir, dev.Env, dev.Stderr = dir, env, t.Output()
 	dev.Cancel = func() error { return dev.Process.Signal(os.Interrupt) }
 	stdout, err := dev.StdoutPipe()
