@@ -61,3 +61,35 @@ func TestImportFolder_FailedRowsCanBeCorrected(t *testing.T) {
 	mustRun(t, d, "import", tempFolder(t, "Account.csv", strings.Replace(string(rows), "001B,", "001B,Bolt", 1)))
 	wantExportedRows(t, d, "account", "name", `name != ""`, "Acme\nBolt")
 }
+
+func TestImportArchive_UndoKeepsWhatALaterEditNeeds(t *testing.T) {
+	t.Parallel()
+	source := newTestNode(t)
+	addCustomer := func(name, territory string) (contact string) {
+		account, email := createRecordID(t, source, "account", "name="+name, "territory="+territory), "email="+name+"@example.com"
+		contact = createRecordID(t, source, "contact", "last_name="+name, email, "account="+account)
+		createRecordID(t, source, "suppression", email)
+		return contact
+	}
+	mustRun(t, source, "territory", "add", "iberia")
+	mustRun(t, source, "territory", "add", "nordics")
+	costa := addCustomer("costa", "iberia")
+	addCustomer("dias", "iberia")
+	addCustomer("nansen", "nordics")
+	archive := tempFile(t, "iberia.zip", mustRun(t, source, "export", "--all", "--territory", "iberia"))
+
+	d := newTestNodeAfter(t, source)
+	wantValues := func(entity, field, want string) {
+		t.Helper()
+		if got := collapseSpaces(mustRun(t, d, "export", entity, "--fields", field, "--sort", field)); got != field+" "+want {
+			t.Errorf("%s: got %q, want the values %q", entity, got, want)
+		}
+	}
+	mustRun(t, d, "import", archive, "--yes")
+	wantValues("account", "name", "costa dias")
+	wantValues("suppression", "email", "costa@example.com dias@example.com")
+	mustRun(t, d, "record", "update", "contact", costa, "last_name=Sousa")
+	mustRun(t, d, "job", "undo", "1", "--yes")
+	wantValues("account", "name", "costa")
+	wantValues("contact", "last_name", "Sousa")
+}
