@@ -5,6 +5,7 @@ import { useEntity } from "../../api/hooks";
 import type { Job } from "../../api/imports";
 import { cancelJob, type QueuedJob, retryJob } from "../../api/queue";
 import { useUserName } from "../../api/records";
+import { numberFormat } from "../../ui/format";
 import { AnchorLink } from "../../ui/links";
 import { Tag } from "../../ui/Tag";
 import { JobStatus } from "../import/ImportHistory";
@@ -69,11 +70,14 @@ function JobEntry({ job, title }: { job: QueuedJob; title: string }) {
   const isStopped = state === "failed" || state === "canceled";
   const time = formatTime(job.time);
   const error = currentError(job);
+  const failed = bulk?.counts.failed ?? 0;
+  const undoLabel = bulk?.mass?.verb === "undo" && i18n.t("Undo");
   const notes = [
     state === "waiting" && (!bulk || bulk.retry_at) ? i18n.t("Scheduled for {time}", { time }) : time,
     bulk && userName(bulk.actor),
     attempts.length > 0 && i18n.t("Attempts: {n}", { n: attempts.length }),
     job.progress && progressText(job.kind, job.progress),
+    failed > 0 && i18n.t("{unit}: {progress}", { unit: i18n.t("Failed"), progress: numberFormat().format(failed) }),
   ];
   const retryLabels = {
     waiting: (bulk ? bulk.retry_at : error) && i18n.t("Run now"), // without an error, the job is meant to wait
@@ -84,7 +88,7 @@ function JobEntry({ job, title }: { job: QueuedJob; title: string }) {
   const retryLabel = retryLabels[state];
   return (
     <LogEntry
-      title={[title, entity?.plural, bulk?.file?.name].filter(Boolean).join(" · ")}
+      title={[undoLabel, title, entity?.plural, bulk?.file?.name].filter(Boolean).join(" · ")}
       state={
         bulk && !isStopped ? <JobStatus job={bulk} /> : <Tag color={stateColors[state]}>{stateLabels()[state]}</Tag>
       }
