@@ -1,5 +1,6 @@
 import { useInfiniteQuery, useMutation, useQuery } from "@tanstack/react-query";
 import { api } from "./client";
+import { useHasPrivilege } from "./currentUser";
 import { queryClient } from "./hooks";
 import type { Api } from "./types";
 
@@ -28,8 +29,13 @@ export const useLog = <T>(key: string, state: string, fetchPage: PageFetcher<T>)
     getNextPageParam: (page) => page.next,
   });
 
+// useQueueStatus polls the status of the queue. Only administrators may read it, so others get no data.
 export const useQueueStatus = () =>
-  useQuery({ ...polled("status"), queryFn: ({ signal }) => api.get("/job-queue", { signal }) });
+  useQuery({
+    ...polled("status"),
+    queryFn: ({ signal }) => api.get("/job-queue", { signal }),
+    enabled: useHasPrivilege("administer"),
+  });
 
 export const retryJob = (id: string) => api.post("/jobs/{id}/retry", { path: { id } });
 

@@ -270,6 +270,5 @@ export const settingsPages = (): SettingsPage[] => [
     icon: "clock",
     label: i18n.t("Jobs"),
     description: i18n.t("Monitor, retry, and cancel background jobs"),
-    privilege: "administer",
   },
 ];

@@ -2,6 +2,7 @@ import { i18n } from "@lingui/core";
 import { Button, Stack } from "@mantine/core";
 import { useDisclosure } from "@mantine/hooks";
 import { api } from "../../api/client";
+import { useHasPrivilege } from "../../api/currentUser";
 import { refreshPolled, useQueueStatus } from "../../api/queue";
 import { ActionDialog } from "../../ui/form/ActionDialog";
 import { numberFormat } from "../../ui/format";
@@ -10,7 +11,7 @@ import { PageHeader, Panel } from "../../ui/Panel";
 import { JobLog } from "./JobLog";
 import { PausedNotice } from "./MasterOnly";
 
-// JobsPage shows the jobs of the masters, or those of this branch.
+// JobsPage shows the jobs of the masters, or those of this branch. Only administrators see the jobs of others.
 export const JobsPage = () => (
   <Stack maw={960}>
     <PageHeader title={i18n.t("Jobs")} />
@@ -31,6 +32,7 @@ const countText = (n: number) => numberFormat().format(n) + (n < maxJobsCounted 
 function Queue() {
   const status = useQueueStatus().data;
   const isMaster = useIsMaster();
+  const isAdmin = useHasPrivilege("administer");
   const [isPausing, pauseDialog] = useDisclosure();
   return (
     <Panel
@@ -54,7 +56,7 @@ function Queue() {
     >
       <JobLog
         emptyHint={
-          isMaster
+          isMaster && isAdmin
             ? i18n.t("Webhook deliveries, workflow runs, and scheduled work appear here.")
             : i18n.t("Import a file, or select records in a list to update them.")
         }
