@@ -7,6 +7,7 @@ import (
 	"errors"
 	"io"
 	"math"
+	"sync/atomic"
 )
 
 // maxDirectoryBytes allows about 10,000 files with usual names.
@@ -28,22 +29,23 @@ func ZIPFiles(r io.ReaderAt, size int64) ([]*zip.File, error) {
 // ZIPFilesUpTo is like [ZIPFiles] for a list of up to directoryBytes. The result takes up to five times as much memory.
 func ZIPFilesUpTo(r io.ReaderAt, size, directoryBytes int64) ([]*zip.File, error) {
 	// Package zip loads every entry that it finds, whatever number the archive declares.
-	limited := &limitedReaderAt{r, directoryBytes}
+	limited := &limitedReaderAt{r: r}
+	limited.remaining.Store(directoryBytes)
 	archive, err := zip.NewReader(limited, size)
 	if err != nil {
 		return nil, err
 	}
-	limited.remaining = math.MaxInt64
+	limited.remaining.Store(math.MaxInt64)
 	return archive.File, nil
 }
 
 type limitedReaderAt struct {
 	r         io.ReaderAt
-	remaining int64
+	remaining atomic.Int64 // files are read concurrently
 }
 
 func (l *limitedReaderAt) ReadAt(p []byte, offset int64) (int, error) {
-	if l.remaining -= int64(len(p)); l.remaining < 0 {
+	if l.remaining.Add(-int64(len(p))) < 0 {
 		return 0, ErrDirectory
 	}
 	return l.r.ReadAt(p, offset)
