@@ -131,6 +131,12 @@ var Mutants = []Mutant{
 		Name: "cloned node ignores the point of divergence", File: "replica/renumber.go",
 		Package: "syncproto/syncserver", Test: "TestClone_PendingEditsTakeEffectOnce",
 		Old: "if mastersHashes[e.Chain] {", New: "if false && mastersHashes[e.Chain] {",
+		NotSimulated: "the masters recognize the repeated edits and apply them once",
+	},
+	{
+		Name: "cloned node assumes that its edits were sent", File: "replica/renumber.go",
+		Package: "syncproto/syncserver", Test: "TestClone_PendingEditsTakeEffectOnce",
+		Old: "if slices.Contains(w.ChainHistory, id.Chain) {", New: "if true || slices.Contains(w.ChainHistory, id.Chain) {",
 		Fault: "clone",
 	},
 	{
