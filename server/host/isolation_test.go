@@ -221,7 +221,7 @@ func TestCorruptDirectory(t *testing.T) {
 
 func TestPanic_StopsOnlyItsOrganization(t *testing.T) {
 	t.Parallel()
-	for _, function := range []string{"(*fsm).commitLoop", "(*session).receive", "(*Server).Serve(", "(*keySync).Run"} {
+	for _, function := range []string{"(*raftFSM).commitLoop", "(*session).receive", "(*Server).Serve(", "(*keySync).Run"} {
 		t.Run(function, func(t *testing.T) {
 			slow(t)
 			t.Parallel()
