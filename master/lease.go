@@ -39,7 +39,14 @@ func (l *leaseSigner) reconcileLease(ctx context.Context) error {
 			term = min(term, next.Term(name))
 		}
 	}
-	last, replicas := l.last, anchoredReplicas(s.Membership)
+	replicas := anchoredReplicas(s.Membership)
+	if l.last.SignedAt.IsZero() && len(replicas) == 0 {
+		// A new lease after each start would need a backup, for which a host would start an idle master again.
+		if stored, err := auth.ReadLease(s.Info.Lease, l.cfg.CA.Cert); err == nil {
+			l.last = stored
+		}
+	}
+	last := l.last
 	joined := slices.ContainsFunc(replicas, func(n crm.NodeID) bool { return last.Anchors[n] == nil })
 	if !joined && next.SignedAt.Sub(last.SignedAt).Abs() < renewalInterval(term) && maps.Equal(last.HoursBySite, next.HoursBySite) {
 		return nil
