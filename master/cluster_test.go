@@ -231,11 +231,12 @@ func TestCluster_ResumesAfterRestart(t *testing.T) {
 		r.kill(m)
 		r.start(m, 1)
 		r.leader()
-		// A restarted leader signs a new lease, which is one more edit.
-		r.waitFor("the replay and the new lease", func() bool { return m.raftNode.Head() > before.Revision })
+		// Without replicas, a restarted leader keeps its lease, so the restart adds no edit.
+		r.waitFor("the replay", func() bool { return m.raftNode.Head() >= before.Revision })
+		synctest.Wait()
 		r.commit(m, createAccount(newID(), "after", "north"))
 		r.awaitHead(m)
-		if s := m.Status(); s.Timeline != before.Timeline || s.Seq != before.Seq+2 || s.Revision != before.Revision+2 {
+		if s := m.Status(); s.Timeline != before.Timeline || s.Seq != before.Seq+1 || s.Revision != before.Revision+1 {
 			t.Errorf("status %+v, before %+v", s, before)
 		}
 		// A repeated Bootstrap skips what already exists, and the master is not ready until it completes.
@@ -249,8 +250,8 @@ func TestCluster_ResumesAfterRestart(t *testing.T) {
 		if err := errors.Join(m.Bootstrap(t.Context(), Initial{Catalog: extended}), m.Ready()); err != nil {
 			t.Error(err)
 		}
-		if head := m.Status().Revision; head != before.Revision+3 {
-			t.Errorf("the head is %d, want %d: the rest of a partly applied request must be committed", head, before.Revision+3)
+		if head := m.Status().Revision; head != before.Revision+2 {
+			t.Errorf("the head is %d, want %d: the rest of a partly applied request must be committed", head, before.Revision+2)
 		}
 		if found, err := m.Check(t.Context()); err != nil || len(found) > 0 {
 			t.Errorf("check found %v, %v", found, err)
