@@ -2,7 +2,6 @@ package campaign
 
 import (
 	"errors"
-	"regexp"
 
 	"github.com/tradepost-crm/tradepost/app"
 	"github.com/tradepost-crm/tradepost/app/channel"
@@ -18,9 +17,6 @@ import (
 const (
 	skipExcluded    = "excluded"
 	skipNoEmail     = "no_email"
-	skipOptedOut    = "opted_out"
-	skipSuppressed  = "suppressed"
-	skipNoConsent   = "no_consent"
 	skipDuplicate   = "duplicate"
 	skipUnavailable = "unavailable"
 	skipCanceled    = "cancelled"
@@ -81,24 +77,8 @@ func (a audience) excludes(address crm.Value) (bool, error) {
 // checkConsent returns a skip reason if the person does not want email for a purpose, or "". rd must be unscoped,
 // because an opt-out on any record with the address counts.
 func checkConsent(rd *store.Reader, ref crm.RecordRef, address, purpose string) (string, error) {
-	person, err := load(rd, ref.Entity, ref.ID)
-	if err == nil && person.Has(field.ConvertedContact) { // the contact has the lead's consents, and any later ones
-		person, err = load(rd, catalog.Contact, person.Link(field.ConvertedContact))
-	}
-	if !person.Exists() || person.Record.Loading() {
-		return skipUnavailable, err
-	}
-	optedOut := person.Value(optOutField).Bool()
-	if err := peopleAt(rd, address, func(r record) { optedOut = optedOut || r.Value(optOutField).Bool() }); optedOut || err != nil {
-		return skipOptedOut, err
-	}
-	if listed, err := channel.Suppressed(rd, address); listed || err != nil {
-		return skipSuppressed, err
-	}
-	if purpose != "" && !allowsEmail(person.Text(field.Consents), purpose) {
-		return skipNoConsent, nil
-	}
-	return "", nil
+	block, err := channel.Blocked(rd, channel.Mailing{Address: address, Marketing: true, Purpose: purpose, Person: ref})
+	return string(block), err
 }
 
 // peopleAt calls fn for each contact and lead with an address.
@@ -106,19 +86,6 @@ func peopleAt(rd *store.Reader, address string, fn func(record)) error {
 	v := crm.EmailValue(address)
 	return errors.Join(having(rd, catalog.Contact, field.Email, v, fn), having(rd, catalog.Lead, field.Email, v, fn))
 }
-
-// allowsEmail reports whether a summary of active consents, such as "events:any product news:email", covers email for a
-// purpose. A purpose can contain spaces and colons.
-func allowsEmail(summary, purpose string) bool {
-	for _, m := range consentPattern.FindAllStringSubmatch(summary, -1) {
-		if crm.FoldText(m[1]) == crm.FoldText(purpose) && (m[2] == "email" || m[2] == "any") {
-			return true
-		}
-	}
-	return false
-}
-
-var consentPattern = regexp.MustCompile(`(.+?):(\w+)(?: |$)`)
 
 // Audience counts who would get a campaign if the caller sent it now.
 func Audience(rd *app.Reader, in app.ByID) (api.CampaignAudience, error) {
