@@ -29,6 +29,8 @@ const (
 	JobRecord   FieldID = 26
 	JobDepth    FieldID = 27 // for a workflow run, its position in a chain of runs, from 1
 	JobSnapshot FieldID = 28 // JSON: the blobs from which another master can continue the job
+	JobHold     FieldID = 29 // JSON: the edits of a replica that the job waits for, or has just waited for
+	JobHeld     FieldID = 30 // it still waits for them
 )
 
 func jobQueueEntity() *Entity {
@@ -47,7 +49,8 @@ func queuedJobEntity() *Entity {
 		newField(JobEntity, "entity", "Entity", Integer),
 		newField(JobRecord, "record", "Record", Text).with(indexed),
 		newField(JobDepth, "depth", "Depth", Integer),
-		newField(JobSnapshot, "snapshot", "Snapshot", Text))
+		newField(JobSnapshot, "snapshot", "Snapshot", Text),
+		newField(JobHold, "hold", "Hold", Text), newField(JobHeld, "held", "Held", Bool).with(indexed))
 	e.properties.Leased = true
 	e.properties.EventDepth = JobDepth                                                     // a workflow step saves its run in the same edit
 	e.properties.Placement = Placement{SubjectEntity: JobEntity, SubjectRecord: JobRecord} // so that branches can show it

@@ -83,9 +83,32 @@ func (l *leaderHandler) Handshake(ctx context.Context, h *syncproto.Hello) (sync
 		result.Answer = s.Welcome()
 	}
 	if _, ok := result.Answer.(*syncproto.Welcome); ok && s.Info.Role == auth.RoleReplica {
+		if err := l.logOutbox(ctx, s.State, s.OutboxEnd(h)); err != nil {
+			return nil, err
+		}
 		l.progress.reports.add(h.Node, s.Cursor(h), h.MinPendingSeenRev, l.nowMillis())
 	}
 	return result.Answer, nil
+}
+
+// logOutbox logs the end of a connecting replica's outbox, unless it is known to be empty. Otherwise the replica would
+// look up to date until its first push arrives.
+func (l *leaderHandler) logOutbox(ctx context.Context, n store.NodeState, end crm.Seq) error {
+	var upload syncserver.Upload
+	err := l.raftNode.DB().View(func(tx *store.Tx) (err error) {
+		upload, err = syncserver.ReadUpload(tx, n.Node)
+		return err
+	})
+	if err != nil || end == 0 && upload.End == 0 {
+		return err
+	}
+	e := fsm.PushEntry{Node: n.Node, Incarnation: n.Incarnation, ReceivedMillis: l.nowMillis(), OutboxEnd: end}
+	_, _, err = l.raftNode.Propose(ctx, e)
+	l.raftNode.ScheduleCommitNotice()
+	if err != nil {
+		return err
+	}
+	return l.raftNode.AwaitReadIndex(ctx) // until the entry is readable
 }
 
 // Submit appends the mutations to the Raft log, starting a new entry after each poison mutation. It

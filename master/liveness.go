@@ -1,7 +1,9 @@
 package master
 
 import (
+	"cmp"
 	"context"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -32,6 +34,36 @@ func (l *liveness) Liveness() syncserver.Liveness {
 	now := l.now()
 	l.lastContacts.Record(l.node, now)
 	return syncserver.Liveness{At: now, Uptime: now.Sub(l.openedAt), LastContact: l.lastContacts.All()}
+}
+
+// Outboxes describes the given node and those that hold the territory, if they are active replicas that have ever
+// connected. Either argument may be 0. No replica counts as holding the shared territory.
+func (l *liveness) Outboxes(node crm.NodeID, territory crm.TerritoryID) (out []syncserver.Outbox, err error) {
+	contacts := l.Liveness().LastContact // read first, because a handshake is logged before it counts as a contact
+	isWanted := func(g syncserver.Grant) bool { return g.Territory == territory }
+	err = l.raftNode.DB().View(func(tx *store.Tx) error {
+		members, err := l.server.MembershipCache().At(tx)
+		if err != nil {
+			return err
+		}
+		for _, id := range sortedKeys(members.Nodes) {
+			n := members.Nodes[id]
+			isSelected := id == node || slices.ContainsFunc(members.Sites[n.Site].Grants, isWanted)
+			if !isSelected || !n.Active || n.Role != auth.RoleReplica {
+				continue
+			}
+			_, admitted, stateErr := tx.Node(id)
+			upload, err := syncserver.ReadUpload(tx, id)
+			if err = cmp.Or(err, stateErr); err != nil {
+				return err
+			}
+			if admitted {
+				out = append(out, syncserver.Outbox{Upload: upload, Node: id, Site: n.Site, LastContact: contacts[id]})
+			}
+		}
+		return nil
+	})
+	return out, err
 }
 
 func (l *liveness) recordSessionContacts() {

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"math"
 	"time"
 
 	"github.com/tradepost-crm/tradepost/crm"
@@ -79,6 +80,7 @@ func (p *push) buildPush() (*syncproto.Push, inFlightPush, error) {
 	if err := p.files.journal.RecoverSync(); err != nil {
 		return nil, fl, err // never send a mutation that a crash could still lose
 	}
+	lastSeq := p.state.position().lastSeq
 	err := p.files.journal.View(func(j *store.JournalTx) error {
 		first, prevHash, err := p.nextToSend(j)
 		if err != nil {
@@ -90,11 +92,12 @@ func (p *push) buildPush() (*syncproto.Push, inFlightPush, error) {
 			if err == nil && e.Redacted {
 				e.Bytes, err = redactedPlaceholder(j, e, prevHash)
 			}
-			if crm.CodeOf(err) == crm.CodeCorrupt && len(f.Mutations) > 0 {
-				return nil
-			}
 			size := fl.bytes + len(e.Bytes) + serving.MutationOverhead
+			if err != nil && (crm.CodeOf(err) != crm.CodeCorrupt || len(f.Mutations) == 0) {
+				return err
+			}
 			if err != nil || where == store.Nowhere || size > p.window.ChunkSize() && len(f.Mutations) > 0 {
+				f.Remaining, err = countRemaining(j, fl.lastSeq, prevHash, lastSeq)
 				return err
 			}
 			f.Mutations = append(f.Mutations, e.Bytes)
@@ -109,6 +112,17 @@ func (p *push) buildPush() (*syncproto.Push, inFlightPush, error) {
 		return nil, fl, missingEditError(p.nextSeq)
 	}
 	return f, fl, nil
+}
+
+// countRemaining returns [syncproto.Push.Remaining] for a push that ends with the given Seq and chain hash.
+func countRemaining(j *store.JournalTx, sent crm.Seq, chain crm.ChainHash, lastSeq crm.Seq) (uint32, error) {
+	if sent >= lastSeq {
+		return 0, nil
+	}
+	if id, err := j.Identity(); err != nil || id.Chain == chain { // renumbering has skipped the other numbers
+		return 0, err
+	}
+	return uint32(min(lastSeq-sent, math.MaxUint32)), nil
 }
 
 // nextToSend returns the next Seq to send. That is p.nextSeq or, if renumbering skipped some numbers, the

@@ -14,6 +14,7 @@ const MaxPush = 256 << 10
 type Push struct {
 	First     crm.Seq  // sequence number of Mutations[0]
 	Mutations [][]byte // canonical encodings, at least one, at most MaxPush together
+	Remaining uint32   // how far the outbox extends beyond Mutations, in sequence numbers
 }
 
 // Kind returns KindPush.
@@ -21,6 +22,7 @@ func (*Push) Kind() Kind { return KindPush }
 
 func (f *Push) fields(c *codec) {
 	number(c, "first", &f.First)
+	number(c, "remaining", &f.Remaining)
 	c.mutations("mutations", &f.Mutations)
 }
 
@@ -108,6 +110,7 @@ type Forward struct {
 	Incarnation  crm.Incarnation
 	OffsetMillis int64    // measured offset by which the master's clock is ahead of the node's
 	Mutations    [][]byte // as in Push
+	Remaining    uint32   // as in Push
 }
 
 // Kind returns KindForward.
@@ -121,6 +124,7 @@ func (f *Forward) fields(c *codec) {
 	if f.OffsetMillis > maxMillis || f.OffsetMillis < -maxMillis {
 		c.fail("offset_ms", "%d is beyond ±%d", f.OffsetMillis, int64(maxMillis))
 	}
+	number(c, "remaining", &f.Remaining)
 	c.mutations("mutations", &f.Mutations)
 }
 

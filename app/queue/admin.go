@@ -107,7 +107,7 @@ func groupName(rd *store.Reader, j Job) (string, error) {
 	return "", nil
 }
 
-// Retry makes a job due now, whatever its state, and restarts its retry schedule.
+// Retry makes a job due now, whatever its state, and restarts its retry schedule. It no longer waits for a branch.
 func Retry(ctx context.Context, c *app.Call, id crm.RecordID) error {
 	return setState(ctx, c, "job.retry", id, api.QueuedWaiting)
 }
@@ -128,7 +128,13 @@ func setState(ctx context.Context, c *app.Call, intent string, id crm.RecordID, 
 		case state == api.QueuedCanceled && Job{rec}.State() == api.QueuedDone:
 			return app.Invalid(id.String(), "the job is done, so it cannot be canceled")
 		}
-		Job{rec}.Update(rd, req, InState(state, c.App.Now()))
+		j, v := Job{rec}, InState(state, c.App.Now())
+		if j.isHeld() && state == api.QueuedWaiting {
+			h := j.hold()
+			h.Skipped = true
+			v[crm.JobHold], v[crm.JobHeld] = crm.TextValue(string(JSON(h))), crm.Value{}
+		}
+		j.Update(rd, req, v)
 		return nil
 	})
 }

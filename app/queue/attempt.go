@@ -35,8 +35,9 @@ type Attempt struct {
 	Call   *app.Call // makes the attempt's edits; a Handler may set another actor that needs no authorization
 	Intent string    // of those edits
 
-	start time.Time
-	ended bool
+	masters Masters
+	start   time.Time
+	ended   bool
 }
 
 // A Result is the state of a job at a checkpoint or after an attempt.
@@ -50,6 +51,9 @@ type Result struct {
 	ContinueAt time.Time     // without an error: when to run the job again; zero: it is done
 	Err        error         // why the attempt failed
 	RetryAfter time.Duration // after an error: when to run the job again; 0: it has failed
+	Canceled   bool          // the job is no longer needed
+
+	hold *hold // replaces all other fields
 }
 
 // End saves the result of the attempt; see [Attempt.Save].
@@ -117,6 +121,10 @@ func (a *Attempt) valuesAfter(r Result, now time.Time) Values {
 	v := Values{}
 	switch {
 	case r.Running:
+	case r.hold != nil:
+		return r.hold.values()
+	case r.Canceled:
+		v = InState(api.QueuedCanceled, now)
 	case r.Err != nil && r.RetryAfter > 0:
 		v = InState(api.QueuedWaiting, now.Add(r.RetryAfter))
 	case r.Err != nil:

@@ -124,7 +124,12 @@ func (j Job) Failures() int { return int(j.Value(crm.JobFailures).Int()) }
 func (j Job) Kind() string { return j.Value(crm.JobKind).Str() }
 
 // Update adds a change of the job to req. The request fails with crm.CodeGuard if the job has changed since it was read.
+// A new state or payload ends the job's hold.
 func (j Job) Update(rd *store.Reader, req *crm.Request, v Values) {
+	advances := !v[crm.JobState].IsNull() || !v[crm.JobPayload].IsNull()
+	if advances && !j.Value(crm.JobHold).IsNull() && v[crm.JobHold].IsNull() {
+		v[crm.JobHold], v[crm.JobHeld] = crm.Value{}, crm.Value{}
+	}
 	v[crm.JobEdits] = crm.IntegerValue(j.Value(crm.JobEdits).Int() + 1)
 	op := v.Op(crm.OpPatch, j.Entity, j.ID)
 	op.BaseVersion = rd.Version(j.Record)
@@ -141,6 +146,9 @@ func (j Job) ToAPI() api.QueuedJob {
 		Time: j.Value(crm.JobTime).Time(), Payload: j.Payload()}
 	_ = json.Unmarshal([]byte(j.Value(crm.JobAttempts).Str()), &out.Attempts) // empty before the first attempt
 	_ = json.Unmarshal([]byte(j.Value(crm.JobProgress).Str()), &out.Progress)
+	if j.isHeld() {
+		out.WaitsFor = j.hold().Site
+	}
 	return out
 }
 

@@ -18,6 +18,7 @@ import (
 	"github.com/tradepost-crm/tradepost/internal/crashloop"
 	"github.com/tradepost-crm/tradepost/internal/meter"
 	"github.com/tradepost-crm/tradepost/store"
+	"github.com/tradepost-crm/tradepost/syncproto/syncserver"
 )
 
 const (
@@ -50,6 +51,7 @@ type Handler interface {
 type Masters interface {
 	Leading() bool
 	LocalHealth(context.Context) (api.AutopilotState, error)
+	Outboxes(crm.NodeID, crm.TerritoryID) ([]syncserver.Outbox, error)
 }
 
 // A Runner runs the jobs while the queue is assigned to this master. At the leader it also makes that assignment.
@@ -72,6 +74,7 @@ type Runner struct {
 	upcoming    map[crm.RecordID][]*crm.Record                       // due jobs that the last query of a group found and that have not started
 	pruned      time.Time                                            // when there was last no job to delete
 	assignment  context.Context                                      // ends when this master loses the queue; nil while it does not have it
+	held        heldJobs
 	unassign    context.CancelFunc
 	changes     <-chan crm.Change // nil without a subscription
 	unsubscribe context.CancelFunc
@@ -149,6 +152,7 @@ func (r *Runner) Run(ctx context.Context) error {
 
 func (r *Runner) release(j Job) {
 	r.active.Add(-1)
+	r.held.add(j)
 	running := r.running[j.Group()]
 	if delete(running, j.ID); len(running) == 0 {
 		delete(r.running, j.Group())
@@ -181,7 +185,7 @@ func (r *Runner) setAssigned(ctx context.Context, assigned bool) {
 	case !assigned && r.assignment != nil:
 		r.setSubscribed(ctx, false)
 		r.unassign()
-		r.assignment = nil
+		r.assignment, r.held = nil, heldJobs{}
 	}
 }
 
@@ -217,6 +221,9 @@ func (r *Runner) step(ctx context.Context, polling bool) error {
 	}
 	if leading && polling {
 		err = errors.Join(err, r.assign(ctx), r.prune(ctx))
+	}
+	if r.assignment != nil && polling {
+		err = errors.Join(err, r.held.release(ctx, r.call(), r.masters))
 	}
 	due, dueErr := r.mayHaveDueJobs(ctx)
 	if err = errors.Join(err, dueErr); due && polling {
@@ -416,7 +423,7 @@ func (r *Runner) start(ctx context.Context, run func(context.Context, *Attempt) 
 
 // attempt runs a job and frees its slot.
 func (r *Runner) attempt(ctx context.Context, run func(context.Context, *Attempt) error, j Job) {
-	a := &Attempt{Job: j, Call: r.call(), Intent: "job.attempt", start: r.app.Now()}
+	a := &Attempt{Job: j, Call: r.call(), Intent: "job.attempt", masters: r.masters, start: r.app.Now()}
 	err := r.app.Env().Background.Do(ctx, j.asWork(), func(ctx context.Context) error { return run(ctx, a) })
 	if err != nil && !a.ended {
 		a.Call, a.Intent = r.call(), "job.attempt"
@@ -427,7 +434,7 @@ func (r *Runner) attempt(ctx context.Context, run func(context.Context, *Attempt
 	}
 	select {
 	case <-r.stopping:
-	case r.ended <- j:
+	case r.ended <- a.Job:
 	}
 }
 

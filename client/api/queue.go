@@ -30,6 +30,9 @@ type QueuedJob struct {
 	Attempts  []JobAttempt       `json:"attempts,omitempty"` // the last 20, oldest first
 	Progress  *QueuedJobProgress `json:"progress,omitempty"`
 	Bulk      *Job               `json:"bulk,omitempty"` // the details of an import or mass update, if the node has them
+
+	// WaitsFor is the site whose edits must arrive first. Time is then when the job runs without them.
+	WaitsFor string `json:"waits_for,omitempty"`
 }
 
 // The kinds of job that have a number and a [Job].

@@ -18,7 +18,7 @@ const MaxEntry = 256 << 10
 //
 //	entry     kind 1 byte ‖ body ‖ crc32c of kind and body, 4 bytes big-endian
 //
-//	1 push      node ‖ incarnation ‖ received ‖ offset zigzag ‖ list of blob
+//	1 push      node ‖ incarnation ‖ received ‖ offset zigzag ‖ list of blob ‖ outbox end, unless it is 0
 //	2 admit     node ‖ nonce 16 bytes ‖ reason text
 //	3 state     raft index ‖ rev ‖ list of (node ‖ state hash 32 bytes)
 //	4 activate  cluster version
@@ -59,7 +59,8 @@ type PushEntry struct {
 	Incarnation    crm.Incarnation
 	ReceivedMillis int64    // when the leader received it, by the leader's clock
 	OffsetMillis   int64    // the leader's clock minus the node's clock
-	Mutations      [][]byte // encoded
+	Mutations      [][]byte // encoded; none in the entry for a handshake
+	OutboxEnd      crm.Seq  // the node's newest mutation; 0 if none follows Mutations
 }
 
 // An AdmitEntry assigns the next incarnation to a node's disk, at bootstrap and after a rollback.
@@ -190,6 +191,9 @@ func (e PushEntry) appendBody(b []byte) []byte {
 	for _, m := range e.Mutations {
 		b = appendText(b, m)
 	}
+	if e.OutboxEnd != 0 {
+		b = appendNumbers(b, uint64(e.OutboxEnd))
+	}
 	return b
 }
 
@@ -308,6 +312,9 @@ func (r *entryReader) push() Entry {
 	e := PushEntry{Node: r.node(), Incarnation: crm.Incarnation(r.atMost(1<<32 - 1)), ReceivedMillis: r.millis(), OffsetMillis: r.signed()}
 	for range r.count(1) {
 		e.Mutations = append(e.Mutations, r.take(r.count(1)))
+	}
+	if len(r.b) > 0 && r.b[0] != 0 {
+		e.OutboxEnd = crm.Seq(r.number())
 	}
 	return e
 }

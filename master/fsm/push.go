@@ -42,7 +42,20 @@ func (f *FSM) push(e PushEntry) (ApplyResult, error) {
 	if n != before {
 		err = f.tx.SetNode(n)
 	}
+	isHandshake := len(e.Mutations) == 0 && e.Incarnation == n.Incarnation
+	if err == nil && (isHandshake || n.LastSeq > before.LastSeq) { // a duplicate describes an older outbox
+		err = f.advanceUpload(n, e)
+	}
 	return pushed, err
+}
+
+// advanceUpload records how much of the node's outbox is still to come. It writes nothing for a node that keeps up.
+func (f *FSM) advanceUpload(n store.NodeState, e PushEntry) error {
+	before, err := syncserver.ReadUpload(f.tx, n.Node)
+	if after := before.Next(n.LastSeq, e.OutboxEnd, f.rev, e.ReceivedMillis); err == nil && after != before {
+		return syncserver.SetUpload(f.tx, n.Node, after)
+	}
+	return err
 }
 
 // pushOne validates and applies one mutation, and advances n. The ApplyResult holds the error if the

@@ -7,7 +7,11 @@ import (
 // PushOf returns the entry for a submission that the leader received at receivedMillis, in Unix
 // milliseconds.
 func PushOf(s syncserver.Submission, receivedMillis int64) PushEntry {
-	return PushEntry{Node: s.Node, Incarnation: s.Incarnation, ReceivedMillis: receivedMillis, OffsetMillis: s.OffsetMillis, Mutations: s.Mutations}
+	e := PushEntry{Node: s.Node, Incarnation: s.Incarnation, ReceivedMillis: receivedMillis, OffsetMillis: s.OffsetMillis, Mutations: s.Mutations}
+	if s.Remaining() > 0 {
+		e.OutboxEnd = s.OutboxEnd
+	}
+	return e
 }
 
 // ReplyOf returns the leader's reply to a submission, given the index and results of its entry.

@@ -15,7 +15,8 @@ const codeGap crm.Code = "gap"
 
 // ToForward converts a Submission to a Forward frame.
 func ToForward(id uint64, s Submission) *syncproto.Forward {
-	return &syncproto.Forward{ID: id, Node: s.Node, Incarnation: s.Incarnation, OffsetMillis: s.OffsetMillis, Mutations: s.Mutations}
+	return &syncproto.Forward{ID: id, Node: s.Node, Incarnation: s.Incarnation, OffsetMillis: s.OffsetMillis,
+		Mutations: s.Mutations, Remaining: s.Remaining()}
 }
 
 // SubmissionFromForward converts a Forward frame to a Submission.
@@ -24,7 +25,8 @@ func SubmissionFromForward(f *syncproto.Forward) (Submission, error) {
 	if err != nil {
 		return Submission{}, &crm.Error{Code: syncproto.CodeFrame, Op: "read forwarded edits", Message: err.Error()}
 	}
-	return Submission{Node: f.Node, Incarnation: f.Incarnation, OffsetMillis: f.OffsetMillis, FirstSeq: first, Mutations: f.Mutations}, nil
+	return Submission{Node: f.Node, Incarnation: f.Incarnation, OffsetMillis: f.OffsetMillis, FirstSeq: first,
+		Mutations: f.Mutations, OutboxEnd: outboxEnd(first, f.Mutations, f.Remaining)}, nil
 }
 
 // ToForwarded converts a Reply or an error to a Forwarded frame.

@@ -22,6 +22,7 @@ type intake struct {
 	rejected      bool     // a push was rejected, so gaps and duplicates are expected in later ones
 	firstUnacked  crm.Seq  // sequence number of unacked[0]
 	unacked       [][]byte // unacknowledged mutations of the current push
+	remaining     uint32   // see syncproto.Push
 	inFlight      int      // number of mutations at the start of unacked that have been submitted
 	maxInFlight   int      // limit of inFlight after an unknown outcome, until the end of the push; 0 means none
 	reservedBytes int      // bytes reserved in the backlog
@@ -43,7 +44,7 @@ func (i *intake) beginPush(p queuedPush, offsetMillis int64) (Action, error) {
 	if p.push.First <= i.acked && !i.rejected { // duplicates are normal after a reconnect, but then acked is 0
 		i.srv.cfg.Observe.Refused(syncproto.CodeFrame)
 	}
-	i.firstUnacked, i.unacked = p.push.First, p.push.Mutations
+	i.firstUnacked, i.unacked, i.remaining = p.push.First, p.push.Mutations, p.push.Remaining
 	return Action{Submit: i.nextSubmission(offsetMillis)}, nil
 }
 
@@ -84,7 +85,8 @@ func (i *intake) nextSubmission(offsetMillis int64) *Submission {
 	if i.inFlight = countFitting(i.unacked); i.maxInFlight > 0 {
 		i.inFlight = min(i.inFlight, i.maxInFlight)
 	}
-	return &Submission{Node: i.node, Incarnation: i.incarnation, OffsetMillis: offsetMillis, FirstSeq: i.firstUnacked, Mutations: i.unacked[:i.inFlight]}
+	return &Submission{Node: i.node, Incarnation: i.incarnation, OffsetMillis: offsetMillis, FirstSeq: i.firstUnacked,
+		Mutations: i.unacked[:i.inFlight], OutboxEnd: outboxEnd(i.firstUnacked, i.unacked, i.remaining)}
 }
 
 // retry returns the Submission to send after the outcome of the last one, s, remained unknown. It is half as large,
@@ -166,7 +168,7 @@ func takePushes(queue []queuedPush) (p queuedPush, rest []queuedPush) {
 		if countFitting(joined) < len(joined) {
 			break
 		}
-		p = queuedPush{&syncproto.Push{First: p.push.First, Mutations: joined}, p.size + next.size}
+		p = queuedPush{&syncproto.Push{First: p.push.First, Mutations: joined, Remaining: next.push.Remaining}, p.size + next.size}
 	}
 	return p, rest
 }

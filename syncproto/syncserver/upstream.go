@@ -2,6 +2,7 @@ package syncserver
 
 import (
 	"context"
+	"math"
 
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/syncproto"
@@ -31,6 +32,17 @@ type Submission struct {
 	OffsetMillis int64   // offset to add to the node's clock to get the masters' time
 	FirstSeq     crm.Seq // sequence number of Mutations[0]
 	Mutations    [][]byte
+	OutboxEnd    crm.Seq // sequence number of the node's newest mutation when it sent these; 0 for a master
+}
+
+// Remaining returns how far the node's outbox extends beyond the Submission, in sequence numbers.
+func (s Submission) Remaining() uint32 {
+	last := s.FirstSeq + crm.Seq(len(s.Mutations)) - 1
+	return uint32(min(max(s.OutboxEnd, last)-last, math.MaxUint32))
+}
+
+func outboxEnd(first crm.Seq, mutations [][]byte, remaining uint32) crm.Seq {
+	return first + crm.Seq(len(mutations)) - 1 + crm.Seq(remaining)
 }
 
 // A Reply is the leader's response to a Submission. At most one of ExpectedSeq, Frozen and Fenced is set.

@@ -74,13 +74,14 @@ function JobEntry({ job, title }: { job: QueuedJob; title: string }) {
   const undoLabel = bulk?.mass?.verb === "undo" && i18n.t("Undo");
   const notes = [
     state === "waiting" && (!bulk || bulk.retry_at) ? i18n.t("Scheduled for {time}", { time }) : time,
+    job.waits_for && i18n.t("Waiting for changes from {site}", { site: job.waits_for }),
     bulk && userName(bulk.actor),
     attempts.length > 0 && i18n.t("Attempts: {n}", { n: attempts.length }),
     job.progress && progressText(job.kind, job.progress),
     failed > 0 && i18n.t("{unit}: {progress}", { unit: i18n.t("Failed"), progress: numberFormat().format(failed) }),
   ];
   const retryLabels = {
-    waiting: (bulk ? bulk.retry_at : error) && i18n.t("Run now"), // without an error, the job is meant to wait
+    waiting: (bulk ? bulk.retry_at : error || job.waits_for) && i18n.t("Run now"), // any other job is meant to wait
     failed: i18n.t("Retry"),
     canceled: i18n.t("Retry"),
     done: job.kind === "webhook" && i18n.t("Send again"),
