@@ -10,6 +10,7 @@ import (
 
 	"github.com/tradepost-crm/tradepost/app"
 	"github.com/tradepost-crm/tradepost/internal/locale"
+	"github.com/tradepost-crm/tradepost/internal/mail/mailhtml"
 )
 
 const (
@@ -40,7 +41,11 @@ func Compile(t Template) (c *Compiled, err error) {
 	if c.subject, err = c.parseText("subject", t.Subject); err != nil {
 		return nil, err
 	}
-	z, inCode := html.NewTokenizer(strings.NewReader(t.HTML)), false
+	return c, c.addHTML(t.HTML)
+}
+
+func (c *Compiled) addHTML(source string) (err error) {
+	z, inCode := html.NewTokenizer(strings.NewReader(source)), false
 	for err == nil && z.Next() != html.ErrorToken {
 		raw := string(z.Raw())
 		token := z.Token()
@@ -48,6 +53,8 @@ func Compile(t Template) (c *Compiled, err error) {
 		switch {
 		case isTag:
 			err = c.addTag(token)
+		case token.Type == html.CommentToken:
+			err = c.addComment(raw)
 		case token.Type != html.TextToken || !strings.Contains(token.Data, "{{"):
 			c.body = append(c.body, segment{markup: raw})
 		case inCode:
@@ -57,7 +64,20 @@ func Compile(t Template) (c *Compiled, err error) {
 		}
 		inCode = isTag && (token.Data == "script" || token.Data == "style")
 	}
-	return c, err
+	return err
+}
+
+// addComment finds the merge fields in markup for Outlook, which often repeats a button.
+func (c *Compiled) addComment(raw string) error {
+	start, markup, end, ok := mailhtml.CutConditional(raw)
+	if !ok || !encodedField.MatchString(markup) {
+		c.body = append(c.body, segment{markup: raw})
+		return nil
+	}
+	c.body = append(c.body, segment{markup: start})
+	err := c.addHTML(markup)
+	c.body = append(c.body, segment{markup: end})
+	return err
 }
 
 // encodedField matches a merge field that an editor has percent-encoded as part of a URL.
@@ -77,13 +97,16 @@ func (c *Compiled) addTag(tag html.Token) error {
 			markup += html.EscapeString(value) + `"`
 			continue
 		}
-		if !slices.Contains([]string{"a href", "a title", "img alt"}, tag.Data+" "+a.Key) {
+		if !slices.Contains([]string{"a href", "a title", "img alt", "v:rect href", "v:roundrect href"}, tag.Data+" "+a.Key) {
 			return app.Invalid("body", "a merge field cannot be used in the attribute %q; use it in text or in a link", app.Truncate(a.Key))
 		}
 		if err := c.add(segment{markup: markup, attribute: a.Key}, value); err != nil {
 			return err
 		}
 		markup = `"`
+	}
+	if tag.Type == html.SelfClosingTagToken {
+		markup += "/"
 	}
 	c.body = append(c.body, segment{markup: markup + ">"})
 	return nil

@@ -39,7 +39,7 @@ func messageTemplate() *crm.Entity {
 			text(19, "language", "Language", maxBytes(35), alias("Locale")),
 			text(20, "entity", "Object", maxBytes(64)),
 			text(21, "subject", "Subject", maxBytes(255)),
-			text(22, "body", "Body", required, maxBytes(20<<10), alias("HtmlValue")),
+			text(22, "body", "Body", required, maxBytes(128<<10), alias("HtmlValue")),
 			choices(23, "former_names", "Former names", indexed, derived),
 		}}
 }

@@ -10,7 +10,7 @@ import (
 var securityHeaders = http.Header{
 	"Content-Security-Policy": {
 		"default-src 'none'; script-src 'self'; style-src 'self'; font-src 'self'; img-src 'self' data:; " +
-			"connect-src 'self'; form-action 'self'; base-uri 'none'; frame-ancestors 'none'; " +
+			"connect-src 'self'; frame-src 'self'; form-action 'self'; base-uri 'none'; frame-ancestors 'none'; " +
 			"require-trusted-types-for 'script'; trusted-types 'none'",
 	},
 	"X-Content-Type-Options":     {"nosniff"},

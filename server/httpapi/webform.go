@@ -37,6 +37,7 @@ func (s *Server) webFormRoutes() []route {
 func (s *Server) inboundRoutes() []route {
 	return []route{webPage(submitFormPattern, app.AuditDenials, s.serveForm), webPage("GET /forms/{name}", app.AuditDenials, s.serveForm),
 		webPage("GET /forms/form.css", app.AuditDenials, s.staticFileHandler("form.css", "text/css; charset=utf-8")),
+		webPage("GET /mail-frame", app.AuditDenials, serveMailFrame),
 		webPage("GET "+webform.ConfirmPath+"{token}", app.AuditDenials, s.confirmConsent),
 		webPage("POST "+webform.ConfirmPath+"{token}", app.AuditDenials, s.confirmConsent),
 		webPage("POST /phone/{line}", app.AuditDenials, s.receiveCallEvent)}

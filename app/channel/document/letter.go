@@ -17,8 +17,8 @@ import (
 )
 
 const (
-	maxText   = 20 << 10 // bytes, as for a saved template
-	maxLetter = 64 << 10 // bytes, with the merge fields filled in
+	maxText   = 128 << 10 // bytes, as for a saved template
+	maxLetter = 64 << 10  // bytes, with the merge fields filled in
 )
 
 // A composer fills in one text for any number of records, within one read.
@@ -42,8 +42,8 @@ func newComposer(rd *app.Reader, text api.MergeText) (*composer, error) {
 	return &composer{rd, text, now, map[string]*template.Compiled{}}, err
 }
 
-// compose returns the text for a record, with sanitized HTML.
-func (c *composer) compose(r crm.Row) (out template.Result, err error) {
+// render returns the text for a record. Its HTML is not sanitized.
+func (c *composer) render(r crm.Row) (out template.Result, err error) {
 	language := c.text.Language
 	if language == "" {
 		if language, err = template.Language(c.rd.Reader, r.Entity, r.Record); err != nil {
@@ -61,11 +61,16 @@ func (c *composer) compose(r crm.Row) (out template.Result, err error) {
 			return out, err
 		}
 	}
-	if out, err = c.translations[language].Render(c.rd, r.Entity, r.Record, c.now); len(out.Subject)+len(out.HTML) > maxLetter {
+	return c.translations[language].Render(c.rd, r.Entity, r.Record, c.now)
+}
+
+// compose returns the text of a letter for a record.
+func (c *composer) compose(r crm.Row) (out template.Result, err error) {
+	if out, err = c.render(r); len(out.Subject)+len(out.HTML) > maxLetter {
 		return out, app.Invalid("html", "the text for %q is longer than %d KiB with its merge fields filled in; shorten it",
 			app.Truncate(r.Title()), maxLetter>>10)
 	}
-	out.HTML = mailhtml.Sanitize(out.HTML)
+	out.HTML = mailhtml.Simplify(out.HTML)
 	return out, err
 }
 
@@ -90,8 +95,8 @@ func PreviewText(rd *app.Reader, in Input[api.MergePreviewRequest]) (api.MergePr
 	if err != nil {
 		return api.MergePreview{}, err
 	}
-	out, err := c.compose(r)
-	return api.MergePreview{Subject: out.Subject, HTML: out.HTML, Missing: out.Missing}, err
+	out, err := c.render(r)
+	return api.MergePreview{Subject: out.Subject, HTML: mailhtml.Sanitize(out.HTML), Missing: out.Missing}, err
 }
 
 // A recipient is the addressee of a letter or fax about a record. Either addressee or account may not exist.

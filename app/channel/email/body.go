@@ -38,7 +38,7 @@ type storedBody struct {
 // attachments, drops the HTML, and cuts the text.
 func fitBody(text, html string) storedBody {
 	// Sanitizing decodes character references, which may have hidden a link.
-	b := storedBody{text: text, html: redactSignInLinks(withoutControls(mailhtml.Sanitize(html)))}
+	b := storedBody{text: text, html: redactSignInLinks(withoutControls(mailhtml.Simplify(html)))}
 	if bodyFits(b.text, b.html) {
 		return b
 	}

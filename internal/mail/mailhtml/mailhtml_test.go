@@ -44,7 +44,7 @@ func FuzzForDisplay(f *testing.F) {
 	f.Fuzz(func(t *testing.T, source string) {
 		d := ForDisplay(source)
 		remoteImages := strings.NewReplacer(` src="http`, ` alt="http`) // allowed in outgoing mail
-		for _, out := range []string{d.HTML, d.Quoted, remoteImages.Replace(Sanitize(source)), FromText(source)} {
+		for _, out := range []string{d.HTML, d.Quoted, remoteImages.Replace(Simplify(source)), FromText(source)} {
 			doc, err := html.Parse(strings.NewReader(out))
 			if err != nil {
 				t.Skip(err) // too deep for package html
@@ -63,10 +63,10 @@ func FuzzForDisplay(f *testing.F) {
 	})
 }
 
-func TestSanitizeKeepsRichText(t *testing.T) {
+func TestSimplifyKeepsRichText(t *testing.T) {
 	const rich = `<h2>Offer</h2><p style="text-align: center">Dear {{ contact.first_name }},<br><strong>see</strong> ` +
 		`<a href="https://a.example/?a=1&amp;b=2">this</a></p><ul><li><u>one</u></li></ul><img src="https://a.example/logo.png" alt="Logo">`
-	if got := Sanitize(rich); got != rich {
+	if got := Simplify(rich); got != rich {
 		t.Errorf("got %s", got)
 	}
 }
@@ -127,14 +127,14 @@ func TestCostlyHTMLKeepsOnlyItsText(t *testing.T) {
 		"URLs":            `<div style="a:` + strings.Repeat("url(", 4000) + `">`,
 		"many styles":     strings.Repeat(`<hr style="color:`+strings.Repeat("a,", 2000)+`">`, 20),
 	} {
-		for _, got := range []string{ForDisplay(source + "Hello").HTML, Sanitize(source + "Hello")} {
+		for _, got := range []string{ForDisplay(source + "Hello").HTML, Simplify(source + "Hello")} {
 			if got != "<p>Hello</p>" {
 				t.Errorf("%s: got %.100q", name, got)
 			}
 		}
 	}
 	newsletter := strings.Repeat(`<tr><td style="color: red; font-family: arial, sans-serif"><p><b>Offer</b><br>`, 3000)
-	if got := Sanitize(newsletter); got != newsletter {
+	if got := Simplify(newsletter); got != newsletter {
 		t.Errorf("a newsletter became %.100q", got)
 	}
 	if text := strings.Repeat(">>>>>>>>x\n\n", 100_000); len(FromText(text)) > 5*len(text) {

@@ -26,6 +26,7 @@ const isAllowedAttribute = (tag: string, name: string, value: string) =>
 const allowedStyle = (style = "") =>
   style.split(";").flatMap((declaration): [string, string][] => {
     const [name = "", value = ""] = declaration.split(":").map((part) => part.trim().toLowerCase());
+    if (name === "background" && /^(#?\w+|rgba?\([\d\s.,%]*\))$/.test(value)) return [["background-color", value]];
     return allowedProperty.test(name) ? [[name, value]] : [];
   });
 

@@ -123,6 +123,7 @@ function Editor(props: { entity: Entity; saved?: Item; initial: Record<string, u
             onChange={(html) => set("body", html)}
             mergeFields={mergeFields}
             minHeight={260}
+            isTemplate
           />
           <Text size="xs" c="dimmed">
             {i18n.t("To replace an empty value, add text after a bar: {example}", {

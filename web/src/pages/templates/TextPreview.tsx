@@ -7,6 +7,7 @@ import { api } from "../../api/client";
 import type { Api } from "../../api/types";
 import { ErrorAlert } from "../../ui/ErrorAlert";
 import { lazy } from "../../ui/lazy";
+import { hasDesign, MailFrame } from "../../ui/MailFrame";
 
 const MailBody = lazy(() => import("../../ui/MailBody").then((m) => ({ default: m.MailBody })));
 
@@ -30,7 +31,11 @@ export function TextPreview({ request }: { request: Api["MergePreviewRequest"] }
           {data.subject}
         </Text>
         <Suspense>
-          <MailBody html={data.html} />
+          {hasDesign(data.html) ? (
+            <MailFrame title={i18n.t("Preview")} html={data.html} remote />
+          ) : (
+            <MailBody html={data.html} />
+          )}
         </Suspense>
       </Paper>
       {data.missing && <Alert color="orange">{missingNote(data.missing)}</Alert>}
