@@ -12,7 +12,7 @@ func systemEntities() []*Entity {
 		reviewEntity(), mergeEntity(),
 		permissionEntity(), credentialEntity(), serviceAccountEntity(), breakGlassEntity(),
 		jobQueueEntity(), queuedJobEntity(), webhookEntity(), mirrorEntity(), pluginEntity(), modelEntity(),
-		phoneLineEntity(), campaignClaimEntity(), consentRequestEntity(), logoEntity(),
+		phoneLineEntity(), campaignClaimEntity(), consentRequestEntity(), retainedOptOutEntity(), logoEntity(),
 	}
 	return slices.Concat(single, erasureEntities(), workflowEntities(), mailboxEntities(), mailServerEntities())
 }

@@ -131,7 +131,7 @@ export default defineConfig(({ mode }) => ({
   server: {
     fs: { allow: [".", "../internal/i18n"] },
     proxy: Object.fromEntries(
-      ["/api", "/signin", "/openapi.json", "/portal/api"].map((path) => [
+      ["/api", "/signin", "/openapi.json", "/portal/api", "/mail-frame"].map((path) => [
         path,
         process.env.TRADEPOST_ADDR ?? "http://127.0.0.1:8400",
       ]),

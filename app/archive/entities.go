@@ -43,6 +43,8 @@ var policies = map[crm.EntityID]policy{
 	crm.EntityModel:      {key: []string{field.Name}},
 	crm.EntityPlugin:     {},
 
+	crm.EntityRetainedOptOut: {permanent: true},
+
 	crm.EntityWorkflow:        {},
 	crm.EntityWorkflowVersion: {},
 	crm.EntityWorkflowState:   {omit: []string{field.CursorRev, field.CursorIndex}},

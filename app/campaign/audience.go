@@ -1,13 +1,10 @@
 package campaign
 
 import (
-	"errors"
-
 	"github.com/tradepost-crm/tradepost/app"
 	"github.com/tradepost-crm/tradepost/app/channel"
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
-	"github.com/tradepost-crm/tradepost/crm/catalog"
 	"github.com/tradepost-crm/tradepost/crm/field"
 	"github.com/tradepost-crm/tradepost/crm/query"
 	"github.com/tradepost-crm/tradepost/store"
@@ -21,8 +18,6 @@ const (
 	skipUnavailable = "unavailable"
 	skipCanceled    = "cancelled"
 )
-
-const optOutField = field.HasOptedOutOfEmail
 
 // An audience is the contacts or leads of a campaign, as one user sees them in one read.
 type audience struct {
@@ -79,12 +74,6 @@ func (a audience) excludes(address crm.Value) (bool, error) {
 func checkConsent(rd *store.Reader, ref crm.RecordRef, address, purpose string) (string, error) {
 	block, err := channel.Blocked(rd, channel.Mailing{Address: address, Marketing: true, Purpose: purpose, Person: ref})
 	return string(block), err
-}
-
-// peopleAt calls fn for each contact and lead with an address.
-func peopleAt(rd *store.Reader, address string, fn func(record)) error {
-	v := crm.EmailValue(address)
-	return errors.Join(having(rd, catalog.Contact, field.Email, v, fn), having(rd, catalog.Lead, field.Email, v, fn))
 }
 
 // Audience counts who would get a campaign if the caller sent it now.

@@ -2,7 +2,6 @@ package campaign
 
 import (
 	"context"
-	"errors"
 	"time"
 
 	"github.com/tradepost-crm/tradepost/app"
@@ -33,37 +32,27 @@ func CheckToken(ctx context.Context, a *app.App, token string) error {
 	})
 }
 
-// Unsubscribe puts the token's address on the suppression list, and opts out the recipient and all other records with
-// that address. It is idempotent, and returns the errors of CheckToken and of app.App.Write.
+// Unsubscribe opts out the token's address and its recipient. It is idempotent, and returns the errors of CheckToken and
+// of app.App.Write.
 func Unsubscribe(ctx context.Context, a *app.App, token string) error {
-	var c claim
 	var address string
+	var ref crm.RecordRef
 	err := queue.Edit(ctx, systemCall(a), unsubscribeIntent, func(rd *store.Reader, req *crm.Request) (err error) {
+		var c claim
 		if c, address, err = parseToken(rd, token); err != nil {
 			return err
 		}
-		member, err := load(rd, catalog.CampaignMember, c.member)
+		member, person, err := recipientOf(rd, c)
+		if person.Exists() {
+			ref = person.Record.Ref()
+		}
 		markOnce(req, member, field.UnsubscribedAt, a.Now())
-		return errors.Join(err, channel.Suppress(rd, req, a.NewID(), address, "unsubscribed"))
+		return err
 	})
 	if err != nil {
 		return err
 	}
-	// This is a separate edit, so that a validation rule for contacts cannot prevent the suppression.
-	err = queue.Edit(ctx, systemCall(a), unsubscribeIntent, func(rd *store.Reader, req *crm.Request) error {
-		optOut := func(person record) {
-			if !person.Value(optOutField).Bool() && len(req.Ops) < crm.MaxOps {
-				person.patch(req, channel.Values{optOutField: crm.BoolValue(true)})
-			}
-		}
-		_, person, err := recipientOf(rd, c)
-		optOut(person)
-		return errors.Join(err, peopleAt(rd, address, optOut))
-	})
-	if err != nil {
-		a.Env().Logger.Warn("suppressed an address, but failed to set the email opt-out of its records", "member", c.member, "error", err)
-	}
-	return nil
+	return channel.OptOut(ctx, systemCall(a), address, ref)
 }
 
 func markOnce(req *crm.Request, member record, field string, now time.Time) {

@@ -29,7 +29,8 @@ func Results(rd *app.Reader, in app.ByID) (api.CampaignResults, error) {
 		return out, err
 	}
 	link := crm.LinkValue(campaign.Record.ID)
-	responses := map[string]*int{field.RepliedAt: &out.Replied, field.BouncedAt: &out.Bounced, field.UnsubscribedAt: &out.Unsubscribed}
+	responses := map[string]*int{field.RepliedAt: &out.Replied, field.BouncedAt: &out.Bounced,
+		field.UnsubscribedAt: &out.Unsubscribed, field.ComplainedAt: &out.Complained}
 	countMember := func(m record) {
 		if out.Members++; m.Has(field.Status) {
 			out.Statuses[m.Text(field.Status)]++

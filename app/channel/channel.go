@@ -106,7 +106,7 @@ func Suppressed(rd *store.Reader, address string) (bool, error) {
 }
 
 // Suppress adds an op to req that puts an address on the suppression list under a new ID, unless it is there. reason is
-// "unsubscribed" or "bounced".
+// "bounced" or "complained".
 func Suppress(rd *store.Reader, req *crm.Request, id crm.RecordID, address, reason string) error {
 	listed, err := Suppressed(rd, address)
 	if !listed && err == nil {

@@ -71,6 +71,9 @@ func marketingBlock(rd *store.Reader, m Mailing) (Block, error) {
 			return BlockOptedOut, nil
 		}
 	}
+	if retained, err := isRetained(rd, m.Address); retained || err != nil {
+		return BlockOptedOut, err
+	}
 	if m.Purpose == "" {
 		return "", nil
 	}

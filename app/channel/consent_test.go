@@ -29,11 +29,10 @@ func addConsentForm(t *testing.T, n *servertest.Node) string {
 
 var consentLink = regexp.MustCompile(`/forms/confirm/[\w-]+`)
 
-func openConsentLink(t *testing.T, n *servertest.Node, method, link string, want int, inputs ...string) string {
+func openConsentLink(t *testing.T, n *servertest.Node, method, link string, want int) string {
 	t.Helper()
-	r, err := http.NewRequestWithContext(t.Context(), method, n.Client.BaseURL+link, strings.NewReader(strings.Join(inputs, "&")))
+	r, err := http.NewRequestWithContext(t.Context(), method, n.Client.BaseURL+link, nil)
 	must(t, err)
-	r.Header.Set("Content-Type", "application/x-www-form-urlencoded")
 	resp, err := http.DefaultClient.Do(r)
 	must(t, err)
 	defer resp.Body.Close()
@@ -88,23 +87,17 @@ func TestWebForm_ConsentLinks(t *testing.T) {
 		return consentLink.FindString(w.Mail.Next(t).Text)
 	}
 
-	// Only the checkbox of the confirmation ends an opt-out, and only once.
+	// Only the confirmation ends an opt-out, and only once.
 	dias := w.Create(t, "contact", api.Fields{"email": "dias@example.com", "has_opted_out_of_email": true})
-	w.Create(t, "suppression", api.Fields{"email": "dias@example.com", "reason": "unsubscribed"})
 	link := linkFor("dias")
-	w.WantCount(t, "contact", "has_opted_out_of_email && consents == null", 1)
-	if page := openConsentLink(t, w.Node, "GET", link, 200); !strings.Contains(page, `name="resubscribe">`) {
-		t.Errorf("the page lacks an unchecked box to resubscribe: %s", page)
+	if page := openConsentLink(t, w.Node, "GET", link, 200); !strings.Contains(page, "I unsubscribed earlier") {
+		t.Errorf("the page does not say that it ends the opt-out: %s", page)
 	}
+	w.WantCount(t, "contact", "has_opted_out_of_email && consents == null", 1)
 	openConsentLink(t, w.Node, "POST", link, 200)
-	w.WantCount(t, "contact", "has_opted_out_of_email", 1)
-	w.WantCount(t, "suppression", "", 1)
-	link = linkFor("dias")
-	openConsentLink(t, w.Node, "POST", link, 200, "resubscribe=on")
 	w.WantColumn(t, "contact", "has_opted_out_of_email != true", "consents", "news:email")
-	w.WantCount(t, "suppression", "", 0)
 	w.Patch(t, "contact", dias, api.Fields{"has_opted_out_of_email": true})
-	openConsentLink(t, w.Node, "POST", link, 200, "resubscribe=on")
+	openConsentLink(t, w.Node, "POST", link, 200)
 	w.WantCount(t, "contact", "has_opted_out_of_email", 1)
 
 	// A link is for one address.

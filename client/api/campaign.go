@@ -29,6 +29,7 @@ type CampaignResults struct {
 	Replied      int            `json:"replied"`
 	Bounced      int            `json:"bounced"`
 	Unsubscribed int            `json:"unsubscribed"`
+	Complained   int            `json:"complained" doc:"Members who reported the email as spam"`
 
 	Leads         int             `json:"leads"`
 	Opportunities int             `json:"opportunities"`

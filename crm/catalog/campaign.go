@@ -26,6 +26,8 @@ func campaign() *crm.Entity {
 			text(24, "exclude", "Exclusions", maxBytes(8<<10)),                               // a filter
 			text(25, "purpose", "Consent purpose", defaultValue("newsletter"), maxBytes(64)), // empty: no consent is needed
 			text(26, "template", "Template", lookup(crm.LookupTemplate), indexed, maxBytes(120)),
+			email(155, "sender", "Sender"), // a shared mailbox; empty: the company's address
+			text(156, "sender_name", "Sender name", maxBytes(120)),
 			email(27, "reply_to", "Reply-to address"),
 			integer(28, "hourly_limit", "Emails per hour"),
 
@@ -60,6 +62,7 @@ func campaignMember() *crm.Entity {
 			instant(28, "replied_at", "Reply date", alias("FirstRespondedDate")),
 			instant(29, "bounced_at", "Bounce date"),
 			instant(30, "unsubscribed_at", "Unsubscribe date"),
+			instant(155, "complained_at", "Spam complaint date"),
 		}}
 }
 

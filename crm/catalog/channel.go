@@ -44,7 +44,7 @@ func messageTemplate() *crm.Entity {
 		}}
 }
 
-// suppression is an address that gets no campaigns and no automatic replies.
+// suppression is an address that gets no automatic email. An unsubscription is an opt-out instead.
 func suppression() *crm.Entity {
 	return &crm.Entity{ID: Suppression, Name: "suppression", Label: "Suppressed address", Plural: "Suppressed addresses",
 		Home: crm.HomeHeadOffice, Scope: crm.ScopeCompany,
@@ -53,6 +53,6 @@ func suppression() *crm.Entity {
 			externalID(),
 			owner(),
 			email(18, "email", "Email", required, indexed, alias("Email address")),
-			choice(19, "reason", "Reason", required, defaultValue("manual"), options("manual", "unsubscribed", "bounced")),
+			choice(19, "reason", "Reason", required, defaultValue("manual"), options("manual", "bounced", "complained")),
 		}}
 }

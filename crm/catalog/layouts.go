@@ -70,7 +70,7 @@ var builtinLayouts = map[crm.EntityID]builtinLayout{
 		header: "send_at cost owner",
 		create: "name description",
 		page:   "Campaign: name description cost owner started_at finished_at",
-		hidden: "audience filter exclude purpose template reply_to hourly_limit last_error checksum test_to"},
+		hidden: "audience filter exclude purpose template sender sender_name reply_to hourly_limit last_error checksum test_to"},
 	CampaignMember: {
 		list:   "email campaign contact lead status skip_reason sent_at last_error",
 		card:   "campaign sent_at",

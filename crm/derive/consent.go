@@ -12,8 +12,11 @@ import (
 // subjectLinks are the fields that link a consent to its data subject.
 var subjectLinks = []string{field.Contact, field.Lead}
 
-// anyChannel is the channel of a consent that covers all channels.
-const anyChannel = "any"
+// Channels of a consent.
+const (
+	emailChannel = "email"
+	anyChannel   = "any" // covers all channels
+)
 
 // updateConsents maintains a summary of active consents, such as "newsletter:email", on each contact and
 // lead so that lists can filter by it. A consent is legal evidence, so users can only add or withdraw it.
@@ -23,6 +26,9 @@ func updateConsents(d *decide.Draft) error {
 		e := entityOf(d, now)
 		if was != nil && was.Deleted && slices.Contains(subjectLinks, e.name()) {
 			changed.add(now.ID, e, 0) // a consent may have been withdrawn while the person was deleted
+		}
+		if e.optOutWritten(was, now) {
+			changed.add(now.ID, e, 0)
 		}
 		if e.name() != "consent" {
 			continue
@@ -66,7 +72,7 @@ func updateConsentSummary(d *decide.Draft, item *recomputeItem) error {
 	if err != nil {
 		return err
 	}
-	active := activeConsents(item.e.entityNamed(d, "consent"), consents)
+	active := activeConsents(item.e.entityNamed(d, "consent"), consents, isOptedOut(item.e.Row(r)))
 	if v := crm.TextValue(strings.Join(active, " ")); summaryField.Check(v) == nil {
 		d.Set(r, summaryField.ID, v)
 	}
@@ -94,8 +100,8 @@ func (e entity) recordsAbout(d *decide.Draft, person *crm.Record, names ...strin
 // activeConsents returns the sorted "purpose:channel" pairs that one person's consents allow. A withdrawal
 // also ends every consent for the same purpose and channel that was not given after it, such as one that
 // came from a duplicate record. If that affects only some channels of a consent for any channel, the others
-// are listed individually.
-func activeConsents(consent entity, consents []*crm.Record) []string {
+// are listed individually. A person who has opted out has no consent to email.
+func activeConsents(consent entity, consents []*crm.Record, optedOut bool) []string {
 	type scope struct{ purpose, channel string }
 	lastWithdrawal := map[scope]crm.Value{}
 	for _, c := range consents {
@@ -111,7 +117,7 @@ func activeConsents(consent entity, consents []*crm.Record) []string {
 		purpose, channel := row.Text(field.Purpose), row.Text(field.Channel)
 		isWithdrawn := func(channel string) bool {
 			at := lastWithdrawal[scope{crm.FoldText(purpose), channel}]
-			return !at.IsNull() && crm.Compare(at, row.Value(field.Given)) >= 0
+			return optedOut && channel == emailChannel || !at.IsNull() && crm.Compare(at, row.Value(field.Given)) >= 0
 		}
 		if purpose == "" || row.Has(field.Withdrawn) || isWithdrawn(anyChannel) {
 			continue

@@ -126,10 +126,10 @@ func TestBusiness_UnmergeSeparatesOptOutsAndConsents(t *testing.T) {
 	seen := fx.headRev()
 	fx.merge("contact", "a", "b")
 	fx.mustAccept(fx.doAs(2, seen, "edit contact/a has_opted_out_of_email=true"))
-	fx.want("contact/b", "do_not_call=true", "consents=offers:email")
+	fx.want("contact/b", "do_not_call=true", "consents=")
 	fx.mustAccept(fx.do("restore contact/a"))
-	fx.want("contact/a", "do_not_call=true", "has_opted_out_of_email=true", "consents=offers:email")
-	fx.want("contact/b", "do_not_call=false", "has_opted_out_of_email=true", "consents=news:email")
+	fx.want("contact/a", "do_not_call=true", "has_opted_out_of_email=true", "consents=")
+	fx.want("contact/b", "do_not_call=false", "has_opted_out_of_email=true", "consents=")
 }
 
 func TestBusiness_ConsentLeavesTheContactWithItsUnmergedLead(t *testing.T) {

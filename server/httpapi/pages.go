@@ -53,6 +53,7 @@ func (s *Server) pageRoutes() []route {
 	if s.cfg.Web != nil {
 		out = append(out,
 			webPage("GET /{$}", app.AuditDenials, redirectToApp),
+			webPage("GET /mail-frame", app.AuditDenials, serveMailFrame),
 			webPage("GET /app/{file...}", app.AuditDenials, s.serveWebApp),
 			webPage("GET /portal/{page...}", app.AuditDenials, s.servePortal))
 	}

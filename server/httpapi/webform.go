@@ -37,7 +37,6 @@ func (s *Server) webFormRoutes() []route {
 func (s *Server) inboundRoutes() []route {
 	return []route{webPage(submitFormPattern, app.AuditDenials, s.serveForm), webPage("GET /forms/{name}", app.AuditDenials, s.serveForm),
 		webPage("GET /forms/form.css", app.AuditDenials, s.staticFileHandler("form.css", "text/css; charset=utf-8")),
-		webPage("GET /mail-frame", app.AuditDenials, serveMailFrame),
 		webPage("GET "+webform.ConfirmPath+"{token}", app.AuditDenials, s.confirmConsent),
 		webPage("POST "+webform.ConfirmPath+"{token}", app.AuditDenials, s.confirmConsent),
 		webPage("POST /phone/{line}", app.AuditDenials, s.receiveCallEvent)}
@@ -134,10 +133,7 @@ func (s *Server) confirmConsent(x *exchange, r *http.Request) error {
 	status, token := http.StatusOK, r.PathValue("token")
 	link, err := webform.OpenLink(x.ctx(), s.cfg.App, token)
 	if err == nil && r.Method == http.MethodPost {
-		r.Body = http.MaxBytesReader(x.ResponseWriter, r.Body, webform.MaxBodyBytes)
-		if err = r.ParseForm(); err == nil {
-			link, err = webform.Confirm(x.ctx(), s.cfg.App, token, r.PostForm.Has("resubscribe"))
-		}
+		link, err = webform.Confirm(x.ctx(), s.cfg.App, token)
 	}
 	if crm.CodeOf(err) == crm.CodeNotFound {
 		status = http.StatusNotFound

@@ -41,7 +41,7 @@ func (c confirmation) consentID() crm.RecordID { return crm.RecordID{}.Derive("c
 type Link struct {
 	Text, Language string // of the consent
 	Confirmed      bool
-	OptedOut       bool // the address has an opt-out that the visitor can end
+	OptedOut       bool // the address has an opt-out that the confirmation ends
 
 	confirmation confirmation
 	person       *crm.Record
@@ -65,7 +65,7 @@ func parseLink(rd *store.Reader, token string, now time.Time) (Link, error) {
 	}
 	consent, err := rd.Record(catalog.Consent, c.consentID())
 	var optOuts crm.Request
-	err = cmp.Or(err, endOptOuts(rd, &optOuts, address))
+	err = cmp.Or(err, channel.OptIn(rd, &optOuts, address))
 	return Link{c.Text, c.Language, consent != nil, len(optOuts.Ops) > 0, c, person, address}, err
 }
 
@@ -79,9 +79,9 @@ func OpenLink(ctx context.Context, a *app.App, token string) (l Link, err error)
 	return l, err
 }
 
-// Confirm records the consent of a link, and with resubscribe ends the opt-outs of its address. A link takes effect once.
+// Confirm records the consent of a link, and ends the opt-outs of its address. A link takes effect once.
 // The errors are those of [OpenLink] and of app.App.Write.
-func Confirm(ctx context.Context, a *app.App, token string, resubscribe bool) (Link, error) {
+func Confirm(ctx context.Context, a *app.App, token string) (Link, error) {
 	link, err := OpenLink(ctx, a, token)
 	if err != nil {
 		return link, err
@@ -102,44 +102,8 @@ func Confirm(ctx context.Context, a *app.App, token string, resubscribe bool) (L
 		v[rd.Schema().EntityByID(l.person.Entity).Name] = crm.LinkValue(l.person.ID)
 		req.Ops = append(req.Ops, v.Create(rd, catalog.Consent, c.consentID()))
 		req.Guards = append(req.Guards, crm.Guard{Kind: crm.GuardAbsent, Entity: catalog.Consent, Record: c.consentID()})
-		if !resubscribe {
-			return nil
-		}
-		return endOptOuts(rd, req, l.address)
+		return channel.OptIn(rd, req, l.address)
 	})
 	link.Confirmed = err == nil
 	return link, err
-}
-
-// endOptOuts reverses an unsubscription. An address that bounced, or that staff have suppressed, stays on the list.
-func endOptOuts(rd *store.Reader, req *crm.Request, address string) error {
-	for _, entity := range []crm.EntityID{catalog.Contact, catalog.Lead, catalog.Suppression} {
-		found, err := withAddress(rd, entity, address)
-		if err != nil {
-			return err
-		}
-		for _, r := range found {
-			if isUnsubscription(rd, r) {
-				queue.Delete(rd, req, r)
-			} else if rd.Row(r).Value(field.HasOptedOutOfEmail).Bool() {
-				req.Ops = append(req.Ops, channel.Values{field.HasOptedOutOfEmail: crm.BoolValue(false)}.Patch(rd, r))
-			}
-		}
-	}
-	return nil
-}
-
-func isUnsubscription(rd *store.Reader, r *crm.Record) bool {
-	return r.Entity == catalog.Suppression && rd.Row(r).Text(field.Reason) == "unsubscribed"
-}
-
-func withAddress(rd *store.Reader, entity crm.EntityID, address string) (out []*crm.Record, err error) {
-	e := rd.Schema().EntityByID(entity)
-	for r, err := range rd.Having(e, e.Field(field.Email), crm.EmailValue(address)) {
-		if err != nil {
-			return nil, err
-		}
-		out = append(out, r)
-	}
-	return out, nil
 }

@@ -153,9 +153,8 @@ func queueConfirmation(rd *store.Reader, req *crm.Request, request *crm.Record, 
 	if crm.CodeOf(err) == crm.CodeForbidden || err == nil && !limit.Allows(person.Territory) {
 		return nil
 	}
-	suppressions, listErr := withAddress(rd, catalog.Suppression, address)
-	isFinal := func(r *crm.Record) bool { return !isUnsubscription(rd, r) }
-	if err = cmp.Or(err, listErr); err != nil || slices.ContainsFunc(suppressions, isFinal) {
+	block, listErr := channel.Blocked(rd, channel.Mailing{Address: address})
+	if err = cmp.Or(err, listErr); err != nil || block != "" {
 		return err
 	}
 	for n := range emailsPerDay {

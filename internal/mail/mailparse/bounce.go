@@ -11,11 +11,13 @@ import (
 	"github.com/jhillyerd/enmime/v2"
 )
 
-// Bounce is a delivery report: an RFC 3464 delivery status notification, or a mail system's notice in prose.
-// Anyone can forge one, so act on it only if MessageID identifies a message that was sent to the recipient.
+// Bounce is a delivery report: an RFC 3464 delivery status notification, a mail system's notice in prose, or an RFC 5965
+// feedback report. Anyone can forge one, so act on it only if MessageID identifies a message that was sent to the
+// recipient.
 type Bounce struct {
 	MessageID  string             // of the original message; empty if the report does not say
 	Recipients []BouncedRecipient // at least one
+	Complaint  bool               // the recipient reported the message as spam; see Complainant
 }
 
 // BouncedRecipient is the delivery status for one recipient.
@@ -74,6 +76,9 @@ var (
 
 // readBounce returns the delivery report that m is, or nil. A report that a person forwards is not one.
 func readBounce(m *Message, h textproto.MIMEHeader) *Bounce {
+	if feedback := readFeedback(m); feedback != nil {
+		return feedback
+	}
 	var status, original string
 	for _, a := range m.Attachments {
 		head := a.Data[:min(len(a.Data), maxReportBytes)]
@@ -187,12 +192,7 @@ func withoutType(value string) string {
 	return value
 }
 
-func findStatus(text string) string {
-	if match := statusCode.FindStringSubmatch(text); match != nil {
-		return match[1]
-	}
-	return ""
-}
+func findStatus(text string) string { return submatch(statusCode, text) }
 
 type ignoreErrors struct{}
 

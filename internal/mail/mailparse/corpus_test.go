@@ -149,7 +149,9 @@ func (c *corpus) checkDirectory(name string, raw []byte, m *Message) {
 	switch dir, file := path.Split(name); {
 	case strings.HasPrefix(file, "rfc3834"):
 		c.compare("auto-reply", name, m.AutoReply, true)
-	case strings.HasPrefix(file, "arf-"), dir == "not-bounces/", dir == "talon-replies/": // ARF is for spam complaints
+	case strings.HasPrefix(file, "arf-"):
+		c.compare("not a bounce", name, m.Bounce == nil || !m.Bounce.Failed(), true)
+	case dir == "not-bounces/", dir == "talon-replies/":
 		c.compare("not a bounce", name, m.Bounce == nil, true)
 	case dir == "bounces/", dir == "enmime-dsn/":
 		c.compare("bounce", name, m.Bounce != nil, true)

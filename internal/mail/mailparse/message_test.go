@@ -125,7 +125,8 @@ func TestBounceStatus(t *testing.T) {
 		{"delivered", "2.0.0", "250 OK", false, false},
 	} {
 		m := Parse(fmt.Appendf(nil, report, c.action, c.status, c.diagnostic))
-		if diff := cmp.Diff(&Bounce{"1@b.example", []BouncedRecipient{{"bob@a.example", c.action, c.status, c.diagnostic}}}, m.Bounce); diff != "" {
+		if diff := cmp.Diff(&Bounce{MessageID: "1@b.example",
+			Recipients: []BouncedRecipient{{"bob@a.example", c.action, c.status, c.diagnostic}}}, m.Bounce); diff != "" {
 			t.Fatal(diff)
 		}
 		if failed, invalid := m.Bounce.Failed(), m.Bounce.Recipients[0].Invalid(); failed != c.failed || invalid != c.invalid || !m.Automated {
@@ -137,7 +138,8 @@ func TestBounceStatus(t *testing.T) {
 func TestBounceInProse(t *testing.T) {
 	m := Parse([]byte("From: MAILER-DAEMON\nTo: ann@b.example\nSubject: failure notice\n\nMail of ann@b.example\n" +
 		"<bob@a.example>:\nOver quota\n<eve@a.example>:\n550 5.1.1 No\n\nMessage-ID: <1@b.example>\nCc: joe@a.example\n"))
-	want := &Bounce{"1@b.example", []BouncedRecipient{{"bob@a.example", "failed", "", "Over quota"}, {"eve@a.example", "failed", "5.1.1", "550 5.1.1 No"}}}
+	want := &Bounce{MessageID: "1@b.example",
+		Recipients: []BouncedRecipient{{"bob@a.example", "failed", "", "Over quota"}, {"eve@a.example", "failed", "5.1.1", "550 5.1.1 No"}}}
 	if diff := cmp.Diff(want, m.Bounce); diff != "" {
 		t.Error(diff)
 	}

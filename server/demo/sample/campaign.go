@@ -68,7 +68,9 @@ func (a *accountGenerator) addCampaignMembers() {
 			result = append(result, instant(field.RepliedAt, respondedAt))
 		case scenario == "unsubscribed":
 			result = append(result, instant(field.UnsubscribedAt, respondedAt))
-			a.add(catalog.Suppression, c.id.Derive("suppression"), respondedAt, address, choice(field.Reason, scenario))
+			optOut := create(catalog.Contact, c.id, boolean(field.HasOptedOutOfEmail, true))
+			optOut.Kind = crm.OpFill
+			a.steps[len(a.steps)-1] = append(a.steps[len(a.steps)-1], optOut)
 		}
 		result = append(result, link(field.Campaign, sharedID(catalog.Campaign, sentCampaign)), link(field.Contact, c.id), address)
 		a.add(catalog.CampaignMember, c.id.Derive("member"), at, result...)

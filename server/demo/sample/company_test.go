@@ -80,7 +80,7 @@ func TestCompany_FillsEveryListWithFewAccounts(t *testing.T) {
 	m := loadCompany(t, 12, demoSites[:1], testEnd)
 	for _, entity := range strings.Fields(`account contact lead activity opportunity opportunity_line contact_role competitor quote quote_line order order_line
 		shipment shipment_line invoice invoice_line credit_note credit_note_line payment case message feedback article return_order return_order_line
-		product price exchange_rate service_level queue calendar campaign campaign_member consent suppression letterhead user saved_reply web_form`) {
+		product price exchange_rate service_level queue calendar campaign campaign_member consent letterhead user saved_reply web_form`) {
 		if len(m.rows(entity)) == 0 {
 			t.Errorf("there is no %s", entity)
 		}

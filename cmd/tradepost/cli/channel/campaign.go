@@ -58,7 +58,9 @@ func campaignCreate(c *cli.Env) *cobra.Command {
 	exclude := flags.String("exclude", "", "filter for the records to leave out")
 	template := flags.String("template", "", "name of the message template")
 	purpose := flags.String("purpose", "newsletter", "purpose to which recipients must have consented; empty if no consent is needed")
-	replyTo := flags.String("reply-to", "", "address for replies")
+	sender := flags.String("from", "", "address of the shared mailbox that sends it; the company's address by default")
+	senderName := flags.String("from-name", "", "sender's name that recipients see")
+	replyTo := flags.String("reply-to", "", "address for replies; the sender by default")
 	limit := flags.Int("hourly-limit", 0, "most emails per hour; 0 for no limit")
 	cmd.MarkFlagsMutuallyExclusive("view", "filter")
 	var wait cli.WaitFlag
@@ -71,13 +73,15 @@ func campaignCreate(c *cli.Env) *cobra.Command {
 				}
 			}
 			fields := api.Fields{
-				"name":     args[0],
-				"audience": *audience,
-				"filter":   *filter,
-				"exclude":  *exclude,
-				"template": *template,
-				"purpose":  *purpose,
-				"reply_to": *replyTo,
+				"name":        args[0],
+				"audience":    *audience,
+				"filter":      *filter,
+				"exclude":     *exclude,
+				"template":    *template,
+				"purpose":     *purpose,
+				"reply_to":    *replyTo,
+				"sender":      *sender,
+				"sender_name": *senderName,
 			}
 			if *limit != 0 {
 				fields["hourly_limit"] = *limit
@@ -180,7 +184,7 @@ func writeCampaignResults(w io.Writer, r api.CampaignResults) {
 		fmt.Fprintf(w, "%s: %d\n", status, r.Statuses[status])
 	}
 	writeSkipReasons(w, r.Skipped)
-	fmt.Fprintf(w, "replied: %d\nbounced: %d\nunsubscribed: %d\n", r.Replied, r.Bounced, r.Unsubscribed)
+	fmt.Fprintf(w, "replied: %d\nbounced: %d\nunsubscribed: %d\ncomplained: %d\n", r.Replied, r.Bounced, r.Unsubscribed, r.Complained)
 	fmt.Fprintf(w, "leads: %d\nopportunities: %d\nwon: %d\n", r.Leads, r.Opportunities, r.Won)
 	for _, sum := range r.Revenue {
 		fmt.Fprintln(w, "revenue:", strings.TrimSpace(cli.GroupDigits(sum.Amount)+" "+sum.Currency))

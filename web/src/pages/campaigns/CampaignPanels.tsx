@@ -76,7 +76,7 @@ export function CampaignPanels({ entity, campaign, canEdit }: Props) {
           {audience && !campaign.started_at && !isFinished(campaign) && <AudienceCount campaign={campaign} />}
         </Panel>
         <Panel title={i18n.t("Email")} actions={editButton("email")}>
-          <Facts>{settings("template", "reply_to", "hourly_limit")}</Facts>
+          <Facts>{settings("template", "sender", "sender_name", "reply_to", "hourly_limit")}</Facts>
           <Group mt="xs">
             <ListLink entity="message_template" />
             {useIsMaster() && <ListLink entity="suppression" />}

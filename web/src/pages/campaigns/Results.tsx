@@ -51,6 +51,9 @@ export function Results({ campaign }: { campaign: Item }) {
             <Fact label={i18n.t("Unsubscribes")} list={members("unsubscribed_at != null")}>
               {data.unsubscribed}
             </Fact>
+            <Fact label={i18n.t("Spam complaints")} list={members("complained_at != null")}>
+              {data.complained}
+            </Fact>
           </Facts>
         </Panel>
         <Panel title={i18n.t("Attribution")}>
