@@ -15,6 +15,7 @@ type MailConfig struct {
 	Networks   []netip.Prefix // private networks in which the company's own server may be
 	WebAddress string         // the node's configured public URL, without a final slash
 	DirectURL  func() string  // returns the URL at which the node listens; nil if that is unknown or behind a proxy
+	Monitor    *mail.Monitor  // set by New
 }
 
 // A Recipient is the addressee of an email.

@@ -13,6 +13,7 @@ func systemEntities() []*Entity {
 		permissionEntity(), credentialEntity(), serviceAccountEntity(), breakGlassEntity(),
 		jobQueueEntity(), queuedJobEntity(), webhookEntity(), mirrorEntity(), pluginEntity(), modelEntity(),
 		phoneLineEntity(), campaignClaimEntity(), consentRequestEntity(), retainedOptOutEntity(), logoEntity(),
+		emailOriginalEntity(),
 	}
 	return slices.Concat(single, erasureEntities(), workflowEntities(), mailboxEntities(), mailServerEntities())
 }

@@ -6,7 +6,7 @@ const EntityCampaignClaim EntityID = 89
 
 // Fields of a campaign claim.
 const (
-	ClaimMember FieldID = 16 // ID of the campaign member; empty: released, because the email was certainly not sent
+	ClaimMember FieldID = 16 // ID of the campaign member, or of a marketing email's activity; empty: released, because the email was certainly not sent
 	ClaimKey    FieldID = 17 // random; authenticates the email's unsubscribe token and Message-ID
 )
 

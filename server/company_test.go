@@ -11,6 +11,7 @@ import (
 
 	"github.com/tradepost-crm/tradepost/app"
 	"github.com/tradepost-crm/tradepost/app/company"
+	"github.com/tradepost-crm/tradepost/app/outgoing"
 	"github.com/tradepost-crm/tradepost/client"
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
@@ -98,7 +99,7 @@ func TestMailServer(t *testing.T) {
 			}
 		}
 		send := func(n *servertest.Node) error {
-			return company.SendLink(ctx, n.App(), mail.SignIn, app.Recipient{Email: "rui@example.com"}, "/portal")
+			return (outgoing.Notice{Kind: mail.SignIn, To: app.Recipient{Email: "rui@example.com"}, Path: "/portal"}).SendNow(ctx, n.App())
 		}
 		must(t, send(hq))
 		wantEmail("https://crm.example.com/portal")
@@ -148,10 +149,10 @@ func TestMailServer_SendsNoLinkToAnUnknownAddress(t *testing.T) {
 			s := config.Settings{Listen: config.Addresses{HTTP: listen}, BehindProxy: proxy}
 			a := app.New(app.Config{Node: branch.Backend(), Self: branch.Identity().Node, Mail: server.MailConfig(s)})
 			to := app.Recipient{Email: "rui@example.com"}
-			if err := company.SendLink(t.Context(), a, mail.SignIn, to, "/portal"); !strings.Contains(fmt.Sprint(err), "--web-address") {
+			if err := (outgoing.Notice{Kind: mail.SignIn, To: to, Path: "/portal"}).SendNow(t.Context(), a); !strings.Contains(fmt.Sprint(err), "--web-address") {
 				t.Fatalf("%s: got %v, want advice", listen, err)
 			}
-			must(t, company.SendLink(t.Context(), a, mail.PasswordReset, to, "/signin"))
+			must(t, (outgoing.Notice{Kind: mail.PasswordReset, To: to, Path: "/signin"}).SendNow(t.Context(), a))
 			if text := sink.Next(t).Text; !strings.Contains(text, "https://crm.example.com/signin") {
 				t.Errorf("%s: got %q, want a link to head office", listen, text)
 			}
@@ -182,7 +183,7 @@ func TestMailServer_KeepsARotatedRefreshToken(t *testing.T) {
 		_, err := m.Client.Company().SetMailServer(t.Context(), in)
 		must(t, err)
 		for range 2 {
-			must(t, company.SendLink(t.Context(), m.App(), mail.Invitation, app.Recipient{Email: "rui@example.com"}, "/"))
+			must(t, (outgoing.Notice{Kind: mail.Invitation, To: app.Recipient{Email: "rui@example.com"}, Path: "/"}).SendNow(t.Context(), m.App()))
 		}
 	})
 }

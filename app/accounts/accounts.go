@@ -9,6 +9,7 @@ import (
 	"github.com/tradepost-crm/tradepost/app"
 	"github.com/tradepost-crm/tradepost/app/company"
 	"github.com/tradepost-crm/tradepost/app/identity"
+	"github.com/tradepost-crm/tradepost/app/outgoing"
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/access"
@@ -85,7 +86,7 @@ func (s *Service) RequestPasswordReset(ctx context.Context, client identity.Clie
 			return err
 		}
 		to := app.Recipient{Email: usr.Email, Name: usr.Name, Language: in.Language}
-		return company.SendLink(ctx, s.App, mail.PasswordReset, to, invitationPath+secret)
+		return (outgoing.Notice{Kind: mail.PasswordReset, To: to, Path: invitationPath + secret}).SendNow(ctx, s.App)
 	})
 }
 
@@ -103,7 +104,7 @@ func (s *Service) Invite(ctx context.Context, c *app.Call, in Input[api.InviteRe
 	if err != nil || !in.Body.SendEmail {
 		return api.Invitation{Path: path, ExpiresAt: expiresAt}, err
 	}
-	return api.Invitation{SentTo: recipient.Email, ExpiresAt: expiresAt}, company.SendLink(ctx, c.App, mail.Invitation, recipient, path)
+	return api.Invitation{SentTo: recipient.Email, ExpiresAt: expiresAt}, (outgoing.Notice{Kind: mail.Invitation, To: recipient, Path: path}).SendNow(ctx, c.App)
 }
 
 // SignOut ends a user's sessions and tokens at every node.

@@ -8,6 +8,7 @@ import (
 	"github.com/tradepost-crm/tradepost/app"
 	"github.com/tradepost-crm/tradepost/app/company"
 	"github.com/tradepost-crm/tradepost/app/identity"
+	"github.com/tradepost-crm/tradepost/app/outgoing"
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/access"
@@ -74,7 +75,7 @@ func (s *Service) sendLink(ctx context.Context, in api.SignInLinkRequest) error 
 }
 
 func (s *Service) emailLink(ctx context.Context, kind mail.Kind, link identity.Link) error {
-	return company.SendLink(ctx, s.App, kind, app.Recipient{Email: link.Email, Name: link.Name, Language: link.Language}, linkPath(link))
+	return (outgoing.Notice{Kind: kind, To: app.Recipient{Email: link.Email, Name: link.Name, Language: link.Language}, Path: linkPath(link)}).SendNow(ctx, s.App)
 }
 
 // linkPath returns the path of a sign-in link. The secret is in the URL fragment, so it does not reach

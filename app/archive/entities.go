@@ -59,6 +59,7 @@ var policies = map[crm.EntityID]policy{
 	crm.EntityMailboxState:   {leftOut: "belongs to a mailbox"},
 	crm.EntityMailSecrets:    {leftOut: "belongs to the mail server"},
 	crm.EntityCampaignClaim:  {leftOut: "holds the keys of unsubscribe links"},
+	crm.EntityEmailOriginal:  {leftOut: "belongs to an email that is being sent"},
 	crm.EntityErasureSearch:  {leftOut: "identifies erased people"},
 
 	crm.EntityNode:             {leftOut: ofCluster},

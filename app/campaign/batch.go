@@ -7,7 +7,7 @@ import (
 
 	"github.com/tradepost-crm/tradepost/app"
 	"github.com/tradepost-crm/tradepost/app/channel"
-	"github.com/tradepost-crm/tradepost/app/company"
+	"github.com/tradepost-crm/tradepost/app/outgoing"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/catalog"
 	"github.com/tradepost-crm/tradepost/crm/field"
@@ -24,7 +24,7 @@ const burstPeriod = 10 * time.Second
 // A batch is the emails that are claimed in one edit, and whose results are saved in another.
 type batch struct {
 	call     *app.Call
-	mail     company.Mail
+	from     outgoing.Sender
 	start    time.Time
 	purpose  string
 	interval time.Duration // between emails, on average
@@ -34,40 +34,12 @@ type batch struct {
 // An email is a claimed message and what became of it.
 type email struct {
 	mail.Message
-	claim  claim
+	claim  outgoing.Claim
 	person crm.RecordRef
 
-	outcome    outcome
-	skipReason string
+	outcome    mail.Outcome
+	skipReason string // set if the person objected after the claim
 	err        error
-}
-
-// An outcome is the result of trying to send an email.
-type outcome int
-
-const (
-	notSent   outcome = iota // for a reason that is not the recipient's
-	withdrawn                // the person objected after the claim
-	accepted
-	answerLost
-	deferred
-	refused
-)
-
-func outcomeOf(err error) outcome {
-	switch {
-	case err == nil:
-		return accepted
-	case mail.MayBeDelivered(err):
-		return answerLost
-	case crm.CodeOf(err) == crm.CodeInvalid:
-		return refused
-	case mail.IsServerFailure(err):
-		return notSent
-	case crm.CodeOf(err) == mail.CodeRefused:
-		return refused
-	}
-	return deferred
 }
 
 func finalStatus(status string) channel.Values {
@@ -83,18 +55,15 @@ func skippedFor(reason string) channel.Values {
 // markInterrupted marks a pending member as unknown if it holds a claim, which means that an earlier attempt stopped
 // before it saved the result.
 func markInterrupted(req *crm.Request, member record) (bool, error) {
-	c, err := loadClaim(member.rd, claimID(member.Link(field.Campaign), member.Text(field.Email)))
-	if c.member == member.Record.ID {
+	c, err := outgoing.LoadClaim(member.rd, claimID(member.Link(field.Campaign), member.Text(field.Email)))
+	if c.Holder == member.Record.ID {
 		member.patch(req, finalStatus(unknown))
 	}
-	return c.member == member.Record.ID, err
+	return c.Holder == member.Record.ID, err
 }
 
 // claim adds ops to req that skip or claim the members that are due, as far as the hourly limit allows.
-func (b *batch) claim(req *crm.Request, a audience, c composer, members []record) (err error) {
-	if b.mail, err = company.MailOf(a.campaign.rd, b.call.App.Env()); err != nil {
-		return err
-	}
+func (b *batch) claim(req *crm.Request, a audience, c composer, members []record) error {
 	b.purpose = a.campaign.Text(field.Purpose)
 	if limit := a.campaign.Value(field.HourlyLimit).Int(); limit > 0 {
 		b.interval = time.Hour / time.Duration(limit)
@@ -123,20 +92,20 @@ func (b *batch) claimOne(req *crm.Request, a audience, c composer, member record
 		return err
 	}
 	e, address, env := &email{person: person.Record.Ref()}, person.Text(field.Email), b.call.App.Env()
-	switch e.claim, err = loadClaim(member.rd, claimID(a.campaign.Record.ID, address)); {
-	case err != nil || slices.ContainsFunc(b.emails, func(other *email) bool { return other.claim.id == e.claim.id }):
+	switch e.claim, err = outgoing.LoadClaim(member.rd, claimID(a.campaign.Record.ID, address)); {
+	case err != nil || slices.ContainsFunc(b.emails, func(other *email) bool { return other.claim.ID == e.claim.ID }):
 		return err // the next batch decides, when the other email has a result
-	case !e.claim.member.IsZero():
+	case !e.claim.Holder.IsZero():
 		member.patch(req, skippedFor(skipDuplicate))
 		return nil
 	case address != member.Text(field.Email):
 		member.patch(req, channel.Values{field.Email: person.Value(field.Email)})
 	}
-	if err := e.claim.take(member.rd, req, member.Record.ID, env.Rand); err != nil {
+	if err := e.claim.Take(member.rd, req, member.Record.ID, env.Rand); err != nil {
 		return err
 	}
-	e.Message, err = c.compose(a, person, person.Text(field.Locale), b.mail.BaseURL()+UnsubscribePath+e.claim.token(address))
-	e.ID = e.claim.messageID(mail.Domain(b.mail.From().Address))
+	e.Message, err = c.compose(a, b.from, person, person.Text(field.Locale), e.claim.Token(address))
+	e.ID = e.claim.MessageID(b.from)
 	b.emails = append(b.emails, e)
 	return err
 }
@@ -147,13 +116,13 @@ func (b *batch) nextStart() time.Time { return b.start.Add(time.Duration(len(b.e
 // save adds the results to req, and releases the claims of the emails that may be tried again.
 func (b *batch) save(rd *store.Reader, req *crm.Request) error {
 	for _, e := range b.emails {
-		member, err := load(rd, catalog.CampaignMember, e.claim.member)
+		member, err := load(rd, catalog.CampaignMember, e.claim.Holder)
 		member.patch(req, e.result(int(member.Value(field.Attempts).Int()), b.call.App.Now()))
-		switch {
-		case e.outcome == notSent || e.outcome == deferred || e.outcome == withdrawn:
-			err = errors.Join(err, releaseClaim(rd, req, e.claim.id))
-		case mail.IsUnknownRecipient(e.err):
-			err = errors.Join(err, channel.Suppress(rd, req, b.call.App.NewID(), e.To[0], "bounced"))
+		switch e.outcome {
+		case mail.NotSent, mail.RateLimited, mail.Deferred:
+			err = errors.Join(err, outgoing.ReleaseClaim(rd, req, e.claim.ID))
+		default:
+			err = errors.Join(err, outgoing.SuppressRefused(rd, req, b.call.App, e.To, e.err))
 		}
 		if err != nil {
 			return err
@@ -165,16 +134,16 @@ func (b *batch) save(rd *store.Reader, req *crm.Request) error {
 // result returns the new values of a member that had the given number of failed attempts.
 func (e *email) result(attempts int, now time.Time) (v channel.Values) {
 	switch {
-	case e.outcome == notSent:
-		v = channel.Values{field.RetryAt: crm.InstantValue(now)} // behind the other members
-	case e.outcome == withdrawn:
+	case e.skipReason != "":
 		v = skippedFor(e.skipReason)
-	case e.outcome == accepted:
+	case e.outcome == mail.NotSent || e.outcome == mail.RateLimited:
+		v = channel.Values{field.RetryAt: crm.InstantValue(now)} // behind the other members
+	case e.outcome == mail.Accepted:
 		v = finalStatus(sent)
 		v[field.SentAt] = crm.InstantValue(now)
-	case e.outcome == answerLost:
+	case e.outcome == mail.AnswerLost:
 		return finalStatus(unknown)
-	case e.outcome == deferred && attempts >= 0 && attempts < len(retryDelays):
+	case e.outcome == mail.Deferred && attempts >= 0 && attempts < len(retryDelays):
 		v = channel.Values{
 			field.Attempts: crm.IntegerValue(int64(attempts + 1)),
 			field.RetryAt:  crm.InstantValue(now.Add(retryDelays[attempts])),
@@ -184,4 +153,8 @@ func (e *email) result(attempts int, now time.Time) (v channel.Values) {
 	}
 	v[field.LastError] = errorValue(e.err)
 	return v
+}
+
+func claimID(campaign crm.RecordID, address string) crm.RecordID {
+	return campaign.Derive("claim " + crm.FoldCase(address))
 }

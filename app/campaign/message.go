@@ -3,16 +3,14 @@ package campaign
 import (
 	"crypto/sha256"
 	"fmt"
-	"html"
 
 	"github.com/tradepost-crm/tradepost/app"
-	"github.com/tradepost-crm/tradepost/app/company"
+	"github.com/tradepost-crm/tradepost/app/outgoing"
 	"github.com/tradepost-crm/tradepost/app/template"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/catalog"
 	"github.com/tradepost-crm/tradepost/crm/field"
 	"github.com/tradepost-crm/tradepost/crm/query"
-	"github.com/tradepost-crm/tradepost/internal/i18n"
 	"github.com/tradepost-crm/tradepost/internal/mail"
 	"github.com/tradepost-crm/tradepost/internal/mail/mailhtml"
 )
@@ -78,7 +76,7 @@ func checkDefinition(rd *app.Reader, campaign record) error {
 type composer map[string]*template.Compiled
 
 // compose returns the email for a person, with an unsubscribe link.
-func (c composer) compose(a audience, person record, language, link string) (msg mail.Message, err error) {
+func (c composer) compose(a audience, from outgoing.Sender, person record, language, token string) (msg mail.Message, err error) {
 	if c[language] == nil {
 		t, err := template.Find(a.rd.Reader, a.campaign.Text(field.Template), language)
 		if err != nil {
@@ -96,17 +94,19 @@ func (c composer) compose(a audience, person record, language, link string) (msg
 	if err != nil {
 		return msg, err
 	}
-	label := i18n.SignInTexts(r.Locale.Language()).Say("Unsubscribe")
-	footer := fmt.Sprintf(`<hr><p><a href="%s">%s</a></p>`, html.EscapeString(link), html.EscapeString(label))
-	body := mailhtml.Sanitize(r.HTML) + footer
-	return mail.Message{
-		To:          []string{person.Text(field.Email)},
-		ReplyTo:     a.campaign.Text(field.ReplyTo),
-		Unsubscribe: link,
-		Subject:     r.Subject,
-		HTML:        body,
-		Text:        mailhtml.ToText(body),
-	}, nil
+	msg = mail.Message{
+		To:      []string{person.Text(field.Email)},
+		ReplyTo: a.campaign.Text(field.ReplyTo),
+		Subject: r.Subject,
+		HTML:    mailhtml.Sanitize(r.HTML),
+	}
+	from.AddUnsubscribe(&msg, token, r.Locale.Language())
+	return msg, nil
+}
+
+// senderOf returns the sender of a campaign's emails.
+func senderOf(a *app.App, campaign record) (outgoing.Sender, error) {
+	return outgoing.CompanySender(campaign.rd, a.Env())
 }
 
 // testMessages returns one email for each translation. Their unsubscribe links have no effect.
@@ -125,14 +125,14 @@ func testMessages(rd *app.Reader, campaign record, to string) (out []mail.Messag
 	if len(page.Records) == 0 {
 		return nil, app.Invalid("filter", "no record matches the filter, so there are no values for the test; change the filter")
 	}
-	settings, err := company.MailOf(campaign.rd, rd.App.Env())
+	from, err := senderOf(rd.App, campaign)
 	if err != nil {
 		return nil, err
 	}
 	templates, err := translations(campaign)
 	for _, t := range templates {
 		person := record{rd.Row(page.Records[0]), rd.Reader}
-		msg, err := composer{}.compose(a, person, t.Text(field.Language), settings.BaseURL()+UnsubscribePath+"test")
+		msg, err := composer{}.compose(a, from, person, t.Text(field.Language), "test")
 		if err != nil {
 			return nil, err
 		}

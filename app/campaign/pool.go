@@ -2,12 +2,11 @@ package campaign
 
 import (
 	"context"
-	"regexp"
 	"slices"
 	"sync"
 
 	"github.com/tradepost-crm/tradepost/app"
-	"github.com/tradepost-crm/tradepost/app/company"
+	"github.com/tradepost-crm/tradepost/app/outgoing"
 	"github.com/tradepost-crm/tradepost/app/queue"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/internal/concurrency"
@@ -23,17 +22,16 @@ const (
 
 // A pool is the SMTP connections of one attempt.
 type pool struct {
-	conns    []*mail.Conn
+	conns    []*outgoing.Conn
 	proven   bool // an email has had an answer since the last dial
 	refusals int  // since the last accepted email, without those for unknown recipients
 }
 
 // dial opens connections, which last until ctx ends. One is enough, because a server may limit their number.
-func (p *pool) dial(ctx context.Context, a *app.App) error {
-	smtp, err := company.MailSender(ctx, a)
+func (p *pool) dial(ctx context.Context, a *app.App, from outgoing.Sender) (err error) {
 	for p.proven = false; err == nil && len(p.conns) < maxConnections; {
-		var conn *mail.Conn
-		if conn, err = smtp.Dial(ctx); err == nil {
+		var conn *outgoing.Conn
+		if conn, err = from.Dial(ctx, a); err == nil {
 			p.conns = append(p.conns, conn)
 		}
 	}
@@ -61,7 +59,7 @@ func (p *pool) send(ctx context.Context, b *batch) error {
 	for i, conn := range p.conns {
 		workers.Go(func() {
 			for e := range todo {
-				if sendOne(ctx, conn, b, e); e.outcome == notSent || e.outcome == answerLost {
+				if sendOne(ctx, conn, b, e); e.skipReason == "" && !e.outcome.ConcernsRecipient() {
 					conn.Close()
 					p.conns[i] = nil
 					return
@@ -70,14 +68,14 @@ func (p *pool) send(ctx context.Context, b *batch) error {
 		})
 	}
 	workers.Wait()
-	p.conns = slices.DeleteFunc(p.conns, func(c *mail.Conn) bool { return c == nil })
+	p.conns = slices.DeleteFunc(p.conns, func(c *outgoing.Conn) bool { return c == nil })
 	return p.checkServer(b.emails)
 }
 
 // sendOne checks the consent once more, because a batch can take minutes with a slow server, and sends the email.
-func sendOne(ctx context.Context, conn *mail.Conn, b *batch, e *email) {
+func sendOne(ctx context.Context, conn *outgoing.Conn, b *batch, e *email) {
 	// After a panic, the email may have been sent.
-	defer concurrency.Recover(b.call.App.Env().Logger, func(cause error) { e.outcome, e.err = answerLost, cause })
+	defer concurrency.Recover(b.call.App.Env().Logger, func(cause error) { e.outcome, e.err = mail.AnswerLost, cause })
 	err := queue.Read(ctx, b.call, func(rd *store.Reader) (err error) {
 		e.skipReason, err = checkConsent(rd, e.person, e.To[0], b.purpose)
 		return err
@@ -85,12 +83,10 @@ func sendOne(ctx context.Context, conn *mail.Conn, b *batch, e *email) {
 	switch {
 	case ctx.Err() != nil:
 	case err != nil:
-		e.err = err
-	case e.skipReason != "":
-		e.outcome = withdrawn
-	default:
+		e.skipReason, e.err = "", err
+	case e.skipReason == "":
 		e.err = conn.Send(e.Message)
-		e.outcome = outcomeOf(e.err)
+		e.outcome = mail.OutcomeOf(e.err)
 	}
 }
 
@@ -99,33 +95,25 @@ func (p *pool) checkServer(emails []*email) error {
 	var failure error
 	var refusals []*email
 	for _, e := range emails {
-		p.proven = p.proven || e.outcome == accepted || e.outcome == deferred || e.outcome == refused
+		p.proven = p.proven || e.outcome.ConcernsRecipient()
 		switch {
-		case e.outcome == refused && crm.CodeOf(e.err) == mail.CodeRefused && !mail.IsUnknownRecipient(e.err):
+		case e.outcome == mail.Refused && crm.CodeOf(e.err) == mail.CodeRefused && !mail.IsUnknownRecipient(e.err):
 			refusals = append(refusals, e)
-		case e.err != nil:
+		case e.err != nil && !mail.IsRateLimit(failure):
 			failure = e.err
 		}
 	}
-	if p.refusals += len(refusals); slices.ContainsFunc(emails, func(e *email) bool { return e.outcome == accepted }) {
+	if p.refusals += len(refusals); slices.ContainsFunc(emails, func(e *email) bool { return e.outcome == mail.Accepted }) {
 		p.refusals = 0
 	}
 	switch {
 	case p.refusals >= maxRefusals:
 		for _, e := range refusals {
-			e.outcome = notSent
+			e.outcome = mail.NotSent
 		}
-		return needsReview{withoutAddresses(refusals[0].err)}
+		return needsReview{outgoing.WithoutAddresses(refusals[0].err)}
 	case failure != nil && !p.proven: // on a connection that has worked, the server may only limit the emails per connection
-		return withoutAddresses(failure)
+		return failure
 	}
 	return nil
-}
-
-var addressPattern = regexp.MustCompile(`\S+@\S+`)
-
-// withoutAddresses returns a copy of an SMTP error for the campaign and its job, which must not hold personal data.
-func withoutAddresses(err error) error {
-	problem := app.ErrorOf(err)
-	return &crm.Error{Code: problem.Code, Message: addressPattern.ReplaceAllString(problem.Message, "[address]")}
 }

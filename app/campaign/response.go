@@ -6,6 +6,7 @@ import (
 
 	"github.com/tradepost-crm/tradepost/app"
 	"github.com/tradepost-crm/tradepost/app/channel"
+	"github.com/tradepost-crm/tradepost/app/outgoing"
 	"github.com/tradepost-crm/tradepost/app/queue"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/catalog"
@@ -13,9 +14,6 @@ import (
 	"github.com/tradepost-crm/tradepost/internal/mail/mailparse"
 	"github.com/tradepost-crm/tradepost/store"
 )
-
-// UnsubscribePath is followed by a token in the URL of an unsubscribe link.
-const UnsubscribePath = "/unsubscribe/"
 
 const unsubscribeIntent = "campaign.unsubscribe"
 
@@ -27,7 +25,7 @@ func systemCall(a *app.App) *app.Call {
 // nothing.
 func CheckToken(ctx context.Context, a *app.App, token string) error {
 	return queue.Read(ctx, systemCall(a), func(rd *store.Reader) error {
-		_, _, err := parseToken(rd, token)
+		_, _, err := outgoing.ParseToken(rd, token)
 		return err
 	})
 }
@@ -38,11 +36,11 @@ func Unsubscribe(ctx context.Context, a *app.App, token string) error {
 	var address string
 	var ref crm.RecordRef
 	err := queue.Edit(ctx, systemCall(a), unsubscribeIntent, func(rd *store.Reader, req *crm.Request) (err error) {
-		var c claim
-		if c, address, err = parseToken(rd, token); err != nil {
+		var c outgoing.Claim
+		if c, address, err = outgoing.ParseToken(rd, token); err != nil {
 			return err
 		}
-		member, person, err := recipientOf(rd, c)
+		member, person, err := recipientOf(rd, c.Holder)
 		if person.Exists() {
 			ref = person.Record.Ref()
 		}
@@ -61,9 +59,9 @@ func markOnce(req *crm.Request, member record, field string, now time.Time) {
 	}
 }
 
-// recipientOf returns the member that holds a claim, and its contact or else its lead. Either may no longer exist.
-func recipientOf(rd *store.Reader, c claim) (member, person record, err error) {
-	switch member, err = load(rd, catalog.CampaignMember, c.member); {
+// recipientOf returns a member, and its contact or else its lead. Either may no longer exist.
+func recipientOf(rd *store.Reader, id crm.RecordID) (member, person record, err error) {
+	switch member, err = load(rd, catalog.CampaignMember, id); {
 	case member.Has(field.Contact):
 		person, err = load(rd, catalog.Contact, member.Link(field.Contact))
 	case member.Has(field.Lead):
@@ -78,11 +76,11 @@ type Responses struct{ App *app.App }
 // Record adds ops to req that mark the recipient of an email as replied or, if bounce is not nil, as bounced. It returns
 // the links for the activity of the response, or nil if no campaign sent the email. rd must be a master's unscoped Reader.
 func (r Responses) Record(rd *store.Reader, req *crm.Request, messageID string, bounce *mailparse.Bounce) (channel.Values, error) {
-	c, err := parseMessageID(rd, messageID)
-	if c.member.IsZero() {
+	sent, err := outgoing.Recognize(rd, r.App.Env(), messageID)
+	if sent.Member.IsZero() {
 		return nil, err
 	}
-	member, person, err := recipientOf(rd, c)
+	member, person, err := recipientOf(rd, sent.Member)
 	switch {
 	case err != nil || !member.Exists():
 		return nil, err

@@ -9,12 +9,14 @@ import (
 
 	"github.com/tradepost-crm/tradepost/app"
 	"github.com/tradepost-crm/tradepost/app/channel"
+	"github.com/tradepost-crm/tradepost/app/outgoing"
 	"github.com/tradepost-crm/tradepost/app/queue"
 	"github.com/tradepost-crm/tradepost/client/errcode"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/catalog"
 	"github.com/tradepost-crm/tradepost/crm/field"
 	"github.com/tradepost-crm/tradepost/crm/query"
+	"github.com/tradepost-crm/tradepost/internal/mail"
 	"github.com/tradepost-crm/tradepost/store"
 )
 
@@ -52,7 +54,7 @@ func (s *sender) run(ctx context.Context) error {
 	defer stop()
 	defer s.pool.close()
 	for ctx.Err() == nil && !s.job.Ended() {
-		var b *batch
+		b := new(batch)
 		err := s.job.Save(grace, func(rd *store.Reader, req *crm.Request) (r queue.Result, err error) {
 			b = &batch{call: s.job.Call, start: s.job.Call.App.Now()}
 			if r, err = s.step(rd, req, b); err != nil && errcode.Lookup(app.ErrorOf(err).Code).Status < 500 {
@@ -62,12 +64,12 @@ func (s *sender) run(ctx context.Context) error {
 		})
 		switch {
 		case errors.Is(err, errNotConnected):
-			err = s.pool.dial(grace, s.job.Call.App)
+			err = s.pool.dial(grace, s.job.Call.App, b.from)
 		case err == nil && len(b.emails) > 0:
 			err = s.send(ctx, grace, b)
 		}
 		if err != nil {
-			return s.fail(ctx, err)
+			return s.fail(ctx, b.from, err)
 		}
 	}
 	return ctx.Err()
@@ -102,6 +104,9 @@ func (s *sender) step(rd *store.Reader, req *crm.Request, b *batch) (queue.Resul
 	}
 	a, err := audienceOf(author, campaign)
 	if err != nil {
+		return queue.Result{}, err
+	}
+	if b.from, err = senderOf(s.job.Call.App, campaign); err != nil {
 		return queue.Result{}, err
 	}
 	if !campaign.Has(field.StartedAt) {
@@ -197,17 +202,25 @@ func skipPending(req *crm.Request, campaign record, now time.Time) (queue.Result
 	return queue.Result{Running: len(members) > 0}, err
 }
 
-// send sends a claimed batch, saves the results, and waits as long as the hourly limit requires.
+// send sends a claimed batch, saves the results, and waits as long as the hourly limit requires. It ends the attempt,
+// which closes its connections, if other email is waiting for the server or for the job's slot.
 func (s *sender) send(ctx, grace context.Context, b *batch) error {
 	serverErr := s.pool.send(ctx, b)
 	next := b.nextStart()
 	wait := next.Sub(s.job.Call.App.Now())
+	keepsRunning := wait <= maxIdle
+	if until := b.from.ReservedUntil(s.job.Call.App); until.After(next) && until.After(s.job.Call.App.Now()) {
+		next, keepsRunning = until, false
+	}
+	if s.job.SlotWanted() {
+		keepsRunning = false
+	}
 	err := s.job.Save(grace, func(rd *store.Reader, req *crm.Request) (queue.Result, error) {
 		campaign, err := load(rd, catalog.Campaign, s.work.Source)
 		if serverErr == nil && campaign.Has(field.LastError) {
 			campaign.patch(req, channel.Values{field.LastError: {}})
 		}
-		return queue.Result{Running: wait <= maxIdle || serverErr != nil, ContinueAt: next}, errors.Join(err, b.save(rd, req))
+		return queue.Result{Running: keepsRunning || serverErr != nil, ContinueAt: next}, errors.Join(err, b.save(rd, req))
 	})
 	if err != nil || serverErr != nil || s.job.Ended() {
 		return cmp.Or(err, serverErr)
@@ -221,15 +234,19 @@ func (s *sender) send(ctx, grace context.Context, b *batch) error {
 
 // fail shows the cause on the campaign. It then pauses the campaign, or retries without a limit on the attempts, because
 // an outage must not cost any recipient their email.
-func (s *sender) fail(ctx context.Context, cause error) error {
+func (s *sender) fail(ctx context.Context, from outgoing.Sender, cause error) error {
 	return s.job.Save(ctx, func(rd *store.Reader, req *crm.Request) (queue.Result, error) {
 		campaign, err := load(rd, catalog.Campaign, s.work.Source)
 		if jobKey(campaign) != s.work.Key {
 			return queue.Result{}, err
 		}
-		v := channel.Values{field.LastError: errorValue(cause)}
-		r := queue.Result{Err: cause, RetryAfter: 5 * time.Second << min(s.job.Failures(), 6)}
+		r := queue.Result{Err: outgoing.WithoutAddresses(cause), RetryAfter: outgoing.RetryDelay(s.job.ErrorsInRow())}
+		if r.Postponed = mail.IsRateLimit(cause); r.Postponed { // other email gets the next quota first
+			r.RetryAfter = max(r.RetryAfter, from.ReservedUntil(s.job.Call.App).Sub(s.job.Call.App.Now()))
+		}
+		v := channel.Values{field.LastError: errorValue(r.Err)}
 		if _, ok := errors.AsType[needsReview](cause); ok {
+			v[field.LastError] = errorValue(cause)
 			v[field.Status], v[field.Checksum], r.RetryAfter = crm.ChoiceValue(paused), crm.Value{}, 0
 			s.job.Call.App.AlertDisabled(req, fmt.Sprintf("the campaign %q was paused. Its page shows why", campaign.Text(field.Name)))
 		}

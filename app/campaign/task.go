@@ -1,7 +1,6 @@
 package campaign
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"strings"
@@ -10,7 +9,7 @@ import (
 
 	"github.com/tradepost-crm/tradepost/app"
 	"github.com/tradepost-crm/tradepost/app/channel"
-	"github.com/tradepost-crm/tradepost/app/company"
+	"github.com/tradepost-crm/tradepost/app/outgoing"
 	"github.com/tradepost-crm/tradepost/app/queue"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/access"
@@ -118,9 +117,10 @@ func asAuthor(a *app.App, campaign record, field string) (*app.Reader, error) {
 	return &app.Reader{Reader: rd, Call: call}, err
 }
 
-// runTest sends a test. A failure is shown to the user instead of retried.
+// runTest sends a test. A failure other than a rate limit is shown to the user instead of retried.
 func runTest(ctx context.Context, job *queue.Attempt, id crm.RecordID) error {
 	var to string
+	var from outgoing.Sender
 	var messages []mail.Message
 	failure := queue.Read(ctx, job.Call, func(rd *store.Reader) error {
 		campaign, err := load(rd, catalog.Campaign, id)
@@ -132,19 +132,29 @@ func runTest(ctx context.Context, job *queue.Attempt, id crm.RecordID) error {
 			messages, err = testMessages(author, campaign, to)
 		}
 		if err == nil {
+			from, err = senderOf(job.Call.App, campaign)
+		}
+		if err == nil {
 			err = author.AuditSend()
 		}
 		return err
 	})
-	smtp, err := company.MailSender(ctx, job.Call.App)
-	for failure = cmp.Or(failure, err); failure == nil && len(messages) > 0; messages = messages[1:] {
-		failure = smtp.Send(ctx, messages[0])
+	if failure == nil {
+		failure = from.SendOnce(ctx, job, messages, nil)
+	}
+	result := from.JobResult(job, failure)
+	if !result.Postponed {
+		result.RetryAfter = 0
 	}
 	return job.Save(ctx, func(rd *store.Reader, req *crm.Request) (queue.Result, error) {
 		campaign, err := load(rd, catalog.Campaign, id)
 		if campaign.Text(field.TestTo) == to {
-			campaign.patch(req, channel.Values{field.TestTo: {}, field.LastError: errorValue(failure)})
+			v := channel.Values{field.LastError: errorValue(failure)}
+			if !result.Postponed {
+				v[field.TestTo] = crm.Value{}
+			}
+			campaign.patch(req, v)
 		}
-		return queue.Result{Err: failure}, err
+		return result, err
 	})
 }

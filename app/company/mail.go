@@ -89,11 +89,11 @@ func CheckMail(ctx context.Context, a *app.App) error {
 	return cmp.Or(err, m.Ready())
 }
 
-// CheckLink returns the error with which [SendLink] would fail before it connects.
+// CheckLink returns the error of [ReadMail] or [Mail.LinkBase].
 func CheckLink(ctx context.Context, a *app.App, kind mail.Kind) error {
 	m, err := ReadMail(ctx, a)
 	if err == nil {
-		_, err = m.linkBase(kind)
+		_, err = m.LinkBase(kind)
 	}
 	return err
 }
@@ -161,8 +161,8 @@ func (m Mail) nodeURL() string {
 	return address
 }
 
-// linkBase returns the start of the link in an email, or an error if this node cannot send one that works.
-func (m Mail) linkBase(kind mail.Kind) (string, error) {
+// LinkBase returns the start of the link in an email, or an error if this node cannot send one that works.
+func (m Mail) LinkBase(kind mail.Kind) (string, error) {
 	base := m.BaseURL()
 	if kind == mail.Welcome || kind == mail.SignIn { // the credentials of customers are not replicated
 		base = m.nodeURL()
@@ -244,29 +244,7 @@ func MailSender(ctx context.Context, a *app.App) (*mail.Sender, error) {
 	return m.Sender(ctx, a)
 }
 
-// SendLink emails a link to a path, in the company's name. The error has mail.CodeUnavailable if the node has no mail
-// server.
-func SendLink(ctx context.Context, a *app.App, kind mail.Kind, to app.Recipient, path string) error {
-	m, err := ReadMail(ctx, a)
-	if err != nil {
-		return err
-	}
-	sender, err := m.Sender(ctx, a)
-	if err != nil {
-		return err
-	}
-	base, err := m.linkBase(kind)
-	if err != nil {
-		return err
-	}
-	return m.sendLink(ctx, sender, kind, to, base+path)
-}
-
-func (m Mail) sendLink(ctx context.Context, sender *mail.Sender, kind mail.Kind, to app.Recipient, link string) error {
-	name := cmp.Or(m.company, m.From().Name, mail.Domain(sender.From))
-	msg, err := mail.Compose(kind, to.Email, mail.TemplateData{Company: name, Name: to.Name, Link: link}, to.Language)
-	if err != nil {
-		return err
-	}
-	return sender.Send(ctx, msg)
+// Company returns the name by which emails refer to the company.
+func (m Mail) Company() string {
+	return cmp.Or(m.company, m.From().Name, mail.Domain(m.From().Address))
 }

@@ -27,9 +27,12 @@ func GetMailServer(ctx context.Context, c *app.Call, _ app.None) (api.MailServer
 	return api.MailServerStatus{MailServer: m.server, WebAddress: m.webAddress, NodeAddress: m.env.Mail.WebAddress, Provider: m.usesProvider()}, err
 }
 
+// A TestSender sends a test email with settings that are not saved yet.
+type TestSender func(context.Context, Mail, *mail.Sender, app.Recipient) error
+
 // SetMailServer replaces the company's SMTP server. If the input is invalid or its test email fails, the error has
 // crm.CodeInvalid and the previous settings stay in effect.
-func SetMailServer(ctx context.Context, c *app.Call, in api.MailServerInput) (out api.MailServerStatus, err error) {
+func SetMailServer(ctx context.Context, c *app.Call, in api.MailServerInput, send TestSender) (out api.MailServerStatus, err error) {
 	m, err := ReadMail(ctx, c.App)
 	if err != nil {
 		return out, err
@@ -46,7 +49,7 @@ func SetMailServer(ctx context.Context, c *app.Call, in api.MailServerInput) (ou
 		return out, err
 	}
 	if in.TestTo != "" {
-		if err := sendTest(ctx, c.App, m, &in.MailSecrets, app.Recipient{Email: in.TestTo, Name: in.TestTo, Language: c.Languages}); err != nil {
+		if err := sendTest(ctx, send, c.App, m, &in.MailSecrets, app.Recipient{Email: in.TestTo, Name: in.TestTo, Language: c.Languages}); err != nil {
 			return out, err
 		}
 	}
@@ -112,14 +115,14 @@ func checkSecrets(in api.MailServerInput) error {
 }
 
 // sendTest returns an error that names the setting to correct.
-func sendTest(ctx context.Context, a *app.App, m Mail, secrets *api.MailSecrets, to app.Recipient) error {
+func sendTest(ctx context.Context, send TestSender, a *app.App, m Mail, secrets *api.MailSecrets, to app.Recipient) error {
 	ctx, cancel := context.WithTimeout(ctx, testTimeout)
 	defer cancel()
 	sender, err := m.senderWith(ctx, a, secrets)
 	if err != nil {
 		return app.Invalid("token_url", "the OAuth provider issued no token, so nothing was saved (%s)", app.ErrorOf(err).Message)
 	}
-	if err = m.sendLink(ctx, sender, mail.Test, to, m.BaseURL()); err == nil {
+	if err = send(ctx, m, sender, to); err == nil {
 		return nil
 	}
 	switch reason := mail.Reason(err); {
@@ -127,6 +130,8 @@ func sendTest(ctx context.Context, a *app.App, m Mail, secrets *api.MailSecrets,
 		return app.Invalid("test_to", "%q is not an email address", app.Truncate(to.Email))
 	case crm.CodeOf(err) == egress.CodeRefused:
 		return app.Invalid("server", "this server is in a network that may not be used; enter a mail server with a public address")
+	case mail.IsRateLimit(err):
+		return app.Invalid("server", "the mail server's sending limit is reached, so nothing was saved; try again later (%s)", reason)
 	case mail.IsLoginFailure(err):
 		return app.Invalid("password", "the mail server refused the sign-in, so nothing was saved; check the username and the password (%s)", reason)
 	case crm.CodeOf(err) == mail.CodeRefused:

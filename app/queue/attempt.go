@@ -5,7 +5,9 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"slices"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"github.com/tradepost-crm/tradepost/app"
@@ -35,9 +37,10 @@ type Attempt struct {
 	Call   *app.Call // makes the attempt's edits; a Handler may set another actor that needs no authorization
 	Intent string    // of those edits
 
-	masters Masters
-	start   time.Time
-	ended   bool
+	masters    Masters
+	start      time.Time
+	ended      bool
+	slotWanted *atomic.Bool // see Runner
 }
 
 // A Result is the state of a job at a checkpoint or after an attempt.
@@ -51,6 +54,7 @@ type Result struct {
 	ContinueAt time.Time     // without an error: when to run the job again; zero: it is done
 	Err        error         // why the attempt failed
 	RetryAfter time.Duration // after an error: when to run the job again; 0: it has failed
+	Postponed  bool          // the error only says why the job waits, and does not count as a failure
 	Canceled   bool          // the job is no longer needed
 
 	hold *hold // replaces all other fields
@@ -69,6 +73,21 @@ func (a *Attempt) Checkpoint(ctx context.Context, r Result) error {
 
 // Ended reports whether a result other than a checkpoint has been saved.
 func (a *Attempt) Ended() bool { return a.ended }
+
+// SlotWanted reports whether the job of an urgent [Task] is due while [Runner.MaxRunning] is reached. It is true for only one of the
+// attempts that ask, which should end and continue later.
+func (a *Attempt) SlotWanted() bool { return a.slotWanted.Swap(false) }
+
+// ErrorsInRow returns the number of the latest attempts that failed or were postponed, up to [MaxAttemptsKept].
+func (a *Attempt) ErrorsInRow() (n int) {
+	for _, attempt := range slices.Backward(a.ToAPI().Attempts) {
+		if attempt.Error == "" {
+			break
+		}
+		n++
+	}
+	return n
+}
 
 // Save commits the ops that build adds, and the result that it returns, in one edit. It calls build again after a failed
 // guard or during a failover. The attempt keeps its slot meanwhile, so a master without a quorum does not
@@ -145,6 +164,9 @@ func (a *Attempt) valuesAfter(r Result, now time.Time) Values {
 		text := r.Err.Error()
 		attempt.Error = strings.ToValidUTF8(text[:min(len(text), maxErrorBytes)], "")
 		v[crm.JobFailures] = crm.IntegerValue(int64(a.Failures() + 1))
+		if r.Postponed {
+			v[crm.JobFailures] = a.Value(crm.JobFailures)
+		}
 	}
 	attempts := append(a.ToAPI().Attempts, attempt)
 	v[crm.JobAttempts] = crm.TextValue(string(JSON(attempts[max(0, len(attempts)-MaxAttemptsKept):])))

@@ -218,3 +218,8 @@ func Find(rd *store.Reader, f Filter) (page store.Page, err error) {
 func IDForEvent(group crm.RecordID, ev store.Event) crm.RecordID {
 	return group.Derive(fmt.Sprint(uint64(ev.Rev), uint64(ev.At), ev.Record.Entity, ev.Record.ID))
 }
+
+// Unchanged returns a guard that fails if a field no longer has its value in r.
+func Unchanged(r *crm.Record, f crm.FieldID) crm.Guard {
+	return crm.Guard{Kind: crm.GuardEquals, Entity: r.Entity, Record: r.ID, Field: f, Value: r.Value(f)}
+}

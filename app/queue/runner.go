@@ -61,13 +61,14 @@ type Runner struct {
 	// PollInterval is the time between checks for new and due jobs. 0 means one second. Set it before Run.
 	PollInterval time.Duration
 
-	active   atomic.Int64 // number of running jobs
-	app      *app.App
-	masters  Masters
-	handlers []Handler
-	tasks    []Task
-	services []Service
-	attempts *prometheus.CounterVec
+	active     atomic.Int64 // number of running jobs
+	slotWanted atomic.Bool  // the last poll found no slot for an urgent job
+	app        *app.App
+	masters    Masters
+	handlers   []Handler
+	tasks      []Task
+	services   []Service
+	attempts   *prometheus.CounterVec
 
 	// Owned by the goroutine that calls Run:
 	running     map[crm.RecordID]map[crm.RecordID]context.CancelFunc // by group and job
@@ -267,15 +268,28 @@ func (r *Runner) stopCanceled(rd *store.Reader) error {
 }
 
 func (r *Runner) startTasks(s state) (err error) {
+	r.slotWanted.Store(false)
 	for _, t := range r.tasks {
 		if t.Outbound && s.paused != "" {
 			continue
 		}
 		if r.assignment != nil {
-			err = errors.Join(err, r.startDue(r.assignment, t.Run, t.group()))
+			err = errors.Join(err, r.startDue(r.assignment, t.Run, t.group()), r.requestSlot(r.assignment, t))
 		}
 	}
 	return err
+}
+
+// requestSlot asks for a slot if an urgent task has a due job and none that is running.
+func (r *Runner) requestSlot(ctx context.Context, t Task) error {
+	if !t.Urgent || len(r.running[t.group()]) > 0 || r.hasFreeSlot(t.group()) {
+		return nil
+	}
+	return Read(ctx, r.call(), func(rd *store.Reader) error {
+		page, err := Find(rd, Filter{Group: t.group(), State: api.QueuedWaiting, Until: r.app.Now(), Limit: 1})
+		r.slotWanted.CompareAndSwap(false, len(page.Records) > 0)
+		return err
+	})
 }
 
 // stepHandlers queues new jobs, which causes another step, and optionally starts the due ones.
@@ -423,7 +437,7 @@ func (r *Runner) start(ctx context.Context, run func(context.Context, *Attempt) 
 
 // attempt runs a job and frees its slot.
 func (r *Runner) attempt(ctx context.Context, run func(context.Context, *Attempt) error, j Job) {
-	a := &Attempt{Job: j, Call: r.call(), Intent: "job.attempt", masters: r.masters, start: r.app.Now()}
+	a := &Attempt{Job: j, Call: r.call(), Intent: "job.attempt", masters: r.masters, start: r.app.Now(), slotWanted: &r.slotWanted}
 	err := r.app.Env().Background.Do(ctx, j.asWork(), func(ctx context.Context) error { return run(ctx, a) })
 	if err != nil && !a.ended {
 		a.Call, a.Intent = r.call(), "job.attempt"

@@ -26,6 +26,7 @@ type Task struct {
 	Kind     string
 	Interval time.Duration // between scans; 0: every second
 	Outbound bool          // its jobs have effects outside the cluster, so they wait while the queue is paused
+	Urgent   bool          // long jobs give up their slot for its jobs; see [Attempt.SlotWanted]
 	Serial   bool          // there is no scan while one of its jobs is waiting or running
 	// NewScanner is called when this master gets the queue, and after an error. A Scanner can therefore assume that all
 	// the work that it has returned is queued.

@@ -271,7 +271,7 @@ func (s *Service) mailReport(ctx context.Context, sched schedule) (d delivery, e
 		return d, err
 	}
 	for _, email := range emails {
-		sendErr := sender.Send(ctx, email)
+		sendErr := mail.Send(ctx, sender, email)
 		if err = cmp.Or(err, sendErr); sendErr == nil {
 			d.sent++
 		} else if mail.MayBeDelivered(sendErr) {

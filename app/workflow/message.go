@@ -214,7 +214,7 @@ func sendOnce(ctx context.Context, a *queue.Attempt, x *execution, emails map[re
 		if err := save(); err != nil {
 			return err
 		}
-		err := sender.Send(ctx, emails[r])
+		err := mail.Send(ctx, sender, emails[r])
 		if err == nil {
 			x.state.Mail[key] = mailSent
 		} else if !mail.MayBeDelivered(err) {

@@ -71,11 +71,13 @@ func activity() *crm.Entity {
 			text(94, "references", "References", maxBytes(2000)), // message IDs, separated by spaces
 			text(95, "blind_copies", "Bcc", maxBytes(4000)),
 			email(96, "mailbox", "Mailbox"),
-			choice(97, "automatic", "Automatic message", options("auto_reply", "bounce", "bulk")),
+			choice(97, "automatic", "Automatic message", options("auto_reply", "bounce", "bulk", "generated")),
 			link(98, "quote", "Quote", "quote"),
 			link(99, "invoice", "Invoice", "invoice"),
 			email(110, "reply_to", "Reply to"),
 			yesNo(115, "authentication_failed", "Sender authentication failed"),
+			yesNo(150, "marketing", "Marketing email"),
+			text(151, "purpose", "Consent purpose", maxBytes(255)), // that a marketing email needs
 
 			// Fields of the calls that a phone line reports.
 			choice(105, "call_status", "Call status"),

@@ -53,13 +53,13 @@ func TestSend_OAuthAndDKIM(t *testing.T) {
 		Unsubscribe: "https://example.com/unsubscribe/x",
 		Attachments: []Attachment{{Name: "a\r\nX-Injected: 1", Type: "text/plain\r\nX-Injected: 1", Data: []byte("x")}},
 	}
-	if err := s.Send(t.Context(), msg); crm.CodeOf(err) != CodeUnavailable || strings.Contains(err.Error(), "internal page") {
+	if err := Send(t.Context(), s, msg); crm.CodeOf(err) != CodeUnavailable || strings.Contains(err.Error(), "internal page") {
 		t.Errorf("wrong client secret: got %v", err)
 	}
 	s.PasswordFile = password(t, "s3cret")
 	for from, want := range map[string]int{"": 1, "Ana <ana@sales.example.com>": 1, "eve@notexample.com": 0} {
 		msg.From = from
-		if err := s.Send(t.Context(), msg); err != nil {
+		if err := Send(t.Context(), s, msg); err != nil {
 			t.Fatal(err)
 		}
 		raw := sink.Next(t).Raw

@@ -78,9 +78,9 @@ type Sender struct {
 	implicitTLSPort int                          // overrides the default of 465, for tests
 }
 
-// Send delivers one email on a connection of its own. It returns the errors of [Sender.Dial] and [Conn.Send].
-func (s *Sender) Send(ctx context.Context, msg Message) error {
-	c, err := s.Dial(ctx)
+// Send delivers one email on a connection of its own. It returns the errors of [Dial] and [Conn.Send].
+func Send(ctx context.Context, s *Sender, msg Message) error {
+	c, err := Dial(ctx, s)
 	if err != nil {
 		return err
 	}
@@ -99,7 +99,7 @@ type Conn struct {
 
 // Dial opens a session, which lasts until it is closed or ctx ends. The error has code [CodeUnavailable], or
 // [egress.CodeRefused] if the server's address is not allowed.
-func (s *Sender) Dial(ctx context.Context) (*Conn, error) {
+func Dial(ctx context.Context, s *Sender) (*Conn, error) {
 	ctx, abort := context.WithCancel(ctx)
 	defer time.AfterFunc(connectTimeout, abort).Stop()
 	c := &Conn{sender: s, abort: abort}
@@ -140,7 +140,7 @@ func (c *Conn) Send(msg Message) error {
 	if err = c.client.Send(m); err == nil || m.IsDelivered() { // an error after the server has accepted the email does not matter
 		return nil
 	}
-	if sendErr, ok := errors.AsType[*gomail.SendError](err); ok && !sendErr.IsTemp() && sendErr.ErrorCode() >= 500 {
+	if sendErr, ok := errors.AsType[*gomail.SendError](err); ok && !sendErr.IsTemp() && sendErr.ErrorCode() >= 500 && !saysRateLimit(err.Error()) {
 		reason := "the mail server rejected the email: " + oneLine(err)
 		return &crm.Error{Code: CodeRefused, Op: "send mail", Item: strings.Join(msg.To, ", "), Message: reason, Err: err}
 	}
@@ -178,6 +178,9 @@ func (c *Conn) Close() {
 func (s *Sender) unavailable(err error) error {
 	if crmErr, ok := errors.AsType[*crm.Error](err); ok {
 		return crmErr
+	}
+	if saysRateLimit(err.Error()) {
+		return &crm.Error{Code: CodeUnavailable, Op: "send mail", Item: s.Server, Message: RateLimitNote + ": " + oneLine(err), Err: rateLimitError{err}}
 	}
 	return &crm.Error{Code: CodeUnavailable, Op: "send mail", Item: s.Server, Message: "the email was not sent: " + oneLine(err), Err: err}
 }

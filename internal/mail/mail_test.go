@@ -51,7 +51,7 @@ func TestSend(t *testing.T) {
 		Text:        "Dobrý deň,\n\n.\nBye",
 		Attachments: []Attachment{{Name: "faktúra.pdf", Type: "application/pdf", Data: []byte("%PDF")}},
 	}
-	if err := s.Send(t.Context(), msg); err != nil {
+	if err := Send(t.Context(), s, msg); err != nil {
 		t.Fatal(err)
 	}
 	got := sink.Next(t)
@@ -73,7 +73,7 @@ func TestSend(t *testing.T) {
 		"a@example.com, b@example.com":               crm.CodeInvalid,
 		"a@example.com\r\nRCPT TO:<eve@example.com>": crm.CodeInvalid,
 	} {
-		if err := s.Send(t.Context(), Message{To: []string{to}, Subject: "x", Text: "x"}); crm.CodeOf(err) != code {
+		if err := Send(t.Context(), s, Message{To: []string{to}, Subject: "x", Text: "x"}); crm.CodeOf(err) != code {
 			t.Errorf("to %q: %v", to, err)
 		}
 	}
@@ -86,12 +86,12 @@ func TestSend(t *testing.T) {
 	} {
 		other := &Sender{Settings: s.Settings, AllowedNetworks: loopback, RootCAs: roots}
 		misconfigure(other)
-		if err := other.Send(t.Context(), msg); crm.CodeOf(err) != CodeUnavailable || strings.Contains(err.Error(), "guess") {
+		if err := Send(t.Context(), other, msg); crm.CodeOf(err) != CodeUnavailable || strings.Contains(err.Error(), "guess") {
 			t.Errorf("%s: %v", name, err)
 		}
 	}
 	other := &Sender{Settings: s.Settings, RootCAs: roots}
-	if err := other.Send(t.Context(), msg); crm.CodeOf(err) != egress.CodeRefused {
+	if err := Send(t.Context(), other, msg); crm.CodeOf(err) != egress.CodeRefused {
 		t.Errorf("a private network: %v", err)
 	}
 	if sink.UnreadCount() != 0 {
@@ -106,7 +106,7 @@ func TestSend_ImplicitTLS(t *testing.T) {
 	port := netip.MustParseAddrPort(sink.Addr).Port()
 	settings := Settings{Server: sink.Addr, From: "service@example.com", User: "post", PasswordFile: password(t, "s3cret")}
 	s := &Sender{Settings: settings, AllowedNetworks: loopback, RootCAs: roots, implicitTLSPort: int(port)}
-	if err := s.Send(t.Context(), Message{To: []string{"ana@example.com"}, Subject: "x", Text: "x"}); err != nil {
+	if err := Send(t.Context(), s, Message{To: []string{"ana@example.com"}, Subject: "x", Text: "x"}); err != nil {
 		t.Fatal(err)
 	}
 	if !sink.Next(t).TLS {
@@ -117,7 +117,7 @@ func TestSend_ImplicitTLS(t *testing.T) {
 func TestSend_Plain(t *testing.T) {
 	sink := smtpsink.New(t, nil, false, nil)
 	s := &Sender{Settings: Settings{Server: sink.Addr, From: "service@example.com", Plain: true}, AllowedNetworks: loopback}
-	if err := s.Send(t.Context(), Message{To: []string{"ana@example.com"}, Subject: "x", Text: "x"}); err != nil {
+	if err := Send(t.Context(), s, Message{To: []string{"ana@example.com"}, Subject: "x", Text: "x"}); err != nil {
 		t.Fatal(err)
 	}
 	if sink.Next(t).TLS {
@@ -197,7 +197,7 @@ func FuzzReplies(f *testing.F) {
 			}
 		})
 		s := &Sender{Settings: Settings{Server: ln.Addr().String(), Plain: true, From: "a@a.example"}, AllowedNetworks: loopback}
-		err := s.Send(t.Context(), Message{To: []string{"b@b.example"}, Text: "Hello"})
+		err := Send(t.Context(), s, Message{To: []string{"b@b.example"}, Text: "Hello"})
 		if endless := start == "" && repeated == "220-x\r\n"; endless && Reason(err) != errReplyTooLarge.Error() {
 			t.Errorf("got %.200v", err)
 		} else if err != nil && len(err.Error()) > 8*maxReplyBytes {

@@ -53,5 +53,8 @@ func Compose(kind Kind, to string, data TemplateData, preferred ...string) (Mess
 		return Message{}, fmt.Errorf("render %s email: %w", kind, err)
 	}
 	subject, text, _ := strings.Cut(b.String(), "\n\n")
-	return Message{To: []string{to}, Subject: subject, Text: text}, nil
+	p := page{Company: data.Company, Language: base.String(), Link: data.Link, Button: subject}
+	p.Paragraphs = strings.Split(strings.TrimSpace(text), "\n\n")
+	html, err := p.render()
+	return Message{To: []string{to}, Subject: subject, Text: text, HTML: html}, err
 }

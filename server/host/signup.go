@@ -100,8 +100,8 @@ func (s *signUp) sendLink(r *http.Request, f signUpForm) error {
 }
 
 func (s *signUp) send(ctx context.Context, msg mail.Message) error {
-	sender := mail.Sender{Settings: s.host.settings.Host.Mail, AllowedNetworks: config.AllNetworks}
-	if err := sender.Send(ctx, msg); err != nil {
+	sender := &mail.Sender{Settings: s.host.settings.Host.Mail, AllowedNetworks: config.AllNetworks}
+	if err := mail.Send(ctx, sender, msg); err != nil {
 		s.host.env.Logger.Warn("failed to send a sign-up email", "error", err)
 		return &crm.Error{Code: crm.CodeUnavailable, Message: "we could not send the email; check the address, or try again later"}
 	}

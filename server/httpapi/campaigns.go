@@ -6,12 +6,13 @@ import (
 
 	"github.com/tradepost-crm/tradepost/app"
 	"github.com/tradepost-crm/tradepost/app/campaign"
+	"github.com/tradepost-crm/tradepost/app/outgoing"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/internal/i18n"
 )
 
 // unsubscribePattern accepts requests from any origin, such as a webmail client. Its token is the only credential.
-const unsubscribePattern = "POST " + campaign.UnsubscribePath + "{token}"
+const unsubscribePattern = "POST " + outgoing.UnsubscribePath + "{token}"
 
 // campaignRoutes returns the operations that a campaign has in addition to those of every record.
 func campaignRoutes() []route {

@@ -13,8 +13,8 @@ import (
 	"strings"
 
 	"github.com/tradepost-crm/tradepost/app"
-	"github.com/tradepost-crm/tradepost/app/campaign"
 	"github.com/tradepost-crm/tradepost/app/company"
+	"github.com/tradepost-crm/tradepost/app/outgoing"
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/internal/auth"
@@ -46,8 +46,8 @@ func (s *Server) pageRoutes() []route {
 		webPage("GET /api/reference", app.AuditDenials, s.staticFileHandler("reference.html", "text/html; charset=utf-8")),
 		webPage("GET /api/reference.js", app.AuditDenials, s.staticFileHandler("reference.js", "text/javascript; charset=utf-8")),
 		webPage("GET /api/reference.css", app.AuditDenials, s.staticFileHandler("reference.css", "text/css; charset=utf-8")),
-		webPage("GET "+campaign.UnsubscribePath+"page.css", app.AuditDenials, s.staticFileHandler("page.css", "text/css; charset=utf-8")),
-		webPage("GET "+campaign.UnsubscribePath+"{token}", app.AuditDenials, s.unsubscribePage),
+		webPage("GET "+outgoing.UnsubscribePath+"page.css", app.AuditDenials, s.staticFileHandler("page.css", "text/css; charset=utf-8")),
+		webPage("GET "+outgoing.UnsubscribePath+"{token}", app.AuditDenials, s.unsubscribePage),
 		webPage(unsubscribePattern, app.AuditDenials, s.unsubscribePage),
 	}
 	if s.cfg.Web != nil {

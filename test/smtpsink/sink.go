@@ -37,6 +37,7 @@ type Email struct {
 	Header   mail.Header
 	Subject  string // decoded
 	Text     string
+	HTML     string
 	Files    map[string]string // attachments by file name, still transfer-encoded
 }
 
@@ -192,6 +193,12 @@ func (email *Email) readBody(m *mail.Message) error {
 				return err
 			}
 			email.Files[name] = string(text)
+		} else if media := p.Header.Get("Content-Type"); strings.HasPrefix(media, "multipart/") {
+			if err := email.readBody(&mail.Message{Header: mail.Header(p.Header), Body: bytes.NewReader(text)}); err != nil {
+				return err
+			}
+		} else if strings.HasPrefix(media, "text/html") {
+			email.HTML = string(text)
 		} else {
 			email.Text = strings.ReplaceAll(string(text), "\r\n", "\n")
 		}

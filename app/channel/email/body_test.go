@@ -6,6 +6,8 @@ import (
 	"math/rand/v2"
 	"strings"
 	"testing"
+
+	"github.com/tradepost-crm/tradepost/app/channel"
 )
 
 func TestFitBody(t *testing.T) {
@@ -20,14 +22,14 @@ func TestFitBody(t *testing.T) {
 		"control character": {"Hi", "<p>Hi&#1;</p>", "Hi", "<p>Hi</p>", ""},
 		"long twice":        {long, "<p>" + long + "</p>", long, "", noteUnformatted},
 		"stub":              {"See HTML", strings.Repeat("<b></b>", 9000) + long, "See HTML\n\n" + long, "", noteUnformatted},
-		"too long":          {strings.Repeat("東", maxBody), "", strings.Repeat("東", maxBody/3), "", noteCut},
+		"too long":          {strings.Repeat("東", channel.MaxBody), "", strings.Repeat("東", channel.MaxBody/3), "", noteCut},
 	} {
 		if b := fitBody(c.text, c.html); b.text != c.wantText || b.html != c.wantHTML || b.note != c.wantNote || b.images != nil {
 			t.Errorf("%s: got %d bytes of text, HTML %.60q, note %q and %d images", name, len(b.text), b.html, b.note, len(b.images))
 		}
 	}
 	// A character of base64 holds six bits.
-	if b := fitBody(noise, ""); b.note != noteCut || len(b.text) < maxCompressedBody || len(b.text)*6/8 > maxCompressedBody {
+	if b := fitBody(noise, ""); b.note != noteCut || len(b.text) < channel.MaxCompressedBody || len(b.text)*6/8 > channel.MaxCompressedBody {
 		t.Errorf("random text: got %d bytes and note %q", len(b.text), b.note)
 	}
 	b := fitBody("Hi", `<img alt="Plan" src="data:image/png;base64,`+noise+`">Hi`)

@@ -3,17 +3,14 @@ package email
 import (
 	"cmp"
 	"context"
-	"maps"
-	netmail "net/mail"
 	"slices"
 	"strings"
-	"time"
-	"unicode"
 
 	"github.com/tradepost-crm/tradepost/app"
 	"github.com/tradepost-crm/tradepost/app/channel"
 	"github.com/tradepost-crm/tradepost/app/channel/document"
 	"github.com/tradepost-crm/tradepost/app/company"
+	"github.com/tradepost-crm/tradepost/app/outgoing"
 	"github.com/tradepost-crm/tradepost/app/queue"
 	"github.com/tradepost-crm/tradepost/app/records"
 	"github.com/tradepost-crm/tradepost/app/template"
@@ -24,9 +21,6 @@ import (
 	"github.com/tradepost-crm/tradepost/internal/mail/mailhtml"
 	"github.com/tradepost-crm/tradepost/store"
 )
-
-// maxRecipients limits an email. Larger mailings are campaigns, which check consent.
-const maxRecipients = 50
 
 // A Composer writes email at any node.
 type Composer struct {
@@ -48,10 +42,6 @@ func findRecord(rd *store.Reader, entity, id string) (*crm.Entity, *crm.Record, 
 		return nil, nil, err
 	}
 	return app.LiveRecord(rd, entity, parsed)
-}
-
-func isEmail(rd *store.Reader, r *crm.Record) bool {
-	return r.Entity == catalog.Activity && rd.Row(r).Text(field.Kind) == "email"
 }
 
 // Compose proposes the sender, the recipient and the text of an email about a record. It changes nothing.
@@ -99,7 +89,7 @@ func Compose(ctx context.Context, c *app.Call, in ComposeInput) (out api.EmailDr
 		for _, box := range boxes.Items {
 			ours = append(ours, box.Address)
 		}
-		if isEmail(rd, r) {
+		if channel.IsEmail(rd, r) {
 			addReply(&out, rd, r, in.ReplyAll, c.Actor, ours)
 		} else if e.ID == catalog.Case && len(out.To) == 0 {
 			first, err := firstReceived(rd, r.ID)
@@ -156,7 +146,7 @@ func firstReceived(rd *store.Reader, supportCase crm.RecordID) (first *crm.Recor
 		if err != nil {
 			return nil, err
 		}
-		received := isEmail(rd, r) && rd.Row(r).Text(field.Direction) == "in" && rd.Row(r).Text(field.Automatic) != "bounce"
+		received := channel.IsEmail(rd, r) && rd.Row(r).Text(field.Direction) == "in" && rd.Row(r).Text(field.Automatic) != "bounce"
 		if received && (first == nil || r.Value(crm.FieldCreatedAt).Time().Before(first.Value(crm.FieldCreatedAt).Time())) {
 			first = r
 		}
@@ -168,8 +158,8 @@ func firstReceived(rd *store.Reader, supportCase crm.RecordID) (first *crm.Recor
 // choose. Nothing authenticates Reply-To, so it is the default only if the sender is one of our own addresses.
 func replyAddress(rd *store.Reader, r *crm.Record, ours []string) (to []string, alternative string) {
 	row := rd.Row(r)
-	isSender := func(address string) bool { return involves(rd, r, address, field.Sender) }
-	sender, replyTo := splitAddresses(row.Value(field.Sender)), row.Text(field.ReplyTo)
+	isSender := func(address string) bool { return channel.Involves(rd, r, address, field.Sender) }
+	sender, replyTo := channel.SplitAddresses(row.Value(field.Sender)), row.Text(field.ReplyTo)
 	switch {
 	case replyTo == "" || isSender(replyTo):
 		return sender, ""
@@ -182,7 +172,7 @@ func replyAddress(rd *store.Reader, r *crm.Record, ours []string) (to []string, 
 func addReply(out *api.EmailDraft, rd *store.Reader, r *crm.Record, all bool, actor string, ours []string) {
 	original := rd.Row(r)
 	all = all && !original.Value(field.AuthenticationFailed).Bool() // a forger could copy themselves
-	addresses := func(name string) []string { return splitAddresses(original.Value(name)) }
+	addresses := func(name string) []string { return channel.SplitAddresses(original.Value(name)) }
 	to := addresses(field.Recipients)
 	if original.Text(field.Direction) == "in" {
 		to, out.ReplyTo = replyAddress(rd, r, ours)
@@ -251,7 +241,7 @@ func (w Composer) Create(ctx context.Context, c *app.Call, in api.NewEmail) (out
 			return err
 		}
 		id := c.App.NewID()
-		v, err := outgoingValues(rd.Reader, in, about, id, c.App.Now())
+		v, err := outgoing.ActivityValues(rd.Reader, in, about, id, c.App.Now())
 		ed.Intent, ed.Ops = "email.create", []crm.Op{v.Create(rd.Reader, catalog.Activity, id)}
 		return err
 	})
@@ -284,88 +274,12 @@ func checkSender(ctx context.Context, c *app.Call, from string) error {
 		return err
 	}
 	if lacksServer(c.App.Env(), settings, from) {
-		return errNoServer
+		return outgoing.ErrNoServer
 	}
 	return queue.Read(ctx, c, func(rd *store.Reader) error {
-		address, err := senderAddress(rd, settings, from)
-		if address != "" && err == nil {
-			_, err = senderMailbox(rd, address, c.Actor)
-		}
+		_, err := outgoing.ChooseSender(rd, c.App.Env(), c.Actor, from)
 		return err
 	})
-}
-
-// outgoingValues validates an email about a record, and returns the values of its activity.
-func outgoingValues(rd *store.Reader, in api.NewEmail, about *crm.Record, id crm.RecordID, now time.Time) (channel.Values, error) {
-	v, err := channel.Links(rd, about)
-	if err != nil {
-		return nil, err
-	}
-	if err := cmp.Or(addRecipients(v, in), addText(v, in)); err != nil {
-		return nil, err
-	}
-	from := crm.EmailValue(strings.ToLower(in.From))
-	maps.Copy(v, channel.Values{
-		field.Kind:      crm.ChoiceValue("email"),
-		field.Direction: crm.ChoiceValue("out"),
-		field.Done:      crm.BoolValue(true),
-		field.At:        crm.InstantValue(now),
-		field.Mailbox:   from,
-		field.Sender:    from,
-		field.Thread:    crm.TextValue(id.String()),
-		field.Delivery:  crm.ChoiceValue(catalog.DeliveryQueued),
-	})
-	if in.Draft || in.AttachPDF {
-		v[field.Delivery] = crm.ChoiceValue(catalog.DeliveryDraft)
-	}
-	if isEmail(rd, about) {
-		original := rd.Row(about)
-		v[field.Thread] = crm.TextValue(cmp.Or(original.Text(field.Thread), id.String()))
-		v[field.References] = referencesValue(append(strings.Fields(original.Text(field.References)), original.Text(field.MessageID)))
-	}
-	person, err := channel.FindPerson(rd, splitAddresses(v[field.Recipients])[0])
-	switch {
-	case person == nil || !v[field.Contact].IsNull() || !v[field.Lead].IsNull():
-	case v[field.Account].IsNull() || v[field.Account].Link() == person.Root:
-		v[rd.Schema().EntityByID(person.Entity).Name] = crm.LinkValue(person.ID)
-	}
-	return v, err
-}
-
-func addRecipients(v channel.Values, in api.NewEmail) error {
-	if len(in.To) == 0 || len(in.To)+len(in.Cc)+len(in.Bcc) > maxRecipients {
-		return app.Invalid("to", "give 1 to %d recipients; to reach more people, use a campaign", maxRecipients)
-	}
-	for _, header := range []struct {
-		name, field string
-		texts       []string
-	}{{"to", field.Recipients, in.To}, {"cc", field.Copies, in.Cc}, {"bcc", field.BlindCopies, in.Bcc}} {
-		var list []string
-		for _, text := range header.texts {
-			a, err := netmail.ParseAddress(text)
-			if err != nil || emailValue(a.Address).IsNull() {
-				return app.Invalid(header.name, "%q is not an email address such as ana@example.com", app.Truncate(text))
-			}
-			list = append(list, a.Address)
-		}
-		v[header.field] = crm.TextValue(strings.Join(list, ", "))
-	}
-	return nil
-}
-
-func addText(v channel.Values, in api.NewEmail) error {
-	html := mailhtml.Sanitize(in.HTML)
-	text := cmp.Or(in.Text, mailhtml.ToText(html))
-	switch {
-	case strings.TrimSpace(in.Subject) == "" || strings.ContainsFunc(in.Subject, unicode.IsControl):
-		return app.Invalid("subject", "give a subject of one line")
-	case in.HTML != "" && in.Text != "":
-		return app.Invalid("text", "give either html or text")
-	case !bodyFits(text, html):
-		return &crm.Error{Code: crm.CodeTooLarge, Item: "body", Message: "the text is too long; shorten it, or attach it as a file"}
-	}
-	v[field.Subject], v[field.HTML], v[field.Body] = crm.TextValue(in.Subject), crm.TextValue(html), crm.TextValue(text)
-	return nil
 }
 
 // Send queues a draft, or a message that failed or whose outcome is unknown.
@@ -383,7 +297,7 @@ func Send(ctx context.Context, c *app.Call, in app.ByID) (api.Email, error) {
 		default:
 			return app.Invalid("delivery", "this message was already sent or received; write a new one")
 		}
-		setDelivery(rd, req, r, catalog.DeliveryQueued, v)
+		outgoing.SetDelivery(rd, req, r, catalog.DeliveryQueued, v)
 		return nil
 	})
 	if err == nil {
@@ -423,10 +337,10 @@ func markQuoteSent(ctx context.Context, c *app.Call, email crm.RecordID) error {
 // Cancel makes a queued message a draft again. If the masters send it before they learn of this, it becomes sent.
 func Cancel(ctx context.Context, c *app.Call, in app.ByID) (api.Email, error) {
 	return changeDelivery(ctx, c, in, "email.cancel", func(rd *store.Reader, req *crm.Request, r *crm.Record) error {
-		if r.Value(catalog.ActivityDelivery).Str() != catalog.DeliveryQueued || isClaimed(rd, r) {
+		if r.Value(catalog.ActivityDelivery).Str() != catalog.DeliveryQueued || outgoing.IsClaimed(rd, r) {
 			return app.Invalid("delivery", "this message is not waiting to be sent, so it cannot be canceled")
 		}
-		setDelivery(rd, req, r, catalog.DeliveryDraft, channel.Values{})
+		outgoing.SetDelivery(rd, req, r, catalog.DeliveryDraft, channel.Values{})
 		return nil
 	})
 }
@@ -441,14 +355,14 @@ type CorrectInput struct {
 func Correct(ctx context.Context, c *app.Call, in CorrectInput) (api.Email, error) {
 	return changeDelivery(ctx, c, in.ByID, "email.correct", func(rd *store.Reader, req *crm.Request, r *crm.Record) error {
 		state := r.Value(catalog.ActivityDelivery).Str()
-		if !isEmail(rd, r) || state != catalog.DeliveryDraft && state != catalog.DeliveryFailed {
+		if !channel.IsEmail(rd, r) || state != catalog.DeliveryDraft && state != catalog.DeliveryFailed {
 			return app.Invalid("delivery", "only a draft or a failed email can be changed; cancel it first, or write a new one")
 		}
 		v, m := channel.Values{}, api.NewEmail{To: in.Body.To, Cc: in.Body.Cc, Bcc: in.Body.Bcc, Subject: in.Body.Subject, HTML: in.Body.HTML}
-		if err := cmp.Or(addRecipients(v, m), addText(v, m)); err != nil {
+		if err := outgoing.SetContent(v, m); err != nil {
 			return err
 		}
-		setDelivery(rd, req, r, state, v)
+		outgoing.SetDelivery(rd, req, r, state, v)
 		return nil
 	})
 }
@@ -469,13 +383,4 @@ func changeDelivery(
 		return api.Email{}, err
 	}
 	return Get(ctx, c, in)
-}
-
-// setDelivery adds a change of a message's state, and of the values v, to req. The request fails with crm.CodeGuard if
-// the state has changed since r was read.
-func setDelivery(rd *store.Reader, req *crm.Request, r *crm.Record, state string, v channel.Values) {
-	if state != r.Value(catalog.ActivityDelivery).Str() { // the field's stamp names the author
-		v[field.Delivery] = crm.ChoiceValue(state)
-	}
-	req.Ops, req.Guards = append(req.Ops, v.Patch(rd, r)), append(req.Guards, unchanged(r, catalog.ActivityDelivery))
 }

@@ -1,35 +1,16 @@
 package email
 
 import (
-	"fmt"
-	"io"
 	"iter"
 	"slices"
 	"strings"
 
+	"github.com/tradepost-crm/tradepost/app/channel"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/catalog"
 	"github.com/tradepost-crm/tradepost/crm/field"
 	"github.com/tradepost-crm/tradepost/store"
 )
-
-// newMessageID returns a Message-ID with 128 random bits. The ID of the activity is no secret: a client can choose it,
-// and that of an acknowledgment is derived from its recipient.
-func newMessageID(rand io.Reader, activity crm.RecordID, domain string) (string, error) {
-	var secret [16]byte
-	_, err := io.ReadFull(rand, secret[:])
-	return fmt.Sprintf("%s.%x@%s", activity, secret, domain), err
-}
-
-// activityNamedBy returns the activity in a Message-ID from newMessageID, or nil. It does not check the random part.
-func activityNamedBy(rd *store.Reader, messageID string) (*crm.Record, error) {
-	prefix, _, _ := strings.Cut(messageID, ".")
-	id, err := crm.ParseRecordID(prefix)
-	if err != nil {
-		return nil, nil
-	}
-	return rd.Record(catalog.Activity, id)
-}
 
 // wasSentAs reports whether Tradepost sent the email with that Message-ID. Whoever cites the ID has then seen the email,
 // which cannot be said of the IDs that other programs choose.
@@ -45,11 +26,11 @@ func tookPart(rd *store.Reader, r *crm.Record, address string) bool {
 		return false
 	}
 	if state != "" && rd.Row(r).Text(field.Direction) != "in" {
-		return involves(rd, r, address, field.Recipients, field.Copies)
+		return channel.Involves(rd, r, address, field.Recipients, field.Copies)
 	}
 	isEdited := func(name string) bool { return lastEditor(rd, r, name) != "" }
 	received := slices.DeleteFunc([]string{field.Sender, field.Recipients, field.Copies}, isEdited)
-	return !isEdited(field.AuthenticationFailed) && involves(rd, r, address, received...)
+	return !isEdited(field.AuthenticationFailed) && channel.Involves(rd, r, address, received...)
 }
 
 // lastEditor returns the last actor other than the sync who wrote one of the fields of an activity, or "".

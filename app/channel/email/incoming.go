@@ -9,9 +9,9 @@ import (
 	"strconv"
 	"strings"
 	"time"
-	"unicode"
 
 	"github.com/tradepost-crm/tradepost/app/channel"
+	"github.com/tradepost-crm/tradepost/app/outgoing"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/field"
 	"github.com/tradepost-crm/tradepost/internal/mail"
@@ -24,10 +24,9 @@ const CodeUnparsed crm.Code = "email_malformed"
 
 // Limits of an activity's fields, in bytes.
 const (
-	maxSubject    = 255
-	maxAddresses  = 4000
-	maxReferences = 2000
-	maxNote       = 1000
+	maxSubject   = 255
+	maxAddresses = 4000
+	maxNote      = 1000
 )
 
 // maxAttachments limits the files of one email, each of which takes several edits.
@@ -51,7 +50,7 @@ func newIncoming(f mailfetch.Folder, e mailfetch.Entry, raw []byte, now time.Tim
 		m.Attachments, m.Problem = m.Attachments[:maxAttachments], fmt.Sprintf("it has more than %d attachments", maxAttachments)
 	}
 	m.activity = activityID(m.Message, raw)
-	m.Text, m.HTML = redactSignInLinks(m.Text), redactSignInLinks(m.HTML)
+	m.Text, m.HTML = outgoing.RedactLinks(m.Text), outgoing.RedactLinks(m.HTML)
 	if m.Arrived.After(now) || m.Arrived.Unix() <= 0 {
 		m.Arrived = now
 	}
@@ -118,12 +117,12 @@ func (m *incoming) envelope() channel.Values {
 		field.Kind:       crm.ChoiceValue("email"),
 		field.Done:       crm.BoolValue(true),
 		field.At:         crm.InstantValue(at),
-		field.Sender:     emailValue(m.From.Address),
-		field.ReplyTo:    emailValue(m.ReplyTo.Address),
+		field.Sender:     channel.EmailValue(m.From.Address),
+		field.ReplyTo:    channel.EmailValue(m.ReplyTo.Address),
 		field.Recipients: crm.TextValue(joinAddresses(m.To)),
 		field.Copies:     crm.TextValue(joinAddresses(m.Cc)),
 		field.MessageID:  crm.TextValue(m.ID),
-		field.References: referencesValue(m.References),
+		field.References: channel.ReferencesValue(m.References),
 	}
 	if m.AuthenticationFailed {
 		v[field.AuthenticationFailed] = crm.BoolValue(true)
@@ -139,14 +138,6 @@ func (m *incoming) envelope() channel.Values {
 	return v
 }
 
-// emailValue returns an empty value for an address that an email field cannot hold.
-func emailValue(address string) crm.Value {
-	if v := crm.EmailValue(address); (&crm.Field{Kind: crm.Email, Max: 254}).Check(v) == nil {
-		return v
-	}
-	return crm.Value{}
-}
-
 // joinAddresses lists as many addresses, without names, as a field holds.
 func joinAddresses(list []netmail.Address) (text string) {
 	for _, a := range list {
@@ -155,19 +146,6 @@ func joinAddresses(list []netmail.Address) (text string) {
 		}
 	}
 	return strings.TrimSuffix(text, ", ")
-}
-
-func splitAddresses(v crm.Value) []string {
-	return strings.FieldsFunc(v.Str(), func(r rune) bool { return r == ',' || r == ';' || unicode.IsSpace(r) })
-}
-
-// referencesValue keeps the first ID and the latest ones that fit, as RFC 5537 §3.4.4 describes.
-func referencesValue(ids []string) crm.Value {
-	ids = slices.DeleteFunc(slices.Clone(ids), func(id string) bool { return id == "" || len(id) > 255 || !mail.IsToken(id) })
-	for len(strings.Join(ids, " ")) > maxReferences {
-		ids = slices.Delete(ids, 1, 2)
-	}
-	return crm.TextValue(strings.Join(ids, " "))
 }
 
 // A file is stored after its activity.

@@ -12,6 +12,8 @@ import (
 
 	"github.com/tradepost-crm/tradepost/app"
 	"github.com/tradepost-crm/tradepost/app/channel"
+	"github.com/tradepost-crm/tradepost/app/mailboxes"
+	"github.com/tradepost-crm/tradepost/app/outgoing"
 	"github.com/tradepost-crm/tradepost/app/queue"
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
@@ -63,11 +65,11 @@ func ListMailboxes(ctx context.Context, c *app.Call, _ app.None) (out api.Items[
 			}
 			item := api.Mailbox{
 				MailboxSettings: box.MailboxSettings,
-				CanSend:         box.allowsSender(c.Actor, rd.Row(user).Value(field.Roles).Set()),
-				CanManage:       !restricted || box.isOwner(c.Actor),
+				CanSend:         box.AllowsSender(c.Actor, rd.Row(user).Value(field.Roles).Set()),
+				CanManage:       !restricted || box.IsOwner(c.Actor),
 			}
-			if item.CanManage && box.state != nil {
-				item.Connection, item.Status = new(box.connection()), box.status()
+			if item.CanManage && box.State != nil {
+				item.Connection, item.Status = new(box.Connection()), box.status()
 			}
 			if item.CanSend || item.CanManage {
 				out.Items = append(out.Items, item)
@@ -113,15 +115,15 @@ func (in ByAddress) edit(ctx context.Context, c *app.Call, intent string, build 
 
 // onBehalfOf returns a call that may change the secret records of a mailbox, and that names the user in the audit log.
 func onBehalfOf(c *app.Call, address string) *app.Call {
-	system := systemCall(c.App)
+	system := mailboxes.SystemCall(c.App)
 	system.EditLabel = address + " by " + c.Actor
 	return system
 }
 
 // restart adds a change of the state to req that also makes the sync load the mailbox again.
 func (box *mailbox) restart(rd *store.Reader, req *crm.Request, v queue.Values) {
-	v[crm.MailboxEdits] = crm.IntegerValue(box.state.Value(crm.MailboxEdits).Int() + 1)
-	queue.Update(rd, req, box.state, v)
+	v[crm.MailboxEdits] = crm.IntegerValue(box.State.Value(crm.MailboxEdits).Int() + 1)
+	queue.Update(rd, req, box.State, v)
 }
 
 // CreateMailbox tests a connection and adds its mailbox. The error has [CodeConnection] if the test fails.
@@ -140,7 +142,7 @@ func CreateMailbox(ctx context.Context, c *app.Call, in api.MailboxInput) (out a
 	settings[crm.MailboxAddress] = crm.TextValue(in.Address)
 	err = queue.EditCurrent(ctx, onBehalfOf(c, in.Address), "mailbox.create", func(rd *store.Reader, req *crm.Request) error {
 		createMailbox := settings.Op(crm.OpCreate, crm.EntityMailbox, id)
-		createState := connectionValues(in.Connection).Op(crm.OpCreate, crm.EntityMailboxState, stateID(id))
+		createState := mailboxes.ConnectionValues(in.Connection).Op(crm.OpCreate, crm.EntityMailboxState, mailboxes.StateID(id))
 		req.Ops = append(req.Ops, createMailbox, createState)
 		return queue.Activate(rd, req)
 	})
@@ -168,19 +170,19 @@ func UpdateMailbox(ctx context.Context, c *app.Call, update UpdateInput) (out ap
 	if err != nil {
 		return out, err
 	}
-	state, was := queue.Values{}, old.connection()
+	state, was := queue.Values{}, old.Connection()
 	if !bytes.Equal(queue.JSON(in.Connection), queue.JSON(was)) || old.disclosesMore(in, c.Actor) {
 		old.keepSecrets(env, &in, c.Actor)
 		if err := testConnection(ctx, env, &in.Connection); err != nil {
 			return out, err
 		}
-		state = connectionValues(in.Connection)
+		state = mailboxes.ConnectionValues(in.Connection)
 	}
 	if now := in.Connection; now.IMAP != was.IMAP || now.User != was.User || now.Since != was.Since || !slices.Equal(now.Folders, was.Folders) {
 		state[crm.MailboxProgress] = crm.Value{}
 	}
 	err = update.edit(ctx, c, "mailbox.update", func(rd *store.Reader, req *crm.Request, box *mailbox) error {
-		queue.Update(rd, req, box.record, settings)
+		queue.Update(rd, req, box.Record, settings)
 		box.restart(rd, req, state)
 		return nil
 	})
@@ -192,9 +194,9 @@ func UpdateMailbox(ctx context.Context, c *app.Call, update UpdateInput) (out ap
 
 // disclosesMore reports whether someone other than the owner changes what a personal mailbox shares.
 func (box *mailbox) disclosesMore(in api.MailboxInput, actor string) bool {
-	was := box.connection()
-	return box.Kind == api.MailboxPersonal && !box.isOwner(actor) &&
-		(!box.isOwner(in.Owner) || in.Visibility != box.Visibility || box.Paused && !in.Paused ||
+	was := box.Connection()
+	return box.Kind == api.MailboxPersonal && !box.IsOwner(actor) &&
+		(!box.IsOwner(in.Owner) || in.Visibility != box.Visibility || box.Paused && !in.Paused ||
 			in.Connection.Since != was.Since || !slices.Equal(in.Connection.Folders, was.Folders))
 }
 
@@ -204,19 +206,19 @@ func (box *mailbox) keepSecrets(env app.Env, in *api.MailboxInput, actor string)
 	destination := func(c api.MailConnection) [4]string {
 		return [4]string{c.IMAP, c.SMTP, c.User, cmp.Or(c.OAuth, new(api.MailOAuth)).TokenURL}
 	}
-	if destination(in.Connection) != destination(box.connection()) || box.disclosesMore(*in, actor) {
+	if destination(in.Connection) != destination(box.Connection()) || box.disclosesMore(*in, actor) {
 		return
 	}
-	was, _ := box.connectionWithSecrets(env) // a secret whose key is lost must still be replaceable
-	for f, secret := range secretsOf(&in.Connection) {
-		*secret = cmp.Or(*secret, *secretsOf(&was)[f])
+	was, _ := box.ConnectionWithSecrets(env) // a secret whose key is lost must still be replaceable
+	for f, secret := range mailboxes.SecretsOf(&in.Connection) {
+		*secret = cmp.Or(*secret, *mailboxes.SecretsOf(&was)[f])
 	}
 }
 
 // ResyncMailbox makes the sync read a mailbox again from its start.
 func ResyncMailbox(ctx context.Context, c *app.Call, in ByAddress) (api.Mailbox, error) {
 	err := in.edit(ctx, c, "mailbox.update", func(rd *store.Reader, req *crm.Request, box *mailbox) error {
-		if box.Kind == api.MailboxPersonal && !box.isOwner(c.Actor) { // it can share earlier email
+		if box.Kind == api.MailboxPersonal && !box.IsOwner(c.Actor) { // it can share earlier email
 			return &crm.Error{Code: crm.CodeForbidden, Item: "address", Message: "only its owner can sync a personal mailbox again"}
 		}
 		box.restart(rd, req, queue.Values{crm.MailboxProgress: {}})
@@ -233,8 +235,8 @@ func ResyncMailbox(ctx context.Context, c *app.Call, in ByAddress) (api.Mailbox,
 func RemoveMailbox(ctx context.Context, c *app.Call, in ByAddress) (app.None, error) {
 	return app.None{}, in.edit(ctx, c, "mailbox.delete", func(rd *store.Reader, req *crm.Request, box *mailbox) error {
 		box.restart(rd, req, queue.Values{crm.MailboxSecret: {}, crm.MailboxRefreshToken: {}}) // a tombstone keeps its values
-		queue.Delete(rd, req, box.state)
-		queue.Delete(rd, req, box.record)
+		queue.Delete(rd, req, box.State)
+		queue.Delete(rd, req, box.Record)
 		return nil
 	})
 }
@@ -280,7 +282,7 @@ func checkInput(ctx context.Context, c *app.Call, in *api.MailboxInput, ownAddre
 
 func checkSettings(s api.MailboxSettings) error {
 	switch {
-	case emailValue(s.Address).IsNull() || mail.Domain(s.Address) == "":
+	case channel.EmailValue(s.Address).IsNull() || mail.Domain(s.Address) == "":
 		return app.Invalid("address", "%q is not an email address", app.Truncate(s.Address))
 	case len(s.Name) > 120 || strings.ContainsFunc(s.Name, unicode.IsControl):
 		return app.Invalid("name", "use one line of at most 120 bytes")
@@ -357,14 +359,14 @@ func testConnection(ctx context.Context, env app.Env, conn *api.MailConnection) 
 	ctx, cancel := context.WithTimeout(ctx, testTimeout)
 	defer cancel()
 	failed := func(item string, err error) error {
-		reason := strings.TrimPrefix(describe(err), "the email was not sent: ")
+		reason := strings.TrimPrefix(channel.Describe(err), "the email was not sent: ")
 		return &crm.Error{Code: CodeConnection, Item: item, Message: reason + "; the mailbox was not saved"}
 	}
 	if o := cmp.Or(conn.OAuth, new(api.MailOAuth)); conn.Password+o.ClientSecret+o.RefreshToken+o.Code == "" {
 		return app.Invalid("password", "give the password or the OAuth credentials; "+
 			"they are needed again to change a server, the user name, or what another user's mailbox shares")
 	}
-	login, rotated, err := authorize(ctx, env, conn)
+	login, rotated, err := mailboxes.Authorize(ctx, env, conn)
 	if err != nil {
 		return failed("oauth", err)
 	} else if conn.OAuth != nil && conn.OAuth.Code != "" && !rotated {
@@ -379,11 +381,9 @@ func testConnection(ctx context.Context, env app.Env, conn *api.MailConnection) 
 		return failed("folders", err)
 	}
 	if conn.SMTP != "" {
-		smtp, err := smtpSender(env, *conn, login).Dial(ctx)
-		if err != nil {
+		if err := outgoing.CheckServer(ctx, mailboxes.SMTPServer(env, *conn, login)); err != nil {
 			return failed("smtp", err)
 		}
-		smtp.Close()
 	}
 	return nil
 }

@@ -6,11 +6,11 @@ import (
 	"strings"
 
 	"github.com/tradepost-crm/tradepost/app/channel"
+	"github.com/tradepost-crm/tradepost/app/outgoing"
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/catalog"
 	"github.com/tradepost-crm/tradepost/crm/field"
-	"github.com/tradepost-crm/tradepost/store"
 )
 
 // maxCandidates limits the emails that are examined for a repeated Message-ID.
@@ -158,12 +158,12 @@ func (p *planner) findParent(m *incoming, party string) (*crm.Record, error) {
 			if r.ID == m.activity {
 				continue
 			}
-			if wasSentAs(p.all, r, id) || m.folder.Sent && involves(p.all, r, party, field.Sender, field.ReplyTo) {
+			if wasSentAs(p.all, r, id) || m.folder.Sent && channel.Involves(p.all, r, party, field.Sender, field.ReplyTo) {
 				return r, nil
 			}
 			if ok, err := takesPart(p.all, r, party); err != nil {
 				return nil, err
-			} else if ok && (parent == nil || tookPart(p.all, r, party) && involves(p.all, r, party, field.Sender)) {
+			} else if ok && (parent == nil || tookPart(p.all, r, party) && channel.Involves(p.all, r, party, field.Sender)) {
 				parent = r // their own email, rather than another's that repeats its ID
 			}
 		}
@@ -176,7 +176,7 @@ func (p *planner) findParent(m *incoming, party string) (*crm.Record, error) {
 
 // emailsWithID returns the visible emails that have a Message-ID, or that had it before they were sent again.
 func (p *planner) emailsWithID(id string) (emails []*crm.Record, err error) {
-	if sent, err := activityNamedBy(p.visible, id); err != nil || sent != nil && !sent.Deleted {
+	if sent, err := outgoing.ActivityNamedBy(p.visible, id); err != nil || sent != nil && !sent.Deleted {
 		return []*crm.Record{sent}, err
 	}
 	for r, err := range activitiesWith(p.visible, field.MessageID, crm.TextValue(id)) {
@@ -188,13 +188,6 @@ func (p *planner) emailsWithID(id string) (emails []*crm.Record, err error) {
 		}
 	}
 	return emails, nil
-}
-
-// involves reports whether one of the fields of an email lists the address.
-func involves(rd *store.Reader, r *crm.Record, address string, fields ...string) bool {
-	return slices.ContainsFunc(fields, func(name string) bool {
-		return slices.ContainsFunc(splitAddresses(rd.Row(r).Value(name)), func(a string) bool { return strings.EqualFold(a, address) })
-	})
 }
 
 // matchCampaign returns nil unless the message answers a campaign's email to a record that the mailbox may see.

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/tradepost-crm/tradepost/app"
+	"github.com/tradepost-crm/tradepost/app/channel"
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/access"
@@ -32,7 +33,7 @@ func (s sharingPolicy) shares(m *incoming, found match) (bool, error) {
 	answers := !found.outbound && wasSentAs(s.rd, parent, m.earlierIDs()[0])
 	continues := !private && slices.ContainsFunc(found.external, func(a string) bool { return tookPart(s.rd, parent, a) })
 	creator, err := app.CurrentEmail(s.rd, parent.Value(crm.FieldCreatedBy).Str())
-	isOwn := s.box.isOwner(creator) || s.rd.Row(parent).Text(field.Mailbox) == s.box.Address
+	isOwn := s.box.IsOwner(creator) || s.rd.Row(parent).Text(field.Mailbox) == s.box.Address
 	if err != nil || !isOwn || !answers && !continues {
 		return false, err
 	}
@@ -47,7 +48,7 @@ func (s sharingPolicy) trusts(r *crm.Record, fields ...string) (bool, error) {
 			continue
 		}
 		writer, err := app.CurrentEmail(s.rd, c.Stamp.Actor)
-		if err != nil || writer != actor && !s.box.isOwner(writer) {
+		if err != nil || writer != actor && !s.box.IsOwner(writer) {
 			return false, err
 		}
 		if ok, err := (access.Author{Actor: writer, Node: c.Stamp.Node}).IsPlausible(s.rd); !ok {
@@ -90,7 +91,7 @@ func (s sharingPolicy) isChosen(ref crm.RecordRef) (bool, error) {
 		if err != nil {
 			return false, err
 		}
-		if r.Value(catalog.ActivityDelivery).Str() != catalog.DeliverySent || !involves(s.rd, r, address.Value.Str(), field.Recipients) {
+		if r.Value(catalog.ActivityDelivery).Str() != catalog.DeliverySent || !channel.Involves(s.rd, r, address.Value.Str(), field.Recipients) {
 			continue
 		}
 		if written := s.rd.Row(r).Cell(field.Recipients).Stamp; written.Actor != actor && written.Rev > address.Stamp.Rev {
@@ -116,7 +117,7 @@ func (s sharingPolicy) enteredAddress(person *crm.Record) (bool, error) {
 		if s.rd.Row(lead).Cell(field.ConvertedContact).Stamp.Rev != address.Stamp.Rev {
 			continue
 		}
-		if !involves(s.rd, lead, address.Value.Str(), field.Email) {
+		if !channel.Involves(s.rd, lead, address.Value.Str(), field.Email) {
 			return false, nil
 		}
 		return s.isChosen(lead.Ref())

@@ -9,6 +9,7 @@ import (
 	"github.com/tradepost-crm/tradepost/app"
 	"github.com/tradepost-crm/tradepost/app/channel"
 	"github.com/tradepost-crm/tradepost/app/company"
+	"github.com/tradepost-crm/tradepost/app/outgoing"
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/access"
@@ -67,7 +68,7 @@ func newPlanner(r Receiver, a *app.App, rd *store.Reader, box *mailbox) (*planne
 	if box.Kind != api.MailboxPersonal {
 		return p, nil
 	}
-	current, err := loadMailbox(rd, box.record)
+	current, err := loadMailbox(rd, box.Record)
 	if err == nil && current.Owner != "" {
 		p.box = current // the owner's address can change during a sync
 		p.visible, err = rd.As(current.Owner, access.Read, p.now)
@@ -133,7 +134,7 @@ func (p *planner) isCopyOfSent(m *incoming) (bool, error) {
 	if m.Bounce != nil {
 		return false, nil
 	}
-	sent, err := activityNamedBy(p.all, m.ID)
+	sent, err := outgoing.ActivityNamedBy(p.all, m.ID)
 	return sent != nil && (m.folder.Sent || strings.EqualFold(p.all.Row(sent).Text(field.Sender), m.From.Address)), err
 }
 
@@ -150,8 +151,8 @@ func (p *planner) values(out *plan, found match) channel.Values {
 	if thread := p.all.Row(found.parent).Value(field.Thread); !thread.IsNull() {
 		v[field.Thread] = thread
 	}
-	if p.box.user != nil {
-		v[field.Owner] = crm.LinkValue(p.box.user.ID)
+	if p.box.User != nil {
+		v[field.Owner] = crm.LinkValue(p.box.User.ID)
 	}
 	if p.box.Visibility != api.VisibilityParticipants {
 		v[field.Subject] = crm.TextValue(channel.Clip(m.Subject, maxSubject))
@@ -215,9 +216,9 @@ func (p *planner) addBounce(out *plan, sent *crm.Record) error {
 	if state == catalog.DeliveryBounced { // for another recipient
 		note = channel.Clip(row.Text(field.DeliveryNote)+"\n"+note, maxNote)
 	}
-	setDelivery(p.all, &out.Request, sent, catalog.DeliveryBounced, channel.Values{field.DeliveryNote: crm.TextValue(note)})
+	outgoing.SetDelivery(p.all, &out.Request, sent, catalog.DeliveryBounced, channel.Values{field.DeliveryNote: crm.TextValue(note)})
 	for i, r := range m.Bounce.Recipients {
-		if r.Invalid() && involves(p.all, sent, r.Address, field.Recipients, field.Copies, field.BlindCopies) {
+		if r.Invalid() && channel.Involves(p.all, sent, r.Address, field.Recipients, field.Copies, field.BlindCopies) {
 			if err := channel.Suppress(p.all, &out.Request, m.activity.Derive(fmt.Sprint("suppression ", i)), r.Address, "bounced"); err != nil {
 				return err
 			}

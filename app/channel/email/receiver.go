@@ -10,6 +10,7 @@ import (
 
 	"github.com/tradepost-crm/tradepost/app"
 	"github.com/tradepost-crm/tradepost/app/channel"
+	"github.com/tradepost-crm/tradepost/app/mailboxes"
 	"github.com/tradepost-crm/tradepost/app/queue"
 	"github.com/tradepost-crm/tradepost/app/records"
 	"github.com/tradepost-crm/tradepost/crm"
@@ -89,7 +90,7 @@ func (r Receiver) Run(ctx context.Context, a *app.App) {
 			if running[v] == nil {
 				ctx, stop := context.WithCancel(ctx)
 				running[v] = stop
-				s := &syncer{Receiver: r, call: systemCall(a), slots: shared}
+				s := &syncer{Receiver: r, call: mailboxes.SystemCall(a), slots: shared}
 				workers.Go(func() { concurrency.RestartOnPanic(ctx, a.Env().Logger, func() { s.run(ctx, v.id) }) })
 			}
 		}
@@ -110,12 +111,12 @@ type mailboxVersion struct {
 
 func mailboxVersions(ctx context.Context, a *app.App) (map[mailboxVersion]bool, error) {
 	versions := map[mailboxVersion]bool{}
-	return versions, queue.Read(ctx, systemCall(a), func(rd *store.Reader) error {
+	return versions, queue.Read(ctx, mailboxes.SystemCall(a), func(rd *store.Reader) error {
 		for r, err := range rd.Scan(rd.Schema().EntityByID(crm.EntityMailbox)) {
 			if err != nil {
 				return err
 			}
-			state, err := rd.Record(crm.EntityMailboxState, stateID(r.ID))
+			state, err := rd.Record(crm.EntityMailboxState, mailboxes.StateID(r.ID))
 			if state == nil {
 				return err
 			}
@@ -150,11 +151,11 @@ func (s *syncer) run(ctx context.Context, id crm.RecordID) {
 			worked, err := s.follow(ctx)
 			if worked { // servers close old connections, so only a repeated error is reported
 				delay = time.Second
-			} else if p := s.box.progress(); ctx.Err() == nil && crm.CodeOf(err) != crm.CodeGuard && p.Error != describe(err) {
+			} else if p := s.box.progress(); ctx.Err() == nil && crm.CodeOf(err) != crm.CodeGuard && p.Error != channel.Describe(err) {
 				if p.Error == "" && crm.CodeOf(err) != crashloop.CodeSuspended { // a suspension has its own alert
-					channel.Refuse(s.call, "email", s.box.Address, &crm.Error{Code: CodeConnection, Message: describe(err)})
+					channel.Refuse(s.call, "email", s.box.Address, &crm.Error{Code: CodeConnection, Message: channel.Describe(err)})
 				}
-				p.Error = describe(err)
+				p.Error = channel.Describe(err)
 				_ = s.save(ctx, p, crm.Request{}) // the next attempt tries again
 			}
 		}
@@ -165,7 +166,7 @@ func (s *syncer) run(ctx context.Context, id crm.RecordID) {
 // follow stores new email until an error occurs, and reports whether it had read all folders by then.
 func (s *syncer) follow(ctx context.Context) (worked bool, err error) {
 	defer concurrency.Recover(s.call.App.Env().Logger, func(cause error) { worked, err = false, cause })
-	work := crashloop.Work{Name: "the mailbox " + s.box.Address, Version: s.box.state.Value(crm.MailboxEdits).String(),
+	work := crashloop.Work{Name: "the mailbox " + s.box.Address, Version: s.box.State.Value(crm.MailboxEdits).String(),
 		Resume: "save its settings or sync it again"}
 	var server *mailfetch.Session
 	defer func() {
@@ -195,17 +196,17 @@ func (s *syncer) follow(ctx context.Context) (worked bool, err error) {
 }
 
 func (s *syncer) connect(ctx context.Context) (*mailfetch.Session, error) {
-	login, err := s.box.login(ctx, s.call.App)
+	login, err := s.box.Login(ctx, s.call.App)
 	if err != nil {
 		return nil, err
 	}
-	return dialIMAP(ctx, s.call.App.Env(), s.box.connection(), login)
+	return dialIMAP(ctx, s.call.App.Env(), s.box.Connection(), login)
 }
 
 // readFolders stores the new email of all folders. It leaves the first one open, and reports whether that has changed
 // in the meantime.
 func (s *syncer) readFolders(ctx context.Context, server *mailfetch.Session) (changed bool, err error) {
-	folders, err := server.Folders(s.box.connection().Folders)
+	folders, err := server.Folders(s.box.Connection().Folders)
 	if err != nil {
 		return false, err
 	}
@@ -234,7 +235,7 @@ func (s *syncer) readFolder(ctx context.Context, server *mailfetch.Session, f ma
 	if status.Messages == 0 {
 		return s.save(ctx, p, crm.Request{})
 	}
-	since, _ := time.Parse(time.DateOnly, s.box.connection().Since) // zero if there is none
+	since, _ := time.Parse(time.DateOnly, s.box.Connection().Since) // zero if there is none
 	for more := true; more; {
 		list, err := server.List(p.Folders[f.Name].UID, since)
 		if err != nil || list.Last == p.Folders[f.Name].UID {
@@ -284,7 +285,7 @@ func (s *syncer) fetch(ctx context.Context, server *mailfetch.Session, f mailfet
 				}
 				messages = append(messages, newIncoming(f, entries[n], contents[n].Raw, s.call.App.Now()))
 			}
-			s.call = systemCall(s.call.App) // a call accumulates the IDs that it has read
+			s.call = mailboxes.SystemCall(s.call.App) // a call accumulates the IDs that it has read
 			return s.store(ctx, messages)
 		})
 	}
@@ -311,16 +312,16 @@ func (s *syncer) fetch(ctx context.Context, server *mailfetch.Session, f mailfet
 // master has read the mailbox in the meantime.
 func (s *syncer) save(ctx context.Context, p progress, effects crm.Request) error {
 	v := queue.Values{crm.MailboxProgress: jsonValue(p)}
-	if len(effects.Ops) == 0 && v[crm.MailboxProgress].Equal(s.box.state.Value(crm.MailboxProgress)) {
+	if len(effects.Ops) == 0 && v[crm.MailboxProgress].Equal(s.box.State.Value(crm.MailboxProgress)) {
 		return nil
 	}
 	err := queue.Edit(ctx, s.call, "email.receive", func(rd *store.Reader, req *crm.Request) error {
-		s.box.update(rd, req, v) // first, so that a rejection creates no review item
+		s.box.Update(rd, req, v) // first, so that a rejection creates no review item
 		req.Ops, req.Guards = append(req.Ops, effects.Ops...), append(req.Guards, effects.Guards...)
 		return nil
 	})
 	if err == nil {
-		s.box.state = s.box.state.WithMutation(&crm.Mutation{Ops: []crm.Op{v.Op(crm.OpPatch, crm.EntityMailboxState, s.box.state.ID)}})
+		s.box.State = s.box.State.WithMutation(&crm.Mutation{Ops: []crm.Op{v.Op(crm.OpPatch, crm.EntityMailboxState, s.box.State.ID)}})
 	}
 	return err
 }

@@ -10,8 +10,8 @@ import (
 
 	"github.com/tradepost-crm/tradepost/app"
 	"github.com/tradepost-crm/tradepost/app/channel"
+	"github.com/tradepost-crm/tradepost/app/outgoing"
 	"github.com/tradepost-crm/tradepost/app/queue"
-	"github.com/tradepost-crm/tradepost/app/template"
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/catalog"
@@ -75,7 +75,7 @@ func writesForItself(rd *store.Reader, c *crm.Record, m *incoming) (bool, error)
 		if err != nil {
 			return false, err
 		}
-		if tookPart(rd, r, from) && involves(rd, r, from, field.Sender) {
+		if tookPart(rd, r, from) && channel.Involves(rd, r, from, field.Sender) {
 			replyTo[strings.ToLower(rd.Row(r).Text(field.ReplyTo))] = true
 		}
 	}
@@ -89,7 +89,7 @@ func writesForItself(rd *store.Reader, c *crm.Record, m *incoming) (bool, error)
 
 // isNew reports whether a message arrived after the mailbox was connected.
 func (box *mailbox) isNew(m *incoming) bool {
-	return !m.Arrived.Before(box.record.Value(crm.FieldCreatedAt).Time().Truncate(time.Second))
+	return !m.Arrived.Before(box.Record.Value(crm.FieldCreatedAt).Time().Truncate(time.Second))
 }
 
 // freeSlot returns the first of limit IDs, derived from key, that no record has. If all are taken, it returns the last
@@ -141,7 +141,7 @@ func (p *planner) openCase(out *plan, found match) (err error) {
 			return err
 		}
 	}
-	q, err := p.box.caseQueue(p.all)
+	q, err := p.box.CaseQueue(p.all)
 	if q != nil {
 		v[field.Queue] = crm.LinkValue(q.ID)
 	}
@@ -166,7 +166,7 @@ func (p *planner) reopenCase(out *plan, id crm.RecordID) error {
 func (s *syncer) acknowledge(ctx context.Context, p *plan) error {
 	m, now := p.message, s.call.App.Now()
 	to := m.From.Address // not Reply-To, with which anyone could direct email at a third party
-	if p.newCase.IsZero() || s.box.Acknowledge == "" || m.Automated || m.AuthenticationFailed || emailValue(to).IsNull() || !s.box.isNew(m) {
+	if p.newCase.IsZero() || s.box.Acknowledge == "" || m.Automated || m.AuthenticationFailed || channel.EmailValue(to).IsNull() || !s.box.isNew(m) {
 		return nil
 	}
 	return queue.Edit(ctx, s.call, "email.send", func(rd *store.Reader, req *crm.Request) error {
@@ -177,10 +177,7 @@ func (s *syncer) acknowledge(ctx context.Context, p *plan) error {
 		if box, err := findMailbox(rd, to); err != nil || box != nil && box.Kind != api.MailboxPersonal {
 			return err
 		}
-		if listed, err := channel.Suppressed(rd, to); listed || err != nil {
-			return err
-		}
-		e, c, err := app.LiveRecord(rd, "case", p.newCase)
+		_, c, err := app.LiveRecord(rd, "case", p.newCase)
 		if err != nil {
 			return err
 		}
@@ -188,42 +185,18 @@ func (s *syncer) acknowledge(ctx context.Context, p *plan) error {
 		if err != nil {
 			return err
 		}
-		text, err := s.box.renderAcknowledgment(s.call, rd, e, c, now)
+		current, err := rd.Record(crm.EntityMailbox, s.box.Record.ID) // renaming the template does not restart the sync
+		if err != nil {
+			return err
+		}
+		text, err := outgoing.Render(s.call, rd, cmp.Or(current, s.box.Record).Value(crm.MailboxTemplate).Str(), c, "acknowledgment")
 		if err != nil {
 			return err
 		}
 		subject := withCaseToken(replySubject(m.Subject), rd.Row(c).Text(field.Number))
-		v, err := outgoingValues(rd, api.NewEmail{From: s.box.Address, To: []string{to}, Subject: subject, HTML: text.HTML}, received, id, now)
-		if err == nil {
-			v[field.Automatic] = crm.ChoiceValue("auto_reply")
-			req.Ops = append(req.Ops, v.Create(rd, catalog.Activity, id))
-		}
+		_, err = outgoing.Queue(s.call.App, rd, req, outgoing.Email{
+			ID: id, About: received, From: s.box.Address, To: to, Subject: subject, HTML: text.HTML, AutoReply: true,
+		})
 		return err
 	})
-}
-
-// renderAcknowledgment reads with the permissions of the template's last editor. Otherwise, whoever may edit or
-// translate the template could have hidden values sent to them.
-func (box *mailbox) renderAcknowledgment(call *app.Call, rd *store.Reader, e *crm.Entity, c *crm.Record, now time.Time) (template.Result, error) {
-	language, err := template.Language(rd, e, c)
-	if err != nil {
-		return template.Result{}, err
-	}
-	current, err := rd.Record(crm.EntityMailbox, box.record.ID) // renaming the template does not restart the sync
-	if err != nil {
-		return template.Result{}, err
-	}
-	t, err := template.Find(rd, cmp.Or(current, box.record).Value(crm.MailboxTemplate).Str(), language)
-	if err != nil {
-		return template.Result{}, err
-	}
-	if rd, err = rd.AsAuthor(t.Author); err != nil {
-		return template.Result{}, err
-	}
-	if e, c, err = app.LiveRecord(rd, e.Name, c.ID); err != nil {
-		return template.Result{}, err
-	}
-	call = call.App.BeginSend(call.Caller, "acknowledgment")
-	text, err := template.Render(&app.Reader{Reader: rd, Call: call}, t, e, c, now)
-	return text, cmp.Or(err, call.AuditSend())
 }

@@ -14,6 +14,7 @@ import (
 	"github.com/tradepost-crm/tradepost/app"
 	"github.com/tradepost-crm/tradepost/app/channel"
 	"github.com/tradepost-crm/tradepost/app/company"
+	"github.com/tradepost-crm/tradepost/app/outgoing"
 	"github.com/tradepost-crm/tradepost/app/queue"
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
@@ -86,7 +87,7 @@ func (t terms) visitor(rd *store.Reader) (person *crm.Record, address string, er
 
 // ConsentTask returns the task that emails confirmation links, each at most once.
 func ConsentTask() queue.Task {
-	return queue.Task{Kind: consentJobKind, Outbound: true, Run: sendConfirmation,
+	return queue.Task{Kind: consentJobKind, Outbound: true, Urgent: true, Run: sendConfirmation,
 		NewScanner: func() queue.Scanner { return new(requestScanner).scan }}
 }
 
@@ -207,19 +208,11 @@ func sendConfirmation(ctx context.Context, a *queue.Attempt) error {
 	if err = cmp.Or(err, randErr); err != nil {
 		return err
 	}
-	if address == "" || c.Digest != "" {
+	if address == "" {
 		return a.End(ctx, queue.Result{})
 	}
 	sent := confirmation{c.terms, digestOf(secret, address), a.Call.App.Now().Add(linkLifetime).UTC()}
-	if err := a.Checkpoint(ctx, queue.Result{Payload: queue.JSON(sent)}); err != nil {
-		return err
-	}
 	token := base64.RawURLEncoding.EncodeToString(slices.Concat(a.ID[:], secret))
-	err = company.SendLink(ctx, a.Call.App, mail.Consent, app.Recipient{Email: address, Language: c.Language}, ConfirmPath+token)
-	if err == nil || mail.MayBeDelivered(err) {
-		return a.End(ctx, queue.Result{})
-	}
-	// The server's answer may quote the address.
-	err = &crm.Error{Code: app.ErrorOf(err).Code, Message: "the mail server did not accept a confirmation email; send a test under Settings > Outgoing email"}
-	return a.End(ctx, queue.Result{Payload: queue.JSON(c), Err: err, RetryAfter: a.Backoff(err)})
+	notice := outgoing.Notice{To: app.Recipient{Email: address, Language: c.Language}, Kind: mail.Consent, Path: ConfirmPath + token}
+	return notice.Send(ctx, a, queue.JSON(sent))
 }

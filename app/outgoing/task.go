@@ -1,0 +1,100 @@
+package outgoing
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	"github.com/tradepost-crm/tradepost/app"
+	"github.com/tradepost-crm/tradepost/app/channel"
+	"github.com/tradepost-crm/tradepost/app/mailboxes"
+	"github.com/tradepost-crm/tradepost/app/queue"
+	"github.com/tradepost-crm/tradepost/client/api"
+	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/catalog"
+	"github.com/tradepost-crm/tradepost/crm/field"
+	"github.com/tradepost-crm/tradepost/store"
+)
+
+// Task returns the task that sends each queued email and fax at most once. lastEdit returns when a node made its
+// latest committed edit.
+func Task(lastEdit func(crm.NodeID) (time.Time, error), links SecretLinks) queue.Task {
+	run := func(ctx context.Context, a *queue.Attempt) error { return send(ctx, a, links) }
+	return queue.Task{Kind: jobKind, Outbound: true, Urgent: true,
+		NewScanner: func() queue.Scanner { return (&scanner{lastEdit: lastEdit}).scan }, Run: run}
+}
+
+// jobKey differs each time that a message is queued.
+func jobKey(r *crm.Record) string {
+	return fmt.Sprint(r.ID, "/", r.Cell(catalog.ActivityDelivery).Stamp.Rev)
+}
+
+// A scanner finds the messages to send.
+type scanner struct {
+	lastEdit func(crm.NodeID) (time.Time, error)
+	holds    map[string]hold // by jobKey
+}
+
+func (s *scanner) scan(ctx context.Context, c *app.Call) (work []queue.Work, err error) {
+	queued, err := findQueued(ctx, c)
+	if err != nil {
+		return nil, err
+	}
+	holds := map[string]hold{}
+	for _, m := range queued {
+		lastEdit, err := s.lastEdit(m.node)
+		if err != nil {
+			return nil, err
+		}
+		if h := s.holds[m.Key]; h.update(lastEdit, c.App.Now()) {
+			work = append(work, m.Work)
+		} else {
+			holds[m.Key] = h
+		}
+	}
+	s.holds = holds
+	return work, nil
+}
+
+type queuedMessage struct {
+	queue.Work
+	node crm.NodeID // where it was queued
+}
+
+// findQueued returns the queued messages that have no job. It ends those whose job has ended without a result, such as
+// by a cancellation, so that none stays queued forever.
+func findQueued(ctx context.Context, c *app.Call) (queued []queuedMessage, err error) {
+	var ended crm.Request
+	err = queue.Read(ctx, c, func(rd *store.Reader) error {
+		e := rd.Schema().EntityByID(catalog.Activity)
+		if e == nil || e.FieldByID(catalog.ActivityDelivery) == nil {
+			return nil
+		}
+		for r, err := range rd.Having(e, e.FieldByID(catalog.ActivityDelivery), crm.ChoiceValue(catalog.DeliveryQueued)) {
+			if err != nil {
+				return err
+			}
+			switch job, err := rd.Record(crm.EntityQueuedJob, queue.Task{Kind: jobKind}.JobID(jobKey(r))); {
+			case err != nil:
+				return err
+			case r.Loading():
+			case job == nil:
+				queued = append(queued, queuedMessage{queue.Work{Key: jobKey(r), Source: r.ID}, r.Cell(catalog.ActivityDelivery).Stamp.Node})
+			case queue.Job{Record: job}.State() != api.QueuedWaiting && len(ended.Ops) < 100:
+				state, note := catalog.DeliveryFailed, "Its job was canceled or failed."
+				if IsClaimed(rd, r) {
+					state, note = catalog.DeliveryUnknown, noteUnknown
+				}
+				if len(ended.Ops) == 0 && !job.Deleted { // first, so that a rejection creates no review item
+					queue.Job{Record: job}.Update(rd, &ended, queue.Values{})
+				}
+				SetDelivery(rd, &ended, r, state, channel.Values{field.DeliveryNote: crm.TextValue(note)})
+			}
+		}
+		return removeUnusedOriginals(rd, &ended)
+	})
+	if ended.Intent = "email.deliver"; err == nil && len(ended.Ops) > 0 {
+		_, _ = mailboxes.SystemCall(c.App).Commit(ctx, ended) // the next scan tries again, and other messages must not wait
+	}
+	return queued, err
+}
