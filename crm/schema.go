@@ -70,6 +70,7 @@ type Entity struct {
 
 	properties        SystemProperties  // see EntityID.Properties
 	settingProperties SettingProperties // see Builtins
+	workProperties    *WorkProperties   // see Builtins
 
 	byName map[string]*Field
 	byID   map[wideID]*Field

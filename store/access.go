@@ -169,6 +169,15 @@ func (r *Reader) May(a access.Action, rec *crm.Record) (bool, error) {
 	return r.scope.May(a, rec)
 }
 
+// MayClaim reports whether the record is unassigned, and the actor's permissions let a user become its owner.
+func (r *Reader) MayClaim(rec *crm.Record) (bool, error) {
+	rec, err := r.unrestricted().Record(rec.Entity, rec.ID) // with its hidden fields
+	if rec == nil || err != nil {
+		return false, err
+	}
+	return access.MayClaim(r.unrestricted(), r.scope, rec)
+}
+
 // FilterRecord applies the Reader's access restrictions to a record that is not in the store. It returns
 // nil if the record is hidden.
 func (r *Reader) FilterRecord(rec *crm.Record) (*crm.Record, error) { return r.applyScope(rec, nil) }

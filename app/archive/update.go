@@ -29,7 +29,7 @@ func mark(r *crm.Record, archiveID string, version crm.HLC) {
 }
 
 // accessFields decide whether and where a user can sign in.
-var accessFields = []string{field.Email, field.Active, field.Roles, field.Site, field.SigninSites}
+var accessFields = []string{field.Email, field.Active, field.Roles, field.Site, field.SigninSites, field.Successor}
 
 // An update combines a stored record with the versions of an archive. It does no I/O.
 type update struct {

@@ -16,7 +16,9 @@ import (
 	"github.com/tradepost-crm/tradepost/app/records"
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/catalog"
 	"github.com/tradepost-crm/tradepost/crm/field"
+	"github.com/tradepost-crm/tradepost/crm/work"
 )
 
 const (
@@ -26,12 +28,6 @@ const (
 	maxExamined  = 200                 // records that one query returns
 	maxFollowing = 500                 // followed records that are checked, the latest first
 )
-
-// assignable lists the entities whose assignment is a notification, each with a filter for records that need work.
-var assignable = []struct{ entity, open string }{
-	{"account", ""}, {"opportunity", ""}, {"lead", `status in ["new", "assigned", "in_process"]`},
-	{"case", `status in ["new", "assigned", "pending"]`}, {"activity", `kind == "task" && done != true`},
-}
 
 // List returns the caller's notifications of the last 30 days, newest first, and at most 100. A caller who is not
 // a user has none.
@@ -68,7 +64,7 @@ func notificationsOf(rd *app.Reader) ([]event, error) {
 		return nil, err
 	}
 	var events []event
-	for _, source := range []func() ([]event, error){f.mentions, f.assignments, f.reminders, f.dueTasks, f.undelivered, f.followedChanges} {
+	for _, source := range []func() ([]event, error){f.mentions, f.assignments, f.lostClaims, f.reminders, f.dueTasks, f.undelivered, f.followedChanges} {
 		found, err := source()
 		if err != nil {
 			return nil, err
@@ -103,8 +99,11 @@ func (f *finder) mentions() (out []event, err error) {
 }
 
 func (f *finder) assignments() (out []event, err error) {
-	for _, a := range assignable {
-		found, err := f.list(a.entity, "-updated_at", f.mine(), a.open, f.recent(field.UpdatedAt))
+	for _, e := range f.rd.Schema().Entities {
+		if p := work.Of(e); p == nil || !p.NotifiesOwner {
+			continue
+		}
+		found, err := f.list(e.Name, "-updated_at", f.mine(), work.Open(e), f.recent(field.UpdatedAt))
 		if err != nil {
 			return nil, err
 		}
@@ -139,7 +138,7 @@ func (f *finder) reminders() (out []event, err error) {
 func (f *finder) dueTasks() (out []event, err error) {
 	today := crm.DateValue(f.now)
 	dueFilter := fmt.Sprintf("due_date > date(%q) && due_date <= date(%q)", crm.DateValue(f.since), today)
-	found, err := f.list("activity", "-due_date", f.mine(), `kind == "task" && done != true`, dueFilter)
+	found, err := f.list("activity", "-due_date", f.mine(), catalog.OpenTasks, dueFilter)
 	for _, rec := range found {
 		due := f.rd.Row(rec).Cell(field.DueDate).Value
 		if at := crm.StartOfDay(due, f.now.Location()); !f.migratedAfter(rec, field.DueDate, at.AddDate(0, 0, 1)) {

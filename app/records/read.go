@@ -334,12 +334,16 @@ func Sidebar(rd *app.Reader, in app.Ref) (api.RecordSidebar, error) {
 	if err != nil {
 		return api.RecordSidebar{}, err
 	}
+	canClaim, err := rd.MayClaim(rec)
+	if err != nil {
+		return api.RecordSidebar{}, err
+	}
 	territory, err := visibleTerritory(rd, rec)
 	if err != nil {
 		return api.RecordSidebar{}, err
 	}
 	reviews, err := ListReviews(rd, ReviewsInput{Entity: in.Entity, Record: rec.ID})
-	return api.RecordSidebar{Files: files, CanEdit: canEdit, Reviews: reviews.Items, Territory: territory}, err
+	return api.RecordSidebar{Files: files, CanEdit: canEdit, CanClaim: canClaim, Reviews: reviews.Items, Territory: territory}, err
 }
 
 // visibleTerritory returns the code of a record's territory, or "" if it is the same for the whole entity. It also

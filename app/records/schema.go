@@ -10,6 +10,7 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/catalog"
 	"github.com/tradepost-crm/tradepost/crm/schemadiff"
+	"github.com/tradepost-crm/tradepost/crm/work"
 )
 
 // ToAPISchema converts a schema to its API form.
@@ -18,6 +19,9 @@ func ToAPISchema(schema *crm.Schema) api.Schema {
 	for _, e := range schema.Entities {
 		layout := crm.LayoutOf(e, catalog.DefaultLayout(e.ID))
 		entity := api.EntitySchema{ID: e.ID, Name: e.Name, Entity: *e, EffectiveLayout: layout, Fields: []api.FieldSchema{}}
+		if work.Of(e) != nil {
+			entity.Work = &api.WorkFilters{Open: work.Open(e), Unassigned: work.Unassigned(e)}
+		}
 		for _, f := range e.Fields {
 			field := api.FieldSchema{ID: f.ID, Name: f.Name, Field: *f}
 			field.KindName = f.Kind.String()

@@ -98,7 +98,7 @@ func rejectAutoAssignedFields(e *crm.Entity, fields api.Fields) error {
 // A Target is the record that an edit changes, and the version of it that the user saw.
 type Target struct {
 	app.Ref
-	SeenVersion *crm.Version `header:"If-Match" doc:"ETag of the record version that the user saw, from any node. Defaults to this node's current version. An outdated ETag is not an error."`
+	SeenVersion *crm.Version `header:"If-Match" doc:"ETag of the record version that the user saw, from any node. Defaults to this node's current version. An outdated ETag is not an error, except in a claim."`
 }
 
 // PatchInput is the input of Patch.

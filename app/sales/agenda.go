@@ -10,6 +10,7 @@ import (
 	"github.com/tradepost-crm/tradepost/app"
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/catalog"
 	"github.com/tradepost-crm/tradepost/crm/field"
 	"github.com/tradepost-crm/tradepost/crm/query"
 )
@@ -29,8 +30,8 @@ type agendaItem struct {
 // agendaSources are the queries that make up an agenda. Each has a due date field and a filter for open
 // records.
 var agendaSources = []struct{ kind, entity, dueField, where string }{
-	{"task", "activity", field.DueDate, `kind == "task" && done != true`},
-	{"task", "activity", field.At, `kind == "task" && done != true && due_date == null`},
+	{"task", "activity", field.DueDate, catalog.OpenTasks},
+	{"task", "activity", field.At, catalog.OpenTasks + ` && due_date == null`},
 	{"reminder", "activity", field.RemindAt, `done != true`},
 	{"respond", "case", field.RespondBy, `responded_at == null && status in ["new", "assigned", "pending"]`},
 	{"resolve", "case", field.ResolveBy, `status in ["new", "assigned"]`},

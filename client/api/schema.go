@@ -15,6 +15,13 @@ type EntitySchema struct {
 	crm.Entity
 	EffectiveLayout crm.Layout    `json:"effective_layout"` // the entity's layout, or a default derived from its fields
 	Fields          []FieldSchema `json:"fields"`           // sorted by id; excludes the system fields that every record has
+	Work            *WorkFilters  `json:"work,omitempty"`   // set if the records can be claimed and reassigned
+}
+
+// WorkFilters select the records of an entity that need work.
+type WorkFilters struct {
+	Open       string `json:"open"`       // empty: the records never close
+	Unassigned string `json:"unassigned"` // open records that a user can claim
 }
 
 // A FieldSchema is a crm.Field plus the members that its JSON form omits.

@@ -42,6 +42,7 @@ func Authorize(d *decide.Draft) error {
 	m := d.Mutation()
 	s, err := At(d.Before(), m.Actor, m.Node, d.Now().Time())
 	if s != nil && err == nil {
+		s.draft = d
 		err = s.authorizeMutation(d)
 	}
 	if err != nil {
@@ -112,6 +113,12 @@ func (s *Scope) checkOp(
 	case r != nil:
 		if ok, err = s.May(a, r); !ok && err == nil {
 			ok, err = s.mayOptOutMerged(e, op, r)
+		}
+		if !ok && err == nil && a == Edit && s.claims(ops, op.Ref()) {
+			if denied, err = s.checkClaim(e, r); denied != nil {
+				return r, denied, nil
+			}
+			ok = true
 		}
 	case newRecord == nil:
 		a, r = Create, op.Draft()

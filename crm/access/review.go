@@ -24,6 +24,10 @@ func (s *Scope) mayResolve(item *crm.Record) (bool, error) {
 	switch item.Value(crm.ReviewKind).Str() {
 	case crm.KindNotice, crm.KindAlert: // closing these does not affect any record
 		return s.canReadReferenced(source.Row)
+	case "conflict":
+		if IsLostClaim(item, s.actor, s.user) { // its author has no permission for the record
+			return true, nil
+		}
 	case "rejected", "parked": // the edit was not applied, and its author may withdraw it
 		if crm.FoldCase(source.author) == crm.FoldCase(s.actor) {
 			return true, nil

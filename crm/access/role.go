@@ -57,7 +57,9 @@ var publicSystemEntities = []crm.EntityID{crm.EntityTerritory, crm.EntitySite, c
 
 // identityFields lists the user fields that determine permissions and sign-in. Editing them needs full access,
 // because it could grant any permission or revive a stolen session.
-var identityFields = []string{field.Email, field.Roles, field.Team, field.Site, field.SigninSites, field.Active, field.SignedOut}
+var identityFields = []string{
+	field.Email, field.Roles, field.Team, field.Site, field.SigninSites, field.Active, field.SignedOut, field.Successor,
+}
 
 // privilegeEntities lists the entities, other than user, whose records determine permissions.
 var privilegeEntities = []string{"permission", "service_account", "site"}

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/decide"
 	"github.com/tradepost-crm/tradepost/crm/field"
 )
 
@@ -28,7 +29,9 @@ type Scope struct {
 	HoldsAllRecords func() bool
 
 	limit TerritoryLimit // applies in addition to the roles
+	draft *decide.Draft  // the edit that is being authorized, or nil
 
+	predecessors     []crm.RecordID             // deactivated users whose work goes to the actor; nil: not looked up yet
 	territories      []crm.TerritoryID          // nil: not looked up yet
 	siteMasters      *int                       // number of masters at the actor's site; nil: not looked up yet
 	ownerRelations   map[crm.RecordID]relation  // cached relation to the actor, by the owner's user id
@@ -277,6 +280,15 @@ func (s *Scope) may(a Action, r Row) (bool, error) {
 	}
 	ok, err := s.levelCovers(l, r)
 	if ok || err != nil || l == None {
+		return ok, err
+	}
+	switch {
+	case a == Edit:
+		ok, err = s.followsLostClaim(r)
+	case a == Read && s.action == Read:
+		ok, err = s.succeedsOwner(r)
+	}
+	if ok || err != nil {
 		return ok, err
 	}
 	return s.isShared(a, r)

@@ -41,5 +41,6 @@ func user() *crm.Entity {
 			text(crm.UserCredentialGeneration, "credential_generation", "Credential generation", setByDecision),
 			text(90, "signature", "Email signature", maxBytes(4<<10)), // HTML
 			choices(120, "former_emails", "Former email addresses", indexed, setByDecision),
+			link(185, "successor", "Successor", "user"), // receives new work while the user is deactivated
 		}}
 }

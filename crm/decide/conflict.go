@@ -129,6 +129,12 @@ func (d *decider) resolveConcurrent(i int, e *crm.Entity, r *crm.Record, f *crm.
 		d.put(r, f.ID, v)
 		return err
 	}
+	switch claims, err := isClaim(d, e, f, v); {
+	case err != nil:
+		return err
+	case claims && !cur.Value.IsNull():
+		return loseClaim(d, i, e, r, f, v, op)
+	}
 	if f.ConflictPolicy() == crm.Review && !d.builtins.Field(e, f).Monotonic {
 		item := d.newFieldReview("parked", i, e, r, f, op)
 		message := fmt.Sprintf("%s of %s was changed by someone else; your change needs review", f.Label, e.TitleOf(r))

@@ -421,6 +421,7 @@ const (
 	Strengths            = "strengths"
 	Subject              = "subject"
 	Subtotal             = "subtotal"
+	Successor            = "successor"
 	Suffix               = "suffix"
 	Suffrage             = "suffrage"
 	SyncAddress          = "sync_address"

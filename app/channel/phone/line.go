@@ -22,6 +22,7 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/catalog"
 	"github.com/tradepost-crm/tradepost/crm/field"
+	"github.com/tradepost-crm/tradepost/crm/work"
 	"github.com/tradepost-crm/tradepost/internal/fieldcrypt"
 	"github.com/tradepost-crm/tradepost/store"
 )
@@ -30,7 +31,7 @@ const (
 	maxAgents = 50
 )
 
-// A line is a phone line with its active agents, sorted by ID.
+// A line is a phone line with its active agents, and the successors of the others.
 type line struct {
 	api.PhoneSettings
 	name, site string
@@ -52,10 +53,13 @@ func lineOf(rd *store.Reader, r *crm.Record) (*line, error) {
 	for _, text := range r.Value(crm.PhoneLineAgents).Set() {
 		id, _ := crm.ParseRecordID(text) // SaveLine formatted it
 		user, err := app.Survivor(rd, rd.Schema().EntityByID(catalog.User), id)
+		if user != nil && err == nil {
+			user, err = work.Recipient(rd, user.ID)
+		}
 		if err != nil {
 			return nil, err
 		}
-		if user != nil && !user.Deleted && rd.Row(user).Value(field.Active).Bool() {
+		if user != nil && !slices.Contains(l.agents, agentOf(rd, user)) {
 			l.agents = append(l.agents, agentOf(rd, user))
 		}
 	}

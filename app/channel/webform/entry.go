@@ -66,7 +66,7 @@ func (e *entry) build(rd *store.Reader, req *crm.Request, id crm.RecordID, match
 			return err
 		}
 	}
-	owner, err := liveLink(rd, catalog.User, f.row.Value(field.Assignee))
+	owner, err := f.owner(rd)
 	if err != nil {
 		return err
 	}

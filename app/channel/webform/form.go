@@ -20,6 +20,7 @@ import (
 	"github.com/tradepost-crm/tradepost/crm/access"
 	"github.com/tradepost-crm/tradepost/crm/catalog"
 	"github.com/tradepost-crm/tradepost/crm/field"
+	"github.com/tradepost-crm/tradepost/crm/work"
 	"github.com/tradepost-crm/tradepost/store"
 )
 
@@ -57,6 +58,29 @@ func (f *Form) author() access.Author {
 		}
 	}
 	return access.AuthorOf(last)
+}
+
+// submitter returns the author whose permissions apply to a submission. If the last editor has been deactivated, that is
+// the form itself: visitors must not be refused, and Validate has checked the editor's permissions.
+func (f *Form) submitter(ctx context.Context, a *app.App) (access.Author, error) {
+	author := f.author()
+	err := queue.Read(ctx, formCall(a, f.Name), func(rd *store.Reader) error {
+		recipient, err := work.RecipientAddress(rd, author.Actor)
+		if !strings.EqualFold(recipient, author.Actor) {
+			author.Actor = crm.FormActorPrefix + f.Name
+		}
+		return err
+	})
+	return author, err
+}
+
+// owner returns a link to the active user who receives the form's records, or Null.
+func (f *Form) owner(rd *store.Reader) (crm.Value, error) {
+	user, err := work.Recipient(rd, f.row.Link(field.Assignee))
+	if user == nil {
+		return crm.Value{}, err
+	}
+	return crm.LinkValue(user.ID), err
 }
 
 var (

@@ -150,7 +150,10 @@ func (f Field) Multiline() bool { return f.Kind == crm.Text && (f.Max == 0 || f.
 // store first tries the edit for an unknown visitor as the form's author. That checks the author's permissions, and applies
 // the same validation rules to known and unknown visitors.
 func (s *Service) store(ctx context.Context, a *app.App, e *entry) error {
-	author := e.form.author()
+	author, err := e.form.submitter(ctx, a)
+	if err != nil {
+		return err
+	}
 	try := func(match bool) error {
 		build := func(rd *store.Reader, req *crm.Request) error { return e.build(rd, req, a.NewID(), match) }
 		decision, err := a.Try(ctx, app.DeferredCaller(author), app.Local, build)
@@ -170,7 +173,7 @@ func (s *Service) store(ctx context.Context, a *app.App, e *entry) error {
 	match := try(true) == nil
 	person := crm.ImportedID(crm.FoldCase(e.email()))
 	call, id := formCall(a, e.form.Name), e.id(e.at)
-	err := s.writer.Write(ctx, a, call.Caller, person, func(rd *store.Reader, req *crm.Request) error {
+	err = s.writer.Write(ctx, a, call.Caller, person, func(rd *store.Reader, req *crm.Request) error {
 		for _, at := range []time.Time{e.at, e.at.Add(-time.Hour)} {
 			if stored, err := rd.Record(catalog.Activity, e.id(at)); stored != nil || err != nil {
 				id = e.id(at)

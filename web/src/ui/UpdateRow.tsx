@@ -32,6 +32,7 @@ export function UpdateRow({ update, marker, onOpen }: Props) {
   const texts = {
     mention: i18n.t("{who} mentioned you", { who }),
     assignment: i18n.t("{who} assigned this to you", { who }),
+    claim_lost: i18n.t("Someone else was assigned this before your claim arrived"),
     reminder: i18n.t("Reminder"),
     due: i18n.t("Task due"),
     undelivered: i18n.t("Delivery problem"),

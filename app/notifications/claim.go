@@ -1,0 +1,30 @@
+package notifications
+
+import (
+	"fmt"
+
+	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/access"
+	"github.com/tradepost-crm/tradepost/crm/field"
+)
+
+// lostClaims reports the records that the user claimed, but that someone else received first.
+func (f *finder) lostClaims() (out []event, err error) {
+	// The status is listed for its index. A review item that the new owner has closed still counts.
+	filter := fmt.Sprintf(`status in ["open", "resolved", "dismissed"] && field == "owner" && actor == %q`, f.rd.Actor)
+	items, err := f.list("review", "-created_at", filter, f.recent(field.CreatedAt))
+	for _, item := range items {
+		e, id, parseErr := f.rd.Schema().ParseSubject(item.Value(crm.ReviewEntity).Str() + ":" + item.Value(crm.ReviewRecord).Str())
+		if parseErr != nil || !access.IsLostClaim(item, f.rd.Actor, f.user) {
+			continue
+		}
+		rec, err := f.rd.Record(e.ID, id)
+		if err != nil {
+			return nil, err
+		}
+		if rec != nil && !rec.Deleted && e.Row(rec).Link(field.Owner) != f.user {
+			out = append(out, event{kind: "claim_lost", record: rec, at: item.Value(crm.FieldCreatedAt).Time()})
+		}
+	}
+	return out, err
+}

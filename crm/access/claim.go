@@ -1,0 +1,172 @@
+package access
+
+import (
+	"encoding/json"
+	"slices"
+
+	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/decide"
+	"github.com/tradepost-crm/tradepost/crm/field"
+	"github.com/tradepost-crm/tradepost/crm/work"
+)
+
+// A claim is an edit that makes its author the owner of a record. See
+// docs/internals/design/0074-claims-and-reassignment.md.
+
+// MayClaim reports whether r is unassigned, and the actor may become its owner. s is the actor's scope in v, or nil for
+// an unrestricted actor.
+func MayClaim(v crm.View, s *Scope, r *crm.Record) (bool, error) {
+	if s != nil {
+		if ok, err := s.isCandidate(rowOf(r)); !ok || err != nil {
+			return false, err
+		}
+	}
+	return work.IsUnassigned(v, r)
+}
+
+// MayEditOwn reports whether the actor may edit the records of the entity that they own.
+func (s *Scope) MayEditOwn(e crm.EntityID) bool {
+	return s.grants[e] != nil && s.level(Edit, e) != None
+}
+
+// isCandidate reports whether the actor could claim r if it were unassigned.
+func (s *Scope) isCandidate(r Row) (bool, error) {
+	owner := s.ownerField(r.Entity)
+	if owner == nil || !s.activeUser || !s.MayEditOwn(r.Entity) || slices.Contains(s.grants[r.Entity].denied[Edit], owner.ID) {
+		return false, nil
+	}
+	if held, err := s.HoldsTerritory(r.Territory); !held && s.level(Edit, r.Entity) != All || err != nil {
+		return false, err
+	}
+	return s.CanRead(r)
+}
+
+// ownerField returns the owner field of an entity whose records are work, or nil.
+func (s *Scope) ownerField(id crm.EntityID) *crm.Field {
+	if e := s.view.Schema().EntityByID(id); work.Of(e) != nil {
+		return e.Field(field.Owner)
+	}
+	return nil
+}
+
+// claims reports whether one of ops makes the actor the owner of a record.
+func (s *Scope) claims(ops []crm.Op, ref crm.RecordRef) bool {
+	owner := s.ownerField(ref.Entity)
+	return owner != nil && s.activeUser && slices.ContainsFunc(ops, func(op crm.Op) bool {
+		sets := op.Kind == crm.OpPatch || op.Kind == crm.OpFill
+		return sets && op.Ref() == ref && op.Draft().Value(owner.ID).Link() == s.user
+	})
+}
+
+// checkClaim returns the denial for an edit that claims r, or nil if the edit may change r.
+func (s *Scope) checkClaim(e *crm.Entity, r *crm.Record) (*crm.Error, error) {
+	if ok, err := MayClaim(s.view, s, r); ok || err != nil {
+		return nil, err
+	}
+	if ok, err := s.missedAssignment(rowOf(r)); ok || err != nil {
+		return nil, err
+	}
+	switch isCandidate, err := s.isCandidate(rowOf(r)); {
+	case err != nil:
+		return nil, err
+	case isCandidate && e.Row(r).Has(field.Owner):
+		return &crm.Error{Code: crm.CodeForbidden, Item: e.Name, Message: decide.AlreadyAssigned}, nil
+	}
+	return s.denialError(e, r, Edit), nil
+}
+
+// missedAssignment reports whether the actor's node accepted the edit without knowing r's owner, and the edit
+// leaves that owner in place.
+func (s *Scope) missedAssignment(r Row) (bool, error) {
+	if s.draft == nil {
+		return false, nil
+	}
+	if ok, err := s.isCandidate(r); !ok || err != nil {
+		return false, err
+	}
+	after, err := s.draft.Record(r.Entity, r.ID)
+	if after == nil || err != nil {
+		return false, err
+	}
+	owner := after.Cell(s.ownerField(r.Entity).ID)
+	return owner != nil && !s.draft.Saw(owner.Stamp), nil // the node saw any value that this edit set
+}
+
+// followsLostClaim reports whether the actor made the edit after claiming r, and before the node learned that the claim
+// had lost.
+func (s *Scope) followsLostClaim(r Row) (bool, error) {
+	if s.draft == nil {
+		return false, nil
+	}
+	r, err := s.workOf(r)
+	if err != nil {
+		return false, err
+	}
+	// A replica that rebases the edit does not have the review item yet.
+	if missed, err := s.missedAssignment(r); !missed || err != nil || s.draft.Optimistic() {
+		return missed, err
+	}
+	reviews := s.view.Schema().EntityByID(crm.EntityReview)
+	for item, err := range s.view.Having(reviews, reviews.FieldByID(crm.ReviewRecord), crm.TextValue(r.ID.String())) {
+		if err != nil {
+			return false, err
+		}
+		// Only the revision counts, because the item has the stamp of the node's own edit.
+		if IsLostClaim(item, s.actor, s.user) && !s.draft.Saw(crm.Stamp{Rev: item.Cell(crm.ReviewLost).Stamp.Rev}) {
+			return true, nil
+		}
+	}
+	return false, nil
+}
+
+// IsLostClaim reports whether a review item says that a claim lost. actor and user identify its author.
+func IsLostClaim(item *crm.Record, actor string, user crm.RecordID) bool {
+	var lost crm.Side
+	return item.Value(crm.ReviewKind).Str() == "conflict" && item.Value(crm.ReviewField).Str() == field.Owner &&
+		json.Unmarshal([]byte(item.Value(crm.ReviewLost).Str()), &lost) == nil &&
+		crm.FoldCase(lost.Actor) == crm.FoldCase(actor) && string(lost.Value) == `"`+user.String()+`"`
+}
+
+// workOf returns the record that r is a part of, as for the line of a quote, or else r.
+func (s *Scope) workOf(r Row) (Row, error) {
+	e := s.view.Schema().EntityByID(r.Entity)
+	f := e.Field(e.Parent)
+	if f == nil || !e.Owned || work.Of(e) != nil {
+		return r, nil
+	}
+	parent, err := s.view.Record(s.view.Schema().Entity(f.Target).ID, r.Value(f.ID).Link())
+	if parent == nil {
+		return r, err
+	}
+	return rowOf(parent), err
+}
+
+// succeedsOwner reports whether r is the work of a deactivated user whose successor is the actor.
+func (s *Scope) succeedsOwner(r Row) (bool, error) {
+	if err := s.loadPredecessors(); err != nil || len(s.predecessors) == 0 {
+		return false, err
+	}
+	r, err := s.workOf(r)
+	owner := s.ownerField(r.Entity)
+	return owner != nil && slices.Contains(s.predecessors, r.Value(owner.ID).Link()), err
+}
+
+func (s *Scope) loadPredecessors() error {
+	if s.predecessors != nil || !s.activeUser {
+		return nil
+	}
+	users := s.view.Schema().Entity("user")
+	successor, found := users.Field(field.Successor), []crm.RecordID{s.user}
+	for i := 0; successor != nil && i < len(found); i++ { // each user has one successor, so none is found twice
+		for user, err := range s.view.Having(users, successor, crm.LinkValue(found[i])) {
+			if err != nil {
+				return err
+			}
+			if !work.IsActive(s.view.Schema(), user) {
+				found = append(found, user.ID)
+			}
+		}
+	}
+	s.predecessors = found[1:]
+	return nil
+}
