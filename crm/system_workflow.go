@@ -1,5 +1,13 @@
 package crm
 
+import "strings"
+
+// WorkflowActorPrefix starts the actor of a workflow's edits, and is followed by its name.
+const WorkflowActorPrefix = "workflow:"
+
+// IsWorkflowActor reports whether the actor is a workflow.
+func IsWorkflowActor(actor string) bool { return strings.HasPrefix(actor, WorkflowActorPrefix) }
+
 // The entities of workflows. A run is a queued job whose group is the workflow.
 const (
 	EntityWorkflow        EntityID = 83 // shared, so that branches can show buttons and runs

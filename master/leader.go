@@ -103,12 +103,12 @@ func (l *leaderHandler) logOutbox(ctx context.Context, n store.NodeState, end cr
 		return err
 	}
 	e := fsm.PushEntry{Node: n.Node, Incarnation: n.Incarnation, ReceivedMillis: l.nowMillis(), OutboxEnd: end}
-	_, _, err = l.raftNode.Propose(ctx, e)
+	_, index, err := l.raftNode.Propose(ctx, e)
 	l.raftNode.ScheduleCommitNotice()
 	if err != nil {
 		return err
 	}
-	return l.raftNode.AwaitReadIndex(ctx) // until the entry is readable
+	return l.raftNode.WaitIndex(ctx, index)
 }
 
 // Submit appends the mutations to the Raft log, starting a new entry after each poison mutation. It

@@ -6,6 +6,8 @@ import (
 	"path/filepath"
 	"time"
 
+	"github.com/tradepost-crm/tradepost/app"
+	"github.com/tradepost-crm/tradepost/app/workflow"
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/internal/fscrypt"
@@ -47,6 +49,12 @@ func (n *Node) Status(ctx context.Context) (api.Status, error) {
 			s.DiskEncryption = encDir.KeyID().String()
 		}
 		s.Lease = n.lease.Status()
+		if r.Ready && !r.Connected {
+			_, _ = n.replica.Read(ctx, app.Local, func(rd *store.Reader) (err error) { // unreadable data must not hide the status
+				s.WorkflowsWaiting, err = workflow.AnyEnabled(rd)
+				return err
+			})
+		}
 	}
 	if err := n.backend().Ready(); err != nil {
 		s.NotReady = err.Error()

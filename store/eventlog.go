@@ -141,7 +141,11 @@ func (l EventLog) Read(after EventPosition, entities []*crm.Entity, limit int) (
 // Reader must not be restricted. It fails if the field history no longer goes back to the event.
 func (l EventLog) Change(ev Event) (before, after *crm.Record, err error) {
 	if after, err = l.r.Record(ev.Record.Entity, ev.Record.ID); after == nil {
-		return nil, nil, cmp.Or(err, errHistoryTrimmed)
+		return nil, nil, cmp.Or(err, ErrHistoryTrimmed)
+	}
+	if ev.Rev == crm.Pending {
+		before, err = l.r.base.Record(after.Entity, after.ID)
+		return before, after, err
 	}
 	for replaced, err := range l.r.base.History(after) {
 		if err != nil {
@@ -153,12 +157,34 @@ func (l EventLog) Change(ev Event) (before, after *crm.Record, err error) {
 		after = after.BeforeLastChange(replaced)
 	}
 	if ev.Kind != EventCreated || after.Stamp.Rev > ev.Rev {
-		return nil, nil, errHistoryTrimmed
+		return nil, nil, ErrHistoryTrimmed
 	}
 	return nil, after, nil
 }
 
-var errHistoryTrimmed = errors.New("the change is no longer in the record's history")
+// Pending describes a replica's pending edits of rec as one event, which is zero if there are none.
+// The Reader must not be restricted.
+func (l EventLog) Pending(rec *crm.Record) (ev Event, err error) {
+	if rec.Stamp.Rev != crm.Pending || l.r.overlay == nil {
+		return ev, nil
+	}
+	before, err := l.r.base.Record(rec.Entity, rec.ID)
+	entry, where, entryErr := l.r.overlay.Entry(rec.Stamp.Seq)
+	if err = cmp.Or(err, entryErr); err != nil || where != InOutbox || entry.Redacted {
+		return ev, err
+	}
+	m, err := crm.DecodeMutation(entry.Bytes)
+	if err != nil {
+		return ev, l.r.overlay.f.kv.CorruptError("outbox", err)
+	}
+	ev, _ = EventOf(l.r.Schema().EntityByID(rec.Entity), before, rec)
+	ev.Rev, ev.At, ev.Actor = crm.Pending, m.HLC, m.Actor
+	ev.Imported, ev.Versioned = crm.IsImportIntent(m.Intent), crm.IsVersionedIntent(m.Intent)
+	return ev, nil
+}
+
+// ErrHistoryTrimmed means that [EventLog.Change] cannot rebuild the record.
+var ErrHistoryTrimmed = errors.New("the change is no longer in the record's history")
 
 // restrict removes from ev what the actor may not see, and reports whether anything is left.
 func (l EventLog) restrict(ev *Event) (bool, error) {

@@ -32,7 +32,8 @@ type Reader struct {
 
 	breakGlass *crm.Record // the actor's active break-glass grant, or nil
 
-	beforeAction *Reader // the Reader on which ForAction was called, or nil
+	beforeAction *Reader       // the Reader on which ForAction was called, or nil
+	unsaved      []*crm.Record // see WithRecords
 	segments     segmentCache
 	rates        rateCache
 
@@ -80,12 +81,25 @@ func (r *Reader) Schema() *crm.Schema {
 
 // Record returns the record, or its tombstone, or nil if there is neither.
 func (r *Reader) Record(e crm.EntityID, id crm.RecordID) (*crm.Record, error) {
+	for _, rec := range r.unsaved {
+		if rec.Entity == e && rec.ID == id {
+			return r.applyScope(rec.Clone(), nil)
+		}
+	}
 	if r.overlay != nil {
 		if rec, err := r.overlay.Overlay(e, id); rec != nil || err != nil {
 			return r.applyScope(rec, err)
 		}
 	}
 	return r.applyScope(r.base.Record(e, id))
+}
+
+// WithRecords returns a Reader for a dry run, whose method Record returns the given records in place of the stored ones.
+// Lists and lookups do not reflect them.
+func (r *Reader) WithRecords(unsaved []*crm.Record) *Reader {
+	out := *r
+	out.unsaved = unsaved
+	return &out
 }
 
 // liveCount returns 1 for a live record and 0 for nil or a tombstone.

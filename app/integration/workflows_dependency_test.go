@@ -22,6 +22,7 @@ func TestDependents(t *testing.T) {
 		n.ApplyWorkflow(t, `{name: hot, entity: lead, trigger: {type: matches, condition: rating == "hot"},
   steps: [{type: branch, condition: title != null, then: [{type: assign, to: [ines@example.com]}]}]}`)
 		n.ApplyWorkflow(t, `{name: desk, entity: case, trigger: {type: matches, condition: queue.name == "R&D"}, steps: [{type: wait, duration: 1d}]}`)
+		n.ApplyWorkflow(t, `{name: linked, entity: case, trigger: {type: created}, steps: [{type: update, link: contact, set: {department: x}}]}`)
 		report := n.Create(t, "saved_report", api.Fields{"name": "Deals", "entity": "opportunity", "group": "account.industry",
 			"measure": "sum(amount)", "currency": "EUR", "filter": `stage == "Qualification"`})
 		for entity, fields := range map[string]api.Fields{
@@ -42,6 +43,7 @@ func TestDependents(t *testing.T) {
 			{Entity: "lead", Field: "rating", Option: "hot"}:  "workflow:hot",
 			{Entity: "lead", Field: "rating", Option: "cold"}: "retention_rule:Old saved_view:Cold",
 			{Entity: "account", Field: "industry"}:            "saved_report:Deals saved_report:Revenue by industry saved_report:Won by industry",
+			{Entity: "contact", Field: "department"}:          "workflow:linked",
 			{Entity: "queue"}:                                 "workflow:desk",
 			{Entity: "stage", Record: stage}:                  "saved_report:Deals",
 			{Entity: "queue", Record: desk}:                   "activity:queue service_level:vip workflow:desk",

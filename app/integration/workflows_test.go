@@ -30,10 +30,10 @@ func TestWorkflow_OfflineEditsFireOnceInTheirOwnState(t *testing.T) {
 		for _, change := range []api.Fields{{"title": "CEO"}, {"rating": "cold"}, {"rating": "warm"}, {"rating": "hot"}, {"rating": nil}} {
 			branch.Patch(t, "lead", id, change)
 		}
-		servertest.AwaitRuns(t, branch.Client, "lead", id)
+		servertest.AwaitRuns(t, branch.Client, "lead", id, "any requested")
 		master = servertest.Start(t, master.Settings)
-		servertest.AwaitRuns(t, branch.Client, "lead", id, "any waiting wait", "cooled done create", "cooled done create", "hot done create", "hot done create")
-		branch.WantColumn(t, "activity", "", "subject", "Hot Costa", "Hot Costa", "Cooled Costa", "Cooled Costa")
+		servertest.AwaitRuns(t, branch.Client, "lead", id, "any waiting wait", "cooled done create", "cooled done create", "hot stopped", "hot stopped")
+		branch.WantColumn(t, "activity", "", "subject", "Cooled Costa", "Cooled Costa")
 		if out, err := master.Client.Workflows().Stop(t.Context(), "any"); out.Stopped != 2 {
 			t.Errorf("stopped %d runs, %v, want also that of the imported lead", out.Stopped, err)
 		}
@@ -356,6 +356,10 @@ func TestWorkflow_InvalidDefinitions(t *testing.T) {
 		{"lead", created, `type: assign, to: [email]`, "steps.1.to"},
 		{"lead", created, `type: webhook, webhook: none`, "steps.1.webhook"},
 		{"lead", created, "type: create, entity: share, set: {entity: lead}", "steps.1.set.entity"},
+		{"contact", created, "type: update, link: title, set: {title: x}", "steps.1.link"},
+		{"contact", created, "type: update, link: acount, set: {name: x}", "steps.1.link"},
+		{"contact", created, "type: update, link: account, set: {last_name: x}", "steps.1.set.last_name"},
+		{"contact", created, "type: update, link: owner, set: {roles: admin}", "steps.1.set.roles"},
 		{"user", created, "type: update, set: {roles: admin}", "steps.1.set.roles"},
 		{"contact", created, "type: update, set: {national_id: x}", "steps.1.set.national_id"},
 		{"contact", created, `type: notify, to: [owner], subject: "{{ national_id }}"`, "steps.1.subject"},

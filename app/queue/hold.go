@@ -54,6 +54,9 @@ func (h hold) values() Values {
 	}
 }
 
+// HasHold reports whether the job waits for a replica, or has not continued since it did.
+func (j Job) HasHold() bool { return !j.Value(crm.JobHold).IsNull() }
+
 func (j Job) isHeld() bool { return !j.Deleted && j.Value(crm.JobHeld).Bool() }
 
 func (j Job) hold() (h hold) {

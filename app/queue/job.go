@@ -127,7 +127,7 @@ func (j Job) Kind() string { return j.Value(crm.JobKind).Str() }
 // A new state or payload ends the job's hold.
 func (j Job) Update(rd *store.Reader, req *crm.Request, v Values) {
 	advances := !v[crm.JobState].IsNull() || !v[crm.JobPayload].IsNull()
-	if advances && !j.Value(crm.JobHold).IsNull() && v[crm.JobHold].IsNull() {
+	if advances && j.HasHold() && v[crm.JobHold].IsNull() {
 		v[crm.JobHold], v[crm.JobHeld] = crm.Value{}, crm.Value{}
 	}
 	v[crm.JobEdits] = crm.IntegerValue(j.Value(crm.JobEdits).Int() + 1)

@@ -26,8 +26,8 @@ const (
 	pollInterval = time.Second
 	// maxRunningPerGroup limits each group separately, so that a receiver that hangs delays only its own jobs.
 	maxRunningPerGroup = 16
-	// retention is how long a job is kept after it ended.
-	retention = 14 * 24 * time.Hour
+	// Retention is how long a job is kept after it ended.
+	Retention = 14 * 24 * time.Hour
 	// pruneInterval is how long the leader waits after it has found no job to delete.
 	pruneInterval = time.Minute
 	// batchSize is the number of jobs that one query returns, or that one edit deletes, retries or cancels.
@@ -362,7 +362,7 @@ func (r *Runner) prune(ctx context.Context) error {
 	}
 	return Edit(ctx, r.call(), "job.prune", func(rd *store.Reader, req *crm.Request) error {
 		for _, state := range []api.QueuedJobState{api.QueuedDone, api.QueuedFailed, api.QueuedCanceled} {
-			page, err := Find(rd, Filter{State: state, Until: now.Add(-retention), Limit: batchSize})
+			page, err := Find(rd, Filter{State: state, Until: now.Add(-Retention), Limit: batchSize})
 			if err != nil {
 				return err
 			}

@@ -18,6 +18,7 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/access"
 	"github.com/tradepost-crm/tradepost/crm/field"
+	"github.com/tradepost-crm/tradepost/crm/query"
 	"github.com/tradepost-crm/tradepost/crm/recurrence"
 	"github.com/tradepost-crm/tradepost/crm/rule"
 )
@@ -51,7 +52,7 @@ var triggerTypes = map[string]properties{
 }
 
 var stepTypes = map[string]properties{
-	"update":   {"set", ""},
+	"update":   {"set", "link"},
 	"create":   {"entity set", ""},
 	"assign":   {"to", ""},
 	"notify":   {"to subject", "body"},
@@ -84,6 +85,7 @@ type step struct {
 	next          string // path of the following step; "": the run ends
 	otherwise     string // replaces next if a condition is false or an approval is not granted
 	target        *crm.Entity
+	link          *query.Path // to the record that an update changes; nil: the run's
 	set           []assignment
 	to            []recipientSource
 	subject, body mergeText
@@ -251,6 +253,13 @@ func (c *compiler) compileStep(item string, s *step) {
 	switch s.Type {
 	case "create":
 		if s.target = c.entityNamed(item+".entity", s.Entity); c.err != nil {
+			return
+		}
+	case "update":
+		if s.Link != "" {
+			c.compileLink(item+".link", s)
+		}
+		if c.err != nil {
 			return
 		}
 	case "assign":

@@ -68,6 +68,9 @@ func (p *program) coverageOf(schema *crm.Schema, approval *step) (c coverage) {
 			if s.Type == "email" {
 				c.emails = append(c.emails, s)
 			}
+			if s.link != nil {
+				add(false, s.link)
+			}
 			if beforeWait[path] { // a branch after a wait is there to notice changes
 				add(false, s.condition.Paths()...)
 			}

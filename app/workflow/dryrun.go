@@ -58,8 +58,9 @@ type simulation struct {
 	call          *app.Call
 	plugins       Plugins
 	workflow, run crm.RecordID
-	record        *crm.Record // after the steps so far
-	ops           []crm.Op    // of the steps so far
+	record        *crm.Record   // after the steps so far
+	written       []*crm.Record // likewise, all that they changed
+	ops           []crm.Op      // of the steps so far
 	state         runState
 }
 
@@ -67,6 +68,7 @@ func (sim *simulation) next(ctx context.Context) (out api.WorkflowStepPreview, e
 	a, s := sim.call.App, sim.steps[sim.state.Step]
 	var req crm.Request
 	err = queue.Read(ctx, sim.call, func(rd *store.Reader) error {
+		rd = rd.WithRecords(sim.written)
 		x := execution{
 			scope:    sim.scope(rd, sim.record, a.Now()),
 			req:      &req,
@@ -102,6 +104,7 @@ func (sim *simulation) next(ctx context.Context) (out api.WorkflowStepPreview, e
 		req.Intent, req.Ops = "workflow."+s.Type, sim.ops
 		return nil
 	})
+	sim.written = decision.Writes
 	if i := slices.IndexFunc(decision.Writes, func(r *crm.Record) bool { return r.Ref() == sim.record.Ref() }); i >= 0 {
 		sim.record = decision.Writes[i]
 	}

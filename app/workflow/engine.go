@@ -70,6 +70,9 @@ func ignoreNotFound(err error) error {
 
 // Run continues a run until it waits or ends, or runs a timer or a scan.
 func (e *Engine) Run(ctx context.Context, a *queue.Attempt) (err error) {
+	if a.Kind() == kindRun {
+		err = resume(ctx, a)
+	}
 	for !a.Ended() && err == nil {
 		switch a.Kind() {
 		case kindTimer:
@@ -181,6 +184,7 @@ func loadExecution(rd *store.Reader, req *crm.Request, j queue.Job, now time.Tim
 	if r == nil || r.Deleted {
 		return nil, cmp.Or(err, errRecordDeleted)
 	}
+	state.Origin.Rev = cmp.Or(state.Origin.Rev, startOf(j))
 	req.Guards = append(req.Guards, crm.Guard{Kind: crm.GuardExists, Entity: r.Entity, Record: r.ID})
 	return &execution{scope: p.scope(rd, r, now), req: req, program: p, started: startOf(j),
 		workflow: j.Group(), run: j.ID, state: &state, step: p.steps[state.Step]}, nil

@@ -87,7 +87,8 @@ func ForRecord(ctx context.Context, c *app.Call, in RecordInput) (out api.Record
 		return out, err
 	}
 	out.Buttons = []api.WorkflowButton{}
-	err = queue.Read(ctx, c, func(rd *store.Reader) error {
+	var timers []api.WorkflowRun
+	freshness, err := c.App.TrustedNode(c.Channel).Read(ctx, c.Consistency, func(rd *store.Reader) error {
 		v, err := viewerOf(c, rd)
 		if err != nil {
 			return err
@@ -105,8 +106,16 @@ func ForRecord(ctx context.Context, c *app.Call, in RecordInput) (out api.Record
 			}
 		}
 		out.Runs, err = describeRuns(c, v, page.Records)
+		if err == nil && !c.App.Env().Master {
+			var triggered []api.WorkflowRun
+			triggered, timers, err = expectedRuns(v, r.Ref())
+			out.Runs = slices.Insert(out.Runs, 0, triggered...)
+		}
 		return cmp.Or(err, findErr, addButtons(v, r, &out))
 	})
+	if !c.App.Env().Master && !freshness.Connected {
+		out.Runs = whileOffline(out.Runs, timers, freshness.AsOf)
+	}
 	if len(out.Runs) == 0 {
 		c.MarkRoutine()
 	}
@@ -171,6 +180,15 @@ func describeRun(v viewer, j queue.Job) (api.WorkflowRun, error) {
 		StartedAt: j.Value(crm.FieldCreatedAt).Time(),
 		Time:      job.Time,
 		Steps:     state.Log,
+		WaitsFor:  job.WaitsFor,
+	}
+	isHidden := func(name string) bool {
+		entity, name, _ := strings.Cut(name, ".")
+		e := v.scoped.Schema().Entity(entity)
+		return e == nil || e.Field(name) == nil
+	}
+	for i, s := range out.Steps {
+		out.Steps[i].Kept, out.Steps[i].Replaced = slices.DeleteFunc(s.Kept, isHidden), slices.DeleteFunc(s.Replaced, isHidden)
 	}
 	w, err := readWorkflow(v.rd, j.Group())
 	if err != nil {
@@ -187,7 +205,7 @@ func describeRun(v viewer, j queue.Job) (api.WorkflowRun, error) {
 	}
 	switch {
 	case job.State == api.QueuedCanceled:
-		out.State = "stopped"
+		out.State, out.StopReason = "stopped", state.StopReason
 	case job.State != api.QueuedWaiting:
 	case state.Approval != nil && state.Approval.Decision == "":
 		return out, describeApproval(v, j, state, &out)

@@ -24,7 +24,7 @@ func (m mark) isIntact(x *execution) bool {
 }
 
 // saveMarks adds the fields that an update step changes to the record's approval, if the run has one.
-func saveMarks(x *execution) error {
+func saveMarks(x *execution, changes queue.Values) error {
 	if len(x.state.Grants) == 0 {
 		return nil
 	}
@@ -35,7 +35,8 @@ func saveMarks(x *execution) error {
 	a.Marks = slices.DeleteFunc(a.Marks, func(m mark) bool { return !m.isIntact(x) })
 	for _, set := range x.step.set {
 		f := set.field.ID
-		if !x.values[f].Equal(x.record.Value(f)) && !slices.ContainsFunc(a.Marks, func(m mark) bool { return m.Field == f }) {
+		v, isSet := changes[f]
+		if isSet && !v.Equal(x.record.Value(f)) && !slices.ContainsFunc(a.Marks, func(m mark) bool { return m.Field == f }) {
 			a.Marks = append(a.Marks, mark{f, x.record.Stamp.Rev})
 		}
 	}
@@ -78,7 +79,7 @@ func resetAll(x *execution, marks []mark) (left []mark, err error) {
 			v[m.Field], _, err = cell{x.entity, x.entity.FieldByID(m.Field), x.record}.changeSince(x.rd, m.Before, "")
 		}
 	}
-	x.update(v)
+	x.update(x.record, resolveSettings(x.entity, x.record, v))
 	return nil, err
 }
 

@@ -239,7 +239,7 @@ func (r request) process(rd *store.Reader, req *crm.Request, now time.Time) erro
 		if run.Subject = record.Ref(); !r.Value(crm.RequestRun).IsNull() {
 			err = r.decide(v, req)
 		} else if err = v.checkButton(w, record.ID); err == nil {
-			req.Ops = append(req.Ops, run.Op())
+			req.Ops = append(req.Ops, withOrigin(run, originOf(r.Stamp)).Op())
 		}
 	}
 	if err != nil {
@@ -265,6 +265,8 @@ func (r request) decide(v viewer, req *crm.Request) error {
 		return err
 	}
 	state := x.state
+	state.Origin.Node = v.node
+	state.markRead(now.Rev)
 	switch a := state.Approval; {
 	case !r.Value(crm.RequestApproved).Bool():
 		a.Decision, a.By = resultRejected, v.actor

@@ -30,6 +30,7 @@ const (
 	resultRejected    = "rejected"
 	resultExpired     = "expired"
 	resultOutdated    = "outdated"
+	resultNoRecord    = "no_record"
 	resultNoRecipient = "no_recipient"
 	resultUnknown     = "unknown"
 )
@@ -43,6 +44,27 @@ type runState struct {
 	Mail     map[string]mailState     `json:"mail,omitempty"`     // for the current step, by mailKey
 	Grants   []grant                  `json:"grants,omitempty"`
 	Since    crm.Rev                  `json:"since,omitempty"` // approvers are shown the changes after it
+
+	Origin     origin             `json:"origin,omitzero"`
+	ReadAt     map[string]crm.Rev `json:"read_at,omitempty"`     // by path, when a branch or an approver read the record
+	StopReason string             `json:"stop_reason,omitempty"` // see api.WorkflowRun
+}
+
+// An origin is the edit that started a run. For a run that no edit started, it has at most a revision.
+type origin struct {
+	Rev  crm.Rev    `json:"rev"`
+	At   crm.HLC    `json:"at,omitempty"`
+	Node crm.NodeID `json:"node,omitempty"` // after an approval, that of the decision
+}
+
+func originOf(s crm.Stamp) origin { return origin{s.Rev, s.HLC, s.Node} }
+
+// markRead records that the current step has read the record at a revision.
+func (r *runState) markRead(rev crm.Rev) {
+	if r.ReadAt == nil {
+		r.ReadAt = map[string]crm.Rev{}
+	}
+	r.ReadAt[r.Step] = rev
 }
 
 // payloadOf decodes what this package has stored in a job.
@@ -53,6 +75,7 @@ func payloadOf[T any](j queue.Job) (out T) {
 
 // complete logs the current step and moves to the next.
 func (r *runState) complete(s *step, result string, now time.Time) {
+	r.StopReason = ""
 	entry := api.WorkflowStepResult{Path: s.path, Type: s.Type, At: now.UTC().Truncate(time.Millisecond), Result: result}
 	if r.Approval != nil {
 		entry.By = r.Approval.By
@@ -77,6 +100,15 @@ func newRun(workflow crm.RecordID, version int, id crm.RecordID, subject crm.Rec
 	return queue.Spec{ID: id, Group: workflow, Kind: kindRun, Payload: payload, Due: now, Subject: subject, Depth: 1}
 }
 
+// withOrigin returns a result of newRun with its origin.
+func withOrigin(run queue.Spec, o origin) queue.Spec {
+	var state runState
+	_ = json.Unmarshal(run.Payload, &state)
+	state.Origin = o
+	run.Payload = queue.JSON(state)
+	return run
+}
+
 // refusedRun returns the op that records why a run did not start. An administrator can start it with a retry.
 func refusedRun(run queue.Spec, state api.QueuedJobState, cause string) crm.Op {
 	v := run.Values()
@@ -85,16 +117,18 @@ func refusedRun(run queue.Spec, state api.QueuedJobState, cause string) crm.Op {
 	return v.Op(crm.OpCreate, crm.EntityQueuedJob, run.ID)
 }
 
-// A cause is the workflow edit, if any, that leads to a run.
+// A cause is the edit, if any, that leads to a run.
 type cause struct {
-	Depth int  `json:"depth,omitempty"`
-	Self  bool `json:"self,omitempty"` // the same workflow made the edit
+	Depth  int    `json:"depth,omitempty"`
+	Self   bool   `json:"self,omitempty"` // the same workflow made the edit
+	Origin origin `json:"origin,omitzero"`
 }
 
 const conditionFailed = "the trigger's condition could not be evaluated: "
 
 // start returns the op that queues a run. It refuses the run if it is part of a loop, or if conditionErr is not nil.
 func (c cause) start(run queue.Spec, conditionErr error) crm.Op {
+	run = withOrigin(run, c.Origin)
 	run.Depth = min(c.Depth+1, crm.MaxWorkflowDepth)
 	switch {
 	case conditionErr != nil:

@@ -31,6 +31,8 @@ type execution struct {
 	to            []recipient
 	subject, body string
 	activity      queue.Values // the defaults of a new activity
+
+	kept, replaced []string // see api.WorkflowStepResult
 }
 
 // maxSubjectBytes is the size of an activity's subject.
@@ -81,8 +83,7 @@ func (x *execution) execute(ctx context.Context, plugins Plugins) (until time.Ti
 	s, result := x.step, ""
 	switch s.Type {
 	case "update":
-		err = cmp.Or(restrictValues(x, x.record), saveMarks(x))
-		x.update(x.values)
+		result, err = runUpdate(x)
 	case "create":
 		draft, draftErr := draftOf(x, s.target, x.values)
 		err = cmp.Or(draftErr, restrictValues(x, draft))
@@ -98,45 +99,34 @@ func (x *execution) execute(ctx context.Context, plugins Plugins) (until time.Ti
 	case "plugin":
 		var ops []crm.Op
 		ops, err = plugins.ActionOps(ctx, x.rd, actorOf(x.program.Name), s.Plugin, s.Action, x.entity, x.record)
+		err = cmp.Or(err, logReplaced(x, ops))
 		x.req.Ops = append(x.req.Ops, ops...)
 	case "wait":
 		until = s.duration.After(x.now)
 	case "branch":
-		var holds bool
-		if holds, err = x.holds(s.condition); holds {
-			result = resultTrue
-		} else {
-			result = resultFalse
-		}
+		result, err = runBranch(x)
 	case "approval":
 		if result, err = awaitApproval(x); result == "" && err == nil {
 			return x.state.Approval.Until, nil
 		}
 	}
 	x.state.complete(s, result, x.now)
+	logged := &x.state.Log[len(x.state.Log)-1]
+	logged.Kept, logged.Replaced = x.kept, x.replaced
 	return until, err
+}
+
+func runBranch(x *execution) (result string, err error) {
+	now, err := baselineOf(x.scope)
+	x.state.markRead(now.Rev)
+	if holds, holdsErr := x.holds(x.step.condition); !holds {
+		return resultFalse, cmp.Or(err, holdsErr)
+	}
+	return resultTrue, err
 }
 
 // effectID returns the ID of a record that a step creates. key tells several of them apart.
 func effectID(run crm.RecordID, path, key string) crm.RecordID { return run.Derive(path + " " + key) }
-
-// update sets the values that differ. The step is evaluated again if one of them changes before the edit commits.
-func (x *execution) update(v queue.Values) {
-	v = maps.Clone(v)
-	for _, f := range x.entity.Fields {
-		if within := x.entity.Field(f.Within); within != nil && !v[f.ID].IsNull() {
-			group, changes := v[within.ID]
-			if !changes {
-				group = x.record.Value(within.ID)
-			}
-			v[f.ID], _ = f.Resolve(v[f.ID], group) // the decision reports a stage of another pipeline
-		}
-	}
-	maps.DeleteFunc(v, func(f crm.FieldID, value crm.Value) bool { return value.Equal(x.record.Value(f)) })
-	if len(v) > 0 {
-		queue.Update(x.rd, x.req, x.record, v)
-	}
-}
 
 // createOp returns the op that creates a record. An activity gets the defaults that put it on the run's timeline.
 func (x *execution) createOp(e *crm.Entity, id crm.RecordID, given queue.Values) crm.Op {
@@ -151,6 +141,9 @@ func (x *execution) createOp(e *crm.Entity, id crm.RecordID, given queue.Values)
 
 // assign gives the record to the next candidate. Each territory takes turns separately, because its candidates differ.
 func (x *execution) assign() error {
+	if kept, err := keepsLaterEdit(x, cell{x.entity, x.entity.Field(field.Owner), x.record}, nil); kept || err != nil {
+		return err
+	}
 	if len(x.to) == 0 {
 		return stepError("no active user in the list has access to the record's territory; add one")
 	}
@@ -164,6 +157,6 @@ func (x *execution) assign() error {
 		queue.Update(x.rd, x.req, state, queue.Values{crm.WorkflowTurns: crm.TextValue(string(queue.JSON(turns)))})
 	}
 	x.to = []recipient{x.to[turn%len(x.to)]}
-	x.update(queue.Values{x.entity.Field(field.Owner).ID: crm.LinkValue(x.to[0].record.ID)})
+	x.update(x.record, queue.Values{x.entity.Field(field.Owner).ID: crm.LinkValue(x.to[0].record.ID)})
 	return err
 }

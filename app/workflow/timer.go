@@ -45,6 +45,8 @@ func (t *trigger) setTimer(p *program, r *crm.Record, c cause, evenIfPast bool) 
 		due = t.now
 	} else if due.Sub(t.now) >= minRepeatInterval {
 		c = cause{}
+	} else {
+		c.Origin = origin{}
 	}
 	t.changed[r.ID] = true
 	id := t.ID.Derive("timer " + r.ID.String())
@@ -83,12 +85,46 @@ func (t *trigger) startOnce(p *program, r *crm.Record, occasion string, c cause)
 	if !holds && conditionErr == nil {
 		return nil
 	}
-	id := t.ID.Derive(r.ID.String() + occasion)
-	existing, err := t.rd.Record(crm.EntityQueuedJob, id)
-	if existing == nil {
-		t.addRun(c, newRun(t.ID, t.version(), id, r.Ref(), t.now), conditionErr)
+	if p.schedule != nil {
+		if held, err := t.hasHeldRun(r); held || err != nil {
+			return err
+		}
 	}
-	return err
+	id := timedRunID(t.ID, r, occasion)
+	existing, err := t.rd.Record(crm.EntityQueuedJob, id)
+	end, endErr := t.rd.Events().End()
+	c.Origin.Rev = cmp.Or(c.Origin.Rev, end.Rev)
+	switch run := newRun(t.ID, t.version(), id, r.Ref(), t.now); {
+	case err != nil || endErr != nil:
+		return cmp.Or(err, endErr)
+	case existing == nil:
+		t.addRun(c, run, conditionErr)
+	case stoppedBeforeActing(queue.Job{Record: existing}) && c.Depth == 0 && conditionErr == nil:
+		return withOrigin(run, c.Origin).Put(t.rd, t.req)
+	}
+	return nil
+}
+
+func timedRunID(workflow crm.RecordID, r *crm.Record, occasion string) crm.RecordID {
+	return workflow.Derive(r.ID.String() + occasion)
+}
+
+func stoppedBeforeActing(j queue.Job) bool {
+	state := payloadOf[runState](j)
+	return j.State() == api.QueuedCanceled && state.StopReason != "" && len(state.Log) == 0
+}
+
+// hasHeldRun reports whether a run on r waits for a branch before its first step. It stands for later scheduled times
+// too, whose runs would otherwise all act at once.
+func (t *trigger) hasHeldRun(r *crm.Record) (bool, error) {
+	e := t.rd.Schema().EntityByID(crm.EntityQueuedJob)
+	for rec, err := range t.rd.Having(e, e.FieldByID(crm.JobRecord), crm.TextValue(r.ID.String())) {
+		j := queue.Job{Record: rec}
+		if err != nil || j.HasHold() && j.Group() == t.ID && len(payloadOf[runState](j).Log) == 0 {
+			return err == nil, err
+		}
+	}
+	return false, nil
 }
 
 // A scanState is the payload of a kindScan job.

@@ -158,7 +158,11 @@ func (t *trigger) versionAt(rev crm.Rev) (r *crm.Record, n int, err error) {
 }
 
 func (t *trigger) causeOf(ev store.Event) cause {
-	return cause{Depth: int(ev.Depth), Self: ev.Depth > 0 && ev.Actor == actorOf(t.name())}
+	c := cause{Depth: int(ev.Depth), Self: ev.Depth > 0 && ev.Actor == actorOf(t.name()), Origin: origin{Rev: ev.Rev, At: ev.At}}
+	if _, after, err := t.rd.Events().Change(ev); err == nil { // without the node, the run waits for the whole territory
+		c.Origin.Node = after.Stamp.Node
+	}
+	return c
 }
 
 // followRecord saves the latest runs of a record again when it is moved, merged, deleted or erased, which stores them
@@ -189,19 +193,29 @@ func (t *trigger) followRecord(p *program, ev store.Event) error {
 
 // moveTimer sets the timer of a record whose date has changed, or that has started to meet the condition.
 func (t *trigger) moveTimer(p *program, ev store.Event) error {
-	if p.Trigger.Type != "date" {
+	if !p.movesTimer(t.rd, ev, t.now) {
 		return nil
-	}
-	if ev.Kind == store.EventUpdated && !p.watches(ev) {
-		if starts, err := p.meetsCondition(t.rd, ev, true, t.now); !starts && err == nil { // after an error, the timer checks the condition
-			return nil
-		}
 	}
 	r, err := t.rd.Record(ev.Record.Entity, ev.Record.ID)
 	if err != nil || ev.Kind == store.EventErased {
 		return err
 	}
-	return t.setTimer(p, r, t.causeOf(ev), !ev.Imported || p.Trigger.Imports && !(isMigration(r, ev) && p.exempts(t.rd, ev.Actor, t.now)))
+	return t.setTimer(p, r, t.causeOf(ev), p.firesForPastDate(t.rd, r, ev, t.now))
+}
+
+func (p *program) movesTimer(rd *store.Reader, ev store.Event, now time.Time) bool {
+	if p.Trigger.Type != "date" {
+		return false
+	}
+	if ev.Kind != store.EventUpdated || p.watches(ev) {
+		return true
+	}
+	starts, err := p.meetsCondition(rd, ev, true, now)
+	return starts || err != nil // after an error, the timer checks the condition
+}
+
+func (p *program) firesForPastDate(rd *store.Reader, r *crm.Record, ev store.Event, now time.Time) bool {
+	return !ev.Imported || p.Trigger.Imports && !(isMigration(r, ev) && p.exempts(rd, ev.Actor, now))
 }
 
 // exempts reports whether the workflow leaves out the actor's migrations. Anyone who may import can write such a file,
@@ -232,10 +246,11 @@ func (t *trigger) startRun(ev store.Event) error {
 		fires, err = p.firesOn(t.rd, ev, t.now)
 	}
 	if fires || err != nil {
-		if err == nil && !t.causeOf(ev).Self {
+		c := t.causeOf(ev)
+		if err == nil && !c.Self {
 			t.started[ev.Record.ID] = true
 		}
-		t.addRun(t.causeOf(ev), newRun(t.ID, n, queue.IDForEvent(t.ID, ev), ev.Record, t.now), err)
+		t.addRun(c, newRun(t.ID, n, queue.IDForEvent(t.ID, ev), ev.Record, t.now), err)
 	}
 	return nil
 }

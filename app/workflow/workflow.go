@@ -27,7 +27,7 @@ func (w workflow) version() int  { return int(w.Value(crm.WorkflowVersion).Int()
 func (w workflow) enabled() bool { return w.Value(crm.WorkflowDisabled).IsNull() }
 
 // actorOf returns the actor of a workflow's edits. It needs no authorization.
-func actorOf(name string) string { return "workflow:" + name }
+func actorOf(name string) string { return crm.WorkflowActorPrefix + name }
 
 func (w workflow) toAPI() api.Workflow {
 	return api.Workflow{WorkflowVersion: versionOf(w.Record), Disabled: w.Value(crm.WorkflowDisabled).Str()}
@@ -88,6 +88,12 @@ func allWorkflows(rd *store.Reader) (out []workflow, err error) {
 	}
 	slices.SortFunc(out, func(a, b workflow) int { return strings.Compare(a.name(), b.name()) })
 	return out, nil
+}
+
+// AnyEnabled reports whether a workflow is enabled. rd must not be scoped to a caller.
+func AnyEnabled(rd *store.Reader) (bool, error) {
+	all, err := allWorkflows(rd)
+	return slices.ContainsFunc(all, workflow.enabled), err
 }
 
 type programCacheKey struct{}

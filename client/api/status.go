@@ -81,16 +81,17 @@ type ReplicaStatus struct {
 	Protocol                uint16            `json:"protocol,omitempty"`         // the protocol version last negotiated with the master
 	CommittedSeq            crm.Seq           `json:"committed_seq"`              // this node's edits are committed up to this sequence number
 	Outbox                  OutboxStatus      `json:"outbox"`
-	Verified                crm.Rev           `json:"verified"`                   // the last revision at which the digests matched
-	Diverged                []crm.TerritoryID `json:"diverged,omitempty"`         // territories that have diverged and are not repaired yet
-	DivergedSince           time.Time         `json:"diverged_since,omitzero"`    // when the earliest of them was detected
-	DivergedBuckets         int               `json:"diverged_buckets,omitempty"` // digest buckets of those territories that are known to differ
-	RepairStuck             bool              `json:"repair_stuck,omitempty"`     // repairs are not fixing the divergence
-	Repaired                int               `json:"repaired,omitempty"`         // territories repaired since the node started
-	RepairedRecords         int               `json:"repaired_records,omitempty"` // records changed by the repairs counted in Repaired
-	DiscardedCorruptRecords int               `json:"overwritten,omitempty"`      // corrupt records that were replaced or dropped before a repair
-	Abandoned               int               `json:"abandoned,omitempty"`        // local edits that were corrupted before a master confirmed receiving them
-	Corruption              string            `json:"damage,omitempty"`           // corruption of the journal or of the whole base
+	WorkflowsWaiting        bool              `json:"workflows_waiting,omitempty"` // the node is offline, and a workflow is enabled
+	Verified                crm.Rev           `json:"verified"`                    // the last revision at which the digests matched
+	Diverged                []crm.TerritoryID `json:"diverged,omitempty"`          // territories that have diverged and are not repaired yet
+	DivergedSince           time.Time         `json:"diverged_since,omitzero"`     // when the earliest of them was detected
+	DivergedBuckets         int               `json:"diverged_buckets,omitempty"`  // digest buckets of those territories that are known to differ
+	RepairStuck             bool              `json:"repair_stuck,omitempty"`      // repairs are not fixing the divergence
+	Repaired                int               `json:"repaired,omitempty"`          // territories repaired since the node started
+	RepairedRecords         int               `json:"repaired_records,omitempty"`  // records changed by the repairs counted in Repaired
+	DiscardedCorruptRecords int               `json:"overwritten,omitempty"`       // corrupt records that were replaced or dropped before a repair
+	Abandoned               int               `json:"abandoned,omitempty"`         // local edits that were corrupted before a master confirmed receiving them
+	Corruption              string            `json:"damage,omitempty"`            // corruption of the journal or of the whole base
 	// The masters were restored from a backup and the base is switching to their new timeline. Reads use the old
 	// timeline until that completes.
 	SwitchingTimeline bool    `json:"switching_timeline,omitempty"`

@@ -38,6 +38,8 @@ type WorkflowTrigger struct {
 type WorkflowStep struct {
 	Type   string `json:"type" yaml:"type" enum:"update,create,assign,notify,email,webhook,plugin,wait,branch,approval"`
 	Entity string `json:"entity,omitempty" yaml:"entity,omitempty"` // create
+	// update: a link to the record to change, such as account or order.account; default: the run's record.
+	Link string `json:"link,omitempty" yaml:"link,omitempty"`
 	// update, create: a template for each field. "" clears the field. A date field also takes now, now+3d or now-1h.
 	Set map[string]string `json:"set,omitempty" yaml:"set,omitempty"`
 	// assign, notify, approval, email: each is an email address, role:NAME, or a field of the record that holds a user,
@@ -106,8 +108,13 @@ type WorkflowStepResult struct {
 	Path   string    `json:"path"` // such as 2 or 2.then.1
 	Type   string    `json:"type"`
 	At     time.Time `json:"at"`
-	Result string    `json:"result,omitempty" enum:"true,false,approved,rejected,expired,outdated,no_recipient,unknown"` // empty: done
-	By     string    `json:"by,omitempty"`                                                                               // who approved or rejected
+	Result string    `json:"result,omitempty" enum:"true,false,approved,rejected,expired,outdated,no_record,no_recipient,unknown"` // empty: done
+	By     string    `json:"by,omitempty"`                                                                                         // who approved or rejected
+
+	// Kept lists the fields, such as account.type, that the step did not set because a user changed them after the trigger.
+	Kept []string `json:"kept,omitempty"`
+	// Replaced lists such fields that it set anyway, because the run had read the user's value.
+	Replaced []string `json:"replaced,omitempty"`
 }
 
 // A WorkflowRun is one run of a workflow on one record.
@@ -119,13 +126,20 @@ type WorkflowRun struct {
 	Entity   string `json:"entity"`
 	Record   string `json:"record"`
 	Title    string `json:"title,omitempty"` // of the record
-	// State is "requested" while the masters have yet to receive a button press or a decision.
+	// State is "requested" while the masters have yet to receive a button press, a decision or the edit that starts
+	// the run, and while a due run waits for this branch to reconnect. A run that they have yet to start may get another ID.
 	State     string               `json:"state" enum:"requested,running,waiting,approval,done,failed,stopped"`
 	StartedAt time.Time            `json:"started_at"`
 	Time      time.Time            `json:"time"` // when it continues, or when it ended
 	Steps     []WorkflowStepResult `json:"steps,omitempty"`
 	Error     string               `json:"error,omitempty"` // only administrators get the details
 	Approval  *WorkflowApproval    `json:"approval,omitempty"`
+
+	// WaitsFor is the site whose edits must arrive first. Time is then when the run continues without them.
+	WaitsFor string `json:"waits_for,omitempty"`
+	// StopReason is set if the run stopped itself, because the record no longer meets the trigger's condition, or because
+	// the trigger's date has changed.
+	StopReason string `json:"stop_reason,omitempty" enum:"condition,date"`
 }
 
 // A WorkflowApproval is the decision that a run waits for.

@@ -31,6 +31,8 @@ type Business interface {
 	// InboundSite reports whether the edit's actor is a channel through which the masters receive work for any site.
 	// site is the name of the channel's own site, or "".
 	InboundSite(*Draft) (site string, inbound bool, err error)
+	// IsAutomation reports whether the actor's values lose to the concurrent edits of users, regardless of their times.
+	IsAutomation(actor string) bool
 	// Builtins returns the properties of the catalog's entities and fields.
 	Builtins() crm.Builtins
 

@@ -135,7 +135,8 @@ func (d *decider) resolveConcurrent(i int, e *crm.Entity, r *crm.Record, f *crm.
 	case claims && !cur.Value.IsNull():
 		return loseClaim(d, i, e, r, f, v, op)
 	}
-	if f.ConflictPolicy() == crm.Review && !d.builtins.Field(e, f).Monotonic {
+	overrides := overridesAutomation(d, cur)
+	if f.ConflictPolicy() == crm.Review && !overrides && !d.builtins.Field(e, f).Monotonic {
 		item := d.newFieldReview("parked", i, e, r, f, op)
 		message := fmt.Sprintf("%s of %s was changed by someone else; your change needs review", f.Label, e.TitleOf(r))
 		d.completeReview(item, crm.CodeConflict, message, conflictSide(f, cur.Value, cur.Stamp), conflictSide(f, v, d.stamp))
@@ -143,7 +144,7 @@ func (d *decider) resolveConcurrent(i int, e *crm.Entity, r *crm.Record, f *crm.
 	}
 	kept, lost := cur.Stamp, d.stamp
 	keptValue, lostValue := cur.Value, v
-	wins := f.ConflictPolicy() == crm.Transition && sourceTimeOf(op).IsNull() || isLater(d, r, &cur, op)
+	wins := overrides || f.ConflictPolicy() == crm.Transition && sourceTimeOf(op).IsNull() || isLater(d, r, &cur, op)
 	if d.builtins.Field(e, f).Monotonic {
 		wins = crm.Compare(v, cur.Value) > 0
 	}
@@ -158,10 +159,20 @@ func (d *decider) resolveConcurrent(i int, e *crm.Entity, r *crm.Record, f *crm.
 	n := d.newFieldReview("conflict", i, e, r, f, op)
 	message := fmt.Sprintf("Two people changed the %s field of %s without seeing each other's edit; the %s was kept",
 		f.Label, e.TitleOf(r), winner)
+	if overrides && wins {
+		message = fmt.Sprintf("An automation changed the %s field of %s before a user's edit arrived; the user's value was kept",
+			f.Label, e.TitleOf(r))
+	}
 	d.completeReview(n, crm.CodeConflict, message, conflictSide(f, keptValue, kept), conflictSide(f, lostValue, lost))
 	d.setLoser(n, lost)
 	d.raiseOutcome(crm.Merged, "", "")
 	return nil
+}
+
+// overridesAutomation reports whether the edit is a user's and cur an automation's, which acted on incomplete data.
+func overridesAutomation(d *decider, cur crm.Cell) bool {
+	isAutomation := d.env.Business.IsAutomation
+	return isAutomation(cur.Stamp.Actor) && !isAutomation(d.m.Actor) && !crm.IsImportIntent(d.m.Intent)
 }
 
 // keepExisting handles a fill of a field that already has a value, which always wins. If the author had

@@ -23,6 +23,8 @@ func (noopBusiness) TimestampDependencies(*crm.Schema) []crm.EntityID { return n
 
 func (noopBusiness) Builtins() crm.Builtins { return catalog.Builtins() }
 
+func (noopBusiness) IsAutomation(string) bool { return false }
+
 func (noopBusiness) InboundSite(*decide.Draft) (string, bool, error) { return "", false, nil }
 
 func (noopBusiness) Derive(*decide.Draft) error { return nil }

@@ -130,6 +130,9 @@ func (Business) TimestampDependencies(*crm.Schema) []crm.EntityID { return nil }
 // Builtins returns the properties that package catalog declares.
 func (Business) Builtins() crm.Builtins { return catalog.Builtins() }
 
+// IsAutomation reports whether the actor is a workflow.
+func (Business) IsAutomation(actor string) bool { return crm.IsWorkflowActor(actor) }
+
 // ReachesBeyondSite always reports true, because this package does not check permissions.
 func (Business) ReachesBeyondSite(*crm.Schema, string) bool { return true }
 

@@ -61,6 +61,9 @@ export function SiteBadge() {
               {text}
             </Text>
           ))}
+          {s.workflows_waiting && (
+            <Text size="sm">{i18n.t("Workflows are waiting. They run after your changes reach head office.")}</Text>
+          )}
           <SyncDetails status={s} />
         </Stack>
       </Popover.Dropdown>

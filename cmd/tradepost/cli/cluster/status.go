@@ -233,6 +233,9 @@ func addReplicaRows(g *cli.Grid, s api.Status, now time.Time) {
 			cli.FormatCount(s.Abandoned, "edit"))
 	}
 	g.Add("outbox", outbox)
+	if s.WorkflowsWaiting {
+		g.Add("workflows", "waiting: they act on the edits of this node after it reconnects")
+	}
 	g.Add("digests", formatDigestStatus(s.ReplicaStatus, now))
 	if s.Corruption != "" {
 		g.Add("corruption", s.Corruption)

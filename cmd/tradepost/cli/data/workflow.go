@@ -157,7 +157,7 @@ func workflowDryRun(c *cli.Env) *cobra.Command {
 }
 
 func stepDetails(s api.WorkflowStep) string {
-	parts := []string{s.Entity, strings.Join(s.To, ", "), s.Subject, s.Webhook, s.Plugin, s.Action, s.Duration, s.Condition}
+	parts := []string{s.Entity, s.Link, strings.Join(s.To, ", "), s.Subject, s.Webhook, s.Plugin, s.Action, s.Duration, s.Condition}
 	for _, name := range slices.Sorted(maps.Keys(s.Set)) {
 		parts = append(parts, name+"="+s.Set[name])
 	}

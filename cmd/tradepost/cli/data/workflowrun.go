@@ -88,7 +88,10 @@ func writeRuns(c *cli.Env, w io.Writer, runs []api.WorkflowRun) {
 	for _, r := range runs {
 		var steps []string
 		for _, s := range r.Steps {
-			steps = append(steps, strings.TrimSpace(s.Type+" "+s.Result+" "+s.By))
+			steps = append(steps, describeStepResult(s))
+		}
+		if reason := runStateReason(r); reason != "" {
+			steps = append(steps, reason)
 		}
 		if r.Approval != nil {
 			steps = append(steps, "waiting for "+strings.Join(r.Approval.Approvers, " or "))
@@ -99,6 +102,31 @@ func writeRuns(c *cli.Env, w io.Writer, runs []api.WorkflowRun) {
 		g.Add(r.ID, r.Workflow, r.Version, cmp.Or(r.Title, r.Record), r.State, r.Time.In(c.Location()).Format(time.DateTime), strings.Join(steps, ", "))
 	}
 	g.Render(w)
+}
+
+func describeStepResult(s api.WorkflowStepResult) string {
+	text := strings.TrimSpace(s.Type + " " + s.Result + " " + s.By)
+	if len(s.Kept) > 0 {
+		text += " (kept a later edit of " + strings.Join(s.Kept, ", ") + ")"
+	}
+	if len(s.Replaced) > 0 {
+		text += " (replaced a later edit of " + strings.Join(s.Replaced, ", ") + ")"
+	}
+	return text
+}
+
+func runStateReason(r api.WorkflowRun) string {
+	switch {
+	case r.State == "requested":
+		return "waiting for head office"
+	case r.WaitsFor != "":
+		return "waiting for the edits of " + r.WaitsFor
+	case r.StopReason == "condition":
+		return "the record no longer meets the condition"
+	case r.StopReason == "date":
+		return "the date has changed"
+	}
+	return ""
 }
 
 // writeApproval shows an approver what a run asks them to approve, if anything.

@@ -1,6 +1,7 @@
 import { i18n } from "@lingui/core";
 import { Text } from "@mantine/core";
 import type { ReactNode } from "react";
+import { useSchema } from "../../api/hooks";
 import { useUserName } from "../../api/records";
 import type { Run, Step } from "../../api/workflows";
 import { Tag } from "../../ui/Tag";
@@ -31,9 +32,24 @@ export function RunEntry({
   const userName = useUserName();
   const [label, color] = states()[run.state];
   const decision = run.steps?.findLast((step) => step.type === "approval")?.result;
+  const entities = useSchema().data?.entities;
+  const fieldLabels = (list: "kept" | "replaced") =>
+    [...new Set(run.steps?.flatMap((step) => step[list] ?? []))]
+      .map((name) => {
+        const [entity, field] = name.split(".");
+        return entities?.find((e) => e.name === entity)?.fields.find((f) => f.name === field)?.label ?? name;
+      })
+      .join(", ");
+  const [kept, replaced] = [fieldLabels("kept"), fieldLabels("replaced")];
   const notes = [
     formatTime(run.started_at),
-    run.state === "waiting" && i18n.t("Continues {time}", { time: formatTime(run.time) }),
+    run.waits_for
+      ? i18n.t("Waiting for changes from {site}", { site: run.waits_for })
+      : run.state === "waiting" && i18n.t("Continues {time}", { time: formatTime(run.time) }),
+    run.stop_reason === "condition" && i18n.t("The record no longer meets the condition"),
+    run.stop_reason === "date" && i18n.t("The date was changed"),
+    kept && i18n.t("Kept a user's later edit: {fields}", { fields: kept }),
+    replaced && i18n.t("Replaced a user's later edit: {fields}", { fields: replaced }),
     run.approval?.approvers.join(", ") ?? resultLabels()[decision ?? ""],
   ];
   return (

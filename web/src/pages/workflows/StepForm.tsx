@@ -5,7 +5,7 @@ import { useInstalledPlugins } from "../../api/plugins";
 import { useWebhooks } from "../../api/queue";
 import type { Entity } from "../../api/types";
 import type { Step } from "../../api/workflows";
-import { including, useEntityChoices } from "./choices";
+import { including, toChoice, useEntityChoices, useReadableFields, useStepTarget } from "./choices";
 import { ConditionInput, DurationInput, RecipientsInput, TemplateInput } from "./inputs";
 import { initialValues, ValuesInput } from "./ValuesInput";
 
@@ -38,7 +38,7 @@ export function StepForm(props: Props) {
   );
   switch (step.type) {
     case "update":
-      return <ValuesInput source={entity} target={entity} values={step.set} onChange={(set) => onChange({ set })} />;
+      return <UpdateForm {...props} />;
     case "create":
       return <CreateForm {...props} />;
     case "assign":
@@ -95,6 +95,27 @@ export function StepForm(props: Props) {
     case "plugin":
       return <PluginForm {...props} />;
   }
+}
+
+function UpdateForm({ entity, step, onChange }: Props) {
+  const links = useReadableFields(entity).filter((f) => f.kind === "link");
+  const target = useStepTarget(entity, step);
+  const current = step.link ?? "id";
+  return (
+    <>
+      <Select
+        label={i18n.t("Record to update")}
+        data={including([{ value: "id", label: i18n.t("This record") }, ...links.map(toChoice)], step.link)}
+        value={current}
+        onChange={(link) => link && link !== current && onChange({ link: link === "id" ? undefined : link, set: {} })}
+        allowDeselect={false}
+        searchable
+      />
+      {target && (
+        <ValuesInput source={entity} target={target} values={step.set} onChange={(set) => onChange({ set })} />
+      )}
+    </>
+  );
 }
 
 function CreateForm({ entity, step, onChange }: Props) {

@@ -3,7 +3,7 @@ import { useSchema } from "../../api/hooks";
 import { rolesIn, usePermissions } from "../../api/permissions";
 import type { Entity, Field } from "../../api/types";
 import { useUsers } from "../../api/users";
-import type { Trigger } from "../../api/workflows";
+import type { Step, Trigger } from "../../api/workflows";
 import { browsableEntities } from "../../shell/menu";
 import { fieldsOf } from "../../ui/filter/paths";
 import { dateFormat, numberFormat } from "../../ui/format";
@@ -51,6 +51,16 @@ export function useReadableFields(entity: Entity): Field[] {
     }));
   });
   return [...own, ...linked].filter((f) => f.kind !== "encrypted");
+}
+
+// useStepTarget returns the entity of the record that a step writes.
+export function useStepTarget(entity: Entity, step: Step): Entity | undefined {
+  const entities = useSchema().data?.entities;
+  const named = (name?: string) => entities?.find((e) => e.name === name);
+  return (step.link?.split(".") ?? []).reduce(
+    (from, link) => named(from?.fields.find((f) => f.name === link)?.target),
+    named(step.entity ?? entity.name),
+  );
 }
 
 // useRecipients returns the fields, roles and users that a step can address. Only an email can go to a customer.

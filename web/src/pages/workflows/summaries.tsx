@@ -1,5 +1,4 @@
 import { i18n } from "@lingui/core";
-import { useEntity } from "../../api/hooks";
 import type { Entity, Field } from "../../api/types";
 import type { Step, Trigger } from "../../api/workflows";
 import { useFilterPaths } from "../../ui/filter/allPaths";
@@ -18,6 +17,7 @@ import {
   scheduleDays,
   useReadableFields,
   useRecipients,
+  useStepTarget,
 } from "./choices";
 import { resultLabels } from "./labels";
 
@@ -47,7 +47,7 @@ export function TriggerSummary({ entity, trigger }: { entity: Entity; trigger: T
 }
 
 export function StepSummary({ entity, step }: { entity: Entity; step: Step }) {
-  const target = useEntity(step.entity ?? entity.name);
+  const target = useStepTarget(entity, step);
   const fields = [...useReadableFields(entity), { name: "id", label: i18n.t("This record") }];
   const recipients = useRecipients(entity, true).flatMap((group) => group.items);
   const withLabels = (template: string) =>
@@ -57,6 +57,7 @@ export function StepSummary({ entity, step }: { entity: Entity; step: Step }) {
     );
   const parts = [
     step.entity && target?.label,
+    step.link && (fields.find((f) => f.name === step.link)?.label ?? step.link),
     step.to?.map((to) => recipients.find((r) => r.value === to)?.label ?? to).join(", "),
     step.duration && durationText(step.duration),
     step.webhook,
