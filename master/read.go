@@ -103,16 +103,6 @@ func (r *reader) awaitSession(ctx context.Context, at crm.SessionToken) error {
 	})
 }
 
-// LastEditTime returns when a node made the latest of its edits that this master has applied. It never decreases.
-func (r *reader) LastEditTime(n crm.NodeID) (at time.Time, err error) {
-	err = r.raftNode.DB().View(func(tx *store.Tx) error {
-		st, _, err := tx.Node(n)
-		at = st.LastHLC.Time()
-		return err
-	})
-	return at, err
-}
-
 // leaderRev returns a revision at or above everything committed before the call. The error has code
 // no_leader or stale.
 func (r *reader) leaderRev(ctx context.Context) (rev crm.Rev, err error) {

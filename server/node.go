@@ -264,7 +264,7 @@ func (n *Node) openServices() (err error) {
 		n.queue.MaxRunning, n.queue.PollInterval = n.env.Quota.Jobs, n.env.QueuePollInterval
 		n.queue.AddTasks(n.reports.MailTask(), privacy.RetentionTask(), privacy.ErasureTask(), webform.ConsentTask(),
 			privacy.ReencryptTask(n.app, n.id.Site), sales.DeadlinesTask(),
-			outgoing.Task(n.master.LastEditTime, nil), campaign.Task(), n.analytics.FitTask())
+			outgoing.Task(nil), campaign.Task(), n.analytics.FitTask())
 		n.queue.AddService(email.Receiver{Files: records.Files{DetectType: http.DetectContentType}, Campaigns: campaign.Responses{App: n.app}.Record}.Run)
 		n.mirror = mirror.New(n.companyNetworks())
 		n.queue.AddService(n.mirror.Run)

@@ -3,7 +3,6 @@ package outgoing
 import (
 	"context"
 	"fmt"
-	"time"
 
 	"github.com/tradepost-crm/tradepost/app"
 	"github.com/tradepost-crm/tradepost/app/channel"
@@ -16,12 +15,16 @@ import (
 	"github.com/tradepost-crm/tradepost/store"
 )
 
-// Task returns the task that sends each queued email and fax at most once. lastEdit returns when a node made its
-// latest committed edit.
-func Task(lastEdit func(crm.NodeID) (time.Time, error), links SecretLinks) queue.Task {
-	run := func(ctx context.Context, a *queue.Attempt) error { return send(ctx, a, links) }
+// Task returns the task that sends each queued email and fax at most once.
+func Task(links SecretLinks) queue.Task {
+	run := func(ctx context.Context, a *queue.Attempt) error {
+		if held, err := awaitBacklog(ctx, a); held || err != nil {
+			return err
+		}
+		return send(ctx, a, links)
+	}
 	return queue.Task{Kind: jobKind, Outbound: true, Urgent: true,
-		NewScanner: func() queue.Scanner { return (&scanner{lastEdit: lastEdit}).scan }, Run: run}
+		NewScanner: func() queue.Scanner { return findQueued }, Run: run}
 }
 
 // jobKey differs each time that a message is queued.
@@ -29,41 +32,26 @@ func jobKey(r *crm.Record) string {
 	return fmt.Sprint(r.ID, "/", r.Cell(catalog.ActivityDelivery).Stamp.Rev)
 }
 
-// A scanner finds the messages to send.
-type scanner struct {
-	lastEdit func(crm.NodeID) (time.Time, error)
-	holds    map[string]hold // by jobKey
-}
-
-func (s *scanner) scan(ctx context.Context, c *app.Call) (work []queue.Work, err error) {
-	queued, err := findQueued(ctx, c)
+// awaitBacklog holds the job while the node that queued its message uploads a backlog, in which a later edit may cancel
+// or delete the message.
+func awaitBacklog(ctx context.Context, a *queue.Attempt) (held bool, err error) {
+	var from queue.Sources
+	err = queue.Read(ctx, a.Call, func(rd *store.Reader) error {
+		r, err := rd.Record(catalog.Activity, queue.WorkOf(a.Job).Source)
+		if r != nil && r.Value(catalog.ActivityDelivery).Str() == catalog.DeliveryQueued {
+			from.Node = r.Cell(catalog.ActivityDelivery).Stamp.Node
+		}
+		return err
+	})
 	if err != nil {
-		return nil, err
+		return false, err
 	}
-	holds := map[string]hold{}
-	for _, m := range queued {
-		lastEdit, err := s.lastEdit(m.node)
-		if err != nil {
-			return nil, err
-		}
-		if h := s.holds[m.Key]; h.update(lastEdit, c.App.Now()) {
-			work = append(work, m.Work)
-		} else {
-			holds[m.Key] = h
-		}
-	}
-	s.holds = holds
-	return work, nil
-}
-
-type queuedMessage struct {
-	queue.Work
-	node crm.NodeID // where it was queued
+	return a.AwaitEdits(ctx, from)
 }
 
 // findQueued returns the queued messages that have no job. It ends those whose job has ended without a result, such as
 // by a cancellation, so that none stays queued forever.
-func findQueued(ctx context.Context, c *app.Call) (queued []queuedMessage, err error) {
+func findQueued(ctx context.Context, c *app.Call) (queued []queue.Work, err error) {
 	var ended crm.Request
 	err = queue.Read(ctx, c, func(rd *store.Reader) error {
 		e := rd.Schema().EntityByID(catalog.Activity)
@@ -79,7 +67,7 @@ func findQueued(ctx context.Context, c *app.Call) (queued []queuedMessage, err e
 				return err
 			case r.Loading():
 			case job == nil:
-				queued = append(queued, queuedMessage{queue.Work{Key: jobKey(r), Source: r.ID}, r.Cell(catalog.ActivityDelivery).Stamp.Node})
+				queued = append(queued, queue.Work{Key: jobKey(r), Source: r.ID})
 			case queue.Job{Record: job}.State() != api.QueuedWaiting && len(ended.Ops) < 100:
 				state, note := catalog.DeliveryFailed, "Its job was canceled or failed."
 				if IsClaimed(rd, r) {
