@@ -43,7 +43,7 @@ func (sched schedule) checkEditors(rd *app.Reader, sources []*crm.Record) error 
 		if err != nil {
 			return err
 		}
-		if atBranch || slices.ContainsFunc(edits, func(s crm.Stamp) bool { return crm.FoldCase(s.Actor) != crm.FoldCase(sched.author.Actor) }) {
+		if atBranch || slices.ContainsFunc(edits, func(s crm.Stamp) bool { return crm.FoldCase(s.Actor) != crm.FoldCase(sched.creator) }) {
 			const message = "another user or another branch changed the recipients, report or dashboard of this schedule; " +
 				"review the changes, delete the schedule and create it again"
 			return &crm.Error{Code: crm.CodeForbidden, Item: r.ID.String(), Message: message}

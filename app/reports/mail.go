@@ -34,8 +34,9 @@ type schedule struct {
 	report     crm.RecordID
 	dashboard  crm.RecordID // set if report is zero
 	record     *crm.Record
-	author     access.Author
-	frequency  string // day, week or month
+	creator    string        // their current email address
+	author     access.Author // whose permissions apply: the creator, or their successor
+	frequency  string        // day, week or month
 	hour       int
 	zone       *time.Location
 	recipients []string
@@ -71,14 +72,9 @@ func scheduleOf(rd *app.Reader, e *crm.Entity, r *crm.Record, now time.Time, bra
 		lastError:  row.Text(field.LastError),
 		createdAt:  r.Value(crm.FieldCreatedAt).Time(),
 	}
-	var err error
-	if out.author.Actor, err = app.CurrentEmail(rd.Reader, out.author.Actor); err != nil {
+	err := out.resolveUsers(rd.Reader)
+	if err != nil {
 		return out, err
-	}
-	for i, address := range out.recipients {
-		if out.recipients[i], err = app.CurrentEmail(rd.Reader, address); err != nil {
-			return out, err
-		}
 	}
 	if out.zone, err = app.TimeZone(row.Text(field.TimeZone)); err != nil || !row.Has(field.TimeZone) {
 		out.zone, err = rd.App.Zone(rd.Reader, app.Caller{Actor: out.author.Actor})

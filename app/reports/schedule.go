@@ -8,12 +8,40 @@ import (
 	"github.com/tradepost-crm/tradepost/app"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/field"
+	"github.com/tradepost-crm/tradepost/crm/work"
 	"github.com/tradepost-crm/tradepost/store"
 )
 
 // splitRecipients splits a list of email addresses at commas, semicolons and white space.
 func splitRecipients(text string) []string {
 	return strings.FieldsFunc(text, func(c rune) bool { return strings.ContainsRune(",; \n\t", c) })
+}
+
+// resolveUsers gives the author and the recipients their current addresses. A deactivated recipient is replaced by their
+// successor, or left out. The author's successor takes over only a schedule that nobody else receives, because the
+// others would get data with permissions that the author did not have.
+func (sched *schedule) resolveUsers(v crm.View) (err error) {
+	if sched.creator, err = app.CurrentEmail(v, sched.author.Actor); err != nil {
+		return err
+	}
+	var recipients []string
+	for _, address := range sched.recipients {
+		if address, err = app.CurrentEmail(v, address); err != nil {
+			return err
+		}
+		if address, err = work.RecipientAddress(v, address); err != nil {
+			return err
+		}
+		if address != "" && !slices.Contains(recipients, address) {
+			recipients = append(recipients, address)
+		}
+	}
+	sched.author.Actor, sched.recipients = sched.creator, recipients
+	successor, err := work.RecipientAddress(v, sched.creator)
+	if slices.Equal(recipients, []string{successor}) {
+		sched.author.Actor = successor
+	}
+	return err
 }
 
 // validateSchedules rejects a report schedule whose report, hour, time zone or recipients are invalid. An

@@ -87,7 +87,7 @@ func alertIfNoApprover(a *app.App, x *execution) error {
 func changesAccess(users *crm.Entity, ev store.Event) bool {
 	changed := func(c cell) bool { return slices.Contains(ev.Fields, c.field.ID) }
 	return ev.Record.Entity == users.ID && (ev.Kind != store.EventUpdated ||
-		slices.ContainsFunc(cellsNamed(users, nil, field.Active, field.Roles, field.Site, field.Team), changed))
+		slices.ContainsFunc(cellsNamed(users, nil, field.Active, field.Roles, field.Site, field.Team, field.Successor), changed))
 }
 
 // wakeReassigned continues up to opsPerEdit runs whose approvers are no longer the users who have their tasks.

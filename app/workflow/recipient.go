@@ -123,11 +123,17 @@ func userByEmail(rd *store.Reader, address string) (*crm.Record, error) {
 	return rd.Record(e.ID, id)
 }
 
-// recipientsOf returns the recipients of a step. The admins decide an approval that has none.
+// recipientsOf returns the recipients of a step, or else the users with one of its fallbackRoles.
 func recipientsOf(s scope, st *step) ([]recipient, error) {
 	to, err := eligibleRecipients(s, st, st.to)
-	if len(to) == 0 && err == nil && st.Type == "approval" {
-		return eligibleRecipients(s, st, []recipientSource{{role: "admin"}})
+	if len(to) > 0 || err != nil {
+		return to, err
+	}
+	roles, err := fallbackRoles(s, st)
+	for _, role := range roles {
+		if len(to) == 0 && err == nil {
+			to, err = eligibleRecipients(s, st, []recipientSource{{role: role}})
+		}
 	}
 	return to, err
 }
@@ -136,7 +142,7 @@ func recipientsOf(s scope, st *step) ([]recipient, error) {
 // Except for an email, they are users who may read the record, or who could once it is assigned to them.
 func eligibleRecipients(s scope, st *step, sources []recipientSource) (out []recipient, err error) {
 	for _, source := range sources {
-		found, err := source.resolve(s, st.Type != "assign")
+		found, err := source.resolveSuccessors(s, st.Type != "assign")
 		if err != nil {
 			return nil, err
 		}
@@ -159,7 +165,7 @@ func eligibleRecipients(s scope, st *step, sources []recipientSource) (out []rec
 
 func (r recipient) isEligible(s scope, stepType string) (bool, error) {
 	switch {
-	case r.address == "" || r.isUser() && !s.rd.Row(r.record).Value(field.Active).Bool():
+	case r.address == "" || r.isDeactivated(s):
 		return false, nil
 	case stepType == "email":
 		return r.record == nil || !s.rd.Row(r.record).Value(field.HasOptedOutOfEmail).Bool(), nil

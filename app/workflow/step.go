@@ -48,6 +48,9 @@ func (x *execution) resolve() (err error) {
 		if x.values[a.field.ID], err = x.valueOf(a); err != nil {
 			return err
 		}
+		if x.values[a.field.ID], err = ownerValue(x.scope, a.field, x.values[a.field.ID]); err != nil {
+			return err
+		}
 	}
 	x.to, err = recipientsOf(x.scope, x.step)
 	s := x.scope

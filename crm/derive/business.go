@@ -84,6 +84,7 @@ var steps = []struct {
 	{followTemplateRenames, nil},
 	{shareTemplateOwners, nil},
 	{recordFormerEmails, []string{"user"}},
+	{clearSuccessors, []string{"user"}},
 	{assignOwners, nil},
 	{updateLetterheads, []string{"letterhead"}},
 	{snapshotIssued, documentEntities},

@@ -6,6 +6,7 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/decide"
 	"github.com/tradepost-crm/tradepost/crm/field"
+	"github.com/tradepost-crm/tradepost/crm/work"
 )
 
 // assignOwners makes the creator the owner of each new record that has none. Only a user can be an owner,
@@ -55,4 +56,16 @@ func NeedsOwner(e *crm.Entity, r *crm.Record) bool {
 		return e.Name == "shipment" || e.Name == "return_order"
 	}
 	return e.Row(r).Link(field.Queue).IsZero() // a case or task in a queue is waiting for a user to take it
+}
+
+// clearSuccessors removes the successor of each reactivated user, so that it does not apply to a later deactivation.
+func clearSuccessors(d *decide.Draft) error {
+	for was, now := range d.Changes() {
+		e := entityOf(d, now)
+		isReactivated := e.name() == "user" && was != nil && !work.IsActive(d.Schema(), was) && work.IsActive(d.Schema(), now)
+		if isReactivated && e.Row(now).Has(field.Successor) {
+			d.Enter(now, e.Field(field.Successor).ID, crm.Value{})
+		}
+	}
+	return nil
 }

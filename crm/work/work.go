@@ -86,7 +86,7 @@ func IsUnassigned(v crm.View, r *crm.Record) (bool, error) {
 
 // IsActive reports whether a user, who may be nil, is neither deleted nor deactivated.
 func IsActive(s *crm.Schema, user *crm.Record) bool {
-	return user != nil && !user.Deleted && !s.EntityByID(user.Entity).Row(user).Value(field.Active).Equal(crm.BoolValue(false))
+	return user != nil && !user.Deleted && !s.Row(user).Value(field.Active).Equal(crm.BoolValue(false))
 }
 
 // maxSuccessors limits a chain of successors, because concurrent edits can make it a cycle.
@@ -100,7 +100,7 @@ func Recipient(v crm.View, id crm.RecordID) (*crm.Record, error) {
 		if user == nil || err != nil || IsActive(v.Schema(), user) {
 			return user, err
 		}
-		id = v.Schema().EntityByID(catalog.User).Row(user).Link(field.Successor)
+		id = v.Schema().Row(user).Link(field.Successor)
 	}
 	return nil, nil
 }

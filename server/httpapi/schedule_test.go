@@ -108,6 +108,22 @@ func TestSchedule_AuthorDeactivated(t *testing.T) {
 	}
 }
 
+func TestSchedule_SuccessorTakesOverOnlyAPersonalOne(t *testing.T) {
+	t.Parallel()
+	const ana = "ana@example.com"
+	m, users, sendNextDay := newMailServer(t)
+	for name, to := range map[string]string{"Personal": ana, "Outside": ana + ", ana@home.example"} {
+		report := m.create(t, ana, "saved_report", `{"name":%q,"entity":"account","measure":"count"}`, name)
+		id := m.create(t, ana, "report_schedule", dailyScheduleFormat, "report", report)
+		m.do(t, ana, "PATCH", "/api/v1/report_schedule/"+id, `{"to":"`+to+`"}`, 200)
+		m.do(t, "system", "PATCH", "/api/v1/report_schedule/"+id, `{"owner":"`+users[1]+`"}`, 200)
+	}
+	m.do(t, "system", "PATCH", "/api/v1/user/"+users[0], `{"active":false,"successor":"`+users[1]+`"}`, 200)
+	if got, err := sendNextDay(); !slices.Equal(got, []string{"Personal"}) {
+		t.Errorf("got emails %q (%v), want only the personal report", got, err)
+	}
+}
+
 // A schedule stops if another user changes its report or dashboard. Otherwise that user could receive data
 // with the schedule owner's permissions.
 func TestSchedule_ChangedByAnother(t *testing.T) {
