@@ -15,6 +15,16 @@ func (s Sales) Order(ctx context.Context, quote string, req api.ConvertDocumentR
 	return s.convert(ctx, path("quote", quote, "order"), req, w)
 }
 
+// WinOffer returns what Win would do. Its Opportunity is nil if Win would fail.
+func (s Sales) WinOffer(ctx context.Context, quote string) (api.WinOffer, error) {
+	return fetch[api.WinOffer](ctx, s.c, request{method: "GET", path: path("quote", quote, "win")})
+}
+
+// Win marks the opportunity of an accepted quote as won, and returns the opportunity.
+func (s Sales) Win(ctx context.Context, quote string, w Wait) (EditResult, error) {
+	return s.c.edit(ctx, request{method: "POST", path: path("quote", quote, "win"), query: w.query()})
+}
+
 // Ship creates a shipment for all or part of an order's remaining quantities. The result's items are the
 // shipment and the order.
 func (s Sales) Ship(ctx context.Context, order string, req api.ConvertDocumentRequest, w Wait) (MutationResult, error) {

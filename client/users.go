@@ -2,6 +2,7 @@ package client
 
 import (
 	"context"
+	"net/url"
 
 	"github.com/tradepost-crm/tradepost/client/api"
 )
@@ -38,4 +39,15 @@ func (u Users) CreateToken(ctx context.Context, entity, id string) (api.UserToke
 func (u Users) RevokeToken(ctx context.Context, entity, id string) error {
 	_, err := u.c.do(ctx, request{method: "DELETE", path: path(entity, id, "token")}, nil)
 	return err
+}
+
+// Work counts a user's open work at this node. If to is the ID of another user, the items also have the mass updates
+// that reassign it; run them with [MassUpdates.Start].
+func (u Users) Work(ctx context.Context, user, to string) ([]api.HeldWork, error) {
+	q := request{method: "GET", path: path("user", user, "work")}
+	if to != "" {
+		q.query = url.Values{"to": {to}}
+	}
+	out, err := fetch[api.Items[api.HeldWork]](ctx, u.c, q)
+	return out.Items, err
 }

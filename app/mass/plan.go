@@ -106,8 +106,6 @@ func Select(rd *store.Reader, req api.MassUpdate, id crm.RecordID, zone *time.Lo
 	p := &Plan{ID: id, Request: req, Zone: zone.String()}
 	p.Request.Records, p.Request.Name = nil, cmp.Or(req.Name, string(req.Verb))
 	switch {
-	case req.Records != nil && req.Filter != "":
-		err = app.Invalid("records", "pass either records or a filter")
 	case req.Records != nil:
 		err = p.addRecords(rd, c.entity, req.Records)
 	case c.isRestore:

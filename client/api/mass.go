@@ -20,7 +20,7 @@ type MassUpdate struct {
 	Name    string                     `json:"name,omitempty"` // shown in the list of mass updates; default: the verb
 	Entity  string                     `json:"entity,omitempty"`
 	Filter  string                     `json:"filter,omitempty"` // empty: all records, or all deleted ones for a restore
-	Records []MassRecord               `json:"records,omitzero"` // instead of a filter; an empty list selects nothing
+	Records []MassRecord               `json:"records,omitzero"` // limits the update to these; an empty list selects nothing
 	Set     map[string]json.RawMessage `json:"set,omitempty"`    // new values by field; null clears a field
 	Add     map[string][]string        `json:"add,omitempty"`    // elements to add, by multi-value field
 	Remove  map[string][]string        `json:"remove,omitempty"` // elements to remove, by multi-value field

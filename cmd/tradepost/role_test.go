@@ -64,3 +64,29 @@ func TestRoleLifecycle(t *testing.T) {
 	mustRun(t, d, "user", "revoke", "ana@example.com")
 	wantError("unauthorized", "record", "list", "account")
 }
+
+func TestUserEdit_ReassignsOpenWork(t *testing.T) {
+	t.Parallel()
+	d := newTestNode(t)
+	rui := strings.Fields(mustRun(t, d, "user", "add", "rui@example.com", "--role", "sales"))[1]
+	ana := strings.Fields(mustRun(t, d, "user", "add", "ana@example.com", "--role", "sales"))[1]
+	mustRun(t, d, "user", "add", "sam@example.com", "--role", "service")
+	mustRun(t, d, "record", "create", "lead", "last_name=Open", "owner="+rui)
+	mustRun(t, d, "record", "create", "lead", "last_name=Dead", "status=dead", "owner="+rui)
+	edit := func(flag string) string { return tradepost(t, d, "", "user", "edit", "rui@example.com", flag).stderr }
+	wantContains(t, edit("--reassign-to=sam@example.com"), "could not reassign 1 record")
+	wantContains(t, edit("--active=false"), "Open work: 1 lead record.", "--reassign-to")
+	wantContains(t, edit("--reassign-to=ana@example.com"), "Reassigned 1 lead record")
+	wantContains(t, mustRun(t, d, "record", "list", "user", "--filter", `successor == "`+ana+`"`), "rui@example.com")
+}
+
+func TestQuoteWin_IsSuggestedOnAcceptance(t *testing.T) {
+	t.Parallel()
+	d := newTestNode(t)
+	account := "account=" + strings.Fields(mustRun(t, d, "record", "create", "account", "name=Acme"))[1]
+	deal := strings.Fields(mustRun(t, d, "record", "create", "opportunity", "name=Roof", account))[1]
+	quote := strings.Fields(mustRun(t, d, "record", "create", "quote", account, "opportunity="+deal, "quote_date=2026-01-01"))[1]
+	wantContains(t, tradepost(t, d, "", "record", "update", "quote", quote, "status=closed_accepted").stderr, "sales quote win "+quote)
+	mustRun(t, d, "sales", "quote", "win", quote)
+	wantContains(t, mustRun(t, d, "record", "get", "opportunity", deal), "Closed Won")
+}

@@ -5,7 +5,7 @@ import (
 	"github.com/tradepost-crm/tradepost/crm/field"
 )
 
-// WinOpportunity returns the op that wins the opportunity of an ordered quote: it gets its pipeline's first won stage,
+// WinOpportunity returns the op that wins the opportunity of an accepted quote: it gets its pipeline's first won stage,
 // today as its close date, and the quote's total without tax. There is no op unless v shows the opportunity, it is open,
 // and its pipeline has a won stage. The caller must set BaseVersion.
 func WinOpportunity(v crm.View, quote *crm.Record, today crm.Value) ([]crm.Op, error) {

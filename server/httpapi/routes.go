@@ -14,6 +14,7 @@ import (
 	"github.com/tradepost-crm/tradepost/app/archive"
 	"github.com/tradepost-crm/tradepost/app/notifications"
 	"github.com/tradepost-crm/tradepost/app/privacy"
+	"github.com/tradepost-crm/tradepost/app/reassign"
 	"github.com/tradepost-crm/tradepost/app/records"
 	"github.com/tradepost-crm/tradepost/app/reports"
 	"github.com/tradepost-crm/tradepost/app/sales"
@@ -136,6 +137,10 @@ func (s *Server) salesRoutes() []route {
 			handleCall(sales.Convert), "Convert a lead into an account, a contact and an opportunity"),
 		newRoute("POST /api/v1/quote/{id}/order", "order_quote", staff, app.AuditEdit,
 			handleCall(sales.ConvertDocument("quote", "order")), "Create an order from an accepted quote"),
+		newRoute("GET /api/v1/quote/{id}/win", "get_quote_win", staff, app.AuditRead,
+			handleRead("point", sales.WinOffer), "Get the stage and amount with which an accepted quote would win its opportunity"),
+		newRoute("POST /api/v1/quote/{id}/win", "win_quote", staff, app.AuditEdit,
+			handleCall(sales.Win), "Mark the opportunity of an accepted quote as won"),
 		newRoute("POST /api/v1/order/{id}/ship", "ship_order", staff, app.AuditEdit,
 			handleCall(sales.ConvertDocument("order", "shipment")), "Ship all or part of an order's remaining items"),
 		newRoute("POST /api/v1/order/{id}/invoice", "invoice_order", staff, app.AuditEdit,
@@ -207,6 +212,8 @@ func (s *Server) accountRoutes() []route {
 			signInOnly(handleCall(a.SignOut)), "Sign a user out at every node"),
 		newRoute("GET /api/v1/user/{id}/permissions", "explain_permissions", admins, app.AuditRead,
 			handleRead("point", accounts.Explain), "Explain what a user may do with a record"),
+		newRoute("GET /api/v1/user/{id}/work", "list_user_work", admins, app.AuditRead,
+			handleRead("list", reassign.Plan), "Count a user's open work, and plan its reassignment"),
 		newRoute("POST /api/v1/user/{id}/token", "create_user_token", admins, app.AuditAction,
 			handleCall(a.CreateToken("user")), "Create a user's token for this node", created, needsRecentLogin),
 		newRoute("DELETE /api/v1/user/{id}/token", "revoke_user_token", admins, app.AuditAction,

@@ -146,27 +146,36 @@ func userEdit(c *cli.Env) *cobra.Command {
 	var user userFlags
 	var wait cli.WaitFlag
 	var active bool
+	var reassignTo string
 	cmd := &cobra.Command{
 		Use:               "edit EMAIL",
 		Short:             "Edit or deactivate a user",
 		Args:              cli.WantArgs("EMAIL"),
 		ValidArgsFunction: c.CompleteFromNode(cli.CompleteFieldValues("user", "email")),
+		Long: `Edit or deactivate a user. Deactivating lists the user's open work, which colleagues can
+then claim.
+
+--reassign-to gives the open work to another user. Closed records, notes, calls and emails
+keep their owner. If the user is deactivated, the other user also becomes their successor
+in workflows, phone lines and scheduled reports. See docs/user-guide/assignment.md.`,
 		Example: `  tradepost user edit ana@example.com --role sales,billing
   tradepost user edit ana@example.com --signin-sites porto,madrid
-  tradepost user edit rui@example.com --active=false`,
+  tradepost user edit rui@example.com --active=false --reassign-to ana@example.com`,
 	}
 	user.register(c, cmd)
 	cmd.Flags().BoolVar(&active, "active", true, "whether the user is active; an inactive user has no access")
+	cmd.Flags().StringVar(&reassignTo, "reassign-to", "", "email address of the user who receives the open work")
+	c.CompleteFlagFromNode(cmd, "reassign-to", cli.CompleteFieldValues("user", "email"))
 	wait.Register(cmd)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		fields := user.changedFields(cmd)
 		if cmd.Flags().Changed("active") {
 			fields["active"] = active
 		}
-		if len(fields) == 0 {
+		if len(fields) == 0 && reassignTo == "" {
 			return cli.UsageError("user edit", "nothing to change; pass a flag such as --role sales or --active=false")
 		}
-		return cli.RunEdit(c, cmd, &wait, func(ctx context.Context, api *client.Client, w client.Wait) (client.EditResult, error) {
+		edit := func(ctx context.Context, api *client.Client, w client.Wait) (client.EditResult, error) {
 			if err := checkRolesExist(ctx, api, user.roles); err != nil {
 				return client.EditResult{}, err
 			}
@@ -180,8 +189,25 @@ func userEdit(c *cli.Env) *cobra.Command {
 			if !active {
 				cli.NoteRecordDependents(ctx, c, api, "user", record.ID)
 			}
+			if !active && reassignTo == "" {
+				noteOpenWork(ctx, c, api, record)
+			}
 			return api.Records().Patch(ctx, "user", record.ID, record.ETag, fields, w)
-		})
+		}
+		if reassignTo == "" {
+			return cli.RunEdit(c, cmd, &wait, edit)
+		}
+		r, err := planReassignment(cmd.Context(), c, args[0], reassignTo)
+		if err == nil && len(fields) > 0 {
+			err = cli.RunEdit(c, cmd, &wait, edit)
+		}
+		if err == nil {
+			err = r.run(cmd.Context())
+		}
+		if err != nil || len(fields) > 0 {
+			return err
+		}
+		return cli.PrintDone(c, "reassigned the open work of", args[0])
 	}
 	return cmd
 }

@@ -22,7 +22,7 @@ fields of the order. If two branches convert the same quote, only one order is c
 		example: `  tradepost sales quote convert QUO-LISBON-000042
   tradepost sales quote convert QUO-LISBON-000042 required_date=2026-12-01 purchase_order=4711`,
 		convert: client.Sales.Order,
-	}))
+	}), quoteWin(c))
 }
 
 func invoiceCommand(c *cli.Env) *cobra.Command {

@@ -227,6 +227,7 @@ func recordCreate(c *cli.Env) *cobra.Command {
 			created, err := api.Records().Create(ctx, args[0], fields, w)
 			if err == nil {
 				warn(created)
+				noteWinOffer(ctx, c, api, created.Item)
 				warnIfIssued(ctx, c, api, created.Item)
 			}
 			return created, err
@@ -272,7 +273,9 @@ concurrent edits, and defaults to the current version on this node.`,
 					return client.EditResult{}, err
 				}
 			}
-			return api.Records().Patch(ctx, args[0], args[1], baseVersion, fields, w)
+			result, err := api.Records().Patch(ctx, args[0], args[1], baseVersion, fields, w)
+			noteWinOffer(ctx, c, api, result.Item)
+			return result, err
 		})
 	}
 	return cmd
