@@ -10,6 +10,7 @@ export interface MassTarget {
   entity: string;
   chosen?: Item[];
   filter: string;
+  only?: string; // a filter; records that do not match it are skipped
 }
 
 export interface MassResult {
@@ -32,7 +33,7 @@ const toMassResult = (job: Job): MassResult => ({
 
 // runMassJob starts the job of a mass update and polls it until it ends or has to wait for the masters. If
 // the node becomes unreachable, runMassJob throws, but the job keeps running on the node.
-async function runMassJob(
+export async function runMassJob(
   body: PostBody<"/mass-updates">,
   onProgress?: (result: MassResult) => void,
 ): Promise<MassResult> {
@@ -48,8 +49,10 @@ async function runMassJob(
   return toMassResult(job);
 }
 
-const selectionOf = ({ entity, chosen, filter }: MassTarget) =>
-  chosen ? { entity, records: chosen.map((it) => ({ id: it.id, etag: etagOf(it) })) } : { entity, filter };
+const selectionOf = ({ entity, chosen, filter, only }: MassTarget) =>
+  chosen
+    ? { entity, filter: only, records: chosen.map((it) => ({ id: it.id, etag: etagOf(it) })) }
+    : { entity, filter: only && filter ? `(${filter}) && ${only}` : only || filter };
 
 export const previewMassDelete = (target: MassTarget) =>
   api.post("/mass-updates/preview", { body: { verb: "delete", ...selectionOf(target) } });

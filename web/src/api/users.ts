@@ -17,6 +17,7 @@ export interface User {
   timeZone: string;
   locale: string;
   active: boolean;
+  successor?: string; // ID of the user who receives new work after a deactivation
 }
 
 const asString = (value: unknown) => (typeof value === "string" ? value : "");
@@ -34,6 +35,7 @@ const toUser = (it: Item): User => ({
   timeZone: asString(it.time_zone),
   locale: asString(it.locale),
   active: it.active !== false,
+  successor: asString(it.successor),
 });
 
 // fetchAll fetches every record of an entity. Use it only for small entities.

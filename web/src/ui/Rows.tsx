@@ -16,13 +16,14 @@ interface RowProps {
   to: string; // the path that the title links to
   detail?: ReactNode; // the second line
   end?: ReactNode; // an amount, a date or both
+  action?: ReactNode; // a button
   onOpen?: () => void;
 }
 
 // Rows is a short list in a panel.
 export const Rows = ({ children }: { children: ReactNode }) => <ul className={css.rows}>{children}</ul>;
 
-export function Row({ start, title, to, detail, end, onOpen }: RowProps) {
+export function Row({ start, title, to, detail, end, action, onOpen }: RowProps) {
   const [path = "", query] = to.split("?");
   return (
     <li className={css.row}>
@@ -40,6 +41,7 @@ export function Row({ start, title, to, detail, end, onOpen }: RowProps) {
         {detail && <span className={`${css.muted} ${css.truncate}`}>{detail}</span>}
       </div>
       {end && <div className={css.rowEnd}>{end}</div>}
+      {action && <div className={css.rowAction}>{action}</div>}
     </li>
   );
 }
@@ -60,10 +62,11 @@ interface RecordRowProps {
   to?: string; // by default the record's page
   dateField?: string; // by default the first date on the card
   note?: string; // starts the second line
+  action?: ReactNode;
 }
 
 // RecordRow summarizes a record by its status and card fields.
-export function RecordRow({ item, omit, to = `/${item.entity}/${item.id}`, dateField, note }: RecordRowProps) {
+export function RecordRow({ item, omit, to = `/${item.entity}/${item.id}`, dateField, note, action }: RecordRowProps) {
   const entity = useEntity(item.entity);
   if (!entity) return null;
   const title = titleOf(entity, item) || i18n.t("Untitled");
@@ -81,6 +84,7 @@ export function RecordRow({ item, omit, to = `/${item.entity}/${item.id}`, dateF
       start={hasInitials(entity.name) && <Avatar entity={entity.name} title={title} size={28} />}
       title={title}
       to={to}
+      action={action}
       detail={[note, ...details.map((f) => textOf(f, item[f.name]))].filter(Boolean).slice(0, 2).join(" · ")}
       end={
         (amount || date) && (

@@ -1,7 +1,7 @@
 import { i18n } from "@lingui/core";
 import type { Entity } from "../api/types";
 import { isoDate } from "./dates";
-import { openCases, openDeals, openTasks, unpaidInvoices, unshippedOrders, wonDeals } from "./status";
+import { unpaidInvoices, unshippedOrders, wonDeals } from "./status";
 
 // A Preset is a ready-made view. Unlike that of a saved view, its filter depends on the user and the date.
 export interface Preset {
@@ -16,23 +16,23 @@ export interface Preset {
 export function presetsOf(entity: Entity, userID: string | undefined, now = new Date()): Preset[] {
   const fields = new Set(entity.fields.filter((f) => !f.retired).map((f) => f.name));
   if (!userID) fields.delete("owner");
-  return (definitions(userID, now)[entity.name]?.() ?? [])
+  return (definitions(entity, userID, now)[entity.name]?.() ?? [])
     .map(([id, label, filter, sort]) => ({ id, label, filter, sort }))
     .filter((p) => fieldsIn(`${p.filter} ${p.sort}`).every((name) => fields.has(name)));
 }
 
 const fieldsIn = (text: string): string[] =>
-  text.replace(/"[^"]*"|\b(?:in|null|true|date|timestamp|id)\b/g, "").match(/[a-z_]+/g) ?? [];
+  text.replace(/"[^"]*"|\.\w+|\b(?:in|null|true|date|timestamp|id|created_at)\b/g, "").match(/[a-z_]+/g) ?? [];
 
 type Definition = [id: string, label: string, filter: string, sort: string];
 
-function definitions(userID: string | undefined, now: Date): Record<string, () => Definition[]> {
+function definitions(entity: Entity, userID: string | undefined, now: Date): Record<string, () => Definition[]> {
   const mine = `owner == "${userID}"`;
   const today = `date("${isoDate(now)}")`;
   const thisMinute = `timestamp("${now.toISOString().slice(0, 16)}:00Z")`; // a filter that changed on every render would refetch
   const month = (n: number) => `date("${isoDate(new Date(now.getFullYear(), now.getMonth() + n, 1))}")`;
   const thisMonth = (field: string) => `${field} >= ${month(0)} && ${field} < ${month(1)}`;
-  const openLeads = 'status in ["new", "assigned", "in_process"]';
+  const { open = "", unassigned = "" } = entity.work ?? {};
   return {
     account: () => [
       ["mine", i18n.t("My accounts"), mine, "name"],
@@ -43,33 +43,36 @@ function definitions(userID: string | undefined, now: Date): Record<string, () =
       ["recent", i18n.t("Recently added"), "", "-id"],
     ],
     lead: () => [
-      ["mine", i18n.t("My open leads"), `${mine} && ${openLeads}`, "-id"],
+      ["mine", i18n.t("My open leads"), `${mine} && ${open}`, "-id"],
+      ["unassigned", i18n.t("Unassigned leads"), unassigned, "-created_at"],
       ["uncontacted", i18n.t("Uncontacted leads"), 'status in ["new", "assigned"]', "-id"],
     ],
     opportunity: () => [
-      ["mine", i18n.t("My open deals"), `${mine} && ${openDeals}`, "close_date"],
-      ["open", i18n.t("Open pipeline"), openDeals, "close_date"],
-      ["closing", i18n.t("Closing this month"), `${thisMonth("close_date")} && ${openDeals}`, "close_date"],
-      ["overdue", i18n.t("Past close date"), `close_date < ${today} && ${openDeals}`, "close_date"],
+      ["mine", i18n.t("My open deals"), `${mine} && ${open}`, "close_date"],
+      ["open", i18n.t("Open pipeline"), open, "close_date"],
+      ["closing", i18n.t("Closing this month"), `${thisMonth("close_date")} && ${open}`, "close_date"],
+      ["overdue", i18n.t("Past close date"), `close_date < ${today} && ${open}`, "close_date"],
       ["won", i18n.t("Won this month"), `${thisMonth("close_date")} && ${wonDeals}`, "-close_date"],
+      ["unassigned", i18n.t("Unassigned deals"), unassigned, "close_date"],
     ],
     activity: () => [
-      ["mine", i18n.t("My open tasks"), `${mine} && ${openTasks}`, "due_date"],
-      ["overdue", i18n.t("Overdue tasks"), `${openTasks} && due_date < ${today}`, "due_date"],
+      ["mine", i18n.t("My open tasks"), `${mine} && ${open}`, "due_date"],
+      ["unassigned", i18n.t("Unassigned tasks"), unassigned, "due_date"],
+      ["overdue", i18n.t("Overdue tasks"), `${open} && due_date < ${today}`, "due_date"],
     ],
     case: () => [
-      ["mine", i18n.t("My cases"), `${mine} && ${openCases}`, "resolve_by"],
-      ["unassigned", i18n.t("Unassigned cases"), `${openCases} && owner == null`, "respond_by"],
+      ["mine", i18n.t("My cases"), `${mine} && ${open}`, "resolve_by"],
+      ["unassigned", i18n.t("Unassigned cases"), unassigned, "respond_by"],
       [
         "overdue",
         i18n.t("Missed a deadline"),
-        `${openCases} && (status != "pending" && resolve_by < ${thisMinute} || responded_at == null && respond_by < ${thisMinute})`,
+        `${open} && (status != "pending" && resolve_by < ${thisMinute} || responded_at == null && respond_by < ${thisMinute})`,
         "resolve_by",
       ],
-      ["open", i18n.t("Open cases"), openCases, "resolve_by"],
+      ["open", i18n.t("Open cases"), open, "resolve_by"],
     ],
     quote: () => [
-      ["open", i18n.t("Open quotes"), '!(status in ["closed_accepted", "closed_lost", "closed_dead"])', "valid_until"],
+      ["open", i18n.t("Open quotes"), open, "valid_until"],
       ["mine", i18n.t("My quotes"), mine, "-quote_date"],
     ],
     order: () => [

@@ -4,9 +4,6 @@ import { isDateOnly } from "./format";
 
 // The filters for records that need work. They match the built-in reports in crm/catalog/dashboards.go.
 export const wonDeals = 'result == "won"';
-export const openDeals = 'result == "open"';
-export const openCases = 'status in ["new", "assigned", "pending"]';
-export const openTasks = 'kind == "task" && done != true';
 export const unshippedOrders = 'status in ["open", "confirmed"] && !(shipment_status in ["all", "too_much"])';
 export const unpaidInvoices = 'status == "issued" && payment_status != "settled"';
 

@@ -4,6 +4,7 @@ import { useNavigate, useSearch } from "@tanstack/react-router";
 import { useEffect, useLayoutEffect, useRef, useState } from "react";
 import { useSession } from "../../api/currentUser";
 import { useEntity, useItem } from "../../api/hooks";
+import { useUsers } from "../../api/records";
 import type { RecordRef } from "../../api/types";
 import { CustomerSummary } from "../../ui/CustomerSummary";
 import { ErrorAlert } from "../../ui/ErrorAlert";
@@ -21,13 +22,18 @@ interface DeskSearch {
   case?: string;
 }
 
-const inQueue = (c: OpenCase, queue: string | undefined, me: string | undefined): boolean => {
-  if (!queue) return true;
-  const owner = (c.owner as RecordRef | undefined)?.id;
-  if (queue === "mine") return owner === me;
-  if (queue === "free") return !owner;
-  return (c.queue as RecordRef | undefined)?.id === queue;
-};
+// useQueueFilter returns a function that reports whether a case belongs on a tab.
+function useQueueFilter() {
+  const me = useSession().data?.user?.id;
+  const deactivated = new Set(useUsers().data?.items.flatMap((u) => (u.active === false ? [u.id] : [])));
+  return (c: OpenCase, queue: string | undefined): boolean => {
+    if (!queue) return true;
+    const owner = (c.owner as RecordRef | undefined)?.id;
+    if (queue === "mine") return owner === me;
+    if (queue === "free") return !owner || deactivated.has(owner);
+    return (c.queue as RecordRef | undefined)?.id === queue;
+  };
+}
 
 // DeskPage is the help desk. It lists the open cases by due date next to the selected case.
 export function DeskPage() {
@@ -35,8 +41,9 @@ export function DeskPage() {
   const navigate = useNavigate();
   const list = useOpenCases();
   const me = useSession().data?.user;
+  const inQueue = useQueueFilter();
   const allCases = list.data?.cases ?? [];
-  const cases = allCases.filter((c) => inQueue(c, search.queue, me?.id));
+  const cases = allCases.filter((c) => inQueue(c, search.queue));
   // Remember the selection, so that a new case at the top of the list does not become selected while the
   // user is answering another one.
   const [lastSelectedID, setLastSelectedID] = useState<string>();
@@ -71,7 +78,7 @@ export function DeskPage() {
           <Tab
             key={queue ?? ""}
             active={search.queue === queue}
-            count={list.data && allCases.filter((c) => inQueue(c, queue, me?.id)).length}
+            count={list.data && allCases.filter((c) => inQueue(c, queue)).length}
             onClick={() => updateSearch({ queue, case: undefined })}
           >
             {label}

@@ -1,7 +1,7 @@
 import { useQuery } from "@tanstack/react-query";
 import { api, fetchPage } from "../../api/client";
+import { useEntity, useSchema } from "../../api/hooks";
 import type { Item, RecordRef } from "../../api/types";
-import { openCases } from "../../ui/status";
 
 // OpenCase is an open case with its next SLA target.
 export interface OpenCase extends Item {
@@ -37,17 +37,20 @@ export function compareByDueDate(a: OpenCase, b: OpenCase): number {
 
 export const maxCases = 500;
 
-export const useOpenCases = () =>
-  useQuery({
-    queryKey: ["list", "case", "desk"],
+export function useOpenCases() {
+  const filter = useEntity("case")?.work?.open;
+  return useQuery({
+    queryKey: ["list", "case", "desk", filter],
+    enabled: useSchema().isSuccess,
     queryFn: async ({ signal }) => {
-      const response = await fetchPage("case", { filter: openCases, fields, expand: "*", limit: maxCases }, signal);
+      const response = await fetchPage("case", { filter, fields, expand: "*", limit: maxCases }, signal);
       return {
         cases: response.items.map(toOpenCase).sort(compareByDueDate),
         count: response.count ?? response.items.length,
       };
     },
   });
+}
 
 // fillPlaceholders replaces {customer}, {number} and {agent} in a saved reply. A placeholder without a value stays, so
 // that the agent notices it.

@@ -24,7 +24,7 @@ import { useLogCall } from "../call/LogCall";
 import classes from "./home.module.css";
 import { homeLayoutFor } from "./layout";
 import { Tasks } from "./Tasks";
-import { Pipeline, Tile, ViewList } from "./views";
+import { Pipeline, Tile, UnassignedList, ViewList } from "./views";
 
 const CompanyPage = lazy(() => import("../company/CompanyPage").then((m) => ({ default: m.CompanyPage })));
 const Checklist = lazy(() => import("./Checklist").then((m) => ({ default: m.Checklist })));
@@ -101,6 +101,9 @@ function Overview({ isAdmin }: { isAdmin: boolean }) {
             ))}
           </Stack>
           <Stack gap="sm">
+            {["lead", "case", "activity", "opportunity"].map((entity) => (
+              <UnassignedList key={entity} entity={entity} />
+            ))}
             {layout.pipeline ? <Pipeline owner={owner} /> : hasActivities && <Tasks owner={owner} />}
             <Updates />
           </Stack>

@@ -29,7 +29,7 @@ const layouts: Record<string, HomeLayout> = {
   sales,
   service: {
     tiles: [view("case", "mine"), view("case", "unassigned"), view("case", "overdue", true), view("case", "open")],
-    lists: [view("case", "mine"), view("case", "unassigned")],
+    lists: [view("case", "mine")],
     create: "case",
   },
   billing: {

@@ -3,10 +3,11 @@ import { Skeleton } from "@mantine/core";
 import { useQuery } from "@tanstack/react-query";
 import { Link } from "@tanstack/react-router";
 import { fetchPage } from "../../api/client";
-import { useSession } from "../../api/currentUser";
+import { useCanCreate, useSession } from "../../api/currentUser";
 import { useEntity } from "../../api/hooks";
 import { amountField, useTotals } from "../../api/totals";
 import type { Money } from "../../api/types";
+import { ClaimButton } from "../../ui/ClaimButton";
 import { ErrorAlert } from "../../ui/ErrorAlert";
 import { LeftOut, Sum } from "../../ui/FieldValue";
 import { allOf } from "../../ui/filter/text";
@@ -100,7 +101,9 @@ export function ViewList(props: Props) {
     enabled: view !== undefined,
   });
   if (!view) return null;
-  const title = view.entity.name === "opportunity" ? i18n.t("Opportunities closing soon") : view.preset.label;
+  const isUnassigned = view.preset.id === "unassigned";
+  const title =
+    view.entity.name === "opportunity" && !isUnassigned ? i18n.t("Opportunities closing soon") : view.preset.label;
   return (
     <Panel
       title={title}
@@ -124,6 +127,7 @@ export function ViewList(props: Props) {
           <RecordRow
             key={item.id}
             item={item}
+            action={isUnassigned && <ClaimButton item={item} compact />}
             dateField={item.entity === "case" ? (item.responded_at ? "resolve_by" : "respond_by") : view.preset.sort}
             to={item.entity === "case" ? `/desk?case=${item.id}` : undefined}
           />
@@ -131,6 +135,15 @@ export function ViewList(props: Props) {
       </Rows>
     </Panel>
   );
+}
+
+// UnassignedList lists the records that the user can claim, if there are any.
+export function UnassignedList({ entity }: { entity: string }) {
+  const source = { entity, view: "unassigned" };
+  const view = useView({ source });
+  const enabled = useCanCreate()(entity) && view !== undefined;
+  const { totals } = useTotals({ ...(view?.totalsParams ?? noTotals), fields: [] }, enabled);
+  return enabled && Boolean(totals?.grandTotal.count) && <ViewList source={source} />;
 }
 
 export function Pipeline({ owner }: { owner?: string }) {

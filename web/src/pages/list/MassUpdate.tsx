@@ -1,5 +1,5 @@
 import { i18n } from "@lingui/core";
-import { Button, Group, Select, Stack, Text } from "@mantine/core";
+import { Button, Checkbox, Group, Select, Stack, Text } from "@mantine/core";
 import { useQuery } from "@tanstack/react-query";
 import { type FormEvent, useState } from "react";
 import { type MassTarget, previewMassDelete } from "../../api/mass";
@@ -25,7 +25,9 @@ export function MassUpdate({ entity, mass, count, onDone }: Props) {
   const fields = fieldsOf(entity).filter((f) => isEditable(f) && !f.unique);
   const [field, setField] = useState<Field>();
   const [typed, setTyped] = useState<InputValue>(null);
-  const mutation = useMassChange(mass, onDone);
+  const [includeClosed, setIncludeClosed] = useState(false);
+  const open = field?.name === "owner" ? entity.work?.open : undefined;
+  const mutation = useMassChange({ ...mass, only: includeClosed ? undefined : open }, onDone);
   const validationError = field ? validateInput(field, typed) : "";
   const selectField = (name: string | null) => {
     const next = fields.find((f) => f.name === name);
@@ -56,6 +58,14 @@ export function MassUpdate({ entity, mass, count, onDone }: Props) {
             value={typed}
             onChange={setTyped}
             error={isEmpty(typed) ? "" : validationError}
+          />
+        )}
+        {open && (
+          <Checkbox
+            label={i18n.t("Also reassign closed records")}
+            description={i18n.t("This changes past reports. Otherwise, closed records are skipped.")}
+            checked={includeClosed}
+            onChange={(event) => setIncludeClosed(event.currentTarget.checked)}
           />
         )}
         {field && (

@@ -40,6 +40,8 @@ const RunHistory = lazy(() => loadWorkflows().then((m) => ({ default: m.RunHisto
 const loadCampaign = () => import("../campaigns/CampaignPanels");
 const CampaignActions = lazy(() => loadCampaign().then((m) => ({ default: m.CampaignActions })));
 const CampaignPanels = lazy(() => loadCampaign().then((m) => ({ default: m.CampaignPanels })));
+const ClaimButton = lazy(() => import("../../ui/ClaimButton").then((m) => ({ default: m.ClaimButton })));
+const WinOffer = lazy(() => import("./WinOffer").then((m) => ({ default: m.WinOffer })));
 const DealActions = lazy(() => import("./StageBar").then((m) => ({ default: m.DealActions })));
 const StageBar = lazy(() => import("./StageBar").then((m) => ({ default: m.StageBar })));
 const ReviewCard = lazy(() => import("../reviews/ReviewCard").then((m) => ({ default: m.ReviewCard })));
@@ -70,7 +72,7 @@ function useLockedDocument(entity: string, item: Item): Item | undefined {
 
 function RecordView({ entity: definition, item }: { entity: Entity; item: Item }) {
   const lockedDocument = useLockedDocument(definition.name, item);
-  const { reviews, error, can_edit: canEdit, isPending } = useSidebar(definition.name, item.id);
+  const { reviews, error, can_edit: canEdit, can_claim: canClaim, isPending } = useSidebar(definition.name, item.id);
   const editable = lockedDocument ? withLockedFields(definition, lockedDocument) : definition;
   const editing = useEditing(editable, item);
   const { typed } = editing.draft; // stays on screen when the permission to edit is revoked
@@ -117,6 +119,7 @@ function RecordView({ entity: definition, item }: { entity: Entity; item: Item }
         status={<SaveStatus item={item} locked={locked} editing={editing} reviews={reviews} />}
         actions={
           <>
+            <Suspense>{canClaim && <ClaimButton item={item} />}</Suspense>
             <Suspense>
               {entity.name === "campaign" && canEdit && <CampaignActions campaign={item} />}
               {buttons.map((button) => (
@@ -142,6 +145,7 @@ function RecordView({ entity: definition, item }: { entity: Entity; item: Item }
         </Suspense>
       </RecordHeader>
       <Suspense>
+        {entity.name === "quote" && item.status === "closed_accepted" && <WinOffer quote={item.id} />}
         {entity.name === "campaign" && <CampaignPanels entity={entity} campaign={item} canEdit={canEdit} />}
         {runs.map((run) => run.state === "approval" && <ApprovalBanner key={run.id} item={item} run={run} />)}
       </Suspense>

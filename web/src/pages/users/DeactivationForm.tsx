@@ -1,66 +1,62 @@
 import { i18n } from "@lingui/core";
 import { Alert, Button, Group, List, Select, Text } from "@mantine/core";
-import { useMutation, useQuery } from "@tanstack/react-query";
+import { keepPreviousData, useMutation, useQuery } from "@tanstack/react-query";
 import { useState } from "react";
 import { api } from "../../api/client";
-import { queryClient, useSchema } from "../../api/hooks";
-import { massUpdate } from "../../api/mass";
+import { queryClient, useEntity } from "../../api/hooks";
+import { runMassJob } from "../../api/mass";
 import { updateRecord } from "../../api/records";
-import type { Entity } from "../../api/types";
+import type { Api } from "../../api/types";
 import { type User, useUsers } from "../../api/users";
 import { RecordDependents } from "../../ui/Dependents";
 import { ErrorAlert } from "../../ui/ErrorAlert";
 import { numberLocale } from "../../ui/format";
+import { useIsMaster } from "../../ui/HeadOffice";
 import { pluralOf } from "../../ui/labels";
 
-const ownableEntities = ["account", "contact", "lead", "opportunity", "quote", "order", "case", "activity"];
+const fetchWork = async (id: string, to: string | null, signal?: AbortSignal) =>
+  (await api.get("/user/{id}/work", { path: { id }, query: { to: to ?? undefined }, signal })).items;
 
-interface OwnedCount {
-  entity: Entity;
-  count: number;
-}
-
-function useOwnedCounts(user: User) {
-  const schema = useSchema();
-  const entities = (schema.data?.entities ?? []).filter(
-    (e) => ownableEntities.includes(e.name) && e.fields.some((f) => f.name === "owner"),
+function HeldItem({ held }: { held: Api["HeldWork"] }) {
+  const entity = useEntity(held.entity);
+  const labels: Record<string, string> = {
+    user: i18n.t("Direct reports"),
+    activity: i18n.t("Open tasks and upcoming meetings"),
+  };
+  return (
+    <List.Item>
+      {labels[held.entity] ?? (entity && pluralOf(entity))}: {held.count.toLocaleString(numberLocale())}
+      {held.excluded &&
+        ` · ${i18n.t("Outside the new owner’s role or territories, and not reassigned: {n}", { n: held.excluded })}`}
+    </List.Item>
   );
-  return useQuery({
-    queryKey: ["list", "owned", user.id],
-    meta: { dependsOn: ownableEntities },
-    enabled: entities.length > 0,
-    queryFn: ({ signal }) =>
-      Promise.all(
-        entities.map(async (entity): Promise<OwnedCount> => {
-          const query = { entity: entity.name, measure: "count", filter: `owner == "${user.id}"` };
-          return { entity, count: Number((await api.get("/reports", { query, signal })).rows[0]?.[0] ?? 0) };
-        }),
-      ),
-    select: (list) => list.filter((owned) => owned.count > 0),
-  });
 }
 
-// DeactivationForm deactivates a user and reassigns their records, or reactivates the user.
+// DeactivationForm deactivates a user and reassigns their open work, or reactivates the user.
 export function DeactivationForm({ user }: { user: User }) {
-  const owned = useOwnedCounts(user);
   const users = useUsers();
+  const isMaster = useIsMaster();
   const [newOwnerId, setNewOwnerId] = useState<string | null>(null);
   const [progress, setProgress] = useState(0);
-  const totalOwned = (owned.data ?? []).reduce((sum, o) => sum + o.count, 0);
+  const work = useQuery({
+    queryKey: ["list", "user", "work", user.id, newOwnerId],
+    queryFn: ({ signal }) => fetchWork(user.id, newOwnerId, signal),
+    placeholderData: keepPreviousData,
+    gcTime: 0,
+  });
   const newOwner = users.data?.find((u) => u.id === newOwnerId);
+  const successor = users.data?.find((u) => u.id === user.successor);
   const setActiveAndReassign = useMutation({
     mutationFn: async (active: boolean) => {
       // Deactivate first, then reassign. If reassignment fails partway, it can be resumed from this page.
       if (active !== user.active) await updateRecord("user", user.id, "", { active });
       const skipped = { n: 0, reason: "" };
       if (active || !newOwner) return skipped;
+      if (isMaster && !successor) await updateRecord("user", user.id, "", { successor: newOwner.id });
       let reassignedCount = 0;
-      for (const { entity } of owned.data ?? []) {
-        const name = i18n.t("From {from} to {to}", { from: user.name, to: newOwner.name });
-        const target = { entity: entity.name, filter: `owner == "${user.id}"` };
-        const result = await massUpdate(target, name, { owner: newOwner.id }, (r) =>
-          setProgress(reassignedCount + r.changed),
-        );
+      for (const { update } of await fetchWork(user.id, newOwner.id)) {
+        if (!update) continue;
+        const result = await runMassJob(update, (r) => setProgress(reassignedCount + r.changed));
         reassignedCount += result.changed;
         skipped.n += result.failed;
         skipped.reason ||= result.reason;
@@ -69,7 +65,6 @@ export function DeactivationForm({ user }: { user: User }) {
     },
     onSettled: () => {
       queryClient.invalidateQueries({ queryKey: ["list", "user"] });
-      queryClient.invalidateQueries({ queryKey: ["list", "owned", user.id] });
     },
   });
   return (
@@ -82,31 +77,39 @@ export function DeactivationForm({ user }: { user: User }) {
         </Text>
       )}
       <RecordDependents entity="user" record={user.id} name={user.name} exceptOwned />
-      {totalOwned > 0 && (
+      {work.data && work.data.length > 0 && (
         <>
-          <Text>{i18n.t("Records owned by this user:")}</Text>
+          <Text>{i18n.t("Open work, which colleagues can claim after the deactivation:")}</Text>
           <List size="sm">
-            {owned.data?.map(({ entity, count }) => (
-              <List.Item key={entity.name}>
-                {pluralOf(entity)}: {count.toLocaleString(numberLocale())}
-              </List.Item>
+            {work.data.map((held) => (
+              <HeldItem key={held.entity} held={held} />
             ))}
           </List>
-          <Select
-            label={i18n.t("Reassign to")}
-            description={i18n.t("A deactivated user remains the owner until the records are reassigned.")}
-            maw={360}
-            searchable
-            clearable
-            value={newOwnerId}
-            onChange={setNewOwnerId}
-            data={(users.data ?? [])
-              .filter((u) => u.active && u.id !== user.id)
-              .map((u) => ({ value: u.id, label: u.site ? `${u.name} · ${u.site}` : u.name }))}
-          />
         </>
       )}
-      <ErrorAlert error={setActiveAndReassign.error} />
+      {successor && (
+        <Text>{i18n.t("Successor for approvals, calls, and scheduled reports: {name}", { name: successor.name })}</Text>
+      )}
+      <Select
+        label={i18n.t("Reassign to")}
+        description={i18n.t("Closed records, notes, calls, and emails keep their owner.")}
+        maw={360}
+        searchable
+        clearable
+        value={newOwnerId}
+        onChange={setNewOwnerId}
+        data={(users.data ?? [])
+          .filter((u) => u.active && u.id !== user.id)
+          .map((u) => ({ value: u.id, label: u.site ? `${u.name} · ${u.site}` : u.name }))}
+      />
+      {newOwner && !isMaster && (
+        <Text size="sm">
+          {i18n.t(
+            "A branch reassigns only its own records. Repeat this at head office for forms, approvals, and calls.",
+          )}
+        </Text>
+      )}
+      <ErrorAlert error={setActiveAndReassign.error ?? work.error} />
       {setActiveAndReassign.data && setActiveAndReassign.data.n > 0 && (
         <Alert color="orange">
           {i18n.t("{n, plural, one {# record was} other {# records were}} skipped: {reason}", {
