@@ -54,6 +54,7 @@ var (
 		"job/import":            "app/bulk.lease",
 		"job/progress":          "client/api.QueuedJobProgress",
 		"job/snapshot":          "app/bulk/internal/jobfile.Snapshot",
+		"job/hold":              "app/queue.hold",
 		"job/task":              "app/queue.workPayload",
 		"job/webhook":           "client/api.WebhookPayload",
 		"job/workflow-run":      "app/workflow.runState",
