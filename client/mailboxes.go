@@ -2,11 +2,14 @@ package client
 
 import (
 	"context"
+	"fmt"
+	"iter"
 
 	"github.com/tradepost-crm/tradepost/client/api"
+	"github.com/tradepost-crm/tradepost/crm/field"
 )
 
-// Mailboxes manages mailboxes. All methods except List need a master.
+// Mailboxes manages mailboxes. All methods except List, Held, Accept and Dismiss need a master.
 type Mailboxes struct{ c *Client }
 
 // List returns the mailboxes that the caller can send from or manage.
@@ -32,4 +35,32 @@ func (m Mailboxes) Resync(ctx context.Context, address string) (api.Mailbox, err
 // Remove removes a mailbox and its credentials. Its email stays on the timelines.
 func (m Mailboxes) Remove(ctx context.Context, address string) error {
 	return m.c.Do(ctx, "DELETE", path("mailboxes", address), nil, nil)
+}
+
+// Held lists the held_email records of a mailbox, or of all if address is empty, latest first. It leaves out those that were
+// stored since and, unless withDismissed is set, those that need no action.
+func (m Mailboxes) Held(ctx context.Context, address string, withDismissed bool) iter.Seq2[api.Record, error] {
+	filter := `status in ["held", "accepted"]`
+	if withDismissed {
+		filter = `status != "stored"`
+	}
+	if address != "" {
+		filter += fmt.Sprintf(" && mailbox == %q", address)
+	}
+	return m.c.Records().List(ctx, "held_email", Query{Filter: filter, Sort: "-at"})
+}
+
+// Accept asks the masters to store a held email. Its status then becomes "stored", or "held" if they still cannot.
+func (m Mailboxes) Accept(ctx context.Context, id string) error {
+	return m.setStatus(ctx, id, "accepted")
+}
+
+// Dismiss marks a held email as needing no action. It can still be accepted.
+func (m Mailboxes) Dismiss(ctx context.Context, id string) error {
+	return m.setStatus(ctx, id, "dismissed")
+}
+
+func (m Mailboxes) setStatus(ctx context.Context, id, status string) error {
+	_, err := m.c.Records().Patch(ctx, "held_email", id, "", api.Fields{field.Status: status}, 0)
+	return err
 }

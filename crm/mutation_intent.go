@@ -2,8 +2,8 @@ package crm
 
 import "strings"
 
-// The intents of an import's edits. Package app refuses them from every other caller, so the decision can
-// rely on them as it does on the actor.
+// The intents of the edits of an import, or of a mailbox's old email. Package app refuses them from every other caller,
+// so the decision can rely on them as it does on the actor.
 const (
 	IntentImportSuffix = ".import" // follows the name of the entity
 	IntentImportUndo   = "import.undo"

@@ -82,13 +82,13 @@ func (e *emailTest) receive(d mailserver.Draft) mailserver.Message {
 	return m
 }
 
-func (e *emailTest) awaitSync(address string, stored, skipped, refused int) {
+func (e *emailTest) awaitSync(address string, stored, skipped, held int) {
 	e.t.Helper()
 	servertest.Eventually(e.t, func() error {
 		boxes, err := e.Client.Mailboxes().List(e.t.Context())
 		for _, b := range boxes {
-			if s := b.Status; b.Address == address && (s.State != "synced" || s.Stored != stored || s.Skipped != skipped || s.Refused != refused) {
-				return fmt.Errorf("%s: got %+v, want %d stored, %d skipped and %d refused", address, s, stored, skipped, refused)
+			if s := b.Status; b.Address == address && (s.State != "synced" || s.Stored != stored || s.Skipped != skipped || s.Held != held) {
+				return fmt.Errorf("%s: got %+v, want %d stored, %d skipped and %d held", address, s, stored, skipped, held)
 			}
 		}
 		return err
@@ -321,6 +321,7 @@ func TestEmail_SupportMailbox(t *testing.T) {
 	}
 	e.awaitSync(support, 31, 0, 0)
 	e.WantColumn(t, "case", `subject == "Loop"`, "origin", slices.Repeat([]string{"email"}, 20)...)
+	e.WantCount(t, "held_email", `reason == "sender_limit" && activity != null`, 5)
 	e.WantColumn(t, "activity", `direction == "out"`, "recipients", "rui@acme.test", "robot@loop.test", "robot@loop.test", "robot@loop.test")
 }
 

@@ -64,7 +64,10 @@ func notificationsOf(rd *app.Reader) ([]event, error) {
 		return nil, err
 	}
 	var events []event
-	for _, source := range []func() ([]event, error){f.mentions, f.assignments, f.lostClaims, f.reminders, f.dueTasks, f.undelivered, f.followedChanges} {
+	sources := []func() ([]event, error){
+		f.mentions, f.assignments, f.lostClaims, f.reminders, f.dueTasks, f.undelivered, f.heldEmail, f.followedChanges,
+	}
+	for _, source := range sources {
 		found, err := source()
 		if err != nil {
 			return nil, err

@@ -288,18 +288,20 @@ func (fs Files) receive(ctx context.Context, c *app.Call, f file, offset int64, 
 		return err
 	}
 	patch := crm.Op{Kind: crm.OpPatch, Entity: f.Entity.ID, Record: f.Record.ID}
-	return f.complete(ctx, c, patch, content, fs.MediaType(f.Text(field.Name), head))
+	return f.complete(ctx, c, intentComplete, patch, content, fs.MediaType(f.Text(field.Name), head))
 }
 
 // complete commits op together with the type and checksum of stored content, which makes the file visible.
-func (f file) complete(ctx context.Context, c *app.Call, op crm.Op, content blob.ID, mediaType string) error {
+func (f file) complete(ctx context.Context, c *app.Call, intent string, op crm.Op, content blob.ID, mediaType string) error {
 	if err := c.App.Env().Blobs.Replicate(ctx, content); err != nil {
 		return err
 	}
 	op.Cells = append(op.Cells, f.Entity.Input(field.Type, crm.TextValue(mediaType)), f.Entity.Input(field.SHA256, crm.TextValue(content.Hash())))
-	_, err := c.Commit(ctx, crm.Request{Intent: "file.complete", Ops: []crm.Op{op}})
+	_, err := c.Commit(ctx, crm.Request{Intent: intent, Ops: []crm.Op{op}})
 	return err
 }
+
+const intentComplete = "file.complete"
 
 // A NewFile is a file that the node has received or generated.
 type NewFile struct {
@@ -307,6 +309,7 @@ type NewFile struct {
 	Name    string
 	Content []byte // not empty
 	Source  string // the entity that it was generated from, which its readers must be allowed to read; may be empty
+	History bool   // it is copied from another system, so it starts no workflow; see [crm.MigrationIntent]
 }
 
 // Put attaches a file to a record in one edit. It does nothing if the file exists or was deleted.
@@ -333,7 +336,11 @@ func (fs Files) Put(ctx context.Context, c *app.Call, to app.Ref, in NewFile) er
 	if in.Source != "" {
 		op.Cells = append(op.Cells, f.Entity.Input(field.Source, crm.TextValue(in.Source)))
 	}
-	return f.complete(ctx, c, op, content, fs.MediaType(in.Name, in.Content))
+	intent := intentComplete
+	if in.History {
+		intent = app.IntentImportContent
+	}
+	return f.complete(ctx, c, intent, op, content, fs.MediaType(in.Name, in.Content))
 }
 
 // MediaType returns the type of a file, given its name and its first bytes.

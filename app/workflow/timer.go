@@ -3,11 +3,13 @@ package workflow
 import (
 	"cmp"
 	"context"
+	"slices"
 	"time"
 
 	"github.com/tradepost-crm/tradepost/app/queue"
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/access"
 	"github.com/tradepost-crm/tradepost/crm/query"
 	"github.com/tradepost-crm/tradepost/crm/recurrence"
 	"github.com/tradepost-crm/tradepost/store"
@@ -81,6 +83,9 @@ func (t *trigger) fireTimer(p *program, j queue.Job) (queue.Result, error) {
 
 // startOnce starts a run if r meets the condition and has no run for the occasion yet.
 func (t *trigger) startOnce(p *program, r *crm.Record, occasion string, c cause) error {
+	if isOldEmail(r) {
+		return nil
+	}
 	holds, conditionErr := p.appliesTo(p.scope(t.rd, r, t.now))
 	if !holds && conditionErr == nil {
 		return nil
@@ -125,6 +130,15 @@ func (t *trigger) hasHeldRun(r *crm.Record) (bool, error) {
 		}
 	}
 	return false, nil
+}
+
+// isOldEmail reports whether r comes from email that a mailbox already had when it was connected, and nobody has edited
+// it since. Such a case is open only because nothing says how it ended.
+func isOldEmail(r *crm.Record) bool {
+	isEdit := func(c crm.Cell) bool {
+		return c.Field >= crm.FirstField && !c.Stamp.Derived() && !r.IsMigrated(c.Stamp)
+	}
+	return r.Value(crm.FieldCreatedBy).Str() == access.MailActor && !slices.ContainsFunc(r.Cells, isEdit)
 }
 
 // A scanState is the payload of a kindScan job.

@@ -109,7 +109,7 @@ type MailConnection struct {
 	IMAP     string     `json:"imap" doc:"host:port. Port 993 uses TLS; other ports use STARTTLS."`
 	SMTP     string     `json:"smtp,omitempty" doc:"host:port. Default: the company's mail server."`
 	Plain    bool       `json:"plain,omitempty" doc:"Do not use TLS; only for a server on the same machine"`
-	Folders  []string   `json:"folders,omitempty" doc:"Default: the inbox and the folder of sent email"`
+	Folders  []string   `json:"folders,omitempty" doc:"Default: the inbox, the folder of sent email, and that of spam, whose email is held"`
 	Since    string     `json:"since,omitempty" doc:"Skip email that arrived before this date, YYYY-MM-DD"`
 	User     string     `json:"user,omitempty" doc:"Default: the address"`
 	Password string     `json:"password,omitempty" doc:"In an update, omit the secrets to keep them. A change of server or user needs them again."`
@@ -150,7 +150,8 @@ type MailboxStatus struct {
 	Error     string    `json:"error,omitempty"`
 	Stored    int       `json:"stored" doc:"Messages that are on a timeline"`
 	Skipped   int       `json:"skipped" doc:"Messages of a personal mailbox that are not shared"`
-	Refused   int       `json:"refused" doc:"Messages that could not be stored, and are only on the mail server"`
+	Held      int       `json:"held" doc:"Messages that are only on the mail server. Unless the mailbox is personal, the entity held_email lists them."`
+	Earlier   int       `json:"earlier" doc:"Messages that arrived before the start date. Change that date to store them."`
 	Remaining int       `json:"remaining"`
 	ChangedAt time.Time `json:"changed_at,omitzero"`
 }

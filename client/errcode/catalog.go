@@ -258,8 +258,6 @@ var Catalog = []Group{
 			"Correct the cause that the message names, then retry the run with `tradepost job retry`."},
 		{"email_malformed", 422, ExitFailed, "A received email could not be read completely.",
 			"Read the original on the mail server."},
-		{"email_sender_limit", 429, ExitFailed, "One sender has opened too many cases by email in an hour.",
-			"Find the further emails on the sender's last case, and check for a mail loop."},
 		{"mailbox_connection_failed", 422, ExitFailed, "A mailbox's server is unreachable, or it refused the sign-in.",
 			"Check the server, the credentials and the folders. A server on a private network must be in `egress_allow`."},
 		{"mail_refused", 502, ExitFailed, "The mail server rejected the email.",

@@ -78,6 +78,7 @@ func activity() *crm.Entity {
 			yesNo(115, "authentication_failed", "Sender authentication failed"),
 			yesNo(150, "marketing", "Marketing email"),
 			text(151, "purpose", "Consent purpose", maxBytes(255)), // that a marketing email needs
+			email(160, "relayed_by", "Relayed by"),                 // a list or form; if it is also the sender, reply_to is the unverified author
 
 			// Fields of the calls that a phone line reports.
 			choice(105, "call_status", "Call status"),

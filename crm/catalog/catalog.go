@@ -102,7 +102,7 @@ func Entities() []*crm.Entity {
 		exchangeRate(), consent(), campaignMember(), retentionRule(), processingActivity(),
 		savedReport(), dashboard(), dashboardCard(), reportSchedule(), file(), letterhead(),
 		follow(), notificationState(), savedReply(),
-		messageTemplate(), suppression(), webForm(),
+		messageTemplate(), suppression(), heldEmail(), webForm(),
 	}
 }
 

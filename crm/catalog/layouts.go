@@ -55,7 +55,8 @@ var builtinLayouts = map[crm.EntityID]builtinLayout{
 		page: `Activity: subject kind body at direction result duration_minutes location ends_at owner
 			Related to: account contact lead opportunity case quote order invoice
 			Task: done due_date remind_at queue repeat repeat_from repeat_until`,
-		hidden: "mentions call_status call_agents delivery delivery_note html thread references blind_copies mailbox automatic reply_to authentication_failed"},
+		hidden: "mentions call_status call_agents delivery delivery_note html thread references blind_copies mailbox automatic reply_to " +
+			"relayed_by authentication_failed"},
 	Case: {
 		list:   "number subject account status priority resolve_by owner",
 		card:   "account priority resolve_by owner",
@@ -71,6 +72,10 @@ var builtinLayouts = map[crm.EntityID]builtinLayout{
 		create: "name description",
 		page:   "Campaign: name description cost owner started_at finished_at",
 		hidden: "audience filter exclude purpose template sender sender_name reply_to hourly_limit last_error checksum test_to"},
+	HeldEmail: {
+		list:   "subject sender mailbox reason status at",
+		card:   "sender reason at",
+		header: "sender mailbox reason at"},
 	CampaignMember: {
 		list:   "email campaign contact lead status skip_reason sent_at last_error",
 		card:   "campaign sent_at",

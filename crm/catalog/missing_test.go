@@ -14,7 +14,7 @@ func TestMissing(t *testing.T) {
 	var ops []crm.Op
 	for _, e := range catalog.Entities() {
 		switch e.ID {
-		case catalog.Lead, catalog.Quote, catalog.QuoteLine, catalog.Payment, catalog.Consent, catalog.CampaignMember:
+		case catalog.Lead, catalog.Quote, catalog.QuoteLine, catalog.Payment, catalog.Consent, catalog.CampaignMember, catalog.HeldEmail:
 			continue // added in a later version
 		case catalog.Order:
 			e.Fields = slices.DeleteFunc(e.Fields, func(f *crm.Field) bool { return f.ID > 33 })

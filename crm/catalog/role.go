@@ -23,6 +23,7 @@ var builtinRoles = []struct{ name, permissions string }{
 	{"sales", `
 		* territory none none none none none
 		account territory territory team own none none =credit_limit,service_level
+		held_email territory none territory none none none
 		contact,lead,activity,feedback,contact_role,competitor territory territory team own own none
 		consent territory territory territory none none none
 		opportunity,opportunity_line,quote,quote_line,order,order_line territory territory team own own none
@@ -33,6 +34,7 @@ var builtinRoles = []struct{ name, permissions string }{
 		* territory none none none none none
 		account territory none none none none none -annual_revenue,credit_limit,payment_terms
 		order,invoice territory none none none none none -payment_terms
+		held_email territory none territory none none none
 		contact,activity,feedback territory territory territory own none none
 		consent territory territory territory none none none
 		case,return_order,return_order_line territory territory territory own own none
@@ -46,6 +48,7 @@ var builtinRoles = []struct{ name, permissions string }{
 		invoice,invoice_line,credit_note,credit_note_line territory territory territory territory territory none
 		payment territory territory territory own territory none
 		activity territory territory own own none none
+		held_email territory none territory none none none
 		message_template all all own own none none
 		lead,opportunity,opportunity_line,stage_change,contact_role,competitor,campaign_member none none none none none none`},
 	{"shipping", `
@@ -62,7 +65,7 @@ var builtinRoles = []struct{ name, permissions string }{
 	{"data_protection", `
 		* all none none none all none
 		break_glass all own all none none none
-		account,contact,lead,activity,feedback,case,consent,campaign_member all none all all all none
+		account,contact,lead,activity,feedback,case,consent,campaign_member,held_email all none all all all none
 		erasure,retention_rule,processing all all all all all none`},
 	// Portal customers. "own" means records that refer to the customer, and "team" means records of their
 	// account. They see only the fields listed here, so a new field is hidden by default.

@@ -17,7 +17,7 @@ var relatedLinks = []string{field.Contact, field.Opportunity, field.Case, field.
 // inheritsAccount reports whether records of e inherit their account from a related record.
 func (e entity) inheritsAccount() bool {
 	switch e.name() {
-	case "activity", "feedback", "case":
+	case "activity", "feedback", "case", "held_email":
 		return e.isChildOf("account")
 	}
 	return false
@@ -63,7 +63,7 @@ func (e entity) moveDependents(d *decide.Draft, was *crm.Record) error {
 	case e.name() == "case":
 		followers = []string{"activity"}
 	case e.name() == "contact" && was.Root.IsZero():
-		followers = []string{"case", "activity", "feedback"}
+		followers = []string{"case", "activity", "feedback", "held_email"}
 	}
 	for _, name := range followers {
 		if err := e.entityNamed(d, name).follow(d, e, was, r); err != nil {

@@ -333,6 +333,7 @@ const (
 	Region               = "region"
 	Registration         = "registration"
 	Related              = "related"
+	RelayedBy            = "relayed_by"
 	Remedies             = "remedies"
 	RemindAt             = "remind_at"
 	Repeat               = "repeat"

@@ -130,6 +130,12 @@ func (s *search) examine(r crm.Row) error {
 	switch r.Entity.Name {
 	case "activity":
 		return s.examineActivity(r)
+	case "held_email":
+		if m, ok := s.person.Matcher.Value(r.Value(field.Sender)); ok && m.Doubt == "" {
+			s.add(r, disclosure.Related)
+		} else if ok {
+			s.offer(r, disclosure.Reason(m.Doubt), m)
+		}
 	case "suppression":
 		if m, ok := s.person.Matcher.Value(r.Value(field.Email)); ok && m.Doubt == "" {
 			s.add(r, disclosure.Related)
@@ -151,6 +157,8 @@ func counterpart(activity crm.Row) crm.Value {
 	switch to := trimmedText(activity, field.Recipients); {
 	case activity.Has(field.Number):
 		return activity.Value(field.Number)
+	case activity.Has(field.RelayedBy) && activity.Value(field.RelayedBy).Equal(activity.Value(field.Sender)):
+		return activity.Value(field.ReplyTo)
 	case trimmedText(activity, field.Direction) == "in":
 		return activity.Value(field.Sender)
 	case trimmedText(activity, field.Direction) == "out" && !strings.Contains(to, ",") &&

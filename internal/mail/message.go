@@ -22,6 +22,9 @@ const (
 	Person
 )
 
+// IDHeader marks every email, and repeats its Message-ID, which lists and sending services may replace.
+const IDHeader = "X-Tradepost-ID"
+
 // A Message is an email. No value can add a header: line breaks in the subject become spaces, and are an error in the
 // other header fields.
 type Message struct {
@@ -115,6 +118,7 @@ func (msg Message) setHeaders(m *gomail.Msg) error {
 	if msg.ID != "" {
 		m.SetMessageIDWithValue(msg.ID)
 	}
+	m.SetGenHeader(IDHeader, "<"+cmp.Or(msg.ID, "none")+">")
 	if n := len(msg.References); n > 0 {
 		m.SetGenHeader(gomail.HeaderInReplyTo, "<"+msg.References[n-1]+">")
 		m.SetGenHeader(gomail.HeaderReferences, "<"+strings.Join(msg.References, "> <")+">")

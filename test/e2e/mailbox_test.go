@@ -2,6 +2,7 @@ package e2e
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"crypto/sha256"
 	"fmt"
@@ -32,6 +33,7 @@ type mailboxTest struct {
 	dovecot  *dovecot
 	api      *client.Client // of the first master
 	contact  string
+	kind     string // of the mailbox; empty: shared
 	settings string // path of the masters' settings file
 }
 
@@ -70,7 +72,7 @@ func (m *mailboxTest) configure(ctx context.Context, yaml string) {
 func (m *mailboxTest) connect(ctx context.Context, login api.MailConnection) (err error) {
 	login.IMAP, login.Plain, login.Folders = m.dovecot.addr, true, []string{dovecotFolder}
 	must(m.t, Await(ctx, "the keys of the new cluster", func() (bool, error) {
-		settings := api.MailboxSettings{Address: dovecotUser, Kind: api.MailboxShared}
+		settings := api.MailboxSettings{Address: dovecotUser, Kind: cmp.Or(m.kind, api.MailboxShared)}
 		_, err = m.api.Mailboxes().Create(ctx, api.MailboxInput{MailboxSettings: settings, Connection: login})
 		return crm.CodeOf(err) != fieldcrypt.CodeNoKeys, nil
 	}))
@@ -94,7 +96,7 @@ func (m *mailboxTest) await(ctx context.Context, ok func(api.MailboxStatus) bool
 }
 
 func syncedWith(messages int) func(api.MailboxStatus) bool {
-	return func(s api.MailboxStatus) bool { return s.State == "synced" && s.Stored+s.Skipped+s.Refused >= messages }
+	return func(s api.MailboxStatus) bool { return s.State == "synced" && s.Stored+s.Skipped+s.Held >= messages }
 }
 
 func (m *mailboxTest) list(ctx context.Context, entity string) (records []api.Record) {
@@ -210,12 +212,79 @@ func TestMailbox_SyncSurvivesKillsAndUIDValidityChange(t *testing.T) {
 	if gotFiles := len(m.list(ctx, "file")); len(files) > 0 || status.Stored != total || gotFiles != wantFiles {
 		t.Fatalf("%d messages are missing; %d files, want %d; status %+v", len(files), gotFiles, wantFiles, status)
 	}
-	reviews := m.list(ctx, "review")
-	isOther := func(r api.Record) bool { return r.Text("kind") != "alert" || r.Text("code") != "email_malformed" }
-	if len(reviews) == 0 || len(reviews) > kills+1 || slices.ContainsFunc(reviews, isOther) {
-		t.Errorf("got the review items %v, want only an alert about the broken messages, at most once per start", reviews)
+	if held, reviews := m.list(ctx, "held_email"), m.list(ctx, "review"); len(held) != total/20 || len(reviews) > 0 {
+		t.Errorf("got %d held emails and the review items %v, want each broken message listed once", len(held), reviews)
 	}
 	t.Logf("killed after messages %v: %d stored, each once, with %d intact files", positions, len(activities), wantFiles)
+}
+
+// awkwardEmails returns 100 messages of each kind that is easily lost, and those of the corpus if it is present. Each has
+// its own Message-ID, so that none is a duplicate.
+func awkwardEmails(t *testing.T) (messages [][]byte) {
+	const customer, ours, list = "From: " + customerAddress + "\r\n", "From: " + dovecotUser + "\r\n", "List-Id: <sales>\r\n"
+	for _, header := range []string{
+		customer, customer + list, customer + "Subject: Rejected\r\n", customer + "Auto-Submitted: auto-replied\r\n",
+		customer + "Content-Type: multipart/mixed; boundary=missing\r\n", "Subject: \xff\xfe no sender\r\n",
+		ours, ours + list, ours + list + "X-Original-" + customer,
+		ours + "Auto-Submitted: auto-generated\r\nReply-To: visitor@new.example\r\n",
+		ours + "Auto-Submitted: auto-generated\r\nX-Tradepost-ID: <none>\r\n",
+	} {
+		messages = append(messages, slices.Repeat([][]byte{[]byte(header + "To: " + dovecotUser + "\r\n\r\nText")}, 100)...)
+	}
+	paths, err := filepath.Glob("../../../shared/data/email/*/*.eml")
+	must(t, err)
+	for _, path := range paths {
+		raw, err := os.ReadFile(path)
+		must(t, err)
+		messages = append(messages, raw)
+	}
+	for i, raw := range messages {
+		messages[i] = fmt.Appendf(nil, "Message-ID: <%d@wren.example>\r\n%s", i, raw)
+	}
+	return messages
+}
+
+// A support mailbox gets the messages twice, in different orders and under different UIDVALIDITYs. The master is killed
+// three times in each round.
+func TestMailbox_EachMessageIsStoredOrListed(t *testing.T) {
+	ctx, m := startMailboxTest(t, 1)
+	rule := api.Fields{"name": "r", "entity": "activity", "kind": "validation", "expression": `subject != "Rejected"`, "message": "no"}
+	_, err := m.api.Records().Create(ctx, "rule", rule, 0)
+	must(t, err)
+	m.kind = api.MailboxSupport
+	must(t, m.connect(ctx, api.MailConnection{Password: dovecotPassword}))
+	messages := awkwardEmails(t)
+	total := len(messages)
+	for round := range uint64(2) {
+		rand.New(rand.NewPCG(1, round)).Shuffle(total, func(i, j int) { messages[i], messages[j] = messages[j], messages[i] })
+		must(t, m.Masters[0].Kill())
+		m.dovecot.recreate(t)
+		m.dovecot.add(t, messages...)
+		must(t, m.Masters[0].Start())
+		must(t, m.Masters[0].AwaitReady(ctx))
+		for kill := 1; kill <= 3; kill++ {
+			m.await(ctx, func(s api.MailboxStatus) bool { return s.Remaining > 0 && s.Stored+s.Held > kill*total/6 })
+			must(t, m.Masters[0].Kill())
+			must(t, m.Masters[0].Start())
+			must(t, m.Masters[0].AwaitReady(ctx))
+		}
+		status := m.await(ctx, syncedWith(total))
+		reasons, entries := map[string]int{}, map[string]int{}
+		for _, r := range m.list(ctx, "held_email") {
+			reasons[r.Text("reason")]++
+			entries[r.Text("activity")]++
+		}
+		stored, listed := m.list(ctx, "activity"), entries[""]
+		t.Logf("%d stored + %d only listed, %d delivered; reasons: %v", len(stored), listed, total, reasons)
+		if len(stored)+listed != total || status.Stored != len(stored) || status.Held != listed || listed != 300 {
+			t.Errorf("want all accounted for, with only the rejected, echoed and system email not stored; status %+v", status)
+		}
+		for _, r := range stored {
+			if n := entries[r.ID]; n > 1 || n == 0 && r.Text("case") == "" {
+				t.Fatalf("%s is listed %d times, want a case or one entry", r.Fields, n)
+			}
+		}
+	}
 }
 
 func TestMailbox_LargeAttachmentDoesNotStallEdits(t *testing.T) {

@@ -25,7 +25,7 @@ var classes = func() map[string]class {
 		territoryData: `account contact lead opportunity opportunity_line stage_change contact_role competitor activity
 			case message feedback consent quote quote_line order order_line shipment shipment_line return_order
 			return_order_line invoice invoice_line credit_note credit_note_line payment file mass_update
-			campaign_member mass_update_part merge review machine workflow_request consent_request`,
+			campaign_member held_email mass_update_part merge review machine workflow_request consent_request`,
 		sharedData: `product price article saved_reply message_template saved_view favorite follow notification_state share dismissed_duplicate saved_report
 			dashboard dashboard_card report_schedule machine_model campaign`,
 		siteSetting: `letterhead`,

@@ -163,7 +163,7 @@ func replyAddress(rd *store.Reader, r *crm.Record, ours []string) (to []string, 
 	switch {
 	case replyTo == "" || isSender(replyTo):
 		return sender, ""
-	case isSender(row.Text(field.Mailbox)) || slices.ContainsFunc(ours, isSender):
+	case isSender(row.Text(field.RelayedBy)) || isSender(row.Text(field.Mailbox)) || slices.ContainsFunc(ours, isSender):
 		return []string{replyTo}, ""
 	}
 	return sender, replyTo

@@ -13,6 +13,7 @@ import (
 	"github.com/tradepost-crm/tradepost/app/channel"
 	"github.com/tradepost-crm/tradepost/app/outgoing"
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/catalog"
 	"github.com/tradepost-crm/tradepost/crm/field"
 	"github.com/tradepost-crm/tradepost/internal/mail"
 	"github.com/tradepost-crm/tradepost/internal/mail/mailfetch"
@@ -36,21 +37,43 @@ const maxAttachments = 50
 type incoming struct {
 	*mailparse.Message
 	mailfetch.Entry
-	folder   mailfetch.Folder
+	folder   folder
 	raw      []byte
 	activity crm.RecordID
-	rejected error // why its effects on other records were rejected; it is then stored without them
+	relay    string // the address of the list or form that sent it on someone's behalf
+	system   bool   // see planner.isSystemEmail
+	fallback fallback
+	rejected error // the cause of the fallback
 }
 
-func newIncoming(f mailfetch.Folder, e mailfetch.Entry, raw []byte, now time.Time) *incoming {
+// A folder is a folder under one UIDVALIDITY.
+type folder struct {
+	mailfetch.Folder
+	validity uint32
+}
+
+func (m *incoming) location() location { return location{m.folder.validity, m.UID, m.folder.Name} }
+
+// A fallback says what to leave out of a message's edit. Each rejection leads to the next one.
+type fallback int
+
+const (
+	withoutEffects fallback = iota + 1 // on other records, such as a case
+	withoutActivity
+	withoutSummary // of its held email
+)
+
+func newIncoming(f folder, e mailfetch.Entry, raw []byte, now time.Time) *incoming {
 	m := &incoming{Message: mailparse.Parse(raw), Entry: e, folder: f, raw: raw}
 	if len(raw) >= mailfetch.MaxMessageBytes {
 		m.Problem = "it is too large to read completely"
 	} else if len(m.Attachments) > maxAttachments {
 		m.Attachments, m.Problem = m.Attachments[:maxAttachments], fmt.Sprintf("it has more than %d attachments", maxAttachments)
 	}
-	m.activity = activityID(m.Message, raw)
-	m.Text, m.HTML = outgoing.RedactLinks(m.Text), outgoing.RedactLinks(m.HTML)
+	if m.activity = activityID(m.Message, raw); len(raw) == 0 {
+		m.activity = m.activity.Derive(fmt.Sprint(f.Name, " ", e.Arrived.Unix(), e.Size))
+	}
+	m.Subject, m.Text, m.HTML = outgoing.RedactLinks(m.Subject), outgoing.RedactLinks(m.Text), outgoing.RedactLinks(m.HTML)
 	if m.Arrived.After(now) || m.Arrived.Unix() <= 0 {
 		m.Arrived = now
 	}
@@ -119,6 +142,7 @@ func (m *incoming) envelope() channel.Values {
 		field.At:         crm.InstantValue(at),
 		field.Sender:     channel.EmailValue(m.From.Address),
 		field.ReplyTo:    channel.EmailValue(m.ReplyTo.Address),
+		field.RelayedBy:  channel.EmailValue(m.relay),
 		field.Recipients: crm.TextValue(joinAddresses(m.To)),
 		field.Copies:     crm.TextValue(joinAddresses(m.Cc)),
 		field.MessageID:  crm.TextValue(m.ID),
@@ -132,7 +156,7 @@ func (m *incoming) envelope() channel.Values {
 		v[field.Automatic] = crm.ChoiceValue("bounce")
 	case m.AutoReply:
 		v[field.Automatic] = crm.ChoiceValue("auto_reply")
-	case m.Automated:
+	case m.Automated && m.relay == "":
 		v[field.Automatic] = crm.ChoiceValue("bulk")
 	}
 	return v
@@ -158,17 +182,18 @@ type file struct {
 func (p *plan) addContent(v channel.Values, maxFileBytes int64) {
 	m := p.message
 	var notes []string
-	attach := func(key, name string, data []byte) {
-		switch size := int64(len(data)); {
+	attach := func(key string, f mail.Attachment) {
+		switch name, size := f.Name, int64(len(f.Data)); {
 		case size > maxFileBytes:
 			notes = append(notes, fmt.Sprintf("%s is larger than %d MB, and is only on the mail server.", name, maxFileBytes>>20))
-			reason := fmt.Sprintf("a file of %d bytes is only on the mail server; "+
-				"raise file_mb at the masters and resync the mailbox to store it", size)
-			p.refusals = append(p.refusals, &crm.Error{Code: crm.CodeTooLarge, Message: reason})
+			const reason = "an attachment is too large; ask an administrator to raise file_mb at the masters"
+			p.hold(catalog.HeldIncomplete, &crm.Error{Code: crm.CodeTooLarge, Message: reason})
+		case hasSignInLink(f, maxNesting):
+			notes = append(notes, name+" has a sign-in link, and is only on the mail server.")
 		case size == 0:
 			notes = append(notes, name+" is empty.")
 		default:
-			p.files = append(p.files, file{mail.Attachment{Name: name, Data: data}, m.activity.Derive(key)})
+			p.files = append(p.files, file{mail.Attachment{Name: name, Data: f.Data}, m.activity.Derive(key)})
 		}
 	}
 	b := fitBody(m.Text, m.HTML)
@@ -178,12 +203,11 @@ func (p *plan) addContent(v channel.Values, maxFileBytes int64) {
 	}
 	if m.Problem != "" {
 		notes = append(notes, "This email may be incomplete ("+m.Problem+"). The original is on the mail server.")
-		reason := "it could not be read completely; " +
-			"compare the activity " + m.activity.String() + " with the original on the mail server"
-		p.refusals = append(p.refusals, &crm.Error{Code: CodeUnparsed, Message: reason})
+		const reason = "the message could not be read completely; compare it with the original on the mail server"
+		p.hold(catalog.HeldIncomplete, &crm.Error{Code: CodeUnparsed, Message: reason})
 	}
 	for i, f := range slices.Concat(m.Attachments, m.Images, b.images) {
-		attach(strconv.Itoa(i), f.Name, f.Data)
+		attach(strconv.Itoa(i), f)
 	}
 	v[field.DeliveryNote] = crm.TextValue(channel.Clip(strings.Join(notes, " "), maxNote))
 }
@@ -195,4 +219,17 @@ func describeBounce(b *mailparse.Bounce) string {
 		lines = append(lines, strings.TrimPrefix(r.Address+": "+cmp.Or(r.Diagnostic, r.Status, r.Action), ": "))
 	}
 	return channel.Clip(strings.Join(lines, "\n"), maxNote)
+}
+
+// maxNesting limits the levels of attached emails that are decoded to find a link.
+const maxNesting = 2
+
+// hasSignInLink reports whether an attached email has a sign-in link, as when a list wraps an invitation.
+func hasSignInLink(f mail.Attachment, levels int) bool {
+	if levels == 0 || !strings.HasPrefix(f.Type, "message/") && !strings.HasSuffix(strings.ToLower(f.Name), ".eml") {
+		return false
+	}
+	m := mailparse.Parse(f.Data[:min(len(f.Data), fetchBytes)])
+	return outgoing.RedactLinks(m.Text) != m.Text || outgoing.RedactLinks(m.HTML) != m.HTML ||
+		slices.ContainsFunc(m.Attachments, func(f mail.Attachment) bool { return hasSignInLink(f, levels-1) })
 }

@@ -40,6 +40,8 @@ type progress struct {
 	Remaining int               `json:"remaining"`
 	Synced    bool              `json:"synced"`
 	Error     string            `json:"error"`
+	Latest    int64             `json:"latest"`     // the latest arrival of a received email, in Unix seconds
+	RewoundAt int64             `json:"rewound_at"` // the value of Latest at the last resync
 }
 
 // A cursor is the last message of a folder that is completely stored.
@@ -48,7 +50,9 @@ type cursor struct {
 	UID         uint32 `json:"uid"`
 	Stored      int    `json:"stored"`
 	Skipped     int    `json:"skipped"`
-	Refused     int    `json:"refused"`
+	Held        int    `json:"held"`
+	Earlier     int    `json:"earlier"` // messages before the start date, up to the UID Listed
+	Listed      uint32 `json:"listed"`
 }
 
 func (box *mailbox) progress() progress {
@@ -61,7 +65,7 @@ func (box *mailbox) status() *api.MailboxStatus {
 	p := box.progress()
 	s := &api.MailboxStatus{State: "syncing", Remaining: p.Remaining, ChangedAt: box.State.Stamp.HLC.Time().UTC()}
 	for _, c := range p.Folders {
-		s.Stored, s.Skipped, s.Refused = s.Stored+c.Stored, s.Skipped+c.Skipped, s.Refused+c.Refused
+		s.Stored, s.Skipped, s.Held, s.Earlier = s.Stored+c.Stored, s.Skipped+c.Skipped, s.Held+c.Held, s.Earlier+c.Earlier
 	}
 	switch {
 	case box.Paused:

@@ -179,7 +179,7 @@ func UpdateMailbox(ctx context.Context, c *app.Call, update UpdateInput) (out ap
 		state = mailboxes.ConnectionValues(in.Connection)
 	}
 	if now := in.Connection; now.IMAP != was.IMAP || now.User != was.User || now.Since != was.Since || !slices.Equal(now.Folders, was.Folders) {
-		state[crm.MailboxProgress] = crm.Value{}
+		state[crm.MailboxProgress] = old.rewound()
 	}
 	err = update.edit(ctx, c, "mailbox.update", func(rd *store.Reader, req *crm.Request, box *mailbox) error {
 		queue.Update(rd, req, box.Record, settings)
@@ -221,7 +221,7 @@ func ResyncMailbox(ctx context.Context, c *app.Call, in ByAddress) (api.Mailbox,
 		if box.Kind == api.MailboxPersonal && !box.IsOwner(c.Actor) { // it can share earlier email
 			return &crm.Error{Code: crm.CodeForbidden, Item: "address", Message: "only its owner can sync a personal mailbox again"}
 		}
-		box.restart(rd, req, queue.Values{crm.MailboxProgress: {}})
+		box.restart(rd, req, queue.Values{crm.MailboxProgress: box.rewound()})
 		req.Guards = nil // a running sync changes the progress all the time
 		return nil
 	})

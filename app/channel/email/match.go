@@ -94,9 +94,11 @@ func (p *planner) matchParticipants(m *incoming) (found match, err error) {
 	if m.Bounce != nil || m.AuthenticationFailed {
 		return match{external: []string{from}}, nil
 	}
-	ours, isUser, fromErr := p.lookUp(from)
-	repliesToUs, _, err := p.lookUp(cmp.Or(m.ReplyTo.Address, from))
-	if err := cmp.Or(fromErr, err); err != nil {
+	if m.hasUnverifiedAuthor() {
+		return found, nil
+	}
+	ours, isUser, err := p.lookUp(from)
+	if err != nil {
 		return found, err
 	}
 	toMailbox := len(m.To) > 0 && strings.EqualFold(m.To[0].Address, p.box.Address)
@@ -110,7 +112,6 @@ func (p *planner) matchParticipants(m *incoming) (found match, err error) {
 	case !ours:
 		found.party, found.external = from, []string{from}
 		found.person, err = p.findPerson(from)
-	case toMailbox && !repliesToUs: // a website's form, in which anyone can enter any address
 	case toMailbox && isUser && p.box.Kind == api.MailboxSupport:
 		found.party = from
 	default:

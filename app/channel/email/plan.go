@@ -1,6 +1,7 @@
 package email
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"strings"
@@ -22,23 +23,31 @@ import (
 type outcome int
 
 const (
-	stored outcome = iota
-	skipped
-	refused
+	stored  outcome = iota
+	skipped         // its personal mailbox does not share it
+	held            // it is only on the mail server
 )
 
 // A plan is what must be written for a message.
 type plan struct {
 	crm.Request
-	message  *incoming
-	outcome  outcome
-	files    []file
-	newCase  crm.RecordID // zero if it opens none
-	refusals []error
+	message *incoming
+	outcome outcome
+	files   []file
+	newCase crm.RecordID // zero if it opens none
+	old     bool         // it starts no automation
+	isCopy  bool         // of an email that Tradepost sent, which has its own activity
+	links   channel.Values
+	entry   heldEntry
+	reason  string     // why it is listed as a held email; "" if it is not
+	problem *crm.Error // details of the reason; may be nil
 }
 
 // size estimates the bytes of the ops.
 func (p *plan) size() (n int) {
+	if p.reason != "" || p.entry.Record != nil {
+		n = 2 << 10
+	}
 	for _, op := range p.Ops {
 		for _, c := range op.Cells {
 			n += 24 + len(c.Value.Str())
@@ -54,6 +63,7 @@ type planner struct {
 	env            app.Env
 	companyAddress string
 	now            time.Time
+	oldBefore      time.Time
 	all            *store.Reader
 	// visible is limited to the owner of a personal mailbox, who controls what its server returns.
 	visible *store.Reader
@@ -65,7 +75,7 @@ func newPlanner(r Receiver, a *app.App, rd *store.Reader, box *mailbox) (*planne
 		return nil, err
 	}
 	p := &planner{Receiver: r, companyAddress: settings.From().Address, box: box, env: a.Env(), now: a.Now(), all: rd, visible: rd}
-	if box.Kind != api.MailboxPersonal {
+	if p.oldBefore = box.oldBefore(); box.Kind != api.MailboxPersonal {
 		return p, nil
 	}
 	current, err := loadMailbox(rd, box.Record)
@@ -84,41 +94,75 @@ func newPlanner(r Receiver, a *app.App, rd *store.Reader, box *mailbox) (*planne
 }
 
 func (p *planner) plan(m *incoming) (*plan, error) {
-	out := &plan{message: m}
-	if len(m.raw) == 0 {
-		const reason = "the mail server returned no content; check the message there, and resync the mailbox"
-		out.outcome, out.refusals = refused, []error{&crm.Error{Code: CodeUnparsed, Message: reason}}
-		return out, nil
+	entry, entryErr := p.findEntry(m)
+	existing, existingErr := p.all.Record(catalog.Activity, m.activity)
+	sent, sentErr := p.findOriginal(m)
+	o, err := p.originOf(m)
+	if err := cmp.Or(entryErr, existingErr, sentErr, err); err != nil {
+		return nil, err
 	}
-	existing, err := p.all.Record(catalog.Activity, m.activity)
+	if m.system, err = p.isSystemEmail(m, o, sent); err != nil {
+		return nil, err
+	}
+	out := &plan{message: p.unwrap(*m, o), entry: entry}
+	out.old = !entry.accepted() && (m.Arrived.Before(p.oldBefore) || p.all.Row(existing).Text(field.Mailbox) == p.box.Address)
+	isGone := func(r *crm.Record) bool { return r != nil && (r.Deleted || r.Erased()) }
+	sameSender := m.folder.Sent || strings.EqualFold(p.all.Row(sent).Text(field.Sender), out.message.From.Address)
+	switch {
+	case len(m.raw) == 0:
+		const reason = "the mail server returned no content; check the message there"
+		out.hold(catalog.HeldUnreadable, &crm.Error{Code: CodeUnparsed, Message: reason})
+	case sent != nil && !isGone(sent) && sameSender:
+		out.isCopy = true
+		return out, nil
+	case isGone(existing) || existing == nil && (isGone(sent) || entry.removed()):
+		out.hold(catalog.HeldDeleted, nil)
+	case existing != nil || entry.accepted():
+	case sent != nil:
+		out.hold(catalog.HeldEcho, nil)
+	default:
+		out.hold(p.screen(out.message, o), nil)
+	}
+	found, err := p.match(out.message, &out.Request)
 	if err != nil {
 		return nil, err
 	}
-	// The node's own email can hold sign-in links and reports.
-	if existing != nil && existing.Deleted || m.Automated && m.Bounce == nil && strings.EqualFold(m.From.Address, p.companyAddress) && m.From.Address != "" {
-		out.outcome = skipped
-		return out, nil
-	}
-	if own, err := p.isCopyOfSent(m); own || err != nil {
-		return out, err
-	}
-	found, err := p.match(m, &out.Request)
-	if err != nil {
-		return nil, err
-	}
-	if existing != nil || m.rejected != nil {
+	if out.links = found.links; existing != nil || m.rejected != nil || out.reason != "" {
 		out.Request = crm.Request{}
 	}
+	switch {
+	case out.reason == "":
+		err = p.addActivity(out, found, existing)
+	case p.box.Kind == api.MailboxPersonal && out.problem == nil:
+		out.outcome = skipped
+	default:
+		out.outcome = held
+	}
+	return out, err
+}
+
+// addActivity adds the ops that store the message, or the parts of it that the existing activity lacks.
+func (p *planner) addActivity(out *plan, found match, existing *crm.Record) error {
+	m := out.message
 	if p.box.Kind == api.MailboxPersonal {
 		if shared, err := (sharingPolicy{p.all, p.box}).shares(m, found); !shared {
 			out.outcome = skipped // a campaign still counts its replies and bounces
-			return out, err
+			return err
 		}
 	}
+	if out.entry.accepted() && len(found.external) == 0 && !m.folder.Sent && !m.system {
+		found.outbound = false
+	}
 	if m.rejected != nil {
-		out.refusals = append(out.refusals, refusal(m.rejected, "it was stored without opening or changing a case or another record"))
+		out.hold(catalog.HeldRejected, rejection(m.rejected))
 	} else if err := p.addEffects(out, found, existing); err != nil {
-		return nil, err
+		return err
+	}
+	if m.fallback >= withoutActivity {
+		if existing == nil {
+			out.outcome = held
+		}
+		return nil
 	}
 	v := p.values(out, found)
 	if existing == nil {
@@ -126,16 +170,15 @@ func (p *planner) plan(m *incoming) (*plan, error) {
 	} else if p.keepMissing(v, existing); len(v) > 0 {
 		out.Ops = append(out.Ops, v.Patch(p.all, existing))
 	}
-	return out, nil
+	return nil
 }
 
-// isCopyOfSent reports whether Tradepost sent the message, so that it is already on a timeline.
-func (p *planner) isCopyOfSent(m *incoming) (bool, error) {
+// findOriginal returns the email from Tradepost whose ID the message has, or nil.
+func (p *planner) findOriginal(m *incoming) (*crm.Record, error) {
 	if m.Bounce != nil {
-		return false, nil
+		return nil, nil
 	}
-	sent, err := outgoing.ActivityNamedBy(p.all, m.ID)
-	return sent != nil && (m.folder.Sent || strings.EqualFold(p.all.Row(sent).Text(field.Sender), m.From.Address)), err
+	return outgoing.ActivityNamedBy(p.all, cmp.Or(m.TradepostID, m.ID))
 }
 
 // values returns the values of the activity, as far as the mailbox's visibility allows.
@@ -153,6 +196,12 @@ func (p *planner) values(out *plan, found match) channel.Values {
 	}
 	if p.box.User != nil {
 		v[field.Owner] = crm.LinkValue(p.box.User.ID)
+	}
+	if out.old {
+		v[field.CreatedAt] = crm.InstantValue(m.Arrived)
+	}
+	if m.system { // even its subject is meant for its recipient alone
+		return v
 	}
 	if p.box.Visibility != api.VisibilityParticipants {
 		v[field.Subject] = crm.TextValue(channel.Clip(m.Subject, maxSubject))
@@ -191,16 +240,26 @@ func (p *planner) keepMissing(v channel.Values, existing *crm.Record) {
 // opens a case.
 func (p *planner) addEffects(out *plan, found match, existing *crm.Record) error {
 	m := out.message
-	switch hasCase := !found.links[field.Case].IsNull(); {
-	case m.Bounce != nil && m.Bounce.Failed() && existing == nil:
-		return p.addBounce(out, found.parent)
-	case found.outbound || !m.needsAnswer():
-	case hasCase && existing == nil:
-		return p.reopenCase(out, found.links[field.Case].Link())
-	case !hasCase && p.box.Kind == api.MailboxSupport:
-		if existing == nil || p.all.Schema().EntityByID(catalog.Activity).Row(existing).Cell(field.Case) == nil {
-			return p.openCase(out, found)
+	if m.Bounce != nil && m.Bounce.Failed() && existing == nil {
+		if err := p.addBounce(out, found.parent); err != nil {
+			return err
 		}
+	}
+	hasCase := !found.links[field.Case].IsNull() || existing != nil && p.all.Row(existing).Cell(field.Case) != nil
+	switch {
+	case hasCase || p.box.Kind != api.MailboxSupport || m.system:
+	case found.outbound && (m.folder.Sent || len(found.external) > 0):
+	case out.entry.accepted():
+		return p.openCase(out, found)
+	case found.outbound:
+		out.hold(catalog.HeldOwnAddress, nil)
+	case m.Bounce != nil && found.parent != nil: // the email that it returns shows the problem
+	case !m.needsAnswer():
+		out.hold(catalog.HeldAutomatic, nil)
+	case out.entry.Text(field.Reason) == catalog.HeldSenderLimit:
+		out.hold(catalog.HeldSenderLimit, nil)
+	default:
+		return p.openCase(out, found)
 	}
 	return nil
 }

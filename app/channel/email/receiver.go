@@ -1,8 +1,10 @@
 package email
 
 import (
+	"cmp"
 	"context"
 	"runtime"
+	"slices"
 	"sync"
 	"time"
 
@@ -13,6 +15,7 @@ import (
 	"github.com/tradepost-crm/tradepost/app/mailboxes"
 	"github.com/tradepost-crm/tradepost/app/queue"
 	"github.com/tradepost-crm/tradepost/app/records"
+	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/internal/concurrency"
 	"github.com/tradepost-crm/tradepost/internal/crashloop"
@@ -73,25 +76,27 @@ func (r Receiver) Run(ctx context.Context, a *app.App) {
 	defer workers.Wait()
 	ctx, stopAll := context.WithCancel(ctx)
 	defer stopAll()
-	running := map[mailboxVersion]context.CancelFunc{}
+	running := map[mailboxVersion]*syncer{}
 	shared := slots{medium: semaphore.NewWeighted(1), large: semaphore.NewWeighted(1), storing: semaphore.NewWeighted(maxStoring)}
 	for ; ctx.Err() == nil; pause(ctx, time.Second) {
 		current, err := mailboxVersions(ctx, a)
 		if err != nil {
 			continue // the queue's runner reports a node that cannot read
 		}
-		for v, stop := range running {
-			if !current[v] {
-				stop()
+		for v, s := range running {
+			if _, ok := current[v]; !ok {
+				s.stop()
 				delete(running, v)
 			}
 		}
-		for v := range current {
+		for v, hasAccepted := range current {
 			if running[v] == nil {
 				ctx, stop := context.WithCancel(ctx)
-				running[v] = stop
-				s := &syncer{Receiver: r, call: mailboxes.SystemCall(a), slots: shared}
+				s := &syncer{Receiver: r, call: mailboxes.SystemCall(a), slots: shared, stop: stop, wake: make(chan struct{}, 1)}
+				running[v] = s
 				workers.Go(func() { concurrency.RestartOnPanic(ctx, a.Env().Logger, func() { s.run(ctx, v.id) }) })
+			} else if hasAccepted && len(running[v].wake) == 0 {
+				running[v].wake <- struct{}{}
 			}
 		}
 	}
@@ -109,10 +114,15 @@ type mailboxVersion struct {
 	edits int64
 }
 
+// mailboxVersions returns the mailboxes, and for each whether users have accepted any of its held email.
 func mailboxVersions(ctx context.Context, a *app.App) (map[mailboxVersion]bool, error) {
 	versions := map[mailboxVersion]bool{}
 	return versions, queue.Read(ctx, mailboxes.SystemCall(a), func(rd *store.Reader) error {
+		var accepted map[string][]crm.Row
 		for r, err := range rd.Scan(rd.Schema().EntityByID(crm.EntityMailbox)) {
+			if err == nil && accepted == nil {
+				accepted, err = acceptedEntries(rd)
+			}
 			if err != nil {
 				return err
 			}
@@ -120,7 +130,7 @@ func mailboxVersions(ctx context.Context, a *app.App) (map[mailboxVersion]bool, 
 			if state == nil {
 				return err
 			}
-			versions[mailboxVersion{r.ID, state.Value(crm.MailboxEdits).Int()}] = true
+			versions[mailboxVersion{r.ID, state.Value(crm.MailboxEdits).Int()}] = accepted[r.Value(crm.MailboxAddress).Str()] != nil
 		}
 		return nil
 	})
@@ -131,7 +141,9 @@ type syncer struct {
 	Receiver
 	call  *app.Call
 	slots slots
-	box   *mailbox // with the progress that was saved last
+	stop  context.CancelFunc
+	wake  chan struct{} // ends the wait for new email
+	box   *mailbox      // with the progress that was saved last
 }
 
 // run syncs until ctx ends. It saves each new error for the mailbox's status, and retries with backoff.
@@ -189,7 +201,7 @@ func (s *syncer) follow(ctx context.Context) (worked bool, err error) {
 			break
 		}
 		if worked = true; !changed {
-			err = server.Wait(pollInterval)
+			err = server.Wait(pollInterval, s.wake)
 		}
 	}
 	return worked, err
@@ -210,6 +222,9 @@ func (s *syncer) readFolders(ctx context.Context, server *mailfetch.Session) (ch
 	if err != nil {
 		return false, err
 	}
+	if s.box.Kind == api.MailboxPersonal {
+		folders = slices.DeleteFunc(folders, func(f mailfetch.Folder) bool { return f.Junk })
+	}
 	before := make([]mailfetch.Status, len(folders))
 	for i, f := range folders {
 		if before[i], err = server.Open(f); err != nil {
@@ -219,7 +234,12 @@ func (s *syncer) readFolders(ctx context.Context, server *mailfetch.Session) (ch
 			return false, err
 		}
 	}
-	if err := s.save(ctx, progress{Folders: s.box.progress().Folders, Synced: true}, crm.Request{}); err != nil {
+	if err := s.readAccepted(ctx, server, folders); err != nil {
+		return false, err
+	}
+	p := s.box.progress()
+	p.Remaining, p.Synced, p.Error = 0, true, ""
+	if err := s.save(ctx, p, crm.Request{}); err != nil {
 		return false, err
 	}
 	after, err := server.Open(folders[0])
@@ -235,17 +255,20 @@ func (s *syncer) readFolder(ctx context.Context, server *mailfetch.Session, f ma
 	if status.Messages == 0 {
 		return s.save(ctx, p, crm.Request{})
 	}
-	since, _ := time.Parse(time.DateOnly, s.box.Connection().Since) // zero if there is none
 	for more := true; more; {
-		list, err := server.List(p.Folders[f.Name].UID, since)
+		list, err := server.List(p.Folders[f.Name].UID, s.box.since())
 		if err != nil || list.Last == p.Folders[f.Name].UID {
 			return err
+		}
+		if at := p.Folders[f.Name]; at.UID >= at.Listed { // otherwise an earlier listing has counted them
+			at.Earlier, at.Listed = at.Earlier+list.Earlier, list.Highest
+			p.Folders[f.Name] = at
 		}
 		entries := list.Entries
 		p.Remaining, more = len(entries)+list.More, list.More > 0
 		for err = s.save(ctx, p, crm.Request{}); len(entries) > 0 && err == nil; {
 			var n int
-			n, err = s.fetch(ctx, server, f, entries[:fetchLength(entries)])
+			n, err = s.fetch(ctx, server, folder{f, status.UIDValidity}, entries[:fetchLength(entries)])
 			entries = entries[n:]
 		}
 		if err != nil {
@@ -268,7 +291,7 @@ func fetchLength(entries []mailfetch.Entry) (n int) {
 
 // fetch stores the messages up to the first that is much larger than announced, and returns their number. It corrects
 // the size in that message's entry.
-func (s *syncer) fetch(ctx context.Context, server *mailfetch.Session, f mailfetch.Folder, entries []mailfetch.Entry) (n int, err error) {
+func (s *syncer) fetch(ctx context.Context, server *mailfetch.Session, f folder, entries []mailfetch.Entry) (n int, err error) {
 	size := min(entries[0].Size, mailfetch.MaxMessageBytes)
 	room := min(max(size*3/2, 2*fetchBytes), mailfetch.MaxMessageBytes) // sizes are estimates
 	fetchAndStore := func() error {
@@ -315,7 +338,7 @@ func (s *syncer) save(ctx context.Context, p progress, effects crm.Request) erro
 	if len(effects.Ops) == 0 && v[crm.MailboxProgress].Equal(s.box.State.Value(crm.MailboxProgress)) {
 		return nil
 	}
-	err := queue.Edit(ctx, s.call, "email.receive", func(rd *store.Reader, req *crm.Request) error {
+	err := queue.Edit(ctx, s.call, cmp.Or(effects.Intent, "email.receive"), func(rd *store.Reader, req *crm.Request) error {
 		s.box.Update(rd, req, v) // first, so that a rejection creates no review item
 		req.Ops, req.Guards = append(req.Ops, effects.Ops...), append(req.Guards, effects.Guards...)
 		return nil

@@ -11,8 +11,10 @@ import (
 	"github.com/tradepost-crm/tradepost/app/channel"
 	"github.com/tradepost-crm/tradepost/app/queue"
 	"github.com/tradepost-crm/tradepost/app/records"
+	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/client/errcode"
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/catalog"
 	"github.com/tradepost-crm/tradepost/internal/crashloop"
 	"github.com/tradepost-crm/tradepost/store"
 )
@@ -33,13 +35,11 @@ func (s *syncer) store(ctx context.Context, messages []*incoming) error {
 		case len(plans) > 1:
 			limit = 1
 			continue
-		case len(plans[0].Ops) > 1 && messages[0].rejected == nil:
-			messages[0].rejected = err
+		case messages[0].fallback < withoutSummary:
+			messages[0].fallback, messages[0].rejected = messages[0].fallback+1, err
 			continue
 		default:
-			reason := refusal(err, "it is only on the mail server; fix the cause and resync the mailbox")
-			plans[0] = &plan{message: messages[0], outcome: refused, refusals: []error{reason}}
-			err = s.commit(ctx, plans)
+			err = rejection(err)
 		}
 		if err != nil {
 			return err
@@ -57,10 +57,11 @@ func isRejection(err error) bool {
 	return err != nil && errcode.Lookup(code).Status < 500 && !slices.Contains([]crm.Code{crm.CodeGuard, crm.CodeExists, crm.CodeDeleted}, code)
 }
 
-// refusal leaves out the message of err, which may quote the email.
-func refusal(err error, consequence string) error {
+// rejection leaves out the message of err, which may quote the email.
+func rejection(err error) *crm.Error {
 	e := app.ErrorOf(err)
-	return &crm.Error{Code: e.Code, Message: fmt.Sprintf("its edit was rejected (%s), so %s", strings.TrimSpace(string(e.Code)+" "+e.Item), consequence)}
+	cause := strings.TrimSpace(string(e.Code) + " " + e.Item)
+	return &crm.Error{Code: e.Code, Message: fmt.Sprintf("an edit was rejected (%s); ask an administrator to correct the cause", cause)}
 }
 
 // planBatch plans the first message, and the following ones while they fit in one edit and are independent of it.
@@ -79,7 +80,7 @@ func (s *syncer) planBatch(ctx context.Context, messages []*incoming) (plans []*
 			if err != nil {
 				return err
 			}
-			if size += p.size(); size > batchBytes && len(plans) > 0 {
+			if size += p.size(); len(plans) > 0 && (size > batchBytes || p.old != plans[0].old) {
 				break
 			}
 			if plans = append(plans, p); len(p.Ops) > 1 || len(p.files) > 0 {
@@ -92,57 +93,57 @@ func (s *syncer) planBatch(ctx context.Context, messages []*incoming) (plans []*
 }
 
 // commit carries out plans, of which only the last may have files or a new case. The cursor passes a message only after
-// its files are stored.
+// its files are stored, and in the edit that lists it if it is held.
 func (s *syncer) commit(ctx context.Context, plans []*plan) error {
 	var effects crm.Request
 	p, last := s.box.progress(), plans[len(plans)-1]
 	for _, plan := range plans {
 		effects.Ops, effects.Guards = append(effects.Ops, plan.Ops...), append(effects.Guards, plan.Guards...)
 	}
+	if last.old {
+		effects.Intent = crm.MigrationIntent("email")
+	}
 	if len(last.files) > 0 {
 		if err := s.save(ctx, p, effects); err != nil {
 			return err
 		}
-		effects = crm.Request{}
+		effects = crm.Request{Intent: effects.Intent}
 	}
 	for _, f := range last.files {
 		activity := last.message.activity
-		file := records.NewFile{ID: f.id, Name: f.Name, Content: f.Data}
+		file := records.NewFile{ID: f.id, Name: f.Name, Content: f.Data, History: last.old}
 		if err := s.Files.Put(ctx, s.call, app.Ref{Entity: "activity", ID: activity}, file); isRejection(err) {
-			last.refusals = append(last.refusals, refusal(err, "an attachment is only on the mail server"))
+			last.hold(catalog.HeldIncomplete, rejection(err))
 		} else if err != nil {
 			return err
 		}
 	}
-	for _, plan := range plans {
-		p.pass(plan)
+	err := queue.Read(ctx, s.call, func(rd *store.Reader) error {
+		for _, plan := range plans {
+			plan.addEntry(rd, &effects, s.box)
+			p.pass(plan)
+		}
+		return nil
+	})
+	if err != nil {
+		return err
 	}
 	if err := s.save(ctx, p, effects); err != nil {
 		return err
 	}
 	if err := s.acknowledge(ctx, last); err != nil {
-		last.refusals = append(last.refusals, refusal(err, "its case was not acknowledged; check the mailbox's template"))
+		s.alert(last.message, app.ErrorOf(err).Code, "its case was not acknowledged; check the mailbox's template")
 	}
 	for _, plan := range plans {
-		for _, err := range plan.refusals {
-			e, m := app.ErrorOf(err), plan.message
-			e.Message = fmt.Sprintf("message %d in %s, which arrived at %s: %s", m.UID, m.folder.Name, m.Arrived.UTC().Format(time.RFC3339), e.Message)
-			channel.Refuse(s.call, "email", s.box.Address, &e)
+		if plan.problem != nil && s.box.Kind == api.MailboxPersonal { // colleagues must not see its email listed
+			s.alert(plan.message, plan.problem.Code, plan.problem.Message)
 		}
 	}
 	return nil
 }
 
-// pass advances the cursor past a message.
-func (p *progress) pass(plan *plan) {
-	at := p.Folders[plan.message.folder.Name]
-	switch at.UID = plan.message.UID; plan.outcome {
-	case stored:
-		at.Stored++
-	case skipped:
-		at.Skipped++
-	case refused:
-		at.Refused++
-	}
-	p.Folders[plan.message.folder.Name], p.Remaining, p.Error = at, p.Remaining-1, ""
+func (s *syncer) alert(m *incoming, code crm.Code, problem string) {
+	arrived := m.Arrived.UTC().Format(time.RFC3339)
+	text := fmt.Sprintf("message %d in %s, which arrived at %s: %s", m.UID, m.folder.Name, arrived, problem)
+	channel.Refuse(s.call, "email", s.box.Address, &crm.Error{Code: code, Message: text})
 }

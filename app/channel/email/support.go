@@ -20,9 +20,6 @@ import (
 	"github.com/tradepost-crm/tradepost/store"
 )
 
-// CodeSenderLimit means that a sender has opened too many cases.
-const CodeSenderLimit crm.Code = "email_sender_limit"
-
 // Limits per sender. They end a loop with a program that ignores RFC 3834.
 const (
 	casesPerHour          = 20
@@ -87,11 +84,6 @@ func writesForItself(rd *store.Reader, c *crm.Record, m *incoming) (bool, error)
 	return len(replyTo) == 0, nil
 }
 
-// isNew reports whether a message arrived after the mailbox was connected.
-func (box *mailbox) isNew(m *incoming) bool {
-	return !m.Arrived.Before(box.Record.Value(crm.FieldCreatedAt).Time().Truncate(time.Second))
-}
-
 // freeSlot returns the first of limit IDs, derived from key, that no record has. If all are taken, it returns the last
 // record instead. This limits a rate across restarts without storing a counter.
 func freeSlot(rd *store.Reader, entity crm.EntityID, key string, limit int) (id crm.RecordID, last *crm.Record, err error) {
@@ -108,7 +100,7 @@ func freeSlot(rd *store.Reader, entity crm.EntityID, key string, limit int) (id 
 func (p *planner) openCase(out *plan, found match) (err error) {
 	m := out.message
 	id := m.activity.Derive("case")
-	if p.box.isNew(m) {
+	if !out.old && !out.entry.accepted() {
 		var last *crm.Record
 		sender := []string{found.party, m.From.Address, m.ReplyTo.Address} // a form has one From for all who use it
 		key := fmt.Sprintf("case %q %d", sender, m.Arrived.Unix()/3600)
@@ -116,18 +108,16 @@ func (p *planner) openCase(out *plan, found match) (err error) {
 			return err
 		}
 		if last != nil {
-			reason := fmt.Sprintf("its sender has opened %d cases in one hour, so it opened no other; check for a mail loop",
-				casesPerHour)
-			out.refusals = append(out.refusals, &crm.Error{Code: CodeSenderLimit, Message: reason})
-			if !last.Deleted && found.party != "" {
-				found.links[field.Case] = crm.LinkValue(last.ID)
-			}
+			out.hold(catalog.HeldSenderLimit, nil)
 			return nil
 		}
 	} else if c, err := p.all.Record(catalog.Case, id); c != nil || err != nil {
 		return err
 	}
 	text, _ := mailparse.SplitQuote(m.Text)
+	if m.Bounce != nil {
+		text = describeBounce(m.Bounce)
+	}
 	v := channel.Values{
 		field.Subject:     crm.TextValue(cmp.Or(strings.TrimSpace(channel.Clip(m.Subject, maxSubject)), "(no subject)")),
 		field.Description: crm.TextValue(channel.Clip(text, maxDescription)),
@@ -141,6 +131,9 @@ func (p *planner) openCase(out *plan, found match) (err error) {
 			return err
 		}
 	}
+	if out.old {
+		v[field.CreatedAt] = crm.InstantValue(m.Arrived)
+	}
 	q, err := p.box.CaseQueue(p.all)
 	if q != nil {
 		v[field.Queue] = crm.LinkValue(q.ID)
@@ -149,24 +142,12 @@ func (p *planner) openCase(out *plan, found match) (err error) {
 	return err
 }
 
-// reopenCase returns a case that is closed, or waits for the customer, to its agent.
-func (p *planner) reopenCase(out *plan, id crm.RecordID) error {
-	c, err := p.all.Record(catalog.Case, id)
-	if status := p.all.Row(c).Text(field.Status); (status == "pending" || status == "closed") && p.box.isNew(out.message) {
-		op := channel.Values{field.Status: crm.ChoiceValue("assigned")}.Patch(p.all, c)
-		if p.visible.PrecheckOps([]crm.Op{op}) == nil {
-			out.Ops = append(out.Ops, op)
-		}
-	}
-	return err
-}
-
 // acknowledge queues the confirmation of a new case, if RFC 3834 allows an answer. It is an edit of its own, because it
 // needs the case's number.
 func (s *syncer) acknowledge(ctx context.Context, p *plan) error {
 	m, now := p.message, s.call.App.Now()
 	to := m.From.Address // not Reply-To, with which anyone could direct email at a third party
-	if p.newCase.IsZero() || s.box.Acknowledge == "" || m.Automated || m.AuthenticationFailed || channel.EmailValue(to).IsNull() || !s.box.isNew(m) {
+	if p.newCase.IsZero() || s.box.Acknowledge == "" || m.Automated || m.AuthenticationFailed || channel.EmailValue(to).IsNull() || p.old || m.relay != "" {
 		return nil
 	}
 	return queue.Edit(ctx, s.call, "email.send", func(rd *store.Reader, req *crm.Request) error {

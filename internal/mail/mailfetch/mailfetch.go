@@ -180,13 +180,17 @@ func (s *Session) Close() {
 type Folder struct {
 	Name string
 	Sent bool // it holds sent email
+	Junk bool // it holds spam, and was not requested by name
 }
 
 // sentNames identify the folder of sent email at a server without RFC 6154.
 var sentNames = []string{"sent", "sent items", "sent messages", "inbox.sent", "inbox/sent"}
 
+// junkNames are like sentNames, for spam.
+var junkNames = []string{"junk", "junk email", "junk e-mail", "spam", "inbox.junk", "inbox.spam", "inbox/junk", "inbox/spam"}
+
 // Folders returns the folders with the given names, or an error if one does not exist. Without names, it returns the
-// inbox and then up to three folders of sent email.
+// inbox and then up to five folders of sent email or spam.
 func (s *Session) Folders(names []string) (found []Folder, err error) {
 	defer s.limit()()
 	all, list := []Folder{{Name: "INBOX"}}, s.client.List("", "*", nil)
@@ -195,10 +199,11 @@ func (s *Session) Folders(names []string) (found []Folder, err error) {
 			continue
 		}
 		sent := slices.Contains(f.Attrs, imap.MailboxAttrSent) || slices.Contains(sentNames, strings.ToLower(f.Mailbox))
+		junk := slices.Contains(f.Attrs, imap.MailboxAttrJunk) || slices.Contains(junkNames, strings.ToLower(f.Mailbox))
 		matches := func(name string) bool { return strings.EqualFold(name, f.Mailbox) }
-		wanted := slices.ContainsFunc(names, matches) || len(names) == 0 && sent && len(all) <= 3
+		wanted := slices.ContainsFunc(names, matches) || len(names) == 0 && (sent || junk) && len(all) <= 5
 		if wanted && !slices.ContainsFunc(all, func(f Folder) bool { return matches(f.Name) }) {
-			all = append(all, Folder{f.Mailbox, sent})
+			all = append(all, Folder{Name: f.Mailbox, Sent: sent, Junk: junk && len(names) == 0})
 		}
 	}
 	if err := list.Close(); err != nil {
@@ -246,10 +251,23 @@ type Listing struct {
 	Entries []Entry // the first 10,000, in order
 	More    int     // the number of further messages
 	Last    uint32  // the UID after which the next listing starts
+	Highest uint32  // the UID of the last of all messages
+	Earlier int     // the number of messages up to Highest that are too old
 }
 
 // List lists the messages after a UID, except drafts and those that arrived before since. The folder must not be empty.
 func (s *Session) List(after uint32, since time.Time) (Listing, error) {
+	return s.list(after, 0, since)
+}
+
+// Find is like List for one UID, which must not be 0. It returns at most one entry.
+func (s *Session) Find(uid uint32, since time.Time) ([]Entry, error) {
+	l, err := s.list(uid-1, uid, since)
+	return slices.DeleteFunc(l.Entries, func(e Entry) bool { return e.UID != uid }), err
+}
+
+// list has no upper limit if last is 0.
+func (s *Session) list(after, last uint32, since time.Time) (Listing, error) {
 	l := Listing{Last: after}
 	keepFirst := func() {
 		slices.SortStableFunc(l.Entries, func(a, b Entry) int { return cmp.Compare(a.UID, b.UID) })
@@ -258,17 +276,19 @@ func (s *Session) List(after uint32, since time.Time) (Listing, error) {
 		l.Entries, l.More = l.Entries[:n], l.More+len(l.Entries)-n
 	}
 	options := &imap.FetchOptions{UID: true, RFC822Size: true, InternalDate: true, Flags: true}
-	err := s.fetch(imap.UIDSet{{Start: imap.UID(after + 1)}}, options, 0, func(m fetched) {
+	err := s.fetch(imap.UIDSet{{Start: imap.UID(after + 1), Stop: imap.UID(last)}}, options, 0, func(m fetched) {
 		if m.UID <= after || m.draft { // n:* always includes the last message
 			return
 		}
 		if l.Last = max(l.Last, m.UID); m.Arrived.Before(since) && !m.Arrived.IsZero() {
+			l.Earlier++
 			return
 		}
 		if l.Entries = append(l.Entries, m.Entry); len(l.Entries) == 2*maxListed {
 			keepFirst()
 		}
 	})
+	l.Highest = l.Last
 	if keepFirst(); l.More > 0 {
 		l.Last = l.Entries[maxListed-1].UID
 	}
@@ -308,9 +328,9 @@ func (s *Session) Fetch(entries []Entry, maxBytes int64) ([]*Content, error) {
 	return contents, nil
 }
 
-// Wait returns when the server reports a new message (RFC 2177), the session ends, or the timeout of at most a few
-// minutes has passed.
-func (s *Session) Wait(timeout time.Duration) (err error) {
+// Wait returns when the server reports a new message (RFC 2177), the session ends, wake has a value, or the timeout of
+// at most a few minutes has passed.
+func (s *Session) Wait(timeout time.Duration, wake <-chan struct{}) (err error) {
 	defer s.limit()()
 	var idle *imapclient.IdleCommand
 	if s.client.Caps().Has(imap.CapIdle) {
@@ -320,6 +340,7 @@ func (s *Session) Wait(timeout time.Duration) (err error) {
 	}
 	select {
 	case <-s.changed:
+	case <-wake:
 	case <-s.client.Closed():
 	case <-time.After(timeout):
 	}

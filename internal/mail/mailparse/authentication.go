@@ -2,7 +2,6 @@ package mailparse
 
 import (
 	"cmp"
-	"net/textproto"
 	"regexp"
 	"slices"
 	"strings"
@@ -18,9 +17,9 @@ var commentOrQuote = regexp.MustCompile(`"(\\.|[^"\\])*"|\((\\.|[^()\\]|\([^()]*
 //
 // A sender can add such headers, but only below those of the receiving server. A pass therefore never cancels a failure
 // in a header above it, and no list of trusted servers is needed.
-func failsAuthentication(h textproto.MIMEHeader, from string) bool {
+func failsAuthentication(headers []string, from string) bool {
 	passed := false
-	for _, header := range h.Values("Authentication-Results") {
+	for _, header := range headers {
 		checks := parseChecks(commentOrQuote.ReplaceAllString(header, " "))
 		passed = passed || slices.ContainsFunc(checks, func(c check) bool { return c.confirms(from) })
 		for _, c := range append(checks, parseChecks(header)...) { // an unbalanced quote must not hide a failure

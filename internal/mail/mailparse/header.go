@@ -11,6 +11,8 @@ import (
 
 	"github.com/jhillyerd/enmime/v2"
 	"golang.org/x/net/html/charset"
+
+	"github.com/tradepost-crm/tradepost/internal/mail"
 )
 
 var (
@@ -29,8 +31,9 @@ func (m *Message) readHeader(h textproto.MIMEHeader) {
 	m.References = references(h)
 	from := m.addresses(h, "From")
 	m.From, m.ReplyTo = first(from), first(m.addresses(h, "Reply-To"))
-	m.AuthenticationFailed = len(from) > 1 || failsAuthentication(h, m.From.Address)
+	m.AuthenticationFailed = len(from) > 1 || failsAuthentication(h.Values("Authentication-Results"), m.From.Address)
 	m.To, m.Cc = m.addresses(h, "To"), m.addresses(h, "Cc")
+	m.List, m.TradepostID = readList(m, h), first(messageIDs(h.Get(mail.IDHeader)))
 	m.Date = parseDate(h.Get("Date"))
 	m.Subject = m.limit(cleanLine(decodeWords(h.Get("Subject")), maxHeaderBytes), maxSubjectBytes, "the subject")
 }

@@ -48,6 +48,9 @@ type Message struct {
 	Automated bool    // must not be answered automatically (RFC 3834): auto-replies, bounces, lists, no-reply senders
 	Bounce    *Bounce // nil unless the message is a delivery report
 
+	List        *List  // nil unless a mailing list or group distributed the message
+	TradepostID string // the value of [mail.IDHeader]
+
 	// AuthenticationFailed is set if a mail server reports that From may be forged, or if there are several From
 	// addresses, of which the server may have checked another. If it is false, From may not have been checked at all.
 	AuthenticationFailed bool

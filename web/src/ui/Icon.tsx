@@ -163,6 +163,7 @@ const iconsByEntity: Record<string, IconName> = {
   feedback: "star",
   article: "book",
   campaign: "megaphone",
+  held_email: "mail",
   campaign_member: "megaphone",
   saved_reply: "message",
   message_template: "mail",

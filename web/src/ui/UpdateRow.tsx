@@ -36,6 +36,7 @@ export function UpdateRow({ update, marker, onOpen }: Props) {
     reminder: i18n.t("Reminder"),
     due: i18n.t("Task due"),
     undelivered: i18n.t("Delivery problem"),
+    held_email: i18n.t("Held email needs a review"),
     follow: fields ? i18n.t("{who} changed {fields}", { who, fields }) : i18n.t("Added by {who}", { who }),
   };
   const target = activityKind && about ? about : record;
@@ -45,7 +46,7 @@ export function UpdateRow({ update, marker, onOpen }: Props) {
         <IconTile name={icons[kind ?? ""] ?? (activityKind ? activityIconOf(activityKind) : iconOf(record.entity))} />
       }
       title={record.title || (entity?.label ?? "")}
-      to={`/${target.entity}/${target.id}`}
+      to={kind === "held_email" ? "/emails?view=held" : `/${target.entity}/${target.id}`}
       detail={[texts[kind ?? "follow"], about?.title].filter(Boolean).join(" · ")}
       onOpen={onOpen}
       end={

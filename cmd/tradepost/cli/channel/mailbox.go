@@ -38,12 +38,14 @@ func mailboxCommand(c *cli.Env) *cobra.Command {
 		return cli.PrintDone(c, "removed", "mailbox "+args[0])
 	})
 	resync := mailboxAction(c, "resync", "Read a mailbox again from its start", client.Mailboxes.Resync)
+	accept := heldAction(c, "accept", "accepted", "Store a held email, and open its case", client.Mailboxes.Accept)
+	dismiss := heldAction(c, "dismiss", "dismissed", "Mark a held email as needing no action", client.Mailboxes.Dismiss)
 	group := &cobra.Command{
 		Use:   "mailbox",
 		Short: "Connect IMAP mailboxes",
-		Long:  "Connect IMAP mailboxes. Run these commands against a master.",
+		Long:  "Connect IMAP mailboxes. The commands that change a mailbox need a master.",
 	}
-	return cli.CommandGroup(group, mailboxAdd(c), list, mailboxUpdate(c), resync, remove)
+	return cli.CommandGroup(group, mailboxAdd(c), list, mailboxUpdate(c), resync, remove, heldList(c), accept, dismiss)
 }
 
 func addressCommand(use, short string) *cobra.Command {
@@ -64,13 +66,14 @@ func mailboxAction(c *cli.Env, use, short string, call func(client.Mailboxes, co
 }
 
 func mailboxGrid(boxes ...api.Mailbox) *cli.Grid {
-	g := cli.NewGrid("address", "kind", "owner", "visibility", "stored", "skipped", "refused", "remaining", "status")
+	g := cli.NewGrid("address", "kind", "owner", "visibility", "stored", "held", "skipped", "earlier", "remaining", "status")
 	g.NoTruncate = true
 	for _, b := range boxes {
 		if s := b.Status; s != nil {
-			g.Add(b.Address, b.Kind, b.Owner, b.Visibility, s.Stored, s.Skipped, s.Refused, s.Remaining, strings.TrimSuffix(s.State+": "+s.Error, ": "))
+			g.Add(b.Address, b.Kind, b.Owner, b.Visibility, s.Stored, s.Held, s.Skipped, s.Earlier, s.Remaining,
+				strings.TrimSuffix(s.State+": "+s.Error, ": "))
 		} else {
-			g.Add(b.Address, b.Kind, b.Owner, b.Visibility, "", "", "", "", "")
+			g.Add(b.Address, b.Kind, b.Owner, b.Visibility, "", "", "", "", "", "")
 		}
 	}
 	return g
@@ -150,7 +153,7 @@ func (in *mailboxFlags) bind(f *pflag.FlagSet) {
 	f.StringVar(&in.Connection.IMAP, "imap", "", "IMAP server as host:port")
 	f.StringVar(&in.Connection.SMTP, "smtp", "", "SMTP server as host:port (default: the company's)")
 	f.BoolVar(&in.Connection.Plain, "plain", false, "do not use TLS; only for a server on the master's machine")
-	f.StringSliceVar(&in.Connection.Folders, "folders", nil, "folders to read (default: the inbox and sent email)")
+	f.StringSliceVar(&in.Connection.Folders, "folders", nil, "folders to read (default: the inbox, sent email and spam)")
 	f.StringVar(&in.Connection.Since, "since", "", "skip email that arrived before this date, YYYY-MM-DD")
 	f.StringVar(&in.Connection.User, "user", "", "user name (default: the address)")
 	f.StringVar(&in.passwordFile, "password-file", "", "file with the password, or - for standard input")

@@ -4,7 +4,7 @@ import { useQuery } from "@tanstack/react-query";
 import { useNavigate, useSearch } from "@tanstack/react-router";
 import { mailboxesQuery } from "../../api/email";
 import { useEntity, useItem } from "../../api/hooks";
-import { useRecords } from "../../api/lists";
+import { useRecords, useReport } from "../../api/lists";
 import type { Item, RecordRef } from "../../api/types";
 import { ErrorAlert } from "../../ui/ErrorAlert";
 import { RelativeDate } from "../../ui/FieldValue";
@@ -16,6 +16,7 @@ import { EmptyState, PageHeader, RowsSkeleton, Tab, TabBar } from "../../ui/Pane
 import css from "../desk/desk.module.css";
 import { QuickSearch } from "../list/QuickSearch";
 import { DeliveryTags } from "./Delivery";
+import { HeldEmails } from "./HeldEmails";
 import { Thread } from "./Thread";
 
 type InboxSearch = Partial<Record<"view" | "mailbox" | "q" | "email", string>>;
@@ -51,8 +52,10 @@ export function InboxPage() {
   const list = useRecords({ entity: "activity", filter, sort: "-at", fields: visible(listedFields).join() });
   const emails = list.data?.pages.flatMap((page) => page.items);
   const selected = useItem("activity", search.email ?? "");
-  return (
-    <div className={css.page}>
+  const seesHeld = useEntity("held_email") !== undefined;
+  const held = useReport({ entity: "held_email", filter: 'status == "held"', measure: "count" }, seesHeld);
+  const header = (
+    <>
       <PageHeader
         title={i18n.t("Emails")}
         actions={
@@ -67,7 +70,28 @@ export function InboxPage() {
             {label}
           </Tab>
         ))}
+        {seesHeld && (
+          <Tab
+            active={view === "held"}
+            count={Number(held.data?.totals[0]) || undefined}
+            onClick={() => update({ view: "held" })}
+          >
+            {i18n.t("Held emails")}
+          </Tab>
+        )}
       </TabBar>
+    </>
+  );
+  if (view === "held")
+    return (
+      <div className={css.page}>
+        {header}
+        <HeldEmails />
+      </div>
+    );
+  return (
+    <div className={css.page}>
+      {header}
       <ErrorAlert error={list.error ?? selected.error} />
       <div className={css.desk} data-two-panes data-chosen={search.email ? true : undefined}>
         <div className={css.list}>

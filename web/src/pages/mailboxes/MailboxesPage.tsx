@@ -106,7 +106,12 @@ function MailboxPanel({ mailbox }: { mailbox: Mailbox }) {
         </Text>
         {status && (
           <Text size="sm" c="dimmed">
-            {i18n.t("Stored: {stored} · Skipped: {skipped} · Refused: {refused} · Remaining: {remaining}", status)}
+            {i18n.t("Stored: {stored} · Held: {held} · Skipped: {skipped} · Remaining: {remaining}", status)}
+          </Text>
+        )}
+        {status && status.earlier > 0 && (
+          <Text size="sm" c="dimmed">
+            {i18n.t("Before the start date: {earlier}. To store this email, edit the date.", status)}
           </Text>
         )}
         <ErrorAlert error={status?.error} />

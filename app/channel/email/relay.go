@@ -1,0 +1,126 @@
+package email
+
+import (
+	"cmp"
+	netmail "net/mail"
+	"slices"
+	"strings"
+
+	"github.com/tradepost-crm/tradepost/app/outgoing"
+	"github.com/tradepost-crm/tradepost/client/api"
+	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/catalog"
+	"github.com/tradepost-crm/tradepost/internal/mail"
+	"github.com/tradepost-crm/tradepost/internal/mail/mailparse"
+)
+
+// An origin says which of the addresses that a message names as its source belong to the company.
+type origin struct {
+	from, replyTo, author addressKind // author is that of a mailparse.List
+	toCompany             bool        // the first recipient is the mailbox or may be an alias of it
+}
+
+type addressKind int
+
+const (
+	noAddress addressKind = iota
+	externalAddress
+	userAddress
+	sharedAddress // a shared or support mailbox, or the company's sender address
+)
+
+func (k addressKind) isOurs() bool { return k == userAddress || k == sharedAddress }
+
+func (p *planner) originOf(m *incoming) (o origin, err error) {
+	kindOf := func(a netmail.Address) addressKind {
+		ours, isUser, lookUpErr := p.lookUp(a.Address)
+		switch err = cmp.Or(err, lookUpErr); {
+		case a.Address == "":
+			return noAddress
+		case isUser:
+			return userAddress
+		case ours:
+			return sharedAddress
+		}
+		return externalAddress
+	}
+	if o.from = kindOf(m.From); !strings.EqualFold(m.ReplyTo.Address, m.From.Address) {
+		o.replyTo = kindOf(m.ReplyTo)
+	}
+	if m.List != nil {
+		o.author = kindOf(m.List.Author)
+	}
+	if o.from.isOurs() && len(m.To) > 0 {
+		to := m.To[0]
+		mayBeAlias := kindOf(to) == sharedAddress || mail.Domain(to.Address) == mail.Domain(p.box.Address)
+		o.toCompany = strings.EqualFold(to.Address, p.box.Address) || mayBeAlias && !m.folder.Sent
+	}
+	return o, err
+}
+
+// fromList reports whether a list has put its own address in From.
+func (o origin) fromList(m *incoming) bool {
+	return m.List != nil && !m.folder.Sent && (o.from == sharedAddress || o.from == externalAddress && m.List.IsSender)
+}
+
+// isSystemEmail reports whether Tradepost generated a message that has no activity, such as a password reset or a
+// campaign's email. The sender decides if the ID cannot be verified, as after a restore.
+func (p *planner) isSystemEmail(m *incoming, o origin, activity *crm.Record) (bool, error) {
+	if activity != nil || m.Bounce != nil {
+		return false, nil
+	}
+	switch sent, err := outgoing.Recognize(p.all, p.env, cmp.Or(m.TradepostID, m.ID)); {
+	case sent.Exists() || err != nil || !m.Automated:
+		return sent.Exists(), err
+	case m.TradepostID != "": // which another company's Tradepost sets too
+		return m.folder.Sent || cmp.Or(o.author, o.from).isOurs(), nil
+	}
+	return m.folder.Sent && !o.toCompany && p.isFromCompanyAddress(m), nil
+}
+
+func (p *planner) isFromCompanyAddress(m *incoming) bool {
+	return p.companyAddress != "" && strings.EqualFold(m.From.Address, p.companyAddress)
+}
+
+// unwrap returns m with the author on whose behalf a list or a website's form has sent it. If one of the company's own
+// lists has checked the author, they become the sender. Otherwise anyone may have entered the address, so it is only
+// where replies go.
+func (p *planner) unwrap(m incoming, o origin) *incoming {
+	m.Message = new(*m.Message)
+	list := cmp.Or(m.List, new(mailparse.List))
+	trusted := o.from == sharedAddress && list.AuthorChecked && p.box.Kind != api.MailboxPersonal
+	switch from := m.From.Address; {
+	case m.Bounce != nil || m.system:
+	case o.fromList(&m) && trusted && o.author != sharedAddress:
+		m.relay, m.From = from, list.Author
+		if o.replyTo != externalAddress {
+			m.ReplyTo = netmail.Address{}
+		}
+	case o.fromList(&m) && o.author == externalAddress && !strings.EqualFold(list.Author.Address, from):
+		m.relay, m.ReplyTo = from, list.Author
+	case o.replyTo == externalAddress && (o.fromList(&m) || o.toCompany):
+		m.relay = from
+	case m.List != nil && o.replyTo == sharedAddress: // a reply would return to the company
+		m.ReplyTo = netmail.Address{}
+	}
+	return &m
+}
+
+// hasUnverifiedAuthor reports whether From is a relay, and Reply-To the alleged author.
+func (m *incoming) hasUnverifiedAuthor() bool { return m.relay != "" && m.relay == m.From.Address }
+
+// screen returns the reason for not storing an unwrapped message until a user accepts it, or "".
+func (p *planner) screen(m *incoming, o origin) string {
+	direct := m.relay == "" && m.Bounce == nil
+	switch {
+	case m.system:
+		return catalog.HeldSystem
+	case direct && o.fromList(m) && slices.Contains([]addressKind{o.from, o.replyTo, o.author}, sharedAddress):
+		return catalog.HeldEcho
+	case direct && m.Automated && p.isFromCompanyAddress(m):
+		return catalog.HeldOwnAddress
+	case m.folder.Junk:
+		return catalog.HeldJunk
+	}
+	return ""
+}

@@ -1,0 +1,165 @@
+package channel_test
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/emersion/go-imap/v2"
+
+	"github.com/tradepost-crm/tradepost/client"
+	"github.com/tradepost-crm/tradepost/client/api"
+	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/server/servertest"
+)
+
+const heldBox = "help@example.com"
+
+// appendAt puts a message in a folder of heldBox. A zero time means now.
+func (e *emailTest) appendAt(folder string, arrived time.Time, lines ...string) {
+	e.t.Helper()
+	raw := "To: " + heldBox + "\r\n" + strings.Join(lines, "\r\n")
+	_, err := e.mail.Account(heldBox).Append(folder, strings.NewReader(raw), &imap.AppendOptions{Time: arrived})
+	must(e.t, err)
+}
+
+// acceptHeld accepts the only held email that matches a filter, and waits for its status.
+func (e *emailTest) acceptHeld(cl *client.Client, filter, status string) api.Record {
+	e.t.Helper()
+	id := e.one("held_email", filter).ID
+	must(e.t, cl.Mailboxes().Accept(e.t.Context(), id))
+	return e.one("held_email", fmt.Sprintf("id == %q && status == %q", id, status))
+}
+
+func TestHeldEmail_IsListedOnceAndCanBeAccepted(t *testing.T) {
+	e := newEmailTest(t, "")
+	ctx, secret := t.Context(), strings.Repeat("S3CRET", 5)
+	_, agent := e.user("sam@example.com", "service")
+	_, auditor := e.user("aud@example.com", "auditor")
+	must(t, e.mail.Account(heldBox).Create("Junk", nil))
+	rule := e.Create(t, "rule", api.Fields{"name": "r", "entity": "activity", "kind": "validation", "expression": `subject != "Rule"`, "message": "no"})
+	e.connect(e.Client, api.MailboxSettings{Address: heldBox, Kind: "support"})
+	body := "\r\nhttps://crm.example.com/app/#invitation=" + secret
+	const ours = "From: crm@example.com\r\nAuto-Submitted: auto-generated"
+	e.appendAt("Junk", time.Time{}, "From: rui@acme.test", "Subject: Spam", "Content-Type: message/rfc822", "", "Subject: Welcome", body)
+	for _, header := range []string{
+		"From: rui@acme.test\r\nSubject: Rule",
+		"From: rui@acme.test\r\nSubject: Auto reply: broken",
+		"From: " + heldBox + "\r\nSubject: Echo\r\nList-Id: <help.example.com>",
+		ours + "\r\nSubject: Form",
+		ours + "\r\nSubject: Report " + secret + "\r\nX-Tradepost-ID: <none>",
+	} {
+		e.appendAt("INBOX", time.Time{}, header, body)
+	}
+	reasons := []string{"junk", "rejected", "automatic", "echo", "own_address", "system_email"}
+	e.awaitSync(heldBox, 1, 0, 5)
+	e.wantCode("")(e.Client.Mailboxes().Resync(ctx, heldBox))
+	e.awaitSync(heldBox, 1, 0, 5)
+	e.WantColumn(t, "held_email", "", "reason", reasons...)
+	e.WantCount(t, "case", "", 0)
+	for cl, want := range map[*client.Client]bool{agent: true, auditor: false} {
+		var got api.Items[api.Notification]
+		must(t, cl.Do(ctx, "GET", "/api/v1/notifications", nil, &got))
+		if slices.ContainsFunc(got.Items, func(n api.Notification) bool { return n.Kind == "held_email" }) != want {
+			t.Errorf("got %+v, want a notification: %v", got.Items, want)
+		}
+	}
+
+	stillRejected := e.acceptHeld(agent, `reason == "rejected"`, "held")
+	e.wantCode(crm.CodeForbidden)(nil, auditor.Mailboxes().Accept(ctx, stillRejected.ID))
+	e.wantCode("")(e.Client.Records().Delete(ctx, "rule", rule, "", 0))
+	for _, reason := range reasons {
+		e.acceptHeld(agent, fmt.Sprintf("reason == %q", reason), "stored")
+	}
+	e.awaitSync(heldBox, 6, 0, 0)
+	e.wantCode("")(e.Client.Mailboxes().Resync(ctx, heldBox))
+	e.awaitSync(heldBox, 6, 0, 0)
+	e.WantColumn(t, "case", "", "subject", "Spam", "Rule", "Auto reply: broken", "Echo", "Form")
+	e.WantCount(t, "held_email", `status != "stored"`, 0)
+	e.WantCount(t, "file", "", 0)
+	servertest.WantNoLeaks(t, e.Settings.Dir, secret)
+}
+
+func TestHeldEmail_ErasedEmailStaysErased(t *testing.T) {
+	e := newEmailTest(t, "")
+	must(t, e.mail.Account(heldBox).Create("Junk", nil))
+	for _, folder := range []string{"INBOX", "Junk"} {
+		e.appendAt(folder, time.Time{}, "From: eva.lima@b.test", "Subject: "+folder, "", "Text")
+	}
+	e.deliver(heldBox, heldBox, "Form", "Reply-To: eva.lima@b.test")
+	e.connect(e.Client, api.MailboxSettings{Address: heldBox, Kind: "shared"})
+	e.awaitSync(heldBox, 2, 0, 1)
+	eva := e.Create(t, "contact", api.Fields{"first_name": "Eva", "last_name": "Lima", "email": "eva.lima@b.test"})
+	e.wantCode("")(e.Client.Privacy().Erase(t.Context(), api.ErasureRequest{Records: []string{"contact:" + eva}, Reason: "request"}))
+	for range 2 {
+		e.wantCode("")(e.Client.Mailboxes().Resync(t.Context(), heldBox))
+		e.awaitSync(heldBox, 0, 0, 3)
+	}
+	for r, err := range e.Client.Mailboxes().Held(t.Context(), heldBox, true) {
+		must(t, err)
+		e.acceptHeld(e.Client, fmt.Sprintf("id == %q", r.ID), "dismissed")
+	}
+	e.WantColumn(t, "held_email", "", "reason", "deleted", "deleted", "deleted")
+	e.WantCount(t, "held_email", "sender != null || subject != null", 0)
+	e.WantCount(t, "activity", "", 0)
+}
+
+func TestHeldEmail_IsAcceptedOfflineAfterRenumbering(t *testing.T) {
+	e := newEmailTest(t, "")
+	branch, account := e.AddBranch(t, "porto", "north"), e.mail.Account(heldBox)
+	e.Create(t, "lead", api.Fields{"last_name": "Lima", "email": "eva@b.test", "territory": "north"})
+	fillJunk := func(subjects ...string) {
+		must(t, account.Create("Junk", nil))
+		for _, subject := range subjects {
+			e.appendAt("Junk", time.Time{}, "From: eva@b.test", "Subject: "+subject, "", "Text")
+		}
+	}
+	fillJunk("Expired", "Kept", "Moved")
+	e.connect(e.Client, api.MailboxSettings{Address: heldBox, Kind: "shared"})
+	e.awaitSync(heldBox, 0, 0, 3)
+	branch.Sync(t, e.Node)
+	branch.Disconnect(t)
+	must(t, branch.Client.Mailboxes().Accept(t.Context(), e.one("held_email", `subject == "Kept"`).ID))
+	must(t, account.Delete("Junk"))
+	fillJunk("Kept")
+	e.appendAt("INBOX", time.Time{}, "From: eva@b.test", "Subject: Moved", "", "Text")
+	e.awaitSync(heldBox, 1, 0, 1)
+	branch.Reconnect(t)
+	e.awaitSync(heldBox, 2, 0, 0)
+	if r := e.acceptHeld(e.Client, `status != "stored"`, "held"); !strings.Contains(r.Text("description"), "no longer has") {
+		t.Errorf("got %s, want to learn that the message is gone", r.Fields)
+	}
+	e.WantColumn(t, "activity", "", "subject", "Kept", "Moved")
+}
+
+func TestEmail_OldEmailStartsNoWorkflow(t *testing.T) {
+	e := newEmailTest(t, "")
+	e.Create(t, "message_template", api.Fields{"name": "Received", "body": "<p>Thank you.</p>"})
+	e.Create(t, "service_level", api.Fields{"code": "standard", "respond_minutes": 2})
+	for name, trigger := range map[string]string{
+		"type":   `{type: created, imports: true}`,
+		"reason": `{type: matches, condition: 'status == "new"'}`,
+		"origin": `{type: date, field: respond_by}`,
+	} {
+		e.ApplyWorkflow(t, fmt.Sprintf("{name: set-%s, entity: case, trigger: %s, steps: [{type: update, set: {%[1]s: ran}}]}", name, trigger))
+	}
+	now := e.App().Now()
+	for subject, age := range map[string]time.Duration{"Recent": time.Minute, "Old": 100 * time.Hour, "Earlier": 1000 * time.Hour} {
+		e.appendAt("INBOX", now.Add(-age), "From: rui@acme.test", "Subject: "+subject, "", "Text")
+	}
+	in := api.MailboxInput{MailboxSettings: api.MailboxSettings{Address: heldBox, Kind: "support", Acknowledge: "Received"}, Connection: e.mail.Connection()}
+	in.Connection.Since = now.AddDate(0, 0, -10).Format(time.DateOnly)
+	e.wantCode("")(e.Client.Mailboxes().Create(t.Context(), in))
+	e.deliver(heldBox, "eva@b.test", "New")
+	e.one("case", `subject == "New" && type == "ran" && reason == "ran"`)
+	e.elapsed.Add(int64(3 * time.Minute))
+	e.one("case", `subject == "New" && origin == "ran"`)
+	e.WantColumn(t, "case", `type == null && reason == null && origin == "email"`, "subject", "Recent", "Old")
+	e.WantColumn(t, "activity", `direction == "out"`, "recipients", "eva@b.test")
+	boxes, err := e.Client.Mailboxes().List(t.Context())
+	if must(t, err); boxes[0].Status.Earlier != 1 {
+		t.Errorf("got %+v, want 1 message before the start date", boxes[0].Status)
+	}
+}
