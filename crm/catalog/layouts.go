@@ -42,10 +42,10 @@ var builtinLayouts = map[crm.EntityID]builtinLayout{
 			Qualification: status rating lead_source campaign owner territory tags description`},
 	Opportunity: {
 		list:   "name account stage amount close_date next_step owner",
-		card:   "account amount close_date next_step owner",
+		card:   "account amount close_date next_step owner tags",
 		header: "account amount close_date probability lost_reason owner",
 		create: "name account contact amount close_date stage",
-		page: `Opportunity: name account contact stage amount close_date next_step lost_reason owner description
+		page: `Opportunity: name account contact stage amount close_date next_step lost_reason owner tags description
 			Forecast: pipeline result probability forecast_category type lead_source campaign product engage_date`},
 	Activity: {
 		list:   "subject kind at account contact due_date done owner",

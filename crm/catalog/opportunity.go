@@ -33,6 +33,7 @@ func opportunity() *crm.Entity {
 			setting(33, "pipeline", "Pipeline", "pipeline", policy(crm.Transition)),
 			sourceCampaign(),
 			choice(112, "result", "Result", derived, stageResults),
+			choices(190, "tags", "Tags", indexed, alias("Labels", "Deal tags")),
 		}}
 }
 

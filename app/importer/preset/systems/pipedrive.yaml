@@ -146,6 +146,7 @@ tables:
       source_stage: {from: Stage, if: {Status: Won | Lost}}
       probability: Probability
       lost_reason: Lost reason
+      tags: *labels
       lead_source: Source channel
     ignore: "*Weighted value | Last stage change | Product name | Product quantity | Product amount | Pipeline ID | Stage ID"
 
