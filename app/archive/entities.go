@@ -86,6 +86,7 @@ var policies = map[crm.EntityID]policy{
 	catalog.MessageTemplate: {key: []string{field.Name, field.Language}},
 	catalog.ExchangeRate:    {key: []string{field.Base, field.Currency, field.ValidFrom}},
 	catalog.Price:           {key: []string{field.Product, field.Book, field.Price, field.ValidFrom, field.MinQuantity}},
+	catalog.SalesTarget:     {key: []string{field.User, field.Month}},
 	catalog.Allocation:      {key: []string{field.Site, field.Product}},
 }
 

@@ -38,6 +38,7 @@ const (
 	OpportunityLine crm.EntityID = 39
 	Feedback        crm.EntityID = 40
 	Price           crm.EntityID = 41
+	SalesTarget     crm.EntityID = 190
 
 	Calendar     crm.EntityID = 48
 	ServiceLevel crm.EntityID = 49
@@ -95,7 +96,7 @@ func Entities() []*crm.Entity {
 		user(), team(), priceBook(), taxRate(), paymentTerm(),
 		queue(), calendar(), serviceLevel(), article(), product(), price(), account(), contact(), pipeline(), stage(),
 		campaign(), opportunity(), opportunityLine(), stageChange(), contactRole(), competitor(), lead(),
-		allocation(), creditLimit(),
+		allocation(), creditLimit(), salesTarget(),
 		quote(), quoteLine(), order(), orderLine(), shipment(), shipmentLine(),
 		invoice(), invoiceLine(), creditNote(), creditNoteLine(), returnOrder(), returnOrderLine(), payment(), supportCase(), message(), activity(), feedback(),
 		savedView(), favorite(), massUpdate(), massUpdatePart(), duplicateDismissal(), share(),

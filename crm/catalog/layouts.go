@@ -156,6 +156,7 @@ var builtinLayouts = map[crm.EntityID]builtinLayout{
 	Suppression:     {list: "email reason", create: "email reason"},
 	Pipeline:        {list: "name description"},
 	Stage:           {list: "name pipeline position probability forecast_category result"},
+	SalesTarget:     {list: "month user amount", create: "user month amount"},
 	ExchangeRate:    {list: "base currency valid_from rate", create: "base currency valid_from rate"},
 	ServiceLevel:    {list: "code respond_minutes resolve_minutes calendar escalate_to", create: "code respond_minutes resolve_minutes calendar"},
 	Queue:           {list: "name email description", create: "name email"},

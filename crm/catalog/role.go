@@ -41,7 +41,7 @@ var builtinRoles = []struct{ name, permissions string }{
 		message territory territory none none none none
 		message_template all all own own none none
 		article,saved_reply all all all own none none
-		lead,opportunity,opportunity_line,stage_change,contact_role,competitor,quote,quote_line,campaign_member none none none none none none`},
+		lead,opportunity,opportunity_line,stage_change,contact_role,competitor,quote,quote_line,campaign_member,sales_target none none none none none none`},
 	{"billing", `
 		* territory none none none none none
 		account territory none territory none territory none
@@ -50,7 +50,7 @@ var builtinRoles = []struct{ name, permissions string }{
 		activity territory territory own own none none
 		held_email territory none territory none none none
 		message_template all all own own none none
-		lead,opportunity,opportunity_line,stage_change,contact_role,competitor,campaign_member none none none none none none`},
+		lead,opportunity,opportunity_line,stage_change,contact_role,competitor,campaign_member,sales_target none none none none none none`},
 	{"shipping", `
 		user,product territory none none none none none
 		account territory none none none none none -annual_revenue,credit_limit,payment_terms,rating,description

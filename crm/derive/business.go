@@ -76,6 +76,7 @@ var steps = []struct {
 	{updateBalances, []string{"invoice", "credit_note", "payment"}},
 	{updateFulfillment, fulfillmentEntities},
 	{updateQuotas, nil},
+	{checkTargets, []string{targetEntity}},
 	{validateRates, []string{money.RateEntity}},
 	{inheritOptOuts, subjectLinks},
 	{applyEmailOptOuts, []string{"contact", "lead", "consent"}},

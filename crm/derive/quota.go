@@ -52,8 +52,11 @@ func CreditLimitID(site string, account crm.RecordID) crm.RecordID {
 // applies to allocations (one per site and product), credit limits (one per site and account) and exchange
 // rates (one per currency pair and day).
 func FixedID(e *crm.Entity, cells []crm.Input) (crm.RecordID, bool) {
-	if e.Name == money.RateEntity {
+	switch e.Name {
+	case money.RateEntity:
 		return rateID(rateFromInputs(e, cells)), true
+	case targetEntity:
+		return TargetID(e.InputValue(cells, field.User).Link(), e.InputValue(cells, field.Month).Time()), true
 	}
 	r := &crm.Record{}
 	for _, c := range cells {

@@ -249,6 +249,7 @@ const (
 	Missing              = "missing"
 	MobilePhone          = "mobile_phone"
 	ModifiedAt           = "modified_at"
+	Month                = "month"
 	Months               = "months"
 	Moved                = "moved"
 	Name                 = "name"

@@ -1,6 +1,9 @@
 package httpapi
 
-import "github.com/tradepost-crm/tradepost/app"
+import (
+	"github.com/tradepost-crm/tradepost/app"
+	"github.com/tradepost-crm/tradepost/app/reports"
+)
 
 func (s *Server) salesAnalysisRoutes() []route {
 	a := s.cfg.Analytics
@@ -11,5 +14,9 @@ func (s *Server) salesAnalysisRoutes() []route {
 			handleCall(a.Funnel).withQueryMetrics("report"), "Get the conversion and time in each stage of a pipeline"),
 		newRoute("GET /api/v1/analytics/trends", "analyze_trends", staff, app.AuditRead,
 			handleCall(a.Trends).withQueryMetrics("report"), "List the groups whose revenue grew and shrank most"),
+		newRoute("GET /api/v1/analytics/targets", "analyze_targets", staff, app.AuditRead,
+			handleCall(s.cfg.Reports.Targets).withQueryMetrics("report"), "Get won, pipeline and target for each salesperson"),
+		newRoute("PUT /api/v1/analytics/targets", "set_target", staff, app.AuditEdit,
+			handleCall(reports.SetTarget), "Set or remove a user's monthly target"),
 	}
 }

@@ -27,7 +27,7 @@ var classes = func() map[string]class {
 			return_order_line invoice invoice_line credit_note credit_note_line payment file mass_update
 			campaign_member held_email mass_update_part merge review machine workflow_request consent_request`,
 		sharedData: `product price article saved_reply message_template saved_view favorite follow notification_state share dismissed_duplicate saved_report
-			dashboard dashboard_card report_schedule machine_model campaign`,
+			dashboard dashboard_card report_schedule machine_model campaign sales_target`,
 		siteSetting: `letterhead`,
 		companySetting: `entity field rule phone_line web_form plugin permission territory site join_token service_account pipeline stage calendar
 			tax_rate payment_term

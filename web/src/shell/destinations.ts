@@ -59,6 +59,7 @@ export function destinations(
     page("/", i18n.t("Home"), "home"),
     page("/reviews", i18n.t("Needs review"), "review", i18n.t("conflicts, approvals")),
     page("/dashboards", i18n.t("Dashboards"), "gauge", i18n.t("analytics, charts, forecast")),
+    page("/insights/targets", i18n.t("Targets"), "trend", i18n.t("quotas, goals, attainment")),
     page("/insights", i18n.t("Insights"), "trend", i18n.t("forecast, funnel, trends, segments, churn, cross-sell")),
     page("/reports", i18n.t("Reports"), "chart"),
     page("/reports/new", i18n.t("New report"), "chart"),

@@ -11,7 +11,7 @@ import (
 func Command(c *cli.Env) *cobra.Command {
 	return cli.CommandGroup(&cobra.Command{Use: "analyze", Short: "Segment customers, score records and forecast sales",
 		Long: "Analyze the records that you may read. Analyses run at any node, also while it is offline."},
-		forecastCommand(c), funnelCommand(c), trendsCommand(c),
+		forecastCommand(c), funnelCommand(c), trendsCommand(c), targetsCommand(c),
 		rfmCommand(c), clustersCommand(c), segmentsCommand(c), customerValueCommand(c),
 		scoreCommand(c),
 		rulesCommand(c), suggestCommand(c),

@@ -29,7 +29,7 @@ export function InsightsPage() {
       <PageHeader
         title={i18n.t("Insights")}
         actions={
-          <DateInput
+          !current?.ownPeriod && <DateInput
             key={current?.id}
             size="xs"
             className={classes.inline}

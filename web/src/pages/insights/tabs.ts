@@ -7,6 +7,7 @@ interface InsightTab {
   id: string;
   label: () => string;
   needs: string[]; // the entities or fields that the user must be able to read; {sale} is order or invoice
+  ownPeriod?: boolean; // the as-of date does not apply
   Content: ComponentType; // loaded with lazy
 }
 
@@ -18,6 +19,13 @@ export const tabs: InsightTab[] = [
     label: () => i18n.t("Funnel"),
     needs: ["opportunity", "stage_change", "pipeline", "stage"],
     Content: lazy(() => import("./FunnelTab")),
+  },
+  {
+    id: "targets",
+    label: () => i18n.t("Targets"),
+    needs: ["opportunity.amount", "sales_target"],
+    ownPeriod: true,
+    Content: lazy(() => import("./TargetsTab")),
   },
   { id: "trends", label: () => i18n.t("Trends"), needs: ["{sale}.total"], Content: lazy(() => import("./TrendsTab")) },
   {
