@@ -81,6 +81,9 @@ func (c *Client) MassUpdates() MassUpdates { return MassUpdates{c} }
 // Mirror returns the operations on the PostgreSQL mirror.
 func (c *Client) Mirror() Mirror { return Mirror{c} }
 
+// Subscriptions returns the operations on the caller's notification emails and calendar link.
+func (c *Client) Subscriptions() Subscriptions { return Subscriptions{c} }
+
 // Models returns the operations on models.
 func (c *Client) Models() Models { return Models{c} }
 

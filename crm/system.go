@@ -9,7 +9,7 @@ func systemEntities() []*Entity {
 	single := []*Entity{
 		entityEntity(), fieldEntity(), ruleEntity(),
 		territoryEntity(), purgeEntity(), siteEntity(), nodeEntity(), joinTokenEntity(),
-		reviewEntity(), mergeEntity(),
+		reviewEntity(), mergeEntity(), notificationMailEntity(),
 		permissionEntity(), credentialEntity(), serviceAccountEntity(), breakGlassEntity(),
 		jobQueueEntity(), queuedJobEntity(), webhookEntity(), mirrorEntity(), pluginEntity(), modelEntity(),
 		phoneLineEntity(), campaignClaimEntity(), consentRequestEntity(), retainedOptOutEntity(), logoEntity(),

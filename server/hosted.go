@@ -89,7 +89,12 @@ const (
 )
 
 // polledRecords holds, by entity, a filter for the records that cause work as time passes.
-var polledRecords = map[crm.EntityID]string{crm.EntityMailbox: "", catalog.ReportSchedule: "", catalog.Campaign: `status == "scheduled"`}
+var polledRecords = map[crm.EntityID]string{
+	crm.EntityMailbox:         "",
+	catalog.ReportSchedule:    "",
+	catalog.Campaign:          `status == "scheduled"`,
+	catalog.NotificationState: "email_notifications != null",
+}
 
 // NextWork returns when an idle node must run again. That is at most a day ahead, and may be in the past.
 func (h Hosted) NextWork(ctx context.Context) (time.Time, error) {

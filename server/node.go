@@ -25,6 +25,7 @@ import (
 	"github.com/tradepost-crm/tradepost/app/channel/webform"
 	"github.com/tradepost-crm/tradepost/app/identity"
 	"github.com/tradepost-crm/tradepost/app/mirror"
+	"github.com/tradepost-crm/tradepost/app/notifications"
 	"github.com/tradepost-crm/tradepost/app/outgoing"
 	"github.com/tradepost-crm/tradepost/app/plugin"
 	"github.com/tradepost-crm/tradepost/app/privacy"
@@ -266,6 +267,7 @@ func (n *Node) openServices() (err error) {
 			privacy.ReencryptTask(n.app, n.id.Site), sales.DeadlinesTask(),
 			outgoing.Task(nil), campaign.Task(), n.analytics.FitTask())
 		n.queue.AddService(email.Receiver{Files: records.Files{DetectType: http.DetectContentType}, Campaigns: campaign.Responses{App: n.app}.Record}.Run)
+		n.queue.AddTasks(notifications.EmailTask())
 		n.mirror = mirror.New(n.companyNetworks())
 		n.queue.AddService(n.mirror.Run)
 		n.registry.MustRegister(n.queue.Metrics(), n.mirror.Metrics())

@@ -11,7 +11,8 @@ const signInExtractor: typeof extractor = {
   },
 };
 
-// PDF files are rendered by the server, with the app's catalog. Their messages are say("…") and texts.Say("…").
+// The server renders PDF files and notification emails with the app's catalog.
+// Their messages are say("…") and texts.Say("…").
 const pdfExtractor: typeof extractor = {
   match: (file) => file.endsWith(".go"),
   extract(file, code, onMessage) {
@@ -23,7 +24,11 @@ export default defineConfig({
   sourceLocale: "en",
   locales: ["en", "fr", "es", "sk"],
   catalogs: [
-    { path: "../internal/i18n/app/{locale}", include: ["src", "../app/channel/document"], exclude: ["src/portal/**"] },
+    {
+      path: "../internal/i18n/app/{locale}",
+      include: ["src", "../app/channel/document", "../app/notifications"],
+      exclude: ["src/portal/**"],
+    },
     { path: "src/portal/locales/{locale}", include: ["src/portal"] }, // the only messages sent to customers
     { path: "../internal/i18n/signin/{locale}", include: ["../server/httpapi/page"] },
   ],

@@ -149,6 +149,9 @@ func (m Mail) BaseURL() string {
 	return cmp.Or(m.nodeURL(), m.webAddress)
 }
 
+// CompanyURL is like [Mail.BaseURL], but prefers the company's address, because that of a branch may not be public.
+func (m Mail) CompanyURL() string { return cmp.Or(m.webAddress, m.env.Mail.WebAddress) }
+
 // nodeURL returns the start of a link that only this node can serve, or "" if its address is unknown.
 func (m Mail) nodeURL() string {
 	address := m.env.Mail.WebAddress

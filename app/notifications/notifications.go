@@ -2,7 +2,8 @@
 // the records that they follow or own.
 //
 // Notifications are computed from the records on each call. Edits therefore write nothing extra, an offline branch
-// notifies like any other node, and permissions apply as they do to the records. Only the read marks are stored.
+// notifies like any other node, and permissions apply as they do to the records. Only read marks and subscriptions
+// are stored. A user can subscribe to notifications by email, and to their calendar.
 package notifications
 
 import (
@@ -79,7 +80,8 @@ func notificationsOf(rd *app.Reader) ([]event, error) {
 		}
 	}
 	events = newest(events, maxItems)
-	read, err := readKeys(rd)
+	s, err := callerState(rd)
+	read := s.readKeys()
 	for i := range events {
 		events[i].read = slices.Contains(read, events[i].key())
 	}

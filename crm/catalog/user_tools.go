@@ -39,7 +39,7 @@ func bookmark(id crm.EntityID, name, label, plural string) *crm.Entity {
 		}}
 }
 
-// notificationState holds the keys of the notifications that a user has read.
+// notificationState holds the keys of the notifications that a user has read, and their subscriptions.
 func notificationState() *crm.Entity {
 	return &crm.Entity{ID: NotificationState, Name: "notification_state",
 		Label: "Notification state", Plural: "Notification states",
@@ -50,6 +50,9 @@ func notificationState() *crm.Entity {
 			owner(),
 			text(18, "user", "User", required, immutable, ignoreCase, maxBytes(255)),
 			choices(19, "read", "Read notifications"),
+			choice(20, "email_notifications", "Email notifications", options("reminders", "all")),
+			text(21, "locale", "Language", maxBytes(35)),               // of the emails, unless the user has one
+			text(22, "calendar_token", "Calendar link", maxBytes(255)), // its hash, and the user's generation
 		}}
 }
 

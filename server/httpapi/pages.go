@@ -14,6 +14,7 @@ import (
 
 	"github.com/tradepost-crm/tradepost/app"
 	"github.com/tradepost-crm/tradepost/app/company"
+	"github.com/tradepost-crm/tradepost/app/notifications"
 	"github.com/tradepost-crm/tradepost/app/outgoing"
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
@@ -43,6 +44,7 @@ func webPage(pattern string, audit app.AuditPolicy, serve pageFunc) route {
 func (s *Server) pageRoutes() []route {
 	// The reference's files hold no data. Its script reads /openapi.json with the caller's credentials.
 	out := []route{
+		webPage("GET "+notifications.CalendarPath, app.AuditDenials, s.calendarFeed),
 		webPage("GET /api/reference", app.AuditDenials, s.staticFileHandler("reference.html", "text/html; charset=utf-8")),
 		webPage("GET /api/reference.js", app.AuditDenials, s.staticFileHandler("reference.js", "text/javascript; charset=utf-8")),
 		webPage("GET /api/reference.css", app.AuditDenials, s.staticFileHandler("reference.css", "text/css; charset=utf-8")),

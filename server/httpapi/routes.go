@@ -27,7 +27,7 @@ import (
 func (s *Server) routes() []route {
 	return slices.Concat(s.recordRoutes(), s.salesRoutes(), campaignRoutes(), s.documentRoutes(), s.reportRoutes(),
 		s.analyticsRoutes(), s.jobRoutes(), s.webhookRoutes(), s.mirrorRoutes(), s.workflowRoutes(),
-		s.emailRoutes(), s.accountRoutes(), s.privacyRoutes(),
+		s.emailRoutes(), s.accountRoutes(), s.privacyRoutes(), subscriptionRoutes(),
 		s.nodeRoutes(), s.membershipRoutes(), s.masterRoutes(), s.placementRoutes(), s.wanRoutes(), s.pluginRoutes(),
 		s.phoneRoutes(), s.webFormRoutes(), s.companyRoutes())
 }

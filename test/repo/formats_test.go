@@ -55,6 +55,7 @@ var (
 		"job/progress":          "client/api.QueuedJobProgress",
 		"job/snapshot":          "app/bulk/internal/jobfile.Snapshot",
 		"job/hold":              "app/queue.hold",
+		"job/notification":      "app/notifications.emailJob",
 		"job/task":              "app/queue.workPayload",
 		"job/webhook":           "client/api.WebhookPayload",
 		"job/workflow-run":      "app/workflow.runState",

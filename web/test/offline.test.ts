@@ -141,7 +141,7 @@ test("mentions and followed changes reach a colleague while the branch is offlin
     await cluster.run("m1", "wan", "heal", offlineBranch);
   }
   await expect
-    .poll(() => cluster.list("m1", "notification_state", 'user == "yul@example.com"'), { timeout: 60_000 })
+    .poll(() => cluster.list("m1", "notification_state", 'owner.email == "yul@example.com"'), { timeout: 60_000 })
     .toMatchObject([{ read: { length: 2 } }]);
   const atHeadOffice = await signIn(browser, cluster.at("m1"), "yul@example.com");
   await atHeadOffice.getByRole("button", { name: /^Notifications/ }).click();

@@ -1,6 +1,10 @@
 import { i18n } from "@lingui/core";
-import { Button, Group, Title } from "@mantine/core";
+import { Button, Group, NativeSelect, Title } from "@mantine/core";
+import { useMutation } from "@tanstack/react-query";
+import { api } from "../api/client";
 import { useMarkRead, useNotifications } from "../api/notifications";
+import { reloadSubscriptions, useSubscriptions } from "../api/subscriptions";
+import type { Api } from "../api/types";
 import { ErrorAlert } from "../ui/ErrorAlert";
 import { EmptyState, RowsSkeleton } from "../ui/Panel";
 import { Rows } from "../ui/Rows";
@@ -30,6 +34,7 @@ export function NotificationList({ onOpen }: { onOpen: () => void }) {
           </Button>
         )}
       </Group>
+      <EmailSetting />
       <ErrorAlert error={failure} />
       {!items && !error && <RowsSkeleton />}
       {items?.length === 0 && (
@@ -52,6 +57,36 @@ export function NotificationList({ onOpen }: { onOpen: () => void }) {
           />
         ))}
       </Rows>
+    </>
+  );
+}
+
+type Emailed = Api["NotificationEmail"]["email"];
+
+function EmailSetting() {
+  const { data, error } = useSubscriptions();
+  const save = useMutation({
+    mutationFn: (email: Emailed) => api.put("/notifications/settings", { body: { email } }),
+    onSuccess: reloadSubscriptions,
+  });
+  const lacksServer = data && data.email !== "none" && !data.mail_server;
+  return (
+    <>
+      <NativeSelect
+        size="xs"
+        my={6}
+        aria-label={i18n.t("Email notifications")}
+        disabled={!data}
+        value={save.isPending ? save.variables : (data?.email ?? "none")}
+        data={[
+          { value: "none", label: i18n.t("Don’t email me") },
+          { value: "reminders", label: i18n.t("Email me reminders and due tasks") },
+          { value: "all", label: i18n.t("Email me all notifications") },
+        ]}
+        error={lacksServer && i18n.t("Emails start when an administrator sets up outgoing email.")}
+        onChange={(e) => save.mutate(e.currentTarget.value as Emailed)}
+      />
+      <ErrorAlert error={error ?? save.error} />
     </>
   );
 }

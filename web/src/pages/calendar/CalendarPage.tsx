@@ -2,12 +2,13 @@ import { i18n } from "@lingui/core";
 import { ActionIcon, Button, Group, MultiSelect, SegmentedControl, Select, Skeleton, Text } from "@mantine/core";
 import { useLocalStorage, useMediaQuery } from "@mantine/hooks";
 import { useNavigate, useSearch } from "@tanstack/react-router";
-import { useEffect, useRef } from "react";
+import { Suspense, useEffect, useRef, useState } from "react";
 import { useSchema } from "../../api/hooks";
 import { browserTimeZone } from "../../api/timeZone";
 import type { Schema } from "../../api/types";
 import { ErrorAlert } from "../../ui/ErrorAlert";
 import { dateFormat } from "../../ui/format";
+import { lazy } from "../../ui/lazy";
 import { ButtonLink } from "../../ui/links";
 import { PageHeader } from "../../ui/Panel";
 import classes from "./calendar.module.css";
@@ -17,6 +18,8 @@ import { calendarSources, defaultSources, useColleagues, useEntries } from "./en
 import { Month, meetingDefaults } from "./Month";
 import { MoveContext, useReschedule } from "./reschedule";
 import { TimeGrid } from "./TimeGrid";
+
+const Subscribe = lazy(() => import("./Subscribe"));
 
 export function CalendarPage() {
   const schema = useSchema();
@@ -83,6 +86,7 @@ function Calendar({ schema }: { schema: Schema }) {
     else return false;
     return true;
   });
+  const [subscribing, setSubscribing] = useState(false);
   const zone = browserTimeZone();
   return (
     <div className={classes.page}>
@@ -90,9 +94,14 @@ function Calendar({ schema }: { schema: Schema }) {
         <PageHeader
           title={periodTitle(view, days, date)}
           actions={
-            <ButtonLink to="/$entity/new" params={{ entity: "activity" }} search={meetingDefaults(date, 9 * 60)}>
-              {i18n.t("New")}
-            </ButtonLink>
+            <>
+              <Button variant="default" onClick={() => setSubscribing(true)}>
+                {i18n.t("Subscribe")}
+              </Button>
+              <ButtonLink to="/$entity/new" params={{ entity: "activity" }} search={meetingDefaults(date, 9 * 60)}>
+                {i18n.t("New")}
+              </ButtonLink>
+            </>
           }
         />
       </div>
@@ -151,6 +160,7 @@ function Calendar({ schema }: { schema: Schema }) {
           onChange={setSourceKeys}
         />
       </Group>
+      <Suspense>{subscribing && <Subscribe onClose={() => setSubscribing(false)} />}</Suspense>
       <ErrorAlert error={entryQuery.error} />
       <MoveContext value={move}>
         {view === "month" ? (

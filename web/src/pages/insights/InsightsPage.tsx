@@ -29,14 +29,16 @@ export function InsightsPage() {
       <PageHeader
         title={i18n.t("Insights")}
         actions={
-          !current?.ownPeriod && <DateInput
-            key={current?.id}
-            size="xs"
-            className={classes.inline}
-            label={i18n.t("As of")}
-            value={asOf}
-            onChange={setAsOf}
-          />
+          !current?.ownPeriod && (
+            <DateInput
+              key={current?.id}
+              size="xs"
+              className={classes.inline}
+              label={i18n.t("As of")}
+              value={asOf}
+              onChange={setAsOf}
+            />
+          )
         }
       />
       {current ? (

@@ -34,6 +34,7 @@ const kindLabels = (): Record<string, string> => ({
   retention: i18n.t("Data retention"),
   campaign: i18n.t("Campaign"),
   deadlines: i18n.t("SLA deadline update"),
+  notification: i18n.t("Notification email"),
   model_fit: i18n.t("Model fit"),
   erasure: i18n.t("Search for an erased person"),
   consent_email: i18n.t("Consent confirmation"),
