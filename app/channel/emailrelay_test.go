@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/tradepost-crm/tradepost/client/api"
+	"github.com/tradepost-crm/tradepost/server/servertest"
 )
 
 func TestEmail_RelayedEmailIsAnsweredToItsAuthor(t *testing.T) {
@@ -81,4 +82,37 @@ func TestEmail_EchoOfOurEmailOpensNoCase(t *testing.T) {
 	e.WantCount(t, "case", "", 1)
 	e.WantColumn(t, "activity", "", "subject", "Hello", "Last")
 	e.WantColumn(t, "held_email", "", "reason", "echo", "echo", "echo") // the other five are duplicates
+}
+
+// The customer's program answers each email that it gets.
+func TestEmail_LoopWithAWorkflowEnds(t *testing.T) {
+	const support, rui = "help@example.com", "rui@acme.test"
+	const onCase, onEmail = `entity: case, trigger: {type: created}`, `entity: activity, trigger: {type: created, condition: 'direction == "in"'}`
+	for name, test := range map[string]struct {
+		trigger, submitted string
+		answers            int
+	}{
+		"each case":       {onCase, "no", 10},
+		"each email":      {onEmail, "no", 10},
+		"automatic reply": {onEmail, "auto-replied", 1},
+	} {
+		t.Run(name, func(t *testing.T) {
+			e := newEmailTest(t, "")
+			e.ApplyWorkflow(t, "{name: thanks, "+test.trigger+", steps: [{type: email, to: [contact], subject: Thanks, body: Thanks}]}")
+			e.connect(e.Client, api.MailboxSettings{Address: support, Kind: "support"})
+			e.deliver(support, rui, "Leak")
+			for i := range test.answers {
+				servertest.Eventually(t, func() error {
+					if n := len(e.mail.CaughtFor(rui)); n != i+1 {
+						return fmt.Errorf("got %d emails, want %d", n, i+1)
+					}
+					return nil
+				})
+				e.deliver(support, rui, fmt.Sprint("Ticket ", i), "Auto-Submitted: "+test.submitted)
+			}
+			e.awaitDelivery(e.one("activity", `delivery == "failed"`).ID, "failed", "mail loop")
+			e.WantCount(t, "activity", `direction == "in"`, test.answers+1)
+			e.WantCount(t, "activity", `direction == "out"`, test.answers+1)
+		})
+	}
 }

@@ -26,6 +26,7 @@ type Email struct {
 	Text, HTML string // set one of them
 
 	AutoReply bool   // it answers About, as RFC 3834 describes
+	Workflow  string // the name of the workflow that sends it, whose answers to received email are limited; optional
 	Marketing bool   // it respects opt-outs, and gets an unsubscribe link
 	Purpose   string // the consent that a marketing email needs; optional
 
@@ -67,6 +68,13 @@ func Queue(a *app.App, rd *store.Reader, req *crm.Request, m Email) (from string
 	}
 	if m.Marketing {
 		v[field.Marketing], v[field.Purpose] = crm.BoolValue(true), crm.TextValue(m.Purpose)
+	}
+	key, loops, err := checkLoop(rd, m, in.To[0], a.Now())
+	if err != nil {
+		return "", err
+	}
+	if v[field.LoopKey] = key; loops {
+		v[field.Delivery], v[field.DeliveryNote] = crm.ChoiceValue(catalog.DeliveryFailed), crm.TextValue(noteLoop)
 	}
 	op := v.Create(rd, catalog.Activity, m.ID)
 	if req.Ops = append(req.Ops, op); m.Original != nil {

@@ -77,8 +77,9 @@ func activity() *crm.Entity {
 			email(110, "reply_to", "Reply to"),
 			yesNo(115, "authentication_failed", "Sender authentication failed"),
 			yesNo(150, "marketing", "Marketing email"),
-			text(151, "purpose", "Consent purpose", maxBytes(255)), // that a marketing email needs
-			email(160, "relayed_by", "Relayed by"),                 // a list or form; if it is also the sender, reply_to is the unverified author
+			text(151, "purpose", "Consent purpose", maxBytes(255)),        // that a marketing email needs
+			email(160, "relayed_by", "Relayed by"),                        // a list or form; if it is also the sender, reply_to is the unverified author
+			text(161, "loop_key", "Mail loop key", indexed, maxBytes(36)), // the same for the emails that count toward one limit
 
 			// Fields of the calls that a phone line reports.
 			choice(105, "call_status", "Call status"),

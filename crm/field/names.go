@@ -233,6 +233,7 @@ const (
 	Locale               = "locale"
 	Location             = "location"
 	Logo                 = "logo"
+	LoopKey              = "loop_key"
 	Lost                 = "lost"
 	LostReason           = "lost_reason"
 	Mailbox              = "mailbox"
