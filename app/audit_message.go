@@ -213,17 +213,18 @@ func (s *auditState) addPastLinks(rd *store.Reader, e *crm.Entity, draft *crm.Re
 func (a *App) sendAction(rd *store.Reader, sender string, e *crm.Entity, message *crm.Record, to []string) (string, error) {
 	unknown, unproven := slices.Clone(to), slices.Clone(to)
 	recognize := func(r *crm.Record) {
-		entity := rd.Schema().EntityByID(r.Entity)
-		isNew := func(name string) bool {
-			if !entity.Row(r).Has(name) {
-				return false
-			}
-			s := entity.Row(r).Cell(name).Stamp
+		row := rd.Row(r)
+		isNew := func(s crm.Stamp) bool {
 			return strings.EqualFold(s.Actor, sender) && a.Now().Sub(s.HLC.Time()) < newAddressAge
 		}
-		for _, name := range []string{field.Email, field.Fax} {
-			matches := func(address string) bool { return strings.EqualFold(address, entity.Row(r).Text(name)) }
-			if unknown = slices.DeleteFunc(unknown, matches); !isNew(name) && !isNew(field.Account) {
+		hasNewAccount := row.Has(field.Account) && isNew(row.Cell(field.Account).Stamp)
+		for _, address := range to {
+			entered, ok := row.EmailStamp(address)
+			if row.Has(field.Fax) && strings.EqualFold(address, row.Text(field.Fax)) {
+				entered, ok = row.Cell(field.Fax).Stamp, true
+			}
+			matches := func(other string) bool { return ok && other == address }
+			if unknown = slices.DeleteFunc(unknown, matches); !isNew(entered) && !hasNewAccount {
 				unproven = slices.DeleteFunc(unproven, matches)
 			}
 		}
@@ -237,14 +238,12 @@ func (a *App) sendAction(rd *store.Reader, sender string, e *crm.Entity, message
 	}
 	account := e.Row(message).Value(field.Account)
 	for _, people := range []*crm.Entity{rd.Schema().Entity("user"), rd.Schema().Entity("contact")} {
-		if people == nil || !slices.ContainsFunc(people.Indexes, func(x crm.Index) bool { return slices.Equal(x.Fields, []string{field.Email}) }) {
-			continue
-		}
 		for _, address := range slices.Clone(unproven) {
-			for r, err := range rd.Having(people, people.Field(field.Email), crm.EmailValue(address)) {
-				if err != nil {
-					return "", err
-				}
+			found, err := crm.WithEmail(rd, people, address)
+			if err != nil {
+				return "", err
+			}
+			for _, r := range found {
 				if r.Entity == catalog.User || !account.IsNull() && people.Row(r).Value(field.Account).Equal(account) {
 					recognize(r)
 				}

@@ -19,3 +19,10 @@ func (ch Channels) FormEmbed(ctx context.Context, name string) (api.FormEmbed, e
 func (ch Channels) Refusals(ctx context.Context) ([]api.ChannelRefusal, error) {
 	return getItems[api.ChannelRefusal](ctx, ch.c, request{method: "GET", path: path("channel-refusals")})
 }
+
+// Candidates returns the contacts, accounts or leads that have the address or number from which an activity or a case
+// came, if it is not linked to one yet. To choose one, patch the record's link.
+func (ch Channels) Candidates(ctx context.Context, entity, id string) ([]api.SearchHit, error) {
+	query := map[string][]string{"entity": {entity}, "record": {id}}
+	return getItems[api.SearchHit](ctx, ch.c, request{method: "GET", path: path("sender-candidates"), query: query})
+}

@@ -110,7 +110,7 @@ type Field struct {
 	Options   []Option    `json:"options,omitempty"`   // for a Choice or Choices: the allowed values; empty allows any text
 	Moves     [][2]string `json:"moves,omitempty"`     // for the Transition policy: the allowed (from, to) pairs; empty allows all
 	Aliases   []string    `json:"aliases,omitempty"`   // other column headers that an import recognizes
-	Format    string      `json:"format,omitempty"`    // format of an encrypted field, validated before encryption: FormatIBAN
+	Format    string      `json:"format,omitempty"`    // FormatIBAN for an encrypted field; FormatEmail or FormatPhone for a set
 	Retired   bool        `json:"retired,omitempty"`   // hidden from users; existing values are kept
 
 	// Lookup is for a Text that names a record by its key: LookupSite, LookupTerritory or LookupTemplate. Nodes

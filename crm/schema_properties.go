@@ -108,6 +108,9 @@ type FieldProperties struct {
 	// a survivor that links to another one.
 	TiedTo string
 
+	// KeptIn names a set with the field's kind as its format. A merge adds the value that it would discard to that set.
+	KeptIn string
+
 	// FollowsSource lets a migration skip the transitions from a value that a migration set.
 	FollowsSource bool
 }

@@ -111,7 +111,8 @@ func (f *Field) parseText(s string) (Value, error) {
 		}
 		return ChoiceValue(f.canonicalOption(s)), nil
 	case Choices:
-		return f.parseSet(strings.FieldsFunc(s, func(r rune) bool { return r == ';' || r == '|' })), nil
+		isSeparator := func(r rune) bool { return r == ';' || r == '|' || r == ',' && f.Format == FormatEmail }
+		return f.parseSet(strings.FieldsFunc(s, isSeparator)), nil
 	case Link:
 		id, err := ParseRecordID(s)
 		if err != nil {
@@ -139,7 +140,7 @@ func (f *Field) parseSet(elems []string) Value {
 	out := make([]string, 0, len(elems))
 	for _, e := range elems {
 		if e = strings.TrimSpace(e); e != "" {
-			out = append(out, f.canonicalOption(e))
+			out = append(out, f.Element(e))
 		}
 	}
 	return ChoicesValue(out...)
@@ -380,7 +381,7 @@ func (f *Field) checkFormat(v Value) error {
 			return &Error{Code: CodeTooLarge, Item: f.Name, Message: "a set holds at most 256 elements"}
 		}
 		for _, e := range v.set {
-			if err := f.CheckOption(e); err != nil {
+			if err := f.checkElement(e); err != nil {
 				return err
 			}
 		}
@@ -407,6 +408,13 @@ func (f *Field) checkFormat(v Value) error {
 		}
 	}
 	return nil
+}
+
+func (f *Field) checkElement(s string) error {
+	if kind := f.ElementKind(); kind != f.Kind {
+		return (&Field{Name: f.Name, Kind: kind}).Check(Value{kind: kind, str: s})
+	}
+	return f.CheckOption(s)
 }
 
 func (f *Field) CheckOption(s string) error {

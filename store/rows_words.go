@@ -18,7 +18,9 @@ func (m *rowMaker) wordRows(out []row, e *crm.Entity, r *crm.Record) []row {
 	addFields := func(title bool, value []byte) {
 		for _, f := range e.Fields {
 			if f.Search && slices.Contains(e.Title, f.Name) == title {
-				w.addValue(r.Value(f.ID), value)
+				for v := range f.Elements(r.Value(f.ID)) {
+					w.addValue(v, value)
+				}
 			}
 		}
 	}
@@ -44,9 +46,6 @@ const maxWordHeads = 256
 // addValue adds the entries that fulltext.WordsOf returns for v. It splits ASCII text, the common case, without
 // allocating.
 func (s *wordSet) addValue(v crm.Value, value []byte) {
-	if v.IsNull() {
-		return
-	}
 	text := v.String()
 	if v.Kind() == crm.Phone || !fulltext.IsASCII(text) {
 		s.addAll(fulltext.WordsOf(v), value)

@@ -117,13 +117,18 @@ func (s *selection) findSuppressed() error {
 		if err != nil {
 			return err
 		}
+		if r.Territory != s.territory {
+			continue
+		}
+		addresses := s.schema.Row(r).Emails()
 		for _, c := range r.Cells {
-			if r.Territory != s.territory || c.Value.Kind() != crm.Email {
-				continue
+			if c.Value.Kind() == crm.Email {
+				addresses = append(addresses, c.Value.Str())
 			}
-			address := crm.FoldCase(c.Value.Str())
-			if _, ok := s.suppressed[address]; ok {
-				s.suppressed[address] = true
+		}
+		for _, address := range addresses {
+			if _, ok := s.suppressed[crm.FoldCase(address)]; ok {
+				s.suppressed[crm.FoldCase(address)] = true
 			}
 		}
 	}

@@ -73,30 +73,14 @@ func Links(rd *store.Reader, r *crm.Record) (Values, error) {
 	return links, nil
 }
 
-// FindPerson returns the contact with an email address, or else the lead, or nil. Of several, it returns the one that
-// was changed last.
-func FindPerson(rd *store.Reader, address string) (*crm.Record, error) {
-	if contact, err := FindByEmail(rd, catalog.Contact, address); contact != nil || err != nil {
-		return contact, err
+// FindByEmail returns the user or suppression with an email address, or nil. It ignores case. For customers, whose
+// addresses are not unique, use [FindParties].
+func FindByEmail(rd *store.Reader, entity crm.EntityID, address string) (*crm.Record, error) {
+	found, err := WithAddress(rd, entity, address)
+	if len(found) == 0 {
+		return nil, err
 	}
-	return FindByEmail(rd, catalog.Lead, address)
-}
-
-// FindByEmail is like FindPerson for one entity, whose field "email" must be indexed. It ignores case.
-func FindByEmail(rd *store.Reader, entity crm.EntityID, address string) (found *crm.Record, err error) {
-	e := rd.Schema().EntityByID(entity)
-	if e == nil || e.Field(field.Email) == nil || address == "" {
-		return nil, nil
-	}
-	for r, err := range rd.Having(e, e.Field(field.Email), crm.EmailValue(address)) {
-		if err != nil {
-			return nil, err
-		}
-		if found == nil || r.Stamp.HLC > found.Stamp.HLC {
-			found = r
-		}
-	}
-	return found, nil
+	return found[0], nil
 }
 
 // Suppressed reports whether an address is on the suppression list. rd must be a master's unscoped Reader.

@@ -100,13 +100,11 @@ func currentPerson(rd *store.Reader, ref crm.RecordRef) (*crm.Record, error) {
 // peopleAt returns the contacts and leads with an address.
 func peopleAt(rd *store.Reader, address string) (out []*crm.Record, err error) {
 	for _, entity := range []crm.EntityID{catalog.Contact, catalog.Lead} {
-		e := rd.Schema().EntityByID(entity)
-		for r, err := range rd.Having(e, e.Field(field.Email), crm.EmailValue(address)) {
-			if err != nil {
-				return nil, err
-			}
-			out = append(out, r)
+		found, err := WithAddress(rd, entity, address)
+		if err != nil {
+			return nil, err
 		}
+		out = append(out, found...)
 	}
 	return out, nil
 }

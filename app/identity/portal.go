@@ -121,18 +121,20 @@ func (p *Portal) customerByID(ctx context.Context, id crm.RecordID) (c Customer,
 	return c, err
 }
 
-// customersByEmail returns up to maxCustomersPerEmail customers with that email address.
+// customersByEmail returns up to maxCustomersPerEmail customers with that address, as their primary one or as another.
+// Links go only to the primary one, because a former address may now belong to someone else.
 func (p *Portal) customersByEmail(ctx context.Context, email string) (out []Customer, err error) {
 	err = p.read(ctx, func(rd *store.Reader, e *crm.Entity) error {
-		for r, err := range rd.Having(e, e.Field(field.Email), crm.EmailValue(email)) {
-			if err != nil {
-				return err
-			}
+		contacts, err := crm.WithEmail(rd, e, email)
+		if err != nil {
+			return err
+		}
+		for _, r := range contacts {
 			c, err := customerOf(rd, e, r)
 			if err != nil {
 				return err
 			}
-			if !c.ID.IsZero() && crm.FoldCase(c.Email) == crm.FoldCase(email) {
+			if !c.ID.IsZero() {
 				out = append(out, c)
 			}
 			if len(out) == maxCustomersPerEmail {
@@ -269,7 +271,7 @@ func (p *Portal) SignIn(ctx context.Context, client Client, email, password stri
 		if err != nil {
 			return result, err
 		}
-		if k.Password != "" && k.Email == c.Email && !k.PasswordSetAt.Before(key.PasswordSetAt) {
+		if k.Password != "" && k.Email == c.Email && crm.FoldCase(c.Email) == account && !k.PasswordSetAt.Before(key.PasswordSetAt) {
 			result.Customer, key = c, k
 		}
 	}

@@ -48,10 +48,8 @@ func ActivityValues(rd *store.Reader, in api.NewEmail, about *crm.Record, id crm
 	if channel.IsEmail(rd, about) {
 		joinThread(v, rd.Row(about))
 	}
-	person, err := channel.FindPerson(rd, channel.SplitAddresses(v[field.Recipients])[0])
-	switch {
-	case person == nil || !v[field.Contact].IsNull() || !v[field.Lead].IsNull():
-	case v[field.Account].IsNull() || v[field.Account].Link() == person.Root:
+	parties, err := channel.FindParties(rd, channel.SplitAddresses(v[field.Recipients])[0])
+	if person := parties.Only(v[field.Account]); person != nil && v[field.Contact].IsNull() && v[field.Lead].IsNull() {
 		v[rd.Schema().EntityByID(person.Entity).Name] = crm.LinkValue(person.ID)
 	}
 	return v, err

@@ -6,6 +6,14 @@ type PortalInfo struct {
 	Logo    string `json:"logo,omitempty"` // a PNG or JPEG image as a data URL
 	Color   string `json:"color,omitempty"`
 	Mail    bool   `json:"mail"` // sign-in links can be requested by email
+
+	Help []HelpLink `json:"help,omitempty" doc:"Where a visitor who cannot sign in can open a case"`
+}
+
+// A HelpLink leads to a web form or a support mailbox.
+type HelpLink struct {
+	Title string `json:"title"`
+	URL   string `json:"url" doc:"A path at this node, or a mailto: URL"`
 }
 
 // A PortalCustomer is the signed-in customer.

@@ -65,7 +65,7 @@ func TestImportCards(t *testing.T) {
 	if r.code != cli.ExitOK || !strings.Contains(r.stderr, "skipped cards of people: 3 (import them with: tradepost import contact "+name+")") {
 		t.Errorf("accounts: exit %d\n%s", r.code, r.stderr)
 	}
-	got := runImport(t, d, cli.ExitFailed, "contact", name, "--map", "more emails=description")
+	got := runImport(t, d, cli.ExitFailed, "contact", name, "--map", "nickname=description")
 	wantCounts, wantHint := api.JobCounts{Created: 3, Partial: 2}, "--create-links account"
 	if got.JobCounts != wantCounts || !strings.Contains(got.Failures[1].Error, wantHint) || got.Failures[0].Line != 21 {
 		t.Errorf("without --create-links: %+v", got)

@@ -104,6 +104,9 @@ func (s *Scope) mayPlace(e *crm.Entity, r *crm.Record) (bool, error) {
 	if f == nil || r.Value(f.ID).IsNull() {
 		return true, nil // the node chose the territory
 	}
+	if ok, err := s.ownsCaseOf(rowOf(r)); ok || err != nil {
+		return ok, err
+	}
 	parent, err := s.view.Record(s.view.Schema().Entity(f.Target).ID, r.Value(f.ID).Link())
 	if parent == nil || err != nil {
 		return err == nil, err // the op that creates the parent gets its own check

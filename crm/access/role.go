@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/catalog"
 	"github.com/tradepost-crm/tradepost/crm/field"
 )
 
@@ -144,6 +145,12 @@ func (p permission) allowsEverything() bool {
 func (p permission) denies(a Action, e *crm.Entity, f *crm.Field) bool {
 	if e.Name == "activity" && f.Name == field.HTML && e.Field(field.Body) != nil && p.denies(a, e, e.Field(field.Body)) {
 		return true // it holds the same text
+	}
+	isDeniedSource := func(source *crm.Field) bool {
+		return source.Kind != f.Kind && catalog.Builtins().Field(e, source).KeptIn == f.Name && p.denies(a, e, source)
+	}
+	if f.Kind == crm.Choices && slices.ContainsFunc(e.Fields, isDeniedSource) {
+		return true // a merge copies that field into it
 	}
 	if f.Internal { // a node sets it in the name of any user
 		return a != Create && a != Edit

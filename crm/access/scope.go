@@ -229,6 +229,9 @@ func (s *Scope) VisibilityDependsOn(e, changedEntityID crm.EntityID) bool {
 		return true
 	}
 	def := schema.EntityByID(e)
+	if def.Name == "activity" && changedEntity.Name == "case" { // see ownsCaseOf
+		return true
+	}
 	for range maxAncestors {
 		f := def.Field(def.Parent)
 		if f == nil {
@@ -281,6 +284,11 @@ func (s *Scope) may(a Action, r Row) (bool, error) {
 	ok, err := s.levelCovers(l, r)
 	if ok || err != nil || l == None {
 		return ok, err
+	}
+	if l == Territory && (a == Read || a == Create) {
+		if ok, err := s.ownsCaseOf(r); ok || err != nil {
+			return ok, err
+		}
 	}
 	switch {
 	case a == Edit:

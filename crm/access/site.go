@@ -21,6 +21,7 @@ var siteReferences = []struct{ entity, noun, remedy string }{
 	{"allocation", "allocation", "`tradepost record delete allocation ID`"},
 	{"credit_limit", "credit limit", "`tradepost record delete credit_limit ID`"},
 	{"letterhead", "letterhead", "`tradepost record delete letterhead ID`"},
+	{"queue", "queue", "`tradepost record update queue ID site=OTHER`"},
 }
 
 // checkSiteRemoval refuses to delete a site that is still in use. Records refer to a site by name,

@@ -42,7 +42,7 @@ func activity() *crm.Entity {
 			text(33, "recipients", "To", maxBytes(4000), alias("To address", "Recipient")),
 			text(34, "copies", "Cc", maxBytes(4000), alias("Cc address")),
 			text(35, "message_id", "Message ID", indexed, maxBytes(255), alias("MessageIdentifier")),
-			phone(36, "number", "Phone number", alias("Called number", "Fax number")),
+			phone(36, "number", "Phone number", indexed, alias("Called number", "Fax number")),
 			choice(37, "result", "Outcome", options("reached", "no_answer", "busy", "left_message", "failed"),
 				alias("CallDisposition", "Call result", "Call outcome")),
 			text(38, "location", "Location", maxBytes(1000), alias("Place", "Meeting location", "Venue")),

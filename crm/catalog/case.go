@@ -36,6 +36,7 @@ func supportCase() *crm.Entity {
 			instant(38, "resolve_by", "Resolution due", indexed, derived),
 			instant(39, "paused_at", "Paused since", derived),
 			integer(40, "paused_minutes", "Time paused (business minutes)", derived),
+			link(165, "lead", "Lead", "lead", alias("LeadId", "Lead.Name")),
 		}}
 }
 

@@ -21,12 +21,13 @@ func contact() *crm.Entity {
 			text(23, "suffix", "Suffix", maxBytes(40), alias("Name suffix", "honorificSuffix")),
 			text(24, "title", "Title", searchable, maxBytes(120), alias("Job title", "Position", "ContactTitle")),
 			text(25, "department", "Department", maxBytes(120), alias("Dept")),
-			email(26, "email", "Email", searchable, indexed, alias("Email address", "emails", "email_work", "Work email", "Courriel", "Correo", "البريد")),
-			phone(27, "phone", "Phone", searchable, indexed,
+			email(26, "email", "Email", keptInMerge, searchable, indexed,
+				alias("Email address", "emails", "email_work", "Work email", "Courriel", "Correo", "البريد")),
+			phone(27, "phone", "Phone", keptInMerge, searchable, indexed,
 				alias("Phone number", "Telephone", "Work phone", "phone_work", "Business phone", "phones",
 					"Telefon", "Teléfono", "Telefone", "الهاتف")),
-			phone(28, "mobile_phone", "Mobile", searchable, alias("Mobile phone number", "Mobile number", "Cell", "Cell phone", "Handy")),
-			phone(29, "home_phone", "Home phone", searchable, alias("phone_home", "Private phone")),
+			phone(28, "mobile_phone", "Mobile", keptInMerge, searchable, alias("Mobile phone number", "Mobile number", "Cell", "Cell phone", "Handy")),
+			phone(29, "home_phone", "Home phone", keptInMerge, searchable, alias("phone_home", "Private phone")),
 			phone(30, "fax", "Fax", alias("Fax number")),
 			date(31, "birthdate", "Birthdate", alias("Birthday", "Date of birth", "BDAY", "DOB")),
 			address(32, "mailing_address", "Mailing address", alias("Mailing", "Address", "Postal address", "Work", "Primary address")),
@@ -44,5 +45,7 @@ func contact() *crm.Entity {
 				alias("National id number", "Identity number", "Personal number", "Social security number", "SSN")),
 			yesNo(73, "portal", "Portal access", alias("Portal user", "IsPortalEnabled"),
 				declare(crm.FieldProperties{TiedTo: "account"})), // access to one account must not open another
+			otherEmails(),
+			otherPhones(),
 		}}
 }

@@ -94,12 +94,29 @@ func owner(aliases ...string) *crm.Field {
 	return link(17, "owner", "Owner", "user", alias("OwnerId", "Owner.Name", "Record owner", "Assigned to", "Assigned user"), alias(aliases...))
 }
 
+// otherEmails defines the addresses by which a customer is recognized besides the primary one.
+func otherEmails() *crm.Field {
+	return choices(165, "other_emails", "Other emails", format(crm.FormatEmail), indexed, searchable,
+		alias("Other email", "Secondary email", "Additional email addresses", "Additional emails", "Alternate email",
+			"Email 2", "Email 2 address", "Email 2 value", "Email address 2"))
+}
+
+// otherPhones defines the numbers of a customer that have no field of their own.
+func otherPhones() *crm.Field {
+	return choices(166, "other_phones", "Other phones", format(crm.FormatPhone), searchable, alias("Additional phones"))
+}
+
+// keptInMerge makes a merge add a discarded address or number to otherEmails or otherPhones.
+func keptInMerge(f *crm.Field) {
+	f.Declare(crm.FieldProperties{KeptIn: map[crm.Kind]string{crm.Email: "other_emails", crm.Phone: "other_phones"}[f.Kind]})
+}
+
 // encrypted defines a field that is stored encrypted. See package fieldcrypt.
 func encrypted(id crm.FieldID, name, label string, opts ...fieldOption) *crm.Field {
 	return field(id, name, label, crm.Encrypted, opts)
 }
 
-func iban(f *crm.Field) { f.Format = crm.FormatIBAN }
+func format(name string) fieldOption { return func(f *crm.Field) { f.Format = name } }
 
 func required(f *crm.Field)   { f.Required = true }
 func unique(f *crm.Field)     { f.Unique = true }

@@ -20,7 +20,7 @@ var builtinLayouts = map[crm.EntityID]builtinLayout{
 		card:   "industry phone owner",
 		header: "phone website industry owner",
 		create: "name phone email website industry",
-		page: `Contact details: name phone email website fax
+		page: `Contact details: name phone email website fax other_emails other_phones
 			Company: legal_name account_number type industry rating number_of_employees annual_revenue parent owner territory tags description
 			Terms: currency payment_terms credit_limit price_book service_level vat_number tax_exemption tax_id bank_account
 			` + addressesSection},
@@ -29,7 +29,7 @@ var builtinLayouts = map[crm.EntityID]builtinLayout{
 		card:   "account title email phone",
 		header: "account title email phone",
 		create: "first_name last_name account title email phone",
-		page: `Contact details: first_name last_name email phone mobile_phone home_phone fax mailing_address
+		page: `Contact details: first_name last_name email phone mobile_phone home_phone fax other_emails other_phones mailing_address
 			Work: account title department reports_to owner description
 			Preferences: locale do_not_call has_opted_out_of_email portal`},
 	Lead: {
@@ -37,7 +37,7 @@ var builtinLayouts = map[crm.EntityID]builtinLayout{
 		card:   "email phone rating owner",
 		header: "email phone lead_source owner",
 		create: "first_name last_name company email phone lead_source",
-		page: `Contact details: first_name last_name title email phone mobile_phone fax address locale
+		page: `Contact details: first_name last_name title email phone mobile_phone fax other_emails other_phones address locale
 			Company: company website industry number_of_employees annual_revenue
 			Qualification: status rating lead_source campaign owner territory tags description`},
 	Opportunity: {
@@ -63,7 +63,7 @@ var builtinLayouts = map[crm.EntityID]builtinLayout{
 		header: "account contact priority resolve_by owner",
 		create: "subject account contact priority description",
 		page: `Case: number subject description status priority type origin reason resolution owner queue
-			Related to: account contact order product article parent_case
+			Related to: account contact lead order product article parent_case
 			Service level: respond_by responded_at resolve_by closed_at escalated paused_at paused_minutes`},
 	Campaign: {
 		list:   "name status send_at cost owner",

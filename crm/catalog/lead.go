@@ -20,9 +20,9 @@ func lead() *crm.Entity {
 			text(20, "last_name", "Last name", searchable, maxBytes(120), alias("Surname", "Family name", "Name")),
 			text(21, "company", "Company", indexed, searchable, maxBytes(255), alias("Company name", "AccountName", "Organization", "Organisation")),
 			text(22, "title", "Title", maxBytes(120), alias("Job title", "Position")),
-			email(23, "email", "Email", indexed, searchable, alias("Email address")),
-			phone(24, "phone", "Phone", searchable, alias("Phone number", "Telephone")),
-			phone(25, "mobile_phone", "Mobile phone", searchable, alias("Mobile", "Mobile phone number")),
+			email(23, "email", "Email", keptInMerge, indexed, searchable, alias("Email address")),
+			phone(24, "phone", "Phone", keptInMerge, searchable, alias("Phone number", "Telephone")),
+			phone(25, "mobile_phone", "Mobile phone", keptInMerge, searchable, alias("Mobile", "Mobile phone number")),
 			phone(26, "fax", "Fax", alias("Fax number")),
 			webAddress(27, "website", "Website", alias("Website URL", "Web")),
 			address(28, "address", "Address", alias("Mailing address", "Mailing")),
@@ -45,6 +45,8 @@ func lead() *crm.Entity {
 			consentSummary(44),
 			text(90, "locale", "Language", maxBytes(35), alias("Preferred language", "Lang")),
 			sourceCampaign(),
+			otherEmails(),
+			otherPhones(),
 		}}
 }
 

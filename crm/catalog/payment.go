@@ -21,7 +21,7 @@ func payment() *crm.Entity {
 			choice(22, "method", "Method", indexed, options("cash", "card", "transfer", "direct_debit", "cheque", "other"), alias("Payment method", "Paid by")),
 			text(23, "reference", "Reference", searchable, maxBytes(255), alias("Bank reference", "Remittance information", "Check number", "Cheque number")),
 			text(24, "description", "Description", alias("Notes", "Comments", "Remarks")),
-			encrypted(25, "bank_account", "Bank account", indexed, maxBytes(42), iban, alias("IBAN", "Payer account")),
+			encrypted(25, "bank_account", "Bank account", indexed, maxBytes(42), format(crm.FormatIBAN), alias("IBAN", "Payer account")),
 			encrypted(26, "card_tail", "Last 4 digits", maxBytes(4), alias("Last four")),
 			link(73, "account", "Account", "account", alias("AccountId", "AccountName",
 				"Customer", "CustomerID", "customerNumber", "Customer name", "Company", "Company name")),

@@ -44,6 +44,7 @@ func queue() *crm.Entity {
 			text(18, "name", "Name", required, unique, ignoreCase, searchable, maxBytes(120), alias("Queue name", "Team", "Group")),
 			text(19, "description", "Description", alias("Notes")),
 			email(20, "email", "Email", alias("Email address", "Queue email")),
+			text(165, "site", "Site", lookup(crm.LookupSite), indexed, maxBytes(120)), // receives the cases of unknown senders
 		}}
 }
 

@@ -26,5 +26,6 @@ func webForm() *crm.Entity {
 			webAddress(31, "redirect", "Redirect URL"),
 			text(32, "locale", "Language", maxBytes(35)), // empty: the visitor's
 			integer(33, "hourly_limit", "Submissions per hour", required, defaultValue("200")),
+			yesNo(165, "portal", "Offer in the customer portal", defaultValue("true")), // only for cases
 		}}
 }

@@ -156,6 +156,9 @@ func (d *decider) resolveConcurrent(i int, e *crm.Entity, r *crm.Record, f *crm.
 		kept, lost, keptValue, lostValue = lost, kept, lostValue, keptValue
 		d.put(r, f.ID, v)
 	}
+	if d.redirectMerge != nil { // the merge would have kept both values if it had come later
+		d.merges.keep(e, r, setEntry{d.merges.keepingSet(e, f), lostValue, lost})
+	}
 	n := d.newFieldReview("conflict", i, e, r, f, op)
 	message := fmt.Sprintf("Two people changed the %s field of %s without seeing each other's edit; the %s was kept",
 		f.Label, e.TitleOf(r), winner)
@@ -211,7 +214,7 @@ func (d *decider) assignSet(r *crm.Record, f *crm.Field, op *crm.Op, v crm.Value
 	for i, e := range elems {
 		listed := slices.Contains(v.Set(), e)
 		removes := op.Kind == crm.OpSetRemove && listed || op.Kind == crm.OpPatch && !listed
-		if !removes || !d.authorSaw(stamps[i], op) {
+		if !removes || !d.authorSaw(stamps[i], op) || d.merges.wasKeptByMerge(f, e, stamps[i]) {
 			out[e] = stamps[i]
 		}
 	}

@@ -38,6 +38,7 @@ func (mg *merger) mergeRecords(e *crm.Entity, source *crm.Record, survivorID crm
 			return err
 		}
 	}
+	mg.keepDiscarded(e, source, survivor)
 	mg.mergeOptOuts(e, source, survivor)
 	mg.savePriorCells(merge, before, survivor)
 	if err := mg.relocate(e, before, survivor); err != nil {

@@ -75,11 +75,7 @@ func (d *decider) defaultTerritory(r *crm.Record) (crm.TerritoryID, error) {
 	if name == "" || strings.EqualFold(name, d.env.Site) || err != nil {
 		return d.env.Home, err
 	}
-	site, err := crm.SiteByName(d, name)
-	if site == nil || err != nil {
-		return d.env.Home, err
-	}
-	t, ok, err := d.TerritoryByCode(cmp.Or(site.Value(crm.SiteHome).Str(), cmp.Or(site.Value(crm.SiteTerritories).Set()...)))
+	t, ok, err := crm.HomeOfSite(d, name)
 	if !ok {
 		return d.env.Home, err
 	}

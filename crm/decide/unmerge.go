@@ -127,6 +127,9 @@ func (mg *merger) revertSurvivor(e *crm.Entity, merge, survivor *crm.Record) err
 			survivor.SetCell(prior)
 		}
 	}
+	if err := mg.unmergeKept(e, merge, before, survivor); err != nil {
+		return err
+	}
 	return mg.relocate(e, before, survivor)
 }
 

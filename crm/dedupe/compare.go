@@ -52,11 +52,15 @@ func featuresOf(e *crm.Entity, r *crm.Record) features {
 		v := r.Value(f.ID)
 		switch {
 		case v.IsNull():
-		case v.Kind() == crm.Email:
-			add(&x.emails, NormalizeEmail(v.Str()))
-		case v.Kind() == crm.Phone && f.Name != field.Fax:
-			if PhoneSuffix(v.Str()) != "" {
-				add(&x.phones, v.Str())
+		case f.ElementKind() == crm.Email:
+			for address := range f.Elements(v) {
+				add(&x.emails, NormalizeEmail(address.Str()))
+			}
+		case f.ElementKind() == crm.Phone && f.Name != field.Fax:
+			for number := range f.Elements(v) {
+				if PhoneSuffix(number.Str()) != "" {
+					add(&x.phones, number.Str())
+				}
 			}
 		case v.Kind() == crm.Address:
 			add(&x.addresses, NormalizeAddress(v.Address()))

@@ -59,18 +59,20 @@ func find(index Index, r *crm.Record, eligible func(*crm.Record) bool, extra ...
 		s.compare(other)
 	}
 	for _, f := range e.Fields {
-		if !isLookupField(e, f) || r.Value(f.ID).IsNull() {
+		if !isLookupField(e, f) {
 			continue
 		}
-		n := 0
-		for other, err := range index.Having(e, f, r.Value(f.ID)) {
-			if err != nil {
+		values := []crm.Value{r.Value(f.ID)}
+		if f.Name == field.Email || f.Name == field.OtherEmails { // either can have an address of the other
+			values = values[:0]
+			for _, address := range e.Row(r).Emails() {
+				values = append(values, f.Holding(crm.EmailValue(address)))
+			}
+		}
+		for _, v := range values {
+			if err := s.compareHaving(index, f, v); err != nil {
 				return nil, err
 			}
-			if n++; n > maxRecordsPerValue {
-				break
-			}
-			s.compare(other)
 		}
 	}
 	slices.SortFunc(s.found, func(a, b Candidate) int {
@@ -86,6 +88,20 @@ type search struct {
 	eligible       func(*crm.Record) bool
 	recordFeatures *features // computed lazily
 	found          []Candidate
+}
+
+func (s *search) compareHaving(index Index, f *crm.Field, v crm.Value) error {
+	if v.IsNull() {
+		return nil
+	}
+	n := 0
+	for other, err := range index.Having(s.entity, f, v) {
+		if n++; err != nil || n > maxRecordsPerValue {
+			return err
+		}
+		s.compare(other)
+	}
+	return nil
 }
 
 func (s *search) compare(other *crm.Record) {
@@ -106,7 +122,7 @@ func isLookupField(e *crm.Entity, f *crm.Field) bool {
 	if !f.Indexed && !f.Unique || f.Kind == crm.Encrypted {
 		return false
 	}
-	isContactDetail := f.Kind == crm.Email || f.Kind == crm.Phone && f.Name != field.Fax
+	isContactDetail := f.ElementKind() == crm.Email || f.Kind == crm.Phone && f.Name != field.Fax
 	isTitle := len(e.Title) == 1 && e.Title[0] == f.Name
 	return isContactDetail || slices.Contains(registrationNumberFields, f.Name) || isTitle
 }

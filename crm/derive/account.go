@@ -33,13 +33,9 @@ func assignAccounts(d *decide.Draft) error {
 		switch {
 		case now.Deleted:
 		case e.inheritsAccount():
-			if err = e.assignAccount(d, was, now); err == nil && was != nil {
-				err = e.moveDependents(d, was)
-			}
-		case e.isFile():
-			err = e.placeFile(d, now)
-		case was != nil && was.Root != now.Root:
-			err = e.moveDependents(d, was)
+			err = e.assignAccount(d, was, now)
+		case e.name() == "contact" && was != nil && was.Root.IsZero() && !now.Root.IsZero():
+			err = e.moveContactRecords(d, was)
 		case e.name() == "lead" && !e.Row(now).Link(field.ConvertedAccount).IsZero() &&
 			(was == nil || e.Row(was).Link(field.ConvertedAccount).IsZero()):
 			err = e.moveLeadRecordsToAccount(d, now)
@@ -51,26 +47,15 @@ func assignAccounts(d *decide.Draft) error {
 	return nil
 }
 
-// moveDependents lets the files of a record follow it to another root or territory. So do the records of a contact that
-// had no account, and the activities of a case that name no person, such as the email of an unknown sender.
-func (e entity) moveDependents(d *decide.Draft, was *crm.Record) error {
-	r, err := d.Record(was.Entity, was.ID)
-	if r == nil || err != nil || r.Root == was.Root && (r.Territory == was.Territory || !r.Root.IsZero()) {
-		return err
-	}
-	var followers []string
-	switch {
-	case e.name() == "case":
-		followers = []string{"activity"}
-	case e.name() == "contact" && was.Root.IsZero():
-		followers = []string{"case", "activity", "feedback", "held_email"}
-	}
-	for _, name := range followers {
-		if err := e.entityNamed(d, name).follow(d, e, was, r); err != nil {
-			return err
+// moveContactRecords lets the records of a contact that had no account follow it to another root or territory.
+func (e entity) moveContactRecords(d *decide.Draft, was *crm.Record) error {
+	contact, err := d.Record(was.Entity, was.ID)
+	for _, name := range []string{"case", "activity", "feedback", "held_email"} {
+		if err == nil {
+			err = e.entityNamed(d, name).follow(d, e, was, contact)
 		}
 	}
-	return e.moveFiles(d, r)
+	return err
 }
 
 // follow moves the records of e that link to a moved record and had the same root, up to [crm.MaxMovedRecords]. Any
@@ -88,17 +73,13 @@ func (e entity) follow(d *decide.Draft, related entity, was, moved *crm.Record) 
 		if err != nil {
 			return err
 		}
-		if r == nil || r.Deleted || r.Root != was.Root || e.Row(r).Link(related.name()) != moved.ID || !d.Writable(r) ||
-			related.name() != "contact" && !e.Row(r).Link(field.Contact).IsZero() {
+		if r == nil || r.Deleted || r.Root != was.Root || e.Row(r).Link(related.name()) != moved.ID || !d.Writable(r) {
 			continue
 		}
 		if r.Root.IsZero() && moved.Root.IsZero() {
 			_, err = d.MoveToRootOf(r, moved)
 		} else {
 			_, err = e.inheritAccount(d, r, related, moved)
-		}
-		if err == nil {
-			err = e.moveDependents(d, before)
 		}
 		if err != nil {
 			return err
@@ -112,6 +93,9 @@ func (e entity) follow(d *decide.Draft, related entity, was, moved *crm.Record) 
 func (e entity) assignAccount(d *decide.Draft, was, r *crm.Record) error {
 	if !e.parent(r).IsZero() && !e.inheritedAccountIsStale(was, r) {
 		return nil
+	}
+	if c, err := e.caseOf(d, r); c != nil || err != nil {
+		return err // see placeConversations
 	}
 	var first *crm.Record
 	for _, name := range relatedLinks {
@@ -130,6 +114,11 @@ func (e entity) assignAccount(d *decide.Draft, was, r *crm.Record) error {
 			return err
 		}
 		first = cmp.Or(first, other)
+	}
+	if lead := e.Row(was).Link(field.Lead); !lead.IsZero() && r.Root == lead && !e.Row(r).Has(field.Lead) {
+		if _, err := d.MoveToRootOf(r, &crm.Record{Territory: r.Territory}); err != nil { // it no longer follows that lead
+			return err
+		}
 	}
 	if first == nil || !first.Root.IsZero() || !r.Root.IsZero() {
 		return nil
@@ -154,10 +143,14 @@ func (e entity) inheritAccount(d *decide.Draft, r *crm.Record, related entity, o
 	}
 	id := related.Row(other).Link(name)
 	if id.IsZero() {
-		if related.name() == "lead" {
-			return d.MoveToRootOf(r, other)
+		if related.name() != "lead" {
+			return false, nil
 		}
-		return false, nil
+		moved, err := d.MoveToRootOf(r, other)
+		if moved && !e.parent(r).IsZero() {
+			d.Set(r, e.Field(e.Parent).ID, crm.Value{})
+		}
+		return moved, err
 	}
 	account, err := d.Record(e.entityNamed(d, "account").ID, id)
 	if account == nil || err != nil {
@@ -188,9 +181,7 @@ func (e entity) moveLeadRecordsToAccount(d *decide.Draft, lead *crm.Record) erro
 		records = append(records, r)
 	}
 	if len(records) > crm.MaxMovedRecords {
-		message := fmt.Sprintf("cannot move more than %d activities to the account; delete unneeded activities first",
-			crm.MaxMovedRecords)
-		return reject(d, e, lead, &crm.Error{Code: crm.CodeTooLarge, Message: message})
+		return rejectLongHistory(d, e, lead)
 	}
 	for _, r := range records {
 		related := entityOf(d, r)
@@ -200,9 +191,12 @@ func (e entity) moveLeadRecordsToAccount(d *decide.Draft, lead *crm.Record) erro
 		if _, err := related.inheritAccount(d, r, e, lead); err != nil {
 			return err
 		}
-		if err := related.moveFiles(d, r); err != nil {
-			return err
-		}
 	}
 	return nil
+}
+
+func rejectLongHistory(d *decide.Draft, e entity, r *crm.Record) error {
+	message := fmt.Sprintf("cannot move more than %d activities to the account; delete unneeded activities first",
+		crm.MaxMovedRecords)
+	return reject(d, e, r, &crm.Error{Code: crm.CodeTooLarge, Message: message})
 }

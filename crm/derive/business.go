@@ -62,6 +62,9 @@ var steps = []struct {
 	{alignLineTaxes, documentsAndLines},
 	{followConversions, nil},
 	{assignAccounts, nil},
+	{routeCases, []string{"case"}},
+	{placeConversations, []string{"case", "activity"}},
+	{placeFiles, nil},
 	{applyMessages, []string{"message"}},
 	{clearStaleHTML, []string{"activity"}},
 	{clearStaleDescriptions, []string{"activity"}},
@@ -153,7 +156,7 @@ var otherDerivedFields = map[string][]string{
 	"message":     {field.From},
 	"case": append([]string{field.Account, field.Contact, field.Queue, field.ClosedAt,
 		field.RespondedAt, field.Status}, slaFields...),
-	"activity": {field.Account, field.Contact, field.RepeatFrom, field.OriginalDueDate, field.HTML},
+	"activity": {field.Account, field.Contact, field.Lead, field.RepeatFrom, field.OriginalDueDate, field.HTML},
 	"feedback": {field.Account, field.Contact, field.Sentiment},
 	"file":     {field.Account},
 }

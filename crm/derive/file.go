@@ -1,6 +1,8 @@
 package derive
 
 import (
+	"slices"
+
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/decide"
 	"github.com/tradepost-crm/tradepost/crm/field"
@@ -11,6 +13,24 @@ func (e entity) isFile() bool {
 	return e.name() == "file" && e.isChildOf("account") && e.Field(field.Entity) != nil && e.Field(field.Record) != nil
 }
 
+// placeFiles places the changed files, and those of the records that have moved.
+func placeFiles(d *decide.Draft) error {
+	for was, now := range d.Changes() {
+		var err error
+		switch e := entityOf(d, now); {
+		case e.Entity == nil || e.System || now.Deleted && !now.Merged():
+		case e.isFile():
+			err = e.placeFile(d, now)
+		case was != nil && leftRoot(was, now):
+			err = e.moveFiles(d, now.Ref())
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
 // placeFile gives a file the territory and account of the record that it is attached to.
 func (e entity) placeFile(d *decide.Draft, file *crm.Record) error {
 	targetEntity := e.entityNamed(d, e.Row(file).Text(field.Entity))
@@ -19,6 +39,9 @@ func (e entity) placeFile(d *decide.Draft, file *crm.Record) error {
 		return nil
 	}
 	target, err := d.Record(targetEntity.ID, id)
+	if err == nil && (target == nil || target.Merged()) {
+		target, err = crm.Survivor(d.Record, targetEntity.ID, id)
+	}
 	if target == nil || err != nil {
 		return err
 	}
@@ -37,8 +60,9 @@ func (e entity) placeFile(d *decide.Draft, file *crm.Record) error {
 	return nil
 }
 
-// moveFiles moves a record's attachments to its new account.
-func (e entity) moveFiles(d *decide.Draft, r *crm.Record) error {
+// moveFiles places the attachments of a record, and of the records that were merged into it. survivors are the
+// records through which r was reached.
+func (e entity) moveFiles(d *decide.Draft, r crm.RecordRef, survivors ...crm.RecordID) error {
 	fileEntity := e.entityNamed(d, "file")
 	if fileEntity.Entity == nil || !fileEntity.isFile() {
 		return nil
@@ -49,6 +73,17 @@ func (e entity) moveFiles(d *decide.Draft, r *crm.Record) error {
 		}
 		if err != nil {
 			return err
+		}
+	}
+	for merge, err := range crm.MergesInto(d.Before(), r) {
+		if err != nil {
+			return err
+		}
+		id, parseErr := crm.ParseRecordID(merge.Value(crm.MergeRecord).Str())
+		if parseErr == nil && merge.Value(crm.MergeStatus).Str() == crm.StatusMerged && !slices.Contains(survivors, id) {
+			if err := e.moveFiles(d, e.Ref(id), append(survivors, r.ID)...); err != nil {
+				return err
+			}
 		}
 	}
 	return nil

@@ -4,13 +4,14 @@ import (
 	"strings"
 
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/access"
 	"github.com/tradepost-crm/tradepost/crm/decide"
 	"github.com/tradepost-crm/tradepost/crm/field"
 	"github.com/tradepost-crm/tradepost/crm/work"
 )
 
-// InboundSite reports whether a phone line or a web form made the edit, and returns the site of the line or of the
-// form's assignee. It goes by the actor, because any caller can choose an intent.
+// InboundSite reports whether a mailbox, a phone line or a web form made the edit, and returns the site of the line or
+// of the form's assignee. It goes by the actor, because any caller can choose an intent.
 func (Business) InboundSite(d *decide.Draft) (site string, inbound bool, err error) {
 	actor := d.Mutation().Actor
 	if name, isForm := strings.CutPrefix(actor, crm.FormActorPrefix); isForm {
@@ -19,7 +20,7 @@ func (Business) InboundSite(d *decide.Draft) (site string, inbound bool, err err
 	}
 	name, isCall := strings.CutPrefix(actor, crm.PhoneActorPrefix)
 	if !isCall {
-		return "", false, nil
+		return "", actor == access.MailActor, nil
 	}
 	lines := d.Schema().EntityByID(crm.EntityPhoneLine)
 	for line, err := range d.Having(lines, lines.FieldByID(crm.PhoneLineName), crm.TextValue(name)) {

@@ -3,7 +3,6 @@ package derive
 import (
 	"cmp"
 	"slices"
-	"strings"
 
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/decide"
@@ -134,7 +133,7 @@ func (e entity) addresses(person *crm.Record) []string {
 	if person == nil || person.Deleted {
 		return nil
 	}
-	return strings.Fields(e.Row(person).Text(field.Email))
+	return e.Row(person).Emails()
 }
 
 func withoutAddresses(addresses, removed []string) []string {

@@ -277,6 +277,8 @@ const (
 	Original             = "original"
 	OriginalDueDate      = "original_due_date"
 	Other                = "other"
+	OtherEmails          = "other_emails"
+	OtherPhones          = "other_phones"
 	Owner                = "owner"
 	Packages             = "packages"
 	Page                 = "page"

@@ -102,8 +102,10 @@ func lostIdentifiers(v Records, r crm.Row) (ids []mention.Identifier, err error)
 }
 
 func identifiersOf(r crm.Row) (ids []mention.Identifier) {
-	for _, c := range r.Record.Cells {
-		ids = append(ids, mention.OfValue(c.Value)...)
+	for _, f := range r.Entity.Fields {
+		for v := range f.Elements(r.Record.Value(f.ID)) {
+			ids = append(ids, mention.OfValue(v)...)
+		}
 	}
 	name := func(fieldName string) string {
 		return strings.ReplaceAll(trimmedText(r, fieldName), crm.ErasedText, "")

@@ -121,7 +121,7 @@ var nameFields = []string{field.Name, field.LegalName, field.FirstName, field.Mi
 
 // classify returns why a match in a field is not removed without asking. ok is false if it is not worth reporting.
 func classify(e *crm.Entity, f *crm.Field, m mention.Match) (reason disclosure.Reason, ok bool) {
-	isStructured := f.Kind == crm.Email || f.Kind == crm.Phone || f.Kind == crm.Address
+	isStructured := f.ElementKind() == crm.Email || f.ElementKind() == crm.Phone || f.Kind == crm.Address
 	holdsCopies := slices.Contains([]crm.EntityID{crm.EntityReview, crm.EntityMerge, crm.EntityBreakGlass, crm.EntityErasure}, e.ID)
 	switch exact := m.Doubt == "" || m.Doubt == mention.Shared; {
 	case isParty(e) && (isStructured || f.Kind == crm.URL || slices.Contains(nameFields, f.Name)):

@@ -34,9 +34,10 @@ func Find(r Records, text string) ([]*crm.Record, error) {
 	err := r.forEachPerson(func(e *crm.Entity, rec *crm.Record) {
 		found := rec.ID == id && (namedEntity < 0 || e.Name == personEntities[namedEntity]) || name != "" && dedupe.NameOf(e, rec) == name
 		for _, f := range e.Fields {
-			v := rec.Value(f.ID)
-			found = found || f.Kind == crm.Email && v.Str() != "" && dedupe.NormalizeEmail(v.Str()) == email
-			found = found || f.Kind == crm.Phone && isPhone && phone.SameNumber(crm.SplitPhone(v.Str()))
+			for v := range f.Elements(rec.Value(f.ID)) {
+				found = found || v.Kind() == crm.Email && dedupe.NormalizeEmail(v.Str()) == email
+				found = found || v.Kind() == crm.Phone && isPhone && phone.SameNumber(crm.SplitPhone(v.Str()))
+			}
 		}
 		former, err := everyIdentifier(r, e.Row(rec))
 		if failed = cmp.Or(failed, err); found || slices.ContainsFunc(former, isWanted) {
@@ -182,13 +183,19 @@ func comparePeople(v Records, a, b crm.Row) (same, similar bool, err error) {
 	if v.link(a, field.ConvertedContact) == b.Record.Ref() || v.link(b, field.ConvertedContact) == a.Record.Ref() {
 		return true, true, nil
 	}
-	name, email := dedupe.NameOf(a.Entity, a.Record), dedupe.NormalizeEmail(trimmedText(a, field.Email))
+	name := dedupe.NameOf(a.Entity, a.Record)
 	sameName := name != "" && name == dedupe.NameOf(b.Entity, b.Record)
-	sameEmail := email != "" && email == dedupe.NormalizeEmail(trimmedText(b, field.Email))
+	sameEmail, samePersonalEmail := false, false
+	for _, address := range a.Emails() {
+		email := dedupe.NormalizeEmail(address)
+		if email != "" && slices.ContainsFunc(b.Emails(), func(s string) bool { return dedupe.NormalizeEmail(s) == email }) {
+			sameEmail, samePersonalEmail = true, samePersonalEmail || dedupe.EmailContainsName(email, name)
+		}
+	}
 	if a.Entity != b.Entity {
 		// A migrated lead can have a copy of the name of its contact.
 		isLinked := v.link(a, "primary_contact") == b.Record.Ref() || v.link(b, "primary_contact") == a.Record.Ref()
-		return sameName && (isLinked || sameEmail && dedupe.EmailContainsName(email, name)), sameName || sameEmail, nil
+		return sameName && (isLinked || samePersonalEmail), sameName || sameEmail, nil
 	}
 	similarity := dedupe.Compare(a.Entity, a.Record, b.Record)
 	if e := v.Schema().Entity("dismissed_duplicate"); similarity.Certain && e != nil {

@@ -292,8 +292,7 @@ func (s *search) isFromOtherPerson(r crm.Row) (bool, error) {
 		return false, nil
 	}
 	for _, name := range personEntities {
-		e := s.view.Schema().Entity(name)
-		for _, err := range s.view.Having(e, e.Field(field.Email), sender) {
+		if found, err := crm.WithEmail(s.view, s.view.Schema().Entity(name), sender.Str()); found != nil || err != nil {
 			return err == nil, err
 		}
 	}

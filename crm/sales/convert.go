@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/catalog"
 	"github.com/tradepost-crm/tradepost/crm/field"
 )
 
@@ -34,11 +35,13 @@ var (
 	accountFieldNames = map[string]string{field.Company: field.Name, field.Address: field.BillingAddress}
 	contactFieldNames = map[string]string{field.Address: field.MailingAddress}
 	notForContact     = []string{field.ExternalID, field.Status, field.Territory, field.Rating}
-	notForAccount     = []string{field.Email, field.Description, field.Tags, field.ExternalID, field.Status, field.Territory}
+	notForAccount     = []string{field.Email, field.OtherEmails, field.OtherPhones, field.Description, field.Tags,
+		field.ExternalID, field.Status, field.Territory}
 )
 
 // Ops returns the ops that convert the lead, and the resulting account, contact and optional opportunity.
-// In existing records, only empty fields are filled. The caller must set BaseVersion on the ops. The error
+// In existing records, only empty fields are filled, and a contact gains the lead's addresses and numbers.
+// The caller must set BaseVersion on the ops. The error
 // has code unavailable if the schema does not support conversion.
 func (c *Conversion) Ops(schema *crm.Schema) ([]crm.Op, []RecordRef, error) {
 	lead, account, contact, opportunity := schema.Entity("lead"), schema.Entity("account"), schema.Entity("contact"), schema.Entity("opportunity")
@@ -60,6 +63,7 @@ func (c *Conversion) Ops(schema *crm.Schema) ([]crm.Op, []RecordRef, error) {
 
 	values = copyFields(lead, c.Lead, contact, contactFieldNames, notForContact)
 	values.set(contact, field.Account, accountLink)
+	values.keepContactDetails(contact.Row(c.Contact))
 	ops = appendFillOp(ops, targets[1], c.Contact, values)
 
 	links := inputs{}
@@ -165,6 +169,18 @@ func (in inputs) set(e *crm.Entity, name string, v crm.Value) {
 	}
 }
 
+// keepContactDetails adds the addresses and numbers for which an existing record has no empty field to its sets, as a
+// merge would.
+func (in inputs) keepContactDetails(existing crm.Row) {
+	e := existing.Entity
+	for _, f := range e.Fields {
+		set, v := e.Field(catalog.Builtins().Field(e, f).KeptIn), in[f.ID]
+		if set != nil && !set.Retired && !v.IsNull() && existing.Has(f.Name) && !existing.HasDetail(v) {
+			in.set(e, set.Name, crm.ChoicesValue(slices.Concat(in[set.ID].Set(), set.Holding(v).Set())...))
+		}
+	}
+}
+
 func (in inputs) sorted() []crm.Input {
 	out := make([]crm.Input, 0, len(in))
 	for f, v := range in {
@@ -178,7 +194,7 @@ func (in inputs) sorted() []crm.Input {
 func appendFillOp(ops []crm.Op, p RecordRef, existing *crm.Record, values inputs) []crm.Op {
 	if existing != nil {
 		for f := range values {
-			if !existing.Value(f).IsNull() {
+			if def := p.Entity.FieldByID(f); !existing.Value(f).IsNull() && def.ElementKind() == def.Kind { // a fill adds to a set
 				delete(values, f)
 			}
 		}

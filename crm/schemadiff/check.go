@@ -221,7 +221,7 @@ func checkKind(_ *crm.Schema, f *crm.Field) error {
 		{"ignore_case", f.IgnoreCase, hasKind(crm.Text, crm.URL, crm.Email), "text, a URL or an email address"},
 		{"search", f.Search, !hasKind(crm.Encrypted), "an unencrypted field"},
 		{"default", f.Default != "", !hasKind(crm.Encrypted), "an unencrypted field"},
-		{"format", f.Format != "", hasKind(crm.Encrypted), "an encrypted field"},
+		{"format", f.Format != "", hasKind(crm.Encrypted, crm.Choices), "an encrypted field or choices"},
 		{"indexed", f.Indexed, !hasKind(crm.Address), "a field that is not an address"},
 		{"policy transition", f.Policy == crm.Transition, hasKind(crm.Choice), "a choice"},
 		{"policy set", f.Policy == crm.AddWins, hasKind(crm.Choices), "choices"},
@@ -241,7 +241,7 @@ func checkKind(_ *crm.Schema, f *crm.Field) error {
 		return invalid("", "percent: a percentage cannot also be money or a counter")
 	case f.Scale > crm.MaxScale:
 		return invalid("", "scale: at most %d decimal places are supported", crm.MaxScale)
-	case f.Format != "" && f.Format != crm.FormatIBAN:
+	case f.Format != "" && f.ElementKind() == f.Kind && (f.Kind != crm.Encrypted || f.Format != crm.FormatIBAN):
 		return invalid("", "format: %.40q is not %s", f.Format, memberFormats["format"])
 	case f.IsLongText() && (f.Max > crm.MaxLongText || f.Indexed || f.Unique):
 		return invalid("", "max: want 1 to %d bytes, or up to %d for text without an index", crm.MaxText, crm.MaxLongText)

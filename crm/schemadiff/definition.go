@@ -102,7 +102,7 @@ var memberFormats = map[string]string{
 	"immutable":     "true or false",
 	"read_only":     "true or false",
 	"aliases":       "a list of strings",
-	"format":        "iban",
+	"format":        "iban for an encrypted field, or email or phone for choices",
 	"number_format": "a string such as INV-{YYYY}-{0000}",
 	"number_start":  "a whole number",
 	"allow_cycles":  "true or false",

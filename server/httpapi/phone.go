@@ -24,6 +24,8 @@ func (s *Server) phoneRoutes() []route {
 			handleCall(s.phone.Claim), "Become the owner of an unowned call that rang for the caller"),
 		newRoute("GET /api/v1/channel-refusals", "list_channel_refusals", admins, app.AuditRead,
 			handleCall(channel.Refusals), "List the input that this node's channels have refused"),
+		newRoute("GET /api/v1/sender-candidates", "list_sender_candidates", staff, app.AuditRead,
+			handleRead("search", channel.Candidates), "List the customers who may have sent an activity or opened a case"),
 	)
 }
 

@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"github.com/tradepost-crm/tradepost/app"
+	"github.com/tradepost-crm/tradepost/app/channel/webform"
 	"github.com/tradepost-crm/tradepost/app/identity"
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
@@ -46,7 +47,11 @@ func hideInternalEntities(serve func(*exchange) error) func(*exchange) error {
 
 func (s *Server) aboutPortal(ctx context.Context) (api.PortalInfo, error) {
 	brand := s.brand(ctx)
-	return api.PortalInfo{Company: brand.Name, Logo: brand.Logo, Color: s.cfg.PortalColor, Mail: s.hasMail(ctx, mail.SignIn)}, nil
+	help, err := webform.HelpLinks(ctx, s.cfg.App)
+	if err != nil { // customers can still sign in
+		s.log.WarnContext(ctx, "failed to read the portal's forms", "error", err)
+	}
+	return api.PortalInfo{Help: help, Company: brand.Name, Logo: brand.Logo, Color: s.cfg.PortalColor, Mail: s.hasMail(ctx, mail.SignIn)}, nil
 }
 
 func (s *Server) requestSignInLink(x *exchange, in api.SignInLinkRequest) error {

@@ -3,7 +3,6 @@ package email
 import (
 	"iter"
 	"slices"
-	"strings"
 
 	"github.com/tradepost-crm/tradepost/app/channel"
 	"github.com/tradepost-crm/tradepost/crm"
@@ -57,6 +56,9 @@ func takesPart(rd *store.Reader, r *crm.Record, address string) (bool, error) {
 		if ok, err := isContact(rd, rd.Row(r).Value(field.Contact), address); ok || err != nil {
 			return ok, err
 		}
+		if lead, err := rd.Record(catalog.Lead, rd.Row(r).Link(field.Lead)); err != nil || rd.Row(lead).HasEmail(address) {
+			return err == nil, err
+		}
 		name, value = field.Case, crm.LinkValue(r.ID)
 	} else if tookPart(rd, r, address) {
 		return true, nil
@@ -78,7 +80,7 @@ func takesPart(rd *store.Reader, r *crm.Record, address string) (bool, error) {
 // isContact reports whether the linked contact has the address.
 func isContact(rd *store.Reader, link crm.Value, address string) (bool, error) {
 	contact, err := rd.Record(catalog.Contact, link.Link())
-	return address != "" && strings.EqualFold(rd.Row(contact).Text(field.Email), address), err
+	return rd.Row(contact).HasEmail(address), err
 }
 
 // activitiesWith yields the activities with a value in an indexed field, and none for an empty value or a hidden field.

@@ -21,11 +21,11 @@ type match struct {
 	outbound bool
 	// party is the address that must take part in a conversation for the message to join it: the sender, or in the folder
 	// of sent email the first external recipient. It is empty if the message cannot be attributed to a person.
-	party    string
-	external []string       // the sender or, if outbound, the recipients, as far as they are outside the company
-	person   *crm.Record    // the first of them that is a contact or lead; nil if none is, or the sender may be forged
-	parent   *crm.Record    // the stored email that it answers; nil if there is none
-	links    channel.Values // of its activity
+	party     string
+	external  []string        // the sender or, if outbound, the recipients, as far as they are outside the company
+	customers channel.Parties // the records of the first of them that is known; nil if none is, or the sender may be forged
+	parent    *crm.Record     // the stored email that it answers; nil if there is none
+	links     channel.Values  // of its activity
 }
 
 // match may add the ops of [Receiver.Campaigns] to req.
@@ -50,16 +50,11 @@ func (p *planner) match(m *incoming, req *crm.Request) (found match, err error) 
 	if err != nil {
 		return found, err
 	}
-	switch person := found.person; {
-	case len(found.links) > 0:
-		err = p.attribute(m, found)
-	case person != nil:
-		found.links, err = channel.Links(p.visible, person)
-	default:
-		found.links = channel.Values{}
-		if p.box.Account != "" {
-			found.links[field.Account], err = accountLink(p.all, p.box.MailboxSettings)
-		}
+	if len(found.links) > 0 {
+		return found, p.attribute(m, found)
+	}
+	if found.links, err = found.customers.Links(p.visible); err == nil && len(found.links) == 0 && p.box.Account != "" {
+		found.links[field.Account], err = accountLink(p.all, p.box.MailboxSettings)
 	}
 	return found, err
 }
@@ -67,7 +62,7 @@ func (p *planner) match(m *incoming, req *crm.Request) (found match, err error) 
 // attribute corrects the contact that a message inherits from its conversation, if someone else wrote it.
 func (p *planner) attribute(m *incoming, found match) error {
 	same, err := isContact(p.all, found.links[field.Contact], found.party)
-	switch person := found.person; {
+	switch person := found.customers.Only(found.links[field.Account]); {
 	case same:
 	case person != nil && person.Entity == catalog.Contact && person.Root == found.links[field.Account].Link():
 		found.links[field.Contact] = crm.LinkValue(person.ID)
@@ -111,7 +106,7 @@ func (p *planner) matchParticipants(m *incoming) (found match, err error) {
 		}
 	case !ours:
 		found.party, found.external = from, []string{from}
-		found.person, err = p.findPerson(from)
+		found.customers, err = p.findCustomers(from)
 	case toMailbox && isUser && p.box.Kind == api.MailboxSupport:
 		found.party = from
 	default:
@@ -132,18 +127,18 @@ func (p *planner) matchRecipients(m *incoming) (found match, err error) {
 			continue
 		}
 		found.external = append(found.external, a.Address)
-		if found.person, err = p.findPerson(a.Address); found.person != nil || err != nil {
+		if found.customers, err = p.findCustomers(a.Address); found.customers != nil || err != nil {
 			break
 		}
 	}
 	return found, err
 }
 
-func (p *planner) findPerson(address string) (*crm.Record, error) {
+func (p *planner) findCustomers(address string) (channel.Parties, error) {
 	if p.box.Kind == api.MailboxPersonal && address != "" {
-		return sharingPolicy{p.all, p.box}.findPerson(p.visible, address)
+		return sharingPolicy{p.all, p.box}.findCustomers(p.visible, address)
 	}
-	return channel.FindPerson(p.visible, address)
+	return channel.FindParties(p.visible, address)
 }
 
 // findParent returns the latest email that m refers to and may answer: Tradepost sent it with the cited ID, or party

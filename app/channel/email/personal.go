@@ -24,7 +24,7 @@ type sharingPolicy struct {
 // party. Someone new joins a conversation only by answering an email from Tradepost directly.
 func (s sharingPolicy) shares(m *incoming, found match) (bool, error) {
 	private, parent := s.box.Visibility == api.VisibilityPrivate, found.parent
-	if found.person != nil && !private {
+	if found.customers != nil && !private {
 		return true, nil
 	}
 	if len(found.external) == 0 || parent == nil {
@@ -47,54 +47,55 @@ func (s sharingPolicy) trusts(r *crm.Record, fields ...string) (bool, error) {
 		if c == nil {
 			continue
 		}
-		writer, err := app.CurrentEmail(s.rd, c.Stamp.Actor)
-		if err != nil || writer != actor && !s.box.IsOwner(writer) {
-			return false, err
-		}
-		if ok, err := (access.Author{Actor: writer, Node: c.Stamp.Node}).IsPlausible(s.rd); !ok {
+		if ok, err := s.trustsEdit(c.Stamp); !ok {
 			return false, err
 		}
 	}
 	return r.Cell(crm.FieldRestored) == nil, nil
 }
 
-// findPerson returns a visible contact or lead with the address whom the owner has chosen, or nil.
-func (s sharingPolicy) findPerson(visible *store.Reader, address string) (*crm.Record, error) {
-	for _, id := range []crm.EntityID{catalog.Contact, catalog.Lead} {
-		e := visible.Schema().EntityByID(id)
-		if e == nil || e.Field(field.Email) == nil {
-			continue
-		}
-		for person, err := range visible.Having(e, e.Field(field.Email), crm.EmailValue(address)) {
-			if err != nil {
-				return nil, err
-			}
-			if ok, err := s.isChosen(person.Ref()); ok || err != nil {
-				return person, err
-			}
-		}
-	}
-	return nil, nil
-}
-
-// isChosen reports whether the owner entered the address of a contact or lead, or has since emailed it from Tradepost.
-func (s sharingPolicy) isChosen(ref crm.RecordRef) (bool, error) {
-	person, err := s.rd.Record(ref.Entity, ref.ID)
-	if err != nil {
+func (s sharingPolicy) trustsEdit(stamp crm.Stamp) (bool, error) {
+	writer, err := app.CurrentEmail(s.rd, stamp.Actor)
+	if err != nil || writer != actor && !s.box.IsOwner(writer) {
 		return false, err
 	}
-	if ok, err := s.enteredAddress(person); ok || err != nil {
+	return access.Author{Actor: writer, Node: stamp.Node}.IsPlausible(s.rd)
+}
+
+// findCustomers returns the visible parties for which the owner has chosen the address.
+func (s sharingPolicy) findCustomers(visible *store.Reader, address string) (channel.Parties, error) {
+	return channel.FirstParties(func(entity crm.EntityID) (chosen []*crm.Record, _ error) {
+		found, err := channel.WithAddress(visible, entity, address)
+		for _, r := range found {
+			if ok, err := s.isChosen(r.Ref(), address); err != nil {
+				return nil, err
+			} else if ok {
+				chosen = append(chosen, r)
+			}
+		}
+		return chosen, err
+	})
+}
+
+// isChosen reports whether the owner entered one address of a customer, or has since emailed it from Tradepost. Each
+// address counts separately, because a colleague can add another to the same record.
+func (s sharingPolicy) isChosen(ref crm.RecordRef, address string) (bool, error) {
+	customer, err := s.rd.Record(ref.Entity, ref.ID)
+	entered, has := s.rd.Row(customer).EmailStamp(address)
+	if !has {
+		return false, err
+	}
+	if ok, err := s.enteredAddress(customer, address, entered); ok || err != nil {
 		return ok, err
 	}
-	address := s.rd.Row(person).Cell(field.Email)
 	for r, err := range activitiesWith(s.rd, s.rd.Schema().EntityByID(ref.Entity).Name, crm.LinkValue(ref.ID)) {
 		if err != nil {
 			return false, err
 		}
-		if r.Value(catalog.ActivityDelivery).Str() != catalog.DeliverySent || !channel.Involves(s.rd, r, address.Value.Str(), field.Recipients) {
+		if r.Value(catalog.ActivityDelivery).Str() != catalog.DeliverySent || !channel.Involves(s.rd, r, address, field.Recipients) {
 			continue
 		}
-		if written := s.rd.Row(r).Cell(field.Recipients).Stamp; written.Actor != actor && written.Rev > address.Stamp.Rev {
+		if written := s.rd.Row(r).Cell(field.Recipients).Stamp; written.Actor != actor && written.Rev > entered.Rev {
 			if ok, err := s.trusts(r, field.Recipients, field.Delivery); ok || err != nil {
 				return ok, err
 			}
@@ -103,24 +104,22 @@ func (s sharingPolicy) isChosen(ref crm.RecordRef) (bool, error) {
 	return false, nil
 }
 
-// enteredAddress reports whether the owner entered the address of a contact or lead. A conversion only copies the
-// address, so the owner must have chosen the lead.
-func (s sharingPolicy) enteredAddress(person *crm.Record) (bool, error) {
-	if ok, err := s.trusts(person, field.Email); !ok || person.Entity != catalog.Contact {
+// enteredAddress reports whether the edit that entered an address was the owner's. A conversion only copies the
+// address, so the owner must have chosen it for the lead.
+func (s sharingPolicy) enteredAddress(customer *crm.Record, address string, entered crm.Stamp) (bool, error) {
+	ok, err := s.trustsEdit(entered)
+	if ok = ok && customer.Cell(crm.FieldRestored) == nil; !ok || customer.Entity != catalog.Contact {
 		return ok, err
 	}
-	leads, address := s.rd.Schema().EntityByID(catalog.Lead), s.rd.Row(person).Cell(field.Email)
-	for lead, err := range s.rd.Having(leads, leads.Field(field.ConvertedContact), crm.LinkValue(person.ID)) {
+	leads := s.rd.Schema().EntityByID(catalog.Lead)
+	for lead, err := range s.rd.Having(leads, leads.Field(field.ConvertedContact), crm.LinkValue(customer.ID)) {
 		if err != nil {
 			return false, err
 		}
-		if s.rd.Row(lead).Cell(field.ConvertedContact).Stamp.Rev != address.Stamp.Rev {
-			continue
+		converted := s.rd.Row(lead).Cell(field.ConvertedContact).Stamp
+		if converted.Rev = entered.Rev; converted == entered { // a merge changes only the revision
+			return s.isChosen(lead.Ref(), address)
 		}
-		if !channel.Involves(s.rd, lead, address.Value.Str(), field.Email) {
-			return false, nil
-		}
-		return s.isChosen(lead.Ref())
 	}
 	return true, nil
 }

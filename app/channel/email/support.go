@@ -124,9 +124,10 @@ func (p *planner) openCase(out *plan, found match) (err error) {
 		field.Origin:      crm.ChoiceValue("email"),
 		field.Account:     found.links[field.Account],
 		field.Contact:     found.links[field.Contact],
+		field.Lead:        found.links[field.Lead],
 		field.Order:       found.links[field.Order],
 	}
-	if v[field.Account].IsNull() && v[field.Contact].IsNull() { // a lead
+	if v[field.Account].IsNull() && v[field.Contact].IsNull() && v[field.Lead].IsNull() {
 		if v[field.Account], err = accountLink(p.all, p.box.MailboxSettings); err != nil {
 			return err
 		}

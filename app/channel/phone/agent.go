@@ -220,7 +220,7 @@ func callableNumber(rd *store.Reader, site, text string) (string, error) {
 		return "", cmp.Or(err, app.Invalid("number", "give a complete number with its country code, such as +351 21 123 4567"))
 	}
 	for _, entity := range []crm.EntityID{catalog.Contact, catalog.Lead} {
-		people, err := withNumber(rd, entity, number)
+		people, err := channel.WithNumber(rd, entity, number)
 		if err != nil {
 			return "", err
 		}

@@ -29,9 +29,9 @@ func (s *Service) log(ctx context.Context, a *app.App, l *line, ev api.CallEvent
 	if ev.At.IsZero() {
 		ev.At = a.Now()
 	}
-	caller := app.Caller{Actor: crm.PhoneActorPrefix + l.name, Channel: app.Phone}
+	actor := app.Caller{Actor: crm.PhoneActorPrefix + l.name, Channel: app.Phone}
 	id := crm.ImportedID("call", l.name, ev.CallID)
-	err = s.writer.Write(ctx, a, caller, id, func(rd *store.Reader, req *crm.Request) (err error) {
+	err = s.writer.Write(ctx, a, actor, id, func(rd *store.Reader, req *crm.Request) (err error) {
 		if ev.Number, err = normalize(rd, l.site, ev.Number); err != nil {
 			return err
 		}
@@ -64,7 +64,11 @@ func (e callEdit) build() error {
 	after := before.with(e.ev)
 	v := maps.Clone(channel.Values(after))
 	if !logged.Has(field.Number) && e.ev.Number != "" {
-		links, err := linksOf(e.rd, e.ev.Number)
+		c, err := findCaller(e.rd, crm.PhoneValue(e.ev.Number))
+		if err != nil {
+			return err
+		}
+		links, err := c.links()
 		if err != nil {
 			return err
 		}
@@ -82,16 +86,27 @@ func (e callEdit) build() error {
 		}
 		v[field.CallAgents] = crm.ChoicesValue(notified...)
 	}
+	var call *crm.Record
 	if old == nil {
 		direction := cmp.Or(e.ev.Direction, "in")
 		v[field.Kind], v[field.Direction] = crm.ChoiceValue("call"), crm.ChoiceValue(direction)
 		v[field.Subject] = e.say(map[string]string{"in": "Incoming call", "out": "Outgoing call"}[direction])
 		e.req.Ops = append(e.req.Ops, v.Create(e.rd, catalog.Activity, e.id))
-		return e.updateTask(e.req.Ops[0].Draft(), after)
+		call = e.req.Ops[0].Draft()
+	} else {
+		e.patch(old, v)
+		call = old.WithMutation(&crm.Mutation{Ops: e.req.Ops})
 	}
-	e.patch(old, v)
-	return e.updateTask(old.WithMutation(&crm.Mutation{Ops: e.req.Ops}), after)
+	isConnected := func(r crm.Row) bool { return r.Has(field.Number) && r.Text(field.Result) == "reached" }
+	if isConnected(e.rd.Row(call)) && !isConnected(logged) {
+		if err := e.completeCallbacks(e.rd.Row(call)); err != nil {
+			return err
+		}
+	}
+	return e.updateTask(call, after)
 }
+
+func (e callEdit) taskID() crm.RecordID { return e.id.Derive("missed call") }
 
 // patch sets the values that differ, except in fields that someone other than the line has set.
 func (e callEdit) patch(r *crm.Record, v channel.Values) {
@@ -108,7 +123,7 @@ func (e callEdit) patch(r *crm.Record, v channel.Values) {
 // updateTask creates the task for a missed call. A late event can add the caller to it, or complete it by showing that
 // the call was answered.
 func (e callEdit) updateTask(call *crm.Record, s state) error {
-	id, missed := e.id.Derive("missed call"), s.unanswered() && e.rd.Row(call).Text(field.Direction) == "in"
+	id, missed := e.taskID(), s.unanswered() && e.rd.Row(call).Text(field.Direction) == "in"
 	task, err := e.rd.Record(catalog.Activity, id)
 	if err != nil || task == nil && !missed || task != nil && (task.Deleted || task.Erased()) {
 		return err
@@ -117,7 +132,7 @@ func (e callEdit) updateTask(call *crm.Record, s state) error {
 	if err != nil {
 		return err
 	}
-	v[field.Number], v[field.Done] = e.rd.Row(call).Value(field.Number), crm.BoolValue(!missed)
+	v[field.Number], v[field.Done] = e.rd.Row(call).Value(field.Number), crm.BoolValue(!missed || e.rd.Row(task).Value(field.Done).Bool())
 	if task != nil {
 		if e.rd.Row(task).Has(field.Number) {
 			v = channel.Values{field.Done: v[field.Done]}
@@ -128,22 +143,28 @@ func (e callEdit) updateTask(call *crm.Record, s state) error {
 	return e.createTask(id, call, v)
 }
 
-// createTask assigns the task to the line's queue or to an agent. It is due today in the agent's time zone.
-func (e callEdit) createTask(id crm.RecordID, call *crm.Record, v channel.Values) (err error) {
-	var assignee agent
-	owner, agents := e.rd.Row(call).Value(field.Owner), e.line.agents
-	if i := slices.IndexFunc(agents, func(a agent) bool { return a.id == owner.Link() }); i >= 0 {
-		assignee = agents[i]
-	} else if len(agents) > 0 {
-		assignee = agents[int(id[0])%len(agents)]
-		owner = crm.LinkValue(assignee.id)
+// createTask assigns the task to the line's queue or to an agent, or else to someone whose site has the caller's
+// records. It is due today in that user's time zone.
+func (e callEdit) createTask(id crm.RecordID, call *crm.Record, v channel.Values) error {
+	preferred, agents := []crm.RecordID{e.rd.Row(call).Link(field.Owner)}, e.line.agents
+	for i := range agents {
+		preferred = append(preferred, agents[(int(id[0])+i)%len(agents)].id)
 	}
-	zone, err := e.app.Zone(e.rd, app.Caller{Actor: assignee.email})
+	assignment, err := channel.NewAssignment(e.rd, v, e.app.Now())
 	if err != nil {
 		return err
 	}
-	if v[field.Queue], err = findQueue(e.rd, e.line.Queue); v[field.Queue].IsNull() {
-		v[field.Owner] = owner
+	user, err := assignment.Choose(cmp.Or(e.line.site, e.rd.Site()), preferred...)
+	if err != nil {
+		return err
+	}
+	zone, err := e.app.Zone(e.rd, app.Caller{Actor: e.rd.Row(user).Text(field.Email)})
+	if err != nil {
+		return err
+	}
+	v[field.Queue], err = findQueue(e.rd, e.line.Queue)
+	if user != nil && (v[field.Queue].IsNull() || len(agents) > 0 && !slices.Contains(preferred, user.ID)) {
+		v[field.Owner] = crm.LinkValue(user.ID)
 	}
 	v[field.Kind], v[field.Subject] = crm.ChoiceValue("task"), e.say("Missed call")
 	v[field.At], v[field.DueDate] = e.rd.Row(call).Value(field.At), crm.DateValue(e.app.Now().In(zone))
@@ -164,47 +185,4 @@ func normalize(rd *store.Reader, site, text string) (string, error) {
 	}
 	country, err := rd.SiteCountry(site)
 	return numbers.Normalize(text, numbers.Region(country)), err
-}
-
-// maxMatches limits the records with the same number that are examined.
-const maxMatches = 200
-
-// withNumber returns the records that have a number in one of their phone fields.
-func withNumber(rd *store.Reader, entity crm.EntityID, number string) (out []*crm.Record, err error) {
-	q, want := store.SearchQuery{Text: number}, crm.SplitPhone(number)
-	q.Phone, q.PhoneComplete = numbers.ParseQuery(number, "")
-	hits, err := rd.SearchFor(q, []*crm.Entity{rd.Schema().EntityByID(entity)}, maxMatches)
-	for _, h := range hits {
-		if slices.ContainsFunc(h.Record.Cells, func(c crm.Cell) bool {
-			return c.Value.Kind() == crm.Phone && want.SameNumber(crm.SplitPhone(c.Value.Str()))
-		}) {
-			out = append(out, h.Record)
-		}
-	}
-	return out, err
-}
-
-// linksOf returns the links that all contacts with a number have in common, such as the account for a switchboard. If
-// there is no contact, it tries accounts and then leads.
-func linksOf(rd *store.Reader, number string) (common channel.Values, _ error) {
-	for _, entity := range []crm.EntityID{catalog.Contact, catalog.Account, catalog.Lead} {
-		matches, err := withNumber(rd, entity, number)
-		if err != nil {
-			return nil, err
-		}
-		for _, r := range matches {
-			links, err := channel.Links(rd, r)
-			if err != nil {
-				return nil, err
-			}
-			if common == nil {
-				common = links
-			}
-			maps.DeleteFunc(common, func(name string, v crm.Value) bool { return !links[name].Equal(v) })
-		}
-		if common != nil {
-			break
-		}
-	}
-	return common, nil
 }

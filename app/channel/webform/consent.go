@@ -78,7 +78,7 @@ func (t terms) visitor(rd *store.Reader) (person *crm.Record, address string, er
 	address = rd.Row(activity).Text(field.Sender)
 	for _, name := range []string{field.Contact, field.Lead} {
 		r, err := app.Survivor(rd, rd.FullSchema().Entity(name), rd.Row(activity).Link(name))
-		if err != nil || address != "" && strings.EqualFold(rd.Row(r).Text(field.Email), address) && !r.Deleted {
+		if err != nil || rd.Row(r).HasEmail(address) && !r.Deleted {
 			return r, address, err
 		}
 	}

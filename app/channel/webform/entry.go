@@ -9,10 +9,8 @@ import (
 
 	"github.com/tradepost-crm/tradepost/app"
 	"github.com/tradepost-crm/tradepost/app/channel"
-	"github.com/tradepost-crm/tradepost/app/records"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/catalog"
-	"github.com/tradepost-crm/tradepost/crm/dedupe"
 	"github.com/tradepost-crm/tradepost/crm/field"
 	"github.com/tradepost-crm/tradepost/store"
 )
@@ -23,9 +21,10 @@ type entry struct {
 	at        time.Time
 	language  string
 	values    map[crm.EntityID]channel.Values
-	text      string      // all values with their labels
-	consents  bool        // the box was checked
-	trialLead *crm.Record // the lead as the form's author would create it; may be nil
+	text      string        // all values with their labels
+	consents  bool          // the box was checked
+	trialLead *crm.Record   // the lead as the form's author would create it; may be nil
+	unscoped  *store.Reader // set while the final edit is built; nil in a trial
 }
 
 func (e *entry) email() string { return e.values[e.form.person][field.Email].Str() }
@@ -60,9 +59,9 @@ func (e *entry) build(rd *store.Reader, req *crm.Request, id crm.RecordID, match
 		req.Ops = append(req.Ops, op)
 		return crm.LinkValue(op.Record)
 	}
-	var known *crm.Record
+	var known channel.Parties
 	if match {
-		if known, err = e.findPerson(rd); err != nil {
+		if known, err = e.findVisitor(rd); err != nil {
 			return err
 		}
 	}
@@ -76,6 +75,8 @@ func (e *entry) build(rd *store.Reader, req *crm.Request, id crm.RecordID, match
 		field.At:        crm.InstantValue(e.at),
 		field.Owner:     owner,
 		field.Subject:   crm.TextValue(f.Title),
+		field.Sender:    crm.EmailValue(e.email()),
+		field.Thread:    crm.TextValue(id.String()),
 		field.Form:      crm.TextValue(f.Name),
 		field.Body:      crm.TextValue(strings.TrimSpace(e.text)),
 	}
@@ -97,8 +98,19 @@ func (e *entry) build(rd *store.Reader, req *crm.Request, id crm.RecordID, match
 				field.Locale:     crm.TextValue(e.language),
 			})
 	} else {
-		activity[rd.FullSchema().EntityByID(known.Entity).Name] = crm.LinkValue(known.ID)
-		activity[field.Mentions] = mentions(owner, rd.Row(known).Value(field.Owner)) // there is no new lead that would notify them
+		links, err := known.Links(rd)
+		if err != nil {
+			return err
+		}
+		if owner, err = e.ownerFor(links, owner, known); err != nil {
+			return err
+		}
+		if !links[field.Contact].IsNull() {
+			delete(links, field.Account) // it is inherited, and so follows a correction of the contact
+		}
+		maps.Copy(activity, links)
+		activity[field.Owner] = owner
+		activity[field.Mentions] = mentions(owner, rd.Row(known[0]).Value(field.Owner)) // there is no new lead that would notify them
 	}
 	if f.person == catalog.Contact {
 		queue, err := liveLink(rd, catalog.Queue, f.row.Value(field.Queue))
@@ -107,13 +119,14 @@ func (e *entry) build(rd *store.Reader, req *crm.Request, id crm.RecordID, match
 		}
 		activity[field.Case] = create(catalog.Case, channel.Values{
 			field.Contact: activity[field.Contact],
+			field.Lead:    activity[field.Lead],
+			field.Account: activity[field.Account],
 			field.Owner:   owner,
 			field.Queue:   queue,
 			field.Origin:  crm.ChoiceValue("Web"),
 		})
 	}
 	if e.consents {
-		activity[field.Sender] = crm.EmailValue(e.email())
 		activity[field.Body] = crm.TextValue(e.text + "\nThe consent box was checked. The consent is recorded once it is confirmed by email.")
 	}
 	req.Ops = append(req.Ops, activity.Create(rd, catalog.Activity, id))
@@ -135,34 +148,6 @@ func liveLink(rd *store.Reader, entity crm.EntityID, link crm.Value) (crm.Value,
 		return crm.Value{}, err
 	}
 	return link, nil
-}
-
-// findPerson returns the visitor's contact, or for a lead form their lead, or nil. The email address must be the same,
-// because a consent is for that address. Without one, the record must be a likely duplicate with the same phone number.
-func (e *entry) findPerson(rd *store.Reader) (*crm.Record, error) {
-	for _, id := range slices.Compact([]crm.EntityID{catalog.Contact, e.form.person}) {
-		entity := rd.Schema().EntityByID(id)
-		if entity == nil {
-			continue
-		}
-		draft := e.values[e.form.person].Create(rd, id, crm.RecordID{})
-		candidates, err := records.FindMatches(&app.Reader{Reader: rd}, entity, draft.Draft())
-		if err != nil {
-			return nil, err
-		}
-		if i := slices.IndexFunc(candidates, func(c dedupe.Candidate) bool {
-			if e.email() == "" {
-				return slices.Contains(c.Reasons, "same phone")
-			}
-			return strings.EqualFold(rd.Row(c.Record).Text(field.Email), e.email())
-		}); i >= 0 {
-			return candidates[i].Record, nil
-		}
-		if r, err := channel.FindByEmail(rd, id, e.email()); r != nil || err != nil {
-			return r, err
-		}
-	}
-	return nil, nil
 }
 
 // authorTerritory returns the default territory of the form's author, or Null if the node chooses the territory.

@@ -187,6 +187,7 @@ func (s *Service) store(ctx context.Context, a *app.App, e *entry) error {
 		if e.consents {
 			err = scoped.PrecheckOps([]crm.Op{{Kind: crm.OpCreate, Entity: catalog.Consent}})
 		}
+		e.unscoped = rd
 		return cmp.Or(err, e.build(scoped, req, id, match))
 	})
 	if err != nil || !e.consents {

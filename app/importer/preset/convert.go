@@ -11,6 +11,7 @@ import (
 // conversions change the text of a cell. One that does not understand a text returns it, so that the import reports it.
 var conversions = map[string]func(string) string{
 	"first":   func(s string) string { return append(Elements(s), "")[0] },
+	"rest":    withoutFirst,
 	"list":    func(s string) string { return strings.Join(Elements(s), ";") },
 	"html":    htmlToText,
 	"minutes": func(s string) string { return clockToCount(s, 2) },
@@ -25,6 +26,12 @@ func Elements(s string) (out []string) {
 		}
 	}
 	return out
+}
+
+// withoutFirst returns the elements that the conversion "first" leaves out.
+func withoutFirst(s string) string {
+	_, rest, _ := strings.Cut(strings.Join(Elements(s), ";"), ";")
+	return rest
 }
 
 var markup = regexp.MustCompile(`(?i)</(p|div|span|a|b|i|u|strong|em|li|td|body)>|<br ?/?>|&(nbsp|amp);`)

@@ -21,7 +21,6 @@ account_ids: {label: All account IDs, kind: text}
 contact_ids: {label: All contact IDs, kind: text}
 opportunity_ids: {label: All opportunity IDs, kind: text}
 case_ids: {label: All case IDs, kind: text}
-all_emails: {label: All email addresses, kind: text}
 all_phones: {label: All phone numbers, kind: text}
 
 # Custom entities

@@ -173,7 +173,7 @@ func (c *component) setEmails(values map[string]string) {
 		}
 		overflow = setOrAppend(values, "email", s, overflow)
 	}
-	values["more emails"] = strings.Join(overflow, ", ")
+	values["other_emails"] = strings.Join(overflow, ";")
 }
 
 // setOrAppend sets a column to s. If the column already has another value, or column is "", it appends s
@@ -202,7 +202,7 @@ func (c *component) setPhones(values, columnByType map[string]string) {
 		switch {
 		case p.hasType("FAX"):
 			column = columnByType["fax"]
-		case p.hasType("PAGER", "BBS", "MODEM", "X-PAGER"):
+		case p.hasType("PAGER", "BBS", "MODEM", "X-PAGER", "X-OTHER"):
 			column = ""
 		case p.hasType("CELL"):
 			column = columnByType["cell"]
@@ -211,7 +211,7 @@ func (c *component) setPhones(values, columnByType map[string]string) {
 		}
 		overflow = setOrAppend(values, column, s, overflow)
 	}
-	values["more phones"] = strings.Join(overflow, ", ")
+	values["other_phones"] = strings.Join(overflow, ";")
 }
 
 // addressParts holds the column names by position in an ADR value.

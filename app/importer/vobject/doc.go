@@ -36,14 +36,14 @@ var columns = map[Table][]string{
 		"email?", "phone?", "mobile_phone?", "home_phone?", "fax?", "birthdate?",
 		"mailing_address.street?", "mailing_address.city?", "mailing_address.state?", "mailing_address.postal_code?", "mailing_address.country?",
 		"description?", "tags?", "locale?",
-		"nickname?", "role?", "url?", "more emails?", "more phones?", "more addresses?", "birthday in words?",
+		"nickname?", "role?", "url?", "other_emails?", "other_phones?", "more addresses?", "birthday in words?",
 	},
 	Accounts: {
 		"external_id", "name", "phone?", "fax?", "website?", "email?",
 		"billing_address.street?", "billing_address.city?", "billing_address.state?", "billing_address.postal_code?", "billing_address.country?",
 		"shipping_address.street?", "shipping_address.city?", "shipping_address.state?", "shipping_address.postal_code?", "shipping_address.country?",
 		"description?", "tags?",
-		"more emails?", "more phones?", "more addresses?",
+		"other_emails?", "other_phones?", "more addresses?",
 	},
 	Activities: {
 		"external_id", "kind", "subject?", "body?", "at", "duration_minutes?", "due_date?", "done?", "direction?",

@@ -76,7 +76,7 @@ func TestReader_Cards(t *testing.T) {
 		"folded inside a character":    {card("N:M\xc3", " \xbcller"), []string{"last_name=Müller"}},
 		"CR CR LF line endings":        {strings.ReplaceAll(card("N:Berg", "NOTE:a", " b"), "\r\n", "\r\r\n"), []string{"last_name=Berg description=ab"}},
 		"CR line endings":              {strings.ReplaceAll(card("N:Berg", "NOTE:a", " b"), "\r\n", "\r"), []string{"last_name=Berg description=ab"}},
-		"preferred email wins":         {card("N:Berg", "EMAIL:a@b.no", "EMAIL;PREF=1:c@d.no"), []string{"last_name=Berg email=c@d.no more emails=a@b.no"}},
+		"preferred email wins":         {card("N:Berg", "EMAIL:a@b.no", "EMAIL;PREF=1:c@d.no"), []string{"last_name=Berg email=c@d.no other_emails=a@b.no"}},
 		"one name":                     {card("N:;Madonna;;;"), []string{"first_name=Madonna"}},
 		"FN only":                      {card("FN:Anna Maria Berg"), []string{"first_name=Anna Maria last_name=Berg"}},
 		"FN only, the last name first": {card("FN:Berg, Anna Maria"), []string{"first_name=Anna Maria last_name=Berg"}},

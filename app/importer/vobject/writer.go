@@ -125,10 +125,16 @@ func (w *Writer) card(values map[string]string) {
 	}
 	w.text("TITLE", values["title"])
 	w.text("EMAIL", values["email"])
+	for address := range strings.SplitSeq(values["other_emails"], ";") {
+		w.text("EMAIL", address)
+	}
 	w.text("TEL;TYPE=work,voice", values["phone"])
 	w.text("TEL;TYPE=cell", values["mobile_phone"])
 	w.text("TEL;TYPE=home,voice", values["home_phone"])
 	w.text("TEL;TYPE=work,fax", values["fax"])
+	for number := range strings.SplitSeq(values["other_phones"], ";") {
+		w.text("TEL;TYPE=x-other", number)
+	}
 	for _, a := range [][2]string{{"mailing_address", ""}, {"billing_address", ";TYPE=work"}, {"shipping_address", ";TYPE=parcel"}} {
 		part := func(name string) string { return values[a[0]+"."+name] }
 		w.structured("ADR"+a[1], "", "", part("street"), part("city"), part("state"), part("postal_code"), part("country"))

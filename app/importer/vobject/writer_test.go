@@ -82,7 +82,7 @@ func TestWriter_RoundTrip(t *testing.T) {
 				case "at":
 					hours := rapid.Int64Range(0, 1e6).Draw(t, name)
 					cells[i] = time.UnixMilli(hours*3600_000 + rapid.SampledFrom([]int64{0, 0, 123}).Draw(t, "ms")).UTC().Format(instantLayout)
-				case "nickname", "role", "url", "more emails", "more phones", "more addresses", "birthday in words", "further times", "location", "attendee":
+				case "nickname", "role", "url", "other_emails", "other_phones", "more addresses", "birthday in words", "further times", "location", "attendee":
 				default:
 					cells[i] = text.Draw(t, name)
 				}

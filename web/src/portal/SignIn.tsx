@@ -1,5 +1,5 @@
 import { i18n } from "@lingui/core";
-import { Alert, Button, PasswordInput, Stack, Text, TextInput, Title } from "@mantine/core";
+import { Alert, Anchor, Button, PasswordInput, Stack, Text, TextInput, Title } from "@mantine/core";
 import { type FormEvent, useState } from "react";
 import { api, type PortalError } from "./api";
 import { FailureAlert } from "./components";
@@ -52,7 +52,7 @@ export function SignIn({ about, onSignIn }: { about: PortalInfo; onSignIn: (me: 
       ) : linkSent ? (
         <Alert role="status" color="gray">
           {i18n.t(
-            "If an account exists for {email}, we have sent a sign-in link to that address. The link expires in 15 minutes.",
+            "If an account exists for {email}, we have sent a sign-in link to its primary address. The link expires in 15 minutes.",
             {
               email,
             },
@@ -96,6 +96,16 @@ export function SignIn({ about, onSignIn }: { about: PortalInfo; onSignIn: (me: 
         </Button>
       )}
       {!about.mail && !link && <Text size="sm">{i18n.t("No password yet? Contact us for a sign-in link.")}</Text>}
+      {about.help && !link && (
+        <Stack gap={4}>
+          <Text size="sm">{i18n.t("No account? You can still ask us for help:")}</Text>
+          {about.help.map(({ title, url }) => (
+            <Anchor key={url} href={url} size="sm">
+              {title}
+            </Anchor>
+          ))}
+        </Stack>
+      )}
     </Stack>
   );
 }

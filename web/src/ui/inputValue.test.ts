@@ -76,3 +76,10 @@ test("a five-digit year fails validation without throwing", () => {
   expect(validateInput(field("date"), "20261-11-21")).not.toBe("");
   expect(validateInput(field("date"), "2026-11-21")).toBe("");
 });
+
+test("validates each address of a set", () => {
+  const emails = field("choices", { format: "email" });
+  expect(validateInput(emails, ["ana@example.com"])).toBe("");
+  expect(validateInput(emails, ["ana@example.com", "ana"])).not.toBe("");
+  expect(validateInput(field("choices"), ["ana"])).toBe("");
+});

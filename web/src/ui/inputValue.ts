@@ -136,12 +136,20 @@ export function validateInput(field: Field, input: InputValue): string {
         : i18n.t("Enter a valid URL, such as https://example.com.");
     case "phone":
       return text.replace(/\P{Nd}/gu, "").length >= 3 ? "" : i18n.t("Enter a valid phone number.");
+    case "choices": {
+      const element = elementField(field);
+      return (element && (input as string[]).map((v) => validateInput(element, v)).find(Boolean)) ?? "";
+    }
     case "encrypted":
       return field.format === "iban" && !isIBAN(text) ? i18n.t("This IBAN is not valid. Check it for typos.") : "";
     default:
       return "";
   }
 }
+
+// elementField describes one element of a set of email addresses or phone numbers.
+const elementField = (field: Field): Field | undefined =>
+  field.format === "email" || field.format === "phone" ? { ...field, kind: field.format } : undefined;
 
 function isIBAN(text: string): boolean {
   const compact = text.replace(/\s/g, "").toUpperCase();

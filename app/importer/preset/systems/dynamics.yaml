@@ -85,6 +85,7 @@ tables:
       name: Account Name | name
       phone: Main Phone | telephone1
       email: Email | emailaddress1
+      other_emails: &emails {join: [Email Address 2 | emailaddress2, Email Address 3 | emailaddress3], with: ";"}
       industry: Industry | industrycodename
       type: Relationship Type | customertypecodename
       annual_revenue: Annual Revenue | revenue
@@ -127,6 +128,7 @@ tables:
         last_name: Last Name | lastname
         first_name+last_name: Full Name | Name | fullname
         email: Email | emailaddress1
+        other_emails: *emails
         phone: Business Phone | telephone1
         lead_source: Lead Source | leadsourcecodename
       home_phone: Home Phone | telephone2

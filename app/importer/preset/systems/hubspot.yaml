@@ -68,6 +68,7 @@ tables:
     fields:
       first_name: First Name
       email: Email
+      other_emails: Additional email addresses
       last_name: [Last Name, {value: (no name), if: {Last Name: "", First Name: "", Email: ""}}]
       title: Job Title
       owner: Contact owner

@@ -101,7 +101,7 @@ tables:
         - {from: Email - Work | Email, convert: first}
         - {from: Email - Home, convert: first}
         - {from: Email - Other, convert: first}
-      all_emails: {from: Email - Work | Email, if: {Email - Work | Email: "*,* | *;*"}}
+      other_emails: {join: [Email - Work | Email, Email - Home, Email - Other], with: ";", convert: rest}
       phone: [{from: Phone - Work | Phone, convert: first}, {from: Phone - Other, convert: first}]
       mobile_phone: {from: Phone - Mobile, convert: first}
       home_phone: {from: Phone - Home, convert: first}
@@ -119,7 +119,7 @@ tables:
       mailing_address.postal_code: ZIP/Postal code of Postal address
       mailing_address.country: Country of Postal address
       has_opted_out_of_email: {value: true, if: {Marketing status: Unsubscribed | *spam*}}
-    keep: Email - Home | Email - Other | Phone - Other | Marketing status
+    keep: Phone - Other | Marketing status
     ignore: "* of Postal address"
 
   - entity: opportunity

@@ -39,7 +39,11 @@ tables:
 
   - entity: contact
     files: Contacts
-    fields: {account.external_id: Account Name.id, account.name: Account Name, birthdate: Date of Birth}
+    fields:
+      account.external_id: Account Name.id
+      account.name: Account Name
+      birthdate: Date of Birth
+      other_emails: Secondary Email
 
   - entity: opportunity
     files: Deals | Potentials
@@ -55,4 +59,4 @@ tables:
 
   - entity: lead
     files: Leads
-    fields: {source_status: Lead Status}
+    fields: {source_status: Lead Status, other_emails: Secondary Email}

@@ -95,7 +95,7 @@ undo" reverts an import, including its updates.
 A vCard file contains contacts and accounts, and an iCalendar file contains activities.
 The UID is the key. Fields that a card omits are left unchanged, and a card with an
 invalid phone number is imported without that number. Columns are named after fields;
-other data has its own columns, which you can map: --map "more emails=description".
+other data has its own columns, which you can map: --map "nickname=description".
 --create-links account creates the contacts' companies.
 
 --dry-run parses the file and looks up keys and links, but does not check whether the node

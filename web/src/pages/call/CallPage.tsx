@@ -10,6 +10,7 @@ import { CustomerSummary } from "../../ui/CustomerSummary";
 import { ErrorAlert } from "../../ui/ErrorAlert";
 import { AnchorLink, ButtonLink } from "../../ui/links";
 import { PageHeader } from "../../ui/Panel";
+import { RecordChip } from "../../ui/RecordChip";
 import { type Caller, CallNote } from "./CallNote";
 import css from "./call.module.css";
 import { parsePhoneNumber } from "./number";
@@ -102,6 +103,11 @@ function Call({ number, activity }: { number: string; activity: string }) {
         </Paper>
       )}
       <ErrorAlert error={error} />
+      {Boolean(reported?.case) && (
+        <Box mb="md">
+          <RecordChip {...(reported?.case as RecordRef)} entity="case" />
+        </Box>
+      )}
       {(callers.data || (reported && !number)) && !isLoading && (
         <div className={css.call}>
           <CallNote key={caller?.id} number={number} caller={caller} reported={reported} />

@@ -52,7 +52,7 @@ export function FieldForm({ entity, field, onClose }: { entity: Entity; field?: 
   );
   const [showAdvanced, setShowAdvanced] = useState(false);
   const kind = draft.kind ?? "text";
-  const hasOwnOptions = (kind === "choice" || kind === "choices") && !field?.source;
+  const hasOwnOptions = (kind === "choice" || kind === "choices") && !field?.source && !field?.format;
   const name = field?.name ?? customApiName ?? toApiName(draft.label ?? "");
   const updateDraft = (patch: Partial<Field>) => setDraft({ ...draft, ...patch });
   const errorFor = (property: string) => (formError?.property === property ? formError.text : undefined);

@@ -18,6 +18,7 @@ import { RecordLink } from "../../ui/RecordLink";
 import { Delivery, DeliveryTags } from "../email/Delivery";
 import { EmailContent } from "../email/EmailContent";
 import { WriterTag } from "../email/WriterTag";
+import { Candidates } from "../record/Candidates";
 import { toOpenCase } from "./cases";
 import { type ConversationEntry, useConversation } from "./conversation";
 import { Deadline } from "./Deadline";
@@ -185,6 +186,7 @@ export function CaseDetail({ id, me }: { id: string; me?: RecordRef }) {
         </Group>
         {reassigning && <ReassignSelect onChoose={(fields) => updateCase.mutate({ fields })} />}
       </div>
+      <Candidates entity="case" item={item.data} />
       <Conversation supportCase={supportCase} />
       <ErrorAlert error={updateCase.error} m="sm" flex="none" />
       {isOpen && (
@@ -230,7 +232,7 @@ function Conversation({ supportCase }: { supportCase: Item }) {
     Object.assign(element, { onwheel: stop, onpointerdown: stop, onkeydown: stop });
     return stop;
   }, [count]);
-  const customer = (supportCase.contact as RecordRef | undefined)?.title ?? i18n.t("Customer");
+  const customer = ((supportCase.contact ?? supportCase.lead) as RecordRef | undefined)?.title || i18n.t("Customer");
   return (
     // biome-ignore lint/a11y/noNoninteractiveTabindex: the keyboard must be able to scroll the list
     <ol ref={list} className={css.conversation} aria-label={i18n.t("Conversation")} tabIndex={0}>

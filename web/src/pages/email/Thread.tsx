@@ -12,6 +12,7 @@ import { quoted } from "../../ui/filter/text";
 import { lazy } from "../../ui/lazy";
 import { Panel } from "../../ui/Panel";
 import { RecordChip } from "../../ui/RecordChip";
+import { Candidates } from "../record/Candidates";
 import { timelineEntities } from "../record/events";
 import { EmailMessage } from "./EmailMessage";
 
@@ -44,6 +45,7 @@ export function Thread({ item, title }: { item: Item; title: string }) {
             </Button>
           )}
         </Group>
+        <Candidates entity="activity" item={item} />
         <ErrorAlert error={thread.error} />
         {messages.map((message) => (
           <EmailMessage

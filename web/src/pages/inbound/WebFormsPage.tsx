@@ -135,7 +135,7 @@ const startValues = (creates: string) => ({
 
 function EditDialog({ entity, form, onClose }: { entity: Entity; form?: Item; onClose: () => void }) {
   const [changes, setChanges] = useState<Record<string, InputValue>>(
-    form ? {} : { ...startValues("lead"), active: true, hourly_limit: "200" },
+    form ? {} : { ...startValues("lead"), active: true, portal: true, hourly_limit: "200" },
   );
   const values = {
     ...Object.fromEntries(entity.fields.map((f) => [f.name, toInputValue(f, form?.[f.name])])),
@@ -216,6 +216,7 @@ function EditDialog({ entity, form, onClose }: { entity: Entity; form?: Item; on
       <SimpleGrid cols={{ base: 1, xs: 2 }}>
         {select("locale", [["", i18n.t("Automatic")], ...Object.entries(languages)])}
         {inputs("hourly_limit", "active")}
+        {creates === "case" && inputs("portal")}
       </SimpleGrid>
     </ActionDialog>
   );

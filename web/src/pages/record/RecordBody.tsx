@@ -19,6 +19,7 @@ const CustomerPanel = lazy(() => import("../insights/CustomerPanel"));
 const ScorePanel = lazy(() => import("../insights/ScorePanel"));
 const AccountSuggestions = lazy(() => import("./Suggestions").then((m) => ({ default: m.AccountSuggestions })));
 const Thread = lazy(() => import("../email/Thread").then((m) => ({ default: m.Thread })));
+const Candidates = lazy(() => import("./Candidates").then((m) => ({ default: m.Candidates })));
 const History = lazy(() => import("./History").then((m) => ({ default: m.History })));
 const PortalMessages = lazy(() => import("./Portal").then((m) => ({ default: m.PortalMessages })));
 
@@ -77,6 +78,9 @@ export function RecordBody({
   return (
     <div className={css.body} data-focus={editingLines ? "lines" : focus} data-editing={editingAll || undefined}>
       <div className={css.main}>
+        <Suspense>
+          {(name === "case" || (name === "activity" && !hasThread)) && <Candidates entity={name} item={item} />}
+        </Suspense>
         {focus === "details" && details}
         {focus === "lines" && lines}
         <Suspense>{name === "case" && <PortalMessages id={item.id} />}</Suspense>
