@@ -330,7 +330,7 @@ func TestCampaign_ReportsResponsesAndRevenue(t *testing.T) {
 		for range 2 {
 			c.visit("POST", link, 200, "Désabonnement")
 		}
-		c.want(len(c.list(c.hq, "suppression", "")), "2")
+		c.want(len(c.list(c.hq, "suppression", "")), "1")
 		c.want(c.list(c.hq, "contact", "has_opted_out_of_email == true")[0].ID, survivor)
 		r := c.wantState(id, "completed", "", "sent:3")
 		c.want([]any{r.Replied, r.Bounced, r.Unsubscribed, r.Leads, r.Opportunities, r.Won, r.Revenue}, "[1 1 1 1 5 3 [{150.20 EUR} {900 JPY}]]")
@@ -341,10 +341,11 @@ func TestCampaign_ReportsResponsesAndRevenue(t *testing.T) {
 			c.ok(cl.Privacy().Erase(ctx, api.ErasureRequest{Records: []string{"lead:" + lead}, Reason: "request"}))
 		}
 		c.want(len(c.list(c.hq, "campaign_member", "email != null")), "1")
-		c.want(len(c.list(c.hq, "suppression", "")), "2") // ana and jimbo
+		c.want(len(c.list(c.hq, "suppression", "")), "1") // jimbo
 		c.ok(cl.Records().Delete(ctx, "campaign", id, "", 0))
 		c.visit("POST", emails[2].Header.Get("List-Unsubscribe"), 200, "Désabonnement")
-		c.want(len(c.list(c.hq, "suppression", `email == "cy@example.com"`)), "1")
+		c.subscriber("lead", "cy", nil)
+		c.hq.WantCount(c.T, "lead", `email == "cy@example.com" && has_opted_out_of_email`, 1)
 	})
 }
 

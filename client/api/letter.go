@@ -7,7 +7,7 @@ const MaxLetters = 500
 type MergeText struct {
 	Template string `json:"template,omitempty" doc:"Name of a template"`
 	Subject  string `json:"subject,omitempty" doc:"Instead of a template"`
-	HTML     string `json:"html,omitempty" doc:"Instead of a template; up to 20 KiB"`
+	HTML     string `json:"html,omitempty" doc:"Instead of a template; up to 128 KiB"`
 	Language string `json:"language,omitempty" doc:"The template's translation (default: the recipient's language), or the language of html (default: yours)"`
 }
 

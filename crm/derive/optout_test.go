@@ -175,3 +175,44 @@ func TestBusiness_ConsentIsStoredWithThePerson(t *testing.T) {
 	fx.mustAccept(fx.do("edit lead/l do_not_call=true"))
 	fx.want("contact/c", "do_not_call=true")
 }
+
+func TestBusiness_EmailOptOutAgreesWithConsents(t *testing.T) {
+	const (
+		out, in   = "edit contact/a has_opted_out_of_email=true", "edit contact/a has_opted_out_of_email=false"
+		subscribe = "create consent/new contact=a purpose=events given=2099-01-01T00:00:00Z"
+		others    = "offers:phone_offers:post_offers:sms"
+	)
+	for name, c := range map[string]struct {
+		edits              []string
+		concurrent         bool
+		optedOut, consents string
+	}{
+		"opt-out":            {[]string{out}, false, "true", others},
+		"cleared":            {[]string{out, in}, false, "false", others},
+		"later consent":      {[]string{out, subscribe}, false, "false", "events:email_" + others},
+		"earlier consent":    {[]string{out, strings.Replace(subscribe, "2099", "1960", 1)}, false, "true", others},
+		"other basis":        {[]string{out, subscribe + " basis=legitimate_interest"}, false, "true", others},
+		"concurrent consent": {[]string{out, subscribe}, true, "true", others},
+		"concurrent opt-out": {[]string{subscribe, out}, true, "true", others},
+		"merge":              {[]string{"merge contact/b a"}, false, "true", others},
+		"merge, cleared":     {[]string{"merge contact/b a", in}, false, "false", others},
+		"merge, undone":      {[]string{"merge contact/b a", "restore contact/b"}, false, "false", "news:email_offers:any"},
+		"conversion":         {[]string{"edit lead/l converted_contact=a"}, false, "true", others},
+	} {
+		t.Run(name, func(t *testing.T) {
+			fx := newFixture(t)
+			fx.mustAccept(fx.do("create contact/a last_name=A has_opted_out_of_email=false",
+				"create contact/b last_name=B has_opted_out_of_email=true", "create lead/l last_name=L has_opted_out_of_email=true",
+				"create consent/1 contact=a purpose=news given=1960-01-01T00:00:00Z",
+				"create consent/2 contact=a purpose=offers channel=any given=1960-01-01T00:00:00Z"))
+			seen := fx.headRev()
+			for i, edit := range c.edits {
+				if !c.concurrent {
+					seen = fx.headRev()
+				}
+				fx.mustAccept(fx.decide(crm.NodeID(2+i), seen, fx.opsOf(edit)...))
+			}
+			fx.want("contact/a", "has_opted_out_of_email="+c.optedOut, "consents="+c.consents)
+		})
+	}
+}

@@ -1,8 +1,10 @@
 import { i18n } from "@lingui/core";
-import { Fieldset, NumberInput, Select, Stack, Text, TextInput } from "@mantine/core";
+import { Fieldset, NativeSelect, NumberInput, Select, Stack, Text, TextInput } from "@mantine/core";
+import { useQuery } from "@tanstack/react-query";
 import { useState } from "react";
 import { api } from "../../api/client";
 import { useSession } from "../../api/currentUser";
+import { mailboxesQuery } from "../../api/email";
 import { useEntity, useSchema } from "../../api/hooks";
 import { etagOf, updateRecord } from "../../api/records";
 import type { Entity, Item } from "../../api/types";
@@ -108,6 +110,8 @@ function Segment(props: { entity: Entity; label?: string; value: string; onChang
 
 export function EmailDialog(props: EditorProps) {
   const { field, set, dialog } = useEditor(props);
+  const mailboxes = useQuery(mailboxesQuery).data?.filter((m) => m.can_send && m.kind !== "personal") ?? [];
+  const sender = field("sender");
   return (
     <ActionDialog title={i18n.t("Email")} {...dialog}>
       <Select
@@ -118,6 +122,15 @@ export function EmailDialog(props: EditorProps) {
         allowDeselect={false}
         onChange={(value) => set("template", value)}
       />
+      <NativeSelect
+        {...sender}
+        data={[...new Set(["", ...mailboxes.map((m) => m.address), sender.value])].map((value) => ({
+          value,
+          label: value || i18n.t("Company address"),
+        }))}
+        onChange={(e) => set("sender", e.currentTarget.value)}
+      />
+      <TextInput {...field("sender_name")} onChange={(e) => set("sender_name", e.currentTarget.value)} />
       <TextInput
         {...field("reply_to")}
         type="email"
