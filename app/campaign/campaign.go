@@ -75,6 +75,9 @@ func Schedule(ctx context.Context, c *app.Call, in ScheduleInput) (app.Written, 
 		if err := checkDefinition(rd, campaign); err != nil {
 			return nil, err
 		}
+		if _, err := senderOf(c.App, campaign, callerOf(rd)); err != nil {
+			return nil, err
+		}
 		id := c.App.NewID()
 		sum, err := checksum(campaign, v[field.SendAt], fmt.Sprintf("%x", id[10:]))
 		v[field.Checksum] = crm.TextValue(sum)

@@ -326,16 +326,17 @@ func TestCampaign_ReportsResponsesAndRevenue(t *testing.T) {
 		link := emails[0].Header.Get("List-Unsubscribe")
 		c.visit("GET", link, 200, "Se désabonner</button>")
 		c.visit("POST", link[:len(link)-5], 404, `role="alert"`)
-		c.want(len(c.list(c.hq, "suppression", "")), "1")
+		c.hq.WantCount(c.T, "contact", optOut, 0)
 		for range 2 {
 			c.visit("POST", link, 200, "Désabonnement")
 		}
-		c.want(len(c.list(c.hq, "suppression", "")), "1")
+		c.want(len(c.list(c.hq, "suppression", "")), "0")
 		c.want(c.list(c.hq, "contact", "has_opted_out_of_email == true")[0].ID, survivor)
 		r := c.wantState(id, "completed", "", "sent:3")
 		c.want([]any{r.Replied, r.Bounced, r.Unsubscribed, r.Leads, r.Opportunities, r.Won, r.Revenue}, "[1 1 1 1 5 3 [{150.20 EUR} {900 JPY}]]")
 		c.want(len(c.list(c.hq, "opportunity", r.WonFilter)), "3")
 
+		c.create("suppression", api.Fields{"email": "bo@example.com"})
 		c.create("suppression", api.Fields{"email": "jimbo@example.com"})
 		for _, lead := range []string{bo, cy} {
 			c.ok(cl.Privacy().Erase(ctx, api.ErasureRequest{Records: []string{"lead:" + lead}, Reason: "request"}))

@@ -1,13 +1,16 @@
 package campaign
 
 import (
+	"cmp"
 	"crypto/sha256"
 	"fmt"
+	"strings"
 
 	"github.com/tradepost-crm/tradepost/app"
 	"github.com/tradepost-crm/tradepost/app/outgoing"
 	"github.com/tradepost-crm/tradepost/app/template"
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/access"
 	"github.com/tradepost-crm/tradepost/crm/catalog"
 	"github.com/tradepost-crm/tradepost/crm/field"
 	"github.com/tradepost-crm/tradepost/crm/query"
@@ -34,7 +37,7 @@ func translations(campaign record) (out []record, err error) {
 func checksum(campaign record, sendAt crm.Value, nonce string) (string, error) {
 	h := sha256.New()
 	fmt.Fprint(h, campaign.Record.ID, sendAt)
-	for _, name := range []string{field.Audience, field.Filter, field.Exclude, field.Purpose, field.ReplyTo} {
+	for _, name := range []string{field.Audience, field.Filter, field.Exclude, field.Purpose, field.Sender, field.SenderName, field.ReplyTo} {
 		fmt.Fprintf(h, "%q", campaign.Text(name))
 	}
 	templates, err := translations(campaign)
@@ -104,9 +107,16 @@ func (c composer) compose(a audience, from outgoing.Sender, person record, langu
 	return msg, nil
 }
 
-// senderOf returns the sender of a campaign's emails.
-func senderOf(a *app.App, campaign record) (outgoing.Sender, error) {
-	return outgoing.CompanySender(campaign.rd, a.Env())
+// senderOf returns the sender of a campaign's emails. The error has crm.CodeForbidden if the author may not use it.
+func senderOf(a *app.App, campaign record, author access.Author) (outgoing.Sender, error) {
+	s, err := outgoing.SharedSender(campaign.rd, a.Env(), author, campaign.Text(field.Sender))
+	s.From.Name = cmp.Or(strings.Join(strings.Fields(campaign.Text(field.SenderName)), " "), s.From.Name)
+	return s, err
+}
+
+// callerOf returns the author of an edit that rd's caller makes at this node.
+func callerOf(rd *app.Reader) access.Author {
+	return access.AuthorOf(crm.Stamp{Actor: rd.Actor, Node: rd.App.Env().Self})
 }
 
 // testMessages returns one email for each translation. Their unsubscribe links have no effect.
@@ -125,7 +135,7 @@ func testMessages(rd *app.Reader, campaign record, to string) (out []mail.Messag
 	if len(page.Records) == 0 {
 		return nil, app.Invalid("filter", "no record matches the filter, so there are no values for the test; change the filter")
 	}
-	from, err := senderOf(rd.App, campaign)
+	from, err := senderOf(rd.App, campaign, callerOf(rd))
 	if err != nil {
 		return nil, err
 	}

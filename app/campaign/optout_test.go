@@ -66,3 +66,16 @@ func TestOptOut_EndsForAConvertedLeadWithItsContact(t *testing.T) {
 		c.wantRecipients(id, "[0 map[no_consent:1]]")
 	})
 }
+
+func TestCampaign_PausesIfItsSenderChanges(t *testing.T) {
+	runSlowCampaignTest(t, func(c *campaignTest) {
+		c.subscriber("contact", "ana", nil)
+		for name, value := range map[string]string{"sender": "news@example.com", "sender_name": "The Bank"} {
+			id := c.draft(api.Fields{})
+			c.ok(c.hq.Client.Campaigns().Send(c.Context(), id, time.Now().Add(10*time.Second), 0))
+			must(c, c.patch("campaign", id, api.Fields{name: value}))
+			servertest.PassTime(20 * time.Second)
+			c.wantState(id, "paused", "changed", "")
+		}
+	})
+}

@@ -73,7 +73,7 @@ func recipientOf(rd *store.Reader, id crm.RecordID) (member, person record, err 
 // Responses records the replies to campaigns, and their bounces.
 type Responses struct{ App *app.App }
 
-// Record adds ops to req that mark the recipient of an email as replied or, if bounce is not nil, as bounced. It returns
+// Record adds ops to req that mark the recipient of an email as having replied, bounced or complained. It returns
 // the links for the activity of the response, or nil if no campaign sent the email. rd must be a master's unscoped Reader.
 func (r Responses) Record(rd *store.Reader, req *crm.Request, messageID string, bounce *mailparse.Bounce) (channel.Values, error) {
 	sent, err := outgoing.Recognize(rd, r.App.Env(), messageID)
@@ -86,22 +86,13 @@ func (r Responses) Record(rd *store.Reader, req *crm.Request, messageID string, 
 		return nil, err
 	case bounce == nil:
 		markOnce(req, member, field.RepliedAt, r.App.Now())
-	case !member.Has(field.BouncedAt):
-		err = r.recordBounce(req, member, bounce)
+	case bounce.Complaint:
+		markOnce(req, member, field.ComplainedAt, r.App.Now())
+	default:
+		markOnce(req, member, field.BouncedAt, r.App.Now())
 	}
-	if err != nil || !person.Exists() {
-		return channel.Values{}, err
+	if !person.Exists() {
+		return channel.Values{}, nil
 	}
 	return channel.Links(rd, person.Record)
-}
-
-// recordBounce suppresses only the member's own address, whatever else the report names.
-func (r Responses) recordBounce(req *crm.Request, member record, bounce *mailparse.Bounce) error {
-	markOnce(req, member, field.BouncedAt, r.App.Now())
-	for _, to := range bounce.Recipients {
-		if address := member.Text(field.Email); to.Invalid() && crm.FoldCase(to.Address) == crm.FoldCase(address) {
-			return channel.Suppress(member.rd, req, r.App.NewID(), address, "bounced")
-		}
-	}
-	return nil
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/tradepost-crm/tradepost/app/queue"
 	"github.com/tradepost-crm/tradepost/client/errcode"
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/access"
 	"github.com/tradepost-crm/tradepost/crm/catalog"
 	"github.com/tradepost-crm/tradepost/crm/field"
 	"github.com/tradepost-crm/tradepost/crm/query"
@@ -106,7 +107,7 @@ func (s *sender) step(rd *store.Reader, req *crm.Request, b *batch) (queue.Resul
 	if err != nil {
 		return queue.Result{}, err
 	}
-	if b.from, err = senderOf(s.job.Call.App, campaign); err != nil {
+	if b.from, err = senderOf(s.job.Call.App, campaign, access.AuthorOf(campaign.stampOf(field.Checksum))); err != nil {
 		return queue.Result{}, err
 	}
 	if !campaign.Has(field.StartedAt) {

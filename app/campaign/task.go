@@ -132,7 +132,7 @@ func runTest(ctx context.Context, job *queue.Attempt, id crm.RecordID) error {
 			messages, err = testMessages(author, campaign, to)
 		}
 		if err == nil {
-			from, err = senderOf(job.Call.App, campaign)
+			from, err = senderOf(job.Call.App, campaign, access.AuthorOf(campaign.stampOf(field.TestTo)))
 		}
 		if err == nil {
 			err = author.AuditSend()

@@ -83,17 +83,11 @@ func FindByEmail(rd *store.Reader, entity crm.EntityID, address string) (*crm.Re
 	return found[0], nil
 }
 
-// Suppressed reports whether an address is on the suppression list. rd must be a master's unscoped Reader.
-func Suppressed(rd *store.Reader, address string) (bool, error) {
-	entry, err := FindByEmail(rd, catalog.Suppression, address)
-	return entry != nil, err
-}
-
 // Suppress adds an op to req that puts an address on the suppression list under a new ID, unless it is there. reason is
 // "bounced" or "complained".
 func Suppress(rd *store.Reader, req *crm.Request, id crm.RecordID, address, reason string) error {
-	listed, err := Suppressed(rd, address)
-	if !listed && err == nil {
+	entry, err := FindByEmail(rd, catalog.Suppression, address)
+	if entry == nil && err == nil {
 		req.Ops = append(req.Ops, Values{
 			field.Email:  crm.EmailValue(address),
 			field.Reason: crm.ChoiceValue(reason),

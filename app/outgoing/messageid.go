@@ -82,7 +82,8 @@ type Sent struct {
 	Member   crm.RecordID // the recipient of a campaign's email
 	Notice   bool         // a [Notice], whose content must not be stored
 
-	wentTo func(address string) bool
+	wentTo     func(address string) bool
+	recipients []string // those that are stored; none for a notice
 }
 
 // Exists reports whether the organization sent the email.
@@ -102,14 +103,19 @@ func Recognize(rd *store.Reader, env app.Env, messageID string) (Sent, error) {
 		return Sent{}, err
 	}
 	if row := rd.Row(r); row.Has(field.Delivery) && row.Text(field.MessageID) == messageID {
-		return Sent{Activity: r, wentTo: func(address string) bool {
+		var to []string
+		for _, name := range []string{field.Recipients, field.Copies, field.BlindCopies} {
+			to = append(to, channel.SplitAddresses(row.Value(name))...)
+		}
+		return Sent{Activity: r, recipients: to, wentTo: func(address string) bool {
 			return channel.Involves(rd, r, address, field.Recipients, field.Copies, field.BlindCopies)
 		}}, nil
 	}
 	c, err := LoadClaim(rd, id)
 	if !c.Holder.IsZero() && hmac.Equal(c.subkey("message")[:proofBytes], proof) {
 		member, err := rd.Record(catalog.CampaignMember, c.Holder)
-		return Sent{Member: c.Holder, wentTo: func(address string) bool { return channel.Involves(rd, member, address, field.Email) }}, err
+		wentTo := func(address string) bool { return channel.Involves(rd, member, address, field.Email) }
+		return Sent{Member: c.Holder, wentTo: wentTo, recipients: []string{rd.Row(member).Text(field.Email)}}, err
 	}
 	ring := env.Keys.Ring()
 	for _, root := range ring.Roots() {

@@ -86,6 +86,28 @@ func SenderFor(rd *store.Reader, env app.Env, author access.Author, address stri
 	return s, nil
 }
 
+// SharedSender is like [SenderFor] for an email in the company's name: it does not name the author, and refuses a
+// personal mailbox. The address may be the company's.
+func SharedSender(rd *store.Reader, env app.Env, author access.Author, address string) (Sender, error) {
+	own, err := CompanySender(rd, env)
+	if err != nil {
+		return own, err
+	}
+	if strings.EqualFold(address, own.From.Address) {
+		address = ""
+	}
+	s, err := SenderFor(rd, env, author, address)
+	switch {
+	case err != nil || s.box == nil:
+		return own, err
+	case s.box.User != nil:
+		const reason = "a personal mailbox cannot send a campaign; choose a shared mailbox or the company's address"
+		return own, &crm.Error{Code: crm.CodeForbidden, Item: "from", Message: reason}
+	}
+	s.From.Name = cmp.Or(s.box.Name, own.From.Name)
+	return s, nil
+}
+
 func (s Sender) hasOwnServer() bool { return s.box != nil && s.box.Connection().SMTP != "" }
 
 // Ready returns an error with mail.CodeUnavailable if there is no server for the sender.

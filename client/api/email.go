@@ -65,6 +65,7 @@ type Email struct {
 	Text          string       `json:"text" doc:"Plain text, including quoted text"`
 	HTML          string       `json:"html" doc:"Safe HTML without the quoted text"`
 	QuotedHTML    string       `json:"quoted_html,omitempty"`
+	SourceHTML    string       `json:"source_html,omitempty" doc:"Of a draft or failed email, for editing; not safe to display"`
 	BlockedImages int          `json:"blocked_images,omitempty" doc:"Number of remote images that were removed"`
 	Automatic     string       `json:"automatic,omitempty" doc:"auto_reply, bounce or bulk"`
 	Delivery      string       `json:"delivery,omitempty" doc:"draft, queued, sent, failed, bounced or unknown"`

@@ -67,7 +67,7 @@ test("a manager at a branch sends a campaign and sees the responses", { timeout:
   await press("Edit", panel("Email"));
   await dialog.getByLabel("Template").first().click();
   await page.getByRole("option", { name: "Catalog announcement" }).click();
-  await dialog.getByLabel("Reply-to address").fill("sales@tradepost.example");
+  await dialog.getByLabel("Sender", { exact: true }).selectOption("sales@tradepost.example");
   await dialog.getByLabel("Emails per hour").fill("3600");
   await submit("Save");
   await checkPage(page, "draft");
@@ -114,7 +114,6 @@ test("a manager at a branch sends a campaign and sees the responses", { timeout:
   await admin.getByRole("link", { name: "Replies" }).waitFor();
   await checkPage(admin, "results");
   await admin.getByRole("link", { name: "Suppressed addresses" }).click();
-  await admin.getByText("luc@fair.example").waitFor();
   await admin.getByText("bounce@fair.example").waitFor();
   await checkPage(admin, "suppression");
 });

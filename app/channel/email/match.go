@@ -188,7 +188,7 @@ func (p *planner) emailsWithID(id string) (emails []*crm.Record, err error) {
 
 // matchCampaign returns nil unless the message answers a campaign's email to a record that the mailbox may see.
 func (p *planner) matchCampaign(m *incoming, req *crm.Request) (channel.Values, error) {
-	if p.Campaigns == nil || m.AutoReply || m.Bounce != nil && !m.Bounce.Failed() {
+	if p.Campaigns == nil || m.AutoReply || m.Bounce != nil && !m.Bounce.Failed() && !m.Bounce.Complaint {
 		return nil, nil
 	}
 	for _, id := range m.earlierIDs() {

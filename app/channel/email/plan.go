@@ -2,7 +2,6 @@ package email
 
 import (
 	"cmp"
-	"fmt"
 	"maps"
 	"strings"
 	"time"
@@ -129,6 +128,8 @@ func (p *planner) plan(m *incoming) (*plan, error) {
 	}
 	if out.links = found.links; existing != nil || m.rejected != nil || out.reason != "" {
 		out.Request = crm.Request{}
+	} else if err := p.addSuppressions(out, found); err != nil {
+		return nil, err
 	}
 	switch {
 	case out.reason == "":
@@ -241,9 +242,7 @@ func (p *planner) keepMissing(v channel.Values, existing *crm.Record) {
 func (p *planner) addEffects(out *plan, found match, existing *crm.Record) error {
 	m := out.message
 	if m.Bounce != nil && m.Bounce.Failed() && existing == nil {
-		if err := p.addBounce(out, found.parent); err != nil {
-			return err
-		}
+		p.addBounce(out, found.parent)
 	}
 	hasCase := !found.links[field.Case].IsNull() || existing != nil && p.all.Row(existing).Cell(field.Case) != nil
 	switch {
@@ -264,24 +263,30 @@ func (p *planner) addEffects(out *plan, found match, existing *crm.Record) error
 	return nil
 }
 
-// addBounce marks a sent email as bounced. Anyone can forge a bounce, so it suppresses only recipients of that email.
-func (p *planner) addBounce(out *plan, sent *crm.Record) error {
+// addBounce marks a sent email as bounced.
+func (p *planner) addBounce(out *plan, sent *crm.Record) {
 	row := p.all.Row(sent)
 	m, state := out.message, row.Text(field.Delivery)
 	if state == "" || state == catalog.DeliveryFailed || row.Text(field.MessageID) != m.Bounce.MessageID {
-		return nil
+		return
 	}
 	note := describeBounce(m.Bounce)
 	if state == catalog.DeliveryBounced { // for another recipient
 		note = channel.Clip(row.Text(field.DeliveryNote)+"\n"+note, maxNote)
 	}
 	outgoing.SetDelivery(p.all, &out.Request, sent, catalog.DeliveryBounced, channel.Values{field.DeliveryNote: crm.TextValue(note)})
-	for i, r := range m.Bounce.Recipients {
-		if r.Invalid() && channel.Involves(p.all, sent, r.Address, field.Recipients, field.Copies, field.BlindCopies) {
-			if err := channel.Suppress(p.all, &out.Request, m.activity.Derive(fmt.Sprint("suppression ", i)), r.Address, "bounced"); err != nil {
-				return err
-			}
-		}
+}
+
+// addSuppressions acts on a bounce or a spam complaint. The Message-ID of an activity is readable, so the mailbox must
+// also have access to that activity.
+func (p *planner) addSuppressions(out *plan, found match) error {
+	m := out.message
+	if m.Bounce == nil {
+		return nil
 	}
-	return nil
+	sent, err := outgoing.Recognize(p.all, p.env, m.Bounce.MessageID)
+	if err != nil || sent.Activity != nil && (found.parent == nil || found.parent.ID != sent.Activity.ID) {
+		return err
+	}
+	return sent.Suppress(p.all, &out.Request, m.activity, m.Bounce)
 }

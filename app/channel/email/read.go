@@ -9,6 +9,7 @@ import (
 	"github.com/tradepost-crm/tradepost/app/records"
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/catalog"
 	"github.com/tradepost-crm/tradepost/crm/field"
 	"github.com/tradepost-crm/tradepost/internal/mail/mailhtml"
 	"github.com/tradepost-crm/tradepost/internal/mail/mailparse"
@@ -50,6 +51,9 @@ func Get(ctx context.Context, c *app.Call, in app.ByID) (out api.Email, err erro
 	})
 	if err != nil {
 		return out, err
+	}
+	if out.Delivery == catalog.DeliveryDraft || out.Delivery == catalog.DeliveryFailed {
+		out.SourceHTML = mailhtml.Sanitize(out.HTML)
 	}
 	if out.HTML == "" {
 		reply, quoted := mailparse.SplitQuote(out.Text)

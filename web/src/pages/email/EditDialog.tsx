@@ -22,7 +22,7 @@ function Form({ email, onClose }: { email: Email; onClose: () => void }) {
     cc: splitAddresses(email.cc ?? ""),
     bcc: splitAddresses(email.bcc ?? ""),
     subject: email.subject,
-    html: email.html + (email.quoted_html ?? ""),
+    html: email.source_html ?? email.html + (email.quoted_html ?? ""),
   });
   const save = () => api.put("/emails/{id}", { path: { id: email.id }, body }).then(refreshEmails);
   return (
