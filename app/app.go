@@ -39,6 +39,7 @@ type Config struct {
 	MaxFileBytes int64                // size limit of an attachment, in bytes; 0 means DefaultMaxFile
 	TempDir      string               // for large temporary files; "" is the system's directory
 	Hook         Hook                 // runs the plug-ins before an edit; may be nil
+	FollowUp     FollowUp             // runs after the hook; may be nil
 	Validators   []Validator          // run in order on every edit
 	Keys         *keyring.Keeper      // encrypts the values of encrypted fields; nil: values pass unchanged
 	Audit        *audit.Log           // nil: nothing is logged

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/access"
 	"github.com/tradepost-crm/tradepost/crm/catalog"
 	"github.com/tradepost-crm/tradepost/crm/field"
 	"github.com/tradepost-crm/tradepost/store"
@@ -18,6 +19,9 @@ const DefaultMaxFile = 100 << 20
 
 // fileQuota is the space that the attachments of one actor may take on a node, in bytes.
 const fileQuota = 8 << 30
+
+// customerFileQuota replaces fileQuota for a customer in the portal.
+const customerFileQuota = 200 << 20
 
 // minFileCost is the least that a file counts toward the quota, in bytes, which limits the number of files.
 const minFileCost = 48 << 10
@@ -105,6 +109,10 @@ func checkStoredFiles(rd *store.Reader, e *crm.Entity, actor string, size int64)
 		if file.Value(crm.FieldCreatedBy).Str() == actor {
 			size += max(fileSize(e, file), minFileCost)
 		}
+	}
+	if access.IsCustomer(actor) && size > customerFileQuota {
+		message := fmt.Sprintf("this file would take your attachments over the limit of %d MiB; send it by email", customerFileQuota>>20)
+		return &crm.Error{Code: CodeFileQuota, Item: "file", Message: message}
 	}
 	if size <= fileQuota {
 		return nil

@@ -31,10 +31,15 @@ type Validator func(rd *store.Reader, req *crm.Request, now time.Time) error
 // It must check its changes with [Authorize].
 type Hook func(ctx context.Context, c Caller, rd *store.Reader, req *crm.Request) error
 
+// A FollowUp appends the ops that an edit implies and that depend on secret settings, which only unscoped shows. It must
+// check them with [Authorize].
+type FollowUp func(a *App, c Caller, rd, unscoped *store.Reader, req *crm.Request) error
+
 // Write builds an edit from data at the given consistency level and commits it. The steps are, in order:
 //
 //  1. lease: an offline branch accepts edits only for a limited time;
-//  2. permissions, before any value is examined, so that an error reveals no hidden data; then the [Hook];
+//  2. permissions, before any value is examined, so that an error reveals no hidden data; then the [Hook] and
+//     the [FollowUp];
 //  3. step-up authentication, if the edit changes privileges;
 //  4. the default territory, inherited values, validators and normalizers, the check of entered document
 //     numbers, and the limits on attachments;
@@ -170,6 +175,11 @@ func (a *App) prepare(ctx context.Context, c Caller, consistency crm.Consistency
 		}
 		if a.cfg.Hook != nil {
 			if err := a.cfg.Hook(ctx, c, rd, &req); err != nil {
+				return err
+			}
+		}
+		if a.cfg.FollowUp != nil {
+			if err := a.cfg.FollowUp(a, c, rd, unscoped, &req); err != nil {
 				return err
 			}
 		}

@@ -22,6 +22,7 @@ import (
 	"github.com/tradepost-crm/tradepost/app/bulk"
 	"github.com/tradepost-crm/tradepost/app/campaign"
 	"github.com/tradepost-crm/tradepost/app/channel/email"
+	"github.com/tradepost-crm/tradepost/app/channel/support"
 	"github.com/tradepost-crm/tradepost/app/channel/webform"
 	"github.com/tradepost-crm/tradepost/app/identity"
 	"github.com/tradepost-crm/tradepost/app/mirror"
@@ -265,7 +266,7 @@ func (n *Node) openServices() (err error) {
 		n.queue.MaxRunning, n.queue.PollInterval = n.env.Quota.Jobs, n.env.QueuePollInterval
 		n.queue.AddTasks(n.reports.MailTask(), privacy.RetentionTask(), privacy.ErasureTask(), webform.ConsentTask(),
 			privacy.ReencryptTask(n.app, n.id.Site), sales.DeadlinesTask(),
-			outgoing.Task(nil), campaign.Task(), n.analytics.FitTask())
+			outgoing.Task(support.Links()), campaign.Task(), n.analytics.FitTask())
 		n.queue.AddService(email.Receiver{Files: records.Files{DetectType: http.DetectContentType}, Campaigns: campaign.Responses{App: n.app}.Record}.Run)
 		n.queue.AddTasks(notifications.EmailTask())
 		n.mirror = mirror.New(n.companyNetworks())

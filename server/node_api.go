@@ -10,6 +10,7 @@ import (
 	"github.com/tradepost-crm/tradepost/app/bulk"
 	"github.com/tradepost-crm/tradepost/app/campaign"
 	"github.com/tradepost-crm/tradepost/app/channel/document"
+	"github.com/tradepost-crm/tradepost/app/channel/support"
 	"github.com/tradepost-crm/tradepost/app/channel/webform"
 	"github.com/tradepost-crm/tradepost/app/company"
 	appfleet "github.com/tradepost-crm/tradepost/app/fleet"
@@ -29,7 +30,7 @@ func (n *Node) appConfig() app.Config {
 	c := app.Config{Node: n.backend(), Self: n.id.Node, Site: n.id.Site, Master: n.master != nil, Validators: validators,
 		Blobs: n.blobs, MaxFileBytes: int64(n.settings.FileMB) << 20, Hook: n.plugins.BeforeWrite, Keys: n.keys,
 		Audit: n.audit, Anomalies: n.anomalyDetector, Mail: n.mailConfig(), Logger: n.env.Logger, Now: n.env.Now,
-		Rand: n.env.Rand, Background: n.background, TempDir: n.settings.Dir}
+		Rand: n.env.Rand, Background: n.background, TempDir: n.settings.Dir, FollowUp: support.EmailReplies}
 	c.Validators = append(c.Validators, template.RenameTranslations, template.ValidateTemplates, app.ResolveLookups)
 	c.Validators = append(c.Validators, campaign.Validate, company.ValidateLogo, company.ValidateCurrency)
 	if n.env.Hosted {

@@ -49,12 +49,16 @@ func sameEdit(a, b crm.Stamp) bool { return a.Node == b.Node && a.Seq == b.Seq }
 // list returns the first maxExamined records that meet all conditions. It returns none if the user cannot see the
 // entity, or a field that the conditions use.
 func (f *finder) list(entity, sort string, conditions ...string) ([]*crm.Record, error) {
+	return f.listUpTo(maxExamined, entity, sort, conditions...)
+}
+
+func (f *finder) listUpTo(limit int, entity, sort string, conditions ...string) ([]*crm.Record, error) {
 	where := strings.Join(slices.DeleteFunc(conditions, func(c string) bool { return c == "" }), " && ")
 	l, visible, err := app.BuiltinList(f.rd.Schema(), entity, where, sort)
 	if !visible {
 		return nil, err
 	}
-	l.Limit = maxExamined
+	l.Limit = limit
 	page, err := f.rd.List(l)
 	f.rd.RecordsScanned += page.Scanned
 	return page.Records, err

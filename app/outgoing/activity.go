@@ -47,6 +47,12 @@ func ActivityValues(rd *store.Reader, in api.NewEmail, about *crm.Record, id crm
 	}
 	if channel.IsEmail(rd, about) {
 		joinThread(v, rd.Row(about))
+	} else if about.Entity == catalog.Case {
+		if parent, err := lastEmailWith(rd, about, channel.SplitAddresses(v[field.Recipients])[0]); err != nil {
+			return nil, err
+		} else if parent != nil {
+			joinThread(v, rd.Row(parent))
+		}
 	}
 	parties, err := channel.FindParties(rd, channel.SplitAddresses(v[field.Recipients])[0])
 	if person := parties.Only(v[field.Account]); person != nil && v[field.Contact].IsNull() && v[field.Lead].IsNull() {

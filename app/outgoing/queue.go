@@ -50,6 +50,11 @@ func Queue(a *app.App, rd *store.Reader, req *crm.Request, m Email) (from string
 			return "", err
 		}
 	}
+	if in.From == "" {
+		if in.From, err = CaseMailbox(rd, m.About); err != nil {
+			return "", err
+		}
+	}
 	if in.From == "" && m.ReplyTo == "" {
 		if m.ReplyTo, err = ownerForReplies(rd, a.Env(), m.About); err != nil {
 			return "", err
@@ -90,6 +95,9 @@ func lastEmailWith(rd *store.Reader, about *crm.Record, address string) (last *c
 		return about, nil
 	}
 	e, row := rd.Schema().EntityByID(catalog.Activity), rd.Row(about)
+	if e == nil {
+		return nil, nil
+	}
 	link := e.Field(row.Entity.Name)
 	if link == nil || link.Target != row.Entity.Name || template.CanReceive(row) {
 		return nil, nil

@@ -13,6 +13,7 @@ var secretPaths = map[string]int{
 	"#invitation=":    26,
 	"#link=":          26,
 	"/forms/confirm/": 64,
+	"/forms/rate/":    48,
 	UnsubscribePath:   48,
 }
 

@@ -16,7 +16,7 @@ import (
 )
 
 // Placeholder returns the URL that stands for a secret link in the stored text of an email. It leads nowhere.
-func Placeholder(name string) string { return "https://link.invalid/" + name }
+func Placeholder(name string) string { return template.PlaceholderPrefix + name }
 
 // A SecretLink returns the path that replaces a [Placeholder] when an email is transmitted. The ops that it adds to req are
 // committed first. It runs at a master, possibly more than once. Any user can write a placeholder, so it must check the

@@ -81,6 +81,17 @@ func filesOf(rd *app.Reader, record crm.RecordRef) (out []file, err error) {
 	return out, nil
 }
 
+// UploadedFiles returns the complete files of a record and of the records merged into it. It discloses none.
+func UploadedFiles(rd *app.Reader, record crm.RecordRef) (out []crm.Row, err error) {
+	files, err := filesOf(rd, record)
+	for _, f := range files {
+		if f.isComplete() {
+			out = append(out, f.Row)
+		}
+	}
+	return out, err
+}
+
 // ListFiles returns the files of a record, the newest first.
 func ListFiles(rd *app.Reader, in app.Ref) (out api.Items[api.Attachment], err error) {
 	_, rec, err := app.LiveRecord(rd.Reader, in.Entity, in.ID)
@@ -380,9 +391,15 @@ func OpenFile(ctx context.Context, c *app.Call, in app.ByID) (out Download, err 
 	if err != nil {
 		return out, err
 	}
+	return OpenContent(ctx, c, f.Row)
+}
+
+// OpenContent is like [OpenFile], for a file that the use case has authorized itself.
+func OpenContent(ctx context.Context, c *app.Call, row crm.Row) (out Download, err error) {
+	f := file{row}
 	content, ok := blobsync.IDOf(f.Entity, f.Record)
 	if !ok {
-		return out, &crm.Error{Code: crm.CodeNotFound, Item: in.ID.String(), Message: "the file has not finished uploading"}
+		return out, &crm.Error{Code: crm.CodeNotFound, Item: f.Record.ID.String(), Message: "the file has not finished uploading"}
 	}
 	if f.isMissing() && !c.App.Env().Blobs.IsLocal(content) {
 		return out, f.missingError()

@@ -17,9 +17,18 @@ const (
 	rootSender
 	rootLetterhead
 	rootToday
+	rootRatingLink
 )
 
-var namedRoots = map[string]root{"recipient": rootRecipient, "sender": rootSender, "letterhead": rootLetterhead, "today": rootToday}
+// PlaceholderPrefix and a name form the URL that stands for a secret link until its email is transmitted.
+const PlaceholderPrefix = "https://link.invalid/"
+
+// RatingLink names the link with which a recipient rates the company's service.
+const RatingLink = "rating_link"
+
+var namedRoots = map[string]root{
+	"recipient": rootRecipient, "sender": rootSender, "letterhead": rootLetterhead, "today": rootToday, RatingLink: rootRatingLink,
+}
 
 // split returns the root of the field for a record of e, and the path from there. e must have all its fields, so
 // that the meaning of a path does not depend on permissions.
@@ -98,8 +107,8 @@ func (f *Field) check(rd Schemas, e *crm.Entity) error {
 		return checkPath(rd, "user", path)
 	case rootLetterhead:
 		return checkPath(rd, "letterhead", path)
-	case rootToday:
-		return checkEnd("today", path)
+	case rootToday, rootRatingLink:
+		return checkEnd(f.path[0], path)
 	default:
 		return checkPath(rd, e.Name, path)
 	}

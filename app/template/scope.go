@@ -57,6 +57,9 @@ func (s *Scope) resolve(f *Field) (v Value, target *crm.Row, err error) {
 	if from == rootToday {
 		return Value{Value: crm.DateValue(s.Now)}, nil, nil
 	}
+	if from == rootRatingLink {
+		return Value{Value: crm.TextValue(PlaceholderPrefix + RatingLink)}, nil, nil
+	}
 	r := s.Recipient
 	if !r.Exists() || !f.NamesRecipient() {
 		r, err = s.root(from)

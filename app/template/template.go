@@ -8,6 +8,7 @@
 //	sender      the user who sends the message
 //	letterhead  the letterhead of the sender's site
 //	today       the current date
+//	rating_link the URL of a rating page, in an email
 //	ENTITY      the record itself, as in quote.number
 //
 // A path that ends at a record gives its title, and so does "name" for a record without such a field.

@@ -1,5 +1,7 @@
 package api
 
+import "time"
+
 // PortalInfo is the portal's public information, which needs no sign-in.
 type PortalInfo struct {
 	Company string `json:"company"`
@@ -20,6 +22,22 @@ type HelpLink struct {
 type PortalCustomer struct {
 	ID   string `json:"id"` // the contact's id
 	Name string `json:"name"`
+}
+
+// A PortalMessage is an entry in the conversation of a case, from any channel.
+type PortalMessage struct {
+	ID    string       `json:"id"`
+	At    time.Time    `json:"at"`
+	From  string       `json:"from" enum:"customer,company"`
+	Text  string       `json:"text"`
+	Files []PortalFile `json:"files,omitempty"`
+}
+
+// A PortalFile is a file that the customer has sent or received.
+type PortalFile struct {
+	ID   string `json:"id"`
+	Name string `json:"name"`
+	Size int64  `json:"size"` // in bytes
 }
 
 // A PortalSignInRequest has either the secret from a sign-in link, or an email address and a password.

@@ -13,17 +13,21 @@ import (
 const attachmentEntity = "file"
 
 // attachmentGrant returns the grant on attachments, given the role names and each role's
-// permissions by entity. Customers get no access, because attachments are internal. The read level is
+// permissions by entity. Customers can only add files; see mayAccessAttachment. The read level is
 // limited to the level for action, so files cannot be exported.
 func attachmentGrant(roles []string, permissions []map[string]permission, action Action) *grant {
 	g := &grant{inherited: true}
 	canReadAny := slices.ContainsFunc(permissions, func(byEntity map[string]permission) bool {
 		return slices.ContainsFunc(slices.Collect(maps.Values(byEntity)), func(p permission) bool { return p.levels[Read] != None })
 	})
-	if canReadAny && !slices.Contains(roles, Customer) {
+	switch {
+	case !canReadAny:
+	case slices.Contains(roles, Customer):
+		g.levels = [numActions]Level{Read: Own, Create: Own}
+	default:
 		g.levels = [numActions]Level{Read: All, Create: All, Edit: All, Delete: All}
-		g.levels[Read] = g.levels[action]
 	}
+	g.levels[Read] = g.levels[action]
 	return g
 }
 
@@ -42,7 +46,13 @@ func (s *Scope) mayAccessAttachment(a Action, file Row) (bool, error) {
 	if target == nil || err != nil {
 		return false, err
 	}
-	if a != Read {
+	if slices.Contains(s.names, Customer) { // other files are internal
+		messages := schema.Entity("message")
+		mayReply := schema.EntityByID(target.Entity).Name == "case" && messages != nil && s.level(Create, messages.ID) != None
+		if !mayReply || file.Value(crm.FieldCreatedBy).Str() != s.actor {
+			return false, nil
+		}
+	} else if a != Read {
 		if allowed, err := s.May(Edit, target); !allowed || err != nil {
 			return false, err
 		}

@@ -37,6 +37,7 @@ func supportCase() *crm.Entity {
 			instant(39, "paused_at", "Paused since", derived),
 			integer(40, "paused_minutes", "Time paused (business minutes)", derived),
 			link(165, "lead", "Lead", "lead", alias("LeadId", "Lead.Name")),
+			instant(170, "customer_message_at", "Last customer message", indexed, derived),
 		}}
 }
 

@@ -52,7 +52,7 @@ var requiredKinds = map[string]crm.Kind{
 	field.Priority: crm.Choice, field.ServiceLevel: crm.Choice, field.Code: crm.Text,
 	field.Hours: crm.Text, field.Holidays: crm.Text, field.ClockChanges: crm.Text, field.TimeZone: crm.Text,
 	field.ClosedAt: crm.Instant, field.RespondedAt: crm.Instant, field.RespondBy: crm.Instant, field.ResolveBy: crm.Instant,
-	field.PausedAt: crm.Instant, field.Direction: crm.Choice, field.From: crm.Choice,
+	field.PausedAt: crm.Instant, field.CustomerMessageAt: crm.Instant, field.Direction: crm.Choice, field.From: crm.Choice,
 	field.Site: crm.Text, field.Approval: crm.Choice, field.Shortfall: crm.Text,
 	field.ApprovalReason: crm.Text, field.Condition: crm.Choice,
 	field.OrderDate: crm.Date, field.ShippedDate: crm.Date, field.ShipmentStatus: crm.Choice, field.InvoiceStatus: crm.Choice,

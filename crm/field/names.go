@@ -97,6 +97,7 @@ const (
 	Currency             = "currency"
 	CursorIndex          = "cursor_index"
 	CursorRev            = "cursor_rev"
+	CustomerMessageAt    = "customer_message_at"
 	Dashboard            = "dashboard"
 	Data                 = "data"
 	Days                 = "days"

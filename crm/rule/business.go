@@ -214,7 +214,7 @@ func (b Business) Validate(d *decide.Draft) error {
 	}
 	for was, now := range d.Changes() {
 		applicable := rules[now.Entity]
-		if applicable == nil || now.Deleted {
+		if applicable == nil || now.Deleted || derive.ChangedByReply(d, was, now) { // a customer cannot satisfy the rule
 			continue
 		}
 		linked := memoize(d.Record)

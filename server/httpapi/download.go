@@ -123,9 +123,14 @@ const sandboxPolicy = "default-src 'none'; sandbox"
 
 func downloadAttachment(x *exchange, in app.ByID) error {
 	f, err := records.OpenFile(x.ctx(), &x.call, in)
-	if err != nil {
-		return err
+	if err == nil {
+		serveAttachment(x, f)
 	}
+	return err
+}
+
+// serveAttachment sends a file so that no browser executes it, and closes it.
+func serveAttachment(x *exchange, f records.Download) {
 	defer f.Close()
 	if !inlineImageTypes[f.Type] {
 		f.Type = mediaBytes
@@ -136,7 +141,6 @@ func downloadAttachment(x *exchange, in app.ByID) error {
 	h.Set("Cross-Origin-Resource-Policy", "same-origin")
 	h.Set("Content-Disposition", cmp.Or(mime.FormatMediaType("attachment", map[string]string{"filename": f.Name}), "attachment"))
 	http.ServeContent(x, x.r, "", time.Time{}, f) // after a read error, the client gets less than Content-Length
-	return nil
 }
 
 type profileInput struct {

@@ -35,10 +35,10 @@ func (s *Server) portalRoutes(apiRoutes []route) []route {
 }
 
 // hideInternalEntities hides review items and merge records from customers, because they contain the names
-// of staff.
+// of staff. It also hides files, which have routes with limits of their own.
 func hideInternalEntities(serve func(*exchange) error) func(*exchange) error {
 	return func(x *exchange) error {
-		if name := x.r.PathValue("entity"); name == "review" || name == "merge" {
+		if name := x.r.PathValue("entity"); name == "review" || name == "merge" || name == "file" {
 			return &crm.Error{Code: crm.CodeUnknownEntity, Item: name, Message: "unknown entity"}
 		}
 		return serve(x)

@@ -245,6 +245,7 @@ func (s *Server) portalOnlyRoutes() []route {
 		newRoute("POST /api/v1/password", "portal_set_password", staffAndCustomers, app.AuditAction,
 			handleNoResult(s.setCustomerPassword), "Set your password"),
 	)
+	routes = append(routes, conversationRoutes()...)
 	for i := range routes {
 		routes[i].prefix = portalPath
 	}

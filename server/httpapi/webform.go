@@ -12,6 +12,7 @@ import (
 
 	"github.com/tradepost-crm/tradepost/app"
 	"github.com/tradepost-crm/tradepost/app/channel"
+	"github.com/tradepost-crm/tradepost/app/channel/support"
 	"github.com/tradepost-crm/tradepost/app/channel/webform"
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
@@ -39,6 +40,8 @@ func (s *Server) inboundRoutes() []route {
 		webPage("GET /forms/form.css", app.AuditDenials, s.staticFileHandler("form.css", "text/css; charset=utf-8")),
 		webPage("GET "+webform.ConfirmPath+"{token}", app.AuditDenials, s.confirmConsent),
 		webPage("POST "+webform.ConfirmPath+"{token}", app.AuditDenials, s.confirmConsent),
+		webPage("GET "+support.RatingPath+"{token}", app.AuditDenials, s.serveRating),
+		webPage("POST "+support.RatingPath+"{token}", app.AuditDenials, s.serveRating),
 		webPage("POST /phone/{line}", app.AuditDenials, s.receiveCallEvent)}
 }
 

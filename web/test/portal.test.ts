@@ -61,13 +61,18 @@ test("a customer tracks an order, opens a support request and gets a reply", asy
   await page.getByRole("button", { name: "New request" }).click();
   await page.getByLabel("Subject").fill("The ink is green");
   await page.getByLabel("Description").fill("I wanted blue. <b>Really</b> 🙂");
+  await page
+    .getByLabel("Attachments")
+    .setInputFiles({ name: "ink.txt", mimeType: "text/plain", buffer: Buffer.from("green") });
   expect.soft(await axeViolations(page)).toEqual([]);
   await page.getByRole("button", { name: "Send" }).click();
   await page.waitForURL(/help\/[0-9a-f-]{36}$/);
 
   await agent.goto(`/app/case/${page.url().split("/").pop()}`);
-  await agent.getByLabel("Reply to customer").fill("We send you the blue one today.");
-  await agent.getByRole("button", { name: "Send to customer" }).click();
+  await page.getByRole("link", { name: "ink.txt" }).waitFor();
+  await agent.getByRole("list", { name: "Conversation" }).getByRole("link", { name: "ink.txt" }).waitFor();
+  await agent.getByLabel("Your reply").fill("We send you the blue one today.");
+  await agent.getByRole("button", { name: "Reply", exact: true }).click();
   await page.getByText("We send you the blue one today.").waitFor(); // appears without a reload
   await page.getByLabel("Your reply").fill("Two bottles, please.");
   await page.getByRole("button", { name: "Send" }).click();

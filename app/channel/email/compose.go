@@ -54,6 +54,10 @@ func Compose(ctx context.Context, c *app.Call, in ComposeInput) (out api.EmailDr
 	if err != nil {
 		return out, err
 	}
+	caseMailbox, err := caseMailboxOf(ctx, c, in)
+	if err != nil {
+		return out, err
+	}
 	err = c.Read(ctx, func(reader *app.Reader) error {
 		rd := reader.Reader
 		e, r, err := findRecord(rd, in.Entity, in.Record)
@@ -83,7 +87,7 @@ func Compose(ctx context.Context, c *app.Call, in ComposeInput) (out api.EmailDr
 				return err
 			}
 		}
-		out.From = chooseSender(boxes.Items, rd.Row(r).Text(field.Mailbox), supportCase != nil)
+		out.From = chooseSender(boxes.Items, cmp.Or(rd.Row(r).Text(field.Mailbox), caseMailbox), supportCase != nil)
 		out.NoServer = lacksServer(c.App.Env(), settings, out.From)
 		ours := []string{settings.From().Address}
 		for _, box := range boxes.Items {
@@ -110,7 +114,7 @@ func Compose(ctx context.Context, c *app.Call, in ComposeInput) (out api.EmailDr
 				return err
 			}
 		}
-		out.Subject = withCaseToken(cmp.Or(out.Subject, rd.Row(supportCase).Text(field.Subject)), rd.Row(supportCase).Text(field.Number))
+		out.Subject = outgoing.WithCaseToken(cmp.Or(out.Subject, rd.Row(supportCase).Text(field.Subject)), rd.Row(supportCase).Text(field.Number))
 		user, err := template.Sender(rd)
 		if out.Signature = user.Text(field.Signature); !strings.Contains(out.Signature, "</") {
 			out.Signature = mailhtml.FromText(out.Signature)
@@ -119,6 +123,17 @@ func Compose(ctx context.Context, c *app.Call, in ComposeInput) (out api.EmailDr
 		return err
 	})
 	return out, err
+}
+
+// caseMailboxOf is [outgoing.CaseMailbox] for the input's record. Compose reports a record that the caller cannot read.
+func caseMailboxOf(ctx context.Context, c *app.Call, in ComposeInput) (address string, err error) {
+	err = queue.Read(ctx, c, func(rd *store.Reader) (err error) {
+		if _, r, findErr := findRecord(rd, in.Entity, in.Record); findErr == nil {
+			address, err = outgoing.CaseMailbox(rd, r)
+		}
+		return err
+	})
+	return address, err
 }
 
 // chooseSender prefers the mailbox of the conversation, then a support mailbox for a case, the user's own, and a shared

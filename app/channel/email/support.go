@@ -30,15 +30,6 @@ const maxDescription = 4 << 10
 
 var caseToken = regexp.MustCompile(`\[([^\[\]\s]{1,80})\]`)
 
-// withCaseToken adds a case number to a subject, for mail programs that drop the References header.
-func withCaseToken(subject, number string) string {
-	token := " [" + number + "]"
-	if number == "" || strings.Contains(subject, token[1:]) {
-		return channel.Clip(subject, maxSubject)
-	}
-	return channel.Clip(subject, maxSubject-len(token)) + token
-}
-
 // findCaseBySubject returns the case whose number is in the subject. Numbers can be guessed, so the party must take part
 // in the case, and must have written the subject itself.
 func (p *planner) findCaseBySubject(m *incoming, found match) (*crm.Record, error) {
@@ -47,20 +38,33 @@ func (p *planner) findCaseBySubject(m *incoming, found match) (*crm.Record, erro
 		return nil, nil
 	}
 	for _, token := range caseToken.FindAllStringSubmatch(m.Subject, 5) {
-		for c, err := range p.visible.Having(e, e.Field(field.Number), crm.TextValue(token[1])) {
-			if err != nil {
-				return nil, err
-			}
-			ok, err := takesPart(p.all, c, found.party)
-			if ok && err == nil && !found.outbound {
-				ok, err = writesForItself(p.all, c, m)
-			}
-			if ok || err != nil {
-				return c, err
-			}
+		c, err := caseNumbered(p.visible, e, crm.TextValue(token[1]))
+		if err != nil {
+			return nil, err
+		} else if c == nil {
+			continue
+		}
+		ok, err := takesPart(p.all, c, found.party)
+		if ok && err == nil && !found.outbound {
+			ok, err = writesForItself(p.all, c, m)
+		}
+		if ok || err != nil {
+			return c, err
 		}
 	}
 	return nil, nil
+}
+
+// caseNumbered returns the case with a number, or the one that it was merged into, or nil.
+func caseNumbered(rd *store.Reader, e *crm.Entity, number crm.Value) (*crm.Record, error) {
+	for c, err := range rd.Having(e, e.Field(field.Number), number) {
+		return c, err
+	}
+	c, err := crm.SurvivorByKey(rd, e, e.Field(field.Number), number)
+	if c == nil || c.Deleted {
+		return nil, err
+	}
+	return c, err
 }
 
 // writesForItself is false if the sender of m may be a relay, such as a website's form, whose visitors choose the
@@ -175,7 +179,7 @@ func (s *syncer) acknowledge(ctx context.Context, p *plan) error {
 		if err != nil {
 			return err
 		}
-		subject := withCaseToken(replySubject(m.Subject), rd.Row(c).Text(field.Number))
+		subject := outgoing.WithCaseToken(replySubject(m.Subject), rd.Row(c).Text(field.Number))
 		_, err = outgoing.Queue(s.call.App, rd, req, outgoing.Email{
 			ID: id, About: received, From: s.box.Address, To: to, Subject: subject, HTML: text.HTML, AutoReply: true,
 		})

@@ -15,4 +15,6 @@ steps:
       Dear {{ recipient.name | customer }},
 
       We have closed your case {{ number }}: {{ subject }}.
-      How satisfied are you with our help? Please reply with a score from 1 (poor) to 5 (excellent).
+      How satisfied are you with our help? Rate it with one click:
+
+      {{ rating_link }}

@@ -1,7 +1,8 @@
 import { i18n } from "@lingui/core";
-import { Button, Stack, Text, Textarea, TextInput, Title } from "@mantine/core";
-import { type FormEvent, useState } from "react";
-import { api, type PortalError, refetchAll, useRecords } from "./api";
+import { Anchor, Button, Stack, Text, Textarea, TextInput, Title } from "@mantine/core";
+import { type FormEvent, type ReactNode, useState } from "react";
+import { Attachments, uploadAttachments } from "./Attachments";
+import { api, type PortalError, refetchAll, useConversation } from "./api";
 import { FailureAlert, RecordList, RecordView } from "./components";
 import { useDraftText } from "./drafts";
 import { formatDate, formatDateTime, statusLabel } from "./format";
@@ -38,17 +39,21 @@ function NewCase({ me }: { me: Customer }) {
   const [text, setText] = useDraftText("question");
   const [busy, setBusy] = useState(false);
   const [failure, setFailure] = useState<PortalError>();
+  const [created, setCreated] = useState<string>(); // the case, if an upload has failed
   const order = new URLSearchParams(window.location.search).get("order");
-  const send = async (event: FormEvent) => {
+  const send = async (event: FormEvent<HTMLFormElement>) => {
     event.preventDefault();
+    const form = event.currentTarget;
     setBusy(true);
     setFailure(undefined);
     try {
       const supportCase = { subject, description: text, contact: me.id, order };
-      const { record } = await api.post("/{entity}", { path: { entity: "case" }, body: supportCase });
+      const id = created ?? (await api.post("/{entity}", { path: { entity: "case" }, body: supportCase })).record?.id;
+      setCreated(id);
+      if (id) await uploadAttachments(form, id);
       setSubject("");
       setText("");
-      navigate(record ? `help/${record.id}` : "help");
+      navigate(id ? `help/${id}` : "help");
     } catch (error) {
       setFailure(error as PortalError);
       setBusy(false);
@@ -64,6 +69,7 @@ function NewCase({ me }: { me: Customer }) {
           label={i18n.t("Subject")}
           required
           maxLength={200}
+          disabled={Boolean(created)}
           value={subject}
           onChange={(e) => setSubject(e.currentTarget.value)}
         />
@@ -72,9 +78,11 @@ function NewCase({ me }: { me: Customer }) {
           required
           autosize
           minRows={5}
+          disabled={Boolean(created)}
           value={text}
           onChange={(e) => setText(e.currentTarget.value)}
         />
+        <Attachments />
         <FailureAlert failure={failure} />
         <Button type="submit" loading={busy}>
           {i18n.t("Send")}
@@ -87,18 +95,23 @@ function NewCase({ me }: { me: Customer }) {
 const closedStatuses = ["closed", "rejected", "duplicate"];
 
 function Case({ me, id }: { me: Customer; id: string }) {
-  const messages = useRecords("message", { filter: `case=="${id}"`, sort: "created_at", limit: 1000 }).data;
+  const { data: messages, failure: loadFailure } = useConversation(id);
   const [text, setText] = useDraftText(`answer.${id}`);
   const [busy, setBusy] = useState(false);
   const [failure, setFailure] = useState<PortalError>();
-  const send = async (event: FormEvent) => {
+  const send = async (event: FormEvent<HTMLFormElement>) => {
     event.preventDefault();
+    const form = event.currentTarget;
     setBusy(true);
     setFailure(undefined);
-    await api.post("/{entity}", { path: { entity: "message" }, body: { case: id, body: text } }).then(() => {
+    try {
+      await uploadAttachments(form, id);
+      await api.post("/{entity}", { path: { entity: "message" }, body: { case: id, body: text } });
       setText("");
       refetchAll();
-    }, setFailure);
+    } catch (error) {
+      setFailure(error as PortalError);
+    }
     setBusy(false);
   };
   return (
@@ -114,13 +127,24 @@ function Case({ me, id }: { me: Customer; id: string }) {
             </Text>
           </div>
           <Stack gap="sm" aria-live="polite">
-            {supportCase.description ? (
-              <Message text={String(supportCase.description)} sentAt={supportCase.created_at} fromCustomer />
-            ) : null}
+            {!messages && <FailureAlert failure={loadFailure} />}
             {messages?.items.map((m) => (
-              <Message key={m.id} text={String(m.body)} sentAt={m.created_at} fromCustomer={m.from === "customer"} />
+              <Message key={m.id} text={m.text} sentAt={m.at} fromCustomer={m.from === "customer"}>
+                {m.files?.map((file) => (
+                  <Anchor
+                    key={file.id}
+                    href={`/portal/api/v1/case/${id}/attachments?file=${file.id}`}
+                    display="block"
+                    underline="always"
+                    c="inherit"
+                  >
+                    {file.name}
+                  </Anchor>
+                ))}
+              </Message>
             ))}
-            {supportCase.resolution && !messages?.items.some((m) => m.body === supportCase.resolution) ? (
+            {supportCase.resolution &&
+            !messages?.items.some((m) => m.text.startsWith(String(supportCase.resolution))) ? (
               <Message text={String(supportCase.resolution)} sentAt={supportCase.closed_at} />
             ) : null}
           </Stack>
@@ -134,6 +158,7 @@ function Case({ me, id }: { me: Customer; id: string }) {
                 value={text}
                 onChange={(e) => setText(e.currentTarget.value)}
               />
+              <Attachments />
               <FailureAlert failure={failure} />
               <Button type="submit" loading={busy} w="fit-content">
                 {i18n.t("Send")}
@@ -148,13 +173,21 @@ function Case({ me, id }: { me: Customer; id: string }) {
   );
 }
 
-function Message({ text, sentAt, fromCustomer }: { text: string; sentAt: unknown; fromCustomer?: boolean }) {
+interface MessageProps {
+  text: string;
+  sentAt: unknown;
+  fromCustomer?: boolean;
+  children?: ReactNode;
+}
+
+function Message({ text, sentAt, fromCustomer, children }: MessageProps) {
   return (
     <div className="message" data-mine={fromCustomer || undefined}>
       <Text size="sm" fw={700}>
         {fromCustomer ? i18n.t("You") : i18n.t("Support")} · {formatDateTime(sentAt)}
       </Text>
       {text}
+      {children}
     </div>
   );
 }

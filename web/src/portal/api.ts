@@ -83,6 +83,9 @@ export const useRecords = (entity: string, query: ListQuery) =>
 export const useRecord = (entity: string, id: string) =>
   useFetch(`${entity}/${id}`, () => api.get("/{entity}/{id}", { path: { entity, id } }));
 
+export const useConversation = (id: string) =>
+  useFetch(`conversation/${id}`, () => api.get("/case/{id}/conversation", { path: { id } }));
+
 // watchChanges refetches data on each change event until the returned function is called.
 export function watchChanges(): () => void {
   const controller = new AbortController();
@@ -110,6 +113,8 @@ function describeError(failure: PortalError): string {
       return i18n.t("This password is too easy to guess. Try three or four unrelated words.");
     case "step_up_required":
       return i18n.t("To set a password, sign out and then sign in with a new link.");
+    case "file_quota_exceeded":
+      return i18n.t("You cannot upload more files. Send them by email.");
     case "not_found":
       return i18n.t("Page not found.");
     case "lease_expired":

@@ -33,6 +33,8 @@ export function UpdateRow({ update, marker, onOpen }: Props) {
     mention: i18n.t("{who} mentioned you", { who }),
     assignment: i18n.t("{who} assigned this to you", { who }),
     claim_lost: i18n.t("Someone else was assigned this before your claim arrived"),
+    request: i18n.t("New customer request"),
+    reply: i18n.t("New customer message"),
     reminder: i18n.t("Reminder"),
     due: i18n.t("Task due"),
     undelivered: i18n.t("Delivery problem"),

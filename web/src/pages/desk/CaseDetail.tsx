@@ -1,8 +1,10 @@
 import { i18n } from "@lingui/core";
-import { Button, Group, Select, Skeleton, Text, Title } from "@mantine/core";
+import { Anchor, Button, Group, Select, Skeleton, Text, Title } from "@mantine/core";
 import { useMutation, useQuery } from "@tanstack/react-query";
 import { useLayoutEffect, useRef, useState } from "react";
 import { fetchPage } from "../../api/client";
+import { useCanCreate, useSession } from "../../api/currentUser";
+import { fileContentUrl } from "../../api/files";
 import { queryClient, useEntity, useItem } from "../../api/hooks";
 import { etagOf, type Fields, mutate, mutateOnce, newID, type Op, useUsers } from "../../api/records";
 import type { Item, RecordRef } from "../../api/types";
@@ -33,8 +35,11 @@ interface CaseUpdate {
   button?: string; // label of the clicked button
 }
 
-// CaseDetail shows the selected case with its conversation and the reply form.
-export function CaseDetail({ id, me }: { id: string; me?: RecordRef }) {
+// CaseDetail shows the selected case with its conversation and the reply form. If it is embedded in the case's page,
+// it has no title.
+export function CaseDetail({ id, embedded }: { id: string; embedded?: boolean }) {
+  const me = useSession().data?.user;
+  const canReply = useCanCreate()("activity");
   const item = useItem("case", id);
   const entity = useEntity("case");
   const users = useUsers().data?.items;
@@ -86,7 +91,7 @@ export function CaseDetail({ id, me }: { id: string; me?: RecordRef }) {
   if (item.error && !item.data) return <ErrorAlert error={item.error} />;
   if (!item.data || !entity) return <Skeleton height={320} aria-label={i18n.t("Loading")} />;
   const supportCase = toOpenCase(item.data);
-  const isOpen = ["new", "assigned", "pending"].includes(String(supportCase.status));
+  const isOpen = !["closed", "rejected", "duplicate"].includes(String(supportCase.status));
   const assignedToMe = me && (supportCase.owner as RecordRef | undefined)?.id === me.id && supportCase.status !== "new";
   const subject = `Re: ${supportCase.subject}`;
   const replyFields = replyText.trim()
@@ -144,18 +149,20 @@ export function CaseDetail({ id, me }: { id: string; me?: RecordRef }) {
     </>
   );
   return (
-    <section className={css.case} aria-label={i18n.t("Current case")}>
+    <section className={embedded ? undefined : css.case} aria-label={i18n.t("Current case")}>
       <div className={css.caseHead}>
-        <Group gap="xs" wrap="nowrap" align="start">
-          <Title order={2} size="h3" flex={1}>
-            <RecordLink entity="case" id={id}>
-              {String(supportCase.subject)}
-            </RecordLink>
-          </Title>
-          {fieldsNamed(entity, ["priority", "status"]).map((f) => (
-            <FieldValue key={f.name} field={f} item={supportCase} />
-          ))}
-        </Group>
+        {!embedded && (
+          <Group gap="xs" wrap="nowrap" align="start">
+            <Title order={2} size="h3" flex={1}>
+              <RecordLink entity="case" id={id}>
+                {String(supportCase.subject)}
+              </RecordLink>
+            </Title>
+            {fieldsNamed(entity, ["priority", "status"]).map((f) => (
+              <FieldValue key={f.name} field={f} item={supportCase} />
+            ))}
+          </Group>
+        )}
         <Group gap="xs">
           <Text size="xs" c="dimmed" flex="1 1 14rem">
             {[supportCase.number, (supportCase.owner as RecordRef | undefined)?.title ?? i18n.t("Unassigned")]
@@ -189,7 +196,7 @@ export function CaseDetail({ id, me }: { id: string; me?: RecordRef }) {
       <Candidates entity="case" item={item.data} />
       <Conversation supportCase={supportCase} />
       <ErrorAlert error={updateCase.error} m="sm" flex="none" />
-      {isOpen && (
+      {isOpen && canReply && (
         <ReplyForm
           supportCase={supportCase}
           contact={contact.data}
@@ -257,7 +264,19 @@ function Conversation({ supportCase }: { supportCase: Item }) {
                 {entry.email && <DeliveryTags item={entry.email} />}
                 <RelativeDate value={entry.at} />
               </div>
-              {entry.email ? <EmailContent id={entry.id} /> : <p>{entry.text}</p>}
+              {entry.email ? (
+                <EmailContent id={entry.id} />
+              ) : (
+                <p>
+                  {entry.isFile ? (
+                    <Anchor href={fileContentUrl(entry.id)} underline="always">
+                      {entry.text}
+                    </Anchor>
+                  ) : (
+                    entry.text
+                  )}
+                </p>
+              )}
               {entry.email && <Delivery item={entry.email} />}
             </div>
           </li>

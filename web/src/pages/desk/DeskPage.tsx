@@ -103,7 +103,7 @@ export function DeskPage() {
         >
           {i18n.t("Back to the list")}
         </Button>
-        {selectedID && <CaseDetail key={selectedID} id={selectedID} me={me} />}
+        {selectedID && <CaseDetail key={selectedID} id={selectedID} />}
         <div className={css.customer}>
           {customer && (
             <CustomerSummary

@@ -3,6 +3,7 @@ import { useQuery } from "@tanstack/react-query";
 import { fetchPage } from "../../api/client";
 import { useEntity } from "../../api/hooks";
 import { useUserName } from "../../api/records";
+import { useSidebar } from "../../api/sidebar";
 import type { Item, RecordRef } from "../../api/types";
 import { enteredBy } from "../email/author";
 import { isMessage } from "../record/events";
@@ -16,6 +17,7 @@ export interface ConversationEntry {
   kind: "customer" | "reply" | "internal"; // internal: a note, task or meeting, which the customer never sees
   text: string;
   isWebForm?: boolean;
+  isFile?: boolean; // uploaded in the portal; the text is its name
   email?: Item; // the activity, if Tradepost sends or has received it
 }
 
@@ -49,15 +51,35 @@ export function useConversation(id: string): { entries: ConversationEntry[]; isL
       text: String(a.body ?? a.subject ?? ""),
     }),
   );
-  const messageEntries = (messages.data?.items ?? []).map(
-    (m): ConversationEntry => ({
-      id: m.id,
-      at: String(m.created_at),
-      author: m.from === "customer" ? undefined : userName(m.created_by),
-      kind: m.from === "customer" ? "customer" : "reply",
-      text: String(m.body),
-    }),
+  // A portal message that is also emailed appears as that email, which the same edit creates.
+  const isEmailed = (m: Item) =>
+    activities.data?.items.some(
+      (a) => a.channel === "portal" && a.created_at === m.created_at && a.created_by === m.created_by,
+    );
+  const fileEntries = useSidebar("case", id)
+    .files.filter((file) => file.attached_by.startsWith("customer:"))
+    .map(
+      (file): ConversationEntry => ({
+        id: file.id,
+        at: file.attached_at,
+        kind: "customer",
+        text: file.name,
+        isFile: true,
+      }),
+    );
+  const messageEntries = (messages.data?.items ?? [])
+    .filter((m) => !isEmailed(m))
+    .map(
+      (m): ConversationEntry => ({
+        id: m.id,
+        at: String(m.created_at),
+        author: m.from === "customer" ? undefined : userName(m.created_by),
+        kind: m.from === "customer" ? "customer" : "reply",
+        text: String(m.body),
+      }),
+    );
+  const entries = [...activityEntries, ...messageEntries, ...fileEntries].sort(
+    (a, b) => Date.parse(a.at) - Date.parse(b.at),
   );
-  const entries = [...activityEntries, ...messageEntries].sort((a, b) => Date.parse(a.at) - Date.parse(b.at));
   return { entries, isLoading: activities.isLoading || messages.isLoading };
 }

@@ -23,7 +23,12 @@ export function useReplyChannel(caseID: string, contactID = "") {
   const [byEmail, setByEmail] = useState(true);
   const [chosen, setChosen] = useState(""); // an address, so that a new email cannot redirect the reply
   const loaded = !isLoading && !contact.isLoading;
-  if (portal) return { portal, ready: loaded, hint: i18n.t("The customer will see this reply in the portal.") };
+  if (portal)
+    return {
+      portal,
+      ready: loaded,
+      hint: i18n.t("The customer will see this reply in the portal, and by email if that is set up."),
+    };
   if (!loaded || !proposal.data) return { ready: false, hint: proposal.error?.message ?? "" };
   const { from, cc = [], subject, signature = "", reply_to: address } = proposal.data;
   const replyTo = address

@@ -21,7 +21,7 @@ const AccountSuggestions = lazy(() => import("./Suggestions").then((m) => ({ def
 const Thread = lazy(() => import("../email/Thread").then((m) => ({ default: m.Thread })));
 const Candidates = lazy(() => import("./Candidates").then((m) => ({ default: m.Candidates })));
 const History = lazy(() => import("./History").then((m) => ({ default: m.History })));
-const PortalMessages = lazy(() => import("./Portal").then((m) => ({ default: m.PortalMessages })));
+const CaseDetail = lazy(() => import("../desk/CaseDetail").then((m) => ({ default: m.CaseDetail })));
 
 export const isCustomer = (entity: string) => entity === "account" || entity === "contact";
 
@@ -58,7 +58,7 @@ export function RecordBody({
   const { name } = entity;
   const hasTimeline = timelineEntities.has(name);
   const hasThread = name === "activity" && isMessage(item);
-  const [showHistory, setShowHistory] = useState(!hasTimeline);
+  const [tab, setTab] = useState(name === "case" ? "conversation" : hasTimeline ? "timeline" : "history");
   const focus = lineEntity && name !== "opportunity" ? "lines" : hasTimeline || hasThread ? "timeline" : "details";
   const customer = isCustomer(name) && ({ entity: name, id: item.id, title } as const);
   const shownElsewhere = new Set([
@@ -83,22 +83,27 @@ export function RecordBody({
         </Suspense>
         {focus === "details" && details}
         {focus === "lines" && lines}
-        <Suspense>{name === "case" && <PortalMessages id={item.id} />}</Suspense>
         <Suspense>{hasThread && <Thread item={item} title={i18n.t("Conversation")} />}</Suspense>
         <Paper withBorder radius="lg" className={css.activity}>
           <TabBar label={i18n.t("Activity")}>
+            {name === "case" && (
+              <Tab active={tab === "conversation"} onClick={() => setTab("conversation")}>
+                {i18n.t("Conversation")}
+              </Tab>
+            )}
             {hasTimeline && (
-              <Tab active={!showHistory} onClick={() => setShowHistory(false)}>
+              <Tab active={tab === "timeline"} onClick={() => setTab("timeline")}>
                 {i18n.t("Timeline")}
               </Tab>
             )}
-            <Tab active={showHistory} onClick={() => setShowHistory(true)}>
+            <Tab active={tab === "history"} onClick={() => setTab("history")}>
               {i18n.t("History")}
             </Tab>
           </TabBar>
           <Suspense fallback={<RowsSkeleton />}>
-            {showHistory && <History entity={entity} id={item.id} />}
-            {!showHistory &&
+            {tab === "conversation" && <CaseDetail key={item.id} id={item.id} embedded />}
+            {tab === "history" && <History entity={entity} id={item.id} />}
+            {tab === "timeline" &&
               (customer ? (
                 <CustomerTimeline {...customer} />
               ) : (

@@ -1,0 +1,284 @@
+package channel_test
+
+import (
+	"encoding/json"
+	"fmt"
+	"io"
+	"net/http"
+	"net/http/cookiejar"
+	"net/url"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/tradepost-crm/tradepost/client"
+	"github.com/tradepost-crm/tradepost/client/api"
+	"github.com/tradepost-crm/tradepost/internal/mail"
+	"github.com/tradepost-crm/tradepost/server/demo/mailserver"
+	"github.com/tradepost-crm/tradepost/server/servertest"
+)
+
+// A caseVisitor is a customer's browser.
+type caseVisitor struct {
+	t    *testing.T
+	http http.Client
+	base string
+}
+
+func newCaseVisitor(t *testing.T, n *servertest.Node) *caseVisitor {
+	jar, err := cookiejar.New(nil)
+	must(t, err)
+	return &caseVisitor{t, http.Client{Jar: jar}, n.Client.BaseURL}
+}
+
+func (v *caseVisitor) do(method, path, mediaType, body string, want int) string {
+	v.t.Helper()
+	req, err := http.NewRequestWithContext(v.t.Context(), method, v.base+path, strings.NewReader(body))
+	must(v.t, err)
+	req.Header.Set("Content-Type", mediaType)
+	req.Header.Set("Origin", v.base)
+	resp, err := v.http.Do(req)
+	must(v.t, err)
+	defer resp.Body.Close()
+	got, err := io.ReadAll(resp.Body)
+	if err != nil || resp.StatusCode != want {
+		v.t.Fatalf("%s %s: got %d %s, %v, want %d", method, path, resp.StatusCode, got, err, want)
+	}
+	return string(got)
+}
+
+func (v *caseVisitor) portal(method, path, body string, want int) string {
+	v.t.Helper()
+	mediaType := "application/json"
+	if method == "PUT" {
+		mediaType = "application/octet-stream"
+	}
+	return v.do(method, "/portal/api/v1/"+path, mediaType, body, want)
+}
+
+func (v *caseVisitor) signIn(invitation string) *caseVisitor {
+	v.t.Helper()
+	v.portal("POST", "session", fmt.Sprintf(`{"link":%q}`, regexp.MustCompile(`#link=(\w+)`).FindStringSubmatch(invitation)[1]), 201)
+	return v
+}
+
+func (v *caseVisitor) reply(supportCase, text string) {
+	v.t.Helper()
+	v.portal("POST", "message", fmt.Sprintf(`{"case":%q,"body":%q}`, supportCase, text), 201)
+}
+
+// wantConversation downloads the files too. It ignores the order, because the node's clock may stand still.
+func (v *caseVisitor) wantConversation(supportCase string, want ...string) {
+	v.t.Helper()
+	var list api.Items[api.PortalMessage]
+	must(v.t, json.Unmarshal([]byte(v.portal("GET", "case/"+supportCase+"/conversation", "", 200)), &list))
+	var got []string
+	for _, m := range list.Items {
+		for _, f := range m.Files {
+			m.Text += "[" + v.portal("GET", "case/"+supportCase+"/attachments?file="+f.ID, "", 200) + "]"
+		}
+		got = append(got, m.From+": "+m.Text)
+	}
+	if slices.Sort(got); !slices.Equal(got, want) {
+		v.t.Errorf("got %q, want %q", got, want)
+	}
+}
+
+func wantReplyNotification(t *testing.T, cl *client.Client, record, want string) {
+	t.Helper()
+	var list api.Items[api.Notification]
+	must(t, cl.Do(t.Context(), "GET", "/api/v1/notifications", nil, &list))
+	got := ""
+	for _, n := range list.Items {
+		if n.Record.ID == record && n.Kind != "assignment" {
+			got += n.Kind
+		}
+	}
+	if got != want {
+		t.Errorf("got the notification %q, want %q", got, want)
+	}
+}
+
+func attachInternalFile(t *testing.T, n *servertest.Node, entity, id string) string {
+	f, err := n.Client.Files().Attach(t.Context(), entity, id, client.FileInfo{Name: "a.txt", Size: 6, ModifiedAt: time.Now()}, strings.NewReader("secret"))
+	must(t, err)
+	return f.ID
+}
+
+func TestSupport_OfflineBranch(t *testing.T) {
+	t.Parallel()
+	hq, branch := servertest.NewPair(t)
+	hq.Create(t, "rule", api.Fields{
+		"name": "owned", "entity": "case", "kind": "validation", "expression": `status != "assigned" || owner != null`, "message": "no",
+	})
+	account := branch.Create(t, "account", api.Fields{"name": "Acme"})
+	invite := func(name string) (string, *caseVisitor) {
+		id := branch.Create(t, "contact", api.Fields{"last_name": name, "email": name + "@acme.test", "account": account})
+		invitation, err := branch.Client.Customers().Invite(t.Context(), id)
+		must(t, err)
+		return id, newCaseVisitor(t, branch).signIn(invitation.Path)
+	}
+	contact, rui := invite("rui")
+	_, eva := invite("eva")
+	cases := map[string]string{}
+	for _, name := range []string{"unseen", "late", "seen", "merged", "survivor"} {
+		cases[name] = branch.Create(t, "case", api.Fields{"subject": name, "contact": contact})
+	}
+	branch.Sync(t, hq)
+	branch.Disconnect(t)
+
+	closed := api.Fields{"status": "closed"}
+	hq.Create(t, "activity", api.Fields{"kind": "call", "direction": "in", "case": cases["unseen"], "at": time.Now().Format(time.RFC3339)})
+	branch.Patch(t, "case", cases["unseen"], closed)
+	rui.reply(cases["late"], "Still broken")
+	hq.Patch(t, "case", cases["late"], closed)
+	rui.reply(cases["seen"], "Thanks")
+	branch.Patch(t, "case", cases["seen"], closed)
+	rui.reply(cases["merged"], "Hello?")
+	_, err := hq.Client.Duplicates().Merge(t.Context(), "case", cases["merged"], cases["survivor"], nil, servertest.WaitCommitted)
+	must(t, err)
+	hq.Patch(t, "case", cases["survivor"], closed)
+
+	files := "case/" + cases["late"] + "/attachments?"
+	var photo api.PortalFile
+	for range 2 {
+		must(t, json.Unmarshal([]byte(rui.portal("PUT", files+"name=a.png", "photo", 200)), &photo))
+	}
+	rui.portal("PUT", files+"name=a.png.exe", "x", 400)
+	rui.portal("PUT", files+"name=b.png", strings.Repeat("x", 10<<20+1), 413)
+	rui.portal("GET", files+"file="+attachInternalFile(t, branch, "case", cases["late"]), "", 404)
+	rui.portal("GET", "file", "", 404)
+	eva.portal("PUT", files+"name=c.png", "x", 404)
+	eva.portal("GET", files+"file="+photo.ID, "", 404)
+	eva.portal("GET", "case/"+cases["late"]+"/conversation", "", 404)
+	rui.wantConversation(cases["late"], "customer: Still broken", "customer: [photo]")
+
+	branch.Reconnect(t)
+	branch.Sync(t, hq)
+	for _, n := range []*servertest.Node{hq, branch} {
+		n.WantColumn(t, "case", `status == "closed" || closed_at != null`, "subject", "seen")
+		n.WantCount(t, "file", `name == "a.png"`, 1)
+	}
+	rui.wantConversation(cases["merged"], "customer: Hello?")
+}
+
+func (e *emailTest) awaitCaughtText(text string) (m mailserver.Message) {
+	e.t.Helper()
+	servertest.Eventually(e.t, func() error {
+		for _, m = range e.mail.Caught() {
+			if strings.Contains(m.Parse().Text, text) {
+				return nil
+			}
+		}
+		return fmt.Errorf("no email has %q", text)
+	})
+	return m
+}
+
+func TestSupport_OneConversation(t *testing.T) {
+	e := newEmailTest(t, "")
+	const warranty = "warranty@example.com"
+	e.connect(e.Client, api.MailboxSettings{Address: "help@example.com", Kind: "support"})
+	e.connect(e.Client, api.MailboxSettings{Address: warranty, Kind: "support"})
+	ownerID, owner := e.user("ben@example.com", "service")
+	_, colleague := e.user("cy@example.com", "service")
+	_, auditor := e.user("di@example.com", "auditor")
+	_, err := e.Client.Customers().Invite(t.Context(), e.contact)
+	must(t, err)
+	rui := newCaseVisitor(t, e.Node).signIn(e.awaitCaughtText("#link=").Parse().Text)
+
+	first := e.receive(mailserver.Draft{
+		From: "rui@acme.test", To: warranty, Subject: "Leak", Text: "It drips", Attachments: []mail.Attachment{{Name: "a.txt", Data: []byte("log")}},
+	})
+	id := e.one("case", "").ID
+	e.one("file", "")
+	attachInternalFile(t, e.Node, "activity", e.one("activity", `direction == "in"`).ID)
+	wantReplyNotification(t, colleague, id, "request")
+	wantReplyNotification(t, auditor, id, "")
+	if draft, err := owner.Emails().Compose(t.Context(), "case", id, ""); err != nil || draft.From != warranty {
+		t.Errorf("got %+v, %v, want an email from %s", draft, err, warranty)
+	}
+
+	e.createAs(owner, "message", api.Fields{"case": id, "body": "Tighten it"})
+	answer := e.awaitCaughtText("Tighten it")
+	if m := answer.Parse(); m.From.Address != warranty || !slices.Contains(m.References, first.Parse().ID) {
+		t.Errorf("want a reply from %s, got %s", warranty, answer.Raw)
+	}
+	e.Patch(t, "case", id, api.Fields{"owner": ownerID, "status": "rejected"})
+	e.receive(answer.Reply("No better"))
+	e.one("case", `status == "assigned" && responded_at != null`)
+	wantReplyNotification(t, owner, id, "reply")
+	wantReplyNotification(t, colleague, id, "")
+	e.Patch(t, "user", ownerID, api.Fields{"active": false})
+	wantReplyNotification(t, colleague, id, "reply")
+
+	sent := e.send(api.NewEmail{Entity: "case", Record: id, Text: "New seal", Draft: true}, "rui@acme.test")
+	_, err = e.sales.Files().Attach(t.Context(), "activity", sent, client.FileInfo{Name: "b.txt", Size: 5, ModifiedAt: time.Now()}, strings.NewReader("guide"))
+	must(t, err)
+	e.wantCode("")(e.sales.Emails().Send(t.Context(), sent))
+	attachInternalFile(t, e.Node, "activity", e.awaitDelivery(sent, "sent", "").ID)
+	e.send(api.NewEmail{Entity: "case", Record: id, Text: "A draft", Draft: true}, "rui@acme.test")
+	e.send(api.NewEmail{Entity: "case", Record: id, Text: "Your fault", Bcc: []string{"rui@acme.test"}}, "maker@seals.test")
+	e.Create(t, "activity", api.Fields{"kind": "note", "case": id, "body": "Rude", "at": time.Now().Format(time.RFC3339)})
+	rui.wantConversation(id, "company: New seal[guide]", "company: Tighten it", "customer: It drips[log]", "customer: No better")
+
+	merged := e.one("case", "")
+	survivor := e.Create(t, "case", api.Fields{"subject": "Same leak", "contact": e.contact, "status": "closed"})
+	e.wantCode("")(e.Client.Duplicates().Merge(t.Context(), "case", id, survivor, nil, servertest.WaitCommitted))
+	e.WantColumn(t, "case", "", "status", "closed")
+	e.receive(mailserver.Draft{From: "rui@acme.test", To: warranty, Subject: "[" + merged.Text("number") + "]", Text: "Again"})
+	e.one("case", `subject == "Same leak" && status == "assigned"`)
+}
+
+func TestSupport_ReplyWithoutACaseNotifies(t *testing.T) {
+	e := newEmailTest(t, "")
+	e.connect(e.Client, api.MailboxSettings{Address: "info@example.com", Kind: "shared"})
+	_, author := e.user("ben@example.com", "service")
+	_, colleague := e.user("cy@example.com", "service")
+	e.wantCode("")(author.Emails().Create(t.Context(), api.NewEmail{
+		Entity: "contact", Record: e.contact, From: "info@example.com", To: []string{"rui@acme.test"}, Subject: "Visit", Text: "Monday?",
+	}))
+	e.receive(e.awaitCaughtText("Monday?").Reply("Yes"))
+	id := e.one("activity", `direction == "in"`).ID
+	wantReplyNotification(t, author, id, "reply")
+	wantReplyNotification(t, e.sales, id, "reply")
+	wantReplyNotification(t, colleague, id, "")
+}
+
+func TestSupport_Rating(t *testing.T) {
+	e := newEmailTest(t, "")
+	e.connect(e.Client, api.MailboxSettings{Address: "help@example.com", Kind: "support"})
+	e.ApplyWorkflow(t, `{name: ask, entity: case, trigger: {type: created},
+ steps: [{type: email, to: [contact], subject: Rate us, body: "Please: {{ rating_link }}"}]}`)
+	e.Patch(t, "contact", e.contact, api.Fields{"locale": "fr"})
+	id := e.Create(t, "case", api.Fields{"subject": "Leak", "contact": e.contact})
+	request := e.awaitCaughtText("/forms/rate/")
+	path := regexp.MustCompile(`/forms/rate/[\w-]+`).FindString(request.Parse().Text)
+	rui := newCaseVisitor(t, e.Node)
+	rate := func(path, score, comment string, want int) {
+		t.Helper()
+		rui.do("POST", path, "application/x-www-form-urlencoded", url.Values{"score": {score}, "comment": {comment}}.Encode(), want)
+	}
+	if page := rui.do("GET", path+"?score=1", "", "", 200); !strings.Contains(page, "Choisissez") {
+		t.Errorf("want a French page, got %s", page)
+	}
+	rate(path, "6", "", 400)
+	rate(path[:len(path)-4], "1", "", 404)
+	e.WantCount(t, "feedback", "", 0)
+	rate(path, "2", "Slow", 200)
+	rate(path, "4", "", 200)
+	e.WantColumn(t, "feedback", "", "comment", "Slow")
+	e.WantCount(t, "feedback", fmt.Sprintf("score == 4 && case == %q && contact == %q", id, e.contact), 1)
+
+	e.receive(request.Reply("Done"))
+	e.one("activity", fmt.Sprintf(`direction == "in" && case == %q`, id))
+	var timeline json.RawMessage
+	must(t, e.Client.Do(t.Context(), "GET", "/api/v1/activity", nil, &timeline))
+	if strings.Contains(string(timeline), path[len(path)-20:]) {
+		t.Errorf("staff can read the link: %s", timeline)
+	}
+	stored := e.one("activity", `direction == "out"`)
+	e.awaitDelivery(e.send(api.NewEmail{Entity: "case", Record: id, Text: stored.Text("body")}, "ana@example.com"), "failed", "personal")
+}

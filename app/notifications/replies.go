@@ -1,0 +1,184 @@
+package notifications
+
+import (
+	"cmp"
+	"slices"
+
+	"github.com/tradepost-crm/tradepost/app"
+	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/access"
+	"github.com/tradepost-crm/tradepost/crm/catalog"
+	"github.com/tradepost-crm/tradepost/crm/field"
+	"github.com/tradepost-crm/tradepost/store"
+)
+
+// maxEmails limits the received emails, of all users, that are examined for replies.
+const maxEmails = 1000
+
+// A replyFinder finds what customers have written, and the user should answer.
+type replyFinder struct {
+	*finder
+	all, editable *store.Reader
+	available     map[assignee]bool
+	linked        map[crm.RecordID]*crm.Record
+}
+
+type assignee struct {
+	user      crm.RecordID
+	territory crm.TerritoryID
+}
+
+func (f *finder) replies() ([]event, error) {
+	all, allErr := f.rd.As(app.ClusterActor, access.Read, f.now)
+	editable, err := f.rd.ForAction(access.Edit)
+	if err = cmp.Or(allErr, err); err != nil {
+		return nil, err
+	}
+	r := replyFinder{f, all, editable, map[assignee]bool{}, map[crm.RecordID]*crm.Record{}}
+	cases, casesErr := r.cases()
+	emails, err := r.emails()
+	return append(cases, emails...), cmp.Or(casesErr, err)
+}
+
+// cases reports each case once: its customer's latest message, or else that it is new and unassigned.
+func (f replyFinder) cases() ([]event, error) {
+	const active = `status in ["new", "assigned"]`
+	var own, others []event
+	seen := map[crm.RecordID]bool{}
+	for _, q := range []struct{ filter, timeField string }{
+		{f.mine(), field.CustomerMessageAt}, {active, field.CustomerMessageAt}, {"owner == null && " + active, field.UpdatedAt},
+	} {
+		found, err := f.list("case", "-"+q.timeField, q.filter, f.recent(q.timeField))
+		if err != nil {
+			return nil, err
+		}
+		for _, rec := range found {
+			ev, ok := f.caseEvent(rec)
+			if !ok || seen[rec.ID] {
+				continue
+			}
+			if seen[rec.ID] = true; f.owns(rec) {
+				own = append(own, ev)
+			} else if ok, err := f.substitutes(rec); err != nil {
+				return nil, err
+			} else if ok {
+				others = append(others, ev)
+			}
+		}
+	}
+	return append(own, newest(others, maxItems/2)...), nil
+}
+
+func (f replyFinder) caseEvent(rec *crm.Record) (event, bool) {
+	created, last := rec.Value(crm.FieldCreatedAt).Time(), f.rd.Row(rec).Cell(field.CustomerMessageAt)
+	if last != nil && last.Value.Time().After(created) {
+		return event{kind: "reply", record: rec, at: last.Value.Time()}, last.Value.Time().After(f.since) && !rec.Stamp.Loaded()
+	}
+	return event{kind: "request", record: rec, at: created}, f.isNew(rec)
+}
+
+// isNew reports whether someone else created rec within the window, and not as history.
+func (f replyFinder) isNew(rec *crm.Record) bool {
+	created := rec.Cell(crm.FieldCreatedAt)
+	return created != nil && f.byOther(rec, created.Stamp) && !isHistorical(rec, created.Stamp)
+}
+
+// emails reports received email that has no case.
+func (f replyFinder) emails() ([]event, error) {
+	const received = `direction == "in" && mailbox != null && case == null && (automatic == null || automatic == "bulk")`
+	found, err := f.listUpTo(maxEmails, "activity", "-at", received, f.recent(field.At))
+	if err != nil {
+		return nil, err
+	}
+	var out []event
+	for _, rec := range found {
+		if !f.isNew(rec) {
+			continue
+		}
+		if ok, err := f.shouldAnswer(rec); err != nil {
+			return nil, err
+		} else if ok {
+			out = append(out, event{kind: "reply", record: rec, at: rec.Value(crm.FieldCreatedAt).Time()})
+		}
+	}
+	return newest(out, maxItems/2), nil
+}
+
+// shouldAnswer reports whether the user has written in the thread of an email, or owns a record that it is about, or
+// substitutes for all who do.
+func (f replyFinder) shouldAnswer(email *crm.Record) (bool, error) {
+	row := f.all.Row(email)
+	var related []*crm.Record
+	for _, link := range []string{field.Opportunity, field.Lead, field.Contact, field.Account} {
+		rec, known := f.linked[row.Link(link)]
+		if !known {
+			var err error
+			if rec, err = app.LinkedRecord(f.all, row.Entity, email, link); err != nil {
+				return false, err
+			}
+			f.linked[row.Link(link)] = rec
+		}
+		if rec != nil {
+			related = append(related, rec)
+		}
+	}
+	if row.Has(field.Thread) && row.Has(field.References) {
+		for rec, err := range f.all.Having(row.Entity, row.Field(field.Thread), row.Value(field.Thread)) {
+			if err != nil {
+				return false, err
+			}
+			if sent := f.all.Row(rec); sent.Text(field.Direction) == "out" && createdBefore(rec, email) {
+				related = append(related, rec)
+			}
+		}
+	}
+	if slices.ContainsFunc(related, f.owns) {
+		return true, nil
+	}
+	return f.substitutes(append(related, email)...) // the email's owner has it in their own inbox
+}
+
+func createdBefore(a, b *crm.Record) bool {
+	return a.Value(crm.FieldCreatedAt).Int() <= b.Value(crm.FieldCreatedAt).Int()
+}
+
+func (f replyFinder) owns(rec *crm.Record) bool { return f.all.Row(rec).Link(field.Owner) == f.user }
+
+// substitutes reports whether none of the records has an available owner, and the user may claim or edit the first.
+func (f replyFinder) substitutes(records ...*crm.Record) (bool, error) {
+	for _, rec := range records {
+		owner := assignee{f.all.Row(rec).Link(field.Owner), rec.Territory}
+		available, known := f.available[owner]
+		if !known {
+			var err error
+			if available, err = f.isAvailable(owner); err != nil {
+				return false, err
+			}
+			f.available[owner] = available
+		}
+		if available {
+			return false, nil
+		}
+	}
+	if ok, err := f.rd.MayClaim(records[0]); ok || err != nil {
+		return ok, err
+	}
+	rec, err := f.editable.Record(records[0].Entity, records[0].ID)
+	return rec != nil, err
+}
+
+// isAvailable reports whether a user is active, and works at head office or at a site that holds the territory.
+func (f replyFinder) isAvailable(a assignee) (bool, error) {
+	user, err := f.all.Record(catalog.User, a.user)
+	if user == nil || user.Deleted || f.all.Row(user).Value(field.Active).Equal(crm.BoolValue(false)) {
+		return false, err
+	}
+	scope, err := access.Of(f.all, f.all.Row(user).Text(field.Email))
+	if scope == nil {
+		return true, err
+	}
+	if held, err := scope.HoldsTerritory(a.territory); held || err != nil {
+		return held, err
+	}
+	return scope.HoldsTerritory(crm.HeadOffice)
+}

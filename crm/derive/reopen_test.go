@@ -1,0 +1,35 @@
+package derive_test
+
+import (
+	"testing"
+)
+
+func TestBusiness_ReplyReopensItsCase(t *testing.T) {
+	const later, earlier = " at=1970-01-01T12:00:00.000Z", "1970-01-01T10:00:00.000Z"
+	for _, status := range []string{"pending", "closed", "rejected", "duplicate"} {
+		for activity, reopens := range map[string]bool{
+			"kind=email direction=in":                       true,
+			"kind=email direction=in automatic=bulk":        true,
+			"kind=call direction=in":                        true,
+			"kind=web_form direction=in":                    true,
+			"kind=email direction=in automatic=auto_reply":  false,
+			"kind=email direction=in automatic=bounce":      false,
+			"kind=email direction=out":                      false,
+			"kind=note":                                     false,
+			"kind=email direction=in created_at=" + earlier: false,
+		} {
+			t.Run(status+" "+activity, func(t *testing.T) {
+				fx := newFixture(t)
+				fx.setClock(10)
+				fx.mustAccept(fx.do("create case/1 subject=Leak account=acme status=" + status))
+				fx.setClock(12)
+				fx.mustAccept(fx.do("create activity/1 case=1 " + activity + later))
+				if reopens {
+					fx.want("case/1", "status=assigned", "closed_at=", "paused_minutes=120", "customer_message_at=1970-01-01T12:00:00.000Z")
+				} else {
+					fx.want("case/1", "status="+status, "paused_at="+earlier, "customer_message_at=")
+				}
+			})
+		}
+	}
+}
