@@ -149,7 +149,8 @@ func TestMailServer_SendsNoLinkToAnUnknownAddress(t *testing.T) {
 			s := config.Settings{Listen: config.Addresses{HTTP: listen}, BehindProxy: proxy}
 			a := app.New(app.Config{Node: branch.Backend(), Self: branch.Identity().Node, Mail: server.MailConfig(s)})
 			to := app.Recipient{Email: "rui@example.com"}
-			if err := (outgoing.Notice{Kind: mail.SignIn, To: to, Path: "/portal"}).SendNow(t.Context(), a); !strings.Contains(fmt.Sprint(err), "--web-address") {
+			signIn := outgoing.Notice{Kind: mail.SignIn, To: to, Path: "/portal"}
+			if err := signIn.SendNow(t.Context(), a); !strings.Contains(fmt.Sprint(err), "--web-address") {
 				t.Fatalf("%s: got %v, want advice", listen, err)
 			}
 			must(t, (outgoing.Notice{Kind: mail.PasswordReset, To: to, Path: "/signin"}).SendNow(t.Context(), a))

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/tradepost-crm/tradepost/app"
+	"github.com/tradepost-crm/tradepost/app/outgoing"
 	"github.com/tradepost-crm/tradepost/app/workflow"
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
@@ -62,6 +63,9 @@ func (n *Node) Status(ctx context.Context) (api.Status, error) {
 	s.Ready = s.NotReady == ""
 	s.FieldEncryption = n.keys.Ring().ActiveRoot(n.env.Now()) != nil
 	n.keyChecker.fillStatus(&s)
+	if n.app != nil {
+		outgoing.AddStatus(n.app, &s)
+	}
 	s.GossipKey = n.gossipKeys.activeSince()
 	if s.AsOf.IsZero() && s.ReplicaStatus != nil && s.Cursor > 0 {
 		s.AsOf = n.syncMonitor.SavedAsOf()

@@ -5,6 +5,7 @@ import (
 	"context"
 	"maps"
 	"slices"
+	"time"
 
 	"github.com/tradepost-crm/tradepost/app"
 	"github.com/tradepost-crm/tradepost/app/company"
@@ -29,11 +30,13 @@ type Service struct {
 	Tokens             *auth.Tokens            // API tokens of users and customers; may be nil
 	ServiceAccountUses *auth.UsageLog          // when each service account was last used; nil: idle accounts are not rejected
 
+	links        *outgoing.LinkSender
 	linkRequests chan func(context.Context) error // each sends a requested link when Run calls it
 }
 
 // New returns a Service with the exported fields of s.
 func New(s Service) *Service {
+	s.links = outgoing.NewLinkSender(s.App)
 	s.linkRequests = make(chan func(context.Context) error, maxQueuedLinks)
 	return &s
 }
@@ -86,7 +89,9 @@ func (s *Service) RequestPasswordReset(ctx context.Context, client identity.Clie
 			return err
 		}
 		to := app.Recipient{Email: usr.Email, Name: usr.Name, Language: in.Language}
-		return (outgoing.Notice{Kind: mail.PasswordReset, To: to, Path: invitationPath + secret}).SendNow(ctx, s.App)
+		notice := outgoing.Notice{Kind: mail.PasswordReset, To: to, Path: invitationPath + secret}
+		_, err = s.links.Send(ctx, notice, s.App.Now().Add(identity.PasswordResetTTL))
+		return err
 	})
 }
 
@@ -104,7 +109,16 @@ func (s *Service) Invite(ctx context.Context, c *app.Call, in Input[api.InviteRe
 	if err != nil || !in.Body.SendEmail {
 		return api.Invitation{Path: path, ExpiresAt: expiresAt}, err
 	}
-	return api.Invitation{SentTo: recipient.Email, ExpiresAt: expiresAt}, (outgoing.Notice{Kind: mail.Invitation, To: recipient, Path: path}).SendNow(ctx, c.App)
+	return s.sendInvitation(ctx, outgoing.Notice{Kind: mail.Invitation, To: recipient, Path: path}, expiresAt)
+}
+
+// sendInvitation emails an invitation. If the email has to wait, the caller gets the link, and can pass it on.
+func (s *Service) sendInvitation(ctx context.Context, n outgoing.Notice, expiresAt time.Time) (api.Invitation, error) {
+	postponed, err := s.links.Send(ctx, n, expiresAt)
+	if postponed {
+		return api.Invitation{Path: n.Path, Postponed: app.ErrorOf(err).Message, ExpiresAt: expiresAt}, nil
+	}
+	return api.Invitation{SentTo: n.To.Email, ExpiresAt: expiresAt}, err
 }
 
 // SignOut ends a user's sessions and tokens at every node.

@@ -3,6 +3,7 @@ package accounts
 import (
 	"cmp"
 	"context"
+	"sync"
 	"time"
 
 	"github.com/tradepost-crm/tradepost/app"
@@ -43,6 +44,11 @@ func (s *Service) queueLink(send func(context.Context) error) error {
 // Run sends sign-in links, and removes the credentials of former customers every hour. It returns nil when
 // ctx ends.
 func (s *Service) Run(ctx context.Context) error {
+	ctx, stop := context.WithCancel(ctx)
+	var retrying sync.WaitGroup
+	defer retrying.Wait()
+	defer stop()
+	retrying.Go(func() { s.links.Run(ctx) })
 	log := s.App.Env().Logger
 	tick := time.NewTicker(sweepInterval)
 	defer tick.Stop()
@@ -52,7 +58,7 @@ func (s *Service) Run(ctx context.Context) error {
 			return nil
 		case send := <-s.linkRequests:
 			if err := send(ctx); err != nil {
-				log.Warn("failed to send sign-in or password reset link", "error", err)
+				log.Warn("failed to send sign-in or password reset link", "error", outgoing.WithoutAddresses(err))
 			}
 		case <-tick.C:
 			if s.Portal == nil || s.App.Ready() != nil { // a node that is not ready may not have all contacts yet, and would revoke valid credentials
@@ -69,13 +75,14 @@ func (s *Service) sendLink(ctx context.Context, in api.SignInLinkRequest) error 
 	links, err := s.Portal.CreateLinks(ctx, in.Email)
 	for _, link := range links {
 		link.Language = cmp.Or(link.Language, in.Language)
-		err = cmp.Or(err, s.emailLink(ctx, mail.SignIn, link))
+		_, sendErr := s.links.Send(ctx, noticeOf(mail.SignIn, link), link.ExpiresAt)
+		err = cmp.Or(err, sendErr)
 	}
 	return err
 }
 
-func (s *Service) emailLink(ctx context.Context, kind mail.Kind, link identity.Link) error {
-	return (outgoing.Notice{Kind: kind, To: app.Recipient{Email: link.Email, Name: link.Name, Language: link.Language}, Path: linkPath(link)}).SendNow(ctx, s.App)
+func noticeOf(kind mail.Kind, link identity.Link) outgoing.Notice {
+	return outgoing.Notice{Kind: kind, To: app.Recipient{Email: link.Email, Name: link.Name, Language: link.Language}, Path: linkPath(link)}
 }
 
 // linkPath returns the path of a sign-in link. The secret is in the URL fragment, so it does not reach
@@ -100,7 +107,7 @@ func (s *Service) InviteCustomer(ctx context.Context, c *app.Call, in app.ByID) 
 	if err != nil || !hasMail {
 		return api.Invitation{Path: linkPath(link), ExpiresAt: link.ExpiresAt}, err
 	}
-	return api.Invitation{SentTo: link.Email, ExpiresAt: link.ExpiresAt}, s.emailLink(ctx, mail.Welcome, link)
+	return s.sendInvitation(ctx, noticeOf(mail.Welcome, link), link.ExpiresAt)
 }
 
 // enablePortal grants a contact portal access and returns the contact's ID.

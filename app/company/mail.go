@@ -170,7 +170,7 @@ func (m Mail) LinkBase(kind mail.Kind) (string, error) {
 	if kind == mail.Welcome || kind == mail.SignIn { // the credentials of customers are not replicated
 		base = m.nodeURL()
 	}
-	if err := m.Ready(); err != nil || base != "" {
+	if err := m.Ready(); err != nil || base != "" || kind == mail.Report { // a report is attached
 		return base, err
 	}
 	return "", &crm.Error{Code: mail.CodeUnavailable, Op: "send mail",
@@ -236,15 +236,6 @@ func (m Mail) senderWith(ctx context.Context, a *app.App, secrets *api.MailSecre
 		s.DKIMKey, err = mail.ParseDKIMKey([]byte(secrets.DKIMKey))
 	}
 	return s, err
-}
-
-// MailSender returns the [Mail.Sender] of the current settings.
-func MailSender(ctx context.Context, a *app.App) (*mail.Sender, error) {
-	m, err := ReadMail(ctx, a)
-	if err != nil {
-		return nil, err
-	}
-	return m.Sender(ctx, a)
 }
 
 // Company returns the name by which emails refer to the company.

@@ -8,8 +8,8 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 )
 
-// resetTTL is the lifetime of a password reset link.
-const resetTTL = time.Hour
+// PasswordResetTTL is the lifetime of a password reset link.
+const PasswordResetTTL = time.Hour
 
 // ThrottleResetRequest returns a [CodeTooManyAttempts] error if the client's address has made too many attempts.
 func (a *Authenticator) ThrottleResetRequest(client Client) error {
@@ -28,6 +28,6 @@ func (a *Authenticator) BeginPasswordReset(ctx context.Context, email string) (u
 	secret = rand.Text()
 	c := a.newCredentialChange(usr.Email, "invitation", usr)
 	c.drop(usr.credentialsOfKind("invitation")...)
-	c.add(Credential{Kind: "invitation", key: hashSecret(secret), ExpiresAt: c.now.Add(resetTTL)})
+	c.add(Credential{Kind: "invitation", key: hashSecret(secret), ExpiresAt: c.now.Add(PasswordResetTTL)})
 	return usr, secret, a.commit(ctx, c)
 }

@@ -156,26 +156,27 @@ func TestWorkflow_OutputRevealsNoHiddenField(t *testing.T) {
 		{type: approval, to: ["role:service"], subject: TEXT, body: TEXT}, {type: update, set: {department: TEXT}}]}`, "TEXT", text))
 	account := w.Create(t, "account", api.Fields{"name": "Borealis", "annual_revenue": "777.00 EUR"})
 	contact := w.Create(t, "contact", api.Fields{"last_name": "Costa", "account": account, "email": "service@example.com"})
+	emails := w.Mail.NextByRecipient(t, 2)
 	for _, reader := range []struct {
-		client *client.Client
-		want   string
-	}{{service, masked}, {manager, full}} {
+		client        *client.Client
+		address, want string
+	}{{service, "service@example.com", masked}, {manager, "manager@example.com", full}} {
 		a := servertest.AwaitRuns(t, reader.client, "contact", contact, "tell approval notify create email")[0].Approval
 		if a.Subject != reader.want || a.Body != reader.want || strings.Contains(fmt.Sprint(a.Values), "777.00") != (reader.want == full) {
 			t.Errorf("got the request %+v, want %q", a, reader.want)
 		}
-		if m := w.Mail.Next(t); m.Subject != reader.want || strings.TrimSpace(m.Text) != reader.want {
+		if m := emails[reader.address]; m.Subject != reader.want || strings.TrimSpace(m.Text) != reader.want {
 			t.Errorf("got the email %+v, want %q", m, reader.want)
 		}
 	}
-	w.WantColumn(t, "activity", "", "body", masked, masked, masked, masked)
+	w.WantColumn(t, "activity", "", "body", masked, masked, masked, masked, masked)
 	must(t, approveAsSeen(t, service, servertest.AwaitRuns(t, service, "contact", contact, "tell approval notify create email")[0]))
 	const failed = "tell failed notify create email approval:approved"
 	failedRun := servertest.AwaitRuns(t, w.Client, "contact", contact, failed)[0]
 	servertest.WantRunError(t, failedRun, "account.annual_revenue is hidden from users with the role service")
 	servertest.WantRunError(t, servertest.AwaitRuns(t, service, "contact", contact, failed)[0], "an administrator can see")
 	w.WantColumn(t, "contact", "", "department", "")
-	w.WantColumn(t, "activity", "", "subject", masked, masked, masked, masked, "Approved: "+masked)
+	w.WantColumn(t, "activity", "", "subject", masked, masked, masked, masked, masked, "Approved: "+masked)
 
 	// The service role reads activities, but no opportunities.
 	w.ApplyWorkflow(t, `{name: deal, entity: opportunity, trigger: {type: created}, steps: [{type: notify, to: ["role:manager"],

@@ -160,27 +160,6 @@ func TestWorkflow_LoopsAreStopped(t *testing.T) {
 	servertest.AwaitRuns(t, w.Client, "contact", contact, "timer done update", "timer stopped")
 }
 
-func TestWorkflow_EmailIsSentAtMostOnce(t *testing.T) {
-	w := servertest.NewStandalone(t)
-	w.ApplyWorkflow(t, `{name: hello, entity: contact, trigger: {type: created}, steps: [{type: email, to: [email, silent@example.com, ok@example.com], subject: "{{ description }}", body: Hi}]}`)
-	id := w.Create(t, "contact", api.Fields{"last_name": "Costa", "email": "later@example.com", "description": "a\nBcc: x@example.com"})
-	servertest.WantRunError(t, servertest.AwaitRuns(t, w.Client, "contact", id, "hello waiting")[0], "try again")
-	w.WantColumn(t, "activity", "", "recipients", "ok@example.com")
-	w.Patch(t, "contact", id, api.Fields{"email": "costa@example.com"})
-	w.Advance(t, time.Minute)
-	servertest.AwaitRuns(t, w.Client, "contact", id, "hello done email:unknown")
-	id = w.Create(t, "contact", api.Fields{"last_name": "Out", "email": "out@example.com", "has_opted_out_of_email": true})
-	servertest.AwaitRuns(t, w.Client, "contact", id, "hello done email:unknown")
-	for _, want := range strings.Fields("silent ok costa silent ok") {
-		if m := w.Mail.Next(t); m.To != want+"@example.com" || m.Header.Get("Bcc") != "" {
-			t.Errorf("got %+v, want an email to %s", m, want)
-		}
-	}
-	if n := w.Mail.UnreadCount(); n > 0 {
-		t.Errorf("%d more emails were sent", n)
-	}
-}
-
 func TestWorkflow_ScheduleRunsOncePerRecord(t *testing.T) {
 	w := servertest.NewStandalone(t)
 	rows := "last_name,title\n"

@@ -25,8 +25,9 @@ func TestWorkflow_MergeFields(t *testing.T) {
 		"account": account, "contact": contact, "order_date": "2026-03-05", "currency": "EUR", "owner": owner,
 	})
 	servertest.AwaitRuns(t, w.Client, "order", order, "tell done email create")
-	for _, date := range []string{"5 mars 2026", "March 5, 2026"} {
-		m := w.Mail.Next(t)
+	emails := w.Mail.NextByRecipient(t, 2)
+	for to, date := range map[string]string{"roy@example.com": "5 mars 2026", "ok@example.com": "March 5, 2026"} {
+		m := emails[to]
 		if m.Subject != "Dear Roy manager@example.com a|b" || strings.TrimSpace(m.Text) != date+" https://a.example/2026-03-05" {
 			t.Errorf("got %q and %q, want the date %s", m.Subject, m.Text, date)
 		}
@@ -58,12 +59,13 @@ func TestWorkflow_EmailGreetsItsReader(t *testing.T) {
 		{type: email, to: [owner, email], subject: "Hello {{ recipient.first_name }}: {{ first_name }}", body: Hi}]}`)
 	lead := w.Create(t, "lead", api.Fields{"first_name": "Ana", "last_name": "Roy", "email": "roy@example.com", "owner": owner})
 	servertest.AwaitRuns(t, w.Client, "lead", lead, "tell done email")
-	for _, want := range []string{"Hello manager: Ana", "Hello Ana: Ana"} {
-		if got := w.Mail.Next(t).Subject; got != want {
+	emails := w.Mail.NextByRecipient(t, 2)
+	for to, want := range map[string]string{"manager@example.com": "Hello manager: Ana", "roy@example.com": "Hello Ana: Ana"} {
+		if got := emails[to].Subject; got != want {
 			t.Errorf("got %q, want %q", got, want)
 		}
 	}
-	w.WantColumn(t, "activity", "", "subject", "Hello manager: Ana")
+	w.WantColumn(t, "activity", "", "subject", "Hello manager: Ana", "Hello Ana: Ana")
 }
 
 func TestWorkflow_ApprovalCoversTheReaderOfAnEmail(t *testing.T) {

@@ -7,6 +7,7 @@ import (
 	"github.com/tradepost-crm/tradepost/app"
 	"github.com/tradepost-crm/tradepost/app/channel"
 	"github.com/tradepost-crm/tradepost/app/queue"
+	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/internal/mail"
 	"github.com/tradepost-crm/tradepost/store"
@@ -71,4 +72,11 @@ func SuppressRefused(rd *store.Reader, req *crm.Request, a *app.App, to []string
 		return nil
 	}
 	return channel.Suppress(rd, req, a.NewID(), to[0], "bounced")
+}
+
+// AddStatus reports in s whether the company's mail server is failing for this node.
+func AddStatus(a *app.App, s *api.Status) {
+	if o := a.Env().Mail.Monitor.Outage(Sender{}.account()); o.Err != nil && a.Now().Sub(o.Last) < 24*time.Hour {
+		s.MailError, s.MailErrorSince = mail.WithoutAddresses(channel.Describe(o.Err)), o.Since.UTC()
+	}
 }

@@ -123,6 +123,9 @@ func SetMailServer(ctx context.Context, c *app.Call, in api.MailServerInput) (ap
 		if err != nil {
 			return err
 		}
-		return mail.Send(ctx, server, m)
+		if err = mail.Send(ctx, server, m); err == nil {
+			c.App.Env().Mail.Monitor.Observe(Sender{}.account(), c.App.Now(), nil)
+		}
+		return err
 	})
 }

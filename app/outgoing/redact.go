@@ -1,6 +1,7 @@
 package outgoing
 
 import (
+	"cmp"
 	"fmt"
 	"regexp"
 	"strings"
@@ -14,35 +15,64 @@ var secretPaths = map[string]int{
 	"#link=":          26,
 	"/forms/confirm/": 64,
 	"/forms/rate/":    48,
-	UnsubscribePath:   48,
 }
 
 // lineBreak matches where a mail program has wrapped a link: in plain or quoted text, quoted-printable or HTML.
 const lineBreak = `(?:=?[ \t]*\r?\n(?:[> \t]|&gt;)*|<w?br ?/?>(?:\s|&gt;)*)?`
 
-// secretLinks returns a pattern for each kind of link, whose first group precedes the secret. Link scanners embed a link in
-// their own, so a delimiter may be escaped, even twice.
-var secretLinks = sync.OnceValue(func() (patterns []*regexp.Regexp) {
+// maxLinkBytes is how much text after its start is examined for a link.
+const maxLinkBytes = 512
+
+// secretLink matches at the start of a path, and its first group that is set precedes the secret. Link scanners embed a
+// link in their own, so a delimiter may be replaced or escaped, even twice.
+var secretLink = sync.OnceValue(func() *regexp.Regexp {
+	var kinds []string
 	for path, length := range secretPaths {
 		var parts []string
 		for _, c := range path {
 			if unicode.IsLetter(c) {
 				parts = append(parts, string(c))
-			} else {
-				parts = append(parts, fmt.Sprintf(`(?:[%%=*-](?:25)?(?i:%x)|&#%d;|[%c*_])`, c, c, c))
+				continue
+			}
+			substitute := map[rune]string{'#': "*", '/': "_"}[c]
+			parts = append(parts, fmt.Sprintf(`(?:[%%=*-](?:25)?(?i:%x)|&#%d;|[%c%s])`, c, c, c, substitute))
+		}
+		kinds = append(kinds, fmt.Sprintf(`(%s)(?:%s[\w-]){%d}`, strings.Join(parts, lineBreak), lineBreak, length))
+	}
+	return regexp.MustCompile(`^(?:` + strings.Join(kinds, "|") + `)[\w-]*`)
+})
+
+// mayStartLink is a quick test that spares most positions of a text the pattern. text has at least three bytes.
+func mayStartLink(text string) bool {
+	switch text[0] {
+	case '%', '=', '-', '&':
+		return text[1] == '2' || text[1] == '#'
+	case '#', '*':
+		return true
+	case '/', '_':
+		for path := range secretPaths {
+			if text[1] == path[1] {
+				return true
 			}
 		}
-		prefix := strings.Join(parts, lineBreak)
-		patterns = append(patterns, regexp.MustCompile(fmt.Sprintf(`(%s)(?:%s[\w-]){%d}[\w-]*`, prefix, lineBreak, length)))
+		return text[1] <= ' ' || text[1] == '='
 	}
-	return patterns
-})
+	return false
+}
 
 // RedactLinks removes the secrets from the links that the organization emails. Otherwise a user could request a password
 // reset for a colleague whose mailbox is connected, and read the link on a timeline.
 func RedactLinks(text string) string {
-	for _, pattern := range secretLinks() {
-		text = pattern.ReplaceAllString(text, "${1}redacted")
+	var out strings.Builder
+	copied := 0
+	for i := 0; i < len(text)-2; i++ {
+		if i < copied || !mayStartLink(text[i:]) {
+			continue
+		}
+		if m := secretLink().FindStringSubmatch(text[i:min(i+maxLinkBytes, len(text))]); m != nil {
+			out.WriteString(text[copied:i] + cmp.Or(m[1:]...) + "redacted")
+			copied = i + len(m[0])
+		}
 	}
-	return text
+	return out.String() + text[copied:]
 }

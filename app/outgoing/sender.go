@@ -29,7 +29,8 @@ import (
 // ErrNoServer means that a message from the company's address cannot be sent.
 var ErrNoServer = app.Invalid("from", "head office has no mail server; an administrator can set it up under Settings > Outgoing email")
 
-// A Sender is the address that an email comes from, and the server that sends it.
+// A Sender is the address that an email comes from, and the server that sends it. For rate limits, the zero value stands
+// for the company's server.
 type Sender struct {
 	From    netmail.Address
 	ReplyTo string // for a message that has none; optional

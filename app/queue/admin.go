@@ -21,6 +21,12 @@ func Status(ctx context.Context, c *app.Call, _ app.None) (out api.QueueStatus, 
 		waiting, waitingErr := Find(rd, Filter{State: api.QueuedWaiting, Limit: api.MaxJobsCounted})
 		failed, failedErr := Find(rd, Filter{State: api.QueuedFailed, Limit: api.MaxJobsCounted})
 		out = api.QueueStatus{Paused: s.paused, Node: s.node, Waiting: len(waiting.Records), Failed: len(failed.Records)}
+		for _, r := range waiting.Records {
+			if j := (Job{r}).ToAPI(); len(j.Attempts) > 0 && j.Attempts[len(j.Attempts)-1].Error != "" {
+				out.Retrying++
+				out.RetryError = cmp.Or(out.RetryError, j.Kind+": "+j.Attempts[len(j.Attempts)-1].Error)
+			}
+		}
 		return cmp.Or(err, waitingErr, failedErr)
 	})
 	return out, err
@@ -84,8 +90,12 @@ func List(rd *store.Reader, f Filter, in ListInput) (api.QueuedJobList, error) {
 // ListItem returns a job as [List] does.
 func ListItem(rd *store.Reader, j Job) (item api.QueuedJob, err error) {
 	item = j.ToAPI()
+	activity, activityErr := rd.Record(catalog.Activity, WorkOf(j).Source)
+	if activity != nil && !activity.Deleted {
+		item.Activity = activity.ID.String()
+	}
 	item.GroupName, err = groupName(rd, j)
-	return item, err
+	return item, cmp.Or(err, activityErr)
 }
 
 // groupName returns the title of the record that a job belongs to, or "" if there is none.

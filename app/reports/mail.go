@@ -8,7 +8,9 @@ import (
 	"time"
 
 	"github.com/tradepost-crm/tradepost/app"
+	"github.com/tradepost-crm/tradepost/app/channel"
 	"github.com/tradepost-crm/tradepost/app/company"
+	"github.com/tradepost-crm/tradepost/app/outgoing"
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/access"
@@ -43,7 +45,7 @@ type schedule struct {
 	format     string
 	language   string
 	node       crm.NodeID
-	lastRun    crm.Value // date of the last run
+	last       run
 	lastError  string
 	createdAt  time.Time
 
@@ -51,6 +53,20 @@ type schedule struct {
 	due      bool
 	sender   crm.NodeID // see senderNode; set only while the schedule is due
 	atBranch bool       // the sender is a branch
+}
+
+// A run is how far the report of a date has been sent.
+type run struct {
+	date      crm.Value
+	postponed int // the number of recipients, at the end of the list, who wait for the provider's rate limit
+}
+
+func (r run) inputs(e *crm.Entity) []crm.Input {
+	postponed := crm.Value{}
+	if r.postponed != 0 {
+		postponed = crm.IntegerValue(int64(r.postponed))
+	}
+	return []crm.Input{e.Input(field.LastRun, r.date), e.Input(field.Postponed, postponed)}
 }
 
 // scheduleOf reads a schedule. If the schedule has no time zone, the author's time zone is used.
@@ -68,7 +84,7 @@ func scheduleOf(rd *app.Reader, e *crm.Entity, r *crm.Record, now time.Time, bra
 		format:     row.Text(field.Format),
 		language:   row.Text(field.Language),
 		node:       crm.NodeID(row.Value(field.Node).Int()),
-		lastRun:    row.Value(field.LastRun),
+		last:       run{row.Value(field.LastRun), int(row.Value(field.Postponed).Int())},
 		lastError:  row.Text(field.LastError),
 		createdAt:  r.Value(crm.FieldCreatedAt).Time(),
 	}
@@ -106,7 +122,8 @@ func (sched schedule) latestRunDate(now time.Time) (crm.Value, bool) {
 		day = runDate(1)
 	}
 	date := crm.DateValue(day)
-	return date, !sched.runTime(day).Before(sched.createdAt) && (sched.lastRun.IsNull() || crm.Compare(sched.lastRun, date) < 0)
+	continues := sched.last.postponed > 0 && sched.last.date.Equal(date)
+	return date, continues || !sched.runTime(day).Before(sched.createdAt) && (sched.last.date.IsNull() || crm.Compare(sched.last.date, date) < 0)
 }
 
 // runTime returns the scheduled time on the given day. The result falls on that day even if a clock change skips
@@ -234,8 +251,8 @@ func (s *Service) SendDue(ctx context.Context, lastFailure map[crm.RecordID]time
 	return err
 }
 
-// A delivery counts the emails of one run that the mail server has accepted, and those that it may have accepted.
-type delivery struct{ sent, unknown int }
+// A delivery counts the emails of one run that the mail server has accepted, may have accepted, or has postponed.
+type delivery struct{ sent, unknown, postponed int }
 
 func (d delivery) mayRepeat() bool { return d == delivery{} }
 
@@ -247,42 +264,57 @@ func (s *Service) mailReport(ctx context.Context, sched schedule) (d delivery, e
 			s.app.Env().Logger.Warn("failed to send scheduled report", "schedule", sched.id, "sent", d.sent, "recipients", len(sched.recipients), "error", err)
 		}
 	}()
-	settings, err := company.ReadMail(ctx, s.app)
-	if err != nil {
-		return d, err
-	}
-	var emails []mail.Message
-	sender, err := settings.Sender(ctx, s.app)
-	if err == nil {
-		emails, err = s.composeEmails(ctx, sched, settings.BaseURL())
+	var notice outgoing.Notice
+	if err = company.CheckMail(ctx, s.app); err == nil {
+		notice, err = s.composeNotice(ctx, sched)
 	}
 	if err != nil {
 		if ctx.Err() == nil {
 			const format = "a report that %s scheduled cannot be sent (%s). Check their access and `tradepost record get report_schedule %s`"
 			s.app.AlertFailing(fmt.Sprintf(format, sched.author.Actor, app.ErrorOf(err).Code, sched.id))
 		}
-		return d, cmp.Or(err, s.recordRun(ctx, sched, sched.lastRun, sched.lastRun, app.ErrorOf(err).Message))
+		return d, cmp.Or(err, s.recordRun(ctx, sched, sched.last, sched.last, app.ErrorOf(err).Message))
 	}
-	if err := s.recordRun(ctx, sched, sched.lastRun, sched.date, "The node stopped while sending this report. It may have been delivered."); err != nil {
+	claimed := run{date: sched.date}
+	if err := s.recordRun(ctx, sched, sched.last, claimed, "The node stopped while sending this report. It may have been delivered."); err != nil {
 		return d, err
 	}
-	for _, email := range emails {
-		sendErr := mail.Send(ctx, sender, email)
-		if err = cmp.Or(err, sendErr); sendErr == nil {
-			d.sent++
-		} else if mail.MayBeDelivered(sendErr) {
-			d.unknown++
-		}
-	}
-	date, lastError := sched.date, ""
+	d, err = s.sendToEach(ctx, notice, sched.waitingRecipients())
+	result, lastError := run{sched.date, d.postponed}, ""
 	if err != nil {
-		if lastError = app.ErrorOf(err).Message; d.mayRepeat() {
-			date = sched.lastRun
+		if lastError = channel.Describe(err); d.mayRepeat() {
+			result = sched.last
 		} else if d.unknown > 0 {
 			lastError = "The mail server did not confirm an email. It may have been delivered."
 		}
 	}
-	return d, cmp.Or(err, s.recordRun(context.WithoutCancel(ctx), sched, sched.date, date, lastError))
+	return d, cmp.Or(s.recordRun(context.WithoutCancel(ctx), sched, claimed, result, lastError), err)
+}
+
+// sendToEach returns the first error, unless a rate limit makes it stop.
+func (s *Service) sendToEach(ctx context.Context, n outgoing.Notice, to []string) (d delivery, first error) {
+	for i := range to {
+		n.To.Email = to[i]
+		err := n.SendNow(ctx, s.app)
+		switch first = cmp.Or(first, err); mail.OutcomeOf(err) {
+		case mail.Accepted:
+			d.sent++
+		case mail.AnswerLost:
+			d.unknown++
+		case mail.RateLimited:
+			d.postponed = len(to) - i
+			return d, err
+		}
+	}
+	return d, first
+}
+
+// waitingRecipients returns those who have not had the run that is due.
+func (sched schedule) waitingRecipients() []string {
+	if sched.last.date.Equal(sched.date) {
+		return sched.recipients[max(0, len(sched.recipients)-sched.last.postponed):]
+	}
+	return sched.recipients
 }
 
 // loadDocument loads the document to send, and checks that only the schedule's author has changed it since the
@@ -299,32 +331,27 @@ func (sched schedule) loadDocument(rd *app.Reader, texts *i18n.Texts) (doc docum
 	return doc, sched.checkEditors(rd, doc.sources)
 }
 
-// composeEmails runs the report and returns an email for each recipient.
-func (s *Service) composeEmails(ctx context.Context, sched schedule, baseURL string) (emails []mail.Message, err error) {
+// composeNotice runs the report and returns its email, without an address.
+func (s *Service) composeNotice(ctx context.Context, sched schedule) (outgoing.Notice, error) {
 	format := cmp.Or(sched.format, formatPDF)
 	call := &app.Call{App: s.app, Caller: app.DeferredCaller(sched.author), Consistency: app.Local}
 	call.RequestZone, call.Languages = sched.zone, sched.language
 	call.BeginAudit(app.Operation{Policy: app.AuditExport, Action: "reports.mail", Route: "report_schedule " + sched.id.String()}, s.app.Now())
 	doc, file, err := s.renderDocument(ctx, call, sched.loadDocument, format, i18n.AppTexts(sched.language))
 	if err != nil {
-		return nil, err
+		return outgoing.Notice{}, err
 	}
-	if err := call.AuditScheduledExport(ctx, sched.record, sched.recipients); err != nil {
-		return nil, err
-	}
-	for _, to := range sched.recipients {
-		msg, err := mail.Compose(mail.Report, to, mail.TemplateData{Name: sched.author.Actor, Report: doc.title, Link: baseURL + doc.pagePath}, sched.language)
-		if err != nil {
-			return nil, err
-		}
-		msg.Attachments = []mail.Attachment{{Name: doc.title + "." + format, Type: MediaTypes[format], Data: file}}
-		emails = append(emails, msg)
-	}
-	return emails, nil
+	return outgoing.Notice{
+		To:          app.Recipient{Language: sched.language},
+		Kind:        mail.Report,
+		Path:        doc.pagePath,
+		Data:        mail.TemplateData{Name: sched.author.Actor, Report: doc.title},
+		Attachments: []mail.Attachment{{Name: doc.title + "." + format, Type: MediaTypes[format], Data: file}},
+	}, call.AuditScheduledExport(ctx, sched.record, sched.recipients)
 }
 
-// recordRun changes the schedule's date of the last run from previous to date, and saves the error message, if any.
-func (s *Service) recordRun(ctx context.Context, sched schedule, previous, date crm.Value, lastError string) error {
+// recordRun changes the schedule's last run from previous to next, and saves the error message, if any.
+func (s *Service) recordRun(ctx context.Context, sched schedule, previous, next run, lastError string) error {
 	var op crm.Op
 	var guards []crm.Guard
 	err := s.callAs(mailerActor).Read(ctx, func(rd *app.Reader) error {
@@ -333,16 +360,18 @@ func (s *Service) recordRun(ctx context.Context, sched schedule, previous, date 
 			return err
 		}
 		if s.app.Env().Master { // two masters can run the same job during a failover, and only one may send
-			guards = []crm.Guard{{Kind: crm.GuardEquals, Entity: e.ID, Record: rec.ID, Field: e.Field(field.LastRun).ID, Value: previous}}
+			for _, in := range previous.inputs(e) {
+				if in.Field == e.Field(field.LastRun).ID || previous.postponed > 0 {
+					guards = append(guards, crm.Guard{Kind: crm.GuardEquals, Entity: e.ID, Record: rec.ID, Field: in.Field, Value: in.Value})
+				}
+			}
 		}
 		errorValue := crm.Value{}
 		if lastError != "" {
 			errorValue = crm.TextValue(lastError)
 		}
-		cells := []crm.Input{
-			e.Input(field.LastRun, date),
-			e.Input(field.LastError, errorValue),
-		}
+		cells := append(next.inputs(e), e.Input(field.LastError, errorValue))
+		app.SortInputs(cells)
 		op = crm.Op{Kind: crm.OpPatch, Entity: e.ID, Record: rec.ID, BaseVersion: rd.Version(rec), Cells: cells}
 		return nil
 	})

@@ -14,7 +14,7 @@ func TestLatestRunDate_SkippedMidnight(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	sched := schedule{frequency: "day", zone: zone, lastRun: crm.DateValue(time.Date(2022, 9, 10, 0, 0, 0, 0, time.UTC))}
+	sched := schedule{frequency: "day", zone: zone, last: run{date: crm.DateValue(time.Date(2022, 9, 10, 0, 0, 0, 0, time.UTC))}}
 	if date, due := sched.latestRunDate(time.Date(2022, 9, 11, 4, 0, 0, 0, time.UTC)); date.String() != "2022-09-11" || !due {
 		t.Errorf("got %s, due: %t; want 2022-09-11, due", date, due)
 	}

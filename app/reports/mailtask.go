@@ -8,6 +8,7 @@ import (
 
 	"github.com/tradepost-crm/tradepost/app"
 	"github.com/tradepost-crm/tradepost/app/company"
+	"github.com/tradepost-crm/tradepost/app/outgoing"
 	"github.com/tradepost-crm/tradepost/app/queue"
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
@@ -62,9 +63,10 @@ func (s *Service) runMailJob(ctx context.Context, a *queue.Attempt) error {
 		return a.End(ctx, queue.Result{})
 	}
 	d, err := s.mailReport(ctx, sched)
-	r := queue.Result{Err: err, Progress: &api.QueuedJobProgress{Done: d.sent, Total: len(sched.recipients)}}
-	if err != nil && d.mayRepeat() {
-		r.RetryAfter = a.Backoff(err)
+	r, total := outgoing.Sender{}.JobResult(a, err), len(sched.recipients)
+	r.Progress = &api.QueuedJobProgress{Done: total - len(sched.waitingRecipients()) + d.sent, Total: total}
+	if !d.mayRepeat() && !r.Postponed {
+		r.RetryAfter = 0
 	}
 	return a.End(ctx, r)
 }

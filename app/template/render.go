@@ -44,6 +44,19 @@ func (c *Compiled) Render(rd *app.Reader, e *crm.Entity, rec *crm.Record, now ti
 	if err != nil {
 		return Result{}, err
 	}
+	return r.render(c)
+}
+
+// Fields returns the merge fields of the subject and the body. The caller must not change them.
+func (c *Compiled) Fields() []*Field { return c.fields }
+
+// Expand is like Render, for a caller that resolves, formats and audits the values itself.
+func (c *Compiled) Expand(value func(*Field) (string, error)) (subject, body string, err error) {
+	result, err := (&renderer{value: value}).render(c)
+	return result.Subject, result.HTML, err
+}
+
+func (r *renderer) render(c *Compiled) (Result, error) {
 	r.Subject = oneLine(r.expand(c.subject, verbatim, verbatim))
 	var body strings.Builder
 	for _, s := range c.body {
@@ -74,8 +87,7 @@ func oneLine(s string) string {
 // A renderer builds one Result, and keeps the first error.
 type renderer struct {
 	Result
-	scope      *Scope
-	formatter  Formatter
+	value      func(*Field) (string, error)
 	valueBytes int // written so far
 	err        error
 }
@@ -97,7 +109,11 @@ func (c *Compiled) newRenderer(rd *app.Reader, e *crm.Entity, rec *crm.Record, n
 	if regional := locale.Parse(to.Text(field.Locale)); regional.Language() == fm.Locale.Language() {
 		fm.Locale = regional
 	}
-	return &renderer{Result: Result{Locale: fm.Locale}, scope: s, formatter: fm}, cmp.Or(err, recipientErr)
+	value := func(f *Field) (string, error) {
+		v, err := s.ResolveText(f)
+		return fm.For(f).Format(v), err
+	}
+	return &renderer{Result: Result{Locale: fm.Locale}, value: value}, cmp.Or(err, recipientErr)
 }
 
 func (r *renderer) expand(t Text, escapeLiteral, escapeValue func(string) string) string {
@@ -105,9 +121,8 @@ func (r *renderer) expand(t Text, escapeLiteral, escapeValue func(string) string
 	for _, p := range t {
 		b.WriteString(escapeLiteral(p.Literal))
 		if f := p.Field; f != nil && r.err == nil {
-			var v Value
-			v, r.err = r.scope.ResolveText(f)
-			value := r.formatter.For(f).Format(v)
+			var value string
+			value, r.err = r.value(f)
 			if value == "" && !f.hasFallback && !slices.Contains(r.Missing, f.Source) {
 				r.Missing = append(r.Missing, f.Source)
 			}

@@ -39,41 +39,64 @@ type Template struct {
 	Subject, HTML string
 	Language      string        // of the text, for formatting values; "" means the sender's
 	Entity        string        // that it is written for; "" means any
-	Author        access.Author // who last changed the body; zero unless it is stored
+	Author        access.Author // who last changed the text; zero unless it is stored
 }
 
 func templateOf(r crm.Row) Template {
 	t := Template{Subject: r.Text(field.Subject), HTML: r.Text(field.Body), Language: r.Text(field.Language), Entity: r.Text(field.Entity)}
 	if t.HTML != "" {
-		t.Author = access.AuthorOf(r.Cell(field.Body).Stamp)
+		changed := r.Cell(field.Body).Stamp
+		if c := r.Cell(field.Subject); c != nil && c.Stamp.Rev > changed.Rev {
+			changed = c.Stamp
+		}
+		t.Author = access.AuthorOf(changed)
 	}
 	return t
 }
 
 // Find returns the best translation of a template for a language such as fr-CA. In order of preference, that is fr-CA,
-// fr, another variant of French, the one without a language, English, and the oldest. Names ignore case and accents.
-// The error has crm.CodeNotFound if rd sees no template with that name.
-func Find(rd *store.Reader, name, language string) (best Template, err error) {
+// fr, another variant of French, the one without a language, English, and the oldest. The error has
+// crm.CodeNotFound if there are no [Translations].
+func Find(rd *store.Reader, name, language string) (Template, error) {
+	translations, err := Translations(rd, name)
+	if len(translations) == 0 {
+		return Template{}, cmp.Or(err, notFound(rd, name))
+	}
+	want := locale.Parse(language)
+	rank := func(t Template) int {
+		l := locale.Parse(t.Language)
+		return slices.Index([]bool{l == want, string(l) == want.Language(), l.Language() == want.Language(), l == "", l.Language() == "en", true}, true)
+	}
+	return slices.MinFunc(translations, func(a, b Template) int { return rank(a) - rank(b) }), err
+}
+
+// Translations returns the templates that rd sees with a name, or else with that former name. Names ignore case and accents.
+func Translations(rd *store.Reader, name string) ([]Template, error) {
 	templates, err := all(rd, templateEntity)
-	if err != nil {
-		return best, err
+	isName := func(s string) bool { return crm.FoldText(s) == crm.FoldText(name) }
+	if !slices.ContainsFunc(templates, func(r crm.Row) bool { return isName(r.Text(field.Name)) }) {
+		hadName := func(r crm.Row) bool { return slices.ContainsFunc(r.Value(field.FormerNames).Set(), isName) }
+		if i := slices.IndexFunc(templates, hadName); i >= 0 {
+			name = templates[i].Text(field.Name)
+		}
 	}
-	want, bestRank, names := locale.Parse(language), -1, []string(nil)
+	var out []Template
 	for _, r := range templates {
-		if names = append(names, r.Text(field.Name)); crm.FoldText(r.Text(field.Name)) != crm.FoldText(name) {
-			continue
-		}
-		l := locale.Parse(r.Text(field.Language))
-		rank := slices.Index([]bool{l == want, string(l) == want.Language(), l.Language() == want.Language(), l == "", l.Language() == "en", true}, true)
-		if bestRank < 0 || rank < bestRank {
-			best, bestRank = templateOf(r), rank
+		if isName(r.Text(field.Name)) {
+			out = append(out, templateOf(r))
 		}
 	}
-	if bestRank < 0 {
-		message := fmt.Sprintf("there is no template named %q%s", app.Truncate(name), query.Suggest(name, names))
-		return best, &crm.Error{Code: crm.CodeNotFound, Item: "template", Message: message}
+	return out, err
+}
+
+func notFound(rd *store.Reader, name string) error {
+	templates, err := all(rd, templateEntity)
+	var names []string
+	for _, r := range templates {
+		names = append(names, r.Text(field.Name))
 	}
-	return best, nil
+	message := fmt.Sprintf("there is no template named %q%s", app.Truncate(name), query.Suggest(name, names))
+	return cmp.Or(err, error(&crm.Error{Code: crm.CodeNotFound, Item: "template", Message: message}))
 }
 
 // ValidateTemplates is an app.Validator. It refuses a template with an unknown entity, language or merge field, and a

@@ -164,6 +164,10 @@ func (e *Engine) checkReferences(rd *store.Reader, s *step) (property string, er
 	switch s.Type {
 	case "webhook":
 		return "webhook", webhook.CheckExists(rd, s.Webhook)
+	case "email":
+		if property, err := checkEmailReferences(rd, e.App.Env(), s); err != nil {
+			return property, err
+		}
 	case "plugin":
 		return "action", e.Plugins.CheckAction(rd, s.Plugin, s.Action, s.target)
 	}

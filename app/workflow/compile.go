@@ -56,7 +56,7 @@ var stepTypes = map[string]properties{
 	"create":   {"entity set", ""},
 	"assign":   {"to", ""},
 	"notify":   {"to subject", "body"},
-	"email":    {"to subject body", ""},
+	"email":    {"to", "subject body template from reply_to marketing purpose"},
 	"webhook":  {"webhook", ""},
 	"plugin":   {"plugin action", ""},
 	"wait":     {"duration", ""},
@@ -87,7 +87,7 @@ type step struct {
 	target        *crm.Entity
 	link          *query.Path // to the record that an update changes; nil: the run's
 	set           []assignment
-	to            []recipientSource
+	to, replyTo   []recipientSource
 	subject, body mergeText
 	duration      recurrence.Duration
 	condition     *rule.Expr
@@ -262,6 +262,8 @@ func (c *compiler) compileStep(item string, s *step) {
 		if c.err != nil {
 			return
 		}
+	case "email":
+		c.compileEmail(item, s)
 	case "assign":
 		c.writableField(item+".to", c.entity, field.Owner)
 	case "wait", "approval":

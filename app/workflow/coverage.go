@@ -128,17 +128,20 @@ func lineCells(s scope) (out []cell, err error) {
 // coveredCells returns the distinct cells of a coverage and of the record's lines that the scope's Reader shows.
 func coveredCells(s scope, covered coverage) (out []cell, err error) {
 	cells, err := s.cellsOf(covered.paths)
-	for _, part := range covered.parts {
+	parts := slices.Clone(covered.parts)
+	var ofRecipients []cell
+	for _, email := range covered.emails {
+		merged, templateErr := templateParts(s, email)
+		read, readErr := recipientCells(s, email, slices.Concat(email.subject, email.body, merged))
+		parts, ofRecipients, err = append(parts, merged...), append(ofRecipients, read...), cmp.Or(err, templateErr, readErr)
+	}
+	for _, part := range parts {
 		read, readErr := part.reveals(s, true)
 		// The letterhead can depend on the node, and the approver's branch must get the same cells as the masters.
 		read = slices.DeleteFunc(read, func(c cell) bool { return c.entity.Name == "letterhead" })
 		cells, err = append(cells, read...), cmp.Or(err, readErr)
 	}
-	for _, email := range covered.emails {
-		read, readErr := recipientCells(s, email)
-		cells, err = append(cells, read...), cmp.Or(err, readErr)
-	}
-	for _, c := range cells {
+	for _, c := range append(cells, ofRecipients...) {
 		isSame := func(o cell) bool { return o.isOf(c.record) && o.field.ID == c.field.ID }
 		isData := c.record != nil && c.field.ID >= crm.FirstField && c.field.Kind != crm.Encrypted
 		if isData && c.isIn(s.rd.Schema()) && !slices.ContainsFunc(out, isSame) {
@@ -150,14 +153,14 @@ func coveredCells(s scope, covered coverage) (out []cell, err error) {
 }
 
 // recipientCells returns the cells that an email step merges from its recipients other than users.
-func recipientCells(s scope, email *step) (out []cell, err error) {
+func recipientCells(s scope, email *step, text mergeText) (out []cell, err error) {
 	for _, path := range email.outsideAddresses() {
 		address, err := s.cellsOf([]*query.Path{path})
 		if err != nil {
 			return nil, err
 		}
 		to := s.forEmailTo(address[len(address)-1].record)
-		for _, part := range slices.Concat(email.subject, email.body) {
+		for _, part := range text {
 			if !part.field.NamesRecipient() {
 				continue
 			}

@@ -6,7 +6,6 @@ import (
 	"slices"
 
 	"github.com/tradepost-crm/tradepost/app"
-	"github.com/tradepost-crm/tradepost/app/company"
 	"github.com/tradepost-crm/tradepost/app/queue"
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
@@ -78,11 +77,8 @@ func (sim *simulation) next(ctx context.Context) (out api.WorkflowStepPreview, e
 			state:    &sim.state,
 			step:     s,
 		}
-		x.audit = sim.call
+		x.audit, x.dryRun = sim.call, true
 		_, stepErr := x.execute(ctx, sim.plugins)
-		for i := 0; s.Type == "email" && i < len(x.to) && stepErr == nil; i++ {
-			_, stepErr = composeEmail(&x, x.to[i])
-		}
 		preview, err := previewOf(&x)
 		out = preview
 		return cmp.Or(stepErr, err)
@@ -93,9 +89,7 @@ func (sim *simulation) next(ctx context.Context) (out api.WorkflowStepPreview, e
 	if sim.state.Approval != nil {
 		sim.state.complete(s, resultApproved, a.Now())
 	}
-	if out.Result = sim.state.Log[len(sim.state.Log)-1].Result; s.Type == "email" {
-		return out, company.CheckMail(ctx, a)
-	}
+	out.Result = sim.state.Log[len(sim.state.Log)-1].Result
 	if req.Ops = slices.DeleteFunc(req.Ops, func(op crm.Op) bool { return op.Entity.IsSystem() }); len(req.Ops) == 0 {
 		return out, nil
 	}

@@ -118,21 +118,16 @@ func (e *Engine) runStep(ctx context.Context, a *queue.Attempt) (err error) {
 	}
 	s := p.steps[state.Step]
 	a.Call.Caller, a.Intent = p.caller(), "workflow."+s.Type
-	outdated := false
-	switch s.Type {
-	case "assign":
+	if s.Type == "assign" {
 		e.assigning.Lock()
 		defer e.assigning.Unlock()
-	case "email":
-		if outdated, err = sendEmails(ctx, a); err != nil {
-			return err
-		}
 	}
 	return a.Save(ctx, func(rd *store.Reader, req *crm.Request) (queue.Result, error) {
 		x, err := loadExecution(rd, req, a.Job, a.Call.App.Now())
-		if err == nil && s.Type != "email" { // an email that was sent must be logged
-			outdated, err = isOutdated(x)
+		if err != nil {
+			return queue.Result{}, err
 		}
+		outdated, err := isOutdated(x)
 		if err != nil {
 			return queue.Result{}, err
 		}

@@ -71,7 +71,7 @@ func isMisrouted(x *execution, start baseline) (bool, error) {
 func endOutdated(s scope, req *crm.Request, run crm.RecordID, state *runState) error {
 	err := completeTasks(s.rd, req, run, *state)
 	state.logOutdated(state.Grants[0].Step, "", s.now)
-	state.Step, state.Approval, state.Mail = "", nil, nil
+	state.Step, state.Approval = "", nil
 	return err
 }
 

@@ -138,7 +138,7 @@ func recipientsOf(s scope, st *step) ([]recipient, error) {
 	return to, err
 }
 
-// eligibleRecipients returns distinct recipients, without inactive users and people who have opted out of email.
+// eligibleRecipients returns distinct recipients, without inactive users.
 // Except for an email, they are users who may read the record, or who could once it is assigned to them.
 func eligibleRecipients(s scope, st *step, sources []recipientSource) (out []recipient, err error) {
 	for _, source := range sources {
@@ -168,7 +168,7 @@ func (r recipient) isEligible(s scope, stepType string) (bool, error) {
 	case r.address == "" || r.isDeactivated(s):
 		return false, nil
 	case stepType == "email":
-		return r.record == nil || !s.rd.Row(r.record).Value(field.HasOptedOutOfEmail).Bool(), nil
+		return true, nil
 	case stepType == "assign" && r.isUser():
 		assigned := s.record.Clone()
 		assigned.SetCell(crm.Cell{Field: s.entity.Field(field.Owner).ID, Value: crm.LinkValue(r.record.ID)})

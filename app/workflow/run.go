@@ -12,7 +12,6 @@ import (
 	"github.com/tradepost-crm/tradepost/app/queue"
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
-	"github.com/tradepost-crm/tradepost/internal/mail"
 )
 
 // The kinds of job in a workflow's group.
@@ -32,7 +31,6 @@ const (
 	resultOutdated    = "outdated"
 	resultNoRecord    = "no_record"
 	resultNoRecipient = "no_recipient"
-	resultUnknown     = "unknown"
 )
 
 // A runState is the payload of a run.
@@ -41,7 +39,6 @@ type runState struct {
 	Step     string                   `json:"step,omitempty"` // path of the current step; "": none is left
 	Log      []api.WorkflowStepResult `json:"log,omitempty"`
 	Approval *approval                `json:"approval,omitempty"` // set once the current step has requested it
-	Mail     map[string]mailState     `json:"mail,omitempty"`     // for the current step, by mailKey
 	Grants   []grant                  `json:"grants,omitempty"`
 	Since    crm.Rev                  `json:"since,omitempty"` // approvers are shown the changes after it
 
@@ -80,7 +77,7 @@ func (r *runState) complete(s *step, result string, now time.Time) {
 	if r.Approval != nil {
 		entry.By = r.Approval.By
 	}
-	r.Log, r.Step, r.Approval, r.Mail = append(r.Log, entry), s.next, nil, nil
+	r.Log, r.Step, r.Approval = append(r.Log, entry), s.next, nil
 	if result == resultFalse || result == resultRejected || result == resultExpired {
 		r.Step = s.otherwise
 	}
@@ -156,9 +153,7 @@ var (
 // storedError describes the failure of a step without field values, because an erasure does not reach the queue.
 func storedError(path string, err error) error {
 	code, text := app.ErrorOf(err).Code, emailAddress.ReplaceAllString(describeError(err), "…")
-	if code != mail.CodeRefused && code != mail.CodeUnavailable { // these quote the server's answer
-		text = quotedValue.ReplaceAllString(text, "…")
-	}
+	text = quotedValue.ReplaceAllString(text, "…")
 	if code == api.CodePluginRejected { // its text can contain any value
 		text = "a plug-in refused the change; start a dry run on the record to see its reason"
 	}

@@ -25,6 +25,7 @@ type execution struct {
 	workflow, run crm.RecordID // the workflow is zero in a dry run of an unsaved definition
 	state         *runState
 	step          *step
+	dryRun        bool
 
 	// Set by resolve:
 	values        queue.Values
@@ -53,12 +54,8 @@ func (x *execution) resolve() (err error) {
 		}
 	}
 	x.to, err = recipientsOf(x.scope, x.step)
-	s := x.scope
-	if x.step.Type == "email" && len(x.to) > 0 {
-		s = s.forEmailTo(x.to[0].record)
-	}
-	subject, subjectErr := s.renderMessage(x.step.subject)
-	body, bodyErr := s.renderMessage(x.step.body)
+	subject, subjectErr := x.renderMessage(x.step.subject)
+	body, bodyErr := x.renderMessage(x.step.body)
 	x.subject, x.body = subjectLine(subject), body
 	x.disclose(x.record.Entity, x.record.ID)
 	for _, r := range x.to {
@@ -96,7 +93,12 @@ func (x *execution) execute(ctx context.Context, plugins Plugins) (until time.Ti
 	case "notify":
 		result, err = notify(x)
 	case "email":
-		result, err = logEmail(x)
+		if more, err := queueEmail(x.audit.App, x); more || err != nil {
+			return until, err
+		}
+		if len(x.to) == 0 {
+			result = resultNoRecipient
+		}
 	case "webhook":
 		err = webhook.Call(x.rd, x.req, s.Webhook, effectID(x.run, s.path, ""), x.program.Name, x.record, x.now)
 	case "plugin":

@@ -31,6 +31,8 @@ type QueuedJob struct {
 	Progress  *QueuedJobProgress `json:"progress,omitempty"`
 	Bulk      *Job               `json:"bulk,omitempty"` // the details of an import or mass update, if the node has them
 
+	Activity string `json:"activity,omitempty"` // in a list, the ID of the email or fax that the job sends
+
 	// WaitsFor is the site whose edits must arrive first. Time is then when the job runs without them.
 	WaitsFor string `json:"waits_for,omitempty"`
 }
@@ -70,4 +72,7 @@ type QueueStatus struct {
 	Node    crm.NodeID `json:"node,omitempty"`   // the master that runs the jobs; omitted if it is the leader
 	Waiting int        `json:"waiting"`          // counted up to 1,000
 	Failed  int        `json:"failed"`           // counted up to 1,000
+
+	Retrying   int    `json:"retrying,omitempty"`    // of the waiting jobs, those whose last attempt failed or was postponed
+	RetryError string `json:"retry_error,omitempty"` // the kind and the error of the one that is due first
 }

@@ -28,6 +28,9 @@ type Status struct {
 	UnreadableValues int `json:"unreadable_values,omitempty"` // encrypted values that the node cannot decrypt, as of its last background check
 	OrphanedValues   int `json:"orphaned_values,omitempty"`   // encrypted values whose key the masters lack and this replica has only in memory
 
+	MailError      string    `json:"mail_error,omitempty"` // why the company's mail server took no email at this node's last attempt, within a day
+	MailErrorSince time.Time `json:"mail_error_since,omitzero"`
+
 	*MasterStatus
 	*ReplicaStatus
 }

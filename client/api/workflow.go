@@ -47,6 +47,11 @@ type WorkflowStep struct {
 	To        []string       `json:"to,omitempty" yaml:"to,omitempty"`
 	Subject   string         `json:"subject,omitempty" yaml:"subject,omitempty"`     // notify, approval, email: a template
 	Body      string         `json:"body,omitempty" yaml:"body,omitempty"`           // notify, approval, email: a template
+	Template  string         `json:"template,omitempty" yaml:"template,omitempty"`   // email: a message template, instead of subject and body
+	From      string         `json:"from,omitempty" yaml:"from,omitempty"`           // email: a shared or support mailbox
+	ReplyTo   string         `json:"reply_to,omitempty" yaml:"reply_to,omitempty"`   // email: an address, or a field such as owner
+	Marketing bool           `json:"marketing,omitempty" yaml:"marketing,omitempty"` // email: respect opt-outs, and add an unsubscribe link
+	Purpose   string         `json:"purpose,omitempty" yaml:"purpose,omitempty"`     // email: the consent that marketing needs
 	Webhook   string         `json:"webhook,omitempty" yaml:"webhook,omitempty"`     // webhook: its name
 	Plugin    string         `json:"plugin,omitempty" yaml:"plugin,omitempty"`       // plugin: its name
 	Action    string         `json:"action,omitempty" yaml:"action,omitempty"`       // plugin: the name of a record action
@@ -108,8 +113,8 @@ type WorkflowStepResult struct {
 	Path   string    `json:"path"` // such as 2 or 2.then.1
 	Type   string    `json:"type"`
 	At     time.Time `json:"at"`
-	Result string    `json:"result,omitempty" enum:"true,false,approved,rejected,expired,outdated,no_record,no_recipient,unknown"` // empty: done
-	By     string    `json:"by,omitempty"`                                                                                         // who approved or rejected
+	Result string    `json:"result,omitempty" enum:"true,false,approved,rejected,expired,outdated,no_record,no_recipient"` // empty: done
+	By     string    `json:"by,omitempty"`                                                                                 // who approved or rejected
 
 	// Kept lists the fields, such as account.type, that the step did not set because a user changed them after the trigger.
 	Kept []string `json:"kept,omitempty"`

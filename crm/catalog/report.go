@@ -78,5 +78,6 @@ func reportSchedule() *crm.Entity {
 			date(26, "last_run", "Last run"),
 			text(27, "last_error", "Last error", maxBytes(1000)),
 			link(28, "dashboard", "Dashboard", "dashboard", immutable),
+			integer(150, "postponed", "Postponed recipients"), // of the last run, counted from the end of the list
 		}}
 }

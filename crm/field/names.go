@@ -307,6 +307,7 @@ const (
 	Points               = "points"
 	Portal               = "portal"
 	Position             = "position"
+	Postponed            = "postponed"
 	Price                = "price"
 	PriceBook            = "price_book"
 	Primary              = "primary"

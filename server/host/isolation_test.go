@@ -154,7 +154,8 @@ func TestIsolation_ProvidersMailServer(t *testing.T) {
 
 	provider := &mail.Sender{Settings: h.settings.Host.Mail, AllowedNetworks: config.AllNetworks}
 	node := must(h.host.find("acme")).status().running.node
-	sender := must(company.MailSender(ctx, app.New(app.Config{Node: node.API(), Mail: app.MailConfig{Provider: provider}})))
+	withProvider := app.New(app.Config{Node: node.API(), Mail: app.MailConfig{Provider: provider}})
+	sender := must(must(company.ReadMail(ctx, withProvider)).Sender(ctx, withProvider))
 	check(t, mail.Send(ctx, sender, mail.Message{From: "Eva <eva@globex.example>", To: []string{"rui@example.com"}, Subject: "Hello", Text: "Hello"}))
 	if m := sink.Next(t); m.From != "crm@provider.example" || !strings.Contains(m.Header.Get("Reply-To"), "eva@globex.example") {
 		t.Errorf("sent from %s with %v", m.From, m.Header)

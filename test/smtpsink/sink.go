@@ -14,6 +14,7 @@ import (
 	"net/mail"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -27,6 +28,7 @@ type Sink struct {
 
 	checkLogin func(user, password string) bool
 	received   chan Email
+	limit      atomic.Pointer[limit]
 }
 
 // An Email is a message that the sink received.
@@ -81,6 +83,34 @@ func (s *Sink) Next(tb testing.TB) Email {
 
 // UnreadCount returns the number of received emails that Next has not returned yet.
 func (s *Sink) UnreadCount() int { return len(s.received) }
+
+type limit struct {
+	left  atomic.Int64
+	reply *smtp.SMTPError
+}
+
+// Limit makes the sink accept n more emails, and answer the content of any further one with a code and a text.
+func (s *Sink) Limit(n int64, code int, text string) {
+	l := &limit{reply: &smtp.SMTPError{Code: code, EnhancedCode: smtp.NoEnhancedCode, Message: text}}
+	l.left.Store(n)
+	s.limit.Store(l)
+}
+
+// RemoveLimit undoes Limit.
+func (s *Sink) RemoveLimit() { s.limit.Store(nil) }
+
+// NextByRecipient returns the next n emails, which may arrive in any order. It fails the test if two have one recipient.
+func (s *Sink) NextByRecipient(tb testing.TB, n int) map[string]Email {
+	tb.Helper()
+	emails := map[string]Email{}
+	for i := range n {
+		email := s.Next(tb)
+		if emails[email.To] = email; len(emails) == i {
+			tb.Fatalf("got a second email to %s", email.To)
+		}
+	}
+	return emails
+}
 
 type session struct {
 	sink          *Sink
@@ -145,6 +175,9 @@ func (s *session) Data(r io.Reader) error {
 	raw, err := io.ReadAll(r)
 	if err != nil {
 		return err
+	}
+	if l := s.sink.limit.Load(); l != nil && l.left.Add(-1) < 0 {
+		return l.reply
 	}
 	m, err := mail.ReadMessage(bytes.NewReader(raw))
 	if err != nil {

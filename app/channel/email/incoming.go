@@ -218,14 +218,20 @@ func describeBounce(b *mailparse.Bounce) string {
 	for _, r := range b.Recipients {
 		lines = append(lines, strings.TrimPrefix(r.Address+": "+cmp.Or(r.Diagnostic, r.Status, r.Action), ": "))
 	}
-	return channel.Clip(strings.Join(lines, "\n"), maxNote)
+	return channel.Clip(outgoing.RedactLinks(strings.Join(lines, "\n")), maxNote)
 }
 
 // maxNesting limits the levels of attached emails that are decoded to find a link.
 const maxNesting = 2
 
-// hasSignInLink reports whether an attached email has a sign-in link, as when a list wraps an invitation.
+// hasSignInLink reports whether an attached email or text has a sign-in link, as when a list wraps an invitation.
 func hasSignInLink(f mail.Attachment, levels int) bool {
+	if strings.HasPrefix(f.Type, "text/") {
+		text := string(f.Data[:min(len(f.Data), fetchBytes)])
+		if outgoing.RedactLinks(text) != text {
+			return true
+		}
+	}
 	if levels == 0 || !strings.HasPrefix(f.Type, "message/") && !strings.HasSuffix(strings.ToLower(f.Name), ".eml") {
 		return false
 	}

@@ -40,8 +40,10 @@ type progress struct {
 	Remaining int               `json:"remaining"`
 	Synced    bool              `json:"synced"`
 	Error     string            `json:"error"`
-	Latest    int64             `json:"latest"`     // the latest arrival of a received email, in Unix seconds
-	RewoundAt int64             `json:"rewound_at"` // the value of Latest at the last resync
+	// Unacknowledged is the ID of an activity whose case is saved, but not yet its acknowledgment.
+	Unacknowledged string `json:"unacknowledged,omitempty"`
+	Latest         int64  `json:"latest"`     // the latest arrival of a received email, in Unix seconds
+	RewoundAt      int64  `json:"rewound_at"` // the value of Latest at the last resync
 }
 
 // A cursor is the last message of a folder that is completely stored.

@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/tradepost-crm/tradepost/app/outgoing"
 	"github.com/tradepost-crm/tradepost/internal/mail/mailfetch"
 )
 
@@ -18,5 +19,27 @@ func TestIncoming_RedactsSignInLinks(t *testing.T) {
 		if got := m.Text + m.HTML; strings.Contains(got, secret) || !strings.Contains(got, path+"redacted") {
 			t.Errorf("got %q, want the link without its secret", got)
 		}
+	}
+}
+
+func TestRedactLinks_QuotedAndRewritten(t *testing.T) {
+	const first, second = "ABCDEFGHIJKLM", "NOPQRSTUVWXYZ"
+	for _, text := range []string{
+		"> /signin#invitation=" + first + "\r\n> " + second,
+		"/portal/#li=\r\nnk=3D" + first + second,
+		"/portal/#link=" + first + "<wbr>" + second,
+		"u=%252Fportal%252F%2523link%253D" + first + second,
+		"__https://example.com/signin*invitation=" + first + second + "__;",
+		"u=https-3A__example.com_signin-23invitation-3D" + first + second,
+		"/forms/confirm/" + strings.Repeat(first, 4) + "\n" + second,
+	} {
+		got := outgoing.RedactLinks(text + "\nThanks")
+		if strings.Contains(got, first) || strings.Contains(got, second) || !strings.HasSuffix(got, "\nThanks") {
+			t.Errorf("%q: got %q", text, got)
+		}
+	}
+	const ordinary = "https://example.com/#link=top and event_invitation_" + first + second
+	if got := outgoing.RedactLinks(ordinary); got != ordinary {
+		t.Errorf("got %q, want it unchanged", got)
 	}
 }

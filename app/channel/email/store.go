@@ -71,7 +71,7 @@ func (s *syncer) planBatch(ctx context.Context, messages []*incoming) (plans []*
 		if err != nil {
 			return err
 		}
-		size := 0
+		size, unacknowledged := 0, s.box.progress().Unacknowledged
 		for _, m := range messages {
 			if slices.ContainsFunc(plans, func(p *plan) bool { return m.dependsOn(p.message) }) {
 				break
@@ -83,7 +83,7 @@ func (s *syncer) planBatch(ctx context.Context, messages []*incoming) (plans []*
 			if size += p.size(); len(plans) > 0 && (size > batchBytes || p.old != plans[0].old) {
 				break
 			}
-			if plans = append(plans, p); len(p.Ops) > 1 || len(p.files) > 0 {
+			if plans = append(plans, p); len(p.Ops) > 1 || len(p.files) > 0 || m.activity.String() == unacknowledged {
 				break
 			}
 		}
@@ -93,7 +93,7 @@ func (s *syncer) planBatch(ctx context.Context, messages []*incoming) (plans []*
 }
 
 // commit carries out plans, of which only the last may have files or a new case. The cursor passes a message only after
-// its files are stored, and in the edit that lists it if it is held.
+// its files are stored, and in the edit that lists it if it is held, or acknowledges it.
 func (s *syncer) commit(ctx context.Context, plans []*plan) error {
 	var effects crm.Request
 	p, last := s.box.progress(), plans[len(plans)-1]
@@ -103,7 +103,11 @@ func (s *syncer) commit(ctx context.Context, plans []*plan) error {
 	if last.old {
 		effects.Intent = crm.MigrationIntent("email")
 	}
-	if len(last.files) > 0 {
+	acknowledges := s.box.Acknowledge != "" && last.needsAcknowledgment()
+	if acknowledges {
+		p.Unacknowledged = last.message.activity.String()
+	}
+	if len(last.files) > 0 || acknowledges {
 		if err := s.save(ctx, p, effects); err != nil {
 			return err
 		}
@@ -128,11 +132,13 @@ func (s *syncer) commit(ctx context.Context, plans []*plan) error {
 	if err != nil {
 		return err
 	}
-	if err := s.save(ctx, p, effects); err != nil {
-		return err
+	if p.Unacknowledged == last.message.activity.String() {
+		err = s.saveAcknowledged(ctx, p, effects, last.message)
+	} else {
+		err = s.save(ctx, p, effects)
 	}
-	if err := s.acknowledge(ctx, last); err != nil {
-		s.alert(last.message, app.ErrorOf(err).Code, "its case was not acknowledged; check the mailbox's template")
+	if err != nil {
+		return err
 	}
 	for _, plan := range plans {
 		if plan.problem != nil && s.box.Kind == api.MailboxPersonal { // colleagues must not see its email listed

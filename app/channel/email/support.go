@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"regexp"
+	"slices"
 	"strings"
 	"time"
 
@@ -12,6 +13,7 @@ import (
 	"github.com/tradepost-crm/tradepost/app/channel"
 	"github.com/tradepost-crm/tradepost/app/outgoing"
 	"github.com/tradepost-crm/tradepost/app/queue"
+	"github.com/tradepost-crm/tradepost/app/template"
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/catalog"
@@ -147,42 +149,51 @@ func (p *planner) openCase(out *plan, found match) (err error) {
 	return err
 }
 
-// acknowledge queues the confirmation of a new case, if RFC 3834 allows an answer. It is an edit of its own, because it
-// needs the case's number.
-func (s *syncer) acknowledge(ctx context.Context, p *plan) error {
-	m, now := p.message, s.call.App.Now()
-	to := m.From.Address // not Reply-To, with which anyone could direct email at a third party
-	if p.newCase.IsZero() || s.box.Acknowledge == "" || m.Automated || m.AuthenticationFailed || channel.EmailValue(to).IsNull() || p.old || m.relay != "" {
-		return nil
+// needsAcknowledgment reports whether the plan opens a case, and RFC 3834 allows an answer.
+func (p *plan) needsAcknowledgment() bool {
+	m := p.message
+	mayAnswer := !m.Automated && !m.AuthenticationFailed && m.relay == "" && !channel.EmailValue(m.From.Address).IsNull()
+	return !p.newCase.IsZero() && !p.old && mayAnswer
+}
+
+// saveAcknowledged is like save, and also queues the acknowledgment of m, or reports why it cannot.
+func (s *syncer) saveAcknowledged(ctx context.Context, p progress, effects crm.Request, m *incoming) error {
+	p.Unacknowledged = ""
+	both := crm.Request{Ops: slices.Clone(effects.Ops), Guards: slices.Clone(effects.Guards)}
+	err := queue.Read(ctx, s.call, func(rd *store.Reader) error { return s.acknowledge(rd, &both, m) })
+	if err == nil {
+		err = s.save(ctx, p, both)
 	}
-	return queue.Edit(ctx, s.call, "email.send", func(rd *store.Reader, req *crm.Request) error {
-		id, last, err := freeSlot(rd, catalog.Activity, "acknowledgment "+to+now.UTC().Format(time.DateOnly), acknowledgmentsPerDay)
-		if last != nil || err != nil {
-			return err
-		}
-		if box, err := findMailbox(rd, to); err != nil || box != nil && box.Kind != api.MailboxPersonal {
-			return err
-		}
-		_, c, err := app.LiveRecord(rd, "case", p.newCase)
-		if err != nil {
-			return err
-		}
-		_, received, err := app.LiveRecord(rd, "activity", m.activity)
-		if err != nil {
-			return err
-		}
-		current, err := rd.Record(crm.EntityMailbox, s.box.Record.ID) // renaming the template does not restart the sync
-		if err != nil {
-			return err
-		}
-		text, err := outgoing.Render(s.call, rd, cmp.Or(current, s.box.Record).Value(crm.MailboxTemplate).Str(), c, "acknowledgment")
-		if err != nil {
-			return err
-		}
-		subject := outgoing.WithCaseToken(replySubject(m.Subject), rd.Row(c).Text(field.Number))
-		_, err = outgoing.Queue(s.call.App, rd, req, outgoing.Email{
-			ID: id, About: received, From: s.box.Address, To: to, Subject: subject, HTML: text.HTML, AutoReply: true,
-		})
+	if !isRejection(err) {
 		return err
+	}
+	s.alert(m, app.ErrorOf(err).Code, "its case was not acknowledged; check the mailbox's template")
+	return s.save(ctx, p, effects)
+}
+
+// acknowledge adds the confirmation of a stored message to req. It needs the number of its case.
+func (s *syncer) acknowledge(rd *store.Reader, req *crm.Request, m *incoming) error {
+	to := m.From.Address // not Reply-To, with which anyone could direct email at a third party
+	id, last, err := freeSlot(rd, catalog.Activity, "acknowledgment "+to+s.call.App.Now().UTC().Format(time.DateOnly), acknowledgmentsPerDay)
+	if last != nil || err != nil {
+		return err
+	}
+	if box, err := findMailbox(rd, to); err != nil || box != nil && box.Kind != api.MailboxPersonal {
+		return err
+	}
+	received, receivedErr := rd.Record(catalog.Activity, m.activity)
+	c, caseErr := template.Linked(rd, rd.Row(received), field.Case)
+	current, err := rd.Record(crm.EntityMailbox, s.box.Record.ID) // renaming the template does not restart the sync
+	if err := cmp.Or(receivedErr, caseErr, err); err != nil || !c.Exists() {
+		return err
+	}
+	text, err := outgoing.Render(s.call, rd, cmp.Or(current, s.box.Record).Value(crm.MailboxTemplate).Str(), c.Record, "acknowledgment")
+	if err != nil {
+		return err
+	}
+	subject := outgoing.WithCaseToken(replySubject(m.Subject), c.Text(field.Number))
+	_, err = outgoing.Queue(s.call.App, rd, req, outgoing.Email{
+		ID: id, About: received, From: s.box.Address, To: to, Subject: subject, HTML: text.HTML, AutoReply: true,
 	})
+	return err
 }

@@ -205,6 +205,9 @@ func InvitationWriter(cl *client.Client, in api.Invitation) func(io.Writer) {
 			return
 		}
 		fmt.Fprintln(w, strings.TrimRight(cl.BaseURL, "/")+in.Path)
+		if in.Postponed != "" {
+			fmt.Fprintf(w, "You can share this link yourself. The node keeps trying to email it: %s\n", in.Postponed)
+		}
 	}
 }
 

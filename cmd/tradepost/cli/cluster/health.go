@@ -73,6 +73,7 @@ func StatusFindings(s api.Status, now time.Time) []preflight.Finding {
 	add := func(severity preflight.Severity, check, remedy, format string, args ...any) {
 		out = append(out, preflight.Finding{Check: check, Severity: severity, Detail: fmt.Sprintf(format, args...), Remedy: remedy})
 	}
+	out = append(out, mailFindings(s)...)
 	if s.Ready {
 		add(preflight.Good, "node", "", "%s at %s is ready", s.Role, s.Site)
 	} else {
@@ -175,7 +176,7 @@ func JobQueueStatus(ctx context.Context, cl *client.Client, s api.Status) *api.Q
 	return &q
 }
 
-// JobQueueFindings warns about a paused queue and failed jobs. q may be nil.
+// JobQueueFindings warns about a paused queue, and delayed and failed jobs. q may be nil.
 func JobQueueFindings(q *api.QueueStatus) (out []preflight.Finding) {
 	if q != nil && q.Paused != "" {
 		out = append(out, preflight.Finding{
@@ -183,6 +184,14 @@ func JobQueueFindings(q *api.QueueStatus) (out []preflight.Finding) {
 			Severity: preflight.Warning,
 			Detail:   "outbound jobs are paused: " + q.Paused,
 			Remedy:   "Run tradepost job queue resume.",
+		})
+	}
+	if q != nil && q.Retrying > 0 {
+		out = append(out, preflight.Finding{
+			Check:    "delayed jobs",
+			Severity: preflight.Warning,
+			Detail:   cli.FormatCount(q.Retrying, "job") + " will be tried again; " + q.RetryError,
+			Remedy:   "Run tradepost job list --state waiting.",
 		})
 	}
 	if q != nil && q.Failed > 0 {
@@ -198,4 +207,17 @@ func JobQueueFindings(q *api.QueueStatus) (out []preflight.Finding) {
 		})
 	}
 	return out
+}
+
+// mailFindings warns if the mail server is not accepting the node's email.
+func mailFindings(s api.Status) []preflight.Finding {
+	if s.MailError == "" {
+		return nil
+	}
+	return []preflight.Finding{{
+		Check:    "outgoing email",
+		Severity: preflight.Warning,
+		Detail:   fmt.Sprintf("since %s UTC: %s", s.MailErrorSince.UTC().Format(time.DateTime), s.MailError),
+		Remedy:   "Check the mail server, and send a test under Settings > Outgoing email.",
+	}}
 }

@@ -86,7 +86,7 @@ func statusGrid(status clusterStatus, now time.Time) *cli.Grid {
 	if s.MasterStatus != nil {
 		addMasterRows(g, s, now)
 	}
-	for _, f := range JobQueueFindings(status.JobQueue) {
+	for _, f := range append(mailFindings(s), JobQueueFindings(status.JobQueue)...) {
 		g.Add(f.Check, f.Detail+". "+f.Remedy)
 	}
 	if s.ReplicaStatus != nil {

@@ -64,6 +64,9 @@ func (output queuedJobsOutput) write(w io.Writer) {
 		if n := len(j.Attempts); n > 0 {
 			result = cmp.Or(j.Attempts[n-1].Error, "ok")
 		}
+		if j.Activity != "" {
+			name = "activity " + j.Activity
+		}
 		if j.WaitsFor != "" {
 			result = "waiting for the edits of " + j.WaitsFor
 		}

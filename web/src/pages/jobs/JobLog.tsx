@@ -32,6 +32,7 @@ const kindLabels = (): Record<string, string> => ({
   mass_update: i18n.t("Mass update"),
   report: i18n.t("Scheduled report"),
   retention: i18n.t("Data retention"),
+  email: i18n.t("Email"),
   campaign: i18n.t("Campaign"),
   deadlines: i18n.t("SLA deadline update"),
   notification: i18n.t("Notification email"),
@@ -106,6 +107,11 @@ function JobEntry({ job, title }: { job: QueuedJob; title: string }) {
       }
     >
       {bulk && <BulkDetails job={bulk} />}
+      {job.activity && (
+        <AnchorLink to="/$entity/$id" params={{ entity: "activity", id: job.activity }} inherit>
+          {i18n.t("Open the message")}
+        </AnchorLink>
+      )}
       <ol>
         {attempts.map((attempt) => (
           <li key={attempt.at}>

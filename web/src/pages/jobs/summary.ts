@@ -8,6 +8,7 @@ export function progressText(kind: string, { done, total }: { done: number; tota
   const units: Record<string, string> = {
     import: i18n.t("Rows"),
     report: i18n.t("Recipients"),
+    consent_email: i18n.t("Recipients"),
     retention: i18n.t("Erasures"),
     deadlines: i18n.t("Cases"),
     erasure: i18n.t("Searches"),

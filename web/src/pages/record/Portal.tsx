@@ -22,6 +22,9 @@ export function PortalInvite({ id }: { id: string }) {
           onFocus={(e) => e.currentTarget.select()}
         />
       )}
+      {invite.data?.postponed && (
+        <Text role="status">{i18n.t("The email is delayed. You can share the link yourself.")}</Text>
+      )}
       {invite.data?.sent_to && <Text role="status">{i18n.t("Sent to {email}.", { email: invite.data.sent_to })}</Text>}
       {invite.error && (
         <Text c="red" role="alert">

@@ -1,5 +1,5 @@
 import { i18n } from "@lingui/core";
-import { Button, Group, Stack } from "@mantine/core";
+import { Alert, Button, Group, Stack } from "@mantine/core";
 import { type Invitation, invitationUrl } from "../../api/users";
 import { formatDate } from "../../ui/format";
 import { Secret } from "../../ui/Secret";
@@ -21,6 +21,9 @@ export function InvitationLink({
   });
   return (
     <Stack>
+      {invitation.postponed && (
+        <Alert color="yellow">{i18n.t("The email is delayed. You can share the link yourself.")}</Alert>
+      )}
       <Secret
         label={i18n.t("Link for {email}", { email })}
         value={invitationUrl(invitation)}

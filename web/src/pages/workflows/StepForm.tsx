@@ -6,6 +6,7 @@ import { useWebhooks } from "../../api/queue";
 import type { Entity } from "../../api/types";
 import type { Step } from "../../api/workflows";
 import { including, toChoice, useEntityChoices, useReadableFields, useStepTarget } from "./choices";
+import { EmailForm } from "./EmailForm";
 import { ConditionInput, DurationInput, RecipientsInput, TemplateInput } from "./inputs";
 import { initialValues, ValuesInput } from "./ValuesInput";
 
@@ -49,11 +50,17 @@ export function StepForm(props: Props) {
           description={i18n.t("Several users, or the users of a role, take turns (round-robin).")}
         />
       );
-    case "notify":
     case "email":
       return (
         <>
-          <RecipientsInput {...recipients} label={i18n.t("Recipients")} isEmail={step.type === "email"} />
+          <RecipientsInput {...recipients} label={i18n.t("Recipients")} isEmail />
+          <EmailForm {...props}>{message}</EmailForm>
+        </>
+      );
+    case "notify":
+      return (
+        <>
+          <RecipientsInput {...recipients} label={i18n.t("Recipients")} />
           {message}
         </>
       );

@@ -26,5 +26,4 @@ export const resultLabels = (): Record<string, string> => ({
   outdated: i18n.t("The record changed, so a new approval is needed"),
   no_record: i18n.t("No linked record"),
   no_recipient: i18n.t("No recipient"),
-  unknown: i18n.t("Outcome unknown"),
 });

@@ -17,6 +17,9 @@ export function describeProblem({ item, text }: Problem, step?: Step, target?: E
     to: recipients[step?.type ?? ""] ?? i18n.t("Recipients"),
     subject: i18n.t("Subject"),
     body: i18n.t("Message"),
+    template: i18n.t("Template"),
+    from: i18n.t("Sender"),
+    reply_to: i18n.t("Reply to"),
     webhook: i18n.t("Webhook"),
     plugin: i18n.t("Action"),
   };

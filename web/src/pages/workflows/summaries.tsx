@@ -67,6 +67,7 @@ export function StepSummary({ entity, step }: { entity: Entity; step: Step }) {
   return (
     <>
       <span>{parts.filter(Boolean).join(" · ")}</span>
+      {step.template && <span>{step.template}</span>}
       {step.subject && <span>{withLabels(step.subject)}</span>}
       {step.condition && <ConditionSummary entity={entity} condition={step.condition} />}
       {Object.entries(step.set ?? {}).map(([name, value]) => (
