@@ -34,7 +34,10 @@ type Config struct {
 	CheckActor func(actor string) error
 	// CheckLease returns an error while the node may not accept edits because its offline lease has expired.
 	// It is nil if the node needs no lease.
-	CheckLease   func() error
+	CheckLease func() error
+	// CallMaster calls exchange at most once, with a stream to [App.ServeForwarded] at a master. If it reaches none, it
+	// returns [ErrNeedsHeadOffice]. It is nil at a master.
+	CallMaster   func(ctx context.Context, exchange func(io.ReadWriter) error) error
 	Blobs        *blobsync.Replicator // stores the content of files; required to use them
 	MaxFileBytes int64                // size limit of an attachment, in bytes; 0 means DefaultMaxFile
 	TempDir      string               // for large temporary files; "" is the system's directory

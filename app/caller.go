@@ -40,8 +40,8 @@ type Caller struct {
 	EditLabel       string          // caller-supplied label for the edits; the audit log stores it as the reason
 	ErasurePlanned  bool            // the erasures that the request creates were planned under the retention rules
 
-	// AuthoredAt is the node at which deferred work was defined; 0 for a request. Reads and writes are then
-	// limited to that node's territories, and break-glass access does not apply. See [DeferredCaller].
+	// AuthoredAt is the node at which deferred work was defined, or that [Forwarded] a request; otherwise 0. Reads and
+	// writes are then limited to that node's territories, and break-glass access does not apply. See [DeferredCaller].
 	AuthoredAt crm.NodeID
 	// MembershipOperation is set by the use cases that manage nodes, sites, territories and join tokens. No
 	// other request may edit those records.

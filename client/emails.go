@@ -16,6 +16,12 @@ func (e Emails) Compose(ctx context.Context, entity, record, template string) (a
 	return fetch[api.EmailDraft](ctx, e.c, request{method: "GET", path: path("emails", "compose"), query: params})
 }
 
+// ComposeForward proposes the forward of an email. template may be empty.
+func (e Emails) ComposeForward(ctx context.Context, id, template string) (api.EmailDraft, error) {
+	params := url.Values{"entity": {"activity"}, "record": {id}, "template": {template}, "forward": {"true"}}
+	return fetch[api.EmailDraft](ctx, e.c, request{method: "GET", path: path("emails", "compose"), query: params})
+}
+
 // Create puts an email on a timeline, and queues it unless it is a draft.
 func (e Emails) Create(ctx context.Context, in api.NewEmail) (api.Email, error) {
 	return fetch[api.Email](ctx, e.c, request{method: "POST", path: path("emails"), body: in})

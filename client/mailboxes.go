@@ -9,7 +9,7 @@ import (
 	"github.com/tradepost-crm/tradepost/crm/field"
 )
 
-// Mailboxes manages mailboxes. All methods except List, Held, Accept and Dismiss need a master.
+// Mailboxes manages mailboxes. At a connected branch, users manage their own. List, Held, Accept and Dismiss work offline.
 type Mailboxes struct{ c *Client }
 
 // List returns the mailboxes that the caller can send from or manage.
@@ -63,4 +63,34 @@ func (m Mailboxes) Dismiss(ctx context.Context, id string) error {
 func (m Mailboxes) setStatus(ctx context.Context, id, status string) error {
 	_, err := m.c.Records().Patch(ctx, "held_email", id, "", api.Fields{field.Status: status}, 0)
 	return err
+}
+
+// Get returns a mailbox that the caller manages, with its connection.
+func (m Mailboxes) Get(ctx context.Context, address string) (api.Mailbox, error) {
+	return fetch[api.Mailbox](ctx, m.c, request{method: "GET", path: path("mailboxes", address)})
+}
+
+// Authorize returns the provider's page on which the user allows access to a mailbox.
+func (m Mailboxes) Authorize(ctx context.Context, in api.MailboxAuthorization) (api.MailboxRedirect, error) {
+	return fetch[api.MailboxRedirect](ctx, m.c, request{method: "POST", path: path("mailboxes", "authorize"), body: in})
+}
+
+// Connect finishes what Authorize started.
+func (m Mailboxes) Connect(ctx context.Context, in api.MailboxGrant) (api.Mailbox, error) {
+	return fetch[api.Mailbox](ctx, m.c, request{method: "POST", path: path("mailboxes", "connect"), body: in})
+}
+
+// Providers returns the registered providers.
+func (m Mailboxes) Providers(ctx context.Context) ([]api.MailProvider, error) {
+	return getItems[api.MailProvider](ctx, m.c, request{method: "GET", path: path("mail-providers")})
+}
+
+// SetProvider registers "google" or "microsoft", or replaces the registration. It needs a master.
+func (m Mailboxes) SetProvider(ctx context.Context, name string, in api.MailProviderInput) (api.MailProvider, error) {
+	return fetch[api.MailProvider](ctx, m.c, request{method: "PUT", path: path("mail-providers", name), body: in})
+}
+
+// RemoveProvider removes a registration that no mailbox uses. It needs a master.
+func (m Mailboxes) RemoveProvider(ctx context.Context, name string) error {
+	return m.c.Do(ctx, "DELETE", path("mail-providers", name), nil, nil)
 }

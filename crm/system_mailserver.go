@@ -8,19 +8,17 @@ const (
 
 // Fields of the mail server. Both entities have the secrets.
 const (
-	MailServerSettings     FieldID = 16 // JSON; empty after a removal
-	MailServerWebAddress   FieldID = 17
-	MailSecretsServer      FieldID = 16 // the title of the secrets
-	MailServerPassword     FieldID = 18 // or the OAuth client secret
-	MailServerRefreshToken FieldID = 19
-	MailServerDKIMKey      FieldID = 20
+	MailServerSettings   FieldID = 16 // JSON; empty after a removal
+	MailServerWebAddress FieldID = 17
+	MailSecretsServer    FieldID = 16 // the title of the secrets
+	MailServerPassword   FieldID = 18
+	MailServerDKIMKey    FieldID = 20
 )
 
 func mailServerEntities() []*Entity {
 	fields := func(more ...*Field) []*Field {
 		return append(more,
 			newField(MailServerPassword, "password", "Password", Encrypted).with(maxBytes(4096)),
-			newField(MailServerRefreshToken, "refresh_token", "Refresh token", Encrypted).with(maxBytes(4096)),
 			newField(MailServerDKIMKey, "dkim_key", "DKIM key", Encrypted).with(maxBytes(4096)))
 	}
 	settings := newField(MailServerSettings, "settings", "Settings", Text)

@@ -21,6 +21,9 @@ func (m *Master) accept(ctx context.Context) error {
 	}}.Accept(ctx, m.lis)
 }
 
+// fleetProtocols are those that Config.ServeFleet serves.
+var fleetProtocols = []string{auth.ALPNFleet, auth.ALPNProbe, auth.ALPNOffer, auth.ALPNBlob, auth.ALPNAccess, auth.ALPNCall}
+
 // serve dispatches a connection based on its ALPN protocol and the peer's certificate.
 func (m *Master) serve(ctx context.Context, c *tls.Conn, conn *syncproto.Conn) {
 	defer concurrency.Recover(m.log, m.fatal)
@@ -35,7 +38,7 @@ func (m *Master) serve(ctx context.Context, c *tls.Conn, conn *syncproto.Conn) {
 		m.log.Debug("peer has no valid identity", "from", c.RemoteAddr(), "error", err)
 	case state.NegotiatedProtocol == auth.ALPNKeys:
 		m.serveKeys(ctx, c, id)
-	case slices.Contains([]string{auth.ALPNFleet, auth.ALPNProbe, auth.ALPNOffer, auth.ALPNBlob, auth.ALPNAccess}, state.NegotiatedProtocol):
+	case slices.Contains(fleetProtocols, state.NegotiatedProtocol):
 		m.serveFleet(ctx, c, id)
 	case id.Role == auth.RoleMaster:
 		err := m.server.ServeLink(ctx, conn, id, peerHandler{m.leaderHandler, m.liveness, crm.NodeID(id.Node)})
@@ -62,8 +65,7 @@ func (m *Master) serveKeys(ctx context.Context, c *tls.Conn, id auth.Identity) {
 	}
 }
 
-// serveFleet exchanges health reports or blobs with a cluster member, answers its WAN probe or access check, or receives
-// its offer of lost records.
+// serveFleet serves one of fleetProtocols to a current member of the cluster.
 func (m *Master) serveFleet(ctx context.Context, c *tls.Conn, id auth.Identity) {
 	if m.cfg.ServeFleet == nil {
 		return

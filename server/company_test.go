@@ -3,10 +3,7 @@ package server_test
 import (
 	"errors"
 	"fmt"
-	"net/http"
-	"net/http/httptest"
 	"strings"
-	"sync/atomic"
 	"testing"
 
 	"github.com/tradepost-crm/tradepost/app"
@@ -157,34 +154,6 @@ func TestMailServer_SendsNoLinkToAnUnknownAddress(t *testing.T) {
 			if text := sink.Next(t).Text; !strings.Contains(text, "https://crm.example.com/signin") {
 				t.Errorf("%s: got %q, want a link to head office", listen, text)
 			}
-		}
-	})
-}
-
-func TestMailServer_KeepsARotatedRefreshToken(t *testing.T) {
-	sink := smtpsink.New(t, nil, false, func(_, token string) bool { return strings.Contains(token, "access") })
-	var valid atomic.Int32
-	provider := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		w.Header().Set("Content-Type", "application/json")
-		if r.FormValue("refresh_token") == fmt.Sprint(valid.Load()) {
-			fmt.Fprintf(w, `{"access_token": "access", "refresh_token": "%d"}`, valid.Add(1))
-		}
-	}))
-	defer provider.Close()
-	servertest.InVirtualTime(t, func(t *testing.T) {
-		first := servertest.NewMaster(t)
-		first.Stop()
-		s := first.Settings
-		s.EgressAllow = []string{"127.0.0.1"}
-		m := servertest.Start(t, s)
-		servertest.Eventually(t, m.App().Ready)
-		servertest.Eventually(t, m.Keys().CheckCanEncrypt)
-		in := api.MailServerInput{MailSecrets: api.MailSecrets{Password: "secret", RefreshToken: "0"}, TestTo: "ana@example.com"}
-		in.MailServer = api.MailServer{Server: sink.Addr, From: "crm@example.com", User: "crm", TokenURL: provider.URL, ClientID: "id"}
-		_, err := m.Client.Company().SetMailServer(t.Context(), in)
-		must(t, err)
-		for range 2 {
-			must(t, (outgoing.Notice{Kind: mail.Invitation, To: app.Recipient{Email: "rui@example.com"}, Path: "/"}).SendNow(t.Context(), m.App()))
 		}
 	})
 }

@@ -264,6 +264,7 @@ func (n *Node) openServices() (err error) {
 		webhooks := webhook.Sender{App: n.app, Transport: egress.Transport(config.Prefixes(n.settings.EgressAllow))}
 		n.queue = queue.NewRunner(n.app, n.master, &n.workflows, webhooks)
 		n.queue.MaxRunning, n.queue.PollInterval = n.env.Quota.Jobs, n.env.QueuePollInterval
+		n.queue.AddTasks(outgoing.SentCopyTask())
 		n.queue.AddTasks(n.reports.MailTask(), privacy.RetentionTask(), privacy.ErasureTask(), webform.ConsentTask(),
 			privacy.ReencryptTask(n.app, n.id.Site), sales.DeadlinesTask(),
 			outgoing.Task(support.Links()), campaign.Task(), n.analytics.FitTask())

@@ -41,6 +41,7 @@ func (n *Node) appConfig() app.Config {
 	}
 	c.EgressAllow = config.Prefixes(n.settings.EgressAllow)
 	if n.replica != nil {
+		c.CallMaster = newMasterCaller(n).call
 		c.CheckActor = func(actor string) error { return n.lease.checkActor(actor) }
 		c.CheckLease = func() error { return n.lease.checkAccess(auth.LeaseReadOnly) }
 	}

@@ -6,6 +6,7 @@ import (
 	"net"
 	"slices"
 
+	"github.com/tradepost-crm/tradepost/app/channel/email"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/internal/auth"
 	"github.com/tradepost-crm/tradepost/internal/gossip"
@@ -14,7 +15,7 @@ import (
 )
 
 // servePeer serves a connection from another node that negotiated auth.ALPNFleet, auth.ALPNProbe,
-// auth.ALPNBlob, auth.ALPNOffer or auth.ALPNAccess.
+// auth.ALPNBlob, auth.ALPNOffer, auth.ALPNAccess or auth.ALPNCall.
 func (n *Node) servePeer(ctx context.Context, c net.Conn, from crm.NodeID) error {
 	protocol := c.(*tls.Conn).ConnectionState().NegotiatedProtocol
 	switch protocol {
@@ -27,6 +28,8 @@ func (n *Node) servePeer(ctx context.Context, c net.Conn, from crm.NodeID) error
 		switch protocol {
 		case auth.ALPNAccess:
 			return accessChecker{n}.serve(ctx, s)
+		case auth.ALPNCall:
+			return n.app.ServeForwarded(ctx, s, from, email.ForwardedCalls)
 		case auth.ALPNOffer:
 			return n.offers.serve(s, from)
 		}

@@ -2,6 +2,7 @@ package store
 
 import (
 	"cmp"
+	"iter"
 	"maps"
 	"slices"
 	"sync"
@@ -39,6 +40,12 @@ func (r *Reader) AsAuthor(a access.Author) (*Reader, error) {
 		return nil, err
 	}
 	return r.as(a.Actor, access.Read, nil, limit)
+}
+
+// ScanSecret is like Scan for a secret entity, whatever the actor may see. The caller decides what to disclose.
+func (r *Reader) ScanSecret(id crm.EntityID) iter.Seq2[*crm.Record, error] {
+	r = r.unrestricted()
+	return r.Scan(r.Schema().EntityByID(id))
 }
 
 // ForAction returns a Reader for the same actor, restricted to the records on which the actor can perform

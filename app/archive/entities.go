@@ -52,6 +52,7 @@ var policies = map[crm.EntityID]policy{
 	crm.EntityCredential:     {leftOut: holdsSecrets},
 	crm.EntityServiceAccount: {leftOut: holdsSecrets},
 	crm.EntityWebhook:        {leftOut: holdsSecrets},
+	crm.EntityMailProvider:   {leftOut: holdsSecrets},
 	crm.EntityMailbox:        {leftOut: holdsSecrets},
 	crm.EntityMailServer:     {leftOut: holdsSecrets},
 	crm.EntityPhoneLine:      {leftOut: holdsSecrets},

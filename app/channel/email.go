@@ -34,6 +34,11 @@ func IsEmail(rd *store.Reader, r *crm.Record) bool {
 	return r.Entity == catalog.Activity && rd.Row(r).Text(field.Kind) == "email"
 }
 
+// IsMessage reports whether an email can answer or forward r: it is an email, or a form's submission with a sender.
+func IsMessage(rd *store.Reader, r *crm.Record) bool {
+	return IsEmail(rd, r) || r.Entity == catalog.Activity && rd.Row(r).Text(field.Kind) == "web_form" && rd.Row(r).Has(field.Sender)
+}
+
 // EmailValue returns an empty value for an address that an email field cannot hold.
 func EmailValue(address string) crm.Value {
 	if v := crm.EmailValue(address); (&crm.Field{Kind: crm.Email, Max: 254}).Check(v) == nil {

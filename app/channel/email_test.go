@@ -7,8 +7,6 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
-	"net/http"
-	"net/http/httptest"
 	"os"
 	"path/filepath"
 	"slices"
@@ -369,47 +367,6 @@ func TestEmail_RolesRestrictTheCompanyAddress(t *testing.T) {
 	allowed, err := billing.Emails().Create(t.Context(), m)
 	must(t, err)
 	e.awaitDelivery(allowed.ID, "sent", "")
-}
-
-func TestEmail_OAuthAuthorizationCode(t *testing.T) {
-	e := newEmailTest(t, "")
-	const ana, redirect = "ana@example.com", "https://crm.example.com/app/admin/mailboxes"
-	var issued atomic.Int32 // only the latest refresh token is valid
-	provider := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		w.Header().Set("Content-Type", "application/json")
-		form := r.FormValue
-		exchanges := form("grant_type") == "authorization_code" && form("code_verifier") == "verifier" && form("redirect_uri") == redirect && issued.Load() == 0
-		switch {
-		case form("client_secret") != "s3cret" || !exchanges && form("refresh_token") != fmt.Sprint("refresh-", issued.Load()):
-			w.WriteHeader(http.StatusBadRequest)
-		case form("code") == "without-offline-access":
-			fmt.Fprintf(w, `{"access_token": %q}`, e.mail.Password)
-		default:
-			fmt.Fprintf(w, `{"access_token": %q, "refresh_token": "refresh-%d"}`, e.mail.Password, issued.Add(1))
-		}
-	}))
-	defer provider.Close()
-	connect := func(code, verifier string) (api.Mailbox, error) {
-		oauth := &api.MailOAuth{TokenURL: provider.URL, ClientID: "crm", ClientSecret: "s3cret", Code: code, CodeVerifier: verifier, RedirectURL: redirect}
-		return e.sales.Mailboxes().Create(t.Context(), api.MailboxInput{
-			MailboxSettings: api.MailboxSettings{Address: ana, Visibility: "full"},
-			Connection:      api.MailConnection{IMAP: e.mail.IMAPAddr, Plain: true, OAuth: oauth},
-		})
-	}
-	e.receive(mailserver.Draft{From: "rui@acme.test", To: ana, Subject: "Prices", Text: "x"})
-	e.wantCode(email.CodeConnection)(connect("code", "wrong"))
-	e.wantCode(email.CodeConnection)(connect("without-offline-access", "verifier"))
-	box, err := connect("code", "verifier")
-	must(t, err)
-	if o := box.Connection.OAuth; o.ClientSecret+o.RefreshToken+o.Code+o.CodeVerifier != "" {
-		t.Errorf("the API returned secrets: %+v", o)
-	}
-	e.awaitSync(ana, 1, 0, 0)
-	e.wantCode("")(e.sales.Mailboxes().Resync(t.Context(), ana))
-	e.awaitSync(ana, 1, 0, 0)
-	if n := issued.Load(); n != 3 {
-		t.Errorf("got %d refresh tokens, want one for the code and one for each sync", n)
-	}
 }
 
 func TestEmail_BadInputIsKeptOrReported(t *testing.T) {

@@ -4,12 +4,11 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
-	"fmt"
 	"net"
 	netmail "net/mail"
-	"strings"
 
 	"github.com/tradepost-crm/tradepost/app"
+	"github.com/tradepost-crm/tradepost/app/mailboxes"
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/internal/mail"
@@ -32,9 +31,10 @@ var (
 // Mail is a snapshot of how this node sends email. Read it for each use, so that changes apply at once.
 type Mail struct {
 	env        app.Env
-	company    string         // the company's name; "" before setup
-	server     api.MailServer // the company's own; may be empty
-	secrets    *crm.Record    // nil if a server was never saved
+	company    string             // the company's name; "" before setup
+	server     api.MailServer     // the company's own; may be empty
+	secrets    *crm.Record        // nil if a server was never saved
+	box        *mailboxes.Mailbox // at a master, the one that server names; may be nil
 	webAddress string
 	addressAt  crm.NodeID // the master at which webAddress was entered
 }
@@ -66,8 +66,27 @@ func MailOf(rd *store.Reader, env app.Env) (Mail, error) {
 	if m.secrets = rec; env.Master {
 		m.secrets, err = rd.Record(crm.EntityMailSecrets, mailSecretsID)
 	}
-	return m, cmp.Or(err, json.Unmarshal([]byte(rec.Value(crm.MailServerSettings).Str()), &m.server))
+	if err = cmp.Or(err, json.Unmarshal([]byte(rec.Value(crm.MailServerSettings).Str()), &m.server)); err == nil && env.Master {
+		m.box, err = useMailbox(rd, &m.server)
+	}
+	return m, err
 }
+
+// useMailbox returns the mailbox that s names, if the company can send through it, and copies its SMTP account to s.
+func useMailbox(rd *store.Reader, s *api.MailServer) (*mailboxes.Mailbox, error) {
+	box, err := mailboxes.Find(rd, s.Mailbox)
+	if box == nil || err != nil || box.Kind == api.MailboxPersonal || box.Connection().SMTP == "" {
+		return nil, err
+	}
+	s.Server, s.User = box.Connection().SMTP, box.Connection().User
+	return box, nil
+}
+
+// Mailbox returns the mailbox through which the company sends, or nil.
+func (m Mail) Mailbox() *mailboxes.Mailbox { return m.box }
+
+// Account returns the company's own SMTP server as host:port, and its user. Both may be "".
+func (m Mail) Account() (server, user string) { return m.server.Server, m.server.User }
 
 func (m Mail) usesProvider() bool { return m.server.Server == "" && m.env.Mail.Provider != nil }
 
@@ -180,9 +199,8 @@ func (m Mail) LinkBase(kind mail.Kind) (string, error) {
 // secretFields returns the secrets by the field that stores each.
 func secretFields(s *api.MailSecrets) map[crm.FieldID]*string {
 	return map[crm.FieldID]*string{
-		crm.MailServerPassword:     &s.Password,
-		crm.MailServerRefreshToken: &s.RefreshToken,
-		crm.MailServerDKIMKey:      &s.DKIMKey,
+		crm.MailServerPassword: &s.Password,
+		crm.MailServerDKIMKey:  &s.DKIMKey,
 	}
 }
 
@@ -207,29 +225,18 @@ func (m Mail) Sender(ctx context.Context, a *app.App) (_ *mail.Sender, err error
 				Message: "this node cannot decrypt the mail server's password; connect it to head office, or enter the password again"}
 		}
 	}
-	return m.senderWith(ctx, a, &secrets)
+	return m.senderWith(ctx, a, secrets)
 }
 
-// senderWith updates the refresh token in secrets if the provider replaces it.
-func (m Mail) senderWith(ctx context.Context, a *app.App, secrets *api.MailSecrets) (_ *mail.Sender, err error) {
+func (m Mail) senderWith(ctx context.Context, a *app.App, secrets api.MailSecrets) (_ *mail.Sender, err error) {
 	s := &mail.Sender{Settings: m.settings(), AllowedNetworks: m.env.Mail.Networks}
 	if s.From = new(m.From()).String(); m.usesProvider() {
 		s.AllowedNetworks, s.FixedFrom = m.env.Mail.Provider.AllowedNetworks, true
 		return s, nil
 	}
-	if s.Login = (mail.Login{User: m.server.User, Password: secrets.Password}); m.server.TokenURL != "" {
-		grant := mail.Grant{TokenURL: m.server.TokenURL, ClientID: m.server.ClientID, Scopes: strings.Fields(m.server.Scope),
-			ClientSecret: secrets.Password, RefreshToken: secrets.RefreshToken}
-		token, err := grant.Token(ctx, m.env.EgressAllow)
-		if err != nil {
-			return nil, &crm.Error{Code: mail.CodeUnavailable, Item: "token_url", Message: fmt.Sprintf("cannot get an access token: %v", err)}
-		}
-		s.Login = mail.Login{User: m.server.User, AccessToken: token.AccessToken}
-		if used := secrets.RefreshToken; used != "" && token.RefreshToken != used {
-			secrets.RefreshToken = token.RefreshToken
-			if err := replaceRefreshToken(ctx, a, used, token.RefreshToken); err != nil {
-				return nil, err
-			}
+	if s.Login = (mail.Login{User: m.server.User, Password: secrets.Password}); m.box != nil {
+		if s.Login, err = m.box.Login(ctx, a); err != nil {
+			return nil, err
 		}
 	}
 	if secrets.DKIMKey != "" {

@@ -40,6 +40,13 @@ func SetMailServer(ctx context.Context, c *app.Call, in api.MailServerInput, sen
 	if in.Server = strings.TrimSpace(in.Server); in.Server != "" && !strings.Contains(in.Server, ":") {
 		in.Server += ":587"
 	}
+	err = queue.Read(ctx, c, func(rd *store.Reader) (err error) {
+		m.box, err = useMailbox(rd, &in.MailServer)
+		return err
+	})
+	if err != nil || in.Mailbox != "" && m.box == nil {
+		return out, cmp.Or(err, app.Invalid("mailbox", "choose a shared or support mailbox that has its own SMTP server"))
+	}
 	if err := keepSecrets(m, &in); err != nil {
 		return out, err
 	}
@@ -49,7 +56,7 @@ func SetMailServer(ctx context.Context, c *app.Call, in api.MailServerInput, sen
 		return out, err
 	}
 	if in.TestTo != "" {
-		if err := sendTest(ctx, send, c.App, m, &in.MailSecrets, app.Recipient{Email: in.TestTo, Name: in.TestTo, Language: c.Languages}); err != nil {
+		if err := sendTest(ctx, send, c.App, m, in.MailSecrets, app.Recipient{Email: in.TestTo, Name: in.TestTo, Language: c.Languages}); err != nil {
 			return out, err
 		}
 	}
@@ -63,11 +70,10 @@ func RemoveMailServer(ctx context.Context, c *app.Call, _ app.None) (api.MailSer
 
 // keepSecrets fills in the secrets that an update omits, unless that would send them to another server.
 func keepSecrets(old Mail, in *api.MailServerInput) (err error) {
-	sameLogin := in.Server == old.server.Server && in.User == old.server.User && in.TokenURL == old.server.TokenURL
+	sameLogin := in.Server == old.server.Server && in.User == old.server.User && in.Mailbox == ""
 	keep := map[crm.FieldID]bool{
-		crm.MailServerPassword:     sameLogin,
-		crm.MailServerRefreshToken: sameLogin,
-		crm.MailServerDKIMKey:      in.DKIMSelector != "",
+		crm.MailServerPassword: sameLogin,
+		crm.MailServerDKIMKey:  in.DKIMSelector != "",
 	}
 	for f, secret := range secretFields(&in.MailSecrets) {
 		if *secret == "" && keep[f] {
@@ -98,14 +104,12 @@ func checkAddresses(m Mail) error {
 func checkSecrets(in api.MailServerInput) error {
 	_, keyErr := mail.ParseDKIMKey([]byte(in.DKIMKey))
 	switch {
-	case in.User == "" && in.Password+in.TokenURL != "":
+	case in.Mailbox != "" && (in.Branches || in.Password != ""):
+		return app.Invalid("mailbox", "a mailbox has its own credentials, which branches never get; omit password and branches")
+	case in.User == "" && in.Password != "":
 		return app.Invalid("user", "enter the username for the mail server")
-	case in.User != "" && in.Password == "":
+	case in.User != "" && in.Password+in.Mailbox == "":
 		return app.Invalid("password", "enter the password; it is needed again after a change of the server or the username")
-	case in.TokenURL+in.ClientID+in.RefreshToken != "" && (!mail.IsTokenURL(in.TokenURL) || in.ClientID == ""):
-		return app.Invalid("token_url", "OAuth needs a client ID and an https token URL")
-	case in.RefreshToken != "" && in.Branches:
-		return app.Invalid("branches", "branches cannot share a refresh token, because each use may replace it")
 	case !dkimSelector.MatchString(in.DKIMSelector) || in.DKIMSelector == "" && in.DKIMKey != "":
 		return app.Invalid("dkim_selector", "enter the selector of the public key in DNS, such as crm")
 	case in.DKIMSelector != "" && keyErr != nil:
@@ -115,12 +119,12 @@ func checkSecrets(in api.MailServerInput) error {
 }
 
 // sendTest returns an error that names the setting to correct.
-func sendTest(ctx context.Context, send TestSender, a *app.App, m Mail, secrets *api.MailSecrets, to app.Recipient) error {
+func sendTest(ctx context.Context, send TestSender, a *app.App, m Mail, secrets api.MailSecrets, to app.Recipient) error {
 	ctx, cancel := context.WithTimeout(ctx, testTimeout)
 	defer cancel()
 	sender, err := m.senderWith(ctx, a, secrets)
 	if err != nil {
-		return app.Invalid("token_url", "the OAuth provider issued no token, so nothing was saved (%s)", app.ErrorOf(err).Message)
+		return app.Invalid("mailbox", "the OAuth provider issued no token, so nothing was saved (%s)", app.ErrorOf(err).Message)
 	}
 	if err = send(ctx, m, sender, to); err == nil {
 		return nil
@@ -169,18 +173,4 @@ func saveMailServer(ctx context.Context, c *app.Call, m Mail, secrets api.MailSe
 		return api.MailServerStatus{}, err
 	}
 	return GetMailServer(ctx, c, app.None{})
-}
-
-// replaceRefreshToken stores next, unless an admin has replaced the used token or it was never stored.
-func replaceRefreshToken(ctx context.Context, a *app.App, used, next string) error {
-	c := &app.Call{App: a, Caller: app.Caller{Actor: "mail", Channel: app.System}, Consistency: app.Local}
-	return queue.Edit(context.WithoutCancel(ctx), c, "mail_server.update", func(rd *store.Reader, req *crm.Request) error {
-		m, err := MailOf(rd, a.Env())
-		if stored, _ := m.secret(crm.MailServerRefreshToken); stored == used { // an unreadable token is not the used one
-			queue.Update(rd, req, m.secrets, queue.Values{crm.MailServerRefreshToken: crm.TextValue(next)})
-			req.Guards = []crm.Guard{{Kind: crm.GuardEquals, Entity: m.secrets.Entity, Record: m.secrets.ID,
-				Field: crm.MailSecretsServer, Value: m.secrets.Value(crm.MailSecretsServer)}}
-		}
-		return err
-	})
 }

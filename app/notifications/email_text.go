@@ -61,6 +61,9 @@ func newEmailItem(rd *app.Reader, ev event, texts *i18n.Texts, baseURL string) (
 		return item, err
 	}
 	item.Title, item.URL = update.Record.Title, recordURL(baseURL, update.Record)
+	if ev.kind == kindMailbox && baseURL != "" {
+		item.URL = baseURL + "/app/admin/mailboxes"
+	}
 	if about := update.About; about != nil {
 		if item.About = about.Title; update.ActivityKind != "" { // an activity is shown on a timeline
 			item.URL = recordURL(baseURL, *about)
@@ -95,6 +98,8 @@ func sayWhat(texts *i18n.Texts, kind, who, fields string) string {
 		return texts.Say("Reminder")
 	case "due":
 		return texts.Say("Task due")
+	case kindMailbox:
+		return texts.Say("Connection broken. Reconnect the mailbox")
 	case "undelivered":
 		return texts.Say("Delivery problem")
 	}

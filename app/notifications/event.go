@@ -42,6 +42,9 @@ var activityLinks = []string{field.Case, field.Opportunity, field.Order, field.L
 
 // describe converts an event to its API form, and adds its records to the audit entry.
 func describe(rd *app.Reader, ev event) (api.Update, error) {
+	if ev.kind == kindMailbox {
+		return describeMailbox(ev), nil
+	}
 	e := rd.Schema().EntityByID(ev.record.Entity)
 	out := api.Update{At: ev.at, By: ev.by, Record: rd.SearchHit(e, ev.record), Fields: ev.fields}
 	links := []string{field.Account}

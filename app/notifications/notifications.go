@@ -67,6 +67,7 @@ func notificationsOf(rd *app.Reader) ([]event, error) {
 	var events []event
 	sources := []func() ([]event, error){
 		f.mentions, f.assignments, f.replies, f.lostClaims, f.reminders, f.dueTasks, f.undelivered, f.heldEmail, f.followedChanges,
+		f.brokenMailboxes,
 	}
 	for _, source := range sources {
 		found, err := source()

@@ -45,7 +45,7 @@ func ActivityValues(rd *store.Reader, in api.NewEmail, about *crm.Record, id crm
 	if in.Draft || in.AttachPDF {
 		v[field.Delivery] = crm.ChoiceValue(catalog.DeliveryDraft)
 	}
-	if channel.IsEmail(rd, about) {
+	if channel.IsMessage(rd, about) && !in.Forward {
 		joinThread(v, rd.Row(about))
 	} else if about.Entity == catalog.Case {
 		if parent, err := lastEmailWith(rd, about, channel.SplitAddresses(v[field.Recipients])[0]); err != nil {

@@ -9,13 +9,11 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"time"
 
 	"github.com/tradepost-crm/tradepost/app"
 	"github.com/tradepost-crm/tradepost/app/channel"
 	"github.com/tradepost-crm/tradepost/app/mailboxes"
 	"github.com/tradepost-crm/tradepost/app/queue"
-	"github.com/tradepost-crm/tradepost/app/records"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/access"
 	"github.com/tradepost-crm/tradepost/crm/catalog"
@@ -81,7 +79,7 @@ func send(ctx context.Context, a *queue.Attempt, links SecretLinks) error {
 		return a.End(ctx, queue.Result{ContinueAt: now.Add(min(max(waited/10, fileWait), maxFileDelay))})
 	case mail.MayBeDelivered(err):
 		return d.end(ctx, catalog.DeliveryUnknown, errAnswerLost)
-	case mail.IsRateLimit(err) || a.Backoff(err) > 0:
+	case mail.IsRateLimit(err) || awaitsMailbox(err) || a.Backoff(err) > 0:
 		return d.end(ctx, catalog.DeliveryQueued, err)
 	}
 	return d.end(ctx, catalog.DeliveryFailed, err)
@@ -98,20 +96,8 @@ func (d *delivery) prepare(rd *store.Reader) (err error) {
 	if d.files, err = checkAuthor(rd, r); err != nil {
 		return err
 	}
-	d.message = mail.Message{
-		To:         channel.SplitAddresses(row.Value(field.Recipients)),
-		Cc:         channel.SplitAddresses(row.Value(field.Copies)),
-		Bcc:        channel.SplitAddresses(row.Value(field.BlindCopies)),
-		Origin:     mail.Person,
-		References: strings.Fields(row.Text(field.References)),
-		Subject:    row.Text(field.Subject),
-		Text:       row.Text(field.Body),
-		HTML:       mailhtml.Sanitize(row.Text(field.HTML)),
-	}
+	d.message = messageOf(row)
 	m := &d.message
-	if m.HTML != "" {
-		m.Text = mailhtml.ToText(m.HTML)
-	}
 	if row.Text(field.Automatic) == "auto_reply" {
 		m.Origin = mail.AutoReply
 	} else if row.Has(field.Automatic) || strings.HasPrefix(author.Actor, "workflow:") {
@@ -132,6 +118,24 @@ func (d *delivery) prepare(rd *store.Reader) (err error) {
 		m.ID, err = newMessageID(d.Call.App.Env().Rand, r.ID, d.sender)
 	}
 	return err
+}
+
+// messageOf returns the recipients and the text of an activity.
+func messageOf(row crm.Row) mail.Message {
+	m := mail.Message{
+		To:         channel.SplitAddresses(row.Value(field.Recipients)),
+		Cc:         channel.SplitAddresses(row.Value(field.Copies)),
+		Bcc:        channel.SplitAddresses(row.Value(field.BlindCopies)),
+		Origin:     mail.Person,
+		References: strings.Fields(row.Text(field.References)),
+		Subject:    row.Text(field.Subject),
+		Text:       row.Text(field.Body),
+		HTML:       mailhtml.Sanitize(row.Text(field.HTML)),
+	}
+	if m.HTML != "" {
+		m.Text = mailhtml.ToText(m.HTML)
+	}
+	return m
 }
 
 // checkAuthor returns the files of a queued message. It fails if whoever queued the message can no longer read all of
@@ -158,11 +162,12 @@ func checkAuthor(rd *store.Reader, r *crm.Record) (files []blob.ID, err error) {
 			return nil, denied
 		}
 	}
+	all, err := filesOf(rd, r)
+	if err != nil {
+		return nil, err
+	}
 	e, size := rd.Schema().EntityByID(catalog.File), int64(0)
-	for f, err := range crm.Referring(rd, e, e.Field(field.Entity).ID, e.Field(field.Record).ID, r.Ref()) {
-		if err != nil {
-			return nil, err
-		}
+	for _, f := range all {
 		if content, ok := blobsync.IDOf(e, f); ok {
 			if visible, err := scoped.Record(f.Entity, f.ID); visible == nil || isForeign(f.Cell(e.Blob.Hash).Stamp) {
 				return nil, cmp.Or(err, error(denied))
@@ -229,7 +234,8 @@ func (d *delivery) transmit(ctx context.Context) error {
 	if d.sender.Ready() != nil {
 		return ErrNoServer
 	}
-	if err := d.loadFiles(ctx); err != nil {
+	files, err := loadFiles(ctx, d.Call, d.files)
+	if err != nil {
 		return err
 	}
 	conn, err := d.sender.Dial(ctx, d.Call.App)
@@ -241,31 +247,7 @@ func (d *delivery) transmit(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	return conn.Send(message)
-}
-
-const (
-	fileWait     = 5 * time.Second // how long an attempt waits for attachments that a branch is uploading
-	maxFileDelay = 5 * time.Minute // between such attempts, which do not count as failures
-)
-
-var errFilesPending = errors.New("an attachment is still uploading")
-
-func (d *delivery) loadFiles(ctx context.Context) error {
-	blobs := d.Call.App.Env().Blobs
-	waitCtx, cancel := context.WithTimeout(ctx, fileWait)
-	defer cancel()
-	for _, content := range d.files {
-		if !blobs.IsLocal(content) && blobs.Fetch(waitCtx, content) != nil {
-			return cmp.Or(records.CheckNotMissing(ctx, d.Call, content.Owner), errFilesPending)
-		}
-		f, err := records.FileContent(ctx, d.Call, app.ByID{ID: content.Owner})
-		if err != nil {
-			return err
-		}
-		d.message.Attachments = append(d.message.Attachments, mail.Attachment{Name: f.Name, Type: f.Type, Data: f.Content})
-	}
-	return nil
+	return conn.Send(files.addTo(message))
 }
 
 var errChanged = errors.New("the message has changed")
@@ -321,6 +303,9 @@ func (d *delivery) end(ctx context.Context, state string, cause error) error {
 			SetDelivery(rd, req, r, current, maps.Clone(v))
 		default:
 			SetDelivery(rd, req, r, state, maps.Clone(v))
+		}
+		if state == catalog.DeliverySent {
+			return d.queueCopy(rd, req)
 		}
 		if d.sender.hasOwnServer() && d.sender.box.User != nil { // any user can run such a server
 			return nil

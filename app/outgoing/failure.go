@@ -30,6 +30,8 @@ func (s Sender) JobResult(a *queue.Attempt, err error) queue.Result {
 	switch {
 	case mail.IsRateLimit(err):
 		r.RetryAfter, r.Postponed = s.postpone(a.Call.App, a.ErrorsInRow()), true
+	case awaitsMailbox(err):
+		r.RetryAfter, r.Postponed = RetryDelay(a.ErrorsInRow()), true
 	case !mail.MayBeDelivered(err):
 		r.RetryAfter = a.Backoff(err)
 	}
@@ -50,6 +52,16 @@ func (s Sender) ReservedUntil(a *app.App) time.Time {
 // WithoutAddresses returns a copy of an error for a job or a log, which an erasure does not reach.
 func WithoutAddresses(err error) error {
 	return &crm.Error{Code: app.ErrorOf(err).Code, Message: mail.WithoutAddresses(channel.Describe(err))}
+}
+
+// A mailboxError means that the connection to a mailbox is broken. Its user is told, so its email waits without a limit.
+type mailboxError struct{ error }
+
+func (e mailboxError) Unwrap() error { return e.error }
+
+func awaitsMailbox(err error) bool {
+	_, ok := errors.AsType[mailboxError](err)
+	return ok
 }
 
 // A blockedError means that the suppression list or a missing consent forbids an email.

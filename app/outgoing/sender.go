@@ -145,6 +145,33 @@ type Conn struct {
 
 // Dial opens a session, which lasts until it is closed or ctx ends. Do not call it within a read.
 func (s Sender) Dial(ctx context.Context, a *app.App) (*Conn, error) {
+	box := s.signsInAs()
+	if box == nil {
+		return s.dial(ctx, a)
+	}
+	if err := box.CheckConnected(); err != nil {
+		return nil, mailboxError{err}
+	}
+	c, err := s.dial(ctx, a)
+	lasted := a.Now().Sub(cmp.Or(a.Env().Mail.Monitor.Outage(s.account()).Since, a.Now()))
+	if problem := mailboxes.ProblemOf(err, lasted); err == nil || problem != "" && !mail.IsRateLimit(err) {
+		box.SetProblem(ctx, a, crm.MailboxSendProblem, problem)
+	}
+	if err != nil {
+		return nil, mailboxError{err}
+	}
+	return c, nil
+}
+
+// signsInAs returns the mailbox whose credentials the server gets, or nil.
+func (s Sender) signsInAs() *mailboxes.Mailbox {
+	if s.hasOwnServer() {
+		return s.box
+	}
+	return s.settings.Mailbox()
+}
+
+func (s Sender) dial(ctx context.Context, a *app.App) (*Conn, error) {
 	c := &Conn{sender: s, app: a}
 	server, err := s.server(ctx, a)
 	if err == nil {
@@ -162,7 +189,7 @@ func (s Sender) Dial(ctx context.Context, a *app.App) (*Conn, error) {
 // Send transmits an email from the session's sender. mail.OutcomeOf classifies the error.
 func (c *Conn) Send(m mail.Message) error {
 	m.From, m.ReplyTo = c.sender.From.String(), cmp.Or(m.ReplyTo, c.sender.ReplyTo)
-	err := c.smtp.Send(m)
+	err := c.smtp.Send(withoutDataURLs(m))
 	if problem, ok := errors.AsType[*crm.Error](err); ok { // a spam filter may quote a link
 		problem.Message = RedactLinks(problem.Message)
 	}

@@ -29,7 +29,7 @@ type Task struct {
 	Urgent   bool          // long jobs give up their slot for its jobs; see [Attempt.SlotWanted]
 	Serial   bool          // there is no scan while one of its jobs is waiting or running
 	// NewScanner is called when this master gets the queue, and after an error. A Scanner can therefore assume that all
-	// the work that it has returned is queued.
+	// the work that it has returned is queued. It is nil if other jobs queue those of this task.
 	NewScanner func() Scanner
 	Run        func(context.Context, *Attempt) error // see [Handler]
 }
@@ -82,6 +82,9 @@ func (t Task) Spec(key string, payload []byte, due time.Time) Spec {
 
 // keepScanning queues the task's work until ctx ends.
 func (t Task) keepScanning(ctx context.Context, c *app.Call, interval time.Duration) {
+	if t.NewScanner == nil {
+		return
+	}
 	scan := t.NewScanner()
 	var last time.Time
 	for {

@@ -15,8 +15,10 @@ import (
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/access"
+	"github.com/tradepost-crm/tradepost/crm/catalog"
 	"github.com/tradepost-crm/tradepost/crm/field"
 	"github.com/tradepost-crm/tradepost/internal/blob"
+	"github.com/tradepost-crm/tradepost/store"
 	"github.com/tradepost-crm/tradepost/syncproto/blobsync"
 )
 
@@ -107,6 +109,37 @@ func listAttachments(rd *app.Reader, record crm.RecordRef) ([]api.Attachment, er
 	if err != nil {
 		return nil, err
 	}
+	return describeFiles(rd, files), nil
+}
+
+// EmailFile returns a file, or nil unless rd shows it and it belongs to an activity that is not deleted.
+func EmailFile(rd *store.Reader, id crm.RecordID) (*crm.Record, error) {
+	file, err := rd.Record(catalog.File, id)
+	parent, parseErr := crm.ParseRecordID(rd.Row(file).Text(field.Record))
+	if file == nil || file.Deleted || parseErr != nil || rd.Row(file).Text(field.Entity) != "activity" {
+		return nil, err
+	}
+	if activity, err := rd.Record(catalog.Activity, parent); activity == nil || activity.Deleted {
+		return nil, err
+	}
+	return file, nil
+}
+
+// EmailFiles is like [ListFiles] for files of activities with the given IDs. It leaves out those that the caller cannot see.
+func EmailFiles(rd *app.Reader, ids []crm.RecordID) ([]api.Attachment, error) {
+	var files []file
+	for _, id := range ids {
+		r, err := EmailFile(rd.Reader, id)
+		if err != nil {
+			return nil, err
+		} else if r != nil {
+			files = append(files, file{rd.Row(r)})
+		}
+	}
+	return describeFiles(rd, files), nil
+}
+
+func describeFiles(rd *app.Reader, files []file) []api.Attachment {
 	rd.RecordsScanned += 1 + len(files)
 	out, blobs := []api.Attachment{}, rd.App.Env().Blobs
 	for _, f := range files {
@@ -130,7 +163,7 @@ func listAttachments(rd *app.Reader, record crm.RecordRef) ([]api.Attachment, er
 		}
 	}
 	slices.SortStableFunc(out, func(a, b api.Attachment) int { return b.AttachedAt.Compare(a.AttachedAt) })
-	return out, nil
+	return out
 }
 
 // An Upload is the result of Attach: the status of a new or resumed upload.

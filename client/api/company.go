@@ -19,17 +19,14 @@ type MailServer struct {
 	Branches     bool   `json:"branches,omitempty" doc:"Give branches the secrets, so that they can send sign-in links and scheduled reports"`
 	FaxGateway   string `json:"fax_gateway,omitempty" doc:"Address of an email-to-fax gateway, such as {number}@fax.example.com"`
 	DKIMSelector string `json:"dkim_selector,omitempty" doc:"Selector of the public key in DNS; enables DKIM"`
-	TokenURL     string `json:"token_url,omitempty" doc:"Token endpoint of an OAuth provider; enables XOAUTH2"`
-	ClientID     string `json:"client_id,omitempty" doc:"OAuth client ID"`
-	Scope        string `json:"scope,omitempty" doc:"OAuth scopes, separated by spaces"`
+	Mailbox      string `json:"mailbox,omitempty" doc:"Address of a shared or support mailbox whose SMTP server and sign-in replace server, user and password"`
 }
 
 // MailSecrets are stored encrypted and never returned. An update keeps those that it omits, except that a change of
-// the server, the user or the token URL needs the password and the refresh token again.
+// the server or the user needs the password again.
 type MailSecrets struct {
-	Password     string `json:"password,omitempty" format:"password" doc:"Password or OAuth client secret. Omit it to keep it for the same server and user."`
-	RefreshToken string `json:"refresh_token,omitempty" format:"password" doc:"Without one, OAuth uses the client credentials grant"`
-	DKIMKey      string `json:"dkim_key,omitempty" format:"password" doc:"RSA or Ed25519 private key in PEM format"`
+	Password string `json:"password,omitempty" format:"password" doc:"Omit it to keep it for the same server and user."`
+	DKIMKey  string `json:"dkim_key,omitempty" format:"password" doc:"RSA or Ed25519 private key in PEM format"`
 }
 
 // MailServerInput replaces the company's SMTP server.

@@ -4,16 +4,22 @@ import "time"
 
 // The routes of email:
 //
-//	GET    /api/v1/emails/compose?entity=&record=[&template=][&reply_all=]  EmailDraft; an activity as the record makes it a reply
+//	GET    /api/v1/emails/compose?entity=&record=[&template=][&reply_all=][&forward=]  EmailDraft; an activity as the record makes it a reply
 //	POST   /api/v1/emails                     NewEmail → Email
 //	GET    /api/v1/emails/{id}                Email, for any activity of kind email or fax
 //	PUT    /api/v1/emails/{id}                EmailCorrection → Email
 //	POST   /api/v1/emails/{id}/send           Email; queues a draft, or a message that failed or whose outcome is unknown
 //	POST   /api/v1/emails/{id}/cancel         Email; makes a queued message a draft again
 //	GET    /api/v1/mailboxes                  Items[Mailbox]
-//	POST   /api/v1/mailboxes                  MailboxInput → Mailbox; this and the following work only at a master
+//	POST   /api/v1/mailboxes                  MailboxInput → Mailbox; a branch forwards this and the following to a master
+//	POST   /api/v1/mailboxes/authorize        MailboxAuthorization → MailboxRedirect
+//	POST   /api/v1/mailboxes/connect          MailboxGrant → Mailbox
+//	GET    /api/v1/mailboxes/{address}        Mailbox
 //	PUT    /api/v1/mailboxes/{address}        MailboxInput → Mailbox
 //	DELETE /api/v1/mailboxes/{address}
+//	GET    /api/v1/mail-providers             Items[MailProvider]
+//	PUT    /api/v1/mail-providers/{name}      MailProviderInput → MailProvider; this and the following work only at a master
+//	DELETE /api/v1/mail-providers/{name}
 //	POST   /api/v1/mailboxes/{address}/resync Mailbox
 
 // NewEmail is an email to send.
@@ -25,10 +31,14 @@ type NewEmail struct {
 	Cc        []string `json:"cc,omitempty"`
 	Bcc       []string `json:"bcc,omitempty"`
 	Subject   string   `json:"subject" doc:"One line of up to 255 bytes"`
-	HTML      string   `json:"html,omitempty" doc:"Body with signature, up to 208 KiB together with its plain text, and 60 KiB compressed. Unsafe markup is removed. Give either html or text."`
+	HTML      string   `json:"html,omitempty" doc:"Body with signature, up to 208 KiB together with its plain text, and 60 KiB compressed. Unsafe markup is removed. An image with the source cid:NAME shows the attached file with that name. Give either html or text."`
 	Text      string   `json:"text,omitempty" doc:"Body as plain text, up to 208 KiB, and 60 KiB compressed"`
 	AttachPDF bool     `json:"attach_pdf,omitempty" doc:"Attach the record's PDF; for quotes, orders, invoices and credit notes"`
 	Draft     bool     `json:"draft,omitempty" doc:"Do not send it yet. Attach files to the activity, and then send it."`
+
+	Forward   bool     `json:"forward,omitempty" doc:"Forward the email that record names: add its headers, text and files, and start a new thread"`
+	OmitFiles []string `json:"omit_files,omitempty" doc:"IDs of attachments that are not forwarded"`
+	Quote     bool     `json:"quote,omitempty" doc:"In a reply, add the text and images of the original"`
 }
 
 // EmailCorrection replaces the recipients and the text of a draft or a failed email. See NewEmail for the limits.
@@ -63,7 +73,7 @@ type Email struct {
 	Bcc           string       `json:"bcc,omitempty"`
 	Subject       string       `json:"subject"`
 	Text          string       `json:"text" doc:"Plain text, including quoted text"`
-	HTML          string       `json:"html" doc:"Safe HTML without the quoted text"`
+	HTML          string       `json:"html" doc:"Safe HTML without the quoted text. The source cid:ID@tradepost means the file in images with that ID."`
 	QuotedHTML    string       `json:"quoted_html,omitempty"`
 	SourceHTML    string       `json:"source_html,omitempty" doc:"Of a draft or failed email, for editing; not safe to display"`
 	BlockedImages int          `json:"blocked_images,omitempty" doc:"Number of remote images that were removed"`
@@ -71,6 +81,7 @@ type Email struct {
 	Delivery      string       `json:"delivery,omitempty" doc:"draft, queued, sent, failed, bounced or unknown"`
 	DeliveryNote  string       `json:"delivery_note,omitempty" doc:"Why sending failed or is delayed, or which part of a received email was not stored"`
 	Attachments   []Attachment `json:"attachments"`
+	Images        []Attachment `json:"images,omitempty" doc:"Files that the HTML shows"`
 
 	AuthenticationFailed bool   `json:"authentication_failed,omitempty" doc:"The sender failed authentication, so the address may be forged"`
 	EditedBy             string `json:"edited_by,omitempty" doc:"Who last changed the headers or text of an email from a mailbox"`
@@ -107,28 +118,25 @@ type MailboxSettings struct {
 
 // MailConnection tells the masters how to reach a mailbox. Responses leave out its secrets.
 type MailConnection struct {
-	IMAP     string     `json:"imap" doc:"host:port. Port 993 uses TLS; other ports use STARTTLS."`
-	SMTP     string     `json:"smtp,omitempty" doc:"host:port. Default: the company's mail server."`
-	Plain    bool       `json:"plain,omitempty" doc:"Do not use TLS; only for a server on the same machine"`
-	Folders  []string   `json:"folders,omitempty" doc:"Default: the inbox, the folder of sent email, and that of spam, whose email is held"`
-	Since    string     `json:"since,omitempty" doc:"Skip email that arrived before this date, YYYY-MM-DD"`
-	User     string     `json:"user,omitempty" doc:"Default: the address"`
-	Password string     `json:"password,omitempty" doc:"In an update, omit the secrets to keep them. A change of server or user needs them again."`
-	OAuth    *MailOAuth `json:"oauth,omitempty"`
+	IMAP     string   `json:"imap" doc:"host:port. Port 993 uses TLS; other ports use STARTTLS."`
+	SMTP     string   `json:"smtp,omitempty" doc:"host:port. Default: the company's mail server."`
+	Plain    bool     `json:"plain,omitempty" doc:"Do not use TLS; only for a server on the same machine"`
+	Folders  []string `json:"folders,omitempty" doc:"Default: the inbox, the folder of sent email, and that of spam, whose email is held"`
+	Since    string   `json:"since,omitempty" doc:"Skip email that arrived before this date, YYYY-MM-DD"`
+	User     string   `json:"user,omitempty" doc:"Default: the address"`
+	Password string   `json:"password,omitempty" doc:"In an update, omit it to keep it. A change of server or user needs it again."`
+	Provider string   `json:"provider,omitempty" doc:"google or microsoft, if the mailbox signs in there. The provider then sets the servers and the user."`
 }
 
-// MailOAuth configures XOAUTH2. Give an authorization code or a refresh token; without either, the client credentials
-// grant is used.
-type MailOAuth struct {
-	TokenURL     string   `json:"token_url"`
-	ClientID     string   `json:"client_id"`
-	ClientSecret string   `json:"client_secret,omitempty"`
-	Scopes       []string `json:"scopes,omitempty"`
-	RefreshToken string   `json:"refresh_token,omitempty"`
-	Code         string   `json:"code,omitempty" doc:"Authorization code, which the master exchanges for a refresh token"`
-	CodeVerifier string   `json:"code_verifier,omitempty" doc:"PKCE verifier of the code"`
-	RedirectURL  string   `json:"redirect_url,omitempty" doc:"URL that received the code"`
-}
+// A MailboxProblem says why the connection to a mailbox is broken.
+type MailboxProblem string
+
+// The problems of a mailbox.
+const (
+	MailboxCredentials  MailboxProblem = "credentials"  // the password or the authorization is no longer valid
+	MailboxRegistration MailboxProblem = "registration" // the provider refuses the company's OAuth client
+	MailboxOutage       MailboxProblem = "outage"       // another failure has lasted for 30 minutes
+)
 
 // MailboxInput creates or replaces a mailbox. The master tests a new or changed connection first.
 type MailboxInput struct {
@@ -141,7 +149,8 @@ type Mailbox struct {
 	MailboxSettings
 	CanSend    bool            `json:"can_send"`
 	CanManage  bool            `json:"can_manage"`
-	Connection *MailConnection `json:"connection,omitempty" doc:"Only at a master, for those who can manage the mailbox"`
+	Problem    MailboxProblem  `json:"problem,omitempty" enum:"credentials,registration,outage" doc:"Why the connection is broken"`
+	Connection *MailConnection `json:"connection,omitempty" doc:"For those who can manage the mailbox. Not in the list at a branch."`
 	Status     *MailboxStatus  `json:"status,omitempty" doc:"Present together with connection"`
 }
 

@@ -159,6 +159,8 @@ var Catalog = []Group{
 	{"Availability", []Info{
 		{"unavailable", 503, ExitUnavailable, "The node cannot serve the request now. Nothing was changed.",
 			"Retry later."},
+		{"needs_head_office", 409, ExitUnavailable, "Only a master can serve the request, and this branch reaches none. Nothing was changed.",
+			"Try again when the branch is online, or use a master."},
 		{"no_leader", 503, ExitUnavailable, "The masters have no quorum.",
 			"Wait for an election, or bring a majority of the masters back online."},
 		{"cursor_expired", 410, ExitFailed, "The change feed no longer has the events after the cursor, or the cluster was restored.",

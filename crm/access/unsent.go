@@ -14,7 +14,7 @@ const MailActor = "mail"
 
 // MessageContent lists the fields of an activity that decide what is sent to whom.
 var MessageContent = []string{field.Kind, field.Subject, field.Body, field.HTML, field.Recipients,
-	field.Copies, field.BlindCopies, field.Number, field.Mailbox}
+	field.Copies, field.BlindCopies, field.Number, field.Mailbox, field.IncludedFiles}
 
 var (
 	messageHeaders = []string{field.Sender, field.ReplyTo, field.References, field.Thread, field.Automatic, field.Marketing, field.Purpose}

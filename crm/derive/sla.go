@@ -75,6 +75,9 @@ func (step slaStep) recordFirstResponse(r *crm.Record) error {
 	if step.value(r, field.Direction).Str() != "out" || caseEntity.Entity == nil || row.Link(field.Case).IsZero() {
 		return nil
 	}
+	if row.Value(field.ThirdParty).Bool() { // the customer did not get it
+		return nil
+	}
 	if delivery := row.Text(field.Delivery); delivery == "draft" || delivery == "failed" || row.Text(field.Automatic) != "" {
 		return nil
 	}

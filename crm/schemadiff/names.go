@@ -13,7 +13,7 @@ var reservedNames = []string{
 	"settings", "sign-ins", "signin", "sites", "status", "tags", "territories", "tokens", "undo", "updates", "views", "wan",
 	"calls", "channel-refusals", "phone-lines", "web-forms",
 	"job-queue", "webhooks", "mirror", "workflows", "workflow-runs", "workflow-templates",
-	"emails", "mailboxes", "mail-server", "company-settings",
+	"emails", "mailboxes", "mail-server", "mail-providers", "company-settings",
 	"analytics", "insights",
 }
 

@@ -23,6 +23,7 @@ const (
 	ALPNBlob  = "tradepost-blob/1"  // nodes exchange the content of files
 	ALPNOffer = "tradepost-offer/1" // a replica offers the records that a restore of the masters lost
 
+	ALPNCall   = "tradepost-call/1"   // a replica forwards a user's request that only a master can serve
 	ALPNAccess = "tradepost-access/1" // a replica in a long catch-up requests the lease and revocations
 )
 

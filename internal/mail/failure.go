@@ -3,6 +3,7 @@ package mail
 import (
 	"errors"
 	"fmt"
+	"net/textproto"
 	"regexp"
 	"strings"
 
@@ -106,6 +107,12 @@ func IsLoginFailure(err error) bool {
 		}
 	}
 	return false
+}
+
+// IsLoginRefused is like [IsLoginFailure], but is false for a temporary failure.
+func IsLoginRefused(err error) bool {
+	reply, ok := errors.AsType[*textproto.Error](err)
+	return ok && reply.Code >= 500 && IsLoginFailure(err)
 }
 
 // Reason returns the innermost cause of an error on one line, such as "connection refused" or the server's reply.

@@ -31,6 +31,16 @@ type Grant struct {
 	RedirectURL  string
 }
 
+// A TokenError is a provider's refusal to issue a token.
+type TokenError struct {
+	Status int    // HTTP
+	Code   string // such as invalid_grant (RFC 6749 section 5.2); may be empty
+}
+
+func (e *TokenError) Error() string {
+	return fmt.Sprintf("the OAuth provider answered %d %.40s", e.Status, e.Code)
+}
+
 // Token requests a token through package egress. The caller should keep its RefreshToken, which the provider may have
 // replaced.
 func (g Grant) Token(ctx context.Context, allowed []netip.Prefix) (token *oauth2.Token, err error) {
@@ -55,9 +65,9 @@ func (g Grant) Token(ctx context.Context, allowed []netip.Prefix) (token *oauth2
 		}
 		token, err = credentials.Token(ctx)
 	}
-	// Any user can name a URL, so the error must not show what an internal server answered.
+	// Any organization can name a URL, so the error must not show what an internal server answered.
 	if refused, ok := errors.AsType[*oauth2.RetrieveError](err); ok {
-		return nil, fmt.Errorf("the OAuth provider answered %d %.40s; check the client, or authorize again", refused.Response.StatusCode, refused.ErrorCode)
+		return nil, &TokenError{Status: refused.Response.StatusCode, Code: refused.ErrorCode}
 	}
 	return token, err
 }

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"net/mail"
 	"strings"
+	"time"
 	"unicode"
 
 	gomail "github.com/wneessen/go-mail"
@@ -45,6 +46,7 @@ type Message struct {
 type Attachment struct {
 	Name, Type string // such as "invoice.pdf" and "application/pdf"
 	Data       []byte
+	ContentID  string // set for an image that the HTML shows with a cid: URL (RFC 2392)
 }
 
 // Domain returns the lowercase domain of an address with an optional name, or "" if it is not valid.
@@ -73,11 +75,30 @@ func (msg Message) build() (*gomail.Msg, error) {
 			mediaType = ""
 		}
 		contentType := gomail.ContentType(cmp.Or(mediaType, "application/octet-stream"))
-		if err := m.AttachReader(f.Name, bytes.NewReader(f.Data), gomail.WithFileContentType(contentType)); err != nil {
+		add, options := m.AttachReader, []gomail.FileOption{gomail.WithFileContentType(contentType)}
+		if f.ContentID != "" && IsToken(f.ContentID) {
+			add, options = m.EmbedReader, append(options, gomail.WithFileContentID("<"+f.ContentID+">"))
+		}
+		if err := add(f.Name, bytes.NewReader(f.Data), options...); err != nil {
 			return nil, err
 		}
 	}
 	return m, errors.Join(msg.setAddresses(m), msg.setHeaders(m))
+}
+
+// SentCopy encodes the message for its sender's folder of sent email. Unlike the recipients' copies, it has a Bcc header.
+func (msg Message) SentCopy(sentAt time.Time) ([]byte, error) {
+	m, err := msg.build()
+	if err != nil {
+		return nil, err
+	}
+	m.SetDateWithValue(sentAt)
+	if bcc := m.GetBccString(); len(bcc) > 0 {
+		m.SetGenHeader("Bcc", bcc...)
+	}
+	var raw bytes.Buffer
+	_, err = m.WriteTo(&raw)
+	return raw.Bytes(), err
 }
 
 func (msg Message) setAddresses(m *gomail.Msg) error {

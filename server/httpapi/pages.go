@@ -50,6 +50,7 @@ func (s *Server) pageRoutes() []route {
 		webPage("GET /api/reference.css", app.AuditDenials, s.staticFileHandler("reference.css", "text/css; charset=utf-8")),
 		webPage("GET "+outgoing.UnsubscribePath+"page.css", app.AuditDenials, s.staticFileHandler("page.css", "text/css; charset=utf-8")),
 		webPage("GET "+outgoing.UnsubscribePath+"{token}", app.AuditDenials, s.unsubscribePage),
+		webPage("GET "+api.MailRedirectPath, app.AuditDenials, returnFromMailProvider),
 		webPage(unsubscribePattern, app.AuditDenials, s.unsubscribePage),
 	}
 	if s.cfg.Web != nil {

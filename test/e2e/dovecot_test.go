@@ -38,6 +38,12 @@ default_internal_group = $group
 first_valid_uid = 1
 mail_location = mdbox:~/mail
 mail_fsync = never
+namespace inbox {
+  inbox = yes
+  mailbox Filed {
+    special_use = \Sent
+  }
+}
 passdb {
   driver = static
   mechanisms = xoauth2

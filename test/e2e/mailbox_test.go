@@ -7,8 +7,6 @@ import (
 	"crypto/sha256"
 	"fmt"
 	"math/rand/v2"
-	"net/http"
-	"net/http/httptest"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -22,8 +20,13 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/internal/fieldcrypt"
 	"github.com/tradepost-crm/tradepost/internal/mail"
+	"github.com/tradepost-crm/tradepost/internal/mail/mailfetch"
+	"github.com/tradepost-crm/tradepost/internal/mail/mailparse"
+	"github.com/tradepost-crm/tradepost/server/config"
 	"github.com/tradepost-crm/tradepost/server/datadir"
 	"github.com/tradepost-crm/tradepost/server/demo/mailserver"
+	"github.com/tradepost-crm/tradepost/test/oauthserver"
+	"github.com/tradepost-crm/tradepost/test/smtpsink"
 )
 
 // A mailboxTest is a cluster with one customer, and a Dovecot server.
@@ -331,22 +334,61 @@ func TestMailbox_LargeAttachmentDoesNotStallEdits(t *testing.T) {
 	}
 }
 
+func connectWithProvider(t *testing.T, cl *client.Client, provider *oauthserver.Server, in api.MailProviderInput, accessToken string) error {
+	in.WebAddress = "https://crm.example.com"
+	must(t, Await(t.Context(), "the keys of the new cluster", func() (bool, error) {
+		_, err := cl.Mailboxes().SetProvider(t.Context(), "google", in)
+		return crm.CodeOf(err) != fieldcrypt.CodeNoKeys, err
+	}))
+	var box api.MailboxAuthorization
+	box.Kind, box.Connection = api.MailboxShared, api.MailConnection{Provider: "google", Folders: []string{dovecotFolder}}
+	page, err := cl.Mailboxes().Authorize(t.Context(), box)
+	must(t, err)
+	_, err = cl.Mailboxes().Connect(t.Context(), provider.Allow(t, page, dovecotUser, accessToken))
+	return err
+}
+
+func TestMailbox_CopiesToSentOnce(t *testing.T) {
+	ctx, m := startMailboxTest(t, 1)
+	sink := smtpsink.New(t, nil, false, func(_, _ string) bool { return true })
+	must(t, m.connect(ctx, api.MailConnection{Password: dovecotPassword, SMTP: sink.Addr}))
+	count := func(folder string) uint32 {
+		data, err := m.dovecot.imap.Select(folder, nil).Wait()
+		if err != nil {
+			return 0
+		}
+		return data.NumMessages
+	}
+	_, err := m.api.Emails().Create(ctx, api.NewEmail{
+		Entity: "contact", Record: m.contact, From: dovecotUser, To: []string{customerAddress}, Subject: "Offer", Text: "Hello",
+	})
+	must(t, err)
+	must(t, Await(ctx, "the copy in a new folder", func() (bool, error) { return count("Sent") == 1, nil }))
+
+	// A job that was killed before it saved its result does this again.
+	raw := sink.Next(t).Raw
+	server := mailfetch.Server{Address: m.dovecot.addr, Plain: true, AllowedNetworks: config.AllNetworks}
+	session, err := mailfetch.Dial(ctx, server, mail.Login{User: dovecotUser, Password: dovecotPassword})
+	must(t, err)
+	defer session.Close()
+	must(t, session.AddSent(mailparse.Parse(raw).ID, time.Now(), raw))
+	must(t, m.dovecot.imap.Create("Filed", nil).Wait())
+	must(t, session.AddSent("another@example.com", time.Now(), raw))
+	if named, marked := count("Sent"), count("Filed"); named != 1 || marked != 1 {
+		t.Errorf("got %d messages in Sent and %d in the special-use folder, want 1 in each", named, marked)
+	}
+}
+
 func TestMailbox_SignsInWithXOAUTH2(t *testing.T) {
 	ctx, m := startMailboxTest(t, 1)
-	provider := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		w.Header().Set("Content-Type", "application/json")
-		accessToken := map[string]string{"valid": dovecotToken, "revoked": "wrong"}[r.FormValue("refresh_token")]
-		fmt.Fprintf(w, `{"access_token": %q, "token_type": "Bearer", "expires_in": 3600}`, accessToken)
-	}))
-	defer provider.Close()
-	connect := func(refreshToken string) error {
-		oauth := &api.MailOAuth{TokenURL: provider.URL, ClientID: "tradepost", ClientSecret: "secret", RefreshToken: refreshToken}
-		return m.connect(ctx, api.MailConnection{OAuth: oauth})
+	provider, sink := oauthserver.New(t), smtpsink.New(t, nil, false, func(_, _ string) bool { return true })
+	connect := func(accessToken string) error {
+		return connectWithProvider(t, m.api, provider, provider.Register(m.dovecot.addr, sink.Addr), accessToken)
 	}
 	if err := connect("revoked"); err == nil || !strings.Contains(err.Error(), "Authentication failed") {
 		t.Fatalf("got %v, want Dovecot's refusal of the token", err)
 	}
-	must(t, connect("valid"))
+	must(t, connect(dovecotToken))
 	raw, _ := customerEmail(t, "Hello", 0)
 	m.dovecot.add(t, raw)
 	if status := m.await(ctx, syncedWith(1)); status.Stored != 1 {

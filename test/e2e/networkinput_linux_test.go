@@ -20,6 +20,7 @@ import (
 
 	"github.com/tradepost-crm/tradepost/client"
 	"github.com/tradepost-crm/tradepost/client/api"
+	"github.com/tradepost-crm/tradepost/test/oauthserver"
 )
 
 // serveTCP handles connections until the test ends, and returns the address.
@@ -165,8 +166,9 @@ func TestParsers_Network(t *testing.T) {
 			return syncMailboxes(t, org, 1, conn)
 		}, "reply is too large"},
 		{"OAuth token", func(t *testing.T, org parserTarget) string {
-			oauth := &api.MailOAuth{TokenURL: bomb.URL, ClientID: "a", ClientSecret: "x"}
-			return syncMailboxes(t, org, 1, api.MailConnection{IMAP: "127.0.0.1:1", OAuth: oauth})
+			in := oauthserver.New(t).Register("127.0.0.1:1", "127.0.0.1:1")
+			in.Endpoints.TokenURL = bomb.URL
+			return fmt.Sprint(connectWithProvider(t, org.Client, oauthserver.New(t), in, ""))
 		}, "cannot get an access token"},
 		{"OpenID discovery", func(t *testing.T, org parserTarget) string {
 			must(t, os.WriteFile(filepath.Join(org.host.Dir, "orgs", "target", "settings.yaml"), []byte(openID), 0o600))

@@ -32,7 +32,7 @@ var classes = func() map[string]class {
 		companySetting: `entity field rule phone_line web_form plugin permission territory site join_token service_account pipeline stage calendar
 			tax_rate payment_term notification_mail
 			team price_book service_level queue retention_rule processing exchange_rate board_note cost_center job_queue queued_job webhook mirror_setting
-			workflow workflow_version workflow_state workflow_approval mailbox mailbox_state mail_server mail_secret
+			workflow workflow_version workflow_state workflow_approval mailbox mailbox_state mail_server mail_secret mail_provider
 			erasure_search campaign_claim email_original suppression retained_opt_out analytics_model`,
 		special: `user credential node purge erasure break_glass allocation credit_limit letterhead_logo`,
 	} {

@@ -1,4 +1,3 @@
-import { createHash } from "node:crypto";
 import type { Locator, Page } from "playwright-core";
 import { expect, onTestFinished } from "vitest";
 import { checkState } from "./automation";
@@ -264,26 +263,28 @@ test("a salesperson connects, edits and removes their mailbox", async ({ cluster
   await panel.waitFor({ state: "detached" });
 });
 
-test("authorizing a mailbox passes the provider's code and its PKCE verifier to the server", async ({ open }) => {
-  const page = await open("m1");
+test("an admin registers Google, and a user at a branch returns there from the provider", async ({ open }) => {
+  const admin = await open("m1");
+  await admin.goto("/app/admin/mailboxes");
+  await button(admin, "Set up Google").click();
+  const redirectUri = await admin.getByLabel("Redirect URI").inputValue();
+  await admin.getByLabel("Client ID").fill("our-client");
+  await admin.getByLabel("Client secret").fill("our-secret");
+  await checkState(admin, "mailbox-oauth");
+  await button(admin, "Save").click();
+  await button(admin, "Edit the Google registration").waitFor();
+
+  const page = await open("lisbon");
   let asked = new URLSearchParams();
-  await page.context().route(/^https:\/\/accounts\.google\.com/, (route) => {
+  await page.route(/^https:\/\/accounts\.google\.com/, (route) => {
     asked = new URL(route.request().url()).searchParams;
-    const location = `${asked.get("redirect_uri")}?code=4%2Fabc&state=${asked.get("state")}`;
+    const location = `${redirectUri}?error=access_denied&state=${asked.get("state")}`; // a code would go to the real provider
     return route.fulfill({ status: 302, headers: { location } });
   });
   await page.goto("/app/admin/mailboxes");
-  await button(page, "Connect mailbox").click();
-  await page.getByLabel("Type").selectOption("support");
-  await page.getByLabel("Provider").selectOption("Google");
-  await page.getByLabel("Client ID").fill("our-client");
-  await button(page, "Authorize…").click();
-  await page.getByText("Authorized.").waitFor();
-  await checkState(page, "mailbox-oauth");
-  await page.route(/\/mailboxes$/, (route) => route.abort()); // the server would call the real provider
-  const saved = page.waitForRequest((request) => request.method() === "POST" && request.url().endsWith("/mailboxes"));
-  await button(page, "Save").click();
-  const { oauth } = (await saved).postDataJSON().connection;
-  expect(oauth).toMatchObject({ client_id: "our-client", code: "4/abc", redirect_url: asked.get("redirect_uri") });
-  expect(createHash("sha256").update(oauth.code_verifier).digest("base64url")).toBe(asked.get("code_challenge"));
+  const start = page.url();
+  await button(page, "Connect with Google").click();
+  await page.getByText("provider did not allow access").waitFor();
+  expect(page.url()).toBe(start);
+  expect(Object.fromEntries(asked)).toMatchObject({ client_id: "our-client", redirect_uri: redirectUri, access_type: "offline" });
 });

@@ -33,7 +33,8 @@ func TestFitBody(t *testing.T) {
 		t.Errorf("random text: got %d bytes and note %q", len(b.text), b.note)
 	}
 	b := fitBody("Hi", `<img alt="Plan" src="data:image/png;base64,`+noise+`">Hi`)
-	if b.html != `<img alt="Plan">Hi` || b.note != "" || len(b.images) != 1 || !bytes.Equal(b.images[0].Data, image) {
+	if len(b.images) != 1 || b.html != `<img alt="Plan" src="cid:`+b.images[0].ContentID+`">Hi` || b.note != "" ||
+		!bytes.Equal(b.images[0].Data, image) {
 		t.Errorf("large image: got HTML %.60q, note %q and %d images", b.html, b.note, len(b.images))
 	}
 }

@@ -34,6 +34,7 @@ type ComposeInput struct {
 	Record   string `query:"record" required:"true" doc:"ID of the record"`
 	Template string `query:"template" doc:"Name of a template"`
 	ReplyAll bool   `query:"reply_all" doc:"In a reply, copy the other recipients"`
+	Forward  bool   `query:"forward" doc:"Propose a forward of the email instead of a reply"`
 }
 
 func findRecord(rd *store.Reader, entity, id string) (*crm.Entity, *crm.Record, error) {
@@ -93,17 +94,16 @@ func Compose(ctx context.Context, c *app.Call, in ComposeInput) (out api.EmailDr
 		for _, box := range boxes.Items {
 			ours = append(ours, box.Address)
 		}
-		if channel.IsEmail(rd, r) {
+		switch {
+		case in.Forward:
+			err = addForward(&out, rd, r)
+		case channel.IsMessage(rd, r):
 			addReply(&out, rd, r, in.ReplyAll, c.Actor, ours)
-		} else if e.ID == catalog.Case && len(out.To) == 0 {
-			first, err := firstReceived(rd, r.ID)
-			if err != nil {
-				return err
-			}
-			if first != nil {
-				c.Disclose("activity", first.ID)
-				out.To, out.ReplyTo = replyAddress(rd, first, ours)
-			}
+		case e.ID == catalog.Case && (len(out.To) == 0 || person.Entity.ID == catalog.Account):
+			err = addRequester(&out, reader, r, ours)
+		}
+		if err != nil {
+			return err
 		}
 		if in.Template != "" {
 			if err := addTemplate(&out, reader, in.Template, r); err != nil {
@@ -151,17 +151,28 @@ func chooseSender(boxes []api.Mailbox, current string, isCase bool) string {
 	return ""
 }
 
-// firstReceived returns the earliest email that a case has received, or nil.
+// addRequester addresses whoever first wrote in a case, if anyone did.
+func addRequester(out *api.EmailDraft, rd *app.Reader, supportCase *crm.Record, ours []string) error {
+	first, err := firstReceived(rd.Reader, supportCase.ID)
+	if first != nil {
+		rd.DiscloseRefs(first.Ref())
+		out.To, out.ReplyTo = replyAddress(rd.Reader, first, ours)
+	}
+	return err
+}
+
+// firstReceived returns the earliest message that a case has received from its customer, or nil.
 func firstReceived(rd *store.Reader, supportCase crm.RecordID) (first *crm.Record, err error) {
 	e := rd.Schema().EntityByID(catalog.Activity)
-	if e == nil || e.Field(field.Case) == nil {
+	if e == nil || e.Field(field.Case) == nil || supportCase.IsZero() {
 		return nil, nil
 	}
 	for r, err := range rd.Having(e, e.Field(field.Case), crm.LinkValue(supportCase)) {
 		if err != nil {
 			return nil, err
 		}
-		received := channel.IsEmail(rd, r) && rd.Row(r).Text(field.Direction) == "in" && rd.Row(r).Text(field.Automatic) != "bounce"
+		received := channel.IsMessage(rd, r) && !rd.Row(r).Value(field.ThirdParty).Bool() &&
+			rd.Row(r).Text(field.Direction) == "in" && rd.Row(r).Text(field.Automatic) != "bounce"
 		if received && (first == nil || r.Value(crm.FieldCreatedAt).Time().Before(first.Value(crm.FieldCreatedAt).Time())) {
 			first = r
 		}
@@ -240,41 +251,63 @@ func (w Composer) Create(ctx context.Context, c *app.Call, in api.NewEmail) (out
 	if err := checkSender(ctx, c, in.From); err != nil {
 		return out, err
 	}
-	var pdf app.File
-	if in.AttachPDF {
-		id, err := app.ParseID("record", in.Record)
-		if err != nil {
-			return out, err
-		}
-		if pdf, err = w.PDF(ctx, c, app.Ref{Entity: in.Entity, ID: id}); err != nil {
-			return out, err
-		}
+	o, err := app.Query(ctx, c, func(rd *app.Reader) (original, error) { return originalOf(rd, in) })
+	if err != nil {
+		return out, err
 	}
-	written, err := c.WriteOne(ctx, func(rd *app.Reader, ed *app.Edit) error {
-		_, about, err := findRecord(rd.Reader, in.Entity, in.Record)
-		if err != nil {
-			return err
-		}
-		id := c.App.NewID()
-		v, err := outgoing.ActivityValues(rd.Reader, in, about, id, c.App.Now())
-		ed.Intent, ed.Ops = "email.create", []crm.Op{v.Create(rd.Reader, catalog.Activity, id)}
-		return err
-	})
+	file, err := w.generateFile(ctx, c, in, o)
+	if err != nil {
+		return out, err
+	}
+	whole := o.appendTo(in)
+	whole.Draft = in.Draft || file.Content != nil
+	written, err := c.WriteOne(ctx, func(rd *app.Reader, ed *app.Edit) error { return addEmail(rd, ed, whole, o.attachments) })
 	if err != nil {
 		return out, err
 	}
 	id := app.ByID{ID: written.Subject.ID}
-	if in.AttachPDF {
-		file := records.NewFile{ID: pdfID(id.ID), Name: pdf.Name, Content: pdf.Content, Source: in.Entity}
+	if file.ID = generatedFileID(id.ID); file.Content != nil {
 		if err := w.Files.Put(ctx, c, app.Ref{Entity: "activity", ID: id.ID}, file); err != nil {
 			return out, err
 		}
 	}
-	if out, err = Get(ctx, c, id); err != nil || in.Draft || !in.AttachPDF || out.Delivery != catalog.DeliveryDraft {
+	if out, err = Get(ctx, c, id); err != nil || in.Draft || file.Content == nil || out.Delivery != catalog.DeliveryDraft {
 		return out, err
 	}
 	c.IdempotencyKey = nil // it identifies the draft, and a draft is queued once
 	return Send(ctx, c, id)
+}
+
+// generateFile returns the file that the node attaches to an email. It has no content if there is none.
+func (w Composer) generateFile(ctx context.Context, c *app.Call, in api.NewEmail, o original) (records.NewFile, error) {
+	if !in.AttachPDF {
+		return records.NewFile{Name: "original.html", Content: o.file}, nil
+	}
+	id, err := app.ParseID("record", in.Record)
+	if err != nil {
+		return records.NewFile{}, err
+	}
+	pdf, err := w.PDF(ctx, c, app.Ref{Entity: in.Entity, ID: id})
+	return records.NewFile{Name: pdf.Name, Content: pdf.Content, Source: in.Entity}, err
+}
+
+// addEmail builds the edit that creates an email, which includes the given files of other emails.
+func addEmail(rd *app.Reader, ed *app.Edit, in api.NewEmail, included []api.Attachment) error {
+	_, about, err := findRecord(rd.Reader, in.Entity, in.Record)
+	if err != nil {
+		return err
+	}
+	id := rd.App.NewID()
+	v, err := outgoing.ActivityValues(rd.Reader, in, about, id, rd.App.Now())
+	if err != nil {
+		return err
+	}
+	if in.Forward || channel.IsEmail(rd.Reader, about) && rd.Row(about).Value(field.ThirdParty).Bool() {
+		err = markThirdParty(rd.Reader, v, about)
+	}
+	err = cmp.Or(err, includeFiles(rd, v, included, nil))
+	ed.Intent, ed.Ops = "email.create", []crm.Op{v.Create(rd.Reader, catalog.Activity, id)}
+	return err
 }
 
 // lacksServer reports whether an email certainly cannot be sent. A branch does not know whether a provider has a server.
@@ -321,8 +354,8 @@ func Send(ctx context.Context, c *app.Call, in app.ByID) (api.Email, error) {
 	return m, err
 }
 
-// pdfID is the ID of the file with the sales document that an email is about.
-func pdfID(email crm.RecordID) crm.RecordID { return email.Derive("pdf") }
+// generatedFileID is the ID of the result of generateFile.
+func generatedFileID(email crm.RecordID) crm.RecordID { return email.Derive("pdf") }
 
 // markQuoteSent changes the status of a draft quote whose PDF is attached to an email. It is an edit of its own, so that
 // its rejection does not stop the email.
@@ -330,7 +363,7 @@ func markQuoteSent(ctx context.Context, c *app.Call, email crm.RecordID) error {
 	req := crm.Request{Intent: "quote.patch"}
 	err := c.Read(ctx, func(reader *app.Reader) error {
 		rd := reader.Reader
-		pdf, pdfErr := rd.Record(catalog.File, pdfID(email))
+		pdf, pdfErr := rd.Record(catalog.File, generatedFileID(email))
 		r, err := rd.Record(catalog.Activity, email)
 		if rd.Row(pdf).Text(field.Source) != "quote" || pdf.Deleted || err != nil {
 			return cmp.Or(pdfErr, err)
@@ -377,8 +410,14 @@ func Correct(ctx context.Context, c *app.Call, in CorrectInput) (api.Email, erro
 		if err := outgoing.SetContent(v, m); err != nil {
 			return err
 		}
+		var deletions crm.Request
+		err := correctFiles(&app.Reader{Reader: rd, Call: c}, &deletions, r, v)
+		if err == nil && rd.Row(r).Value(field.ThirdParty).Bool() {
+			err = markThirdParty(rd, v, r)
+		}
 		outgoing.SetDelivery(rd, req, r, state, v)
-		return nil
+		req.Ops = append(req.Ops, deletions.Ops...)
+		return err
 	})
 }
 

@@ -17,6 +17,7 @@ import (
 	"github.com/tradepost-crm/tradepost/crm/field"
 	"github.com/tradepost-crm/tradepost/internal/mail"
 	"github.com/tradepost-crm/tradepost/internal/mail/mailfetch"
+	"github.com/tradepost-crm/tradepost/internal/mail/mailhtml"
 	"github.com/tradepost-crm/tradepost/internal/mail/mailparse"
 )
 
@@ -197,6 +198,10 @@ func (p *plan) addContent(v channel.Values, maxFileBytes int64) {
 		}
 	}
 	b := fitBody(m.Text, m.HTML)
+	parts := slices.Concat(m.Attachments, m.Images, b.images)
+	if html := m.linkImages(b.html, parts); html != b.html && channel.BodyFits(b.text, html) { // else they are attachments
+		b.html = html
+	}
 	v[field.Body], v[field.HTML] = crm.TextValue(b.text), crm.TextValue(b.html)
 	if b.note != "" {
 		notes = append(notes, b.note)
@@ -206,10 +211,20 @@ func (p *plan) addContent(v channel.Values, maxFileBytes int64) {
 		const reason = "the message could not be read completely; compare it with the original on the mail server"
 		p.hold(catalog.HeldIncomplete, &crm.Error{Code: CodeUnparsed, Message: reason})
 	}
-	for i, f := range slices.Concat(m.Attachments, m.Images, b.images) {
+	for i, f := range parts {
 		attach(strconv.Itoa(i), f)
 	}
 	v[field.DeliveryNote] = crm.TextValue(channel.Clip(strings.Join(notes, " "), maxNote))
+}
+
+// linkImages makes the cid: URLs of sanitized HTML name the files that store the parts.
+func (m *incoming) linkImages(html string, parts []mail.Attachment) string {
+	return mailhtml.MapContentIDs(html, func(id string) string {
+		if i := slices.IndexFunc(parts, func(f mail.Attachment) bool { return strings.EqualFold(cmp.Or(f.ContentID, f.Name), id) }); i >= 0 {
+			return channel.ContentID(m.activity.Derive(strconv.Itoa(i)).String())
+		}
+		return ""
+	})
 }
 
 // describeBounce lists the recipients of a delivery report with their results.

@@ -1,10 +1,8 @@
 package email
 
 import (
-	"bytes"
 	"cmp"
 	"context"
-	"errors"
 	"slices"
 	"strings"
 	"time"
@@ -13,14 +11,12 @@ import (
 	"github.com/tradepost-crm/tradepost/app"
 	"github.com/tradepost-crm/tradepost/app/channel"
 	"github.com/tradepost-crm/tradepost/app/mailboxes"
-	"github.com/tradepost-crm/tradepost/app/outgoing"
 	"github.com/tradepost-crm/tradepost/app/queue"
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/catalog"
 	"github.com/tradepost-crm/tradepost/crm/field"
 	"github.com/tradepost-crm/tradepost/internal/mail"
-	"github.com/tradepost-crm/tradepost/internal/mail/mailfetch"
 	"github.com/tradepost-crm/tradepost/store"
 )
 
@@ -44,9 +40,9 @@ type UpdateInput struct {
 }
 
 // ListMailboxes returns the mailboxes that the caller can send from or manage, sorted by address. An administrator
-// manages all mailboxes, and other users their own.
+// at a master manages all mailboxes, and other users their own.
 func ListMailboxes(ctx context.Context, c *app.Call, _ app.None) (out api.Items[api.Mailbox], err error) {
-	restricted, err := c.App.IsRestricted(ctx, c.Actor)
+	restricted, err := managesOnlyOwn(ctx, c)
 	if err != nil {
 		return out, err
 	}
@@ -68,6 +64,7 @@ func ListMailboxes(ctx context.Context, c *app.Call, _ app.None) (out api.Items[
 				CanSend:         box.AllowsSender(c.Actor, rd.Row(user).Value(field.Roles).Set()),
 				CanManage:       !restricted || box.IsOwner(c.Actor),
 			}
+			item.Problem, _ = box.Problem()
 			if item.CanManage && box.State != nil {
 				item.Connection, item.Status = new(box.Connection()), box.status()
 			}
@@ -126,95 +123,6 @@ func (box *mailbox) restart(rd *store.Reader, req *crm.Request, v queue.Values) 
 	queue.Update(rd, req, box.State, v)
 }
 
-// CreateMailbox tests a connection and adds its mailbox. The error has [CodeConnection] if the test fails.
-func CreateMailbox(ctx context.Context, c *app.Call, in api.MailboxInput) (out api.Mailbox, err error) {
-	settings, err := checkInput(ctx, c, &in, c.Actor)
-	if err != nil {
-		return out, err
-	}
-	if _, err := (ByAddress{in.Address}).get(ctx, c); err == nil {
-		return out, &crm.Error{Code: crm.CodeExists, Item: "address", Message: in.Address + " is already connected; change that mailbox instead"}
-	}
-	if err := testConnection(ctx, c.App.Env(), &in.Connection); err != nil {
-		return out, err
-	}
-	id := c.App.NewID()
-	settings[crm.MailboxAddress] = crm.TextValue(in.Address)
-	err = queue.EditCurrent(ctx, onBehalfOf(c, in.Address), "mailbox.create", func(rd *store.Reader, req *crm.Request) error {
-		createMailbox := settings.Op(crm.OpCreate, crm.EntityMailbox, id)
-		createState := mailboxes.ConnectionValues(in.Connection).Op(crm.OpCreate, crm.EntityMailboxState, mailboxes.StateID(id))
-		req.Ops = append(req.Ops, createMailbox, createState)
-		return queue.Activate(rd, req)
-	})
-	if err != nil {
-		return out, err
-	}
-	return ByAddress{in.Address}.get(ctx, c)
-}
-
-// UpdateMailbox replaces the settings of a mailbox, and tests its connection if that has changed.
-func UpdateMailbox(ctx context.Context, c *app.Call, update UpdateInput) (out api.Mailbox, err error) {
-	in, env := update.Body, c.App.Env()
-	var old *mailbox
-	if err := update.edit(ctx, c, "", func(_ *store.Reader, _ *crm.Request, box *mailbox) error { old = box; return nil }); err != nil {
-		return out, err
-	}
-	if !strings.EqualFold(in.Address, old.Address) {
-		return out, app.Invalid("address", "the address of a mailbox cannot change; connect another mailbox")
-	}
-	in.Kind, in.Visibility = cmp.Or(in.Kind, old.Kind), cmp.Or(in.Visibility, old.Visibility)
-	if in.Kind == api.MailboxPersonal {
-		in.Owner = cmp.Or(in.Owner, old.Owner)
-	}
-	settings, err := checkInput(ctx, c, &in, old.Address)
-	if err != nil {
-		return out, err
-	}
-	state, was := queue.Values{}, old.Connection()
-	if !bytes.Equal(queue.JSON(in.Connection), queue.JSON(was)) || old.disclosesMore(in, c.Actor) {
-		old.keepSecrets(env, &in, c.Actor)
-		if err := testConnection(ctx, env, &in.Connection); err != nil {
-			return out, err
-		}
-		state = mailboxes.ConnectionValues(in.Connection)
-	}
-	if now := in.Connection; now.IMAP != was.IMAP || now.User != was.User || now.Since != was.Since || !slices.Equal(now.Folders, was.Folders) {
-		state[crm.MailboxProgress] = old.rewound()
-	}
-	err = update.edit(ctx, c, "mailbox.update", func(rd *store.Reader, req *crm.Request, box *mailbox) error {
-		queue.Update(rd, req, box.Record, settings)
-		box.restart(rd, req, state)
-		return nil
-	})
-	if err != nil {
-		return out, err
-	}
-	return update.get(ctx, c)
-}
-
-// disclosesMore reports whether someone other than the owner changes what a personal mailbox shares.
-func (box *mailbox) disclosesMore(in api.MailboxInput, actor string) bool {
-	was := box.Connection()
-	return box.Kind == api.MailboxPersonal && !box.IsOwner(actor) &&
-		(!box.IsOwner(in.Owner) || in.Visibility != box.Visibility || box.Paused && !in.Paused ||
-			in.Connection.Since != was.Since || !slices.Equal(in.Connection.Folders, was.Folders))
-}
-
-// keepSecrets fills in the secrets that an update omits, unless that would send them to another server or use them
-// without their owner's consent.
-func (box *mailbox) keepSecrets(env app.Env, in *api.MailboxInput, actor string) {
-	destination := func(c api.MailConnection) [4]string {
-		return [4]string{c.IMAP, c.SMTP, c.User, cmp.Or(c.OAuth, new(api.MailOAuth)).TokenURL}
-	}
-	if destination(in.Connection) != destination(box.Connection()) || box.disclosesMore(*in, actor) {
-		return
-	}
-	was, _ := box.ConnectionWithSecrets(env) // a secret whose key is lost must still be replaceable
-	for f, secret := range mailboxes.SecretsOf(&in.Connection) {
-		*secret = cmp.Or(*secret, *mailboxes.SecretsOf(&was)[f])
-	}
-}
-
 // ResyncMailbox makes the sync read a mailbox again from its start.
 func ResyncMailbox(ctx context.Context, c *app.Call, in ByAddress) (api.Mailbox, error) {
 	err := in.edit(ctx, c, "mailbox.update", func(rd *store.Reader, req *crm.Request, box *mailbox) error {
@@ -231,10 +139,12 @@ func ResyncMailbox(ctx context.Context, c *app.Call, in ByAddress) (api.Mailbox,
 	return in.get(ctx, c)
 }
 
-// RemoveMailbox deletes a mailbox and its credentials. Its email stays on the timelines.
-func RemoveMailbox(ctx context.Context, c *app.Call, in ByAddress) (app.None, error) {
+func removeMailbox(ctx context.Context, c *app.Call, in ByAddress) (app.None, error) {
+	if err := checkNotCompanyServer(ctx, c, in.Address); err != nil {
+		return app.None{}, err
+	}
 	return app.None{}, in.edit(ctx, c, "mailbox.delete", func(rd *store.Reader, req *crm.Request, box *mailbox) error {
-		box.restart(rd, req, queue.Values{crm.MailboxSecret: {}, crm.MailboxRefreshToken: {}}) // a tombstone keeps its values
+		box.restart(rd, req, queue.Values{crm.MailboxSecret: {}}) // a tombstone keeps its values
 		queue.Delete(rd, req, box.State)
 		queue.Delete(rd, req, box.Record)
 		return nil
@@ -250,7 +160,7 @@ func checkInput(ctx context.Context, c *app.Call, in *api.MailboxInput, ownAddre
 	} else {
 		in.Owner, in.Visibility = "", cmp.Or(in.Visibility, api.VisibilityFull)
 	}
-	if restricted, err := c.App.IsRestricted(ctx, c.Actor); err != nil {
+	if restricted, err := managesOnlyOwn(ctx, c); err != nil {
 		return nil, err
 	} else if restricted && !(strings.EqualFold(in.Owner, c.Actor) && strings.EqualFold(in.Address, ownAddress)) {
 		return nil, &crm.Error{
@@ -348,46 +258,8 @@ func checkConnection(c api.MailConnection) error {
 		return app.Invalid("since", "give a date as YYYY-MM-DD")
 	case len(c.Folders) > maxFolders || len(strings.Join(c.Folders, "")) > 1000:
 		return app.Invalid("folders", "give at most %d folders, with 1,000 bytes in all", maxFolders)
-	case c.OAuth != nil && (c.Password != "" || c.OAuth.ClientID == "" || !mail.IsTokenURL(c.OAuth.TokenURL)):
-		return app.Invalid("oauth", "give a client ID and an https token URL, and no password")
+	case c.Provider != "" && c.Password != "":
+		return app.Invalid("password", "give either a provider or a password")
 	}
 	return nil
-}
-
-// testConnection signs in to the servers and opens the folders. It updates the refresh token of conn.
-func testConnection(ctx context.Context, env app.Env, conn *api.MailConnection) error {
-	ctx, cancel := context.WithTimeout(ctx, testTimeout)
-	defer cancel()
-	failed := func(item string, err error) error {
-		reason := strings.TrimPrefix(channel.Describe(err), "the email was not sent: ")
-		return &crm.Error{Code: CodeConnection, Item: item, Message: reason + "; the mailbox was not saved"}
-	}
-	if o := cmp.Or(conn.OAuth, new(api.MailOAuth)); conn.Password+o.ClientSecret+o.RefreshToken+o.Code == "" {
-		return app.Invalid("password", "give the password or the OAuth credentials; "+
-			"they are needed again to change a server, the user name, or what another user's mailbox shares")
-	}
-	login, rotated, err := mailboxes.Authorize(ctx, env, conn)
-	if err != nil {
-		return failed("oauth", err)
-	} else if conn.OAuth != nil && conn.OAuth.Code != "" && !rotated {
-		return failed("oauth", errors.New("the provider issued no refresh token; request offline access"))
-	}
-	server, err := dialIMAP(ctx, env, *conn, login)
-	if err != nil {
-		return failed("imap", err)
-	}
-	defer server.Close()
-	if _, err := server.Folders(conn.Folders); err != nil {
-		return failed("folders", err)
-	}
-	if conn.SMTP != "" {
-		if err := outgoing.CheckServer(ctx, mailboxes.SMTPServer(env, *conn, login)); err != nil {
-			return failed("smtp", err)
-		}
-	}
-	return nil
-}
-
-func dialIMAP(ctx context.Context, env app.Env, conn api.MailConnection, login mail.Login) (*mailfetch.Session, error) {
-	return mailfetch.Dial(ctx, mailfetch.Server{Address: conn.IMAP, Plain: conn.Plain, AllowedNetworks: env.EgressAllow}, login)
 }

@@ -79,8 +79,12 @@ func newPlanner(r Receiver, a *app.App, rd *store.Reader, box *mailbox) (*planne
 	}
 	current, err := loadMailbox(rd, box.Record)
 	if err == nil && current.Owner != "" {
-		p.box = current // the owner's address can change during a sync
-		p.visible, err = rd.As(current.Owner, access.Read, p.now)
+		p.box = current                              // the owner's address can change during a sync
+		if branch := current.Branch(); branch != 0 { // that node chose the server
+			p.visible, err = rd.AsAuthor(access.Author{Actor: current.Owner, Node: branch})
+		} else {
+			p.visible, err = rd.As(current.Owner, access.Read, p.now)
+		}
 	}
 	if err == nil && (current.Owner == "" || p.visible.PrecheckOps([]crm.Op{{Kind: crm.OpCreate, Entity: catalog.Activity}}) != nil) {
 		err = &crm.Error{
@@ -195,6 +199,7 @@ func (p *planner) values(out *plan, found match) channel.Values {
 	if thread := p.all.Row(found.parent).Value(field.Thread); !thread.IsNull() {
 		v[field.Thread] = thread
 	}
+	v[field.ThirdParty] = p.all.Row(found.parent).Value(field.ThirdParty)
 	if p.box.User != nil {
 		v[field.Owner] = crm.LinkValue(p.box.User.ID)
 	}

@@ -3,10 +3,8 @@ package email
 import (
 	"cmp"
 	"context"
-	"slices"
 
 	"github.com/tradepost-crm/tradepost/app"
-	"github.com/tradepost-crm/tradepost/app/records"
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/catalog"
@@ -23,8 +21,7 @@ func Get(ctx context.Context, c *app.Call, in app.ByID) (out api.Email, err erro
 			return err
 		}
 		row := rd.Row(r)
-		files, err := records.ListFiles(rd, app.Ref{Entity: e.Name, ID: r.ID})
-		slices.Reverse(files.Items)
+		content, err := contentOf(rd, r)
 		out = api.Email{
 			ID:           c.Disclose(e.Name, r.ID),
 			Thread:       row.Text(field.Thread),
@@ -36,11 +33,12 @@ func Get(ctx context.Context, c *app.Call, in app.ByID) (out api.Email, err erro
 			Bcc:          row.Text(field.BlindCopies),
 			Subject:      row.Text(field.Subject),
 			Text:         row.Text(field.Body),
-			HTML:         row.Text(field.HTML),
+			HTML:         content.html,
 			Automatic:    row.Text(field.Automatic),
 			Delivery:     row.Text(field.Delivery),
 			DeliveryNote: row.Text(field.DeliveryNote),
-			Attachments:  files.Items,
+			Attachments:  content.attachments,
+			Images:       content.images,
 		}
 		out.AuthenticationFailed = row.Value(field.AuthenticationFailed).Bool()
 		if r.Value(crm.FieldCreatedBy).Str() == actor {

@@ -144,6 +144,9 @@ type syncer struct {
 	stop  context.CancelFunc
 	wake  chan struct{} // ends the wait for new email
 	box   *mailbox      // with the progress that was saved last
+
+	failures     int // in a row
+	failingSince time.Time
 }
 
 // run syncs until ctx ends. It saves each new error for the mailbox's status, and retries with backoff.
@@ -161,6 +164,9 @@ func (s *syncer) run(ctx context.Context, id crm.RecordID) {
 				return
 			}
 			worked, err := s.follow(ctx)
+			if !worked {
+				s.failed(ctx, err)
+			}
 			if worked { // servers close old connections, so only a repeated error is reported
 				delay = time.Second
 			} else if p := s.box.progress(); ctx.Err() == nil && crm.CodeOf(err) != crm.CodeGuard && p.Error != channel.Describe(err) {
@@ -190,7 +196,7 @@ func (s *syncer) follow(ctx context.Context) (worked bool, err error) {
 		var changed bool
 		err = s.call.App.Env().Background.Do(ctx, work, func(ctx context.Context) (err error) {
 			if server == nil {
-				if server, err = s.connect(ctx); err != nil {
+				if server, err = s.box.Open(ctx, s.call.App); err != nil {
 					return err
 				}
 			}
@@ -200,6 +206,9 @@ func (s *syncer) follow(ctx context.Context) (worked bool, err error) {
 		if err != nil {
 			break
 		}
+		if s.failures = 0; !worked {
+			s.box.SetProblem(ctx, s.call.App, crm.MailboxReceiveProblem, "")
+		}
 		if worked = true; !changed {
 			err = server.Wait(pollInterval, s.wake)
 		}
@@ -207,12 +216,20 @@ func (s *syncer) follow(ctx context.Context) (worked bool, err error) {
 	return worked, err
 }
 
-func (s *syncer) connect(ctx context.Context) (*mailfetch.Session, error) {
-	login, err := s.box.Login(ctx, s.call.App)
-	if err != nil {
-		return nil, err
+// refusalsToReport is the number of failures in a row after which a refused sign-in counts. Servers refuse single ones.
+const refusalsToReport = 3
+
+// failed tells the mailbox's user about a failure that will not pass, or that has lasted long.
+func (s *syncer) failed(ctx context.Context, err error) {
+	now := s.call.App.Now()
+	if s.failures++; s.failures == 1 {
+		s.failingSince = now
 	}
-	return dialIMAP(ctx, s.call.App.Env(), s.box.Connection(), login)
+	problem := mailboxes.ProblemOf(err, now.Sub(s.failingSince))
+	isKnown := problem == api.MailboxOutage && !s.box.Record.Value(crm.MailboxReceiveProblem).IsNull()
+	if problem != "" && !isKnown && s.failures >= refusalsToReport {
+		s.box.SetProblem(ctx, s.call.App, crm.MailboxReceiveProblem, problem)
+	}
 }
 
 // readFolders stores the new email of all folders. It leaves the first one open, and reports whether that has changed

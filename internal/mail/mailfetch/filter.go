@@ -11,6 +11,7 @@ import (
 	"strconv"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 )
 
@@ -29,6 +30,7 @@ const quoted = `"(?:[^"\\]|\\.)*"`
 var (
 	statusResponse = regexp.MustCompile(`(?i)^(\+|(\*|T\d+) (OK|NO|BAD|BYE|PREAUTH)( |$))`)
 	neededResponse = regexp.MustCompile(`(?i)^\* (CAPABILITY |LIST |\d+ EXISTS)`)
+	searchMatch    = regexp.MustCompile(`(?i)^\* (SEARCH|ESEARCH.* ALL) \d`)
 	closedStrings  = regexp.MustCompile(`^(?:[^"{]|` + quoted + `)*$`)
 	fetchResponse  = regexp.MustCompile(`(?i)^\* \d+ FETCH ?\(`)
 	fetchItem      = regexp.MustCompile(`^ *([\w.\[\]<>-]+) ?(\w+|` + quoted + `|\([^()]*\))`)
@@ -47,6 +49,7 @@ type filter struct {
 	in      *bufio.Reader
 	pending []byte // passed on, but not yet read
 	err     error
+	matched atomic.Bool // a search has found a message
 
 	mu      sync.Mutex
 	allowed allowance
@@ -116,6 +119,9 @@ func (f *filter) next() ([]byte, error) {
 		return nil, f.deliver(string(line[len(start):]), content)
 	case !bytes.HasPrefix(line, []byte("* ")):
 		return nil, errInvalid
+	case searchMatch.Match(line):
+		f.matched.Store(true)
+		return nil, nil
 	case !neededResponse.Match(line):
 		return nil, nil
 	case !closedStrings.Match(line):

@@ -1,4 +1,4 @@
-// Package mailfetch reads a mailbox by IMAP. It changes nothing on the server, not even the flags of a message. The
+// Package mailfetch reads a mailbox by IMAP. It can add a sent message, and changes nothing else, not even flags. The
 // server is not trusted: each command has a time limit and a size limit, and the memory of a session is bounded.
 package mailfetch
 
@@ -145,6 +145,14 @@ func requestTLS(conn *filter) error {
 	return expectOK("T0")
 }
 
+// ErrLoginRefused means that the server does not accept the credentials.
+var ErrLoginRefused = errors.New("the IMAP server refused the sign-in")
+
+// temporaryCodes say that a refusal is not about the credentials (RFC 5530).
+var temporaryCodes = []imap.ResponseCode{
+	imap.ResponseCodeUnavailable, imap.ResponseCodeLimit, imap.ResponseCodeInUse, imap.ResponseCodeServerBug,
+}
+
 func (s *Session) signIn(login mail.Login) (err error) {
 	if login.AccessToken != "" {
 		err = s.client.Authenticate(xoauth2(login))
@@ -152,7 +160,10 @@ func (s *Session) signIn(login mail.Login) (err error) {
 		err = s.client.Login(login.User, login.Password).Wait()
 	}
 	if refused, ok := errors.AsType[*imap.Error](err); ok {
-		return fmt.Errorf("the IMAP server refused the sign-in (%s); check the user name and the credentials", refused.Text)
+		if slices.Contains(temporaryCodes, refused.Code) {
+			return fmt.Errorf("the IMAP server accepts no sign-in now (%s)", refused.Text)
+		}
+		return fmt.Errorf("%w (%s); check the user name and the credentials", ErrLoginRefused, refused.Text)
 	}
 	return err
 }
@@ -183,10 +194,7 @@ type Folder struct {
 	Junk bool // it holds spam, and was not requested by name
 }
 
-// sentNames identify the folder of sent email at a server without RFC 6154.
-var sentNames = []string{"sent", "sent items", "sent messages", "inbox.sent", "inbox/sent"}
-
-// junkNames are like sentNames, for spam.
+// junkNames identify the folder of spam at a server without RFC 6154.
 var junkNames = []string{"junk", "junk email", "junk e-mail", "spam", "inbox.junk", "inbox.spam", "inbox/junk", "inbox/spam"}
 
 // Folders returns the folders with the given names, or an error if one does not exist. Without names, it returns the
@@ -198,7 +206,7 @@ func (s *Session) Folders(names []string) (found []Folder, err error) {
 		if slices.Contains(f.Attrs, imap.MailboxAttrNoSelect) || len(f.Mailbox) > 255 {
 			continue
 		}
-		sent := slices.Contains(f.Attrs, imap.MailboxAttrSent) || slices.Contains(sentNames, strings.ToLower(f.Mailbox))
+		sent := sentRank(f) > 0
 		junk := slices.Contains(f.Attrs, imap.MailboxAttrJunk) || slices.Contains(junkNames, strings.ToLower(f.Mailbox))
 		matches := func(name string) bool { return strings.EqualFold(name, f.Mailbox) }
 		wanted := slices.ContainsFunc(names, matches) || len(names) == 0 && (sent || junk) && len(all) <= 5

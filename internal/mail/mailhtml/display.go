@@ -18,7 +18,7 @@ type Display struct {
 }
 
 // ForDisplay sanitizes untrusted HTML and splits off the trailing quote. Links open in a new tab without a
-// referrer. An image is replaced by its alternative text unless it is a PNG, JPEG, GIF or WebP data URL.
+// referrer. An image is replaced by its alternative text unless it is a PNG, JPEG, GIF or WebP data URL, or a cid: URL.
 func ForDisplay(source string) Display {
 	var d Display
 	for _, t := range tokens(source) {

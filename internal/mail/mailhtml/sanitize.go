@@ -42,10 +42,11 @@ const textElements = `abbr address article b big blockquote br caption center ci
 func basePolicy() *bluemonday.Policy {
 	p := bluemonday.NewPolicy()
 	p.AllowNoAttrs().OnElements(strings.Fields(textElements)...)
-	p.AllowURLSchemes("http", "https", "mailto", "tel")
+	p.AllowURLSchemes("http", "https", "mailto", "tel", "cid")
 	p.AllowURLSchemeWithCustomPolicy("data", func(u *url.URL) bool { return embeddedImage.MatchString(u.String()) })
 	p.AllowAttrs("href").Matching(regexp.MustCompile(`(?i)^\s*(https?://[^/\\]|mailto:|tel:)`)).OnElements("a")
 	p.AllowAttrs("src").Matching(embeddedImage).OnElements("img")
+	p.AllowAttrs("src").Matching(cidURL).OnElements("img")
 	p.AllowAttrs("alt").OnElements("img")
 	word, size := regexp.MustCompile(`^#?\w{1,20}$`), regexp.MustCompile(`^\d{1,3}%?$`)
 	p.AllowAttrs("dir", "align", "valign", "bgcolor", "color").Matching(word).Globally()

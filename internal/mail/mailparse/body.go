@@ -80,7 +80,7 @@ func (m *Message) readLeaf(p *enmime.Part, room *int) body {
 		return body{text: mailhtml.ToText(html), html: html, derived: true}
 	}
 	name = cmp.Or(safeName(name), fmt.Sprintf("attachment-%d%s", len(m.Attachments)+1, cmp.Or(extensions[contentType], ".bin")))
-	m.Attachments = append(m.Attachments, mail.Attachment{Name: name, Type: contentType, Data: data})
+	m.Attachments = append(m.Attachments, mail.Attachment{Name: name, Type: contentType, Data: data, ContentID: p.ContentID})
 	return body{}
 }
 

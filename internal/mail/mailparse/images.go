@@ -2,6 +2,7 @@ package mailparse
 
 import (
 	"bytes"
+	"crypto/sha256"
 	"fmt"
 	"slices"
 
@@ -16,7 +17,7 @@ const (
 
 var imageFormats = []string{"png", "jpeg", "gif", "webp"}
 
-// ExtractImages removes the src attributes that hold an image as a data URL, and appends the images to the given
+// ExtractImages replaces the data URLs of images in src attributes with cid: URLs, and appends the images to the given
 // ones, up to 50 in all. It takes linear time, and does not modify html.
 func ExtractImages(html []byte, images []mail.Attachment) ([]byte, []mail.Attachment) {
 	const attribute, scheme = ` src="`, "data:image/"
@@ -42,8 +43,9 @@ func ExtractImages(html []byte, images []mail.Attachment) ([]byte, []mail.Attach
 		}
 		if data, err := decodeBase64(encoded); err == nil {
 			name := fmt.Sprintf("image-%d.%s", len(images)+1, format)
-			images = append(images, mail.Attachment{Name: name, Type: "image/" + string(format), Data: data})
-			kept, html, at = append(kept, html[:start]), rest, 0
+			id := fmt.Sprintf("%.16x@embedded", sha256.Sum256(data))
+			images = append(images, mail.Attachment{Name: name, Type: "image/" + string(format), Data: data, ContentID: id})
+			kept, html, at = append(kept, html[:start], []byte(attribute+"cid:"+id+`"`)), rest, 0
 		}
 	}
 	if kept == nil {

@@ -10,8 +10,11 @@ func TestParse_LargeEmbeddedImage(t *testing.T) {
 	const lines = maxBodyBytes / 4
 	url := "data:image/png;base64," + strings.Repeat("YWJj\r\n", lines)
 	m := Parse([]byte("Content-Type: text/html\n\n" + `Before <img src="` + url + `"><img SRC='` + url + `'> after`))
-	if m.Problem != "" || m.HTML != "Before <img><img> after" || !strings.HasSuffix(m.Text, "after") || len(m.Images) != 2 {
+	if m.Problem != "" || !strings.HasSuffix(m.Text, "after") || len(m.Images) != 2 {
 		t.Fatalf("got problem %q, HTML %.60q, text %.60q and %d images", m.Problem, m.HTML, m.Text, len(m.Images))
+	}
+	if img := `<img src="cid:` + m.Images[0].ContentID + `">`; m.HTML != "Before "+img+img+" after" {
+		t.Errorf("got HTML %.200q, want it to refer to the images", m.HTML)
 	}
 	for _, image := range m.Images {
 		if !bytes.Equal(image.Data, bytes.Repeat([]byte("abc"), lines)) {

@@ -12,6 +12,7 @@ export interface RichTextProps {
   value: string; // HTML, or "" if there is no text
   onChange: (html: string) => void;
   mergeFields?: { value: string; label: string }[]; // a value is a path, such as contact.first_name
+  images?: boolean; // accept images; see extractImages
   error?: ReactNode;
   minHeight?: number; // of the text, in pixels
   autoFocus?: boolean;

@@ -1,30 +1,66 @@
 import { i18n } from "@lingui/core";
-import { ActionIcon, Button, Menu, TextInput } from "@mantine/core";
-import { getSchema } from "@tiptap/core";
+import { ActionIcon, Button, FileButton, Menu, TextInput } from "@mantine/core";
+import { type Extensions, getSchema, Node } from "@tiptap/core";
 import { DOMParser } from "@tiptap/pm/model";
+import type { EditorView } from "@tiptap/pm/view";
 import { type ChainedCommands, type Editor, EditorContent, useEditor } from "@tiptap/react";
 import { StarterKit } from "@tiptap/starter-kit";
 // These icons are not in Icon, because every page loads that.
-import { Bold, Heading, Italic, Link, List, ListOrdered, type LucideIcon, TextQuote, Underline } from "lucide-react";
+import { Bold, Heading, ImagePlus, Italic, Link, List, ListOrdered, type LucideIcon, TextQuote, Underline } from "lucide-react";
 import { type CSSProperties, useEffect, useRef, useState } from "react";
+import { canBeInline, imageTypes } from "../api/inlineImages";
 import { Icon } from "./Icon";
 import css from "./mail.module.css";
 import type { RichTextProps } from "./RichText";
 import { safeDom } from "./safeHtml";
 
-const extensions = [
+const textExtensions = [
   StarterKit.configure({
     trailingNode: false,
     link: { openOnClick: false, defaultProtocol: "https", HTMLAttributes: { target: null, rel: null } },
   }),
 ];
 
+const imageNode = Node.create({
+  name: "image",
+  group: "inline",
+  inline: true,
+  addAttributes: () => ({ src: { default: null }, alt: { default: null }, width: { default: null } }),
+  parseHTML: () => [{ tag: "img[src]" }],
+  renderHTML: ({ HTMLAttributes }) => ["img", HTMLAttributes],
+});
+
 // The editor cannot parse HTML itself, because the Trusted Types policy rejects all markup.
-const parser = DOMParser.fromSchema(getSchema(extensions));
-const toContent = (html: string) => parser.parse(safeDom(html)).toJSON();
+function withParser(extensions: Extensions) {
+  const parser = DOMParser.fromSchema(getSchema(extensions));
+  return { extensions, toContent: (html: string) => parser.parse(safeDom(html)).toJSON() };
+}
+
+const textOnly = withParser(textExtensions);
+const withImages = withParser([...textExtensions, imageNode]);
+
+const maxImageWidth = 640; // pixels; many mail programs do not shrink an image to fit
+
+// insertImages inserts files at the cursor, and reports whether the editor accepts them.
+function insertImages(view: EditorView, files: File[]) {
+  const { image } = view.state.schema.nodes;
+  if (!image || files.length === 0 || !files.every(canBeInline)) return false;
+  for (const file of files) {
+    const reader = new FileReader();
+    reader.onload = async () => {
+      const bitmap = await createImageBitmap(file).catch(() => undefined); // a damaged image shows its name
+      const attributes = { src: reader.result, alt: file.name, width: bitmap && Math.min(bitmap.width, maxImageWidth) };
+      if (!view.isDestroyed) view.dispatch(view.state.tr.replaceSelectionWith(image.create(attributes)));
+    };
+    reader.readAsDataURL(file);
+  }
+  view.focus();
+  return true;
+}
 
 // RichTextEditor is the part of RichText that loads lazily.
-export function RichTextEditor({ label, value, onChange, mergeFields, minHeight, autoFocus, disabled }: RichTextProps) {
+export function RichTextEditor({ label, value, onChange, mergeFields, images, minHeight, autoFocus, disabled }: RichTextProps) {
+  const { extensions, toContent } = images ? withImages : textOnly;
   const shown = useRef(value);
   const [content] = useState(() => toContent(value));
   const editor = useEditor({
@@ -42,7 +78,10 @@ export function RichTextEditor({ label, value, onChange, mergeFields, minHeight,
         ...(autoFocus && { "data-autofocus": "" }),
       },
       handleKeyDown: (_, e) => e.key === "Enter" && (e.ctrlKey || e.metaKey), // submits the form, so it adds no line
+      handleDrop: (view, { dataTransfer }) => insertImages(view, [...(dataTransfer?.files ?? [])]),
       handlePaste(view, { clipboardData }) {
+        // Office programs add a picture of the text that was copied.
+        if (!clipboardData?.types.includes("text/plain") && insertImages(view, [...(clipboardData?.files ?? [])])) return true;
         const html = clipboardData?.getData("text/html");
         if (!html) return false;
         const slice = DOMParser.fromSchema(view.state.schema).parseSlice(safeDom(html));
@@ -59,7 +98,7 @@ export function RichTextEditor({ label, value, onChange, mergeFields, minHeight,
     if (value === shown.current || editor.isDestroyed) return;
     shown.current = value;
     editor.commands.setContent(toContent(value), { emitUpdate: false });
-  }, [editor, value]);
+  }, [editor, value, toContent]);
   // The editor's own autofocus option can run before the editor is in the document.
   useEffect(() => {
     if (autoFocus && !editor.isDestroyed) editor.commands.focus("start");
@@ -104,6 +143,7 @@ function Toolbar({ editor, mergeFields = [] }: { editor: Editor } & Pick<RichTex
             <Drawing size={16} aria-hidden="true" />
           </ActionIcon>
         ))}
+        {editor.schema.nodes.image && <ImageButton editor={editor} />}
         {mergeFields.length > 0 && (
           <Menu position="bottom-end" shadow="md" returnFocus={false}>
             <Menu.Target>
@@ -123,6 +163,26 @@ function Toolbar({ editor, mergeFields = [] }: { editor: Editor } & Pick<RichTex
       </div>
       {editingLink && <LinkInput editor={editor} onDone={() => setEditingLink(false)} />}
     </>
+  );
+}
+
+function ImageButton({ editor }: { editor: Editor }) {
+  const reset = useRef<() => void>(null);
+  const label = i18n.t("Insert image");
+  const insert = async (files: File[]) => {
+    reset.current?.();
+    if (files.length === 0 || insertImages(editor.view, files)) return;
+    const { notifications } = await import("@mantine/notifications");
+    notifications.show({ color: "red", message: i18n.t("Choose a PNG, JPEG, GIF or WebP image of up to 5 MB.") });
+  };
+  return (
+    <FileButton multiple accept={imageTypes.join()} resetRef={reset} onChange={insert}>
+      {(props) => (
+        <ActionIcon {...props} variant="subtle" color="gray" title={label} aria-label={label}>
+          <ImagePlus size={16} aria-hidden="true" />
+        </ActionIcon>
+      )}
+    </FileButton>
   );
 }
 

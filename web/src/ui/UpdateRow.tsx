@@ -16,7 +16,7 @@ interface Props {
   onOpen?: () => void;
 }
 
-const icons: Record<string, IconName> = { mention: "mention", reminder: "bell" };
+const icons: Record<string, IconName> = { mention: "mention", reminder: "bell", mailbox: "mail" };
 
 // UpdateRow shows a change or a notification. A logged activity opens on the timeline of the record that it is about.
 export function UpdateRow({ update, marker, onOpen }: Props) {
@@ -37,6 +37,7 @@ export function UpdateRow({ update, marker, onOpen }: Props) {
     reply: i18n.t("New customer message"),
     reminder: i18n.t("Reminder"),
     due: i18n.t("Task due"),
+    mailbox: i18n.t("Connection broken. Reconnect the mailbox"),
     undelivered: i18n.t("Delivery problem"),
     held_email: i18n.t("Held email needs a review"),
     follow: fields ? i18n.t("{who} changed {fields}", { who, fields }) : i18n.t("Added by {who}", { who }),
@@ -48,7 +49,7 @@ export function UpdateRow({ update, marker, onOpen }: Props) {
         <IconTile name={icons[kind ?? ""] ?? (activityKind ? activityIconOf(activityKind) : iconOf(record.entity))} />
       }
       title={record.title || (entity?.label ?? "")}
-      to={kind === "held_email" ? "/emails?view=held" : `/${target.entity}/${target.id}`}
+      to={kind === "mailbox" ? "/admin/mailboxes" : kind === "held_email" ? "/emails?view=held" : `/${target.entity}/${target.id}`}
       detail={[texts[kind ?? "follow"], about?.title].filter(Boolean).join(" · ")}
       onOpen={onOpen}
       end={

@@ -1,4 +1,5 @@
 import { Parser } from "htmlparser2";
+import { imageSource } from "../api/inlineImages";
 
 // A SafeNode is text, or an element that can neither run a script nor load anything from another host.
 export type SafeNode = string | SafeElement;
@@ -21,7 +22,7 @@ const allowedProperty =
 const isAllowedAttribute = (tag: string, name: string, value: string) =>
   plainAttribute.test(name) ||
   (tag === "a" && name === "href" && /^(https?:\/\/|mailto:|tel:|\{\{)/i.test(value)) ||
-  (tag === "img" && name === "src" && /^data:image\/(png|gif|jpeg|webp);/.test(value));
+  (tag === "img" && name === "src" && value !== "");
 
 const allowedStyle = (style = "") =>
   style.split(";").flatMap((declaration): [string, string][] => {
@@ -42,6 +43,7 @@ export function parseSafeHtml(html: string): SafeNode[] {
     onclosetag: () => open.pop(),
     onopentag(tag, all) {
       if (!allowedTag.test(tag) || open.length > maxDepth) return void open.push(hiddenTag.test(tag) ? [] : current());
+      if (tag === "img") all.src = imageSource(all.src) ?? "";
       const attributes = Object.entries(all).filter(([name, value]) => isAllowedAttribute(tag, name, value));
       const element = { tag, attributes, style: allowedStyle(all.style), children: [] };
       if (tag !== "img" || attributes.some(([name]) => name === "src")) current().push(element);

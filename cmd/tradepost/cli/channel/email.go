@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 	"time"
 
@@ -47,7 +48,7 @@ func printEmail(c *cli.Env, m api.Email) error {
 	}
 	headers := [][2]string{{"ID", m.ID}, {"Date", m.At.In(c.Location()).Format(time.DateTime)}, {"From", from}, {"To", m.To}, {"Cc", m.Cc}, {"Bcc", m.Bcc},
 		{"Subject", m.Subject}, {"Delivery", m.Delivery}, {"Details", m.DeliveryNote}}
-	for _, f := range m.Attachments {
+	for _, f := range slices.Concat(m.Attachments, m.Images) {
 		headers = append(headers, [2]string{"File", fmt.Sprintf("%s (%s, %s)", f.Name, cli.FormatBytes(f.Size), f.ID)})
 	}
 	return c.Print(cli.NewDetail(m), func(w io.Writer) {
@@ -76,11 +77,13 @@ func emailSend(c *cli.Env) *cobra.Command {
 		Short:             "Send an email about a record",
 		Args:              cli.WantArgs("ENTITY", "ID"),
 		ValidArgsFunction: c.CompleteFromNode(cli.CompleteEntityNames),
-		Long: `Send an email with your signature, and put it on the record's timeline. To reply to an email,
-name its activity. At an offline branch, the email waits until the branch reconnects.`,
+		Long: `Send an email with your signature, and put it on the record's timeline. To reply to an email or
+forward it, name its activity. At an offline branch, the email waits until the branch reconnects.
+
+In HTML, an image with the source cid:NAME shows the attached file with that name.`,
 		Example: "  tradepost channel email send quote 01890f3e-7c5a-7d2b-8e4f-0123456789ab --template Quote --pdf",
 		RunE: cli.WithClient(c, func(ctx context.Context, cl *client.Client, args []string) error {
-			draft, err := cl.Emails().Compose(ctx, args[0], args[1], in.template)
+			draft, err := in.propose(ctx, cl, args[0], args[1])
 			if err == nil {
 				err = in.complete(c, draft)
 			}
@@ -105,8 +108,18 @@ name its activity. At an offline branch, the email waits until the branch reconn
 	f.StringArrayVar(&in.files, "attach", nil, "file to attach; can be repeated")
 	f.BoolVar(&in.AttachPDF, "pdf", false, "attach the PDF of the quote, order, invoice or credit note")
 	f.BoolVar(&in.Draft, "draft", false, "save it without sending")
+	f.BoolVar(&in.Forward, "forward", false, "forward the email with its attachments")
+	f.BoolVar(&in.Quote, "quote", false, "include the original in a reply")
+	cmd.MarkFlagsMutuallyExclusive("forward", "quote")
 	cmd.MarkFlagsMutuallyExclusive("text", "html-file", "template")
 	return cmd
+}
+
+func (in *sendFlags) propose(ctx context.Context, cl *client.Client, entity, id string) (api.EmailDraft, error) {
+	if in.Forward && entity == "activity" { // the node refuses any other
+		return cl.Emails().ComposeForward(ctx, id, in.template)
+	}
+	return cl.Emails().Compose(ctx, entity, id, in.template)
 }
 
 // complete takes what the flags leave out from the node's proposal.
@@ -121,7 +134,7 @@ func (in *sendFlags) complete(c *cli.Env, draft api.EmailDraft) error {
 			return err
 		}
 		body = string(b)
-	case in.template == "":
+	case in.template == "" && !in.Forward:
 		return cli.UsageError("--text", "give the body with --text, --html-file or --template")
 	}
 	in.Entity, in.Record, in.Text, in.HTML = draft.Entity, draft.Record, "", body+draft.Signature

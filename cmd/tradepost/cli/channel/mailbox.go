@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
+	"io"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -43,9 +45,10 @@ func mailboxCommand(c *cli.Env) *cobra.Command {
 	group := &cobra.Command{
 		Use:   "mailbox",
 		Short: "Connect IMAP mailboxes",
-		Long:  "Connect IMAP mailboxes. The commands that change a mailbox need a master.",
+		Long: `Connect IMAP mailboxes. At a branch, you can add, update and remove only your own. To sign in with
+Google or Microsoft instead of a password, use the Mailboxes page of the web app.`,
 	}
-	return cli.CommandGroup(group, mailboxAdd(c), list, mailboxUpdate(c), resync, remove, heldList(c), accept, dismiss)
+	return cli.CommandGroup(group, mailboxAdd(c), list, mailboxUpdate(c), resync, remove, heldList(c), accept, dismiss, mailboxRegister(c))
 }
 
 func addressCommand(use, short string) *cobra.Command {
@@ -73,7 +76,7 @@ func mailboxGrid(boxes ...api.Mailbox) *cli.Grid {
 			g.Add(b.Address, b.Kind, b.Owner, b.Visibility, s.Stored, s.Held, s.Skipped, s.Earlier, s.Remaining,
 				strings.TrimSuffix(s.State+": "+s.Error, ": "))
 		} else {
-			g.Add(b.Address, b.Kind, b.Owner, b.Visibility, "", "", "", "", "", "")
+			g.Add(b.Address, b.Kind, b.Owner, b.Visibility, "", "", "", "", "", string(b.Problem))
 		}
 	}
 	return g
@@ -95,19 +98,14 @@ func mailboxAdd(c *cli.Env) *cobra.Command {
 
 func mailboxUpdate(c *cli.Env) (cmd *cobra.Command) {
 	cmd = mailboxAction(c, "update", "Change, pause or resume a mailbox", func(m client.Mailboxes, ctx context.Context, address string) (api.Mailbox, error) {
-		boxes, err := m.List(ctx)
+		box, err := m.Get(ctx, address)
 		if err != nil {
 			return api.Mailbox{}, err
 		}
 		var in mailboxFlags
 		current := pflag.NewFlagSet("", pflag.ContinueOnError)
 		in.bind(current)
-		in.Address = address // if the caller cannot change it here, the node says why
-		for _, b := range boxes {
-			if strings.EqualFold(b.Address, address) && b.Connection != nil {
-				in.MailboxSettings, in.Connection, in.oauth = b.MailboxSettings, *b.Connection, *cmp.Or(b.Connection.OAuth, new(api.MailOAuth))
-			}
-		}
+		in.MailboxSettings, in.Connection = box.MailboxSettings, *box.Connection
 		if err := cmp.Or(copyChangedFlags(current, cmd.Flags()), in.readSecrets(c)); err != nil {
 			return api.Mailbox{}, err
 		}
@@ -135,8 +133,7 @@ func copyChangedFlags(to, from *pflag.FlagSet) (err error) {
 // mailboxFlags takes secrets from files, because other users of the machine can read a command line.
 type mailboxFlags struct {
 	api.MailboxInput
-	oauth                                            api.MailOAuth
-	passwordFile, clientSecretFile, refreshTokenFile string
+	passwordFile string
 }
 
 func (in *mailboxFlags) bind(f *pflag.FlagSet) {
@@ -157,31 +154,56 @@ func (in *mailboxFlags) bind(f *pflag.FlagSet) {
 	f.StringVar(&in.Connection.Since, "since", "", "skip email that arrived before this date, YYYY-MM-DD")
 	f.StringVar(&in.Connection.User, "user", "", "user name (default: the address)")
 	f.StringVar(&in.passwordFile, "password-file", "", "file with the password, or - for standard input")
-	f.StringVar(&in.oauth.TokenURL, "oauth-token-url", "", "the OAuth provider's token endpoint")
-	f.StringVar(&in.oauth.ClientID, "oauth-client-id", "", "OAuth client ID")
-	f.StringSliceVar(&in.oauth.Scopes, "oauth-scopes", nil, "scopes for the client credentials grant")
-	f.StringVar(&in.clientSecretFile, "oauth-secret-file", "", "file with the OAuth client secret")
-	f.StringVar(&in.refreshTokenFile, "oauth-refresh-token-file", "", "file with a refresh token (default: use the client credentials grant)")
 }
 
-func (in *mailboxFlags) readSecrets(c *cli.Env) error {
-	fileBySecret := map[*string]string{
-		&in.Connection.Password: in.passwordFile,
-		&in.oauth.ClientSecret:  in.clientSecretFile,
-		&in.oauth.RefreshToken:  in.refreshTokenFile,
+func (in *mailboxFlags) readSecrets(c *cli.Env) (err error) {
+	if in.passwordFile != "" {
+		in.Connection.Provider = ""
+		in.Connection.Password, err = readSecretFile(c, in.passwordFile)
 	}
-	for secret, file := range fileBySecret {
-		if file == "" {
-			continue
-		}
-		b, err := cli.ReadInput(c, file, maxInputBytes)
-		if err != nil {
-			return err
-		}
-		*secret = strings.TrimRight(string(b), "\r\n")
-	}
-	if in.Connection.OAuth = nil; in.oauth.TokenURL+in.oauth.ClientID != "" && in.passwordFile == "" {
-		in.Connection.OAuth = &in.oauth
-	}
-	return nil
+	return err
+}
+
+func readSecretFile(c *cli.Env, path string) (string, error) {
+	b, err := cli.ReadInput(c, path, maxInputBytes)
+	return strings.TrimRight(string(b), "\r\n"), err
+}
+
+func mailboxRegister(c *cli.Env) *cobra.Command {
+	var in api.MailProviderInput
+	var secretFile string
+	var remove bool
+	cmd := &cobra.Command{
+		Use:     "register PROVIDER",
+		Short:   "Save the company's OAuth client for google or microsoft",
+		Args:    cli.WantArgs("PROVIDER"),
+		Example: "  tradepost channel mailbox register microsoft --tenant example.com --client-id 6731de76 --secret-file secret.txt",
+		RunE: cli.WithClient(c, func(ctx context.Context, cl *client.Client, args []string) (err error) {
+			if remove {
+				if err := cl.Mailboxes().RemoveProvider(ctx, args[0]); err != nil {
+					return err
+				}
+				return cli.PrintDone(c, "removed", "provider "+args[0])
+			}
+			if secretFile == "" {
+				return cli.UsageError("--secret-file", "give the file with the client secret")
+			}
+			if in.ClientSecret, err = readSecretFile(c, secretFile); err != nil {
+				return err
+			}
+			p, err := cl.Mailboxes().SetProvider(ctx, args[0], in)
+			if err != nil {
+				return err
+			}
+			return c.Print(cli.NewDetail(p), func(w io.Writer) {
+				fmt.Fprintln(w, "Register this redirect URI with the provider:", cli.Sanitize(p.RedirectURI))
+			})
+		})}
+	f := cmd.Flags()
+	f.StringVar(&in.ClientID, "client-id", "", "ID of the OAuth client")
+	f.StringVar(&secretFile, "secret-file", "", "file with the client secret, or - for standard input")
+	f.StringVar(&in.Tenant, "tenant", "", "directory ID or domain, for microsoft")
+	f.StringVar(&in.WebAddress, "web-address", "", "URL of head office (default: the one in the links of emails)")
+	f.BoolVar(&remove, "remove", false, "remove the registration")
+	return cmd
 }

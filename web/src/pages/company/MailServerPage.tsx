@@ -6,6 +6,7 @@ import {
   Checkbox,
   Fieldset,
   Group,
+  NativeSelect,
   SimpleGrid,
   Stack,
   Text,
@@ -16,6 +17,7 @@ import { useMutation, useQuery } from "@tanstack/react-query";
 import { type ChangeEvent, useState } from "react";
 import { api, Problem } from "../../api/client";
 import { currentActor } from "../../api/currentUser";
+import { mailboxesQuery } from "../../api/email";
 import { queryClient } from "../../api/hooks";
 import type { Api } from "../../api/types";
 import { ErrorAlert } from "../../ui/ErrorAlert";
@@ -70,6 +72,12 @@ function MailServerForm({ status: { provider, node_address, ...saved } }: { stat
   // A password reaches branches only if the admin asks for it.
   const branches = (!saved.server || saved.branches) && !(draft?.user && !saved.user);
   const values: Input = { web_address: location.origin, ...saved, from: saved.from || address, branches, ...draft };
+  const mailboxes = useQuery(mailboxesQuery).data?.filter((m) => m.kind !== "personal" && m.connection?.smtp) ?? [];
+  const usesMailbox = !!values.mailbox;
+  const chooseMailbox = (mailbox: string) => {
+    const { smtp: server = "", user = "" } = mailboxes.find((m) => m.address === mailbox)?.connection ?? {};
+    setDraft({ ...draft, mailbox, server, user, password: "", from: mailbox || values.from, branches: false });
+  };
   // The session, the composer and report schedules all show whether there is a server.
   const reload = () => queryClient.invalidateQueries().then(() => setDraft(undefined));
   const save = useMutation({
@@ -101,21 +109,29 @@ function MailServerForm({ status: { provider, node_address, ...saved } }: { stat
               {i18n.t("Your hosting provider sends your email. To send from your own address, enter your mail server.")}
             </Alert>
           )}
+          <NativeSelect
+            label={i18n.t("Send through")}
+            description={i18n.t("To sign in with Google or Microsoft, first connect a shared mailbox.")}
+            data={[{ value: "", label: i18n.t("The server below") }, ...mailboxes.map((m) => m.address)]}
+            value={values.mailbox ?? ""}
+            onChange={(e) => chooseMailbox(e.currentTarget.value)}
+          />
           <SimpleGrid cols={{ base: 1, sm: 2 }}>
             <TextInput
               {...input("server")}
               label={i18n.t("SMTP server")}
               placeholder="smtp.example.com:587"
               required
-              autoFocus={!saved.server}
+              autoFocus={!saved.server} disabled={usesMailbox}
             />
             <TextInput {...input("from")} label={i18n.t("Sender address")} required />
-            <TextInput {...input("user")} label={i18n.t("Username")} />
+            <TextInput {...input("user")} label={i18n.t("Username")} disabled={usesMailbox} />
             <TextInput
               {...input("password")}
               {...kept(saved.user)}
               type="password"
-              label={values.token_url ? i18n.t("Client secret") : i18n.t("Password")}
+              label={i18n.t("Password")}
+ disabled={usesMailbox}
             />
           </SimpleGrid>
           <TextInput
@@ -137,7 +153,7 @@ function MailServerForm({ status: { provider, node_address, ...saved } }: { stat
             description={i18n.t(
               "Each branch gets a copy of these credentials. Head office sends all other email from branches.",
             )}
-            checked={!!values.branches}
+            checked={!!values.branches} disabled={usesMailbox}
             onChange={(e) => setDraft({ ...draft, branches: e.currentTarget.checked })}
           />
           {saved.branches && !values.branches && (saved.user || saved.dkim_selector) && (
@@ -148,17 +164,8 @@ function MailServerForm({ status: { provider, node_address, ...saved } }: { stat
             </Alert>
           )}
           <details>
-            <summary>{i18n.t("OAuth, DKIM, and fax")}</summary>
+            <summary>{i18n.t("DKIM and fax")}</summary>
             <SimpleGrid cols={{ base: 1, sm: 2 }} mt="sm">
-              <TextInput {...input("token_url")} label={i18n.t("Token URL")} />
-              <TextInput {...input("client_id")} label={i18n.t("Client ID")} />
-              <TextInput {...input("scope")} label={i18n.t("OAuth scopes")} />
-              <TextInput
-                {...input("refresh_token")}
-                {...kept(saved.token_url)}
-                type="password"
-                label={i18n.t("Refresh token")}
-              />
               <TextInput {...input("dkim_selector")} label={i18n.t("DKIM selector")} />
               <Textarea
                 {...input("dkim_key")}

@@ -24,6 +24,7 @@ import {
   sendEmail,
 } from "../../api/email";
 import { queryClient, useEntity, useItem } from "../../api/hooks";
+import { canBeInline } from "../../api/inlineImages";
 import { useDraft } from "../../ui/draft";
 import { ErrorAlert } from "../../ui/ErrorAlert";
 import { FormDialog } from "../../ui/form/FormDialog";
@@ -33,6 +34,7 @@ import { formatSize } from "../../ui/size";
 import { hasPdf } from "../letters/entities";
 import { useOfflineNotice } from "./Delivery";
 import css from "./email.module.css";
+import { Forwarded } from "./Forwarded";
 import { Recipients } from "./Recipients";
 import { ReplyToOption } from "./ReplyToOption";
 import { Signature } from "./Signature";
@@ -48,7 +50,7 @@ export function Composer({ target, onClose }: Props) {
   const proposal = useQuery(proposalQuery(target));
   return (
     <FormDialog
-      title={target.entity === "activity" ? i18n.t("Reply") : i18n.t("New email")}
+      title={target.forward ? i18n.t("Forward") : target.entity === "activity" ? i18n.t("Reply") : i18n.t("New email")}
       width={760}
       onClose={onClose}
     >
@@ -60,8 +62,8 @@ export function Composer({ target, onClose }: Props) {
 }
 
 // useValues returns the proposed values, overridden by the user's draft.
-function useValues({ entity, record }: EmailTarget, proposal: EmailDraft) {
-  const draft = useDraft(`email/${entity}/${record}`);
+function useValues({ entity, record, forward }: EmailTarget, proposal: EmailDraft) {
+  const draft = useDraft(`${forward ? "forward" : "email"}/${entity}/${record}`);
   const label = useEntity(entity)?.label;
   const number = useItem(entity, hasPdf(entity) ? record : "").data?.number;
   const proposed = {
@@ -72,6 +74,8 @@ function useValues({ entity, record }: EmailTarget, proposal: EmailDraft) {
     subject: proposal.subject || (number ? `${label} ${number}` : ""),
     html: proposal.html ?? "",
     attach_pdf: hasPdf(entity),
+    quote: false,
+    omit_files: [] as string[],
     signed: true,
     missing: proposal.missing ?? [],
     fileNames: [] as string[], // browser storage cannot hold the files themselves
@@ -83,14 +87,14 @@ function useValues({ entity, record }: EmailTarget, proposal: EmailDraft) {
 }
 
 function Form({ target, proposal, onClose }: Props & { proposal: EmailDraft }) {
-  const { entity, record } = target;
+  const { entity, record, forward } = target;
   const { values, change, draft } = useValues(target, proposal);
   const { signed, missing, fileNames, ...email } = values;
   const [files, setFiles] = useState<File[]>([]);
   const [progress, setProgress] = useState(0);
   const [showCopies, setShowCopies] = useState(email.cc.length + email.bcc.length > 0);
   const [submitted, setSubmitted] = useState(false);
-  const [startsInBody] = useState(email.subject !== "");
+  const [startsInBody] = useState(email.subject !== "" && !forward);
   const [templateHtml, setTemplateHtml] = useState(hasPdf(entity) ? proposal.html : "");
   const senders = useQuery(mailboxesQuery).data?.flatMap((m) => (m.can_send ? [m.address] : [])) ?? [];
   const offlineNotice = useOfflineNotice();
@@ -108,7 +112,7 @@ function Form({ target, proposal, onClose }: Props & { proposal: EmailDraft }) {
     mutationKey,
     mutationFn: () => {
       const html = email.html + (signed ? (proposal.signature ?? "") : "");
-      return sendEmail({ ...email, entity, record, html }, files, setProgress);
+      return sendEmail({ ...email, entity, record, forward, html }, files, setProgress);
     },
     onSuccess: async () => {
       discard();
@@ -123,7 +127,7 @@ function Form({ target, proposal, onClose }: Props & { proposal: EmailDraft }) {
   };
   const submit = () => {
     setSubmitted(true);
-    const complete = email.to.length > 0 && email.subject.trim() && email.html;
+    const complete = email.to.length > 0 && email.subject.trim() && (email.html || forward);
     if (complete && !queryClient.isMutating({ mutationKey })) send.mutate();
   };
   const required = (value: unknown) => (submitted && !value ? i18n.t("This field is required.") : undefined);
@@ -133,6 +137,8 @@ function Form({ target, proposal, onClose }: Props & { proposal: EmailDraft }) {
   };
   const takeFiles = (event: SyntheticEvent, data: DataTransfer) => {
     if (data.files.length === 0 || data.types.includes("text/plain")) return;
+    const inEditor = (event.target as Element).closest("[contenteditable]");
+    if (inEditor && [...data.files].every(canBeInline)) return;
     event.preventDefault();
     event.stopPropagation(); // the record page would attach them to the record
     changeFiles([...files, ...data.files]);
@@ -160,6 +166,8 @@ function Form({ target, proposal, onClose }: Props & { proposal: EmailDraft }) {
         e.stopPropagation();
       }}
       onDropCapture={(e) => takeFiles(e, e.dataTransfer)}
+      onDrop={(e) => e.stopPropagation()}
+      onPaste={(e) => e.stopPropagation()}
       onPasteCapture={(e) => takeFiles(e, e.clipboardData)}
     >
       <div className={css.envelope}>
@@ -178,6 +186,7 @@ function Form({ target, proposal, onClose }: Props & { proposal: EmailDraft }) {
             value={email.to}
             onChange={(to) => change({ to })}
             error={required(email.to.length)}
+            autoFocus={forward}
           />
           {!showCopies && (
             <Button variant="subtle" px="xs" onClick={() => setShowCopies(true)}>
@@ -201,8 +210,8 @@ function Form({ target, proposal, onClose }: Props & { proposal: EmailDraft }) {
         )}
         <TextInput
           label={i18n.t("Subject")}
-          autoFocus={!startsInBody}
-          data-autofocus={!startsInBody || undefined}
+          autoFocus={!startsInBody && !forward}
+          data-autofocus={(!startsInBody && !forward) || undefined}
           value={email.subject}
           onChange={(e) => change({ subject: e.currentTarget.value })}
           error={required(email.subject.trim())}
@@ -218,13 +227,22 @@ function Form({ target, proposal, onClose }: Props & { proposal: EmailDraft }) {
       <RichText
         label={i18n.t("Message")}
         hideLabel
+        images
         autoFocus={startsInBody}
         minHeight={200}
         value={email.html}
         onChange={(html) => change({ html })}
-        error={required(email.html)}
+        error={required(email.html || forward)}
       />
       <Signature html={proposal.signature ?? ""} included={signed} onInclude={(signed) => change({ signed })} />
+      {forward && <Forwarded id={record} omitted={email.omit_files} onOmit={(omit_files) => change({ omit_files })} />}
+      {entity === "activity" && !forward && (
+        <Checkbox
+          label={i18n.t("Include the original message")}
+          checked={email.quote}
+          onChange={(e) => change({ quote: e.currentTarget.checked })}
+        />
+      )}
       {hasPdf(entity) && (
         <Checkbox
           label={i18n.t("Attach PDF")}

@@ -3,6 +3,8 @@ import { TextInput } from "@mantine/core";
 import { useSetState } from "@mantine/hooks";
 import { api } from "../../api/client";
 import { type Email, refreshEmails, useEmail } from "../../api/email";
+import { attachFile } from "../../api/files";
+import { extractImages } from "../../api/inlineImages";
 import { ErrorAlert } from "../../ui/ErrorAlert";
 import { ActionDialog } from "../../ui/form/ActionDialog";
 import { RichText } from "../../ui/RichText";
@@ -24,7 +26,12 @@ function Form({ email, onClose }: { email: Email; onClose: () => void }) {
     subject: email.subject,
     html: email.source_html ?? email.html + (email.quoted_html ?? ""),
   });
-  const save = () => api.put("/emails/{id}", { path: { id: email.id }, body }).then(refreshEmails);
+  const save = async () => {
+    const { html, images } = extractImages(body.html);
+    await api.put("/emails/{id}", { path: { id: email.id }, body: { ...body, html } });
+    for (const image of images) await attachFile("activity", email.id, image, () => {});
+    await refreshEmails();
+  };
   return (
     <ActionDialog title={i18n.t("Edit email")} label={i18n.t("Save")} action={save} onClose={onClose}>
       <div className={css.envelope}>
@@ -49,7 +56,7 @@ function Form({ email, onClose }: { email: Email; onClose: () => void }) {
           onChange={(e) => change({ subject: e.currentTarget.value })}
         />
       </div>
-      <RichText label={i18n.t("Message")} hideLabel value={body.html} onChange={(html) => change({ html })} />
+      <RichText label={i18n.t("Message")} hideLabel images value={body.html} onChange={(html) => change({ html })} />
     </ActionDialog>
   );
 }

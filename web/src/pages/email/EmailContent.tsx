@@ -19,6 +19,7 @@ export function EmailContent({ id }: { id: string }) {
   const [showQuoted, quoted] = useDisclosure();
   const loading = <Skeleton height={40} aria-label={i18n.t("Loading")} />;
   if (!email) return error ? <ErrorAlert error={error} /> : loading;
+  const awaited = email.images?.filter((image) => !image.local) ?? []; // the body loads each again when it arrives
   return (
     <Suspense fallback={loading}>
       <WriterTag actor={email.edited_by} edited />
@@ -27,7 +28,7 @@ export function EmailContent({ id }: { id: string }) {
           <Icon name="shield" size={12} /> {i18n.t("Remote images are blocked, so that the sender cannot track you.")}
         </Text>
       )}
-      <MailBody html={email.html} />
+      <MailBody key={awaited.length} html={email.html} />
       {email.quoted_html && (
         <Button variant="subtle" size="compact-sm" fz="xs" ms={-8} aria-expanded={showQuoted} onClick={quoted.toggle}>
           {showQuoted ? i18n.t("Hide quoted text") : i18n.t("Show quoted text")}
@@ -35,7 +36,7 @@ export function EmailContent({ id }: { id: string }) {
       )}
       {showQuoted && <MailBody html={email.quoted_html ?? ""} />}
       <Group gap={6}>
-        {email.attachments.map((file) => (
+        {[...email.attachments, ...awaited].map((file) => (
           <Button
             key={file.id}
             component="a"

@@ -55,6 +55,7 @@ export function EmailMessage({ item, expanded, date }: Props) {
               {...button}
             />
           )}
+          <ComposeButton target={{ ...target, forward: true }} icon="mail" label={i18n.t("Forward")} {...button} />
         </Group>
       )}
     </article>

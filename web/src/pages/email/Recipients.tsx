@@ -11,6 +11,7 @@ interface Props {
   value: string[];
   onChange: (addresses: string[]) => void;
   error?: string;
+  autoFocus?: boolean;
 }
 
 // Recipients takes email addresses, and suggests those of contacts, leads and colleagues.
@@ -29,6 +30,7 @@ export function Recipients({ onChange, ...props }: Props) {
   return (
     <TagsInput
       {...props}
+      data-autofocus={props.autoFocus || undefined}
       flex={1}
       miw={0}
       inputMode="email"

@@ -28,6 +28,7 @@ const kindLabels = (): Record<string, string> => ({
   workflow_timer: i18n.t("Workflow timer"),
   workflow_scan: i18n.t("Workflow record scan"),
   email: i18n.t("Email"),
+  sent_copy: i18n.t("Copy to Sent folder"),
   import: i18n.t("Import"),
   mass_update: i18n.t("Mass update"),
   report: i18n.t("Scheduled report"),

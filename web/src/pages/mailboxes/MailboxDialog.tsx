@@ -1,21 +1,21 @@
 import { i18n } from "@lingui/core";
 import { Alert, Checkbox, MultiSelect, NativeSelect, SimpleGrid, TextInput } from "@mantine/core";
 import { useSetState } from "@mantine/hooks";
-import { api } from "../../api/client";
+import { api, Problem } from "../../api/client";
 import { currentActor, useHasPrivilege } from "../../api/currentUser";
 import { type Mailbox, mailboxesQuery } from "../../api/email";
 import { queryClient, useItem } from "../../api/hooks";
 import { rolesIn, usePermissions } from "../../api/permissions";
 import type { Api } from "../../api/types";
 import { ActionDialog } from "../../ui/form/ActionDialog";
+import { useIsMaster } from "../../ui/HeadOffice";
 import { InputLink } from "../../ui/InputLink";
 import { InputLookup } from "../../ui/InputLookup";
 import { type Connection, ConnectionFields } from "./ConnectionFields";
 import { kindLabels, toOptions, visibilityLabels } from "./labels";
+import { authorize, inputOf } from "./providers";
 
 type Settings = Omit<Api["MailboxInput"], "connection">;
-
-const settingsOf = ({ can_send, can_manage, status, connection, ...settings }: Mailbox): Settings => settings;
 
 // withoutUnused drops the settings that belong to other kinds of mailbox.
 function withoutUnused({ owner, roles, account, queue, acknowledge, ...common }: Settings): Settings {
@@ -26,23 +26,31 @@ function withoutUnused({ owner, roles, account, queue, acknowledge, ...common }:
 // MailboxDialog connects or edits a mailbox. It keeps no draft, because it holds secrets.
 export function MailboxDialog({ mailbox, onClose }: { mailbox?: Mailbox; onClose: () => void }) {
   const isAdmin = useHasPrivilege("administer");
+  const isMaster = useIsMaster();
   const [settings, change] = useSetState<Settings>(
     mailbox
-      ? settingsOf(mailbox)
+      ? inputOf(mailbox)
       : { address: currentActor(), owner: currentActor(), kind: "personal", visibility: "private" },
   );
   const [connection, changeConnection] = useSetState<Connection>(mailbox?.connection ?? { imap: "" });
   const isPersonal = settings.kind === "personal";
+  const signsIn = connection.provider && connection.provider !== mailbox?.connection?.provider;
   const save = async () => {
     const body = { ...withoutUnused(settings), connection };
-    if (mailbox) await api.put("/mailboxes/{address}", { path: { address: mailbox.address }, body });
-    else await api.post("/mailboxes", { body });
+    if (signsIn) return authorize({ ...body, replace: mailbox !== undefined });
+    try {
+      if (mailbox) await api.put("/mailboxes/{address}", { path: { address: mailbox.address }, body });
+      else await api.post("/mailboxes", { body });
+    } catch (error) {
+      if (error instanceof Problem && error.item === "authorization") return authorize({ ...body, replace: true });
+      throw error;
+    }
     await queryClient.invalidateQueries(mailboxesQuery);
   };
   return (
     <ActionDialog
       title={mailbox?.address ?? i18n.t("Connect mailbox")}
-      label={i18n.t("Save")}
+      label={signsIn ? i18n.t("Connect") : i18n.t("Save")}
       action={save}
       onClose={onClose}
     >
@@ -50,7 +58,7 @@ export function MailboxDialog({ mailbox, onClose }: { mailbox?: Mailbox; onClose
         <TextInput
           label={i18n.t("Email address")}
           type="email"
-          required
+          required={!signsIn}
           data-autofocus
           readOnly={mailbox !== undefined}
           value={settings.address}
@@ -62,7 +70,7 @@ export function MailboxDialog({ mailbox, onClose }: { mailbox?: Mailbox; onClose
           onChange={(e) => change({ name: e.currentTarget.value })}
         />
       </SimpleGrid>
-      {isAdmin && <AdminFields settings={settings} change={change} />}
+      {isAdmin && isMaster && <AdminFields settings={settings} change={change} />}
       <NativeSelect
         label={i18n.t("Visibility")}
         description={i18n.t("The rest stays on the mail server. Sharing less does not remove stored email.")}
@@ -77,7 +85,7 @@ export function MailboxDialog({ mailbox, onClose }: { mailbox?: Mailbox; onClose
           )}
         </Alert>
       )}
-      <ConnectionFields address={settings.address} isNew={!mailbox} connection={connection} change={changeConnection} />
+      <ConnectionFields address={settings.address} needsPassword={!mailbox || mailbox.problem === "credentials"} connection={connection} change={changeConnection} />
       {mailbox && (
         <Checkbox
           label={i18n.t("Pause syncing")}

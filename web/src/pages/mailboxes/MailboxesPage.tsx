@@ -1,13 +1,14 @@
 import { i18n } from "@lingui/core";
 import { Alert, Button, Menu, Stack, Text } from "@mantine/core";
 import { useDisclosure } from "@mantine/hooks";
-import { useQuery } from "@tanstack/react-query";
+import { useMutation, useQuery } from "@tanstack/react-query";
 import { Suspense, useEffect, useState } from "react";
 import { api } from "../../api/client";
-import { useSession } from "../../api/currentUser";
+import { currentActor, useHasPrivilege, useSession } from "../../api/currentUser";
 import { type Mailbox, mailboxesQuery } from "../../api/email";
 import { queryClient, useItem } from "../../api/hooks";
 import { useUserName } from "../../api/records";
+import type { Api } from "../../api/types";
 import { ErrorAlert } from "../../ui/ErrorAlert";
 import { ActionDialog } from "../../ui/form/ActionDialog";
 import { HeadOfficeNotice, useIsMaster } from "../../ui/HeadOffice";
@@ -17,41 +18,62 @@ import { MoreMenu } from "../../ui/MoreMenu";
 import { EmptyState, PageHeader, Panel, RowsSkeleton } from "../../ui/Panel";
 import { Tag } from "../../ui/Tag";
 import { Signature } from "../email/Signature";
-import { kindLabels, visibilityLabels } from "./labels";
-import { forwardAnswer, isRedirect } from "./oauth";
+import { kindLabels, problemTexts, visibilityLabels } from "./labels";
+import { authorize, inputOf, providerLabels, providersQuery, takeGrant } from "./providers";
 
 const MailboxDialog = lazy(() => import("./MailboxDialog").then((m) => ({ default: m.MailboxDialog })));
 
-// MailboxesPage manages the user's signature and the mailboxes. It is also the redirect URL for OAuth.
-export const MailboxesPage = () => (isRedirect() ? <OAuthRedirect /> : <Mailboxes />);
+const ProvidersPanel = lazy(() => import("./ProvidersPanel").then((m) => ({ default: m.ProvidersPanel })));
 
-function OAuthRedirect() {
-  useEffect(forwardAnswer, []);
-  return <Alert>{i18n.t("You can close this window.")}</Alert>;
-}
+const refresh = () => queryClient.invalidateQueries(mailboxesQuery);
 
-function Mailboxes() {
+// MailboxesPage manages the user's signature and the mailboxes. The browser returns to it from a provider's sign-in.
+export function MailboxesPage() {
+  const isAdmin = useHasPrivilege("administer");
   const isMaster = useIsMaster();
   const [connecting, connectDialog] = useDisclosure();
   const { data, error, isPending } = useQuery({ ...mailboxesQuery, refetchInterval: 3_000 });
   const mailboxes = data?.filter((m) => m.can_send || m.can_manage);
   const user = useItem("user", useSession().data?.user?.id ?? "").data;
+  const providers = useQuery(providersQuery);
+  const address = currentActor().toLowerCase();
+  const offered = (!data?.some((m) => m.address === address) && providers.data) || [];
+  const start = useMutation({
+    mutationFn: (provider: string) => authorize({ address, connection: { imap: "", provider } }),
+  });
+  const finish = useMutation({
+    mutationFn: (body: Api["MailboxGrant"]) => api.post("/mailboxes/connect", { body }).then(refresh),
+  });
+  useEffect(() => {
+    const grant = takeGrant();
+    if (grant) finish.mutate(grant);
+  }, [finish.mutate]);
+  const disabled = providers.isError || start.isPending || finish.isPending;
   return (
     <Stack maw={960}>
       <PageHeader
         title={i18n.t("Mailboxes")}
         actions={
-          isMaster && (
-            <Button leftSection={<Icon name="plus" />} onClick={connectDialog.open}>
+          <>
+            {offered.map(({ name }) => (
+              <Button key={name} disabled={disabled} onClick={() => start.mutate(name)}>
+                {i18n.t("Connect with {provider}", { provider: providerLabels[name] })}
+              </Button>
+            ))}
+            <Button
+              variant={offered.length > 0 ? "default" : undefined}
+              leftSection={<Icon name="plus" />}
+              disabled={disabled}
+              onClick={connectDialog.open}
+            >
               {i18n.t("Connect mailbox")}
             </Button>
-          )
+          </>
         }
       />
-      <HeadOfficeNotice
-        reason={i18n.t("Email is sent and received there, and mailbox passwords never reach a branch.")}
-      />
-      <ErrorAlert error={error} />
+      {isAdmin && <HeadOfficeNotice reason={i18n.t("At a branch, you can manage only your own mailbox.")} />}
+      <ErrorAlert error={error ?? start.error ?? finish.error ?? providers.error} />
+      {finish.isPending && <Alert role="status">{i18n.t("Connecting the mailbox…")}</Alert>}
       {isPending && <RowsSkeleton />}
       {mailboxes?.length === 0 && (
         <EmptyState
@@ -63,6 +85,7 @@ function Mailboxes() {
       {mailboxes?.map((mailbox) => (
         <MailboxPanel key={mailbox.address} mailbox={mailbox} />
       ))}
+      <Suspense>{isAdmin && isMaster && providers.data && <ProvidersPanel providers={providers.data} />}</Suspense>
       {user && (
         <Panel title={i18n.t("Your signature")}>
           <Signature html={String(user.signature ?? "")} />
@@ -74,27 +97,36 @@ function Mailboxes() {
 }
 
 function MailboxPanel({ mailbox }: { mailbox: Mailbox }) {
-  const { address, status, kind = "personal", visibility = "full" } = mailbox;
-  const [dialog, setDialog] = useState<"edit" | "resync" | "remove">();
+  const { address, status, problem, kind = "personal", visibility = "full" } = mailbox;
+  const [dialog, setDialog] = useState<"resync" | "remove">();
   const close = () => setDialog(undefined);
-  const refresh = () => queryClient.invalidateQueries(mailboxesQuery);
+  // The list at a branch lacks the connection.
+  const edit = useMutation({
+    mutationFn: async (reconnect: boolean) => {
+      const current = await api.get("/mailboxes/{address}", { path: { address } });
+      if (!reconnect || !current.connection?.provider) return current;
+      await authorize({ ...inputOf(current), replace: true });
+      return null;
+    },
+  });
   const userName = useUserName();
   const states: Record<string, [string, string]> = {
     syncing: [i18n.t("Syncing"), "blue"],
     synced: [i18n.t("Up to date"), "green"],
+    connected: [i18n.t("Connected"), "green"],
     paused: [i18n.t("Paused"), "gray"],
     failed: [i18n.t("Failed"), "red"],
   };
-  const [state, color] = states[status?.state ?? ""] ?? [];
+  const [state, color] = states[problem ? "failed" : (status?.state ?? (mailbox.paused ? "paused" : "connected"))] ?? [];
   return (
     <Panel
       title={address}
       note={state && <Tag color={color}>{state}</Tag>}
       actions={
-        mailbox.connection && (
+        mailbox.can_manage && (
           <MoreMenu name={address}>
-            <Menu.Item onClick={() => setDialog("edit")}>{i18n.t("Edit")}</Menu.Item>
-            <Menu.Item onClick={() => setDialog("resync")}>{i18n.t("Sync again")}</Menu.Item>
+            <Menu.Item onClick={() => edit.mutate(false)}>{i18n.t("Edit")}</Menu.Item>
+            {status && <Menu.Item onClick={() => setDialog("resync")}>{i18n.t("Sync again")}</Menu.Item>}
             <Menu.Item onClick={() => setDialog("remove")}>{i18n.t("Remove")}</Menu.Item>
           </MoreMenu>
         )
@@ -114,9 +146,15 @@ function MailboxPanel({ mailbox }: { mailbox: Mailbox }) {
             {i18n.t("Before the start date: {earlier}. To store this email, edit the date.", status)}
           </Text>
         )}
-        <ErrorAlert error={status?.error} />
+        {problem && <Alert color="orange">{problemTexts()[problem]}</Alert>}
+        <ErrorAlert error={edit.error ?? status?.error} />
+        {problem && problem !== "registration" && mailbox.can_manage && (
+          <Button me="auto" loading={edit.isPending} onClick={() => edit.mutate(true)}>
+            {i18n.t("Reconnect")}
+          </Button>
+        )}
       </Stack>
-      <Suspense>{dialog === "edit" && <MailboxDialog mailbox={mailbox} onClose={close} />}</Suspense>
+      <Suspense>{edit.data && <MailboxDialog mailbox={edit.data} onClose={edit.reset} />}</Suspense>
       {dialog === "resync" && (
         <ActionDialog
           title={address}

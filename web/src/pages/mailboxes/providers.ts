@@ -1,29 +1,33 @@
-// A Provider holds the published server settings of an email service.
-export interface Provider {
-  name: string;
-  imap: string;
-  smtp: string;
-  authorizeUrl: string;
-  tokenUrl: string;
-  scopes: string;
+import { queryOptions } from "@tanstack/react-query";
+import { api } from "../../api/client";
+import type { Api } from "../../api/types";
+
+export const providerLabels: Record<string, string> = { google: "Google", microsoft: "Microsoft" };
+
+// A branch asks head office, so this query fails while the branch is offline.
+export const providersQuery = queryOptions({
+  queryKey: ["mail-providers"],
+  queryFn: async ({ signal }) => (await api.get("/mail-providers", { signal })).items,
+  retry: false,
+  staleTime: 0,
+  refetchInterval: (query) => query.state.status === "error" && 5_000,
+});
+
+// authorize leaves for the provider's page, from which the browser returns to the Mailboxes page.
+export async function authorize(body: Api["MailboxAuthorization"]) {
+  location.assign((await api.post("/mailboxes/authorize", { body })).url);
 }
 
-export const providers: Provider[] = [
-  {
-    name: "Google",
-    imap: "imap.gmail.com:993",
-    smtp: "smtp.gmail.com:587",
-    // Without these parameters, Google issues no refresh token.
-    authorizeUrl: "https://accounts.google.com/o/oauth2/v2/auth?access_type=offline&prompt=consent",
-    tokenUrl: "https://oauth2.googleapis.com/token",
-    scopes: "https://mail.google.com/",
-  },
-  {
-    name: "Microsoft 365",
-    imap: "outlook.office365.com:993",
-    smtp: "smtp.office365.com:587",
-    authorizeUrl: "https://login.microsoftonline.com/organizations/oauth2/v2.0/authorize",
-    tokenUrl: "https://login.microsoftonline.com/organizations/oauth2/v2.0/token",
-    scopes: "https://outlook.office.com/IMAP.AccessAsUser.All https://outlook.office.com/SMTP.Send offline_access",
-  },
-];
+// takeGrant returns the provider's answer, if any, and removes it from the address bar.
+export function takeGrant(): Api["MailboxGrant"] | undefined {
+  const { state, code = "" } = Object.fromEntries(new URLSearchParams(location.hash.slice(1)));
+  if (!state) return undefined;
+  history.replaceState(history.state, "", location.pathname);
+  return { state, code };
+}
+
+// inputOf returns the current settings of a mailbox, for a request that replaces them.
+export const inputOf = ({ can_send, can_manage, problem, status, connection, ...settings }: Api["Mailbox"]) => ({
+  ...settings,
+  connection: connection ?? { imap: "" },
+});
