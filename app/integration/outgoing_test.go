@@ -200,3 +200,28 @@ func TestOutgoing_PortalInvitationAtAnOfflineBranch(t *testing.T) {
 		}))
 	})
 }
+
+func TestOutgoing_PostponedEmailsSpareTheServer(t *testing.T) {
+	w := servertest.NewStandalone(t)
+	w.Mail.Limit(0, 550, dailyQuotaReply)
+	const emails = 16
+	account := w.Create(t, "account", api.Fields{"name": "Borealis"})
+	for i := range emails {
+		to := []string{fmt.Sprintf("n%d@example.com", i)}
+		_, err := w.Client.Emails().Create(t.Context(), api.NewEmail{Entity: "account", Record: account, To: to, Subject: "Hi"})
+		must(t, err)
+	}
+	for i := range emails {
+		awaitOutgoing(t, w.Node, fmt.Sprintf(`recipients == "n%d@example.com"`, i), "queued", dailyQuotaReply)
+	}
+	w.Mail.RemoveLimit()
+	w.Advance(t, 10*time.Second)
+	awaitOutgoing(t, w.Node, fmt.Sprintf("delivery_note == %q", mail.RateLimitNote), "queued", "")
+	servertest.Eventually(t, func() error {
+		if w.Advance(t, time.Minute); w.Mail.UnreadCount() < emails {
+			return errors.New("some emails are still postponed")
+		}
+		return nil
+	})
+	w.Mail.NextByRecipient(t, emails)
+}

@@ -234,6 +234,9 @@ func (d *delivery) transmit(ctx context.Context) error {
 	if d.sender.Ready() != nil {
 		return ErrNoServer
 	}
+	if err := d.sender.recentRefusal(d.Call.App); err != nil && d.ErrorsInRow() > 0 && !isRetriedByUser(d.Job) {
+		return err
+	}
 	files, err := loadFiles(ctx, d.Call, d.files)
 	if err != nil {
 		return err

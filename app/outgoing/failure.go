@@ -44,6 +44,24 @@ func (s Sender) postpone(a *app.App, n int) time.Duration {
 	return RetryDelay(n)
 }
 
+// Thousands of postponed emails must not each sign in to a server that keeps refusing them.
+const (
+	minOutageAttempts = 16
+	probeInterval     = time.Minute
+)
+
+// recentRefusal returns the error of a long outage if an attempt has just confirmed it, and it postpones email.
+func (s Sender) recentRefusal(a *app.App) error {
+	switch o := a.Env().Mail.Monitor.Outage(s.account()); {
+	case o.Attempts < minOutageAttempts || a.Now().Sub(o.Last).Abs() >= probeInterval:
+	case mail.IsRateLimit(o.Err):
+		return &crm.Error{Code: mail.CodeUnavailable, Message: mail.RateLimitNote, Err: o.Err} // its text is about another email
+	case s.signsInAs() != nil && mail.IsLoginRefused(o.Err):
+		return mailboxError{o.Err}
+	}
+	return nil
+}
+
 // ReservedUntil returns the time until which a campaign must leave the server to postponed emails.
 func (s Sender) ReservedUntil(a *app.App) time.Time {
 	return a.Env().Mail.Monitor.ReservedUntil(s.account())

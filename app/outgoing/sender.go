@@ -121,7 +121,7 @@ func (s Sender) Ready() error {
 
 // account identifies the login to which a provider applies its limits. It is "" for the company's server.
 func (s Sender) account() string {
-	if s.hasOwnServer() && !strings.EqualFold(s.box.Address, s.settings.From().Address) {
+	if server, user := s.settings.Account(); s.hasOwnServer() && (s.box.Connection().SMTP != server || s.box.Connection().User != user) {
 		return s.box.Address
 	}
 	return ""

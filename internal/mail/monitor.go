@@ -20,6 +20,7 @@ type account struct {
 // An Outage is a series of attempts in which a server accepted no email.
 type Outage struct {
 	Since, Last time.Time
+	Attempts    int
 	Err         error // of the last attempt; nil: there is no outage
 }
 
@@ -40,7 +41,7 @@ func (m *Monitor) Observe(name string, now time.Time, err error) {
 	m.with(name, func(a *account) {
 		switch OutcomeOf(err) {
 		case NotSent, RateLimited:
-			a.Outage = Outage{cmp.Or(a.Since, now), now, err}
+			a.Outage = Outage{cmp.Or(a.Since, now), now, a.Attempts + 1, err}
 		default:
 			a.Outage = Outage{}
 		}
