@@ -310,7 +310,7 @@ func (d *delivery) end(ctx context.Context, state string, cause error) error {
 		if state == catalog.DeliverySent {
 			return d.queueCopy(rd, req)
 		}
-		if d.sender.hasOwnServer() && d.sender.box.User != nil { // any user can run such a server
+		if d.sender.hasUsersServer() {
 			return nil
 		}
 		return SuppressRefused(rd, req, d.Call.App, d.recipients(), cause)

@@ -32,7 +32,7 @@ func (s Sender) JobResult(a *queue.Attempt, err error) queue.Result {
 		r.RetryAfter, r.Postponed = s.postpone(a.Call.App, a.ErrorsInRow()), true
 	case awaitsMailbox(err):
 		r.RetryAfter, r.Postponed = RetryDelay(a.ErrorsInRow()), true
-	case !mail.MayBeDelivered(err):
+	case !mail.MayBeDelivered(err) && !errors.Is(err, errAnswerLost):
 		r.RetryAfter = a.Backoff(err)
 	}
 	return r

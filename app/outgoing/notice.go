@@ -85,9 +85,14 @@ func (s Sender) SendOnce(ctx context.Context, job *queue.Attempt, messages []mai
 	setDone := func(n int) error {
 		return job.Checkpoint(ctx, queue.Result{Payload: payload, Progress: &api.QueuedJobProgress{Done: n, Total: len(messages)}})
 	}
+	if done() > 0 && done() == len(messages) { // an earlier attempt stopped before it saved its result
+		return errAnswerLost
+	}
 	for i := done(); i < len(messages); i++ {
 		switch err := s.sendUnrecorded(ctx, job.Call.App, messages[i], func() error { return setDone(i + 1) }); {
-		case err == nil || mail.MayBeDelivered(err):
+		case err == nil:
+		case mail.MayBeDelivered(err):
+			return errAnswerLost
 		case done() > i:
 			return cmp.Or(setDone(i), err)
 		default:

@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"strings"
+	"time"
 
 	"golang.org/x/text/unicode/norm"
 
@@ -18,8 +19,11 @@ import (
 )
 
 // An Original is what the recipient of an email gets, if its activity leaves out values that its readers may not see. Only
-// the masters store it, and only while the activity is queued and unchanged, so it does not outlast an erasure.
+// the masters store it, and only while the activity is unsent and unchanged, so it does not outlast an erasure.
 type Original struct{ To, Subject, Text, HTML string }
+
+// originalLifetime is how long an Original is kept for an email that a user could send again.
+const originalLifetime = 14 * 24 * time.Hour
 
 func originalID(activity crm.RecordID) crm.RecordID { return activity.Derive("original") }
 
@@ -54,7 +58,7 @@ func originalOf(rd *store.Reader, activity *crm.Record) (o *Original, err error)
 }
 
 // removeUnusedOriginals adds ops to req that remove a batch of the originals that can no longer be sent.
-func removeUnusedOriginals(rd *store.Reader, req *crm.Request) error {
+func removeUnusedOriginals(rd *store.Reader, req *crm.Request, now time.Time) error {
 	if n, err := rd.Count(crm.EntityEmailOriginal); n == 0 {
 		return err
 	}
@@ -67,8 +71,14 @@ func removeUnusedOriginals(rd *store.Reader, req *crm.Request) error {
 		if err != nil {
 			return err
 		}
-		queued := rd.Row(activity).Text(field.Delivery) == catalog.DeliveryQueued && !activity.Deleted
-		if !queued || !r.Value(crm.OriginalDigest).Equal(digestOf(rd, activity)) {
+		needed := false
+		switch rd.Row(activity).Text(field.Delivery) {
+		case catalog.DeliveryQueued:
+			needed = true
+		case catalog.DeliveryDraft, catalog.DeliveryFailed, catalog.DeliveryUnknown:
+			needed = now.Sub(r.Stamp.HLC.Time()) < originalLifetime
+		}
+		if !needed || activity.Deleted || !r.Value(crm.OriginalDigest).Equal(digestOf(rd, activity)) {
 			empty := queue.Values{crm.OriginalDigest: {}, crm.OriginalContent: {}}.Op(crm.OpPatch, r.Entity, r.ID)
 			empty.BaseVersion = rd.Version(r)
 			req.Ops = append(req.Ops, empty) // a deleted record keeps its values

@@ -37,6 +37,9 @@ func (d *delivery) addSecrets(rd *store.Reader, req *crm.Request) (mail.Message,
 		if !strings.Contains(m.Text+m.HTML, Placeholder(name)) {
 			continue
 		}
+		if d.sender.hasUsersServer() {
+			return m, app.Invalid("from", "a link for the customer alone cannot go through a personal mailbox; choose another sender")
+		}
 		path, err := link(a, rd, req, d.activity, d.recipients())
 		if err != nil {
 			return m, err

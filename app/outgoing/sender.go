@@ -111,6 +111,9 @@ func SharedSender(rd *store.Reader, env app.Env, author access.Author, address s
 
 func (s Sender) hasOwnServer() bool { return s.box != nil && s.box.Connection().SMTP != "" }
 
+// hasUsersServer reports whether a user chose the server, and so may read what it gets and decide what it answers.
+func (s Sender) hasUsersServer() bool { return s.hasOwnServer() && s.box.User != nil }
+
 // Ready returns an error with mail.CodeUnavailable if there is no server for the sender.
 func (s Sender) Ready() error {
 	if s.hasOwnServer() {

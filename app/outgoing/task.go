@@ -79,7 +79,7 @@ func findQueued(ctx context.Context, c *app.Call) (queued []queue.Work, err erro
 				SetDelivery(rd, &ended, r, state, channel.Values{field.DeliveryNote: crm.TextValue(note)})
 			}
 		}
-		return removeUnusedOriginals(rd, &ended)
+		return removeUnusedOriginals(rd, &ended, c.App.Now())
 	})
 	if ended.Intent = "email.deliver"; err == nil && len(ended.Ops) > 0 {
 		_, _ = mailboxes.SystemCall(c.App).Commit(ctx, ended) // the next scan tries again, and other messages must not wait
