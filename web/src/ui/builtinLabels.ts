@@ -12,6 +12,7 @@ export function builtinLabels() {
   i18n.t({ id: "choice/Arrived late", message: "Arrived late" });
   i18n.t({ id: "choice/Assigned", message: "Assigned" });
   i18n.t({ id: "choice/August", message: "August" });
+  i18n.t({ id: "choice/Automatic", message: "Automatic" });
   i18n.t({ id: "choice/Automatic reply", message: "Automatic reply" });
   i18n.t({ id: "choice/Bar chart", message: "Bar chart" });
   i18n.t({ id: "choice/Best case", message: "Best case" });
@@ -34,6 +35,7 @@ export function builtinLabels() {
   i18n.t({ id: "choice/Closed Won", message: "Closed Won" });
   i18n.t({ id: "choice/Cold", message: "Cold" });
   i18n.t({ id: "choice/Company", message: "Company" });
+  i18n.t({ id: "choice/Complained", message: "Complained" });
   i18n.t({ id: "choice/Complete", message: "Complete" });
   i18n.t({ id: "choice/Completed", message: "Completed" });
   i18n.t({ id: "choice/Confirmed", message: "Confirmed" });
@@ -49,15 +51,18 @@ export function builtinLabels() {
   i18n.t({ id: "choice/December", message: "December" });
   i18n.t({ id: "choice/Decision maker", message: "Decision maker" });
   i18n.t({ id: "choice/Delete", message: "Delete" });
+  i18n.t({ id: "choice/Deleted", message: "Deleted" });
   i18n.t({ id: "choice/Delivered", message: "Delivered" });
   i18n.t({ id: "choice/Detractor", message: "Detractor" });
   i18n.t({ id: "choice/Direct debit", message: "Direct debit" });
+  i18n.t({ id: "choice/Dismissed", message: "Dismissed" });
   i18n.t({ id: "choice/Dissatisfied", message: "Dissatisfied" });
   i18n.t({ id: "choice/Done", message: "Done" });
   i18n.t({ id: "choice/Draft", message: "Draft" });
   i18n.t({ id: "choice/Draining", message: "Draining" });
   i18n.t({ id: "choice/Due on receipt", message: "Due on receipt" });
   i18n.t({ id: "choice/Duplicate", message: "Duplicate" });
+  i18n.t({ id: "choice/Echo", message: "Echo" });
   i18n.t({ id: "choice/Economic buyer", message: "Economic buyer" });
   i18n.t({ id: "choice/Email", message: "Email" });
   i18n.t({ id: "choice/Evaluator", message: "Evaluator" });
@@ -70,19 +75,23 @@ export function builtinLabels() {
   i18n.t({ id: "choice/Follow up later", message: "Follow up later" });
   i18n.t({ id: "choice/Forecast", message: "Forecast" });
   i18n.t({ id: "choice/Funnel", message: "Funnel" });
+  i18n.t({ id: "choice/Generated", message: "Generated" });
   i18n.t({ id: "choice/Good", message: "Good" });
+  i18n.t({ id: "choice/Held", message: "Held" });
   i18n.t({ id: "choice/Held for review", message: "Held for review" });
   i18n.t({ id: "choice/High", message: "High" });
   i18n.t({ id: "choice/Hot", message: "Hot" });
   i18n.t({ id: "choice/In process", message: "In process" });
   i18n.t({ id: "choice/In transit", message: "In transit" });
   i18n.t({ id: "choice/Inbound", message: "Inbound" });
+  i18n.t({ id: "choice/Incomplete", message: "Incomplete" });
   i18n.t({ id: "choice/Influencer", message: "Influencer" });
   i18n.t({ id: "choice/Invoiced", message: "Invoiced" });
   i18n.t({ id: "choice/Issued", message: "Issued" });
   i18n.t({ id: "choice/January", message: "January" });
   i18n.t({ id: "choice/July", message: "July" });
   i18n.t({ id: "choice/June", message: "June" });
+  i18n.t({ id: "choice/Junk", message: "Junk" });
   i18n.t({ id: "choice/Keep", message: "Keep" });
   i18n.t({ id: "choice/Lead", message: "Lead" });
   i18n.t({ id: "choice/Left message", message: "Left message" });
@@ -122,6 +131,7 @@ export function builtinLabels() {
   i18n.t({ id: "choice/Opted out", message: "Opted out" });
   i18n.t({ id: "choice/Other", message: "Other" });
   i18n.t({ id: "choice/Outbound", message: "Outbound" });
+  i18n.t({ id: "choice/Own address", message: "Own address" });
   i18n.t({ id: "choice/PDF", message: "PDF" });
   i18n.t({ id: "choice/Paid", message: "Paid" });
   i18n.t({ id: "choice/Partial", message: "Partial" });
@@ -145,6 +155,7 @@ export function builtinLabels() {
   i18n.t({ id: "choice/Ready", message: "Ready" });
   i18n.t({ id: "choice/Received", message: "Received" });
   i18n.t({ id: "choice/Rejected", message: "Rejected" });
+  i18n.t({ id: "choice/Reminders", message: "Reminders" });
   i18n.t({ id: "choice/Requested", message: "Requested" });
   i18n.t({ id: "choice/Review", message: "Review" });
   i18n.t({ id: "choice/Running", message: "Running" });
@@ -152,12 +163,15 @@ export function builtinLabels() {
   i18n.t({ id: "choice/Sales", message: "Sales" });
   i18n.t({ id: "choice/Satisfied", message: "Satisfied" });
   i18n.t({ id: "choice/Scheduled", message: "Scheduled" });
+  i18n.t({ id: "choice/Sender limit", message: "Sender limit" });
   i18n.t({ id: "choice/Sending", message: "Sending" });
   i18n.t({ id: "choice/Sent", message: "Sent" });
   i18n.t({ id: "choice/September", message: "September" });
   i18n.t({ id: "choice/Shipped", message: "Shipped" });
   i18n.t({ id: "choice/Skipped", message: "Skipped" });
+  i18n.t({ id: "choice/Stored", message: "Stored" });
   i18n.t({ id: "choice/Suppressed", message: "Suppressed" });
+  i18n.t({ id: "choice/System email", message: "System email" });
   i18n.t({ id: "choice/Table", message: "Table" });
   i18n.t({ id: "choice/Task", message: "Task" });
   i18n.t({ id: "choice/Transfer", message: "Transfer" });
@@ -166,7 +180,7 @@ export function builtinLabels() {
   i18n.t({ id: "choice/Undone", message: "Undone" });
   i18n.t({ id: "choice/Unknown", message: "Unknown" });
   i18n.t({ id: "choice/Unqualified", message: "Unqualified" });
-  i18n.t({ id: "choice/Unsubscribed", message: "Unsubscribed" });
+  i18n.t({ id: "choice/Unreadable", message: "Unreadable" });
   i18n.t({ id: "choice/Urgent", message: "Urgent" });
   i18n.t({ id: "choice/User", message: "User" });
   i18n.t({ id: "choice/Vital interest", message: "Vital interest" });
@@ -259,6 +273,7 @@ export function builtinLabels() {
   i18n.t({ id: "label/Break-glass grants", message: "Break-glass grants" });
   i18n.t({ id: "label/Business hours", message: "Business hours" });
   i18n.t({ id: "label/Calendar", message: "Calendar" });
+  i18n.t({ id: "label/Calendar link", message: "Calendar link" });
   i18n.t({ id: "label/Calendars", message: "Calendars" });
   i18n.t({ id: "label/Call status", message: "Call status" });
   i18n.t({ id: "label/Campaign", message: "Campaign" });
@@ -356,6 +371,7 @@ export function builtinLabels() {
   i18n.t({ id: "label/Earlier rollouts", message: "Earlier rollouts" });
   i18n.t({ id: "label/Edit", message: "Edit" });
   i18n.t({ id: "label/Email", message: "Email" });
+  i18n.t({ id: "label/Email notifications", message: "Email notifications" });
   i18n.t({ id: "label/Email opt-out", message: "Email opt-out" });
   i18n.t({ id: "label/Email signature", message: "Email signature" });
   i18n.t({ id: "label/Emails per hour", message: "Emails per hour" });
@@ -414,6 +430,8 @@ export function builtinLabels() {
   i18n.t({ id: "label/HTML body", message: "HTML body" });
   i18n.t({ id: "label/HTTP address", message: "HTTP address" });
   i18n.t({ id: "label/Hash", message: "Hash" });
+  i18n.t({ id: "label/Held email", message: "Held email" });
+  i18n.t({ id: "label/Held emails", message: "Held emails" });
   i18n.t({ id: "label/Hidden fields", message: "Hidden fields" });
   i18n.t({ id: "label/Holidays", message: "Holidays" });
   i18n.t({ id: "label/Home phone", message: "Home phone" });
@@ -423,6 +441,7 @@ export function builtinLabels() {
   i18n.t({ id: "label/Imported total", message: "Imported total" });
   i18n.t({ id: "label/In stock", message: "In stock" });
   i18n.t({ id: "label/Inactivity limit (days)", message: "Inactivity limit (days)" });
+  i18n.t({ id: "label/Included files", message: "Included files" });
   i18n.t({ id: "label/Industry", message: "Industry" });
   i18n.t({ id: "label/Internal key", message: "Internal key" });
   i18n.t({ id: "label/Invariant", message: "Invariant" });
@@ -440,6 +459,7 @@ export function builtinLabels() {
   i18n.t({ id: "label/Last 4 digits", message: "Last 4 digits" });
   i18n.t({ id: "label/Last acknowledged restart request", message: "Last acknowledged restart request" });
   i18n.t({ id: "label/Last applied drain request", message: "Last applied drain request" });
+  i18n.t({ id: "label/Last customer message", message: "Last customer message" });
   i18n.t({ id: "label/Last error", message: "Last error" });
   i18n.t({ id: "label/Last modified", message: "Last modified" });
   i18n.t({ id: "label/Last name", message: "Last name" });
@@ -459,8 +479,10 @@ export function builtinLabels() {
   i18n.t({ id: "label/Logo", message: "Logo" });
   i18n.t({ id: "label/Loss reason", message: "Loss reason" });
   i18n.t({ id: "label/Lost to this competitor", message: "Lost to this competitor" });
+  i18n.t({ id: "label/Mail loop key", message: "Mail loop key" });
   i18n.t({ id: "label/Mailbox", message: "Mailbox" });
   i18n.t({ id: "label/Mailing address", message: "Mailing address" });
+  i18n.t({ id: "label/Marketing email", message: "Marketing email" });
   i18n.t({ id: "label/Mass update", message: "Mass update" });
   i18n.t({ id: "label/Mass update batch", message: "Mass update batch" });
   i18n.t({ id: "label/Mass update batches", message: "Mass update batches" });
@@ -479,6 +501,7 @@ export function builtinLabels() {
   i18n.t({ id: "label/Minimum quantity", message: "Minimum quantity" });
   i18n.t({ id: "label/Mobile", message: "Mobile" });
   i18n.t({ id: "label/Mobile phone", message: "Mobile phone" });
+  i18n.t({ id: "label/Month", message: "Month" });
   i18n.t({ id: "label/Months", message: "Months" });
   i18n.t({ id: "label/More", message: "More" });
   i18n.t({ id: "label/Name", message: "Name" });
@@ -492,6 +515,7 @@ export function builtinLabels() {
   i18n.t({ id: "label/Number", message: "Number" });
   i18n.t({ id: "label/Object", message: "Object" });
   i18n.t({ id: "label/Objects", message: "Objects" });
+  i18n.t({ id: "label/Offer in the customer portal", message: "Offer in the customer portal" });
   i18n.t({ id: "label/Offline time limit (hours)", message: "Offline time limit (hours)" });
   i18n.t({ id: "label/Operation", message: "Operation" });
   i18n.t({ id: "label/Opportunities", message: "Opportunities" });
@@ -506,6 +530,8 @@ export function builtinLabels() {
   i18n.t({ id: "label/Origin", message: "Origin" });
   i18n.t({ id: "label/Original due date", message: "Original due date" });
   i18n.t({ id: "label/Original value", message: "Original value" });
+  i18n.t({ id: "label/Other emails", message: "Other emails" });
+  i18n.t({ id: "label/Other phones", message: "Other phones" });
   i18n.t({ id: "label/Other record", message: "Other record" });
   i18n.t({ id: "label/Other sign-in sites", message: "Other sign-in sites" });
   i18n.t({ id: "label/Outcome", message: "Outcome" });
@@ -535,6 +561,7 @@ export function builtinLabels() {
   i18n.t({ id: "label/Points", message: "Points" });
   i18n.t({ id: "label/Portal access", message: "Portal access" });
   i18n.t({ id: "label/Position", message: "Position" });
+  i18n.t({ id: "label/Postponed recipients", message: "Postponed recipients" });
   i18n.t({ id: "label/Preferences", message: "Preferences" });
   i18n.t({ id: "label/Previous API key expires", message: "Previous API key expires" });
   i18n.t({ id: "label/Previous API key hash", message: "Previous API key hash" });
@@ -586,6 +613,7 @@ export function builtinLabels() {
   i18n.t({ id: "label/References", message: "References" });
   i18n.t({ id: "label/Related records", message: "Related records" });
   i18n.t({ id: "label/Related to", message: "Related to" });
+  i18n.t({ id: "label/Relayed by", message: "Relayed by" });
   i18n.t({ id: "label/Remaining data", message: "Remaining data" });
   i18n.t({ id: "label/Remedies", message: "Remedies" });
   i18n.t({ id: "label/Reminder", message: "Reminder" });
@@ -637,6 +665,9 @@ export function builtinLabels() {
   i18n.t({ id: "label/Rules", message: "Rules" });
   i18n.t({ id: "label/SHA-256", message: "SHA-256" });
   i18n.t({ id: "label/Sales region", message: "Sales region" });
+  i18n.t({ id: "label/Sales target", message: "Sales target" });
+  i18n.t({ id: "label/Sales targets", message: "Sales targets" });
+  i18n.t({ id: "label/Salesperson", message: "Salesperson" });
   i18n.t({ id: "label/Salutation", message: "Salutation" });
   i18n.t({ id: "label/Saved replies", message: "Saved replies" });
   i18n.t({ id: "label/Saved reply", message: "Saved reply" });
@@ -647,7 +678,9 @@ export function builtinLabels() {
   i18n.t({ id: "label/Score", message: "Score" });
   i18n.t({ id: "label/Security measures", message: "Security measures" });
   i18n.t({ id: "label/Send date", message: "Send date" });
+  i18n.t({ id: "label/Sender", message: "Sender" });
   i18n.t({ id: "label/Sender authentication failed", message: "Sender authentication failed" });
+  i18n.t({ id: "label/Sender name", message: "Sender name" });
   i18n.t({ id: "label/Sending node", message: "Sending node" });
   i18n.t({ id: "label/Sent date", message: "Sent date" });
   i18n.t({ id: "label/Sentiment", message: "Sentiment" });
@@ -679,6 +712,7 @@ export function builtinLabels() {
   i18n.t({ id: "label/Skip reason", message: "Skip reason" });
   i18n.t({ id: "label/Sort by", message: "Sort by" });
   i18n.t({ id: "label/Source", message: "Source" });
+  i18n.t({ id: "label/Spam complaint date", message: "Spam complaint date" });
   i18n.t({ id: "label/Stage", message: "Stage" });
   i18n.t({ id: "label/Stage change", message: "Stage change" });
   i18n.t({ id: "label/Stage changes", message: "Stage changes" });
@@ -690,6 +724,7 @@ export function builtinLabels() {
   i18n.t({ id: "label/Subject", message: "Subject" });
   i18n.t({ id: "label/Submissions per hour", message: "Submissions per hour" });
   i18n.t({ id: "label/Subtotal", message: "Subtotal" });
+  i18n.t({ id: "label/Successor", message: "Successor" });
   i18n.t({ id: "label/Suffix", message: "Suffix" });
   i18n.t({ id: "label/Suppressed address", message: "Suppressed address" });
   i18n.t({ id: "label/Suppressed addresses", message: "Suppressed addresses" });
@@ -752,6 +787,7 @@ export function builtinLabels() {
   i18n.t({ id: "label/Website", message: "Website" });
   i18n.t({ id: "label/Weight (kg)", message: "Weight (kg)" });
   i18n.t({ id: "label/Width (columns)", message: "Width (columns)" });
+  i18n.t({ id: "label/With a third party", message: "With a third party" });
   i18n.t({ id: "label/Withdrawn", message: "Withdrawn" });
   i18n.t({ id: "label/Work", message: "Work" });
   i18n.t({ id: "label/activity/Delivery", message: "Delivery" });

@@ -33,7 +33,6 @@ const kindLabels = (): Record<string, string> => ({
   mass_update: i18n.t("Mass update"),
   report: i18n.t("Scheduled report"),
   retention: i18n.t("Data retention"),
-  email: i18n.t("Email"),
   campaign: i18n.t("Campaign"),
   deadlines: i18n.t("SLA deadline update"),
   notification: i18n.t("Notification email"),
