@@ -110,6 +110,10 @@ func TestCalendarLink_ShowsOwnEventsUntilRevoked(t *testing.T) {
 	wantRefused("after it was revoked", second)
 
 	third := newLink(atMaster)
+	hq.Patch(t, "user", user, api.Fields{"email": "new.name@example.com"})
+	if !strings.Contains(fetchCalendar(t, hq, third), "Samples") {
+		t.Error("the link did not survive a change of the user's address")
+	}
 	hq.Patch(t, "user", user, api.Fields{"active": false})
 	wantRefused("for a deactivated user", third)
 	hq.Patch(t, "user", user, api.Fields{"active": true})

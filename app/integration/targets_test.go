@@ -30,7 +30,7 @@ func wantTargets(t *testing.T, cl *client.Client, months int, want ...string) ap
 func TestTargets_CompareDealsWithTargets(t *testing.T) {
 	t.Parallel()
 	hq, branch := servertest.NewPair(t)
-	_, err := hq.Client.Company().Change(t.Context(), api.CompanyChange{Currency: "EUR"})
+	_, err := hq.Client.Company().Change(t.Context(), api.CompanyChange{Currency: "EUR", Letterhead: api.Fields{"name": "Acme"}})
 	servertest.Must(t, err)
 	hq.Create(t, "exchange_rate", api.Fields{"currency": "USD", "valid_from": "2020-01-01", "rate": "2"})
 	addUser := func(name, role, site string) string {

@@ -88,10 +88,10 @@ func readCalendarLink(ctx context.Context, a *app.App, userID crm.RecordID) (lin
 			return err
 		}
 		stamp, email := s.Cell(field.CalendarToken).Stamp, s.user.Text(field.Email)
-		if !strings.EqualFold(stamp.Actor, email) || !access.NeedsAuthorization(email) {
-			return nil
+		if creator, err := app.CurrentEmail(rd, stamp.Actor); !strings.EqualFold(creator, email) || !access.NeedsAuthorization(email) {
+			return err
 		}
-		author := access.AuthorOf(stamp)
+		author := access.Author{Actor: email, Node: stamp.Node}
 		if ok, err := author.IsPlausible(rd); !ok {
 			return err
 		}

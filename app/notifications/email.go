@@ -109,7 +109,11 @@ func (s state) asUser(a *app.App) *app.Call {
 // eventsToEmail returns the notifications that the user wants by email, including those that were sent.
 func (s state) eventsToEmail(rd *app.Reader) ([]event, error) {
 	setting := s.Cell(field.EmailNotifications)
-	events, err := notificationsOf(rd)
+	list := notificationsOf
+	if setting.Value.Str() == api.EmailReminders {
+		list = remindersOf
+	}
+	events, err := list(rd)
 	return slices.DeleteFunc(events, func(ev event) bool {
 		at, since := ev.at, setting.Stamp.HLC.Time()
 		if ev.kind == "due" {
@@ -118,9 +122,16 @@ func (s state) eventsToEmail(rd *app.Reader) ([]event, error) {
 				return true // whoever set the date knows, and an assignment has its own notification
 			}
 		}
-		isWanted := setting.Value.Str() == api.EmailAll || ev.kind == "reminder" || ev.kind == "due"
-		return ev.read || !isWanted || at.Before(since) || at.After(rd.App.Now())
+		return ev.read || at.Before(since) || at.After(rd.App.Now())
 	}), err
+}
+
+func remindersOf(rd *app.Reader) ([]event, error) {
+	f, err := newFinder(rd)
+	if f == nil || err != nil {
+		return nil, err
+	}
+	return f.collect(f.reminders, f.dueTasks)
 }
 
 // queueEmail queues a job and marks its notifications as emailed in one edit.

@@ -64,11 +64,14 @@ func notificationsOf(rd *app.Reader) ([]event, error) {
 	if f == nil || err != nil {
 		return nil, err
 	}
-	var events []event
-	sources := []func() ([]event, error){
+	return f.collect(
 		f.mentions, f.assignments, f.replies, f.lostClaims, f.reminders, f.dueTasks, f.undelivered, f.heldEmail, f.followedChanges,
 		f.brokenMailboxes,
-	}
+	)
+}
+
+// collect returns the newest events of the sources, with their read marks.
+func (f *finder) collect(sources ...func() ([]event, error)) (events []event, err error) {
 	for _, source := range sources {
 		found, err := source()
 		if err != nil {
@@ -81,7 +84,7 @@ func notificationsOf(rd *app.Reader) ([]event, error) {
 		}
 	}
 	events = newest(events, maxItems)
-	s, err := callerState(rd)
+	s, err := callerState(f.rd)
 	read := s.readKeys()
 	for i := range events {
 		events[i].read = slices.Contains(read, events[i].key())
