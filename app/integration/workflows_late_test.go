@@ -298,3 +298,17 @@ func TestWorkflow_UpdatesALinkedRecord(t *testing.T) {
 	runs := servertest.AwaitRuns(t, w.Client, "account", child, "up done update", "up failed")
 	servertest.WantRunError(t, runs[1], "another territory")
 }
+
+func TestWorkflow_BacklogDoesNotAvoidAnApproval(t *testing.T) {
+	servertest.InVirtualTime(t, func(t *testing.T) {
+		hq, branch := servertest.NewPair(t)
+		hq.AddUser(t, "manager", "lisbon")
+		hq.ApplyWorkflow(t, `{name: ask, entity: lead, trigger: {type: matches, condition: rating == "hot"},
+			steps: [{type: approval, to: ["role:manager"], subject: Approve}]}`)
+		branch.Disconnect(t)
+		lead := branch.Create(t, "lead", api.Fields{"last_name": "Costa", "rating": "hot"})
+		branch.Patch(t, "lead", lead, api.Fields{"rating": "warm"})
+		branch.Reconnect(t)
+		servertest.AwaitRuns(t, hq.Client, "lead", lead, "ask approval")
+	})
+}

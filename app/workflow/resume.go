@@ -101,6 +101,11 @@ func (s *step) writes(e *crm.Entity) bool {
 // stopReason returns why the run's trigger no longer applies, or "". Once a run has asked for an approval, or has to
 // ask again, the approval's coverage decides instead.
 func stopReason(x *execution) (string, error) {
+	for path := range x.program.reachableFrom(firstStep, "wait") {
+		if x.program.steps[path].Type == "approval" && len(x.state.Log) == 0 {
+			return "", nil // otherwise a user could avoid the request by moving the record on
+		}
+	}
 	approval, err := readApproval(x.rd, x.workflow, x.record.ID)
 	if err != nil || x.state.Since != 0 || approval.Revoked != nil {
 		return "", err
