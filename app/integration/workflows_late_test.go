@@ -59,7 +59,7 @@ func fillOutbox(t *testing.T, branch *servertest.Node) {
 		for range 60 {
 			text = append(text, rand.Text()...)
 		}
-		branch.Create(t, "activity", api.Fields{"kind": "note", "subject": "Visit", "body": string(text)})
+		branch.Create(t, "activity", api.Fields{"kind": "note", "at": "2026-01-05T10:00:00Z", "body": string(text)})
 	}
 }
 

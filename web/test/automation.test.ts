@@ -165,6 +165,39 @@ test("a template's timing, recipients and order can be changed", async ({ cluste
   await expect.poll(saved).toMatchObject({ trigger: { cron: "30 7 * * TUE" } });
 });
 
+test("a step updates a linked record, and the history shows a later edit that it kept", async ({ cluster, open }) => {
+  await addWorkflow(
+    cluster,
+    "potoroo",
+    `entity: opportunity
+trigger: {type: created, condition: 'name == "Potoroo"'}
+steps: [{type: wait, duration: 1d}, {type: update, set: {next_step: Call}}]`,
+  );
+  const page = await open("m1");
+  const dialog = page.getByRole("dialog");
+  await page.goto("/app/admin/workflows/potoroo");
+  await card(page, "Update the record").getByText("Call").click();
+  await pick(page, "Record to update", "Account");
+  await pick(page, "Add a field to set", "Description");
+  await textbox(dialog, "Description").fill("Has a deal");
+  await checkState(page, "workflow-linked-record");
+  await click(dialog, "Done");
+  await click(page, "Save");
+  await page.getByText("Version 2", { exact: true }).waitFor();
+
+  const account = await create(cluster, "account", { name: "Potoroo Pumps" });
+  const deal = crypto.randomUUID();
+  await cluster.send("m1", "POST", "opportunity", { id: deal, name: "Potoroo", account });
+  await cluster.send("m1", "PATCH", `account/${account}`, { description: "By hand" });
+  await page.goto(`/app/opportunity/${deal}`);
+  const history = page.getByRole("region", { name: "Workflows" });
+  await history.getByText("Continues").waitFor();
+  const [run = ""] = /[0-9a-f-]{36}/.exec(await cluster.run("m1", "workflow", "runs", "potoroo")) ?? [];
+  await cluster.run("m1", "job", "retry", run);
+  await history.getByText("Kept a user's later edit: Description").waitFor();
+  await checkState(page, "workflow-kept-edit");
+});
+
 test("on a phone: restore a version, stop runs, and export, delete and import a workflow", async ({
   cluster,
   open,
