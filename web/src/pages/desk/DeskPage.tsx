@@ -40,7 +40,6 @@ export function DeskPage() {
   const search = useSearch({ from: "/desk" });
   const navigate = useNavigate();
   const list = useOpenCases();
-  const me = useSession().data?.user;
   const inQueue = useQueueFilter();
   const allCases = list.data?.cases ?? [];
   const cases = allCases.filter((c) => inQueue(c, search.queue));
