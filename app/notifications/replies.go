@@ -173,12 +173,5 @@ func (f replyFinder) isAvailable(a assignee) (bool, error) {
 	if user == nil || user.Deleted || f.all.Row(user).Value(field.Active).Equal(crm.BoolValue(false)) {
 		return false, err
 	}
-	scope, err := access.Of(f.all, f.all.Row(user).Text(field.Email))
-	if scope == nil {
-		return true, err
-	}
-	if held, err := scope.HoldsTerritory(a.territory); held || err != nil {
-		return held, err
-	}
-	return scope.HoldsTerritory(crm.HeadOffice)
+	return crm.SiteReceives(f.all, f.all.Row(user).Text(field.Site), a.territory)
 }
