@@ -39,7 +39,7 @@ func CaseMailbox(rd *store.Reader, r *crm.Record) (address string, err error) {
 	}
 	slices.SortStableFunc(activities, func(a, b crm.Row) int { return crm.Compare(b.Value(field.At), a.Value(field.At)) })
 	for _, a := range activities {
-		if a.Text(field.Direction) != "in" {
+		if a.Text(field.Direction) != "in" || a.Value(field.ThirdParty).Bool() {
 			continue
 		}
 		if address, err = mailboxOf(rd, a.Record); address != "" || err != nil {

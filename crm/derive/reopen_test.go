@@ -33,3 +33,14 @@ func TestBusiness_ReplyReopensItsCase(t *testing.T) {
 		}
 	}
 }
+
+func TestBusiness_OnlyAnAnsweredCallIsAResponse(t *testing.T) {
+	const at = "1970-01-01T09:30:00.000Z"
+	fx := newFixture(t)
+	fx.mustAccept(fx.do("create case/1 subject=Leak account=acme"))
+	fx.mustAccept(fx.do("create activity/1 kind=call direction=out call_status=ringing case=1 at=" + at))
+	fx.mustAccept(fx.do("edit activity/1 result=busy"))
+	fx.want("case/1", "responded_at=")
+	fx.mustAccept(fx.do("edit activity/1 result=reached"))
+	fx.want("case/1", "responded_at="+at)
+}

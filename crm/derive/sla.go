@@ -30,7 +30,8 @@ func updateSLAs(d *decide.Draft) error {
 			}
 		case step.name() == "service_level":
 			err = step.validateSLA(now)
-		case step.name() == "activity" && (was == nil || step.Row(was).Text(field.Delivery) != step.Row(now).Text(field.Delivery)):
+		case step.name() == "activity" && (step.fieldsChanged(was, now, []string{field.Result}) ||
+			step.Row(was).Text(field.Delivery) != step.Row(now).Text(field.Delivery)):
 			err = step.recordFirstResponse(now)
 		case step.name() == "case" && step.slaInputsChanged(was, now):
 			err = step.updateCaseSLA(was, now)
@@ -75,7 +76,7 @@ func (step slaStep) recordFirstResponse(r *crm.Record) error {
 	if step.value(r, field.Direction).Str() != "out" || caseEntity.Entity == nil || row.Link(field.Case).IsZero() {
 		return nil
 	}
-	if row.Value(field.ThirdParty).Bool() { // the customer did not get it
+	if row.Value(field.ThirdParty).Bool() || isUnansweredCall(row) { // the customer did not get it
 		return nil
 	}
 	if delivery := row.Text(field.Delivery); delivery == "draft" || delivery == "failed" || row.Text(field.Automatic) != "" {
@@ -87,6 +88,12 @@ func (step slaStep) recordFirstResponse(r *crm.Record) error {
 	}
 	(slaStep{caseEntity, step.d}).recordResponse(c, step.value(r, field.At))
 	return nil
+}
+
+// isUnansweredCall includes a call that a phone line reports as still ringing.
+func isUnansweredCall(r crm.Row) bool {
+	result := r.Text(field.Result)
+	return result == "no_answer" || result == "busy" || result == "failed" || result == "" && r.Has(field.CallStatus)
 }
 
 // recordResponse records that the case c was answered at the given time. The earliest response counts,
