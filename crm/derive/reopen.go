@@ -30,7 +30,7 @@ func reopenCases(d *decide.Draft) error {
 		case !e.isFromCustomer(now):
 		case e.name() == "case":
 			step.recordMessage(now)
-		case e.Row(was).Link(field.Case).IsZero():
+		case was == nil || e.Row(was).Link(field.Case) != e.Row(now).Link(field.Case) && d.SetByOp(now, e.Field(field.Case)):
 			err = step.receive(e, was, now)
 		}
 		if err != nil {
@@ -62,7 +62,7 @@ func (step reopenStep) isActive(c *crm.Record) bool {
 	return slices.Contains(activeStatuses, step.Row(c).Text(field.Status))
 }
 
-// receive applies a customer's message, a record of e that is new or had no case, to its case.
+// receive applies a customer's message, a record of e that is new or newly linked, to its case.
 func (step reopenStep) receive(e entity, was, message *crm.Record) error {
 	d := step.d
 	c, err := e.linkedRecord(d, message, field.Case)

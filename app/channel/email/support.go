@@ -40,10 +40,10 @@ func (p *planner) findCaseBySubject(m *incoming, found match) (*crm.Record, erro
 		return nil, nil
 	}
 	for _, token := range caseToken.FindAllStringSubmatch(m.Subject, 5) {
-		c, err := caseNumbered(p.visible, e, crm.TextValue(token[1]))
+		c, err := p.visible.RecordByKey(e, e.Field(field.Number), crm.TextValue(token[1]))
 		if err != nil {
 			return nil, err
-		} else if c == nil {
+		} else if c == nil || c.Deleted {
 			continue
 		}
 		ok, err := takesPart(p.all, c, found.party)
@@ -55,18 +55,6 @@ func (p *planner) findCaseBySubject(m *incoming, found match) (*crm.Record, erro
 		}
 	}
 	return nil, nil
-}
-
-// caseNumbered returns the case with a number, or the one that it was merged into, or nil.
-func caseNumbered(rd *store.Reader, e *crm.Entity, number crm.Value) (*crm.Record, error) {
-	for c, err := range rd.Having(e, e.Field(field.Number), number) {
-		return c, err
-	}
-	c, err := crm.SurvivorByKey(rd, e, e.Field(field.Number), number)
-	if c == nil || c.Deleted {
-		return nil, err
-	}
-	return c, err
 }
 
 // writesForItself is false if the sender of m may be a relay, such as a website's form, whose visitors choose the
