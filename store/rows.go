@@ -130,11 +130,15 @@ func (m *rowMaker) indexRows(out []row, e *crm.Entity, r *crm.Record) []row {
 }
 
 // isSparse reports whether an index that begins with the field f omits the records in which f is null. Most
-// records leave most optional links, choices and texts empty, and no filter selects nulls through an index.
+// records leave most optional links, choices, texts and phones empty, and no filter selects nulls through an index.
 // The cost is that a sparse index gives the order of a list only if the filter excludes nulls, so the fields
 // that lists are usually sorted by keep their nulls: titles and all other kinds, such as dates.
 func isSparse(e *crm.Entity, f *crm.Field) bool {
-	return e != nil && !f.Required && (f.Kind == crm.Link || f.Kind == crm.Choice || f.Kind == crm.Text) && !slices.Contains(e.Title, f.Name)
+	if e == nil {
+		return false
+	}
+	mostlyEmpty := f.Kind == crm.Link || f.Kind == crm.Choice || f.Kind == crm.Text || f.Kind == crm.Phone
+	return !f.Required && mostlyEmpty && !slices.Contains(e.Title, f.Name)
 }
 
 func (m *rowMaker) rowsOfIndex(out []row, e *crm.Entity, position int, r *crm.Record) []row {
