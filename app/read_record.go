@@ -46,7 +46,7 @@ func Survivor(rd *store.Reader, e *crm.Entity, id crm.RecordID) (*crm.Record, er
 	if err != nil || rec != nil && !rec.Deleted {
 		return rec, err
 	}
-	if survivor, err := crm.Survivor(rd.Record, e.ID, id); survivor != nil || err != nil {
+	if survivor, err := rd.Survivor(e.ID, id); survivor != nil || err != nil {
 		return survivor, err
 	}
 	return rec, nil
