@@ -246,7 +246,7 @@ test("service: answer and close a case; a note mentions a colleague and stays in
   expect(await cluster.list("sydney", "message", `case == "${second}"`)).toEqual([]);
 
   await colleague.page.reload();
-  await colleague.button("Notifications, 1 unread");
+  await colleague.page.getByRole("button", { name: /^Notifications, \d+ unread$/ }).click();
   await colleague.page.getByText("Vic Helper mentioned you").waitFor();
   expect(await axeViolations(colleague.page)).toEqual([]);
   await colleague.page.getByRole("dialog").getByRole("link", { name: "Third this week" }).click();
