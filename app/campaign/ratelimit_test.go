@@ -35,6 +35,7 @@ func TestCampaign_RateLimitPostponesAndOtherEmailGoesFirst(t *testing.T) {
 		c.sink.Limit(1, 550, reply)
 		await("sent")
 		c.sink.RemoveLimit()
+		c.hq.AwaitQueuedJobs(c.T, "campaign", api.QueuedDone, 1)
 		c.wantState(id, "completed", "", "sent:12")
 		c.sink.NextByRecipient(c.T, 13)
 	})

@@ -169,7 +169,12 @@ func TestOutgoing_PortalInvitationAtAnOfflineBranch(t *testing.T) {
 	servertest.InVirtualTime(t, func(t *testing.T) {
 		master, branch := servertest.NewPair(t)
 		master.SetMailServer(t, sink.Addr, "crm@example.com")
-		servertest.Eventually(t, func() error { return company.CheckLink(t.Context(), branch.App(), mail.Welcome) })
+		servertest.Eventually(t, func() error {
+			if branch.App().Env().Keys.Ring().Empty() {
+				return errors.New("the new branch has no keys yet")
+			}
+			return company.CheckLink(t.Context(), branch.App(), mail.Welcome)
+		})
 		master.Stop()
 		account := branch.Create(t, "account", api.Fields{"name": "Borealis"})
 		contact := branch.Create(t, "contact", api.Fields{"last_name": "Costa", "email": "costa@example.com", "account": account})

@@ -6,6 +6,7 @@ import (
 	"crypto/x509"
 	"encoding/base64"
 	"io"
+	"io/fs"
 	"net"
 	"net/http/httptest"
 	"net/netip"
@@ -163,7 +164,7 @@ func TestCompose(t *testing.T) {
 			seen[msg.Text] = true
 		}
 	}
-	files, err := templateFiles.ReadDir("templates")
+	files, err := fs.Glob(templateFiles, "templates/*.txt")
 	if err != nil || len(files) != len(seen) {
 		t.Errorf("%d files for %d templates, %v", len(files), len(seen), err)
 	}

@@ -9,6 +9,7 @@ import { expect, onTestFinished } from "vitest";
 import { addWorkflow, checkState, removeAfterTest } from "./automation";
 import { test } from "./browser";
 import type { Cluster } from "./cluster";
+import { MailCatcher } from "./mail";
 
 const click = (scope: Page | Locator, name: string) => scope.getByRole("button", { name, exact: true }).click();
 const card = (scope: Page | Locator, name: string) => scope.getByRole("article", { name });
@@ -368,4 +369,31 @@ test("a branch links to head office for workflows, webhooks and jobs, and lists 
     .click();
   expect(await page.getByRole("button", { name: "Pause queue" }).count()).toBe(0);
   await checkState(page, "jobs-branch");
+});
+
+test("an email step sends a template as marketing email", async ({ cluster, open }) => {
+  await cluster.create("m1", "message_template", { name: "Bilby offer", subject: "For bilbies", body: "<p>Hi</p>" });
+  await addWorkflow(
+    cluster,
+    "bilby-offer",
+    `entity: lead
+trigger: {type: created, condition: last_name == "Bilby"}
+steps: [{type: email, to: [email], subject: Plain, body: Text}]`,
+  );
+  const page = await open("m1");
+  const dialog = page.getByRole("dialog");
+  await page.goto("/app/admin/workflows");
+  await page.getByRole("link", { name: "bilby-offer" }).click();
+  await card(page, "Send an email").getByRole("button").first().press("Enter");
+  await pick(page, "Template", "Bilby offer");
+  await dialog.getByRole("checkbox", { name: "Marketing email" }).check();
+  await checkState(page, "workflow-email");
+  await click(dialog, "Done");
+  const saved = page.waitForResponse((r) => r.request().method() === "POST" && r.url().endsWith("/workflows"));
+  await click(page, "Save");
+  expect((await saved).ok()).toBe(true);
+
+  await create(cluster, "lead", { last_name: "Bilby", email: "bilby@burrow.example" });
+  const mail = await new MailCatcher(cluster).waitFor("bilby@burrow.example", "For bilbies");
+  expect(mail.text).toContain("/unsubscribe/");
 });

@@ -31,6 +31,7 @@ export function EmailForm({ entity, step, onChange, children }: Props) {
         onChange={(name) => onChange({ template: name ?? undefined, subject: undefined, body: undefined })}
         placeholder={i18n.t("None")}
         error={templates.error?.message}
+        searchable
         clearable
       />
       {!step.template && children}
