@@ -118,6 +118,16 @@ func TestCase_ReachesWhoeverItIsAssignedTo(t *testing.T) {
 		branch.Sync(t, hq)
 		branch.WantColumn(t, "activity", `case.contact.last_name == "Costa"`, "subject", "Visitor")
 
+		_, err = hq.Client.Territories().Add(ctx, "gaul", "Gaul", 0)
+		must(t, err)
+		paris, queued := hq.AddBranch(t, "paris", "gaul"), open("Queued", "queue", hq.Create(t, "queue", api.Fields{"name": "Q", "site": "paris"}))
+		hq.Patch(t, "case", queued, api.Fields{"owner": ana})
+		paris.Sync(t, hq)
+		paris.WantColumn(t, "activity", "", "subject")
+		hq.Patch(t, "case", queued, api.Fields{"owner": nil})
+		paris.Sync(t, hq)
+		paris.WantColumn(t, "activity", "", "subject", "Queued")
+
 		// An agent at head office holds no branch territory.
 		agentID, agent := hq.AddUser(t, "service", "hq")
 		account := hq.Create(t, "account", api.Fields{"name": "Acme", "territory": "iberia", "owner": ana})

@@ -19,7 +19,8 @@ func routeCases(d *decide.Draft) error {
 		if !e.Row(now).Has(field.Owner) {
 			assignee = field.Queue
 		}
-		if e.Row(was).Link(assignee) != e.Row(now).Link(assignee) {
+		changed := func(name string) bool { return e.Row(was).Link(name) != e.Row(now).Link(name) }
+		if changed(assignee) || changed(field.Owner) {
 			if err := (caseStep{e, d}).route(was, now, assignee); err != nil {
 				return err
 			}
@@ -168,7 +169,8 @@ func (step caseStep) placeActivity(r, c *crm.Record) error {
 			return d.Refuse(&crm.Error{Code: crm.CodeTerritory, Item: field.Case, Message: message})
 		}
 	}
-	if row.Has(field.Lead) && row.Link(field.Lead) == step.Row(c).Link(field.Lead) && row.Cell(field.Contact) == nil {
+	isWithLead := row.Has(field.Lead) && row.Link(field.Lead) == step.Row(c).Link(field.Lead) && !isUnattributed(row)
+	if isWithLead && row.Cell(field.Contact) == nil {
 		d.Set(r, row.Field(field.Contact).ID, step.Row(c).Value(field.Contact)) // the lead may have been converted
 	}
 	account := step.Row(c).Value(field.Account)
@@ -182,12 +184,18 @@ func (step caseStep) placeActivity(r, c *crm.Record) error {
 	return err
 }
 
+// isUnattributed reports whether the addresses of a message do not show that it is the customer's.
+func isUnattributed(message crm.Row) bool {
+	isFromRelay := message.Has(field.RelayedBy) && message.Value(field.RelayedBy).Equal(message.Value(field.Sender))
+	return isFromRelay || message.Value(field.AuthenticationFailed).Bool() || message.Value(field.ThirdParty).Bool()
+}
+
 // identifyWriter links a message without a person to the contact or lead of its case c, if it is from or to their
 // address. It also corrects a link that it has set before.
 func (step caseStep) identifyWriter(r, c *crm.Record) error {
 	row := step.d.Schema().Row(r)
 	isEntered := func(name string) bool { return row.Has(name) && !row.Cell(name).Stamp.Derived() }
-	if isEntered(field.Contact) || isEntered(field.Lead) {
+	if isEntered(field.Contact) || isEntered(field.Lead) || isUnattributed(row) {
 		return nil
 	}
 	for _, name := range []string{field.Contact, field.Lead} {
@@ -198,6 +206,8 @@ func (step caseStep) identifyWriter(r, c *crm.Record) error {
 		person := step.d.Schema().Row(record)
 		if person.HasEmail(row.Text(field.Sender)) || person.HasEmail(row.Text(field.Recipients)) {
 			step.d.Set(r, row.Field(name).ID, crm.LinkValue(record.ID))
+		} else if row.Has(name) && row.Link(name) != step.Row(c).Link(name) {
+			step.d.Set(r, row.Field(name).ID, crm.Value{})
 		}
 	}
 	return nil

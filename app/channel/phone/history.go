@@ -9,6 +9,7 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/catalog"
 	"github.com/tradepost-crm/tradepost/crm/field"
+	"github.com/tradepost-crm/tradepost/crm/work"
 	"github.com/tradepost-crm/tradepost/store"
 )
 
@@ -54,7 +55,8 @@ func (c caller) links() (channel.Values, error) {
 		if err != nil {
 			return nil, err
 		}
-		isOpen := slices.Contains([]string{"new", "assigned", "pending"}, c.rd.Row(r).Text(field.Status)) && !r.Deleted
+		row := c.rd.Row(r)
+		isOpen := r != nil && !r.Deleted && !slices.Contains(work.Of(row.Entity).ClosedStatuses, row.Text(field.Status))
 		if isOpen && (len(c.parties) == 0 || c.parties[0].Territory == r.Territory && (r.Root.IsZero() || r.Root == c.parties[0].Root)) {
 			open[r.ID] = true
 		}
