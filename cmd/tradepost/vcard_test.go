@@ -65,13 +65,13 @@ func TestImportCards(t *testing.T) {
 	if r.code != cli.ExitOK || !strings.Contains(r.stderr, "skipped cards of people: 3 (import them with: tradepost import contact "+name+")") {
 		t.Errorf("accounts: exit %d\n%s", r.code, r.stderr)
 	}
-	got := runImport(t, d, cli.ExitFailed, "contact", name, "--map", "nickname=description")
+	got := runImport(t, d, cli.ExitFailed, "contact", name)
 	wantCounts, wantHint := api.JobCounts{Created: 3, Partial: 2}, "--create-links account"
 	if got.JobCounts != wantCounts || !strings.Contains(got.Failures[1].Error, wantHint) || got.Failures[0].Line != 21 {
 		t.Errorf("without --create-links: %+v", got)
 	}
 	got = runImport(t, d, cli.ExitFailed, "contact", name, "--create-links", "account")
-	if got.JobCounts != (api.JobCounts{Updated: 3, Partial: 1, Linked: 1}) || got.Failures[0].Error != `left out: phone: "nobody knows" is not a phone number` {
+	if got.JobCounts != (api.JobCounts{Updated: 2, Unchanged: 1, Partial: 1, Linked: 1}) || got.Failures[0].Error != `left out: phone: "nobody knows" is not a phone number` {
 		t.Errorf("with --create-links: %+v", got)
 	}
 	failures := name + ".failed.csv"
@@ -79,7 +79,7 @@ func TestImportCards(t *testing.T) {
 	if got := runImport(t, d, cli.ExitOK, "contact", failures); got.Updated != 1 {
 		t.Errorf("import of the corrected rows: want 1 updated, got %+v\n%s", got, readString(t, failures))
 	}
-	out := mustRun(t, d, "record", "list", "contact", "--fields", "first_name,last_name,account,phone,description", "--sort", "first_name")
+	out := mustRun(t, d, "record", "list", "contact", "--fields", "first_name,last_name,account,phone,description,other_emails", "--sort", "first_name")
 	wantContains(t, out, "Ann", "Acme", "=1+1", "Bo", "Null", "Bolt", "+47 22 12 34 56", "Kit", "NULL")
 }
 

@@ -20,6 +20,8 @@ func TestMissing(t *testing.T) {
 			e.Fields = slices.DeleteFunc(e.Fields, func(f *crm.Field) bool { return f.ID > 33 })
 			e.Fields[2].Label = "Our number"
 			e.Fields = append(e.Fields, &crm.Field{ID: 900, Name: "subtotal", Label: "Own subtotal", Kind: crm.Text})
+		case catalog.Case:
+			e.Fields = slices.DeleteFunc(e.Fields, func(f *crm.Field) bool { return f.Target == "lead" })
 		case catalog.Activity:
 			e.Fields = slices.DeleteFunc(e.Fields, func(f *crm.Field) bool { return f.Target == "lead" || f.Target == "quote" })
 			e.Indexes = e.Indexes[:1]
@@ -46,7 +48,7 @@ func TestMissing(t *testing.T) {
 	if remaining := catalog.UpgradeRequests(s); len(remaining) > 0 {
 		t.Errorf("got %d requests after the upgrade, want 0; first op: %+v", len(remaining), remaining[0].Ops[0])
 	}
-	for _, name := range []string{"lead.status", "quote.total", "quote_line.quote", "order.tax_amount", "order.quote", "activity.lead"} {
+	for _, name := range []string{"lead.status", "quote.total", "quote_line.quote", "order.tax_amount", "order.quote", "activity.lead", "case.lead"} {
 		entity, field, _ := strings.Cut(name, ".")
 		if e := s.Entity(entity); e == nil || e.Field(field) == nil {
 			t.Errorf("%s is still missing", name)

@@ -94,7 +94,7 @@ func (e entity) assignAccount(d *decide.Draft, was, r *crm.Record) error {
 	if !e.parent(r).IsZero() && !e.inheritedAccountIsStale(was, r) {
 		return nil
 	}
-	if c, err := e.caseOf(d, r); c != nil || err != nil {
+	if c, err := caseOf(d, r); c != nil || err != nil {
 		return err // see placeConversations
 	}
 	var first *crm.Record

@@ -96,7 +96,7 @@ func placeConversations(d *decide.Draft) error {
 			continue
 		}
 		e := entityOf(d, now)
-		c, err := e.caseOf(d, now)
+		c, err := caseOf(d, now)
 		switch {
 		case c != nil:
 			err = step.placeActivity(now, c)
@@ -111,7 +111,8 @@ func placeConversations(d *decide.Draft) error {
 }
 
 // caseOf returns the live case of r if r is an activity, or nil.
-func (e entity) caseOf(d *decide.Draft, r *crm.Record) (*crm.Record, error) {
+func caseOf(d *decide.Draft, r *crm.Record) (*crm.Record, error) {
+	e := entityOf(d, r)
 	if e.name() != "activity" || !e.inheritsAccount() || e.Row(r).Link(field.Case).IsZero() {
 		return nil, nil
 	}

@@ -23,7 +23,7 @@ var inheritances = map[string]inheritance{
 
 // inherited returns the value that the new record r inherits, or a Null value. load returns nil for an
 // unknown record.
-func (e entity) inherited(s *crm.Schema, r *crm.Record, load func(crm.EntityID, crm.RecordID) (*crm.Record, error)) (crm.Input, error) {
+func inherited(e entity, s *crm.Schema, r *crm.Record, load func(crm.EntityID, crm.RecordID) (*crm.Record, error)) (crm.Input, error) {
 	spec := inheritances[e.Name]
 	f := e.Field(spec.field)
 	if f == nil || f.Retired || !r.Value(f.ID).IsNull() {
@@ -59,7 +59,7 @@ func inheritValues(d *decide.Draft) error {
 		if was != nil || e.Entity == nil {
 			continue
 		}
-		in, err := e.inherited(d.Schema(), now, d.Record)
+		in, err := inherited(e, d.Schema(), now, d.Record)
 		switch {
 		case err != nil || in.Value.IsNull():
 		case e.isPayment():
@@ -85,5 +85,5 @@ func Inherited(v crm.View, ops []crm.Op, i int) (crm.Input, error) {
 	if creates, err := ops[i].Creates(v); !creates || err != nil {
 		return crm.Input{}, err
 	}
-	return e.inherited(v.Schema(), ops[i].Draft(), recordsAfter(v, ops[:i]))
+	return inherited(e, v.Schema(), ops[i].Draft(), recordsAfter(v, ops[:i]))
 }

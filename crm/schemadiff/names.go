@@ -11,7 +11,7 @@ var reservedNames = []string{
 	"letters", "lookup", "mutations", "new", "nodes", "notifications", "outbox", "privacy", "placement", "plugins",
 	"portal", "mass-updates", "raft", "recovery", "reports", "rules", "schema", "search", "session", "sessions",
 	"settings", "sign-ins", "signin", "sites", "status", "tags", "territories", "tokens", "undo", "updates", "views", "wan",
-	"calls", "channel-refusals", "phone-lines", "web-forms",
+	"calls", "channel-refusals", "phone-lines", "sender-candidates", "web-forms",
 	"job-queue", "webhooks", "mirror", "workflows", "workflow-runs", "workflow-templates",
 	"emails", "mailboxes", "mail-server", "mail-providers", "company-settings",
 	"analytics", "insights",

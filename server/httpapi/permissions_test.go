@@ -229,7 +229,7 @@ func (m *permissionMatrix) newMarkedField(e *crm.Entity, f *crm.Field) *markedFi
 		v.value = word + "@example.org"
 		return v
 	}
-	switch f.Kind {
+	switch f.ElementKind() {
 	case crm.Text, crm.Choice:
 		if len(f.Options) > 0 {
 			v.value, v.marker = f.Options[0].Value, ""

@@ -195,7 +195,7 @@ func (g *generator) value(d *draft, f *crm.Field) crm.Value {
 			amount = canaryAmount
 		}
 	}
-	switch f.Kind {
+	switch f.ElementKind() {
 	case crm.Link:
 		return g.link(d, f)
 	case crm.Choice, crm.Choices:
@@ -220,9 +220,9 @@ func (g *generator) value(d *draft, f *crm.Field) crm.Value {
 	case crm.Instant:
 		return crm.InstantValue(g.w.now().AddDate(0, -2, 0))
 	case crm.Email:
-		return crm.EmailValue(address(text))
+		return f.Holding(crm.EmailValue(address(text)))
 	case crm.Phone:
-		return crm.PhoneValue(fmt.Sprintf("+35121%07d", g.IntN(1e7)))
+		return f.Holding(crm.PhoneValue(fmt.Sprintf("+35121%07d", g.IntN(1e7))))
 	case crm.URL:
 		return crm.URLValue("https://example.com/" + text)
 	case crm.Address:

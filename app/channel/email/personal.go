@@ -117,7 +117,7 @@ func (s sharingPolicy) enteredAddress(customer *crm.Record, address string, ente
 			return false, err
 		}
 		converted := s.rd.Row(lead).Cell(field.ConvertedContact).Stamp
-		if converted.Rev = entered.Rev; converted == entered { // a merge changes only the revision
+		if converted.Rev = max(converted.Rev, entered.Rev); converted == entered { // a merge only raises the revision
 			return s.isChosen(lead.Ref(), address)
 		}
 	}
