@@ -140,14 +140,14 @@ func (c *Call) RequireAudit() error {
 	return nil
 }
 
-// maySend reports whether op queues an activity, or changes the recipients of one that may be queued.
+// maySend reports whether op queues an activity, or changes the recipients or included files of one that may be queued.
 func maySend(activity *crm.Entity, op crm.Op) bool {
 	return op.Entity == catalog.Activity && activity != nil && slices.ContainsFunc(op.Cells, func(in crm.Input) bool {
 		if in.Field == catalog.ActivityDelivery {
 			return in.Value.Str() == catalog.DeliveryQueued
 		}
 		f := activity.FieldByID(in.Field)
-		return op.Kind != crm.OpCreate && f != nil && slices.Contains(recipientFields, f.Name)
+		return op.Kind != crm.OpCreate && f != nil && (slices.Contains(recipientFields, f.Name) || f.Name == field.IncludedFiles)
 	})
 }
 
@@ -182,7 +182,7 @@ func (a *App) sendEntries(ctx context.Context, c Caller, schema *crm.Schema, ops
 				return err
 			}
 			s.add(e.Name, r.ID)
-			if err := s.addPastLinks(rd, e, old); err != nil {
+			if err := cmp.Or(s.addPastLinks(rd, e, old), s.addIncludedFiles(rd, e.Row(r))); err != nil {
 				return err
 			}
 			if s.addLinks(e, r); c.request != nil {
@@ -207,6 +207,21 @@ func (s *auditState) addPastLinks(rd *store.Reader, e *crm.Entity, draft *crm.Re
 		s.addLinks(e, r)
 	}
 	return err
+}
+
+// addIncludedFiles adds the files that a message takes from other emails, and what those are about.
+func (s *auditState) addIncludedFiles(rd *store.Reader, message crm.Row) error {
+	for _, id := range IncludedFileIDs(message) {
+		file, fileErr := rd.Record(catalog.File, id)
+		parentID, _ := crm.ParseRecordID(rd.Row(file).Text(field.Record)) // zero if this node lacks the file
+		parent, err := rd.Record(catalog.Activity, parentID)
+		if err := cmp.Or(fileErr, err); err != nil {
+			return err
+		}
+		s.add("file", id)
+		s.addLinks(message.Entity, parent)
+	}
+	return nil
 }
 
 // sendAction classifies the recipients of a message, so that the log keeps this much without storing an address.

@@ -2,6 +2,7 @@ package app
 
 import (
 	"net/netip"
+	"strings"
 
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/catalog"
@@ -43,4 +44,14 @@ func checkSendsEmail(c Caller, ops []crm.Op) error {
 		}
 	}
 	return nil
+}
+
+// IncludedFileIDs returns the files of other emails that an email includes without a copy, as a forward does.
+func IncludedFileIDs(email crm.Row) (ids []crm.RecordID) {
+	for text := range strings.FieldsSeq(email.Text(field.IncludedFiles)) {
+		if id, err := crm.ParseRecordID(text); err == nil {
+			ids = append(ids, id)
+		}
+	}
+	return ids
 }

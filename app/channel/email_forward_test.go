@@ -13,6 +13,7 @@ import (
 
 	"github.com/emersion/go-imap/v2"
 
+	"github.com/tradepost-crm/tradepost/app"
 	"github.com/tradepost-crm/tradepost/client"
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/internal/mail"
@@ -115,6 +116,7 @@ func TestForward_OfflineToAThirdParty(t *testing.T) {
 	stolen := c.branch.Create(t, "activity", api.Fields{"kind": "email", "account": account, "at": time.Now().Format(time.RFC3339),
 		"recipients": supplier, "delivery": "queued", "included_files": foreign.ID})
 	e.awaitDelivery(stolen, "failed", "access")
+	c.branch.WantAuditEvent(t, app.ActionSendElsewhere, foreign.ID)
 }
 
 func TestForward_LongOriginalIsAttached(t *testing.T) {

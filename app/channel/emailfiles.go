@@ -6,7 +6,6 @@ import (
 
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
-	"github.com/tradepost-crm/tradepost/crm/field"
 	"github.com/tradepost-crm/tradepost/internal/mail/mailhtml"
 )
 
@@ -24,11 +23,6 @@ func FileIDs(texts []string) (ids []crm.RecordID) {
 		}
 	}
 	return ids
-}
-
-// IncludedFileIDs returns the files of other emails that an email includes without a copy, as a forward does.
-func IncludedFileIDs(email crm.Row) []crm.RecordID {
-	return FileIDs(strings.Fields(email.Text(field.IncludedFiles)))
 }
 
 // imageTypes cannot hold a script.

@@ -196,6 +196,11 @@ func TestConnection_PasswordAtABranch(t *testing.T) {
 	c.awaitDelivery(waiting, "sent")
 	c.awaitProblem("")
 	servertest.WantNoLeaks(t, c.branch.Settings.Dir, c.mail.Password)
+
+	c.want("")(c.hq.Client.Nodes().RemoveReplica(ctx, c.branch.Identity().Node, 0))
+	if box, err := c.hq.Client.Mailboxes().Get(ctx, branchUser); err != nil || box.Connection.IMAP != "" {
+		t.Errorf("got %+v, %v, want the servers of the removed branch to be withheld", box.Connection, err)
+	}
 }
 
 func TestConnection_SharedMailboxSendsForTheCompany(t *testing.T) {

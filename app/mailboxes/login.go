@@ -73,7 +73,7 @@ func (box *Mailbox) login(ctx context.Context, a *app.App) (login mail.Login, er
 			return err
 		}
 		provider, err = FindProvider(rd, conn.Provider)
-		return cmp.Or(err, box.checkBranch(rd))
+		return cmp.Or(err, box.CheckBranch(rd))
 	})
 	if err != nil {
 		return login, err
@@ -95,14 +95,14 @@ func (box *Mailbox) login(ctx context.Context, a *app.App) (login mail.Login, er
 	return mail.Login{User: conn.User, AccessToken: token.AccessToken}, err
 }
 
-// checkBranch refuses servers that were entered at a branch that has been removed, perhaps because it was stolen.
-func (box *Mailbox) checkBranch(rd *store.Reader) error {
+// CheckBranch refuses servers that were entered at a branch that has been removed, perhaps because it was stolen.
+func (box *Mailbox) CheckBranch(rd *store.Reader) error {
 	if box.Branch() == 0 {
 		return nil
 	}
 	_, err := access.LimitOf(rd, box.Branch())
 	if crm.CodeOf(err) == crm.CodeForbidden {
-		return disconnected("the mailbox's servers were entered at a node that has been removed, so check them")
+		return disconnected("the mailbox's servers were entered at a node that has been removed")
 	}
 	return err
 }

@@ -37,7 +37,7 @@ func filesOf(rd *store.Reader, r *crm.Record) (files []*crm.Record, err error) {
 		}
 		files = append(files, f)
 	}
-	for _, id := range channel.IncludedFileIDs(rd.Row(r)) {
+	for _, id := range app.IncludedFileIDs(rd.Row(r)) {
 		f, err := records.EmailFile(rd, id)
 		if f == nil {
 			return nil, cmp.Or(err, app.Invalid("included_files", "a file of the original email was deleted; edit this email and send it again"))

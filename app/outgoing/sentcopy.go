@@ -27,7 +27,23 @@ import (
 
 // SentCopyTask returns the task that adds a sent email to its mailbox's folder of sent email. It is a job of its own, so
 // that its failure cannot affect the email.
-func SentCopyTask() queue.Task { return queue.Task{Kind: "sent_copy", Outbound: true, Run: addCopy} }
+func SentCopyTask() queue.Task {
+	sessions := make(chan struct{}, maxCopySessions)
+	return queue.Task{Kind: copyKind, Outbound: true, Run: func(ctx context.Context, a *queue.Attempt) error {
+		select {
+		case sessions <- struct{}{}:
+			defer func() { <-sessions }()
+			return addCopy(ctx, a)
+		case <-time.After(time.Second): // emails need the queue's slot
+			return a.End(ctx, queue.Result{ContinueAt: a.Call.App.Now().Add(time.Minute)})
+		}
+	}}
+}
+
+const (
+	copyKind        = "sent_copy"
+	maxCopySessions = 4 // servers allow about 10 for an account
+)
 
 // A sentCopy is the payload of such a job.
 type sentCopy struct {
@@ -67,7 +83,7 @@ func (d *delivery) queueCopy(rd *store.Reader, req *crm.Request) error {
 	for _, f := range d.files {
 		job.Files = append(job.Files, f.Owner.String())
 	}
-	return SentCopyTask().Spec(d.ID.String(), queue.JSON(job), job.SentAt).Put(rd, req)
+	return queue.Task{Kind: copyKind}.Spec(d.ID.String(), queue.JSON(job), job.SentAt).Put(rd, req)
 }
 
 func addCopy(ctx context.Context, a *queue.Attempt) error {

@@ -74,7 +74,7 @@ test("an email survives a reload, and goes out with its template, formatting, si
   await button(page, "Save").click();
   await editor(page, "Your signature").waitFor({ state: "detached" });
   await dialog
-    .locator("[type=file]")
+    .locator("[type=file]:not([accept])")
     .setInputFiles({ name: "prices.txt", mimeType: "text/plain", buffer: Buffer.from("12") });
   await checkState(page, "email-compose");
   await dialog.getByLabel("Bcc", { exact: true }).fill("files@vasseur.example");
@@ -88,6 +88,36 @@ test("an email survives a reload, and goes out with its template, formatting, si
   await checkState(page, "email-timeline");
   await button(page, "Reply all").click();
   await page.getByRole("dialog").getByText("al@wexford.example").waitFor();
+});
+
+test("a pasted image is sent, shown and forwarded", async ({ cluster, catcher, hire }) => {
+  const contact = await addContact(cluster, "Quill", "bo@quill.example");
+  const page = await hire("Uma", "sales");
+  await page.goto(`/app/contact/${contact}`);
+  await button(page, "Send email").click();
+  await editor(page).fill("See the plan:");
+  await page.getByLabel("Subject").fill("Floor plan");
+  await editor(page).evaluate(async (element) => {
+    const canvas = new OffscreenCanvas(120, 40);
+    canvas.getContext("2d")?.fillRect(0, 0, 120, 40);
+    const clipboardData = new DataTransfer();
+    clipboardData.items.add(new File([await canvas.convertToBlob()], "plan.png", { type: "image/png" }));
+    element.dispatchEvent(new ClipboardEvent("paste", { clipboardData, bubbles: true }));
+  });
+  await editor(page).getByAltText("plan.png").waitFor();
+  await button(page, "Send").click();
+  const sent = await catcher.waitFor("bo@quill.example", "Floor plan");
+  const shown = page.getByRole("article").getByAltText("plan.png");
+  await expect.poll(() => shown.evaluate((image: HTMLImageElement) => image.naturalWidth)).toBe(120);
+
+  await button(page, "Forward").click();
+  await page.getByRole("dialog").getByAltText("plan.png").waitFor();
+  await page.getByRole("dialog").getByLabel("To", { exact: true }).fill("builder@elsewhere.example");
+  await checkState(page, "email-forward");
+  await button(page, "Send").click();
+  const forwarded = await catcher.waitFor("builder@elsewhere.example", "Fwd: Floor plan");
+  expect(forwarded.html).toMatch(/Forwarded message.*bo@quill.example.*See the plan.*src="cid:/s);
+  expect(forwarded.attachments).toEqual(sent.attachments);
 });
 
 test("a refused email says why, and can be corrected and sent again", async ({ cluster, catcher, hire }) => {

@@ -25,7 +25,7 @@ func contentOf(rd *app.Reader, r *crm.Record) (content, error) {
 	if err != nil {
 		return content{}, err
 	}
-	included, err := records.EmailFiles(rd, channel.IncludedFileIDs(rd.Row(r)))
+	included, err := records.EmailFiles(rd, app.IncludedFileIDs(rd.Row(r)))
 	slices.Reverse(own.Items)
 	slices.Reverse(included)
 	files := append(own.Items, included...)

@@ -61,6 +61,7 @@ func originalOf(rd *app.Reader, in api.NewEmail) (o original, err error) {
 	if o.html = headers + cmp.Or(mailhtml.Simplify(c.html), mailhtml.FromText(rd.Row(r).Text(field.Body))); !in.Forward {
 		o.html = `<blockquote style="margin: 0; padding-left: 12px; border-left: 2px solid #ccc">` + o.html + "</blockquote>"
 	}
+	o.html = strings.ReplaceAll(o.html, outgoing.Placeholder(""), "https://removed.invalid/") // it was for the first recipient
 	if crm.CodeOf(outgoing.SetContent(channel.Values{}, o.appendTo(in))) == crm.CodeTooLarge {
 		o.file = []byte(`<!DOCTYPE html><meta charset="utf-8">` + o.html)
 		o.html, o.attachments = headers, append(o.attachments, c.images...)

@@ -3,6 +3,7 @@ package mailserver
 import (
 	"cmp"
 	"embed"
+	"encoding/base64"
 	"encoding/json"
 	"errors"
 	"html/template"
@@ -88,7 +89,13 @@ func (e entry) Sender() string { return formatAddress(e.From) }
 
 func (e entry) Body() template.HTML {
 	d := mailhtml.ForDisplay(cmp.Or(e.HTML, mailhtml.FromText(e.Text)))
-	return template.HTML(d.HTML + d.Quoted)
+	body := d.HTML + d.Quoted
+	for _, f := range e.Attachments {
+		if f.ContentID != "" { // browsers detect the format
+			body = strings.Replace(body, ` src="cid:`+f.ContentID+`"`, ` src="data:image/png;base64,`+base64.StdEncoding.EncodeToString(f.Data)+`"`, 1)
+		}
+	}
+	return template.HTML(body)
 }
 
 func (c *catcher) show(w http.ResponseWriter, r *http.Request) error {

@@ -18,6 +18,7 @@ import { Icon } from "../../ui/Icon";
 import { fieldsNamed } from "../../ui/labels";
 import { RecordLink } from "../../ui/RecordLink";
 import { Delivery, DeliveryTags } from "../email/Delivery";
+import { EmailActions } from "../email/EmailActions";
 import { EmailContent } from "../email/EmailContent";
 import { WriterTag } from "../email/WriterTag";
 import { Candidates } from "../record/Candidates";
@@ -260,7 +261,9 @@ function Conversation({ supportCase }: { supportCase: Item }) {
                     <Icon name="lock" size={12} /> {i18n.t("Internal note")}
                   </span>
                 )}
-                {entry.kind === "reply" && <span>{i18n.t("Public reply")}</span>}
+                {entry.email?.third_party ? (
+<span>{i18n.t({ id: "label/With a third party", message: "With a third party" })}</span>
+) : (entry.kind === "reply" && <span>{i18n.t("Public reply")}</span>)}
                 {entry.email && <DeliveryTags item={entry.email} />}
                 <RelativeDate value={entry.at} />
               </div>
@@ -278,6 +281,7 @@ function Conversation({ supportCase }: { supportCase: Item }) {
                 </p>
               )}
               {entry.email && <Delivery item={entry.email} />}
+              {entry.email && <EmailActions item={entry.email} onlyForward={!entry.email.third_party} />}
             </div>
           </li>
         );

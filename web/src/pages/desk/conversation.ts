@@ -14,7 +14,7 @@ export interface ConversationEntry {
   at: string;
   author?: string;
   enteredBy?: string;
-  kind: "customer" | "reply" | "internal"; // internal: a note, task or meeting, which the customer never sees
+  kind: "customer" | "reply" | "third_party" | "internal"; // internal: a note, task or meeting, which the customer never sees
   text: string;
   isWebForm?: boolean;
   isFile?: boolean; // uploaded in the portal; the text is its name
@@ -46,7 +46,7 @@ export function useConversation(id: string): { entries: ConversationEntry[]; isL
       author: authorOf(a),
       enteredBy: enteredBy(a),
       isWebForm: a.kind === "web_form",
-      kind: a.direction === "in" ? "customer" : a.direction === "out" && a.kind !== "note" ? "reply" : "internal",
+      kind: a.third_party ? "third_party" : a.direction === "in" ? "customer" : a.direction === "out" && a.kind !== "note" ? "reply" : "internal",
       email: isMessage(a) ? a : undefined,
       text: String(a.body ?? a.subject ?? ""),
     }),
