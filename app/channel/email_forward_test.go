@@ -133,7 +133,8 @@ func TestInlineImages_AreSentAndQuoted(t *testing.T) {
 	ctx, emails := t.Context(), e.sales.Emails()
 	id := e.send(api.NewEmail{HTML: `<img src="cid:kept.gif"><img src="cid:removed.gif">`, Draft: true}, "rui@acme.test")
 	for _, name := range []string{"kept.gif", "removed.gif"} {
-		e.wantCode("")(e.sales.Files().Attach(ctx, "activity", id, client.FileInfo{Name: name, Size: int64(len(inlineGIF))}, strings.NewReader(inlineGIF)))
+		info := client.FileInfo{Name: name, Size: int64(len(inlineGIF)), ModifiedAt: time.Now()}
+		e.wantCode("")(e.sales.Files().Attach(ctx, "activity", id, info, strings.NewReader(inlineGIF)))
 	}
 	e.wantCode("")(emails.Correct(ctx, id, api.EmailCorrection{To: []string{"rui@acme.test"}, Subject: "Plan", HTML: `<img src="cid:kept.gif">`}))
 	e.wantCode("")(emails.Send(ctx, id))
@@ -159,7 +160,7 @@ func TestSentCopy_OnceAndWithoutSecrets(t *testing.T) {
 	e.AwaitQueuedJobs(t, "sent_copy", api.QueuedWaiting, 0)
 	wantSentCopies(t, e.mail, info, 1)
 	e.wantCode("")(e.Client.Mailboxes().Resync(t.Context(), info))
-	e.awaitSync(info, 1, 0, 0)
+	e.awaitSync(info, 0, 0, 0)
 	e.WantCount(t, "activity", "", 2)
 
 	e.mail.Close()

@@ -158,7 +158,7 @@ type Mailbox struct {
 type MailboxStatus struct {
 	State     string    `json:"state" doc:"syncing, synced, paused or failed"`
 	Error     string    `json:"error,omitempty"`
-	Stored    int       `json:"stored" doc:"Messages that are on a timeline"`
+	Stored    int       `json:"stored" doc:"Messages that are on a timeline, except the Sent copies of email from Tradepost"`
 	Skipped   int       `json:"skipped" doc:"Messages of a personal mailbox that are not shared"`
 	Held      int       `json:"held" doc:"Messages that are only on the mail server. Unless the mailbox is personal, the entity held_email lists them."`
 	Earlier   int       `json:"earlier" doc:"Messages that arrived before the start date. Change that date to store them."`

@@ -316,5 +316,9 @@ test("an admin registers Google, and a user at a branch returns there from the p
   await button(page, "Connect with Google").click();
   await page.getByText("provider did not allow access").waitFor();
   expect(page.url()).toBe(start);
-  expect(Object.fromEntries(asked)).toMatchObject({ client_id: "our-client", redirect_uri: redirectUri, access_type: "offline" });
+  expect(Object.fromEntries(asked)).toMatchObject({
+    client_id: "our-client",
+    redirect_uri: redirectUri,
+    access_type: "offline",
+  });
 });

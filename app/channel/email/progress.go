@@ -23,7 +23,9 @@ func (p *progress) pass(plan *plan) {
 	at := p.Folders[m.folder.Name]
 	switch at.UID = m.UID; plan.outcome {
 	case stored:
-		at.Stored++
+		if !plan.isCopy || !m.folder.Sent { // else Tradepost put it there
+			at.Stored++
+		}
 	case skipped:
 		at.Skipped++
 	case held:

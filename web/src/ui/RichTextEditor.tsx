@@ -6,7 +6,18 @@ import type { EditorView } from "@tiptap/pm/view";
 import { type ChainedCommands, type Editor, EditorContent, useEditor } from "@tiptap/react";
 import { StarterKit } from "@tiptap/starter-kit";
 // These icons are not in Icon, because every page loads that.
-import { Bold, Heading, ImagePlus, Italic, Link, List, ListOrdered, type LucideIcon, TextQuote, Underline } from "lucide-react";
+import {
+  Bold,
+  Heading,
+  ImagePlus,
+  Italic,
+  Link,
+  List,
+  ListOrdered,
+  type LucideIcon,
+  TextQuote,
+  Underline,
+} from "lucide-react";
 import { type CSSProperties, useEffect, useRef, useState } from "react";
 import { canBeInline, imageTypes } from "../api/inlineImages";
 import { Icon } from "./Icon";
@@ -59,7 +70,16 @@ function insertImages(view: EditorView, files: File[]) {
 }
 
 // RichTextEditor is the part of RichText that loads lazily.
-export function RichTextEditor({ label, value, onChange, mergeFields, images, minHeight, autoFocus, disabled }: RichTextProps) {
+export function RichTextEditor({
+  label,
+  value,
+  onChange,
+  mergeFields,
+  images,
+  minHeight,
+  autoFocus,
+  disabled,
+}: RichTextProps) {
   const { extensions, toContent } = images ? withImages : textOnly;
   const shown = useRef(value);
   const [content] = useState(() => toContent(value));
@@ -81,7 +101,8 @@ export function RichTextEditor({ label, value, onChange, mergeFields, images, mi
       handleDrop: (view, { dataTransfer }) => insertImages(view, [...(dataTransfer?.files ?? [])]),
       handlePaste(view, { clipboardData }) {
         // Office programs add a picture of the text that was copied.
-        if (!clipboardData?.types.includes("text/plain") && insertImages(view, [...(clipboardData?.files ?? [])])) return true;
+        if (!clipboardData?.types.includes("text/plain") && insertImages(view, [...(clipboardData?.files ?? [])]))
+          return true;
         const html = clipboardData?.getData("text/html");
         if (!html) return false;
         const slice = DOMParser.fromSchema(view.state.schema).parseSlice(safeDom(html));

@@ -262,8 +262,10 @@ function Conversation({ supportCase }: { supportCase: Item }) {
                   </span>
                 )}
                 {entry.email?.third_party ? (
-<span>{i18n.t({ id: "label/With a third party", message: "With a third party" })}</span>
-) : (entry.kind === "reply" && <span>{i18n.t("Public reply")}</span>)}
+                  <span>{i18n.t({ id: "label/With a third party", message: "With a third party" })}</span>
+                ) : (
+                  entry.kind === "reply" && <span>{i18n.t("Public reply")}</span>
+                )}
                 {entry.email && <DeliveryTags item={entry.email} />}
                 <RelativeDate value={entry.at} />
               </div>

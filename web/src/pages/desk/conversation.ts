@@ -46,7 +46,13 @@ export function useConversation(id: string): { entries: ConversationEntry[]; isL
       author: authorOf(a),
       enteredBy: enteredBy(a),
       isWebForm: a.kind === "web_form",
-      kind: a.third_party ? "third_party" : a.direction === "in" ? "customer" : a.direction === "out" && a.kind !== "note" ? "reply" : "internal",
+      kind: a.third_party
+        ? "third_party"
+        : a.direction === "in"
+          ? "customer"
+          : a.direction === "out" && a.kind !== "note"
+            ? "reply"
+            : "internal",
       email: isMessage(a) ? a : undefined,
       text: String(a.body ?? a.subject ?? ""),
     }),

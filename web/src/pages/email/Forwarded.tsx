@@ -23,7 +23,9 @@ export function Forwarded({ id, omitted, onOmit }: Props) {
             key={file.id}
             label={`${file.name} · ${formatSize(file.size)}`}
             checked={!omitted.includes(file.id)}
-            onChange={(e) => onOmit(e.currentTarget.checked ? omitted.filter((o) => o !== file.id) : [...omitted, file.id])}
+            onChange={(e) =>
+              onOmit(e.currentTarget.checked ? omitted.filter((o) => o !== file.id) : [...omitted, file.id])
+            }
           />
         ))}
         <div>

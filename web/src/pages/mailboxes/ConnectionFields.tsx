@@ -48,7 +48,11 @@ export function ConnectionFields({ address, needsPassword, connection, change }:
       {!connection.provider && (
         <SimpleGrid cols={columns}>
           <TextInput label={i18n.t("IMAP server")} placeholder="imap.example.com:993" required {...input("imap")} />
-          <TextInput label={i18n.t("SMTP server")} placeholder={i18n.t("The company's mail server")} {...input("smtp")} />
+          <TextInput
+            label={i18n.t("SMTP server")}
+            placeholder={i18n.t("The company's mail server")}
+            {...input("smtp")}
+          />
           <TextInput label={i18n.t("Username")} placeholder={address} autoComplete="off" {...input("user")} />
           <TextInput
             label={i18n.t("Password")}
@@ -85,11 +89,13 @@ export function ConnectionFields({ address, needsPassword, connection, change }:
               onChange={(since) => change({ since })}
             />
           </SimpleGrid>
-{!connection.provider && <Checkbox
-            label={i18n.t("Do not use TLS (only for a server on the same machine)")}
-            checked={connection.plain ?? false}
-            onChange={(e) => change({ plain: e.currentTarget.checked })}
-          />}
+          {!connection.provider && (
+            <Checkbox
+              label={i18n.t("Do not use TLS (only for a server on the same machine)")}
+              checked={connection.plain ?? false}
+              onChange={(e) => change({ plain: e.currentTarget.checked })}
+            />
+          )}
         </>
       )}
     </>

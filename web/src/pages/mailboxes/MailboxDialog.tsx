@@ -85,7 +85,12 @@ export function MailboxDialog({ mailbox, onClose }: { mailbox?: Mailbox; onClose
           )}
         </Alert>
       )}
-      <ConnectionFields address={settings.address} needsPassword={!mailbox || mailbox.problem === "credentials"} connection={connection} change={changeConnection} />
+      <ConnectionFields
+        address={settings.address}
+        needsPassword={!mailbox || mailbox.problem === "credentials"}
+        connection={connection}
+        change={changeConnection}
+      />
       {mailbox && (
         <Checkbox
           label={i18n.t("Pause syncing")}

@@ -117,7 +117,8 @@ function MailboxPanel({ mailbox }: { mailbox: Mailbox }) {
     paused: [i18n.t("Paused"), "gray"],
     failed: [i18n.t("Failed"), "red"],
   };
-  const [state, color] = states[problem ? "failed" : (status?.state ?? (mailbox.paused ? "paused" : "connected"))] ?? [];
+  const [state, color] =
+    states[problem ? "failed" : (status?.state ?? (mailbox.paused ? "paused" : "connected"))] ?? [];
   return (
     <Panel
       title={address}

@@ -28,7 +28,9 @@ export function ProvidersPanel({ providers }: { providers: Provider[] }) {
         <Group gap="xs">
           {Object.entries(providerLabels).map(([name, provider]) => (
             <Button key={name} variant="default" onClick={() => setEditing(name)}>
-              {saved(name) ? i18n.t("Edit the {provider} registration", { provider }) : i18n.t("Set up {provider}", { provider })}
+              {saved(name)
+                ? i18n.t("Edit the {provider} registration", { provider })
+                : i18n.t("Set up {provider}", { provider })}
             </Button>
           ))}
         </Group>
@@ -56,7 +58,8 @@ function ProviderDialog({ name, saved, onClose }: { name: string; saved?: Provid
   );
   const path = { name };
   const refresh = () => queryClient.invalidateQueries({ queryKey: providersQuery.queryKey });
-  const save = () => api.put("/mail-providers/{name}", { path, body: { ...values, endpoints: saved?.endpoints } }).then(refresh);
+  const save = () =>
+    api.put("/mail-providers/{name}", { path, body: { ...values, endpoints: saved?.endpoints } }).then(refresh);
   const remove = useMutation({
     mutationFn: () => api.delete("/mail-providers/{name}", { path }).then(refresh),
     onSuccess: onClose,
@@ -66,7 +69,9 @@ function ProviderDialog({ name, saved, onClose }: { name: string; saved?: Provid
       {input("web_address", i18n.t("Web address"))}
       <TextInput
         label={i18n.t("Redirect URI")}
-        description={i18n.t("Create a web application with this URI at the provider. Browsers at all branches must be able to open it.")}
+        description={i18n.t(
+          "Create a web application with this URI at the provider. Browsers at all branches must be able to open it.",
+        )}
         readOnly
         value={values.web_address.replace(/\/+$/, "") + redirectPath}
         onFocus={(e) => e.currentTarget.select()}

@@ -17,7 +17,11 @@ export const toOptions = (labels: Record<string, string>) =>
   Object.entries(labels).map(([value, label]) => ({ value, label }));
 
 export const problemTexts = () => ({
-  credentials: i18n.t("The mail server no longer accepts the sign-in. Queued email waits until the mailbox is reconnected."),
-  registration: i18n.t("The provider refuses the company's registration. An administrator must enter a new client secret."),
+  credentials: i18n.t(
+    "The mail server no longer accepts the sign-in. Queued email waits until the mailbox is reconnected.",
+  ),
+  registration: i18n.t(
+    "The provider refuses the company's registration. An administrator must enter a new client secret.",
+  ),
   outage: i18n.t("The mailbox has not worked for more than 30 minutes. Tradepost keeps trying."),
 });
