@@ -129,6 +129,9 @@ func TestSupport_OfflineBranch(t *testing.T) {
 	branch.Sync(t, hq)
 	branch.Disconnect(t)
 
+	rui.portal("POST", "case", `{"subject":"own"}`, 201)
+	branch.WantCount(t, "case", fmt.Sprintf(`subject == "own" && contact == %q && account == %q`, contact, account), 1)
+
 	closed := api.Fields{"status": "closed"}
 	hq.Create(t, "activity", api.Fields{"kind": "call", "direction": "in", "case": cases["unseen"], "at": time.Now().Format(time.RFC3339)})
 	branch.Patch(t, "case", cases["unseen"], closed)

@@ -6,12 +6,14 @@ import (
 	"encoding/json"
 	"maps"
 	"slices"
+	"strings"
 
 	"github.com/tradepost-crm/tradepost/app"
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/access"
 	"github.com/tradepost-crm/tradepost/crm/derive"
+	"github.com/tradepost-crm/tradepost/crm/field"
 	"github.com/tradepost-crm/tradepost/crm/query"
 )
 
@@ -42,6 +44,7 @@ func Create(ctx context.Context, c *app.Call, in CreateInput) (app.Written, erro
 			if err := rejectAutoAssignedFields(e, in.Body); err != nil {
 				return err
 			}
+			linkToCustomer(e, &op, c.Actor)
 		}
 		ed.Intent, ed.Ops, ed.Result.Created = e.Name+".create", []crm.Op{op}, true
 		ed.AddToResult(e, op.Record)
@@ -80,6 +83,15 @@ func normalizeCreate(e *crm.Entity, op crm.Op) crm.Op {
 		op.Record = id
 	}
 	return op
+}
+
+// linkToCustomer fills an empty contact with the customer who creates the record, so that staff know whom to answer.
+func linkToCustomer(e *crm.Entity, op *crm.Op, actor string) {
+	id, err := crm.ParseRecordID(strings.TrimPrefix(actor, crm.CustomerPrefix))
+	if f := e.Field(field.Contact); err == nil && f != nil && f.Target == "contact" && e.InputValue(op.Cells, field.Contact).IsNull() {
+		op.Cells = append(op.Cells, e.Input(field.Contact, crm.LinkValue(id)))
+		app.SortInputs(op.Cells)
+	}
 }
 
 // rejectAutoAssignedFields rejects a record that a portal customer creates if it sets an ID or a document
