@@ -171,6 +171,20 @@ func TestClaim_LoserCannotGiveAwayOrDeleteTheRecord(t *testing.T) {
 	hq.WantCount(t, "review", `kind == "parked"`, 2)
 }
 
+func TestClaim_SurvivesAConcurrentRelease(t *testing.T) {
+	t.Parallel()
+	hq, branch := servertest.NewPair(t)
+	leaver := hq.Create(t, "user", api.Fields{"name": "Leo", "email": "leo@example.com", "active": false})
+	lead := hq.Create(t, "lead", api.Fields{"last_name": "Kittow", "territory": "iberia", "owner": leaver})
+	ana := addColleague(t, hq, branch, "ana", "sales")
+	branch.Disconnect(t)
+	must(t, ana.claim(t, "lead", lead))
+	hq.Patch(t, "lead", lead, api.Fields{"owner": nil})
+	branch.Reconnect(t)
+	branch.Sync(t, hq)
+	hq.WantColumn(t, "lead", "", "owner", ana.id)
+}
+
 func TestReassign_MovesOnlyOpenWork(t *testing.T) {
 	t.Parallel()
 	hq, branch := servertest.NewPair(t)
@@ -210,21 +224,24 @@ func TestReassign_MovesOnlyOpenWork(t *testing.T) {
 	servertest.WantCode(t, err, crm.CodeInvalid)
 	_, err = ana.Users().Work(t.Context(), leaver.id, ana.id)
 	servertest.WantCode(t, err, crm.CodeForbidden)
+	hq.Create(t, "account", api.Fields{"name": "Fjord", "territory": "nordics", "owner": leaver.id})
 	held, err := hq.Client.Users().Work(t.Context(), leaver.id, remote.id)
-	if must(t, err); !slices.Contains(held, api.HeldWork{Entity: "account", Field: "owner", Count: 1, Excluded: 1}) {
-		t.Errorf("got %+v, want the account excluded for a user whose branch does not hold it", held)
+	must(t, err)
+	accounts := held[slices.IndexFunc(held, func(h api.HeldWork) bool { return h.Entity == "account" })]
+	if job := servertest.RunMassUpdate(t, hq.Client, accounts.Updates[0]); accounts.Excluded != 1 || job.Counts.Updated != 1 {
+		t.Errorf("got %+v and %+v, want only the account that the user's branch holds", accounts, job)
 	}
 	held, err = hq.Client.Users().Work(t.Context(), leaver.id, ana.id)
 	must(t, err)
 	for _, h := range held {
-		if job := servertest.RunMassUpdate(t, hq.Client, *h.Update); job.Counts.Updated != h.Count {
+		if job := servertest.RunMassUpdate(t, hq.Client, h.Updates[0]); job.Counts.Updated != h.Count {
 			t.Errorf("%+v: got %+v", h, job)
 		}
 	}
 	for i, r := range records {
 		hq.WantColumn(t, r.entity, fmt.Sprintf(`external_id == "%d"`, i), "owner", r.want.id)
 	}
-	hq.WantColumn(t, "account", "", "owner", ana.id)
+	hq.WantColumn(t, "account", `owner.name == "ana"`, "name", "Borealis")
 	hq.WantColumn(t, "web_form", "", "assignee", ana.id)
 	hq.WantColumn(t, "queue", `name == "Calls"`, "owner", ana.id)
 	hq.WantColumn(t, "user", `owner.name == "ana"`, "name", "ola")

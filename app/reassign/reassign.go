@@ -6,6 +6,7 @@ import (
 	"cmp"
 	"encoding/json"
 	"fmt"
+	"slices"
 	"strconv"
 	"time"
 
@@ -19,6 +20,9 @@ import (
 	"github.com/tradepost-crm/tradepost/crm/query"
 	"github.com/tradepost-crm/tradepost/crm/work"
 )
+
+// maxListed limits the records that one mass update lists, so that it fits in a request.
+const maxListed = 10_000
 
 // A source is a field that makes a user responsible for the records that match a filter.
 type source struct{ entity, field, filter string }
@@ -146,12 +150,17 @@ func (p *planner) plan(s source) (api.HeldWork, error) {
 		return out, nil
 	}
 	set := map[string]json.RawMessage{s.field: json.RawMessage(strconv.Quote(p.to.String()))}
-	out.Update = &api.MassUpdate{Verb: api.MassPatch, Name: p.name, Entity: s.entity, Filter: filter, Set: set}
+	update := api.MassUpdate{Verb: api.MassPatch, Name: p.name, Entity: s.entity, Filter: filter, Set: set}
 	if out.Excluded == 0 {
+		out.Updates = append(out.Updates, update)
 		return out, nil
 	}
-	for _, id := range included {
-		out.Update.Records = append(out.Update.Records, api.MassRecord{ID: p.rd.Disclose(s.entity, id)})
+	for ids := range slices.Chunk(included, maxListed) {
+		update.Records = nil
+		for _, id := range ids {
+			update.Records = append(update.Records, api.MassRecord{ID: p.rd.Disclose(s.entity, id)})
+		}
+		out.Updates = append(out.Updates, update)
 	}
 	return out, nil
 }

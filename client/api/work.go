@@ -7,8 +7,8 @@ type HeldWork struct {
 	Count  int    `json:"count"`
 	// The part of Count that the new owner could not work on, because of their role or site.
 	Excluded int `json:"excluded,omitempty"`
-	// The mass update that reassigns the others. It is omitted if there are none, or no new owner was given.
-	Update *MassUpdate `json:"update,omitempty"`
+	// The mass updates that reassign the others, if a new owner was given.
+	Updates []MassUpdate `json:"updates,omitempty"`
 }
 
 // A WinOffer says how a quote would win its opportunity. It is empty unless the quote is accepted, the opportunity is

@@ -129,7 +129,8 @@ func (d *decider) resolveConcurrent(i int, e *crm.Entity, r *crm.Record, f *crm.
 		d.put(r, f.ID, v)
 		return err
 	}
-	switch claims, err := isClaim(d, e, f, v); {
+	claims, err := isClaim(d, e, f, v)
+	switch {
 	case err != nil:
 		return err
 	case claims && !cur.Value.IsNull():
@@ -149,6 +150,9 @@ func (d *decider) resolveConcurrent(i int, e *crm.Entity, r *crm.Record, f *crm.
 		wins = crm.Compare(v, cur.Value) > 0
 	}
 	winner := "later edit"
+	if claims { // the other edit only cleared the owner
+		wins, winner = true, "claim"
+	}
 	if stricter := f.Stricter(v, cur.Value); stricter || f.Stricter(cur.Value, v) {
 		wins, winner = stricter, "stricter value"
 	}

@@ -64,21 +64,20 @@ func (r reassignment) run(ctx context.Context) error {
 		if remaining += h.Excluded; h.Excluded > 0 {
 			r.c.Note("Skipped %s outside the new owner's role or territories.", cli.FormatCount(h.Excluded, noun))
 		}
-		if h.Update == nil {
-			continue
+		for _, update := range h.Updates {
+			job, err := r.cl.MassUpdates().Start(ctx, update)
+			for err == nil && job.State.Active() {
+				job, err = r.cl.Jobs().Await(ctx, job.ID, time.Second)
+			}
+			if err != nil {
+				return err
+			}
+			r.c.Note("Reassigned %s (job %d).", cli.FormatCount(job.Counts.Updated, noun), job.ID)
+			if len(job.Skipped) > 0 {
+				r.c.Note("Skipped %s: %s", cli.FormatCount(job.Counts.Failed, noun), job.Skipped[0].Reason)
+			}
+			remaining += job.Mass.Matched - job.Counts.Updated - job.Counts.Skipped
 		}
-		job, err := r.cl.MassUpdates().Start(ctx, *h.Update)
-		for err == nil && job.State.Active() {
-			job, err = r.cl.Jobs().Await(ctx, job.ID, time.Second)
-		}
-		if err != nil {
-			return err
-		}
-		r.c.Note("Reassigned %s (job %d).", cli.FormatCount(job.Counts.Updated, noun), job.ID)
-		if len(job.Skipped) > 0 {
-			r.c.Note("Skipped %s: %s", cli.FormatCount(job.Counts.Failed, noun), job.Skipped[0].Reason)
-		}
-		remaining += job.Mass.Matched - job.Counts.Updated - job.Counts.Skipped
 	}
 	if remaining > 0 {
 		const format = "could not reassign %s; repeat the command on a master, or with another user"

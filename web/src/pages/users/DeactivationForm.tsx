@@ -54,8 +54,7 @@ export function DeactivationForm({ user }: { user: User }) {
       if (active || !newOwner) return skipped;
       if (isMaster && !successor) await updateRecord("user", user.id, "", { successor: newOwner.id });
       let reassignedCount = 0;
-      for (const { update } of await fetchWork(user.id, newOwner.id)) {
-        if (!update) continue;
+      for (const update of (await fetchWork(user.id, newOwner.id)).flatMap((held) => held.updates ?? [])) {
         const result = await runMassJob(update, (r) => setProgress(reassignedCount + r.changed));
         reassignedCount += result.changed;
         skipped.n += result.failed;
