@@ -70,7 +70,6 @@ type Entity struct {
 
 	properties        SystemProperties  // see EntityID.Properties
 	settingProperties SettingProperties // see Builtins
-	workProperties    *WorkProperties   // see Builtins
 
 	byName map[string]*Field
 	byID   map[wideID]*Field

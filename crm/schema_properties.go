@@ -89,15 +89,6 @@ type SettingProperties struct {
 	AllReachable bool
 }
 
-// WorkProperties mark a catalog entity whose owner is responsible for a record while it is open, and is part of its
-// history afterward. Set at most one of Open and ClosedStatuses; with neither, every record is open. See package work.
-type WorkProperties struct {
-	Open           string   // a filter for the open records
-	ClosedStatuses []string // every other option of the field "status" is open, including those that an admin adds
-	Pooled         bool     // an open record without an owner is waiting for a user to claim it
-	NotifiesOwner  bool     // the assignment of an open record is a notification
-}
-
 // FieldProperties tell the decision how to treat a field of a catalog entity.
 type FieldProperties struct {
 	// Monotonic is for the time of a revocation. An author who saw the value cannot lower or clear it, and a merge
@@ -121,12 +112,6 @@ func (e *Entity) Declare(p SettingProperties) *Entity {
 	return e
 }
 
-// DeclareWork is like [Entity.Declare].
-func (e *Entity) DeclareWork(p WorkProperties) *Entity {
-	e.workProperties = &p
-	return e
-}
-
 // Declare sets the properties of a catalog definition. Read them through [Builtins].
 func (f *Field) Declare(p FieldProperties) { f.properties = p }
 
@@ -134,7 +119,6 @@ func (f *Field) Declare(p FieldProperties) { f.properties = p }
 // records, which users can change. The zero value declares none.
 type Builtins struct {
 	settings map[string]SettingProperties
-	work     map[string]*WorkProperties
 	fields   map[[2]string]FieldProperties // by entity and field name
 }
 
@@ -142,11 +126,10 @@ type Builtins struct {
 func BuiltinsOf(definitions []*Entity) Builtins {
 	b := Builtins{
 		settings: map[string]SettingProperties{},
-		work:     map[string]*WorkProperties{},
 		fields:   map[[2]string]FieldProperties{},
 	}
 	for _, e := range definitions {
-		b.settings[e.Name], b.work[e.Name] = e.settingProperties, e.workProperties
+		b.settings[e.Name] = e.settingProperties
 		for _, f := range e.Fields {
 			if f.properties != (FieldProperties{}) {
 				b.fields[[2]string{e.Name, f.Name}] = f.properties
@@ -158,9 +141,6 @@ func BuiltinsOf(definitions []*Entity) Builtins {
 
 // Setting returns the properties of the entity of that name.
 func (b Builtins) Setting(entity string) SettingProperties { return b.settings[entity] }
-
-// Work returns the properties of the entity of that name, or nil if its records are not work. Do not modify them.
-func (b Builtins) Work(entity string) *WorkProperties { return b.work[entity] }
 
 // Field returns the properties of the field f of e.
 func (b Builtins) Field(e *Entity, f *Field) FieldProperties {

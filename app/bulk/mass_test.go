@@ -155,8 +155,6 @@ func testMassBadRequests(t *testing.T, branch *servertest.Node) {
 		{api.MassUpdate{Verb: api.MassDelete, Entity: "account", Name: strings.Repeat("n", 5000)}, crm.CodeTooLarge},
 		{api.MassUpdate{Verb: api.MassDelete, Entity: "acount"}, crm.CodeUnknownEntity},
 		{api.MassUpdate{Verb: api.MassDelete, Entity: "account", Set: setField("name", "x")}, crm.CodeInvalid},
-		{api.MassUpdate{Verb: api.MassDelete, Entity: "account", Filter: `name == "x"`,
-			Records: []api.MassRecord{{ID: crm.RecordID{1}.String()}}}, crm.CodeInvalid},
 		{api.MassUpdate{Verb: api.MassPatch, Entity: "account"}, crm.CodeInvalid},
 		{api.MassUpdate{Verb: api.MassPatch, Entity: "account", Set: setField("nmae", "x")}, crm.CodeUnknownField},
 		{api.MassUpdate{Verb: api.MassPatch, Entity: "account", Set: setField("created_by", "x")}, crm.CodeReadOnly},
@@ -177,6 +175,12 @@ func testMassBadRequests(t *testing.T, branch *servertest.Node) {
 	}
 	if after := len(branch.Jobs().List()); after != before {
 		t.Errorf("bad requests created %d jobs", after-before)
+	}
+	listed := []api.MassRecord{{ID: branch.Create(t, "lead", api.Fields{"last_name": "Listed"})}}
+	branch.Create(t, "lead", api.Fields{"last_name": "Matching"})
+	both := api.MassUpdate{Verb: api.MassDelete, Entity: "lead", Filter: `last_name == "Matching"`, Records: listed}
+	if job := servertest.RunMassUpdate(t, branch.Client, both); job.Counts != (api.JobCounts{Skipped: 1}) {
+		t.Errorf("got %+v, want a change only to records that are listed and match", job.Counts)
 	}
 	// An empty list of records matches nothing, unlike a missing filter.
 	deleteNone := api.MassUpdate{Verb: api.MassDelete, Entity: "account", Records: []api.MassRecord{}}

@@ -189,6 +189,7 @@ func TestReassign_MovesOnlyOpenWork(t *testing.T) {
 	t.Parallel()
 	hq, branch := servertest.NewPair(t)
 	leaver, ana := addColleague(t, hq, branch, "leo", "sales"), addColleague(t, hq, branch, "ana", "sales")
+	hq.Create(t, "territory", api.Fields{"code": "nordics", "name": "Nordics"})
 	remote := addColleague(t, hq, hq.AddBranch(t, "oslo", "nordics"), "ola", "sales")
 	account := hq.Create(t, "account", api.Fields{"name": "Borealis", "territory": "iberia", "owner": leaver.id})
 	past, future := time.Now().Add(-time.Hour), time.Now().Add(time.Hour)

@@ -20,6 +20,7 @@ import (
 	"github.com/tradepost-crm/tradepost/crm/catalog"
 	"github.com/tradepost-crm/tradepost/crm/field"
 	"github.com/tradepost-crm/tradepost/crm/query"
+	"github.com/tradepost-crm/tradepost/crm/work"
 	"github.com/tradepost-crm/tradepost/store"
 )
 
@@ -127,7 +128,7 @@ func Calendar(ctx context.Context, a *app.App, token string) ([]byte, error) {
 }
 
 func calendarEvents(rd *app.Reader, user crm.RecordID, baseURL string) (events []vobject.Event, err error) {
-	const meetings, tasks = `kind in ["meeting", "call"] && `, catalog.OpenTasks + " && "
+	const meetings, tasks = `kind in ["meeting", "call"] && `, work.OpenTasks + " && "
 	now := rd.App.Now()
 	today, since := query.Literal(crm.DateValue(now)), instant(now.AddDate(0, 0, -calendarPastDays))
 	for _, q := range []struct{ where, sort string }{ // each starts from the present, in case it reaches the limit

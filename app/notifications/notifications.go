@@ -17,7 +17,6 @@ import (
 	"github.com/tradepost-crm/tradepost/app/records"
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
-	"github.com/tradepost-crm/tradepost/crm/catalog"
 	"github.com/tradepost-crm/tradepost/crm/field"
 	"github.com/tradepost-crm/tradepost/crm/work"
 )
@@ -147,7 +146,7 @@ func (f *finder) reminders() (out []event, err error) {
 func (f *finder) dueTasks() (out []event, err error) {
 	today := crm.DateValue(f.now)
 	dueFilter := fmt.Sprintf("due_date > date(%q) && due_date <= date(%q)", crm.DateValue(f.since), today)
-	found, err := f.list("activity", "-due_date", f.mine(), catalog.OpenTasks, dueFilter)
+	found, err := f.list("activity", "-due_date", f.mine(), work.OpenTasks, dueFilter)
 	for _, rec := range found {
 		due := f.rd.Row(rec).Cell(field.DueDate).Value
 		if at := crm.StartOfDay(due, f.now.Location()); !f.migratedAfter(rec, field.DueDate, at.AddDate(0, 0, 1)) {

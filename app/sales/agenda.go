@@ -10,9 +10,9 @@ import (
 	"github.com/tradepost-crm/tradepost/app"
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
-	"github.com/tradepost-crm/tradepost/crm/catalog"
 	"github.com/tradepost-crm/tradepost/crm/field"
 	"github.com/tradepost-crm/tradepost/crm/query"
+	"github.com/tradepost-crm/tradepost/crm/work"
 )
 
 // Bounds of an agenda.
@@ -30,8 +30,8 @@ type agendaItem struct {
 // agendaSources are the queries that make up an agenda. Each has a due date field and a filter for open
 // records.
 var agendaSources = []struct{ kind, entity, dueField, where string }{
-	{"task", "activity", field.DueDate, catalog.OpenTasks},
-	{"task", "activity", field.At, catalog.OpenTasks + ` && due_date == null`},
+	{"task", "activity", field.DueDate, work.OpenTasks},
+	{"task", "activity", field.At, work.OpenTasks + ` && due_date == null`},
 	{"reminder", "activity", field.RemindAt, `done != true`},
 	{"respond", "case", field.RespondBy, `responded_at == null && status in ["new", "assigned", "pending"]`},
 	{"resolve", "case", field.ResolveBy, `status in ["new", "assigned"]`},

@@ -112,10 +112,10 @@ func (s *Scope) checkOp(
 	switch {
 	case r != nil:
 		if ok, err = s.May(a, r); !ok && err == nil {
-			ok, err = s.mayOptOutMerged(e, op, r)
+			ok, err = mayOptOutMerged(s, e, op, r)
 		}
-		if !ok && err == nil && a == Edit && s.claims(ops, op.Ref()) {
-			if denied, err = s.checkClaim(e, r); denied != nil {
+		if ws := (workScope{s}); !ok && err == nil && a == Edit && ws.claims(ops, op.Ref()) {
+			if denied, err = ws.checkClaim(e, r); denied != nil {
 				return r, denied, nil
 			}
 			ok = true

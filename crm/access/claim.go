@@ -10,27 +10,23 @@ import (
 	"github.com/tradepost-crm/tradepost/crm/work"
 )
 
-// A claim is an edit that makes its author the owner of a record. See
-// docs/internals/design/0074-claims-and-reassignment.md.
+// A workScope grants the access that follows from a claim, which is an edit that makes its author the owner of a record,
+// and from being a successor. See docs/internals/design/0074-claims-and-reassignment.md.
+type workScope struct{ *Scope }
 
 // MayClaim reports whether r is unassigned, and the actor may become its owner. s is the actor's scope in v, or nil for
 // an unrestricted actor.
 func MayClaim(v crm.View, s *Scope, r *crm.Record) (bool, error) {
 	if s != nil {
-		if ok, err := s.isCandidate(rowOf(r)); !ok || err != nil {
+		if ok, err := (workScope{s}).isCandidate(rowOf(r)); !ok || err != nil {
 			return false, err
 		}
 	}
 	return work.IsUnassigned(v, r)
 }
 
-// MayEditOwn reports whether the actor may edit the records of the entity that they own.
-func (s *Scope) MayEditOwn(e crm.EntityID) bool {
-	return s.grants[e] != nil && s.level(Edit, e) != None
-}
-
 // isCandidate reports whether the actor could claim r if it were unassigned.
-func (s *Scope) isCandidate(r Row) (bool, error) {
+func (s workScope) isCandidate(r Row) (bool, error) {
 	owner := s.ownerField(r.Entity)
 	if owner == nil || !s.activeUser || !s.MayEditOwn(r.Entity) || slices.Contains(s.grants[r.Entity].denied[Edit], owner.ID) {
 		return false, nil
@@ -42,7 +38,7 @@ func (s *Scope) isCandidate(r Row) (bool, error) {
 }
 
 // ownerField returns the owner field of an entity whose records are work, or nil.
-func (s *Scope) ownerField(id crm.EntityID) *crm.Field {
+func (s workScope) ownerField(id crm.EntityID) *crm.Field {
 	if e := s.view.Schema().EntityByID(id); work.Of(e) != nil {
 		return e.Field(field.Owner)
 	}
@@ -50,7 +46,7 @@ func (s *Scope) ownerField(id crm.EntityID) *crm.Field {
 }
 
 // claims reports whether one of ops makes the actor the owner of a record.
-func (s *Scope) claims(ops []crm.Op, ref crm.RecordRef) bool {
+func (s workScope) claims(ops []crm.Op, ref crm.RecordRef) bool {
 	owner := s.ownerField(ref.Entity)
 	return owner != nil && s.activeUser && slices.ContainsFunc(ops, func(op crm.Op) bool {
 		sets := op.Kind == crm.OpPatch || op.Kind == crm.OpFill
@@ -59,8 +55,8 @@ func (s *Scope) claims(ops []crm.Op, ref crm.RecordRef) bool {
 }
 
 // checkClaim returns the denial for an edit that claims r, or nil if the edit may change r.
-func (s *Scope) checkClaim(e *crm.Entity, r *crm.Record) (*crm.Error, error) {
-	if ok, err := MayClaim(s.view, s, r); ok || err != nil {
+func (s workScope) checkClaim(e *crm.Entity, r *crm.Record) (*crm.Error, error) {
+	if ok, err := MayClaim(s.view, s.Scope, r); ok || err != nil {
 		return nil, err
 	}
 	if ok, err := s.missedAssignment(rowOf(r)); ok || err != nil {
@@ -77,7 +73,7 @@ func (s *Scope) checkClaim(e *crm.Entity, r *crm.Record) (*crm.Error, error) {
 
 // missedAssignment reports whether the actor's node accepted the edit without knowing r's owner, and the edit
 // leaves that owner in place.
-func (s *Scope) missedAssignment(r Row) (bool, error) {
+func (s workScope) missedAssignment(r Row) (bool, error) {
 	if s.draft == nil {
 		return false, nil
 	}
@@ -94,7 +90,7 @@ func (s *Scope) missedAssignment(r Row) (bool, error) {
 
 // followsLostClaim reports whether the actor made the edit after claiming r, and before the node learned that the claim
 // had lost.
-func (s *Scope) followsLostClaim(r Row) (bool, error) {
+func (s workScope) followsLostClaim(r Row) (bool, error) {
 	if s.draft == nil {
 		return false, nil
 	}
@@ -128,7 +124,7 @@ func IsLostClaim(item *crm.Record, actor string, user crm.RecordID) bool {
 }
 
 // workOf returns the record that r is a part of, as for the line of a quote, or else r.
-func (s *Scope) workOf(r Row) (Row, error) {
+func (s workScope) workOf(r Row) (Row, error) {
 	e := s.view.Schema().EntityByID(r.Entity)
 	f := e.Field(e.Parent)
 	if f == nil || !e.Owned || work.Of(e) != nil {
@@ -142,7 +138,7 @@ func (s *Scope) workOf(r Row) (Row, error) {
 }
 
 // succeedsOwner reports whether r is the work of a deactivated user whose successor is the actor.
-func (s *Scope) succeedsOwner(r Row) (bool, error) {
+func (s workScope) succeedsOwner(r Row) (bool, error) {
 	if err := s.loadPredecessors(); err != nil || len(s.predecessors) == 0 {
 		return false, err
 	}
@@ -151,7 +147,7 @@ func (s *Scope) succeedsOwner(r Row) (bool, error) {
 	return owner != nil && slices.Contains(s.predecessors, r.Value(owner.ID).Link()), err
 }
 
-func (s *Scope) loadPredecessors() error {
+func (s workScope) loadPredecessors() error {
 	if s.predecessors != nil || !s.activeUser {
 		return nil
 	}

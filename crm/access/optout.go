@@ -5,7 +5,7 @@ import "github.com/tradepost-crm/tradepost/crm"
 // mayOptOutMerged reports whether the actor may apply op to a record that was merged into survivor. That is
 // allowed if op is only an opt-out and the actor could edit the record before the merge, because an opt-out
 // must take effect no matter who owns the survivor.
-func (s *Scope) mayOptOutMerged(e *crm.Entity, op *crm.Op, survivor *crm.Record) (bool, error) {
+func mayOptOutMerged(s *Scope, e *crm.Entity, op *crm.Op, survivor *crm.Record) (bool, error) {
 	if !op.OnlyOptsOut(e, survivor) {
 		return false, nil
 	}

@@ -292,14 +292,19 @@ func (s *Scope) may(a Action, r Row) (bool, error) {
 	}
 	switch {
 	case a == Edit:
-		ok, err = s.followsLostClaim(r)
+		ok, err = workScope{s}.followsLostClaim(r)
 	case a == Read && s.action == Read:
-		ok, err = s.succeedsOwner(r)
+		ok, err = workScope{s}.succeedsOwner(r)
 	}
 	if ok || err != nil {
 		return ok, err
 	}
 	return s.isShared(a, r)
+}
+
+// MayEditOwn reports whether the actor may edit the records of the entity that they own.
+func (s *Scope) MayEditOwn(e crm.EntityID) bool {
+	return s.grants[e] != nil && s.level(Edit, e) != None
 }
 
 // level returns the actor's access level for the action on the entity.

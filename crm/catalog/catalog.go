@@ -110,7 +110,7 @@ func Entities() []*crm.Entity {
 // Builtins returns the properties that the definitions declare.
 func Builtins() crm.Builtins { return builtins() }
 
-var builtins = sync.OnceValue(func() crm.Builtins { return crm.BuiltinsOf(declareWork(Entities())) })
+var builtins = sync.OnceValue(func() crm.Builtins { return crm.BuiltinsOf(Entities()) })
 
 // Ops returns the ops that define the built-in entities, in the order of Entities.
 func Ops() []crm.Op {

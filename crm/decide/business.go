@@ -33,6 +33,8 @@ type Business interface {
 	InboundSite(*Draft) (site string, inbound bool, err error)
 	// IsAutomation reports whether the actor's values lose to the concurrent edits of users, regardless of their times.
 	IsAutomation(actor string) bool
+	// IsClaimable reports whether an edit that makes its author the owner of such a record is a claim.
+	IsClaimable(*crm.Entity) bool
 	// Builtins returns the properties of the catalog's entities and fields.
 	Builtins() crm.Builtins
 

@@ -12,7 +12,7 @@ const AlreadyAssigned = "this record is already assigned to someone else; ask it
 
 // isClaim reports whether v makes the mutation's author the owner of a record that is work.
 func isClaim(d *decider, e *crm.Entity, f *crm.Field, v crm.Value) (bool, error) {
-	if f.Name != field.Owner || v.IsNull() || d.builtins.Work(e.Name) == nil || crm.IsImportIntent(d.m.Intent) {
+	if f.Name != field.Owner || v.IsNull() || !d.env.Business.IsClaimable(e) || crm.IsImportIntent(d.m.Intent) {
 		return false, nil
 	}
 	users := d.Schema().Entity(f.Target)

@@ -69,3 +69,6 @@ func clearSuccessors(d *decide.Draft) error {
 	}
 	return nil
 }
+
+// IsClaimable reports whether the records of e are work.
+func (Business) IsClaimable(e *crm.Entity) bool { return work.Of(e) != nil }

@@ -7,7 +7,6 @@ import (
 	"strings"
 
 	"github.com/tradepost-crm/tradepost/crm"
-	"github.com/tradepost-crm/tradepost/crm/catalog"
 	"github.com/tradepost-crm/tradepost/crm/field"
 	"github.com/tradepost-crm/tradepost/crm/query"
 )
@@ -16,11 +15,11 @@ import (
 const NoActiveOwner = "owner.active != true"
 
 // Of returns the properties of e, or nil if its records are not work. e may be nil.
-func Of(e *crm.Entity) *crm.WorkProperties {
+func Of(e *crm.Entity) *Properties {
 	if e == nil {
 		return nil
 	}
-	return catalog.Builtins().Work(e.Name)
+	return byEntity[e.Name]
 }
 
 // Open returns the filter for the open records of e. It is "" if they never close.
@@ -74,7 +73,7 @@ func IsUnassigned(v crm.View, r *crm.Record) (bool, error) {
 		return false, nil
 	}
 	if id := e.Row(r).Link(field.Owner); !id.IsZero() {
-		if owner, err := v.Record(catalog.User, id); err != nil || IsActive(v.Schema(), owner) {
+		if owner, err := v.Record(v.Schema().Entity("user").ID, id); err != nil || IsActive(v.Schema(), owner) {
 			return false, err
 		}
 	} else if !p.Pooled {
@@ -96,7 +95,7 @@ const maxSuccessors = 16
 // and otherwise the first active one in the chain of successors. It returns nil if there is none.
 func Recipient(v crm.View, id crm.RecordID) (*crm.Record, error) {
 	for i := 0; i <= maxSuccessors && !id.IsZero(); i++ {
-		user, err := v.Record(catalog.User, id)
+		user, err := v.Record(v.Schema().Entity("user").ID, id)
 		if user == nil || err != nil || IsActive(v.Schema(), user) {
 			return user, err
 		}
@@ -108,7 +107,7 @@ func Recipient(v crm.View, id crm.RecordID) (*crm.Record, error) {
 // RecipientAddress is [Recipient] for email addresses, and returns "" if there is none. An address that no user has is
 // returned unchanged.
 func RecipientAddress(v crm.View, address string) (string, error) {
-	users := v.Schema().EntityByID(catalog.User)
+	users := v.Schema().Entity("user")
 	id, isUser, err := v.Lookup(users, users.Field(field.Email), crm.EmailValue(address))
 	if !isUser || err != nil {
 		return address, err
