@@ -134,6 +134,18 @@ func TestHeldEmail_IsAcceptedOfflineAfterRenumbering(t *testing.T) {
 	e.WantColumn(t, "activity", "", "subject", "Kept", "Moved")
 }
 
+func TestHeldEmail_OfAStrangerReachesTheSiteOfItsQueue(t *testing.T) {
+	e := newEmailTest(t, "")
+	branch := e.AddBranch(t, "porto", "north")
+	e.Create(t, "queue", api.Fields{"name": "Desk", "site": "porto"})
+	e.connect(e.Client, api.MailboxSettings{Address: heldBox, Kind: "support", Queue: "Desk"})
+	e.deliver(heldBox, "eva@b.test", "Auto reply: broken")
+	branch.AwaitRecords(t, "held_email", 1)
+	e.acceptHeld(branch.Client, "", "stored")
+	branch.AwaitRecords(t, "case", 1)
+	branch.WantCount(t, "activity", "case != null", 1)
+}
+
 func TestEmail_OldEmailStartsNoWorkflow(t *testing.T) {
 	e := newEmailTest(t, "")
 	e.Create(t, "message_template", api.Fields{"name": "Received", "body": "<p>Thank you.</p>"})

@@ -52,5 +52,6 @@ func heldEmail() *crm.Entity {
 			link(27, "lead", "Lead", "lead"),
 			link(28, "activity", "Activity", "activity"),    // what was stored, if anything
 			text(29, "location", "Location", maxBytes(300)), // on the mail server, as "UIDVALIDITY/UID/folder"
+			link(30, "queue", "Queue", "queue"),             // of its mailbox, if the sender is unknown
 		}}
 }

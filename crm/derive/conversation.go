@@ -8,11 +8,11 @@ import (
 	"github.com/tradepost-crm/tradepost/crm/field"
 )
 
-// routeCases makes sure that the owner or the queue of a case has it at their site.
+// routeCases makes sure that the owner or the queue of a case or a held email has it at their site.
 func routeCases(d *decide.Draft) error {
 	for was, now := range d.Changes() {
 		e := entityOf(d, now)
-		if e.name() != "case" || now.Deleted || was != nil && was.Deleted {
+		if e.name() != "case" && e.name() != "held_email" || now.Deleted || was != nil && was.Deleted {
 			continue
 		}
 		assignee := field.Owner

@@ -71,6 +71,18 @@ func (p *planner) findEntry(m *incoming) (e heldEntry, err error) {
 	}
 }
 
+// entryLinks returns the links that put an entry with its customer, or else at the site of the mailbox's queue.
+func (p *planner) entryLinks(found match) (channel.Values, error) {
+	if l := found.links; !l[field.Account].IsNull() || !l[field.Contact].IsNull() || !l[field.Lead].IsNull() {
+		return l, nil
+	}
+	q, err := p.box.CaseQueue(p.all)
+	if q == nil {
+		return nil, err
+	}
+	return channel.Values{field.Queue: crm.LinkValue(q.ID)}, err
+}
+
 // hold lists the message, unless it already has a reason. problem may be nil, and must not quote the message.
 func (p *plan) hold(reason string, problem *crm.Error) {
 	if p.reason == "" {
@@ -132,7 +144,7 @@ func (p *plan) entrySummary(box *mailbox) channel.Values {
 	if box.Visibility != api.VisibilityParticipants {
 		v[field.Subject] = crm.TextValue(channel.Clip(m.Subject, maxSubject))
 	}
-	for _, name := range []string{field.Account, field.Contact, field.Lead} {
+	for _, name := range []string{field.Account, field.Contact, field.Lead, field.Queue} {
 		v[name] = p.links[name]
 	}
 	return v

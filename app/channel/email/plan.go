@@ -130,7 +130,10 @@ func (p *planner) plan(m *incoming) (*plan, error) {
 	if err != nil {
 		return nil, err
 	}
-	if out.links = found.links; existing != nil || m.rejected != nil || out.reason != "" {
+	if out.links, err = p.entryLinks(found); err != nil {
+		return nil, err
+	}
+	if existing != nil || m.rejected != nil || out.reason != "" {
 		out.Request = crm.Request{}
 	} else if err := p.addSuppressions(out, found); err != nil {
 		return nil, err
