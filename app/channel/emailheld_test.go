@@ -47,7 +47,7 @@ func TestHeldEmail_IsListedOnceAndCanBeAccepted(t *testing.T) {
 	for _, header := range []string{
 		"From: rui@acme.test\r\nSubject: Rule",
 		"From: rui@acme.test\r\nSubject: Auto reply: broken",
-		"From: " + heldBox + "\r\nSubject: Echo\r\nList-Id: <help.example.com>",
+		"From: " + heldBox + "\r\nSubject: Echo\r\nList-Id: <help.example.com>\r\nX-Original-Sender: " + heldBox,
 		ours + "\r\nSubject: Form",
 		ours + "\r\nSubject: Report " + secret + "\r\nX-Tradepost-ID: <none>",
 	} {
@@ -144,6 +144,18 @@ func TestHeldEmail_OfAStrangerReachesTheSiteOfItsQueue(t *testing.T) {
 	e.acceptHeld(branch.Client, "", "stored")
 	branch.AwaitRecords(t, "case", 1)
 	branch.WantCount(t, "activity", "case != null", 1)
+}
+
+func TestHeldEmail_GenuineBounceIsNotSpam(t *testing.T) {
+	e := newEmailTest(t, "")
+	id := e.awaitDelivery(e.send(api.NewEmail{}, "rui@acme.test"), "sent", "").ID
+	bounce, err := e.mail.Caught()[0].Bounce("rui@acme.test").Encode()
+	must(t, err)
+	must(t, e.mail.Account(heldBox).Create("Junk", nil))
+	must(t, e.mail.Append(heldBox, "Junk", bounce.Raw))
+	e.connect(e.Client, api.MailboxSettings{Address: heldBox, Kind: "support"})
+	e.awaitDelivery(id, "bounced", "")
+	e.WantCount(t, "held_email", "", 0)
 }
 
 func TestEmail_OldEmailStartsNoWorkflow(t *testing.T) {

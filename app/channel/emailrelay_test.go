@@ -81,7 +81,7 @@ func TestEmail_EchoOfOurEmailOpensNoCase(t *testing.T) {
 	e.one("case", `subject == "Last"`)
 	e.WantCount(t, "case", "", 1)
 	e.WantColumn(t, "activity", "", "subject", "Hello", "Last")
-	e.WantColumn(t, "held_email", "", "reason", "echo", "echo", "echo") // the other five are duplicates
+	e.WantColumn(t, "held_email", "", "reason", "echo", "echo", "own_address") // the other five are duplicates
 }
 
 // The customer's program answers each email that it gets.

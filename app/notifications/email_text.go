@@ -63,6 +63,8 @@ func newEmailItem(rd *app.Reader, ev event, texts *i18n.Texts, baseURL string) (
 	item.Title, item.URL = update.Record.Title, recordURL(baseURL, update.Record)
 	if ev.kind == kindMailbox && baseURL != "" {
 		item.URL = baseURL + "/app/admin/mailboxes"
+	} else if ev.kind == "held_email" && baseURL != "" {
+		item.URL = baseURL + "/app/emails?view=held"
 	}
 	if about := update.About; about != nil {
 		if item.About = about.Title; update.ActivityKind != "" { // an activity is shown on a timeline
@@ -100,6 +102,8 @@ func sayWhat(texts *i18n.Texts, kind, who, fields string) string {
 		return texts.Say("Task due")
 	case kindMailbox:
 		return texts.Say("Connection broken. Reconnect the mailbox")
+	case "held_email":
+		return texts.Say("Held email needs a review")
 	case "undelivered":
 		return texts.Say("Delivery problem")
 	}

@@ -41,8 +41,9 @@ type incoming struct {
 	folder   folder
 	raw      []byte
 	activity crm.RecordID
-	relay    string // the address of the list or form that sent it on someone's behalf
-	system   bool   // see planner.isSystemEmail
+	relay    string        // the address of the list or form that sent it on someone's behalf
+	system   bool          // see planner.isSystemEmail
+	reported outgoing.Sent // the email that a bounce or a complaint is about
 	fallback fallback
 	rejected error // the cause of the fallback
 }

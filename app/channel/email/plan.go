@@ -107,6 +107,11 @@ func (p *planner) plan(m *incoming) (*plan, error) {
 	if m.system, err = p.isSystemEmail(m, o, sent); err != nil {
 		return nil, err
 	}
+	if m.Bounce != nil {
+		if m.reported, err = outgoing.Recognize(p.all, p.env, m.Bounce.MessageID); err != nil {
+			return nil, err
+		}
+	}
 	out := &plan{message: p.unwrap(*m, o), entry: entry}
 	out.old = !entry.accepted() && (m.Arrived.Before(p.oldBefore) || p.all.Row(existing).Text(field.Mailbox) == p.box.Address)
 	isGone := func(r *crm.Record) bool { return r != nil && (r.Deleted || r.Erased()) }
@@ -121,7 +126,7 @@ func (p *planner) plan(m *incoming) (*plan, error) {
 	case isGone(existing) || existing == nil && (isGone(sent) || entry.removed()):
 		out.hold(catalog.HeldDeleted, nil)
 	case existing != nil || entry.accepted():
-	case sent != nil:
+	case sent != nil && !m.system:
 		out.hold(catalog.HeldEcho, nil)
 	default:
 		out.hold(p.screen(out.message, o), nil)
@@ -260,7 +265,7 @@ func (p *planner) addEffects(out *plan, found match, existing *crm.Record) error
 		return p.openCase(out, found)
 	case found.outbound:
 		out.hold(catalog.HeldOwnAddress, nil)
-	case m.Bounce != nil && found.parent != nil: // the email that it returns shows the problem
+	case m.Bounce != nil && (found.parent != nil || m.reported.Exists()): // it has had its effect
 	case !m.needsAnswer():
 		out.hold(catalog.HeldAutomatic, nil)
 	case out.entry.Text(field.Reason) == catalog.HeldSenderLimit:
@@ -292,9 +297,9 @@ func (p *planner) addSuppressions(out *plan, found match) error {
 	if m.Bounce == nil {
 		return nil
 	}
-	sent, err := outgoing.Recognize(p.all, p.env, m.Bounce.MessageID)
-	if err != nil || sent.Activity != nil && (found.parent == nil || found.parent.ID != sent.Activity.ID) {
-		return err
+	sent := m.reported
+	if sent.Activity != nil && (found.parent == nil || found.parent.ID != sent.Activity.ID) {
+		return nil
 	}
 	return sent.Suppress(p.all, &out.Request, m.activity, m.Bounce)
 }

@@ -3,13 +3,13 @@ package email
 import (
 	"cmp"
 	netmail "net/mail"
-	"slices"
 	"strings"
 
 	"github.com/tradepost-crm/tradepost/app/outgoing"
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/catalog"
+	"github.com/tradepost-crm/tradepost/crm/field"
 	"github.com/tradepost-crm/tradepost/internal/mail"
 	"github.com/tradepost-crm/tradepost/internal/mail/mailparse"
 )
@@ -63,11 +63,11 @@ func (o origin) fromList(m *incoming) bool {
 	return m.List != nil && !m.folder.Sent && (o.from == sharedAddress || o.from == externalAddress && m.List.IsSender)
 }
 
-// isSystemEmail reports whether Tradepost generated a message that has no activity, such as a password reset or a
-// campaign's email. The sender decides if the ID cannot be verified, as after a restore.
+// isSystemEmail reports whether Tradepost generated a message, which may then have secrets or hidden values.
+// The sender decides if the ID cannot be verified, as after a restore.
 func (p *planner) isSystemEmail(m *incoming, o origin, activity *crm.Record) (bool, error) {
 	if activity != nil || m.Bounce != nil {
-		return false, nil
+		return p.all.Row(activity).Has(field.Automatic), nil
 	}
 	switch sent, err := outgoing.Recognize(p.all, p.env, cmp.Or(m.TradepostID, m.ID)); {
 	case sent.Exists() || err != nil || !m.Automated:
@@ -115,11 +115,11 @@ func (p *planner) screen(m *incoming, o origin) string {
 	switch {
 	case m.system:
 		return catalog.HeldSystem
-	case direct && o.fromList(m) && slices.Contains([]addressKind{o.from, o.replyTo, o.author}, sharedAddress):
+	case direct && o.fromList(m) && (o.author == sharedAddress || o.from != sharedAddress && o.replyTo == sharedAddress):
 		return catalog.HeldEcho
-	case direct && m.Automated && p.isFromCompanyAddress(m):
+	case direct && o.fromList(m) && o.from == sharedAddress, direct && m.Automated && p.isFromCompanyAddress(m):
 		return catalog.HeldOwnAddress
-	case m.folder.Junk:
+	case m.folder.Junk && !m.reported.Exists():
 		return catalog.HeldJunk
 	}
 	return ""
