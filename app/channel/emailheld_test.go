@@ -108,6 +108,7 @@ func TestHeldEmail_ErasedEmailStaysErased(t *testing.T) {
 
 func TestHeldEmail_IsAcceptedOfflineAfterRenumbering(t *testing.T) {
 	e := newEmailTest(t, "")
+	e.wantCode("")(e.Client.Territories().Add(t.Context(), "north", "North", 0))
 	branch, account := e.AddBranch(t, "porto", "north"), e.mail.Account(heldBox)
 	e.Create(t, "lead", api.Fields{"last_name": "Lima", "email": "eva@b.test", "territory": "north"})
 	fillJunk := func(subjects ...string) {
@@ -136,6 +137,7 @@ func TestHeldEmail_IsAcceptedOfflineAfterRenumbering(t *testing.T) {
 
 func TestHeldEmail_OfAStrangerReachesTheSiteOfItsQueue(t *testing.T) {
 	e := newEmailTest(t, "")
+	e.wantCode("")(e.Client.Territories().Add(t.Context(), "north", "North", 0))
 	branch := e.AddBranch(t, "porto", "north")
 	e.Create(t, "queue", api.Fields{"name": "Desk", "site": "porto"})
 	e.connect(e.Client, api.MailboxSettings{Address: heldBox, Kind: "support", Queue: "Desk"})

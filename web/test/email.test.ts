@@ -293,6 +293,21 @@ test("a salesperson connects, edits and removes their mailbox", async ({ cluster
   await panel.waitFor({ state: "detached" });
 });
 
+test("an agent at a branch accepts an email that opened no case", async ({ cluster, catcher, hire }) => {
+  const [from, subject] = ["una@holt.example", "Auto reply: does not switch off"];
+  await addContact(cluster, "Holt", from);
+  const page = await hire("Hedda", "service");
+  await catcher.send({ from, to: "support@tradepost.example", subject, text: "Please help." });
+  await page.goto("/app/emails");
+  await page.getByRole("button", { name: /^Held emails \d/ }).click();
+  const panel = page.getByRole("region", { name: subject });
+  await panel.getByText("so it opened no case").waitFor();
+  await checkState(page, "held-emails");
+  await button(panel, "Accept").click();
+  await panel.waitFor({ state: "detached" });
+  expect(await cluster.list("sydney", "case", `subject == "${subject}"`)).toHaveLength(1);
+});
+
 test("an admin registers Google, and a user at a branch returns there from the provider", async ({ open }) => {
   const admin = await open("m1");
   await admin.goto("/app/admin/mailboxes");
