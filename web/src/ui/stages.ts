@@ -1,4 +1,5 @@
-import type { Field } from "../api/types";
+import type { Entity, Field } from "../api/types";
+import { isoDate } from "./dates";
 
 // inGroup narrows a field whose options belong to groups, such as the stages of pipelines, to the group that a
 // record's values select. It returns other fields unchanged.
@@ -15,6 +16,13 @@ export const groupsOf = (field?: Field): string[] => [...new Set(field?.settings
 
 // mayFollow reports whether a stage with the result to can follow one with the result from.
 export const mayFollow = (from = "open", to = "open") => from === "open" || to === "open" || from === to;
+
+// closingValues returns what else changes when a deal moves to a stage with a result. Reports and targets count a
+// closed deal in the month of its close date.
+export const closingValues = (entity: Entity, result = "open") =>
+  result !== "open" && entity.fields.some((f) => f.name === "close_date" && !f.retired)
+    ? { close_date: isoDate(new Date()) }
+    : undefined;
 
 // initialStage returns the pipeline and stage of a new record: those chosen if they are valid, or else the defaults.
 export function initialStage(field: Field, values: Record<string, unknown>): Record<string, string> {

@@ -7,6 +7,7 @@ import { listItemQuery, useRecordsPerChoice } from "../../api/lists";
 import { etagOf, updateRecord } from "../../api/records";
 import { amountField, useTotals } from "../../api/totals";
 import type { Entity, Field, Item } from "../../api/types";
+import { closingValues } from "../../ui/stages";
 import { BoardColumn } from "./BoardColumn";
 import { choiceValueOf, columnValues } from "./board";
 import classes from "./list.module.css";
@@ -30,7 +31,10 @@ export function Board({ entity, groupField, items, query }: Props) {
   const recordsPerColumn = useRecordsPerChoice(query, groupField.name);
   const move = useMutation({
     mutationFn: ({ item, to }: { item: Item; to: string }) =>
-      updateRecord(entity.name, item.id, etagOf(item), { [groupField.name]: to || null }),
+      updateRecord(entity.name, item.id, etagOf(item), {
+        [groupField.name]: to || null,
+        ...closingValues(entity, groupField.settings?.find((s) => s.name === to)?.result),
+      }),
     onSuccess: async (_, { item }) => {
       await queryClient.invalidateQueries({ queryKey: ["list", entity.name] });
       await queryClient.prefetchQuery(listItemQuery(query, item.id));

@@ -5,7 +5,6 @@ import { useState } from "react";
 import { useCanCreate } from "../../api/currentUser";
 import type { Fields } from "../../api/records";
 import type { Entity, Field, Item } from "../../api/types";
-import { isoDate } from "../../ui/dates";
 import { useDraft } from "../../ui/draft";
 import { FormDialog } from "../../ui/form/FormDialog";
 import { optionsOf } from "../../ui/inputValue";
@@ -13,7 +12,7 @@ import { choiceLabel, fieldsNamed } from "../../ui/labels";
 import { ButtonLink } from "../../ui/links";
 import { notifySaveError } from "../../ui/notifySaveError";
 import { StepBar } from "../../ui/StepBar";
-import { inGroup } from "../../ui/stages";
+import { closingValues, inGroup } from "../../ui/stages";
 import { useChildren } from "./document";
 
 interface Props {
@@ -73,10 +72,11 @@ export function DealActions(props: Props) {
     stages.find((s) => s.result === "open" && s.value === lastChange?.from_stage && allowed.includes(s.value))?.value ??
     firstOpen;
   const [reasonField] = fieldsNamed(entity, ["lost_reason"]);
-  // Reports count a closed opportunity in the month of its close date.
-  const closeDate = fieldsNamed(entity, ["close_date"]).length > 0 && { close_date: isoDate(new Date()) };
   const close = (stage: string, more?: Fields) =>
-    change.mutate({ stage, ...closeDate, ...more }, { onSuccess: () => setLosing(false) });
+    change.mutate(
+      { stage, ...closingValues(entity, stages.find((s) => s.value === stage)?.result), ...more },
+      { onSuccess: () => setLosing(false) },
+    );
   return (
     <>
       {result === "open" && won && (
