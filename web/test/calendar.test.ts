@@ -36,3 +36,16 @@ test("a meeting can be rescheduled by keyboard or mouse, and the move undone", a
   await meeting.dragTo(page.getByRole("cell").filter({ has: page.getByRole("link", { name: /^March 11:/ }) }));
   await expectShiftHours(48);
 });
+
+test("a calendar link works until it is revoked", async ({ open }) => {
+  const page = await open("sydney");
+  await page.goto("/app/agenda");
+  await page.getByRole("button", { name: "Subscribe" }).click();
+  await page.getByRole("button", { name: "Create link" }).click();
+  const { pathname, search } = new URL(await page.getByLabel("Calendar link").inputValue());
+  const fetchFeed = () => fetch(new URL(pathname + search, page.url()));
+  expect(await (await fetchFeed()).text()).toContain("BEGIN:VCALENDAR");
+  await page.getByRole("button", { name: "Revoke link" }).click();
+  await page.getByRole("button", { name: "Create link" }).waitFor();
+  expect((await fetchFeed()).status).toBe(404);
+});
