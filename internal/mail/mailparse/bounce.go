@@ -76,7 +76,7 @@ var (
 
 // readBounce returns the delivery report that m is, or nil. A report that a person forwards is not one.
 func readBounce(m *Message, h textproto.MIMEHeader) *Bounce {
-	if feedback := readFeedback(m); feedback != nil {
+	if feedback := readFeedback(m, h); feedback != nil {
 		return feedback
 	}
 	var status, original string

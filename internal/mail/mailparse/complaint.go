@@ -2,9 +2,12 @@ package mailparse
 
 import (
 	"cmp"
+	"net/textproto"
 	"regexp"
 	"strings"
 )
+
+const junkReporter = "staff@hotmail.com"
 
 var (
 	feedbackType = regexp.MustCompile(`(?im)^feedback-type:\s*([\w-]+)`)
@@ -13,8 +16,8 @@ var (
 	reportedRecipient = regexp.MustCompile(`(?im)^(?:original-rcpt-to|removal-recipient):(.*)`)
 )
 
-// readFeedback returns the feedback report (RFC 5965) that m is, or nil.
-func readFeedback(m *Message) *Bounce {
+// readFeedback returns the feedback report (RFC 5965) that m is, or nil. One that a person forwards with a note is not.
+func readFeedback(m *Message, h textproto.MIMEHeader) *Bounce {
 	var report, original string
 	for _, a := range m.Attachments {
 		head := a.Data[:min(len(a.Data), maxReportBytes)]
@@ -30,7 +33,8 @@ func readFeedback(m *Message) *Bounce {
 	if junk := submatch(junkRecipient, original); junk != "" {
 		kind, recipient = cmp.Or(kind, "abuse"), junk
 	}
-	if kind == "" {
+	isReport := keyword(h.Get("Content-Type")) == "multipart/report" || strings.EqualFold(m.From.Address, junkReporter)
+	if kind == "" || !isReport && m.Text != "" && !isAutomated(m, h) {
 		return nil
 	}
 	r := BouncedRecipient{

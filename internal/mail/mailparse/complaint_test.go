@@ -16,6 +16,10 @@ func TestFeedbackReports(t *testing.T) {
 		if m.Bounce == nil || m.Bounce.Failed() || !m.Automated || m.Bounce.MessageID != "sent@example.com" {
 			t.Fatalf("%s: got %+v", parts, m.Bounce)
 		}
+		const note = "From: ana@example.net\nContent-Type: multipart/mixed; boundary=b\n\n--b\nContent-Type: text/plain\n\nWhy?\n"
+		if Parse([]byte(note+parts+"\nHello\n--b--\n")).Bounce != nil {
+			t.Errorf("%s: a forwarded report hides its note", parts)
+		}
 		to := []string{"bo@example.net", "ana@example.net"}
 		if got := [2]string{m.Bounce.Complainant(to[1:]), m.Bounce.Complainant(to)}; got != want {
 			t.Errorf("%s: got %q, want %q", parts, got, want)
