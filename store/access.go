@@ -42,6 +42,9 @@ func (r *Reader) AsAuthor(a access.Author) (*Reader, error) {
 	return r.as(a.Actor, access.Read, nil, limit)
 }
 
+// Unscoped returns a Reader of all records, including those of secret entities. The caller decides what to disclose.
+func (r *Reader) Unscoped() *Reader { return r.unrestricted() }
+
 // ScanSecret is like Scan for a secret entity, whatever the actor may see. The caller decides what to disclose.
 func (r *Reader) ScanSecret(id crm.EntityID) iter.Seq2[*crm.Record, error] {
 	r = r.unrestricted()

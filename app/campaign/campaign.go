@@ -15,7 +15,6 @@ import (
 	"github.com/tradepost-crm/tradepost/app/channel"
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
-	"github.com/tradepost-crm/tradepost/crm/access"
 	"github.com/tradepost-crm/tradepost/crm/catalog"
 	"github.com/tradepost-crm/tradepost/crm/field"
 	"github.com/tradepost-crm/tradepost/store"
@@ -160,11 +159,7 @@ func visibleCampaign(rd *app.Reader, id crm.RecordID) (record, error) {
 	if err != nil {
 		return record{}, err
 	}
-	unscoped, err := rd.As(app.ClusterActor, access.Read, rd.App.Now())
-	if err != nil {
-		return record{}, err
-	}
-	return load(unscoped, catalog.Campaign, visible.ID)
+	return load(rd.Unscoped(), catalog.Campaign, visible.ID)
 }
 
 // Validate is an app.Validator. It keeps ordinary edits, such as an import or an undo, from causing email, and checks a

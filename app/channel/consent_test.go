@@ -125,5 +125,5 @@ func TestWebForm_ConsentLinks(t *testing.T) {
 	}
 	w.Advance(t, 8*24*time.Hour)
 	openConsentLink(t, w.Node, "POST", link, 404)
-	w.WantCount(t, "consent", "", 2)
+	w.WantCount(t, "consent", "", 1)
 }

@@ -27,7 +27,7 @@ func updateConsents(d *decide.Draft) error {
 		if was != nil && was.Deleted && slices.Contains(subjectLinks, e.name()) {
 			changed.add(now.ID, e, 0) // a consent may have been withdrawn while the person was deleted
 		}
-		if e.optOutWritten(was, now) {
+		if optOutWritten(e, was, now) {
 			changed.add(now.ID, e, 0)
 		}
 		if e.name() != "consent" {

@@ -21,7 +21,7 @@ func applyEmailOptOuts(d *decide.Draft) error {
 		case now.Deleted:
 		case e.name() == "consent" && was == nil:
 			err = applyNewConsent(d, e.Row(now))
-		case e.optOutWritten(was, now):
+		case optOutWritten(e, was, now):
 			err = applyOptOut(d, e.Row(was), e.Row(now))
 		}
 		if err != nil {
@@ -42,7 +42,7 @@ func changesMerge(d *decide.Draft) bool {
 }
 
 // optOutField returns the email opt-out if e is the contact or the lead, and otherwise nil.
-func (e entity) optOutField() *crm.Field {
+func optOutField(e entity) *crm.Field {
 	if !slices.Contains(subjectLinks, e.name()) {
 		return nil
 	}
@@ -50,8 +50,8 @@ func (e entity) optOutField() *crm.Field {
 }
 
 // optOutWritten reports whether the mutation sets or ends the email opt-out of an existing person.
-func (e entity) optOutWritten(was, now *crm.Record) bool {
-	f := e.optOutField()
+func optOutWritten(e entity, was, now *crm.Record) bool {
+	f := optOutField(e)
 	return f != nil && was != nil && isWritten(was, now, f) && (isOptedOut(e.Row(was)) || isOptedOut(e.Row(now)))
 }
 
@@ -87,12 +87,15 @@ func endOptOut(d *decide.Draft, person crm.Row) error {
 				return err
 			}
 			if isOptedOut(lead.Row(r)) {
-				d.Enter(r, lead.optOutField().ID, crm.BoolValue(false))
+				d.Enter(r, optOutField(lead).ID, crm.BoolValue(false))
 			}
 		}
 	}
 	since := optOutTime(person)
-	return withdrawConsents(d, person, since, func(c crm.Row) bool { return crm.Compare(c.Value(field.Given), since) <= 0 })
+	return withdrawConsents(d, person, since, func(c crm.Row) bool {
+		given := c.Cell(field.Given)
+		return given == nil || !d.IsOwn(given.Stamp) && crm.Compare(given.Value, since) <= 0
+	})
 }
 
 // applyNewConsent ends an opt-out that precedes the consent and that its author knew of. Any other opt-out withdraws it.
@@ -109,7 +112,7 @@ func applyNewConsent(d *decide.Draft, consent crm.Row) error {
 		stamp, since := optOutStamp(person), optOutTime(person)
 		if isSubscription(d, consent) && d.Saw(stamp) && !d.IsOwn(stamp) && crm.Compare(consent.Value(field.Given), since) > 0 {
 			err = endOptOut(d, person)
-			d.Enter(r, entityOf(d, r).optOutField().ID, crm.BoolValue(false))
+			d.Enter(r, optOutField(entityOf(d, r)).ID, crm.BoolValue(false))
 		} else {
 			err = withdrawConsents(d, person, since, func(c crm.Row) bool { return c.Record.ID == consent.Record.ID })
 		}

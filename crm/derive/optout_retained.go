@@ -17,20 +17,20 @@ func inheritOptOuts(d *decide.Draft) error {
 	}
 	for was, now := range d.Changes() {
 		e := entityOf(d, now)
-		if e.optOutField() == nil || isOptedOut(e.Row(now)) {
+		if optOutField(e) == nil || isOptedOut(e.Row(now)) {
 			continue
 		}
-		checked := e.addresses(was)
+		checked := liveAddresses(e, was)
 		if old := e.Row(was); isOptedOut(old) && (d.IsImport() || undoesImport(d) || !d.Saw(optOutStamp(old))) {
 			checked = nil
 		}
-		for _, address := range withoutAddresses(e.addresses(now), checked) {
+		for _, address := range withoutAddresses(liveAddresses(e, now), checked) {
 			r, err := d.Record(crm.EntityRetainedOptOut, crm.RetainedOptOutID(address))
 			if err != nil {
 				return err
 			}
 			if r != nil && r.Value(crm.RetainedOptOutActive).Bool() {
-				d.Set(now, e.optOutField().ID, crm.BoolValue(true))
+				d.Set(now, optOutField(e).ID, crm.BoolValue(true))
 			}
 		}
 	}
@@ -49,10 +49,10 @@ func retainOptOuts(d *decide.Draft) (err error) {
 			err = retainErased(d, now)
 		case e.name() == "consent" && was == nil && isSubscription(d, e.Row(now)):
 			err = releaseSubscriber(d, e.Row(now))
-		case e.optOutField() != nil && isOptedOut(e.Row(was)):
-			err = retain(d, withoutAddresses(e.addresses(was), e.addresses(now)))
+		case optOutField(e) != nil && isOptedOut(e.Row(was)):
+			err = retain(d, withoutAddresses(liveAddresses(e, was), liveAddresses(e, now)))
 			if !isOptedOut(e.Row(now)) {
-				err = cmp.Or(err, release(d, e.addresses(now), d.Saw))
+				err = cmp.Or(err, release(d, liveAddresses(e, now), d.Saw))
 			}
 		}
 		if err != nil {
@@ -69,12 +69,12 @@ func retainErased(d *decide.Draft, erasure *crm.Record) error {
 	for _, list := range []crm.FieldID{crm.ErasureRecords, crm.ErasureNameRetained, crm.ErasureAnonymized} {
 		for _, subject := range erasure.Value(list).Set() {
 			e, id, err := d.Schema().ParseSubject(subject)
-			if err != nil || (entity{e}).optOutField() == nil { // the erasure reports a bad subject
+			if err != nil || optOutField(entity{e}) == nil { // the erasure reports a bad subject
 				continue
 			}
 			r, err := d.Record(e.ID, id)
 			if isOptedOut(e.Row(r)) {
-				err = retain(d, entity{e}.addresses(r))
+				err = retain(d, liveAddresses(entity{e}, r))
 			}
 			if err != nil {
 				return err
@@ -90,7 +90,7 @@ func releaseSubscriber(d *decide.Draft, consent crm.Row) error {
 	for _, name := range subjectLinks {
 		r, err := entity{consent.Entity}.linkedRecord(d, consent.Record, name)
 		if r != nil {
-			err = release(d, entityOf(d, r).addresses(r), precedes)
+			err = release(d, liveAddresses(entityOf(d, r), r), precedes)
 		}
 		if err != nil {
 			return err
@@ -128,8 +128,8 @@ func release(d *decide.Draft, addresses []string, isEarlier func(crm.Stamp) bool
 	return nil
 }
 
-// addresses returns the email addresses of a live person.
-func (e entity) addresses(person *crm.Record) []string {
+// liveAddresses returns the email addresses of a live person.
+func liveAddresses(e entity, person *crm.Record) []string {
 	if person == nil || person.Deleted {
 		return nil
 	}

@@ -206,6 +206,7 @@ func TestBusiness_EmailOptOutAgreesWithConsents(t *testing.T) {
 				"create consent/1 contact=a purpose=news given=1960-01-01T00:00:00Z",
 				"create consent/2 contact=a purpose=offers channel=any given=1960-01-01T00:00:00Z"))
 			seen := fx.headRev()
+			fx.site, fx.versioned = "branch", true
 			for i, edit := range c.edits {
 				if !c.concurrent {
 					seen = fx.headRev()
