@@ -246,12 +246,15 @@ test("service: answer and close a case; a note mentions a colleague and stays in
   expect(await cluster.list("sydney", "message", `case == "${second}"`)).toEqual([]);
 
   await colleague.page.reload();
-  await colleague.page.getByRole("button", { name: /^Notifications, \d+ unread$/ }).click();
+  const bell = colleague.page.getByRole("button", { name: /^Notifications, \d+ unread$/ });
+  const others = Number((await bell.getAttribute("aria-label"))?.replace(/\D/g, "")) - 1; // unassigned requests
+  await bell.click();
   await colleague.page.getByText("Vic Helper mentioned you").waitFor();
   expect(await axeViolations(colleague.page)).toEqual([]);
   await colleague.page.getByRole("dialog").getByRole("link", { name: "Third this week" }).click();
   await colleague.page.getByRole("heading", { level: 1, name: "A door is warped" }).waitFor();
-  await colleague.page.getByRole("button", { name: "Notifications", exact: true }).waitFor();
+  const name = others ? `Notifications, ${others} unread` : "Notifications";
+  await colleague.page.getByRole("button", { name, exact: true }).waitFor();
 });
 
 test("billing: record the payment of an overdue invoice", async ({ cluster, browser }) => {
