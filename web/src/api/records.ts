@@ -150,6 +150,7 @@ export function useUserName(): (actor: string | undefined) => string {
     const [, initial, rest] = /^workflow:(.)(.*)$/.exec(actor) ?? [];
     if (initial) return i18n.t("Workflow “{name}”", { name: `${initial.toUpperCase()}${rest}`.replaceAll("-", " ") });
     if (systemActors.includes(actor)) return i18n.t("System");
+    if (actor.startsWith("customer:") || actor === "rating") return i18n.t("Customer");
     const user = users.data?.items.find((u) => u.id === actor || u.email === actor);
     return user ? String(user.name) : actor;
   };
