@@ -319,7 +319,7 @@ test("an admin registers Google, and a user at a branch returns there from the p
   await button(admin, "Save").click();
   await button(admin, "Edit the Google registration").waitFor();
 
-  const page = await open("lisbon");
+  const page = await open("sydney");
   let asked = new URLSearchParams();
   await page.route(/^https:\/\/accounts\.google\.com/, (route) => {
     asked = new URL(route.request().url()).searchParams;
