@@ -80,7 +80,7 @@ func TestImportCards(t *testing.T) {
 		t.Errorf("import of the corrected rows: want 1 updated, got %+v\n%s", got, readString(t, failures))
 	}
 	out := mustRun(t, d, "record", "list", "contact", "--fields", "first_name,last_name,account,phone,description,other_emails", "--sort", "first_name")
-	wantContains(t, out, "Ann", "Acme", "=1+1", "Bo", "Null", "Bolt", "+47 22 12 34 56", "Kit", "NULL")
+	wantContains(t, out, "Ann", "ann@home.example.com", "Acme", "=1+1", "Bo", "Null", "Bolt", "+47 22 12 34 56", "Kit", "NULL")
 }
 
 // Two replicas that auto-create a linked account with the same name must use different IDs, because
