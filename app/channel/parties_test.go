@@ -46,7 +46,7 @@ func TestEmail_OwnerChoosesEachAddress(t *testing.T) {
 	lead := e.Create(t, "lead", api.Fields{"email": "converted@bank.test", "owner": e.salesID})
 	e.Patch(t, "account", e.account, api.Fields{"owner": e.salesID})
 	must(t, e.sales.Do(t.Context(), "POST", "/api/v1/lead/"+lead+"/convert", api.Fields{"account": e.account, "contact": e.contact}, nil))
-	e.connect(e.sales, api.MailboxSettings{Address: "ana@example.com"})
+	e.connect(e.sales, api.MailboxSettings{Address: "ana@example.com", Visibility: "full"})
 	for _, from := range []string{"rui@home.test", "added@bank.test", "merged@bank.test", "converted@bank.test"} {
 		e.WantCount(t, "contact", fmt.Sprintf("%q in other_emails", from), 1)
 		e.deliver("ana@example.com", from, from)

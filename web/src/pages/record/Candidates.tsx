@@ -27,7 +27,7 @@ export function Candidates({ entity, item }: { entity: string; item: Item }) {
   });
   if (item.contact || item.lead || !candidates.data?.items.length) return <ErrorAlert error={candidates.error} />;
   return (
-    <Alert color="yellow" role="group" flex="none" title={i18n.t("Who is this customer?")}>
+    <Alert color="gray" role="group" flex="none" title={i18n.t("Who is this customer?")}>
       <Stack gap="xs">
         <Text size="sm">{i18n.t("These records have the same email address or phone number.")}</Text>
         {candidates.data.items.map((hit) => (
