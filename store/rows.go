@@ -132,12 +132,12 @@ func (m *rowMaker) indexRows(out []row, e *crm.Entity, r *crm.Record) []row {
 // isSparse reports whether an index that begins with the field f omits the records in which f is null. Most
 // records leave most optional links, choices, texts and phones empty, and no filter selects nulls through an index.
 // The cost is that a sparse index gives the order of a list only if the filter excludes nulls, so the fields
-// that lists are usually sorted by keep their nulls: titles and all other kinds, such as dates.
+// that lists are usually sorted by keep their nulls: titles, searchable phones and all other kinds, such as dates.
 func isSparse(e *crm.Entity, f *crm.Field) bool {
 	if e == nil {
 		return false
 	}
-	mostlyEmpty := f.Kind == crm.Link || f.Kind == crm.Choice || f.Kind == crm.Text || f.Kind == crm.Phone
+	mostlyEmpty := f.Kind == crm.Link || f.Kind == crm.Choice || f.Kind == crm.Text || f.Kind == crm.Phone && !f.Search
 	return !f.Required && mostlyEmpty && !slices.Contains(e.Title, f.Name)
 }
 
