@@ -33,8 +33,8 @@ var classes = func() map[string]class {
 			tax_rate payment_term notification_mail
 			team price_book service_level queue retention_rule processing exchange_rate board_note cost_center job_queue queued_job webhook mirror_setting
 			workflow workflow_version workflow_state workflow_approval mailbox mailbox_state mail_server mail_secret mail_provider
-			erasure_search campaign_claim email_original suppression retained_opt_out analytics_model`,
-		special: `user credential node purge erasure break_glass allocation credit_limit letterhead_logo`,
+			erasure_search campaign_claim email_original suppression analytics_model`,
+		special: `user credential node purge erasure break_glass allocation credit_limit letterhead_logo retained_opt_out`,
 	} {
 		for _, name := range strings.Fields(names) {
 			out[name] = c
@@ -135,6 +135,8 @@ func (l limits) violation(w *world, c change) string {
 	switch c.entity.Name {
 	case "letterhead_logo": // only ever added, under the hash of its content
 		return unless(c.before == nil && c.after.ID == crm.LogoID(c.after.Value(crm.LogoImage)), companyChanged)
+	case "retained_opt_out": // only derived from an edit of a person, and never removed; see design note 0070
+		return unless(!c.named && c.after != nil && !c.after.Deleted, companyChanged)
 	case "user":
 		if !c.always(func(r *crm.Record) bool { return w.isOwnUser(r) || w.isImportedStaff(r) }) {
 			return userChanged
