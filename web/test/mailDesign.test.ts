@@ -21,7 +21,7 @@ test("an HTML template keeps its design when it is edited", { timeout: 120_000 }
   await press("Hide HTML");
   await page.frameLocator("[title=Body]").getByText("Peas & beans").click();
   await page.keyboard.press("End");
-  await page.keyboard.type(" For {{ last_name }}.");
+  await page.keyboard.type(" For {{ recipient.name }}.");
   await press("Save");
   await page.waitForURL(/message_template\/[\da-f-]{36}/);
   await page.reload();
@@ -30,7 +30,9 @@ test("an HTML template keeps its design when it is edited", { timeout: 120_000 }
   await page.getByRole("option", { name: "Gardener" }).first().click();
   const preview = page.frameLocator("iframe[title=Preview]");
   await preview.getByText("are back. For Gardener.").waitFor();
-  expect(await preview.getByText("Order").evaluate((a) => getComputedStyle(a).backgroundColor)).toBe("rgb(10, 88, 202)");
+  expect(await preview.getByText("Order").evaluate((a) => getComputedStyle(a).backgroundColor)).toBe(
+    "rgb(10, 88, 202)",
+  );
   expect(await preview.getByText("Sow now").isVisible()).toBe(false);
   await page.screenshot({ path: process.env.SCREENSHOTS && `${process.env.SCREENSHOTS}/template-design.png` });
   await press("Show HTML");

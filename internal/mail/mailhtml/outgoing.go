@@ -44,8 +44,8 @@ var (
 		link main map meta nav nobr picture samp source style time title var wbr xml`)
 	// The tokenizer returns the content of these elements as one text, which is removed with them.
 	removedElements = setOf("iframe noembed noframes script textarea")
-	plainAttributes = setOf(`align alink alt bgcolor border bordercolor cellpadding cellspacing class clear color colspan content
-		coords dir face frame height hidden hspace id lang leftmargin link marginheight marginwidth media name noshade nowrap
+	plainAttributes = setOf(`align alink alt bgcolor border bordercolor cellpadding cellspacing checked class clear color colspan content
+		coords dir face for frame height hidden hspace id lang leftmargin link marginheight marginwidth media name noshade nowrap
 		rel reversed role rowspan rules scope shape size sizes span start summary target text title topmargin type usemap
 		valign value vlink vspace width yahoo
 		angle arcsize aspect color2 coordorigin coordsize fill fillcolor filled inset opacity origin path position stroke
@@ -124,6 +124,8 @@ func (f *filter) comment(raw string) {
 
 func (f *filter) tag(t html.Token, raw string) {
 	switch {
+	case t.Data == "input" && (attribute(t, "type") == "checkbox" || attribute(t, "type") == "radio"):
+		// Style sheets use these for menus, accordions and carousels.
 	case !sentElements[t.Data]:
 		if !officeElement.MatchString(t.Data) {
 			return

@@ -31,6 +31,7 @@ func TestSanitizeRemovesActiveContent(t *testing.T) {
 		`<p style="background:url('data:image/svg+xml;base64,AA');color:red">`: `<p style=";color:red">`,
 		`<meta http-equiv=refresh content=0><base href="https://a.example">a`:  `a`,
 		`<img src="\\a\b" srcset="https://a.example 1x, file://a 2x">`:         `<img>`,
+		`<input type="password"><input><input type="checkbox" id="menu">`:      `<input type="checkbox" id="menu">`,
 		`a<!-- internal note --><style>b{}`:                                    `a<style>b{}</style>`,
 	} {
 		if got := Sanitize(source); got != want {
@@ -45,7 +46,7 @@ func FuzzSanitize(f *testing.F) {
 		f.Add(attack)
 		f.Add("<!--[if mso]>" + attack + "<![endif]-->")
 	}
-	element := regexp.MustCompile(`^(script|svg|math|form|input|textarea|iframe|object|embed|base)$`)
+	element := regexp.MustCompile(`^(script|svg|math|form|textarea|iframe|object|embed|base)$`)
 	active := regexp.MustCompile(`(?i)^(on|http-equiv|formaction|srcdoc|(href|src)=\s*(java|data:text|/)|style=.*expression\()`)
 	f.Fuzz(func(t *testing.T, source string) {
 		sent := Sanitize(source)

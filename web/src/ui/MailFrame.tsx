@@ -1,6 +1,6 @@
 import { i18n } from "@lingui/core";
 import { Button } from "@mantine/core";
-import { useEffect, useRef, useState } from "react";
+import { useLayoutEffect, useRef, useState } from "react";
 
 // hasDesign reports whether HTML has a layout, styles or remote images, which MailBody and the rich text editor drop.
 export const hasDesign = (html: string) =>
@@ -21,7 +21,7 @@ export function MailFrame({ title, html, remote: initiallyRemote = false, onChan
   const [remote, setRemote] = useState(initiallyRemote);
   const [doc, setDoc] = useState<Document | null>(null);
   const shown = useRef<{ doc: Document; html: string; serialized: string }>(undefined);
-  useEffect(() => {
+  useLayoutEffect(() => {
     if (!doc) return;
     if (shown.current?.doc !== doc || shown.current.html !== html) {
       doc.open();
