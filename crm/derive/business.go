@@ -62,7 +62,7 @@ var steps = []struct {
 	{alignLineTaxes, documentsAndLines},
 	{followConversions, nil},
 	{assignAccounts, nil},
-	{routeCases, []string{"case"}},
+	{routeCases, []string{"case", "held_email"}},
 	{placeConversations, []string{"case", "activity"}},
 	{placeFiles, nil},
 	{applyMessages, []string{"message"}},
