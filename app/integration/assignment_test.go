@@ -189,7 +189,8 @@ func TestReassign_MovesOnlyOpenWork(t *testing.T) {
 	t.Parallel()
 	hq, branch := servertest.NewPair(t)
 	leaver, ana := addColleague(t, hq, branch, "leo", "sales"), addColleague(t, hq, branch, "ana", "sales")
-	hq.Create(t, "territory", api.Fields{"code": "nordics", "name": "Nordics"})
+	_, err := hq.Client.Territories().Add(t.Context(), "nordics", "Nordics", 0)
+	must(t, err)
 	remote := addColleague(t, hq, hq.AddBranch(t, "oslo", "nordics"), "ola", "sales")
 	account := hq.Create(t, "account", api.Fields{"name": "Borealis", "territory": "iberia", "owner": leaver.id})
 	past, future := time.Now().Add(-time.Hour), time.Now().Add(time.Hour)
@@ -221,7 +222,7 @@ func TestReassign_MovesOnlyOpenWork(t *testing.T) {
 	for _, report := range []colleague{ana, remote} {
 		hq.Patch(t, "user", report.id, api.Fields{"owner": leaver.id})
 	}
-	_, err := hq.Client.Users().Work(t.Context(), leaver.id, leaver.id)
+	_, err = hq.Client.Users().Work(t.Context(), leaver.id, leaver.id)
 	servertest.WantCode(t, err, crm.CodeInvalid)
 	_, err = ana.Users().Work(t.Context(), leaver.id, ana.id)
 	servertest.WantCode(t, err, crm.CodeForbidden)
