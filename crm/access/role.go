@@ -5,7 +5,6 @@ import (
 	"strings"
 
 	"github.com/tradepost-crm/tradepost/crm"
-	"github.com/tradepost-crm/tradepost/crm/catalog"
 	"github.com/tradepost-crm/tradepost/crm/field"
 )
 
@@ -61,6 +60,9 @@ var publicSystemEntities = []crm.EntityID{crm.EntityTerritory, crm.EntitySite, c
 var identityFields = []string{
 	field.Email, field.Roles, field.Team, field.Site, field.SigninSites, field.Active, field.SignedOut, field.Successor,
 }
+
+// addressSets are the fields in which a merge keeps the other values of a kind.
+var addressSets = map[crm.Kind]string{crm.Email: field.OtherEmails, crm.Phone: field.OtherPhones}
 
 // privilegeEntities lists the entities, other than user, whose records determine permissions.
 var privilegeEntities = []string{"permission", "service_account", "site"}
@@ -147,7 +149,7 @@ func (p permission) denies(a Action, e *crm.Entity, f *crm.Field) bool {
 		return true // it holds the same text
 	}
 	isDeniedSource := func(source *crm.Field) bool {
-		return source.Kind != f.Kind && catalog.Builtins().Field(e, source).KeptIn == f.Name && p.denies(a, e, source)
+		return source.Name != field.Fax && addressSets[source.Kind] == f.Name && p.denies(a, e, source)
 	}
 	if f.Kind == crm.Choices && slices.ContainsFunc(e.Fields, isDeniedSource) {
 		return true // a merge copies that field into it
