@@ -249,6 +249,20 @@ func TestReassign_MovesOnlyOpenWork(t *testing.T) {
 	hq.WantColumn(t, "user", `owner.name == "ana"`, "name", "ola")
 }
 
+func TestReassign_DealWonOfflineNeedsReview(t *testing.T) {
+	t.Parallel()
+	hq, branch := servertest.NewPair(t)
+	rui, ana := addColleague(t, hq, branch, "rui", "sales"), addColleague(t, hq, branch, "ana", "sales")
+	deal := branch.Create(t, "opportunity", api.Fields{"name": "Roof", "owner": rui.id})
+	branch.Sync(t, hq)
+	branch.Disconnect(t)
+	must(t, rui.patch(t, "opportunity", deal, api.Fields{"stage": "Closed Won"}))
+	hq.Patch(t, "opportunity", deal, api.Fields{"owner": ana.id})
+	branch.Reconnect(t)
+	branch.Sync(t, hq)
+	hq.WantColumn(t, "review", `kind == "parked"`, "record", deal)
+}
+
 func TestSuccessor_ReadsHistoryUntilReactivation(t *testing.T) {
 	t.Parallel()
 	hq := servertest.NewMaster(t)

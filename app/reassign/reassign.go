@@ -34,7 +34,9 @@ func sources(schema *crm.Schema, now time.Time, to crm.RecordID) (out []source) 
 			const format = `(%s && !%s || kind in ["meeting", "call"] && done != true && at > %s)`
 			open = fmt.Sprintf(format, open, workflow.ApprovalTasks, query.Literal(crm.InstantValue(now)))
 		}
-		if work.Of(e) != nil {
+		owner := e.Field(field.Owner)
+		isCustom := e.ID >= crm.FirstCustomEntity && !e.Retired && owner != nil && owner.Target == "user" && !owner.Retired
+		if work.Of(e) != nil || isCustom { // nothing says when a custom record is closed
 			out = append(out, source{e.Name, field.Owner, open})
 		}
 	}

@@ -76,7 +76,12 @@ func TestUserEdit_ReassignsOpenWork(t *testing.T) {
 	edit := func(flag string) string { return tradepost(t, d, "", "user", "edit", "rui@example.com", flag).stderr }
 	wantContains(t, edit("--reassign-to=sam@example.com"), "could not reassign 1 record")
 	wantContains(t, edit("--active=false"), "Open work: 1 lead record.", "--reassign-to")
-	wantContains(t, edit("--reassign-to=ana@example.com"), "Reassigned 1 lead record")
+	mustRun(t, d, "user", "edit", "rui@example.com", "--reassign-to=ana@example.com", "--reassign-except=lead")
+	mustRun(t, d, "schema", "entity", "add", "boat", "name")
+	mustRun(t, d, "schema", "field", "add", "boat", "owner", "--kind", "link", "--target", "user")
+	mustRun(t, d, "role", "set", "sales", "boat", "--read", "all", "--edit", "own")
+	mustRun(t, d, "record", "create", "boat", "name=Tern", "owner="+rui)
+	wantContains(t, edit("--reassign-to=ana@example.com"), "Reassigned 1 lead record", "Reassigned 1 boat record")
 	wantContains(t, mustRun(t, d, "record", "list", "user", "--filter", `successor == "`+ana+`"`), "rui@example.com")
 }
 

@@ -3,6 +3,7 @@ package access
 import (
 	"context"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -38,7 +39,7 @@ type reassignment struct {
 }
 
 // planReassignment checks the users with these email addresses, and changes nothing.
-func planReassignment(ctx context.Context, c *cli.Env, from, to string) (r reassignment, err error) {
+func planReassignment(ctx context.Context, c *cli.Env, from, to string, except []string) (r reassignment, err error) {
 	r.c = c
 	if r.cl, err = c.Client(); err != nil {
 		return r, err
@@ -49,7 +50,17 @@ func planReassignment(ctx context.Context, c *cli.Env, from, to string) (r reass
 	if r.to, err = findUser(ctx, r.cl, to); err != nil {
 		return r, err
 	}
+	schema, err := r.cl.Schema().Get(ctx)
+	if err != nil {
+		return r, err
+	}
+	for _, name := range except {
+		if schema.Entity(name) == nil {
+			return r, cli.UsageError("--reassign-except", "no entity is named %q", name)
+		}
+	}
 	r.held, err = r.cl.Users().Work(ctx, r.from.ID, r.to.ID)
+	r.held = slices.DeleteFunc(r.held, func(h api.HeldWork) bool { return slices.Contains(except, h.Entity) })
 	return r, err
 }
 

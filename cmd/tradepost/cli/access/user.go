@@ -147,6 +147,7 @@ func userEdit(c *cli.Env) *cobra.Command {
 	var wait cli.WaitFlag
 	var active bool
 	var reassignTo string
+	var except []string
 	cmd := &cobra.Command{
 		Use:               "edit EMAIL",
 		Short:             "Edit or deactivate a user",
@@ -165,6 +166,7 @@ in workflows, phone lines and scheduled reports. See docs/user-guide/assignment.
 	user.register(c, cmd)
 	cmd.Flags().BoolVar(&active, "active", true, "whether the user is active; an inactive user has no access")
 	cmd.Flags().StringVar(&reassignTo, "reassign-to", "", "email address of the user who receives the open work")
+	cmd.Flags().StringSliceVar(&except, "reassign-except", nil, "entities whose records --reassign-to leaves with the user")
 	c.CompleteFlagFromNode(cmd, "reassign-to", cli.CompleteFieldValues("user", "email"))
 	wait.Register(cmd)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
@@ -197,7 +199,7 @@ in workflows, phone lines and scheduled reports. See docs/user-guide/assignment.
 		if reassignTo == "" {
 			return cli.RunEdit(c, cmd, &wait, edit)
 		}
-		r, err := planReassignment(cmd.Context(), c, args[0], reassignTo)
+		r, err := planReassignment(cmd.Context(), c, args[0], reassignTo, except)
 		if err == nil && len(fields) > 0 {
 			err = cli.RunEdit(c, cmd, &wait, edit)
 		}

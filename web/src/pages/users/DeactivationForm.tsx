@@ -1,5 +1,5 @@
 import { i18n } from "@lingui/core";
-import { Alert, Button, Group, List, Select, Text } from "@mantine/core";
+import { Alert, Button, Checkbox, Group, Select, Text } from "@mantine/core";
 import { keepPreviousData, useMutation, useQuery } from "@tanstack/react-query";
 import { useState } from "react";
 import { api } from "../../api/client";
@@ -24,11 +24,11 @@ function HeldItem({ held }: { held: Api["HeldWork"] }) {
     activity: i18n.t("Open tasks and upcoming meetings"),
   };
   return (
-    <List.Item>
+    <>
       {labels[held.entity] ?? (entity && pluralOf(entity))}: {held.count.toLocaleString(numberLocale())}
       {held.excluded &&
         ` · ${i18n.t("Outside the new owner’s role or territories, and not reassigned: {n}", { n: held.excluded })}`}
-    </List.Item>
+    </>
   );
 }
 
@@ -37,6 +37,7 @@ export function DeactivationForm({ user }: { user: User }) {
   const users = useUsers();
   const isMaster = useIsMaster();
   const [newOwnerId, setNewOwnerId] = useState<string | null>(null);
+  const [kept, setKept] = useState<Record<string, boolean>>({}); // by entity: not to be reassigned
   const [progress, setProgress] = useState(0);
   const work = useQuery({
     queryKey: ["list", "user", "work", user.id, newOwnerId],
@@ -54,7 +55,8 @@ export function DeactivationForm({ user }: { user: User }) {
       if (active || !newOwner) return skipped;
       if (isMaster && !successor) await updateRecord("user", user.id, "", { successor: newOwner.id });
       let reassignedCount = 0;
-      for (const update of (await fetchWork(user.id, newOwner.id)).flatMap((held) => held.updates ?? [])) {
+      const selected = (await fetchWork(user.id, newOwner.id)).filter((held) => !kept[held.entity]);
+      for (const update of selected.flatMap((held) => held.updates ?? [])) {
         const result = await runMassJob(update, (r) => setProgress(reassignedCount + r.changed));
         reassignedCount += result.changed;
         skipped.n += result.failed;
@@ -79,11 +81,14 @@ export function DeactivationForm({ user }: { user: User }) {
       {work.data && work.data.length > 0 && (
         <>
           <Text>{i18n.t("Open work, which colleagues can claim after the deactivation:")}</Text>
-          <List size="sm">
-            {work.data.map((held) => (
-              <HeldItem key={held.entity} held={held} />
-            ))}
-          </List>
+          {work.data.map((held) => (
+            <Checkbox
+              key={held.entity}
+              label={<HeldItem held={held} />}
+              checked={!kept[held.entity]}
+              onChange={(event) => setKept({ ...kept, [held.entity]: !event.currentTarget.checked })}
+            />
+          ))}
         </>
       )}
       {successor && (
