@@ -25,12 +25,14 @@ func TestNotificationEmail_SendsEachWantedNotificationOnce(t *testing.T) {
 		now := m.App().Now()
 		return m.Create(t, "activity", api.Fields{"kind": "task", "subject": subject, "owner": user, "at": now, "remind_at": now.Add(in)})
 	}
-	want := func(to, subject string) {
+	want := func(to, subject string) (text string) {
 		t.Helper()
 		m.Advance(t, time.Hour)
-		if got := m.Mail.Next(t); got.To != to || !strings.HasSuffix(got.Subject, subject) {
+		got := m.Mail.Next(t)
+		if got.To != to || !strings.HasSuffix(got.Subject, subject) {
 			t.Fatalf("got %q to %s, want %q to %s", got.Subject, got.To, subject, to)
 		}
+		return got.Text
 	}
 	remind("Before subscribing", 0)
 	subscribe(api.EmailReminders)
@@ -41,6 +43,12 @@ func TestNotificationEmail_SendsEachWantedNotificationOnce(t *testing.T) {
 	remind("First", 10*time.Minute)
 	remind("Second", 20*time.Minute)
 	want("ana@example.com", "Rappel: Second (+1)")
+
+	m.Patch(t, "user", user, api.Fields{"time_zone": "Asia/Tokyo"})
+	m.Patch(t, "activity", remind("Demo", time.Minute), api.Fields{"kind": "meeting", "at": "2099-03-01T01:30:00Z", "location": "Hall 2"})
+	if text := want("ana@example.com", "Rappel: Demo"); !strings.Contains(text, "10:30 JST · Hall 2") {
+		t.Errorf("want the time and place in %q", text)
+	}
 
 	subscribe(api.EmailAll)
 	m.Patch(t, "user", user, api.Fields{"email": "ana.silva@example.com"})

@@ -12,17 +12,25 @@ import (
 	"github.com/tradepost-crm/tradepost/app/channel"
 	"github.com/tradepost-crm/tradepost/app/company"
 	"github.com/tradepost-crm/tradepost/app/outgoing"
+	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/catalog"
 	"github.com/tradepost-crm/tradepost/crm/field"
 	"github.com/tradepost-crm/tradepost/internal/i18n"
+	"github.com/tradepost-crm/tradepost/internal/locale"
 )
 
 var emailBody = template.Must(template.New("").Parse(`{{range .Items}}<p>
-{{- if .URL}}<a href="{{.URL}}"><b>{{.Title}}</b></a>{{else}}<b>{{.Title}}</b>{{end}}<br>{{.What}}{{with .About}} · {{.}}{{end}}</p>
+{{- if .URL}}<a href="{{.URL}}"><b>{{.Title}}</b></a>{{else}}<b>{{.Title}}</b>{{end}}<br>{{.What}}{{range .Details}}{{with .}} · {{.}}{{end}}{{end}}</p>
 {{end}}<p style="font-size:13px;color:#5c6670">{{.Footer}}</p>`))
 
 // An emailItem is a notification in an email.
-type emailItem struct{ Title, URL, What, About string }
+type emailItem struct {
+	Title, URL, What string
+	Details          []string // may be empty strings
+}
+
+// urgentKinds come first in an email, and so give it its subject. The last is the most urgent.
+var urgentKinds = []string{"request", "reply", "reminder"}
 
 // compose returns the email with those of the notifications that still apply, or nil if none does.
 func (s state) compose(ctx context.Context, a *app.App, keys []string) (*outgoing.Notice, error) {
@@ -32,10 +40,15 @@ func (s state) compose(ctx context.Context, a *app.App, keys []string) (*outgoin
 	}
 	c, texts := s.asUser(a), i18n.AppTexts(s.user.Text(field.Locale), s.Text(field.Locale))
 	items, err := app.Query(ctx, c, func(rd *app.Reader) (items []emailItem, err error) {
+		baseURL, err := s.branchURL(rd)
+		if err != nil {
+			return nil, err
+		}
 		events, err := s.eventsToEmail(rd)
+		slices.SortStableFunc(events, func(a, b event) int { return slices.Index(urgentKinds, b.kind) - slices.Index(urgentKinds, a.kind) })
 		for _, ev := range events {
 			if slices.Contains(keys, ev.key()) {
-				item, itemErr := newEmailItem(rd, ev, texts, settings.BaseURL())
+				item, itemErr := newEmailItem(rd, ev, texts, cmp.Or(baseURL, settings.BaseURL()))
 				items, err = append(items, item), cmp.Or(err, itemErr)
 			}
 		}
@@ -55,6 +68,21 @@ func (s state) compose(ctx context.Context, a *app.App, keys []string) (*outgoin
 	return &outgoing.Notice{To: to, Subject: subject, HTML: body.String()}, cmp.Or(err, c.AuditSend())
 }
 
+// branchURL returns the address that an admin has given to the node of the user's site, or "".
+func (s state) branchURL(rd *app.Reader) (string, error) {
+	all := rd.Unscoped()
+	for node, err := range all.Scan(all.Schema().EntityByID(crm.EntityNode)) {
+		if err != nil {
+			return "", err
+		}
+		isTheirs := strings.EqualFold(node.Value(crm.NodeSite).Str(), s.user.Text(field.Site))
+		if url := node.Value(crm.NodeURL).Str(); isTheirs && url != "" && node.Value(crm.NodeStatus).Str() != "removed" {
+			return strings.TrimRight(url, "/"), nil
+		}
+	}
+	return "", nil
+}
+
 func newEmailItem(rd *app.Reader, ev event, texts *i18n.Texts, baseURL string) (item emailItem, err error) {
 	update, err := describe(rd, ev)
 	if err != nil {
@@ -67,13 +95,24 @@ func newEmailItem(rd *app.Reader, ev event, texts *i18n.Texts, baseURL string) (
 		item.URL = baseURL + "/app/emails?view=held"
 	}
 	if about := update.About; about != nil {
-		if item.About = about.Title; update.ActivityKind != "" { // an activity is shown on a timeline
+		if item.Details = []string{about.Title}; update.ActivityKind != "" { // an activity is shown on a timeline
 			item.URL = recordURL(baseURL, *about)
 		}
+	}
+	if row := rd.Row(ev.record); ev.kind == "reminder" && (update.ActivityKind == "meeting" || update.ActivityKind == "call") {
+		zone, err := rd.Zone()
+		if err != nil {
+			return item, err
+		}
+		at := row.Value(field.At).Time().In(zone)
+		item.Details = append(item.Details, locale.Parse(texts.Language).Date(at)+at.Format(", 15:04 MST"), row.Text(field.Location))
 	}
 	var fields []string
 	if e := rd.Schema().Entity(update.Record.Entity); e != nil {
 		item.Title = cmp.Or(item.Title, texts.Label(e.Label))
+		if ev.kind == "assignment" {
+			item.Details = slices.Insert(item.Details, 0, texts.Label(e.Label))
+		}
 		for _, name := range ev.fields[:min(3, len(ev.fields))] {
 			fields = append(fields, texts.Label(e.Field(name).Label))
 		}
