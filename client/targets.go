@@ -10,7 +10,7 @@ import (
 
 // Targets returns what each salesperson has won and has open, with their target.
 func (a Analytics) Targets(ctx context.Context, q api.TargetsQuery) (api.TargetReport, crm.Freshness, error) {
-	return analyze[api.TargetReport](ctx, a, url.Values{"month": {q.Month}, "months": countParam(q.Months)}, "targets")
+	return analyze[api.TargetReport](ctx, a, url.Values{"month": {q.Month}, "months": countParam(q.Months), "site": {q.Site}}, "targets")
 }
 
 // SetTarget sets or removes a user's monthly target.

@@ -76,4 +76,12 @@ func TestTargets_CompareDealsWithTargets(t *testing.T) {
 	hq.WantColumn(t, "review", "", "field", "amount") // both nodes have set Bo's target
 	servertest.Must(t, set(hq.Client, bo, 1, ""))
 	wantTargets(t, hq.Client, 3, "Ana|2800.00|300.00|30.00|70.00", "Zoe|7.00|0.00|0.00|0.00", unowned, "|2807.00|300.00|30.00|75.00")
+	r, _, err = hq.Client.Analytics().Targets(t.Context(), api.TargetsQuery{Month: "2027-01", Site: site})
+	if err != nil || len(r.Rows) != 1 || r.Total.Target != "1000.00" {
+		t.Errorf("want only Ana at %s: %+v, %v", site, r, err)
+	}
+
+	branch.Create(t, "opportunity", api.Fields{"name": "Deal", "owner": remote, "amount": "8 EUR"}) // does not bring Zoe's target
+	branch.Sync(t, hq)
+	wantTargets(t, manager, 1, "Ana|1000.00|250.00|30.00|70.00", "Zoe||0.00|0.00|8.00", unowned, "|1000.00|250.00|30.00|83.00")
 }

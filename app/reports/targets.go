@@ -18,6 +18,7 @@ import (
 	"github.com/tradepost-crm/tradepost/crm/field"
 	"github.com/tradepost-crm/tradepost/crm/money"
 	"github.com/tradepost-crm/tradepost/crm/query"
+	"github.com/tradepost-crm/tradepost/crm/work"
 )
 
 const (
@@ -122,7 +123,7 @@ func (s *Service) Targets(ctx context.Context, c *app.Call, q api.TargetsQuery) 
 		if err != nil {
 			return out, err
 		}
-		t, err := s.readTargets(ctx, rd, months)
+		t, err := s.readTargets(ctx, rd, months, q.Site)
 		if err != nil {
 			return out, err
 		}
@@ -156,9 +157,12 @@ type targetData struct {
 	undated                     api.DealCount
 }
 
-func (s *Service) readTargets(ctx context.Context, rd *app.Reader, months monthRange) (t targetData, err error) {
+func (s *Service) readTargets(ctx context.Context, rd *app.Reader, months monthRange, site string) (t targetData, err error) {
 	company, closing := money.CompanyCurrency(rd.Schema()), " && "+months.filter(field.CloseDate)
 	t.months, t.currency = months, company
+	if known, err := crm.SiteByName(rd.Reader, site); site != "" && known == nil {
+		return t, cmp.Or[error](err, app.Invalid("site", "there is no site %q; check its name", app.Truncate(site)))
+	}
 	for _, part := range []struct {
 		sums                 *userSums
 		entity, user, filter string
@@ -168,6 +172,7 @@ func (s *Service) readTargets(ctx context.Context, rd *app.Reader, months monthR
 		{&t.open, "opportunity", field.Owner, catalog.OpenOpportunities},
 		{&t.target, targetEntity, field.User, months.filter(field.Month)},
 	} {
+		part.filter += atSite(part.user, site)
 		result, err := s.run(ctx, rd, api.ReportQuery{
 			Entity: part.entity, Group: part.user, Measure: "sum(amount)", Filter: part.filter + " && amount != null", Currency: company,
 		})
@@ -184,12 +189,21 @@ func (s *Service) readTargets(ctx context.Context, rd *app.Reader, months monthR
 			part.sums.byUser[user] = sum.Add(sum, amount)
 		}
 	}
-	t.undated.Filter = catalog.WonOpportunities + " && close_date == null"
+	t.undated.Filter = catalog.WonOpportunities + " && close_date == null" + atSite(field.Owner, site)
 	undated, err := s.run(ctx, rd, api.ReportQuery{Entity: "opportunity", Measure: "count", Filter: t.undated.Filter})
-	if err == nil {
-		t.undated.Count = int(undated.Totals[0].Int())
+	if err != nil {
+		return t, err
 	}
-	return t, err
+	t.undated.Count = int(undated.Totals[0].Int())
+	return t, t.dropUncovered(rd)
+}
+
+// atSite returns a condition to append to a filter: that a linked user is at a site, unless that is "".
+func atSite(link, site string) string {
+	if site == "" {
+		return ""
+	}
+	return " && " + link + ".site == " + query.Literal(crm.TextValue(site))
 }
 
 func (t targetData) report(rd *app.Reader) (out api.TargetReport, err error) {
@@ -198,58 +212,73 @@ func (t targetData) report(rd *app.Reader) (out api.TargetReport, err error) {
 		From: t.months.start.Format(time.DateOnly), To: t.months.end.AddDate(0, 0, -1).Format(time.DateOnly),
 		MissingRates: app.MissingRates(slices.Concat(t.won.Unrated, t.open.Unrated, t.target.Unrated)),
 	}
-	names, err := t.salespeople(rd)
-	for id, name := range names {
-		if !id.IsZero() {
-			row := t.row(fmt.Sprintf(" && owner == %q", id), id)
-			row.User, row.Name = rd.Disclose("user", id), name
-			out.Rows = append(out.Rows, row)
+	listed := map[crm.RecordID]*big.Rat{}
+	for _, sums := range []userSums{t.won, t.open, t.target} {
+		maps.Copy(listed, sums.byUser)
+	}
+	for id := range listed {
+		if id.IsZero() {
+			continue
 		}
+		user, err := rd.Record(catalog.User, id)
+		if err != nil {
+			return out, err
+		}
+		row := t.row(fmt.Sprintf(" && owner == %q", id), id)
+		row.User, row.Name = rd.Disclose("user", id), rd.Row(user).Text(field.Name)
+		row.Deactivated = user != nil && !work.IsActive(rd.Schema(), user)
+		out.Rows = append(out.Rows, row)
 	}
 	slices.SortFunc(out.Rows, func(a, b api.TargetRow) int {
 		return cmp.Or(strings.Compare(crm.FoldText(a.Name), crm.FoldText(b.Name)), strings.Compare(a.User, b.User))
 	})
-	if _, ok := names[crm.RecordID{}]; ok {
+	if _, ok := listed[crm.RecordID{}]; ok {
 		out.Rows = append(out.Rows, t.row(" && owner == null", crm.RecordID{}))
 	}
-	out.Total = t.row("", slices.Collect(maps.Keys(names))...)
-	return out, err
+	out.Total = t.row("", slices.Collect(maps.Keys(listed))...)
+	return out, nil
 }
 
-// salespeople returns the names of the users to list. Every branch holds all targets, but if the caller does not see
-// a user's opportunities, the report must not claim that the user has won nothing.
-func (t targetData) salespeople(rd *app.Reader) (map[crm.RecordID]string, error) {
-	caller, err := rd.UserRecord()
-	if err != nil {
-		return nil, err
-	}
-	names := map[crm.RecordID]string{}
-	for _, sums := range []*userSums{&t.won, &t.open, &t.target} {
-		for id := range sums.byUser {
-			user, err := rd.Record(catalog.User, id)
-			if err != nil {
-				return nil, err
-			}
-			if sums != &t.target || user != nil && coversUser(rd, t.won.Coverage, caller, user) {
-				names[id] = rd.Row(user).Text(field.Name)
-			}
+// dropUncovered removes the targets of the users whose opportunities the caller does not see. Every branch holds all
+// targets, and must not report that the salespeople of other territories have won nothing.
+func (t targetData) dropUncovered(rd *app.Reader) error {
+	for id := range t.target.byUser {
+		covered, err := coversUser(rd, t.won.Coverage, id)
+		if err != nil {
+			return err
+		}
+		if !covered {
+			delete(t.target.byUser, id)
 		}
 	}
-	return names, nil
+	return nil
 }
 
-// coversUser reports whether the caller would see the opportunities that a user creates. caller may be nil.
-func coversUser(rd *app.Reader, c *api.Coverage, caller, user *crm.Record) bool {
+// coversUser reports whether the caller would see the opportunities that a user creates.
+func coversUser(rd *app.Reader, c *api.Coverage, id crm.RecordID) (bool, error) {
+	caller, callerErr := rd.UserRecord()
+	user, err := rd.Record(catalog.User, id)
 	theirs, mine := rd.Row(user), rd.Row(caller)
-	switch {
-	case c == nil || caller != nil && caller.ID == user.ID:
-		return true
+	switch err = cmp.Or(err, callerErr); {
+	case err != nil || user == nil:
+		return false, err
+	case c == nil || caller != nil && caller.ID == id:
+		return true, nil
 	case c.Owners != "":
-		return c.Owners == "team" && mine.Has(field.Team) && mine.Value(field.Team).Equal(theirs.Value(field.Team))
-	case c.LimitedBy == "branch":
-		return strings.EqualFold(theirs.Text(field.Site), rd.App.Env().Site)
+		return c.Owners == "team" && mine.Has(field.Team) && mine.Value(field.Team).Equal(theirs.Value(field.Team)), nil
+	case c.LimitedBy == "role" && strings.EqualFold(theirs.Text(field.Site), mine.Text(field.Site)):
+		return true, nil
 	}
-	return strings.EqualFold(theirs.Text(field.Site), mine.Text(field.Site))
+	home, found, err := crm.HomeOfSite(rd.Reader, theirs.Text(field.Site))
+	if !found {
+		return false, err
+	}
+	for _, covered := range c.Territories {
+		if t, _, err := rd.TerritoryByCode(covered.Code); t == home || err != nil {
+			return err == nil, err
+		}
+	}
+	return false, nil
 }
 
 // row adds up the figures of users. ownerCondition is appended to the filters.

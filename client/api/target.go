@@ -1,9 +1,10 @@
 package api
 
-// A TargetsQuery selects the months of a [TargetReport].
+// A TargetsQuery selects the months and users of a [TargetReport].
 type TargetsQuery struct {
 	Month  string `query:"month" doc:"First month, such as 2027-01; the current one by default"`
 	Months int    `query:"months" minimum:"1" maximum:"36" doc:"Number of months; 1 by default"`
+	Site   string `query:"site" doc:"Only the users of the site with this name"`
 }
 
 // A TargetReport compares the opportunities of each salesperson with their targets.
@@ -20,13 +21,14 @@ type TargetReport struct {
 
 // A TargetRow holds the figures of one salesperson, or their total.
 type TargetRow struct {
-	User       string   `json:"user,omitempty" doc:"ID of the user"`
-	Name       string   `json:"name,omitempty"`
-	Target     string   `json:"target,omitempty" doc:"Sum of the monthly targets, as a decimal; absent if there is none"`
-	Won        DealSum  `json:"won" doc:"Won opportunities whose close date is in the period"`
-	Pipeline   DealSum  `json:"pipeline" doc:"Open opportunities whose close date is in the period"`
-	Open       DealSum  `json:"open" doc:"All open opportunities"`
-	Attainment *float64 `json:"attainment,omitempty" doc:"Won divided by target"`
+	User        string   `json:"user,omitempty" doc:"ID of the user"`
+	Name        string   `json:"name,omitempty"`
+	Deactivated bool     `json:"deactivated,omitempty"`
+	Target      string   `json:"target,omitempty" doc:"Sum of the monthly targets, as a decimal; absent if there is none"`
+	Won         DealSum  `json:"won" doc:"Won opportunities whose close date is in the period"`
+	Pipeline    DealSum  `json:"pipeline" doc:"Open opportunities whose close date is in the period"`
+	Open        DealSum  `json:"open" doc:"All open opportunities"`
+	Attainment  *float64 `json:"attainment,omitempty" doc:"Won divided by target"`
 }
 
 // A DealSum is the amount of some opportunities.

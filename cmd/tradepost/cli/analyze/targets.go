@@ -21,6 +21,7 @@ func targetsCommand(c *cli.Env) *cobra.Command {
 	analysis[api.TargetsQuery, api.TargetReport]{request: client.Analytics.Targets, write: writeTargets, rows: targetRows}.bind(c, cmd, &q)
 	cmd.Flags().StringVar(&q.Month, "month", "", "first `month`, such as 2027-01 (default: the current one)")
 	cmd.Flags().IntVar(&q.Months, "months", 0, "number of months (default 1)")
+	cmd.Flags().StringVar(&q.Site, "site", "", "list only the users of the site with this `name`")
 	return cmd
 }
 

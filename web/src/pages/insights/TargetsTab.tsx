@@ -13,6 +13,8 @@ import { Input } from "../../ui/Input";
 import { type InputValue, localizeDecimal, parseNumber, toApiValue } from "../../ui/inputValue";
 import { Panel } from "../../ui/Panel";
 import { DrillDownLink } from "../../ui/report/ReportTable";
+import { Tag } from "../../ui/Tag";
+import { useLookup } from "../../ui/useLookup";
 import { formatDecimal, formatMoney } from "../../ui/Value";
 import { Analysis, Figures, Settings } from "./Analysis";
 import { DataTable } from "./DataTable";
@@ -42,13 +44,15 @@ export default function TargetsTab() {
   const [chosen, setMonth] = useSetting("month", current);
   const month = /^\d{4}-\d\d$/.test(chosen) ? chosen : current;
   const [months, setMonths] = useSetting("months", "1");
+  const [site, setSite] = useSetting("site");
+  const sites = { "": i18n.t("All sites"), ...useLookup("site.name").data };
   const [editing, setEditing] = useState<Partial<Row>>();
   const canEdit = useCanCreate()("sales_target");
   const query = useQuery({
-    queryKey: ["list", "sales_target", "report", month, months],
+    queryKey: ["list", "sales_target", "report", month, months, site],
     queryFn: async ({ signal }) =>
       withRevision<Api["TargetReport"]>(
-        await api.getResponse("/analytics/targets", { query: { month, months: Number(months) }, signal }),
+        await api.getResponse("/analytics/targets", { query: { month, months: Number(months), site }, signal }),
       ),
     placeholderData: keepPreviousData,
     staleTime: 0,
@@ -58,6 +62,7 @@ export default function TargetsTab() {
       <Settings>
         <Choice label={i18n.t("First month")} options={monthOptions(month)} value={month} onChange={setMonth} />
         <Choice label={i18n.t("Period")} options={lengthOptions()} value={months} onChange={setMonths} />
+        <Choice label={i18n.t("Site")} options={sites} value={site} onChange={setSite} />
         {canEdit && (
           <Button size="xs" onClick={() => setEditing({})}>
             {i18n.t("Set target")}
@@ -113,7 +118,7 @@ function Targets({ report, onEdit }: { report: Api["TargetReport"]; onEdit?: (ro
         label={i18n.t("Targets")}
         rows={report.rows}
         columns={[
-          { label: i18n.t("Salesperson"), cell: (r) => r.name ?? r.user ?? i18n.t("Unassigned") },
+          { label: i18n.t("Salesperson"), cell: salesperson },
           { label: i18n.t("Sales target"), cell: target },
           { label: i18n.t("Won"), cell: (r) => deals(r.won) },
           { label: i18n.t("Attainment"), cell: (r) => <Attainment ratio={r.attainment} /> },
@@ -132,6 +137,12 @@ function Targets({ report, onEdit }: { report: Api["TargetReport"]; onEdit?: (ro
     </Panel>
   );
 }
+
+const salesperson = (row: Row) => (
+  <>
+    {row.name ?? row.user ?? i18n.t("Unassigned")} {row.deactivated && <Tag color="gray">{i18n.t("Deactivated")}</Tag>}
+  </>
+);
 
 const Attainment = ({ ratio }: { ratio?: number | null }) => (
   <Group gap="xs" justify="end" wrap="nowrap">
