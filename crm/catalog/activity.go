@@ -15,6 +15,7 @@ func activity() *crm.Entity {
 			{ID: 4, Fields: []string{"done", "due_date"}},
 			{ID: 5, Fields: []string{"done", "remind_at"}},
 			{ID: 6, Fields: []string{"kind", "done", "due_date", "at"}},
+			{ID: 7, Fields: []string{"direction", "at"}},
 		},
 		Fields: []*crm.Field{
 			externalID("ActivityId", "TaskId", "EventId", "Legacy ID"),
