@@ -80,6 +80,9 @@ func findSubscribers(rd *store.Reader) (out []state, err error) {
 		if err != nil {
 			return nil, err
 		}
+		if !e.Row(rec).Has(field.EmailNotifications) {
+			continue
+		}
 		if s, ok, err := findSubscriber(rd, e.Row(rec).Text(field.User)); err != nil {
 			return nil, err
 		} else if ok && s.id == rec.ID {

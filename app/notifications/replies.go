@@ -21,6 +21,7 @@ type replyFinder struct {
 	all, editable *store.Reader
 	available     map[assignee]bool
 	linked        map[crm.RecordID]*crm.Record
+	sent          map[string][]*crm.Record // by thread
 }
 
 type assignee struct {
@@ -34,7 +35,7 @@ func (f *finder) replies() ([]event, error) {
 	if err = cmp.Or(allErr, err); err != nil {
 		return nil, err
 	}
-	r := replyFinder{f, all, editable, map[assignee]bool{}, map[crm.RecordID]*crm.Record{}}
+	r := replyFinder{f, all, editable, map[assignee]bool{}, map[crm.RecordID]*crm.Record{}, map[string][]*crm.Record{}}
 	cases, casesErr := r.cases()
 	emails, err := r.emails()
 	return append(cases, emails...), cmp.Or(casesErr, err)
@@ -122,20 +123,41 @@ func (f replyFinder) shouldAnswer(email *crm.Record) (bool, error) {
 			related = append(related, rec)
 		}
 	}
-	if row.Has(field.Thread) && row.Has(field.References) {
-		for rec, err := range f.all.Having(row.Entity, row.Field(field.Thread), row.Value(field.Thread)) {
-			if err != nil {
-				return false, err
-			}
-			if sent := f.all.Row(rec); sent.Text(field.Direction) == "out" && createdBefore(rec, email) {
-				related = append(related, rec)
-			}
+	sent, err := f.sentInThread(row)
+	if err != nil {
+		return false, err
+	}
+	for _, rec := range sent {
+		if createdBefore(rec, email) {
+			related = append(related, rec)
 		}
 	}
 	if slices.ContainsFunc(related, f.owns) {
 		return true, nil
 	}
 	return f.substitutes(append(related, email)...) // the email's owner has it in their own inbox
+}
+
+// sentInThread returns the company's messages in the thread of an email, or none if the email is not a reply.
+func (f replyFinder) sentInThread(email crm.Row) ([]*crm.Record, error) {
+	if !email.Has(field.References) {
+		return nil, nil
+	}
+	thread := email.Value(field.Thread)
+	sent, known := f.sent[thread.Str()]
+	if known || thread.IsNull() {
+		return sent, nil
+	}
+	for rec, err := range f.all.Having(email.Entity, email.Field(field.Thread), thread) {
+		if err != nil {
+			return nil, err
+		}
+		if f.all.Row(rec).Text(field.Direction) == "out" {
+			sent = append(sent, rec)
+		}
+	}
+	f.sent[thread.Str()] = sent
+	return sent, nil
 }
 
 func createdBefore(a, b *crm.Record) bool {
