@@ -72,15 +72,24 @@ func (p *planner) attribute(m *incoming, found match) error {
 	return err
 }
 
-// lookUp reports whether an address belongs to the company, and whether it is that of one user.
-func (p *planner) lookUp(address string) (ours, isUser bool, err error) {
-	if address == "" {
-		return false, false, nil
+// kindOf returns to whom an address belongs.
+func (p *planner) kindOf(address string) (addressKind, error) {
+	if kind, known := p.kinds[address]; known || address == "" {
+		return kind, nil
 	}
 	box, boxErr := findMailbox(p.all, address)
 	user, err := channel.FindByEmail(p.all, catalog.User, address)
-	isUser = box == nil && user != nil || box != nil && box.Kind == api.MailboxPersonal
-	return isUser || box != nil || strings.EqualFold(address, p.companyAddress), isUser, cmp.Or(boxErr, err)
+	kind := externalAddress
+	switch err = cmp.Or(boxErr, err); {
+	case err != nil:
+		return noAddress, err
+	case box == nil && user != nil, box != nil && box.Kind == api.MailboxPersonal:
+		kind = userAddress
+	case box != nil, strings.EqualFold(address, p.companyAddress):
+		kind = sharedAddress
+	}
+	p.kinds[address] = kind
+	return kind, nil
 }
 
 // matchParticipants attributes a received message by its From header alone.
@@ -92,7 +101,7 @@ func (p *planner) matchParticipants(m *incoming) (found match, err error) {
 	if m.hasUnverifiedAuthor() {
 		return found, nil
 	}
-	ours, isUser, err := p.lookUp(from)
+	kind, err := p.kindOf(from)
 	if err != nil {
 		return found, err
 	}
@@ -104,13 +113,13 @@ func (p *planner) matchParticipants(m *incoming) (found match, err error) {
 		} else if len(m.To) > 0 && !toMailbox {
 			found.party = m.To[0].Address
 		}
-	case !ours:
+	case !kind.isOurs():
 		found.party, found.external = from, []string{from}
 		found.customers, err = p.findCustomers(from)
-	case toMailbox && isUser && p.box.Kind == api.MailboxSupport:
+	case toMailbox && kind == userAddress && p.box.Kind == api.MailboxSupport:
 		found.party = from
 	default:
-		if found, err = p.matchRecipients(m); isUser { // a shared address takes part in every conversation
+		if found, err = p.matchRecipients(m); kind == userAddress { // a shared address takes part in every conversation
 			found.party = from
 		}
 	}
@@ -121,9 +130,9 @@ func (p *planner) matchParticipants(m *incoming) (found match, err error) {
 func (p *planner) matchRecipients(m *incoming) (found match, err error) {
 	found.outbound = true
 	for _, a := range slices.Concat(m.To, m.Cc) {
-		if ours, _, err := p.lookUp(a.Address); err != nil {
+		if kind, err := p.kindOf(a.Address); err != nil {
 			return found, err
-		} else if ours || a.Address == "" {
+		} else if kind != externalAddress {
 			continue
 		}
 		found.external = append(found.external, a.Address)

@@ -63,6 +63,7 @@ type planner struct {
 	companyAddress string
 	now            time.Time
 	oldBefore      time.Time
+	kinds          map[string]addressKind // results of kindOf
 	all            *store.Reader
 	// visible is limited to the owner of a personal mailbox, who controls what its server returns.
 	visible *store.Reader
@@ -74,6 +75,7 @@ func newPlanner(r Receiver, a *app.App, rd *store.Reader, box *mailbox) (*planne
 		return nil, err
 	}
 	p := &planner{Receiver: r, companyAddress: settings.From().Address, box: box, env: a.Env(), now: a.Now(), all: rd, visible: rd}
+	p.kinds = map[string]addressKind{}
 	if p.oldBefore = box.oldBefore(); box.Kind != api.MailboxPersonal {
 		return p, nil
 	}

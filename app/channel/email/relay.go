@@ -33,16 +33,9 @@ func (k addressKind) isOurs() bool { return k == userAddress || k == sharedAddre
 
 func (p *planner) originOf(m *incoming) (o origin, err error) {
 	kindOf := func(a netmail.Address) addressKind {
-		ours, isUser, lookUpErr := p.lookUp(a.Address)
-		switch err = cmp.Or(err, lookUpErr); {
-		case a.Address == "":
-			return noAddress
-		case isUser:
-			return userAddress
-		case ours:
-			return sharedAddress
-		}
-		return externalAddress
+		kind, kindErr := p.kindOf(a.Address)
+		err = cmp.Or(err, kindErr)
+		return kind
 	}
 	if o.from = kindOf(m.From); !strings.EqualFold(m.ReplyTo.Address, m.From.Address) {
 		o.replyTo = kindOf(m.ReplyTo)
