@@ -42,20 +42,26 @@ var secretLink = sync.OnceValue(func() *regexp.Regexp {
 	return regexp.MustCompile(`^(?:` + strings.Join(kinds, "|") + `)[\w-]*`)
 })
 
+// continuesPath marks the second byte of each of secretPaths, and the bytes that can start a line break in plain text.
+var continuesPath = func() (marks [256]bool) {
+	for path := range secretPaths {
+		marks[path[1]] = true
+	}
+	for _, c := range "= \t\r\n" {
+		marks[c] = true
+	}
+	return marks
+}()
+
 // mayStartLink is a quick test that spares most positions of a text the pattern. text has at least three bytes.
 func mayStartLink(text string) bool {
 	switch text[0] {
 	case '%', '=', '-', '&':
 		return text[1] == '2' || text[1] == '#'
 	case '#', '*':
-		return true
+		return continuesPath[text[1]] || text[1] == '<' || text[1] == '2'
 	case '/', '_':
-		for path := range secretPaths {
-			if text[1] == path[1] {
-				return true
-			}
-		}
-		return text[1] <= ' ' || text[1] == '='
+		return continuesPath[text[1]]
 	}
 	return false
 }
