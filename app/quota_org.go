@@ -11,6 +11,7 @@ import (
 	"github.com/tradepost-crm/tradepost/crm/access"
 	"github.com/tradepost-crm/tradepost/crm/catalog"
 	"github.com/tradepost-crm/tradepost/crm/field"
+	"github.com/tradepost-crm/tradepost/crm/work"
 	"github.com/tradepost-crm/tradepost/store"
 )
 
@@ -114,7 +115,7 @@ func (m *limitedNode) checkUsers(ctx context.Context, req crm.Request) error {
 // seats returns 1 for an active user with a role, and otherwise 0.
 func seats(s *crm.Schema, user *crm.Record) int {
 	e := s.EntityByID(catalog.User)
-	if user == nil || user.Deleted || e.Row(user).Value(field.Active).Equal(crm.BoolValue(false)) || !e.Row(user).Has(field.Roles) {
+	if !work.IsActive(s, user) || !e.Row(user).Has(field.Roles) {
 		return 0
 	}
 	return 1

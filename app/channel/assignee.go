@@ -9,6 +9,7 @@ import (
 	"github.com/tradepost-crm/tradepost/crm/access"
 	"github.com/tradepost-crm/tradepost/crm/catalog"
 	"github.com/tradepost-crm/tradepost/crm/field"
+	"github.com/tradepost-crm/tradepost/crm/work"
 	"github.com/tradepost-crm/tradepost/store"
 )
 
@@ -44,7 +45,7 @@ func (a Assignment) Reaches(id crm.RecordID) (bool, error) {
 func (a Assignment) readerOf(id crm.RecordID) (*store.Reader, error) {
 	r, err := a.rd.Record(catalog.User, id)
 	user := a.rd.Row(r)
-	if err != nil || !user.Value(field.Active).Bool() || r.Deleted {
+	if err != nil || !work.IsActive(a.rd.Schema(), r) {
 		return nil, err
 	}
 	if len(a.customers) > 0 {

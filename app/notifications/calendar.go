@@ -85,7 +85,7 @@ func readCalendarLink(ctx context.Context, a *app.App, userID crm.RecordID) (lin
 		link.generation = crm.GenerationOf(user).Admin
 		s, err := stateOf(rd, user)
 		hash, generation, found := strings.Cut(s.Text(field.CalendarToken), ".")
-		if !found || generation != link.generation || !s.isActive() {
+		if !found || generation != link.generation || !work.IsActive(rd.Schema(), user) {
 			return err
 		}
 		stamp, email := s.Cell(field.CalendarToken).Stamp, s.user.Text(field.Email)

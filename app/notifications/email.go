@@ -18,6 +18,7 @@ import (
 	"github.com/tradepost-crm/tradepost/crm/access"
 	"github.com/tradepost-crm/tradepost/crm/catalog"
 	"github.com/tradepost-crm/tradepost/crm/field"
+	"github.com/tradepost-crm/tradepost/crm/work"
 	"github.com/tradepost-crm/tradepost/internal/i18n"
 	"github.com/tradepost-crm/tradepost/store"
 )
@@ -100,7 +101,7 @@ func findSubscriber(rd *store.Reader, userID string) (s state, ok bool, err erro
 		return s, false, err
 	}
 	s, err = stateOf(rd, user)
-	return s, s.Has(field.EmailNotifications) && s.isActive() && access.NeedsAuthorization(s.user.Text(field.Email)), err
+	return s, s.Has(field.EmailNotifications) && work.IsActive(rd.Schema(), user) && access.NeedsAuthorization(s.user.Text(field.Email)), err
 }
 
 // asUser returns a call with the user's permissions. It needs no limit to the branch where they subscribed, because

@@ -9,6 +9,7 @@ import (
 	"github.com/tradepost-crm/tradepost/crm/access"
 	"github.com/tradepost-crm/tradepost/crm/catalog"
 	"github.com/tradepost-crm/tradepost/crm/field"
+	"github.com/tradepost-crm/tradepost/crm/work"
 	"github.com/tradepost-crm/tradepost/store"
 )
 
@@ -192,7 +193,7 @@ func (f replyFinder) substitutes(records ...*crm.Record) (bool, error) {
 // isAvailable reports whether a user is active, and works at head office or at a site that holds the territory.
 func (f replyFinder) isAvailable(a assignee) (bool, error) {
 	user, err := f.all.Record(catalog.User, a.user)
-	if user == nil || user.Deleted || f.all.Row(user).Value(field.Active).Equal(crm.BoolValue(false)) {
+	if !work.IsActive(f.all.Schema(), user) {
 		return false, err
 	}
 	return crm.SiteReceives(f.all, f.all.Row(user).Text(field.Site), a.territory)

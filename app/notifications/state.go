@@ -42,11 +42,6 @@ func callerState(rd *app.Reader) (state, error) {
 	return stateOf(rd.Reader, user)
 }
 
-// isActive reports whether the user may still sign in.
-func (s state) isActive() bool {
-	return !s.user.Record.Deleted && (!s.user.Has(field.Active) || s.user.Value(field.Active).Bool())
-}
-
 // edit adds an op on the record to ed, after one that creates the record if it is missing.
 func (s state) edit(rd *app.Reader, ed *app.Edit, kind crm.OpKind, values api.Fields) (err error) {
 	if len(ed.Ops) == 0 {

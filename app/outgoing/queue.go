@@ -11,6 +11,7 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/catalog"
 	"github.com/tradepost-crm/tradepost/crm/field"
+	"github.com/tradepost-crm/tradepost/crm/work"
 	"github.com/tradepost-crm/tradepost/store"
 )
 
@@ -137,7 +138,7 @@ func ownerForReplies(rd *store.Reader, env app.Env, r *crm.Record) (string, erro
 	s, senderErr := CompanySender(rd, env)
 	box, boxErr := mailboxes.Find(rd, s.From.Address)
 	owner, err := template.Linked(rd, rd.Row(r), field.Owner)
-	if err = cmp.Or(senderErr, boxErr, err); err != nil || box != nil || !owner.Value(field.Active).Bool() {
+	if err = cmp.Or(senderErr, boxErr, err); err != nil || box != nil || !work.IsActive(rd.Schema(), owner.Record) {
 		return "", err
 	}
 	return owner.Text(field.Email), nil
