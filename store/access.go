@@ -2,7 +2,6 @@ package store
 
 import (
 	"cmp"
-	"iter"
 	"maps"
 	"slices"
 	"sync"
@@ -23,7 +22,7 @@ func (r *Reader) As(actor string, action access.Action, now time.Time) (*Reader,
 // AsAt is like As for an actor who works at the given node, so a break-glass role that is valid only at that
 // node applies too.
 func (r *Reader) AsAt(actor string, node crm.NodeID, action access.Action, now time.Time) (*Reader, error) {
-	r = r.unrestricted()
+	r = r.Unscoped()
 	breakGlass, err := access.BreakGlassOf(r, actor, node, now)
 	if err != nil {
 		return r, err
@@ -34,7 +33,7 @@ func (r *Reader) AsAt(actor string, node crm.NodeID, action access.Action, now t
 // AsAuthor returns a Reader for deferred work. It shows what the author's roles allow, without break-glass
 // access, within the territories of the author's node. It returns the errors of [access.LimitOf].
 func (r *Reader) AsAuthor(a access.Author) (*Reader, error) {
-	r = r.unrestricted()
+	r = r.Unscoped()
 	limit, err := access.LimitOf(r, a.Node)
 	if err != nil {
 		return nil, err
@@ -42,19 +41,10 @@ func (r *Reader) AsAuthor(a access.Author) (*Reader, error) {
 	return r.as(a.Actor, access.Read, nil, limit)
 }
 
-// Unscoped returns a Reader of all records, including those of secret entities. The caller decides what to disclose.
-func (r *Reader) Unscoped() *Reader { return r.unrestricted() }
-
-// ScanSecret is like Scan for a secret entity, whatever the actor may see. The caller decides what to disclose.
-func (r *Reader) ScanSecret(id crm.EntityID) iter.Seq2[*crm.Record, error] {
-	r = r.unrestricted()
-	return r.Scan(r.Schema().EntityByID(id))
-}
-
 // ForAction returns a Reader for the same actor, restricted to the records on which the actor can perform
 // a.
 func (r *Reader) ForAction(a access.Action) (*Reader, error) {
-	scoped, err := r.unrestricted().as(r.actor, a, r.breakGlass, r.limit)
+	scoped, err := r.Unscoped().as(r.actor, a, r.breakGlass, r.limit)
 	if err == nil {
 		scoped.beforeAction = r.readable()
 	}
@@ -143,7 +133,7 @@ func (r *Reader) Coverage(e *crm.Entity, branch string) (access.Coverage, map[cr
 			territories[id] = t
 		}
 	}
-	c, err := access.CoverageOf(r.unrestricted(), r.scope, e, branch, slices.Collect(maps.Keys(territories)))
+	c, err := access.CoverageOf(r.Unscoped(), r.scope, e, branch, slices.Collect(maps.Keys(territories)))
 	return c, territories, err
 }
 
@@ -181,11 +171,11 @@ func (r *Reader) May(a access.Action, rec *crm.Record) (bool, error) {
 
 // MayClaim reports whether the record is unassigned, and the actor's permissions let a user become its owner.
 func (r *Reader) MayClaim(rec *crm.Record) (bool, error) {
-	rec, err := r.unrestricted().Record(rec.Entity, rec.ID) // with its hidden fields
+	rec, err := r.Unscoped().Record(rec.Entity, rec.ID) // with its hidden fields
 	if rec == nil || err != nil {
 		return false, err
 	}
-	return access.MayClaim(r.unrestricted(), r.scope, rec)
+	return access.MayClaim(r.Unscoped(), r.scope, rec)
 }
 
 // FilterRecord applies the Reader's access restrictions to a record that is not in the store. It returns
@@ -209,8 +199,8 @@ func (r *Reader) isVisible(k RecordKey, raw *crm.Raw) (bool, error) {
 	return r.scope.CanRead(access.Row{Entity: k.Entity, ID: k.ID, Territory: raw.Territory(), Value: raw.Peek})
 }
 
-// unrestricted returns the Reader without the actor's access restrictions.
-func (r *Reader) unrestricted() *Reader {
+// Unscoped returns a Reader of all records, including those of secret entities. The caller decides what to disclose.
+func (r *Reader) Unscoped() *Reader {
 	if r.unrestrictedReader != nil {
 		return r.unrestrictedReader
 	}

@@ -69,7 +69,7 @@ func (v ExportView) Affected(ev Event) ([]crm.RecordRef, error) {
 	if ev.From == ev.To || !v.r.Restricted() {
 		return refs, nil
 	}
-	all, seen := v.r.unrestricted(), map[crm.RecordRef]bool{ev.Record: true}
+	all, seen := v.r.Unscoped(), map[crm.RecordRef]bool{ev.Record: true}
 	for i := 0; i < len(refs); i++ {
 		for _, e := range all.Schema().Entities {
 			f := e.Field(e.Parent)

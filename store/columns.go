@@ -237,12 +237,12 @@ func (s *columnSet) refreshAndRun(ctx context.Context, rd *Reader, state readerS
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	wasLoaded := s.tables != nil
-	if err := s.refresh(ctx, rd.unrestricted(), state, def.Needs()); err != nil {
+	if err := s.refresh(ctx, rd.Unscoped(), state, def.Needs()); err != nil {
 		return nil, err
 	}
 	if wasLoaded && s.bytes.Load() > s.owner.limitBytes {
 		s.releaseTables()
-		if err := s.refresh(ctx, rd.unrestricted(), state, def.Needs()); err != nil {
+		if err := s.refresh(ctx, rd.Unscoped(), state, def.Needs()); err != nil {
 			return nil, err
 		}
 	}

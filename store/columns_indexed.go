@@ -24,7 +24,7 @@ func runIndexed(ctx context.Context, rd *Reader, def *report.Report) (result *re
 	if def.HasCohorts() || slices.ContainsFunc(def.Paths(), func(p *query.Path) bool { return !p.IsSimple() }) {
 		return nil, false, nil
 	}
-	all := rd.unrestricted()
+	all := rd.Unscoped()
 	ids, ok := all.reportCandidates(def)
 	if !ok {
 		return nil, false, nil

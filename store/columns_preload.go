@@ -94,7 +94,7 @@ func (c *Columns) notifyKeysChanged() {
 // schema lacks, and keeps to the memory limit. A report on an entity waits while the columns for that entity
 // load. The error comes from ctx or the files.
 func (c *Columns) Preload(ctx context.Context, rd *Reader, keys []ColumnKey) error {
-	rd = rd.unrestricted()
+	rd = rd.Unscoped()
 	needsByReport := map[crm.EntityID][]report.Need{}
 	for _, k := range keys {
 		if n, ok := k.need(rd.Schema()); ok {

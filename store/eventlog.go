@@ -195,7 +195,7 @@ func (l EventLog) restrict(ev *Event) (bool, error) {
 	if e == nil {
 		return false, nil
 	}
-	rec, err := l.r.unrestricted().Record(e.ID, ev.Record.ID)
+	rec, err := l.r.Unscoped().Record(e.ID, ev.Record.ID)
 	if err != nil {
 		return false, err
 	}
@@ -230,7 +230,7 @@ func (l EventLog) canRead(rec *crm.Record, o Ownership) (bool, error) {
 		return true, nil
 	}
 	if o != (Ownership{}) {
-		rec = o.applyTo(l.r.unrestricted().Schema().EntityByID(rec.Entity), rec)
+		rec = o.applyTo(l.r.Unscoped().Schema().EntityByID(rec.Entity), rec)
 	}
 	return l.r.scope.CanRead(access.Row{Entity: rec.Entity, ID: rec.ID, Territory: rec.Territory, Value: rec.Value})
 }

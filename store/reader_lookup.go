@@ -113,7 +113,7 @@ func (r *Reader) RecordByKey(e *crm.Entity, f *crm.Field, v crm.Value) (*crm.Rec
 	if v.IsNull() {
 		return nil, nil
 	}
-	all := r.unrestricted()
+	all := r.Unscoped()
 	for rec, err := range all.Having(e, f, v) {
 		return r.applyScope(rec, err)
 	}
@@ -122,5 +122,5 @@ func (r *Reader) RecordByKey(e *crm.Entity, f *crm.Field, v crm.Value) (*crm.Rec
 
 // Survivor is [crm.Survivor] for the Reader. Only the final survivor needs to be visible.
 func (r *Reader) Survivor(e crm.EntityID, id crm.RecordID) (*crm.Record, error) {
-	return r.applyScope(crm.Survivor(r.unrestricted().Record, e, id))
+	return r.applyScope(crm.Survivor(r.Unscoped().Record, e, id))
 }

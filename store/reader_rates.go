@@ -30,7 +30,7 @@ func (r *Reader) Rates(zone *time.Location) (_ *money.Converter, err error) {
 	}
 	if today := crm.DateValue(c.now().In(cmp.Or(zone, time.UTC))); c.converter == nil || !c.date.Equal(today) {
 		c.date = today
-		c.converter, err = money.Load(r.unrestricted(), today)
+		c.converter, err = money.Load(r.Unscoped(), today)
 	}
 	return c.converter, err
 }

@@ -12,15 +12,15 @@ const kindMailbox = "mailbox"
 // brokenMailboxes reports a broken connection, for as long as it lasts, to the owner of a personal mailbox and else to
 // the administrators. They also learn of one mailbox that waits for them to renew a provider's registration.
 func (f *finder) brokenMailboxes() (out []event, err error) {
-	isAdmin, toldOfRegistration := !f.rd.Restricted(), false
-	for r, err := range f.rd.ScanSecret(crm.EntityMailbox) {
+	isAdmin, hasRegistration := !f.rd.Restricted(), false
+	for r, err := range f.rd.Unscoped().Scan(f.rd.FullSchema().EntityByID(crm.EntityMailbox)) {
 		if err != nil {
 			return nil, err
 		}
 		problem, since := (&mailboxes.Mailbox{Record: r}).Problem()
 		owner, isRegistration := r.Value(crm.MailboxOwner).Str(), problem == api.MailboxRegistration
-		if problem != "" && (owner == f.user.String() || isAdmin && (owner == "" || isRegistration && !toldOfRegistration)) {
-			out, toldOfRegistration = append(out, event{kind: kindMailbox, record: r, at: since}), toldOfRegistration || isRegistration
+		if problem != "" && (owner == f.user.String() || isAdmin && (owner == "" || isRegistration && !hasRegistration)) {
+			out, hasRegistration = append(out, event{kind: kindMailbox, record: r, at: since}), hasRegistration || isRegistration
 		}
 	}
 	return out, nil
