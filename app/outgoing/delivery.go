@@ -100,7 +100,7 @@ func (d *delivery) prepare(rd *store.Reader) (err error) {
 	m := &d.message
 	if row.Text(field.Automatic) == "auto_reply" {
 		m.Origin = mail.AutoReply
-	} else if row.Has(field.Automatic) || strings.HasPrefix(author.Actor, "workflow:") {
+	} else if row.Has(field.Automatic) || crm.IsWorkflowActor(author.Actor) {
 		m.Origin, m.ReplyTo = mail.Generated, row.Text(field.ReplyTo)
 	}
 	if d.original, err = originalOf(rd, r); err != nil {

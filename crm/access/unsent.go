@@ -85,7 +85,7 @@ func changedMessages(d *decide.Draft, was, now *crm.Record) (messages []*crm.Rec
 // isAutomatic reports whether no person is the author of a message. The roles then decide who can cancel or send it.
 func isAutomatic(s *crm.Schema, r *crm.Record) bool {
 	creator := r.Value(crm.FieldCreatedBy).Str()
-	isProgram := strings.HasPrefix(creator, "workflow:") || IsServiceAccount(creator)
+	isProgram := crm.IsWorkflowActor(creator) || IsServiceAccount(creator)
 	return creator == MailActor || isProgram && ownerCell(s, r) == nil
 }
 
