@@ -69,18 +69,9 @@ func Compose(ctx context.Context, c *app.Call, in ComposeInput) (out api.EmailDr
 		if out.Language, err = template.Language(rd, e, r); err != nil {
 			return err
 		}
-		person, err := template.Addressee(rd, e.Row(r))
+		person, err := addAddressee(&out, reader, e.Row(r))
 		if err != nil {
 			return err
-		}
-		if address := person.Text(field.Email); address != "" {
-			c.Disclose(person.Entity.Name, person.Record.ID)
-			out.To, out.OptedOut = []string{address}, person.Value(field.HasOptedOutOfEmail).Bool()
-		}
-		if len(out.To) == 0 && document.Supports(e.Name) {
-			if err := addAccountRecipient(&out, reader, person); err != nil {
-				return err
-			}
 		}
 		supportCase := r
 		if e.ID != catalog.Case {
@@ -115,14 +106,32 @@ func Compose(ctx context.Context, c *app.Call, in ComposeInput) (out api.EmailDr
 			}
 		}
 		out.Subject = outgoing.WithCaseToken(cmp.Or(out.Subject, rd.Row(supportCase).Text(field.Subject)), rd.Row(supportCase).Text(field.Number))
-		user, err := template.Sender(rd)
-		if out.Signature = user.Text(field.Signature); !strings.Contains(out.Signature, "</") {
-			out.Signature = mailhtml.FromText(out.Signature)
-		}
-		out.Signature = mailhtml.Sanitize(out.Signature)
-		return err
+		return addSignature(&out, rd)
 	})
 	return out, err
+}
+
+// addAddressee addresses a draft to the customer of a record, and returns that customer.
+func addAddressee(out *api.EmailDraft, rd *app.Reader, about crm.Row) (crm.Row, error) {
+	person, err := template.Addressee(rd.Reader, about)
+	switch address := person.Text(field.Email); {
+	case err != nil:
+	case address != "":
+		rd.Disclose(person.Entity.Name, person.Record.ID)
+		out.To, out.OptedOut = []string{address}, person.Value(field.HasOptedOutOfEmail).Bool()
+	case document.Supports(about.Entity.Name):
+		err = addAccountRecipient(out, rd, person)
+	}
+	return person, err
+}
+
+func addSignature(out *api.EmailDraft, rd *store.Reader) error {
+	user, err := template.Sender(rd)
+	if out.Signature = user.Text(field.Signature); !strings.Contains(out.Signature, "</") {
+		out.Signature = mailhtml.FromText(out.Signature)
+	}
+	out.Signature = mailhtml.Sanitize(out.Signature)
+	return err
 }
 
 // caseMailboxOf is [outgoing.CaseMailbox] for the input's record. Compose reports a record that the caller cannot read.
