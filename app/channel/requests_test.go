@@ -20,7 +20,7 @@ import (
 	"github.com/tradepost-crm/tradepost/server/servertest"
 )
 
-// On every channel, an active user is told of every kind of customer's request and can answer it at their own branch,
+// On every channel, an active user is notified of every kind of customer's request and can answer it at their own branch,
 // and the customer's reply joins the same case.
 func TestEveryRequestCanBeAnswered(t *testing.T) {
 	t.Parallel()

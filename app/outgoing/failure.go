@@ -72,7 +72,7 @@ func WithoutAddresses(err error) error {
 	return &crm.Error{Code: app.ErrorOf(err).Code, Message: mail.WithoutAddresses(channel.Describe(err))}
 }
 
-// A mailboxError means that the connection to a mailbox is broken. Its user is told, so its email waits without a limit.
+// A mailboxError means that the connection to a mailbox is broken. Its user is notified, so its email waits without a limit.
 type mailboxError struct{ error }
 
 func (e mailboxError) Unwrap() error { return e.error }

@@ -51,7 +51,7 @@ func (e heldEntry) removed() bool {
 }
 
 // findEntry derives the ID from the content, like that of the activity, so it does not depend on the UID. Messages without
-// content are told apart by their time, size and order.
+// content are distinguished by their time, size and order.
 func (p *planner) findEntry(m *incoming) (e heldEntry, err error) {
 	if p.box.Kind == api.MailboxPersonal {
 		return e, nil
