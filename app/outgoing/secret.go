@@ -26,6 +26,8 @@ type SecretLink func(a *app.App, rd *store.Reader, req *crm.Request, email *crm.
 // SecretLinks are the links by the name of their placeholder.
 type SecretLinks map[string]SecretLink
 
+var errUsersServer = app.Invalid("from", "a link for the customer alone cannot go through a personal mailbox; choose another sender")
+
 // addSecrets returns the message with all that is transmitted but not on the timeline.
 func (d *delivery) addSecrets(rd *store.Reader, req *crm.Request) (mail.Message, error) {
 	m, a := d.message, d.Call.App
@@ -38,7 +40,10 @@ func (d *delivery) addSecrets(rd *store.Reader, req *crm.Request) (mail.Message,
 			continue
 		}
 		if d.sender.hasUsersServer() {
-			return m, app.Invalid("from", "a link for the customer alone cannot go through a personal mailbox; choose another sender")
+			return m, errUsersServer
+		}
+		if mailhtml.EmbedsURL(m.HTML, Placeholder(name)) || mailhtml.TextEmbedsURL(m.Text, Placeholder(name)) {
+			return m, app.Invalid("body", "a link for the customer alone cannot be part of another address; make it a link of its own")
 		}
 		path, err := link(a, rd, req, d.activity, d.recipients())
 		if err != nil {
@@ -51,6 +56,9 @@ func (d *delivery) addSecrets(rd *store.Reader, req *crm.Request) (mail.Message,
 	row := rd.Row(d.activity)
 	if !row.Value(field.Marketing).Bool() {
 		return m, nil
+	}
+	if d.sender.hasUsersServer() {
+		return m, errUsersServer
 	}
 	language, languageErr := template.Language(rd, row.Entity, row.Record)
 	c, err := LoadClaim(rd, d.activity.ID.Derive("unsubscribe "+m.To[0]))
