@@ -2,11 +2,15 @@ package httpapi
 
 import (
 	"net/http"
+	"net/url"
+	"strings"
 
 	"github.com/tradepost-crm/tradepost/app"
 	"github.com/tradepost-crm/tradepost/app/channel/email"
 	"github.com/tradepost-crm/tradepost/app/records"
 	"github.com/tradepost-crm/tradepost/client/api"
+	"github.com/tradepost-crm/tradepost/internal/i18n"
+	"github.com/tradepost-crm/tradepost/internal/mail"
 )
 
 // emailRoutes returns the routes for email. Every node writes and shows email, but only masters hold the credentials of
@@ -55,12 +59,25 @@ func authorizeMailbox(x *exchange, in api.MailboxAuthorization) (api.MailboxRedi
 	return email.AuthorizeMailbox.Call(x.ctx(), &x.call, email.AuthorizeInput{Mailbox: in, Origin: clientInfo(x.r).Origin})
 }
 
-// returnFromMailProvider serves the redirect URI.
+// A mailReturnPage is the data of mailreturn.html.
+type mailReturnPage struct {
+	*i18n.Texts
+	Next *url.URL
+}
+
+// returnFromMailProvider serves the redirect URI. It asks before it passes the code to another host: whoever started the
+// flow chose that host, and a provider may issue a code to anyone who follows their link, without showing a page.
 func returnFromMailProvider(x *exchange, r *http.Request) error {
 	query := r.URL.Query()
 	next, err := email.ReturnURL(x.call.App, api.MailboxGrant{State: query.Get("state"), Code: query.Get("code")})
-	if err == nil {
-		http.Redirect(x, r, next, http.StatusSeeOther)
+	if err != nil {
+		return err
 	}
-	return err
+	if host, own := next.Hostname(), (&url.URL{Host: r.Host}).Hostname(); strings.EqualFold(host, own) || mail.IsLoopback(host) {
+		http.Redirect(x, r, next.String(), http.StatusSeeOther)
+		return nil
+	}
+	texts := i18n.SignInTexts(i18n.PreferredLanguages("", r.Header.Get("Accept-Language"))...)
+	x.Header().Set("Content-Type", "text/html; charset=utf-8")
+	return pageTemplates.ExecuteTemplate(x, "mailreturn.html", mailReturnPage{texts, next})
 }

@@ -103,9 +103,12 @@ func authorizeMailbox(ctx context.Context, c *app.Call, in AuthorizeInput) (out 
 
 // ReturnURL returns the page to which a master sends a browser that arrives at the redirect URI, where it may have no
 // session. The grant is in the fragment, which stays out of logs.
-func ReturnURL(a *app.App, grant api.MailboxGrant) (string, error) {
+func ReturnURL(a *app.App, grant api.MailboxGrant) (*url.URL, error) {
 	z, err := unseal(a, grant.State)
-	return z.Origin + "/app/admin/mailboxes#" + url.Values{"state": {grant.State}, "code": {grant.Code}}.Encode(), err
+	if err != nil {
+		return nil, err
+	}
+	return url.Parse(z.Origin + "/app/admin/mailboxes#" + url.Values{"state": {grant.State}, "code": {grant.Code}}.Encode())
 }
 
 func connectMailbox(ctx context.Context, c *app.Call, grant api.MailboxGrant) (out api.Mailbox, err error) {
