@@ -44,6 +44,9 @@ type progress struct {
 	Unacknowledged string `json:"unacknowledged,omitempty"`
 	Latest         int64  `json:"latest"`     // the latest arrival of a received email, in Unix seconds
 	RewoundAt      int64  `json:"rewound_at"` // the value of Latest at the last resync
+
+	PurgedSent  purgeCursor `json:"purged_sent,omitzero"`
+	PurgedTrash purgeCursor `json:"purged_trash,omitzero"`
 }
 
 // A cursor is the last message of a folder that is completely stored.

@@ -147,6 +147,7 @@ type syncer struct {
 
 	failures     int // in a row
 	failingSince time.Time
+	purgeFailed  bool // the last time
 }
 
 // run syncs until ctx ends. It saves each new error for the mailbox's status, and retries with backoff.
@@ -200,6 +201,7 @@ func (s *syncer) follow(ctx context.Context) (worked bool, err error) {
 					return err
 				}
 			}
+			purger{s, server}.run(ctx)
 			changed, err = s.readFolders(ctx, server)
 			return err
 		})

@@ -1,4 +1,4 @@
-// Package mailfetch reads a mailbox by IMAP. It can add a sent message, and changes nothing else, not even flags. The
+// Package mailfetch reads a mailbox by IMAP. It can add or remove a sent message, and changes nothing else. The
 // server is not trusted: each command has a time limit and a size limit, and the memory of a session is bounded.
 package mailfetch
 

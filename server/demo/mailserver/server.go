@@ -71,6 +71,7 @@ func Start(suggested ...string) (*Server, error) {
 	smtpServer.Domain, smtpServer.MaxMessageBytes, smtpServer.ErrorLog = "localhost", maxMessageBytes, quiet
 	smtpServer.AllowInsecureAuth, smtpServer.EnableSMTPUTF8 = true, true
 	imapServer := imapserver.New(&imapserver.Options{InsecureAuth: true, Logger: quiet,
+		Caps: imap.CapSet{imap.CapIMAP4rev1: {}, imap.CapMove: {}, imap.CapUIDPlus: {}},
 		NewSession: func(*imapserver.Conn) (imapserver.Session, *imapserver.GreetingData, error) {
 			return &imapSession{server: s}, nil, nil
 		}})
