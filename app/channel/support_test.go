@@ -15,6 +15,7 @@ import (
 
 	"github.com/tradepost-crm/tradepost/client"
 	"github.com/tradepost-crm/tradepost/client/api"
+	"github.com/tradepost-crm/tradepost/crm/schemadiff"
 	"github.com/tradepost-crm/tradepost/internal/mail"
 	"github.com/tradepost-crm/tradepost/server/demo/mailserver"
 	"github.com/tradepost-crm/tradepost/server/servertest"
@@ -230,7 +231,8 @@ func TestSupport_OneConversation(t *testing.T) {
 	merged := e.one("case", "")
 	survivor := e.Create(t, "case", api.Fields{"subject": "Same leak", "contact": e.contact, "status": "closed"})
 	e.wantCode("")(e.Client.Duplicates().Merge(t.Context(), "case", id, survivor, nil, servertest.WaitCommitted))
-	e.WantColumn(t, "case", "", "status", "closed")
+	e.WantColumn(t, "case", "closed_at == null", "status", "assigned")
+	e.Patch(t, "case", survivor, api.Fields{"status": "closed"})
 	e.receive(mailserver.Draft{From: "rui@acme.test", To: warranty, Subject: "[" + merged.Text("number") + "]", Text: "Again"})
 	e.one("case", `subject == "Same leak" && status == "assigned"`)
 }
@@ -284,4 +286,23 @@ func TestSupport_Rating(t *testing.T) {
 	}
 	stored := e.one("activity", `direction == "out"`)
 	e.awaitDelivery(e.send(api.NewEmail{Entity: "case", Record: id, Text: stored.Text("body")}, "ana@example.com"), "failed", "personal")
+}
+
+func TestSupport_CustomStatusIsOpen(t *testing.T) {
+	e := newEmailTest(t, "")
+	var spec schemadiff.Spec
+	must(t, json.Unmarshal([]byte(`{"entities": [{"name": "case", "fields": [{"name": "status", "moves": [], "options": [
+		{"value": "new"}, {"value": "assigned"}, {"value": "in_progress"}, {"value": "pending"},
+		{"value": "closed"}, {"value": "rejected"}, {"value": "duplicate"}]}]}]}`), &spec))
+	e.wantCode("")(e.Client.Schema().Apply(t.Context(), spec, false))
+	_, agent := e.user("ben@example.com", "service")
+	e.Create(t, "service_level", api.Fields{"code": "standard", "resolve_minutes": 30})
+	id := e.Create(t, "case", api.Fields{"subject": "Leak", "contact": e.contact, "status": "in_progress"})
+	wantReplyNotification(t, agent, id, "request")
+	e.Create(t, "activity", api.Fields{"kind": "call", "direction": "in", "case": id, "at": time.Now().Format(time.RFC3339)})
+	e.WantColumn(t, "case", "customer_message_at != null", "status", "in_progress")
+	var agenda api.Items[api.AgendaItem]
+	if must(t, e.Client.Do(t.Context(), "GET", "/api/v1/agenda", nil, &agenda)); len(agenda.Items) != 1 {
+		t.Errorf("got the agenda %+v, want the case", agenda.Items)
+	}
 }

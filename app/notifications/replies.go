@@ -44,7 +44,7 @@ func (f *finder) replies() ([]event, error) {
 
 // cases reports each case once: its customer's latest message, or else that it is new and unassigned.
 func (f replyFinder) cases() ([]event, error) {
-	const active = `status in ["new", "assigned"]`
+	active := work.Open(f.rd.Schema().Entity("case")) + ` && status != "pending"`
 	var own, others []event
 	seen := map[crm.RecordID]bool{}
 	for _, q := range []struct{ filter, timeField string }{

@@ -27,14 +27,19 @@ type agendaItem struct {
 	dueAt time.Time // the due time, in the user's time zone
 }
 
-// agendaSources are the queries that make up an agenda. Each has a due date field and a filter for open
+type agendaSource struct{ kind, entity, dueField, where string }
+
+// agendaSources returns the queries that make up an agenda. Each has a due date field and a filter for open
 // records.
-var agendaSources = []struct{ kind, entity, dueField, where string }{
-	{"task", "activity", field.DueDate, work.OpenTasks},
-	{"task", "activity", field.At, work.OpenTasks + ` && due_date == null`},
-	{"reminder", "activity", field.RemindAt, `done != true`},
-	{"respond", "case", field.RespondBy, `responded_at == null && status in ["new", "assigned", "pending"]`},
-	{"resolve", "case", field.ResolveBy, `status in ["new", "assigned"]`},
+func agendaSources(s *crm.Schema) []agendaSource {
+	openCases := work.Open(s.Entity("case"))
+	return []agendaSource{
+		{"task", "activity", field.DueDate, work.OpenTasks},
+		{"task", "activity", field.At, work.OpenTasks + ` && due_date == null`},
+		{"reminder", "activity", field.RemindAt, `done != true`},
+		{"respond", "case", field.RespondBy, openCases + ` && responded_at == null`},
+		{"resolve", "case", field.ResolveBy, openCases + ` && status != "pending"`},
+	}
 }
 
 // AgendaInput is the input of Agenda.
@@ -54,7 +59,7 @@ func Agenda(rd *app.Reader, in AgendaInput) (out api.Items[api.AgendaItem], err 
 	if err := a.restrictTo(in.User, in.Queue); err != nil {
 		return out, err
 	}
-	for _, d := range agendaSources {
+	for _, d := range agendaSources(rd.Schema()) {
 		if err := a.addSource(d.kind, d.entity, d.dueField, d.where); err != nil {
 			return out, err
 		}

@@ -16,7 +16,7 @@ type builtinReport struct {
 const (
 	OpenOpportunities = `result == "open"`
 	WonOpportunities  = `result == "won"`
-	openCases         = `status in ["new", "assigned", "pending"]`
+	openCases         = `!(status in ["closed", "rejected", "duplicate"])`
 	unshippedOrders   = `status in ["open", "confirmed"] && !(shipment_status in ["all", "too_much"])`
 	placedOrders      = `!(status in ["draft", "cancelled"])`
 	unpaidInvoices    = `status == "issued" && payment_status != "settled"`

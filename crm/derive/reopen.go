@@ -10,10 +10,6 @@ import (
 	"github.com/tradepost-crm/tradepost/crm/field"
 )
 
-// activeStatuses are the statuses of a case that waits for the company, in order of preference for a reopened one. A
-// status that an admin has added may mean anything, and the help desk does not list it, so a reply ends it too.
-var activeStatuses = []string{"assigned", "new"}
-
 // reopenCases returns a case to the help desk when its customer writes or calls, on any channel. If that is concurrent
 // with closing the case, it ends up open in either order.
 func reopenCases(d *decide.Draft) error {
@@ -24,6 +20,8 @@ func reopenCases(d *decide.Draft) error {
 	for was, now := range d.Changes() {
 		var err error
 		switch e := entityOf(d, now); {
+		case e.name() == "case" && now.Merged() && was != nil && !was.Deleted:
+			err = step.reopenSurvivor(was)
 		case now.Deleted || d.DescribesPast(now) || d.Migrates(now):
 		case e.name() == "case" && was != nil:
 			err = step.keepOpen(was, now)
@@ -58,8 +56,22 @@ type reopenStep struct {
 	d *decide.Draft
 }
 
+// isActive reports whether a case waits for the company, as it does in any status that an admin has added.
 func (step reopenStep) isActive(c *crm.Record) bool {
-	return slices.Contains(activeStatuses, step.Row(c).Text(field.Status))
+	return caseState(step.Row(c).Text(field.Status)) == "open"
+}
+
+// reopenSurvivor keeps the request of a merged case in the help desk, unless the merge sets a status.
+func (step reopenStep) reopenSurvivor(merged *crm.Record) error {
+	d := step.d
+	c, err := crm.Survivor(d.Record, merged.Entity, merged.ID)
+	if c == nil || c.Deleted || !d.Writable(c) {
+		return err
+	}
+	if step.isActive(merged) && !step.isActive(c) && !d.SetByOp(c, step.Field(field.Status)) {
+		step.reopen(c)
+	}
+	return nil
 }
 
 // receive applies a customer's message, a record of e that is new or newly linked, to its case.
@@ -93,10 +105,10 @@ func (step reopenStep) recordMessage(c *crm.Record) {
 	step.setIfValid(step.d, c, field.CustomerMessageAt, crm.InstantMillis(at))
 }
 
-// reopen uses the default status if an admin has removed the active ones.
+// reopen uses the default status if an admin has removed the usual ones.
 func (step reopenStep) reopen(c *crm.Record) {
 	f := step.Field(field.Status)
-	for _, status := range append(slices.Clone(activeStatuses), f.Default) {
+	for _, status := range []string{"assigned", "new", f.Default} {
 		if v := crm.ChoiceValue(status); status != "" && f.Check(v) == nil {
 			step.d.Set(c, f.ID, v)
 			break

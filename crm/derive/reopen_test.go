@@ -44,3 +44,16 @@ func TestBusiness_OnlyAnAnsweredCallIsAResponse(t *testing.T) {
 	fx.mustAccept(fx.do("edit activity/1 result=reached"))
 	fx.want("case/1", "responded_at="+at)
 }
+
+func TestBusiness_MergeKeepsARequestOpen(t *testing.T) {
+	for _, test := range []struct{ merged, survivor, want string }{
+		{"new", "closed", "assigned"}, {"assigned", "pending", "assigned"}, {"assigned", "new", "new"},
+		{"pending", "closed", "closed"}, {"duplicate", "closed", "closed"},
+	} {
+		fx := newFixture(t)
+		fx.mustAccept(fx.do("create case/1 subject=Leak account=acme status=" + test.merged))
+		fx.mustAccept(fx.do("create case/2 subject=Leak account=acme status=" + test.survivor))
+		fx.merge("case", "1", "2")
+		fx.want("case/2", "status="+test.want)
+	}
+}

@@ -6,7 +6,7 @@ trigger:
   type: date
   field: resolve_by
   offset: -1h
-  condition: status in ["new", "assigned"] && escalated != true
+  condition: escalated != true && !(status in ["pending", "closed", "rejected", "duplicate"])
 steps:
   - type: update
     set: {escalated: "true"}

@@ -11,6 +11,8 @@ const isOneOf = (value: unknown, ...options: string[]) => options.includes(Strin
 
 export const isOpenDeal = (o: Item) => o.result === "open";
 
+const isOpenCase = (c: Item) => Boolean(c.status) && !isOneOf(c.status, "closed", "rejected", "duplicate");
+
 // isRefundDue reports whether a record is an invoice for which the customer has paid more than they owe.
 export const isRefundDue = (entity: string, item: Item) =>
   entity === "invoice" && item.status !== "draft" && Number((item.balance as Money | undefined)?.amount) < 0;
@@ -19,8 +21,8 @@ export const isRefundDue = (entity: string, item: Item) =>
 const deadlines: Record<string, (item: Item) => boolean> = {
   "opportunity.close_date": isOpenDeal,
   "activity.due_date": (a) => a.done !== true,
-  "case.respond_by": (c) => !c.responded_at && isOneOf(c.status, "new", "assigned", "pending"),
-  "case.resolve_by": (c) => isOneOf(c.status, "new", "assigned"),
+  "case.respond_by": (c) => !c.responded_at && isOpenCase(c),
+  "case.resolve_by": (c) => isOpenCase(c) && c.status !== "pending",
   "order.required_date": (o) =>
     isOneOf(o.status, "open", "confirmed") && !isOneOf(o.shipment_status, "all", "too_much"),
   "invoice.due_date": (i) => i.status === "issued" && i.payment_status !== "settled",

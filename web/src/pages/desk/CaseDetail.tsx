@@ -178,7 +178,7 @@ export function CaseDetail({ id, embedded }: { id: string; embedded?: boolean })
           {isOpen &&
             me &&
             !assignedToMe &&
-            button(i18n.t("Assign to me"), { fields: { owner: me.id, status: "assigned" } })}
+            button(i18n.t("Assign to me"), { fields: { owner: me.id, ...assignmentFields } })}
           {isOpen ? (
             <Button
               size="xs"
