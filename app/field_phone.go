@@ -46,7 +46,7 @@ type PhoneNormalizer struct {
 // left alone. Cells does not modify op.
 func (n PhoneNormalizer) Cells(op crm.Op) ([]crm.Input, error) {
 	e := n.Reader.Schema().EntityByID(op.Entity)
-	if e == nil || !slices.ContainsFunc(op.Cells, func(c crm.Input) bool { return c.Value.Kind() == crm.Phone }) {
+	if e == nil || !slices.ContainsFunc(op.Cells, func(c crm.Input) bool { return HasPhones(e, c) }) {
 		return op.Cells, nil
 	}
 	var stored *crm.Record
@@ -58,17 +58,41 @@ func (n PhoneNormalizer) Cells(op crm.Op) ([]crm.Input, error) {
 	}
 	cells, country := slices.Clone(op.Cells), ""
 	for i, c := range cells {
-		if c.Value.Kind() != crm.Phone || stored != nil && stored.Value(c.Field).Equal(c.Value) {
+		if !HasPhones(e, c) {
 			continue
 		}
-		if country == "" && phone.NeedsRegion(c.Value.Str()) {
-			if country, err = n.country(e, op.Record, op.Cells, maxParentDepth); err != nil {
-				return nil, err
+		f := e.FieldByID(c.Field)
+		existing := slices.Collect(f.Elements(e.Row(stored).Value(f.Name)))
+		var numbers []string
+		for v := range f.Elements(c.Value) {
+			if slices.ContainsFunc(existing, v.Equal) {
+				numbers = append(numbers, v.Str())
+				continue
 			}
+			if country == "" && phone.NeedsRegion(v.Str()) {
+				if country, err = n.country(e, op.Record, op.Cells, maxParentDepth); err != nil {
+					return nil, err
+				}
+			}
+			numbers = append(numbers, phone.Normalize(v.Str(), phone.Region(country)))
 		}
-		cells[i].Value = crm.PhoneValue(phone.Normalize(c.Value.Str(), phone.Region(country)))
+		if f.Kind == crm.Phone {
+			cells[i].Value = crm.PhoneValue(numbers[0])
+		} else {
+			cells[i].Value = crm.ChoicesValue(numbers...)
+		}
 	}
 	return cells, nil
+}
+
+// HasPhones reports whether c gives a field of e a phone number, or a set of them.
+func HasPhones(e *crm.Entity, c crm.Input) bool {
+	kind := c.Value.Kind()
+	if kind != crm.Phone && kind != crm.Choices {
+		return false
+	}
+	f := e.FieldByID(c.Field)
+	return f != nil && f.Kind == kind && f.ElementKind() == crm.Phone
 }
 
 // maxParentDepth limits the parents searched for an address, because links may form a cycle.

@@ -148,3 +148,16 @@ func TestCase_ReachesWhoeverItIsAssignedTo(t *testing.T) {
 		hq.WantColumn(t, "activity", fmt.Sprintf("%q in mentions", ana), "owner", ana)
 	})
 }
+
+func TestParties_OtherPhonesAreNormalized(t *testing.T) {
+	e := newEmailTest(t, "")
+	id := e.Create(t, "lead", api.Fields{"last_name": "Roy", "other_phones": []string{"01 42 68 53 00"}})
+	e.Patch(t, "lead", id, api.Fields{
+		"address":      api.Fields{"country": "France"},
+		"other_phones": []string{"01 42 68 53 00", "06 12 34 56 78", "+33 6 12 34 56 78", "123"},
+	})
+	const want = `["+33 6 12 34 56 78","01 42 68 53 00","123"]` // a number that it already had stays
+	if got := string(e.one("lead", `last_name == "Roy"`).Fields["other_phones"]); got != want {
+		t.Errorf("got %s, want %s", got, want)
+	}
+}

@@ -13,7 +13,7 @@ import (
 // must be resolved, because a contact's number may belong to the country of its account.
 func (r *runner) normalizePhones(rd *store.Reader, items []*item) error {
 	e := r.mapping.entity
-	if !slices.ContainsFunc(r.mapping.targets, func(t target) bool { return t.field.Kind == crm.Phone }) {
+	if !slices.ContainsFunc(r.mapping.targets, func(t target) bool { return t.field.ElementKind() == crm.Phone }) {
 		return nil
 	}
 	for _, it := range items {
@@ -45,7 +45,7 @@ func (r *runner) normalizePhones(rd *store.Reader, items []*item) error {
 			return err
 		}
 		for _, c := range cells {
-			if c.Value.Kind() == crm.Phone {
+			if app.HasPhones(e, c) {
 				it.draft.values[e.FieldByID(c.Field)] = c.Value
 			}
 		}
