@@ -306,3 +306,15 @@ func TestSupport_CustomStatusIsOpen(t *testing.T) {
 		t.Errorf("got the agenda %+v, want the case", agenda.Items)
 	}
 }
+
+func TestSupport_PortalReplyNeedsNoMailServer(t *testing.T) {
+	t.Parallel()
+	hq, branch := servertest.NewPair(t)
+	contact := branch.Create(t, "contact", api.Fields{"last_name": "Costa", "email": "rui@acme.test"})
+	id := branch.Create(t, "case", api.Fields{"subject": "Leak", "contact": contact})
+	branch.Create(t, "message", api.Fields{"case": id, "body": "Tighten it"})
+	hq.AwaitQueuedJobs(t, "email", api.QueuedDone, 1)
+	branch.Sync(t, hq)
+	branch.WantCount(t, "activity", "", 0)
+	branch.WantColumn(t, "message", "", "body", "Tighten it")
+}

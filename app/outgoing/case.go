@@ -14,6 +14,9 @@ import (
 	"github.com/tradepost-crm/tradepost/store"
 )
 
+// PortalChannel, in the field "channel", marks an email that repeats a portal message.
+const PortalChannel = "portal"
+
 // WithCaseToken adds a case number to a subject, for mail programs that drop the References header.
 func WithCaseToken(subject, number string) string {
 	const maxSubject = 255

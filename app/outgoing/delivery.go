@@ -49,13 +49,14 @@ type delivery struct {
 func send(ctx context.Context, a *queue.Attempt, links SecretLinks) error {
 	a.Call, a.Intent = mailboxes.SystemCall(a.Call.App), "email.deliver"
 	d, work := &delivery{Attempt: a, links: links}, queue.WorkOf(a.Job)
-	var claimed bool
+	var claimed, isPortalCopy bool
 	err := queue.Read(ctx, a.Call, func(rd *store.Reader) error {
 		r, err := rd.Record(catalog.Activity, work.Source)
 		if r == nil || r.Deleted || r.Value(catalog.ActivityDelivery).Str() != catalog.DeliveryQueued || jobKey(r) != work.Key {
 			return err
 		}
 		d.activity, claimed = r, IsClaimed(rd, r)
+		isPortalCopy = rd.Row(r).Text(field.Channel) == PortalChannel
 		return d.prepare(rd)
 	})
 	switch {
@@ -71,6 +72,8 @@ func send(ctx context.Context, a *queue.Attempt, links SecretLinks) error {
 	switch {
 	case err == nil:
 		return d.end(ctx, catalog.DeliverySent, nil)
+	case isPortalCopy && errors.Is(err, ErrNoServer):
+		return d.discard(ctx)
 	case errors.Is(err, errChanged):
 		return a.End(ctx, queue.Result{ContinueAt: a.Call.App.Now()})
 	case errors.Is(err, errFilesPending):
@@ -316,6 +319,19 @@ func (d *delivery) end(ctx context.Context, state string, cause error) error {
 		return SuppressRefused(rd, req, d.Call.App, d.recipients(), cause)
 	}
 	return d.End(ctx, result)
+}
+
+// discard deletes the copy of a portal message, which a branch queued because it cannot tell that there is no server.
+func (d *delivery) discard(ctx context.Context) error {
+	return d.End(ctx, queue.Result{Also: func(rd *store.Reader, req *crm.Request) error {
+		r, err := rd.Record(catalog.Activity, d.activity.ID)
+		if r != nil && !r.Deleted {
+			op := channel.Values{}.Patch(rd, r)
+			op.Kind = crm.OpDelete
+			req.Ops = append(req.Ops, op)
+		}
+		return err
+	}})
 }
 
 // isRetriedByUser reports whether a job has run before, and was made due by someone other than its own attempt.

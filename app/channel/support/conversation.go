@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/tradepost-crm/tradepost/app"
+	"github.com/tradepost-crm/tradepost/app/outgoing"
 	"github.com/tradepost-crm/tradepost/app/records"
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
@@ -23,9 +24,6 @@ const (
 	fromCustomer = "customer"
 	fromCompany  = "company"
 )
-
-// portalChannel, in the field "channel", marks an email that repeats a portal message.
-const portalChannel = "portal"
 
 // An entry is a part of a conversation.
 type entry struct {
@@ -145,7 +143,7 @@ func (c conversation) sideOf(a crm.Row) string {
 		return slices.ContainsFunc(strings.Fields(strings.ReplaceAll(a.Text(name), ",", " ")), c.contact.HasEmail)
 	}
 	switch delivery := a.Text(field.Delivery); {
-	case a.Text(field.Kind) != "email" || a.Text(field.Channel) == portalChannel:
+	case a.Text(field.Kind) != "email" || a.Text(field.Channel) == outgoing.PortalChannel:
 	case delivery == catalog.DeliveryDraft || delivery == "" && a.Text(field.CreatedBy) != access.MailActor:
 	case a.Value(field.AuthenticationFailed).Bool():
 	case a.Text(field.Direction) == "in":

@@ -73,7 +73,7 @@ func (r reply) email(message crm.Row, ops []crm.Op) (*crm.Op, error) {
 	if err != nil {
 		return nil, err
 	}
-	v[field.Channel] = crm.ChoiceValue(portalChannel)
+	v[field.Channel] = crm.ChoiceValue(outgoing.PortalChannel)
 	return new(v.Create(r.rd, catalog.Activity, id)), nil
 }
 
