@@ -109,7 +109,7 @@ func TestEmail_OnlyItsOwnerSharesAMailbox(t *testing.T) {
 
 func TestEmail_VisitorsOfARelayCannotJoinACase(t *testing.T) {
 	e := newEmailTest(t, "")
-	const support, relay, eva = "help@example.com", "wordpress@example.com", "eva@new.test"
+	const support, relay, eva = "help@example.com", "site@example.com", "eva@new.test"
 	e.connect(e.Client, api.MailboxSettings{Address: support, Kind: "support"})
 	e.deliver(support, relay, "Leak", "Reply-To: "+eva)
 	c, first := e.one("case", ""), e.one("activity", "")

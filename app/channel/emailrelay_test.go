@@ -41,6 +41,9 @@ func TestEmail_RelayedEmailIsAnsweredToItsAuthor(t *testing.T) {
 		{"Mailman", support, []string{list, mailman, replyTo, author, listPassed, authorPassed}, false},
 		{"Mailman with replies to the list", support, []string{list, mailman, "Reply-To: " + support, "Cc: " + rui}, false},
 		{"form", support, []string{replyTo, author, "Auto-Submitted: auto-generated"}, false},
+		{"form service", "no-reply@forms.test", []string{replyTo}, false},
+		{"web server", "wordpress@example.com", []string{replyTo}, false},
+		{"nested group", "info@example.com", []string{"List-Id: <info.example.com>", author}, false},
 		{"form to an alias", support, []string{replyTo, "To: contact@example.com"}, false},
 		{"form to a group", support, []string{list, replyTo, "X-Original-Sender: " + support}, false},
 	} {

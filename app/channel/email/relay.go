@@ -3,6 +3,7 @@ package email
 import (
 	"cmp"
 	netmail "net/mail"
+	"regexp"
 	"strings"
 
 	"github.com/tradepost-crm/tradepost/app/outgoing"
@@ -75,6 +76,9 @@ func (p *planner) isFromCompanyAddress(m *incoming) bool {
 	return p.companyAddress != "" && strings.EqualFold(m.From.Address, p.companyAddress)
 }
 
+// websiteSender matches the addresses from which websites and form services send, and whose email nobody reads.
+var websiteSender = regexp.MustCompile(`(?i)^(([^@]*[._+-])?(no|do[._-]?not)[._-]?reply|wordpress|www-data|form-submission)@`)
+
 // unwrap returns m with the author on whose behalf a list or a website's form has sent it. If one of the company's own
 // lists has checked the author, they become the sender. Otherwise anyone may have entered the address, so it is only
 // where replies go.
@@ -82,6 +86,8 @@ func (p *planner) unwrap(m incoming, o origin) *incoming {
 	m.Message = new(*m.Message)
 	list := cmp.Or(m.List, new(mailparse.List))
 	trusted := o.from == sharedAddress && list.AuthorChecked && p.box.Kind != api.MailboxPersonal
+	fromWebsite := o.from == externalAddress && !m.folder.Sent && p.box.Kind != api.MailboxPersonal &&
+		websiteSender.MatchString(m.From.Address)
 	switch from := m.From.Address; {
 	case m.Bounce != nil || m.system:
 	case o.fromList(&m) && trusted && o.author != sharedAddress:
@@ -91,7 +97,7 @@ func (p *planner) unwrap(m incoming, o origin) *incoming {
 		}
 	case o.fromList(&m) && o.author == externalAddress && !strings.EqualFold(list.Author.Address, from):
 		m.relay, m.ReplyTo = from, list.Author
-	case o.replyTo == externalAddress && (o.fromList(&m) || o.toCompany):
+	case o.replyTo == externalAddress && (o.fromList(&m) || o.toCompany || fromWebsite):
 		m.relay = from
 	case m.List != nil && o.replyTo == sharedAddress: // a reply would return to the company
 		m.ReplyTo = netmail.Address{}

@@ -30,6 +30,7 @@ func readList(m *Message, h textproto.MIMEHeader) *List {
 	authors := slices.Concat(m.addresses(h, "X-Original-From"), m.addresses(h, "X-Original-Sender"))
 	l := &List{Author: first(authors)}
 	l.IsSender = strings.Contains(strings.ToLower(h.Get("List-Post")), "<mailto:"+from+">") ||
+		strings.Contains(strings.ToLower(h.Get("List-Id")), "<"+strings.Replace(from, "@", ".", 1)+">") ||
 		slices.ContainsFunc(slices.Concat(m.To, m.Cc), is(m.From))
 	if hasAny(h, "X-Mailman-Version") { // it passes on the headers above as the author wrote them
 		if l.Author = (netmail.Address{}); len(m.Cc) == 1 && is(m.From)(m.ReplyTo) {
