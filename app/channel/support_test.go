@@ -318,3 +318,38 @@ func TestSupport_PortalReplyNeedsNoMailServer(t *testing.T) {
 	branch.WantCount(t, "activity", "", 0)
 	branch.WantColumn(t, "message", "", "body", "Tighten it")
 }
+
+func TestSupport_BuiltInEmailsReachEachCustomerInTheirLanguage(t *testing.T) {
+	e := newEmailTest(t, "")
+	templates, err := e.Client.Workflows().Templates(t.Context())
+	must(t, err)
+	for _, d := range templates {
+		if d.Steps[0].Type == "email" {
+			d.Trigger.Offset = "-1m"
+			e.wantCode("")(e.Client.Workflows().Save(t.Context(), api.WorkflowSave{WorkflowSource: api.WorkflowSource{Definition: &d}}))
+		}
+	}
+	account := e.Create(t, "account", api.Fields{"name": "Borealis", "email": "office@borealis.test"})
+	issue := func(contact any) {
+		id := e.Create(t, "invoice", api.Fields{
+			"account": account, "contact": contact, "invoice_date": "2020-01-01", "due_date": "2020-01-01", "currency": "EUR",
+		})
+		e.Create(t, "invoice_line", api.Fields{"invoice": id, "quantity": "1", "unit_price": "50 EUR"})
+		e.Patch(t, "invoice", id, api.Fields{"status": "issued"})
+	}
+	for language, want := range map[string][2]string{
+		"fr-CA": {"à régler", "en un clic"}, "es": {"saldo pendiente", "con un clic"},
+		"sk": {"zostáva uhradiť", "jedným kliknutím"}, "de": {"still unpaid", "with one click"},
+	} {
+		issue(e.Create(t, "contact", api.Fields{"last_name": language, "email": language + "@a.test", "locale": language, "account": account}))
+		e.awaitCaughtText(want[0])
+		lead := e.Create(t, "lead", api.Fields{"last_name": language, "email": language + "@b.test", "locale": language})
+		e.Create(t, "case", api.Fields{"subject": "Leak", "lead": lead, "status": "closed"})
+		path := regexp.MustCompile(`/forms/rate/[\w-]+`).FindString(e.awaitCaughtText(want[1]).Parse().Text)
+		newCaseVisitor(t, e.Node).do("POST", path, "application/x-www-form-urlencoded", "score=5", 200)
+	}
+	issue(nil)
+	e.awaitCaughtText("Dear Borealis")
+	e.WantCount(t, "activity", `recipients == "office@borealis.test"`, 1)
+	e.WantCount(t, "feedback", "score == 5", 4)
+}

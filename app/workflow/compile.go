@@ -89,6 +89,7 @@ type step struct {
 	set           []assignment
 	to, replyTo   []recipientSource
 	subject, body mergeText
+	translations  map[string]emailText // of a built-in email, by language
 	duration      recurrence.Duration
 	condition     *rule.Expr
 	coverage      coverage // of an approval
@@ -278,7 +279,7 @@ func (c *compiler) compileStep(item string, s *step) {
 		}
 	}
 	for _, text := range s.To {
-		s.to = append(s.to, c.compileRecipient(item+".to", text, s.Type == "email"))
+		s.to = append(s.to, c.compileAlternatives(item+".to", text, s.Type == "email")...)
 	}
 	s.subject, s.body = c.compileText(item+".subject", s.Subject), c.compileText(item+".body", s.Body)
 	s.condition = c.compileCondition(item+".condition", s.Condition, false)

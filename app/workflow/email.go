@@ -21,6 +21,7 @@ func (c *compiler) compileEmail(item string, s *step) {
 	if s.Template == "" {
 		c.require(s.Subject != "", item+".subject", "a value is required")
 		c.require(s.Body != "", item+".body", "a value is required")
+		s.translations = c.compileTranslations(item, s)
 	} else {
 		c.require(s.Subject+s.Body == "", item+".template", "give either a template, or a subject and a body")
 	}
@@ -47,8 +48,13 @@ func checkEmailReferences(rd *store.Reader, env app.Env, s *step) (property stri
 
 // An emailText is the content of an email step in one language.
 type emailText struct {
-	parts    mergeText          // all merge fields
-	template *template.Compiled // nil: the step's own subject and body
+	parts         mergeText          // all merge fields
+	template      *template.Compiled // nil: subject and body apply
+	subject, body mergeText
+}
+
+func plainText(subject, body mergeText) emailText {
+	return emailText{parts: slices.Concat(subject, body), subject: subject, body: body}
 }
 
 func compileTemplate(rd *store.Reader, e *crm.Entity, t template.Template) (text emailText, err error) {
@@ -85,7 +91,11 @@ func templateParts(s scope, st *step) (parts mergeText, err error) {
 // emailTextFor returns the step's text in the language of s, and the scope that formats values to match it.
 func emailTextFor(s scope, st *step) (emailText, scope, error) {
 	if st.Template == "" {
-		return emailText{parts: slices.Concat(st.subject, st.body)}, s, nil
+		fm, err := s.pathScope().Formatter(s.locale)
+		if text, ok := st.translations[fm.Locale.Language()]; ok {
+			return text, s, err
+		}
+		return plainText(st.subject, st.body), s, err
 	}
 	t, err := template.Find(s.rd, st.Template, string(s.locale))
 	if err != nil {
@@ -102,7 +112,7 @@ func emailTextFor(s scope, st *step) (emailText, scope, error) {
 }
 
 // render fills in the text. Without readers, it hides nothing.
-func (t emailText) render(s scope, st *step, readers ...audience) (out outgoing.Original, err error) {
+func (t emailText) render(s scope, readers ...audience) (out outgoing.Original, err error) {
 	fill := func(text mergeText) (_ string, err error) {
 		for _, a := range readers {
 			if text, err = a.mask(s, text); err != nil {
@@ -113,8 +123,8 @@ func (t emailText) render(s scope, st *step, readers ...audience) (out outgoing.
 	}
 	if t.template != nil {
 		out.Subject, out.HTML, err = t.template.Expand(func(f *template.Field) (string, error) { return fill(mergeText{{field: f}}) })
-	} else if out.Subject, err = fill(st.subject); err == nil {
-		out.Text, err = fill(st.body)
+	} else if out.Subject, err = fill(t.subject); err == nil {
+		out.Text, err = fill(t.body)
 	}
 	out.Subject = cmp.Or(subjectLine(out.Subject), "(no subject)")
 	return out, err
@@ -176,8 +186,8 @@ func composeEmail(x *execution, r recipient) (m outgoing.Email, err error) {
 		draft = nil
 	}
 	timeline := func(name string) audience { return audienceOfCell(x.scope, cell{e, e.Field(name), draft}) }
-	sent, sentErr := text.render(s, st, readers...)
-	shown, shownErr := text.render(s, st, append(readers, timeline(field.Subject), timeline(field.Body))...)
+	sent, sentErr := text.render(s, readers...)
+	shown, shownErr := text.render(s, append(readers, timeline(field.Subject), timeline(field.Body))...)
 	sent.To, shown.To = r.address, r.addressFor(x.scope, timeline(field.Recipients))
 	m = outgoing.Email{About: x.record, Workflow: x.program.Name, From: st.From, Marketing: st.Marketing, Purpose: st.Purpose,
 		To: shown.To, Subject: shown.Subject, Text: shown.Text, HTML: shown.HTML}

@@ -16,11 +16,27 @@ import (
 // maxRecipients limits the recipients of a notification, an approval or an email.
 const maxRecipients = 50
 
-// A recipientSource is one entry of a step's to. Exactly one field is set.
+// maxAlternatives limits the sources in one entry of a step's to.
+const maxAlternatives = 5
+
+// A recipientSource is one entry of a step's to. It has an address, a role or a path.
 type recipientSource struct {
 	address string
 	role    string
 	path    *query.Path
+
+	isFallback bool // it follows a "|", and applies only if the alternatives before it give no recipient
+}
+
+// compileAlternatives compiles an entry such as "contact | account".
+func (c *compiler) compileAlternatives(item, text string, forEmail bool) (out []recipientSource) {
+	for alternative := range strings.SplitSeq(text, " | ") {
+		source := c.compileRecipient(item, alternative, forEmail)
+		source.isFallback = len(out) > 0
+		out = append(out, source)
+	}
+	c.require(len(out) <= maxAlternatives, item, "an entry can have at most %d alternatives", maxAlternatives)
+	return out
 }
 
 func (c *compiler) compileRecipient(item, text string, forEmail bool) recipientSource {
@@ -141,19 +157,24 @@ func recipientsOf(s scope, st *step) ([]recipient, error) {
 // eligibleRecipients returns distinct recipients, without inactive users.
 // Except for an email, they are users who may read the record, or who could once it is assigned to them.
 func eligibleRecipients(s scope, st *step, sources []recipientSource) (out []recipient, err error) {
+	satisfied := false
 	for _, source := range sources {
+		if satisfied = satisfied && source.isFallback; satisfied {
+			continue
+		}
 		found, err := source.resolveSuccessors(s, st.Type != "assign")
 		if err != nil {
 			return nil, err
 		}
 		for _, r := range found {
 			if slices.ContainsFunc(out, func(o recipient) bool { return strings.EqualFold(o.address, r.address) }) {
+				satisfied = true
 				continue
 			}
 			if ok, err := r.isEligible(s, st.Type); err != nil {
 				return nil, err
 			} else if ok {
-				out = append(out, r)
+				out, satisfied = append(out, r), true
 			}
 		}
 	}

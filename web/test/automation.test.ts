@@ -154,7 +154,7 @@ test("a template's timing, recipients and order can be changed", async ({ cluste
   removeAfterTest(cluster, "workflows/remind-overdue-invoice");
   expect(await saved()).toMatchObject({
     trigger: { offset: "-12h" },
-    steps: [{ type: "wait" }, { to: ["contact", "ledger@example.org"] }],
+    steps: [{ type: "wait" }, { to: ["contact | account", "ledger@example.org"] }],
   });
 
   await click(page, "Edit");

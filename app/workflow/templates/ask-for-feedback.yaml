@@ -1,6 +1,6 @@
 name: ask-for-feedback
 label: Ask for feedback after a closed case
-description: Emails the contact one day after a case was closed, unless it was reopened.
+description: Emails the customer one day after a case was closed, unless it was reopened.
 entity: case
 trigger:
   type: date
@@ -9,7 +9,7 @@ trigger:
   condition: status == "closed"
 steps:
   - type: email
-    to: [contact]
+    to: [contact | lead]
     subject: How did we do on case {{ number }}?
     body: |
       Dear {{ recipient.name | customer }},

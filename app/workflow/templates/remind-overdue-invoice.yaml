@@ -1,6 +1,6 @@
 name: remind-overdue-invoice
 label: Remind of an overdue invoice
-description: Emails the contact three days after an unpaid invoice was due, and notifies billing if it is still unpaid a week later.
+description: Emails the customer three days after an unpaid invoice was due, and notifies billing if it is still unpaid a week later.
 entity: invoice
 trigger:
   type: date
@@ -9,7 +9,7 @@ trigger:
   condition: status == "issued" && payment_status != "settled"
 steps:
   - type: email
-    to: [contact]
+    to: [contact | account]
     subject: Invoice {{ number }} is overdue
     body: |
       Dear {{ recipient.name | customer }},

@@ -65,13 +65,19 @@ export function useStepTarget(entity: Entity, step: Step): Entity | undefined {
 
 // useRecipients returns the fields, roles and users that a step can address. Only an email can go to a customer.
 export function useRecipients(entity: Entity, isEmail: boolean): { group: string; items: Choice[] }[] {
-  const fields = useReadableFields(entity).filter(
-    (f) => f.target === "user" || (isEmail && (f.target === "contact" || f.kind === "email")),
-  );
+  const readable = useReadableFields(entity);
+  const fields = readable
+    .filter((f) => f.target === "user" || (isEmail && (f.target === "contact" || f.kind === "email")))
+    .map(toChoice);
+  const contact = fields.find((f) => f.value === "contact");
+  for (const { value, label } of readable.map(toChoice)) {
+    if (contact && (value === "lead" || value === "account"))
+      fields.push({ value: `contact | ${value}`, label: `${contact.label} / ${label}` });
+  }
   const roles = rolesIn(usePermissions().data ?? []);
   const users = useUsers().data?.filter((user) => user.active && user.email) ?? [];
   return [
-    { group: i18n.t("Fields"), items: fields.map(toChoice) },
+    { group: i18n.t("Fields"), items: fields },
     {
       group: i18n.t("Roles"),
       items: roles.map((role) => ({ value: `role:${role}`, label: i18n.t("Role: {role}", { role }) })),
