@@ -146,7 +146,7 @@ func (s *Scope) checkOp(
 		}
 	}
 	for _, c := range op.Cells {
-		if slices.Contains(s.grants[e.ID].denied[a], c.Field) {
+		if slices.Contains(s.grants[e.ID].denied[a], c.Field) && (a != Edit || !(workScope{s}).restatesOwner(r, c)) {
 			const message = "your role does not let you set this field; ask an administrator"
 			return r, &crm.Error{Code: crm.CodeForbidden, Item: e.FieldByID(c.Field).Name, Message: message}, nil
 		}

@@ -147,22 +147,16 @@ func (s workScope) succeedsOwner(r Row) (bool, error) {
 	return owner != nil && slices.Contains(s.predecessors, r.Value(owner.ID).Link()), err
 }
 
-func (s workScope) loadPredecessors() error {
-	if s.predecessors != nil || !s.activeUser {
-		return nil
+func (s workScope) loadPredecessors() (err error) {
+	if s.predecessors == nil && s.activeUser {
+		s.predecessors, err = work.Predecessors(s.view, s.user)
 	}
-	users := s.view.Schema().Entity("user")
-	successor, found := users.Field(field.Successor), []crm.RecordID{s.user}
-	for i := 0; successor != nil && i < len(found); i++ { // each user has one successor, so none is found twice
-		for user, err := range s.view.Having(users, successor, crm.LinkValue(found[i])) {
-			if err != nil {
-				return err
-			}
-			if !work.IsActive(s.view.Schema(), user) {
-				found = append(found, user.ID)
-			}
-		}
-	}
-	s.predecessors = found[1:]
-	return nil
+	return err
+}
+
+// restatesOwner reports whether an input of the mutation that is being decided names the owner that r already has. A
+// node adds it to an edit that closes an opportunity, so it needs no permission for the field.
+func (s workScope) restatesOwner(r *crm.Record, in crm.Input) bool {
+	owner := s.ownerField(r.Entity)
+	return s.draft != nil && owner != nil && in.Field == owner.ID && in.Value.Equal(r.Value(owner.ID))
 }

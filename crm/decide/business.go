@@ -35,6 +35,8 @@ type Business interface {
 	IsAutomation(actor string) bool
 	// IsClaimable reports whether an edit that makes its author the owner of such a record is a claim.
 	IsClaimable(*crm.Entity) bool
+	// FixesOwner reports whether the owner that the op names wins over a concurrent assignment of the record.
+	FixesOwner(*crm.Entity, *crm.Record, *crm.Op) bool
 	// Builtins returns the properties of the catalog's entities and fields.
 	Builtins() crm.Builtins
 

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/field"
 )
 
 // assignAll applies an op's cells to a live record. If the parent or territory changes, the record's
@@ -129,11 +130,12 @@ func (d *decider) resolveConcurrent(i int, e *crm.Entity, r *crm.Record, f *crm.
 		d.put(r, f.ID, v)
 		return err
 	}
+	closes := f.Name == field.Owner && d.env.Business.FixesOwner(e, r, op) && !crm.IsImportIntent(d.m.Intent)
 	claims, err := isClaim(d, e, f, v)
 	switch {
 	case err != nil:
 		return err
-	case claims && !cur.Value.IsNull():
+	case claims && !closes && !cur.Value.IsNull():
 		return loseClaim(d, i, e, r, f, v, op)
 	}
 	overrides := overridesAutomation(d, cur)
@@ -150,7 +152,9 @@ func (d *decider) resolveConcurrent(i int, e *crm.Entity, r *crm.Record, f *crm.
 		wins = crm.Compare(v, cur.Value) > 0
 	}
 	winner := "later edit"
-	if claims { // the other edit only cleared the owner
+	if closes {
+		wins, winner = true, "owner at its closing"
+	} else if claims { // the other edit only cleared the owner
 		wins, winner = true, "claim"
 	}
 	if stricter := f.Stricter(v, cur.Value); stricter || f.Stricter(cur.Value, v) {

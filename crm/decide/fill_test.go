@@ -21,6 +21,8 @@ func (noopBusiness) ParentLinks(*crm.Entity) []*crm.Field { return nil }
 
 func (noopBusiness) TimestampDependencies(*crm.Schema) []crm.EntityID { return nil }
 
+func (noopBusiness) FixesOwner(*crm.Entity, *crm.Record, *crm.Op) bool { return false }
+
 func (noopBusiness) IsClaimable(*crm.Entity) bool { return false }
 
 func (noopBusiness) Builtins() crm.Builtins { return catalog.Builtins() }

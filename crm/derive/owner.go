@@ -1,6 +1,7 @@
 package derive
 
 import (
+	"slices"
 	"strings"
 
 	"github.com/tradepost-crm/tradepost/crm"
@@ -72,3 +73,38 @@ func clearSuccessors(d *decide.Draft) error {
 
 // IsClaimable reports whether the records of e are work.
 func (Business) IsClaimable(e *crm.Entity) bool { return work.Of(e) != nil }
+
+// FixesOwner reports whether op wins or loses r, an open opportunity. The result belongs to the owner at that moment.
+func (Business) FixesOwner(e *crm.Entity, r *crm.Record, op *crm.Op) bool {
+	if !setsStage(e, op) || e.Row(r).Text(field.Result) != crm.ResultOpen {
+		return false
+	}
+	f := e.Field(field.Stage)
+	key, err := f.Resolve(op.Draft().Value(f.ID), e.GroupAfter(f, r, op.Cells))
+	stage := f.Setting(key)
+	return err == nil && stage != nil && (stage.Result == crm.ResultWon || stage.Result == crm.ResultLost)
+}
+
+func setsStage(e *crm.Entity, op *crm.Op) bool {
+	return op.Kind == crm.OpPatch && (entity{e}).name() == "opportunity" && e.Row(op.Draft()).Has(field.Stage)
+}
+
+// closingOwner returns the current owner as an input for op, one of ops, if it closes an opportunity and none of them
+// names an owner. A concurrent reassignment then conflicts with the edit, and a parked edit keeps the owner for its retry.
+func closingOwner(v crm.View, op *crm.Op, ops []crm.Op) ([]crm.Input, error) {
+	e := v.Schema().EntityByID(op.Entity)
+	if !setsStage(e, op) {
+		return nil, nil
+	}
+	r, err := v.Record(op.Entity, op.Record)
+	if !e.Row(r).Has(field.Owner) || !(Business{}).FixesOwner(e, r, op) {
+		return nil, err
+	}
+	owner := e.Field(field.Owner)
+	isOwner := func(in crm.Input) bool { return in.Field == owner.ID }
+	assigns := func(other crm.Op) bool { return other.Ref() == op.Ref() && slices.ContainsFunc(other.Cells, isOwner) }
+	if owner.Retired || owner.ReadOnly || owner.Immutable || slices.ContainsFunc(ops, assigns) {
+		return nil, nil
+	}
+	return []crm.Input{{Field: owner.ID, Value: r.Value(owner.ID)}}, nil
+}

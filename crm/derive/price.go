@@ -14,21 +14,29 @@ import (
 // that have none. It uses the product's price for the document's price book, currency and date. The node that accepts
 // the edit calls it, so the price quoted to the customer holds even if head office has changed it in the meantime. If
 // there is nothing to add, it returns ops itself. today is the author's date, which applies to a document that has none.
+// An op that closes an opportunity also gets its owner; see closingOwner.
 func (Business) Prepare(v crm.View, intent string, ops []crm.Op, today crm.Value) ([]crm.Op, error) {
 	out, p := ops, pricing{view: v, ops: ops, today: today, isImport: crm.IsImportIntent(intent)}
 	for i := range ops {
-		amounts, err := p.amountsFor(&ops[i])
+		inputs, err := p.amountsFor(&ops[i])
 		if err != nil {
 			return nil, err
 		}
-		if len(amounts) == 0 {
+		if !p.isImport {
+			owner, err := closingOwner(v, &ops[i], ops)
+			if err != nil {
+				return nil, err
+			}
+			inputs = append(inputs, owner...)
+		}
+		if len(inputs) == 0 {
 			continue
 		}
 		if &out[0] == &ops[0] {
 			out = slices.Clone(ops)
 		}
 		cells := slices.Clone(ops[i].Cells)
-		for _, in := range amounts {
+		for _, in := range inputs {
 			if at := slices.IndexFunc(cells, func(c crm.Input) bool { return c.Field == in.Field }); at >= 0 {
 				cells[at] = in
 			} else {

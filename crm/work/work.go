@@ -104,6 +104,24 @@ func Recipient(v crm.View, id crm.RecordID) (*crm.Record, error) {
 	return nil, nil
 }
 
+// Predecessors returns the deactivated users whose [Recipient] is the given user, who must be active. Without an error,
+// the result is not nil.
+func Predecessors(v crm.View, id crm.RecordID) ([]crm.RecordID, error) {
+	users := v.Schema().Entity("user")
+	successor, found := users.Field(field.Successor), []crm.RecordID{id}
+	for i := 0; successor != nil && i < len(found); i++ { // each user has one successor, so only id can be found twice
+		for user, err := range v.Having(users, successor, crm.LinkValue(found[i])) {
+			if err != nil {
+				return nil, err
+			}
+			if !IsActive(v.Schema(), user) && user.ID != id {
+				found = append(found, user.ID)
+			}
+		}
+	}
+	return found[1:], nil
+}
+
 // RecipientAddress is [Recipient] for email addresses, and returns "" if there is none. An address that no user has is
 // returned unchanged.
 func RecipientAddress(v crm.View, address string) (string, error) {
