@@ -128,10 +128,10 @@ export const resolveReview = (review: string, action: string) =>
 export function useSiteName(): (node: number | undefined) => string {
   const nodes = useQuery({
     queryKey: ["nodes", "sites"],
-    queryFn: ({ signal }) => api.get("/nodes", { signal }),
+    queryFn: ({ signal }) => fetchPage("node", { fields: "number,site", limit: 500 }, signal), // "/nodes" waits for a master
     staleTime: 600_000,
   });
-  return (node) => (node ? (nodes.data?.items.find((n) => n.node === node)?.site ?? `#${node}`) : "");
+  return (node) => (node ? String(nodes.data?.items.find((n) => Number(n.number) === node)?.site ?? `#${node}`) : "");
 }
 
 export const useUsers = () =>
@@ -150,7 +150,7 @@ export function useUserName(): (actor: string | undefined) => string {
     const [, initial, rest] = /^workflow:(.)(.*)$/.exec(actor) ?? [];
     if (initial) return i18n.t("Workflow “{name}”", { name: `${initial.toUpperCase()}${rest}`.replaceAll("-", " ") });
     if (systemActors.includes(actor)) return i18n.t("System");
-    if (actor.startsWith("customer:") || actor === "rating") return i18n.t("Customer");
+    if (/^(customer|form):/.test(actor) || actor === "rating") return i18n.t("Customer");
     const user = users.data?.items.find((u) => u.id === actor || u.email === actor);
     return user ? String(user.name) : actor;
   };

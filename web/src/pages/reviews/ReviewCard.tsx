@@ -60,6 +60,7 @@ export function ReviewCard({ item, similar }: { item: ReviewItem; similar: Revie
         {item.kind === "parked" && item.code !== "conflict" && (
           <Text fw={600}>{[entity?.label, title, item.actor && userName(item.actor)].filter(Boolean).join(" · ")}</Text>
         )}
+        {item.code === "conflict" && entity && <Text fw={600}>{entity.label}</Text>}
         <Text>{description}</Text>
         {(item.kept || item.lost) && entity && (
           <SimpleGrid cols={{ base: 1, xs: 2 }} spacing="sm">
@@ -114,7 +115,7 @@ export function ReviewCard({ item, similar }: { item: ReviewItem; similar: Revie
               disabled={resolve.isPending || (choice === "apply" && needsChoice && !value)}
               onClick={() => applyAction(choice)}
             >
-              {actionLabel(choice, item.kind)}
+              {actionLabel(choice, item)}
             </Button>
           ))}
           {item.entity && item.record && item.title && (

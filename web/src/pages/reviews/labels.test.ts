@@ -3,7 +3,7 @@ import { i18n } from "@lingui/core";
 import { beforeAll, expect, test } from "vitest";
 import type { ReviewItem } from "../../api/reviews";
 import type { Entity } from "../../api/types";
-import { describeReview } from "./labels";
+import { actionLabel, describeReview, isSimilar } from "./labels";
 
 const account = { name: "account", fields: [{ name: "phone", label: "Phone" }] } as unknown as Entity;
 const conflict: ReviewItem = {
@@ -58,4 +58,23 @@ test("every invariant of the server has a translatable description", () => {
     (invariant) => describeReview({ ...conflict, kind: "collision", invariant }) === conflict.message,
   );
   expect(missing).toEqual([]);
+});
+
+test("a suggested merge is not offered as a completed one", () => {
+  const duplicate = (op: string): ReviewItem => ({
+    ...conflict,
+    id: op,
+    kind: "duplicate",
+    ops: [{ op, entity: "lead", record: "2" }],
+  });
+  const labels = (item: ReviewItem) => [actionLabel("apply", item), actionLabel("dismiss", item)];
+  expect(labels(duplicate("merge"))).toEqual(["Merge", "Keep both"]);
+  expect(labels(duplicate("restore"))).toEqual(["Unmerge", "Keep merged"]);
+  expect(isSimilar(duplicate("merge"), duplicate("restore"))).toBe(false);
+});
+
+test("conflicts between the same two owners are resolved together", () => {
+  const lead = { ...conflict, entity: "lead", field: "owner" };
+  expect(isSimilar(lead, { ...lead, id: "2", entity: "contact" })).toBe(true);
+  expect(isSimilar(lead, { ...lead, id: "2", entity: "contact", lost: { value: "3" } })).toBe(false);
 });

@@ -4,6 +4,9 @@ import type { AgendaItem, ReviewAction, ReviewItem } from "../../api/reviews";
 import type { Entity, Field } from "../../api/types";
 import { formatDate, formatDateTime } from "../../ui/format";
 
+// isMerged tells duplicates that were merged automatically from those whose merge is only suggested.
+const isMerged = (item: ReviewItem) => item.kind === "duplicate" && item.ops?.[0]?.op === "restore";
+
 // describeReview returns a localized description of a review item, or the server's message if no localized
 // text applies. The name function converts an actor to a display name.
 export function describeReview(item: ReviewItem, entity?: Entity, name = (actor: string) => actor): string {
@@ -11,7 +14,7 @@ export function describeReview(item: ReviewItem, entity?: Entity, name = (actor:
   if (item.kind === "collision")
     return (item.title && describeCollision(item.invariant, item.title)) || serverText(item.message);
   if (item.kind === "rejected" && entity) return describeRejection(item, entity, name(item.actor ?? ""));
-  if (item.kind === "duplicate" && item.ops?.[0]?.op === "restore" && item.title) {
+  if (isMerged(item) && item.title) {
     return i18n.t("{title} was created at two sites before the sites had synced. The records have been merged.", {
       title: item.title,
     });
@@ -197,9 +200,10 @@ export function kindLabel(kind: ReviewItem["kind"]): string {
   }
 }
 
-export function actionLabel(action: ReviewAction, kind: ReviewItem["kind"]): string {
-  if (kind === "duplicate" && action === "apply") return i18n.t("Unmerge");
-  if (kind === "duplicate" && action === "dismiss") return i18n.t("Keep merged");
+export function actionLabel(action: ReviewAction, item: ReviewItem): string {
+  const { kind } = item;
+  if (kind === "duplicate" && action === "apply") return isMerged(item) ? i18n.t("Unmerge") : i18n.t("Merge");
+  if (kind === "duplicate" && action === "dismiss") return isMerged(item) ? i18n.t("Keep merged") : i18n.t("Keep both");
   switch (action) {
     case "use_other":
       return i18n.t("Use other value");
@@ -212,12 +216,17 @@ export function actionLabel(action: ReviewAction, kind: ReviewItem["kind"]): str
   }
 }
 
+// hasSameOwners is true for the conflicts on a lead and on the results of its conversion.
+const hasSameOwners = (a: ReviewItem, b: ReviewItem) =>
+  a.field === "owner" && b.field === "owner" && a.kept?.value === b.kept?.value && a.lost?.value === b.lost?.value;
+
 // isSimilar reports whether two items can be resolved with the same action without reviewing each one.
 export const isSimilar = (a: ReviewItem, b: ReviewItem): boolean =>
   a.id !== b.id &&
   a.kind === b.kind &&
   a.code === b.code &&
-  a.entity === b.entity &&
+  (a.entity === b.entity || hasSameOwners(a, b)) &&
+  isMerged(a) === isMerged(b) &&
   a.kind !== "rejected" &&
   a.kind !== "collision" &&
   String(a.actions) === String(b.actions);
