@@ -85,6 +85,15 @@ func TestUserEdit_ReassignsOpenWork(t *testing.T) {
 	wantContains(t, mustRun(t, d, "record", "list", "user", "--filter", `successor == "`+ana+`"`), "rui@example.com")
 }
 
+func TestUserEdit_DeactivatesAndSetsTheSuccessorInOneEdit(t *testing.T) {
+	t.Parallel()
+	d := newTestNode(t)
+	mustRun(t, d, "user", "add", "rui@example.com", "--role", "sales")
+	ana := strings.Fields(mustRun(t, d, "user", "add", "ana@example.com", "--role", "sales"))[1]
+	edited := mustRun(t, d, "user", "edit", "rui@example.com", "--active=false", "--reassign-to=ana@example.com", "-o", "json")
+	wantContains(t, strings.ReplaceAll(edited, " ", ""), `"active":false`, `"successor":"`+ana)
+}
+
 func TestQuoteWin_IsSuggestedOnAcceptance(t *testing.T) {
 	t.Parallel()
 	d := newTestNode(t)

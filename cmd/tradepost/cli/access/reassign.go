@@ -1,8 +1,10 @@
 package access
 
 import (
+	"cmp"
 	"context"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -66,9 +68,6 @@ func planReassignment(ctx context.Context, c *cli.Env, from, to string, except [
 
 // run reassigns as much as it can, and returns an error if any work remains.
 func (r reassignment) run(ctx context.Context) error {
-	if err := r.setSuccessor(ctx); err != nil {
-		return err
-	}
 	remaining := 0
 	for _, h := range r.held {
 		noun := h.Entity + " record"
@@ -97,16 +96,49 @@ func (r reassignment) run(ctx context.Context) error {
 	return nil
 }
 
-// setSuccessor makes the new owner the successor of a deactivated user who has none.
-func (r reassignment) setSuccessor(ctx context.Context) error {
-	user, err := findUser(ctx, r.cl, r.from.Text(field.Email))
-	if err != nil || user.Text(field.Active) != "false" || user.Text(field.Successor) != "" {
-		return err
+// editUser changes fields of the previous owner. If that leaves them deactivated, the same edit sets the successor, so
+// that no work arrives in between. A user who was already deactivated keeps the successor that they have.
+func (r reassignment) editUser(ctx context.Context, fields api.Fields, w client.Wait) (client.EditResult, error) {
+	patch := func(fields api.Fields) (client.EditResult, error) {
+		if len(fields) == 0 {
+			return client.EditResult{}, nil
+		}
+		return r.cl.Records().Patch(ctx, "user", r.from.ID, r.from.ETag, fields, w)
 	}
-	_, err = r.cl.Records().Patch(ctx, "user", user.ID, user.ETag, api.Fields{field.Successor: r.to.ID}, 0)
-	if crm.CodeOf(err) == crm.CodeForbidden {
+	needsSuccessor := fields[field.Active] == false
+	if r.from.Text(field.Active) == "false" {
+		needsSuccessor = fields[field.Active] != true && r.from.Text(field.Successor) == ""
+	}
+	if !needsSuccessor {
+		return patch(fields)
+	}
+	withSuccessor := api.Fields{field.Successor: r.to.ID}
+	maps.Copy(withSuccessor, fields)
+	if result, err := patch(withSuccessor); crm.CodeOf(err) != crm.CodeForbidden {
+		return result, err
+	}
+	result, err := patch(fields)
+	if err == nil {
 		r.c.Note("A branch cannot set a successor. Repeat the command on a master, which also covers the other territories.")
-		return nil
 	}
-	return err
+	return result, err
+}
+
+// noteUnsyncedSites warns if a branch at which a user works may have edits of theirs that the masters lack.
+func noteUnsyncedSites(ctx context.Context, c *cli.Env, cl *client.Client, user api.Record) {
+	var sites struct {
+		Own    string   `json:"site"`
+		Others []string `json:"signin_sites"`
+	}
+	nodes, err := cl.Nodes().List(ctx)
+	if err = cmp.Or(err, user.Decode(&sites)); err != nil {
+		c.Note("warning: cannot tell whether the user's branch has synced: %v", err)
+	}
+	for _, n := range nodes {
+		isTheirs := n.Role == "replica" && n.Status != "removed" && (n.Site == sites.Own || slices.Contains(sites.Others, n.Site))
+		if isTheirs && !n.Self && (n.SyncStatus == nil || n.SyncStatus.State != api.SyncUpToDate) {
+			c.Note("warning: %s has not synced. The user's unsent edits there will need review, and their email will not be sent. "+
+				"To avoid that, keep the user active until it has.", n.Site)
+		}
+	}
 }

@@ -177,6 +177,7 @@ in workflows, phone lines and scheduled reports. See docs/user-guide/assignment.
 		if len(fields) == 0 && reassignTo == "" {
 			return cli.UsageError("user edit", "nothing to change; pass a flag such as --role sales or --active=false")
 		}
+		var r reassignment
 		edit := func(ctx context.Context, api *client.Client, w client.Wait) (client.EditResult, error) {
 			if err := checkRolesExist(ctx, api, user.roles); err != nil {
 				return client.EditResult{}, err
@@ -190,8 +191,12 @@ in workflows, phone lines and scheduled reports. See docs/user-guide/assignment.
 			}
 			if !active {
 				cli.NoteRecordDependents(ctx, c, api, "user", record.ID)
+				noteUnsyncedSites(ctx, c, api, record)
 			}
-			if !active && reassignTo == "" {
+			if reassignTo != "" {
+				return r.editUser(ctx, fields, w)
+			}
+			if !active {
 				noteOpenWork(ctx, c, api, record)
 			}
 			return api.Records().Patch(ctx, "user", record.ID, record.ETag, fields, w)
@@ -202,6 +207,8 @@ in workflows, phone lines and scheduled reports. See docs/user-guide/assignment.
 		r, err := planReassignment(cmd.Context(), c, args[0], reassignTo, except)
 		if err == nil && len(fields) > 0 {
 			err = cli.RunEdit(c, cmd, &wait, edit)
+		} else if err == nil {
+			_, err = r.editUser(cmd.Context(), nil, 0)
 		}
 		if err == nil {
 			err = r.run(cmd.Context())

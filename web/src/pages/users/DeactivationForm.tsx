@@ -3,6 +3,7 @@ import { Alert, Button, Checkbox, Group, Select, Text } from "@mantine/core";
 import { keepPreviousData, useMutation, useQuery } from "@tanstack/react-query";
 import { useState } from "react";
 import { api } from "../../api/client";
+import { useFleet } from "../../api/fleet";
 import { queryClient, useEntity } from "../../api/hooks";
 import { runMassJob } from "../../api/mass";
 import { updateRecord } from "../../api/records";
@@ -32,6 +33,25 @@ function HeldItem({ held }: { held: Api["HeldWork"] }) {
   );
 }
 
+// UnsyncedSites warns if a branch at which the user works may have edits of theirs that the masters lack.
+function UnsyncedSites({ user }: { user: User }) {
+  const nodes = useFleet({ live: true }).data ?? [];
+  const sites = [...new Set([user.site, ...user.signInSites])].filter((site) =>
+    nodes.some(
+      (n) =>
+        n.site === site && n.role === "replica" && n.status !== "removed" && !n.self && n.sync?.state !== "up_to_date",
+    ),
+  );
+  return sites.map((site) => (
+    <Alert key={site} color="orange">
+      {i18n.t(
+        "{site} has not synced. If you deactivate this user now, their unsent edits there will need review, and their email will not be sent.",
+        { site },
+      )}
+    </Alert>
+  ));
+}
+
 // DeactivationForm deactivates a user and reassigns their open work, or reactivates the user.
 export function DeactivationForm({ user }: { user: User }) {
   const users = useUsers();
@@ -50,10 +70,11 @@ export function DeactivationForm({ user }: { user: User }) {
   const setActiveAndReassign = useMutation({
     mutationFn: async (active: boolean) => {
       // Deactivate first, then reassign. If reassignment fails partway, it can be resumed from this page.
-      if (active !== user.active) await updateRecord("user", user.id, "", { active });
+      // The same edit sets the successor, so that no work arrives in between.
+      const succession = !active && newOwner && isMaster && (user.active || !successor) && { successor: newOwner.id };
+      if (active !== user.active || succession) await updateRecord("user", user.id, "", { active, ...succession });
       const skipped = { n: 0, reason: "" };
       if (active || !newOwner) return skipped;
-      if (isMaster && !successor) await updateRecord("user", user.id, "", { successor: newOwner.id });
       let reassignedCount = 0;
       const selected = (await fetchWork(user.id, newOwner.id)).filter((held) => !kept[held.entity]);
       for (const update of selected.flatMap((held) => held.updates ?? [])) {
@@ -113,6 +134,7 @@ export function DeactivationForm({ user }: { user: User }) {
           )}
         </Text>
       )}
+      {user.active && <UnsyncedSites user={user} />}
       <ErrorAlert error={setActiveAndReassign.error ?? work.error} />
       {setActiveAndReassign.data && setActiveAndReassign.data.n > 0 && (
         <Alert color="orange">
