@@ -65,16 +65,23 @@ var fallbackRoles = []string{"manager", "sales", "service"}
 
 // Choose returns the first user whom the activity reaches, among the preferred ones, the owners of its customer records,
 // and all who can read the customer. Without a customer, the last group is the users of site. It returns nil if there is
-// nobody.
+// nobody. A successor takes the place of a deactivated user.
 func (a Assignment) Choose(site string, preferred ...crm.RecordID) (*crm.Record, error) {
 	for _, r := range a.customers {
 		preferred = append(slices.Clip(preferred), a.rd.Row(r).Link(field.Owner))
 	}
 	for _, id := range preferred {
-		if ok, err := a.Reaches(id); err != nil {
+		user, err := work.Recipient(a.rd, id)
+		if err != nil {
+			return nil, err
+		}
+		if user == nil {
+			continue
+		}
+		if ok, err := a.Reaches(user.ID); err != nil {
 			return nil, err
 		} else if ok {
-			return a.rd.Record(catalog.User, id)
+			return user, nil
 		}
 	}
 	var best *crm.Record

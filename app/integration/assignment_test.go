@@ -37,12 +37,22 @@ func (c colleague) claim(t *testing.T, entity, id string) error {
 	return c.patch(t, entity, id, api.Fields{"owner": c.id})
 }
 
-func (c colleague) isNotified(t *testing.T, kind string) bool {
+// notifications returns the entity of each notification of a kind, sorted and separated by spaces.
+func (c colleague) notifications(t *testing.T, kind string) string {
 	t.Helper()
 	var out api.Items[api.Notification]
 	must(t, c.Do(t.Context(), "GET", "/api/v1/notifications", nil, &out))
-	return slices.ContainsFunc(out.Items, func(n api.Notification) bool { return n.Kind == kind })
+	var entities []string
+	for _, n := range out.Items {
+		if n.Kind == kind {
+			entities = append(entities, n.Record.Entity)
+		}
+	}
+	slices.Sort(entities)
+	return strings.Join(entities, " ")
 }
+
+func (c colleague) isNotified(t *testing.T, kind string) bool { return c.notifications(t, kind) != "" }
 
 func TestClaim_OnlyUnassignedWork(t *testing.T) {
 	t.Parallel()
@@ -144,8 +154,8 @@ func TestClaim_TwoOfflineBranches(t *testing.T) {
 				node.WantColumn(t, "opportunity", "", "next_step", "Send samples")
 				node.WantColumn(t, "review", `kind in ["parked", "rejected"]`, "message")
 			}
-			if !rui.isNotified(t, "claim_lost") || ana.isNotified(t, "claim_lost") {
-				t.Error("want a notification for the second user only")
+			if rui.notifications(t, "claim_lost") != "lead" || ana.isNotified(t, "claim_lost") {
+				t.Error("want one notification, for the second user only")
 			}
 			servertest.WantCode(t, rui.patch(t, "lead", lead, api.Fields{"title": "Late"}), crm.CodeForbidden)
 		})
@@ -211,6 +221,11 @@ func TestReassign_MovesOnlyOpenWork(t *testing.T) {
 		{"activity", api.Fields{"kind": "meeting", "at": future}, ana},
 		{"activity", api.Fields{"kind": "meeting", "at": past}, leaver},
 		{"activity", api.Fields{"kind": "note", "at": past}, leaver},
+		{"activity", api.Fields{"kind": "note", "at": past, "remind_at": future}, ana},
+		{"activity", api.Fields{"kind": "call", "at": past, "due_date": "2020-01-01"}, ana},
+		{"activity", api.Fields{"kind": "call", "at": past, "due_date": "2020-01-01", "done": true}, leaver},
+		{"activity", api.Fields{"kind": "meeting", "at": past, "repeat": "weekly"}, ana},
+		{"activity", api.Fields{"kind": "meeting", "at": past, "repeat": "weekly", "repeat_until": "2020-01-01"}, leaver},
 		{"activity", api.Fields{"kind": "email", "at": past}, leaver},
 	}
 	for i, r := range records {
@@ -249,18 +264,91 @@ func TestReassign_MovesOnlyOpenWork(t *testing.T) {
 	hq.WantColumn(t, "user", `owner.name == "ana"`, "name", "ola")
 }
 
-func TestReassign_DealWonOfflineNeedsReview(t *testing.T) {
+func TestReassign_DealWonOfflineKeepsItsOwner(t *testing.T) {
+	for _, c := range []struct {
+		name, role, review string
+		byOwner, active    bool
+	}{
+		{"may still edit", "manager", "conflict", true, true},
+		{"for a colleague", "manager", "conflict", false, true},
+		{"lost the permission", "sales", "parked", true, true},
+		{"may not assign", "closer", "parked", true, true},
+		{"deactivated", "sales", "parked", true, false},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			t.Parallel()
+			hq, branch := servertest.NewPair(t)
+			hq.Create(t, "permission", api.Fields{"role": "closer", "entity": "opportunity", "read": "all", "edit": "all", "fixed": []string{"owner"}})
+			author, ana := addColleague(t, hq, branch, "rui", c.role), addColleague(t, hq, branch, "ana", "sales")
+			manager, owner := addColleague(t, hq, branch, "mia", "manager"), author
+			if !c.byOwner {
+				owner = addColleague(t, hq, branch, "leo", "sales")
+			}
+			deal := branch.Create(t, "opportunity", api.Fields{"name": "Roof", "owner": owner.id})
+			open := branch.Create(t, "opportunity", api.Fields{"name": "Wall", "owner": owner.id})
+			branch.Sync(t, hq)
+			branch.Disconnect(t)
+			must(t, author.patch(t, "opportunity", deal, api.Fields{"stage": "Closed Won"}))
+			must(t, manager.patch(t, "opportunity", open, api.Fields{"stage": "Qualification"}))
+			hq.Patch(t, "user", author.id, api.Fields{"active": c.active})
+			hq.Patch(t, "opportunity", deal, api.Fields{"owner": ana.id})
+			hq.Patch(t, "opportunity", open, api.Fields{"owner": ana.id})
+			branch.Reconnect(t)
+			branch.Sync(t, hq)
+			var reviews api.ReviewItemList
+			must(t, manager.Do(t.Context(), "GET", "/api/v1/reviews?entity=opportunity", nil, &reviews))
+			if len(reviews.Items) != 1 || reviews.Items[0].Kind != c.review {
+				t.Fatalf("got %+v, want one %s item", reviews.Items, c.review)
+			}
+			if c.review == "parked" {
+				must(t, manager.Do(t.Context(), "POST", "/api/v1/reviews/"+reviews.Items[0].ID+"/resolve", api.ResolveRequest{Action: "apply"}, nil))
+				branch.Sync(t, hq)
+			}
+			hq.WantColumn(t, "opportunity", `result == "won"`, "owner", owner.id)
+			hq.WantColumn(t, "opportunity", `result == "open"`, "owner", ana.id)
+		})
+	}
+}
+
+func TestWebForm_NotifiesWhoCanAnswer(t *testing.T) {
 	t.Parallel()
 	hq, branch := servertest.NewPair(t)
-	rui, ana := addColleague(t, hq, branch, "rui", "sales"), addColleague(t, hq, branch, "ana", "sales")
-	deal := branch.Create(t, "opportunity", api.Fields{"name": "Roof", "owner": rui.id})
-	branch.Sync(t, hq)
+	hq.Create(t, "web_form", api.Fields{"name": "all", "title": "Ask", "form_fields": "last_name,email"})
+	leaver, ana := addColleague(t, hq, branch, "leo", "sales"), addColleague(t, hq, branch, "ana", "sales")
+	hq.Create(t, "web_form", api.Fields{"name": "leo", "title": "Ask", "form_fields": "last_name,email", "assignee": leaver.id})
+	manager, auditor := addColleague(t, hq, branch, "mia", "manager"), addColleague(t, hq, branch, "aud", "auditor")
+	submit := func(form, name string) {
+		response, err := http.PostForm(branch.Client.BaseURL+"/forms/"+form, url.Values{"last_name": {name}, "email": {name + "@b.test"}})
+		must(t, err)
+		must(t, response.Body.Close())
+	}
+	wantRequests := func(c colleague, want string) {
+		t.Helper()
+		if got := c.notifications(t, "request"); got != want || c.isNotified(t, "mention") || c.isNotified(t, "assignment") {
+			t.Errorf("got requests for %q, want %q and no mention or assignment", got, want)
+		}
+	}
 	branch.Disconnect(t)
-	must(t, rui.patch(t, "opportunity", deal, api.Fields{"stage": "Closed Won"}))
-	hq.Patch(t, "opportunity", deal, api.Fields{"owner": ana.id})
+	submit("all", "free")
+	wantRequests(ana, "lead")
+	wantRequests(auditor, "")
+	leads, _, err := manager.Records().Page(t.Context(), "lead", client.Query{})
+	must(t, err)
+	must(t, manager.claim(t, "lead", leads.Items[0].ID))
+	wantRequests(ana, "")
+
+	for _, name := range []string{"early", "late"} {
+		branch.Create(t, "lead", api.Fields{"last_name": name, "email": name + "@b.test", "status": "dead", "owner": leaver.id})
+	}
+	hq.Patch(t, "user", leaver.id, api.Fields{"active": false, "successor": ana.id})
+	submit("leo", "new")
+	submit("all", "early")
 	branch.Reconnect(t)
 	branch.Sync(t, hq)
-	hq.WantColumn(t, "review", `kind == "parked"`, "record", deal)
+	submit("all", "late")
+	branch.WantColumn(t, "lead", `last_name == "new"`, "owner", ana.id)
+	wantRequests(ana, "activity activity lead")
+	wantRequests(manager, "")
 }
 
 func TestSuccessor_ReadsHistoryUntilReactivation(t *testing.T) {

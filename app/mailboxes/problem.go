@@ -18,6 +18,13 @@ import (
 // OutageAfter is how long a server must have failed before that is a problem for the user.
 const OutageAfter = 30 * time.Minute
 
+// ErrNoRecipient means that the email of a personal mailbox has to wait on its server.
+var ErrNoRecipient error = &crm.Error{
+	Code: crm.CodeForbidden,
+	Message: "the mailbox has no active owner or successor who may create activities; " +
+		"reassign the owner's work, change the role, or remove the mailbox",
+}
+
 var errDisconnected = errors.New("reconnect the mailbox")
 
 func disconnected(reason string) error {
@@ -32,6 +39,8 @@ func ProblemOf(err error, lasted time.Duration) api.MailboxProblem {
 	}
 	switch {
 	case err == nil:
+	case errors.Is(err, ErrNoRecipient):
+		return api.MailboxOwner
 	case slices.Contains([]string{"invalid_client", "unauthorized_client", "deleted_client", "disabled_client"}, code):
 		return api.MailboxRegistration
 	case slices.Contains([]string{"invalid_grant", "interaction_required", "consent_required"}, code),

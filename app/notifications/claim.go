@@ -2,6 +2,7 @@ package notifications
 
 import (
 	"fmt"
+	"slices"
 
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/access"
@@ -26,5 +27,11 @@ func (f *finder) lostClaims() (out []event, err error) {
 			out = append(out, event{kind: "claim_lost", record: rec, at: item.Value(crm.FieldCreatedAt).Time()})
 		}
 	}
-	return out, err
+	converted := map[crm.RecordID]bool{} // the notification about a lead stands for the results of its conversion
+	for _, ev := range out {
+		for _, link := range []string{field.ConvertedAccount, field.ConvertedContact, field.ConvertedOpportunity} {
+			converted[f.rd.Row(ev.record).Link(link)] = true
+		}
+	}
+	return slices.DeleteFunc(out, func(ev event) bool { return converted[ev.record.ID] }), err
 }

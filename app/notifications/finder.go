@@ -9,13 +9,15 @@ import (
 	"github.com/tradepost-crm/tradepost/app"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/query"
+	"github.com/tradepost-crm/tradepost/crm/work"
 )
 
 // A finder looks for events among the records that a user can read.
 type finder struct {
 	rd         *app.Reader
 	user       crm.RecordID
-	since, now time.Time // in the user's time zone
+	actsFor    []crm.RecordID // the user, and the deactivated users whom they succeed
+	since, now time.Time      // in the user's time zone
 }
 
 // newFinder returns nil if the caller is not a user.
@@ -24,8 +26,12 @@ func newFinder(rd *app.Reader) (*finder, error) {
 	if user == nil || err != nil {
 		return nil, err
 	}
+	predecessors, err := work.Predecessors(rd.Unscoped(), user.ID)
+	if err != nil {
+		return nil, err
+	}
 	now, err := rd.LocalNow()
-	return &finder{rd: rd, user: user.ID, since: now.Add(-window), now: now}, err
+	return &finder{rd: rd, user: user.ID, actsFor: append(predecessors, user.ID), since: now.Add(-window), now: now}, err
 }
 
 func instant(t time.Time) string { return query.Literal(crm.InstantMillis(t.UnixMilli())) }
@@ -62,6 +68,18 @@ func (f *finder) listUpTo(limit int, entity, sort string, conditions ...string) 
 	page, err := f.rd.List(l)
 	f.rd.RecordsScanned += page.Scanned
 	return page.Records, err
+}
+
+// listInherited is like list, for the user and each of their predecessors. format is a condition with a %q for the ID.
+func (f *finder) listInherited(entity, sort, format string, conditions ...string) (out []*crm.Record, err error) {
+	for _, user := range f.actsFor {
+		found, err := f.list(entity, sort, append([]string{fmt.Sprintf(format, user)}, conditions...)...)
+		if err != nil {
+			return nil, err
+		}
+		out = append(out, found...)
+	}
+	return out, nil
 }
 
 // idsPerQuery keeps a filter well below the limit on its length.

@@ -96,11 +96,22 @@ func newest(events []event, n int) []event {
 	return events[:min(n, len(events))]
 }
 
+func isByForm(s crm.Stamp) bool { return strings.HasPrefix(s.Actor, crm.FormActorPrefix) }
+
+// addressedEvent returns the event for an edit that names a user. If a web form made it, it is a customer's request.
+func addressedEvent(kind string, rec *crm.Record, s crm.Stamp) event {
+	if isByForm(s) {
+		return event{kind: "request", record: rec, at: rec.Value(crm.FieldCreatedAt).Time()}
+	}
+	return event{kind: kind, record: rec, at: s.HLC.Time(), by: s.Actor}
+}
+
 func (f *finder) mentions() (out []event, err error) {
-	found, err := f.list("activity", "-created_at", fmt.Sprintf("%q in mentions", f.user), f.recent(field.CreatedAt))
+	found, err := f.listInherited("activity", "-created_at", "%q in mentions", f.recent(field.CreatedAt))
 	for _, rec := range found {
-		if s := f.rd.Row(rec).Cell(field.Mentions).Stamp; f.byOther(rec, s) {
-			out = append(out, event{kind: "mention", record: rec, at: s.HLC.Time(), by: s.Actor})
+		c := f.rd.Row(rec).Cell(field.Mentions)
+		if f.byOther(rec, c.Stamp) && (isByForm(c.Stamp) || slices.Contains(c.Value.Set(), f.user.String())) {
+			out = append(out, addressedEvent("mention", rec, c.Stamp))
 		}
 	}
 	return out, err
@@ -118,7 +129,7 @@ func (f *finder) assignments() (out []event, err error) {
 		var events []event
 		for _, rec := range found {
 			if s := f.rd.Row(rec).Cell(field.Owner).Stamp; f.byOther(rec, s) && !isHistorical(rec, s) {
-				events = append(events, event{kind: "assignment", record: rec, at: s.HLC.Time(), by: s.Actor})
+				events = append(events, addressedEvent("assignment", rec, s))
 			}
 		}
 		out = append(out, newest(events, maxAssigned)...)
@@ -156,9 +167,10 @@ func (f *finder) dueTasks() (out []event, err error) {
 	return out, err
 }
 
-// undelivered reports the user's emails and faxes that did not, or may not, reach a recipient.
+// undelivered reports the emails and faxes of the user and their predecessors that did not, or may not, reach a recipient.
 func (f *finder) undelivered() (out []event, err error) {
-	found, err := f.list("activity", "-updated_at", `delivery in ["failed", "bounced", "unknown"]`, f.mine(), f.recent(field.UpdatedAt))
+	const format = `delivery in ["failed", "bounced", "unknown"] && owner == %q`
+	found, err := f.listInherited("activity", "-updated_at", format, f.recent(field.UpdatedAt))
 	for _, rec := range found {
 		if s := f.rd.Row(rec).Cell(field.Delivery).Stamp; f.byOther(rec, s) {
 			out = append(out, event{kind: "undelivered", record: rec, at: s.HLC.Time()})

@@ -3,6 +3,7 @@ package notifications
 import (
 	"cmp"
 	"slices"
+	"strings"
 
 	"github.com/tradepost-crm/tradepost/app"
 	"github.com/tradepost-crm/tradepost/crm"
@@ -38,8 +39,9 @@ func (f *finder) replies() ([]event, error) {
 	}
 	r := replyFinder{f, all, editable, map[assignee]bool{}, map[crm.RecordID]*crm.Record{}, map[string][]*crm.Record{}}
 	cases, casesErr := r.cases()
+	leads, leadsErr := r.leads()
 	emails, err := r.emails()
-	return append(cases, emails...), cmp.Or(casesErr, err)
+	return slices.Concat(cases, leads, emails), cmp.Or(casesErr, leadsErr, err)
 }
 
 // cases reports each case once: its customer's latest message, or else that it is new and unassigned.
@@ -79,6 +81,26 @@ func (f replyFinder) caseEvent(rec *crm.Record) (event, bool) {
 	return event{kind: "request", record: rec, at: created}, f.isNew(rec)
 }
 
+// leads reports each open lead that a web form or an integration has created without an owner, to those who can take it.
+func (f replyFinder) leads() ([]event, error) {
+	found, err := f.list("lead", "-updated_at", "owner == null", work.Open(f.all.Schema().Entity("lead")), f.recent(field.UpdatedAt))
+	if err != nil {
+		return nil, err
+	}
+	var out []event
+	for _, rec := range found {
+		if !f.isNew(rec) || strings.Contains(rec.Value(crm.FieldCreatedBy).Str(), "@") { // a user entered it
+			continue
+		}
+		if ok, err := f.substitutes(rec); err != nil {
+			return nil, err
+		} else if ok {
+			out = append(out, event{kind: "request", record: rec, at: rec.Value(crm.FieldCreatedAt).Time()})
+		}
+	}
+	return newest(out, maxAssigned), nil
+}
+
 // isNew reports whether someone else created rec within the window, and not as history.
 func (f replyFinder) isNew(rec *crm.Record) bool {
 	created := rec.Cell(crm.FieldCreatedAt)
@@ -107,7 +129,7 @@ func (f replyFinder) emails() ([]event, error) {
 }
 
 // shouldAnswer reports whether the user has written in the thread of an email, or owns a record that it is about, or
-// substitutes for all who do.
+// succeeds one who does, or substitutes for all who do.
 func (f replyFinder) shouldAnswer(email *crm.Record) (bool, error) {
 	row := f.all.Row(email)
 	var related []*crm.Record
@@ -133,7 +155,8 @@ func (f replyFinder) shouldAnswer(email *crm.Record) (bool, error) {
 			related = append(related, rec)
 		}
 	}
-	if slices.ContainsFunc(related, f.owns) {
+	isTheirs := func(rec *crm.Record) bool { return slices.Contains(f.actsFor, f.all.Row(rec).Link(field.Owner)) }
+	if slices.ContainsFunc(related, isTheirs) {
 		return true, nil
 	}
 	return f.substitutes(append(related, email)...) // the email's owner has it in their own inbox

@@ -31,8 +31,7 @@ func sources(schema *crm.Schema, now time.Time, to crm.RecordID) (out []source) 
 	for _, e := range schema.Entities {
 		open := work.Open(e)
 		if e.ID == catalog.Activity { // a workflow creates new tasks for the successor's approvals
-			const format = `(%s && !%s || kind in ["meeting", "call"] && done != true && at > %s)`
-			open = fmt.Sprintf(format, open, workflow.ApprovalTasks, query.Literal(crm.InstantValue(now)))
+			open = fmt.Sprintf("(%s && !%s || %s)", open, workflow.ApprovalTasks, plannedActivities(now))
 		}
 		owner := e.Field(field.Owner)
 		isCustom := e.ID >= crm.FirstCustomEntity && !e.Retired && owner != nil && owner.Target == "user" && !owner.Retired
@@ -49,6 +48,17 @@ func sources(schema *crm.Schema, now time.Time, to crm.RecordID) (out []source) 
 		source{"queue", field.Owner, ""},
 		source{"report_schedule", field.Owner, ""},
 		source{"user", field.Owner, directReports})
+}
+
+// plannedActivities returns the filter for the activities other than tasks that are still to be done. Users rarely
+// complete a meeting that they have held, so a past one counts only if it has a due date or still repeats.
+func plannedActivities(now time.Time) string {
+	const (
+		repeats = `repeat != null && (repeat_until == null || repeat_until >= %[2]s)`
+		planned = `kind in ["meeting", "call"] && (at > %[1]s || due_date != null || ` + repeats + `)`
+		format  = `kind != "task" && done != true && (remind_at > %[1]s || ` + planned + `)`
+	)
+	return fmt.Sprintf(format, query.Literal(crm.InstantValue(now)), query.Literal(crm.DateValue(now)))
 }
 
 // Input is the input of Plan.

@@ -135,6 +135,7 @@ type MailboxProblem string
 const (
 	MailboxCredentials  MailboxProblem = "credentials"  // the password or the authorization is no longer valid
 	MailboxRegistration MailboxProblem = "registration" // the provider refuses the company's OAuth client
+	MailboxOwner        MailboxProblem = "owner"        // neither its owner nor a successor may store its email
 	MailboxOutage       MailboxProblem = "outage"       // another failure has lasted for 30 minutes
 )
 
@@ -149,7 +150,7 @@ type Mailbox struct {
 	MailboxSettings
 	CanSend    bool            `json:"can_send"`
 	CanManage  bool            `json:"can_manage"`
-	Problem    MailboxProblem  `json:"problem,omitempty" enum:"credentials,registration,outage" doc:"Why the connection is broken"`
+	Problem    MailboxProblem  `json:"problem,omitempty" enum:"credentials,registration,owner,outage" doc:"Why the connection is broken"`
 	Connection *MailConnection `json:"connection,omitempty" doc:"For those who can manage the mailbox. Not in the list at a branch."`
 	Status     *MailboxStatus  `json:"status,omitempty" doc:"Present together with connection"`
 }

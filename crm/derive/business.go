@@ -91,6 +91,7 @@ var steps = []struct {
 	{recordFormerEmails, []string{"user"}},
 	{clearSuccessors, []string{"user"}},
 	{assignOwners, nil},
+	{redirectInbound, []string{"activity"}},
 	{updateLetterheads, []string{"letterhead"}},
 	{snapshotIssued, documentEntities},
 	{snapshotImportedLines, documentsAndLines},

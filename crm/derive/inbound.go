@@ -50,3 +50,37 @@ func assigneeSite(d *decide.Draft, formName string) (string, error) {
 	}
 	return users.Row(user).Text(field.Site), err
 }
+
+// redirectInbound gives the new records of a web form or a phone line to the successor of their owner, if the branch
+// that received them did not know of the deactivation. Without a successor who can see them, they have no owner.
+func redirectInbound(d *decide.Draft) error {
+	actor := d.Mutation().Actor
+	if !strings.HasPrefix(actor, crm.FormActorPrefix) && !strings.HasPrefix(actor, crm.PhoneActorPrefix) {
+		return nil
+	}
+	for was, now := range d.Changes() {
+		row := d.Schema().Row(now)
+		if was != nil || now.Deleted || work.Of(row.Entity) == nil || !row.Has(field.Owner) {
+			continue
+		}
+		user, err := work.Recipient(d.Before(), row.Link(field.Owner))
+		var owner crm.Value
+		switch {
+		case err != nil:
+			return err
+		case user == nil:
+		case user.ID == row.Link(field.Owner):
+			continue
+		default:
+			if ok, err := crm.SiteReceives(d.Before(), d.Schema().Row(user).Text(field.Site), now.Territory); err != nil {
+				return err
+			} else if ok {
+				owner = crm.LinkValue(user.ID)
+			}
+		}
+		if f := row.Field(field.Owner); !f.Required || !owner.IsNull() {
+			d.Enter(now, f.ID, owner)
+		}
+	}
+	return nil
+}

@@ -2,6 +2,7 @@ package email
 
 import (
 	"slices"
+	"strings"
 
 	"github.com/tradepost-crm/tradepost/app"
 	"github.com/tradepost-crm/tradepost/app/channel"
@@ -10,6 +11,7 @@ import (
 	"github.com/tradepost-crm/tradepost/crm/access"
 	"github.com/tradepost-crm/tradepost/crm/catalog"
 	"github.com/tradepost-crm/tradepost/crm/field"
+	"github.com/tradepost-crm/tradepost/crm/work"
 	"github.com/tradepost-crm/tradepost/store"
 )
 
@@ -33,11 +35,25 @@ func (s sharingPolicy) shares(m *incoming, found match) (bool, error) {
 	answers := !found.outbound && wasSentAs(s.rd, parent, m.earlierIDs()[0])
 	continues := !private && slices.ContainsFunc(found.external, func(a string) bool { return tookPart(s.rd, parent, a) })
 	creator, err := app.CurrentEmail(s.rd, parent.Value(crm.FieldCreatedBy).Str())
-	isOwn := s.box.IsOwner(creator) || s.rd.Row(parent).Text(field.Mailbox) == s.box.Address
+	if err != nil {
+		return false, err
+	}
+	isOwn, err := s.isOwner(creator)
+	isOwn = isOwn || s.rd.Row(parent).Text(field.Mailbox) == s.box.Address
 	if err != nil || !isOwn || !answers && !continues {
 		return false, err
 	}
 	return s.trusts(parent, field.Mailbox, field.MessageID, field.Delivery, field.Sender, field.Recipients, field.Copies)
+}
+
+// isOwner reports whether a user owns the mailbox, or has its address and has left it to their successor. A successor who
+// only receives its email is not the owner, and so cannot make it share more.
+func (s sharingPolicy) isOwner(user string) (bool, error) {
+	if s.box.IsOwner(user) || !strings.EqualFold(user, s.box.Address) {
+		return s.box.IsOwner(user), nil
+	}
+	successor, err := work.RecipientAddress(s.rd, user)
+	return s.box.IsOwner(successor), err
 }
 
 // trusts reports whether nobody but the owner and the sync has set the fields, and the record was never restored.
@@ -56,7 +72,10 @@ func (s sharingPolicy) trusts(r *crm.Record, fields ...string) (bool, error) {
 
 func (s sharingPolicy) trustsEdit(stamp crm.Stamp) (bool, error) {
 	writer, err := app.CurrentEmail(s.rd, stamp.Actor)
-	if err != nil || writer != actor && !s.box.IsOwner(writer) {
+	if err != nil {
+		return false, err
+	}
+	if isOwner, err := s.isOwner(writer); err != nil || writer != actor && !isOwner {
 		return false, err
 	}
 	return access.Author{Actor: writer, Node: stamp.Node}.IsPlausible(s.rd)

@@ -9,12 +9,14 @@ import (
 	"github.com/tradepost-crm/tradepost/app"
 	"github.com/tradepost-crm/tradepost/app/channel"
 	"github.com/tradepost-crm/tradepost/app/company"
+	"github.com/tradepost-crm/tradepost/app/mailboxes"
 	"github.com/tradepost-crm/tradepost/app/outgoing"
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/access"
 	"github.com/tradepost-crm/tradepost/crm/catalog"
 	"github.com/tradepost-crm/tradepost/crm/field"
+	"github.com/tradepost-crm/tradepost/crm/work"
 	"github.com/tradepost-crm/tradepost/store"
 )
 
@@ -65,7 +67,8 @@ type planner struct {
 	oldBefore      time.Time
 	kinds          map[string]addressKind // results of kindOf
 	all            *store.Reader
-	// visible is limited to the owner of a personal mailbox, who controls what its server returns.
+	recipient      *crm.Record // the owner of a personal mailbox, or their successor; otherwise nil
+	// visible is limited to the recipient, because a user controls what the server of a personal mailbox returns.
 	visible *store.Reader
 }
 
@@ -79,21 +82,23 @@ func newPlanner(r Receiver, a *app.App, rd *store.Reader, box *mailbox) (*planne
 	if p.oldBefore = box.oldBefore(); box.Kind != api.MailboxPersonal {
 		return p, nil
 	}
-	current, err := loadMailbox(rd, box.Record)
-	if err == nil && current.Owner != "" {
-		p.box = current                              // the owner's address can change during a sync
-		if branch := current.Branch(); branch != 0 { // that node chose the server
-			p.visible, err = rd.AsAuthor(access.Author{Actor: current.Owner, Node: branch})
-		} else {
-			p.visible, err = rd.As(current.Owner, access.Read, p.now)
-		}
+	if p.box, err = loadMailbox(rd, box.Record); err != nil { // the owner can change during a sync
+		return nil, err
 	}
-	if err == nil && (current.Owner == "" || p.visible.PrecheckOps([]crm.Op{{Kind: crm.OpCreate, Entity: catalog.Activity}}) != nil) {
-		err = &crm.Error{
-			Code: crm.CodeForbidden,
-			Message: "the mailbox's owner is deactivated or may not create activities; " +
-				"change their role, or remove the mailbox",
-		}
+	if p.box.Owner != "" {
+		p.recipient, err = work.Recipient(rd, p.box.User.ID)
+	}
+	if p.recipient == nil {
+		return nil, cmp.Or(err, mailboxes.ErrNoRecipient)
+	}
+	address := rd.Row(p.recipient).Text(field.Email)
+	if branch := p.box.Branch(); branch != 0 { // that node chose the server
+		p.visible, err = rd.AsAuthor(access.Author{Actor: address, Node: branch})
+	} else {
+		p.visible, err = rd.As(address, access.Read, p.now)
+	}
+	if err == nil && p.visible.PrecheckOps([]crm.Op{{Kind: crm.OpCreate, Entity: catalog.Activity}}) != nil {
+		err = mailboxes.ErrNoRecipient
 	}
 	return p, err
 }
@@ -210,8 +215,8 @@ func (p *planner) values(out *plan, found match) channel.Values {
 		v[field.Thread] = thread
 	}
 	v[field.ThirdParty] = p.all.Row(found.parent).Value(field.ThirdParty)
-	if p.box.User != nil {
-		v[field.Owner] = crm.LinkValue(p.box.User.ID)
+	if p.recipient != nil {
+		v[field.Owner] = crm.LinkValue(p.recipient.ID)
 	}
 	if out.old {
 		v[field.CreatedAt] = crm.InstantValue(m.Arrived)

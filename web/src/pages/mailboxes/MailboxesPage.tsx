@@ -149,7 +149,7 @@ function MailboxPanel({ mailbox }: { mailbox: Mailbox }) {
         )}
         {problem && <Alert color="orange">{problemTexts()[problem]}</Alert>}
         <ErrorAlert error={edit.error ?? status?.error} />
-        {problem && problem !== "registration" && mailbox.can_manage && (
+        {problem && problem !== "registration" && problem !== "owner" && mailbox.can_manage && (
           <Button me="auto" loading={edit.isPending} onClick={() => edit.mutate(true)}>
             {i18n.t("Reconnect")}
           </Button>

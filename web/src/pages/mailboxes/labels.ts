@@ -23,5 +23,8 @@ export const problemTexts = () => ({
   registration: i18n.t(
     "The provider refuses the company's registration. An administrator must enter a new client secret.",
   ),
+  owner: i18n.t(
+    "Email waits on the mail server, because no active user may store it. An administrator must reassign the owner’s work or change the role.",
+  ),
   outage: i18n.t("The mailbox has not worked for more than 30 minutes. Tradepost keeps trying."),
 });
