@@ -214,12 +214,13 @@ func (s *auditState) addIncludedFiles(rd *store.Reader, message crm.Row) error {
 	for _, id := range IncludedFileIDs(message) {
 		file, fileErr := rd.Record(catalog.File, id)
 		parentID, _ := crm.ParseRecordID(rd.Row(file).Text(field.Record)) // zero if this node lacks the file
-		parent, err := rd.Record(catalog.Activity, parentID)
+		e := cmp.Or(rd.Schema().Entity(rd.Row(file).Text(field.Entity)), message.Entity)
+		parent, err := rd.Record(e.ID, parentID)
 		if err := cmp.Or(fileErr, err); err != nil {
 			return err
 		}
 		s.add("file", id)
-		s.addLinks(message.Entity, parent)
+		s.addLinks(e, parent)
 	}
 	return nil
 }

@@ -146,6 +146,10 @@ func TestHeldEmail_OfAStrangerReachesTheSiteOfItsQueue(t *testing.T) {
 	e.acceptHeld(branch.Client, "", "stored")
 	branch.AwaitRecords(t, "case", 0)
 	branch.WantCount(t, "activity", "case != null", 1)
+
+	_, agent := e.user("sam@example.com", "service")
+	e.deliver(heldBox, "rui@acme.test", "Leak") // a customer of head office
+	wantReplyNotification(t, agent, e.one("case", `subject == "Leak"`).ID, "unrouted")
 }
 
 func TestHeldEmail_GenuineBounceIsNotSpam(t *testing.T) {

@@ -133,6 +133,8 @@ func sayWhat(texts *i18n.Texts, kind, who, fields string) string {
 		return texts.Say("Someone else was assigned this before your claim arrived")
 	case "request":
 		return texts.Say("New customer request")
+	case "unrouted":
+		return texts.Say("Customer request that the site of its queue cannot see")
 	case "reply":
 		return texts.Say("New customer message")
 	case "reminder":

@@ -47,7 +47,7 @@ func (f *finder) replies() ([]event, error) {
 // cases reports each case once: its customer's latest message, or else that it is new and unassigned.
 func (f replyFinder) cases() ([]event, error) {
 	active := work.Open(f.rd.Schema().Entity("case")) + ` && status != "pending"`
-	var own, others []event
+	var own, unrouted, others []event
 	seen := map[crm.RecordID]bool{}
 	for _, q := range []struct{ filter, timeField string }{
 		{f.mine(), field.CustomerMessageAt}, {active, field.CustomerMessageAt}, {"owner == null && " + active, field.UpdatedAt},
@@ -65,12 +65,28 @@ func (f replyFinder) cases() ([]event, error) {
 				own = append(own, ev)
 			} else if ok, err := f.substitutes(rec); err != nil {
 				return nil, err
-			} else if ok {
+			} else if !ok {
+				continue
+			} else if routed, err := f.reachesQueue(rec); err != nil {
+				return nil, err
+			} else if routed {
 				others = append(others, ev)
+			} else {
+				ev.kind = "unrouted"
+				unrouted = append(unrouted, ev)
 			}
 		}
 	}
-	return append(own, newest(others, maxItems/2)...), nil
+	return slices.Concat(own, newest(unrouted, maxItems/4), newest(others, maxItems/2)), nil
+}
+
+// reachesQueue is false for a case in the queue of a branch that does not hold its customer's territory.
+func (f replyFinder) reachesQueue(rec *crm.Record) (bool, error) {
+	queue, err := f.all.Record(catalog.Queue, f.all.Row(rec).Link(field.Queue))
+	if queue == nil || queue.Deleted {
+		return true, err
+	}
+	return crm.SiteReceives(f.all, f.all.Row(queue).Text(field.Site), rec.Territory)
 }
 
 func (f replyFinder) caseEvent(rec *crm.Record) (event, bool) {

@@ -47,12 +47,15 @@ func ActivityValues(rd *store.Reader, in api.NewEmail, about *crm.Record, id crm
 	}
 	if channel.IsMessage(rd, about) && !in.Forward {
 		joinThread(v, rd.Row(about))
-	} else if about.Entity == catalog.Case {
+	} else if about.Entity == catalog.Case && !in.Forward {
 		if parent, err := lastEmailWith(rd, about, channel.SplitAddresses(v[field.Recipients])[0]); err != nil {
 			return nil, err
 		} else if parent != nil {
 			joinThread(v, rd.Row(parent))
 		}
+	}
+	if err := channel.MarkThirdParty(rd, v, about, in.Forward); err != nil {
+		return nil, err
 	}
 	parties, err := channel.FindParties(rd, channel.SplitAddresses(v[field.Recipients])[0])
 	if person := parties.Only(v[field.Account]); person != nil && v[field.Contact].IsNull() && v[field.Lead].IsNull() {

@@ -112,20 +112,21 @@ func listAttachments(rd *app.Reader, record crm.RecordRef) ([]api.Attachment, er
 	return describeFiles(rd, files), nil
 }
 
-// EmailFile returns a file, or nil unless rd shows it and it belongs to an activity that is not deleted.
+// EmailFile returns a file, or nil unless rd shows it and it belongs to an activity or case that is not deleted.
 func EmailFile(rd *store.Reader, id crm.RecordID) (*crm.Record, error) {
 	file, err := rd.Record(catalog.File, id)
 	parent, parseErr := crm.ParseRecordID(rd.Row(file).Text(field.Record))
-	if file == nil || file.Deleted || parseErr != nil || rd.Row(file).Text(field.Entity) != "activity" {
+	e := rd.Schema().Entity(rd.Row(file).Text(field.Entity))
+	if file == nil || file.Deleted || parseErr != nil || e == nil || e.ID != catalog.Activity && e.ID != catalog.Case {
 		return nil, err
 	}
-	if activity, err := rd.Record(catalog.Activity, parent); activity == nil || activity.Deleted {
+	if r, err := app.Survivor(rd, e, parent); r == nil || r.Deleted {
 		return nil, err
 	}
 	return file, nil
 }
 
-// EmailFiles is like [ListFiles] for files of activities with the given IDs. It leaves out those that the caller cannot see.
+// EmailFiles is like [ListFiles] for the files with the given IDs that [EmailFile] returns.
 func EmailFiles(rd *app.Reader, ids []crm.RecordID) ([]api.Attachment, error) {
 	var files []file
 	for _, id := range ids {

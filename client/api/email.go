@@ -36,7 +36,7 @@ type NewEmail struct {
 	AttachPDF bool     `json:"attach_pdf,omitempty" doc:"Attach the record's PDF; for quotes, orders, invoices and credit notes"`
 	Draft     bool     `json:"draft,omitempty" doc:"Do not send it yet. Attach files to the activity, and then send it."`
 
-	Forward   bool     `json:"forward,omitempty" doc:"Forward the email that record names: add its headers, text and files, and start a new thread"`
+	Forward   bool     `json:"forward,omitempty" doc:"Forward the email, or the request of the case, that record names: add its headers, text and files, and start a new thread"`
 	OmitFiles []string `json:"omit_files,omitempty" doc:"IDs of attachments that are not forwarded"`
 	Quote     bool     `json:"quote,omitempty" doc:"In a reply, add the text and images of the original"`
 }
@@ -58,6 +58,7 @@ type EmailDraft struct {
 	Missing   []string `json:"missing,omitempty" doc:"Merge fields of the template that have no value"`
 	ReplyTo   string   `json:"reply_to,omitempty" doc:"Unverified Reply-To address of the email that is answered, which the user may choose as the recipient"`
 	OptedOut  bool     `json:"opted_out,omitempty" doc:"The recipient has opted out of email"`
+	Original  *Email   `json:"original,omitempty" doc:"What a forward adds"`
 	NoServer  bool     `json:"no_server,omitempty" doc:"There is no mail server to send it. Only a master knows this."`
 }
 
@@ -156,13 +157,18 @@ type Mailbox struct {
 }
 
 // MailboxStatus is the progress of a mailbox's sync. The counts of a folder restart when it is read again from its start.
+// Once it is synced, the folders hold Stored + Sent + Skipped + Held + Earlier - Removed messages, apart from drafts.
 type MailboxStatus struct {
 	State     string    `json:"state" doc:"syncing, synced, paused or failed"`
 	Error     string    `json:"error,omitempty"`
 	Stored    int       `json:"stored" doc:"Messages that are on a timeline, except the Sent copies of email from Tradepost"`
+	Sent      int       `json:"sent" doc:"Sent copies of email from Tradepost"`
 	Skipped   int       `json:"skipped" doc:"Messages of a personal mailbox that are not shared"`
 	Held      int       `json:"held" doc:"Messages that are only on the mail server. Unless the mailbox is personal, the entity held_email lists them."`
 	Earlier   int       `json:"earlier" doc:"Messages that arrived before the start date. Change that date to store them."`
 	Remaining int       `json:"remaining"`
+	Removed   int       `json:"removed" doc:"Counted messages that have since left their folder on the mail server"`
+	ToReview  int       `json:"to_review" doc:"Held emails that wait for a user. They include stored ones that are incomplete or opened no case."`
+	Folders   []string  `json:"folders,omitempty" doc:"The folders that are synced and counted"`
 	ChangedAt time.Time `json:"changed_at,omitzero"`
 }

@@ -15,7 +15,7 @@ type Update struct {
 // A Notification is an update that needs the user's attention.
 type Notification struct {
 	Key    string `json:"key"` // the same on every node
-	Kind   string `json:"kind" enum:"mention,assignment,claim_lost,request,reply,reminder,due,undelivered,mailbox,held_email,follow"`
+	Kind   string `json:"kind" enum:"mention,assignment,claim_lost,request,unrouted,reply,reminder,due,undelivered,mailbox,held_email,follow"`
 	Unread bool   `json:"unread"`
 	Update
 }

@@ -81,7 +81,7 @@ func activity() *crm.Entity {
 			text(151, "purpose", "Consent purpose", maxBytes(255)),        // that a marketing email needs
 			email(160, "relayed_by", "Relayed by"),                        // a list or form; if it is also the sender, reply_to is the unverified author
 			text(161, "loop_key", "Mail loop key", indexed, maxBytes(36)), // the same for the emails that count toward one limit
-			yesNo(175, "third_party", "With a third party"),               // a forward to someone other than the customer, or a reply to one
+			yesNo(175, "third_party", "With a third party"),               // to or from someone other than the customer
 			text(176, "included_files", "Included files", maxBytes(4000)), // IDs of other emails' files, separated by spaces
 
 			// Fields of the calls that a phone line reports.

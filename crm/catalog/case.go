@@ -38,6 +38,7 @@ func supportCase() *crm.Entity {
 			integer(40, "paused_minutes", "Time paused (business minutes)", derived),
 			link(165, "lead", "Lead", "lead", alias("LeadId", "Lead.Name")),
 			instant(170, "customer_message_at", "Last customer message", indexed, derived),
+			email(171, "requester_email", "Requester email", alias("SuppliedEmail", "Web email")), // if they are no contact or lead
 		}}
 }
 

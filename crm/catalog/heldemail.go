@@ -28,6 +28,9 @@ const (
 	HeldDeleted     = "deleted"
 )
 
+// MaxPreview limits the preview of a held email, in bytes.
+const MaxPreview = 300
+
 // heldEmail has no body, which stays on the mail server.
 func heldEmail() *crm.Entity {
 	reasons := options(HeldJunk, HeldAutomatic, HeldOwnAddress, HeldEcho, HeldSystem, HeldSenderLimit,
@@ -50,8 +53,9 @@ func heldEmail() *crm.Entity {
 			link(25, "account", "Account", "account"),
 			link(26, "contact", "Contact", "contact"),
 			link(27, "lead", "Lead", "lead"),
-			link(28, "activity", "Activity", "activity"),    // what was stored, if anything
-			text(29, "location", "Location", maxBytes(300)), // on the mail server, as "UIDVALIDITY/UID/folder"
-			link(30, "queue", "Queue", "queue"),             // of its mailbox, if the sender is unknown
+			link(28, "activity", "Activity", "activity"),         // what was stored, if anything
+			text(29, "location", "Location", maxBytes(300)),      // on the mail server, as "UIDVALIDITY/UID/folder"
+			link(30, "queue", "Queue", "queue"),                  // of its mailbox, if the sender is unknown
+			text(31, "preview", "Preview", maxBytes(MaxPreview)), // the start of the text of spam
 		}}
 }

@@ -63,7 +63,7 @@ var builtinLayouts = map[crm.EntityID]builtinLayout{
 		header: "account contact priority resolve_by owner",
 		create: "subject account contact priority description",
 		page: `Case: number subject description status priority type origin reason resolution owner queue
-			Related to: account contact lead order product article parent_case
+			Related to: account contact lead requester_email order product article parent_case
 			Service level: respond_by responded_at customer_message_at resolve_by closed_at escalated paused_at paused_minutes`},
 	Campaign: {
 		list:   "name status send_at cost owner",

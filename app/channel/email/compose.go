@@ -34,7 +34,7 @@ type ComposeInput struct {
 	Record   string `query:"record" required:"true" doc:"ID of the record"`
 	Template string `query:"template" doc:"Name of a template"`
 	ReplyAll bool   `query:"reply_all" doc:"In a reply, copy the other recipients"`
-	Forward  bool   `query:"forward" doc:"Propose a forward of the email instead of a reply"`
+	Forward  bool   `query:"forward" doc:"Propose a forward of the email or case instead of a reply"`
 }
 
 func findRecord(rd *store.Reader, entity, id string) (*crm.Entity, *crm.Record, error) {
@@ -69,8 +69,7 @@ func Compose(ctx context.Context, c *app.Call, in ComposeInput) (out api.EmailDr
 		if out.Language, err = template.Language(rd, e, r); err != nil {
 			return err
 		}
-		person, err := addAddressee(&out, reader, e.Row(r))
-		if err != nil {
+		if err := addAddressee(&out, reader, e.Row(r)); err != nil {
 			return err
 		}
 		supportCase := r
@@ -87,11 +86,14 @@ func Compose(ctx context.Context, c *app.Call, in ComposeInput) (out api.EmailDr
 		}
 		switch {
 		case in.Forward:
-			err = addForward(&out, rd, r)
+			err = addForward(&out, reader, r)
 		case channel.IsMessage(rd, r):
 			addReply(&out, rd, r, in.ReplyAll, c.Actor, ours)
-		case e.ID == catalog.Case && (len(out.To) == 0 || person.Entity.ID == catalog.Account):
-			err = addRequester(&out, reader, r, ours)
+			if in.ReplyAll {
+				err = includeCustomer(&out, rd, r)
+			}
+		case e.ID == catalog.Case:
+			err = addCustomer(&out, reader, r, ours)
 		}
 		if err != nil {
 			return err
@@ -108,11 +110,34 @@ func Compose(ctx context.Context, c *app.Call, in ComposeInput) (out api.EmailDr
 		out.Subject = outgoing.WithCaseToken(cmp.Or(out.Subject, rd.Row(supportCase).Text(field.Subject)), rd.Row(supportCase).Text(field.Number))
 		return addSignature(&out, rd)
 	})
+	switch id, _ := crm.ParseRecordID(out.Record); {
+	case err != nil:
+	case in.Forward && out.Original == nil:
+		out.Original = new(api.Email)
+		*out.Original, err = Get(ctx, c, app.ByID{ID: id})
+	case len(out.Cc) > 0:
+		out.Cc, err = withoutSupportMailboxes(ctx, c, out.Cc)
+	}
 	return out, err
 }
 
-// addAddressee addresses a draft to the customer of a record, and returns that customer.
-func addAddressee(out *api.EmailDraft, rd *app.Reader, about crm.Row) (crm.Row, error) {
+// withoutSupportMailboxes also removes those that the caller cannot use.
+func withoutSupportMailboxes(ctx context.Context, c *app.Call, addresses []string) (kept []string, err error) {
+	err = queue.Read(ctx, c, func(rd *store.Reader) error {
+		for _, address := range addresses {
+			if box, err := findMailbox(rd, address); err != nil {
+				return err
+			} else if box == nil || box.Kind != api.MailboxSupport {
+				kept = append(kept, address)
+			}
+		}
+		return nil
+	})
+	return kept, err
+}
+
+// addAddressee addresses a draft to the customer of a record.
+func addAddressee(out *api.EmailDraft, rd *app.Reader, about crm.Row) error {
 	person, err := template.Addressee(rd.Reader, about)
 	switch address := person.Text(field.Email); {
 	case err != nil:
@@ -122,7 +147,7 @@ func addAddressee(out *api.EmailDraft, rd *app.Reader, about crm.Row) (crm.Row, 
 	case document.Supports(about.Entity.Name):
 		err = addAccountRecipient(out, rd, person)
 	}
-	return person, err
+	return err
 }
 
 func addSignature(out *api.EmailDraft, rd *store.Reader) error {
@@ -160,12 +185,28 @@ func chooseSender(boxes []api.Mailbox, current string, isCase bool) string {
 	return ""
 }
 
-// addRequester addresses whoever first wrote in a case, if anyone did.
-func addRequester(out *api.EmailDraft, rd *app.Reader, supportCase *crm.Record, ours []string) error {
+// addCustomer addresses the customer of a case, or else whoever first wrote in it.
+func addCustomer(out *api.EmailDraft, rd *app.Reader, supportCase *crm.Record, ours []string) error {
+	customer, customerErr := channel.CustomerOf(rd.Reader, supportCase)
 	first, err := firstReceived(rd.Reader, supportCase.ID)
 	if first != nil {
 		rd.DiscloseRefs(first.Ref())
 		out.To, out.ReplyTo = replyAddress(rd.Reader, first, ours)
+	}
+	if customer.Address != "" {
+		out.To = []string{customer.Address}
+	}
+	return cmp.Or(customerErr, err)
+}
+
+// includeCustomer makes sure that a reply to all reaches the customer of its case, unless it answers a third party.
+func includeCustomer(out *api.EmailDraft, rd *store.Reader, r *crm.Record) error {
+	if row := rd.Row(r); !row.Has(field.Case) || row.Value(field.ThirdParty).Bool() {
+		return nil
+	}
+	customer, err := channel.CustomerOf(rd, r)
+	if customer.Address != "" && !slices.ContainsFunc(slices.Concat(out.To, out.Cc), customer.Has) {
+		out.To = append(out.To, customer.Address)
 	}
 	return err
 }
@@ -217,7 +258,7 @@ func addReply(out *api.EmailDraft, rd *store.Reader, r *crm.Record, all bool, ac
 	}
 	out.Subject = replySubject(original.Text(field.Subject))
 	for _, a := range append(addresses(field.Recipients), addresses(field.Copies)...) {
-		known := slices.Concat(out.To, out.Cc, addresses(field.Mailbox), []string{actor, out.From})
+		known := slices.Concat(out.To, out.Cc, addresses(field.Mailbox), addresses(field.RelayedBy), []string{actor, out.From})
 		if all && !slices.ContainsFunc(known, func(k string) bool { return strings.EqualFold(k, a) }) {
 			out.Cc = append(out.Cc, a)
 		}
@@ -311,10 +352,7 @@ func addEmail(rd *app.Reader, ed *app.Edit, in api.NewEmail, included []api.Atta
 	if err != nil {
 		return err
 	}
-	if in.Forward || channel.IsEmail(rd.Reader, about) && rd.Row(about).Value(field.ThirdParty).Bool() {
-		err = markThirdParty(rd.Reader, v, about)
-	}
-	err = cmp.Or(err, includeFiles(rd, v, included, nil))
+	err = includeFiles(rd, v, included, nil)
 	ed.Intent, ed.Ops = "email.create", []crm.Op{v.Create(rd.Reader, catalog.Activity, id)}
 	return err
 }
@@ -421,8 +459,8 @@ func Correct(ctx context.Context, c *app.Call, in CorrectInput) (api.Email, erro
 		}
 		var deletions crm.Request
 		err := correctFiles(&app.Reader{Reader: rd, Call: c}, &deletions, r, v)
-		if err == nil && rd.Row(r).Value(field.ThirdParty).Bool() {
-			err = markThirdParty(rd, v, r)
+		if err == nil {
+			err = channel.MarkThirdParty(rd, v, r, false)
 		}
 		outgoing.SetDelivery(rd, req, r, state, v)
 		req.Ops = append(req.Ops, deletions.Ops...)

@@ -8,19 +8,27 @@ import (
 	"github.com/tradepost-crm/tradepost/app"
 	"github.com/tradepost-crm/tradepost/app/channel"
 	"github.com/tradepost-crm/tradepost/app/outgoing"
+	"github.com/tradepost-crm/tradepost/app/records"
+	"github.com/tradepost-crm/tradepost/app/template"
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/access"
 	"github.com/tradepost-crm/tradepost/crm/catalog"
 	"github.com/tradepost-crm/tradepost/crm/field"
 	"github.com/tradepost-crm/tradepost/internal/i18n"
 	"github.com/tradepost-crm/tradepost/internal/locale"
 	"github.com/tradepost-crm/tradepost/internal/mail/mailhtml"
-	"github.com/tradepost-crm/tradepost/store"
 )
 
 // addForward proposes a forward, for which the user chooses the recipients.
-func addForward(out *api.EmailDraft, rd *store.Reader, r *crm.Record) error {
-	if !channel.IsMessage(rd, r) {
+func addForward(out *api.EmailDraft, rd *app.Reader, r *crm.Record) error {
+	if r.Entity == catalog.Case {
+		c, err := requestOf(rd, r)
+		if err != nil {
+			return err
+		}
+		out.Original = &api.Email{ID: out.Record, At: r.Value(crm.FieldCreatedAt).Time(), HTML: c.html, Attachments: c.attachments}
+	} else if !channel.IsMessage(rd.Reader, r) {
 		return errNotAnEmail
 	}
 	out.Forward, out.To, out.OptedOut, out.Subject = true, []string{}, false, rd.Row(r).Text(field.Subject)
@@ -46,11 +54,14 @@ func originalOf(rd *app.Reader, in api.NewEmail) (o original, err error) {
 	if err != nil {
 		return o, err
 	}
-	if !channel.IsMessage(rd.Reader, r) {
+	read := contentOf
+	if r.Entity == catalog.Case && in.Forward {
+		read = requestOf
+	} else if !channel.IsMessage(rd.Reader, r) {
 		return o, errNotAnEmail
 	}
 	rd.DiscloseRefs(r.Ref())
-	c, err := contentOf(rd, r)
+	c, err := read(rd, r)
 	if err != nil {
 		return o, err
 	}
@@ -95,6 +106,9 @@ func headerBlock(rd *app.Reader, r *crm.Record, forward bool) (string, error) {
 	languages := append(i18n.PreferredLanguages(rd.Row(user).Text(field.Locale), rd.Languages), "en")
 	row, texts := rd.Row(r), i18n.AppTexts(languages...)
 	at := row.Value(field.At).Time().In(zone)
+	if r.Entity == catalog.Case {
+		at = row.Value(field.CreatedAt).Time().In(zone)
+	}
 	var lines []string
 	if forward {
 		lines = append(lines, "---------- "+texts.Say("Forwarded message")+" ----------")
@@ -113,31 +127,18 @@ func headerBlock(rd *app.Reader, r *crm.Record, forward bool) (string, error) {
 	return mailhtml.FromText(strings.Join(lines, "\n")), nil
 }
 
-// markThirdParty sets third_party in the values v of a forward of about, or of a reply to a third party, unless a
-// recipient is the customer.
-func markThirdParty(rd *store.Reader, v channel.Values, about *crm.Record) error {
-	row := rd.Row(about)
-	v[field.ThirdParty] = crm.Value{}
-	first, err := firstReceived(rd, row.Link(field.Case))
-	if err != nil {
-		return err
-	}
-	customer, _ := replyAddress(rd, first, nil)
-	if row.Text(field.Direction) == "in" && !row.Value(field.ThirdParty).Bool() {
-		customer = append(customer, row.Text(field.Sender))
-	}
-	for name, entity := range map[string]crm.EntityID{field.Contact: catalog.Contact, field.Lead: catalog.Lead, field.Account: catalog.Account} {
-		party, err := rd.Record(entity, row.Link(name))
-		if err != nil {
-			return err
-		}
-		customer = append(customer, rd.Row(party).Emails()...)
-	}
-	for _, to := range slices.Concat(channel.SplitAddresses(v[field.Recipients]), channel.SplitAddresses(v[field.Copies])) {
-		if slices.ContainsFunc(customer, func(a string) bool { return strings.EqualFold(a, to) }) {
-			return nil
+// requestOf returns the description of a case, and what its customer has written and uploaded in the portal.
+func requestOf(rd *app.Reader, supportCase *crm.Record) (content, error) {
+	messages, messagesErr := template.Children(rd.Reader, rd.Row(supportCase), "message")
+	slices.SortStableFunc(messages, func(a, b crm.Row) int { return crm.Compare(a.Value(field.CreatedAt), b.Value(field.CreatedAt)) })
+	text := rd.Row(supportCase).Text(field.Description)
+	for _, m := range messages {
+		if access.IsCustomer(m.Text(field.CreatedBy)) {
+			rd.DiscloseRefs(m.Record.Ref())
+			text += "\n\n" + m.Text(field.Body)
 		}
 	}
-	v[field.ThirdParty] = crm.BoolValue(true)
-	return nil
+	files, err := records.ListFiles(rd, app.Ref{Entity: "case", ID: supportCase.ID})
+	uploads := slices.DeleteFunc(files.Items, func(f api.Attachment) bool { return !access.IsCustomer(f.AttachedBy) })
+	return content{html: mailhtml.FromText(text), attachments: uploads}, cmp.Or(messagesErr, err)
 }

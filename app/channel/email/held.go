@@ -124,6 +124,8 @@ func (p *plan) entryState() channel.Values {
 		status = catalog.HeldStored
 	case p.reason == catalog.HeldDeleted || p.reason == catalog.HeldSystem || e.wasDeleted && e.Record == nil:
 		status = catalog.HeldDismissed // nobody needs to act
+	case p.stale && p.reason == catalog.HeldAutomatic:
+		status = cmp.Or(status, catalog.HeldDismissed)
 	case e.accepted() || p.reason != e.Text(field.Reason):
 		status = catalog.HeldWaiting
 	}
@@ -137,12 +139,12 @@ func (p *plan) entrySummary(box *mailbox) channel.Values {
 	if p.reason == catalog.HeldDeleted || p.entry.wasDeleted || m.system || m.fallback >= withoutSummary {
 		return nil
 	}
-	v := channel.Values{field.Sender: channel.EmailValue(m.From.Address)}
-	if m.hasUnverifiedAuthor() {
-		v[field.Sender] = channel.EmailValue(m.ReplyTo.Address)
-	}
+	v := channel.Values{field.Sender: channel.EmailValue(m.author())}
 	if box.Visibility != api.VisibilityParticipants {
 		v[field.Subject] = crm.TextValue(channel.Clip(m.Subject, maxSubject))
+	}
+	if p.reason == catalog.HeldJunk && m.Bounce == nil && box.Visibility == api.VisibilityFull {
+		v[field.Preview] = crm.TextValue(channel.Clip(m.Text, catalog.MaxPreview))
 	}
 	for _, name := range []string{field.Account, field.Contact, field.Lead, field.Queue} {
 		v[name] = p.links[name]
@@ -161,6 +163,20 @@ func acceptedEntries(rd *store.Reader) (map[string][]crm.Row, error) {
 		entries[address] = append(entries[address], e.Row(r))
 	}
 	return entries, nil
+}
+
+// countWaiting returns the number of a mailbox's held emails that wait for a user.
+func countWaiting(rd *store.Reader, address string) (n int, _ error) {
+	e := rd.Schema().EntityByID(catalog.HeldEmail)
+	for r, err := range rd.Having(e, e.Field(field.Status), crm.ChoiceValue(catalog.HeldWaiting)) {
+		if err != nil {
+			return 0, err
+		}
+		if e.Row(r).Text(field.Mailbox) == address {
+			n++
+		}
+	}
+	return n, nil
 }
 
 // readAccepted reads the accepted messages again. A forged location gains nothing, because the planner finds a message's

@@ -38,14 +38,15 @@ const maxAttachments = 50
 type incoming struct {
 	*mailparse.Message
 	mailfetch.Entry
-	folder   folder
-	raw      []byte
-	activity crm.RecordID
-	relay    string        // the address of the list or form that sent it on someone's behalf
-	system   bool          // see planner.isSystemEmail
-	reported outgoing.Sent // the email that a bounce or a complaint is about
-	fallback fallback
-	rejected error // the cause of the fallback
+	folder    folder
+	raw       []byte
+	activity  crm.RecordID
+	relay     string             // the address of the list or form that sent it on someone's behalf
+	forwarded *mailparse.Forward // the request that a user has forwarded with it; may be nil
+	system    bool               // see planner.isSystemEmail
+	reported  outgoing.Sent      // the email that a bounce or a complaint is about
+	fallback  fallback
+	rejected  error // the cause of the fallback
 }
 
 // A folder is a folder under one UIDVALIDITY.

@@ -2,6 +2,7 @@ package email
 
 import (
 	"encoding/json"
+	"slices"
 
 	"github.com/tradepost-crm/tradepost/app/mailboxes"
 	"github.com/tradepost-crm/tradepost/app/queue"
@@ -37,6 +38,7 @@ func jsonValue(v any) crm.Value { return crm.TextValue(string(queue.JSON(v))) }
 // progress is how far a mailbox has been read.
 type progress struct {
 	Folders   map[string]cursor `json:"folders"`
+	Names     []string          `json:"names,omitempty"` // of the folders in the last complete pass
 	Remaining int               `json:"remaining"`
 	Synced    bool              `json:"synced"`
 	Error     string            `json:"error"`
@@ -54,6 +56,8 @@ type cursor struct {
 	UIDValidity uint32 `json:"validity"`
 	UID         uint32 `json:"uid"`
 	Stored      int    `json:"stored"`
+	Sent        int    `json:"sent"`
+	Removed     int    `json:"removed"`
 	Skipped     int    `json:"skipped"`
 	Held        int    `json:"held"`
 	Earlier     int    `json:"earlier"` // messages before the start date, up to the UID Listed
@@ -69,7 +73,12 @@ func (box *mailbox) progress() progress {
 func (box *mailbox) status() *api.MailboxStatus {
 	p := box.progress()
 	s := &api.MailboxStatus{State: "syncing", Remaining: p.Remaining, ChangedAt: box.State.Stamp.HLC.Time().UTC()}
-	for _, c := range p.Folders {
+	s.Folders = p.Names
+	for name, c := range p.Folders {
+		if p.Names != nil && !slices.Contains(p.Names, name) {
+			continue
+		}
+		s.Sent, s.Removed = s.Sent+c.Sent, s.Removed+c.Removed
 		s.Stored, s.Skipped, s.Held, s.Earlier = s.Stored+c.Stored, s.Skipped+c.Skipped, s.Held+c.Held, s.Earlier+c.Earlier
 	}
 	switch {

@@ -67,6 +67,9 @@ func ListMailboxes(ctx context.Context, c *app.Call, _ app.None) (out api.Items[
 			item.Problem, _ = box.Problem()
 			if item.CanManage && box.State != nil {
 				item.Connection, item.Status = new(box.Connection()), box.status()
+				if item.Status.ToReview, err = countWaiting(rd, box.Address); err != nil {
+					return err
+				}
 				if box.CheckBranch(rd) != nil { // its owner must not send their password to a thief's servers
 					item.Connection.IMAP, item.Connection.SMTP = "", ""
 				}

@@ -25,6 +25,8 @@ type match struct {
 	external  []string        // the sender or, if outbound, the recipients, as far as they are outside the company
 	customers channel.Parties // the records of the first of them that is known; nil if none is, or the sender may be forged
 	parent    *crm.Record     // the stored email that it answers; nil if there is none
+	about     *crm.Record     // the email or case whose conversation it joins; nil if there is none
+	fromUser  bool            // a user wrote it to a support mailbox
 	links     channel.Values  // of its activity
 }
 
@@ -42,7 +44,12 @@ func (p *planner) match(m *incoming, req *crm.Request) (found match, err error) 
 			return found, err
 		}
 	}
-	if about != nil {
+	if about == nil {
+		if about, err = p.findOtherCopy(m, found); err != nil {
+			return found, err
+		}
+	}
+	if found.about = about; about != nil {
 		found.links, err = channel.Links(p.visible, about)
 	} else if !found.outbound {
 		found.links, err = p.matchCampaign(m, req)
@@ -117,7 +124,7 @@ func (p *planner) matchParticipants(m *incoming) (found match, err error) {
 		found.party, found.external = from, []string{from}
 		found.customers, err = p.findCustomers(from)
 	case toMailbox && kind == userAddress && p.box.Kind == api.MailboxSupport:
-		found.party = from
+		found.party, found.fromUser = from, true
 	default:
 		if found, err = p.matchRecipients(m); kind == userAddress { // a shared address takes part in every conversation
 			found.party = from
@@ -177,6 +184,26 @@ func (p *planner) findParent(m *incoming, party string) (*crm.Record, error) {
 		}
 	}
 	return nil, nil
+}
+
+// findOtherCopy returns the copy of m that has opened a case in another mailbox, or nil. A group may have changed the
+// sender, the subject and the text of either copy, so both are stored.
+func (p *planner) findOtherCopy(m *incoming, found match) (*crm.Record, error) {
+	if p.box.Kind != api.MailboxSupport || found.outbound || found.party == "" {
+		return nil, nil
+	}
+	candidates, err := p.emailsWithID(m.ID)
+	for _, r := range candidates {
+		row := p.all.Row(r)
+		isOther := r.ID != m.activity && row.Has(field.Case) && row.Text(field.Mailbox) != p.box.Address
+		sameAuthor := strings.EqualFold(channel.Author(row), found.party) && tookPart(p.all, r, found.party)
+		subject := row.Text(field.Subject)
+		sameSubject := strings.HasSuffix(subject, m.Subject) || strings.HasSuffix(m.Subject, subject)
+		if isOther && sameAuthor && sameSubject && row.Text(field.Recipients) == joinAddresses(m.To) {
+			return r, nil
+		}
+	}
+	return nil, err
 }
 
 // emailsWithID returns the visible emails that have a Message-ID, or that had it before they were sent again.

@@ -37,6 +37,7 @@ type plan struct {
 	files   []file
 	newCase crm.RecordID // zero if it opens none
 	old     bool         // it starts no automation
+	stale   bool         // it is old, and arrived more than staleAge ago
 	isCopy  bool         // of an email that Tradepost sent, which has its own activity
 	links   channel.Values
 	entry   heldEntry
@@ -121,6 +122,7 @@ func (p *planner) plan(m *incoming) (*plan, error) {
 	}
 	out := &plan{message: p.unwrap(*m, o), entry: entry}
 	out.old = !entry.accepted() && (m.Arrived.Before(p.oldBefore) || p.all.Row(existing).Text(field.Mailbox) == p.box.Address)
+	out.stale = out.old && p.now.Sub(m.Arrived) > staleAge
 	isGone := func(r *crm.Record) bool { return r != nil && (r.Deleted || r.Erased()) }
 	sameSender := m.folder.Sent || strings.EqualFold(p.all.Row(sent).Text(field.Sender), out.message.From.Address)
 	switch {
@@ -140,6 +142,9 @@ func (p *planner) plan(m *incoming) (*plan, error) {
 	}
 	found, err := p.match(out.message, &out.Request)
 	if err != nil {
+		return nil, err
+	}
+	if err := p.unwrapForward(out.message, &found); err != nil {
 		return nil, err
 	}
 	if out.links, err = p.entryLinks(found); err != nil {
@@ -185,6 +190,16 @@ func (p *planner) addActivity(out *plan, found match, existing *crm.Record) erro
 		return nil
 	}
 	v := p.values(out, found)
+	if found.about != nil {
+		if err := channel.MarkThirdParty(p.all, v, found.about, found.fromUser && !v[field.Case].IsNull()); err != nil {
+			return err
+		}
+	}
+	if out.old && existing == nil && m.rejected == nil {
+		if err := p.updateOldCase(out, v); err != nil {
+			return err
+		}
+	}
 	if existing == nil {
 		out.Ops = append(out.Ops, v.Create(p.all, catalog.Activity, m.activity))
 	} else if p.keepMissing(v, existing); len(v) > 0 {
@@ -214,7 +229,6 @@ func (p *planner) values(out *plan, found match) channel.Values {
 	if thread := p.all.Row(found.parent).Value(field.Thread); !thread.IsNull() {
 		v[field.Thread] = thread
 	}
-	v[field.ThirdParty] = p.all.Row(found.parent).Value(field.ThirdParty)
 	if p.recipient != nil {
 		v[field.Owner] = crm.LinkValue(p.recipient.ID)
 	}

@@ -5,6 +5,7 @@ import (
 
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/field"
+	"github.com/tradepost-crm/tradepost/internal/mail/mailfetch"
 )
 
 // pass counts a message, and advances the cursor past it unless it was read again.
@@ -23,7 +24,9 @@ func (p *progress) pass(plan *plan) {
 	at := p.Folders[m.folder.Name]
 	switch at.UID = m.UID; plan.outcome {
 	case stored:
-		if !plan.isCopy || !m.folder.Sent { // else Tradepost put it there
+		if plan.isCopy && m.folder.Sent {
+			at.Sent++
+		} else {
 			at.Stored++
 		}
 	case skipped:
@@ -35,6 +38,18 @@ func (p *progress) pass(plan *plan) {
 		p.Latest = max(p.Latest, m.Arrived.Unix())
 	}
 	p.Folders[m.folder.Name], p.Remaining, p.Error = at, p.Remaining-1, ""
+}
+
+// reconcile notes which folders were read, and compares their counts with the status of each from before it was read.
+func (p *progress) reconcile(folders []mailfetch.Folder, before []mailfetch.Status) {
+	p.Names = nil
+	for i, f := range folders {
+		p.Names = append(p.Names, f.Name)
+		if at, status := p.Folders[f.Name], before[i]; at.UID < status.UIDNext || status.UIDNext == 0 { // else it is outdated
+			at.Removed = max(0, at.Stored+at.Sent+at.Skipped+at.Held+at.Earlier-int(status.Messages))
+			p.Folders[f.Name] = at
+		}
+	}
 }
 
 func (p progress) hasPassed(l location) bool {

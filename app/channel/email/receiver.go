@@ -257,6 +257,7 @@ func (s *syncer) readFolders(ctx context.Context, server *mailfetch.Session) (ch
 		return false, err
 	}
 	p := s.box.progress()
+	p.reconcile(folders, before)
 	p.Remaining, p.Synced, p.Error = 0, true, ""
 	if err := s.save(ctx, p, crm.Request{}); err != nil {
 		return false, err

@@ -18,6 +18,7 @@ import (
 // An origin says which of the addresses that a message names as its source belong to the company.
 type origin struct {
 	from, replyTo, author addressKind // author is that of a mailparse.List
+	list                  addressKind // the address of that list
 	toCompany             bool        // the first recipient is the mailbox or may be an alias of it
 }
 
@@ -42,7 +43,7 @@ func (p *planner) originOf(m *incoming) (o origin, err error) {
 		o.replyTo = kindOf(m.ReplyTo)
 	}
 	if m.List != nil {
-		o.author = kindOf(m.List.Author)
+		o.author, o.list = kindOf(m.List.Author), kindOf(netmail.Address{Address: m.List.Address})
 	}
 	if o.from.isOurs() && len(m.To) > 0 {
 		to := m.To[0]
@@ -102,7 +103,39 @@ func (p *planner) unwrap(m incoming, o origin) *incoming {
 	case m.List != nil && o.replyTo == sharedAddress: // a reply would return to the company
 		m.ReplyTo = netmail.Address{}
 	}
+	isOwnGroup := o.list == sharedAddress && o.from == externalAddress && !list.IsSender || trusted && m.relay != ""
+	if isOwnGroup && list.ByPerson && !m.system && !m.hasUnverifiedAuthor() {
+		m.Automated = false
+	}
 	return &m
+}
+
+// unwrapForward makes a user the relay of a new request that they have forwarded to a support mailbox.
+func (p *planner) unwrapForward(m *incoming, found *match) error {
+	if !found.fromUser || !found.links[field.Case].IsNull() {
+		return nil
+	}
+	original := m.Forwarded()
+	if original == nil {
+		return nil
+	}
+	if kind, err := p.kindOf(original.From); kind.isOurs() || err != nil {
+		return err
+	}
+	m.forwarded, m.relay, m.ReplyTo = original, m.From.Address, netmail.Address{Address: original.From}
+	customers, err := p.findCustomers(original.From)
+	if found.about = nil; customers != nil && err == nil {
+		found.links, err = customers.Links(p.visible)
+	}
+	return err
+}
+
+// author is like channel.Author.
+func (m *incoming) author() string {
+	if m.hasUnverifiedAuthor() {
+		return m.ReplyTo.Address
+	}
+	return m.From.Address
 }
 
 // hasUnverifiedAuthor reports whether From is a relay, and Reply-To the alleged author.

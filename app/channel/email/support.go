@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"maps"
 	"regexp"
 	"slices"
 	"strings"
@@ -96,7 +97,8 @@ func (p *planner) openCase(out *plan, found match) (err error) {
 	id := m.activity.Derive("case")
 	if !out.old && !out.entry.accepted() {
 		var last *crm.Record
-		sender := []string{found.party, m.From.Address, m.ReplyTo.Address} // a form has one From for all who use it
+		// A form has one From for all who use it. Copies that two mailboxes read at once get the same ID, so one is retried.
+		sender := []string{found.party, m.From.Address, cmp.Or(m.ReplyTo.Address, m.From.Address)}
 		key := fmt.Sprintf("case %q %d", sender, m.Arrived.Unix()/3600)
 		if id, last, err = freeSlot(p.all, catalog.Case, key, casesPerHour); err != nil {
 			return err
@@ -111,6 +113,8 @@ func (p *planner) openCase(out *plan, found match) (err error) {
 	text, _ := mailparse.SplitQuote(m.Text)
 	if m.Bounce != nil {
 		text = describeBounce(m.Bounce)
+	} else if m.forwarded != nil { // the portal must not show the user's remarks
+		text = outgoing.RedactLinks(m.forwarded.Text)
 	}
 	v := channel.Values{
 		field.Subject:     crm.TextValue(cmp.Or(strings.TrimSpace(channel.Clip(m.Subject, maxSubject)), "(no subject)")),
@@ -129,6 +133,16 @@ func (p *planner) openCase(out *plan, found match) (err error) {
 	if out.old {
 		v[field.CreatedAt] = crm.InstantValue(m.Arrived)
 	}
+	if out.stale {
+		maps.Copy(v, p.oldStatus("closed", crm.InstantValue(m.Arrived)))
+	}
+	if v[field.Contact].IsNull() && v[field.Lead].IsNull() && m.Bounce == nil {
+		if kind, err := p.kindOf(m.author()); err != nil {
+			return err
+		} else if kind != sharedAddress {
+			v[field.RequesterEmail] = channel.EmailValue(m.author())
+		}
+	}
 	q, err := p.box.CaseQueue(p.all)
 	if q != nil {
 		v[field.Queue] = crm.LinkValue(q.ID)
@@ -140,7 +154,7 @@ func (p *planner) openCase(out *plan, found match) (err error) {
 // needsAcknowledgment reports whether the plan opens a case, and RFC 3834 allows an answer.
 func (p *plan) needsAcknowledgment() bool {
 	m := p.message
-	mayAnswer := !m.Automated && !m.AuthenticationFailed && m.relay == "" && !channel.EmailValue(m.From.Address).IsNull()
+	mayAnswer := !m.Automated && !m.AuthenticationFailed && !m.hasUnverifiedAuthor() && !channel.EmailValue(m.From.Address).IsNull()
 	return !p.newCase.IsZero() && !p.old && mayAnswer
 }
 

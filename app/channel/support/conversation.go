@@ -52,6 +52,7 @@ func Conversation(rd *app.Reader, in app.ByID) (out api.Items[api.PortalMessage]
 type conversation struct {
 	visible, all         *app.Reader
 	supportCase, contact crm.Row
+	requester            string // the address of the request, if the case is the contact's own
 }
 
 func entriesOf(rd *app.Reader, id crm.RecordID) (entries []entry, err error) {
@@ -68,6 +69,11 @@ func entriesOf(rd *app.Reader, id crm.RecordID) (entries []entry, err error) {
 	}
 	if c.contact.Entity, c.contact.Record, err = app.LiveRecord(c.all.Reader, "contact", contact); err != nil {
 		return nil, err
+	}
+	if whole, err := c.all.Record(catalog.Case, c.supportCase.Record.ID); err != nil {
+		return nil, err
+	} else if row := c.all.Row(whole); row.Link(field.Contact) == contact {
+		c.requester = row.Text(field.RequesterEmail)
 	}
 	if e := rd.Schema().EntityByID(catalog.Message); e != nil && e.Field(field.Case) != nil && e.Field(field.Body) != nil {
 		for _, source := range []func() ([]entry, error){c.messages, c.emails, c.uploads} {
@@ -140,12 +146,12 @@ func (c conversation) emails() (entries []entry, err error) {
 // address. An email that a user has only logged may hold their remarks.
 func (c conversation) sideOf(a crm.Row) string {
 	names := func(name string) bool {
-		return slices.ContainsFunc(strings.Fields(strings.ReplaceAll(a.Text(name), ",", " ")), c.contact.HasEmail)
+		return slices.ContainsFunc(strings.Fields(strings.ReplaceAll(a.Text(name), ",", " ")), c.isOwnAddress)
 	}
 	switch delivery := a.Text(field.Delivery); {
 	case a.Text(field.Kind) != "email" || a.Text(field.Channel) == outgoing.PortalChannel:
 	case delivery == catalog.DeliveryDraft || delivery == "" && a.Text(field.CreatedBy) != access.MailActor:
-	case a.Value(field.AuthenticationFailed).Bool():
+	case a.Value(field.AuthenticationFailed).Bool() || a.Value(field.ThirdParty).Bool():
 	case a.Text(field.Direction) == "in":
 		if names(field.Sender) && cmp.Or(a.Text(field.Automatic), "bulk") == "bulk" {
 			return fromCustomer
@@ -154,6 +160,11 @@ func (c conversation) sideOf(a crm.Row) string {
 		return fromCompany
 	}
 	return ""
+}
+
+// isOwnAddress reports whether the contact has an address, or made the request from it.
+func (c conversation) isOwnAddress(address string) bool {
+	return c.contact.HasEmail(address) || strings.EqualFold(address, c.requester)
 }
 
 // isPartOf reports whether a file was sent with an email, and not attached to its record afterward.

@@ -4,6 +4,7 @@ import (
 	"strings"
 
 	"github.com/tradepost-crm/tradepost/app"
+	"github.com/tradepost-crm/tradepost/app/channel"
 	"github.com/tradepost-crm/tradepost/app/outgoing"
 	"github.com/tradepost-crm/tradepost/app/template"
 	"github.com/tradepost-crm/tradepost/client/api"
@@ -14,7 +15,7 @@ import (
 	"github.com/tradepost-crm/tradepost/store"
 )
 
-// EmailReplies is an app.FollowUp that also emails each new portal message of the company to the case's contact or lead.
+// EmailReplies is an app.FollowUp that also emails each new portal message of the company to the case's customer.
 // It adds nothing for history, for callers that cannot send email, or if there is no address or mail server.
 func EmailReplies(a *app.App, c app.Caller, rd, unscoped *store.Reader, req *crm.Request) error {
 	if access.IsCustomer(c.Actor) || c.Channel == app.Job || c.Channel == app.MCP {
@@ -55,8 +56,8 @@ func (r reply) email(message crm.Row, ops []crm.Op) (*crm.Op, error) {
 	if !supportCase.Exists() || message.Has(field.CreatedAt) {
 		return nil, err
 	}
-	to, err := template.Addressee(r.rd, supportCase)
-	if !to.Has(field.Email) || to.Entity.ID == catalog.Account {
+	to, err := channel.CustomerOf(r.rd, supportCase.Record)
+	if to.Address == "" || err != nil {
 		return nil, err
 	}
 	from, ok, err := r.sender(supportCase.Record)
@@ -66,7 +67,7 @@ func (r reply) email(message crm.Row, ops []crm.Op) (*crm.Op, error) {
 	subject := "Re: " + strings.Join(strings.Fields(supportCase.Text(field.Subject)), " ")
 	v, err := outgoing.ActivityValues(r.rd, api.NewEmail{
 		From:    from,
-		To:      []string{to.Text(field.Email)},
+		To:      []string{to.Address},
 		Subject: outgoing.WithCaseToken(subject, supportCase.Text(field.Number)),
 		Text:    message.Text(field.Body),
 	}, supportCase.Record, id, r.app.Now())

@@ -117,13 +117,18 @@ func (e *entry) build(rd *store.Reader, req *crm.Request, id crm.RecordID, match
 		if err != nil {
 			return err
 		}
+		var requester crm.Value
+		if activity[field.Contact].IsNull() && activity[field.Lead].IsNull() {
+			requester = activity[field.Sender]
+		}
 		activity[field.Case] = create(catalog.Case, channel.Values{
-			field.Contact: activity[field.Contact],
-			field.Lead:    activity[field.Lead],
-			field.Account: activity[field.Account],
-			field.Owner:   owner,
-			field.Queue:   queue,
-			field.Origin:  crm.ChoiceValue("Web"),
+			field.RequesterEmail: requester,
+			field.Contact:        activity[field.Contact],
+			field.Lead:           activity[field.Lead],
+			field.Account:        activity[field.Account],
+			field.Owner:          owner,
+			field.Queue:          queue,
+			field.Origin:         crm.ChoiceValue("Web"),
 		})
 	}
 	if e.consents {

@@ -9,7 +9,7 @@ trigger:
   condition: status == "closed"
 steps:
   - type: email
-    to: [contact | lead]
+    to: [contact | lead | requester_email | account]
     subject: How did we do on case {{ number }}?
     body: |
       Dear {{ recipient.name | customer }},

@@ -29,10 +29,15 @@ func isAutoReply(m *Message, h textproto.MIMEHeader) bool {
 
 // isAutomated applies RFC 3834 section 2, and the header that Exchange uses for the same purpose.
 func isAutomated(m *Message, h textproto.MIMEHeader) bool {
+	return m.List != nil || hasAny(h, "List-Unsubscribe", "List-Help", "X-Mlserver") || isGenerated(m, h)
+}
+
+// isGenerated is like isAutomated, but ignores the headers that a list adds to a person's message.
+func isGenerated(m *Message, h textproto.MIMEHeader) bool {
 	submitted, suppress := keyword(h.Get("Auto-Submitted")), strings.ToLower(h.Get("X-Auto-Response-Suppress"))
 	return submitted != "" && submitted != "no" ||
-		slices.Contains([]string{"bulk", "list", "junk"}, keyword(h.Get("Precedence"))) ||
-		hasAny(h, "List-Id", "List-Unsubscribe", "List-Post", "List-Help", "Mailing-List", "X-Loop", "X-Mlserver") ||
+		slices.Contains([]string{"bulk", "junk"}, keyword(h.Get("Precedence"))) ||
+		hasAny(h, "X-Loop") ||
 		strings.Contains(suppress, "all") || strings.Contains(suppress, "autoreply") ||
 		keyword(h.Get("Content-Type")) == "multipart/report" ||
 		m.From.Address == "" || fromMailSystem(m, h) || unattendedSender.MatchString(m.From.Address)

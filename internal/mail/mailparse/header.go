@@ -75,6 +75,7 @@ func (m *Message) addresses(h textproto.MIMEHeader, name string) []netmail.Addre
 
 // messageIDs returns the IDs in a header value, without angle brackets.
 func messageIDs(value string) []string {
+	value = decodeWords(value) // RFC 2047 forbids it, but some programs encode an ID that is longer than a line
 	found := bracketedID.FindAllString(value, -1)
 	if words := strings.Fields(value); found == nil && len(words) == 1 {
 		found = words

@@ -9,6 +9,10 @@ import (
 
 // A List describes the mailing list or group that distributed a message.
 type List struct {
+	// Address is where its members post. It may be empty.
+	Address string
+	// ByPerson is set if only the list's own headers make the message [Message.Automated].
+	ByPerson bool
 	// IsSender is set if From seems to be the list's address, which replaces the author's so that DMARC passes.
 	IsSender bool
 	// Author is who the headers say wrote the message, apart from From and Reply-To. It may be empty.
@@ -28,7 +32,8 @@ func readList(m *Message, h textproto.MIMEHeader) *List {
 	}
 	from := strings.ToLower(m.From.Address)
 	authors := slices.Concat(m.addresses(h, "X-Original-From"), m.addresses(h, "X-Original-Sender"))
-	l := &List{Author: first(authors)}
+	id := strings.Replace(bracketedID.FindString(h.Get("List-Id")), ".", "@", 1)
+	l := &List{Author: first(authors), Address: addressPattern.FindString(h.Get("List-Post") + " " + id)}
 	l.IsSender = strings.Contains(strings.ToLower(h.Get("List-Post")), "<mailto:"+from+">") ||
 		strings.Contains(strings.ToLower(h.Get("List-Id")), "<"+strings.Replace(from, "@", ".", 1)+">") ||
 		slices.ContainsFunc(slices.Concat(m.To, m.Cc), is(m.From))

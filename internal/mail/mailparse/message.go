@@ -77,6 +77,10 @@ func Parse(raw []byte) (m *Message) {
 	m.Bounce = readBounce(m, root.Header)
 	m.AutoReply = m.Bounce == nil && isAutoReply(m, root.Header)
 	m.Automated = m.Bounce != nil || m.AutoReply || isAutomated(m, root.Header)
+	if l := m.List; l != nil {
+		l.ByPerson = m.Bounce == nil && !m.AutoReply && !isGenerated(m, root.Header) &&
+			!unattendedSender.MatchString(l.Author.Address) && !mailSystem.MatchString(l.Author.Address)
+	}
 	return m
 }
 

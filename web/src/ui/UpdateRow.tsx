@@ -33,6 +33,7 @@ export function UpdateRow({ update, marker, onOpen }: Props) {
     mention: i18n.t("{who} mentioned you", { who }),
     assignment: i18n.t("{who} assigned this to you", { who }),
     claim_lost: i18n.t("Someone else was assigned this before your claim arrived"),
+    unrouted: i18n.t("Customer request that the site of its queue cannot see"),
     request: i18n.t("New customer request"),
     reply: i18n.t("New customer message"),
     reminder: i18n.t("Reminder"),
@@ -49,7 +50,13 @@ export function UpdateRow({ update, marker, onOpen }: Props) {
         <IconTile name={icons[kind ?? ""] ?? (activityKind ? activityIconOf(activityKind) : iconOf(record.entity))} />
       }
       title={record.title || (entity?.label ?? "")}
-      to={kind === "mailbox" ? "/admin/mailboxes" : kind === "held_email" ? "/emails?view=held" : `/${target.entity}/${target.id}`}
+      to={
+        kind === "mailbox"
+          ? "/admin/mailboxes"
+          : kind === "held_email"
+            ? "/emails?view=held"
+            : `/${target.entity}/${target.id}`
+      }
       detail={[texts[kind ?? "follow"], about?.title].filter(Boolean).join(" · ")}
       onOpen={onOpen}
       end={

@@ -563,6 +563,7 @@ export function builtinLabels() {
   i18n.t({ id: "label/Position", message: "Position" });
   i18n.t({ id: "label/Postponed recipients", message: "Postponed recipients" });
   i18n.t({ id: "label/Preferences", message: "Preferences" });
+  i18n.t({ id: "label/Preview", message: "Preview" });
   i18n.t({ id: "label/Previous API key expires", message: "Previous API key expires" });
   i18n.t({ id: "label/Previous API key hash", message: "Previous API key hash" });
   i18n.t({ id: "label/Price", message: "Price" });
@@ -629,6 +630,7 @@ export function builtinLabels() {
   i18n.t({ id: "label/Reports to", message: "Reports to" });
   i18n.t({ id: "label/Requested", message: "Requested" });
   i18n.t({ id: "label/Requested delivery date", message: "Requested delivery date" });
+  i18n.t({ id: "label/Requester email", message: "Requester email" });
   i18n.t({ id: "label/Require 2FA", message: "Require 2FA" });
   i18n.t({ id: "label/Required fields", message: "Required fields" });
   i18n.t({ id: "label/Reserved", message: "Reserved" });

@@ -17,6 +17,7 @@ import { mentionedUsers } from "../../ui/form/mentions";
 import { Icon } from "../../ui/Icon";
 import { fieldsNamed } from "../../ui/labels";
 import { RecordLink } from "../../ui/RecordLink";
+import { ComposeButton } from "../email/ComposeButton";
 import { Delivery, DeliveryTags } from "../email/Delivery";
 import { EmailActions } from "../email/EmailActions";
 import { EmailContent } from "../email/EmailContent";
@@ -218,13 +219,14 @@ export function CaseDetail({ id, embedded }: { id: string; embedded?: boolean })
 function Conversation({ supportCase }: { supportCase: Item }) {
   const { id, description, created_at: at = "" } = supportCase;
   const messages = useConversation(id).entries;
-  const openedByEmail =
-    messages[0]?.kind === "customer" && messages[0].email && messages[0].text.startsWith(String(description));
+  const first = messages.find((m) => m.kind === "customer");
+  const isRepeated = (first?.email || first?.isWebForm) && first.text.includes(String(description));
   const form = messages.find((m) => m.isWebForm);
   const entries: ConversationEntry[] =
-    description && !openedByEmail
+    description && !isRepeated
       ? [{ id, at, author: form?.author, kind: "customer", text: String(description) }, ...messages]
       : messages;
+  const lastOutsideEmail = entries.findLast((e) => e.kind === "customer" && !e.email);
   const list = useRef<HTMLOListElement>(null);
   const count = entries.length;
   useLayoutEffect(() => {
@@ -248,7 +250,7 @@ function Conversation({ supportCase }: { supportCase: Item }) {
         const author = entry.author ?? (entry.kind === "customer" ? customer : "");
         return (
           <li key={entry.id} data-kind={entry.kind}>
-            <Avatar entity="user" title={author} size={28} />
+            <Avatar entity="user" title={author.split(" <")[0] ?? ""} size={28} />
             <div>
               <div className={css.author}>
                 <b>{author}</b>
@@ -262,7 +264,10 @@ function Conversation({ supportCase }: { supportCase: Item }) {
                   </span>
                 )}
                 {entry.email?.third_party ? (
-                  <span>{i18n.t({ id: "label/With a third party", message: "With a third party" })}</span>
+                  <span>
+                    {i18n.t({ id: "label/With a third party", message: "With a third party" })}
+                    {entry.email.direction === "out" && `: ${entry.email.recipients}`}
+                  </span>
                 ) : (
                   entry.kind === "reply" && <span>{i18n.t("Public reply")}</span>
                 )}
@@ -281,6 +286,22 @@ function Conversation({ supportCase }: { supportCase: Item }) {
                     entry.text
                   )}
                 </p>
+              )}
+              {entry === lastOutsideEmail && (
+                <ComposeButton
+                  target={{
+                    ...(entry.isWebForm && !description
+                      ? { entity: "activity", record: entry.id }
+                      : { entity: "case", record: id }),
+                    forward: true,
+                  }}
+                  icon="mail"
+                  label={i18n.t("Forward")}
+                  variant="subtle"
+                  size="compact-sm"
+                  ms={-8}
+                  mt={4}
+                />
               )}
               {entry.email && <Delivery item={entry.email} />}
               {entry.email && <EmailActions item={entry.email} onlyForward={!entry.email.third_party} />}

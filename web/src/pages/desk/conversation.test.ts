@@ -7,6 +7,8 @@ i18n.loadAndActivate({ locale: "en", messages: {} });
 
 test.for([
   [{ kind: "call" }, "Ann"],
+  [{ created_by: "mail", sender: "ann@acme.test" }, "Ann <ann@acme.test>"],
+  [{ created_by: "mail", sender: "bo@example.com", relayed_by: "bo@example.com" }, "bo@example.com"],
   [{ kind: "web_form" }, "Web form, unverified"],
   [{ kind: "web_form", sender: "ann@acme.test" }, "Web form, unverified"],
 ] as const)("the author of %o is %s", ([fields, want]) => {

@@ -21,12 +21,16 @@ export interface ConversationEntry {
   email?: Item; // the activity, if Tradepost sends or has received it
 }
 
-// authorOf names the author of an activity. It names the contact only if a user logged the activity.
+// authorOf names the author of an activity. The address is always shown, because it may be forged.
 export function authorOf(a: Item): string | undefined {
   if (a.kind === "web_form") return i18n.t("Web form, unverified");
   const sender = a.sender as string | undefined;
   if (a.direction !== "in") return (a.owner as RecordRef | undefined)?.title ?? sender;
-  return sender ?? (isMessage(a) ? i18n.t("Unknown sender") : (a.contact as RecordRef | undefined)?.title);
+  const name = (a.contact as RecordRef | undefined)?.title;
+  const isAttributed =
+    !a.third_party && !a.authentication_failed && a.automatic !== "bounce" && a.relayed_by !== sender;
+  if (name && sender && isAttributed && a.created_by === "mail") return `${name} <${sender}>`;
+  return sender ?? (isMessage(a) ? i18n.t("Unknown sender") : name);
 }
 
 // useConversation returns the latest activities and messages of a case, oldest first.

@@ -235,7 +235,13 @@ function Form({ target, proposal, onClose }: Props & { proposal: EmailDraft }) {
         error={required(email.html || forward)}
       />
       <Signature html={proposal.signature ?? ""} included={signed} onInclude={(signed) => change({ signed })} />
-      {forward && <Forwarded id={record} omitted={email.omit_files} onOmit={(omit_files) => change({ omit_files })} />}
+      {proposal.original && (
+        <Forwarded
+          email={proposal.original}
+          omitted={email.omit_files}
+          onOmit={(omit_files) => change({ omit_files })}
+        />
+      )}
       {entity === "activity" && !forward && (
         <Checkbox
           label={i18n.t("Include the original message")}

@@ -32,7 +32,7 @@ export function HeldEmails() {
     entity: "held_email",
     filter: withDismissed ? 'status != "stored"' : 'status in ["held", "accepted"]',
     sort: "-at",
-    fields: "subject,sender,mailbox,at,reason,status,description,activity",
+    fields: "subject,sender,mailbox,at,reason,status,description,activity,preview",
   });
   const emails = list.data?.pages.flatMap((page) => page.items);
   return (
@@ -83,6 +83,11 @@ function HeldEmail({ email }: { email: Item }) {
         <Text size="sm">
           {explanations()[String(email.reason)]} {email.description ? serverText(String(email.description)) : ""}
         </Text>
+        {Boolean(email.preview) && (
+          <Text size="sm" c="dimmed" lineClamp={3}>
+            {String(email.preview)}
+          </Text>
+        )}
         <ErrorAlert error={change.error} />
         <Group gap="xs">
           {email.status === "accepted" ? (

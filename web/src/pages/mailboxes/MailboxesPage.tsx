@@ -142,6 +142,21 @@ function MailboxPanel({ mailbox }: { mailbox: Mailbox }) {
             {i18n.t("Stored: {stored} · Held: {held} · Skipped: {skipped} · Remaining: {remaining}", status)}
           </Text>
         )}
+        {status && (
+          <Text size="sm" c="dimmed">
+            {i18n.t("Sent by Tradepost: {sent} · No longer on the server: {removed}", status)}
+          </Text>
+        )}
+        {status?.folders && (
+          <Text size="sm" c="dimmed">
+            {i18n.t("Only these folders are synced: {folders}", { folders: status.folders.join(", ") })}
+          </Text>
+        )}
+        {status && status.to_review > 0 && (
+          <Text size="sm" c="dimmed">
+            {i18n.t("To review: {to_review}, including stored email that is incomplete or opened no case.", status)}
+          </Text>
+        )}
         {status && status.earlier > 0 && (
           <Text size="sm" c="dimmed">
             {i18n.t("Before the start date: {earlier}. To store this email, edit the date.", status)}

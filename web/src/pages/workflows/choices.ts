@@ -74,6 +74,8 @@ export function useRecipients(entity: Entity, isEmail: boolean): { group: string
     if (contact && (value === "lead" || value === "account"))
       fields.push({ value: `contact | ${value}`, label: `${contact.label} / ${label}` });
   }
+  if (contact && entity.name === "case")
+    fields.unshift({ value: "contact | lead | requester_email | account", label: i18n.t("Customer") });
   const roles = rolesIn(usePermissions().data ?? []);
   const users = useUsers().data?.filter((user) => user.active && user.email) ?? [];
   return [
