@@ -17,6 +17,7 @@ import (
 	"github.com/tradepost-crm/tradepost/app/records"
 	"github.com/tradepost-crm/tradepost/app/reports"
 	"github.com/tradepost-crm/tradepost/app/template"
+	"github.com/tradepost-crm/tradepost/app/workflow"
 	"github.com/tradepost-crm/tradepost/internal/atomicfile"
 	"github.com/tradepost-crm/tradepost/internal/auth"
 	"github.com/tradepost-crm/tradepost/server/config"
@@ -32,7 +33,7 @@ func (n *Node) appConfig() app.Config {
 		Audit: n.audit, Anomalies: n.anomalyDetector, Mail: n.mailConfig(), Logger: n.env.Logger, Now: n.env.Now,
 		Rand: n.env.Rand, Background: n.background, TempDir: n.settings.Dir, FollowUp: support.EmailReplies}
 	c.Validators = append(c.Validators, template.RenameTranslations, template.ValidateTemplates, app.ResolveLookups)
-	c.Validators = append(c.Validators, campaign.Validate, company.ValidateLogo, company.ValidateCurrency)
+	c.Validators = append(c.Validators, campaign.Validate, company.ValidateLogo, company.ValidateCurrency, workflow.ValidateTemplateNames)
 	if n.env.Hosted {
 		c.Node = app.WithQuota(n.master, n.env.Quota, n.storage.UsedBytes)
 	}

@@ -36,6 +36,8 @@ const templateEntity = "message_template"
 
 // A Template is a subject and an HTML body with merge fields.
 type Template struct {
+	ID            crm.RecordID // zero unless it is stored
+	Name          string
 	Subject, HTML string
 	Language      string        // of the text, for formatting values; "" means the sender's
 	Entity        string        // that it is written for; "" means any
@@ -44,6 +46,7 @@ type Template struct {
 
 func templateOf(r crm.Row) Template {
 	t := Template{Subject: r.Text(field.Subject), HTML: r.Text(field.Body), Language: r.Text(field.Language), Entity: r.Text(field.Entity)}
+	t.ID, t.Name = r.Record.ID, r.Text(field.Name)
 	if t.HTML != "" {
 		changed := r.Cell(field.Body).Stamp
 		if c := r.Cell(field.Subject); c != nil && c.Stamp.Rev > changed.Rev {

@@ -81,6 +81,26 @@ func checkNewTemplateName(d *decide.Draft, s *Scope, template *crm.Record) error
 			}
 		}
 	}
+	return checkFormerTemplateName(d, s, templates, name.Value)
+}
+
+// checkFormerTemplateName requires permission to edit the template that had a name, because the name still refers to it.
+func checkFormerTemplateName(d *decide.Draft, s *Scope, templates *crm.Entity, name crm.Value) error {
+	former := templates.Field(field.FormerNames)
+	if s == nil || former == nil {
+		return nil
+	}
+	for t, err := range d.Having(templates, former, crm.ChoicesValue(name.Str())) {
+		if err != nil {
+			return err
+		}
+		if ok, err := s.May(Edit, t); err != nil {
+			return err
+		} else if !ok {
+			return d.Refuse(&crm.Error{Code: crm.CodeForbidden, Item: "name",
+				Message: "this is the former name of another template; choose another name"})
+		}
+	}
 	return nil
 }
 
