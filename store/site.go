@@ -10,6 +10,11 @@ import (
 // Site returns [Options.Site].
 func (r *Reader) Site() string { return r.base.f.opts.Site }
 
+// SiteLanguage returns the language tag of [Options.Site], or "".
+func (r *Reader) SiteLanguage() string {
+	return r.base.Schema().EntityByID(crm.EntitySite).SortLanguage
+}
+
 // SiteCountry returns the country of the site with that name, or of [Options.Site] if name is "". It
 // returns "" if the site is unknown or has no country. The result does not depend on the actor's
 // permissions.

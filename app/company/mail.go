@@ -30,6 +30,8 @@ var (
 
 // Mail is a snapshot of how this node sends email. Read it for each use, so that changes apply at once.
 type Mail struct {
+	Language string // of the node's site, for recipients who have none; may be empty
+
 	env        app.Env
 	company    string             // the company's name; "" before setup
 	server     api.MailServer     // the company's own; may be empty
@@ -50,7 +52,7 @@ func ReadMail(ctx context.Context, a *app.App) (m Mail, err error) {
 
 // MailOf is like [ReadMail], within a read that shows secret entities.
 func MailOf(rd *store.Reader, env app.Env) (Mail, error) {
-	m := Mail{env: env}
+	m := Mail{env: env, Language: rd.SiteLanguage()}
 	if e, letterhead, err := defaultLetterhead(rd); err != nil {
 		return m, err
 	} else if letterhead != nil {

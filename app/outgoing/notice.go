@@ -30,6 +30,7 @@ type Notice struct {
 }
 
 func (n Notice) compose(settings company.Mail) (m mail.Message, err error) {
+	n.To.Language = cmp.Or(n.To.Language, settings.Language)
 	if n.Kind == "" {
 		m = mail.Message{To: []string{n.To.Email}, Subject: n.Subject, Text: mailhtml.ToText(n.HTML)}
 		m.HTML, err = mail.Layout(settings.Company(), n.To.Language, mailhtml.Sanitize(n.HTML))

@@ -158,11 +158,12 @@ func (s *Scope) root(name root) (r crm.Row, err error) {
 	return r, nil
 }
 
-// Formatter returns the formatter of a message in a locale. If l is empty, it uses the sender's, or else English.
+// Formatter returns the formatter of a message in a locale. If l is empty, it uses the sender's, the site's or English.
 func (s *Scope) Formatter(l locale.Locale) (Formatter, error) {
 	if l != "" {
 		return Formatter{l, s.Now.Location()}, nil
 	}
 	sender, err := s.root(rootSender)
-	return Formatter{cmp.Or(locale.Parse(sender.Text(field.Locale)), locale.English), s.Now.Location()}, err
+	l = cmp.Or(locale.Parse(sender.Text(field.Locale)), locale.Parse(s.Reader.SiteLanguage()), locale.English)
+	return Formatter{l, s.Now.Location()}, err
 }

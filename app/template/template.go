@@ -58,14 +58,17 @@ func templateOf(r crm.Row) Template {
 }
 
 // Find returns the best translation of a template for a language such as fr-CA. In order of preference, that is fr-CA,
-// fr, another variant of French, the one without a language, English, and the oldest. The error has
-// crm.CodeNotFound if there are no [Translations].
+// fr, another variant of French, the one without a language, English, and the oldest. For an unknown language, it is
+// the one without a language, or else the best for the site's. The error has crm.CodeNotFound if there are no [Translations].
 func Find(rd *store.Reader, name, language string) (Template, error) {
 	translations, err := Translations(rd, name)
 	if len(translations) == 0 {
 		return Template{}, cmp.Or(err, notFound(rd, name))
 	}
 	want := locale.Parse(language)
+	if want == "" && !slices.ContainsFunc(translations, func(t Template) bool { return t.Language == "" }) {
+		want = locale.Parse(rd.SiteLanguage())
+	}
 	rank := func(t Template) int {
 		l := locale.Parse(t.Language)
 		return slices.Index([]bool{l == want, string(l) == want.Language(), l.Language() == want.Language(), l == "", l.Language() == "en", true}, true)

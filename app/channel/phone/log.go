@@ -174,7 +174,7 @@ func (e callEdit) createTask(id crm.RecordID, call *crm.Record, v channel.Values
 
 // say translates a message of the web app into the language of the node's site.
 func (e callEdit) say(text string) crm.Value {
-	return crm.TextValue(i18n.AppTexts(e.rd.Schema().EntityByID(catalog.Activity).SortLanguage).Say(text))
+	return crm.TextValue(i18n.AppTexts(e.rd.SiteLanguage()).Say(text))
 }
 
 // normalize returns a number in international format if it is valid at the site, or "" if the text is not a number.
