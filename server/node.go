@@ -267,7 +267,7 @@ func (n *Node) openServices() (err error) {
 		n.queue.AddTasks(outgoing.SentCopyTask())
 		n.queue.AddTasks(n.reports.MailTask(), privacy.RetentionTask(), privacy.ErasureTask(), webform.ConsentTask(),
 			privacy.ReencryptTask(n.app, n.id.Site), sales.DeadlinesTask(),
-			outgoing.Task(support.Links()), campaign.Task(), n.analytics.FitTask())
+			outgoing.Task(support.Links(), workflow.EmailIsNeeded), campaign.Task(), n.analytics.FitTask())
 		n.queue.AddService(email.Receiver{Files: records.Files{DetectType: http.DetectContentType}, Campaigns: campaign.Responses{App: n.app}.Record}.Run)
 		n.queue.AddTasks(notifications.EmailTask())
 		n.mirror = mirror.New(n.companyNetworks())

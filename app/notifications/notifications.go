@@ -15,6 +15,7 @@ import (
 
 	"github.com/tradepost-crm/tradepost/app"
 	"github.com/tradepost-crm/tradepost/app/records"
+	"github.com/tradepost-crm/tradepost/app/template"
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/field"
@@ -168,15 +169,40 @@ func (f *finder) dueTasks() (out []event, err error) {
 }
 
 // undelivered reports the emails and faxes of the user and their predecessors that did not, or may not, reach a recipient.
+// That includes the transactional emails of workflows about the user's records.
 func (f *finder) undelivered() (out []event, err error) {
-	const format = `delivery in ["failed", "bounced", "unknown"] && owner == %q`
-	found, err := f.listInherited("activity", "-updated_at", format, f.recent(field.UpdatedAt))
+	const failed = `delivery in ["failed", "bounced", "unknown"]`
+	recent := f.recent(field.UpdatedAt)
+	found, ownErr := f.listInherited("activity", "-updated_at", failed+" && owner == %q", recent)
+	automatic, err := f.list("activity", "-updated_at", failed, recent, `owner == null && workflow_step != null && marketing != true`)
+	if err = cmp.Or(err, ownErr); err != nil {
+		return nil, err
+	}
+	for _, rec := range automatic {
+		if owner, err := ownerOfSubject(f.rd, rec); err != nil {
+			return nil, err
+		} else if owner == f.user {
+			found = append(found, rec)
+		}
+	}
 	for _, rec := range found {
 		if s := f.rd.Row(rec).Cell(field.Delivery).Stamp; f.byOther(rec, s) {
 			out = append(out, event{kind: "undelivered", record: rec, at: s.HLC.Time()})
 		}
 	}
 	return out, err
+}
+
+// ownerOfSubject returns the owner of an activity's most specific linked record that has one, or zero.
+func ownerOfSubject(rd *app.Reader, activity *crm.Record) (crm.RecordID, error) {
+	for _, link := range []string{
+		field.Case, field.Invoice, field.Order, field.Quote, field.Opportunity, field.Lead, field.Contact, field.Account,
+	} {
+		if r, err := template.Linked(rd.Reader, rd.Row(activity), link); err != nil || r.Has(field.Owner) {
+			return r.Link(field.Owner), err
+		}
+	}
+	return crm.RecordID{}, nil
 }
 
 // followedChanges reports, for each followed record, the last change by someone else and the activities that

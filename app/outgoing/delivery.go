@@ -34,6 +34,9 @@ const (
 
 var errAnswerLost = &crm.Error{Code: mail.CodeUnavailable, Message: noteUnknown}
 
+var errNotNeeded error = blockedError{&crm.Error{Code: mail.CodeRefused,
+	Message: "It was delayed and then canceled, because the trigger of its workflow no longer applies."}}
+
 // A delivery is one attempt to send the message of an activity.
 type delivery struct {
 	*queue.Attempt
@@ -46,7 +49,7 @@ type delivery struct {
 	claimed  bool // by this attempt
 }
 
-func send(ctx context.Context, a *queue.Attempt, links SecretLinks) error {
+func send(ctx context.Context, a *queue.Attempt, links SecretLinks, recheck Recheck) error {
 	a.Call, a.Intent = mailboxes.SystemCall(a.Call.App), "email.deliver"
 	d, work := &delivery{Attempt: a, links: links}, queue.WorkOf(a.Job)
 	var claimed, isPortalCopy bool
@@ -57,6 +60,11 @@ func send(ctx context.Context, a *queue.Attempt, links SecretLinks) error {
 		}
 		d.activity, claimed = r, IsClaimed(rd, r)
 		isPortalCopy = rd.Row(r).Text(field.Channel) == PortalChannel
+		if isDelayed(a, r) {
+			if needed, err := recheck(rd, r, a.Call.App.Now()); !needed || err != nil {
+				return cmp.Or(err, errNotNeeded)
+			}
+		}
 		return d.prepare(rd)
 	})
 	switch {
@@ -72,6 +80,8 @@ func send(ctx context.Context, a *queue.Attempt, links SecretLinks) error {
 	switch {
 	case err == nil:
 		return d.end(ctx, catalog.DeliverySent, nil)
+	case errors.Is(err, errNotNeeded):
+		return d.end(ctx, catalog.DeliveryDraft, err)
 	case isPortalCopy && errors.Is(err, ErrNoServer):
 		return d.discard(ctx)
 	case errors.Is(err, errChanged):

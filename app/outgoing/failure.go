@@ -82,7 +82,7 @@ func awaitsMailbox(err error) bool {
 	return ok
 }
 
-// A blockedError means that the suppression list or a missing consent forbids an email.
+// A blockedError means that the suppression list, a missing consent or a [Recheck] forbids an email.
 type blockedError struct{ error }
 
 func (e blockedError) Unwrap() error { return e.error }

@@ -28,6 +28,7 @@ type Email struct {
 
 	AutoReply bool   // it answers About, as RFC 3834 describes
 	Workflow  string // the name of the workflow that sends it, whose answers to received email are limited; optional
+	Step      string // identifies the run and step of that workflow; see [Recheck]
 	Marketing bool   // it respects opt-outs, and gets an unsubscribe link
 	Purpose   string // the consent that a marketing email needs; optional
 
@@ -75,6 +76,7 @@ func Queue(a *app.App, rd *store.Reader, req *crm.Request, m Email) (from string
 	if m.Marketing {
 		v[field.Marketing], v[field.Purpose] = crm.BoolValue(true), crm.TextValue(m.Purpose)
 	}
+	v[field.WorkflowStep] = crm.TextValue(m.Step)
 	key, loops, err := checkLoop(rd, m, in.To[0], a.Now())
 	if err != nil {
 		return "", err

@@ -3,6 +3,7 @@ package outgoing
 import (
 	"context"
 	"fmt"
+	"time"
 
 	"github.com/tradepost-crm/tradepost/app"
 	"github.com/tradepost-crm/tradepost/app/channel"
@@ -15,13 +16,23 @@ import (
 	"github.com/tradepost-crm/tradepost/store"
 )
 
+// A Recheck reports whether the workflow that queued an email would still send it. rd is a master's, and unscoped.
+type Recheck func(rd *store.Reader, email *crm.Record, now time.Time) (needed bool, err error)
+
+// isDelayed reports whether a workflow queued r, and it did not go out at once. It is false once a user has sent r again.
+func isDelayed(a *queue.Attempt, r *crm.Record) bool {
+	queued := r.Cell(catalog.ActivityDelivery).Stamp
+	isLate := len(a.ToAPI().Attempts) > 0 || a.Call.App.Now().Sub(queued.HLC.Time()) > time.Minute
+	return isLate && crm.IsWorkflowActor(queued.Actor)
+}
+
 // Task returns the task that sends each queued email and fax at most once.
-func Task(links SecretLinks) queue.Task {
+func Task(links SecretLinks, recheck Recheck) queue.Task {
 	run := func(ctx context.Context, a *queue.Attempt) error {
 		if held, err := awaitBacklog(ctx, a); held || err != nil {
 			return err
 		}
-		return send(ctx, a, links)
+		return send(ctx, a, links, recheck)
 	}
 	return queue.Task{Kind: jobKind, Outbound: true, Urgent: true,
 		NewScanner: func() queue.Scanner { return findQueued }, Run: run}
@@ -33,13 +44,16 @@ func jobKey(r *crm.Record) string {
 }
 
 // awaitBacklog holds the job while the node that queued its message uploads a backlog, in which a later edit may cancel
-// or delete the message.
+// or delete the message. A delayed email of a workflow waits for the backlogs of its territory.
 func awaitBacklog(ctx context.Context, a *queue.Attempt) (held bool, err error) {
 	var from queue.Sources
 	err = queue.Read(ctx, a.Call, func(rd *store.Reader) error {
 		r, err := rd.Record(catalog.Activity, queue.WorkOf(a.Job).Source)
 		if r != nil && r.Value(catalog.ActivityDelivery).Str() == catalog.DeliveryQueued {
 			from.Node = r.Cell(catalog.ActivityDelivery).Stamp.Node
+			if isDelayed(a, r) {
+				from.Territory = r.Territory
+			}
 		}
 		return err
 	})

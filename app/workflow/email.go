@@ -158,7 +158,7 @@ func queueEmail(a *app.App, x *execution) (more bool, err error) {
 			return false, err
 		}
 	}
-	return false, nil
+	return false, noteUnchecked(x)
 }
 
 // composeEmail returns the step's email for one recipient. A user gets only the values that they may see, and anyone else
@@ -190,7 +190,7 @@ func composeEmail(x *execution, r recipient) (m outgoing.Email, err error) {
 	shown, shownErr := text.render(s, append(readers, timeline(field.Subject), timeline(field.Body))...)
 	sent.To, shown.To = r.address, r.addressFor(x.scope, timeline(field.Recipients))
 	m = outgoing.Email{About: x.record, Workflow: x.program.Name, From: st.From, Marketing: st.Marketing, Purpose: st.Purpose,
-		To: shown.To, Subject: shown.Subject, Text: shown.Text, HTML: shown.HTML}
+		Step: stepKey(x.run, st.path), To: shown.To, Subject: shown.Subject, Text: shown.Text, HTML: shown.HTML}
 	if sent != shown {
 		m.Original = &sent
 	}

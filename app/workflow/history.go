@@ -188,6 +188,10 @@ func describeRun(v viewer, j queue.Job) (api.WorkflowRun, error) {
 		return e == nil || e.Field(name) == nil
 	}
 	for i, s := range out.Steps {
+		var err error
+		if out.Steps[i].Undelivered, err = countUndelivered(v.rd, j.ID, s); err != nil {
+			return out, err
+		}
 		out.Steps[i].Kept, out.Steps[i].Replaced = slices.DeleteFunc(s.Kept, isHidden), slices.DeleteFunc(s.Replaced, isHidden)
 	}
 	w, err := readWorkflow(v.rd, j.Group())

@@ -44,6 +44,7 @@ type runState struct {
 
 	Origin     origin             `json:"origin,omitzero"`
 	ReadAt     map[string]crm.Rev `json:"read_at,omitempty"`     // by path, when a branch or an approver read the record
+	Unchecked  []string           `json:"unchecked,omitempty"`   // paths of the email steps that ran although the trigger did not apply
 	StopReason string             `json:"stop_reason,omitempty"` // see api.WorkflowRun
 }
 

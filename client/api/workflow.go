@@ -116,6 +116,8 @@ type WorkflowStepResult struct {
 	Result string    `json:"result,omitempty" enum:"true,false,approved,rejected,expired,outdated,no_record,no_recipient"` // empty: done
 	By     string    `json:"by,omitempty"`                                                                                 // who approved or rejected
 
+	// Undelivered counts the emails of the step that were canceled, have failed or have bounced. The timeline says why.
+	Undelivered int `json:"undelivered,omitempty"`
 	// Kept lists the fields, such as account.type, that the step did not set because a user changed them after the trigger.
 	Kept []string `json:"kept,omitempty"`
 	// Replaced lists such fields that it set anyway, because the run had read the user's value.

@@ -17,10 +17,11 @@ var MessageContent = []string{field.Kind, field.Subject, field.Body, field.HTML,
 	field.Copies, field.BlindCopies, field.Number, field.Mailbox, field.IncludedFiles}
 
 var (
-	messageHeaders = []string{field.Sender, field.ReplyTo, field.References, field.Thread, field.Automatic, field.Marketing, field.Purpose}
-	messageState   = []string{field.Delivery, field.MessageID}
-	fileContent    = []string{field.Record, field.Name, field.Type, field.SHA256}
-	unsentStates   = []string{"draft", "queued", "failed", "unknown"} // each can still lead to a delivery
+	messageHeaders = []string{field.Sender, field.ReplyTo, field.References, field.Thread, field.Automatic,
+		field.Marketing, field.Purpose, field.WorkflowStep}
+	messageState = []string{field.Delivery, field.MessageID}
+	fileContent  = []string{field.Record, field.Name, field.Type, field.SHA256}
+	unsentStates = []string{"draft", "queued", "failed", "unknown"} // each can still lead to a delivery
 )
 
 // checkUnsentMessages lets only its author change or send an unsent email or fax, whatever the roles allow. It compares

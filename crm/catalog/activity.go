@@ -84,6 +84,8 @@ func activity() *crm.Entity {
 			yesNo(175, "third_party", "With a third party"),               // to or from someone other than the customer
 			text(176, "included_files", "Included files", maxBytes(4000)), // IDs of other emails' files, separated by spaces
 
+			text(156, "workflow_step", "Workflow step", indexed, maxBytes(255)), // that queued the email, as RUN/PATH
+
 			// Fields of the calls that a phone line reports.
 			choice(105, "call_status", "Call status"),
 			choices(106, "call_agents", "Agents"), // IDs of the users whose phones rang

@@ -56,7 +56,7 @@ var builtinLayouts = map[crm.EntityID]builtinLayout{
 			Related to: account contact lead opportunity case quote order invoice
 			Task: done due_date remind_at queue repeat repeat_from repeat_until`,
 		hidden: "mentions call_status call_agents delivery delivery_note html thread references blind_copies mailbox automatic reply_to " +
-			"relayed_by loop_key authentication_failed"},
+			"relayed_by loop_key workflow_step authentication_failed"},
 	Case: {
 		list:   "number subject account status priority resolve_by owner",
 		card:   "account priority resolve_by owner",

@@ -235,6 +235,7 @@ const (
 	Locale               = "locale"
 	Location             = "location"
 	Logo                 = "logo"
+	WorkflowStep         = "workflow_step"
 	LoopKey              = "loop_key"
 	Lost                 = "lost"
 	LostReason           = "lost_reason"

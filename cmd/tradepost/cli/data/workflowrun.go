@@ -106,6 +106,9 @@ func writeRuns(c *cli.Env, w io.Writer, runs []api.WorkflowRun) {
 
 func describeStepResult(s api.WorkflowStepResult) string {
 	text := strings.TrimSpace(s.Type + " " + s.Result + " " + s.By)
+	if s.Undelivered > 0 {
+		text += fmt.Sprintf(" (%d not delivered)", s.Undelivered)
+	}
 	if len(s.Kept) > 0 {
 		text += " (kept a later edit of " + strings.Join(s.Kept, ", ") + ")"
 	}

@@ -48,6 +48,8 @@ export function RunEntry({
       : run.state === "waiting" && i18n.t("Continues {time}", { time: formatTime(run.time) }),
     run.stop_reason === "condition" && i18n.t("The record no longer meets the condition"),
     run.stop_reason === "date" && i18n.t("The date was changed"),
+    run.steps?.some((step) => step.undelivered) && i18n.t("An email was not delivered. The timeline shows why."),
+    run.steps?.some((step) => step.type === "email" && step.result === "no_recipient") && resultLabels().no_recipient,
     kept && i18n.t("Kept a user's later edit: {fields}", { fields: kept }),
     replaced && i18n.t("Replaced a user's later edit: {fields}", { fields: replaced }),
     run.approval?.approvers.join(", ") ?? resultLabels()[decision ?? ""],
