@@ -232,10 +232,10 @@ func TestWorkflow_Templates(t *testing.T) {
 	if m := w.Mail.Next(t); !strings.Contains(m.Text, dueDate+", and €100.00 is still unpaid") {
 		t.Errorf("got %+v, want the reminder", m)
 	}
-	servertest.AwaitRuns(t, w.Client, "invoice", invoice, "remind-overdue-invoice waiting email wait")
+	servertest.AwaitRuns(t, w.Client, "invoice", invoice, "remind-overdue-invoice waiting branch:false email wait")
 	w.Patch(t, "opportunity", busy, api.Fields{"next_step": "Call"})
 	w.Advance(t, 11*day)
-	servertest.AwaitRuns(t, w.Client, "invoice", invoice, "remind-overdue-invoice done email wait branch:true notify")
+	servertest.AwaitRuns(t, w.Client, "invoice", invoice, "remind-overdue-invoice done branch:false email wait branch:true notify")
 	servertest.AwaitRuns(t, w.Client, "opportunity", quiet, "follow-up-quiet-deal done create")
 	w.AwaitQueuedJobs(t, "workflow_timer", api.QueuedWaiting, 1)
 	w.AwaitQueuedJobs(t, "workflow", api.QueuedWaiting, 0)

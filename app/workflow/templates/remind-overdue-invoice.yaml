@@ -8,14 +8,21 @@ trigger:
   offset: 3d
   condition: status == "issued" && payment_status != "settled"
 steps:
-  - type: email
-    to: [contact | account]
-    subject: Invoice {{ number }} is overdue
-    body: |
-      Dear {{ recipient.name | customer }},
+  - type: branch
+    condition: account.exists(payment, invoice == null)
+    then:
+      - type: notify
+        to: [owner, "role:billing"]
+        subject: No reminder was sent for invoice {{ number }}, because the account has an unallocated payment
+    else:
+      - type: email
+        to: [contact | account]
+        subject: Invoice {{ number }} is overdue
+        body: |
+          Dear {{ recipient.name | customer }},
 
-      Invoice {{ number }} was due on {{ due_date }}, and {{ balance }} is still unpaid.
-      If you have already paid it, please ignore this message.
+          Invoice {{ number }} was due on {{ due_date }}, and {{ balance }} is still unpaid.
+          If you have already paid it, please ignore this message.
   - type: wait
     duration: 7d
   - type: branch
