@@ -58,3 +58,12 @@ func toAPICoverage(c access.Coverage, territories map[crm.TerritoryID]*crm.Recor
 	slices.SortFunc(out.Territories, func(a, b api.CoveredTerritory) int { return cmp.Compare(a.Code, b.Code) })
 	return out
 }
+
+// SitesBehind returns the sorted names of the branches that hold one of the territories, and are offline or still
+// uploading edits. Only a master knows them; a branch returns none.
+func (rd *Reader) SitesBehind(territories []crm.TerritoryID) ([]string, error) {
+	if rd.App.cfg.SitesBehind == nil {
+		return nil, nil
+	}
+	return rd.App.cfg.SitesBehind(territories)
+}

@@ -66,6 +66,24 @@ func (l *liveness) Outboxes(node crm.NodeID, territory crm.TerritoryID) (out []s
 	return out, err
 }
 
+// SitesBehind returns the sorted names of the sites with a replica that holds one of the territories, and is unreachable
+// or has edits to upload.
+func (l *liveness) SitesBehind(territories []crm.TerritoryID) (sites []string, _ error) {
+	for _, territory := range territories {
+		outboxes, err := l.Outboxes(0, territory)
+		if err != nil {
+			return nil, err
+		}
+		for _, o := range outboxes {
+			if o.End != 0 || l.now().Sub(o.LastContact) >= syncserver.UnreachableAfter {
+				sites = append(sites, o.Site)
+			}
+		}
+	}
+	slices.Sort(sites)
+	return slices.Compact(sites), nil
+}
+
 func (l *liveness) recordSessionContacts() {
 	for _, s := range l.server.Sessions() {
 		l.lastContacts.Record(s.Node, s.LastSeen)

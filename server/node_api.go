@@ -34,6 +34,9 @@ func (n *Node) appConfig() app.Config {
 		Rand: n.env.Rand, Background: n.background, TempDir: n.settings.Dir, FollowUp: support.EmailReplies}
 	c.Validators = append(c.Validators, template.RenameTranslations, template.ValidateTemplates, app.ResolveLookups)
 	c.Validators = append(c.Validators, campaign.Validate, company.ValidateLogo, company.ValidateCurrency, workflow.ValidateTemplateNames)
+	if n.master != nil {
+		c.SitesBehind = n.master.SitesBehind
+	}
 	if n.env.Hosted {
 		c.Node = app.WithQuota(n.master, n.env.Quota, n.storage.UsedBytes)
 	}

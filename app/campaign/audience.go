@@ -1,6 +1,9 @@
 package campaign
 
 import (
+	"maps"
+	"slices"
+
 	"github.com/tradepost-crm/tradepost/app"
 	"github.com/tradepost-crm/tradepost/app/channel"
 	"github.com/tradepost-crm/tradepost/client/api"
@@ -87,7 +90,7 @@ func Audience(rd *app.Reader, in app.ByID) (api.CampaignAudience, error) {
 	if err != nil {
 		return out, err
 	}
-	addresses := map[string]bool{}
+	addresses, territories := map[string]bool{}, map[crm.TerritoryID]bool{}
 	for person, err := range all(rd.Reader, a.entity, a.filter) {
 		if err != nil {
 			return out, err
@@ -102,11 +105,17 @@ func Audience(rd *app.Reader, in app.ByID) (api.CampaignAudience, error) {
 		case addresses[address]:
 			out.Skipped[skipDuplicate]++
 		default:
-			addresses[address] = true
+			addresses[address], territories[person.Record.Territory] = true, true
 		}
 	}
 	out.Recipients = len(addresses)
 	rd.RecordsScanned += out.Total
+	if out.BrokenLinks, err = brokenLinks(rd, campaign.Text(field.Template)); err != nil {
+		return out, err
+	}
+	if out.SitesBehind, err = rd.SitesBehind(slices.Collect(maps.Keys(territories))); err != nil {
+		return out, err
+	}
 	out.Basis, err = rd.Basis(a.entity.ID)
 	return out, err
 }

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"crypto/sha256"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/tradepost-crm/tradepost/app"
@@ -73,6 +74,21 @@ func checkDefinition(rd *app.Reader, campaign record) error {
 		}
 	}
 	return err
+}
+
+// brokenLinks returns up to 10 link targets in a template that cannot be sent, such as another product's merge tags.
+func brokenLinks(rd *app.Reader, name string) (targets []string, err error) {
+	templates, err := template.Translations(rd.Reader, name)
+	for _, t := range templates {
+		for _, target := range mailhtml.RemovedLinks(t.HTML) {
+			if !strings.HasPrefix(target, "{{") && !strings.HasPrefix(strings.ToUpper(target), "%7B%7B") {
+				targets = append(targets, app.Truncate(target))
+			}
+		}
+	}
+	slices.Sort(targets)
+	targets = slices.Compact(targets)
+	return targets[:min(len(targets), 10)], err
 }
 
 // A composer writes the emails of one campaign. It caches the compiled templates by language.

@@ -7,10 +7,12 @@ import (
 	"fmt"
 	"html"
 	"io"
+	"strings"
 
 	"golang.org/x/crypto/chacha20poly1305"
 
 	"github.com/tradepost-crm/tradepost/app/queue"
+	"github.com/tradepost-crm/tradepost/app/template"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/internal/i18n"
 	"github.com/tradepost-crm/tradepost/internal/mail"
@@ -105,14 +107,25 @@ func (c Claim) MessageID(from Sender) string { return formatMessageID(c.ID, c.su
 // UnsubscribePath is followed by a token in the URL of an unsubscribe link.
 const UnsubscribePath = "/unsubscribe/"
 
-// AddUnsubscribe adds the footer and the headers of a marketing email to m. token comes from [Claim.Token].
+// unsubscribeFooter sets both of its colors, so that it is legible in any design.
+const unsubscribeFooter = `<p style="margin:16px 0;text-align:center"><a href="%s" style="display:inline-block;padding:6px 12px;` +
+	`background-color:#ffffff;color:#333333;font:13px Arial,sans-serif;text-decoration:underline">%s</a></p>`
+
+// AddUnsubscribe adds the headers and the link of a marketing email to m. The link is a footer, unless the text places it.
+// token comes from [Claim.Token].
 func (s Sender) AddUnsubscribe(m *mail.Message, token, language string) {
 	m.Unsubscribe = s.settings.BaseURL() + UnsubscribePath + token
 	label := i18n.SignInTexts(language).Say("Unsubscribe")
 	if m.HTML == "" {
 		m.HTML = mailhtml.FromText(m.Text)
 	}
-	footer := fmt.Sprintf(`<hr><p><a href="%s">%s</a></p>`, html.EscapeString(m.Unsubscribe), html.EscapeString(label))
-	m.HTML = mailhtml.Append(m.HTML, footer)
+	link, placeholder := html.EscapeString(m.Unsubscribe), Placeholder(template.UnsubscribeLink)
+	if strings.Contains(m.HTML, placeholder) && !mailhtml.EmbedsURL(m.HTML, placeholder) {
+		m.HTML = strings.ReplaceAll(m.HTML, placeholder, link)
+		if m.Text = mailhtml.ToText(m.HTML); strings.Contains(m.Text, m.Unsubscribe) { // else only Outlook may show it
+			return
+		}
+	}
+	m.HTML = mailhtml.Append(m.HTML, fmt.Sprintf(unsubscribeFooter, link, html.EscapeString(label)))
 	m.Text = mailhtml.ToText(m.HTML)
 }

@@ -55,6 +55,9 @@ func (d *delivery) addSecrets(rd *store.Reader, req *crm.Request) (mail.Message,
 	}
 	row := rd.Row(d.activity)
 	if !row.Value(field.Marketing).Bool() {
+		if strings.Contains(m.Text+m.HTML, Placeholder(template.UnsubscribeLink)) {
+			return m, app.Invalid("body", "only a marketing email can have an unsubscribe link; remove the link")
+		}
 		return m, nil
 	}
 	if d.sender.hasUsersServer() {

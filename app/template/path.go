@@ -17,7 +17,7 @@ const (
 	rootSender
 	rootLetterhead
 	rootToday
-	rootRatingLink
+	rootSecretLink
 )
 
 // PlaceholderPrefix and a name form the URL that stands for a secret link until its email is transmitted.
@@ -26,8 +26,12 @@ const PlaceholderPrefix = "https://link.invalid/"
 // RatingLink names the link with which a recipient rates the company's service.
 const RatingLink = "rating_link"
 
+// UnsubscribeLink names the link with which a recipient opts out of marketing email.
+const UnsubscribeLink = "unsubscribe_link"
+
 var namedRoots = map[string]root{
-	"recipient": rootRecipient, "sender": rootSender, "letterhead": rootLetterhead, "today": rootToday, RatingLink: rootRatingLink,
+	"recipient": rootRecipient, "sender": rootSender, "letterhead": rootLetterhead, "today": rootToday,
+	RatingLink: rootSecretLink, UnsubscribeLink: rootSecretLink,
 }
 
 // split returns the root of the field for a record of e, and the path from there. e must have all its fields, so
@@ -107,7 +111,7 @@ func (f *Field) check(rd Schemas, e *crm.Entity) error {
 		return checkPath(rd, "user", path)
 	case rootLetterhead:
 		return checkPath(rd, "letterhead", path)
-	case rootToday, rootRatingLink:
+	case rootToday, rootSecretLink:
 		return checkEnd(f.path[0], path)
 	default:
 		return checkPath(rd, e.Name, path)

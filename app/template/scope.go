@@ -57,8 +57,8 @@ func (s *Scope) resolve(f *Field) (v Value, target *crm.Row, err error) {
 	if from == rootToday {
 		return Value{Value: crm.DateValue(s.Now)}, nil, nil
 	}
-	if from == rootRatingLink {
-		return Value{Value: crm.TextValue(PlaceholderPrefix + RatingLink)}, nil, nil
+	if from == rootSecretLink {
+		return Value{Value: crm.TextValue(PlaceholderPrefix + f.path[0])}, nil, nil
 	}
 	r := s.Recipient
 	if !r.Exists() || !f.NamesRecipient() {

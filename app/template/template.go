@@ -11,6 +11,8 @@
 //	rating_link the URL of a rating page, in an email
 //	ENTITY      the record itself, as in quote.number
 //
+// In a marketing email, unsubscribe_link is the URL that opts the recipient out.
+//
 // A path that ends at a record gives its title, and so does "name" for a record without such a field.
 //
 // [Parse] finds the fields, a [Scope] resolves paths, and a [Formatter] writes the values. [Compile] combines them

@@ -18,6 +18,9 @@ type CampaignAudience struct {
 	Total      int            `json:"total" doc:"Records that match the filter"`
 	Recipients int            `json:"recipients"`
 	Skipped    map[string]int `json:"skipped" doc:"The other records, by skip reason"`
+
+	SitesBehind []string `json:"sites_behind,omitempty" doc:"Branches with recipients whose latest opt-outs may not have arrived; only at head office"`
+	BrokenLinks []string `json:"broken_links,omitempty" doc:"Up to 10 link targets in the template that are not sent"`
 }
 
 // CampaignResults counts the records of a campaign that the caller can see at this node.

@@ -22,6 +22,20 @@ func Sanitize(source string) string {
 	return f.doctype + f.out.String()
 }
 
+// RemovedLinks returns the targets of the links that [Sanitize] turns into text.
+func RemovedLinks(source string) (targets []string) {
+	z := html.NewTokenizer(strings.NewReader(source))
+	for kind := z.Next(); kind != html.ErrorToken; kind = z.Next() {
+		if kind != html.StartTagToken {
+			continue
+		}
+		if t := currentToken(z, kind); t.Data == "a" && !linkURL.MatchString(attribute(t, "href")) {
+			targets = append(targets, attribute(t, "href"))
+		}
+	}
+	return targets
+}
+
 // Append adds a fragment, such as a footer, to the end of the content of a result of [Sanitize].
 func Append(sanitized, fragment string) string {
 	content := strings.TrimSuffix(sanitized, "</body></html>")

@@ -32,6 +32,13 @@ func campaignCommand(c *cli.Env) *cobra.Command {
 
 	var at time.Time
 	start := func(campaigns client.Campaigns, ctx context.Context, id string, w client.Wait) (client.EditResult, error) {
+		audience, err := campaigns.Audience(ctx, id)
+		if err != nil {
+			return client.EditResult{}, err
+		}
+		for _, warning := range audienceWarnings(audience) {
+			c.Note("%s", warning)
+		}
 		return campaigns.Send(ctx, id, at, w)
 	}
 	send := campaignEdit(c, "send", "Send a campaign now or later, or resume it after a pause", start)
@@ -170,6 +177,19 @@ func campaignReport[T cli.Aggregate](
 func writeAudience(w io.Writer, a api.CampaignAudience) {
 	fmt.Fprintf(w, "recipients: %d\nskipped: %d\n", a.Recipients, a.Total-a.Recipients)
 	writeSkipReasons(w, a.Skipped)
+	for _, warning := range audienceWarnings(a) {
+		fmt.Fprintln(w, warning)
+	}
+}
+
+func audienceWarnings(a api.CampaignAudience) (out []string) {
+	if len(a.SitesBehind) > 0 {
+		out = append(out, "opt-outs may be missing from branches that are not up to date: "+strings.Join(a.SitesBehind, ", "))
+	}
+	if len(a.BrokenLinks) > 0 {
+		out = append(out, fmt.Sprintf("the links %q will not work; use a full web address or {{ unsubscribe_link }}", a.BrokenLinks))
+	}
+	return out
 }
 
 func writeSkipReasons(w io.Writer, counts map[string]int) {

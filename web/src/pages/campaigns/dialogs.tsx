@@ -1,5 +1,5 @@
 import { i18n } from "@lingui/core";
-import { Fieldset, NativeSelect, NumberInput, Select, Stack, Text, TextInput } from "@mantine/core";
+import { Alert, Fieldset, NativeSelect, NumberInput, Select, Stack, Text, TextInput } from "@mantine/core";
 import { useQuery } from "@tanstack/react-query";
 import { useState } from "react";
 import { api } from "../../api/client";
@@ -188,6 +188,12 @@ export function SendDialog({ campaign, onClose }: Props) {
       ) : (
         <>
           <Text fw={600}>{audience && i18n.t("Recipients: {n, number}", { n: audience.recipients })}</Text>
+{audience?.sites_behind && (<Alert color="orange">
+{i18n.t("Opt-outs may be missing from branches that are not up to date: {sites}", {sites: audience.sites_behind.join(", ")})}
+</Alert>)}
+{audience?.broken_links && (<Alert color="orange">
+{i18n.t("These links will not work: {links}. Use a full web address or {field}.", {links: audience.broken_links.join(", "), field: "{{ unsubscribe_link }}"})}
+</Alert>)}
           <DateInput
             label={i18n.t("Send later")}
             description={i18n.t("Leave it empty to send now. The audience is selected when sending starts.")}

@@ -78,7 +78,7 @@ function Editor(props: { entity: Entity; saved?: Item; initial: Record<string, u
   const objects = (useSchema().data?.entities ?? []).filter(
     (e) => hasRecipient(e.name) || e.id >= firstCustomId || e.name === value("entity"),
   );
-  const mergeFields = useMergeFields(value("entity"));
+  const mergeFields = [...useMergeFields(value("entity")), { value: "unsubscribe_link", label: i18n.t("Unsubscribe link") }];
   const changed = Object.keys(draft.typed).length > 0;
   return (
     <Stack gap="sm">
