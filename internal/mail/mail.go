@@ -195,6 +195,9 @@ func MayBeDelivered(err error) bool {
 // oneLine returns the start of the error message on a single line.
 func oneLine(err error) string {
 	text, _, _ := strings.Cut(err.Error(), ", affected message ID")
+	if sendErr, ok := errors.AsType[*gomail.SendError](err); ok { // the library's name for the step means nothing to a user
+		text = strings.Replace(text, sendErr.Reason.String()+": ", "", 1)
+	}
 	return strings.Join(strings.Fields(fmt.Sprintf("%.2000s", text)), " ")
 }
 

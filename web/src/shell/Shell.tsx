@@ -5,7 +5,7 @@ import { Link, Outlet, useNavigate, useRouter } from "@tanstack/react-router";
 import { Suspense, useEffect, useState } from "react";
 import { useBookmarks } from "../api/bookmarks";
 import { Problem } from "../api/client";
-import { useSession } from "../api/currentUser";
+import { useHasPrivilege, useSession } from "../api/currentUser";
 import { useSchema, useStatus } from "../api/hooks";
 import { startLiveUpdates } from "../api/live";
 import { useReauthPrompt } from "../api/reauth";
@@ -34,6 +34,7 @@ const ReauthDialog = lazy(() => import("./ReauthDialog").then((m) => ({ default:
 const NextStep = lazy(() => import("../pages/home/Checklist").then((m) => ({ default: m.NextStep })));
 const Help = lazy(() => import("./Help").then((m) => ({ default: m.Help })));
 const LeaseBanner = lazy(() => import("./LeaseBanner").then((m) => ({ default: m.LeaseBanner })));
+const MailBanner = lazy(() => import("./MailBanner").then((m) => ({ default: m.MailBanner })));
 const Telephony = lazy(() => import("./Telephony").then((m) => ({ default: m.Telephony })));
 const DemoControls = lazy(() => import("./DemoControls").then((m) => ({ default: m.DemoControls })));
 
@@ -55,10 +56,12 @@ function preloadDialogs() {
   return () => window.clearTimeout(timer);
 }
 
-// LeaseWarning is a component of its own, so that polling the status does not rerender the shell.
-function LeaseWarning() {
-  const lease = useStatus().data?.lease;
-  return <Suspense>{lease && lease.state !== "open" && <LeaseBanner lease={lease} />}</Suspense>;
+// StatusWarnings is a component of its own, so that polling the status does not rerender the shell.
+function StatusWarnings() {
+  const { lease, mail_error: error, mail_error_since: since } = useStatus().data ?? {};
+const isAdmin = useHasPrivilege("administer");
+  return <Suspense>{lease && lease.state !== "open" && <LeaseBanner lease={lease} />}
+{isAdmin && error && since && <MailBanner error={error} since={since} />}</Suspense>;
 }
 
 // Shell is the layout around every page.
@@ -142,7 +145,7 @@ export function Shell() {
       </AppShell.Navbar>
       <AppShell.Main id="main" tabIndex={-1}>
         <OutageBanner />
-        <LeaseWarning />
+        <StatusWarnings />
         <Suspense>{remainingSteps.length > 0 && <NextStep />}</Suspense>
         <Suspense>
           {paletteOpenCount > 0 && (

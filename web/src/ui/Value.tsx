@@ -65,9 +65,16 @@ export function useShownText(field: Field, value: unknown): string {
   return (isTerritory && names?.[text]) || text;
 }
 
+// formatConsents formats a summary of consents, such as "events:any product news:email".
+function formatConsents(summary: string): string {
+  const channels: Record<string, string> = { email: i18n.t("Email"), phone: i18n.t("Phone"), sms: "SMS", post: i18n.t("Letter") };
+  return summary.replace(/:(email|phone|sms|post|any)( |$)/g, (_, channel, more) => (channels[channel] ? ` (${channels[channel]})` : "") + (more && ", "));
+}
+
 // textOf formats a field's value as text, or returns "" if it is empty.
 export function textOf(field: Field, value: unknown): string {
   if (value === undefined || value === null || value === "") return "";
+  if (field.name === "consents" && field.kind === "text") return formatConsents(String(value));
   switch (field.kind) {
     case "integer":
       return numberFormat().format(Number(value));

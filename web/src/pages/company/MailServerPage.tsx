@@ -70,7 +70,7 @@ function MailServerForm({ status: { provider, node_address, ...saved } }: { stat
   const [draft, setDraft] = useState<Partial<Input>>();
   const [removing, setRemoving] = useState(false);
   // A password reaches branches only if the admin asks for it.
-  const branches = (!saved.server || saved.branches) && !(draft?.user && !saved.user);
+  const branches = !!saved.branches && !(draft?.user && !saved.user);
   const values: Input = { web_address: location.origin, ...saved, from: saved.from || address, branches, ...draft };
   const mailboxes = useQuery(mailboxesQuery).data?.filter((m) => m.kind !== "personal" && m.connection?.smtp) ?? [];
   const usesMailbox = !!values.mailbox;

@@ -192,13 +192,17 @@ function Translations({ of, isNew }: { of: Item; isNew: boolean }) {
   );
 }
 
+// previewed keeps the chosen record by entity, because the first save and each translation open another page.
+const previewed = new Map<string, RecordRef | null>();
+
 function Preview(text: { entity: string; subject: string; html: string; language: string }) {
-  const [record, setRecord] = useState<RecordRef | null>(null);
+  const [record, setRecord] = useState(previewed.get(text.entity) ?? null);
+const choose = (chosen: RecordRef | null) => { previewed.set(text.entity, chosen); setRecord(chosen); };
   const label = useEntity(text.entity)?.label;
   return (
     <Panel title={i18n.t("Preview")}>
       <Stack gap="sm">
-        <InputLink name="record" label={label} target={text.entity} value={record} onChange={setRecord} />
+        <InputLink name="record" label={label} target={text.entity} value={record} onChange={choose} />
         {record && text.html ? (
           <TextPreview request={{ ...text, record: record.id }} />
         ) : (
