@@ -35,7 +35,7 @@ type Config struct {
 	// CheckLease returns an error while the node may not accept edits because its offline lease has expired.
 	// It is nil if the node needs no lease.
 	CheckLease func() error
-	// SitesBehind implements [Reader.SitesBehind]. It is nil at a branch.
+	// SitesBehind implements [App.SitesBehind]. It is nil at a branch.
 	SitesBehind func([]crm.TerritoryID) ([]string, error)
 	// CallMaster calls exchange at most once, with a stream to [App.ServeForwarded] at a master. If it reaches none, it
 	// returns [ErrNeedsHeadOffice]. It is nil at a master.

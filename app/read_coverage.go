@@ -60,10 +60,10 @@ func toAPICoverage(c access.Coverage, territories map[crm.TerritoryID]*crm.Recor
 }
 
 // SitesBehind returns the sorted names of the branches that hold one of the territories, and are offline or still
-// uploading edits. Only a master knows them; a branch returns none.
-func (rd *Reader) SitesBehind(territories []crm.TerritoryID) ([]string, error) {
-	if rd.App.cfg.SitesBehind == nil {
+// uploading edits. Only a master knows them; a branch returns none. Do not call it within a read.
+func (a *App) SitesBehind(territories []crm.TerritoryID) ([]string, error) {
+	if a.cfg.SitesBehind == nil {
 		return nil, nil
 	}
-	return rd.App.cfg.SitesBehind(territories)
+	return a.cfg.SitesBehind(territories)
 }

@@ -1,6 +1,7 @@
 package campaign
 
 import (
+	"context"
 	"maps"
 	"slices"
 
@@ -80,9 +81,19 @@ func checkConsent(rd *store.Reader, ref crm.RecordRef, address, purpose string) 
 }
 
 // Audience counts who would get a campaign if the caller sent it now.
-func Audience(rd *app.Reader, in app.ByID) (api.CampaignAudience, error) {
+func Audience(ctx context.Context, c *app.Call, in app.ByID) (api.CampaignAudience, error) {
+	territories := map[crm.TerritoryID]bool{}
+	out, err := app.Query(ctx, c, func(rd *app.Reader) (api.CampaignAudience, error) { return countAudience(rd, in.ID, territories) })
+	if err == nil {
+		out.SitesBehind, err = c.App.SitesBehind(slices.Collect(maps.Keys(territories)))
+	}
+	return out, err
+}
+
+// countAudience also adds those of the recipients to territories.
+func countAudience(rd *app.Reader, id crm.RecordID, territories map[crm.TerritoryID]bool) (api.CampaignAudience, error) {
 	out := api.CampaignAudience{Skipped: map[string]int{}}
-	campaign, err := visibleCampaign(rd, in.ID)
+	campaign, err := visibleCampaign(rd, id)
 	if err != nil {
 		return out, err
 	}
@@ -90,7 +101,7 @@ func Audience(rd *app.Reader, in app.ByID) (api.CampaignAudience, error) {
 	if err != nil {
 		return out, err
 	}
-	addresses, territories := map[string]bool{}, map[crm.TerritoryID]bool{}
+	addresses := map[string]bool{}
 	for person, err := range all(rd.Reader, a.entity, a.filter) {
 		if err != nil {
 			return out, err
@@ -111,9 +122,6 @@ func Audience(rd *app.Reader, in app.ByID) (api.CampaignAudience, error) {
 	out.Recipients = len(addresses)
 	rd.RecordsScanned += out.Total
 	if out.BrokenLinks, err = brokenLinks(rd, campaign.Text(field.Template)); err != nil {
-		return out, err
-	}
-	if out.SitesBehind, err = rd.SitesBehind(slices.Collect(maps.Keys(territories))); err != nil {
 		return out, err
 	}
 	out.Basis, err = rd.Basis(a.entity.ID)

@@ -8,6 +8,8 @@ import (
 	"time"
 
 	"github.com/tradepost-crm/tradepost/app"
+	"github.com/tradepost-crm/tradepost/app/mailboxes"
+	"github.com/tradepost-crm/tradepost/app/notifications"
 	"github.com/tradepost-crm/tradepost/app/outgoing"
 	"github.com/tradepost-crm/tradepost/client"
 	"github.com/tradepost-crm/tradepost/client/api"
@@ -41,7 +43,7 @@ func TestReminder_ReachesOnlyThoseWhoOwe(t *testing.T) {
 	pay("account", account)
 	w.Create(t, "suppression", api.Fields{"email": "complained@example.com", "reason": "complained"})
 	w.Mail.Limit(0, 550, dailyQuotaReply)
-	w.Advance(t, 4*day)
+	w.Advance(t, 96*time.Hour)
 	await := func(invoice, state, note string) {
 		awaitOutgoing(t, w.Node, fmt.Sprintf("invoice == %q", invoice), state, note)
 	}
@@ -63,7 +65,10 @@ func TestReminder_ReachesOnlyThoseWhoOwe(t *testing.T) {
 			t.Errorf("got %d undelivered emails, want %d", got, want)
 		}
 	}
-	if got, err := billing.Notifications().List(t.Context()); strings.Count(fmt.Sprintf("%+v", got), "Kind:undelivered") != 1 {
+	call := mailboxes.SystemCall(w.App())
+	call.Caller = app.Caller{Actor: "billing@example.com"}
+	got, err := app.Query(t.Context(), call, func(rd *app.Reader) (any, error) { return notifications.List(rd, app.None{}) })
+	if strings.Count(fmt.Sprintf("%+v", got), "Kind:undelivered") != 1 {
 		t.Errorf("got %+v, %v, want one notification of an undelivered email", got, err)
 	}
 }

@@ -18,7 +18,8 @@ const unsubscribePattern = "POST " + outgoing.UnsubscribePath + "{token}"
 func campaignRoutes() []route {
 	return withTag("campaigns",
 		newRoute("GET /api/v1/campaign/{id}/audience", "campaign_audience", staff, app.AuditRead,
-			handleRead("report", campaign.Audience), "Count who would get a campaign, and why others would not", scansEntity),
+			handleCall(campaign.Audience).withQueryMetrics("report"),
+			"Count who would get a campaign, and why others would not", scansEntity),
 		newRoute("GET /api/v1/campaign/{id}/results", "campaign_results", staff, app.AuditRead,
 			handleRead("report", campaign.Results),
 			"Get the deliveries, responses, leads and revenue of a campaign", scansEntity),

@@ -146,15 +146,17 @@ test("a template's timing, recipients and order can be changed", async ({ cluste
   await dialog.locator(":focus").waitFor();
   await pick(page, "Recipients", "ledger@example.org");
   await click(dialog, "Done");
-  await chooseAction(page, "Send an email", "Move down");
-  await card(page, "Send an email").locator(":focus").waitFor();
-  await chooseAction(page, "Check a condition", "Remove with its steps");
+  await page.getByRole("button", { name: "Actions for Check a condition" }).last().click();
+  await page.getByRole("menuitem", { name: "Remove with its steps" }).click();
+  await page.getByRole("menu").waitFor({ state: "detached" });
+  await chooseAction(page, "Check a condition", "Move down");
+  await card(page, "Check a condition").locator(":focus").waitFor();
   await click(page, "Save as disabled");
   await page.getByRole("switch", { checked: false }).waitFor();
   removeAfterTest(cluster, "workflows/remind-overdue-invoice");
   expect(await saved()).toMatchObject({
     trigger: { offset: "-12h" },
-    steps: [{ type: "wait" }, { to: ["contact | account", "ledger@example.org"] }],
+    steps: [{ type: "wait" }, { else: [{ to: ["contact | account", "ledger@example.org"] }] }],
   });
 
   await click(page, "Edit");
