@@ -11,7 +11,6 @@ import (
 	"github.com/tradepost-crm/tradepost/app/mailboxes"
 	"github.com/tradepost-crm/tradepost/app/notifications"
 	"github.com/tradepost-crm/tradepost/app/outgoing"
-	"github.com/tradepost-crm/tradepost/client"
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/internal/mail"
@@ -94,10 +93,8 @@ func TestReminder_DelayKeepsEmailsThatExpectTheChange(t *testing.T) {
 func TestReminder_KeepsItsTemplateAndUsesTheSiteLanguage(t *testing.T) {
 	w := servertest.NewStandalone(t)
 	_, sales := w.AddUser(t, "sales", "hq")
-	for site, err := range w.Client.Records().List(t.Context(), "site", client.Query{}) {
-		must(t, err)
-		w.Patch(t, "site", site.ID, api.Fields{"language": "fr"})
-	}
+	_, err := w.Client.Sites().Update(t.Context(), "hq", api.SiteChange{SiteSettings: api.SiteSettings{Language: new("fr")}}, 0)
+	must(t, err)
 	text := func(name, language string) api.Fields {
 		return api.Fields{"name": name, "language": language, "subject": language, "body": "Hi"}
 	}

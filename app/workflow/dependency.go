@@ -12,7 +12,6 @@ import (
 	"github.com/tradepost-crm/tradepost/app/template"
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
-	"github.com/tradepost-crm/tradepost/crm/access"
 	"github.com/tradepost-crm/tradepost/crm/catalog"
 	"github.com/tradepost-crm/tradepost/crm/derive"
 	"github.com/tradepost-crm/tradepost/crm/field"
@@ -55,15 +54,12 @@ func templatesIn(steps []api.WorkflowStep) (out []string) {
 
 // ValidateTemplateNames is an app.Validator. A definition keeps the name of a renamed or deleted template, so another
 // template that took the name would replace the workflow's email. Only a user with full access may replace a deleted one.
-func ValidateTemplateNames(rd *store.Reader, req *crm.Request, now time.Time) error {
+func ValidateTemplateNames(rd *store.Reader, req *crm.Request, _ time.Time) error {
 	for _, op := range req.Ops {
 		if op.Entity != catalog.MessageTemplate {
 			continue
 		}
-		all, err := rd.As(app.ClusterActor, access.Read, now)
-		if err != nil {
-			return err
-		}
+		all := rd.Unscoped()
 		name := all.Row(op.Draft()).Text(field.Name)
 		isName := func(s string) bool { return crm.FoldText(s) == crm.FoldText(name) }
 		usesName := func(w workflow) bool {
