@@ -235,7 +235,6 @@ const (
 	Locale               = "locale"
 	Location             = "location"
 	Logo                 = "logo"
-	WorkflowStep         = "workflow_step"
 	LoopKey              = "loop_key"
 	Lost                 = "lost"
 	LostReason           = "lost_reason"
@@ -500,4 +499,5 @@ const (
 	Withdrawn            = "withdrawn"
 	Won                  = "won"
 	Workflow             = "workflow"
+	WorkflowStep         = "workflow_step"
 )

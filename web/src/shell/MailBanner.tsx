@@ -10,7 +10,9 @@ export function MailBanner({ error, since }: { error: string; since: string }) {
   return (
     <Alert color="yellow" mb="md" role="status" title={title}>
       <div>{serverText(error)}</div>
-      <AnchorLink to="/admin/email" size="sm" underline="always">{i18n.t("Outgoing email")}</AnchorLink>
+      <AnchorLink to="/admin/email" size="sm" underline="always">
+        {i18n.t("Outgoing email")}
+      </AnchorLink>
     </Alert>
   );
 }

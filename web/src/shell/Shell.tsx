@@ -59,9 +59,13 @@ function preloadDialogs() {
 // StatusWarnings is a component of its own, so that polling the status does not rerender the shell.
 function StatusWarnings() {
   const { lease, mail_error: error, mail_error_since: since } = useStatus().data ?? {};
-const isAdmin = useHasPrivilege("administer");
-  return <Suspense>{lease && lease.state !== "open" && <LeaseBanner lease={lease} />}
-{isAdmin && error && since && <MailBanner error={error} since={since} />}</Suspense>;
+  const isAdmin = useHasPrivilege("administer");
+  return (
+    <Suspense>
+      {lease && lease.state !== "open" && <LeaseBanner lease={lease} />}
+      {isAdmin && error && since && <MailBanner error={error} since={since} />}
+    </Suspense>
+  );
 }
 
 // Shell is the layout around every page.

@@ -67,8 +67,16 @@ export function useShownText(field: Field, value: unknown): string {
 
 // formatConsents formats a summary of consents, such as "events:any product news:email".
 function formatConsents(summary: string): string {
-  const channels: Record<string, string> = { email: i18n.t("Email"), phone: i18n.t("Phone"), sms: "SMS", post: i18n.t("Letter") };
-  return summary.replace(/:(email|phone|sms|post|any)( |$)/g, (_, channel, more) => (channels[channel] ? ` (${channels[channel]})` : "") + (more && ", "));
+  const channels: Record<string, string> = {
+    email: i18n.t("Email"),
+    phone: i18n.t("Phone"),
+    sms: "SMS",
+    post: i18n.t("Letter"),
+  };
+  return summary.replace(
+    /:(email|phone|sms|post|any)( |$)/g,
+    (_, channel, more) => (channels[channel] ? ` (${channels[channel]})` : "") + (more && ", "),
+  );
 }
 
 // textOf formats a field's value as text, or returns "" if it is empty.

@@ -792,6 +792,7 @@ export function builtinLabels() {
   i18n.t({ id: "label/With a third party", message: "With a third party" });
   i18n.t({ id: "label/Withdrawn", message: "Withdrawn" });
   i18n.t({ id: "label/Work", message: "Work" });
+  i18n.t({ id: "label/Workflow step", message: "Workflow step" });
   i18n.t({ id: "label/activity/Delivery", message: "Delivery" });
   i18n.t({ id: "label/contact/Title", message: "Title" });
   i18n.t({ id: "label/lead/Title", message: "Title" });

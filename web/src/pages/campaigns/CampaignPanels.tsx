@@ -59,7 +59,10 @@ export function CampaignPanels({ entity, campaign, canEdit }: Props) {
   return (
     <Stack gap="sm">
       {Boolean(campaign.last_error) && (
-        <Alert color="orange" title={campaign.status === "sending" ? i18n.t("Sending is delayed") : i18n.t("Could not send")}>
+        <Alert
+          color="orange"
+          title={campaign.status === "sending" ? i18n.t("Sending is delayed") : i18n.t("Could not send")}
+        >
           {serverText(String(campaign.last_error))}
         </Alert>
       )}

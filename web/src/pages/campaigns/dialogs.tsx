@@ -188,12 +188,21 @@ export function SendDialog({ campaign, onClose }: Props) {
       ) : (
         <>
           <Text fw={600}>{audience && i18n.t("Recipients: {n, number}", { n: audience.recipients })}</Text>
-{audience?.sites_behind && (<Alert color="orange">
-{i18n.t("Opt-outs may be missing from branches that are not up to date: {sites}", {sites: audience.sites_behind.join(", ")})}
-</Alert>)}
-{audience?.broken_links && (<Alert color="orange">
-{i18n.t("These links will not work: {links}. Use a full web address or {field}.", {links: audience.broken_links.join(", "), field: "{{ unsubscribe_link }}"})}
-</Alert>)}
+          {audience?.sites_behind && (
+            <Alert color="orange">
+              {i18n.t("Opt-outs may be missing from branches that are not up to date: {sites}", {
+                sites: audience.sites_behind.join(", "),
+              })}
+            </Alert>
+          )}
+          {audience?.broken_links && (
+            <Alert color="orange">
+              {i18n.t("These links will not work: {links}. Use a full web address or {field}.", {
+                links: audience.broken_links.join(", "),
+                field: "{{ unsubscribe_link }}",
+              })}
+            </Alert>
+          )}
           <DateInput
             label={i18n.t("Send later")}
             description={i18n.t("Leave it empty to send now. The audience is selected when sending starts.")}

@@ -122,7 +122,8 @@ function MailServerForm({ status: { provider, node_address, ...saved } }: { stat
               label={i18n.t("SMTP server")}
               placeholder="smtp.example.com:587"
               required
-              autoFocus={!saved.server} disabled={usesMailbox}
+              autoFocus={!saved.server}
+              disabled={usesMailbox}
             />
             <TextInput {...input("from")} label={i18n.t("Sender address")} required />
             <TextInput {...input("user")} label={i18n.t("Username")} disabled={usesMailbox} />
@@ -131,7 +132,7 @@ function MailServerForm({ status: { provider, node_address, ...saved } }: { stat
               {...kept(saved.user)}
               type="password"
               label={i18n.t("Password")}
- disabled={usesMailbox}
+              disabled={usesMailbox}
             />
           </SimpleGrid>
           <TextInput
@@ -153,7 +154,8 @@ function MailServerForm({ status: { provider, node_address, ...saved } }: { stat
             description={i18n.t(
               "Each branch gets a copy of these credentials. Head office sends all other email from branches.",
             )}
-            checked={!!values.branches} disabled={usesMailbox}
+            checked={!!values.branches}
+            disabled={usesMailbox}
             onChange={(e) => setDraft({ ...draft, branches: e.currentTarget.checked })}
           />
           {saved.branches && !values.branches && (saved.user || saved.dkim_selector) && (

@@ -78,7 +78,10 @@ function Editor(props: { entity: Entity; saved?: Item; initial: Record<string, u
   const objects = (useSchema().data?.entities ?? []).filter(
     (e) => hasRecipient(e.name) || e.id >= firstCustomId || e.name === value("entity"),
   );
-  const mergeFields = [...useMergeFields(value("entity")), { value: "unsubscribe_link", label: i18n.t("Unsubscribe link") }];
+  const mergeFields = [
+    ...useMergeFields(value("entity")),
+    { value: "unsubscribe_link", label: i18n.t("Unsubscribe link") },
+  ];
   const changed = Object.keys(draft.typed).length > 0;
   return (
     <Stack gap="sm">
@@ -197,7 +200,10 @@ const previewed = new Map<string, RecordRef | null>();
 
 function Preview(text: { entity: string; subject: string; html: string; language: string }) {
   const [record, setRecord] = useState(previewed.get(text.entity) ?? null);
-const choose = (chosen: RecordRef | null) => { previewed.set(text.entity, chosen); setRecord(chosen); };
+  const choose = (chosen: RecordRef | null) => {
+    previewed.set(text.entity, chosen);
+    setRecord(chosen);
+  };
   const label = useEntity(text.entity)?.label;
   return (
     <Panel title={i18n.t("Preview")}>
