@@ -324,7 +324,7 @@ func TestSupport_BuiltInEmailsReachEachCustomerInTheirLanguage(t *testing.T) {
 	templates, err := e.Client.Workflows().Templates(t.Context())
 	must(t, err)
 	for _, d := range templates {
-		if d.Steps[0].Type == "email" {
+		if d.Name == "remind-overdue-invoice" || d.Name == "ask-for-feedback" {
 			d.Trigger.Offset = "-1m"
 			e.wantCode("")(e.Client.Workflows().Save(t.Context(), api.WorkflowSave{WorkflowSource: api.WorkflowSource{Definition: &d}}))
 		}
