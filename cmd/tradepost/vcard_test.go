@@ -71,7 +71,8 @@ func TestImportCards(t *testing.T) {
 		t.Errorf("without --create-links: %+v", got)
 	}
 	got = runImport(t, d, cli.ExitFailed, "contact", name, "--create-links", "account")
-	if got.JobCounts != (api.JobCounts{Updated: 2, Unchanged: 1, Partial: 1, Linked: 1}) || got.Failures[0].Error != `left out: phone: "nobody knows" is not a phone number` {
+	if got.JobCounts != (api.JobCounts{Updated: 2, Unchanged: 1, Partial: 1, Linked: 1}) ||
+		got.Failures[0].Error != `left out: phone: "nobody knows" is not a phone number` {
 		t.Errorf("with --create-links: %+v", got)
 	}
 	failures := name + ".failed.csv"

@@ -43,14 +43,22 @@ test("the forecast, funnel and trends drill down to the records that they count"
 });
 
 test("a monthly target adds up over a quarter", async ({ open, cluster }) => {
-  await cluster.run("sydney", "record", "create", "user", "name=Tove Quill", "email=tove@example.com", "site=sydney");
+  await cluster.run(
+    "sydney",
+    "record",
+    "create",
+    "user",
+    "name=Ysolde Quill",
+    "email=ysolde.quill@example.com",
+    "site=sydney",
+  );
   const page = await open("sydney");
   await page.goto("/app/insights/targets?month=2077-01&months=3");
   await page.getByRole("button", { name: "Set target" }).first().click();
   const dialog = page.getByRole("dialog");
-  await dialog.getByLabel("Salesperson").first().fill("Tove");
-  await page.getByRole("option", { name: "Tove Quill" }).click();
+  await dialog.getByLabel("Salesperson").first().fill("Ysolde");
+  await page.getByRole("option", { name: "Ysolde Quill" }).click();
   await dialog.getByLabel("Target per month").fill("1,500.50");
   await dialog.getByRole("button", { name: "Save" }).click();
-  await page.getByRole("row", { name: "Tove Quill" }).getByText("4,501.50").waitFor();
+  await page.getByRole("row", { name: "Ysolde Quill" }).getByText("4,501.50").waitFor();
 });
