@@ -12,6 +12,7 @@ import (
 	"github.com/tradepost-crm/tradepost/app"
 	"github.com/tradepost-crm/tradepost/app/channel/email"
 	"github.com/tradepost-crm/tradepost/app/outgoing"
+	"github.com/tradepost-crm/tradepost/client"
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/internal/mail"
 )
@@ -109,6 +110,30 @@ func TestSecrets_CodeIsNotRedirectedToAnotherHost(t *testing.T) {
 		got := browser.do("GET", api.MailRedirectPath+"?code=C&state="+grant.State, "", "", status)
 		if !strings.Contains(got, `href="`+origin+"/app/admin/mailboxes#code=C&amp;state="+grant.State) {
 			t.Errorf("got %s, want a link to %s", got, origin)
+		}
+	}
+}
+
+func TestSecrets_ReplyToALinkKeepsNoTokensOrCopies(t *testing.T) {
+	const box, token, iban = "desk@example.com", "9zY8xW7vU6tS5rQ4pO3", "FR7630006000011234567890189"
+	e := newEmailTest(t, "")
+	e.mail.Account(box)
+	must(t, outgoing.Notice{Kind: mail.SignIn, To: app.Recipient{Email: "rui@acme.test"}}.SendNow(t.Context(), e.App()))
+	for subject, parent := range map[string]string{"reply": e.mail.CaughtFor("rui@acme.test")[0].Parse().ID, "other": "1@acme.test"} {
+		raw := "From: rui@acme.test\nTo: " + box + "\nSubject: " + subject + "\nIn-Reply-To: <" + parent + ">\n" +
+			"Content-Type: multipart/mixed; boundary=b\n\n--b\n\n" + iban + " https://scanner.test/" + token +
+			"\n--b\nContent-Type: application/octet-stream; name=copy.msg\n\ncopy\n--b--\n"
+		must(t, e.mail.Append(box, "INBOX", []byte(strings.ReplaceAll(raw, "\n", "\r\n"))))
+	}
+	in := api.MailboxInput{MailboxSettings: api.MailboxSettings{Address: box, Kind: "shared"}, Connection: e.mail.Connection()}
+	e.wantCode("")(e.Client.Mailboxes().Create(t.Context(), in))
+	e.awaitSync(box, 2, 0, 0)
+	for r, err := range e.Client.Records().List(t.Context(), "activity", client.Query{}) {
+		must(t, err)
+		isReply, body := r.Text("subject") == "reply", r.Text("body")
+		lostCopy := strings.Contains(r.Text("delivery_note"), "copy.msg")
+		if !strings.Contains(body, iban) || strings.Contains(body, token) == isReply || lostCopy != isReply {
+			t.Errorf("got %s, want the token and the copy removed only from the reply", r.Fields)
 		}
 	}
 }

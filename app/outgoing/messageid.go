@@ -1,6 +1,7 @@
 package outgoing
 
 import (
+	"bytes"
 	"crypto/hmac"
 	"crypto/sha256"
 	"encoding/hex"
@@ -117,12 +118,31 @@ func Recognize(rd *store.Reader, env app.Env, messageID string) (Sent, error) {
 		wentTo := func(address string) bool { return channel.Involves(rd, member, address, field.Email) }
 		return Sent{Member: c.Holder, wentTo: wentTo, recipients: []string{rd.Row(member).Text(field.Email)}}, err
 	}
+	return recognizeNotice(env, id, proof), err
+}
+
+func recognizeNotice(env app.Env, id crm.RecordID, proof []byte) Sent {
 	ring := env.Keys.Ring()
 	for _, root := range ring.Roots() {
 		_, key, ok := ring.FileKey(root.ID, time.Time{})
 		if ok && hmac.Equal(noticeProof(key[:], id, "")[:proofBytes/2], proof[:proofBytes/2]) {
-			return Sent{Notice: true, wentTo: func(address string) bool { return hmac.Equal(noticeProof(key[:], id, address), proof) }}, err
+			return Sent{Notice: true, wentTo: func(address string) bool { return hmac.Equal(noticeProof(key[:], id, address), proof) }}
 		}
 	}
-	return Sent{}, err
+	return Sent{}
+}
+
+// CitesNotice reports whether the Message-ID of a [Notice] occurs anywhere in text. It reads no records.
+func CitesNotice(env app.Env, text []byte) bool {
+	const idLength, localLength = 36, 36 + 1 + 2*proofBytes
+	for before := range bytes.SplitSeq(text, []byte("@")) {
+		start := len(before) - localLength
+		if start < 0 || before[start+idLength] != '.' {
+			continue
+		}
+		if id, proof := parseMessageID(string(before[start:])); !id.IsZero() && recognizeNotice(env, id, proof).Notice {
+			return true
+		}
+	}
+	return false
 }

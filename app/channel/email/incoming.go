@@ -10,6 +10,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/tradepost-crm/tradepost/app"
 	"github.com/tradepost-crm/tradepost/app/channel"
 	"github.com/tradepost-crm/tradepost/app/outgoing"
 	"github.com/tradepost-crm/tradepost/crm"
@@ -47,6 +48,8 @@ type incoming struct {
 	reported  outgoing.Sent      // the email that a bounce or a complaint is about
 	fallback  fallback
 	rejected  error // the cause of the fallback
+
+	citesLink, lostTokens bool // see redact
 }
 
 // A folder is a folder under one UIDVALIDITY.
@@ -66,7 +69,7 @@ const (
 	withoutSummary // of its held email
 )
 
-func newIncoming(f folder, e mailfetch.Entry, raw []byte, now time.Time) *incoming {
+func newIncoming(env app.Env, f folder, e mailfetch.Entry, raw []byte, now time.Time) *incoming {
 	m := &incoming{Message: mailparse.Parse(raw), Entry: e, folder: f, raw: raw}
 	if len(raw) >= mailfetch.MaxMessageBytes {
 		m.Problem = "it is too large to read completely"
@@ -76,7 +79,7 @@ func newIncoming(f folder, e mailfetch.Entry, raw []byte, now time.Time) *incomi
 	if m.activity = activityID(m.Message, raw); len(raw) == 0 {
 		m.activity = m.activity.Derive(fmt.Sprint(f.Name, " ", e.Arrived.Unix(), e.Size))
 	}
-	m.Subject, m.Text, m.HTML = outgoing.RedactLinks(m.Subject), outgoing.RedactLinks(m.Text), outgoing.RedactLinks(m.HTML)
+	m.redact(env)
 	if m.Arrived.After(now) || m.Arrived.Unix() <= 0 {
 		m.Arrived = now
 	}
@@ -193,6 +196,8 @@ func (p *plan) addContent(v channel.Values, maxFileBytes int64) {
 			p.hold(catalog.HeldIncomplete, &crm.Error{Code: crm.CodeTooLarge, Message: reason})
 		case hasSignInLink(f, maxNesting):
 			notes = append(notes, name+" has a sign-in link, and is only on the mail server.")
+		case m.citesLink && mayBeCopy(f):
+			notes = append(notes, name+" may have a sign-in link, and is only on the mail server.")
 		case size == 0:
 			notes = append(notes, name+" is empty.")
 		default:
@@ -205,6 +210,9 @@ func (p *plan) addContent(v channel.Values, maxFileBytes int64) {
 		b.html = html
 	}
 	v[field.Body], v[field.HTML] = crm.TextValue(b.text), crm.TextValue(b.html)
+	if m.lostTokens {
+		notes = append(notes, noteTokens)
+	}
 	if b.note != "" {
 		notes = append(notes, b.note)
 	}
@@ -235,7 +243,7 @@ func describeBounce(b *mailparse.Bounce) string {
 	for _, r := range b.Recipients {
 		lines = append(lines, strings.TrimPrefix(r.Address+": "+cmp.Or(r.Diagnostic, r.Status, r.Action), ": "))
 	}
-	return channel.Clip(outgoing.RedactLinks(strings.Join(lines, "\n")), maxNote)
+	return channel.Clip(strings.Join(lines, "\n"), maxNote)
 }
 
 // maxNesting limits the levels of attached emails that are decoded to find a link.

@@ -326,7 +326,7 @@ func (s *syncer) fetch(ctx context.Context, server *mailfetch.Session, f folder,
 					entries[n].Size = mailfetch.MaxMessageBytes
 					break
 				}
-				messages = append(messages, newIncoming(f, entries[n], contents[n].Raw, s.call.App.Now()))
+				messages = append(messages, newIncoming(s.call.App.Env(), f, entries[n], contents[n].Raw, s.call.App.Now()))
 			}
 			s.call = mailboxes.SystemCall(s.call.App) // a call accumulates the IDs that it has read
 			return s.store(ctx, messages)

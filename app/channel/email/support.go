@@ -114,7 +114,9 @@ func (p *planner) openCase(out *plan, found match) (err error) {
 	if m.Bounce != nil {
 		text = describeBounce(m.Bounce)
 	} else if m.forwarded != nil { // the portal must not show the user's remarks
-		text = outgoing.RedactLinks(m.forwarded.Text)
+		if text = outgoing.RedactLinks(m.forwarded.Text); m.citesLink {
+			text = redactTokens(text, nil)
+		}
 	}
 	v := channel.Values{
 		field.Subject:     crm.TextValue(cmp.Or(strings.TrimSpace(channel.Clip(m.Subject, maxSubject)), "(no subject)")),
