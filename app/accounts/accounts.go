@@ -112,13 +112,22 @@ func (s *Service) Invite(ctx context.Context, c *app.Call, in Input[api.InviteRe
 	return s.sendInvitation(ctx, outgoing.Notice{Kind: mail.Invitation, To: recipient, Path: path}, expiresAt)
 }
 
-// sendInvitation emails an invitation. If the email has to wait, the caller gets the link, and can pass it on.
+// sendInvitation emails an invitation. If the email has to wait, the caller gets a user's link, which they could also
+// have asked for. They get a customer's link only if the node cannot reach the mail server.
 func (s *Service) sendInvitation(ctx context.Context, n outgoing.Notice, expiresAt time.Time) (api.Invitation, error) {
 	postponed, err := s.links.Send(ctx, n, expiresAt)
-	if postponed {
-		return api.Invitation{Path: n.Path, Postponed: app.ErrorOf(err).Message, ExpiresAt: expiresAt}, nil
+	offline := mail.IsUnreachable(err) && ctx.Err() == nil // a caller must not get the link by canceling
+	if !postponed && !offline {
+		return api.Invitation{SentTo: n.To.Email, ExpiresAt: expiresAt}, err
 	}
-	return api.Invitation{SentTo: n.To.Email, ExpiresAt: expiresAt}, err
+	out := api.Invitation{ExpiresAt: expiresAt}
+	if postponed {
+		out.Postponed = app.ErrorOf(err).Message
+	}
+	if offline || n.Kind == mail.Invitation {
+		out.Path = n.Path
+	}
+	return out, nil
 }
 
 // SignOut ends a user's sessions and tokens at every node.

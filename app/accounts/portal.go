@@ -89,7 +89,7 @@ func noticeOf(kind mail.Kind, link identity.Link) outgoing.Notice {
 // servers or logs.
 func linkPath(link identity.Link) string { return "/portal/#link=" + link.Secret }
 
-// InviteCustomer grants a contact portal access and emails a sign-in link. If email is not configured, it
+// InviteCustomer grants a contact portal access and emails a sign-in link. If no mail server is reachable, it
 // returns the link instead. The caller must be allowed to edit the contact.
 func (s *Service) InviteCustomer(ctx context.Context, c *app.Call, in app.ByID) (out api.Invitation, err error) {
 	if s.Portal == nil {

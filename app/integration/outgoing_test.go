@@ -3,6 +3,7 @@ package integration
 import (
 	"errors"
 	"fmt"
+	"net"
 	"path"
 	"strings"
 	"testing"
@@ -180,8 +181,8 @@ func TestOutgoing_PortalInvitationAtAnOfflineBranch(t *testing.T) {
 		contact := branch.Create(t, "contact", api.Fields{"last_name": "Costa", "email": "costa@example.com", "account": account})
 		sink.Limit(0, 550, dailyQuotaReply)
 		invitation, err := branch.Client.Customers().Invite(t.Context(), contact)
-		if invitation.Path == "" || !strings.Contains(invitation.Postponed, "sending limit") {
-			t.Fatalf("got %+v, %v, want the link and the reason", invitation, err)
+		if invitation.Path != "" || !strings.Contains(invitation.Postponed, "sending limit") {
+			t.Fatalf("got %+v, %v, want the reason without the link", invitation, err)
 		}
 		sink.RemoveLimit()
 		servertest.Eventually(t, func() error {
@@ -191,7 +192,7 @@ func TestOutgoing_PortalInvitationAtAnOfflineBranch(t *testing.T) {
 			return nil
 		})
 		m := sink.Next(t)
-		if !strings.Contains(m.Text, invitation.Path) || !strings.Contains(m.HTML, invitation.Path) {
+		if !strings.Contains(m.Text, "#link=") || !strings.Contains(m.HTML, "#link=") {
 			t.Errorf("got %s, want the link", m.Raw)
 		}
 		master = servertest.Start(t, master.Settings)
@@ -204,6 +205,26 @@ func TestOutgoing_PortalInvitationAtAnOfflineBranch(t *testing.T) {
 			return err
 		}))
 	})
+}
+
+func TestOutgoing_PortalLinkIsReturnedOnlyIfTheServerIsUnreachable(t *testing.T) {
+	w := servertest.NewStandalone(t)
+	account := w.Create(t, "account", api.Fields{"name": "Borealis"})
+	contact := w.Create(t, "contact", api.Fields{"last_name": "Costa", "email": "costa@example.com", "account": account})
+	invite := func(wantLink bool) {
+		t.Helper()
+		got, err := w.Client.Customers().Invite(t.Context(), contact)
+		if got.Postponed == "" || (got.Path != "") != wantLink {
+			t.Errorf("got %+v, %v, want it postponed, with a link: %t", got, err, wantLink)
+		}
+	}
+	w.Mail.Limit(0, 421, "4.3.2 Service not available")
+	invite(false)
+	closed, err := net.Listen("tcp", "127.0.0.1:0")
+	must(t, err)
+	must(t, closed.Close())
+	w.SetMailServer(t, closed.Addr().String(), "crm@example.com")
+	invite(true)
 }
 
 func TestOutgoing_PostponedEmailsSpareTheServer(t *testing.T) {

@@ -3,6 +3,7 @@ package mail
 import (
 	"errors"
 	"fmt"
+	"net"
 	"net/textproto"
 	"regexp"
 	"strings"
@@ -57,6 +58,19 @@ func (e rateLimitError) Unwrap() error { return e.error }
 // IsRateLimit reports whether the provider refused an email or a session because the sender has sent too much.
 func IsRateLimit(err error) bool {
 	_, ok := errors.AsType[rateLimitError](err)
+	return ok
+}
+
+type unreachableError struct{ error }
+
+func (e unreachableError) Unwrap() error { return e.error }
+
+// IsUnreachable reports whether [Dial] got no answer at all. It is false if the server refused or postponed the session.
+func IsUnreachable(err error) bool {
+	if op, ok := errors.AsType[*net.OpError](err); ok && op.Op == "dial" { // also of the request for an OAuth token
+		return true
+	}
+	_, ok := errors.AsType[unreachableError](err)
 	return ok
 }
 

@@ -13,6 +13,7 @@ import (
 	"crypto/x509"
 	"errors"
 	"fmt"
+	"io"
 	"net"
 	"net/netip"
 	"os"
@@ -108,10 +109,15 @@ func Dial(ctx context.Context, s *Sender) (*Conn, error) {
 		c.client, err = s.connect(ctx, &c.read)
 	}
 	if err != nil {
+		_, isNetwork := errors.AsType[*net.OpError](err)
+		isSilent := c.read.Load() == 0 && (isNetwork || errors.Is(err, io.EOF) || ctx.Err() != nil)
 		if ctx.Err() != nil {
 			err = errors.New("the mail server did not answer in time")
 		} else if c.read.Load() > maxReplyBytes { // go-mail takes the start of a line for a reply
 			err = errReplyTooLarge
+		}
+		if isSilent {
+			err = unreachableError{err}
 		}
 		abort()
 		s.token.Store(nil) // it may have been revoked

@@ -204,6 +204,10 @@ func InvitationWriter(cl *client.Client, in api.Invitation) func(io.Writer) {
 			fmt.Fprintln(w, "sent to", in.SentTo)
 			return
 		}
+		if in.Path == "" {
+			fmt.Fprintln(w, "The node keeps trying to email the link:", in.Postponed)
+			return
+		}
 		fmt.Fprintln(w, strings.TrimRight(cl.BaseURL, "/")+in.Path)
 		if in.Postponed != "" {
 			fmt.Fprintf(w, "You can share this link yourself. The node keeps trying to email it: %s\n", in.Postponed)

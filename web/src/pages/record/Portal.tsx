@@ -23,7 +23,11 @@ export function PortalInvite({ id }: { id: string }) {
         />
       )}
       {invite.data?.postponed && (
-        <Text role="status">{i18n.t("The email is delayed. You can share the link yourself.")}</Text>
+        <Text role="status">
+          {invite.data.path
+            ? i18n.t("The email is delayed. You can share the link yourself.")
+            : i18n.t("The email is delayed. It will be sent automatically.")}
+        </Text>
       )}
       {invite.data?.sent_to && <Text role="status">{i18n.t("Sent to {email}.", { email: invite.data.sent_to })}</Text>}
       {invite.error && (
