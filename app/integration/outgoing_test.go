@@ -251,3 +251,36 @@ func TestOutgoing_PostponedEmailsSpareTheServer(t *testing.T) {
 	})
 	w.Mail.NextByRecipient(t, emails)
 }
+
+func TestOutgoing_ErasureRemovesAHiddenMention(t *testing.T) {
+	w := servertest.NewStandalone(t)
+	w.Mail.Limit(0, 550, dailyQuotaReply)
+	w.ApplyWorkflow(t, `{name: tell, entity: contact, trigger: {type: created},
+		steps: [{type: email, to: [email], subject: Hi, body: "{{ account.annual_revenue }}"}]}`)
+	account := w.Create(t, "account", api.Fields{"name": "Borealis", "annual_revenue": "777.00 EUR"})
+	w.Create(t, "contact", api.Fields{"last_name": "Costa", "email": "costa@example.com", "account": account})
+	id, err := crm.ParseRecordID(awaitOutgoing(t, w.Node, `body == "[hidden]"`, "queued", "sending limit").ID)
+	must(t, err)
+	system := mailboxes.SystemCall(w.App())
+	original := func() (r *crm.Record, version crm.Version) {
+		must(t, queue.Read(t.Context(), system, func(rd *store.Reader) (err error) {
+			r, err = rd.Record(crm.EntityEmailOriginal, id.Derive("original"))
+			version = rd.Version(r)
+			return err
+		}))
+		return r, version
+	}
+	content := crm.TextValue(string(queue.JSON(outgoing.Original{To: "costa@example.com", Text: "Ask\neva@b.test"})))
+	op := queue.Values{crm.OriginalContent: content}.Op(crm.OpPatch, crm.EntityEmailOriginal, id.Derive("original"))
+	_, op.BaseVersion = original()
+	_, err = system.Commit(t.Context(), crm.Request{Intent: "email.deliver", Ops: []crm.Op{op}})
+	must(t, err)
+	for _, name := range []string{"rui", "eva"} {
+		lead := w.Create(t, "lead", api.Fields{"last_name": name, "email": name + "@b.test"})
+		_, err = w.Client.Privacy().Erase(t.Context(), api.ErasureRequest{Records: []string{"lead:" + lead}, Reason: "request"})
+		must(t, err)
+		if r, _ := original(); r.Value(crm.OriginalContent).IsNull() != (name == "eva") {
+			t.Errorf("after erasing %s: got %+v", name, r)
+		}
+	}
+}

@@ -5,6 +5,7 @@ import (
 	"encoding/hex"
 	"encoding/json"
 	"fmt"
+	"html"
 	"strings"
 	"time"
 
@@ -19,7 +20,7 @@ import (
 )
 
 // An Original is what the recipient of an email gets, if its activity leaves out values that its readers may not see. Only
-// the masters store it, and only while the activity is unsent and unchanged, so it does not outlast an erasure.
+// the masters store it, and only while the activity is unsent and unchanged. See also [EraseOriginals].
 type Original struct{ To, Subject, Text, HTML string }
 
 // originalLifetime is how long an Original is kept for an email that a user could send again.
@@ -79,11 +80,33 @@ func removeUnusedOriginals(rd *store.Reader, req *crm.Request, now time.Time) er
 			needed = now.Sub(r.Stamp.HLC.Time()) < originalLifetime
 		}
 		if !needed || activity.Deleted || !r.Value(crm.OriginalDigest).Equal(digestOf(rd, activity)) {
-			empty := queue.Values{crm.OriginalDigest: {}, crm.OriginalContent: {}}.Op(crm.OpPatch, r.Entity, r.ID)
-			empty.BaseVersion = rd.Version(r)
-			req.Ops = append(req.Ops, empty) // a deleted record keeps its values
-			queue.Delete(rd, req, r)
+			removeOriginal(rd, req, r)
 		}
 	}
 	return nil
+}
+
+func removeOriginal(rd *store.Reader, req *crm.Request, r *crm.Record) {
+	empty := queue.Values{crm.OriginalDigest: {}, crm.OriginalContent: {}}.Op(crm.OpPatch, r.Entity, r.ID)
+	empty.BaseVersion = rd.Version(r)
+	req.Ops = append(req.Ops, empty) // a deleted record keeps its values
+	queue.Delete(rd, req, r)
+}
+
+// EraseOriginals returns the edits that remove the originals that mention a person, whose emails then fail. The search of
+// an erasure does not find their activities if those hide the mention.
+func EraseOriginals(rd *store.Reader, mentions func(text string) bool) (edits []crm.Request, err error) {
+	for r, err := range rd.Scan(rd.Schema().EntityByID(crm.EntityEmailOriginal)) {
+		if err != nil {
+			return nil, err
+		}
+		var o Original
+		damaged := json.Unmarshal([]byte(r.Value(crm.OriginalContent).Str()), &o) != nil
+		if damaged || mentions(strings.Join([]string{o.To, o.Subject, o.Text, html.UnescapeString(o.HTML)}, "\n")) {
+			req := crm.Request{Intent: "email.deliver"}
+			removeOriginal(rd, &req, r)
+			edits = append(edits, req)
+		}
+	}
+	return edits, nil
 }

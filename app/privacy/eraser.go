@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/tradepost-crm/tradepost/app"
+	"github.com/tradepost-crm/tradepost/app/outgoing"
 	"github.com/tradepost-crm/tradepost/app/queue"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/privacy"
@@ -110,7 +111,14 @@ func (x *eraser) run(ctx context.Context, plan *privacy.Plan) (err error) {
 			edits = slices.Insert(edits, 0, privacy.Edit(op))
 		}
 		if searchedAfterOpen := x.version != (crm.Version{}); len(edits) == 0 && searchedAfterOpen {
-			return x.commit(ctx, x.report(plan))
+			err := x.read(ctx, func(rd *store.Reader) (err error) {
+				edits, err = outgoing.EraseOriginals(rd, x.isMentionedIn)
+				return err
+			})
+			if err != nil {
+				return err
+			}
+			return x.commit(ctx, append(edits, x.report(plan))...)
 		}
 		if err := x.commit(ctx, edits...); err != nil {
 			return err
@@ -243,4 +251,8 @@ func newErasureScanner() queue.Scanner {
 		})
 		return work, err
 	}
+}
+
+func (x *eraser) isMentionedIn(text string) bool {
+	return slices.ContainsFunc(x.person.Matcher.Find(text), func(m mention.Match) bool { return m.Doubt == "" })
 }
