@@ -1,7 +1,7 @@
 import { i18n } from "@lingui/core";
 import { ActionIcon, Button, Menu, Stack } from "@mantine/core";
 import { useHotkeys } from "@mantine/hooks";
-import { useEffect, useState } from "react";
+import { Suspense, useEffect, useState } from "react";
 import type { Problem } from "../../api/client";
 import { useEntity } from "../../api/hooks";
 import type { Entity } from "../../api/types";
@@ -9,13 +9,15 @@ import type { Definition, Step } from "../../api/workflows";
 import { ErrorAlert } from "../../ui/ErrorAlert";
 import { FormDialog } from "../../ui/form/FormDialog";
 import { Icon } from "../../ui/Icon";
+import { lazy } from "../../ui/lazy";
 import { MoreMenu } from "../../ui/MoreMenu";
 import { type Controls, Flow } from "./Flow";
 import { stepTypes } from "./labels";
 import { describeProblem } from "./problem";
-import { StepForm } from "./StepForm";
 import { canMove, cardOf, moveStep, pathTo, spliceAt, stepAt } from "./steps";
 import { TriggerForm } from "./TriggerForm";
+
+const StepForm = lazy(() => import("./StepForm").then((m) => ({ default: m.StepForm })));
 
 interface Props {
   entity: Entity;
@@ -119,23 +121,25 @@ export function FlowEditor({ entity, definition, problem, onChange }: Props) {
     <>
       <Flow entity={entity} definition={definition} controls={controls} />
       {open && (
-        <FormDialog width={700} title={step ? stepTypes()[step.type].label : i18n.t("Trigger")} onClose={close}>
-          <Stack>
-            {step ? (
-              <StepForm
-                entity={entity}
-                step={step}
-                onChange={(change) => onChange({ steps: spliceAt(steps, open, 1, { ...step, ...change }) })}
-              />
-            ) : (
-              <TriggerForm entity={entity} trigger={definition.trigger} onChange={onChange} />
-            )}
-            {open === invalid && <ErrorAlert error={error} />}
-            <Button ms="auto" onClick={close}>
-              {i18n.t("Done")}
-            </Button>
-          </Stack>
-        </FormDialog>
+        <Suspense>
+          <FormDialog width={700} title={step ? stepTypes()[step.type].label : i18n.t("Trigger")} onClose={close}>
+            <Stack>
+              {step ? (
+                <StepForm
+                  entity={entity}
+                  step={step}
+                  onChange={(change) => onChange({ steps: spliceAt(steps, open, 1, { ...step, ...change }) })}
+                />
+              ) : (
+                <TriggerForm entity={entity} trigger={definition.trigger} onChange={onChange} />
+              )}
+              {open === invalid && <ErrorAlert error={error} />}
+              <Button ms="auto" onClick={close}>
+                {i18n.t("Done")}
+              </Button>
+            </Stack>
+          </FormDialog>
+        </Suspense>
       )}
     </>
   );
