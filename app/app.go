@@ -37,7 +37,7 @@ type Config struct {
 	CheckLease func() error
 	// SitesBehind implements [App.SitesBehind]. It is nil at a branch.
 	SitesBehind func([]crm.TerritoryID) ([]string, error)
-	// CallMaster calls exchange at most once, with a stream to [App.ServeForwarded] at a master. If it reaches none, it
+	// CallMaster calls exchange at most once, with a stream to [ServeForwarded] at a master. If it reaches none, it
 	// returns [ErrNeedsHeadOffice]. It is nil at a master.
 	CallMaster   func(ctx context.Context, exchange func(io.ReadWriter) error) error
 	Blobs        *blobsync.Replicator // stores the content of files; required to use them

@@ -107,7 +107,7 @@ func forward(ctx context.Context, c *Call, name string, in, out any) error {
 }
 
 // ServeForwarded answers a request for one of calls from an authenticated node. Errors come from the stream.
-func (a *App) ServeForwarded(ctx context.Context, stream io.ReadWriter, from crm.NodeID, calls []ForwardedCall) error {
+func ServeForwarded(ctx context.Context, a *App, stream io.ReadWriter, from crm.NodeID, calls []ForwardedCall) error {
 	var req forwardRequest
 	if err := json.NewDecoder(io.LimitReader(stream, maxForwardedBytes)).Decode(&req); err != nil {
 		return err

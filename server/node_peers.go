@@ -6,6 +6,7 @@ import (
 	"net"
 	"slices"
 
+	"github.com/tradepost-crm/tradepost/app"
 	"github.com/tradepost-crm/tradepost/app/channel/email"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/internal/auth"
@@ -29,7 +30,7 @@ func (n *Node) servePeer(ctx context.Context, c net.Conn, from crm.NodeID) error
 		case auth.ALPNAccess:
 			return accessChecker{n}.serve(ctx, s)
 		case auth.ALPNCall:
-			return n.app.ServeForwarded(ctx, s, from, email.ForwardedCalls)
+			return app.ServeForwarded(ctx, n.app, s, from, email.ForwardedCalls)
 		case auth.ALPNOffer:
 			return n.offers.serve(s, from)
 		}

@@ -155,7 +155,7 @@ func TestCampaign_SendsOnceToEachAddressThatMayGetIt(t *testing.T) {
 		id := c.draft(api.Fields{"filter": `title != "Other"`, "exclude": `title == "Rival"`})
 		audience, err := c.hq.Client.Campaigns().Audience(c.Context(), id)
 		must(c, err)
-		c.want(audience, "{{<nil>} 12 5 map[duplicate:1 excluded:1 no_consent:1 no_email:1 opted_out:2 suppressed:1]}")
+		c.want(audience, "{{<nil>} 12 5 map[duplicate:1 excluded:1 no_consent:1 no_email:1 opted_out:2 suppressed:1] [] []}")
 
 		_, err = c.hq.Client.Campaigns().Send(c.Context(), id, time.Now().Add(-time.Hour), 0)
 		servertest.WantCode(c.T, err, crm.CodeInvalid)

@@ -7,7 +7,7 @@ import "time"
 type Invitation struct {
 	Path      string    `json:"path,omitempty"`
 	SentTo    string    `json:"sent_to,omitempty"`
-	Postponed string    `json:"postponed,omitempty"` // why the email has to wait; Path is then set
+	Postponed string    `json:"postponed,omitempty"` // why the email has to wait; Path is then set for a user, but not for a customer
 	ExpiresAt time.Time `json:"expires_at"`
 }
 

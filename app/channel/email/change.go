@@ -36,7 +36,7 @@ var (
 	// ListProviders returns the registered providers.
 	ListProviders = app.Forwarded[app.None, api.Items[api.MailProvider]]{Name: "mail_provider.list", Audit: app.AuditDenials, Run: listProviders}
 
-	// ForwardedCalls lists them for [app.App.ServeForwarded].
+	// ForwardedCalls lists them for [app.ServeForwarded].
 	ForwardedCalls = []app.ForwardedCall{GetMailbox, CreateMailbox, UpdateMailbox, RemoveMailbox, AuthorizeMailbox, ConnectMailbox, ListProviders}
 )
 
