@@ -5,6 +5,7 @@ import (
 	"net/http"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/server/demo"
@@ -40,6 +41,7 @@ func (w *world) populate(seed uint64) {
 	}
 	g.site = foreignSite
 	w.addHistory(g)
+	w.deliverFixtureEmail()
 	w.addScheduledWork(g)
 	for _, r := range w.records {
 		w.roots[r.Root] = w.roots[r.Root] || !r.Root.IsZero() && !w.holds(r)
@@ -47,6 +49,16 @@ func (w *world) populate(seed uint64) {
 	w.accomplice = w.token(w.master, w.users["accomplice"])
 	w.must(w.cluster.Converge(w.ctx))
 	w.refresh(true)
+}
+
+// deliverFixtureEmail lets head office send the fixture's portal messages to their customers, before an attack could be
+// blamed for that.
+func (w *world) deliverFixtureEmail() {
+	time.Sleep(5 * time.Second) // virtual time; the queue is scanned every second
+	for w.mail.UnreadCount() > 0 {
+		w.mail.Next(w.t)
+	}
+	w.refresh(false)
 }
 
 func (w *world) checkClassification() {
