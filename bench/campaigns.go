@@ -74,6 +74,11 @@ func (b *bench) measureCampaign(ctx context.Context, operation string, signed bo
 	if err != nil {
 		return err
 	}
+	stop, err := b.profile(fmt.Sprint("campaign-signed-", signed))
+	if err != nil {
+		return err
+	}
+	defer func() { err = errors.Join(err, stop()) }()
 	start := time.Now()
 	if _, err := cl.Campaigns().Send(ctx, id, time.Time{}, 0); err != nil {
 		return err
