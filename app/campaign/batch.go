@@ -33,7 +33,7 @@ type batch struct {
 
 // An email is a claimed message and what became of it.
 type email struct {
-	mail.Message
+	rendered
 	claim  outgoing.Claim
 	person crm.RecordRef
 
@@ -104,7 +104,7 @@ func (b *batch) claimOne(req *crm.Request, a audience, c composer, member record
 	if err := e.claim.Take(member.rd, req, member.Record.ID, env.Rand); err != nil {
 		return err
 	}
-	e.Message, err = c.compose(a, b.from, person, person.Text(field.Locale), e.claim.Token(address))
+	e.rendered, err = c.compose(a, person, person.Text(field.Locale))
 	e.ID = e.claim.MessageID(b.from)
 	b.emails = append(b.emails, e)
 	return err

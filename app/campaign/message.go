@@ -94,8 +94,21 @@ func brokenLinks(rd *app.Reader, name string) (targets []string, err error) {
 // A composer writes the emails of one campaign. It caches the compiled templates by language.
 type composer map[string]*template.Compiled
 
-// compose returns the email for a person, with an unsubscribe link.
-func (c composer) compose(a audience, from outgoing.Sender, person record, language, token string) (msg mail.Message, err error) {
+// A rendered email has its merge fields filled in.
+type rendered struct {
+	mail.Message
+	language string
+}
+
+// finish returns the email with its text version and an unsubscribe link. It reads no records, so the connections
+// can do it in parallel.
+func (d rendered) finish(from outgoing.Sender, token string) mail.Message {
+	d.HTML = mailhtml.Sanitize(d.HTML)
+	from.AddUnsubscribe(&d.Message, token, d.language)
+	return d.Message
+}
+
+func (c composer) compose(a audience, person record, language string) (msg rendered, err error) {
 	if c[language] == nil {
 		t, err := template.Find(a.rd.Reader, a.campaign.Text(field.Template), language)
 		if err != nil {
@@ -113,13 +126,13 @@ func (c composer) compose(a audience, from outgoing.Sender, person record, langu
 	if err != nil {
 		return msg, err
 	}
-	msg = mail.Message{
+	msg.Message = mail.Message{
 		To:      []string{person.Text(field.Email)},
 		ReplyTo: a.campaign.Text(field.ReplyTo),
 		Subject: r.Subject,
-		HTML:    mailhtml.Sanitize(r.HTML),
+		HTML:    r.HTML,
 	}
-	from.AddUnsubscribe(&msg, token, r.Locale.Language())
+	msg.language = r.Locale.Language()
 	return msg, nil
 }
 
@@ -158,12 +171,12 @@ func testMessages(rd *app.Reader, campaign record, to string) (out []mail.Messag
 	templates, err := translations(campaign)
 	for _, t := range templates {
 		person := record{rd.Row(page.Records[0]), rd.Reader}
-		msg, err := composer{}.compose(a, from, person, t.Text(field.Language), "test")
+		msg, err := composer{}.compose(a, person, t.Text(field.Language))
 		if err != nil {
 			return nil, err
 		}
 		msg.To, msg.Subject = []string{to}, "[Test] "+msg.Subject
-		out = append(out, msg)
+		out = append(out, msg.finish(from, "test"))
 	}
 	return out, err
 }

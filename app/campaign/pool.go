@@ -85,7 +85,7 @@ func sendOne(ctx context.Context, conn *outgoing.Conn, b *batch, e *email) {
 	case err != nil:
 		e.skipReason, e.err = "", err
 	case e.skipReason == "":
-		e.err = conn.Send(e.Message)
+		e.err = conn.Send(e.finish(b.from, e.claim.Token(e.To[0])))
 		e.outcome = mail.OutcomeOf(e.err)
 	}
 }
