@@ -15,6 +15,7 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/internal/mail"
 	"github.com/tradepost-crm/tradepost/server/servertest"
+	"github.com/tradepost-crm/tradepost/test/smtpsink"
 )
 
 func issueDueInvoice(t *testing.T, w *servertest.Standalone, name, owner string) (account, invoice string) {
@@ -70,6 +71,32 @@ func TestReminder_ReachesOnlyThoseWhoOwe(t *testing.T) {
 	if strings.Count(fmt.Sprintf("%+v", got), "Kind:undelivered") != 1 {
 		t.Errorf("got %+v, %v, want one notification of an undelivered email", got, err)
 	}
+}
+
+func TestReminder_DelayedEmailWaitsForAnOfflineBranch(t *testing.T) {
+	t.Parallel()
+	clock, sink := servertest.NewClock(time.Now()), smtpsink.New(t, nil, false, nil)
+	hq, branch := servertest.NewPair(t, servertest.WithClock(clock))
+	hq.SetMailServer(t, sink.Addr, "crm@example.com")
+	sink.Limit(0, 550, dailyQuotaReply)
+	hq.ApplyWorkflow(t, `{name: remind, entity: lead, trigger: {type: date, field: created_at, offset: 1s, condition: rating == "hot"},
+		steps: [{type: email, to: [email], subject: Reminder, body: Hello}]}`)
+	lead := hq.Create(t, "lead", api.Fields{"last_name": "Costa", "email": "costa@example.com", "rating": "hot", "territory": "iberia"})
+	const reminder = `subject == "Reminder"`
+	awaitOutgoing(t, hq, reminder, "queued", "sending limit")
+	branch.Sync(t, hq)
+	branch.Disconnect(t)
+	branch.Patch(t, "lead", lead, api.Fields{"rating": "cold"})
+	sink.RemoveLimit()
+	clock.Advance(6 * time.Minute)
+	servertest.Eventually(t, func() error {
+		if job := hq.AwaitQueuedJob(t, "email", api.QueuedWaiting); job.WaitsFor != "lisbon" {
+			return fmt.Errorf("got %+v, want it to wait for lisbon", job)
+		}
+		return nil
+	})
+	branch.Reconnect(t)
+	awaitOutgoing(t, hq, reminder, "draft", "no longer applies")
 }
 
 func TestReminder_DelayKeepsEmailsThatExpectTheChange(t *testing.T) {

@@ -61,7 +61,7 @@ func send(ctx context.Context, a *queue.Attempt, links SecretLinks, recheck Rech
 		d.activity, claimed = r, IsClaimed(rd, r)
 		isPortalCopy = rd.Row(r).Text(field.Channel) == PortalChannel
 		if isDelayed(a, r) {
-			if needed, err := recheck(rd, r, a.Call.App.Now()); !needed || err != nil {
+			if needed, _, err := recheck(rd, r, a.Call.App.Now()); !needed || err != nil {
 				return cmp.Or(err, errNotNeeded)
 			}
 		}

@@ -16,8 +16,9 @@ import (
 	"github.com/tradepost-crm/tradepost/store"
 )
 
-// A Recheck reports whether the workflow that queued an email would still send it. rd is a master's, and unscoped.
-type Recheck func(rd *store.Reader, email *crm.Record, now time.Time) (needed bool, err error)
+// A Recheck reports whether the workflow that queued an email would still send it, and whether a time rather than an
+// edit led to it. rd is a master's, and unscoped.
+type Recheck func(rd *store.Reader, email *crm.Record, now time.Time) (needed, timed bool, err error)
 
 // isDelayed reports whether a workflow queued r, and it did not go out at once. It is false once a user has sent r again.
 func isDelayed(a *queue.Attempt, r *crm.Record) bool {
@@ -29,7 +30,7 @@ func isDelayed(a *queue.Attempt, r *crm.Record) bool {
 // Task returns the task that sends each queued email and fax at most once.
 func Task(links SecretLinks, recheck Recheck) queue.Task {
 	run := func(ctx context.Context, a *queue.Attempt) error {
-		if held, err := awaitBacklog(ctx, a); held || err != nil {
+		if held, err := awaitBacklog(ctx, a, recheck); held || err != nil {
 			return err
 		}
 		return send(ctx, a, links, recheck)
@@ -44,15 +45,17 @@ func jobKey(r *crm.Record) string {
 }
 
 // awaitBacklog holds the job while the node that queued its message uploads a backlog, in which a later edit may cancel
-// or delete the message. A delayed email of a workflow waits for the backlogs of its territory.
-func awaitBacklog(ctx context.Context, a *queue.Attempt) (held bool, err error) {
+// or delete the message. A delayed email of a workflow waits for the backlogs of its territory, and a timed one also
+// for its offline branches.
+func awaitBacklog(ctx context.Context, a *queue.Attempt, recheck Recheck) (held bool, err error) {
 	var from queue.Sources
 	err = queue.Read(ctx, a.Call, func(rd *store.Reader) error {
 		r, err := rd.Record(catalog.Activity, queue.WorkOf(a.Job).Source)
 		if r != nil && r.Value(catalog.ActivityDelivery).Str() == catalog.DeliveryQueued {
 			from.Node = r.Cell(catalog.ActivityDelivery).Stamp.Node
 			if isDelayed(a, r) {
-				from.Territory = r.Territory
+				needed, timed, _ := recheck(rd, r, a.Call.App.Now()) // send reports the error
+				from.Territory, from.Offline = r.Territory, needed && timed
 			}
 		}
 		return err

@@ -31,20 +31,20 @@ func noteUnchecked(x *execution) error {
 
 // EmailIsNeeded is an outgoing.Recheck. It is false if the record of the email's run was deleted, or its trigger has stopped
 // applying. It is true if the run is no longer stored.
-func EmailIsNeeded(rd *store.Reader, email *crm.Record, now time.Time) (bool, error) {
+func EmailIsNeeded(rd *store.Reader, email *crm.Record, now time.Time) (needed, timed bool, err error) {
 	run, path, _ := strings.Cut(rd.Row(email).Text(field.WorkflowStep), "/")
 	j, err := readRun(rd, parseID(run))
 	if err != nil {
-		return true, ignoreNotFound(err)
+		return true, false, ignoreNotFound(err)
 	}
 	x, err := loadExecution(rd, new(crm.Request), j, now)
 	if errors.Is(err, errRecordDeleted) {
-		return false, nil
+		return false, false, nil
 	} else if err != nil {
-		return true, ignoreNotFound(err)
+		return true, false, ignoreNotFound(err)
 	}
 	if x.step = x.program.steps[path]; x.step == nil || slices.Contains(x.state.Unchecked, path) {
-		return true, nil
+		return true, false, nil
 	}
 	// The whole log excuses the changes of later steps. The log as the step saw it excuses those of other workflows.
 	reason, err := stopReason(x)
@@ -53,7 +53,9 @@ func EmailIsNeeded(rd *store.Reader, email *crm.Record, now time.Time) (bool, er
 		x.state.Log = x.state.Log[:i]
 		reason, err = stopReason(x)
 	}
-	return reason == "", err
+	isWait := func(s api.WorkflowStepResult) bool { return s.Type == "wait" }
+	trigger := x.program.Trigger.Type
+	return reason == "", trigger == "date" || trigger == "schedule" || slices.ContainsFunc(x.state.Log[:max(i, 0)], isWait), err
 }
 
 // countUndelivered returns how many emails of a step were canceled, have failed or have bounced.
