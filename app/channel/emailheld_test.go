@@ -193,3 +193,20 @@ func TestEmail_OldEmailStartsNoWorkflow(t *testing.T) {
 		t.Errorf("got %+v, want 1 message before the start date", boxes[0].Status)
 	}
 }
+
+func TestHeldEmail_AnswerToErasedEmailWaits(t *testing.T) {
+	e := newEmailTest(t, "")
+	const rui, maker = "rui@acme.test", "rma@maker.test"
+	e.connect(e.Client, api.MailboxSettings{Address: heldBox, Kind: "support"})
+	e.deliver(heldBox, rui, "Leak")
+	e.awaitDelivery(e.send(api.NewEmail{Entity: "case", Record: e.one("case", "").ID}, maker), "sent", "")
+	cites := "In-Reply-To: <" + e.mail.CaughtFor(maker)[0].Parse().ID + ">"
+	e.wantCode("")(e.Client.Privacy().Erase(t.Context(), api.ErasureRequest{Records: []string{"contact:" + e.contact}, Reason: "request", Force: true}))
+	e.deliver(heldBox, maker, "About Rui Costa", cites)
+	e.deliver(heldBox, rui, "Again", cites)
+	e.deliver(heldBox, rui, "New")
+	e.one("case", `subject == "New"`)
+	e.WantColumn(t, "held_email", `status == "held" && subject == null`, "sender", maker, rui)
+	e.acceptHeld(e.Client, fmt.Sprintf("sender == %q", rui), "stored")
+	e.WantColumn(t, "activity", "", "subject", "New", "Again")
+}

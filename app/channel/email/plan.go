@@ -43,6 +43,8 @@ type plan struct {
 	entry   heldEntry
 	reason  string     // why it is listed as a held email; "" if it is not
 	problem *crm.Error // details of the reason; may be nil
+
+	citesErased bool // it answers an erased email, so even its subject may name the erased person
 }
 
 // size estimates the bytes of the ops.
@@ -139,6 +141,12 @@ func (p *planner) plan(m *incoming) (*plan, error) {
 		out.hold(catalog.HeldEcho, nil)
 	default:
 		out.hold(p.screen(out.message, o), nil)
+		if out.citesErased, err = p.answersErased(m); err != nil {
+			return nil, err
+		} else if out.citesErased { // not HeldDeleted, which is final: the person may have written again
+			const reason = "it answers an erased email and may quote it; check the message on the mail server"
+			out.hold(catalog.HeldRejected, &crm.Error{Code: crm.CodeDeleted, Message: reason})
+		}
 	}
 	found, err := p.match(out.message, &out.Request)
 	if err != nil {
@@ -214,6 +222,18 @@ func (p *planner) findOriginal(m *incoming) (*crm.Record, error) {
 		return nil, nil
 	}
 	return outgoing.ActivityNamedBy(p.all, cmp.Or(m.TradepostID, m.ID))
+}
+
+// answersErased reports whether the latest email from Tradepost that the message refers to was erased.
+func (p *planner) answersErased(m *incoming) (bool, error) {
+	for _, id := range m.earlierIDs() {
+		if sent, err := outgoing.ActivityNamedBy(p.all, id); err != nil {
+			return false, err
+		} else if sent != nil {
+			return sent.Erased(), nil
+		}
+	}
+	return false, nil
 }
 
 // values returns the values of the activity, as far as the mailbox's visibility allows.
