@@ -161,3 +161,22 @@ func TestParties_OtherPhonesAreNormalized(t *testing.T) {
 		t.Errorf("got %s, want %s", got, want)
 	}
 }
+
+func TestCandidates_IncludeAnAddressAddedLater(t *testing.T) {
+	e := newEmailTest(t, "")
+	e.connect(e.Client, api.MailboxSettings{Address: helpAddress, Kind: api.MailboxSupport})
+	var cases []string
+	for _, from := range []string{"added@home.test", "merged@home.test"} {
+		e.deliver(helpAddress, from, from)
+		cases = append(cases, e.one("case", fmt.Sprintf("subject == %q", from)).ID)
+	}
+	e.Patch(t, "contact", e.contact, api.Fields{"other_emails": "added@home.test"})
+	twin := e.Create(t, "contact", api.Fields{"email": "merged@home.test", "account": e.account})
+	e.wantCode("")(e.Client.Duplicates().Merge(t.Context(), "contact", twin, e.contact, nil, 0))
+	_, agent := e.user("sam@example.com", "service")
+	for _, id := range cases {
+		if found, err := agent.Channels().Candidates(t.Context(), "case", id); len(found) != 1 || found[0].ID != e.contact {
+			t.Errorf("got %v, %v, want the contact", found, err)
+		}
+	}
+}
