@@ -173,3 +173,26 @@ func TestMailbox_CountsAddUp(t *testing.T) {
 	})
 	e.WantColumn(t, "held_email", `reason == "junk"`, "preview", "Not spam")
 }
+
+func TestCustomer_HearsFromOneMailbox(t *testing.T) {
+	e := newEmailTest(t, "")
+	const warranty = "warranty@example.com"
+	for _, address := range []string{heldBox, warranty} {
+		e.connect(e.Client, api.MailboxSettings{Address: address, Kind: "support"})
+		e.awaitSync(address, 0, 0, 0)
+	}
+	e.ApplyWorkflow(t, `{name: tell, entity: case, trigger: {type: changed, fields: [subject]},
+ steps: [{type: email, to: [contact], subject: News, body: Repaired}]}`)
+	e.deliver(warranty, "rui@acme.test", "Leak", "Message-ID: <1@acme.test>")
+	id := e.one("case", "").ID
+	e.deliver(heldBox, "rui@acme.test", "More", "References: <1@acme.test>")
+	for entity, record := range map[string]string{"case": id, "activity": e.one("activity", `subject == "More"`).ID} {
+		if draft, err := e.Client.Emails().Compose(t.Context(), entity, record, ""); err != nil || draft.From != warranty {
+			t.Errorf("%s: got %+v, %v, want an email from %s", entity, draft, err, warranty)
+		}
+	}
+	e.Patch(t, "case", id, api.Fields{"subject": "Done"})
+	if from := e.awaitCaughtText("Repaired").Parse().From.Address; from != warranty {
+		t.Errorf("the workflow wrote from %s, want %s", from, warranty)
+	}
+}

@@ -1,6 +1,7 @@
 package outgoing
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 
@@ -27,8 +28,8 @@ func WithCaseToken(subject, number string) string {
 	return channel.Clip(subject, maxSubject-len(token)) + token
 }
 
-// CaseMailbox returns the address that answers the case that r is or belongs to: the shared or support mailbox that was
-// last written to, or else the support mailbox of its queue, or else the oldest one. It returns "" if there is none.
+// CaseMailbox returns the address that answers the case that r is or belongs to: the shared or support mailbox of its first
+// email with the customer, or else the support mailbox of its queue, or else the oldest one. It returns "" if there is none.
 func CaseMailbox(rd *store.Reader, r *crm.Record) (address string, err error) {
 	supportCase := rd.Row(r)
 	if r.Entity != catalog.Case {
@@ -40,9 +41,11 @@ func CaseMailbox(rd *store.Reader, r *crm.Record) (address string, err error) {
 	if err != nil {
 		return "", err
 	}
-	slices.SortStableFunc(activities, func(a, b crm.Row) int { return crm.Compare(b.Value(field.At), a.Value(field.At)) })
+	slices.SortStableFunc(activities, func(a, b crm.Row) int {
+		return cmp.Or(crm.Compare(a.Value(field.CreatedAt), b.Value(field.CreatedAt)), cmp.Compare(receivedRev(a), receivedRev(b)))
+	})
 	for _, a := range activities {
-		if a.Text(field.Direction) != "in" || a.Value(field.ThirdParty).Bool() {
+		if a.Value(field.ThirdParty).Bool() {
 			continue
 		}
 		if address, err = mailboxOf(rd, a.Record); address != "" || err != nil {
@@ -50,6 +53,14 @@ func CaseMailbox(rd *store.Reader, r *crm.Record) (address string, err error) {
 		}
 	}
 	return supportMailbox(rd, supportCase.Link(field.Queue))
+}
+
+// receivedRev orders emails that were stored at the same time, such as the copies in two mailboxes.
+func receivedRev(email crm.Row) crm.Rev {
+	if c := email.Cell(field.Mailbox); c != nil {
+		return c.Stamp.Rev
+	}
+	return 0
 }
 
 func supportMailbox(rd *store.Reader, queue crm.RecordID) (address string, _ error) {

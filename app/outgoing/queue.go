@@ -48,12 +48,12 @@ func Queue(a *app.App, rd *store.Reader, req *crm.Request, m Email) (from string
 		return "", err
 	}
 	if in.From = m.From; in.From == "" {
-		if in.From, err = mailboxOf(rd, m.About, parent); err != nil {
+		if in.From, err = CaseMailbox(rd, m.About); err != nil {
 			return "", err
 		}
 	}
 	if in.From == "" {
-		if in.From, err = CaseMailbox(rd, m.About); err != nil {
+		if in.From, err = mailboxOf(rd, m.About, parent); err != nil {
 			return "", err
 		}
 	}

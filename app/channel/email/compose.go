@@ -78,7 +78,7 @@ func Compose(ctx context.Context, c *app.Call, in ComposeInput) (out api.EmailDr
 				return err
 			}
 		}
-		out.From = chooseSender(boxes.Items, cmp.Or(rd.Row(r).Text(field.Mailbox), caseMailbox), supportCase != nil)
+		out.From = chooseSender(boxes.Items, caseMailbox, rd.Row(r).Text(field.Mailbox), supportCase != nil)
 		out.NoServer = lacksServer(c.App.Env(), settings, out.From)
 		ours := []string{settings.From().Address}
 		for _, box := range boxes.Items {
@@ -170,12 +170,12 @@ func caseMailboxOf(ctx context.Context, c *app.Call, in ComposeInput) (address s
 	return address, err
 }
 
-// chooseSender prefers the mailbox of the conversation, then a support mailbox for a case, the user's own, and a shared
-// one, so that the reply is received.
-func chooseSender(boxes []api.Mailbox, current string, isCase bool) string {
-	preferred := []string{current, api.MailboxPersonal, api.MailboxShared}
+// chooseSender prefers the mailbox of the case, then that of the email, a support mailbox for a case, the user's own, and a
+// shared one, so that the reply is received.
+func chooseSender(boxes []api.Mailbox, ofCase, current string, isCase bool) string {
+	preferred := []string{ofCase, current, api.MailboxPersonal, api.MailboxShared}
 	if isCase {
-		preferred = slices.Insert(preferred, 1, api.MailboxSupport)
+		preferred = slices.Insert(preferred, 2, api.MailboxSupport)
 	}
 	for _, want := range preferred {
 		if i := slices.IndexFunc(boxes, func(b api.Mailbox) bool { return b.CanSend && (b.Address == want || b.Kind == want) }); i >= 0 {
