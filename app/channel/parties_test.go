@@ -180,3 +180,16 @@ func TestCandidates_IncludeAnAddressAddedLater(t *testing.T) {
 		}
 	}
 }
+
+func TestErasedContact_OffersNoEdit(t *testing.T) {
+	e := newEmailTest(t, "")
+	today := time.Now().Format(time.DateOnly)
+	invoice := e.Create(t, "invoice", api.Fields{"account": e.account, "contact": e.contact, "invoice_date": today, "currency": "EUR"})
+	e.Create(t, "invoice_line", api.Fields{"invoice": invoice, "quantity": "1", "unit_price": "50 EUR"})
+	e.Patch(t, "invoice", invoice, api.Fields{"status": "issued"})
+	e.wantCode("")(e.Client.Privacy().Erase(t.Context(), api.ErasureRequest{Records: []string{"contact:" + e.contact}, Reason: "request", Force: true}))
+	var got api.RecordSidebar
+	if must(t, e.Client.Do(t.Context(), "GET", "/api/v1/contact/"+e.contact+"/sidebar", nil, &got)); got.CanEdit {
+		t.Errorf("got %+v, want no edit", got)
+	}
+}

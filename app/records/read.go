@@ -338,6 +338,9 @@ func Sidebar(rd *app.Reader, in app.Ref) (api.RecordSidebar, error) {
 	if err != nil {
 		return api.RecordSidebar{}, err
 	}
+	if rec.Erased() { // it accepts no edits
+		canEdit, canClaim = false, false
+	}
 	territory, err := visibleTerritory(rd, rec)
 	if err != nil {
 		return api.RecordSidebar{}, err

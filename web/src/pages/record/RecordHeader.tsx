@@ -68,6 +68,7 @@ export function RecordHeader({ entity, item, title, locked, onEdit, status, acti
     entity.id >= firstCustomId ||
     timelineEntities.has(entity.name) ||
     entity.fields.some((f) => f.name === "email" || timelineEntities.has(f.target ?? ""));
+  const unreachable = entity.name === "contact" && !item.email && !onEdit; // such as an erased contact
   const close = () => setDialog(undefined);
   return (
     <div className={css.header}>
@@ -101,7 +102,7 @@ export function RecordHeader({ entity, item, title, locked, onEdit, status, acti
             {entity.name === "lead" && item.status !== "converted" && onEdit && <ConvertLead lead={item} />}
             {entity.name === "contact" && onEdit && <PortalInvite id={item.id} />}
           </Suspense>
-          {canEmail && entity.name !== "activity" && (
+          {canEmail && !unreachable && entity.name !== "activity" && (
             <ComposeButton
               target={{ entity: entity.name, record: item.id }}
               icon="mail"
