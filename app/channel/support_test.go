@@ -268,6 +268,8 @@ func TestSupport_Rating(t *testing.T) {
 	}
 	if page := rui.do("GET", path+"?score=1", "", "", 200); !strings.Contains(page, "Choisissez") {
 		t.Errorf("want a French page, got %s", page)
+	} else if c := e.one("case", "number != null"); !strings.Contains(page, c.Text("number")) {
+		t.Errorf("want the case number %s, got %s", c.Text("number"), page)
 	}
 	rate(path, "6", "", 400)
 	rate(path[:len(path)-4], "1", "", 404)

@@ -51,6 +51,7 @@ type Rating struct {
 	Score    int // 1 to 5; 0: not rated yet
 	Comment  string
 	Language string // of the recipient; may be empty
+	Case     string // the number of the rated case; may be empty
 }
 
 // A request is an email with a rating link.
@@ -99,7 +100,9 @@ func OpenRating(ctx context.Context, a *app.App, token string) (out Rating, err 
 		if c := r.feedback.Cell(field.Comment); c != nil && c.Stamp.Actor == ratingCall(a).Actor { // not a user's remark
 			out.Comment = c.Value.Str()
 		}
-		return nil
+		supportCase, err := template.Linked(rd, r.email, field.Case)
+		out.Case = supportCase.Text(field.Number)
+		return err
 	})
 	return out, err
 }

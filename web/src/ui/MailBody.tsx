@@ -6,6 +6,11 @@ import { safeDom } from "./safeHtml";
 // pages near their size limit load it with lazy.
 export function MailBody({ html }: { html: string }) {
   const ref = useRef<HTMLDivElement>(null);
-  useLayoutEffect(() => ref.current?.replaceChildren(safeDom(html)), [html]);
+  useLayoutEffect(() => {
+    const body = safeDom(html);
+    // Only the recipient has the secret link that such a placeholder stands for.
+    for (const link of body.querySelectorAll('a[href^="https://link.invalid/"]')) link.replaceWith(...link.childNodes);
+    ref.current?.replaceChildren(body);
+  }, [html]);
   return <div ref={ref} className={`${css.text} ${css.body}`} />;
 }
