@@ -374,20 +374,24 @@ test("a branch links to head office for workflows, webhooks and jobs, and lists 
 });
 
 test("an email step sends a template as marketing email", async ({ cluster, open }) => {
-  await cluster.create("m1", "message_template", { name: "Bilby offer", subject: "For bilbies", body: "<p>Hi</p>" });
+  await cluster.create("m1", "message_template", {
+    name: "Pademelon offer",
+    subject: "For pademelons",
+    body: "<p>Hi</p>",
+  });
   await addWorkflow(
     cluster,
-    "bilby-offer",
+    "pademelon-offer",
     `entity: lead
-trigger: {type: created, condition: last_name == "Bilby"}
+trigger: {type: created, condition: last_name == "Pademelon"}
 steps: [{type: email, to: [email], subject: Plain, body: Text}]`,
   );
   const page = await open("m1");
   const dialog = page.getByRole("dialog");
   await page.goto("/app/admin/workflows");
-  await page.getByRole("link", { name: "bilby-offer" }).click();
+  await page.getByRole("link", { name: "pademelon-offer" }).click();
   await card(page, "Send an email").getByRole("button").first().press("Enter");
-  await pick(page, "Template", "Bilby offer");
+  await pick(page, "Template", "Pademelon offer");
   await dialog.getByRole("checkbox", { name: "Marketing email" }).check();
   await checkState(page, "workflow-email");
   await click(dialog, "Done");
@@ -395,7 +399,7 @@ steps: [{type: email, to: [email], subject: Plain, body: Text}]`,
   await click(page, "Save");
   expect((await saved).ok()).toBe(true);
 
-  await create(cluster, "lead", { last_name: "Bilby", email: "bilby@burrow.example" });
-  const mail = await new MailCatcher(cluster).waitFor("bilby@burrow.example", "For bilbies");
+  await create(cluster, "lead", { last_name: "Pademelon", email: "pademelon@burrow.example" });
+  const mail = await new MailCatcher(cluster).waitFor("pademelon@burrow.example", "For pademelons");
   expect(mail.text).toContain("/unsubscribe/");
 });
