@@ -19,7 +19,7 @@ const explanations = (): Record<string, string> => ({
   echo: i18n.t("It looks like your own email, returned by a mailing list."),
   system_email: i18n.t("Tradepost sent it. It may have a sign-in link, so only its addresses can be stored."),
   sender_limit: i18n.t("Its sender has opened too many cases in one hour. Check for a mail loop."),
-  rejected: i18n.t("A rule or plug-in rejected the email or its case."),
+  rejected: i18n.t("The email or its case was rejected."),
   incomplete: i18n.t("Only part of it was stored."),
   unreadable: i18n.t("It could not be read."),
   deleted: i18n.t("It was deleted or erased. You can restore deleted email from the recycle bin."),
