@@ -159,6 +159,8 @@ var validFieldValues = map[string]inputRow{
 	"web_form":        {"form_fields": "last_name"},
 	"saved_view":      {"entity": "account"},
 	"saved_report":    {"entity": "account", "measure": "count"},
+	"sales_target":    {"user": "+user"},
+	"held_email":      {"subject": "v#"},
 	"tax_rate":        {"rate": "20"},
 	"exchange_rate":   {"base": "EUR", "currency": "USD"},
 	"report_schedule": {"report": "@saved_report", "to": "ana@example.com"},

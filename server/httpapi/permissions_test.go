@@ -274,7 +274,7 @@ func (m *permissionMatrix) newMarkedField(e *crm.Entity, f *crm.Field) *markedFi
 
 // accessLevel returns the role's access level for an action, according to the permission records. Files
 // inherit the level of the record that they are attached to, except that file lists cannot be exported and
-// customers have no access to files.
+// customers have no access to the files of staff.
 func (m *permissionMatrix) accessLevel(role string, e *crm.Entity, f crm.FieldID) string {
 	name := e.Name
 	if name == "file" {
@@ -462,7 +462,8 @@ func (m *permissionMatrix) checkRoles(roles ...string) {
 				canRead := m.isAllowed(role, v, crm.PermissionRead)
 				isField := func(f api.FieldSchema) bool { return f.Name == v.field.Name }
 				listed := i >= 0 && slices.ContainsFunc(visibleSchema.Entities[i].Fields, isField)
-				m.compare(role, "schema", v, listed, m.inSchema(role, v))
+				uploads := role == "customer" && e.Name == "file" // customers add files to their cases, but cannot query them
+				m.compare(role, "schema", v, listed, uploads || m.inSchema(role, v))
 				for channel, response := range responses {
 					if channel == "history" && !v.inHistory {
 						continue
