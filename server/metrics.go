@@ -27,6 +27,7 @@ func (m nodeMetrics) register() {
 		meter.NewFuncCollector("node_info", "Node identity, for joining with other metrics by instance; always 1.", func(report meter.ReportFunc) {
 			report(1, fmt.Sprint(n.id.Node), n.id.Site, string(n.id.Role))
 		}, "node", "site", "role"),
+		n.problems.metric(),
 		m.storeGauge("store_size_bytes", "Size of the database file.", func(s store.Stats) float64 { return float64(s.Bytes) }),
 		m.storeGauge("store_free_pages", "Pages that can be reused.", func(s store.Stats) float64 { return float64(s.FreePages) }),
 		m.storeGauge("store_freelist_bytes", "Size of the freelist.", func(s store.Stats) float64 { return float64(s.Freelist) }),

@@ -113,6 +113,7 @@ type Node struct {
 	streams            peer.Server      // of the exchanges on the sync port
 	offers             offerStore       // masters only
 	commands           commandRunner
+	problems           problemChecks
 	app                *app.App
 	plugins            *plugin.Host
 	http               *httpapi.Server

@@ -64,6 +64,7 @@ func (n *Node) apiConfig() httpapi.Config {
 		Fleet:          appfleet.Service{Members: n.members, Hints: n.discoveryHints},
 		Documents:      document.Renderer{Fonts: n.reports.Fonts},
 		Status:         n.Status,
+		Problems:       n.problems.current,
 		Authenticate:   n.authenticate,
 		CheckIntegrity: n.check,
 		VerifyAudit:    n.verifyAudit,

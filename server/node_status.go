@@ -62,6 +62,7 @@ func (n *Node) Status(ctx context.Context) (api.Status, error) {
 	}
 	s.Ready = s.NotReady == ""
 	s.FieldEncryption = n.keys.Ring().ActiveRoot(n.env.Now()) != nil
+	s.Problems = n.problems.current()
 	n.keyChecker.fillStatus(&s)
 	if n.app != nil {
 		outgoing.AddStatus(n.app, &s)

@@ -31,8 +31,19 @@ type Status struct {
 	MailError      string    `json:"mail_error,omitempty"` // why the company's mail server took no email at this node's last attempt, within a day
 	MailErrorSince time.Time `json:"mail_error_since,omitzero"`
 
+	Problems []NodeProblem `json:"problems,omitempty"`
+
 	*MasterStatus
 	*ReplicaStatus
+}
+
+// A NodeProblem is a current condition of a node that someone has to fix. Every user of the node can see it.
+type NodeProblem struct {
+	Code     crm.Code          `json:"code"`
+	Blocking bool              `json:"blocking,omitempty" doc:"Some work is impossible until the problem is fixed"`
+	Message  string            `json:"message" doc:"What is wrong, in English"`
+	Remedy   string            `json:"remedy" doc:"What to do, in English"`
+	Params   map[string]string `json:"params,omitempty" doc:"Values for a translated message; times are in RFC 3339 format"`
 }
 
 // A MasterStatus is the part of Status that only masters report.

@@ -57,6 +57,7 @@ type Config struct {
 
 	// Operations on the node and its cluster.
 	Status          func(ctx context.Context) (api.Status, error)
+	Problems        func() []api.NodeProblem // for the sign-in page; may be nil
 	Outbox          func(ctx context.Context) ([]api.OutboxEntry, error)
 	CheckIntegrity  func(ctx context.Context) ([]api.Finding, error)
 	CreateJoinToken func(ctx context.Context, site, role string, ttl time.Duration) (api.JoinToken, error)

@@ -105,6 +105,7 @@ func (s *Server) templateHandler(name string) pageFunc {
 			Company          string
 			Logo             template.URL
 			Mail, NeedsSetup bool
+			Problems         []api.NodeProblem
 		}{
 			Texts:     i18n.SignInTexts(i18n.PreferredLanguages(selectedLanguage, r.Header.Get("Accept-Language"))...),
 			Providers: s.cfg.Accounts.Authenticator.Providers(),
@@ -113,6 +114,9 @@ func (s *Server) templateHandler(name string) pageFunc {
 			Company:   cmp.Or(brand.Name, "Tradepost"), // only staff see these pages
 			Logo:      template.URL(brand.Logo),        // ReadBrand returns only PNG and JPEG data
 			Mail:      s.hasMail(x.ctx(), mail.PasswordReset),
+		}
+		if s.cfg.Problems != nil {
+			data.Problems = s.cfg.Problems()
 		}
 		if setup := s.cfg.Accounts.Setup; setup != nil {
 			var err error

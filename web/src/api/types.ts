@@ -41,4 +41,5 @@ export type Money = Api["Money"];
 export type Address = Api["CrmPostalAddress"];
 export type RecordRef = Api["RecordRef"];
 export type Page = Api["RecordList"];
+export type NodeProblem = Api["NodeProblem"];
 export type Status = Api["Status"];

@@ -5,7 +5,7 @@ import { Link, Outlet, useNavigate, useRouter } from "@tanstack/react-router";
 import { Suspense, useEffect, useState } from "react";
 import { useBookmarks } from "../api/bookmarks";
 import { Problem } from "../api/client";
-import { useHasPrivilege, useSession } from "../api/currentUser";
+import { useSession } from "../api/currentUser";
 import { useSchema, useStatus } from "../api/hooks";
 import { startLiveUpdates } from "../api/live";
 import { useReauthPrompt } from "../api/reauth";
@@ -33,8 +33,7 @@ const ShortcutsDialog = lazy(() => import("./ShortcutsDialog").then((m) => ({ de
 const ReauthDialog = lazy(() => import("./ReauthDialog").then((m) => ({ default: m.ReauthDialog })));
 const NextStep = lazy(() => import("../pages/home/Checklist").then((m) => ({ default: m.NextStep })));
 const Help = lazy(() => import("./Help").then((m) => ({ default: m.Help })));
-const LeaseBanner = lazy(() => import("./LeaseBanner").then((m) => ({ default: m.LeaseBanner })));
-const MailBanner = lazy(() => import("./MailBanner").then((m) => ({ default: m.MailBanner })));
+const Problems = lazy(() => import("./problems/Problems").then((m) => ({ default: m.Problems })));
 const Telephony = lazy(() => import("./Telephony").then((m) => ({ default: m.Telephony })));
 const DemoControls = lazy(() => import("./DemoControls").then((m) => ({ default: m.DemoControls })));
 
@@ -58,14 +57,9 @@ function preloadDialogs() {
 
 // StatusWarnings is a component of its own, so that polling the status does not rerender the shell.
 function StatusWarnings() {
-  const { lease, mail_error: error, mail_error_since: since } = useStatus().data ?? {};
-  const isAdmin = useHasPrivilege("administer");
-  return (
-    <Suspense>
-      {lease && lease.state !== "open" && <LeaseBanner lease={lease} />}
-      {isAdmin && error && since && <MailBanner error={error} since={since} />}
-    </Suspense>
-  );
+  const status = useStatus().data;
+  const hasProblems = status?.problems || status?.mail_error || (status?.lease && status.lease.state !== "open");
+  return <Suspense>{status && hasProblems && <Problems status={status} />}</Suspense>;
 }
 
 // Shell is the layout around every page.

@@ -73,7 +73,7 @@ func StatusFindings(s api.Status, now time.Time) []preflight.Finding {
 	add := func(severity preflight.Severity, check, remedy, format string, args ...any) {
 		out = append(out, preflight.Finding{Check: check, Severity: severity, Detail: fmt.Sprintf(format, args...), Remedy: remedy})
 	}
-	out = append(out, mailFindings(s)...)
+	out = append(problemFindings(s), mailFindings(s)...)
 	if s.Ready {
 		add(preflight.Good, "node", "", "%s at %s is ready", s.Role, s.Site)
 	} else {
@@ -220,4 +220,16 @@ func mailFindings(s api.Status) []preflight.Finding {
 		Detail:   fmt.Sprintf("since %s UTC: %s", s.MailErrorSince.UTC().Format(time.DateTime), s.MailError),
 		Remedy:   "Check the mail server, and send a test under Settings > Outgoing email.",
 	}}
+}
+
+// problemFindings returns the problems that the node reports about itself.
+func problemFindings(s api.Status) (out []preflight.Finding) {
+	for _, p := range s.Problems {
+		f := preflight.Finding{Check: string(p.Code), Severity: preflight.Warning, Detail: p.Message, Remedy: p.Remedy}
+		if p.Blocking {
+			f.Severity = preflight.Failure
+		}
+		out = append(out, f)
+	}
+	return out
 }

@@ -26,7 +26,7 @@ catching up, stalled or offline, and its traffic with other nodes.`,
   tradepost status --addr https://lisbon.example.com -o json`,
 		Args: cli.WantArgs(),
 	}
-	cli.AddDetailedExitCodeFlag(cmd, &detailed, "the node is not ready or has unreadable encrypted values")
+	cli.AddDetailedExitCodeFlag(cmd, &detailed, "the node is not ready, reports a problem or has unreadable encrypted values")
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		cl, err := c.Client()
 		if err != nil {
@@ -44,7 +44,7 @@ catching up, stalled or offline, and its traffic with other nodes.`,
 		if err := c.Print(cli.NewDetail(s), func(w io.Writer) { statusGrid(s, c.Now()).Render(w) }); err != nil {
 			return err
 		}
-		return cli.NeedsReviewIf(detailed && (!s.Ready || encryptionProblem(s.Status) != ""))
+		return cli.NeedsReviewIf(detailed && (!s.Ready || len(s.Problems) > 0 || encryptionProblem(s.Status) != ""))
 	}
 	return cmd
 }
@@ -74,6 +74,9 @@ func statusGrid(status clusterStatus, now time.Time) *cli.Grid {
 		ready = "no: " + s.NotReady
 	}
 	g.Add("ready", ready)
+	for _, p := range s.Problems {
+		g.Add("problem", fmt.Sprintf("%s [%s]. %s", p.Message, p.Code, p.Remedy))
+	}
 	addNodeRows(g, status)
 	if problem := encryptionProblem(s); problem != "" {
 		g.Add("encrypted fields", problem+" (run tradepost doctor)")

@@ -2,9 +2,9 @@ import { i18n } from "@lingui/core";
 import { Alert, Button, Group, Stack, Text, TextInput } from "@mantine/core";
 import { useMutation } from "@tanstack/react-query";
 import { type FormEvent, useState } from "react";
-import { api } from "../api/client";
-import { queryClient } from "../api/hooks";
-import { type Lease, leaseSentence } from "./syncStatus";
+import { api } from "../../api/client";
+import { queryClient } from "../../api/hooks";
+import { type Lease, leaseSentence } from "../syncStatus";
 
 // LeaseBanner says that the branch's offline lease is about to expire or has expired, and takes an extension
 // code. It needs only the node's status, which is also served while the branch is locked.

@@ -1,8 +1,8 @@
 import { i18n } from "@lingui/core";
 import { Alert } from "@mantine/core";
-import { serverText } from "../api/errorText";
-import { formatDateTime } from "../ui/format";
-import { AnchorLink } from "../ui/links";
+import { serverText } from "../../api/errorText";
+import { formatDateTime } from "../../ui/format";
+import { AnchorLink } from "../../ui/links";
 
 // MailBanner tells an admin that the company's mail server takes no email.
 export function MailBanner({ error, since }: { error: string; since: string }) {

@@ -1,0 +1,30 @@
+import { Alert } from "@mantine/core";
+import type { ComponentType } from "react";
+import { useHasPrivilege } from "../../api/currentUser";
+import type { NodeProblem, Status } from "../../api/types";
+import { LeaseBanner } from "./LeaseBanner";
+import { MailBanner } from "./MailBanner";
+
+// The content of each problem's banner, by code.
+const explanations: Record<string, ComponentType<{ problem: NodeProblem }>> = {
+};
+
+// Problems shows a banner for each problem in the node's status.
+export function Problems({ status }: { status: Status }) {
+  const { problems, lease, mail_error: error, mail_error_since: since } = status;
+  const isAdmin = useHasPrivilege("administer");
+  return (
+    <>
+      {problems?.map((problem) => {
+        const Explanation = explanations[problem.code];
+        return (
+          <Alert key={problem.code} color={problem.blocking ? "red" : "yellow"} mb="md" role="status">
+            {Explanation ? <Explanation problem={problem} /> : `${problem.message}. ${problem.remedy}`}
+          </Alert>
+        );
+      })}
+      {lease && lease.state !== "open" && <LeaseBanner lease={lease} />}
+      {isAdmin && error && since && <MailBanner error={error} since={since} />}
+    </>
+  );
+}
