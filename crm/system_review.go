@@ -49,10 +49,14 @@ const (
 	ReviewRemedies  FieldID = 39 // JSON: the Remedy list of a collision
 
 	ReviewInternal FieldID = 40 // JSON: the values of internal fields, which ReviewOps omits; see InternalValues
+
+	ReviewDispute    FieldID = 230 // key shared by the entries of one review item; see DisputeKind
+	ReviewRepairable FieldID = 231 // equals ReviewRecord if an edit of the record can update or close the item
 )
 
 func reviewEntity() *Entity {
 	kinds := options("conflict", KindCollision, "parked", "rejected", "duplicate", KindAlert, KindNotice)
+	lookupKey := func(f *Field) { f.Indexed, f.ReadOnly = true, true }
 	return &Entity{ID: EntityReview, Name: "review", Label: "Review item", Plural: "Review items",
 		Home: HomeRoot, Scope: ScopeTerritory, System: true, Title: []string{"message"},
 		properties: SystemProperties{Erasable: true},
@@ -82,5 +86,7 @@ func reviewEntity() *Entity {
 			newField(ReviewInvariant, "invariant", "Invariant", Text),
 			newField(ReviewRelated, "related", "Related records", Choices).with(indexed),
 			newField(ReviewRemedies, "remedies", "Remedies", Text),
-			newField(ReviewInternal, "internal", "Details at issue", Text).with(func(f *Field) { f.ReadOnly, f.Internal = true, true })}}
+			newField(ReviewInternal, "internal", "Details at issue", Text).with(func(f *Field) { f.ReadOnly, f.Internal = true, true }),
+			newField(ReviewDispute, "dispute", "Dispute", Text).with(lookupKey),
+			newField(ReviewRepairable, "repairable", "Record to repair", Text).with(lookupKey)}}
 }

@@ -33,6 +33,7 @@ type ReviewItem struct {
 	Account    string          `json:"account,omitempty"`
 	DependsOn  string          `json:"depends_on,omitempty"` // id of the rejection that this one depends on
 	Dependents int             `json:"dependents,omitempty"` // number of later items that the apply action also applies
+	Work       *OfflineWork    `json:"work,omitempty"`
 	Resolution string          `json:"resolution,omitempty"`
 	Rule       *RuleViolation  `json:"rule,omitempty"`      // the rule that the edit violates
 	Invariant  string          `json:"invariant,omitempty"` // name of the invariant that a collision breaks

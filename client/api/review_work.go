@@ -1,0 +1,21 @@
+package api
+
+import "time"
+
+// OfflineWork summarizes the edits that a user made at a branch before it learned that the user had lost access.
+type OfflineWork struct {
+	User          string        `json:"user"` // email address, or the actor of a service account
+	Name          string        `json:"name"`
+	Site          string        `json:"site"`
+	DeactivatedAt *time.Time    `json:"deactivated_at,omitempty" doc:"Absent if the user lost access in another way"`
+	Changes       int           `json:"changes" doc:"Number of the user's edits"`
+	ByOthers      int           `json:"by_others" doc:"Number of other users' edits that depend on them"`
+	Records       []HeldRecords `json:"records" doc:"The records that all these edits affect, those with amounts first"`
+}
+
+// HeldRecords counts the records of one entity in [OfflineWork].
+type HeldRecords struct {
+	Entity  string `json:"entity"`
+	Count   int    `json:"count"`
+	Deleted int    `json:"deleted,omitempty" doc:"How many of them the edits delete or merge"`
+}
