@@ -114,7 +114,7 @@ func (s Sources) load(rd *store.Reader) (out []stored, err error) {
 				return nil, err
 			}
 			for i, address := range d.Names[catalog.User] {
-				if d.Names[catalog.User][i], err = app.CurrentEmail(rd, address); err != nil {
+				if d.Names[catalog.User][i], err = crm.CurrentEmail(rd, address); err != nil {
 					return nil, err
 				}
 			}

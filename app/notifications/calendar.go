@@ -89,7 +89,7 @@ func readCalendarLink(ctx context.Context, a *app.App, userID crm.RecordID) (lin
 			return err
 		}
 		stamp, email := s.Cell(field.CalendarToken).Stamp, s.user.Text(field.Email)
-		if creator, err := app.CurrentEmail(rd, stamp.Actor); !strings.EqualFold(creator, email) || !access.NeedsAuthorization(email) {
+		if creator, err := crm.CurrentEmail(rd, stamp.Actor); !strings.EqualFold(creator, email) || !access.NeedsAuthorization(email) {
 			return err
 		}
 		author := access.Author{Actor: email, Node: stamp.Node}

@@ -35,7 +35,7 @@ func (sched schedule) checkEditors(rd *app.Reader, sources []*crm.Record) error 
 			return s.Derived() || s.Rev <= created.Rev && s.HLC <= created.HLC
 		})
 		for i := range edits {
-			if edits[i].Actor, err = app.CurrentEmail(all, edits[i].Actor); err != nil {
+			if edits[i].Actor, err = crm.CurrentEmail(all, edits[i].Actor); err != nil {
 				return err
 			}
 		}

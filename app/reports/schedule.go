@@ -21,12 +21,12 @@ func splitRecipients(text string) []string {
 // successor, or left out. The author's successor takes over only a schedule that nobody else receives, because the
 // others would get data with permissions that the author did not have.
 func (sched *schedule) resolveUsers(v crm.View) (err error) {
-	if sched.creator, err = app.CurrentEmail(v, sched.author.Actor); err != nil {
+	if sched.creator, err = crm.CurrentEmail(v, sched.author.Actor); err != nil {
 		return err
 	}
 	var recipients []string
 	for _, address := range sched.recipients {
-		if address, err = app.CurrentEmail(v, address); err != nil {
+		if address, err = crm.CurrentEmail(v, address); err != nil {
 			return err
 		}
 		if address, err = work.RecipientAddress(v, address); err != nil {

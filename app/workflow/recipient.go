@@ -4,7 +4,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/tradepost-crm/tradepost/app"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/access"
 	"github.com/tradepost-crm/tradepost/crm/catalog"
@@ -127,7 +126,7 @@ func (r recipient) addressFor(s scope, a audience) string {
 
 // userByEmail returns the user who has or had the address, or nil.
 func userByEmail(rd *store.Reader, address string) (*crm.Record, error) {
-	address, err := app.CurrentEmail(rd, address)
+	address, err := crm.CurrentEmail(rd, address)
 	if err != nil {
 		return nil, err
 	}

@@ -4,7 +4,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/tradepost-crm/tradepost/app"
 	"github.com/tradepost-crm/tradepost/app/channel"
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
@@ -34,7 +33,7 @@ func (s sharingPolicy) shares(m *incoming, found match) (bool, error) {
 	}
 	answers := !found.outbound && wasSentAs(s.rd, parent, m.earlierIDs()[0])
 	continues := !private && slices.ContainsFunc(found.external, func(a string) bool { return tookPart(s.rd, parent, a) })
-	creator, err := app.CurrentEmail(s.rd, parent.Value(crm.FieldCreatedBy).Str())
+	creator, err := crm.CurrentEmail(s.rd, parent.Value(crm.FieldCreatedBy).Str())
 	if err != nil {
 		return false, err
 	}
@@ -71,7 +70,7 @@ func (s sharingPolicy) trusts(r *crm.Record, fields ...string) (bool, error) {
 }
 
 func (s sharingPolicy) trustsEdit(stamp crm.Stamp) (bool, error) {
-	writer, err := app.CurrentEmail(s.rd, stamp.Actor)
+	writer, err := crm.CurrentEmail(s.rd, stamp.Actor)
 	if err != nil {
 		return false, err
 	}

@@ -1,26 +1,25 @@
-package app
+package crm
 
 import (
 	"slices"
 	"strings"
 
-	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/field"
 )
 
 // CurrentEmail returns the present address of the user who used to have the given one. It returns address itself if a
 // user has it now, or unless exactly one user had it. It is for stored references, and never for authentication.
-func CurrentEmail(v crm.View, address string) (string, error) {
+func CurrentEmail(v View, address string) (string, error) {
 	e := v.Schema().Entity("user")
 	if e == nil || e.Field(field.Email) == nil || e.Field(field.FormerEmails) == nil || !strings.Contains(address, "@") {
 		return address, nil
 	}
-	email, former, folded := e.Field(field.Email), e.Field(field.FormerEmails), crm.FoldCase(address)
-	if _, ok, err := v.Lookup(e, email, crm.EmailValue(address)); ok || err != nil {
+	email, former, folded := e.Field(field.Email), e.Field(field.FormerEmails), FoldCase(address)
+	if _, ok, err := v.Lookup(e, email, EmailValue(address)); ok || err != nil {
 		return address, err
 	}
 	var found []string
-	for user, err := range v.Having(e, former, crm.ChoicesValue(folded)) {
+	for user, err := range v.Having(e, former, ChoicesValue(folded)) {
 		if err != nil {
 			return address, err
 		}
