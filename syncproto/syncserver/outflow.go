@@ -1,6 +1,7 @@
 package syncserver
 
 import (
+	"cmp"
 	"time"
 
 	"github.com/tradepost-crm/tradepost/crm"
@@ -18,6 +19,12 @@ const (
 	// maxPromptReports is the number of such reports after the start of a session or a waiting read. Further ones
 	// travel with the heartbeats.
 	maxPromptReports = 300
+	// A replica may decide all its pending edits again after each final batch. While it uploads a backlog of more than
+	// minPacedBacklog edits, batches are pausePerEdit apart for each remaining edit, up to maxPause. The cost of the
+	// upload would otherwise be quadratic.
+	minPacedBacklog = 100
+	pausePerEdit    = time.Millisecond
+	maxPause        = 10 * time.Second
 )
 
 // An outflow schedules the batches and heartbeats for a replica. It is the outbound half of a session, and
@@ -35,6 +42,10 @@ type outflow struct {
 	promptReports     int       // see maxPromptReports
 	heartbeatAt       time.Time // when the next heartbeat is due
 
+	backlogEnd  crm.Seq   // the replica's newest edit at the start of the session
+	lastSentAt  time.Time // when the last batch was sent
+	pausedUntil time.Time // zero unless a batch is waiting for the upload; see pausePerEdit
+
 	window  batchWindow
 	repairs repairLimiter
 }
@@ -43,7 +54,8 @@ func newOutflow(s *Server, site string, h *syncproto.Hello, w *syncproto.Welcome
 	f := NewFeed(&s.memberships, site, h, w)
 	f.relayID = s.cfg.Relay
 	return outflow{srv: s, feed: f, version: w.Proto, maxVersion: min(h.ProtoMax, s.cfg.Protocol), heartbeatAt: now,
-		window: batchWindow{link: syncproto.NewWindow(s.cfg.PartSize)}, repairs: repairLimiter{tokens: repairBurst, refilledAt: now}}
+		backlogEnd: max(h.NextSeq, 1) - 1,
+		window:     batchWindow{link: syncproto.NewWindow(s.cfg.PartSize)}, repairs: repairLimiter{tokens: repairBurst, refilledAt: now}}
 }
 
 // due returns the frames to send now: at most one heartbeat and one batch.
@@ -88,7 +100,7 @@ func (o *outflow) catchingUp() bool {
 
 // dueBatch returns the next batch and records it as sent. It returns nil if no batch is due.
 func (o *outflow) dueBatch(now time.Time) (*syncproto.Batch, error) {
-	if o.window.isFull() {
+	if o.pausedUntil = (time.Time{}); o.window.isFull() {
 		return nil, nil
 	}
 	headReportDue := !o.reportHeadAt.IsZero() && !now.Before(o.reportHeadAt)
@@ -98,13 +110,15 @@ func (o *outflow) dueBatch(now time.Time) (*syncproto.Batch, error) {
 	o.feed.partSize = o.window.link.ChunkSize()
 	var b *syncproto.Batch
 	err := o.srv.cfg.DB.View(func(tx *store.Tx) (err error) {
-		b, err = o.feed.Next(tx)
+		if o.pausedUntil, err = o.endOfPause(tx, now); err == nil && o.pausedUntil.IsZero() {
+			b, err = o.feed.Next(tx)
+		}
 		return err
 	})
 	if crm.CodeOf(err) == crm.CodeCorrupt && o.srv.cfg.OnCorruption != nil {
 		o.srv.cfg.OnCorruption(err)
 	}
-	if err != nil {
+	if b == nil || err != nil {
 		return nil, err
 	}
 	o.hasReadBatch, o.lastReadRev = true, b.To
@@ -117,6 +131,7 @@ func (o *outflow) dueBatch(now time.Time) (*syncproto.Batch, error) {
 			o.promptReports = min(o.promptReports+1, maxPromptReports)
 		}
 		o.lastBatchNonFinal, o.reportHeadAt = !b.Final, time.Time{}
+		o.lastSentAt = now
 		o.feed.RecordSent(b)
 		if !b.Quiet {
 			o.window.recordSent(b, now)
@@ -130,6 +145,20 @@ func (o *outflow) dueBatch(now time.Time) (*syncproto.Batch, error) {
 		o.reportHeadAt = now.Add(headReportDelay)
 	}
 	return nil, nil
+}
+
+// endOfPause returns when the next batch may start, or zero if it need not wait.
+func (o *outflow) endOfPause(tx *store.Tx, now time.Time) (time.Time, error) {
+	if o.catchingUp() || o.backlogEnd <= o.feed.sentDecidedSeq+minPacedBacklog {
+		return time.Time{}, nil
+	}
+	n, _, err := tx.Node(o.feed.node)
+	left := min(o.backlogEnd-min(n.LastSeq, o.backlogEnd), crm.Seq(maxPause/pausePerEdit))
+	end := o.lastSentAt.Add(time.Duration(left) * pausePerEdit)
+	if n.LastSeq <= o.feed.sentDecidedSeq || !now.Before(end) || now.Before(o.lastSentAt) {
+		return time.Time{}, err
+	}
+	return end, err
 }
 
 // isQuiet reports whether revisions that do not affect the replica wait for its next heartbeat.
@@ -157,8 +186,8 @@ func (o *outflow) next(now time.Time) time.Time {
 		return now
 	}
 	next := o.heartbeatAt
-	if !o.reportHeadAt.IsZero() && o.reportHeadAt.Before(next) && !o.window.isFull() {
-		next = o.reportHeadAt
+	if at := cmp.Or(o.pausedUntil, o.reportHeadAt); !at.IsZero() && at.Before(next) && !o.window.isFull() {
+		next = at
 	}
 	if at, waiting := o.repairs.next(); waiting && at.Before(next) {
 		next = at
