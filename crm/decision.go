@@ -1,6 +1,9 @@
 package crm
 
-import "encoding/binary"
+import (
+	"encoding/binary"
+	"slices"
+)
 
 // A Decision is the outcome of a mutation and the records that it writes.
 type Decision struct {
@@ -64,10 +67,10 @@ type Outcome struct {
 }
 
 // Applied reports whether any part of the mutation took effect. It is false if the mutation was rejected,
-// or was parked entirely because it breaks a rule, or changes an issued document, that its author did not
-// know about.
+// or was parked entirely because it breaks a rule or a permission, or changes an issued document, that its author
+// did not know about.
 func (o Outcome) Applied() bool {
-	return o.Kind != Rejected && (o.Kind != Parked || o.Code != CodeRule && o.Code != CodeIssued)
+	return o.Kind != Rejected && (o.Kind != Parked || !slices.Contains([]Code{CodeRule, CodeIssued, CodeForbidden, CodeNotFound}, o.Code))
 }
 
 // Err returns nil if the mutation was applied. Otherwise it returns an *Error for op with the outcome's

@@ -39,6 +39,11 @@ func ReviewsAbout(v View, subject RecordRef) iter.Seq2[*Record, error] {
 	return Referring(v, v.Schema().EntityByID(EntityReview), ReviewEntity, ReviewRecord, subject)
 }
 
+// RepairableReviews is like [ReviewsAbout], but yields only the items that an edit can repair, such as collisions.
+func RepairableReviews(v View, subject RecordRef) iter.Seq2[*Record, error] {
+	return Referring(v, v.Schema().EntityByID(EntityReview), ReviewEntity, ReviewRepairable, subject)
+}
+
 // MergesInto yields the merge records whose survivor is the record, including those of undone merges.
 func MergesInto(v View, survivor RecordRef) iter.Seq2[*Record, error] {
 	return Referring(v, v.Schema().EntityByID(EntityMerge), MergeEntity, MergeInto, survivor)

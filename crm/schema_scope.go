@@ -22,6 +22,12 @@ const SiteField = field.Site
 // IsSettings reports whether the entity's records are site or company settings.
 func (e *Entity) IsSettings() bool { return e.Scope == ScopeSite || e.Scope == ScopeCompany }
 
+// IsBusinessData reports whether the entity's records are a branch's daily work, as opposed to settings and records
+// that give access. e may be nil.
+func (e *Entity) IsBusinessData() bool {
+	return e != nil && !e.System && !e.IsSettings() && e.Name != "share" && e.Name != "report_schedule"
+}
+
 // BelongsToSite reports whether a site setting, given by its values, belongs to the named site. A setting that
 // names no site applies to the whole company, and belongs to none.
 func (e *Entity) BelongsToSite(value func(FieldID) Value, site string) bool {

@@ -175,18 +175,18 @@ func (m *Metrics) countReview(r *crm.Record) {
 
 // countOpenReviews counts the open items in the review queue.
 func (m *Metrics) countOpenReviews(db *store.DB) error {
-	open := 0
+	open := map[string]bool{}
 	err := db.View(func(tx *store.Tx) error {
 		for r, err := range tx.Scan(crm.EntityReview) {
 			if err != nil {
 				return err
 			}
 			if r.Value(crm.ReviewStatus).Str() == "open" {
-				open++
+				open[crm.DisputeOf(r)] = true
 			}
 		}
 		return nil
 	})
-	m.openReviews.Set(float64(open))
+	m.openReviews.Set(float64(len(open)))
 	return err
 }

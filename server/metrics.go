@@ -49,7 +49,7 @@ func (m nodeMetrics) register() {
 	)
 	m.registerSync()
 	if n.replica != nil {
-		n.registry.MustRegister(m.recordGauge("outbox_parked", "Edits from this node that are parked for manual review.", m.countParkedEdits))
+		n.registry.MustRegister(m.recordGauge("outbox_parked", "Open review items with parked edits from this node.", m.countParkedEdits))
 	}
 	g := n.gossip
 	if n.master != nil {
@@ -181,16 +181,16 @@ func countRecords(rd *store.Reader) (counts map[string]int, err error) {
 }
 
 func (m nodeMetrics) countParkedEdits(rd *store.Reader) (map[string]int, error) {
-	e, n := rd.Schema().EntityByID(crm.EntityReview), 0
+	e, items := rd.Schema().EntityByID(crm.EntityReview), map[string]bool{}
 	for rec, err := range rd.Having(e, e.FieldByID(crm.ReviewNode), crm.IntegerValue(int64(m.n.id.Node))) {
 		if err != nil {
 			return nil, err
 		}
 		if rec.Value(crm.ReviewKind).Str() == "parked" && rec.Value(crm.ReviewStatus).Str() == "open" {
-			n++
+			items[crm.DisputeOf(rec)] = true
 		}
 	}
-	return map[string]int{"": n}, nil
+	return map[string]int{"": len(items)}, nil
 }
 
 func (m nodeMetrics) countUnannouncedAuditEntries(rd *store.Reader) (map[string]int, error) {

@@ -271,8 +271,8 @@ func TestReassign_DealWonOfflineKeepsItsOwner(t *testing.T) {
 	}{
 		{"may still edit", "manager", "conflict", true, true},
 		{"for a colleague", "manager", "conflict", false, true},
-		{"lost the permission", "sales", "parked", true, true},
-		{"may not assign", "closer", "parked", true, true},
+		{"lost the permission", "sales", "conflict", true, true},
+		{"may not assign", "closer", "conflict", true, true},
 		{"deactivated", "sales", "parked", true, false},
 	} {
 		t.Run(c.name, func(t *testing.T) {

@@ -14,11 +14,13 @@ func (f *finder) lostClaims() (out []event, err error) {
 	// The status is listed for its index. A review item that the new owner has closed still counts.
 	filter := fmt.Sprintf(`status in ["open", "resolved", "dismissed"] && field == "owner" && actor == %q`, f.rd.Actor)
 	items, err := f.list("review", "-created_at", filter, f.recent(field.CreatedAt))
+	reported := map[string]bool{}
 	for _, item := range items {
 		e, id, parseErr := f.rd.Schema().ParseSubject(item.Value(crm.ReviewEntity).Str() + ":" + item.Value(crm.ReviewRecord).Str())
-		if parseErr != nil || !access.IsLostClaim(item, f.rd.Actor, f.user) {
+		if parseErr != nil || !access.IsLostClaim(item, f.rd.Actor, f.user) || reported[crm.DisputeOf(item)] {
 			continue
 		}
+		reported[crm.DisputeOf(item)] = true
 		rec, err := f.rd.Record(e.ID, id)
 		if err != nil {
 			return nil, err

@@ -2,31 +2,64 @@ package records
 
 import (
 	"cmp"
+	"context"
 	"slices"
 
 	"github.com/tradepost-crm/tradepost/app"
-	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/access"
+	"github.com/tradepost-crm/tradepost/crm/catalog"
 )
 
 // intentApply is the intent of an edit that applies a review item.
 const intentApply = "review.apply"
 
-// A reapplication applies the edit of a review item and then, in their original order, the edits that were
-// rejected because of it. Each edit is a separate mutation that also closes its review item, so the number of
-// edits is not limited. If an edit fails, its item and the remaining items stay open. Applying the failed item
-// later also applies the remaining ones.
+// reapply applies the review item with the ID. resolve builds the edit that applies and closes one entry.
+func reapply(
+	ctx context.Context, c *app.Call, id crm.RecordID, resolve func(*app.Reader, crm.RecordID, *app.Edit) error,
+) (app.Written, error) {
+	r := &reapplication{id: id, resolve: resolve}
+	var firstRefusal error
+	for {
+		previous := r.current
+		out, err := c.WriteMany(ctx, r.next)
+		if !r.isDispute {
+			return out, r.explain(err)
+		}
+		if err == nil || r.current == previous || !slices.Contains(editRefusals, app.ErrorOf(err).Code) {
+			return out, cmp.Or(err, firstRefusal)
+		}
+		firstRefusal = cmp.Or(firstRefusal, err)
+		if r.skipCurrent(); len(r.items) == 0 {
+			return out, firstRefusal
+		}
+	}
+}
+
+// editRefusals are the errors that concern one edit, so that the others of a dispute can still be applied.
+var editRefusals = []crm.Code{
+	crm.CodeInvalid, crm.CodeRequired, crm.CodeForbidden, crm.CodeNotFound, crm.CodeDeleted, crm.CodeErased, crm.CodeExists,
+	crm.CodeDuplicateKey, crm.CodeDependsOn, crm.CodeRule, crm.CodeInvariant, crm.CodeIssued, crm.CodeTransition,
+	crm.CodeRetired, crm.CodeReadOnly, crm.CodeConflict,
+}
+
+// A reapplication applies held edits in their original order. Each is a separate mutation that also closes its entry,
+// so their number is not limited, and a repeated request continues where the last one stopped.
+//
+// For a dispute, these are the entries up to the requested one. Those that are refused stay open. For any other item,
+// they are its own edit and those that were rejected because of it, up to the first that is refused.
 type reapplication struct {
 	id      crm.RecordID                                     // the review item in the request
 	resolve func(*app.Reader, crm.RecordID, *app.Edit) error // builds the edit that applies and closes one item
 	owners  ownerKeeper
 
 	planned   bool
-	items     []*crm.Record             // the items left to apply
-	current   *crm.Record               // the item of the last edit
-	closing   []crm.Op                  // ops left over from the last edit: they close current and assign owners
-	startRevs map[crm.RecordRef]crm.Rev // each affected record's revision before the first edit; 0 if missing
+	items     []*crm.Record // the items left to apply
+	current   *crm.Record   // the item of the last edit
+	closing   []crm.Op      // ops left over from the last edit: they close current and assign owners
+	isDispute bool
+	before    map[crm.RecordRef]*crm.Record // each affected record before the first edit; nil if it was missing
+	applied   map[crm.EditID]bool           // the edits with which earlier requests applied entries of the dispute
 }
 
 // next is the [app.Filler] that builds the edits one at a time.
@@ -58,7 +91,10 @@ func (r *reapplication) next(rd *app.Reader, ed *app.Edit) error {
 }
 
 func (r *reapplication) plan(rd *app.Reader, named *crm.Record) (err error) {
-	r.planned, r.startRevs = true, map[crm.RecordRef]crm.Rev{}
+	r.planned, r.isDispute, r.before = true, crm.DisputeKindOf(named) != "", map[crm.RecordRef]*crm.Record{}
+	if r.isDispute {
+		return r.planDispute(rd, named)
+	}
 	if isOpen(named) || named.Value(crm.ReviewResolution).Str() == "apply" { // an earlier attempt may have stopped halfway
 		r.items, err = dependentsOf(rd, named)
 	}
@@ -66,6 +102,37 @@ func (r *reapplication) plan(rd *app.Reader, named *crm.Record) (err error) {
 		r.items = slices.Insert(r.items, 0, named)
 	}
 	return err
+}
+
+func (r *reapplication) planDispute(rd *app.Reader, named *crm.Record) error {
+	r.applied = map[crm.EditID]bool{}
+	for entry, err := range crm.EntriesWithKey(rd.Reader, named.Value(crm.ReviewDispute)) {
+		switch {
+		case err != nil:
+			return err
+		case !isOpen(entry):
+			r.applied[editOf(entry.Cell(crm.ReviewStatus).Stamp)] = true
+		case crm.CompareEntries(entry, named) <= 0 && !entry.Value(crm.ReviewOps).IsNull():
+			r.items = append(r.items, entry)
+		}
+	}
+	if slices.SortFunc(r.items, crm.CompareEntries); len(r.items) == 0 {
+		r.items = append(r.items, named) // resolve explains why it cannot be applied
+	}
+	return nil
+}
+
+func editOf(s crm.Stamp) crm.EditID { return crm.EditID{Node: s.Node, Seq: s.Seq} }
+
+// skipCurrent leaves open the entry that was refused, and those that depend on it.
+func (r *reapplication) skipCurrent() {
+	skipped := map[crm.RecordID]bool{r.current.ID: true}
+	r.closing, r.items = nil, slices.DeleteFunc(r.items, func(entry *crm.Record) bool {
+		if skipped[entry.Value(crm.ReviewDependsOn).Link()] {
+			skipped[entry.ID] = true
+		}
+		return skipped[entry.ID]
+	})
 }
 
 func (r *reapplication) nextItem(rd *app.Reader, ed *app.Edit) error {
@@ -80,6 +147,9 @@ func (r *reapplication) nextItem(rd *app.Reader, ed *app.Edit) error {
 		return err
 	}
 	ops, closing := ed.Ops[:len(ed.Ops)-1], []crm.Op{ed.Ops[len(ed.Ops)-1]}
+	if crm.DisputeKindOf(r.current) == crm.DisputeWork {
+		keepAsDrafts(ops)
+	}
 	unscoped, err := rd.As(app.ClusterActor, access.Read, rd.App.Now())
 	if err != nil {
 		return err
@@ -114,39 +184,66 @@ const maxClosingOps = crm.MaxOps / 4
 // idempotency key with a result of crm.MaxOps records.
 const maxMutationOverhead = 3 << 10
 
-// keepConflicts applies to an edit that was rejected because its record had moved to another territory. If
-// another site has since changed the same values as an op, the op gets its original base version back. The edit
-// then conflicts with those changes, as it would have without the move, instead of overwriting them.
+// keepAsDrafts keeps held email from being sent, unread, in the reviewer's name.
+func keepAsDrafts(ops []crm.Op) {
+	for _, op := range ops {
+		for i, in := range op.Cells {
+			if op.Entity == catalog.Activity && in.Field == catalog.ActivityDelivery && in.Value.Str() == catalog.DeliveryQueued {
+				op.Cells[i].Value = crm.ChoiceValue(catalog.DeliveryDraft)
+			}
+		}
+	}
+}
+
+// keepConflicts keeps an edit that was held for reasons other than its values from overwriting newer values. One that
+// was entered later at the same branch stays. If another site changed it, the op gets its original base version back,
+// and conflicts as it would have if it had not been held.
 func (r *reapplication) keepConflicts(rd *app.Reader, ops []crm.Op) error {
-	item := r.current
-	if item.Value(crm.ReviewCode).Str() != string(crm.CodeTerritory) {
+	item, kind := r.current, crm.DisputeKindOf(r.current)
+	if kind != crm.DisputeWork && kind != crm.DisputeMoved && item.Value(crm.ReviewCode).Str() != string(crm.CodeTerritory) {
 		return nil
 	}
+	node, seq := crm.NodeID(item.Value(crm.ReviewNode).Int()), crm.Seq(item.Value(crm.ReviewSeq).Int())
 	for i, original := range parseReviewOps(item.Value(crm.ReviewOps).Str()) {
 		if i >= len(ops) || ops[i].Record.String() != original.Record {
 			break
 		}
 		op := &ops[i]
-		rec, err := rd.Record(op.Entity, op.Record)
+		cells, err := r.otherCells(rd, op)
 		if err != nil {
 			return err
 		}
-		if _, ok := r.startRevs[op.Ref()]; !ok {
-			r.startRevs[op.Ref()] = op.BaseVersion.Rev
-		}
 		seen, parseErr := crm.ParseVersion(original.ETag)
-		if rec == nil || parseErr != nil {
-			continue
-		}
-		if slices.ContainsFunc(rec.Cells, func(c crm.Cell) bool {
-			s := c.Stamp
-			isSet := op.Kind == crm.OpDelete || slices.ContainsFunc(op.Cells, func(in crm.Input) bool { return in.Field == c.Field })
-			return isSet && !s.Derived() && s.Rev > seen.Rev && s.Rev <= r.startRevs[op.Ref()] && int64(s.Node) != item.Value(crm.ReviewNode).Int()
-		}) {
-			op.BaseVersion = seen
+		for _, c := range cells {
+			j := slices.IndexFunc(op.Cells, func(in crm.Input) bool { return in.Field == c.Field })
+			switch isLocal := c.Stamp.Node == node; {
+			case parseErr != nil, j < 0 && op.Kind != crm.OpDelete, c.Stamp.Rev <= seen.Rev, isLocal && c.Stamp.Seq < seq:
+			case isLocal && op.Kind == crm.OpPatch:
+				op.Cells[j].Value = c.Value
+			case isLocal && op.Kind == crm.OpTransition:
+				op.Cells[len(op.Cells)-1].Value = c.Value
+			default:
+				op.BaseVersion = seen
+			}
 		}
 	}
 	return nil
+}
+
+// otherCells returns the entered values of op's record, except those that come from applying this item.
+func (r *reapplication) otherCells(rd *app.Reader, op *crm.Op) ([]crm.Cell, error) {
+	rec, err := rd.Record(op.Entity, op.Record)
+	before, known := r.before[op.Ref()]
+	if !known {
+		before, r.before[op.Ref()] = rec, rec
+	}
+	if rec == nil || before == nil {
+		return nil, err
+	}
+	return slices.DeleteFunc(slices.Clone(rec.Cells), func(c crm.Cell) bool {
+		old := before.Cell(c.Field)
+		return old == nil || editOf(old.Stamp) != editOf(c.Stamp) || c.Stamp.Derived() || r.applied[editOf(c.Stamp)]
+	}), nil
 }
 
 // explain extends the error of a dependent edit to say which item failed and that the requested item was
@@ -180,9 +277,13 @@ func checkAccountHeld(rd *app.Reader, item *crm.Record) error {
 
 // dependentsOf returns the open review items that are applied together with item, oldest first. These are the
 // items that depend on it, directly or not. If item itself depends on a closed item, the result also includes
-// the later items that depend on the closed one. Items whose edits the caller has no permission for are omitted.
+// the later items that depend on the closed one. Items whose edits the caller has no permission for are omitted,
+// and so are those that change more than business data.
 func dependentsOf(rd *app.Reader, item *crm.Record) (out []*crm.Record, err error) {
 	e := rd.Schema().EntityByID(crm.EntityReview)
+	needsOwnReview := func(op crm.OpJSON) bool { // a branch must not hide a change of access behind a harmless item
+		return !rd.Schema().Entity(op.Entity).IsBusinessData()
+	}
 	queue, visited := []*crm.Record{item}, map[crm.RecordID]bool{item.ID: true}
 	for last := item; ; {
 		id := last.Value(crm.ReviewDependsOn).Link()
@@ -205,8 +306,9 @@ func dependentsOf(rd *app.Reader, item *crm.Record) (out []*crm.Record, err erro
 			if isRetry(other) && !isRetry(queue[0]) { // skip a failed retry: the original item holds the same edit
 				continue
 			}
-			applies := isOpen(other) && !other.Value(crm.ReviewOps).IsNull() && compareAge(item, other) < 0 &&
-				!isForbidden(rd, parseReviewOps(other.Value(crm.ReviewOps).Str())...)
+			ops := parseReviewOps(other.Value(crm.ReviewOps).Str())
+			applies := isOpen(other) && len(ops) > 0 && crm.CompareEntries(item, other) < 0 &&
+				!slices.ContainsFunc(ops, needsOwnReview) && !isForbidden(rd, ops...)
 			if visited[other.ID] || !applies && other.Value(crm.ReviewResolution).Str() != "apply" {
 				continue
 			}
@@ -216,23 +318,8 @@ func dependentsOf(rd *app.Reader, item *crm.Record) (out []*crm.Record, err erro
 			}
 		}
 	}
-	slices.SortFunc(out, compareAge)
+	slices.SortFunc(out, crm.CompareEntries)
 	return out, nil
-}
-
-// countDependents sets the number of edits that applying the item also applies.
-func countDependents(rd *app.Reader, rec *crm.Record, item *api.ReviewItem) error {
-	if !slices.Contains(item.Actions, "apply") {
-		return nil
-	}
-	dependents, err := dependentsOf(rd, rec)
-	item.Dependents = len(dependents)
-	return err
-}
-
-// compareAge orders review items by the revision at which they were created.
-func compareAge(a, b *crm.Record) int {
-	return cmp.Compare(a.Cell(crm.FieldCreatedAt).Stamp.Rev, b.Cell(crm.FieldCreatedAt).Stamp.Rev)
 }
 
 // isRetry reports whether the review item holds a rejected attempt to apply another review item.

@@ -78,7 +78,7 @@ func refusedCreation(unscoped *store.Reader, node crm.Value, ref crm.RecordRef) 
 		i := slices.IndexFunc(ops, func(op crm.OpJSON) bool {
 			return op.Entity == entity && op.Record == record && (op.Op == crm.OpCreate.String() || op.Op == crm.OpFill.String())
 		})
-		if i >= 0 && (item == nil || isDismissed(item) || isOpen(other) && compareAge(other, item) < 0) {
+		if i >= 0 && (item == nil || isDismissed(item) || isOpen(other) && crm.CompareEntries(other, item) < 0) {
 			item, creation = other, ops[i]
 		}
 	}

@@ -120,7 +120,7 @@ func redactedReview(rd *app.Reader, rec *crm.Record) (api.ReviewItem, error) {
 	rd.DiscloseRefs(rec.Ref())
 	item, err := reviewOf(rd, rec)
 	if err == nil {
-		err = countDependents(rd, rec, &item)
+		err = describeHeld(rd, []*crm.Record{rec}, &item)
 	}
 	for _, side := range []*crm.Side{item.Kept, item.Lost, item.Base} {
 		if side != nil {
@@ -277,9 +277,7 @@ func Resolve(ctx context.Context, c *app.Call, in ResolveInput) (app.Written, er
 		return buildResolutionEdit(rd, e, rec, body, ed)
 	}
 	if in.Body.Action == "apply" {
-		r := &reapplication{id: in.ID, resolve: resolve}
-		out, err := c.WriteMany(ctx, r.next)
-		return out, r.explain(err)
+		return reapply(ctx, c, in.ID, resolve)
 	}
 	return c.WriteMany(ctx, func(rd *app.Reader, ed *app.Edit) error { return resolve(rd, in.ID, ed) })
 }

@@ -10,7 +10,7 @@ type OfflineWork struct {
 	DeactivatedAt *time.Time    `json:"deactivated_at,omitempty" doc:"Absent if the user lost access in another way"`
 	Changes       int           `json:"changes" doc:"Number of the user's edits"`
 	ByOthers      int           `json:"by_others" doc:"Number of other users' edits that depend on them"`
-	Records       []HeldRecords `json:"records" doc:"The records that all these edits affect, those with amounts first"`
+	Records       []HeldRecords `json:"records" doc:"The records that all these edits affect, numbered documents first"`
 }
 
 // HeldRecords counts the records of one entity in [OfflineWork].

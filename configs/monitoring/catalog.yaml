@@ -313,7 +313,7 @@
   type: gauge
   labels: []
   roles: [replica]
-  help: Edits from this node that are parked for manual review.
+  help: Open review items with parked edits from this node.
 - name: tradepost_outbox_rejected_total
   type: counter
   labels: [reason]

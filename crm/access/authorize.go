@@ -21,8 +21,8 @@ func MayDisclose(d *decide.Draft, r *crm.Record) (bool, error) {
 }
 
 // Authorize refuses an edit that its author is not permitted to make. Derived changes, such as an order's
-// total, need no permission. If the branch allowed the edit under older permissions, the masters park it
-// instead of rejecting it.
+// total, need no permission. If the branch allowed the edit under older permissions, it stands after a transfer
+// (see formerScope), and is parked otherwise.
 func Authorize(d *decide.Draft) error {
 	checks := []func(*decide.Draft) error{
 		checkPermissions, checkLeases, checkFileSettings, checkSiteRemoval,
@@ -254,15 +254,19 @@ func describeDenied(e *crm.Entity, l Level) string {
 	return fmt.Sprintf("this %s, which is outside your access level %q", e.Name, l)
 }
 
-// refuse rejects the mutation, or parks it if its branch may have accepted it under older permissions.
+// refuse rejects the mutation, or parks it if its branch may have accepted it under older permissions. It returns nil
+// if a transfer excuses the denial.
 func (s *Scope) refuse(d *decide.Draft, r *crm.Record, denied *crm.Error) error {
+	if ok, err := (formerScope{s}).excuses(r); ok || err != nil {
+		return err
+	}
 	if d.Optimistic() || d.AtMaster() {
 		return d.Refuse(denied)
 	}
 	if !s.user.IsZero() && !s.activeUser {
-		denied = &crm.Error{Code: denied.Code, Item: denied.Item, Message: "the user who made this change has been deactivated"}
+		denied = &crm.Error{Code: crm.CodeForbidden, Item: denied.Item, Message: "the user who made this change has been deactivated"}
 	}
-	return d.Violation(&crm.Rule{Name: "permissions", Version: max(s.changedRev, r.Stamp.Rev)}, r, denied)
+	return d.Violation(&crm.Rule{Name: decide.PermissionsRule, Version: max(s.changedRev, r.Stamp.Rev)}, r, denied)
 }
 
 // checkPermissions validates the permissions that the mutation writes. Each must be unique per role and

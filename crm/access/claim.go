@@ -59,9 +59,6 @@ func (s workScope) checkClaim(e *crm.Entity, r *crm.Record) (*crm.Error, error) 
 	if ok, err := MayClaim(s.view, s.Scope, r); ok || err != nil {
 		return nil, err
 	}
-	if ok, err := s.missedAssignment(rowOf(r)); ok || err != nil {
-		return nil, err
-	}
 	switch isCandidate, err := s.isCandidate(rowOf(r)); {
 	case err != nil:
 		return nil, err
@@ -69,50 +66,6 @@ func (s workScope) checkClaim(e *crm.Entity, r *crm.Record) (*crm.Error, error) 
 		return &crm.Error{Code: crm.CodeForbidden, Item: e.Name, Message: decide.AlreadyAssigned}, nil
 	}
 	return s.denialError(e, r, Edit), nil
-}
-
-// missedAssignment reports whether the actor's node accepted the edit without knowing r's owner, and the edit
-// leaves that owner in place.
-func (s workScope) missedAssignment(r Row) (bool, error) {
-	if s.draft == nil {
-		return false, nil
-	}
-	if ok, err := s.isCandidate(r); !ok || err != nil {
-		return false, err
-	}
-	after, err := s.draft.Record(r.Entity, r.ID)
-	if after == nil || err != nil {
-		return false, err
-	}
-	owner := after.Cell(s.ownerField(r.Entity).ID)
-	return owner != nil && !s.draft.Saw(owner.Stamp), nil // the node saw any value that this edit set
-}
-
-// followsLostClaim reports whether the actor made the edit after claiming r, and before the node learned that the claim
-// had lost.
-func (s workScope) followsLostClaim(r Row) (bool, error) {
-	if s.draft == nil {
-		return false, nil
-	}
-	r, err := s.workOf(r)
-	if err != nil {
-		return false, err
-	}
-	// A replica that rebases the edit does not have the review item yet.
-	if missed, err := s.missedAssignment(r); !missed || err != nil || s.draft.Optimistic() {
-		return missed, err
-	}
-	reviews := s.view.Schema().EntityByID(crm.EntityReview)
-	for item, err := range s.view.Having(reviews, reviews.FieldByID(crm.ReviewRecord), crm.TextValue(r.ID.String())) {
-		if err != nil {
-			return false, err
-		}
-		// Only the revision counts, because the item has the stamp of the node's own edit.
-		if IsLostClaim(item, s.actor, s.user) && !s.draft.Saw(crm.Stamp{Rev: item.Cell(crm.ReviewLost).Stamp.Rev}) {
-			return true, nil
-		}
-	}
-	return false, nil
 }
 
 // IsLostClaim reports whether a review item says that a claim lost. actor and user identify its author.
@@ -154,9 +107,10 @@ func (s workScope) loadPredecessors() (err error) {
 	return err
 }
 
-// restatesOwner reports whether an input of the mutation that is being decided names the owner that r already has. A
+// restatesOwner reports whether an input of the mutation that is being decided names the owner that its node knew. A
 // node adds it to an edit that closes an opportunity, so it needs no permission for the field.
 func (s workScope) restatesOwner(r *crm.Record, in crm.Input) bool {
 	owner := s.ownerField(r.Entity)
-	return s.draft != nil && owner != nil && in.Field == owner.ID && in.Value.Equal(r.Value(owner.ID))
+	return s.draft != nil && owner != nil && in.Field == owner.ID &&
+		(in.Value.Equal(r.Value(owner.ID)) || formerScope(s).missed(r, field.Owner) && s.draft.FixesOwner(r))
 }

@@ -38,6 +38,11 @@ func (s *Scope) checkPlacement(d *decide.Draft, op *crm.Op) (*crm.Record, *crm.E
 	if before != nil && before.Territory == after.Territory {
 		return nil, nil, nil
 	}
+	if former := (formerScope{s}); former.applies(e.ID) && d.Writable(after) {
+		if ok, err := former.missedUserChange(s.user, field.Site); ok || err != nil {
+			return nil, nil, err
+		}
+	}
 	if ok, err := s.mayPlace(e, after); ok || err != nil {
 		return nil, nil, err
 	}

@@ -290,10 +290,7 @@ func (s *Scope) may(a Action, r Row) (bool, error) {
 			return ok, err
 		}
 	}
-	switch {
-	case a == Edit:
-		ok, err = workScope{s}.followsLostClaim(r)
-	case a == Read && s.action == Read:
+	if ok, err = (formerScope{s}).covers(l, r); !ok && err == nil && a == Read && s.action == Read {
 		ok, err = workScope{s}.succeedsOwner(r)
 	}
 	if ok || err != nil {

@@ -88,7 +88,7 @@ func (rl *reviewList) openCollision(c Collision) (*crm.Record, error) {
 			return item, nil
 		}
 	}
-	for item, err := range crm.ReviewsAbout(rl.View, c.Subject.Ref()) {
+	for item, err := range crm.RepairableReviews(rl.View, c.Subject.Ref()) {
 		if err != nil {
 			return nil, err
 		}

@@ -326,6 +326,7 @@ func (d *decider) editDeleted(i int, e *crm.Entity, r *crm.Record, op *crm.Op) e
 	d.setSubject(n, op)
 	d.completeReview(n, crm.CodeDeleted, msg, crm.Value{}, crm.Value{})
 	d.setField(n, crm.ReviewOps, opsValue(d.Schema(), append(restoreOps(d, chain), *op)))
+	d.joinDispute(n, crm.DisputeDeleted)
 	return nil
 }
 

@@ -11,6 +11,7 @@ import (
 type Env struct {
 	Rev      crm.Rev                    // revision of this decision; Pending at a replica
 	HLC      crm.HLC                    // effective time of the Mutation
+	Received crm.HLC                    // when the leader received the Mutation; 0 at a replica
 	Site     string                     // name of the author's site
 	Home     crm.TerritoryID            // default territory of the author's site, for new records that belong to no account
 	Writable func(crm.TerritoryID) bool // reports whether the author's site holds the territory; nil: every territory is writable

@@ -200,7 +200,7 @@ func (x *structureCheck) newDeletedParent(chain []*crm.Record) (Collision, error
 			"at another site. Restore the %s if they still need it",
 			e.Label, e.TitleOf(subject), label),
 		Remedies: []Remedy{{Action: "restore", Record: subject, Ops: restoreOps(x.decider, chain)}}}
-	for item, err := range crm.ReviewsAbout(x.View, subject.Ref()) {
+	for item, err := range crm.RepairableReviews(x.View, subject.Ref()) {
 		if err != nil {
 			return c, err
 		}

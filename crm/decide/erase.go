@@ -276,6 +276,7 @@ func (d *decider) reportErasedEdit(i int, r *crm.Record, op *crm.Op) {
 	d.setSubject(item, op)
 	d.setField(item, crm.ReviewCode, crm.TextValue(string(crm.CodeErased)))
 	d.setField(item, crm.ReviewMessage, crm.TextValue("Your changes were not saved: "+erasedMessage))
+	d.joinDispute(item, crm.DisputeDeleted)
 	d.raiseOutcome(crm.Merged, crm.CodeErased, erasedMessage)
 }
 

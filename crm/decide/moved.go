@@ -120,12 +120,9 @@ func rootRecord(d *decider, id crm.RecordID) (*crm.Record, error) {
 	return nil, nil
 }
 
-// groupTerritoryRejection groups the edits that were rejected because their site no longer holds the account. It
-// links item to the oldest open review item for the same node and account, so that all of the branch's edits of
-// that account can be applied in one step and in their original order.
-//
-// It returns a notice for the author if item was moved to the account's territory and is the author's first item
-// in the group. Otherwise it returns nil.
+// groupTerritoryRejection makes one dispute of a node's edits that were rejected because its site no longer holds the
+// account. It returns a notice for the author if item was moved to the account's territory and is the author's first open
+// entry of the dispute. Otherwise it returns nil.
 func groupTerritoryRejection(d *decider, item *crm.Record) (notice *crm.Record, err error) {
 	root := item.Root
 	if root.IsZero() {
@@ -137,28 +134,24 @@ func groupTerritoryRejection(d *decider, item *crm.Record) (notice *crm.Record, 
 	if err := explainMove(d, item, root); err != nil {
 		return nil, err
 	}
-	var first *crm.Record
-	notified, e := false, d.Schema().EntityByID(crm.EntityReview)
-	for other, err := range d.Having(e, e.FieldByID(crm.ReviewAccount), crm.LinkValue(root)) {
+	if changesOnlyBusinessData(d) {
+		d.setField(item, crm.ReviewDispute, crm.DisputeMoved.Key(uint64(d.m.Node), root, item.Root))
+	}
+	if item.Root.IsZero() {
+		return nil, nil
+	}
+	key := crm.DisputeNotice.Key(uint64(d.m.Node), root, d.m.Actor)
+	for earlier, err := range crm.EntriesWithKey(d.View, key) {
 		if err != nil {
 			return nil, err
 		}
-		same := func(f crm.FieldID) bool { return other.Value(f).Equal(item.Value(f)) }
-		if !same(crm.ReviewCode) || !same(crm.ReviewNode) || !same(crm.ReviewStatus) || other.Root != item.Root {
-			continue
+		cause, err := d.Record(crm.EntityReview, earlier.Value(crm.ReviewDependsOn).Link())
+		if err != nil || cause != nil && cause.Value(crm.ReviewStatus).Str() == "open" {
+			return nil, err
 		}
-		notified = notified || same(crm.ReviewActor)
-		if first == nil || other.Value(crm.ReviewSeq).Int() < first.Value(crm.ReviewSeq).Int() {
-			first = other
-		}
-	}
-	if first != nil {
-		d.setField(item, crm.ReviewDependsOn, crm.LinkValue(first.ID))
-	}
-	if notified || item.Root.IsZero() {
-		return nil, nil
 	}
 	notice = d.newReview(crm.KindNotice, -1, nil)
+	d.setField(notice, crm.ReviewDispute, key)
 	d.setSubject(notice, &d.m.Ops[0])
 	d.setField(notice, crm.ReviewMessage, crm.TextValue(item.Value(crm.ReviewMessage).Str()+". Your later edits of the related records await review too"))
 	d.setField(notice, crm.ReviewDependsOn, crm.LinkValue(item.ID))

@@ -189,5 +189,13 @@ func (d *decider) checkGuard(g crm.Guard) error {
 	if holds {
 		return nil
 	}
-	return reject(crm.CodeGuard, g.Record.String(), "a precondition of the edit no longer holds")
+	const message = "a precondition of the edit no longer holds"
+	rej := &rejection{reason: crm.Error{Code: crm.CodeGuard, Item: g.Record.String(), Message: message}}
+	rej.guarded = crm.RecordRef{Entity: g.Entity, ID: g.Record}
+	if r == nil {
+		if rej.dependsOn, _, err = d.Refused(rej.guarded); err != nil {
+			return err
+		}
+	}
+	return rej
 }

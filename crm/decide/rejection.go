@@ -11,10 +11,11 @@ import (
 // A rejection aborts the decision: no part of the mutation is applied.
 type rejection struct {
 	reason    crm.Error
-	dependsOn crm.RecordID // review item of the earlier rejection that caused this one
-	held      bool         // the mutation changes an issued document, and is parked for review
-	parked    bool         // see Draft.Park
-	remedies  []Remedy     // what the review item of a held mutation offers
+	dependsOn crm.RecordID  // review item of the earlier rejection that caused this one
+	guarded   crm.RecordRef // the record of the guard that failed
+	held      bool          // the mutation changes an issued document, and is parked for review
+	parked    bool          // see Draft.Park
+	remedies  []Remedy      // what the review item of a held mutation offers
 
 	rule         *crm.Rule   // the violated rule; nil: none
 	authorSchema crm.Rev     // version of the schema that the author's node had
@@ -112,7 +113,10 @@ func (d *decider) rejectedDecision(rej *rejection) (crm.Decision, error) {
 		if notice != nil {
 			writes = append(writes, notice)
 		}
+	} else if err := groupRejection(d, item, rej); err != nil {
+		return crm.Decision{}, err
 	}
+	d.markRepairable(item)
 	d.setRuleFields(item, rej)
 	alertRevokedCredential(d, item, rej)
 	if rej.held {

@@ -2,6 +2,8 @@ package decide
 
 import (
 	"iter"
+	"slices"
+	"time"
 
 	"github.com/tradepost-crm/tradepost/crm"
 )
@@ -9,6 +11,22 @@ import (
 // Saw reports whether the edit with stamp s had reached the author's node when the mutation was made. Unlike
 // a record version check, it also works for records outside the mutation. A master has seen every edit.
 func (dr *Draft) Saw(s crm.Stamp) bool { return dr.d.nodeSaw(s) }
+
+// maxMissedAge exceeds the longest extended lease by a month.
+const maxMissedAge = 120 * 24 * time.Hour
+
+// RecentlyMissed is the opposite of [Draft.Saw], but false for an edit that was 120 days old when the masters received
+// the mutation. A branch states what it has seen, and must not be able to ignore a change forever.
+func (dr *Draft) RecentlyMissed(s crm.Stamp) bool {
+	return !dr.Saw(s) && dr.d.env.Received.Millis()-s.HLC.Millis() < maxMissedAge.Milliseconds()
+}
+
+// FixesOwner reports whether [Business.FixesOwner] holds for an op on r.
+func (dr *Draft) FixesOwner(r *crm.Record) bool {
+	return slices.ContainsFunc(dr.d.m.Ops, func(op crm.Op) bool {
+		return op.Ref() == r.Ref() && dr.d.env.Business.FixesOwner(dr.Schema().EntityByID(r.Entity), r, &op)
+	})
+}
 
 // IsOwn reports whether the stamp is that of the mutation.
 func (dr *Draft) IsOwn(s crm.Stamp) bool { return s == dr.d.stamp }
@@ -23,7 +41,7 @@ func (dr *Draft) Deleted(c crm.Child, parent crm.RecordID) iter.Seq2[*crm.Record
 // OpenCollision returns the review item for the invariant and subject that was open before the mutation, or
 // nil if there is none.
 func (dr *Draft) OpenCollision(invariant string, subject crm.RecordRef) (*crm.Record, error) {
-	for item, err := range crm.ReviewsAbout(dr.d.View, subject) {
+	for item, err := range crm.RepairableReviews(dr.d.View, subject) {
 		if err != nil {
 			return nil, err
 		}

@@ -41,7 +41,7 @@ func changesStructure(e *crm.Entity, before, r *crm.Record) bool {
 func (x *structureCheck) closeItemsAbout(e *crm.Entity, r *crm.Record) error {
 	reviews := x.Schema().EntityByID(crm.EntityReview)
 	keys := []crm.Input{
-		{Field: crm.ReviewRecord, Value: crm.TextValue(r.ID.String())},
+		{Field: crm.ReviewRepairable, Value: crm.TextValue(r.ID.String())},
 		{Field: crm.ReviewRelated, Value: crm.ChoicesValue(crm.SubjectRef(e, r.ID))},
 	}
 	for _, key := range keys {

@@ -48,6 +48,7 @@ func (rl *reviewList) setLoser(item *crm.Record, lost crm.Stamp) {
 // either both or neither.
 func (rl *reviewList) placeReviews() {
 	for i, n := range rl.reviews {
+		rl.markRepairable(n)
 		r := rl.reviewSubjects[i]
 		if r == nil {
 			continue
@@ -123,6 +124,9 @@ func (rl *reviewList) completeReview(n *crm.Record, code crm.Code, message strin
 	rl.setField(n, crm.ReviewMessage, crm.TextValue(message))
 	rl.setField(n, crm.ReviewKept, kept)
 	rl.setField(n, crm.ReviewLost, lost)
+	if !lost.IsNull() && (code == crm.CodeConflict || code == crm.CodeTransition) {
+		rl.joinDispute(n, crm.DisputeField)
+	}
 	rl.reviewBytes += len(message) + kept.Len() + lost.Len()
 	if n.Value(crm.ReviewKind).Str() == "parked" {
 		rl.raiseOutcome(crm.Parked, code, message)

@@ -64,6 +64,11 @@ func (d *decider) defaultTerritory(r *crm.Record) (crm.TerritoryID, error) {
 	if !d.env.AtMaster {
 		return d.env.Home, nil
 	}
+	if entry, err := appliedWork(d); err != nil {
+		return 0, err
+	} else if entry != nil { // it is in the home territory of the branch that did the work
+		return entry.Territory, nil
+	}
 	name, isInbound, err := d.env.Business.InboundSite(&Draft{d})
 	isMigration := crm.IsMigrationIntent(d.m.Intent) && !crm.IsVersionedIntent(d.m.Intent)
 	if err != nil || !isInbound && !isMigration {

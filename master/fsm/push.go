@@ -135,6 +135,7 @@ func (f *FSM) decideNext(n *store.NodeState, e PushEntry, m *mutation, sender *m
 	if err != nil {
 		return MutationResult{}, err
 	}
+	env.Received = crm.NewHLC(e.ReceivedMillis)
 	dec, err := f.decideOnce(m, env, sender, e.ReceivedMillis)
 	if err != nil {
 		return MutationResult{}, err

@@ -1,0 +1,201 @@
+package integration
+
+import (
+	"encoding/json"
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/tradepost-crm/tradepost/client"
+	"github.com/tradepost-crm/tradepost/client/api"
+	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/server/servertest"
+)
+
+// openDisputes returns the open review items other than notices and alerts, and checks their number.
+func openDisputes(t *testing.T, c *client.Client, want int) (items []api.ReviewItem) {
+	t.Helper()
+	page, err := c.Reviews().Page(t.Context(), client.ReviewQuery{})
+	must(t, err)
+	for _, item := range page.Items {
+		if item.Kind != crm.KindNotice && item.Kind != crm.KindAlert {
+			items = append(items, item)
+		}
+	}
+	if len(items) != want {
+		t.Fatalf("got %d review items, want %d: %+v", len(items), want, items)
+	}
+	return items
+}
+
+func decideDispute(t *testing.T, c *client.Client, item api.ReviewItem, action string) error {
+	_, err := c.Reviews().Resolve(t.Context(), item.ID, action, 0)
+	return err
+}
+
+func (c colleague) add(t *testing.T, entity string, fields api.Fields) string {
+	t.Helper()
+	result, err := c.Records().Create(t.Context(), entity, fields, 0)
+	must(t, err)
+	return writtenID(t, result.Record)
+}
+
+func writtenID(t *testing.T, encoded json.RawMessage) string {
+	var record struct{ ID string }
+	must(t, json.Unmarshal(encoded, &record))
+	return record.ID
+}
+
+// sellRope makes two edits as the clerk, an order and its line, and two as the cashier, an invoice and its payment.
+func sellRope(t *testing.T, clerk, cashier colleague, account string) {
+	t.Helper()
+	order := clerk.add(t, "order", api.Fields{"account": account, "order_date": "2026-12-01", "status": "confirmed", "currency": "EUR"})
+	clerk.add(t, "order_line", api.Fields{"order": order, "description": "Rope", "quantity": "2", "unit_price": "10 EUR"})
+	invoice, err := cashier.Sales().Invoice(t.Context(), order, api.ConvertDocumentRequest{}, 0)
+	must(t, err)
+	cashier.add(t, "payment", api.Fields{"invoice": writtenID(t, invoice.Records[0]), "amount": "20 EUR", "payment_date": "2026-12-01"})
+}
+
+func TestDispute_RepeatedSavesAreOneItem(t *testing.T) {
+	t.Parallel()
+	hq, branch := servertest.NewPair(t)
+	hq.Create(t, "territory", api.Fields{"code": "north", "name": "North"})
+	ids := map[string]string{}
+	for _, name := range []string{"Edited", "Deleted", "Moved"} {
+		ids[name] = hq.Create(t, "account", api.Fields{"name": name, "territory": "iberia"})
+	}
+	branch.Sync(t, hq)
+	branch.Disconnect(t)
+	for i := range 5 {
+		if i == 3 { // three saves lose, and the fourth wins
+			hq.Patch(t, "account", ids["Edited"], api.Fields{"description": "Head office"})
+		}
+		for _, id := range ids {
+			branch.Patch(t, "account", id, api.Fields{"description": fmt.Sprint("Draft ", i)})
+		}
+	}
+	must(t, hq.Client.Do(t.Context(), "DELETE", "/api/v1/account/"+ids["Deleted"], nil, nil))
+	hq.Patch(t, "account", ids["Moved"], api.Fields{"territory": "north"})
+	branch.Reconnect(t)
+	branch.Sync(t, hq)
+	hq.WantCount(t, "review", `kind == "notice"`, 1)
+	for _, item := range openDisputes(t, hq.Client, 3) {
+		if item.Record != ids["Edited"] {
+			must(t, decideDispute(t, hq.Client, item, "apply"))
+		}
+	}
+	openDisputes(t, hq.Client, 1)
+	hq.WantColumn(t, "account", `name != "Edited"`, "description", "Draft 4", "Draft 4")
+	hq.WantCount(t, "review", `kind == "notice" && status == "open"`, 0)
+}
+
+func TestTransfer_EarlierWorkStands(t *testing.T) {
+	t.Parallel()
+	hq, branch := servertest.NewPair(t)
+	hq.Create(t, "site", api.Fields{"name": "oslo"})
+	cashier, other := addColleague(t, hq, branch, "cashier", "billing"), addColleague(t, hq, branch, "other", "sales")
+	type transfer struct {
+		entity         string // clerk, owner or account
+		change         api.Fields
+		clerk          colleague
+		owner, account string
+	}
+	transfers := []*transfer{
+		{entity: "clerk", change: api.Fields{"site": "oslo", "team": nil}},
+		{entity: "clerk", change: api.Fields{"roles": []string{"shipping"}}},
+		{entity: "clerk", change: api.Fields{"team": "west"}},
+		{entity: "clerk", change: api.Fields{"email": "renamed@example.com"}},
+		{entity: "owner", change: api.Fields{"team": "west"}},
+		{entity: "account", change: api.Fields{"owner": other.id}},
+	}
+	for i, x := range transfers {
+		x.clerk = addColleague(t, hq, branch, fmt.Sprint("clerk", i), "sales")
+		hq.Patch(t, "user", x.clerk.id, api.Fields{"team": "east"})
+		x.owner = hq.Create(t, "user", api.Fields{"name": "Owner", "email": fmt.Sprint("owner", i, "@example.com"), "team": "east"})
+		x.account = hq.Create(t, "account", api.Fields{"name": strings.Repeat(string(rune('A'+i)), 5), "territory": "iberia", "owner": x.owner})
+	}
+	branch.Sync(t, hq)
+	branch.Disconnect(t)
+	for _, x := range transfers {
+		sellRope(t, x.clerk, cashier, x.account)
+		must(t, x.clerk.patch(t, "account", x.account, api.Fields{"description": "Visited"}))
+		target := map[string][2]string{"clerk": {"user", x.clerk.id}, "owner": {"user", x.owner}, "account": {"account", x.account}}[x.entity]
+		hq.Patch(t, target[0], target[1], x.change)
+	}
+	branch.Reconnect(t)
+	branch.Sync(t, hq)
+	openDisputes(t, hq.Client, 0)
+	hq.WantCount(t, "invoice", `payment_status == "paid"`, len(transfers))
+	hq.WantCount(t, "account", `description == "Visited"`, len(transfers))
+	for _, x := range transfers {
+		if x.clerk.patch(t, "account", x.account, api.Fields{"description": "Late"}) == nil && x.change["email"] == nil {
+			t.Errorf("the branch has received %v, and still accepts the edit", x.change)
+		}
+	}
+}
+
+func TestDismissal_WorkIsOneItem(t *testing.T) {
+	for _, where := range []string{"branch", "hq", "discard"} {
+		t.Run(where, func(t *testing.T) {
+			t.Parallel()
+			hq, branch := servertest.NewPair(t)
+			ivo, cashier := addColleague(t, hq, branch, "ivo", "sales"), addColleague(t, hq, branch, "cashier", "billing")
+			manager := addColleague(t, hq, branch, "mia", "manager")
+			old := ivo.add(t, "account", api.Fields{"name": "Marram"})
+			branch.Sync(t, hq)
+			branch.Disconnect(t)
+			sellRope(t, ivo, cashier, old)
+			sellRope(t, ivo, cashier, ivo.add(t, "account", api.Fields{"name": "Bilge"}))
+			must(t, ivo.patch(t, "account", old, api.Fields{"description": "Wrong", "rating": "cold"}))
+			must(t, ivo.patch(t, "account", old, api.Fields{"rating": "hot"}))
+			must(t, manager.patch(t, "account", old, api.Fields{"description": "Corrected"}))
+			ivo.add(t, "favorite", api.Fields{"entity": "account", "record": old})
+			hq.Patch(t, "user", ivo.id, api.Fields{"active": false})
+			branch.Reconnect(t)
+			branch.Sync(t, hq)
+
+			item := openDisputes(t, manager.Client, 1)[0]
+			for _, want := range []string{"ivo was deactivated on", "At lisbon, ivo made 7 changes", "4 related changes", "2 invoices"} {
+				if !strings.Contains(item.Message, want) {
+					t.Errorf("%q lacks %q", item.Message, want)
+				}
+			}
+			reviewer, action := manager.Client, "apply"
+			switch where {
+			case "hq":
+				reviewer = hq.Client
+			case "discard":
+				action = "dismiss"
+			}
+			must(t, decideDispute(t, reviewer, item, action))
+			branch.Sync(t, hq)
+			openDisputes(t, hq.Client, 0)
+			if action == "dismiss" {
+				hq.WantCount(t, "order", "", 0)
+				return
+			}
+			branch.WantColumn(t, "invoice", `payment_status == "paid"`, "number", "INV-LISBON-000001", "INV-LISBON-000002")
+			branch.WantColumn(t, "account", `rating == "hot"`, "description", "Corrected")
+		})
+	}
+}
+
+func TestDismissal_RefusedEditDoesNotBlockTheRest(t *testing.T) {
+	t.Parallel()
+	hq, branch := servertest.NewPair(t)
+	ivo := addColleague(t, hq, branch, "ivo", "sales")
+	branch.Disconnect(t)
+	taken := ivo.add(t, "account", api.Fields{"name": "Marram", "external_id": "A1"})
+	ivo.add(t, "contact", api.Fields{"last_name": "Reis", "account": taken})
+	ivo.add(t, "activity", api.Fields{"kind": "email", "subject": "Goodbye", "recipients": "reis@example.com", "delivery": "queued"})
+	rival := hq.Create(t, "account", api.Fields{"name": "Bilge", "external_id": "A1"})
+	hq.Patch(t, "user", ivo.id, api.Fields{"active": false})
+	branch.Reconnect(t)
+	branch.Sync(t, hq)
+	item := openDisputes(t, hq.Client, 1)[0]
+	servertest.WantCode(t, decideDispute(t, hq.Client, item, "apply"), crm.CodeDuplicateKey)
+	hq.WantColumn(t, "activity", "", "delivery", "draft")
+	hq.Patch(t, "account", rival, api.Fields{"external_id": "A2"})
+	must(t, decideDispute(t, hq.Client, openDisputes(t, hq.Client, 1)[0], "apply"))
+	hq.WantCount(t, "contact", "", 1)
+}

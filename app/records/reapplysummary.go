@@ -1,0 +1,144 @@
+package records
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/tradepost-crm/tradepost/app"
+	"github.com/tradepost-crm/tradepost/client/api"
+	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/field"
+)
+
+// describeHeld adds to a review item what applying it would do. entries are the item's, oldest first.
+func describeHeld(rd *app.Reader, entries []*crm.Record, item *api.ReviewItem) (err error) {
+	first := entries[0]
+	switch crm.DisputeKindOf(first) {
+	case "":
+		if slices.Contains(item.Actions, "apply") {
+			entries, err = dependentsOf(rd, first)
+			item.Dependents = len(entries)
+		}
+		return err
+	case crm.DisputeField, crm.DisputeNotice:
+		return nil
+	case crm.DisputeMoved: // the later entries may only say that they depend on this one
+		item.Code, item.Message = crm.CodeTerritory, first.Value(crm.ReviewMessage).Str()
+	case crm.DisputeWork:
+		if item.Work, err = summarizeWork(rd, entries); err != nil {
+			return err
+		}
+		item.Kind, item.Code, item.Actor, item.Rule = "parked", crm.CodeForbidden, item.Work.User, nil
+		item.Message = workMessage(rd.Schema(), item.Work)
+	}
+	item.Dependents, item.DependsOn = len(entries)-1, ""
+	return nil
+}
+
+func summarizeWork(rd *app.Reader, entries []*crm.Record) (*api.OfflineWork, error) {
+	actor, err := authorOfWork(rd, entries[0])
+	if err != nil {
+		return nil, err
+	}
+	work := &api.OfflineWork{User: actor, Name: actor, Records: countHeldRecords(rd.Schema(), entries)}
+	for _, entry := range entries {
+		if isByAuthorOfWork(entry) {
+			work.Changes++
+		}
+	}
+	work.ByOthers = len(entries) - work.Changes
+	nodes := rd.Unscoped().Schema().EntityByID(crm.EntityNode)
+	for node, err := range rd.Unscoped().Having(nodes, nodes.FieldByID(crm.NodeNumber), entries[0].Value(crm.ReviewNode)) {
+		if err != nil {
+			return nil, err
+		}
+		work.Site = node.Value(crm.NodeSite).Str()
+	}
+	id, err := userID(rd, actor)
+	if id.IsZero() {
+		return work, err
+	}
+	users := rd.Schema().Entity("user")
+	user, err := rd.Record(users.ID, id)
+	work.Name = cmp.Or(users.Row(user).Text(field.Name), actor)
+	if users.Row(user).Value(field.Active).Equal(crm.BoolValue(false)) {
+		work.DeactivatedAt = new(user.Cell(users.Field(field.Active).ID).Stamp.HLC.Time())
+	}
+	return work, err
+}
+
+func isByAuthorOfWork(entry *crm.Record) bool {
+	key := crm.WorkKey(crm.NodeID(entry.Value(crm.ReviewNode).Int()), entry.Value(crm.ReviewActor).Str())
+	return key.Equal(entry.Value(crm.ReviewDispute))
+}
+
+// authorOfWork returns the actor who lost access. The entry may be that of a colleague.
+func authorOfWork(rd *app.Reader, entry *crm.Record) (string, error) {
+	for other, err := range crm.EntriesWithKey(rd.Unscoped(), entry.Value(crm.ReviewDispute)) {
+		if err != nil {
+			return "", err
+		}
+		if isByAuthorOfWork(other) {
+			return other.Value(crm.ReviewActor).Str(), nil
+		}
+	}
+	return crm.ErasedText, nil
+}
+
+// countHeldRecords counts the distinct records that the entries' edits change. Numbered documents come first.
+func countHeldRecords(schema *crm.Schema, entries []*crm.Record) []api.HeldRecords {
+	deleted := map[*crm.Entity]map[string]bool{}
+	for _, entry := range entries {
+		for _, op := range parseReviewOps(entry.Value(crm.ReviewOps).Str()) {
+			e := schema.Entity(op.Entity)
+			if deleted[e] == nil {
+				deleted[e] = map[string]bool{}
+			}
+			deleted[e][op.Record] = op.Op == crm.OpDelete.String() || op.Op == "merge"
+		}
+	}
+	documents, others := []api.HeldRecords{}, []api.HeldRecords{}
+	for _, e := range schema.Entities {
+		counts := api.HeldRecords{Entity: e.Name, Count: len(deleted[e])}
+		for _, isDeleted := range deleted[e] {
+			if isDeleted {
+				counts.Deleted++
+			}
+		}
+		switch {
+		case counts.Count == 0:
+		case slices.ContainsFunc(e.Fields, func(f *crm.Field) bool { return f.Series != "" }):
+			documents = append(documents, counts)
+		default:
+			others = append(others, counts)
+		}
+	}
+	return append(documents, others...)
+}
+
+func workMessage(schema *crm.Schema, work *api.OfflineWork) string {
+	count := func(n int, one, many string) string {
+		if n == 1 {
+			many = one
+		}
+		return fmt.Sprint(n, " ", strings.ToLower(many))
+	}
+	event, dependents := "lost access", ""
+	if work.DeactivatedAt != nil {
+		event = "was deactivated on " + work.DeactivatedAt.UTC().Format("January 2, 2006")
+	}
+	if work.ByOthers > 0 {
+		dependents = ", and colleagues made " + count(work.ByOthers, "related change", "related changes")
+	}
+	records := make([]string, len(work.Records))
+	for i, r := range work.Records {
+		e := schema.Entity(r.Entity)
+		if records[i] = count(r.Count, e.Label, cmp.Or(e.Plural, e.Label)); r.Deleted > 0 {
+			records[i] += fmt.Sprintf(" (%d deleted)", r.Deleted)
+		}
+	}
+	return fmt.Sprintf("%s %s. At %s, %[1]s made %[4]s before the branch learned of it%s: %s",
+		work.Name, event, work.Site, count(work.Changes, "change", "changes"), dependents, strings.Join(records, ", "))
+}

@@ -1,0 +1,121 @@
+package decide
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/field"
+)
+
+// PermissionsRule names the rule that an edit violates if its author's roles do not allow it.
+const PermissionsRule = "permissions"
+
+// joinDispute makes entry a part of the dispute about its record and, if it names one, its field.
+func (rl *reviewList) joinDispute(entry *crm.Record, kind crm.DisputeKind) {
+	rl.setField(entry, crm.ReviewDispute, kind.Key(subjectRefOf(entry), entry.Value(crm.ReviewField).Str()))
+}
+
+// markRepairable lets later edits find an entry that they can repair, without reading the record's other entries.
+func (rl *reviewList) markRepairable(entry *crm.Record) {
+	if !entry.Value(crm.ReviewInvariant).IsNull() || offersOnly(entry, crm.OpRestore) || offersOnly(entry, crm.OpDelete) {
+		rl.setField(entry, crm.ReviewRepairable, entry.Value(crm.ReviewRecord))
+	}
+}
+
+// groupRejection adds the entry of a branch's refused edit to the dispute that caused the refusal, if there is one.
+func groupRejection(d *decider, entry *crm.Record, rej *rejection) error {
+	if d.env.AtMaster || rej.held || !changesOnlyBusinessData(d) {
+		return nil
+	}
+	cause, err := causeOf(d, rej)
+	if err != nil {
+		return err
+	}
+	if cause != nil && crm.DisputeKindOf(cause) == crm.DisputeMoved && cause.Root == entry.Root {
+		d.setField(entry, crm.ReviewDispute, cause.Value(crm.ReviewDispute))
+		return nil
+	}
+	if held, err := namesOnlyHeldRecords(d); !held || err != nil {
+		return err
+	}
+	dismissed, err := isAuthorDismissed(d)
+	switch {
+	case cause != nil && crm.DisputeKindOf(cause) == crm.DisputeWork:
+		d.setField(entry, crm.ReviewDispute, cause.Value(crm.ReviewDispute))
+	case dismissed, rej.shouldPark() && rej.rule.Name == PermissionsRule:
+		d.setField(entry, crm.ReviewDispute, crm.WorkKey(d.m.Node, d.m.Actor))
+	case rej.reason.Code == crm.CodeDeleted && len(d.m.Ops) == 1:
+		d.joinDispute(entry, crm.DisputeDeleted)
+	}
+	return err
+}
+
+// changesOnlyBusinessData reports whether the edit may be a part of a larger review item. A reviewer applies such an
+// item with their own permissions and without reading each edit, so it must not hide a change of access or settings.
+func changesOnlyBusinessData(d *decider) bool {
+	return len(d.m.Ops) > 0 && !slices.ContainsFunc(d.m.Ops, func(op crm.Op) bool {
+		return !d.Schema().EntityByID(op.Entity).IsBusinessData()
+	})
+}
+
+// namesOnlyHeldRecords reports whether the author's site holds every stored record that the ops change or link to.
+func namesOnlyHeldRecords(d *decider) (bool, error) {
+	for i := range d.m.Ops {
+		op := &d.m.Ops[i]
+		refs := []crm.RecordRef{op.Ref(), {Entity: op.Entity, ID: op.MergeSurvivorID()}}
+		for l := range LinksOf(d.Schema(), op) {
+			refs = append(refs, l.Ref())
+		}
+		for _, ref := range refs {
+			if r, err := d.Record(ref.Entity, ref.ID); err != nil || r != nil && !(&Draft{d}).Writable(r) {
+				return false, err
+			}
+		}
+	}
+	return true, nil
+}
+
+// causeOf returns the entry of the node's earlier edit without which this one fails, or nil if none is known.
+func causeOf(d *decider, rej *rejection) (*crm.Record, error) {
+	isOwn := func(entry *crm.Record) bool { return entry.Value(crm.ReviewNode).Int() == int64(d.m.Node) }
+	if !rej.dependsOn.IsZero() {
+		cause, err := d.Record(crm.EntityReview, rej.dependsOn)
+		if cause == nil || !isOwn(cause) {
+			return nil, err
+		}
+		return cause, nil
+	}
+	if d.Schema().EntityByID(rej.guarded.Entity) == nil {
+		return nil, nil
+	}
+	for entry, err := range crm.ReviewsAbout(d.View, rej.guarded) {
+		if err != nil || isOwn(entry) && crm.DisputeKindOf(entry) == crm.DisputeWork && entry.Value(crm.ReviewStatus).Str() == "open" {
+			return entry, err
+		}
+	}
+	return nil, nil
+}
+
+// isAuthorDismissed reports whether the edit's author is a deactivated user.
+func isAuthorDismissed(d *decider) (bool, error) {
+	users := d.Schema().Entity("user")
+	if users == nil || users.Field(field.Email) == nil || !users.Field(field.Email).Unique || !strings.Contains(d.m.Actor, "@") {
+		return false, nil
+	}
+	user, err := (&Draft{d}).Lookup(users, users.Field(field.Email), crm.EmailValue(d.m.Actor))
+	return users.Row(user).Value(field.Active).Equal(crm.BoolValue(false)), err
+}
+
+// appliedWork returns the entry of a user's held work that the mutation applies, or nil.
+func appliedWork(d *decider) (*crm.Record, error) {
+	for _, g := range d.m.Guards {
+		if g.Entity != crm.EntityReview {
+			continue
+		}
+		if entry, err := d.Record(g.Entity, g.Record); err != nil || entry != nil && crm.DisputeKindOf(entry) == crm.DisputeWork {
+			return entry, err
+		}
+	}
+	return nil, nil
+}
