@@ -22,7 +22,7 @@ func (m *Master) accept(ctx context.Context) error {
 }
 
 // fleetProtocols are those that Config.ServeFleet serves.
-var fleetProtocols = []string{auth.ALPNFleet, auth.ALPNProbe, auth.ALPNOffer, auth.ALPNBlob, auth.ALPNAccess, auth.ALPNCall}
+var fleetProtocols = []string{auth.ALPNFleet, auth.ALPNProbe, auth.ALPNOffer, auth.ALPNBlob, auth.ALPNAudit, auth.ALPNAccess, auth.ALPNCall}
 
 // serve dispatches a connection based on its ALPN protocol and the peer's certificate.
 func (m *Master) serve(ctx context.Context, c *tls.Conn, conn *syncproto.Conn) {

@@ -80,7 +80,9 @@ type Node struct {
 	tracer             *tracing.Tracer // nil if no collector is configured
 	tokens             *auth.Tokens
 	serviceAccountUses *auth.UsageLog
-	audit              *audit.Log        // nil without HTTP
+	audit              *audit.Log     // nil without HTTP
+	auditArchive       *audit.Archive // masters only
+	auditSync          auditSync
 	anomalyDetector    *anomaly.Detector // access anomaly detection; nil without HTTP
 	cert               *auth.NodeCert    // this node's certificate and key, for connections with other nodes
 	ca                 *x509.Certificate
@@ -192,6 +194,9 @@ func (n *Node) openSecurity() error {
 		return err
 	}
 	if n.serviceAccountUses, err = auth.LoadUsageLog(n.settings.DataPath()); err != nil {
+		return err
+	}
+	if err := n.auditSync.open(n); err != nil {
 		return err
 	}
 	if !n.env.NoHTTP {
@@ -377,7 +382,7 @@ func (n *Node) loops() (loops []func(context.Context) error) {
 		loops = append(loops, n.jobs.Run)
 	}
 	if n.http != nil {
-		loops = append(loops, n.commands.Run, n.rollouts.Run, n.app.Run, n.accounts.Run)
+		loops = append(loops, n.commands.Run, n.rollouts.Run, n.app.Run, n.accounts.Run, n.auditSync.Run)
 		loops = append(loops, func(ctx context.Context) error { return n.reports.KeepWarm(ctx, n.settings.Path("columns.json")) })
 		loops = append(loops, func(ctx context.Context) error { return n.http.Run(ctx, n.listener) }, n.loadAccessHistory, n.fleetSync.Run, n.prober.Run)
 	}

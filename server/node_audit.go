@@ -21,6 +21,8 @@ func (n *Node) openAudit(cert *auth.NodeCert) (err error) {
 		Now:      n.env.Now,
 		MaxBytes: int64(n.settings.AuditMB) << 20,
 		Logger:   n.log(),
+
+		Node: n.id.Node, Sign: cert.SignStatement, KeepUnsent: n.id.Role != auth.RoleMaster,
 	})
 	if err != nil {
 		return err
@@ -47,6 +49,13 @@ func (n *Node) openAudit(cert *auth.NodeCert) (err error) {
 	addGauge("audit_late_seconds",
 		"Age of the oldest audit log entry that is not on disk yet. After a minute, the node stops serving records.",
 		func(s audit.Stats) float64 { return s.FlushLag.Seconds() })
+	if n.auditArchive != nil {
+		addGauge("audit_archive_bytes", "Size of this master's copies of other nodes' audit logs.",
+			func(audit.Stats) float64 { return float64(n.auditArchive.Bytes()) })
+	} else {
+		addGauge("audit_unsent_entries", "Audit log entries of this replica that no master has acknowledged.",
+			func(audit.Stats) float64 { return float64(n.audit.Head().Size - n.audit.Sent()) })
+	}
 	return nil
 }
 

@@ -16,7 +16,7 @@ import (
 )
 
 // servePeer serves a connection from another node that negotiated auth.ALPNFleet, auth.ALPNProbe,
-// auth.ALPNBlob, auth.ALPNOffer, auth.ALPNAccess or auth.ALPNCall.
+// auth.ALPNBlob, auth.ALPNAudit, auth.ALPNOffer, auth.ALPNAccess or auth.ALPNCall.
 func (n *Node) servePeer(ctx context.Context, c net.Conn, from crm.NodeID) error {
 	protocol := c.(*tls.Conn).ConnectionState().NegotiatedProtocol
 	switch protocol {
@@ -31,6 +31,8 @@ func (n *Node) servePeer(ctx context.Context, c net.Conn, from crm.NodeID) error
 			return accessChecker{n}.serve(ctx, s)
 		case auth.ALPNCall:
 			return app.ServeForwarded(ctx, n.app, s, from, email.ForwardedCalls)
+		case auth.ALPNAudit:
+			return n.auditSync.serve(ctx, s, from)
 		case auth.ALPNOffer:
 			return n.offers.serve(s, from)
 		}

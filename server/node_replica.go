@@ -63,9 +63,10 @@ func (n *Node) relayConfig(cert *auth.NodeCert, ca *x509.Certificate) *replica.R
 		return n.traffic.Listener(l), nil
 	}
 	return &replica.Relay{
-		Listen:         listen,
-		Address:        config.Advertised(n.settings.Advertise.Sync, n.settings.Listen.Sync),
-		TLS:            auth.ServerTLS(cert, ca, n.env.Now, auth.ALPNSync, auth.ALPNLink, auth.ALPNKeys, auth.ALPNFleet, auth.ALPNProbe, auth.ALPNBlob),
+		Listen:  listen,
+		Address: config.Advertised(n.settings.Advertise.Sync, n.settings.Listen.Sync),
+		TLS: auth.ServerTLS(cert, ca, n.env.Now,
+			auth.ALPNSync, auth.ALPNLink, auth.ALPNKeys, auth.ALPNFleet, auth.ALPNProbe, auth.ALPNBlob, auth.ALPNAudit),
 		Link:           auth.ClientTLS(cert, ca, n.env.Now, nil, auth.ALPNLink),
 		ServeKeys:      n.keySync.serve,
 		KeyFingerprint: n.keySync.fingerprint,

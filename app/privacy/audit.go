@@ -4,6 +4,7 @@ import (
 	"bufio"
 	"cmp"
 	"context"
+	"encoding/json"
 	"io"
 	"slices"
 	"strings"
@@ -13,6 +14,7 @@ import (
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/access"
+	"github.com/tradepost-crm/tradepost/crm/privacy/disclosure"
 	"github.com/tradepost-crm/tradepost/internal/audit"
 )
 
@@ -36,20 +38,48 @@ func MayAudit(rd *app.Reader) (bool, error) {
 	return true, nil
 }
 
-func authorizedAuditLog(rd *app.Reader) (*audit.Log, error) {
-	log := rd.App.Env().Audit
-	if log == nil {
+// auditLogs are the logs that a node can search: its own and, at a master, those of all others.
+type auditLogs struct {
+	*audit.Searcher
+	sites    map[crm.NodeID]string
+	expected map[crm.NodeID]string // the nodes that send their entries to this one
+}
+
+func openAuditLogs(rd *app.Reader) (*auditLogs, error) {
+	env := rd.App.Env()
+	logs := &auditLogs{Searcher: env.Audit.Searcher(), sites: map[crm.NodeID]string{}}
+	all, err := rd.As(app.ClusterActor, access.Read, rd.App.Now())
+	if err != nil {
+		return nil, err
+	}
+	for rec, err := range all.Scan(all.Schema().EntityByID(crm.EntityNode)) {
+		if err != nil {
+			return nil, err
+		}
+		logs.sites[crm.NodeID(rec.Value(crm.NodeNumber).Int())] = rec.Value(crm.NodeSite).Str()
+	}
+	if env.Master {
+		logs.expected = logs.sites
+	}
+	return logs, nil
+}
+
+func (l *auditLogs) coverage() ([]disclosure.LogCoverage, error) { return l.Coverage(l.expected) }
+
+func authorizedAuditLog(rd *app.Reader) (*auditLogs, error) {
+	if rd.App.Env().Audit == nil {
 		return nil, app.NotSupported("audit", "a node that serves users")
 	}
 	if ok, err := MayAudit(rd); !ok {
 		const message = "you do not have permission to read the audit log; contact an auditor or an administrator"
 		return nil, cmp.Or(err, error(&crm.Error{Code: crm.CodeForbidden, Item: "audit", Message: message}))
 	}
-	return log, nil
+	return openAuditLogs(rd)
 }
 
 // An AuditFilter selects entries of the audit log.
 type AuditFilter struct {
+	Node    crm.NodeID   `query:"node" minimum:"1" doc:"Number of the node at which the events happened"`
 	Actor   string       `query:"actor"`
 	Record  crm.RecordID `query:"record" doc:"ID of a record that was read or changed"`
 	Entity  string       `query:"entity" doc:"The entity in the request or, with record, the entity of that record"`
@@ -61,7 +91,7 @@ type AuditFilter struct {
 }
 
 func (f AuditFilter) query(includeRoutine bool) audit.Query {
-	return audit.Query{Actor: f.Actor, Record: f.Record, Entity: f.Entity, Action: f.Action, Outcome: f.Outcome, From: f.Since, To: f.Until,
+	return audit.Query{Node: f.Node, Actor: f.Actor, Record: f.Record, Entity: f.Entity, Action: f.Action, Outcome: f.Outcome, From: f.Since, To: f.Until,
 		Filter: func(e *audit.Entry) bool {
 			return (includeRoutine || e.Kind != "") && (f.Kind == "" || f.Kind == e.Kind)
 		}}
@@ -70,11 +100,11 @@ func (f AuditFilter) query(includeRoutine bool) audit.Query {
 // AuditInput is the input of ListAudit.
 type AuditInput struct {
 	AuditFilter
-	Limit  int   `query:"limit" minimum:"1" maximum:"200" doc:"Maximum number of entries; 100 by default"`
-	Before int64 `query:"before" minimum:"1" doc:"Pagination cursor, from the next field of the previous response"`
+	Limit  int    `query:"limit" minimum:"1" maximum:"200" doc:"Maximum number of entries; 100 by default"`
+	Before string `query:"before" doc:"Pagination cursor, from the next field of the previous response"`
 }
 
-// ListAudit returns a page of this node's audit log, newest first. It omits routine entries, which are
+// ListAudit returns a page of the audit logs at this node, newest first. It omits routine entries, which are
 // those without a kind.
 func ListAudit(rd *app.Reader, in AuditInput) (api.AuditEventList, error) {
 	out, limit := api.AuditEventList{Items: []api.AuditEvent{}}, cmp.Or(in.Limit, defaultAuditLimit)
@@ -82,19 +112,28 @@ func ListAudit(rd *app.Reader, in AuditInput) (api.AuditEventList, error) {
 	if err != nil {
 		return out, err
 	}
-	entries, err := log.Last(in.query(false), in.Before, limit)
+	before, ok := audit.ParsePosition(in.Before)
+	if !ok {
+		return out, app.Invalid("before", "must be the next field of the previous response")
+	}
+	if out.Logs, err = log.coverage(); err != nil { // first, so that the entries are at least as complete
+		return out, err
+	}
+	entries, err := log.Last(in.query(false), before, limit)
 	if err != nil {
 		return out, err
 	}
 	for i := range entries {
-		event, err := auditEventOf(rd, &entries[i])
+		event, err := auditEventOf(rd, &entries[i].NumberedEntry)
 		if err != nil {
 			return out, err
 		}
+		event.Node = entries[i].Source.Node
+		event.Site = log.sites[event.Node]
 		out.Items = append(out.Items, event)
 	}
 	if len(entries) == limit {
-		out.Next = entries[limit-1].Number
+		out.Next = entries[limit-1].Position().String()
 	}
 	rd.RecordsScanned += len(entries)
 	return out, nil
@@ -168,8 +207,9 @@ func addMessage(rd *app.Reader, event *api.AuditEvent, id crm.RecordID) error {
 	return err
 }
 
-// ExportAudit writes the entries of this node's audit log as JSON lines, the oldest first. It writes
-// nothing if the caller lacks permission, and stops if the caller loses access.
+// ExportAudit writes the audit logs at this node as JSON lines, one log after another and the oldest entry first. At a
+// master of several nodes, the last line says how complete their logs are.
+// It writes nothing if the caller lacks permission, and stops if the caller loses access.
 func ExportAudit(ctx context.Context, c *app.Call, in AuditFilter, w io.Writer) error {
 	log, err := app.Query(ctx, c, authorizedAuditLog)
 	if err != nil {
@@ -178,17 +218,24 @@ func ExportAudit(ctx context.Context, c *app.Call, in AuditFilter, w io.Writer) 
 	if err := c.RequireRecentLogin(c.App.Now()); err != nil {
 		return err
 	}
+	coverage, err := log.coverage()
+	if err != nil {
+		return err
+	}
 	return c.WhileAuthorized(ctx, func(ctx context.Context) error {
 		out := bufio.NewWriterSize(w, 64<<10)
 		for f, err := range log.Read(in.query(true)) {
 			if err = cmp.Or(err, context.Cause(ctx)); err != nil {
 				return err
 			}
-			if _, err := out.Write(append(f.AppendLine(out.AvailableBuffer()), '\n')); err != nil {
+			if _, err := out.Write(append(f.AppendExport(out.AvailableBuffer()), '\n')); err != nil {
 				return err
 			}
 		}
-		return out.Flush()
+		if len(coverage) > 0 {
+			err = json.NewEncoder(out).Encode(map[string]any{"logs": coverage})
+		}
+		return cmp.Or(err, out.Flush())
 	})
 }
 
@@ -197,7 +244,8 @@ func ExportAudit(ctx context.Context, c *app.Call, in AuditFilter, w io.Writer) 
 // verify its log.
 func VerifyAudit(verify func() (audit.VerifyResult, string, error)) func(context.Context, *app.Call, app.None) (api.AuditVerification, error) {
 	return func(ctx context.Context, c *app.Call, _ app.None) (out api.AuditVerification, err error) {
-		if _, err := app.Query(ctx, c, authorizedAuditLog); err != nil {
+		log, err := app.Query(ctx, c, authorizedAuditLog)
+		if err != nil {
 			return out, err
 		}
 		if verify == nil {
@@ -211,7 +259,9 @@ func VerifyAudit(verify func() (audit.VerifyResult, string, error)) func(context
 		if result.Finding != nil {
 			out.Finding, out.Root = result.Finding.Err().Message, ""
 		}
-		return out, nil
+		out.Archived = result.Archived
+		out.Logs, err = log.coverage()
+		return out, err
 	}
 }
 

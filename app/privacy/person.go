@@ -119,7 +119,7 @@ type ExportInput struct {
 	Exclude string `query:"exclude" doc:"Records that are not the person's, as a comma-separated list of entity:id"`
 }
 
-// Export returns all records about a person, and who has read them at this node.
+// Export returns all records about a person, and who has read them at this node or, at a master, at any node.
 func Export(rd *app.Reader, in ExportInput) (out disclosure.Export, err error) {
 	if err := requireOfficer(rd); err != nil {
 		return out, err
@@ -145,7 +145,7 @@ func Export(rd *app.Reader, in ExportInput) (out disclosure.Export, err error) {
 		rd.DiscloseIDString(r.Entity, r.ID)
 	}
 	rd.RecordsScanned += len(out.Records)
-	err = addAccesses(rd.App.Env().Audit, &out, data)
+	err = addAccesses(rd, &out, data)
 	return out, err
 }
 
@@ -159,10 +159,17 @@ func nodeName(rd *app.Reader) string {
 	return "this node"
 }
 
-// addAccesses adds to the export the users who have read the person's records on this node.
-func addAccesses(log *audit.Log, out *disclosure.Export, d *privacy.Data) error {
-	if log == nil {
+// addAccesses adds to the export the users who have read the person's records.
+func addAccesses(rd *app.Reader, out *disclosure.Export, d *privacy.Data) error {
+	if rd.App.Env().Audit == nil {
 		return nil
+	}
+	log, err := openAuditLogs(rd)
+	if err == nil {
+		out.Logs, err = log.coverage()
+	}
+	if err != nil {
+		return err
 	}
 	isPersonal := map[audit.Record]bool{}
 	for _, i := range d.Items {
@@ -174,7 +181,7 @@ func addAccesses(log *audit.Log, out *disclosure.Export, d *privacy.Data) error 
 			return err
 		}
 		if slices.ContainsFunc(f.Records, func(r audit.Record) bool { return isPersonal[r] }) {
-			out.AddAccess(f.Actor, f.Action, f.Time)
+			out.AddAccess(f.Actor, f.Action, log.sites[f.Source.Node], f.Time)
 		}
 	}
 	return nil

@@ -1,9 +1,16 @@
 package api
 
-import "time"
+import (
+	"time"
+
+	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/privacy/disclosure"
+)
 
 // An AuditEvent is an entry of the audit log, formatted for display.
 type AuditEvent struct {
+	Node    crm.NodeID  `json:"node"` // whose log has the entry
+	Site    string      `json:"site,omitempty"`
 	Number  int64       `json:"number"`
 	Time    time.Time   `json:"time"`
 	Kind    string      `json:"kind" enum:"read,edit,export,send,reveal,session,action"`
@@ -28,7 +35,9 @@ type RecordRef struct {
 // An AuditEventList is a page of the audit log, newest first.
 type AuditEventList struct {
 	Items []AuditEvent `json:"items"`
-	Next  int64        `json:"next,omitempty"` // pass as the before parameter to get the next page
+	Next  string       `json:"next,omitempty"` // pass as the before parameter to get the next page
+
+	Logs []disclosure.LogCoverage `json:"logs,omitempty" doc:"At a master, the other nodes' logs that are included"`
 }
 
 // An AuditVerification is the result of checking a node's audit log for tampering.
@@ -39,4 +48,7 @@ type AuditVerification struct {
 	Root      string `json:"root,omitempty"`
 	TreeHeads int    `json:"tree_heads"`        // number of signed tree heads that match the log
 	Finding   string `json:"finding,omitempty"` // the problem found, if any
+
+	Archived int64                    `json:"archived,omitempty" doc:"At a master, the number of verified entries of other nodes"`
+	Logs     []disclosure.LogCoverage `json:"logs,omitempty"`
 }

@@ -153,6 +153,8 @@ var Catalog = []Group{
 			"Unmount it, run `tune2fs -O encrypt DEVICE`, and mount it again."},
 		{"audit_tampered", 409, ExitFailed, "The audit log was modified or truncated.",
 			"Keep a copy of the `audit` directory, and find out who had write access to it."},
+		{"audit_not_sent", 0, ExitFailed, "A node's audit entries are not reaching the masters. The node keeps them.",
+			"See the alert in the review queue. Usually a master needs more disk space or a higher `audit_mb`."},
 		{"audit_unavailable", 503, ExitFailed, "The audit log cannot be written, so the request was refused.",
 			"Check the node's disk. Nothing was disclosed or changed."},
 	}},

@@ -54,7 +54,11 @@ const checkpointsFile = "checkpoints"
 // signCheckpoint creates a checkpoint: a signed note (https://c2sp.org/signed-note) with the log's name,
 // size and root hash, and the time.
 func signCheckpoint(h Head, at time.Time, signer note.Signer) ([]byte, error) {
-	return note.Sign(&note.Note{Text: fmt.Sprintf("%s\n%d\n%s\n%s\n", signer.Name(), h.Size, h.Root, at.UTC().Format(time.RFC3339))}, signer)
+	return note.Sign(&note.Note{Text: checkpointText(signer.Name(), h, at)}, signer)
+}
+
+func checkpointText(origin string, h Head, at time.Time) string {
+	return fmt.Sprintf("%s\n%d\n%s\n%s\n", origin, h.Size, h.Root, at.UTC().Format(time.RFC3339))
 }
 
 // verifyCheckpoint verifies the signatures and parses the checkpoint.

@@ -14,6 +14,11 @@
 //	err = log.Add(entry)   // durable within a second: lists, searches
 //	err = log.Write(entry) // durable on return: writes, exports
 //
+// # Copies at the masters
+//
+// A [Reader] divides a log into signed excerpts, which a master stores in its [Archive]. A [Searcher] reads a node's
+// own log together with its archive.
+//
 // # Guarantees
 //
 //   - An entry accepted by [Log.Write] survives a power failure. [Open] truncates only incomplete writes,

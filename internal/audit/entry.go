@@ -25,6 +25,28 @@ type Entry struct {
 	Reason  string    // as given by the actor
 }
 
+// Limits of an entry, with which it always fits in an [Excerpt].
+const (
+	maxEntryRecords = 1 << 16  // further records go in further entries
+	maxEntryText    = 64 << 10 // bytes of a text field; the rest is cut off
+)
+
+func (e *Entry) texts() [8]*string {
+	return [...]*string{&e.Actor, &e.Kind, &e.Action, &e.Route, &e.Entity, &e.Request, &e.Outcome, &e.Reason}
+}
+
+// weight approximates the bytes of the entry's line, which can be far more than those of its packed form.
+func (e *Entry) weight() int {
+	n := 200
+	for _, s := range e.texts() {
+		n += len(*s)
+	}
+	for _, r := range e.Records {
+		n += len(r.Entity) + 40
+	}
+	return n
+}
+
 // A Record identifies a record, like [crm.RecordRef]. It holds the entity's name instead of its ID, so that
 // the log can be read without the schema.
 type Record struct {

@@ -10,11 +10,13 @@ import (
 	"os"
 	"path/filepath"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"golang.org/x/mod/sumdb/note"
 	"golang.org/x/mod/sumdb/tlog"
 
+	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/internal/atomicfile"
 )
 
@@ -37,14 +39,21 @@ type Config struct {
 	SegmentSize int64            // bytes after which a new segment starts; 0 means 16 MiB
 	MaxBytes    int64            // size limit in bytes, above which the oldest entries are deleted; 0 means unlimited
 	Logger      *slog.Logger     // reports a corrupt log; nil means slog.Default
+
+	Node       crm.NodeID
+	Sign       func(text string) ([]byte, error) // signs excerpts and backups; see auth.NodeCert.SignStatement
+	KeepUnsent bool                              // MaxBytes deletes only entries that a master has; see Log.Sent
 }
 
 // A Log is the audit log of a running node. It must be the only writer to its directory.
 type Log struct {
-	cfg Config
+	cfg      Config
+	searcher *Searcher
+	sent     atomic.Int64
 
 	mu             sync.Mutex // held only for microseconds; lock order is flushMu, then mu
 	tree           tree
+	activityEnd    int64 // see HasActivity
 	packer         *packer
 	batch          []byte    // entries encoded since the last flush; empty if none
 	unflushedBytes int       // size of the entries that are not durable yet
@@ -117,8 +126,10 @@ func open(cfg Config) (l *Log, truncated int, err error) {
 	if err != nil && !errors.Is(err, fs.ErrExist) {
 		return nil, 0, fmt.Errorf("open audit log: %w", err)
 	}
-	l = &Log{cfg: cfg, segmentAdded: true}
+	l = &Log{cfg: cfg, segmentAdded: true, searcher: &Searcher{Dir: cfg.Dir, Node: cfg.Node}}
 	truncated, err = l.resume()
+	l.activityEnd = l.tree.size
+	l.sent.Store(min(readSent(cfg.Dir), l.tree.size))
 	return l, truncated, err
 }
 
@@ -176,18 +187,14 @@ func (l *Log) resumeCheckpoints() error {
 // replay reads a segment up to its last complete batch and returns the number of bytes after that, which
 // belong to an incomplete write. It returns a nil segment if the header was never completely written.
 func replay(path string) (s *segmentReader, remaining int, err error) {
-	torn := func(err error) bool {
-		batchErr, ok := errors.AsType[*batchError](err)
-		return ok && batchErr.torn
-	}
-	if s, err = openSegment(path); torn(err) {
+	if s, err = openSegment(path); isTorn(err) {
 		return nil, 0, nil
 	}
 	var e Entry
 	for err == nil {
 		validSize := s.bytesRead
 		remaining = len(s.unreadFile)
-		if err = s.readBatch(); torn(err) || err == io.EOF {
+		if err = s.readBatch(); isTorn(err) || err == io.EOF {
 			s.bytesRead = validSize
 			return s, remaining, nil
 		}
@@ -224,18 +231,46 @@ func (l *Log) Write(e Entry) error {
 	if err != nil {
 		return err
 	}
+	return l.flushUpTo(n)
+}
+
+// Flush makes all entries durable. It does no I/O if they are.
+func (l *Log) Flush() error { return l.flushUpTo(l.Size()) }
+
+// Size returns the number of entries, including those that are not durable yet.
+func (l *Log) Size() int64 {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.tree.size
+}
+
+func (l *Log) flushUpTo(n int64) error {
 	l.flushMu.Lock()
 	defer l.flushMu.Unlock()
 	if l.durableHead.Size >= n {
 		return nil // a concurrent flush already wrote it
 	}
-	err = l.flush()
+	err := l.flush()
 	l.scheduleFlush() // to sign a checkpoint and retry a failed write
 	return err
 }
 
 // append buffers e and returns the new size of the log.
 func (l *Log) append(e *Entry) (int64, error) {
+	for _, s := range e.texts() {
+		*s = (*s)[:min(len(*s), maxEntryText)]
+	}
+	for ; len(e.Records) > maxEntryRecords; e.Records = e.Records[maxEntryRecords:] {
+		part := *e
+		part.Records = e.Records[:maxEntryRecords]
+		if _, err := l.appendOne(&part); err != nil {
+			return 0, err
+		}
+	}
+	return l.appendOne(e)
+}
+
+func (l *Log) appendOne(e *Entry) (int64, error) {
 	var buf [1 << 10]byte
 	h := leafHash(e.AppendLine(append(buf[:0], 0)))
 	l.mu.Lock()
@@ -256,6 +291,9 @@ func (l *Log) append(e *Entry) (int64, error) {
 	l.batch = l.packer.append(l.batch, e, fingerprintOf(h, l.tree.size))
 	l.unflushedBytes += len(l.batch) - before
 	l.tree.add(h, nil)
+	if e.Kind != "" || len(e.Records) > 0 {
+		l.activityEnd = l.tree.size
+	}
 	return l.tree.size, nil
 }
 

@@ -164,7 +164,7 @@ func (u *unpacker) readEntry(e *Entry) (fingerprint uint32, err error) {
 	}
 	e.Request = u.request
 	e.Records = e.Records[:0]
-	for remaining := u.uvarint(math.MaxInt32); remaining > 0 && !u.malformed; {
+	for remaining := u.uvarint(maxEntryRecords); remaining > 0 && !u.malformed; {
 		run := u.uvarint(math.MaxInt32)
 		n := run >> 1
 		if n == 0 || n > remaining {

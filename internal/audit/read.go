@@ -15,7 +15,8 @@ import (
 
 // A Query selects entries. Zero fields match everything.
 type Query struct {
-	From, To time.Time // From is inclusive, To is exclusive
+	From, To time.Time  // From is inclusive, To is exclusive
+	Node     crm.NodeID // selects the sources of a Searcher
 	Actor    string
 	Action   string // exact, or a prefix up to a dot: "account" also matches "account.patch"
 	// if Record is zero, matches Entry.Entity; for an entry without an entity, matches the prefix of
@@ -81,40 +82,6 @@ func readSegments(dir string, segmentStarts []int64, q Query) iter.Seq2[*Numbere
 			}
 		}
 	}
-}
-
-// Last returns the newest n entries that match q, newest first. If before is not 0, it returns only
-// entries with a lower number. It reads only the segments that it needs.
-func (l *Log) Last(q Query, before int64, n int) (out []NumberedEntry, err error) {
-	segmentStarts, err := listSegments(l.cfg.Dir)
-	from := q.From
-	q.From = time.Time{} // checked below, so that an older entry ends the search
-	for i := len(segmentStarts) - 1; i >= 0 && len(out) < n && err == nil; i-- {
-		if before > 0 && segmentStarts[i] >= before {
-			continue
-		}
-		var segmentEntries []NumberedEntry
-		reachedOlder := false
-		for numbered, readErr := range readSegments(l.cfg.Dir, segmentStarts[i:i+1], q) {
-			if err = readErr; err != nil || before > 0 && numbered.Number >= before {
-				break
-			}
-			if numbered.Time.Before(from) {
-				reachedOlder = true
-				continue
-			}
-			if len(segmentEntries) >= 2*n {
-				segmentEntries = slices.Delete(segmentEntries, 0, n)
-			}
-			segmentEntries = append(segmentEntries, *numbered)
-			segmentEntries[len(segmentEntries)-1].Records = slices.Clone(numbered.Records)
-		}
-		slices.Reverse(segmentEntries)
-		if out = append(out, segmentEntries[:min(len(segmentEntries), n-len(out))]...); reachedOlder {
-			break
-		}
-	}
-	return out, err
 }
 
 // batches reads the segments listed in segmentStarts and yields the current segment once per batch. An

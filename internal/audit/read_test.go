@@ -37,11 +37,11 @@ func TestLog_Last(t *testing.T) {
 			want = append(want, e.Number)
 		}
 		slices.Reverse(want)
-		for before := int64(0); ; before = got[len(got)-1] {
-			page, err := l.Last(q, before, 70)
+		for before := (Position{}); ; {
+			page, err := l.Searcher().Last(q, before, 70)
 			must(t, err)
 			for _, e := range page {
-				got = append(got, e.Number)
+				got, before = append(got, e.Number), e.Position()
 			}
 			if len(page) < 70 {
 				break

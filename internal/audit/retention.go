@@ -35,6 +35,9 @@ func (l *Log) expire() error {
 	}
 	expiredCount := 0
 	for ; expiredCount < len(segmentStarts)-1 && total > l.cfg.MaxBytes; expiredCount++ {
+		if l.cfg.KeepUnsent && segmentStarts[expiredCount+1] > l.Sent() {
+			break
+		}
 		total -= sizes[expiredCount]
 	}
 	if expiredCount == 0 {

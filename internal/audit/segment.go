@@ -3,6 +3,7 @@ package audit
 import (
 	"bytes"
 	"encoding/binary"
+	"errors"
 	"fmt"
 	"hash/crc32"
 	"io"
@@ -47,10 +48,7 @@ func listSegments(dir string) (segmentStarts []int64, err error) {
 
 // segmentHeader returns the bytes that precede the first entry of a segment.
 func segmentHeader(t *tree) []byte {
-	batch := binary.AppendUvarint(make([]byte, batchHeaderSize), uint64(t.size))
-	for _, h := range t.peaks {
-		batch = append(batch, h[:]...)
-	}
+	batch := t.appendTo(make([]byte, batchHeaderSize))
 	return append([]byte(segmentMagic), fillBatchHeader(batch)...)
 }
 
@@ -70,6 +68,11 @@ type batchError struct {
 }
 
 func (e *batchError) Error() string { return e.reason }
+
+func isTorn(err error) bool {
+	batchErr, ok := errors.AsType[*batchError](err)
+	return ok && batchErr.torn
+}
 
 // nextBatch returns the payload of the first batch in b, and the batch's size including the header. If only
 // the payload checksum is wrong, it returns the payload along with the error. An unreadable batch is treated

@@ -2,6 +2,7 @@ package audit
 
 import (
 	"crypto/sha256"
+	"encoding/binary"
 	"math/bits"
 	"slices"
 
@@ -60,3 +61,14 @@ func leafHash(line []byte) tlog.Hash { return sha256.Sum256(line) }
 
 // valid reports whether the number of peaks matches the size.
 func (t *tree) valid() bool { return t.size >= 0 && bits.OnesCount64(uint64(t.size)) == len(t.peaks) }
+
+func (t *tree) clone() tree { return tree{t.size, slices.Clone(t.peaks)} }
+
+// appendTo appends the size and the peaks.
+func (t *tree) appendTo(dst []byte) []byte {
+	dst = binary.AppendUvarint(dst, uint64(t.size))
+	for _, h := range t.peaks {
+		dst = append(dst, h[:]...)
+	}
+	return dst
+}

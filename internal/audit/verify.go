@@ -53,6 +53,7 @@ type VerifyResult struct {
 	First       int64    // number of the oldest entry present
 	Head                 // tree head of the whole log
 	Checkpoints int      // number of checkpoints and reported tree heads checked
+	Archived    int64    // number of verified entries in the archive; see Searcher.VerifyArchive
 	Finding     *Finding // nil if the log is intact
 }
 

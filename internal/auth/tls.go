@@ -21,6 +21,7 @@ const (
 	ALPNFleet = "tradepost-fleet/1" // nodes exchange health reports
 	ALPNProbe = "tradepost-probe/1" // nodes measure the links between them and forward the results
 	ALPNBlob  = "tradepost-blob/1"  // nodes exchange the content of files
+	ALPNAudit = "tradepost-audit/1" // a node sends audit entries to the masters
 	ALPNOffer = "tradepost-offer/1" // a replica offers the records that a restore of the masters lost
 
 	ALPNCall   = "tradepost-call/1"   // a replica forwards a user's request that only a master can serve

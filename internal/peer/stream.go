@@ -57,6 +57,9 @@ func newStream(ctx context.Context, first net.Conn, timeout time.Duration) *Stre
 	return s
 }
 
+// SetLowPriority makes the stream's writes yield to other traffic, which they then delay by about 100 ms.
+func (s *Stream) SetLowPriority() { s.window.Delay, s.window.ChunkTime = 100*time.Millisecond, 0 }
+
 // A link is one connection of a Stream.
 type link struct {
 	net.Conn

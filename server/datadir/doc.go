@@ -16,6 +16,7 @@
 //	blobs/                file content
 //	bucket.json           masters with a bucket: where the file content is
 //	audit/                the node's audit log
+//	audit-archive/        a master's copies of the other nodes' audit logs
 //	journal.db  base.db   replicas: pending edits and committed records
 //	journal.db.wal0, 1    replicas: the journal's write-ahead log, until a clean stop
 //	master.db  raft/      masters: committed records and the Raft log

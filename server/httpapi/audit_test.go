@@ -86,7 +86,7 @@ func TestAudit(t *testing.T) {
 		t.Errorf("got read events %+v, want one by ana", readEvents)
 	}
 	first := events("limit=2")
-	if second := events(fmt.Sprintf("limit=2&before=%d", first.Next)); len(first.Items) != 2 || second.Items[0].Number >= first.Items[1].Number {
+	if second := events("limit=2&before=" + first.Next); len(first.Items) != 2 || second.Items[0].Number >= first.Items[1].Number {
 		t.Errorf("got pages %+v and %+v, want two events followed by older ones", first, second)
 	}
 	browser.signIn(t, "rui")
@@ -95,7 +95,7 @@ func TestAudit(t *testing.T) {
 	if len(lines) < 2 || !strings.HasPrefix(lines[0], `{"time":`) {
 		t.Errorf("got export %q, want at least two JSON lines", lines)
 	}
-	for query, item := range map[string]string{"record=7": "record", "since=yesterday": "since", "limit=0": "limit", "who=ana": "who"} {
+	for query, item := range map[string]string{"record=7": "record", "since=yesterday": "since", "limit=0": "limit", "before=7": "before", "who=ana": "who"} {
 		if _, response := s.request("rui@example.com", "GET", "/api/v1/audit?"+query, ""); !strings.Contains(response, `"item":"`+item+`"`) {
 			t.Errorf("%s: got %s, want an error for %s", query, response, item)
 		}

@@ -13,7 +13,7 @@ import (
 	"github.com/tradepost-crm/tradepost/server/datadir"
 )
 
-// VerifyAudit verifies the audit log of the node in dir, which may be running, and returns the signer's
+// VerifyAudit verifies the audit log and archive of the node in dir, which may be running, and returns the signer's
 // identity. It sets opts.Signers from the node's certificate, which ca must have issued.
 func VerifyAudit(dir string, ca *x509.Certificate, opts audit.VerifyOptions) (v audit.VerifyResult, signer string, err error) {
 	cert, err := os.ReadFile(filepath.Join(dir, "node.crt"))
@@ -28,6 +28,9 @@ func VerifyAudit(dir string, ca *x509.Certificate, opts audit.VerifyOptions) (v 
 		return v, "", err
 	}
 	opts.Signers = note.VerifierList(verifier)
-	v, err = audit.Verify(filepath.Join(fscrypt.DataPath(dir), "audit"), opts)
+	logs := audit.Searcher{Dir: filepath.Join(fscrypt.DataPath(dir), "audit")}
+	if v, err = audit.Verify(logs.Dir, opts); err == nil && v.Finding == nil {
+		v.Archived, v.Finding, err = logs.VerifyArchive(ca)
+	}
 	return v, verifier.Name(), err
 }

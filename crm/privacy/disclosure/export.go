@@ -2,6 +2,7 @@ package disclosure
 
 import (
 	"encoding/csv"
+	"fmt"
 	"io"
 	"slices"
 	"strconv"
@@ -22,9 +23,10 @@ const (
 // An Export is the response to a data subject access request.
 type Export struct {
 	At         time.Time        `json:"at"`
-	Node       string           `json:"node"` // the responding node, whose audit log is the source of AccessedBy
+	Node       string           `json:"node"` // the responding node
 	Records    []ExportedRecord `json:"records"`
 	AccessedBy []AccessSummary  `json:"accessed_by"`
+	Logs       []LogCoverage    `json:"logs,omitempty"`     // the audit logs that AccessedBy includes, besides that of Node
 	Withheld   int              `json:"withheld,omitempty"` // number of records left out because the caller may not read them
 }
 
@@ -53,19 +55,52 @@ type ExportedField struct {
 type AccessSummary struct {
 	Actor  string    `json:"actor"`
 	Action string    `json:"action"`
+	Site   string    `json:"site,omitempty"`
 	Count  int       `json:"count"`
 	First  time.Time `json:"first"`
 	Last   time.Time `json:"last"`
 }
 
-// AddAccess counts one audit event in the AccessedBy entry for its actor and action.
-func (x *Export) AddAccess(actor, action string, at time.Time) {
-	i := slices.IndexFunc(x.AccessedBy, func(access AccessSummary) bool { return access.Actor == actor && access.Action == action })
-	if i < 0 {
-		i, x.AccessedBy = len(x.AccessedBy), append(x.AccessedBy, AccessSummary{Actor: actor, Action: action, First: at})
+// A LogCoverage says how much of another node's audit log a master has.
+type LogCoverage struct {
+	Node          int64     `json:"node"`
+	Site          string    `json:"site,omitempty"`
+	Entries       int64     `json:"entries"`
+	CompleteUntil time.Time `json:"complete_until,omitzero" doc:"Any later entries have not arrived; omitted if none has"`
+	Missing       int64     `json:"missing,omitempty" doc:"Number of earlier entries that have not arrived"`
+	Forked        bool      `json:"forked,omitempty" doc:"The node has sent several versions of its log, which are all included"`
+}
+
+func (c LogCoverage) String() string {
+	text := fmt.Sprintf("node %d", c.Node)
+	if c.Site != "" {
+		text += " at " + c.Site
 	}
-	x.AccessedBy[i].Count++
-	x.AccessedBy[i].Last = at
+	if c.CompleteUntil.IsZero() {
+		return text + ": nothing received yet"
+	}
+	text += ": complete up to " + c.CompleteUntil.UTC().Format("2006-01-02 15:04:05 UTC")
+	if c.Missing > 0 {
+		text += fmt.Sprintf("; earlier entries that are missing: %d", c.Missing)
+	}
+	if c.Forked {
+		text += "; has several versions, which are all included"
+	}
+	return text
+}
+
+// AddAccess counts one audit event in the AccessedBy entry for its actor, action and site.
+func (x *Export) AddAccess(actor, action, site string, at time.Time) {
+	i := slices.IndexFunc(x.AccessedBy, func(a AccessSummary) bool { return a.Actor == actor && a.Action == action && a.Site == site })
+	if i < 0 {
+		i, x.AccessedBy = len(x.AccessedBy), append(x.AccessedBy, AccessSummary{Actor: actor, Action: action, Site: site, First: at, Last: at})
+	}
+	access := &x.AccessedBy[i]
+	if access.Count++; at.Before(access.First) {
+		access.First = at
+	} else if at.After(access.Last) {
+		access.Last = at
+	}
 }
 
 // WriteCSV writes the records as CSV, one row per value, escaped for safe use in a spreadsheet.
@@ -101,7 +136,10 @@ func (x Export) WriteAccessLog(w io.Writer) error {
 	for _, access := range x.AccessedBy {
 		actor, action := escapeFormula(access.Actor), escapeFormula(access.Action)
 		first, last := access.First.Format(time.RFC3339), access.Last.Format(time.RFC3339)
-		rows = append(rows, []string{actor, action, strconv.Itoa(access.Count), first, last, x.Node})
+		rows = append(rows, []string{actor, action, strconv.Itoa(access.Count), first, last, access.Site})
+	}
+	for _, log := range x.Logs {
+		rows = append(rows, []string{"", "audit log of " + log.String(), "", "", "", log.Site})
 	}
 	return out.WriteAll(rows)
 }

@@ -2,7 +2,7 @@ import { useInfiniteQuery, useMutation } from "@tanstack/react-query";
 import { api, type Query } from "./client";
 import type { Api } from "./types";
 
-// An AuditEvent is an entry in the audit log of the node that serves this page.
+// An AuditEvent is an entry in the audit log of the node that serves this page or, at a master, of any node.
 export type AuditEvent = Api["AuditEvent"];
 
 export type AuditQuery = Query<"/audit/export">;
@@ -12,7 +12,7 @@ export const useAuditEvents = (query: AuditQuery) =>
     queryKey: ["audit", query],
     queryFn: ({ pageParam, signal }) =>
       api.get("/audit", { query: { ...query, limit: 100, before: pageParam || undefined }, signal }),
-    initialPageParam: 0,
+    initialPageParam: "",
     getNextPageParam: (lastPage) => lastPage.next,
     staleTime: 0,
   });

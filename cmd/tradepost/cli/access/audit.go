@@ -18,8 +18,10 @@ import (
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/cmd/tradepost/cli"
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/privacy/disclosure"
 	"github.com/tradepost-crm/tradepost/internal/audit"
 	"github.com/tradepost-crm/tradepost/internal/auth"
+	"github.com/tradepost-crm/tradepost/internal/fscrypt"
 	"github.com/tradepost-crm/tradepost/server/datadir"
 	"github.com/tradepost-crm/tradepost/server/integrity"
 )
@@ -27,7 +29,8 @@ import (
 func auditCommand(c *cli.Env) *cobra.Command {
 	cmd := &cobra.Command{Use: "audit", Short: "Query and verify the audit log",
 		Long: `Query and verify the audit log. Each node keeps its own log of who read, changed or
-exported records on that node, and of every request that it denied.
+exported records on that node, and of every request that it denied. The masters also keep
+the logs of all other nodes, and include them in queries, exports and verification.
 
 Most commands read the log from the node's data directory, or from a copy of it. The node
 can keep running. See docs/administration/audit.md for what the log contains and what it proves.`}
@@ -46,6 +49,23 @@ func addAuditDirFlag(c *cli.Env, cmd *cobra.Command) func() string {
 	return func() string { return *dir }
 }
 
+// openAuditLogs returns the logs in a data directory, and tells the user how complete those of other nodes are.
+func openAuditLogs(c *cli.Env, dir string) (*audit.Searcher, error) {
+	id, _ := datadir.ReadIdentity(dir) // a copy of the log needs no node.json
+	logs := &audit.Searcher{Dir: filepath.Join(fscrypt.DataPath(dir), "audit"), Node: id.Node}
+	coverage, err := logs.Coverage(nil)
+	if noteCoverage(c, coverage); len(coverage) > 0 {
+		c.Note("No entries have arrived from any other node.")
+	}
+	return logs, err
+}
+
+func noteCoverage(c *cli.Env, logs []disclosure.LogCoverage) {
+	for _, log := range logs {
+		c.Note("Audit log of %s.", log)
+	}
+}
+
 // auditFlags holds the flags that filter audit log entries.
 type auditFlags struct {
 	q                    audit.Query
@@ -54,6 +74,7 @@ type auditFlags struct {
 
 func (flags *auditFlags) register(cmd *cobra.Command) {
 	f := cmd.Flags()
+	f.Uint32Var((*uint32)(&flags.q.Node), "node", 0, "at a master, filter by the number of the node that logged the entry")
 	f.StringVar(&flags.q.Actor, "actor", "", "filter by user or service account")
 	f.StringVar(&flags.record, "record", "", "filter by the ID of a record that was read or changed")
 	f.StringVar(&flags.q.Entity, "entity", "", "filter by the entity in the request or, with --record, by the entity of that record")
@@ -90,6 +111,7 @@ func (flags *auditFlags) query() (audit.Query, error) {
 // An auditEntryOutput is an entry with its number. Proofs and verification errors identify entries by
 // number.
 type auditEntryOutput struct {
+	Node   crm.NodeID      `json:"node"`
 	Number int64           `json:"number"`
 	Entry  json.RawMessage `json:"entry"`
 }
@@ -116,12 +138,17 @@ entries: one written before the edit is made, and one for the request.`,
 		if limit < 1 {
 			return cli.UsageError("--limit", "must be at least 1, got %d", limit)
 		}
+		logs, err := openAuditLogs(c, dir())
+		if err != nil {
+			return err
+		}
+		matches, err := logs.Last(q, audit.Position{}, limit)
+		if err != nil {
+			return err
+		}
 		var items []auditEntryOutput
-		var rows [][]any
-		for f, err := range audit.Read(filepath.Join(dir(), "audit"), q) {
-			if err != nil {
-				return err
-			}
+		g := cli.NewGrid("node", "number", "time", "actor", "action", "entity", "records", "outcome", "reason")
+		for _, f := range slices.Backward(matches) {
 			records := ""
 			switch {
 			case len(f.Records) == 1:
@@ -131,18 +158,8 @@ entries: one written before the edit is made, and one for the request.`,
 			case len(f.Records) > 1:
 				records = fmt.Sprintf("%d records", len(f.Records))
 			}
-			items = append(items, auditEntryOutput{f.Number, f.AppendLine(nil)})
-			rows = append(rows, []any{f.Number, f.Time.Local().Format("2006-01-02 15:04:05"), f.Actor, f.Action, f.Entity, records, f.Outcome, f.Reason})
-			if len(items) >= 2*limit {
-				items, rows = slices.Delete(items, 0, limit), slices.Delete(rows, 0, limit)
-			}
-		}
-		if excess := len(items) - limit; excess > 0 {
-			items, rows = items[excess:], rows[excess:]
-		}
-		g := cli.NewGrid("number", "time", "actor", "action", "entity", "records", "outcome", "reason")
-		for _, row := range rows {
-			g.Add(row...)
+			items = append(items, auditEntryOutput{f.Source.Node, f.Number, f.AppendLine(nil)})
+			g.Add(f.Source.Node, f.Number, f.Time.Local().Format(time.DateTime), f.Actor, f.Action, f.Entity, records, f.Outcome, f.Reason)
 		}
 		return c.Print(cli.NewListing(items), g.Render)
 	}
@@ -154,7 +171,8 @@ func auditExport(c *cli.Env) *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "export", Short: "Export audit log entries as JSON Lines", Args: cli.WantArgs(),
 		Long: `Write the entries that match all filters to standard output, one per line, exactly as they
-are stored. The hash of a line is the hash of its leaf in the log's Merkle tree.`,
+are stored. The hash of a line is the hash of its leaf in the log's Merkle tree. At a
+master, the entries of other nodes follow, with the additional member "node".`,
 		Example: `  tradepost audit export --since 2026-03-02 > march.jsonl`,
 	}
 	dir := addAuditDirFlag(c, cmd)
@@ -164,12 +182,16 @@ are stored. The hash of a line is the hash of its leaf in the log's Merkle tree.
 		if err != nil {
 			return err
 		}
+		logs, err := openAuditLogs(c, dir())
+		if err != nil {
+			return err
+		}
 		w := bufio.NewWriterSize(c.Stdout, 64<<10)
-		for f, err := range audit.Read(filepath.Join(dir(), "audit"), q) {
+		for f, err := range logs.Read(q) {
 			if err != nil {
 				return err
 			}
-			if _, err := w.Write(append(f.AppendLine(w.AvailableBuffer()), '\n')); err != nil {
+			if _, err := w.Write(append(f.AppendExport(w.AvailableBuffer()), '\n')); err != nil {
 				return err
 			}
 		}
@@ -185,8 +207,9 @@ type verifyResult struct {
 	First       int64           `json:"first"`   // number of the first entry that was verified; for a proof, of the proven entry
 	Root        string          `json:"root"`
 	Checkpoints int             `json:"checkpoints,omitempty"`
-	Signed      *time.Time      `json:"signed,omitempty"` // proofs only: when the checkpoint was signed
-	Entry       json.RawMessage `json:"entry,omitempty"`  // proofs only: the proven entry
+	Archived    int64           `json:"archived,omitempty"` // verified entries of other nodes
+	Signed      *time.Time      `json:"signed,omitempty"`   // proofs only: when the checkpoint was signed
+	Entry       json.RawMessage `json:"entry,omitempty"`    // proofs only: the proven entry
 	Cosigners   []cosigner      `json:"cosigners,omitempty"`
 }
 
@@ -201,6 +224,9 @@ func (v verifyResult) write(w io.Writer) {
 	} else {
 		g.Add("entries", fmt.Sprintf("%d to %d verified", v.First, v.Entries-1))
 		g.Add("checkpoints verified", fmt.Sprint(v.Checkpoints))
+	}
+	if v.Archived > 0 {
+		g.Add("entries of other nodes", fmt.Sprintf("%d verified", v.Archived))
 	}
 	g.Add("root", v.Root)
 	g.Render(w)
@@ -264,7 +290,9 @@ that has the cluster's ca.crt.`,
 			}
 			opts.Heads = append(opts.Heads, h)
 		}
-		v, err = verifyLog(dir(), authority, opts)
+		if v, err = verifyLog(dir(), authority, opts); err == nil {
+			_, err = openAuditLogs(c, dir())
+		}
 		return printVerifyResult(c, v, err)
 	}
 	return cmd
@@ -333,7 +361,7 @@ func verifyLog(dir string, ca *x509.Certificate, opts audit.VerifyOptions) (veri
 	if err == nil && v.Finding != nil {
 		err = v.Finding.Err()
 	}
-	return verifyResult{Signer: signer, Entries: v.Size, First: v.First, Root: v.Root.String(), Checkpoints: v.Checkpoints}, err
+	return verifyResult{Signer: signer, Entries: v.Size, First: v.First, Root: v.Root.String(), Checkpoints: v.Checkpoints, Archived: v.Archived}, err
 }
 
 func verifyProof(c *cli.Env, file string, ca *x509.Certificate) (verifyResult, error) {

@@ -15,9 +15,9 @@ import (
 func auditSent(c *cli.Env) *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "sent", Short: "List who sent emails and faxes, and to whom", Args: cli.WantArgs(),
-		Long: `List the most recent messages that were queued at a node, oldest first. The log holds no
-addresses, so this command asks the running node, which reads them from the history of
-each message.`,
+		Long: `List the most recent messages that were queued at a node, oldest first. A master lists
+those of all nodes. The log holds no addresses, so this command asks the running node,
+which reads them from the history of each message.`,
 		Example: `  tradepost audit sent --record 01890f3e-7c5a-7d2b-8e4f-0123456789ab
   tradepost audit sent --elsewhere --actor ana@example.com`,
 	}
@@ -47,15 +47,18 @@ each message.`,
 			if err := conn.Do(cmd.Context(), "GET", "/api/v1/audit?"+q.Encode(), nil, &page); err != nil {
 				return err
 			}
+			if len(events) == 0 {
+				noteCoverage(c, page.Logs)
+			}
 			events = append(events, page.Items...)
-			more = page.Next != 0 && len(events) < *limit
-			q.Set("before", strconv.FormatInt(page.Next, 10))
+			more = page.Next != "" && len(events) < *limit
+			q.Set("before", page.Next)
 		}
 		slices.Reverse(events)
-		g := cli.NewGrid("number", "time", "actor", "action", "activity", "recipients", "outcome")
+		g := cli.NewGrid("node", "number", "time", "actor", "action", "activity", "recipients", "outcome")
 		g.NoTruncate = true
 		for _, e := range events {
-			g.Add(e.Number, e.Time.Local().Format("2006-01-02 15:04:05"), e.Actor, e.Action, e.Activity, strings.Join(e.Recipients, ", "), e.Outcome)
+			g.Add(e.Node, e.Number, e.Time.Local().Format("2006-01-02 15:04:05"), e.Actor, e.Action, e.Activity, strings.Join(e.Recipients, ", "), e.Outcome)
 		}
 		return c.Print(cli.NewListing(events), g.Render)
 	}

@@ -102,13 +102,14 @@ text can describe people in other ways.`,
 				}
 			}
 			g.Render(w)
-			g = cli.NewGrid("accessed by", "action", "count", "last access")
+			g = cli.NewGrid("accessed by", "action", "count", "last access", "site")
 			g.NoTruncate = true
 			for _, entry := range export.AccessedBy {
-				g.Add(entry.Actor, entry.Action, entry.Count, entry.Last.Local().Format("2006-01-02 15:04"))
+				g.Add(entry.Actor, entry.Action, entry.Count, entry.Last.Local().Format("2006-01-02 15:04"), entry.Site)
 			}
 			fmt.Fprintf(w, "\nAccess log of %s:\n", export.Node)
 			g.Render(w)
+			noteCoverage(c, export.Logs)
 		})
 	}
 	return cmd

@@ -1,5 +1,5 @@
 import { i18n } from "@lingui/core";
-import { Alert, Anchor, Autocomplete, Badge, Button, Group, Pill, Select, Stack, Table, Text } from "@mantine/core";
+import { Alert, Autocomplete, Badge, Button, Group, Pill, Select, Stack, Table, Text } from "@mantine/core";
 import { useMutation } from "@tanstack/react-query";
 import { useNavigate, useSearch } from "@tanstack/react-router";
 import { type AuditEvent, type AuditQuery, useAuditEvents, useVerifyAuditLog } from "../../api/audit";
@@ -15,12 +15,14 @@ import { formatDateTime } from "../../ui/format";
 import { AnchorLink } from "../../ui/links";
 import { PageHeader } from "../../ui/Panel";
 import { titleOf } from "../../ui/title";
+import { describeCoverage, type LogCoverage } from "./describeCoverage";
 import { describeEvent } from "./describeEvent";
 
 interface AuditSearchParams {
   actor?: string;
   record?: string;
   entity?: string; // the entity of the record to filter by
+  node?: number;
   kind?: string;
   from?: string; // from and to are dates, YYYY-MM-DD
   to?: string;
@@ -38,7 +40,7 @@ function filterOfType(type: string | undefined): AuditQuery {
   return type === "send.elsewhere" ? { action: type } : { kind: type as AuditQuery["kind"] }; // the node validates it
 }
 
-// AuditPage shows this node's audit log: who viewed, changed, exported or revealed which records, and
+// AuditPage shows the audit logs at this node: who viewed, changed, exported or revealed which records, and
 // when.
 export function AuditPage() {
   const search = useSearch({ from: "/administration/admin/audit" });
@@ -48,6 +50,7 @@ export function AuditPage() {
   const query: AuditQuery = {
     actor: search.actor,
     record: search.record,
+    node: search.node,
     ...filterOfType(search.kind),
     since: startOfDay(search.from, 0),
     until: startOfDay(search.to, 1),
@@ -55,10 +58,12 @@ export function AuditPage() {
   const events = useAuditEvents(query);
   const users = useUsers();
   const list = events.data?.pages.flatMap((page) => page.items) ?? [];
+  const { data: nodes = [] } = useFleet();
+  const logs = events.data?.pages[0]?.logs ?? [];
   return (
     <Stack>
       <PageHeader title={i18n.t("Audit log")} />
-      <AuditHeader query={query} />
+      <AuditHeader query={query} logs={logs} />
       <Group align="end">
         <Autocomplete
           flex="1 1 14rem"
@@ -87,6 +92,16 @@ export function AuditPage() {
             { value: "refused", label: i18n.t("Denied") },
           ]}
         />
+        {nodes.length > 1 && nodes.some((n) => n.self && n.role === "master") && (
+          <Select
+            w={160}
+            label={i18n.t("Site")}
+            clearable
+            value={search.node ? String(search.node) : null}
+            onChange={(node) => updateSearch({ node: Number(node) || undefined })}
+            data={nodes.map((n) => ({ value: String(n.node), label: `${n.site} (${n.node})` }))}
+          />
+        )}
         <DateInput
           label={i18n.t("From")}
           value={search.from ?? ""}
@@ -156,9 +171,10 @@ function EventTable({ list }: { list: AuditEvent[] }) {
       </Table.Thead>
       <Table.Tbody>
         {list.map((event) => (
-          <Table.Tr key={event.number}>
+          <Table.Tr key={`${event.node} ${event.number} ${event.time}`}>
             <Table.Td style={{ whiteSpace: "nowrap", verticalAlign: "top" }}>
               <time dateTime={event.time}>{formatDateTime(event.time, "medium")}</time>
+              <Text size="sm">{event.site}</Text>
             </Table.Td>
             <Table.Td style={{ overflowWrap: "anywhere" }}>
               <b>{event.actor ? userNameOf(event.actor) : i18n.t("Unknown user")}</b> {describeEvent(event, entities)}{" "}
@@ -204,34 +220,33 @@ function EventTable({ list }: { list: AuditEvent[] }) {
   );
 }
 
-// AuditHeader identifies the node whose log is shown, and lets an auditor verify or export the log.
-function AuditHeader({ query }: { query: AuditQuery }) {
+// AuditHeader says whose logs are shown, and lets an auditor verify or export the log.
+function AuditHeader({ query, logs }: { query: AuditQuery; logs: LogCoverage[] }) {
   const { data: nodes = [] } = useFleet();
   const verify = useVerifyAuditLog();
   const download = useMutation({
     mutationFn: () => api.getResponse("/audit/export", { query }).then(saveAs("audit.jsonl")),
   });
   const currentNode = nodes.find((n) => n.self);
-  const otherNodes = nodes.filter((n) => !n.self && n.http_address && n.status === "active");
-  const { protocol, pathname, search } = window.location;
   const verification = verify.data;
   const error = verify.error ?? download.error;
   return (
     <Stack gap="xs">
       <Text maw={720}>
-        {i18n.t("Showing events on the {site} node. Each node keeps its own audit log.", {
-          site: currentNode?.site ?? "…",
-        })}{" "}
-        {otherNodes.length > 0 && i18n.t("Other nodes:")}{" "}
-        {otherNodes.map((n, i) => (
-          <span key={n.id}>
-            {i > 0 && ", "}
-            <Anchor href={`${protocol}//${n.http_address}${pathname}${search}`} inherit underline="always">
-              {n.role === "master" ? `${n.site} ${n.node}` : n.site}
-            </Anchor>
-          </span>
-        ))}
+        {currentNode?.role === "master"
+          ? i18n.t("Showing events from all sites. A branch sends new events when it is online.")
+          : i18n.t("Showing events at {site}. Head office has the events of all sites.", { site: currentNode?.site ?? "…" })}
       </Text>
+      {logs.length > 0 && (
+        <details open={logs.length <= 8}>
+          <summary>{i18n.t("Logs received")}</summary>
+          {logs.map((log) => (
+            <Text key={log.node} size="sm">
+              {describeCoverage(log)}
+            </Text>
+          ))}
+        </details>
+      )}
       <Group gap="xs">
         <Button size="xs" variant="default" loading={verify.isPending} onClick={() => verify.mutate()}>
           {i18n.t("Verify integrity")}
@@ -246,7 +261,7 @@ function AuditHeader({ query }: { query: AuditQuery }) {
           {verification.finding ??
             i18n.t(
               "{n, plural, one {# entry} other {# entries}} verified: nothing was modified or reordered. {heads, plural, =0 {There are no signed checkpoints yet} one {# signed checkpoint is valid} other {# signed checkpoints are valid}}.",
-              { n: verification.entries - verification.first, heads: verification.tree_heads },
+              { n: verification.entries - verification.first + (verification.archived ?? 0), heads: verification.tree_heads },
             )}
         </Alert>
       )}

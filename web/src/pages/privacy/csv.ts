@@ -1,5 +1,6 @@
 import { i18n } from "@lingui/core";
 import type { PersonalData } from "../../api/privacy";
+import { describeCoverage } from "../audit/describeCoverage";
 
 // quoteCell quotes a CSV value and escapes leading characters that a spreadsheet would treat as a formula.
 const quoteCell = (text: string) => `"${(/^[=+\-@\t\r]/.test(text) ? `'${text}` : text).replaceAll('"', '""')}"`;
@@ -14,7 +15,8 @@ export function toCsv(data: PersonalData): string {
     for (const f of r.previous_values ?? []) addRow(i18n.t("{field} (previous value)", { field: f.label }), f.value);
   }
   for (const access of data.accessed_by) {
-    rows.push([i18n.t("Accessed by"), access.actor, access.action, String(access.count), access.first, data.node]);
+    rows.push([i18n.t("Accessed by"), access.actor, access.action, String(access.count), access.first, access.site ?? data.node]);
   }
+  for (const log of data.logs ?? []) rows.push([i18n.t("Audit log"), "", "", describeCoverage(log), "", ""]);
   return `\ufeff${rows.map((r) => r.map(quoteCell).join(",")).join("\r\n")}\r\n`;
 }

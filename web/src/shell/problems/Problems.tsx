@@ -2,11 +2,13 @@ import { Alert } from "@mantine/core";
 import type { ComponentType } from "react";
 import { useHasPrivilege } from "../../api/currentUser";
 import type { NodeProblem, Status } from "../../api/types";
+import { AuditNotSent } from "./AuditNotSent";
 import { LeaseBanner } from "./LeaseBanner";
 import { MailBanner } from "./MailBanner";
 
 // The content of each problem's banner, by code.
 const explanations: Record<string, ComponentType<{ problem: NodeProblem }>> = {
+  audit_not_sent: AuditNotSent,
 };
 
 // Problems shows a banner for each problem in the node's status.
