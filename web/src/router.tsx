@@ -72,6 +72,7 @@ const settingsRoutes = [
   createRoute(settingsPage("/admin/email", () => import("./pages/company/MailServerPage"), "MailServerPage")),
   createRoute(settingsPage("/admin/mirror", () => import("./pages/company/MirrorPage"), "MirrorPage")),
   createRoute(settingsPage("/admin/mailboxes", () => import("./pages/mailboxes/MailboxesPage"), "MailboxesPage")),
+  createRoute(settingsPage("/admin/undo", () => import("./pages/undo/UndoPage"), "UndoPage")),
   createRoute(settingsPage("/admin/jobs", () => import("./pages/jobs/JobsPage"), "JobsPage")),
   createRoute({
     ...settingsPage("/admin/audit", () => import("./pages/audit/AuditPage"), "AuditPage"),

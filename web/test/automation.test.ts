@@ -7,7 +7,7 @@ import { text } from "node:stream/consumers";
 import type { Locator, Page } from "playwright-core";
 import { expect, onTestFinished } from "vitest";
 import { addWorkflow, checkState, removeAfterTest } from "./automation";
-import { test } from "./browser";
+import { signIn, test } from "./browser";
 import type { Cluster } from "./cluster";
 import { MailCatcher } from "./mail";
 
@@ -402,4 +402,30 @@ steps: [{type: email, to: [email], subject: Plain, body: Text}]`,
   await create(cluster, "lead", { last_name: "Pademelon", email: "pademelon@burrow.example" });
   const mail = await new MailCatcher(cluster).waitFor("pademelon@burrow.example", "For pademelons");
   expect(mail.text).toContain("/unsubscribe/");
+});
+
+test("the changes of one user are previewed and undone", async ({ cluster, browser }) => {
+  const email = "numbat@example.com";
+  await cluster.addUser(email, "Nina Numbat", "--site", "sydney", "--role", "manager");
+  const id = await create(cluster, "lead", { last_name: "Numbat", first_name: "Right" });
+  await cluster.waitForSync();
+  const page = await signIn(browser, cluster.at("sydney"), email);
+  onTestFinished(() => page.context().close());
+  await page.goto(`/app/lead/${id}`);
+  await page.locator("#edit-first_name").click();
+  await textbox(page, "First name").fill("Wrong");
+  await page.keyboard.press("Enter");
+  await page.getByRole("heading", { name: "Wrong Numbat" }).waitFor();
+
+  await page.goto("/app/admin/undo");
+  await page.getByRole("combobox", { name: "User or API key" }).fill(email);
+  await page.getByRole("textbox", { name: "Start of period" }).fill("2020-01-01 00:00");
+  await click(page, "Preview");
+  await page.getByRole("cell", { name: "Wrong → Right" }).waitFor();
+  await checkState(page, "undo-preview");
+  await click(page, "Revert 1 record");
+  await page.getByText("1 record was reverted.").waitFor();
+  expect(await cluster.list("sydney", "lead", 'last_name == "Numbat" && first_name == "Right"')).toHaveLength(1);
+  await click(page, "Preview");
+  await page.getByText("There is nothing to undo.").waitFor();
 });

@@ -2,7 +2,7 @@ import { api, type PostBody, Problem } from "./client";
 import { serverText } from "./errorText";
 import { isActive, type Job } from "./imports";
 import { etagOf, type Fields } from "./records";
-import type { Item } from "./types";
+import type { Api, Item } from "./types";
 
 // A MassTarget identifies the records of a mass update: those in chosen if it is set, and otherwise all
 // that match filter.
@@ -19,6 +19,8 @@ export interface MassResult {
   changed: number;
   failed: number;
   kept: number; // for an undo: the number of values that were not reverted because they had been changed again
+  irreversible: number; // the number of records whose change cannot be undone
+  skipped: Api["SkippedRecord"][]; // the first 100 that failed or were kept
   reason: string; // why the first skipped record or value was skipped
 }
 
@@ -28,6 +30,8 @@ const toMassResult = (job: Job): MassResult => ({
   changed: job.counts.updated,
   failed: job.counts.failed,
   kept: job.mass?.kept ?? 0,
+  irreversible: job.mass?.irreversible ?? 0,
+  skipped: job.skipped ?? [],
   reason: serverText(job.skipped?.[0]?.reason ?? ""),
 });
 
@@ -54,8 +58,11 @@ const selectionOf = ({ entity, chosen, filter, only }: MassTarget) =>
     ? { entity, filter: only, records: chosen.map((it) => ({ id: it.id, etag: etagOf(it) })) }
     : { entity, filter: only && filter ? `(${filter}) && ${only}` : only || filter };
 
-export const previewMassDelete = (target: MassTarget) =>
-  api.post("/mass-updates/preview", { body: { verb: "delete", ...selectionOf(target) } });
+// previewMassUpdate returns what massUpdate would do.
+export const previewMassUpdate = (target: MassTarget, fields?: Fields) =>
+  api.post("/mass-updates/preview", {
+    body: { verb: fields ? "patch" : "delete", set: fields, ...selectionOf(target) },
+  });
 
 // massUpdate sets fields of many records, or deletes the records if fields is undefined.
 export const massUpdate = (

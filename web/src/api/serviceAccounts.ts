@@ -20,8 +20,9 @@ export interface ServiceAccount {
   hash: string; // hash of the API key
 }
 
-export const useServiceAccounts = () =>
+export const useServiceAccounts = (enabled = true) =>
   useQuery({
+    enabled,
     queryKey: ["list", "service_account", "all"],
     queryFn: async ({ signal }) =>
       (await fetchAll("service_account", { sort: "name" }, signal)).map(

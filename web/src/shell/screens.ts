@@ -58,6 +58,7 @@ export function screenOf(path: string): Screen {
   )
     return firstSegment;
   if (firstSegment === "admin" && secondSegment === "series") return "entities";
+  if (firstSegment === "admin" && secondSegment === "undo") return "jobs";
   if (firstSegment === "admin") return settingsScreens.find((screen) => screen === secondSegment) ?? "users";
   if (!secondSegment) return "list";
   return secondSegment === "new" ? "new" : "record";

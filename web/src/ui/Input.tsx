@@ -6,7 +6,7 @@ import { InputAddress } from "./InputAddress";
 import { InputLink } from "./InputLink";
 import { InputLookup } from "./InputLookup";
 import { InputMoney } from "./InputMoney";
-import { type InputValue, isMultiline, optionsOf } from "./inputValue";
+import { type InputValue, isFinalChange, isMultiline, optionsOf } from "./inputValue";
 
 interface InputProps {
   field: Field;
@@ -73,6 +73,7 @@ export function Input({ field, value, onChange, error, previousValue, label = fi
         <Select
           {...common}
           data={optionsOf(field, previousValue)}
+          description={isFinalChange(field, previousValue, value) && i18n.t("This change cannot be undone.")}
           value={String(value || "") || null}
           onChange={onChange}
           searchable

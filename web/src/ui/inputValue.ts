@@ -175,3 +175,7 @@ export function optionsOf(field: Field, current: unknown): { value: string; labe
     (o) => o.value === current || field.moves?.some(([from, to]) => from === current && to === o.value),
   );
 }
+
+// isFinalChange reports whether a change of status has no transition back.
+export const isFinalChange = ({ moves }: Field, from: unknown, to: unknown): boolean =>
+  Boolean(from && to && from !== to && moves?.length && !moves.some(([a, b]) => a === to && b === from));

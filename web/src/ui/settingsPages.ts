@@ -265,6 +265,13 @@ export const settingsPages = (): SettingsPage[] => [
     privilege: "administer",
   },
   {
+    to: "/admin/undo",
+    group: "system",
+    icon: "return",
+    label: i18n.t("Undo changes"),
+    description: i18n.t("Revert what a user or API key changed in a period"),
+  },
+  {
     to: "/admin/jobs",
     group: "system",
     icon: "clock",

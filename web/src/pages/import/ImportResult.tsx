@@ -60,11 +60,9 @@ export function ImportResult({ job, entity, setup }: Props) {
             {i18n.t("Retry")}
           </Button>
         )}
-        {job.state !== "undone" && (
-          <Button variant="default" onClick={() => setConfirmingUndo(true)}>
-            {i18n.t("Undo import")}
-          </Button>
-        )}
+        <Button variant="default" onClick={() => setConfirmingUndo(true)}>
+          {job.state === "undone" ? i18n.t("Undo again") : i18n.t("Undo import")}
+        </Button>
         {job.state !== "pending" && (
           <Button variant="subtle" color="gray" loading={remove.isPending} onClick={() => remove.mutate()}>
             {i18n.t("Remove from history")}

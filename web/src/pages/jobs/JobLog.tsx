@@ -1,10 +1,12 @@
 import { i18n } from "@lingui/core";
-import { Code, Text } from "@mantine/core";
+import { Button, Code, Text } from "@mantine/core";
+import { lazy, Suspense, useState } from "react";
 import { api } from "../../api/client";
 import { useEntity } from "../../api/hooks";
 import type { Job } from "../../api/imports";
 import { cancelJob, type QueuedJob, retryJob } from "../../api/queue";
 import { useUserName } from "../../api/records";
+import { FormDialog } from "../../ui/form/FormDialog";
 import { numberFormat } from "../../ui/format";
 import { AnchorLink } from "../../ui/links";
 import { Tag } from "../../ui/Tag";
@@ -12,6 +14,8 @@ import { JobStatus } from "../import/ImportHistory";
 import { Log, RequestButton } from "./Log";
 import { formatTime, LogEntry } from "./LogEntry";
 import { currentError, progressText } from "./summary";
+
+const UndoPreview = lazy(() => import("../undo/UndoPreview").then((m) => ({ default: m.UndoPreview })));
 
 const stateLabels = () => ({
   waiting: i18n.t("Queued"),
@@ -99,6 +103,7 @@ function JobEntry({ job, title }: { job: QueuedJob; title: string }) {
       error={error}
       actions={
         <>
+          {bulk?.mass?.mass_update && !undoLabel && <UndoButton id={bulk.mass.mass_update} />}
           {retryLabel && <RequestButton request={() => retryJob(id)}>{retryLabel}</RequestButton>}
           {(state === "waiting" || state === "failed") && bulk?.state !== "uploaded" && (
             <RequestButton request={() => cancelJob(id)}>{i18n.t("Cancel")}</RequestButton>
@@ -128,6 +133,24 @@ function JobEntry({ job, title }: { job: QueuedJob; title: string }) {
       </ol>
       {!bulk && <Code block>{JSON.stringify({ id, payload: job.payload }, null, 2)}</Code>}
     </LogEntry>
+  );
+}
+
+function UndoButton({ id }: { id: string }) {
+  const [isOpen, setOpen] = useState(false);
+  return (
+    <>
+      <Button size="xs" variant="default" onClick={() => setOpen(true)}>
+        {i18n.t("Undo")}
+      </Button>
+      {isOpen && (
+        <FormDialog title={i18n.t("Undo changes")} width={860} onClose={() => setOpen(false)}>
+          <Suspense>
+            <UndoPreview request={{ verb: "undo", id }} />
+          </Suspense>
+        </FormDialog>
+      )}
+    </>
   );
 }
 

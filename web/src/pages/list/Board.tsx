@@ -1,13 +1,17 @@
 import { i18n } from "@lingui/core";
 import { notifications } from "@mantine/notifications";
 import { useMutation, useQuery } from "@tanstack/react-query";
-import { useCallback, useEffect } from "react";
+import { useCallback, useEffect, useState } from "react";
 import { queryClient } from "../../api/hooks";
 import { listItemQuery, useRecordsPerChoice } from "../../api/lists";
 import { etagOf, updateRecord } from "../../api/records";
 import { amountField, useTotals } from "../../api/totals";
 import type { Entity, Field, Item } from "../../api/types";
+import { ActionDialog } from "../../ui/form/ActionDialog";
+import { isFinalChange } from "../../ui/inputValue";
+import { choiceLabel } from "../../ui/labels";
 import { closingValues } from "../../ui/stages";
+import { titleOf } from "../../ui/title";
 import { BoardColumn } from "./BoardColumn";
 import { choiceValueOf, columnValues } from "./board";
 import classes from "./list.module.css";
@@ -48,7 +52,12 @@ export function Board({ entity, groupField, items, query }: Props) {
       }),
   });
   const { mutate } = move;
-  const onMove = useCallback((item: Item, to: string) => mutate({ item, to }), [mutate]);
+  const [finalMove, confirmFinalMove] = useState<{ item: Item; to: string }>();
+  const onMove = useCallback(
+    (item: Item, to: string) =>
+      (isFinalChange(groupField, item[groupField.name], to) ? confirmFinalMove : mutate)({ item, to }),
+    [mutate, groupField],
+  );
   const pendingMove = move.isPending ? move.variables : undefined;
   // Pin the last moved card to the top, because its sorted position may be far below the visible cards.
   const movedID = move.variables?.item.id ?? "";
@@ -78,6 +87,16 @@ export function Board({ entity, groupField, items, query }: Props) {
           onMove={onMove}
         />
       ))}
+      {finalMove && (
+        <ActionDialog
+          title={titleOf(entity, finalMove.item)}
+          label={i18n.t("Move to {status}", { status: choiceLabel(groupField, finalMove.to) })}
+          action={async () => mutate(finalMove)}
+          onClose={() => confirmFinalMove(undefined)}
+        >
+          {i18n.t("This change cannot be undone.")}
+        </ActionDialog>
+      )}
     </section>
   );
 }

@@ -32,18 +32,13 @@ function MassNotification({ entity, result }: { entity: string; result: MassResu
     if (failed > 0) return notChangedMessage(failed, reason);
     return kept === 0
       ? i18n.t("Changes undone.")
-      : i18n.t(
-          "Changes undone, except for {n, plural, one {# value that was} other {# values that were}} edited afterward.",
-          {
-            n: kept,
-          },
-        );
+      : i18n.t("{n, plural, one {# change was} other {# changes were}} not undone: {why}", { n: kept, why: reason });
   }
   return (
     <>
       {result.failed > 0 && <Text size="sm">{notChangedMessage(result.failed, result.reason)}</Text>}
       <ErrorAlert error={undo.error} />
-      {result.id && (
+      {result.id && (result.irreversible === 0 || result.irreversible < result.changed) && (
         <Button size="compact-sm" variant="light" mt={4} loading={undo.isPending} onClick={() => undo.mutate()}>
           {i18n.t("Undo")}
         </Button>

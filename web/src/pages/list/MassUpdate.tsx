@@ -1,8 +1,9 @@
 import { i18n } from "@lingui/core";
-import { Button, Checkbox, Group, Select, Stack, Text } from "@mantine/core";
+import { Alert, Button, Checkbox, Group, Select, Stack, Text } from "@mantine/core";
 import { useQuery } from "@tanstack/react-query";
 import { type FormEvent, useState } from "react";
-import { type MassTarget, previewMassDelete } from "../../api/mass";
+import { serverText } from "../../api/errorText";
+import { type MassTarget, previewMassUpdate } from "../../api/mass";
 import type { Entity, Field } from "../../api/types";
 import { Dependents } from "../../ui/Dependents";
 import { ErrorAlert } from "../../ui/ErrorAlert";
@@ -29,6 +30,13 @@ export function MassUpdate({ entity, mass, count, onDone }: Props) {
   const open = field?.name === "owner" ? entity.work?.open : undefined;
   const mutation = useMassChange({ ...mass, only: includeClosed ? undefined : open }, onDone);
   const validationError = field ? validateInput(field, typed) : "";
+  const preview = useQuery({
+    queryKey: ["mass-preview", mass, field?.name, typed],
+    queryFn: () => previewMassUpdate(mass, field && { [field.name]: toApiValue(field, typed) }),
+    enabled: field?.kind === "choice" && !validationError, // only a status can be final
+    gcTime: 0,
+  });
+  const irreversible = preview.data?.irreversible ?? 0;
   const selectField = (name: string | null) => {
     const next = fields.find((f) => f.name === name);
     setField(next);
@@ -68,7 +76,18 @@ export function MassUpdate({ entity, mass, count, onDone }: Props) {
             onChange={(event) => setIncludeClosed(event.currentTarget.checked)}
           />
         )}
-        {field && (
+        <ErrorAlert error={preview.error} />
+        {irreversible > 0 && (
+          <Alert
+            color="orange"
+            title={i18n.t("This cannot be undone for {n, plural, one {# record} other {# records}}", {
+              n: irreversible,
+            })}
+          >
+            {serverText(preview.data?.irreversible_reason ?? "")}
+          </Alert>
+        )}
+        {field && irreversible === 0 && !preview.isLoading && !preview.error && (
           <Text size="sm">
             {isEmpty(typed)
               ? i18n.t("{field} will be cleared on {count, plural, one {# record} other {# records}}.", {
@@ -80,7 +99,7 @@ export function MassUpdate({ entity, mass, count, onDone }: Props) {
                 })}
           </Text>
         )}
-        <Footer mutation={mutation} disabled={!field || validationError !== ""}>
+        <Footer mutation={mutation} disabled={!field || validationError !== "" || preview.isLoading}>
           {i18n.t("{count, plural, one {Update # record} other {Update # records}}", { count })}
         </Footer>
       </Stack>
@@ -91,7 +110,7 @@ export function MassUpdate({ entity, mass, count, onDone }: Props) {
 export function MassDelete({ entity, mass, count, onDone }: Props) {
   const preview = useQuery({
     queryKey: ["dependents", mass],
-    queryFn: () => previewMassDelete(mass),
+    queryFn: () => previewMassUpdate(mass),
     enabled: entity.home === "shared",
     gcTime: 0,
   });
