@@ -38,6 +38,9 @@ func (l UndoLog) Has(edit EditID, f FieldID) bool {
 	return l != "" && slices.Contains(strings.Fields(string(l)), undoLogEntry(edit, f))
 }
 
+// IsFull reports whether the log may have dropped changes.
+func (l UndoLog) IsFull() bool { return strings.Count(string(l), " ") >= maxUndoLog-1 }
+
 // With returns the log with the edit's change of field f added. A full log drops its oldest change.
 func (l UndoLog) With(edit EditID, f FieldID) UndoLog {
 	if l.Has(edit, f) {

@@ -241,8 +241,13 @@ func (tx *Tx) ChangedAt(rev crm.Rev) []RecordKey {
 // see [Tx.History]. rec must come from this Reader. The history of pending edits is reconstructed by
 // applying the outbox's mutations to the committed record.
 func (r *Reader) History(rec *crm.Record) ([]*crm.Record, error) {
+	return r.HistoryUpTo(rec, maxHistoryChanges)
+}
+
+// HistoryUpTo is like History, with another limit on the number of changes.
+func (r *Reader) HistoryUpTo(rec *crm.Record, limit int) ([]*crm.Record, error) {
 	if r.scope != nil {
-		return r.visibleHistory(rec)
+		return r.visibleHistory(rec, limit)
 	}
 	var out []*crm.Record
 	committed := rec
@@ -253,7 +258,7 @@ func (r *Reader) History(rec *crm.Record) ([]*crm.Record, error) {
 		}
 	}
 	for previous, err := range r.base.History(committed) {
-		if err != nil || len(out) >= maxHistoryChanges {
+		if err != nil || len(out) >= limit {
 			return out, err
 		}
 		out = append(out, previous)
@@ -262,12 +267,12 @@ func (r *Reader) History(rec *crm.Record) ([]*crm.Record, error) {
 }
 
 // visibleHistory returns the history of a record without the fields that the actor cannot see.
-func (r *Reader) visibleHistory(rec *crm.Record) ([]*crm.Record, error) {
+func (r *Reader) visibleHistory(rec *crm.Record, limit int) ([]*crm.Record, error) {
 	rec, err := r.unrestrictedReader.Record(rec.Entity, rec.ID)
 	if rec == nil || err != nil {
 		return nil, err
 	}
-	history, err := r.unrestrictedReader.History(rec)
+	history, err := r.unrestrictedReader.HistoryUpTo(rec, limit)
 	for _, previous := range history {
 		r.scope.StripHidden(previous)
 	}

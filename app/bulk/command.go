@@ -36,7 +36,8 @@ func (j *Jobs) TakeOver(ctx context.Context, id int, c app.Caller) (api.Job, err
 	return j.control(ctx, id, command{verbRetry, c.Actor, c.RequestKey()})
 }
 
-// Undo queues the undo of an import. To undo a mass update, start a separate job with [Jobs.StartMass].
+// Undo queues the undo of an import, or repeats it for the records that it skipped.
+// To undo a mass update, start a separate job with [Jobs.StartMass].
 func (j *Jobs) Undo(ctx context.Context, id int, c app.Caller) (api.Job, error) {
 	return j.control(ctx, id, command{verbUndo, c.Actor, c.RequestKey()})
 }
@@ -130,14 +131,14 @@ func (cmd command) apply(entry *jobEntry) error {
 		if entry.Mass != nil {
 			return stateError(entry, "this job is not an import; undo a mass update with `tradepost record mass undo %s`", cmp.Or(entry.Mass.MassUpdate, "ID"))
 		}
-		if entry.State != api.JobStopped && entry.State != api.JobPending && entry.State != api.JobDone || entry.DryRun {
+		if entry.State.Active() || entry.State == api.JobUploaded || entry.DryRun {
 			return stateError(entry, "only a finished or stopped import that was not a dry run can be undone; this job is %s", entry.State)
 		}
-		if entry.Undo == nil {
+		if entry.Undo == nil || entry.State == api.JobUndone {
 			if entry.Skipped != nil && entry.replicated() {
 				entry.startGeneration() // earlier segments have titles that a purge would no longer find
 			}
-			entry.Undo, entry.Skipped = &api.ImportUndoResult{}, nil
+			entry.Undo, entry.Skipped, entry.UndoneBlocks = &api.ImportUndoResult{}, nil, 0
 		}
 		entry.Counts.Pending = 0
 		entry.enqueue(cmd.Actor)

@@ -165,9 +165,6 @@ func TestJobs_Undo(t *testing.T) {
 	if !undone || after["Dock"] == nil || after["Ember"] == nil || after["Bolt"].Value(phone).Str() != "+47 99 99 99 99" {
 		t.Errorf("unexpected accounts after the undo: %v", after)
 	}
-	if _, err := j.Undo(t.Context(), id, app.Caller{Actor: "ana"}); crm.CodeOf(err) != crm.CodeInvalid {
-		t.Errorf("second undo: got %v, want code invalid", err)
-	}
 }
 
 // Another node may undo an imported change of a counter from the record's history, before it learns that the

@@ -33,13 +33,14 @@ func (j *Jobs) StartMass(ctx context.Context, c app.Caller, req api.MassUpdate) 
 	}
 	for _, job := range j.List() {
 		// The undo would wait in the queue until that job has changed all of its records.
-		if req.Verb == api.MassUndo && job.Mass != nil && job.State.Active() && strings.EqualFold(job.Mass.MassUpdate, req.ID) {
+		if req.ID != "" && job.Mass != nil && job.State.Active() && strings.EqualFold(job.Mass.MassUpdate, req.ID) {
 			message := fmt.Sprintf("job %d is still working on this mass update; wait for it, or cancel it first", job.ID)
 			return api.Job{}, &crm.Error{Code: crm.CodeConflict, Item: req.ID, Message: message}
 		}
 	}
 	var plan *mass.Plan
 	var secrets []app.Secret
+	var irreversible int
 	_, err := j.cfg.App.Read(ctx, c, crm.Consistency{Level: crm.Local}, func(rd *store.Reader) (err error) {
 		zone, err := j.cfg.App.Zone(rd, c)
 		if err != nil {
@@ -55,14 +56,17 @@ func (j *Jobs) StartMass(ctx context.Context, c app.Caller, req api.MassUpdate) 
 				return cmp.Or(err, sessionErr)
 			}
 		}
+		if irreversible, _, err = plan.Irreversible(rd); err != nil {
+			return err
+		}
 		secrets, err = plan.Secrets(rd.Schema())
 		return err
 	})
 	if err != nil {
 		return api.Job{}, err
 	}
-	massJob := &api.MassJob{Verb: req.Verb, Entity: plan.Request.Entity, Matched: len(plan.Targets)}
-	if massJob.Matched > 0 || req.Verb == api.MassUndo {
+	massJob := &api.MassJob{Verb: req.Verb, Entity: plan.Request.Entity, Matched: len(plan.Targets), Irreversible: irreversible}
+	if req.ID != "" || massJob.Matched > 0 && req.Verb != api.MassUndo {
 		massJob.MassUpdate = plan.ID.String()
 	}
 	job, err := j.create(ctx, "start mass update", c, api.Job{State: api.JobWaiting, Actor: c.Actor, Mass: massJob},
@@ -159,7 +163,7 @@ func (j *Jobs) massUpdateFailedRows(ctx context.Context, id int, disclose func(s
 	rows := [][]string{{"id", "field", "code", "error"}}
 	for _, t := range plan.Targets {
 		for _, p := range t.Problems {
-			rows = append(rows, []string{disclose(plan.Request.Entity, t.Record), p.Field, string(p.Code), p.Message})
+			rows = append(rows, []string{disclose(t.Entity, t.Record), p.Field, string(p.Code), p.Message})
 		}
 	}
 	var b bytes.Buffer
@@ -183,8 +187,8 @@ func (p *purger) purgeMassPlan(ctx context.Context, entry *jobEntry) error {
 		if updateRecord != nil && updateRecord.Erased() && plan.Request.Name != "" {
 			plan.Request, changed = api.MassUpdate{Verb: plan.Request.Verb, Entity: plan.Request.Entity}, true
 		}
-		e := rd.Schema().Entity(plan.Request.Entity)
 		for _, t := range plan.Targets {
+			e := rd.Schema().Entity(t.Entity)
 			for i := range t.Problems {
 				if e == nil || t.Problems[i].Message == purgedMessage {
 					continue

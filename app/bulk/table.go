@@ -273,10 +273,8 @@ func (t *table) removeUnusedFiles(entry *jobEntry) error {
 		names = jobfile.DataFiles[:]
 	case entry.State == api.JobDone && entry.Mass != nil:
 		return t.files.shrinkMassPlan(entry.ID)
-	case entry.State == api.JobDone && !entry.DryRun:
+	case entry.State == api.JobDone && !entry.DryRun, entry.State == api.JobUndone: // an undo can be repeated
 		names = []string{jobfile.Fixes, jobfile.TentativeResults}
-	case entry.State == api.JobUndone:
-		names = []string{jobfile.Fixes, jobfile.TentativeResults, jobfile.EditLog}
 	}
 	for _, name := range names {
 		if err := os.Remove(t.files.path(entry.ID, name)); err != nil && !errors.Is(err, fs.ErrNotExist) {

@@ -9,6 +9,7 @@ import (
 
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/history"
 	"github.com/tradepost-crm/tradepost/crm/money"
 	"github.com/tradepost-crm/tradepost/store"
 )
@@ -181,6 +182,14 @@ func (u Undo) revertOps(rd *store.Reader, rec *crm.Record, e Edit) (ops []crm.Op
 	if e.deletes() {
 		return []crm.Op{{Kind: crm.OpRestore, Entity: e.Entity, Record: e.Record, BaseVersion: rd.Version(rec)}}, "", nil
 	}
+	version := rd.Version(rec)
+	if rec.UndoLog() != "" { // a later change that was undone does not keep the record
+		past, err := rd.History(rec)
+		if err != nil {
+			return nil, "", err
+		}
+		rec = history.WithOriginalStamps(rec, past)
+	}
 	if e.Changes == nil {
 		if created := rec.Cell(crm.FieldCreatedAt); created == nil || !u.IsOwn(created.Stamp) {
 			return nil, "", nil // another user created it concurrently
@@ -191,7 +200,7 @@ func (u Undo) revertOps(rd *store.Reader, rec *crm.Record, e Edit) (ops []crm.Op
 		}
 		return d.ops, "", nil
 	}
-	op := crm.Op{Kind: crm.OpPatch, Entity: e.Entity, Record: e.Record, BaseVersion: rd.Version(rec)}
+	op := crm.Op{Kind: crm.OpPatch, Entity: e.Entity, Record: e.Record, BaseVersion: version}
 	isOwn := func(s crm.Stamp) bool { return u.IsOwn(s) || rec.IsMigrated(s) && u.IsRestored(s) }
 	for _, c := range e.Changes {
 		if c.Field == crm.FieldUpdatedAt {
@@ -259,7 +268,7 @@ func (d *deletion) add(rec *crm.Record) (reason string, err error) {
 			return "changed since by " + author, nil
 		}
 	}
-	for _, link := range linksTo(d.rd.Schema(), rec.Entity) {
+	for _, link := range LinksTo(d.rd.Schema(), rec.Entity) {
 		for child, err := range d.rd.Children(link, rec.ID) {
 			if err != nil {
 				return "", err
@@ -293,8 +302,8 @@ func (d *deletion) addLinked(link crm.Child, rec *crm.Record) (bool, error) {
 
 type linksToKey crm.EntityID
 
-// linksTo returns the fields of business entities that link to an entity.
-func linksTo(schema *crm.Schema, target crm.EntityID) []crm.Child {
+// LinksTo returns the fields of business entities that link to an entity.
+func LinksTo(schema *crm.Schema, target crm.EntityID) []crm.Child {
 	return schema.Compiled(linksToKey(target), func(s *crm.Schema) any {
 		var out []crm.Child
 		for _, e := range s.Entities {

@@ -1,4 +1,4 @@
-// Package mass applies one change to many records, and reverts it.
+// Package mass applies one change to many records, and reverts it or the changes that one user made in a period.
 //
 // [Select] turns a request into a [Plan]: the records to change, each with the version that the user saw.
 // [Plan.Run] edits them in batches and stores each record's status in the Plan, so that it can be called

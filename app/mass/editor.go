@@ -1,7 +1,6 @@
 package mass
 
 import (
-	"cmp"
 	"slices"
 	"strings"
 
@@ -10,7 +9,6 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/catalog"
 	"github.com/tradepost-crm/tradepost/crm/field"
-	"github.com/tradepost-crm/tradepost/crm/history"
 	"github.com/tradepost-crm/tradepost/store"
 )
 
@@ -25,25 +23,19 @@ type editor interface {
 	// ops returns the ops that change a target's record. If there are none, it sets the target's final status
 	// instead.
 	ops(rd *store.Reader, t *Target) ([]crm.Op, error)
-	// partOps returns the ops that create or update a mass_update_part record in the same edit as the targets'
-	// ops. last is true if these are the batch's final targets.
-	partOps(targets []*Target, last bool, newID func() crm.RecordID) []crm.Op
 }
 
 func (p *Plan) newEditor(rd *store.Reader, batch []*Target) (editor, error) {
+	if p.Request.By != "" {
+		return newUserReverter(rd, p.Request), nil
+	}
 	parts, err := app.EntityOf(rd.Schema(), partEntity)
 	if err != nil {
 		return nil, err
 	}
 	if p.Request.Verb == api.MassUndo {
-		u := reverter{partDef: parts}
-		if u.entity, err = app.EntityOf(rd.Schema(), p.Request.Entity); err != nil {
-			return nil, err
-		}
-		if u.part, err = rd.Record(parts.ID, batch[0].Part); u.part != nil {
-			u.partVersion = rd.Version(u.part)
-		}
-		return u, err
+		part, err := rd.Record(parts.ID, batch[0].Part)
+		return partReverter{part}, err
 	}
 	u := updater{id: p.ID, partDef: parts}
 	if u.change, err = parseChange(rd.Schema(), p.Request, p.Zone, app.FilterOptions(rd, nil)); err != nil {
@@ -82,10 +74,8 @@ func (u updater) ops(rd *store.Reader, t *Target) ([]crm.Op, error) {
 	return ops, nil
 }
 
-func (u updater) partOps(targets []*Target, _ bool, newID func() crm.RecordID) []crm.Op {
-	if len(targets) == 0 {
-		return nil
-	}
+// partOps returns the ops that create the part of an edit.
+func (u updater) partOps(targets []*Target, newID func() crm.RecordID) []crm.Op {
 	words := []string{u.entity.Name}
 	for _, t := range targets {
 		words = append(words, t.Record.String())
@@ -97,69 +87,24 @@ func (u updater) partOps(targets []*Target, _ bool, newID func() crm.RecordID) [
 		})}}
 }
 
-// A reverter undoes the edit that created one part.
-type reverter struct {
-	entity, partDef *crm.Entity
-	part            *crm.Record // nil if the masters rejected the edit that created it
-	partVersion     crm.Version // version of part
+// A partReverter undoes the edit that created one part.
+type partReverter struct {
+	part *crm.Record // nil if the masters rejected the edit that created it
 }
 
-func (u reverter) undone() bool { return u.partDef.Row(u.part).Value(field.Undone).Bool() }
-
-func (u reverter) ops(rd *store.Reader, t *Target) ([]crm.Op, error) {
+func (u partReverter) ops(rd *store.Reader, t *Target) ([]crm.Op, error) {
 	if t.Problems = nil; u.part == nil {
 		t.Status = Skipped
 		return nil, nil
 	}
-	rec, err := rd.Record(u.entity.ID, t.Record)
-	if err != nil {
-		return nil, err
-	}
-	if rec == nil {
-		t.fail(notFound(t.Record))
-		return nil, nil
-	}
-	past, err := rd.History(rec)
-	if err != nil {
-		return nil, err
-	}
-	merge, err := rd.Record(crm.EntityMerge, crm.MergeID(rec.Entity, rec.ID))
-	if err != nil {
-		return nil, err
-	}
-	edit := u.part.Cell(crm.FieldCreatedAt).Stamp
-	ops, skipped := history.Undo(u.entity, rec, past, merge, edit.Node, edit.Seq)
-	for _, skip := range skipped {
-		problem := Problem{Code: crm.CodeConflict, Message: cmp.Or(skip.Reason, "changed since by "+skip.BlockedBy.Actor)}
-		if f := u.entity.FieldByID(skip.Field); f != nil {
-			problem.Field = f.Name
-		}
-		t.Problems = append(t.Problems, problem)
-	}
-	switch {
-	case u.undone() && t.Status == Queued: // an earlier run reverted this part and then crashed; do not revert a counter twice
-		t.Status = Changed
-		return nil, nil
-	case len(ops) == 0:
-		t.Status = Unchanged
-		return nil, nil
-	}
-	for i := range ops {
-		ops[i].BaseVersion = rd.Version(rec)
-	}
-	return ops, nil
+	edit := u.part.Cell(crm.FieldCreatedAt).Stamp.Edit()
+	return t.undoOps(rd, func(rec *crm.Record) (reversal, error) {
+		return reversalOf(rd, rec, func(s crm.Stamp) bool { return s.Edit() == edit })
+	})
 }
 
-func (u reverter) partOps(_ []*Target, last bool, _ func() crm.RecordID) []crm.Op {
-	if !last || u.part == nil || u.undone() {
-		return nil
-	}
-	cells := toInputs(u.partDef, map[string]crm.Value{field.Undone: crm.BoolValue(true)})
-	return []crm.Op{{Kind: crm.OpPatch, Entity: u.partDef.ID, Record: u.part.ID, BaseVersion: u.partVersion, Cells: cells}}
-}
-
-// selectUndo returns the plan that undoes a mass update. Its targets are the records of the parts that are
-// not undone yet.
+// selectUndo returns the plan that undoes a mass update. Its targets are the records of all parts, so that
+// another undo reverts what an earlier one skipped.
 func selectUndo(rd *store.Reader, req api.MassUpdate) (*Plan, error) {
 	if req.Name+req.Entity+req.Filter != "" || len(req.Records)+len(req.Set)+len(req.Add)+len(req.Remove) > 0 {
 		return nil, app.Invalid("verb", "an undo takes only the id of a mass update")
@@ -173,11 +118,13 @@ func selectUndo(rd *store.Reader, req api.MassUpdate) (*Plan, error) {
 		return nil, err
 	}
 	p := &Plan{ID: id, Request: api.MassUpdate{Verb: api.MassUndo, Entity: rd.Row(massUpdate).Text(field.Entity)}}
+	e, err := app.EntityOf(rd.Schema(), p.Request.Entity)
+	if err != nil {
+		return nil, err
+	}
 	return p, eachPart(rd, id, func(part *crm.Record, records []crm.RecordID) error {
-		if !rd.Row(part).Value(field.Undone).Bool() {
-			for _, id := range records {
-				p.Targets = append(p.Targets, &Target{Record: id, Part: part.ID})
-			}
+		for _, id := range records {
+			p.Targets = append(p.Targets, &Target{Entity: e.Name, Record: id, Part: part.ID})
 		}
 		return nil
 	})

@@ -18,17 +18,19 @@ import (
 
 // A Plan is a mass update and its progress. It can be encoded with encoding/gob.
 type Plan struct {
-	ID      crm.RecordID   // ID of the mass_update record
-	Request api.MassUpdate // the request, with Records cleared; Entity is set even for an undo
+	ID      crm.RecordID   // ID of the mass_update record; zero for the undo of a user's changes
+	Request api.MassUpdate // the request, with Records cleared; Entity is set for the undo of a mass update too
 	Zone    string         // name of the time zone of dates in the filter; "" is UTC
 	Targets []*Target
 }
 
 // A Target is one record of a Plan.
 type Target struct {
+	Entity   string
 	Record   crm.RecordID
 	Seen     crm.Version  // its version when it was selected, so that later edits conflict instead of being overwritten
 	Part     crm.RecordID // for an undo: the part that lists the record
+	Unmerges bool         // for an undo: it changes other records too, so their ops are built afterward
 	Status   Status
 	Node     crm.NodeID // Node and Seq identify the edit that changed the record
 	Seq      crm.Seq
@@ -84,6 +86,9 @@ func Count(targets []*Target) (n api.JobCounts, skippedValues int) {
 // mass_update record, and zone is the caller's time zone. The error is a *crm.Error for an unknown entity or
 // field, a value that does not fit its field, or a filter that does not parse.
 func Select(rd *store.Reader, req api.MassUpdate, id crm.RecordID, zone *time.Location) (*Plan, error) {
+	if req.By != "" || !req.Since.IsZero() || !req.Until.IsZero() {
+		return selectUserChanges(rd, req)
+	}
 	if req.Verb == api.MassUndo {
 		return selectUndo(rd, req)
 	}
@@ -117,7 +122,7 @@ func Select(rd *store.Reader, req api.MassUpdate, id crm.RecordID, zone *time.Lo
 }
 
 func (p *Plan) add(rd *store.Reader, rec *crm.Record) {
-	p.Targets = append(p.Targets, &Target{Record: rec.ID, Seen: rd.Version(rec)})
+	p.Targets = append(p.Targets, &Target{Entity: rd.Row(rec).Entity.Name, Record: rec.ID, Seen: rd.Version(rec)})
 }
 
 func (p *Plan) addRecords(rd *store.Reader, e *crm.Entity, records []api.MassRecord) error {
@@ -127,7 +132,7 @@ func (p *Plan) addRecords(rd *store.Reader, e *crm.Entity, records []api.MassRec
 		if err != nil {
 			return app.Invalid("records", "%s", err.Error())
 		}
-		t := &Target{Record: id}
+		t := &Target{Entity: e.Name, Record: id}
 		rec, err := rd.Record(e.ID, id)
 		switch {
 		case err != nil:
@@ -304,41 +309,10 @@ func (p *Plan) Secrets(schema *crm.Schema) ([]app.Secret, error) {
 
 // Limits on the records that are reported individually.
 const (
-	maxExamples = 5
-	maxProblems = 100
+	maxExamples  = 5
+	maxProblems  = 100
+	maxReversals = 100
 )
-
-// Preview reports what Run would do. It changes the statuses of the targets, so the plan must not be run
-// afterwards.
-func (p *Plan) Preview(rd *app.Reader) (api.MassPreview, error) {
-	out := api.MassPreview{Examples: []api.SearchHit{}}
-	e, err := app.EntityOf(rd.Schema(), p.Request.Entity)
-	if err != nil {
-		return out, err
-	}
-	var examples []*Target
-	err = p.dryRun(rd.Reader, func(t *Target, ops []crm.Op) bool {
-		if ops != nil {
-			if out.Matched++; len(examples) < maxExamples {
-				examples = append(examples, t)
-			}
-		}
-		return true
-	})
-	if err != nil {
-		return out, err
-	}
-	for _, t := range examples {
-		rec, err := rd.Record(e.ID, t.Record)
-		if err != nil {
-			return out, err
-		}
-		out.Examples = append(out.Examples, rd.SearchHit(e, rec))
-	}
-	_, out.SkippedValues = Count(p.Targets)
-	out.Skipped, err = p.Problems(rd.Reader)
-	return out, err
-}
 
 // SharedDeletions returns the records that the plan has yet to delete, if all sites share them, as they do queues.
 func (p *Plan) SharedDeletions(schema *crm.Schema) (ids []crm.RecordID) {
@@ -374,12 +348,11 @@ func (p *Plan) dryRun(rd *store.Reader, fn func(*Target, []crm.Op) bool) error {
 
 // Problems returns the first maxProblems problems, with the record titles that are visible to rd.
 func (p *Plan) Problems(rd *store.Reader) ([]api.SkippedRecord, error) {
-	e := rd.Schema().Entity(p.Request.Entity)
 	out := []api.SkippedRecord{}
 	for _, t := range p.Targets {
 		for _, problem := range t.Problems {
-			skipped := api.SkippedRecord{ID: t.Record.String(), Entity: p.Request.Entity, Field: problem.Field, Code: problem.Code, Reason: problem.Message}
-			if e != nil {
+			skipped := api.SkippedRecord{ID: t.Record.String(), Entity: t.Entity, Field: problem.Field, Code: problem.Code, Reason: problem.Message}
+			if e := rd.Schema().Entity(t.Entity); e != nil {
 				rec, err := rd.Record(e.ID, t.Record)
 				if err != nil {
 					return nil, err

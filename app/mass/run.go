@@ -68,7 +68,9 @@ func (p *Plan) Run(ctx context.Context, run Run) error {
 	counts, _ := Count(p.Targets)
 	run.Progress(counts)
 	finish := r.update
-	if undo {
+	if p.Request.By != "" {
+		finish = r.undoUserChanges
+	} else if undo {
 		finish = r.undo
 	}
 	if err := finish(ctx); err != nil {
@@ -149,7 +151,7 @@ var errStatusChanged = errors.New("the status of the mass update has changed")
 
 // explainRejection returns errStatusChanged if that is the cause of an edit's error, and otherwise the error.
 func (r runner) explainRejection(ctx context.Context, guards []crm.Guard, rejection error) error {
-	if crm.CodeOf(rejection) != crm.CodeGuard || guards == nil {
+	if crm.CodeOf(rejection) != crm.CodeGuard || guards == nil || r.Request.Verb == api.MassUndo {
 		return rejection
 	}
 	return cmp.Or(readLocal(ctx, r.run.Node, func(rd *store.Reader) error {
@@ -163,10 +165,13 @@ func (r runner) explainRejection(ctx context.Context, guards []crm.Guard, reject
 
 // batches groups the queued targets. In an undo, each batch holds the records of one part.
 func (p *Plan) batches() (out [][]*Target) {
+	fits := func(batch []*Target, t *Target) bool {
+		return batch[0].Part == t.Part && batch[0].Unmerges == t.Unmerges && (len(batch) < batchSize || !t.Part.IsZero())
+	}
 	for _, t := range p.Targets {
 		switch last := len(out) - 1; {
 		case !t.Status.queued():
-		case last >= 0 && out[last][0].Part == t.Part && (len(out[last]) < batchSize || !t.Part.IsZero()):
+		case last >= 0 && fits(out[last], t):
 			out[last] = append(out[last], t)
 		default:
 			out = append(out, []*Target{t})
@@ -251,7 +256,7 @@ func (r runner) applyOutcome(ctx context.Context, targets []*Target, o crm.Outco
 // record. The status is Failed if the change to this record is parked or was entirely overridden by a concurrent
 // edit, and Changed otherwise.
 func (r runner) setStatusAfterApply(rd *store.Reader, t *Target) error {
-	e, err := app.EntityOf(rd.Schema(), r.Request.Entity)
+	e, err := app.EntityOf(rd.Schema(), t.Entity)
 	if err != nil {
 		return err
 	}
@@ -293,14 +298,20 @@ type batchEdit struct {
 func (r runner) commitBatch(ctx context.Context, batch []*Target) error {
 	b := batchEdit{ops: map[*Target][]crm.Op{}}
 	var targets []*Target
-	err := readLocal(ctx, r.run.Node, func(rd *store.Reader) error {
-		e, massUpdate, err := app.LiveRecord(rd, massUpdateEntity, r.ID)
-		if err != nil { // without the mass_update record, every part would be refused
-			return err
+	err := readLocal(ctx, r.run.Node, func(rd *store.Reader) (err error) {
+		if r.Request.Verb != api.MassUndo {
+			e, massUpdate, err := app.LiveRecord(rd, massUpdateEntity, r.ID)
+			if err != nil { // without the mass_update record, every part would be refused
+				return err
+			}
+			b.guards = r.statusGuards(e, massUpdate)
 		}
-		b.guards = r.statusGuards(e, massUpdate)
 		if b.editor, err = r.newEditor(rd, batch); err != nil {
 			return err
+		}
+		if u, ok := b.editor.(partReverter); ok && u.part != nil { // the masters may yet reject the edit that is undone
+			link := rd.Row(u.part).Entity.Field(field.MassUpdate).ID
+			b.guards = []crm.Guard{{Kind: crm.GuardEquals, Entity: u.part.Entity, Record: u.part.ID, Field: link, Value: u.part.Value(link)}}
 		}
 		for _, t := range batch {
 			if !t.Status.queued() {
@@ -315,10 +326,10 @@ func (r runner) commitBatch(ctx context.Context, batch []*Target) error {
 		}
 		return nil
 	})
-	if err != nil {
+	if err != nil || len(targets) == 0 {
 		return err
 	}
-	if err = r.commitBisect(ctx, b, targets, true); errors.Is(err, errStatusChanged) {
+	if err = r.commitBisect(ctx, b, targets); errors.Is(err, errStatusChanged) {
 		return r.commitBatch(ctx, batch)
 	}
 	return err
@@ -336,28 +347,28 @@ func (r runner) processBatch(ctx context.Context, batch []*Target) error {
 }
 
 // commitBisect commits the targets in one edit. If that is refused it tries each half, so that only the
-// offending records fail. last is true if these are the batch's final targets.
-func (r runner) commitBisect(ctx context.Context, b batchEdit, targets []*Target, last bool) error {
+// offending records fail.
+func (r runner) commitBisect(ctx context.Context, b batchEdit, targets []*Target) error {
 	var all []crm.Op
 	for _, t := range targets {
 		all = append(all, b.ops[t]...)
 	}
-	if all = append(all, b.editor.partOps(targets, last, r.run.NewID)...); len(all) == 0 {
-		return nil
+	if u, ok := b.editor.(updater); ok {
+		all = append(all, u.partOps(targets, r.run.NewID)...)
 	}
 	err := r.commit(ctx, all, b.guards, targets)
 	switch code := crm.CodeOf(err); {
-	case len(targets) == 0, !api.IsRecordError(code) && code != crm.CodeForbidden && code != crm.CodeTerritory:
+	case !api.IsRecordError(code) && code != crm.CodeForbidden && code != crm.CodeTerritory:
 		return err
 	case len(targets) == 1:
 		targets[0].fail(err)
-		return r.commitBisect(ctx, b, nil, last)
+		return nil
 	}
 	half := len(targets) / 2
-	if err := r.commitBisect(ctx, b, targets[:half], false); err != nil {
+	if err := r.commitBisect(ctx, b, targets[:half]); err != nil {
 		return err
 	}
-	return r.commitBisect(ctx, b, targets[half:], last)
+	return r.commitBisect(ctx, b, targets[half:])
 }
 
 // commit makes one edit, and sets the status of its targets unless it is refused. While the node is

@@ -128,15 +128,6 @@ func (u *undoPlan) addRecord(rd *app.Reader, rec, merge *crm.Record) error {
 	ops, unreverted := history.Undo(e, rec, versions, merge, u.edit.Node, u.edit.Seq)
 	title := titleOf(e, rec, merge)
 	for _, change := range unreverted {
-		if step, ok := u.reversibleCancellation(e, rec, versions, change.Field); ok {
-			if from := step.From.Str(); from == "confirmed" || from == "shipped" { // "shipped" is derived again from the shipments
-				cells := []crm.Input{{Field: step.Field, Value: crm.ChoiceValue("confirmed")}}
-				reopen := crm.Op{Kind: crm.OpPatch, Entity: e.ID, Record: rec.ID, Undoes: u.edit.Edit(), Cells: cells}
-				ops = append(ops, reopen)
-				continue
-			}
-			change.Reason += `; to reopen the order, set its status to "confirmed"`
-		}
 		skipped := api.SkippedChange{Entity: e.Name, Record: rd.Disclose(e.Name, rec.ID), Title: title, By: change.BlockedBy.Actor, Message: change.Reason}
 		if f := e.FieldByID(change.Field); f != nil {
 			skipped.Field = f.Name
@@ -161,21 +152,4 @@ func (u *undoPlan) addRecord(rd *app.Reader, rec, merge *crm.Record) error {
 		Ops:    crm.FormatOps(rd.Schema(), ops),
 	})
 	return nil
-}
-
-// reversibleCancellation reports whether the edit canceled a shipped or invoiced order, and returns that
-// status change. [history.Undo] follows the declared transitions, in which a cancellation is final,
-// but invariant.AllowsTransition lets such an order be confirmed again.
-func (u *undoPlan) reversibleCancellation(e *crm.Entity, rec *crm.Record, past []*crm.Record, fieldID crm.FieldID) (history.Step, bool) {
-	row := e.Row(rec)
-	isOrderStatus := e.Name == "order" && !rec.Deleted && row.Has(field.Status) && e.Field(field.Status).ID == fieldID
-	if !isOrderStatus || rec.Value(fieldID).Str() != "cancelled" || !row.Has(field.ShipmentStatus) && !row.Has(field.InvoiceStatus) {
-		return history.Step{}, false
-	}
-	for _, s := range history.Steps(rec, past) {
-		if s.Field == fieldID && s.FromKnown && s.Stamp == rec.Cell(fieldID).Stamp && s.IsFromMutation(u.edit.Node, u.edit.Seq) {
-			return s, true
-		}
-	}
-	return history.Step{}, false
 }

@@ -23,12 +23,15 @@ const serviceAccountPrefix = "service_account:"
 // IsServiceAccount reports whether the actor is a service account: an API client with its own roles.
 func IsServiceAccount(actor string) bool { return strings.HasPrefix(actor, serviceAccountPrefix) }
 
+// ServiceAccountActor returns the actor of the service account with that name.
+func ServiceAccountActor(name string) string { return serviceAccountPrefix + name }
+
 // A ServiceAccount wraps the record of a service account.
 type ServiceAccount struct{ *crm.Record }
 
 // Actor returns the service account's name in stamps and in the audit log.
 func (sa ServiceAccount) Actor() string {
-	return serviceAccountPrefix + sa.Value(crm.ServiceAccountName).Str()
+	return ServiceAccountActor(sa.Value(crm.ServiceAccountName).Str())
 }
 
 // A Refusal is the reason that a service account's request is refused. It is used as a metric label.

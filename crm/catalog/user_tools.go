@@ -84,7 +84,6 @@ func massUpdatePart() *crm.Entity {
 			owner(),
 			link(18, "mass_update", "Mass update", "mass_update", required, immutable),
 			text(19, "records", "Records", required, immutable, maxBytes(16<<10)),
-			yesNo(20, "undone", "Undone"),
 		}}
 }
 

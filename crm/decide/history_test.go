@@ -152,3 +152,32 @@ func TestUndo_WholeRecords(t *testing.T) {
 		t.Error("the undo of a creation does not delete")
 	}
 }
+
+// Undos of overlapping selections revert each change once, also if an undo is selected together with what it reverted.
+func TestUndoAll_OverlappingSelections(t *testing.T) {
+	for _, undoNode := range []crm.NodeID{1, 4} {
+		tracked := newTrackedRecord(t)
+		for i := range 3 {
+			name := fmt.Sprint("wrong", i)
+			wantOutcome(t, tracked.apply(t, 4, 50,
+				newOp(crm.OpPatch, txt(16, name)),
+				newOp(crm.OpSetAdd, crm.Input{Field: 19, Value: crm.ChoicesValue(name)}),
+				newOp(crm.OpCounterAdd, crm.Input{Field: 20, Value: crm.IntegerValue(100)}),
+			), crm.Accepted, "")
+		}
+		for _, c := range []struct {
+			firstSeq crm.Seq
+			want     string
+		}{{2, "wrong0 new;vip;wrong0 118"}, {2, "wrong0 new;vip;wrong0 118"}, {1, "Acme Lda new;vip 18"}, {1, "Acme Lda new;vip 18"}} {
+			selected := func(s crm.Stamp) bool { return s.Node == 4 && s.Seq >= c.firstSeq }
+			ops, skipped := history.UndoAll(tracked.schema.EntityByID(16), tracked.records[tracked.id], tracked.past, nil, selected)
+			if len(ops) > 0 {
+				wantOutcome(t, tracked.apply(t, undoNode, 60, ops...), crm.Accepted, "")
+			}
+			r := tracked.records[tracked.id]
+			if got := fmt.Sprint(r.Value(16), r.Value(19), r.Value(20)); got != c.want || len(skipped) > 0 {
+				t.Fatalf("undo at node %d from seq %d: got %q and skipped %+v, want %q", undoNode, c.firstSeq, got, skipped, c.want)
+			}
+		}
+	}
+}

@@ -477,7 +477,6 @@ const (
 	Turns                = "turns"
 	Type                 = "type"
 	Unapproved           = "unapproved"
-	Undone               = "undone"
 	Unit                 = "unit"
 	UnitPrice            = "unit_price"
 	UnitsInStock         = "units_in_stock"

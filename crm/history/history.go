@@ -1,5 +1,5 @@
-// Package history turns the stored states of a record into a list of changes, and builds the ops that undo one
-// mutation's changes.
+// Package history turns the stored states of a record into a list of changes, and builds the ops that undo
+// some of them.
 package history
 
 import (
@@ -38,6 +38,20 @@ func (s Step) IsFromMutation(node crm.NodeID, seq crm.Seq) bool {
 // past holds the replaced states, newest first. Derived values and the record's initial values are
 // omitted.
 func Steps(current *crm.Record, past []*crm.Record) []Step {
+	steps := appliedSteps(current, past)
+	slices.SortFunc(steps, func(a, b Step) int {
+		return cmp.Or(
+			cmp.Compare(b.Stamp.HLC, a.Stamp.HLC),
+			crm.CompareStampsNewestFirst(a.Stamp, b.Stamp),
+			cmp.Compare(b.Kind, a.Kind),
+			cmp.Compare(a.Field, b.Field),
+		)
+	})
+	return steps
+}
+
+// appliedSteps returns a record's changes. Those of each field are in the reverse of the order in which they were applied.
+func appliedSteps(current *crm.Record, past []*crm.Record) []Step {
 	h := historyBuilder{current: current, cellsAfterStep: map[crm.FieldID]crm.Cell{}, createdAt: current.Cell(crm.FieldCreatedAt)}
 	for _, c := range current.Cells {
 		h.cellsAfterStep[c.Field] = c
@@ -66,14 +80,6 @@ func Steps(current *crm.Record, past []*crm.Record) []Step {
 	if h.createdAt != nil {
 		h.steps = append(h.steps, Step{Kind: StepCreated, Stamp: h.createdAt.Stamp})
 	}
-	slices.SortFunc(h.steps, func(a, b Step) int {
-		return cmp.Or(
-			cmp.Compare(b.Stamp.HLC, a.Stamp.HLC),
-			crm.CompareStampsNewestFirst(a.Stamp, b.Stamp),
-			cmp.Compare(b.Kind, a.Kind),
-			cmp.Compare(a.Field, b.Field),
-		)
-	})
 	return h.steps
 }
 

@@ -2,108 +2,156 @@ package history
 
 import (
 	"fmt"
+	"maps"
 	"slices"
 
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/field"
 )
 
 // An UndoSkip is a change that an undo cannot revert.
 type UndoSkip struct {
+	Edit      crm.EditID  // the edit that made the change
 	Field     crm.FieldID // 0: the whole record
 	BlockedBy crm.Stamp   // the later edit that prevents the undo; zero if there is another reason
 	Reason    string      // explanation for the user; "" if a later edit is the reason
 }
 
-// Undo returns the ops that revert a mutation's changes to the record, and the changes that cannot be
+// A Selection reports whether the edit that made a stamp is to be undone.
+type Selection func(crm.Stamp) bool
+
+// Undo is [UndoAll] for one mutation.
+func Undo(e *crm.Entity, r *crm.Record, past []*crm.Record, merge *crm.Record, node crm.NodeID, seq crm.Seq) ([]crm.Op, []UndoSkip) {
+	return UndoAll(e, r, past, merge, func(s crm.Stamp) bool { return s.Node == node && s.Seq == seq })
+}
+
+// UndoAll returns the ops that revert the selected edits' changes to the record, and the changes that cannot be
 // reverted. past holds the replaced states, newest first. merge is the record at [crm.MergeID], or nil if r
 // was never merged. Derived values are not touched: they are recomputed from the restored values.
-// The ops name the mutation, so they take effect once even if several nodes undo it.
-func Undo(e *crm.Entity, r *crm.Record, past []*crm.Record, merge *crm.Record, node crm.NodeID, seq crm.Seq) ([]crm.Op, []UndoSkip) {
-	ops, skipped := undo(e, r, past, merge, node, seq)
-	for i := range ops {
-		ops[i].Undoes = crm.EditID{Node: node, Seq: seq}
+//
+// A field returns to the last value that no selected edit set. A later change prevents that, unless it was undone too.
+// The ops name the edits, so they take effect once even if several nodes undo them.
+func UndoAll(e *crm.Entity, r *crm.Record, past []*crm.Record, merge *crm.Record, selected Selection) ([]crm.Op, []UndoSkip) {
+	u := undoBuilder{e: e, current: r, merge: merge, selected: selected, steps: stepsByField(r, past), isDeleted: r.Deleted}
+	if created := r.Cell(crm.FieldCreatedAt); created != nil && selected(created.Stamp) {
+		u.undoCreate(created.Stamp)
+		return u.ops, u.skipped
 	}
-	return ops, skipped
-}
-
-func undo(e *crm.Entity, r *crm.Record, past []*crm.Record, merge *crm.Record, node crm.NodeID, seq crm.Seq) ([]crm.Op, []UndoSkip) {
-	steps := Steps(r, past)
-	u := undoBuilder{e: e, current: r, merge: merge, patch: crm.Op{Kind: crm.OpPatch, Entity: e.ID, Record: r.ID}}
-	for _, s := range steps {
-		switch {
-		case !s.IsFromMutation(node, seq):
-		case s.Kind == StepCreated:
-			return u.undoCreate(steps, node, seq)
-		case s.Kind == StepChanged:
-			u.undoChange(s)
-		default:
-			u.undoDeleteOrRestore(s)
+	finalOps := u.undoDeleteOrRestore()
+	for _, id := range slices.Sorted(maps.Keys(u.steps)) {
+		if f := e.FieldByID(id); id != wholeRecord && f != nil && !f.ReadOnly && r.Cell(id) != nil {
+			u.undoField(f)
 		}
 	}
-	if len(u.patch.Cells) > 0 {
-		u.ops = append(u.ops, u.patch)
-	}
-	return u.ops, u.skipped
+	return append(u.ops, finalOps...), u.skipped
 }
 
-// An undoBuilder collects the ops that revert the steps of one mutation.
+// An undoBuilder collects the ops that revert the selected steps of one record.
 type undoBuilder struct {
-	e       *crm.Entity
-	current *crm.Record
-	merge   *crm.Record
-	patch   crm.Op
-	ops     []crm.Op
-	skipped []UndoSkip
+	e         *crm.Entity
+	current   *crm.Record
+	merge     *crm.Record
+	selected  Selection
+	steps     map[crm.FieldID][]Step // oldest first
+	isDeleted bool                   // after the ops so far
+	ops       []crm.Op
+	skipped   []UndoSkip
 }
 
-func (u *undoBuilder) addOp(kind crm.OpKind, cells ...crm.Input) {
-	u.ops = append(u.ops, crm.Op{Kind: kind, Entity: u.e.ID, Record: u.current.ID, Cells: cells})
+func (u *undoBuilder) op(kind crm.OpKind, undone crm.Stamp, cells ...crm.Input) crm.Op {
+	return crm.Op{Kind: kind, Entity: u.e.ID, Record: u.current.ID, Cells: cells, Undoes: undone.Edit()}
 }
 
-func (u *undoBuilder) skip(f crm.FieldID, by crm.Stamp, reason string) {
-	u.skipped = append(u.skipped, UndoSkip{f, by, reason})
+// revert adds an op that reverts a change of a field. The patches that undo the same edit share one op.
+func (u *undoBuilder) revert(s Step, kind crm.OpKind, v crm.Value) {
+	in := crm.Input{Field: s.Field, Value: v}
+	i := slices.IndexFunc(u.ops, func(op crm.Op) bool { return op.Kind == crm.OpPatch && op.Undoes == s.Stamp.Edit() })
+	if kind == crm.OpPatch && i >= 0 {
+		u.ops[i].Cells = append(u.ops[i].Cells, in)
+	} else {
+		u.ops = append(u.ops, u.op(kind, s.Stamp, in))
+	}
 }
 
-// undoCreate deletes the created record, unless another edit has changed it since.
-func (u *undoBuilder) undoCreate(steps []Step, node crm.NodeID, seq crm.Seq) ([]crm.Op, []UndoSkip) {
-	for _, s := range steps {
-		if !s.IsFromMutation(node, seq) {
-			if !u.current.Deleted {
-				return nil, []UndoSkip{{BlockedBy: s.Stamp}}
-			}
-			return nil, nil
+func (u *undoBuilder) skip(s Step, by crm.Stamp, reason string) {
+	u.skipped = append(u.skipped, UndoSkip{s.Stamp.Edit(), s.Field, by, reason})
+}
+
+func (u *undoBuilder) isSelected(s Step) bool { return u.selected(s.Stamp) }
+
+func (u *undoBuilder) wasUndone(s Step) bool { return u.current.UndoLog().Has(s.Stamp.Edit(), s.Field) }
+
+// lastRun combines the last run of consecutive selected steps into one step, which has the stamp of the newest.
+// isLast reports whether no step follows it, and ok whether there is a selected step.
+func (u *undoBuilder) lastRun(steps []Step) (run Step, isLast, ok bool) {
+	for i, s := range slices.Backward(steps) {
+		switch {
+		case ok && (!u.isSelected(s) || !run.FromKnown || !s.To.Equal(run.From)):
+			return run, isLast, true
+		case ok:
+			run.From, run.FromKnown = s.From, s.FromKnown
+		case u.isSelected(s):
+			run, isLast, ok = s, i == len(steps)-1, true
 		}
 	}
-	if u.current.Deleted || isAutoGenerated(u.e) {
-		return nil, nil
-	}
-	return []crm.Op{{Kind: crm.OpDelete, Entity: u.e.ID, Record: u.current.ID}}, nil
+	return run, isLast, ok
 }
 
-// isAutoGenerated reports whether the entity's records are generated from changes to their parents, rather
+func (u *undoBuilder) stepsInEffect(f crm.FieldID) []Step {
+	return withoutUndone(u.steps[f], u.current.UndoLog(), u.selected)
+}
+
+// undoCreate deletes the created record, unless someone else has changed it since. A workflow's changes do not count,
+// because the creation usually caused them.
+func (u *undoBuilder) undoCreate(created crm.Stamp) {
+	if u.current.Deleted {
+		return
+	}
+	for _, f := range slices.Sorted(maps.Keys(u.steps)) {
+		for _, s := range slices.Backward(u.stepsInEffect(f)) {
+			if !u.isSelected(s) && !crm.IsWorkflowActor(s.Stamp.Actor) {
+				u.skip(Step{Stamp: created}, s.Stamp, "")
+				return
+			}
+		}
+	}
+	if !IsAutoGenerated(u.e) && !u.wasUndone(Step{Stamp: created}) {
+		u.ops = append(u.ops, u.op(crm.OpDelete, created))
+	}
+}
+
+// IsAutoGenerated reports whether the entity's records are generated from changes to their parents, rather
 // than created by users.
-func isAutoGenerated(e *crm.Entity) bool {
+func IsAutoGenerated(e *crm.Entity) bool {
 	f := e.Field(e.Parent)
 	return f != nil && f.ReadOnly || e.ID == crm.EntityLogo
 }
 
-// undoDeleteOrRestore reverts a deletion or a restore, which may have been a merge or an unmerge.
-func (u *undoBuilder) undoDeleteOrRestore(s Step) {
+// undoDeleteOrRestore reverts a deletion or a restore, which may have been a merge or an unmerge. It adds a restore, and
+// returns a deletion, because fields can change only between the two.
+func (u *undoBuilder) undoDeleteOrRestore() []crm.Op {
+	s, _, ok := u.lastRun(u.stepsInEffect(wholeRecord))
 	survivorID := MergeTargetOf(u.merge, s.Stamp.Node, s.Stamp.Seq)
-	switch deleted := s.Kind == StepDeleted; {
-	case deleted != u.current.Deleted:
-	case u.current.Stamp != s.Stamp:
-		u.skip(0, u.current.Stamp, "")
-	case deleted && !survivorID.IsZero() && s.wrote(u.merge.Cell(crm.MergedCellsOffset+crm.FieldCreatedAt)):
-		u.addOp(crm.OpRestore) // the record was a duplicate that the masters merged on creation, so unmerge it and then delete it
-		u.addOp(crm.OpDelete)
-	case deleted:
-		u.addOp(crm.OpRestore)
+	switch {
+	case !ok || s.From.Bool() == u.current.Deleted || s.To.Bool() != u.current.Deleted:
+	case u.current.Erased():
+		u.skip(s, crm.Stamp{}, "an erasure cannot be undone")
+	case !u.selected(u.current.Stamp):
+		u.skip(s, u.current.Stamp, "")
+	case u.current.Deleted:
+		u.ops, u.isDeleted = append(u.ops, u.op(crm.OpRestore, s.Stamp)), false
+		// A duplicate that the masters merged on creation is unmerged and then deleted.
+		if !survivorID.IsZero() && s.wrote(u.merge.Cell(crm.MergedCellsOffset+crm.FieldCreatedAt)) {
+			return []crm.Op{u.op(crm.OpDelete, s.Stamp)}
+		}
 	case !survivorID.IsZero():
-		u.ops = append(u.ops, crm.MergeOp(u.e.ID, u.current.ID, survivorID, crm.Version{}))
+		merge := crm.MergeOp(u.e.ID, u.current.ID, survivorID, crm.Version{})
+		merge.Undoes = s.Stamp.Edit()
+		return []crm.Op{merge}
 	default:
-		u.addOp(crm.OpDelete)
+		return []crm.Op{u.op(crm.OpDelete, s.Stamp)}
 	}
+	return nil
 }
 
 // wrote reports whether c is non-nil and was set by the step's mutation.
@@ -123,47 +171,113 @@ func MergeTargetOf(merge *crm.Record, node crm.NodeID, seq crm.Seq) crm.RecordID
 	return survivorID
 }
 
-// undoChange reverts the change of one field.
-func (u *undoBuilder) undoChange(s Step) {
-	f := u.e.FieldByID(s.Field)
-	if f == nil || f.ReadOnly {
-		return
-	}
-	now := u.current.Cell(f.ID)
+const reasonNoHistory = "the previous value is not stored on this node; try at head office"
+
+// undoField reverts the selected changes of one field.
+func (u *undoBuilder) undoField(f *crm.Field) {
+	now, all, steps := u.current.Cell(f.ID), u.steps[f.ID], u.stepsInEffect(f.ID)
+	s, isLast, ok := u.lastRun(steps)
+	isCounter := f.ConflictPolicy() == crm.Counter
 	switch {
-	case now == nil || s.FromKnown && now.Value.Equal(s.From):
-	case u.current.UndoLog().Has(s.Stamp.Edit(), f.ID):
-	case u.current.Deleted && !s.IsFromMutation(u.current.Stamp.Node, u.current.Stamp.Seq):
-		u.skip(f.ID, u.current.Stamp, "")
+	case !ok:
+	case isCounter && !u.isDeleted:
+		u.undoCounter(all)
+	case f.Kind == crm.Choices && !u.isDeleted:
+		u.undoSet(steps, now)
+	case s.FromKnown && (now.Value.Equal(s.From) || s.To.Equal(s.From)), u.wasUndone(s):
+	case u.isDeleted:
+		u.skip(s, u.current.Stamp, "")
 	case !s.FromKnown:
-		u.skip(f.ID, crm.Stamp{}, "the previous value is not stored on this node; try at head office")
-	case f.Kind == crm.Choices:
-		if removed := crm.SetDifference(s.From, s.To); !removed.IsNull() {
-			u.addOp(crm.OpSetAdd, crm.Input{Field: f.ID, Value: removed})
-		}
-		if added := s.addedTo(now); len(added) > 0 {
-			u.addOp(crm.OpSetRemove, crm.Input{Field: f.ID, Value: crm.ChoicesValue(added...)})
-		}
-	case f.ConflictPolicy() == crm.Counter:
-		if delta, ok := crm.Add(s.From, s.To.Negate()); ok {
-			u.addOp(crm.OpCounterAdd, crm.Input{Field: f.ID, Value: delta})
-		}
-	case now.Stamp != s.Stamp:
-		u.skip(f.ID, now.Stamp, "")
-	case f.ConflictPolicy() == crm.Transition && !f.AllowsTransition(now.Value.Str(), s.From.Str()):
-		u.skip(f.ID, crm.Stamp{}, fmt.Sprintf("it cannot be changed back from %q to %q", f.Display(now.Value), f.Display(s.From)))
+		u.skip(s, crm.Stamp{}, reasonNoHistory)
+	case !isLast || !now.Value.Equal(s.To) || now.Stamp != all[len(all)-1].Stamp && !u.selected(now.Stamp):
+		u.skip(s, now.Stamp, "")
 	default:
-		u.patch.Cells = append(u.patch.Cells, crm.Input{Field: f.ID, Value: s.From})
+		if v, reason := Reversal(u.e.Row(u.current), f, s.From, s.To); reason != "" {
+			u.skip(s, crm.Stamp{}, reason)
+		} else {
+			u.revert(s, crm.OpPatch, v)
+		}
 	}
 }
 
-// addedTo returns the set elements that the step added and that are still present.
-func (s Step) addedTo(c *crm.Cell) []string {
-	var out []string
-	for i, elem := range c.Value.Set() {
-		if s.IsFromMutation(c.Elems[i].Node, c.Elems[i].Seq) && !slices.Contains(s.From.Set(), elem) {
-			out = append(out, elem)
+// Reversal returns the value that reverts a change of a record's field, or the reason why the change is final.
+func Reversal(r crm.Row, f *crm.Field, from, to crm.Value) (v crm.Value, reason string) {
+	isBlocked := f.ConflictPolicy() == crm.Transition && !f.AllowsTransition(to.Str(), from.Str())
+	if from.Equal(to) || !isBlocked && !(f.Required && from.IsNull()) {
+		return from, ""
+	}
+	reason = fmt.Sprintf("it cannot be changed back from %q to %q", f.Display(to), f.Display(from))
+	// A cancellation is final, but invariant.AllowsTransition reopens an order that has shipments or invoices.
+	isCancellation := r.Entity.Name == "order" && f.Name == field.Status && to.Str() == "cancelled"
+	switch {
+	case !isCancellation || !r.Has(field.ShipmentStatus) && !r.Has(field.InvoiceStatus):
+		return v, reason
+	case from.Str() == "confirmed" || from.Str() == "shipped": // "shipped" is derived again from the shipments
+		return crm.ChoiceValue("confirmed"), ""
+	}
+	return v, reason + `; to reopen the order, set its status to "confirmed"`
+}
+
+// undoCounter subtracts each selected increment that is still in effect.
+func (u *undoBuilder) undoCounter(steps []Step) {
+	var undone []crm.Value // the inverses of the selected steps that were undone, until their undo is found
+	for _, s := range steps {
+		inverse, ok := crm.Add(s.From, s.To.Negate())
+		rest, isUndo := withoutSum(undone, inverse.Negate())
+		switch {
+		case !ok:
+		case isUndo:
+			undone = rest
+		case !u.isSelected(s):
+		case u.wasUndone(s):
+			undone = append(undone, inverse)
+		case !s.FromKnown:
+			u.skip(s, crm.Stamp{}, reasonNoHistory)
+		case u.current.UndoLog().IsFull() && s.Stamp.Rev <= u.current.Cell(crm.FieldUndone).Stamp.Rev:
+			u.skip(s, crm.Stamp{}, "it may have been undone already; check the value")
+		default:
+			u.revert(s, crm.OpCounterAdd, inverse)
 		}
 	}
-	return out
+}
+
+// undoSet reverts each element that a selected step was the last to add or remove.
+func (u *undoBuilder) undoSet(steps []Step, now *crm.Cell) {
+	var last Step
+	wasPresent := map[string]bool{}
+	for _, s := range steps {
+		if u.isSelected(s) && !s.FromKnown {
+			u.skip(s, crm.Stamp{}, reasonNoHistory)
+			return
+		}
+		if u.isSelected(s) && !u.wasUndone(s) {
+			last = s
+		}
+		for _, elem := range slices.Concat(crm.SetDifference(s.From, s.To).Set(), crm.SetDifference(s.To, s.From).Set()) {
+			if _, ok := wasPresent[elem]; !u.isSelected(s) {
+				delete(wasPresent, elem)
+			} else if !ok {
+				wasPresent[elem] = slices.Contains(s.From.Set(), elem)
+			}
+		}
+	}
+	// An element that someone else has added again has their stamp, which no step that is in effect explains.
+	isReadded := func(added crm.Stamp) bool {
+		byEdit := func(s Step) bool { return s.Stamp.Edit() == added.Edit() }
+		isFromUndo := slices.ContainsFunc(u.steps[now.Field], byEdit) && !slices.ContainsFunc(steps, byEdit)
+		return !u.selected(added) && !isFromUndo
+	}
+	elems := map[crm.OpKind][]string{}
+	for elem, was := range wasPresent {
+		if i := slices.Index(now.Value.Set(), elem); was && i < 0 {
+			elems[crm.OpSetAdd] = append(elems[crm.OpSetAdd], elem)
+		} else if !was && i >= 0 && !isReadded(now.Elems[i]) {
+			elems[crm.OpSetRemove] = append(elems[crm.OpSetRemove], elem)
+		}
+	}
+	for _, kind := range []crm.OpKind{crm.OpSetAdd, crm.OpSetRemove} {
+		if elems[kind] != nil && last.Kind != "" {
+			u.revert(last, kind, crm.ChoicesValue(elems[kind]...))
+		}
+	}
 }

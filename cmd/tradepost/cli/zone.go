@@ -1,6 +1,9 @@
 package cli
 
-import "time"
+import (
+	"strings"
+	"time"
+)
 
 // TimeZone returns the IANA name of the time zone to send to the node: that of --zone, or else this
 // machine's. It returns "" if the machine's zone has no name, or is UTC without TZ being set. Servers and
@@ -33,4 +36,20 @@ func (c *Env) resolveZone() (err error) {
 		return UsageError("--zone", "%q is not a known time zone; use an IANA name such as Europe/Oslo", c.Zone)
 	}
 	return nil
+}
+
+// ParseTime parses the value of a flag: a date, a time, or a duration before now. A value without an offset is in the
+// command's time zone, and an empty one is the zero time. The error is a usage error.
+func (c *Env) ParseTime(flag, text string) (time.Time, error) {
+	zone := c.Location()
+	if age, err := time.ParseDuration(text); err == nil && age > 0 {
+		return c.Now().Add(-age).In(zone), nil
+	}
+	for _, layout := range []string{time.DateOnly, "2006-01-02T15:04", "2006-01-02T15:04:05", time.RFC3339} {
+		if t, err := time.ParseInLocation(layout, strings.Replace(text, " ", "T", 1), zone); err == nil || text == "" {
+			return t, nil
+		}
+	}
+	const format = `invalid date or time %q; use a format such as 2026-03-02, "2026-03-02 15:04", 2026-03-02T15:04:05Z or 2h`
+	return time.Time{}, UsageError(flag, format, text)
 }

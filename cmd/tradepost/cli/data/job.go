@@ -263,7 +263,10 @@ func (output jobOutput) writeMassUpdate(w io.Writer) {
 	} else {
 		fmt.Fprintf(w, "%d changed, %d failed, %d skipped\n", counts.Updated, counts.Failed, counts.Skipped)
 	}
-	if !undo && counts.Updated > 0 {
+	if n := min(output.Mass.Irreversible, counts.Updated); n > 0 {
+		fmt.Fprintf(w, "the change of %s cannot be undone\n", cli.FormatCount(n, "record"))
+	}
+	if !undo && counts.Updated > output.Mass.Irreversible {
 		fmt.Fprintf(w, "to revert, run: tradepost record mass undo %s\n", output.Mass.MassUpdate)
 	}
 	writePending(w, output.ID, counts.Pending)

@@ -22,7 +22,8 @@ func massCommand(c *cli.Env) *cobra.Command {
 	return cli.CommandGroup(&cobra.Command{
 		Use: "mass", Short: "Update, delete or restore records in bulk",
 		Long: `Update, delete or restore all records that match a filter or a saved view. This also works
-offline, and can be undone later on the same node or another one.
+offline, and can be undone later on the same node or another one. If it cannot, such as
+the cancellation of orders, the command says so before it asks for confirmation.
 
 The node runs the change as a job. Press Ctrl-C to stop it, and run "tradepost job retry"
 to continue. The exit code is 1 if any record fails.`,
@@ -91,6 +92,9 @@ func massVerbCommand(c *cli.Env, verb api.MassVerb) *cobra.Command {
 		output := massPreviewOutput{cli.SchemaVersion, dryRun, preview}
 		for _, d := range preview.Dependents {
 			c.Note("the selection is used by %s", cli.DescribeDependent(d))
+		}
+		if n := preview.Irreversible; n > 0 {
+			c.Note("the change of %s cannot be undone: %s", cli.FormatCount(n, "record"), preview.IrreversibleReason)
 		}
 		if dryRun || output.Matched == 0 {
 			return c.Print(output, output.write)
@@ -225,6 +229,13 @@ func (output massPreviewOutput) write(w io.Writer) {
 
 func (output massPreviewOutput) writeUndo(w io.Writer) {
 	fmt.Fprintf(w, "%s would be reverted, %s skipped\n", cli.FormatCount(output.Matched, "record"), cli.FormatCount(output.SkippedValues, "value"))
+	if len(output.Reversals) > 0 {
+		g := cli.NewGrid("entity", "title", "change", "now", "after the undo")
+		for _, r := range output.Reversals {
+			g.Add(r.Entity, r.Title, cmp.Or(r.Field, r.Action), r.From, r.To)
+		}
+		g.Render(w)
+	}
 	writeSkipped(w, output.Skipped)
 }
 
@@ -246,7 +257,7 @@ func massUndo(c *cli.Env) *cobra.Command {
 		Use: "undo ID", Short: "Revert a mass update", Args: cli.WantArgs("ID"),
 		Example: `  tradepost record mass undo 01890f3e-7c5a-7d2b-8e4f-0123456789ab --dry-run`,
 		Long: `Revert a mass update. This works on any node that holds its records. Values that were
-changed since are skipped and listed.`,
+changed since are skipped and listed. After you undo those changes, run it again.`,
 	}
 	cmd.Flags().BoolVar(&dryRun, "dry-run", false, "show what would be reverted without changing any records")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {

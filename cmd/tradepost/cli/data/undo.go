@@ -1,6 +1,7 @@
 package data
 
 import (
+	"context"
 	"fmt"
 	"io"
 	"maps"
@@ -18,21 +19,39 @@ import (
 
 func undoCommand(c *cli.Env) *cobra.Command {
 	var dryRun bool
+	var since, until string
+	changes := api.MassUpdate{Verb: api.MassUndo}
 	var wait cli.WaitFlag
 	cmd := &cobra.Command{
-		Use: "undo [NODE SEQ]", Short: "Undo an edit", Args: cli.WantArgs("[NODE]", "[SEQ]"),
+		Use: "undo [NODE SEQ]", Short: "Undo an edit, or the changes of a user or API key", Args: cli.WantArgs("[NODE]", "[SEQ]"),
 		Long: `Undo your last edit, or the edit identified by NODE and SEQ. Both appear in the output of
 an edit and in "tradepost record history".
 
 Fields get their previous values, created records are deleted, and deleted records are
 restored. Anything that was changed since is skipped and listed. An undo is itself an
-edit, so undoing it reapplies the original edit.`,
+edit, so undoing it reapplies the original edit.
+
+With --by and --since, undo everything that a user or API key changed in a period. The
+command shows a preview, asks for confirmation and runs as a job. It is safe to repeat.
+Settings, changes of access, erasures, issued documents and sent email are not undone.`,
 		Example: `  tradepost undo --dry-run
-  tradepost undo 3 1207`,
+  tradepost undo 3 1207
+  tradepost undo --by ben@example.com --since 2h --dry-run
+  tradepost undo --by webshop --since "2026-03-02 09:00" --until "2026-03-02 11:30"`,
 	}
 	cmd.Flags().BoolVar(&dryRun, "dry-run", false, "show what would be reverted without changing any records")
+	cmd.Flags().StringVar(&changes.By, "by", "", "undo the changes of this user (email address) or API key (name)")
+	cmd.Flags().StringVar(&since, "since", "", "with --by: start of the period, as a date, a time or a duration such as 2h")
+	cmd.Flags().StringVar(&until, "until", "", "with --by: undo only the changes before this date or time")
+	cmd.Flags().StringVar(&changes.Entity, "entity", "", "with --by: undo only the changes to records of this entity")
 	wait.Register(cmd)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		if changes.By+changes.Entity+since+until != "" {
+			if len(args) > 0 || changes.By == "" || since == "" {
+				return cli.UsageError("--by", "to undo a period, pass both --by and --since, and no arguments")
+			}
+			return undoUserChanges(cmd.Context(), c, changes, since, until, dryRun)
+		}
 		t := api.UndoRequest{DryRun: dryRun}
 		if len(args) == 1 {
 			return cli.UsageError(args[0], "pass both NODE and SEQ, or neither")
@@ -67,6 +86,38 @@ edit, so undoing it reapplies the original edit.`,
 		return cli.CheckOutcomeReceived(w, result.Edits[len(result.Edits)-1].Outcome)
 	}
 	return cmd
+}
+
+// undoUserChanges previews the undo of a period, and runs it once it is confirmed.
+func undoUserChanges(ctx context.Context, c *cli.Env, m api.MassUpdate, since, until string, dryRun bool) (err error) {
+	if m.Since, err = c.ParseTime("--since", since); err != nil {
+		return err
+	}
+	if m.Until, err = c.ParseTime("--until", until); err != nil {
+		return err
+	}
+	cl, err := c.Client()
+	if err != nil {
+		return err
+	}
+	preview, err := cl.MassUpdates().Preview(ctx, m)
+	if err != nil {
+		return err
+	}
+	start := m.Since.Format("2006-01-02 15:04:05 MST")
+	if preview.Matched+preview.SkippedValues == 0 {
+		c.Note("%s has no changes to undo in the period from %s; check the name and the period", m.By, start)
+	}
+	output := massPreviewOutput{cli.SchemaVersion, dryRun, preview}
+	if dryRun || preview.Matched == 0 {
+		return c.Print(output, output.writeUndo)
+	}
+	output.writeUndo(c.Stderr)
+	records := cli.FormatCount(preview.Matched, "record")
+	if err := c.Confirm(fmt.Sprintf("revert %s that %s changed in the period from %s", records, m.By, start)); err != nil {
+		return err
+	}
+	return runMassUpdate(ctx, c, cl, m)
 }
 
 // undoOutput is the output of "tradepost undo".
