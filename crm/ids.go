@@ -53,6 +53,9 @@ const (
 	FirstCustomField  FieldID  = 1024 // on a built-in entity; fields of custom entities start at FirstField
 )
 
+// MaxClockError is the largest difference between two clocks that drift and a slow link can explain.
+const MaxClockError = 5 * time.Minute
+
 // HLC is a hybrid logical clock reading: the high 48 bits are Unix milliseconds and the low 16 bits are a
 // counter (Kulkarni et al., OPODIS 2014). It orders only concurrent edits; Rev orders everything else.
 type HLC uint64

@@ -54,7 +54,7 @@ func (m *membership) updateOwnNodeRecord(ctx context.Context) error {
 // auditHeadToPublish returns the current head of this master's audit log, or the last published head if
 // that is less than auditHeadInterval old.
 func (m *membership) auditHeadToPublish(self syncserver.NodeInfo) string {
-	if m.cfg.AuditHead == nil || m.cfg.Now().Sub(self.AuditReportedAt) < auditHeadInterval {
+	if m.cfg.AuditHead == nil || m.cfg.Now().Sub(self.AuditReportedAt).Abs() < auditHeadInterval {
 		return self.AuditHead
 	}
 	return cmp.Or(m.cfg.AuditHead(), self.AuditHead)

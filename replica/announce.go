@@ -60,7 +60,7 @@ func (an *announcer) run(ctx context.Context) error {
 		if err := version.publish(ctx, session); err != nil {
 			an.cfg.Logger.Warn("failed to announce the protocol version", "error", err)
 		}
-		if now := an.cfg.Now(); now.Sub(auditHeadAnnouncedAt) >= auditHeadInterval {
+		if now := an.cfg.Now(); now.Sub(auditHeadAnnouncedAt).Abs() >= auditHeadInterval {
 			done, err := an.auditHead(ctx)
 			if err != nil {
 				an.cfg.Logger.Warn("failed to announce the audit log head", "error", err)
@@ -108,7 +108,7 @@ func (an *announcer) auditHead(ctx context.Context) (done bool, err error) {
 	}
 	self, err := an.ownNode()
 	head := an.cfg.AuditHead()
-	if err != nil || !self.Active || self.AuditHead == head || an.cfg.Now().Sub(self.AuditReportedAt) < auditHeadInterval {
+	if err != nil || !self.Active || self.AuditHead == head || an.cfg.Now().Sub(self.AuditReportedAt).Abs() < auditHeadInterval {
 		return false, err
 	}
 	return true, an.commitAnnouncement(ctx, self, crm.NodeAuditHead, crm.TextValue(head))

@@ -14,7 +14,8 @@ import (
 const MaxDrift = 500 * time.Millisecond
 
 // A Clock is a node's hybrid logical clock. Its timestamps strictly increase, even if the wall clock goes
-// back. It is safe for concurrent use.
+// back by up to [crm.MaxClockError]. After a larger correction it follows the wall clock, because timestamps in
+// the future would misdate documents and win conflicts. It is safe for concurrent use.
 type Clock struct {
 	Now func() time.Time // the wall clock
 
@@ -22,11 +23,14 @@ type Clock struct {
 	last crm.HLC    // the greatest timestamp issued, restored or adopted
 }
 
-// Tick returns a timestamp for the current time that is greater than all earlier ones.
+// Tick returns a timestamp for the current time.
 func (c *Clock) Tick() crm.HLC {
 	now := c.wallMillis()
 	c.mu.Lock()
 	defer c.mu.Unlock()
+	if now > 0 && c.last.Millis()-now > crm.MaxClockError.Milliseconds() {
+		c.last = 0
+	}
 	c.last = c.last.Next(now)
 	return c.last
 }

@@ -22,7 +22,7 @@ func TestClock_Ticks(t *testing.T) {
 	want("same instant", crm.NewHLC(1_000_000)+1)
 	wall = wall.Add(5 * time.Millisecond)
 	want("later", crm.NewHLC(1_000_005))
-	wall = wall.Add(-time.Hour)
+	wall = wall.Add(-time.Minute)
 	want("set back", crm.NewHLC(1_000_005)+1)
 	wall = time.UnixMilli(-1)
 	want("before 1970", crm.NewHLC(1_000_005)+2)
@@ -38,10 +38,12 @@ func TestClock_Ticks(t *testing.T) {
 	want("observed beyond the drift", crm.NewHLC(1_000_405)+3)
 	c.Observe(math.MaxUint64)
 	want("observed the maximum timestamp", crm.NewHLC(1_000_405)+4)
-	c.Restore(crm.NewHLC(2_000_000))
-	want("restored", crm.NewHLC(2_000_000)+1)
+	c.Restore(crm.NewHLC(1_200_000))
+	want("restored", crm.NewHLC(1_200_000)+1)
 	c.Restore(1)
-	want("restored an older timestamp", crm.NewHLC(2_000_000)+2)
+	want("restored an older timestamp", crm.NewHLC(1_200_000)+2)
+	c.Restore(crm.NewHLC(9_000_000))
+	want("restored from a clock that was ahead", crm.NewHLC(1_000_005))
 }
 
 func TestClock_ConcurrentTicksDiffer(t *testing.T) {
@@ -86,5 +88,14 @@ func TestOffset(t *testing.T) {
 		if offset, rtt := Offset(tt.t1, tt.t2, tt.t3, tt.t4); offset != tt.offset || rtt != tt.rtt {
 			t.Errorf("%s: offset %v, rtt %v, want %v, %v", tt.name, offset, rtt, tt.offset, tt.rtt)
 		}
+	}
+}
+
+func TestOffsetEstimator_FollowsCorrectedClock(t *testing.T) {
+	var o OffsetEstimator
+	o.AddSample(time.Hour, time.Millisecond)
+	o.AddSample(0, time.Second)
+	if got := o.EstimateMillis(); got != 0 {
+		t.Errorf("got an offset of %d ms, want 0", got)
 	}
 }

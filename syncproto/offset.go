@@ -16,8 +16,11 @@ type OffsetSample struct{ Offset, RTT time.Duration }
 // SetInitial sets the estimate, in milliseconds, that applies until there is a sample.
 func (o *OffsetEstimator) SetInitial(ms int64) { o.initialMillis = ms }
 
-// AddSample replaces the oldest sample.
+// AddSample replaces the oldest sample, or all of them if one of the clocks was changed.
 func (o *OffsetEstimator) AddSample(offset, rtt time.Duration) {
+	if best, ok := o.Fastest(); ok && (offset-best.Offset).Abs() > rtt+best.RTT+time.Minute {
+		o.sampleCount = 0
+	}
 	o.samples[o.sampleCount%len(o.samples)] = OffsetSample{offset, rtt}
 	o.sampleCount++
 }

@@ -326,6 +326,8 @@ func TestEffectiveHLC(t *testing.T) {
 		{"corrected into the future, clamped", at(1000, 0), 5000, 1200, 0, at(1200, 0)},
 		{"times increase per node", at(1000, 0), 0, 1200, at(1500, 3), at(1500, 4)},
 		{"even at the clamp", at(9000, 0), 0, 1200, at(1200, 0), at(1200, 1)},
+		{"made while the clock was ahead", at(900_000, 0), 0, 1200, at(700, 0), at(700, 1)},
+		{"after a leader whose clock was ahead", at(1000, 0), 0, 1200, at(900_000, 0), at(1000, 0)},
 		{"before the epoch", at(1000, 0), -5000, 1200, 0, at(0, 0) + 1},
 		{"the largest reading", 1<<64 - 1, 0, 1200, 0, at(1200, 0)},
 		{"the largest offset", at(1000, 0), 1<<63 - 1, 1200, 0, at(1200, 0)},

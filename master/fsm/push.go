@@ -155,13 +155,20 @@ func (f *FSM) decideNext(n *store.NodeState, e PushEntry, m *mutation, sender *m
 }
 
 // effectiveHLC corrects a node's timestamp by its measured clock offset, caps it at the leader's receive
-// time, and keeps it strictly increasing per node.
+// time, and keeps it strictly increasing per node. A time that is ahead by more than crm.MaxClockError comes from a clock
+// that has been corrected since, and is ignored.
 func effectiveHLC(h crm.HLC, offsetMillis, receivedMillis int64, last crm.HLC) crm.HLC {
 	if offsetMillis > -minCorrectedOffsetMillis && offsetMillis < minCorrectedOffsetMillis {
 		offsetMillis = 0
 	}
 	offsetMillis = max(-MaxMillis, min(MaxMillis, offsetMillis))
 	ms := max(0, min(MaxMillis, h.Millis()+offsetMillis))
+	switch latest := receivedMillis + crm.MaxClockError.Milliseconds(); {
+	case last.Millis() > latest: // a leader's clock was ahead
+		last = 0
+	case ms > latest && last != 0: // with the receive time, this and all later offline edits would win their conflicts
+		return last + 1
+	}
 	return max(min(crm.NewHLC(ms)|h&0xffff, crm.NewHLC(receivedMillis)), last+1)
 }
 

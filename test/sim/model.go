@@ -285,7 +285,7 @@ func (m *model) setFrozen(node crm.NodeID, frozen bool) {
 
 // effectiveTime returns an edit's effective time. This is its own timestamp corrected by the measured
 // clock offset, unless the offset is within measurement error. It is capped at the leader's receive time
-// and is always after the node's previous edit.
+// and is after the node's previous edit. Either time is ignored if it is over 5 minutes after the receive time.
 func effectiveTime(h crm.HLC, offset, receivedMillis int64, last crm.HLC) crm.HLC {
 	const maxMillis = 1<<48 - 1
 	if offset > -500 && offset < 500 {
@@ -293,6 +293,12 @@ func effectiveTime(h crm.HLC, offset, receivedMillis int64, last crm.HLC) crm.HL
 	}
 	ms := min(max(h.Millis()+min(max(offset, -maxMillis), maxMillis), 0), maxMillis)
 	corrected := crm.NewHLC(ms) + crm.HLC(uint16(h))
+	if last.Millis()-receivedMillis > 300_000 {
+		last = 0
+	}
+	if ms-receivedMillis > 300_000 && last != 0 {
+		corrected = 0
+	}
 	return max(min(corrected, crm.NewHLC(receivedMillis)), last+1)
 }
 
