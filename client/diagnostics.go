@@ -23,6 +23,14 @@ func (di Diagnostics) Status(ctx context.Context, out any) error {
 	return err
 }
 
+// ConfirmClock tells the node that its system clock is right. now is the current time by another clock. The error has
+// code invalid if the two differ by more than 5 minutes.
+func (di Diagnostics) ConfirmClock(ctx context.Context, now time.Time) error {
+	q := request{method: "POST", path: path("status", "clock", "confirm"), body: api.ConfirmClockRequest{Time: now}}
+	_, err := di.c.do(ctx, q, nil)
+	return err
+}
+
 // Outbox returns the node's edits that the masters have not committed.
 func (di Diagnostics) Outbox(ctx context.Context) ([]api.OutboxEntry, error) {
 	return getItems[api.OutboxEntry](ctx, di.c, request{method: "GET", path: path("outbox")})

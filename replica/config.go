@@ -51,6 +51,10 @@ type Config struct {
 	// holds. It runs before the purge receipt is sent.
 	Purge func(context.Context) error
 
+	// ObserveClock, if set, receives each measurement of how far the upstream's clock is ahead. It reports whether it
+	// has changed the time of Now.
+	ObserveClock func(offset, rtt time.Duration) (changed bool)
+
 	Now     func() time.Time // default time.Now
 	Rand    io.Reader        // source of jitter; default crypto/rand
 	Logger  *slog.Logger     // default: silent
@@ -69,6 +73,9 @@ type Config struct {
 }
 
 func (c Config) withDefaults() Config {
+	if c.ObserveClock == nil {
+		c.ObserveClock = func(_, _ time.Duration) bool { return false }
+	}
 	setDefault(&c.HeartbeatEvery, 10*time.Second)
 	setDefault(&c.BackoffMax, time.Minute)
 	setDefault(&c.BackoffMin, min(time.Second, c.BackoffMax))

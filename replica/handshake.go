@@ -257,6 +257,9 @@ func (hs *handshaker) startSession(h *syncproto.Hello, f syncproto.Frame, sentAt
 		return nil, err
 	}
 	now := hs.cfg.Now()
+	if hs.cfg.ObserveClock(syncproto.Offset(w.HelloSent, w.Received, w.Sent, now.UnixMilli())) {
+		return nil, errRetryHandshake // or the upstream would shift the pending edits by the old offset
+	}
 	s := &SessionState{
 		cfg: hs.cfg, state: hs.state, selector: hs.selector, handshaker: hs, wake: hs.wake,
 		pull:         pull{applier: hs.applier, protocolVersion: w.Proto, writtenAt: now},

@@ -154,6 +154,9 @@ func (s *SessionState) heartbeatReply(f *syncproto.Heartbeat) *syncproto.Heartbe
 // handleHeartbeatReply records the head, RTT and clock offset from a heartbeat reply.
 func (s *SessionState) handleHeartbeatReply(f *syncproto.Heartbeat, sentAt, now time.Time) {
 	offset, rtt := syncproto.Offset(f.T1, f.T2, f.T3, now.UnixMilli())
+	if s.cfg.ObserveClock(offset, rtt) {
+		offset = 0
+	}
 	s.recordUpstream(f.Head, sentAt, f.AgeMillis, offset, rtt)
 }
 

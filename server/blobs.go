@@ -90,7 +90,7 @@ func (n blobNode) config() blobsync.Config {
 	c := blobsync.Config{
 		Dir: datadir.Blobs(n.settings.Dir), Records: n.backend(), Logger: n.log(),
 		Cluster: n.masterCluster, Access: n.access, KeepUploads: replica.DefaultKeepTail,
-		Retained: n.retained,
+		Retained: n.retained, MaxFileAge: n.clock.PlausibleFor,
 	}
 	if n.replica != nil {
 		c.Replica, c.Cluster = true, n.replicaCluster

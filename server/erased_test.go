@@ -122,6 +122,7 @@ func testErasureFinishesAfterItsHold(t *testing.T) {
 	env := servertest.Env()
 	env.Now = func() time.Time { return time.Now().AddDate(0, 0, 35) }
 	m = servertest.Start(t, s, servertest.WithEnv(env))
+	m.ConfirmClock(t)
 	m.AwaitQueuedJob(t, "erasure", api.QueuedDone)
 	wantReceipt("not erased: invoice:" + invoice + ", only part of a name")
 	got := string(crm.AppendRecord(crm.AppendRecord(nil, m.Record(t, "invoice", invoice)), m.Record(t, "contact", contact)))

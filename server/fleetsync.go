@@ -61,7 +61,7 @@ func (f *fleetSync) runAtMaster(ctx context.Context) {
 	var reportedBlocker string
 	for ok := true; ok; ok = concurrency.Sleep(ctx, time.Second) {
 		blocker := n.commands.drainWaitReason() // a change is reported at once, because an admin is waiting
-		if blocker == reportedBlocker && n.env.Now().Sub(reportedAt) < n.nodeReports.MasterInterval() {
+		if blocker == reportedBlocker && n.env.Now().Sub(reportedAt).Abs() < n.nodeReports.MasterInterval() {
 			continue
 		}
 		reportedAt, reportedBlocker = n.env.Now(), blocker
@@ -176,6 +176,11 @@ func (f *fleetSync) exchange(ctx context.Context, addr string, reply replyKind) 
 			n.nodeReports.MergeAges(list, n.id.Node, n.env.Now())
 		} else {
 			n.nodeReports.Merge(list, crm.NodeID(id.Node), n.id.Node, false, n.env.Now())
+			for _, r := range list {
+				if n.master != nil && r.Node == crm.NodeID(id.Node) && !r.Health.ClockEstimated {
+					n.clock.Observe(time.UnixMilli(r.AtMillis).Sub(n.env.Now()), time.Since(start))
+				}
+			}
 		}
 		f.sentState.Store(&sent[len(sent)-1].Health.Sync.State)
 		f.exchangeMillis.Store(time.Since(start).Milliseconds())

@@ -24,6 +24,7 @@ import (
 	"github.com/tradepost-crm/tradepost/internal/audit"
 	"github.com/tradepost-crm/tradepost/internal/auth"
 	"github.com/tradepost-crm/tradepost/internal/meter"
+	"github.com/tradepost-crm/tradepost/internal/nodeclock"
 	"github.com/tradepost-crm/tradepost/replica"
 	"github.com/tradepost-crm/tradepost/server/datadir"
 )
@@ -37,9 +38,7 @@ const (
 )
 
 // A lease tracks a replica's offline lease: a statement, signed by a master, that lets the replica rely on
-// its copy of the permissions for a limited time. It is stored in lease.json in the data directory:
-// {"lease": the signed text, "age_ms": …, "at": RFC 3339, "extension": the last extension code,
-// "suspension": see [suspension]}.
+// its copy of the permissions for a limited time. It is stored in lease.json in the data directory.
 type lease struct {
 	path           string
 	node           crm.NodeID
@@ -47,7 +46,7 @@ type lease struct {
 	ca             *x509.Certificate
 	replica        *replica.Replica
 	auditLog       *audit.Log // may be nil
-	now            func() time.Time
+	clock          *nodeclock.Clock
 	log            *slog.Logger
 	rejectedLeases *prometheus.CounterVec
 
@@ -58,16 +57,18 @@ type lease struct {
 	timer             auth.LeaseTimer
 	signedText        string                // the current lease, as the master signed it
 	extensionCode     string                // the code that extended the current lease; "" if none
-	savedAt           time.Time             // when the file was last written
+	savedAge          time.Duration         // the age in the file
 	lastLeaseByMaster map[crm.NodeID]string // the last lease seen in each master's record
 }
 
 type leaseFile struct {
-	Lease      string      `json:"lease"`
-	AgeMillis  int64       `json:"age_ms"`
-	At         time.Time   `json:"at"`
-	Extension  string      `json:"extension,omitempty"`
-	Suspension *suspension `json:"suspension,omitempty"`
+	Lease           string      `json:"lease"`
+	AgeMillis       int64       `json:"age_ms"`
+	UptimeMillis    int64       `json:"uptime_ms"`
+	CorrectedMillis int64       `json:"corrected_ms"`
+	At              time.Time   `json:"at"`
+	Extension       string      `json:"extension,omitempty"`
+	Suspension      *suspension `json:"suspension,omitempty"`
 }
 
 func openLease(n *Node) (*lease, error) {
@@ -80,7 +81,7 @@ func openLease(n *Node) (*lease, error) {
 		ca:                n.ca,
 		replica:           n.replica,
 		auditLog:          n.audit,
-		now:               n.env.Now,
+		clock:             n.clock,
 		log:               n.log(),
 		lastLeaseByMaster: map[crm.NodeID]string{},
 		rejectedLeases:    meter.InitSeries(rejected, auth.CodeLeaseInvalid, auth.CodeLeaseReplayed, auth.CodeLeaseExpired),
@@ -115,16 +116,22 @@ func (l *lease) load() error {
 		var saved auth.Lease
 		if saved, err = auth.ReadLease(f.Lease, l.ca); err == nil {
 			l.signedText, l.timer = f.Lease, auth.LeaseTimer{Lease: saved, Age: time.Duration(f.AgeMillis) * time.Millisecond, UpdatedAt: f.At}
+			l.timer.Uptime = time.Duration(f.UptimeMillis) * time.Millisecond
+			l.timer.Corrected = time.Duration(f.CorrectedMillis) * time.Millisecond
 		}
 	}
 	if err != nil {
 		l.log.Warn("the lease file is corrupt; using the lease from the masters' node records", "file", l.path, "error", err)
 		return nil
 	}
+	// An idle node saves its lease more often than its time. The difference must not count twice.
+	if s := l.clock.State(); s.Estimated() && f.At.After(s.Time) && f.At.Sub(s.Time) <= idleClockSaveInterval {
+		l.clock.Observe(f.At.Sub(s.Time), 0)
+	}
 	l.suspension.Store(f.Suspension)
 	if f.Extension != "" {
 		l.extensionCode = f.Extension
-		if l.timer.Extended, err = l.timer.VerifyExtension(l.node, f.Extension); err != nil {
+		if l.timer.Extended, _, err = l.timer.VerifyExtension(l.timer.ID(l.node, f.At), f.Extension); err != nil {
 			l.log.Warn("ignoring the invalid extension code in the lease file", "file", l.path, "error", err)
 		}
 	}
@@ -166,17 +173,17 @@ func (l *lease) refresh() leaseStatus {
 	}
 	now, masterTime := l.localAndMasterTime()
 	l.timer.Advance(now, masterTime)
-	for _, update := range l.collectUpdates(now) {
+	for _, update := range l.collectUpdates() {
 		if (!update.replacesSeenLease || suspended != nil) && update.Number < l.timer.Number {
 			continue // an old lease from a former leader, or from before renewEarly
 		}
 		if err := l.timer.Renew(update.Lease, l.site, now, masterTime); err != nil {
-			l.recordRejection(update.masterID, now, err)
+			l.recordRejection(update.masterID, err)
 			continue
 		}
 		l.signedText, l.extensionCode = update.signedText, ""
 	}
-	if l.timer.Number != 0 && (l.timer.Number != previousNumber || isCaughtUp || now.Sub(l.savedAt).Abs() >= leaseSaveInterval) {
+	if l.timer.Number != 0 && (l.timer.Number != previousNumber || isCaughtUp || (l.timer.Age-l.savedAge).Abs() >= leaseSaveInterval) {
 		if err := l.save(l.timer, l.extensionCode); err != nil {
 			l.log.Warn("failed to save the lease", "error", err)
 		}
@@ -217,13 +224,14 @@ func (l *lease) checkActor(actor string) error {
 }
 
 // localAndMasterTime returns the current time by this node's clock and by the upstream node's clock.
-// masterTime is zero while the replica is offline.
+// masterTime is zero while the replica is offline. A system clock that appears to be ahead counts, because the node may
+// really have been switched off for that long.
 func (l *lease) localAndMasterTime() (now, masterTime time.Time) {
-	now = l.now()
+	clock := l.clock.State()
 	if s := l.replica.Status(); s.Connected {
-		masterTime = now.Add(s.ClockOffset)
+		masterTime = clock.Time.Add(s.ClockOffset)
 	}
-	return now, masterTime
+	return clock.Latest(), masterTime
 }
 
 // A leaseUpdate is a lease in a master's node record that this node has not processed yet.
@@ -236,7 +244,7 @@ type leaseUpdate struct {
 
 // collectUpdates returns the leases that have appeared in the masters' node records since the last call,
 // newest first. It rejects any lease that was not signed by the master whose record contains it.
-func (l *lease) collectUpdates(now time.Time) (out []leaseUpdate) {
+func (l *lease) collectUpdates() (out []leaseUpdate) {
 	membership, err := l.replica.Membership()
 	if err != nil {
 		l.log.Debug("failed to read the masters' leases", "error", err)
@@ -255,7 +263,7 @@ func (l *lease) collectUpdates(now time.Time) (out []leaseUpdate) {
 			err = &auth.Error{Code: auth.CodeLeaseInvalid, Msg: fmt.Sprintf("the record of master %d contains a lease signed by %s", n.Node, signed.Signer)}
 		}
 		if err != nil {
-			l.recordRejection(n.Node, now, err)
+			l.recordRejection(n.Node, err)
 			continue
 		}
 		out = append(out, leaseUpdate{signed, n.Node, n.Lease, known})
@@ -265,26 +273,30 @@ func (l *lease) collectUpdates(now time.Time) (out []leaseUpdate) {
 }
 
 // recordRejection records a rejected lease in the metrics, the log and the audit log.
-func (l *lease) recordRejection(masterID crm.NodeID, now time.Time, reason error) {
+func (l *lease) recordRejection(masterID crm.NodeID, reason error) {
 	code := auth.CodeOf(reason)
 	l.rejectedLeases.WithLabelValues(code).Inc()
 	l.log.Warn("rejected a lease", "master", masterID, "code", code, "error", reason)
 	if l.auditLog == nil {
 		return
 	}
-	if err := l.auditLog.Add(audit.Entry{Time: now, Actor: fmt.Sprintf("node:%d", masterID), Action: "lease", Route: "feed", Outcome: code}); err != nil {
+	entry := audit.Entry{Time: l.clock.Now(), Actor: fmt.Sprintf("node:%d", masterID), Action: "lease", Route: "feed", Outcome: code}
+	if err := l.auditLog.Add(entry); err != nil {
 		l.log.Warn("failed to write the rejected lease to the audit log", "error", err)
 	}
 }
 
 // save writes the lease file. The caller must hold mu.
 func (l *lease) save(t auth.LeaseTimer, extensionCode string) error {
-	b, err := json.Marshal(leaseFile{l.signedText, t.Age.Milliseconds(), t.UpdatedAt.UTC().Round(0), extensionCode, l.suspension.Load()})
+	b, err := json.Marshal(leaseFile{
+		Lease: l.signedText, At: t.UpdatedAt.UTC().Round(0), Extension: extensionCode, Suspension: l.suspension.Load(),
+		AgeMillis: t.Age.Milliseconds(), UptimeMillis: t.Uptime.Milliseconds(), CorrectedMillis: t.Corrected.Milliseconds(),
+	})
 	if err == nil {
 		err = atomicfile.Write(l.path, append(b, '\n'), 0o600)
 	}
 	if err == nil {
-		l.savedAt = t.UpdatedAt
+		l.savedAge = t.Age
 	}
 	return err
 }
@@ -298,7 +310,7 @@ func (l *lease) Extend(code string, record func(auth.LeaseID, time.Time) error) 
 	if !s.hasLease {
 		return &crm.Error{Code: auth.CodeExtensionInvalid, Item: "code", Message: "this node has not received a lease yet and needs no extension"}
 	}
-	if err := extended.Extend(l.node, l.site, code); err != nil {
+	if err := extended.Extend(l.node, l.site, code, l.clock.Now()); err != nil {
 		return err
 	}
 	if err := record(s.id, extended.SignedAt.Add(extended.Extended)); err != nil {
@@ -323,6 +335,7 @@ func (l *lease) Status() *api.LeaseStatus {
 		State:                s.String(),
 		RemainingSeconds:     s.remaining.Seconds(),
 		ReadRemainingSeconds: (s.remaining + s.term).Seconds(),
+		ClockJumped:          s.id.CountedDays != 0,
 		Warning:              s.warning(),
 	}
 }
@@ -344,7 +357,7 @@ func (s leaseStatus) warning() string {
 // statusLocked returns the status without advancing the lease's age, and logs a change of state. The
 // caller must hold mu.
 func (l *lease) statusLocked() leaseStatus {
-	s := leaseStatus{hasLease: l.timer.Number != 0, age: l.timer.Age, term: l.timer.Term(l.site), id: auth.LeaseID{Node: l.node, SignedAt: l.timer.SignedAt}}
+	s := leaseStatus{hasLease: l.timer.Number != 0, age: l.timer.Age, term: l.timer.Term(l.site), id: l.timer.ID(l.node, l.clock.Now())}
 	s.LeaseState, s.remaining = l.timer.State(l.site)
 	if previous := auth.LeaseState(l.lastState.Swap(uint32(s.LeaseState))); previous != s.LeaseState {
 		l.log.Warn("lease state changed", "state", s.LeaseState, "previous", previous)

@@ -48,6 +48,7 @@ import (
 	"github.com/tradepost-crm/tradepost/internal/fscrypt"
 	"github.com/tradepost-crm/tradepost/internal/gossip"
 	"github.com/tradepost-crm/tradepost/internal/meter"
+	"github.com/tradepost-crm/tradepost/internal/nodeclock"
 	"github.com/tradepost-crm/tradepost/internal/pdf"
 	"github.com/tradepost-crm/tradepost/internal/peer"
 	"github.com/tradepost-crm/tradepost/internal/probe"
@@ -115,6 +116,7 @@ type Node struct {
 	streams            peer.Server      // of the exchanges on the sync port
 	offers             offerStore       // masters only
 	commands           commandRunner
+	clock              *nodeclock.Clock
 	problems           problemChecks
 	app                *app.App
 	plugins            *plugin.Host
@@ -140,8 +142,11 @@ func Open(s config.Settings, env config.Env) (*Node, error) {
 	n := &Node{id: id, settings: s, env: env, registry: prometheus.NewRegistry()}
 	n.keySync.node, n.keyChecker.node, n.gossipKeys.node, n.fleetSync.node = n, n, n, n
 	n.fleetSync.refreshes = make(chan chan struct{})
-	n.offers.now, n.offers.offers = env.Now, map[crm.NodeID]offer{}
 	n.env.Logger = env.Logger.With("node", id.Node, "site", id.Site)
+	if err := (clockKeeper{n}).open(); err != nil {
+		return nil, err
+	}
+	n.offers.now, n.offers.offers = n.env.Now, map[crm.NodeID]offer{}
 	if id.Role != auth.RoleMaster {
 		n.traffic = new(traffic.Counter)
 		n.env.Dial = n.traffic.Dialer(env.Dial)
@@ -366,6 +371,7 @@ func (n *Node) loops() (loops []func(context.Context) error) {
 	}
 	loops = append(loops, newCertRenewer(n).Run, n.keySync.Run, n.keyChecker.Run, n.gossipKeys.Run, n.plugins.Run, n.blobs.Run)
 	loops = append(loops, n.scrubbers()...)
+	loops = append(loops, clockKeeper{n}.Run)
 	if n.gossip != nil {
 		loops = append(loops, n.gossip.Run)
 	}

@@ -61,7 +61,7 @@ func (n *Node) apiConfig() httpapi.Config {
 		Accounts:       n.accounts,
 		Jobs:           n.jobs,
 		Workflows:      &n.workflows,
-		Fleet:          appfleet.Service{Members: n.members, Hints: n.discoveryHints},
+		Fleet:          appfleet.Service{Members: n.members, Hints: n.discoveryHints, Clock: n.clock},
 		Documents:      document.Renderer{Fonts: n.reports.Fonts},
 		Status:         n.Status,
 		Problems:       n.problems.current,

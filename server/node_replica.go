@@ -42,7 +42,9 @@ func (n *Node) openReplica(cert *auth.NodeCert, ca *x509.Certificate) error {
 		Metrics:    replica.NewMetrics(n.registry),
 		Tracer:     n.tracer,
 		Purge:      n.purgeOutsideStore,
-		AuditHead:  n.auditHeadFunc(),
+
+		ObserveClock: n.clock.Observe,
+		AuditHead:    n.auditHeadFunc(),
 	})
 	return err
 }

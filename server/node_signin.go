@@ -3,6 +3,7 @@ package server
 import (
 	"cmp"
 	"context"
+	"time"
 
 	"github.com/tradepost-crm/tradepost/app"
 	"github.com/tradepost-crm/tradepost/app/identity"
@@ -26,6 +27,7 @@ func (n *Node) openSignIn() error {
 		Domain:    n.settings.SignIn.Domain,
 		Registry:  n.registry,
 		Now:       n.env.Now,
+		SystemNow: func() time.Time { return n.clock.State().System },
 	}
 	if c.Keys = n.keys; n.id.Role != auth.RoleMaster {
 		c.Branch = n.id.Site

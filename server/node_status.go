@@ -157,6 +157,7 @@ func (n *Node) health(ctx context.Context) (api.NodeHealth, error) {
 	}
 	health := api.NodeHealth{Version: s.Version, NotReady: s.NotReady, LagSeconds: s.LagSeconds, CertificateExpiresAt: n.cert.ExpiresAt().UTC()}
 	health.Clock = n.env.Now().UTC().Truncate(time.Second)
+	health.ClockEstimated = n.clock.State().Estimated()
 	health.DrainBlockers = n.commands.drainWaitReason()
 	if r := s.ReplicaStatus; r != nil {
 		health.Connected, health.Upstream, health.UpstreamRTTMillis, health.LastError = r.Connected, r.Master, r.RTTMillis, string(r.Code)

@@ -12,6 +12,7 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/fleet/discovery"
 	"github.com/tradepost-crm/tradepost/internal/auth"
+	"github.com/tradepost-crm/tradepost/internal/nodeclock"
 )
 
 // A Member is the runtime state of another node, as observed by this one. Zero values mean unknown.
@@ -44,6 +45,8 @@ type Service struct {
 	CA *auth.CA
 	// Lease is nil on a master.
 	Lease Lease
+	// Clock may be nil.
+	Clock *nodeclock.Clock
 }
 
 // A Node is the input of a use case about one node.

@@ -42,6 +42,7 @@ type Config struct {
 	Passwords *auth.Passwords      // required
 	Registry  *prometheus.Registry // nil: no metrics
 	Now       func() time.Time
+	SystemNow func() time.Time // the system clock, which may be right while Now is an estimate; may be nil
 }
 
 // An Authenticator signs users in to one node.
@@ -276,6 +277,26 @@ func (a *Authenticator) advanceCounter(id crm.RecordID, counter int64) bool {
 		return false
 	}
 	a.lastCounters[id] = counter
+	return true
+}
+
+// checkTOTP is like [auth.TOTP.Check], by either clock: a user must be able to sign in to confirm the system clock.
+func (a *Authenticator) checkTOTP(key auth.TOTP, code string) (step int64) {
+	if step = key.Check(code, a.cfg.Now()); step == 0 && a.cfg.SystemNow != nil {
+		return key.Check(code, a.cfg.SystemNow())
+	}
+	return step
+}
+
+// useTOTPStep is like advanceCounter, but a step that was used while the clock was far ahead does not block earlier ones.
+func (a *Authenticator) useTOTPStep(id crm.RecordID, step int64) bool {
+	const maxBlockedSteps = 10
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	if behind := a.lastCounters[id] - step; behind >= 0 && behind <= maxBlockedSteps {
+		return false
+	}
+	a.lastCounters[id] = step
 	return true
 }
 

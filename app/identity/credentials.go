@@ -222,7 +222,7 @@ func (a *Authenticator) checkSecondFactor(ctx context.Context, usr User, code st
 	for _, c := range usr.credentialsOfKind("totp") {
 		if key, err := a.totpKey(c); err != nil {
 			refusal = err // a recovery code still works
-		} else if step := key.Check(code, a.cfg.Now()); step > 0 && a.advanceCounter(c.original, step) {
+		} else if step := a.checkTOTP(key, code); step > 0 && a.useTOTPStep(c.original, step) {
 			return nil
 		}
 	}
@@ -255,7 +255,7 @@ func (a *Authenticator) AddTOTP(ctx context.Context, user crm.RecordID, secret, 
 	if err != nil {
 		return nil, err
 	}
-	step := totp.Check(code, a.cfg.Now())
+	step := a.checkTOTP(totp, code)
 	if step == 0 {
 		const message = "incorrect code: enter the current code from your authenticator app, " +
 			"and check that the device's clock is correct"

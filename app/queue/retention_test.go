@@ -34,6 +34,7 @@ func testRetentionErasesAndAudits(t *testing.T) {
 	env := servertest.Env()
 	env.Now = func() time.Time { return time.Now().AddDate(0, 0, 35) }
 	m = servertest.Start(t, s, servertest.WithEnv(env))
+	m.ConfirmClock(t)
 	m.AwaitQueuedJob(t, "retention", api.QueuedDone)
 
 	if rec := m.Record(t, "contact", contact.Item.ID); !rec.Erased() {

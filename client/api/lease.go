@@ -12,6 +12,7 @@ type LeaseStatus struct {
 	State                string  `json:"state" enum:"open,expiring,read_only,locked"`
 	RemainingSeconds     float64 `json:"remaining_seconds" doc:"Time until the node becomes read-only; negative once it is"`
 	ReadRemainingSeconds float64 `json:"read_remaining_seconds" doc:"Time until the node is locked; negative once it is"`
+	ClockJumped          bool    `json:"clock_jumped,omitempty" doc:"A clock that was ahead has shortened the lease"`
 	Warning              string  `json:"warning,omitempty" doc:"Explains every state except open"`
 }
 
@@ -25,7 +26,7 @@ type ExtensionCodeRequest struct {
 type ExtensionCode struct {
 	Node  crm.NodeID `json:"node"`
 	Site  string     `json:"site"`
-	Code  string     `json:"code" doc:"5 groups of 6 digits"`
+	Code  string     `json:"code" doc:"5 or 6 groups of 6 digits"`
 	Until time.Time  `json:"until" doc:"When the replica becomes read-only again"`
 }
 

@@ -28,7 +28,8 @@ type NodeHealth struct {
 	DiskUsed             int64     `json:"disk_used,omitempty"`     // size of the data directory in bytes
 	DiskFree             int64     `json:"disk_free,omitempty"`     // bytes
 	CertificateExpiresAt time.Time `json:"certificate_expires_at,omitzero"`
-	Clock                time.Time `json:"clock,omitzero"` // the node's own clock, to the second
+	Clock                time.Time `json:"clock,omitzero"`            // the node's own clock, to the second
+	ClockEstimated       bool      `json:"clock_estimated,omitempty"` // its system clock appears to be wrong
 
 	Sync    SyncStatus   `json:"sync,omitzero"`     // replicas only
 	Traffic []TrafficDay `json:"traffic,omitempty"` // replicas only: up to 31 days, oldest first; other replicas do not receive it

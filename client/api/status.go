@@ -154,3 +154,8 @@ type RaftStatus struct {
 	Applied     string `json:"applied_index"`
 	LastContact string `json:"last_contact"` // time since the last contact with the leader
 }
+
+// A ConfirmClockRequest confirms a system clock that appears to be wrong, as it does after more than 7 days of downtime.
+type ConfirmClockRequest struct {
+	Time time.Time `json:"time" doc:"The current time by the caller's clock; it must be within 5 minutes of the system clock"`
+}

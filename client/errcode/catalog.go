@@ -137,6 +137,8 @@ var Catalog = []Group{
 			"Check the group of digits that the message names, or ask head office for a code for the lease ID in `tradepost status`."},
 		{"extension_code_used", 422, ExitUsage, "The extension code was already used, has expired, or adds no time to the lease.",
 			"Ask head office for a new code with more days."},
+		{"clock_wrong", 0, ExitFailed, "The node's system clock appears to be wrong. Work continues.",
+			"[Correct or confirm the clock](../user-guide/offline.md#if-the-servers-clock-is-wrong)."},
 	}},
 	{"Encryption and the audit log", []Info{
 		{"keys_missing", 503, ExitFailed, "This node does not have the keys for an encrypted field.",

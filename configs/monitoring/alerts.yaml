@@ -112,6 +112,14 @@ groups:
           summary: "The clock of {{ $labels.instance }} differs from the masters' by {{ $value }} s"
           impact: "Sign-in codes may be rejected, and timestamps in logs and traces are wrong."
           description: "No data is lost, because edits are ordered by the corrected time. Fix time synchronization on the node (`timedatectl`, `chronyc tracking`); certificates and join tokens depend on it. If this fires for every branch, check the masters' clocks."
+      - alert: NodeProblem
+        expr: tradepost_node_problem > 0
+        for: 15m
+        labels: {severity: ticket}
+        annotations:
+          summary: "{{ $labels.instance }} reports the problem {{ $labels.code }}"
+          impact: "The node's users see a warning, and some of their work may be blocked."
+          description: "Run `tradepost status` on the node, or open its web app. Both say what is wrong and what to do."
       - alert: DecisionPanicked
         expr: increase(tradepost_decisions_panicked_total[10m]) > 0
         labels: {severity: ticket}

@@ -284,6 +284,11 @@
   labels: [node, role, site]
   roles: [master, replica]
   help: Node identity, for joining with other metrics by instance; always 1.
+- name: tradepost_node_problem
+  type: gauge
+  labels: [code]
+  roles: [master, replica]
+  help: Problems that the node currently shows to its users; always 1.
 - name: tradepost_node_serving
   type: gauge
   labels: [role]

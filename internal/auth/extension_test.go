@@ -15,7 +15,7 @@ func anchoredTimer(t *testing.T, ca *CA, age time.Duration) LeaseTimer {
 	l := Lease{Number: 1, SignedAt: epoch, Anchors: map[crm.NodeID][]byte{}}
 	var err error
 	for _, n := range []crm.NodeID{4, 5} {
-		if l.Anchors[n], err = ca.LeaseAnchor(LeaseID{n, epoch}); err != nil {
+		if l.Anchors[n], err = ca.LeaseAnchor(LeaseID{Node: n, SignedAt: epoch}); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -36,18 +36,19 @@ func mustCode(t *testing.T, ca *CA, id LeaseID, days int, age time.Duration) str
 
 func TestLeaseTimer_Extend(t *testing.T) {
 	const age = 30*day + time.Hour
-	ca, id := mustCA(t, cluster), LeaseID{4, epoch}
+	ca, id := mustCA(t, cluster), LeaseID{Node: 4, SignedAt: epoch}
 	timer, code := anchoredTimer(t, ca, age), mustCode(t, ca, id, 7, age)
 	refuse := func(name, code string, want crm.Code, text string) {
 		t.Helper()
 		before := timer.Extended
-		if err := timer.Extend(4, "lisbon", code); crm.CodeOf(err) != want || !strings.Contains(err.Error(), text) || timer.Extended != before {
+		err := timer.Extend(4, "lisbon", code, epoch.Add(timer.Age))
+		if crm.CodeOf(err) != want || !strings.Contains(err.Error(), text) || timer.Extended != before {
 			t.Errorf("%s: got %v and an extension to %s, want %s with %q", name, err, timer.Extended, want, text)
 		}
 	}
 	refuse("empty", "", CodeExtensionInvalid, "5 groups of 6")
-	refuse("another node", mustCode(t, ca, LeaseID{5, epoch}, 7, age), CodeExtensionInvalid, id.String())
-	refuse("another lease", mustCode(t, ca, LeaseID{4, epoch.Add(time.Second)}, 7, age), CodeExtensionInvalid, "not issued")
+	refuse("another node", mustCode(t, ca, LeaseID{Node: 5, SignedAt: epoch}, 7, age), CodeExtensionInvalid, id.String())
+	refuse("another lease", mustCode(t, ca, LeaseID{Node: 4, SignedAt: epoch.Add(time.Second)}, 7, age), CodeExtensionInvalid, "not issued")
 	refuse("another CA", mustCode(t, mustCA(t, cluster), id, 7, age), CodeExtensionInvalid, "not issued")
 	refuse("the anchor", digits.Format(timer.Anchors[4]), CodeExtensionInvalid, "not issued")
 	refuse("expired", mustCode(t, ca, id, 1, 29*day), CodeExtensionUsed, "expired")
@@ -59,7 +60,7 @@ func TestLeaseTimer_Extend(t *testing.T) {
 		}
 	}
 
-	if err := timer.Extend(4, "lisbon", code); err != nil {
+	if err := timer.Extend(4, "lisbon", code, epoch.Add(timer.Age)); err != nil {
 		t.Fatal(err)
 	}
 	refuse("replayed", code, CodeExtensionUsed, "already used")
@@ -78,7 +79,7 @@ func TestLeaseTimer_Extend(t *testing.T) {
 }
 
 func TestExtensionCode_Limits(t *testing.T) {
-	ca, id := mustCA(t, cluster), LeaseID{4, epoch}
+	ca, id := mustCA(t, cluster), LeaseID{Node: 4, SignedAt: epoch}
 	for _, c := range []struct {
 		days int
 		age  time.Duration
@@ -88,7 +89,7 @@ func TestExtensionCode_Limits(t *testing.T) {
 		}
 	}
 	timer := anchoredTimer(t, ca, 80*day)
-	if err := timer.Extend(4, "lisbon", mustCode(t, ca, id, 10, 80*day)); err != nil || timer.Extended != 90*day {
+	if err := timer.Extend(4, "lisbon", mustCode(t, ca, id, 10, 80*day), epoch); err != nil || timer.Extended != 90*day {
 		t.Errorf("the longest extension: %v, to %s", err, timer.Extended)
 	}
 	if _, err := ParseLeaseID(id.String(), 5); crm.CodeOf(err) != crm.CodeInvalid {
@@ -112,5 +113,48 @@ func TestLeaseTimer_ExpiredFirstLeaseLocks(t *testing.T) {
 	err := timer.Renew(Lease{Number: 1, SignedAt: epoch}, "lisbon", epoch.Add(61*day), time.Time{})
 	if got, _ := timer.State("lisbon"); got != LeaseLocked {
 		t.Errorf("the node is %s (%v), want locked", got, err)
+	}
+}
+
+func TestLeaseTimer_CodeCorrectsClockJump(t *testing.T) {
+	ca, now := mustCA(t, cluster), epoch.Add(10*day)
+	timer := anchoredTimer(t, ca, 10*day)
+	timer.UpdatedAt = now
+	jump := func(years int) {
+		timer.Advance(now.AddDate(years, 0, 100), time.Time{})
+		timer.Advance(now, time.Time{})
+	}
+	issue := func(days int) string {
+		id, err := ParseLeaseID(timer.ID(4, now).String(), 4)
+		if err != nil {
+			t.Fatal(err)
+		}
+		return mustCode(t, ca, id, days, 10*day)
+	}
+	enter := func(name, code string, want crm.Code, age time.Duration) {
+		t.Helper()
+		err := timer.Extend(4, "lisbon", code, epoch) // with the clock set back
+		if (err == nil) != (want == "") || err != nil && crm.CodeOf(err) != want || timer.Age != age {
+			t.Errorf("%s: got %v and age %v, want %q and %v", name, err, timer.Age, want, age)
+		}
+	}
+	old := issue(30)
+	jump(0)
+	enter("from before the jump", old, CodeExtensionUsed, 110*day)
+	enter("with an added correction", old+digits.Format([]byte{0, 100}), CodeExtensionInvalid, 110*day)
+	first, spare := issue(7), issue(30)
+	enter("new", first, "", 10*day)
+	jump(0)
+	enter("used", first, CodeExtensionUsed, 110*day)
+	enter("for the previous jump", spare, CodeExtensionUsed, 110*day)
+	jump(7000)
+	enter("after the far future", issue(7), "", 10*day)
+
+	for range 20 * 24 * 60 {
+		timer.Advance(timer.UpdatedAt.Add(time.Minute), time.Time{})
+	}
+	enter("for an overstated age", mustCode(t, ca, LeaseID{4, epoch, 9000}, 1, 30*day), "", 20*day)
+	if timer.Advance(epoch, epoch); timer.Age != 20*day {
+		t.Errorf("an upstream with a slow clock reduced 20 days of uptime to %v", timer.Age)
 	}
 }

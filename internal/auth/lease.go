@@ -129,9 +129,19 @@ func invalidLeaseError(err error) error {
 type LeaseTimer struct {
 	Lease                   // SignedAt is zero until the first lease arrives
 	Age       time.Duration // time since the lease was signed
+	Uptime    time.Duration // the part of Age that the node spent running, which no correction removes
+	Corrected time.Duration // how much corrections have removed from Age
 	Extended  time.Duration // the age until which an extension code allows edits; 0 without one
 	UpdatedAt time.Time     // when Age was last updated, on the node's clock
 }
+
+const (
+	// maxUptimeStep is the longest time between two calls of Advance that counts as uptime.
+	maxUptimeStep = 5 * time.Minute
+	// maxAgeStep locks any lease. With maxLeaseAge, it keeps a clock in the far future from overflowing the age.
+	maxAgeStep  = 200 * day
+	maxLeaseAge = 100 * 365 * day
+)
 
 // Advance updates the lease's age to now, on the node's clock. While the node is connected, masterTime is the
 // upstream node's current time. The age is then capped at the time from signing to masterTime, in case the
@@ -142,9 +152,13 @@ func (t *LeaseTimer) Advance(now, masterTime time.Time) {
 	}
 	// Monotonic and wall time differ if the clock was changed. Count whichever has advanced more.
 	elapsed, wall := now.Sub(t.UpdatedAt), now.Round(0).Sub(t.UpdatedAt.Round(0))
-	t.Age, t.UpdatedAt = t.Age+max(elapsed, wall, 0), now
-	if !masterTime.IsZero() {
-		t.Age = min(t.Age, max(0, masterTime.Sub(t.SignedAt)))
+	step := min(max(elapsed, wall, 0), maxAgeStep)
+	t.Age, t.UpdatedAt = min(t.Age+step, maxLeaseAge), now
+	if step <= maxUptimeStep {
+		t.Uptime += step
+	}
+	if limit := max(t.Uptime, masterTime.Sub(t.SignedAt)); !masterTime.IsZero() && t.Age > limit {
+		t.Age, t.Corrected = limit, min(t.Corrected+t.Age-limit, maxLeaseAge)
 	}
 }
 
@@ -157,7 +171,7 @@ func (t *LeaseTimer) Renew(l Lease, site string, now, masterTime time.Time) erro
 			"the lease of %s is not newer than this node's lease of %s: an old record was replayed",
 			formatTime(l.SignedAt), formatTime(t.SignedAt))
 	}
-	next := LeaseTimer{Lease: l, Age: max(0, now.Sub(l.SignedAt)), UpdatedAt: now}
+	next := LeaseTimer{Lease: l, Age: min(max(0, now.Sub(l.SignedAt)), maxAgeStep), UpdatedAt: now}
 	next.Advance(now, masterTime)
 	if t.Number != 0 && next.Age >= 2*l.Term(site) {
 		return newError(CodeLeaseExpired, "the lease of %s has expired: check that the masters are running and have a leader", formatTime(l.SignedAt))

@@ -72,7 +72,7 @@ func TestLeaseTimer_Degrades(t *testing.T) {
 		{0, LeaseOpen}, {22 * day, LeaseOpen},
 		{23 * day, LeaseExpiring}, {30*day - time.Second, LeaseExpiring},
 		{30 * day, LeaseReadOnly}, {60*day - time.Second, LeaseReadOnly},
-		{60 * day, LeaseLocked}, {9000 * time.Hour, LeaseLocked},
+		{60 * day, LeaseLocked}, {4000 * time.Hour, LeaseLocked},
 	} {
 		timer.Advance(epoch.Add(step.after), time.Time{})
 		if got, remaining := timer.State("lisbon"); got != step.want || remaining != 30*day-step.after {

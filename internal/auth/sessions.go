@@ -156,7 +156,7 @@ func (s *Sessions) Find(secret string, active bool, now time.Time) (Session, err
 		session.LastSeenAt = now
 		s.bySecretHash[hash] = session
 	}
-	if now.Sub(s.savedAt) >= lastSeenSaveInterval {
+	if now.Sub(s.savedAt).Abs() >= lastSeenSaveInterval {
 		if err := s.save(s.bySecretHash, now); err != nil {
 			s.savedAt = now // a failing disk must not lock users out; a restart loses only the last-seen times
 		}
@@ -164,8 +164,9 @@ func (s *Sessions) Find(secret string, active bool, now time.Time) (Session, err
 	return session, nil
 }
 
+// expired also ends a session that was used while the clock was ahead, which would otherwise last that much longer.
 func (s *Sessions) expired(session Session, now time.Time) bool {
-	return now.Sub(session.LastSeenAt) >= s.idleTimeout || now.Sub(session.CreatedAt) >= s.maxAge
+	return now.Sub(session.LastSeenAt).Abs() >= s.idleTimeout || now.Sub(session.CreatedAt) >= s.maxAge
 }
 
 // removeExpired removes the expired sessions from the given map.

@@ -25,6 +25,17 @@ func Format(b []byte) string {
 	return strings.Join(groups, "-")
 }
 
+// Groups returns the number of groups in text, rounded to the nearest if digits are missing or doubled.
+func Groups(text string) int {
+	n := groupLen / 2
+	for _, c := range text {
+		if '0' <= c && c <= '9' {
+			n++
+		}
+	}
+	return n / groupLen
+}
+
 // Parse fills dst from the output of [Format], ignoring separators. The error is a message for the user
 // that identifies the mistyped group.
 func Parse(dst []byte, text string) error {

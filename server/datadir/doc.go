@@ -11,6 +11,7 @@
 //	lease.json            replicas: the offline lease, which limits how long cached permissions are valid
 //	uses.json             when each service account last used this node
 //	crashes               the background work that is running, or that crashes have interrupted
+//	clock.json            the last known time, to detect a wrong system clock
 //	columns.json          the report columns to load at start
 //	erased                the list of erased persons, whom a restore erases again
 //	blobs/                file content

@@ -37,6 +37,13 @@ func WithClock(c *Clock) Option {
 	return func(_ *config.Settings, env *config.Env) { env.Now = c.Now }
 }
 
+// ConfirmClock confirms the node's system clock, as a user does after a long downtime.
+func (n *Node) ConfirmClock(t testing.TB) {
+	t.Helper()
+	Eventually(t, n.App().Ready)
+	Must(t, n.Client.Diagnostics().ConfirmClock(t.Context(), n.Env.Now()))
+}
+
 // virtualHost is the simulated loopback interface of the test that runs in virtual time, or nil.
 var virtualHost *simnet.Host
 

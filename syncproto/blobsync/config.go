@@ -33,8 +33,17 @@ type Config struct {
 	Retained func(context.Context) ([]blob.ID, error)
 	// OnCorrupt is called when a stored blob is found corrupt. It may be nil.
 	OnCorrupt func()
+	// MaxFileAge limits the age that a file's modification time implies, in case the system clock was wrong. It may be nil.
+	MaxFileAge func() time.Duration
 
 	Logger *slog.Logger // nil: slog.Default
+}
+
+func (c *Config) age(modTime time.Time) time.Duration {
+	if c.MaxFileAge == nil {
+		return time.Since(modTime)
+	}
+	return min(time.Since(modTime), c.MaxFileAge())
 }
 
 // Records gives unrestricted access to the records of a master or replica.

@@ -74,7 +74,7 @@ func (d pinDir) renew(id blob.ID) error {
 }
 
 // prune removes the pins for which keep returns false, and returns the others.
-func (d pinDir) prune(keep func(id blob.ID, age time.Duration) bool) (map[blob.ID]bool, error) {
+func (d pinDir) prune(keep func(id blob.ID, pinnedAt time.Time) bool) (map[blob.ID]bool, error) {
 	ids, err := listIDs(string(d))
 	pinned := map[blob.ID]bool{}
 	for _, id := range ids {
@@ -82,7 +82,7 @@ func (d pinDir) prune(keep func(id blob.ID, age time.Duration) bool) (map[blob.I
 		if err != nil {
 			return nil, err
 		}
-		if keep(id, time.Since(info.ModTime())) {
+		if keep(id, info.ModTime()) {
 			pinned[id] = true
 		} else if err := os.Remove(d.path(id)); err != nil {
 			return nil, err

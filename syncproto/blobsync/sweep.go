@@ -213,7 +213,7 @@ func (s *sweep) removeUnused(ctx context.Context) error {
 		case s.erased[id.Owner]:
 			erased = append(erased, id)
 		case s.inReview[id]: // backups omit it, so a branch keeps its copy too
-		case s.r.cfg.Replica || time.Since(usedAt) > grace:
+		case s.r.cfg.Replica || s.r.cfg.age(usedAt) > grace:
 			unused = append(unused, id)
 		}
 	}
@@ -242,7 +242,7 @@ func (s *sweep) isOnlyUser(ctx context.Context) bool {
 	if err != nil {
 		s.r.cfg.Logger.Warn("failed to mark the bucket as in use; keeping unused file content", "error", err)
 	}
-	return err == nil && time.Since(otherAt) > sharedOrphanGrace
+	return err == nil && s.r.cfg.age(otherAt) > sharedOrphanGrace
 }
 
 // confirmUnused returns the blobs that are also unused in the leader's latest state. This master may be far behind,
@@ -272,8 +272,8 @@ func (s *sweep) confirmUnused(ctx context.Context, ids []blob.ID) (unused []blob
 // evict removes the least recently used blobs that exceed the cache. It keeps the newest one whatever its size, so
 // that every file can be opened. Blobs that the node must keep do not count.
 func (s *sweep) evict(ctx context.Context) error {
-	pinned, err := s.r.tasks.pins.prune(func(id blob.ID, age time.Duration) bool {
-		return s.r.IsLocal(id) && (age < s.r.cfg.KeepUploads || s.uploads[id] != nil)
+	pinned, err := s.r.tasks.pins.prune(func(id blob.ID, pinnedAt time.Time) bool {
+		return s.r.IsLocal(id) && (s.r.cfg.age(pinnedAt) < s.r.cfg.KeepUploads || s.uploads[id] != nil)
 	})
 	if err != nil {
 		return err
@@ -308,7 +308,7 @@ func (s *sweep) evict(ctx context.Context) error {
 }
 
 func (s *sweep) isUnusedPartial(file fs.FileInfo) bool {
-	expired := time.Since(file.ModTime()) > UploadLifetime
+	expired := s.r.cfg.age(file.ModTime()) > UploadLifetime
 	prefix, _, _ := strings.Cut(file.Name(), "_")
 	owner, err := crm.ParseRecordID(prefix)
 	if err != nil {

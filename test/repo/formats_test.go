@@ -39,6 +39,7 @@ var (
 		"file/job":                "app/bulk.storedJob",
 		"file/job-fixes":          "app/importer.Fixes",
 		"file/keyring":            "internal/fieldcrypt.ringJSON",
+		"file/clock":              "internal/nodeclock.State",
 		"file/lease":              "server.leaseFile",
 		"file/move":               "server/host/transfer.marker",
 		"file/node":               "server/datadir.Identity",

@@ -80,6 +80,10 @@
   at: 16
   series:
     - {name: 'tradepost_clock_offset_seconds', firing: -6+0x16, silent: 4+0x16}
+- alert: NodeProblem
+  at: 16
+  series:
+    - {name: 'tradepost_node_problem{code="clock_wrong"}', firing: 1+0x16, silent: 1 1 stale}
 - alert: DecisionPanicked
   at: 3
   series:

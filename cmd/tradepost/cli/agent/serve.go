@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"sync"
+	"time"
 
 	"github.com/spf13/cobra"
 
@@ -109,7 +110,7 @@ func runNode(ctx context.Context, c *cli.Env, n *server.Node) error {
 // nodeEnv returns the clock, logger and fatal error handler for a node that runs in this process.
 func nodeEnv(c *cli.Env, s config.Settings) config.Env {
 	log := newLogger(c, s)
-	return config.Env{Now: c.Now, Version: c.Version, Logger: log, Fatal: func(err error) {
+	return config.Env{Now: c.Now, Monotonic: time.Now, Version: c.Version, Logger: log, Fatal: func(err error) {
 		log.Error("fatal error, exiting", "error", err)
 		c.Exit(cli.ExitFailed)
 	}}

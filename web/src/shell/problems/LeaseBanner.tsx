@@ -14,6 +14,11 @@ export function LeaseBanner({ lease }: { lease: Lease }) {
     <Alert color={lease.state === "expiring" ? "yellow" : "red"} mb="md" role="status">
       <Stack gap="xs" align="flex-start">
         <Text size="sm">{leaseSentence(lease)}</Text>
+        {lease.clock_jumped && (
+          <Text size="sm">
+            {i18n.t("A jump of the server's clock was counted as time offline. A new extension code corrects this.")}
+          </Text>
+        )}
         {formOpen ? (
           <ExtensionForm leaseId={lease.id} onDone={() => setFormOpen(false)} />
         ) : (

@@ -5,10 +5,12 @@ import type { NodeProblem, Status } from "../../api/types";
 import { AuditNotSent } from "./AuditNotSent";
 import { LeaseBanner } from "./LeaseBanner";
 import { MailBanner } from "./MailBanner";
+import { WrongClock } from "./WrongClock";
 
 // The content of each problem's banner, by code.
 const explanations: Record<string, ComponentType<{ problem: NodeProblem }>> = {
   audit_not_sent: AuditNotSent,
+  clock_wrong: WrongClock,
 };
 
 // Problems shows a banner for each problem in the node's status.

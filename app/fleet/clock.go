@@ -1,0 +1,25 @@
+package fleet
+
+import (
+	"cmp"
+	"context"
+
+	"github.com/tradepost-crm/tradepost/app"
+	"github.com/tradepost-crm/tradepost/client/api"
+	"github.com/tradepost-crm/tradepost/crm"
+)
+
+// ConfirmClock makes the node use a system clock that appeared to be wrong. It cannot set any other time.
+// An offline branch may have no admin. A master requires one, because its time decides what retention deletes.
+func (s Service) ConfirmClock(ctx context.Context, c *app.Call, in api.ConfirmClockRequest) (none app.None, _ error) {
+	if c.App.Env().Master {
+		if restricted, err := c.App.IsRestricted(ctx, c.Actor); restricted || err != nil {
+			const message = "this operation requires a role with full access; ask an administrator"
+			return none, cmp.Or(err, error(&crm.Error{Code: crm.CodeForbidden, Op: "confirm clock", Message: message}))
+		}
+	}
+	if s.Clock == nil || !s.Clock.State().Estimated() || s.Clock.Confirm(in.Time) {
+		return none, nil
+	}
+	return none, app.Invalid("time", "the server and your device show different times: correct the one that is wrong")
+}

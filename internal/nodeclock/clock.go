@@ -1,0 +1,137 @@
+// Package nodeclock gives a node a time that survives a wrong system clock. See docs/internals/design/0076-wrong-clocks.md.
+package nodeclock
+
+import (
+	"sync"
+	"time"
+
+	"github.com/tradepost-crm/tradepost/crm"
+)
+
+const (
+	// MaxStep is the largest change of the system clock, and so the longest downtime, that needs no confirmation.
+	MaxStep = 7 * 24 * time.Hour
+	// floorTolerance is how far the system clock may be behind State.Floor.
+	floorTolerance = time.Hour
+)
+
+// State is what a Clock keeps across a restart.
+type State struct {
+	Time        time.Time `json:"time"`                  // the node's time; zero before the first start
+	System      time.Time `json:"system"`                // the system clock at Time
+	Floor       time.Time `json:"floor"`                 // the last confirmed time, plus the time spent running since
+	EstimatedAt time.Time `json:"estimated_at,omitzero"` // when Time was last an estimate
+}
+
+// Estimated reports whether the system clock is implausible, so that Time is an estimate.
+func (s State) Estimated() bool { return wallSub(s.Time, s.System) != 0 }
+
+// Latest returns the later of the node's time and the system clock. Use it for a limit that must hold if either is right.
+func (s State) Latest() time.Time { return later(s.Time, s.System) }
+
+// A Clock follows the system clock while that is plausible. Otherwise it continues from its last time, until the system
+// clock is corrected or confirmed. It is safe for concurrent use.
+type Clock struct {
+	system, monotonic func() time.Time
+
+	mu     sync.Mutex // protects the fields below
+	state  State
+	readAt time.Time // by monotonic
+}
+
+// New returns a clock that continues from saved. monotonic measures elapsed time; if it is nil, system does.
+func New(saved State, system, monotonic func() time.Time) *Clock {
+	c := &Clock{system: system, monotonic: monotonic, state: saved}
+	c.state.System, c.readAt = c.readSources()
+	downtime := wallSub(c.state.System, saved.System)
+	if saved.Time.IsZero() {
+		c.state.Time = later(c.state.System, saved.Floor)
+	} else if saved.Estimated() && downtime > 0 && downtime <= MaxStep { // a wrong clock still measures the downtime
+		c.state.Time = saved.Time.Add(downtime)
+	}
+	return c
+}
+
+func (c *Clock) readSources() (system, monotonic time.Time) {
+	if system = c.system(); c.monotonic == nil {
+		return system, system
+	}
+	return system, c.monotonic()
+}
+
+// advance brings the state up to date. The caller must hold mu.
+func (c *Clock) advance() *State {
+	system, readAt := c.readSources()
+	s, elapsed := &c.state, readAt.Sub(c.readAt)
+	c.readAt, s.System, s.Time, s.Floor = readAt, system, s.Time.Add(elapsed), s.Floor.Add(elapsed)
+	if wallSub(s.Floor, system) <= floorTolerance && wallSub(system, s.Time) <= MaxStep {
+		s.Time, s.Floor = system, later(s.Floor, system.Add(-MaxStep))
+	} else {
+		s.Time, s.EstimatedAt = s.Time.In(system.Location()), s.Time
+	}
+	return s
+}
+
+// State returns the current state.
+func (c *Clock) State() State {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return *c.advance()
+}
+
+// Now returns the node's time.
+func (c *Clock) Now() time.Time { return c.State().Time }
+
+// Latest returns [State.Latest] of the current state.
+func (c *Clock) Latest() time.Time { return c.State().Latest() }
+
+// Confirm accepts the system clock if it is within [crm.MaxClockError] of t, the time by an independent source. It
+// reports whether it did.
+func (c *Clock) Confirm(t time.Time) bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.advance().confirm(t)
+}
+
+func (s *State) confirm(t time.Time) bool {
+	agrees := wallSub(t, s.System).Abs() <= crm.MaxClockError
+	if agrees && s.Estimated() {
+		s.EstimatedAt = s.System
+	}
+	if agrees {
+		s.Time, s.Floor = s.System, s.System
+	}
+	return agrees
+}
+
+// Observe takes a measurement of how far another node's time is ahead of this node's. That time confirms the system
+// clock or replaces an estimate, but never replaces a plausible system clock. Observe reports whether the time changed.
+func (c *Clock) Observe(offset, rtt time.Duration) (changed bool) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	s := c.advance()
+	estimated, t := s.Estimated(), s.Time.Round(0).Add(offset)
+	if s.confirm(t) {
+		return estimated
+	}
+	if changed = estimated && offset.Abs() > rtt+time.Second && wallSub(s.Floor, t) <= floorTolerance; changed {
+		s.Time = t
+	}
+	return changed
+}
+
+// PlausibleFor returns the time since the system clock last appeared to be wrong, or the largest duration.
+func (c *Clock) PlausibleFor() time.Duration {
+	s := c.State()
+	return wallSub(s.Time, s.EstimatedAt)
+}
+
+// wallSub returns a-b without the monotonic readings, which hide a change of the clock.
+func wallSub(a, b time.Time) time.Duration { return a.Round(0).Sub(b.Round(0)) }
+
+func later(a, b time.Time) time.Time {
+	if b.Round(0).After(a) {
+		return b
+	}
+	return a
+}

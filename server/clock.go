@@ -1,0 +1,132 @@
+package server
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"time"
+
+	"github.com/tradepost-crm/tradepost/client/api"
+	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/internal/atomicfile"
+	"github.com/tradepost-crm/tradepost/internal/auth"
+	"github.com/tradepost-crm/tradepost/internal/concurrency"
+	"github.com/tradepost-crm/tradepost/internal/nodeclock"
+)
+
+const (
+	codeClockWrong crm.Code = "clock_wrong"
+
+	clockFile = "clock.json"
+	// clockSaveInterval is how often the time is saved while records change. The leader's leases change one every 3 hours.
+	clockSaveInterval = 10 * time.Second
+	// idleClockSaveInterval is how often it is saved otherwise, so that idle days do not count as downtime.
+	idleClockSaveInterval = 6 * time.Hour
+)
+
+// A clockKeeper saves the node's clock and reports when the system clock is wrong.
+type clockKeeper struct{ node *Node }
+
+// open replaces the system clock in the node's environment with the node's clock.
+func (k clockKeeper) open() error {
+	n := k.node
+	if n.env.Hosted { // an organization is closed for long periods, and its users cannot correct the host's clock
+		system := n.env.Now
+		n.clock = nodeclock.New(nodeclock.State{}, func() time.Time { return system().Round(0) }, nil)
+		return nil
+	}
+	var saved nodeclock.State
+	b, err := os.ReadFile(n.settings.Path(clockFile))
+	if err == nil {
+		err = json.Unmarshal(b, &saved)
+	}
+	if err != nil {
+		if !errors.Is(err, fs.ErrNotExist) {
+			n.log().Warn("ignoring the saved time", "file", clockFile, "error", err)
+		}
+		ca, err := auth.LoadCACert(n.settings.Dir)
+		if err != nil {
+			return err
+		}
+		saved = nodeclock.State{Floor: ca.NotBefore.Add(crm.MaxClockError)} // certificates are backdated
+	}
+	n.clock = nodeclock.New(saved, n.env.Now, n.env.Monotonic)
+	n.env.Now = n.clock.Now
+	n.problems.add(k.problem)
+	return nil
+}
+
+// Run saves the time until ctx ends.
+func (k clockKeeper) Run(ctx context.Context) error {
+	n := k.node
+	if n.env.Hosted {
+		return nil
+	}
+	defer k.save()
+	var saved nodeclock.State
+	var savedChanges uint64
+	for ok := true; ok; ok = concurrency.Sleep(ctx, clockSaveInterval) {
+		s, changes := n.clock.State(), k.changeCount()
+		switched := s.Estimated() != saved.Estimated()
+		if switched && s.Estimated() {
+			n.log().Warn("the system clock appears to be wrong; using an estimate", "system", s.System, "estimate", s.Time)
+		} else if switched {
+			n.log().Info("using the system clock again")
+		}
+		if switched || changes != savedChanges || s.Time.Round(0).Sub(saved.Time).Abs() >= idleClockSaveInterval {
+			saved, savedChanges = s, changes
+			k.save()
+		}
+	}
+	return nil
+}
+
+// changeCount returns a number that grows with every edit that the node makes or receives.
+func (k clockKeeper) changeCount() uint64 {
+	if k.node.master != nil {
+		return uint64(k.node.master.Status().Revision)
+	}
+	s := k.node.replica.Status()
+	return uint64(s.Cursor) + uint64(s.Seq)
+}
+
+func (k clockKeeper) save() {
+	b, err := json.Marshal(k.node.clock.State())
+	if err == nil {
+		err = atomicfile.Write(k.node.settings.Path(clockFile), append(b, '\n'), 0o600)
+	}
+	if err != nil {
+		k.node.log().Warn("failed to save the time", "error", err)
+	}
+}
+
+func (k clockKeeper) problem() *api.NodeProblem {
+	format := func(t time.Time) string { return t.UTC().Format(time.RFC3339) }
+	s := k.node.clock.State()
+	system := format(s.System)
+	if s.Estimated() {
+		return &api.NodeProblem{
+			Code:    codeClockWrong,
+			Message: fmt.Sprintf("the system clock shows %s, which appears to be wrong, so the node uses %s", system, format(s.Time)),
+			Remedy:  "Correct the system clock. If it is right, confirm it in the web app.",
+			Params:  map[string]string{"system": system, "estimate": format(s.Time)},
+		}
+	}
+	if k.node.replica == nil {
+		return nil
+	}
+	r := k.node.replica.Status()
+	if !r.Connected || r.ClockOffset.Abs() <= crm.MaxClockError {
+		return nil
+	}
+	upstream := format(s.Time.Add(r.ClockOffset))
+	return &api.NodeProblem{
+		Code:    codeClockWrong,
+		Message: fmt.Sprintf("the system clock shows %s, but the clock of the upstream node shows %s", system, upstream),
+		Remedy:  "Correct the clock that is wrong.",
+		Params:  map[string]string{"system": system, "upstream": upstream},
+	}
+}

@@ -1,0 +1,252 @@
+package server_test
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"net/http/cookiejar"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/tradepost-crm/tradepost/client"
+	"github.com/tradepost-crm/tradepost/client/api"
+	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/field"
+	"github.com/tradepost-crm/tradepost/internal/audit"
+	"github.com/tradepost-crm/tradepost/internal/auth"
+	"github.com/tradepost-crm/tradepost/server/config"
+	"github.com/tradepost-crm/tradepost/server/servertest"
+)
+
+// A clockTrial has a master and a branch, each with a system clock that can be set.
+type clockTrial struct {
+	*testing.T
+	hq, branch *servertest.Node
+	truth      *servertest.Clock
+	clocks     map[*servertest.Node]*servertest.Clock
+	created    map[string]time.Time // the true time of each saved account
+}
+
+func runClockTrial(t *testing.T, test func(*clockTrial)) {
+	servertest.InVirtualTime(t, func(t *testing.T) {
+		c := &clockTrial{T: t, clocks: map[*servertest.Node]*servertest.Clock{}, created: map[string]time.Time{}}
+		c.truth = servertest.NewClock(time.Date(2027, 3, 1, 12, 0, 0, 0, time.UTC))
+		c.hq, c.branch = servertest.NewPair(t, servertest.WithClock(c.truth))
+		servertest.PassTime(15 * time.Second) // for a lease that the branch can extend
+		test(c)
+	})
+}
+
+func (c *clockTrial) wrongTimes() []time.Time {
+	now := c.truth.Now()
+	return []time.Time{time.Unix(0, 0), time.Date(2020, 1, 1, 0, 0, 0, 0, time.UTC), now.AddDate(0, 0, 100), now.AddDate(20, 0, 0)}
+}
+
+func (c *clockTrial) boot(n *servertest.Node, at time.Time) {
+	c.clocks[n] = servertest.NewClock(at)
+	n.Restart(c, servertest.WithClock(c.clocks[n]), func(_ *config.Settings, env *config.Env) {
+		env.Monotonic, env.MaxBackoff = time.Now, time.Second
+	})
+}
+
+func (c *clockTrial) setClock(n *servertest.Node, to time.Time) {
+	c.clocks[n].Advance(to.Sub(c.clocks[n].Now()))
+}
+
+func (c *clockTrial) save(n *servertest.Node) {
+	c.Helper()
+	c.created[n.Create(c, "account", api.Fields{"name": fmt.Sprint("Customer ", len(c.created))})] = c.truth.Now()
+}
+
+// wantWarning checks the status and the sign-in page.
+func (c *clockTrial) wantWarning(n *servertest.Node, want bool) {
+	c.Helper()
+	var s api.Status
+	must(c, n.Client.Diagnostics().Status(c.Context(), &s))
+	inStatus := slices.ContainsFunc(s.Problems, func(p api.NodeProblem) bool { return p.Code == "clock_wrong" })
+	onPage := strings.Contains(c.request(http.DefaultClient, "GET", n.Client.BaseURL+"/signin", ""), `"alert">The date or time`)
+	if inStatus != want || onPage != want {
+		c.Fatalf("at %v: warning in the status: %t, on the sign-in page: %t; want %t", n.Env.Now(), inStatus, onPage, want)
+	}
+}
+
+func (c *clockTrial) request(browser *http.Client, method, url, body string) string {
+	c.Helper()
+	r, err := http.NewRequestWithContext(c.Context(), method, url, strings.NewReader(body))
+	must(c, err)
+	resp, err := browser.Do(r)
+	must(c, err)
+	text, err := io.ReadAll(resp.Body)
+	if must(c, errors.Join(err, resp.Body.Close())); resp.StatusCode >= 300 {
+		c.Fatalf("%s %s: %s", method, url, text)
+	}
+	return string(text)
+}
+
+// wantNothingLost checks that head office has every account with its true time, and that the audit logs have true times.
+func (c *clockTrial) wantNothingLost() {
+	c.Helper()
+	c.branch.Sync(c, c.hq)
+	for id, want := range c.created {
+		if got := c.hq.Record(c, "account", id).Value(crm.FieldCreatedAt).Time(); got.Sub(want).Abs() > 5*time.Second {
+			c.Errorf("the account from %v is dated %v", want, got)
+		}
+	}
+	for n := range c.clocks {
+		for entry, err := range audit.Read(n.Settings.DataPath("audit"), audit.Query{}) {
+			if must(c, err); c.truth.Now().Sub(entry.Time).Abs() > time.Hour {
+				c.Errorf("the audit entry %q is dated %v", entry.Action, entry.Time)
+			}
+		}
+	}
+	c.Logf("head office has all %d edits", len(c.created))
+}
+
+// The test follows "If the server's clock is wrong" in the user guide, as a salesperson.
+func TestWrongClock_OfflineBranchRecovers(t *testing.T) {
+	runClockTrial(t, func(c *clockTrial) {
+		ctx, branch := c.Context(), c.branch
+		must(c, c.hq.Client.Users().SetPassword(ctx, branch.AddSalesUser(c, c.hq, "ana@example.com"), "gravel umbrella sonata"))
+		branch.Sync(c, c.hq)
+		branch.Disconnect(c)
+		callHeadOffice := func() string {
+			s, err := branch.Status(ctx)
+			must(c, err)
+			out, err := c.hq.Client.Leases().ExtensionCode(ctx, s.Node, api.ExtensionCodeRequest{LeaseID: s.Lease.ID, Days: 7}, "Ana called")
+			must(c, err)
+			return out.Code
+		}
+		code := callHeadOffice()
+		for _, goWrong := range []func(*servertest.Node, time.Time){c.boot, c.setClock} {
+			for _, wrong := range c.wrongTimes() {
+				c.save(branch)
+				goWrong(branch, wrong)
+				c.wantWarning(branch, true)
+				jar, err := cookiejar.New(nil)
+				must(c, err)
+				ana, url := &http.Client{Jar: jar}, branch.Client.BaseURL+"/api/v1"
+				c.request(ana, "POST", url+"/session", `{"email":"ana@example.com","password":"gravel umbrella sonata"}`)
+				isAhead := wrong.After(c.truth.Now())
+				if !isAhead {
+					c.save(branch)
+				}
+				c.setClock(branch, c.truth.Now())
+				c.wantWarning(branch, false)
+				if isAhead {
+					_, err := branch.Client.Leases().Extend(ctx, code)
+					if state, _ := branch.LeaseState(); crm.CodeOf(err) != auth.CodeExtensionUsed || state != auth.LeaseLocked {
+						c.Fatalf("after %v, an earlier code gives %v and the lease is %v; want it locked", wrong, err, state)
+					}
+					code = callHeadOffice()
+					c.request(ana, "POST", url+"/status/lease/extend", `{"code":"`+code+`"}`)
+				}
+			}
+		}
+		branch.Restart(c)
+		if _, left := branch.LeaseState(); left < 29*24*time.Hour || left > 30*24*time.Hour {
+			c.Errorf("%v of the lease is left, want nearly 30 days", left)
+		}
+		c.save(branch)
+		branch.Reconnect(c)
+		c.wantNothingLost()
+	})
+}
+
+func TestWrongClock_OnlineNodesKeepWorking(t *testing.T) {
+	runClockTrial(t, func(c *clockTrial) {
+		contact := c.hq.Create(c, "contact", api.Fields{"last_name": "Silva"})
+		c.hq.Create(c, "retention_rule", api.Fields{"name": "Old", "entity": "contact", "months": 1, "action": "delete", "active": true})
+		for _, n := range []*servertest.Node{c.branch, c.hq} {
+			for _, wrong := range c.wrongTimes() {
+				c.save(c.branch)
+				if n.Stop(); n == c.branch {
+					servertest.PassTime(10 * time.Second) // which the branch learns from the master
+				}
+				c.boot(n, wrong)
+				c.branch.Sync(c, c.hq)
+				c.wantWarning(n, true)
+				c.save(n)
+				servertest.PassTime(5 * time.Second) // for the master's jobs
+				c.setClock(n, c.truth.Now())
+				c.wantWarning(n, false)
+				c.save(n)
+			}
+		}
+		c.wantNothingLost()
+		if c.hq.Record(c, "contact", contact).Erased() {
+			c.Error("the retention rule erased a new contact")
+		}
+	})
+}
+
+func TestWrongClock_DoesNotWinConflicts(t *testing.T) {
+	runClockTrial(t, func(c *clockTrial) {
+		for _, days := range []int{3, 20} { // the node believes only the first
+			during := c.branch.Create(c, "account", api.Fields{"name": fmt.Sprint("During ", days)})
+			after := c.branch.Create(c, "account", api.Fields{"name": fmt.Sprint("After ", days)})
+			edit := func(n *servertest.Node, id string, fields api.Fields) {
+				n.Patch(c, "account", id, fields)
+				servertest.PassTime(2 * time.Second)
+			}
+			c.branch.Sync(c, c.hq)
+			c.branch.Disconnect(c)
+			c.boot(c.branch, c.truth.Now().AddDate(0, 0, days))
+			edit(c.branch, during, api.Fields{"name": "earlier"})
+			c.setClock(c.branch, c.truth.Now())
+			edit(c.hq, during, api.Fields{"name": "later", "description": "earlier"})
+			edit(c.branch, during, api.Fields{"description": "later"})
+			edit(c.branch, after, api.Fields{"description": "earlier"})
+			edit(c.hq, after, api.Fields{"description": "later"})
+			c.branch.Reconnect(c)
+			c.branch.Sync(c, c.hq)
+			for _, cell := range [][2]string{{during, field.Name}, {during, field.Description}, {after, field.Description}} {
+				item, _, err := c.hq.Client.Records().Get(c.Context(), "account", cell[0], client.ReadOptions{})
+				if must(c, err); string(item.Fields[cell[1]]) != `"later"` {
+					c.Errorf("%d days ahead: the %s of %s is %s", days, cell[1], item.Fields[field.Name], item.Fields[cell[1]])
+				}
+			}
+		}
+	})
+}
+
+func TestWrongClock_LongDowntimeIsConfirmed(t *testing.T) {
+	runClockTrial(t, func(c *clockTrial) {
+		_, sales := c.hq.AddUser(c, "sales", "hq")
+		c.branch.Stop()
+		c.hq.Stop()
+		c.truth.Advance(20 * 24 * time.Hour)
+		c.boot(c.hq, c.truth.Now())
+		if err := sales.Diagnostics().ConfirmClock(c.Context(), c.truth.Now()); crm.CodeOf(err) != crm.CodeForbidden {
+			c.Errorf("a salesperson confirms the master's clock: %v", err)
+		}
+		if err := c.hq.Client.Diagnostics().ConfirmClock(c.Context(), c.truth.Now().Add(time.Hour)); crm.CodeOf(err) != crm.CodeInvalid {
+			c.Errorf("a device with another time confirms the clock: %v", err)
+		}
+		c.wantWarning(c.hq, true)
+		c.hq.ConfirmClock(c)
+		c.wantWarning(c.hq, false)
+		c.boot(c.branch, c.truth.Now())
+		c.branch.Sync(c, c.hq)
+		c.wantWarning(c.branch, false)
+	})
+}
+
+func TestWrongClock_MasterTakesTimeFromOtherMaster(t *testing.T) {
+	runClockTrial(t, func(c *clockTrial) {
+		second := c.hq.Join(c, "hq", auth.RoleMaster)
+		second.CatchUp(c)
+		second.Stop()
+		servertest.PassTime(10 * time.Second)
+		c.boot(second, time.Unix(0, 0))
+		servertest.Eventually(c, func() error {
+			if behind := c.truth.Now().Sub(second.App().Now()); behind.Abs() > 2*time.Second {
+				return fmt.Errorf("the master is behind by %v", behind)
+			}
+			return nil
+		})
+		c.wantWarning(second, true)
+	})
+}
