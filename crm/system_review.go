@@ -40,6 +40,8 @@ const (
 	ReviewAccount    FieldID = 32 // link to the root account, so that the item moves with it
 	ReviewResolution FieldID = 33 // how it was resolved
 
+	ReviewDecision FieldID = 235 // ID of the bulk decision that closed it
+
 	ReviewRule         FieldID = 34 // name of the rule that was broken
 	ReviewRuleVersion  FieldID = 35 // revision at which that rule last changed
 	ReviewAuthorSchema FieldID = 36 // version of the schema, rules included, that the author's node had
@@ -88,5 +90,6 @@ func reviewEntity() *Entity {
 			newField(ReviewRemedies, "remedies", "Remedies", Text),
 			newField(ReviewInternal, "internal", "Details at issue", Text).with(func(f *Field) { f.ReadOnly, f.Internal = true, true }),
 			newField(ReviewDispute, "dispute", "Dispute", Text).with(lookupKey),
-			newField(ReviewRepairable, "repairable", "Record to repair", Text).with(lookupKey)}}
+			newField(ReviewRepairable, "repairable", "Record to repair", Text).with(lookupKey),
+			newField(ReviewDecision, "decision", "Decision", Text).with(indexed).with(maxBytes(MaxName))}}
 }

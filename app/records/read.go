@@ -345,7 +345,7 @@ func Sidebar(rd *app.Reader, in app.Ref) (api.RecordSidebar, error) {
 	if err != nil {
 		return api.RecordSidebar{}, err
 	}
-	reviews, err := ListReviews(rd, ReviewsInput{Entity: in.Entity, Record: rec.ID})
+	reviews, err := ListReviews(rd, ReviewsInput{ReviewFilter: ReviewFilter{Entity: in.Entity, Record: rec.ID}})
 	return api.RecordSidebar{Files: files, CanEdit: canEdit, CanClaim: canClaim, Reviews: reviews.Items, Territory: territory}, err
 }
 

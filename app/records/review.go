@@ -1,7 +1,6 @@
 package records
 
 import (
-	"cmp"
 	"context"
 	"encoding/json"
 	"maps"
@@ -11,117 +10,31 @@ import (
 	"github.com/tradepost-crm/tradepost/app"
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
-	"github.com/tradepost-crm/tradepost/crm/field"
-	"github.com/tradepost-crm/tradepost/crm/query"
 )
-
-// ReviewsInput is the input of ListReviews.
-type ReviewsInput struct {
-	Status string       `query:"status" doc:"open (the default), resolved, dismissed or all"`
-	Kind   string       `query:"kind" doc:"conflict, collision, parked, rejected, duplicate, alert or notice"`
-	Entity string       `query:"entity" doc:"Only items about this entity or, with record, the entity of that record"`
-	Record crm.RecordID `query:"record" doc:"Only items about the record with this ID, or that name it as related"`
-	Paging
-}
-
-// ListReviews returns a page of the review queue, newest first.
-func ListReviews(rd *app.Reader, in ReviewsInput) (api.ReviewItemList, error) {
-	l, err := reviewQuery(rd, in)
-	if err != nil {
-		return api.ReviewItemList{}, err
-	}
-	page, err := rd.List(l)
-	if err != nil {
-		return api.ReviewItemList{}, err
-	}
-	rd.RecordsScanned += page.Scanned
-	out := api.ReviewItemList{Items: make([]api.ReviewItem, len(page.Records)), Next: page.Next}
-	for i, rec := range page.Records {
-		if out.Items[i], err = redactedReview(rd, rec); err != nil {
-			return out, err
-		}
-	}
-	return out, nil
-}
-
-func reviewQuery(rd *app.Reader, in ReviewsInput) (l query.List, err error) {
-	schema := rd.Schema()
-	e := schema.EntityByID(crm.EntityReview)
-	l = query.List{Entity: e, Cursor: in.Cursor, Limit: in.Limit}
-	var conditions []string
-	for _, c := range [][2]string{{field.Status, cmp.Or(in.Status, "open")}, {field.Kind, in.Kind}} {
-		name, value := c[0], c[1]
-		if value == "" || name == "status" && value == "all" {
-			continue
-		}
-		if err := e.Field(name).Check(crm.ChoiceValue(value)); err != nil {
-			return l, err
-		}
-		conditions = append(conditions, name+` == "`+value+`"`)
-	}
-	if in.Entity != "" || !in.Record.IsZero() {
-		condition, err := subjectFilter(rd, in.Entity, in.Record)
-		if err != nil {
-			return l, err
-		}
-		conditions = append(conditions, condition)
-	}
-	if l.Where, err = query.Parse(schema, e, strings.Join(conditions, " && ")); err != nil {
-		return l, err
-	}
-	l.Sort, err = query.ParseSort(e, "-created_at")
-	return l, err
-}
-
-// subjectFilter returns the filter for the items that have a record as their subject or as a related record.
-// Without an entity, it matches every record with the ID. Without an ID, it matches every subject of the entity.
-// The filter avoids the OR operator where possible, because such a condition cannot use the index.
-func subjectFilter(rd *app.Reader, entity string, id crm.RecordID) (string, error) {
-	filter, entities := `record == "`+id.String()+`"`, rd.Schema().Entities
-	if entity != "" {
-		e, err := app.EntityOf(rd.Schema(), entity)
-		if err != nil {
-			return "", err
-		}
-		ofEntity := `entity == "` + e.Name + `"`
-		if id.IsZero() {
-			return ofEntity, nil
-		}
-		filter, entities = filter+" && "+ofEntity, []*crm.Entity{e}
-	}
-	reviews := rd.Schema().EntityByID(crm.EntityReview)
-	for _, e := range entities {
-		ref := crm.SubjectRef(e, id)
-		for _, err := range rd.Having(reviews, reviews.FieldByID(crm.ReviewRelated), crm.ChoicesValue(ref)) {
-			if err != nil {
-				return "", err
-			}
-			filter = `((` + filter + `) || "` + ref + `" in related)`
-			break
-		}
-	}
-	return filter, nil
-}
 
 // GetReview returns one review item.
 func GetReview(rd *app.Reader, in app.ByID) (api.ReviewItem, error) {
-	rd.RecordsScanned++
-	_, rec, err := app.LiveRecord(rd.Reader, "review", in.ID)
+	entries, err := entriesUpTo(rd, in.ID)
 	if err != nil {
 		return api.ReviewItem{}, err
 	}
-	rd.ETag = rd.Version(rec).String()
-	return redactedReview(rd, rec)
+	return (&reviewQueue{Reader: rd}).describe(entries)
 }
 
-// redactedReview returns a review item with its encrypted values redacted. The stored review record is
-// unchanged, because Resolve needs the values.
-func redactedReview(rd *app.Reader, rec *crm.Record) (api.ReviewItem, error) {
+// describe returns the item that consists of the entries, with its encrypted values redacted.
+func (q *reviewQueue) describe(entries []*crm.Record) (api.ReviewItem, error) {
+	rd, rec := q.Reader, newest(entries)
 	rd.DiscloseRefs(rec.Ref())
+	d, err := q.dispute(entries)
+	if err != nil {
+		return api.ReviewItem{}, err
+	}
 	item, err := reviewOf(rd, rec)
 	if err == nil {
-		err = describeHeld(rd, []*crm.Record{rec}, &item)
+		err = describeHeld(rd, entries, &item)
 	}
+	item.Site, item.Money = q.sites[item.Node], slices.ContainsFunc(entries, q.isAboutMoney)
+	d.addValues(&item)
 	for _, side := range []*crm.Side{item.Kept, item.Lost, item.Base} {
 		if side != nil {
 			side.Value = app.Redact(side.Value)
@@ -144,7 +57,7 @@ func redactedReview(rd *app.Reader, rec *crm.Record) (api.ReviewItem, error) {
 func reviewOf(rd *app.Reader, rec *crm.Record) (api.ReviewItem, error) {
 	text := func(f crm.FieldID) string { return rec.Value(f).String() }
 	item := api.ReviewItem{ID: rec.ID.String(), ETag: rd.Version(rec).String(), Kind: text(crm.ReviewKind), Status: text(crm.ReviewStatus),
-		CreatedAt: rec.Value(crm.FieldCreatedAt).Time(), Message: text(crm.ReviewMessage), Code: crm.Code(text(crm.ReviewCode)),
+		CreatedAt: rec.Value(crm.FieldCreatedAt).Time(), Message: plainMessage(rec), Code: crm.Code(text(crm.ReviewCode)),
 		Entity: text(crm.ReviewEntity), Record: text(crm.ReviewRecord), Field: text(crm.ReviewField),
 		Kept: parseConflictSide(text(crm.ReviewKept)), Lost: parseConflictSide(text(crm.ReviewLost)), Base: parseConflictSide(text(crm.ReviewBase)),
 		Intent: text(crm.ReviewIntent), Actor: text(crm.ReviewActor), Account: text(crm.ReviewAccount),
@@ -165,6 +78,17 @@ func reviewOf(rd *app.Reader, rec *crm.Record) (api.ReviewItem, error) {
 		item.Actions = actionsFor(rd, rec, item)
 	}
 	return item, labelReview(&item, rd)
+}
+
+// plainMessage returns the message of an entry. It rewords that of a failed guard, which is meant for an API client.
+func plainMessage(entry *crm.Record) string {
+	switch {
+	case entry.Value(crm.ReviewCode).Str() != string(crm.CodeGuard), entry.ErasureRev() != 0:
+		return entry.Value(crm.ReviewMessage).Str()
+	case strings.HasPrefix(entry.Value(crm.ReviewIntent).Str(), "review."):
+		return "someone else had already decided this item differently"
+	}
+	return "the record had changed by the time this edit reached head office"
 }
 
 // labelReview fills in the title of the item's record and the label of its field.
@@ -265,6 +189,12 @@ func Resolve(ctx context.Context, c *app.Call, in ResolveInput) (app.Written, er
 	if in.Body.Fields != nil && in.Body.Action != "apply" {
 		return app.Written{}, app.Invalid("fields", "fields can be set only with the apply action")
 	}
+	if in.Body.Value != "" && in.Body.Action != "use_other" {
+		return app.Written{}, app.Invalid("value", "a value can be chosen only with the use_other action")
+	}
+	if slices.Contains([]string{"use_other", "keep_current", "dismiss"}, in.Body.Action) {
+		return closeItem(ctx, c, in)
+	}
 	resolve := func(rd *app.Reader, id crm.RecordID, ed *app.Edit) error {
 		body := in.Body
 		if id != in.ID {
@@ -289,7 +219,7 @@ func buildResolutionEdit(rd *app.Reader, e *crm.Entity, rec *crm.Record, req api
 		return err
 	}
 	if item.Status != "open" {
-		return &crm.Error{Code: crm.CodeGuard, Item: item.ID, Message: "the review item is already " + item.Status}
+		return closedError(item)
 	}
 	if len(item.Actions) == 0 {
 		return rd.PrecheckOps([]crm.Op{closingOp(rd, rec, "dismiss")}) // the error explains why there are no actions
@@ -303,9 +233,6 @@ func buildResolutionEdit(rd *app.Reader, e *crm.Entity, rec *crm.Record, req api
 		item.Ops = remedy.Ops
 	}
 	switch {
-	case action == "keep_current", action == "dismiss":
-	case action == "use_other":
-		err = restoreLosingValue(rd, item, ed)
 	case action == "apply", isRemedy:
 		if err = overrideRejectedFields(rd.Schema(), &item, fields); err == nil {
 			err = reapplyRejectedOps(rd, item, ed)
@@ -318,32 +245,60 @@ func buildResolutionEdit(rd *app.Reader, e *crm.Entity, rec *crm.Record, req api
 	}
 	ed.Intent = "review." + action
 	ed.Ops = append(ed.Ops, closingOp(rd, rec, action))
-	ed.Guards = append(ed.Guards, crm.Guard{Kind: crm.GuardEquals, Entity: e.ID, Record: rec.ID, Field: crm.ReviewStatus, Value: crm.ChoiceValue("open")})
+	ed.Guards = append(ed.Guards, openGuard(rec.ID))
 	ed.AddToResult(e, rec.ID)
 	return nil
 }
 
-// restoreLosingValue writes the losing value of a conflict to the record.
-func restoreLosingValue(rd *app.Reader, item api.ReviewItem, ed *app.Edit) error {
-	id, err := crm.ParseRecordID(item.Record)
-	if err != nil || item.Lost == nil || item.Field == "" {
-		return app.Invalid("action", "this item has no losing value to restore; use one of: %s", strings.Join(item.Actions, ", "))
-	}
-	e, rec, err := app.LiveRecord(rd.Reader, item.Entity, id)
+func closedError(item api.ReviewItem) error {
+	return &crm.Error{Code: crm.CodeGuard, Item: item.ID, Message: "the review item is already " + item.Status}
+}
+
+// closeItem resolves an item without applying any held ops.
+func closeItem(ctx context.Context, c *app.Call, in ResolveInput) (app.Written, error) {
+	var edits []crm.Request
+	var records []crm.RecordRef
+	return c.WriteMany(ctx, func(rd *app.Reader, ed *app.Edit) (err error) {
+		if len(edits) == 0 {
+			if edits, err = planClosing(rd, in); err != nil {
+				return err
+			}
+			records = slices.Compact([]crm.RecordRef{edits[0].Ops[0].Ref(), {Entity: crm.EntityReview, ID: in.ID}})
+		}
+		ed.Intent, ed.Ops, ed.Guards, edits = edits[0].Intent, edits[0].Ops, edits[0].Guards, edits[1:]
+		ed.Result = crm.Result{Records: records, HasMoreEdits: len(edits) > 0}
+		return nil
+	})
+}
+
+func planClosing(rd *app.Reader, in ResolveInput) ([]crm.Request, error) {
+	d, err := (&reviewQueue{Reader: rd}).disputeByID(in.ID)
 	if err != nil {
-		return err
+		return nil, err
 	}
-	f, err := app.WritableField(e, item.Field)
+	item, err := reviewOf(rd, newest(d.entries))
+	chosen := slices.IndexFunc(d.others, func(v api.ReviewValue) bool { return v.ID == in.Body.Value })
+	var ops []crm.Op
+	switch {
+	case err != nil:
+	case item.Status != "open":
+		err = closedError(item)
+	case in.Body.Current != "" && (d.current == nil || d.current.ID != in.Body.Current):
+		err = &crm.Error{Code: crm.CodeConflict, Message: skipStale}
+	case in.Body.Action != "use_other", len(item.Actions) == 0: // closingEdits explains why there are no actions
+	case item.Lost == nil || d.field == nil:
+		err = app.Invalid("action", "this item has no losing value to restore; use one of: %s", strings.Join(item.Actions, ", "))
+	case in.Body.Value == "":
+		ops, err = d.valueOps(rd, item.Lost.Value)
+	case chosen < 0:
+		err = app.Invalid("value", "%q is not the ID of one of the item's other values", app.Truncate(in.Body.Value))
+	default:
+		ops, err = d.valueOps(rd, d.others[chosen].Value)
+	}
 	if err != nil {
-		return err
+		return nil, err
 	}
-	v, err := f.ParseJSON(item.Lost.Value)
-	if err != nil {
-		return err
-	}
-	ed.Ops = []crm.Op{{Kind: crm.OpPatch, Entity: e.ID, Record: rec.ID, BaseVersion: rd.Version(rec), Cells: []crm.Input{{Field: f.ID, Value: v}}}}
-	ed.AddToResult(e, rec.ID)
-	return nil
+	return d.closingEdits(rd, in.Body.Action, "", ops)
 }
 
 // overrideRejectedFields sets the given fields in the rejected op that creates or patches the item's

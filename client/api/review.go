@@ -1,6 +1,7 @@
 package api
 
 import (
+	"encoding/json"
 	"time"
 
 	"github.com/tradepost-crm/tradepost/crm"
@@ -40,6 +41,42 @@ type ReviewItem struct {
 	Related    []RelatedRecord `json:"related,omitempty"`   // only those that the caller can read
 	Remedies   []Remedy        `json:"remedies,omitempty"`  // only those that the caller may apply
 	Actions    []string        `json:"actions,omitempty"`   // the actions with which the caller may resolve this item, including those of its remedies
+
+	Site       string        `json:"site,omitempty" doc:"Where the losing or held edit was made; headoffice for a master"`
+	Money      bool          `json:"money,omitempty" doc:"The item matches the money filter"`
+	Current    *ReviewValue  `json:"current,omitempty" doc:"What the field holds now"`
+	Edited     bool          `json:"edited,omitempty" doc:"The field was edited again after the conflict"`
+	Others     []ReviewValue `json:"others,omitempty" doc:"The latest other value of each author, at most 5"`
+	OtherCount int           `json:"other_count,omitempty" doc:"Number of all other values"`
+}
+
+// HeadOffice stands for the site of any master in the review queue.
+const HeadOffice = string(crm.HomeHeadOffice)
+
+// A ReviewValue is a value that was entered in a disputed field.
+type ReviewValue struct {
+	ID    string          `json:"id"`
+	Value json.RawMessage `json:"value"`
+	Actor string          `json:"actor,omitempty"`
+	Site  string          `json:"site,omitempty" doc:"headoffice for a master"`
+	At    time.Time       `json:"at,omitzero"`
+}
+
+// A ReviewValueList is a page of the values of a review item.
+type ReviewValueList struct {
+	Items []ReviewValue `json:"items"`
+	Next  string        `json:"next,omitempty"`
+}
+
+// A ReviewSummary counts open review items. Each map has the number of items for each value of a filter.
+type ReviewSummary struct {
+	Total    int            `json:"total"`
+	Money    int            `json:"money"`
+	Kinds    map[string]int `json:"kinds"`
+	Entities map[string]int `json:"entities"`
+	Fields   map[string]int `json:"fields"`
+	Sites    map[string]int `json:"sites"`
+	Users    map[string]int `json:"users"`
 }
 
 // A RelatedRecord is a record that is involved in a collision.
@@ -69,6 +106,7 @@ type RuleViolation struct {
 // A ReviewItemList is a page of the review queue.
 type ReviewItemList struct {
 	Items []ReviewItem `json:"items"`
+	Total int          `json:"total" doc:"Number of matching items on all pages"`
 	Next  string       `json:"next,omitempty"`
 }
 
@@ -77,4 +115,7 @@ type ResolveRequest struct {
 	Action string `json:"action" doc:"One of the item's actions. use_other: restore the losing value; keep_current: keep the current value; apply: apply the rejected edit; dismiss: only close the item; any other: apply the remedy with that action"`
 	Record string `json:"record,omitempty" doc:"With a remedy: ID of its record. Required if several remedies have the action"`
 	Fields Fields `json:"fields,omitempty" doc:"With apply: field values that override those of the rejected edit"`
+
+	Value   string `json:"value,omitempty" doc:"With use_other: ID of the value to restore; by default, the last one that lost"`
+	Current string `json:"current,omitempty" doc:"With use_other or keep_current: ID of the current value. The request fails if that has changed"`
 }

@@ -103,11 +103,16 @@ func TestConflicts(t *testing.T) {
 	d, account, conflict := newPopulatedNode(t)
 	wantContains(t, mustRun(t, d, "record", "get", "account", account), "+351 21 222 2222", conflict)
 	wantContains(t, mustRun(t, d, "review", "show", conflict), "account Acme", "field    Phone (phone)",
-		"kept     +351 21 222 2222, by bo, at lisbon (node 2), 21 November 2026",
-		"lost     +351 21 111 1111, by admin, at ", "--action use_other|keep_current|dismiss")
+		"current  +351 21 222 2222, by bo, at lisbon, 21 November 2026",
+		"other    +351 21 111 1111, by admin, at ", "--action use_other|keep_current|dismiss")
 	if r := tradepost(t, d, "", "review", "list", "--detailed-exitcode"); r.code != cli.ExitNeedsReview || r.stderr != "" {
 		t.Errorf("--detailed-exitcode with an open conflict: exit %d\n%s", r.code, r.stderr)
 	}
+	bulk := []string{"review", "resolve", "--use", "headoffice", "--field", "phone"}
+	wantContains(t, mustRun(t, d, append(bulk, "--dry-run")...), "changed: 1", "+351 21 111 1111", "1 review item would be closed")
+	decided := tradepost(t, d, "", append(bulk, "--yes")...)
+	_, decision, _ := strings.Cut(decided.stderr, "--undo ")
+	wantContains(t, mustRun(t, d, "review", "resolve", "--undo", strings.TrimSpace(decision)), "1 review item reopened")
 	mustRun(t, d, "review", "resolve", conflict, "--action", "use_other")
 	wantContains(t, mustRun(t, d, "record", "get", "account", account), "+351 21 111 1111")
 	mustRun(t, d, "review", "list", "--detailed-exitcode")

@@ -118,6 +118,9 @@ func isInEffect(d *decider, op *crm.Op, later []crm.Op) (bool, error) {
 		return true, nil
 	}
 	for i, in := range op.Cells {
+		if op.Entity == crm.EntityReview && in.Field == crm.ReviewDecision { // two decisions can have the same result
+			continue
+		}
 		setsField := func(c crm.Input) bool { return c.Field == in.Field }
 		setLater := slices.ContainsFunc(op.Cells[i+1:], setsField) ||
 			slices.ContainsFunc(later, func(o crm.Op) bool { return o.Ref() == op.Ref() && slices.ContainsFunc(o.Cells, setsField) })

@@ -18,7 +18,9 @@ func (sc *systemOpCheck) checkSystemRecordOp(e *crm.Entity, op *crm.Op) error {
 	case e.ID == crm.EntityCredential:
 		return sc.checkCredentialOp(e, op)
 	case e.ID == crm.EntityReview:
-		isClosingField := func(c crm.Input) bool { return c.Field == crm.ReviewStatus || c.Field == crm.ReviewResolution }
+		isClosingField := func(c crm.Input) bool {
+			return c.Field == crm.ReviewStatus || c.Field == crm.ReviewResolution || c.Field == crm.ReviewDecision
+		}
 		if op.Kind == crm.OpPatch && !slices.ContainsFunc(op.Cells, func(c crm.Input) bool { return !isClosingField(c) }) || sc.isNodeAlert(op) {
 			return nil
 		}

@@ -164,7 +164,7 @@ func TestReview_Apply(t *testing.T) {
 	item := "/api/v1/reviews/" + a.ID
 	for _, sc := range []scenario{
 		{name: "none open", method: "GET", path: "/api/v1/reviews",
-			status: 200, want: []string{`{"items":[]}`}, wantHeader: map[string]string{api.HeaderSessionToken: ""}},
+			status: 200, want: []string{`{"items":[],"total":0}`}, wantHeader: map[string]string{api.HeaderSessionToken: ""}},
 		{name: "all", method: "GET", path: "/api/v1/reviews?status=all&limit=1", status: 200, want: []string{a.ID}},
 		{name: "bad status", method: "GET", path: "/api/v1/reviews?status=shut", status: 400, code: "invalid", want: []string{"open, resolved, dismissed"}},
 		{name: "bad kind", method: "GET", path: "/api/v1/reviews?kind=odd", status: 400, code: "invalid"},

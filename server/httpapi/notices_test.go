@@ -58,7 +58,7 @@ func TestSecrets(t *testing.T) {
 	if !strings.Contains(authorNotices, "an AWS access key") || strings.Contains(authorNotices, key) {
 		t.Errorf("unexpected notices for the author: %s", authorNotices)
 	}
-	if otherNotices := m.do(t, "rui@example.com", "GET", "/api/v1/reviews?kind=notice", "", 200); !strings.Contains(otherNotices, `{"items":[]}`) {
+	if otherNotices := m.do(t, "rui@example.com", "GET", "/api/v1/reviews?kind=notice", "", 200); !strings.Contains(otherNotices, `{"items":[],"total":0}`) {
 		t.Errorf("unexpected notices for another user: %s", otherNotices)
 	}
 	m.Stop()

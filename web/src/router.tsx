@@ -93,7 +93,10 @@ const pageRoutes = [
     ? [createRoute(page("/gallery", () => import("./pages/gallery/GalleryPage"), "GalleryPage"))]
     : []),
   createRoute(page("/", () => import("./pages/home/HomePage"), "HomePage")),
-  createRoute(page("/reviews", () => import("./pages/reviews/ReviewsPage"), "ReviewsPage")),
+  createRoute({
+    ...page("/reviews", () => import("./pages/reviews/ReviewsPage"), "ReviewsPage"),
+    validateSearch: textParams("view", "entity", "field", "site", "user", "from", "to"),
+  }),
   createRoute(page("/fleet", () => import("./pages/fleet/FleetPage"), "FleetPage")),
   createRoute(page("/dashboards", () => import("./pages/dashboards/DashboardPage"), "DashboardPage")),
   createRoute({

@@ -41,7 +41,7 @@ test("a value overwritten in a conflict can be restored with one click", { tags:
   await item.getByText("5550 0300", { exact: true }).waitFor();
   expect(await axeViolations(page)).toEqual([]);
   const overwritten = (await phone(local)) === "5550 0300" ? "5550 0200" : "5550 0300";
-  await item.getByRole("button", { name: "Use other value" }).click();
+  await item.getByRole("button", { name: "Use this value" }).click();
   await item.waitFor({ state: "detached" });
   await Promise.all([expectPhone(local, overwritten), expectPhone(remote, overwritten)]);
 });

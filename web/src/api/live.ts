@@ -55,27 +55,30 @@ function dependsOn(
   return Array.isArray(dependencies) ? dependencies.includes(entity) : dependencies(entity, state.data);
 }
 
+// isTooRecent delays the refetch of a costly query until its data is meta.minAgeMs old.
+const isTooRecent = (q: Query) => Math.abs(Date.now() - q.state.dataUpdatedAt) < Number(q.meta?.minAgeMs ?? 0);
+
 // createRefresher returns an event handler that refetches the queries affected by a change, at most once
 // every 250 ms. A query in flight completes first and is then refetched: its response may predate the
 // change, and canceling it would let frequent changes starve a slow query.
 export function createRefresher(signal: AbortSignal): (streamEvent: StreamEvent) => void {
   const changedIdsByEntity = new Map<string, Set<string>>();
   let missed = false;
-  let staleQueriesInFlight = new Set<Query>();
+  let delayedQueries = new Set<Query>();
   let timer: ReturnType<typeof setTimeout> | undefined;
   const scheduleRefresh = () => {
     timer ??= setTimeout(refresh, 250);
   };
   const isStale = (q: Query) =>
-    missed || staleQueriesInFlight.has(q) || [...changedIdsByEntity].some(([entity, ids]) => dependsOn(q, entity, ids));
+    missed || delayedQueries.has(q) || [...changedIdsByEntity].some(([entity, ids]) => dependsOn(q, entity, ids));
   const refresh = () => {
     const staleQueries = new Set(queryClient.getQueryCache().findAll({ predicate: isStale }));
-    staleQueriesInFlight = new Set([...staleQueries].filter((q) => q.state.fetchStatus !== "idle"));
-    queryClient.invalidateQueries({ predicate: (q) => staleQueries.has(q) && !staleQueriesInFlight.has(q) });
+    delayedQueries = new Set([...staleQueries].filter((q) => q.state.fetchStatus !== "idle" || isTooRecent(q)));
+    queryClient.invalidateQueries({ predicate: (q) => staleQueries.has(q) && !delayedQueries.has(q) });
     changedIdsByEntity.clear();
     missed = false;
     timer = undefined;
-    if (staleQueriesInFlight.size > 0) scheduleRefresh();
+    if (delayedQueries.size > 0) scheduleRefresh();
   };
   signal.addEventListener("abort", () => clearTimeout(timer));
   return function handle(streamEvent) {

@@ -1,9 +1,9 @@
-import { useMutation, useQuery } from "@tanstack/react-query";
+import { keepPreviousData, useInfiniteQuery, useMutation, useQuery } from "@tanstack/react-query";
 import { api, fetchPage, Problem } from "./client";
 import { queryClient } from "./hooks";
 import type { Api, Item } from "./types";
 
-export type Side = Api["CrmSide"];
+export type ReviewValue = Api["ReviewValue"];
 
 export type Op = Api["CrmOpJSON"];
 
@@ -16,11 +16,43 @@ export type RelatedRecord = Api["RelatedRecord"];
 
 export type AgendaItem = Api["AgendaItem"];
 
+type TextFilter = "kind" | "entity" | "field" | "site" | "user" | "since" | "until";
+
+export type ReviewFilter = Partial<Record<TextFilter, string>> & { money?: boolean };
+
+// headOffice is the site of a value that was entered at any master.
+export const headOffice = "headoffice";
+
+export const reviewPageSize = 25;
+
 // Query keys start with "list" so that live updates refresh them.
-export const useReviewItems = () =>
+export const useReviewItems = (filter: ReviewFilter, cursor?: string) =>
   useQuery({
-    queryKey: ["list", "review"],
-    queryFn: ({ signal }) => api.get("/reviews", { query: { limit: 100 }, signal }),
+    queryKey: ["list", "review", "page", filter, cursor],
+    queryFn: ({ signal }) => api.get("/reviews", { query: { ...filter, cursor, limit: reviewPageSize }, signal }),
+    meta: {
+      minAgeMs: 2000,
+      dependsOn: (entity: string, page?: Api["ReviewItemList"]) => page?.items.some((item) => item.entity === entity),
+    },
+  });
+
+export const useReviewSummary = (filter: ReviewFilter) =>
+  useQuery({
+    queryKey: ["list", "review", "summary", filter],
+    queryFn: ({ signal }) => api.get("/reviews/summary", { query: filter, signal }),
+    placeholderData: keepPreviousData,
+    meta: { minAgeMs: 2000 },
+  });
+
+// useReviewValues returns an item's values other than the current one, latest first.
+export const useReviewValues = (id: string, enabled: boolean) =>
+  useInfiniteQuery({
+    queryKey: ["list", "review", "values", id],
+    queryFn: ({ pageParam, signal }) =>
+      api.get("/reviews/{id}/values", { path: { id }, query: { cursor: pageParam }, signal }),
+    initialPageParam: undefined as string | undefined,
+    getNextPageParam: (page) => page.next,
+    enabled,
   });
 
 const dueSoonMs = 3_600_000; // a case counts as due soon this long before its deadline
@@ -59,23 +91,9 @@ export const useOrdersAwaitingApproval = () =>
       ).items,
   });
 
-// A Resolution applies one action to several review items. With "apply", fields can override the values.
-interface Resolution {
-  ids: string[];
-  action: ReviewAction;
-  record?: string; // selects one of several remedies with the same action
-  fields?: Record<string, unknown>;
-}
-
-export const useResolveReviews = () =>
+export const useResolveReview = (id: string) =>
   useMutation({
-    mutationFn: async ({ ids, action: chosen, record, fields }: Resolution) => {
-      for (const id of ids)
-        await api.post("/reviews/{id}/resolve", {
-          path: { id },
-          body: { action: chosen, record, ...(fields && { fields }) },
-        });
-    },
+    mutationFn: (body: Api["ResolveRequest"]) => api.post("/reviews/{id}/resolve", { path: { id }, body }),
     onSettled: () => queryClient.invalidateQueries({ queryKey: ["list", "review"] }),
   });
 

@@ -16,10 +16,10 @@ import classes from "./shell.module.css";
 // useOpenReviewCount returns the number of open review items.
 export const useOpenReviewCount = () =>
   useQuery({
-    queryKey: ["list", "review", "open"],
-    queryFn: ({ signal }) =>
-      api.get("/reports", { query: { entity: "review", measure: "count", filter: 'status == "open"' }, signal }),
-    select: (report) => Number(report.rows[0]?.[0] ?? 0),
+    queryKey: ["list", "review", "summary", {}],
+    queryFn: ({ signal }) => api.get("/reviews/summary", { signal }),
+    select: (summary) => summary.total,
+    meta: { minAgeMs: 2000 },
   });
 
 const maxFavorites = 20; // the latest ones

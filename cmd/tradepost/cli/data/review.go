@@ -28,19 +28,18 @@ func reviewList(c *cli.Env) *cobra.Command {
 	var detailed bool
 	limit := 100
 	cmd := &cobra.Command{
-		Use: "list", Short: "List review items, newest first", Args: cli.WantArgs(),
+		Use: "list", Short: "List review items, money and held edits first", Args: cli.WantArgs(),
 		Example: `  tradepost review list
-  tradepost review list --kind conflict --status all`,
+  tradepost review list --kind conflict --status all
+  tradepost review list --money --site sydney --since 2026-03-02`,
 	}
 	f := cmd.Flags()
 	f.StringVar(&filter.Status, "status", "open", "filter by status: open, resolved, dismissed or all")
-	f.StringVar(&filter.Kind, "kind", "", "filter by kind: conflict, collision, parked (an edit held for review), rejected, duplicate, alert or notice")
-	f.StringVar(&filter.Entity, "entity", "", "filter by the entity of the affected record or, with --record, of that record")
+	addReviewFilterFlags(cmd, &filter)
 	f.StringVar(&filter.Record, "record", "", "filter by the ID of the affected or a related record")
 	f.IntVar(&limit, "limit", limit, "maximum number of items to show")
 	cli.AddDetailedExitCodeFlag(cmd, &detailed, "any items match")
 	cli.CompleteFlagChoices(cmd, "status", "open", "resolved", "dismissed", "all")
-	cli.CompleteFlagChoices(cmd, "kind", "conflict", "collision", "parked", "rejected", "duplicate", "alert", "notice")
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		if limit < 1 {
 			return cli.UsageError("--limit", "must be at least 1, got %d", limit)
@@ -49,12 +48,12 @@ func reviewList(c *cli.Env) *cobra.Command {
 		if err != nil {
 			return err
 		}
-		items, more, err := fetchReviewItems(cmd.Context(), api, filter, limit)
+		items, total, err := fetchReviewItems(cmd.Context(), api, filter, limit)
 		if err != nil {
 			return err
 		}
-		if more {
-			c.Note("showing the first %d items; raise --limit to see more", limit)
+		if total > len(items) {
+			c.Note("showing the first %d of %d items; raise --limit to see more", len(items), total)
 		}
 		g := reviewGrid(items)
 		if filter.Status != "open" {
@@ -68,17 +67,17 @@ func reviewList(c *cli.Env) *cobra.Command {
 	return cmd
 }
 
-// fetchReviewItems returns up to limit items, and whether there are more.
-func fetchReviewItems(ctx context.Context, cl *client.Client, filter client.ReviewQuery, limit int) (items []api.ReviewItem, more bool, err error) {
+// fetchReviewItems returns up to limit items, and the number of all that match.
+func fetchReviewItems(ctx context.Context, cl *client.Client, filter client.ReviewQuery, limit int) (items []api.ReviewItem, total int, err error) {
 	for {
 		filter.Limit = min(limit-len(items), 1000)
 		page, err := cl.Reviews().Page(ctx, filter)
 		if err != nil {
-			return nil, false, err
+			return nil, 0, err
 		}
 		items = append(items, page.Items...)
 		if page.Next == "" || len(items) >= limit {
-			return items, page.Next != "", nil
+			return items, page.Total, nil
 		}
 		filter.Cursor = page.Next
 	}
@@ -119,11 +118,12 @@ func reviewShow(c *cli.Env) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			nodes, err := api.Nodes().List(cmd.Context())
-			if err != nil {
-				return err
+			if item.OtherCount > len(item.Others) {
+				if item.Others, err = api.Reviews().Values(cmd.Context(), item.ID); err != nil {
+					return err
+				}
 			}
-			return c.Print(cli.NewDetail(item), func(w io.Writer) { writeReviewItem(w, item, nodes) })
+			return c.Print(cli.NewDetail(item), func(w io.Writer) { writeReviewItem(w, item) })
 		},
 	}
 }
@@ -141,7 +141,7 @@ func openReviewIDs(ctx context.Context, api *client.Client, _ []string) []string
 }
 
 // writeReviewItem writes the details of a review item.
-func writeReviewItem(w io.Writer, item api.ReviewItem, nodes []api.Node) {
+func writeReviewItem(w io.Writer, item api.ReviewItem) {
 	printLine := func(format string, args ...any) { fmt.Fprintln(w, cli.Sanitize(fmt.Sprintf(format, args...))) }
 	subject := cli.ReviewSubject(item)
 	printLine("%s, %s: %s", item.Kind, item.Status, item.Message)
@@ -159,20 +159,17 @@ func writeReviewItem(w io.Writer, item api.ReviewItem, nodes []api.Node) {
 	if item.Rule != nil {
 		printLine("  rule     %s (version %d; the edit was made under version %d)", item.Rule.Name, item.Rule.Version, item.Rule.KnownVersion)
 	}
-	keptLabel, lostLabel := "kept", "lost"
-	if item.Kind == "parked" {
-		lostLabel = "proposed"
+	if item.Base != nil {
+		printLine("  before   %s", reviewValueText(&api.ReviewValue{Value: item.Base.Value}))
 	}
-	for _, s := range []struct {
-		label string
-		side  *crm.Side
-	}{{"before", item.Base}, {keptLabel, item.Kept}, {lostLabel, item.Lost}} {
-		if s.side != nil {
-			printLine("  %-8s %s", s.label, formatConflictSide(*s.side, nodes))
-		}
+	if item.Current != nil {
+		printLine("  current  %s", formatReviewValue(*item.Current))
+	}
+	for _, v := range item.Others {
+		printLine("  other    %s (--value %s)", formatReviewValue(v), v.ID)
 	}
 	if len(item.Ops) > 0 {
-		printLine("  edit     by %s, at %s", orDefault(item.Actor, "unknown user"), formatNode(item.Node, nodes))
+		printLine("  edit     by %s, at %s", orDefault(item.Actor, "unknown user"), formatReviewSite(item.Site))
 	}
 	for _, op := range item.Ops {
 		printLine("           %s", formatOp(op))
@@ -213,29 +210,32 @@ func orDefault(s, fallback string) string {
 	return s
 }
 
-// formatConflictSide formats one side of a conflict: the value, its author, node and time.
-func formatConflictSide(s crm.Side, nodes []api.Node) string {
-	record := api.Record{Fields: map[string]json.RawMessage{"": s.Value}}
-	out := orDefault(record.Text(""), "(empty)")
-	if s.Actor != "" {
-		out += ", by " + s.Actor
+// reviewValueText returns a value as text, or "" if v is nil.
+func reviewValueText(v *api.ReviewValue) string {
+	if v == nil {
+		return ""
 	}
-	if s.Node != 0 {
-		out += ", at " + formatNode(s.Node, nodes)
+	record := api.Record{Fields: map[string]json.RawMessage{"": v.Value}}
+	return orDefault(record.Text(""), "(empty)")
+}
+
+// formatReviewValue formats a value with its author, site and time.
+func formatReviewValue(v api.ReviewValue) string {
+	out := reviewValueText(&v)
+	if v.Actor != "" {
+		out += ", by " + v.Actor + ", at " + formatReviewSite(v.Site)
 	}
-	if s.At != nil {
-		out += ", " + s.At.UTC().Format("2 January 2006 15:04:05 UTC")
+	if !v.At.IsZero() {
+		out += ", " + v.At.UTC().Format("2 January 2006 15:04:05 UTC")
 	}
 	return out
 }
 
-// formatNode describes a node by its site, city and number.
-func formatNode(n crm.NodeID, nodes []api.Node) string {
-	i := slices.IndexFunc(nodes, func(t api.Node) bool { return t.Node == n })
-	if i < 0 {
-		return fmt.Sprintf("node %d", n)
+func formatReviewSite(site string) string {
+	if site == api.HeadOffice {
+		return "head office"
 	}
-	return fmt.Sprintf("%s (node %d)", strings.Join(strings.Fields(nodes[i].Site+" "+nodes[i].City), ", "), n)
+	return orDefault(site, "an unknown site")
 }
 
 func formatOp(op crm.OpJSON) string {
@@ -256,16 +256,20 @@ func formatOp(op crm.OpJSON) string {
 }
 
 func reviewResolve(c *cli.Env) *cobra.Command {
-	var action, record string
+	var req api.ResolveRequest
+	var bulk bulkReviewFlags
 	var wait cli.WaitFlag
 	cmd := &cobra.Command{
-		Use: "resolve ID --action ACTION [FIELD=VALUE...]", Short: "Resolve a review item",
+		Use: "resolve [ID] [FIELD=VALUE...]", Short: "Resolve one review item, or all that match a filter",
 		Example: `  tradepost review resolve 01890f3e-7c5a-7d2b-8e4f-0123456789ab --action keep_current
   tradepost review resolve 01890f3e-7c5a-7d2b-8e4f-0123456789ab --action apply amount="950 EUR"
-  tradepost review resolve 01890f3e-7c5a-7d2b-8e4f-0123456789ab --action void --record 01890f3e-7c5a-7d2b-8e4f-ba9876543210`,
+  tradepost review resolve 01890f3e-7c5a-7d2b-8e4f-0123456789ab --action void --record 01890f3e-7c5a-7d2b-8e4f-ba9876543210
+  tradepost review resolve --use sydney --entity contact --dry-run
+  tradepost review resolve --use headoffice --money`,
 		Long: `Resolve a review item with one of these actions:
 
-  use_other      restore the value that lost the conflict, or accept the proposed value
+  use_other      restore the value that lost the conflict, or accept the proposed value;
+                 --value selects one of several
   keep_current   keep the current value
   apply          retry the rejected edit as a new edit on this node, and then the edits
                  that depend on it; FIELD=VALUE arguments supply values that the edit
@@ -274,15 +278,33 @@ func reviewResolve(c *cli.Env) *cobra.Command {
 
 A collision also offers remedies, such as void, recall or restore, which
 "tradepost review show" lists. If several remedies have the same action, select
-one with --record.`,
-		Args: cli.WantArgs("ID", "[FIELD=VALUE...]"), ValidArgsFunction: c.CompleteFromNode(openReviewIDs),
+one with --record.
+
+Without an ID, --use resolves all open items that match the filters with the values of
+one site, whether or not they are the current ones. The command shows a preview, asks
+for confirmation, and prints the ID to pass to --undo.`,
+		Args: cli.WantArgs("[ID]", "[FIELD=VALUE...]"), ValidArgsFunction: c.CompleteFromNode(openReviewIDs),
 	}
 	actions := []string{"use_other", "keep_current", "apply", "dismiss", "void", "recall", "confirm", "increase", "revert", "restore", "unlink", "delete"}
-	cmd.Flags().StringVar(&action, "action", "", "how to resolve the item: "+strings.Join(actions, ", "))
-	cmd.Flags().StringVar(&record, "record", "", "ID of the record that the remedy changes")
+	cmd.Flags().StringVar(&req.Action, "action", "", "how to resolve the item: "+strings.Join(actions, ", "))
+	cmd.Flags().StringVar(&req.Record, "record", "", "ID of the record that the remedy changes or, in a bulk decision, to filter by")
+	cmd.Flags().StringVar(&req.Value, "value", "", "with use_other, the ID of the value to restore, from \"review show\"")
+	bulk.register(cmd)
 	cli.CompleteFlagChoices(cmd, "action", actions...)
 	wait.Register(cmd)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		action, record := req.Action, req.Record
+		switch {
+		case len(args) == 0 && (action != "" || req.Value != "" || cmd.Flags().Changed("wait")):
+			return cli.UsageError("ID", "--action, --value and --wait need the ID of an item")
+		case len(args) == 0:
+			bulk.filter.Record = record
+			return bulk.run(cmd.Context(), c)
+		case bulk != bulkReviewFlags{}:
+			return cli.UsageError(args[0], "filters and the flags of a bulk decision cannot be combined with an ID")
+		case req.Value != "" && action != "use_other":
+			return cli.UsageError("--value", "requires --action use_other")
+		}
 		if !slices.Contains(actions, action) {
 			return cli.UsageError("--action", "must be one of %s%s", strings.Join(actions, ", "), query.Suggest(action, actions))
 		}
@@ -293,7 +315,7 @@ one with --record.`,
 			return cli.UsageError(args[1], "FIELD=VALUE arguments cannot be combined with --record")
 		}
 		return cli.RunEdit(c, cmd, &wait, func(ctx context.Context, api *client.Client, w client.Wait) (client.EditResult, error) {
-			result, err := resolveItem(ctx, c, api, args, action, record, w)
+			result, err := resolveItem(ctx, c, api, args, req, w)
 			e := client.EditResult{WriteResult: result.WriteResult, SessionToken: result.SessionToken}
 			if len(result.Items) > 0 {
 				e.Item = result.Items[0]
@@ -305,12 +327,15 @@ one with --record.`,
 }
 
 // resolveItem resolves the review item whose ID is args[0]. The remaining arguments are FIELD=VALUE pairs.
-func resolveItem(ctx context.Context, c *cli.Env, api *client.Client, args []string, action, record string, w client.Wait) (client.MutationResult, error) {
-	if record != "" {
-		return api.Reviews().ApplyRemedy(ctx, args[0], action, record, w)
+func resolveItem(ctx context.Context, c *cli.Env, api *client.Client, args []string, req api.ResolveRequest, w client.Wait) (client.MutationResult, error) {
+	if req.Value != "" {
+		return api.Reviews().UseValue(ctx, args[0], req.Value, w)
+	}
+	if req.Record != "" {
+		return api.Reviews().ApplyRemedy(ctx, args[0], req.Action, req.Record, w)
 	}
 	if len(args) == 1 {
-		return api.Reviews().Resolve(ctx, args[0], action, w)
+		return api.Reviews().Resolve(ctx, args[0], req.Action, w)
 	}
 	item, err := api.Reviews().Get(ctx, args[0])
 	if err != nil {

@@ -1,7 +1,7 @@
 import { i18n } from "@lingui/core";
 import { Button, Group, Stack, Text } from "@mantine/core";
 import { useSchema } from "../../api/hooks";
-import { type RelatedRecord, type ReviewItem, useResolveReviews } from "../../api/reviews";
+import { type RelatedRecord, type ReviewItem, useResolveReview } from "../../api/reviews";
 import { ErrorAlert } from "../../ui/ErrorAlert";
 import { AnchorLink } from "../../ui/links";
 import { remedyLabel } from "./labels";
@@ -9,7 +9,7 @@ import { remedyLabel } from "./labels";
 // Remedies shows the records that a review item involves, and a button for each edit that resolves it.
 export function Remedies({ item }: { item: ReviewItem }) {
   const entities = useSchema().data?.entities;
-  const resolve = useResolveReviews();
+  const resolve = useResolveReview(item.id);
   const { related = [], remedies = [] } = item;
   const nameOf = (r: RelatedRecord) => {
     const name = `${entities?.find((e) => e.name === r.entity)?.label ?? r.entity} ${r.title ?? ""}`.trim();
@@ -42,7 +42,7 @@ export function Remedies({ item }: { item: ReviewItem }) {
             size="xs"
             variant="light"
             disabled={resolve.isPending}
-            onClick={() => resolve.mutate({ ids: [item.id], action: remedy.action, record: remedy.record })}
+            onClick={() => resolve.mutate({ action: remedy.action, record: remedy.record })}
           >
             {remedyLabel(remedy.action, nameOf(remedy))}
           </Button>

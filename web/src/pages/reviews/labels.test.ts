@@ -3,7 +3,7 @@ import { i18n } from "@lingui/core";
 import { beforeAll, expect, test } from "vitest";
 import type { ReviewItem } from "../../api/reviews";
 import type { Entity } from "../../api/types";
-import { actionLabel, describeReview, isSimilar } from "./labels";
+import { actionLabel, describeReview } from "./labels";
 
 const account = { name: "account", fields: [{ name: "phone", label: "Phone" }] } as unknown as Entity;
 const conflict: ReviewItem = {
@@ -70,11 +70,9 @@ test("a suggested merge is not offered as a completed one", () => {
   const labels = (item: ReviewItem) => [actionLabel("apply", item), actionLabel("dismiss", item)];
   expect(labels(duplicate("merge"))).toEqual(["Merge", "Keep both"]);
   expect(labels(duplicate("restore"))).toEqual(["Unmerge", "Keep merged"]);
-  expect(isSimilar(duplicate("merge"), duplicate("restore"))).toBe(false);
 });
 
-test("conflicts between the same two owners are resolved together", () => {
-  const lead = { ...conflict, entity: "lead", field: "owner" };
-  expect(isSimilar(lead, { ...lead, id: "2", entity: "contact" })).toBe(true);
-  expect(isSimilar(lead, { ...lead, id: "2", entity: "contact", lost: { value: "3" } })).toBe(false);
+test("a description contains no record IDs", () => {
+  const message = "01890f3e-7c5a-7d2b-8e4f-0123456789ab: no record 01890f3e-7c5a-7d2b-8e4f-ba9876543210";
+  expect(describeReview({ ...conflict, code: "not_found", message })).toBe("no record");
 });

@@ -1,6 +1,6 @@
 import { i18n } from "@lingui/core";
 import { errorText, serverText } from "../../api/errorText";
-import type { AgendaItem, ReviewAction, ReviewItem } from "../../api/reviews";
+import { type AgendaItem, headOffice, type ReviewAction, type ReviewItem } from "../../api/reviews";
 import type { Entity, Field } from "../../api/types";
 import { formatDate, formatDateTime } from "../../ui/format";
 
@@ -10,6 +10,21 @@ const isMerged = (item: ReviewItem) => item.kind === "duplicate" && item.ops?.[0
 // describeReview returns a localized description of a review item, or the server's message if no localized
 // text applies. The name function converts an actor to a display name.
 export function describeReview(item: ReviewItem, entity?: Entity, name = (actor: string) => actor): string {
+  const text = item.work ? describeWork(item.work) : describeEdit(item, entity, name);
+  return item.kind === "alert" || item.kind === "notice" ? text : withoutIds(text); // these may quote a command
+}
+
+// withoutIds removes record IDs from a server message, because they mean nothing to a user.
+export const withoutIds = (text: string) => text.replace(/ ?[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}:?/g, "").trim();
+
+function describeWork({ name, site, changes }: NonNullable<ReviewItem["work"]>): string {
+  return i18n.t(
+    "{name} lost access, but made {n, plural, one {# change} other {# changes}} at {site} before that branch learned of it. This work is on hold until you accept or discard it.",
+    { name, n: changes, site: siteLabel(site) },
+  );
+}
+
+function describeEdit(item: ReviewItem, entity: Entity | undefined, name: (actor: string) => string): string {
   const field = entity?.fields.find((f) => f.name === item.field)?.label;
   if (item.kind === "collision")
     return (item.title && describeCollision(item.invariant, item.title)) || serverText(item.message);
@@ -204,29 +219,36 @@ export function actionLabel(action: ReviewAction, item: ReviewItem): string {
   const { kind } = item;
   if (kind === "duplicate" && action === "apply") return isMerged(item) ? i18n.t("Unmerge") : i18n.t("Merge");
   if (kind === "duplicate" && action === "dismiss") return isMerged(item) ? i18n.t("Keep merged") : i18n.t("Keep both");
-  switch (action) {
-    case "use_other":
-      return i18n.t("Use other value");
-    case "keep_current":
-      return i18n.t("Keep current value");
-    case "apply":
-      return kind === "rejected" ? i18n.t("Save again") : i18n.t("Retry edit");
-    default:
-      return kind === "alert" || kind === "notice" ? i18n.t("Acknowledge") : i18n.t("Dismiss");
-  }
+  if (item.work) return action === "apply" ? i18n.t("Accept this work") : i18n.t("Discard this work");
+  if (action === "apply") return kind === "rejected" ? i18n.t("Save again") : i18n.t("Retry edit");
+  return kind === "alert" || kind === "notice" ? i18n.t("Acknowledge") : i18n.t("Dismiss");
 }
 
-// hasSameOwners is true for the conflicts on a lead and on the results of its conversion.
-const hasSameOwners = (a: ReviewItem, b: ReviewItem) =>
-  a.field === "owner" && b.field === "owner" && a.kept?.value === b.kept?.value && a.lost?.value === b.lost?.value;
+export const siteLabel = (site: string): string =>
+  site === headOffice ? i18n.t("Head office") : site.replace(/(^|-)./g, (initial) => initial.toUpperCase());
 
-// isSimilar reports whether two items can be resolved with the same action without reviewing each one.
-export const isSimilar = (a: ReviewItem, b: ReviewItem): boolean =>
-  a.id !== b.id &&
-  a.kind === b.kind &&
-  a.code === b.code &&
-  (a.entity === b.entity || hasSameOwners(a, b)) &&
-  isMerged(a) === isMerged(b) &&
-  a.kind !== "rejected" &&
-  a.kind !== "collision" &&
-  String(a.actions) === String(b.actions);
+// decisionLabel names a bulk decision in favor of a site or, without one, the dismissal of the items.
+export function decisionLabel(site: string): string {
+  if (site === headOffice) return i18n.t("Use head office’s values");
+  return site ? i18n.t("Use {site}’s values", { site: siteLabel(site) }) : i18n.t("Dismiss all");
+}
+
+// opLabel says what an op does to the record with that name.
+export function opLabel(op: string, name: string): string {
+  switch (op) {
+    case "create":
+      return i18n.t("New record: {name}", { name });
+    case "delete":
+    case "restore":
+      return remedyLabel(op, name);
+    case "merge":
+      return i18n.t("Merge {name} into another record", { name });
+    case "set-add":
+    case "counter-add":
+      return i18n.t("Add to {name}", { name });
+    case "set-remove":
+      return i18n.t("Remove from {name}", { name });
+    default:
+      return i18n.t("Changes to {name}", { name });
+  }
+}

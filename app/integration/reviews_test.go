@@ -1,0 +1,302 @@
+package integration
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/tradepost-crm/tradepost/client"
+	"github.com/tradepost-crm/tradepost/client/api"
+	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/server/servertest"
+)
+
+// A reviewTest has a manager who reviews conflicts at the branch.
+type reviewTest struct {
+	*pairTest
+	manager colleague
+	reviews client.Reviews
+}
+
+var useBranch, useHeadOffice = client.ReviewChoice{Use: "Lisbon"}, client.ReviewChoice{Use: api.HeadOffice}
+
+func runReviewTest(t *testing.T, test func(*reviewTest)) {
+	t.Parallel()
+	runPairTest(t, func(c *pairTest) {
+		manager := addColleague(c.T, c.hq, c.branch, "mia", "manager")
+		test(&reviewTest{c, manager, manager.Reviews()})
+	})
+}
+
+func (c *reviewTest) account(name string) string {
+	return c.branch.Create(c.T, "account", api.Fields{"name": name})
+}
+
+func (c *reviewTest) offline(work func()) {
+	c.branch.Sync(c.T, c.hq)
+	c.branch.Disconnect(c.T)
+	work()
+	c.branch.Reconnect(c.T)
+	c.branch.Sync(c.T, c.hq)
+}
+
+// set edits an account, later than all edits so far.
+func (c *reviewTest) set(n *servertest.Node, id, field string, value any) {
+	servertest.PassTime(10 * time.Millisecond)
+	n.Patch(c.T, "account", id, api.Fields{field: value})
+}
+
+// conflicts creates accounts whose description is "hq", which overwrote "branch".
+func (c *reviewTest) conflicts(names ...string) (ids []string) {
+	for _, name := range names {
+		ids = append(ids, c.account(name))
+	}
+	c.offline(func() {
+		for _, id := range ids {
+			c.set(c.branch, id, "description", "branch")
+			c.set(c.hq, id, "description", "hq")
+		}
+	})
+	return ids
+}
+
+func (c *reviewTest) page(q client.ReviewQuery) api.ReviewItemList {
+	c.Helper()
+	page, err := c.reviews.Page(c.Context(), q)
+	must(c, err)
+	return page
+}
+
+// preview checks the numbers of changed, irreversible, kept and skipped items.
+func (c *reviewTest) preview(choice client.ReviewChoice, want string) api.ReviewPreview {
+	c.Helper()
+	p, err := c.reviews.Preview(c.Context(), client.ReviewQuery{}, choice)
+	must(c, err)
+	if got := fmt.Sprint(p.Changed.Total, p.Irreversible.Total, p.Kept.Total, p.Skipped.Total); got != want {
+		c.Fatalf("got %s, want %s: %+v", got, want, p)
+	}
+	return p
+}
+
+// outcome returns the number of items that were done, and the titles of the skipped ones.
+func (c *reviewTest) outcome(r api.ReviewDecisionResult, err error) string {
+	c.Helper()
+	must(c, err)
+	out := fmt.Sprint(r.Done)
+	for _, e := range r.Skipped {
+		c.Log(e.Title, e.Reason)
+		out += " " + e.Title
+	}
+	return out
+}
+
+// wantState checks the descriptions at the master, and the number of open items.
+func (c *reviewTest) wantState(want string) {
+	c.Helper()
+	c.branch.Sync(c.T, c.hq)
+	var state []string
+	for _, r := range c.list(c.hq, "account", `name != "Acme"`) {
+		state = append(state, r.Text("name")+"="+r.Text("description"))
+	}
+	slices.Sort(state)
+	c.want(fmt.Sprintf("%s; %d open", strings.Join(state, " "), c.page(client.ReviewQuery{}).Total), want)
+}
+
+func TestReviews_OrderAndFilters(t *testing.T) {
+	runReviewTest(t, func(c *reviewTest) {
+		id := c.account("A")
+		c.offline(func() {
+			for _, name := range []string{"credit_limit", "legal_name", "description"} {
+				c.set(c.hq, id, name, "1 EUR")
+				c.set(c.branch, id, name, "2 EUR")
+			}
+			c.set(c.hq, id, "rating", "hot")
+			must(c, c.manager.patch(c.T, "account", id, api.Fields{"rating": "cold"}))
+		})
+		last := c.page(client.ReviewQuery{Field: "rating"}).Items[0].CreatedAt
+		for q, want := range map[client.ReviewQuery]string{
+			{}:                     "[credit_limit legal_name rating description]",
+			{Site: api.HeadOffice}: "[credit_limit legal_name rating description]",
+			{Money: true}:          "[credit_limit]",
+			{Kind: "parked"}:       "[legal_name]",
+			{User: "me"}:           "[rating]",
+			{Since: last}:          "[rating]",
+			{Until: last}:          "[credit_limit legal_name description]",
+			{Entity: "contact"}:    "[]",
+		} {
+			var fields []string
+			for q.Limit = 1; ; {
+				page := c.page(q)
+				for _, item := range page.Items {
+					fields = append(fields, item.Field)
+				}
+				if q.Cursor = page.Next; page.Next == "" {
+					c.want(page.Total, fmt.Sprint(len(fields)))
+					break
+				}
+			}
+			c.want(fields, want)
+		}
+		s, err := c.reviews.Summary(c.Context(), client.ReviewQuery{})
+		c.want(fmt.Sprint(s.Total, s.Money, s.Kinds, s.Sites, err), "4 1 map[conflict:3 parked:1] map[headoffice:4 lisbon:4] <nil>")
+		for _, q := range []client.ReviewQuery{{Site: "lisbom"}, {Cursor: "00"}} {
+			_, err = c.reviews.Page(c.Context(), q)
+			servertest.WantCode(c, err, crm.CodeInvalid)
+		}
+	})
+}
+
+func TestReviews_AnyLosingValue(t *testing.T) {
+	runReviewTest(t, func(c *reviewTest) {
+		id := c.account("A")
+		c.offline(func() {
+			for i := range 260 { // more than one edit closes
+				c.set(c.branch, id, "description", fmt.Sprint("draft", i))
+			}
+			c.set(c.hq, id, "description", "hq")
+		})
+		p := c.preview(useBranch, "1 0 0 0")
+		c.want(c.outcome(c.reviews.Decide(c.Context(), p)), "1")
+		c.wantState("A=draft259; 0 open")
+		c.want(c.outcome(c.reviews.Undo(c.Context(), p.Decision)), "1")
+		c.wantState("A=hq; 1 open")
+
+		item := c.page(client.ReviewQuery{}).Items[0]
+		values, err := c.reviews.Values(c.Context(), item.ID)
+		c.want([]any{item.Current.Site, item.Edited, item.OtherCount, len(values), err}, "[headoffice false 260 260 <nil>]")
+		c.set(c.branch, id, "description", "later")
+		stale := api.ResolveRequest{Action: "use_other", Current: item.Current.ID}
+		servertest.WantCode(c, c.manager.Do(c.Context(), "POST", "/api/v1/reviews/"+item.ID+"/resolve", stale, nil), crm.CodeConflict)
+		c.ok(c.reviews.UseValue(c.Context(), item.ID, values[257].ID, 0))
+		c.wantState("A=draft2; 0 open")
+	})
+}
+
+func TestReviewDecision_KeepsLaterEdits(t *testing.T) {
+	runReviewTest(t, func(c *reviewTest) {
+		ids := c.conflicts("A", "B", "C", "D")
+		c.set(c.hq, ids[0], "description", "before")
+		c.branch.Sync(c.T, c.hq)
+		p := c.preview(useBranch, "3 0 0 1")
+		c.set(c.hq, ids[1], "description", "during")
+		c.conflicts("E")
+		for range 2 {
+			c.want(c.outcome(c.reviews.Decide(c.Context(), p)), "2 B")
+		}
+		c.set(c.branch, ids[2], "description", "after")
+		c.wantState("A=before B=during C=after D=branch E=hq; 3 open")
+		c.want(c.outcome(c.reviews.Undo(c.Context(), p.Decision)), "1 C")
+		c.wantState("A=before B=during C=after D=hq E=hq; 4 open")
+
+		c.offline(func() {
+			p = c.preview(client.ReviewChoice{Use: "lisbon", Overwrite: true}, "4 0 0 0")
+			c.want(c.outcome(c.reviews.Decide(c.Context(), p)), "4")
+			decisions, err := c.reviews.Decisions(c.Context())
+			must(c, err)
+			c.want([]any{len(decisions), decisions[0].Use, decisions[0].By, decisions[0].Items}, "[2 lisbon mia@example.com 4]")
+			c.want(c.outcome(c.reviews.Undo(c.Context(), decisions[0].ID)), "4")
+			c.preview(useHeadOffice, "0 0 4 0") // the undo did not make the values the branch's
+		})
+		c.wantState("A=before B=during C=after D=hq E=hq; 4 open")
+	})
+}
+
+func TestReviewDecision_AtTwoSites(t *testing.T) {
+	runReviewTest(t, func(c *reviewTest) {
+		ids := c.conflicts("Same", "Other", "Edited", "Alone")
+		c.offline(func() {
+			c.want(c.outcome(c.reviews.Decide(c.Context(), c.preview(useBranch, "4 0 0 0"))), "4")
+			for i, choice := range []client.ReviewChoice{useBranch, useHeadOffice} {
+				p, err := c.hq.Client.Reviews().Preview(c.Context(), client.ReviewQuery{Record: ids[i]}, choice)
+				must(c, err)
+				c.want(c.outcome(c.hq.Client.Reviews().Decide(c.Context(), p)), "1")
+			}
+			c.set(c.hq, ids[2], "description", "later")
+		})
+		c.wantState("Alone=branch Edited=later Other=hq Same=branch; 2 open")
+		c.want(c.page(client.ReviewQuery{Kind: "rejected"}).Items[0].Message, "someone else had already decided this item differently")
+		p := c.preview(client.ReviewChoice{Dismiss: true}, "0 0 2 0")
+		c.want(c.outcome(c.reviews.Decide(c.Context(), p)), "2")
+		c.wantState("Alone=branch Edited=later Other=hq Same=branch; 0 open")
+	})
+}
+
+func TestReviewDecision_Deletions(t *testing.T) {
+	runReviewTest(t, func(c *reviewTest) {
+		a, b := c.account("A"), c.account("B")
+		c.offline(func() {
+			c.set(c.branch, a, "description", "draft")
+			c.set(c.branch, a, "description", "branch")
+			c.set(c.hq, b, "description", "hq")
+			must(c, c.hq.Client.Do(c.Context(), "DELETE", "/api/v1/account/"+a, nil, nil))
+			must(c, c.branch.Client.Do(c.Context(), "DELETE", "/api/v1/account/"+b, nil, nil))
+		})
+		for i, choice := range []client.ReviewChoice{useBranch, useHeadOffice, useBranch} {
+			p := c.preview(choice, "1 0 1 0")
+			c.want(c.outcome(c.reviews.Decide(c.Context(), p)), "2")
+			c.wantState([]string{"A=branch", "B=hq"}[i%2] + "; 0 open")
+			c.want(c.outcome(c.reviews.Undo(c.Context(), p.Decision)), "2")
+			c.wantState("; 2 open")
+		}
+	})
+}
+
+func TestReviewDecision_PermissionsAndPolicies(t *testing.T) {
+	runReviewTest(t, func(c *reviewTest) {
+		account := c.conflicts("A")[0]
+		contact := c.branch.Create(c.T, "contact", api.Fields{"last_name": "Reis", "account": account})
+		deal := c.branch.Create(c.T, "opportunity", api.Fields{"name": "Roof", "account": account})
+		c.offline(func() {
+			c.hq.Patch(c.T, "contact", contact, api.Fields{"do_not_call": true})
+			c.branch.Patch(c.T, "contact", contact, api.Fields{"do_not_call": false})
+			c.hq.Patch(c.T, "opportunity", deal, api.Fields{"stage": "Closed Lost"})
+			c.branch.Patch(c.T, "opportunity", deal, api.Fields{"stage": "Closed Won"})
+		})
+		p := c.preview(useBranch, "1 0 0 2")
+		reader := addColleague(c.T, c.hq, c.branch, "rui", "service").Reviews()
+		c.want(c.outcome(reader.Decide(c.Context(), p)), "0 A")
+		c.want(c.outcome(c.reviews.Decide(c.Context(), p)), "1")
+		c.want(c.outcome(reader.Undo(c.Context(), p.Decision)), "0 A")
+		c.wantState("A=branch; 2 open")
+	})
+}
+
+func TestReviews_TenThousandItems(t *testing.T) {
+	if testing.Short() {
+		t.Skip("measures time")
+	}
+	hq, branch := servertest.NewPair(t)
+	manager := addColleague(t, hq, branch, "mia", "manager")
+	c := &reviewTest{&pairTest{T: t, hq: hq, branch: branch}, manager, manager.Reviews()}
+	editAll := func(n *servertest.Node, op, name string) {
+		var ops []api.Fields
+		for i := range 10_000 {
+			id := crm.RecordID{}.Derive(fmt.Sprint(i)).String()
+			ops = append(ops, api.Fields{"op": op, "entity": "account", "record": id, "fields": api.Fields{"name": name + id}})
+		}
+		for chunk := range slices.Chunk(ops, 250) {
+			must(t, n.Client.Do(t.Context(), "POST", "/api/v1/mutations", api.Fields{"ops": chunk}, nil))
+		}
+	}
+	editAll(branch, "create", "new")
+	c.offline(func() {
+		editAll(hq, "patch", "hq")
+		editAll(branch, "patch", "branch")
+	})
+	within := func(limit time.Duration, name string, step func()) {
+		start := time.Now()
+		step()
+		if t.Log(name, time.Since(start)); time.Since(start) > limit {
+			t.Errorf("%s took longer than %s", name, limit)
+		}
+	}
+	var p api.ReviewPreview
+	within(time.Second, "page", func() { c.want(c.page(client.ReviewQuery{Site: "lisbon"}).Total, "10000") })
+	within(time.Second, "summary", func() { c.ok(c.reviews.Summary(t.Context(), client.ReviewQuery{})) })
+	within(20*time.Second, "preview", func() { p = c.preview(useHeadOffice, "10000 0 0 0") })
+	within(3*time.Minute, "decision", func() { c.want(c.outcome(c.reviews.Decide(t.Context(), p)), "10000") })
+	within(time.Second, "decisions", func() { c.ok(c.reviews.Decisions(t.Context())) })
+	within(3*time.Minute, "undo", func() { c.want(c.outcome(c.reviews.Undo(t.Context(), p.Decision)), "10000") })
+}

@@ -1,0 +1,133 @@
+import type { Locator } from "playwright-core";
+import { expect, onTestFinished } from "vitest";
+import { axeViolations, signIn, test } from "./browser";
+import { type Cluster, startCluster } from "./cluster";
+
+type Side = "sydney" | "m1";
+
+const euros = (n: number) => ({ amount: `${n}.00`, currency: "EUR" });
+
+// Each kind of dispute has 30 records. wins is the side whose value is the correct one.
+const kinds: { entity: string; field: string; wins: Side; value: (n: number) => unknown }[] = [
+  { entity: "account", field: "credit_limit", wins: "m1", value: euros },
+  { entity: "opportunity", field: "amount", wins: "m1", value: euros },
+  { entity: "account", field: "legal_name", wins: "m1", value: (n) => `Holding ${n} Pty Ltd` }, // held for review
+  { entity: "lead", field: "title", wins: "m1", value: (n) => `Buyer ${n}` },
+  { entity: "account", field: "website", wins: "m1", value: (n) => `https://shop${n}.example` },
+  { entity: "account", field: "description", wins: "sydney", value: (n) => `Visit ${n}` },
+  { entity: "contact", field: "title", wins: "sydney", value: (n) => `Engineer ${n}` },
+  { entity: "contact", field: "email", wins: "sydney", value: (n) => `person${n}@example.com` },
+  { entity: "opportunity", field: "stage", wins: "sydney", value: (n) => (n % 2 ? "Qualification" : "Needs Analysis") },
+  { entity: "opportunity", field: "description", wins: "sydney", value: (n) => `Offer ${n}` },
+];
+
+const records = Array.from({ length: 30 }, (_, i) => {
+  const account = crypto.randomUUID();
+  return [
+    { entity: "account", record: account, fields: { name: `Harbor Supply ${i}`, territory: "sydney" } },
+    { entity: "contact", record: crypto.randomUUID(), fields: { last_name: `Okafor ${i}`, account } },
+    { entity: "opportunity", record: crypto.randomUUID(), fields: { name: `Refit ${i}`, account } },
+    { entity: "lead", record: crypto.randomUUID(), fields: { last_name: `Varga ${i}`, territory: "sydney" } },
+  ];
+}).flat();
+
+const disputes = kinds.flatMap((kind) =>
+  records
+    .filter(({ entity }) => entity === kind.entity)
+    .map(({ record }, i) => ({ ...kind, record, sydney: kind.value(1000 + 2 * i), m1: kind.value(5001 + 2 * i) })),
+);
+
+// createConflicts edits every field at both sides of an outage. Head office edits half of them last.
+async function createConflicts(cluster: Cluster) {
+  const edit = (side: Side, list: typeof disputes) =>
+    cluster.send(side, "POST", "mutations", {
+      ops: list.map((d) => ({ op: "patch", entity: d.entity, record: d.record, fields: { [d.field]: d[side] } })),
+    });
+  const half = (parity: number) => disputes.filter((_, i) => i % 2 === parity);
+  await cluster.send("m1", "POST", "mutations", { ops: records.map((r) => ({ op: "create", ...r })) });
+  await cluster.waitForSync();
+  await cluster.run("m1", "wan", "cut", "sydney");
+  await edit("m1", half(0));
+  await edit("sydney", disputes);
+  await edit("m1", half(1));
+  await cluster.run("m1", "wan", "heal", "sydney");
+}
+
+async function valuesAt(cluster: Cluster, node: Side) {
+  const lists = await Promise.all(["account", "contact", "opportunity", "lead"].map((e) => cluster.list(node, e)));
+  const byId = new Map(lists.flat().map((item) => [item.id, item]));
+  return disputes.map((d) => byId.get(d.record)?.[d.field]);
+}
+
+// The test has its own cluster, because a bulk decision would close the items of other tests.
+test("a manager resolves 300 mixed conflicts in at most 20 clicks, and undoes that", { timeout: 240_000 }, async ({
+  browser,
+}) => {
+  const [cluster, stop] = await startCluster(1, 1);
+  onTestFinished(stop);
+  await cluster.run("m1", "review", "resolve", "--dismiss-all"); // those of the sample data
+  await cluster.addUser("mia@example.com", "Mia Manager", "--role", "manager", "--site", "sydney");
+  await createConflicts(cluster);
+  const page = await signIn(browser, cluster.at("sydney"), "mia@example.com");
+  const button = (name: string) => page.getByRole("button", { name });
+  let clicks = 0;
+  const click = (target: Locator) => {
+    clicks++;
+    return target.click();
+  };
+  const choose = (label: string, value: string) => {
+    clicks += 2;
+    return page.getByRole("combobox", { name: label }).selectOption(value);
+  };
+  const decide = async (label: string, count: number) => {
+    await page.getByText(`${count} matching items`, { exact: true }).waitFor();
+    await click(button(label));
+    await button(`Resolve ${count} items`).waitFor();
+    expect(await axeViolations(page)).toEqual([]);
+    await click(button(`Resolve ${count} items`));
+    await page.getByRole("dialog").waitFor({ state: "detached" });
+  };
+  const expectValues = async (want: unknown[]) => {
+    expect(await valuesAt(cluster, "sydney")).toEqual(want);
+    await expect.poll(() => valuesAt(cluster, "m1"), { timeout: 60_000 }).toEqual(want);
+  };
+
+  await click(page.getByRole("link", { name: /^Needs review/ }));
+  await page.getByText("Page 1 of 12").waitFor({ timeout: 60_000 });
+  const before = await valuesAt(cluster, "sydney");
+  for (const wins of ["sydney", "m1"] as const) {
+    const correct = disputes.filter((d, i) => d.wins === wins && JSON.stringify(before[i]) === JSON.stringify(d[wins]));
+    expect(correct.length).toBeGreaterThan(30);
+    expect(correct.length).toBeLessThan(120);
+  }
+  expect(await page.getByRole("article").getByText("Money", { exact: true }).count()).toBe(25);
+  expect(await page.getByRole("main").textContent()).not.toMatch(/[0-9a-f]{8}-[0-9a-f]{4}|patch|precondition/);
+  expect(await axeViolations(page)).toEqual([]);
+
+  await cluster.run("m1", "wan", "cut", "sydney");
+  await click(button("Money"));
+  await decide("Use head office’s values", 60);
+  await click(button("Pending review"));
+  await decide("Use head office’s values", 30);
+  await click(button("Clear filters"));
+  await choose("Record type", "lead");
+  await decide("Use head office’s values", 30);
+  await click(button("Clear filters"));
+  await choose("Field", "website");
+  await decide("Use head office’s values", 30);
+  await click(button("Clear filters"));
+  await decide("Use Sydney’s values", 150);
+  expect(clicks).toBeLessThanOrEqual(20);
+  await cluster.run("m1", "wan", "heal", "sydney");
+  await expectValues(disputes.map((d) => d[d.wins]));
+  await expect.poll(() => cluster.list("m1", "review", 'status == "open"'), { timeout: 60_000 }).toEqual([]);
+
+  await page.reload();
+  for (const open of [150, 180, 210, 240, 300]) {
+    await button("Undo").click();
+    await page.getByText(`${open} matching items`).waitFor();
+  }
+  await expectValues(before);
+  await button("Next").click();
+  await page.getByText("Page 2 of 12").waitFor();
+});
