@@ -10,6 +10,7 @@ import (
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/client/errcode"
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/access"
 	"github.com/tradepost-crm/tradepost/crm/history"
 	"github.com/tradepost-crm/tradepost/store"
 )
@@ -207,6 +208,9 @@ func (b *bulkDecision) plan(q *reviewQueue, d *dispute, p *itemPlan) (err error)
 	default:
 		p.Reason = skipIndividual
 	}
+	if access.ChangesPrivileges(q.Schema(), p.ops) { // a long preview must not hide a grant of access
+		p.Reason = skipIndividual
+	}
 	if p.Reason == "" && err == nil {
 		p.edits, err = d.closingEdits(q.Reader, action, b.id, p.ops)
 	}
@@ -342,7 +346,7 @@ func (p *itemPlan) skipIfRefused(err error) error {
 		return nil
 	}
 	e := app.ErrorOf(err)
-	if errcode.Lookup(e.Code).Status >= 500 || e.Code == app.CodeStepUp {
+	if errcode.Lookup(e.Code).Status >= 500 {
 		return err
 	}
 	p.Reason = e.Message
