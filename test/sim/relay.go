@@ -211,6 +211,9 @@ func (b *branchNode) preferRelay() {
 	if b.session == nil || len(relays) == 0 || slices.Contains(relays, b.upstreamName) || b.sim.rngs.For("nearer "+b.name).IntN(2) > 0 {
 		return
 	}
+	if b.sim.history.FaultsClearedAt != 0 && b.rep.Status().StagedRev != 0 {
+		return // a real replica does not leave a catch-up by choice, so doing so is a fault
+	}
 	b.tracef("switches to a relay")
 	b.disconnect()
 	b.connect()
