@@ -87,15 +87,15 @@ func (sim *simulation) drainDisks(n crm.NodeID) {
 	}
 	sim.recoveryAttempts[b.diskID]++
 	switch {
-	case code == crm.CodeRemoved || sim.recoveryAttempts[b.diskID] > maxRecoveryAttempts:
-		sim.fail("the runbook does not recover the edits of %s (refusal: %q)", b.name, code)
-	case code != "":
-		sim.thaw(b)
-	case b.session != nil && b.rep.Status().Outbox.Entries == 0:
+	case code == "" && b.session != nil && b.rep.Status().Outbox.Entries == 0:
 		b.collectOutcomes()
 		sim.crash(b.node, "a shutdown after draining its disk", true)
 		b.retired = true
 		sim.drainDisks(n)
+	case code == crm.CodeRemoved || sim.recoveryAttempts[b.diskID] > maxRecoveryAttempts:
+		sim.fail("the runbook does not recover the edits of %s (refusal: %q)", b.name, code)
+	case code != "":
+		sim.thaw(b)
 	}
 }
 
