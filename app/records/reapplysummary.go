@@ -34,7 +34,11 @@ func describeHeld(rd *app.Reader, entries []*crm.Record, item *api.ReviewItem) (
 		item.Message = workMessage(rd.Schema(), item.Work)
 	}
 	item.Dependents, item.DependsOn = len(entries)-1, ""
-	return nil
+	oldest, err := reviewOf(rd, first)
+	if slices.Contains(oldest.Actions, "apply") { // an entry that the caller cannot apply does not block the earlier ones
+		item.Actions = oldest.Actions
+	}
+	return err
 }
 
 func summarizeWork(rd *app.Reader, entries []*crm.Record) (*api.OfflineWork, error) {

@@ -86,12 +86,16 @@ func causeOf(d *decider, rej *rejection) (*crm.Record, error) {
 		}
 		return cause, nil
 	}
-	if d.Schema().EntityByID(rej.guarded.Entity) == nil {
+	if d.env.Rev == crm.Pending || d.Schema().EntityByID(rej.guarded.Entity) == nil {
 		return nil, nil
 	}
+	budget := 100 // many failed guards on one record must not take quadratic time
 	for entry, err := range crm.ReviewsAbout(d.View, rej.guarded) {
 		if err != nil || isOwn(entry) && crm.DisputeKindOf(entry) == crm.DisputeWork && entry.Value(crm.ReviewStatus).Str() == "open" {
 			return entry, err
+		}
+		if budget--; budget == 0 {
+			break
 		}
 	}
 	return nil, nil

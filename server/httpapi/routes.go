@@ -122,7 +122,7 @@ func (s *Server) recordRoutes() []route {
 			handleRead("review", records.ListReviewValues), "List all values of a review item but the current one, latest first"),
 		newRoute("GET /api/v1/reviews/{id}", "get_review", staff, app.AuditRead, handleRead("point", records.GetReview), "Get an item of the review queue"),
 		newRoute("POST /api/v1/reviews/{id}/resolve", "resolve_review", staff, app.AuditEdit,
-			handleCall(records.Resolve), "Resolve an item of the review queue"),
+			handleCall(records.Resolve), "Resolve an item of the review queue", noDeadline),
 
 		newRoute("GET /openapi.json", "", staffAndCustomers, app.AuditDenials, handleRead("point", cachedBySchema[app.None](s.openAPI)), ""),
 		newRoute("GET /api/v1/schema", "get_schema", staffAndCustomers, app.AuditDenials,
