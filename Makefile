@@ -24,7 +24,7 @@ GOTEST = $(IN_MEMORY) $(LESS_GC) $(GO) test -vet=off
 FEATURE_PACKAGES = ./app/bulk/... ./app/campaign ./app/channel ./app/queue ./app/webhook ./app/integration
 # Packages with tests that need real processes, root or other programs.
 E2E_PACKAGES = $(FEATURE_PACKAGES) ./test/e2e ./test/lossyfs ./internal/backup ./internal/blob/s3blob ./configs/monitoring ./server ./server/httpapi ./cmd/tradepost
-E2E_PROGRAMS = chromium prometheus promtool minio dovecot dkimverify pdftotext nft ip tc ss bridge vde_switch wirefilter rsync duckdb pg_ctlcluster isql
+E2E_PROGRAMS = chromium prometheus promtool minio dovecot dkimverify pdftotext nft ip tc ss bridge vde_switch wirefilter rsync duckdb pg_ctlcluster isql swtpm
 # Packages whose goroutines share state.
 RACE_PACKAGES = $(FEATURE_PACKAGES) ./master/... ./replica/... ./syncproto/syncserver ./syncproto/blobsync ./internal/peer ./internal/gossip ./internal/audit ./server ./server/integrity ./server/monitor ./server/host
 # Their tests that drive state machines from one goroutine. The race detector only makes them ten times slower.
@@ -153,7 +153,7 @@ e2e-programs:
 	@missing=$$(for p in $(E2E_PROGRAMS); do command -v $$p >/dev/null || printf ' %s' $$p; done); \
 	if [ -n "$$missing" ]; then \
 	  echo "The end-to-end tests need programs that are not on the PATH:$$missing"; \
-	  echo "  Debian: apt-get install chromium chromium-headless-shell prometheus nftables iproute2 vde-switch vde-wirefilter rsync dovecot-imapd python3-dkim poppler-utils postgresql odbc-postgresql unixodbc python3-sqlalchemy python3-psycopg2 python3-pyodbc"; \
+	  echo "  Debian: apt-get install chromium chromium-headless-shell prometheus nftables iproute2 vde-switch vde-wirefilter rsync swtpm dovecot-imapd python3-dkim poppler-utils postgresql odbc-postgresql unixodbc python3-sqlalchemy python3-psycopg2 python3-pyodbc"; \
 	  echo "  conda-forge: minio-server duckdb-cli"; \
 	  echo "To skip the tests that need them, add E2E_PROGRAMS=chromium to the make command."; \
 	  exit 1; \

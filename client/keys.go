@@ -39,3 +39,9 @@ func (k Keys) Export(ctx context.Context, recipient string) (api.KeyExport, erro
 	q := request{method: "POST", path: path("keys", "export"), body: map[string]string{"recipient": recipient}}
 	return fetch[api.KeyExport](ctx, k.c, q)
 }
+
+// Unlock unlocks the keys of a replica that restarted offline. It needs no token.
+func (k Keys) Unlock(ctx context.Context, in api.UnlockRequest) error {
+	_, err := k.c.do(ctx, request{method: "POST", path: path("session", "unlock"), body: in}, nil)
+	return err
+}

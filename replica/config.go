@@ -70,6 +70,10 @@ type Config struct {
 	PartItems      int           // maximum catch-up items buffered in memory and written in one base transaction. Default 20,000
 	SliceSize      int           // changed records and decided edits per journal transaction of a rebase, unless a local edit is waiting. Default 256
 	KeepTail       time.Duration // how long a decided mutation is kept in case restored masters need it. Default 14 days
+
+	// SavedAsOf is when the data was last current before this start, or zero. Reads report it until the node has caught
+	// up, but it never satisfies a bound on staleness.
+	SavedAsOf time.Time
 }
 
 func (c Config) withDefaults() Config {

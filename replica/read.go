@@ -64,8 +64,14 @@ func (r *Replica) freshness(j *store.JournalTx, tx *store.Tx) (f crm.Freshness, 
 	f.Node, f.Seq = id.Node, id.NextSeq-1
 	f.Pending, err = j.Pending()
 	r.state.view(func(_ position, l *link) { f.AsOf, f.Connected = l.asOf, l.sessionState != nil })
+	if f.AsOf.IsZero() {
+		f.AsOf = r.SavedAsOf()
+	}
 	return f, err
 }
+
+// SavedAsOf returns [Config.SavedAsOf].
+func (r *Replica) SavedAsOf() time.Time { return r.cfg.SavedAsOf }
 
 // awaitConsistency waits until the files meet the consistency requirement.
 func (r *Replica) awaitConsistency(ctx context.Context, consistency crm.Consistency) error {

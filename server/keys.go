@@ -37,20 +37,19 @@ type keySync struct {
 }
 
 // open opens the keyrings. A master stores them in files. A replica fetches them from its upstream
-// node and keeps them in memory only, so that a stolen disk cannot be decrypted.
+// node and seals them, so that a stolen disk cannot be decrypted.
 func (k *keySync) open(cert *auth.NodeCert, ca *x509.Certificate) (err error) {
 	n := k.node
 	k.openedAt, k.fetchRequests = n.env.Now(), make(chan chan struct{})
-	if n.gossipKeys.keys, err = openGossipKeys(n.settings, n.id.Role == auth.RoleMaster, n.env.Now); err != nil {
+	if n.id.Role != auth.RoleMaster {
+		k.clientTLS = auth.ClientTLS(cert, ca, n.env.Now, expectUpstream(n), auth.ALPNKeys)
+		return n.sealedKeys.open(n)
+	}
+	k.clientTLS = auth.ClientTLS(cert, ca, n.env.Now, auth.ExpectMaster, auth.ALPNKeys)
+	if n.gossipKeys.keys, err = openMasterKeys(n.settings.Dir, "gossip.ring", n.env.Now); err != nil {
 		return err
 	}
-	if n.id.Role == auth.RoleMaster {
-		k.clientTLS = auth.ClientTLS(cert, ca, n.env.Now, auth.ExpectMaster, auth.ALPNKeys)
-		n.keys, err = openMasterKeys(n.settings.Dir, datadir.KeyringFile, n.env.Now)
-		return err
-	}
-	k.clientTLS = auth.ClientTLS(cert, ca, n.env.Now, expectUpstream(n), auth.ALPNKeys)
-	n.keys, err = keyring.Open(keyring.Config{Now: n.env.Now, KeepOrphans: true})
+	n.keys, err = openMasterKeys(n.settings.Dir, datadir.KeyringFile, n.env.Now)
 	return err
 }
 
@@ -65,7 +64,7 @@ func (k *keySync) send(c net.Conn, peerID crm.NodeID, territories []crm.Territor
 	err := k.node.keys.Serve(c, func(r *fieldcrypt.Ring) *fieldcrypt.Ring {
 		switch {
 		case r.Empty() && k.node.master == nil:
-			return nil // a relay that restarted offline knows nothing about the masters' keys
+			return nil // a relay that is still locked knows nothing about the masters' keys
 		case r == nil:
 			return &fieldcrypt.Ring{} // tells replicas to stop encrypting with keys that the masters lack
 		case territories == nil:
@@ -200,6 +199,7 @@ func (k *keySync) fetch(ctx context.Context, upstream string) error {
 		if upstream == "" {
 			return nil
 		}
+		defer n.sealedKeys.refresh(ctx)
 		return k.fetchFrom(ctx, upstream)
 	}
 	var fetchErr error

@@ -15,13 +15,12 @@ import (
 	"github.com/tradepost-crm/tradepost/internal/concurrency"
 	"github.com/tradepost-crm/tradepost/internal/fieldcrypt"
 	"github.com/tradepost-crm/tradepost/internal/fieldcrypt/keyring"
-	"github.com/tradepost-crm/tradepost/server/config"
 	"github.com/tradepost-crm/tradepost/store"
 )
 
 // Gossip has its own keyring. The leader creates a new key once a month, and immediately after a node is
-// removed. Nodes fetch it along with the field encryption keys. A replica keeps the keyring in memory
-// only, and starts with the key that it received when it joined.
+// removed. Nodes fetch it along with the field encryption keys. A replica seals both keyrings. Until they
+// are unlocked, it uses the key that it received when it joined.
 //
 // A rotation has three phases, determined by the age of the new key: every node installs it, every node
 // encrypts with it, and finally the previous key is dropped. Each phase lasts longer than nodes need to
@@ -177,13 +176,6 @@ func (g *gossipKeyring) nodeRemovedSince(ctx context.Context, since time.Time) (
 		return nil
 	})
 	return removed, err
-}
-
-func openGossipKeys(s config.Settings, isMaster bool, now func() time.Time) (*keyring.Keeper, error) {
-	if isMaster {
-		return openMasterKeys(s.Dir, "gossip.ring", now)
-	}
-	return keyring.Open(keyring.Config{Now: now})
 }
 
 func newGossipKey() []byte {

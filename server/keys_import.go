@@ -22,7 +22,7 @@ func ImportKeys(dir string, exported *fieldcrypt.Ring) error {
 		return err
 	}
 	if id.Role != auth.RoleMaster {
-		return datadir.Errorf(op, dir, "a replica does not store keys; import them on a master")
+		return datadir.Errorf(op, dir, "a replica gets its keys from the masters; import them on a master")
 	}
 	release, err := datadir.Lock(op, dir)
 	if err != nil {

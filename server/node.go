@@ -59,8 +59,8 @@ import (
 	"github.com/tradepost-crm/tradepost/server/config"
 	"github.com/tradepost-crm/tradepost/server/datadir"
 	"github.com/tradepost-crm/tradepost/server/httpapi"
+	"github.com/tradepost-crm/tradepost/server/keystore"
 	"github.com/tradepost-crm/tradepost/server/monitor"
-	"github.com/tradepost-crm/tradepost/server/webcert"
 	"github.com/tradepost-crm/tradepost/syncproto/blobsync"
 )
 
@@ -104,6 +104,7 @@ type Node struct {
 	portal             *identity.Portal        // nil without HTTP
 	keys               *keyring.Keeper
 	keySync            keySync
+	sealedKeys         sealedKeys // replicas only
 	keyChecker         keyChecker
 	gossipKeys         gossipKeyring
 	backups            *backup.Scheduler
@@ -126,7 +127,10 @@ type Node struct {
 
 // Open opens the node in s.Dir and its ports. The node serves no requests until Run is called. On error,
 // nothing is left open.
-func Open(s config.Settings, env config.Env) (*Node, error) {
+func Open(s config.Settings, env config.Env) (*Node, error) { return openWithKeys(s, env, nil) }
+
+// openWithKeys is Open with a key store that is already open, or nil.
+func openWithKeys(s config.Settings, env config.Env, keys *keystore.Store) (*Node, error) {
 	env = env.WithDefaults()
 	if err := s.Validate(); err != nil {
 		return nil, err
@@ -141,6 +145,7 @@ func Open(s config.Settings, env config.Env) (*Node, error) {
 	}
 	n := &Node{id: id, settings: s, env: env, registry: prometheus.NewRegistry()}
 	n.keySync.node, n.keyChecker.node, n.gossipKeys.node, n.fleetSync.node = n, n, n, n
+	n.sealedKeys.Store = keys
 	n.fleetSync.refreshes = make(chan chan struct{})
 	n.env.Logger = env.Logger.With("node", id.Node, "site", id.Site)
 	if err := (clockKeeper{n}).open(); err != nil {
@@ -295,11 +300,7 @@ func (n *Node) openHTTP() (err error) {
 	if err := n.openSignIn(); err != nil {
 		return err
 	}
-	if n.listener, err = n.env.ListenHTTP(n.settings.Listen.HTTP); err != nil {
-		return &crm.Error{Code: crm.CodeUnavailable, Op: "listen", Item: n.settings.Listen.HTTP, Err: err,
-			Message: "cannot listen on the HTTP address; choose another with --http"}
-	}
-	if n.listener, err = webcert.Wrap(n.listener, n.settings, n.log()); err != nil {
+	if n.listener, err = listenHTTP(n.settings, n.env); err != nil {
 		return err
 	}
 	n.accounts = accounts.New(accounts.Service{
@@ -372,6 +373,9 @@ func (n *Node) loops() (loops []func(context.Context) error) {
 	loops = append(loops, newCertRenewer(n).Run, n.keySync.Run, n.keyChecker.Run, n.gossipKeys.Run, n.plugins.Run, n.blobs.Run)
 	loops = append(loops, n.scrubbers()...)
 	loops = append(loops, clockKeeper{n}.Run)
+	if n.replica != nil {
+		loops = append(loops, n.sealedKeys.Run)
+	}
 	if n.gossip != nil {
 		loops = append(loops, n.gossip.Run)
 	}
@@ -509,6 +513,11 @@ func (n *Node) purgeOutsideStore(ctx context.Context) error {
 	}
 	if n.keys != nil && n.backend().Ready() == nil {
 		if err := n.keySync.applyErasures(ctx); err != nil {
+			return err
+		}
+	}
+	if n.replica != nil {
+		if err := n.sealedKeys.purge(ctx); err != nil {
 			return err
 		}
 	}

@@ -90,6 +90,7 @@ func (n *Node) apiConfig() httpapi.Config {
 	if n.replica != nil {
 		c.Outbox, c.CheckUnlocked = n.outbox, func() error { return n.lease.checkAccess(auth.LeaseLocked) }
 		c.Fleet.Lease = n.lease
+		c.Unlocker = &n.sealedKeys
 		return c
 	}
 	c.Fleet.CA = n.master.CA()

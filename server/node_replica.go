@@ -13,6 +13,7 @@ import (
 	"github.com/tradepost-crm/tradepost/replica"
 	"github.com/tradepost-crm/tradepost/server/config"
 	"github.com/tradepost-crm/tradepost/server/diskcrypt"
+	"github.com/tradepost-crm/tradepost/server/monitor"
 	"github.com/tradepost-crm/tradepost/store"
 )
 
@@ -41,6 +42,7 @@ func (n *Node) openReplica(cert *auth.NodeCert, ca *x509.Certificate) error {
 		Logger:     n.env.Logger,
 		Metrics:    replica.NewMetrics(n.registry),
 		Tracer:     n.tracer,
+		SavedAsOf:  monitor.SavedAsOf(n.settings.Dir, n.log()),
 		Purge:      n.purgeOutsideStore,
 
 		ObserveClock: n.clock.Observe,

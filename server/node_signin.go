@@ -30,7 +30,7 @@ func (n *Node) openSignIn() error {
 		SystemNow: func() time.Time { return n.clock.State().System },
 	}
 	if c.Keys = n.keys; n.id.Role != auth.RoleMaster {
-		c.Branch = n.id.Site
+		c.Branch, c.Unlock = n.id.Site, n.sealedKeys.UnlockAtSignIn
 	}
 	httpClient := egress.Client(config.Prefixes(n.settings.EgressAllow))
 	for _, p := range n.settings.SignIn.OpenID {

@@ -45,6 +45,7 @@ func (n *Node) Status(ctx context.Context) (api.Status, error) {
 		r := n.replica.Status()
 		fillReplicaStatus(&s, r)
 		s.Sync, s.Traffic = n.syncMonitor.Status(), n.syncMonitor.TrafficDays()
+		s.SealedKeys = n.sealedKeys.Status()
 		s.Relay = n.relayStatus(r.Relay)
 		if encDir, err := fscrypt.Find(n.settings.Dir, nil); encDir != nil && err == nil {
 			s.DiskEncryption = encDir.KeyID().String()
@@ -61,7 +62,7 @@ func (n *Node) Status(ctx context.Context) (api.Status, error) {
 		s.NotReady = err.Error()
 	}
 	s.Ready = s.NotReady == ""
-	s.FieldEncryption = n.keys.Ring().ActiveRoot(n.env.Now()) != nil
+	s.FieldEncryption = n.keys.CheckCanEncrypt() == nil
 	s.Problems = n.problems.current()
 	n.keyChecker.fillStatus(&s)
 	if n.app != nil {
@@ -69,7 +70,7 @@ func (n *Node) Status(ctx context.Context) (api.Status, error) {
 	}
 	s.GossipKey = n.gossipKeys.activeSince()
 	if s.AsOf.IsZero() && s.ReplicaStatus != nil && s.Cursor > 0 {
-		s.AsOf = n.syncMonitor.SavedAsOf()
+		s.AsOf = n.replica.SavedAsOf()
 	}
 	if !s.AsOf.IsZero() {
 		s.LagSeconds = max(0, n.env.Now().Sub(s.AsOf).Seconds())
@@ -162,6 +163,9 @@ func (n *Node) health(ctx context.Context) (api.NodeHealth, error) {
 	if r := s.ReplicaStatus; r != nil {
 		health.Connected, health.Upstream, health.UpstreamRTTMillis, health.LastError = r.Connected, r.Master, r.RTTMillis, string(r.Code)
 		health.Pending, health.OldestPending, health.Diverged = r.Outbox.Entries, r.Outbox.Oldest, len(r.Diverged) > 0
+		if s.FieldEncryption {
+			health.OfflineUnlock = r.SealedKeys.Method()
+		}
 		health.Verified, health.Sync, health.Traffic = r.Verified, r.Sync, r.Traffic
 		if r.Lease != nil {
 			health.Lease, health.LeaseSeconds = r.Lease.State, r.Lease.RemainingSeconds

@@ -139,17 +139,22 @@ func (ws seqWindows) predatesOrBelongsToJob(s crm.Stamp) bool {
 // keysCheckInterval is how often a pending job checks whether the node has received its keys.
 const keysCheckInterval = 250 * time.Millisecond
 
-// isWaitingForKeys reports whether the job's uploaded file cannot be read until the masters send the
-// encryption keys. A branch keeps the keys in memory only, so it has none after a restart.
+// isWaitingForKeys reports whether the job's files cannot be read until the node has unlocked or fetched its keys.
 func (fst *fileStore) isWaitingForKeys(entry *jobEntry) bool {
-	if fst.cfg.CheckEncryption == nil || !entry.hasUpload() {
+	if fst.cfg.CheckEncryption == nil {
 		return false
 	}
 	missing := fst.cfg.CheckEncryption()
 	if missing == nil {
 		return false
 	}
-	f, err := fst.openUpload(entry.upload)
+	var f io.Closer
+	var err error
+	if entry.hasUpload() {
+		f, err = fst.openUpload(entry.upload)
+	} else {
+		f, err = fst.openFile(fst.path(entry.ID, jobfile.EditLog), os.O_RDONLY)
+	}
 	if err == nil {
 		f.Close()
 	}

@@ -14,7 +14,7 @@ import (
 
 // runImport runs the setup and the steps of an import from the job's checkpoint.
 func (rn *runner) runImport(ctx context.Context, entry *jobEntry) error {
-	if (entry.TentativeResultsBytes > 0 || rn.cluster == nil && entry.step() > 0) && rn.files.isWaitingForKeys(entry) {
+	if entry.TentativeResultsBytes > 0 && rn.files.isWaitingForKeys(entry) {
 		return importer.ErrOffline
 	}
 	plan, err := rn.planner.planOf(ctx, entry)

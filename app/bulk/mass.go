@@ -79,7 +79,7 @@ func (j *Jobs) StartMass(ctx context.Context, c app.Caller, req api.MassUpdate) 
 }
 
 // saveMassPlan writes the plan of a mass update. The file is not encrypted, because a plan holds no values
-// of encrypted fields, and a branch that restarts offline would have no keys to read it with.
+// of encrypted fields, and a branch whose keys are locked would have no keys to read it with.
 func (fst *fileStore) saveMassPlan(id int, plan *mass.Plan) error {
 	var b bytes.Buffer
 	if err := gob.NewEncoder(&b).Encode(plan); err != nil {

@@ -235,7 +235,7 @@ func (p *planner) checkEncryptionKeys(plan *importer.Plan) error {
 	if err == nil {
 		return nil
 	}
-	const message = "the field is encrypted, and this node has no keys until it is online; " +
+	const message = "the field is encrypted, and this node has no keys until it is unlocked or online; " +
 		"import the file then, or ignore the column"
 	return &crm.Error{Code: crm.CodeOf(err), Op: "import", Item: field, Message: message, Err: err}
 }

@@ -61,8 +61,8 @@ func (rn *runner) runAll(ctx context.Context) error {
 	return ctx.Err()
 }
 
-// nextRunnable returns the oldest job that is ready to run. If there is none but a job is waiting for a retry, recheck
-// says when to ask again.
+// nextRunnable returns the oldest job that is ready to run. If there is none but a job is waiting for a retry or for keys,
+// recheck says when to ask again.
 func (rn *runner) nextRunnable() (next *jobEntry, recheck <-chan time.Time) {
 	rn.table.mu.Lock()
 	defer rn.table.mu.Unlock()
@@ -71,6 +71,8 @@ func (rn *runner) nextRunnable() (next *jobEntry, recheck <-chan time.Time) {
 		case !rn.mayRun(entry):
 		case entry.RetryAt.After(rn.cfg.Now()):
 			recheck = time.After(time.Second) // the wall clock may jump
+		case rn.cluster == nil && rn.files.isWaitingForKeys(entry):
+			recheck = time.After(keysCheckInterval)
 		default:
 			return entry, nil
 		}

@@ -224,7 +224,7 @@ func (m Mail) Sender(ctx context.Context, a *app.App) (_ *mail.Sender, err error
 	for f, secret := range secretFields(&secrets) {
 		if *secret, err = m.secret(f); err != nil {
 			return nil, &crm.Error{Code: mail.CodeUnavailable, Op: "send mail", Err: err,
-				Message: "this node cannot decrypt the mail server's password; connect it to head office, or enter the password again"}
+				Message: "this node cannot decrypt the mail server's password; unlock it, connect it to head office, or enter the password again"}
 		}
 	}
 	return m.senderWith(ctx, a, secrets)

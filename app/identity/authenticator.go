@@ -39,6 +39,9 @@ type Config struct {
 	Domain    string          // parent domain of all nodes, used as the passkey relying party ID; "": the host name of the request
 	Providers []*Provider     // OpenID providers
 
+	// Unlock receives each correct password before the second factor is checked, which needs Keys. It may be nil.
+	Unlock func(ctx context.Context, user User, password string)
+
 	Passwords *auth.Passwords      // required
 	Registry  *prometheus.Registry // nil: no metrics
 	Now       func() time.Time
@@ -118,6 +121,14 @@ func (u *User) credentialsOfKind(kind string) (out []Credential) {
 		}
 	}
 	return out
+}
+
+// passwordHash returns the hash of the user's newest password, or "".
+func (u *User) passwordHash() string {
+	if stored := u.credentialsOfKind("password"); len(stored) > 0 {
+		return stored[len(stored)-1].secret
+	}
+	return ""
 }
 
 // A SignInResult is a signed-in user with their session.
@@ -223,16 +234,15 @@ func (a *Authenticator) verifyPassword(ctx context.Context, client Client, login
 			return found, method, err
 		}
 	}
-	hash, stored := "", found.credentialsOfKind("password")
-	if len(stored) > 0 {
-		hash = stored[len(stored)-1].secret
-	}
-	ok, needsRehash, err := a.cfg.Passwords.Check(ctx, login.Password, hash)
+	ok, needsRehash, err := a.cfg.Passwords.Check(ctx, login.Password, found.passwordHash())
 	if err != nil {
 		return found, method, err
 	}
 	if !ok {
 		return found, method, errBadCredentials
+	}
+	if a.cfg.Unlock != nil {
+		a.cfg.Unlock(ctx, found, login.Password)
 	}
 	if len(found.credentialsOfKind("totp")) > 0 {
 		method = "password+code"

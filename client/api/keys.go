@@ -31,3 +31,32 @@ type KeyExport struct {
 type KeyExportRequest struct {
 	Recipient string `json:"recipient" doc:"An age public key (age1…)"`
 }
+
+// SealedKeys describes the copy of its keys that a replica keeps for an offline restart.
+type SealedKeys struct {
+	Locked    bool   `json:"locked,omitempty"`
+	TPM       bool   `json:"tpm,omitempty" doc:"The keys are sealed for the machine's TPM"`
+	TPMFailed bool   `json:"tpm_failed,omitempty" doc:"The last use of the TPM failed"`
+	Passwords int    `json:"passwords,omitempty" doc:"Number of users whose password unlocks the keys"`
+	LockID    string `json:"lock_id,omitempty" doc:"Identifies the recovery key, if there is one"`
+}
+
+// Method returns the most convenient way to unlock the keys: tpm, password, recovery_key or none.
+func (s SealedKeys) Method() string {
+	switch {
+	case s.TPM && !s.TPMFailed:
+		return "tpm"
+	case s.Passwords > 0:
+		return "password"
+	case s.LockID != "":
+		return "recovery_key"
+	}
+	return "none"
+}
+
+// An UnlockRequest has either the email address and password of a site manager or an admin, or a recovery key.
+type UnlockRequest struct {
+	Email       string `json:"email,omitempty"`
+	Password    string `json:"password,omitempty"`
+	RecoveryKey string `json:"recovery_key,omitempty"`
+}

@@ -31,6 +31,8 @@ type NodeHealth struct {
 	Clock                time.Time `json:"clock,omitzero"`            // the node's own clock, to the second
 	ClockEstimated       bool      `json:"clock_estimated,omitempty"` // its system clock appears to be wrong
 
+	OfflineUnlock string `json:"offline_unlock,omitempty" enum:"tpm,password,recovery_key,none"` // see [SealedKeys.Method]
+
 	Sync    SyncStatus   `json:"sync,omitzero"`     // replicas only
 	Traffic []TrafficDay `json:"traffic,omitempty"` // replicas only: up to 31 days, oldest first; other replicas do not receive it
 

@@ -2,7 +2,7 @@ package api
 
 import "github.com/tradepost-crm/tradepost/crm"
 
-// A RecoveryKey unlocks the encrypted disk of a branch that cannot reach a master.
+// A RecoveryKey unlocks the keys and the encrypted disk of a branch that cannot reach a master.
 type RecoveryKey struct {
 	Node crm.NodeID `json:"node"`
 	Lock string     `json:"lock"`

@@ -26,7 +26,7 @@ type Status struct {
 	Seq             crm.Seq    `json:"seq"`            // sequence number of this node's newest edit; at a master, its newest committed edit
 
 	UnreadableValues int `json:"unreadable_values,omitempty"` // encrypted values that the node cannot decrypt, as of its last background check
-	OrphanedValues   int `json:"orphaned_values,omitempty"`   // encrypted values whose key the masters lack and this replica has only in memory
+	OrphanedValues   int `json:"orphaned_values,omitempty"`   // encrypted values whose key the masters lack and this replica still has
 
 	MailError      string    `json:"mail_error,omitempty"` // why the company's mail server took no email at this node's last attempt, within a day
 	MailErrorSince time.Time `json:"mail_error_since,omitzero"`
@@ -111,6 +111,8 @@ type ReplicaStatus struct {
 	SwitchingTimeline bool    `json:"switching_timeline,omitempty"`
 	Staged            crm.Rev `json:"staged,omitempty"` // the revision that a catch-up or bootstrap has reached
 	Target            crm.Rev `json:"target,omitempty"` // the revision at which that catch-up or bootstrap will finish
+
+	SealedKeys SealedKeys `json:"sealed_keys,omitzero"`
 }
 
 // A CandidateStatus is a possible upstream for this node.

@@ -2,6 +2,7 @@ package auth
 
 import (
 	"context"
+	"crypto/ecdh"
 	"crypto/rand"
 	"crypto/sha256"
 	"crypto/subtle"
@@ -81,7 +82,10 @@ func (p *Passwords) Share(budget *concurrency.Budget) *Passwords {
 
 // Hash returns the password's hash in this format:
 //
-//	$argon2id$v=19$m=<KiB>,t=<rounds>,p=1$<salt>$<hash>
+//	$argon2id-x25519$v=19$m=<KiB>,t=<rounds>,p=1$<salt>$<public key>
+//
+// The output of Argon2id is used as an X25519 private key, and only its public key is stored. A node can thus encrypt
+// for a password that it has never seen, and the hash cannot decrypt.
 //
 // If too many hashes are in progress, it waits for a free slot or for ctx to end.
 func (p *Passwords) Hash(ctx context.Context, password string) (hash string, err error) {
@@ -92,16 +96,34 @@ func (p *Passwords) Hash(ctx context.Context, password string) (hash string, err
 // Check reports whether password matches hash, and whether hash uses weaker parameters than new hashes do.
 // An empty hash never matches, but takes as long to check as a real one.
 func (p *Passwords) Check(ctx context.Context, password, hash string) (ok, weak bool, err error) {
+	key, h, err := p.check(ctx, password, hash)
+	return key != nil, err == nil && (h.memory < p.memory || h.time < p.time), err
+}
+
+// PrivateKey is like Check, but returns the private key for [PasswordPublicKey], or nil if the password does not match.
+func (p *Passwords) PrivateKey(ctx context.Context, password, hash string) (*ecdh.PrivateKey, error) {
+	key, _, err := p.check(ctx, password, hash)
+	return key, err
+}
+
+// PasswordPublicKey returns the X25519 public key in a hash.
+func PasswordPublicKey(hash string) ([]byte, error) {
+	h, err := parseHash(hash)
+	return h.key, err
+}
+
+func (p *Passwords) check(ctx context.Context, password, hash string) (key *ecdh.PrivateKey, h argonHash, err error) {
 	hasHash := hash != ""
 	if !hasHash {
 		hash = p.dummyHash()
 	}
-	h, err := parseHash(hash)
-	if err != nil {
-		return false, false, err
+	if h, err = parseHash(hash); err == nil {
+		err = p.withTurn(ctx, func() { key = h.deriveKey(password) })
 	}
-	err = p.withTurn(ctx, func() { ok = subtle.ConstantTimeCompare(h.deriveKey(password), h.key) == 1 })
-	return ok && hasHash, h.memory < p.memory || h.time < p.time, err
+	if err != nil || subtle.ConstantTimeCompare(key.PublicKey().Bytes(), h.key) != 1 || !hasHash {
+		return nil, h, err
+	}
+	return key, h, nil
 }
 
 func (p *Passwords) withTurn(ctx context.Context, fn func()) error {
@@ -161,12 +183,17 @@ var argonBase64 = base64.RawStdEncoding.Strict()
 func hashPassword(password string, memory, time uint32) string {
 	h := argonHash{memory: memory, time: time, salt: make([]byte, argonSaltSize)}
 	rand.Read(h.salt) // never fails
-	salt, key := argonBase64.EncodeToString(h.salt), argonBase64.EncodeToString(h.deriveKey(password))
-	return fmt.Sprintf("$argon2id$v=%d$m=%d,t=%d,p=%d$%s$%s", argon2.Version, memory, time, argonLanes, salt, key)
+	salt, key := argonBase64.EncodeToString(h.salt), argonBase64.EncodeToString(h.deriveKey(password).PublicKey().Bytes())
+	return fmt.Sprintf("$argon2id-x25519$v=%d$m=%d,t=%d,p=%d$%s$%s", argon2.Version, memory, time, argonLanes, salt, key)
 }
 
-func (h argonHash) deriveKey(password string) []byte {
-	return argon2.IDKey([]byte(norm.NFC.String(password)), h.salt, h.time, h.memory, argonLanes, argonKeySize)
+func (h argonHash) deriveKey(password string) *ecdh.PrivateKey {
+	secret := argon2.IDKey([]byte(norm.NFC.String(password)), h.salt, h.time, h.memory, argonLanes, argonKeySize)
+	key, err := ecdh.X25519().NewPrivateKey(secret)
+	if err != nil {
+		panic("auth: " + err.Error()) // cannot happen: any 32 bytes are a key
+	}
+	return key
 }
 
 // parseHash parses a stored hash. It rejects parameters far more expensive than any that this package
@@ -175,7 +202,7 @@ func parseHash(text string) (h argonHash, err error) {
 	var version, lanes int
 	head, key, _ := cutLastDollar(text)
 	head, salt, _ := cutLastDollar(head)
-	n, err := fmt.Sscanf(head, "$argon2id$v=%d$m=%d,t=%d,p=%d", &version, &h.memory, &h.time, &lanes)
+	n, err := fmt.Sscanf(head, "$argon2id-x25519$v=%d$m=%d,t=%d,p=%d", &version, &h.memory, &h.time, &lanes)
 	if err == nil {
 		h.salt, err = argonBase64.DecodeString(salt)
 	}

@@ -43,7 +43,7 @@ func TestCheckPassword(t *testing.T) {
 func TestPasswords(t *testing.T) {
 	p := NewPasswords(1)
 	hash, err := p.Hash(t.Context(), "gravel umbrella sonate\u0301")
-	if err != nil || !strings.HasPrefix(hash, "$argon2id$v=19$m=47104,t=2,p=1$") {
+	if err != nil || !strings.HasPrefix(hash, "$argon2id-x25519$v=19$m=47104,t=2,p=1$") {
 		t.Fatalf("%q, %v", hash, err)
 	}
 	old := hashPassword("gravel umbrella sonata", 8<<10, 1)
@@ -136,8 +136,8 @@ func TestPasswords_ShareKeepsTheHeapBelowItsGoal(t *testing.T) {
 // resources.
 func FuzzParseHash(f *testing.F) {
 	f.Add(hashPassword("x", 64, 1))
-	f.Add("$argon2id$v=19$m=4294967295,t=4294967295,p=1$AAAAAAAAAAAAAAAAAAAAAA$AAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAA")
-	f.Add("$argon2id$v=19$m=0,t=0,p=0$$")
+	f.Add("$argon2id-x25519$v=19$m=4294967295,t=4294967295,p=1$AAAAAAAAAAAAAAAAAAAAAA$AAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAA")
+	f.Add("$argon2id-x25519$v=19$m=0,t=0,p=0$$")
 	f.Fuzz(func(t *testing.T, text string) {
 		h, err := parseHash(text)
 		if err == nil && (h.memory > 4*argonMemory || h.time > 4*argonTime || h.time == 0 || len(h.key) != argonKeySize) {

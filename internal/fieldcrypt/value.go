@@ -148,7 +148,7 @@ func associatedData(header []byte, loc Location) []byte {
 func noKeysError(op string, t crm.TerritoryID) error {
 	return &crm.Error{Code: CodeNoKeys, Op: op + " value", Item: fmt.Sprintf("territory %d", t),
 		Message: "this node does not have the keys for encrypted fields; " +
-			"it fetches them from upstream once it is online. Until then, all other fields can be read and saved"}
+			"ask a site manager to unlock it, or wait until it is online. Until then, all other fields can be read and saved"}
 }
 
 // aead returns the cipher for a record's values.

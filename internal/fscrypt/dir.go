@@ -19,6 +19,7 @@ const (
 	dataDirName  = "encrypted"
 	stagingName  = "encrypted.new"
 	metadataName = "encryption.json"
+	keyName      = "directory.key" // inside the encrypted directory
 )
 
 // metadataFormat is the version of encryption.json.
@@ -129,6 +130,9 @@ func (staging *Staging) Discard() error {
 // stays unlocked.
 func (staging *Staging) Activate(keyID KeyID, k Key) (*Dir, error) {
 	d := staging.target
+	if err := d.writeFileAtomic(filepath.Join(staging.Path, keyName), staging.key[:]); err != nil {
+		return nil, err
+	}
 	if err := d.wrapKey(&staging.key, keyID, k); err != nil {
 		return nil, err
 	}
@@ -230,7 +234,24 @@ func (d *Dir) Unlock(k Key) error {
 	if err != nil {
 		return err
 	}
-	id, err := addKey(d.nodeDir, &key)
+	return d.UnlockWithDirectoryKey(key[:])
+}
+
+// DirectoryKey returns the key of an unlocked directory. The kernel never returns it, so the directory has a copy.
+func (d *Dir) DirectoryKey() ([]byte, error) {
+	return os.ReadFile(filepath.Join(d.nodeDir, dataDirName, keyName))
+}
+
+// UnlockWithDirectoryKey is like Unlock, with the result of [Dir.DirectoryKey].
+func (d *Dir) UnlockWithDirectoryKey(key []byte) error {
+	if len(key) != len(directoryKey{}) {
+		const message = "the node has not run since its disk was encrypted; connect it to a master, or use a recovery key"
+		return &crm.Error{Code: CodeLocked, Op: "unlock encrypted directory", Item: d.nodeDir, Message: message}
+	}
+	if err := CheckOwner(d.nodeDir); err != nil {
+		return err
+	}
+	id, err := addKey(d.nodeDir, (*directoryKey)(key))
 	if err == nil && id != identifier(d.metadata.KernelKeyID) {
 		err = errors.New("the kernel's key identifier does not match " + metadataName)
 	}

@@ -51,6 +51,8 @@ type Settings struct {
 
 	// private networks that the node may connect to for URLs in settings and records, such as 10.2.0.0/16
 	EgressAllow []string `yaml:"egress_allow"`
+	// the TPM 2.0 device or socket that unlocks a replica's keys after a restart, if it exists; `off` uses none
+	TPM string `yaml:"tpm"`
 	// size limit of the audit log in MB, above which the oldest entries are deleted; 0 means no limit
 	AuditMB int `yaml:"audit_mb"`
 	// number of distinct records that a user may read per hour
@@ -105,6 +107,7 @@ func Default() Settings {
 		Traces:     Traces{Sample: 0.01},
 		Listen:     Addresses{Sync: "127.0.0.1:7400", Raft: "127.0.0.1:7401", HTTP: "127.0.0.1:8400"},
 		Scrub:      Scrub{Every: 24 * time.Hour, MBPerSecond: 4},
+		TPM:        "/dev/tpmrm0",
 		AuditMB:    4096,
 		RateLimit:  50_000,
 		FileMB:     100,
@@ -179,6 +182,9 @@ func (s *Settings) LoadEnv(lookup func(string) (string, bool)) {
 	}
 }
 
+// TPMOff is the value of [Settings.TPM] that disables the TPM.
+const TPMOff = "off"
+
 // minAuditMB leaves room for several audit log segments, because only whole segments are deleted.
 const minAuditMB = 64
 
@@ -207,6 +213,9 @@ func (s *Settings) Validate() error {
 	}
 	if err := s.WAN.Validate(); err != nil {
 		return Invalid("wan", "%v", err)
+	}
+	if s.TPM != TPMOff && !strings.HasPrefix(s.TPM, "/") {
+		return Invalid("tpm", "got %q; must be an absolute path, or off", s.TPM)
 	}
 	if s.AuditMB < 0 || s.AuditMB > 0 && s.AuditMB < minAuditMB {
 		return Invalid("audit_mb", "got %d; must be at least %d, or 0 for no limit", s.AuditMB, minAuditMB)

@@ -66,6 +66,7 @@ func TestSettings_BadInput(t *testing.T) {
 		"company.color":       func(s *config.Settings) { s.Company.Color = "red;}" },
 		"web_address":         func(s *config.Settings) { s.WebAddress = "lisbon.example.com" },
 		"host.mail: server":   func(s *config.Settings) { s.WebAddress, s.Host.Mail.Server = "http://a", "mail" },
+		"tpm":                 func(s *config.Settings) { s.TPM = "no" },
 		"audit_mb":            func(s *config.Settings) { s.AuditMB = 5 },
 		"file_mb":             func(s *config.Settings) { s.FileMB = 5000 },
 		"scrub.every":         func(s *config.Settings) { s.Scrub.Every = time.Second },

@@ -111,9 +111,6 @@ func lockReplicaFiles(op, dir string) (release func(), err error) {
 // recovery key with [UnlockWithKey].
 func AwaitUnlock(ctx context.Context, s config.Settings, env config.Env) error {
 	env = env.WithDefaults()
-	if unencrypted, err := PlaintextFiles(s.Dir); err == nil && len(unencrypted) > 0 && fscrypt.DataPath(s.Dir) != s.Dir {
-		env.Logger.Warn("found unencrypted customer data; stop the node and run tradepost node encryption enable again to remove it", "files", unencrypted)
-	}
 	var warnedAt time.Time
 	for {
 		err := Unlock(ctx, s, env)
@@ -123,7 +120,7 @@ func AwaitUnlock(ctx context.Context, s config.Settings, env config.Env) error {
 		if env.Now().Sub(warnedAt) >= unlockWarnInterval {
 			warnedAt = env.Now()
 			env.Logger.Warn("the node's data is locked until a master provides the key; "+
-				"if the node is offline, run tradepost node encryption unlock on this machine",
+				"if the node is offline, a site manager can unlock it in the browser",
 				"dir", s.Dir, "error", err)
 		}
 		select {

@@ -137,3 +137,10 @@ func wipe(name string) error {
 	})
 	return errors.Join(err, os.RemoveAll(name))
 }
+
+// WarnOfPlaintext logs the files that an interrupted [Enable] left outside the encrypted directory in dir.
+func WarnOfPlaintext(dir string, env config.Env) {
+	if unencrypted, err := PlaintextFiles(dir); err == nil && len(unencrypted) > 0 {
+		env.Logger.Warn("found unencrypted customer data; stop the node and run tradepost node encryption enable again to remove it", "files", unencrypted)
+	}
+}

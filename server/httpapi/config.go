@@ -48,6 +48,7 @@ type Config struct {
 	Jobs      *bulk.Jobs
 	Documents document.Renderer
 	Fleet     fleet.Service
+	Unlocker  Unlocker // nil at a master
 
 	// Authenticate returns the actor that an Authorization header value identifies.
 	Authenticate func(header string) (actor string, err error)

@@ -53,6 +53,11 @@ func (s *Server) pageRoutes() []route {
 		webPage("GET "+api.MailRedirectPath, app.AuditDenials, returnFromMailProvider),
 		webPage(unsubscribePattern, app.AuditDenials, s.unsubscribePage),
 	}
+	if s.cfg.Unlocker != nil {
+		out = append(out,
+			webPage("GET "+UnlockPath, app.AuditDenials, s.unlockPage),
+			webPage("POST "+UnlockPath, app.AuditDenials, s.unlockPage))
+	}
 	if s.cfg.Web != nil {
 		out = append(out,
 			webPage("GET /{$}", app.AuditDenials, redirectToApp),
@@ -90,12 +95,17 @@ func (s *Server) hasMail(ctx context.Context, kind mail.Kind) bool {
 	return ok
 }
 
+// signInTexts returns the texts in the language selected in the web app, or else in that of the browser.
+func signInTexts(r *http.Request) *i18n.Texts {
+	selected := ""
+	if c, err := r.Cookie("language"); err == nil {
+		selected = c.Value
+	}
+	return i18n.SignInTexts(i18n.PreferredLanguages(selected, r.Header.Get("Accept-Language"))...)
+}
+
 func (s *Server) templateHandler(name string) pageFunc {
 	return func(x *exchange, r *http.Request) error {
-		selectedLanguage := "" // the language selected in the web app
-		if c, err := r.Cookie("language"); err == nil {
-			selectedLanguage = c.Value
-		}
 		brand := s.brand(x.ctx())
 		data := struct {
 			*i18n.Texts
@@ -107,7 +117,7 @@ func (s *Server) templateHandler(name string) pageFunc {
 			Mail, NeedsSetup bool
 			Problems         []api.NodeProblem
 		}{
-			Texts:     i18n.SignInTexts(i18n.PreferredLanguages(selectedLanguage, r.Header.Get("Accept-Language"))...),
+			Texts:     signInTexts(r),
 			Providers: s.cfg.Accounts.Authenticator.Providers(),
 			Next:      safeRedirectPath(r.URL.Query().Get("next")),
 			Failed:    r.URL.Query().Get("failed") != "",

@@ -2,6 +2,7 @@ package httpapi_test
 
 import (
 	"context"
+	"crypto/ecdh"
 	"crypto/rand"
 	"encoding/base64"
 	"encoding/json"
@@ -625,7 +626,9 @@ func TestSignIn_ReadOnly(t *testing.T) {
 	s := newSignInServer(t)
 	salt := []byte("0123456789abcdef")
 	text := base64.RawStdEncoding.EncodeToString
-	hash := "$argon2id$v=19$m=64,t=1,p=1$" + text(salt) + "$" + text(argon2.IDKey([]byte("ladder quartz violin"), salt, 1, 64, 1, 32))
+	key, keyErr := ecdh.X25519().NewPrivateKey(argon2.IDKey([]byte("ladder quartz violin"), salt, 1, 64, 1, 32))
+	must(t, keyErr)
+	hash := "$argon2id-x25519$v=19$m=64,t=1,p=1$" + text(salt) + "$" + text(key.PublicKey().Bytes())
 	addPassword := crm.Op{
 		Kind:   crm.OpCreate,
 		Entity: crm.EntityCredential,

@@ -59,8 +59,8 @@ func EncryptionFindings(r fieldcrypt.Report) (out []api.Finding) {
 	}
 	if r.Orphaned > 0 {
 		out = append(out, api.Finding{Kind: kind, Item: fmt.Sprintf("encrypted values: %d", r.Orphaned),
-			Message: "the masters lack their key, which this node has only in memory; " +
-				"do not restart this node, and run `tradepost operator key import` on a master"})
+			Message: "the masters lack their key, which this node still has; " +
+				"do not remove this node, and run `tradepost operator key import` on a master"})
 	}
 	return out
 }

@@ -2,6 +2,7 @@ package monitor
 
 import (
 	"context"
+	"log/slog"
 	"slices"
 	"sync"
 	"time"
@@ -27,8 +28,7 @@ type Replica struct {
 	traffic trafficLog
 	file    statsFile[api.TrafficDay]
 
-	asOfFile  statsFile[time.Time]
-	savedAsOf time.Time
+	asOfFile statsFile[time.Time]
 
 	mu      sync.Mutex // protects history, and keeps the samples in order
 	history syncstate.History
@@ -38,10 +38,7 @@ type Replica struct {
 func NewReplica(c Config, r *replica.Replica, blobs *blobsync.Replicator, counter *traffic.Counter) *Replica {
 	m := &Replica{cfg: c, replica: r, blobs: blobs, file: newStatsFile[api.TrafficDay](c, "traffic.json")}
 	m.traffic.Counter, m.traffic.days = counter, m.file.load()
-	m.asOfFile = newStatsFile[time.Time](c, "synced.json")
-	if saved := m.asOfFile.load(); len(saved) > 0 {
-		m.savedAsOf = saved[0]
-	}
+	m.asOfFile = newStatsFile[time.Time](c, asOfFileName)
 	return m
 }
 
@@ -65,8 +62,16 @@ func (m *Replica) Status() (status api.SyncStatus) {
 	return status
 }
 
-// SavedAsOf returns when the data was last current before this start, or zero if unknown. It is for display only.
-func (m *Replica) SavedAsOf() time.Time { return m.savedAsOf }
+const asOfFileName = "synced.json"
+
+// SavedAsOf returns when the data of the replica in dir was last known to be current, or zero.
+func SavedAsOf(dir string, log *slog.Logger) time.Time {
+	file := newStatsFile[time.Time](Config{Dir: dir, Logger: log}, asOfFileName)
+	if saved := file.load(); len(saved) > 0 {
+		return saved[0]
+	}
+	return time.Time{}
+}
 
 // TrafficDays returns the traffic of up to 31 days in UTC, oldest first.
 func (m *Replica) TrafficDays() []api.TrafficDay { return m.traffic.update(m.cfg.Now()) }

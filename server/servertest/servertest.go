@@ -50,7 +50,7 @@ func Env() config.Env {
 func Settings(t testing.TB) config.Settings {
 	t.Helper()
 	s := config.Default()
-	s.Dir = filepath.Join(t.TempDir(), "node")
+	s.Dir, s.TPM = filepath.Join(t.TempDir(), "node"), config.TPMOff
 	s.Listen = config.Addresses{HTTP: testport.Reserve(t), Sync: testport.Reserve(t), Raft: testport.Reserve(t)}
 	return s
 }

@@ -46,6 +46,8 @@ var (
 		"file/office-plan":        "app/fleet/officeplan.Plan",
 		"file/org":                "server/host.record",
 		"file/plugins":            "app/plugin.version",
+		"file/sealed-keys":        "server/keystore.file",
+		"file/sealed-contents":    "server/keystore.contents",
 		"file/sessions":           "internal/auth.sessionsJSON",
 		"file/tokens":             "internal/auth.tokensJSON",
 		"file/traffic":            "client/api.TrafficDay",

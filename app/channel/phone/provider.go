@@ -87,7 +87,7 @@ func (s *Service) Receive(ctx context.Context, c *app.Call, in Webhook) (reply a
 }
 
 // authenticate is provider.receive, but also accepts a generic line's secret as a bearer token. That needs no encryption
-// keys, which a branch lacks after it has restarted offline.
+// keys, which a branch lacks while it is locked.
 func (l *line) authenticate(a *app.App, m message) (*api.CallEvent, app.File, error) {
 	if token, ok := strings.CutPrefix(m.header.Get("Authorization"), "Bearer "); ok {
 		if !hashOf(token).Equal(l.record.Value(crm.PhoneLineSecretHash)) {

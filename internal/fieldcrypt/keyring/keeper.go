@@ -39,9 +39,8 @@ type Keeper struct {
 
 	upstreamDigest [sha256.Size]byte // of the last ring that an in-memory keyring received; guarded by mu
 
-	ephemeralOnce sync.Once
-	ephemeralID   fieldcrypt.RootID // ID of ephemeralKey
-	ephemeralKey  [32]byte          // file key while there is no ring; lost when the process exits
+	localKeys map[uint32][32]byte // file keys that were made while there was no ring, by ID; guarded by mu
+	localID   uint32              // of the one that this process made, or 0
 }
 
 // Open returns a Keeper, loading the keyring from cfg.Path if that file exists.
@@ -82,11 +81,17 @@ func codeOf(err error) crm.Code {
 // Ring returns the current keyring, or nil if there is none.
 func (k *Keeper) Ring() *fieldcrypt.Ring { return k.ring.Load() }
 
-func (k *Keeper) now() time.Time {
-	if k.cfg.Now == nil {
-		return time.Now()
+// Now returns the time that selects the active root. A replica whose clock is before all usable roots, as after a power
+// cut with an empty clock battery, uses the newest root.
+func (k *Keeper) Now() time.Time {
+	now := time.Now()
+	if k.cfg.Now != nil {
+		now = k.cfg.Now()
 	}
-	return k.cfg.Now()
+	if r := k.Ring(); !r.HasAllKeys() && !r.Empty() && r.ActiveGlobalRoot(now) == nil {
+		return time.UnixMilli(r.Roots()[len(r.Roots())-1].ActiveFrom)
+	}
+	return now
 }
 
 // Update replaces the ring with the result of fn. If the keyring has a file, the new ring is durable
@@ -134,7 +139,7 @@ const activationDelay = 2 * time.Minute
 // immediately.
 func (k *Keeper) AddRoot(only ...crm.TerritoryID) error {
 	return k.Update(func(r *fieldcrypt.Ring) (*fieldcrypt.Ring, error) {
-		from := k.now()
+		from := k.Now()
 		if !r.Empty() {
 			from = from.Add(activationDelay)
 		}
@@ -143,28 +148,37 @@ func (k *Keeper) AddRoot(only ...crm.TerritoryID) error {
 }
 
 // FileKey returns the key with the given ID for this node's files, or the newest key if id is 0, along
-// with its ID. While the node has no keyring, it returns an ephemeral key that is lost when the process
-// exits.
+// with its ID. While the node has no keyring, it returns a random key that only [Keeper.Save] preserves.
 func (k *Keeper) FileKey(id uint32) (uint32, [32]byte, error) {
-	k.ephemeralOnce.Do(func() {
-		var b [4]byte
-		rand.Read(b[:])
-		rand.Read(k.ephemeralKey[:])
-		k.ephemeralID = fieldcrypt.RootID(max(1, binary.BigEndian.Uint32(b[:])))
-	})
-	if root, key, ok := k.Ring().FileKey(fieldcrypt.RootID(id), k.now()); ok {
+	if root, key, ok := k.Ring().FileKey(fieldcrypt.RootID(id), k.Now()); ok {
 		return uint32(root), key, nil
 	}
-	if id == 0 || fieldcrypt.RootID(id) == k.ephemeralID {
-		return uint32(k.ephemeralID), k.ephemeralKey, nil
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	if id == 0 && k.localID == 0 {
+		var b [4 + 32]byte
+		rand.Read(b[:])
+		k.localID = max(1, binary.BigEndian.Uint32(b[:]))
+		k.addLocalKey(k.localID, [32]byte(b[4:]))
 	}
-	const message = "this node does not have the file's key: wait until the node is online, or upload the file again"
+	id = cmp.Or(id, k.localID)
+	if key, ok := k.localKeys[id]; ok {
+		return id, key, nil
+	}
+	const message = "this node does not have the file's key: wait until the node is unlocked or online, or upload the file again"
 	return 0, [32]byte{}, &crm.Error{Code: fieldcrypt.CodeNoKeys, Op: "open job file", Message: message}
+}
+
+func (k *Keeper) addLocalKey(id uint32, key [32]byte) {
+	if k.localKeys == nil {
+		k.localKeys = map[uint32][32]byte{}
+	}
+	k.localKeys[id] = key
 }
 
 // CheckCanEncrypt returns an error with code keys_missing if there is no active root.
 func (k *Keeper) CheckCanEncrypt() error {
-	if k.Ring().ActiveRoot(k.now()) == nil {
+	if k.Ring().ActiveRoot(k.Now()) == nil {
 		return &crm.Error{Code: fieldcrypt.CodeNoKeys, Op: "encrypt", Message: "this node has no field encryption keys"}
 	}
 	return nil
@@ -172,7 +186,7 @@ func (k *Keeper) CheckCanEncrypt() error {
 
 // Encryptor returns an encryptor for user input on this node, which belongs to site.
 func (k *Keeper) Encryptor(v crm.View, site string) fieldcrypt.Encryptor {
-	return fieldcrypt.Encryptor{Ring: k.Ring(), Rand: rand.Reader, Now: k.now(), Site: site, View: v}
+	return fieldcrypt.Encryptor{Ring: k.Ring(), Rand: rand.Reader, Now: k.Now(), Site: site, View: v}
 }
 
 // DestroyRecordKeys destroys the keys of the given records, so that their encrypted fields can no longer

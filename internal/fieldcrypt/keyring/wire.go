@@ -69,10 +69,7 @@ func (k *Keeper) Fetch(c io.ReadWriter) error {
 	return k.Update(func(r *fieldcrypt.Ring) (*fieldcrypt.Ring, error) {
 		if k.cfg.Path == "" {
 			k.upstreamDigest = sha256.Sum256(b)
-			if k.cfg.KeepOrphans {
-				return r.Adopt(received), nil
-			}
-			return received.PunctureFrom(r), nil
+			return k.adopt(r, received), nil
 		}
 		if joined := r.Join(received); r == nil || string(joined.Encode()) != string(r.Encode()) {
 			return joined, nil

@@ -143,7 +143,7 @@ machine can read its data. A removed node cannot get a recovery key.`,
 		Args:              cli.WantArgs("NODE"),
 		ValidArgsFunction: c.CompleteFromNode(cli.CompleteNodeNames),
 	}
-	cmd.Flags().StringVar(&lock, "lock", "", "lock ID that node encryption unlock displays on the replica")
+	cmd.Flags().StringVar(&lock, "lock", "", "lock ID that the replica's unlock page or node encryption unlock displays")
 	cmd.Flags().StringVar(&reason, "reason", "", "name of the requester and reason for the request")
 	for _, name := range []string{"lock", "reason"} {
 		if err := cmd.MarkFlagRequired(name); err != nil {

@@ -79,10 +79,7 @@ Addresses default to those passed to init or join.`,
 		if err := server.Seed(cmd.Context(), s, env); err != nil {
 			return err
 		}
-		if err := diskcrypt.AwaitUnlock(cmd.Context(), s, env); err != nil {
-			return err
-		}
-		n, err := server.Open(s, env)
+		n, err := server.UnlockAndOpen(cmd.Context(), s, env)
 		if err != nil {
 			return err
 		}

@@ -158,7 +158,7 @@ func encryptionProblem(s api.Status) string {
 	}
 	if s.OrphanedValues > 0 {
 		problems = append(problems, fmt.Sprintf("values whose key the masters lack: %d; "+
-			"do not restart this node, which has the key only in memory", s.OrphanedValues))
+			"do not remove this node, which may have the last copy", s.OrphanedValues))
 	}
 	return strings.Join(problems, "; ")
 }

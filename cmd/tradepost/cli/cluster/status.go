@@ -83,6 +83,9 @@ func statusGrid(status clusterStatus, now time.Time) *cli.Grid {
 	} else if !s.FieldEncryption {
 		g.Add("encrypted fields", "no keys yet: values cannot be entered or revealed until this node creates the keys (new cluster) or receives them")
 	}
+	if s.ReplicaStatus != nil && s.SealedKeys != (api.SealedKeys{}) {
+		g.Add("offline unlock", strings.ReplaceAll(s.SealedKeys.Method(), "_", " "))
+	}
 	if !s.GossipKey.IsZero() {
 		g.Add("gossip key", "active for "+formatSeconds(now.Sub(s.GossipKey).Seconds()))
 	}
