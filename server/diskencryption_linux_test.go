@@ -6,6 +6,7 @@ import (
 	"crypto/tls"
 	"errors"
 	"net"
+	"net/url"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -256,4 +257,57 @@ func TestDiskEncryption(t *testing.T) {
 		t.Errorf("recovery key for a removed node: got %v, want removed", err)
 	}
 	wantLocked("after removal,")
+}
+
+func TestDiskEncryption_UnlockOffline(t *testing.T) {
+	d, tpm := newDisk(t), newSoftwareTPM(t)
+	hq, branch, _, _ := newSealedPair(t, tpm.use)
+	branch.Stop()
+	s, env := branch.Settings, servertest.Env()
+	s.Dir = filepath.Join(d.root, "lisbon")
+	must(t, datadir.CopyTree(branch.Settings.Dir, s.Dir))
+	must(t, diskcrypt.Enable(t.Context(), s, env))
+
+	// run starts the node, submits the forms, of which only the last is correct, and stops the node once it has its keys.
+	run := func(forms ...url.Values) {
+		t.Helper()
+		servertest.WantCode(t, fscrypt.CheckUnlocked(s.Dir), fscrypt.CodeLocked)
+		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+		var running sync.WaitGroup
+		defer running.Wait()
+		defer cancel()
+		var n *server.Node
+		var openErr error
+		running.Go(func() { n, openErr = server.UnlockAndOpen(ctx, s, env) })
+		for i, form := range forms {
+			var page string
+			servertest.Eventually(t, func() (err error) { page, err = submitUnlockForm(branch.Client.BaseURL, form); return err })
+			if strings.Contains(page, "is unlocked") != (i == len(forms)-1) {
+				t.Fatalf("form %d: got %s", i, page)
+			}
+		}
+		running.Wait()
+		must(t, openErr)
+		running.Go(func() {
+			if err := errors.Join(n.Run(ctx), n.Close()); err != nil {
+				t.Error(err)
+			}
+		})
+		servertest.Eventually(t, n.App().Env().Keys.CheckCanEncrypt)
+	}
+	run() // by the master
+	env.Dial = func(context.Context, string) (net.Conn, error) { return nil, errors.New("offline") }
+	run() // by the TPM
+	s.TPM = config.TPMOff
+	run(url.Values{"email": {keyManager}, "password": {"a guess"}}, url.Values{"email": {keyManager}, "password": {sitePassword}})
+	_, lock, err := diskcrypt.RecoveryKeyID(s.Dir)
+	must(t, err)
+	run(url.Values{"recovery_key": {fscrypt.Key{1}.String()}}, url.Values{"recovery_key": {branchRecoveryKey(t, hq, lock.String())}})
+	if found := d.find(t, keyManager, "4711081542"); len(found) > 0 {
+		t.Errorf("the disk contains %s", found)
+	}
+	must(t, diskcrypt.Unlock(t.Context(), s, servertest.Env()))
+	if got, want := unlockOutcomes(t, s), "unauthorized "+keyManager+" recovery_key_invalid"; !strings.Contains(got, want) {
+		t.Errorf("audited %q, want %q", got, want)
+	}
 }

@@ -77,8 +77,7 @@ func (n *Node) SyncStatus() (status api.SyncStatus) { return n.syncMonitor.Statu
 func (n *Node) TrafficTotal() (received, sent int64) { return n.traffic.Total() }
 
 func (n *Node) SavedAsOf() time.Time {
-	c := monitor.Config{Dir: n.settings.Dir, Logger: n.log()}
-	return monitor.NewReplica(c, n.replica, n.blobs, n.traffic).SavedAsOf()
+	return monitor.SavedAsOf(n.settings.Dir, n.log())
 }
 
 func (n *Node) NewBackupScheduler(s backup.Settings) (*backup.Scheduler, error) {

@@ -244,7 +244,7 @@ func TestCredentials_FollowSignInSites(t *testing.T) {
 	}
 }
 
-// A branch that restarts while offline has no keys. It refuses authenticator codes with a clear error,
+// A branch that restarts offline and is not unlocked refuses authenticator codes with a clear error,
 // accepts a recovery code, and lets its own user change the password.
 func TestTOTP_OfflineRestart(t *testing.T) {
 	if testing.Short() {

@@ -15,6 +15,12 @@ export function NodeDetails({ node: n, nodes }: { node: FleetNode; nodes: FleetN
   const health = n.health;
   if (!health) return i18n.t("This node has not reported its status yet.");
   const upstream = n.role === "replica" ? upstreamOf(n, nodes) : undefined;
+  const unlockMethods = {
+    tpm: i18n.t("Automatically (TPM)"),
+    password: i18n.t("With a manager’s password"),
+    recovery_key: i18n.t("Only by calling head office"),
+    none: i18n.t("Only by reconnecting"),
+  };
   const rows: [string, string | undefined][] = [
     [i18n.t("Node"), String(n.node)],
     [i18n.t("Last report"), n.last_report_seconds === undefined ? undefined : formatAge(n.last_report_seconds)],
@@ -36,6 +42,7 @@ export function NodeDetails({ node: n, nodes }: { node: FleetNode; nodes: FleetN
         ? i18n.t("{n, plural, one {# hour} other {# hours}}", { n: Math.floor((health.lease_seconds ?? 0) / 3600) })
         : undefined,
     ],
+    [i18n.t("Unlocks after an offline restart"), health.offline_unlock && unlockMethods[health.offline_unlock]],
     [i18n.t("Version"), health.version],
     [i18n.t("URL"), n.http_address],
   ];

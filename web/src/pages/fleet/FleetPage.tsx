@@ -17,6 +17,7 @@ import css from "./fleet.module.css";
 import { formatAge, healthOf, isOffline } from "./health";
 
 const WorldMap = lazy(() => import("./WorldMap").then((m) => ({ default: m.WorldMap })));
+const RecoveryKey = lazy(() => import("./RecoveryKey").then((m) => ({ default: m.RecoveryKey })));
 const Placement = lazy(() => import("./Placement").then((m) => ({ default: m.Placement })));
 
 const severityOrder = ["red", "yellow", "gray", "green"];
@@ -156,6 +157,9 @@ function NodeRow({ node: n, nodes, currentNode, open, onOpen }: RowProps) {
         <Table.Tr>
           <Table.Td colSpan={8}>
             <NodeDetails node={n} nodes={nodes} />
+            <Suspense>
+              <RecoveryKey node={n} />
+            </Suspense>
             <TrafficByDay node={n} />
           </Table.Td>
         </Table.Tr>

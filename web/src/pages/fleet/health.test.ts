@@ -28,6 +28,7 @@ test.each<[string, FleetNode, FleetNode | undefined]>([
   ["gray", node({ reachability: "unknown" }), node({ self: true })],
   ["green", node({ health: undefined }), undefined],
   ["red", node({}, { lease: "locked" }), undefined],
+  ["yellow", node({}, { offline_unlock: "none" }), undefined],
   ["yellow", node({ sync: { state: "catching_up" } }), undefined],
   ["red", node({ sync: { state: "stalled" } }), undefined],
   ["yellow", node({}, { disk_free: 1000 }), undefined],

@@ -97,7 +97,11 @@ export function healthOf(n: FleetNode, currentNode?: FleetNode, now = Date.now()
     );
   }
   if (n.sync?.state === "catching_up") return catchingUp();
-  return { text: n.sync ? syncLabel(n.sync.state) : i18n.t("Healthy"), color: "green", sign: "✓" };
+  const advice = ["none", "recovery_key"].includes(health.offline_unlock ?? "")
+    ? i18n.t("This site needs a manager with a password, to unlock its server after an offline restart.")
+    : undefined;
+  if (health.offline_unlock === "none") return yellow(i18n.t("Cannot be unlocked offline"), advice);
+  return { text: n.sync ? syncLabel(n.sync.state) : i18n.t("Healthy"), advice, color: "green", sign: "✓" };
 }
 
 // upstreamOf returns the node that n replicates from. For a replica, that is a master or a relay. For a

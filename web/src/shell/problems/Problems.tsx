@@ -3,6 +3,7 @@ import type { ComponentType } from "react";
 import { useHasPrivilege } from "../../api/currentUser";
 import type { NodeProblem, Status } from "../../api/types";
 import { AuditNotSent } from "./AuditNotSent";
+import { KeysLocked, KeysNotSaved } from "./Keys";
 import { LeaseBanner } from "./LeaseBanner";
 import { MailBanner } from "./MailBanner";
 import { WrongClock } from "./WrongClock";
@@ -11,6 +12,8 @@ import { WrongClock } from "./WrongClock";
 const explanations: Record<string, ComponentType<{ problem: NodeProblem }>> = {
   audit_not_sent: AuditNotSent,
   clock_wrong: WrongClock,
+  keys_locked: KeysLocked,
+  keys_not_saved: KeysNotSaved,
 };
 
 // Problems shows a banner for each problem in the node's status.
