@@ -43,7 +43,9 @@ func (k *sealedKeys) open(n *Node) (err error) {
 	if k.Locked() {
 		k.MarkDisclosed()
 	}
-	k.SetAudit(n.audit)
+	if n.audit != nil {
+		k.SetAudit(n.audit, n.env.Now)
+	}
 	n.keys, n.gossipKeys.keys = k.Fields, k.Gossip
 	n.problems.add(k.problem)
 	return nil
@@ -112,6 +114,7 @@ func (k *sealedKeys) purge(ctx context.Context) error {
 func (k *sealedKeys) Unlock(ctx context.Context, address string, in api.UnlockRequest) error {
 	if k.Locked() {
 		k.refresh(ctx)
+		defer k.refresh(ctx) // replaces the recovery key
 	}
 	return k.Store.Unlock(ctx, address, in)
 }

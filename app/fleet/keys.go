@@ -81,10 +81,11 @@ func ExportKeys(_ context.Context, c *app.Call, in api.KeyExportRequest) (out ap
 // RecoveryInput is the input of RecoveryKey.
 type RecoveryInput struct {
 	app.ByID
-	Body api.RecoveryKeyRequest
+	Reason string `header:"Tradepost-Reason" doc:"Who asked for the key, and why"`
+	Body   api.RecoveryKeyRequest
 }
 
-// RecoveryKey returns the key that unlocks the disk of a branch that cannot reach a master. It runs on a
+// RecoveryKey returns the key that unlocks a branch that cannot reach a master. It runs on a
 // master and requires a reason for the audit log.
 func RecoveryKey(ctx context.Context, c *app.Call, in RecoveryInput) (out api.RecoveryKey, err error) {
 	const op = "make recovery key"
@@ -92,7 +93,7 @@ func RecoveryKey(ctx context.Context, c *app.Call, in RecoveryInput) (out api.Re
 	if err != nil {
 		return out, err
 	}
-	if strings.TrimSpace(c.Reason) == "" {
+	if strings.TrimSpace(in.Reason) == "" {
 		return out, app.Invalid(api.HeaderReason, "a reason is required: state who requested the key and why; it is recorded in the audit log with your name")
 	}
 	ring := c.App.Env().Keys.Ring()

@@ -44,7 +44,7 @@ type Store struct {
 	mu        sync.Mutex
 	saved     version // of the file, if this process wrote it
 	holders   []identity.KeyHolder
-	audit     *audit.Log
+	audit     func(audit.Entry) error // nil until SetAudit
 	unaudited []audit.Entry
 }
 

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/tradepost-crm/tradepost/app"
 	"github.com/tradepost-crm/tradepost/app/identity"
@@ -196,15 +197,22 @@ func (s *Store) record(method string, user crm.RecordID, email string, err error
 }
 
 // SetAudit writes past and future attempts to log, which cannot be opened before an encrypted directory is unlocked.
-func (s *Store) SetAudit(log *audit.Log) {
+// now is the node's clock, which stays plausible while the system clock is wrong.
+func (s *Store) SetAudit(log *audit.Log, now func() time.Time) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.audit = log
+	for i, entry := range s.unaudited {
+		s.unaudited[i].Reason += ", while starting, at " + entry.Time.UTC().Format(time.RFC3339)
+	}
+	s.audit = func(entry audit.Entry) error {
+		entry.Time = now()
+		return log.Add(entry)
+	}
 	s.flushAudit()
 }
 
 func (s *Store) flushAudit() {
-	for s.audit != nil && len(s.unaudited) > 0 && s.audit.Add(s.unaudited[0]) == nil {
+	for s.audit != nil && len(s.unaudited) > 0 && s.audit(s.unaudited[0]) == nil {
 		s.unaudited = s.unaudited[1:]
 	}
 }

@@ -185,3 +185,31 @@ export async function startEmptyInstall(
   await stop();
   throw new Error("the node exited without printing a setup link");
 }
+
+// startBranch joins a replica without a TPM and starts it. It does not wait until the replica is ready.
+export async function startBranch(name: string, joinToken: string) {
+  const cwd = await mkdtemp(join(tmpdir(), "tradepost-web-"));
+  const [http = ""] = await freeAddresses("--http");
+  await promisify(execFile)(binary, ["join", joinToken.trim(), http], { cwd });
+  const start = () => {
+    const env = { ...process.env, TRADEPOST_TPM: "off" };
+    const child = spawn(binary, ["serve", "--log-level", "error"], { cwd, env, stdio: "inherit" });
+    const exited = once(child, "exit");
+    return async () => {
+      child.kill("SIGKILL");
+      await exited;
+    };
+  };
+  let kill = start();
+  return {
+    node: { name, address: http.replace("--http=", "http://"), token: join(cwd, "tradepost-data", "admin.token") },
+    killAndRestart: async () => {
+      await kill();
+      kill = start();
+    },
+    stop: async () => {
+      await kill();
+      await rm(cwd, { recursive: true, force: true });
+    },
+  };
+}
