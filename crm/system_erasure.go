@@ -102,8 +102,13 @@ func (s *Schema) KeysToDestroy(erasure *Record) (out []RecordRef) {
 // ErasurePending reports whether the node has yet to acknowledge the erasure. A node that joined after the
 // erasure never had the data, and need not acknowledge it.
 func ErasurePending(erasure, node *Record) bool {
+	return node.Value(NodeStatus).Str() != "removed" && ErasureUnacknowledged(erasure, node)
+}
+
+// ErasureUnacknowledged is like [ErasurePending], but can also be true of a removed node.
+func ErasureUnacknowledged(erasure, node *Record) bool {
 	erasureCreated, nodeCreated := erasure.Cell(FieldCreatedAt), node.Cell(FieldCreatedAt)
-	return erasureCreated != nil && nodeCreated != nil && nodeCreated.Stamp.Rev < erasureCreated.Stamp.Rev && node.Value(NodeStatus).Str() != "removed" &&
+	return erasureCreated != nil && nodeCreated != nil && nodeCreated.Stamp.Rev < erasureCreated.Stamp.Rev &&
 		!slices.Contains(erasure.Value(ErasureAcknowledged).Set(), fmt.Sprint(node.Value(NodeNumber).Int()))
 }
 

@@ -31,6 +31,7 @@ type Master struct {
 	*reader
 	*membership
 	*liveness
+	*importer
 
 	links         *links
 	upstream      *upstream
@@ -80,6 +81,7 @@ func newMaster(cfg Config) *Master {
 	m.membership = &membership{
 		base: b, committer: m.committer, reader: m.reader, liveness: m.liveness, runOnLeader: m.runOnLeader,
 	}
+	m.importer = &importer{base: b, runOnLeader: m.runOnLeader}
 	m.joins = &joinServer{base: b, committer: m.committer, reader: m.reader, slots: make(chan struct{}, maxJoins)}
 	m.leases = &leaseSigner{base: b, committer: m.committer}
 	return m

@@ -17,6 +17,7 @@ const (
 	opPolicy         = "set autopilot"
 	opFinalize       = "finalize upgrade"
 	opManualFinalize = "ask for hold"
+	opImport         = "import edits"
 )
 
 // operationTimeout limits an operation, at the caller and at the master that runs it.
@@ -25,15 +26,18 @@ const operationTimeout = 10 * time.Second
 // An operation is a request from one master to another. It lets an administrator run a command on any
 // master.
 type operation struct {
-	Op     string              `json:"op"`
-	Policy api.AutopilotPolicy `json:"policy,omitzero"`
+	Op     string                `json:"op"`
+	Policy api.AutopilotPolicy   `json:"policy,omitzero"`
+	Edits  syncserver.Submission `json:"edits,omitzero"`
 }
 
 // An operationResult is the response to an operation.
 type operationResult struct {
 	Health         api.AutopilotState `json:"health,omitzero"`
 	ManualFinalize bool               `json:"manual_finalize,omitempty"`
-	Index          uint64             `json:"index,omitempty"` // Raft index of the entry that the operation appended, if any
+	Index          uint64             `json:"index,omitempty"`     // Raft index of the entry that the operation appended, if any
+	Decided        int                `json:"decided,omitempty"`   // imported edits
+	InReview       int                `json:"in_review,omitempty"` // those of them that were not simply accepted
 
 	Code    crm.Code `json:"code,omitempty"`
 	Item    string   `json:"item,omitempty"`
@@ -54,6 +58,8 @@ func (m *Master) runOperation(ctx context.Context, o operation) (r operationResu
 		r.Index, err = m.finalize(ctx)
 	case opManualFinalize:
 		r.ManualFinalize, err = hasHoldFile(m.cfg.Dir)
+	case opImport:
+		r, err = m.leaderHandler.importEdits(ctx, o.Edits)
 	default:
 		err = &crm.Error{Code: crm.CodeUnavailable, Op: truncateInput(o.Op), Message: "the master's version does not support this operation; upgrade it"}
 	}

@@ -22,6 +22,8 @@ type files struct {
 	overlayStale atomic.Bool // the overlay was not updated after a base change and needs a full rebase
 	grants       atomic.Pointer[cachedGrants]
 	members      serving.MembershipCache
+
+	historyVersion atomic.Uint64 // see History.Version
 }
 
 // A readBarrier blocks new readers between the commit of the base and the commit of the journal. It is

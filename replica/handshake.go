@@ -154,6 +154,7 @@ func (hs *handshaker) reconcileHistory(h *syncproto.Hello, w *syncproto.Welcome)
 	})
 	if renumbered != nil && (err == nil || crm.CodeOf(err) == crm.CodeUnsynced) { // an unsynced write is already visible
 		hs.publishRenumbering(renumbered)
+		hs.files.historyVersion.Add(1)
 		hs.files.markOverlayStale()
 	}
 	if err != nil || renumbered == nil {

@@ -143,6 +143,7 @@ func (pg *purger) purge(ctx context.Context, work purgeWork) error {
 	if err := pg.redactOrphans(); err != nil {
 		return err
 	}
+	pg.files.historyVersion.Add(1)
 	if err := pg.dropOutcomeMessages(); err != nil {
 		return err
 	}

@@ -183,6 +183,9 @@ func (r *Replica) ViewFiles(fn func(*store.JournalTx, *store.Tx) error) error {
 	return r.files.viewBoth(fn)
 }
 
+// History returns a reader of the node's own edits.
+func (r *Replica) History() History { return History{r.files, r.state} }
+
 // FileStats returns statistics for the journal and the base.
 func (r *Replica) FileStats() (journal, base store.Stats) {
 	return r.files.journal.Stats(), r.files.base.Stats()

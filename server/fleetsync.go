@@ -119,6 +119,7 @@ func (f *fleetSync) condition() condition {
 	return condition{
 		upstream: n.keySync.source(), state: n.syncMonitor.Status().State, ready: s.Ready, diverged: len(s.Diverged) > 0,
 		drainBlocker: n.commands.drainWaitReason(), downstream: n.nodeReports.DownstreamStates(n.env.Now()),
+		problems: fmt.Sprint(n.problems.codes()),
 	}
 }
 

@@ -49,6 +49,7 @@ type condition struct {
 	ready        bool
 	diverged     bool
 	drainBlocker string
+	problems     string
 	downstream   string // at a relay, the sync states of the nodes that it serves
 }
 

@@ -61,6 +61,7 @@ import (
 	"github.com/tradepost-crm/tradepost/server/httpapi"
 	"github.com/tradepost-crm/tradepost/server/keystore"
 	"github.com/tradepost-crm/tradepost/server/monitor"
+	"github.com/tradepost-crm/tradepost/server/secondcopy"
 	"github.com/tradepost-crm/tradepost/syncproto/blobsync"
 )
 
@@ -108,6 +109,7 @@ type Node struct {
 	keyChecker         keyChecker
 	gossipKeys         gossipKeyring
 	backups            *backup.Scheduler
+	secondCopy         *secondcopy.Writer // nil unless the node is a replica with a backup target
 	rollouts           rolloutAgent
 	nodeReports        monitor.ReportCache
 	fleetSync          fleetSync
@@ -233,6 +235,8 @@ func (n *Node) openStorage() (err error) {
 	if err == nil && n.master != nil {
 		n.storage = &storageMeter{master: n.master, now: n.env.Now}
 		err = n.openBackups()
+	} else if err == nil {
+		err = openSecondCopy(n)
 	}
 	return err
 }
@@ -384,6 +388,9 @@ func (n *Node) loops() (loops []func(context.Context) error) {
 	}
 	if n.backups != nil {
 		loops = append(loops, n.runBackups)
+	}
+	if n.secondCopy != nil {
+		loops = append(loops, n.secondCopy.Run)
 	}
 	if n.queue != nil {
 		loops = append(loops, n.queue.Run)

@@ -22,6 +22,7 @@ import (
 	"github.com/tradepost-crm/tradepost/internal/auth"
 	"github.com/tradepost-crm/tradepost/server/config"
 	"github.com/tradepost-crm/tradepost/server/httpapi"
+	"github.com/tradepost-crm/tradepost/server/secondcopy"
 	"github.com/tradepost-crm/tradepost/web"
 )
 
@@ -98,6 +99,7 @@ func (n *Node) apiConfig() httpapi.Config {
 	c.Recovery = n.dataRecovery()
 	c.CreateJoinToken, c.Thaw = n.createToken, n.master.Thaw
 	c.Backups = &httpapi.Backups{Write: n.WriteSnapshot, Announce: n.announceBackup, Scheduler: n.backups}
+	c.Backups.Import = secondcopy.Importer{App: n.app, Master: n.master, Audit: n.auditArchive}.Import
 	c.Peers = &httpapi.Peers{List: n.peers, Remove: n.master.RemovePeer, TransferLeadership: n.master.TransferLeader}
 	return c
 }

@@ -50,7 +50,7 @@ func (n *Node) Status(ctx context.Context) (api.Status, error) {
 		if encDir, err := fscrypt.Find(n.settings.Dir, nil); encDir != nil && err == nil {
 			s.DiskEncryption = encDir.KeyID().String()
 		}
-		s.Lease = n.lease.Status()
+		s.Lease, s.SecondCopy = n.lease.Status(), n.secondCopy.State()
 		if r.Ready && !r.Connected {
 			_, _ = n.replica.Read(ctx, app.Local, func(rd *store.Reader) (err error) { // unreadable data must not hide the status
 				s.WorkflowsWaiting, err = workflow.AnyEnabled(rd)
@@ -159,6 +159,7 @@ func (n *Node) health(ctx context.Context) (api.NodeHealth, error) {
 	health := api.NodeHealth{Version: s.Version, NotReady: s.NotReady, LagSeconds: s.LagSeconds, CertificateExpiresAt: n.cert.ExpiresAt().UTC()}
 	health.Clock = n.env.Now().UTC().Truncate(time.Second)
 	health.ClockEstimated = n.clock.State().Estimated()
+	health.Problems, health.SecondCopy = n.problems.codes(), n.secondCopy != nil
 	health.DrainBlockers = n.commands.drainWaitReason()
 	if r := s.ReplicaStatus; r != nil {
 		health.Connected, health.Upstream, health.UpstreamRTTMillis, health.LastError = r.Connected, r.Master, r.RTTMillis, string(r.Code)

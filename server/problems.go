@@ -4,6 +4,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/tradepost-crm/tradepost/client/api"
+	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/internal/meter"
 )
 
@@ -21,6 +22,13 @@ func (p *problemChecks) current() (problems []api.NodeProblem) {
 		}
 	}
 	return problems
+}
+
+func (p *problemChecks) codes() (codes []crm.Code) {
+	for _, problem := range p.current() {
+		codes = append(codes, problem.Code)
+	}
+	return codes
 }
 
 func (p *problemChecks) metric() prometheus.Collector {

@@ -28,8 +28,11 @@ type NodeHealth struct {
 	DiskUsed             int64     `json:"disk_used,omitempty"`     // size of the data directory in bytes
 	DiskFree             int64     `json:"disk_free,omitempty"`     // bytes
 	CertificateExpiresAt time.Time `json:"certificate_expires_at,omitzero"`
-	Clock                time.Time `json:"clock,omitzero"`            // the node's own clock, to the second
-	ClockEstimated       bool      `json:"clock_estimated,omitempty"` // its system clock appears to be wrong
+	Clock                time.Time `json:"clock,omitzero"` // the node's own clock, to the second
+
+	Problems       []crm.Code `json:"problems,omitempty"`        // see Status.Problems
+	SecondCopy     bool       `json:"second_copy,omitempty"`     // the node is a replica that is set up to keep one
+	ClockEstimated bool       `json:"clock_estimated,omitempty"` // its system clock appears to be wrong
 
 	OfflineUnlock string `json:"offline_unlock,omitempty" enum:"tpm,password,recovery_key,none"` // see [SealedKeys.Method]
 

@@ -80,6 +80,8 @@ type ReplicaStatus struct {
 	Sync    SyncStatus   `json:"sync"`
 	Traffic []TrafficDay `json:"traffic,omitempty"` // up to 31 days, oldest first
 
+	SecondCopy CopyState `json:"second_copy,omitempty" enum:"current,writing,failed"` // empty without backup.target
+
 	Connected               bool              `json:"connected"`
 	Master                  string            `json:"master,omitempty"`           // address of the current or most recent upstream master or relay
 	Candidates              []CandidateStatus `json:"candidates,omitempty"`       // masters and relays that may serve this node

@@ -242,7 +242,7 @@ groups:
         annotations:
           summary: "An edit has been queued on {{ $labels.instance }} for more than 8 hours"
           impact: "If the disk fails, the site loses a day of work."
-          description: "The queued edits exist only on this node's disk. Restore the connection. Until then, once a day, stop the node and copy its data directory to another disk."
+          description: "The queued edits exist only at this site. Restore the connection. Until then, keep a second copy with the setting backup.target, and import it at head office."
       - alert: OutboxFillingDisk
         expr: predict_linear(tradepost_outbox_bytes[4h], 86400) - tradepost_outbox_bytes > tradepost_disk_free_bytes and deriv(tradepost_outbox_bytes[15m]) * 86400 > tradepost_disk_free_bytes
         for: 30m

@@ -332,7 +332,7 @@ groups:
             and on (instance) (up{job="tradepost"} == 0 or absent(tradepost_raft_is_leader == 1))
         labels: {severity: page}
         annotations:
-          description: The queued edits exist only on this node's disk. Restore the connection. Until then, once a day, stop the node and copy its data directory to another disk.
+          description: The queued edits exist only at this site. Restore the connection. Until then, keep a second copy with the setting backup.target, and import it at head office.
           impact: If the disk fails, the site loses a day of work.
           runbook_url: https://github.com/tradepost-crm/tradepost/blob/main/docs/operations/runbooks.md#outboxold
           summary: An edit has been queued on {{ $labels.instance }} for more than 8 hours

@@ -2,6 +2,7 @@ package auth
 
 import (
 	"crypto/ecdsa"
+	"crypto/hpke"
 	"crypto/rand"
 	"crypto/x509"
 )
@@ -28,4 +29,13 @@ func RestoreCA(certDER, keyDER []byte) (*CA, error) {
 		return nil, newError(CodeCAInvalid, "the received CA key does not match the CA certificate: join again")
 	}
 	return &CA{Cluster: caCluster(cert), Cert: cert, key: key, rand: rand.Reader}, nil
+}
+
+// DecryptionKey returns the key that opens messages which were encrypted for the public key of the CA's certificate.
+func (ca *CA) DecryptionKey() (hpke.PrivateKey, error) {
+	key, err := ca.key.ECDH()
+	if err != nil {
+		return nil, err
+	}
+	return hpke.NewDHKEMPrivateKey(key)
 }

@@ -13,7 +13,7 @@ import (
 // Settings configure a master's backup target, recipients and schedule.
 type Settings struct {
 	// where masters store backups: a directory, or s3://bucket/prefix?endpoint=https://host&region=name;
-	// empty disables backups
+	// at a replica, the directory for its second copy; empty disables both
 	Target string `yaml:"target"`
 	// S3 credentials in the format of ~/.aws/credentials; if empty, the AWS_ environment variables are used
 	CredentialsFile string `yaml:"credentials_file"`

@@ -22,3 +22,6 @@ func DiskSpace(string) (free, total int64, err error) { return 0, 0, errors.ErrU
 
 // FreeBytes is not supported on this operating system.
 func FreeBytes(string) (int64, error) { return 0, errors.ErrUnsupported }
+
+// SameFileSystem returns false.
+func SameFileSystem(_, _ string) bool { return false }

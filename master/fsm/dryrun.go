@@ -199,7 +199,7 @@ func (r *DryRunner) prepare(tx *store.Tx, run *dryRun) (err error) {
 // ones.
 func (r *DryRunner) dryRunMutation(run *dryRun, raw []byte) (mark byte, err error) {
 	m, err := readMutation(raw)
-	if err != nil || run.sender == nil || run.sender.removed || m.redacted != nil || m.Seq <= run.senderState.LastSeq {
+	if err != nil || run.sender == nil || run.sender.removed && !run.submission.Imported || m.redacted != nil || m.Seq <= run.senderState.LastSeq {
 		return 0, nil
 	}
 	run.rev++

@@ -29,6 +29,7 @@ const MaxEntry = 256 << 10
 //	9 backup    timeline ‖ rev ‖ raft index ‖ taken ‖ size ‖ SHA-256 32 bytes
 //	10 thaw     node ‖ at ‖ actor text
 //	11 policy   last contact ‖ max trailing ‖ stabilization ‖ dead after ‖ min quorum; durations in nanoseconds
+//	12 import   like push
 //
 // Numbers are uvarints in their shortest form. A list is a count followed by the elements. A text or blob
 // is a length followed by the bytes. The fields received, seen, taken and at are Unix milliseconds, and
@@ -45,6 +46,7 @@ const (
 	kindBackup   = 9
 	kindThaw     = 10
 	kindPolicy   = 11
+	kindImport   = 12
 )
 
 // An Entry is a command in the Raft log. It is one of the types below.
@@ -61,6 +63,7 @@ type PushEntry struct {
 	OffsetMillis   int64    // the leader's clock minus the node's clock
 	Mutations      [][]byte // encoded; none in the entry for a handshake
 	OutboxEnd      crm.Seq  // the node's newest mutation; 0 if none follows Mutations
+	Imported       bool     // an admin imported the mutations, so they apply even if the node was removed
 }
 
 // An AdmitEntry assigns the next incarnation to a node's disk, at bootstrap and after a rollback.
@@ -185,7 +188,11 @@ func ChecksumValid(b []byte) bool {
 }
 
 func (e PushEntry) appendBody(b []byte) []byte {
-	b = appendNumbers(append(b, kindPush), uint64(e.Node), uint64(e.Incarnation), uint64(e.ReceivedMillis))
+	kind := byte(kindPush)
+	if e.Imported {
+		kind = kindImport
+	}
+	b = appendNumbers(append(b, kind), uint64(e.Node), uint64(e.Incarnation), uint64(e.ReceivedMillis))
 	b = binary.AppendVarint(b, e.OffsetMillis)
 	b = appendNumbers(b, uint64(len(e.Mutations)))
 	for _, m := range e.Mutations {
@@ -275,8 +282,10 @@ func (r *entryReader) fail(format string, args ...any) {
 
 func (r *entryReader) entry(kind byte) Entry {
 	switch kind {
-	case kindPush:
-		return r.push()
+	case kindPush, kindImport:
+		e := r.push()
+		e.Imported = kind == kindImport
+		return e
 	case kindAdmit:
 		e := AdmitEntry{Node: r.node()}
 		copy(e.Nonce[:], r.take(len(e.Nonce)))
@@ -308,7 +317,7 @@ func (r *entryReader) entry(kind byte) Entry {
 	return nil
 }
 
-func (r *entryReader) push() Entry {
+func (r *entryReader) push() PushEntry {
 	e := PushEntry{Node: r.node(), Incarnation: crm.Incarnation(r.atMost(1<<32 - 1)), ReceivedMillis: r.millis(), OffsetMillis: r.signed()}
 	for range r.count(1) {
 		e.Mutations = append(e.Mutations, r.take(r.count(1)))

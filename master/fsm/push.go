@@ -67,7 +67,7 @@ func (f *FSM) pushOne(n *store.NodeState, e PushEntry, raw []byte) (MutationResu
 	}
 	m, err := readMutation(raw)
 	switch {
-	case sender == nil || sender.removed:
+	case sender == nil || sender.removed && !e.Imported:
 		return MutationResult{}, refusalResult(crm.CodeForbidden, "push", e.Node, "the node is not a member of the cluster"), nil
 	case err != nil:
 		return MutationResult{}, refusalResult(crm.CodeInvalid, "push", e.Node, err.Error()), nil

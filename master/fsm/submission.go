@@ -8,6 +8,7 @@ import (
 // milliseconds.
 func PushOf(s syncserver.Submission, receivedMillis int64) PushEntry {
 	e := PushEntry{Node: s.Node, Incarnation: s.Incarnation, ReceivedMillis: receivedMillis, OffsetMillis: s.OffsetMillis, Mutations: s.Mutations}
+	e.Imported = s.Imported
 	if s.Remaining() > 0 {
 		e.OutboxEnd = s.OutboxEnd
 	}

@@ -133,8 +133,9 @@ func (rn *Node) DialJobs(ctx context.Context, n crm.NodeID) (net.Conn, error) {
 	return nil, fmt.Errorf("node %d is not a master", n)
 }
 
-// maxCallSize is the maximum size of the request and of the response of a Call, in bytes.
-const maxCallSize = 256 << 10
+// maxCallSize is the maximum size of the request and of the response of a Call, in bytes. It has room for the largest edit
+// in base64.
+const maxCallSize = 512 << 10
 
 // Call sends a request to Config.ServeCall of the master at addr and returns its response. Each is at most 256 KiB.
 func (rn *Node) Call(ctx context.Context, addr string, request []byte) ([]byte, error) {

@@ -77,7 +77,7 @@ type Settings struct {
 	WebAddress string `yaml:"web_address"`
 
 	Files  s3blob.Settings `yaml:"files"`  // masters only: a bucket for file content
-	Backup backup.Settings `yaml:"backup"` // masters only: backup destination, encryption recipients and schedule
+	Backup backup.Settings `yaml:"backup"` // backup destination, encryption recipients and schedule; a replica uses only the target
 	Host   Host            `yaml:"host"`   // `tradepost host` only: limits of organizations, and sign-up
 }
 

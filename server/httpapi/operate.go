@@ -162,7 +162,7 @@ func (s *Server) masterRoutes() []route {
 		return h.onlyIf(s.cfg.Peers != nil, "raft peers", "a master (replicas are not Raft members)")
 	}
 	backupOnly := func(h handler) handler {
-		return h.onlyIf(s.cfg.Backups != nil, "back up", "a master (it has all of a branch's records; pending edits are in the branch's journal)")
+		return h.onlyIf(s.cfg.Backups != nil, "back up", "a master (a replica with backup.target keeps a second copy of its unsent work continuously)")
 	}
 	command := func(fn func(context.Context) error) handler {
 		return masterOnly(handleNoResult(func(x *exchange, _ app.None) error { return fn(x.ctx()) }))
@@ -215,6 +215,9 @@ func (s *Server) masterRoutes() []route {
 			backupOnly(handleNoInput(backupSchedule)), "Get this master's backup schedule and its results"),
 		newRoute("POST /api/v1/backup/run", "run_backup", admins, app.AuditAction,
 			backupOnly(handleNoInput(runBackup)), "Back up to the configured target now", created, noDeadline),
+		newRoute("POST /api/v1/backup/import", "import_second_copy", admins, app.AuditAction,
+			backupOnly(handleCall(b.importCopy)), "Import one file of a replica's second copy; send them in the order of their paths",
+			noDeadline, editsCustomerData),
 	)
 }
 
@@ -231,6 +234,15 @@ func (s *Server) updateAutopilotPolicy(ctx context.Context, _ *app.Call, in api.
 
 func (b *Backups) download(x *exchange, _ app.None) error {
 	return x.download(mediaBytes, func(w io.Writer) error { return b.Write(x.ctx(), w) })
+}
+
+type importCopyInput struct {
+	Until time.Time `query:"until" doc:"Leave out later edits. Without it, the copy of a removed node is only previewed"`
+	Body  io.Reader `contentType:"application/octet-stream"`
+}
+
+func (b *Backups) importCopy(ctx context.Context, _ *app.Call, in importCopyInput) (api.CopyImport, error) {
+	return b.Import(ctx, in.Body, in.Until)
 }
 
 // withScheduler adapts a method of the backup scheduler. The returned function fails with not_found if the

@@ -116,6 +116,8 @@ type taskQueue struct {
 	all     map[taskKey]*task
 	cluster Cluster
 	rate    int64 // the site's limit in bytes per second, or 0
+
+	outboxLoaded bool // all has the uploads of an earlier process
 }
 
 // change calls fn with the lock held, and wakes the links.
@@ -223,6 +225,7 @@ func (q *taskQueue) loadOutbox() (err error) {
 	q.change(func() {
 		var ids []blob.ID
 		ids, err = q.outbox.list()
+		q.outboxLoaded = q.outboxLoaded || err == nil
 		for _, id := range ids {
 			if t := q.addLocked(taskKey{id, up}); !t.required {
 				t.required, t.paused = true, true

@@ -33,6 +33,7 @@ type Submission struct {
 	FirstSeq     crm.Seq // sequence number of Mutations[0]
 	Mutations    [][]byte
 	OutboxEnd    crm.Seq // sequence number of the node's newest mutation when it sent these; 0 for a master
+	Imported     bool    // an admin imported them, so the node may have been removed; no frame can set this
 }
 
 // Remaining returns how far the node's outbox extends beyond the Submission, in sequence numbers.

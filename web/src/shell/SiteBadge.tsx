@@ -81,6 +81,7 @@ function SyncDetails({ status: s }: { status: Status }) {
       i18n.t("Latency to head office"),
       s.sync?.state !== "offline" && s.rtt_ms ? `${Math.round(s.rtt_ms)} ms` : undefined,
     ],
+    [i18n.t("Second copy"), s.second_copy && secondCopyText(s)],
     [i18n.t("Traffic today"), formatTrafficToday(s.traffic)],
     [i18n.t("Node"), `${s.node} · ${s.version}`],
   ];
@@ -100,6 +101,11 @@ function SyncDetails({ status: s }: { status: Status }) {
       </Table>
     </Box>
   );
+}
+
+function secondCopyText({ second_copy: state, problems }: Status): string {
+  if (state === "failed" || problems?.some((p) => p.code === "second_copy_same_disk")) return i18n.t("Not working");
+  return state === "current" ? i18n.t("Up to date, safe to unplug") : i18n.t("Writing, do not unplug");
 }
 
 const locationOf = (s: Status): string => s.city ?? s.site;

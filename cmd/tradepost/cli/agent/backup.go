@@ -28,9 +28,9 @@ func backupCommand(c *cli.Env) *cobra.Command {
 certificates and keys). It is encrypted with age and stored in a backup target: a
 directory or an S3-compatible bucket.
 
-The schedule and run commands contact the master at --addr. The other commands access
+The schedule, run and import commands contact the master at --addr. The others access
 the target directly, so they work even if every master is lost. See docs/operations/backup.md.`,
-	}, backupSchedule(c), backupRun(c), backupList(c), backupVerify(c), backupDrill(c), backupRestore(c))
+	}, backupSchedule(c), backupRun(c), backupList(c), backupVerify(c), backupDrill(c), backupRestore(c), backupImport(c))
 }
 
 func backupSchedule(c *cli.Env) *cobra.Command {

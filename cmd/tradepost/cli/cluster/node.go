@@ -105,6 +105,11 @@ func nodeState(n api.Node) string {
 	if n.Self && syncStateOf(n) == api.SyncOffline {
 		connection = "offline"
 	}
+	if connection == string(api.Reachable) {
+		for _, code := range healthOf(n).Problems {
+			state += ", " + string(code)
+		}
+	}
 	switch {
 	case connection == string(api.Reachable), n.Status == "removed", n.FrozenReason != "": // the masters refuse sessions of the last two
 		return state
@@ -198,14 +203,20 @@ Run this command against the leader, which "tradepost status" shows.`,
 	return cmd
 }
 
+const removalEffects = `Removal stops the scheduled reports, calendar links, campaigns, queued email and mailbox
+servers that were set up at the node. Its API tokens and portal passwords do not carry over
+to a new node. See docs/operations/second-copy.md.`
+
 func nodeRemove(c *cli.Env) *cobra.Command {
 	var wait cli.WaitFlag
 	cmd := &cobra.Command{
 		Use:   "remove NODE",
 		Short: "Permanently remove a replica from the cluster",
 		Long: `Permanently remove a replica so that its site can have a new one. Its certificate is no
-longer accepted. Its pending edits and uploads are lost, so if the replica is still
-running, drain it first.
+longer accepted. If the replica is still running, drain it first. Otherwise import its
+second copy first, with "tradepost backup import".
+
+` + removalEffects + `
 
 Run this command against a master. To remove a master, use "tradepost operator raft
 remove-peer".`,
@@ -219,6 +230,7 @@ remove-peer".`,
 		if err != nil {
 			return err
 		}
+		c.Note("%s", removalEffects)
 		if err := c.Confirm("permanently remove node " + args[0]); err != nil {
 			return err
 		}

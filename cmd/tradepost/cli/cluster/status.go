@@ -216,6 +216,9 @@ func addReplicaRows(g *cli.Grid, s api.Status, now time.Time) {
 	if s.LastError != "" {
 		g.Add("last error", strings.ReplaceAll(s.LastError, "\n", "; ")+" ["+string(s.Code)+"]")
 	}
+	if s.SecondCopy != "" {
+		g.Add("second copy", s.SecondCopy)
+	}
 	if s.DiskEncryption != "" {
 		g.Add("disk encryption", "enabled, lock ID "+s.DiskEncryption)
 	}

@@ -18,6 +18,7 @@ import { formatAge, healthOf, isOffline } from "./health";
 
 const WorldMap = lazy(() => import("./WorldMap").then((m) => ({ default: m.WorldMap })));
 const RecoveryKey = lazy(() => import("./RecoveryKey").then((m) => ({ default: m.RecoveryKey })));
+const ImportCopy = lazy(() => import("./ImportCopy").then((m) => ({ default: m.ImportCopy })));
 const Placement = lazy(() => import("./Placement").then((m) => ({ default: m.Placement })));
 
 const severityOrder = ["red", "yellow", "gray", "green"];
@@ -90,6 +91,7 @@ export function FleetPage() {
           </Table>
         </Table.ScrollContainer>
       )}
+      <Suspense>{isAdmin && currentNode?.role === "master" && <ImportCopy />}</Suspense>
       <Suspense>{isAdmin && <Placement />}</Suspense>
     </Stack>
   );

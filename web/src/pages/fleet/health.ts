@@ -85,6 +85,13 @@ export function healthOf(n: FleetNode, currentNode?: FleetNode, now = Date.now()
       i18n.t("This node has been offline too long. Editing resumes when it reconnects."),
     );
   }
+  if (health.problems?.length) {
+    const isCopy = health.problems.every((code) => code.startsWith("second_copy"));
+    return yellow(
+      isCopy ? i18n.t("The second copy needs attention") : i18n.t("This node needs attention"),
+      i18n.t("The app at that site shows what to do."),
+    );
+  }
   if (health.diverged)
     return yellow(i18n.t("Repairing records that differ from head office"), i18n.t("No action is needed."));
   if (health.disk_free !== undefined && health.disk_free < lowDiskBytes) {

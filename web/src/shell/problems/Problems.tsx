@@ -6,6 +6,7 @@ import { AuditNotSent } from "./AuditNotSent";
 import { KeysLocked, KeysNotSaved } from "./Keys";
 import { LeaseBanner } from "./LeaseBanner";
 import { MailBanner } from "./MailBanner";
+import { OtherCopyProblem, SecondCopyProblem } from "./SecondCopy";
 import { WrongClock } from "./WrongClock";
 
 // The content of each problem's banner, by code.
@@ -14,6 +15,9 @@ const explanations: Record<string, ComponentType<{ problem: NodeProblem }>> = {
   clock_wrong: WrongClock,
   keys_locked: KeysLocked,
   keys_not_saved: KeysNotSaved,
+  second_copy_failed: SecondCopyProblem,
+  second_copy_same_disk: SecondCopyProblem,
+  second_copy_other: OtherCopyProblem,
 };
 
 // Problems shows a banner for each problem in the node's status.

@@ -1,0 +1,39 @@
+package api
+
+import (
+	"time"
+
+	"github.com/tradepost-crm/tradepost/crm"
+)
+
+// A CopyState is the state of a replica's second copy.
+type CopyState string
+
+// The states of a second copy.
+const (
+	CopyCurrent CopyState = "current" // it has everything that was saved, and its disk can be unplugged
+	CopyWriting CopyState = "writing"
+	CopyFailed  CopyState = "failed" // the node's problems say why
+)
+
+// A CopyImport is the result of importing a replica's second copy, or one of its files.
+type CopyImport struct {
+	Node      crm.NodeID `json:"node"`
+	Site      string     `json:"site"`
+	RemovedAt time.Time  `json:"removed_at,omitzero" doc:"When the node was removed from the cluster"`
+	Preview   bool       `json:"preview,omitempty" doc:"Nothing was imported, because the node was removed and until is not set"`
+
+	Edits      int       `json:"edits" doc:"New edits"`
+	NeedReview int       `json:"need_review" doc:"New edits that conflict, are held or were rejected"`
+	KnownEdits int       `json:"known_edits" doc:"Edits that the masters already had"`
+	LaterEdits int       `json:"later_edits" doc:"Edits that were left out because they follow until, or in a preview the removal"`
+	NewestEdit time.Time `json:"newest_edit,omitzero" doc:"Time of the last edit in the copy"`
+	Authors    []string  `json:"authors,omitempty" doc:"Up to 50 authors of the new and later edits"`
+
+	Files        int `json:"files" doc:"New attachments"`
+	AuditEntries int `json:"audit_entries" doc:"New audit entries"`
+
+	Damaged        int  `json:"damaged" doc:"Parts of the copy that are missing or could not be read to their end"`
+	MissingFiles   int  `json:"missing_files" doc:"The node's attachments that still lack content; counted with the audit log"`
+	MissedErasures bool `json:"missed_erasures,omitempty" doc:"The removed node missed an erasure, so its edits may mention an erased person"`
+}

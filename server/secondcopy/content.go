@@ -1,0 +1,159 @@
+package secondcopy
+
+import (
+	"cmp"
+	"context"
+	"crypto/sha256"
+	"fmt"
+	"io"
+	"os"
+	"path/filepath"
+	"slices"
+	"sync"
+
+	"github.com/tradepost-crm/tradepost/internal/blob"
+	"github.com/tradepost-crm/tradepost/syncproto/blobsync"
+)
+
+// A contentCopy keeps one file for each blob that the masters have not acknowledged.
+type contentCopy struct {
+	sealer sealer
+	blobs  *blobsync.Replicator
+	dir    string
+
+	partial map[blob.ID]*partialContent
+
+	mu   sync.Mutex // held to change done, and by other goroutines to read it
+	done map[blob.ID]bool
+}
+
+type partialContent struct {
+	file
+	copied int64 // bytes of the blob
+}
+
+// contentName reveals nothing about the content, because an ID includes its random owner.
+func contentName(id blob.ID) string { return fmt.Sprintf("%.10x", sha256.Sum256([]byte(id.String()))) }
+
+// attach keeps the complete files that are still needed, and removes the others.
+func (c *contentCopy) attach(_ context.Context, progress func()) error {
+	c.partial, c.done = map[blob.ID]*partialContent{}, map[blob.ID]bool{}
+	ids, err := c.blobs.Uploads()
+	if err := cmp.Or(err, makeDir(c.dir)); err != nil {
+		return err
+	}
+	needed := map[string]blob.ID{}
+	for _, id := range ids {
+		needed[contentName(id)+completeSuffix] = id
+	}
+	names, err := list(c.dir, "*.t??")
+	for _, name := range names {
+		path := filepath.Join(c.dir, name)
+		info, statErr := os.Stat(path)
+		if id, ok := needed[name]; ok && statErr == nil && info.Size() > id.Size { // a repair of FAT can truncate it
+			c.done[id] = true
+		} else {
+			err = cmp.Or(err, remove(path))
+		}
+		progress()
+	}
+	return err
+}
+
+func (c *contentCopy) isCurrent() bool {
+	ids, err := c.blobs.Uploads()
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return err == nil && len(ids) == len(c.done) && !slices.ContainsFunc(ids, func(id blob.ID) bool { return !c.done[id] })
+}
+
+func (c *contentCopy) check() error { return nil } // the logs notice a change of disks
+
+// step removes one file, or copies one chunk of the blob with the fewest bytes left, so that a large file does not
+// delay small ones.
+func (c *contentCopy) step(ctx context.Context) (more bool, err error) {
+	ids, err := c.blobs.Uploads()
+	if err != nil {
+		return false, err
+	}
+	needed := make(map[blob.ID]bool, len(ids))
+	for _, id := range ids {
+		if needed[id] = true; !c.done[id] && c.partial[id] == nil {
+			c.partial[id] = &partialContent{file: file{path: filepath.Join(c.dir, contentName(id)+partialSuffix)}}
+		}
+	}
+	for id := range c.done {
+		if !needed[id] {
+			return true, c.drop(id)
+		}
+	}
+	next, least := blob.ID{}, int64(-1)
+	for id, p := range c.partial {
+		if !needed[id] {
+			return true, c.drop(id)
+		}
+		if left := id.Size - p.copied; least < 0 || left < least {
+			next, least = id, left
+		}
+	}
+	if least < 0 {
+		return false, nil
+	}
+	return true, c.copyChunk(ctx, next, c.partial[next])
+}
+
+func (c *contentCopy) drop(id blob.ID) error {
+	path := filepath.Join(c.dir, contentName(id))
+	if err := cmp.Or(remove(path+partialSuffix), remove(path+completeSuffix), syncDir(c.dir)); err != nil {
+		return err
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	delete(c.partial, id)
+	delete(c.done, id)
+	return nil
+}
+
+func (c *contentCopy) markDone(id blob.ID) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	delete(c.partial, id)
+	c.done[id] = true
+}
+
+func (c *contentCopy) copyChunk(ctx context.Context, id blob.ID, p *partialContent) error {
+	if err := checkSpace(c.dir, id.Size-p.copied); err != nil {
+		return err
+	}
+	content, err := c.blobs.Store().Open(ctx, id)
+	if blob.IsMissingOrCorrupt(err) { // it was erased, or the node reports the damage itself
+		c.markDone(id)
+		return remove(p.path)
+	} else if err != nil {
+		return err
+	}
+	defer content.Close()
+	chunk := make([]byte, min(chunkSize, id.Size-p.copied))
+	if _, err := io.ReadFull(io.NewSectionReader(content, p.copied, chunkSize), chunk); err != nil {
+		return err
+	}
+	b, err := c.sealer.seal(kindContent, mark{}, chunk)
+	if err == nil && p.size == 0 {
+		var name []byte
+		name, err = c.sealer.seal(kindContent, mark{}, []byte(id.String()))
+		b = slices.Concat(c.sealer.header(kindContent), name, b)
+	}
+	if err == nil {
+		err = p.append(b)
+	}
+	if err != nil {
+		return err
+	}
+	if p.copied += int64(len(chunk)); p.copied < id.Size {
+		return nil
+	}
+	if err = p.complete(); err == nil {
+		c.markDone(id)
+	}
+	return err
+}

@@ -1,0 +1,159 @@
+package secondcopy
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"io"
+	"time"
+
+	"github.com/tradepost-crm/tradepost/app"
+	"github.com/tradepost-crm/tradepost/client/api"
+	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/internal/audit"
+	"github.com/tradepost-crm/tradepost/internal/auth"
+	"github.com/tradepost-crm/tradepost/internal/blob"
+	"github.com/tradepost-crm/tradepost/master"
+	"github.com/tradepost-crm/tradepost/store"
+	"github.com/tradepost-crm/tradepost/syncproto/blobsync"
+)
+
+// maxFile is the number of bytes that are read of one file: the largest blob with its frames.
+const maxFile = crm.MaxBlob + 64<<20
+
+// An Importer imports second copies at a master.
+type Importer struct {
+	App    *app.App
+	Master *master.Master
+	Audit  *audit.Archive
+}
+
+// An importRun is the import of one file.
+type importRun struct {
+	Importer
+	until  time.Time
+	report api.CopyImport
+}
+
+// Import imports one file of a copy, up to its first damaged frame. It is idempotent. Unless until is zero, it stops at
+// the first edit with a later time. For a removed node, a zero until only previews the edits.
+//
+// The error has code invalid if the file has no intact header, forbidden if it is not authentic, not_found if the node
+// is unknown, or guard_failed if its edits do not continue those that the masters have.
+func (im Importer) Import(ctx context.Context, body io.Reader, until time.Time) (api.CopyImport, error) {
+	body = io.LimitReader(body, maxFile)
+	defer func() { _, _ = io.Copy(io.Discard, body) }() // a browser reads the response only after it has sent the body
+	o, err := newOpener(body, im.Master.CA())
+	if err != nil {
+		return api.CopyImport{}, err
+	}
+	run := importRun{im, until, api.CopyImport{Node: crm.NodeID(o.node.Node), Site: o.node.Site}}
+	if err := run.read(ctx, func(rd *store.Reader) error { return run.describeNode(rd, o.node) }); err != nil {
+		return api.CopyImport{}, err
+	}
+	switch {
+	case o.kind == kindEdits:
+		err = run.importEdits(ctx, o)
+	case run.report.Preview:
+	case o.kind == kindContent:
+		err = run.importContent(ctx, o)
+	case o.kind == kindAudit:
+		err = run.importAudit(o)
+	default:
+		err = errForged
+	}
+	if err = run.tolerateDamage(err); err == nil && o.kind == kindAudit {
+		err = run.countMissing(ctx)
+	}
+	return run.report, err
+}
+
+func (run *importRun) tolerateDamage(err error) error {
+	if !errors.Is(err, errDamaged) {
+		return err
+	}
+	run.report.Damaged = 1
+	return nil
+}
+
+// read reads the latest state, because the node may just have been removed.
+func (run *importRun) read(ctx context.Context, fn func(*store.Reader) error) error {
+	ctx, cancel := context.WithTimeout(ctx, time.Minute)
+	defer cancel()
+	_, err := run.Master.Read(ctx, crm.Consistency{Level: crm.Leader}, fn)
+	return err
+}
+
+func (run *importRun) describeNode(rd *store.Reader, id auth.Identity) error {
+	nodes := rd.Schema().EntityByID(crm.EntityNode)
+	node, err := rd.RecordByKey(nodes, nodes.FieldByID(crm.NodeNumber), crm.IntegerValue(int64(id.Node)))
+	if node == nil || node.Value(crm.NodeSite).Str() != id.Site {
+		const message = "the copy is from a node that joined after the backup that head office restored; restore a later backup"
+		return cmp.Or[error](err, &crm.Error{Code: crm.CodeNotFound, Message: message})
+	}
+	if node.Value(crm.NodeStatus).Str() != "removed" {
+		return nil
+	}
+	run.report.RemovedAt, run.report.Preview = node.Cell(crm.NodeStatus).Stamp.HLC.Time().UTC(), run.until.IsZero()
+	for erasure, err := range rd.Scan(rd.Schema().EntityByID(crm.EntityErasure)) {
+		if err != nil {
+			return err
+		}
+		run.report.MissedErasures = run.report.MissedErasures || crm.ErasureUnacknowledged(erasure, node)
+	}
+	return nil
+}
+
+func (run *importRun) importContent(ctx context.Context, o *opener) error {
+	name, err := o.next()
+	if errors.Is(err, io.EOF) {
+		return errDamaged
+	} else if err != nil {
+		return err
+	}
+	id, err := blob.ParseID(string(name))
+	if err != nil {
+		return errForged
+	}
+	added, err := run.App.Env().Blobs.Import(ctx, run.report.Node, id, o)
+	if added {
+		run.report.Files++
+	}
+	if crm.CodeOf(err) == crm.CodeCorrupt {
+		return errDamaged
+	}
+	return err
+}
+
+// importAudit stores many excerpts at once, because most have only a few entries.
+func (run *importRun) importAudit(o *opener) error {
+	var excerpts [][]byte
+	size := 0
+	flush := func() error {
+		added, err := run.Audit.Add(run.report.Node, excerpts...)
+		run.report.AuditEntries, excerpts, size = run.report.AuditEntries+added, nil, 0
+		return err
+	}
+	err := o.each(func(excerpt []byte) error {
+		if excerpts, size = append(excerpts, excerpt), size+len(excerpt)+markSize; size < chunkSize {
+			return nil
+		}
+		return flush()
+	})
+	return cmp.Or(flush(), err)
+}
+
+// countMissing counts the files that were attached at the node and that this master lacks.
+func (run *importRun) countMissing(ctx context.Context) error {
+	var ids []blob.ID
+	err := run.read(ctx, func(rd *store.Reader) (err error) {
+		ids, err = blobsync.AttachedAt(rd, run.report.Node)
+		return err
+	})
+	for _, id := range ids {
+		if !run.App.Env().Blobs.IsLocal(id) {
+			run.report.MissingFiles++
+		}
+	}
+	return err
+}

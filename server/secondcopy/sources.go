@@ -1,0 +1,60 @@
+package secondcopy
+
+import (
+	"encoding/binary"
+
+	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/internal/audit"
+	"github.com/tradepost-crm/tradepost/replica"
+)
+
+// An editSource is a replica's journal, including the synced edits that restored masters may need again.
+type editSource struct{ history replica.History }
+
+func (s editSource) span() (span, error) {
+	version := s.history.Version()
+	start, end, err := s.history.Span()
+	return span{uint64(start), uint64(end), version}, err
+}
+
+func (s editSource) continues(m mark) (bool, error) { return s.history.Includes(crm.Seq(m.n), m.hash) }
+
+func (s editSource) after(n uint64) cursor {
+	return func() ([]byte, mark, error) {
+		entries, err := s.history.After(crm.Seq(n), chunkSize/4)
+		if err != nil || len(entries) == 0 {
+			return nil, mark{}, err
+		}
+		data := binary.AppendVarint(nil, s.history.ClockOffset().Milliseconds())
+		for _, e := range entries {
+			data = append(binary.AppendUvarint(data, uint64(len(e.Bytes))), e.Bytes...)
+		}
+		last := entries[len(entries)-1]
+		n = uint64(last.Seq)
+		return data, mark{n, last.Chain}, nil
+	}
+}
+
+// An auditSource is the part of a replica's audit log that no master has.
+type auditSource struct{ log *audit.Log }
+
+func (s auditSource) span() (span, error) {
+	sent := s.log.Sent()
+	return span{start: uint64(sent), end: uint64(s.log.Size())}, nil
+}
+
+func (s auditSource) continues(m mark) (bool, error) { return m.n <= uint64(s.log.Size()), nil }
+
+func (s auditSource) after(n uint64) cursor {
+	r := s.log.NewReader(int64(n))
+	return func() ([]byte, mark, error) {
+		excerpt, err := r.Next()
+		if crm.CodeOf(err) == crm.CodeCorrupt { // the reader continues with the next segment
+			excerpt, err = r.Next()
+		}
+		if err != nil || excerpt.Start == excerpt.End {
+			return nil, mark{}, err
+		}
+		return excerpt.Data, mark{n: uint64(excerpt.End)}, nil
+	}
+}

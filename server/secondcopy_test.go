@@ -1,0 +1,366 @@
+package server_test
+
+import (
+	"bytes"
+	"crypto/hpke"
+	"encoding/binary"
+	"fmt"
+	"hash/crc32"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/tradepost-crm/tradepost/client"
+	"github.com/tradepost-crm/tradepost/client/api"
+	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/internal/auth"
+	"github.com/tradepost-crm/tradepost/server/config"
+	"github.com/tradepost-crm/tradepost/server/recovery"
+	"github.com/tradepost-crm/tradepost/server/secondcopy"
+	"github.com/tradepost-crm/tradepost/server/servertest"
+)
+
+// A copyDrill is a master, and an offline branch with a second disk.
+type copyDrill struct {
+	*testing.T
+	hq, branch    *servertest.Node
+	disk, account string
+}
+
+func withSecondCopy(dir string) servertest.Option {
+	return func(s *config.Settings, _ *config.Env) { s.Backup.Target = dir }
+}
+
+func newCopyDrill(t *testing.T, hq *servertest.Node) *copyDrill {
+	d := &copyDrill{T: t, hq: hq, disk: t.TempDir()}
+	_, err := hq.Client.Territories().Add(t.Context(), "iberia", "Iberia", 0)
+	must(t, err)
+	d.branch = hq.AddBranch(t, "lisbon", "iberia", withSecondCopy(d.disk))
+	d.account = d.branch.Create(t, "account", api.Fields{"name": "Acme"})
+	d.branch.Sync(t, hq)
+	d.branch.Disconnect(t)
+	return d
+}
+
+func runCopyDrill(t *testing.T, test func(*copyDrill)) {
+	servertest.InVirtualTime(t, func(t *testing.T) { test(newCopyDrill(t, servertest.NewMaster(t))) })
+}
+
+// addContact saves a contact at the branch, and lets a second pass.
+func (d *copyDrill) addContact(name string) string {
+	defer servertest.PassTime(time.Second)
+	return d.branch.Create(d, "contact", api.Fields{"last_name": name, "account": d.account})
+}
+
+func (d *copyDrill) attach(content []byte) string {
+	defer servertest.PassTime(time.Second)
+	info := client.FileInfo{Name: "scan.bin", Size: int64(len(content)), ModifiedAt: time.Now()}
+	upload, err := d.branch.Client.Files().Attach(d.Context(), "account", d.account, info, bytes.NewReader(content))
+	must(d, err)
+	return upload.ID
+}
+
+func (d *copyDrill) clone(dir string) string {
+	to := d.TempDir()
+	must(d, os.CopyFS(to, os.DirFS(dir)))
+	return to
+}
+
+func (d *copyDrill) glob(disk, pattern string) []string {
+	paths, err := filepath.Glob(filepath.Join(disk, "*", pattern))
+	must(d, err)
+	return paths
+}
+
+func (d *copyDrill) tryImport(disk string, until time.Time) (api.CopyImport, error) {
+	folders, err := client.FindCopies(os.DirFS(disk))
+	must(d, err)
+	return d.hq.Client.Backups().Import(d.Context(), os.DirFS(disk), folders[0], until)
+}
+
+func (d *copyDrill) wantImport(disk string, edits int) api.CopyImport {
+	d.Helper()
+	r, err := d.tryImport(d.clone(disk), time.Time{})
+	if err != nil || r.Edits != edits {
+		d.Fatalf("got %+v, %v, want %d new edits", r, err, edits)
+	}
+	return r
+}
+
+func (d *copyDrill) await(state api.CopyState, problem crm.Code) {
+	d.Helper()
+	servertest.Eventually(d, func() error {
+		s, err := d.branch.Status(d.Context())
+		if s.SecondCopy != state || !slices.ContainsFunc(s.Problems, func(p api.NodeProblem) bool { return p.Code == problem }) {
+			return fmt.Errorf("got %s, %+v, %v, want %s and %s", s.SecondCopy, s.Problems, err, state, problem)
+		}
+		return nil
+	})
+}
+
+// frames returns the path and the frames of a disk's log of edits.
+func (d *copyDrill) frames(disk string) (path string, frames [][]byte) {
+	path = d.glob(disk, "1-edits-*.tpc")[0]
+	b, err := os.ReadFile(path)
+	for must(d, err); len(b) > 0; {
+		n := 8 + binary.BigEndian.Uint32(b)
+		frames, b = append(frames, b[:n]), b[n:]
+	}
+	return path, frames
+}
+
+func TestSecondCopy_CourierTripsApplyOnce(t *testing.T) {
+	runCopyDrill(t, func(d *copyDrill) {
+		d.branch.Patch(d, "account", d.account, api.Fields{"name": "Earlier at the branch"})
+		conflicting := d.branch.Replica().Status().Seq
+		d.addContact("Quintanilha")
+		first := d.clone(d.disk)
+		d.hq.Patch(d, "account", d.account, api.Fields{"name": "Later at head office"})
+		if r := d.wantImport(first, 2); r.NeedReview != 1 || r.AuditEntries == 0 || r.Damaged != 0 {
+			d.Errorf("first trip: got %+v", r)
+		}
+		d.hq.WantColumn(d, "account", "", "name", "Later at head office")
+
+		content := bytes.Repeat([]byte("confidential"), 100_000)
+		file := d.attach(content)
+		servertest.WantNoLeaks(d, d.disk, "Quintanilha", "confidential")
+		incomplete := d.clone(d.disk)
+		must(d, os.Truncate(d.glob(incomplete, "2-files/*")[0], 1<<20+5000))
+		if r := d.wantImport(incomplete, 2); r.Files != 0 || r.Damaged != 1 || r.MissingFiles != 1 {
+			d.Errorf("truncated file: got %+v", r)
+		}
+		var got bytes.Buffer
+		r := d.wantImport(d.disk, 0)
+		if must(d, d.hq.Client.Files().Download(d.Context(), file, &got)); r.Files != 1 || !bytes.Equal(got.Bytes(), content) {
+			d.Errorf("second trip: got %+v and %d bytes", r, got.Len())
+		}
+		for _, disk := range []string{first, d.disk} {
+			if r := d.wantImport(disk, 0); r.Files+r.MissingFiles != 0 || r.AuditEntries != 0 {
+				d.Errorf("repeated import: got %+v", r)
+			}
+		}
+
+		d.addContact("Sent by the node")
+		d.branch.Reconnect(d)
+		d.branch.Sync(d, d.hq)
+		if o, err := d.branch.Replica().Await(d.Context(), conflicting); o.Kind != crm.Merged {
+			d.Errorf("the branch got the outcome %+v, %v, want merged", o, err)
+		}
+		d.branch.Create(d, "invoice", api.Fields{"account": d.account, "invoice_date": "2026-01-01"})
+		d.branch.Sync(d, d.hq)
+		d.hq.WantColumn(d, "invoice", "", "number", "INV-LISBON-000001") // a rolled-back disk would start a new series
+		servertest.PassTime(15 * time.Second)
+		d.wantImport(d.disk, 0)
+		d.hq.WantCount(d, "contact", "", 2)
+		if left := d.glob(d.disk, "2-files/*"); len(left) > 0 {
+			d.Errorf("the copy keeps synced files: %v", left)
+		}
+	})
+}
+
+func TestSecondCopy_RemovedNodeAtAFollower(t *testing.T) {
+	servertest.InVirtualTime(t, func(t *testing.T) {
+		trio := servertest.NewTrio(t)
+		d := newCopyDrill(t, trio.Nodes[(trio.Leader()+1)%3])
+		d.addContact("Before")
+		d.attach([]byte("contract"))
+		must(t, d.hq.Master().RemoveNode(t.Context(), "admin", d.branch.Identity().Node))
+		servertest.PassTime(time.Second)
+		d.addContact("After")
+		d.branch.Stop()
+		removed := d.branch
+		d.branch = d.hq.Join(t, "lisbon", auth.RoleReplica, withSecondCopy(d.disk))
+		d.await(api.CopyCurrent, secondcopy.CodeOther)
+		d.branch.Stop()
+
+		preview := d.wantImport(d.disk, 3)
+		d.hq.WantCount(t, "contact", "", 0)
+		r, err := d.tryImport(d.disk, preview.RemovedAt)
+		if !preview.Preview || r.Edits != 3 || r.LaterEdits != 1 || r.Files != 1 || r.NeedReview != 0 {
+			t.Fatalf("got %+v, and then %+v, %v", preview, r, err)
+		}
+		d.hq.WantColumn(t, "contact", "", "last_name", "Before")
+		servertest.PassTime(time.Second)
+		d.hq.WantCount(t, "review", `code == "second_copy_imported"`, 1)
+
+		// A node that knows of its removal still writes a copy.
+		d.disk = t.TempDir()
+		d.branch = servertest.Start(t, removed.Settings, withSecondCopy(d.disk))
+		servertest.PassTime(5 * time.Second)
+		servertest.WantCode(t, d.branch.Backend().Ready(), crm.CodeRemoved)
+		_, err = d.tryImport(d.disk, time.Now())
+		must(t, err)
+		d.hq.WantCount(t, "contact", "", 2)
+	})
+}
+
+func TestSecondCopy_AfterRestoreAndExpiry(t *testing.T) {
+	runCopyDrill(t, func(d *copyDrill) {
+		snapshot := d.hq.SaveSnapshot(d)
+		d.addContact("Synced after the backup")
+		d.branch.Reconnect(d)
+		d.branch.Sync(d, d.hq)
+		d.branch.Disconnect(d)
+		d.branch.Restart(d) // rewrites the copy
+		d.addContact("Unsynced")
+		d.branch.Stop()
+		d.hq.Stop()
+		_, err := recovery.Restore(d.Context(), d.hq.Settings, snapshot, servertest.Env())
+		must(d, err)
+		clock := servertest.NewClock(time.Now())
+		d.hq.Restart(d, servertest.WithClock(clock))
+		clock.Advance(2 * auth.NodeCertTTL)
+		_, err = d.tryImport(d.disk, time.Time{})
+		must(d, err)
+		d.hq.WantCount(d, "contact", "", 2)
+	})
+}
+
+func TestSecondCopy_RefusesBadCopies(t *testing.T) {
+	runCopyDrill(t, func(d *copyDrill) {
+		for _, name := range []string{"A", "B", "C"} {
+			d.addContact(name)
+		}
+		altered := func(change func(frames [][]byte, last int)) string {
+			disk := d.clone(d.disk)
+			path, frames := d.frames(disk)
+			change(frames, len(frames)-1)
+			must(d, os.WriteFile(path, slices.Concat(frames...), 0o600))
+			return disk
+		}
+		for code, change := range map[crm.Code]func([][]byte, int){
+			crm.CodeGuard: func(f [][]byte, last int) { f[last-1] = nil },
+			crm.CodeForbidden: func(f [][]byte, last int) {
+				f[last][50] ^= 1 // in the signature
+				binary.BigEndian.PutUint32(f[last][4:], crc32.Checksum(f[last][8:], crc32.MakeTable(crc32.Castagnoli)))
+			},
+		} {
+			_, err := d.tryImport(altered(change), time.Time{})
+			servertest.WantCode(d, err, code)
+		}
+		_, sales := d.hq.AddUser(d, "sales", "hq")
+		for _, c := range []*client.Client{sales, servertest.InitMaster(d).Client} {
+			_, err := c.Backups().Import(d.Context(), os.DirFS(d.glob(d.disk, "")[0]), ".", time.Time{})
+			servertest.WantCode(d, err, crm.CodeForbidden)
+		}
+		d.hq.WantCount(d, "contact", "", 0)
+		if r := d.wantImport(altered(func(f [][]byte, last int) { f[last] = f[last][:40] }), 2); r.Damaged != 1 {
+			d.Errorf("truncated copy: got %+v", r)
+		}
+		d.wantImport(d.disk, 1)
+	})
+}
+
+func TestSecondCopy_CatchesUpOnAnyDisk(t *testing.T) {
+	runCopyDrill(t, func(d *copyDrill) {
+		d.addContact("A")
+		stale := d.clone(d.disk)
+		path, frames := d.frames(stale)
+		must(d, os.Truncate(path, int64(len(slices.Concat(frames...))-9))) // unplugged during a write
+		for i, disk := range []string{d.TempDir(), stale} {
+			must(d, os.RemoveAll(d.disk))
+			d.await(api.CopyFailed, secondcopy.CodeFailed)
+			d.addContact("Without a disk")
+			must(d, os.Rename(disk, d.disk))
+			d.await(api.CopyCurrent, secondcopy.CodeSameDisk)
+			if r, files := d.wantImport(d.disk, 2-i), d.glob(d.disk, "*.t??"); r.Damaged != 0 || len(files) != 2 {
+				d.Errorf("got %+v and %v, want two intact logs", r, files)
+			}
+		}
+		d.branch.Reconnect(d)
+		must(d, os.RemoveAll(d.disk))
+		servertest.Eventually(d, func() error {
+			var nodes api.Items[api.Node]
+			err := d.hq.Client.Do(d.Context(), "GET", "/api/v1/nodes", nil, &nodes)
+			for _, n := range nodes.Items {
+				if n.Health != nil && slices.Contains(n.Health.Problems, secondcopy.CodeFailed) {
+					return nil
+				}
+			}
+			return fmt.Errorf("head office does not see the problem: %v", err)
+		})
+	})
+}
+
+func TestSecondCopy_RolledBackNodeKeepsTheEarlierCopy(t *testing.T) {
+	runCopyDrill(t, func(d *copyDrill) {
+		d.branch.Stop()
+		journal, err := os.ReadFile(d.branch.Settings.Path("journal.db"))
+		must(d, err)
+		d.branch.Restart(d)
+		d.addContact("Lost by the rollback")
+		d.branch.Stop()
+		must(d, os.WriteFile(d.branch.Settings.Path("journal.db"), journal, 0o600))
+		d.branch.Restart(d)
+		d.await(api.CopyCurrent, secondcopy.CodeOther)
+		d.addContact("Made after it")
+		folders := d.glob(d.disk, "")
+		d.wantImport(folders[1], 1)
+		_, err = d.tryImport(folders[0], time.Time{})
+		servertest.WantCode(d, err, crm.CodeGuard)
+		d.hq.WantColumn(d, "contact", "", "last_name", "Lost by the rollback")
+		if frozen := d.hq.Master().Status().Frozen; len(frozen) > 0 {
+			d.Errorf("the import froze %v", frozen)
+		}
+	})
+}
+
+func TestSecondCopy_Erasure(t *testing.T) {
+	runCopyDrill(t, func(d *copyDrill) {
+		key, err := d.hq.Master().CA().DecryptionKey()
+		must(d, err)
+		id := auth.Identity{Cluster: d.hq.Identity().Cluster, Site: "lisbon", Role: auth.RoleReplica, Node: 2}
+		info := []byte("\x00tradepost second copy 1\n\x01" + id.String() + "\n")
+		hasName := func() bool {
+			_, frames := d.frames(d.disk)
+			return slices.ContainsFunc(frames[1:], func(f []byte) bool {
+				data, err := hpke.Open(key, hpke.HKDFSHA256(), hpke.AES128GCM(), info, f[33+int(f[32]):])
+				must(d, err)
+				return strings.Contains(string(data), "Quintanilha")
+			})
+		}
+		contact := d.addContact("Quintanilha")
+		d.wantImport(d.disk, 1)
+		_, err = d.hq.Client.Privacy().Erase(d.Context(), api.ErasureRequest{Records: []string{"contact:" + contact}, Reason: "asked"})
+		must(d, err)
+		before := hasName()
+		d.branch.Reconnect(d)
+		servertest.PassTime(5 * time.Second)
+		if !before || hasName() {
+			d.Errorf("the name is in the copy: before the erasure %t, after it %t", before, hasName())
+		}
+		d.branch.Sync(d, d.hq)
+		d.wantImport(d.disk, 0)
+	})
+}
+
+// BenchmarkSecondCopy_Save saves through the HTTP API of two offline branches, of which one has a second copy. They take
+// turns of a second, so that both meet the same machine and the copy's work falls into its own branch's turn.
+func BenchmarkSecondCopy_Save(b *testing.B) {
+	hq, plain := servertest.NewPair(b)
+	nodes := []*servertest.Node{plain, hq.AddBranch(b, "porto", "iberia", withSecondCopy(b.TempDir()))}
+	hq.Stop()
+	var saves, seconds [2]float64
+	for b.Loop() {
+		for i, n := range nodes {
+			start := time.Now()
+			for ; time.Since(start) < time.Second; saves[i]++ {
+				n.Create(b, "account", api.Fields{"name": fmt.Sprint("Account ", saves[i])})
+			}
+			seconds[i] += time.Since(start).Seconds()
+			servertest.Eventually(b, func() error {
+				if s, err := nodes[1].Status(b.Context()); s.SecondCopy != api.CopyCurrent {
+					return fmt.Errorf("the copy is %s: %v", s.SecondCopy, err)
+				}
+				return nil
+			})
+		}
+	}
+	without, with := 1e6*seconds[0]/saves[0], 1e6*seconds[1]/saves[1]
+	b.ReportMetric(without, "µs/save-without")
+	b.ReportMetric(with, "µs/save-with")
+	b.ReportMetric(100*(with/without-1), "%slower")
+}

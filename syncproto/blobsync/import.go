@@ -1,0 +1,70 @@
+package blobsync
+
+import (
+	"context"
+	"io"
+
+	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/internal/blob"
+	"github.com/tradepost-crm/tradepost/store"
+)
+
+// Uploads returns the blobs of a replica that the masters have not acknowledged, in no particular order.
+func (r *Replicator) Uploads() (ids []blob.ID, err error) {
+	q := &r.tasks
+	q.view(func() {
+		if !q.outboxLoaded {
+			ids, err = q.outbox.list()
+			return
+		}
+		for k, t := range q.all {
+			if k.direction == up && t.required {
+				ids = append(ids, k.id)
+			}
+		}
+	})
+	return ids, err
+}
+
+// Import stores a replica's upload that did not arrive over a connection, and waits until a majority of the masters
+// has it. It ignores content that no record and no edit in review needs, and reports whether the blob is new at this
+// master. The error has code corrupt if the content does not match id.
+func (r *Replicator) Import(ctx context.Context, from crm.NodeID, id blob.ID, content io.Reader) (added bool, err error) {
+	needed := false
+	_, err = r.cfg.Records.Read(ctx, local, func(rd *store.Reader) error {
+		ref, err := findReference(rd, id)
+		if needed = ref.exists(); !needed && err == nil {
+			needed, err = reviewNeedsUpload(rd, id.Owner, Access{ActsFor: func(n crm.NodeID) bool { return n == from }}, false)
+		}
+		return err
+	})
+	if err != nil || !needed {
+		return false, err
+	}
+	stored, err := r.Has(ctx, id)
+	if err == nil && !stored {
+		if err = r.cfg.Store.Put(ctx, id, content); err == nil {
+			r.tracker.added(id)
+			r.tasks.downloaded(id)
+		}
+	}
+	if err != nil {
+		return false, err
+	}
+	return !stored, r.Replicate(ctx, id)
+}
+
+// AttachedAt returns the blobs of live records that were attached at a node.
+func AttachedAt(rd *store.Reader, node crm.NodeID) (ids []blob.ID, err error) {
+	for e := range rd.Schema().BlobEntities() {
+		for rec, err := range rd.Scan(e) {
+			if err != nil {
+				return nil, err
+			}
+			if ref := referenceOf(rd.Schema(), rec); ref.exists() && ref.author == node {
+				ids = append(ids, ref.id)
+			}
+		}
+	}
+	return ids, nil
+}
