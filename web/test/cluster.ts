@@ -162,9 +162,7 @@ async function freeAddresses(...flags: string[]): Promise<string[]> {
 
 // startEmptyInstall runs the commands of `make setup` in an empty directory, and waits for the setup link.
 // config is the node's configuration, as YAML.
-export async function startEmptyInstall(
-  config?: string,
-): Promise<{ node: ClusterNode; link: string; stop: () => Promise<void> }> {
+export async function startEmptyInstall(config?: string) {
   const cwd = await mkdtemp(join(tmpdir(), "tradepost-web-"));
   const addresses = await freeAddresses("--http", "--sync", "--raft");
   await promisify(execFile)(binary, ["init", "--site", "hq", ...addresses], { cwd });
@@ -177,22 +175,29 @@ export async function startEmptyInstall(
     await exited;
     await rm(cwd, { recursive: true, force: true });
   };
+  const whilePaused = async (action: () => Promise<void>) => {
+    child.kill("SIGSTOP");
+    await action().finally(() => child.kill("SIGCONT"));
+  };
   const token = join(cwd, "tradepost-data", "admin.token");
   for await (const line of createInterface({ input: child.stdout })) {
     const link = line.trim();
-    if (link.includes("#setup=")) return { node: { name: "hq", address: new URL(link).origin, token }, link, stop };
+    if (!link.includes("#setup=")) continue;
+    const node: ClusterNode = { name: "hq", address: new URL(link).origin, token };
+    return { node, link, stop, whilePaused };
   }
   await stop();
   throw new Error("the node exited without printing a setup link");
 }
 
 // startBranch joins a replica without a TPM and starts it. It does not wait until the replica is ready.
-export async function startBranch(name: string, joinToken: string) {
+export async function startBranch(name: string, joinToken: string, config = "{}") {
   const cwd = await mkdtemp(join(tmpdir(), "tradepost-web-"));
   const [http = ""] = await freeAddresses("--http");
   await promisify(execFile)(binary, ["join", joinToken.trim(), http], { cwd });
+  await writeFile(join(cwd, "config.yaml"), config);
   const start = () => {
-    const env = { ...process.env, TRADEPOST_TPM: "off" };
+    const env = { ...process.env, TRADEPOST_TPM: "off", TRADEPOST_CONFIG: "config.yaml" };
     const child = spawn(binary, ["serve", "--log-level", "error"], { cwd, env, stdio: "inherit" });
     const exited = once(child, "exit");
     return async () => {
