@@ -54,6 +54,9 @@ func (tx *Tx) SetLineage(l crm.Lineage) error {
 // Lineage returns the lineage of the base.
 func (r *Reader) Lineage() (crm.Lineage, error) { return r.base.Lineage() }
 
+// NodeState returns the replication state of a node, and whether it has one.
+func (r *Reader) NodeState(n crm.NodeID) (NodeState, bool, error) { return r.base.Node(n) }
+
 // Version returns the record version of rec as read from this Reader. It includes the base's timeline and,
 // if rec has pending edits, this node's incarnation.
 func (r *Reader) Version(rec *crm.Record) crm.Version {

@@ -19,9 +19,6 @@ import (
 const (
 	// sweepInterval is how often all encrypted values are checked.
 	sweepInterval = 24 * time.Hour
-	// rootKeyRetention is how long a replaced root key is kept. By then, records deleted while it was current
-	// can no longer be restored, and offline branches have reconnected.
-	rootKeyRetention = 90 * 24 * time.Hour
 	// reencryptBatchSize is the maximum number of records in one edit.
 	reencryptBatchSize = 100
 )
@@ -54,6 +51,13 @@ func (re reencryptor) newScanner() queue.Scanner {
 		if now.Sub(lastSweep) >= sweepInterval || root.ID != sweptRoot {
 			since, lastSweep, sweptRoot = 0, now, root.ID
 		}
+		var cutoff time.Time
+		if since == 0 { // before the check of the records, so that an edit that arrives in between is seen
+			var err error
+			if cutoff, err = re.retirementCutoff(ctx, now); err != nil {
+				return nil, err
+			}
+		}
 		stale, rev, err := re.findStale(ctx, since, 1)
 		switch checked = rev; {
 		case len(stale) > 0:
@@ -62,7 +66,7 @@ func (re reencryptor) newScanner() queue.Scanner {
 			return nil, err
 		}
 		return nil, re.Keys.Update(func(r *fieldcrypt.Ring) (*fieldcrypt.Ring, error) {
-			return r.DropSuperseded(now.Add(-rootKeyRetention)), nil
+			return r.DropSuperseded(cutoff), nil
 		})
 	}
 }

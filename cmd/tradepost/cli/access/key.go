@@ -76,7 +76,7 @@ func keyRotate(c *cli.Env) *cobra.Command {
 		Example: `  tradepost operator key rotate`,
 		Long: `Generate new field encryption keys on a master. They become active after two minutes, when
 all masters have them. A master then re-encrypts all values in the background. The old
-keys are dropped 90 days later.
+keys are dropped after 90 days, unless a branch or a review item may still need them.
 
 Run "tradepost operator key export" again after each rotation.
 
