@@ -1,5 +1,7 @@
 package crm
 
+import "slices"
+
 // EntityNode is a master or a replica.
 const EntityNode EntityID = 5
 
@@ -21,6 +23,8 @@ const (
 	NodeAuditHead FieldID = 25 // tree head of its audit log, SIZE:ROOT
 	NodeLease     FieldID = 26 // leader only: signed time until which branches may rely on cached permissions
 	NodeProtocol  FieldID = 27 // newest protocol version that it supports; empty: not reported yet
+
+	NodeEnrollment FieldID = 210 // JSON: its latest request to replace an expired certificate
 )
 
 func nodeEntity() *Entity {
@@ -37,7 +41,8 @@ func nodeEntity() *Entity {
 			newField(NodeSuffrage, "suffrage", "Voting status", Choice).with(options("voter", "nonvoter")),
 			newField(NodeAuditHead, "audit_head", "Audit log tree head", Text),
 			newField(NodeLease, "lease", "Lease", Text),
-			newField(NodeProtocol, "protocol", "Protocol", Integer)}, append(serviceFields(), rolloutFields()...)...)}
+			newField(NodeProtocol, "protocol", "Protocol", Integer)}, slices.Concat(serviceFields(), rolloutFields(),
+			[]*Field{newField(NodeEnrollment, "enrollment", "Enrollment", Text)})...)}
 }
 
 // Fields of a join token.
@@ -64,3 +69,7 @@ func joinTokenEntity() *Entity {
 			newField(JoinTokenStatus, "status", "Status", Choice).with(options("open", "used", "revoked")),
 			newField(JoinTokenNode, "node", "Node", Integer)}}
 }
+
+// ReplaceNodeAdvice ends the message of an error from which a node may not recover.
+const ReplaceNodeAdvice = "keep the data directory, which may have the only copy of unsent edits, " +
+	"and follow docs/operations/cluster.md#replace-a-replica"

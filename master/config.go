@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"crypto/rand"
+	"crypto/tls"
 	"errors"
 	"fmt"
 	"io"
@@ -64,6 +65,8 @@ type Config struct {
 	KeyFingerprint func() uint64
 	// ServeJobs handles a connection that another master opened with Master.DialJobs. It may be nil.
 	ServeJobs func(context.Context, net.Conn)
+	// ServeRenewal handles a connection whose protocol satisfies auth.IsRenewal. It may be nil.
+	ServeRenewal func(context.Context, *tls.Conn)
 	// ServeFleet handles a node's health report or WAN probe. If it is nil, these are ignored.
 	ServeFleet func(ctx context.Context, c net.Conn, from crm.NodeID) error
 

@@ -35,7 +35,7 @@ const (
 	maxJoins = 64
 )
 
-// A joinServer issues certificates to joining nodes, and renews those of members.
+// A joinServer issues certificates to joining nodes.
 type joinServer struct {
 	*base
 	committer *committer
@@ -44,8 +44,7 @@ type joinServer struct {
 	slots chan struct{} // semaphore with one slot per open connection
 }
 
-// serveJoin handles one join or certificate renewal request. A joining node is authenticated only by its
-// token.
+// serveJoin handles one join request. A joining node is authenticated only by its token.
 func (s *joinServer) serveJoin(ctx context.Context, c *tls.Conn, conn *syncproto.Conn) {
 	select {
 	case s.slots <- struct{}{}:
@@ -67,15 +66,6 @@ func (s *joinServer) serveJoin(ctx context.Context, c *tls.Conn, conn *syncproto
 	}
 	ctx, cancel := context.WithTimeout(ctx, joinTimeout)
 	defer cancel()
-	if req.Role == syncproto.RoleRenew {
-		renewed, err := s.renew(ctx, c.ConnectionState(), req)
-		if err != nil {
-			s.sendRefusal(conn, err)
-		} else if err := conn.Send(renewed); err != nil {
-			s.log.Debug("failed to send renewed certificate", "error", err)
-		}
-		return
-	}
 	joined, err := s.join(ctx, req)
 	if err != nil {
 		s.cfg.Metrics.joins.WithLabelValues(string(crm.CodeOf(err))).Inc()
@@ -262,7 +252,7 @@ func (s *joinServer) newNodeRecordID(r *syncserver.Membership, role auth.Role, s
 
 func siteTakenError(site string, n crm.NodeID) error {
 	return &crm.Error{Code: CodeSiteTaken, Op: "join", Item: site,
-		Message: fmt.Sprintf("the site already has a replica (node %d) and can have only one; remove it with `tradepost node remove %d` first", n, n)}
+		Message: fmt.Sprintf("the site already has a replica (node %d) and can have only one; to replace it, %s", n, crm.ReplaceNodeAdvice)}
 }
 
 func (plan joinPlan) buildRequest(tok *crm.Record, version crm.Version, req *syncproto.Join) crm.Request {

@@ -36,6 +36,10 @@ func (m *Master) serve(ctx context.Context, c *tls.Conn, conn *syncproto.Conn) {
 	switch {
 	case err != nil:
 		m.log.Debug("peer has no valid identity", "from", c.RemoteAddr(), "error", err)
+	case auth.IsRenewal(state.NegotiatedProtocol): // the peer's certificate may have expired
+		if m.cfg.ServeRenewal != nil {
+			m.cfg.ServeRenewal(ctx, c)
+		}
 	case state.NegotiatedProtocol == auth.ALPNKeys:
 		m.serveKeys(ctx, c, id)
 	case slices.Contains(fleetProtocols, state.NegotiatedProtocol):

@@ -191,7 +191,7 @@ func redactedPlaceholder(j *store.JournalTx, e store.Entry, prevHash crm.ChainHa
 func missingEditError(seq crm.Seq) error {
 	return &crm.Error{Code: crm.CodeFrozen, Op: "push", Item: fmt.Sprintf("edit %d", seq),
 		Message: "the masters need an edit that this node no longer has " +
-			"because they were not restored from the latest backup; restore the latest backup or rejoin this node"}
+			"because they were not restored from the latest backup; restore the latest backup; otherwise " + crm.ReplaceNodeAdvice}
 }
 
 // handleReply processes the master's reply to a Push.

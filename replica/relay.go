@@ -19,7 +19,7 @@ import (
 )
 
 // A Relay configures a replica to serve downstream nodes from its base. All fields except ServeKeys,
-// ServeFleet, KeyFingerprint and PartSize are required.
+// ServeRenewal, ServeFleet, KeyFingerprint and PartSize are required.
 type Relay struct {
 	Listen  func() (net.Listener, error) // opens the sync port, without TLS
 	Address string                       // host:port at which other nodes reach the sync port
@@ -29,6 +29,8 @@ type Relay struct {
 	// ServeKeys sends the field encryption keys of the given territories to an authorized node. If it is nil,
 	// this node serves no keys.
 	ServeKeys func(ctx context.Context, c net.Conn, to crm.NodeID, territories []crm.TerritoryID) error
+	// ServeRenewal handles a connection whose protocol satisfies auth.IsRenewal. It may be nil.
+	ServeRenewal func(context.Context, *tls.Conn)
 	// ServeFleet handles a downstream node's status report, network probe or blobs. If it is nil, these are ignored.
 	ServeFleet func(ctx context.Context, c net.Conn, from crm.NodeID) error
 
@@ -133,6 +135,10 @@ func (rl *relay) serve(ctx context.Context, c *tls.Conn, conn *syncproto.Conn) {
 	switch {
 	case err != nil || id.Role != auth.RoleReplica:
 		rl.cfg.Logger.Debug("rejected a peer that is not a replica", "from", c.RemoteAddr(), "peer", id, "error", err)
+	case auth.IsRenewal(state.NegotiatedProtocol): // the peer's certificate may have expired
+		if rl.cfg.Relay.ServeRenewal != nil {
+			rl.cfg.Relay.ServeRenewal(ctx, c)
+		}
 	case state.NegotiatedProtocol == auth.ALPNKeys:
 		rl.serveKeys(ctx, c, id)
 	case slices.Contains([]string{auth.ALPNFleet, auth.ALPNProbe, auth.ALPNBlob, auth.ALPNAudit}, state.NegotiatedProtocol):

@@ -30,5 +30,4 @@ func (hs *handshaker) setRemoved(marker []byte) error {
 }
 
 var errRemoved = &crm.Error{Code: crm.CodeRemoved, Op: "serve",
-	Message: "this node was removed from the cluster and does not accept edits; unsent edits remain in its outbox; " +
-		"rejoin it with a new join token and a new data directory"}
+	Message: "this node was removed from the cluster and does not accept edits; " + crm.ReplaceNodeAdvice}

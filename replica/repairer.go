@@ -237,7 +237,7 @@ func (rp *repairer) markJournalCorrupt(cause string) {
 		return
 	}
 	const advice = "copy the data directory; readable entries are recovered automatically; " +
-		"if recovery does not finish, restore the journal from a backup or rejoin the node on another disk"
+		"if recovery does not finish, " + crm.ReplaceNodeAdvice
 	rp.cfg.Logger.Error("ALARM: the journal is damaged; this node no longer accepts edits",
 		"cause", cause, "file", rp.files.journal.Path(), "advice", advice)
 	rp.state.changed.fire()
@@ -266,7 +266,7 @@ func (rp *repairer) journalErr() error {
 	return &crm.Error{Code: crm.CodeCorrupt, Op: "save", Item: rp.files.journal.Path(),
 		Message: "this node does not accept edits because its journal is damaged (" + rp.journalCorruptionCause + "); " +
 			"reads still work and readable edits are still pushed; " +
-			"restore the journal from a backup or rejoin the node on another disk"}
+			"if this persists, " + crm.ReplaceNodeAdvice}
 }
 
 // resetBase replaces the base with an empty one, which forces a bootstrap.

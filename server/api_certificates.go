@@ -11,7 +11,6 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/internal/fieldcrypt"
 	"github.com/tradepost-crm/tradepost/server/config"
-	"github.com/tradepost-crm/tradepost/server/datadir"
 )
 
 // peering implements httpapi.Peering for a node.
@@ -19,10 +18,10 @@ type peering struct{ n *Node }
 
 func (p peering) Certificates() ([]api.Certificate, error) {
 	n := p.n
-	describe := func(kind string, owner datadir.Identity, c *x509.Certificate) api.Certificate {
-		return api.Certificate{Kind: kind, Node: owner.Node, Site: owner.Site, Serial: c.SerialNumber.Text(16), ExpiresAt: c.NotAfter.UTC()}
+	describe := func(kind string, c *x509.Certificate) api.Certificate {
+		return api.Certificate{Kind: kind, Node: n.id.Node, Site: n.id.Site, Serial: c.SerialNumber.Text(16), ExpiresAt: c.NotAfter.UTC()}
 	}
-	list := []api.Certificate{describe("ca", datadir.Identity{}, n.ca), describe("node", n.id, n.cert.CurrentCert())}
+	list := []api.Certificate{describe("node", n.cert.CurrentCert())}
 	if n.settings.WebCert == "" {
 		return list, nil
 	}
@@ -30,18 +29,11 @@ func (p peering) Certificates() ([]api.Certificate, error) {
 	if err != nil {
 		return nil, config.Invalid("web_cert", "%v; the node keeps using the previous certificate and key, but would fail to start with these files", err)
 	}
-	return append(list, describe("web", n.id, web.Leaf)), nil
+	return append(list, describe("web", web.Leaf)), nil
 }
 
 func (p peering) RotateCertificate(ctx context.Context) error {
-	err := newCertRenewer(p.n).renew(ctx)
-	if err == nil || p.n.master != nil || crm.CodeOf(err) == crm.CodeRemoved {
-		return err
-	}
-	expiry := p.n.cert.ExpiresAt().Format(time.DateOnly)
-	return &crm.Error{Code: crm.CodeUnavailable, Op: "rotate certificate", Err: err,
-		Message: "no master signed a new certificate; the current one is valid until " + expiry +
-			": check the network and the clock with `tradepost doctor`, then try again"}
+	return p.n.renewer.Renew(ctx)
 }
 
 func (p peering) Gossip() api.GossipStatus {

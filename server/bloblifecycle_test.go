@@ -17,7 +17,6 @@ import (
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/fleet/backupset"
-	"github.com/tradepost-crm/tradepost/internal/auth"
 	"github.com/tradepost-crm/tradepost/internal/blob"
 	"github.com/tradepost-crm/tradepost/internal/blob/s3blob"
 	"github.com/tradepost-crm/tradepost/server"
@@ -218,7 +217,6 @@ func TestBlobExpiry_FreesSpace(t *testing.T) {
 		branch.Stop()
 		hq.Stop()
 		<-time.After(crm.DeletedRetention)
-		must(t, auth.RenewExpiredCert(hq.Settings.Dir, time.Now()))
 		hq = servertest.Start(t, hq.Settings)
 		<-time.After(time.Hour + time.Minute) // the leader empties the recycle bin hourly
 		must(t, hq.Blobs().Collect(t.Context()))

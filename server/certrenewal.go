@@ -1,89 +1,57 @@
 package server
 
 import (
+	"cmp"
 	"context"
-	"crypto/x509"
+	"slices"
 	"time"
 
+	appfleet "github.com/tradepost-crm/tradepost/app/fleet"
+	"github.com/tradepost-crm/tradepost/client/api"
+	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/internal/auth"
 	"github.com/tradepost-crm/tradepost/server/config"
-	"github.com/tradepost-crm/tradepost/syncproto"
+	"github.com/tradepost-crm/tradepost/server/datadir"
+	"github.com/tradepost-crm/tradepost/server/nodecert"
+	"github.com/tradepost-crm/tradepost/server/webcert"
 )
 
-// renewCheckInterval is the interval between checks of whether the node's certificate is due for renewal.
-const renewCheckInterval = time.Hour
-
-// A certRenewer renews the node's certificate before it expires.
-type certRenewer struct {
-	cert        *auth.NodeCert
-	ca          *x509.Certificate
-	dir         string
-	masterAddrs func() []string // returns the masters' sync addresses; used only by a replica
-	env         config.Env
-}
-
-func newCertRenewer(n *Node) *certRenewer {
-	r := &certRenewer{cert: n.cert, ca: n.ca, dir: n.settings.Dir, masterAddrs: n.masterAddrs, env: n.env}
-	if n.replica != nil { // the masters may have moved since the node joined
-		r.masterAddrs = n.replica.Upstreams
-	}
-	return r
-}
-
-// Run renews the node's certificate whenever it is due, until ctx ends.
-func (r *certRenewer) Run(ctx context.Context) error {
-	tick := time.NewTicker(renewCheckInterval)
-	defer tick.Stop()
-	for {
-		if r.cert.RenewalDue(r.env.Now()) {
-			if err := r.renew(ctx); err != nil {
-				r.env.Logger.Warn("failed to renew the node certificate; will retry", "expires_at", r.cert.ExpiresAt(), "error", err)
-			}
+// openCertRenewal creates the node's renewer. A master renews here, before Raft uses its certificate.
+func openCertRenewal(n *Node) {
+	latest := func() time.Time {
+		if n.upstreamAddr() != "" { // the upstream has accepted the certificate, and tells the time
+			return n.env.Now()
 		}
-		select {
-		case <-ctx.Done():
-			return nil
-		case <-tick.C:
-		}
+		return n.clock.Latest()
+	}
+	n.renewer = &nodecert.Renewer{Cert: n.cert, CA: n.ca, Dir: n.settings.Dir, Env: n.env, Latest: latest,
+		Upstreams: func() (string, []string) { return n.upstreamAddr(), n.replica.Upstreams() }}
+	n.problems.add(n.renewer.Problem)
+	n.problems.add(func() *api.NodeProblem { return webcert.Problem(webcert.Current(n.listener), n.env.Now()) })
+	if n.id.Role == auth.RoleMaster && n.cert.RenewalDue(latest()) {
+		_ = n.renewer.Renew(context.Background()) // Run tries again, and logs the error
 	}
 }
 
-// renew obtains a new certificate for the node's existing key. A master signs its own, and a replica
-// requests one from a master.
-func (r *certRenewer) renew(ctx context.Context) error {
-	csr, err := auth.NewCSR(r.cert.Key)
-	if err != nil {
-		return err
-	}
-	der, err := r.sign(ctx, csr)
-	if err != nil {
-		return err
-	}
-	renewed, err := r.cert.WithRenewedCert(der, r.ca, r.env.Now())
-	if err != nil {
-		return err
-	}
-	// save before use: once the new certificate is in use, renewal is no longer due, so a failed save would
-	// not be retried
-	if err := auth.WriteNodeCert(r.dir, renewed); err != nil {
-		return err
-	}
-	r.env.Logger.Info("renewed the node certificate", "expires_at", renewed.ExpiresAt())
-	return r.cert.Renew(der, r.ca, r.env.Now())
+func newCertIssuer(n *Node, ca *auth.CA) *nodecert.Server {
+	return nodecert.NewIssuer(n.cert, ca, n.log(), func(ctx context.Context, r appfleet.Renewal) (time.Time, string, error) {
+		if now := n.clock.State(); now.Estimated() && now.Latest().After(r.ExpiresAt) { // it may need an approval
+			const message = "the master is not sure of the date; correct its clock, or confirm it in the web app"
+			return time.Time{}, "", &crm.Error{Code: crm.CodeUnavailable, Message: message}
+		}
+		return appfleet.AuthorizeRenewal(ctx, n.app, r)
+	})
 }
 
-func (r *certRenewer) sign(ctx context.Context, csr []byte) ([]byte, error) {
-	if r.cert.Identity.Role == auth.RoleMaster {
-		ca, err := auth.LoadCA(r.dir)
-		if err != nil {
-			return nil, err
-		}
-		return ca.Sign(csr, r.cert.Identity, r.env.Now(), auth.NodeCertTTL)
-	}
-	config := auth.ClientTLS(r.cert, r.ca, r.env.Now, auth.ExpectMaster, auth.ALPNJoin)
-	resp, err := joinAnyMaster(ctx, r.masterAddrs(), config, &syncproto.Join{CSR: csr, Role: syncproto.RoleRenew}, r.env)
-	if err != nil {
+// newLockedRenewer returns the renewer of a replica whose data is locked. The masters send the disk key only to a node
+// with a valid certificate.
+func newLockedRenewer(s config.Settings, env config.Env) (*nodecert.Renewer, error) {
+	id, idErr := datadir.ReadIdentity(s.Dir)
+	ca, err := auth.LoadCACert(s.Dir)
+	if err := cmp.Or(idErr, err); err != nil {
 		return nil, err
 	}
-	return resp.Cert, nil
+	cert, err := auth.LoadNodeCert(s.Dir, ca)
+	upstreams := func() (string, []string) { return "", slices.Concat(s.Masters, id.Masters) }
+	return &nodecert.Renewer{Cert: cert, CA: ca, Dir: s.Dir, Env: env, Latest: env.Now, Upstreams: upstreams}, err
 }

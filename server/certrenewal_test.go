@@ -19,7 +19,7 @@ func testRenew(t *testing.T) {
 		oldExpiry := n.Cert().ExpiresAt()
 		serial := n.Cert().Cert.SerialNumber
 		must(t, n.RenewCert(t.Context()))
-		saved, err := auth.LoadNodeCert(n.Settings.Dir, n.CA(), n.Env.Now())
+		saved, err := auth.LoadNodeCert(n.Settings.Dir, n.CA())
 		must(t, err)
 		if saved.Cert.SerialNumber.Cmp(serial) == 0 || n.Cert().ExpiresAt().Before(oldExpiry) {
 			t.Errorf("node %d still has its old certificate", n.Identity().Node)

@@ -56,7 +56,7 @@ func (n *Node) FetchKeys(ctx context.Context, upstream string) error {
 
 func (n *Node) ApplyErasures(ctx context.Context) error { return n.keySync.applyErasures(ctx) }
 
-func (n *Node) RenewCert(ctx context.Context) error { return newCertRenewer(n).renew(ctx) }
+func (n *Node) RenewCert(ctx context.Context) error { return n.renewer.Renew(ctx) }
 
 func (n *Node) UpstreamAddr() string { return n.upstreamAddr() }
 

@@ -164,6 +164,10 @@ func awaitUnlock(ctx context.Context, s config.Settings, env config.Env, keys *k
 	if err := fscrypt.CheckOwner(s.Dir); err != nil {
 		return err
 	}
+	renewer, err := newLockedRenewer(s, env)
+	if err != nil {
+		return err
+	}
 	keys.MarkDisclosed()
 	listener, err := listenHTTP(s, env)
 	if err != nil {
@@ -172,9 +176,10 @@ func awaitUnlock(ctx context.Context, s config.Settings, env config.Env, keys *k
 	ctx, stop := context.WithCancel(ctx)
 	var serving sync.WaitGroup
 	var serveErr error
+	serving.Go(func() { _ = renewer.Run(ctx) }) // it logs its errors
 	serving.Go(func() {
 		defer stop()
-		serveErr = httpapi.ServeUntilUnlocked(ctx, listener, keys, config.Prefixes(s.TrustedProxies))
+		serveErr = httpapi.ServeUntilUnlocked(ctx, listener, keys, renewer.Problem, config.Prefixes(s.TrustedProxies))
 	})
 	err = diskcrypt.AwaitUnlock(ctx, s, env)
 	stop()

@@ -54,7 +54,7 @@ func testLease(t *testing.T) {
 	wantRejected(strings.Replace(signed, `"number":`, `"number":1`, 1), auth.CodeLeaseInvalid)
 	ca, err := auth.LoadCACert(master.Settings.Dir)
 	must(t, err)
-	signer, err := auth.LoadNodeCert(master.Settings.Dir, ca, master.Env.Now())
+	signer, err := auth.LoadNodeCert(master.Settings.Dir, ca)
 	must(t, err)
 	oldLease, err := signer.SignLease(auth.Lease{Number: 1, SignedAt: master.Env.Now()})
 	must(t, err)

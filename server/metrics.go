@@ -36,7 +36,7 @@ func (m nodeMetrics) register() {
 			"Lower bound on the age of the oldest open read transaction, which prevents freed pages from being reused.",
 			func(s store.Stats) float64 { return s.OldestRead.Seconds() }),
 		meter.NewFuncCollector("cert_expiry_timestamp_seconds",
-			"Expiry of the node, cluster CA and web certificates, as Unix time.",
+			"Expiry of the node and web certificates, as Unix time.",
 			m.reportCertificateExpiry, "kind"),
 		meter.NewFuncCollector("field_key_age_seconds",
 			"Time since the current field encryption key became active. Absent if the node has no key.",
@@ -118,9 +118,8 @@ func ProcessMetrics(dir string) []prometheus.Collector {
 
 func (m nodeMetrics) reportCertificateExpiry(report meter.ReportFunc) {
 	report(float64(m.n.cert.ExpiresAt().Unix()), "node")
-	report(float64(m.n.ca.NotAfter.Unix()), "ca")
-	if at, ok := webcert.Expiry(m.n.listener); ok {
-		report(float64(at.Unix()), "web")
+	if web := webcert.Current(m.n.listener); web != nil {
+		report(float64(web.NotAfter.Unix()), "web")
 	}
 }
 

@@ -61,6 +61,7 @@ import (
 	"github.com/tradepost-crm/tradepost/server/httpapi"
 	"github.com/tradepost-crm/tradepost/server/keystore"
 	"github.com/tradepost-crm/tradepost/server/monitor"
+	"github.com/tradepost-crm/tradepost/server/nodecert"
 	"github.com/tradepost-crm/tradepost/server/secondcopy"
 	"github.com/tradepost-crm/tradepost/syncproto/blobsync"
 )
@@ -88,6 +89,7 @@ type Node struct {
 	anomalyDetector    *anomaly.Detector // access anomaly detection; nil without HTTP
 	cert               *auth.NodeCert    // this node's certificate and key, for connections with other nodes
 	ca                 *x509.Certificate
+	renewer            *nodecert.Renewer
 	lease              *lease // replicas only
 	blobs              *blobsync.Replicator
 	storage            *storageMeter // masters only
@@ -187,7 +189,7 @@ func (n *Node) openSecurity() error {
 	if err != nil {
 		return err
 	}
-	cert, err := auth.LoadNodeCert(n.settings.Dir, ca, n.env.Now())
+	cert, err := auth.LoadNodeCert(n.settings.Dir, ca)
 	if err != nil {
 		return err
 	}
@@ -195,6 +197,7 @@ func (n *Node) openSecurity() error {
 		return err
 	}
 	n.cert, n.ca = cert, ca
+	openCertRenewal(n)
 	n.gossipKeys.registerMetrics()
 	if err := n.openTracer(); err != nil {
 		return err
@@ -374,7 +377,7 @@ func (n *Node) loops() (loops []func(context.Context) error) {
 	} else {
 		loops = append(loops, n.replica.Run, n.lease.Run, accessChecker{n}.Run, n.syncMonitor.Run, offerSender{n}.Run, n.reports.RunAtBranch)
 	}
-	loops = append(loops, newCertRenewer(n).Run, n.keySync.Run, n.keyChecker.Run, n.gossipKeys.Run, n.plugins.Run, n.blobs.Run)
+	loops = append(loops, n.renewer.Run, n.keySync.Run, n.keyChecker.Run, n.gossipKeys.Run, n.plugins.Run, n.blobs.Run)
 	loops = append(loops, n.scrubbers()...)
 	loops = append(loops, clockKeeper{n}.Run)
 	if n.replica != nil {

@@ -48,7 +48,8 @@ func testBackupRestoresLostMaster(t *testing.T) {
 	futureEnv := config.Env{Now: func() time.Time { return time.Now().AddDate(2, 0, 0) }}
 	expiredBackup, err := recovery.Unpack(ctx, target, result.Manifest, []byte(key.String()), t.TempDir(), futureEnv)
 	must(t, err)
-	if _, _, err := datadir.LoadCredentials(config.Settings{Dir: expiredBackup.Dir}, hq.Identity(), futureEnv); err != nil {
+	_, renewed, err := datadir.LoadCredentials(config.Settings{Dir: expiredBackup.Dir}, hq.Identity(), futureEnv)
+	if err != nil || !renewed.ValidAt(futureEnv.Now()) {
 		t.Errorf("backup with an expired certificate: %v", err)
 	}
 	unpacked, err := recovery.Unpack(ctx, target, result.Manifest, []byte(key.String()), t.TempDir(), servertest.Env())

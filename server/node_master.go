@@ -56,6 +56,7 @@ func (n *Node) openMaster(cert *auth.NodeCert) error {
 		SendKeys:        n.keySync.serve,
 		KeyFingerprint:  n.keySync.fingerprint,
 		ServeFleet:      n.servePeer,
+		ServeRenewal:    newCertIssuer(n, ca).Serve,
 		ServeJobs:       n.serveJobs,
 
 		Now:     n.env.Now,

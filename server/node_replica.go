@@ -14,6 +14,7 @@ import (
 	"github.com/tradepost-crm/tradepost/server/config"
 	"github.com/tradepost-crm/tradepost/server/diskcrypt"
 	"github.com/tradepost-crm/tradepost/server/monitor"
+	"github.com/tradepost-crm/tradepost/server/nodecert"
 	"github.com/tradepost-crm/tradepost/store"
 )
 
@@ -70,10 +71,11 @@ func (n *Node) relayConfig(cert *auth.NodeCert, ca *x509.Certificate) *replica.R
 		Listen:  listen,
 		Address: config.Advertised(n.settings.Advertise.Sync, n.settings.Listen.Sync),
 		TLS: auth.ServerTLS(cert, ca, n.env.Now,
-			auth.ALPNSync, auth.ALPNLink, auth.ALPNKeys, auth.ALPNFleet, auth.ALPNProbe, auth.ALPNBlob, auth.ALPNAudit),
+			auth.ALPNSync, auth.ALPNLink, auth.ALPNKeys, auth.ALPNFleet, auth.ALPNProbe, auth.ALPNBlob, auth.ALPNAudit, auth.ALPNRenewTunnel),
 		Link:           auth.ClientTLS(cert, ca, n.env.Now, nil, auth.ALPNLink),
 		ServeKeys:      n.keySync.serve,
 		KeyFingerprint: n.keySync.fingerprint,
+		ServeRenewal:   nodecert.NewRelay(n.renewer).Serve,
 		ServeFleet:     n.servePeer,
 	}
 }

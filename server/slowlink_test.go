@@ -158,7 +158,7 @@ func testBranchExchanges(t *testing.T, l *slowLink, rate int64, resets bool) {
 		return slices.ContainsFunc(l.hq.ReportTimes(), startedAt.Before)
 	})
 	l.await("keys", 10*time.Minute, func() bool { return ship.Keys().CheckCanEncrypt() == nil })
-	must(t, ship.RenewCert(ctx))
+	l.await("renewal", 10*time.Minute, func() bool { return ship.RenewCert(ctx) == nil })
 	var copies []lostdata.Copy
 	for range 10 {
 		text := crm.TextValue(base64.StdEncoding.EncodeToString(randomBytes(bytesPerMinute / 10)))

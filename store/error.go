@@ -1,6 +1,10 @@
 package store
 
-import "errors"
+import (
+	"errors"
+
+	"github.com/tradepost-crm/tradepost/crm"
+)
 
 var errWrongLength = errors.New("wrong length")
 
@@ -8,8 +12,7 @@ var errWrongLength = errors.New("wrong length")
 func (k fileKind) remedy() string {
 	if k == journalFile {
 		return "do not delete it: it holds edits that exist nowhere else; " +
-			"run `tradepost node check` to see what is affected, then restore the directory from a backup, " +
-			"or keep it, run `tradepost node remove` and rejoin from a new directory with a new token"
+			"run `tradepost node check` to see what is affected, " + crm.ReplaceNodeAdvice
 	}
 	return "on a replica, stop the node and delete the file: it will be rebuilt from the masters; " +
 		"on a master, remove the node by running `tradepost operator raft remove-peer` on another master, " +

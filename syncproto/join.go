@@ -7,10 +7,6 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 )
 
-// RoleRenew is the Join role for certificate renewal. The node authenticates with its current certificate
-// instead of a token, and keeps its identity. Only Cert is new in the Joined reply.
-const RoleRenew = "renew"
-
 // A Join requests admission with a one-time token. A new node sends it as the only frame on a dedicated
 // connection.
 type Join struct {

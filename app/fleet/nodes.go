@@ -71,6 +71,11 @@ func (s Service) Nodes(ctx context.Context, c *app.Call, _ app.None) (out api.It
 			rd.DiscloseRefs(rec.Ref())
 			n := toAPINode(rec, members, c.App.Now())
 			n.Self = n.Node == c.App.Env().Self && n.Node != 0
+			if c.App.Env().Master {
+				if n.Enrollment, err = pendingEnrollment(rec, c.App.Now()); err != nil {
+					return err
+				}
+			}
 			out.Items = append(out.Items, n)
 		}
 		return nil

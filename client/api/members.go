@@ -33,6 +33,19 @@ type Node struct {
 	FrozenReason      string       `json:"frozen,omitempty"`              // why the masters refuse its edits; reported by masters only
 	FrozenSince       *time.Time   `json:"frozen_since,omitempty"`
 	ThawedAt          *time.Time   `json:"thawed,omitempty"` // when it was thawed; set while the thaw waits for one of its disks to connect
+
+	Enrollment *Enrollment `json:"enrollment,omitempty"` // set while the node waits for approval; reported by masters only
+}
+
+// An Enrollment is the request of a replica to replace its expired certificate.
+type Enrollment struct {
+	Code        string    `json:"code" doc:"Eight digits that the branch shows to its users"`
+	RequestedAt time.Time `json:"requested_at"`
+}
+
+// An EnrollmentApproval approves an Enrollment.
+type EnrollmentApproval struct {
+	Code string `json:"code" doc:"The code that the branch shows"`
 }
 
 // Reachability says whether a node is in contact with the masters, as far as the responding node can tell.

@@ -6,10 +6,10 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 )
 
-// A Certificate describes a certificate that a node presents or trusts.
+// A Certificate describes a certificate that a node presents.
 type Certificate struct {
-	Kind      string     `json:"kind"`           // ca, node or web
-	Node      crm.NodeID `json:"node,omitempty"` // absent for the CA
+	Kind      string     `json:"kind"` // node or web
+	Node      crm.NodeID `json:"node"`
 	Site      string     `json:"site,omitempty"`
 	Serial    string     `json:"serial,omitempty"` // hexadecimal
 	ExpiresAt time.Time  `json:"expires_at,omitzero"`

@@ -17,7 +17,7 @@ groups:
         annotations:
           summary: "The node certificate of {{ $labels.instance }} expires in {{ $value | humanizeDuration }}"
           impact: "None yet. Renewal has been failing for two months."
-          description: "A node starts to renew its certificate four months before expiry and retries hourly until a master signs it. Check its log for the error. To renew, a replica must reach a master directly; a relay is not enough. After expiry the node must rejoin the cluster."
+          description: "A node starts to renew its certificate four months before expiry and retries until a master signs it. Check its log for the error. After expiry, a replica keeps its edits and asks for approval on the Sync status page."
       - alert: CertExpiry
         expr: tradepost_cert_expiry_timestamp_seconds - time() < 7 * 86400
         for: 1h
@@ -25,7 +25,7 @@ groups:
         annotations:
           summary: "The {{ $labels.kind }} certificate of {{ $labels.instance }} expires within 7 days"
           impact: "None yet."
-          description: "Run `tradepost operator cert list` to see the certificates. node: run `tradepost operator cert rotate` on the node while it can reach a master. web: replace the files at web_cert and web_key; the node reloads them automatically. ca: every node depends on the CA, and it cannot be rotated; see docs/operations/cluster.md."
+          description: "Run `tradepost operator cert list` to see the certificates. node: run `tradepost operator cert rotate` on the node while it can reach a master. web: replace the files at web_cert and web_key; the node reloads them automatically."
       - alert: CertExpiryImminent
         expr: tradepost_cert_expiry_timestamp_seconds - time() < 86400
         for: 1h
@@ -33,7 +33,7 @@ groups:
         annotations:
           summary: "The {{ $labels.kind }} certificate of {{ $labels.instance }} expires within 24 hours"
           impact: "After expiry, other nodes or browsers refuse to connect to this node."
-          description: "Run `tradepost operator cert list` to see the certificates. node: run `tradepost operator cert rotate` on the node while it can reach a master. web: replace the files at web_cert and web_key; the node reloads them automatically. ca: every node depends on the CA, and it cannot be rotated; see docs/operations/cluster.md."
+          description: "Run `tradepost operator cert list` to see the certificates. node: run `tradepost operator cert rotate` on the node while it can reach a master. web: replace the files at web_cert and web_key; the node reloads them automatically."
       - alert: LeaseExpiring
         expr: max by (job, peer_site) (tradepost_site_lease_seconds) < max by (job, peer_site) (tradepost_site_lease_term_seconds) / 4
         for: 5m
@@ -185,7 +185,7 @@ groups:
         annotations:
           summary: "The masters refuse connections from {{ $labels.instance }}: {{ $labels.reason }}"
           impact: "The site neither sends nor receives changes, and its lease is not renewed."
-          description: "Its edits stay in its outbox. Run `tradepost status` on the node for the reason. frozen or fenced: another copy of the node's disk has been in use; to keep this copy, stop the other and run `tradepost node thaw`. node_removed: rejoin with a new data directory, and keep the old one for its outbox."
+          description: "Its edits stay in its outbox. Run `tradepost status` on the node for the reason. frozen or fenced: another copy of the node's disk has been in use; to keep this copy, stop the other and run `tradepost node thaw`. node_removed: keep the data directory, and follow docs/operations/cluster.md#replace-a-replica."
       - alert: ReplicaStale
         # Without a leader every replica is stale and NoLeader pages, so this alert then continues but does not start.
         expr: |-
@@ -212,7 +212,7 @@ groups:
         annotations:
           summary: "No master has had contact with the replica of {{ $labels.peer_site }} for 15 minutes"
           impact: "Reports on the masters lack the site's changes since the last contact."
-          description: "Check that the site is online and the node is running. After 90 days it must download its base again. If the node is permanently lost, remove it with `tradepost node remove` and join a new one for the site."
+          description: "Check that the site is online and the node is running. After 90 days it must download its base again. If the node is permanently lost, follow docs/operations/cluster.md#replace-a-replica."
       - alert: SyncStalled
         expr: max by (peer_site) (tradepost_sync_state{state="stalled"}) == 1
         for: 5m
@@ -313,7 +313,7 @@ groups:
         annotations:
           summary: "Data corruption detected on {{ $labels.instance }} ({{ $labels.db }})"
           impact: "Some records are unreadable until they are repaired. If the journal is corrupt, unsent edits are at risk."
-          description: "Check the node's disk and memory. A corrupt base is repaired automatically. With a corrupt journal the node refuses edits: copy the data directory, let the node push what it can, then restore the journal or rejoin on another disk."
+          description: "Check the node's disk and memory. A corrupt base is repaired automatically. With a corrupt journal the node refuses edits: copy the data directory, let the node push what it can, then follow docs/operations/cluster.md#replace-a-replica."
       - alert: FileCorrupt
         expr: increase(tradepost_file_damage_total[10m]) > 0
         labels: {severity: ticket}

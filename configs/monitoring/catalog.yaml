@@ -133,7 +133,7 @@
   type: gauge
   labels: [kind]
   roles: [master, replica]
-  help: Expiry of the node, cluster CA and web certificates, as Unix time.
+  help: Expiry of the node and web certificates, as Unix time.
 - name: tradepost_channel_refusals_total
   type: counter
   labels: [channel]

@@ -19,11 +19,11 @@ import (
 	"time"
 )
 
-// Certificate lifetimes.
-const (
-	CATTL       = 10 * 365 * 24 * time.Hour // the cluster CA
-	NodeCertTTL = 365 * 24 * time.Hour      // default for node certificates
-)
+// NodeCertTTL is the lifetime of a node certificate.
+const NodeCertTTL = 365 * 24 * time.Hour
+
+// noExpiry marks a certificate that does not expire (RFC 5280, section 4.1.2.5).
+var noExpiry = time.Date(9999, 12, 31, 23, 59, 59, 0, time.UTC)
 
 const (
 	caNamePrefix = "tradepost cluster "
@@ -41,7 +41,7 @@ type CA struct {
 	rand io.Reader // for serial numbers
 }
 
-// NewCA creates the CA of a new cluster, valid for [CATTL] from now. Serial numbers come from rand. Keys
+// NewCA creates the CA of a new cluster. It does not expire. Serial numbers come from rand. Keys
 // and signatures use the system's generator, the only one that crypto/ecdsa accepts since Go 1.26. NewCA
 // writes no files; see WriteFiles.
 func NewCA(cluster string, now time.Time, rand io.Reader) (*CA, error) {
@@ -56,7 +56,7 @@ func NewCA(cluster string, now time.Time, rand io.Reader) (*CA, error) {
 	template := &x509.Certificate{
 		Subject:               pkix.Name{CommonName: caNamePrefix + cluster},
 		NotBefore:             now.Add(-clockSkew),
-		NotAfter:              now.Add(CATTL),
+		NotAfter:              noExpiry,
 		IsCA:                  true,
 		BasicConstraintsValid: true,
 		MaxPathLenZero:        true,
@@ -73,33 +73,33 @@ func NewCA(cluster string, now time.Time, rand io.Reader) (*CA, error) {
 }
 
 // Sign issues a DER certificate for id from a certificate request. It is valid from five minutes before
-// now until now+ttl, or until the CA expires if that is earlier. The request only proves possession of the
+// now until now+ttl. The request only proves possession of the
 // key. Names in it are ignored, so the caller must authenticate the sender before calling Sign.
 //
 // The certificate is valid for both client and server authentication. Its URI is id.String() and its DNS
 // name is id.ServerName(). Sign returns an [*Error] if the request is malformed, not self-signed or not
-// for an ECDSA P-256 key, if the identity is invalid or belongs to another cluster, if ttl <= 0, or if the
-// CA has expired.
+// for an ECDSA P-256 key, if the identity is invalid or belongs to another cluster, or if ttl <= 0.
 func (ca *CA) Sign(csrDER []byte, id Identity, now time.Time, ttl time.Duration) (certDER []byte, err error) {
-	if err := ca.validateSigning(id, now, ttl); err != nil {
+	if err := ca.validateSigning(id, ttl); err != nil {
 		return nil, err
 	}
 	public, err := verifiedCSRKey(csrDER)
 	if err != nil {
 		return nil, err
 	}
+	return ca.signKey(public, id, now.Add(-clockSkew), now.Add(ttl))
+}
+
+func (ca *CA) signKey(public any, id Identity, from, until time.Time) (certDER []byte, err error) {
 	template := &x509.Certificate{
 		Subject:               pkix.Name{CommonName: fmt.Sprintf("tradepost node %d", id.Node)},
-		NotBefore:             now.Add(-clockSkew),
-		NotAfter:              now.Add(ttl),
+		NotBefore:             from,
+		NotAfter:              until,
 		BasicConstraintsValid: true,
 		KeyUsage:              x509.KeyUsageDigitalSignature,
 		ExtKeyUsage:           []x509.ExtKeyUsage{x509.ExtKeyUsageClientAuth, x509.ExtKeyUsageServerAuth},
 		DNSNames:              []string{id.ServerName()},
 		URIs:                  []*url.URL{id.url()},
-	}
-	if template.NotAfter.After(ca.Cert.NotAfter) {
-		template.NotAfter = ca.Cert.NotAfter
 	}
 	certDER, err = ca.issue(template, ca.Cert, public)
 	if err != nil {
@@ -108,7 +108,7 @@ func (ca *CA) Sign(csrDER []byte, id Identity, now time.Time, ttl time.Duration)
 	return certDER, nil
 }
 
-func (ca *CA) validateSigning(id Identity, now time.Time, ttl time.Duration) error {
+func (ca *CA) validateSigning(id Identity, ttl time.Duration) error {
 	if err := id.Validate(); err != nil {
 		return err
 	}
@@ -118,10 +118,10 @@ func (ca *CA) validateSigning(id Identity, now time.Time, ttl time.Duration) err
 	if ttl <= 0 {
 		return newError(CodeNotPermitted, "a certificate for %s cannot have a lifetime of %s: request a positive lifetime", id, ttl)
 	}
-	return checkCAValidAt(ca.Cert, now)
+	return nil
 }
 
-func (ca *CA) issue(template, parent *x509.Certificate, public *ecdsa.PublicKey) ([]byte, error) {
+func (ca *CA) issue(template, parent *x509.Certificate, public any) ([]byte, error) {
 	serial := make([]byte, 16)
 	if _, err := io.ReadFull(ca.rand, serial); err != nil {
 		return nil, fmt.Errorf("serial number: %w", err)
@@ -136,8 +136,7 @@ func NewKey() (*ecdsa.PrivateKey, error) {
 }
 
 // NewCSR returns a DER certificate signing request for key. It has no subject, because the cluster assigns
-// the node's identity. To renew a certificate, reuse the current key so that only node.crt changes on
-// disk.
+// the node's identity.
 func NewCSR(key *ecdsa.PrivateKey) (csrDER []byte, err error) {
 	return x509.CreateCertificateRequest(rand.Reader, &x509.CertificateRequest{}, key)
 }
@@ -213,7 +212,7 @@ func caExistsError(dir, name string) error {
 		"%s exists: this node already belongs to a cluster; use another directory, or move this one if that cluster no longer exists", filepath.Join(dir, name))
 }
 
-// LoadCA reads the CA that WriteFiles wrote to dir. It does not check expiry; Sign does.
+// LoadCA reads the CA that WriteFiles wrote to dir.
 func LoadCA(dir string) (*CA, error) {
 	cert, err := LoadCACert(dir)
 	if err != nil {
@@ -260,10 +259,9 @@ func caFileError(path string, err error) error {
 	case CodeOf(err) == CodeFileExposed:
 		return err
 	case errors.Is(err, fs.ErrNotExist):
-		return wrapError(CodeCAMissing, err, "%s is missing: create the cluster, join it with a join token, "+
-			"or restore your saved copy of the file; data backups do not include keys", path)
+		return wrapError(CodeCAMissing, err, "%s is missing: copy it from a master of the cluster, or restore your saved copy", path)
 	}
-	return wrapError(CodeCAInvalid, err, "%s is not usable as the cluster's CA: restore your saved copy; data backups do not include keys", path)
+	return wrapError(CodeCAInvalid, err, "%s is not usable as the cluster's CA: copy it from a master, or restore your saved copy", path)
 }
 
 // checkCA checks that cert has the form that NewCA produces. It verifies the self-signature because cert may
@@ -291,18 +289,13 @@ func caCluster(cert *x509.Certificate) string {
 	return cluster
 }
 
-func checkCAValidAt(cert *x509.Certificate, at time.Time) error {
-	switch {
-	case at.After(cert.NotAfter):
-		return newError(CodeCAExpired,
-			"the CA of cluster %s expired on %s: check this machine's clock; if it is correct, the cluster needs a new CA",
-			caCluster(cert), formatTime(cert.NotAfter))
-	case at.Before(cert.NotBefore):
-		return newError(CodeCertNotYetValid,
-			"the CA of cluster %s is not valid until %s: check this machine's clock, which shows %s",
-			caCluster(cert), formatTime(cert.NotBefore), formatTime(at))
-	}
-	return nil
+// trustPool returns a pool that trusts ca at any time. Nodes trust the CA's key, which is never replaced, so its dates
+// could only stop a cluster: for example, one that was created under a wrong clock.
+func trustPool(ca *x509.Certificate) *x509.CertPool {
+	anchor, pool := *ca, x509.NewCertPool()
+	anchor.NotBefore, anchor.NotAfter = time.Time{}, noExpiry
+	pool.AddCert(&anchor)
+	return pool
 }
 
 func formatTime(t time.Time) string { return t.UTC().Format("2006-01-02 15:04 UTC") }

@@ -79,7 +79,7 @@ func TestCA_Shape(t *testing.T) {
 	if !cert.IsCA || cert.MaxPathLen != 0 || !cert.MaxPathLenZero {
 		t.Errorf("IsCA %v, path length %d (zero %v), want a CA of path length 0", cert.IsCA, cert.MaxPathLen, cert.MaxPathLenZero)
 	}
-	if got, want := cert.NotAfter, epoch.Add(CATTL); !got.Equal(want) {
+	if got, want := cert.NotAfter, noExpiry; !got.Equal(want) {
 		t.Errorf("ends %s, want %s", got, want)
 	}
 }
@@ -272,18 +272,22 @@ func TestSign_SerialsAre128RandomBits(t *testing.T) {
 	}
 }
 
-func TestSign_NeverOutlivesTheCA(t *testing.T) {
+func TestReissue_WorksWhateverTheAgeOfTheCA(t *testing.T) {
 	ca := mustCA(t, cluster)
-	_, csr := mustKeyAndCSR(t)
-	id := Identity{Cluster: cluster, Role: RoleMaster, Site: "porto", Node: 1}
-	der, err := ca.Sign(csr, id, epoch, 2*CATTL)
-	if err != nil {
-		t.Fatal(err)
+	n := mustNodeCert(t, ca, RoleMaster, 1)
+	for _, now := range []time.Time{time.Unix(0, 0), epoch.AddDate(-5, 0, 0), epoch.AddDate(40, 0, 0)} {
+		der, err := ca.Reissue(n.CurrentCert(), now, now)
+		if err == nil {
+			err = n.Renew(der, ca.Cert, now)
+		}
+		slowPeer := fixedClock(now.AddDate(0, 0, -7))
+		_, serverErr, clientErr := handshake(ServerTLS(n, ca.Cert, slowPeer, ALPNRaft), ClientTLS(n, ca.Cert, slowPeer, nil, ALPNRaft))
+		if err := errors.Join(err, serverErr, clientErr); err != nil || n.RenewalDue(now) {
+			t.Errorf("at %s: valid until %s, %v", now, n.ExpiresAt(), err)
+		}
 	}
-	cert, err := x509.ParseCertificate(der)
-	if err != nil || !cert.NotAfter.Equal(ca.Cert.NotAfter) {
-		t.Errorf("NotAfter = %s (%v), want the CA's expiry %s", cert.NotAfter, err, ca.Cert.NotAfter)
-	}
+	_, err := mustCA(t, cluster).Reissue(n.Cert, epoch, epoch)
+	wantCode(t, err, CodeCertWrongCA)
 }
 
 func TestSign_Refuses(t *testing.T) {
@@ -318,8 +322,6 @@ func TestSign_Refuses(t *testing.T) {
 		{"NoTTL", CodeNotPermitted, csr, validID, epoch, 0},
 		{"OtherCluster", CodeWrongCluster, csr, otherCluster, epoch, time.Hour},
 		{"NodeZero", CodeIdentityInvalid, csr, zeroNode, epoch, time.Hour},
-		{"ExpiredCA", CodeCAExpired, csr, validID, epoch.Add(CATTL + time.Second), time.Hour},
-		{"CAFromTheFuture", CodeCertNotYetValid, csr, validID, epoch.Add(-time.Hour), time.Hour},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			_, err := ca.Sign(c.csr, c.id, c.now, c.ttl)

@@ -10,7 +10,6 @@ const (
 	CodeCAExists     = "auth/ca_exists"      // the directory already has a CA
 	CodeCAMissing    = "auth/ca_missing"     // ca.crt or ca.key is missing
 	CodeCAInvalid    = "auth/ca_invalid"     // ca.crt or ca.key cannot be used
-	CodeCAExpired    = "auth/ca_expired"     // the cluster CA's ten-year lifetime has ended
 	CodePinMismatch  = "auth/pin_mismatch"   // the server's CA does not match the join token
 	CodeFileExposed  = "auth/file_exposed"   // a secret file is readable by other users
 	CodeWrongCluster = "auth/wrong_cluster"  // the identity belongs to another cluster

@@ -17,7 +17,7 @@ func TestNode_FilesRoundTrip(t *testing.T) {
 		if err := WriteNodeCert(dir, n); err != nil {
 			t.Fatal(err)
 		}
-		got, err := LoadNodeCert(dir, ca.Cert, epoch)
+		got, err := LoadNodeCert(dir, ca.Cert)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -50,17 +50,15 @@ func TestLoadNode_Errors(t *testing.T) {
 		name, code, file string
 		corrupt          func(dir string) error
 		ca               *CA
-		now              time.Time
 	}{
-		{"NoCert", CodeCertMissing, "node.crt", remove("node.crt"), ca, epoch},
-		{"NoKey", CodeCertMissing, "node.key", remove("node.key"), ca, epoch},
-		{"JunkCert", CodeCertInvalid, "node.crt", write("node.crt", []byte("junk")), ca, epoch},
-		{"JunkKey", CodeCertInvalid, "node.key", write("node.key", []byte("junk")), ca, epoch},
-		{"TwoCerts", CodeCertInvalid, "node.crt", write("node.crt", append(certPEM(n.Cert), certPEM(n.Cert)...)), ca, epoch},
-		{"OtherKey", CodeCertKeyMismatch, "node.key", write("node.key", otherKey), ca, epoch},
-		{"OtherCA", CodeCertWrongCA, "node.crt", noChange, mustCA(t, "globex"), epoch},
-		{"OtherCASameName", CodeCertWrongCA, "node.crt", noChange, mustCA(t, cluster), epoch},
-		{"Expired", CodeCertExpired, "node.crt expired on 2027-03-01 09:00 UTC", noChange, ca, epoch.Add(NodeCertTTL + time.Second)},
+		{"NoCert", CodeCertMissing, "node.crt", remove("node.crt"), ca},
+		{"NoKey", CodeCertMissing, "node.key", remove("node.key"), ca},
+		{"JunkCert", CodeCertInvalid, "node.crt", write("node.crt", []byte("junk")), ca},
+		{"JunkKey", CodeCertInvalid, "node.key", write("node.key", []byte("junk")), ca},
+		{"TwoCerts", CodeCertInvalid, "node.crt", write("node.crt", append(certPEM(n.Cert), certPEM(n.Cert)...)), ca},
+		{"OtherKey", CodeCertKeyMismatch, "node.key", write("node.key", otherKey), ca},
+		{"OtherCA", CodeCertWrongCA, "node.crt", noChange, mustCA(t, "globex")},
+		{"OtherCASameName", CodeCertWrongCA, "node.crt", noChange, mustCA(t, cluster)},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			dir := t.TempDir()
@@ -70,7 +68,7 @@ func TestLoadNode_Errors(t *testing.T) {
 			if err := c.corrupt(dir); err != nil {
 				t.Fatal(err)
 			}
-			_, err := LoadNodeCert(dir, c.ca.Cert, c.now)
+			_, err := LoadNodeCert(dir, c.ca.Cert)
 			wantCode(t, err, c.code)
 			if !strings.Contains(err.Error(), filepath.Join(dir, c.file)) {
 				t.Errorf("%q does not name %s", err, c.file)
@@ -90,7 +88,7 @@ func TestLoadNode_ExposedKey(t *testing.T) {
 	if err := os.Chmod(filepath.Join(dir, "node.key"), 0o644); err != nil {
 		t.Fatal(err)
 	}
-	_, err := LoadNodeCert(dir, ca.Cert, epoch)
+	_, err := LoadNodeCert(dir, ca.Cert)
 	wantCode(t, err, CodeFileExposed)
 }
 
@@ -105,7 +103,6 @@ func TestNode_VerifyBounds(t *testing.T) {
 		{epoch.Add(-5 * time.Minute), ""},
 		{epoch.Add(NodeCertTTL), ""},
 		{epoch.Add(NodeCertTTL + time.Second), CodeCertExpired},
-		{epoch.Add(CATTL + time.Second), CodeCAExpired},
 	} {
 		if got := CodeOf(n.Verify(ca.Cert, c.at)); got != c.code {
 			t.Errorf("at %s: code %q, want %q", c.at, got, c.code)

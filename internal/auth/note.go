@@ -65,12 +65,9 @@ func NoteVerifier(certificate []byte, ca *x509.Certificate) (note.Verifier, erro
 	if err != nil {
 		return nil, wrapError(CodeCertInvalid, err, "the node's certificate cannot be read: copy node.crt from its directory again")
 	}
-	if err := verifyChain("the node's certificate", cert, ca, cert.NotBefore, x509.ExtKeyUsageClientAuth); err != nil {
-		return nil, err
-	}
-	id, err := certIdentity(cert)
+	id, err := verifyIssued("the node's certificate", cert, ca)
 	if err != nil {
 		return nil, err
 	}
-	return newNoteKey(id, cert), checkCluster(id, ca)
+	return newNoteKey(id, cert), nil
 }

@@ -41,7 +41,7 @@ func TestNode_Renew(t *testing.T) {
 	if err := WriteNodeCert(dir, client); err != nil {
 		t.Fatal(err)
 	}
-	if loaded, err := LoadNodeCert(dir, ca.Cert, epoch.Add(NodeCertTTL*3/2)); err != nil || !loaded.ExpiresAt().Equal(client.ExpiresAt()) {
+	if loaded, err := LoadNodeCert(dir, ca.Cert); err != nil || !loaded.ExpiresAt().Equal(client.ExpiresAt()) {
 		t.Errorf("the file holds another certificate: %v", err)
 	}
 }

@@ -26,12 +26,15 @@ const (
 
 	ALPNCall   = "tradepost-call/1"   // a replica forwards a user's request that only a master can serve
 	ALPNAccess = "tradepost-access/1" // a replica in a long catch-up requests the lease and revocations
+
+	ALPNRenew       = "tradepost-renew/1"        // a replica asks a master for a new certificate
+	ALPNRenewTunnel = "tradepost-renew-tunnel/1" // carries an ALPNRenew connection through relays
 )
 
 // ServerTLS returns the TLS configuration of a listener for nodes of n's cluster. Both sides must present
 // a certificate that is signed by ca and valid according to now. The peer must negotiate one of protos,
 // and only masters may use [ALPNRaft]. After the handshake, [PeerIdentity] identifies the caller; any
-// further authorization is up to the listener.
+// further authorization is up to the listener. The exception is a renewal, which uses [RenewalTLS].
 func ServerTLS(n *NodeCert, ca *x509.Certificate, now func() time.Time, protos ...string) *tls.Config {
 	return serverTLS(n, ca, now, tls.RequireAndVerifyClientCert, protos)
 }
@@ -43,10 +46,15 @@ func JoinServerTLS(n *NodeCert, ca *x509.Certificate, now func() time.Time, prot
 }
 
 func serverTLS(n *NodeCert, ca *x509.Certificate, now func() time.Time, clientAuth tls.ClientAuthType, protos []string) *tls.Config {
-	roots := x509.NewCertPool()
-	roots.AddCert(ca)
+	renewals := slices.DeleteFunc(slices.Clone(protos), func(p string) bool { return !IsRenewal(p) })
 	return &tls.Config{
 		MinVersion: tls.VersionTLS13,
+		GetConfigForClient: func(hello *tls.ClientHelloInfo) (*tls.Config, error) {
+			if slices.ContainsFunc(hello.SupportedProtos, IsRenewal) {
+				return RenewalTLS(n, ca, renewals...), nil
+			}
+			return nil, nil
+		},
 		GetCertificate: func(hello *tls.ClientHelloInfo) (*tls.Certificate, error) {
 			if slices.Contains(hello.SupportedProtos, ALPNJoin) {
 				return n.tlsCertificate(ca), nil // a joining node knows only the CA's pin
@@ -54,7 +62,7 @@ func serverTLS(n *NodeCert, ca *x509.Certificate, now func() time.Time, clientAu
 			return n.tlsCertificate(), nil
 		},
 		ClientAuth: clientAuth,
-		ClientCAs:  roots,
+		ClientCAs:  trustPool(ca),
 		NextProtos: protos,
 		Time:       now,
 		// Disable session resumption. It would admit a peer based on an old handshake, and most of a handshake is
@@ -75,7 +83,9 @@ func serverTLS(n *NodeCert, ca *x509.Certificate, now func() time.Time, clientAu
 func ClientTLS(n *NodeCert, ca *x509.Certificate, now func() time.Time, expect func(Identity) error, alpn string) *tls.Config {
 	config := baseClientTLS(Pin(ca), now, alpn, func(state tls.ConnectionState) error {
 		leaf := state.PeerCertificates[0]
-		if err := verifyChain("the server's certificate", leaf, ca, now(), x509.ExtKeyUsageServerAuth); err != nil {
+		// A certificate that starts in the future shows that the clock is behind. The node must connect to learn the time.
+		at := slices.MaxFunc([]time.Time{now(), leaf.NotBefore}, time.Time.Compare)
+		if err := verifyChain("the server's certificate", leaf, ca, at, x509.ExtKeyUsageServerAuth); err != nil {
 			return err
 		}
 		id, err := admitNode(state, ca)

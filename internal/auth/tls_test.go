@@ -172,7 +172,6 @@ func TestClientTLS_Refuses(t *testing.T) {
 	client := ClientTLS(replica, ca.Cert, fixedClock(epoch), nil, ALPNSync)
 	wantMaster := ClientTLS(replica, ca.Cert, fixedClock(epoch), ExpectMaster, ALPNSync)
 	afterExpiry := ClientTLS(replica, ca.Cert, fixedClock(epoch.Add(NodeCertTTL+time.Minute)), nil, ALPNSync)
-	beforeValidity := ClientTLS(replica, ca.Cert, fixedClock(epoch.Add(-time.Hour)), nil, ALPNSync)
 	raft := ClientTLS(master, ca.Cert, fixedClock(epoch), nil, ALPNRaft)
 	tls12 := permissiveServer(master, ca, ALPNSync)
 	tls12.MaxVersion = tls.VersionTLS12
@@ -196,7 +195,6 @@ func TestClientTLS_Refuses(t *testing.T) {
 		{"TheCAItself", CodeCertInvalid, permissiveServer(&NodeCert{Cert: ca.Cert, Key: ca.key}, ca, ALPNSync), client},
 		{"WrongUse", CodeCertInvalid, permissiveServer(clientOnly, ca, ALPNSync), client},
 		{"Expired", CodeCertExpired, permissiveServer(master, ca, ALPNSync), afterExpiry},
-		{"NotYetValid", CodeCertNotYetValid, permissiveServer(master, ca, ALPNSync), beforeValidity},
 		{"NoProtocol", CodeProtocol, permissiveServer(master, ca), client},
 		{"TLS12", "protocol version not supported", tls12, client},
 	} {
@@ -262,7 +260,7 @@ func TestPinnedTLS_Refuses(t *testing.T) {
 	genuineCAWrongLeaf := permissiveServer(mustNodeCert(t, sameNameCA, RoleMaster, 1), ca, ALPNJoin)
 	// The pinned public key, in a certificate signed by another key.
 	forged := *ca.Cert
-	forged.NotAfter = epoch.Add(2 * CATTL)
+	forged.NotAfter = epoch.Add(NodeCertTTL)
 	forger := mustCA(t, cluster)
 	forgedDER, err := x509.CreateCertificate(rand.Reader, &forged, forger.Cert, &ca.key.PublicKey, forger.key)
 	if err != nil {

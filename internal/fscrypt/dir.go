@@ -75,7 +75,7 @@ func Find(dir string, writeFileAtomic AtomicWriteFunc) (*Dir, error) {
 	}
 	if err != nil || len(d.metadata.KernelKeyID) != len(identifier{}) {
 		const message = "the data cannot be decrypted without this file: " +
-			"restore your saved copy, or remove the node and join a new one"
+			"restore your saved copy; otherwise " + crm.ReplaceNodeAdvice
 		return nil, &crm.Error{Code: crm.CodeCorrupt, Op: "unlock encrypted directory", Item: path, Message: message, Err: err}
 	}
 	return d, nil

@@ -211,15 +211,25 @@ func NewAdminToken(dir string, env config.Env) (string, error) {
 	return token, atomicfile.Write(filepath.Join(dir, "admin.token"), []byte(token+"\n"), 0o600)
 }
 
-// LoadCredentials returns the CA and the certificate of the master in s.Dir.
+// LoadCredentials returns the CA and the certificate of the master in s.Dir. If the certificate is not
+// valid now, as in an old backup, it is renewed in memory.
 func LoadCredentials(s config.Settings, id Identity, env config.Env) (*auth.CA, *auth.NodeCert, error) {
 	ca, err := auth.LoadCA(s.Dir)
 	if err != nil {
 		return nil, nil, err
 	}
-	cert, err := auth.LoadNodeCert(s.Dir, ca.Cert, env.Now())
+	cert, err := auth.LoadNodeCert(s.Dir, ca.Cert)
 	if err != nil {
 		return nil, nil, err
+	}
+	if now := env.Now(); !cert.ValidAt(now) {
+		der, err := ca.Reissue(cert.Cert, now, now)
+		if err == nil {
+			err = cert.Renew(der, ca.Cert, now)
+		}
+		if err != nil {
+			return nil, nil, err
+		}
 	}
 	return ca, cert, id.CheckCertificate(cert.Identity)
 }

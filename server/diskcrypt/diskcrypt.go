@@ -60,7 +60,7 @@ func WithKeysFromMasters(ctx context.Context, s config.Settings, id datadir.Iden
 	if err != nil {
 		return err
 	}
-	cert, err := auth.LoadNodeCert(s.Dir, ca, env.Now())
+	cert, err := auth.LoadNodeCert(s.Dir, ca)
 	if err != nil {
 		return err
 	}

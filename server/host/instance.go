@@ -97,9 +97,6 @@ func (in *instance) open(o *org) (err error) {
 	} else if id.Role != auth.RoleMaster {
 		return app.Invalid("node.json", "the node is a replica; a host runs only masters")
 	}
-	if err := auth.RenewExpiredCert(s.Dir, o.host.env.Now()); err != nil { // a suspended organization does not renew it
-		return err
-	}
 	if filepath.IsAbs(s.Backup.Target) {
 		_ = os.Mkdir(s.Backup.Target, 0o700) // a backup reports a target that is missing, such as an unmounted volume
 	}

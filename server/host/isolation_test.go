@@ -109,7 +109,7 @@ func TestIsolation_Nodes(t *testing.T) {
 
 	dir := must(h.host.find("globex")).nodeDir()
 	ca := must(auth.LoadCACert(dir))
-	cert := must(auth.LoadNodeCert(dir, ca, time.Now()))
+	cert := must(auth.LoadNodeCert(dir, ca))
 	for addr, protocol := range map[string]string{h.settings.Listen.Sync: auth.ALPNKeys, h.settings.Listen.Raft: auth.ALPNRaft} {
 		for name, want := range map[string]string{auth.ClusterServerName(own.CAPin): "unknown certificate authority", "acme.localhost": "EOF", "": "EOF"} {
 			cfg := auth.ClientTLS(cert, ca, time.Now, nil, protocol)

@@ -162,7 +162,7 @@ func TestMove_ReplicaSyncsAndRenewsItsCertificateWithoutTheHost(t *testing.T) {
 	await(t, "the master to be ready", func() bool { return master.API().Ready() == nil })
 	runNode(t, office, later)
 	await(t, "a new certificate", func() bool {
-		cert, err := auth.LoadNodeCert(office.Dir, must(auth.LoadCACert(office.Dir)), h.now())
+		cert, err := auth.LoadNodeCert(office.Dir, must(auth.LoadCACert(office.Dir)))
 		return err == nil && !cert.RenewalDue(h.now())
 	})
 }

@@ -31,6 +31,9 @@ func (s *Server) nodeRoutes() []route {
 	gossip := func(context.Context) (api.GossipStatus, error) { return c.Peering.Gossip(), nil }
 	certificates := func(context.Context) ([]api.Certificate, error) { return c.Peering.Certificates() }
 	rotateCertificate := func(x *exchange, _ app.None) error { return c.Peering.RotateCertificate(x.ctx()) }
+	approve := func(x *exchange, in fleet.Input[api.EnrollmentApproval]) error {
+		return fleet.ApproveEnrollment(x.ctx(), &x.call, in)
+	}
 	outbox := handleCall(s.outbox).onlyIf(c.Outbox != nil, "outbox", "a replica (masters commit edits immediately)")
 	checkStore := handleList(c.CheckIntegrity).
 		onlyIf(c.CheckIntegrity != nil, "check", "`tradepost node check --dir` on its data directory")
@@ -49,7 +52,7 @@ func (s *Server) nodeRoutes() []route {
 		newRoute("GET /api/v1/status/gossip", "get_gossip", admins, app.AuditRead,
 			clusterOnly(handleNoInput(gossip)), "List the gossip members and keys"),
 		newRoute("GET /api/v1/status/certificates", "list_certificates", admins, app.AuditRead,
-			clusterOnly(handleList(certificates)), "List the certificates of this node and of the cluster's CA"),
+			clusterOnly(handleList(certificates)), "List the certificates of this node"),
 		newRoute("POST /api/v1/status/certificates/rotate", "rotate_certificate", admins, app.AuditAction,
 			clusterOnly(handleNoResult(rotateCertificate)), "Renew this node's certificate", operatesMasters),
 		newRoute("GET /api/v1/outbox", "list_outbox", staff, app.AuditRead,
@@ -79,6 +82,8 @@ func (s *Server) nodeRoutes() []route {
 			handleCall(c.Fleet.ExtensionCode),
 			"Get a code that extends the lease of an offline replica, at a master; requires the Tradepost-Reason header",
 			needsRecentLogin),
+		newRoute("POST /api/v1/nodes/{node}/approve", "approve_enrollment", admins, app.AuditAction,
+			handleNoResult(approve), "Let a replica replace its expired certificate, at a master", needsRecentLogin),
 		newRoute("POST /api/v1/tokens", "create_join_token", admins, app.AuditAction,
 			handleCall(s.createJoinToken), "Create a join token for one new node", created, needsRecentLogin),
 		newRoute("GET /api/v1/tokens", "list_join_tokens", admins, app.AuditRead,

@@ -34,18 +34,19 @@ func (s *Server) unlock(x *exchange, in api.UnlockRequest) error {
 }
 
 func (s *Server) unlockPage(x *exchange, r *http.Request) error {
-	_, err := serveUnlockPage(x, r, s.cfg.Unlocker)
+	_, err := serveUnlockPage(x, r, s.cfg.Unlocker, nil)
 	return err
 }
 
 // serveUnlockPage shows the form, handles its submission, and reports whether the node is unlocked. It needs no records.
-func serveUnlockPage(w http.ResponseWriter, r *http.Request, keys Unlocker) (unlocked bool, _ error) {
+func serveUnlockPage(w http.ResponseWriter, r *http.Request, keys Unlocker, problem *api.NodeProblem) (unlocked bool, _ error) {
 	data := struct {
 		*i18n.Texts
 		api.SealedKeys
-		Form  api.UnlockRequest
-		Error *crm.Error
-	}{Texts: signInTexts(r)}
+		Form    api.UnlockRequest
+		Error   *crm.Error
+		Problem *api.NodeProblem // with the certificate, or nil
+	}{Texts: signInTexts(r), Problem: problem}
 	w.Header().Set("Content-Type", "text/html; charset=utf-8")
 	if r.Method == http.MethodPost {
 		r.Body = http.MaxBytesReader(w, r.Body, maxUnlockForm)
@@ -66,7 +67,7 @@ func serveUnlockPage(w http.ResponseWriter, r *http.Request, keys Unlocker) (unl
 
 // ServeUntilUnlocked serves only the unlock page, for a node whose encrypted directory is locked. When a user has
 // unlocked it or ctx ends, it closes the listener and returns.
-func ServeUntilUnlocked(ctx context.Context, listener net.Listener, keys Unlocker, proxies []netip.Prefix) error {
+func ServeUntilUnlocked(ctx context.Context, listener net.Listener, keys Unlocker, certProblem func() *api.NodeProblem, proxies []netip.Prefix) error {
 	ctx, stop := context.WithCancel(ctx)
 	defer stop()
 	serve := func(w http.ResponseWriter, r *http.Request) {
@@ -74,7 +75,7 @@ func ServeUntilUnlocked(ctx context.Context, listener net.Listener, keys Unlocke
 		trustedProxies(proxies).resolveClientAddr(r)
 		switch {
 		case r.URL.Path == UnlockPath:
-			if unlocked, _ := serveUnlockPage(w, r, keys); unlocked { // an error means that the client is gone
+			if unlocked, _ := serveUnlockPage(w, r, keys, certProblem()); unlocked { // an error means that the client is gone
 				stop()
 			}
 		case r.URL.Path == "/signin/page.css":

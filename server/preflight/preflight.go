@@ -16,6 +16,8 @@ import (
 	"slices"
 	"sync"
 	"time"
+
+	"github.com/tradepost-crm/tradepost/crm"
 )
 
 // Severity classifies a [Finding].
@@ -221,11 +223,11 @@ func CheckCertificate(name string, now time.Time) Finding {
 	}
 	block, _ := pem.Decode(text)
 	if block == nil {
-		return Finding{check, Failure, "no PEM certificate", "Restore the certificate from a backup, or join the node again."}
+		return Finding{check, Failure, "no PEM certificate", "Restore your saved copy; otherwise " + crm.ReplaceNodeAdvice + "."}
 	}
 	c, err := x509.ParseCertificate(block.Bytes)
 	if err != nil {
-		return Finding{check, Failure, err.Error(), "Restore the certificate from a backup, or join the node again."}
+		return Finding{check, Failure, err.Error(), "Restore your saved copy; otherwise " + crm.ReplaceNodeAdvice + "."}
 	}
 	detail := fmt.Sprintf("valid until %s", c.NotAfter.Format(time.DateOnly))
 	switch remaining := c.NotAfter.Sub(now); {
@@ -234,13 +236,9 @@ func CheckCertificate(name string, now time.Time) Finding {
 		detail = fmt.Sprintf("not valid before %s, but the current time is %s",
 			c.NotBefore.UTC().Format(time.DateTime), now.UTC().Format(time.DateTime))
 		return Finding{check, Failure, detail, advice}
-	case c.IsCA && len(c.DNSNames)+len(c.IPAddresses) == 0 && remaining < CertificateWarningPeriod:
-		const advice = "Check the clock. If it is correct, the cluster needs a new CA: " +
-			"nodes cannot authenticate each other after that date."
-		return Finding{check, Failure, "the CA expires on " + c.NotAfter.Format(time.DateOnly), advice}
 	case remaining <= 0:
-		const advice = "If the clock is correct, join the node again with a new token " +
-			"or, for the web certificate, obtain a new one."
+		const advice = "If the clock is correct, keep the node running: a master renews its own certificate, and a branch " +
+			"asks head office for approval on the Sync status page. The web certificate must be renewed manually."
 		return Finding{check, Failure, "expired on " + c.NotAfter.Format(time.DateOnly), advice}
 	case remaining < CertificateWarningPeriod:
 		const advice = "A node renews its certificate automatically while it can reach the masters. " +

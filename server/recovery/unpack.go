@@ -8,7 +8,6 @@ import (
 
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/fleet/backupset"
-	"github.com/tradepost-crm/tradepost/internal/auth"
 	"github.com/tradepost-crm/tradepost/internal/backup"
 	"github.com/tradepost-crm/tradepost/master"
 	"github.com/tradepost-crm/tradepost/server/config"
@@ -48,7 +47,7 @@ func Unpack(ctx context.Context, from *backup.Target, m backupset.Manifest, decr
 	}
 	u := &UnpackedBackup{Dir: dir, Snapshot: filepath.Join(dir, SnapshotFile), missingFiles: m.MissingFiles}
 	if err = from.Fetch(ctx, m, decryptionKeys, dir); err == nil {
-		err = u.verifyAndRenewCert(ctx, m, env.WithDefaults())
+		err = u.verify(ctx, m, env.WithDefaults())
 	}
 	if err == nil {
 		u.openFile, err = from.Files(ctx, m, decryptionKeys)
@@ -59,7 +58,7 @@ func Unpack(ctx context.Context, from *backup.Target, m backupset.Manifest, decr
 	return u, nil
 }
 
-func (u *UnpackedBackup) verifyAndRenewCert(ctx context.Context, m backupset.Manifest, env config.Env) error {
+func (u *UnpackedBackup) verify(ctx context.Context, m backupset.Manifest, env config.Env) error {
 	b, err := master.VerifyBackup(ctx, u.Snapshot)
 	if err != nil {
 		return err
@@ -69,7 +68,11 @@ func (u *UnpackedBackup) verifyAndRenewCert(ctx context.Context, m backupset.Man
 			Message: "the snapshot does not match its manifest; " +
 				"use another backup, and check who has write access to the target"}
 	}
-	return auth.RenewExpiredCert(u.Dir, env.Now())
+	id, err := datadir.ReadIdentity(u.Dir)
+	if err == nil {
+		_, _, err = datadir.LoadCredentials(config.Settings{Dir: u.Dir}, id, env)
+	}
+	return err
 }
 
 // VerifyFiles decrypts the content of every file and compares it with its record. The error has code corrupt if

@@ -36,7 +36,7 @@ func (n *Node) AddPusher(t testing.TB, site string) *Pusher {
 	Must(t, err)
 	ca, err := auth.LoadCACert(s.Dir)
 	Must(t, err)
-	cert, err := auth.LoadNodeCert(s.Dir, ca, n.Env.Now())
+	cert, err := auth.LoadNodeCert(s.Dir, ca)
 	Must(t, err)
 	n.CatchUp(t)
 	return &Pusher{ID: id.Node, master: n, tls: auth.ClientTLS(cert, ca, n.Env.Now, nil, auth.ALPNSync)}

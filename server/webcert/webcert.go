@@ -4,6 +4,7 @@ package webcert
 
 import (
 	"crypto/tls"
+	"crypto/x509"
 	"fmt"
 	"log/slog"
 	"net"
@@ -11,6 +12,8 @@ import (
 	"sync"
 	"time"
 
+	"github.com/tradepost-crm/tradepost/client/api"
+	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/server/config"
 )
 
@@ -46,14 +49,36 @@ type tlsListener struct {
 	cert *reloader
 }
 
-// Expiry returns when the certificate of a listener from [Wrap] expires. ok is false if lis does not use TLS.
-func Expiry(lis net.Listener) (at time.Time, ok bool) {
+// Current returns the certificate of a listener from [Wrap], or nil if lis does not use TLS.
+func Current(lis net.Listener) *x509.Certificate {
 	if web, ok := lis.(tlsListener); ok {
-		if cert, err := web.cert.getCertificate(nil); err == nil && cert.Leaf != nil {
-			return cert.Leaf.NotAfter, true
+		if cert, err := web.cert.getCertificate(nil); err == nil {
+			return cert.Leaf
 		}
 	}
-	return time.Time{}, false
+	return nil
+}
+
+// CodeDates is the problem of a web certificate that is not valid, or expires soon.
+const CodeDates crm.Code = "web_cert_dates"
+
+// Problem returns the problem with cert, which may be nil. Browsers refuse to load a page with an expired certificate,
+// so it warns 14 days ahead, or in the last sixth of a short lifetime.
+func Problem(cert *x509.Certificate, now time.Time) *api.NodeProblem {
+	if cert == nil {
+		return nil
+	}
+	notice := min(14*24*time.Hour, cert.NotAfter.Sub(cert.NotBefore)/6)
+	if !now.Before(cert.NotBefore) && cert.NotAfter.Sub(now) > notice {
+		return nil
+	}
+	from, until := cert.NotBefore.UTC().Format(time.RFC3339), cert.NotAfter.UTC().Format(time.RFC3339)
+	return &api.NodeProblem{
+		Code:    CodeDates,
+		Message: fmt.Sprintf("The web certificate is valid only from %s until %s", from, until),
+		Remedy:  "If the clock is correct, replace the files at web_cert and web_key. No restart is needed.",
+		Params:  map[string]string{"from": from, "until": until},
+	}
 }
 
 func (c *reloader) getCertificate(*tls.ClientHelloInfo) (*tls.Certificate, error) {

@@ -1,6 +1,7 @@
 package webcert
 
 import (
+	"crypto/x509"
 	"log/slog"
 	"os"
 	"path/filepath"
@@ -39,5 +40,18 @@ func must(tb testing.TB, err error) {
 	tb.Helper()
 	if err != nil {
 		tb.Fatal(err)
+	}
+}
+
+func TestProblem_WarnsBeforeBrowsersRefuse(t *testing.T) {
+	day := func(n int) time.Time { return time.Date(2030, 1, 1+n, 0, 0, 0, 0, time.UTC) }
+	for _, c := range []struct {
+		lifetime, age int // days
+		want          bool
+	}{{90, -1, true}, {90, 70, false}, {90, 80, true}, {90, 91, true}, {6, 4, false}} {
+		cert := &x509.Certificate{NotBefore: day(0), NotAfter: day(c.lifetime)}
+		if got := Problem(cert, day(c.age)); (got != nil) != c.want {
+			t.Errorf("%+v: got %+v", c, got)
+		}
 	}
 }

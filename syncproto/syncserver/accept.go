@@ -48,12 +48,16 @@ func (a Acceptor) Accept(ctx context.Context, lis net.Listener) error {
 	defer stop()
 	sem := make(chan struct{}, maxHandshakes)
 	crowded := func() bool { return len(sem) > maxHandshakes/4 }
+	configFor := a.TLS.GetConfigForClient
 	a.TLS = a.TLS.Clone()
 	a.TLS.GetConfigForClient = func(h *tls.ClientHelloInfo) (*tls.Config, error) {
 		if !crowded() { // the response may wait behind a catch-up
 			flow.Of(h.Conn).SetTimeout(peer.Timeout)
 		}
-		return nil, nil
+		if configFor == nil {
+			return nil, nil
+		}
+		return configFor(h)
 	}
 	for {
 		raw, err := lis.Accept()

@@ -163,16 +163,14 @@ func (s NodeStatus) CheckMember(id auth.Identity) error {
 	switch {
 	case !s.InMembership:
 		return &crm.Error{Code: crm.CodeForbidden, Op: "connect", Item: item,
-			Message: "the cluster has no such node; join it again with a new join token, in a new directory, " +
-				"and keep the old one: its outbox has the only copy of unsent edits"}
+			Message: "the cluster has no such node; " + crm.ReplaceNodeAdvice}
 	case !s.Info.Active:
 		return &crm.Error{Code: crm.CodeRemoved, Op: "connect", Item: fmt.Sprintf("node %d", s.Info.Node),
-			Message: "the node was removed from the cluster; join it again with a new join token, in a new directory, " +
-				"and keep the old one: its outbox has the only copy of unsent edits"}
+			Message: "the node was removed from the cluster; " + crm.ReplaceNodeAdvice}
 	case s.Info.Site != id.Site || s.Info.Role != id.Role:
 		return &crm.Error{Code: crm.CodeForbidden, Op: "connect", Item: item,
 			Message: fmt.Sprintf("the certificate is for a %s of site %s, but the node is now a %s of site %s; "+
-				"join it again in a new directory, and keep the old one: its outbox has the only copy of unsent edits",
+				crm.ReplaceNodeAdvice,
 				id.Role, id.Site, s.Info.Role, s.Info.Site)}
 	}
 	return nil

@@ -102,7 +102,7 @@ func takeOverBranch(w *world) *hostileBranch {
 	w.must(w.branch.Stop())
 	ca, err := auth.LoadCACert(w.branch.Dir())
 	w.must(err)
-	cert, err := auth.LoadNodeCert(w.branch.Dir(), ca, w.now())
+	cert, err := auth.LoadNodeCert(w.branch.Dir(), ca)
 	w.must(err)
 	b := &hostileBranch{w: w, tls: auth.ClientTLS(cert, ca, w.now, nil, auth.ALPNSync), cluster: cert.Identity.Cluster}
 	b.downloadEverything()

@@ -73,6 +73,8 @@ var (
 		"model/definition":        "client/api.Model",
 		"model/forecast":          "crm/analytics/forecast.Model",
 		"model/score":             "app/analytics.scoreParameters",
+		"record/enrollment":       "app/fleet.enrollment",
+		"renewal/response":        "server/nodecert.response",
 		"record/entity":           "crm.Entity",
 		"record/erasure":          "crm/privacy.findings",
 		"record/erasure_search":   "app/privacy.storedSearch",

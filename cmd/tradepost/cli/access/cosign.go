@@ -68,7 +68,7 @@ anyone who could change the log.`,
 		if err != nil {
 			return err
 		}
-		self, err := auth.LoadNodeCert(dir(), ca, c.Now())
+		self, err := auth.LoadNodeCert(dir(), ca)
 		if err != nil {
 			return err
 		}

@@ -73,7 +73,7 @@ func preflightMachine(c *cli.Env, s config.Settings) preflight.Machine {
 	m := preflight.Machine{Dir: s.Dir, Masters: s.Masters, Now: c.Now(), Dial: new(net.Dialer).DialContext}
 	if id, err := datadir.ReadIdentity(s.Dir); err == nil {
 		m.Peers = slices.DeleteFunc(id.Masters, func(a string) bool { return id.Role == auth.RoleMaster && a == cmp.Or(s.Advertise.Sync, s.Listen.Sync) })
-		m.Certificates = []string{filepath.Join(s.Dir, "ca.crt"), filepath.Join(s.Dir, "node.crt")}
+		m.Certificates = []string{filepath.Join(s.Dir, "node.crt")}
 	}
 	if s.WebCert != "" {
 		m.Certificates = append(m.Certificates, s.WebCert)

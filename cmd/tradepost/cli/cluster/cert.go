@@ -15,7 +15,7 @@ import (
 )
 
 func certCommand(c *cli.Env) *cobra.Command {
-	return cli.CommandGroup(&cobra.Command{Use: "cert", Short: "Manage cluster certificates"}, certList(c), certRotate(c))
+	return cli.CommandGroup(&cobra.Command{Use: "cert", Short: "Manage cluster certificates"}, certList(c), certRotate(c), certApprove(c))
 }
 
 func certList(c *cli.Env) *cobra.Command {
@@ -23,8 +23,8 @@ func certList(c *cli.Env) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "list",
 		Short: "List certificates and their expiration dates",
-		Long: `List the certificates of the cluster CA and of the node at --addr, and the expiration
-date that each other node last reported.`,
+		Long: `List the certificates of the node at --addr, and the expiration date that each other
+node last reported. A master also names the branches that wait for approval.`,
 		Example: `  tradepost operator cert list`,
 		Args:    cli.WantArgs(),
 	}
@@ -38,7 +38,12 @@ date that each other node last reported.`,
 		if err != nil {
 			return err
 		}
+		waiting := false
 		for _, n := range nodes {
+			if e := n.Enrollment; e != nil {
+				waiting = true
+				c.Note("%s waits for approval. If the branch shows the same code, run `tradepost operator cert approve %d %s`.", n.Site, n.Node, e.Code)
+			}
 			if !n.Self && n.Status != "removed" {
 				expiresAt := cmp.Or(n.Health, &api.NodeHealth{}).CertificateExpiresAt
 				certs = append(certs, api.Certificate{Kind: "node", Node: n.Node, Site: n.Site, ExpiresAt: expiresAt})
@@ -51,7 +56,7 @@ date that each other node last reported.`,
 		if expiring {
 			c.Note("A certificate has expired or expires soon. Run `tradepost doctor` on its node for instructions.")
 		}
-		return cmp.Or(printCertificates(c, certs), cli.NeedsReviewIf(detailed && expiring))
+		return cmp.Or(printCertificates(c, certs), cli.NeedsReviewIf(detailed && (expiring || waiting)))
 	})
 	return cmd
 }
@@ -59,16 +64,13 @@ date that each other node last reported.`,
 func printCertificates(c *cli.Env, certs []api.Certificate) error {
 	g := cli.NewGrid("kind", "node", "site", "expires", "remaining", "serial")
 	for _, x := range certs {
-		number, remaining := "", formatSeconds(x.ExpiresAt.Sub(c.Now()).Seconds())
-		if x.Node != 0 {
-			number = fmt.Sprint(x.Node)
-		}
+		remaining := formatSeconds(x.ExpiresAt.Sub(c.Now()).Seconds())
 		if x.ExpiresAt.IsZero() {
 			remaining = "unknown"
 		} else if x.ExpiresAt.Before(c.Now()) {
 			remaining = "expired"
 		}
-		g.Add(x.Kind, number, x.Site, timeCell(x.ExpiresAt), remaining, x.Serial)
+		g.Add(x.Kind, fmt.Sprint(x.Node), x.Site, timeCell(x.ExpiresAt), remaining, x.Serial)
 	}
 	return c.Print(cli.NewListing(certs), g.Render)
 }
@@ -81,7 +83,7 @@ func certRotate(c *cli.Env) *cobra.Command {
 a third of the validity period remains. A replica must be online to renew.
 
 The node keeps its private key, which also signs its audit log. If the key was stolen,
-remove the node and join a new one. That is the only way to revoke the old certificate.`,
+drain the node and replace it. That is the only way to revoke the old certificate.`,
 		Example: `  tradepost operator cert rotate --addr https://lisbon.example.com`,
 		Args:    cli.WantArgs(),
 		RunE: cli.WithClient(c, func(ctx context.Context, cl *client.Client, _ []string) error {
@@ -93,6 +95,31 @@ remove the node and join a new one. That is the only way to revoke the old certi
 				return err
 			}
 			return printCertificates(c, slices.DeleteFunc(certs, func(x api.Certificate) bool { return x.Kind != "node" }))
+		}),
+	}
+}
+
+func certApprove(c *cli.Env) *cobra.Command {
+	return &cobra.Command{
+		Use:   "approve NODE CODE",
+		Short: "Let a branch replace its expired certificate",
+		Long: `Approve the request of a branch whose certificate has expired. Run this against a master.
+First call the branch, and ask for the code on its sign-in page.
+
+The branch reconnects without a restart, and sends its unsent edits.`,
+		Example:           `  tradepost operator cert approve lisbon 4821-0937`,
+		Args:              cli.WantArgs("NODE", "CODE"),
+		ValidArgsFunction: c.CompleteFromNode(cli.CompleteNodeNames),
+		RunE: cli.WithClient(c, func(ctx context.Context, cl *client.Client, args []string) error {
+			node, err := cli.ResolveNode(ctx, c, args[0])
+			if err != nil {
+				return err
+			}
+			if err := cl.Certificates().Approve(ctx, node, args[1]); err != nil {
+				return err
+			}
+			c.Note("Approved. The branch reconnects within a few minutes.")
+			return nil
 		}),
 	}
 }

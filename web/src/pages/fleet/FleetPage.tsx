@@ -19,6 +19,7 @@ import { formatAge, healthOf, isOffline } from "./health";
 const WorldMap = lazy(() => import("./WorldMap").then((m) => ({ default: m.WorldMap })));
 const RecoveryKey = lazy(() => import("./RecoveryKey").then((m) => ({ default: m.RecoveryKey })));
 const ImportCopy = lazy(() => import("./ImportCopy").then((m) => ({ default: m.ImportCopy })));
+const Enrollment = lazy(() => import("./Enrollment").then((m) => ({ default: m.Enrollment })));
 const Placement = lazy(() => import("./Placement").then((m) => ({ default: m.Placement })));
 
 const severityOrder = ["red", "yellow", "gray", "green"];
@@ -49,6 +50,9 @@ export function FleetPage() {
       <PageHeader title={i18n.t("Sync status")} />
       <ErrorAlert error={fleet.error} />
       {currentNode && <div role="status">{fleetSummary(nodes, currentNode, pending)}</div>}
+      <Suspense>
+        {isAdmin && nodes.map((n) => n.enrollment && <Enrollment key={n.id} node={n} code={n.enrollment.code} />)}
+      </Suspense>
       {nodes.length > 0 && (
         <Suspense fallback={<AspectRatio ratio={960 / 395} />}>
           <WorldMap nodes={nodes} currentNode={currentNode} selected={selected} onSelect={toggleSelected} />

@@ -36,6 +36,7 @@ export const formatAge = (seconds: number) =>
 // healthOf returns the most severe status of node n, as seen from currentNode.
 export function healthOf(n: FleetNode, currentNode?: FleetNode, now = Date.now()): Health {
   const health = n.health;
+  if (n.enrollment) return red(i18n.t("Waiting for approval to reconnect"));
   if (n.frozen) {
     return red(
       i18n.t("Frozen: two disks used the same node ID"),

@@ -2,6 +2,7 @@ import { Alert } from "@mantine/core";
 import type { ComponentType } from "react";
 import { useHasPrivilege } from "../../api/currentUser";
 import type { NodeProblem, Status } from "../../api/types";
+import { NodeCertificate, WebCertificate } from "./Certificate";
 import { AuditNotSent } from "./AuditNotSent";
 import { KeysLocked, KeysNotSaved } from "./Keys";
 import { LeaseBanner } from "./LeaseBanner";
@@ -11,6 +12,9 @@ import { WrongClock } from "./WrongClock";
 
 // The content of each problem's banner, by code.
 const explanations: Record<string, ComponentType<{ problem: NodeProblem }>> = {
+  "auth/cert_expired": NodeCertificate,
+  "auth/cert_not_yet_valid": NodeCertificate,
+  web_cert_dates: WebCertificate,
   audit_not_sent: AuditNotSent,
   clock_wrong: WrongClock,
   keys_locked: KeysLocked,
