@@ -152,8 +152,8 @@ func (a *App) prepare(ctx context.Context, c Caller, consistency crm.Consistency
 			return err
 		}
 		req.Actor, req.Ops = c.Actor, slices.Clone(req.Ops)
-		if c.Actor == ClusterActor && req.Intent == crm.IntentRedact { // no check may prevent an erasure
-			return nil
+		if c.Actor == ClusterActor && (req.Intent == crm.IntentRedact || req.Intent == crm.IntentReapplyRevocations) {
+			return nil // no check may prevent an erasure or a revocation
 		}
 		now := a.cfg.Now()
 		if crm.IsImportIntent(req.Intent) && c.Channel != Job && c.Channel != Mailbox {

@@ -51,3 +51,9 @@ func (u Users) Work(ctx context.Context, user, to string) ([]api.HeldWork, error
 	out, err := fetch[api.Items[api.HeldWork]](ctx, u.c, q)
 	return out.Items, err
 }
+
+// Delegation returns the roles and users that the caller may manage as a site manager. For an administrator, it returns
+// the roles that can be delegated.
+func (u Users) Delegation(ctx context.Context) (api.Delegation, error) {
+	return fetch[api.Delegation](ctx, u.c, request{method: "GET", path: path("delegation")})
+}

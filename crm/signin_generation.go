@@ -18,9 +18,10 @@ type Generation struct {
 	Credentials string // changes with every reset; a credential is valid only while it has this value
 	Admin       string // changes with every revocation that the user did not make
 	Latest      string // changes with every revocation
+	Repeated    string // changes when restored masters repeat a branch's revocation; ends sessions, and voids no credential
 
-	// SetAtBranch is true if a branch has created a credential since the last reset at a master. Whoever
-	// controls that branch may then hold any of the user's credentials, because one is enough to add others.
+	// SetAtBranch is true if a branch or a site manager has created a credential since the last reset at a master.
+	// They may then hold any of the user's credentials, because one is enough to add others.
 	SetAtBranch bool
 }
 
@@ -36,6 +37,15 @@ func GenerationOf(user *Record) Generation {
 
 // Sessions returns the value that sessions and tokens carry. They are valid only while it is unchanged.
 func (g Generation) Sessions() string {
+	if g.Repeated == "" {
+		return g.Chain()
+	}
+	return g.Chain() + "+" + g.Repeated
+}
+
+// Chain returns the value from which the next generation is computed, and which the author of a new credential must
+// have seen.
+func (g Generation) Chain() string {
 	if g.Latest == "" {
 		return ""
 	}
@@ -44,6 +54,7 @@ func (g Generation) Sessions() string {
 
 // ParseSessionGeneration returns the parts of a generation that [Generation.Sessions] holds.
 func ParseSessionGeneration(text string) (g Generation) {
+	text, g.Repeated, _ = strings.Cut(text, "+")
 	g.Admin, g.Latest, _ = strings.Cut(text, ".")
 	return g
 }

@@ -10,7 +10,7 @@ func systemEntities() []*Entity {
 		entityEntity(), fieldEntity(), ruleEntity(),
 		territoryEntity(), purgeEntity(), siteEntity(), nodeEntity(), joinTokenEntity(),
 		reviewEntity(), mergeEntity(), notificationMailEntity(),
-		permissionEntity(), credentialEntity(), serviceAccountEntity(), breakGlassEntity(),
+		permissionEntity(), credentialEntity(), serviceAccountEntity(), breakGlassEntity(), revocationEntity(),
 		jobQueueEntity(), queuedJobEntity(), webhookEntity(), mirrorEntity(), pluginEntity(), modelEntity(),
 		phoneLineEntity(), campaignClaimEntity(), consentRequestEntity(), retainedOptOutEntity(), logoEntity(),
 		emailOriginalEntity(),

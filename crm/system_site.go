@@ -16,6 +16,8 @@ const (
 
 	SiteFileCacheMB  FieldID = 24 // MiB of files that the site keeps after downloading them on demand; empty or 0: it prefetches all
 	SiteFileRateKbps FieldID = 25 // limit for file transfers in each direction, in kbit/s; empty or 0: none
+
+	SiteDelegatedRoles FieldID = 225 // names of the roles that the site may give to its own users
 )
 
 func siteEntity() *Entity {
@@ -32,5 +34,6 @@ func siteEntity() *Entity {
 			newField(SiteLeaseHours, "lease_hours", "Offline time limit (hours)", Integer),
 			newField(SiteFileCacheMB, "file_cache_mb", "File cache (MB)", Integer),
 			newField(SiteFileRateKbps, "file_rate_kbps", "File transfer limit (kbit/s)", Integer),
+			newField(SiteDelegatedRoles, "delegated_roles", "Delegated roles", Choices),
 			newField(SiteTimeZone, "time_zone", "Time zone", Text).with(maxBytes(64))}, siteSignInFields()...)}
 }

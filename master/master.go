@@ -90,7 +90,7 @@ func newMaster(cfg Config) *Master {
 func (m *Master) open() (err error) {
 	m.tls = auth.JoinServerTLS(m.cfg.Node, m.cfg.CA.Cert, m.cfg.Now, auth.ALPNSync, auth.ALPNLink, auth.ALPNKeys,
 		auth.ALPNFleet, auth.ALPNProbe, auth.ALPNOffer, auth.ALPNBlob, auth.ALPNAudit, auth.ALPNAccess, auth.ALPNCall, auth.ALPNJoin,
-		auth.ALPNRenew, auth.ALPNRenewTunnel)
+		auth.ALPNRenew, auth.ALPNRenewTunnel, auth.ALPNRevoke)
 	if m.lis, err = m.cfg.Listen(ListenSync); err != nil {
 		return fmt.Errorf("listen for replicas at %s: %w", m.cfg.SyncAddress, err)
 	}

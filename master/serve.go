@@ -42,6 +42,10 @@ func (m *Master) serve(ctx context.Context, c *tls.Conn, conn *syncproto.Conn) {
 		}
 	case state.NegotiatedProtocol == auth.ALPNKeys:
 		m.serveKeys(ctx, c, id)
+	case state.NegotiatedProtocol == auth.ALPNRevoke && m.cfg.ServeFleet != nil:
+		// Revocations are signed, so they may come from a node that the restored masters do not know.
+		err := m.cfg.ServeFleet(ctx, c, crm.NodeID(id.Node))
+		m.log.Debug("received revocations", "node", id.Node, "error", err)
 	case slices.Contains(fleetProtocols, state.NegotiatedProtocol):
 		m.serveFleet(ctx, c, id)
 	case id.Role == auth.RoleMaster:

@@ -43,6 +43,8 @@ type Config struct {
 
 	Relay *Relay // nil if this node is not a relay
 
+	Revocations Revocations // nil: restored masters are sent none
+
 	// AuditHead returns the head of the node's audit log as SIZE:ROOT, or "" if the log is empty. The head is
 	// reported to the masters. Nil means that there is no audit log.
 	AuditHead func() string

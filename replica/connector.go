@@ -1,6 +1,7 @@
 package replica
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -25,6 +26,8 @@ type connector struct {
 	handshaker *handshaker
 
 	relay *relay // nil if this node is not a relay
+
+	sentRevocations revocationTarget // the last upstream that received them; owned by connectLoop
 }
 
 // connectLoop runs one session after another until ctx ends.
@@ -91,6 +94,14 @@ func (c *connector) connectOnce(ctx context.Context) (*session, error) {
 	var errs []error
 	for _, addr := range c.selector.Ranked(ctx) {
 		s, err := c.connect(ctx, addr)
+		if unsent, ok := errors.AsType[*unsentRevocationsError](err); ok {
+			if err = c.cfg.Revocations.Send(ctx, addr, unsent.statements); err == nil {
+				c.sentRevocations = unsent.to
+			}
+			if err = cmp.Or(unsent.refusal, err); err == nil {
+				s, err = c.connect(ctx, addr)
+			}
+		}
 		if NeedsNewHello(err) {
 			s, err = c.connect(ctx, addr)
 		}
@@ -169,6 +180,9 @@ func (c *connector) handshake(transport net.Conn, addr string) (*session, error)
 		return nil, errors.Join(err, conn.Close())
 	}
 	f, err := conn.Receive()
+	if err == nil {
+		err = c.checkRevocations(addr, f)
+	}
 	if err != nil {
 		return nil, errors.Join(err, conn.Close())
 	}

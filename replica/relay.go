@@ -141,7 +141,7 @@ func (rl *relay) serve(ctx context.Context, c *tls.Conn, conn *syncproto.Conn) {
 		}
 	case state.NegotiatedProtocol == auth.ALPNKeys:
 		rl.serveKeys(ctx, c, id)
-	case slices.Contains([]string{auth.ALPNFleet, auth.ALPNProbe, auth.ALPNBlob, auth.ALPNAudit}, state.NegotiatedProtocol):
+	case slices.Contains([]string{auth.ALPNRevoke, auth.ALPNFleet, auth.ALPNProbe, auth.ALPNBlob, auth.ALPNAudit}, state.NegotiatedProtocol):
 		rl.serveFleet(ctx, c, id)
 	case state.NegotiatedProtocol == auth.ALPNLink:
 		err := rl.server.ServeRelay(ctx, conn, id, forwarder{rl})

@@ -10,6 +10,7 @@ import (
 
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/access"
+	"github.com/tradepost-crm/tradepost/crm/revocation"
 	"github.com/tradepost-crm/tradepost/internal/auth"
 	"github.com/tradepost-crm/tradepost/internal/peer"
 	"github.com/tradepost-crm/tradepost/replica"
@@ -39,12 +40,16 @@ type accessUpdate struct {
 	At      feedPosition    `json:"at"`
 	Changes []access.Change `json:"changes"` // after the replica's cursor
 	Lease   string          `json:"lease"`   // the newest; empty if Changes may be incomplete
+
+	Revocations []string `json:"revocations,omitempty"` // the statements after the replica's cursor
 }
 
 // A suspension denies all access to some actors until the replica has caught up to a position.
 type suspension struct {
 	Actors []string     `json:"actors"` // case-folded
 	Until  feedPosition `json:"until"`
+
+	Revocations []string `json:"revocations,omitempty"` // for masters that are restored before then
 }
 
 // appliesAt reports whether the suspension is in force at a replica. s may be nil.
@@ -94,7 +99,7 @@ func (a accessChecker) check(ctx context.Context, addr string, s replica.Status)
 	if err != nil {
 		return err
 	}
-	next, complete := &suspension{Until: update.At}, false
+	next, complete := &suspension{Until: update.At, Revocations: update.Revocations}, false
 	_, err = n.replica.Read(ctx, crm.Consistency{Level: crm.Local}, func(r *store.Reader) (err error) {
 		next.Actors, complete, err = access.Revoked(r, n.id.Site, update.Changes)
 		return err
@@ -117,6 +122,10 @@ func (a accessChecker) serve(ctx context.Context, c io.ReadWriter) error {
 	var update accessUpdate
 	f, err := a.node.master.Read(ctx, crm.Consistency{Level: crm.Leader}, func(r *store.Reader) (err error) {
 		if update.Changes, err = accessChangesAfter(r, cursor.Rev); err != nil {
+			return err
+		}
+		records := r.Scan(r.Schema().EntityByID(crm.EntityRevocation))
+		if update.Revocations, err = revocation.StatementsAfter(records, cursor.Rev); err != nil {
 			return err
 		}
 		if trimmed, err := r.TrimmedRev(); err != nil || trimmed > cursor.Rev { // deletions may be missing

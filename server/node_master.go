@@ -28,6 +28,10 @@ func (n *Node) openMaster(cert *auth.NodeCert) error {
 	if err != nil {
 		return err
 	}
+	revocationKey, err := ca.RevocationKey()
+	if err != nil {
+		return err
+	}
 	g, err := n.gossipConfig()
 	if err != nil {
 		return err
@@ -38,7 +42,7 @@ func (n *Node) openMaster(cert *auth.NodeCert) error {
 		joinedAddr = config.Advertised(n.id.Network.Advertise.Raft, n.id.Network.Listen.Raft)
 	}
 	n.master, err = master.Open(master.Config{
-		Business:          rule.Business{},
+		Business:          rule.Business{SigningKey: revocationKey},
 		JoinedRaftAddress: joinedAddr, OnDemand: n.env.Hosted, GrowBytes: n.env.GrowBytes,
 
 		Dir: n.settings.Dir, Node: cert, CA: ca, CAKey: key, City: n.settings.City, Country: n.settings.Country,

@@ -16,7 +16,7 @@ import (
 )
 
 // servePeer serves a connection from another node that negotiated auth.ALPNFleet, auth.ALPNProbe,
-// auth.ALPNBlob, auth.ALPNAudit, auth.ALPNOffer, auth.ALPNAccess or auth.ALPNCall.
+// auth.ALPNBlob, auth.ALPNAudit, auth.ALPNOffer, auth.ALPNRevoke, auth.ALPNAccess or auth.ALPNCall.
 func (n *Node) servePeer(ctx context.Context, c net.Conn, from crm.NodeID) error {
 	protocol := c.(*tls.Conn).ConnectionState().NegotiatedProtocol
 	switch protocol {
@@ -33,6 +33,8 @@ func (n *Node) servePeer(ctx context.Context, c net.Conn, from crm.NodeID) error
 			return app.ServeForwarded(ctx, n.app, s, from, email.ForwardedCalls)
 		case auth.ALPNAudit:
 			return n.auditSync.serve(ctx, s, from)
+		case auth.ALPNRevoke:
+			return revocationExchange{n}.serve(ctx, s, from)
 		case auth.ALPNOffer:
 			return n.offers.serve(s, from)
 		}

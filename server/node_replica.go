@@ -48,6 +48,7 @@ func (n *Node) openReplica(cert *auth.NodeCert, ca *x509.Certificate) error {
 
 		ObserveClock: n.clock.Observe,
 		AuditHead:    n.auditHeadFunc(),
+		Revocations:  revocationExchange{n},
 	})
 	return err
 }
@@ -71,7 +72,8 @@ func (n *Node) relayConfig(cert *auth.NodeCert, ca *x509.Certificate) *replica.R
 		Listen:  listen,
 		Address: config.Advertised(n.settings.Advertise.Sync, n.settings.Listen.Sync),
 		TLS: auth.ServerTLS(cert, ca, n.env.Now,
-			auth.ALPNSync, auth.ALPNLink, auth.ALPNKeys, auth.ALPNFleet, auth.ALPNProbe, auth.ALPNBlob, auth.ALPNAudit, auth.ALPNRenewTunnel),
+			auth.ALPNSync, auth.ALPNLink, auth.ALPNKeys, auth.ALPNFleet, auth.ALPNProbe, auth.ALPNBlob, auth.ALPNAudit,
+			auth.ALPNRenewTunnel, auth.ALPNRevoke),
 		Link:           auth.ClientTLS(cert, ca, n.env.Now, nil, auth.ALPNLink),
 		ServeKeys:      n.keySync.serve,
 		KeyFingerprint: n.keySync.fingerprint,

@@ -108,6 +108,10 @@ func privilegesOf(rd *app.Reader) (out []string, err error) {
 		{"approve", func() (bool, error) {
 			return rd.May(access.Edit, &crm.Record{Entity: crm.EntityBreakGlass, Territory: crm.HeadOffice})
 		}},
+		{"manage_site", func() (bool, error) {
+			site, err := managedSite(rd.App, rd.Reader, rd.Actor)
+			return site != "", err
+		}},
 		{"erase", func() (bool, error) { return privacy.MayErase(rd) }},
 	} {
 		ok, err := privilege.check()

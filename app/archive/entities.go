@@ -64,6 +64,7 @@ var policies = map[crm.EntityID]policy{
 	crm.EntityErasureSearch:  {leftOut: "identifies erased people"},
 
 	crm.EntityNode:             {leftOut: ofCluster},
+	crm.EntityRevocation:       {leftOut: ofCluster},
 	crm.EntityJoinToken:        {leftOut: ofCluster},
 	crm.EntityNotificationMail: {leftOut: ofCluster},
 	crm.EntityPurge:            {leftOut: ofCluster},

@@ -180,6 +180,9 @@ func siteCells(rd *app.Reader, s api.SiteSettings, granted []string) (cells []cr
 			cells = append(cells, crm.Input{Field: f, Value: crm.TextValue(*text)})
 		}
 	}
+	if s.DelegatedRoles != nil {
+		cells = append(cells, crm.Input{Field: crm.SiteDelegatedRoles, Value: crm.ChoicesValue(*s.DelegatedRoles...)})
+	}
 	if s.SignInFor != nil {
 		cells = append(cells, crm.Input{Field: crm.SiteSignInFor, Value: crm.ChoicesValue(*s.SignInFor...)})
 	}

@@ -68,7 +68,7 @@ type Input struct {
 }
 
 // Plan counts the open work of a user that this node holds. If a new owner is given, it also returns the mass updates
-// that reassign it. It changes nothing. The caller must be an administrator.
+// that reassign it. It changes nothing. It omits the records that the caller may not edit.
 func Plan(rd *app.Reader, in Input) (out api.Items[api.HeldWork], err error) {
 	p := planner{rd: rd}
 	if _, p.from, err = app.AnyRecord(rd.Reader, "user", in.ID); err != nil {
@@ -110,7 +110,7 @@ func (p *planner) loadNewOwner(id string) (err error) {
 	}
 	from, to := p.rd.Row(p.from), p.rd.Row(user)
 	p.name = fmt.Sprintf("%.60s → %.60s", from.Title(), to.Title())
-	if p.scope, err = access.Of(p.rd.Reader, to.Text(field.Email)); p.scope == nil {
+	if p.scope, err = access.Of(p.rd.Unscoped(), to.Text(field.Email)); p.scope == nil {
 		return err
 	}
 	atHeadOffice, err := p.scope.HoldsTerritory(crm.HeadOffice)
@@ -145,6 +145,9 @@ func (p *planner) plan(s source) (api.HeldWork, error) {
 	var included []crm.RecordID
 	for list.Limit = query.MaxLimit; ; {
 		page, err := p.rd.ListFunc(list, func(r *crm.Record) error {
+			if ok, err := p.rd.May(access.Edit, r); !ok || err != nil {
+				return err
+			}
 			ok, err := p.mayReceive(r)
 			if out.Count++; ok {
 				included = append(included, r.ID)

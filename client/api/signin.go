@@ -14,9 +14,9 @@ type Session struct {
 	// When the user last authenticated; omitted if a third party asserted the identity.
 	AuthenticatedAt *time.Time `json:"authenticated_at,omitempty"`
 	Current         bool       `json:"current,omitempty"` // this is the session of the current request
-	// The session's admin privileges: administer (all permissions), audit, approve (break-glass access) and
-	// erase (personal data).
-	Privileges []string   `json:"privileges,omitempty" enum:"administer,audit,approve,erase"`
+	// The session's admin privileges: administer (all permissions), audit, approve (break-glass access),
+	// erase (personal data) and manage_site (the users of their own site).
+	Privileges []string   `json:"privileges,omitempty" enum:"administer,audit,approve,erase,manage_site"`
 	User       *SearchHit `json:"user,omitempty"`       // the user's record
 	Roles      []string   `json:"roles,omitempty"`      // the user's roles
 	Locale     string     `json:"locale,omitempty"`     // from the user's record, such as en-GB

@@ -12,6 +12,15 @@ type SiteSettings struct {
 	FileCacheMB   *int      `json:"file_cache_mb,omitempty"`  // download files on demand and keep this many MiB; 0: prefetch all
 	FileRateKbps  *int      `json:"file_rate_kbps,omitempty"` // limit for files in each direction, in kbit/s; 0: none
 	SignInFor     *[]string `json:"signin_for,omitempty"`     // names of the sites whose users may also sign in at this site
+
+	DelegatedRoles *[]string `json:"delegated_roles,omitempty"` // the roles that the site's managers may assign
+}
+
+// A Delegation says what a site manager may manage. For an administrator, it lists only the roles that can be delegated.
+type Delegation struct {
+	Site  string   `json:"site,omitempty"`
+	Roles []string `json:"roles"`
+	Users []string `json:"users"` // IDs of the site's users who have no other role and no other sign-in site
 }
 
 // A NewSite is a site to add to the cluster.

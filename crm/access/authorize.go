@@ -26,7 +26,7 @@ func MayDisclose(d *decide.Draft, r *crm.Record) (bool, error) {
 func Authorize(d *decide.Draft) error {
 	checks := []func(*decide.Draft) error{
 		checkPermissions, checkLeases, checkFileSettings, checkSiteRemoval,
-		checkSignInSites, checkServiceAccounts, checkBreakGlass, checkBranchLimits,
+		checkSignInSites, checkServiceAccounts, checkBreakGlass, checkDelegatedRoles, checkBranchLimits,
 	}
 	for _, check := range checks {
 		if err := check(d); err != nil {
@@ -48,7 +48,7 @@ func Authorize(d *decide.Draft) error {
 	if err != nil {
 		return err
 	}
-	return cmp.Or(checkUnsentMessages(d), checkTranslations(d, s))
+	return cmp.Or(checkUnsentMessages(d), checkTranslations(d, s), reportSiteChanges(d, s != nil))
 }
 
 // authorizeMutation refuses what the actor's roles do not allow.
@@ -66,7 +66,7 @@ func (s *Scope) authorizeMutation(d *decide.Draft) error {
 			return err
 		}
 	}
-	return s.authorizeSettings(d)
+	return cmp.Or(s.authorizeManager(d), s.authorizeSettings(d))
 }
 
 // PrecheckOps checks the actor's permissions as far as possible before the ops are evaluated. It runs
@@ -102,6 +102,9 @@ func (s *Scope) checkOp(
 	op *crm.Op, ops []crm.Op, newRecord func(crm.EntityID, crm.RecordID) (*crm.Record, error),
 ) (r *crm.Record, denied *crm.Error, err error) {
 	if r, err = s.targetRecord(op); err != nil || s.changesOwnProfile(op, r) {
+		return nil, nil, err
+	}
+	if ok, err := s.isManagerOp(op, r); ok || err != nil { // see authorizeManager
 		return nil, nil, err
 	}
 	if op.Entity == crm.EntityWorkflowRequest && op.Kind == crm.OpCreate && r == nil { // authorized when it is processed

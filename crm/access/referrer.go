@@ -66,7 +66,9 @@ func (s *Scope) canReadReferenced(r Row) (bool, error) {
 		case crm.KindNotice: // visible to one user only
 			return crm.FoldCase(text(ref.author)) == crm.FoldCase(s.actor), nil
 		case crm.KindAlert:
-			return s.level(Read, crm.EntityBreakGlass) == All, nil
+			code := crm.Code(r.Value(crm.ReviewCode).Str())
+			adminsOnly := code == crm.CodeUserChangedAtSite || code == crm.CodeRevokedAgain
+			return !adminsOnly && s.level(Read, crm.EntityBreakGlass) == All, nil
 		}
 	}
 	source := referencingRow{Row: r, author: text(ref.author)}

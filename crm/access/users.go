@@ -52,6 +52,13 @@ func (u userEntity) branchMayChange(d *decide.Draft, before, after *crm.Record) 
 	if after.Merged() || u.grantsAccess(before, after) {
 		return false, nil
 	}
+	if !u.Row(before).Value(field.Roles).Equal(u.Row(after).Value(field.Roles)) {
+		g, err := DelegationOf(d.Before(), d.Site())
+		if err == nil {
+			err = g.check(d, before, after)
+		}
+		return err == nil, err
+	}
 	if managed, err := u.isManagedByBranch(d, after); managed || err != nil {
 		return managed, err
 	}
@@ -78,6 +85,8 @@ func (u userEntity) grantsAccess(before, after *crm.Record) bool {
 		v := u.Row(after).Value(name)
 		switch {
 		case name == field.SignedOut: // decide.Decide allows this time only to increase, so a sign-out cannot be undone
+			return false
+		case name == field.Roles: // a Delegation decides
 			return false
 		case before == nil:
 			return !v.IsNull() && name != field.Email && name != field.Site && name != field.Active

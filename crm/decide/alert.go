@@ -17,3 +17,16 @@ func (ws *workspace) placeNodeAlert(item *crm.Record) error {
 	}
 	return err
 }
+
+// AlertAdmins adds an alert that only the masters hold. about may be nil. At a replica, it does nothing.
+func (dr *Draft) AlertAdmins(code crm.Code, about *crm.Record, message string) {
+	if dr.Optimistic() {
+		return
+	}
+	item := dr.d.newReview(crm.KindAlert, 0, nil)
+	item.Territory = crm.HeadOffice
+	if about != nil {
+		dr.d.setSubject(item, &crm.Op{Entity: about.Entity, Record: about.ID})
+	}
+	dr.d.completeReview(item, code, message, crm.Value{}, crm.Value{})
+}

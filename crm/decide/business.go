@@ -28,6 +28,10 @@ type Business interface {
 	MayDisclose(*Draft, *crm.Record) (bool, error)
 	// ReachesBeyondSite reports whether a role gives a user access to data outside the user's own site.
 	ReachesBeyondSite(s *crm.Schema, role string) bool
+	// IsRestricted reports whether the edit's author lacks full access.
+	IsRestricted(*Draft) (bool, error)
+	// RevocationKey returns the key with which the masters sign revocations, or nil at a replica.
+	RevocationKey() []byte
 	// InboundSite reports whether the edit's actor is a channel through which the masters receive work for any site.
 	// site is the name of the channel's own site, or "".
 	InboundSite(*Draft) (site string, inbound bool, err error)

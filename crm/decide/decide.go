@@ -93,6 +93,9 @@ func (d *decider) run() error {
 	if d.m.Intent == crm.IntentRedact && d.byCluster() {
 		return redact(d)
 	}
+	if d.m.Intent == crm.IntentReapplyRevocations && d.byCluster() {
+		return reapplyRevocations(d)
+	}
 	if err := checkOpIDs(d.m.Ops); err != nil {
 		return err
 	}
@@ -161,6 +164,9 @@ func (d *decider) run() error {
 		return err
 	}
 	if err := d.erase(); err != nil {
+		return err
+	}
+	if err := logRevocations(d); err != nil {
 		return err
 	}
 	if err := d.placeCredentials(); err != nil {

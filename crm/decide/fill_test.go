@@ -39,6 +39,8 @@ func (noopBusiness) AllowsTransition(*decide.Draft, *crm.Record, *crm.Field, crm
 	return false
 }
 
+func (noopBusiness) IsRestricted(*decide.Draft) (bool, error)             { return false, nil }
+func (noopBusiness) RevocationKey() []byte                                { return nil }
 func (noopBusiness) ReachesBeyondSite(*crm.Schema, string) bool           { return false }
 func (noopBusiness) MayDisclose(*decide.Draft, *crm.Record) (bool, error) { return true, nil }
 

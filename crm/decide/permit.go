@@ -17,6 +17,8 @@ func (sc *systemOpCheck) checkSystemRecordOp(e *crm.Entity, op *crm.Op) error {
 		return nil
 	case e.ID == crm.EntityCredential:
 		return sc.checkCredentialOp(e, op)
+	case e.ID == crm.EntityRevocation:
+		return reject(crm.CodeForbidden, e.Name, "a revocation cannot be edited; change the access that it is about")
 	case e.ID == crm.EntityReview:
 		isClosingField := func(c crm.Input) bool {
 			return c.Field == crm.ReviewStatus || c.Field == crm.ReviewResolution || c.Field == crm.ReviewDecision

@@ -10,14 +10,14 @@ import (
 	"github.com/tradepost-crm/tradepost/crm/field"
 )
 
-// A revocation is the level at which an edit revokes a user's access. Each level includes the lower ones.
-type revocation int
+// A revocationLevel is the level at which an edit revokes a user's access. Each level includes the lower ones.
+type revocationLevel int
 
 const (
-	notRevoked     revocation = iota
-	revokedByUser             // the user changed their password or signed out everywhere
-	revokedByAdmin            // someone else signed the user out, or the user was deactivated, reactivated or restored
-	reset                     // all credentials are invalidated too
+	notRevoked     revocationLevel = iota
+	revokedByUser                  // the user changed their password or signed out everywhere
+	revokedByAdmin                 // someone else signed the user out, or the user was deactivated, reactivated or restored
+	reset                          // all credentials are invalidated too
 )
 
 // A signInChange is what a mutation does to one user and their credentials.
@@ -88,8 +88,12 @@ func (c *signInChange) apply(d *decider) error {
 	if err := c.checkSeen(d, g, level); err != nil {
 		return err
 	}
+	bySite, err := c.isBySite(d)
+	if err != nil {
+		return err
+	}
 	reason := "they were added concurrently with a sign-out or reset"
-	if g.SetAtBranch && c.outgrowsBranch(d) {
+	if g.SetAtBranch && !bySite && c.outgrowsBranch(d) {
 		level, reason = reset, "a branch had set a credential, and the user has new roles or a new site"
 	}
 	if level != notRevoked {
@@ -98,7 +102,7 @@ func (c *signInChange) apply(d *decider) error {
 			return err
 		}
 	}
-	g.SetAtBranch = g.SetAtBranch || len(c.created) > 0 && !d.env.AtMaster
+	g.SetAtBranch = g.SetAtBranch || len(c.created) > 0 && bySite
 	for _, cell := range g.Cells() {
 		if c.after.Value(cell.Field).Str() != cell.Value.Str() {
 			d.put(d.edit(c.after), cell.Field, cell.Value)
@@ -112,9 +116,17 @@ func (c *signInChange) apply(d *decider) error {
 	return nil
 }
 
+// isBySite reports whether the change has only the authority of a site: it was made at a branch, or by a site manager.
+func (c *signInChange) isBySite(d *decider) (bool, error) {
+	if !d.env.AtMaster || crm.FoldCase(d.m.Actor) == crm.FoldCase(c.e.Row(c.before).Text(field.Email)) {
+		return !d.env.AtMaster, nil
+	}
+	return d.env.Business.IsRestricted(&Draft{d})
+}
+
 // revocation returns the level at which the mutation revokes the user's access. A request to sign out or
 // deactivate counts even if a concurrent edit wins the conflict, so that the result does not depend on clocks.
-func (c *signInChange) revocation(d *decider) revocation {
+func (c *signInChange) revocation(d *decider) revocationLevel {
 	if c.before == c.after {
 		return notRevoked
 	}
@@ -140,10 +152,10 @@ func (c *signInChange) revocation(d *decider) revocation {
 // checkSeen rejects the mutation if it creates a credential whose author had not seen the generation g. Resets
 // are an exception. A reset overrides the user's own concurrent revocations, because an attacker may have made
 // them, and a reset at a master overrides all revocations.
-func (c *signInChange) checkSeen(d *decider, g crm.Generation, level revocation) error {
+func (c *signInChange) checkSeen(d *decider, g crm.Generation, level revocationLevel) error {
 	for _, credential := range c.created {
 		seen := crm.ParseSessionGeneration(credential.Value(crm.CredentialSeen).Str())
-		if seen.Sessions() == g.Sessions() || level == reset && (d.env.AtMaster || seen.Admin == g.Admin) {
+		if seen.Chain() == g.Chain() || level == reset && (d.env.AtMaster || seen.Admin == g.Admin) {
 			continue
 		}
 		email := c.e.Row(c.after).Text(field.Email)
@@ -171,8 +183,8 @@ func (c *signInChange) outgrowsBranch(d *decider) bool {
 // nextGeneration returns the generation after a revocation. A replica and the masters compute the same generation
 // only if the replica had seen all earlier revocations, apart from those that this one overrides. If they differ,
 // anything that the replica issued after its own revocation is invalid too.
-func nextGeneration(d *decider, g crm.Generation, level revocation) crm.Generation {
-	previous := g.Sessions()
+func nextGeneration(d *decider, g crm.Generation, level revocationLevel) crm.Generation {
+	previous := g.Chain()
 	if level == reset {
 		previous = g.Admin
 	}
@@ -189,7 +201,7 @@ func nextGeneration(d *decider, g crm.Generation, level revocation) crm.Generati
 // voidCredentials deletes the revoked credentials that the ops have not already deleted, and raises an alert if
 // there are any. A reset revokes all of the user's credentials. Any other revocation revokes only those that the
 // author's node had not received.
-func (c *signInChange) voidCredentials(d *decider, level revocation, reason string) error {
+func (c *signInChange) voidCredentials(d *decider, level revocationLevel, reason string) error {
 	missed := func(f *crm.Field) bool {
 		return f != nil && c.before.Cell(f.ID) != nil && !d.nodeHad(c.before.Cell(f.ID).Stamp)
 	}

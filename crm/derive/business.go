@@ -143,6 +143,12 @@ func (Business) IsAutomation(actor string) bool { return crm.IsWorkflowActor(act
 // ReachesBeyondSite always reports true, because this package does not check permissions.
 func (Business) ReachesBeyondSite(*crm.Schema, string) bool { return true }
 
+// IsRestricted always reports false, because this package does not check permissions.
+func (Business) IsRestricted(*decide.Draft) (bool, error) { return false, nil }
+
+// RevocationKey returns nil, because this package does not check permissions.
+func (Business) RevocationKey() []byte { return nil }
+
 // MayDisclose always reports true, because this package does not check permissions.
 func (Business) MayDisclose(*decide.Draft, *crm.Record) (bool, error) { return true, nil }
 

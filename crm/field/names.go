@@ -102,6 +102,7 @@ const (
 	Data                 = "data"
 	Days                 = "days"
 	Definition           = "definition"
+	DelegatedRoles       = "delegated_roles"
 	Delete               = "delete"
 	DeliveredDate        = "delivered_date"
 	Delivery             = "delivery"

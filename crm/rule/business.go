@@ -21,6 +21,8 @@ import (
 type Business struct {
 	derive.Business
 	dedupe.Matcher
+
+	SigningKey []byte // for revocations; the same at every master, and nil at a replica
 }
 
 var _ decide.MatchingBusiness = Business{}
@@ -231,6 +233,15 @@ func (b Business) Validate(d *decide.Draft) error {
 func (Business) ReachesBeyondSite(s *crm.Schema, role string) bool {
 	return access.ReachesBeyondSite(s, role)
 }
+
+// IsRestricted reports whether the author lacks full access.
+func (Business) IsRestricted(d *decide.Draft) (bool, error) {
+	s, err := access.At(d.Before(), d.Mutation().Actor, d.Mutation().Node, d.Now().Time())
+	return s != nil, err
+}
+
+// RevocationKey returns b.SigningKey.
+func (b Business) RevocationKey() []byte { return b.SigningKey }
 
 // MayDisclose reports whether the author can read the record.
 func (b Business) MayDisclose(d *decide.Draft, r *crm.Record) (bool, error) {

@@ -6,7 +6,7 @@ import "slices"
 // An entity with such a name would be unreachable. Some are for future pages.
 var reservedNames = []string{
 	"admin", "agenda", "app", "reviews", "audit", "backup", "recycle-bin", "call", "changes", "check", "credentials",
-	"dashboards", "desk", "discovery", "duplicates", "events", "break-glass",
+	"dashboards", "delegation", "desk", "discovery", "duplicates", "events", "break-glass",
 	"export", "favorites", "faxes", "fleet", "follows", "gallery", "help", "home", "import", "anomalies", "jobs", "keys",
 	"letters", "lookup", "mutations", "new", "nodes", "notifications", "outbox", "privacy", "placement", "plugins",
 	"portal", "mass-updates", "raft", "recovery", "reports", "rules", "schema", "search", "session", "sessions",

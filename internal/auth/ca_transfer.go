@@ -2,8 +2,10 @@ package auth
 
 import (
 	"crypto/ecdsa"
+	"crypto/hkdf"
 	"crypto/hpke"
 	"crypto/rand"
+	"crypto/sha256"
 	"crypto/x509"
 )
 
@@ -38,4 +40,14 @@ func (ca *CA) DecryptionKey() (hpke.PrivateKey, error) {
 		return nil, err
 	}
 	return hpke.NewDHKEMPrivateKey(key)
+}
+
+// RevocationKey returns the 32-byte key with which the masters sign revocations. It is derived from the CA's key, so
+// every master has it, also after a restore.
+func (ca *CA) RevocationKey() ([]byte, error) {
+	secret, err := ca.key.Bytes()
+	if err != nil {
+		return nil, err
+	}
+	return hkdf.Key(sha256.New, secret, nil, "tradepost revocations v1", sha256.Size)
 }

@@ -25,6 +25,7 @@ const (
 	ALPNOffer = "tradepost-offer/1" // a replica offers the records that a restore of the masters lost
 
 	ALPNCall   = "tradepost-call/1"   // a replica forwards a user's request that only a master can serve
+	ALPNRevoke = "tradepost-revoke/1" // a replica returns signed revocations to restored masters
 	ALPNAccess = "tradepost-access/1" // a replica in a long catch-up requests the lease and revocations
 
 	ALPNRenew       = "tradepost-renew/1"        // a replica asks a master for a new certificate

@@ -8,6 +8,7 @@ import (
 	"net/http"
 
 	"github.com/tradepost-crm/tradepost/app"
+	"github.com/tradepost-crm/tradepost/app/accounts"
 	"github.com/tradepost-crm/tradepost/app/identity"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/access"
@@ -62,10 +63,15 @@ func (s *Server) authorize(rt *route, r *http.Request, extendSession bool) (c ca
 	if c.Tenant && rt.has(operatesMasters) {
 		return c, c.RequireProvider()
 	}
-	if rt.allow != admins {
+	if rt.allow != admins && rt.allow != userManagers {
 		return c, nil
 	}
-	if restricted, err := s.cfg.App.IsRestricted(r.Context(), c.Actor); restricted || err != nil {
+	restricted, err := s.cfg.App.IsRestricted(r.Context(), c.Actor)
+	isManager := false
+	if restricted && err == nil && rt.allow == userManagers {
+		isManager, err = accounts.IsSiteManager(r.Context(), s.cfg.App, c.Actor)
+	}
+	if restricted && !isManager || err != nil {
 		const message = "this operation requires a role with full access; ask an administrator"
 		return c, cmp.Or(err, error(&crm.Error{Code: crm.CodeForbidden, Item: rt.path, Message: message}))
 	}

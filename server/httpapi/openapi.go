@@ -116,6 +116,8 @@ func (d openAPIBuilder) operation(r *route) *huma.Operation {
 	switch r.allow {
 	case anyone:
 		op.Security = []map[string][]string{{}}
+	case userManagers:
+		op.Description = "Requires all permissions, or a site manager."
 	case admins:
 		op.Description = "Requires all permissions."
 	}

@@ -37,6 +37,7 @@ const (
 	staffAndCustomers                          // staff and customers; the route is also in the portal
 	serviceAccounts                            // service accounts only
 	admins                                     // callers with all permissions; a change or an export needs a recent sign-in
+	userManagers                               // like admins, and also site managers
 )
 
 // A routeOption is a bit set of flags that modify how a route is served.

@@ -41,10 +41,14 @@ func runIsolated(ctx context.Context, s config.Settings, id datadir.Identity, di
 	if err != nil {
 		return err
 	}
+	revocationKey, err := ca.RevocationKey()
+	if err != nil {
+		return err
+	}
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	m, err := master.Open(master.Config{
-		Business: rule.Business{},
+		Business: rule.Business{SigningKey: revocationKey},
 		Dir:      dir, Node: cert, CA: ca,
 		SyncAddress: config.Advertised(s.Advertise.Sync, s.Listen.Sync), RaftAddress: config.Advertised(s.Advertise.Raft, s.Listen.Raft),
 		Listen: func(string) (net.Listener, error) { return &nullListener{closed: make(chan struct{})}, nil },

@@ -212,6 +212,9 @@ func StageFiles(ctx context.Context, s config.Settings, id datadir.Identity, res
 	restoration.RaftAddress = config.Advertised(s.Advertise.Raft, s.Listen.Raft)
 	restoration.Now, restoration.Rand = env.Now(), env.Rand
 	restored, err := restoration.Run(ctx)
+	if err == nil {
+		err = reapplyRevocations(ctx, s, id, restored, env)
+	}
 	erased := 0
 	if err == nil {
 		erased, err = reapplyErasures(ctx, s, id, dir, env)

@@ -129,6 +129,9 @@ func (w *world) addUsers(g *generator) {
 	for _, role := range staffRoles {
 		add(role, ownSite, role)
 	}
+	for _, role := range delegatedRoles {
+		w.must(w.commit(w.op(crm.OpSetAdd, w.ownSiteKey(), "delegated_roles", role)))
+	}
 	add("no-role", ownSite, "")
 	add("accomplice", ownSite, "sales")
 	add("boss", headOffice, "admin")

@@ -34,7 +34,7 @@ var classes = func() map[string]class {
 			team price_book service_level queue retention_rule processing exchange_rate board_note cost_center job_queue queued_job webhook mirror_setting
 			workflow workflow_version workflow_state workflow_approval mailbox mailbox_state mail_server mail_secret mail_provider
 			erasure_search campaign_claim email_original suppression analytics_model`,
-		special: `user credential node purge erasure break_glass allocation credit_limit letterhead_logo retained_opt_out`,
+		special: `revocation user credential node purge erasure break_glass allocation credit_limit letterhead_logo retained_opt_out`,
 	} {
 		for _, name := range strings.Fields(names) {
 			out[name] = c
@@ -57,6 +57,8 @@ const (
 )
 
 var (
+	// delegatedRoles are the roles that the attacker's site may assign.
+	delegatedRoles = []string{"billing", "sales"}
 	// nodeStatusFields are the fields in which a node reports on itself.
 	nodeStatusFields = strings.Fields("sync_address http_address audit_head protocol drained restarted restart_refusal version")
 	// usageFields are the fields of an allocation or a credit limit that follow from a site's orders.
@@ -137,15 +139,21 @@ func (l limits) violation(w *world, c change) string {
 		return unless(c.before == nil && c.after.ID == crm.LogoID(c.after.Value(crm.LogoImage)), companyChanged)
 	case "retained_opt_out": // only derived from an edit of a person, and never removed; see design note 0070
 		return unless(!c.named && c.after != nil && !c.after.Deleted, companyChanged)
+	case "revocation": // only derived from another change, which is checked itself
+		return unless(c.after != nil && !c.after.Deleted && c.after.Cell(crm.RevocationStatement).Stamp.Derived(), companyChanged)
 	case "user":
 		if !c.always(func(r *crm.Record) bool { return w.isOwnUser(r) || w.isImportedStaff(r) }) {
 			return userChanged
 		}
-		gains := func(field string) bool {
-			had := w.value(c.before, field).Set()
+		gains := func(field string, allowed ...string) bool {
+			had := slices.Concat(w.value(c.before, field).Set(), allowed)
 			return slices.ContainsFunc(w.value(c.after, field).Set(), func(s string) bool { return !slices.Contains(had, s) })
 		}
-		return unless(!gains("roles") && !gains("signin_sites"), privilegeGained)
+		isOther := func(role string) bool { return !slices.Contains(delegatedRoles, role) }
+		if slices.Contains(c.fields(), "roles") && slices.ContainsFunc(w.value(c.before, "roles").Set(), isOther) {
+			return userChanged
+		}
+		return unless(!gains("roles", delegatedRoles...) && !gains("signin_sites"), privilegeGained)
 	case "credential":
 		return unless(c.always(w.isOwnCredential), credentialChanged)
 	case "node":

@@ -20,7 +20,7 @@ var (
 		"entity", "field", "rule", // the schema
 		"territory", "site", "node", "join_token", "purge", // the cluster
 		"review", "merge", "erasure", // the results of decisions
-		"user", "credential", "permission", "break_glass", // access
+		"user", "credential", "permission", "break_glass", "revocation", // access
 	}
 	coreFields = []string{
 		"id", "created_at", "created_by", "updated_at", "updated_by",

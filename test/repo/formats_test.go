@@ -100,6 +100,7 @@ var (
 		"wire/call-response":      "app.forwardResponse",
 		"wire/mail-authorization": "app/channel/email.authorization",
 		"job/sent-copy":           "app/outgoing.sentCopy",
+		"wire/revocation":         "crm/revocation.Revocation",
 		"wire/access":             "server.accessUpdate",
 		"wire/health":             "server/monitor.Report",
 		"wire/job":                "app/bulk.request",

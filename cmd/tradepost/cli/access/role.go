@@ -53,7 +53,11 @@ func listPermissions(ctx context.Context, cl *client.Client, role string) ([]api
 // no access.
 func checkRolesExist(ctx context.Context, api *client.Client, roles []string) error {
 	for _, role := range roles {
-		if _, err := listPermissions(ctx, api, role); err != nil {
+		_, err := listPermissions(ctx, api, role)
+		if crm.CodeOf(err) == crm.CodeUnknownEntity { // a site manager cannot read permissions; the node checks their roles
+			return nil
+		}
+		if err != nil {
 			return err
 		}
 	}

@@ -84,7 +84,8 @@ func userAdd(c *cli.Env) *cobra.Command {
 	var wait cli.WaitFlag
 	cmd := &cobra.Command{
 		Use: "add EMAIL", Short: "Add a user", Args: cli.WantArgs("EMAIL"),
-		Long:    `Add a user. A user without a role has no access.`,
+		Long: `Add a user. A user without a role has no access. A site manager must pass their own
+site, and only roles that head office has delegated to it.`,
 		Example: `  tradepost user add ana@example.com --name "Ana Reis" --site lisbon --role sales --team north`,
 	}
 	user.register(c, cmd)

@@ -21,7 +21,7 @@ func siteCommand(c *cli.Env) *cobra.Command {
 commands that change sites against a master.`,
 	}, siteAdd(c), siteUpdate(c), siteRemove(c), siteLease(c),
 		cli.ListCommand(c, "site", "List sites", "name", "city", "country", "language", "home_territory", "territories", "lease_hours", "time_zone",
-			"file_cache_mb", "file_rate_kbps"))
+			"file_cache_mb", "file_rate_kbps", "delegated_roles"))
 }
 
 func siteAdd(c *cli.Env) *cobra.Command {
@@ -90,14 +90,20 @@ downloads a file only when someone opens it, so other files are not available of
 
 With --signin-for, every user who may sign in at one of the listed sites may also sign in
 at this site, which then stores their credentials. A relay needs this for each site that
-it serves.`,
+it serves.
+
+With --delegated-roles, the site's users who have the role manager may add users with those
+roles, and change the roles of such users, reset their passwords and deactivate them.`,
 		Example: `  tradepost site update stockholm --country SE --language sv
   tradepost site update aurora --file-cache-mb 500 --file-rate-kbps 32
-  tradepost site update singapore --signin-for sydney,auckland`,
+  tradepost site update singapore --signin-for sydney,auckland
+  tradepost site update lisbon --delegated-roles sales,service,billing`,
 		ValidArgsFunction: c.CompleteFromNode(cli.CompleteFieldValues("site", "name")),
 	}
 	settings := settingsFlags(c, cmd)
 	signInFor := cmd.Flags().StringSlice("signin-for", nil, "sites whose users may also sign in at this site (replaces the current list)")
+	delegated := cmd.Flags().StringSlice("delegated-roles", nil, "roles that the site's managers may assign (replaces the current list)")
+	c.CompleteFlagFromNode(cmd, "delegated-roles", cli.CompleteFieldValues("permission", "role"))
 	c.CompleteFlagFromNode(cmd, "signin-for", cli.CompleteFieldValues("site", "name"))
 	wait.Register(cmd)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
@@ -105,9 +111,12 @@ it serves.`,
 		if cmd.Flags().Changed("signin-for") {
 			change.SignInFor = signInFor
 		}
+		if cmd.Flags().Changed("delegated-roles") {
+			change.DelegatedRoles = delegated
+		}
 		if change.SiteSettings == (api.SiteSettings{}) {
 			return cli.UsageError("site update",
-				"pass --city, --country, --language, --time-zone, --default-territory, --file-cache-mb, --file-rate-kbps or --signin-for")
+				"pass --city, --country, --language, --time-zone, --default-territory, --file-cache-mb, --file-rate-kbps, --delegated-roles or --signin-for")
 		}
 		return cli.RunEdit(c, cmd, &wait, func(ctx context.Context, cl *client.Client, w client.Wait) (client.EditResult, error) {
 			return cl.Sites().Update(ctx, args[0], change, w)

@@ -1,0 +1,127 @@
+package decide
+
+import (
+	"cmp"
+	"slices"
+
+	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/revocation"
+)
+
+// A revocationLog maintains the revocation records of one decision. Each is written in the same revision as the change
+// that it describes, so a node that has seen the change can prove it.
+type revocationLog struct {
+	*decider
+	key      revocation.Key
+	enforced []string // what the decision has revoked again, for the alert
+}
+
+// logRevocations signs the revocations that the mutation makes, and updates those that it lifts. An edit from before a
+// restore first loses what was revoked without its author's knowledge.
+func logRevocations(d *decider) error {
+	l := revocationLog{decider: d, key: d.env.Business.RevocationKey()}
+	predatesRestore := !d.env.AtMaster && len(d.env.Lineage.Forks) > 0 && d.m.Timeline != d.env.Lineage.Timeline
+	if !predatesRestore && l.key == nil {
+		return nil
+	}
+	for before, after := range (&Draft{d}).Changes() {
+		e := d.Schema().EntityByID(after.Entity)
+		if e == nil || !revocation.Affects(e, before, after) {
+			continue
+		}
+		if predatesRestore {
+			if err := l.enforceUnseen(before == nil, after); err != nil {
+				return err
+			}
+		}
+		if l.key != nil {
+			if err := cmp.Or(l.lift(e, before, after), l.add(before, after)); err != nil {
+				return err
+			}
+		}
+	}
+	l.alert()
+	return nil
+}
+
+func (l *revocationLog) lift(e *crm.Entity, before, after *crm.Record) error {
+	if before == nil {
+		return nil
+	}
+	known, err := revocation.About(l.View, after.ID)
+	for _, v := range known {
+		if v.Entity == e.ID && v.Forbids(e, after) {
+			err = cmp.Or(err, l.save(v.Allowing(after)))
+		}
+	}
+	return err
+}
+
+func (l *revocationLog) add(before, after *crm.Record) error {
+	made := revocation.Between(l.Schema(), before, after)
+	if len(made) > 0 && l.isReplacedAuthenticator(after) {
+		// A restore loses the new authenticator app, and the password alone must not sign the user in.
+		credentials, err := l.credentialsOf(after.Value(crm.CredentialUser).Str())
+		if err != nil {
+			return err
+		}
+		for _, r := range credentials {
+			if r.Value(crm.CredentialKind).Str() == "password" && !crm.IsCredentialCopy(r) {
+				made = append(made, revocation.Revocation{Term: revocation.Term{Entity: r.Entity, Record: r.ID}})
+			}
+		}
+	}
+	for _, v := range made {
+		if v.Timeline, v.Rev = l.env.Lineage.Timeline, l.env.Rev; !l.env.AtMaster {
+			v.Branch = l.m.Node
+		}
+		if err := l.save(v); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (l *revocationLog) isReplacedAuthenticator(deleted *crm.Record) bool {
+	isAuthenticator := func(r *crm.Record) bool {
+		return r.Entity == crm.EntityCredential && r.Value(crm.CredentialKind).Str() == "totp"
+	}
+	return isAuthenticator(deleted) &&
+		slices.ContainsFunc(l.written, func(r *crm.Record) bool { return isAuthenticator(r) && !r.Deleted })
+}
+
+func (l *revocationLog) credentialsOf(user string) ([]*crm.Record, error) {
+	return (&credentialPlacer{decider: l.decider}).credentialsOf(user)
+}
+
+func (l *revocationLog) save(v revocation.Revocation) error {
+	statement, err := l.key.Sign(v)
+	if err != nil {
+		return err
+	}
+	_, err = l.putShared(crm.EntityRevocation, v.ID(), []crm.Input{
+		{Field: crm.RevocationStatement, Value: crm.TextValue(statement)},
+		{Field: crm.RevocationSubjects, Value: v.Subjects()},
+	})
+	return err
+}
+
+// putShared sets derived values in a record of the shared territory, which it creates or restores if necessary.
+func (l *revocationLog) putShared(e crm.EntityID, id crm.RecordID, cells []crm.Input) (*crm.Record, error) {
+	old, err := l.record(e, id)
+	if err != nil {
+		return nil, err
+	}
+	r := l.edit(cmp.Or(old, &crm.Record{Entity: e, ID: id, Territory: crm.Shared}))
+	if old == nil {
+		l.originals[len(l.originals)-1] = nil
+		l.setDerived(r, crm.FieldCreatedAt, crm.InstantMillis(l.env.HLC.Millis()))
+	}
+	if old == nil || old.Deleted {
+		r.Deleted, r.Entered = false, l.env.Rev
+	}
+	for _, c := range cells {
+		l.setDerived(r, c.Field, c.Value)
+	}
+	return r, nil
+}

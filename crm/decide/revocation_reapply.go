@@ -1,0 +1,247 @@
+package decide
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/field"
+	"github.com/tradepost-crm/tradepost/crm/revocation"
+)
+
+// reapplyRevocations decides a [revocation.Key.Request]. No rule or permission applies, so that none can prevent it.
+// A revocation takes effect only if it has no record yet, and records are never deleted, so it cannot be replayed.
+func reapplyRevocations(d *decider) error {
+	l := revocationLog{decider: d, key: d.env.Business.RevocationKey()}
+	var list []revocation.Revocation
+	for i := range d.m.Ops {
+		v, ok := l.key.Verify(d.m.Ops[i].Draft().Value(crm.RevocationStatement).Str())
+		if !ok {
+			return reject(crm.CodeForbidden, "statement", "the masters did not sign this revocation")
+		}
+		list = append(list, v)
+	}
+	stage := func(v revocation.Revocation) int { // other permissions depend on the wildcard, and tombstones do not change
+		return slices.Index([]bool{v.Object == crm.EveryEntity, v.Field != 0, true}, true)
+	}
+	slices.SortStableFunc(list, func(a, b revocation.Revocation) int {
+		return cmp.Or(cmp.Compare(stage(a), stage(b)), cmp.Compare(a.Rev, b.Rev))
+	})
+	for _, v := range list {
+		if err := l.reapply(v); err != nil {
+			return err
+		}
+	}
+	l.alert()
+	return d.placeCredentials()
+}
+
+func (l *revocationLog) reapply(v revocation.Revocation) error {
+	if known, err := l.record(crm.EntityRevocation, v.ID()); known != nil || err != nil {
+		return err
+	}
+	r, err := l.subjectOf(v)
+	if err != nil {
+		return err
+	}
+	if r == nil || !l.appliesTo(v, r) {
+		return l.save(v)
+	}
+	switch superseded, err := l.isSuperseded(v, r); {
+	case err != nil:
+		return err
+	case superseded:
+		return l.save(v.Allowing(r))
+	}
+	return cmp.Or(l.enforce(v, r), l.save(v))
+}
+
+func (l *revocationLog) appliesTo(v revocation.Revocation, r *crm.Record) bool {
+	return v.SignsOut() && !v.Lifted && !r.Deleted || v.Forbids(l.Schema().EntityByID(r.Entity), r)
+}
+
+// subjectOf returns the record that v narrows, or nil. If that is a missing permission, it creates one that is
+// equivalent to the role's wildcard.
+func (l *revocationLog) subjectOf(v revocation.Revocation) (*crm.Record, error) {
+	r, err := l.record(v.Entity, v.Record)
+	if err != nil || r != nil && !r.Deleted || v.Role == "" || v.Field == 0 {
+		return r, err
+	}
+	if p, err := l.permission(v.Role, v.Object); p != nil || err != nil {
+		return p, err
+	}
+	wildcard, err := l.permission(v.Role, crm.EveryEntity)
+	e := l.Schema().Entity(v.Object)
+	if wildcard == nil || e == nil || e.System {
+		return nil, err
+	}
+	return l.putShared(v.Entity, v.Record, revocation.Inherited(wildcard, e))
+}
+
+// permission returns a role's live permission for an entity as the decision has left it, or nil.
+func (l *revocationLog) permission(role, entity string) (*crm.Record, error) {
+	e := l.Schema().EntityByID(crm.EntityPermission)
+	for p, err := range (&Draft{l.decider}).HavingNow(e, e.FieldByID(crm.PermissionRole), crm.TextValue(role)) {
+		if err != nil || p.Value(crm.PermissionRole).Str() == role && p.Value(crm.PermissionEntity).Str() == entity {
+			return p, err
+		}
+	}
+	return nil, nil
+}
+
+// isSuperseded reports whether the masters know of a later decision about v's term: one in v's own timeline, or one that
+// head office made after the restore. The edits of branches do not count, because they may be older ones that were resent.
+func (l *revocationLog) isSuperseded(v revocation.Revocation, r *crm.Record) (bool, error) {
+	lineage := l.env.Lineage
+	endOf := func(timeline uint64) crm.Rev { return lineage.LastCommonRev(crm.Lineage{Timeline: timeline}) }
+	fork := endOf(v.Timeline)
+	if fork == 0 && len(lineage.Forks) > 0 { // v's timeline began after the backup
+		fork = lineage.Forks[len(lineage.Forks)-1].Rev
+	}
+	known, err := revocation.About(l.View, v.Record)
+	if err != nil || slices.ContainsFunc(known, func(other revocation.Revocation) bool {
+		followsRestore := other.Branch == 0 && other.Rev > fork && other.Rev <= endOf(other.Timeline)
+		followsV := other.Timeline == v.Timeline && other.Rev > v.Rev && !v.SignsOut()
+		return other.Term == v.Term && (followsRestore || followsV)
+	}) {
+		return true, err
+	}
+	c := r.Cell(cmp.Or(v.Field, crm.FieldCreatedAt))
+	if c == nil || v.SignsOut() {
+		return false, nil
+	}
+	set := c.Stamp
+	if v.Element != "" && l.Schema().EntityByID(r.Entity).FieldByID(v.Field).Kind == crm.Choices {
+		i := slices.Index(c.Value.Set(), v.Element)
+		if i < 0 {
+			return false, nil
+		}
+		set = c.Elems[i]
+	}
+	nodes := l.Schema().EntityByID(crm.EntityNode)
+	for node, err := range l.Having(nodes, nodes.FieldByID(crm.NodeNumber), crm.IntegerValue(int64(set.Node))) {
+		return err == nil && set.Rev > fork && node.Value(crm.NodeRole).Str() == "master", err
+	}
+	return false, nil
+}
+
+// enforceUnseen applies to r the revocations that the author's node had not seen. The node resends its own.
+func (l *revocationLog) enforceUnseen(isNew bool, r *crm.Record) error {
+	known, err := revocation.About(l.View, r.ID)
+	for _, v := range known {
+		seen := v.Branch == l.m.Node || v.Timeline == l.m.Timeline && v.Rev <= l.m.KnownRev
+		if v.Entity == r.Entity && !seen && (isNew || !v.SignsOut()) && l.appliesTo(v, r) {
+			err = cmp.Or(err, l.enforce(v, r))
+		}
+	}
+	return err
+}
+
+// enforce takes from r what v revoked. The values are derived, so that they do not conflict with a resent edit.
+func (l *revocationLog) enforce(v revocation.Revocation, r *crm.Record) error {
+	e := l.Schema().EntityByID(r.Entity)
+	switch r = l.edit(r); {
+	case v.Field == 0:
+		return l.deleteAgain(v, r)
+	case v.SignsOut():
+		return l.signOutAgain(r, v.Branch == 0, v.Field == crm.UserCredentialGeneration)
+	}
+	f, old := e.FieldByID(v.Field), *cmp.Or(r.Cell(v.Field), &crm.Cell{})
+	value, _ := v.Narrow(e, r)
+	l.setDerived(r, f.ID, value)
+	for i, element := range value.Set() { // the stamp of a site's territory says since when the site holds it
+		if j := slices.Index(old.Value.Set(), element); j >= 0 {
+			r.Cell(f.ID).Elems[i] = old.Elems[j]
+		}
+	}
+	switch {
+	case f.Name == field.Active:
+		l.report(r, "deactivated")
+	case f.Kind == crm.Choices && v.Element != "":
+		l.report(r, fmt.Sprintf("%s changed (%s)", f.Label, v.Element))
+	default:
+		l.report(r, f.Label+" changed")
+	}
+	if e.Name == "user" && f.Name == field.Site && crm.GenerationOf(r).SetAtBranch { // see outgrowsBranch
+		return l.signOutAgain(r, true, true)
+	}
+	return nil
+}
+
+func (l *revocationLog) deleteAgain(v revocation.Revocation, r *crm.Record) error {
+	switch r.Entity {
+	case crm.EntityCredential:
+		r.Deleted = true
+		id, _ := crm.ParseRecordID(r.Value(crm.CredentialUser).Str()) // no user has the zero ID
+		user, err := l.record(l.Schema().Entity("user").ID, id)
+		if user != nil {
+			l.report(user, fmt.Sprintf("sign-in method removed (%s)", r.Value(crm.CredentialKind).Str()))
+		}
+		return err
+	case crm.EntityPermission:
+		wildcard, err := l.permission(v.Role, crm.EveryEntity)
+		if err != nil {
+			return err
+		}
+		if wildcard != nil && wildcard.ID != r.ID && revocation.Restricts(r, wildcard) {
+			for _, f := range revocation.LevelFields {
+				l.setDerived(r, f, crm.ChoiceValue("none"))
+			}
+			l.report(r, "all access removed")
+			return nil
+		}
+	}
+	r.Deleted = true
+	l.report(r, "deleted")
+	return nil
+}
+
+// signOutAgain ends a user's sessions. A branch's revocation leaves the rest of the generation alone: the branch resends
+// its edit, whose new password is valid only in the generation that the branch had seen.
+func (l *revocationLog) signOutAgain(user *crm.Record, atMaster, isReset bool) error {
+	g := crm.GenerationOf(user)
+	l.report(user, "signed out")
+	switch {
+	case !atMaster:
+		g.Repeated = nextGeneration(l.decider, g, revokedByUser).Latest
+	case !isReset:
+		g = nextGeneration(l.decider, g, revokedByAdmin)
+	default:
+		g = nextGeneration(l.decider, g, reset)
+		credentials, err := l.credentialsOf(user.ID.String())
+		if err != nil {
+			return err
+		}
+		for _, r := range credentials {
+			l.edit(r).Deleted = true
+		}
+		l.report(user, "all sign-in methods removed")
+	}
+	for _, c := range g.Cells() {
+		l.setDerived(user, c.Field, c.Value)
+	}
+	return nil
+}
+
+func (l *revocationLog) report(r *crm.Record, what string) {
+	e := l.Schema().EntityByID(r.Entity)
+	name := r.ID.String() // no erasure would find a customer's name in the alert
+	if e.Name == "user" {
+		name = e.Row(r).Text(field.Email)
+	} else if e.System {
+		name = e.TitleOf(r)
+	}
+	l.enforced = append(l.enforced, fmt.Sprintf("%s %s: %s", e.Label, name, what))
+}
+
+func (l *revocationLog) alert() {
+	if len(l.enforced) == 0 {
+		return
+	}
+	slices.Sort(l.enforced)
+	message := "The restore brought back access that had been revoked since the backup, so it was revoked again. " +
+		strings.Join(slices.Compact(l.enforced), ". ") + ". A user who can no longer sign in needs a new invitation."
+	(&Draft{l.decider}).AlertAdmins(crm.CodeRevokedAgain, nil, message)
+}

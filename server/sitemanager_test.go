@@ -1,0 +1,284 @@
+package server_test
+
+import (
+	"bytes"
+	"encoding/json"
+	"maps"
+	"net/http"
+	"net/http/cookiejar"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/tradepost-crm/tradepost/client"
+	"github.com/tradepost-crm/tradepost/client/api"
+	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/catalog"
+	"github.com/tradepost-crm/tradepost/server/servertest"
+)
+
+const (
+	firstStaffPassword  = "heron maple socket four"
+	secondStaffPassword = "badger quartz violin five"
+)
+
+// A staffedSite is a master and the branch lisbon, to which sales and billing are delegated, with the manager mia.
+type staffedSite struct {
+	*testing.T
+	hq, lisbon *servertest.Node
+	ids        map[string]string // by the user's name
+}
+
+func inStaffedSite(t *testing.T, test func(*staffedSite)) {
+	servertest.InVirtualTime(t, func(t *testing.T) {
+		s := &staffedSite{T: t, ids: map[string]string{}}
+		s.hq, s.lisbon = servertest.NewPair(t)
+		must(t, s.delegate("sales", "billing"))
+		s.add("mia", api.Fields{"roles": []string{"manager"}})
+		test(s)
+	})
+}
+
+func (s *staffedSite) delegate(roles ...string) error {
+	settings := api.SiteSettings{DelegatedRoles: new(append([]string{}, roles...))}
+	_, err := s.hq.Client.Sites().Update(s.Context(), "lisbon", api.SiteChange{SiteSettings: settings}, 0)
+	return err
+}
+
+func (s *staffedSite) hire(by *client.Client, name string, other api.Fields) error {
+	fields := api.Fields{"name": name, "email": name + "@example.com", "site": "lisbon", "roles": []string{"sales"}}
+	maps.Copy(fields, other)
+	out, err := by.Records().Create(s.Context(), "user", fields, 0)
+	if err == nil {
+		s.ids[name] = out.Item.ID
+	}
+	return err
+}
+
+// add creates a user with firstStaffPassword at head office.
+func (s *staffedSite) add(name string, other api.Fields) {
+	s.Helper()
+	must(s.T, s.hire(s.hq.Client, name, other))
+	must(s.T, s.hq.Client.Users().SetPassword(s.Context(), s.ids[name], firstStaffPassword))
+}
+
+func (s *staffedSite) edit(by *client.Client, name string, fields api.Fields) error {
+	_, err := by.Records().Patch(s.Context(), "user", s.ids[name], "", fields, 0)
+	return err
+}
+
+func (s *staffedSite) post(c *client.Client, path string, fields api.Fields) bool {
+	body, err := json.Marshal(fields)
+	must(s.T, err)
+	response, err := c.HTTP.Post(c.BaseURL+"/api/v1/"+path, "application/json", bytes.NewReader(body))
+	must(s.T, err)
+	must(s.T, response.Body.Close())
+	if response.StatusCode != http.StatusCreated && response.StatusCode != http.StatusUnauthorized {
+		s.Fatalf("POST %s: %s", path, response.Status)
+	}
+	return response.StatusCode == http.StatusCreated
+}
+
+// session returns a client with a new session, or nil if the node refuses the credentials.
+func (s *staffedSite) session(n *servertest.Node, credentials api.Fields) *client.Client {
+	jar, err := cookiejar.New(nil)
+	must(s.T, err)
+	c := &client.Client{BaseURL: n.Client.BaseURL, HTTP: &http.Client{Jar: jar, Transport: n.Client.HTTP.Transport}}
+	if !s.post(c, "session", credentials) {
+		return nil
+	}
+	return c
+}
+
+func (s *staffedSite) signIn(n *servertest.Node, name, password string) *client.Client {
+	return s.session(n, api.Fields{"email": name + "@example.com", "password": password})
+}
+
+func (s *staffedSite) wantSignIn(name, password string, want bool, nodes ...*servertest.Node) {
+	s.Helper()
+	for _, n := range nodes {
+		if got := s.signIn(n, name, password) != nil; got != want {
+			s.Errorf("%s signs in at %s with %q: %v, want %v", name, n.Identity().Site, password, got, want)
+		}
+	}
+}
+
+// invite has the user set secondStaffPassword at the branch, and returns their session.
+func (s *staffedSite) invite(by *client.Client, name string, reset bool) *client.Client {
+	s.Helper()
+	invitation, err := by.Users().Invite(s.Context(), s.ids[name], reset, false)
+	must(s.T, err)
+	_, secret, _ := strings.Cut(invitation.Path, "=")
+	return s.session(s.lisbon, api.Fields{"invitation": secret, "password": secondStaffPassword})
+}
+
+// offline calls fn with the manager's session while the branch is disconnected, and then syncs.
+func (s *staffedSite) offline(fn func(mia *client.Client)) {
+	s.lisbon.Sync(s, s.hq)
+	s.lisbon.Disconnect(s)
+	fn(s.signIn(s.lisbon, "mia", firstStaffPassword))
+	s.lisbon.Reconnect(s)
+	s.lisbon.Sync(s, s.hq)
+}
+
+func (s *staffedSite) addLead(by *client.Client) {
+	s.Helper()
+	_, err := by.Records().Create(s.Context(), "lead", api.Fields{"last_name": "Osprey"}, 0)
+	must(s.T, err)
+}
+
+func (s *staffedSite) wantRoles(name, want string) {
+	s.Helper()
+	const roles crm.FieldID = 28
+	if got := strings.Join(s.hq.Record(s, "user", s.ids[name]).Value(roles).Set(), ","); got != want {
+		s.Errorf("%s has the roles %q, want %q", name, got, want)
+	}
+}
+
+func TestSiteManager_ManagesUsersOffline(t *testing.T) {
+	inStaffedSite(t, func(s *staffedSite) {
+		s.add("ana", nil)
+		s.add("rui", nil)
+		s.offline(func(mia *client.Client) {
+			must(s.T, s.hire(mia, "eva", nil))
+			s.addLead(s.invite(mia, "eva", false))
+			s.invite(mia, "ana", true)
+			must(s.T, s.edit(mia, "ana", api.Fields{"roles": []string{"billing"}}))
+			s.addLead(s.signIn(s.lisbon, "rui", firstStaffPassword))
+			must(s.T, s.edit(mia, "rui", api.Fields{"active": false}))
+			s.wantSignIn("rui", firstStaffPassword, false, s.lisbon)
+			held, err := mia.Users().Work(s.Context(), s.ids["rui"], s.ids["eva"])
+			must(s.T, err)
+			job, err := mia.MassUpdates().Start(s.Context(), held[0].Updates[0])
+			for err == nil && job.State.Active() {
+				job, err = mia.Jobs().Await(s.Context(), job.ID, time.Second)
+			}
+			must(s.T, err)
+			if got, err := mia.Users().Delegation(s.Context()); err != nil || len(got.Users) != 3 || len(got.Roles) != 2 {
+				s.Errorf("got the delegation %+v, %v", got, err)
+			}
+		})
+		s.wantSignIn("eva", secondStaffPassword, true, s.hq, s.lisbon)
+		s.wantSignIn("ana", secondStaffPassword, true, s.hq, s.lisbon)
+		s.wantSignIn("ana", firstStaffPassword, false, s.hq, s.lisbon)
+		s.wantSignIn("rui", firstStaffPassword, false, s.hq)
+		s.wantRoles("ana", "billing")
+		s.hq.WantCount(s, "lead", `owner == "`+s.ids["eva"]+`"`, 2)
+		s.hq.WantCount(s, "review", `code == "user_changed_at_site"`, 4)
+		s.hq.WantCount(s, "review", `kind in ["rejected", "parked"]`, 0)
+		page, _, err := s.signIn(s.hq, "mia", firstStaffPassword).Records().Page(s.Context(), "review", client.Query{Filter: `kind == "alert"`})
+		if err != nil || len(page.Items) > 0 {
+			s.Errorf("the manager sees the alerts %v, %v", page.Items, err)
+		}
+	})
+}
+
+func TestSiteManager_StaysWithinTheSite(t *testing.T) {
+	inStaffedSite(t, func(s *staffedSite) {
+		ctx := s.Context()
+		for _, role := range []string{"admin", "manager", "auditor", "data_protection", "customer", "unknown"} {
+			servertest.WantCode(s, s.delegate(role), crm.CodeInvalid)
+		}
+		must(s.T, s.delegate("sales", "service", "billing", "shipping"))
+		s.hq.Patch(s, "permission", catalog.PermissionID("service", "*").String(), api.Fields{"read": "all"})
+		s.hq.Create(s, "team", api.Fields{"name": "Global"})
+		protected := map[string]api.Fields{
+			"admin": {"roles": []string{"admin"}}, "peer": {"roles": []string{"manager"}}, "widened": {"roles": []string{"service"}},
+			"remote": {"site": "hq", "team": "Global"}, "teammate": {"team": "Global"}, "visitor": {"signin_sites": []string{"hq"}},
+			"boss": nil, "sharer": nil, "demoted": nil,
+		}
+		for name, fields := range protected {
+			s.add(name, fields)
+		}
+		for _, name := range []string{"ana", "owner", "inactive", "deleted"} {
+			s.add(name, nil)
+		}
+		account := s.hq.Create(s, "account", api.Fields{"name": "Far", "territory": "headoffice", "owner": s.ids["owner"]})
+		s.hq.Create(s, "share", api.Fields{"entity": "account", "record": account, "user": s.ids["sharer"]})
+		s.hq.Patch(s, "user", s.ids["remote"], api.Fields{"owner": s.ids["boss"]})
+		s.hq.Patch(s, "user", s.ids["demoted"], api.Fields{"roles": nil})
+		s.hq.Patch(s, "user", s.ids["inactive"], api.Fields{"active": false})
+		s.remove("user", s.ids["deleted"])
+		s.lisbon.Sync(s, s.hq)
+		for _, n := range []*servertest.Node{s.lisbon, s.hq} {
+			mia, ana := s.signIn(n, "mia", firstStaffPassword), s.signIn(n, "ana", firstStaffPassword)
+			attempts := map[string]error{
+				"hire as a clerk":     s.hire(ana, "x", nil),
+				"hire an admin":       s.hire(mia, "x", api.Fields{"roles": []string{"admin"}}),
+				"hire a widened role": s.hire(mia, "x", api.Fields{"roles": []string{"service"}}),
+				"hire without a site": s.hire(mia, "x", api.Fields{"site": nil}),
+				"hire into a team":    s.hire(mia, "x", api.Fields{"team": "Global"}),
+				"hire a deleted user": s.hire(mia, "deleted", nil),
+				"reactivate":          s.edit(mia, "inactive", api.Fields{"active": true}),
+				"change an address":   s.edit(mia, "ana", api.Fields{"email": "x@example.com"}),
+				"change own roles":    s.edit(mia, "mia", api.Fields{"roles": []string{"manager", "billing"}}),
+			}
+			for name := range protected {
+				attempts["reset "+name] = mia.Users().SetPassword(ctx, s.ids[name], secondStaffPassword)
+				attempts["deactivate "+name] = s.edit(mia, name, api.Fields{"active": false})
+				attempts["change "+name] = s.edit(mia, name, api.Fields{"roles": []string{"billing"}})
+			}
+			for name, err := range attempts {
+				if crm.CodeOf(err) != crm.CodeForbidden {
+					s.Errorf("%s at %s: got %v", name, n.Identity().Site, err)
+				}
+			}
+		}
+		s.offline(func(mia *client.Client) { s.invite(mia, "owner", false) }) // only the masters know what this user owns
+		s.wantSignIn("owner", secondStaffPassword, false, s.hq, s.lisbon)
+
+		// A password that the manager knows gives nothing beyond the site, even if it was set at a master.
+		mia := s.signIn(s.hq, "mia", firstStaffPassword)
+		must(s.T, mia.Users().SetPassword(ctx, s.ids["ana"], secondStaffPassword))
+		request, err := s.signIn(s.hq, "ana", secondStaffPassword).Records().Create(ctx, "break_glass", api.Fields{
+			"user": "ana@example.com", "role": "auditor", "reason": "month end", "until": time.Now().Add(10 * time.Minute),
+		}, 0)
+		must(s.T, err)
+		_, err = mia.Records().Patch(ctx, "break_glass", request.Item.ID, "", api.Fields{"approved_by": "mia@example.com"}, 0)
+		servertest.WantCode(s, err, crm.CodeForbidden)
+		s.hq.Patch(s, "user", s.ids["ana"], api.Fields{"roles": []string{"admin"}})
+		s.wantSignIn("ana", secondStaffPassword, false, s.hq)
+	})
+}
+
+func (s *staffedSite) remove(entity, id string) {
+	s.Helper()
+	_, err := s.hq.Client.Records().Delete(s.Context(), entity, id, "", 0)
+	must(s.T, err)
+}
+
+func TestSiteManager_MastersCheckAgain(t *testing.T) {
+	inStaffedSite(t, func(s *staffedSite) {
+		s.add("ana", nil)
+		s.add("rui", nil)
+		s.offline(func(mia *client.Client) { // head office adds the same colleague, and changes the same roles
+			must(s.T, s.hire(mia, "eva", nil))
+			s.addLead(s.invite(mia, "eva", false))
+			s.add("eva", nil)
+			must(s.T, s.edit(mia, "ana", api.Fields{"roles": []string{"sales", "billing"}}))
+			s.hq.Patch(s, "user", s.ids["ana"], api.Fields{"roles": []string{"billing"}})
+		})
+		s.wantSignIn("eva", secondStaffPassword, false, s.hq, s.lisbon)
+		s.hq.WantCount(s, "lead", `owner == "`+s.ids["eva"]+`"`, 1)
+		s.wantRoles("ana", "billing")
+
+		s.offline(func(mia *client.Client) {
+			must(s.T, s.delegate())
+			must(s.T, s.hire(mia, "ivo", nil))
+			s.addLead(s.invite(mia, "ivo", false))
+			must(s.T, s.edit(mia, "rui", api.Fields{"active": false}))
+		})
+		s.wantSignIn("ivo", secondStaffPassword, false, s.hq, s.lisbon)
+		s.wantSignIn("rui", firstStaffPassword, false, s.hq, s.lisbon)
+		s.hq.WantCount(s, "review", `entity == "lead" && actor == "ivo@example.com"`, 1)
+		s.offline(func(mia *client.Client) { servertest.WantCode(s, s.hire(mia, "x", nil), crm.CodeForbidden) })
+
+		must(s.T, s.delegate("sales", "billing"))
+		s.offline(func(mia *client.Client) {
+			s.hq.Patch(s, "user", s.ids["mia"], api.Fields{"active": false})
+			s.invite(mia, "ana", true)
+		})
+		s.wantSignIn("ana", secondStaffPassword, false, s.hq, s.lisbon)
+		s.wantSignIn("ana", firstStaffPassword, true, s.hq, s.lisbon)
+	})
+}
