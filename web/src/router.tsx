@@ -44,6 +44,7 @@ const settingsRoutes = [
   createRoute(settingsPage("/admin", () => import("./pages/admin/AdminPage"), "AdminPage")),
   createRoute(settingsPage("/admin/company", () => import("./pages/company/CompanyPage"), "CompanyPage")),
   createRoute(settingsPage("/admin/rates", () => import("./pages/company/RatesPage"), "RatesPage")),
+  createRoute(settingsPage("/admin/site-users", () => import("./pages/users/SiteUsersPage"), "SiteUsersPage")),
   createRoute(settingsPage("/admin/users", () => import("./pages/users/UsersPage"), "UsersPage")),
   createRoute(settingsPage("/admin/users/$id", () => import("./pages/users/UserPage"), "UserPage")),
   createRoute({

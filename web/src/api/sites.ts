@@ -16,6 +16,7 @@ export interface Site {
   country: string;
   language: string; // BCP 47 tag of the language by which the site sorts lists
   territories: string[]; // territory codes
+  delegatedRoles: string[];
   home: string;
   timeZone: string;
   lease?: number; // how many hours the site can work offline
@@ -43,6 +44,7 @@ export const useSites = () =>
           country: String(it.country ?? ""),
           language: String(it.language ?? ""),
           territories: (it.territories as string[] | undefined) ?? [],
+          delegatedRoles: (it.delegated_roles as string[] | undefined) ?? [],
           home: String(it.home_territory ?? ""),
           timeZone: String(it.time_zone ?? ""),
           lease: it.lease_hours as number | undefined,

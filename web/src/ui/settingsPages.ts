@@ -54,6 +54,15 @@ export const settingsPages = (): SettingsPage[] => [
     privilege: "administer",
   },
   {
+    to: "/admin/site-users",
+    group: "people",
+    icon: "people",
+    label: i18n.t("Users at your site"),
+    description: i18n.t("Invite users, reset credentials, and reassign records"),
+    keywords: i18n.t("people, team members, invite, reset password"),
+    privilege: "manage_site",
+  },
+  {
     to: "/team",
     group: "people",
     icon: "people",

@@ -15,11 +15,13 @@ import {
 import { useMutation } from "@tanstack/react-query";
 import { useState } from "react";
 import { api } from "../../api/client";
+import { useDelegation } from "../../api/delegation";
 import { queryClient } from "../../api/hooks";
 import type { Site, Territory } from "../../api/sites";
 import type { User } from "../../api/users";
 import { ErrorAlert } from "../../ui/ErrorAlert";
 import { TimeZoneSelect } from "../../ui/TimeZoneSelect";
+import { RoleSelect } from "../users/RoleSelect";
 
 const defaultLeaseHours = 30 * 24; // how long a site can work offline by default
 
@@ -47,7 +49,7 @@ interface Props {
   disabled: boolean;
 }
 
-// SiteCard edits a site's territories, country, language and time zone, and how long it can work offline.
+// SiteCard edits a site's territories, delegated roles, country, language and time zone, and how long it can work offline.
 export function SiteCard({ site, territories, users, customerCount, disabled }: Props) {
   const [assigned, setAssigned] = useState(site.territories);
   const [homeTerritory, setHomeTerritory] = useState(site.home);
@@ -55,12 +57,16 @@ export function SiteCard({ site, territories, users, customerCount, disabled }: 
   const [country, setCountry] = useState(site.country);
   const [language, setLanguage] = useState(site.language);
   const [timeZone, setTimeZone] = useState(site.timeZone);
+  const [roles, setRoles] = useState(site.delegatedRoles);
+  const delegable = useDelegation().data?.roles ?? [];
+  const sameRoles = [...roles].sort().join() === site.delegatedRoles.join();
   const territoryName = (code: string) => territories.find((t) => t.code === code)?.name ?? code;
   const removed = site.territories.filter((code) => !assigned.includes(code));
   const added = assigned.filter((code) => !site.territories.includes(code));
   const totalCustomers = (codes: string[]) => codes.reduce((n, code) => n + customerCount(code), 0);
   const unchanged =
     removed.length + added.length === 0 &&
+    sameRoles &&
     homeTerritory === site.home &&
     country.trim() === site.country &&
     language === site.language &&
@@ -73,6 +79,7 @@ export function SiteCard({ site, territories, users, customerCount, disabled }: 
         body: {
           grant: added,
           revoke: removed,
+          delegated_roles: sameRoles ? undefined : roles,
           home_territory: ifChanged(homeTerritory, site.home),
           country: ifChanged(country.trim(), site.country),
           language: ifChanged(language, site.language),
@@ -146,6 +153,16 @@ export function SiteCard({ site, territories, users, customerCount, disabled }: 
             clearable
           />
         </Group>
+        <RoleSelect
+          label={i18n.t("Delegated roles")}
+          description={i18n.t(
+            "The site’s managers can add and deactivate users with these roles, and reset their passwords, also offline.",
+          )}
+          roles={delegable}
+          value={roles}
+          onChange={setRoles}
+          readOnly={disabled}
+        />
         {removed.length > 0 && (
           <Alert color="orange" role="status" title={i18n.t("Before you save")}>
             {i18n.t(
@@ -177,6 +194,7 @@ export function SiteCard({ site, territories, users, customerCount, disabled }: 
               variant="default"
               onClick={() => {
                 setAssigned(site.territories);
+                setRoles(site.delegatedRoles);
                 setHomeTerritory(site.home);
                 setCountry(site.country);
                 setLanguage(site.language);

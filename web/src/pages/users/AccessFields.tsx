@@ -3,7 +3,7 @@ import { MultiSelect, Select, SimpleGrid } from "@mantine/core";
 import { rolesIn, usePermissions } from "../../api/permissions";
 import { useSites } from "../../api/sites";
 import { InputLookup } from "../../ui/InputLookup";
-import { roleDescription, roleLabel } from "../roles/labels";
+import { RoleSelect } from "./RoleSelect";
 
 export interface UserAccess {
   roles: string[];
@@ -21,18 +21,11 @@ export function AccessFields(props: { value: UserAccess; onChange: (value: UserA
   const roles = rolesIn(permissions.data ?? []).filter((role) => role !== "customer");
   return (
     <SimpleGrid cols={{ base: 1, sm: 2 }}>
-      <MultiSelect
-        label={i18n.t("Roles")}
-        data={[...new Set([...roles, ...value.roles])].map((role) => ({ value: role, label: roleLabel(role) }))}
-        renderOption={({ option }) => `${option.label} – ${roleDescription(option.value)}`}
-        hidePickedOptions
-        description={value.roles.map(roleDescription).join("; ")}
-        inputWrapperOrder={["label", "input", "description"]}
+      <RoleSelect
+        roles={roles}
         value={value.roles}
         onChange={(roles) => onChange({ ...value, roles })}
         disabled={disabled}
-        searchable
-        nothingFoundMessage={i18n.t("No results")}
       />
       <Select
         label={i18n.t("Site")}

@@ -3,6 +3,7 @@ import { Alert, Button, Checkbox, Group, Select, Text } from "@mantine/core";
 import { keepPreviousData, useMutation, useQuery } from "@tanstack/react-query";
 import { useState } from "react";
 import { api } from "../../api/client";
+import { useHasPrivilege } from "../../api/currentUser";
 import { useFleet } from "../../api/fleet";
 import { queryClient, useEntity } from "../../api/hooks";
 import { runMassJob } from "../../api/mass";
@@ -55,7 +56,8 @@ function UnsyncedSites({ user }: { user: User }) {
 // DeactivationForm deactivates a user and reassigns their open work, or reactivates the user.
 export function DeactivationForm({ user }: { user: User }) {
   const users = useUsers();
-  const isMaster = useIsMaster();
+  const isAdmin = useHasPrivilege("administer");
+  const isHeadOffice = useIsMaster() && isAdmin;
   const [newOwnerId, setNewOwnerId] = useState<string | null>(null);
   const [kept, setKept] = useState<Record<string, boolean>>({}); // by entity: not to be reassigned
   const [progress, setProgress] = useState(0);
@@ -71,7 +73,10 @@ export function DeactivationForm({ user }: { user: User }) {
     mutationFn: async (active: boolean) => {
       // Deactivate first, then reassign. If reassignment fails partway, it can be resumed from this page.
       // The same edit sets the successor, so that no work arrives in between.
-      const succession = !active && newOwner && isMaster && (user.active || !successor) && { successor: newOwner.id };
+      const succession = !active &&
+        newOwner &&
+        isHeadOffice &&
+        (user.active || !successor) && { successor: newOwner.id };
       if (active !== user.active || succession) await updateRecord("user", user.id, "", { active, ...succession });
       const skipped = { n: 0, reason: "" };
       if (active || !newOwner) return skipped;
@@ -93,10 +98,18 @@ export function DeactivationForm({ user }: { user: User }) {
     <>
       {user.active && (
         <Text>
-          {i18n.t("{name} will be signed out everywhere and lose all access. You can reactivate this user later.", {
-            name: user.name,
-          })}
+          {isHeadOffice
+            ? i18n.t("{name} will be signed out everywhere and lose all access. You can reactivate this user later.", {
+                name: user.name,
+              })
+            : i18n.t(
+                "{name} will be signed out everywhere and lose all access. Only head office can reactivate this user.",
+                { name: user.name },
+              )}
         </Text>
+      )}
+      {!user.active && !isHeadOffice && (
+        <Text role="status">{i18n.t("This user is deactivated. Only head office can reactivate them.")}</Text>
       )}
       <RecordDependents entity="user" record={user.id} name={user.name} exceptOwned />
       {work.data && work.data.length > 0 && (
@@ -127,7 +140,7 @@ export function DeactivationForm({ user }: { user: User }) {
           .filter((u) => u.active && u.id !== user.id)
           .map((u) => ({ value: u.id, label: u.site ? `${u.name} · ${u.site}` : u.name }))}
       />
-      {newOwner && !isMaster && (
+      {newOwner && !isHeadOffice && (
         <Text size="sm">
           {i18n.t(
             "A branch reassigns only its own records. Repeat this at head office for forms, approvals, and calls.",
@@ -154,7 +167,7 @@ export function DeactivationForm({ user }: { user: User }) {
             {!user.active ? i18n.t("Reassign") : newOwner ? i18n.t("Deactivate and reassign") : i18n.t("Deactivate")}
           </Button>
         )}
-        {!user.active && (
+        {!user.active && isHeadOffice && (
           <Button
             variant="default"
             loading={setActiveAndReassign.isPending}

@@ -5,6 +5,7 @@ import { useMutation } from "@tanstack/react-query";
 import { type FormEvent, useState } from "react";
 import { Problem } from "../../api/client";
 import { useSession } from "../../api/currentUser";
+import type { Delegation } from "../../api/delegation";
 import { useStatus } from "../../api/hooks";
 import { createRecord, newID } from "../../api/records";
 import { useSites } from "../../api/sites";
@@ -12,6 +13,7 @@ import { type Invitation, invite } from "../../api/users";
 import { ErrorAlert } from "../../ui/ErrorAlert";
 import { AccessFields, type UserAccess } from "./AccessFields";
 import { InvitationLink } from "./InvitationLink";
+import { RoleSelect } from "./RoleSelect";
 
 interface Invitee {
   id: string;
@@ -24,14 +26,20 @@ interface Invitee {
 
 const newInvitee = (): Invitee => ({ id: newID(), email: "", name: "" });
 
-// InviteDialog creates users with the same access, and invites each to set a password.
-export function InviteDialog({ onClose }: { onClose: () => void }) {
+// InviteDialog creates users with the same access, and invites each to set a password. A site manager passes their
+// delegation.
+export function InviteDialog({ delegation, onClose }: { delegation?: Delegation; onClose: () => void }) {
   const canEmail = useSession().data?.mail ?? false;
   const site = useStatus().data?.site ?? "";
   const sites = useSites().data;
   const [invitees, list] = useListState([newInvitee()]);
-  const [access, setAccess] = useState<UserAccess>({ roles: ["sales"], site, signInSites: [], team: "" });
-  const [sendEmail, setSendEmail] = useState(canEmail);
+  const [access, setAccess] = useState<UserAccess>({
+    roles: !delegation || delegation.roles.includes("sales") ? ["sales"] : [],
+    site: delegation?.site ?? site,
+    signInSites: [],
+    team: "",
+  });
+  const [sendEmail, setSendEmail] = useState(canEmail && !delegation);
   const inviteAll = useMutation({
     mutationFn: async () => {
       const shared = {
@@ -82,11 +90,20 @@ export function InviteDialog({ onClose }: { onClose: () => void }) {
               <Button variant="default" size="xs" mr="auto" disabled={busy} onClick={() => list.append(newInvitee())}>
                 {i18n.t("Add another user")}
               </Button>
-              <AccessFields
-                value={access}
-                onChange={setAccess}
-                disabled={invitees.some((invitee) => invitee.created)}
-              />
+              {delegation ? (
+                <RoleSelect
+                  roles={delegation.roles}
+                  value={access.roles}
+                  onChange={(roles) => setAccess({ ...access, roles })}
+                  disabled={invitees.some((invitee) => invitee.created)}
+                />
+              ) : (
+                <AccessFields
+                  value={access}
+                  onChange={setAccess}
+                  disabled={invitees.some((invitee) => invitee.created)}
+                />
+              )}
               {access.roles.length === 0 && (
                 <Alert color="yellow">{i18n.t("A user without a role has no access.")}</Alert>
               )}

@@ -110,7 +110,7 @@ export function SignInSettings({ user, signIn }: { user: User; signIn?: SignInSt
   );
 }
 
-function confirmationText(action: Action, name: string): { title: string; description: string; verb: string } {
+export function confirmationText(action: Action, name: string): { title: string; description: string; verb: string } {
   switch (action) {
     case "invite":
       return {
