@@ -34,14 +34,13 @@ func (k Keys) ReplaceLost(ctx context.Context) (api.KeyringStatus, error) {
 	return fetch[api.KeyringStatus](ctx, k.c, q)
 }
 
-// Export returns all keys, encrypted for an age recipient.
-func (k Keys) Export(ctx context.Context, recipient string) (api.KeyExport, error) {
-	q := request{method: "POST", path: path("keys", "export"), body: map[string]string{"recipient": recipient}}
-	return fetch[api.KeyExport](ctx, k.c, q)
-}
-
 // Unlock unlocks the keys of a replica that restarted offline. It needs no token.
 func (k Keys) Unlock(ctx context.Context, in api.UnlockRequest) error {
 	_, err := k.c.do(ctx, request{method: "POST", path: path("session", "unlock"), body: in}, nil)
 	return err
+}
+
+// ReplaceRecoveryKey makes a master create the key for future backups. The result is the only copy of its secret.
+func (k Keys) ReplaceRecoveryKey(ctx context.Context) (api.ClusterRecoveryKey, error) {
+	return fetch[api.ClusterRecoveryKey](ctx, k.c, request{method: "POST", path: path("keys", "recovery")})
 }

@@ -42,6 +42,6 @@ files:                  # see docs/operations/files.md
 backup:                 # see docs/operations/backup.md
   target: ""            # e.g. /var/backups/tradepost or s3://bucket/prefix?endpoint=https://s3.example.com
   credentials_file: ""  # for S3, e.g. ~/.aws/credentials
-  recipients: []        # public keys from age-keygen
+  recipients: []        # age public keys that decrypt backups besides the recovery key
   every: 6h
   keep: {last: 4, daily: 7, weekly: 4, monthly: 0}

@@ -17,9 +17,9 @@ import (
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/internal/fieldcrypt"
-	"github.com/tradepost-crm/tradepost/server"
 	"github.com/tradepost-crm/tradepost/server/config"
 	"github.com/tradepost-crm/tradepost/server/datadir"
+	"github.com/tradepost-crm/tradepost/server/recovery"
 	"github.com/tradepost-crm/tradepost/server/servertest"
 	"github.com/tradepost-crm/tradepost/store"
 )
@@ -188,7 +188,7 @@ func testEncryptedFields(t *testing.T) {
 		t.Errorf("Reveal after moving the account: got %q, %v", got, err)
 	}
 
-	exported := exportKeys(t, master)
+	exported := master.Keys().Ring()
 	backup := filepath.Join(t.TempDir(), "backup")
 	f, err := os.Create(backup)
 	must(t, err)
@@ -217,10 +217,10 @@ func testEncryptedFields(t *testing.T) {
 		t.Error("the erased record still has the encrypted value")
 	}
 	master.Stop()
-	must(t, server.ImportKeys(master.Settings.Dir, exported))
+	must(t, recovery.ImportKeys(master.Settings.Dir, exported))
 	importedKeys, err := datadir.ReadKeyring(master.Settings.Dir)
 	must(t, err)
-	for holder, ring := range map[string]*fieldcrypt.Ring{"master": master.Keys().Ring(), "branch": branch.Keys().Ring(), "escrow": importedKeys} {
+	for holder, ring := range map[string]*fieldcrypt.Ring{"master": master.Keys().Ring(), "branch": branch.Keys().Ring(), "backup": importedKeys} {
 		for _, v := range []crm.Value{originalValue, mergedValue} { // the original value, under the key of the merged record, and the value after the merge
 			if got, err := ring.Decrypt(17, 42, v); crm.CodeOf(err) != fieldcrypt.CodeKeyDestroyed {
 				t.Errorf("the %s keyring decrypted %q from an erased record: %v", holder, got, err)

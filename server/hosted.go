@@ -120,7 +120,7 @@ func (h Hosted) NextWork(ctx context.Context) (time.Time, error) {
 		}
 		return cmp.Or(err, findErr)
 	})
-	if s := h.master.Status(); h.backups != nil && (s.Backup < s.Revision || h.backups.LacksFiles()) {
+	if s := h.master.Status(); h.backups != nil && (s.Backup < s.Revision || h.backups.LacksFiles() || h.backups.LacksKeys()) {
 		schedule, err := h.backups.Schedule(ctx)
 		if err != nil || schedule.Failure != nil {
 			schedule.Next = nextPoll

@@ -18,6 +18,8 @@ type InitOptions struct {
 	Settings config.Settings
 	Site     string // name of the head office site, as used in certificates and commands
 	Cluster  string // cluster ID; random if empty
+
+	RecoveryKey string // the public key from keyring.NewRecoveryKey; if empty, an admin must create one
 }
 
 // Init creates the data directory of a new cluster's first master, with a CA, the node's certificate, a
@@ -47,6 +49,8 @@ func Init(_ context.Context, o InitOptions, env config.Env) (datadir.Identity, e
 		City:      o.Settings.City,
 		Country:   o.Settings.Country,
 		Network:   datadir.NetworkOf(o.Settings),
+
+		RecoveryKey: o.RecoveryKey,
 	}
 	if err := writeInitialFiles(dir, id, env); err != nil {
 		return datadir.Identity{}, fmt.Errorf("%s: %w", op, err)

@@ -2,22 +2,18 @@ package server
 
 import (
 	"context"
+	"crypto/rand"
 	"crypto/tls"
 	"crypto/x509"
 	"net"
-	"os"
-	"path/filepath"
-	"slices"
-	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/tradepost-crm/tradepost/app/privacy"
 	"github.com/tradepost-crm/tradepost/crm"
-	"github.com/tradepost-crm/tradepost/internal/atomicfile"
 	"github.com/tradepost-crm/tradepost/internal/auth"
 	"github.com/tradepost-crm/tradepost/internal/fieldcrypt"
-	"github.com/tradepost-crm/tradepost/internal/fieldcrypt/keyring"
 	"github.com/tradepost-crm/tradepost/internal/peer"
 	"github.com/tradepost-crm/tradepost/server/datadir"
 	"github.com/tradepost-crm/tradepost/server/diskcrypt"
@@ -27,8 +23,9 @@ import (
 // A keySync exchanges encryption keys with other nodes and destroys those of erased records.
 type keySync struct {
 	node      *Node
-	clientTLS *tls.Config // used to request keys from other nodes
-	erasedMu  sync.Mutex  // held while the list of erased persons is updated
+	clientTLS *tls.Config   // used to request keys from other nodes
+	erasedMu  sync.Mutex    // held while the list of erased persons is updated
+	erasures  atomic.Uint64 // number of erasures in that list that the records also have
 	openedAt  time.Time
 	lost      bool // keysLost has returned true; used only by Run
 
@@ -46,10 +43,10 @@ func (k *keySync) open(cert *auth.NodeCert, ca *x509.Certificate) (err error) {
 		return n.sealedKeys.open(n)
 	}
 	k.clientTLS = auth.ClientTLS(cert, ca, n.env.Now, auth.ExpectMaster, auth.ALPNKeys)
-	if n.gossipKeys.keys, err = openMasterKeys(n.settings.Dir, "gossip.ring", n.env.Now); err != nil {
+	if n.gossipKeys.keys, err = datadir.OpenKeyring(n.settings.Dir, "gossip.ring", n.env.Now); err != nil {
 		return err
 	}
-	n.keys, err = openMasterKeys(n.settings.Dir, datadir.KeyringFile, n.env.Now)
+	n.keys, err = datadir.OpenKeyring(n.settings.Dir, datadir.KeyringFile, n.env.Now)
 	return err
 }
 
@@ -220,7 +217,12 @@ func (k *keySync) fetch(ctx context.Context, upstream string) error {
 		return err
 	}
 	n.log().Info("creating the first field encryption keys")
-	return n.keys.AddRoot()
+	return n.keys.Update(func(r *fieldcrypt.Ring) (*fieldcrypt.Ring, error) {
+		if r.RecoveryKey().Public == "" && n.id.RecoveryKey != "" {
+			r = r.WithRecoveryKey(n.id.RecoveryKey, n.env.Now())
+		}
+		return r.AddRoot(rand.Reader, n.env.Now())
+	})
 }
 
 // keysLost reports whether a cluster whose masters have no keys may have had some: it was restored, or it has
@@ -241,7 +243,7 @@ func (k *keySync) keysLost(ctx context.Context) (bool, error) {
 	report, err := privacy.VerifyEncrypted(ctx, n.master.Read, nil)
 	if k.lost = len(lineage.Forks) > 0 || report.Unreadable() > 0; k.lost {
 		n.log().Error("the field encryption keys are missing, so encrypted fields cannot be read or written; " +
-			"stop this master and run `tradepost operator key import`")
+			"stop this master and run `tradepost backup restore --keys-only`")
 	}
 	return k.lost, err
 }
@@ -288,23 +290,9 @@ func (k *keySync) applyErasures(ctx context.Context) error {
 func (k *keySync) recordErased(persons []string) error {
 	k.erasedMu.Lock()
 	defer k.erasedMu.Unlock()
-	recorded, err := datadir.ReadErased(k.node.settings)
-	if err != nil {
-		return err
+	err := datadir.AddErased(k.node.settings, persons)
+	if err == nil {
+		k.erasures.Store(uint64(len(persons)))
 	}
-	all := slices.Compact(slices.Sorted(slices.Values(append(slices.Clone(recorded), persons...))))
-	if len(all) == len(recorded) {
-		return nil
-	}
-	return atomicfile.Write(k.node.settings.Path(datadir.ErasedFile), []byte(strings.Join(all, "\n")+"\n"), 0o600)
-}
-
-func openMasterKeys(dir, name string, now func() time.Time) (*keyring.Keeper, error) {
-	writePrivate := func(path string, b []byte) error { return atomicfile.Write(path, b, 0o600) }
-	c := keyring.Config{Path: filepath.Join(dir, name), Now: now, WriteFileAtomic: writePrivate}
-	var err error
-	if c.Wrapper, err = keyring.LoadWrapper(dir, os.Getenv("CREDENTIALS_DIRECTORY"), c.WriteFileAtomic); err != nil {
-		return nil, err
-	}
-	return keyring.Open(c)
+	return err
 }

@@ -119,7 +119,7 @@ func (d *restoreDrill) backUp() {
 	d.snapshot = filepath.Join(d.TempDir(), "backup.db")
 	_, err := server.SaveBackup(d.Context(), d.snapshot, func(w io.Writer) error { return d.hq.WriteSnapshot(d.Context(), w) })
 	must(d.T, err)
-	d.keys = exportKeys(d.T, d.hq)
+	d.keys = d.hq.Keys().Ring()
 }
 
 // restore destroys the master's directory, except for its identity, and restores the backup and the keys.
@@ -133,7 +133,7 @@ func (d *restoreDrill) restore() {
 			must(d.T, os.RemoveAll(s.Path(e.Name())))
 		}
 	}
-	must(d.T, server.ImportKeys(s.Dir, d.keys))
+	must(d.T, recovery.ImportKeys(s.Dir, d.keys))
 	_, err = recovery.Restore(d.Context(), s, d.snapshot, servertest.Env())
 	must(d.T, err)
 	d.hq = servertest.Start(d.T, s)

@@ -4,34 +4,19 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"strings"
 	"testing"
 	"time"
-
-	"filippo.io/age"
 
 	"github.com/tradepost-crm/tradepost/client"
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/internal/fieldcrypt"
-	"github.com/tradepost-crm/tradepost/internal/fieldcrypt/keyring"
 	"github.com/tradepost-crm/tradepost/server"
 	"github.com/tradepost-crm/tradepost/server/datadir"
 	"github.com/tradepost-crm/tradepost/server/integrity"
 	"github.com/tradepost-crm/tradepost/server/recovery"
 	"github.com/tradepost-crm/tradepost/server/servertest"
 )
-
-func exportKeys(t *testing.T, r *servertest.Node) *fieldcrypt.Ring {
-	t.Helper()
-	identity, err := age.GenerateX25519Identity()
-	must(t, err)
-	export, err := r.Client.Keys().Export(t.Context(), identity.Recipient().String())
-	must(t, err)
-	ring, err := keyring.ReadEscrow(strings.NewReader(export.Keys), strings.NewReader(identity.String()))
-	must(t, err)
-	return ring
-}
 
 // enterNationalID creates a contact with a national ID as soon as the node has keys, and returns its ID.
 func enterNationalID(t *testing.T, r *servertest.Node, number string) string {
@@ -81,7 +66,7 @@ func TestLostKeys_BackupOlderThanFirstValue(t *testing.T) {
 		hq, branch := newPair(t)
 		ctx, s, backup := t.Context(), hq.Settings, hq.SaveSnapshot(t)
 		contact := enterNationalID(t, branch, "A-1")
-		exported := exportKeys(t, hq)
+		exported := hq.Keys().Ring()
 		stopAndLoseKeys(t, hq)
 		if err := recovery.CheckKeys(ctx, s, backup, nil); crm.CodeOf(err) != recovery.CodeBackupKeysMissing {
 			t.Errorf("CheckKeys without keys: got %v, want backup_keys_missing", err)
@@ -105,7 +90,7 @@ func TestLostKeys_BackupOlderThanFirstValue(t *testing.T) {
 			t.Errorf("CheckDir = %v, %v, want an encryption finding", findings, err)
 		}
 
-		must(t, server.ImportKeys(s.Dir, exported))
+		must(t, recovery.ImportKeys(s.Dir, exported))
 		hq = servertest.Start(t, s)
 		awaitNationalID(t, hq, contact, "A-1")
 		awaitKeyHealth(t, hq, 0, 0)
@@ -114,37 +99,27 @@ func TestLostKeys_BackupOlderThanFirstValue(t *testing.T) {
 	})
 }
 
-// The backup and the export both predate a rotation, so only the branch has the newer key.
-func TestLostKeys_ExportOlderThanRotation(t *testing.T) {
+// The backup and the saved keys both predate a rotation, so only the branch has the newer key.
+func TestLostKeys_SavedKeysOlderThanRotation(t *testing.T) {
 	servertest.InVirtualTime(t, func(t *testing.T) {
 		hq, branch := newPair(t)
 		ctx, s := t.Context(), hq.Settings
-		wantUnexported := func(want int) {
-			t.Helper()
-			if status, err := hq.Status(ctx); err != nil || status.UnexportedKeys != want {
-				t.Errorf("got %d unexported keys, %v, want %d", status.UnexportedKeys, err, want)
-			}
-		}
 		older := enterNationalID(t, branch, "B-1")
-		wantUnexported(1)
-		backup, exported := hq.SaveSnapshot(t), exportKeys(t, hq)
-		wantUnexported(0)
+		backup, exported := hq.SaveSnapshot(t), hq.Keys().Ring()
 		must(t, hq.Keys().Update(func(r *fieldcrypt.Ring) (*fieldcrypt.Ring, error) {
 			return r.AddRoot(servertest.Env().Rand, time.Now())
 		}))
-		wantUnexported(1)
 		must(t, branch.FetchKeys(ctx, branch.UpstreamAddr()))
 		newer := enterNationalID(t, branch, "B-2")
 		laterBackup := hq.SaveSnapshot(t)
 		stopAndLoseKeys(t, hq)
 		if err := recovery.CheckKeys(ctx, s, laterBackup, exported); crm.CodeOf(err) != recovery.CodeBackupKeysMissing {
-			t.Errorf("CheckKeys with an export that is too old: got %v, want backup_keys_missing", err)
+			t.Errorf("CheckKeys with keys that are too old: got %v, want backup_keys_missing", err)
 		}
 		_, err := recovery.Restore(ctx, s, backup, servertest.Env())
-		must(t, errors.Join(err, server.ImportKeys(s.Dir, exported)))
+		must(t, errors.Join(err, recovery.ImportKeys(s.Dir, exported)))
 
 		hq = servertest.Start(t, s)
-		wantUnexported(0)
 		awaitKeyHealth(t, hq, 1, 0)
 		awaitKeyHealth(t, branch, 0, 1)
 		awaitNationalID(t, branch, newer, "B-2")

@@ -11,7 +11,6 @@ import (
 
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/access"
-	"github.com/tradepost-crm/tradepost/internal/audit"
 	"github.com/tradepost-crm/tradepost/internal/meter"
 	"github.com/tradepost-crm/tradepost/internal/platform"
 	"github.com/tradepost-crm/tradepost/server/webcert"
@@ -61,9 +60,6 @@ func (m nodeMetrics) register() {
 	if !n.env.NoHTTP {
 		countSessions := func() float64 { return float64(len(n.authenticator.Sessions(crm.RecordID{}))) }
 		n.registry.MustRegister(n.jobs.Metrics(),
-			m.recordGauge("audit_unshipped_entries",
-				"Audit log entries added since the last tree head that this node announced to the cluster.",
-				m.countUnannouncedAuditEntries),
 			meter.GaugeFunc("sessions_active", "Active user sessions on this node.", countSessions))
 	}
 }
@@ -190,19 +186,6 @@ func (m nodeMetrics) countParkedEdits(rd *store.Reader) (map[string]int, error) 
 		}
 	}
 	return map[string]int{"": len(items)}, nil
-}
-
-func (m nodeMetrics) countUnannouncedAuditEntries(rd *store.Reader) (map[string]int, error) {
-	size := m.n.audit.Head().Size
-	counts := map[string]int{"": int(size)}
-	return counts, eachRecord(rd, crm.EntityNode, func(rec *crm.Record) {
-		if crm.NodeID(rec.Value(crm.NodeNumber).Int()) != m.n.id.Node {
-			return
-		}
-		if announced, err := audit.ParseHead(rec.Value(crm.NodeAuditHead).Str()); err == nil && announced.Size <= size {
-			counts[""] = int(size - announced.Size)
-		}
-	})
 }
 
 // registerAutopilot exports the health of the masters. Only the leader knows it, so followers omit

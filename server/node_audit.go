@@ -53,7 +53,7 @@ func (n *Node) openAudit(cert *auth.NodeCert) (err error) {
 		addGauge("audit_archive_bytes", "Size of this master's copies of other nodes' audit logs.",
 			func(audit.Stats) float64 { return float64(n.auditArchive.Bytes()) })
 	} else {
-		addGauge("audit_unsent_entries", "Audit log entries of this replica that no master has acknowledged.",
+		addGauge("audit_unshipped_entries", "Audit log entries of this replica that no master has acknowledged.",
 			func(audit.Stats) float64 { return float64(n.audit.Head().Size - n.audit.Sent()) })
 	}
 	return nil

@@ -2,18 +2,21 @@ package server
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
 	"io/fs"
 	"os"
 	"path/filepath"
+	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/fleet/backupset"
+	"github.com/tradepost-crm/tradepost/internal/audit"
 	"github.com/tradepost-crm/tradepost/internal/backup"
 	"github.com/tradepost-crm/tradepost/internal/blob"
 	"github.com/tradepost-crm/tradepost/internal/platform"
@@ -67,14 +70,55 @@ func removeLeftoverSnapshots(s config.Settings) error {
 func (n *Node) backupConfig(s backup.Settings, metrics *backup.Metrics) backup.Config {
 	return backup.Config{
 		Settings: s, AllowedNetworks: n.configuredNetworks(), Cluster: n.id.Cluster, Node: n.id.Node, WorkDir: n.settings.Path(backupWorkDir),
-		CheckReady: n.master.Ready, TakeSnapshot: n.takeBackup, Now: n.env.Now, Logger: n.log(), Metrics: metrics,
+		Keys: backupKeys{n}, CheckReady: backupKeys{n}.checkReady, TakeSnapshot: n.takeBackup, Now: n.env.Now, Logger: n.log(), Metrics: metrics,
 		Timeline: func() uint64 { return n.master.Status().Timeline },
 		OpenFile: n.blobs.OpenForBackup,
 	}
 }
 
+// backupKeys implements [backup.KeySource].
+type backupKeys struct{ node *Node }
+
+func (k backupKeys) RecoveryKey() string { return k.node.keys.Ring().RecoveryKey().Public }
+
+func (k backupKeys) Version() uint64 {
+	if k.node.keys.Ring().Empty() {
+		return 0
+	}
+	return k.node.keys.Fingerprint() + k.node.keySync.erasures.Load()
+}
+
+func (k backupKeys) Encode() ([]byte, error) {
+	ring := k.node.keys.Ring()
+	erased, err := datadir.ReadErased(k.node.settings)
+	if err != nil {
+		return nil, err
+	}
+	return json.Marshal(recovery.SavedKeys{Keyring: ring.Encode(), Erased: erased})
+}
+
+// checkReady gives a new master time to get the keys. One that has lost them must still back up its records.
+func (k backupKeys) checkReady() error {
+	if n := k.node; n.keys.Ring().Empty() && n.env.Now().Sub(n.keySync.openedAt).Abs() < time.Minute {
+		return n.keys.CheckCanEncrypt()
+	}
+	return k.node.master.Ready()
+}
+
+func backUpAudit(log *audit.Log, path string) error {
+	f, err := os.Create(path)
+	if err != nil {
+		return err
+	}
+	return datadir.WrapDiskFull("back up", path, errors.Join(log.Backup(f), f.Close()))
+}
+
 func (n *Node) takeBackup(ctx context.Context, dir string) (backup.Snapshot, error) {
-	if err := checkBackupSpace(n.settings.Dir, n.master.Status().Store.Bytes); err != nil {
+	size := n.master.Status().Store.Bytes
+	if n.audit != nil {
+		size += n.audit.Bytes() + n.auditArchive.Bytes()
+	}
+	if err := checkBackupSpace(n.settings.Dir, size); err != nil {
 		return backup.Snapshot{}, err
 	}
 	if err := datadir.CopyIdentity(n.settings.Dir, dir); err != nil {
@@ -93,6 +137,9 @@ func (n *Node) takeBackup(ctx context.Context, dir string) (backup.Snapshot, err
 		_, err := n.master.Backup(ctx, w, content)
 		return err
 	})
+	if err == nil && n.audit != nil {
+		err = backUpAudit(n.audit, filepath.Join(dir, recovery.AuditFile))
+	}
 	return backup.Snapshot{
 		Files: files,
 		Position: backupset.Position{

@@ -55,7 +55,7 @@ func testBackupRestoresLostMaster(t *testing.T) {
 	unpacked, err := recovery.Unpack(ctx, target, result.Manifest, []byte(key.String()), t.TempDir(), servertest.Env())
 	must(t, err)
 	if datadir.PathExists(filepath.Join(unpacked.Dir, "seal.key")) || datadir.PathExists(filepath.Join(unpacked.Dir, "keyring")) {
-		t.Error("the backup contains field encryption keys")
+		t.Error("the backup contains the key files, which would be unpacked in plaintext")
 	}
 
 	_, err = branch.Client.Records().Create(ctx, "account", api.Fields{"name": "Zenith after the backup"}, 0)

@@ -36,7 +36,7 @@ func (n *Node) Status(ctx context.Context) (api.Status, error) {
 	s := api.Status{Role: string(n.id.Role), Node: n.id.Node, Site: n.id.Site, City: n.settings.City, Cluster: n.id.Cluster, Version: n.env.Version}
 	if n.master != nil {
 		fillMasterStatus(&s, n.master.Status())
-		s.UnexportedKeys = n.keys.Ring().Unexported()
+		s.NoRecoveryKey = n.keys.Ring().RecoveryKey().Public == ""
 		if n.env.Hosted {
 			usage, _ := Hosted{n}.Usage(ctx) // a node that cannot count its users must still report its status
 			s.Quota, s.Usage = &n.env.Quota, &usage

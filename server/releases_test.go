@@ -22,8 +22,6 @@ import (
 	"github.com/tradepost-crm/tradepost/crm/schemadiff"
 	"github.com/tradepost-crm/tradepost/internal/atomicfile"
 	"github.com/tradepost-crm/tradepost/internal/backup"
-	"github.com/tradepost-crm/tradepost/internal/fieldcrypt/keyring"
-	"github.com/tradepost-crm/tradepost/server"
 	"github.com/tradepost-crm/tradepost/server/config"
 	"github.com/tradepost-crm/tradepost/server/integrity"
 	"github.com/tradepost-crm/tradepost/server/recovery"
@@ -40,7 +38,7 @@ type releaseSample struct {
 	dir string
 
 	Listen               map[string]config.Addresses // by directory
-	AgeKey, KeyExport    string
+	AgeKey               string
 	Account, Contact     string
 	UserToken            string
 	Import, BranchImport int
@@ -107,9 +105,6 @@ func TestReleases_BackupRestores(t *testing.T) {
 		unpacked, err := recovery.Unpack(ctx, target, inventory.Backups[0], []byte(r.AgeKey), t.TempDir(), servertest.Env())
 		must(t, err)
 		must(t, unpacked.InstallIdentity(s.Dir))
-		keys, err := keyring.ReadEscrow(strings.NewReader(r.KeyExport), strings.NewReader(r.AgeKey))
-		must(t, err)
-		must(t, server.ImportKeys(s.Dir, keys))
 		_, err = unpacked.Restore(ctx, s, servertest.Env())
 		must(t, err)
 
@@ -255,9 +250,7 @@ func writeReleaseSample(t *testing.T, dir string) {
 
 	key, err := age.GenerateX25519Identity()
 	must(t, err)
-	export, err := hq.Client.Keys().Export(ctx, key.Recipient().String())
-	must(t, err)
-	r.AgeKey, r.KeyExport = key.String(), export.Keys
+	r.AgeKey = key.String()
 	s := hq.Settings.Backup
 	s.Target, s.Recipients = filepath.Join(dir, "backup"), []string{key.Recipient().String()}
 	must(t, os.Mkdir(s.Target, 0o700))

@@ -2,6 +2,7 @@ package fleet
 
 import (
 	"context"
+	"fmt"
 	"slices"
 	"strings"
 	"time"
@@ -10,12 +11,16 @@ import (
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/internal/fieldcrypt"
+	"github.com/tradepost-crm/tradepost/internal/fieldcrypt/keyring"
 	"github.com/tradepost-crm/tradepost/internal/fscrypt"
 )
 
 // KeyringStatusOf returns the status of a keyring and its root keys, without any key material.
 func KeyringStatusOf(r *fieldcrypt.Ring, now time.Time) api.KeyringStatus {
 	out := api.KeyringStatus{Ready: r.ActiveRoot(now) != nil, Destroyed: r.DestroyedCount()}
+	if key := r.RecoveryKey(); key.Public != "" {
+		out.RecoveryKey = &api.ClusterRecoveryKey{PublicKey: key.Public, CreatedAt: time.UnixMilli(key.CreatedAt).UTC()}
+	}
 	supersedes := func(newer *fieldcrypt.Root) bool {
 		return newer.OnlyTerritories == nil && !newer.Orphaned && newer.ActiveFrom <= now.UnixMilli()
 	}
@@ -27,7 +32,6 @@ func KeyringStatusOf(r *fieldcrypt.Ring, now time.Time) api.KeyringStatus {
 			Current:     active && !slices.ContainsFunc(r.Roots()[i+1:], supersedes),
 			Territories: len(root.OnlyTerritories),
 			Dropped:     root.Dropped(),
-			Exported:    root.Exported,
 			Orphaned:    root.Orphaned,
 		})
 	}
@@ -55,7 +59,7 @@ func RotateKeys(ctx context.Context, c *app.Call, in RotateInput) (out api.Keyri
 	case in.KeysLost && in.Node != 0:
 		return out, app.Invalid("keys_lost", "cannot be combined with node")
 	case keys.Ring().Empty() && !in.KeysLost:
-		const message = "this master has no keys to rotate; import them with `tradepost operator key import` or, " +
+		const message = "this master has no keys to rotate; restore them with `tradepost backup restore --keys-only` or, " +
 			"if they are permanently lost, run `tradepost operator key rotate --keys-lost`"
 		return out, &crm.Error{Code: fieldcrypt.CodeNoKeys, Op: "rotate keys", Message: message}
 	}
@@ -71,10 +75,23 @@ func RotateKeys(ctx context.Context, c *app.Call, in RotateInput) (out api.Keyri
 	return KeyringStatusOf(keys.Ring(), c.App.Now()), nil
 }
 
-// ExportKeys returns the keyring, encrypted for a recipient.
-func ExportKeys(_ context.Context, c *app.Call, in api.KeyExportRequest) (out api.KeyExport, err error) {
-	out.Recipient = in.Recipient
-	out.Keys, err = c.App.Env().Keys.ExportEscrow(in.Recipient)
+const codeRecoveryKeyReplaced crm.Code = "recovery_key_replaced"
+
+// ReplaceRecoveryKey creates the key for future backups at a master, and tells the other admins.
+func ReplaceRecoveryKey(_ context.Context, c *app.Call, _ app.None) (out api.ClusterRecoveryKey, err error) {
+	if !c.App.Env().Master {
+		return out, app.NotSupported("replace recovery key", "a master")
+	}
+	if out.Secret, out.PublicKey, err = keyring.NewRecoveryKey(); err != nil {
+		return out, err
+	}
+	out.CreatedAt = c.App.Now().UTC()
+	err = c.App.Env().Keys.Update(func(r *fieldcrypt.Ring) (*fieldcrypt.Ring, error) {
+		return r.WithRecoveryKey(out.PublicKey, out.CreatedAt), nil
+	})
+	if err == nil {
+		c.App.RaiseAlert(codeRecoveryKeyReplaced, fmt.Sprintf("%s created a new recovery key, which future backups need", c.Actor))
+	}
 	return out, err
 }
 

@@ -7,6 +7,8 @@ type KeyringStatus struct {
 	Ready     bool      `json:"ready"`           // the node can encrypt and decrypt values
 	Destroyed int       `json:"destroyed"`       // number of records whose keys were destroyed
 	Roots     []RootKey `json:"roots,omitempty"` // oldest first
+
+	RecoveryKey *ClusterRecoveryKey `json:"recovery_key,omitempty"` // masters only
 }
 
 // A RootKey describes a root key, from which one generation of field encryption keys is derived. Dropped
@@ -17,19 +19,7 @@ type RootKey struct {
 	Current     bool      `json:"current"`               // true until a newer generation replaces it
 	Territories int       `json:"territories,omitempty"` // number of territories that it covers; omitted if it covers all
 	Dropped     bool      `json:"dropped,omitempty"`
-	Exported    bool      `json:"exported,omitempty"` // a key export contains it; reported by masters only
 	Orphaned    bool      `json:"orphaned,omitempty"` // the masters lack it, so this replica uses it only to decrypt
-}
-
-// A KeyExport is the keyring, encrypted for one recipient.
-type KeyExport struct {
-	Recipient string `json:"recipient"`
-	Keys      string `json:"keys"`
-}
-
-// A KeyExportRequest asks for the keyring.
-type KeyExportRequest struct {
-	Recipient string `json:"recipient" doc:"An age public key (age1…)"`
 }
 
 // SealedKeys describes the copy of its keys that a replica keeps for an offline restart.
@@ -59,4 +49,11 @@ type UnlockRequest struct {
 	Email       string `json:"email,omitempty"`
 	Password    string `json:"password,omitempty"`
 	RecoveryKey string `json:"recovery_key,omitempty"`
+}
+
+// A ClusterRecoveryKey is the key that decrypts the cluster's backups.
+type ClusterRecoveryKey struct {
+	PublicKey string    `json:"public_key"`
+	CreatedAt time.Time `json:"created_at"`
+	Secret    string    `json:"secret,omitempty" doc:"Returned only when the key is created; the cluster does not keep it"`
 }

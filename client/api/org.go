@@ -130,4 +130,6 @@ type OrgInvitation struct {
 	Org
 	Link      string    `json:"link,omitempty"`
 	ExpiresAt time.Time `json:"expires_at,omitzero"`
+
+	RecoveryKey string `json:"recovery_key,omitempty"` // only for a new organization; the host does not keep it
 }

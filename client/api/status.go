@@ -58,7 +58,7 @@ type MasterStatus struct {
 	Frozen         []FrozenNode `json:"frozen,omitempty"`
 	Backup         crm.Rev      `json:"backup"` // revision of the last announced backup; 0 if there is none
 	BackupAt       time.Time    `json:"backup_at,omitzero"`
-	UnexportedKeys int          `json:"unexported_keys,omitempty"` // field encryption keys that no key export contains
+	NoRecoveryKey  bool         `json:"no_recovery_key,omitempty"` // the master knows no key with which an admin can restore backups
 	Store          StoreStatus  `json:"store"`
 	Raft           RaftStatus   `json:"raft"`
 }

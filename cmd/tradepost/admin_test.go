@@ -43,7 +43,7 @@ func TestAdminCommands(t *testing.T) {
 		wantOutput(t, d, "last drill never", "backup", "schedule")
 		wantOutput(t, d, "checksum only", "backup", "verify", name, "--from", target)
 		wantFailure(t, d, key.Recipient().String(), "backup", "drill", name, "--from", target)
-		wantOutput(t, d, " iberia 1 ", "backup", "drill", name, "--from", target, "--identity", identity)
+		wantOutput(t, d, " iberia 1 ", "backup", "drill", name, "--from", target, "--recovery-key", identity)
 		wantOutput(t, d, "passed "+name, "backup", "list", "--from", target)
 		wantOutput(t, d, "passed with backup "+name, "backup", "schedule")
 	})

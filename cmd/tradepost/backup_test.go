@@ -2,28 +2,20 @@ package main
 
 import (
 	"context"
-	"fmt"
 	"os"
+	"regexp"
 	"strings"
 	"time"
 
-	"filippo.io/age"
 	"github.com/rogpeppe/go-internal/testscript"
 
 	"github.com/tradepost-crm/tradepost/client"
 )
 
-// writeBackupSettings writes a new private key, and a config file that encrypts backups to that key. The
-// public key is written to KEY-FILE.pub.
-func writeBackupSettings(ts *testscript.TestScript, neg bool, args []string) {
-	if neg || len(args) != 3 {
-		ts.Fatalf("usage: backup-settings FILE TARGET KEY-FILE")
-	}
-	key, err := age.GenerateX25519Identity()
-	ts.Check(err)
-	ts.Check(os.WriteFile(ts.MkAbs(args[0]), fmt.Appendf(nil, "backup: {target: %q, recipients: [%s]}\n", ts.MkAbs(args[1]), key.Recipient()), 0o600))
-	ts.Check(os.WriteFile(ts.MkAbs(args[2]), []byte(key.String()), 0o600))
-	ts.Check(os.WriteFile(ts.MkAbs(args[2]+".pub"), []byte(key.Recipient().String()), 0o600))
+// saveRecoveryKey writes the recovery key in the last command's output to a file. Usage: save-recovery-key FILE.
+func saveRecoveryKey(ts *testscript.TestScript, _ bool, args []string) {
+	key := regexp.MustCompile(`AGE-SECRET-KEY-\w+`).FindString(ts.ReadFile("stdout"))
+	ts.Check(os.WriteFile(ts.MkAbs(args[0]), []byte(key), 0o600))
 }
 
 // awaitKeys waits until a node has field encryption keys. Usage: await-keys ADDRESS TOKEN-FILE.

@@ -2,14 +2,12 @@ package main
 
 import (
 	"encoding/json"
-	"path/filepath"
 	"strings"
 	"testing"
 
 	"filippo.io/age"
 
 	"github.com/tradepost-crm/tradepost/cmd/tradepost/cli"
-	"github.com/tradepost-crm/tradepost/internal/fieldcrypt/keyring"
 )
 
 func TestKeys(t *testing.T) {
@@ -17,27 +15,9 @@ func TestKeys(t *testing.T) {
 	d := newTestNode(t)
 	wantContains(t, mustRun(t, d, "operator", "key", "status"), "UTC  active")
 	wantContains(t, mustRun(t, d, "operator", "key", "rotate"), "UTC  active", "UTC  pending")
-	identity, err := age.GenerateX25519Identity()
+	key, err := age.ParseX25519Identity(strings.TrimSpace(mustRun(t, d, "operator", "key", "rotate", "--recovery-key")))
 	must(t, err)
-	out := mustRun(t, d, "operator", "key", "export", "--to", identity.Recipient().String())
-	wantContains(t, mustRun(t, d, "operator", "key", "status"), "active, exported", "pending, exported")
-	ring, err := keyring.ReadEscrow(strings.NewReader(out), strings.NewReader(identity.String()))
-	must(t, err)
-	if n := len(ring.Roots()); n != 2 {
-		t.Errorf("export contains %d keys, want 2", n)
-	}
-	other, err := age.GenerateX25519Identity()
-	must(t, err)
-	if _, err := keyring.ReadEscrow(strings.NewReader(out), strings.NewReader(other.String())); err == nil {
-		t.Error("a different identity decrypted the export")
-	}
-	r := tradepost(t, d, "", "operator", "key", "export", "--to", "age1nobody")
-	if r.code != cli.ExitFailed && r.code != cli.ExitUsage || !strings.Contains(r.stderr, "age-keygen") {
-		t.Errorf("export to an invalid recipient: exit %d\n%s", r.code, r.stderr)
-	}
-	if r := tradepost(t, d, "", "operator", "key", "import", filepath.Join(t.TempDir(), "none"), "--identity", "none"); r.code != cli.ExitUsage {
-		t.Errorf("import of a missing file: exit %d\n%s", r.code, r.stderr)
-	}
+	wantContains(t, mustRun(t, d, "operator", "key", "status"), key.Recipient().String())
 }
 
 func TestNodeDecommission(t *testing.T) {
@@ -58,7 +38,7 @@ func TestNodeDecommission(t *testing.T) {
 	}
 	// The theft is discovered after the removal.
 	wantContains(t, mustRun(t, d, "node", "decommission", "2", "--stolen", "--yes"),
-		"certificate is no longer accepted", "lisbon", "iberia, nordic", "new password", "operator key export")
+		"certificate is no longer accepted", "lisbon", "iberia, nordic", "new password", "audit query --node")
 	wantContains(t, mustRun(t, d, "node", "list"), "removed")
 	wantContains(t, mustRun(t, d, "operator", "key", "status"), "UTC  pending")
 }

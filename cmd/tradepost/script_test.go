@@ -37,10 +37,10 @@ func TestScripts(t *testing.T) {
 			return nil
 		},
 		Cmds: map[string]func(*testscript.TestScript, bool, []string){
-			"ready":           waitUntilReady,
-			"await-keys":      awaitKeys,
-			"backup-settings": writeBackupSettings,
-			"setenv-file":     setenvFile,
+			"ready":             waitUntilReady,
+			"await-keys":        awaitKeys,
+			"save-recovery-key": saveRecoveryKey,
+			"setenv-file":       setenvFile,
 		},
 	})
 }

@@ -372,7 +372,7 @@ groups:
         annotations:
           summary: "No backup at {{ $labels.target }} has passed a restore drill in 35 days"
           impact: "The backups and their key are not known to work."
-          description: "Run `tradepost backup drill` with the identity that decrypts the backups. See docs/operations/backup.md."
+          description: "Run `tradepost backup drill` with the recovery key. See docs/operations/backup.md."
       - alert: RestoreRunning
         expr: tradepost_replication_timeline_switch > 0
         for: 30m

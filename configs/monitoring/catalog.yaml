@@ -19,6 +19,11 @@
   labels: []
   roles: [master, replica]
   help: Failed writes to the audit log.
+- name: tradepost_audit_archive_bytes
+  type: gauge
+  labels: []
+  roles: [master]
+  help: Size of this master's copies of other nodes' audit logs.
 - name: tradepost_audit_bytes_total
   type: counter
   labels: []
@@ -52,8 +57,8 @@
 - name: tradepost_audit_unshipped_entries
   type: gauge
   labels: []
-  roles: [master, replica]
-  help: Audit log entries added since the last tree head that this node announced to the cluster.
+  roles: [replica]
+  help: Audit log entries of this replica that no master has acknowledged.
 - name: tradepost_auth_attempts_total
   type: counter
   labels: [method, result]

@@ -10,4 +10,3 @@ listen:
 # On a master:
 # backup:
 #   target: /var/backups/tradepost
-#   recipients: [age1…]  # printed by: age-keygen -o backup.key

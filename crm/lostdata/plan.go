@@ -320,7 +320,7 @@ func (p *planner) checkValue(s *saved, value Value) (reason string, err error) {
 	case f.Retired:
 		return "the field is retired", nil
 	case f.Kind == crm.Encrypted && (v.Kind() != crm.Encrypted || !p.in.CanDecrypt(s.Record, f.ID, v)):
-		return "the master cannot decrypt the value; import the latest key export", nil
+		return "the master cannot decrypt the value; restore the keys from the latest backup", nil
 	case f.Check(v) != nil:
 		return "the field does not accept the value; repeat the changes to its definition", nil
 	}

@@ -65,6 +65,7 @@ type Log struct {
 	flushMu          sync.Mutex    // held during disk I/O
 	files            []*appendFile // the last is the active segment; earlier ones still have data to sync
 	segmentAdded     bool          // a segment was added since the last retention check
+	segmentCorrupt   bool          // the active segment must get no further batches
 	durableHead      Head
 	latestCheckpoint Checkpoint
 	checkpoints      appendFile
@@ -349,10 +350,20 @@ func (l *Log) finishBatch() (Head, time.Time) {
 		f.pending = append(f.pending, fillBatchHeader(l.batch)...)
 		l.batch = l.batch[:0]
 	}
-	if f.size+int64(len(f.pending)) > l.cfg.SegmentSize || len(l.packer.idIndexes) > maxRecordIDs || len(l.packer.templateIndexes) > maxTemplates {
+	full := f.size+int64(len(f.pending)) > l.cfg.SegmentSize || len(l.packer.idIndexes) > maxRecordIDs || len(l.packer.templateIndexes) > maxTemplates
+	if full || l.segmentCorrupt {
+		l.segmentCorrupt = false
 		l.files, l.packer, l.segmentAdded = append(l.files, l.newSegmentFile()), newPacker(), true
 	}
 	return l.tree.head(), time.Now()
+}
+
+// endSegment starts a new segment if the one that starts at first is still active, and has entries.
+func (l *Log) endSegment(first int64) error {
+	l.flushMu.Lock()
+	defer l.flushMu.Unlock()
+	l.segmentCorrupt = l.Size() > first && filepath.Base(l.files[len(l.files)-1].path) == segmentName(first)
+	return l.flush()
 }
 
 // sync writes the pending data of all segment files and closes the finished ones.

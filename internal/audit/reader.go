@@ -1,6 +1,7 @@
 package audit
 
 import (
+	"errors"
 	"io"
 	"os"
 	"path/filepath"
@@ -35,7 +36,7 @@ func newCopyReader(dir string, size int64) *Reader {
 }
 
 // Next flushes the log and returns its next entries. If there are none, it returns an empty excerpt without any I/O.
-// After an error with code corrupt, it continues with the next segment, if there is one.
+// After an error with code corrupt, it continues with the next segment, once there is one.
 func (r *Reader) Next() (Excerpt, error) {
 	end, err := r.end()
 	if err != nil || r.position >= end {
@@ -96,6 +97,8 @@ func (r *Reader) read(end int64) (Excerpt, error) {
 		r.cursor = nil
 		if i := segmentFor(starts, r.position) + 1; i < len(starts) && crm.CodeOf(err) == crm.CodeCorrupt {
 			r.oldest = starts[i]
+		} else if i > 0 && r.log != nil && crm.CodeOf(err) == crm.CodeCorrupt {
+			err = errors.Join(err, r.log.endSegment(starts[i-1]))
 		}
 		return Excerpt{}, err
 	}

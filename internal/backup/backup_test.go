@@ -49,6 +49,12 @@ func newKey(t *testing.T) *age.X25519Identity {
 	return key
 }
 
+type noKeys struct{}
+
+func (noKeys) RecoveryKey() string     { return "" }
+func (noKeys) Version() uint64         { return 0 }
+func (noKeys) Encode() ([]byte, error) { return nil, nil }
+
 // A testMaster is a scheduler whose snapshots are one file of data.
 type testMaster struct {
 	*Scheduler
@@ -72,6 +78,7 @@ func newTestMaster(t *testing.T, settings Settings, cluster string, node crm.Nod
 		Settings: settings, AllowedNetworks: s3test.Loopback, Cluster: cluster, Node: node,
 		WorkDir: filepath.Join(t.TempDir(), "work"), CheckReady: func() error { return nil },
 		Now: now, Logger: slog.New(slog.DiscardHandler), Metrics: NewMetrics(prometheus.NewRegistry()),
+		Keys:     noKeys{},
 		Timeline: func() uint64 { return s.timeline },
 		OpenFile: func(ctx context.Context, id blob.ID) (io.ReadCloser, error) { return s.blobs.Open(ctx, id) },
 		TakeSnapshot: func(_ context.Context, dir string) (Snapshot, error) {
@@ -297,7 +304,6 @@ func TestSettings_BadInput(t *testing.T) {
 		"without credentials":   func(s *Settings) { s.Target = "s3://me:SECRET@bucket" },
 		`parameter "key"`:       func(s *Settings) { s.Target = "s3://bucket?key=SECRET" },
 		"endpoint":              func(s *Settings) { s.Target = "s3://bucket?endpoint=host:9000" },
-		"always encrypted":      func(s *Settings) { s.Recipients = nil },
 		"not an age public key": func(s *Settings) { s.Recipients = []string{key.String()} },
 		"every:":                func(s *Settings) { s.Every = 0 },
 		"keep:":                 func(s *Settings) { s.Keep.Last = 0 },

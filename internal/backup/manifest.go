@@ -10,13 +10,14 @@ import (
 )
 
 // formatVersion is the version of the manifest and archive formats.
-const formatVersion = 2
+const formatVersion = 3
 
 // Name suffixes of the objects in a target.
 const (
 	archiveExt  = ".tar.zst.age"
 	manifestExt = ".manifest.json"
 	drillExt    = ".drill.json"
+	keysExt     = ".keys.age"
 	indexExt    = ".files.txt"
 	filesDirExt = ".files/"
 	fileExt     = ".age"

@@ -7,6 +7,7 @@ import (
 	"net/netip"
 	"os"
 	"path/filepath"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -41,6 +42,7 @@ type Config struct {
 	CheckReady      func() error
 	Timeline        func() uint64                                           // the master's current timeline
 	TakeSnapshot    func(ctx context.Context, dir string) (Snapshot, error) // writes the archive's files to dir; ctx ends with the backup
+	Keys            KeySource
 	OpenFile        OpenFunc
 	Now             func() time.Time
 	Logger          *slog.Logger
@@ -53,7 +55,9 @@ type Scheduler struct {
 	target  *Target
 	running chan struct{} // semaphore, held while a backup runs
 
-	lacksFiles atomic.Bool
+	lacksFiles  atomic.Bool
+	storingKeys chan struct{} // semaphore
+	storedKeys  atomic.Uint64 // their version
 
 	mu          sync.Mutex // protects lastFailure
 	lastFailure *backupset.Failure
@@ -67,12 +71,18 @@ func NewScheduler(cfg Config) (*Scheduler, error) {
 		return nil, err
 	}
 	cfg.Metrics.initSeries(t.name, cfg.Settings.Every)
-	return &Scheduler{cfg: cfg, target: t, running: make(chan struct{}, 1)}, nil
+	return &Scheduler{cfg: cfg, target: t, running: make(chan struct{}, 1), storingKeys: make(chan struct{}, 1)}, nil
 }
 
 // Run takes backups when they are due, until ctx ends. Failures are logged, counted and retried, and never
 // stop it.
 func (s *Scheduler) Run(ctx context.Context) error {
+	keysChanged := make(chan struct{}, 1)
+	var wg sync.WaitGroup
+	defer wg.Wait()
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	wg.Go(func() { s.watchKeys(ctx, keysChanged) })
 	for retry := minRetryDelay; ; {
 		wait, err := s.backupIfDue(ctx)
 		if err != nil {
@@ -83,6 +93,7 @@ func (s *Scheduler) Run(ctx context.Context) error {
 		select {
 		case <-ctx.Done():
 			return nil
+		case <-keysChanged:
 		case <-time.After(wait):
 		}
 	}
@@ -124,13 +135,14 @@ func (s *Scheduler) Schedule(ctx context.Context) (backupset.Schedule, error) {
 		Target:       s.target.name,
 		EverySeconds: settings.Every.Seconds(),
 		Keep:         settings.Keep,
-		Recipients:   settings.Recipients,
+		Recipients:   s.recipients(),
 		Next:         now,
 		Drill:        inv.Drills[s.cfg.Cluster],
 	}
 	if backups := inv.forCluster(s.cfg.Cluster, timeline, now); len(backups) > 0 {
 		out.Backups, out.Last, out.Oldest = len(backups), backups[0], backups[len(backups)-1].CreatedAt
-		if out.Last.Timeline == timeline { // after a restore, a backup is due immediately
+		// After a restore, or with a new recovery key, a backup is due immediately.
+		if key := s.cfg.Keys.RecoveryKey(); out.Last.Timeline == timeline && (key == "" || slices.Contains(out.Last.Recipients, key)) {
 			out.Next = nextDue(out.Last.CreatedAt, settings.Every, s.cfg.Node)
 		}
 	}
@@ -167,7 +179,7 @@ func (s *Scheduler) Backup(ctx context.Context) (backupset.Result, error) {
 	s.cfg.Logger.Info("backup completed", "target", s.target.name, "backup", m.Name, "rev", m.Rev, "bytes", m.Size,
 		"files", m.Files, "missing_files", m.MissingFiles)
 	out := backupset.Result{Manifest: m, Target: s.target.name}
-	if err = snap.Announce(ctx); err == nil { // a master that is no longer part of the cluster must not prune
+	if err = errors.Join(s.storeKeys(ctx, m), snap.Announce(ctx)); err == nil { // a master that is no longer part of the cluster must not prune
 		out.Removed, err = s.target.prune(ctx, s.cfg.Cluster, m.Timeline, s.cfg.Settings.Keep, s.cfg.Now())
 	}
 	if err == nil {
@@ -180,7 +192,12 @@ func (s *Scheduler) Backup(ctx context.Context) (backupset.Result, error) {
 }
 
 func (s *Scheduler) snapshotAndUpload(ctx context.Context) (snap Snapshot, m backupset.Manifest, err error) {
-	recipients, err := s.cfg.Settings.recipients()
+	publicKeys := s.recipients()
+	if len(publicKeys) == 0 {
+		return snap, m, &crm.Error{Code: crm.CodeInvalid, Op: "back up",
+			Message: "the cluster has no recovery key; create one with `tradepost operator key rotate --recovery-key`"}
+	}
+	recipients, err := parseRecipients(publicKeys)
 	if err != nil {
 		return snap, m, err
 	}
@@ -192,11 +209,18 @@ func (s *Scheduler) snapshotAndUpload(ctx context.Context) (snap Snapshot, m bac
 	if snap, err = s.cfg.TakeSnapshot(ctx, dir); err != nil {
 		return snap, m, err
 	}
+	keys, err := s.encryptKeys(publicKeys) // after the snapshot, so that they cover all of its values
+	if err == nil {
+		err = os.WriteFile(filepath.Join(dir, keysFile), keys, 0o600)
+	}
+	if err != nil {
+		return snap, m, err
+	}
 	m = backupset.Manifest{
 		Name:       backupName(s.cfg.Cluster, s.cfg.Now(), s.cfg.Node),
 		Position:   snap.Position,
 		Node:       s.cfg.Node,
-		Recipients: s.cfg.Settings.Recipients,
+		Recipients: publicKeys,
 	}
 	period := s.cfg.Now().UnixNano() / int64(s.cfg.Settings.Every)
 	files := fileWriter{open: s.cfg.OpenFile, recipients: recipients, workDir: s.cfg.WorkDir, period: period}

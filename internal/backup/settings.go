@@ -18,12 +18,12 @@ type Settings struct {
 	// S3 credentials in the format of ~/.aws/credentials; if empty, the AWS_ environment variables are used
 	CredentialsFile string `yaml:"credentials_file"`
 
-	Recipients []string            `yaml:"recipients"` // public keys in age format (age1…); any matching private key decrypts a backup
+	Recipients []string            `yaml:"recipients"` // public keys (age1…) for which backups are encrypted besides the recovery key, such as a provider's
 	Every      time.Duration       `yaml:"every"`      // interval between backups, counted from midnight UTC; at least 1m
 	Keep       backupset.Retention `yaml:"keep"`       // retention policy
 }
 
-// DefaultSettings returns the defaults, which need only a target and recipients.
+// DefaultSettings returns the defaults, which need only a target.
 func DefaultSettings() Settings {
 	return Settings{Every: 6 * time.Hour, Keep: backupset.Retention{Last: 4, Daily: 7, Weekly: 4}}
 }
@@ -42,15 +42,12 @@ func (s Settings) Validate() error {
 	if _, err := openTarget(s, nil); err != nil {
 		return fmt.Errorf("target: %w", err)
 	}
-	_, err := s.recipients()
+	_, err := parseRecipients(s.Recipients)
 	return err
 }
 
-func (s Settings) recipients() (out []age.Recipient, err error) {
-	if len(s.Recipients) == 0 {
-		return nil, errors.New("recipients: backups are always encrypted; specify a public key from age-keygen")
-	}
-	for i, text := range s.Recipients {
+func parseRecipients(publicKeys []string) (out []age.Recipient, err error) {
+	for i, text := range publicKeys {
 		r, err := age.ParseX25519Recipient(text)
 		if err != nil { // do not wrap err: it quotes the text, which may be a private key
 			return nil, fmt.Errorf("recipients: entry %d is not an age public key, which starts with age1", i+1)

@@ -75,7 +75,8 @@ func (t *Target) read(ctx context.Context, object string, w io.Writer) error {
 
 func wrongKeyError(m backupset.Manifest) error {
 	return &crm.Error{Code: CodeIdentity, Op: "open backup", Item: m.Name,
-		Message: "the identity cannot decrypt this backup; use the age-keygen identity file for " + strings.Join(m.Recipients, " or ")}
+		Message: "the key cannot decrypt this backup, and nothing was changed; " +
+			"use the recovery key that was current when the backup was made, whose public key is " + strings.Join(m.Recipients, " or ")}
 }
 
 func (t *Target) wrapError(op string, err error) error {
@@ -111,7 +112,7 @@ func (t *Target) Inventory(ctx context.Context) (Inventory, error) {
 
 // addObject adds object to the inventory. objectNames lists every object in the target.
 func (t *Target) addObject(ctx context.Context, inv *Inventory, object string, objectNames []string) error {
-	for _, ext := range []string{archiveExt, indexExt} {
+	for _, ext := range []string{archiveExt, indexExt, keysExt} {
 		if name, _, ok := strings.Cut(object, ext); ok && !slices.Contains(objectNames, name+manifestExt) {
 			inv.orphans = append(inv.orphans, object)
 		}
@@ -145,13 +146,17 @@ func (t *Target) addObject(ctx context.Context, inv *Inventory, object string, o
 // maxJSONSize limits the size of a manifest or drill record, in bytes.
 const maxJSONSize = 64 << 10
 
-func (t *Target) getJSON(ctx context.Context, object string, dst any) (valid bool, err error) {
+func (t *Target) readAtMost(ctx context.Context, object string, limit int64) ([]byte, error) {
 	r, err := t.objects.Get(ctx, object)
 	if err != nil {
-		return false, err
+		return nil, err
 	}
 	defer r.Close()
-	b, err := io.ReadAll(io.LimitReader(r, maxJSONSize))
+	return io.ReadAll(io.LimitReader(r, limit))
+}
+
+func (t *Target) getJSON(ctx context.Context, object string, dst any) (valid bool, err error) {
+	b, err := t.readAtMost(ctx, object, maxJSONSize)
 	return err == nil && json.Unmarshal(b, dst) == nil, err
 }
 
@@ -214,7 +219,7 @@ func (t *Target) download(ctx context.Context, m backupset.Manifest, w io.Writer
 }
 
 // Fetch verifies a backup's archive and unpacks it into dir, which must be empty. identityFile is the content of a
-// private key file from age-keygen. Fetch returns errors from Verify, [CodeIdentity] errors, and file
+// file with private keys. Fetch returns errors from Verify, [CodeIdentity] errors, and file
 // system errors for dir.
 func (t *Target) Fetch(ctx context.Context, m backupset.Manifest, identityFile []byte, dir string) error {
 	identityList, err := age.ParseIdentities(bytes.NewReader(identityFile))
@@ -255,7 +260,7 @@ func (t *Target) prune(ctx context.Context, cluster string, timeline uint64, kee
 	}
 	var toRemove []string
 	for _, m := range expiredBackups(keep, inv.forCluster(cluster, timeline, now)) {
-		toRemove, removed = append(toRemove, m.Name+manifestExt, m.Name+archiveExt, m.Name+indexExt), append(removed, m.Name)
+		toRemove, removed = append(toRemove, m.Name+manifestExt, m.Name+archiveExt, m.Name+indexExt, m.Name+keysExt), append(removed, m.Name)
 	}
 	for _, object := range inv.orphans {
 		rest, sameCluster := strings.CutPrefix(object, cluster+"_")

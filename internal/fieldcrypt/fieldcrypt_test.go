@@ -177,7 +177,7 @@ func TestJoin_NeverRestoresDestroyedKeys(t *testing.T) {
 	for name, r := range map[string]*Ring{
 		"own copy":       punctured.Join(old),
 		"other's copy":   old.Join(punctured),
-		"escrow":         old.ReinstateDropped(rotated).Join(rotated),
+		"import":         old.ReinstateDropped(rotated).Join(rotated),
 		"branch":         rotated.Restrict(7, []crm.TerritoryID{iberia}),
 		"unrelated ring": withNewRoot(t, nil, noon).Join(punctured).Join(old),
 	} {
@@ -193,7 +193,7 @@ func TestJoin_NeverRestoresDestroyedKeys(t *testing.T) {
 	}
 }
 
-func TestDrop_UndoneOnlyByEscrow(t *testing.T) {
+func TestDrop_UndoneOnlyByImport(t *testing.T) {
 	one := withNewRoot(t, nil, noon.Add(-time.Hour))
 	v := mustEncrypt(t, one, locationOf(1, iberia), "x")
 	two := withNewRoot(t, one, noon)
@@ -205,7 +205,7 @@ func TestDrop_UndoneOnlyByEscrow(t *testing.T) {
 		t.Errorf("another ring brought the root back: %s", code)
 	}
 	if text, code := tryDecrypt(dropped.Join(one.ReinstateDropped(dropped)), v); text != "x" {
-		t.Errorf("escrow did not restore the root: %s", code)
+		t.Errorf("import did not restore the root: %s", code)
 	}
 	if !bytes.Equal(dropped.Join(one).Encode(), one.Join(dropped).Encode()) {
 		t.Error("equal rings have different encodings")
@@ -408,12 +408,12 @@ func TestImport_KeepsRootsInEitherOrder(t *testing.T) {
 	}
 }
 
-func TestJoin_SharesExportedRoots(t *testing.T) {
-	first := withNewRoot(t, nil, noon)
-	rotated := withNewRoot(t, first, noon.Add(time.Hour))
-	for _, r := range []*Ring{rotated.Join(first.MarkExported()), first.MarkExported().Join(rotated)} {
-		if got := r.Unexported(); got != 1 {
-			t.Errorf("got %d unexported roots, want 1", got)
+func TestJoin_KeepsTheNewerRecoveryKey(t *testing.T) {
+	old := withNewRoot(t, nil, noon).WithRecoveryKey("old", noon)
+	replaced := withNewRoot(t, old.WithRecoveryKey("new", noon.AddDate(-1, 0, 0)), noon)
+	for _, r := range []*Ring{old.Join(replaced), replaced.Join(old), replaced.Import(old)} {
+		if decoded, err := Decode(r.Encode()); err != nil || decoded.RecoveryKey().Public != "new" {
+			t.Errorf("got %+v, %v, want the new key", decoded.RecoveryKey(), err)
 		}
 	}
 }

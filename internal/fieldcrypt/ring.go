@@ -33,7 +33,6 @@ type Root struct {
 	// Join keeps the root with the higher value.
 	StateVersion    uint32
 	OnlyTerritories []crm.TerritoryID // the territories that use this root; nil means all
-	Exported        bool              // a key export contains the root; masters only
 	Orphaned        bool              // the masters do not have the root, so it only decrypts; replicas only, see Ring.Adopt
 
 	seed          []byte           // masters only; territory keys are derived from it
@@ -86,6 +85,8 @@ type Ring struct {
 	roots     []*Root // oldest first
 	destroyed map[leaf]bool
 	master    bool // this is a master's ring: the roots include their seeds
+
+	recoveryKey RecoveryKey // masters only
 }
 
 // Roots returns the roots, oldest first.
@@ -193,10 +194,10 @@ func (r *Ring) DropSuperseded(before time.Time) *Ring {
 	return out
 }
 
-// Import returns the union of r and an exported ring. Unlike Join, it keeps a root that only one of them has
+// Import returns the union of r and a ring from a backup. Unlike Join, it keeps a root that only one of them has
 // dropped, because restored data may still need it.
-func (r *Ring) Import(exported *Ring) *Ring {
-	return r.ReinstateDropped(exported).Join(exported.ReinstateDropped(r))
+func (r *Ring) Import(saved *Ring) *Ring {
+	return r.ReinstateDropped(saved).Join(saved.ReinstateDropped(r))
 }
 
 // ReinstateDropped prepares r to be joined with known. It raises the StateVersion of each root that r has
@@ -211,31 +212,6 @@ func (r *Ring) ReinstateDropped(known *Ring) *Ring {
 		y.StateVersion = old.StateVersion + 1
 		return &y
 	})
-}
-
-// MarkExported returns the ring with all roots marked as exported.
-func (r *Ring) MarkExported() *Ring {
-	return r.mapRoots(func(root *Root) *Root { return root.withExported(true) })
-}
-
-// withExported returns a marked copy of r if exported is true, and otherwise r itself.
-func (r *Root) withExported(exported bool) *Root {
-	if !exported {
-		return r
-	}
-	y := *r
-	y.Exported = true
-	return &y
-}
-
-// Unexported returns the number of usable roots that no key export contains.
-func (r *Ring) Unexported() (n int) {
-	for _, root := range r.Roots() {
-		if !root.Dropped() && !root.Exported {
-			n++
-		}
-	}
-	return n
 }
 
 // Adopt returns the ring of a replica that has r and receives upstream. The upstream ring decides about
@@ -263,7 +239,7 @@ func (r *Ring) mapRoots(transform func(*Root) *Root) *Ring {
 	if r == nil {
 		return nil
 	}
-	out := &Ring{destroyed: r.destroyed, master: r.master}
+	out := &Ring{destroyed: r.destroyed, master: r.master, recoveryKey: r.recoveryKey}
 	for _, root := range r.roots {
 		out.roots = append(out.roots, transform(root))
 	}
@@ -280,15 +256,16 @@ func (r *Ring) Join(other *Ring) *Ring {
 		r = &Ring{}
 	}
 	out := &Ring{roots: slices.Clone(r.roots), destroyed: maps.Clone(r.destroyed), master: r.master || other.master}
+	out.recoveryKey = newerRecoveryKey(r.recoveryKey, other.recoveryKey)
 	for _, root := range other.Roots() {
 		i := slices.IndexFunc(out.roots, func(y *Root) bool { return y.ID == root.ID })
 		switch {
 		case i < 0:
 			out.roots = append(out.roots, root)
 		case out.roots[i].StateVersion < root.StateVersion || out.roots[i].StateVersion == root.StateVersion && out.roots[i].seed == nil && root.seed != nil:
-			out.roots[i] = root.withDiskSeed(out.roots[i].diskSeed).withExported(out.roots[i].Exported)
+			out.roots[i] = root.withDiskSeed(out.roots[i].diskSeed)
 		default:
-			out.roots[i] = out.roots[i].withDiskSeed(root.diskSeed).withExported(root.Exported)
+			out.roots[i] = out.roots[i].withDiskSeed(root.diskSeed)
 		}
 	}
 	slices.SortFunc(out.roots, func(a, b *Root) int { return cmp.Or(cmp.Compare(a.ActiveFrom, b.ActiveFrom), cmp.Compare(a.ID, b.ID)) })
@@ -353,7 +330,7 @@ func (r *Ring) Restrict(n crm.NodeID, territories []crm.TerritoryID) *Ring {
 	out := r.mapRoots(func(root *Root) *Root {
 		y := *root
 		y.diskSeed = r.nodeDiskSeed(root, n)
-		y.seed, y.territoryKeys, y.Exported = nil, map[crm.TerritoryID][keySize]byte{}, false
+		y.seed, y.territoryKeys = nil, map[crm.TerritoryID][keySize]byte{}
 		for _, t := range territories {
 			if k, ok := root.territoryKey(t); ok && !root.Dropped() {
 				y.territoryKeys[t] = k
@@ -361,7 +338,7 @@ func (r *Ring) Restrict(n crm.NodeID, territories []crm.TerritoryID) *Ring {
 		}
 		return &y
 	})
-	out.master = false
+	out.master, out.recoveryKey = false, RecoveryKey{}
 	return out
 }
 
@@ -386,6 +363,8 @@ type ringJSON struct {
 	Format    int        `json:"format"`
 	Roots     []rootJSON `json:"roots"`
 	Destroyed []byte     `json:"gone,omitempty"` // destroyed leaves, 8 bytes each, ascending
+
+	RecoveryKey RecoveryKey `json:"recovery_key,omitzero"`
 }
 
 type rootJSON struct {
@@ -393,7 +372,6 @@ type rootJSON struct {
 	From         int64                      `json:"from"`
 	StateVersion uint32                     `json:"life,omitempty"`
 	Only         []crm.TerritoryID          `json:"only,omitempty"`
-	Exported     bool                       `json:"exported,omitempty"`
 	Orphaned     bool                       `json:"orphaned,omitempty"`
 	Seed         []byte                     `json:"seed,omitempty"`
 	Territories  map[crm.TerritoryID][]byte `json:"territories,omitempty"`
@@ -403,14 +381,13 @@ type rootJSON struct {
 
 // Encode serializes the ring, including its keys. Equal rings have equal encodings.
 func (r *Ring) Encode() []byte {
-	out := ringJSON{Format: ringFormat}
+	out := ringJSON{Format: ringFormat, RecoveryKey: r.RecoveryKey()}
 	for _, root := range r.Roots() {
 		j := rootJSON{
 			ID:           root.ID,
 			From:         root.ActiveFrom,
 			StateVersion: root.StateVersion,
 			Only:         root.OnlyTerritories,
-			Exported:     root.Exported,
 			Orphaned:     root.Orphaned,
 			Seed:         root.seed,
 			Tree:         root.tree.encode(),
@@ -445,14 +422,13 @@ func Decode(b []byte) (*Ring, error) {
 		message := fmt.Sprintf("unsupported format %d; upgrade tradepost on this node", in.Format)
 		return nil, &crm.Error{Code: crm.CodeFormat, Op: "read keyring", Message: message}
 	}
-	out := &Ring{destroyed: map[leaf]bool{}}
+	out := &Ring{destroyed: map[leaf]bool{}, recoveryKey: in.RecoveryKey}
 	for _, j := range in.Roots {
 		root := &Root{
 			ID:              j.ID,
 			ActiveFrom:      j.From,
 			StateVersion:    j.StateVersion,
 			OnlyTerritories: j.Only,
-			Exported:        j.Exported,
 			Orphaned:        j.Orphaned,
 			seed:            j.Seed,
 			diskSeed:        j.DiskSeed,

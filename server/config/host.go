@@ -32,6 +32,8 @@ func (s *Settings) validateHost() error {
 		return Invalid("host.idle_timeout", "got %v; must be at least %v", h.IdleTimeout, MinIdleTimeout)
 	case h.MaxOpen < 1:
 		return Invalid("host.max_open", "got %d; must be at least 1", h.MaxOpen)
+	case h.SignUp && s.Backup.Target != "" && len(s.Backup.Recipients) == 0:
+		return Invalid("backup.recipients", "with host.sign_up, only the customers get their recovery keys; add your own public key")
 	case h.SignUp && h.Mail.Server == "":
 		return Invalid("host.sign_up", "sign-up verifies email addresses, so it needs host.mail.server")
 	case h.Mail.Server != "" && s.WebAddress == "":

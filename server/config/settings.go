@@ -53,7 +53,7 @@ type Settings struct {
 	EgressAllow []string `yaml:"egress_allow"`
 	// the TPM 2.0 device or socket that unlocks a replica's keys after a restart, if it exists; `off` uses none
 	TPM string `yaml:"tpm"`
-	// size limit of the audit log in MB, above which the oldest entries are deleted; 0 means no limit
+	// size limit in MB of the audit log, and of each other node's log at a master; 0 means no limit
 	AuditMB int `yaml:"audit_mb"`
 	// number of distinct records that a user may read per hour
 	ReadQuota anomaly.Policy `yaml:"read_quota"`

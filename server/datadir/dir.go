@@ -15,8 +15,7 @@ import (
 )
 
 // IdentityFiles are the files that, together with node.json, a restored master needs so that the branches
-// accept it as the same node. The field encryption keys are excluded: an erasure destroys keys, and it
-// could not destroy copies in old backups.
+// accept it as the same node.
 var IdentityFiles = []string{"ca.crt", "ca.key", "node.crt", "node.key", "gossip.key", "tokens.json", "admin.token", ErasedFile}
 
 // CopyIdentity copies node.json and IdentityFiles between data directories. It does not overwrite an
@@ -72,7 +71,10 @@ type Identity struct {
 	Bootstrap bool       `json:"bootstrap,omitempty"`  // set on the first master until it has bootstrapped the cluster
 	City      string     `json:"city,omitempty"`       // from init or join; used if the settings have no city
 	Country   string     `json:"country,omitempty"`    // country of City
-	Network   Network    `json:"network,omitzero"`     // defaults for the node's addresses
+
+	RecoveryKey string `json:"recovery_key,omitempty"` // the public key from init, for the first keyring
+
+	Network Network `json:"network,omitzero"` // defaults for the node's addresses
 }
 
 // Errorf returns an error with code invalid about the file or directory named item.

@@ -4,8 +4,10 @@ import (
 	"errors"
 	"io/fs"
 	"os"
+	"slices"
 	"strings"
 
+	"github.com/tradepost-crm/tradepost/internal/atomicfile"
 	"github.com/tradepost-crm/tradepost/server/config"
 )
 
@@ -20,4 +22,17 @@ func ReadErased(s config.Settings) ([]string, error) {
 		return nil, err
 	}
 	return strings.Fields(string(b)), nil
+}
+
+// AddErased adds lines to [ErasedFile], unless it has them. It is not safe for concurrent use.
+func AddErased(s config.Settings, persons []string) error {
+	recorded, err := ReadErased(s)
+	if err != nil {
+		return err
+	}
+	all := slices.Compact(slices.Sorted(slices.Values(slices.Concat(recorded, persons))))
+	if slices.Equal(all, recorded) {
+		return nil
+	}
+	return atomicfile.Write(s.Path(ErasedFile), []byte(strings.Join(all, "\n")+"\n"), 0o600)
 }

@@ -3,7 +3,9 @@ package datadir
 import (
 	"os"
 	"path/filepath"
+	"time"
 
+	"github.com/tradepost-crm/tradepost/internal/atomicfile"
 	"github.com/tradepost-crm/tradepost/internal/fieldcrypt"
 	"github.com/tradepost-crm/tradepost/internal/fieldcrypt/keyring"
 )
@@ -27,4 +29,15 @@ func ReadKeyring(dir string) (*fieldcrypt.Ring, error) {
 		return nil, err
 	}
 	return k.Ring(), nil
+}
+
+// OpenKeyring opens the named keyring of the master in dir. It creates the key that encrypts it, if there is none.
+func OpenKeyring(dir, name string, now func() time.Time) (*keyring.Keeper, error) {
+	writePrivate := func(path string, b []byte) error { return atomicfile.Write(path, b, 0o600) }
+	c := keyring.Config{Path: filepath.Join(dir, name), Now: now, WriteFileAtomic: writePrivate}
+	var err error
+	if c.Wrapper, err = keyring.LoadWrapper(dir, os.Getenv("CREDENTIALS_DIRECTORY"), c.WriteFileAtomic); err != nil {
+		return nil, err
+	}
+	return keyring.Open(c)
 }

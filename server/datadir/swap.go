@@ -173,5 +173,6 @@ type Restored struct {
 	ErasedAgain  int            `json:"erased_again"`            // number of previously erased persons that were still in the backup and were erased again
 	Files        int            `json:"files"`                   // number of files whose content was restored
 	MissingFiles []crm.RecordID `json:"missing_files,omitempty"` // the records whose content is missing or corrupt in the backup
+	AuditError   string         `json:"audit_error,omitempty"`   // why some audit entries were not restored
 	PreviousDir  string         `json:"previous_dir,omitempty"`  // where the previous files were moved; "" if there were none
 }

@@ -155,7 +155,7 @@ func Unlock(ctx context.Context, s config.Settings, env config.Env) error {
 		k, ok := ring.DiskKey(id.Node, fieldcrypt.RootID(encDir.KeyID().Root), encDir.KeyID().Generation)
 		if key = k; !ok {
 			return fmt.Errorf("the master does not have disk key %s; "+
-				"if no master has it, restore the exported keys with tradepost operator key import",
+				"if no master has it, restore the keys with tradepost backup restore --keys-only",
 				encDir.KeyID())
 		}
 		return nil

@@ -21,6 +21,7 @@ import (
 	"github.com/tradepost-crm/tradepost/internal/atomicfile"
 	"github.com/tradepost-crm/tradepost/internal/auth"
 	"github.com/tradepost-crm/tradepost/internal/egress"
+	"github.com/tradepost-crm/tradepost/internal/fieldcrypt/keyring"
 	"github.com/tradepost-crm/tradepost/server"
 	"github.com/tradepost-crm/tradepost/server/config"
 	"github.com/tradepost-crm/tradepost/server/datadir"
@@ -90,13 +91,18 @@ func create(ctx context.Context, h *Host, in api.NewOrg) (out api.OrgInvitation,
 		if in.JoinToken != "" {
 			return join(ctx, o, s, in.JoinToken)
 		}
-		if _, err := server.Init(ctx, server.InitOptions{Settings: s, Site: headOffice}, nodeEnv(o)); err != nil {
+		secret, public, err := keyring.NewRecoveryKey()
+		if err != nil {
+			return err
+		}
+		if _, err := server.Init(ctx, server.InitOptions{Settings: s, Site: headOffice, RecoveryKey: public}, nodeEnv(o)); err != nil {
 			return err
 		}
 		return withNode(o, runAll, func(n server.Hosted) error {
 			if out, err = invitation(ctx, o, n, in.Admin); err != nil {
 				return err
 			}
+			out.RecoveryKey = secret
 			next, err := n.NextWork(ctx)
 			o.update(func(s *status) { s.WakeAt = next })
 			return err

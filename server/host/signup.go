@@ -139,5 +139,5 @@ func (s *signUp) verify(r *http.Request) page {
 	// The visitor may leave before setting a password. If the email fails, the page still has the link.
 	_ = s.send(context.WithoutCancel(r.Context()), mail.Message{To: []string{f.Email}, Subject: "Set up your company",
 		Text: fmt.Sprintf("Open this link to set up your company. It works once, within 24 hours:\n\n%s\n", created.Link)})
-	return page{Title: "Your organization is ready", Text: "Its address is " + created.URL + ".", Link: created.Link}
+	return page{Title: "Your organization is ready", Text: "Its address is " + created.URL + ".", Link: created.Link, RecoveryKey: created.RecoveryKey}
 }

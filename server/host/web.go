@@ -138,6 +138,7 @@ type page struct {
 	Form        *signUpForm
 	Button      string // label of a button that posts to the same URL
 	Link        string // the invitation
+	RecoveryKey string
 }
 
 // Problem returns Err as a sentence.

@@ -99,8 +99,8 @@ func (s *Server) nodeRoutes() []route {
 		newRoute("GET /api/v1/keys", "list_keys", admins, app.AuditRead, handleCall(fleet.Keys), "List this node's keys for encrypted fields"),
 		newRoute("POST /api/v1/keys", "rotate_keys", admins, app.AuditAction,
 			handleCall(fleet.RotateKeys), "Rotate the keys for encrypted fields, at a master"),
-		newRoute("POST /api/v1/keys/export", "export_keys", admins, app.AuditAction,
-			handleCall(fleet.ExportKeys), "Export all keys, encrypted for an age recipient", needsRecentLogin),
+		newRoute("POST /api/v1/keys/recovery", "replace_recovery_key", admins, app.AuditAction,
+			handleCall(fleet.ReplaceRecoveryKey), "Create a new recovery key for backups, at a master", needsRecentLogin),
 	)
 }
 

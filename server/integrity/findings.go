@@ -51,7 +51,7 @@ func ContentFindings(damage blobsync.Damage) (findings []api.Finding) {
 func EncryptionFindings(r fieldcrypt.Report) (out []api.Finding) {
 	const kind = "encryption"
 	for _, key := range r.MissingKeys() {
-		out = append(out, api.Finding{Kind: kind, Item: key, Message: "the key is missing; stop a master and run `tradepost operator key import`"})
+		out = append(out, api.Finding{Kind: kind, Item: key, Message: "the key is missing; stop a master and run `tradepost backup restore --keys-only`"})
 	}
 	if r.Corrupt > 0 {
 		message := fmt.Sprintf("the encrypted value is corrupt (%d in total); enter it again", r.Corrupt)
@@ -60,7 +60,7 @@ func EncryptionFindings(r fieldcrypt.Report) (out []api.Finding) {
 	if r.Orphaned > 0 {
 		out = append(out, api.Finding{Kind: kind, Item: fmt.Sprintf("encrypted values: %d", r.Orphaned),
 			Message: "the masters lack their key, which this node still has; " +
-				"do not remove this node, and run `tradepost operator key import` on a master"})
+				"do not remove this node, and run `tradepost backup restore --keys-only` on a master"})
 	}
 	return out
 }

@@ -39,13 +39,13 @@ type DrillResult struct {
 }
 
 // Drill restores the backup into a scratch cluster of one master, waits for it to become the leader and
-// commit an edit, compares every territory, and decrypts every encrypted value with the exported keys, which
-// may be nil. The master has no network access, because a replica that connected to it would treat it as the
+// commit an edit, compares every territory, and decrypts every encrypted value with the backup's
+// keys. The master has no network access, because a replica that connected to it would treat it as the
 // restored cluster and switch to its timeline.
 //
 // Errors: those of [Restore], corrupt if a digest or a file differs, and backup_keys_missing or decryption_failed if a
 // value cannot be decrypted.
-func (u *UnpackedBackup) Drill(ctx context.Context, exported *fieldcrypt.Ring, env config.Env) (result DrillResult, err error) {
+func (u *UnpackedBackup) Drill(ctx context.Context, env config.Env) (result DrillResult, err error) {
 	env = env.WithDefaults()
 	s := config.Default()
 	s.Dir = u.Dir
@@ -60,6 +60,9 @@ func (u *UnpackedBackup) Drill(ctx context.Context, exported *fieldcrypt.Ring, e
 	if err := u.VerifyFiles(ctx); err != nil { // not stored, so that a drill needs no space for them
 		return result, err
 	}
+	if err := u.restoreAudit(s, id.Node); err != nil {
+		return result, err
+	}
 	if _, err := Restore(ctx, s, u.Snapshot, env); err != nil {
 		return result, err
 	}
@@ -72,7 +75,7 @@ func (u *UnpackedBackup) Drill(ctx context.Context, exported *fieldcrypt.Ring, e
 			return err
 		})
 		if err == nil {
-			result.DecryptedValues, err = decryptAll(ctx, m, exported)
+			result.DecryptedValues, err = decryptAll(ctx, m, u.Keys)
 		}
 		return err
 	})

@@ -30,8 +30,8 @@ func Restore(ctx context.Context, s config.Settings, backupPath string, env conf
 	return restore(ctx, s, backupPath, nil, env)
 }
 
-// restore takes the file content from open, or from the backup file if open is nil.
-func restore(ctx context.Context, s config.Settings, backupPath string, open backup.OpenFunc, env config.Env) (datadir.Restored, error) {
+// restore restores the backup u, or only a snapshot if u is nil.
+func restore(ctx context.Context, s config.Settings, backupPath string, u *UnpackedBackup, env config.Env) (datadir.Restored, error) {
 	env = env.WithDefaults()
 	id, release, err := lockForRestore("restore", s, env)
 	if err != nil {
@@ -50,7 +50,13 @@ func restore(ctx context.Context, s config.Settings, backupPath string, open bac
 	if swap, err := datadir.FinishSwap(s); err != nil || swap != nil && swap.BackupSHA256 == b.SHA256 {
 		return swap.Result(), err
 	}
-	if open == nil {
+	var open backup.OpenFunc
+	if u != nil {
+		open = u.openFile
+		if err := errors.Join(datadir.AddErased(s, u.erased), datadir.ChownExisting(s.Dir, datadir.ErasedFile)); err != nil {
+			return datadir.Restored{}, err
+		}
+	} else {
 		files, err := master.OpenBackupFiles(backupPath, b)
 		if err != nil {
 			return datadir.Restored{}, err
@@ -67,7 +73,14 @@ func restore(ctx context.Context, s config.Settings, backupPath string, open bac
 	if err != nil {
 		return datadir.Restored{}, err
 	}
-	if err := restoreFiles(ctx, s, id, open, swap); err != nil {
+	// These steps only add to the node's files, so they precede the swap, and an interruption cannot skip them.
+	if err = restoreFiles(ctx, s, id, open, swap); err == nil && u != nil {
+		if auditErr := u.restoreAudit(s, id.Node); auditErr != nil { // a damaged log must not prevent the restore
+			swap.AuditError = auditErr.Error()
+		}
+		err = importKeys(s.Dir, s.Path(datadir.StagingDir, "master.db"), u.Keys)
+	}
+	if err != nil {
 		return datadir.Restored{}, errors.Join(err, os.RemoveAll(s.Path(datadir.StagingDir)))
 	}
 	swap.BackupSHA256 = b.SHA256

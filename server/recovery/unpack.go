@@ -2,13 +2,16 @@ package recovery
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"os"
 	"path/filepath"
 
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/fleet/backupset"
+	"github.com/tradepost-crm/tradepost/internal/audit"
 	"github.com/tradepost-crm/tradepost/internal/backup"
+	"github.com/tradepost-crm/tradepost/internal/fieldcrypt"
 	"github.com/tradepost-crm/tradepost/master"
 	"github.com/tradepost-crm/tradepost/server/config"
 	"github.com/tradepost-crm/tradepost/server/datadir"
@@ -17,6 +20,7 @@ import (
 // File names.
 const (
 	SnapshotFile  = "snapshot.db"          // the database file in a backup
+	AuditFile     = "audit.zip"            // the audit logs in a backup
 	UnpackPattern = "tradepost-unpacked-*" // name pattern of the temporary directories that [Unpack] creates
 )
 
@@ -26,6 +30,11 @@ type UnpackedBackup struct {
 	Dir      string // contains the identity of the master that created the backup
 	Snapshot string // path of the database
 
+	Keys           *fieldcrypt.Ring // those in the backup, and the later ones in the target
+	UnreadableKeys []string         // objects with later keys and erasures that could not be decrypted
+
+	cluster      string
+	erased       []string // like Keys
 	openFile     backup.OpenFunc
 	missingFiles int // according to the manifest
 }
@@ -35,6 +44,9 @@ type UnpackedBackup struct {
 // files behind on error.
 func Unpack(ctx context.Context, from *backup.Target, m backupset.Manifest, decryptionKeys []byte, parent string, env config.Env) (*UnpackedBackup, error) {
 	const op = "unpack backup"
+	if err := backup.CheckKey(m, decryptionKeys); err != nil {
+		return nil, err
+	}
 	if parent == "" {
 		parent = os.TempDir()
 	}
@@ -45,9 +57,12 @@ func Unpack(ctx context.Context, from *backup.Target, m backupset.Manifest, decr
 	if err != nil {
 		return nil, datadir.Errorf(op, parent, "%v", err)
 	}
-	u := &UnpackedBackup{Dir: dir, Snapshot: filepath.Join(dir, SnapshotFile), missingFiles: m.MissingFiles}
+	u := &UnpackedBackup{Dir: dir, Snapshot: filepath.Join(dir, SnapshotFile), cluster: m.Cluster, missingFiles: m.MissingFiles}
 	if err = from.Fetch(ctx, m, decryptionKeys, dir); err == nil {
 		err = u.verify(ctx, m, env.WithDefaults())
+	}
+	if err == nil {
+		u.UnreadableKeys, err = from.Keys(ctx, m, decryptionKeys, dir, u.addKeys)
 	}
 	if err == nil {
 		u.openFile, err = from.Files(ctx, m, decryptionKeys)
@@ -75,15 +90,45 @@ func (u *UnpackedBackup) verify(ctx context.Context, m backupset.Manifest, env c
 	return err
 }
 
+func (u *UnpackedBackup) addKeys(encoded []byte) error {
+	var saved SavedKeys
+	if err := json.Unmarshal(encoded, &saved); err != nil {
+		return err
+	}
+	ring, err := fieldcrypt.Decode(saved.Keyring)
+	if err == nil {
+		u.Keys, u.erased = u.Keys.Import(ring), append(u.erased, saved.Erased...)
+	}
+	return err
+}
+
+// RestoreKeys is [ImportKeys] with the backup's keys. The error has code invalid for a master of another cluster.
+func (u *UnpackedBackup) RestoreKeys(dir string) error {
+	if id, err := datadir.ReadIdentity(dir); err == nil && id.Cluster != u.cluster {
+		return datadir.Errorf("restore keys", dir, "the backup belongs to cluster %s; use one of cluster %s", u.cluster, id.Cluster)
+	}
+	return ImportKeys(dir, u.Keys)
+}
+
+// restoreAudit adds the backup's audit entries to those of the node in s.Dir.
+func (u *UnpackedBackup) restoreAudit(s config.Settings, node crm.NodeID) error {
+	file := filepath.Join(u.Dir, AuditFile)
+	if datadir.Missing(file) { // a master without HTTP has no log
+		return nil
+	}
+	err := audit.Restore(file, audit.Source{Node: node, Dir: s.DataPath("audit")})
+	return errors.Join(err, datadir.ChownExisting(s.Dir, "audit-archive"))
+}
+
 // VerifyFiles decrypts the content of every file and compares it with its record. The error has code corrupt if
 // content differs or has gone from the target.
 func (u *UnpackedBackup) VerifyFiles(ctx context.Context) error {
 	return verifyFiles(ctx, u.Snapshot, u.openFile, u.missingFiles)
 }
 
-// Restore is like the function [Restore], with the backup's database and files.
+// Restore is like the function [Restore], with the backup's database, files, keys and audit entries.
 func (u *UnpackedBackup) Restore(ctx context.Context, s config.Settings, env config.Env) (datadir.Restored, error) {
-	return restore(ctx, s, u.Snapshot, u.openFile, env)
+	return restore(ctx, s, u.Snapshot, u, env)
 }
 
 // InstallIdentity copies the identity of the master that created the backup to dir, which must not contain

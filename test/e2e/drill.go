@@ -12,7 +12,6 @@ import (
 	"sync"
 	"time"
 
-	"filippo.io/age"
 	"golang.org/x/sync/errgroup"
 
 	"github.com/tradepost-crm/tradepost/client"
@@ -26,7 +25,6 @@ type Drill struct {
 	*CrashRun
 	BackupPath string // path of the backup that SaveBackup writes
 	keysDir    string // directory with a copy of a master's identity files
-	keyExport  keyExport
 	steps      []step
 }
 
@@ -131,37 +129,15 @@ func (d *Drill) SaveBackup(ctx context.Context) error {
 	if _, err := followers[0].run(ctx, "operator snapshot inspect", d.BackupPath); err != nil {
 		return err
 	}
-	if err := copyIdentity(d.Masters[0].Dir, d.keysDir); err != nil {
-		return err
-	}
-	d.keyExport, err = followers[0].exportKeys(ctx, d.keysDir)
-	return err
+	return copyFiles(d.Masters[0].Dir, d.keysDir, slices.Concat(identityFiles, keyFiles))
 }
 
-// A keyExport holds the paths of a key export and of the age identity that decrypts it.
-type keyExport struct{ keys, identity string }
+// keyFiles hold a master's field encryption keys, which a snapshot lacks.
+var keyFiles = []string{"keyring", "seal.key"}
 
-// flags returns the flags that pass the export to a restore or a drill.
-func (e keyExport) flags() []string { return []string{"--keys", e.keys, "--keys-identity", e.identity} }
-
-// exportKeys exports a master's field encryption keys to dir, as soon as it has any.
-func (p *Process) exportKeys(ctx context.Context, dir string) (e keyExport, err error) {
-	ageKey, err := age.GenerateX25519Identity()
-	if err != nil {
-		return e, err
-	}
-	var text string
-	err = Await(ctx, p.Name+" to export its keys", func() (bool, error) {
-		text, err = p.run(ctx, "operator key export", adminArgs(p, "--to", ageKey.Recipient().String())...)
-		return err == nil, err
-	})
-	e = keyExport{filepath.Join(dir, "tradepost-keys.age"), filepath.Join(dir, "escrow.txt")}
-	return e, errors.Join(err, os.WriteFile(e.keys, []byte(text+"\n"), 0o600), os.WriteFile(e.identity, []byte(ageKey.String()), 0o600))
-}
-
-func copyIdentity(from, to string) error {
+func copyFiles(from, to string, names []string) error {
 	errs := []error{os.MkdirAll(to, 0o700)}
-	for _, name := range identityFiles {
+	for _, name := range names {
 		b, err := os.ReadFile(filepath.Join(from, name))
 		if errors.Is(err, os.ErrNotExist) && name == "gossip.key" {
 			continue // only a cluster with discovery has one
@@ -184,10 +160,10 @@ func (d *Drill) DestroyMasters() error {
 // master.
 func (d *Drill) Restore(ctx context.Context) error {
 	m := d.Masters[0]
-	if err := copyIdentity(d.keysDir, m.Dir); err != nil {
+	if err := copyFiles(d.keysDir, m.Dir, slices.Concat(identityFiles, keyFiles)); err != nil {
 		return err
 	}
-	if _, err := m.run(ctx, "operator snapshot", slices.Concat([]string{"restore", d.BackupPath, "--yes"}, d.keyExport.flags(), m.args)...); err != nil {
+	if _, err := m.run(ctx, "operator snapshot", slices.Concat([]string{"restore", d.BackupPath, "--yes"}, m.args)...); err != nil {
 		return err
 	}
 	d.Masters, d.Cluster.Masters = d.Masters[:1], d.Cluster.Masters[:1]

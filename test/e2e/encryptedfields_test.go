@@ -19,6 +19,8 @@ import (
 	"github.com/tradepost-crm/tradepost/crm/catalog"
 	"github.com/tradepost-crm/tradepost/internal/fieldcrypt"
 	"github.com/tradepost-crm/tradepost/internal/fieldcrypt/keyring"
+	"github.com/tradepost-crm/tradepost/server/datadir"
+	"github.com/tradepost-crm/tradepost/server/recovery"
 	"github.com/tradepost-crm/tradepost/store"
 	"github.com/tradepost-crm/tradepost/test/leakscan"
 )
@@ -50,7 +52,7 @@ func TestEncryptedFields_NoPlaintextOnDisk(t *testing.T) {
 	backup := filepath.Join(dir, "backup.db")
 	_, err := c.Masters[1].run(ctx, "operator snapshot", adminArgs(c.Masters[1], "save", backup, "--announce")...)
 	must(t, err)
-	export, err := c.Masters[0].exportKeys(ctx, dir)
+	earlierKeys, err := datadir.ReadKeyring(c.Masters[0].Dir)
 	must(t, err)
 	must(t, c.Stop())
 	for _, m := range c.Masters { // master.db is also the Raft snapshot
@@ -74,8 +76,7 @@ func TestEncryptedFields_NoPlaintextOnDisk(t *testing.T) {
 	}
 	erasePerson(ctx, t, c, subject, lisbon)
 	must(t, c.Stop())
-	_, err = c.Masters[0].run(ctx, "operator key import", export.keys, "--dir", c.Masters[0].Dir, "--identity", export.identity)
-	must(t, err)
+	must(t, recovery.ImportKeys(c.Masters[0].Dir, earlierKeys))
 	for _, m := range c.Masters {
 		_, err := decryptNationalID(t, m, ciphertext)
 		t.Logf("ciphertext     in the backup, with the keys of %s: %s", m.Name, crm.CodeOf(err))
@@ -110,12 +111,10 @@ func TestEncryptedFields_Restore(t *testing.T) {
 	backup := filepath.Join(saved, "backup.db")
 	_, err := hq.run(ctx, "operator snapshot", adminArgs(hq, "save", backup, "--announce")...)
 	must(t, err)
-	must(t, copyIdentity(hq.Dir, saved))
-	export, err := hq.exportKeys(ctx, saved)
-	must(t, err)
+	must(t, copyFiles(hq.Dir, saved, slices.Concat(identityFiles, keyFiles)))
 	w.work(lisbon)
 	c.awaitConverged(ctx, t)
-	must(t, errors.Join(hq.Kill(), os.RemoveAll(hq.Dir), copyIdentity(saved, hq.Dir)))
+	must(t, errors.Join(hq.Kill(), os.RemoveAll(hq.Dir), copyFiles(saved, hq.Dir, identityFiles)))
 	w.work(lisbon)
 
 	restore := slices.Concat([]string{backup, "--yes"}, hq.args)
@@ -132,7 +131,8 @@ func TestEncryptedFields_Restore(t *testing.T) {
 		}
 	}
 
-	_, err = hq.run(ctx, "operator snapshot restore", append(restore, export.flags()...)...)
+	must(t, copyFiles(saved, hq.Dir, keyFiles))
+	_, err = hq.run(ctx, "operator snapshot restore", restore...)
 	must(t, errors.Join(err, hq.Start(), hq.AwaitReady(ctx)))
 	for p, people := range map[*Process][]person{hq: w.people, lisbon: w.people[atHeadOffice:]} {
 		conn, err := p.Client()

@@ -260,9 +260,8 @@ func testRestoreFiles(t *testing.T, storeSettings func(prefix string) string) {
 	erased.awaitUploaded(branch)
 	m.cli("backup", "run")
 	m.cli("operator", "snapshot", "save", snapshot)
-	export, err := m.exportKeys(ctx, safe)
-	must(t, err)
-	_, err = m.run(ctx, "backup drill", "--from", target, "--identity", keyFile)
+	must(t, copyFiles(m.Dir, safe, keyFiles))
+	_, err = m.run(ctx, "backup drill", "--from", target, "--recovery-key", keyFile)
 	must(t, err)
 	erased.erase(m.Process)
 	erased.awaitGone(m.Process, branch)
@@ -276,12 +275,12 @@ func testRestoreFiles(t *testing.T, storeSettings func(prefix string) string) {
 		must(t, errors.Join(m.Kill(), os.RemoveAll(m.Dir), os.Mkdir(m.Dir, 0o700)))
 		must(t, os.WriteFile(settings, []byte(storeSettings(kind)), 0o600))
 		must(t, os.WriteFile(filepath.Join(m.Dir, datadir.ErasedFile), erasures, 0o600))
-		args := []string{"backup", "restore", "--yes", "--from", target, "--identity", keyFile}
+		args := []string{"backup", "restore", "--yes", "--from", target, "--recovery-key", keyFile}
 		if kind == "snapshot" {
 			args = []string{"operator", "snapshot", "restore", "--yes", snapshot}
-			must(t, datadir.CopyIdentity(safe, m.Dir))
+			must(t, errors.Join(datadir.CopyIdentity(safe, m.Dir), copyFiles(safe, m.Dir, keyFiles)))
 		}
-		_, err = m.run(ctx, "", slices.Concat(args, export.flags(), m.args)...)
+		_, err = m.run(ctx, "", slices.Concat(args, m.args)...)
 		must(t, err)
 		if erased.countStored(m.Process) > 0 {
 			t.Errorf("the %s brought an erased file back", kind)

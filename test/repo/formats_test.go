@@ -23,6 +23,7 @@ var update = flag.Bool("update", false, "record the current fields in testdata/f
 var (
 	jsonFormats = map[string]string{
 		"backup/drill":            "fleet/backupset.Drill",
+		"backup/keys":             "server/recovery.SavedKeys",
 		"backup/manifest":         "fleet/backupset.Manifest",
 		"backup/trailer":          "master.BackupInfo",
 		"file/bucket":             "internal/blob/s3blob.Settings",

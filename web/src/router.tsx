@@ -77,7 +77,7 @@ const settingsRoutes = [
   createRoute(settingsPage("/admin/jobs", () => import("./pages/jobs/JobsPage"), "JobsPage")),
   createRoute({
     ...settingsPage("/admin/audit", () => import("./pages/audit/AuditPage"), "AuditPage"),
-    validateSearch: textParams("actor", "record", "entity", "kind", "from", "to"),
+    validateSearch: textParams("actor", "record", "entity", "node", "kind", "from", "to"),
   }),
   createRoute(settingsPage("/admin/break-glass", () => import("./pages/break-glass/BreakGlassPage"), "BreakGlassPage")),
   createRoute(settingsPage("/admin/privacy", () => import("./pages/privacy/PrivacyPage"), "PrivacyPage")),

@@ -38,10 +38,9 @@ unit() { systemctl show tradepost --value -p "$1"; }
 echo "== the five commands of docs/operations/deployment.md"
 "${install[@]}"
 install -d -o tradepost /var/backups/tradepost
-age-keygen -o /backup.key
-echo "backup: {target: /var/backups/tradepost, recipients: [$(age-keygen -y /backup.key)]}" >>$TRADEPOST_CONFIG
+echo "backup: {target: /var/backups/tradepost}" >>$TRADEPOST_CONFIG
 tp node preflight
-tp init --site hq
+tp init --site hq | grep -o 'AGE-SECRET-KEY-[0-9A-Z]*' >/recovery.key
 mkdir /etc/systemd/system/tradepost.service.d
 printf '[Service]\nWatchdogSec=10\nTimeoutAbortSec=1\n' >/etc/systemd/system/tradepost.service.d/watchdog.conf
 systemctl enable --now tradepost
@@ -52,7 +51,7 @@ systemd-analyze security --threshold=15 tradepost | tail -1
 echo "== edits and backups work inside the sandbox"
 tp record create account name=Acme
 tp backup run
-tradepost backup drill --identity /backup.key
+tradepost backup drill --recovery-key /recovery.key
 tp backup schedule | grep 'passed with backup'
 
 echo "== an upgrade keeps the process and configuration; the node restarts itself and still notifies the watchdog"

@@ -79,6 +79,7 @@ func (r Receipt) Text() string {
 		line("files of other records that could not be searched, such as images and PDFs: %d", r.Unsearched)
 	}
 	line("not covered: earlier backups and exports, reasons in audit logs, unfinished imports, names of imported files")
+	line("earlier backups keep the data and its encryption keys until they expire; a restore erases it again")
 	line("not verified: a PostgreSQL mirror, which applies the erasure only while it runs")
 	switch {
 	case r.Pending > 0:

@@ -212,7 +212,7 @@ export const guides = (): Guide[] => [
     label: i18n.t("Search the audit log"),
     steps: [
       i18n.t("Filter by user, record, or date. From any entry, you can list everyone who viewed that record."),
-      i18n.t("Each node has its own audit log, so check the other nodes too."),
+      i18n.t("Head office has the events of all sites. A branch shows only its own."),
     ],
   },
   {

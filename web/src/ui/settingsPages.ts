@@ -33,7 +33,7 @@ export const settingsPages = (): SettingsPage[] => [
     icon: "building",
     label: i18n.t("Company"),
     description: i18n.t("Set your company’s name, logo, and regional settings"),
-    keywords: i18n.t("logo, country, currency, time zone, language, organization"),
+    keywords: `${i18n.t("logo, country, currency, time zone, language, organization")}, ${i18n.t("Recovery key")}`,
     privilege: "administer",
   },
   {

@@ -4,17 +4,17 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"time"
 
 	"github.com/spf13/cobra"
 
 	"github.com/tradepost-crm/tradepost/client"
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/cmd/tradepost/cli"
-	"github.com/tradepost-crm/tradepost/server"
 )
 
 func keyCommand(c *cli.Env) *cobra.Command {
-	return cli.CommandGroup(&cobra.Command{Use: "key", Short: "Manage field encryption keys"}, keyStatus(c), keyRotate(c), keyExport(c), keyImport(c))
+	return cli.CommandGroup(&cobra.Command{Use: "key", Short: "Manage field encryption keys and the recovery key"}, keyStatus(c), keyRotate(c))
 }
 
 type keysOutput struct {
@@ -43,14 +43,14 @@ func printKeys(c *cli.Env, k api.KeyringStatus) error {
 				case r.From.After(c.Now()):
 					state = "pending"
 				}
-				if r.Exported && !r.Dropped {
-					state += ", exported"
-				}
 				g.Add(fmt.Sprintf("%08x", r.ID), r.From.UTC().Format("2006-01-02 15:04 UTC"), state)
 			}
 			g.Render(w)
 		}
 		fmt.Fprintf(w, "Records with destroyed keys: %d\n", k.Destroyed)
+		if key := k.RecoveryKey; key != nil {
+			fmt.Fprintf(w, "Recovery key: created on %s, public key %s\n", key.CreatedAt.Format(time.DateOnly), key.PublicKey)
+		}
 	})
 }
 
@@ -71,14 +71,15 @@ func keyStatus(c *cli.Env) *cobra.Command {
 }
 
 func keyRotate(c *cli.Env) *cobra.Command {
-	var keysLost bool
+	var keysLost, recoveryKey bool
 	cmd := &cobra.Command{Use: "rotate", Short: "Rotate the keys and re-encrypt all values",
 		Example: `  tradepost operator key rotate`,
 		Long: `Generate new field encryption keys on a master. They become active after two minutes, when
 all masters have them. A master then re-encrypts all values in the background. The old
 keys are dropped after 90 days, unless a branch or a review item may still need them.
 
-Run "tradepost operator key export" again after each rotation.
+With --recovery-key, replace only the key that restores backups, and print it once. The
+masters then make a new backup. Earlier backups still need the old key.
 
 A master that was restored without its keys refuses to rotate. If the keys are permanently
 lost, pass --keys-lost to create new ones. Values under the lost keys stay unreadable.`,
@@ -87,6 +88,9 @@ lost, pass --keys-lost to create new ones. Values under the lost keys stay unrea
 			if err != nil {
 				return err
 			}
+			if recoveryKey {
+				return replaceRecoveryKey(cmd.Context(), c, api)
+			}
 			k, err := rotateKeys(cmd.Context(), api, keysLost)
 			if err != nil {
 				return err
@@ -94,6 +98,8 @@ lost, pass --keys-lost to create new ones. Values under the lost keys stay unrea
 			return printKeys(c, k)
 		}}
 	cmd.Flags().BoolVar(&keysLost, cli.KeysLostFlag, false, "create keys although the master has none, because they are permanently lost")
+	cmd.Flags().BoolVar(&recoveryKey, "recovery-key", false, "replace the recovery key instead, for example because it is lost")
+	cmd.MarkFlagsMutuallyExclusive(cli.KeysLostFlag, "recovery-key")
 	return cmd
 }
 
@@ -104,64 +110,11 @@ func rotateKeys(ctx context.Context, cl *client.Client, keysLost bool) (api.Keyr
 	return cl.Keys().Rotate(ctx, 0)
 }
 
-func keyExport(c *cli.Env) *cobra.Command {
-	var recipient string
-	cmd := &cobra.Command{Use: "export", Short: "Export all keys to an encrypted escrow file",
-		Long: `Write all field encryption keys to standard output, encrypted to an age public key.
-
-Backups contain only the encrypted values. If all masters are lost, those values cannot be
-decrypted without this export. Store it separately from your backups, and keep a paper
-copy of the age private key in a safe.`,
-		Example: `  age-keygen -o escrow.txt                                # prints the public key; keep escrow.txt in a safe
-  tradepost operator key export --to age1… >tradepost-keys.age`,
-		Args: cli.WantArgs()}
-	cmd.Flags().StringVar(&recipient, "to", "", "age public key of the recipient (age1…)")
-	if err := cmd.MarkFlagRequired("to"); err != nil {
-		panic(err)
-	}
-	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
-		api, err := c.Client()
-		if err != nil {
-			return err
-		}
-		e, err := api.Keys().Export(cmd.Context(), recipient)
-		if err != nil {
-			return err
-		}
-		_, err = io.WriteString(c.Stdout, e.Keys)
+func replaceRecoveryKey(ctx context.Context, c *cli.Env, cl *client.Client) error {
+	key, err := cl.Keys().ReplaceRecoveryKey(ctx)
+	if err != nil {
 		return err
 	}
-	return cmd
-}
-
-func keyImport(c *cli.Env) *cobra.Command {
-	var dir, identity string
-	cmd := &cobra.Command{Use: "import FILE", Short: "Import exported keys into a stopped master",
-		Long: `Import keys from "tradepost operator key export" into the data directory of a stopped
-master. If the master has a record of an erasure made after the export, the keys of the
-erased records are not restored.
-
-Start the master afterward. The other nodes get the keys from it.`,
-		Example: `  tradepost operator key import tradepost-keys.age --dir /var/lib/tradepost --identity escrow.txt`,
-		Args:    cli.WantArgs("FILE")}
-	cmd.Flags().StringVar(&dir, "dir", "", "data directory of the master (default: from TRADEPOST_DIR or TRADEPOST_CONFIG, or ./tradepost-data)")
-	cmd.Flags().StringVar(&identity, "identity", "", "age private key file created by age-keygen")
-	if err := cmd.MarkFlagRequired("identity"); err != nil {
-		panic(err)
-	}
-	cmd.RunE = func(_ *cobra.Command, args []string) error {
-		exported, err := cli.ReadKeyExports(c, args, "--identity", identity)
-		if err != nil {
-			return err
-		}
-		dir, err := c.DataDir(dir)
-		if err != nil {
-			return err
-		}
-		if err := server.ImportKeys(dir, exported); err != nil {
-			return err
-		}
-		return cli.PrintDone(c, "imported", args[0])
-	}
-	return cmd
+	c.Note("%s Earlier backups still need the old key.", cli.RecoveryKeyAdvice)
+	return c.Print(cli.NewDetail(key), func(w io.Writer) { fmt.Fprintln(w, key.Secret) })
 }

@@ -192,6 +192,7 @@ open case, an order in progress or an unpaid invoice blocks the erasure unless y
 		}
 		for _, id := range result.Erasures {
 			c.Note("Erased. Run `tradepost privacy receipt %s` to see which nodes have confirmed.", id)
+			c.Note("Earlier backups keep the data and its encryption keys until they expire. A restore erases it again.")
 		}
 		if !confirm {
 			c.Note("This was a preview. Pass --confirm to erase the data.")

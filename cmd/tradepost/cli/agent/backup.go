@@ -24,9 +24,9 @@ func backupCommand(c *cli.Env) *cobra.Command {
 	return cli.CommandGroup(&cobra.Command{
 		Use:   "backup",
 		Short: "Manage encrypted backups in a directory or S3 bucket",
-		Long: `Manage backups. A backup contains a snapshot and a master's node identity (its ID,
-certificates and keys). It is encrypted with age and stored in a backup target: a
-directory or an S3-compatible bucket.
+		Long: `Manage backups. A backup contains the records, files, audit logs, field encryption keys and
+a master's node identity. It is encrypted for the recovery key that "tradepost init" printed,
+and stored in a backup target: a directory or an S3-compatible bucket.
 
 The schedule, run and import commands contact the master at --addr. The others access
 the target directly, so they work even if every master is lost. See docs/operations/backup.md.`,
@@ -42,7 +42,6 @@ drill (test restore) and the last error. The schedule is set in the master's con
 
   backup:
     target: /var/backups/tradepost   # or s3://bucket/prefix?endpoint=https://host
-    recipients: [age1…]              # printed by: age-keygen -o backup.key
     every: 6h
     keep: {last: 4, daily: 7, weekly: 4, monthly: 0}
 
@@ -152,9 +151,9 @@ func (bf *backupFlags) register(cmd *cobra.Command) {
 }
 
 const (
-	backupIdentityHelp   = "age private key file created by age-keygen, or - for standard input"
+	backupIdentityHelp   = "file with the recovery key, or - for standard input"
 	backupScratchHelp    = "temporary directory for the decrypted backup (default: $TMPDIR)"
-	maxIdentityFileBytes = 64 << 10 // size limit of the --identity file
+	maxIdentityFileBytes = 64 << 10 // size limit of the --recovery-key file
 )
 
 // allNetworks is an allowlist that lets the CLI connect to any endpoint that the user specifies.
@@ -199,7 +198,7 @@ func withUnpackedBackup(
 	use func(*recovery.UnpackedBackup) error,
 ) error {
 	if bf.identityFile == "" {
-		return cli.UsageError("--identity", "pass the file that contains the private key for %s", strings.Join(m.Recipients, " or "))
+		return cli.UsageError("--recovery-key", "pass a file that contains the recovery key from the setup, or - to read it from standard input")
 	}
 	decryptionKeys, err := cli.ReadInput(c, bf.identityFile, maxIdentityFileBytes)
 	if err != nil {
@@ -209,6 +208,10 @@ func withUnpackedBackup(
 	u, err := recovery.Unpack(ctx, t, m, decryptionKeys, bf.scratchDir, config.Env{Now: c.Now})
 	if err != nil {
 		return err
+	}
+	if len(u.UnreadableKeys) > 0 {
+		c.Note("Warning: cannot read the keys and erasures made after this backup (%s). If the recovery key was replaced, "+
+			"put both keys in the file, one on each line.", strings.Join(u.UnreadableKeys, ", "))
 	}
 	return cmp.Or(use(u), u.Close())
 }
@@ -255,13 +258,13 @@ func backupVerify(c *cli.Env) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "verify [NAME]",
 		Short: "Verify the integrity of a backup",
-		Long: `Read a backup and verify its checksum. NAME defaults to the latest backup. With --identity
-(the age private key), also decrypt the backup and run all consistency checks on its data.`,
-		Example: `  tradepost backup verify --from /var/backups/tradepost --identity backup.key`,
+		Long: `Read a backup and verify its checksum. NAME defaults to the latest backup. With
+--recovery-key, also decrypt the backup and run all consistency checks on its data.`,
+		Example: `  tradepost backup verify --from /var/backups/tradepost --recovery-key recovery.key`,
 		Args:    cli.WantArgs("[NAME]"),
 	}
 	bf.register(cmd)
-	cmd.Flags().StringVar(&bf.identityFile, "identity", "", backupIdentityHelp)
+	cmd.Flags().StringVar(&bf.identityFile, "recovery-key", "", backupIdentityHelp)
 	cmd.Flags().StringVar(&bf.scratchDir, "scratch", "", backupScratchHelp)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		t, m, err := findBackup(cmd.Context(), c, &bf, args)
@@ -270,7 +273,7 @@ func backupVerify(c *cli.Env) *cobra.Command {
 		}
 		g := manifestGrid(m)
 		if bf.identityFile == "" {
-			g.Add("verified", "checksum only (pass --identity to verify the contents)")
+			g.Add("verified", "checksum only (pass --recovery-key to verify the contents)")
 			err = t.Verify(cmd.Context(), m)
 		} else {
 			g.Add("verified", "decrypted; all consistency checks passed")
@@ -292,38 +295,31 @@ type drillOutput struct {
 
 func backupDrill(c *cli.Env) *cobra.Command {
 	var bf backupFlags
-	var kf keyExportFlags
 	cmd := &cobra.Command{
-		Use:   "drill [NAME] --identity FILE",
+		Use:   "drill [NAME] --recovery-key FILE",
 		Short: "Test a backup by restoring it to a temporary cluster",
 		Long: `Run a drill: a test restore that shows whether a backup is usable. NAME defaults to the
 latest backup. The backup is restored to a temporary single-master cluster, which must
 elect a leader, commit an edit, and report the same digest (checksum of the data) as the
-backup for every territory. Every encrypted value must decrypt with the key export in
---keys, because backups do not contain the field encryption keys.
+backup for every territory. Every encrypted value must decrypt with the backup's keys.
 
 The temporary master has no network access and is deleted afterward, so a drill is safe
 to run next to the real cluster. It needs free disk space of twice the database size. A
 successful drill is recorded in the target, and the masters report it in their metrics.`,
-		Example: `  tradepost backup drill --from /var/backups/tradepost --identity backup.key --keys tradepost-keys.age --keys-identity escrow.txt`,
+		Example: `  tradepost backup drill --from /var/backups/tradepost --recovery-key recovery.key`,
 		Args:    cli.WantArgs("[NAME]"),
 	}
-	kf.register(cmd)
 	bf.register(cmd)
-	cmd.Flags().StringVar(&bf.identityFile, "identity", "", backupIdentityHelp)
+	cmd.Flags().StringVar(&bf.identityFile, "recovery-key", "", backupIdentityHelp)
 	cmd.Flags().StringVar(&bf.scratchDir, "scratch", "", backupScratchHelp)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		ctx, start := cmd.Context(), c.Now()
-		keys, err := kf.readKeys(c)
-		if err != nil {
-			return err
-		}
 		t, m, err := findBackup(ctx, c, &bf, args)
 		if err != nil {
 			return err
 		}
 		return withUnpackedBackup(ctx, c, &bf, t, m, func(u *recovery.UnpackedBackup) error {
-			result, err := u.Drill(ctx, keys, config.Env{Now: c.Now})
+			result, err := u.Drill(ctx, config.Env{Now: c.Now})
 			if err != nil {
 				return err
 			}
@@ -346,18 +342,14 @@ func (d drillOutput) render(w io.Writer) {
 	g.Render(w)
 	fmt.Fprintf(w, "\nDrill passed in %.1f s: restored rev %d, committed a test edit, and all %d digests match.\n", d.Seconds, d.Rev, len(d.Territories))
 	fmt.Fprintf(w, "Files decrypted and verified: %s\n", formatFileCount(d.FileCount))
-	if d.DecryptedValues == 0 {
-		fmt.Fprintln(w, "The backup has no encrypted values, so no keys were tested. A restore on a new machine still needs a key export.")
-	} else {
-		fmt.Fprintf(w, "Encrypted values decrypted with the key export: %d\n", d.DecryptedValues)
-	}
+	fmt.Fprintf(w, "Encrypted values decrypted: %d\n", d.DecryptedValues)
 }
 
 func backupRestore(c *cli.Env) *cobra.Command {
 	var rf restoreFlags
 	var bf backupFlags
 	cmd := &cobra.Command{
-		Use:   "restore [NAME] --identity FILE",
+		Use:   "restore [NAME] --recovery-key FILE",
 		Short: "Restore a cluster from a backup",
 		Long: `Download a backup and restore its snapshot. NAME defaults to the latest backup. If --dir
 does not contain a node, as on a new machine, it takes the node identity of the master
@@ -365,18 +357,15 @@ that created the backup. It must then be reachable at the address of one of the 
 masters.
 
 ` + restoreHelp,
-		Example: `  tradepost backup restore --config /etc/tradepost/tradepost.yaml --identity backup.key --keys tradepost-keys.age --keys-identity escrow.txt`,
+		Example: `  tradepost backup restore --config /etc/tradepost/tradepost.yaml --recovery-key recovery.key`,
 		Args:    cli.WantArgs("[NAME]"),
 	}
 	rf.register(cmd)
+	keysOnly := cmd.Flags().Bool("keys-only", false, "only add the backup's field encryption keys to a stopped master, and keep its data")
 	bf.register(cmd)
-	cmd.Flags().StringVar(&bf.identityFile, "identity", "", backupIdentityHelp)
+	cmd.Flags().StringVar(&bf.identityFile, "recovery-key", "", backupIdentityHelp)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		s, err := loadSettings(c, &rf.settingsFlags, cmd.Flags())
-		if err != nil {
-			return err
-		}
-		keys, err := rf.readKeys(c)
 		if err != nil {
 			return err
 		}
@@ -386,20 +375,26 @@ masters.
 			return err
 		}
 		return withUnpackedBackup(cmd.Context(), c, &bf, t, m, func(u *recovery.UnpackedBackup) error {
+			if *keysOnly {
+				if err := u.RestoreKeys(s.Dir); err != nil {
+					return err
+				}
+				return cli.PrintDone(c, "restored", "the keys of "+m.Name)
+			}
 			if datadir.HasNode(s.Dir) {
-				return confirmAndRestore(c, cmd, &rf, s, u.Snapshot, u.Restore, keys)
+				return confirmAndRestore(c, cmd, &rf, s, u.Snapshot, u.Restore, u.Keys)
 			}
 			// Run the checks before copying the node identity into s.Dir. Otherwise a refused restore would leave a
 			// startable copy of a master that may still be running.
 			unpacked := s
 			unpacked.Dir = u.Dir
-			if err := checkAndConfirmRestore(cmd.Context(), c, &rf, unpacked, u.Snapshot, keys, s.Dir); err != nil {
+			if err := checkAndConfirmRestore(cmd.Context(), c, &rf, unpacked, u.Snapshot, u.Keys, s.Dir); err != nil {
 				return err
 			}
 			if err := u.InstallIdentity(s.Dir); err != nil {
 				return err
 			}
-			return restoreSnapshot(c, cmd, &rf, s, u.Restore, keys)
+			return restoreSnapshot(c, cmd, &rf, s, u.Restore)
 		})
 	}
 	return cmd

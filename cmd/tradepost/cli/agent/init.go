@@ -7,6 +7,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/tradepost-crm/tradepost/cmd/tradepost/cli"
+	"github.com/tradepost-crm/tradepost/internal/fieldcrypt/keyring"
 	"github.com/tradepost-crm/tradepost/server"
 	"github.com/tradepost-crm/tradepost/server/config"
 	"github.com/tradepost-crm/tradepost/server/datadir"
@@ -20,12 +21,16 @@ type identityOutput struct {
 	Node          uint32   `json:"node"`
 	Masters       []string `json:"masters,omitempty"`
 	Dir           string   `json:"dir"`
+	RecoveryKey   string   `json:"recovery_key,omitempty"`
 }
 
-func printIdentity(c *cli.Env, id datadir.Identity, dir string) error {
-	output := identityOutput{cli.SchemaVersion, id.Cluster, string(id.Role), id.Site, uint32(id.Node), id.Masters, dir}
+func printIdentity(c *cli.Env, id datadir.Identity, dir, recoveryKey string) error {
+	output := identityOutput{cli.SchemaVersion, id.Cluster, string(id.Role), id.Site, uint32(id.Node), id.Masters, dir, recoveryKey}
 	return c.Print(output, func(w io.Writer) {
 		fmt.Fprintf(w, "Initialized %s %d at site %s of cluster %s in %s\n", output.Role, output.Node, output.Site, output.Cluster, output.Dir)
+		if recoveryKey != "" {
+			fmt.Fprintf(w, "\nRecovery key: %s\n%s\n", recoveryKey, cli.RecoveryKeyAdvice)
+		}
 	})
 }
 
@@ -37,7 +42,10 @@ func initCommand(c *cli.Env) *cobra.Command {
 		Short: "Create a new cluster and its first master",
 		Long: `Initialize the data directory of a new cluster's first master. This creates the cluster
 CA, the node certificate, a gossip key and the first API token (admin.token). Run
-"tradepost serve" afterward to start the cluster and get the link that creates the first admin.`,
+"tradepost serve" afterward to start the cluster and get the link that creates the first admin.
+
+The command prints the recovery key once. You need it to restore a backup, so keep it
+away from the server.`,
 		Example: `  tradepost init --site hq --city Lisbon --dir /var/lib/tradepost
   tradepost serve --dir /var/lib/tradepost`,
 		Args: cli.WantArgs(),
@@ -53,12 +61,16 @@ CA, the node certificate, a gossip key and the first API token (admin.token). Ru
 		if o.Settings, err = loadSettings(c, &sf, cmd.Flags()); err != nil {
 			return err
 		}
+		var secret string
+		if secret, o.RecoveryKey, err = keyring.NewRecoveryKey(); err != nil {
+			return err
+		}
 		id, err := server.Init(cmd.Context(), o, config.Env{Now: c.Now})
 		if err != nil {
 			return err
 		}
 		c.Note("Next: %s", sf.serveCommandLine(c, o.Settings.Dir, cmd.Flags()))
-		return printIdentity(c, id, o.Settings.Dir)
+		return printIdentity(c, id, o.Settings.Dir, secret)
 	}
 	return cmd
 }

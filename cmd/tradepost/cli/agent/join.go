@@ -59,7 +59,7 @@ nearby replicas and does not vote until you run "tradepost node promote".`,
 			return err
 		}
 		c.Note("Next: %s", sf.serveCommandLine(c, s.Dir, cmd.Flags()))
-		return printIdentity(c, id, s.Dir)
+		return printIdentity(c, id, s.Dir, "")
 	}
 	return cmd
 }

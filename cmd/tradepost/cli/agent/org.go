@@ -89,6 +89,10 @@ func orgCreate(c *cli.Env) *cobra.Command {
 }
 
 func printInvitation(c *cli.Env, in api.OrgInvitation) error {
+	if in.RecoveryKey != "" {
+		c.Note("Recovery key: %s", in.RecoveryKey)
+		c.Note(cli.RecoveryKeyAdvice)
+	}
 	c.Note("Send this link to the admin. It works once, until %s.", in.ExpiresAt.In(c.Location()).Format("2006-01-02 15:04 MST"))
 	return c.Print(cli.NewDetail(in), func(w io.Writer) { fmt.Fprintln(w, in.Link) })
 }

@@ -2,7 +2,6 @@ package agent
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"io"
 	"strings"
@@ -12,7 +11,6 @@ import (
 	"github.com/tradepost-crm/tradepost/cmd/tradepost/cli"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/internal/fieldcrypt"
-	"github.com/tradepost-crm/tradepost/server"
 	"github.com/tradepost-crm/tradepost/server/config"
 	"github.com/tradepost-crm/tradepost/server/datadir"
 	"github.com/tradepost-crm/tradepost/server/host"
@@ -32,8 +30,8 @@ files are moved aside, not deleted. The data directory stores address flags such
 --sync; for a new directory, pass them to this command. If a restore is interrupted, run
 the same command again.
 
-Backups and snapshots do not contain the field encryption keys. Unless the data directory
-still has them, pass a key export with --keys. The restore is refused if keys are missing.
+A backup contains the field encryption keys and the audit logs, but a snapshot does not.
+The restore is refused if neither the backup nor the data directory has the keys.
 
 The masters lose everything committed after the snapshot was taken. Replicas detect this
 automatically: they keep serving, fetch the differences, and resend their own edits that
@@ -44,32 +42,11 @@ See docs/operations/backup.md for the procedure.`
 // restoreFlags are the flags shared by backup restore and snapshot restore.
 type restoreFlags struct {
 	settingsFlags
-	keyExportFlags
 	ignoreRunningMasters, discardNewer, keysLost bool
-}
-
-// keyExportFlags locate the key exports for a restore or a drill.
-type keyExportFlags struct {
-	exportFiles  []string
-	identityFile string
-}
-
-func (kf *keyExportFlags) register(cmd *cobra.Command) {
-	cmd.Flags().StringArrayVar(&kf.exportFiles, "keys", nil, `key export file from "tradepost operator key export" (repeatable)`)
-	cmd.Flags().StringVar(&kf.identityFile, "keys-identity", "", "age private key file that decrypts the key export")
-}
-
-// readKeys returns the exported keys, or nil if there are none.
-func (kf *keyExportFlags) readKeys(c *cli.Env) (*fieldcrypt.Ring, error) {
-	if (len(kf.exportFiles) == 0) != (kf.identityFile == "") {
-		return nil, cli.UsageError("--keys", "pass both --keys and --keys-identity")
-	}
-	return cli.ReadKeyExports(c, kf.exportFiles, "--keys-identity", kf.identityFile)
 }
 
 func (rf *restoreFlags) register(cmd *cobra.Command) {
 	rf.settingsFlags.register(cmd)
-	rf.keyExportFlags.register(cmd)
 	cmd.Flags().BoolVar(&rf.keysLost, cli.KeysLostFlag, false, "restore although field encryption keys are missing; their values stay unreadable")
 	cmd.Flags().BoolVar(&rf.ignoreRunningMasters, cli.IgnoreMastersFlag, false, cli.IgnoreMastersHelp)
 	cmd.Flags().BoolVar(&rf.discardNewer, cli.DiscardNewerFlag, false, cli.DiscardNewerHelp)
@@ -94,14 +71,10 @@ master's machine.
 		if err != nil {
 			return err
 		}
-		keys, err := rf.readKeys(c)
-		if err != nil {
-			return err
-		}
 		restore := func(ctx context.Context, s config.Settings, env config.Env) (datadir.Restored, error) {
 			return recovery.Restore(ctx, s, args[0], env)
 		}
-		return confirmAndRestore(c, cmd, &rf, s, args[0], restore, keys)
+		return confirmAndRestore(c, cmd, &rf, s, args[0], restore, nil)
 	}
 	return cmd
 }
@@ -113,7 +86,7 @@ func confirmAndRestore(c *cli.Env, cmd *cobra.Command, rf *restoreFlags, s confi
 	if err := checkAndConfirmRestore(cmd.Context(), c, rf, s, snapshot, keys, s.Dir); err != nil {
 		return err
 	}
-	return restoreSnapshot(c, cmd, rf, s, restore, keys)
+	return restoreSnapshot(c, cmd, rf, s, restore)
 }
 
 // checkAndConfirmRestore checks that no other master is running, that s.Dir has no newer records than the
@@ -146,17 +119,10 @@ func checkAndConfirmRestore(
 	return c.Confirm("restore the snapshot into " + targetDir + " and make that node the only master")
 }
 
-func restoreSnapshot(c *cli.Env, cmd *cobra.Command, rf *restoreFlags, s config.Settings, restore restoreFunc, keys *fieldcrypt.Ring) error {
+func restoreSnapshot(c *cli.Env, cmd *cobra.Command, rf *restoreFlags, s config.Settings, restore restoreFunc) error {
 	result, err := restore(cmd.Context(), s, config.Env{Now: c.Now})
 	if err != nil {
 		return err
-	}
-	if keys != nil { // imported last, so that the keys of records that the restore erased again are never written
-		if err := server.ImportKeys(s.Dir, keys); err != nil {
-			importErr := fmt.Errorf("the data was restored without its keys; "+
-				"run `tradepost operator key import` before you start the master: %w", err)
-			return errors.Join(importErr, datadir.SaveNetwork(s))
-		}
 	}
 	return finishRestore(c, s, result, rf.serveCommandLine(c, s.Dir, cmd.Flags()))
 }
@@ -241,6 +207,9 @@ func finishRestore(c *cli.Env, s config.Settings, result datadir.Restored, nextC
 		g.Add("join tokens", fmt.Sprintf("%d unused tokens invalidated", result.InvalidatedTokens))
 		if result.ErasedAgain > 0 {
 			g.Add("erasures reapplied", fmt.Sprintf("%d (people erased after the backup)", result.ErasedAgain))
+		}
+		if result.AuditError != "" {
+			g.Add("audit entries", "some were not restored: "+result.AuditError)
 		}
 		if result.PreviousDir != "" {
 			g.Add("previous data", result.PreviousDir)

@@ -98,8 +98,7 @@ func printDataOnDisk(ctx context.Context, c *cli.Env, api *client.Client, output
 The keys of these territories were rotated. Values will be re-encrypted within an hour. Next steps:
   1. Have all users set a new password. The hashes on the disk can be cracked offline.
   2. Send this list to your data protection officer. A breach report may be due within 72 hours.
-  3. Review the activity that preceded the theft: run tradepost audit query on other nodes, and check the stolen node's last audit tree head.
-  4. Export the new keys: tradepost operator key export.
+  3. Review the activity that preceded the theft: run tradepost audit query --node NUMBER on a master.
 `)
 		}
 	})

@@ -82,10 +82,10 @@ func StatusFindings(s api.Status, now time.Time) []preflight.Finding {
 	switch problem := encryptionProblem(s); {
 	case problem != "":
 		const remedy = "Run tradepost node check for details. " +
-			"If a key is missing, stop a master and run tradepost operator key import. See docs/operations/backup.md."
+			"If a key is missing, stop a master and run tradepost backup restore --keys-only. See docs/operations/backup.md."
 		add(preflight.Failure, "encrypted fields", remedy, "%s", problem)
 	case s.Ready && !s.FieldEncryption:
-		const remedy = "Nodes get the keys from a master. On a restored master, run tradepost operator key import."
+		const remedy = "Nodes get the keys from a master. On a restored master, run tradepost backup restore --keys-only."
 		add(preflight.Warning, "encrypted fields", remedy, "no encryption keys, so values cannot be entered or revealed")
 	}
 	if r := s.ReplicaStatus; r != nil {
@@ -130,10 +130,9 @@ func StatusFindings(s api.Status, now time.Time) []preflight.Finding {
 		}
 	}
 	if m := s.MasterStatus; m != nil {
-		if m.UnexportedKeys > 0 {
-			const remedy = "Run tradepost operator key export, and store the file separately from the backups."
-			add(preflight.Warning, "key export", remedy,
-				"no export has the newest field encryption key, so encrypted values would be lost with the masters")
+		if m.NoRecoveryKey && s.FieldEncryption {
+			const remedy = "Run tradepost operator key rotate --recovery-key, and keep the key away from the server."
+			add(preflight.Warning, "recovery key", remedy, "the cluster has no key with which an admin can restore a backup")
 		}
 		for _, f := range m.Frozen {
 			const remedy = "Run tradepost node thaw --help for instructions."

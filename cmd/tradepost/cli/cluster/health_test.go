@@ -30,7 +30,7 @@ func TestStatusFindings_ReadyNode(t *testing.T) {
 		{"encrypted fields", preflight.Warning, api.Status{Ready: true}},
 		{"encrypted fields", preflight.Failure, api.Status{Ready: true, FieldEncryption: true, UnreadableValues: 1}},
 		{"encrypted fields", preflight.Failure, api.Status{Ready: true, FieldEncryption: true, OrphanedValues: 1}},
-		{"key export", preflight.Warning, api.Status{Ready: true, MasterStatus: &api.MasterStatus{Leader: 1, UnexportedKeys: 1}}},
+		{"recovery key", preflight.Warning, api.Status{Ready: true, FieldEncryption: true, MasterStatus: &api.MasterStatus{Leader: 1, NoRecoveryKey: true}}},
 		{"node 4", preflight.Warning, api.Status{Ready: true, MasterStatus: &api.MasterStatus{Leader: 1, Frozen: []api.FrozenNode{{Node: 4}}}}},
 	} {
 		if findings := StatusFindings(c.status, noon); severityOf(findings, c.check) != c.want {

@@ -22,7 +22,7 @@ interface AuditSearchParams {
   actor?: string;
   record?: string;
   entity?: string; // the entity of the record to filter by
-  node?: number;
+  node?: string;
   kind?: string;
   from?: string; // from and to are dates, YYYY-MM-DD
   to?: string;
@@ -50,7 +50,7 @@ export function AuditPage() {
   const query: AuditQuery = {
     actor: search.actor,
     record: search.record,
-    node: search.node,
+    node: Number(search.node) || undefined,
     ...filterOfType(search.kind),
     since: startOfDay(search.from, 0),
     until: startOfDay(search.to, 1),
@@ -97,8 +97,8 @@ export function AuditPage() {
             w={160}
             label={i18n.t("Site")}
             clearable
-            value={search.node ? String(search.node) : null}
-            onChange={(node) => updateSearch({ node: Number(node) || undefined })}
+            value={search.node ?? null}
+            onChange={(node) => updateSearch({ node: node ?? undefined })}
             data={nodes.map((n) => ({ value: String(n.node), label: `${n.site} (${n.node})` }))}
           />
         )}

@@ -5,6 +5,7 @@ import { HeadOfficeNotice, useIsMaster } from "../../ui/HeadOffice";
 import { PageHeader, Panel, RowsSkeleton } from "../../ui/Panel";
 import { Row, Rows } from "../../ui/Rows";
 import { CompanyForm } from "./CompanyForm";
+import { RecoveryKey } from "./RecoveryKey";
 import { useCompany } from "./settings";
 
 // CompanyPage shows the company's settings. Until they are first saved, it is also the last step of the setup.
@@ -21,6 +22,7 @@ export function CompanyPage() {
       <Card withBorder>
         <CompanyForm company={company} disabled={!isMaster} />
       </Card>
+      {isMaster && <RecoveryKey />}
       {letterhead && (
         <Panel title={i18n.t("Related settings")}>
           <Rows>
