@@ -111,7 +111,7 @@ export class Cluster {
     while ((await revisionAt(branch)) < masterRevision) await setTimeout(50);
   }
 
-  private async runWithInput(nodeName: string, input: string, ...args: string[]): Promise<string> {
+  async runWithInput(nodeName: string, input: string, ...args: string[]): Promise<string> {
     const { address, token } = this.at(nodeName);
     const env = { ...process.env, TRADEPOST_ADDR: address, TRADEPOST_TOKEN_FILE: token };
     const command = promisify(execFile)(binary, [...args, "--yes"], { env });

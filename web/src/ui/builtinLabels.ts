@@ -345,9 +345,11 @@ export function builtinLabels() {
   i18n.t({ id: "label/Date", message: "Date" });
   i18n.t({ id: "label/Date range", message: "Date range" });
   i18n.t({ id: "label/Days until due", message: "Days until due" });
+  i18n.t({ id: "label/Decision", message: "Decision" });
   i18n.t({ id: "label/Default", message: "Default" });
   i18n.t({ id: "label/Default territory", message: "Default territory" });
   i18n.t({ id: "label/Definition", message: "Definition" });
+  i18n.t({ id: "label/Delegated roles", message: "Delegated roles" });
   i18n.t({ id: "label/Delete", message: "Delete" });
   i18n.t({ id: "label/Delivered date", message: "Delivered date" });
   i18n.t({ id: "label/Delivery", message: "Delivery" });
@@ -363,6 +365,7 @@ export function builtinLabels() {
   i18n.t({ id: "label/Dismissed duplicate", message: "Dismissed duplicate" });
   i18n.t({ id: "label/Dismissed duplicates", message: "Dismissed duplicates" });
   i18n.t({ id: "label/Display as", message: "Display as" });
+  i18n.t({ id: "label/Dispute", message: "Dispute" });
   i18n.t({ id: "label/Do not call", message: "Do not call" });
   i18n.t({ id: "label/Drain", message: "Drain" });
   i18n.t({ id: "label/Due date", message: "Due date" });
@@ -378,6 +381,7 @@ export function builtinLabels() {
   i18n.t({ id: "label/Employees", message: "Employees" });
   i18n.t({ id: "label/End date", message: "End date" });
   i18n.t({ id: "label/End time", message: "End time" });
+  i18n.t({ id: "label/Enrollment", message: "Enrollment" });
   i18n.t({ id: "label/Erasure", message: "Erasure" });
   i18n.t({ id: "label/Erasures", message: "Erasures" });
   i18n.t({ id: "label/Escalate to", message: "Escalate to" });
@@ -603,6 +607,7 @@ export function builtinLabels() {
   i18n.t({ id: "label/Receiving site", message: "Receiving site" });
   i18n.t({ id: "label/Recipients", message: "Recipients" });
   i18n.t({ id: "label/Record", message: "Record" });
+  i18n.t({ id: "label/Record to repair", message: "Record to repair" });
   i18n.t({ id: "label/Records", message: "Records" });
   i18n.t({ id: "label/Records moved by the merge", message: "Records moved by the merge" });
   i18n.t({ id: "label/Records purged", message: "Records purged" });
@@ -767,7 +772,6 @@ export function builtinLabels() {
   i18n.t({ id: "label/Tracking number", message: "Tracking number" });
   i18n.t({ id: "label/Transfers to third countries", message: "Transfers to third countries" });
   i18n.t({ id: "label/Type", message: "Type" });
-  i18n.t({ id: "label/Undone", message: "Undone" });
   i18n.t({ id: "label/Unit", message: "Unit" });
   i18n.t({ id: "label/Unit price", message: "Unit price" });
   i18n.t({ id: "label/Unsubscribe date", message: "Unsubscribe date" });
