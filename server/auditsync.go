@@ -54,11 +54,12 @@ type auditSync struct {
 	refusals   auth.Throttle
 }
 
-// An auditPeer is what another node is known to have.
+// An auditPeer is what another master is known to have.
 type auditPeer struct {
+	busy     atomic.Bool // a transfer is using the other fields
 	log      *audit.Reader
 	position int64                 // entries of log that the peer has confirmed
-	copies   map[string]audit.Head // by directory; masters only
+	copies   map[string]audit.Head // by directory
 	retry    backoff
 }
 
@@ -117,12 +118,13 @@ func (a *auditSync) mustYield() bool {
 
 func (a *auditSync) runMaster(ctx context.Context) {
 	n, peers := a.node, map[crm.NodeID]*auditPeer{}
+	var wg sync.WaitGroup
+	defer wg.Wait()
 	for concurrency.Sleep(ctx, auditPollInterval) {
 		members, err := n.master.Membership()
 		if err != nil {
 			continue // the master has no data yet
 		}
-		var wg sync.WaitGroup
 		for id, m := range members.Nodes {
 			if m.Role != auth.RoleMaster || !m.Active || id == n.id.Node || m.SyncAddr == "" {
 				delete(peers, id)
@@ -131,8 +133,10 @@ func (a *auditSync) runMaster(ctx context.Context) {
 			if peers[id] == nil {
 				peers[id] = &auditPeer{log: n.audit.NewReader(n.audit.Head().Size), copies: map[string]audit.Head{}}
 			}
-			if p := peers[id]; p.retry.ready(time.Now()) {
+			if p := peers[id]; !p.busy.Load() && p.retry.ready(time.Now()) {
+				p.busy.Store(true)
 				wg.Go(func() {
+					defer p.busy.Store(false)
 					err := concurrency.CatchPanic(n.log(), func() error { return a.updateMaster(ctx, id, m.SyncAddr, p) })
 					if p.retry.record(err, time.Now()); err != nil {
 						n.log().Debug("failed to send audit entries to another master; will retry", "master", id, "error", err)
@@ -140,7 +144,6 @@ func (a *auditSync) runMaster(ctx context.Context) {
 				})
 			}
 		}
-		wg.Wait()
 	}
 }
 
