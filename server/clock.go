@@ -51,12 +51,23 @@ func (k clockKeeper) open() error {
 		if err != nil {
 			return err
 		}
-		saved = nodeclock.State{Floor: ca.NotBefore.Add(crm.MaxClockError)} // certificates are backdated
+		cert, err := auth.LoadNodeCert(n.settings.Dir, ca)
+		if err != nil {
+			return err
+		}
+		saved = nodeclock.State{Floor: cert.Cert.NotBefore.Add(crm.MaxClockError)} // certificates are backdated
 	}
 	n.clock = nodeclock.New(saved, n.env.Now, n.env.Monotonic)
 	n.env.Now = n.clock.Now
 	n.problems.add(k.problem)
 	return nil
+}
+
+// observeUpstream ignores a time at which the upstream would have refused this node's certificate. A relay could otherwise
+// move the estimate so far ahead that the node cannot connect again.
+func (k clockKeeper) observeUpstream(offset, rtt time.Duration) (changed bool) {
+	n := k.node
+	return n.clock.Now().Add(offset).Before(n.cert.ExpiresAt()) && n.clock.Observe(offset, rtt)
 }
 
 // Run saves the time until ctx ends.

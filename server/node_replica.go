@@ -46,7 +46,7 @@ func (n *Node) openReplica(cert *auth.NodeCert, ca *x509.Certificate) error {
 		SavedAsOf:  monitor.SavedAsOf(n.settings.Dir, n.log()),
 		Purge:      n.purgeOutsideStore,
 
-		ObserveClock: n.clock.Observe,
+		ObserveClock: clockKeeper{n}.observeUpstream,
 		AuditHead:    n.auditHeadFunc(),
 		Revocations:  revocationExchange{n},
 	})
